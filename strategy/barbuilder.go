@@ -1,7 +1,7 @@
 package strategy
 
 import (
-	"cmp"
+	"math"
 	"slices"
 	"time"
 
@@ -9,136 +9,174 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// barBuilder builds bars from trades or from shorter bars. All instruments share one interval at a
-// time, so one timer closes them all. It reads no clock.
+// never is later than any bar.
+const never = market.Timestamp(math.MaxInt64)
+
+// barBuilder builds the bars of one length from trades or from shorter bars. It reads no clock.
 type barBuilder struct {
-	interval time.Duration // 0 passes bars through, and builds bars of DefaultBarInterval from trades
-	slots    []barSlot     // by 1-based contract index; 0 is the whole channel
-	open     []uint16      // slots that received data in the current interval
+	id     uint8         // 0 for the configured length, then in the order of subscription
+	length time.Duration // as the strategy knows it
+	merge  time.Duration // the length to which the feed's bars are merged; 0 passes them through
 
-	start, end market.Timestamp // the current interval, or the last one if open is empty
-	ofBars     bool             // the current interval is built from bars
-	scheduled  market.Timestamp // the end for which the timer is set
+	slots []barSlot        // by 1-based contract index
+	open  []uint16         // the slots that have a bar, and some that had one
+	floor market.Timestamp // an earlier trade is late, and counts as if it came at this time
+
+	step    []placedBar // delivered bars that wait for OnBars
+	stepEnd market.Timestamp
+	repeats uint32 // earlier calls of OnBars for stepEnd
+	history barHistory
 }
 
-// barSlot is the bar under construction for one instrument, and the health of its data.
+// barSlot is the bar under construction for one instrument, or else its last bar.
 type barSlot struct {
-	bar    feeds.Bar
-	isOpen bool
-	down   bool             // the feed is not live
-	since  market.Timestamp // data before this time may be missing
+	bar      feeds.Bar
+	grid     *barGrid
+	interval barInterval
+	due      market.Timestamp // the bar closes once all data up to this time has arrived
+	isOpen   bool
+	listed   bool // in barBuilder.open
+	ofBars   bool // the latest data was a bar
 }
 
-const (
-	week = 7 * 24 * time.Hour
-	// firstMonday is the offset of weekly bars. The Unix epoch is a Thursday.
-	firstMonday = market.Timestamp(4 * 24 * time.Hour)
-)
+type placedBar struct {
+	place uint16
+	bar   feeds.Bar
+}
 
-// merges reports whether b is part of a longer bar. A bar of more than half the interval is not, so
-// that a day shortened by daylight saving time remains a daily bar.
-func (x *barBuilder) merges(b *feeds.Bar) bool { return time.Duration(b.End-b.Start) <= x.interval/2 }
-
-// enter returns the slot for data at the given time, and starts an interval if none is open. Data
-// for an interval that has closed counts toward the next one.
-func (x *barBuilder) enter(place uint16, at market.Timestamp) *barSlot {
-	if len(x.open) == 0 {
-		if x.end != 0 {
-			at = max(at, x.end)
-		}
-		length := cmp.Or(x.interval, DefaultBarInterval)
-		n, offset := market.Timestamp(length), market.Timestamp(0)
-		if length%week == 0 {
-			offset = firstMonday
-		}
-		x.start = at - ((at-offset)%n+n)%n
-		x.end, x.ofBars = x.start+n, false
+// deadline returns the time at which the bar closes without further data. A part that ends with
+// the bar arrives at that very instant, and must not be left out.
+func (s *barSlot) deadline() market.Timestamp {
+	if s.ofBars {
+		return s.due + 1
 	}
+	return s.due
+}
+
+// merges reports whether b is part of a longer bar. A bar of more than half the length is not, so
+// that a day shortened by daylight saving time remains a daily bar.
+func (x *barBuilder) merges(b *feeds.Bar) bool {
+	return x.merge != 0 && time.Duration(b.End-b.Start) <= x.merge/2
+}
+
+// begin opens a slot with b as its bar.
+func (x *barBuilder) begin(place uint16, b *feeds.Bar) {
 	s := &x.slots[place]
-	if !s.isOpen {
+	if !s.listed {
 		x.open = append(x.open, place)
+	}
+	s.bar, s.isOpen, s.listed, s.due = *b, true, true, b.End
+}
+
+// addTrade adds t to its instrument's bar. It returns nil if t is outside the session. The caller
+// has taken the bars that are due.
+func (x *barBuilder) addTrade(place uint16, t *feeds.Trade, at market.Timestamp) *barSlot {
+	s := &x.slots[place]
+	if at = max(at, x.floor); !s.grid.inSession(at) {
+		return nil
+	}
+	b := feeds.Bar{Pos: t.Pos, Instrument: t.Instrument, Open: t.Price, High: t.Price, Low: t.Price, Close: t.Price, Volume: t.Qty}
+	if s.ofBars = false; s.isOpen {
+		s.extend(&b)
+		return s
+	}
+	s.interval = s.grid.intervalAt(at)
+	b.Start, b.End = s.interval.start, s.interval.end
+	x.floor = max(x.floor, b.Start)
+	x.begin(place, &b)
+	return s
+}
+
+// addWhole holds a bar that is already complete.
+func (x *barBuilder) addWhole(place uint16, b *feeds.Bar) *barSlot {
+	x.begin(place, b)
+	x.slots[place].ofBars = true
+	return &x.slots[place]
+}
+
+// addPart adds b to the interval in which it ends, and moves the edges of the merged bar to edges
+// of its parts. The bar is complete if it is due at b.End. addPart returns nil if b is outside the
+// session. The caller has taken the bars that are due.
+func (x *barBuilder) addPart(place uint16, b *feeds.Bar) *barSlot {
+	s := &x.slots[place]
+	at, endsSession := b.End-1, false
+	if s.grid.calendar != nil {
+		session := s.grid.sessionAfter(b.Start)
+		if b.End <= session.open {
+			return nil
+		}
+		at, endsSession = min(b.End, session.close)-1, b.End == session.close
+	}
+	if s.isOpen {
+		s.extend(b)
+	} else {
+		previous := s.bar.End
+		s.interval = s.grid.intervalAt(at)
+		x.begin(place, b)
+		s.bar.Start = min(max(s.interval.start, previous), b.Start)
+		s.bar.Partial = b.Partial || previous == 0 && b.Start > s.interval.start
+	}
+	s.ofBars = true
+	switch end := s.interval.end; {
+	case b.End >= end:
+		s.bar.End, s.due = b.End, b.End
+	case !s.interval.atClose:
+		s.bar.End = lastEdge(b.Start, b.End, end)
+		s.due = s.bar.End
+	case endsSession:
+		s.bar.End, s.due = end, end
+	default: // the session's last part may reach beyond the close
+		s.bar.End, s.due = end, nextEdge(b.Start, b.End, end)
 	}
 	return s
 }
 
-// addTrade adds t to its instrument's bar. The caller has taken the bars that are due.
-func (x *barBuilder) addTrade(place uint16, t *feeds.Trade, at market.Timestamp) {
-	s := x.enter(place, at)
-	x.add(s, &feeds.Bar{Pos: t.Pos, Instrument: t.Instrument, Open: t.Price, High: t.Price, Low: t.Price, Close: t.Price, Volume: t.Qty})
-}
-
-// addBar adds b to the interval in which it ends, and returns the longer bar if b completes it. The
-// caller has taken the bars that are due.
-func (x *barBuilder) addBar(place uint16, b *feeds.Bar) *feeds.Bar {
-	s := x.enter(place, b.End-1)
-	first := s.bar.End == 0
-	x.ofBars = true
-	x.add(s, b)
-	s.bar.Partial = s.bar.Partial || first && b.Start > x.start
-	if b.End < x.end {
-		return nil
-	}
-	return x.take(place)
-}
-
-func (x *barBuilder) add(s *barSlot, b *feeds.Bar) {
+func (s *barSlot) extend(b *feeds.Bar) {
 	sum := &s.bar
-	if !s.isOpen {
-		*sum, s.isOpen = *b, true
-		sum.Start, sum.End = x.start, x.end
-		return
-	}
 	sum.Pos, sum.Mono, sum.Close, sum.Partial = b.Pos, b.Mono, b.Close, sum.Partial || b.Partial
 	sum.High, sum.Low = max(sum.High, b.High), min(sum.Low, b.Low)
 	sum.Volume += min(b.Volume, feeds.SaturatedQty-max(sum.Volume, 0))
 }
 
-// deadline returns the time at which the current interval closes without further data. A bar that
-// ends with the interval arrives at that very instant, and must not be left out.
-func (x *barBuilder) deadline() market.Timestamp {
-	if x.ofBars {
-		return x.end + 1
-	}
-	return x.end
-}
-
-// due ends the current interval if at is not before its end, and returns the slots to take, in
-// configuration order. The result is valid until data is added.
-func (x *barBuilder) due(at market.Timestamp) []uint16 {
-	if at < x.end {
-		return nil
-	}
-	due := x.open
-	x.open = x.open[:0]
-	slices.Sort(due)
-	return due
-}
-
-// take closes the bar of a slot and returns it, or nil if none is open. The result is valid until
-// data is added.
-func (x *barBuilder) take(place uint16) *feeds.Bar {
+// take closes the bar of a slot and returns it. The result is valid until data is added.
+func (x *barBuilder) take(place uint16, health barHealth) *feeds.Bar {
 	s := &x.slots[place]
-	if !s.isOpen {
-		return nil
-	}
-	s.isOpen = false
-	lacks := func(of *barSlot) bool { return of.down || of.since > s.bar.Start }
-	s.bar.Partial = s.bar.Partial || lacks(s) || !x.ofBars && lacks(&x.slots[0])
+	s.isOpen, x.floor = false, max(x.floor, s.bar.End)
+	s.bar.Partial = s.bar.Partial || health[place].lacks(s.bar.Start) || !s.ofBars && health[0].lacks(s.bar.Start)
 	return &s.bar
 }
 
-// setState records a feed state change for one slot. The caller has taken the bars that are due.
-func (x *barBuilder) setState(place uint16, state feeds.State, reset bool, at market.Timestamp) {
-	s := &x.slots[place]
-	if s.down || reset || state != feeds.Live {
-		s.down, s.since = state != feeds.Live, at
+// prune removes the closed slots from x.open.
+func (x *barBuilder) prune() {
+	x.open = slices.DeleteFunc(x.open, func(place uint16) bool {
+		s := &x.slots[place]
+		s.listed = s.isOpen
+		return !s.isOpen
+	})
+}
+
+// barHealth tells where trades may be missing, by 1-based contract index; 0 is the whole channel.
+type barHealth []dataHealth
+
+type dataHealth struct {
+	down  bool             // the feed is not live
+	since market.Timestamp // data before this time may be missing
+}
+
+// lacks reports whether data from start on may be missing.
+func (h dataHealth) lacks(start market.Timestamp) bool { return h.down || h.since > start }
+
+// setState records a feed state change. The caller has taken the bars that are due.
+func (h barHealth) setState(place uint16, state feeds.State, reset bool, at market.Timestamp) {
+	if h[place].down || reset || state != feeds.Live {
+		h[place] = dataHealth{state != feeds.Live, at}
 	}
 	if place != 0 || !reset {
 		return
 	}
-	for n := 1; n < len(x.slots); n++ { // the feed repeats the states of books that are still not live
-		if s := &x.slots[n]; s.down {
-			s.down, s.since = false, at
+	for n := 1; n < len(h); n++ { // the feed repeats the states of books that are still not live
+		if h[n].down {
+			h[n] = dataHealth{since: at}
 		}
 	}
 }

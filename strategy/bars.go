@@ -2,6 +2,7 @@ package strategy
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	"github.com/failshut/failshut/actors"
@@ -16,6 +17,13 @@ import (
 // delivered as one trade at the bar's Close price.
 type BarHandler interface {
 	OnBar(c *Context, b feeds.Bar) error
+}
+
+// BarsHandler receives all bars of one length that end together, after OnBar has received each of
+// them. They are in the order of [Context.Instruments], and an instrument without a bar is left out.
+// The slice is never empty, and belongs to the strategy.
+type BarsHandler interface {
+	OnBars(c *Context, bars []feeds.Bar) error
 }
 
 // DefaultBarInterval is the length of bars built from trades or quotes if none is configured.
@@ -50,7 +58,44 @@ func midOf(q *feeds.Quote) (feeds.Trade, bool) {
 	return feeds.Trade{Pos: q.Pos, Instrument: q.Instrument, State: q.State, Price: mid, Recv: q.Recv, Mono: q.Mono}, true
 }
 
-// onBar delivers a bar from the feed, or merges it into a longer one.
+// barState holds a strategy's bars of all lengths.
+type barState struct {
+	one    BarHandler  // the user, or nil
+	all    BarsHandler // likewise
+	wanted bool        // the user has one of these handlers
+
+	builders []*barBuilder // shortest first
+	own      *barBuilder   // of the configured length
+	current  *barBuilder   // whose bar a handler has
+	health   barHealth
+
+	feedLengths []time.Duration // of the feed's bars, by 1-based contract index; 0 if unknown
+	longest     time.Duration   // of feedLengths
+	arrived     int             // bars from the feed that ended at arrivedEnd
+	arrivedEnd  market.Timestamp
+
+	next      market.Timestamp // nothing is due earlier
+	deadline  market.Timestamp // when something closes without further data
+	scheduled market.Timestamp // the deadline for which the timer is set
+
+	historyState
+}
+
+// expect notes that something is due.
+func (x *barState) expect(due, deadline market.Timestamp) {
+	x.next, x.deadline = min(x.next, due), min(x.deadline, deadline)
+}
+
+// afterFeedBars returns the time by which all bars that end at t have arrived. A feed of bars sends
+// them one by one at that instant.
+func (s *shell) afterFeedBars(t market.Timestamp) market.Timestamp {
+	if s.onBars || s.bars.longest != 0 {
+		return t + 1
+	}
+	return t
+}
+
+// onBar delivers a bar from the feed, or merges it into longer ones.
 func (s *shell) onBar(m *Message) error {
 	var b feeds.Bar
 	m.unpackBar(&b)
@@ -59,57 +104,183 @@ func (s *shell) onBar(m *Message) error {
 	if !s.cfg.Interest.Wants(feeds.Trades, b.Instrument) || s.warm.covers(m.place, b.End) {
 		return nil
 	}
-	if !s.bars.merges(&b) {
-		return s.deliverBar(m.place, &b)
+	x := &s.bars
+	waits := x.all != nil || len(x.builders) > 1 // for the other bars that end with b
+	if !waits && !s.merges(x.own, m.place, &b) {
+		return s.deliverBar(x.own, m.place, &b)
 	}
-	if err := s.closeBars(b.End - 1); err != nil {
+	if err := s.closeBars(b.End-1, true); err != nil {
 		return err
 	}
-	if whole := s.bars.addBar(m.place, &b); whole != nil {
-		return s.deliverBar(m.place, whole)
+	for _, to := range x.builders {
+		if err := s.addFeedBar(to, m.place, &b); err != nil {
+			return err
+		}
+	}
+	if waits && s.isLastFeedBar(b.End) {
+		if err := s.closeBars(b.End, true); err != nil {
+			return err
+		}
 	}
 	s.scheduleBars()
 	return nil
 }
 
-// addToBar adds a trade or a mid price to its bar, after delivering the bars that ended before it.
+// merges reports whether the feed's bar b is part of a longer bar of x.
+func (s *shell) merges(x *barBuilder, place uint16, b *feeds.Bar) bool {
+	return x.merges(b) && (s.warm.replaying || s.bars.feedLengths[place] != x.merge)
+}
+
+// tooLong reports whether the feed's bar b is of no use to x, because it belongs to a longer series.
+func (s *shell) tooLong(x *barBuilder, b *feeds.Bar) bool {
+	for _, long := range s.cfg.LongWarmup {
+		if s.warm.replaying && b.End <= long.Until {
+			return x.length%long.Length != 0
+		}
+	}
+	limit := max(x.length, s.bars.longest)
+	return len(s.bars.builders) > 1 && time.Duration(b.End-b.Start) > limit+limit/2
+}
+
+// addFeedBar passes b to one builder. A complete bar of the shortest length is delivered at once,
+// and the others wait for all shorter bars that end with them.
+func (s *shell) addFeedBar(x *barBuilder, place uint16, b *feeds.Bar) error {
+	var slot *barSlot
+	switch first := x == s.bars.builders[0]; {
+	case s.tooLong(x, b):
+	case s.merges(x, place, b):
+		if slot = x.addPart(place, b); slot != nil && first && slot.due == b.End {
+			return s.deliverBar(x, place, x.take(place, s.bars.health))
+		}
+	case first:
+		return s.deliverBar(x, place, b)
+	default:
+		slot = x.addWhole(place, b)
+	}
+	if slot != nil {
+		s.bars.expect(slot.due, slot.deadline())
+	}
+	return nil
+}
+
+// isLastFeedBar counts a bar from the feed, and reports whether every instrument now has one with
+// this end.
+func (s *shell) isLastFeedBar(end market.Timestamp) bool {
+	x := &s.bars
+	if x.arrivedEnd != end {
+		x.arrivedEnd, x.arrived = end, 0
+	}
+	x.arrived++
+	return x.arrived == cmp.Or(len(s.subscribed), len(s.instruments))
+}
+
+// addToBar adds a trade or a mid price to its bars, after delivering the bars that ended before it.
 func (s *shell) addToBar(m *Message) error {
 	t := m.trade()
 	if !s.cfg.Interest.Wants(feeds.Trades, t.Instrument) {
 		return nil
 	}
 	at := cmp.Or(t.Recv, market.StampOf(s.now))
-	if err := s.closeBars(at); err != nil {
+	if err := s.closeBars(at, false); err != nil {
 		return err
 	}
-	s.bars.addTrade(m.place, &t, at)
+	for _, x := range s.bars.builders {
+		if slot := x.addTrade(m.place, &t, at); slot != nil {
+			s.bars.expect(slot.due, slot.due)
+		}
+	}
 	s.scheduleBars()
 	return nil
 }
 
-// closeBars delivers the open bars if their interval has ended at the given time.
-func (s *shell) closeBars(at market.Timestamp) error {
-	for _, place := range s.bars.due(at) {
-		if b := s.bars.take(place); b != nil {
-			b.Mono = s.instant
-			if err := s.deliverBar(place, b); err != nil {
+// closeBars delivers the bars that are due at the given time, by end and then by length. Complete
+// means that the feed will send no more bars that end at that time.
+func (s *shell) closeBars(at market.Timestamp, complete bool) error {
+	for s.bars.next <= at {
+		due := s.bars.next
+		known := at // the time up to which the data has arrived
+		if complete {
+			known++
+		}
+		for _, x := range s.bars.builders {
+			if err := s.closeLength(x, due, known); err != nil {
 				return err
 			}
+		}
+		if s.findNextBar(); due == at {
+			break
 		}
 	}
 	return nil
 }
 
-// deliverBar calls OnBar or, failing that, OnTrade.
-func (s *shell) deliverBar(place uint16, b *feeds.Bar) error {
-	before := s.warm.active
-	s.warm.active = before || s.cfg.WarmupUntil != 0 && b.End <= s.cfg.WarmupUntil
-	defer func() { s.warm.active = before }()
-	s.warm.record(place, b.End)
-	s.root.setBar(s.cfg.Incarnation, place, b)
+// closeLength delivers the bars of x that are due and whose deadline is not after known.
+func (s *shell) closeLength(x *barBuilder, due, known market.Timestamp) error {
+	slices.Sort(x.open)
+	for _, place := range x.open {
+		if slot := &x.slots[place]; !slot.isOpen || slot.due > due || slot.deadline() > known {
+			continue
+		}
+		b := x.take(place, s.bars.health)
+		b.Mono = s.instant
+		if err := s.deliverBar(x, place, b); err != nil {
+			return err
+		}
+	}
+	if len(x.step) > 0 && x.stepEnd <= due && s.afterFeedBars(x.stepEnd) <= known {
+		return s.deliverStep(x)
+	}
+	return nil
+}
+
+// findNextBar finds what is due next.
+func (s *shell) findNextBar() {
+	s.bars.next, s.bars.deadline = never, never
+	for _, x := range s.bars.builders {
+		x.prune()
+		for _, place := range x.open {
+			s.bars.expect(x.slots[place].due, x.slots[place].deadline())
+		}
+		if len(x.step) > 0 {
+			s.bars.expect(x.stepEnd, s.afterFeedBars(x.stepEnd))
+		}
+	}
+}
+
+// enterBar prepares a handler call for bars of x that end at the given time. Pass the result to
+// leaveBar.
+func (s *shell) enterBar(x *barBuilder, end market.Timestamp) (wasWarm bool) {
+	wasWarm, s.bars.current = s.warm.active, x
+	s.warm.active = wasWarm || s.cfg.WarmupUntil != 0 && end <= s.cfg.WarmupUntil
+	return wasWarm
+}
+
+func (s *shell) leaveBar(wasWarm bool) { s.warm.active, s.bars.current = wasWarm, nil }
+
+// deliverBar adds b to the history and calls OnBar or, for a strategy without bars, OnTrade.
+func (s *shell) deliverBar(x *barBuilder, place uint16, b *feeds.Bar) error {
+	if len(x.step) > 0 && x.stepEnd != b.End {
+		if err := s.deliverStep(x); err != nil {
+			return err
+		}
+	}
+	if x == s.bars.own {
+		s.warm.record(place, b.End)
+	}
+	if s.remember(x, place, b); s.warm.silent() {
+		return nil
+	}
+	if s.bars.all != nil {
+		s.addToStep(x, place, b)
+		if s.bars.one == nil {
+			return nil
+		}
+	}
+	defer s.leaveBar(s.enterBar(x, b.End))
+	s.root.setBar(s.cfg.Incarnation, x.id, place, b)
 	err := s.handleRoot(func(c *Context) error {
-		if s.barHandler != nil {
-			return s.barHandler.OnBar(c, *b)
+		if s.bars.one != nil {
+			return s.bars.one.OnBar(c, *b)
 		}
 		if h, ok := s.user.(TradeHandler); ok {
 			return h.OnTrade(c, feeds.Trade{
@@ -124,15 +295,52 @@ func (s *shell) deliverBar(place uint16, b *feeds.Bar) error {
 	return s.advanceGoals(b.Instrument)
 }
 
+// addToStep keeps b for OnBars.
+func (s *shell) addToStep(x *barBuilder, place uint16, b *feeds.Bar) {
+	if x.stepEnd != b.End {
+		x.stepEnd, x.repeats = b.End, 0
+	}
+	x.step = append(x.step, placedBar{place, *b})
+	s.bars.expect(b.End, s.afterFeedBars(b.End))
+}
+
+// deliverStep calls OnBars.
+func (s *shell) deliverStep(x *barBuilder) error {
+	step := x.step
+	x.step = x.step[:0]
+	slices.SortStableFunc(step, func(a, b placedBar) int { return cmp.Compare(a.place, b.place) })
+	bars := make([]feeds.Bar, len(step))
+	for n := range step {
+		bars[n] = step[n].bar
+	}
+	defer s.leaveBar(s.enterBar(x, x.stepEnd))
+	s.root.setData(s.cfg.Incarnation, x.id, 'S', x.repeats, uint64(x.stepEnd), 0)
+	x.repeats++
+	if err := s.handleRoot(func(c *Context) error { return s.bars.all.OnBars(c, bars) }); err != nil || s.bars.one != nil {
+		return err
+	}
+	for n := range step {
+		if err := s.advanceGoals(step[n].bar.Instrument); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 type barsKey struct{}
 
-// scheduleBars sets the timer for the end of the open interval, once per interval.
+// scheduleBars sets the timer for the next deadline, once for each.
 func (s *shell) scheduleBars() {
-	if s.bars.scheduled == s.bars.end || s.warm.replaying {
+	x := &s.bars
+	if x.scheduled == x.deadline || x.deadline == never || s.warm.replaying {
 		return
 	}
-	s.bars.scheduled = s.bars.end
-	s.self.After(barsKey{}, s.bars.deadline().Time().Sub(s.now), Message{kind: gotBarTimer})
+	x.scheduled = x.deadline
+	wait := x.deadline.Time().Sub(s.now)
+	if s.onBars { // late bars that end together still arrive at one instant
+		wait = max(wait, 1)
+	}
+	s.self.After(barsKey{}, wait, Message{kind: gotBarTimer})
 }
 
 // onBarTimer queues the close behind the market data. Timers have a higher priority, so closing at
@@ -143,15 +351,17 @@ func (s *shell) onBarTimer() {
 	}
 }
 
-// onBarClose delivers the open bars if no market data has done so yet.
+// onBarClose delivers the session timers that are due, and the bars if no market data has done so yet.
 func (s *shell) onBarClose() error {
-	if len(s.bars.open) == 0 {
-		return nil
+	if err := s.fireSessionTimers(); err != nil {
+		return err
 	}
-	if market.StampOf(s.now) < s.bars.deadline() { // a later interval has begun, or the clock was set back
-		s.bars.scheduled = 0
-		s.scheduleBars()
-		return nil
+	if market.StampOf(s.now) >= s.bars.deadline { // or else a later interval has begun, or the clock was set back
+		if err := s.closeBars(s.bars.deadline, false); err != nil {
+			return err
+		}
 	}
-	return s.closeBars(s.bars.end)
+	s.bars.scheduled = 0
+	s.scheduleBars()
+	return nil
 }

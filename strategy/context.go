@@ -373,7 +373,7 @@ func (c *Context) At(key string, at time.Time) {
 // Stop cancels the timer with the given key.
 func (c *Context) Stop(key string) {
 	if c.valid() {
-		c.s.self.Cancel(timerKey(key))
+		c.s.stopTimer(key)
 	}
 }
 

@@ -89,9 +89,9 @@ func (r *root) setQuote(incarnation uint32, m *Message) {
 }
 
 // setBar identifies a bar by its end, because a built bar has no feed position of its own. The
-// position only separates rows of a file that have the same time.
-func (r *root) setBar(incarnation uint32, place uint16, b *feeds.Bar) {
-	r.setData(incarnation, 0, 'R', uint32(b.Seq), uint64(b.End), place-1)
+// position only separates rows of a file that have the same time. length is a barBuilder.id.
+func (r *root) setBar(incarnation uint32, length uint8, place uint16, b *feeds.Bar) {
+	r.setData(incarnation, length, 'R', uint32(b.Seq), uint64(b.End), place-1)
 }
 
 // stateRoot identifies a feed state change. Several can occur at one feed position, so it hashes

@@ -48,6 +48,7 @@ var handlers = []method{
 	{"OnBook", reflect.TypeFor[BookHandler]()},
 	{"OnTrade", reflect.TypeFor[TradeHandler]()},
 	{"OnBar", reflect.TypeFor[BarHandler]()},
+	{"OnBars", reflect.TypeFor[BarsHandler]()},
 	{"OnFeedState", reflect.TypeFor[FeedStateHandler]()},
 	{"OnTradingStatus", reflect.TypeFor[TradingStatusHandler]()},
 	{"OnFill", reflect.TypeFor[FillHandler]()},

@@ -41,8 +41,8 @@ func (s *shell) stream(m *Message) int {
 func (s *shell) onGap(m Message) error {
 	s.gapped[m.key()] = true
 	s.scheduleResend(resendDelay)
-	if s.barHandler != nil && !m.book {
-		s.bars.setState(m.place, feeds.Suspect, false, market.StampOf(s.now))
+	if s.bars.wanted && !m.book {
+		s.bars.health.setState(m.place, feeds.Suspect, false, market.StampOf(s.now))
 		s.log.Warn("strategy mailbox overflowed; bars are partial or missing", "instrument", s.instrumentOf(m.place))
 	}
 	h, ok := s.user.(FeedStateHandler)

@@ -87,7 +87,7 @@ func (s *shell) onTrade(m *Message) error {
 	if !s.cfg.Interest.Wants(feeds.Trades, t.Instrument) {
 		return nil
 	}
-	if s.barHandler != nil && !s.cfg.MidBars {
+	if s.bars.wanted && !s.cfg.MidBars {
 		if err := s.addToBar(m); err != nil {
 			return err
 		}
@@ -148,12 +148,11 @@ func (s *shell) onState(m Message) error {
 	e := m.payload.(feeds.StateChange)
 	s.recordPos(&m, e.Pos)
 	at := cmp.Or(e.Recv, market.StampOf(s.now))
-	if !s.bars.ofBars {
-		if err := s.closeBars(at); err != nil {
-			return err
-		}
+	if err := s.closeBars(at, false); err != nil {
+		return err
 	}
-	s.bars.setState(m.place, e.State, e.Reset, at)
+	s.scheduleBars()
+	s.bars.health.setState(m.place, e.State, e.Reset, at)
 	h, ok := s.user.(FeedStateHandler)
 	if !ok {
 		return nil

@@ -78,12 +78,16 @@ type Config struct {
 	BarInterval time.Duration
 	// Calendars holds the trading calendar of each instrument that has one. It is not modified.
 	Calendars map[market.Instrument]*calendar.Calendar
+	// Series describes the data of a backtest on history files. It may be nil.
+	Series map[market.Instrument]BarSeries
 	// MidBars builds bars from the mid prices of quotes instead of trades.
 	MidBars bool
 	// Warmup holds past bars, trades and quotes in time order. They are replayed to the strategy
 	// after OnStart, unless its state was restored from a snapshot. Events with a future time are
 	// skipped. The slice is not modified.
 	Warmup []feeds.Event
+	// LongWarmup marks the start of Warmup that is only for [Context.SubscribeBars], earliest first.
+	LongWarmup []LongBars
 	// WarmupUntil, if not zero, is the time at which warm-up ends. Earlier data from the feed only
 	// initialises the strategy; see [Context.WarmingUp].
 	WarmupUntil market.Timestamp
@@ -130,10 +134,10 @@ type shell struct {
 
 	orderState
 
-	barHandler BarHandler // user, or nil if it has no OnBar
-	bars       barBuilder
-	warm       warmup
-	signals    signalState
+	bars     barState
+	sessions sessionTimers
+	warm     warmup
+	signals  signalState
 
 	self          *actors.Context[Message]
 	contexts      [contextRingSize]Context // reused in rotation
@@ -191,8 +195,7 @@ func NewShell(cfg Config, user any, why Why, ready func(evidence string) error) 
 		s.contexts[i].s = s // set only once, because a leaked Context may read it concurrently
 	}
 	s.blotter = newBlotter(State{}, s.factor)
-	s.barHandler, _ = user.(BarHandler)
-	s.bars = barBuilder{interval: cfg.BarInterval, slots: make([]barSlot, len(cfg.Contracts)+1)}
+	s.initBars()
 	if s.cfg.Interest == nil {
 		s.cfg.Interest = &Interest{}
 	}
@@ -227,7 +230,8 @@ func NeedsOf(user any) Needs {
 	_, states := user.(FeedStateHandler)
 	_, statuses := user.(TradingStatusHandler)
 	_, bars := user.(BarHandler)
-	return Needs{Quotes: quotes, Depths: depths, Trades: trades, States: states, Statuses: statuses, Bars: bars}
+	_, steps := user.(BarsHandler)
+	return Needs{Quotes: quotes, Depths: depths, Trades: trades, States: states, Statuses: statuses, Bars: bars || steps}
 }
 
 // Starting schedules the request for the initial State.
@@ -413,6 +417,9 @@ func (s *shell) begin(state State, snapshot []byte) error {
 		return nil
 	})
 	s.starting = false
+	if err == nil {
+		err = s.checkBarLengths()
+	}
 	if err != nil {
 		return err
 	}

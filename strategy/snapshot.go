@@ -84,7 +84,11 @@ func (s *shell) restore(snapshot []byte) (bool, error) {
 	}
 	s.setLabels(s.labels)
 	defer s.setLabels(noLabels)
-	if err := s.user.(RestoreHandler).Restore(snapshot); err != nil {
+	state, err := s.restoreHistory(snapshot)
+	if err == nil {
+		err = s.user.(RestoreHandler).Restore(state)
+	}
+	if err != nil {
 		s.cfg.Memory.Refuse("refused")
 		return false, fmt.Errorf("restoring a strategy snapshot of %d bytes: %w", len(snapshot), err)
 	}
@@ -124,7 +128,7 @@ func (s *shell) saveSnapshot() error {
 		}
 		return nil
 	}
-	s.cfg.Memory.Keep(append([]byte{}, snapshot...))
+	s.cfg.Memory.Keep(s.withHistory(snapshot))
 	if f := s.cfg.Events.Snapshot; f != nil {
 		f(s.cfg.Name, len(snapshot), time.Duration(s.clock()-began))
 	}

@@ -21,7 +21,13 @@ func (s *shell) after(key string, d time.Duration) {
 
 func (s *shell) every(key string, d time.Duration) { s.set(tick{key, s.clock() + int64(d), d}) }
 
+func (s *shell) stopTimer(key string) {
+	s.self.Cancel(timerKey(key))
+	s.sessions.remove(key)
+}
+
 func (s *shell) set(t tick) {
+	s.sessions.remove(t.key)
 	s.self.After(timerKey(t.key), time.Duration(t.due-s.clock()), Message{kind: gotTimer, payload: t})
 }
 

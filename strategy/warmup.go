@@ -34,8 +34,13 @@ type warmup struct {
 	active    bool                         // the data being handled is from the past
 	early     bool                         // the clock has not reached Config.WarmupUntil
 	starting  bool                         // the first OnGate has to wait for the replay
+	restored  bool                         // the strategy's state already reflects the events
+	at        market.Timestamp             // the time of the last replayed event
 	untold    []Untold                     // order events to redeliver after the first OnGate
 }
+
+// silent reports whether the data being handled is only for the history.
+func (w *warmup) silent() bool { return w.replaying && w.restored }
 
 // record notes the delivery of a bar.
 func (w *warmup) record(place uint16, end market.Timestamp) {
@@ -52,20 +57,23 @@ func (w *warmup) covers(place uint16, end market.Timestamp) bool {
 type warmupKey struct{}
 
 // beginWarmup prepares the replay. A restored snapshot already reflects the past data, so the
-// strategy does not receive it again.
+// strategy does not receive it again, and the replay only completes the history.
 func (s *shell) beginWarmup(restored bool, untold []Untold) error {
 	w := &s.warm
-	w.starting, w.untold = true, untold
+	w.starting, w.untold, w.restored = true, untold, restored
+	s.beginHistory()
 	if w.early {
 		s.self.After(warmupKey{}, s.cfg.WarmupUntil.Time().Sub(s.now), Message{kind: gotWarmupOver})
 	}
-	if !restored && len(s.cfg.Warmup) > 0 {
+	if len(s.cfg.Warmup) > 0 && (!restored || s.bars.depth > 0) {
 		w.events, w.last = s.cfg.Warmup, make([]market.Timestamp, len(s.instruments)+1)
 		w.places = make(map[market.Instrument]uint16, len(s.instruments))
 		for n, i := range s.instruments {
 			w.places[i] = uint16(n + 1) //nolint:gosec // the number of contracts fits in 16 bits
 		}
-		s.bars.slots[0].since = timeOf(w.events[0])
+		w.at = timeOf(w.events[0])
+		s.bars.health[0].since = w.at
+		s.rewindSessionTimers()
 	}
 	return s.continueWarmup()
 }
@@ -87,7 +95,7 @@ func (s *shell) continueWarmup() error {
 		}
 	}
 	if len(w.events) == 0 {
-		s.bars.slots[0].since = now
+		s.bars.health[0].since = now
 	}
 	untold := w.untold
 	w.starting, w.untold = false, nil
@@ -135,15 +143,32 @@ func (s *shell) replay(until market.Timestamp, limit int) (more bool, err error)
 		}
 		e := w.events[0]
 		w.events = w.events[1:]
+		if err := s.replaySessionTimers(knownAt(e)); err != nil {
+			return false, err
+		}
+		w.at = knownAt(e)
 		if err := s.replayEvent(e); err != nil {
 			return false, err
 		}
 	}
-	err = s.closeBars(until)
-	if w.replaying = false; len(s.bars.open) > 0 {
-		s.scheduleBars()
-	}
+	err = s.endReplay(until)
+	w.replaying = false
+	s.scheduleBars()
+	s.scheduleSessionTimers()
 	return false, err
+}
+
+// endReplay delivers the bars that have ended by until, and the session timers that were due before
+// the strategy started.
+func (s *shell) endReplay(until market.Timestamp) error {
+	started := min(until, s.startTime())
+	if err := s.replaySessionTimers(started); err != nil {
+		return err
+	}
+	if err := s.closeBars(until, true); err != nil {
+		return err
+	}
+	return s.replaySessionTimers(started) // those that the last bars have set
 }
 
 // replayEvent handles e as if the feed had sent it.
@@ -156,26 +181,32 @@ func (s *shell) replayEvent(e feeds.Event) error {
 		}
 		var m Message
 		m.packBar(place, &e)
-		if err := s.onBar(&m); err != nil || s.barHandler != nil {
+		if err := s.onBar(&m); err != nil || s.bars.wanted {
 			return err
 		}
 		at := feeds.Level{Price: e.Close, Qty: max(e.Volume, 1)}
 		return s.replayEvent(feeds.Quote{Instrument: e.Instrument, State: feeds.Live, Bid: at, Ask: at, Last: e.Close, Event: e.End, Recv: e.End})
 	case feeds.Trade:
-		if place := s.warm.places[e.Instrument]; place != 0 {
+		switch place := s.warm.places[e.Instrument]; {
+		case place == 0:
+		case !s.warm.restored:
 			return s.onTrade(new(tradeMessage(gotTrade, place, &e)))
+		case !s.cfg.MidBars:
+			return s.addToBar(new(tradeMessage(gotTrade, place, &e)))
 		}
 	case feeds.Quote:
 		place := s.warm.places[e.Instrument]
 		if place == 0 {
 			return nil
 		}
-		if mid, ok := midOf(&e); ok && s.barHandler != nil && s.cfg.MidBars {
+		if mid, ok := midOf(&e); ok && s.bars.wanted && s.cfg.MidBars {
 			if err := s.addToBar(new(tradeMessage(gotMid, place, &mid))); err != nil {
 				return err
 			}
 		}
-		return s.onQuote(&Message{kind: gotQuote, place: place, quote: e})
+		if !s.warm.restored {
+			return s.onQuote(&Message{kind: gotQuote, place: place, quote: e})
+		}
 	}
 	return nil
 }
@@ -195,6 +226,14 @@ func precedes(e feeds.Event, until market.Timestamp) bool {
 		return b.End <= until
 	}
 	return timeOf(e) < until
+}
+
+// knownAt returns the time at which e is delivered.
+func knownAt(e feeds.Event) market.Timestamp {
+	if b, ok := e.(feeds.Bar); ok {
+		return b.End
+	}
+	return timeOf(e)
 }
 
 // timeOf returns the time at which the data of e begins.

@@ -79,6 +79,7 @@ func (n *Node) startStrategy(b *supervision.StartContext, p nodeplan.StrategyPla
 		MinOrderValue: n.minOrderValue(&p), Signals: endpoint,
 
 		BarInterval: p.Bars.Interval, MidBars: p.Bars.Mid, Warmup: p.Bars.Warmup, WarmupUntil: p.Bars.WarmupUntil,
+		Series: p.Bars.Series, LongWarmup: p.Bars.LongWarmup,
 	}
 	cfg.Calendars = p.Calendars
 	cfg.Ear = acker{n.backlogs[p.Name], b.Fence().Check}

@@ -21,7 +21,9 @@ import (
 type Bars struct {
 	Interval    time.Duration
 	Mid         bool
+	Series      map[market.Instrument]strategy.BarSeries
 	Warmup      []feeds.Event
+	LongWarmup  []strategy.LongBars
 	WarmupUntil market.Timestamp
 
 	chosen time.Duration // the interval that the user set
@@ -110,7 +112,7 @@ func (s *StrategyPlan) SetBars(ctx context.Context, o BarOptions) error {
 	}
 	var data contents
 	if o.Data != nil {
-		data = s.contentsOf(o.Data)
+		data, b.Series = s.contentsOf(o.Data), s.seriesOf(o.Data)
 		b.Mid = b.Mid || needs.Bars && data == contents{quotes: true}
 	}
 	b.Interval = b.chosen

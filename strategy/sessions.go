@@ -1,0 +1,217 @@
+package strategy
+
+import (
+	"slices"
+	"time"
+
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/market/calendar"
+)
+
+// Calendar returns the trading calendar of i. It is nil if i has none, and then describes days in
+// UTC without a break.
+func (c *Context) Calendar(i market.Instrument) *calendar.Calendar { return c.s.cfg.Calendars[i] }
+
+// AtOpen schedules an OnTimer call at the open of every session plus offset, until the timer is
+// stopped or its key is reused. The offset must be less than a day, and is negative for a time
+// before the open. The call follows any bars that end at the same time. Warm-up includes these calls,
+// in sequence with its data.
+//
+// The sessions are those of the given instruments, by default all of the strategy's. The strategy
+// exits with an error if their calendars differ.
+func (c *Context) AtOpen(key string, offset time.Duration, of ...market.Instrument) {
+	if c.valid() {
+		c.s.setSessionTimer(sessionRule{key: key, offset: offset}, of)
+	}
+}
+
+// AtClose is like [Context.AtOpen] for the close, which is earlier on a half day.
+//
+// If the strategy starts between the timer's time and the close, OnTimer is called at once, so that a
+// restart does not leave a position open overnight. Orders that an earlier call placed for that
+// session are not repeated. Accounts that do not persist decisions get no such late call.
+func (c *Context) AtClose(key string, offset time.Duration, of ...market.Instrument) {
+	if c.valid() {
+		c.s.setSessionTimer(sessionRule{key: key, offset: offset, atClose: true}, of)
+	}
+}
+
+// sessionRule is what AtOpen or AtClose asked for.
+type sessionRule struct {
+	key      string
+	offset   time.Duration
+	atClose  bool
+	calendar *calendar.Calendar
+}
+
+// sessionTimer is the next occurrence of a rule.
+type sessionTimer struct {
+	sessionRule
+	session calendar.Session
+	due     market.Timestamp
+}
+
+// in returns the occurrence of r in the first session that closes after t.
+func (r sessionRule) in(t time.Time) sessionTimer {
+	session := r.calendar.Next(t)
+	edge := session.Open
+	if r.atClose {
+		edge = session.Close
+	}
+	return sessionTimer{r, session, market.StampOf(edge.Add(r.offset))}
+}
+
+func (t *sessionTimer) following() sessionTimer { return t.in(t.session.Close) }
+
+// sessionTimers holds a strategy's session timers, in the order in which they were set.
+type sessionTimers []sessionTimer
+
+func (ts *sessionTimers) remove(key string) {
+	if len(*ts) > 0 {
+		*ts = slices.DeleteFunc(*ts, func(t sessionTimer) bool { return t.key == key })
+	}
+}
+
+// earliest returns the first timer that is due before the given time and is not skipped, or nil.
+func (ts sessionTimers) earliest(before market.Timestamp, skip func(*sessionTimer) bool) (first *sessionTimer) {
+	for n := range ts {
+		if t := &ts[n]; t.due < before && (skip == nil || !skip(t)) {
+			first, before = t, t.due
+		}
+	}
+	return first
+}
+
+func (s *shell) setSessionTimer(r sessionRule, of []market.Instrument) {
+	if r.offset.Abs() >= time.Duration(day) {
+		s.fail("session timer %q has an offset of %v, want less than a day", r.key, r.offset)
+		return
+	}
+	if len(of) == 0 {
+		of = s.instruments
+	}
+	for n, i := range of {
+		switch _, mine := s.places[i]; {
+		case !mine:
+			s.fail("session timer %q: the strategy is not configured for %s", r.key, i)
+		case n == 0:
+			r.calendar = s.cfg.Calendars[i]
+		case s.cfg.Calendars[i].String() != r.calendar.String():
+			s.fail("session timer %q: %s and %s have different calendars; pass one instrument to AtOpen or AtClose", r.key, of[0], i)
+		}
+	}
+	if s.fault != nil || slices.ContainsFunc(s.sessions, func(t sessionTimer) bool { return t.sessionRule == r }) {
+		return
+	}
+	if r.calendar == nil && s.starting {
+		s.log.Warn("session timer has no calendar, so sessions open and close at midnight UTC; set --calendar or instruments[].calendar", "key", r.key)
+	}
+	from := market.StampOf(s.now)
+	switch {
+	case s.warm.replaying:
+		from = s.warm.at + 1
+	case !s.starting:
+		from++ // or else a timer that sets itself would never stop firing
+	}
+	s.stopTimer(r.key)
+	s.sessions = append(s.sessions, s.firstOccurrence(r, from))
+	s.scheduleSessionTimers()
+}
+
+// firstOccurrence returns the first occurrence of r that is not before from, or that the start missed.
+func (s *shell) firstOccurrence(r sessionRule, from market.Timestamp) sessionTimer {
+	t := r.in((from - 1).Time().Add(-max(r.offset, 0)))
+	for t.due < from && (!s.starting || !s.missedAtStart(&t)) {
+		t = t.following()
+	}
+	return t
+}
+
+// startTime returns the time of OnStart.
+func (s *shell) startTime() market.Timestamp {
+	if s.starting {
+		return market.StampOf(s.now)
+	}
+	return market.StampOf(s.now) - market.Timestamp(s.instant-s.readyAt)
+}
+
+// missedAtStart reports whether the strategy started between t and the close that t precedes.
+func (s *shell) missedAtStart(t *sessionTimer) bool {
+	started := s.startTime()
+	return t.atClose && !s.cfg.Horizon && t.due <= started && started < market.StampOf(t.session.Close)
+}
+
+type sessionsKey struct{}
+
+// scheduleSessionTimers sets the timer for the earliest one. Like the close of a bar, it waits behind
+// the market data.
+func (s *shell) scheduleSessionTimers() {
+	if t := s.sessions.earliest(never, nil); t != nil && !s.warm.replaying {
+		s.self.After(sessionsKey{}, s.afterFeedBars(t.due).Time().Sub(s.now), Message{kind: gotBarTimer})
+	}
+}
+
+// fireSessionTimers delivers the timers that are due.
+func (s *shell) fireSessionTimers() error {
+	now := market.StampOf(s.now)
+	for {
+		t := s.sessions.earliest(never, nil)
+		if t == nil || s.afterFeedBars(t.due) > now {
+			s.scheduleSessionTimers()
+			return nil
+		}
+		missed := 0
+		for next := t.following(); next.due < now; next = t.following() {
+			*t, missed = next, missed+1
+		}
+		if err := s.fireSessionTimer(*t, missed); err != nil {
+			return err
+		}
+	}
+}
+
+// rewindSessionTimers moves the timers of OnStart back to the start of the warm-up data.
+func (s *shell) rewindSessionTimers() {
+	for n, t := range s.sessions {
+		if past := s.firstOccurrence(t.sessionRule, s.warm.at); past.due < t.due && !s.warm.restored {
+			s.sessions[n] = past
+		}
+	}
+}
+
+// replaySessionTimers delivers the timers that are due before the given time as warm-up.
+func (s *shell) replaySessionTimers(before market.Timestamp) error {
+	for !s.warm.restored {
+		t := s.sessions.earliest(before, s.missedAtStart)
+		if t == nil {
+			break
+		}
+		s.warm.at = max(s.warm.at, t.due)
+		if err := s.fireSessionTimer(*t, 0); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// fireSessionTimer delivers the bars that have ended, and then t unless their handlers have stopped it.
+// The idempotency key depends only on the key and the time, so it is the same after any restart.
+func (s *shell) fireSessionTimer(t sessionTimer, missed int) error {
+	if err := s.closeBars(t.due, true); err != nil {
+		return err
+	}
+	n := slices.Index(s.sessions, t)
+	if n < 0 {
+		return nil
+	}
+	s.sessions[n] = t.following()
+	h, ok := s.user.(TimerHandler)
+	if !ok {
+		return nil
+	}
+	wasWarm, until := s.warm.active, s.cfg.WarmupUntil
+	s.warm.active = wasWarm || until != 0 && (t.due < until || t.due == until && t.atClose)
+	defer func() { s.warm.active = wasWarm }()
+	told := Timer{Key: t.key, Due: s.instant + int64(t.due-market.StampOf(s.now)), Missed: missed}
+	return s.handle(momentRoot(0, ofTimer, t.key, int64(t.due)), func(c *Context) error { return h.OnTimer(c, told) })
+}
