@@ -212,6 +212,6 @@ func (s *shell) fireSessionTimer(t sessionTimer, missed int) error {
 	wasWarm, until := s.warm.active, s.cfg.WarmupUntil
 	s.warm.active = wasWarm || until != 0 && (t.due < until || t.due == until && t.atClose)
 	defer func() { s.warm.active = wasWarm }()
-	told := Timer{Key: t.key, Due: s.instant + int64(t.due-market.StampOf(s.now)), Missed: missed}
+	told := Timer{Key: t.key, Due: s.instant + int64(t.due-market.StampOf(s.now)), Missed: missed, Session: t.session}
 	return s.handle(momentRoot(0, ofTimer, t.key, int64(t.due)), func(c *Context) error { return h.OnTimer(c, told) })
 }

@@ -9,7 +9,8 @@
 //     [Limit]. [StopLoss] and [TakeProfit] make an order the entry of a [Bracket].
 //   - State: [Context.Position], [Context.Working] and [Context.Quote]. [Per] holds the strategy's
 //     own state for each instrument.
-//   - Timers: [Context.After], [Context.Every] and [Context.At].
+//   - Timers: [Context.After], [Context.Every], [Context.At], [Context.AtOpen] and [Context.AtClose].
+//   - Several instruments or bar lengths: [BarsHandler], [Context.History] and [Context.SubscribeBars].
 //
 // Pass the strategy's constructor to failshut.Strategy, and the result to failshut.Main. See
 // docs/guides/strategies.md for a guide and package strategytest for testing.
@@ -40,7 +41,7 @@
 //
 // The node and package strategytest use the following names. A strategy does not need them.
 //   - The strategy's actor: [NewShell], [Config], [Events], [Box], [Lane], [Options], [Needs],
-//     [PolicyOf], [Message] and its constructors, [State] and [Untold].
+//     [PolicyOf], [Message] and its constructors, [State], [Untold], [BarSeries] and [LongBars].
 //   - Its connections to the node: [OrderRouter], [EventAcker], [Route], [Routing], [SignalRouter],
 //     [World], [Memory], [Inlet], [Books], [Interest] and [Meters].
 //   - Test runs: [Trials], [Trial], [Step], [Recording], [Loss], [Outcome], [Ordered] and [Doubts].
@@ -51,6 +52,7 @@ import (
 
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/market/calendar"
 	"github.com/failshut/failshut/risk"
 )
 
@@ -186,6 +188,8 @@ type Timer struct {
 	Key    string
 	Due    int64 // scheduled time, on the clock of Context.Instant
 	Missed int
+	// Session is the session that a timer of [Context.AtOpen] or [Context.AtClose] belongs to.
+	Session calendar.Session
 }
 
 // Gate is the trading mode, such as OPEN or REDUCE_ONLY, that the pre-trade risk checks apply to a
@@ -247,7 +251,7 @@ type OrderHandler interface {
 	OnOrder(c *Context, e OrderEvent) error
 }
 
-// TimerHandler receives the timers set by Context.After, Context.Every and Context.At.
+// TimerHandler receives the timers set by Context.After, Every, At, AtOpen and AtClose.
 type TimerHandler interface {
 	OnTimer(c *Context, t Timer) error
 }
