@@ -76,6 +76,9 @@ func (c *cursor) span() (start, end int64) {
 	if c.length < 0 {
 		c.pass.note(noteBadEnd, c.line)
 	}
+	if start, end, ok := c.sessionSpan(); ok {
+		return start, end
+	}
 	start, end = c.file.span(&c.record)
 	if c.file.interval >= day && !c.file.endStamped {
 		// Without a zone, only the next bar shows that the clocks went back and this one was longer.

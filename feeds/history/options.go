@@ -44,6 +44,9 @@ type Options struct {
 	// (--bad-rows): [SkipBadRows], or [RepairBadRows], which skips the rows that it cannot repair.
 	// By default such a row is an error.
 	BadRows string
+	// Calendars makes each daily bar span its symbol's session, unless the file gives the bar's end
+	// time (--calendar). It may be nil.
+	Calendars Calendars
 	// Format is the name of the files' format in Formats (--format). It must not be a recording.
 	Format string
 	// Formats holds the formats that can be read. If it is nil, they are the built-in ones.

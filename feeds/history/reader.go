@@ -110,7 +110,7 @@ func (r *Reader) step() error {
 			return err
 		}
 	}
-	for len(r.waiting) > 0 && (len(r.open) == 0 || r.files[r.waiting[0]].first <= int64(r.open[0].Time)) {
+	for len(r.waiting) > 0 && (len(r.open) == 0 || r.files[r.waiting[0]].earliest() <= int64(r.open[0].Time)) {
 		if err := r.start(r.waiting[0]); err != nil {
 			return err
 		}

@@ -115,6 +115,9 @@ type Result struct {
 	Notices    []string // assumptions of this run; those of the data are in Data.Notices
 	Warnings   []string // sentences about data that a strategy did not receive
 
+	OutsideSessions int64  // of Rows, those of history files that their calendar has no session for
+	firstOutside    string // describes the first of them
+
 	steps int // of the actor system while the data played
 }
 
@@ -128,7 +131,7 @@ type Trip struct {
 
 // Run surveys the data and runs one backtest. Settings.Progress covers only the run.
 func Run(ctx context.Context, cfg Config) (Result, error) {
-	data, err := Survey(ctx, cfg.Source, nil)
+	data, err := Survey(ctx, cfg.WithCalendars(cfg.Config), nil)
 	if err != nil {
 		return Result{}, err
 	}

@@ -286,5 +286,6 @@ func (l *Live) Close(ctx context.Context) (Result, error) {
 		r.result.Open, r.result.Unfilled = l.open, l.unfilled
 	}
 	r.result.End, r.result.Rows = r.now(), l.packets.Load()
+	r.result.warnOfSessions(r.plan)
 	return r.result, nil
 }

@@ -53,10 +53,15 @@ func (d *Data) run(ctx context.Context, s Settings) (Result, error) {
 	if r.result.Deaf, err = d.deaf(r.plan); err != nil {
 		return Result{}, err
 	}
+	play := d.runHistory
 	if d.Report != nil {
-		return d.runRecording(ctx, r)
+		play = d.runRecording
 	}
-	return d.runHistory(ctx, r)
+	result, err := play(ctx, r)
+	if err == nil {
+		result.warnOfSessions(r.plan)
+	}
+	return result, err
 }
 
 func (d *Data) planFor(s *Settings) (*nodeplan.Plan, error) {

@@ -57,6 +57,9 @@ func Survey(ctx context.Context, src Source, progress func(rows int64)) (d *Data
 			return nil, err
 		}
 	}
+	if src.Calendar != nil {
+		src.Reader.Calendars = oneCalendar{src.Calendar}
+	}
 	d = &Data{source: src, Zone: cmp.Or(src.Reader.Timezone, time.UTC)}
 	if src.Format == "" {
 		err = d.surveyHistory(ctx, progress)
@@ -65,6 +68,9 @@ func Survey(ctx context.Context, src Source, progress func(rows int64)) (d *Data
 	}
 	if err != nil {
 		return nil, err
+	}
+	if src.Calendar != nil {
+		d.Zone = cmp.Or(src.Reader.Timezone, src.Calendar.Location())
 	}
 	if d.Contracts, err = selectSymbols(d.Contracts, src.Symbols); err != nil {
 		return nil, err

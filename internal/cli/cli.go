@@ -208,7 +208,7 @@ func (c *cli) commands() []*cobra.Command {
 		c.statusCommand(), c.gateCommand(), c.tripCommand(), c.resetCommand(), c.limitsCommand(), c.treeCommand(),
 		c.ordersCommand(), c.traceCommand(), c.positionsCommand(), c.accountCommand(), c.nodeCommand(), c.sessionCommand(), c.sloCommand(), c.auditCommand(),
 		c.backupCommand(), c.restoreCommand(), c.journalCommand(), c.configCommand(), c.doctorCommand(), c.newCommand(), c.versionCommand(),
-		c.strategyCommand(), c.flattenCommand(), c.notifyCommand(), c.certCommand(), c.tokenCommand(),
+		c.strategyCommand(), c.flattenCommand(), c.notifyCommand(), c.certCommand(), c.tokenCommand(), c.calendarCommand(),
 	}
 }
 

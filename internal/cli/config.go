@@ -100,6 +100,7 @@ func (c *cli) checkConfig(ctx context.Context, f *config.File) {
 	switch {
 	case len(f.Mistakes) > 0:
 	case f.Kind == config.KindNode:
+		f.WarnOfCalendars(c.now())
 		daemon.Check(ctx, f, c.defs, dataDir("", f.Name, f))
 		if len(f.Mistakes) == 0 { // only a warning: backtests and --venue do not need that exchange
 			_, err := daemon.BuiltinExchange(f)

@@ -100,3 +100,18 @@ func identity(c *calendar.Calendar) string {
 	}
 	return fmt.Sprintf("file %x", sum.Sum(nil)[:8])
 }
+
+// WarnOfCalendars adds a warning for each calendar that does not know the holidays at now.
+func (f *File) WarnOfCalendars(now time.Time) {
+	seen := map[*calendar.Calendar]bool{}
+	for i, l := range f.Node.Instruments {
+		if text := l.Sessions.Warning(now, now); text != "" && !seen[l.Sessions] {
+			d, key := &decoder{lines: f.source.lines}, fmt.Sprintf("instruments[%d].calendar", i)
+			d.warn(f.source.at(key), key, text, CalendarRemedy)
+			f.Warnings, seen[l.Sessions] = append(f.Warnings, d.warnings...), true
+		}
+	}
+}
+
+// CalendarRemedy says what to do about a calendar that does not know the current holidays.
+const CalendarRemedy = "upgrade Failshut, or use a calendar file with the current holidays"

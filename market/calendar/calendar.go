@@ -74,6 +74,21 @@ func (c *Calendar) On(year int, month time.Month, day int) (Session, bool) {
 	return Session{}, false
 }
 
+// DayStart returns the instant that separates a trading date from the one before: midnight in the
+// calendar's location, unless that is in a session. An overnight session belongs to its date whole.
+func (c *Calendar) DayStart(year int, month time.Month, day int) time.Time {
+	date := civil(year, month, day)
+	midnight := clock(date, 0, c.Location())
+	switch s, open := c.At(midnight); {
+	case !open:
+		return midnight
+	case s.Date.Before(date):
+		return s.Close
+	default:
+		return s.Open
+	}
+}
+
 // At returns the session with Open <= t < Close, or false if there is none.
 func (c *Calendar) At(t time.Time) (Session, bool) {
 	if s := c.Next(t); !s.Open.After(t) {
@@ -133,11 +148,7 @@ func (c *Calendar) Warning(from, until time.Time) string {
 	if c.last.IsZero() {
 		return ""
 	}
-	start, end := clock(c.first, 0, c.loc), clock(c.last, 24*time.Hour, c.loc)
-	if s := c.session(dayOf(c.first)); !s.Close.IsZero() && s.Open.Before(start) {
-		start = s.Open
-	}
-	if !from.Before(start) && until.Before(end) {
+	if !from.Before(c.DayStart(c.first.Date())) && until.Before(c.DayStart(c.last.AddDate(0, 0, 1).Date())) {
 		return ""
 	}
 	return fmt.Sprintf("calendar %s is known only from %s to %s; on other dates it follows its regular rules "+

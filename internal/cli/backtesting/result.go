@@ -32,6 +32,7 @@ type result struct {
 	Failures []backtest.StrategyFailure `json:"failures"`
 	Warnings []string                   `json:"warnings"`
 	Notices  []string                   `json:"notices"`
+	Outside  int64                      `json:"rows_outside_sessions"`
 	Data     dataSummary                `json:"data"`
 	Costs    costs                      `json:"costs"`
 
@@ -98,6 +99,7 @@ func newResult(j *job, params, currency string, run backtest.Result, figures per
 		Costs:     costsOf(&s),
 		contracts: contracts, curves: figures.Curves, days: figures.Days, Breakdown: figures.Breakdown,
 	}
+	r.Outside = run.OutsideSessions
 	if s.Config != nil && currency != "" {
 		r.Currency = &currency
 	}

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/failshut/failshut/feeds/history"
 	"github.com/failshut/failshut/internal/config"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/market/calendar"
@@ -82,4 +83,42 @@ func (p *Plan) CalendarWarnings(from, until time.Time) (out []string) {
 		}
 	}
 	return out
+}
+
+type symbolAt struct {
+	venue  market.Venue // empty for any
+	symbol market.Symbol
+}
+
+// bySymbol implements history.Calendars.
+type bySymbol map[symbolAt]*calendar.Calendar
+
+// Calendar returns the calendar of a symbol, or nil.
+func (m bySymbol) Calendar(v market.Venue, s market.Symbol) *calendar.Calendar {
+	return m[symbolAt{v, s}]
+}
+
+func (m bySymbol) add(v market.Venue, s market.Symbol, c *calendar.Calendar) {
+	m[symbolAt{v, s}], m[symbolAt{"", s}] = c, c
+}
+
+// ListedCalendars returns the calendars of n's instruments, for reading their price files.
+func ListedCalendars(n *config.Node) history.Calendars {
+	m := bySymbol{}
+	for _, l := range n.Instruments {
+		m.add(l.Venue, l.Symbol, l.Sessions)
+	}
+	return m
+}
+
+// withCalendars returns o with the calendars of the strategy's instruments.
+func (s *StrategyPlan) withCalendars(o history.Options) history.Options {
+	if s.Calendars != nil {
+		m := bySymbol{}
+		for _, c := range s.Contracts {
+			m.add(c.Instrument.Venue(), c.Instrument.Symbol(), s.Calendars[c.Instrument])
+		}
+		o.Calendars = m
+	}
+	return o
 }

@@ -63,6 +63,7 @@ func Run(ctx context.Context, o Options) Report {
 		checks = append(checks, listeners(o.Node, o.Dir)...)
 		checks = append(checks, multicast(o.Node)...)
 		checks = append(checks, certificates(o)...)
+		checks = append(checks, calendars(o)...)
 		checks = append(checks, firstOpen(o.Node))
 		checks = append(checks, standbys(ctx, o.Node, o.Dir)...)
 	}

@@ -1,0 +1,61 @@
+package history
+
+import (
+	"time"
+
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/market/calendar"
+)
+
+// Calendars provides the trading sessions of symbols.
+type Calendars interface {
+	// Calendar returns nil for a symbol without a calendar. venue is empty unless the file has one.
+	Calendar(venue market.Venue, symbol market.Symbol) *calendar.Calendar
+}
+
+// sessionSpan returns the open and close of the session of a daily bar, or false if its symbol has
+// no calendar. A bar on a date without a session gets the part of that date when the market is closed.
+func (c *cursor) sessionSpan() (start, end int64, ok bool) {
+	f := c.file
+	if f.options.Calendars == nil || f.interval != day {
+		return 0, 0, false
+	}
+	sessions := f.options.Calendars.Calendar(f.venue, c.pass.symbols[c.symbol].name)
+	if sessions == nil {
+		return 0, 0, false
+	}
+	y, m, d := c.tradingDate(sessions).Date()
+	if s, open := sessions.On(y, m, d); open {
+		return s.Open.UnixNano(), s.Close.UnixNano(), true
+	}
+	start, end = sessions.DayStart(y, m, d).UnixNano(), sessions.DayStart(y, m, d+1).UnixNano()
+	return start, end, start < end
+}
+
+// tradingDate returns a time whose date is that of the current bar's session. Midnight stands for
+// the date as written, in whichever zone. Other times are instants.
+func (c *cursor) tradingDate(sessions *calendar.Calendar) time.Time {
+	t := timeAt(c.stamp, c.offset)
+	h, m, s := t.Clock()
+	if c.file.endStamped && !c.file.dateOnly {
+		t = t.Add(-1)
+	}
+	if h+m+s == 0 || h == 23 && m == 59 {
+		return t
+	}
+	if session, open := sessions.At(t); open {
+		return session.Date
+	}
+	if c.file.naive { // a local time, although it was read as UTC
+		return t
+	}
+	return t.In(sessions.Location())
+}
+
+// earliest returns a time that the file's first row does not precede.
+func (f *file) earliest() int64 {
+	if f.options.Calendars != nil {
+		return f.first - 2*day // a session can close before the time in its row
+	}
+	return f.first
+}

@@ -1,0 +1,58 @@
+package backtest
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/failshut/failshut/feeds/history"
+	"github.com/failshut/failshut/internal/config"
+	"github.com/failshut/failshut/internal/config/nodeplan"
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/market/calendar"
+)
+
+// oneCalendar is the calendar of every symbol.
+type oneCalendar struct{ sessions *calendar.Calendar }
+
+// Calendar implements history.Calendars.
+func (c oneCalendar) Calendar(market.Venue, market.Symbol) *calendar.Calendar { return c.sessions }
+
+// WithCalendars returns s with the calendars of a node config file, which may be nil, unless
+// s.Calendar is set. If all instruments share a calendar, it becomes s.Calendar.
+func (s Source) WithCalendars(f *config.File) Source {
+	if s.Calendar != nil || f == nil {
+		return s
+	}
+	if all := f.Node.Calendars(func(config.Listing) bool { return true }); len(all) == 1 {
+		s.Calendar = all[0]
+	} else {
+		s.Reader.Calendars = nodeplan.ListedCalendars(f.Node)
+	}
+	return s
+}
+
+// countOutside counts a row that is not in any session. A trade at the close is in its session.
+func (r *Result) countOutside(sessions *calendar.Calendar, row *history.Row) {
+	from, to := row.Time-1, row.Time+1
+	if row.Kind == history.Bars {
+		from, to = row.Start, row.Time
+	}
+	if market.StampOf(sessions.Next(from.Time()).Open) < to {
+		return
+	}
+	if r.OutsideSessions++; r.OutsideSessions == 1 {
+		r.firstOutside = fmt.Sprintf("%s at %s, calendar %s", row.Symbol,
+			startOf(row).Time().In(sessions.Location()).Format("2006-01-02 15:04 MST"), sessions)
+	}
+}
+
+// warnOfSessions adds warnings about data that the calendars of plan do not cover.
+func (r *Result) warnOfSessions(plan *nodeplan.Plan) {
+	if r.OutsideSessions > 0 {
+		r.Warnings = append(r.Warnings, fmt.Sprintf("Rows outside trading sessions: %d of %d (the first is %s). Orders can fill "+
+			"in them. Check --timezone, --bar-time and the calendar, or remove the rows.", r.OutsideSessions, r.Rows, r.firstOutside))
+	}
+	for _, text := range plan.CalendarWarnings(r.Start.Time(), r.End.Time().Add(-time.Nanosecond)) {
+		r.Warnings = append(r.Warnings, "The "+text+".")
+	}
+}
