@@ -23,6 +23,7 @@ type cursor struct {
 	ahead    record // read early, to see a change of the clocks
 	aheadErr error
 	peeked   bool
+	extended bool // the file has had a bar outside its calendar's sessions
 }
 
 func (c *cursor) before(o *cursor) bool { //nolint:unused // minHeap calls it

@@ -13,16 +13,20 @@ type Calendars interface {
 	Calendar(venue market.Venue, symbol market.Symbol) *calendar.Calendar
 }
 
-// sessionSpan returns the open and close of the session of a daily bar, or false if its symbol has
-// no calendar. A bar on a date without a session gets the part of that date when the market is closed.
+// sessionSpan returns the start and end of a bar of at most a day, or false if its symbol has no
+// calendar. A daily bar spans its session or, if its date has none, that date.
 func (c *cursor) sessionSpan() (start, end int64, ok bool) {
 	f := c.file
-	if f.options.Calendars == nil || f.interval != day {
+	if f.options.Calendars == nil || f.interval > day {
 		return 0, 0, false
 	}
 	sessions := f.options.Calendars.Calendar(f.venue, c.pass.symbols[c.symbol].name)
 	if sessions == nil {
 		return 0, 0, false
+	}
+	if f.interval < day {
+		start, end = f.span(&c.record)
+		return start, c.endAtClose(sessions, start, end), true
 	}
 	y, m, d := c.tradingDate(sessions).Date()
 	if s, open := sessions.On(y, m, d); open {
@@ -30,6 +34,17 @@ func (c *cursor) sessionSpan() (start, end int64, ok bool) {
 	}
 	start, end = sessions.DayStart(y, m, d).UnixNano(), sessions.DayStart(y, m, d+1).UnixNano()
 	return start, end, start < end
+}
+
+// endAtClose shortens a bar that the close interrupts, such as an hourly one from 15:30 in New York,
+// unless the file has had bars outside sessions.
+func (c *cursor) endAtClose(sessions *calendar.Calendar, start, end int64) int64 {
+	s := sessions.Next(time.Unix(0, start))
+	c.extended = c.extended || end <= s.Open.UnixNano()
+	if closing := s.Close.UnixNano(); closing < end && !c.extended && !c.file.endStamped && sessions.Next(s.Close).Open.UnixNano() >= end {
+		return closing
+	}
+	return end
 }
 
 // tradingDate returns a time whose date is that of the current bar's session. Midnight stands for

@@ -204,7 +204,7 @@ func (h *historyChannel) take() (*history.Row, *series, feeds.Pos) {
 		}
 		result.End = row.Time
 		if all := h.run.plan.Calendars; all != nil {
-			result.countOutside(all[h.series[row.Series].instrument], row)
+			result.countOutside(all, h.series[row.Series].instrument, row)
 		}
 	}
 	return row, &h.series[row.Series], feeds.Pos{Epoch: 1, Seq: h.seq}

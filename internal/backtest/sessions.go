@@ -31,8 +31,9 @@ func (s Source) WithCalendars(f *config.File) Source {
 	return s
 }
 
-// countOutside counts a row that is not in any session. A trade at the close is in its session.
-func (r *Result) countOutside(sessions *calendar.Calendar, row *history.Row) {
+// countOutside counts a row of i that is not in any session. A trade at the close is in its session.
+func (r *Result) countOutside(all nodeplan.Calendars, i market.Instrument, row *history.Row) {
+	sessions := all[i]
 	from, to := row.Time-1, row.Time+1
 	if row.Kind == history.Bars {
 		from, to = row.Start, row.Time
@@ -41,7 +42,7 @@ func (r *Result) countOutside(sessions *calendar.Calendar, row *history.Row) {
 		return
 	}
 	if r.OutsideSessions++; r.OutsideSessions == 1 {
-		r.firstOutside = fmt.Sprintf("%s at %s, calendar %s", row.Symbol,
+		r.firstOutside = fmt.Sprintf("%s at %s, calendar %s", i.Symbol(),
 			startOf(row).Time().In(sessions.Location()).Format("2006-01-02 15:04 MST"), sessions)
 	}
 }
@@ -56,3 +57,6 @@ func (r *Result) warnOfSessions(plan *nodeplan.Plan) {
 		r.Warnings = append(r.Warnings, "The "+text+".")
 	}
 }
+
+// Calendar returns the calendar that all symbols share, or nil.
+func (d *Data) Calendar() *calendar.Calendar { return d.source.Calendar }
