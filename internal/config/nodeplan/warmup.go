@@ -22,6 +22,7 @@ func (s *StrategyPlan) readWarmup(ctx context.Context, files []string, o history
 	if len(s.bySymbol()) < len(s.Contracts) {
 		return errors.New("warmup files name no venue, so they cannot be used with one symbol at several venues")
 	}
+	o = s.withCalendars(o)
 	summary, err := history.Inspect(ctx, files, o)
 	if err != nil {
 		return err
