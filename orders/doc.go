@@ -40,7 +40,7 @@
 //     backlog.go, intrusion.go.
 //   - Actors and the venue session: account.go, actor.go, link.go, gateway.go.
 //   - Reconciliation: session.go, reconciler.go, reconstate.go, silence.go, missed.go, lateopen.go,
-//     positioncheck.go, dropcopy.go.
+//     positioncheck.go, balance.go, dropcopy.go.
 //   - Conflicts between orders: makeway.go, selftrade.go, venuerules.go.
 //   - Stops and brackets: bracket.go, bracketstop.go, protective.go, stopguard.go, stoplift.go,
 //     stoprestore.go, stoproom.go, stopswap.go, unprotected.go, losswatch.go.

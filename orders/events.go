@@ -47,6 +47,9 @@ type Events struct {
 	// changes.
 	Positions func(PositionCheck)
 
+	// Balance is called after each comparison of positions whose reply had a Balance.
+	Balance func(BalanceCheck)
+
 	// Adjusted is called once for each adjustment applied. A split produces no Event: listeners
 	// that track positions must reload them with a [Recall] message.
 	Adjusted func(Adjustment)

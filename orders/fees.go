@@ -32,7 +32,11 @@ func (d *Manager) settleFee(r *Report) bool {
 	if r.Type == ExecStatus {
 		px, qty = cmp.Or(r.Avg, r.Price), r.Cum
 	}
-	if !r.HasFee && (d.p.Fees == market.Fees{} || qty <= 0) {
+	fees := d.p.Fees
+	if d.p.FeesOf != nil {
+		fees = d.p.FeesOf(r.Instrument)
+	}
+	if !r.HasFee && (fees == market.Fees{} || qty <= 0) {
 		return false
 	}
 	var c market.Contract
@@ -43,14 +47,31 @@ func (d *Manager) settleFee(r *Report) bool {
 	if f := d.p.Events.FeeIgnored; f != nil && r.HasFee && !known {
 		f(*r)
 	}
-	if !known && r.Type != ExecCorrect && d.p.Fees != (market.Fees{}) { // a correction scales the fill's fee instead
+	if !known && r.Type != ExecCorrect && fees != (market.Fees{}) { // a correction scales the fill's fee instead
 		var err error
-		fee, err = d.p.Fees.On(c, px, qty, r.Maker)
+		fee, err = r.estimateFee(fees, c, px, qty)
 		known = err == nil
+	} else if known && r.NoCommission {
+		all, errAll := r.estimateFee(fees, c, px, qty)
+		byRate, errRate := market.Fees{Maker: fees.Maker, Taker: fees.Taker}.On(c, px, qty, r.Maker)
+		if errAll == nil && errRate == nil {
+			fee = addFee(fee, subFee(all, byRate))
+		}
 	}
-	changed := known != r.HasFee || fee != r.Fee || r.FeeRate != 0 || r.FeeCurrency != ""
-	r.Fee, r.HasFee, r.FeeRate, r.FeeCurrency = fee, known, 0, ""
+	changed := known != r.HasFee || fee != r.Fee || r.FeeRate != 0 || r.FeeCurrency != "" || r.NoCommission
+	r.Fee, r.HasFee, r.FeeRate, r.FeeCurrency, r.NoCommission = fee, known, 0, "", false
 	return changed
+}
+
+// estimateFee returns what a fill of qty at px adds to the fee of its order. The minimum is charged
+// once, and earlier fills count towards it at this fill's price.
+func (r *Report) estimateFee(fees market.Fees, c market.Contract, px market.Price, qty market.Qty) (market.Notional, error) {
+	if fees.Min.IsZero() || r.Cum <= qty {
+		return fees.On(c, px, qty, r.Maker)
+	}
+	total, err := fees.On(c, px, r.Cum, r.Maker)
+	earlier, errEarlier := fees.On(c, px, r.Cum-qty, r.Maker)
+	return subFee(total, earlier), cmp.Or(err, errEarlier)
 }
 
 // reportedFee returns the fee that r states for qty at px. It returns false for a fee in another

@@ -74,6 +74,9 @@ type Report struct {
 	FeeCurrency string // empty means the contract's
 	HasFee      bool
 	Maker       bool // the venue says that the fill added liquidity
+	// NoCommission says that the venue reported only charges other than its commission, and that
+	// FeeRate includes the configured rate. The order manager adds the fee per unit and the minimum.
+	NoCommission bool
 
 	charge *Lot // a fee taken from a holding; see Fill.FeeQty
 }

@@ -91,6 +91,7 @@ type Deps struct {
 	// requires the Contract function, which looks up an instrument's currency and multiplier.
 	Fees     market.Fees
 	Contract func(market.Instrument) (market.Contract, bool)
+	FeesOf   func(market.Instrument) market.Fees // replaces Fees if it is not nil
 
 	// Block enables horizon mode, in which client order IDs are reserved on disk in blocks of this
 	// size (at most 65,536) and orders are sent without waiting for an fsync. With 0, each order

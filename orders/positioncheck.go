@@ -91,6 +91,7 @@ type positionRequest struct {
 	rows     map[market.Instrument]PositionReport
 	moved    map[market.Instrument]qtyRange // own positions that changed since the request
 	vanished []*order                       // orders unknown to the venue at request time; the reply includes their fills
+	balance  *Balance                       // nil unless the reply has one
 	late     bool
 	atLogon  bool
 }
@@ -216,6 +217,9 @@ func (d *Manager) positionReported(r PositionReport) {
 	if q == nil || r.Superseded || r.Total > 0 && !r.Instrument.Valid() {
 		return
 	}
+	if r.Balance != nil {
+		q.balance = r.Balance
+	}
 	if r.Total > 0 {
 		q.rows[r.Instrument] = r
 	}
@@ -228,6 +232,7 @@ func (d *Manager) positionReported(r PositionReport) {
 		return
 	}
 	d.settleVanished(q)
+	d.reportBalance(q) // before the comparison lets the account open
 	d.comparePositions(q)
 	d.confirmByPositions(q)
 	if o := d.m.unexplainedIDs(); o != nil && slices.Contains(q.vanished, o) && d.positions.result.State == PositionsVerified {

@@ -72,7 +72,8 @@ type PositionReport struct {
 	Qty        market.Qty   // negative for a short position
 	Price      market.Price // the venue's valuation price; 0 if it reports none
 	Total      int
-	Superseded bool // it answers a request before the latest one
+	Superseded bool     // it answers a request before the latest one
+	Balance    *Balance // may be nil; one report of the reply is enough
 }
 
 func (PositionReport) inbound() {}

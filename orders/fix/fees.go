@@ -47,7 +47,7 @@ func readFee(m *quickfix.Message, v *orders.Report, rates market.Fees) error {
 		if v.Maker {
 			rate = rates.Maker
 		}
-		sum.FeeRate += rate
+		sum.FeeRate, sum.NoCommission = sum.FeeRate+rate, true
 	}
 	*v = sum
 	return nil
