@@ -17,6 +17,8 @@ type blotter struct {
 	// restored are orders of an earlier incarnation that no goal has adopted, oldest first.
 	restored []Decision
 	refused  map[Decision]bool // UNKNOWN orders whose cancel was rejected
+	// changed holds the instruments that the valuation must read again. It is nil without one.
+	changed map[market.Instrument]bool
 
 	recentOf market.Instrument // of the latest call of position
 	recent   *holding          // held[recentOf]
@@ -77,7 +79,11 @@ func (b *blotter) remove(d Decision) {
 	delete(b.refused, d)
 }
 
+// of returns the holding in i, for the caller to change.
 func (b *blotter) of(i market.Instrument) *holding {
+	if b.changed != nil {
+		b.changed[i] = true
+	}
 	a := b.held[i]
 	if a == nil {
 		a = &holding{factor: b.factor(i)}

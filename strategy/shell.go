@@ -72,6 +72,8 @@ type Config struct {
 	MinOrderValue func(i market.Instrument) market.Notional
 	// Routing describes what the account and its venue support.
 	Routing Routing
+	// Funds is the source of [Context.Equity] and [Context.Cash].
+	Funds Funds
 	// BarInterval is the length of the bars for OnBar. Shorter bars from the feed are merged. If
 	// BarInterval is zero, the feed's bars are delivered unchanged, and bars built from trades have
 	// the length DefaultBarInterval.
@@ -133,6 +135,7 @@ type shell struct {
 	instruments []market.Instrument
 
 	orderState
+	valuation *valuation // nil until the strategy asks for its equity or cash
 
 	bars     barState
 	sessions sessionTimers

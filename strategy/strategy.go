@@ -7,8 +7,8 @@
 //     order.
 //   - Single orders: [Context.Buy], [Context.Sell] and [Context.Cancel], with options such as
 //     [Limit]. [StopLoss] and [TakeProfit] make an order the entry of a [Bracket].
-//   - State: [Context.Position], [Context.Working] and [Context.Quote]. [Per] holds the strategy's
-//     own state for each instrument.
+//   - State: [Context.Position], [Context.Working], [Context.Quote] and [Context.Equity]. [Per] holds
+//     the strategy's own state for each instrument.
 //   - Timers: [Context.After], [Context.Every], [Context.At], [Context.AtOpen] and [Context.AtClose].
 //   - Several instruments or bar lengths: [BarsHandler], [Context.History] and [Context.SubscribeBars].
 //
@@ -43,7 +43,7 @@
 //   - The strategy's actor: [NewShell], [Config], [Events], [Box], [Lane], [Options], [Needs],
 //     [PolicyOf], [Message] and its constructors, [State], [Untold], [BarSeries] and [LongBars].
 //   - Its connections to the node: [OrderRouter], [EventAcker], [Route], [Routing], [SignalRouter],
-//     [World], [Memory], [Inlet], [Books], [Interest] and [Meters].
+//     [World], [Funds], [Capital], [Memory], [Inlet], [Books], [Interest] and [Meters].
 //   - Test runs: [Trials], [Trial], [Step], [Recording], [Loss], [Outcome], [Ordered] and [Doubts].
 package strategy
 

@@ -50,7 +50,9 @@ type Settings struct {
 	// Cash is the starting capital. If it is positive, the venue rejects with ReasonCash any order
 	// that would raise the value of all positions above the equity. Zero allows any borrowing.
 	Cash market.Notional
-	Seed uint64
+	// Equity is the starting capital that strategies see if Cash is zero. The default is 100,000.
+	Equity market.Notional
+	Seed   uint64
 
 	Observer Observer           // may be nil
 	Progress func(done float64) // called every few thousand rows with 0 to 1; may be nil

@@ -132,3 +132,18 @@ func (a *cashAccount) apply(contract int, e *orders.Event) {
 		a.working[e.Order] = o
 	}
 }
+
+// credit adds an amount in a contract's currency, such as a dividend, to the cash of a strategy.
+func (r *runner) credit(name string, contract int, amount market.Notional) (err error) {
+	if to, currency := r.plan.Risk.Controls.Currencies, r.plan.Contracts[contract].Currency; to.Base != "" && currency != to.Base {
+		if amount, err = amount.Share(market.Qty(to.Rates[currency]), market.Unit, false); err != nil {
+			return err
+		}
+	}
+	if a := r.follower.cash; a != nil {
+		if a.cash, err = a.cash.Add(amount); err != nil {
+			return err
+		}
+	}
+	return r.node.Credit(name, amount)
+}

@@ -1,6 +1,7 @@
 package backtest
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -131,6 +132,7 @@ func (r *runner) build(log *slog.Logger, complete func(*memNode)) (err error) {
 	for _, v := range r.plan.Venues {
 		v.Fees = r.settings.Fees(v.Fees)
 	}
+	r.plan.ShareCash(cmp.Or(r.settings.Cash, r.settings.Equity))
 	r.result.Contracts, r.venues = r.plan.Contracts, paperVenues{}
 	r.tally = newTally(&r.result, r.plan.Strategies, r.now)
 	if r.follower, err = newFollower(&r.settings, r.plan, r.now); err != nil {

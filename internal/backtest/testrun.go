@@ -154,6 +154,7 @@ func testPlan(cfg strategy.Trial) (*nodeplan.Plan, error) {
 		return nil, err
 	}
 	s.Bars.Interval = cfg.Bars
+	p.ShareCash(cfg.Cash)
 	if longest := longestBar(cfg.Script); longest > 0 { // as in a backtest on bars
 		p.Risk.Controls.MarketUnpriced = true
 		p.Risk.Controls.MaxAge += longest

@@ -38,7 +38,7 @@ func (f *File) Fingerprint(known Strategies) (map[string]string, error) {
 	}
 	for _, v := range n.Venues {
 		addFingerprints(out, fmt.Sprintf("venues[%s].rate", v.Name), reflect.ValueOf(v.comparedRate()))
-		addFingerprints(out, fmt.Sprintf("venues[%s].fees", v.Name), reflect.ValueOf(v.Fees))
+		addFeeFingerprints(out, v)
 		if v.Calendar != (Calendar{}) { // earlier releases lack the key
 			addFingerprints(out, fmt.Sprintf("venues[%s].calendar", v.Name), reflect.ValueOf(v.Calendar))
 		}
@@ -48,6 +48,9 @@ func (f *File) Fingerprint(known Strategies) (map[string]string, error) {
 			}
 			if len(a.Standby) == 0 {
 				continue
+			}
+			if !a.Cash.IsZero() {
+				addFingerprints(out, fmt.Sprintf("accounts[%s].cash", a.Account), reflect.ValueOf(a.Cash))
 			}
 			addFingerprints(out, FenceKey(a.Account), reflect.ValueOf(v.Fence().String()))
 			if v.Fence() == venues.FenceDeadline {

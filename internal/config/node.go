@@ -168,6 +168,13 @@ type Listing struct {
 	// Most stop orders that the venue lets an account have open in the instrument. A backtest cannot
 	// load it from the venue. If the venue reports fewer, that applies.
 	MaxStops int `yaml:"max_stops" min:"1" opt:""`
+	// Amount that one contract ties up in place of its value, in `currency`. It applies to a
+	// strategy's cash, and to the `--cash` limit of a backtest.
+	Margin market.Notional `yaml:"margin" above:"0" opt:""`
+	// Replaces `fees.per_unit` of the venue.
+	FeePerUnit market.Notional `yaml:"fee_per_unit" above:"0" opt:""`
+	// Replaces `fees.min` of the venue.
+	MinFee market.Notional `yaml:"min_fee" above:"0" opt:""`
 	// Trading [calendar](../guides/calendars.md): `XNYS`, `XLON`, `CMES`, `24/7`, `24/7:ZONE` or the
 	// path of a file. If omitted, the market is always open.
 	Calendar string `yaml:"calendar" opt:""`
@@ -192,6 +199,9 @@ type Strategy struct {
 	Instruments []Selector `yaml:"instruments"`
 	// Values that override the strategy's default parameters.
 	Params Raw `yaml:"params" opt:""`
+	// Share of its accounts' capital that the strategy's [equity](../guides/equity.md) starts from,
+	// such as `0.5`. If omitted, it is 1, or unknown if another strategy trades one of the accounts.
+	Allocation market.Factor `yaml:"allocation" opt:"" above:"0" max:"1"`
 	// Length of the bars for `OnBar`. The default is that of the warm-up bars, or else 1m (200ms
 	// with a venue of kind `sim`). A backtest on a file of bars uses those by default.
 	Bars time.Duration `yaml:"bars" opt:"" min:"1ms" max:"366d"`

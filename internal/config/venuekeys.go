@@ -51,13 +51,17 @@ type Calendar struct {
 	Zone string `yaml:"zone"`
 }
 
-// Fees holds commission rates as a share of each fill's value: `0.1%`, `10bps` or `0.001`. A
-// negative rate is a rebate.
+// Fees holds commissions. A rate is a share of each fill's value: `0.1%`, `10bps` or `0.001`. A
+// negative rate is a rebate. Amounts are in the instrument's currency.
 type Fees struct {
 	// Rate for a fill that adds liquidity.
-	Maker market.Rate `yaml:"maker"`
+	Maker market.Rate `yaml:"maker" opt:""`
 	// Rate for a fill that takes liquidity, or of which the venue does not say.
-	Taker market.Rate `yaml:"taker"`
+	Taker market.Rate `yaml:"taker" opt:""`
+	// Amount for each share or contract, on top of the rate.
+	PerUnit market.Notional `yaml:"per_unit" opt:"" min:"0"`
+	// Least total for an order, however many fills it has.
+	Min market.Notional `yaml:"min" opt:"" min:"0"`
 }
 
 // HasFIXSession reports whether node may open a FIX session to the venue, as the home or a standby
@@ -114,6 +118,9 @@ type Account struct {
 	// At a venue that reports balances, those that count as no position. If omitted, they are the
 	// balances at the first logon. A standby requires them.
 	OpeningBalances []Balance `yaml:"opening_balances" opt:""`
+	// Cash when the account's journal began, to which [equity](../guides/equity.md) adds the PnL. If
+	// omitted, it is the venue's figure, or 100000 with kinds `sim` and `paper`.
+	Cash market.Notional `yaml:"cash" opt:"" above:"0"`
 }
 
 // Balance is an amount of one asset.
@@ -174,6 +181,7 @@ func (d *decoder) checkVenues(n *Node, known declared) {
 	distinct(d, n.Venues, "venues", ".name", func(v Venue) string { return string(v.Name) })
 	entitled := namesOf(n.Risk.Controls.Entitlements, func(e Entitlement) string { return string(e.Account) })
 	seen := map[market.Account]string{}
+	d.checkAllocations(n)
 	for i, v := range n.Venues {
 		path := fmt.Sprintf("venues[%d]", i)
 		d.warnIfSimulated(path+".live", v)

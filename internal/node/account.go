@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"iter"
 	"slices"
+	"sync/atomic"
 
 	"github.com/failshut/failshut/actors"
 	"github.com/failshut/failshut/internal/config"
@@ -31,6 +32,7 @@ type Account struct {
 	connector connector
 	replica   *replica // nil without standbys
 	refusals  refusalCounts
+	reported  atomic.Pointer[reportedCapital] // nil until the venue reports its cash
 }
 
 func newAccount(n *Node, p nodeplan.AccountPlan) (*Account, error) {
@@ -43,13 +45,16 @@ func newAccount(n *Node, p nodeplan.AccountPlan) (*Account, error) {
 	a.connector = newConnector(a)
 	o, events := n.plan.Orders, n.Monitor.OrderEvents(p.Account, a.events())
 	events.Positions, events.Adjusted, events.BracketStop = a.positionsChecked, a.adjusted, a.bracketStopPlaced
+	if p.Cash.IsZero() {
+		events.Balance = a.balanceReported
+	}
 	cfg := orders.AccountConfig{
 		Parts: n.hooks.Tracer.InstrumentOrders(orders.Deps{
 			Options: n.optionsOf(p.Account), Gate: gate, Listener: a.onOrderEvent, Risk: n.tellRisk, Events: events,
 			Closed: a.closed, ClosedExceptStops: a.closedExceptStops, ModeOf: a.modeOf, ExemptStop: a.exemptStop,
 			Tradable: a.tradable, Running: n.isRunning, LacksRecords: a.LacksRecords, MayCancel: a.MayCancel,
 			TTL: o.TTL, AnswerAfter: o.AnswerAfter, QuietAfter: o.QuietAfter,
-			RetainIDs: o.RetainIDs, Calendar: v.Calendar, Fees: v.Fees, Contract: n.Catalogue().Contract,
+			RetainIDs: o.RetainIDs, Calendar: v.Calendar, FeesOf: v.FeesOf, Contract: n.Catalogue().Contract,
 			CancelOnDisconnect: v.CancelOnDisconnect, Block: reservedIDs(o), ShortQueue: n.plan.NearLimit.Queue, ShortWait: n.plan.NearLimit.Wait,
 			SelfTrade: n.plan.SelfTrade, BreakAfter: n.plan.BreakAfter, Heir: a.inheritingStrategy, Restoring: a.restoring, Ledger: gate,
 			PositionsEvery: o.PositionCheck, CancelRate: v.Rate.Cancels, QuestionRate: v.Rate.Questions,
@@ -138,6 +143,7 @@ func (n *Node) accountChildren() []supervision.Child {
 // opened starts the account's replication. After a restart of the order manager it also reloads the
 // strategies, because its previous incarnation may have journaled events that it never delivered.
 func (a *Account) opened(epoch uint64) {
+	a.reported.Store(nil) // it was derived from the executions of the previous order manager
 	if a.replica != nil {
 		a.replica.start()
 	}

@@ -46,8 +46,8 @@ type Handler struct {
 
 const handled = actors.Name("handled")
 
-// Handle starts s, a pointer to a strategy struct, with no positions. The symbols are interpreted
-// like Setup.Symbols and default to ACME. OnStart and the first OnGate run before Handle returns,
+// Handle starts s, a pointer to a strategy struct, with no positions and 100,000 in cash. The
+// symbols are interpreted like Setup.Symbols and default to ACME. OnStart and the first OnGate run before Handle returns,
 // and their requests appear in the first Effects.
 func Handle(t testing.TB, s any, symbols ...string) *Handler {
 	t.Helper()
@@ -76,6 +76,10 @@ func Handle(t testing.TB, s any, symbols ...string) *Handler {
 	h.feed = strategy.Inlet(h.to, 0, contracts, needs)
 	shell := strategy.NewShell(strategy.Config{
 		Name: "handled", Account: "TEST", Contracts: contracts, TTL: time.Second, Desk: fakeNode{h}, World: fakeNode{h}, Books: books, Signals: h.signals,
+		Funds: strategy.Funds{Capital: func() (strategy.Capital, error) {
+			cash, err := Setup{}.cash()
+			return strategy.Capital{Cash: cash}, err
+		}},
 		Events: strategy.Events{
 			Refused: func(_, reason string, _ int) { h.now.Refused = append(h.now.Refused, reason) },
 			Held:    func(_, reason string) { h.now.Held = append(h.now.Held, reason) },

@@ -7,6 +7,7 @@
 package strategytest
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -28,6 +29,9 @@ type Setup struct {
 	// is one minute. The simulated node's timers keep firing during each bar, so bars of hours or
 	// days make a test slow.
 	Bars time.Duration
+	// Cash is the starting cash for Context.Equity and Context.Cash, such as "25000". The default is
+	// 100,000. It does not limit orders.
+	Cash string
 }
 
 // W is the test harness for one strategy. It is not safe for concurrent use.
@@ -52,12 +56,22 @@ func New(t testing.TB, trials strategy.Trials, def strategy.Def, s Setup) *W {
 	if s.Bars < 0 {
 		err = fmt.Errorf("Setup.Bars is %v, want a positive duration", s.Bars)
 	}
-	if err != nil {
+	cash, errCash := s.cash()
+	if err = cmp.Or(err, errCash); err != nil {
 		t.Fatalf("strategytest: %v", err)
 	}
 	w := &W{t: t, trials: trials, setup: s, trial: strategy.Trial{Def: def, Params: s.Params, Contracts: contracts, Seed: s.Seed, Bars: s.Bars}}
+	w.trial.Cash = cash
 	t.Cleanup(w.requireRun)
 	return w
+}
+
+func (s Setup) cash() (market.Notional, error) {
+	cash, err := market.ParseNotional(cmp.Or(s.Cash, "100000"))
+	if err != nil || cash.Sign() <= 0 {
+		return cash, fmt.Errorf("Setup.Cash is %q, want a positive amount such as 25000", s.Cash)
+	}
+	return cash, nil
 }
 
 func (s Setup) contracts() ([]market.Contract, error) {

@@ -87,6 +87,7 @@ func Run(ctx context.Context, o Options) (out Outcome, err error) {
 // newJob validates the options and creates the output files, which the caller must discard.
 func newJob(o Options) (_ *job, err error) {
 	j := &job{source: o.Source.WithCalendars(o.Settings.Config), settings: o.Settings, cash: o.Equity, console: o.Console}
+	j.settings.Equity = o.Equity
 	if j.grid, err = parseGrid(o.Sweep); err != nil {
 		return nil, UsageError{err}
 	}

@@ -46,6 +46,10 @@ type Plan struct {
 	Fingerprint map[string]string // hashes of the settings that must be equal on all nodes
 	Lists       config.Lists      // the items behind some of those hashes; may be nil
 
+	// Converted says that the accounts' cash is in the base currency of the risk controls, whose fixed
+	// rates then convert PnL.
+	Converted bool
+
 	Placement map[market.Account][]string // the home and standbys of every account of the cluster
 }
 
@@ -57,23 +61,25 @@ type AccountPlan struct {
 	Target   string                // the venue's CompID
 	Addr     string                // HOST:PORT of the venue
 	Baseline map[string]market.Qty // configured opening balances, by asset
+	Cash     market.Notional       // when the journal began; zero takes the venue's figure
 	Copy     string                // our CompID for the drop copy; empty if there is none
 }
 
 // StrategyPlan describes one strategy of the node. Fresh returns a new instance with the configured
 // parameters and is called at every restart.
 type StrategyPlan struct {
-	Name      string
-	Use       string
-	Account   market.Account
-	Others    []market.Account // further accounts, each at another venue
-	Contracts []market.Contract
-	NoFeeds   bool // its list of feeds is empty, so it receives no market events
-	Fresh     func() (any, error)
-	Params    config.Raw      // overrides of the default parameters
-	From      strategy.Origin // source of Params
-	Bars      Bars
-	Calendars Calendars // shared with the Plan
+	Name       string
+	Use        string
+	Account    market.Account
+	Others     []market.Account // further accounts, each at another venue
+	Contracts  []market.Contract
+	NoFeeds    bool          // its list of feeds is empty, so it receives no market events
+	Allocation market.Factor // its share of its accounts; 0 if it is not configured
+	Fresh      func() (any, error)
+	Params     config.Raw      // overrides of the default parameters
+	From       strategy.Origin // source of Params
+	Bars       Bars
+	Calendars  Calendars // shared with the Plan
 }
 
 // FromFile returns the plan for a validated node config file. It includes the accounts for which
@@ -175,7 +181,7 @@ func (p *Plan) own(all []risk.Entitlement) []risk.Entitlement {
 func strategyPlan(f *config.File, s config.Strategy, contracts contractIndex, defs strategy.Defs) StrategyPlan {
 	accounts := s.AllAccounts()
 	out := StrategyPlan{Name: s.Name, Use: s.Use, Account: accounts[0], Others: accounts[1:], Params: s.Params, From: strategy.FromFile}
-	out.NoFeeds = len(s.Feeds) == 0
+	out.NoFeeds, out.Allocation = len(s.Feeds) == 0, s.Allocation
 	out.Contracts = contracts.selected(s.Instruments)
 	out.Fresh = func() (any, error) {
 		into := defs.Params(s.Use)

@@ -17,13 +17,14 @@ type VenuePlan struct {
 	Rules              Rules
 	CancelOnDisconnect bool // the venue cancels working orders when a session ends
 	Link               config.Session
-	Dialect            config.Dialect  // for the FIX session; other code reads Rules
-	Rate               config.Rate     // the venue's message rate limits; zero means unlimited
-	Fees               market.Fees     // estimates the fees that the venue does not report
-	Calendar           orders.Calendar // trading days
-	FixedDay           bool            // Calendar is set explicitly, and overrides the instruments' calendars
-	Driver             venues.Options  // nil for a native venue
-	Traits             venues.Traits   // of Driver
+	Dialect            config.Dialect          // for the FIX session; other code reads Rules
+	Rate               config.Rate             // the venue's message rate limits; zero means unlimited
+	Fees               market.Fees             // estimates the fees that the venue does not report
+	Costs              map[market.Symbol]Costs // of the instruments that have their own
+	Calendar           orders.Calendar         // trading days
+	FixedDay           bool                    // Calendar is set explicitly, and overrides the instruments' calendars
+	Driver             venues.Options          // nil for a native venue
+	Traits             venues.Traits           // of Driver
 
 	FIX FIXSettings // set by the caller from LoadFIXSettings
 }
@@ -66,6 +67,7 @@ func (p *Plan) addVenues(n *config.Node, days orders.Calendar) error {
 			Venue: v.Name, Kind: v.Kind, Rules: rulesOf(v, n.Instruments), CancelOnDisconnect: v.Session.CancelOnDisconnect,
 			Link: v.Session, Dialect: v.Dialect, Rate: v.Rate, Fees: market.Fees(v.Fees), Calendar: days, Driver: v.Driver, Traits: v.Traits(),
 		}
+		plan.addCosts(n.Instruments)
 		if plan.FixedDay = v.Calendar != (config.Calendar{}); plan.FixedDay {
 			var err error
 			if plan.Calendar, err = calendarOf(config.Loss(v.Calendar)); err != nil {
@@ -97,7 +99,10 @@ func (p *Plan) addAccount(v config.Venue, a config.Account, inherited bool) {
 		p.Elsewhere = append(p.Elsewhere, a.Account)
 	}
 	if place >= 0 {
-		p.Accounts = append(p.Accounts, AccountPlan{Account: a.Account, Venue: v.Name, Session: a.Sender, Target: a.Target, Addr: a.Addr, Copy: a.DropCopy, Baseline: baselineOf(a)})
+		p.Accounts = append(p.Accounts, AccountPlan{
+			Account: a.Account, Venue: v.Name, Session: a.Sender, Target: a.Target, Addr: a.Addr, Copy: a.DropCopy, Baseline: baselineOf(a),
+			Cash: v.CashOf(a),
+		})
 	}
 }
 
