@@ -13,6 +13,7 @@ import (
 	"github.com/failshut/failshut/market/calendar"
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy"
+	"github.com/failshut/failshut/venues/sim"
 )
 
 // Source selects the market data of a backtest: history files, or one recording.
@@ -45,10 +46,11 @@ type Settings struct {
 
 	MakerFee *market.Rate // at every venue; nil uses each venue's in Config, or none
 	TakerFee *market.Rate // like MakerFee
+	Terms    Terms
 	Slippage market.Rate
 	Latency  time.Duration // from a decision to the venue; the usual value is sim.PaperLatency
 	// Cash is the starting capital. If it is positive, the venue rejects with ReasonCash any order
-	// that would raise the value of all positions above the equity. Zero allows any borrowing.
+	// that would raise the value, or margin, of all positions above the equity. Zero allows any borrowing.
 	Cash market.Notional
 	// Equity is the starting capital that strategies see if Cash is zero. The default is 100,000.
 	Equity market.Notional
@@ -61,11 +63,14 @@ type Settings struct {
 
 // Fees returns the fees in force at a venue with the given ones in the config file.
 func (s *Settings) Fees(configured market.Fees) market.Fees {
-	return market.Fees{Maker: *cmp.Or(s.MakerFee, &configured.Maker), Taker: *cmp.Or(s.TakerFee, &configured.Taker)}
+	return market.Fees{
+		Maker: *cmp.Or(s.MakerFee, &configured.Maker), Taker: *cmp.Or(s.TakerFee, &configured.Taker),
+		PerUnit: *cmp.Or(s.Terms.FeePerUnit.of(""), &configured.PerUnit), Min: *cmp.Or(s.Terms.MinFee.of(""), &configured.Min),
+	}
 }
 
 // ReasonCash is the key in Result.RejectedBy of orders that Settings.Cash could not pay for.
-const ReasonCash = "insufficient cash"
+const ReasonCash = sim.ReasonCash
 
 // Config configures a backtest.
 type Config struct {

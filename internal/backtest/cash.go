@@ -1,47 +1,69 @@
 package backtest
 
 import (
-	"errors"
-	"slices"
+	"sort"
 
 	"github.com/failshut/failshut/internal/config/nodeplan"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
+	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/venues/sim"
 )
 
-// cashAccount decides whether the capital of a backtest can pay for an order. There is no leverage:
-// the value of all positions, long and short, and of the orders that may add to them must not
-// exceed cash plus the net value of the positions. All accounts of a node share it, at all venues.
+// cashAccount is the sim.BuyingPower of a backtest. What all positions, long and short, and the orders
+// that may add to them tie up must not exceed the equity. A contract ties up its margin, or without
+// one its value. All accounts of a node share it, at all venues.
+//
+// Its sums ignore overflow, because the gate closes long before that.
 type cashAccount struct {
 	cash     market.Notional
-	holdings []holding      // by contract
-	active   map[int]bool   // contracts with a position or an order
-	admitted []workingOrder // accepted by the venue, whose report is on its way
-	working  map[market.ClOrdID]workingOrder
+	holdings []holding // by contract
+	index    map[market.Instrument]int
+	parts    market.Notional // sum of holding.part
+	changed  []*holding      // their part is out of date
+
+	sales     map[intentKey]bool // requested orders that reduce a position; true if they cannot rest
+	immediate int                // of those, the ones that cannot rest
+	noLatency bool               // an order can arrive before a sale of the same instant is requested
+
+	atOpen   bool
+	proceeds market.Notional // of the fills that are expected at the open
+	trimmed  uint64          // orders that were cut down to the cash
 }
 
 type holding struct {
-	contract         market.Contract // in the base currency
-	rate             market.Factor   // of its own currency
-	fees             market.Fees     // of its venue
-	price            market.Price
-	pos, buys, sells market.Qty
+	contract market.Contract // in the base currency
+	own      market.Contract // in its own currency
+	rate     market.Factor   // of its own currency
+	fees     market.Fees
+	margin   market.Notional // in the base currency; zero if it is paid for in full
+	price    market.Price
+	held     quantities
+	expected quantities      // changes at the open
+	part     market.Notional // its value less what it ties up
+	changed  bool
 }
 
-type workingOrder struct {
-	contract int
-	side     market.Side
-	leaves   market.Qty
-}
+type quantities struct{ pos, buys, sells market.Qty }
 
-func newCashAccount(cash market.Notional, plan *nodeplan.Plan) (*cashAccount, error) {
-	currencies, fees := plan.Risk.Controls.Currencies, map[market.Venue]market.Fees{}
-	for _, v := range plan.Venues {
-		fees[v.Venue] = v.Fees
+// reserve adds to the open quantity of one side.
+func (q *quantities) reserve(side market.Side, by market.Qty) {
+	if side == market.Buy {
+		q.buys += by
+	} else {
+		q.sells += by
 	}
-	a := &cashAccount{cash: cash, active: map[int]bool{}, working: map[market.ClOrdID]workingOrder{}}
+}
+
+func newCashAccount(s *Settings, plan *nodeplan.Plan, index map[market.Instrument]int) (*cashAccount, error) {
+	currencies, venues := plan.Risk.Controls.Currencies, map[market.Venue]*nodeplan.VenuePlan{}
+	for _, v := range plan.Venues {
+		venues[v.Venue] = v
+	}
+	a := &cashAccount{cash: s.Cash, index: index, sales: map[intentKey]bool{}, noLatency: s.Latency == 0}
 	for _, c := range plan.Contracts {
-		h := holding{contract: c, rate: market.One, fees: fees[c.Instrument.Venue()]}
+		v := venues[c.Instrument.Venue()]
+		h := holding{contract: c, own: c, rate: market.One, fees: v.FeesOf(c.Instrument)}
 		if currencies.Base != "" && c.Currency != currencies.Base {
 			var err error
 			if h.contract, err = currencies.Convert(c); err != nil {
@@ -49,88 +71,257 @@ func newCashAccount(cash market.Notional, plan *nodeplan.Plan) (*cashAccount, er
 			}
 			h.rate = currencies.Rates[c.Currency]
 		}
+		h.margin = h.inBase(v.Costs[c.Instrument.Symbol()].Margin)
 		a.holdings = append(a.holdings, h)
 	}
 	return a, nil
 }
 
-// worst returns the largest position that the working orders can lead to.
-func (h *holding) worst() market.Qty { return max(h.pos+h.buys, h.sells-h.pos) }
-
-// admit reserves an order, or reports that it cannot be paid for at the latest prices. An order
-// that cannot enlarge the position is always admitted.
-func (a *cashAccount) admit(contract int, side market.Side, qty market.Qty, limit market.Price) bool {
-	h, o := &a.holdings[contract], workingOrder{contract, side, qty}
-	before := h.worst()
-	a.reserve(o, qty)
-	if more := h.worst() - before; more > 0 && !a.covers(h, o, more, limit) {
-		a.reserve(o, -qty)
-		return false
-	}
-	a.admitted = append(a.admitted, o)
-	return true
+func plus(a, b market.Notional) market.Notional {
+	sum, _ := a.Plus(b)
+	return sum
 }
 
-func (a *cashAccount) covers(h *holding, o workingOrder, more market.Qty, limit market.Price) bool {
-	free, failed := a.cash, false
-	add := func(n market.Notional, err error) {
-		sum, errSum := free.Add(n)
-		free, failed = sum, failed || errors.Join(err, errSum) != nil
-	}
-	for n := range a.active { // the sum is exact, so the order does not matter
-		x := &a.holdings[n]
-		add(market.Worth(x.price, x.pos-x.worst(), x.contract.Multiplier, false))
-	}
-	if o.side == market.Buy && limit > 0 && limit < h.price {
-		add(market.Worth(h.price-limit, more, h.contract.Multiplier, false))
-	}
-	fee, err := h.fees.On(h.contract, h.price, o.leaves, false)
-	return !failed && err == nil && free.Cmp(fee) >= 0
+func minus(a, b market.Notional) market.Notional {
+	diff, _ := a.Minus(b)
+	return diff
 }
 
-func (a *cashAccount) reserve(o workingOrder, by market.Qty) {
-	h := &a.holdings[o.contract]
-	if o.side == market.Buy {
-		h.buys += by
-	} else {
-		h.sells += by
+func (h *holding) inBase(n market.Notional) market.Notional {
+	n, _ = n.Share(market.Qty(h.rate), market.Unit, true)
+	return n
+}
+
+// worth returns the value of qty at price, rounded towards zero unless up is set.
+func (h *holding) worth(price market.Price, qty market.Qty, up bool) market.Notional {
+	n, _ := market.Worth(price, qty, h.contract.Multiplier, up)
+	return n
+}
+
+// fee returns the fee of an order that takes liquidity.
+func (h *holding) fee(price market.Price, qty market.Qty) market.Notional {
+	fee, _ := h.fees.On(h.own, price, qty, false)
+	return h.inBase(fee)
+}
+
+// cost returns the price of p without its fee. It is negative for a sale.
+func (h *holding) cost(p sim.Purchase) market.Notional {
+	return h.worth(p.Price, p.Qty*market.Qty(p.Side.Sign()), p.Side == market.Buy)
+}
+
+// reach returns the largest position on one side that the open orders can lead to.
+func (h *holding) reach(side market.Side) market.Qty {
+	pos := h.held.pos + h.expected.pos
+	if side == market.Buy {
+		return pos + h.held.buys + h.expected.buys
 	}
-	if h.pos == 0 && h.buys == 0 && h.sells == 0 {
-		delete(a.active, o.contract)
-	} else {
-		a.active[o.contract] = true
+	return h.held.sells + h.expected.sells - pos
+}
+
+func (h *holding) worst() market.Qty { return max(h.reach(market.Buy), h.reach(market.Sell)) }
+
+func (h *holding) currentPart() market.Notional {
+	pos := h.held.pos + h.expected.pos
+	if h.margin.IsZero() {
+		return h.worth(h.price, pos-h.worst(), false)
+	}
+	tied, _ := h.margin.Share(h.worst(), market.Unit, true)
+	return minus(h.worth(h.price, pos, false), tied)
+}
+
+func (a *cashAccount) of(i market.Instrument) *holding { return &a.holdings[a.index[i]] }
+
+func (a *cashAccount) touch(h *holding) {
+	if !h.changed {
+		h.changed, a.changed = true, append(a.changed, h)
 	}
 }
 
-// apply books a fill and follows the open quantity of the order.
-func (a *cashAccount) apply(contract int, e *orders.Event) {
-	if e.Kind == orders.EventFill {
-		h, by := &a.holdings[contract], e.LastQty*market.Qty(e.Side.Sign())
-		// The gate closes long before these amounts can overflow.
-		cost, _ := market.Worth(e.LastPx, by, h.contract.Multiplier, by > 0)
-		fee, _ := e.Fee.Share(market.Qty(h.rate), market.Unit, true)
-		cost, _ = cost.Plus(fee)
-		a.cash, _ = a.cash.Minus(cost)
-		h.pos += by
+// mark sets the last price of a contract.
+func (a *cashAccount) mark(contract int, price market.Price) {
+	h := &a.holdings[contract]
+	if h.price = price; h.held != (quantities{}) {
+		a.touch(h)
 	}
-	o, known := a.working[e.Order]
-	if !known {
-		n := slices.IndexFunc(a.admitted, func(o workingOrder) bool { return o.contract == contract && o.side == e.Side })
-		if e.Kind != orders.EventAccepted || n < 0 {
-			return
+}
+
+// freeWith returns the equity that nothing would tie up if h were trial.
+func (a *cashAccount) freeWith(h, trial *holding) market.Notional {
+	for _, x := range a.changed {
+		part := x.currentPart()
+		a.parts, x.part, x.changed = plus(minus(a.parts, x.part), part), part, false
+	}
+	a.changed = a.changed[:0]
+	return plus(plus(a.cash, a.proceeds), plus(minus(a.parts, h.part), trial.currentPart()))
+}
+
+// Hold implements sim.BuyingPower.
+func (a *cashAccount) Hold(i market.Instrument, position, buys, sells market.Qty) {
+	h := a.of(i)
+	h.held = quantities{position, buys, sells}
+	a.touch(h)
+}
+
+// Pay implements sim.BuyingPower.
+func (a *cashAccount) Pay(p sim.Purchase, fee market.Notional) {
+	h := a.of(p.Instrument)
+	a.cash = minus(a.cash, plus(h.cost(p), h.inBase(fee)))
+}
+
+// Check implements sim.BuyingPower. An order that cannot enlarge the position needs no cash, but a
+// reversal needs its margin, which a loss since the last price can use up.
+func (a *cashAccount) Check(p sim.Purchase) sim.Funding {
+	h := a.of(p.Instrument)
+	trial := *h
+	trial.held.reserve(p.Side, p.Qty)
+	more, margined := trial.worst()-h.worst(), !h.margin.IsZero() && trial.reach(p.Side) > 0
+	if more <= 0 && !margined {
+		return sim.Funded
+	}
+	free := a.freeWith(h, &trial)
+	if !margined && p.Side == market.Buy && p.Price > 0 && p.Price < h.price {
+		free = plus(free, h.worth(h.price-p.Price, more, false))
+	}
+	_, overflow := market.Worth(h.price, trial.worst(), h.contract.Multiplier, true)
+	switch covered := free.Cmp(h.fee(h.price, p.Qty)) >= 0; {
+	case overflow != nil:
+		return sim.Unfunded
+	case covered && margined:
+		return sim.FundedForNow
+	case covered:
+		return sim.Funded
+	case len(a.sales) > 0 || a.noLatency:
+		return sim.AwaitsSale
+	}
+	return sim.Unfunded
+}
+
+// Expect implements sim.BuyingPower.
+func (a *cashAccount) Expect(p sim.Purchase) { a.expect(p, p.Qty) }
+
+// expect books p until the open ends, in place of an order for the given quantity.
+func (a *cashAccount) expect(p sim.Purchase, ordered market.Qty) {
+	h := a.of(p.Instrument)
+	h.expected.pos += p.Qty * market.Qty(p.Side.Sign())
+	h.expected.reserve(p.Side, -ordered)
+	a.proceeds = minus(a.proceeds, plus(h.cost(p), h.fee(p.Price, p.Qty)))
+	a.touch(h)
+}
+
+// Afford implements sim.BuyingPower.
+func (a *cashAccount) Afford(p sim.Purchase, trim bool) market.Qty {
+	h, ordered, sign := a.of(p.Instrument), p.Qty, market.Qty(p.Side.Sign())
+	affordable := func(qty market.Qty) bool {
+		trial := *h
+		if p.Qty = qty; !a.atOpen {
+			trial.price = p.Price
 		}
-		o = a.admitted[n]
-		a.admitted = slices.Delete(a.admitted, n, n+1)
+		trial.expected.pos += qty * sign
+		reduces := (trial.held.pos+trial.expected.pos)*sign <= 0
+		return reduces || a.freeWith(h, &trial).Cmp(plus(h.cost(p), h.fee(p.Price, qty))) >= 0
 	}
-	if e.Kind == orders.EventRefused || e.Kind == orders.EventUnsent || e.Kind == orders.EventRepeated {
-		return // about a request, not the order
+	if !affordable(ordered) {
+		if !trim {
+			return 0
+		}
+		lot := h.contract.Lot
+		lots := sort.Search(int(ordered/lot), func(n int) bool { return !affordable(market.Qty(n+1) * lot) })
+		if p.Qty = market.Qty(lots) * lot; p.Qty < h.contract.MinQty {
+			return 0
+		}
+		a.trimmed++
 	}
-	a.reserve(o, e.Leaves-o.leaves)
-	if o.leaves = e.Leaves; o.leaves == 0 {
-		delete(a.working, e.Order)
-	} else {
-		a.working[e.Order] = o
+	if a.atOpen {
+		a.expect(p, ordered)
 	}
+	return p.Qty
+}
+
+// Selling implements sim.BuyingPower.
+func (a *cashAccount) Selling() bool { return a.immediate > 0 }
+
+// requested notes an order that may free cash. It is called before the order reaches the venue.
+func (a *cashAccount) requested(in *risk.Intent) {
+	n, traded := a.index[in.Instrument]
+	if !traded || in.Type == market.Stop || in.Amends != (risk.Amends{}) || a.holdings[n].held.pos*market.Qty(in.Side.Sign()) >= 0 {
+		return
+	}
+	key := intentKey{in.Strategy, in.Cause}
+	if _, repeated := a.sales[key]; repeated {
+		return
+	}
+	if a.sales[key] = in.Type == market.Market || in.TIF == market.IOC || in.TIF == market.FOK; a.sales[key] {
+		a.immediate++
+	}
+}
+
+// apply forgets a sale that has ended.
+func (a *cashAccount) apply(e *orders.Event) {
+	ofOrder := e.Order == "" || e.Request == "" || e.Request == e.Order
+	unsent := e.Kind == orders.EventRefused || e.Kind == orders.EventUnsent || e.Kind == orders.EventRepeated && e.Leaves == 0
+	if key := (intentKey{e.Strategy, e.Cause}); e.Kind == orders.EventClosed || unsent && ofOrder {
+		if a.sales[key] {
+			a.immediate--
+		}
+		delete(a.sales, key)
+	}
+}
+
+// fundBars decides on the orders that were waiting for the opens of the current bars, with the prices
+// of those opens and the proceeds of the sales that fill there.
+func (h *historyChannel) fundBars() {
+	a, awaited := h.run.follower.cash, false
+	for i := 0; a != nil && i < len(h.bars) && !awaited; i++ {
+		awaited = h.bars[i].series.venue.AwaitsFunding()
+	}
+	if !awaited {
+		return
+	}
+	a.atOpen = true
+	for i := range h.bars {
+		b := &h.bars[i]
+		a.mark(b.series.contract, b.Open)
+		b.series.venue.ExpectOpen(b.Bar)
+	}
+	for i := range h.bars {
+		h.bars[i].series.venue.Fund(h.bars[i].Bar)
+	}
+	a.atOpen, a.proceeds = false, market.Notional{}
+	for i := range h.bars {
+		x := &a.holdings[h.bars[i].series.contract]
+		x.expected = quantities{}
+		a.touch(x)
+	}
+}
+
+// lockedPower is the cash account of a paper trading session, under its lock.
+type lockedPower struct {
+	*cashAccount
+	l *Live
+}
+
+// Hold implements sim.BuyingPower.
+func (p lockedPower) Hold(i market.Instrument, position, buys, sells market.Qty) {
+	defer p.l.lock()()
+	p.cashAccount.Hold(i, position, buys, sells)
+}
+
+// Pay implements sim.BuyingPower.
+func (p lockedPower) Pay(x sim.Purchase, fee market.Notional) {
+	defer p.l.lock()()
+	p.cashAccount.Pay(x, fee)
+}
+
+// Check implements sim.BuyingPower.
+func (p lockedPower) Check(x sim.Purchase) sim.Funding {
+	defer p.l.lock()()
+	return p.cashAccount.Check(x)
+}
+
+// Afford implements sim.BuyingPower. Expect and Selling are called only for history files.
+func (p lockedPower) Afford(x sim.Purchase, trim bool) market.Qty {
+	defer p.l.lock()()
+	return p.cashAccount.Afford(x, trim)
 }
 
 // credit adds an amount in a contract's currency, such as a dividend, to the cash of a strategy.

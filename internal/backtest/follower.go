@@ -28,7 +28,7 @@ func newFollower(s *Settings, plan *nodeplan.Plan, now func() market.Timestamp) 
 		f.index[c.Instrument], f.barStart = n, append(f.barStart, noTime)
 	}
 	if s.Cash.Sign() > 0 {
-		f.cash, err = newCashAccount(s.Cash, plan)
+		f.cash, err = newCashAccount(s, plan, f.index)
 	}
 	return f, err
 }
@@ -43,7 +43,7 @@ func (f *follower) start() {
 
 func (f *follower) mark(at market.Timestamp, contract int, price market.Price) {
 	if f.cash != nil {
-		f.cash.holdings[contract].price = price
+		f.cash.mark(contract, price)
 	}
 	if f.observer != nil {
 		f.latest = max(f.latest, at)
@@ -52,8 +52,8 @@ func (f *follower) mark(at market.Timestamp, contract int, price market.Price) {
 }
 
 func (f *follower) order(a market.Account, e *orders.Event) {
-	if f.cash != nil && e.Instrument.Valid() {
-		f.cash.apply(f.index[e.Instrument], e)
+	if f.cash != nil {
+		f.cash.apply(e)
 	}
 	if f.observer == nil || e.Kind != orders.EventFill {
 		return
@@ -68,14 +68,6 @@ func (f *follower) order(a market.Account, e *orders.Event) {
 		Time: f.latest, Contract: n, Instrument: e.Instrument, Strategy: e.Strategy, Account: a, Order: e.Order,
 		Side: e.Side, Qty: e.LastQty, Price: e.LastPx, Fee: e.Fee,
 	})
-}
-
-// admit is the venue's check of buying power.
-func (f *follower) admit(_ market.Account, i market.Instrument, side market.Side, qty market.Qty, limit market.Price) string {
-	if f.cash.admit(f.index[i], side, qty, limit) {
-		return ""
-	}
-	return ReasonCash
 }
 
 // marks is the feed sink through which a recording's prices reach a follower.

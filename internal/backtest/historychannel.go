@@ -222,7 +222,10 @@ func (h *historyChannel) closeBars(mono int64) {
 		b.Open, b.High, b.Low, b.Close, b.Volume = row.Open, row.High, row.Low, row.Close, row.Qty
 		h.run.follower.barStart[s.contract] = b.Start
 		h.setPrice(s, pos, b.Close, end, mono)
-		s.venue.Bar(b.Bar)
+	}
+	h.fundBars()
+	for i := range h.bars {
+		h.bars[i].series.venue.Bar(h.bars[i].Bar)
 	}
 	if p := h.run.poller; p.watchesLoss() {
 		p.tick()
@@ -252,7 +255,7 @@ func (h *historyChannel) mark(s *series, start, at market.Timestamp, price marke
 	if start >= h.from {
 		h.run.follower.mark(at, s.contract, price)
 	} else if cash := h.run.follower.cash; cash != nil {
-		cash.holdings[s.contract].price = price
+		cash.mark(s.contract, price)
 	}
 }
 

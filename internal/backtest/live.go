@@ -119,11 +119,8 @@ func (d *Data) planLive(ctx context.Context, r *runner, sources feedrun.Sources)
 func (l *Live) complete(m *memNode) {
 	m.configure = func(cfg *sim.Config) {
 		l.r.configureVenue(cfg)
-		if admit := cfg.Admit; admit != nil {
-			cfg.Admit = func(a market.Account, i market.Instrument, side market.Side, qty market.Qty, limit market.Price) string {
-				defer l.lock()()
-				return admit(a, i, side, qty, limit)
-			}
+		if cash := l.r.follower.cash; cash != nil {
+			cfg.BuyingPower = lockedPower{cash, l}
 		}
 	}
 	m.wrapPort = func(p sim.Port) sim.Port { return rejectReader{p, locked2(l, l.r.tally.noteReject)} }
@@ -285,6 +282,7 @@ func (l *Live) Close(ctx context.Context) (Result, error) {
 	if l.stopping { // without the cancels of the shutdown
 		r.result.Open, r.result.Unfilled = l.open, l.unfilled
 	}
+	r.noteTrimmed()
 	r.result.End, r.result.Rows = r.now(), l.packets.Load()
 	r.result.warnOfSessions(r.plan)
 	return r.result, nil

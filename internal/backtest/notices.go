@@ -8,13 +8,13 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// noteMultiplier adds a notice for Databento data, which often holds futures, if no node config file
-// states their multipliers.
+// noteMultiplier adds a notice for Databento data, which often holds futures, if nothing states
+// their multipliers.
 func (d *Data) noteMultiplier(r *runner) {
 	databento := func(f history.File) bool { return f.Format == "dbn" || f.Format == "databento-csv" }
-	if r.settings.Config == nil && slices.ContainsFunc(d.summary.Files, databento) {
+	if r.settings.Config == nil && len(r.settings.Terms.Multiplier) == 0 && slices.ContainsFunc(d.summary.Files, databento) {
 		r.result.Notices = append(r.result.Notices,
-			"PnL uses a contract multiplier of 1; for futures or options, use --config with a multiplier for each instrument")
+			"PnL uses a contract multiplier of 1; for futures or options, set --multiplier")
 	}
 }
 

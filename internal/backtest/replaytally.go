@@ -152,6 +152,10 @@ func (t *tally) order(e *orders.Event) {
 	case e.Kind == orders.EventRejected && t.settle(key):
 		a.Rejected++
 		t.rejected(e)
+	case e.Kind == orders.EventRejected && t.open[key]: // it could not be paid for when it was about to fill
+		delete(t.open, key)
+		a.Orders, a.Open, a.Rejected = a.Orders-1, a.Open-1, a.Rejected+1
+		t.rejected(e)
 	case e.Kind == orders.EventRepeated && t.settle(key):
 		a.Repeated++
 	case notSent && e.Of != (risk.Cause{}): // a replace

@@ -74,7 +74,7 @@ func (d *Data) planFor(s *Settings) (*nodeplan.Plan, error) {
 	case s.Config != nil:
 		return nodeplan.PaperFromFile(s.Config, "", s.Defs)
 	}
-	plan, err := nodeplan.Unlimited(cmp.Or(d.format.Venue, historyVenue), d.Contracts, d.highest, s.Strategy, s.Defs)
+	plan, err := nodeplan.Unlimited(cmp.Or(d.format.Venue, historyVenue), s.Terms.multiplied(d.Contracts), d.highest, s.Strategy, s.Defs)
 	if err != nil {
 		return nil, err
 	}

@@ -129,8 +129,8 @@ func (r *runner) abort(ctx context.Context, err error) error {
 // build creates the node, with the costs and cash of the settings. complete adds its channels and
 // hooks.
 func (r *runner) build(log *slog.Logger, complete func(*memNode)) (err error) {
-	for _, v := range r.plan.Venues {
-		v.Fees = r.settings.Fees(v.Fees)
+	if err := r.settings.applyCosts(r.plan); err != nil {
+		return err
 	}
 	r.plan.ShareCash(cmp.Or(r.settings.Cash, r.settings.Equity))
 	r.result.Contracts, r.venues = r.plan.Contracts, paperVenues{}
@@ -175,7 +175,7 @@ func (r *runner) configureVenue(cfg *sim.Config) {
 		cfg.Store = max(1024, 4*len(cfg.Listings)) // no session is lost, so no report is sent again
 	}
 	if r.follower.cash != nil {
-		cfg.Admit = r.follower.admit
+		cfg.BuyingPower = r.follower.cash
 	}
 }
 
@@ -222,6 +222,12 @@ func (r *runner) hooks() node.Hooks {
 	h := r.tally.hooks()
 	if r.events != nil {
 		h.Delivered, h.Unsupported = r.events, nil // a replay has no Details, so it logs the rule
+	}
+	if cash := r.follower.cash; cash != nil {
+		h.Intent = func(in risk.Intent) {
+			r.tally.intent(in)
+			cash.requested(&in)
+		}
 	}
 	h.Order = func(o node.OrderEvent) {
 		if r.events != nil {
@@ -309,6 +315,7 @@ func (r *runner) end(ctx context.Context) (Result, error) {
 		return Result{}, err
 	}
 	r.result.Open, r.result.Unfilled = open, unfilled // without the cancels of the shutdown
+	r.noteTrimmed()
 	if r.events != nil {
 		var hash string
 		hash, err = r.events.close()

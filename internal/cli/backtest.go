@@ -51,7 +51,7 @@ func (c *cli) backtest(ctx context.Context, f *backtestFlags, files []string) er
 			return err
 		}
 	}
-	if err := f.setCosts(&o.Settings); err != nil {
+	if err := f.setCosts(&o); err != nil {
 		return withExit(ExitUsage, err)
 	}
 	if err := requireRegular(slices.Concat(o.Source.Files, f.recording.snapshots, f.warmup)...); err != nil { // each is read twice
@@ -130,6 +130,7 @@ const defaultCash = "100000"
 type backtestFlags struct {
 	recording recordingFlags
 	history   historyFlags
+	terms     termFlags
 
 	strategy, params, config string
 	sweep                    []string
@@ -156,7 +157,7 @@ func (f *backtestFlags) register(cmd *cobra.Command, formats *history.Registry) 
 	flags.StringArrayVar(&f.sweep, "sweep", nil, "try each value of a parameter, such as fast=5,10,20; repeat the flag to try every combination of several parameters")
 	flags.StringVar(&f.config, "config", "", "node config file with the limits, instruments, fees and strategies to use")
 	flags.StringVar(&f.cash, "cash", "", "starting equity; orders that cost more than is available are rejected (default: no cash limit, and returns are based on an equity of "+defaultCash+")")
-	flags.BoolVar(&f.borrow, "borrow", false, "allow positions worth more than --cash, as with margin or futures")
+	flags.BoolVar(&f.borrow, "borrow", false, "allow positions of any size, whatever --cash is")
 	flags.StringVar(&f.fee, "fee", "", "commission on the value of every fill, such as 0.1% or 10bps")
 	flags.StringVar(&f.makerFee, "maker-fee", "", "commission on resting orders, in place of --fee; negative for a rebate")
 	flags.StringVar(&f.takerFee, "taker-fee", "", "commission on orders that take liquidity, in place of --fee")
@@ -174,6 +175,7 @@ func (f *backtestFlags) register(cmd *cobra.Command, formats *history.Registry) 
 	flags.StringVar(&f.report, "report", "", "write an HTML report with charts to this file")
 	flags.StringVar(&f.trades, "trades", "", "write every fill to this file as CSV")
 	registerAnalysis(cmd, &f.analysis)
+	f.terms.register(flags)
 	f.history.register(cmd)
 	f.recording.registerAny(cmd, formats)
 }
@@ -280,8 +282,9 @@ func (f *backtestFlags) setCash(o *backtesting.Options) (err error) {
 	return nil
 }
 
-// setCosts sets the fees and slippage that flags name.
-func (f *backtestFlags) setCosts(s *backtest.Settings) error {
+// setCosts sets the fees, slippage and contract terms that flags name.
+func (f *backtestFlags) setCosts(o *backtesting.Options) error {
+	s := &o.Settings
 	for _, flag := range []struct {
 		name, text string
 		set        func(market.Rate)
@@ -296,14 +299,14 @@ func (f *backtestFlags) setCosts(s *backtest.Settings) error {
 		}
 		rate, err := market.ParseRate(flag.text)
 		if err != nil {
-			return fmt.Errorf("%s is %q, want a rate below 10%%, such as 0.1%%, 10bps or 0.001", flag.name, flag.text)
+			return fmt.Errorf("%s is %q, want a rate below 10%%, such as 0.1%%, 10bps or 0.001; for an amount, use --fee-per-unit or --min-fee", flag.name, flag.text)
 		}
 		flag.set(rate)
 	}
 	if s.Slippage < 0 {
 		return fmt.Errorf("--slippage is %q, want zero or more", f.slippage)
 	}
-	return nil
+	return f.setTerms(o)
 }
 
 func (f *backtestFlags) setPeriod(o *backtesting.Options) (err error) {

@@ -19,7 +19,7 @@ import (
 )
 
 // sharedWithBacktest lists the flags that paper takes over from backtest.
-const sharedWithBacktest = "strategy params config cash borrow fee maker-fee taker-fee slippage latency bars calendar warmup tick lot report trades equity"
+const sharedWithBacktest = "strategy params config cash borrow fee maker-fee taker-fee fee-per-unit min-fee multiplier margin slippage latency bars calendar warmup tick lot report trades equity"
 
 type paperFlags struct {
 	feed    liveFeedFlags
@@ -125,7 +125,7 @@ func (c *cli) paperOptions(f *paperFlags) (o backtesting.Options, source *feedru
 	if err != nil {
 		return o, nil, err
 	}
-	if err := f.trading.setCosts(&o.Settings); err != nil {
+	if err := f.trading.setCosts(&o); err != nil {
 		return o, nil, withExit(ExitUsage, err)
 	}
 	if source != nil && source.Inverse() {

@@ -3,6 +3,7 @@ package config
 import (
 	"fmt"
 	"reflect"
+	"slices"
 
 	"github.com/failshut/failshut/market"
 )
@@ -45,4 +46,21 @@ func addFeeFingerprints(out map[string]string, v Venue) {
 	if v.Fees.Min.IsZero() {
 		delete(out, join(path, "min"))
 	}
+}
+
+// TradedCash returns the sum of the configured cash of the accounts that strategies trade, or zero
+// unless each has some.
+func (n *Node) TradedCash() (sum market.Notional) {
+	for _, v := range n.Venues {
+		for _, a := range v.Accounts {
+			if !slices.ContainsFunc(n.Strategies, func(s Strategy) bool { return slices.Contains(s.AllAccounts(), a.Account) }) {
+				continue
+			}
+			var fits bool
+			if sum, fits = sum.Plus(a.Cash); !fits || a.Cash.IsZero() {
+				return market.Notional{}
+			}
+		}
+	}
+	return sum
 }

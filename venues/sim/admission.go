@@ -11,7 +11,7 @@ import (
 func orderOf(req *Request) order {
 	return order{
 		cl0: req.ClOrdID, side: req.Side, typ: req.Type, tif: req.TIF, px: req.Price, stop: req.StopPx, post: req.PostOnly, qty: req.Qty,
-		paperOrder: paperOrder{bracket: req.Bracket, takeProfit: req.TakeProfit},
+		orderFunding: orderFunding{trim: req.Trim}, paperOrder: paperOrder{bracket: req.Bracket, takeProfit: req.TakeProfit},
 	}
 }
 
@@ -69,6 +69,9 @@ func (h *exchangeState) validateOrder(a *account, o *order, sym market.Symbol) (
 		if why := h.cfg.Admit(a.id, c.Instrument, o.side, o.qty, o.px); why != "" {
 			return OrderOverLimit, why
 		}
+	}
+	if paper, ok := h.matcher.(*paperCore); ok && h.cfg.BuyingPower != nil && a.session != nil && !paper.admit(o) {
+		return OrderOverLimit, ReasonCash
 	}
 	return 0, ""
 }

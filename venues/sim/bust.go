@@ -18,6 +18,7 @@ type execution struct {
 	other *execution
 	gone  bool // busted
 	maker bool
+	fee   feeTotal
 
 	settled bool // its quantity is in shares from before a split, so it cannot be revised
 }
@@ -138,6 +139,8 @@ func (e *Engine) reviseSide(x *execution, qty market.Qty, px market.Price) {
 	o, l := x.order, &CorrectionLine{Ref: x.id, OldQty: x.qty, OldPx: x.px, Qty: qty, Px: px}
 	l.Exec, l.OID, l.Account, l.Sym, l.Side = e.execID(), o.oid, o.account.id, e.symbols[o.sym].sym, o.side
 	more := qty - x.qty
+	e.refund(x)
+	e.pay(o, qty, px)
 	o.cost, o.cum = e.recost(o, x, qty, px), o.cum+more
 	x.id, x.qty, x.px, x.gone = l.Exec, qty, px, qty == 0
 	e.executions[x.id] = x

@@ -9,6 +9,8 @@ type Carryover struct {
 	// Orders are finished orders, oldest first. The exchange answers status requests for them, so
 	// a client can recover reports that it missed when the previous run ended.
 	Orders []OrderLine `json:"orders,omitempty"`
+	// Proceeds holds the sales less the purchases and fees of the accounts that have cash.
+	Proceeds map[market.Account]market.Notional `json:"proceeds,omitempty"`
 }
 
 // inherit restores the positions and finished orders of configured accounts and symbols.
@@ -21,7 +23,7 @@ func (h *exchangeState) inherit(c *Carryover) {
 		s.inherited = true
 	}
 	for _, a := range h.accounts {
-		a.inherited = map[market.ClOrdID]*order{}
+		a.inherited, a.proceeds = map[market.ClOrdID]*order{}, c.Proceeds[a.id]
 		for i, s := range h.symbols {
 			if a.pos[i] = c.Positions[a.id][s.sym]; a.pos[i] != 0 {
 				h.exposure(a, i)

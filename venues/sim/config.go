@@ -69,6 +69,8 @@ type Listing struct {
 	MinNotional market.Notional `json:",omitzero"`
 	// WholeShorts rejects a sell if the part that exceeds the account's long position is fractional.
 	WholeShorts bool `json:",omitzero"`
+	// Fees, if not nil, replaces Config.Fees.
+	Fees *market.Fees `json:",omitzero"`
 }
 
 // SessionConfig configures an order entry session of the simulated exchange. A session belongs to
@@ -84,6 +86,9 @@ type SessionConfig struct {
 	// DropCopy makes the session receive a copy of the account's execution reports, even if the
 	// original is lost. A drop copy session rejects all requests.
 	DropCopy bool `json:",omitzero"`
+	// Cash, if not zero, is the account's starting cash. The exchange then reports the cash with the
+	// positions. It does not limit orders.
+	Cash market.Notional `json:",omitzero"`
 }
 
 // FlowConfig configures the background order flow, the simulated participants that provide
@@ -131,6 +136,8 @@ type Config struct {
 	// returns the reject text, or "" to accept the order. The limit argument is 0 for an order with
 	// no limit price. Admit must be deterministic.
 	Admit func(a market.Account, i market.Instrument, side market.Side, qty market.Qty, limit market.Price) string `json:"-"`
+	// BuyingPower, if not nil, limits the orders at the paper trading venue ([Paper]).
+	BuyingPower BuyingPower `json:"-"`
 }
 
 // Refusals lists features that the exchange rejects as unsupported. The zero value rejects none.
@@ -203,6 +210,7 @@ func (c Config) Validate() error {
 	errs = append(errs, c.Fees.Validate())
 	errs = append(errs, c.listingErrors()...)
 	errs = append(errs, c.sessionErrors()...)
+	errs = append(errs, c.cashErrors()...)
 	errs = append(errs, c.flowErrors()...)
 	errs = append(errs, c.faultErrors(c.Faults)...)
 	errs = append(errs, c.phaseErrors()...)

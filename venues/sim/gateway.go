@@ -361,6 +361,9 @@ func (g *Gateway) inbound(o orders.Origin, b Body) inbounds {
 			return inbounds{} // stale response to a request from an earlier logon
 		}
 		r := orders.PositionReport{Origin: o, Qty: b.Qty, Price: b.Price, Total: b.Total}
+		if b.CashCurrency != "" {
+			r.Balance = &orders.Balance{Cash: b.Cash, Currency: b.CashCurrency}
+		}
 		if b.Total > 0 {
 			r.Instrument, _ = market.Listed(g.cfg.Venue, b.Symbol)
 		}

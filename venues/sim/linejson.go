@@ -149,6 +149,9 @@ func (e *lineEncoder) exposure(l *ExposureLine) {
 	e.qty("worst_long", l.WorstLong)
 	e.qty("worst_short", l.WorstShort)
 	e.decimal(l.WorstNotional.AppendText(e.open("worst_notional")))
+	if l.Proceeds != nil {
+		e.decimal(l.Proceeds.AppendText(e.open("proceeds")))
+	}
 }
 
 // open returns the buffer with a key and the opening quote of its value.

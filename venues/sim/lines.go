@@ -209,6 +209,8 @@ type ExposureLine struct {
 	WorstLong     market.Qty      `json:"worst_long"`
 	WorstShort    market.Qty      `json:"worst_short"`
 	WorstNotional market.Notional `json:"worst_notional"`
+	// Proceeds is the account's sales less its purchases and fees, if it has cash.
+	Proceeds *market.Notional `json:"proceeds,omitempty"`
 }
 
 // PhaseLine is the audit log record of a symbol's trading phase, such as continuous trading or a

@@ -37,6 +37,8 @@ type order struct {
 	prev, next *order
 	target     *order // for an injected fill, the order to trade against
 
+	fees feeTotal // of its fills, if there is a minimum
+	orderFunding
 	paperOrder
 }
 
@@ -62,6 +64,9 @@ func (h *exchangeState) accept(a *account, o *order) {
 	}
 	a.open = append(a.open, o)
 	*a.openSide(o) += o.qty
+	if o.deferred {
+		h.deferred[o.sym] = append(h.deferred[o.sym], o)
+	}
 	h.orderLine(o, orderNote(o.stop, o.post))
 	h.exposure(a, o.sym)
 	f := h.entry
@@ -117,6 +122,7 @@ func (h *exchangeState) fill(o *order, q market.Qty, px market.Price) {
 		}
 	}
 	o.account.pos[o.sym] += market.Qty(o.side.Sign()) * q
+	h.pay(o, q, px)
 	if o.status != StatusSuspended {
 		o.status = StatusPartial
 	}
@@ -189,15 +195,6 @@ func (h *exchangeState) report(o *order, t ExecType, shape func(*Report)) {
 	for _, c := range o.account.copies {
 		h.transmit(c, body, h.sendLine(c, body))
 	}
-}
-
-// charge sets the fee of the fill that r reports.
-func (h *exchangeState) charge(r *Report, o *order, maker bool) {
-	if !h.paper && h.cfg.Fees == (market.Fees{}) {
-		return
-	}
-	fee, err := h.cfg.Fees.On(h.symbols[o.sym].c, r.LastPx, r.LastQty, maker)
-	r.Fee, r.HasFee, r.Maker = fee, err == nil, maker
 }
 
 // newReport builds an execution report from the current state of o.

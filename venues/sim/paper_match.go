@@ -61,7 +61,7 @@ func (s *recordedSide) available(o *order) market.Qty {
 // takeFrom fills o from the levels of s, as a taker at their prices or, if o was resting, as a
 // maker at its own price.
 func (c *paperCore) takeFrom(s *recordedSide, o *order) {
-	for i := len(s.levels) - 1; i >= 0 && o.status.Open(); i-- {
+	for i := len(s.levels) - 1; i >= 0 && o.status.Open() && (o.funded == 0 || o.cum < o.funded); i-- {
 		l := &s.levels[i]
 		px := l.px
 		if o.trigger != 0 { // feeds often report a trade before they remove the levels it took
@@ -182,8 +182,13 @@ func (c *paperCore) matchTrade(d *recordedBook, t feeds.Trade) {
 	if d.matches() {
 		c.release(d)
 	}
-	for d.kind == tradeData && len(d.parked) > 0 {
-		c.matchAt(d, d.parked[0], t.Price)
+	if d.kind != tradeData {
+		return
+	}
+	for _, o := range slices.Clone(d.parked) {
+		if o.status.Open() && c.fundedAt(o, t.Price) {
+			c.matchAt(d, o, t.Price)
+		}
 	}
 }
 

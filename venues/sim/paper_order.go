@@ -111,8 +111,18 @@ func (c *paperCore) activate(d *recordedBook, o *order) {
 	c.orderLine(o, "triggered")
 }
 
-// take fills q of o as a taker at px, worsened by the slippage but never beyond the limit of o.
+// take fills q of o as a taker with the market at px, or as much of it as is funded.
 func (c *paperCore) take(o *order, q market.Qty, px market.Price) {
+	if o.funded != 0 {
+		q = min(q, o.funded-o.cum)
+	}
+	if q > 0 {
+		c.execute(o, q, c.slipped(o, px), false)
+	}
+}
+
+// slipped returns px worsened by the slippage, but never beyond the limit of o.
+func (c *paperCore) slipped(o *order, px market.Price) market.Price {
 	if slip, err := c.cfg.Slippage.OfPrice(px); err == nil && slip != 0 {
 		if slipped, err := px.Add(slip * market.Price(o.side.Sign())); err == nil && slipped != 0 {
 			px = slipped
@@ -121,7 +131,7 @@ func (c *paperCore) take(o *order, q market.Qty, px market.Price) {
 			px = o.px
 		}
 	}
-	c.execute(o, q, px, false)
+	return px
 }
 
 // execute fills q of o at px and reports the fill.

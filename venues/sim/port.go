@@ -93,6 +93,8 @@ type Request struct {
 	// bar, because a client cannot react until the bar has ended. They have no other effect.
 	Bracket    risk.Cause   // if not zero, shared by an entry order and the stop that protects it
 	TakeProfit market.Price // if not zero, a stop order also fills as a limit order at this price
+	// Trim lets the paper trading venue fill only the lots that Config.BuyingPower can pay for.
+	Trim bool `json:",omitzero"`
 }
 
 // Reply is a message from the venue to a session.
@@ -212,6 +214,10 @@ type PositionReport struct {
 	Account  market.Account
 	Currency string // currency of Price
 	Index    int    // index within the response, from 0
+
+	// The first report of a response has the account's cash, if SessionConfig.Cash is set.
+	Cash         market.Notional
+	CashCurrency string // empty if Cash is not set
 }
 
 func (PositionReport) simBody()   {}

@@ -316,10 +316,13 @@ func (h *exchangeState) positions(s *session, req *Request) {
 		}
 	}
 	if len(held) == 0 {
-		h.reply(s, PositionReport{ReqID: req.ClOrdID, Account: s.account.id}, "")
+		r := PositionReport{ReqID: req.ClOrdID, Account: s.account.id}
+		h.addCash(&r, s.account)
+		h.reply(s, r, "")
 	}
 	for i, r := range held {
 		r.Account, r.Index, r.Total = s.account.id, i, len(held)
+		h.addCash(&r, s.account)
 		h.reply(s, r, r.Symbol)
 	}
 }

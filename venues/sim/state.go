@@ -126,7 +126,8 @@ type exchangeState struct {
 	byOID        map[string]*order
 	timers       timers
 	plan         *plan
-	faultAccount *account // counterparty of injected fills; nil on a paper venue without such faults
+	deferred     map[int][]*order // by symbol: the orders that wait for Config.BuyingPower
+	faultAccount *account         // counterparty of injected fills; nil on a paper venue without such faults
 	cause        cause
 	spare        struct { // reused to avoid allocations
 		recv   RecvLine
@@ -149,6 +150,7 @@ type symbolState struct {
 	reference   market.Price // values positions until the first trade
 	minValue    market.Notional
 	wholeShorts bool
+	fees        market.Fees
 }
 
 // account holds orders and positions. pos, buys and sells are indexed by symbol.
@@ -160,6 +162,7 @@ type account struct {
 	open             []*order // in arrival order
 	byCl             map[market.ClOrdID]*order
 	inherited        map[market.ClOrdID]*order // of the previous run; these IDs may be used again
+	proceeds         market.Notional           // sales less purchases and fees, over all runs; kept only with SessionConfig.Cash
 }
 
 // cause identifies the request being processed and the fault that applies to its replies.
@@ -173,10 +176,14 @@ func newExchangeState(cfg Config, m matcher) *exchangeState {
 	h := &exchangeState{
 		cfg: cfg, matcher: m, slabs: &slabs{}, plan: newPlan(cfg.Seed, cfg.Faults), bySymbol: map[market.Symbol]int{},
 		bySession: map[SessionID]*session{}, byAccount: map[market.Account]*account{}, byOID: map[string]*order{},
+		deferred: map[int][]*order{},
 	}
 	for _, l := range cfg.Listings {
 		i := h.list(l.Contract)
 		h.symbols[i].reference, h.symbols[i].minValue, h.symbols[i].wholeShorts = l.Reference, l.MinNotional, l.WholeShorts
+		if l.Fees != nil {
+			h.symbols[i].fees = *l.Fees
+		}
 	}
 	for _, sc := range cfg.Sessions {
 		s := &session{cfg: sc, in: 1, out: 1}
@@ -197,7 +204,7 @@ func newExchangeState(cfg Config, m matcher) *exchangeState {
 func (h *exchangeState) list(c market.Contract) int {
 	sym := c.Instrument.Symbol()
 	h.bySymbol[sym] = len(h.symbols)
-	h.symbols = append(h.symbols, symbolState{sym: sym, c: c, phase: PhaseContinuous})
+	h.symbols = append(h.symbols, symbolState{sym: sym, c: c, phase: PhaseContinuous, fees: h.cfg.Fees})
 	for _, a := range h.accounts {
 		a.grow(len(h.symbols))
 	}
@@ -324,6 +331,9 @@ func (h *exchangeState) line(kind string, l Line) uint64 {
 // exposure writes an ExposureLine for a client account. Background participants are skipped because
 // they have no limits to verify.
 func (h *exchangeState) exposure(a *account, sym int) {
+	if h.cfg.BuyingPower != nil {
+		h.hold(sym)
+	}
 	if a.session == nil || h.noLedger {
 		return
 	}
@@ -339,9 +349,13 @@ func (h *exchangeState) exposure(a *account, sym int) {
 	if err != nil {
 		worst = market.MaxNotional()
 	}
+	var proceeds *market.Notional
+	if a.hasCash() {
+		proceeds = new(a.proceeds)
+	}
 	h.line("exposure", h.slabs.exposure.new(ExposureLine{
 		Account: a.id, Sym: l.sym, Pos: a.pos[sym], OpenBuy: a.buys[sym], OpenSell: a.sells[sym],
-		WorstLong: long, WorstShort: short, WorstNotional: worst,
+		WorstLong: long, WorstShort: short, WorstNotional: worst, Proceeds: proceeds,
 	}))
 }
 

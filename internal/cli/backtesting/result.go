@@ -62,6 +62,10 @@ type costs struct {
 type fees struct {
 	MakerFee market.Rate `json:"maker_fee"`
 	TakerFee market.Rate `json:"taker_fee"`
+
+	FeePerUnit market.Notional `json:"fee_per_unit,omitzero"`
+	MinFee     market.Notional `json:"min_fee,omitzero"`
+	BySymbol   bool            `json:"fees_by_symbol,omitzero"` // some symbols have amounts of their own
 }
 
 type venueFees struct {
@@ -72,7 +76,7 @@ type venueFees struct {
 func costsOf(s *backtest.Settings) costs {
 	inForce := func(configured market.Fees) fees {
 		f := s.Fees(configured)
-		return fees{f.Maker, f.Taker}
+		return fees{f.Maker, f.Taker, f.PerUnit, f.Min, hasFeesBySymbol(s)}
 	}
 	c := costs{fees: inForce(market.Fees{}), Slippage: s.Slippage, Latency: s.Latency}
 	if s.Config == nil {

@@ -1,6 +1,7 @@
 package backtesting
 
 import (
+	"cmp"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -98,7 +99,7 @@ func (c costs) describeFees() string {
 	}
 	var all []string
 	for _, v := range c.Venues {
-		all = append(all, fmt.Sprintf("%s: %s maker, %s taker", v.Venue, v.MakerFee, v.TakerFee))
+		all = append(all, fmt.Sprintf("%s: %s maker, %s taker", v.Venue, v.MakerFee, v.TakerFee)+v.describeAmounts(", "))
 	}
 	return strings.Join(all, "; ")
 }
@@ -106,11 +107,11 @@ func (c costs) describeFees() string {
 func (c fees) describe() string {
 	switch {
 	case c.MakerFee != c.TakerFee:
-		return fmt.Sprintf("%s maker, %s taker", c.MakerFee, c.TakerFee)
+		return fmt.Sprintf("%s maker, %s taker", c.MakerFee, c.TakerFee) + c.describeAmounts(", ")
 	case c.TakerFee == 0:
-		return "none set; see --fee"
+		return cmp.Or(c.describeAmounts(""), "none set; see --fee")
 	}
-	return c.TakerFee.String() + " of each fill"
+	return c.TakerFee.String() + " of each fill" + c.describeAmounts(", ")
 }
 
 // describeFiles names the input without its directories, which a shared report should not reveal.

@@ -35,9 +35,11 @@ func Config(plan *nodeplan.Plan, v *nodeplan.VenuePlan, seed uint64) sim.Config 
 		cfg.Calendars = plan.Calendars
 	}
 	for _, c := range plan.ContractsAt(v.Venue) {
-		cfg.Listings = append(cfg.Listings, sim.Listing{
-			Contract: c, MinNotional: v.Rules.Terms[c.Instrument.Symbol()].MinValue, WholeShorts: v.Traits.WholeShorts,
-		})
+		l := sim.Listing{Contract: c, MinNotional: v.Rules.Terms[c.Instrument.Symbol()].MinValue, WholeShorts: v.Traits.WholeShorts}
+		if fees := v.FeesOf(c.Instrument); fees != v.Fees {
+			l.Fees = &fees
+		}
+		cfg.Listings = append(cfg.Listings, l)
 	}
 	for _, a := range plan.AccountsAt(v.Venue) {
 		session := sim.DefaultSession(a.Account)

@@ -51,7 +51,8 @@ type accountState struct {
 	version   int // format of the ledger
 	lines     int // number of the last line
 	positions map[market.Account]map[market.Symbol]market.Qty
-	orders    map[string]sim.OrderLine // by OID; N is the rank of the order's last change
+	proceeds  map[market.Account]market.Notional // nil if no account has cash
+	orders    map[string]sim.OrderLine           // by OID; N is the rank of the order's last change
 	changes   uint64
 }
 
@@ -98,6 +99,9 @@ func (s *accountState) decodeLine(b []byte) error {
 			s.positions[l.Account] = map[market.Symbol]market.Qty{}
 		}
 		s.positions[l.Account][l.Sym] = l.Pos
+		if l.Proceeds != nil {
+			s.setProceeds(l.Account, *l.Proceeds)
+		}
 	case *sim.OrderLine:
 		s.update(*l)
 	}
@@ -106,9 +110,19 @@ func (s *accountState) decodeLine(b []byte) error {
 
 func (s *accountState) inherit(c sim.Carryover) {
 	maps.Copy(s.positions, c.Positions)
+	for a, amount := range c.Proceeds {
+		s.setProceeds(a, amount)
+	}
 	for _, o := range c.Orders {
 		s.update(o)
 	}
+}
+
+func (s *accountState) setProceeds(a market.Account, amount market.Notional) {
+	if s.proceeds == nil {
+		s.proceeds = map[market.Account]market.Notional{}
+	}
+	s.proceeds[a] = amount
 }
 
 func (s *accountState) update(o sim.OrderLine) {
@@ -146,7 +160,7 @@ func (s *accountState) prune() {
 }
 
 func (s *accountState) carryover() sim.Carryover {
-	c := sim.Carryover{Positions: s.positions, Orders: s.recent()}
+	c := sim.Carryover{Positions: s.positions, Orders: s.recent(), Proceeds: s.proceeds}
 	for i := range c.Orders {
 		if o := &c.Orders[i]; o.Status.Open() {
 			o.Status, o.Leaves, o.Why = sim.StatusCancelled, 0, "restart"

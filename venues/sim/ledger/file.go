@@ -143,7 +143,7 @@ func (w *File) summary() ([]byte, error) {
 	}
 	line, err := json.Marshal(trimLine{
 		K: "trimmed", V: s.version, Lines: s.lines, Bytes: w.at, CRC32C: fmt.Sprintf("%08x", w.crc),
-		State: sim.Carryover{Positions: s.positions, Orders: s.recent()},
+		State: sim.Carryover{Positions: s.positions, Orders: s.recent(), Proceeds: s.proceeds},
 	})
 	return append(line, '\n'), err
 }
