@@ -1,6 +1,7 @@
 package venues
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -76,6 +77,7 @@ func (c *connection) takeBaseline() error {
 
 // answerPositions delivers the venue's positions, after the fills that they include.
 func (c *connection) answerPositions() {
+	balance := c.readCash() // first, so that a fill that it lacks shows in the holdings
 	held, err := c.holdings()
 	baseline := c.s.baseline()
 	if err == nil {
@@ -90,15 +92,16 @@ func (c *connection) answerPositions() {
 		var rows []orders.PositionReport
 		if err == nil {
 			rows, err = c.positions(held, baseline)
+			balance = cmp.Or(balance, c.cashIn(held, baseline))
 		}
 		switch {
 		case err != nil:
 			c.hand(orders.PositionsUnavailable{Why: err.Error()})
 		case len(rows) == 0:
-			c.hand(orders.PositionReport{})
+			c.hand(orders.PositionReport{Balance: balance})
 		}
 		for _, r := range rows {
-			r.Total = len(rows)
+			r.Total, r.Balance = len(rows), balance
 			c.hand(r)
 		}
 	})

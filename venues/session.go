@@ -47,6 +47,9 @@ type Config struct {
 	// placed now. Until they may, the Session leaves an order that the venue has replaced working,
 	// because it may be a stop. It must not block.
 	MayReduce func(market.Instrument) bool
+	// Cash makes each reply to a position request include the account's cash, if the venue reports
+	// it. See [CashReader].
+	Cash bool
 	// Ownership must be set if another node can take the account over.
 	Ownership *Ownership
 }

@@ -120,6 +120,9 @@ type Target struct {
 	Reset string `yaml:"reset" one:"never|takeover|always"`
 	// Makes this a drop copy session for the account. `cancel_on_disconnect` must be `off`.
 	DropCopy bool `yaml:"drop_copy" opt:"false"`
+	// Starting cash of the account. If set, the exchange reports the cash with the positions, in
+	// user-defined tag 20901. It does not limit orders.
+	Cash market.Notional `yaml:"cash" opt:"" above:"0"`
 	// Username that the Logon must carry.
 	Username string `yaml:"username" opt:""`
 	// Password that the Logon must carry.

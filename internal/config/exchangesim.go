@@ -25,7 +25,7 @@ func (c *Exchange) Sim(seed uint64) (sim.Config, error) {
 	for _, s := range c.Sessions {
 		cfg.Sessions = append(cfg.Sessions, sim.SessionConfig{
 			ID: sim.SessionID(s.Target), Account: s.Account, COD: sim.COD(s.CancelOnDisconnect), Grace: s.Grace,
-			Takeover: s.Takeover, Reset: sim.Reset(s.Reset), DropCopy: s.DropCopy,
+			Takeover: s.Takeover, Reset: sim.Reset(s.Reset), DropCopy: s.DropCopy, Cash: s.Cash,
 		})
 	}
 	for _, f := range c.Faults {

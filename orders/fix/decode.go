@@ -24,7 +24,8 @@ type decoder struct {
 	listed    tally // reports received for the latest mass status request
 	announced tally // reports announced for the latest position request
 	tickets   tickets
-	echoes    bool // the venue has returned a PosReqID
+	balance   *orders.Balance // of the announced reply; may be nil
+	echoes    bool            // the venue has returned a PosReqID
 
 	emptyList string                     // see Config.EmptyMassStatus
 	refused   func(msgType, text string) // called for each rejected request; may be nil

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"fmt"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/quickfixgo/quickfix"
@@ -53,6 +54,12 @@ func (d *decoder) positions(r *reader, m *quickfix.Message, o orders.Origin) []o
 		r.fail(fix44.Account, r.bytes(fix44.Account), "the requested account "+latest.account)
 	}
 	report := orders.PositionReport{Origin: o, Superseded: request != "" && latest != nil && request != latest.id}
+	if m.IsMsgTypeOf(fix44.MsgRequestForPositionsAck) {
+		d.balance = balanceOf(r.text(fix44.AccountCash))
+		report.Balance = d.balance
+	} else if request == d.announced.request {
+		report.Balance = d.balance
+	}
 	switch {
 	case result == fix44.NoPositionsFound:
 		return []orders.Inbound{report}
@@ -80,6 +87,17 @@ func (d *decoder) positions(r *reader, m *quickfix.Message, o orders.Origin) []o
 		r.fail(fix44.LongQty, r.bytes(fix44.LongQty), "a quantity that can be added to the earlier reports")
 	}
 	return []orders.Inbound{report}
+}
+
+// balanceOf parses the value of AccountCash. It returns nil for any other text, because a broker may
+// give the tag a meaning of its own.
+func balanceOf(text string) *orders.Balance {
+	currency, amount, _ := strings.Cut(text, " ")
+	cash, err := market.ParseNotional(amount)
+	if err != nil || currency == "" || len(currency) > 16 {
+		return nil
+	}
+	return &orders.Balance{Cash: cash, Currency: currency}
 }
 
 // tickets sums the reports of one reply, for venues that send one for each open trade.

@@ -26,6 +26,9 @@ func (c *client) positionMessages(p *sim.PositionReport, at market.Timestamp) (o
 	if p.Index == 0 {
 		ack := positionMessage(fix44.MsgRequestForPositionsAck, p, 0)
 		ack.Body.SetString(fix44.PosReqStatus, "0") // completed
+		if p.CashCurrency != "" {
+			ack.Body.SetString(fix44.AccountCash, p.CashCurrency+" "+p.Cash.String())
+		}
 		out = append(out, ack)
 	}
 	if p.Total > 0 || c.ignoresPositionAck.Load() {

@@ -166,7 +166,7 @@ func (g *Gateway) Place(p risk.Permit, n orders.New) error {
 	return g.submit(Request{
 		Kind: NewOrder, Sent: in.DecidedWall, ClOrdID: n.ID, Symbol: n.Instrument.Symbol(), Side: n.Side,
 		Type: n.Type, TIF: n.TIF, Qty: n.Qty, Price: n.Price, StopPx: n.StopPrice, PostOnly: n.PostOnly,
-		Bracket: bracket, TakeProfit: in.TakeProfit,
+		Bracket: bracket, TakeProfit: in.TakeProfit, Trim: in.Trim,
 	})
 }
 

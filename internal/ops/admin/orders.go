@@ -38,6 +38,11 @@ type accountView struct {
 
 	Unverified bool `json:"unverified,omitempty"` // for positions: the venue may hold something else
 
+	// For positions, in the currency of the account's instruments. Each is omitted if it is unknown.
+	Equity        *market.Notional `json:"equity,omitempty"`
+	Cash          *market.Notional `json:"cash,omitempty"`
+	EquityUnknown string           `json:"equity_unknown,omitempty"` // the cause
+
 	Differences []differenceView `json:"differences"` // reconciliation breaks between venue and journal
 }
 

@@ -72,6 +72,9 @@ func (svc *Service) Positions(q control.PositionsQuery) (any, bool, error) {
 		b := acc.Blotter()
 		v, s := viewOf(acc, b), acc.Status()
 		v.Unverified = s.Session != "open" || s.Heir || len(s.PositionCheck.Mismatches) > 0
+		if v.Equity, v.Cash, err = acc.Funds(b); err != nil {
+			v.EquityUnknown = err.Error()
+		}
 		a.Accounts, whole = append(a.Accounts, v), whole && v.Whole
 		for i := range b.Positions {
 			p := &b.Positions[i]

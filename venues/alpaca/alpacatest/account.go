@@ -93,6 +93,21 @@ func (m *Mock) assetOf(l venuetest.Listing) object {
 }
 
 // positions values each position at its listing price and shows no profit or loss.
+func (m *Mock) account(*http.Request) (int, any, error) {
+	balances, err := m.x.Balances()
+	var cash, equity market.Notional
+	for _, b := range balances {
+		value := b.Total
+		if l, ok := m.x.Listing(market.Symbol(b.Asset)); ok {
+			value, _ = b.Total.Share(market.Qty(l.Price), market.Unit, false) // the exchange rejects orders that could overflow
+		} else if b.Asset == "USD" {
+			cash = b.Total
+		}
+		equity, _ = equity.Plus(value)
+	}
+	return http.StatusOK, object{"status": "ACTIVE", "currency": "USD", "cash": cash, "equity": equity}, err
+}
+
 func (m *Mock) positions(*http.Request) (int, any, error) {
 	balances, err := m.x.Balances()
 	list := []object{}
