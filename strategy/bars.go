@@ -104,6 +104,9 @@ func (s *shell) onBar(m *Message) error {
 	if !s.cfg.Interest.Wants(feeds.Trades, b.Instrument) || s.warm.covers(m.place, b.End) {
 		return nil
 	}
+	if len(s.brackets.byEntry) > 0 {
+		s.trailBar(&b)
+	}
 	x := &s.bars
 	waits := x.all != nil || len(x.builders) > 1 // for the other bars that end with b
 	if !waits && !s.merges(x.own, m.place, &b) {

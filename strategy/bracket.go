@@ -9,7 +9,7 @@ import (
 	"github.com/failshut/failshut/risk"
 )
 
-// Bracket is an entry order placed with [StopLoss], [TakeProfit] or both. When the market reaches
+// Bracket is an entry order placed with [StopLoss], [Trail] or [TakeProfit]. When the market reaches
 // either level, the runtime closes the quantity that the entry order has filled. It then cancels
 // the rest of the entry order.
 //
@@ -37,8 +37,9 @@ type Bracket struct {
 	Side       market.Side // of the entry
 	StopLoss   market.Price
 	TakeProfit market.Price
-	Open       market.Qty // filled by the entry and not yet by an exit
-	Exit       Decision   // the open exit order; zero if there is none
+	Open       market.Qty   // filled by the entry and not yet by an exit
+	Exit       Decision     // the open exit order; zero if there is none
+	Trail      market.Price // the distance at which StopLoss follows the market, or 0
 }
 
 // Brackets returns the strategy's brackets in i, oldest first. A bracket placed during the current
@@ -51,16 +52,16 @@ func (c *Context) Brackets(i market.Instrument) []Bracket {
 	for _, b := range c.s.brackets.of[i] {
 		out = append(out, Bracket{
 			Entry: b.entry, Instrument: i, Side: b.side.Opposite(), StopLoss: b.levels.StopLoss, TakeProfit: b.levels.TakeProfit,
-			Open: b.open(), Exit: b.order,
+			Open: b.open(), Exit: b.order, Trail: b.levels.Trail,
 		})
 	}
 	return out
 }
 
 // SetExits changes the stop-loss and take-profit levels of the [Bracket] with the given entry
-// order, for example to trail the stop. A zero price removes that exit. If both prices are zero,
-// the bracket ends. Like a cancel, the change takes effect even if the handler fails. The change is
-// refused with NOT_MINE if there is no such bracket.
+// order. A zero price removes that exit. If both prices are zero, the bracket ends. A trailing
+// stop-loss goes on trailing from its new level. Like a cancel, the change takes effect even if the
+// handler fails. The change is refused with NOT_MINE if there is no such bracket.
 func (c *Context) SetExits(entry Decision, stopLoss, takeProfit market.Price) {
 	if !c.valid() || c.s.warming() {
 		return
@@ -71,13 +72,16 @@ func (c *Context) SetExits(entry Decision, stopLoss, takeProfit market.Price) {
 		return
 	}
 	levels, bad := exitLevels(s.contract(b.instrument), b.side.Opposite(), 0, orders.Exits{StopLoss: stopLoss, TakeProfit: takeProfit})
+	if stopLoss != 0 {
+		levels.Trail = b.levels.Trail
+	}
 	switch {
 	case bad != "":
 		s.refuse(effect{intent: risk.Intent{Instrument: b.instrument, Side: b.side}, decision: c.decision()}, bad)
 	case levels == orders.Exits{}:
 		s.endBracket(b)
 	case levels != b.levels:
-		b.levels = levels
+		b.levels, b.trail = levels, trailState{}
 		s.saveExits(s.route(b.instrument), entry, levels)
 		s.reviewBrackets(b.instrument)
 	}
@@ -96,7 +100,7 @@ func exitLevels(c market.Contract, side market.Side, entry market.Price, x order
 	case x.TakeProfit != 0 && (errProfit != nil || profit <= 0 || below != 0 && atOrPast(side, below, profit)):
 		return x, ReasonBadIntent + ":TakeProfit"
 	}
-	return orders.Exits{StopLoss: stop, TakeProfit: profit}, ""
+	return orders.Exits{StopLoss: stop, TakeProfit: profit, Trail: x.Trail}, ""
 }
 
 // exitsRefusal rounds the levels of a bracket's entry, and returns why they are refused, or "".
@@ -107,6 +111,11 @@ func (s *shell) exitsRefusal(e *effect) (reason string) {
 	in := &e.intent
 	if e.amends() {
 		return ReasonBadIntent + ":Amends"
+	}
+	if e.exits.Trail != 0 && e.exits.StopLoss == 0 {
+		if reason = s.startTrail(e); reason != "" {
+			return reason
+		}
 	}
 	entry := cmp.Or(in.StopPrice, in.Price, s.tradablePrice(in.Instrument, in.Side))
 	e.exits, reason = exitLevels(s.contract(in.Instrument), in.Side, entry, e.exits)
@@ -120,6 +129,8 @@ type brackets struct {
 	due     []market.Instrument // to review at the next flush
 	lost    []market.Instrument // in which a bracket may have lost its resting order
 	sent    uint64              // number of exit requests so far
+
+	trailedAt int64 // monotonic time of the last request of a trailing bracket
 }
 
 // bracket links an exitGoal to its orders.
@@ -137,6 +148,7 @@ type bracket struct {
 	lastTrade  market.Price   // Quote.Last at that time
 	lost       bool           // its resting order is gone, and the venue has accepted no other since
 	crowded    bool           // it was reported that other orders leave no room for the exit
+	trail      trailState
 }
 
 // open returns the quantity that the entry has filled and no exit has.

@@ -149,16 +149,14 @@ func (s *shell) advanceBrackets(i market.Instrument, urgent bool) {
 			continue
 		}
 		v := s.exitView(b, held, claimed)
-		v.urgent = urgent
+		v.urgent, wake = urgent, sooner(wake, s.trail(b, &v))
 		s.executeExit(b, b.next(&v), &v)
 		if claimed += v.want; v.order != nil {
 			claimed -= min(v.want, v.order.Leaves)
 		}
 		waits := v.order == nil && v.want > 0 && (v.blocked || v.price == 0 || v.opposed) && !s.cfg.Routing.Unpriced
 		poll = poll || !anyData || waits || b.fillBy != 0
-		if at := b.retryAt(s.instant, v.history); at != 0 && (wake == 0 || at < wake) {
-			wake = at
-		}
+		wake = sooner(wake, b.retryAt(s.instant, v.history))
 	}
 	if poll {
 		s.wakeBrackets(i, pollEvery)
@@ -266,6 +264,9 @@ func (s *shell) executeExit(b *bracket, step exitStep, v *exitView) {
 	exiting := step >= exitStop || b.open() < b.filled
 	if w := s.blotter.live[b.entry]; exiting && w != nil && !w.Closing && w.Leaves > 0 && v.now >= b.cancels.until {
 		s.cancel(b.entry)
+	}
+	if b.levels.Trail != 0 && step != exitWait {
+		s.noteTrailRequest(b)
 	}
 	in := risk.Intent{Instrument: b.instrument, Side: b.side, Qty: v.want, ReduceOnly: true, Parent: b.entry.cause, Whole: b.filled}
 	switch step {

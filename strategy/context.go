@@ -214,7 +214,7 @@ func (c *Context) place(in risk.Intent, o *placeOptions) Decision {
 	if !c.valid() {
 		return Decision{}
 	}
-	e := effect{intent: in, decision: c.decision(), beside: o.beside, exits: o.exits, badOption: o.bad}
+	e := effect{intent: in, decision: c.decision(), beside: o.beside, exits: o.exits, after: o.after, badOption: o.bad}
 	o.apply(&e.intent)
 	c.s.identify(&e.intent.Amends)
 	c.s.warnIfUnscaled(in.Instrument, in.Qty)
@@ -337,13 +337,23 @@ func At(price market.Price) TargetOption {
 // replaced until Rest is called again. A blocked request is reported and expires as described for
 // Target.
 func (c *Context) Rest(i market.Instrument, side market.Side, price market.Price, qty market.Qty) {
+	c.rest(i, side, price, qty, false)
+}
+
+// RestPostOnly is like [Context.Rest] with the option [PostOnly]: the venue rejects the order if it
+// would trade on arrival. Changing between the two calls cancels the order and sends a new one.
+func (c *Context) RestPostOnly(i market.Instrument, side market.Side, price market.Price, qty market.Qty) {
+	c.rest(i, side, price, qty, true)
+}
+
+func (c *Context) rest(i market.Instrument, side market.Side, price market.Price, qty market.Qty, postOnly bool) {
 	switch {
 	case !c.valid() || c.s.warming():
 	case !side.Valid():
 		c.s.refuse(effect{intent: risk.Intent{Instrument: i, Side: side, Qty: qty, Price: price}, decision: c.decision()}, ReasonBadIntent)
 	default:
 		c.s.warnIfUnscaled(i, qty)
-		c.s.rest(c, i, side, price, qty)
+		c.s.rest(c, i, side, price, qty, postOnly)
 	}
 }
 

@@ -78,6 +78,7 @@ type exitView struct {
 	history    bool // see shell.onHistory
 	onBars     bool // the venue watches the take-profit
 	staleLevel bool // the order carries an earlier take-profit
+	mayLag     bool // the stop order may stay behind a trailing level for now
 }
 
 type exitStep uint8
@@ -164,7 +165,7 @@ func (g *exitGoal) review(v *exitView, atStop, atProfit bool) exitStep {
 		return exitWait
 	case atProfit && stop != 0 && v.now >= g.closing.until, atStop && moved:
 		return exitCancel
-	case g.stopped || !moved && !v.staleLevel && o.Leaves == v.want || v.now < g.resting.until:
+	case g.stopped || (!moved || v.mayLag) && !v.staleLevel && o.Leaves == v.want || v.now < g.resting.until:
 		return exitWait
 	case g.resend || !v.canReplace || (stop == 0) != (o.StopPrice == 0):
 		return exitCancel

@@ -37,6 +37,7 @@ type goalState struct {
 	amending   bool       // its replace has no outcome yet
 	adopted    bool       // order was placed before the last restart
 	lifts      bool       // order may have to wait for the cancel of a stop order
+	postOnly   bool       // of a Rest
 	cached     *Working   // cached blotter entry for order
 }
 
@@ -76,9 +77,14 @@ func (s *shell) target(c *Context, i market.Instrument, qty market.Qty, price ma
 }
 
 // rest sets the desired resting order for a side and takes the first step toward it.
-func (s *shell) rest(c *Context, i market.Instrument, side market.Side, price market.Price, qty market.Qty) {
+func (s *shell) rest(c *Context, i market.Instrument, side market.Side, price market.Price, qty market.Qty, postOnly bool) {
 	a := s.goalFor(goalKey{instrument: i, side: side}, func() goal { return &restGoal{side: side} })
 	r := a.goal.(*restGoal)
+	if a.postOnly != postOnly {
+		if a.postOnly = postOnly; a.hasOrder && !s.workingOf(a).closing {
+			s.execute(c, a, move{kind: cancelIt}) // a replace cannot change it
+		}
+	}
 	if a.hasOrder && r.matches(price, qty) {
 		s.execute(c, a, r.renew(s.instant, s.workingOf(a)))
 		return
@@ -453,7 +459,7 @@ func (s *shell) sendLeg(c *Context, a *goalState, m move) {
 	s.ordinal++
 	a.follow(d)
 	i := a.key.instrument
-	in := risk.Intent{Instrument: i, Side: m.side, Type: market.Limit, TIF: s.restingTIF(i, market.Day), Qty: m.qty, Price: m.price, ReduceOnly: m.reduce}
+	in := risk.Intent{Instrument: i, Side: m.side, Type: market.Limit, TIF: s.restingTIF(i, market.Day), Qty: m.qty, Price: m.price, ReduceOnly: m.reduce, PostOnly: a.postOnly}
 	if m.price == 0 && a.key.side == 0 {
 		q, _ := s.cfg.World.Quote(i)
 		price, err := farTouch(s.contract(i), q, m.side)

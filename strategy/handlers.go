@@ -197,6 +197,11 @@ func (s *shell) onOrder(e *orders.Event, n uint64) error {
 	if err := s.deliverEvent(e, n, fill, d); err != nil {
 		return err
 	}
+	if len(s.laterLegs) > 0 {
+		if err := s.continueLegs(e, ended); err != nil {
+			return err
+		}
+	}
 	if replaced {
 		return s.advanceGoals(e.Instrument)
 	}

@@ -39,6 +39,7 @@ type orderState struct {
 	lifts    map[market.Instrument]liftPacing
 	// secondLegs holds the order that completes a split reversal, by the Decision of the first.
 	secondLegs map[Decision]effect
+	laterLegs  []effect // orders that wait for another to be accepted; see IfAccepted
 }
 
 // Buy places an order to buy qty of i, as [Context.Place] does. It is a market order unless [Limit]
@@ -75,6 +76,7 @@ type placeOptions struct {
 	tif          market.TIF
 	post, reduce bool
 	exits        orders.Exits
+	after        Decision
 	bad          string // the option that has an invalid value
 }
 

@@ -27,6 +27,7 @@ type effect struct {
 	goal     *goalState // the goal that requested it; nil for Place
 
 	exits     orders.Exits // levels of a bracket's entry
+	after     Decision     // the order that the venue must accept first, or zero
 	badOption string       // a PlaceOption that has an invalid value
 }
 
@@ -65,6 +66,8 @@ func (s *shell) request(c *Context, e effect) {
 		s.refuse(e, badField)
 	case e.goal == nil && s.interferes(&e):
 		s.refuse(e, ReasonMixed)
+	case !e.after.Zero():
+		s.awaitFirstLeg(e)
 	default:
 		s.effects = append(s.effects, s.splitReversal(e))
 	}
@@ -198,6 +201,7 @@ func (s *shell) refuse(e effect, reason string) {
 		Kind: KindRefused, Decision: e.decision, Instrument: e.intent.Instrument, Side: e.intent.Side,
 		Qty: e.intent.Qty, Price: e.intent.Price, Reason: reason,
 	})
+	s.refuseLegsAfter(e.decision)
 }
 
 // reportRefusal queues a refusal for OnOrder, immediately or merged with others at the end of the
@@ -278,7 +282,7 @@ func (s *shell) withdraw(meant func(effect) bool) bool {
 			left = append(left, e)
 		}
 	}
-	s.effects = left
+	s.effects, back = left, append(back, s.takeLegs(meant)...)
 	for _, e := range back {
 		s.refuse(e, string(orders.ReasonCancelled))
 	}

@@ -115,6 +115,8 @@ type Events struct {
 	SnapshotSetAside func(name, why string)                             // a snapshot was discarded or quarantined
 	Goroutines       func(name string, n int)                           // the strategy exited and leaked n goroutines
 	Ended            func(name, reason string)
+	// Unreached is called at the strategy's exit for each target that is under way or has failed.
+	Unreached func(name string, i market.Instrument, target, position market.Qty)
 	// OutOfTurn is called, on the offending goroutine, when a Context is used outside its handler.
 	OutOfTurn func(name string)
 }
@@ -450,6 +452,7 @@ func (s *shell) Stopping(c *actors.Context[Message], r actors.Reason) error {
 	}
 	s.self, s.now, s.instant = c, c.Now(), c.Instant()
 	defer s.reportLeaks()
+	s.reportUnreached()
 	if err := s.deliverStop(r); err != nil {
 		return err
 	}

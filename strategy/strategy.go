@@ -6,7 +6,7 @@
 //   - Targets: [Context.Target] trades toward a position, and [Context.Rest] maintains a resting
 //     order.
 //   - Single orders: [Context.Buy], [Context.Sell] and [Context.Cancel], with options such as
-//     [Limit]. [StopLoss] and [TakeProfit] make an order the entry of a [Bracket].
+//     [Limit]. [StopLoss], [Trail] and [TakeProfit] make an order the entry of a [Bracket].
 //   - State: [Context.Position], [Context.Working], [Context.Quote] and [Context.Equity]. [Per] holds
 //     the strategy's own state for each instrument.
 //   - Timers: [Context.After], [Context.Every], [Context.At], [Context.AtOpen] and [Context.AtClose].

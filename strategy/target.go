@@ -15,6 +15,7 @@ type targetGoal struct {
 	requested int64        // monotonic time of the latest request
 	active    bool         // still to be acted on
 	tried     bool         // an order for this target has ended or was refused
+	missed    bool         // that order did not fill completely
 	held      string
 	ended     int64 // monotonic time of the last end or refusal
 	touch     touch // top of book at the time of the request
@@ -152,7 +153,7 @@ func (w *targetGoal) reached(qty market.Qty, price market.Price, position market
 	if w.active || w.qty != qty || w.price != price || position != qty {
 		return false
 	}
-	w.tried, w.held = false, ""
+	w.tried, w.missed, w.held = false, false, ""
 	return true
 }
 
@@ -268,7 +269,7 @@ func (w *targetGoal) hold(reason string) move {
 // end handles the end or refusal of the working order. The target continues only after a complete
 // fill, or once after an order whose price aged while it waited for the cancel of a stop order.
 func (w *targetGoal) end(filled bool, s situation) move {
-	w.tried, w.ended = true, s.now
+	w.tried, w.missed, w.ended = true, !filled, s.now
 	if w.lifted && w.liftBy == 0 {
 		w.requested, w.liftBy, w.lifted = s.now, s.now, false
 		return w.next(s)
@@ -314,4 +315,20 @@ func sideOf(q market.Qty) market.Side {
 // which would overflow.
 func magnitude(q market.Qty) market.Qty {
 	return max(q, -q)
+}
+
+// reportUnreached passes the targets that are still under way, or that failed, to Events.Unreached.
+func (s *shell) reportUnreached() {
+	report := s.cfg.Events.Unreached
+	if report == nil {
+		return
+	}
+	for _, i := range s.instruments {
+		if a := s.goalsOf(i)[0]; a != nil {
+			w, position := a.goal.(*targetGoal), s.blotter.position(i)
+			if w.qty != position && (w.active || w.missed || w.held != "") {
+				report(s.cfg.Name, i, w.qty, position)
+			}
+		}
+	}
 }

@@ -101,6 +101,7 @@ type Fill struct {
 	Qty        market.Qty
 	Price      market.Price
 	Fee        market.Notional // in the contract's currency
+	Maker      bool            // the order was resting
 }
 
 // Result is the outcome of a backtest. Nothing in it depends on the wall clock. Of the embedded
@@ -117,7 +118,10 @@ type Result struct {
 	LapsedBy   map[string]uint64 // expired targets by what last held one; their sum is Lapsed
 	Unfilled   uint64            // accepted orders that were cancelled or expired without a fill
 	Open       uint64            // orders still working at the end of the data
-	Deaf       []string          // strategies without a handler for this kind of data
+	Replaces   uint64            // replaces that the venue applied
+	Cancels    uint64            // orders that it cancelled on request before the end
+	Loose      LooseEnds
+	Deaf       []string // strategies without a handler for this kind of data
 	Trips      []Trip
 	Notices    []string // assumptions of this run; those of the data are in Data.Notices
 	Warnings   []string // sentences about data that a strategy did not receive

@@ -15,6 +15,7 @@ type follower struct {
 	cash     *cashAccount // may be nil
 	plan     *nodeplan.Plan
 	now      func() market.Timestamp
+	wasMaker func(exec string) bool
 	index    map[market.Instrument]int // into plan.Contracts
 	barStart []market.Timestamp        // of each contract's latest bar; noTime without bars
 	latest   market.Timestamp          // of the last call of the observer
@@ -66,7 +67,7 @@ func (f *follower) order(a market.Account, e *orders.Event) {
 	f.latest = max(f.latest, at)
 	f.observer.Fill(Fill{
 		Time: f.latest, Contract: n, Instrument: e.Instrument, Strategy: e.Strategy, Account: a, Order: e.Order,
-		Side: e.Side, Qty: e.LastQty, Price: e.LastPx, Fee: e.Fee,
+		Side: e.Side, Qty: e.LastQty, Price: e.LastPx, Fee: e.Fee, Maker: f.wasMaker(e.Exec),
 	})
 }
 

@@ -45,6 +45,7 @@ type historyChannel struct {
 	bars      []closedBar // ended together
 	shown     int         // bars that the strategies have been sent
 	unwritten []*series
+	dates     *dateOrder // nil unless daily bars of several time zones are played
 	playing   bool
 	ended     bool
 	failed    error
@@ -59,9 +60,11 @@ type series struct {
 	instrument market.Instrument // zero if the symbol is not played
 	contract   int
 	venue      *sim.PaperFeed
-	unquoted   bool        // it has only bars or trades, whose price stands in for a quote
-	quote      feeds.Quote // the latest
-	unwritten  bool        // quote is not on the Board yet
+	zone       *time.Location // of its dates
+	timed      bool           // it has a calendar, so its daily bars span their sessions
+	unquoted   bool           // it has only bars or trades, whose price stands in for a quote
+	quote      feeds.Quote    // the latest
+	unwritten  bool           // quote is not on the Board yet
 	book       [2]feeds.Level
 }
 
@@ -86,9 +89,11 @@ func (h *historyChannel) connect(r *runner, n *node.Node, strategies []feeds.Sub
 		s, i := series{unquoted: y.Kind == history.Bars || y.Kind == history.Trades}, h.instruments[n]
 		if at, traded := r.follower.index[i]; traded {
 			s.instrument, s.contract, s.venue = i, at, venues[i.Venue()]
+			s.zone, s.timed = y.Zone, r.plan.Calendars[i] != nil
 		}
 		h.series = append(h.series, s)
 	}
+	h.dates = newDateOrder(h.data, h.series)
 	h.readers, err = feeds.NewFanout(strategies...)
 	return channelSupervisor(h, 1024), err
 }
@@ -223,6 +228,7 @@ func (h *historyChannel) closeBars(mono int64) {
 		h.run.follower.barStart[s.contract] = b.Start
 		h.setPrice(s, pos, b.Close, end, mono)
 	}
+	h.dates.follow(h.bars, wait)
 	h.fundBars()
 	for i := range h.bars {
 		h.bars[i].series.venue.Bar(h.bars[i].Bar)

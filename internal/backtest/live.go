@@ -123,7 +123,7 @@ func (l *Live) complete(m *memNode) {
 			cfg.BuyingPower = lockedPower{cash, l}
 		}
 	}
-	m.wrapPort = func(p sim.Port) sim.Port { return rejectReader{p, locked2(l, l.r.tally.noteReject)} }
+	m.wrapPort = func(p sim.Port) sim.Port { return reportReader{p, locked(l, l.r.tally.noteReport)} }
 	m.env.Before, m.hooks = append(slices.Clone(l.cfg.Children), l.watcher()), l.hooks()
 	l.cfg.Feeds.Attach(m.plan, &m.env, l.wire)
 }
@@ -260,6 +260,7 @@ func (l *Live) Ended() <-chan supervision.Result { return l.r.node.Tree().Done()
 func (l *Live) Shutdown() {
 	l.mu.Lock()
 	l.stopping, l.open, l.unfilled = true, l.r.result.Open, l.r.result.Unfilled
+	l.r.tally.stopping = true
 	l.mu.Unlock()
 	l.r.node.Shutdown()
 }

@@ -30,7 +30,7 @@ func (r *runner) checkSymbols(recorded []market.Instrument, log *slog.Logger) er
 	switch {
 	case len(missing) == 0 || len(recorded) == 0: // the verifier reports a recording without data
 	case found && r.priceFiles:
-		log.Warn("some configured symbols are not in the data", "missing", r.names(missing), "found", r.names(recorded))
+		r.result.Notices = append(r.result.Notices, "the data has no prices for "+r.names(missing)+", which the node file lists")
 	case found:
 		log.Warn("some configured symbols are not in the recording", "missing", r.names(missing), "recorded", r.names(recorded))
 	case r.priceFiles && len(recorded) > 1:

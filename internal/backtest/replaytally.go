@@ -37,18 +37,24 @@ type tally struct {
 	strategies []nodeplan.StrategyPlan
 	now        func() market.Timestamp
 
-	pending     map[intentKey]int  // intents without an outcome; a repeated decision has several
-	open        map[intentKey]bool // accepted orders that have not ended
+	pending     map[intentKey]int       // intents without an outcome; a repeated decision has several
+	open        map[intentKey]OpenOrder // accepted orders that have not ended
 	last        intentKey
 	rejectTexts map[market.ClOrdID]string
 	held        string // what last held a goal
+	stopping    bool   // the data has ended
+
+	makers         map[string]bool // executions of resting orders whose event is on its way; nil without an observer
+	legs           map[intentKey]*legs
+	lastInstrument market.Instrument // of last
 }
 
 func newTally(result *Result, strategies []nodeplan.StrategyPlan, now func() market.Timestamp) *tally {
 	result.RejectedBy, result.Details, result.LapsedBy = map[string]uint64{}, map[string]string{}, map[string]uint64{}
 	return &tally{
 		summary: result, strategies: strategies, now: now,
-		pending: map[intentKey]int{}, open: map[intentKey]bool{}, rejectTexts: map[market.ClOrdID]string{},
+		pending: map[intentKey]int{}, open: map[intentKey]OpenOrder{}, rejectTexts: map[market.ClOrdID]string{},
+		legs: map[intentKey]*legs{},
 	}
 }
 
@@ -61,15 +67,19 @@ func (t *tally) hooks() node.Hooks {
 			Ready:     func(name, _ string, _ time.Duration) { t.setGaveUp(name, false) },
 			Held:      func(_, reason string) { t.held = reason },
 			Lapsed:    t.lapsed,
+			Unreached: t.unreached,
 			Remainder: func(string) { t.summary.Remainders++ },
 		},
 	}
 }
 
 func (t *tally) intent(in risk.Intent) {
-	t.last = intentKey{in.Strategy, in.Cause}
-	if in.Amends != (risk.Amends{}) {
-		return // a replace creates no order
+	creates := in.Amends == (risk.Amends{}) // a replace creates no order
+	if creates {
+		t.noteLeg(&in)
+	}
+	if t.last = (intentKey{in.Strategy, in.Cause}); !creates {
+		return
 	}
 	t.pending[t.last]++
 	t.summary.Intents++
@@ -138,12 +148,18 @@ func (t *tally) order(e *orders.Event) {
 	notSent := e.Kind == orders.EventRefused || e.Kind == orders.EventUnsent
 	switch {
 	case e.Kind == orders.EventFill:
-		a.Fills++
+		if a.Fills++; e.Leaves > 0 {
+			t.amended(key, e)
+		}
+	case e.Kind == orders.EventReplaced:
+		a.Replaces++
+		t.amended(key, e)
 	case e.Kind == orders.EventAccepted && t.settle(key):
 		a.Orders++
 		a.Open++
-		t.open[key] = true
-	case e.Kind == orders.EventClosed && t.open[key]:
+		t.open[key] = OpenOrder{e.Instrument, e.Strategy, e.Order, e.Side, e.Leaves, e.Price, e.StopPrice, t.now()}
+		t.legEnded(key, e.Side, "")
+	case e.Kind == orders.EventClosed && t.open[key].Order != "":
 		delete(t.open, key)
 		a.Open--
 		if e.Cum == 0 {
@@ -151,50 +167,77 @@ func (t *tally) order(e *orders.Event) {
 		}
 	case e.Kind == orders.EventRejected && t.settle(key):
 		a.Rejected++
-		t.rejected(e)
-	case e.Kind == orders.EventRejected && t.open[key]: // it could not be paid for when it was about to fill
+		t.legEnded(key, e.Side, t.rejected(e))
+	case e.Kind == orders.EventRejected && t.open[key].Order != "": // it could not be paid for when it was about to fill
 		delete(t.open, key)
 		a.Orders, a.Open, a.Rejected = a.Orders-1, a.Open-1, a.Rejected+1
 		t.rejected(e)
 	case e.Kind == orders.EventRepeated && t.settle(key):
 		a.Repeated++
+		t.legEnded(key, e.Side, "")
 	case notSent && e.Of != (risk.Cause{}): // a replace
 		a.Intents++
 		a.Refused[string(e.Reason)]++
 	case notSent && !ofCancel && t.settle(key):
 		a.Refused[string(e.Reason)]++
+		t.legEnded(key, e.Side, string(e.Reason))
 	case notSent:
 		a.CancelsRefused++
 	}
 }
 
-// rejected counts a reject under the leading words of the venue's text.
-func (t *tally) rejected(e *orders.Event) {
+// amended updates the terms of an open order.
+func (t *tally) amended(key intentKey, e *orders.Event) {
+	if o, open := t.open[key]; open {
+		o.Qty, o.Price, o.Stop = e.Leaves, e.Price, e.StopPrice
+		t.open[key] = o
+	}
+}
+
+// rejected counts a reject under the leading words of the venue's text, and returns those.
+func (t *tally) rejected(e *orders.Event) string {
 	text := cmp.Or(t.rejectTexts[e.Order], string(e.Reason))
 	delete(t.rejectTexts, e.Order)
-	reason := text
-	if n := strings.IndexAny(text, ":,0123456789"); n > 0 {
-		reason = strings.TrimSpace(text[:n])
+	reason := strings.TrimLeft(text, "0123456789 ")
+	if n := strings.IndexAny(reason, ":,0123456789"); n > 0 {
+		reason = strings.TrimSpace(reason[:n])
 	}
 	if t.summary.RejectedBy[reason]++; t.summary.RejectedBy[reason] == 1 && reason != text {
 		t.summary.Details[reason] = text
 	}
+	return reason
 }
 
-// rejectReader is a venue's port that notes the text of each reject, which order events lack.
-type rejectReader struct {
+// reportReader is a venue's port that passes on its reports, for what order events lack.
+type reportReader struct {
 	sim.Port
-	note func(id market.ClOrdID, text string)
+	note func(sim.Report)
 }
 
-func (t *tally) noteReject(id market.ClOrdID, text string) { t.rejectTexts[id] = text }
+func (t *tally) noteReport(r sim.Report) {
+	rests := r.Ord != market.Market && (r.TIF == market.Day || r.TIF == market.GTC)
+	switch {
+	case r.Type == sim.ExecRejected:
+		t.rejectTexts[r.ClOrdID] = r.Text
+	case r.Type == sim.ExecTrade && r.Maker && t.makers != nil:
+		t.makers[r.ExecID] = true
+	case r.Type == sim.ExecCancelled && (rests || r.Orig != "") && !t.stopping:
+		t.summary.Cancels++
+	}
+}
+
+// wasMaker reports, once for each execution, whether its order was resting.
+func (t *tally) wasMaker(exec string) bool {
+	defer delete(t.makers, exec)
+	return t.makers[exec]
+}
 
 // Logon opens the session and reads its replies.
-func (p rejectReader) Logon(s sim.Session) error {
+func (p reportReader) Logon(s sim.Session) error {
 	send := s.Send
 	s.Send = func(r sim.Reply) {
-		if b, ok := r.Body.(sim.Report); ok && b.Type == sim.ExecRejected {
-			p.note(b.ClOrdID, b.Text)
+		if b, ok := r.Body.(sim.Report); ok {
+			p.note(b)
 		}
 		send(r)
 	}

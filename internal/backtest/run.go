@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -154,6 +155,7 @@ func (d *Data) runHistory(ctx context.Context, r *runner) (Result, error) {
 	d.adapt(r)
 	d.noteMidBars(r)
 	d.noteMultiplier(r)
+	d.noteIgnored(r, instruments)
 	if err := d.warnQuotesOnly(r, instruments); err != nil {
 		return Result{}, err
 	}
@@ -168,15 +170,27 @@ func (d *Data) runHistory(ctx context.Context, r *runner) (Result, error) {
 		return Result{}, fmt.Errorf("%w: the data is from %s to %s", ErrWindow, d.Start, d.End)
 	}
 	result.FinalState = "live"
+	c.noteLooseEnds(&result)
 	return result, err
+}
+
+// neverStale is the maximum age of a price in a run on bars. A strategy acts when its own bar ends or
+// its timer fires, which can be days after the last row, and no feed can fail meanwhile.
+const neverStale time.Duration = math.MaxInt64
+
+func takesBars(p nodeplan.StrategyPlan) bool {
+	needs, _ := needsOf(&p) // Data.deaf has reported the error
+	return needs.Bars
 }
 
 // adapt gives the plan's controls their meaning on history files.
 func (d *Data) adapt(r *runner) {
 	c := &r.plan.Risk.Controls
 	c.MarketUnpriced = true // an order fills at the next price, however far away that is
+	if d.longest > 0 || slices.ContainsFunc(r.plan.Strategies, takesBars) {
+		c.MaxAge = neverStale
+	}
 	if day := c.Day; d.longest > 0 && r.settings.Config != nil {
-		c.MaxAge += d.longest                                     // a close is current until the next one is due
 		c.Day = func(wall int64) int64 { return day(wall-1) + 1 } // a bar that ends at midnight belongs to the day before
 	}
 }

@@ -138,6 +138,9 @@ func (r *runner) build(log *slog.Logger, complete func(*memNode)) (err error) {
 	if r.follower, err = newFollower(&r.settings, r.plan, r.now); err != nil {
 		return err
 	}
+	if r.settings.Observer != nil {
+		r.tally.makers, r.follower.wasMaker = map[string]bool{}, r.tally.wasMaker
+	}
 	m := memNode{
 		plan: r.plan, env: node.Env{System: r.sys, Seed: r.settings.Seed, Log: log},
 		venues: r.venues, latency: r.settings.Latency, configure: r.configureVenue,
@@ -155,7 +158,7 @@ func (r *runner) build(log *slog.Logger, complete func(*memNode)) (err error) {
 
 // forData completes a node that plays r.channel on a deterministic, single-threaded actor system.
 func (r *runner) forData(m *memNode) {
-	m.wrapPort = func(p sim.Port) sim.Port { return rejectReader{p, r.tally.noteReject} }
+	m.wrapPort = func(p sim.Port) sim.Port { return reportReader{p, r.tally.noteReport} }
 	if r.ledger != nil {
 		m.ledger = sim.NewLedger(r.ledger, false)
 	}
@@ -307,6 +310,7 @@ func (r *runner) end(ctx context.Context) (Result, error) {
 	r.poller.resume()
 	err := r.sys.Advance(ctx, tail+r.settings.Latency)
 	open, unfilled := r.result.Open, r.result.Unfilled
+	r.result.Loose.OpenOrders, r.tally.stopping = r.tally.openOrders(), true
 	if err == nil {
 		maps.Copy(r.result.Positions, r.node.Positions())
 		err = takeDown(ctx, r.node)

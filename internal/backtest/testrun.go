@@ -157,7 +157,7 @@ func testPlan(cfg strategy.Trial) (*nodeplan.Plan, error) {
 	p.ShareCash(cfg.Cash)
 	if longest := longestBar(cfg.Script); longest > 0 { // as in a backtest on bars
 		p.Risk.Controls.MarketUnpriced = true
-		p.Risk.Controls.MaxAge += longest
+		p.Risk.Controls.MaxAge = neverStale
 	}
 	p.Journal.Segment, p.Journal.Floor = journal.SegmentMin, 64*journal.SegmentMin // segments are preallocated, and tests create thousands
 	p.Journal.Keep = 0                                                             // no checkpoints

@@ -57,7 +57,7 @@ func TestOrdersOnBars(t *testing.T) {
 		"take-profit":        {steps(enter), []string{calm, "100,106,99,100", "100,110,90,100"}, []string{bought, "day 3 sell 10 at 105"}},
 		"gapped take-profit": {steps(enter), []string{calm, "110,111,90,100"}, []string{bought, "day 3 sell 10 at 110"}},
 		"both in one bar":    {steps(enter), []string{calm, "100,110,90,100", "100,110,90,100"}, []string{bought, "day 3 sell 10 at 95"}},
-		"in the entry bar":   {steps(enter), []string{"100,110,90,91", "100,110,90,100"}, []string{bought, "day 3 sell 10 at 95"}},
+		"in the entry bar":   {steps(enter), []string{"100,110,90,91", "100,110,90,100"}, []string{bought, "day 2 sell 10 at 95"}},
 		"Target reverses a bracket": {
 			steps(enter, target(-10)), []string{calm, "102,110,90,100", calm}, []string{bought, "day 3 sell 20 at 102"},
 		},

@@ -31,8 +31,10 @@ func (h *exchangeState) validateOrder(a *account, o *order, sym market.Symbol) (
 	switch {
 	case slices.Contains(no.Types, o.typ):
 		return OrderUnsupported, fmt.Sprintf("unsupported: %v", o.typ)
-	case slices.Contains(no.TIFs, o.tif), o.tif == market.AtClose:
+	case slices.Contains(no.TIFs, o.tif):
 		return OrderUnsupported, fmt.Sprintf("unsupported: %v", o.tif)
+	case o.tif == market.AtClose && h.whyNoClose(i) != "":
+		return OrderUnsupported, h.whyNoClose(i)
 	case o.post && no.PostOnly:
 		return OrderUnsupported, "unsupported: post_only"
 	case o.typ == market.Stop && o.tif != market.Day && o.tif != market.GTC:

@@ -160,7 +160,7 @@ func (g *Gateway) Place(p risk.Permit, n orders.New) error {
 	}
 	in := p.Intent()
 	bracket := in.Cause
-	if in.Type == market.Stop && in.ReduceOnly && in.Parent != (risk.Cause{}) { // it protects the fills of its parent
+	if waits := in.TIF == market.GTC || in.TIF == market.Day; waits && in.ReduceOnly && in.Parent != (risk.Cause{}) { // an exit of its parent
 		bracket = in.Parent
 	}
 	return g.submit(Request{

@@ -134,6 +134,10 @@ func (c *paperCore) scheduleArrival(now market.Timestamp, r *Received) {
 	if sent == 0 || sent > now {
 		sent = now
 	}
+	if c.exitsEntryBar(s, &r.Request) {
+		c.receiveAtOnce(s, r, now)
+		return
+	}
 	at := max(sent+c.latency, now)
 	if previous, ok := c.arrival[r.Session]; ok {
 		at = max(at, previous)

@@ -7,7 +7,6 @@ import (
 
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/market"
-	"github.com/failshut/failshut/risk"
 )
 
 // An order sent this soon after a bar's start, and within its first tenth, is in time for the open.
@@ -17,16 +16,11 @@ const openGrace = market.Timestamp(time.Second)
 // barMatch is the state of matching one instrument's orders against one bar.
 type barMatch struct {
 	feeds.Bar
-	orders []*order // in time for the bar, in time priority
-	stops  []*order // triggered in the bar
-	late   []*order // those of stops that were triggered after the open
-}
-
-// bracketEntry records the bar in which a bracket's entry order filled.
-type bracketEntry struct {
-	order     *order
-	px        market.Price // market price at the fill
-	low, high market.Price
+	cutoff market.Timestamp // orders that were sent by then are in time for the open
+	orders []*order         // in time for the bar, in time priority
+	midBar []*order         // sent or replaced during the bar, in time priority
+	stops  []*order         // triggered in the bar
+	late   []*order         // those of stops that were triggered after the open
 }
 
 // matchBar fills orders whole: first at the open, then the stops within the bar's range, and last
@@ -40,30 +34,40 @@ func (c *paperCore) matchBar(d *recordedBook, b feeds.Bar) {
 		}
 	}
 	c.expireBy(b.Start)
-	for _, step := range [...]func(*paperCore, *recordedBook, *order){
-		(*paperCore).matchOpen, (*paperCore).matchStop, (*paperCore).matchLimit,
-	} {
-		for _, o := range m.orders {
-			if o.status.Open() {
-				step(c, d, o)
-			}
+	c.matchEach(d, m.orders, (*paperCore).matchOpen)
+	c.matchEach(d, m.orders, (*paperCore).matchStop)
+	c.matchEach(d, m.midBar, (*paperCore).matchMidBarStop)
+	c.matchEach(d, m.orders, (*paperCore).matchLimit)
+	c.matchEach(d, m.midBar, (*paperCore).matchMidBarLimit)
+	c.matchClose(d)
+	c.expireBy(b.End)
+}
+
+func (c *paperCore) matchEach(d *recordedBook, list []*order, step func(*paperCore, *recordedBook, *order)) {
+	for _, o := range list {
+		if o.status.Open() {
+			step(c, d, o)
 		}
 	}
-	c.expireBy(b.End)
 }
 
 func (m *barMatch) begin(d *recordedBook, b feeds.Bar) {
 	m.Bar, m.orders, m.stops, m.late = b, m.orders[:0], m.stops[:0], m.late[:0]
-	cutoff := b.Start + min(openGrace, (b.End-b.Start)/10)
+	m.cutoff, m.midBar = d.cutoff(&b), m.midBar[:0]
 	for _, list := range [...][]*order{d.stops, d.parked, d.rest[0], d.rest[1]} {
 		for _, o := range list {
-			if o.decided <= cutoff {
+			if o.decided <= m.cutoff {
 				m.orders = append(m.orders, o)
+			} else if o.decided < b.End {
+				m.midBar = append(m.midBar, o)
 			}
 		}
 	}
-	slices.SortFunc(m.orders, func(a, b *order) int { return cmp.Compare(a.priority, b.priority) })
+	slices.SortFunc(m.orders, byPriority)
+	slices.SortFunc(m.midBar, byPriority)
 }
+
+func byPriority(a, b *order) int { return cmp.Compare(a.priority, b.priority) }
 
 // expireBy expires the bar's day orders whose day has ended by t.
 func (c *paperCore) expireBy(t market.Timestamp) {
@@ -113,6 +117,9 @@ func (c *paperCore) matchStop(d *recordedBook, o *order) {
 	if !o.untriggered() || !o.triggersAt(worse(o.side, m.Low, m.High)) {
 		return
 	}
+	if through(o.side, worse(o.side.Opposite(), m.Low, m.High), o.takeProfit) {
+		d.doubts.Assumed.add(m.Start)
+	}
 	c.activate(d, o)
 	m.stops, m.late = append(m.stops, o), append(m.late, o)
 	c.matchAt(d, o, o.stop)
@@ -128,29 +135,5 @@ func (c *paperCore) matchLimit(d *recordedBook, o *order) {
 	if px := o.restingAt(); through(o.side, best, px) && !m.stopWon(o) {
 		c.execute(o, o.leaves(), px, true)
 		m.noteFill(d, o, px)
-	}
-}
-
-// noteFill records o as a possible entry of a bracket, if it has filled with the market at px.
-func (m *barMatch) noteFill(d *recordedBook, o *order, px market.Price) {
-	if o.status == StatusFilled && o.bracket != (risk.Cause{}) {
-		d.entries = append(d.entries, bracketEntry{order: o, px: px, low: m.Low, high: m.High})
-	}
-}
-
-// matchEntryBar applies a bracket's first stop to the bar in which its entry filled. The client
-// learned of that fill only at the close, but in a live market it would have sent the stop at once.
-func (c *paperCore) matchEntryBar(d *recordedBook, o *order) {
-	i := slices.IndexFunc(d.entries, func(e bracketEntry) bool {
-		return e.order.bracket == o.bracket && e.order.account == o.account && e.order.side != o.side
-	})
-	if i < 0 {
-		return
-	}
-	e := d.entries[i]
-	d.entries = slices.Delete(d.entries, i, i+1)
-	if o.triggersAt(worse(o.side, e.low, e.high)) {
-		c.activate(d, o)
-		c.matchAt(d, o, worse(o.side, o.stop, e.px))
 	}
 }

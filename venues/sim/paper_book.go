@@ -170,14 +170,19 @@ type recordedBook struct {
 	last       market.Price     // last trade or close, or 0
 	seen       market.Timestamp // time of the last quote or trade, or end of the last bar, of a history
 	entries    []bracketEntry   // filled in the last bar
+	barStart   market.Timestamp // of the last bar
+	opens      market.Timestamp // see PaperFeed.OpensAfter
+	withdrawn  []withdrawnOrder
+	doubts     BarDoubts
 
-	rest   [2][]*order // resting orders by side, best price first, then by arrival
-	parked []*order    // orders waiting for their first chance to trade, in arrival order
-	stops  []*order    // untriggered stop orders, in arrival order
+	rest    [2][]*order // resting orders by side, best price first, then by arrival
+	parked  []*order    // orders waiting for their first chance to trade, in arrival order
+	stops   []*order    // untriggered stop orders, in arrival order
+	closing []*order    // orders at the close, in arrival order
 }
 
 func newRecordedBook() *recordedBook {
-	return &recordedBook{seen: earliest, bids: recordedSide{side: market.Buy}, asks: recordedSide{side: market.Sell}}
+	return &recordedBook{seen: earliest, opens: earliest, bids: recordedSide{side: market.Buy}, asks: recordedSide{side: market.Sell}}
 }
 
 func (d *recordedBook) of(s market.Side) *recordedSide {
@@ -191,7 +196,7 @@ func (d *recordedBook) resting(s market.Side) *[]*order { return &d.rest[s-marke
 
 // quiet reports whether the book has no open paper orders.
 func (d *recordedBook) quiet() bool {
-	return len(d.rest[0])+len(d.rest[1])+len(d.parked)+len(d.stops) == 0
+	return len(d.rest[0])+len(d.rest[1])+len(d.parked)+len(d.stops)+len(d.closing) == 0
 }
 
 // invalidate clears the price levels because they can no longer be trusted.
@@ -221,4 +226,5 @@ func (d *recordedBook) drop(o *order) {
 	*list = slices.DeleteFunc(*list, same)
 	d.parked = slices.DeleteFunc(d.parked, same)
 	d.stops = slices.DeleteFunc(d.stops, same)
+	d.closing = slices.DeleteFunc(d.closing, same)
 }

@@ -103,8 +103,8 @@ func (f *PaperFeed) Trade(e feeds.Trade) {
 	f.leave()
 }
 
-// Bar matches open orders against b. Only orders sent early enough to trade at the bar's open take
-// part. The bar is ignored if the venue has already seen quotes or trades from its interval.
+// Bar matches open orders against b. The bar is ignored if the venue has already seen quotes or
+// trades from its interval.
 func (f *PaperFeed) Bar(b feeds.Bar) {
 	d := f.bookOf(b.Instrument)
 	f.catchUp(b.End)
@@ -116,7 +116,10 @@ func (f *PaperFeed) Bar(b feeds.Bar) {
 		d.kind = barData
 	}
 	// A day on which the clocks go forward makes daily bars overlap by an hour.
-	b.Start = min(max(b.Start, d.seen), b.End)
+	d.barStart, b.Start = b.Start, min(max(b.Start, d.seen), b.End)
+	if len(d.withdrawn) > 0 {
+		d.countWithdrawn(&b)
+	}
 	d.seen, d.last, d.entries = b.End, b.Close, d.entries[:0]
 	if d.quiet() || d.halted {
 		return

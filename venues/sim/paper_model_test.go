@@ -166,7 +166,6 @@ func TestPaperFillsOnBars(t *testing.T) {
 		"open beyond the take-profit":        {flat + "sell s 1 stop 95 profit 105; bar 107 110 90 100", "s 1@107 maker"},
 		"stop in the entry bar":              {flat + "buy e 1 bracket 1; bar 100 110 90 108; sell s 1 stop 95 profit 105 bracket 1", "e 1@100, s 1@95"},
 		"entry beyond its stop":              {flat + "buy e 1 bracket 1; bar 92 99 90 98; sell s 1 stop 95 bracket 1", "e 1@92, s 1@92"},
-		"no take-profit in the entry bar":    {flat + "buy e 1 bracket 1; bar 100 110 99 104; sell s 1 stop 95 profit 105 bracket 1", "e 1@100"},
 		"other stops skip the entry bar":     {flat + "buy e 1 bracket 1; bar 100 110 90 108; sell s 1 stop 95 bracket 2", "e 1@100"},
 		"replaced limit":                     {flat + "buy a 1 at 90; " + flat + "buy a 2 at 99; bar 100 100 98 100", "a 2@99 maker"},
 		"replaced stop":                      {flat + "sell a 1 stop 90; " + flat + "sell a 1 stop 99; bar 100 100 98 100", "a 1@99"},

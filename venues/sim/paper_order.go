@@ -18,6 +18,9 @@ type paperOrder struct {
 	expires    market.Timestamp // last instant of a day order's trading day; 0 until that day is known
 	resting    bool             // it is in a queue, so its fills add liquidity
 	ahead      market.Qty       // displayed quantity ahead of it in the queue
+	closes     market.Timestamp // of the session of an order at the close; 0 without a calendar
+	terms      barTerms         // on bars, the current ones
+	earlier    []barTerms       // those that terms replaced during a bar, oldest first
 	trigger    market.Price     // trade that triggered a stop order, until it has met the book
 
 	// A fill price with slippage has nine decimals, so order.cost is too coarse for the average.
@@ -51,7 +54,7 @@ func (o *order) accepts(px market.Price) bool { return o.market() || within(o.si
 
 // immediate reports whether o is cancelled if it cannot fill at its first chance.
 func (o *order) immediate() bool {
-	return o.typ == market.Market || o.tif == market.IOC || o.tif == market.FOK
+	return o.typ == market.Market || o.tif == market.IOC || o.tif == market.FOK || o.tif == market.AtClose
 }
 
 func (o *order) untriggered() bool { return o.typ == market.Stop && !o.triggered }
@@ -71,10 +74,15 @@ func (c *paperCore) enter(o *order) {
 	if o.tif == market.Day && o.typ != market.Market && o.expires == 0 && d.kind != barData {
 		c.scheduleExpiry(o)
 	}
+	if d.kind == barData {
+		o.noteTerms(d)
+	}
 	switch {
+	case o.tif == market.AtClose:
+		c.awaitClose(d, o)
+	case c.matchEntryBar(d, o):
 	case o.untriggered():
 		d.stops = append(d.stops, o)
-		c.matchEntryBar(d, o)
 		c.triggerOnQuotes(d)
 	case d.halted && o.immediate():
 		c.drop(o, "not trading")
@@ -200,6 +208,7 @@ const historyMemory = market.Timestamp(time.Hour)
 // or too many.
 func (c *paperCore) remove(o *order) {
 	c.books[o.sym].drop(o)
+	c.noteWithdrawn(c.books[o.sym], o)
 	c.finished = append(c.finished, finishedOrder{o, c.now})
 	for len(c.finished) > c.cfg.Store || c.history && c.now-c.finished[0].at > historyMemory {
 		c.forget(c.finished[0].order)

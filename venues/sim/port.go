@@ -91,7 +91,7 @@ type Request struct {
 
 	// Bracket and TakeProfit let the paper trading venue simulate a bracket order's exits within a
 	// bar, because a client cannot react until the bar has ended. They have no other effect.
-	Bracket    risk.Cause   // if not zero, shared by an entry order and the stop that protects it
+	Bracket    risk.Cause   // if not zero, shared by an entry order and the exit order that waits for it
 	TakeProfit market.Price // if not zero, a stop order also fills as a limit order at this price
 	// Trim lets the paper trading venue fill only the lots that Config.BuyingPower can pay for.
 	Trim bool `json:",omitzero"`

@@ -112,13 +112,13 @@ func TestDatabentoDataGetsAMultiplierNotice(t *testing.T) {
 
 func TestLossLimitIsNamed(t *testing.T) {
 	wantOutput(t, smaOptions(t, twoSymbolNode, "ACME.csv", fallingBars+"2024-03-01,10,11,10,11,1000\n"),
-		"REDUCE_ONLY (a loss limit had tripped, so only orders that reduce a position were allowed).",
+		"REDUCE_ONLY (a loss limit had tripped, so only orders that reduce a position were allowed; trade less, or raise that limit",
 		"The daily loss limit tripped at 2024-01-05 00:00:00 UTC (loss 40, limit 35). Account A1 could only reduce positions",
 		"!taking longer")
 }
 
 func TestConfiguredSymbolsWithoutData(t *testing.T) {
-	wantOutput(t, smaOptions(t, twoSymbolNode, "ACME.csv", fallingBars), "7 bars, 2024", "missing=BOLT", "!recording")
+	wantOutput(t, smaOptions(t, twoSymbolNode, "ACME.csv", fallingBars), "7 bars, 2024", "no prices for BOLT", "!recording")
 	wantOutput(t, smaOptions(t, twoSymbolNode, "ZINC.csv", fallingBars), "the data has ZINC", "--symbol", "instruments", "!recording")
 }
 

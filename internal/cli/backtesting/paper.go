@@ -122,7 +122,7 @@ func (p *Paper) trading(whyNot string) {
 }
 
 func (p *Paper) refused(reason string) {
-	if hint := refusalHints[reason]; hint != "" {
+	if hint := explain(reason); hint != "" {
 		reason += " (" + hint + ")"
 	}
 	p.console.Printf("order refused: %s; the summary counts further ones", reason)

@@ -25,7 +25,10 @@ type result struct {
 	Lapsed     map[string]uint64 `json:"lapsed"`
 	Unfilled   uint64            `json:"unfilled"`
 	OpenOrders uint64            `json:"open_orders"`
+	Replaces   uint64            `json:"replaces"`
+	Cancels    uint64            `json:"cancels"`
 	NoTrades   *string           `json:"no_trades"` // the cause, if there are no fills
+	looseEnds
 
 	performance.Breakdown
 	Symbols  []performance.Symbol       `json:"symbols"`
@@ -96,6 +99,7 @@ func newResult(j *job, params, currency string, run backtest.Result, figures per
 	r := &result{
 		Schema: "failshut.backtest/1", Strategy: j.strategy.name, Params: params, Figures: figures.Figures,
 		Intents: run.Intents, Orders: run.Orders, Repeated: run.Repeated, Unfilled: run.Unfilled, OpenOrders: run.Open,
+		Replaces: run.Replaces, Cancels: run.Cancels, looseEnds: looseEndsOf(&run),
 		Refused: counts(run.Refused), Rejected: counts(run.RejectedBy), Lapsed: counts(run.LapsedBy),
 		Symbols: figures.Symbols, Failures: append([]backtest.StrategyFailure{}, run.Failures...),
 		Notices: append(append([]string{}, j.data.Notices...), run.Notices...), Warnings: []string{},
@@ -112,6 +116,7 @@ func newResult(j *job, params, currency string, run backtest.Result, figures per
 		r.Warnings = append(r.Warnings, "No trades: "+*r.NoTrades+".")
 	}
 	r.Warnings = append(r.Warnings, slices.Concat(run.Warnings, orderWarnings(j, run), runWarnings(run), equityWarnings(j, r.Figures))...)
+	r.Warnings = append(r.Warnings, looseEndWarnings(j, &r.looseEnds, run.Loose.OneSided)...)
 	return r
 }
 

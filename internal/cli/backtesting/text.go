@@ -30,6 +30,9 @@ func resultText(j *job, r *result) string {
 	for _, f := range headlineFigures(j, r) {
 		rows = append(rows, []string{f.Label, f.Value, f.Note})
 	}
+	if r.Replaces+r.Cancels > 0 {
+		rows = append(rows, []string{"Orders", formatCount(r.Orders), plural(r.Replaces, "replace") + " and " + plural(r.Cancels, "cancel")})
+	}
 	if r.Costs.Slippage != 0 {
 		rows = append(rows, []string{"Slippage", r.Costs.Slippage.String(), "included in the prices of fills that took liquidity"})
 	}

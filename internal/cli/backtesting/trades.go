@@ -3,6 +3,7 @@ package backtesting
 import (
 	"encoding/csv"
 	"io"
+	"strconv"
 	"strings"
 	"time"
 
@@ -16,7 +17,7 @@ type tradesWriter struct{ csv *csv.Writer }
 
 func newTradesWriter(w io.Writer) *tradesWriter {
 	t := &tradesWriter{csv.NewWriter(w)}
-	t.row("time", "symbol", "side", "qty", "price", "value", "fee", "position", "round_trip_pnl", "strategy", "account", "order")
+	t.row("time", "symbol", "side", "qty", "price", "value", "fee", "position", "round_trip_pnl", "strategy", "account", "order", "maker")
 	return t
 }
 
@@ -32,7 +33,7 @@ func (t *tradesWriter) write(symbol string, f backtest.Fill, e performance.Effec
 	t.row(
 		time.Unix(0, int64(f.Time)).UTC().Format(time.RFC3339Nano), textCell(symbol), f.Side.String(),
 		f.Qty.String(), f.Price.String(), e.Value.String(), e.Fee.String(), e.Position.String(), pnl,
-		textCell(f.Strategy), textCell(string(f.Account)), textCell(string(f.Order)),
+		textCell(f.Strategy), textCell(string(f.Account)), textCell(string(f.Order)), strconv.FormatBool(f.Maker),
 	)
 }
 

@@ -12,7 +12,6 @@ import (
 	"github.com/failshut/failshut/internal/backtest"
 	"github.com/failshut/failshut/internal/backtest/performance"
 	"github.com/failshut/failshut/market"
-	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy"
 )
@@ -41,6 +40,8 @@ func whyNoTrades(j *job, run backtest.Result) string {
 		return "the strategy failed before it placed an order"
 	case len(run.LapsedBy) > 0:
 		return "the strategy's targets expired before an order could be sent (" + strings.Join(byCount(run.LapsedBy), ", ") + ")"
+	case run.Remainders > 0 && j.settings.Config != nil:
+		return "the strategy's target positions are smaller than the smallest order"
 	case run.Remainders > 0:
 		return "the strategy's target positions are smaller than one lot"
 	case run.Intents > 0:
@@ -81,30 +82,6 @@ func wasOrWere(n uint64) string {
 	return formatCount(n) + " were"
 }
 
-// refusalHints explains the common reasons why an order is refused or a target is blocked.
-var refusalHints = map[string]string{
-	string(risk.CodeTick):            "the price must be above zero and a multiple of the tick",
-	string(risk.CodeLot):             "the quantity is not a multiple of the lot, or is outside the instrument's range",
-	string(risk.CodeStalePrice):      "there was no current price",
-	string(risk.CodePhase):           "the trading status does not allow the order type",
-	string(risk.CodeShut):            "trading was stopped",
-	string(risk.CodeReduceOnly):      "only orders that reduce a position were allowed",
-	string(risk.CodeSelfTrade):       "the order could have matched another order of the account",
-	string(risk.CodeNoLocate):        "short sales are not allowed",
-	string(risk.CodeCollar):          "the price is too far from the market",
-	string(risk.CodeOrderQty):        "the quantity is above max_order_qty",
-	string(risk.CodeLongLimit):       "the position could exceed max_long_qty",
-	string(risk.CodeShortLimit):      "the position could exceed max_short_qty",
-	string(orders.ReasonUnsupported): "the venue does not support the request",
-	string(orders.ReasonGateway):     "the order breaks a rule of the venue",
-	strategy.ReasonBadIntent:         "the order is incomplete or invalid",
-	strategy.ReasonWarmingUp:         "the strategy was still warming up",
-	"book":                           "there was no price to trade against",
-	"gate":                           "trading was stopped",
-	"mixed":                          "another order of the strategy was open on that side",
-	backtest.ReasonCash:              "raise --cash, trade less, or allow leverage with --borrow",
-}
-
 // orderWarnings lists, by reason, the requests that did not become orders.
 func orderWarnings(j *job, run backtest.Result) (out []string) {
 	for _, group := range []struct {
@@ -127,11 +104,11 @@ func orderWarnings(j *job, run backtest.Result) (out []string) {
 		out = append(out, plural(run.Repeated, "order")+" not sent: the idempotency key was already used (a key of Once covers all symbols).")
 	}
 	if run.Remainders > 0 {
-		fix := "--lot"
+		least, fix := "one lot", "--lot"
 		if j.settings.Config != nil {
-			fix = "the instrument's lot in the config file"
+			least, fix = "the smallest order", "the instrument's lot, min_qty and min_value in the config file"
 		}
-		out = append(out, fmt.Sprintf("%s missed by less than one lot; check the quantity and %s.", plural(run.Remainders, "target"), fix))
+		out = append(out, fmt.Sprintf("%s missed by less than %s; check the quantity and %s.", plural(run.Remainders, "target"), least, fix))
 	}
 	if len(run.Deaf) > 0 && run.Intents > 0 {
 		out = append(out, "Not every strategy saw prices: "+missingHandler(j, run)+".")
@@ -141,11 +118,11 @@ func orderWarnings(j *job, run backtest.Result) (out []string) {
 
 // explainRefusal combines the general meaning of a reason with the text of its first case.
 func explainRefusal(reason string, run backtest.Result) string {
-	hint, first := refusalHints[reason], run.Details[reason]
+	hint, first := explain(reason), run.Details[reason]
 	switch code := risk.Code(reason); {
 	case (code == risk.CodeReduceOnly || code == risk.CodeShut) && slices.ContainsFunc(run.Trips, isLossTrip):
-		return "a loss limit had tripped, so " + hint
-	case code == risk.CodeStalePrice && strings.HasSuffix(first, "unreadable"): // no price had arrived
+		return "a loss limit had tripped, so " + explanations[reason].meaning + "; " + raiseLimit
+	case code == risk.CodeStalePrice: // its text has the state of the feed, not the price's age
 		return hint
 	case code == risk.CodeReduceOnly: // its text compares the order with the position, not with a limit
 		return hint

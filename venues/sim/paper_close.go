@@ -1,0 +1,75 @@
+package sim
+
+import (
+	"slices"
+	"time"
+
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/market/calendar"
+)
+
+// This file fills the orders whose time in force is market.AtClose.
+
+// shortestDay is the length of a daily bar on a day when the clocks go forward.
+const shortestDay = market.Timestamp(23 * time.Hour)
+
+// whyNoClose returns the reject text for an order at the close in a symbol, or "".
+func (h *exchangeState) whyNoClose(sym int) string {
+	c, paper := h.matcher.(*paperCore)
+	if !paper {
+		return "unsupported: " + market.AtClose.String()
+	}
+	if d := c.books[sym]; c.sessionsOf(sym) == nil && (d.kind != barData || d.seen-d.barStart < shortestDay) {
+		return "no closing time"
+	}
+	return ""
+}
+
+func (c *paperCore) sessionsOf(sym int) *calendar.Calendar {
+	return c.cfg.Calendars[c.symbols[sym].c.Instrument]
+}
+
+// awaitClose keeps o until the next close: that of the session, or without a calendar that of the
+// daily bar.
+func (c *paperCore) awaitClose(d *recordedBook, o *order) {
+	d.closing = append(d.closing, o)
+	sessions := c.sessionsOf(o.sym)
+	if sessions == nil {
+		return
+	}
+	o.closes = market.StampOf(sessions.Next(c.now.Time()).Close)
+	if d.kind != barData {
+		c.timers.add(o.closes, func() { c.matchLastPrice(d, o) })
+	}
+}
+
+// matchLastPrice matches o against the last book or trade of its session.
+func (c *paperCore) matchLastPrice(d *recordedBook, o *order) {
+	switch {
+	case !o.status.Open() || o.closes > c.now:
+	case d.kind == tradeData:
+		c.matchAt(d, o, d.last)
+	case d.synced && !d.inBatch:
+		d.drop(o)
+		c.match(d, o)
+	default:
+		c.drop(o, "book not live")
+	}
+}
+
+// matchClose fills the orders whose close is that of the bar. One whose session lacks its last bar
+// expires.
+func (c *paperCore) matchClose(d *recordedBook) {
+	m := &c.inBar
+	for _, o := range slices.Clone(d.closing) {
+		switch {
+		case !o.status.Open() || o.decided >= m.End || o.closes > m.End:
+		case o.closes != 0 && o.closes <= m.Start:
+			c.expireOne(o)
+		default:
+			if c.matchAt(d, o, m.Close); o.status == StatusFilled {
+				d.entries = append(d.entries, bracketEntry{order: o, px: m.Close, best: m.Close, worst: m.Close, sure: m.Close})
+			}
+		}
+	}
+}
