@@ -2,6 +2,7 @@ package indicator_test
 
 import (
 	"fmt"
+	"math"
 
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/market"
@@ -73,4 +74,13 @@ func ExampleVWAP() {
 	vwap.Add(12*dollar, 100*market.Unit)
 	fmt.Println(vwap.Value())
 	// Output: 10.5
+}
+
+func ExampleDeviation() {
+	var spread indicator.Deviation
+	for _, closes := range [][2]market.Price{{20, 10}, {21, 10}, {20, 11}, {26, 10}} {
+		spread.Add(math.Log((closes[0]*dollar).Float()/(closes[1]*dollar).Float()), 4)
+	}
+	fmt.Printf("%.2f\n", spread.Score())
+	// Output: 1.59
 }

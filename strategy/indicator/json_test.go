@@ -16,7 +16,8 @@ import (
 func eachKind() []any {
 	return []any{
 		new(indicator.SMA), new(indicator.EMA), new(indicator.RSI), new(indicator.ATR), new(indicator.MACD),
-		new(indicator.Bollinger), new(indicator.VWAP),
+		new(indicator.Bollinger), new(indicator.VWAP), new(indicator.Window[market.Price]), new(indicator.Highest),
+		new(indicator.Lowest), new(indicator.ROC), new(indicator.Deviation),
 	}
 }
 
@@ -35,6 +36,17 @@ func advance(v any, b feeds.Bar, n int) string {
 		return fmt.Sprint(v.Value(), v.Add(b.Close, n, 2*n, 3), v.Ready())
 	case *indicator.Bollinger:
 		return fmt.Sprint(v.Value(), v.Add(b.Close, n, 1.7), v.Ready())
+	case *indicator.Window[market.Price]:
+		v.Add(b.Close, n)
+		return fmt.Sprint(v.Values(), v.Ready())
+	case *indicator.Highest:
+		return fmt.Sprint(v.Value(), v.Add(b.Close, n), v.Ready())
+	case *indicator.Lowest:
+		return fmt.Sprint(v.Value(), v.Add(b.Close, n), v.Ready())
+	case *indicator.ROC:
+		return fmt.Sprint(v.Value(), v.Add(b.Close, n), v.Ready())
+	case *indicator.Deviation:
+		return fmt.Sprint(v.Value(), v.Add(b.Close.Float(), n), v.Mean(), v.Ready())
 	default:
 		vwap := v.(*indicator.VWAP)
 		return fmt.Sprint(vwap.Value(), vwap.AddBar(b), vwap.Ready())
@@ -75,6 +87,7 @@ func TestRestoredIndicatorContinuesIdentically(t *testing.T) {
 const (
 	zeroSum    = `"0000000000000000000000000000000000000000000000000000000000000000"`
 	sixSum     = `"0000000000000000000000000000000000000000000000000000000000000006"`
+	twoPrices  = `{"period":3,"values":["1","2.5"]}`
 	noAverage  = `{"period":0,"seen":0,"value":0}`
 	oneAverage = `{"period":2,"seen":1,"value":5}`
 )
@@ -88,6 +101,11 @@ var storedStates = []string{
 	`{"periods":[1,2,3],"fast":` + noAverage + `,"slow":` + oneAverage + `,"signal":` + noAverage + `}`,
 	`{"mean":{"period":3,"prices":["1"]},"width":2}`,
 	`{"value":` + sixSum + `,"volume":` + sixSum + `}`,
+	twoPrices,
+	`{"highest_of":` + twoPrices + `}`,
+	`{"lowest_of":` + twoPrices + `}`,
+	`{"change_of":` + twoPrices + `}`,
+	`{"period":2,"values":["0.5","NaN"],"newer":1}`,
 }
 
 func TestRestoreRejectsBadState(t *testing.T) {
@@ -101,6 +119,8 @@ func TestRestoreRejectsBadState(t *testing.T) {
 		`{"periods":[1,2],"fast":` + noAverage + `,"slow":` + oneAverage + `,"signal":` + noAverage + `}`,
 		`{"periods":[2,2,3],"fast":` + noAverage + `,"slow":` + oneAverage + `,"signal":` + noAverage + `}`,
 		`{"mean":{"period":3,"prices":["1"]},"width":-2}`,
+		`{"period":1,"values":["1","2"]}`, `{"period":2,"values":[null]}`, `{"change_of":{"period":1,"values":["1"]}}`,
+		`{"period":2,"values":["1"],"newer":1}`, `{"period":2,"values":["1","2"],"newer":2}`, `{"period":2,"values":["x"],"newer":0}`,
 		`{"value":` + sixSum + `,"volume":` + zeroSum + `}`, `{"value":"06","volume":"06"}`,
 	}
 	for kind, v := range eachKind() {
