@@ -7,11 +7,13 @@ import (
 	"github.com/failshut/failshut/strategy/quoter"
 	"github.com/failshut/failshut/strategy/sma"
 	"github.com/failshut/failshut/strategy/trend"
+	"github.com/failshut/failshut/strategy/twoframes"
 )
 
 func main() {
 	failshut.Main(
 		failshut.Strategy("cross", cross.New), failshut.Strategy("quoter", quoter.New), failshut.Strategy("sma", sma.New),
 		failshut.Strategy("trend", trend.New), failshut.Strategy("follower", trend.NewFollower),
+		failshut.Strategy("twoframes", twoframes.New),
 	)
 }

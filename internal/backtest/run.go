@@ -206,7 +206,7 @@ func (d *Data) noteMidBars(r *runner) {
 
 // setBars tells each strategy how to build bars and what to warm up on.
 func (d *Data) setBars(ctx context.Context, r *runner) error {
-	o := nodeplan.BarOptions{Interval: r.settings.Bars, Warmup: r.settings.Warmup, History: d.source.Reader}
+	o := nodeplan.BarOptions{Interval: r.settings.Bars, Warmup: r.settings.Warmup, LongFiles: d.longFiles, History: d.source.Reader}
 	if d.Kind != Books {
 		o.Data = &d.summary
 	}

@@ -40,6 +40,7 @@ type Data struct {
 	format    judge.Format     // of a recording
 	recording *recordingSurvey // nil for history files
 	summary   history.Summary  // of history files
+	longFiles []string         // set aside by surveyFiles
 	cache     rowCache
 	unbatched bool          // every bar goes through the mailbox; set by tests
 	highest   market.Price  // of all prices
@@ -62,7 +63,7 @@ func Survey(ctx context.Context, src Source, progress func(rows int64)) (d *Data
 	}
 	d = &Data{source: src, Zone: cmp.Or(src.Reader.Timezone, time.UTC)}
 	if src.Format == "" {
-		err = d.surveyHistory(ctx, progress)
+		err = d.surveyFiles(ctx, progress)
 	} else {
 		err = d.surveyRecording(ctx, progress)
 	}

@@ -26,16 +26,19 @@ type Bars struct {
 	LongWarmup  []strategy.LongBars
 	WarmupUntil market.Timestamp
 
-	chosen time.Duration // the interval that the user set
-	warmup contents      // of Warmup
+	chosen   time.Duration                   // the interval that the user set
+	warmup   contents                        // of Warmup, without its long bars
+	long     map[time.Duration][]feeds.Event // warm-up bars for longer lengths
+	longRows int                             // how many of them begin Warmup
 }
 
 // BarOptions are the arguments of [StrategyPlan.SetBars]. A zero field keeps the current setting.
 type BarOptions struct {
-	Interval time.Duration
-	Warmup   []string         // history files
-	History  history.Options  // how to read Warmup
-	Data     *history.Summary // the files of a backtest; nil for a feed or a recording
+	Interval  time.Duration
+	Warmup    []string         // history files
+	LongFiles []string         // files of the backtest that only warm up longer bars
+	History   history.Options  // how to read Warmup
+	Data      *history.Summary // the files of a backtest; nil for a feed or a recording
 }
 
 // BarLengthError means that the chosen bar length does not fit the strategy or the data.
@@ -105,15 +108,15 @@ func (s *StrategyPlan) SetBars(ctx context.Context, o BarOptions) error {
 	}
 	b, needs := &s.Bars, strategy.NeedsOf(user)
 	b.chosen = cmp.Or(o.Interval, b.chosen)
-	if len(o.Warmup) > 0 {
-		if err := s.readWarmup(ctx, o.Warmup, o.History); err != nil {
-			return fmt.Errorf("read the warm-up data: %w", err)
-		}
-	}
 	var data contents
 	if o.Data != nil {
 		data, b.Series = s.contentsOf(o.Data), s.seriesOf(o.Data)
 		b.Mid = b.Mid || needs.Bars && data == contents{quotes: true}
+	}
+	b.removeLongWarmup()
+	defer b.addLongWarmup(o.Data)
+	if err := s.readAllWarmup(ctx, o, cmp.Or(b.chosen, data.bars), canSubscribeBars(user)); err != nil {
+		return fmt.Errorf("read the warm-up data: %w", err)
 	}
 	b.Interval = b.chosen
 	if data.bars == 0 {
