@@ -20,8 +20,8 @@ const tenUnits = 10 * market.Unit
 
 func dollars(n market.Price) market.Price { return n * market.Price(market.Unit) }
 
-// dailyBars returns bars from start, each given as "open,high,low,close". The first closes at 100.
-func dailyBars(t *testing.T, bars ...string) backtest.Source {
+// barsAfter100 returns bars from start, each given as "open,high,low,close". The first closes at 100.
+func barsAfter100(t *testing.T, bars ...string) backtest.Source {
 	lines := []string{barHeader}
 	for n, bar := range append([]string{"100,101,99,100"}, bars...) {
 		lines = append(lines, fmt.Sprintf("%s,%s,1000", start.AddDate(0, 0, n).Format(time.DateOnly), bar))
@@ -77,7 +77,7 @@ func TestBracketExitsInTheEntryBarComeBeforeOnBar(t *testing.T) {
 				return nil
 			})
 			s.Latency = backtest.MaxLatency
-			r, p := run(t, dailyBars(t, tt.bar), s)
+			r, p := run(t, barsAfter100(t, tt.bar), s)
 			if got := p.byDay(); got != tt.want || held != r.Positions["ACME"] || len(r.Refused) > 0 || total(r.Loose.Assumed) != tt.assumed {
 				t.Errorf("fills %q, want %q; OnBar saw %s of %v; refused %v; assumed %v", got, tt.want, held, r.Positions, r.Refused, r.Loose.Assumed)
 			}
@@ -86,7 +86,7 @@ func TestBracketExitsInTheEntryBarComeBeforeOnBar(t *testing.T) {
 }
 
 func TestStrategyActsOnAStopInTheEntryBar(t *testing.T) {
-	src := dailyBars(t, "100,105,93,104", "104,111,103,110", "110,121,109,120")
+	src := barsAfter100(t, "100,105,93,104", "104,111,103,110", "110,121,109,120")
 	for want, do := range map[string]func(c *strategy.Context, n int, i market.Instrument){
 		"2 buy 10 at 100, 2 sell 10 at 94": func(c *strategy.Context, n int, i market.Instrument) {
 			if held := c.Position(i).Qty; n == 0 {
@@ -155,7 +155,7 @@ func timedSettings(t *testing.T, bar, timer func(c *strategy.Context, n int, i m
 }
 
 func TestOrdersThatATimerChangesInsideABar(t *testing.T) {
-	src := dailyBars(t, "100,105,99,104", "104,110,103,109", "109,109,101,102", "102,103,90,91", "91,92,80,81")
+	src := barsAfter100(t, "100,105,99,104", "104,110,103,109", "109,109,101,102", "102,103,90,91", "91,92,80,81")
 	const bought = "2 buy 10 at 100"
 	var order strategy.Decision
 	for name, tt := range map[string]struct {
@@ -315,7 +315,7 @@ func TestNodeFileLeavesPricesCurrentOnBars(t *testing.T) {
 }
 
 func TestTrailingStopFollowsTheCloses(t *testing.T) {
-	src := dailyBars(t, "100,112,96,104", "104,110,100,109", "109,109,105,106", "106,107,103,105")
+	src := barsAfter100(t, "100,112,96,104", "104,110,100,109", "109,109,105,106", "106,107,103,105")
 	for _, length := range []time.Duration{0, 7 * 24 * time.Hour} {
 		s := timedSettings(t, nil, func(c *strategy.Context, _ int, i market.Instrument) {
 			c.Buy(i, tenUnits, strategy.Trail(dollars(5)))
