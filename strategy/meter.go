@@ -114,6 +114,7 @@ type Meters struct {
 	mu    sync.Mutex
 	all   []*meter
 	kinds map[string]MeterKind
+	plots map[string]plotNames // by strategy
 }
 
 // Meter is a snapshot of one custom metric.

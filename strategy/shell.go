@@ -119,6 +119,9 @@ type Events struct {
 	Unreached func(name string, i market.Instrument, target, position market.Qty)
 	// OutOfTurn is called, on the offending goroutine, when a Context is used outside its handler.
 	OutOfTurn func(name string)
+	// Plotted receives each value of Context.Plot. PlotDropped receives the first name that it drops.
+	Plotted     func(name, plot string, value float64)
+	PlotDropped func(name, plot string)
 }
 
 // ErrMissed is the exit error of a strategy that missed an order event. The restart recovers the

@@ -35,7 +35,7 @@
 //   - Restarts: [SnapshotHandler] and [RestoreHandler] preserve the strategy's own state.
 //     [PolicyHandler] selects what happens to its orders.
 //   - Signals between strategies: [Context.Publish] and [SignalHandler].
-//   - Custom metrics: [Context.Metrics].
+//   - Custom metrics and charts: [Context.Metrics] and [Context.Plot].
 //
 // # Runtime plumbing
 //

@@ -10,13 +10,13 @@ import (
 	"github.com/failshut/failshut/strategy"
 )
 
-// strategies holds the metrics fed by strategy hooks. Apart from configured strategy names, label
-// values come from fixed sets.
+// strategies holds the metrics fed by strategy hooks. Apart from configured strategy names and
+// a bounded number of plot names, label values come from fixed sets.
 type strategies struct {
 	starts, ready, decisions, effects, refused, held, lapsed, absorbed, repeated *prometheus.CounterVec
 	withdrawn, snapshots, setAside, ended, outOfTurn, remainders                 *prometheus.CounterVec
 	readyIn, decidedIn, snapshotIn                                               *prometheus.HistogramVec
-	snapshotBytes, goroutines                                                    *prometheus.GaugeVec
+	snapshotBytes, goroutines, plots                                             *prometheus.GaugeVec
 
 	decided sync.Map // strategy name to *decisionMetrics
 }
@@ -49,8 +49,8 @@ func newStrategies(r prometheus.Registerer) *strategies {
 		r.MustRegister(v)
 		return v
 	}
-	gauge := func(name, help string) *prometheus.GaugeVec {
-		v := prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "failshut_strategy_" + name, Help: help}, []string{"strategy"})
+	gauge := func(name, help string, labels ...string) *prometheus.GaugeVec {
+		v := prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "failshut_strategy_" + name, Help: help}, append([]string{"strategy"}, labels...))
 		r.MustRegister(v)
 		return v
 	}
@@ -80,6 +80,7 @@ func newStrategies(r prometheus.Registerer) *strategies {
 		snapshotIn:    times("snapshot_seconds", "Time taken to snapshot a strategy's state.", quickTimes),
 		snapshotBytes: gauge("snapshot_bytes", "Size of the latest strategy state snapshot."),
 		goroutines:    gauge("goroutines", "Goroutines that a strategy left running at its last exit."),
+		plots:         gauge("plot", "Latest value that a strategy passed to Context.Plot.", "name"),
 	}
 }
 
@@ -119,6 +120,7 @@ func (m *Metrics) Strategies() strategy.Events {
 		SnapshotSetAside: func(name, why string) { s.setAside.WithLabelValues(name, why).Inc() },
 		Goroutines:       func(name string, n int) { s.goroutines.WithLabelValues(name).Set(float64(n)) },
 		Ended:            func(name, reason string) { s.ended.WithLabelValues(name, reasonLabel(reason)).Inc() },
+		Plotted:          func(name, plot string, value float64) { s.plots.WithLabelValues(name, plot).Set(value) },
 		OutOfTurn:        func(name string) { s.outOfTurn.WithLabelValues(name).Inc() },
 	}
 }
