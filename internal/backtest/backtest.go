@@ -57,6 +57,7 @@ type Settings struct {
 	Seed   uint64
 
 	Observer Observer           // may be nil
+	Charts   ChartObserver      // may be nil
 	Progress func(done float64) // called every few thousand rows with 0 to 1; may be nil
 	Log      *slog.Logger       // may be nil
 }
@@ -111,6 +112,7 @@ type Result struct {
 	Start, End market.Timestamp    // of the data that was played
 	Rows       int64               // rows or packets played from Start to End
 	Contracts  []market.Contract   // those traded, with the tick and lot in force
+	Fees       []market.Fees       // in force for each of Contracts
 	WithData   []market.Instrument // those that the data or a feed carries, sorted
 
 	RejectedBy map[string]uint64 // the venue's rejects by reason; their sum is Rejected

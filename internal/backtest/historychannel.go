@@ -244,6 +244,7 @@ func (h *historyChannel) closeBars(mono int64) {
 func (h *historyChannel) showBar() {
 	if h.shown == 0 {
 		for i := range h.bars {
+			h.chartBar(&h.bars[i])
 			h.mark(h.bars[i].series, h.bars[i].Start, h.bars[i].End, h.bars[i].Close)
 		}
 	}

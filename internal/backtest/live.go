@@ -217,6 +217,11 @@ func (l *Live) hooks() node.Hooks {
 		t.refusedLocally(name, reason, n)
 		l.reportRefusals()
 	}
+	h.Strategy.PlotDropped = locked2(l, l.r.plotDropped)
+	h.Strategy.Plotted = func(name, plot string, value float64) {
+		defer l.lock()()
+		l.r.plotted(name, plot, value)
+	}
 	h.Order = locked(l, func(o node.OrderEvent) {
 		t.order(&o.Event)
 		l.r.follower.order(o.Account, &o.Event)

@@ -134,6 +134,12 @@ func (r *runner) build(log *slog.Logger, complete func(*memNode)) (err error) {
 	}
 	r.plan.ShareCash(cmp.Or(r.settings.Cash, r.settings.Equity))
 	r.result.Contracts, r.venues = r.plan.Contracts, paperVenues{}
+	r.result.Fees = make([]market.Fees, len(r.plan.Contracts))
+	for n, c := range r.plan.Contracts {
+		if at := slices.IndexFunc(r.plan.Venues, func(v *nodeplan.VenuePlan) bool { return v.Venue == c.Instrument.Venue() }); at >= 0 {
+			r.result.Fees[n] = r.plan.Venues[at].FeesOf(c.Instrument)
+		}
+	}
 	r.tally = newTally(&r.result, r.plan.Strategies, r.now)
 	if r.follower, err = newFollower(&r.settings, r.plan, r.now); err != nil {
 		return err
@@ -223,6 +229,7 @@ func (r *runner) connectFeeds(env *node.Env) {
 // hooks feed the result, the observer and the event log.
 func (r *runner) hooks() node.Hooks {
 	h := r.tally.hooks()
+	h.Strategy.Plotted, h.Strategy.PlotDropped = r.plotted, r.plotDropped
 	if r.events != nil {
 		h.Delivered, h.Unsupported = r.events, nil // a replay has no Details, so it logs the rule
 	}

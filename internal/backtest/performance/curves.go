@@ -22,7 +22,7 @@ type Point struct {
 // include the first, the last and the extremes of each period.
 type Curves struct {
 	Equity    []Point
-	Benchmark []Point      // the starting equity, invested in Config.Benchmark
+	Benchmark []Point      // the starting equity, invested equally in all instruments
 	Drawdown  []Point      // the fall from the peak as a ratio; never negative
 	Prices    []PriceCurve // the instruments with the highest turnover
 	Plots     []Plot       // in the order of their first values
@@ -62,7 +62,7 @@ type plotKey struct{ strategy, name string }
 type charts struct {
 	equity, drawdown *sampler
 	benchmark        *sampler // of gains
-	gains            float64  // the sum of the returns of the benchmark's instruments
+	gains            float64  // the sum of the returns of all instruments
 	trips            []Trip
 	plots            map[plotKey]*sampler
 	plotOrder        []plotKey
@@ -109,7 +109,7 @@ func (t *Tracker) curves(holdings []*holding, closedTrips uint64) Curves {
 	}
 	var members float64
 	for _, h := range holdings {
-		if h.benchmark && h.first > 0 {
+		if h.first > 0 {
 			members++
 		}
 	}
@@ -168,7 +168,7 @@ func (c *charts) mark(at market.Timestamp, h *holding) {
 	}
 	p.add(p.next)
 	p.next, p.isBar = Candle{}, false
-	if h.benchmark && h.first > 0 {
+	if h.first > 0 {
 		gain := h.change()
 		c.gains, p.gain = c.gains+(gain-p.gain), gain
 	}

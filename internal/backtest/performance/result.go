@@ -40,15 +40,16 @@ type Totals struct {
 // Figures holds the results of the whole portfolio.
 type Figures struct {
 	Totals
-	Cash             market.Notional `json:"cash"`
-	FinalEquity      market.Notional `json:"final_equity"`
-	Return           float64         `json:"return"`
-	MaxDrawdown      market.Notional `json:"max_drawdown"`
-	MaxDrawdownRatio float64         `json:"max_drawdown_ratio"`
-	Sharpe           *float64        `json:"sharpe"`
-	SharpePeriods    *float64        `json:"sharpe_periods_per_year"`
-	MaxExposure      market.Notional `json:"max_exposure"` // largest value of long plus short positions
-	MaxLeverage      *float64        `json:"max_leverage"` // exposure over equity; nil if equity reached zero
+	Cash             market.Notional  `json:"cash"`
+	FinalEquity      market.Notional  `json:"final_equity"`
+	Return           float64          `json:"return"`
+	MaxDrawdown      market.Notional  `json:"max_drawdown"`
+	MaxDrawdownRatio float64          `json:"max_drawdown_ratio"`
+	Sharpe           *float64         `json:"sharpe"`
+	SharpePeriods    *float64         `json:"sharpe_periods_per_year"`
+	MaxExposure      market.Notional  `json:"max_exposure"` // largest value of long plus short positions
+	MaxLeverage      *float64         `json:"max_leverage"` // exposure over equity; nil if equity reached zero
+	DepletedAt       market.Timestamp `json:"-"`            // when it first did
 	Statistics
 
 	// The periods of MaxDrawdown, of MaxDrawdownRatio and of the longest drawdown; nil without one.
@@ -82,16 +83,15 @@ type Breakdown struct {
 type Result struct {
 	Figures
 	Breakdown
-	Symbols   []Symbol // the instruments with fills, highest turnover first
-	Days      []Day    // those with data
-	Benchmark *float64 // buy and hold of Config.Benchmark; nil if it had no positive first price
-	Curves    Curves   // empty without Config.Curves
+	Symbols []Symbol // the instruments with fills, highest turnover first
+	Days    []Day    // those with data
+	Curves  Curves   // empty without Config.Curves
 }
 
 func (t *Tracker) result() Result {
 	m, r := &t.math, Result{Symbols: []Symbol{}, Days: t.daily.days, Breakdown: t.breakdown()}
 	var priced []*holding
-	var all, benchmark moments
+	var all moments
 	for n := range t.holdings {
 		h := &t.holdings[n]
 		if h.last != 0 {
@@ -100,9 +100,7 @@ func (t *Tracker) result() Result {
 		h.totals.settle(m, h.pnl)
 		if h.first > 0 {
 			h.totals.BuyAndHold = finite(h.change())
-			if all.add(h.change()); h.benchmark {
-				benchmark.add(h.change())
-			}
+			all.add(h.change())
 		}
 		r.add(m, h.totals.Trading)
 	}
@@ -125,10 +123,7 @@ func (t *Tracker) result() Result {
 	if all.count > 0 {
 		r.BuyAndHold = finite(all.mean)
 	}
-	if benchmark.count > 0 {
-		r.Benchmark = finite(benchmark.mean)
-	}
-	if !t.depleted { // returns have no meaning once equity is zero or negative
+	if r.DepletedAt = t.depletedAt; !t.depleted { // returns have no meaning once equity is zero or negative
 		t.setRatios(&r.Figures)
 	}
 	if t.charts != nil {

@@ -15,7 +15,6 @@ type Config struct {
 	Cash        market.Notional // starting equity in the base currency; positive
 	Instruments []Instrument    // Mark and Fill refer to these by index
 	Curves      bool            // keep downsampled series for charts
-	Benchmark   string          // symbol of the benchmark curve; empty for equal amounts of all
 
 	Days           Days    // nil for UTC days
 	PeriodsPerYear float64 // of Statistics; 0 derives it from the days that have data
@@ -72,6 +71,7 @@ type Tracker struct {
 	maxExposure market.Notional
 	maxLeverage float64
 	depleted    bool
+	depletedAt  market.Timestamp
 
 	charts *charts // nil without Config.Curves
 }
@@ -82,7 +82,6 @@ type holding struct {
 	position    market.Qty
 	first, last market.Price
 	growth      float64         // shares that one share has become by splits and reinvested dividends
-	benchmark   bool            // it is part of the benchmark curve
 	unmarked    bool            // a fill has arrived since the last mark
 	flow        market.Notional // proceeds less costs and fees
 	pnl, worth  market.Notional // this holding's parts of the tracker's equity and exposure
@@ -105,7 +104,7 @@ func New(cfg Config) *Tracker {
 		t.daily.dateOf = utcDays
 	}
 	for n, in := range cfg.Instruments {
-		t.holdings[n] = holding{Instrument: in, growth: 1, benchmark: cfg.Benchmark == "" || cfg.Benchmark == in.Symbol}
+		t.holdings[n] = holding{Instrument: in, growth: 1}
 		if cfg.Curves {
 			t.holdings[n].chart = newPriceChart(len(cfg.Instruments))
 		}
@@ -227,8 +226,8 @@ func (t *Tracker) updateExtremes() {
 	t.maxExposure = t.maxExposure.Max(t.exposure)
 	if equity > 0 {
 		t.maxLeverage = max(t.maxLeverage, toFloat(t.exposure)/equity)
-	} else {
-		t.depleted = true
+	} else if !t.depleted {
+		t.depleted, t.depletedAt = true, t.now
 	}
 }
 

@@ -1,12 +1,14 @@
 package backtesting
 
 import (
+	"cmp"
 	"encoding/csv"
 	"fmt"
 	"io"
 	"strconv"
 	"time"
 
+	"github.com/failshut/failshut/internal/backtest"
 	"github.com/failshut/failshut/internal/backtest/performance"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/market/calendar"
@@ -16,12 +18,21 @@ import (
 type Analysis struct {
 	EquityFile     string
 	PeriodsPerYear string
+	Benchmark      string // a symbol in the data
+	RankBy         string // one of RankFigures
+	WalkForward    string // training and test lengths, such as "2y,6mo"
+	Anchored       bool   // every training window starts with the data
 }
 
 // analysis is a validated Analysis.
 type analysis struct {
-	periodsPerYear float64   // 0 derives it from the data
-	equity         io.Writer // may be nil
+	periodsPerYear float64            // 0 derives it from the data
+	equity         io.Writer          // may be nil
+	sessions       *calendar.Calendar // of all symbols; may be nil
+	rankBy         criterion
+	walkPlan       *walkPlan     // may be nil
+	benchmark      market.Symbol // may be empty
+	benchmarkData  *backtest.Data
 }
 
 func (j *job) setAnalysis(a Analysis) (err error) {
@@ -31,6 +42,22 @@ func (j *job) setAnalysis(a Analysis) (err error) {
 			return usagef("--periods-per-year is %q, want 1 to 366, such as 252; returns are daily even on shorter bars", text)
 		}
 	}
+	switch {
+	case j.grid == nil && a.WalkForward+a.RankBy != "":
+		return usagef("--walk-forward and --rank-by choose among parameters; list them with --sweep, such as --sweep fast=5..20")
+	case a.Anchored && a.WalkForward == "":
+		return usagef("--anchored needs --walk-forward")
+	case a.Benchmark != "" && j.grid != nil && a.WalkForward == "" && j.page == nil:
+		return usagef("a sweep shows --benchmark only in the report on its best run; add --report")
+	case a.WalkForward != "":
+		if j.walkPlan, err = parseWalkPlan(a.WalkForward, a.Anchored); err != nil {
+			return err
+		}
+	}
+	if j.rankBy, err = findCriterion(a.RankBy); err != nil {
+		return err
+	}
+	j.benchmark, j.sessions = market.Symbol(a.Benchmark), j.source.Calendar
 	j.equity, err = j.files.create("--equity", a.EquityFile)
 	return err
 }
@@ -38,36 +65,34 @@ func (j *job) setAnalysis(a Analysis) (err error) {
 // tracking returns the configuration of a run's tracker, without its instruments.
 func (j *job) tracking() performance.Config {
 	return performance.Config{
-		Cash: j.cash, Days: j.dayOf, PeriodsPerYear: j.periodsPerYear, OneBasis: j.periodsPerYear != 0 || j.calendar() != nil,
+		Cash: j.cash, Days: j.dayOf, PeriodsPerYear: j.periodsPerYear, OneBasis: j.periodsPerYear != 0 || j.sessions != nil,
 	}
 }
 
-func (j *job) calendar() *calendar.Calendar { return nil }
-
 // zone returns the time zone of the run.
 func (j *job) zone() *time.Location {
-	if j.data.Zone == nil {
-		return time.UTC
-	}
-	return j.data.Zone
+	return cmp.Or(j.data.Zone, time.UTC)
 }
 
 // dayOf is the [performance.Days] of the run: the trading date of a session, or else the local date.
 // A bar is marked at its end, which belongs to the day that it ends.
 func (j *job) dayOf(at market.Timestamp) (performance.Date, market.Timestamp) {
-	t, sessions := at.Time().Add(-1).In(j.zone()), j.calendar()
-	if j.daily() { // a daily bar ends at a close, or at midnight in a zone that may not be the run's
-		t = at.Time().Add(-12 * time.Hour).In(j.zone())
+	t := at.Time().Add(-1).In(j.zone())
+	var session calendar.Session
+	var open bool
+	if j.sessions != nil {
+		session, open = j.sessions.At(t)
+	}
+	switch {
+	case open && (!j.daily() || session.Close.Equal(at.Time())):
+		return performance.DateOf(session.Date), market.StampOf(session.Close)
+	case j.daily(): // the bar ends at midnight, in a zone that may not be the run's
+		return performance.DateOf(t.Add(1 - 12*time.Hour)), at
+	case j.sessions != nil:
 		return performance.DateOf(t), at
 	}
-	if sessions == nil {
-		y, m, d := t.Date()
-		return performance.DateOf(t), market.StampOf(time.Date(y, m, d+1, 0, 0, 0, 0, t.Location()))
-	}
-	if s, open := sessions.At(t); open {
-		return performance.DateOf(s.Date), market.StampOf(s.Close)
-	}
-	return performance.DateOf(t), at
+	y, m, d := t.Date()
+	return performance.DateOf(t), market.StampOf(time.Date(y, m, d+1, 0, 0, 0, 0, t.Location()))
 }
 
 // describeMark returns the date of a mark, or its time if the run is short.

@@ -24,6 +24,10 @@ func headlineFigures(j *job, r *result) []report.Figure {
 	if r.Data.Symbols > 1 {
 		held = "equal amounts of each symbol"
 	}
+	benchmark := report.Figure{Label: "Buy and hold", Value: signed(formatPercent(r.BuyAndHold)), Note: held}
+	if b := r.Benchmark; b != nil {
+		benchmark = report.Figure{Label: "Benchmark", Value: signed(formatPercent(b.Return)), Note: "buy and hold of " + string(b.Symbol)}
+	}
 	average := absent
 	if r.AverageTrade != nil {
 		average = signed(formatMoney(*r.AverageTrade))
@@ -32,13 +36,13 @@ func headlineFigures(j *job, r *result) []report.Figure {
 		{Label: "Net PnL", Value: signed(formatMoney(r.NetPnL)) + currency, Note: gross, Sign: r.NetPnL.Sign()},
 		{Label: "Return", Value: signed(formatPercent(&r.Return)), Note: "on equity of " + formatMoney(r.Cash), Sign: r.NetPnL.Sign()},
 		{Label: "CAGR", Value: signed(formatPercent(r.CAGR)), Note: describeBasis(r.PeriodsPerYear, "positive equity")},
-		{Label: "Buy and hold", Value: signed(formatPercent(r.BuyAndHold)), Note: held},
+		benchmark,
 	}, drawdownFigures(j, r), []report.Figure{
 		{Label: "Volatility", Value: formatPercent(r.Volatility), Note: "annualised, of daily returns"},
 		{Label: "Sharpe ratio", Value: formatRatio(r.Sharpe), Note: describeBasis(r.SharpePeriods, "varying, positive equity")},
-		{Label: "Sortino ratio", Value: formatRatio(r.Sortino), Note: "like Sharpe, but only losses are risk"},
+		{Label: "Sortino ratio", Value: formatRatio(r.Sortino), Note: "counts only losses as risk"},
 		{Label: "Calmar ratio", Value: formatRatio(r.Calmar), Note: "CAGR over the daily drawdown"},
-		{Label: "Profit factor", Value: formatRatio(r.ProfitFactor), Note: "round trips' profits over their losses"},
+		{Label: "Profit factor", Value: formatRatio(r.ProfitFactor), Note: "profits over losses"},
 		{Label: "Win rate", Value: formatPercent(r.WinRate), Note: formatCount(r.Wins) + " of " + plural(r.RoundTrips, "round trip")},
 		{Label: "Average trade", Value: average, Note: "for a round trip, after fees"},
 		{Label: "Fills", Value: formatCount(r.Fills), Note: "turnover of " + formatMoney(r.Turnover)},
@@ -114,7 +118,7 @@ func tradingRow(name string, t performance.Trading) []string {
 
 // returnsTable has a row for each of the last limit years, with its months and its total in percent.
 func returnsTable(b performance.Breakdown, limit int) report.Table {
-	t := report.Table{Title: "Monthly returns", Columns: []string{"Return %"}}
+	t := report.Table{Title: "Monthly returns", Columns: []string{"Return %"}, Heat: true}
 	for month := time.January; month <= time.December; month++ {
 		t.Columns = append(t.Columns, month.String()[:3])
 	}

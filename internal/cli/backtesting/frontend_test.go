@@ -49,8 +49,9 @@ func TestTextCellDisarmsFormulas(t *testing.T) {
 func FuzzParseGrid(f *testing.F) {
 	f.Add("fast=5,10,20", "slow = 30, 50")
 	f.Add("a=[,{b: 1}", "A=*x,'")
+	f.Add("a=-1..3,7:9:2", "b=30s:2m:30s,0.1%..0.3%:0.1%")
 	f.Fuzz(func(t *testing.T, first, second string) {
-		grid, err := parseGrid([]string{first, second})
+		grid, err := parseGrid([]string{first, second}, never)
 		if err != nil {
 			return
 		}

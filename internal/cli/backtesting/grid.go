@@ -1,6 +1,7 @@
 package backtesting
 
 import (
+	"errors"
 	"fmt"
 	"regexp"
 	"slices"
@@ -20,34 +21,63 @@ type sweepAxis struct {
 
 var paramName = regexp.MustCompile(`^\pL[\pL\pN_-]*$`)
 
-// parseGrid parses the --sweep flags. It returns nil if there are none.
-func parseGrid(flags []string) (grid []sweepAxis, err error) {
+// parseGrid parses the --sweep flags. It returns nil if there are none. A value that looks like a
+// range is expanded unless literal accepts it.
+func parseGrid(flags []string, literal func(config.Raw) bool) (grid []sweepAxis, err error) {
 	plain := strings.NewReplacer("_", "", "-", "").Replace
 	for _, text := range flags {
 		name, list, found := strings.Cut(text, "=")
 		axis := sweepAxis{name: strings.TrimSpace(name)}
 		if !found || !paramName.MatchString(axis.name) {
-			return nil, fmt.Errorf("--sweep is %q, want a parameter and its values, such as fast=5,10,20", text)
+			return nil, fmt.Errorf("--sweep is %q, want a parameter and its values, such as fast=5,10,20 or fast=5..20", text)
 		}
 		if slices.ContainsFunc(grid, func(a sweepAxis) bool { return strings.EqualFold(plain(a.name), plain(axis.name)) }) {
 			return nil, fmt.Errorf("--sweep names %s twice; list all its values in one flag", axis.name)
 		}
 		for value := range strings.SplitSeq(list, ",") {
-			value = strings.TrimSpace(value)
-			switch {
-			case value == "" || strings.ContainsAny(value, "=#\r\n") || !axis.layer(value).Set():
-				return nil, fmt.Errorf("--sweep %s has the value %q, want one number or word; give each parameter its own --sweep", axis.name, value)
-			case slices.Contains(axis.values, value):
-				return nil, fmt.Errorf("--sweep %s lists %s twice", axis.name, value)
+			if err := axis.add(strings.TrimSpace(value), literal); err != nil {
+				return nil, err
 			}
-			axis.values = append(axis.values, value)
 			if gridSize(grid)*len(axis.values) > maxCombinations {
-				return nil, fmt.Errorf("--sweep gives more than %s; use fewer values", plural(maxCombinations, "combination"))
+				return nil, errTooMany
+			}
+		}
+		sorted := slices.Sorted(slices.Values(axis.values))
+		for n := 1; n < len(sorted); n++ {
+			if sorted[n] == sorted[n-1] {
+				return nil, fmt.Errorf("--sweep %s lists %s twice", axis.name, sorted[n])
 			}
 		}
 		grid = append(grid, axis)
 	}
 	return grid, nil
+}
+
+// add appends a value, or the values of a range.
+func (a *sweepAxis) add(value string, literal func(config.Raw) bool) error {
+	if value == "" || strings.ContainsAny(value, "=#\r\n") || !a.layer(value).Set() {
+		return fmt.Errorf("--sweep %s has the value %q, want one number, word or range; give each parameter its own --sweep", a.name, value)
+	}
+	if !rangeSyntax.MatchString(value) || literal(a.layer(value)) {
+		a.values = append(a.values, value)
+		return nil
+	}
+	values, err := expandRange(value)
+	if err != nil && !errors.Is(err, errTooMany) {
+		return fmt.Errorf("--sweep %s has the range %q, %w", a.name, value, err)
+	}
+	a.values = append(a.values, values...)
+	return err
+}
+
+// takesLiterally reports whether the strategy accepts a parameter as it is written, such as a time
+// of day that looks like a range.
+func (j *job) takesLiterally(param config.Raw) bool {
+	alone := *j
+	_ = alone.chooseStrategy() // newJob reports a wrong choice, and the other parameters may need this one
+	defs, name := j.settings.Defs, alone.strategy.name
+	return slices.Contains(defs.Names(), name) &&
+		config.ReadParams(config.MergeParams(defs.Params(name), config.RawParams(alone.strategy.params), param), defs.Params(name)) == nil
 }
 
 // layer returns the parameters that set the axis to value. It is unset if value is not valid YAML.

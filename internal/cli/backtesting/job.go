@@ -73,8 +73,13 @@ func Run(ctx context.Context, o Options) (out Outcome, err error) {
 	if err := j.survey(ctx); err != nil {
 		return out, err
 	}
+	if err := j.surveyBenchmark(ctx); err != nil {
+		return out, err
+	}
 	run := j.single
-	if j.grid != nil {
+	if j.walkPlan != nil {
+		run = j.walkForward
+	} else if j.grid != nil {
 		run = j.sweep
 	}
 	if out, err = run(ctx); err != nil {
@@ -88,7 +93,7 @@ func Run(ctx context.Context, o Options) (out Outcome, err error) {
 func newJob(o Options) (_ *job, err error) {
 	j := &job{source: o.Source.WithCalendars(o.Settings.Config), settings: o.Settings, cash: o.Equity, console: o.Console}
 	j.settings.Equity = o.Equity
-	if j.grid, err = parseGrid(o.Sweep); err != nil {
+	if j.grid, err = parseGrid(o.Sweep, j.takesLiterally); err != nil {
 		return nil, UsageError{err}
 	}
 	if err := j.chooseStrategy(); err != nil {
@@ -138,6 +143,9 @@ func (j *job) runAndSave(ctx context.Context, params string) (*result, error) {
 	settings.Progress = j.console.Progress("running")
 	o := j.newObserver()
 	r, err := j.run(ctx, settings, o, params)
+	if err == nil {
+		err = j.addBenchmark(ctx, r)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -176,8 +184,13 @@ func (j *job) save(r *result, o *observer) error {
 
 func (j *job) run(ctx context.Context, s backtest.Settings, o *observer, params string) (*result, error) {
 	o.Start(nil, risk.Currencies{}) // an empty recording never starts
-	s.Observer = o
+	if s.Observer = o; o.cfg.Curves || o.walk != nil && j.page != nil {
+		s.Charts = o
+	}
 	run, err := j.data.Run(ctx, s)
+	if err == nil && o.walk != nil {
+		err = o.walk.closePositions(o, run)
+	}
 	if err != nil {
 		return nil, err
 	}

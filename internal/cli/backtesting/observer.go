@@ -11,6 +11,7 @@ import (
 type observer struct {
 	cfg    performance.Config // without instruments
 	trades *tradesWriter      // may be nil
+	walk   *walk              // nil unless the run is one of its test windows
 
 	tracker  *performance.Tracker
 	currency string
@@ -29,6 +30,9 @@ func (o *observer) Start(contracts []market.Contract, currencies risk.Currencies
 		cfg.Instruments = append(cfg.Instruments, performance.Instrument{
 			Symbol: o.name(k.Instrument), Multiplier: k.Multiplier, Rate: rate,
 		})
+	}
+	if o.walk != nil {
+		cfg.Joined = o.walk.join(cfg.Instruments)
 	}
 	o.tracker = performance.New(cfg)
 }

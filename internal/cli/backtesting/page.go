@@ -2,10 +2,14 @@ package backtesting
 
 import (
 	"fmt"
+	"math"
 	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
 
-	"github.com/failshut/failshut/internal/backtest/performance"
 	"github.com/failshut/failshut/internal/cli/report"
+	"github.com/failshut/failshut/market/calendar"
 )
 
 // newPage returns the content of the HTML report.
@@ -13,39 +17,65 @@ func newPage(j *job, r *result) *report.BacktestPage {
 	p := &report.BacktestPage{
 		Title: j.strategy.name + " on " + j.describeFiles(), Subtitle: j.describePeriod(r.Data),
 		Warnings: r.Warnings, Figures: headlineFigures(j, r), Settings: pageSettings(j, r),
-		Charts: report.Charts{Equity: chartLine(r.curves.Equity, 1), Drawdown: chartLine(r.curves.Drawdown, -100), Daily: j.daily()},
+		Charts: newCharts(j, r), ChartNote: chartNote(j, r), Notices: r.Notices,
 	}
 	if len(r.Params) > len("{}") {
 		p.Subtitle = r.Params + " · " + p.Subtitle
 	}
-	var marked, fills uint64
-	for _, c := range r.curves.Prices {
-		var closes []performance.Point
-		for _, k := range c.Candles {
-			closes = append(closes, performance.Point{Time: k.End, Value: k.Close.Float()})
+	if r.folds != nil {
+		p.Subtitle += " · " + describeFolds(r.folds)
+		p.Tables = append(p.Tables, foldTable(j, r.folds, maxPageRows))
+	}
+	tables := []report.Table{returnsTable(r.Breakdown, maxPageRows), symbolTable(r.Symbols, maxPageRows), tripTable(j, r)}
+	if len(r.Strategies) > 1 {
+		tables = slices.Insert(tables, 1, strategyTable(r.Strategies))
+	}
+	for _, t := range tables {
+		if len(t.Rows) > 0 {
+			p.Tables = append(p.Tables, t)
 		}
-		p.Charts.Prices = append(p.Charts.Prices, report.PriceChart{
-			Symbol: c.Symbol, Line: chartLine(closes, 1), Buys: chartLine(c.Buys, 1), Sells: chartLine(c.Sells, 1),
-		})
-		marked, fills = marked+uint64(len(c.Buys)+len(c.Sells)), fills+c.Fills
-	}
-	if len(r.Symbols) > len(r.curves.Prices) {
-		p.ChartNote = fmt.Sprintf("Prices are shown for the %d symbols with the highest turnover. ", len(r.curves.Prices))
-	}
-	if marked < fills {
-		p.ChartNote += fmt.Sprintf("Markers show %s of %s; --trades lists all.", formatCount(marked), plural(fills, "fill"))
-	}
-	if len(r.Symbols) > 0 {
-		p.Tables = []report.Table{symbolTable(r.Symbols, maxPageRows)}
 	}
 	return p
 }
 
-func chartLine(points []performance.Point, scale float64) (line report.Line) {
-	for _, p := range points {
-		line.X, line.Y = append(line.X, float64(p.Time)/1e9), append(line.Y, scale*p.Value)
+// tripTable lists round trips. It names their strategies only if there are several.
+func tripTable(j *job, r *result) report.Table {
+	t := report.Table{
+		Title: "Round trips", TextColumns: 4, Columns: []string{"Symbol", "Side", "Opened", "Closed", "Quantity", "Entry", "Exit", "Net PnL"},
 	}
-	return line
+	several, clock := len(r.Strategies) > 1, chartClock{j}
+	if several {
+		t.Columns, t.TextColumns = slices.Insert(t.Columns, 1, "Strategy"), 5
+	}
+	for _, trip := range r.curves.Trips {
+		side, closed, exit := "long", "open", absent
+		if trip.Qty < 0 {
+			side = "short"
+		}
+		if !trip.Open {
+			closed, exit = clock.describeFill(trip.Closed), formatPrice(trip.Exit)
+		}
+		row := []string{
+			trip.Symbol, side, clock.describeFill(trip.Opened), closed, groupDigits(strconv.FormatFloat(math.Abs(trip.Qty), 'f', -1, 64)),
+			formatPrice(trip.Entry), exit, signed(formatMoney(trip.PnL)),
+		}
+		if several {
+			row = slices.Insert(row, 1, trip.Strategy)
+		}
+		t.Rows = append(t.Rows, row)
+	}
+	if all := r.curves.AllTrips; uint64(len(t.Rows)) < all {
+		t.Note = fmt.Sprintf("The first %s of %s; --trades lists every fill.", formatCount(len(t.Rows)), plural(all, "round trip"))
+	}
+	return t
+}
+
+// formatPrice shows an average price with two decimal places, or up to seven significant digits.
+func formatPrice(v float64) string {
+	places := int(min(max(6-math.Floor(math.Log10(math.Abs(v))), 2), 9))
+	text := strconv.FormatFloat(v, 'f', places, 64)
+	optional := len(text) - (places - 2)
+	return groupDigits(text[:optional] + strings.TrimRight(text[optional:], "0"))
 }
 
 func pageSettings(j *job, r *result) []report.Figure {
@@ -70,12 +100,20 @@ func pageSettings(j *job, r *result) []report.Figure {
 		out = append(out, report.Figure{Label: "Instrument", Value: fmt.Sprintf("tick %s, lot %s, multiplier %s", k.Tick, k.Lot, k.Multiplier)})
 	}
 	if j.grid != nil {
-		out = append(out, report.Figure{
-			Label: "Sweep", Value: fmt.Sprintf("the highest net PnL of %s, chosen in hindsight", plural(gridSize(j.grid), "combination")),
-		})
+		choice := j.rankBy.describe() + " of " + plural(gridSize(j.grid), "combination")
+		if r.folds == nil {
+			choice += ", chosen in hindsight"
+		} else {
+			choice += " in each training window"
+		}
+		out = append(out, report.Figure{Label: "Sweep", Value: choice})
 	}
-	for _, notice := range r.Notices {
-		out = append(out, report.Figure{Label: "Notice", Value: notice})
+	if j.sessions != nil {
+		name := j.sessions.String()
+		if !calendar.IsName(name) {
+			name = filepath.Base(name)
+		}
+		out = append(out, report.Figure{Label: "Calendar", Value: name})
 	}
 	return out
 }

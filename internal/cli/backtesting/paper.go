@@ -53,7 +53,9 @@ func (p *Paper) Start(ctx context.Context, sources ...*feedrun.Source) (err erro
 		Settings: j.settingsFor(j.strategy.params), Feeds: sources, Refused: p.refused, Trading: p.trading,
 		Children: []supervision.Child{p.console.Child(p.observer.status)},
 	}
-	cfg.Observer = p.observer
+	if cfg.Observer = p.observer; j.page != nil {
+		cfg.Charts = p.observer.observer
+	}
 	var contracts []market.Contract
 	var names []string
 	for _, source := range sources {

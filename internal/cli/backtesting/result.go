@@ -31,17 +31,19 @@ type result struct {
 	looseEnds
 
 	performance.Breakdown
-	Symbols  []performance.Symbol       `json:"symbols"`
-	Failures []backtest.StrategyFailure `json:"failures"`
-	Warnings []string                   `json:"warnings"`
-	Notices  []string                   `json:"notices"`
-	Outside  int64                      `json:"rows_outside_sessions"`
-	Data     dataSummary                `json:"data"`
-	Costs    costs                      `json:"costs"`
+	Benchmark *benchmarkResult           `json:"benchmark"`
+	Symbols   []performance.Symbol       `json:"symbols"`
+	Failures  []backtest.StrategyFailure `json:"failures"`
+	Warnings  []string                   `json:"warnings"`
+	Notices   []string                   `json:"notices"`
+	Outside   int64                      `json:"rows_outside_sessions"`
+	Data      dataSummary                `json:"data"`
+	Costs     costs                      `json:"costs"`
 
 	contracts []market.Contract
 	curves    performance.Curves
 	days      []performance.Day
+	folds     []*fold // of a walk-forward test
 }
 
 // dataSummary describes the part of the data that was traded.

@@ -1,12 +1,10 @@
 package backtesting
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"runtime"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -21,7 +19,8 @@ import (
 type sweepResult struct {
 	Schema   string         `json:"schema"`
 	Strategy string         `json:"strategy"`
-	Runs     []*sweepRun    `json:"runs"` // highest net PnL first, then in the order of the grid
+	RankBy   string         `json:"rank_by"`
+	Runs     []*sweepRun    `json:"runs"` // the best first
 	Invalid  []sweepInvalid `json:"invalid"`
 	Notices  []string       `json:"notices"`
 	Data     dataSummary    `json:"data"`
@@ -53,16 +52,16 @@ type sweepInvalid struct {
 // sweep runs every valid combination, and writes the output files for the best.
 func (j *job) sweep(ctx context.Context) (Outcome, error) {
 	r := j.planned
+	r.RankBy = j.rankBy.name
 	if err := j.runGrid(ctx, r); err != nil {
 		return Outcome{}, err
 	}
 	j.console.Notify(r.Notices[len(j.data.Notices):]...)
-	slices.SortStableFunc(r.Runs, func(a, b *sweepRun) int {
-		return cmp.Or(min(len(a.Failures), 1)-min(len(b.Failures), 1), b.NetPnL.Cmp(a.NetPnL)) // failed runs last
-	})
+	j.rankBy.rank(r.Runs)
+	j.rankBy.warnUnscored(r.Runs[0], &r.Runs[0].Warnings)
 	var failures []backtest.StrategyFailure
-	for n, run := range r.Runs {
-		run.Rank, failures = n+1, append(failures, run.Failures...)
+	for _, run := range r.Runs {
+		failures = append(failures, run.Failures...)
 	}
 	if len(j.files.files) > 0 {
 		if _, err := j.runAndSave(ctx, r.Runs[0].Params); err != nil {

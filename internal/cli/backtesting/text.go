@@ -19,13 +19,16 @@ import (
 const (
 	maxTextRows  = 20
 	maxSweepRows = 50
-	maxPageRows  = 200
+	maxPageRows  = 1000
 )
 
 // resultText renders a result for the terminal.
 func resultText(j *job, r *result) string {
 	var b strings.Builder
 	writeHeading(&b, j, r.Params, r.Data)
+	if r.folds != nil {
+		b.WriteString(describeFolds(r.folds) + "\n")
+	}
 	var rows [][]string
 	for _, f := range headlineFigures(j, r) {
 		rows = append(rows, []string{f.Label, f.Value, f.Note})
@@ -168,16 +171,23 @@ func sweepText(j *job, r *sweepResult) string {
 		t.Columns = append(t.Columns, axis.name)
 	}
 	t.Columns = append(t.Columns, "Net PnL", "Return", "Max drawdown", "Sharpe", "Win rate", "Fills", "Fees")
+	if j.rankBy.format != nil {
+		t.Columns = append(t.Columns, j.rankBy.label)
+	}
 	var warnings []string
 	for _, run := range r.Runs[:min(len(r.Runs), maxSweepRows)] {
 		row := []string{fmt.Sprint(run.Rank)}
 		for _, axis := range j.grid {
 			row = append(row, run.Values[axis.name])
 		}
-		t.Rows = append(t.Rows, append(row,
+		row = append(row,
 			signed(formatMoney(run.NetPnL)), signed(formatPercent(&run.Return)), formatMoney(run.MaxDrawdown),
 			formatRatio(run.Sharpe), formatPercent(run.WinRate), formatCount(run.Fills), formatMoney(run.Fees),
-		))
+		)
+		if j.rankBy.format != nil {
+			row = append(row, j.rankBy.format(j.rankBy.value(&run.Figures)))
+		}
+		t.Rows = append(t.Rows, row)
 	}
 	if len(r.Runs) > maxSweepRows {
 		t.Note = fmt.Sprintf("The best %d of %s; --output json lists all.", maxSweepRows, plural(len(r.Runs), "run"))
@@ -189,12 +199,15 @@ func sweepText(j *job, r *sweepResult) string {
 		}
 	}
 	writeLines(&b, firstLines(warnings))
-	var skipped []string
-	for _, invalid := range r.Invalid {
-		skipped = append(skipped, fmt.Sprintf("Skipped %s: %s", invalid.Params, invalid.Error))
-	}
-	writeLines(&b, firstLines(skipped))
+	writeLines(&b, skippedLines(r.Invalid))
 	return b.String()
+}
+
+func skippedLines(all []sweepInvalid) (lines []string) {
+	for _, invalid := range all {
+		lines = append(lines, fmt.Sprintf("Skipped %s: %s", invalid.Params, invalid.Error))
+	}
+	return firstLines(lines)
 }
 
 func firstLines(lines []string) []string {

@@ -181,7 +181,8 @@ func runWarnings(run backtest.Result) (out []string) {
 func equityWarnings(j *job, f performance.Figures) []string {
 	switch {
 	case f.MaxLeverage == nil:
-		return []string{"Equity fell to zero or below. A real account would have been closed out."}
+		date, _ := j.dayOf(f.DepletedAt)
+		return []string{"Equity fell to zero or below on " + date.String() + ". The run has no margin call and went on; a real account would have been closed out."}
 	case *f.MaxLeverage > 1 && j.settings.Cash.IsZero():
 		return []string{fmt.Sprintf("Positions reached %.2f times equity. The result includes no cost of borrowing.", *f.MaxLeverage)}
 	}

@@ -13,6 +13,7 @@ type BacktestPage struct {
 	Charts          Charts
 	ChartNote       string
 	Tables          []Table
+	Notices         []string
 	Settings        []Figure
 }
 
@@ -29,25 +30,56 @@ type Table struct {
 	Columns []string
 	Rows    [][]string
 	Note    string
+
+	TextColumns int  // leading columns that are not numbers; the first never is
+	Heat        bool // the cells are returns, shaded by size
 }
 
-// Charts is the data of web/src/backtest.ts.
+// Charts is the data of web/src/backtest.ts. Times are the Unix seconds at which a clock in UTC shows
+// the same as the run's clock.
 type Charts struct {
-	Equity   Line         `json:"equity"`
-	Drawdown Line         `json:"drawdown"` // in percent; never positive
-	Prices   []PriceChart `json:"prices"`
-	Daily    bool         `json:"daily"` // the data has no time of day
+	Equity    Line         `json:"equity"`
+	Benchmark Series       `json:"benchmark"`
+	Drawdown  Line         `json:"drawdown"` // in percent; never positive
+	Prices    []PriceChart `json:"prices"`
+	Plots     []PlotChart  `json:"plots"`
+	Folds     coordinates  `json:"folds"` // starts of the test windows of a walk-forward test
+	Daily     bool         `json:"daily"` // the data has no time of day
 }
 
-// PriceChart holds the prices and fills of one symbol.
+// PriceChart holds the prices, positions and fills of one symbol.
 type PriceChart struct {
-	Symbol string `json:"symbol"`
-	Line   Line   `json:"line"`
-	Buys   Line   `json:"buys"`
-	Sells  Line   `json:"sells"`
+	Symbol  string  `json:"symbol"`
+	Candles Candles `json:"candles"`
+	Buys    Line    `json:"buys"`
+	Sells   Line    `json:"sells"`
 }
 
-// Line holds points in time order, with X in Unix seconds.
+// Candles holds one column for each field of a series of candles.
+type Candles struct {
+	Start coordinates `json:"start"`
+	End   coordinates `json:"end"`
+	Open  coordinates `json:"open"`
+	High  coordinates `json:"high"`
+	Low   coordinates `json:"low"`
+	Close coordinates `json:"close"`
+	Long  coordinates `json:"long"`  // the largest long position
+	Short coordinates `json:"short"` // the largest short position; never positive
+}
+
+// PlotChart holds values that a strategy plotted.
+type PlotChart struct {
+	Title  string   `json:"title"`
+	Series []Series `json:"series"`
+}
+
+// Series is a named line.
+type Series struct {
+	Name string `json:"name"`
+	Line
+}
+
+// Line holds points in time order.
 type Line struct {
 	X coordinates `json:"x"`
 	Y coordinates `json:"y"`
@@ -62,7 +94,11 @@ func (c coordinates) MarshalJSON() ([]byte, error) {
 		if n > 0 {
 			b = append(b, ',')
 		}
-		b = strconv.AppendFloat(b, v, 'g', 13, 64)
+		if whole := int64(v); float64(whole) == v {
+			b = strconv.AppendInt(b, whole, 10)
+		} else {
+			b = strconv.AppendFloat(b, v, 'g', 13, 64)
+		}
 	}
 	return append(b, ']'), nil
 }

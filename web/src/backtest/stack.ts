@@ -1,0 +1,166 @@
+// A stack of charts with one time axis. uPlot draws the axes and the cursor, and each panel its data.
+import uPlot from "uplot";
+import { addFigure, axis, colour, followPage } from "../charts";
+import { timeTick, valueTick } from "./format";
+
+export type Span = [min: number, max: number];
+
+export interface Panel {
+  label: string;
+  height: number;
+  unit?: string;
+  /** The top of the value axis, if it is fixed. */
+  top?: number;
+  /** Returns elements for the caption. They call changed after they alter what a panel draws. */
+  controls?: (changed: () => void) => HTMLElement[];
+  /** Returns values that the axis must cover while a period is in view. */
+  values(view: Span): number[];
+  draw(canvas: Canvas): void;
+  /** Describes the data at a time. A pixel is perPixel seconds wide. */
+  describe(time: number, perPixel: number): string;
+}
+
+/** Canvas is the plot area of a panel, in device pixels. */
+export interface Canvas {
+  ctx: CanvasRenderingContext2D;
+  view: Span;
+  width: number;
+  /** Device pixels in a CSS pixel. */
+  scale: number;
+  x(time: number): number;
+  y(value: number): number;
+}
+
+const day = 86400;
+
+export class Stack {
+  private readonly charts = new Map<uPlot, Panel>();
+  private view: Span;
+  private axisWidth = 0;
+
+  constructor(
+    private readonly container: HTMLElement,
+    private readonly span: Span,
+    private readonly folds: number[],
+    private readonly daily: boolean,
+  ) {
+    this.view = span;
+  }
+
+  show(panels: Panel[]): void {
+    this.measure(panels);
+    for (const panel of panels) this.charts.set(this.create(panel), panel);
+    this.container.addEventListener("dblclick", (event) => {
+      if (event.target instanceof Element && event.target.closest(".u-over")) this.zoom(this.span);
+    });
+    followPage(this.container, [...this.charts.keys()]);
+  }
+
+  /** measure makes all value axes as wide as the widest, so that the time axes line up. */
+  private measure(panels: Panel[]): void {
+    const lengths = panels.flatMap((panel) => {
+      const [low, high] = this.range(panel);
+      const step = 10 ** Math.floor(Math.log10((high - low) / 8));
+      return [low, high].map((v) => valueTick(v, step).length + (panel.unit?.length ?? 0));
+    });
+    this.axisWidth = 12 + 7 * Math.max(...lengths, 4);
+  }
+
+  private range(panel: Panel): Span {
+    const values = [...panel.values(this.view), ...(panel.top === undefined ? [] : [panel.top])];
+    if (values.length === 0) return [0, 1];
+    const [low, high] = [values.reduce((a, b) => Math.min(a, b)), values.reduce((a, b) => Math.max(a, b))];
+    const margin = high * 0.08 - low * 0.08 || Math.abs(high) * 0.01 || 1;
+    return [low - margin, panel.top ?? high + margin];
+  }
+
+  private zoom(view: Span): void {
+    this.view = view;
+    this.measure([...this.charts.values()]);
+    for (const [chart, panel] of this.charts) {
+      const [min, max] = this.range(panel);
+      chart.batch(() => {
+        chart.setSelect({ left: 0, top: 0, width: 0, height: 0 }, false);
+        chart.setScale("x", { min: view[0], max: view[1] });
+        chart.setScale("y", { min, max });
+      });
+      chart.redraw(false, true);
+    }
+  }
+
+  private selected(chart: uPlot): void {
+    const { left, width } = chart.select;
+    if (width === 0) return;
+    const [from, to] = [chart.posToVal(left, "x"), chart.posToVal(left + width, "x")];
+    const view: Span = width > 3 && to - from > (this.daily ? 3 * day : 0.05) ? [from, to] : this.view;
+    queueMicrotask(() => this.zoom(view)); // every chart reports the selection before any scale changes
+  }
+
+  private create(panel: Panel): uPlot {
+    const { figure, readout } = addFigure(this.container, panel.label);
+    readout.className = "readout";
+    readout.before(...(panel.controls?.(() => this.zoom(this.view)) ?? []));
+    const options: uPlot.Options = {
+      width: this.container.clientWidth,
+      height: panel.height,
+      padding: [8, 8, 0, 0],
+      legend: { show: false },
+      cursor: { y: false, points: { show: false }, drag: { setScale: false }, sync: { key: "backtest" } },
+      scales: { x: { time: true, range: () => this.view }, y: { range: () => this.range(panel) } },
+      tzDate: (seconds) => uPlot.tzDate(new Date(seconds * 1000), "Etc/UTC"),
+      axes: [
+        {
+          ...axis,
+          size: 24,
+          space: 80,
+          values: (chart, ticks, _axis, _space, step) =>
+            ticks.map((t) => (fits(chart, t) && !(this.daily && t % day) ? timeTick(t, step) : null)),
+        },
+        {
+          ...axis,
+          size: () => this.axisWidth,
+          space: 26,
+          values: (_, ticks, _axis, _space, step) => ticks.map((v) => valueTick(v, step) + (panel.unit ?? "")),
+        },
+      ],
+      series: [{}, { paths: () => null, points: { show: false } }],
+      hooks: {
+        draw: [(chart) => this.draw(chart, panel)],
+        setSelect: [(chart) => this.selected(chart)],
+        setCursor: [
+          (chart) => {
+            const left = chart.cursor.left ?? -1;
+            const time = chart.posToVal(left, "x");
+            readout.textContent = left < 0 ? "" : panel.describe(time, chart.posToVal(left + 1, "x") - time);
+          },
+        ],
+      },
+    };
+    return new uPlot(options, [this.span, [0, 0]], figure);
+  }
+
+  private draw(chart: uPlot, panel: Panel): void {
+    const { ctx, bbox } = chart;
+    const x = (time: number) => chart.valToPos(time, "x", true);
+    const y = (value: number) => chart.valToPos(value, "y", true);
+    ctx.save();
+    ctx.beginPath();
+    ctx.rect(bbox.left, bbox.top, bbox.width, bbox.height);
+    ctx.clip();
+    ctx.fillStyle = colour("muted");
+    if (this.folds.length * 8 * uPlot.pxRatio < bbox.width || this.view !== this.span) {
+      for (const time of this.folds) {
+        for (let top = bbox.top; top < bbox.top + bbox.height; top += 6 * uPlot.pxRatio) {
+          ctx.fillRect(Math.round(x(time)), top, uPlot.pxRatio, 2 * uPlot.pxRatio);
+        }
+      }
+    }
+    panel.draw({ ctx, view: this.view, width: bbox.width, scale: uPlot.pxRatio, x, y });
+    ctx.restore();
+  }
+}
+
+/** fits reports whether a label at a time stays clear of the right edge. */
+function fits(chart: uPlot, seconds: number): boolean {
+  return chart.valToPos(seconds, "x") < chart.bbox.width / uPlot.pxRatio - 28;
+}
