@@ -32,11 +32,15 @@ inhibit_rules:
     equal: [job, instance, account]
   # A venue that is down sends no market data either.
   - source_matchers: ['alertname="FailshutSessionDown"', 'severity="page"', 'venue!=""']
-    target_matchers: ['alertname=~"FailshutFeedStale|FailshutFeedSilent"']
+    target_matchers: ['alertname=~"FailshutFeedStale|FailshutFeedSilent|FailshutFeedSilentAtOpen"']
     equal: [job, venue]
+  # A feed that is down is also silent.
+  - source_matchers: ['alertname="FailshutFeedStale"', 'severity="page"', 'venue!=""']
+    target_matchers: ['alertname="FailshutFeedSilentAtOpen"']
+    equal: [job, instance, venue]
   # An outage spends error budget.
   - source_matchers:
-      - 'alertname=~"FailshutSessionDown|FailshutFeedStale|FailshutGateClosed|FailshutQuorumLost|FailshutAccountUntraded"'
+      - 'alertname=~"FailshutSessionDown|FailshutFeedStale|FailshutFeedSilentAtOpen|FailshutGateClosed|FailshutQuorumLost|FailshutAccountUntraded"'
       - 'severity="page"'
     target_matchers:
       - 'alertname=~"FailshutBudgetBurn.*"'

@@ -370,6 +370,7 @@ groups:
       label_replace(sum without (mode) (failshut_gate_mode{job="failshut",mode="OPEN"}) < 1,
         "account", "$1", "scope", "^([^/]+)/.*$")
       unless on (instance) max by (instance) (min_over_time(failshut_venue_open{job="failshut"}[35s])) == 0
+      unless on (instance, account) min_over_time(failshut_account_in_session{job="failshut"}[35s]) == 0
     for: 10s
     labels: {severity: page}
     annotations:
@@ -390,6 +391,7 @@ groups:
         or on (instance, account) (sum without (state) (failshut_session_state{job="failshut",state="open"}) < 1)
       )
       unless on (instance) max by (instance) (min_over_time(failshut_venue_open{job="failshut"}[35s])) == 0
+      unless on (instance, account) min_over_time(failshut_account_in_session{job="failshut"}[35s]) == 0
     for: 10s
     labels: {severity: page}
     annotations:
@@ -400,15 +402,25 @@ groups:
       label_replace(sum without (state) (failshut_feed_state{job="failshut",state="live"}) < 1,
         "venue", "$1", "instrument", "^.*@(.+)$")
       unless on (instance) max by (instance) (failshut_venue_open{job="failshut"}) == 0
+      unless on (instance, instrument) failshut_instrument_in_session{job="failshut"} == 0
     for: 10s
     labels: {severity: page}
     annotations:
       summary: "The order book of {{ $labels.instrument }} on {{ $labels.instance }} is not live"
       runbook_url: "https://github.com/failshut/failshut/blob/main/docs/operations/connectivity.md"
+  - alert: FailshutFeedSilentAtOpen
+    expr: |
+      failshut_feed_open_pending_seconds{job="failshut"} > 60
+      unless on (instance) max by (instance) (failshut_venue_open{job="failshut"}) == 0
+    labels: {severity: page}
+    annotations:
+      summary: "Feed {{ $labels.feed }} on {{ $labels.instance }} has had no market data since the open"
+      runbook_url: "https://github.com/failshut/failshut/blob/main/docs/operations/connectivity.md"
   - alert: FailshutFeedSilent
     expr: |
       label_replace(failshut_feed_age_seconds{job="failshut"} > 43200,
         "venue", "$1", "instrument", "^.*@(.+)$")
+      unless on (instance, instrument) min_over_time(failshut_instrument_in_session{job="failshut"}[35s]) == 0
     labels: {severity: ticket}
     annotations:
       summary: "No market data for {{ $labels.instrument }} on {{ $labels.instance }} for 12 hours, so the venue may be open unnoticed"
@@ -441,6 +453,7 @@ groups:
     expr: |
       failshut_strategy_refused_in_a_row{job="failshut"} > 4
       unless on (instance) max by (instance) (min_over_time(failshut_venue_open{job="failshut"}[35s])) == 0
+      unless on (instance, account) min_over_time(failshut_account_in_session{job="failshut"}[35s]) == 0
     for: 30s
     labels: {severity: page}
     annotations:

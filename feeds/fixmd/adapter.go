@@ -16,6 +16,7 @@ import (
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/internal/wire/fix44"
 	"github.com/failshut/failshut/internal/wire/fixsession"
+	"github.com/failshut/failshut/market/calendar"
 )
 
 // Adapter returns the feed adapter named "fix". docs/venues/fix.md lists its options.
@@ -52,6 +53,15 @@ type options struct {
 	Updates  string `yaml:"updates" one:"incremental|full"`
 	EntryKey string `yaml:"entry_key" one:"price|id"`
 	Trades   bool   `yaml:"trades"`
+
+	markets *calendar.Calendar // gives the session its hours if Hours is not set; may be nil
+}
+
+// During returns a driver whose default hours are those of markets.
+func (o *options) During(markets *calendar.Calendar) feeds.Driver {
+	scheduled := *o
+	scheduled.markets = markets
+	return &scheduled
 }
 
 // Validate implements feeds.Driver.
@@ -105,6 +115,7 @@ func (o *options) Open(env feeds.Env) (_ feeds.ServiceConfig, err error) {
 	if err = o.Load(&s.settings, o.Username, env.Dir); err != nil {
 		return feeds.ServiceConfig{}, err
 	}
+	s.settings.Follow(o.markets)
 	if err = o.CheckSymbols(env.Symbols); err != nil {
 		return feeds.ServiceConfig{}, fmt.Errorf("symbols: %w", err)
 	}

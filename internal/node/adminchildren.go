@@ -29,6 +29,7 @@ func (n *Node) observer() supervision.Child {
 	c := supervision.DefaultChild("observer", func(_ context.Context, b *supervision.StartContext) error {
 		b.Run(func(ctx context.Context, out actors.Outside) error {
 			var lease leaseWatch
+			var warnAt time.Time
 			for last := out.Instant(); ; {
 				if err := out.Until(ctx, out.Now().Add(observeEvery)); err != nil {
 					return err
@@ -39,6 +40,7 @@ func (n *Node) observer() supervision.Child {
 				n.confirmTrips()
 				n.changes.notify()
 				n.Monitor.Sample()
+				warnAt = n.logCalendarWarnings(out.Now(), warnAt)
 			}
 		})
 		return nil

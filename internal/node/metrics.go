@@ -67,6 +67,7 @@ func (n *Node) newMonitor(m *telemetry.Metrics) *telemetry.Monitor {
 	for _, s := range p.Strategies {
 		of.Strategies[s.Name] = s.Accounts()
 	}
+	n.describeSessions(&of)
 	m.WatchCoverage(p.Node, n.Coverage)
 	return m.Monitor(of)
 }

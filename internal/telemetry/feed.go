@@ -30,6 +30,7 @@ type feedMonitor struct {
 	*Monitor
 	venue                            market.Venue
 	instruments                      []market.Instrument
+	scheduled                        bool // some instrument has a calendar
 	closed, reported                 atomic.Bool
 	fresh, stale, gaps, lost, silent prometheus.Counter
 	recovery                         Timer
@@ -60,6 +61,7 @@ func newFeedMonitor(mon *Monitor, of market.Venue) *feedMonitor {
 	}
 	for i := range f.books {
 		f.books[i].current.Store(f.at)
+		f.scheduled = f.scheduled || mon.node.Calendars[instruments[i]] != nil
 	}
 	return f
 }
@@ -68,18 +70,22 @@ func newFeedMonitor(mon *Monitor, of market.Venue) *feedMonitor {
 func (f *feedMonitor) sample() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	now := f.node.Now().Mono
+	reading := f.node.Now()
+	now := reading.Mono
 	var fresh, stale float64
 	var anyOpen, anyClosed bool
 	for i, instrument := range f.instruments {
 		q, _ := f.node.Board.Read(instrument)
 		b := &f.books[i]
 		b.update(&q, now)
-		anyOpen = anyOpen || b.reported && !b.closed
+		if c := f.node.Calendars[instrument]; c != nil { // a feed that fails overnight never reports the open
+			b.reported, b.closed = true, !trading(c, reading.Wall)
+		}
+		anyOpen = anyOpen || (b.reported || f.scheduled) && !b.closed
 		switch {
 		case b.closed:
 			anyClosed = true
-		case q.State == feeds.Live && now-q.Mono <= int64(f.node.MaxAge):
+		case q.State == feeds.Live && now-q.Mono <= int64(f.node.MaxAge) && !f.sessions.silent(instrument):
 			b.started = true
 			fresh++
 		case b.started || !f.starting(now):

@@ -8,6 +8,7 @@ import (
 	"github.com/failshut/failshut/internal/journal"
 	"github.com/failshut/failshut/internal/journal/replication"
 	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/market/calendar"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
 )
@@ -35,6 +36,12 @@ type Node struct {
 	MaxAge      time.Duration               // age above which a price is stale
 	Board       *feeds.Board
 
+	// These may be nil.
+	Calendars map[market.Instrument]*calendar.Calendar
+	Feeds     []Feed
+	VenueOf   map[market.Account]market.Venue          // of every account of the cluster
+	InHours   map[market.Account]func(wall int64) bool // when a session may be logged on; nil for always
+
 	Now       func() risk.Reading
 	Risk      func() RiskState
 	Status    func(market.Account) orders.AccountStatus
@@ -58,6 +65,7 @@ type Monitor struct {
 	gates    *gateMonitor
 	feeds    map[market.Venue]*feedMonitor // read-only
 	kills    *killMonitor
+	sessions *sessionMonitor
 	refusals map[strategyAccount]*refusalRun // read-only
 }
 
@@ -68,6 +76,7 @@ const startupGrace = 30 * time.Second
 // Monitor registers the trading metrics of n. Call it at most once.
 func (m *Metrics) Monitor(n Node) *Monitor {
 	mon := &Monitor{metrics: m, node: n, started: n.Now(), accounts: map[market.Account]*accountMonitor{}}
+	mon.sessions = newSessionMonitor(&mon.node)
 	for _, a := range n.Accounts {
 		mon.accounts[a] = newAccountMonitor(mon, string(a))
 	}
@@ -88,6 +97,10 @@ func (m *Monitor) Sample() {
 	if m == nil {
 		return
 	}
+	now := m.node.Now()
+	for _, w := range m.sessions.opens {
+		w.sample(m.node.Board, now)
+	}
 	closed := len(m.feeds) > 0
 	for _, f := range m.feeds {
 		f.sample()
@@ -99,11 +112,19 @@ func (m *Monitor) Sample() {
 	for name, a := range m.accounts {
 		status := m.node.Status(name)
 		a.sample(status.Unknown, status.At.Mono)
+		if status.Unknown > 0 && m.outOfHours(name, now.Wall) {
+			a.restartUnknown(now.Mono)
+		}
 	}
 }
 
 // inService reports whether the node is expected to trade now.
 func (m *Monitor) inService() bool { return !m.allClosed.Load() && !m.node.Stopping() }
+
+// accountInService is like inService for an account whose venue may be closed while others are open.
+func (m *Monitor) accountInService(a market.Account) bool {
+	return m.inService() && m.sessions.accounts[a].trading(m.node.Now().Wall)
+}
 
 func (m *Monitor) starting(now int64) bool { return now-m.started.Mono < int64(startupGrace) }
 

@@ -39,15 +39,15 @@ as they happen. Feeds, lease expiry and kill switch progress are sampled every 1
 
 - startup, until the gate first opens or the book is first fresh, for at most 30 s;
 - graceful shutdown;
-- time in which the venue is closed, that is, the feed last reported every instrument as closed.
+- time in which the venue is closed, that is, every instrument's calendar or feed says so.
 
 The gate counters do include a restart. The Raft leader adds the time from an owner's last lease until the next owner
 registers, with the reason ~NO_OWNER~. Two kinds of time wait in ~failshut_gate_pending_seconds~ first. An owner adds its
 time without a lease (~no_lease~) when it gets the next one, unless it was evicted. A leader adds nothing in its first 30 s
 (~startup~), so that Prometheus sees the counter at zero.
 
-A node has no trading calendar. The venue counts as open until the feed reports a close, and as closed until the feed
-reports otherwise or has been down for five days.
+Without a [calendar](../guides/calendars.md), an instrument counts as open until the feed reports a close, and as closed
+until the feed reports otherwise or has been down for five days.
 
 Gauges of an account are served only by the node that owns it. For a firm-wide limit, ~failshut_limit_used_ratio~ is one
 account's share; for a limit per instrument, it is the highest of the instruments.

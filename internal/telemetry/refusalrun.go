@@ -87,7 +87,7 @@ func (m *Monitor) refused(of strategyAccount, i market.Instrument, reason string
 	case strategy.ReasonWarmingUp, strategy.ReasonNotReady, strategy.ReasonStopping, strategy.ReasonNotMine, string(orders.ReasonCancelled):
 		return
 	}
-	if run == nil || !m.inService() {
+	if run == nil || !m.accountInService(of.account) || !trading(m.node.Calendars[i], m.node.Now().Wall) {
 		return
 	}
 	if i.Valid() {

@@ -23,7 +23,7 @@ var (
 	diskFree    = desc("disk_free_bytes", "Free space on the journal's file system.")
 	diskSize    = desc("disk_size_bytes", "Size of the journal's file system.")
 
-	venueOpen = desc("venue_open", "0 while the feed's last report is that the venue is closed, otherwise 1.", "venue")
+	venueOpen = desc("venue_open", "0 while the venue is closed by its calendars or, without one, by the feed's last report, otherwise 1.", "venue")
 	feedState = desc("feed_state", "1 for the current state of an order book, 0 for the others.", "instrument", "state")
 	feedAge   = desc("feed_age_seconds", "Time since an order book was last known to be up to date.", "instrument")
 	gapsOpen  = desc("feed_gaps_open", "Sequence gaps from which the feed has not recovered.", "venue")
@@ -50,7 +50,7 @@ var (
 	oldestUnknown = desc("order_unknown_oldest_seconds", "Age of the oldest UNKNOWN order, or 0.", "account")
 	differences   = desc("reconcile_differences",
 		"Unresolved differences from the venue's orders, positions or drop copy.", "account")
-	unprotected = desc("positions_unprotected", "Positions that had a stop-loss and have none at the venue.", "account")
+	unprotected = desc("positions_unprotected", "Positions that had a stop-loss and have none at the venue, unless their calendar is closed.", "account")
 	breakers    = desc("breaker_state",
 		"1 for the current state of a circuit breaker, 0 for the others.", "dependency", "account", "state")
 	retryBudget = desc("retry_budget_tokens",
@@ -70,6 +70,7 @@ func (stateCollector) Describe(ch chan<- *prometheus.Desc) {
 		buildInfo, journalDead, diskFree, diskSize, venueOpen, feedState, feedAge, gapsOpen,
 		leaderTerm, latches, accountOwned, standbyInSync, standbyLag, gateMode, strategyMode, position, pnl, limitUsed,
 		sessionState, ordersOpen, ordersUnknown, oldestUnknown, differences, unprotected, breakers, retryBudget,
+		instrumentInSession, accountInSession, awaitingOpen,
 	} {
 		ch <- d
 	}
@@ -84,6 +85,7 @@ func (c stateCollector) Collect(ch chan<- prometheus.Metric) {
 	for _, f := range c.feeds {
 		c.collectFeed(out, f)
 	}
+	c.sessions.collect(out)
 	c.collectRisk(out, engine)
 	for _, a := range c.node.Accounts {
 		owned := engine.Here(a)
@@ -191,7 +193,13 @@ func (c stateCollector) collectOrders(out gauges, a market.Account, s *orders.Ac
 	out.set(ordersUnknown, float64(s.Unknown), account)
 	out.set(oldestUnknown, mon.oldestUnknown(c.node.Now().Mono), account)
 	out.set(differences, float64(len(s.Differing)+len(s.PositionCheck.Mismatches)), account)
-	out.set(unprotected, float64(len(s.Unprotected)), account)
+	var exposed float64
+	for _, p := range s.Unprotected {
+		if trading(c.node.Calendars[p.Instrument], c.node.Now().Wall) { // a day stop is placed again at the open
+			exposed++
+		}
+	}
+	out.set(unprotected, exposed, account)
 	if c.node.Standbys != nil {
 		for _, b := range c.node.Standbys(a) {
 			out.flag(standbyInSync, b.InSync, account, b.Node)

@@ -68,10 +68,10 @@ func (v *vacancyMonitor) sample() {
 			a.Counted = before.Counted
 		}
 		v.seen[a.Account] = a
-		v.delayed[a.Account] += min(a.Counted-before.Counted, open).Seconds()
+		v.delayed[a.Account] += v.sessions.sessionTime(a.Account, min(a.Counted-before.Counted, open), v.node.Now()).Seconds()
 		if h := v.histories[a.Account]; h != nil {
 			h.mu.Lock()
-			h.vacancy = min(a.Latest, open)
+			h.vacancy = v.sessions.sessionTime(a.Account, min(a.Latest, open), v.node.Now())
 			if a.Vacant && a.Latest != before.Latest {
 				clear(h.held) // the leader has counted it
 			}

@@ -125,6 +125,9 @@ func (c *Calendar) Sessions(from, until time.Time) []Session {
 	return out
 }
 
+// LastOfMonth reports whether s is the last session of its month.
+func (c *Calendar) LastOfMonth(s Session) bool { return c.Next(s.Close).Date.Month() != s.Date.Month() }
+
 // Trading reports whether t is in a session and outside its break. If so, since is the open or the
 // end of the break.
 func (c *Calendar) Trading(t time.Time) (since time.Time, ok bool) {

@@ -180,3 +180,29 @@ func TestLoadExplainsBadName(t *testing.T) {
 		}
 	}
 }
+
+func TestLastOfMonth(t *testing.T) {
+	c := load(t, "XNYS")
+	for day, want := range map[int]bool{27: false, 28: true} { // The 29th is Good Friday.
+		if s, _ := c.On(2024, time.March, day); c.LastOfMonth(s) != want {
+			t.Errorf("2024-03-%d: want %v", day, want)
+		}
+	}
+}
+
+func TestDayStartKeepsOvernightSessionWhole(t *testing.T) {
+	for name, want := range map[string]string{"XNYS": "2024-07-08 04:00", "CMES": "2024-07-07 22:00"} {
+		if got := load(t, name).DayStart(2024, time.July, 8); !got.Equal(utc(t, want)) {
+			t.Errorf("%s: got %v, want %s UTC", name, got, want)
+		}
+	}
+}
+
+func TestUnionDoesNotOverlap(t *testing.T) {
+	c := calendar.Union(load(t, "CMES"), nil)
+	for date, want := range map[string]string{"2024-07-08": "08T00:00 09T00:00", "2024-07-06": "06T00:00 07T00:00"} {
+		if got := hoursOn(t, c, date); got != want {
+			t.Errorf("%s: got %s, want %s", date, got, want)
+		}
+	}
+}

@@ -29,9 +29,11 @@ var healthy = values{
 	`disk_free_bytes`: 15, `disk_size_bytes`: 100, adminExpiry: twoWeeks + 7200, clusterExpiry: twoWeeks + 7200,
 	`zombies`: 0, `set_aside`: 0, `mailbox_queued`: 80, `mailbox_capacity`: 100,
 	`child_restarts_total`: 0, `intensity_spent_total`: 0, `strategy_events_lost_total`: 0,
-	`risk_leak_total`: 0, `feed_silent_gap_total`: 0, `audit_writable`: 1, `feed_age_seconds`: 43200,
+	`risk_leak_total`: 0, `feed_silent_gap_total`: 0, `audit_writable`: 1, feedAge: 43200,
 	`positions_unprotected`: 0, `standby_in_sync`: 1, `account_traded`: 1, `account_usable_standbys`: 1,
 	`strategy_refused_in_a_row`: 4, `notification_oldest_seconds`: 300, `account_info{account="A1",venue="SIM"}`: 1,
+	`feed_open_pending_seconds`: 60, instrumentInSession: 1, accountInSession: 1,
+	`instrument_in_session{instrument="BOLT@ALT"}`: 0, `account_in_session{account="A2"}`: 0,
 
 	`gate_seconds_total{mode="OPEN"}`: 15, `gate_seconds_total{mode="CLOSED"}`: 0,
 	`feed_seconds_total{state="fresh"}`: 15, `feed_seconds_total{state="stale"}`: 0,
@@ -54,6 +56,10 @@ const (
 	venueOpen   = `venue_open{venue="SIM"}`
 	acks        = `order_ack_seconds_count`
 	fastAcks    = `order_ack_seconds_bucket{le="0.05"}`
+
+	feedAge             = `feed_age_seconds{instrument="ACME@SIM"}`
+	instrumentInSession = `instrument_in_session{instrument="ACME@SIM"}`
+	accountInSession    = `account_in_session{account="A1"}`
 
 	adminExpiry   = `certificate_expiry_timestamp_seconds{listener="admin"}`
 	clusterExpiry = `certificate_expiry_timestamp_seconds{listener="cluster"}`
@@ -92,7 +98,8 @@ var alertCases = map[string]struct {
 	"FailshutTripped":                    {`latches`, 1, scrapeEvery, true, metricMissing},
 	"FailshutSessionDown":                {sessionOpen, 0, scrapeEvery, false, metricMissing},
 	"FailshutFeedStale":                  {feedLive, 0, scrapeEvery, false, metricMissing},
-	"FailshutFeedSilent":                 {`feed_age_seconds`, 43201, scrapeEvery, true, metricMissing},
+	"FailshutFeedSilent":                 {feedAge, 43201, scrapeEvery, true, metricMissing},
+	"FailshutFeedSilentAtOpen":           {`feed_open_pending_seconds`, 61, scrapeEvery, false, ""},
 	"FailshutAuditUnwritable":            {`audit_writable`, 0, scrapeEvery, true, metricMissing},
 	"FailshutUnknownOrder":               {`order_unknown_oldest_seconds`, 6, scrapeEvery, true, metricMissing},
 	"FailshutReconciliationBreak":        {`reconcile_differences`, 1, scrapeEvery, true, metricMissing},
@@ -148,6 +155,12 @@ func scenarios(t *testing.T) (all []scenario) {
 	night, loggedOut := phase{m, values{venueOpen: 0, sessionOpen: 0, gateOpen: 0}}, values{sessionOpen: 0, gateOpen: 0}
 	add("logon after the opening", "", night, phase{3 * scrapeEvery, loggedOut})
 	add("no logon after the opening", "FailshutSessionDown", night, phase{m, values{sessionOpen: 0}})
+	holiday := phase{m, values{instrumentInSession: 0, accountInSession: 0, sessionOpen: 0, gateOpen: 0, feedLive: 0, feedAge: 1e5}}
+	add("holiday while another market is open", "", holiday)
+	add("logon after a holiday", "", holiday, phase{3 * scrapeEvery, loggedOut})
+	add("no logon after a holiday", "FailshutSessionDown", holiday, phase{m, values{sessionOpen: 0}})
+	add("dead feed after a holiday", "FailshutFeedStale", holiday, phase{2 * scrapeEvery, values{feedLive: 0, feedAge: 1e5}})
+	add("dead feed without a calendar", "FailshutFeedStale", phase{m, values{feedLive: 0, instrumentInSession: absent}})
 	add("unknown venue state", "FailshutGateClosed", phase{m, values{gateOpen: 0, venueOpen: absent, otherVenueOpen: absent}})
 	add("session of an older node", "FailshutSessionDown", phase{m, values{sessionOpen: 0, `account_info{account="A1",venue="SIM"}`: absent}})
 	add("standby", "", phase{3 * m, values{`account_owned{account="A1"}`: 0, gateOpen: absent, sessionOpen: absent}})

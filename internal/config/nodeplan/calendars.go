@@ -45,15 +45,6 @@ func lossDays(n *config.Node) (orders.Calendar, error) {
 	return calendarOf(n.Risk.Controls.Loss)
 }
 
-// calendarsAt returns the distinct calendars of a venue's instruments, or nil unless each has one.
-func calendarsAt(n *config.Node, v market.Venue) []*calendar.Calendar {
-	all := n.Calendars(func(l config.Listing) bool { return l.Venue == v })
-	if slices.Contains(all, nil) {
-		return nil
-	}
-	return all
-}
-
 // SetCalendar gives every instrument of a plan without a config file the calendar c.
 func (p *Plan) SetCalendar(c *calendar.Calendar) {
 	p.Calendars = make(Calendars, len(p.Contracts))
@@ -121,4 +112,14 @@ func (s *StrategyPlan) withCalendars(o history.Options) history.Options {
 		o.Calendars = m
 	}
 	return o
+}
+
+// Markets returns the union of the calendars of a venue's instruments, or of those among symbols
+// unless that is nil. It returns nil if one of them has no calendar.
+func Markets(n *config.Node, v market.Venue, symbols map[market.Symbol]bool) *calendar.Calendar {
+	all := n.Calendars(func(l config.Listing) bool { return l.Venue == v && (symbols == nil || symbols[l.Symbol]) })
+	if len(all) == 0 || slices.Contains(all, nil) {
+		return nil
+	}
+	return calendar.Union(all...)
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/failshut/failshut/internal/config"
 	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/market/calendar"
 )
 
 // FeedPlan is a live feed.
@@ -15,6 +16,7 @@ type FeedPlan struct {
 	Index   int    // in the config file's list of feeds
 	Child   string // name of its supervisor: the venue's name, plus Index after the venue's first feed
 	Symbols []market.Symbol
+	Markets *calendar.Calendar // when any of Symbols trades; nil for always
 
 	carries map[market.Symbol]bool // Symbols as a set
 }
@@ -52,6 +54,7 @@ func (p *Plan) addFeeds(n *config.Node) {
 		for _, s := range symbols {
 			f.carries[s] = true
 		}
+		f.Markets = Markets(n, f.Venue, f.carries)
 		if slices.ContainsFunc(p.Feeds, func(earlier FeedPlan) bool { return earlier.Venue == f.Venue }) {
 			f.Child += "-" + strconv.Itoa(i)
 		}

@@ -26,6 +26,8 @@ type VenuePlan struct {
 	Driver             venues.Options          // nil for a native venue
 	Traits             venues.Traits           // of Driver
 
+	Accounts []market.Account // of all nodes
+
 	FIX FIXSettings // set by the caller from LoadFIXSettings
 }
 
@@ -73,11 +75,12 @@ func (p *Plan) addVenues(n *config.Node, days orders.Calendar) error {
 			if plan.Calendar, err = calendarOf(config.Loss(v.Calendar)); err != nil {
 				return err
 			}
-		} else if all := calendarsAt(n, v.Name); all != nil {
-			plan.Calendar = sessionDays(all...)
+		} else if markets := Markets(n, v.Name, nil); markets != nil {
+			plan.Calendar = sessionDays(markets)
 		}
 		p.Venues = append(p.Venues, plan)
 		for _, a := range v.Accounts {
+			plan.Accounts = append(plan.Accounts, a.Account)
 			p.addAccount(v, a, n.Inherited(a))
 			p.Placement[a.Account] = append([]string{a.Home}, a.Standby...)
 		}

@@ -15,6 +15,7 @@ import (
 	"github.com/failshut/failshut/internal/journal"
 	"github.com/failshut/failshut/internal/node"
 	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/market/calendar"
 	"github.com/failshut/failshut/supervision"
 )
 
@@ -56,9 +57,17 @@ type Host struct {
 	Log    *slog.Logger
 }
 
+// scheduledDriver is a driver whose session has hours.
+type scheduledDriver interface {
+	During(markets *calendar.Calendar) feeds.Driver
+}
+
 // FromPlan is like NewSource for f, a feed of plan. The caller must close the result with
 // [Sources.Close].
 func FromPlan(plan *nodeplan.Plan, f nodeplan.FeedPlan, d feeds.Driver, h Host) (*Source, error) {
+	if scheduled, ok := d.(scheduledDriver); ok {
+		d = scheduled.During(f.Markets)
+	}
 	s, err := NewSource(f.Format, d, feeds.Env{Venue: f.Venue, Symbols: f.Symbols, Dir: h.Folder, Snapshots: feeds.Rate(f.Snapshots)})
 	if err != nil {
 		return nil, fmt.Errorf("feed %s: %w", f.Name, err)

@@ -126,6 +126,9 @@ func (d *Daemon) open(ctx context.Context, seed uint64) error {
 		if v.FIX, err = nodeplan.LoadFIXSettings(d.cfg.File.Node.Venues[i], plan.Node, d.cfg.Folder); err != nil {
 			return err
 		}
+		if d.cfg.File.Node.Venues[i].HasFIXSession(plan.Node) {
+			v.FIX.Follow(nodeplan.Markets(d.cfg.File.Node, v.Venue, nil))
+		}
 	}
 	if d.cfg.Change != nil {
 		d.cfg.Change(plan)

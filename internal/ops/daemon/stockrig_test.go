@@ -72,6 +72,7 @@ type stockRig struct {
 	sys      *actors.System
 	node     *node.Node
 	commands chan func(*strategy.Context)
+	monitor  func(*node.Node) // if set, the node has metrics, and monitor is called before it starts
 
 	mu  sync.Mutex
 	log bytes.Buffer
@@ -219,8 +220,18 @@ func (r *stockRig) boot() {
 	}
 	plan.Feeds[0].Driver = diallingFeed{plan.Feeds[0].Driver, r.network}
 	r.must(new(process).connectFeeds(r.t.Context(), plan, &env, r.folder))
-	r.node, err = node.New(plan, env, node.Hooks{})
+	var hooks node.Hooks
+	var serveMetrics func(*node.Node) http.Handler
+	if r.monitor != nil {
+		serveMetrics, hooks = node.NewMetrics()
+		env.RiskLog.Dir, env.RiskLog.Size, env.RiskLog.Files = filepath.Join(r.folder, "decisions"), 1<<20, 2
+	}
+	r.node, err = node.New(plan, env, hooks)
 	r.must(err)
+	if r.monitor != nil {
+		serveMetrics(r.node)
+		r.monitor(r.node)
+	}
 	r.must(r.node.Start(context.WithoutCancel(r.t.Context())))
 }
 

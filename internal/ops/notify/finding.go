@@ -28,6 +28,7 @@ const (
 	sessionDown  = "FailshutSessionDown"
 	feedStale    = "FailshutFeedStale"
 	feedSilent   = "FailshutFeedSilent"
+	silentAtOpen = "FailshutFeedSilentAtOpen"
 	gateClosed   = "FailshutGateClosed"
 	unknownOrder = "FailshutUnknownOrder"
 	refused      = "FailshutOrdersRefused"
@@ -83,7 +84,7 @@ const (
 // key returns the incident of a finding that nothing else explains.
 func (s subject) key() string {
 	switch s.Name {
-	case sessionDown, feedStale:
+	case sessionDown, feedStale, silentAtOpen:
 		return venueKey + s.Venue
 	case noLeader:
 		return leaderKey
@@ -196,7 +197,7 @@ func unsuppressed(all []finding) (out []finding) {
 
 // isOutage reports whether the finding means that trading or market data has stopped.
 func (s subject) isOutage() bool {
-	return slices.Contains([]string{sessionDown, feedStale, gateClosed, trip, untraded, failover, noLeader}, s.Name)
+	return slices.Contains([]string{sessionDown, feedStale, silentAtOpen, gateClosed, trip, untraded, failover, noLeader}, s.Name)
 }
 
 // outageObjectives are those whose error budget an outage spends.

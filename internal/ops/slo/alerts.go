@@ -9,6 +9,7 @@ type rule struct {
 	hold           time.Duration // how long the condition must last
 	whileOpen      bool          // suppressed while the venue is closed
 	needsSession   bool          // and for logonGrace after it opens
+	session        sessionLabel  // and while the calendar of this label's value is closed
 	summary        string        // {node} and {LABEL} are replaced
 	runbook        string        // file in docs/operations
 }
@@ -51,7 +52,7 @@ var defaultAlerts = []rule{
 		summary: "Node {node} lacks the metrics for {metric}{slo}", runbook: "node-down.md",
 	},
 	{
-		name: "FailshutGateClosed", severity: page, hold: outageHold, whileOpen: true, needsSession: true,
+		name: "FailshutGateClosed", severity: page, hold: outageHold, whileOpen: true, needsSession: true, session: ofAccount,
 		when:    gauge{of: metric("gate_mode").where("mode", "OPEN"), below: 1, presence: onOwner, adds: accountOfScope},
 		summary: "The risk gate of account {account} on {node} is not open", runbook: "README.md",
 	},
@@ -61,18 +62,24 @@ var defaultAlerts = []rule{
 		summary: "A kill switch with mode {mode} is active on {node}", runbook: "trip-and-reset.md",
 	},
 	{
-		name: "FailshutSessionDown", severity: page, hold: outageHold, whileOpen: true, needsSession: true,
+		name: "FailshutSessionDown", severity: page, hold: outageHold, whileOpen: true, needsSession: true, session: ofAccount,
 		when:    gauge{of: metric("session_state").where("state", "open"), below: 1, presence: onOwner, adds: venueOfAccount{}},
 		summary: "The venue session of account {account} on {node} is not open", runbook: "connectivity.md",
 	},
 	{
-		name: "FailshutFeedStale", severity: page, hold: outageHold, whileOpen: true,
+		name: "FailshutFeedStale", severity: page, hold: outageHold, whileOpen: true, session: ofInstrument,
 		when:    gauge{of: metric("feed_state").where("state", "live"), below: 1, adds: venueOfInstrument},
 		summary: "The order book of {instrument} on {node} is not live", runbook: "connectivity.md",
 	},
 	{
-		// A feed that fails overnight never reports the open, which suppresses FailshutFeedStale.
-		name: "FailshutFeedSilent", severity: ticket,
+		name: "FailshutFeedSilentAtOpen", severity: page, whileOpen: true,
+		when:    gauge{of: metric("feed_open_pending_seconds"), above: 60, presence: optional}, // needs a calendar
+		summary: "Feed {feed} on {node} has had no market data since the open", runbook: "connectivity.md",
+	},
+	{
+		// Without a calendar, a feed that fails overnight never reports the open, which suppresses
+		// FailshutFeedStale.
+		name: "FailshutFeedSilent", severity: ticket, session: ofInstrument,
 		when:    gauge{of: metric("feed_age_seconds"), above: 12 * 60 * 60, adds: venueOfInstrument},
 		summary: "No market data for {instrument} on {node} for 12 hours, so the venue may be open unnoticed", runbook: "connectivity.md",
 	},
@@ -93,7 +100,7 @@ var defaultAlerts = []rule{
 		summary: "A position of account {account} on {node} has lost its stop-loss", runbook: "unprotected-position.md",
 	},
 	{
-		name: "FailshutOrdersRefused", severity: page, hold: 30 * time.Second, whileOpen: true, needsSession: true,
+		name: "FailshutOrdersRefused", severity: page, hold: 30 * time.Second, whileOpen: true, needsSession: true, session: ofAccount,
 		when:    gauge{of: metric("strategy_refused_in_a_row"), above: 4, presence: optional},
 		summary: "All orders of strategy {strategy} for account {account} on {node} are refused", runbook: "refused-order.md",
 	},

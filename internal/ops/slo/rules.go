@@ -81,7 +81,7 @@ func (p *Policy) Rules() string {
 		} else if r.whileOpen {
 			expr += "\nunless on (instance) " + closed
 		}
-		f.rule("alert", r.name, expr)
+		f.rule("alert", r.name, expr+r.unlessOutOfSession(p))
 		if r.hold > 0 {
 			f.printf("    for: %s\n", promDuration(r.hold))
 		}

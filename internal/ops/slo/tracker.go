@@ -15,8 +15,9 @@ type Tracker struct {
 
 	mu         sync.Mutex
 	first, now time.Time
-	closed     bool                  // whether the venue was closed at the previous scrape
-	closedAt   time.Time             // of the last scrape at which it was
+	closed     bool      // whether the venue was closed at the previous scrape
+	closedAt   time.Time // of the last scrape at which it was
+	closures   closures
 	slis       []history             // one for each objective
 	counters   map[selector]*history // one for each increase condition
 	scraped    time.Time             // of the previous scrape; zero if it failed or there was none
@@ -31,7 +32,7 @@ type Tracker struct {
 
 // NewTracker returns a Tracker with no history.
 func NewTracker(p *Policy) *Tracker {
-	t := &Tracker{policy: p, slis: make([]history, len(p.objectives)), counters: map[selector]*history{}}
+	t := &Tracker{policy: p, slis: make([]history, len(p.objectives)), counters: map[selector]*history{}, closures: closures{}}
 	t.warnings = make([]string, len(p.objectives))
 	for _, r := range p.alerts {
 		if c, ok := r.when.(increase); ok {
@@ -110,11 +111,12 @@ func (t *Tracker) evaluateAlerts(snap series.Snapshot) {
 	previous := t.active
 	t.active, t.firing, t.pending, t.suppressed = map[string]time.Time{}, nil, nil, nil
 	t.node = nodeIn(snap, t.node)
+	t.closures.observe(t.now, snap)
 	for _, r := range t.policy.alerts {
 		suppressed := r.whileOpen && t.closed || r.needsSession && t.closedWithin(logonGrace)
 		for _, l := range r.when.active(t, snap) {
 			a := Alert{r.name, r.severity, l, t.now, r.summaryFor(t.node, l), t.policy.runbook(r)}
-			if suppressed {
+			if suppressed || t.closures.suppress(r, l, t.now) {
 				t.suppressed = append(t.suppressed, a)
 				continue
 			}

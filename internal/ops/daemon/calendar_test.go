@@ -1,0 +1,170 @@
+package daemon
+
+import (
+	"context"
+	"encoding/json"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/failshut/failshut/actors"
+	"github.com/failshut/failshut/feeds"
+	"github.com/failshut/failshut/internal/config"
+	"github.com/failshut/failshut/internal/node"
+	"github.com/failshut/failshut/internal/ops/notify"
+	"github.com/failshut/failshut/internal/ops/slo"
+	"github.com/failshut/failshut/internal/telemetry/series"
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/secret"
+	"github.com/failshut/failshut/strategy"
+	"github.com/failshut/failshut/supervision"
+)
+
+// A synctest bubble's clock starts at midnight on Saturday, 1 January 2000.
+const (
+	shortSession = "timezone UTC\nyears 1999\nsat 00:01-00:03\n"
+	shortOpen    = time.Minute
+	shortClose   = 3 * time.Minute
+)
+
+// pagedRig is a stockRig with a calendar, alerts and a receiver of pages.
+type pagedRig struct {
+	*stockRig
+	alerts *slo.Monitor
+
+	pagesMu sync.Mutex
+	pages   []string
+}
+
+// withPages runs test on a started rig whose instrument has shortSession, before the open.
+func withPages(t *testing.T, test func(*pagedRig)) {
+	p := &pagedRig{}
+	server := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, q *http.Request) {
+		var m struct{ Status, Title string }
+		if err := json.NewDecoder(q.Body).Decode(&m); err != nil {
+			t.Error(err)
+		}
+		p.pagesMu.Lock()
+		defer p.pagesMu.Unlock()
+		p.pages = append(p.pages, m.Status+": "+m.Title)
+	}))
+	t.Cleanup(server.Close)
+	withStocks(t, 1, func(r *stockRig) {
+		p.stockRig = r
+		r.must(os.WriteFile(filepath.Join(r.folder, "short.txt"), []byte(shortSession), 0o600))
+		r.must(os.WriteFile(filepath.Join(r.folder, "url"), []byte(server.URL), 0o600))
+		r.text = strings.Replace(r.text, "multiplier: 1", "multiplier: 1, calendar: short.txt", 1)
+		r.monitor = p.attach
+		r.start()
+		test(p)
+	})
+}
+
+func (p *pagedRig) attach(n *node.Node) {
+	n.Metrics().WatchAudit(func() bool { return true })
+	scrape := func() (series.Snapshot, error) { // The rig has no Raft node to report this.
+		snap, err := n.Metrics().Snapshot()
+		return append(snap, series.Sample{Name: "failshut_cluster_led", Value: 1}), err
+	}
+	p.alerts = slo.NewMonitor(slo.Defaults(), scrape, n.System().Now)
+	receiver := config.Receiver{Name: "pager", Format: "json", URL: secret.Secret{File: filepath.Join(p.folder, "url")}, Severity: "page"}
+	children, err := notify.Children(n, p.alerts, []config.Receiver{receiver}, filepath.Join(p.folder, "notifications"))
+	p.must(err)
+	noServer := supervision.DefaultChild("api", func(_ context.Context, b *supervision.StartContext) error {
+		b.Run(func(ctx context.Context, _ actors.Outside) error { <-ctx.Done(); return ctx.Err() })
+		return nil
+	})
+	n.AttachAdmin(noServer, nil, append(children, p.alerts.Child())...)
+}
+
+// at waits until the given time after midnight.
+func (p *pagedRig) at(d time.Duration) {
+	p.pass(time.Until(time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC).Add(d)))
+}
+
+func (p *pagedRig) wantPages(want ...string) {
+	p.t.Helper()
+	p.pagesMu.Lock()
+	defer p.pagesMu.Unlock()
+	if !slices.Equal(p.pages, want) {
+		p.t.Fatalf("pages at %s: got %q, want %q", time.Now().UTC().Format(time.TimeOnly), p.pages, want)
+	}
+}
+
+func (p *pagedRig) firing(name string) bool {
+	firing, _, _ := p.alerts.Alerts()
+	return slices.ContainsFunc(firing, func(a slo.Alert) bool { return a.Name == name })
+}
+
+func (p *pagedRig) metric(name string, labels ...string) float64 {
+	snap, err := p.node.Metrics().Snapshot()
+	p.must(err)
+	return snap.Sum("failshut_"+name, labels...)
+}
+
+func TestFeedThatIsDeadAtTheOpenPages(t *testing.T) {
+	withPages(t, func(p *pagedRig) {
+		p.network.SetOffline(true)
+		p.at(shortOpen - time.Second)
+		p.wantPages()
+		if spent := p.metric("feed_seconds_total") + p.metric("gate_seconds_total"); spent != 0 {
+			p.t.Errorf("%v seconds of service time before the open", spent)
+		}
+		p.at(shortOpen + 30*time.Second)
+		p.wantPages("firing: Outage at venue ALPACA")
+		if stale := p.metric("feed_seconds_total", "state", "stale"); !p.firing("FailshutFeedStale") || stale < 29 || stale > 31 {
+			p.t.Errorf("%v stale seconds, want 30 and FailshutFeedStale", stale)
+		}
+	})
+}
+
+func TestFeedThatIsSilentAtTheOpenPages(t *testing.T) {
+	withPages(t, func(p *pagedRig) {
+		p.SetQuoteInterval(0)
+		p.at(shortOpen + 55*time.Second)
+		p.wantPages()
+		p.at(shortOpen + 80*time.Second)
+		p.wantPages("firing: Outage at venue ALPACA")
+		if q, _ := p.node.Board.Read(stock(0)); q.State != feeds.Live || !p.firing("FailshutFeedSilentAtOpen") {
+			p.t.Errorf("the book is %s, want it live and FailshutFeedSilentAtOpen", q.State)
+		}
+		p.SetQuoteInterval(time.Second)
+		p.ShowQuote(stock(0).Symbol(), 9995*cent, 10_005*cent)
+		p.until("the alert to end", 10*time.Second, func() bool { return !p.firing("FailshutFeedSilentAtOpen") })
+	})
+}
+
+func TestClosedMarketNeedsNoOperator(t *testing.T) {
+	withPages(t, func(p *pagedRig) {
+		p.at(shortOpen + 5*time.Second)
+		p.ShowQuote(stock(0).Symbol(), 9995*cent, 10_005*cent)
+		p.at(shortClose - 10*time.Second)
+		p.protect(stock(0), 10*share)
+		p.do(func(c *strategy.Context) {
+			c.Buy(stock(0), share, strategy.Limit(99*dollar), strategy.TimeInForce(market.Day))
+		})
+		p.at(shortClose + 10*time.Second) // The order manager's day has turned.
+		p.expectHealthy()
+		served := p.metric("feed_seconds_total")
+		p.kill()
+		p.start()
+		p.expectHealthy()
+		p.SetQuoteInterval(0)
+		p.at(shortClose + time.Minute)
+		p.expectHealthy()
+		p.wantPages()
+		if after := p.metric("feed_seconds_total") + p.metric("gate_seconds_total"); served < 119 || served > 121 || after != 0 {
+			p.t.Errorf("%v seconds of service time in the session and %v after it, want 120 and 0", served, after)
+		}
+		const warning = "short.txt is known only from 1999-01-01 to 1999-12-31"
+		if p.logged(warning) != 2 || !strings.Contains(strings.Join(p.node.Warnings(), ""), warning) {
+			p.t.Errorf("logged the calendar's warning %d times, want once for each start and in %q", p.logged(warning), p.node.Warnings())
+		}
+	})
+}
