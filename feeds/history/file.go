@@ -180,6 +180,7 @@ func (f *file) survey(ctx context.Context, whole bool) error {
 	defer func() { _ = p.Close() }() // read-only
 	var s sample
 	var r record
+	p.sample = &s
 	for whole || !s.full() || s.backward {
 		if err := p.decode(&r); errors.Is(err, io.EOF) {
 			f.surveyed = true
@@ -191,7 +192,7 @@ func (f *file) survey(ctx context.Context, whole bool) error {
 		s.add(&r, &p.symbols[r.symbol])
 		p.descending = s.descending()
 	}
-	if flawed := p.notes.flawed; s.times == 0 && len(flawed) > 0 {
+	if flawed := p.notes.flawed; f.firstLine == 0 && len(flawed) > 0 {
 		return f.errorAt(flawed[0].line, flawed[0].err) // no option helps if every row is flawed
 	} else if s.times == 0 {
 		return errNoRows

@@ -3,7 +3,6 @@ package history
 import (
 	"errors"
 	"fmt"
-	"math"
 
 	"github.com/failshut/failshut/market"
 )
@@ -36,6 +35,20 @@ type flawedRow struct {
 	offset int32
 	length int64
 	timed  bool
+	symbol market.Symbol
+}
+
+// start returns the time of the row or, for a bar, its start.
+func (r *flawedRow) start() market.Timestamp {
+	if !r.timed || r.length != 0 || r.file.interval == 0 {
+		return market.Timestamp(r.key)
+	}
+	c := cursor{file: r.file, record: record{key: r.key, stamp: r.key, offset: r.offset}, pass: &pass{symbols: []symbolState{{name: r.symbol}}}}
+	start, _, ok := c.sessionSpan()
+	if !ok {
+		start, _ = r.file.span(&c.record)
+	}
+	return market.Timestamp(start)
 }
 
 // maxFlawedRows limits the skipped rows that are remembered.
@@ -47,7 +60,12 @@ func (p *pass) skip(r *record, err error) bool {
 		return false
 	}
 	row := flawedRow{file: p.file, line: r.line, err: err, key: r.key, offset: r.offset, length: r.length, timed: r.key != 0}
-	if !row.timed {
+	if row.timed {
+		row.symbol = p.symbols[r.symbol].name
+		if p.sample != nil {
+			p.sample.add(r, &p.symbols[r.symbol])
+		}
+	} else {
 		row.key, row.timed = p.lastKey, p.lastKey != 0
 	}
 	if len(p.notes.flawed) < maxFlawedRows {
@@ -72,21 +90,14 @@ func withAdvice(err error) error {
 // error only if more than a tenth of all rows were skipped. Use it with [SkipBadRows] to accept only
 // the flawed rows that cannot be traded on.
 func (s Summary) CheckRows(from, until market.Timestamp) error {
-	var first, firstEarlier *flawedRow
+	var first *flawedRow
 	inside, earlier := s.skipped-int64(len(s.flawed)), int64(0)
 	for i := range s.flawed {
 		row := &s.flawed[i]
-		start := market.Timestamp(row.key)
-		if row.timed && row.length == 0 && row.file.interval != 0 {
-			begin, _ := row.file.span(&record{key: row.key, offset: row.offset})
-			start = market.Timestamp(begin)
-		}
-		switch {
+		switch start := row.start(); {
 		case row.timed && until != 0 && start >= until:
-		case from != 0 && (row.timed && start < from || from == math.MaxInt64):
-			if earlier++; firstEarlier == nil {
-				firstEarlier = row
-			}
+		case row.timed && from != 0 && start < from:
+			earlier++
 		default:
 			if inside++; first == nil {
 				first = row
@@ -94,7 +105,7 @@ func (s Summary) CheckRows(from, until market.Timestamp) error {
 		}
 	}
 	if earlier > 5 && 10*earlier > s.Rows || inside > 0 && first == nil {
-		inside, first = s.skipped, &s.flawed[0]
+		first = &s.flawed[0]
 	}
 	if first == nil {
 		return nil

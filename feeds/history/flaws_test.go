@@ -2,7 +2,6 @@ package history_test
 
 import (
 	"fmt"
-	"math"
 	"strings"
 	"testing"
 	"time"
@@ -58,14 +57,14 @@ func TestCheckRowsAcceptsFlawsOutsideThePeriod(t *testing.T) {
 	}
 	day := func(n int) market.Timestamp { return market.StampOf(time.Date(2024, 1, n, 0, 0, 0, 0, time.UTC)) }
 	for period, accepted := range map[[2]market.Timestamp]bool{
-		{0, 0}: false, {day(15), day(16)}: false, {day(16), 0}: true, {0, day(15)}: true, {math.MaxInt64, 0}: true,
+		{0, 0}: false, {day(15), day(16)}: false, {day(16), 0}: true, {0, day(15)}: true,
 	} {
 		if err := s.CheckRows(period[0], period[1]); (err == nil) != accepted {
 			t.Errorf("from %s until %s: got %v", period[0], period[1], err)
 		}
 	}
 	paths := write(t, one(plain+strings.Repeat("2024-01-17,1,1,1,0,1\n", 6))...)
-	if s, err = history.Inspect(t.Context(), paths, history.Options{BadRows: history.SkipBadRows}); err != nil || s.CheckRows(math.MaxInt64, 0) == nil {
+	if s, err = history.Inspect(t.Context(), paths, history.Options{BadRows: history.SkipBadRows}); err != nil || s.CheckRows(day(20), 0) == nil {
 		t.Errorf("warm-up data that is mostly flawed: got no error from CheckRows, and %v from Inspect", err)
 	}
 }

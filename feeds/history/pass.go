@@ -54,9 +54,10 @@ type pass struct {
 	byText     map[string]int32
 	current    int32
 
-	strict        bool  // a flawed row is an error
-	lastKey       int64 // of the last row that was not flawed
-	rows, misfits int64 // bars, and those whose range does not hold their open and close
+	sample        *sample // in a survey, gets the times of skipped rows, which show the bar length too
+	strict        bool    // a flawed row is an error
+	lastKey       int64   // of the last row that was not flawed
+	rows, misfits int64   // bars, and those whose range does not hold their open and close
 }
 
 func (f *file) begin(ctx context.Context, n *notes, bufferSize int) (*pass, error) {

@@ -38,7 +38,7 @@ func (d *Data) run(ctx context.Context, s Settings) (Result, error) {
 			return r.result, nil
 		}
 	}
-	if err := r.setWindow(d.Start, d.End); err != nil {
+	if err := cmp.Or(d.CheckRows(&s), r.setWindow(d.Start, d.End)); err != nil {
 		return Result{}, err
 	}
 	if span := r.result.End.Time().Sub(d.Start.Time()); span > maxSpan {
@@ -215,6 +215,12 @@ func (d *Data) setBars(ctx context.Context, r *runner) error {
 		if err := p.SetBars(ctx, o); err != nil {
 			return err
 		}
+		for _, notice := range p.Bars.Notices {
+			if notice = "warm-up: " + notice; !slices.Contains(r.result.Notices, notice) {
+				r.result.Notices = append(r.result.Notices, notice)
+			}
+		}
+		p.Bars.Notices = nil // the node would log them again
 		if d.Kind != Books && r.result.Start > d.Start {
 			p.Bars.WarmupUntil = r.result.Start
 		}

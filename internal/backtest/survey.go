@@ -128,7 +128,9 @@ func (d *Data) surveyHistory(ctx context.Context, progress func(int64)) (err err
 	if len(src.Snapshots) > 0 {
 		return errors.New("order book snapshots apply only to recordings, and the files are bars, trades or quotes")
 	}
-	d.summary, err = history.ScanVenues(ctx, src.Files, src.Venues, src.Reader, func(row *history.Row) {
+	o := src.Reader
+	o.BadRows = cmp.Or(o.BadRows, history.SkipBadRows) // see CheckRows
+	d.summary, err = history.ScanVenues(ctx, src.Files, src.Venues, o, func(row *history.Row) {
 		d.cache.add(row)
 		if d.Rows++; d.Rows%progressEvery == 0 && progress != nil {
 			progress(d.Rows)

@@ -164,7 +164,7 @@ func (f *backtestFlags) register(cmd *cobra.Command, formats *history.Registry) 
 	flags.StringVar(&f.slippage, "slippage", "", "worsen the fill price of orders that take liquidity by this rate, such as 0.05% or 5bps")
 	durationVar(flags, &f.latency, "latency", sim.PaperLatency, 0, backtest.MaxLatency, "time from a decision to its arrival at the venue, 0 to 1s")
 	flags.StringSliceVar(&f.symbols, "symbols", nil, symbolsUsage)
-	flags.StringVar(&f.from, "from", "", "start trading at this date or time; earlier data warms up the strategy")
+	flags.StringVar(&f.from, "from", "", "start trading at this date or time, in the time zone of the data; earlier data warms up the strategy")
 	flags.StringVar(&f.until, "until", "", "stop before this date or time")
 	flags.StringVar(&f.bars, "bars", "", "length of the bars that the strategy receives, such as 5m or 1d (default: the file's bars, or 1m)")
 	flags.StringArrayVar(&f.warmup, "warmup", nil, "file of earlier data that the strategy sees without trading (repeatable)")
@@ -311,13 +311,13 @@ func (f *backtestFlags) setCosts(o *backtesting.Options) error {
 
 func (f *backtestFlags) setPeriod(o *backtesting.Options) (err error) {
 	s, zone := &o.Settings, cmp.Or(o.Source.Reader.Timezone, time.UTC)
-	if s.From, err = parsePeriodFlag("--from", f.from, zone); err != nil {
+	if s.From, o.Period.From, err = parsePeriodFlag("--from", f.from, zone); err != nil {
 		return err
 	}
-	if s.Until, err = parsePeriodFlag("--until", f.until, zone); err != nil {
+	if s.Until, o.Period.Until, err = parsePeriodFlag("--until", f.until, zone); err != nil {
 		return err
 	}
-	if s.From != 0 && s.Until != 0 && s.From >= s.Until {
+	if s.From != 0 && s.Until != 0 && s.From >= s.Until && (o.Period.From == nil) == (o.Period.Until == nil) {
 		return fmt.Errorf("--from %s must be before --until %s", f.from, f.until)
 	}
 	return nil
@@ -325,17 +325,21 @@ func (f *backtestFlags) setPeriod(o *backtesting.Options) (err error) {
 
 // parsePeriodFlag parses a date, a time or Unix nanoseconds. Empty text gives zero. Unlike
 // parseTimeFlag it accepts times before 1970, and does not take 2020 or 20200131 for nanoseconds.
-func parsePeriodFlag(flag, text string, zone *time.Location) (market.Timestamp, error) {
+// Text without a zone is read in zone, and is also returned as a LocalTime.
+func parsePeriodFlag(flag, text string, zone *time.Location) (market.Timestamp, *backtest.LocalTime, error) {
 	if text == "" {
-		return 0, nil
+		return 0, nil, nil
 	}
 	if ns, err := strconv.ParseInt(text, 10, 64); err == nil && ns >= 1e13 {
-		return market.Timestamp(ns), nil
+		return market.Timestamp(ns), nil, nil
 	}
 	for _, layout := range []string{time.DateOnly, time.RFC3339, "2006-01-02T15:04:05", "2006-01-02T15:04"} {
-		if t, err := time.ParseInLocation(layout, strings.Replace(text, " ", "T", 1), zone); err == nil {
-			return cmp.Or(market.StampOf(t), -1), nil // zero would mean no limit
+		t, err := time.Parse(layout, strings.Replace(text, " ", "T", 1))
+		if local := (backtest.LocalTime{Wall: t, Date: layout == time.DateOnly}); err == nil && layout != time.RFC3339 {
+			return local.In(zone), &local, nil
+		} else if err == nil {
+			return cmp.Or(market.StampOf(t), -1), nil, nil // zero would mean no limit
 		}
 	}
-	return 0, fmt.Errorf("%s is %q, want a date such as 2024-01-31 or a time such as 2024-01-31T14:30:00Z", flag, text)
+	return 0, nil, fmt.Errorf("%s is %q, want a date such as 2024-01-31 or a time such as 2024-01-31T14:30:00Z", flag, text)
 }

@@ -209,6 +209,8 @@ type Strategy struct {
 	BarPrices string `yaml:"bar_prices" opt:"" one:"trades|mid"`
 	// History files, relative to this file, that are replayed to the strategy before it may trade.
 	Warmup []string `yaml:"warmup" opt:""`
+	// What to do with flawed rows in the warm-up files: skip or repair. By default they are an error.
+	WarmupBadRows string `yaml:"warmup_bad_rows" opt:"" one:"skip|repair"`
 }
 
 // Telemetry configures the export of monitoring data.

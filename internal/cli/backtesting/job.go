@@ -27,6 +27,7 @@ type Options struct {
 	Report, Trades string          // output files; may be empty
 	Analysis       Analysis
 	Console        Console
+	Period         LocalPeriod
 }
 
 // Outcome is what the command prints, and what decides its exit status.
@@ -53,6 +54,7 @@ type job struct {
 	planned  *sweepResult // the runs of grid, without results
 	console  Console
 	data     *backtest.Data
+	period   LocalPeriod
 	analysis
 
 	feed      string // the live feed of a paper session
@@ -93,6 +95,7 @@ func Run(ctx context.Context, o Options) (out Outcome, err error) {
 func newJob(o Options) (_ *job, err error) {
 	j := &job{source: o.Source.WithCalendars(o.Settings.Config), settings: o.Settings, cash: o.Equity, console: o.Console}
 	j.settings.Equity = o.Equity
+	j.period = o.Period
 	if j.grid, err = parseGrid(o.Sweep, j.takesLiterally); err != nil {
 		return nil, UsageError{err}
 	}
@@ -122,6 +125,9 @@ func (j *job) survey(ctx context.Context) (err error) {
 	j.data, err = backtest.Survey(ctx, j.source, func(rows int64) {
 		progress.report(func(time.Duration) string { return "checking the data: " + plural(rows, "row") })
 	})
+	if err == nil {
+		err = j.setPeriod()
+	}
 	if err == nil {
 		j.console.Notify(j.data.Notices...)
 	}
@@ -157,7 +163,7 @@ func (j *job) newObserver() *observer {
 	o := &observer{cfg: j.tracking()}
 	o.cfg.Curves = j.page != nil
 	if j.trades != nil {
-		o.trades = newTradesWriter(j.trades)
+		o.trades = newTradesWriter(j.trades, j.zone(), j.data.Zones())
 	}
 	return o
 }

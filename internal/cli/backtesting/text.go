@@ -140,16 +140,20 @@ func (j *job) describePeriod(d dataSummary) string {
 	if d.Symbols > 1 {
 		text += " of " + plural(d.Symbols, "symbol")
 	}
-	start, end := d.Start.Time(), d.End.Time()
+	start, end := d.Start.Time().In(j.zone()), d.End.Time().In(j.zone())
 	switch {
 	case d.Rows == 0:
 		return text
-	case j.daily(): // noon has the bar's date in every time zone
-		return text + ", " + start.Add(12*time.Hour).Format(time.DateOnly) + " to " + end.Add(-12*time.Hour).Format(time.DateOnly)
+	case j.daily():
+		return text + ", " + j.describeDates(start, end)
 	case d.End >= 0 && d.End < market.Timestamp(24*time.Hour): // ITCH files have no date
 		return text + ", " + start.Format(time.TimeOnly) + " to " + end.Format(time.TimeOnly)
 	}
-	return text + ", " + start.Format(time.DateTime) + " to " + end.Format(time.DateTime) + " UTC"
+	from := start.Format(time.DateTime)
+	if start.Format("MST") != end.Format("MST") {
+		from = j.formatTime(d.Start)
+	}
+	return text + ", " + from + " to " + j.formatTime(d.End)
 }
 
 func describeRows(rows int64, kind string) string {

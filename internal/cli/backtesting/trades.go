@@ -1,6 +1,7 @@
 package backtesting
 
 import (
+	"cmp"
 	"encoding/csv"
 	"io"
 	"strconv"
@@ -10,13 +11,18 @@ import (
 	"github.com/failshut/failshut/internal/backtest"
 	"github.com/failshut/failshut/internal/backtest/performance"
 	"github.com/failshut/failshut/internal/util/safetext"
+	"github.com/failshut/failshut/market"
 )
 
 // tradesWriter streams fills as CSV.
-type tradesWriter struct{ csv *csv.Writer }
+type tradesWriter struct {
+	csv   *csv.Writer
+	zone  *time.Location
+	zones map[market.Symbol]*time.Location // of the symbols that are not in zone
+}
 
-func newTradesWriter(w io.Writer) *tradesWriter {
-	t := &tradesWriter{csv.NewWriter(w)}
+func newTradesWriter(w io.Writer, zone *time.Location, zones map[market.Symbol]*time.Location) *tradesWriter {
+	t := &tradesWriter{csv.NewWriter(w), zone, zones}
 	t.row("time", "symbol", "side", "qty", "price", "value", "fee", "position", "round_trip_pnl", "strategy", "account", "order", "maker")
 	return t
 }
@@ -31,7 +37,7 @@ func (t *tradesWriter) write(symbol string, f backtest.Fill, e performance.Effec
 		pnl = e.TripPnL.String()
 	}
 	t.row(
-		time.Unix(0, int64(f.Time)).UTC().Format(time.RFC3339Nano), textCell(symbol), f.Side.String(),
+		f.Time.Time().In(cmp.Or(t.zones[f.Instrument.Symbol()], t.zone)).Format(time.RFC3339Nano), textCell(symbol), f.Side.String(),
 		f.Qty.String(), f.Price.String(), e.Value.String(), e.Fee.String(), e.Position.String(), pnl,
 		textCell(f.Strategy), textCell(string(f.Account)), textCell(string(f.Order)), strconv.FormatBool(f.Maker),
 	)

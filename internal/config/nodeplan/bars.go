@@ -25,6 +25,7 @@ type Bars struct {
 	Warmup      []feeds.Event
 	LongWarmup  []strategy.LongBars
 	WarmupUntil market.Timestamp
+	Notices     []string // what the reader of Warmup skipped or assumed
 
 	chosen   time.Duration                   // the interval that the user set
 	warmup   contents                        // of Warmup, without its long bars
@@ -176,15 +177,18 @@ func barLength(d time.Duration) string {
 // setBarKeys applies the keys of a node file in the directory dir.
 func (s *StrategyPlan) setBarKeys(keys config.Strategy, dir string) error {
 	s.Bars.Mid = keys.BarPrices == "mid"
+	if keys.WarmupBadRows != "" && len(keys.Warmup) == 0 {
+		return errors.New("warmup_bad_rows is set, but there are no warmup files")
+	}
 	if keys.Bars == 0 && !s.Bars.Mid && len(keys.Warmup) == 0 {
 		return nil
 	}
-	o := BarOptions{Interval: keys.Bars}
+	o := BarOptions{Interval: keys.Bars, History: history.Options{BadRows: keys.WarmupBadRows}}
 	for _, name := range keys.Warmup {
 		if !filepath.IsAbs(name) {
 			name = filepath.Join(dir, name)
 		}
 		o.Warmup = append(o.Warmup, name)
 	}
-	return s.SetBars(context.Background(), o)
+	return inNodeFile(s.SetBars(context.Background(), o))
 }

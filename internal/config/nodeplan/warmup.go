@@ -38,7 +38,8 @@ func (s *StrategyPlan) readWarmup(ctx context.Context, files []string, o history
 	if found == (contents{}) {
 		return fmt.Errorf("%s has no rows for the strategy's instruments; its symbols are %s", strings.Join(files, ", "), symbolList(summary.Symbols))
 	}
-	r, err := history.Open(ctx, files, o)
+	s.Bars.Notices = summary.Notices
+	r, err := summary.Open(ctx)
 	if err != nil {
 		return err
 	}

@@ -1,0 +1,25 @@
+package node_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/failshut/failshut/internal/testing/scenario"
+)
+
+func TestWarmupBadRowsKeyPassesAFlawedRow(t *testing.T) {
+	const key, first = "strategies[0].warmup_bad_rows=", "14:58:00 1m0s 91 warm=true"
+	file := warmupKey(t, "ACME.csv", strings.Replace(warmupBars, "92,92,92,92", "0,92,92,92", 1))
+	for value, want := range map[string][]string{"skip": {first}, "repair": {first, "14:59:00 1m0s 92 warm=true"}} {
+		bars, _, err := runBarBuyer(t, "1 end", file, key+value)
+		if err != nil {
+			t.Fatal(err)
+		}
+		scenario.Want(t, bars, want...)
+	}
+	for want, set := range map[string]string{"the key is warmup_bad_rows": file, "there are no warmup files": key + "skip"} {
+		if _, _, err := runBarBuyer(t, "1 end", set); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: error is %v, want %q", set, err, want)
+		}
+	}
+}
