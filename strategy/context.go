@@ -263,10 +263,10 @@ func (c *Context) Cancel(d Decision) {
 }
 
 // CancelAll immediately requests cancellation of all the strategy's open orders, and withdraws any
-// placed earlier in the same handler. It also ends every [Bracket], unless it is called in OnStart,
-// in OnStop or during warm-up. In those cases the brackets remain with their stop orders, and their
-// other exit orders are sent again. Warm-up is based on past data, so it also leaves the strategy's
-// own stop orders that protect a position.
+// placed earlier in the same handler. Queued targets expire. It also ends every [Bracket], unless it
+// is called in OnStart, in OnStop or during warm-up. In those cases the brackets remain with their
+// stop orders, and their other exit orders are sent again. Warm-up is based on past data, so it also
+// leaves the strategy's own stop orders that protect a position.
 func (c *Context) CancelAll() {
 	if !c.valid() {
 		return
@@ -297,6 +297,10 @@ func (c *Context) CancelAll() {
 // duplicate limit interrupts the reduction, Target retries for up to ten seconds. An order that
 // adds risk is never split: the size limits refuse it. Any other refusal ends the target, and so
 // does an order that ends without filling completely.
+//
+// If one handler call sets more than eight targets, they are queued. Their orders leave as fast as
+// the account's rate and count limits allow, sales first, and are retried if such a limit refuses
+// them. If the queue makes no progress, its targets expire, with the limit as the reason.
 //
 // Without [At], a reduction first cancels the strategy's stop orders that would exceed the new
 // position, whether or not they belong to a [Bracket]. They are placed again for what remains.

@@ -39,6 +39,8 @@ type goalState struct {
 	lifts      bool       // order may have to wait for the cancel of a stop order
 	postOnly   bool       // of a Rest
 	cached     *Working   // cached blotter entry for order
+	pace       pace       // a target's place in the queue
+	batch      uint64     // the latest batch that set it
 }
 
 // goalKey identifies a goal and the timer that expires it if no market data arrives. The side is
@@ -67,13 +69,18 @@ var noGoals goalSet
 func (s *shell) target(c *Context, i market.Instrument, qty market.Qty, price market.Price) {
 	a := s.goalFor(goalKey{instrument: i}, func() goal { return &targetGoal{} })
 	w := a.goal.(*targetGoal)
-	switch {
-	case !a.hasOrder && w.reached(qty, price, s.blotter.position(i)):
-	case a.hasOrder && w.matches(qty, price):
-		s.execute(c, a, w.renew(s.instant, s.blotter.position(i), s.workingOf(a)))
-	default:
-		s.execute(c, a, w.set(qty, price, s.situation(a)))
+	if !a.hasOrder && w.reached(qty, price, s.blotter.position(i)) {
+		return
 	}
+	repeated := w.matches(qty, price)
+	if !a.hasOrder || !repeated || s.queue.batch {
+		s.choosePace(c, a, repeated)
+	}
+	if a.hasOrder && repeated {
+		s.execute(c, a, w.renew(s.instant, s.blotter.position(i), s.workingOf(a)))
+		return
+	}
+	s.execute(c, a, w.set(qty, price, s.situation(a)))
 }
 
 // rest sets the desired resting order for a side and takes the first step toward it.
@@ -185,7 +192,7 @@ func (s *shell) goalOf(i market.Instrument, d Decision) *goalState {
 // advanceGoal re-evaluates one goal. It does so even if an order is in flight, because the handler
 // may have changed the goal after requesting that order.
 func (s *shell) advanceGoal(a *goalState) error {
-	if _, active := a.goal.pending(); !active {
+	if _, active := a.goal.pending(); !active || a.pace.phase == queued {
 		return nil
 	}
 	if s.waits(a) {
@@ -226,7 +233,7 @@ func (s *shell) onGoalTimer(key goalKey) error {
 	if err := s.advanceGoal(a); err != nil {
 		return err
 	}
-	if since, active := a.goal.pending(); active && !a.hasOrder {
+	if since, active := a.goal.pending(); active && !a.hasOrder && a.pace.phase != queued {
 		s.self.After(key, time.Duration(since-s.instant)+s.cfg.TTL+1, Message{kind: gotGoalTimer, payload: key})
 	}
 	return nil
@@ -254,6 +261,9 @@ func (s *shell) goalOrderEnded(d Decision, e *orders.Event) error {
 	if a.cancelling {
 		a.cancelling = false
 		return s.step(a, a.goal.next)
+	}
+	if e.Kind == orders.EventRefused && s.requeue(a, string(e.Reason)) {
+		return nil
 	}
 	if w, ok := a.goal.(*targetGoal); ok && isThrottle(e.Reason) && w.throttled(s.instant) {
 		s.self.After(a.key, time.Duration(retryAfter), Message{kind: gotGoalTimer, payload: a.key})
@@ -335,7 +345,7 @@ func (s *shell) situation(a *goalState) situation {
 	if a.key.side == 0 && !a.hasOrder {
 		now.size = s.sizingOf(a.key.instrument, now.position)
 		now.canExit = known && !s.hasGap(a.key.instrument) && pricesExit(q, now.position)
-		now.unpriced = s.cfg.Routing.Unpriced
+		now.unpriced, now.queued = s.cfg.Routing.Unpriced, s.awaitsTurn(a)
 		now.mayReverse = now.unpriced && now.position != 0 && mode == risk.Open
 	}
 	return now
@@ -400,7 +410,7 @@ func (s *shell) otherGoalHasOrder(a *goalState, side market.Side) bool {
 // has reports whether the goal has a working or pending order on side.
 func (s *shell) has(a *goalState, side market.Side) bool {
 	if !a.hasOrder {
-		return false
+		return a.pace.phase == queued && sideOf(s.need(a)) == side
 	}
 	if w := s.blotter.live[a.order]; w != nil {
 		return w.Side == side
@@ -423,6 +433,9 @@ func (s *shell) execute(c *Context, a *goalState, m move) {
 		a.cancelling = true
 		s.cancel(a.order)
 	case hold:
+		if m.reason == heldQueued {
+			break
+		}
 		s.self.After(a.key, s.cfg.TTL+1, Message{kind: gotGoalTimer, payload: a.key})
 		s.queueEvent(KindHeld, i, m.reason)
 		if f := s.cfg.Events.Held; f != nil {
@@ -446,6 +459,7 @@ func (s *shell) execute(c *Context, a *goalState, m move) {
 		}
 	case nothing:
 	}
+	s.track(a)
 }
 
 func (s *shell) queueEvent(kind string, i market.Instrument, reason string) {
@@ -468,6 +482,9 @@ func (s *shell) sendLeg(c *Context, a *goalState, m move) {
 			return
 		}
 		in.TIF, in.Price, in.Marketable = market.IOC, price, true
+	}
+	if s.onBars {
+		in.DecidedWall = a.pace.since // the wait for a turn must not make it miss the open
 	}
 	s.request(c, effect{intent: in, decision: d, goal: a})
 }

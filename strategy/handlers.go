@@ -177,7 +177,12 @@ func (s *shell) onSequenced(m *Message) error {
 		return fmt.Errorf("%w: received event number %d directly after number %d", ErrMissed, m.seq, s.seq)
 	}
 	s.seq = m.seq
-	return s.deliverTracked(m.seq, func() error { return s.onOrder(m.payload.(*orders.Event), m.seq) })
+	e := m.payload.(*orders.Event)
+	return s.deliverTracked(m.seq, func() error {
+		err := s.onOrder(e, m.seq)
+		s.trackEvent(e)
+		return err
+	})
 }
 
 // onOrder updates the blotter, then calls the user's handlers, then advances the goals.

@@ -32,6 +32,7 @@ type Routing struct {
 // orderState is the shell's state for goals, brackets and order warnings.
 type orderState struct {
 	goalSets map[market.Instrument]*goalSet
+	queue    targetQueue
 	brackets brackets
 	onBars   bool            // the feed delivers bars, so the venue trades on them too
 	warned   map[string]bool // warnings already logged

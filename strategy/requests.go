@@ -56,6 +56,10 @@ func (s *shell) request(c *Context, e effect) {
 	case !s.isReady:
 		s.refuse(e, ReasonNotReady)
 	case len(s.effects) >= maxEffects:
+		if s.firstWarning(ReasonFlood) {
+			s.log.Warn("order refused: one handler call may place at most 64 orders; use Target or Rebalance, which queue theirs, "+
+				"or spread the orders over timers", "reason", ReasonFlood)
+		}
 		s.refuse(e, ReasonFlood)
 	case missing != "":
 		if s.firstWarning(missing) {
@@ -90,6 +94,7 @@ func (s *shell) goalHasOrder(i market.Instrument, side market.Side) bool {
 // flush submits the stop orders that brackets have lost, the buffered requests, and then the orders
 // of the brackets that are due for a review. Signals come last, so that they delay no order.
 func (s *shell) flush() {
+	s.queue.directs, s.queue.batch = 0, false
 	if len(s.brackets.lost) > 0 && len(s.effects) > 0 {
 		s.restoreStopsFirst()
 	}
@@ -142,7 +147,7 @@ func (s *shell) submit(e *effect) error {
 		}
 	}
 	if in.LiftStops = s.liftsStops(e); e.goal != nil {
-		e.goal.lifts = in.LiftStops
+		e.goal.lifts, in.Trim = in.LiftStops, e.goal.pace.weighted && in.Marketable && !in.ReduceOnly
 	}
 	s.asked = append(s.asked, e.decision)
 	added := s.blotter.add(Working{
@@ -187,8 +192,10 @@ func (s *shell) refuse(e effect, reason string) {
 		f(s.cfg.Name, reason, 1)
 	}
 	if a := e.goal; a != nil && a.order == e.decision {
-		a.hasOrder = false
-		a.goal.end(false, s.situation(a))
+		if a.hasOrder = false; !s.requeue(a, reason) {
+			a.goal.end(false, s.situation(a))
+			s.track(a)
+		}
 	}
 	if b := s.bracketWithExit(e.intent.Instrument, e.decision); b != nil {
 		s.exitEnded(b, refusalEnd(reason))
@@ -292,6 +299,7 @@ func (s *shell) withdraw(meant func(effect) bool) bool {
 // cancelAll cancels all orders with one high-priority message. That message can overtake orders
 // that the order manager has not seen yet, so those are also cancelled individually.
 func (s *shell) cancelAll() {
+	s.dropQueued(string(orders.ReasonCancelled))
 	s.withdraw(func(effect) bool { return true })
 	if err := s.cfg.Desk.CancelAll(s.cfg.Name); err != nil {
 		s.log.Error("failed to submit cancel-all request", "err", err)

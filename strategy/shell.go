@@ -74,6 +74,8 @@ type Config struct {
 	Routing Routing
 	// Funds is the source of [Context.Equity] and [Context.Cash].
 	Funds Funds
+	// Pacing holds the limits for queued targets.
+	Pacing Pacing
 	// BarInterval is the length of the bars for OnBar. Shorter bars from the feed are merged. If
 	// BarInterval is zero, the feed's bars are delivered unchanged, and bars built from trades have
 	// the length DefaultBarInterval.
@@ -285,7 +287,9 @@ func (s *shell) ReceiveInPlace(c *actors.Context[Message], m *Message) error {
 	s.self, s.now, s.instant, s.read = c, c.Now(), c.Instant(), 0
 	var err error
 	if s.started {
-		err = s.dispatch(m)
+		if err = s.dispatch(m); err == nil && s.queue.inPhase[queued] > 0 {
+			err = s.drainQueue()
+		}
 	} else {
 		err = s.beforeStart(*m)
 	}

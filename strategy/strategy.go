@@ -4,7 +4,7 @@
 //   - Handlers: [QuoteHandler], [TradeHandler] or [BarHandler] for market data, [FillHandler] and
 //     [OrderHandler] for results, [StartHandler] and [TimerHandler]. Each receives a [Context].
 //   - Targets: [Context.Target] trades toward a position, and [Context.Rest] maintains a resting
-//     order.
+//     order. [Context.TargetWeight] and [Context.Rebalance] size targets as shares of the equity.
 //   - Single orders: [Context.Buy], [Context.Sell] and [Context.Cancel], with options such as
 //     [Limit]. [StopLoss], [Trail] and [TakeProfit] make an order the entry of a [Bracket].
 //   - State: [Context.Position], [Context.Working], [Context.Quote] and [Context.Equity]. [Per] holds
@@ -43,7 +43,7 @@
 //   - The strategy's actor: [NewShell], [Config], [Events], [Box], [Lane], [Options], [Needs],
 //     [PolicyOf], [Message] and its constructors, [State], [Untold], [BarSeries] and [LongBars].
 //   - Its connections to the node: [OrderRouter], [EventAcker], [Route], [Routing], [SignalRouter],
-//     [World], [Funds], [Capital], [Memory], [Inlet], [Books], [Interest] and [Meters].
+//     [World], [Funds], [Capital], [Pacing], [Memory], [Inlet], [Books], [Interest] and [Meters].
 //   - Test runs: [Trials], [Trial], [Step], [Recording], [Loss], [Outcome], [Ordered] and [Doubts].
 package strategy
 

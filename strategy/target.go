@@ -69,6 +69,7 @@ type situation struct {
 	mayLift    bool        // an order could follow the cancel of those orders
 	unpriced   bool        // see Routing.Unpriced
 	mayReverse bool        // one marketable order may reverse the position
+	queued     bool        // the next order has to wait for a turn in the queue
 }
 
 // taken reports whether another goal has an order on that side.
@@ -200,13 +201,15 @@ func (w *targetGoal) advance(need market.Qty, s situation) move {
 		w.active, w.left = false, need
 		return move{kind: remainder, side: m.side, qty: magnitude(need)}
 	}
-	switch exits := s.exitSide == m.side; {
+	exits := s.exitSide == m.side
+	switch lifts := exits && s.exits > max(0, w.qty*market.Qty(-m.side.Sign())); {
 	case s.taken(m.side), exits && w.price != 0:
 		return w.hold(heldMixed)
-	case exits && s.exits > max(0, w.qty*market.Qty(-m.side.Sign())):
-		if !s.mayLift {
-			return w.hold(heldBook)
-		}
+	case lifts && !s.mayLift:
+		return w.hold(heldBook)
+	case s.queued: // a bracket keeps its stop meanwhile
+		return w.hold(heldQueued)
+	case lifts:
 		if w.liftBy == 0 && !s.unpriced {
 			w.liftBy = s.now + liftTimeout
 		}

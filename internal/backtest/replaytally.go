@@ -43,6 +43,7 @@ type tally struct {
 	rejectTexts map[market.ClOrdID]string
 	held        string // what last held a goal
 	stopping    bool   // the data has ended
+	heldBy      map[string]uint64
 
 	makers         map[string]bool // executions of resting orders whose event is on its way; nil without an observer
 	legs           map[intentKey]*legs
@@ -65,7 +66,7 @@ func (t *tally) hooks() node.Hooks {
 		Strategy: strategy.Events{
 			Refused:   t.refusedLocally,
 			Ready:     func(name, _ string, _ time.Duration) { t.setGaveUp(name, false) },
-			Held:      func(_, reason string) { t.held = reason },
+			Held:      t.noteHeld,
 			Lapsed:    t.lapsed,
 			Unreached: t.unreached,
 			Remainder: func(string) { t.summary.Remainders++ },

@@ -326,6 +326,7 @@ func (r *runner) end(ctx context.Context) (Result, error) {
 		return Result{}, err
 	}
 	r.result.Open, r.result.Unfilled = open, unfilled // without the cancels of the shutdown
+	r.noteQueues()
 	r.noteTrimmed()
 	if r.events != nil {
 		var hash string

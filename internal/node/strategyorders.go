@@ -41,6 +41,18 @@ func (n *Node) routingOf(routes []strategy.Route) strategy.Routing {
 	}
 }
 
+func (n *Node) pacingOf(p *nodeplan.StrategyPlan) strategy.Pacing {
+	return strategy.Pacing{
+		RepeatWindow: n.plan.Risk.Controls.RepeatWindow,
+		Throttles: func(i market.Instrument, now int64) (risk.Throttles, bool) {
+			return n.Risk.Throttles(n.plan.AccountFor(p, i), p.Name, i, now)
+		},
+		Fee: func(c market.Contract, price market.Price, qty market.Qty) (market.Notional, error) {
+			return n.AccountOf(n.plan.AccountFor(p, c.Instrument)).venue.FeesOf(c.Instrument).On(c, price, qty, false)
+		},
+	}
+}
+
 // orderRouter sends a strategy's orders and cancels to the order manager of one account. CancelAll
 // and Attach cover all accounts of the strategy.
 type orderRouter struct {

@@ -1,0 +1,160 @@
+package strategy
+
+import (
+	"slices"
+	"time"
+
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/risk"
+)
+
+// Pacing tells a strategy's runtime how fast it may send the orders of queued targets, and what
+// they cost. With the zero value there are no limits and no fees.
+type Pacing struct {
+	// Throttles is [risk.Engine.Throttles] for the strategy and its account at the venue of i.
+	Throttles func(i market.Instrument, now int64) (risk.Throttles, bool)
+	// RepeatWindow is that of [risk.Controls].
+	RepeatWindow time.Duration
+	// Fee returns the fee for taking qty at price, in the currency of the contract's multiplier.
+	Fee func(c market.Contract, price market.Price, qty market.Qty) (market.Notional, error)
+}
+
+const (
+	// maxUnanswered bounds the queue's share of the order manager's mailbox.
+	maxUnanswered = 64
+	// queuePoll is the interval at which the queue checks a limit that time resolves.
+	queuePoll = 20 * time.Millisecond
+	// salesTimeout is how long purchases wait for sales that make no progress. In a history file, a
+	// sale has to wait for the next row of its symbol, so historySalesTimeout applies.
+	salesTimeout        = 10 * time.Second
+	historySalesTimeout = 24 * time.Hour
+	// stallTimeout, plus the repeat window, is how long the queue outlasts its last progress.
+	stallTimeout = 20 * time.Second
+)
+
+// Reasons for which the queue waits, besides the codes of the limits.
+const (
+	heldSales = "sales"
+	heldVenue = "venue"
+)
+
+// obstacle returns why the queued target a cannot have its turn now, or "". If passes is false, only
+// an order event can change that.
+func (s *shell) obstacle(a *goalState) (why string, passes bool) {
+	q := &s.queue
+	underway := q.inPhase[starting] + q.inPhase[filling]
+	switch {
+	case s.instant < q.resume:
+		return q.refusal, true
+	case q.awaits != "" && underway > 0:
+		return q.awaits, false
+	case q.inPhase[starting] >= maxUnanswered && !s.onHistory():
+		return heldVenue, false
+	}
+	if q.changed {
+		q.changed, q.fits = false, s.onHistory() && s.fitsUnpaced(a)
+	}
+	if q.unplanned && !s.onBars {
+		s.planCredit() // before the first sale, because one that fails must not turn into credit
+	}
+	if a.pace.weighted && !s.onBars {
+		if why := s.fundingObstacle(a); why != "" {
+			return why, why == heldCash
+		}
+	}
+	if t, ok := s.throttles(a); ok {
+		return q.throttled(&t, s.onHistory())
+	}
+	return "", false
+}
+
+func (s *shell) throttles(a *goalState) (risk.Throttles, bool) {
+	if !s.queue.large || s.cfg.Pacing.Throttles == nil {
+		return risk.Throttles{}, false
+	}
+	return s.cfg.Pacing.Throttles(a.key.instrument, s.instant)
+}
+
+// fitsUnpaced reports whether the limits allow an order for every queued target at once. A backtest
+// then keeps no reserve, which could delay some of them by a whole bar.
+func (s *shell) fitsUnpaced(a *goalState) bool {
+	t, ok := s.throttles(a)
+	n := int64(s.queue.inPhase[queued] + s.queue.inPhase[starting])
+	return ok && t.OpenOrders.Used+n <= t.OpenOrders.Limit && t.Executions.Used+n+int64(s.queue.inPhase[filling]) <= t.Executions.Limit
+}
+
+// throttled is obstacle for the account's limits.
+func (q *targetQueue) throttled(t *risk.Throttles, history bool) (why string, passes bool) {
+	unanswered := int64(q.inPhase[starting])
+	underway, rejectable := unanswered+int64(q.inPhase[filling]), unanswered
+	if !history { // some venues reject an order that they have acknowledged
+		rejectable = underway
+	}
+	switch {
+	case slices.ContainsFunc(t.Rates[:], func(r risk.Throttle) bool { return exhausted(r, unanswered) }):
+		return string(risk.CodeRate), true
+	case exhausted(t.Rejects, rejectable) && t.Rejects.Used+rejectable > 0:
+		if t.Rejects.Used == 0 {
+			return heldVenue, false
+		}
+		return string(risk.CodeRepeatReject), true
+	case q.fits:
+	case exhausted(t.OpenOrders, unanswered):
+		return string(risk.CodeOpenOrders), underway == 0 || !history
+	case exhausted(t.Executions, underway):
+		return string(risk.CodeRepeatExecution), t.Executions.Used > 0
+	}
+	return "", false
+}
+
+// exhausted reports whether the queue has used its share of a limit, counting more orders. It leaves
+// a quarter for stops, single orders and other strategies.
+func exhausted(t risk.Throttle, more int64) bool { return t.Used+more >= t.Limit-(t.Limit+2)/4 }
+
+// waitFor schedules the next attempt of a queue that is held up, or ends its targets if waiting is
+// of no use.
+func (s *shell) waitFor(why string, passes bool) error {
+	q := &s.queue
+	s.reportWait(why)
+	underway := q.inPhase[starting] + q.inPhase[filling]
+	awaitsRow := s.onHistory() && underway > 0 // which may be days away
+	if awaitsRow {
+		q.progress = s.instant
+	}
+	left := time.Duration(q.progress-s.instant) + stallTimeout + s.cfg.Pacing.RepeatWindow
+	switch {
+	case why == heldSales: // awaitsLane has set the timer
+		return nil
+	case why == string(risk.CodeRepeatReject) && underway == 0 && q.rejects > directTargets: // the venue rejects everything
+	case !passes && awaitsRow:
+		return nil
+	case left > 0 && passes:
+		s.wakeQueue(queuePoll)
+		return nil
+	case left > 0:
+		s.wakeQueue(left)
+		return nil
+	}
+	n := s.dropQueued(why)
+	s.log.Warn("queued targets were dropped because they made no progress", "targets", n, "reason", why)
+	if f := s.cfg.Events.Held; f != nil {
+		f(s.cfg.Name, why)
+	}
+	for f := s.cfg.Events.Lapsed; f != nil && n > 0; n-- {
+		f(s.cfg.Name)
+	}
+	s.root, s.ordinal = s.moment(ofWant, heldQueued, s.instant), 0
+	return s.settle()
+}
+
+// reportWait counts each limit that holds up the queue once.
+func (s *shell) reportWait(why string) {
+	q := &s.queue
+	if why == heldSales || why == heldVenue || why == heldCash || slices.Contains(q.reported, why) {
+		return
+	}
+	q.reported = append(q.reported, why)
+	if f := s.cfg.Events.Held; f != nil {
+		f(s.cfg.Name, why)
+	}
+}

@@ -1,0 +1,327 @@
+package strategy
+
+import (
+	"container/list"
+	"slices"
+	"time"
+
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/orders"
+	"github.com/failshut/failshut/risk"
+)
+
+// This file holds the queue in which the targets of a portfolio wait for their turn. pacing.go
+// decides when a turn comes.
+
+// directTargets is the number of targets that one handler call can set without the queue. Their
+// orders meet the limits like any other, so the kill switches still stop a runaway strategy.
+const directTargets = 8
+
+// heldQueued is the hold reason of a target in the queue. It is not reported.
+const heldQueued = "queued"
+
+// lane is a part of the queue. Earlier lanes go first, because they free what later ones need.
+type lane uint8
+
+const (
+	reducing lane = iota
+	shorting
+	buying
+	lanes
+)
+
+// phase is the progress of a target that is paced by the queue.
+type phase uint8
+
+const (
+	unpaced  phase = iota
+	queued         // it waits for its turn
+	blocked        // it is held like any target, and is queued when that ends
+	starting       // the venue has not answered its order, or a stop order is making way for that
+	filling        // its order is open and about to fill
+	resting        // its order is open and may stay so
+	phases
+)
+
+// pace is a target's place in the queue.
+type pace struct {
+	on       bool // its orders go through the queue
+	weighted bool // it was sized by weight, so it waits for the earlier lanes to finish
+	turn     bool // it may send an order
+	sent     bool // it has had a turn
+	phase    phase
+	lane     lane
+	retries  int
+	at       *list.Element    // while it is queued
+	since    market.Timestamp // when the strategy set it
+	reserved market.Notional  // cash that its order may cost
+}
+
+// targetQueue holds the paced targets. The zero value is empty.
+type targetQueue struct {
+	direct  [directTargets]*goalState // the first targets of the current handler call
+	directs int
+	batch   bool   // the current handler call queues its targets
+	batches uint64 // number of such calls
+
+	waiting [lanes]list.List // of *goalState
+	inPhase [phases]int      // number of paced targets; always 0 for unpaced
+	inLane  [lanes]int
+	moved   [lanes]int64 // when a target of the lane last changed its phase
+	episode
+	budget
+}
+
+// episode is the state that lasts while there are paced targets.
+type episode struct {
+	large    bool   // there were more than directTargets
+	changed  bool   // a handler has set targets since the last turn
+	fits     bool   // they were within the limits without pacing
+	progress int64  // when a target was last set, begun, accepted or finished
+	resume   int64  // no turn comes before this instant
+	awaits   string // the refusal after which no turn comes until an order ends, or ""
+	refusal  string // the latest refusal that was retried
+	rejects  int    // by the venue, since it last accepted an order
+	wake     int64  // when the queue's timer fires
+	instant  int64
+	turns    int      // at instant
+	reported []string // reasons for waiting
+}
+
+func (q *targetQueue) size() int { return q.inLane[reducing] + q.inLane[shorting] + q.inLane[buying] }
+
+// head returns the target whose turn is next, or nil.
+func (q *targetQueue) head() *goalState {
+	for n := range q.waiting {
+		if e := q.waiting[n].Front(); e != nil {
+			return e.Value.(*goalState)
+		}
+	}
+	return nil
+}
+
+// choosePace decides whether the target a, which the handler is about to set, goes through the queue.
+func (s *shell) choosePace(c *Context, a *goalState, repeated bool) {
+	switch q := &s.queue; {
+	case repeated && a.pace.on, !c.trading():
+	case q.batch:
+		s.join(a)
+	case slices.Contains(q.direct[:q.directs], a):
+	case q.directs < directTargets && len(s.effects) < maxEffects:
+		q.direct[q.directs], a.pace.on = a, false
+		q.directs++
+	default:
+		s.beginBatch(c)
+		s.join(a)
+	}
+}
+
+// beginBatch makes the current handler call queue its targets, including those that it has set.
+func (s *shell) beginBatch(c *Context) {
+	q := &s.queue
+	if q.batch {
+		return
+	}
+	if q.size() == 0 {
+		q.episode = episode{}
+	}
+	q.batch, q.changed, q.awaits = true, true, ""
+	q.batches++
+	if q.inPhase[queued] == 0 {
+		q.progress = s.instant
+	}
+	for _, a := range q.direct[:q.directs] {
+		w := a.goal.(*targetGoal)
+		if at := slices.IndexFunc(s.effects, func(e effect) bool { return e.goal == a }); at >= 0 {
+			s.effects = slices.Delete(s.effects, at, at+1)
+			a.hasOrder, w.split = false, false
+		}
+		w.liftBy = 0
+		s.join(a)
+		s.execute(c, a, w.next(s.situation(a)))
+	}
+}
+
+func (s *shell) join(a *goalState) {
+	a.batch = s.queue.batches
+	p := &a.pace
+	p.on, p.weighted, p.sent, p.retries, p.since = true, false, false, 0, market.StampOf(s.now)
+}
+
+// awaitsTurn reports whether a may send no order until the queue gives it a turn. An exit for which
+// a bracket's stop has made way continues without another, because the position is unprotected.
+func (s *shell) awaitsTurn(a *goalState) bool {
+	p := &a.pace
+	return p.on && !p.turn && (!p.sent || len(s.brackets.of[a.key.instrument]) == 0 || s.laneOf(a) != reducing)
+}
+
+// need returns the signed quantity that the target a still has to trade.
+func (s *shell) need(a *goalState) market.Qty {
+	need, _ := a.goal.(*targetGoal).qty.Minus(s.blotter.position(a.key.instrument)) // an overflow ends the target
+	return need
+}
+
+func (s *shell) laneOf(a *goalState) lane {
+	switch held, side := s.blotter.position(a.key.instrument), sideOf(s.need(a)); {
+	case held != 0 && side != sideOf(held):
+		return reducing
+	case side == market.Sell:
+		return shorting
+	}
+	return buying
+}
+
+func (s *shell) phaseOf(a *goalState) phase {
+	w := a.goal.(*targetGoal)
+	switch {
+	case !a.pace.on, !a.hasOrder && !w.active:
+		return unpaced
+	case !a.hasOrder && w.held == heldQueued:
+		return queued
+	case !a.hasOrder && !a.pace.turn:
+		return blocked
+	case !a.hasOrder || s.orderOf(a) == nil || s.orderOf(a).Order == "":
+		return starting
+	case w.price != 0 && !s.onBars:
+		return resting
+	}
+	return filling
+}
+
+// track updates the queue after anything that may have changed the goal a, which may be nil.
+func (s *shell) track(a *goalState) {
+	if a != nil && (a.pace.on || a.pace.phase != unpaced) {
+		s.retrack(a)
+	}
+}
+
+func (s *shell) retrack(a *goalState) {
+	q, p := &s.queue, &a.pace
+	p.turn = p.turn && !a.hasOrder && a.goal.(*targetGoal).held == heldClosing
+	phase, lane := s.phaseOf(a), p.lane
+	if !a.hasOrder || p.phase == unpaced { // an order keeps its lane until it has ended
+		lane = s.laneOf(a)
+	}
+	if !a.hasOrder || phase == unpaced {
+		q.release(p)
+	}
+	if phase == p.phase && lane == p.lane && phase != unpaced {
+		return
+	}
+	if p.phase == filling || phase == filling || phase == resting {
+		q.progress = s.instant
+	}
+	if p.phase == filling {
+		q.awaits = ""
+	}
+	if p.phase != unpaced {
+		q.inPhase[p.phase]--
+		q.inLane[p.lane]--
+	}
+	if p.at != nil {
+		q.waiting[p.lane].Remove(p.at)
+	}
+	p.phase, p.lane, p.at, q.moved[lane] = phase, lane, nil, s.instant
+	switch {
+	case phase == unpaced:
+		*p = pace{}
+		return
+	case phase == queued && p.sent && p.retries == 0: // it finishes before another begins
+		p.at = q.waiting[lane].PushFront(a)
+	case phase == queued:
+		p.at = q.waiting[lane].PushBack(a)
+	}
+	q.inPhase[phase]++
+	q.inLane[lane]++
+	q.large = q.large || q.size() > directTargets
+}
+
+// trackEvent updates the queue after an order event.
+func (s *shell) trackEvent(e *orders.Event) {
+	if s.queue.size() == 0 {
+		return
+	}
+	a := s.goalsOf(e.Instrument)[0]
+	if a != nil && a.pace.on && a.order.cause == e.Cause {
+		if e.Kind == orders.EventRejected {
+			s.queue.rejects++
+		} else if e.Kind == orders.EventAccepted {
+			s.queue.rejects, a.pace.retries = 0, 0
+		}
+	}
+	s.track(a)
+}
+
+// requeue puts a paced target back in the queue if waiting may resolve the refusal of its order, and
+// reports whether it did.
+func (s *shell) requeue(a *goalState, reason string) bool {
+	q, p := &s.queue, &a.pace
+	if _, active := a.goal.pending(); !p.on || !active || p.retries == maxRetries {
+		return false
+	}
+	code, others := risk.Code(reason), q.inPhase[starting]+q.inPhase[filling] > 1
+	exposure := code == risk.CodeNotionalLimit || code == risk.CodeGrossLimit || code == risk.CodeCredit
+	switch {
+	case code == risk.CodeRate, code == risk.CodeNoCapacity, reason == ReasonFull, code == risk.CodeOpenOrders && !others:
+		q.resume = s.instant + retryAfter
+	case others && (code == risk.CodeOpenOrders || code == risk.CodeLiveValue),
+		exposure && s.onBars && p.weighted && p.lane != reducing && q.inLane[reducing] > 0:
+		q.awaits = reason
+	default:
+		return false
+	}
+	q.refusal, a.goal.(*targetGoal).held = reason, heldQueued
+	p.retries++
+	s.track(a)
+	return true
+}
+
+// drainQueue gives the queued targets their turns, as far as the limits allow. It runs after each
+// message while there are any.
+func (s *shell) drainQueue() error {
+	q := &s.queue
+	if q.instant != s.instant {
+		q.instant, q.turns = s.instant, 0
+	}
+	for a, first := q.head(), true; a != nil; a, first = q.head(), false {
+		if q.turns == maxEffects { // in virtual time, the other actors catch up first
+			s.wakeQueue(1)
+			return nil
+		}
+		why, passes := s.obstacle(a)
+		if why != "" {
+			return s.waitFor(why, passes)
+		}
+		if first { // so that the Decisions of a handler's own orders do not depend on the queue
+			s.root, s.ordinal, s.read = s.moment(ofWant, heldQueued, s.instant), 0, 0
+		}
+		if q.turns++; a.pace.retries == 0 {
+			q.progress = s.instant
+		}
+		w := a.goal.(*targetGoal)
+		s.fund(a)
+		a.pace.turn, a.pace.sent, w.requested, w.held = true, true, s.instant, ""
+		if err := s.step(a, w.next); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// wakeQueue makes sure that a message arrives within d.
+func (s *shell) wakeQueue(d time.Duration) {
+	if q := &s.queue; q.wake <= s.instant || q.wake > s.instant+int64(d) {
+		q.wake = s.instant + int64(d)
+		s.self.After(goalKey{}, d, Message{kind: gotGoalTimer, payload: goalKey{}})
+	}
+}
+
+// dropQueued ends the targets that wait for a turn, and returns their number.
+func (s *shell) dropQueued(reason string) (n int) {
+	for a := s.queue.head(); a != nil; a, n = s.queue.head(), n+1 {
+		a.goal.end(false, situation{now: s.instant})
+		s.queueEvent(KindLapsed, a.key.instrument, reason)
+		s.track(a)
+	}
+	return n
+}
