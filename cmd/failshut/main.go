@@ -5,6 +5,7 @@ import (
 	"github.com/failshut/failshut"
 	"github.com/failshut/failshut/strategy/cross"
 	"github.com/failshut/failshut/strategy/quoter"
+	"github.com/failshut/failshut/strategy/rotation"
 	"github.com/failshut/failshut/strategy/sma"
 	"github.com/failshut/failshut/strategy/trend"
 	"github.com/failshut/failshut/strategy/twoframes"
@@ -15,5 +16,6 @@ func main() {
 		failshut.Strategy("cross", cross.New), failshut.Strategy("quoter", quoter.New), failshut.Strategy("sma", sma.New),
 		failshut.Strategy("trend", trend.New), failshut.Strategy("follower", trend.NewFollower),
 		failshut.Strategy("twoframes", twoframes.New),
+		failshut.Strategy("rotation", rotation.New),
 	)
 }

@@ -22,6 +22,7 @@ import (
 	"github.com/failshut/failshut/strategy"
 	"github.com/failshut/failshut/strategy/cross"
 	"github.com/failshut/failshut/strategy/quoter"
+	"github.com/failshut/failshut/strategy/rotation"
 	"github.com/failshut/failshut/strategy/sma"
 	"github.com/failshut/failshut/strategy/trend"
 )
@@ -42,6 +43,8 @@ func TestMain(m *testing.M) {
 	case "signals":
 		failshut.Main(failshut.Strategy("cross", cross.New), failshut.Strategy("quoter", quoter.New),
 			failshut.Strategy("trend", trend.New), failshut.Strategy("follower", trend.NewFollower))
+	case "rotation":
+		failshut.Main(failshut.Strategy("rotation", rotation.New))
 	case "holder":
 		failshut.Main(failshut.Strategy("holder", func() *holder { return &holder{} }))
 	case "keeper":

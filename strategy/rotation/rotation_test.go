@@ -1,0 +1,34 @@
+package rotation_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/failshut/failshut"
+	"github.com/failshut/failshut/internal/testing/soak"
+	"github.com/failshut/failshut/strategy"
+	"github.com/failshut/failshut/strategy/rotation"
+	"github.com/failshut/failshut/strategy/strategytest"
+)
+
+func TestRotatesIntoTheLeader(t *testing.T) {
+	w := strategytest.New(t, failshut.World(), strategy.Define("rotation", rotation.New), strategytest.Setup{
+		Params: "{lookback: 1, top: 1, every: 1, weight: 0.5}", Symbols: []string{"ACME", "BOLT"}, Bars: time.Second, Cash: "1000",
+	})
+	w.Feed(strategytest.Lines(`
+		bar ACME 10 10 10 10 1
+		bar BOLT 20 20 20 20 1
+		bar ACME 10 10 10 10 1
+		bar BOLT 20 25 20 25 1 # leads: 500 buys 20
+		bar ACME 10 12 10 12 1 # leads: the equity is 1,040, and 520 buys 43
+		bar BOLT 25 27 25 27 1
+		bar ACME 12 12 12 12 1
+		bar BOLT 27 27 27 27 1`))
+	w.ExpectOrder(strategytest.Buy("BOLT", "20"))
+	w.ExpectOrder(strategytest.Sell("BOLT", "20"))
+	w.ExpectOrder(strategytest.Buy("ACME", "43"))
+	w.ExpectNoMore()
+	if soak.Enabled() {
+		w.CrashEach(strategytest.Crashes{Most: 1})
+	}
+}
