@@ -34,8 +34,8 @@ const (
 
 // Reasons for which the queue waits, besides the codes of the limits.
 const (
-	heldSales = "sales"
-	heldVenue = "venue"
+	heldSales   = "sales"
+	heldAnswers = "answers"
 )
 
 // obstacle returns why the queued target a cannot have its turn now, or "". If passes is false, only
@@ -49,7 +49,7 @@ func (s *shell) obstacle(a *goalState) (why string, passes bool) {
 	case q.awaits != "" && underway > 0:
 		return q.awaits, false
 	case q.inPhase[starting] >= maxUnanswered && !s.onHistory():
-		return heldVenue, false
+		return heldAnswers, false
 	}
 	if q.changed {
 		q.changed, q.fits = false, s.onHistory() && s.fitsUnpaced(a)
@@ -95,7 +95,7 @@ func (q *targetQueue) throttled(t *risk.Throttles, history bool) (why string, pa
 		return string(risk.CodeRate), true
 	case exhausted(t.Rejects, rejectable) && t.Rejects.Used+rejectable > 0:
 		if t.Rejects.Used == 0 {
-			return heldVenue, false
+			return heldAnswers, false
 		}
 		return string(risk.CodeRepeatReject), true
 	case q.fits:
@@ -150,7 +150,7 @@ func (s *shell) waitFor(why string, passes bool) error {
 // reportWait counts each limit that holds up the queue once.
 func (s *shell) reportWait(why string) {
 	q := &s.queue
-	if why == heldSales || why == heldVenue || why == heldCash || slices.Contains(q.reported, why) {
+	if why == heldSales || why == heldAnswers || why == heldCash || slices.Contains(q.reported, why) {
 		return
 	}
 	q.reported = append(q.reported, why)

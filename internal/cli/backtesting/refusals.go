@@ -165,7 +165,7 @@ var explanations = map[string]explanation{
 	// What holds a target.
 	"book":    {"there was no price to trade against", "repeat the target when c.Quote succeeds"},
 	"cash":    {"the strategy's cash was unknown", "wait until c.Cash succeeds"},
-	"venue":   {"the venue did not answer the earlier orders", "repeat the target"},
+	"answers": {"the venue did not answer the earlier orders", "repeat the target"},
 	"gate":    {"trading was stopped", "repeat the target when OnGate reports OPEN"},
 	"mixed":   {"another order of the strategy was open on that side", "cancel it first"},
 	"timeout": {"the target was not repeated within its time to live", "repeat it"},
