@@ -111,7 +111,19 @@ func positionsView(v []member) []member {
 			return m.key == "mark_state" && m.value == "live" || m.key == "unknown" && m.value == "0"
 		})
 	}
-	accounts := slices.DeleteFunc(valueOf[[]any](v, "accounts"), func(a any) bool {
+	var funds []any
+	all := valueOf[[]any](v, "accounts")
+	for i, a := range all {
+		if cash := valueOf[string](a, "cash"); cash != "" {
+			equity := cmp.Or(valueOf[string](a, "equity"), "unknown")
+			funds = append(funds, []member{{"account", valueOf[string](a, "account")}, {"equity", equity}, {"cash", cash}})
+		}
+		all[i] = omit(a, "equity", "cash", "equity_unknown")
+	}
+	if funds != nil {
+		v = append(v, member{"funds", funds})
+	}
+	accounts := slices.DeleteFunc(all, func(a any) bool {
 		return valueOf[string](a, "whole") == "true" && valueOf[string](a, "unverified") == "" && len(valueOf[[]any](a, "differences")) == 0
 	})
 	v = append([]member{{"accounts", accounts}}, omit(v, "accounts")...)

@@ -50,7 +50,7 @@ func (f *File) Fingerprint(known Strategies) (map[string]string, error) {
 				continue
 			}
 			if !a.Cash.IsZero() {
-				addFingerprints(out, fmt.Sprintf("accounts[%s].cash", a.Account), reflect.ValueOf(a.Cash))
+				addFingerprints(out, fmt.Sprintf("accounts[%s].cash", a.Account), reflect.ValueOf(fmt.Sprint(a.Cash, " ", a.CashTakeover)))
 			}
 			addFingerprints(out, FenceKey(a.Account), reflect.ValueOf(v.Fence().String()))
 			if v.Fence() == venues.FenceDeadline {

@@ -23,6 +23,13 @@ func (v Venue) CashOf(a Account) market.Notional {
 	return a.Cash
 }
 
+// checkCash rejects a correction of cash that is not set.
+func (d *decoder) checkCash(path string, v Venue, a Account) {
+	if a.CashTakeover != 0 && v.CashOf(a).IsZero() {
+		d.errorf(path+".cash_takeover", "%s.cash_takeover is set without cash, want both or neither", path)
+	}
+}
+
 // checkAllocations rejects strategies that together claim more than a whole account.
 func (d *decoder) checkAllocations(n *Node) {
 	sums := map[market.Account]market.Factor{}

@@ -121,6 +121,8 @@ type Account struct {
 	// Cash when the account's journal began, to which [equity](../guides/equity.md) adds the PnL. If
 	// omitted, it is the venue's figure, or 100000 with kinds `sim` and `paper`.
 	Cash market.Notional `yaml:"cash" opt:"" above:"0"`
+	// Number of the restore, or takeover without a current copy, that `cash` has been corrected for.
+	CashTakeover int `yaml:"cash_takeover" opt:"" min:"1"`
 }
 
 // Balance is an amount of one asset.
@@ -203,6 +205,7 @@ func (d *decoder) checkVenues(n *Node, known declared) {
 		for j, a := range v.Accounts {
 			at := fmt.Sprintf("%s.accounts[%d]", path, j)
 			d.checkAccount(at, a, known, seen)
+			d.checkCash(at, v, a)
 			v.Accounts[j].Standby = d.distinctStandbys(at, a.Standby)
 			if !slices.Contains(entitled, string(a.Account)) {
 				d.errorf(at+".account", "%s.account is %q, which has no entry in risk.controls.entitlements; add one, even if its lists are empty", at, a.Account)

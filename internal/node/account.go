@@ -26,13 +26,14 @@ func sessionName(a market.Account) actors.Name { return ActorPath(VenuesPath, st
 // Account is a venue account of the node. It survives restarts of the account's actors.
 type Account struct {
 	*orders.Account
-	n         *Node
-	plan      nodeplan.AccountPlan
-	venue     *nodeplan.VenuePlan
-	connector connector
-	replica   *replica // nil without standbys
-	refusals  refusalCounts
-	reported  atomic.Pointer[reportedCapital] // nil until the venue reports its cash
+	n          *Node
+	plan       nodeplan.AccountPlan
+	venue      *nodeplan.VenuePlan
+	connector  connector
+	replica    *replica // nil without standbys
+	refusals   refusalCounts
+	reported   atomic.Pointer[reportedCapital]   // nil until the venue reports its cash
+	configured atomic.Pointer[configuredCapital] // for the latest blotter; may be nil
 }
 
 func newAccount(n *Node, p nodeplan.AccountPlan) (*Account, error) {

@@ -82,22 +82,57 @@ func (n *Node) Credit(name string, amount market.Notional) error {
 // capital returns the account's capital, or the reason why it is unknown.
 func (a *Account) capital() (c strategy.Capital, err error) {
 	if !a.plan.Cash.IsZero() {
-		if a.takeover() != 0 {
-			return c, errors.New("accounts[].cash needs the account's whole journal, but it was restored or taken over without a current copy")
+		if number := a.takeover(); number > a.plan.CashTakeover {
+			return c, fmt.Errorf("its journal may lack executions since a restore or a takeover without a current copy; "+
+				"correct accounts[].cash, and set cash_takeover to %d", number)
 		}
-		return strategy.Capital{Cash: a.plan.Cash}, nil
+		own := a.configuredCapital()
+		return a.n.valueCapital(own.cash, own.assets), own.err
 	}
 	r := a.reported.Load()
 	if err := a.checkReported(r); err != nil {
 		return c, err
 	}
-	c.Cash = r.cash
-	var m arithmetic
-	for _, held := range r.assets {
-		c.Holdings = m.add(c.Holdings, m.check(a.n.valueOf(held)))
+	return a.n.valueCapital(r.cash, r.assets), nil
+}
+
+func (n *Node) valueCapital(cash market.Notional, assets []orders.Position) strategy.Capital {
+	c, m := strategy.Capital{Cash: cash}, arithmetic{}
+	for _, held := range assets {
+		c.Holdings = m.add(c.Holdings, m.check(n.valueOf(held)))
 	}
 	c.Unpriced = m.err
-	return c, nil
+	return c
+}
+
+// configuredCapital is the configured cash after the executions that belong to no configured strategy,
+// such as those of a strategy that was renamed. It is immutable.
+type configuredCapital struct {
+	of     *orders.Blotter
+	cash   market.Notional
+	assets []orders.Position
+	err    error
+}
+
+func (a *Account) configuredCapital() *configuredCapital {
+	b := a.Blotter()
+	if last := a.configured.Load(); last != nil && last.of == b {
+		return last
+	}
+	c, m := &configuredCapital{of: b, cash: a.plan.Cash}, arithmetic{}
+	for i := range b.Positions {
+		row := &b.Positions[i]
+		if a.hasStrategy(row.Strategy) {
+			continue
+		}
+		c.cash = m.add(c.cash, a.n.proceeds(&m, row))
+		if qty := row.Inventory.Qty(); qty != 0 {
+			c.assets = append(c.assets, orders.Position{Instrument: row.Instrument, Qty: qty})
+		}
+	}
+	c.err = m.err
+	a.configured.Store(c)
+	return c
 }
 
 // checkReported returns an error unless r, which may be nil, is current.

@@ -40,6 +40,8 @@ type scriptedVenue struct {
 
 	rejectsLimits bool // all new orders but stops
 	noPositions   bool // position requests are rejected
+
+	cash market.Notional // reported with the positions unless it is zero
 }
 
 func (v *scriptedVenue) Logon(s sim.Session) error {
@@ -107,7 +109,11 @@ func (v *scriptedVenue) replies(q sim.Request) (out []sim.Body) {
 			return []sim.Body{sim.BusinessReject{RefKind: sim.Positions, Text: "unsupported"}}
 		}
 		for _, s := range slices.Sorted(maps.Keys(v.holds)) {
-			out = append(out, sim.PositionReport{Symbol: s, Qty: v.holds[s], Total: len(v.holds)})
+			p := sim.PositionReport{Symbol: s, Qty: v.holds[s], Total: len(v.holds)}
+			if !v.cash.IsZero() {
+				p.Cash, p.CashCurrency = v.cash, "USD"
+			}
+			out = append(out, p)
 		}
 	case sim.StatusRequest:
 	default:
@@ -178,6 +184,8 @@ type venueRig struct {
 	placed  byte
 	starts  int
 	monitor *telemetry.Metrics // may be nil
+
+	restored map[market.Account]uint64 // see node.Env.Restored
 }
 
 const rigDollar = market.Price(market.Unit)
@@ -218,7 +226,7 @@ func (r *venueRig) start(def strategy.Def, overrides ...string) {
 	}
 	r.node, err = node.New(plan, node.Env{
 		System: r.sys, Disk: r.disk, Dir: "journal", Trips: &r.trips, Nonce: uint64(r.starts), Log: log,
-		Cluster: node.MemoryCluster, Ports: ports,
+		Cluster: node.MemoryCluster, Ports: ports, Restored: r.restored,
 		Feeds: func(*node.Node, node.Subscribers) ([]supervision.Child, error) { return nil, nil },
 	}, node.Hooks{Metrics: r.monitor, Order: func(o node.OrderEvent) {
 		if o.Event.Kind == orders.EventRefused || o.Event.Kind == orders.EventUnsent {

@@ -103,6 +103,7 @@ func (p *Plan) ShareCash(cash market.Notional) {
 	left := cmp.Or(cash, config.DefaultCash())
 	for i, a := range traded {
 		a.Cash, _ = left.Share(weights[i], sum, false) // a part of an amount cannot overflow
+		a.CashTakeover = 0
 		left, _ = left.Minus(a.Cash)
 		sum -= weights[i]
 	}

@@ -55,14 +55,15 @@ type Plan struct {
 
 // AccountPlan is one account this node may own.
 type AccountPlan struct {
-	Account  market.Account
-	Venue    market.Venue
-	Session  string                // our CompID for order entry
-	Target   string                // the venue's CompID
-	Addr     string                // HOST:PORT of the venue
-	Baseline map[string]market.Qty // configured opening balances, by asset
-	Cash     market.Notional       // when the journal began; zero takes the venue's figure
-	Copy     string                // our CompID for the drop copy; empty if there is none
+	Account      market.Account
+	Venue        market.Venue
+	Session      string                // our CompID for order entry
+	Target       string                // the venue's CompID
+	Addr         string                // HOST:PORT of the venue
+	Baseline     map[string]market.Qty // configured opening balances, by asset
+	Cash         market.Notional       // when the journal began; zero takes the venue's figure
+	CashTakeover uint64                // the takeover that Cash has been corrected for, or 0
+	Copy         string                // our CompID for the drop copy; empty if there is none
 }
 
 // StrategyPlan describes one strategy of the node. Fresh returns a new instance with the configured

@@ -104,7 +104,7 @@ func (p *Plan) addAccount(v config.Venue, a config.Account, inherited bool) {
 	if place >= 0 {
 		p.Accounts = append(p.Accounts, AccountPlan{
 			Account: a.Account, Venue: v.Name, Session: a.Sender, Target: a.Target, Addr: a.Addr, Copy: a.DropCopy, Baseline: baselineOf(a),
-			Cash: v.CashOf(a),
+			Cash: v.CashOf(a), CashTakeover: uint64(max(0, a.CashTakeover)),
 		})
 	}
 }

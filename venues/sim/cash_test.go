@@ -1,0 +1,39 @@
+package sim_test
+
+import (
+	"testing"
+
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/venues/sim"
+)
+
+func TestCashFollowsFillsCorrectionsAndRestarts(t *testing.T) {
+	var cfg sim.Config
+	w := traders(t, func(c *sim.Config) {
+		c.Sessions[0].Cash, _ = market.NotionalOf(1000, 0)
+		c.Fees.PerUnit, _ = market.NotionalOf(1, 0)
+		c.Fees.Min, _ = market.NotionalOf(3, 0)
+		cfg = *c
+	})
+	want := func(cash string) {
+		t.Helper()
+		w.send("A1", sim.Request{Kind: sim.Positions, ClOrdID: "p"})
+		if p := lastReply[sim.PositionReport](w); p.Cash.String() != cash || p.CashCurrency != "USD" {
+			t.Fatalf("cash = %v %s, want %s USD", p.Cash, p.CashCurrency, cash)
+		}
+	}
+	want("1000")
+	first := w.buy("first", 4)
+	want("596")
+	second := w.buy("second", 1)
+	want("493")
+	w.operate(sim.Correct{Exec: first.ExecID, Qty: 4 * market.Unit, Price: price(t, "99")})
+	want("497")
+	w.phase(sim.PhaseAuction)
+	w.operate(sim.Bust{Exec: second.ExecID})
+	want("600")
+	for range 2 {
+		w = w.restarted(cfg)
+		want("600")
+	}
+}
