@@ -48,6 +48,9 @@ func (n *Node) startStrategy(b *supervision.StartContext, p nodeplan.StrategyPla
 	if err != nil {
 		return fmt.Errorf("strategy %s: %w", p.Name, err)
 	}
+	for _, notice := range p.Bars.Notices {
+		n.log.Warn("the warm-up data is imperfect", "event", "warmup", "strategy", p.Name, "notice", notice)
+	}
 	n.quarantineEvents(&p)
 	fate := n.exitPolicies[p.Name]
 	why := fate.begin(strategy.PolicyOf(user), b.Epoch())
