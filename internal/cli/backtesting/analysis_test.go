@@ -229,6 +229,7 @@ func TestWalkForwardJoinsTestWindowsOnly(t *testing.T) {
 	if c := chartsOf(t, page); len(c.Folds) != 2 || len(c.Prices[0].Candles.Open) != 6 || strings.Count(string(trades), "fold-end") != 2 {
 		t.Errorf("the charts are %+v, and the trades:\n%s", c, trades)
 	}
+	wantText(t, string(trades), "2024-01-06T00:00:00Z,A,sell,1,190,190,1.9,0,-13.9,")
 	o.Analysis.Anchored = true // from 20 to 190, buying is best
 	if out, _, _ = runWithFiles(t, o); fmt.Sprint(choices(out)) != "[1 1]" {
 		t.Errorf("anchored windows choose %v", choices(out))

@@ -141,6 +141,9 @@ func chartNote(j *job, r *result) string {
 	if !j.daily() {
 		notes = append(notes, "Times are in "+j.zone().String()+".")
 	}
+	if r.folds != nil {
+		notes = append(notes, "Dotted lines start the folds.")
+	}
 	if len(r.Symbols) > len(r.curves.Prices) {
 		notes = append(notes, fmt.Sprintf("Prices are shown for the %d symbols with the highest turnover.", len(r.curves.Prices)))
 	}

@@ -147,10 +147,14 @@ func (w *walk) join(instruments []performance.Instrument) *performance.Tracker {
 // closePositions ends a test window by trading out of each position at its last price, with the
 // costs of a market order.
 func (w *walk) closePositions(o *observer, run backtest.Result) error {
+	at := run.End
+	if w.daily() && w.sessions == nil { // the bar ends at midnight, and its fills have its own date
+		at = market.StampOf(at.Time().In(w.zone()).AddDate(0, 0, -1))
+	}
 	for _, p := range o.tracker.Positions() {
 		k := run.Contracts[p.Instrument]
 		f := backtest.Fill{
-			Time: run.End, Contract: p.Instrument, Instrument: k.Instrument, Strategy: p.Strategy, Order: "fold-end", Side: market.Sell, Qty: p.Qty,
+			Time: at, Contract: p.Instrument, Instrument: k.Instrument, Strategy: p.Strategy, Order: "fold-end", Side: market.Sell, Qty: p.Qty,
 		}
 		if p.Qty < 0 {
 			f.Side, f.Qty = market.Buy, -p.Qty
@@ -174,7 +178,7 @@ func (w *walk) add(f *fold) {
 	r, test := &w.result, f.Test
 	if r.folds == nil {
 		r.Data, r.Costs, r.Currency, r.contracts = test.Data, test.Costs, test.Currency, test.contracts
-		r.Notices = []string{}
+		r.Notices = append([]string{}, w.data.Notices...)
 	} else {
 		r.Data.Rows, r.Data.End = r.Data.Rows+test.Data.Rows, test.Data.End
 	}
