@@ -33,6 +33,7 @@ func TestBracketOutlivesRetentionAndRestarts(t *testing.T) {
 	b.commit()
 	n := b.wire.placed[0]
 	b.hear(fill(n, "E1", n.Qty, n.Qty))
+	b.commit()
 	b.restart()
 	if got := recall().Brackets; len(got) != 1 || got[0].Exits != levels {
 		t.Fatalf("brackets from the journal = %+v, want one with %+v", got, levels)

@@ -4,6 +4,7 @@ package main
 import (
 	"github.com/failshut/failshut"
 	"github.com/failshut/failshut/strategy/cross"
+	"github.com/failshut/failshut/strategy/openingrange"
 	"github.com/failshut/failshut/strategy/quoter"
 	"github.com/failshut/failshut/strategy/rotation"
 	"github.com/failshut/failshut/strategy/sma"
@@ -15,7 +16,7 @@ func main() {
 	failshut.Main(
 		failshut.Strategy("cross", cross.New), failshut.Strategy("quoter", quoter.New), failshut.Strategy("sma", sma.New),
 		failshut.Strategy("trend", trend.New), failshut.Strategy("follower", trend.NewFollower),
-		failshut.Strategy("twoframes", twoframes.New),
+		failshut.Strategy("twoframes", twoframes.New), failshut.Strategy("openingrange", openingrange.New),
 		failshut.Strategy("rotation", rotation.New),
 	)
 }
