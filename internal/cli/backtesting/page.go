@@ -65,7 +65,8 @@ func tripTable(j *job, r *result) report.Table {
 		t.Rows = append(t.Rows, row)
 	}
 	if all := r.curves.AllTrips; uint64(len(t.Rows)) < all {
-		t.Note = fmt.Sprintf("The first %s of %s; --trades lists every fill.", formatCount(len(t.Rows)), plural(all, "round trip"))
+		t.Note = fmt.Sprintf("The first %s of %s and %s; --trades lists every fill.",
+			formatCount(len(t.Rows)), plural(r.RoundTrips, "round trip"), plural(all-r.RoundTrips, "open position"))
 	}
 	return t
 }

@@ -48,14 +48,12 @@ func NewPaper(o Options, console *feedrun.Console) (*Paper, error) {
 // listings must be loaded.
 func (p *Paper) Start(ctx context.Context, sources ...*feedrun.Source) (err error) {
 	j := p.job
-	p.observer = &liveObserver{observer: j.newObserver(), console: p.console, books: map[market.Instrument]*feedrun.Books{}}
+	p.observer = &liveObserver{console: p.console, books: map[market.Instrument]*feedrun.Books{}}
 	cfg := backtest.LiveConfig{
 		Settings: j.settingsFor(j.strategy.params), Feeds: sources, Refused: p.refused, Trading: p.trading,
 		Children: []supervision.Child{p.console.Child(p.observer.status)},
 	}
-	if cfg.Observer = p.observer; j.page != nil {
-		cfg.Charts = p.observer.observer
-	}
+	cfg.Observer = p.observer
 	var contracts []market.Contract
 	var names []string
 	for _, source := range sources {
@@ -78,6 +76,9 @@ func (p *Paper) Start(ctx context.Context, sources ...*feedrun.Source) (err erro
 	}
 	j.feed = strings.Join(names, ", ")
 	j.data = backtest.LiveData(j.feed, contracts, j.source)
+	if p.observer.observer = j.newObserver(); j.page != nil { // it needs the zone of the data
+		cfg.Charts = p.observer.observer
+	}
 	p.console.Printf("paper trading %s on %s; no order leaves this process; press Ctrl-C to stop", j.strategy.describe(j.strategy.params), j.feed)
 	p.Live, err = j.data.StartLive(ctx, cfg)
 	return err
