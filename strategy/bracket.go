@@ -139,6 +139,7 @@ type bracket struct {
 	entry      Decision
 	instrument market.Instrument
 	filled     market.Qty     // by the entry
+	restated   market.Qty     // the part of filled that splits have added
 	children   []orders.Child // exit orders that are open or have fills
 	order      Decision       // the open exit order, or zero
 	immediate  bool           // order is immediate-or-cancel

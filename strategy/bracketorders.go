@@ -48,7 +48,7 @@ func (s *shell) trackBrackets(e *orders.Event, ended bool) {
 	d := DecisionOf(e.Cause)
 	if b := s.brackets.byEntry[d]; b != nil {
 		if e.Order != "" && e.Kind != orders.EventRepeated { // a repeat's fills belong to a bracket that has ended
-			b.filled = e.Cum
+			b.filled = e.Cum + b.restated
 		}
 		b.noteFailedCancel(e, s.instant)
 		return

@@ -36,6 +36,8 @@ const (
 	gotWarmupOver // the clock has reached Config.WarmupUntil
 	gotSignals    // the SignalRouter has queued signals
 	gotNextSignal // handle the next of those signals
+	gotAction     // a split or dividend in a backtest
+	gotActionDue  // call OnCorporateAction
 )
 
 // Message is the message type of a strategy's actor. It is constructed by the functions [Inlet],
@@ -107,9 +109,9 @@ func Lane(m Message) mailbox.Lane {
 	switch m.kind {
 	case gotGate, gotRestored, gotMissed, gotWarmup:
 		return mailbox.Control
-	case gotOrder, gotAgain:
+	case gotOrder, gotAgain, gotAction:
 		return mailbox.Reports
-	case gotTimer, gotGoalTimer, gotAttach, gotRefusalsDue, gotSnapshot, gotResend, gotBarTimer, gotWarmupOver, gotNextSignal:
+	case gotTimer, gotGoalTimer, gotAttach, gotRefusalsDue, gotSnapshot, gotResend, gotBarTimer, gotWarmupOver, gotNextSignal, gotActionDue:
 		return mailbox.Commands
 	default:
 		return mailbox.Data
@@ -141,6 +143,8 @@ func (k messageKind) subject() string {
 		return "start"
 	case gotSignals, gotNextSignal:
 		return "signal"
+	case gotAction, gotActionDue:
+		return "corporate action"
 	case gotSnapshot:
 		return "snapshot"
 	default:

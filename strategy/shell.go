@@ -95,6 +95,8 @@ type Config struct {
 	// WarmupUntil, if not zero, is the time at which warm-up ends. Earlier data from the feed only
 	// initialises the strategy; see [Context.WarmingUp].
 	WarmupUntil market.Timestamp
+	// Actions, if not nil, is consulted at the end of the warm-up data.
+	Actions ActionLog
 	// Signals connects the strategy to the others. If it is nil, signals are neither sent nor
 	// received.
 	Signals SignalRouter
@@ -339,6 +341,10 @@ func (s *shell) dispatch(m *Message) error {
 		s.onResend()
 	case gotOrder:
 		return s.onSequenced(m)
+	case gotAction:
+		return s.onAction(m)
+	case gotActionDue:
+		return s.onActionDue(m.payload.(market.CorporateAction))
 	case gotAgain:
 		return s.redeliver([]Untold{m.payload.(Untold)})
 	case gotMissed:

@@ -35,13 +35,14 @@
 //   - Restarts: [SnapshotHandler] and [RestoreHandler] preserve the strategy's own state.
 //     [PolicyHandler] selects what happens to its orders.
 //   - Signals between strategies: [Context.Publish] and [SignalHandler].
+//   - Splits and dividends: [CorporateActionHandler].
 //   - Custom metrics and charts: [Context.Metrics] and [Context.Plot].
 //
 // # Runtime plumbing
 //
 // The node and package strategytest use the following names. A strategy does not need them.
 //   - The strategy's actor: [NewShell], [Config], [Events], [Box], [Lane], [Options], [Needs],
-//     [PolicyOf], [Message] and its constructors, [State], [Untold], [BarSeries] and [LongBars].
+//     [PolicyOf], [Message] and its constructors, [State], [Untold], [ActionLog], [BarSeries] and [LongBars].
 //   - Its connections to the node: [OrderRouter], [EventAcker], [Route], [Routing], [SignalRouter],
 //     [World], [Funds], [Capital], [Pacing], [Memory], [Inlet], [Books], [Interest] and [Meters].
 //   - Test runs: [Trials], [Trial], [Step], [Recording], [Loss], [Outcome], [Ordered] and [Doubts].

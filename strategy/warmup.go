@@ -97,6 +97,9 @@ func (s *shell) continueWarmup() error {
 	if len(w.events) == 0 {
 		s.bars.health[0].since = now
 	}
+	if err := s.replayActions(); err != nil {
+		return err
+	}
 	untold := w.untold
 	w.starting, w.untold = false, nil
 	if err := s.onGate(s.cfg.World.Gate(market.Instrument{})); err != nil {

@@ -40,7 +40,7 @@ func (y *symbolActions) weighDividends(pools map[string]*dividendEvidence) {
 		if a.dividend == 0 || a.status != "" {
 			continue
 		}
-		if a.from != nil {
+		if a.from != nil && y.file.adjustment() != forAll {
 			y.convert(a, y.placed[n+1:])
 		}
 		if a.before > 0 && !a.inside && !y.hasSplit(a.time) {

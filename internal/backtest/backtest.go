@@ -20,6 +20,7 @@ import (
 type Source struct {
 	Files     []string
 	Venues    []market.Venue  // of each history file, or empty to infer it; may be nil
+	Actions   []string        // files of splits and dividends, for Reader.Actions
 	Snapshots []string        // order book snapshots of a recording
 	Format    string          // of a recording; empty detects the format
 	Filter    capture.Filter  // selects the datagrams of a packet capture
@@ -125,8 +126,9 @@ type Result struct {
 	Loose      LooseEnds
 	Deaf       []string // strategies without a handler for this kind of data
 	Trips      []Trip
-	Notices    []string // assumptions of this run; those of the data are in Data.Notices
-	Warnings   []string // sentences about data that a strategy did not receive
+	Actions    []history.Action // splits and dividends, applied or not, except those of the warm-up
+	Notices    []string         // assumptions of this run; those of the data are in Data.Notices
+	Warnings   []string         // sentences about data that a strategy did not receive
 
 	OutsideSessions int64  // of Rows, those of history files that their calendar has no session for
 	firstOutside    string // describes the first of them

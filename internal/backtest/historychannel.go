@@ -46,6 +46,7 @@ type historyChannel struct {
 	shown     int         // bars that the strategies have been sent
 	unwritten []*series
 	dates     *dateOrder // nil unless daily bars of several time zones are played
+	actions   actionPlayer
 	playing   bool
 	ended     bool
 	failed    error
@@ -139,6 +140,8 @@ func (h *historyChannel) play() {
 		h.show(h.readers, now, mono)
 	case h.shown < len(h.bars):
 		h.showBar()
+	case h.actionDue():
+		h.playAction(now, mono)
 	case h.row == nil:
 		h.ended = true
 		if !errors.Is(h.readErr, io.EOF) {
@@ -166,6 +169,9 @@ func (h *historyChannel) untilNext(now market.Timestamp) time.Duration {
 		return 0
 	}
 	h.run.poller.expect(int64(h.row.Time))
+	if h.actionDue() {
+		return time.Duration(h.row.Time - now - 1)
+	}
 	return time.Duration(h.row.Time - now)
 }
 

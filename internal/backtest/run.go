@@ -142,6 +142,9 @@ func (d *Data) runHistory(ctx context.Context, r *runner) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
+	if err := d.checkAdjusted(); err != nil {
+		return Result{}, err
+	}
 	var rows rowReader = d.cache.reader()
 	if d.cache.overflowed {
 		files, err := d.summary.Open(ctx)
@@ -162,6 +165,9 @@ func (d *Data) runHistory(ctx context.Context, r *runner) (Result, error) {
 	listed := slices.DeleteFunc(slices.Clone(instruments), func(i market.Instrument) bool { return !i.Valid() })
 	slices.SortFunc(listed, market.Instrument.Compare)
 	c := &historyChannel{data: d, instruments: instruments, rows: rows, progress: progress{report: r.settings.Progress, total: d.Rows}}
+	if c.actions.pending, err = d.selectActions(r, instruments); err != nil {
+		return Result{}, err
+	}
 	if err := r.start(ctx, listed, c); err != nil {
 		return Result{}, err
 	}
@@ -206,7 +212,7 @@ func (d *Data) noteMidBars(r *runner) {
 
 // setBars tells each strategy how to build bars and what to warm up on.
 func (d *Data) setBars(ctx context.Context, r *runner) error {
-	o := nodeplan.BarOptions{Interval: r.settings.Bars, Warmup: r.settings.Warmup, LongFiles: d.longFiles, History: d.source.Reader}
+	o := nodeplan.BarOptions{Interval: r.settings.Bars, Warmup: r.settings.Warmup, LongFiles: d.longFiles, History: d.source.Reader, Start: d.Start}
 	if d.Kind != Books {
 		o.Data = &d.summary
 	}

@@ -61,6 +61,9 @@ func Survey(ctx context.Context, src Source, progress func(rows int64)) (d *Data
 	if src.Calendar != nil {
 		src.Reader.Calendars = oneCalendar{src.Calendar}
 	}
+	if err := src.readActions(ctx); err != nil {
+		return nil, err
+	}
 	d = &Data{source: src, Zone: cmp.Or(src.Reader.Timezone, time.UTC)}
 	if src.Format == "" {
 		err = d.surveyFiles(ctx, progress)

@@ -139,7 +139,8 @@ type backtestFlags struct {
 	calendar                 string
 	tick, lot                string
 	bars                     string
-	warmup                   []string
+	warmup, actions          []string
+	adjusted                 bool
 	cash                     string
 	borrow                   bool
 	fee, makerFee, takerFee  string
@@ -169,6 +170,8 @@ func (f *backtestFlags) register(cmd *cobra.Command, formats *history.Registry) 
 	flags.StringVar(&f.bars, "bars", "", "length of the bars that the strategy receives, such as 5m or 1d (default: the file's bars, or 1m)")
 	flags.StringArrayVar(&f.warmup, "warmup", nil, "file of earlier data that the strategy sees without trading (repeatable)")
 	flags.StringVar(&f.calendar, "calendar", "", "trading sessions of every symbol: XNYS, XLON, CMES, 24/7, 24/7:ZONE or a calendar file (default: always open)")
+	flags.StringArrayVar(&f.actions, "actions", nil, "file of splits and dividends, with columns such as ex_date,symbol,dividend,split (repeatable)")
+	flags.BoolVar(&f.adjusted, "adjusted", false, "scale open, high, low and close by the adjusted close, in place of applying splits and dividends")
 	flags.StringVar(&f.tick, "tick", "", "price increment, if the one inferred from the data is wrong")
 	flags.StringVar(&f.lot, "lot", "", "quantity increment, if the one inferred from the data is wrong")
 	flags.Uint64Var(&f.seed, "seed", 0, seedUsage)
@@ -212,6 +215,7 @@ func (f *backtestFlags) source(files []string) (src backtest.Source, err error) 
 			return src, fmt.Errorf("--calendar: %w", err)
 		}
 	}
+	src.Actions, src.Reader.Adjusted = f.actions, f.adjusted
 	f.recording.applyTo(&src.Reader)
 	if r := f.recording; r.format != "" || len(r.groups)+len(r.ports) > 0 {
 		format, err := r.recordingFormat()

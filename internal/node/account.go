@@ -175,6 +175,7 @@ func (a *Account) adjusted(v orders.Adjustment) {
 		if !s.Trades(a.plan.Account) || len(s.Contracts) > 0 && !slices.ContainsFunc(s.Contracts, affected) {
 			continue
 		}
+		a.n.streams[s.Name].keepAction(market.CorporateAction{Instrument: v.Instrument, NewShares: v.NewShares, OldShares: v.OldShares})
 		// A requested restart is not a failure and does not count towards the restart intensity.
 		tree, sup := a.n.Tree(), string(ActorPath(StrategiesPath, s.Name))
 		tree.TerminateChild(sup, strategyChild, func(answer supervision.Answer) {

@@ -19,6 +19,7 @@ type eventStream struct {
 	mu     sync.Mutex // held while a message is enqueued, so that numbers arrive in order
 	count  uint64
 	latest map[*Account]uint64 // number of each account's latest event
+	actionLog
 }
 
 func (s *eventStream) next(from *Account) uint64 {

@@ -13,7 +13,12 @@ import (
 type SMA struct {
 	Fast, Slow int
 	Qty        market.Qty
-	avg        strategy.Per[struct{ fast, slow indicator.SMA }]
+	avg        strategy.Per[averages]
+}
+
+type averages struct {
+	fast, slow indicator.SMA
+	split      bool // the position may be Qty shares from before a split
 }
 
 // New returns an SMA with default parameters.
@@ -29,12 +34,22 @@ func (s *SMA) OnBar(c *strategy.Context, b feeds.Bar) error {
 	a := s.avg.Of(b.Instrument)
 	a.fast.Add(b.Close, s.Fast)
 	a.slow.Add(b.Close, s.Slow)
+	a.split = a.split && c.Position(b.Instrument).Qty != 0
 	switch trend := a.fast.Compare(&a.slow); {
 	case !a.slow.Ready():
-	case trend > 0:
+	case trend > 0 && !a.split:
 		c.Target(b.Instrument, s.Qty)
 	case trend < 0:
 		c.Target(b.Instrument, 0)
 	}
+	return nil
+}
+
+// OnCorporateAction adjusts the averages, and keeps the shares that a split has made of the position.
+func (s *SMA) OnCorporateAction(_ *strategy.Context, action market.CorporateAction) error {
+	a := s.avg.Of(action.Instrument)
+	a.fast.Adjust(action)
+	a.slow.Adjust(action)
+	a.split = a.split || action.IsSplit()
 	return nil
 }

@@ -102,7 +102,7 @@ func newJob(o Options) (_ *job, err error) {
 	if err := j.chooseStrategy(); err != nil {
 		return nil, err
 	}
-	j.files.inputs = slices.Concat(o.Source.Files, o.Source.Snapshots, o.Settings.Warmup)
+	j.files.inputs = slices.Concat(o.Source.Files, o.Source.Actions, o.Source.Snapshots, o.Settings.Warmup)
 	if o.Settings.Config != nil {
 		j.files.inputs = append(j.files.inputs, o.Settings.Config.Name)
 	}

@@ -33,6 +33,7 @@ type result struct {
 	performance.Breakdown
 	Benchmark *benchmarkResult           `json:"benchmark"`
 	Symbols   []performance.Symbol       `json:"symbols"`
+	Actions   []action                   `json:"actions,omitempty"`
 	Failures  []backtest.StrategyFailure `json:"failures"`
 	Warnings  []string                   `json:"warnings"`
 	Notices   []string                   `json:"notices"`
@@ -110,6 +111,7 @@ func newResult(j *job, params, currency string, run backtest.Result, figures per
 		contracts: contracts, curves: figures.Curves, days: figures.Days, Breakdown: figures.Breakdown,
 	}
 	r.Outside = run.OutsideSessions
+	r.Actions = actionsOf(run.Actions)
 	if s.Config != nil && currency != "" {
 		r.Currency = &currency
 	}

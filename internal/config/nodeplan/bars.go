@@ -26,6 +26,11 @@ type Bars struct {
 	LongWarmup  []strategy.LongBars
 	WarmupUntil market.Timestamp
 	Notices     []string // what the reader of Warmup skipped or assumed
+	// WarmupActions holds the splits and dividends that were considered for Warmup.
+	WarmupActions []history.Action
+
+	source warmupSource
+	next   BarOptions // the backtest that follows Warmup, if any
 
 	chosen   time.Duration                   // the interval that the user set
 	warmup   contents                        // of Warmup, without its long bars
@@ -40,6 +45,7 @@ type BarOptions struct {
 	LongFiles []string         // files of the backtest that only warm up longer bars
 	History   history.Options  // how to read Warmup
 	Data      *history.Summary // the files of a backtest; nil for a feed or a recording
+	Start     market.Timestamp // of the data of a backtest
 }
 
 // BarLengthError means that the chosen bar length does not fit the strategy or the data.
@@ -116,6 +122,9 @@ func (s *StrategyPlan) SetBars(ctx context.Context, o BarOptions) error {
 	}
 	b.removeLongWarmup()
 	defer b.addLongWarmup(o.Data)
+	if err := s.prepareWarmupFor(ctx, o); err != nil {
+		return fmt.Errorf("read the warm-up data: %w", err)
+	}
 	if err := s.readAllWarmup(ctx, o, cmp.Or(b.chosen, data.bars), canSubscribeBars(user)); err != nil {
 		return fmt.Errorf("read the warm-up data: %w", err)
 	}

@@ -45,6 +45,8 @@ func (s *StrategyPlan) readWarmup(ctx context.Context, files []string, o history
 	}
 	events, err := readEvents(r, s.bySymbol())
 	s.Bars.Warmup, s.Bars.warmup = events, found
+	s.Bars.source = warmupSource{files, o, len(summary.Actions) > 0}
+	s.adjustWarmup(&summary)
 	return errors.Join(err, r.Close())
 }
 

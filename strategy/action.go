@@ -1,0 +1,205 @@
+package strategy
+
+import (
+	"fmt"
+
+	"github.com/failshut/failshut/feeds"
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/orders"
+)
+
+// CorporateActionHandler is implemented by strategies that keep prices or quantities of their own,
+// such as indicators, and must convert them after a split or a dividend. The runtime has already
+// converted positions, open orders, targets, brackets and [Context.History].
+//
+// In a backtest, OnCorporateAction is called just before the first price of the ex-date. A live node
+// reports only the splits that an operator enters: it restarts the strategy, and calls
+// OnCorporateAction as the last step of warm-up.
+type CorporateActionHandler interface {
+	OnCorporateAction(c *Context, a market.CorporateAction) error
+}
+
+// ActionLog gives a starting strategy the corporate actions that its state may lack: those that no
+// earlier run has handled or, with all set, every one since the node started. The strategy calls
+// done once it has handled them.
+type ActionLog func(all bool) (actions []market.CorporateAction, done func())
+
+// Restated returns the actor message that tells a strategy of a corporate action in a backtest, and
+// of its effect on the strategy's position. It is numbered among the order events; see [Told].
+func Restated(a market.CorporateAction, held orders.Entitlement, n uint64) Message {
+	return Message{kind: gotAction, seq: n, payload: restatement{a, held}}
+}
+
+type restatement struct {
+	market.CorporateAction
+	held orders.Entitlement
+}
+
+// onAction converts the strategy's state as the order manager and the venue have converted theirs.
+// Their reports follow, and change nothing more.
+func (s *shell) onAction(m *Message) error {
+	switch {
+	case m.seq <= s.seq:
+		return nil // the position is in the initial State
+	case m.seq != s.seq+1:
+		return fmt.Errorf("%w: received event number %d directly after number %d", ErrMissed, m.seq, s.seq)
+	}
+	s.seq = m.seq
+	r := m.payload.(restatement)
+	a := r.CorporateAction
+	if _, mine := s.places[a.Instrument]; !mine {
+		return nil
+	}
+	if change := r.held.After - r.held.Before; change != 0 {
+		s.blotter.of(a.Instrument).split(change)
+	}
+	s.restateGoals(a, r.held)
+	s.restateBrackets(a)
+	s.adjustBars(a)
+	if r.held.Fraction != 0 && s.self.Self().Tell(Message{kind: gotActionDue, payload: a}) == nil {
+		return nil // after the fill that closes the fraction
+	}
+	return s.onActionDue(a)
+}
+
+func (s *shell) onActionDue(a market.CorporateAction) error {
+	if err := s.deliverAction(a); err != nil {
+		return err
+	}
+	return s.saveSnapshot() // an older one has the old units
+}
+
+func (s *shell) deliverAction(a market.CorporateAction) error {
+	h, ok := s.user.(CorporateActionHandler)
+	if !ok {
+		return nil
+	}
+	key := fmt.Sprint("action ", a.Instrument, a.NewShares, a.OldShares, a.Dividend)
+	return s.handle(s.moment(ofWant, key, s.instant), func(c *Context) error { return h.OnCorporateAction(c, a) })
+}
+
+// replayActions brings the data of the snapshot or the warm-up files up to date.
+func (s *shell) replayActions() error {
+	if s.cfg.Actions == nil {
+		return nil
+	}
+	actions, done := s.cfg.Actions(!s.warm.restored && len(s.cfg.Warmup) > 0)
+	if len(actions) == 0 {
+		return nil
+	}
+	s.warm.active = true
+	defer func() { s.warm.active = false }()
+	for _, a := range actions {
+		if _, mine := s.places[a.Instrument]; !mine {
+			continue
+		}
+		s.adjustBars(a)
+		if err := s.deliverAction(a); err != nil {
+			return err
+		}
+	}
+	done()
+	return s.saveSnapshot()
+}
+
+// split changes the quantity at unchanged cost. Earlier executions are in the old units, so they can
+// no longer be amended one by one.
+func (a *holding) split(change market.Qty) {
+	a.merge(len(a.all))
+	err := a.opening.Restate(change)
+	if a.recompute(); err != nil {
+		a.broken = err
+	}
+}
+
+// restateGoals converts the open orders in the action's instrument, and the goals that they serve.
+func (s *shell) restateGoals(a market.CorporateAction, held orders.Entitlement) {
+	i := a.Instrument
+	c, goals := s.contract(i), s.goalsOf(i)
+	completes := false // the target's order is for all that the target lacks
+	if g := goals[0]; g != nil && g.hasOrder {
+		o := s.workingOf(g)
+		completes = held.Before+o.leaves*market.Qty(o.side.Sign()) == g.goal.(*targetGoal).qty
+	}
+	for _, old := range s.blotter.working(i) {
+		w := s.blotter.live[old.Decision]
+		if leaves, limit, stop := a.Order(c, w.Side, w.Leaves, w.Price, w.StopPrice); leaves > 0 {
+			w.Qty, w.Leaves, w.Price, w.StopPrice = w.Qty-w.Leaves+leaves, leaves, limit, stop
+		} else {
+			w.Leaves, w.Closing = 0, true
+		}
+	}
+	for _, g := range goals {
+		if g == nil {
+			continue
+		}
+		var o working
+		if g.hasOrder {
+			o = s.workingOf(g)
+		}
+		switch w := g.goal.(type) {
+		case *targetGoal:
+			w.price = a.LimitPrice(c, sideOf(w.qty-held.Before), w.price)
+			if completes { // rounding both could leave a lot over
+				w.qty = held.After - held.Fraction + o.leaves*market.Qty(o.side.Sign())
+			} else if a.IsSplit() {
+				w.qty, w.left = c.ToLot(a.Qty(w.qty)), 0
+			}
+		case *restGoal:
+			if w.qty, w.price, _ = a.Order(c, w.side, w.qty, w.price, 0); o.present && !o.closing {
+				w.qty = o.qty
+			}
+		}
+	}
+}
+
+// restateBrackets converts the levels of brackets like the prices of their exit orders.
+func (s *shell) restateBrackets(a market.CorporateAction) {
+	i := a.Instrument
+	c, split := s.contract(i), market.CorporateAction{NewShares: a.NewShares, OldShares: a.OldShares}
+	for _, b := range s.brackets.of[i] {
+		if a.IsSplit() {
+			change := c.ToLot(a.Qty(b.open())) - b.open()
+			b.filled, b.restated = b.filled+change, b.restated+change
+		}
+		x := &b.levels
+		x.StopLoss, x.TakeProfit = a.LimitPrice(c, b.side.Opposite(), x.StopLoss), a.LimitPrice(c, b.side, x.TakeProfit)
+		x.Trail = split.LimitPrice(c, market.Sell, x.Trail)
+		b.carried, b.marked, b.lastTrade = a.LimitPrice(c, b.side, b.carried), 0, 0
+		s.saveExits(s.route(i), b.entry, *x)
+	}
+}
+
+// adjustBars converts the history of the action's instrument, and its bars under construction.
+func (s *shell) adjustBars(a market.CorporateAction) {
+	place := s.places[a.Instrument] + 1
+	adjust := func(volume *market.Qty, prices ...*market.Price) {
+		if *volume != feeds.SaturatedQty {
+			*volume = a.Qty(*volume)
+		}
+		for _, p := range prices {
+			*p = a.Price(*p)
+		}
+	}
+	s.adoptSavedBars()
+	if b := &s.bars.first.bar; b.Instrument == a.Instrument {
+		adjust(&b.Volume, &b.Open, &b.High, &b.Low, &b.Close)
+	}
+	for _, x := range s.bars.builders {
+		for n := range x.step {
+			if b := &x.step[n].bar; b.Instrument == a.Instrument {
+				adjust(&b.Volume, &b.Open, &b.High, &b.Low, &b.Close)
+			}
+		}
+		if b := &x.slots[place].bar; x.slots[place].isOpen {
+			adjust(&b.Volume, &b.Open, &b.High, &b.Low, &b.Close)
+		}
+		if x.history == nil {
+			continue
+		}
+		for n := range x.history[place].bars {
+			b := &x.history[place].bars[n]
+			adjust(&b.volume, &b.open, &b.high, &b.low, &b.close)
+		}
+	}
+}
