@@ -7,6 +7,7 @@ import (
 	"github.com/failshut/failshut/actors"
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/market/calendar"
 )
 
 // Trials runs strategies in tests, using a real node's supervision tree, a virtual clock, a single
@@ -25,11 +26,12 @@ type Trial struct {
 	Params    string            // YAML, such as "{fast: 2}"; empty uses the defaults
 	Contracts []market.Contract // all on one venue; may be empty only with a Recording, to use all of its instruments
 	Script    []Step
-	Recording *Recording      // alternative to Script
-	Faults    []string        // venue faults in venues/sim syntax, such as "late_ack nth=3 delay=50ms"
-	Bars      time.Duration   // length of the bars built from trades; 0 is DefaultBarInterval
-	Cash      market.Notional // starting cash; zero is 100,000
-	Seed      uint64          // seeds all randomness and actor scheduling; 0 schedules in arrival order
+	Recording *Recording         // alternative to Script
+	Faults    []string           // venue faults in venues/sim syntax, such as "late_ack nth=3 delay=50ms"
+	Bars      time.Duration      // length of the bars built from trades; 0 is DefaultBarInterval
+	Cash      market.Notional    // starting cash; zero is 100,000
+	Calendar  *calendar.Calendar // of all contracts; may be nil
+	Seed      uint64             // seeds all randomness and actor scheduling; 0 schedules in arrival order
 
 	// Strategy and Orders, if set, wrap the strategy's actor and its OrderRouter on each start.
 	// Tests use them to inject faults.

@@ -154,9 +154,16 @@ func testPlan(cfg strategy.Trial) (*nodeplan.Plan, error) {
 		return nil, err
 	}
 	s.Bars.Interval = cfg.Bars
+	if cfg.Calendar != nil {
+		p.SetCalendar(cfg.Calendar)
+	}
 	p.ShareCash(cfg.Cash)
 	if longest := longestBar(cfg.Script); longest > 0 { // as in a backtest on bars
 		p.Risk.Controls.MarketUnpriced = true
+		s.Bars.Series = map[market.Instrument]strategy.BarSeries{}
+		for _, i := range instruments {
+			s.Bars.Series[i] = strategy.BarSeries{Length: longest}
+		}
 		p.Risk.Controls.MaxAge = neverStale
 	}
 	p.Journal.Segment, p.Journal.Floor = journal.SegmentMin, 64*journal.SegmentMin // segments are preallocated, and tests create thousands

@@ -41,7 +41,8 @@ type Handler struct {
 	seq    uint64
 	told   uint64
 
-	signals *fakeSignals
+	signals   *fakeSignals
+	joinsBars bool // the strategy has OnBars
 }
 
 const handled = actors.Name("handled")
@@ -73,6 +74,7 @@ func Handle(t testing.TB, s any, symbols ...string) *Handler {
 	books := strategy.NewBooks(contracts)
 	needs := strategy.NeedsOf(s)
 	needs.Books = books
+	_, h.joinsBars = s.(strategy.BarsHandler)
 	h.feed = strategy.Inlet(h.to, 0, contracts, needs)
 	shell := strategy.NewShell(strategy.Config{
 		Name: "handled", Account: "TEST", Contracts: contracts, TTL: time.Second, Desk: fakeNode{h}, World: fakeNode{h}, Books: books, Signals: h.signals,
@@ -115,6 +117,9 @@ func (h *Handler) Tell(lines ...string) Effects {
 		for _, x := range s.Signals {
 			h.signals.deliver(x)
 		}
+	}
+	if h.joinsBars && h.market.endsWithBar() && len(h.market.steps) > before {
+		return h.collect(1) // OnBars waits that long for a missing bar
 	}
 	return h.collect(0)
 }

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/market/calendar"
 	"github.com/failshut/failshut/strategy"
 )
 
@@ -32,6 +33,9 @@ type Setup struct {
 	// Cash is the starting cash for Context.Equity and Context.Cash, such as "25000". The default is
 	// 100,000. It does not limit orders.
 	Cash string
+	// Calendar is the name or the file of the instruments' calendar, such as XNYS. The node starts on
+	// Monday, 5 January 2026 at 14:30 UTC, when New York opens.
+	Calendar string
 }
 
 // W is the test harness for one strategy. It is not safe for concurrent use.
@@ -62,6 +66,11 @@ func New(t testing.TB, trials strategy.Trials, def strategy.Def, s Setup) *W {
 	}
 	w := &W{t: t, trials: trials, setup: s, trial: strategy.Trial{Def: def, Params: s.Params, Contracts: contracts, Seed: s.Seed, Bars: s.Bars}}
 	w.trial.Cash = cash
+	if s.Calendar != "" {
+		if w.trial.Calendar, err = calendar.Load(s.Calendar); err != nil {
+			t.Fatalf("strategytest: Setup.Calendar: %v", err)
+		}
+	}
 	t.Cleanup(w.requireRun)
 	return w
 }
