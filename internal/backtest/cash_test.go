@@ -8,6 +8,7 @@ import (
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/internal/backtest"
 	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy"
 )
 
@@ -160,5 +161,24 @@ func TestMinimumFeeIsChargedOnceForAnOrder(t *testing.T) {
 	}
 	if want := []string{"1", "0", "0.5"}; !slices.Equal(got, want) {
 		t.Errorf("fees are %q, want %q", got, want)
+	}
+}
+
+func TestOrderAtTheCloseCannotSpendAnUnfilledSale(t *testing.T) {
+	const size = 95 * market.Unit
+	s := scriptSettings(t, func(c *strategy.Context, day int, b feeds.Bar) {
+		switch {
+		case b.Instrument.Symbol() != "AAA":
+		case day == 1:
+			c.Buy(b.Instrument, size)
+		case day == 2:
+			c.Sell(b.Instrument, size, strategy.Limit(120*market.Price(market.Unit)))
+			c.Place(risk.Intent{Instrument: instrumentNamed(c, "BBB"), Side: market.Buy, Type: market.Market, TIF: market.AtClose, Qty: size})
+		}
+	})
+	s.Cash = money(t, "10000")
+	result, p := run(t, dailyBars(t, "1 AAA 100 100", "1 BBB 100 100", "2 AAA 100 100", "2 BBB 100 100", "3 AAA 100 100", "3 BBB 100 100"), s)
+	if len(p.fills) != 1 || result.RejectedBy[backtest.ReasonCash] != 1 {
+		t.Errorf("fills %q and rejects %v, want only the first purchase", p.trades(), result.RejectedBy)
 	}
 }

@@ -67,6 +67,8 @@ func (c *paperCore) admit(o *order) bool {
 	o.trim = o.trim && o.immediate() && o.tif != market.FOK
 	nextPrice := o.immediate() && (kind == barData || kind == tradeData)
 	switch funding := power.Check(p); {
+	case o.tif == market.AtClose: // it fills after the opens, so it is checked only now
+		return funding == Funded || funding == FundedForNow
 	case nextPrice && (o.trim || funding == FundedForNow), funding == AwaitsSale && (nextPrice || kind == barData && o.typ == market.Limit):
 		o.deferred = true
 	case funding == Funded, funding == FundedForNow:
@@ -126,6 +128,11 @@ func (f *PaperFeed) Fund(b feeds.Bar) {
 	orders := f.ordersIn(b)
 	c := f.enter(b.End)
 	defer f.leave()
+	for _, o := range c.inBar.midBar { // a limit order that was replaced during the bar can still fill in it
+		if _, wasInTime := o.farthest(c.inBar.cutoff); wasInTime && !o.immediate() {
+			orders = append(orders, o)
+		}
+	}
 	for _, o := range orders {
 		if !o.deferred || !o.status.Open() {
 			continue
@@ -141,7 +148,7 @@ func (f *PaperFeed) Fund(b feeds.Bar) {
 // ordersIn returns the orders that are in time for b.
 func (f *PaperFeed) ordersIn(b feeds.Bar) []*order {
 	d, m := f.bookOf(b.Instrument), &f.paper.core.inBar
-	if d.kind != barData || d.halted || d.quiet() {
+	if m.midBar = m.midBar[:0]; d.kind != barData || d.halted || d.quiet() {
 		return nil
 	}
 	b.Start = min(max(b.Start, d.seen), b.End)
@@ -152,7 +159,7 @@ func (f *PaperFeed) ordersIn(b feeds.Bar) []*order {
 // priceAtOpen returns the price of o if it is certain to fill at the open of b.
 func (c *paperCore) priceAtOpen(o *order, b feeds.Bar) (market.Price, bool) {
 	switch {
-	case o.tif == market.AtClose, o.expires != 0 && o.expires < b.Start:
+	case o.expires != 0 && o.expires < b.Start:
 		return 0, false
 	case through(o.side, b.Open, o.restingAt()):
 		return b.Open, true
