@@ -206,7 +206,7 @@ func TestConfigCheckReadsCalendars(t *testing.T) {
 		"etc/old.yaml", strings.Replace(node, "LSE", "old.txt", 1), "etc/typo.yaml", strings.Replace(node, "LSE", "XLNO", 1))
 	wantFromTimedBuyer(t, "config check etc/old.yaml", "", "etc/old.yaml:5:", "old.txt is known only from 2020-01-01 to 2020-12-31", "exit 0")
 	wantFromTimedBuyer(t, "config check etc/typo.yaml", "", "etc/typo.yaml:5:", "did you mean XLON?", "!exit 0")
-	shown := wantFromTimedBuyer(t, "config show etc/old.yaml", "", "calendar: XNYS", "!day_starts", "exit 0")
+	shown := wantFromTimedBuyer(t, "config show etc/old.yaml", "", "calendar: XNYS", "day_starts: close", "exit 0")
 	if err := os.WriteFile("etc/shown.yaml", []byte(shown), 0o600); err != nil {
 		t.Fatal(err)
 	}

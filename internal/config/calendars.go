@@ -12,9 +12,21 @@ import (
 
 const lossKey = "risk.controls.loss"
 
-var withCalendar = &condition{"without instruments[].calendar", func(_ *decoder, n *Node, _ int) bool {
-	return slices.ContainsFunc(n.Instruments, func(l Listing) bool { return l.Calendar != "" })
-}}
+// AtClose is the value of Loss.DayStarts for a day that follows the instruments' calendars.
+const AtClose = "close"
+
+func (d *decoder) checkLossDay(n *Node) {
+	switch l := n.Risk.Controls.Loss; {
+	case l.DayStarts != AtClose && l.DayStarts != "" && l.Zone == "" && !d.given(lossKey+".zone"):
+		d.errorf(lossKey, `key "zone" is missing in %s`, lossKey)
+	case l.DayStarts != AtClose:
+		d.checkCalendar(lossKey, Calendar(l))
+	case l.Zone != "":
+		d.errorf(lossKey+".zone", "%s.zone is set, but day_starts: close uses the zones of the calendars; remove it", lossKey)
+	case !slices.ContainsFunc(n.Instruments, func(l Listing) bool { return l.Calendar != "" }):
+		d.errorf(lossKey+".day_starts", "%s.day_starts is close, but no instrument has a calendar", lossKey)
+	}
+}
 
 // loadCalendars sets the Sessions of each instrument that names a calendar. Files are relative to dir.
 func (d *decoder) loadCalendars(n *Node, dir string) {
@@ -29,8 +41,7 @@ func (d *decoder) loadCalendars(n *Node, dir string) {
 		l.Sessions = c
 	}
 	if len(loaded) > 0 && !d.given(lossKey) {
-		n.Risk.Controls.Loss = Loss{}
-		d.fromPreset = slices.DeleteFunc(d.fromPreset, func(key string) bool { return key == lossKey })
+		n.Risk.Controls.Loss = Loss{DayStarts: AtClose}
 	}
 }
 
@@ -56,7 +67,7 @@ func (f *File) WithCalendar(c *calendar.Calendar) *File {
 		n.Instruments[i].Calendar, n.Instruments[i].Sessions = c.String(), c
 	}
 	if !f.source.given(lossKey) {
-		n.Risk.Controls.Loss = Loss{}
+		n.Risk.Controls.Loss = Loss{DayStarts: AtClose}
 	}
 	out.Node = &n
 	return &out

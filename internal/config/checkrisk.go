@@ -25,7 +25,7 @@ func (d *decoder) checkRisk(n *Node, known declared) {
 		d.checkRef(path+".account", "account", string(l.Account), known.accounts)
 		d.checkRef(path+".symbol", "instrument", string(l.Symbol), known.symbols)
 	}
-	d.checkCalendar("risk.controls.loss", Calendar(r.Controls.Loss))
+	d.checkLossDay(n)
 	for i, name := range r.Controls.Observe {
 		path := fmt.Sprintf("risk.controls.observe[%d]", i)
 		d.errorf(path, "%s is %q, want an empty list: controls cannot run in observe-only mode", path, name)

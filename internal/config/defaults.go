@@ -181,7 +181,7 @@ var fallbacks = map[string][]fallback{
 	"risk.controls.order_to_trade_window": {{when: withPreset, yaml: "5m"}},
 	"risk.controls.repeat_window":         {{when: withPreset, yaml: "10s"}},
 	"risk.controls.concentration_from":    {{when: withPreset, yaml: "0"}},
-	"risk.controls.loss":                  {{when: withPreset, yaml: `{day_starts: "00:00", zone: UTC}`}, {when: withCalendar, derived: "the calendars' sessions"}},
+	"risk.controls.loss":                  {{when: withPreset, yaml: `{day_starts: "00:00", zone: UTC}`}},
 	"risk.controls.break":                 {{when: withPreset, yaml: "{close_after: 5s}"}},
 	"risk.controls.observe":               {{yaml: "[]"}},
 }

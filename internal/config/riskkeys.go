@@ -186,13 +186,13 @@ type Locate struct {
 	Qty market.Qty `yaml:"qty" above:"0"`
 }
 
-// Loss defines the trading day for the daily loss and drawdown limits. If it is omitted and
-// instruments have a `calendar`, the day ends at their last close.
+// Loss defines the trading day for the daily loss and drawdown limits. If an instrument has a
+// `calendar`, a preset sets `day_starts: close`.
 type Loss struct {
-	// Start of the trading day, as HH:MM.
+	// Start of the trading day, as HH:MM, or `close` for the last close of the instruments' calendars.
 	DayStarts string `yaml:"day_starts"`
-	// IANA time zone of `day_starts`, such as `America/New_York`.
-	Zone string `yaml:"zone"`
+	// IANA time zone of `day_starts`, such as `America/New_York`. It is required with HH:MM.
+	Zone string `yaml:"zone" opt:""`
 }
 
 // Break configures the response to a mismatch between an account's executions and its drop copy.

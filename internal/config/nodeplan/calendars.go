@@ -38,9 +38,8 @@ func sessionDays(calendars ...*calendar.Calendar) orders.Calendar {
 
 // lossDays returns the days of the loss limits. They are the same on every node of a cluster.
 func lossDays(n *config.Node) (orders.Calendar, error) {
-	all := n.Calendars(func(config.Listing) bool { return true })
-	if n.Risk.Controls.Loss.DayStarts == "" && slices.ContainsFunc(all, func(c *calendar.Calendar) bool { return c != nil }) {
-		return sessionDays(all...), nil
+	if n.Risk.Controls.Loss.DayStarts == config.AtClose {
+		return sessionDays(n.Calendars(func(config.Listing) bool { return true })...), nil
 	}
 	return calendarOf(n.Risk.Controls.Loss)
 }

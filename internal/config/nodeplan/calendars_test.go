@@ -3,6 +3,7 @@ package nodeplan_test
 import (
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -11,7 +12,8 @@ import (
 	"github.com/failshut/failshut/internal/testing/scenario"
 )
 
-// planWithCalendars returns the plan of a file without a loss day. mine is the text of the file "mine.txt".
+// planWithCalendars returns the plan of a file whose loss day follows the calendars.
+// mine is the text of the file "mine.txt".
 func planWithCalendars(t *testing.T, acme, bolt, mine string) *nodeplan.Plan {
 	t.Helper()
 	dir := t.TempDir()
@@ -19,7 +21,7 @@ func planWithCalendars(t *testing.T, acme, bolt, mine string) *nodeplan.Plan {
 		t.Fatal(err)
 	}
 	f := config.Read(filepath.Join(dir, "node.yaml"), scenario.NodeFile(t,
-		"risk.controls.loss=", "instruments[0].calendar="+acme, "instruments[1].calendar="+bolt), nil)
+		"risk.controls.loss={day_starts: close}", "instruments[0].calendar="+acme, "instruments[1].calendar="+bolt), nil)
 	if err := f.Err(); err != nil {
 		t.Fatal(err)
 	}
@@ -62,5 +64,18 @@ func TestNodesCompareCalendarsByTheirSessions(t *testing.T) {
 	}
 	if hash("XLON", mine) == want || hash("", mine) == want || hash("XNYS", mine+"2026-12-25 closed") == want {
 		t.Error("different sessions have one fingerprint")
+	}
+}
+
+func TestInvalidLossDay(t *testing.T) {
+	for loss, want := range map[string]string{
+		"{day_starts: close}":            "no instrument has a calendar",
+		"{day_starts: close, zone: UTC}": "zone is set",
+		`{day_starts: "17:00"}`:          `key "zone" is missing`,
+	} {
+		err := config.Read("node.yaml", scenario.NodeFile(t, "risk.controls.loss="+loss), nil).Err()
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want %s", loss, err, want)
+		}
 	}
 }
