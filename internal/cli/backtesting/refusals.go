@@ -166,6 +166,8 @@ var explanations = map[string]explanation{
 	"book":    {"there was no price to trade against", "repeat the target when c.Quote succeeds"},
 	"cash":    {"the strategy's cash was unknown", "wait until c.Cash succeeds"},
 	"answers": {"the venue did not answer the earlier orders", "repeat the target"},
+	"sales":   {"the sales that pay for the purchase had not ended", "repeat the target"},
+	"queued":  {"the target was waiting behind others of its handler call", "set fewer targets, or raise the limits of the node file"},
 	"gate":    {"trading was stopped", "repeat the target when OnGate reports OPEN"},
 	"mixed":   {"another order of the strategy was open on that side", "cancel it first"},
 	"timeout": {"the target was not repeated within its time to live", "repeat it"},
