@@ -49,7 +49,7 @@ func (s *shell) planCredit() {
 	}
 	for i, set := range s.goalSets { // the sum is exact, so the order does not matter
 		a := set[0]
-		if a == nil || a.batch != q.batches && !a.goal.(*targetGoal).active || !s.paysInFull(i) || s.need(a) == 0 {
+		if a == nil || !s.inPlan(a) || !s.paysInFull(i) || s.need(a) == 0 {
 			continue
 		}
 		price, err := s.markOf(i)
@@ -63,6 +63,13 @@ func (s *shell) planCredit() {
 	if left, _ := cash.Plus(margin); left.Sign() < 0 {
 		q.credit, _ = margin.Minus(cash)
 	}
+}
+
+// inPlan reports whether the target a counts for the credit. A sale that has failed still does, or the
+// position that it left would be taken for leverage.
+func (s *shell) inPlan(a *goalState) bool {
+	w := a.goal.(*targetGoal)
+	return a.batch == s.queue.batches || w.active || w.failed() && s.need(a) < 0
 }
 
 // awaitsLane reports whether the targets of a lane are still making progress, and then sets the timer

@@ -63,7 +63,7 @@ func (s *shell) obstacle(a *goalState) (why string, passes bool) {
 		}
 	}
 	if t, ok := s.throttles(a); ok {
-		return q.throttled(&t, s.onHistory())
+		return q.throttled(&t, a.pace.lane == reducing && a.goal.(*targetGoal).price == 0, s.onHistory())
 	}
 	return "", false
 }
@@ -83,8 +83,9 @@ func (s *shell) fitsUnpaced(a *goalState) bool {
 	return ok && t.OpenOrders.Used+n <= t.OpenOrders.Limit && t.Executions.Used+n+int64(s.queue.inPhase[filling]) <= t.Executions.Limit
 }
 
-// throttled is obstacle for the account's limits.
-func (q *targetQueue) throttled(t *risk.Throttles, history bool) (why string, passes bool) {
+// throttled is obstacle for the account's limits. An exit, which is a marketable reduction, may use
+// all of the limit on open orders and may always try alone, because it ends the stops that fill it.
+func (q *targetQueue) throttled(t *risk.Throttles, exit, history bool) (why string, passes bool) {
 	unanswered := int64(q.inPhase[starting])
 	underway, rejectable := unanswered+int64(q.inPhase[filling]), unanswered
 	if !history { // some venues reject an order that they have acknowledged
@@ -99,7 +100,8 @@ func (q *targetQueue) throttled(t *risk.Throttles, history bool) (why string, pa
 		}
 		return string(risk.CodeRepeatReject), true
 	case q.fits:
-	case exhausted(t.OpenOrders, unanswered):
+	case exit && unanswered > 0 && t.OpenOrders.Used+unanswered >= t.OpenOrders.Limit,
+		!exit && exhausted(t.OpenOrders, unanswered):
 		return string(risk.CodeOpenOrders), underway == 0 || !history
 	case exhausted(t.Executions, underway):
 		return string(risk.CodeRepeatExecution), t.Executions.Used > 0

@@ -172,7 +172,7 @@ func (w *targetGoal) next(s situation) move {
 		return move{kind: lapse, reason: "overflow"}
 	}
 	if need == 0 {
-		w.active = false
+		w.active, w.held = false, ""
 		return move{kind: nothing}
 	}
 	if w.held == heldClosing && s.now < w.liftBy {
@@ -305,6 +305,9 @@ func (w *targetGoal) heading() (market.Qty, bool) {
 	return w.qty, w.active && w.price == 0 && (w.held == "" || w.held == heldClosing)
 }
 
+// failed reports whether an inactive target ended because it missed, was refused or lapsed.
+func (w *targetGoal) failed() bool { return w.missed || w.held != "" }
+
 func (w *targetGoal) pending() (since int64, active bool) { return w.requested, w.active }
 
 func sideOf(q market.Qty) market.Side {
@@ -329,7 +332,7 @@ func (s *shell) reportUnreached() {
 	for _, i := range s.instruments {
 		if a := s.goalsOf(i)[0]; a != nil {
 			w, position := a.goal.(*targetGoal), s.blotter.position(i)
-			if w.qty != position && (w.active || w.missed || w.held != "") {
+			if w.qty != position && (w.active || w.failed()) {
 				report(s.cfg.Name, i, w.qty, position)
 			}
 		}

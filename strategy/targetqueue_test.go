@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -323,4 +325,126 @@ func TestWeightsThatCannotBeSizedTradeNothing(t *testing.T) {
 	p.unknown = errors.New("no report")
 	p.rebalance()
 	p.wantOrders("sell 10 S002")
+}
+
+// protect buys qty of symbol n with a stop-loss, and returns the number of the stop order.
+func (p *portfolio) protect(n int, qty market.Qty) int {
+	p.t.Helper()
+	entry := len(p.desk.placed)
+	p.do(func(c *strategy.Context) { c.Buy(p.all[n], qty*market.Unit, strategy.StopLoss(40e9)) })
+	p.filled(entry)
+	p.acceptStop(entry + 1)
+	return entry + 1
+}
+
+func (p *portfolio) acceptStop(n int) {
+	p.t.Helper()
+	e := p.of(n, orders.EventAccepted)
+	e.StopPrice = 40e9
+	p.event(e)
+}
+
+func (p *portfolio) fillStop(n int, qty market.Qty) {
+	p.t.Helper()
+	e := p.fill(n, qty*market.Unit, qty*market.Unit)
+	e.StopPrice, e.LastPx = 40e9, 40e9
+	if p.event(e); e.Leaves == 0 {
+		p.event(p.closed(n, e.Cum))
+	}
+}
+
+func TestQueuedExitsAreNotBlockedByTheirStops(t *testing.T) {
+	for limit, atOnce := range map[int64]int{50: 10, 40: 1} {
+		p := newPortfolio(t, 40)
+		for n := range p.all {
+			p.protect(n, 1)
+		}
+		p.limits.OpenOrders = risk.Throttle{Limit: limit, Used: 40}
+		p.rebalance()
+		if got := len(p.desk.cancelled); got != atOnce {
+			t.Fatalf("with a limit of %d, %d stops made way at once, want %d", limit, got, atOnce)
+		}
+		for n := range p.all {
+			p.event(p.closed(2*n+1, 0))
+			p.limits.OpenOrders.Used--
+			p.filled(80 + n)
+			p.pass(time.Microsecond)
+			same(t, p.orders()[80+n:], []string{fmt.Sprintf("sell 1 S%03d", n)})
+		}
+	}
+}
+
+func TestFailedSaleOfAnEarlierCallDoesNotBecomeCredit(t *testing.T) {
+	for name, fail := range map[string]func(p *portfolio, sell func()){
+		"missed":  func(p *portfolio, sell func()) { sell(); p.event(p.closed(0, 0)) },
+		"refused": func(p *portfolio, sell func()) { sell(); p.event(p.refusal(0, risk.CodePhase)) },
+		"lapsed": func(p *portfolio, sell func()) {
+			p.board.mode = risk.CancelOnly
+			sell()
+			p.pass(2 * time.Second)
+			p.board.mode = risk.Open
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			p := newPortfolio(t, 2, 200)
+			fail(p, func() { p.do(func(c *strategy.Context) { c.TargetWeight(p.all[1], 0) }) })
+			sent := len(p.desk.placed)
+			p.do(func(c *strategy.Context) { c.TargetWeight(p.all[0], 1) })
+			if p.wantSent(sent); p.count(strategy.KindRemainder, strategy.ReasonCash) != 1 {
+				t.Error("the reduction was not reported")
+			}
+		})
+	}
+
+	p := newPortfolio(t, 2, 200) // a position that is meant to stay
+	p.do(func(c *strategy.Context) { c.TargetWeight(p.all[0], 1) })
+	p.wantOrders("buy 200 S000")
+}
+
+func TestQueuedTargetDoesNotUndoAStop(t *testing.T) {
+	bracket := func(p *portfolio) int { return p.protect(0, 100) }
+	own := func(p *portfolio) int {
+		p.do(func(c *strategy.Context) { c.Buy(p.all[0], 100*market.Unit) })
+		p.filled(0)
+		p.do(func(c *strategy.Context) {
+			c.Place(risk.Intent{Instrument: p.all[0], Side: market.Sell, Type: market.Stop, TIF: market.GTC, Qty: 100 * market.Unit, StopPrice: 40e9})
+		})
+		p.acceptStop(1)
+		return 1
+	}
+	for name, c := range map[string]struct {
+		enter   func(p *portfolio) int
+		weight  float64 // the rig fills the entry for nothing, so 100 shares are a third
+		hasTurn bool    // the stop fills while it is being cancelled
+		lapses  int
+		want    []string
+	}{
+		"reduction":     {enter: bracket, weight: 0.25, lapses: 1},
+		"addition":      {enter: bracket, weight: 0.4, lapses: 1},
+		"during a turn": {enter: bracket, weight: 0.25, hasTurn: true, lapses: 1},
+		"own stop":      {enter: own, weight: 0.25, lapses: 1},
+		"exit":          {enter: bracket},
+		"reversal":      {enter: bracket, weight: -0.1, want: []string{"sell 30 S000"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			p := newPortfolio(t, 9)
+			stop := c.enter(p)
+			if !c.hasTurn {
+				p.limits.Rates[0] = risk.Throttle{Limit: 4, Used: 3}
+			}
+			p.do(func(x *strategy.Context) {
+				x.TargetWeight(p.all[0], c.weight)
+				for _, i := range p.all[1:] { // enough targets for the limits to apply
+					x.Target(i, market.Unit, strategy.At(45e9))
+				}
+			})
+			p.fillStop(stop, 100)
+			p.limits.Rates[0] = risk.Throttle{Limit: 1e9}
+			p.pass(100 * time.Millisecond)
+			same(t, slices.DeleteFunc(p.orders()[2:], func(o string) bool { return !strings.HasSuffix(o, "S000") }), c.want)
+			if n := p.count(strategy.KindLapsed, "exited"); n != c.lapses {
+				t.Errorf("%d targets lapsed, want %d", n, c.lapses)
+			}
+		})
+	}
 }

@@ -168,6 +168,7 @@ var explanations = map[string]explanation{
 	"answers": {"the venue did not answer the earlier orders", "repeat the target"},
 	"sales":   {"the sales that pay for the purchase had not ended", "repeat the target"},
 	"queued":  {"the target was waiting behind others of its handler call", "set fewer targets, or raise the limits of the node file"},
+	"exited":  {"a stop or take-profit filled while the target was queued", "repeat the target to enter again"},
 	"gate":    {"trading was stopped", "repeat the target when OnGate reports OPEN"},
 	"mixed":   {"another order of the strategy was open on that side", "cancel it first"},
 	"timeout": {"the target was not repeated within its time to live", "repeat it"},
