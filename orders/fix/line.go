@@ -89,6 +89,9 @@ func (l *line) Replace(p risk.Permit, r orders.Replace) error {
 
 // submit writes an order or replace to the socket if nothing is ahead of it, and otherwise queues it.
 func (l *line) submit(p *risk.Permit, r orderRequest) error {
+	if r.TIF == market.AtClose && l.e.cfg.Version == quickfix.BeginStringFIX42 {
+		return fmt.Errorf("%w: FIX.4.2 has no orders at the close; they need FIX.4.4", ErrUnsupported)
+	}
 	logon := l.e.logon.Load()
 	now, err := l.permitted(p)
 	if err != nil {

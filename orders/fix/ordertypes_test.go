@@ -1,6 +1,7 @@
 package fix_test
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -9,6 +10,7 @@ import (
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/orders/fix"
+	"github.com/failshut/failshut/risk"
 )
 
 // FIX 4.2 and 4.4 require StopPx for OrdType 3 and 4, and Price for 2 and 4.
@@ -33,6 +35,22 @@ func TestOrderTypesMatchTheDictionaries(t *testing.T) {
 					t.Error(err)
 				}
 			}
+		}
+	}
+}
+
+func TestOrderAtTheCloseNeedsFIX44(t *testing.T) {
+	n := limit(order, market.Buy, unit, 99*dollar)
+	n.TIF = market.AtClose
+	for version, want := range map[string]error{"FIX.4.2": fix.ErrUnsupported, "FIX.4.4": fix.ErrLinkDown} {
+		o := newOwner(t, "127.0.0.1:1", func(c *fix.Config) { c.Version = version })
+		line, err := o.engine.Dial(orders.SessionCallbacks{NextIn: func(string) uint64 { return 1 }})
+		if err != nil {
+			t.Fatal(err)
+		}
+		err = line.Place(risk.Permit{}, n)
+		if !errors.Is(err, want) || version == "FIX.4.2" && !strings.Contains(err.Error(), "no orders at the close") {
+			t.Errorf("%s: error = %v, want %v", version, err, want)
 		}
 	}
 }
