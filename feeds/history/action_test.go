@@ -204,3 +204,16 @@ func FuzzReadActions(f *testing.F) {
 		}
 	})
 }
+
+func TestYfinanceInParquetIsAdjustedAsInCSV(t *testing.T) {
+	type row struct {
+		Date                              string
+		Open, High, Low, Close, Dividends float64
+		Splits                            float64 `parquet:"Stock Splits"`
+	}
+	prices := inParquet(t, row{"2024-01-02", 50, 50, 50, 50, 0, 0}, row{"2024-01-03", 50, 50, 50, 50, 1, 0}, row{"2024-01-04", 50, 50, 50, 50, 0, 0})
+	const want = "ACME 2024-01-03 1 in_prices"
+	if got, err := actionsOf(t, history.Options{}, prices); got != want || err != nil {
+		t.Errorf("got %q, %v, want %q", got, err, want)
+	}
+}

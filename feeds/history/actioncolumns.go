@@ -180,9 +180,9 @@ func (f *file) adjustment() adjustment {
 	switch {
 	case hasAdjusted && f.options.Adjusted, strings.HasPrefix(normalize(f.columns["close"]), "adj"):
 		return forAll
-	case f.format == "yfinance" && !hasAdjusted:
+	case f.origin == "yfinance" && !hasAdjusted:
 		return forAllUnlessNo
-	case f.format == "yfinance", f.format == "yahoo" && f.columns["split"] == "" && strings.EqualFold(f.columns["adjusted"], "Adj Close"):
+	case f.origin == "yfinance", f.origin == "yahoo" && f.columns["split"] == "" && strings.EqualFold(f.columns["adjusted"], "Adj Close"):
 		return forSplits
 	}
 	return maybeRaw

@@ -1,6 +1,7 @@
 package history
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -25,7 +26,9 @@ const (
 )
 
 // vendor identifies the layout of the symbol's prices.
-func (y *symbolActions) vendor() string { return fmt.Sprint(y.file.format, y.file.columns) }
+func (y *symbolActions) vendor() string {
+	return fmt.Sprint(cmp.Or(y.file.origin, y.file.format), y.file.columns)
+}
 
 // weighDividends converts the dividends to the shares of the prices, and adds them to the evidence.
 func (y *symbolActions) weighDividends(pools map[string]*dividendEvidence) {

@@ -20,6 +20,7 @@ type file struct {
 	input
 	options     Options
 	format      string
+	origin      string // the format that the columns suggest, also in a Parquet file
 	compression string
 	kind        Kind
 	unit        string // what positions count: "line", "row" or "record"
@@ -144,6 +145,7 @@ func (f *file) columnSpec() columnSpec {
 func (f *file) useTable(ctx context.Context, l *layout, sep byte, open func(*stream, int) (table, error)) error {
 	g := &l.groups[0]
 	f.format, f.kind, f.columns = l.format, l.kind, l.columnMap()
+	f.origin = cmp.Or(f.origin, l.format)
 	f.multiSymbol = g.has(colSymbol) || len(l.groups) > 1
 	f.useVendor(l)
 	f.endStamped = !g.has(colTime) || f.endStamped && !g.has(colEnd)

@@ -88,7 +88,7 @@ func vendorForms(t testing.TB) []example {
 		{name: "NinjaTrader ticks", files: one("20240112 090000 0960000;10;9.75;10;7\n"), want: "X 2024-01-12T09:00:00.096 7@10 +0\n", notice: "NinjaTrader"},
 		{name: "NinjaTrader 7 ticks", files: one("20240112 090000;10.25;7\n"), want: "X 2024-01-12T09:00:00 7@10.25 +0\n", notice: "NinjaTrader"},
 		{name: "NinjaTrader's times with commas", files: one(strings.ReplaceAll(ninja, ";", ",")), err: "no known layout"},
-		{name: "HistData renamed", files: []string{"EURUSD.csv", histData}, format: "histdata", want: quoted, notice: "-05:00 all year"},
+		{name: "HistData renamed", files: []string{"EURUSD.csv", histData}, format: "histdata", want: quoted, notice: "at -04:00, and for such a file set --timezone"},
 		{
 			name: "HistData zip", want: quoted, notice: "-05:00 all year",
 			files: []string{"HISTDATA_COM_ASCII_EURUSD_M1202407.zip", inZip(t, "DAT_ASCII_EURUSD_M1_202407.csv", histData, "DAT_ASCII_EURUSD_M1_202407.txt", "Gap of 61s found")},

@@ -68,7 +68,7 @@ var noteTexts = [numNotes]string{
 	noteWeekStart:      "weeks were read as starting on their date, which is not a Monday; if they end on it, set --bar-time end",
 	noteDayStart:       "days were read as starting at their time in the afternoon; if that is the close, set --bar-time end",
 	noteNinjaTrader:    "times were read as NinjaTrader exports them, in UTC and at the end of each bar; see --timezone and --bar-time",
-	noteHistData:       "times were read as HistData specifies them, at -05:00 all year; see --timezone",
+	noteHistData:       "times were read as HistData specifies them, at -05:00 all year; its summer times are reported to be at -04:00, and for such a file set --timezone America/New_York",
 	noteLeanPrices:     "prices were divided by 10,000, as in Lean's equity files; set --columns to read them as written",
 	noteCoinGecko:      "each of CoinGecko's prices was read as the close of a bar that ends at its time",
 }

@@ -48,7 +48,7 @@ func (f *file) detectParquet(ctx context.Context, spec columnSpec) error {
 			return err
 		}
 	}
-	l.format = "parquet"
+	f.origin, l.format = l.format, "parquet"
 	var wanted []int
 	for _, g := range l.groups {
 		wanted = append(wanted, g.columns[:]...)
