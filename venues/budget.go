@@ -24,7 +24,7 @@ func (t Traits) Overhead(l Limit, w Workload) (perPeriod, logon int) {
 			poll, beforePositions = l.Cost[OpWorking]+each*min(w.Instruments, batchOf(every)), 0
 		}
 	}
-	positions := l.Cost[OpHoldings] + beforePositions
+	positions := l.Cost[OpHoldings] + l.Cost[OpCash] + beforePositions
 	repeated := func(cost int, interval time.Duration) int {
 		if interval <= 0 {
 			return 0

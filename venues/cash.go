@@ -15,7 +15,7 @@ import (
 // holdings. A venue with Traits.Balances needs none: its cash is the balance of the quote currency.
 type CashReader interface {
 	// Cash returns the cash after all fills, settled or not, and its currency. It includes the
-	// proceeds of short sales, and is negative if money is borrowed. It is charged as OpHoldings.
+	// proceeds of short sales, and is negative if money is borrowed. It is charged as OpCash.
 	Cash(ctx context.Context) (amount market.Notional, currency string, err error)
 }
 
@@ -26,7 +26,7 @@ func (c *connection) readCash() *orders.Balance {
 		return nil
 	}
 	var b orders.Balance
-	if err := c.call(OpHoldings, func(ctx context.Context) (err error) {
+	if err := c.call(OpCash, func(ctx context.Context) (err error) {
 		b.Cash, b.Currency, err = reader.Cash(ctx)
 		return err
 	}); err != nil {

@@ -110,6 +110,8 @@ func (t Traits) Check(n orders.New) error {
 		return errors.New("the venue has no short sales")
 	case n.TIF == market.FOK && t.needsDay(n.Qty):
 		return errors.New("the venue has no fill-or-kill orders for fractional quantities")
+	case n.TIF == market.AtClose && n.Type == market.Stop:
+		return errors.New("a stop order cannot be an order at the close; use a market or limit order")
 	case n.TIF == market.AtClose && t.needsDay(n.Qty):
 		return errors.New("the venue has no orders at the close for fractional quantities")
 	}

@@ -103,6 +103,7 @@ const (
 	OpHoldings
 	OpInstrumentFills // InstrumentFills of an [InstrumentPoller]
 	OpReferencePrice  // ReferencePrice of a [ReferencePricer]
+	OpCash            // Cash of a [CashReader]
 )
 
 // Limit is a rate limit of the venue: requests may cost at most Max in any period of length Per.

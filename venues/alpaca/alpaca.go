@@ -110,7 +110,7 @@ func (o *Options) Traits() venues.Traits {
 			Name: requestLimit, Max: perMinute, Per: time.Minute, Reserve: perMinute / 5,
 			Cost: map[venues.Op]int{
 				venues.OpTime: 1, venues.OpInstruments: 1, venues.OpPlace: 1, venues.OpCancel: 1, venues.OpCancelAll: 1,
-				venues.OpOrder: 1, venues.OpWorking: 1, venues.OpFills: 1, venues.OpHoldings: 1,
+				venues.OpOrder: 1, venues.OpWorking: 1, venues.OpFills: 1, venues.OpHoldings: 1, venues.OpCash: 1,
 			},
 		}},
 	}

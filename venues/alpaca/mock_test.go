@@ -198,3 +198,49 @@ func TestSilentStreamEndsTheConnection(t *testing.T) {
 		}
 	})
 }
+
+func TestOrdersAtTheCloseAreSentOnlyBeforeTheCutoff(t *testing.T) {
+	setKey(t)
+	synctest.Test(t, func(t *testing.T) {
+		b := open(t, nil)
+		b.mock.SetHours(b.x.Now(), b.x.Now().Add(11*time.Minute))
+		if _, err := b.Time(b.ctx); err != nil {
+			t.Fatal(err)
+		}
+		n := orders.New{ID: "c1", Instrument: market.MustListed("ALPACA", "ACME"), Side: market.Buy, Type: market.Market, TIF: market.AtClose, Qty: market.Unit}
+		b.x.StepClock(time.Minute - 1)
+		if out := b.Place(b.ctx, n, market.StampOf(b.x.Now())); out.Result == venues.Unsent { // the mock has no auction, and rejects it
+			t.Errorf("before the cutoff: %+v, want it sent", out)
+		}
+		b.x.StepClock(1)
+		n.ID = "c2"
+		if out := b.Place(b.ctx, n, market.StampOf(b.x.Now())); out.Result != venues.Unsent || !strings.Contains(fmt.Sprint(out.Err), "10 minutes before the close") {
+			t.Errorf("at the cutoff: %+v, want it unsent with the cause", out)
+		}
+		if got := b.x.Received(); len(got) != 1 || got[0].ClientID != "c1" || got[0].TIF != market.AtClose {
+			t.Errorf("the exchange received %+v, want only c1, at the close", got)
+		}
+	})
+}
+
+func TestStopOrdersCannotBeAtTheClose(t *testing.T) {
+	traits := new(alpaca.Options).Traits()
+	for _, n := range []orders.New{
+		{Type: market.Market},
+		{Type: market.Limit, Price: 99e9},
+		{Type: market.Stop, StopPrice: 99e9},
+		{Type: market.Stop, StopPrice: 99e9, Price: 98e9},
+	} {
+		n.TIF, n.Qty = market.AtClose, market.Unit
+		if err := traits.Check(n); (err != nil) != (n.Type == market.Stop) {
+			t.Errorf("Check(%+v) = %v", n, err)
+		}
+	}
+}
+
+func TestOverheadCountsTheRequestsForCash(t *testing.T) {
+	traits := new(alpaca.Options).Traits()
+	if got, _ := traits.Overhead(traits.Limits[0], venues.Workload{Instruments: 1, PositionsEvery: 30 * time.Second}); got != 11 {
+		t.Errorf("overhead = %d requests a minute, want 11: 1 for the clock, 4 polls, and twice fills, positions and cash", got)
+	}
+}

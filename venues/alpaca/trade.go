@@ -9,12 +9,16 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+	"time"
 
 	"github.com/failshut/failshut/internal/wire/alpacaapi"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/venues"
 )
+
+// closeCutoff is how long before the close Alpaca stops accepting orders for the closing auction.
+const closeCutoff = 10 * time.Minute
 
 // newOrder is the body of POST /v2/orders. Alpaca decides by itself which sales are short.
 type newOrder struct {
@@ -61,6 +65,10 @@ func (c *conn) Place(ctx context.Context, n orders.New, stamp market.Timestamp) 
 	// Alpaca would accept the order and hold it until the next open, which suits only a stop. This
 	// is not a rejection, because repeated rejections stop the account until an operator resets it.
 	if err := c.Closed(stamp); err != nil && n.Type != market.Stop {
+		return venues.Outcome{Result: venues.Unsent, Err: err}
+	}
+	if n.TIF == market.AtClose && time.Duration(c.clock.Load().NextClose-stamp) <= closeCutoff {
+		err := fmt.Errorf("too late for the closing auction: Alpaca accepts such orders until %.0f minutes before the close", closeCutoff.Minutes())
 		return venues.Outcome{Result: venues.Unsent, Err: err}
 	}
 	var answer order
