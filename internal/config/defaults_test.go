@@ -24,11 +24,12 @@ risk:
 // anyStrategy has parameters of most supported types under every name that the test files use.
 type anyStrategy struct{}
 
-func (anyStrategy) Names() []string { return []string{"any", "cross", "hedge", "quoter"} }
+func (anyStrategy) Names() []string { return []string{"any", "cross", "hedge", "quoter", "rotation"} }
 
 func (anyStrategy) Params(string) any {
 	return &struct {
 		Fast, Slow, HalfSpreadTicks int
+		Lookback, Every, Top        uint16
 		Qty, MaxPosition            market.Qty
 		Refresh                     time.Duration
 		Weight                      float64
