@@ -9,7 +9,7 @@ type Carryover struct {
 	// Orders are finished orders, oldest first. The exchange answers status requests for them, so
 	// a client can recover reports that it missed when the previous run ended.
 	Orders []OrderLine `json:"orders,omitempty"`
-	// Proceeds holds the sales less the purchases and fees of the accounts that have cash.
+	// Proceeds holds the sales less the purchases and fees of the accounts that have cash; since format 3.
 	Proceeds map[market.Account]market.Notional `json:"proceeds,omitempty"`
 }
 

@@ -37,3 +37,17 @@ func TestCashFollowsFillsCorrectionsAndRestarts(t *testing.T) {
 		want("600")
 	}
 }
+
+func TestOnlyLedgersWithCashHaveFormat3(t *testing.T) {
+	without := traders(t, nil)
+	with := traders(t, func(c *sim.Config) { c.Sessions[0].Cash, _ = market.NotionalOf(1000, 0) })
+	with.buy("first", 4)
+	for name, tt := range map[string]struct {
+		w    *world
+		want int
+	}{"no cash": {without, 2}, "cash": {with, 3}, "carried cash": {with.restarted(config(t)), 3}} {
+		if got := tt.w.lines[0].(*sim.OpenLine).V; got != tt.want {
+			t.Errorf("%s: format = %d, want %d", name, got, tt.want)
+		}
+	}
+}

@@ -209,7 +209,7 @@ type ExposureLine struct {
 	WorstLong     market.Qty      `json:"worst_long"`
 	WorstShort    market.Qty      `json:"worst_short"`
 	WorstNotional market.Notional `json:"worst_notional"`
-	// Proceeds is the account's sales less its purchases and fees, if it has cash.
+	// Proceeds is the account's sales less its purchases and fees, if it has cash; since format 3.
 	Proceeds *market.Notional `json:"proceeds,omitempty"`
 }
 

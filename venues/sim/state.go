@@ -273,7 +273,7 @@ func (h *exchangeState) begin(in Open) {
 	h.scheduleFaults()
 	h.prefix = strconv.FormatInt(int64(h.now), 36) + "-"
 	l := &OpenLine{
-		V: min(h.rules, 2), Seed: h.cfg.Seed, Config: digest(h.cfg), Plan: digest(h.cfg.Faults), Dedupe: h.cfg.Dedupe,
+		V: h.ledgerFormat(in.Carried), Seed: h.cfg.Seed, Config: digest(h.cfg), Plan: digest(h.cfg.Faults), Dedupe: h.cfg.Dedupe,
 		COD: h.codWord(), Symbols: []string{}, Accounts: []string{}, Carried: in.Carried,
 	}
 	for _, s := range h.symbols {
@@ -285,6 +285,14 @@ func (h *exchangeState) begin(in Open) {
 	slices.Sort(l.Accounts)
 	h.line("open", l)
 	h.inherit(in.Carried)
+}
+
+// ledgerFormat returns the lowest format that can hold the ledger of this run.
+func (h *exchangeState) ledgerFormat(carried *Carryover) int {
+	if slices.ContainsFunc(h.accounts, (*account).hasCash) || carried != nil && len(carried.Proceeds) > 0 {
+		return 3
+	}
+	return min(h.rules, 2)
 }
 
 func (h *exchangeState) codWord() string {
