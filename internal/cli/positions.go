@@ -67,5 +67,6 @@ func (c *cli) positionsAdjustCommand() *cobra.Command {
 	flags.StringVar(&r.Price, "price", "", "price per unit; with --split, the last price before the split")
 	flags.StringVar(&r.Mark, "mark", "", "price from which loss limits measure this adjustment's PnL, so that earlier gains and losses do not count (default: the worse of --price and the market price)")
 	flags.StringVar(&r.Split, "split", "", "stock split ratio as NEW:OLD, such as 2:1")
+	flags.BoolVar(&r.EndBrackets, "end-brackets", false, "with --split, first end the symbol's brackets, which a split does not convert; the position stays, without their exits")
 	return cmd
 }

@@ -45,6 +45,11 @@ func (svc *Service) AdjustPosition(ctx context.Context, r control.AdjustRequest)
 	if err != nil {
 		return nil, err
 	}
+	if r.Split != "" {
+		if err := svc.requireNoBrackets(ctx, acc, a.Instrument, r); err != nil {
+			return nil, err
+		}
+	}
 	s, err := svc.submit(ctx, acc, func(reply func(orders.Signed)) orders.Message {
 		return orders.AdjustPosition{Adjustment: a, Reply: reply}
 	})
@@ -96,6 +101,8 @@ func (svc *Service) parseAdjustment(a *node.Account, r control.AdjustRequest) (o
 			return out, err
 		}
 		return out, svc.requireSplitPrice(out, r.Price)
+	case r.EndBrackets:
+		return out, badValue("end_brackets applies only to a stock split")
 	case r.Strategy == orders.NoStrategy && !slices.ContainsFunc(a.Blotter().Positions, holds):
 		return out, notFound("account %s has no position in %s without a strategy", r.Account, r.Symbol)
 	case r.Strategy != "" && !runs(svc.n.Plan().Entitled, r.Account, r.Strategy) &&

@@ -15,6 +15,9 @@ type AdjustRequest struct {
 	Reason   string `json:"reason"`
 	By       string `json:"by"`
 
+	// EndBrackets ends the symbol's brackets before a split, which is otherwise refused.
+	EndBrackets bool `json:"end_brackets,omitempty"`
+
 	Who string `json:"-"`
 }
 
