@@ -27,6 +27,7 @@ type Action struct {
 	Open   market.Price // the first price after the action; 0 if there is none
 	Status ActionStatus
 	Note   string // the reason for Status, or what was assumed; may be empty
+	Doubt  string // why the prices leave Status in doubt; empty if they do not
 	Place  string // such as "actions.csv, line 14"
 }
 
@@ -127,7 +128,7 @@ func (l *ActionList) unknown(symbols []Series) (out []Action) {
 func (a *placedAction) action(symbol market.Symbol, series int) Action {
 	out := Action{
 		Symbol: symbol, Series: series, Date: time.Unix(0, a.listedAction.date).UTC(), Start: a.start, Time: a.time,
-		Open: a.open, Status: a.status, Note: a.note, Place: a.place(a.file),
+		Open: a.open, Status: a.status, Note: a.note, Doubt: a.doubt, Place: a.place(a.file),
 	}
 	out.Dividend, out.Close = a.dividend, a.before
 	if a.split != 0 {
@@ -195,8 +196,8 @@ func (y *symbolActions) markDuplicates() {
 // distance measures how far apart two ratios are.
 func distance(a, b float64) float64 { return math.Abs(math.Log(a / b)) }
 
-// judgeSplits marks the splits that the prices do not show. A split whose ratio is too near to 1 for
-// that follows the symbol's other splits, or else the layout.
+// judgeSplits marks the splits that the prices do not show. A split whose ratio is near to 1
+// follows the symbol's other splits, or else the layout, or else the open if that is clear.
 func (y *symbolActions) judgeSplits() {
 	layout := y.file.adjustment()
 	var unclear []*placedAction
@@ -209,39 +210,98 @@ func (y *symbolActions) judgeSplits() {
 			unclear = append(unclear, a)
 		}
 	}
-	if y.raw || !y.flat && layout == maybeRaw {
-		return
-	}
+	known := y.raw || y.flat || layout != maybeRaw
 	for _, a := range unclear {
-		a.status, a.note = ActionInPrices, noteNoJump
+		applies, note := y.raw || !known, noteNoJump
+		if a.before != 0 {
+			switch shown, certain := y.weighOpen(a); {
+			case certain && !known:
+				applies, note = shown, noteNotShown
+			case !known, certain && shown != applies, isLarge(a.fall()) && isLarge(a.fall()/y.ratioAt(a.time)):
+				a.doubt = y.describeMove(a) + ", which does not settle whether the prices are adjusted for it"
+			}
+		}
+		if !applies {
+			a.status, a.note = ActionInPrices, note
+		}
 	}
 }
+
+// weighOpen reports whether the open is nearer to the price after a split than to the price without
+// one, and whether the difference is too large for chance.
+func (y *symbolActions) weighOpen(a *placedAction) (shown, certain bool) {
+	before := a.before
+	for n := range y.placed {
+		if b := &y.placed[n]; b.time == a.time && b.status == "" && b.dividend < before {
+			before -= b.dividend
+		}
+	}
+	move := float64(before) / float64(a.open)
+	with, without := distance(move, y.ratioAt(a.time)), distance(move, 1)
+	near, far := min(with, without), max(with, without)
+	return with < without, !a.inside && far > 2*near && far*far-near*near > 9*a.noise*a.noise
+}
+
+// ratioAt returns the combined ratio of the splits before the row with the given time.
+func (y *symbolActions) ratioAt(at market.Timestamp) float64 {
+	ratio := 1.0
+	for n := range y.placed {
+		if b := &y.placed[n]; b.split != 0 && b.time == at && b.status != ActionDuplicate {
+			ratio *= float64(b.split) / 1e9
+		}
+	}
+	return ratio
+}
+
+func (y *symbolActions) describeMove(a *placedAction) string {
+	return fmt.Sprintf("the price goes from %s to %s (%+.1f%%, where the split implies %+.1f%%)",
+		a.before, a.open, 100/a.fall()-100, 100/y.ratioAt(a.time)-100)
+}
+
+// checkFit puts a split in doubt if the prices are far from the expected fall, and reports whether
+// they fit. A larger misfit is a conflict, unless the split comes from the same file as the prices.
+func (y *symbolActions) checkFit(a *placedAction, fall float64) bool {
+	if !isLarge(a.fall() / fall) {
+		return true
+	}
+	text := y.describeMove(a) + ", which fits neither this ratio nor adjusted prices"
+	if a.from != nil && distance(a.fall(), fall) > math.Log(maxMisfit) {
+		a.status, a.note = ActionConflict, text+"; check the ratio and the ex-date"
+	} else {
+		a.doubt = text
+	}
+	return false
+}
+
+// maxMisfit is the largest factor by which a price is taken to move on an ex-date, besides the split.
+const maxMisfit = 1.45
 
 const (
 	noteAdjustedClose = "the adjusted close is used, which includes them"
 	noteNoJump        = "the prices are already adjusted for splits"
+	noteNotShown      = "the price on the ex-date does not show it"
 )
 
 // judgeSplit compares a split with the prices, and reports whether they settle it.
 func (y *symbolActions) judgeSplit(a *placedAction) bool {
-	ratio := 1.0
-	for n := range y.placed {
-		if b := &y.placed[n]; b.split != 0 && b.time == a.time && b.status != ActionDuplicate {
-			ratio *= float64(b.split) / 1e9
-		}
-	}
+	ratio := y.ratioAt(a.time)
 	shows := func(move float64) bool { return distance(move, ratio) < distance(move, 1) }
 	switch {
 	case !isLarge(ratio) && a.adjustedStep != 0 && a.adjustedStep != 1 && shows(a.adjustedStep):
 	case !isLarge(ratio):
 		return false
 	case shows(a.fall()), y.moveToGap(a, ratio):
+		if confirmed := a.adjustedStep != 0 && !isLarge(a.adjustedStep/ratio); !confirmed {
+			y.checkFit(a, ratio)
+		}
 	case a.long && shows(float64(a.open)/float64(a.close)):
 		a.status, a.note = ActionConflict, "it falls inside a bar, whose prices mix old and new shares; use daily bars, or --adjusted"
 	case distance(a.fall(), 1/ratio) < distance(ratio, 1)/4:
 		a.status, a.note = ActionConflict, fmt.Sprintf("the price goes from %s to %s, the other way; write new shares for old ones", a.before, a.open)
 	default:
-		a.status, a.note, y.flat = ActionInPrices, noteNoJump, true
+		if a.status, a.note = ActionInPrices, noteNotShown; y.checkFit(a, 1) {
+			a.note, y.flat = noteNoJump, true
+		}
 		return true
 	}
 	y.raw = true

@@ -77,7 +77,7 @@ func TestActionsAreNeverAppliedTwice(t *testing.T) {
 		"Yahoo's list and raw prices": {
 			prices: days("", "100", "99", "49.5"), actions: "Date,Dividends,Stock Splits\n2024-01-03,0.5,0\n2024-01-04,0,2\n", want: both,
 		},
-		"small split":        {prices: days(",split", "100,1", "99,1.05"), want: "ACME 2024-01-03 21:20 applied"},
+		"small split":        {prices: days(",split", "100,1", "95,1.05"), want: "ACME 2024-01-03 21:20 applied"},
 		"small split, Yahoo": {prices: days(yfinance, "100,90,1,0,0", "95,85.5,1,0,1.05"), want: "ACME 2024-01-03 21:20 in_prices"},
 		"rounded ratio":      {prices: days(",split", "10,1", "30,0.3333"), want: "ACME 2024-01-03 1:3 applied"},
 		"wrong date":         {prices: days("", "100", "100", "50"), actions: "date,split\n2024-01-03,2\n", want: "ACME 2024-01-04 2:1 applied"},

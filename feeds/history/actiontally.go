@@ -33,6 +33,7 @@ type placedAction struct {
 	inside  bool // its ex-date is in the bar, and may be after the open
 	status  ActionStatus
 	note    string
+	doubt   string
 }
 
 // actionTally places the actions of one symbol among its rows, and collects the large gaps.

@@ -133,9 +133,22 @@ func actionNotices(actions, earlier []history.Action) (out []string) {
 	return out
 }
 
-// actionWarnings names the gaps that look like splits, and files of actions that had no effect.
+// actionWarnings names the splits in doubt, the gaps that look like splits, and files of actions that had no effect.
 func (d *Data) actionWarnings(actions []history.Action) (out []string) {
 	const most = 5
+	doubts := filterActions(actions, func(a *history.Action) bool { return a.Doubt != "" })
+	for n, a := range doubts[:min(len(doubts), most)] {
+		verb := "applied"
+		if a.Status != history.ActionApplies {
+			verb = "did not apply"
+		}
+		text := fmt.Sprintf("The run %s %s (%s), and the result may be wrong: %s. Check the ratio, the ex-date and the prices.",
+			verb, describeAction(&a), a.Place, a.Doubt)
+		if n == most-1 && len(doubts) > most {
+			text += fmt.Sprintf(" Further such splits: %d.", len(doubts)-most)
+		}
+		out = append(out, text)
+	}
 	suspects := withStatus(actions, history.ActionSuspected)
 	for n, a := range suspects[:min(len(suspects), most)] {
 		text := fmt.Sprintf("%s goes from %s to %s on %s (%s), which looks like a %d:%d split that no file records. The result treats it "+
@@ -194,6 +207,6 @@ func (d *Data) checkAdjusted() error {
 	if !d.source.Reader.Adjusted || slices.ContainsFunc(d.summary.Files, adjusted) {
 		return nil
 	}
-	return fmt.Errorf("%w: --adjusted needs bars with a column such as Adj Close, and %s has none; name it with --columns adjusted=NAME, "+
-		"or give the splits and dividends with --actions", market.ErrInvalid, filepath.Base(d.source.Files[0]))
+	return invalidf("--adjusted needs bars with a column such as Adj Close, and %s has none; name it with --columns adjusted=NAME, "+
+		"or give the splits and dividends with --actions", filepath.Base(d.source.Files[0]))
 }

@@ -26,7 +26,7 @@ type ActionObserver interface {
 func (src *Source) readActions(ctx context.Context) (err error) {
 	switch {
 	case src.Format != "" && (len(src.Actions) > 0 || src.Reader.Adjusted):
-		return fmt.Errorf("%w: --actions and --adjusted apply to files of bars, trades or quotes, and the files are a %s recording", market.ErrInvalid, src.Format)
+		return invalidf("--actions and --adjusted apply to files of bars, trades or quotes, and the files are a %s recording", src.Format)
 	case len(src.Actions) > 0:
 		src.Reader.Actions, err = history.ReadActions(ctx, src.Actions, src.Reader)
 	}

@@ -48,6 +48,15 @@ func TestOpeningRangeExample(t *testing.T) {
 		"2024-12-02 10:10:00,ACME,-100,98", "2024-12-02 10:20:00,ACME,100,97")
 }
 
+func TestOpeningRangePlacesNoOrderInWarmUpPeriod(t *testing.T) {
+	src := backtest.Source{Files: []string{"../../examples/backtest/ACME-5m.csv"}, Calendar: newYorkCalendar(t)}
+	s := settings(t, "openingrange", "", strategy.Define("openingrange", openingrange.New))
+	s.From = market.StampOf(time.Date(2024, 11, 25, 5, 0, 0, 0, time.UTC))
+	if r, p := run(t, src, s); len(r.Refused) > 0 || len(p.fills) == 0 {
+		t.Errorf("got %d fills and the refusals %v, want fills and no refusal", len(p.fills), r.Refused)
+	}
+}
+
 func TestOpeningRangeExampleAgreesWithBacktrader(t *testing.T) {
 	text, err := os.ReadFile(recordings.Reference(t, "authoring/expected/3_fills.csv"))
 	if err != nil {

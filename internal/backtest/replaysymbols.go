@@ -54,24 +54,26 @@ func selectSymbols(contracts []market.Contract, symbols []market.Symbol) ([]mark
 	out := slices.DeleteFunc(slices.Clone(contracts), func(c market.Contract) bool { return !slices.Contains(symbols, c.Instrument.Symbol()) })
 	for _, s := range symbols {
 		if !slices.ContainsFunc(out, func(c market.Contract) bool { return c.Instrument.Symbol() == s }) {
-			return nil, missingSymbol{s, symbolList(instrumentsOf(contracts))}
+			return nil, MissingSymbolError{"--symbols", s, symbolList(instrumentsOf(contracts))}
 		}
 	}
 	return out, nil
 }
 
-type missingSymbol struct {
+// MissingSymbolError means that the data lacks a symbol of Source.Symbols.
+type MissingSymbolError struct {
+	Flag   string // that named the symbol
 	symbol market.Symbol
 	found  string
 }
 
 // Error names the symbols that the data has.
-func (e missingSymbol) Error() string {
-	return fmt.Sprintf("--symbols: the data has no symbol %q; it has %s", e.symbol, e.found)
+func (e MissingSymbolError) Error() string {
+	return fmt.Sprintf("%s: the data has no symbol %q; it has %s", e.Flag, e.symbol, e.found)
 }
 
 // Unwrap returns ErrNoSymbols.
-func (missingSymbol) Unwrap() error { return ErrNoSymbols }
+func (MissingSymbolError) Unwrap() error { return ErrNoSymbols }
 
 func instrumentsOf(contracts []market.Contract) []market.Instrument {
 	out := make([]market.Instrument, len(contracts))

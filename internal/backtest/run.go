@@ -28,7 +28,7 @@ func (d *Data) Run(ctx context.Context, s Settings) (Result, error) {
 
 func (d *Data) run(ctx context.Context, s Settings) (Result, error) {
 	if s.Latency < 0 || s.Latency > MaxLatency {
-		return Result{}, fmt.Errorf("%w: latency is %v, want 0 to %v", market.ErrInvalid, s.Latency, MaxLatency)
+		return Result{}, invalidf("latency is %v, want 0 to %v", s.Latency, MaxLatency)
 	}
 	r := &runner{settings: s, priceFiles: d.Report == nil}
 	r.result.ReplaySummary = blank(ReplayConfig{Format: judge.Format{Name: d.Format}, Strategy: s.Strategy, Seed: s.Seed}, judge.Report{})

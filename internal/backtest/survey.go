@@ -51,7 +51,7 @@ type Data struct {
 // progress, which may be nil, every few thousand rows with the number read so far.
 func Survey(ctx context.Context, src Source, progress func(rows int64)) (d *Data, err error) {
 	if src.Tick < 0 || src.Lot < 0 {
-		return nil, fmt.Errorf("%w: tick size is %s and lot size is %s, want both to be 0 or more", market.ErrInvalid, src.Tick, src.Lot)
+		return nil, invalidf("tick size is %s and lot size is %s, want both to be 0 or more", src.Tick, src.Lot)
 	}
 	if src.Format+src.Reader.Format == "" {
 		if src.Format, err = DetectFormat(ctx, src.Reader.Formats, src.Files); err != nil {

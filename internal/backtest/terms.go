@@ -80,7 +80,7 @@ func (s *Settings) applyCosts(plan *nodeplan.Plan) error {
 	}
 	if delete(unknown, ""); len(unknown) > 0 {
 		symbol := slices.Min(slices.Collect(maps.Keys(unknown)))
-		return fmt.Errorf("%w: %s names %s, want one of the symbols traded: %s", market.ErrInvalid, unknown[symbol], symbol, symbolList(instrumentsOf(plan.Contracts)))
+		return invalidf("%s names %s, want one of the symbols traded: %s", unknown[symbol], symbol, symbolList(instrumentsOf(plan.Contracts)))
 	}
 	return nil
 }

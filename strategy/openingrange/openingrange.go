@@ -31,9 +31,9 @@ func (s *Breakout) OnBar(c *strategy.Context, b feeds.Bar) error {
 		*high, *low, *entry = b.High, b.Low, strategy.Decision{}
 	case b.End.Time().Sub(day.Open) <= s.Range:
 		*high, *low = max(*high, b.High), min(*low, b.Low)
-	case entry.Zero() && b.Close > *high:
+	case entry.Zero() && b.Close > *high && !c.WarmingUp():
 		*entry = c.Buy(b.Instrument, s.Qty, strategy.Trail(*high-*low))
-	case entry.Zero() && b.Close < *low:
+	case entry.Zero() && b.Close < *low && !c.WarmingUp():
 		*entry = c.Sell(b.Instrument, s.Qty, strategy.Trail(*high-*low))
 	}
 	return nil

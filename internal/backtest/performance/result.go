@@ -134,7 +134,11 @@ func (t *Tracker) result() Result {
 
 func (t *Tracker) setRatios(f *Figures) {
 	f.MaxLeverage = new(rounded(t.maxLeverage))
-	f.Statistics = statisticsOf(t.cash, t.daily.days, t.periods)
+	periods := t.periods
+	if periods == 0 && t.hasSession != nil {
+		periods = calendarPeriods(t.daily.days, t.hasSession)
+	}
+	f.Statistics = statisticsOf(t.cash, t.daily.days, periods)
 	if t.oneBasis {
 		if f.Sharpe = f.sharpe; f.Sharpe != nil {
 			f.SharpePeriods = f.PeriodsPerYear

@@ -2,6 +2,7 @@ package performance
 
 import (
 	"math"
+	"time"
 
 	"github.com/failshut/failshut/market"
 )
@@ -68,6 +69,28 @@ func observedPeriods(days []Day) float64 {
 		return 0
 	}
 	return float64(count) / float64(7*weeks) * daysPerYear
+}
+
+// calendarPeriods returns a calendar's usual number of sessions in a year. It returns 0 for a week of
+// data or less, or if the number of days differs from that of their sessions by more than a tenth.
+func calendarPeriods(days []Day, hasSession func(time.Time) bool) float64 {
+	if observedPeriods(days) == 0 {
+		return 0
+	}
+	count := func(from, until Date) (n float64) {
+		for d := from; d < until; d++ {
+			if hasSession(time.Unix(0, 0).UTC().AddDate(0, 0, int(d))) {
+				n++
+			}
+		}
+		return n
+	}
+	first, last := days[0].Date, days[len(days)-1].Date
+	if sessions := count(first, last+1); math.Abs(float64(len(days))-sessions) > sessions/10 {
+		return 0
+	}
+	const year = 52 * 7
+	return conventional(count(first, first+year) / year * daysPerYear)
 }
 
 // conventional returns the customary number of periods for monthly, weekly, weekday or daily data

@@ -6,6 +6,7 @@ package performance
 
 import (
 	"fmt"
+	"time"
 
 	"github.com/failshut/failshut/market"
 )
@@ -18,6 +19,8 @@ type Config struct {
 
 	Days           Days    // nil for UTC days
 	PeriodsPerYear float64 // of Statistics; 0 derives it from the days that have data
+	// HasSession reports whether the calendar has a session on a date, given at midnight UTC. It may be nil.
+	HasSession func(date time.Time) bool
 	// OneBasis gives the Sharpe ratio the days and periods of Statistics. Otherwise it uses UTC days
 	// and their observed number, which keeps it comparable with stored results.
 	OneBasis bool
@@ -67,6 +70,7 @@ type Tracker struct {
 	daily       dailyEquity
 	utcDays     dailyReturns
 	periods     float64
+	hasSession  func(time.Time) bool
 	oneBasis    bool
 	maxExposure market.Notional
 	maxLeverage float64
@@ -98,7 +102,7 @@ func New(cfg Config) *Tracker {
 		cash: cfg.Cash, equity: cfg.Cash, holdings: make([]holding, len(cfg.Instruments)),
 		trips: map[tripKey]*roundTrip{}, drawdown: drawdown{peak: cfg.Cash},
 		strategies: map[string]*strategyState{}, joined: cfg.Joined, periods: cfg.PeriodsPerYear, oneBasis: cfg.OneBasis,
-		daily: dailyEquity{dateOf: cfg.Days}, utcDays: dailyReturns{previous: toFloat(cfg.Cash)},
+		daily: dailyEquity{dateOf: cfg.Days}, utcDays: dailyReturns{previous: toFloat(cfg.Cash)}, hasSession: cfg.HasSession,
 	}
 	if cfg.Days == nil {
 		t.daily.dateOf = utcDays

@@ -64,9 +64,16 @@ func (j *job) setAnalysis(a Analysis) (err error) {
 
 // tracking returns the configuration of a run's tracker, without its instruments.
 func (j *job) tracking() performance.Config {
-	return performance.Config{
+	cfg := performance.Config{
 		Cash: j.cash, Days: j.dayOf, PeriodsPerYear: j.periodsPerYear, OneBasis: j.periodsPerYear != 0 || j.sessions != nil,
 	}
+	if j.sessions != nil {
+		cfg.HasSession = func(date time.Time) bool {
+			_, ok := j.sessions.On(date.Date())
+			return ok
+		}
+	}
+	return cfg
 }
 
 // zone returns the time zone of the run.

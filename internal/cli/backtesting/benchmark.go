@@ -2,6 +2,7 @@ package backtesting
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -30,6 +31,10 @@ func (j *job) surveyBenchmark(ctx context.Context) (err error) {
 	src := j.source
 	src.Symbols, src.Venues = []market.Symbol{j.benchmark}, nil
 	if j.benchmarkData, err = backtest.Survey(ctx, src, nil); err != nil {
+		if missing, ok := errors.AsType[backtest.MissingSymbolError](err); ok {
+			missing.Flag = "--benchmark"
+			return missing
+		}
 		return fmt.Errorf("--benchmark: %w", err)
 	}
 	return nil

@@ -6,13 +6,16 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"path/filepath"
 	"slices"
 	"time"
 
 	"github.com/failshut/failshut/feeds/judge"
 	"github.com/failshut/failshut/internal/backtest"
 	"github.com/failshut/failshut/internal/cli/report"
+	"github.com/failshut/failshut/internal/config"
 	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/market/calendar"
 	"github.com/failshut/failshut/risk"
 )
 
@@ -102,10 +105,7 @@ func newJob(o Options) (_ *job, err error) {
 	if err := j.chooseStrategy(); err != nil {
 		return nil, err
 	}
-	j.files.inputs = slices.Concat(o.Source.Files, o.Source.Actions, o.Source.Snapshots, o.Settings.Warmup)
-	if o.Settings.Config != nil {
-		j.files.inputs = append(j.files.inputs, o.Settings.Config.Name)
-	}
+	j.files.inputs = o.inputs()
 	if j.page, err = j.files.create("--report", o.Report); err == nil {
 		j.trades, err = j.files.create("--trades", o.Trades)
 	}
@@ -117,6 +117,30 @@ func newJob(o Options) (_ *job, err error) {
 		return nil, err
 	}
 	return j, nil
+}
+
+// inputs returns the files that the options name for reading.
+func (o *Options) inputs() []string {
+	files := slices.Concat(o.Source.Files, o.Source.Actions, o.Source.Snapshots, o.Settings.Warmup)
+	calendars := []*calendar.Calendar{o.Source.Calendar}
+	if f := o.Settings.Config; f != nil {
+		files = append(files, f.Name)
+		for _, s := range f.Node.Strategies {
+			for _, name := range s.Warmup {
+				if !filepath.IsAbs(name) {
+					name = filepath.Join(filepath.Dir(f.Name), name)
+				}
+				files = append(files, name)
+			}
+		}
+		calendars = append(calendars, f.Node.Calendars(func(config.Listing) bool { return true })...)
+	}
+	for _, c := range calendars {
+		if c != nil && !calendar.IsName(c.String()) {
+			files = append(files, c.String())
+		}
+	}
+	return files
 }
 
 // survey reads the data once and prints what the readers assumed about it.

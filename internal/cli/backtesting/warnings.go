@@ -32,6 +32,8 @@ func whyNoTrades(j *job, run backtest.Result) string {
 		return missingHandler(j, run)
 	case run.Orders > 0:
 		return unfilledOrders(run)
+	case len(run.Refused) > 0 && len(run.RejectedBy) > 0:
+		return "the venue rejected every order that reached it (" + strings.Join(byCount(run.RejectedBy), ", ") + ")"
 	case len(run.Refused) > 0:
 		return "no order passed the pre-trade checks (" + strings.Join(byCount(run.Refused), ", ") + ")"
 	case len(run.RejectedBy) > 0:
