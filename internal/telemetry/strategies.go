@@ -7,16 +7,17 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/failshut/failshut/actors"
+	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/strategy"
 )
 
 // strategies holds the metrics fed by strategy hooks. Apart from configured strategy names and
 // a bounded number of plot names, label values come from fixed sets.
 type strategies struct {
-	starts, ready, decisions, effects, refused, held, lapsed, absorbed, repeated *prometheus.CounterVec
-	withdrawn, snapshots, setAside, ended, outOfTurn, remainders                 *prometheus.CounterVec
-	readyIn, decidedIn, snapshotIn                                               *prometheus.HistogramVec
-	snapshotBytes, goroutines, plots                                             *prometheus.GaugeVec
+	starts, ready, decisions, effects, refused, held, lapsed, unreached, absorbed, repeated *prometheus.CounterVec
+	withdrawn, snapshots, setAside, ended, outOfTurn, remainders                            *prometheus.CounterVec
+	readyIn, decidedIn, snapshotIn                                                          *prometheus.HistogramVec
+	snapshotBytes, goroutines, plots                                                        *prometheus.GaugeVec
 
 	decided sync.Map // strategy name to *decisionMetrics
 }
@@ -66,6 +67,7 @@ func newStrategies(r prometheus.Registerer) *strategies {
 		effects:       count("wishes_total", "Order requests and targets submitted."),
 		refused:       count("refused_total", "Order requests rejected by the strategy runtime before the risk checks, by reason.", "reason"),
 		held:          count("held_total", "Targets that had to wait, by reason.", "reason"),
+		unreached:     count("unreached_total", "Targets that were under way or had failed when the strategy exited."),
 		lapsed:        count("lapsed_total", "Targets that expired while waiting."),
 		remainders:    count("remainders_total", "Targets that ended with a remainder below the minimum order size."),
 		absorbed:      count("absorbed_total", "Repeated targets that required no new order."),
@@ -121,6 +123,7 @@ func (m *Metrics) Strategies() strategy.Events {
 		Goroutines:       func(name string, n int) { s.goroutines.WithLabelValues(name).Set(float64(n)) },
 		Ended:            func(name, reason string) { s.ended.WithLabelValues(name, reasonLabel(reason)).Inc() },
 		Plotted:          func(name, plot string, value float64) { s.plots.WithLabelValues(name, plot).Set(value) },
+		Unreached:        func(name string, _ market.Instrument, _, _ market.Qty) { s.unreached.WithLabelValues(name).Inc() },
 		OutOfTurn:        func(name string) { s.outOfTurn.WithLabelValues(name).Inc() },
 	}
 }

@@ -1,6 +1,10 @@
 package sim
 
-import "github.com/failshut/failshut/market"
+import (
+	"encoding/json"
+
+	"github.com/failshut/failshut/market"
+)
 
 // Carryover is the account state, such as positions, that the simulated exchange inherits from its
 // previous run. ledger.ReadCarryover builds it from that run's audit log.
@@ -10,8 +14,17 @@ type Carryover struct {
 	// a client can recover reports that it missed when the previous run ended.
 	Orders []OrderLine `json:"orders,omitempty"`
 	// Proceeds holds the sales less the purchases and fees of the accounts that have cash; since format 3.
-	Proceeds map[market.Account]market.Notional `json:"proceeds,omitempty"`
+	Proceeds amounts `json:"proceeds,omitempty"`
 }
+
+// amounts can be written to the input log, unlike a plain map of market.Notional.
+type amounts map[market.Account]market.Notional
+
+// GobEncode implements gob.GobEncoder.
+func (a amounts) GobEncode() ([]byte, error) { return json.Marshal(a) }
+
+// GobDecode implements gob.GobDecoder.
+func (a *amounts) GobDecode(b []byte) error { return json.Unmarshal(b, a) }
 
 // inherit restores the positions and finished orders of configured accounts and symbols.
 func (h *exchangeState) inherit(c *Carryover) {
