@@ -78,7 +78,7 @@ type exitView struct {
 	history    bool // see shell.onHistory
 	onBars     bool // the venue watches the take-profit
 	staleLevel bool // the order carries an earlier take-profit
-	mayLag     bool // the stop order may stay behind a trailing level for now
+	mayLag     bool // the stop order may stay behind a trailing level until its next step
 }
 
 type exitStep uint8

@@ -248,7 +248,8 @@ func (s *shell) trackEvent(e *orders.Event) {
 	if a != nil && a.pace.on && a.order.cause == e.Cause {
 		if e.Kind == orders.EventRejected {
 			s.queue.rejects++
-		} else if e.Kind == orders.EventAccepted {
+		}
+		if e.Kind == orders.EventAccepted {
 			s.queue.rejects, a.pace.retries = 0, 0
 		}
 	}

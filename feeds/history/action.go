@@ -133,7 +133,7 @@ func (a *placedAction) action(symbol market.Symbol, series int) Action {
 	out.Dividend, out.Close = a.dividend, a.before
 	if a.split != 0 {
 		out.NewShares, out.OldShares = sharesOf(a.split)
-	} else if a.inside && a.status == ActionApplies { // whoever holds at the end of the bar has it
+	} else if a.inside && a.status == ActionApplies { // paid on the position at the end of the bar
 		out.Time, out.Close = a.time+1, a.close+a.dividend
 	}
 	return out

@@ -2,7 +2,9 @@ package cli
 
 import (
 	"fmt"
+	"reflect"
 	"slices"
+	"strings"
 
 	"github.com/failshut/failshut/internal/config"
 	"github.com/failshut/failshut/market"
@@ -18,7 +20,15 @@ var demoSymbols = []market.Symbol{"CRUX", "DUNE", "ECHO", "FERN"}
 // signals of trend, which places no orders.
 var demoPartners = map[string]string{"trend": "follower", "follower": "trend"}
 
-// demoStrategies edits f to run every strategy in this binary. A strategy that f already lists
+// needsLongHistory reports whether s is one of the examples that trade only after a session or
+// months of bars, and so would stay idle in a demo.
+func needsLongHistory(s any) bool {
+	t := reflect.Indirect(reflect.ValueOf(s)).Type()
+	name, example := strings.CutPrefix(t.PkgPath(), "github.com/failshut/failshut/strategy/")
+	return example && (name == "openingrange" || name == "rotation" || name == "twoframes")
+}
+
+// demoStrategies edits f to run the strategies in this binary. A strategy that f already lists
 // keeps its settings, unless the parameters do not fit its type. The others run in the first
 // account with default parameters. Each gets its own instrument, because self-trade prevention
 // would otherwise let one strategy's quotes block another's orders.
@@ -42,7 +52,7 @@ func (c *cli) demoStrategies(f *config.File, x *config.Exchange) {
 	}
 	entitled := &n.Risk.Controls.Entitlements[0] // of the first account
 	for _, use := range c.defs.Names() {
-		if traded[use] != nil {
+		if traded[use] != nil || len(kept) > 0 && needsLongHistory(c.defs.Params(use)) {
 			continue
 		}
 		if traded[use] = traded[demoPartners[use]]; traded[use] == nil {

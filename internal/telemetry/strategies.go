@@ -14,10 +14,10 @@ import (
 // strategies holds the metrics fed by strategy hooks. Apart from configured strategy names and
 // a bounded number of plot names, label values come from fixed sets.
 type strategies struct {
-	starts, ready, decisions, effects, refused, held, lapsed, unreached, absorbed, repeated *prometheus.CounterVec
-	withdrawn, snapshots, setAside, ended, outOfTurn, remainders                            *prometheus.CounterVec
-	readyIn, decidedIn, snapshotIn                                                          *prometheus.HistogramVec
-	snapshotBytes, goroutines, plots                                                        *prometheus.GaugeVec
+	starts, ready, decisions, effects, refused, held, lapsed, unreached, plotsDropped, absorbed, repeated *prometheus.CounterVec
+	withdrawn, snapshots, setAside, ended, outOfTurn, remainders                                          *prometheus.CounterVec
+	readyIn, decidedIn, snapshotIn                                                                        *prometheus.HistogramVec
+	snapshotBytes, goroutines, plots                                                                      *prometheus.GaugeVec
 
 	decided sync.Map // strategy name to *decisionMetrics
 }
@@ -67,6 +67,7 @@ func newStrategies(r prometheus.Registerer) *strategies {
 		effects:       count("wishes_total", "Order requests and targets submitted."),
 		refused:       count("refused_total", "Order requests rejected by the strategy runtime before the risk checks, by reason.", "reason"),
 		held:          count("held_total", "Targets that had to wait, by reason.", "reason"),
+		plotsDropped:  count("plots_dropped_total", "Runs of a strategy that plotted too many names, or an invalid one."),
 		unreached:     count("unreached_total", "Targets that were under way or had failed when the strategy exited."),
 		lapsed:        count("lapsed_total", "Targets that expired while waiting."),
 		remainders:    count("remainders_total", "Targets that ended with a remainder below the minimum order size."),
@@ -124,6 +125,7 @@ func (m *Metrics) Strategies() strategy.Events {
 		Ended:            func(name, reason string) { s.ended.WithLabelValues(name, reasonLabel(reason)).Inc() },
 		Plotted:          func(name, plot string, value float64) { s.plots.WithLabelValues(name, plot).Set(value) },
 		Unreached:        func(name string, _ market.Instrument, _, _ market.Qty) { s.unreached.WithLabelValues(name).Inc() },
+		PlotDropped:      func(name, _ string) { s.plotsDropped.WithLabelValues(name).Inc() },
 		OutOfTurn:        func(name string) { s.outOfTurn.WithLabelValues(name).Inc() },
 	}
 }

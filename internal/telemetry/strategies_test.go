@@ -28,6 +28,7 @@ func TestStrategyActivityIsCounted(t *testing.T) {
 	e.Held("s", "gate")
 	e.Lapsed("s")
 	e.Unreached("s", market.Instrument{}, 1, 0)
+	e.PlotDropped("s", "")
 	e.Remainder("s")
 	e.Absorbed("s")
 	e.Repeated("s")
@@ -45,7 +46,7 @@ func TestStrategyActivityIsCounted(t *testing.T) {
 		`starts_total{strategy="s",why="adopted"} 1`, `ready_total{evidence="flat",strategy="s"} 1`, `ready_seconds_sum{strategy="s"} 0.002`,
 		`decisions_total{strategy="s"} 1`, `wishes_total{strategy="s"} 3`, `decided_seconds_count{strategy="s"} 1`,
 		`refused_total{reason="FLOOD",strategy="s"} 4`, `held_total{reason="gate",strategy="s"} 1`, `lapsed_total{strategy="s"} 1`,
-		`remainders_total{strategy="s"} 1`, `unreached_total{strategy="s"} 1`,
+		`remainders_total{strategy="s"} 1`, `unreached_total{strategy="s"} 1`, `plots_dropped_total{strategy="s"} 1`,
 		`absorbed_total{strategy="s"} 1`, `repeated_total{strategy="s"} 1`, `policy_orders_total{fate="cancelled",strategy="s"} 2`,
 		`policy_orders_total{fate="kept",strategy="s"} 1`, `snapshots_total{strategy="s"} 1`, `snapshot_bytes{strategy="s"} 100`,
 		`snapshot_seconds_count{strategy="s"} 1`, `snapshots_set_aside_total{strategy="s",why="corrupt"} 1`, `goroutines{strategy="s"} 7`,

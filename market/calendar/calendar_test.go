@@ -55,7 +55,7 @@ func TestExchangesAgreeWithReferenceOnEveryDay(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			defer f.Close()
+			t.Cleanup(func() { _ = f.Close() })
 			z, err := gzip.NewReader(f)
 			if err != nil {
 				t.Fatal(err)

@@ -118,7 +118,8 @@ func TestActionsChangePositionsOrdersAndHistory(t *testing.T) {
 		want  []string
 	}{
 		"long": {
-			[]string{"100", "100", "51,0,2", "50,1,1"}, holdShares(100), "200",
+			[]string{"100", "100", "51,0,2", "50,1,1"},
+			holdShares(100), "200",
 			[]string{"action 2:1 0 leaves 200", "holds 200, equity 100200, closes [50 50 51]", "holds 200, equity 100200, closes [49.019607843 50 50]"},
 		},
 		"short": {[]string{"100", "100", "51,0,2", "50,1,1"}, holdShares(-100), "-200", []string{"action 0:0 1 leaves -200"}},
@@ -137,7 +138,8 @@ func TestActionsChangePositionsOrdersAndHistory(t *testing.T) {
 			[]string{"90", "90", "60,0,3:2", "55", "53"}, place(strategy.StopLoss(81 * dollar)), "-1057", []string{"sell 151 at 53"},
 		},
 		"take-profit": {
-			[]string{"10", "10", "100,0,1:10", "109", "111"}, place(strategy.StopLoss(5*dollar), strategy.TakeProfit(11*dollar)), "110",
+			[]string{"10", "10", "100,0,1:10", "109", "111"},
+			place(strategy.StopLoss(5*dollar), strategy.TakeProfit(11*dollar)), "110",
 			[]string{"sell 10 at 111"},
 		},
 		"stop-loss under a dividend": {
@@ -223,7 +225,8 @@ func TestResultSaysWhatBecameOfActions(t *testing.T) {
 		{backtest.Source{Files: prices}, "0", "set --adjusted"},
 		{adjusted, "1000", "scaled by the adjusted close"},
 		{
-			backtest.Source{Files: prices, Actions: []string{saveText(t, "splits.csv", "Date,Stock Splits\n2024-01-03,2:1\n")}}, "0",
+			backtest.Source{Files: prices, Actions: []string{saveText(t, "splits.csv", "Date,Stock Splits\n2024-01-03,2:1\n")}},
+			"0",
 			"did not apply 1 split: the prices are already adjusted for splits (the 2:1 split of ACME on 2024-01-03)",
 		},
 		{backtest.Source{Files: prices, Actions: []string{saveText(t, "OTHER.csv", "date,dividend\n2024-01-03,1\n")}}, "0", "only symbols without prices"},
