@@ -26,7 +26,7 @@ var form = map[string]string{
 	"bust":     "exec ref oid account sym side old_qty old_px qty px",
 	"correct":  "exec ref oid account sym side old_qty old_px qty px",
 	"send":     "session account seq msg cl orig oid exec ref type status qty cum leaves last last_px avg reason answers copy fate fault",
-	"exposure": "account sym pos open_buy open_sell worst_long worst_short worst_notional",
+	"exposure": "account sym pos open_buy open_sell worst_long worst_short worst_notional proceeds", // proceeds is new in version 3
 	"phase":    "sym phase",
 	"fault":    "id kind firing target drawn",
 	"mark":     "sym bid ask last",
