@@ -10,11 +10,12 @@ import (
 
 // CorporateActionHandler is implemented by strategies that keep prices or quantities of their own,
 // such as indicators, and must convert them after a split or a dividend. The runtime has already
-// converted positions and [Context.History] and, only in a backtest, open orders, targets and brackets.
+// converted positions and [Context.History] and, only in a backtest, open orders, targets and
+// brackets.
 //
 // In a backtest, OnCorporateAction is called just before the first price of the ex-date. A live node
-// reports only the splits that an operator enters, once the instrument has no open orders or brackets.
-// It restarts the strategy, and calls OnCorporateAction as the last step of warm-up.
+// reports only the splits that an operator enters, once the instrument has no open orders or
+// brackets. It restarts the strategy, and calls OnCorporateAction as the last step of warm-up.
 type CorporateActionHandler interface {
 	OnCorporateAction(c *Context, a market.CorporateAction) error
 }

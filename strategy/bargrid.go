@@ -84,7 +84,8 @@ func (g *barGrid) sessionsFrom(date market.Timestamp) barInterval {
 	return in
 }
 
-// spanOfSessions returns the time from the first open to the last close of the dates in [from, until).
+// spanOfSessions returns the time from the first open to the last close of the dates in [from,
+// until).
 func spanOfSessions(c *calendar.Calendar, from, until market.Timestamp) (in barInterval) {
 	found := false
 	for date := from; date < until; date += day {

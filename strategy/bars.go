@@ -354,7 +354,8 @@ func (s *shell) onBarTimer() {
 	}
 }
 
-// onBarClose delivers the session timers that are due, and the bars if no market data has done so yet.
+// onBarClose delivers the session timers that are due, and the bars if no market data has done so
+// yet.
 func (s *shell) onBarClose() error {
 	if err := s.fireSessionTimers(); err != nil {
 		return err

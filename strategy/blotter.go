@@ -58,7 +58,8 @@ func (b *blotter) add(w Working) bool {
 	return true
 }
 
-// in returns the open orders in i, oldest first. The slice is valid until an order is added or removed.
+// in returns the open orders in i, oldest first. The slice is valid until an order is added or
+// removed.
 func (b *blotter) in(i market.Instrument) []*openOrder { return b.open.byInstrument[i] }
 
 // all yields the open orders, oldest first. None may be removed meanwhile.

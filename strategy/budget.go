@@ -65,8 +65,8 @@ func (s *shell) planCredit() {
 	}
 }
 
-// inPlan reports whether the target a counts for the credit. A sale that has failed still does, or the
-// position that it left would be taken for leverage.
+// inPlan reports whether the target a counts for the credit. A sale that has failed still does, or
+// the position that it left would be taken for leverage.
 func (s *shell) inPlan(a *goalState) bool {
 	w := a.goal.(*targetGoal)
 	return a.batch == s.queue.batches || w.active || w.failed() && s.need(a) < 0

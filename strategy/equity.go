@@ -18,8 +18,8 @@ var ErrUnknownEquity = errors.New("equity is unknown")
 type Funds struct {
 	// Capital is called for each request for the equity or the cash, and must not block.
 	Capital func() (Capital, error)
-	// Margins holds the amount that one contract ties up, for the instruments that are not paid for in
-	// full.
+	// Margins holds the amount that one contract ties up, for the instruments that are not paid for
+	// in full.
 	Margins map[market.Instrument]market.Notional
 	// Currencies converts PnL. With the zero value, all contracts must have one currency.
 	Currencies risk.Currencies

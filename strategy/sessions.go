@@ -118,7 +118,8 @@ func (s *shell) setSessionTimer(r sessionRule, of []market.Instrument) {
 	s.scheduleSessionTimers()
 }
 
-// firstOccurrence returns the first occurrence of r that is not before from, or that the start missed.
+// firstOccurrence returns the first occurrence of r that is not before from, or that the start
+// missed.
 func (s *shell) firstOccurrence(r sessionRule, from market.Timestamp) sessionTimer {
 	t := r.in((from - 1).Time().Add(-max(r.offset, 0)))
 	for t.due < from && (!s.starting || !s.missedAtStart(&t)) {
@@ -194,8 +195,9 @@ func (s *shell) replaySessionTimers(before market.Timestamp) error {
 	return nil
 }
 
-// fireSessionTimer delivers the bars that have ended, and then t unless their handlers have stopped it.
-// The idempotency key depends only on the key and the time, so it is the same after any restart.
+// fireSessionTimer delivers the bars that have ended, and then t unless their handlers have stopped
+// it. The idempotency key depends only on the key and the time, so it is the same after any
+// restart.
 func (s *shell) fireSessionTimer(t sessionTimer, missed int) error {
 	if err := s.closeBars(t.due, true); err != nil {
 		return err

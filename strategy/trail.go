@@ -62,7 +62,8 @@ func (s *shell) startTrail(e *effect) string {
 	return ""
 }
 
-// trailLevel returns the stop price on side that is at most distance from price, or 0 if there is none.
+// trailLevel returns the stop price on side that is at most distance from price, or 0 if there is
+// none.
 func trailLevel(c market.Contract, side market.Side, price, distance market.Price) market.Price {
 	level, err := price.Add(distance * market.Price(side.Sign()))
 	if err == nil {
@@ -74,8 +75,9 @@ func trailLevel(c market.Contract, side market.Side, price, distance market.Pric
 	return level
 }
 
-// tighten moves the stop-loss of b after price, and reports whether it has moved. On history files the
-// first stop order goes out unmoved, because the venue applies it to the bar that has just closed.
+// tighten moves the stop-loss of b after price, and reports whether it has moved. On history files
+// the first stop order goes out unmoved, because the venue applies it to the bar that has just
+// closed.
 func (s *shell) tighten(b *bracket, price market.Price) bool {
 	if price == 0 || b.stopped || b.open() == 0 || s.onHistory() && b.order.Zero() && b.resting.failures == 0 {
 		return false
@@ -130,8 +132,8 @@ func (s *shell) trail(b *bracket, v *exitView) (wake int64) {
 	return wake
 }
 
-// noteTrailRequest is called before each request for the exit order of a trailing bracket. The level is
-// journalled first, so that a restart does not move the order back.
+// noteTrailRequest is called before each request for the exit order of a trailing bracket. The
+// level is journalled first, so that a restart does not move the order back.
 func (s *shell) noteTrailRequest(b *bracket) {
 	if b.trail.unsaved {
 		s.saveTrail(b)

@@ -38,7 +38,8 @@ type Options struct {
 	// Adjusted scales the prices of each bar by its adjusted close over its close, in files that have
 	// both (--adjusted).
 	Adjusted bool
-	// Actions holds splits and dividends besides those in the files' columns (--actions). It may be nil.
+	// Actions holds splits and dividends besides those in the files' columns (--actions). It may be
+	// nil.
 	Actions *ActionList
 	// BadRows says what to do with a row whose prices, time or number of cells are invalid
 	// (--bad-rows): [SkipBadRows], or [RepairBadRows], which skips the rows that it cannot repair.

@@ -133,7 +133,8 @@ func actionNotices(actions, earlier []history.Action) (out []string) {
 	return out
 }
 
-// actionWarnings names the splits in doubt, the gaps that look like splits, and files of actions that had no effect.
+// actionWarnings names the splits in doubt, the gaps that look like splits, and files of actions
+// that had no effect.
 func (d *Data) actionWarnings(actions []history.Action) (out []string) {
 	const most = 5
 	doubts := filterActions(actions, func(a *history.Action) bool { return a.Doubt != "" })

@@ -51,7 +51,8 @@ type Settings struct {
 	Slippage market.Rate
 	Latency  time.Duration // from a decision to the venue; the usual value is sim.PaperLatency
 	// Cash is the starting capital. If it is positive, the venue rejects with ReasonCash any order
-	// that would raise the value, or margin, of all positions above the equity. Zero allows any borrowing.
+	// that would raise the value, or margin, of all positions above the equity. Zero allows any
+	// borrowing.
 	Cash market.Notional
 	// Equity is the starting capital that strategies see if Cash is zero. The default is 100,000.
 	Equity market.Notional

@@ -10,9 +10,9 @@ import (
 	"github.com/failshut/failshut/venues/sim"
 )
 
-// cashAccount is the sim.BuyingPower of a backtest. What all positions, long and short, and the orders
-// that may add to them tie up must not exceed the equity. A contract ties up its margin, or without
-// one its value. All accounts of a node share it, at all venues.
+// cashAccount is the sim.BuyingPower of a backtest. What all positions, long and short, and the
+// orders that may add to them tie up must not exceed the equity. A contract ties up its margin, or
+// without one its value. All accounts of a node share it, at all venues.
 //
 // Its sums ignore overflow, because the gate closes long before that.
 type cashAccount struct {

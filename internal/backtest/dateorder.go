@@ -42,7 +42,8 @@ func newDateOrder(d *Data, all []series) *dateOrder {
 	return &dateOrder{keep: d.longest + 7*24*time.Hour}
 }
 
-// follow takes bars that end together, before the venues do. working is false if those have no orders.
+// follow takes bars that end together, before the venues do. working is false if those have no
+// orders.
 func (o *dateOrder) follow(bars []closedBar, working bool) {
 	if o == nil {
 		return

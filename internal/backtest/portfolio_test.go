@@ -51,8 +51,8 @@ func buyTenOfEach(c *strategy.Context, step int) {
 	}
 }
 
-// withWideNodeFile adds a node file with the standard preset: 50 orders a second, 200 open orders, and
-// 200 executions in ten seconds.
+// withWideNodeFile adds a node file with the standard preset: 50 orders a second, 200 open orders,
+// and 200 executions in ten seconds.
 func withWideNodeFile(t *testing.T, s backtest.Settings, symbols int, strategies string) backtest.Settings {
 	t.Helper()
 	lines := []string{
@@ -70,7 +70,8 @@ func withWideNodeFile(t *testing.T, s backtest.Settings, symbols int, strategies
 	return s
 }
 
-// fillsByPrice counts the fills at each price, and requires a run without refusals, trips or failures.
+// fillsByPrice counts the fills at each price, and requires a run without refusals, trips or
+// failures.
 func fillsByPrice(t *testing.T, result backtest.Result, p *tape) map[string]uint64 {
 	t.Helper()
 	if len(result.Refused)+len(result.RejectedBy)+len(result.LapsedBy)+len(result.Trips)+len(result.Failures) != 0 {

@@ -117,7 +117,8 @@ func wantFromTimedBuyer(t *testing.T, command, params string, wants ...string) s
 	return stdout.String()
 }
 
-// barsAt returns a file with a bar at each time. The first is flat at 100, and each next one is 1 higher.
+// barsAt returns a file with a bar at each time. The first is flat at 100, and each next one is 1
+// higher.
 func barsAt(times ...string) string {
 	text := "time,open,high,low,close,volume\n"
 	for n, at := range times {
@@ -186,7 +187,8 @@ func TestDayOrdersExpireAtTheClose(t *testing.T) {
 	wantFromTimedBuyer(t, both+"fixed.yaml", during, "expired BOLT 07-03T22:00\n", "expired ACME 07-03T22:00\n")
 }
 
-// The position loses 20 on each side of midnight UTC, within one session in Chicago, and the limit is 35.
+// The position loses 20 on each side of midnight UTC, within one session in Chicago, and the limit
+// is 35.
 func TestLossDayFollowsTheCalendar(t *testing.T) {
 	const trades = "time,price,size\n2024-07-08T22:30:00Z,100,50\n2024-07-08T22:31:00Z,100,50\n2024-07-08T23:00:00Z,98,5\n" +
 		"2024-07-08T23:30:00Z,98,5\n2024-07-09T01:00:00Z,96,5\n2024-07-09T01:30:00Z,96,5\n"

@@ -28,7 +28,8 @@ func priceFile(t *testing.T, name string, times ...string) string {
 	return path
 }
 
-// wantBacktest runs an sma that buys after two rising bars, and looks for texts in its output and fills.
+// wantBacktest runs an sma that buys after two rising bars, and looks for texts in its output and
+// fills.
 func wantBacktest(t *testing.T, status int, args []string, texts ...string) {
 	t.Helper()
 	trades := filepath.Join(t.TempDir(), "fills.csv")

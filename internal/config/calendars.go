@@ -28,7 +28,8 @@ func (d *decoder) checkLossDay(n *Node) {
 	}
 }
 
-// loadCalendars sets the Sessions of each instrument that names a calendar. Files are relative to dir.
+// loadCalendars sets the Sessions of each instrument that names a calendar. Files are relative to
+// dir.
 func (d *decoder) loadCalendars(n *Node, dir string) {
 	loaded := map[string]*calendar.Calendar{}
 	for i := range n.Instruments {

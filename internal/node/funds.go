@@ -15,8 +15,8 @@ import (
 )
 
 // An account's capital is what it holds apart from the executions of its strategies: its starting
-// cash, deposits, dividends and other holdings. Each strategy adds its own executions to its share, so
-// a fill never changes the capital, and cannot be counted twice.
+// cash, deposits, dividends and other holdings. Each strategy adds its own executions to its share,
+// so a fill never changes the capital, and cannot be counted twice.
 
 // missedChecks is the number of position check intervals after which a venue's figure is too old.
 const missedChecks = 4
@@ -105,8 +105,8 @@ func (n *Node) valueCapital(cash market.Notional, assets []orders.Position) stra
 	return c
 }
 
-// configuredCapital is the configured cash after the executions that belong to no configured strategy,
-// such as those of a strategy that was renamed. It is immutable.
+// configuredCapital is the configured cash after the executions that belong to no configured
+// strategy, such as those of a strategy that was renamed. It is immutable.
 type configuredCapital struct {
 	of     *orders.Blotter
 	cash   market.Notional

@@ -127,9 +127,9 @@ type topOfBook struct {
 	event    market.Timestamp
 }
 
-// openWatch waits for a feed's first market data after a calendar opens. Heartbeats keep the books of a
-// connected feed live, even if it has lost its subscriptions. One instrument suffices, since others
-// may be illiquid.
+// openWatch waits for a feed's first market data after a calendar opens. Heartbeats keep the books
+// of a connected feed live, even if it has lost its subscriptions. One instrument suffices, since
+// others may be illiquid.
 type openWatch struct {
 	feed     *Feed
 	sessions *calendar.Calendar

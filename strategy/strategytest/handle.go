@@ -48,8 +48,8 @@ type Handler struct {
 const handled = actors.Name("handled")
 
 // Handle starts s, a pointer to a strategy struct, with no positions and 100,000 in cash. The
-// symbols are interpreted like Setup.Symbols and default to ACME. OnStart and the first OnGate run before Handle returns,
-// and their requests appear in the first Effects.
+// symbols are interpreted like Setup.Symbols and default to ACME. OnStart and the first OnGate run
+// before Handle returns, and their requests appear in the first Effects.
 func Handle(t testing.TB, s any, symbols ...string) *Handler {
 	t.Helper()
 	contracts, err := Setup{Symbols: symbols}.contracts()

@@ -10,7 +10,8 @@ import (
 	"github.com/failshut/failshut/strategy/indicator"
 )
 
-// TwoFrames buys Qty on a close above the previous Hours bars, if the last day closed above its average of Days closes.
+// TwoFrames buys Qty on a close above the previous Hours bars, if the last day closed above its
+// average of Days closes.
 type TwoFrames struct {
 	Days, Hours int
 	Qty         market.Qty

@@ -109,8 +109,8 @@ func (h *exchangeState) hold(sym int) {
 }
 
 // AwaitsFunding reports whether an order at the venue must be checked before it can fill. If so, call
-// [PaperFeed.ExpectOpen] for all bars that end together, then [PaperFeed.Fund] for each, and only then
-// [PaperFeed.Bar].
+// [PaperFeed.ExpectOpen] for all bars that end together, then [PaperFeed.Fund] for each, and only
+// then [PaperFeed.Bar].
 func (f *PaperFeed) AwaitsFunding() bool { return len(f.paper.core.deferred) > 0 }
 
 // ExpectOpen reports the orders that will fill at the open of b to Config.BuyingPower.

@@ -13,7 +13,8 @@ type Carryover struct {
 	// Orders are finished orders, oldest first. The exchange answers status requests for them, so
 	// a client can recover reports that it missed when the previous run ended.
 	Orders []OrderLine `json:"orders,omitempty"`
-	// Proceeds holds the sales less the purchases and fees of the accounts that have cash; since format 3.
+	// Proceeds holds the sales less the purchases and fees of the accounts that have cash; since
+	// format 3.
 	Proceeds amounts `json:"proceeds,omitempty"`
 }
 

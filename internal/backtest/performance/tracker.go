@@ -19,7 +19,8 @@ type Config struct {
 
 	Days           Days    // nil for UTC days
 	PeriodsPerYear float64 // of Statistics; 0 derives it from the days that have data
-	// HasSession reports whether the calendar has a session on a date, given at midnight UTC. It may be nil.
+	// HasSession reports whether the calendar has a session on a date, given at midnight UTC. It
+	// may be nil.
 	HasSession func(date time.Time) bool
 	// OneBasis gives the Sharpe ratio the days and periods of Statistics. Otherwise it uses UTC days
 	// and their observed number, which keeps it comparable with stored results.

@@ -216,8 +216,8 @@ func choices(out Outcome) (sizes []string) {
 }
 
 func TestWalkForwardJoinsTestWindowsOnly(t *testing.T) {
-	// The first window teaches it to buy, and it buys at 200 and sells at 190. It then sells at 100 and
-	// covers at 80. Each fill costs 1%.
+	// The first window teaches it to buy, and it buys at 200 and sells at 190. It then sells at 100
+	// and covers at 80. Each fill costs 1%.
 	o := walkOptions(t, 10, 20, 30, 210, 200, 190, 120, 100, 80)
 	fee, _ := market.ParseRate("1%")
 	o.Settings.TakerFee, o.Settings.Cash, o.Trades = &fee, o.Equity, filepath.Join(t.TempDir(), "trades.csv")

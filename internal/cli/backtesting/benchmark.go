@@ -23,7 +23,8 @@ type idle struct{}
 
 func (*idle) OnQuote(*strategy.Context, feeds.Quote) error { return nil }
 
-// surveyBenchmark reads the benchmark's data, which --symbols or a config file may exclude from trading.
+// surveyBenchmark reads the benchmark's data, which --symbols or a config file may exclude from
+// trading.
 func (j *job) surveyBenchmark(ctx context.Context) (err error) {
 	if j.benchmark == "" {
 		return nil

@@ -9,8 +9,8 @@ import (
 	"github.com/failshut/failshut/strategy"
 )
 
-// explain returns the meaning of a reason for a refusal, a reject or a blocked target, with the remedy,
-// or "" if the reason is unknown. A reason may go on after its key, as in "BAD_INTENT:Qty".
+// explain returns the meaning of a reason for a refusal, a reject or a blocked target, with the
+// remedy, or "" if the reason is unknown. A reason may go on after its key, as in "BAD_INTENT:Qty".
 func explain(reason string) string {
 	for {
 		if e, ok := explanations[reason]; ok {
@@ -37,8 +37,8 @@ const (
 	reportIt     = "report this as a bug"
 )
 
-// explanations has every reason of the risk gate, the order manager, the strategy runtime and the paper
-// venue.
+// explanations has every reason of the risk gate, the order manager, the strategy runtime and the
+// paper venue.
 var explanations = map[string]explanation{
 	string(risk.CodeShut):              {"trading was stopped", awaitGate},
 	string(risk.CodeNoPermission):      {"the node's trading lease had expired", awaitGate},

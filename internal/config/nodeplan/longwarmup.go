@@ -14,7 +14,8 @@ import (
 	"github.com/failshut/failshut/strategy"
 )
 
-// canSubscribeBars reports whether a strategy may call SubscribeBars. Only its start shows if it does.
+// canSubscribeBars reports whether a strategy may call SubscribeBars. Only its start shows if it
+// does.
 func canSubscribeBars(user any) bool {
 	_, starts := user.(strategy.StartHandler)
 	return starts && strategy.NeedsOf(user).Bars

@@ -46,8 +46,8 @@ type Plan struct {
 	Fingerprint map[string]string // hashes of the settings that must be equal on all nodes
 	Lists       config.Lists      // the items behind some of those hashes; may be nil
 
-	// Converted says that the accounts' cash is in the base currency of the risk controls, whose fixed
-	// rates then convert PnL.
+	// Converted says that the accounts' cash is in the base currency of the risk controls, whose
+	// fixed rates then convert PnL.
 	Converted bool
 
 	Placement map[market.Account][]string // the home and standbys of every account of the cluster

@@ -6,8 +6,8 @@ import (
 	"github.com/failshut/failshut/market/calendar"
 )
 
-// sessionMargin is how long a session is logged on before the open and after the close. It leaves time
-// to reconcile, and to receive the closing auction's fills and the expiries of day orders.
+// sessionMargin is how long a session is logged on before the open and after the close. It leaves
+// time to reconcile, and to receive the closing auction's fills and the expiries of day orders.
 const sessionMargin = 30 * time.Minute
 
 // Follow makes the session's hours those of the markets, unless they are set. It does nothing if

@@ -69,8 +69,8 @@ type Signature struct {
 	Tag int `yaml:"tag" opt:"" min:"1"`
 }
 
-// Hours limits when the session is logged on. If omitted, it is from 30 minutes before the open of the
-// instruments' `calendar` until 30 minutes after the close, or always if one has none.
+// Hours limits when the session is logged on. If omitted, it is from 30 minutes before the open of
+// the instruments' `calendar` until 30 minutes after the close, or always if one has none.
 type Hours struct {
 	// Time of the logon, as HH:MM.
 	Start string `yaml:"start"`
