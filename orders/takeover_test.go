@@ -158,8 +158,8 @@ func TestFillDuringPositionRequestIsNotCountedTwice(t *testing.T) {
 	}
 }
 
-// TestContradictoryReportsDoNotCompleteTakeover: of two instruments one is told, and then that
-// nothing is held.
+// TestContradictoryReportsDoNotCompleteTakeover reports the position in one of two instruments, and
+// then that the account has no positions.
 func TestContradictoryReportsDoNotCompleteTakeover(t *testing.T) {
 	b := newBench(t)
 	b.commit()
@@ -173,8 +173,8 @@ func TestContradictoryReportsDoNotCompleteTakeover(t *testing.T) {
 	}
 }
 
-// TestDropCopyNeedNotConfirmFillsBeforeTakeover: an order was filled while the account was
-// elsewhere. The copy's session begins anew, and never tells of it.
+// TestDropCopyNeedNotConfirmFillsBeforeTakeover fills an order while another node owns the account.
+// The drop copy session starts afresh and never reports that fill.
 func TestDropCopyNeedNotConfirmFillsBeforeTakeover(t *testing.T) {
 	b, n := copyBench(t)
 	b.commit()

@@ -315,8 +315,8 @@ func TestNodeThatNeverHadLeaseStopsLoggingOn(t *testing.T) {
 	}
 }
 
-// TestAccountMissingFromHelloIsTakenOverAgain: n2 has A1, and begins anew with a replica in which
-// that is nobody's yet, as in the snapshot of a recovery.
+// TestAccountMissingFromHelloIsTakenOverAgain restarts n2, which owns A1, with a replica in which
+// A1 has no owner, as in a recovery snapshot.
 func TestAccountMissingFromHelloIsTakenOverAgain(t *testing.T) {
 	w := newWorld(t, func(c *risk.Config) { *c = withStandby("n1") })
 	w.open(1)

@@ -259,8 +259,8 @@ func TestNewlySubscribedBookIsUnknownUntilRefreshed(t *testing.T) {
 	same(t, u.heardSince(), []string{"state ACME live planted", "book ACME 4  99×5 | 101×6"})
 }
 
-// TestBookMatchesFeed sends random batches, doubts and crashes, and holds what is told against a
-// book of the test's own.
+// TestBookMatchesFeed sends random batches, feed state changes and crashes, and compares the
+// strategy's book with a reference book.
 func TestBookMatchesFeed(t *testing.T) {
 	t.Logf("repeat with -books.seed=%d", *booksSeed)
 	rnd := rand.New(rand.NewPCG(*booksSeed, 0)) //nolint:gosec // no secret

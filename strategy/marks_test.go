@@ -61,8 +61,8 @@ func TestLiveDuringStartHealsEarlierLoss(t *testing.T) {
 	n.readable(acme, bolt)
 }
 
-// TestMailboxReservesRoomForStreamMarks fills the box of a strategy that is told everything: its
-// own room of data, and a mark of each stream.
+// TestMailboxReservesRoomForStreamMarks fills the mailbox of a strategy that subscribes to
+// everything: its data capacity, and one mark for each stream.
 func TestMailboxReservesRoomForStreamMarks(t *testing.T) {
 	r, u := newRig(t, nil), &bookman{trader: &trader{}}
 	r.cfg.Books = strategy.NewBooks(r.cfg.Contracts)

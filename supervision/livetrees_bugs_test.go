@@ -11,10 +11,10 @@ import (
 	"github.com/failshut/failshut/actors"
 )
 
-// TestInjectedBugsInLiveTreeAreDetected breaks the living tree itself and holds it against the same
-// random stories: an end that is lost is seen in the lines, an order that is another and a restart
-// too many are seen by the children, with nobody looking at lines. What is found is told as a
-// script that can be read again, and is no longer than the story was.
+// TestInjectedBugsInLiveTreeAreDetected injects bugs into a live tree and runs the same random
+// scenarios. A lost exit shows in the event lines; a wrong order and an extra restart are detected
+// by the children alone. Each failure is reported as a script that can be parsed again and is no
+// longer than its scenario.
 func TestInjectedBugsInLiveTreeAreDetected(t *testing.T) {
 	for _, c := range []struct {
 		name, want string

@@ -20,8 +20,8 @@ import (
 
 const order market.ClOrdID = "0100000000000001"
 
-// TestCallbackPanicEndsOnlyItsSession: the life ends with what happened, another session goes on,
-// and the next life is told what this one was not.
+// TestCallbackPanicEndsOnlyItsSession checks that the session ends with the panic as its error,
+// another session continues, and the restarted session receives what the failed one missed.
 func TestCallbackPanicEndsOnlyItsSession(t *testing.T) {
 	t.Parallel()
 	for _, callback := range fix.Callbacks {

@@ -8,9 +8,8 @@ import (
 	"github.com/failshut/failshut/strategy/strategytest"
 )
 
-// TestCrossMatchesGoldenJournal holds every decision of cross over a market of 200 events, and what
-// became of it, against the file. Who changes on purpose what cross or the node does with it writes
-// it anew:
+// TestCrossMatchesGoldenJournal compares every decision of cross over 200 market events, and its
+// outcome, with the golden file. After an intended change, regenerate the file:
 //
 //	go test ./strategy/cross -run Journal -args -update
 func TestCrossMatchesGoldenJournal(t *testing.T) {

@@ -14,8 +14,8 @@ import (
 	"github.com/failshut/failshut/strategy/strategytest"
 )
 
-// TestCrashEachDetectsHedgeLostOnKill plants a strategy that hedges what it is told: what it was
-// told in a process that is dead nobody tells it again, and no crash of it alone shows that.
+// TestCrashEachDetectsHedgeLostOnKill uses a strategy that hedges each fill event. Events are not
+// redelivered after the process dies, which a crash of the strategy alone does not reveal.
 func TestCrashEachDetectsHedgeLostOnKill(t *testing.T) {
 	said := failed(t, func(tb testing.TB) { hedging(tb, byWord).CrashEach(strategytest.Crashes{}) })
 	if !strings.Contains(said, "bought 1 and hedged 0") || !strings.Contains(said, "/kill/") {

@@ -49,9 +49,9 @@ func (c *trio) waitsFor(id string, want ...any) {
 	}
 }
 
-// TestSoleSurvivorResumesAfterRecovery: two disks of three are gone for good. The third is
-// recovered, and is shut, whatever its file says of opening by itself, until two persons have reset
-// the firm and every account has an owner that has asked the venue.
+// TestSoleSurvivorResumesAfterRecovery loses two of three disks. The recovered third node stays
+// closed, even if it is configured to open automatically, until two operators have reset the firm
+// and every account's owner has reconciled with the venue.
 func TestSoleSurvivorResumesAfterRecovery(t *testing.T) {
 	t.Parallel()
 	c := openTrio(t)

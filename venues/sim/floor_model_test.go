@@ -25,8 +25,9 @@ func naiveVolume(resting []*modelOrder, px market.Price) market.Qty {
 	return min(bought, sold)
 }
 
-// TestAuctionMaximisesVolume: at one price, and at no price of the whole range could more be
-// traded. Whoever offered a better price than that is filled, and of equals the older one first.
+// TestAuctionMaximisesVolume checks that the auction trades at one price, and that no other price
+// would trade more. Orders with a better price are filled, and those with equal prices oldest
+// first.
 func TestAuctionMaximisesVolume(t *testing.T) {
 	for _, seed := range seeds(t) {
 		rng := rand.New(rand.NewPCG(seed, 5))
