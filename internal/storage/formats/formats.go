@@ -25,6 +25,7 @@ var Stored = map[string]int{
 	"risk_snapshot":      6,
 	"slo_history":        1,
 	"strategy_params":    2,
+	"strategy_run":       1,
 	"strategy_snapshot":  2,
 	"supervision_record": 3,
 	"tokens":             1,

@@ -66,6 +66,7 @@ func TestStoredVersionsMatchSource(t *testing.T) {
 		"internal/ops/tokens/registry.go":      {"tokens", `formatVersion += `},
 		"internal/ops/pnl/recorder.go":         {"pnl_curves", `fileVersion += `},
 		"internal/ops/slo/historyfile.go":      {"slo_history", `historyVersion += `},
+		"internal/storage/runlog/format.go":    {"strategy_run", `formatVersion += `},
 		"cluster/identity.go":                  {"cluster_identity", `identity\{Version: `},
 		"feeds/capture/feedlog.go":             {"feed_log", `feedLogVersion += "`},
 		"venues/state.go":                      {"venue_state", `stateVersion += `},

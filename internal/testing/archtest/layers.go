@@ -13,7 +13,7 @@ import (
 var layers = [][]string{
 	{"market", "secret", "internal/papers", "internal/storage"},
 	{"mailbox", "resilience", "internal/journal", "internal/util"},
-	{"actors"},
+	{"actors", "internal/storage/runlog"},
 	{"supervision", "internal/wire"},
 	// actors/remote is not below risk and cluster, which must not depend on it.
 	{"feeds", "risk", "cluster", "actors/protoactor", "actors/remote"},

@@ -23,7 +23,7 @@ var owners = []struct {
 	// A fuzz test in internal/ops/slo checks that the generated rules are valid YAML.
 	{"github.com/goccy/go-yaml", []string{"internal/config", "internal/testing/scenario", "internal/ops/slo"}, "configuration is read in one place"},
 	{"github.com/gopacket/gopacket", []string{"feeds/capture"}, "captures are opened in one place"},
-	{"github.com/klauspost/compress", []string{"feeds/capture", "feeds/history"}, "only the file readers decompress"},
+	{"github.com/klauspost/compress", []string{"feeds/capture", "feeds/history", "internal/storage/runlog"}, "only the file formats compress"},
 	{"github.com/parquet-go", []string{"feeds/history"}, "history files are opened in one place"},
 }
 
