@@ -13,6 +13,17 @@ type ReplyTo[R any] struct{ ask *ask[R] }
 type ask[R any] struct {
 	request
 	value R
+	to    func(R) error // set by ReplyFunc; the request then has only its state
+}
+
+// ReplyFunc returns a reply address for a message that is sent with Tell. The first Send calls f on
+// its own goroutine and returns f's error, so f must not block. The caller must handle a missing
+// reply itself: there is no timeout, and Keep has no effect.
+func ReplyFunc[R any](f func(R) error) ReplyTo[R] {
+	if f == nil {
+		return ReplyTo[R]{}
+	}
+	return ReplyTo[R]{ask: &ask[R]{to: f}}
 }
 
 // Send delivers the reply without blocking. It returns ErrReplied if a reply was already sent. If
@@ -24,6 +35,9 @@ func (r ReplyTo[R]) Send(v R) error {
 	case a == nil:
 		return ErrUnknown
 	case a.claim(requestReplied):
+		if a.to != nil {
+			return a.to(v)
+		}
 		a.value = v
 		a.finish()
 		return nil

@@ -37,7 +37,8 @@ type Config struct {
 	PoisonAfter int
 	// Explore, if set, enables additional schedule randomization for tests.
 	Explore *Exploration
-	// Log receives state changes. If it is nil, logs are discarded.
+	// Log receives state changes. If it is nil, they are discarded, and package supervision logs
+	// panics to [slog.Default].
 	Log *slog.Logger
 	// Events holds the system's hooks. Boxes holds the default hooks for mailboxes that set none.
 	Events Events
@@ -142,7 +143,7 @@ func New(cfg Config) (*System, error) {
 	s.poisonAfter = cmp.Or(cfg.PoisonAfter, poisonAfter)
 	s.askTimeouts.pos, s.askTimeouts.owns = -1, &s.askTimeouts
 	if s.log == nil {
-		s.log = slog.New(slog.DiscardHandler)
+		s.log = slog.New(unsetLog{slog.DiscardHandler})
 	}
 	if v, ok := cfg.Clock.(*virtualClock); ok {
 		s.virtual = v
@@ -158,6 +159,12 @@ func New(cfg Config) (*System, error) {
 	s.timers.moved = s.timerMoved
 	return s, nil
 }
+
+// unsetLog is the log handler of a System without Config.Log.
+type unsetLog struct{ slog.Handler }
+
+// Unset tells package supervision that the user did not choose to discard logs.
+func (unsetLog) Unset() {}
 
 // timerMoved wakes the timer goroutine, starting it if necessary. It takes no lock.
 func (s *System) timerMoved() {

@@ -139,6 +139,9 @@ func (k *treeActor) onExit(x actors.Exit) {
 	}
 	up := k.c.Now().Sub(in.began)
 	k.later = k.hooks.ended(k.later, x, up)
+	if x.Stack != nil && k.hooks.e.Ended == nil {
+		k.later = append(k.later, func() { logPanic(k.tree.sys.Log(), x) })
+	}
 	switch {
 	case in.abandoned || x.Late:
 		if x.Left == 0 {
