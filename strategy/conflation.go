@@ -11,7 +11,7 @@ import (
 func Box(contracts, feeds int) mailbox.Config {
 	c := mailbox.DefaultConfig("strategy")
 	data := &c.Lanes[mailbox.Data-1]
-	c.MaxKeys = feeds*(2*contracts+1) + 2 // per feed: two streams per contract, plus the channel; gotBarClose and gotSignals
+	c.MaxKeys = feeds*(2*contracts+1) + 3 // per feed: two streams per contract, plus the channel; gotBarClose, gotSignals and gotArrivals
 	data.Policy, data.Cap = mailbox.Conflate, data.Cap+c.MaxKeys
 	reports := &c.Lanes[mailbox.Reports-1]
 	reports.Cap = max(reports.Cap, 4*contracts) // orders in all contracts can fill at once, with several events each
@@ -62,6 +62,8 @@ func (m *Message) describe() mailbox.Description {
 		kind = mailbox.State
 	case gotSignals: // a barrier has a reserved slot
 		key, kind = signalsKey, mailbox.Barrier
+	case gotArrivals:
+		key, kind = signalsKey+1, mailbox.Barrier
 	case gotBarrier:
 		kind, snapshot = mailbox.Barrier, m.live
 	default:

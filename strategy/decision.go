@@ -48,6 +48,8 @@ const (
 	ofRefusals
 	ofGap
 	ofSignal
+	ofResult
+	ofMessage
 )
 
 // root is the prefix of a Decision that identifies the triggering event.

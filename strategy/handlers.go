@@ -30,6 +30,11 @@ func (s *shell) handleRoot(call func(c *Context) error) error {
 func (s *shell) settle() error {
 	s.flush()
 	for range maxEffects {
+		if len(s.background.warmup) > 0 {
+			if err := s.refuseWarmupCalls(); err != nil {
+				return err
+			}
+		}
 		if len(s.localEvents) == 0 {
 			return s.flood.end()
 		}

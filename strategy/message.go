@@ -38,6 +38,10 @@ const (
 	gotNextSignal // handle the next of those signals
 	gotAction     // a split or dividend in a backtest
 	gotActionDue  // call OnCorporateAction
+
+	gotArrivals    // the inbox has results or messages
+	gotNextArrival // handle the next of those
+	gotCallDue     // call number seq has reached its deadline or virtual delay
 )
 
 // Message is the message type of a strategy's actor. It is constructed by the functions [Inlet],
@@ -111,7 +115,8 @@ func Lane(m Message) mailbox.Lane {
 		return mailbox.Control
 	case gotOrder, gotAgain, gotAction:
 		return mailbox.Reports
-	case gotTimer, gotGoalTimer, gotAttach, gotRefusalsDue, gotSnapshot, gotResend, gotBarTimer, gotWarmupOver, gotNextSignal, gotActionDue:
+	case gotTimer, gotGoalTimer, gotAttach, gotRefusalsDue, gotSnapshot, gotResend, gotBarTimer, gotWarmupOver, gotNextSignal, gotActionDue,
+		gotNextArrival, gotCallDue:
 		return mailbox.Commands
 	default:
 		return mailbox.Data
@@ -145,6 +150,8 @@ func (k messageKind) subject() string {
 		return "signal"
 	case gotAction, gotActionDue:
 		return "corporate action"
+	case gotArrivals, gotNextArrival, gotCallDue:
+		return "result or message"
 	case gotSnapshot:
 		return "snapshot"
 	default:

@@ -107,6 +107,9 @@ func (s *shell) flush() {
 	if len(s.signals.pending) > 0 {
 		s.publishSignals()
 	}
+	if len(s.arrivals.commits) > 0 {
+		s.commit()
+	}
 }
 
 // submitAll submits the buffered requests in order. Any that the order manager's mailbox rejects

@@ -10,6 +10,7 @@ import (
 
 	"github.com/failshut/failshut/actors"
 	"github.com/failshut/failshut/feeds"
+	"github.com/failshut/failshut/internal/util/calls"
 	"github.com/failshut/failshut/mailbox"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/market/calendar"
@@ -100,6 +101,8 @@ type Config struct {
 	// Signals connects the strategy to the others. If it is nil, signals are neither sent nor
 	// received.
 	Signals SignalRouter
+	// Calls is shared by the strategy's runs. It may be nil.
+	Calls *calls.Host
 }
 
 // Events holds optional hooks for metrics and logging. Each receives the strategy's name. Hooks may
@@ -150,6 +153,10 @@ type shell struct {
 	sessions sessionTimers
 	warm     warmup
 	signals  signalState
+
+	arrivals   arrivalState
+	background callState
+	replaying  bool // the run repeats a recording, so nothing is started or sent
 
 	self          *actors.Context[Message]
 	contexts      [contextRingSize]Context // reused in rotation
@@ -368,6 +375,12 @@ func (s *shell) dispatch(m *Message) error {
 		return s.onSignals()
 	case gotNextSignal:
 		return s.onNextSignal()
+	case gotArrivals:
+		return s.onArrivals()
+	case gotNextArrival:
+		return s.onNextArrival()
+	case gotCallDue:
+		return s.onCallDue(m)
 	case gotRestored, gotAttach, gotWarmupOver: // already handled
 	}
 	return nil
@@ -465,6 +478,7 @@ func (s *shell) Stopping(c *actors.Context[Message], r actors.Reason) error {
 	}
 	s.self, s.now, s.instant = c, c.Now(), c.Instant()
 	defer s.reportLeaks()
+	s.arrivals.box.close()
 	s.reportUnreached()
 	if err := s.deliverStop(r); err != nil {
 		return err

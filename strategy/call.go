@@ -1,0 +1,343 @@
+package strategy
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"reflect"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/failshut/failshut/actors"
+	"github.com/failshut/failshut/internal/util/calls"
+	"github.com/failshut/failshut/resilience"
+)
+
+// Errors that the result handler of a [Call] can receive. A timeout is context.DeadlineExceeded.
+// Test for them with errors.Is.
+var (
+	ErrTooManyCalls = errors.New("too many calls are in flight")
+	ErrCallPanicked = errors.New("the call panicked")
+	ErrWarmingUp    = errors.New("calls do not run during warm-up")
+)
+
+const (
+	defaultCallTimeout = 5 * time.Second
+	defaultCallName    = "call"
+	maxCallsInFlight   = 256
+	maxPendingCalls    = 1 << 14 // including refused calls whose error has not been handled yet
+	maxCallNames       = 64      // names are metric labels
+)
+
+// Call runs work on another goroutine and passes its result to then, which runs like any other
+// handler and may place orders. Like an order, the call starts when the current handler returns nil.
+// work must not use the Context or fields that handlers change: copy what it needs first.
+//
+// then runs once, unless the strategy stops or restarts first, which cancels the context of work and
+// discards its result. It sees the positions, prices and trading mode of its own time, not those of
+// the call. Successful results of calls with the same name are handled in the order of the calls, so
+// an older one never overrides a newer one. Errors do not wait. Besides the error of work, then can
+// receive:
+//   - context.DeadlineExceeded after 5 s or the [Timeout], even if work has not returned.
+//   - [ErrCallPanicked]. The stack is logged.
+//   - [ErrTooManyCalls] if 256 calls are in flight. Work counts until it returns, even across
+//     restarts.
+//   - [ErrWarmingUp], directly after a handler that made the call during warm-up. The calls of
+//     OnStart, and those made in turn from their results, run normally.
+//
+// In a backtest and in package strategytest, calls run one at a time while the clock stands still,
+// and each result arrives after the [VirtualDelay]. Work that exceeds its deadline in real time fails
+// the run. Call has no effect in OnStop.
+func Call[T any](c *Context, work func(context.Context) (T, error), then func(c *Context, v T, err error) error, opts ...CallOption) {
+	c.callWork(reflect.TypeFor[T](), func(ctx context.Context) (any, error) { return work(ctx) }, untyped(then), opts)
+}
+
+// resultHandler is the function that receives the result of a call, with the type erased.
+type resultHandler func(c *Context, v any, err error) error
+
+func untyped[T any](then func(*Context, T, error) error) resultHandler {
+	return func(c *Context, v any, err error) error {
+		t, _ := v.(T) // nil after most errors
+		return then(c, t, err)
+	}
+}
+
+// CallOption configures a [Call]. The strategy exits with an error if an option's value is invalid.
+type CallOption func(*callOptions)
+
+type callOptions struct {
+	name     string
+	timeout  time.Duration
+	delay    time.Duration
+	hasDelay bool
+	guard    *resilience.GuardConfig
+}
+
+// Named names a call in logs, metrics and test scripts. The default is "call". A strategy may use 64
+// names of 1 to 128 printable ASCII characters other than space.
+func Named(name string) CallOption { return func(o *callOptions) { o.name = name } }
+
+// Timeout sets the deadline of a call, including any retries. It must be positive.
+func Timeout(d time.Duration) CallOption { return func(o *callOptions) { o.timeout = d } }
+
+// VirtualDelay sets the time that a call takes in backtests and tests. The default is the backtest's
+// --call-delay, or 100 ms. A delay that exceeds the [Timeout] makes the call time out.
+func VirtualDelay(d time.Duration) CallOption {
+	return func(o *callOptions) { o.delay, o.hasDelay = d, true }
+}
+
+// Guarded runs a call under the retries and circuit breaker of cfg, such as
+// resilience.DefaultGuard(). As in [resilience.DoIdempotent], every error that is not marked
+// Permanent is retried, so the work must be safe to repeat. Calls with the same name share one
+// breaker, and must use the same cfg. Backtests and tests apply only the retries, without backoff,
+// because the other policies measure real time.
+func Guarded(cfg resilience.GuardConfig) CallOption {
+	return func(o *callOptions) { o.guard = &cfg }
+}
+
+// callState is the part of the shell that tracks calls. Only the strategy's actor uses it.
+type callState struct {
+	last    uint64 // the number of the latest call
+	pending map[uint64]*pendingCall
+	groups  map[string]*callGroup
+	working int            // calls in the groups' queues
+	warmup  []*pendingCall // made during warm-up, and not refused yet
+	origin  root           // the event that made the latest call
+	ordinal uint32         // calls made by that event
+}
+
+// callGroup holds what the calls of one name share.
+type callGroup struct {
+	queue  []*pendingCall // admitted calls of Call whose result has not been handled, oldest first
+	config resilience.GuardConfig
+	guard  *resilience.Guard
+}
+
+// pendingCall is a call or request whose result has not been handled.
+type pendingCall struct {
+	callOptions
+	id      uint64
+	result  reflect.Type
+	then    resultHandler
+	root    root // identifies the orders of then
+	trace   actors.Trace
+	box     *inbox
+	sys     *actors.System
+	started int64
+	done    atomic.Bool // the result has been queued
+
+	// Used only by the strategy's actor.
+	held    *arrival      // a result that waits for earlier calls
+	delayed *calls.Result // a result that waits for its virtual delay
+}
+
+type callKey uint64
+
+// newCall registers a call for the function named by api, with name as the default of Named. When
+// the current handler has succeeded, the deadline begins and start runs, which must lead to
+// pendingCall.finish. start does not run in a replay, during warm-up, in OnStop or on misuse.
+func (c *Context) newCall(api, name string, result reflect.Type, then resultHandler, opts []CallOption, start func(*pendingCall)) *pendingCall {
+	if !c.valid() {
+		return nil
+	}
+	s, t := c.s, &c.s.background
+	p := &pendingCall{callOptions: callOptions{name: name, timeout: defaultCallTimeout}, result: result, then: then}
+	for _, set := range opts {
+		set(&p.callOptions)
+	}
+	if err := s.checkCall(api, p); err != nil {
+		s.fail("%s: %w", api, err)
+		return nil
+	}
+	switch a := s.arrivals.current; {
+	case c.stop:
+		s.log.Warn("call not started: the strategy is stopping", "call", p.name)
+		return nil
+	case s.warming() && !s.starting && (a == nil || a.kind != ofCall):
+		t.warmup = append(t.warmup, p)
+		return nil
+	case a != nil:
+		p.trace = a.trace
+	}
+	t.last++
+	p.id, p.root = t.last, s.resultRoot()
+	t.pending[p.id] = p
+	s.onCommit(func() {
+		if s.replaying {
+			return
+		}
+		p.box, p.sys, p.started = s.inbox(), s.self.System(), s.clock()
+		s.self.After(callKey(p.id), p.timeout, Message{kind: gotCallDue, seq: p.id})
+		start(p)
+	})
+	return p
+}
+
+// checkCall validates the options of p and creates its group.
+func (s *shell) checkCall(api string, p *pendingCall) (err error) {
+	t := &s.background
+	g := t.groups[p.name]
+	switch {
+	case !validName(p.name):
+		return fmt.Errorf("invalid name %.200q: want 1 to %d printable ASCII characters without spaces", p.name, maxTopicLength)
+	case p.timeout <= 0:
+		return fmt.Errorf("the Timeout is %v, want more than 0", p.timeout)
+	case p.delay < 0:
+		return fmt.Errorf("the VirtualDelay is %v, want at least 0", p.delay)
+	case p.guard != nil && api != "Call":
+		return errors.New("the option Guarded applies only to Call")
+	case len(t.pending)+len(t.warmup) >= maxPendingCalls:
+		return fmt.Errorf("%d results are waiting to be handled; make fewer calls", maxPendingCalls)
+	case g == nil && len(t.groups) == maxCallNames:
+		return fmt.Errorf("%q is one more than the %d names that a strategy may use", p.name, maxCallNames)
+	case t.groups == nil:
+		t.groups, t.pending = map[string]*callGroup{}, map[uint64]*pendingCall{}
+	}
+	if g == nil {
+		g = &callGroup{}
+		t.groups[p.name] = g
+	}
+	switch {
+	case p.guard == nil:
+	case g.guard == nil:
+		g.config = *p.guard
+		g.guard, err = resilience.NewGuard(g.config)
+	case g.config != *p.guard:
+		err = fmt.Errorf("the calls named %q have different Guarded settings; give them different names", p.name)
+	}
+	return err
+}
+
+// resultRoot identifies the result of the next call by the current event and the call's index in it.
+// An event that is handled again after a crash therefore repeats no order of its calls' results.
+func (s *shell) resultRoot() root {
+	t := &s.background
+	if t.origin != s.root {
+		t.origin, t.ordinal = s.root, 0
+	}
+	t.ordinal++
+	sum := sha256.Sum256(binary.BigEndian.AppendUint32(slices.Clone(s.root[:]), t.ordinal))
+	r := root{ofResult}
+	copy(r[1:], sum[:])
+	return r
+}
+
+// finish queues the result of p, unless it already has one. It is safe for concurrent use. v is nil
+// or of the call's result type.
+func (p *pendingCall) finish(v any, err error) {
+	if p.done.Swap(true) {
+		return
+	}
+	if time.Duration(p.sys.Mono()-p.started) > p.timeout { // the strategy was too busy for the timer
+		v, err = nil, p.timedOut()
+	}
+	a := &arrival{kind: ofCall, id: p.id, name: p.name, value: v, err: err, trace: p.trace}
+	p.box.encode(a, p.result)
+	_ = p.box.put(a) // fails only if the run has ended
+}
+
+func (p *pendingCall) timedOut() error {
+	return fmt.Errorf("%s: no result within %v: %w", p.name, p.timeout, context.DeadlineExceeded)
+}
+
+// onCallDue ends a call at its virtual delay or its deadline. If m has an error, the call cannot be
+// simulated.
+func (s *shell) onCallDue(m *Message) error {
+	if err, ok := m.payload.(error); ok {
+		return err
+	}
+	switch p := s.background.pending[m.seq]; {
+	case p == nil || s.replaying:
+	case p.delayed != nil:
+		p.finish(p.delayed.Value, p.delayed.Err)
+	default:
+		p.finish(nil, p.timedOut())
+	}
+	return nil
+}
+
+// holdResult keeps a successful result, and reports true, while an earlier call of its name is open.
+func (s *shell) holdResult(a *arrival) bool {
+	t := &s.background
+	p, queue := t.pending[a.id], t.groups[a.name].queue
+	if a.err != nil || slices.Index(queue, p) <= 0 {
+		return false
+	}
+	p.held = a
+	return true
+}
+
+// onResult passes the result of a call to its handler.
+func (s *shell) onResult(a *arrival) error {
+	t := &s.background
+	p := t.pending[a.id]
+	if p == nil || p.name != a.name {
+		return fmt.Errorf("the strategy has not made call number %d, named %q", a.id, a.name)
+	}
+	if a.value == nil && a.err == nil && a.data != nil {
+		if err := a.decodeAs(p.result); err != nil {
+			return fmt.Errorf("decode the result of %q: %w", p.name, err)
+		}
+	}
+	delete(t.pending, p.id)
+	if !s.replaying {
+		s.self.Cancel(callKey(p.id))
+		s.leaveGroup(p)
+		s.reportCall(p, a.err)
+	}
+	return s.handle(p.root, func(c *Context) error { return p.then(c, a.value, a.err) })
+}
+
+// leaveGroup removes p from its group's queue, and releases the result that waited for it.
+func (s *shell) leaveGroup(p *pendingCall) {
+	g := s.background.groups[p.name]
+	n := slices.Index(g.queue, p)
+	if n < 0 {
+		return
+	}
+	g.queue = slices.Delete(g.queue, n, n+1)
+	s.background.working--
+	if n == 0 && len(g.queue) > 0 && g.queue[0].held != nil {
+		_ = p.box.put(g.queue[0].held) // fails only if the run has ended
+	}
+}
+
+func (s *shell) reportCall(p *pendingCall, err error) {
+	outcome := calls.Failed
+	switch {
+	case err == nil:
+		outcome = calls.OK
+	case errors.Is(err, context.DeadlineExceeded):
+		outcome = calls.TimedOut
+	case errors.Is(err, ErrCallPanicked):
+		outcome = calls.Panicked
+	case errors.Is(err, ErrTooManyCalls):
+		outcome = calls.Refused
+	}
+	_ = outcome
+	if f := s.callHost().Ended; f != nil {
+		f(calls.Ended{Strategy: s.cfg.Name, Name: p.name, Err: err, Delay: p.delay})
+	}
+}
+
+// refuseWarmupCalls gives ErrWarmingUp to the calls of a warm-up handler. It does so before the next
+// event, because a later result could place orders that are based on past data.
+func (s *shell) refuseWarmupCalls() error {
+	t := &s.background
+	for round := 0; len(t.warmup) > 0; round++ {
+		refused := t.warmup
+		if t.warmup = nil; round == maxEffects {
+			return fmt.Errorf("the call %q was repeated %d times after ErrWarmingUp; check Context.WarmingUp", refused[0].name, round)
+		}
+		for _, p := range refused {
+			if err := s.call(func(c *Context) error { return p.then(c, nil, ErrWarmingUp) }, false); err != nil {
+				return err
+			}
+			s.flush()
+		}
+	}
+	return nil
+}
