@@ -59,6 +59,7 @@ func (s *Summary) setActions(tallies []tally, list *ActionList) error {
 	if err := list.settleUnnamed(tallies); err != nil {
 		return err
 	}
+	s.Notices = append(s.Notices, list.notices()...)
 	all, pools := make([]symbolActions, len(tallies)), map[string]*dividendEvidence{}
 	for n := range tallies {
 		y := &all[n]

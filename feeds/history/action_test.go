@@ -182,7 +182,8 @@ func TestBadActionsNamePlaceAndCause(t *testing.T) {
 		header + "2024-01-03,ACME,0,1e9\n": `line 2: split "1e9" is out of range`,
 		header + "2024-01-03,ACME,0,5,1\n": "line 2: the row has 5 cells, want 4",
 
-		"date,type,value\n2024-01-03,merger,1\n": `line 2: type "merger" is neither dividend nor split`,
+		"date,type,value\n2024-01-03,merger,1\n":  `line 2: type "merger" is neither dividend nor split`,
+		"date,type,value\n2024-01-03,split,NaN\n": `line 2: value "NaN" is missing`,
 	} {
 		if _, err := actionsOf(t, history.Options{}, days("", "100"), "actions.csv", text); !strings.Contains(fmt.Sprint(err), "actions.csv: "+want) {
 			t.Errorf("%q: got %v, want %s", text, err, want)
@@ -215,5 +216,28 @@ func TestYfinanceInParquetIsAdjustedAsInCSV(t *testing.T) {
 	const want = "ACME 2024-01-03 1 in_prices"
 	if got, err := actionsOf(t, history.Options{}, prices); got != want || err != nil {
 		t.Errorf("got %q, %v, want %q", got, err, want)
+	}
+}
+
+func TestDividendsAreInDoubtOnlyIfTheDataCannotTell(t *testing.T) {
+	list, err := history.ReadActions(t.Context(), write(t, "a.csv", "date,dividend,split\n2024-01-02,1,\n2024-01-03,1,\n2024-01-04,,2\n"), history.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for prices, want := range map[string]int{
+		days("", "50", "50", "50"):                              1, // nothing was held on the first day
+		days("", "100", "99", "49.5"):                           0, // the split shows
+		days(",Adj Close", "50,49.5", "49.5,49.5", "49.5,49.5"): 0,
+	} {
+		s, err := history.Inspect(t.Context(), write(t, "ACME.csv", prices), history.Options{Actions: list})
+		got := 0
+		for _, a := range s.Actions {
+			if a.Doubt != "" {
+				got++
+			}
+		}
+		if got != want || err != nil || strings.Contains(fmt.Sprint(s.Notices), "no action") {
+			t.Errorf("%s: %d doubts, notices %q, %v; want %d and no notice of empty cells", prices, got, s.Notices, err, want)
+		}
 	}
 }

@@ -34,6 +34,9 @@ func (c *columns) resolveActions(kind Kind, header []string, pairs map[role]stri
 
 // decodeActions reads the action columns of a bar, and applies Options.Adjusted.
 func (t *tableSource) decodeActions(g *group, r *record) {
+	if g.has(colDividend) && isNull(t.cells[g.columns[colDividend]]) || g.has(colSplit) && isNull(t.cells[g.columns[colSplit]]) {
+		t.note(noteNullAction)
+	}
 	var err error
 	if g.has(colDividend) {
 		if r.actions.dividend, err = parseDividend(t.cells[g.columns[colDividend]], t.mark); err != nil {
@@ -63,6 +66,13 @@ func (t *tableSource) decodeActions(g *group, r *record) {
 		by := market.CorporateAction{NewShares: int64(r.Close), OldShares: adjusted}
 		r.Open, r.High, r.Low, r.Close = by.Price(r.Open), by.Price(r.High), by.Price(r.Low), market.Price(adjusted)
 	}
+}
+
+// statesAction reports whether the action columns of the row say anything but that there is none.
+func (t *tableSource) statesAction(g *group) bool {
+	dividend, errDividend := parseDividend(cellAt(t.cells, g.columns[colDividend]), t.mark)
+	split, errSplit := parseSplit(cellAt(t.cells, g.columns[colSplit]), t.mark)
+	return dividend != 0 || split != 0 || errDividend != nil || errSplit != nil
 }
 
 // parseAmount parses a number that is not negative, in units of 1e-9. A missing one is 0.

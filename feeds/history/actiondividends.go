@@ -3,7 +3,6 @@ package history
 import (
 	"cmp"
 	"fmt"
-	"math"
 	"slices"
 
 	"github.com/failshut/failshut/market"
@@ -90,8 +89,13 @@ func (y *symbolActions) judgeDividends(e *dividendEvidence) {
 		case a.dividend == 0 || a.status != "":
 		case everyDay && a.from == nil && status == "":
 			a.status, a.note = ActionConflict, "nearly every row has one, so the column is not the amount paid; set --columns dividend=-"
-		case note != "":
+		case status != "":
 			a.status, a.note = status, note
+		case note == "" || a.file == nil || a.before == 0 && !a.inside: // the last two are never paid
+		case a.from != nil: // unlike a column, it may come from another vendor than the prices
+			a.doubt = note
+		default:
+			a.note = note + "; set --columns dividend=- to ignore them, or dividend=NAME to confirm them"
 		}
 	}
 }
@@ -104,14 +108,22 @@ func (y *symbolActions) dividendVerdict(e *dividendEvidence) (ActionStatus, stri
 	switch layout := f.adjustment(); {
 	case layout == forAll:
 		return ActionInPrices, noteAdjustedClose
-	case hasAdjusted || y.raw || chosen || e.score >= clearScore:
+	case hasAdjusted && y.adjustedShowsDividends(), y.raw, chosen, e.score >= clearScore:
 		return "", ""
 	case layout == forAllUnlessNo:
 		return ActionInPrices, "yfinance has adjusted the prices for them, as the file has no Adj Close; download with auto_adjust=False to receive them in cash"
-	case e.count < minExDates || math.Abs(e.score) < clearScore:
-		return "", ""
-	case e.flat || e.subCents:
+	case e.score > -clearScore:
+		return "", "the prices do not show whether they fall on the ex-dates; if they are already adjusted, the dividends count twice"
+	case e.count >= minExDates && (e.flat || e.subCents):
 		return ActionInPrices, "the prices do not fall on the ex-dates, so they are already adjusted for dividends"
 	}
 	return "", "the prices do not fall on the ex-dates; if they are already adjusted, the dividends count twice"
+}
+
+// adjustedShowsDividends reports whether the adjusted close changes its ratio to the close on an
+// ex-date. One that does not, such as a copy of the close, says nothing about the close.
+func (y *symbolActions) adjustedShowsDividends() bool {
+	return slices.ContainsFunc(y.placed, func(a placedAction) bool {
+		return a.dividend != 0 && a.adjustedStep != 0 && a.adjustedStep != 1
+	})
 }

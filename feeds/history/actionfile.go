@@ -19,6 +19,7 @@ import (
 type ActionList struct {
 	bySymbol map[market.Symbol][]listedAction // by upper-case symbol, in order of date
 	unnamed  []*actionFile                    // whose symbol is unknown until the prices are read
+	blank    []listedAction                   // rows without an action in which an amount is missing
 }
 
 // listedAction is one split or one dividend.
@@ -38,6 +39,7 @@ type actionFile struct {
 	unnamed bool          // it has no symbol column, and symbol is only a guess
 	yahoo   bool          // its dividends are for today's shares, after all later splits
 	actions []listedAction
+	blank   []listedAction // see ActionList
 }
 
 // maxActionBytes bounds a file of actions, which is kept in memory.
@@ -79,7 +81,20 @@ func sortByDate(actions []listedAction) {
 
 func upper(s market.Symbol) market.Symbol { return market.Symbol(strings.ToUpper(string(s))) }
 
+// notices describes what was assumed about the files.
+func (l *ActionList) notices() []string {
+	if l == nil || len(l.blank) == 0 {
+		return nil
+	}
+	where := l.blank[0].place(nil)
+	if len(l.blank) > 1 {
+		where += fmt.Sprintf(" and %d more", len(l.blank)-1)
+	}
+	return []string{"rows of --actions with an empty or NaN amount were read as no action (" + where + ")"}
+}
+
 func (l *ActionList) add(f *actionFile) {
+	l.blank = append(l.blank, f.blank...)
 	if f.unnamed {
 		l.unnamed = append(l.unnamed, f)
 		return
@@ -271,6 +286,10 @@ func (f *actionFile) parse(text []byte, o Options) (line int64, err error) {
 		if err := t.decode(row.cells, &a); err != nil {
 			return row.line, err
 		}
+		missing := func(column int) bool { return column >= 0 && isNull(row.cells[column]) }
+		if a.dividend == 0 && a.split == 0 && slices.ContainsFunc([]int{t.dividend, t.ratio, t.from, t.to}, missing) {
+			f.blank = append(f.blank, a)
+		}
 		f.actions = a.appendParts(f.actions)
 	}
 	return 0, nil
@@ -311,6 +330,9 @@ func (t *actionTable) decode(cells [][]byte, a *listedAction) error {
 			dividend = t.value
 		default:
 			return bad(t.kind, errors.New("is neither dividend nor split; remove the row"))
+		}
+		if isNull(cells[t.value]) && (min(t.from, t.to) < 0 || isNull(cells[t.to])) {
+			return bad(t.value, errors.New("is missing; give the amount or the ratio, or remove the row"))
 		}
 	}
 	if a.dividend, err = parseDividend(cellAt(cells, dividend), t.mark); err != nil {

@@ -38,6 +38,8 @@ const (
 	noteHistData
 	noteLeanPrices
 	noteCoinGecko
+	noteNullAction
+	noteActionWithoutPrices
 	numNotes
 )
 
@@ -71,6 +73,9 @@ var noteTexts = [numNotes]string{
 	noteHistData:       "times were read as HistData specifies them, at -05:00 all year; its summer times are reported to be at -04:00, and for such a file set --timezone America/New_York",
 	noteLeanPrices:     "prices were divided by 10,000, as in Lean's equity files; set --columns to read them as written",
 	noteCoinGecko:      "each of CoinGecko's prices was read as the close of a bar that ends at its time",
+
+	noteNullAction:          "empty or NaN dividend and split cells were read as no action",
+	noteActionWithoutPrices: "dividends and splits in rows without prices were not applied; give them with --actions",
 }
 
 // notes counts each kind of note and remembers its first place.

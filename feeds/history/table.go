@@ -54,7 +54,9 @@ func (t *tableSource) next(r *record) error {
 		g := &t.pending[0]
 		t.pending = t.pending[1:]
 		if t.allNull(g) {
-			t.note(noteNull)
+			if t.note(noteNull); t.statesAction(g) {
+				t.note(noteActionWithoutPrices)
+			}
 			continue
 		}
 		t.decode(g, r)

@@ -133,11 +133,16 @@ func actionNotices(actions, earlier []history.Action) (out []string) {
 	return out
 }
 
-// actionWarnings names the splits in doubt, the gaps that look like splits, and files of actions
+// actionWarnings names the actions in doubt, the gaps that look like splits, and files of actions
 // that had no effect.
 func (d *Data) actionWarnings(actions []history.Action) (out []string) {
 	const most = 5
-	doubts := filterActions(actions, func(a *history.Action) bool { return a.Doubt != "" })
+	if paid := filterActions(actions, func(a *history.Action) bool { return a.Doubt != "" && !a.IsSplit() }); len(paid) > 0 {
+		count, example := countActions(paid)
+		out = append(out, fmt.Sprintf("The run paid %s from --actions, and the result may be wrong: %s (%s). "+
+			"If the prices include dividends, leave these out of --actions.", count, paid[0].Doubt, example))
+	}
+	doubts := filterActions(actions, func(a *history.Action) bool { return a.Doubt != "" && a.IsSplit() })
 	for n, a := range doubts[:min(len(doubts), most)] {
 		verb := "applied"
 		if a.Status != history.ActionApplies {

@@ -218,6 +218,14 @@ func TestResultSaysWhatBecameOfActions(t *testing.T) {
 	prices := []string{saveText(t, "ACME.csv", yahoo)}
 	adjusted := backtest.Source{Files: prices}
 	adjusted.Reader.Adjusted = true
+	listed := func(prices, actions string) backtest.Source {
+		return backtest.Source{Files: []string{saveText(t, "ACME.csv", prices)}, Actions: []string{saveText(t, "actions.csv", actions)}}
+	}
+	const (
+		plain    = "date,close\n2024-01-01,50\n2024-01-02,50\n2024-01-03,50\n"
+		equal    = "date,close,adj_close\n2024-01-01,50,50\n2024-01-02,50,50\n2024-01-03,50,50\n"
+		dividend = "date,dividend\n2024-01-03,1\n"
+	)
 	for _, tc := range []struct {
 		source    backtest.Source
 		pnl, want string
@@ -231,6 +239,13 @@ func TestResultSaysWhatBecameOfActions(t *testing.T) {
 		},
 		{backtest.Source{Files: prices, Actions: []string{saveText(t, "OTHER.csv", "date,dividend\n2024-01-03,1\n")}}, "0", "only symbols without prices"},
 		{backtest.Source{Files: actionBars(t, 1, "100", "100", "50")}, "-5000", "looks like a 2:1 split that no file records"},
+		{listed(plain, dividend), "100", "paid 1 dividend from --actions, and the result may be wrong"},
+		{listed(equal, dividend), "100", "paid 1 dividend from --actions, and the result may be wrong"},
+		{backtest.Source{Files: actionBars(t, 1, "50", "50", "50,1,1")}, "100", "if they are already adjusted, the dividends count twice"},
+		{listed(plain, "date,dividend,split\n2024-01-02,0,1\n2024-01-03,NaN,1\n"), "0", "NaN amount were read as no action (actions.csv, line 3)"},
+		{backtest.Source{Files: actionBars(t, 1, "50", "50", "50,NaN,1")}, "0", "cells were read as no action (ACME.csv, line 4)"},
+		{backtest.Source{Files: actionBars(t, 1, "50", "50", "50,0,")}, "0", "cells were read as no action (ACME.csv, line 4)"},
+		{backtest.Source{Files: actionBars(t, 1, "50", "50", ",1,1", "49")}, "-100", "without prices were not applied; give them with --actions (ACME.csv, line 4)"},
 	} {
 		r, _ := runShareholder(t, Options{Source: tc.source}, holdShares(100))
 		if said := strings.Join(slices.Concat(r.Notices, r.Warnings), "\n"); r.NetPnL.String() != tc.pnl || !strings.Contains(said, tc.want) {
