@@ -41,6 +41,9 @@ func (l checkedLine) Place(p risk.Permit, o orders.New) error {
 	n := l.a.n
 	contract, _ := n.catalogue.Contract(o.Instrument) // the gate has checked the instrument
 	err := l.a.venue.Rules.Check(o, contract)
+	if err == nil && o.TIF == market.AtClose {
+		err = l.a.venue.Rules.CheckClose(n.plan.Calendars[o.Instrument], n.sys.Now())
+	}
 	if err == nil {
 		return l.Line.Place(p, o)
 	}

@@ -2,6 +2,8 @@ package node_test
 
 import (
 	"context"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -157,11 +159,19 @@ func TestBacktestObeysVenueRules(t *testing.T) {
 		"fraction": place(market.Buy, market.Unit/2, strategy.Limit(101*rigDollar), strategy.TimeInForce(market.FOK)),
 		"stop":     place(market.Sell, market.Unit, strategy.StopAt(98*rigDollar)),
 		"short":    place(market.Sell, market.Unit/2, strategy.Limit(101*rigDollar)),
+		"close":    place(market.Buy, market.Unit, strategy.Limit(101*rigDollar), strategy.TimeInForce(market.AtClose)),
 		"lower":    place(market.Sell, market.Unit, strategy.StopAt(97*rigDollar)),
 	}
 	const bought = "1 buy ACME 2 100.01 ioc"
 	alpaca := func(more ...string) []string { return ofKind("alpaca", alpacaOptions, more...) }
 	binance := func(more ...string) []string { return ofKind("binance-spot", binanceOptions, more...) }
+	// The scenario starts at 15:00.
+	closesAt := func(clock string) string {
+		path := filepath.Join(t.TempDir(), "calendar.txt")
+		mustSucceed(t, os.WriteFile(path, []byte("timezone UTC\nyears 2026-2026\nmon-fri 09:00-"+clock+"\n"), 0o600))
+		return "instruments[0].calendar=" + path
+	}
+	fix42 := []string{"venues[0].dialect.version=FIX.4.2", "venues[0].dialect.mass_status=false", "venues[0].dialect.mass_cancel=false"}
 	for name, c := range map[string]struct {
 		set, steps []string
 		want       string // an order event
@@ -172,6 +182,11 @@ func TestBacktestObeysVenueRules(t *testing.T) {
 		"alpaca half short":     {append(alpaca()[:3], "instruments[0].lot=0.5", "instruments[0].min_qty=0.5"), []string{"1 short ACME"}, "rejected venue", 0},
 		"alpaca wash trade":     {alpaca(), []string{bought, "2 stop ACME", "3 buy ACME 1 99 gtc"}, "refused WASH_TRADE", 2},
 		"alpaca reversal":       {alpaca()[:3], []string{"1 buy ACME 1 99 gtc", "2 sell ACME 1 101 gtc"}, "refused REVERSAL", 1},
+		"alpaca close in time":  {alpaca(closesAt("15:11")), []string{"1 close ACME"}, "accepted", 1},
+		"alpaca close too late": {alpaca(closesAt("15:10")), []string{"1 close ACME"}, "unsent gateway", 0},
+		"alpaca late day order": {alpaca(closesAt("15:10")), []string{"1 buy ACME 1 99 day"}, "accepted", 1},
+		"FIX 4.4 close":         {[]string{closesAt("15:10")}, []string{"1 close ACME"}, "accepted", 1},
+		"FIX 4.2 close":         {append(fix42, closesAt("15:11")), []string{"1 close ACME"}, "unsent gateway", 0},
 		"binance post-only":     {binance(), []string{"1 post ACME"}, "accepted", 1},
 		"binance day order":     {binance(), []string{"1 buy ACME 1 99 day"}, "refused UNSUPPORTED:TIF", 0},
 		"line post-only":        {ofKind("line", "declares: true"), []string{"1 post ACME"}, "unsent gateway", 0},

@@ -101,6 +101,7 @@ func (o *Options) Traits() venues.Traits {
 		FractionalDayOnly: true,
 		WholeShorts:       true,
 		EmulateIOC:        !o.NativeIOC,
+		CloseCutoff:       closeCutoff,
 		CancelByOrderID:   true,
 		AbsentAfter:       o.AbsentAfter,
 		PollEvery:         15 * time.Second,

@@ -2,10 +2,13 @@ package nodeplan
 
 import (
 	"errors"
+	"fmt"
+	"time"
 
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/internal/config"
 	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/market/calendar"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/venues"
 )
@@ -18,6 +21,7 @@ type Rules struct {
 	Terms    map[market.Symbol]Terms
 
 	traits *venues.Traits // nil if the venue declares no kinds of order
+	fix42  bool           // its FIX version has no orders at the close
 }
 
 // Terms are a venue's limits on the orders in one instrument. A zero field means no limit.
@@ -35,6 +39,7 @@ func rulesOf(v config.Venue, instruments []config.Listing) Rules {
 		CancelAccepted: d.CancelOrig == "accepted", ReplaceFilled: d.ReplaceFilled,
 		ExecKey: map[string]orders.ExecKey{"symbol": orders.ExecBySymbol, "symbol_day": orders.ExecBySymbolDay}[d.ExecKey],
 	}}
+	r.fix42 = v.Kind == "fix" && d.Version == "FIX.4.2"
 	// A LineDriver need not declare its orders.
 	if t := v.Traits(); hasSession || len(t.Types) > 0 && len(t.TIFs) > 0 {
 		r.traits = &t
@@ -77,8 +82,8 @@ func (p *Plan) SetListings(listings []feeds.Listing) {
 	}
 }
 
-// AcceptsAll reports whether Check can never fail.
-func (r *Rules) AcceptsAll() bool { return r.traits == nil && len(r.Terms) == 0 }
+// AcceptsAll reports whether Check and CheckClose can never fail.
+func (r *Rules) AcceptsAll() bool { return r.traits == nil && len(r.Terms) == 0 && !r.fix42 }
 
 // Check returns an error if the venue would not accept n, an order in c.
 func (r *Rules) Check(n orders.New, c market.Contract) error {
@@ -87,4 +92,16 @@ func (r *Rules) Check(n orders.New, c market.Contract) error {
 		return errors.Join(r.traits.Check(n), err)
 	}
 	return err
+}
+
+// CheckClose returns an error if the venue would not accept an order at the close now. sessions is
+// the instrument's calendar. If it is nil, only the venue knows when it is too late.
+func (r *Rules) CheckClose(sessions *calendar.Calendar, now time.Time) error {
+	switch {
+	case r.fix42:
+		return errors.New("FIX.4.2 has no orders at the close; they need FIX.4.4")
+	case r.traits != nil && sessions != nil && sessions.Next(now).Close.Sub(now) <= r.traits.CloseCutoff:
+		return fmt.Errorf("too late for the closing auction: the venue accepts such orders until %v before the close", r.traits.CloseCutoff)
+	}
+	return nil
 }
