@@ -91,3 +91,41 @@ func TestNodeTakesSplitOnlyWithoutBrackets(t *testing.T) {
 		t.Errorf("resumed %+v, working %+v; want no bracket and no exit order", resumed, r.working)
 	}
 }
+
+func TestSplitThatIsNotAppliedKeepsBrackets(t *testing.T) {
+	r := stoppedVenueRig(t)
+	r.start(strategy.Define("script", func() *bracketAfterFill { return &bracketAfterFill{resumed: new([]strategy.Bracket)} }), allowStops)
+	r.run(2)
+	svc := admin.New(r.node, nil)
+	split := func(ratio string) error {
+		return r.call(func() (any, error) {
+			return svc.AdjustPosition(t.Context(), control.AdjustRequest{
+				ID: "CA", Account: "A1", Symbol: "ACME", Split: ratio, Price: "200", Reason: "split", Who: "ann", EndBrackets: true,
+			})
+		})
+	}
+	r.must(split("2:1"))
+	r.run(5)
+	r.buy("ACME", 1)
+	for range 2 {
+		r.fill()
+		r.run(0.5)
+	}
+	r.must(r.call(func() (any, error) {
+		return svc.Trip(control.TripRequest{Scope: "A1/*/*", Mode: "CLOSED", KeepStops: new(false), Reason: "split", Who: "ann"})
+	}))
+	r.run(1)
+	r.must(split("2:1"))
+	if err := split("3:1"); !strings.Contains(fmt.Sprint(err), "already entered with other values") {
+		t.Fatalf("error = %v, want a refusal of the ID", err)
+	}
+	r.node.Reload("s1") // so that the brackets come from the journal
+	r.run(5)
+	r.must(r.call(func() (any, error) {
+		return svc.Reset(t.Context(), control.ResetRequest{Scope: "A1/*/*", Reason: "split entered", Who: "ann", Person: "ann"})
+	}))
+	r.run(5)
+	if len(r.working) != 1 || r.working[0].StopPx != 95*rigDollar || r.working[0].Leaves != 9*market.Unit {
+		t.Errorf("working %+v, want the stop for 9 at 95", r.working)
+	}
+}
