@@ -1,11 +1,13 @@
 package strategy
 
 import (
+	"math"
 	"slices"
 	"time"
 
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/market/calendar"
+	"github.com/failshut/failshut/risk"
 )
 
 // Calendar returns the trading calendar of i. It is nil if i has none, and then describes days in
@@ -27,9 +29,10 @@ func (c *Context) AtOpen(key string, offset time.Duration, of ...market.Instrume
 
 // AtClose is like [Context.AtOpen] for the close, which is earlier on a half day.
 //
-// If the strategy starts between the timer's time and the close, OnTimer is called at once, so that a
-// restart does not leave a position open overnight. Orders that an earlier call placed for that
-// session are not repeated. Accounts that do not persist decisions get no such late call.
+// If the strategy starts between the timer's time and the close, OnTimer is called as soon as trading
+// is allowed, and at the latest at the close, so that a restart does not leave a position open
+// overnight. Orders that an earlier call placed for that session are not repeated. Accounts that do
+// not persist decisions get no such late call.
 func (c *Context) AtClose(key string, offset time.Duration, of ...market.Instrument) {
 	if c.valid() {
 		c.s.setSessionTimer(sessionRule{key: key, offset: offset, atClose: true}, of)
@@ -142,21 +145,48 @@ func (s *shell) missedAtStart(t *sessionTimer) bool {
 	return t.atClose && !s.cfg.Horizon && t.due <= started && started < market.StampOf(t.session.Close)
 }
 
+// openingGrace is how long a restriction delays a late call if some instrument can trade. An account
+// is REDUCE_ONLY for a moment while it opens, and several accounts open one after another.
+const openingGrace = 2 * time.Second
+
+// awaitsGate reports whether t is a late call that has to wait, because its orders would be refused. A
+// node that starts or takes over an account runs its strategies before it has reached the venue.
+func (s *shell) awaitsGate(t *sessionTimer) bool {
+	if !s.missedAtStart(t) || !s.now.Before(t.session.Close) || s.onHistory() {
+		return false
+	}
+	g := s.cfg.World.Gate(market.Instrument{})
+	trades := func(i market.Instrument) bool {
+		mode := s.cfg.World.Gate(i).Mode
+		return mode == risk.Open || mode == risk.ReduceOnly
+	}
+	return g.Mode != risk.Open && (s.now.Sub(g.Since) < openingGrace || !slices.ContainsFunc(s.instruments, trades))
+}
+
 type sessionsKey struct{}
 
 // scheduleSessionTimers sets the timer for the earliest one. Like the close of a bar, it waits behind
 // the market data.
 func (s *shell) scheduleSessionTimers() {
-	if t := s.sessions.earliest(never, nil); t != nil && !s.warm.replaying {
-		s.self.After(sessionsKey{}, s.afterFeedBars(t.due).Time().Sub(s.now), Message{kind: gotBarTimer})
+	if len(s.sessions) == 0 || s.warm.replaying {
+		return
 	}
+	wait := time.Duration(math.MaxInt64)
+	for n := range s.sessions {
+		if t := &s.sessions[n]; s.awaitsGate(t) {
+			wait = min(wait, pollEvery)
+		} else {
+			wait = min(wait, s.afterFeedBars(t.due).Time().Sub(s.now))
+		}
+	}
+	s.self.After(sessionsKey{}, wait, Message{kind: gotBarTimer})
 }
 
 // fireSessionTimers delivers the timers that are due.
 func (s *shell) fireSessionTimers() error {
 	now := market.StampOf(s.now)
 	for {
-		t := s.sessions.earliest(never, nil)
+		t := s.sessions.earliest(never, s.awaitsGate)
 		if t == nil || s.afterFeedBars(t.due) > now {
 			s.scheduleSessionTimers()
 			return nil

@@ -32,3 +32,23 @@ func TestRotatesIntoTheLeader(t *testing.T) {
 		w.CrashEach(strategytest.Crashes{Most: 1})
 	}
 }
+
+// restarted starts as after a crash.
+type restarted struct{ rotation.Rotation }
+
+func (s *restarted) OnStart(c *strategy.Context, _ strategy.Start) error {
+	s.Rotation = rotation.Rotation{Lookback: 1, Top: 1, Every: 100, Weight: 0.5}
+	return s.Rotation.OnStart(c, strategy.Start{Why: strategy.WhyCrash})
+}
+
+func TestRebalancesOnceAfterARestart(t *testing.T) {
+	def := strategy.Define("restarted", func() *restarted { return &restarted{} })
+	w := strategytest.New(t, failshut.World(), def, strategytest.Setup{Bars: time.Second, Cash: "1000"})
+	w.Feed(strategytest.Lines(`
+		bar ACME 10 10 10 10 1
+		bar ACME 10 10 10 10 1 # not the first of a period: 500 buys 50
+		bar ACME 10 20 10 20 1
+		bar ACME 20 20 20 20 1`))
+	w.ExpectOrder(strategytest.Buy("ACME", "50"))
+	w.ExpectNoMore()
+}

@@ -34,12 +34,12 @@ var puppetNames = []string{bracketed, plain, tight, bidder}
 func scriptedKeys() []string {
 	var rows []string
 	for _, name := range puppetNames {
-		rows = append(rows, fmt.Sprintf("{name: %s, use: puppet, account: A1, feeds: [sim], instruments: [%s], params: {name: %[1]s}}", name, portfolio.Symbol))
+		rows = append(rows, fmt.Sprintf("{name: %s, use: puppet, account: A1, allocation: 0.25, feeds: [sim], instruments: [%s], params: {name: %[1]s}}", name, portfolio.Symbol))
 	}
 	return []string{
 		"strategies=[" + strings.Join(rows, ",") + "]", `risk.controls.loss.day_starts="` + opening.Format("15:04") + `"`,
 		"risk.controls.entitlements[0].strategies=[" + strings.Join(puppetNames, ",") + "]", "risk.controls.entitlements[0].traders=[ann]",
-		"risk.controls.entitlements[1].strategies=[]", "risk.controls.entitlements[2].strategies=[]",
+		"venues[0].accounts[0].cash=100000", "risk.controls.entitlements[1].strategies=[]", "risk.controls.entitlements[2].strategies=[]",
 		fmt.Sprintf("admin.tokens=[{name: ann, roles: [trader], sha256: %q}]", strings.Repeat("a", 64)),
 	}
 }
@@ -58,6 +58,11 @@ type puppetState struct {
 	policy strategy.Policy
 	start  strategy.Start // of the latest incarnation
 	fills  int            // that it has received
+
+	// Further handlers, which may be nil.
+	onStart   func(*strategy.Context)
+	onGate    func(*strategy.Context, strategy.Gate)
+	onSession func(*strategy.Context, strategy.Timer)
 }
 
 func (p *puppet) state() *puppetState {
@@ -70,11 +75,23 @@ func (p *puppet) state() *puppetState {
 func (p *puppet) OnStart(c *strategy.Context, start strategy.Start) error {
 	p.state().start, p.state().fills = start, 0
 	c.Every("step", 5*step)
+	if f := p.state().onStart; f != nil {
+		f(c)
+	}
 	return nil
 }
 
-func (p *puppet) OnTimer(c *strategy.Context, _ strategy.Timer) error {
-	if next := p.state().next; next != nil {
+func (p *puppet) OnGate(c *strategy.Context, g strategy.Gate) error {
+	if f := p.state().onGate; f != nil {
+		f(c, g)
+	}
+	return nil
+}
+
+func (p *puppet) OnTimer(c *strategy.Context, timer strategy.Timer) error {
+	if timer.Key != "step" {
+		p.state().onSession(c, timer)
+	} else if next := p.state().next; next != nil {
 		p.state().next = nil
 		next(p, c, c.Instruments()[0])
 	}
