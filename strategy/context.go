@@ -304,6 +304,9 @@ func (c *Context) CancelAll() {
 //
 // Without [At], a reduction first cancels the strategy's stop orders that would exceed the new
 // position, whether or not they belong to a [Bracket]. They are placed again for what remains.
+//
+// A target does not trade back what a stop order or a take-profit has closed since the call. It
+// ends as KindLapsed, with the reason "exited". A later call is a new request, and does trade.
 func (c *Context) Target(i market.Instrument, qty market.Qty, options ...TargetOption) {
 	if !c.valid() || c.s.warming() {
 		return

@@ -73,6 +73,7 @@ func (s *shell) target(c *Context, i market.Instrument, qty market.Qty, price ma
 		return
 	}
 	repeated := w.matches(qty, price)
+	w.exited = 0
 	if !a.hasOrder || !repeated || s.queue.batch {
 		s.choosePace(c, a, repeated)
 	}
@@ -443,6 +444,9 @@ func (s *shell) execute(c *Context, a *goalState, m move) {
 		}
 	case lapse:
 		s.queueEvent(KindLapsed, i, m.reason)
+		if f := s.cfg.Events.Held; f != nil && m.reason == heldExited { // every other reason was held first
+			f(s.cfg.Name, m.reason)
+		}
 		if f := s.cfg.Events.Lapsed; f != nil {
 			f(s.cfg.Name)
 		}

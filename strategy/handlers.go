@@ -203,7 +203,7 @@ func (s *shell) onOrder(e *orders.Event, n uint64) error {
 		s.goalOrderReopened(d, e.Instrument)
 	case e.Kind == orders.EventRepeated && f != nil:
 		f(s.cfg.Name)
-	case e.Kind == orders.EventFill && s.queue.size() > 0:
+	case e.Kind == orders.EventFill:
 		s.yieldToExit(e)
 	}
 	if err := s.deliverEvent(e, n, fill, d); err != nil {

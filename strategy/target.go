@@ -26,6 +26,8 @@ type targetGoal struct {
 	resume  int64      // instant before which a throttled exit sends nothing
 	liftBy  int64      // instant until which it waits for the cancel of a bracket's stop order, or 0
 	lifted  bool       // its latest order had to wait for the cancel of a plain stop order
+
+	exited market.Side // of an exit that has filled since the latest request, or 0
 }
 
 // heldBook is why a goal is held while the book cannot price its order.
@@ -174,6 +176,9 @@ func (w *targetGoal) next(s situation) move {
 	if need == 0 {
 		w.active, w.held = false, ""
 		return move{kind: nothing}
+	}
+	if w.undoesExit(need) {
+		return w.yield()
 	}
 	if w.held == heldClosing && s.now < w.liftBy {
 		w.requested = s.now
@@ -324,17 +329,22 @@ func magnitude(q market.Qty) market.Qty {
 }
 
 // reportUnreached passes the targets that are still under way, or that failed, to Events.Unreached.
+// It logs those under way, because no later run resumes them.
 func (s *shell) reportUnreached() {
-	report := s.cfg.Events.Unreached
-	if report == nil {
-		return
-	}
+	var dropped []market.Instrument
 	for _, i := range s.instruments {
 		if a := s.goalsOf(i)[0]; a != nil {
 			w, position := a.goal.(*targetGoal), s.blotter.position(i)
-			if w.qty != position && (w.active || w.failed()) {
+			if w.qty != position && w.active {
+				dropped = append(dropped, i)
+			}
+			if report := s.cfg.Events.Unreached; report != nil && w.qty != position && (w.active || w.failed()) {
 				report(s.cfg.Name, i, w.qty, position)
 			}
 		}
+	}
+	if len(dropped) > 0 && !s.onHistory() { // a backtest lists them in its result
+		s.log.Warn("the strategy exited before its targets were reached; they are dropped unless its next run sets them again",
+			"targets", len(dropped), "first", dropped[0].String())
 	}
 }

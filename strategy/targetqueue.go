@@ -20,9 +20,6 @@ const directTargets = 8
 // heldQueued is the hold reason of a target in the queue. It is not reported.
 const heldQueued = "queued"
 
-// heldExited is why a paced target lapses when it would undo the fill of a stop or a take-profit.
-const heldExited = "exited"
-
 // lane is a part of the queue. Earlier lanes go first, because they free what later ones need.
 type lane uint8
 
@@ -254,29 +251,6 @@ func (s *shell) trackEvent(e *orders.Event) {
 		}
 	}
 	s.track(a)
-}
-
-// yieldToExit ends a paced target that would trade back what the fill e of a bracket's exit or of a
-// protective stop has closed. It runs before the handlers, which may set a new target.
-func (s *shell) yieldToExit(e *orders.Event) {
-	i := e.Instrument
-	a := s.goalsOf(i)[0]
-	if a == nil || !a.pace.on {
-		return
-	}
-	w, need := a.goal.(*targetGoal), s.need(a)
-	if rests := a.hasOrder && w.price != 0; rests || !w.active || need == 0 || sideOf(need) == e.Side {
-		return
-	}
-	protective := e.StopPrice != 0 && s.blotter.position(i)*market.Qty(e.Side.Sign()) <= 0
-	if !protective && !slices.ContainsFunc(s.brackets.of[i], func(b *bracket) bool { return b.child(e.Cause) >= 0 }) {
-		return
-	}
-	w.active, w.missed = false, true
-	if f := s.cfg.Events.Held; f != nil {
-		f(s.cfg.Name, heldExited)
-	}
-	s.execute(nil, a, move{kind: lapse, reason: heldExited})
 }
 
 // requeue puts a paced target back in the queue if waiting may resolve the refusal of its order, and
