@@ -172,6 +172,7 @@ type recordedBook struct {
 	entries    []bracketEntry   // filled in the last bar
 	barStart   market.Timestamp // of the last bar
 	opens      market.Timestamp // see PaperFeed.OpensAfter
+	opened     market.Timestamp // see PaperFeed.OpenedBefore
 	withdrawn  []withdrawnOrder
 	doubts     BarDoubts
 

@@ -39,9 +39,17 @@ func (f *PaperFeed) Doubts(i market.Instrument) BarDoubts { return f.bookOf(i).d
 // were sent by then fill from its open.
 func (f *PaperFeed) OpensAfter(i market.Instrument, t market.Timestamp) { f.bookOf(i).opens = t }
 
+// OpenedBefore says that orders sent from t on are too late for the open of a bar of i that starts
+// before t, even by less than the second that is otherwise allowed.
+func (f *PaperFeed) OpenedBefore(i market.Instrument, t market.Timestamp) { f.bookOf(i).opened = t }
+
 // cutoff returns the time by which an order must be sent to trade at the open of b.
 func (d *recordedBook) cutoff(b *feeds.Bar) market.Timestamp {
-	return max(b.Start, d.opens) + min(openGrace, (b.End-b.Start)/10)
+	cutoff := max(b.Start, d.opens) + min(openGrace, (b.End-b.Start)/10)
+	if d.opened != 0 && d.opened > b.Start {
+		return min(cutoff, d.opened-1)
+	}
+	return cutoff
 }
 
 // barTerms are the prices that an order had from a time on. A price is 0 if there is none.
