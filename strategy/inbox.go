@@ -184,6 +184,9 @@ func (s *shell) onNextArrival() error {
 	if a == nil || a.kind == ofCall && s.holdResult(a) {
 		return nil
 	}
+	if a.kind == ofOutside {
+		return s.onDelivery(a)
+	}
 	return s.onArrival(a)
 }
 

@@ -6,11 +6,13 @@ import (
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
+	"reflect"
 	"time"
 
 	"github.com/failshut/failshut/actors"
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/internal/util/calls"
+	"github.com/failshut/failshut/internal/util/outside"
 	"github.com/failshut/failshut/mailbox"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/market/calendar"
@@ -103,6 +105,9 @@ type Config struct {
 	Signals SignalRouter
 	// Calls is shared by the strategy's runs. It may be nil.
 	Calls *calls.Host
+	// Outside admits the messages for [Accept] and [Answer] to this run. Its owner closes it when the
+	// run ends. It may be nil.
+	Outside *outside.Port
 }
 
 // Events holds optional hooks for metrics and logging. Each receives the strategy's name. Hooks may
@@ -153,6 +158,7 @@ type shell struct {
 	sessions sessionTimers
 	warm     warmup
 	signals  signalState
+	topics   map[string]reflect.Type // of outside messages
 
 	arrivals   arrivalState
 	background callState
@@ -329,7 +335,7 @@ func (s *shell) dispatch(m *Message) error {
 	case gotBarClose:
 		return s.onBarClose()
 	case gotWarmup:
-		return s.continueWarmup()
+		return s.admitIfWarm(s.continueWarmup())
 	case gotTrade:
 		return s.onTrade(m)
 	case gotQuote:
@@ -454,6 +460,7 @@ func (s *shell) begin(state State, snapshot []byte) error {
 	if err != nil {
 		return err
 	}
+	s.openPort()
 	s.applySubscriptions()
 	s.subscribeSignals()
 	evidence := "flat"
@@ -468,7 +475,7 @@ func (s *shell) begin(state State, snapshot []byte) error {
 	}
 	s.isReady, s.readyAt = true, s.instant
 	s.scheduleSnapshot()
-	return s.beginWarmup(restored, append(state.Untold, s.waiting...))
+	return s.admitIfWarm(s.beginWarmup(restored, append(state.Untold, s.waiting...)))
 }
 
 // Stopping calls OnStop and takes the final snapshot.

@@ -35,6 +35,7 @@
 //   - Restarts: [SnapshotHandler] and [RestoreHandler] preserve the strategy's own state.
 //     [PolicyHandler] selects what happens to its orders.
 //   - Signals between strategies: [Context.Publish] and [SignalHandler].
+//   - Messages from other programs and from files: [Accept] and [Answer].
 //   - Splits and dividends: [CorporateActionHandler].
 //   - Custom metrics and charts: [Context.Metrics] and [Context.Plot].
 //

@@ -71,6 +71,8 @@ type Step struct {
 	// Signals are published after Events, as if by another strategy. Set Topic, Data and Seq. A Seq
 	// that skips numbers of its topic simulates lost signals.
 	Signals []Signal
+	// Messages are sent after Signals. Set Topic and Data.
+	Messages []OutsideMessage
 }
 
 // Outcome is the result of a test run.
@@ -86,6 +88,8 @@ type Outcome struct {
 	Findings []string  // invariant violations, such as a duplicate order or a position mismatch
 
 	Published []Signal // signals that the strategy published, in order
+
+	Messages []OutsideMessage // the script's outside messages with their outcomes, in order
 }
 
 // Ordered is an order sent in a test run, with any unsafe conditions, such as an unreliable order

@@ -21,6 +21,7 @@ type Source struct {
 	Files     []string
 	Venues    []market.Venue  // of each history file, or empty to infer it; may be nil
 	Actions   []string        // files of splits and dividends, for Reader.Actions
+	Messages  []MessageFile   // outside messages for the strategies
 	Snapshots []string        // order book snapshots of a recording
 	Format    string          // of a recording; empty detects the format
 	Filter    capture.Filter  // selects the datagrams of a packet capture

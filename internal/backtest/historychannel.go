@@ -21,7 +21,8 @@ import (
 // known. The node is idle before each row, so nothing is conflated or dropped.
 //
 // Bars that end together are played in two steps. First the venues match against all of them and
-// the gates get their closes. Once the fills have arrived, the strategies get the bars.
+// the gates get their closes. Once the fills and any outside messages have arrived, the strategies
+// get the bars.
 type historyChannel struct {
 	data        *Data
 	instruments []market.Instrument // by Row.Series
@@ -139,7 +140,9 @@ func (h *historyChannel) play() {
 		h.show(h.page, now, mono)
 		h.show(h.readers, now, mono)
 	case h.shown < len(h.bars):
-		h.showBar()
+		if !h.run.messages.due() {
+			h.showBar()
+		}
 	case h.actionDue():
 		h.playAction(now, mono)
 	case h.row == nil:
@@ -235,13 +238,16 @@ func (h *historyChannel) closeBars(mono int64) {
 		h.setPrice(s, pos, b.Close, end, mono)
 	}
 	h.dates.follow(h.bars, wait)
+	if p := h.run.messages; p != nil {
+		p.endOpens(h.bars)
+	}
 	h.fundBars()
 	for i := range h.bars {
 		h.bars[i].series.venue.Bar(h.bars[i].Bar)
 	}
 	if p := h.run.poller; p.watchesLoss() {
 		p.tick()
-	} else if !wait {
+	} else if !wait && !h.run.messages.due() {
 		h.showBar()
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/failshut/failshut/feeds/history"
 	"github.com/failshut/failshut/feeds/judge"
 	"github.com/failshut/failshut/internal/config/nodeplan"
 	"github.com/failshut/failshut/internal/node"
@@ -111,6 +112,13 @@ func prepare(ctx context.Context, cfg ReplayConfig, found *recordingSurvey, sour
 	}
 	contracts, err := selectSymbols(found.contracts, cfg.Symbols)
 	if err != nil {
+		return nil, err
+	}
+	var files []MessageFile
+	for _, name := range cfg.Messages {
+		files = append(files, MessageFile{Name: name})
+	}
+	if r.toSend, _, err = readMessages(ctx, files, history.Options{}); err != nil {
 		return nil, err
 	}
 	if cfg.Config != nil {

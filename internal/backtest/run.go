@@ -30,7 +30,7 @@ func (d *Data) run(ctx context.Context, s Settings) (Result, error) {
 	if s.Latency < 0 || s.Latency > MaxLatency {
 		return Result{}, invalidf("latency is %v, want 0 to %v", s.Latency, MaxLatency)
 	}
-	r := &runner{settings: s, priceFiles: d.Report == nil}
+	r := &runner{settings: s, priceFiles: d.Report == nil, toSend: d.messages}
 	r.result.ReplaySummary = blank(ReplayConfig{Format: judge.Format{Name: d.Format}, Strategy: s.Strategy, Seed: s.Seed}, judge.Report{})
 	if d.Report != nil {
 		r.result.ReplaySummary = blank(ReplayConfig{Format: d.format, Strategy: s.Strategy, Seed: s.Seed}, *d.Report)

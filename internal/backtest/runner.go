@@ -47,13 +47,15 @@ type runner struct {
 	events      *eventLog        // may be nil
 	changeHooks hooksChange      // may be nil
 	origin      market.Timestamp // when the node must be ready
+	toSend      []message        // outside messages, in order of time
 	result      Result
 
 	sys      *actors.System
 	node     *node.Node
 	venues   paperVenues
 	channel  channel
-	poller   *poller // nil if polled or live
+	poller   *poller        // nil if polled or live
+	messages *messagePlayer // nil without outside messages
 	tally    *tally
 	follower *follower
 	unsaved  bool        // the journal discards its records
@@ -289,6 +291,9 @@ func (r *runner) run(ctx context.Context) (Result, error) {
 
 // play runs the data from its start to its end.
 func (r *runner) play(ctx context.Context) error {
+	if err := r.startMessages(r.toSend); err != nil {
+		return err
+	}
 	r.poller.pause()
 	if r.unsaved = !r.polled; r.unsaved {
 		r.node.OpenedJournal().Discard()
@@ -314,6 +319,7 @@ func (r *runner) stepped() bool {
 
 // end waits for messages in flight, stops the node and returns the result.
 func (r *runner) end(ctx context.Context) (Result, error) {
+	r.messages.endAt(r.now())
 	r.poller.resume()
 	err := r.sys.Advance(ctx, tail+r.settings.Latency)
 	open, unfilled := r.result.Open, r.result.Unfilled
@@ -326,6 +332,7 @@ func (r *runner) end(ctx context.Context) (Result, error) {
 		return Result{}, err
 	}
 	r.result.Open, r.result.Unfilled = open, unfilled // without the cancels of the shutdown
+	r.messages.warn()
 	r.noteQueues()
 	r.noteTrimmed()
 	if r.events != nil {

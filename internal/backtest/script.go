@@ -22,6 +22,7 @@ type script struct {
 	venue    feeds.Sink // gets each bar ahead of the readers
 	trip     func()
 	signal   func(strategy.Signal)
+	send     func(strategy.OutsideMessage)
 	watch    func() // called after each step
 	finished atomic.Bool
 
@@ -84,6 +85,9 @@ func (s *script) Receive(c *actors.Context[turn], m turn) error {
 		}
 		for _, x := range step.Signals {
 			s.signal(x)
+		}
+		for _, x := range step.Messages {
+			s.send(x)
 		}
 		if step.Trip {
 			s.trip()

@@ -41,6 +41,7 @@ type Data struct {
 	recording *recordingSurvey // nil for history files
 	summary   history.Summary  // of history files
 	longFiles []string         // set aside by surveyFiles
+	messages  []message        // in order of time
 	cache     rowCache
 	unbatched bool          // every bar goes through the mailbox; set by tests
 	highest   market.Price  // of all prices
@@ -75,6 +76,9 @@ func Survey(ctx context.Context, src Source, progress func(rows int64)) (d *Data
 	}
 	if src.Calendar != nil {
 		d.Zone = cmp.Or(src.Reader.Timezone, src.Calendar.Location())
+	}
+	if err := d.surveyMessages(ctx); err != nil {
+		return nil, err
 	}
 	if d.Contracts, err = selectSymbols(d.Contracts, src.Symbols); err != nil {
 		return nil, err

@@ -125,6 +125,7 @@ func (t *testRun) newProcess(at time.Time) error {
 		return errors.Join(err, t.sys.Stop(context.Background()))
 	}
 	t.connectSignals()
+	t.script.send = t.send
 	return nil
 }
 

@@ -140,6 +140,7 @@ type backtestFlags struct {
 	tick, lot                string
 	bars                     string
 	warmup, actions          []string
+	messages, series         []string
 	adjusted                 bool
 	cash                     string
 	borrow                   bool
@@ -171,6 +172,8 @@ func (f *backtestFlags) register(cmd *cobra.Command, formats *history.Registry) 
 	flags.StringArrayVar(&f.warmup, "warmup", nil, "file of earlier data that the strategy sees without trading (repeatable)")
 	flags.StringVar(&f.calendar, "calendar", "", "trading sessions of every symbol: XNYS, XLON, CMES, 24/7, 24/7:ZONE or a calendar file (default: always open)")
 	flags.StringArrayVar(&f.actions, "actions", nil, "file of splits and dividends, with columns such as ex_date,symbol,dividend,split (repeatable)")
+	flags.StringArrayVar(&f.messages, "messages", nil, messagesUsage)
+	flags.StringArrayVar(&f.series, "series", nil, "send each row of a CSV file with a time column to the strategies that accept a topic, as TOPIC=FILE (repeatable)")
 	flags.BoolVar(&f.adjusted, "adjusted", false, "scale open, high, low and close by the adjusted close, in place of applying splits and dividends")
 	flags.StringVar(&f.tick, "tick", "", "price increment, if the one inferred from the data is wrong")
 	flags.StringVar(&f.lot, "lot", "", "quantity increment, if the one inferred from the data is wrong")
@@ -215,6 +218,9 @@ func (f *backtestFlags) source(files []string) (src backtest.Source, err error) 
 			return src, fmt.Errorf("--calendar: %w", err)
 		}
 	}
+	if src.Messages, err = f.messageFiles(); err != nil {
+		return src, err
+	}
 	src.Actions, src.Reader.Adjusted = f.actions, f.adjusted
 	f.recording.applyTo(&src.Reader)
 	if r := f.recording; r.format != "" || len(r.groups)+len(r.ports) > 0 {
@@ -235,6 +241,20 @@ func (f *backtestFlags) source(files []string) (src backtest.Source, err error) 
 	}
 	src.Lot, err = parseIncrement("--lot", f.lot, market.ParseQty)
 	return src, err
+}
+
+func (f *backtestFlags) messageFiles() (files []backtest.MessageFile, err error) {
+	for _, arg := range f.series {
+		topic, name, _ := strings.Cut(arg, "=")
+		if topic == "" || name == "" {
+			return nil, fmt.Errorf("--series is %q, want TOPIC=FILE, such as rates=rates.csv", arg)
+		}
+		files = append(files, backtest.MessageFile{Name: name, Topic: topic})
+	}
+	for _, name := range f.messages {
+		files = append(files, backtest.MessageFile{Name: name})
+	}
+	return files, nil
 }
 
 // splitVenues returns the files in args and the venue of each, or nil if none has one. An argument

@@ -114,7 +114,7 @@ func stoppedBy(ctx context.Context, err error) bool {
 // wantsJSON reports whether the unparsed arguments ask for JSON output.
 func wantsJSON(args []string) bool {
 	for i, a := range args {
-		if a == "--output=json" || a == "--output" && i+1 < len(args) && args[i+1] == "json" {
+		if a == "--json" || a == "--output=json" || a == "--output" && i+1 < len(args) && args[i+1] == "json" {
 			return true
 		}
 	}

@@ -77,6 +77,7 @@ func (f *clientFlags) dial() (*control.Client, error) {
 type mutationFlags struct {
 	clientFlags
 	reason, by, expect string
+	once               bool // never retry, because a restarted node would repeat the change
 }
 
 func (f *mutationFlags) register(cmd *cobra.Command) {
@@ -176,12 +177,18 @@ func (c *cli) send(ctx context.Context, f mutationFlags, path string, request an
 	var connected atomic.Bool // set by any attempt, not only the last
 	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { connected.Store(true) }})
 	key := control.NewKey()
-	status, body, err := client.Post(ctx, path, key, request)
+	post := client.Post
+	if f.once {
+		post = client.PostOnce
+	}
+	status, body, err := post(ctx, path, key, request)
 	switch {
 	case errors.Is(err, control.ErrUntrusted): // the TLS handshake failed, so nothing was changed
 		return 0, nil, withExit(ExitUnreachable, err)
 	case err != nil && !connected.Load():
 		return 0, nil, withExit(ExitUnreachable, fmt.Errorf("the request was NOT sent; check that the node is running and --addr is correct: %w", f.withAddrHint(err)))
+	case err != nil && f.once:
+		return 0, nil, withExit(ExitPartial, fmt.Errorf("%w; the request may or may not have been handled", err))
 	case err != nil:
 		return 0, nil, withExit(ExitUnreachable, fmt.Errorf(
 			"%w; the change may or may not have been applied: to retry safely, send it to the admin API with the header Idempotency-Key: %s", f.withAddrHint(err), key,

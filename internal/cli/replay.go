@@ -28,12 +28,14 @@ type replayFlags struct {
 	config         string
 	from, until    string
 	symbols        []string
+	messages       []string
 }
 
 // Help for the flags that replay and backtest share.
 const (
-	seedUsage    = "random seed for the order in which actors run; 0 runs them as their messages arrive"
-	symbolsUsage = "trade only these symbols of the data, separated by commas"
+	seedUsage     = "random seed for the order in which actors run; 0 runs them as their messages arrive"
+	messagesUsage = "file of messages for the strategies, as JSON lines with time, topic, data and optionally strategy (repeatable)"
+	symbolsUsage  = "trade only these symbols of the data, separated by commas"
 )
 
 func (c *cli) replayCommand() *cobra.Command {
@@ -55,6 +57,7 @@ func (c *cli) replayCommand() *cobra.Command {
 	cmd.Flags().StringVar(&f.config, "config", "", "node config file with the strategies and limits to use, instead of --strategy")
 	cmd.Flags().StringVar(&f.from, "from", "", "start trading at this point in the recording: a UTC date, RFC 3339 time or Unix time in nanoseconds")
 	cmd.Flags().StringVar(&f.until, "until", "", "stop before this point in the recording: a UTC date, RFC 3339 time or Unix time in nanoseconds")
+	cmd.Flags().StringArrayVar(&f.messages, "messages", nil, messagesUsage)
 	cmd.Flags().StringVar(&f.ledger, "ledger", "", "write the simulated orders and fills to this file as JSON lines")
 	cmd.Flags().StringVar(&f.events, "events", "", "write a log of the backtest's events to this file")
 	return cmd
@@ -72,7 +75,7 @@ func (c *cli) replay(ctx context.Context, f replayFlags, files []string) error {
 	}
 	cfg := backtest.ReplayConfig{
 		Format: format, Files: files, Snapshots: f.snapshots, Strategy: f.strategy, Seed: f.seed, Defs: c.defs, Log: c.log(),
-		Progress: c.console().Progress("replaying"),
+		Progress: c.console().Progress("replaying"), Messages: f.messages,
 	}
 	if cfg.Symbols, err = parseSymbols(f.symbols); err != nil {
 		return withExit(ExitUsage, err)
@@ -84,7 +87,7 @@ func (c *cli) replay(ctx context.Context, f replayFlags, files []string) error {
 		return err
 	}
 	for _, out := range [][2]string{{"--ledger", f.ledger}, {"--events", f.events}} {
-		if err := backtesting.CheckNotInput(out[0], out[1], slices.Concat(files, f.snapshots, []string{f.config})); err != nil {
+		if err := backtesting.CheckNotInput(out[0], out[1], slices.Concat(files, f.snapshots, f.messages, []string{f.config})); err != nil {
 			return withExit(ExitUsage, err)
 		}
 	}

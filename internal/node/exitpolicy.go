@@ -160,6 +160,7 @@ func (n *Node) strategyEnded(e supervision.End) {
 		if e.Late || e.Part != "" || string(StrategyActor(s.Name)) != e.Path {
 			continue
 		}
+		n.closePort(s.Name, e)
 		if n.movedAway(s) {
 			n.exitPolicies[s.Name].moved()
 			return

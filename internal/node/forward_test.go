@@ -51,6 +51,7 @@ var anyNode = []struct {
 	{"POST /api/v1/sessions/reset", `POST sessions/reset "account":"A1"`, 409, "NO_SESSION"},
 	{"POST /api/v1/poison/{id}/release", "POST poison/event-1/release?account=A1", 404, "not found"},
 	{"POST /api/v1/poison/{id}/discard", "POST poison/event-1/discard?account=A1", 404, "not found"},
+	{"POST /api/v1/strategies/{id}/messages", `POST strategies/s1/messages "topic":"none"`, 400, "UNKNOWN_TOPIC"},
 	{"POST /api/v1/strategies/{id}/params", `POST strategies/s1/params "params":"{note: NODE}"`, 200, `"changed":true`},
 	{"POST /api/v1/accounts/move", `POST accounts/move "account":"A2","to":"n1"`, 409, "not among its home and standbys (n2, n3)"},
 	{"POST /api/v1/strategies/{id}/start", "POST strategies/s1/start", 200, `"stopped":false`},

@@ -168,6 +168,7 @@ type Node struct {
 	meters         strategy.Meters
 	reloads        sync.Map                       // names of the strategies to restart with new parameters
 	paramsBefore   sync.Map                       // by strategy: its overrides before the changes that the roster has not seen
+	ports          sync.Map                       // by strategy: the *runPort of its latest run
 	credits        sync.Map                       // by strategy; see Credit
 	flattens       sync.Map                       // *FlattenKeys by prefix
 	services       sync.Map                       // CallHandler by service

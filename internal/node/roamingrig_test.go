@@ -61,6 +61,7 @@ func (s *roamer) OnStart(c *strategy.Context, start strategy.Start) error {
 	s.state.Route += s.at.id + " "
 	average.Add(market.Price(len(w.starts)), 1)
 	c.Every("buy", 100*time.Millisecond)
+	acceptCommands(c)
 	return nil
 }
 

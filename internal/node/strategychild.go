@@ -85,6 +85,7 @@ func (n *Node) startStrategy(b *supervision.StartContext, p nodeplan.StrategyPla
 		Series: p.Bars.Series, LongWarmup: p.Bars.LongWarmup,
 	}
 	cfg.Calendars = p.Calendars
+	cfg.Outside = n.openPort(p.Name, b.Epoch())
 	cfg.Actions = n.streams[p.Name].pastActions
 	cfg.Ear = acker{n.backlogs[p.Name], b.Fence().Check}
 	if k := n.snapshotStores[p.Name]; k != nil {

@@ -81,5 +81,6 @@ type ReplayConfig struct {
 	Log       *slog.Logger
 
 	Symbols  []market.Symbol    // symbols to trade if Config is nil; empty selects all
+	Messages []string           // files of outside messages, as JSON lines
 	Progress func(done float64) // called every few thousand packets with 0 to 1; may be nil
 }

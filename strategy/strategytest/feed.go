@@ -31,6 +31,7 @@ const lineInterval = 10 * time.Millisecond
 //	halt SYMBOL                    halt trading; also auction, resume
 //	signal TOPIC DATA...           a signal from another strategy; DATA may be several words
 //	lost TOPIC                     a signal that does not arrive, and counts in Signal.Missed
+//	send TOPIC DATA...             an outside message; DATA is the rest of the line, including any #
 //	wait DURATION                  advance the clock
 //	trip                           trigger the kill switch
 //
@@ -57,7 +58,13 @@ func (l scriptFeed) into(m *scriptBuilder) error {
 			if len(words) == 0 {
 				continue
 			}
-			if err := m.line(words); err != nil {
+			var err error
+			if words[0] == "send" {
+				err = m.send(part)
+			} else {
+				err = m.line(words)
+			}
+			if err != nil {
 				return fmt.Errorf("line %d, %q: %w", n+1, strings.TrimSpace(part), err)
 			}
 		}
@@ -120,7 +127,7 @@ func (m *scriptBuilder) line(words []string) error {
 	}
 	switch n, known := want[words[0]]; {
 	case !known:
-		return fmt.Errorf("unknown event %q, want quote, trade, bar, suspect, stale, recovering, quarantined, live, halt, auction, resume, signal, lost, wait or trip", words[0])
+		return fmt.Errorf("unknown event %q, want quote, trade, bar, suspect, stale, recovering, quarantined, live, halt, auction, resume, signal, lost, send, wait or trip", words[0])
 	case n != len(words):
 		return fmt.Errorf("the scripted feed event has %d words, want %d", len(words), n)
 	}

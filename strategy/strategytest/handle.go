@@ -8,6 +8,7 @@ import (
 
 	"github.com/failshut/failshut/actors"
 	"github.com/failshut/failshut/feeds"
+	"github.com/failshut/failshut/internal/util/outside"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
@@ -24,6 +25,7 @@ type Effects struct {
 	Err       error    // set once a handler fails, which stops the strategy and discards that handler's orders
 
 	Published []strategy.Signal
+	Messages  []strategy.OutsideMessage // the outcomes of "send" lines
 }
 
 // Handler drives a strategy in unit tests, without a node. Orders are recorded and get no response
@@ -42,6 +44,7 @@ type Handler struct {
 	told   uint64
 
 	signals   *fakeSignals
+	port      outside.Port
 	joinsBars bool // the strategy has OnBars
 }
 
@@ -67,6 +70,7 @@ func Handle(t testing.TB, s any, symbols ...string) *Handler {
 	h.sys.OnExit(func(x actors.Exit) {
 		if x.Reason.Abnormal() {
 			h.now.Err = fmt.Errorf("%s: %w", x.Reason, x.Err)
+			h.port.Close(h.now.Err.Error())
 		}
 	})
 	h.to = actors.Follow[strategy.Message](h.sys, handled)
@@ -78,6 +82,7 @@ func Handle(t testing.TB, s any, symbols ...string) *Handler {
 	h.feed = strategy.Inlet(h.to, 0, contracts, needs)
 	shell := strategy.NewShell(strategy.Config{
 		Name: "handled", Account: "TEST", Contracts: contracts, TTL: time.Second, Desk: fakeNode{h}, World: fakeNode{h}, Books: books, Signals: h.signals,
+		Outside: &h.port,
 		Funds: strategy.Funds{Capital: func() (strategy.Capital, error) {
 			cash, err := Setup{}.cash()
 			return strategy.Capital{Cash: cash}, err
@@ -116,6 +121,9 @@ func (h *Handler) Tell(lines ...string) Effects {
 		}
 		for _, x := range s.Signals {
 			h.signals.deliver(x)
+		}
+		for _, m := range s.Messages {
+			h.send(m)
 		}
 	}
 	if h.joinsBars && h.market.endsWithBar() && len(h.market.steps) > before {

@@ -37,6 +37,7 @@ var sameOnAnyNode = []struct {
 	{"cluster remove", "n2 --expect 999999", 6, `owns the accounts \[A2\]`},
 	{"cluster transfer", "--to n9", 6, `n9`},
 	{"strategy set", "quoter2 --params {\"max_position\":\"19\"}", 0, `max_position`},
+	{"strategy send", "quoter2 news 1", 2, `unknown topic "news": the strategy accepts no messages`},
 	{"strategy stop", "quoter2 --wait 1m", 0, `state +CONFIRMED`},
 	{"strategy start", "quoter2", 0, `stopped +false`},
 	{"flatten", "--scope */*/* --wait 1m", 0, `flat +true\nstopped +cross1, cross3, quoter2\n`},

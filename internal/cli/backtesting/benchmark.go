@@ -30,7 +30,7 @@ func (j *job) surveyBenchmark(ctx context.Context) (err error) {
 		return nil
 	}
 	src := j.source
-	src.Symbols, src.Venues = []market.Symbol{j.benchmark}, nil
+	src.Symbols, src.Venues, src.Messages = []market.Symbol{j.benchmark}, nil, nil
 	if j.benchmarkData, err = backtest.Survey(ctx, src, nil); err != nil {
 		if missing, ok := errors.AsType[backtest.MissingSymbolError](err); ok {
 			missing.Flag = "--benchmark"

@@ -122,6 +122,9 @@ func newJob(o Options) (_ *job, err error) {
 // inputs returns the files that the options name for reading.
 func (o *Options) inputs() []string {
 	files := slices.Concat(o.Source.Files, o.Source.Actions, o.Source.Snapshots, o.Settings.Warmup)
+	for _, f := range o.Source.Messages {
+		files = append(files, f.Name)
+	}
 	calendars := []*calendar.Calendar{o.Source.Calendar}
 	if f := o.Settings.Config; f != nil {
 		files = append(files, f.Name)

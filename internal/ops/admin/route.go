@@ -65,8 +65,9 @@ var routes = map[string]route{
 	"POST /api/v1/resets":                (*Service).atQuarantine,
 	"POST /api/v1/accounts/move":         (*Service).atMovingAccount,
 
-	"POST /api/v1/strategies/{id}/start":  (*Service).atStart,
-	"POST /api/v1/strategies/{id}/params": (*Service).atParams,
+	"POST /api/v1/strategies/{id}/start":    (*Service).atStart,
+	"POST /api/v1/strategies/{id}/params":   (*Service).atParams,
+	"POST /api/v1/strategies/{id}/messages": (*Service).atMessage,
 
 	"POST /api/v1/cluster/transfer":            (*Service).atLeader,
 	"POST /api/v1/cluster/members":             (*Service).atLeaderIfGuarded,

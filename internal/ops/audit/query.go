@@ -32,6 +32,7 @@ const (
 	StopStrategy   = "strategy.stop"
 	StartStrategy  = "strategy.start"
 	SetParams      = "strategy.set"
+	SendMessage    = "strategy.send"
 	CancelOrder    = "orders.cancel"
 	Flatten        = "flatten"
 	Dump           = "tree.dump"
@@ -51,7 +52,7 @@ const (
 
 var actions = []string{
 	MoveAccount, DrainNode,
-	StopStrategy, StartStrategy, SetParams, CancelOrder, Flatten,
+	StopStrategy, StartStrategy, SetParams, SendMessage, CancelOrder, Flatten,
 	Trip, Reset, SetLimit, ResolveOrder, AcceptBreak, AdjustPosition, ResetSession, ReleasePoison, DiscardPoison,
 	RetryFeed, Dump, AddMember, RemoveMember, ReplaceMember, TransferLeader, RecoverCluster, FenceAccount, Login, Backup, Restore,
 	RepairJournal, CreateToken, ApproveToken, RevokeToken,

@@ -37,6 +37,7 @@ var actionNames = map[string]string{
 	"POST /api/v1/strategies/{id}/stop":         audit.StopStrategy,
 	"POST /api/v1/strategies/{id}/start":        audit.StartStrategy,
 	"POST /api/v1/strategies/{id}/params":       audit.SetParams,
+	"POST /api/v1/strategies/{id}/messages":     audit.SendMessage,
 	"POST /api/v1/orders/{id}/cancel":           audit.CancelOrder,
 	"POST /api/v1/flatten":                      audit.Flatten,
 	"POST /api/v1/tree/dump":                    audit.Dump,
@@ -98,6 +99,9 @@ func (a *action) setBody(body []byte) {
 		_ = d.Decode(into)
 	}
 	a.body, a.record.Reason, a.record.By = body, text.Reason, text.By
+	if a.record.Action == audit.SendMessage {
+		fields = messageFields(body)
+	}
 	for key, v := range fields {
 		if key == "reason" || key == "by" || v == nil || v == "" || v == false || v == json.Number("0") {
 			delete(fields, key)
@@ -167,6 +171,8 @@ func (a *action) succeed(ctx context.Context, status int) {
 		outcome = audit.DryRun
 	case status == http.StatusAccepted:
 		outcome = audit.Pending
+	case status == http.StatusMultiStatus && a.record.Action == audit.SendMessage:
+		outcome = audit.Unknown
 	}
 	a.finish(ctx, outcome, status)
 }

@@ -48,6 +48,17 @@ func (c *Client) Post(ctx context.Context, path, key string, body any) (int, []b
 	return c.do(ctx, http.MethodPost, path, key, b)
 }
 
+// PostOnce is like Post, but does not retry.
+func (c *Client) PostOnce(ctx context.Context, path, key string, body any) (int, []byte, error) {
+	var b bytes.Buffer
+	e := json.NewEncoder(&b)
+	e.SetEscapeHTML(false) // the escapes would count towards the size limit
+	if err := e.Encode(body); err != nil {
+		return 0, nil, fmt.Errorf("encoding the request: %w", err)
+	}
+	return c.once(ctx, http.MethodPost, path, key, b.Bytes())
+}
+
 // retryBackoff is short because an operator is waiting.
 var retryBackoff = resilience.Backoff{Base: 50 * time.Millisecond, Cap: 400 * time.Millisecond, Jitter: resilience.Full, Attempts: 3, First: resilience.Now}
 

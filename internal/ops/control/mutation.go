@@ -51,10 +51,11 @@ func (s *Server) handlePost(roles anyOf, do change, by executor) slotHandler {
 			a.fail(ctx, w, problem)
 			return
 		}
-		body, err := io.ReadAll(io.LimitReader(r.Body, maxBody+1))
+		limit := bodyLimit(r)
+		body, err := io.ReadAll(io.LimitReader(r.Body, int64(limit)+1))
 		a.setBody(body)
-		if problem == nil && (err != nil || len(body) > maxBody) {
-			problem = usage("the body is unreadable or longer than %d bytes", maxBody)
+		if problem == nil && (err != nil || len(body) > limit) {
+			problem = usage("the body is unreadable or longer than %d bytes", limit)
 		}
 		if problem != nil {
 			a.fail(ctx, w, problem)

@@ -196,6 +196,7 @@ func (s *Server) routes() http.Handler {
 	s.backupRoutes(mux)
 	s.tokenRoutes(mux)
 	s.operatorRoutes(mux)
+	s.messageRoutes(mux)
 	s.consoleRoutes(mux)
 	if s.cfg.Profiles {
 		s.profiles(mux)

@@ -101,6 +101,7 @@ var Schemas = map[string]int{
 	"failshut.status":               1,
 	"failshut.strategies":           1,
 	"failshut.strategy":             1,
+	"failshut.strategy.send":        1,
 	"failshut.token":                1,
 	"failshut.token.offline":        1,
 	"failshut.tokens":               1,

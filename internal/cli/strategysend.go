@@ -1,0 +1,113 @@
+package cli
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"github.com/spf13/cobra"
+
+	"github.com/failshut/failshut/internal/config"
+	"github.com/failshut/failshut/internal/ops/control"
+	"github.com/failshut/failshut/internal/util/outside"
+)
+
+func (c *cli) strategySendCommand() *cobra.Command {
+	var f operationFlags
+	var file string
+	var asJSON bool
+	cmd := &cobra.Command{
+		Use:   "send NAME TOPIC [DATA]",
+		Short: "Send a message to a strategy and show its reply",
+		Example: "  failshut strategy send news1 score '{\"symbol\": \"ACME\", \"score\": 0.8}'\n" +
+			"  failshut strategy send news1 mood --json",
+		Args: cobra.RangeArgs(2, 3),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if asJSON {
+				c.output = "json"
+			}
+			if err := oneName(cmd, args[:1]); err != nil {
+				return err
+			}
+			text, err := messageText(cmd.InOrStdin(), args[2:], file)
+			if err != nil {
+				return err
+			}
+			f.once, c.timeout = true, c.timeout+f.wait
+			r := control.MessageRequest{Operation: f.operation(), Topic: args[1], Text: text, WaitMS: f.wait.Milliseconds()}
+			status, body, err := c.send(cmd.Context(), f.mutationFlags, "/api/v1/"+strategyPath(args[0], "messages"), r)
+			if err != nil {
+				return err
+			}
+			return c.showMessage(status, body)
+		},
+	}
+	f.registerWait(cmd, 5*time.Second, "how long to wait for the strategy")
+	cmd.Flags().Lookup("reason").Usage = "reason for the message, for the audit log"
+	cmd.Flags().StringVar(&file, "file", "", "read DATA from this file; - is standard input")
+	cmd.Flags().BoolVar(&asJSON, "json", false, "same as --output json")
+	return cmd
+}
+
+// messageText returns the optional DATA argument, or the content of file without its last newline.
+func messageText(stdin io.Reader, data []string, file string) (text string, err error) {
+	switch text = strings.Join(data, ""); {
+	case len(data) > 0 && file != "":
+		return "", usagef("give either DATA or --file")
+	case text == "-" || file == "-":
+		text, err = readMessage(stdin)
+	case file != "":
+		var f *os.File
+		if f, err = os.Open(file); err == nil {
+			defer func() { _ = f.Close() }() // read only
+			text, err = readMessage(f)
+		}
+	}
+	switch {
+	case err != nil:
+		return "", fmt.Errorf("read the message: %w", err)
+	case len(text) > outside.MaxPayload:
+		return "", usagef("the message is too large, want at most %d bytes", outside.MaxPayload)
+	case !utf8.ValidString(text):
+		return "", usagef("the message is not UTF-8 text")
+	}
+	return text, nil
+}
+
+func readMessage(r io.Reader) (string, error) {
+	const limit = 4 * outside.MaxPayload // still too large after decoding UTF-16
+	b, err := io.ReadAll(io.LimitReader(r, limit))
+	return strings.TrimSuffix(strings.TrimSuffix(config.Text(b), "\n"), "\r"), err
+}
+
+// showMessage prints the outcome of a message, and returns its exit status.
+func (c *cli) showMessage(status int, body []byte) error {
+	if status == http.StatusNotFound && bytes.Contains(body, []byte("no such endpoint")) {
+		return apiError(ExitPrecondition, "NODE_TOO_OLD", "the message was not sent: the node runs an older release, which cannot deliver messages")
+	}
+	var a struct {
+		Name, Node, Outcome string
+		Reply               json.RawMessage
+		Error               string
+	}
+	_ = json.Unmarshal(body, &a) // show reports an invalid response
+	err := c.show(status, body, response{schema: control.MessageSchema, view: func([]byte) (any, bool) {
+		if string(a.Reply) != "null" {
+			return preformatted(string(a.Reply) + "\n"), true
+		}
+		return preformatted(fmt.Sprintf("%s (strategy %s on node %s)\n", a.Outcome, a.Name, a.Node)), true
+	}})
+	switch {
+	case status != http.StatusMultiStatus || a.Error == "":
+		return err
+	case a.Outcome == outside.Code(outside.ErrTimeout):
+		return exitAfterOutput(ExitPartial, a.Error)
+	}
+	return exitAfterOutput(ExitFailure, a.Error)
+}
