@@ -24,8 +24,9 @@ type Session struct {
 // It is immutable and safe for concurrent use. A nil *Calendar is open round the clock, with one
 // session for each day in UTC.
 type Calendar struct {
-	name string
-	loc  *time.Location
+	name   string
+	source string
+	loc    *time.Location
 	// rule returns the session of a date, or the zero Session. It ignores Session.Date.
 	rule func(date time.Time) Session
 	// first and last are the dates between which holidays are known, or zero if they always are.
@@ -62,6 +63,9 @@ func (c *Calendar) orAlways() *Calendar {
 
 // String returns the calendar's standard name, or the name of its file.
 func (c *Calendar) String() string { return c.orAlways().name }
+
+// Source returns the text that [Read] parsed, or "" if the calendar was not read from a file.
+func (c *Calendar) Source() string { return c.orAlways().source }
 
 // Location returns the calendar's time zone.
 func (c *Calendar) Location() *time.Location { return c.orAlways().loc }

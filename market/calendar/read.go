@@ -53,6 +53,15 @@ func read(r io.Reader) (*Calendar, error) {
 		return nil, errors.New("the file is binary or UTF-16; save it as UTF-8 text")
 	}
 	text := strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(strings.TrimPrefix(string(data), "\uFEFF"))
+	c, err := parse(text)
+	if err != nil {
+		return nil, err
+	}
+	c.source = text
+	return c, nil
+}
+
+func parse(text string) (*Calendar, error) {
 	first, _, _ := strings.Cut(strings.TrimSpace(text), "\n")
 	if first, _, _ = strings.Cut(strings.ToLower(first), "#"); strings.Contains(first, "open") {
 		return readTable(text, first)

@@ -17,7 +17,7 @@ var layers = [][]string{
 	{"supervision", "internal/wire"},
 	// actors/remote is not below risk and cluster, which must not depend on it.
 	{"feeds", "risk", "cluster", "actors/protoactor", "actors/remote"},
-	{"orders", "feeds/history", "strategy/indicator"},
+	{"orders", "feeds/history", "strategy/indicator", "internal/replay"},
 	{"strategy", "venues"},
 	{"internal/config", "internal/telemetry"},
 	{"internal/node"},
