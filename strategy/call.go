@@ -48,6 +48,8 @@ const (
 //   - [ErrWarmingUp], directly after a handler that made the call during warm-up. The calls of
 //     OnStart, and those made in turn from their results, run normally.
 //
+// Failures are counted in metrics, and logged once a minute for each name.
+//
 // In a backtest and in package strategytest, calls run one at a time while the clock stands still,
 // and each result arrives after the [VirtualDelay]. Work that exceeds its deadline in real time fails
 // the run. Call has no effect in OnStop.
@@ -114,6 +116,8 @@ type callGroup struct {
 	queue  []*pendingCall // admitted calls of Call whose result has not been handled, oldest first
 	config resilience.GuardConfig
 	guard  *resilience.Guard
+
+	quietUntil int64 // no failure is logged before this instant
 }
 
 // pendingCall is a call or request whose result has not been handled.
@@ -127,11 +131,13 @@ type pendingCall struct {
 	box     *inbox
 	sys     *actors.System
 	started int64
-	done    atomic.Bool // the result has been queued
+	done    atomic.Bool   // the result has been queued
+	took    time.Duration // set before the result is queued
 
 	// Used only by the strategy's actor.
-	held    *arrival      // a result that waits for earlier calls
-	delayed *calls.Result // a result that waits for its virtual delay
+	held    *arrival            // a result that waits for earlier calls
+	resume  func() error        // runs at the end of the virtual delay
+	endSpan func(calls.Outcome) // nil unless the call is traced
 }
 
 type callKey uint64
@@ -169,9 +175,9 @@ func (c *Context) newCall(api, name string, result reflect.Type, then resultHand
 		if s.replaying {
 			return
 		}
-		p.box, p.sys, p.started = s.inbox(), s.self.System(), s.clock()
-		s.self.After(callKey(p.id), p.timeout, Message{kind: gotCallDue, seq: p.id})
-		start(p)
+		if s.beginCall(p, api == "Call") {
+			start(p)
+		}
 	})
 	return p
 }
@@ -231,7 +237,7 @@ func (p *pendingCall) finish(v any, err error) {
 	if p.done.Swap(true) {
 		return
 	}
-	if time.Duration(p.sys.Mono()-p.started) > p.timeout { // the strategy was too busy for the timer
+	if p.took = time.Duration(p.sys.Mono() - p.started); p.took > p.timeout { // the strategy was too busy for the timer
 		v, err = nil, p.timedOut()
 	}
 	a := &arrival{kind: ofCall, id: p.id, name: p.name, value: v, err: err, trace: p.trace}
@@ -243,16 +249,19 @@ func (p *pendingCall) timedOut() error {
 	return fmt.Errorf("%s: no result within %v: %w", p.name, p.timeout, context.DeadlineExceeded)
 }
 
-// onCallDue ends a call at its virtual delay or its deadline. If m has an error, the call cannot be
-// simulated.
+// scheduleCall arranges for onCallDue at the given time after the start of p.
+func (s *shell) scheduleCall(p *pendingCall, after time.Duration) {
+	s.self.After(callKey(p.id), after-time.Duration(s.clock()-p.started), Message{kind: gotCallDue, seq: p.id})
+}
+
+// onCallDue ends a call at its virtual delay or its deadline.
 func (s *shell) onCallDue(m *Message) error {
-	if err, ok := m.payload.(error); ok {
-		return err
-	}
 	switch p := s.background.pending[m.seq]; {
 	case p == nil || s.replaying:
-	case p.delayed != nil:
-		p.finish(p.delayed.Value, p.delayed.Err)
+	case p.resume != nil:
+		resume := p.resume
+		p.resume = nil
+		return resume()
 	default:
 		p.finish(nil, p.timedOut())
 	}
@@ -302,24 +311,6 @@ func (s *shell) leaveGroup(p *pendingCall) {
 	s.background.working--
 	if n == 0 && len(g.queue) > 0 && g.queue[0].held != nil {
 		_ = p.box.put(g.queue[0].held) // fails only if the run has ended
-	}
-}
-
-func (s *shell) reportCall(p *pendingCall, err error) {
-	outcome := calls.Failed
-	switch {
-	case err == nil:
-		outcome = calls.OK
-	case errors.Is(err, context.DeadlineExceeded):
-		outcome = calls.TimedOut
-	case errors.Is(err, ErrCallPanicked):
-		outcome = calls.Panicked
-	case errors.Is(err, ErrTooManyCalls):
-		outcome = calls.Refused
-	}
-	_ = outcome
-	if f := s.callHost().Ended; f != nil {
-		f(calls.Ended{Strategy: s.cfg.Name, Name: p.name, Err: err, Delay: p.delay})
 	}
 }
 

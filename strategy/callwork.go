@@ -7,21 +7,17 @@ import (
 	"log/slog"
 	"reflect"
 	"runtime/debug"
+	"sync"
 	"time"
 
+	"github.com/failshut/failshut/actors"
 	"github.com/failshut/failshut/internal/util/calls"
+	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/resilience"
 )
 
 // workFunc is the work of a Call, with the type of its result erased.
 type workFunc func(context.Context) (any, error)
-
-func (s *shell) callHost() *calls.Host {
-	if s.cfg.Calls == nil {
-		s.cfg.Calls = &calls.Host{}
-	}
-	return s.cfg.Calls
-}
 
 // callWork is Call without its type parameter.
 func (c *Context) callWork(result reflect.Type, work workFunc, then resultHandler, opts []CallOption) {
@@ -35,43 +31,47 @@ func (c *Context) callWork(result reflect.Type, work workFunc, then resultHandle
 	})
 }
 
-// admit adds p to its group's queue, unless too many calls are in flight. The caller must release the
-// host afterwards.
-func (s *shell) admit(p *pendingCall) bool {
-	t := &s.background
-	if t.working == maxCallsInFlight || !s.callHost().Acquire(maxCallsInFlight) {
-		return false
-	}
-	g := t.groups[p.name]
+// joinGroup adds p to its group's queue, which keeps the results in order.
+func (s *shell) joinGroup(p *pendingCall) {
+	g := s.background.groups[p.name]
 	g.queue = append(g.queue, p)
-	t.working++
-	return true
+	s.background.working++
 }
 
 // startWork runs work in real time.
 func (s *shell) startWork(p *pendingCall, work workFunc) {
-	p.delay = 0
-	if !s.admit(p) {
+	running := s.callHost().Running
+	if s.background.working == maxCallsInFlight || !running.Acquire(maxCallsInFlight) {
 		p.finish(nil, ErrTooManyCalls)
 		return
 	}
+	s.joinGroup(p)
 	if p.guard != nil {
 		work = guarded(s.background.groups[p.name].guard, work)
 	}
-	ctx, cancel := context.WithTimeout(p.box.run, p.timeout)
-	spawnWork(ctx, s.callHost(), s.log, p.name, work, func(r calls.Result) {
+	ctx, cancel := p.context()
+	spawnWork(ctx, s.log, p.name, work, func(r calls.Result) {
+		running.Release()
+		if errors.Is(ctx.Err(), context.DeadlineExceeded) { // whatever work made of it
+			r = calls.Result{Err: p.timedOut()}
+		}
 		p.finish(r.Value, r.Err)
 		cancel()
 	})
+}
+
+// context returns the context of p's work, which ends at its deadline in real time, or with the run.
+func (p *pendingCall) context() (context.Context, context.CancelFunc) {
+	return context.WithTimeout(actors.WithTrace(p.box.run, p.trace), p.timeout)
 }
 
 func guarded(g *resilience.Guard, work workFunc) workFunc {
 	return func(ctx context.Context) (any, error) { return resilience.DoIdempotent(ctx, g, work) }
 }
 
-// spawnWork runs work on a new goroutine, releases host and calls done, however work ends. No handler
-// is running, so the goroutine has no profiler labels and is not counted as leaked.
-func spawnWork(ctx context.Context, host *calls.Host, log *slog.Logger, name string, work workFunc, done func(calls.Result)) {
+// spawnWork runs work on a new goroutine and calls done, however work ends. No handler is running, so
+// the goroutine has no profiler labels and is not counted as leaked.
+func spawnWork(ctx context.Context, log *slog.Logger, name string, work workFunc, done func(calls.Result)) {
 	go func() {
 		var r calls.Result
 		returned := false
@@ -84,7 +84,6 @@ func spawnWork(ctx context.Context, host *calls.Host, log *slog.Logger, name str
 				r.Err = fmt.Errorf("%w: %v", ErrCallPanicked, cause)
 				log.Error("call panicked", "call", name, "panic", fmt.Sprint(cause), "stack", string(debug.Stack()))
 			}
-			host.Release()
 			done(r)
 		}()
 		r.Value, r.Err = work(ctx)
@@ -95,50 +94,58 @@ func spawnWork(ctx context.Context, host *calls.Host, log *slog.Logger, name str
 // simulateWork obtains the result of p while the virtual clock stands still, and schedules its arrival.
 func (s *shell) simulateWork(p *pendingCall, work workFunc) {
 	host := s.callHost()
-	switch {
-	case p.hasDelay:
-	case host.Delay != nil:
-		p.delay = *host.Delay
-	default:
-		p.delay = calls.DefaultDelay
+	obtain := sync.OnceValues(func() (calls.Result, error) { return s.awaitWork(p, work) })
+	if s.background.working == maxCallsInFlight {
+		obtain = func() (calls.Result, error) { return calls.Result{Err: ErrTooManyCalls}, nil }
+	} else {
+		s.joinGroup(p)
 	}
-	r := calls.Result{Err: ErrTooManyCalls}
-	if s.admit(p) {
-		var err error
-		if r, err = s.awaitWork(p, work); err != nil {
-			if host.Overran != nil {
-				host.Overran(fmt.Errorf("strategy %s: %w", s.cfg.Name, err))
+	due := min(p.delay, p.timeout)
+	if !host.Deferred {
+		if _, err := obtain(); err != nil {
+			if due = 0; host.Abort != nil {
+				host.Abort(fmt.Errorf("strategy %s at %s: %w", s.cfg.Name, market.StampOf(s.now), err))
 			}
-			s.self.After(callKey(p.id), 0, Message{kind: gotCallDue, seq: p.id, payload: err})
-			return
 		}
 	}
-	if p.delay <= p.timeout {
-		p.delayed = &r
-		s.self.After(callKey(p.id), p.delay, Message{kind: gotCallDue, seq: p.id})
+	s.scheduleCall(p, due)
+	p.resume = func() error {
+		r, err := obtain()
+		switch {
+		case err != nil:
+		case p.delay > p.timeout || r.Err == errScriptedTimeout: //nolint:errorlint // never wrapped
+			s.scheduleCall(p, p.timeout)
+		default:
+			p.finish(r.Value, r.Err)
+		}
+		return err
 	}
 }
+
+// errScriptedTimeout is the result of a call that a test has scripted to get no answer.
+var errScriptedTimeout = errors.New("scripted timeout")
 
 // awaitWork returns the scripted result of p, or else waits for work. An error means that the run
 // cannot continue.
 func (s *shell) awaitWork(p *pendingCall, work workFunc) (calls.Result, error) {
-	host := s.callHost()
-	if host.Script != nil {
-		if r, ok := host.Script(s.cfg.Name, p.name); ok {
-			host.Release()
-			if r.Value != nil && !reflect.TypeOf(r.Value).AssignableTo(p.result) {
-				return r, fmt.Errorf("the scripted result of the call %q is of type %T, want %s", p.name, r.Value, p.result)
-			}
+	if script := s.callHost().Script; script != nil {
+		switch r, scripted := script(p.name); {
+		case !scripted:
+		case r.Err == context.DeadlineExceeded: //nolint:errorlint // a wrapped one is an ordinary failure
+			return calls.Result{Err: errScriptedTimeout}, nil
+		case r.Value != nil && !isA(r.Value, p.result):
+			return r, fmt.Errorf("the scripted result of the call %q is of type %T, want %s", p.name, r.Value, p.result)
+		default:
 			return r, nil
 		}
 	}
 	if p.guard != nil {
 		work = guarded(retriesOnly(*p.guard), work)
 	}
-	ctx, cancel := context.WithTimeout(p.box.run, p.timeout)
+	ctx, cancel := p.context()
 	defer cancel()
 	done := make(chan calls.Result, 1)
-	spawnWork(ctx, host, s.log, p.name, work, func(r calls.Result) { done <- r })
+	spawnWork(ctx, s.log, p.name, work, func(r calls.Result) { done <- r })
 	var r calls.Result
 	select {
 	case r = <-done:
@@ -149,6 +156,11 @@ func (s *shell) awaitWork(p *pendingCall, work workFunc) (calls.Result, error) {
 			"check its server or raise strategy.Timeout", p.name, p.timeout)
 	}
 	return r, nil
+}
+
+// isA reports whether a type assertion of v to t succeeds.
+func isA(v any, t reflect.Type) bool {
+	return reflect.TypeOf(v) == t || t.Kind() == reflect.Interface && reflect.TypeOf(v).Implements(t)
 }
 
 // retriesOnly returns a guard for one call that retries as often as cfg, and never acts on elapsed time.

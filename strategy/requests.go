@@ -156,6 +156,9 @@ func (s *shell) submit(e *effect) error {
 	added := s.blotter.add(Working{
 		Decision: e.decision, Instrument: in.Instrument, Side: in.Side, Qty: in.Qty, Leaves: in.Qty, Price: in.Price, StopPrice: in.StopPrice,
 	})
+	if a := s.arrivals.current; a != nil {
+		s.linkOrder(a, in.Cause)
+	}
 	err := to.Desk.Place(in)
 	if err != nil && added {
 		s.blotter.remove(e.decision)

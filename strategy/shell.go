@@ -103,7 +103,7 @@ type Config struct {
 	// Signals connects the strategy to the others. If it is nil, signals are neither sent nor
 	// received.
 	Signals SignalRouter
-	// Calls is shared by the strategy's runs. It may be nil.
+	// Calls connects the background calls to the node. It may be nil.
 	Calls *calls.Host
 	// Outside admits the messages for [Accept] and [Answer] to this run. Its owner closes it when the
 	// run ends. It may be nil.

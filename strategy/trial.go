@@ -6,6 +6,7 @@ import (
 
 	"github.com/failshut/failshut/actors"
 	"github.com/failshut/failshut/feeds"
+	"github.com/failshut/failshut/internal/util/calls"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/market/calendar"
 )
@@ -32,6 +33,9 @@ type Trial struct {
 	Cash      market.Notional    // starting cash; zero is 100,000
 	Calendar  *calendar.Calendar // of all contracts; may be nil
 	Seed      uint64             // seeds all randomness and actor scheduling; 0 schedules in arrival order
+
+	// Calls holds the scripted results of background calls; see strategytest.W.Calls.
+	Calls calls.Script
 
 	// Strategy and Orders, if set, wrap the strategy's actor and its OrderRouter on each start.
 	// Tests use them to inject faults.
@@ -90,6 +94,7 @@ type Outcome struct {
 	Published []Signal // signals that the strategy published, in order
 
 	Messages []OutsideMessage // the script's outside messages with their outcomes, in order
+	Calls    map[string]int   // number of background calls by name
 }
 
 // Ordered is an order sent in a test run, with any unsafe conditions, such as an unreliable order

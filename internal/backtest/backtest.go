@@ -51,6 +51,8 @@ type Settings struct {
 	Terms    Terms
 	Slippage market.Rate
 	Latency  time.Duration // from a decision to the venue; the usual value is sim.PaperLatency
+	// CallDelay is the virtual delay of the background calls that state none; nil uses the default.
+	CallDelay *time.Duration
 	// Cash is the starting capital. If it is positive, the venue rejects with ReasonCash any order
 	// that would raise the value, or margin, of all positions above the equity. Zero allows any
 	// borrowing.

@@ -16,6 +16,7 @@ import (
 	"github.com/failshut/failshut/internal/config"
 	"github.com/failshut/failshut/internal/node"
 	"github.com/failshut/failshut/internal/node/feedrun"
+	"github.com/failshut/failshut/internal/util/calls"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/supervision"
@@ -125,6 +126,10 @@ func (l *Live) complete(m *memNode) {
 	}
 	m.wrapPort = func(p sim.Port) sim.Port { return reportReader{p, locked(l, l.r.tally.noteReport)} }
 	m.env.Before, m.hooks = append(slices.Clone(l.cfg.Children), l.watcher()), l.hooks()
+	m.env.Calls = calls.Options{Ended: locked(l, l.r.callEnded), Started: func(strategy, name string, delay *time.Duration) {
+		defer l.lock()()
+		l.r.callStarted(strategy, name, delay)
+	}}
 	l.cfg.Feeds.Attach(m.plan, &m.env, l.wire)
 }
 
@@ -289,6 +294,7 @@ func (l *Live) Close(ctx context.Context) (Result, error) {
 		r.result.Open, r.result.Unfilled = l.open, l.unfilled
 	}
 	r.noteTrimmed()
+	r.result.noteCalls()
 	r.result.End, r.result.Rows = r.now(), l.packets.Load()
 	r.result.warnOfSessions(r.plan)
 	return r.result, nil

@@ -45,6 +45,7 @@ type ReplaySummary struct {
 	VirtualStart   *string               `json:"virtual_start"`
 	VirtualEnd     *string               `json:"virtual_end"`
 	FinalState     string                `json:"final_state"`
+	Calls          []CallSummary         `json:"calls,omitempty"`
 	EventHash      *string               `json:"event_hash"`
 	Failures       []StrategyFailure     `json:"failures"`
 

@@ -61,7 +61,7 @@ type runner struct {
 	unsaved  bool        // the journal discards its records
 	muted    atomic.Bool // nothing more is logged
 	failures int         // abnormal exits of actors
-	broken   error       // an order manager failed
+	broken   error       // an order manager failed, or a call could not be simulated
 }
 
 // dataNoun is what messages call the input.
@@ -174,7 +174,7 @@ func (r *runner) forData(m *memNode) {
 	if !r.polled {
 		r.usePoller(&m.env)
 	}
-	m.hooks = r.hooks()
+	m.hooks, m.env.Calls = r.hooks(), r.callOptions()
 }
 
 func (r *runner) now() market.Timestamp { return market.StampOf(r.sys.Now()) }
@@ -328,13 +328,14 @@ func (r *runner) end(ctx context.Context) (Result, error) {
 		maps.Copy(r.result.Positions, r.node.Positions())
 		err = takeDown(ctx, r.node)
 	}
-	if err := errors.Join(err, r.sys.Stop(context.WithoutCancel(ctx))); err != nil {
+	if err := errors.Join(err, r.broken, r.sys.Stop(context.WithoutCancel(ctx))); err != nil {
 		return Result{}, err
 	}
 	r.result.Open, r.result.Unfilled = open, unfilled // without the cancels of the shutdown
 	r.messages.warn()
 	r.noteQueues()
 	r.noteTrimmed()
+	r.result.noteCalls()
 	if r.events != nil {
 		var hash string
 		hash, err = r.events.close()

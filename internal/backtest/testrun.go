@@ -179,6 +179,7 @@ func (t *testRun) memNode() memNode {
 		System: t.sys, Seed: t.cfg.Seed, Log: t.logger, Feeds: t.feeds, Backtest: longestBar(t.cfg.Script) > 0,
 		Disk: t.disk, Trips: &t.trips, Nonce: uint64(t.outcome.Lives), //nolint:gosec // 1 or 2
 	}
+	w.Calls = t.callOptions()
 	if f := t.cfg.Strategy; f != nil {
 		w.Strategy = func(_ string, a actors.Actor[strategy.Message]) actors.Actor[strategy.Message] { return f(a) }
 	}

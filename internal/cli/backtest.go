@@ -18,6 +18,7 @@ import (
 	"github.com/failshut/failshut/internal/backtest"
 	"github.com/failshut/failshut/internal/cli/backtesting"
 	"github.com/failshut/failshut/internal/config/nodeplan"
+	"github.com/failshut/failshut/internal/util/calls"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/market/calendar"
 	"github.com/failshut/failshut/venues/sim"
@@ -146,7 +147,7 @@ type backtestFlags struct {
 	borrow                   bool
 	fee, makerFee, takerFee  string
 	slippage                 string
-	latency                  time.Duration
+	latency, callDelay       time.Duration
 	seed                     uint64
 	report, trades           string
 	analysis                 backtesting.Analysis
@@ -165,6 +166,7 @@ func (f *backtestFlags) register(cmd *cobra.Command, formats *history.Registry) 
 	flags.StringVar(&f.takerFee, "taker-fee", "", "commission on orders that take liquidity, in place of --fee")
 	flags.StringVar(&f.slippage, "slippage", "", "worsen the fill price of orders that take liquidity by this rate, such as 0.05% or 5bps")
 	durationVar(flags, &f.latency, "latency", sim.PaperLatency, 0, backtest.MaxLatency, "time from a decision to its arrival at the venue, 0 to 1s")
+	durationVar(flags, &f.callDelay, "call-delay", calls.DefaultDelay, 0, backtest.MaxCallDelay, "time after which the result of a background call arrives, unless the strategy sets a VirtualDelay")
 	flags.StringSliceVar(&f.symbols, "symbols", nil, symbolsUsage)
 	flags.StringVar(&f.from, "from", "", "start trading at this date or time, in the time zone of the data; earlier data warms up the strategy")
 	flags.StringVar(&f.until, "until", "", "stop before this date or time")
@@ -192,6 +194,7 @@ func (f *backtestFlags) options(files []string) (o backtesting.Options, err erro
 		Settings: backtest.Settings{Strategy: f.strategy, Params: f.params, Warmup: f.warmup, Latency: f.latency, Seed: f.seed},
 		Sweep:    f.sweep, Report: f.report, Trades: f.trades, Analysis: f.analysis,
 	}
+	o.Settings.CallDelay = &f.callDelay
 	if o.Source, err = f.source(files); err != nil {
 		return o, err
 	}

@@ -20,12 +20,12 @@ var demoSymbols = []market.Symbol{"CRUX", "DUNE", "ECHO", "FERN"}
 // signals of trend, which places no orders.
 var demoPartners = map[string]string{"trend": "follower", "follower": "trend"}
 
-// needsLongHistory reports whether s is one of the examples that trade only after a session or
-// months of bars, and so would stay idle in a demo.
-func needsLongHistory(s any) bool {
+// idleInDemo reports whether s is one of the examples that trade only after a session or
+// months of bars, or with a server of their own, and so would stay idle in a demo.
+func idleInDemo(s any) bool {
 	t := reflect.Indirect(reflect.ValueOf(s)).Type()
 	name, example := strings.CutPrefix(t.PkgPath(), "github.com/failshut/failshut/strategy/")
-	return example && (name == "openingrange" || name == "rotation" || name == "twoframes")
+	return example && (name == "model" || name == "openingrange" || name == "rotation" || name == "twoframes")
 }
 
 // demoStrategies edits f to run the strategies in this binary. A strategy that f already lists
@@ -52,7 +52,7 @@ func (c *cli) demoStrategies(f *config.File, x *config.Exchange) {
 	}
 	entitled := &n.Risk.Controls.Entitlements[0] // of the first account
 	for _, use := range c.defs.Names() {
-		if traded[use] != nil || len(kept) > 0 && needsLongHistory(c.defs.Params(use)) {
+		if traded[use] != nil || len(kept) > 0 && idleInDemo(c.defs.Params(use)) {
 			continue
 		}
 		if traded[use] = traded[demoPartners[use]]; traded[use] == nil {

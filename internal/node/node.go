@@ -20,6 +20,7 @@ import (
 	"github.com/failshut/failshut/internal/node/signals"
 	"github.com/failshut/failshut/internal/telemetry"
 	"github.com/failshut/failshut/internal/telemetry/tracing"
+	"github.com/failshut/failshut/internal/util/calls"
 	"github.com/failshut/failshut/internal/wire/certs"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
@@ -82,6 +83,8 @@ type Env struct {
 	// UpdateBoard, if set, is called before a strategy or a gate reads the Board. A single-threaded
 	// feed can then skip the quotes that nothing reads.
 	UpdateBoard func()
+	// Calls holds the settings and hooks of a backtest or test for the strategies' background calls.
+	Calls calls.Options
 	// Before and Control are optional children that start ahead of all others.
 	Before  []supervision.Child
 	Control []supervision.Child
@@ -170,6 +173,7 @@ type Node struct {
 	paramsBefore   sync.Map                       // by strategy: its overrides before the changes that the roster has not seen
 	ports          sync.Map                       // by strategy: the *runPort of its latest run
 	credits        sync.Map                       // by strategy; see Credit
+	runningCalls   sync.Map                       // *calls.Counter by strategy
 	flattens       sync.Map                       // *FlattenKeys by prefix
 	services       sync.Map                       // CallHandler by service
 	grouped        map[string][]supervision.Child // dynamic children by group, for labels and validation

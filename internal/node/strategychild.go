@@ -84,6 +84,7 @@ func (n *Node) startStrategy(b *supervision.StartContext, p nodeplan.StrategyPla
 		BarInterval: p.Bars.Interval, MidBars: p.Bars.Mid, Warmup: p.Bars.Warmup, WarmupUntil: p.Bars.WarmupUntil,
 		Series: p.Bars.Series, LongWarmup: p.Bars.LongWarmup,
 	}
+	cfg.Calls = n.callHost(p.Name, endpoint)
 	cfg.Calendars = p.Calendars
 	cfg.Outside = n.openPort(p.Name, b.Epoch())
 	cfg.Actions = n.streams[p.Name].pastActions

@@ -12,7 +12,7 @@ import (
 )
 
 // strategies holds the metrics fed by strategy hooks. Apart from configured strategy names and
-// a bounded number of plot names, label values come from fixed sets.
+// a bounded number of plot and call names, label values come from fixed sets.
 type strategies struct {
 	starts, ready, decisions, effects, refused, held, lapsed, unreached, plotsDropped, absorbed, repeated *prometheus.CounterVec
 	withdrawn, snapshots, setAside, ended, outOfTurn, remainders                                          *prometheus.CounterVec
@@ -20,6 +20,11 @@ type strategies struct {
 	snapshotBytes, goroutines, plots                                                                      *prometheus.GaugeVec
 
 	decided sync.Map // strategy name to *decisionMetrics
+
+	calls     *prometheus.CounterVec
+	calledIn  *prometheus.HistogramVec
+	callsMu   sync.Mutex
+	callNames map[string]map[string]bool // by strategy
 }
 
 // decisionMetrics holds one strategy's series that each decision updates. They are cached because
@@ -55,8 +60,9 @@ func newStrategies(r prometheus.Registerer) *strategies {
 		r.MustRegister(v)
 		return v
 	}
-	times := func(name, help string, buckets []float64) *prometheus.HistogramVec {
-		v := prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "failshut_strategy_" + name, Help: help, Buckets: buckets}, []string{"strategy"})
+	times := func(name, help string, buckets []float64, labels ...string) *prometheus.HistogramVec {
+		v := prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "failshut_strategy_" + name, Help: help, Buckets: buckets},
+			append([]string{"strategy"}, labels...))
 		r.MustRegister(v)
 		return v
 	}
@@ -84,6 +90,10 @@ func newStrategies(r prometheus.Registerer) *strategies {
 		snapshotBytes: gauge("snapshot_bytes", "Size of the latest strategy state snapshot."),
 		goroutines:    gauge("goroutines", "Goroutines that a strategy left running at its last exit."),
 		plots:         gauge("plot", "Latest value that a strategy passed to Context.Plot.", "name"),
+
+		calls:     count("calls_total", "Background calls and requests to children, by outcome: ok, error, timeout, panic or refused.", "call", "outcome"),
+		calledIn:  times("call_seconds", "Time from the start of a background call until its result is ready.", slowTimes, "call"),
+		callNames: map[string]map[string]bool{},
 	}
 }
 

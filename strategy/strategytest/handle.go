@@ -8,6 +8,7 @@ import (
 
 	"github.com/failshut/failshut/actors"
 	"github.com/failshut/failshut/feeds"
+	"github.com/failshut/failshut/internal/util/calls"
 	"github.com/failshut/failshut/internal/util/outside"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
@@ -26,6 +27,7 @@ type Effects struct {
 
 	Published []strategy.Signal
 	Messages  []strategy.OutsideMessage // the outcomes of "send" lines
+	Called    []string                  // names of the background calls that started
 }
 
 // Handler drives a strategy in unit tests, without a node. Orders are recorded and get no response
@@ -46,6 +48,9 @@ type Handler struct {
 	signals   *fakeSignals
 	port      outside.Port
 	joinsBars bool // the strategy has OnBars
+
+	calls    calls.Script
+	answered map[string]int // results given to calls, by name
 }
 
 const handled = actors.Name("handled")
@@ -83,6 +88,7 @@ func Handle(t testing.TB, s any, symbols ...string) *Handler {
 	shell := strategy.NewShell(strategy.Config{
 		Name: "handled", Account: "TEST", Contracts: contracts, TTL: time.Second, Desk: fakeNode{h}, World: fakeNode{h}, Books: books, Signals: h.signals,
 		Outside: &h.port,
+		Calls:   h.callHost(),
 		Funds: strategy.Funds{Capital: func() (strategy.Capital, error) {
 			cash, err := Setup{}.cash()
 			return strategy.Capital{Cash: cash}, err

@@ -181,12 +181,13 @@ func (w *W) try(t strategy.Trial) strategy.Outcome {
 	return o
 }
 
-// unfiredFaults returns a failure message if any configured fault never fired.
+// unfiredFaults returns a failure message if any configured fault or scripted call never occurred.
 func (w *W) unfiredFaults(o strategy.Outcome) []string {
+	out := w.unmadeCalls(o)
 	if len(o.Fired) == len(w.trial.Faults) {
-		return nil
+		return out
 	}
-	return []string{fmt.Sprintf("of the faults %q only %q fired; use market data that triggers all of them", w.trial.Faults, o.Fired)}
+	return append(out, fmt.Sprintf("of the faults %q only %q fired; use market data that triggers all of them", w.trial.Faults, o.Fired))
 }
 
 // violations returns the built-in and custom invariants that a run violated.

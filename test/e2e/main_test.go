@@ -43,6 +43,8 @@ func TestMain(m *testing.M) {
 	case "signals":
 		failshut.Main(failshut.Strategy("cross", cross.New), failshut.Strategy("quoter", quoter.New),
 			failshut.Strategy("trend", trend.New), failshut.Strategy("follower", trend.NewFollower))
+	case "model":
+		failshut.Main(modelStrategy())
 	case "rotation":
 		failshut.Main(failshut.Strategy("rotation", rotation.New))
 	case "holder":

@@ -34,6 +34,7 @@ type result struct {
 	Benchmark *benchmarkResult           `json:"benchmark"`
 	Symbols   []performance.Symbol       `json:"symbols"`
 	Actions   []action                   `json:"actions,omitempty"`
+	Calls     []backtest.CallSummary     `json:"calls,omitempty"`
 	Failures  []backtest.StrategyFailure `json:"failures"`
 	Warnings  []string                   `json:"warnings"`
 	Notices   []string                   `json:"notices"`
@@ -110,7 +111,7 @@ func newResult(j *job, params, currency string, run backtest.Result, figures per
 		Costs:     costsOf(&s),
 		contracts: contracts, curves: figures.Curves, days: figures.Days, Breakdown: figures.Breakdown,
 	}
-	r.Outside = run.OutsideSessions
+	r.Outside, r.Calls = run.OutsideSessions, run.Calls
 	r.Actions = actionsOf(run.Actions)
 	if s.Config != nil && currency != "" {
 		r.Currency = &currency

@@ -39,6 +39,7 @@ func resultText(j *job, r *result) string {
 	if r.Costs.Slippage != 0 {
 		rows = append(rows, []string{"Slippage", r.Costs.Slippage.String(), "included in the prices of fills that took liquidity"})
 	}
+	rows = append(rows, callRows(r.Calls)...)
 	if r.Data.Symbols == 1 && len(r.Symbols) == 1 && r.Symbols[0].Position != 0 {
 		s := r.Symbols[0]
 		rows = append(rows, []string{"Still held", groupDigits(s.Position.String()), "valued at " + s.LastPrice.String()})
