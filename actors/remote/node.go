@@ -24,6 +24,7 @@ import (
 	"google.golang.org/grpc/keepalive"
 
 	"github.com/failshut/failshut/internal/wire/certs"
+	"github.com/failshut/failshut/internal/wire/remoting"
 )
 
 // Node listens for peers and keeps a connection open to each of them. It is safe for concurrent
@@ -31,7 +32,7 @@ import (
 type Node struct {
 	cfg      Config
 	certs    *certs.Bundle // nil without TLS
-	listener *listener
+	listener net.Listener
 	server   *grpc.Server
 	ctx      context.Context
 	cancel   context.CancelCauseFunc
@@ -60,11 +61,11 @@ func Start(cfg Config) (*Node, error) {
 	if err := n.loadCertificates(); err != nil {
 		return nil, err
 	}
-	socket, err := net.Listen("tcp", cfg.Listen)
+	listener, err := remoting.Listen(cfg.Listen)
 	if err != nil {
 		return nil, fmt.Errorf("remote: %w", err)
 	}
-	n.listener = newListener(socket)
+	n.listener = listener
 	n.ctx, n.cancel = context.WithCancelCause(context.Background())
 	n.server = grpc.NewServer(
 		grpc.Creds(n.serverCredentials()),

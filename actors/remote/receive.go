@@ -11,6 +11,8 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
+
+	"github.com/failshut/failshut/internal/wire/remoting"
 )
 
 // service implements protoactor's Remoting service, without its diagnostic calls.
@@ -47,7 +49,7 @@ func (s service) Receive(stream protoremote.Remoting_ReceiveServer) error {
 			return status.Error(codes.Aborted, "the peer was removed or has connected again")
 		}
 		if n.certs != nil && time.Since(verified) >= recheckInterval {
-			if _, err := n.verifyClient(chainOf(stream.Context())); err != nil {
+			if _, err := n.verifyClient(remoting.Chain(stream.Context())); err != nil {
 				return status.Error(codes.PermissionDenied, err.Error())
 			}
 			verified = time.Now()
@@ -65,7 +67,7 @@ func (s service) Receive(stream protoremote.Remoting_ReceiveServer) error {
 func (n *Node) admit(stream context.Context) (p *peer, answers bool, err error) {
 	get := func(key string) string { return strings.Join(metadata.ValueFromIncomingContext(stream, key), ",") }
 	if n.certs != nil {
-		if p, err = n.verifyClient(chainOf(stream)); err != nil || get(keyProtocol) == "" {
+		if p, err = n.verifyClient(remoting.Chain(stream)); err != nil || get(keyProtocol) == "" {
 			return p, false, err
 		}
 	}

@@ -12,6 +12,8 @@ import (
 	protoremote "github.com/asynkron/protoactor-go/remote"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
+
+	"github.com/failshut/failshut/internal/wire/remoting"
 )
 
 // The bounds of the delay between connection attempts, before jitter.
@@ -134,7 +136,7 @@ func (s *session) write(ctx context.Context) error {
 		case <-heartbeat.C:
 		}
 		if p.node.certs != nil && time.Since(verified) >= recheckInterval {
-			if err := p.verifyServer(chainOf(s.stream.Context())); err != nil {
+			if err := p.verifyServer(remoting.Chain(s.stream.Context())); err != nil {
 				return err
 			}
 			verified = time.Now()

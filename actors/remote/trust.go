@@ -1,7 +1,6 @@
 package remote
 
 import (
-	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -11,9 +10,9 @@ import (
 
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
-	grpcpeer "google.golang.org/grpc/peer"
 
 	"github.com/failshut/failshut/internal/wire/certs"
+	"github.com/failshut/failshut/internal/wire/remoting"
 )
 
 // recheckInterval is how often certificates are reloaded and those of open connections verified
@@ -48,16 +47,7 @@ func (n *Node) nodeOf(c *x509.Certificate) string {
 
 // identify verifies a certificate chain and returns the peer that it names.
 func (n *Node) identify(chain []*x509.Certificate, usage x509.ExtKeyUsage) (*peer, error) {
-	if len(chain) == 0 {
-		return nil, errors.New("no certificate was presented")
-	}
-	opts := x509.VerifyOptions{
-		Roots: n.certs.Shown().Authorities, Intermediates: x509.NewCertPool(), KeyUsages: []x509.ExtKeyUsage{usage},
-	}
-	for _, c := range chain[1:] {
-		opts.Intermediates.AddCert(c)
-	}
-	if _, err := chain[0].Verify(opts); err != nil {
+	if err := remoting.Verify(chain, n.certs.Shown().Authorities, usage); err != nil {
 		return nil, err
 	}
 	p, err := n.peer(n.nodeOf(chain[0]))
@@ -114,14 +104,4 @@ func (n *Node) credentials(verify func([]*x509.Certificate) error) credentials.T
 			return &n.certs.Shown().Own, nil
 		},
 	})
-}
-
-// chainOf returns the certificates that the other side of a stream presented.
-func chainOf(stream context.Context) []*x509.Certificate {
-	if p, ok := grpcpeer.FromContext(stream); ok {
-		if info, ok := p.AuthInfo.(credentials.TLSInfo); ok {
-			return info.State.PeerCertificates
-		}
-	}
-	return nil
 }

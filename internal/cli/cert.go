@@ -24,19 +24,22 @@ func (c *cli) certCommand() *cobra.Command {
 }
 
 func (c *cli) certIssueCommand() *cobra.Command {
-	var node, operator, cluster string
-	var hosts []string
+	var node, operator, program, cluster string
+	var hosts, strategies []string
 	cmd := &cobra.Command{
-		Use:     "issue DIR --node ID | --operator NAME",
-		Short:   "Issue the certificates of a new node, or an operator's client certificate",
-		Example: "  failshut cert issue certs --node n4 --host 10.0.0.4 --host n4.example.com\n  failshut cert issue certs --operator carol",
-		Args:    cobra.ExactArgs(1),
+		Use:   "issue DIR --node ID | --operator NAME | --program NAME",
+		Short: "Issue the certificates of a new node, an operator or a protoactor program",
+		Example: "  failshut cert issue certs --node n4 --host 10.0.0.4 --host n4.example.com\n  failshut cert issue certs --operator carol\n" +
+			"  failshut cert issue certs --program model --strategy follower",
+		Args: cobra.ExactArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
 			switch {
-			case (node == "") == (operator == ""):
-				return usagef("want either --node or --operator")
-			case operator != "" && len(hosts) > 0:
+			case !atMostOne(node, operator, program) || node+operator+program == "":
+				return usagef("want one of --node, --operator and --program")
+			case node == "" && len(hosts) > 0:
 				return usagef("--host applies only to --node")
+			case (program == "") != (len(strategies) == 0):
+				return usagef("--program and --strategy need each other")
 			}
 			dir := pki.Dir(args[0])
 			if cluster != "" {
@@ -47,14 +50,24 @@ func (c *cli) certIssueCommand() *cobra.Command {
 			if node != "" {
 				return c.printCerts(dir.IssueNode(node, append(c.memberHosts(args[0], node), hosts...), c.now()))
 			}
+			if program != "" {
+				return c.printCerts(dir.IssueProgram(program, strategies, c.now()))
+			}
 			return c.printCerts(dir.IssueOperator(operator, c.now()))
 		},
 	}
 	cmd.Flags().StringVar(&node, "node", "", "ID of the node")
 	cmd.Flags().StringSliceVar(&hosts, "host", nil, "DNS name or IP address at which operators reach the node; may be repeated")
 	cmd.Flags().StringVar(&operator, "operator", "", "name of the operator")
+	cmd.Flags().StringVar(&program, "program", "", "name of the protoactor program")
+	cmd.Flags().StringSliceVar(&strategies, "strategy", nil, "strategy that the program may reach; may be repeated")
 	cmd.Flags().StringVar(&cluster, "new-ca", "", "first create a certificate authority in DIR, for the cluster with this name")
 	return cmd
+}
+
+// atMostOne reports whether no more than one of the flags is set.
+func atMostOne(flags ...string) bool {
+	return len(slices.DeleteFunc(flags, func(f string) bool { return f == "" })) <= 1
 }
 
 // memberHosts returns the hosts that the cluster's config file in dir has for a node, if any.
@@ -72,7 +85,7 @@ func (c *cli) memberHosts(dir, id string) (hosts []string) {
 }
 
 func (c *cli) certRenewCommand() *cobra.Command {
-	var node, operator string
+	var node, operator, program string
 	var hosts []string
 	cmd := &cobra.Command{
 		Use:     "renew DIR",
@@ -81,17 +94,18 @@ func (c *cli) certRenewCommand() *cobra.Command {
 		Args:    cobra.ExactArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
 			switch {
-			case node != "" && operator != "":
-				return usagef("want at most one of --node and --operator")
+			case !atMostOne(node, operator, program):
+				return usagef("want at most one of --node, --operator and --program")
 			case node == "" && len(hosts) > 0:
 				return usagef("--host applies only to --node")
 			}
-			return c.printCerts(pki.Dir(args[0]).Renew(cmp.Or(node, operator), hosts, c.now()))
+			return c.printCerts(pki.Dir(args[0]).Renew(cmp.Or(node, operator, program), hosts, c.now()))
 		},
 	}
 	cmd.Flags().StringVar(&node, "node", "", "renew only this node's certificates")
 	cmd.Flags().StringSliceVar(&hosts, "host", nil, "DNS name or IP address to add to the node's admin certificate; may be repeated")
 	cmd.Flags().StringVar(&operator, "operator", "", "renew only this operator's certificate")
+	cmd.Flags().StringVar(&program, "program", "", "renew only this program's certificate")
 	return cmd
 }
 

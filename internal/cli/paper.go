@@ -56,6 +56,9 @@ func (c *cli) paper(ctx context.Context, f *paperFlags) (failed error) {
 	if err != nil {
 		return err
 	}
+	if file := o.Settings.Config; file != nil && file.Node.Protoactor.Listen != "" {
+		log.Warn("protoactor.listen is not served in paper trading; use `failshut run` with a venue of kind paper")
+	}
 	sources := feedrun.Sources{source}
 	if source == nil {
 		opened, err := openFileFeeds(ctx, &f.feed, o.Settings.Config, log)

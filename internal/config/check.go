@@ -86,6 +86,7 @@ func (d *decoder) checkNode(f *File, strategies Strategies) {
 	d.applyReplacements(n, known)
 	d.checkCluster(n, known)
 	d.checkSignals(n, known)
+	d.checkProtoactor(n)
 	d.checkNotify(n.Notify)
 	d.checkAdmin(n.Admin)
 	d.checkJournal(n.Journal)

@@ -29,6 +29,7 @@ type Node struct {
 	Notify []Receiver `yaml:"notify" opt:""`
 
 	Signals     Signals     `yaml:"signals" opt:""`
+	Protoactor  Protoactor  `yaml:"protoactor" opt:""`
 	Telemetry   Telemetry   `yaml:"telemetry" opt:""`
 	Supervision Supervision `yaml:"supervision" opt:""`
 	Watchdog    Watchdog    `yaml:"watchdog" opt:""`

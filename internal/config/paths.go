@@ -22,6 +22,7 @@ func (d *decoder) expandPaths(f *File) {
 	d.expandPath("node.data", dir, &n.Node.Data)
 	d.expandPath("telemetry.slo", dir, &n.Telemetry.SLO)
 	d.expandPath("admin.socket.path", dir, &n.Admin.Socket.Path)
+	d.expandPath("protoactor.certs", dir, &n.Protoactor.Certs)
 	for key, t := range map[string]*TLS{"admin.tls": &n.Admin.TLS, "cluster.tls": &n.Cluster.TLS} {
 		d.expandPath(key+".cert", dir, &t.Cert)
 		d.expandPath(key+".key", dir, &t.Key)

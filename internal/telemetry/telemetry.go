@@ -44,6 +44,7 @@ type Metrics struct {
 
 	strategies       *strategies
 	signals          *signalVectors
+	programs         programVectors
 	failedHandshakes prometheus.Counter
 	lostEvents       prometheus.Counter
 
@@ -86,6 +87,7 @@ func New() *Metrics {
 	m.lostEvents = m.counter(counter("strategy_events_lost_total",
 		"Order events that did not fit in a strategy's mailbox. The strategy restarts from the journal."))
 	m.strategies, m.signals = newStrategies(m.registry), m.newSignalVectors()
+	m.programs = m.newProgramVectors()
 	m.registry.MustRegister(m.tree.collectors()...)
 	m.registry.MustRegister(m.refused, m.gateRefusals, m.fills, m.failedHandshakes, collector{m}, treeCollector{m}, userCollector{m}, collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	return m

@@ -253,6 +253,8 @@ func TestClusterNewFilesAndErrors(t *testing.T) {
 		{"certificate exists", strings.Fields("cert issue desk --node a"), 6, "already exists"},
 		{"CA exists", strings.Fields("cert issue desk --node e --new-ca x"), 6, "already exists"},
 		{"host with port", strings.Fields("cert issue desk --node e --host h:1"), 2, "without a port"},
+		{"program without strategy", strings.Fields("cert issue desk --program p"), 2, "need each other"},
+		{"strategy pattern", strings.Fields("cert issue desk --program p --strategy *"), 2, "its name in the node file"},
 		{"nothing to renew", strings.Fields("cert renew desk --node e"), 6, "no certificate"},
 		{"token file exists", strings.Fields("token create x --roles viewer --offline --out desk/ca.key"), 6, "already exists"},
 		{"token as name", strings.Fields("token revoke fst_A --reason r"), 2, "want its name"},

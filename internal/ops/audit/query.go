@@ -48,6 +48,8 @@ const (
 	CreateToken    = "token.create"
 	ApproveToken   = "token.approve"
 	RevokeToken    = "token.revoke"
+
+	ProgramConnect = "program.connect" // by a protoactor program
 )
 
 var actions = []string{
@@ -56,6 +58,7 @@ var actions = []string{
 	Trip, Reset, SetLimit, ResolveOrder, AcceptBreak, AdjustPosition, ResetSession, ReleasePoison, DiscardPoison,
 	RetryFeed, Dump, AddMember, RemoveMember, ReplaceMember, TransferLeader, RecoverCluster, FenceAccount, Login, Backup, Restore,
 	RepairJournal, CreateToken, ApproveToken, RevokeToken,
+	ProgramConnect,
 }
 
 // Query selects actions. The zero value selects the newest ones.

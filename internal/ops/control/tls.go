@@ -2,10 +2,12 @@ package control
 
 import (
 	"crypto/tls"
+	"errors"
 	"net"
 	"time"
 
 	"github.com/failshut/failshut/internal/wire/certs"
+	"github.com/failshut/failshut/internal/wire/certs/programcert"
 )
 
 // Files names the TLS certificate, key and CA files of a client or server.
@@ -40,8 +42,17 @@ func (p *ServerTLS) config() *tls.Config {
 	c.Time, c.Certificates = p.Now, []tls.Certificate{shown.Own}
 	if shown.Authorities != nil {
 		c.ClientAuth, c.ClientCAs = tls.RequireAndVerifyClientCert, shown.Authorities
+		c.VerifyConnection = rejectPrograms
 	}
 	return c
+}
+
+// rejectPrograms refuses the certificate of a protoactor program, which the same CA may have signed.
+func rejectPrograms(s tls.ConnectionState) error {
+	if len(s.PeerCertificates) > 0 && len(programcert.Strategies(s.PeerCertificates[0])) > 0 {
+		return errors.New("the certificate belongs to a protoactor program, want an operator's")
+	}
+	return nil
 }
 
 // baseTLSConfig disables session resumption, so that certificates are verified on every connection.

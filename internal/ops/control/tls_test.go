@@ -16,6 +16,7 @@ import (
 
 	"github.com/failshut/failshut/internal/ops/control"
 	"github.com/failshut/failshut/internal/wire/certs/certtest"
+	"github.com/failshut/failshut/internal/wire/certs/programcert"
 )
 
 // long is when certificates end that are good.
@@ -116,10 +117,11 @@ func TestMutualTLSAcceptsClientFromTrustedCA(t *testing.T) {
 		files control.Files
 		want  string
 	}{
-		"none":       {control.Files{}, "the node requires a client certificate, and none was given"},
-		"a foreign":  {foreign.Issue(t, long(), nil), "the client certificate was "},
-		"an expired": {ours.Issue(t, past(), nil), "valid until "},
-		"a server's": {ours.Issue(t, long(), func(c *x509.Certificate) { c.ExtKeyUsage = c.ExtKeyUsage[:1] }), "the client certificate was "},
+		"none":        {control.Files{}, "the node requires a client certificate, and none was given"},
+		"a foreign":   {foreign.Issue(t, long(), nil), "the client certificate was "},
+		"an expired":  {ours.Issue(t, past(), nil), "valid until "},
+		"a server's":  {ours.Issue(t, long(), func(c *x509.Certificate) { c.ExtKeyUsage = c.ExtKeyUsage[:1] }), "the client certificate was "},
+		"a program's": {ours.Issue(t, long(), func(c *x509.Certificate) { c.URIs = programcert.New("model", "quoter").URIs }), "the client certificate was "},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c.files.CA = ours.File

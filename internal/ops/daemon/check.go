@@ -31,6 +31,8 @@ func Check(ctx context.Context, f *config.File, defs strategy.Defs, dir string) 
 	checkNotify(f)
 	_, err := signalLinkOf(f, filepath.Dir(f.Name))
 	f.Reject("signals", err)
+	_, err = loadProgramCertificates(f.Node.Protoactor, filepath.Dir(f.Name))
+	f.Reject("protoactor.certs", err)
 	if len(f.Node.Feeds) == 0 {
 		f.Reject("feeds", errors.New("the list of feeds is empty, want one market data feed"))
 		return

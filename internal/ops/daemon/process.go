@@ -188,6 +188,11 @@ func (s *process) openNode(ctx context.Context, plan *nodeplan.Plan, c nodeOptio
 	if link != nil {
 		monitors = append(monitors, link.Child(n.Signals, n.Metrics()))
 	}
+	listeners, err := programs{n, s.audit, s.service.OtherOwner}.attach(c)
+	if err != nil {
+		return err
+	}
+	monitors = append(monitors, listeners...)
 	saveTokens, err := attachTokens(n, s.service, c.Dir, &server.Access)
 	if err != nil {
 		return err

@@ -175,7 +175,7 @@ func (a *adoption) finish() error {
 	}
 	a.replaced("venues and feeds: the simulated exchange, where every instrument trades near 100.00 in lots of 1")
 	a.replaced("cluster, admin API, timeouts and the other risk controls: the drill's own, on loopback")
-	a.replaced("notifications, traces, signals and credentials: not used")
+	a.replaced("notifications, traces, signals, protoactor and credentials: not used")
 	if a.Portfolio {
 		a.Portfolio = false
 		a.replaced("the drill's portfolio does not run, because it would use up your limits")

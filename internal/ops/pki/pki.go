@@ -5,6 +5,7 @@
 //	ID/member.pem, ID/admin.pem         a node's certificates, each beside its .key file
 //	ID/ca.pem                           the node's copy of the trusted CAs
 //	operators/NAME.pem                  an operator's client certificate
+//	programs/NAME.pem                   the certificate of a protoactor program
 //
 // Only a member certificate has a node's URI, so the others cannot join the cluster.
 package pki
@@ -27,12 +28,14 @@ import (
 	"github.com/failshut/failshut/cluster/link"
 	"github.com/failshut/failshut/internal/storage/atomicfile"
 	"github.com/failshut/failshut/internal/wire/certs"
+	"github.com/failshut/failshut/internal/wire/certs/programcert"
 )
 
 // Operators is the subdirectory for operators' credentials.
 const Operators = "operators"
 
 const (
+	programs = "programs" // subdirectory
 	caFile   = "ca.pem"
 	caPrefix = "failshut cluster " // of the CA's common name, as in link.Certificates
 )
@@ -136,6 +139,23 @@ func (d Dir) IssueOperator(name string, now time.Time) ([]File, error) {
 	return d.issue(ca, now, issued{d.path(Operators, name+".pem"), cert})
 }
 
+// IssueProgram writes a certificate with which a protoactor program can reach the given strategies.
+func (d Dir) IssueProgram(name string, strategies []string, now time.Time) ([]File, error) {
+	if err := CheckName("the program's name", name); err != nil {
+		return nil, err
+	}
+	for _, s := range strategies {
+		if len(s) > 64 || !nameShape.MatchString(s) {
+			return nil, fmt.Errorf("%w: the strategy is %q, want its name in the node file", ErrName, s)
+		}
+	}
+	ca, err := certs.LoadAuthority(string(d))
+	if err != nil {
+		return nil, err
+	}
+	return d.issue(ca, now, issued{d.path(programs, name+".pem"), programcert.New(name, strategies...)})
+}
+
 // issued is a certificate and the file that holds it.
 type issued struct {
 	file string
@@ -190,8 +210,8 @@ func addHosts(cert *x509.Certificate, hosts []string) error {
 	return nil
 }
 
-// Renew replaces every certificate in the directory, or those of one node or operator. It adds
-// hosts to the admin certificates.
+// Renew replaces every certificate in the directory, or those of one node, operator or program. It
+// adds hosts to the admin certificates.
 func (d Dir) Renew(only string, hosts []string, now time.Time) ([]File, error) {
 	ca, err := certs.LoadAuthority(string(d))
 	if err != nil {

@@ -13,8 +13,8 @@ var owners = []struct {
 	pkgs   []string
 	why    string
 }{
-	{"github.com/asynkron/protoactor-go", []string{"actors"}, "package actors wraps protoactor"},
-	{"google.golang.org/grpc", []string{"actors/remote"}, "only protoactor's remoting protocol needs gRPC"},
+	{"github.com/asynkron/protoactor-go", []string{"actors", "internal/wire/strategypid", "examples/protoactor"}, "package actors wraps protoactor"},
+	{"google.golang.org/grpc", []string{"actors/remote", "internal/wire/remoting", "internal/wire/strategypid", "examples/protoactor"}, "only protoactor's remoting protocol needs gRPC"},
 	{"github.com/hashicorp/raft", []string{"cluster"}, "package cluster wraps Raft"},
 	{"github.com/quickfixgo", []string{"orders/fix", "venues/fix", "internal/wire/fix44/fix44test", "bench/internal/tickrig"}, "FIX stays behind Gateway and Port"},
 	{"github.com/prometheus/client_golang", []string{"internal/telemetry"}, "the core is observed through hooks"},
