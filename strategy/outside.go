@@ -14,9 +14,10 @@ import (
 // that crashes the handler is not delivered again.
 //
 // A message is decoded into T before it is queued, so invalid data is the sender's error and never
-// reaches the strategy. It is JSON without unknown fields, or protobuf if T is a proto.Message. A
-// string, or a type with UnmarshalText, also takes plain text. If T has a method Validate() error,
-// that must return nil too; it runs on the sender's goroutine.
+// reaches the strategy. It is JSON, or protobuf if T is a proto.Message. An unknown field is an
+// error, and so is a missing one unless it can be nil or has the tag omitempty. A string, or a type
+// with UnmarshalText, also takes plain text. If T has a method Validate() error, that must return
+// nil too; it runs on the sender's goroutine.
 //
 // The strategy exits with an error if Accept is called outside OnStart, or if topic is taken or is
 // not 1 to 128 printable ASCII characters other than space.

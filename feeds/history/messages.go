@@ -69,6 +69,9 @@ func readTimed(ctx context.Context, path string, o Options, parse func(*timedFil
 }
 
 func (f *timedFile) parseLines(text []byte) (line int64, err error) {
+	if bytes.IndexByte(text, '\n') < 0 {
+		text = bytes.ReplaceAll(text, []byte("\r"), []byte("\n"))
+	}
 	for row := range bytes.Lines(text) {
 		line++
 		if row = trim(bytes.TrimPrefix(row, []byte("\ufeff"))); len(row) == 0 || row[0] == '#' {

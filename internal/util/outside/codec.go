@@ -2,6 +2,7 @@ package outside
 
 import (
 	"bytes"
+	"cmp"
 	"encoding"
 	"encoding/json"
 	"errors"
@@ -95,13 +96,67 @@ func decodeJSON(v reflect.Value, data []byte) error {
 	case isProto:
 		return protojson.Unmarshal(data, message)
 	}
+	if depthOf(text) > maxDepth {
+		return fmt.Errorf("the data is nested more than %d levels deep", maxDepth)
+	}
 	if syntax, ok := errors.AsType[*json.SyntaxError](json.Unmarshal(data, new(json.RawMessage))); ok {
 		return fmt.Errorf("not JSON at byte %d: %w; want %s", syntax.Offset, syntax, describe(v.Type()))
 	}
 	if err := strictly(bytes.NewReader(data), into); err != nil {
 		return explain(v.Type(), text, err)
 	}
+	if path, missing := missingIn(v.Type(), text); missing {
+		return fmt.Errorf("at %s: the value is missing or null; an optional field is a pointer or has the tag omitempty", strings.TrimPrefix(path, "."))
+	}
 	return nil
+}
+
+// missingIn returns the path of the first required value that data lacks. encoding/json would leave
+// it zero, and a strategy would take that for a price or a target.
+func missingIn(t reflect.Type, data []byte) (path string, missing bool) {
+	switch k := t.Kind(); {
+	case data == nil || string(data) == "null":
+		return "", k != reflect.Pointer && k != reflect.Slice && k != reflect.Map && k != reflect.Interface
+	case k == reflect.Pointer:
+		return missingIn(t.Elem(), data)
+	case reflect.PointerTo(t).Implements(reflect.TypeFor[json.Unmarshaler]()), parsesText(t):
+	case k == reflect.Struct:
+		members := membersOf(data)
+		for _, f := range fieldsOf(t) {
+			var value []byte
+			if at := slices.IndexFunc(members, func(m member) bool { return strings.EqualFold(m.name[1:], f.name) }); at >= 0 {
+				value = members[at].value
+			}
+			if path, missing := missingIn(t.FieldByIndex(f.index).Type, value); missing && (path != "" || !f.optional) {
+				return "." + f.name + path, true
+			}
+		}
+	case k == reflect.Slice, k == reflect.Array, k == reflect.Map:
+		for _, m := range membersOf(data) {
+			if path, missing := missingIn(t.Elem(), m.value); missing {
+				return m.name + path, true
+			}
+		}
+	}
+	return "", false
+}
+
+// maxDepth bounds the work of explain and missingIn, which parse a value once for each level above it.
+const maxDepth = 32
+
+func depthOf(data []byte) (deepest int) {
+	d := json.NewDecoder(bytes.NewReader(data))
+	d.UseNumber()
+	for depth := 0; ; deepest = max(deepest, depth) {
+		switch token, err := d.Token(); {
+		case err != nil:
+			return deepest
+		case token == json.Delim('{'), token == json.Delim('['):
+			depth++
+		case token == json.Delim('}'), token == json.Delim(']'):
+			depth--
+		}
+	}
 }
 
 func strictly(r io.Reader, into any) error {
@@ -113,12 +168,11 @@ func strictly(r io.Reader, into any) error {
 // explain adds the place to err, which encoding/json omits for unknown fields and for types with
 // their own decoder. It descends into the first member that fails on its own.
 func explain(t reflect.Type, data []byte, err error) error {
-	const maxDepth = 8
 	var path, before, after string
 	try := func(text ...string) error {
 		return strictly(strings.NewReader(before+strings.Join(text, "")+after), reflect.New(t).Interface())
 	}
-	for range maxDepth {
+	for len(before) < 1024 { // every try repeats it
 		members := membersOf(data)
 		if len(members) == 0 || try(string(data[0]), members[0].end) != nil { // the value itself has the wrong type
 			break
@@ -214,13 +268,13 @@ type field struct {
 func fieldsOf(t reflect.Type) (out []field) {
 	for _, f := range reflect.VisibleFields(t) {
 		name, options, _ := strings.Cut(f.Tag.Get("json"), ",")
-		if !f.IsExported() || name == "-" || f.Anonymous && f.Type.Kind() == reflect.Struct && !parsesText(f.Type) {
+		if !f.IsExported() || name == "-" || f.Anonymous && name == "" && f.Type.Kind() == reflect.Struct && !parsesText(f.Type) {
 			continue
 		}
-		if name == "" {
-			name = f.Name
+		if top := t.Field(f.Index[0]); len(f.Index) > 1 && (top.Tag.Get("json") != "" || top.Type.Kind() == reflect.Pointer) {
+			continue // of an embedded struct that has a name of its own, or is optional
 		}
-		out = append(out, field{name, f.Index, strings.Contains(options, "omit") || f.Type.Kind() == reflect.Pointer})
+		out = append(out, field{cmp.Or(name, f.Name), f.Index, strings.Contains(options, "omit") || f.Type.Kind() == reflect.Pointer})
 	}
 	return out
 }

@@ -52,7 +52,10 @@ func TestDecodeNamesThePlaceAndCause(t *testing.T) {
 	row := func(cells ...Cell) string { return string(EncodeRow(append([]Cell{date}, cells...))) }
 	for _, c := range [][2]string{
 		{decoded[order](JSON, `{"symbol": "A", "qty": "2"}`), "={A 2 []}"},
-		{decoded[*order](JSON, `{"symbol": "A"}`), "=&{A 0 []}"},
+		{decoded[*order](JSON, `{"symbol": "A", "QTY": "0", "legs": null}`), "=&{A 0 []}"},
+		{decoded[order](JSON, `{"symbol": "A"}`), ": at Qty: the value is missing or null"},
+		{decoded[order](JSON, `{"symbol": "A", "qty": "1", "legs": [{"weight": null}]}`), ": at legs[0].Weight: the value is missing or null"},
+		{decoded[any](JSON, strings.Repeat("[", 33)+strings.Repeat("]", 33)), ": the data is nested more than 32"},
 		{decoded[order](JSON, `{"symbl": "A"}`), `: unknown field "symbl"; want an object with the fields symbol, Qty, legs`},
 		{decoded[order](JSON, `{"qty": 2}`), `: at qty: found 2, want it in quotes: "2"`},
 		{decoded[order](JSON, `{"qty": "two"}`), `: at qty: `},
@@ -62,8 +65,8 @@ func TestDecodeNamesThePlaceAndCause(t *testing.T) {
 		{decoded[order](JSON, `{"qty": `), ": not JSON at byte 8"},
 		{decoded[order](JSON, `{} {}`), ": not JSON at byte 4"},
 		{decoded[*order](JSON, `null`), ": the message has no data"},
-		{decoded[order](JSON, `{"qty": "-1"}`), ": qty is negative"},
-		{decoded[order](JSON, `{"symbol": "boom"}`), ": panic: boom"},
+		{decoded[order](JSON, `{"symbol": "A", "qty": "-1"}`), ": qty is negative"},
+		{decoded[order](JSON, `{"symbol": "boom", "qty": "1"}`), ": panic: boom"},
 		{decoded[order](Proto, ""), ": found a protobuf message, want JSON"},
 		{decoded[struct{}](JSON, ""), "={}"},
 		{decoded[string](JSON, `risk "off"`), `=risk "off"`},
