@@ -45,7 +45,7 @@ func TestMessageReachesItsStrategyFromAnyNodeAndAfterAFailover(t *testing.T) {
 		long := strings.Repeat(`"`, outside.MaxPayload)
 		f.want("n3", command(long), http.StatusOK)
 		r := f.audited("n1")
-		wantContains(t, string(r.Request), `"bytes":65536`, fmt.Sprintf("%x", sha256.Sum256([]byte(long))), `"topic":"do"`)
+		wantContains(t, string(r.Request), `"size":65536`, fmt.Sprintf("%x", sha256.Sum256([]byte(long))), `"topic":"do"`)
 		if r.Action != "strategy.send" || r.Via != "n3" || r.Outcome != audit.Applied || len(r.Request) > 4096 {
 			t.Errorf("the owner's record is %s", jsonOf(t, r))
 		}

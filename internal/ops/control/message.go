@@ -59,7 +59,7 @@ func messageFields(body []byte) map[string]any {
 	payload := r.Payload()
 	sum := sha256.Sum256(payload)
 	return map[string]any{
-		"topic": start(r.Topic, maxKey), "bytes": len(payload), "sha256": hex.EncodeToString(sum[:]), "text": start(string(payload), auditedText),
+		"topic": start(r.Topic, maxKey), "size": len(payload), "sha256": hex.EncodeToString(sum[:]), "text": start(string(payload), auditedText),
 	}
 }
 
