@@ -103,6 +103,9 @@ type Config struct {
 	// Signals connects the strategy to the others. If it is nil, signals are neither sent nor
 	// received.
 	Signals SignalRouter
+	// PublishWarmup sends a signal marked Warmup, with the given Time. It must not block. If it is
+	// nil, such signals are dropped.
+	PublishWarmup func(topic, data string, at time.Time)
 	// Calls connects the background calls to the node. It may be nil.
 	Calls *calls.Host
 	// Outside admits the messages for [Accept] and [Answer] to this run. Its owner closes it when the

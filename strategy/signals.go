@@ -6,8 +6,11 @@ import (
 )
 
 // Signal is a message that one strategy has published for others, on the same node or on other
-// nodes. Each subscriber receives it at most once. The signals of one publisher arrive in order, but
-// any of them can be lost, so publish complete values instead of changes.
+// nodes. Each run of a subscriber receives it at most once. The signals of one publisher arrive in
+// order, but any of them can be lost, so publish complete values instead of changes.
+//
+// A Retained or Warmup signal describes the past. While OnSignal handles one, [Context.WarmingUp]
+// is true, and orders and cancels have no effect; but see [Context.TradeOnRetained].
 type Signal struct {
 	Topic    string
 	Data     string    // any bytes, as given to [Context.Publish]
@@ -23,6 +26,12 @@ type Signal struct {
 	// before that node's start.
 	First   bool
 	TraceID string // for `failshut trace`; empty unless the signal's trace is kept
+	// Retained marks the publisher's last signal on Topic, delivered late: at the subscriber's start,
+	// or when a link between nodes has opened. An earlier run of the subscriber may have handled it.
+	Retained bool
+	// Warmup marks a signal that was published during warm-up, or while handling a Retained or Warmup
+	// signal. Time is then that of the data or signal that it was derived from.
+	Warmup bool
 }
 
 // SignalHandler receives the signals on the topics given to [Context.SubscribeSignals]. A signal
@@ -35,7 +44,7 @@ type SignalHandler interface {
 // its methods, which must not block.
 type SignalRouter interface {
 	// Subscribe begins to queue the signals on topics. The router announces them with
-	// [SignalsQueued].
+	// [SignalsQueued]. Retained signals that it queues at once need no announcement.
 	Subscribe(topics []string)
 	// Publish sends a signal to the subscribers of topic.
 	Publish(topic, data string)
@@ -61,12 +70,18 @@ type signalState struct {
 	topics  []string        // subscribed in OnStart
 	pending []pendingSignal // published by the current handler
 	due     int             // announced signals that have not been handled yet
+
+	pastSignals
 }
 
-type pendingSignal struct{ topic, data string }
+type pendingSignal struct {
+	topic, data string
+	warmup      bool
+	at          time.Time // of a warm-up signal
+}
 
-// SubscribeSignals delivers other strategies' signals on the given topics to OnSignal, from the time
-// at which the strategy is ready. Earlier signals are not kept.
+// SubscribeSignals delivers other strategies' signals on the given topics to OnSignal, beginning
+// with the last one of each publisher, which is marked Retained.
 //
 // The strategy exits with an error if SubscribeSignals is called outside OnStart, if it has no
 // OnSignal handler, or if it subscribes to an invalid topic or to more than 1,024.
@@ -93,7 +108,10 @@ func (c *Context) SubscribeSignals(topics ...string) {
 
 // Publish sends data to the other strategies that subscribe to topic. Like an order, the signal is
 // sent when the handler returns nil, and discarded if it fails. Publish never waits for a subscriber
-// or for the network. It has no effect during warm-up and in OnStop.
+// or for the network. It has no effect in OnStop.
+//
+// During warm-up the signal is marked Warmup. On a live node, a warm-up file yields only the last
+// signal on each topic, and none if the strategy has published a later one before a restart.
 //
 // The strategy exits with an error if the signal fails [Signal.Validate], or if one handler call
 // publishes more than 1,024 signals.
@@ -107,8 +125,9 @@ func (c *Context) Publish(topic, data string) {
 		s.fail("Publish: %w", err)
 	case len(s.signals.pending) == maxTopics:
 		s.fail("Publish: more than %d signals in one handler call", maxTopics)
-	case !c.stop && !s.warming() && s.cfg.Signals != nil:
-		s.signals.pending = append(s.signals.pending, pendingSignal{topic, data})
+	case !c.stop && s.cfg.Signals != nil:
+		at, warmup := s.pastTime()
+		s.signals.pending = append(s.signals.pending, pendingSignal{topic, data, warmup, at})
 	}
 }
 
@@ -138,7 +157,12 @@ func (s *shell) subscribeSignals() {
 // publishSignals sends the signals of a handler that has succeeded.
 func (s *shell) publishSignals() {
 	for _, p := range s.signals.pending {
-		s.cfg.Signals.Publish(p.topic, p.data)
+		switch {
+		case !p.warmup:
+			s.cfg.Signals.Publish(p.topic, p.data)
+		case !s.warm.starting || !s.signals.hold(p):
+			s.publishWarmup(p)
+		}
 	}
 	clear(s.signals.pending)
 	s.signals.pending = s.signals.pending[:0]
@@ -165,6 +189,7 @@ func (s *shell) onNextSignal() error {
 		_ = s.self.Self().Tell(Message{kind: gotNextSignal}) // fails only if the strategy is stopping
 	}
 	return s.cfg.Signals.Next(func(x Signal) error {
-		return s.handle(s.moment(ofSignal, x.Topic, s.instant), func(c *Context) error { return h.OnSignal(c, x) })
+		defer s.leaveSignal(s.enterSignal(&x))
+		return s.handle(s.signalRoot(&x), func(c *Context) error { return h.OnSignal(c, x) })
 	})
 }

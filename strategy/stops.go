@@ -106,16 +106,20 @@ func (s *shell) hasOrders(i market.Instrument, side market.Side) bool {
 }
 
 // spares reports whether a cancel from the current handler leaves w open. Without that, a restart
-// would remove stop orders, perhaps while the gate allows no new ones.
+// would remove stop orders, perhaps while the gate allows no new ones. A signal from the past
+// cancels nothing.
 func (c *Context) spares(w *Working) bool {
 	s := c.s
-	return !c.trading() && s.protects(w) && (s.warming() || s.bracketWithExit(w.Instrument, w.Decision) != nil)
+	return s.signals.suppressed || !c.trading() && s.protects(w) && (s.warming() || s.bracketWithExit(w.Instrument, w.Decision) != nil)
 }
 
 // cancelUnspared cancels every order that is not spared, one by one. If none is spared, it does
 // nothing and returns false.
 func (c *Context) cancelUnspared() bool {
 	s := c.s
+	if s.signals.suppressed {
+		return true
+	}
 	if c.trading() || !slices.ContainsFunc(slices.Collect(s.blotter.all()), c.spares) {
 		return false
 	}

@@ -12,7 +12,7 @@ const ReasonWarmingUp = "WARMING_UP"
 
 // WarmingUp reports whether the strategy is receiving past data to initialise its state. During
 // warm-up, Target and Rest have no effect and other orders are refused with WARMING_UP. OnGate is
-// called when warm-up ends.
+// called when warm-up ends. WarmingUp is also true while OnSignal handles a [Signal] from the past.
 //
 // While a warm-up file is replayed, Now, Quote and Position do not reflect its data. Use the fields
 // of the delivered event instead.
@@ -54,7 +54,10 @@ func (w *warmup) covers(place uint16, end market.Timestamp) bool {
 	return w.last != nil && w.last[place] != 0 && end <= w.last[place]
 }
 
-type warmupKey struct{}
+type (
+	warmupKey     struct{}
+	nextWarmupKey struct{}
+)
 
 // beginWarmup prepares the replay. A restored snapshot already reflects the past data, so the
 // strategy does not receive it again, and the replay only completes the history.
@@ -82,6 +85,10 @@ func (s *shell) beginWarmup(restored bool, untold []Untold) error {
 // highest priority, so timers, order events and market data wait until the replay has finished.
 func (s *shell) continueWarmup() error {
 	w, now := &s.warm, market.StampOf(s.now)
+	if !w.starting { // finishWarmup has replayed the events that are due
+		s.scheduleWarmup()
+		return nil
+	}
 	for {
 		more, err := s.replay(now, warmupBatch)
 		if err != nil {
@@ -102,10 +109,29 @@ func (s *shell) continueWarmup() error {
 	}
 	untold := w.untold
 	w.starting, w.untold = false, nil
+	s.releaseHeldSignals()
+	s.scheduleWarmup()
 	if err := s.onGate(s.cfg.World.Gate(market.Instrument{})); err != nil {
 		return err
 	}
-	return s.redeliver(untold)
+	if err := s.redeliver(untold); err != nil {
+		return err
+	}
+	return s.takeRetainedSignals()
+}
+
+// scheduleWarmup sets a timer for the next event, if it is due before Config.WarmupUntil. Strategies
+// that start before their warm-up data therefore replay it in step.
+func (s *shell) scheduleWarmup() {
+	w := &s.warm
+	if !w.early || len(w.events) == 0 || !precedes(w.events[0], s.cfg.WarmupUntil) {
+		return
+	}
+	due := knownAt(w.events[0])
+	if !precedes(w.events[0], due) {
+		due++
+	}
+	s.self.After(nextWarmupKey{}, due.Time().Sub(s.now), Message{kind: gotWarmup})
 }
 
 // finishWarmup replays the events between the strategy's start and m, and discards the rest if m
@@ -121,6 +147,12 @@ func (s *shell) finishWarmup(m *Message) error {
 	case gotQuote:
 		until = m.quote.Recv - 1 // it may carry the close of a bar that follows
 	case gotState, gotBarClose: // these close bars, which so far hold only warm-up data
+		_, err := s.replay(now, math.MaxInt)
+		return err
+	case gotWarmup, gotWarmupOver, gotSignals: // a signal follows the data of its instant
+		if w := &s.warm; w.starting || !w.early || len(w.events) == 0 || !precedes(w.events[0], now) {
+			return nil
+		}
 		_, err := s.replay(now, math.MaxInt)
 		return err
 	default:

@@ -9,6 +9,7 @@ import (
 	"github.com/failshut/failshut/feeds/capture"
 	"github.com/failshut/failshut/feeds/history"
 	"github.com/failshut/failshut/internal/config"
+	"github.com/failshut/failshut/internal/node/signals"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/market/calendar"
 	"github.com/failshut/failshut/risk"
@@ -133,6 +134,8 @@ type Result struct {
 	Actions    []history.Action // splits and dividends, applied or not, except those of the warm-up
 	Notices    []string         // assumptions of this run; those of the data are in Data.Notices
 	Warnings   []string         // sentences about data that a strategy did not receive
+
+	SignalLinks []signals.Link // between the strategies, in no order
 
 	OutsideSessions int64  // of Rows, those of history files that their calendar has no session for
 	firstOutside    string // describes the first of them

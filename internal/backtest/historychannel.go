@@ -124,6 +124,9 @@ func (h *historyChannel) Receive(c *actors.Context[turn], m turn) error {
 	if now := market.StampOf(c.Now()); m.show != nil {
 		h.show(m.show, now, c.Instant())
 	} else {
+		if h.run.origin < h.data.Start { // the node started on an earlier trading day
+			h.run.poller.expect(int64(h.data.Start))
+		}
 		h.alarm.Set(time.Duration(h.data.Start - now))
 	}
 	return nil

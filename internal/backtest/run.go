@@ -97,10 +97,8 @@ func needsOf(p *nodeplan.StrategyPlan) (strategy.Needs, error) {
 // needsOnlySignals reports whether p handles signals instead of prices, and runs beside a strategy
 // that could publish them.
 func needsOnlySignals(plan *nodeplan.Plan, p *nodeplan.StrategyPlan) bool {
-	user, _ := p.Fresh() // needsOf reports the error
-	_, subscribes := user.(strategy.SignalHandler)
-	n := strategy.NeedsOf(user)
-	return subscribes && len(plan.Strategies) > 1 && !n.Quotes && !n.Depths && !n.Trades && !n.Bars
+	n, _ := needsOf(p) // Data.deaf reports the error
+	return subscribes(*p) && len(plan.Strategies) > 1 && !n.Quotes && !n.Depths && !n.Trades && !n.Bars
 }
 
 // deaf returns the strategies that the data would give no prices.
@@ -154,7 +152,7 @@ func (d *Data) runHistory(ctx context.Context, r *runner) (Result, error) {
 		defer func() { _ = files.Close() }() // read only
 		rows = files
 	}
-	r.origin = d.Start
+	r.origin = d.warmUpInStep(r)
 	d.adapt(r)
 	d.noteMidBars(r)
 	d.noteMultiplier(r)
@@ -218,7 +216,11 @@ func (d *Data) setBars(ctx context.Context, r *runner) error {
 	}
 	for i := range r.plan.Strategies {
 		p := &r.plan.Strategies[i]
-		if err := p.SetBars(ctx, o); err != nil {
+		own := o
+		if needsOnlySignals(r.plan, p) {
+			own.Interval, own.Warmup, own.LongFiles = 0, nil, nil
+		}
+		if err := p.SetBars(ctx, own); err != nil {
 			return err
 		}
 		for _, notice := range p.Bars.Notices {

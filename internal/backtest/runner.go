@@ -333,6 +333,7 @@ func (r *runner) end(ctx context.Context) (Result, error) {
 	}
 	r.result.Open, r.result.Unfilled = open, unfilled // without the cancels of the shutdown
 	r.messages.warn()
+	r.result.SignalLinks = r.node.Signals.Links()
 	r.noteQueues()
 	r.noteTrimmed()
 	r.result.noteCalls()

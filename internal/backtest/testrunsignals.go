@@ -9,7 +9,7 @@ import (
 func (t *testRun) connectSignals() {
 	p := t.testProcess
 	p.node.Signals.Forward(func(m signals.Message) {
-		if !p.dead {
+		if !p.dead && !m.Warmup { // those would repeat after each restart
 			t.outcome.Published = append(t.outcome.Published, m.Signal)
 			t.note("published %s %q", m.Topic, m.Data)
 		}

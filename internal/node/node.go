@@ -211,6 +211,7 @@ func New(p *nodeplan.Plan, w Env, h Hooks) (*Node, error) {
 	n.Monitor = n.newMonitor(h.Metrics)
 	n.Signals = signals.New(signals.Config{
 		Node: p.Node, Run: w.Nonce, Queue: p.SignalQueue, Now: w.System.Now, Log: n.log, Metrics: h.Metrics, Tracer: h.Tracer,
+		Strategies: strategyNames(p),
 	})
 	n.Risk, err = risk.NewEngine(p.Risk, risk.Deps{
 		Nonce: w.Nonce, Catalogue: catalogue, Prices: prices{n}, Trips: w.Trips, OnTrip: n.onTrip,

@@ -66,6 +66,9 @@ func (n *Node) startStrategy(b *supervision.StartContext, p nodeplan.StrategyPla
 	routes := n.routesOf(&p, alive)
 	to := actors.Follow[strategy.Message](n.sys, StrategyActor(p.Name))
 	endpoint := n.Signals.Connect(p.Name, to.Tell, alive)
+	if why == strategy.WhyCrash {
+		endpoint.NoteCrash()
+	}
 	if _, subscribes := user.(strategy.SignalHandler); subscribes {
 		for i := range routes {
 			routes[i].Desk = endpoint.TraceOrders(routes[i].Desk)
@@ -87,6 +90,7 @@ func (n *Node) startStrategy(b *supervision.StartContext, p nodeplan.StrategyPla
 	cfg.Calls = n.callHost(p.Name, endpoint)
 	cfg.Calendars = p.Calendars
 	cfg.Outside = n.openPort(p.Name, b.Epoch())
+	cfg.PublishWarmup = endpoint.PublishWarmup
 	cfg.Actions = n.streams[p.Name].pastActions
 	cfg.Ear = acker{n.backlogs[p.Name], b.Fence().Check}
 	if k := n.snapshotStores[p.Name]; k != nil {
@@ -115,6 +119,16 @@ func (n *Node) bookRequester(name string) func() error {
 		return nil
 	}
 	return func() error { return n.env.Show(name) }
+}
+
+// strategyNames returns the names of the strategies in the config file, on whichever node they run.
+func strategyNames(p *nodeplan.Plan) (names []string) {
+	for _, group := range [][]nodeplan.StrategyPlan{p.Strategies, p.Remote} {
+		for i := range group {
+			names = append(names, group[i].Name)
+		}
+	}
+	return names
 }
 
 // paramsOf returns a strategy's effective parameters and the source of each.

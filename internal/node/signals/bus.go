@@ -1,9 +1,10 @@
 // Package signals delivers strategies' signals to their subscribers within one node. Package
 // peerlink extends it to other nodes.
 //
-// A signal is delivered at most once. The publisher's node numbers it before anything can drop it,
-// so a subscriber sees every loss as a gap in the numbers. Nothing here waits, and no risk control
-// reads a signal.
+// A signal is delivered at most once to each run of a subscriber. The publisher's node numbers it
+// before anything can drop it, so a subscriber sees every loss as a gap in the numbers. The last
+// signal of each publisher and topic is retained for new subscribers. Nothing here waits, and no risk
+// control reads a signal.
 package signals
 
 import (
@@ -36,6 +37,8 @@ type Config struct {
 	Log     *slog.Logger
 	Metrics *telemetry.Metrics // may be nil
 	Tracer  *tracing.Tracer    // may be nil
+
+	Strategies []string // the names in the node's config file, wherever they run
 }
 
 // Message is a signal in transit. Missed, First and TraceID are set only for the subscriber.
@@ -56,36 +59,63 @@ type Bus struct {
 	subscribers map[string][]*Endpoint       // by topic, in order of subscription
 	current     map[string]*Endpoint         // by strategy
 	forward     func(Message)
+	runs        uint64 // endpoints created
+
+	retained map[string][]*retained // by topic, in order of arrival
+	streams  int                    // entries in retained
+	full     bool                   // their limit has been logged
 }
 
 // New returns a Bus without subscribers.
 func New(cfg Config) *Bus {
 	cfg.Queue = max(1, cfg.Queue)
-	return &Bus{cfg: cfg, published: map[string]map[string]uint64{}, subscribers: map[string][]*Endpoint{}, current: map[string]*Endpoint{}}
+	return &Bus{
+		cfg: cfg, published: map[string]map[string]uint64{}, subscribers: map[string][]*Endpoint{}, current: map[string]*Endpoint{},
+		retained: map[string][]*retained{},
+	}
 }
 
 // Forward sets the function that receives each signal published on this node, or removes it if f is
-// nil. The publisher's actor calls f, so it must not block.
+// nil. The publisher's actor calls f, which must not block or use the Bus.
 func (b *Bus) Forward(f func(Message)) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.forward = f
 }
 
-// Deliver queues a signal for this node's subscribers, without forwarding it.
+// Deliver queues a signal for this node's subscribers, without forwarding it. It ignores a Retained
+// or Warmup signal unless that is newer than the publisher's last one.
 func (b *Bus) Deliver(m Message) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	b.deliver(&m, 0)
+}
+
+// deliver is Deliver for a signal of the given Endpoint.id, or 0. The caller holds b.mu.
+func (b *Bus) deliver(m *Message, from uint64) {
+	if !b.retain(m, from) && m.past() {
+		return
+	}
 	for _, e := range b.subscribers[m.Topic] {
-		if e.name != m.Strategy || m.Node != b.cfg.Node { // not its own
-			e.enqueue(&m)
+		if e.name != m.Strategy || m.Node != b.cfg.Node && !m.past() { // not its own
+			e.enqueue(m)
 		}
 	}
 }
 
-// number returns the next Seq of a publisher's topic and the function set by Forward. Seq is 0 if
-// the publisher has too many topics.
-func (b *Bus) number(name, topic string) (uint64, func(Message)) {
+// send delivers and forwards a signal of this node. It does both under the lock, so that a copy from
+// Bus.Retained cannot overtake the original.
+func (b *Bus) send(m *Message, from uint64) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.deliver(m, from)
+	if b.forward != nil {
+		b.forward(*m)
+	}
+}
+
+// number returns the next Seq of a publisher's topic, or 0 if the publisher has too many topics.
+func (b *Bus) number(name, topic string) uint64 {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	last := b.published[name]
@@ -94,22 +124,24 @@ func (b *Bus) number(name, topic string) (uint64, func(Message)) {
 		b.published[name] = last
 	}
 	if last[topic] == 0 && len(last) == maxStreams {
-		return 0, nil
+		return 0
 	}
 	last[topic]++
-	return last[topic], b.forward
+	return last[topic]
 }
 
 // Connect returns the endpoint for a new run of the named strategy, and disconnects the previous
 // one. The function alive is the Check method of that run's actors.Fence.
 func (b *Bus) Connect(name string, to func(strategy.Message) error, alive func() error) *Endpoint {
-	e := &Endpoint{bus: b, name: name, tell: to, alive: alive, metrics: b.cfg.Metrics.Signals(name)}
+	e := &Endpoint{bus: b, name: name, tell: to, alive: alive, metrics: b.cfg.Metrics.Signals(name), started: b.cfg.Now()}
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if old := b.current[name]; old != nil {
 		b.disconnect(old)
+		e.succeed(old)
 	}
-	b.current[name] = e
+	b.runs++
+	e.id, b.current[name] = b.runs, e
 	return e
 }
 

@@ -16,13 +16,17 @@ import (
 
 type rig struct {
 	*signals.Bus
+	now     time.Time
 	t       *testing.T
 	metrics *telemetry.Metrics
 }
 
 func newRig(t *testing.T, queue int) *rig {
-	m := telemetry.New()
-	return &rig{signals.New(signals.Config{Node: "n1", Run: 1, Queue: queue, Now: time.Now, Log: slog.New(slog.DiscardHandler), Metrics: m}), t, m}
+	r := &rig{now: time.Unix(1000, 0), t: t, metrics: telemetry.New()}
+	r.Bus = signals.New(signals.Config{
+		Node: "n1", Run: 1, Queue: queue, Now: func() time.Time { return r.now }, Log: slog.New(slog.DiscardHandler), Metrics: r.metrics,
+	})
+	return r
 }
 
 // run is one run of a strategy.
@@ -39,13 +43,19 @@ func (r *rig) start(name string, topics ...string) *run {
 	return s
 }
 
-// expect receives the queued signals, each as DATA/SEQ/MISSED/FIRST.
+// expect receives the queued signals, each as DATA/SEQ/MISSED/FIRST and its marks.
 func (r *rig) expect(s *run, want ...string) {
 	r.t.Helper()
 	var got []string
 	for range s.Queued() {
 		_ = s.Next(func(x strategy.Signal) error {
 			got = append(got, fmt.Sprintf("%s/%d/%d/%t", x.Data, x.Seq, x.Missed, x.First))
+			if x.Retained {
+				got[len(got)-1] += " retained"
+			}
+			if x.Warmup {
+				got[len(got)-1] += " warm-up"
+			}
 			return nil
 		})
 	}
@@ -96,7 +106,7 @@ func TestRestartsOfStrategies(t *testing.T) {
 	old.state, from = actors.ErrFenced, r.start("from")
 	old.Publish("t", "from an abandoned run")
 	from.Publish("t", "x")
-	r.expect(again, "x/3/2/true")
+	r.expect(again, "while down/2/1/true retained", "x/3/0/false")
 	r.expect(to)
 	r.expectCount(2, "dropped")
 }

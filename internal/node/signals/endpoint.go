@@ -4,6 +4,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"slices"
+	"time"
 
 	"github.com/failshut/failshut/actors"
 	"github.com/failshut/failshut/internal/telemetry"
@@ -26,11 +27,17 @@ type Endpoint struct {
 	tell    func(strategy.Message) error
 	alive   func() error
 	metrics telemetry.SignalMetrics
+	id      uint64 // from 1
+	started time.Time
 
 	// Guarded by bus.mu.
 	topics    []string
 	queue     []*Message // oldest first
 	announced bool       // the strategy has been told and has not called Queued since
+	initial   []*Message // retained at Subscribe, oldest first; they precede queue, and cannot overflow
+	taken     int        // of initial
+	handling  *Message   // passed to a handler that has not returned nil
+	suspects  []*Message // what the previous run took of initial, if it was short
 
 	// Used only by the strategy's actor.
 	positions map[stream]position
@@ -56,17 +63,28 @@ func (e *Endpoint) Subscribe(topics []string) {
 	for _, topic := range topics {
 		if !slices.Contains(b.subscribers[topic], e) {
 			b.subscribers[topic], e.topics = append(b.subscribers[topic], e), append(e.topics, topic)
+			e.queueRetained(topic)
 		}
 	}
+	slices.SortStableFunc(e.initial[e.taken:], func(x, y *Message) int { return x.Time.Compare(y.Time) })
 }
 
 // Publish implements strategy.SignalRouter.
-func (e *Endpoint) Publish(topic, data string) {
+func (e *Endpoint) Publish(topic, data string) { e.publish(topic, data, e.bus.cfg.Now(), false) }
+
+// PublishWarmup implements strategy.Config.PublishWarmup.
+func (e *Endpoint) PublishWarmup(topic, data string, at time.Time) {
+	if at, latest := e.warmupTime(topic, at); latest {
+		e.publish(topic, data, at, true)
+	}
+}
+
+func (e *Endpoint) publish(topic, data string, at time.Time, warmup bool) {
 	if errors.Is(e.alive(), actors.ErrFenced) { // a hung handler has returned after its strategy was restarted
 		return
 	}
 	b := e.bus
-	seq, forward := b.number(e.name, topic)
+	seq := b.number(e.name, topic)
 	switch {
 	case seq == 0:
 		e.refuse(dropTopics, topic, "signal dropped: the strategy has published on too many topics", maxStreams)
@@ -76,15 +94,12 @@ func (e *Endpoint) Publish(topic, data string) {
 		return
 	}
 	m := Message{
-		Signal: strategy.Signal{Topic: topic, Data: data, Strategy: e.name, Node: b.cfg.Node, Time: b.cfg.Now().Round(0).UTC(), Seq: seq},
+		Signal: strategy.Signal{Topic: topic, Data: data, Strategy: e.name, Node: b.cfg.Node, Time: at.Round(0).UTC(), Seq: seq, Warmup: warmup},
 		Run:    b.cfg.Run, Hops: e.hops,
 	}
 	m.Trace = b.cfg.Tracer.SignalPublished(e.trace, &m.Signal)
 	e.metrics.Published()
-	b.Deliver(m)
-	if forward != nil {
-		forward(m)
-	}
+	b.send(&m, e.id)
 }
 
 // refuse counts a signal that cannot be published, and logs the first.
@@ -103,7 +118,9 @@ func (e *Endpoint) enqueue(m *Message) {
 		e.metrics.Dropped(dropOverflow, 1)
 	}
 	e.queue = append(e.queue, m)
-	if e.announced = e.alive() == nil && (e.announced || e.tell(strategy.SignalsQueued()) == nil); !e.announced {
+	state := e.alive()
+	up := state == nil || errors.Is(state, actors.ErrNotReady) // a strategy subscribes just before it is ready
+	if e.announced = up && (e.announced || e.tell(strategy.SignalsQueued()) == nil); !e.announced {
 		e.dropQueue()
 	}
 }
@@ -124,24 +141,21 @@ func (e *Endpoint) Queued() int {
 	e.bus.mu.Lock()
 	defer e.bus.mu.Unlock()
 	e.announced = false
-	return len(e.queue)
+	return len(e.initial) - e.taken + len(e.queue)
 }
 
 // Next implements strategy.SignalRouter.
 func (e *Endpoint) Next(handle func(strategy.Signal) error) error {
-	var m *Message
-	e.bus.mu.Lock()
-	if len(e.queue) > 0 {
-		m = e.pop()
-	}
-	e.bus.mu.Unlock()
+	m, initial := e.take()
 	if m == nil {
 		return nil
 	}
 	s, fresh := e.place(m)
 	if !fresh {
+		e.done()
 		return nil
 	}
+	s.Retained = s.Retained || initial
 	if m.Trace.Sampled() {
 		s.TraceID = hex.EncodeToString(m.Trace.ID[:])
 	}
@@ -151,7 +165,31 @@ func (e *Endpoint) Next(handle func(strategy.Signal) error) error {
 	err := handle(s)
 	e.hops, e.trace = 0, actors.Trace{}
 	end(err)
+	if err == nil {
+		e.done()
+	}
 	return err
+}
+
+// take removes the oldest signal, if there is one, and reports whether it was retained at Subscribe.
+// The signal is blamed if the run ends before done is called.
+func (e *Endpoint) take() (m *Message, initial bool) {
+	e.bus.mu.Lock()
+	defer e.bus.mu.Unlock()
+	if initial = e.taken < len(e.initial); initial {
+		m = e.initial[e.taken]
+		e.taken++
+	} else if len(e.queue) > 0 {
+		m = e.pop()
+	}
+	e.handling = m
+	return m, initial
+}
+
+func (e *Endpoint) done() {
+	e.bus.mu.Lock()
+	defer e.bus.mu.Unlock()
+	e.handling = nil
 }
 
 // place returns the signal of m with its gap, and reports whether it is newer than the last of its

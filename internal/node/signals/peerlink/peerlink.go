@@ -55,8 +55,9 @@ func (l *Link) Child(bus *signals.Bus, m *telemetry.Metrics) supervision.Child {
 	c := supervision.DefaultChild("signals", func(_ context.Context, b *supervision.StartContext) error {
 		log := b.Log().With("event", "signals")
 		b.Run(func(ctx context.Context, out actors.Outside) error {
+			pause := func() error { return out.Until(ctx, out.Now().Add(resendPoll)) }
 			for failed := false; ; failed = true {
-				err := l.run(ctx, bus, m, log)
+				err := l.run(ctx, pause, bus, m, log)
 				if ctx.Err() != nil {
 					return nil
 				}
@@ -74,17 +75,27 @@ func (l *Link) Child(bus *signals.Bus, m *telemetry.Metrics) supervision.Child {
 	return c
 }
 
-// run exchanges signals until ctx ends.
-func (l *Link) run(ctx context.Context, bus *signals.Bus, m *telemetry.Metrics, log *slog.Logger) (err error) {
+// run exchanges signals until ctx ends. It calls pause between batches of retained signals.
+func (l *Link) run(ctx context.Context, pause func() error, bus *signals.Bus, m *telemetry.Metrics, log *slog.Logger) (err error) {
 	cfg := l.cfg
+	x := &exchange{self: cfg.Node, bus: bus, peers: map[string]*peer{}, changed: make(chan struct{}, 1)}
 	cfg.Log, cfg.Events = log, remote.Events{
-		Up:      func(peer string) { m.Signals(peer).LinkUp(true) },
-		Down:    func(peer string, _ error) { m.Signals(peer).LinkUp(false) },
+		Up: func(peer string) {
+			m.Signals(peer).LinkUp(true)
+			x.set(&x.peers[peer].connected)
+		},
+		Down: func(peer string, _ error) {
+			m.Signals(peer).LinkUp(false)
+			for _, p := range x.peers { // they may lack the last signals of that peer
+				x.set(&p.due)
+			}
+		},
 		Dropped: func(peer string, r remote.Reason, n int) { m.Signals(peer).LinkDropped(string(r), n) },
 		Refused: func(_ string, r remote.Reason) { m.Signals("").LinkRefused(string(r)) },
 	}
 	for _, p := range cfg.Peers {
 		m.Signals(p.Node).LinkUp(false)
+		x.peers[p.Node] = &peer{name: p.Node}
 	}
 	node, err := remote.Start(cfg)
 	if err != nil {
@@ -96,25 +107,40 @@ func (l *Link) run(ctx context.Context, bus *signals.Bus, m *telemetry.Metrics, 
 		return fmt.Errorf("open the signal link: %w", err)
 	}
 	defer func() { err = errors.Join(err, node.Close()) }()
-	peers := make([]remote.Ref[signals.Message], len(cfg.Peers))
-	for i, p := range cfg.Peers {
-		if peers[i], err = remote.NewRef(node, p.Node, target, codec); err != nil {
+	x.node = node
+	if err := x.expose(); err != nil {
+		return err
+	}
+	bus.Forward(func(s signals.Message) {
+		for _, p := range x.peers {
+			p.forward(s)
+		}
+	})
+	defer bus.Forward(nil)
+	return x.serve(ctx, pause)
+}
+
+// expose completes the peers, and begins to receive their messages.
+func (x *exchange) expose() (err error) {
+	for _, p := range x.peers {
+		if p.current, err = remote.NewRef(x.node, p.name, target, codec); err != nil {
+			return err
+		}
+		if p.past, err = remote.NewRef(x.node, p.name, pastTarget, pastCodec); err != nil {
 			return err
 		}
 	}
-	if _, err := remote.Expose(node, target, codec, func(trace actors.Trace, d remote.Delivery[signals.Message]) error {
+	if _, err := remote.Expose(x.node, target, codec, func(trace actors.Trace, d remote.Delivery[signals.Message]) error {
 		d.Message.Node, d.Message.Trace = d.From, trace
-		bus.Deliver(d.Message)
+		x.bus.Deliver(d.Message)
 		return nil
 	}); err != nil {
 		return err
 	}
-	bus.Forward(func(s signals.Message) {
-		for _, p := range peers {
-			_ = p.TellTraced(s.Trace, s) // Events.Dropped counts it, and the subscriber sees the gap
-		}
+	_, err = remote.Expose(x.node, pastTarget, pastCodec, func(trace actors.Trace, d remote.Delivery[frame]) error {
+		d.Message.message.Trace = trace
+		x.receive(x.peers[d.From], d.Message)
+		return nil
 	})
-	defer bus.Forward(nil)
-	<-ctx.Done()
-	return nil
+	return err
 }

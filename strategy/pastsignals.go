@@ -1,0 +1,127 @@
+package strategy
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"slices"
+	"time"
+)
+
+// maxHeldSignals bounds the topics whose last signal waits for the end of a warm-up file.
+const maxHeldSignals = 4096
+
+// pastSignals is the part of the shell that handles retained and warm-up signals.
+type pastSignals struct {
+	tradeAge time.Duration // see TradeOnRetained; 0 if it was not called
+
+	handling   bool      // OnSignal has such a signal
+	suppressed bool      // and must not trade on it
+	published  time.Time // its Time
+
+	held   []pendingSignal // the last on each topic, while a warm-up file is replayed
+	heldAt map[string]int  // index into held, by topic
+}
+
+// TradeOnRetained lets OnSignal trade on a Retained signal that is at most maxAge old and is not a
+// Warmup signal. Use it to act on a signal that was published while the strategy was down.
+//
+// The idempotency keys of OnSignal then derive from the signal, with the limits of [Once]. An order
+// is not placed again if an earlier run, which also called TradeOnRetained, placed it for the same
+// signal. A target is set again, so it must not depend on the current position.
+//
+// The strategy exits with an error if TradeOnRetained is called outside OnStart, if maxAge is not
+// positive, or if orders.mode is horizon, which can lose idempotency keys.
+func (c *Context) TradeOnRetained(maxAge time.Duration) {
+	if !c.valid() {
+		return
+	}
+	switch s := c.s; {
+	case !s.starting:
+		s.fail("TradeOnRetained called outside OnStart")
+	case maxAge <= 0:
+		s.fail("TradeOnRetained: maxAge is %v, want more than 0", maxAge)
+	case s.cfg.Horizon:
+		s.fail("TradeOnRetained could repeat an order, because orders.mode is horizon")
+	default:
+		s.signals.tradeAge = maxAge
+	}
+}
+
+// signalRoot identifies a signal. If the strategy trades on retained signals, the root is the same
+// in every run and on every node. Time separates the runs of the publisher's node.
+func (s *shell) signalRoot(x *Signal) root {
+	if s.signals.tradeAge == 0 {
+		return s.moment(ofSignal, x.Topic, s.instant)
+	}
+	sum := sha256.Sum256(fmt.Appendf(nil, "%q %q %q %d %d", x.Node, x.Strategy, x.Topic, x.Seq, x.Time.UnixNano()))
+	r := root{ofSignal}
+	copy(r[1:], sum[:])
+	return r
+}
+
+// enterSignal prepares the handler call for x. Pass the result to leaveSignal.
+func (s *shell) enterSignal(x *Signal) (wasWarm bool) {
+	p := &s.signals.pastSignals
+	p.handling, p.published = x.Retained || x.Warmup, x.Time
+	p.suppressed = x.Warmup || x.Retained && (p.tradeAge == 0 || s.now.Sub(x.Time) > p.tradeAge)
+	wasWarm, s.warm.active = s.warm.active, s.warm.active || p.suppressed
+	return wasWarm
+}
+
+func (s *shell) leaveSignal(wasWarm bool) {
+	s.warm.active, s.signals.handling, s.signals.suppressed = wasWarm, false, false
+}
+
+// pastTime reports whether the current handler works on the past, and the time of its input if so.
+func (s *shell) pastTime() (time.Time, bool) {
+	switch {
+	case s.signals.handling:
+		return s.signals.published, true
+	case s.warm.replaying:
+		return s.warm.at.Time(), true
+	default:
+		return s.now, s.warming()
+	}
+}
+
+// hold keeps a signal in place of the previous one on its topic, and reports whether it had room.
+// Subscribers may be trading already, and must not see the values of the past go by.
+func (p *pastSignals) hold(x pendingSignal) bool {
+	switch n, found := p.heldAt[x.topic]; {
+	case found:
+		p.held[n] = x
+	case len(p.held) == maxHeldSignals:
+		return false
+	default:
+		if p.heldAt == nil {
+			p.heldAt = map[string]int{}
+		}
+		p.heldAt[x.topic], p.held = len(p.held), append(p.held, x)
+	}
+	return true
+}
+
+// releaseHeldSignals publishes what a warm-up file has left, oldest first.
+func (s *shell) releaseHeldSignals() {
+	held := s.signals.held
+	s.signals.held, s.signals.heldAt = nil, nil
+	slices.SortStableFunc(held, func(a, b pendingSignal) int { return a.at.Compare(b.at) })
+	for _, p := range held {
+		s.publishWarmup(p)
+	}
+}
+
+func (s *shell) publishWarmup(p pendingSignal) {
+	if publish := s.cfg.PublishWarmup; publish != nil {
+		publish(p.topic, p.data, p.at)
+	}
+}
+
+// takeRetainedSignals begins to handle the signals that were queued during the start. They precede
+// the market data in the mailbox, so the first price is handled with the last signal known.
+func (s *shell) takeRetainedSignals() error {
+	if len(s.signals.topics) == 0 {
+		return nil
+	}
+	return s.onSignals()
+}
