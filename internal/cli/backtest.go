@@ -155,9 +155,9 @@ type backtestFlags struct {
 
 func (f *backtestFlags) register(cmd *cobra.Command, formats *history.Registry) {
 	flags := cmd.Flags()
-	flags.StringVar(&f.strategy, "strategy", "", "name of the strategy to run (default: sma, or the only strategy in this binary)")
+	flags.StringVar(&f.strategy, "strategy", "", "name of the strategy to run, or of several in --config, separated by commas (default: sma, or the only strategy in this binary)")
 	flags.StringVar(&f.params, "params", "", "strategy parameters as YAML, such as '{fast: 10, slow: 30}'")
-	flags.StringArrayVar(&f.sweep, "sweep", nil, "try each value of a parameter, such as fast=5,10,20, fast=5..20 or fast=5:20:5; repeat the flag to try every combination of several parameters")
+	flags.StringArrayVar(&f.sweep, "sweep", nil, "try each value of a parameter, such as fast=5,10,20, fast=5..20 or fast=5:20:5, or STRATEGY.fast=5..20 if --config has several strategies; repeat the flag to try every combination of several parameters")
 	flags.StringVar(&f.config, "config", "", "node config file with the limits, instruments, fees and strategies to use")
 	flags.StringVar(&f.cash, "cash", "", "starting equity; orders that cost more than is available are rejected (default: no cash limit, and returns are based on an equity of "+defaultCash+")")
 	flags.BoolVar(&f.borrow, "borrow", false, "allow positions of any size, whatever --cash is")

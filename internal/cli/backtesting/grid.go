@@ -19,7 +19,8 @@ type sweepAxis struct {
 	values []string
 }
 
-var paramName = regexp.MustCompile(`^\pL[\pL\pN_-]*$`)
+// paramName matches PARAM and STRATEGY.PARAM.
+var paramName = regexp.MustCompile(`^(?:[\pL\pN_][\pL\pN_.-]*\.)?\pL[\pL\pN_-]*$`)
 
 // parseGrid parses the --sweep flags. It returns nil if there are none. A value that looks like a
 // range is expanded unless literal accepts it.
@@ -75,9 +76,16 @@ func (a *sweepAxis) add(value string, literal func(config.Raw) bool) error {
 func (j *job) takesLiterally(param config.Raw) bool {
 	alone := *j
 	_ = alone.chooseStrategy() // newJob reports a wrong choice, and the other parameters may need this one
-	defs, name := j.settings.Defs, alone.strategy.name
-	return slices.Contains(defs.Names(), name) &&
-		config.ReadParams(config.MergeParams(defs.Params(name), config.RawParams(alone.strategy.params), param), defs.Params(name)) == nil
+	var err error
+	switch {
+	case alone.group != nil:
+		_, err = alone.group.merge(config.RawParams(j.settings.Params), param)
+	case slices.Contains(j.settings.Defs.Names(), alone.strategy.name):
+		_, err = alone.merge(param)
+	default:
+		return false
+	}
+	return err == nil
 }
 
 // layer returns the parameters that set the axis to value. It is unset if value is not valid YAML.

@@ -22,7 +22,7 @@ import (
 // Options describes one backtest or one sweep.
 type Options struct {
 	Source backtest.Source
-	// With a Config in Settings, Strategy selects one of its strategies or replaces its
+	// With a Config in Settings, Strategy selects some of its strategies or replaces its
 	// only one, and Params overrides single parameters. Observer and Progress are replaced.
 	Settings       backtest.Settings
 	Equity         market.Notional // starting equity for the figures; positive
@@ -52,6 +52,7 @@ type job struct {
 	source   backtest.Source
 	settings backtest.Settings // see settingsFor
 	strategy choice
+	group    *group // nil unless the config file has several strategies
 	cash     market.Notional
 	grid     []sweepAxis
 	planned  *sweepResult // the runs of grid, without results
@@ -79,6 +80,9 @@ func Run(ctx context.Context, o Options) (out Outcome, err error) {
 		return out, err
 	}
 	if err := j.surveyBenchmark(ctx); err != nil {
+		return out, err
+	}
+	if err := j.addPartners(ctx); err != nil {
 		return out, err
 	}
 	run := j.single

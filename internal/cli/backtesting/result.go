@@ -111,7 +111,7 @@ func newResult(j *job, params, currency string, run backtest.Result, figures per
 		Costs:     costsOf(&s),
 		contracts: contracts, curves: figures.Curves, days: figures.Days, Breakdown: figures.Breakdown,
 	}
-	r.Outside, r.Calls = run.OutsideSessions, run.Calls
+	r.Outside, r.Calls, r.Strategies = run.OutsideSessions, run.Calls, j.withIdle(r.Strategies)
 	r.Actions = actionsOf(run.Actions)
 	if s.Config != nil && currency != "" {
 		r.Currency = &currency

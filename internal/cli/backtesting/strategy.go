@@ -13,11 +13,11 @@ import (
 
 const defaultStrategy = "sma"
 
-// choice names what a backtest runs. For a config file with several strategies, name
-// lists them and params is empty.
+// choice names what a backtest runs.
 type choice struct {
 	name   string
 	params string // as YAML on one line
+	group  bool   // name lists the members of job.group, and params are those of the group
 }
 
 // chooseStrategy resolves --strategy, --params and --config.
@@ -25,11 +25,20 @@ func (j *job) chooseStrategy() (err error) {
 	s := &j.settings
 	base := config.Raw{}
 	if file := s.Config; file != nil {
-		chosen := selectStrategies(file.Node.Strategies, s.Strategy)
-		s.Config = withStrategies(file, chosen)
-		if len(chosen) != 1 {
-			return j.chooseSeveral(file.Node.Strategies)
+		all := file.Node.Strategies
+		chosen := selectStrategies(all, s.Strategy)
+		switch {
+		case len(all) == 0:
+			return usagef("--config %s has no strategies to backtest", file.Name)
+		case len(all) > 1:
+			if j.group, err = j.newGroup(all); err != nil {
+				return err
+			}
+			if chosen = j.group.members; len(chosen) > 1 || j.qualifies() {
+				return j.chooseGroup()
+			}
 		}
+		s.Config = withStrategies(file, chosen)
 		s.Strategy, base = chosen[0].Use, chosen[0].Params
 	}
 	if names := s.Defs.Names(); s.Strategy == "" && len(names) == 1 {
@@ -41,7 +50,7 @@ func (j *job) chooseStrategy() (err error) {
 		return err
 	}
 	overrides := config.RawParams(s.Params)
-	j.strategy = choice{s.Strategy, config.MergeParams(s.Defs.Params(s.Strategy), base, overrides)}
+	j.strategy = choice{name: s.Strategy, params: config.MergeParams(s.Defs.Params(s.Strategy), base, overrides)}
 	switch {
 	case strings.TrimSpace(s.Params) != "" && !overrides.Set():
 		return CheckParams(s.Defs, s.Strategy, s.Params) // a syntax error
@@ -93,27 +102,16 @@ func selectStrategies(all []config.Strategy, name string) []config.Strategy {
 	return chosen
 }
 
-// chooseSeveral prepares a run of several strategies from a config file, with their own parameters.
-func (j *job) chooseSeveral(all []config.Strategy) error {
-	names := func(strategies []config.Strategy) string {
-		var out []string
-		for _, s := range strategies {
-			out = append(out, s.Name)
-		}
-		return strings.Join(out, ", ")
+// merge combines layers with the parameters of the choice. It also returns the result if that is
+// invalid.
+func (j *job) merge(layers ...config.Raw) (params string, invalid error) {
+	layers = append([]config.Raw{config.RawParams(j.strategy.params)}, layers...)
+	if j.strategy.group {
+		return j.group.merge(layers...)
 	}
-	s := j.settings
-	chosen := s.Config.Node.Strategies
-	switch {
-	case len(all) == 0:
-		return usagef("--config %s has no strategies to backtest", s.Config.Name)
-	case len(chosen) == 0:
-		return usagef("--strategy is %q, want one of the strategies in %s: %s", s.Strategy, s.Config.Name, names(all))
-	case s.Params != "" || j.grid != nil:
-		return usagef("--params and --sweep apply to one strategy; set --strategy to one of %s", names(chosen))
-	}
-	j.strategy.name = names(chosen)
-	return nil
+	defs, name := j.settings.Defs, j.strategy.name
+	params = config.MergeParams(defs.Params(name), layers...)
+	return params, config.ReadParams(params, defs.Params(name))
 }
 
 // withStrategies returns a copy of file that runs the given strategies.
@@ -129,6 +127,8 @@ func (j *job) settingsFor(params string) backtest.Settings {
 	switch {
 	case s.Config == nil:
 		s.Params = params
+	case j.strategy.group:
+		s.Config = withStrategies(s.Config, j.group.with(params))
 	case params != "":
 		only := s.Config.Node.Strategies[0]
 		only.Params = config.RawParams(params)

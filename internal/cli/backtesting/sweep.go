@@ -37,11 +37,12 @@ type sweepRun struct {
 	Rank int `json:"rank"`
 	sweepPoint
 	performance.Figures
-	Refused  map[string]uint64          `json:"refused"`
-	Rejected map[string]uint64          `json:"rejected"`
-	NoTrades *string                    `json:"no_trades"`
-	Failures []backtest.StrategyFailure `json:"failures"`
-	Warnings []string                   `json:"warnings"`
+	Strategies []performance.Strategy     `json:"strategies"`
+	Refused    map[string]uint64          `json:"refused"`
+	Rejected   map[string]uint64          `json:"rejected"`
+	NoTrades   *string                    `json:"no_trades"`
+	Failures   []backtest.StrategyFailure `json:"failures"`
+	Warnings   []string                   `json:"warnings"`
 }
 
 type sweepInvalid struct {
@@ -73,16 +74,15 @@ func (j *job) sweep(ctx context.Context) (Outcome, error) {
 
 // planSweep divides the grid into runs and invalid combinations. It fails if none is valid.
 func (j *job) planSweep() (*sweepResult, error) {
-	name := j.strategy.name
-	r := &sweepResult{Schema: "failshut.backtest.sweep/1", Strategy: name, Invalid: []sweepInvalid{}}
-	base := config.RawParams(j.strategy.params)
+	r := &sweepResult{Schema: "failshut.backtest.sweep/1", Strategy: j.strategy.name, Invalid: []sweepInvalid{}}
 	for n := range gridSize(j.grid) {
-		point, layers := sweepPoint{Values: map[string]string{}}, []config.Raw{base}
+		point := sweepPoint{Values: map[string]string{}}
+		var layers []config.Raw
 		for i, value := range combination(j.grid, n) {
 			point.Values[j.grid[i].name], layers = value, append(layers, j.grid[i].layer(value))
 		}
-		point.Params = config.MergeParams(j.settings.Defs.Params(name), layers...)
-		if err := config.ReadParams(point.Params, j.settings.Defs.Params(name)); err != nil {
+		var err error
+		if point.Params, err = j.merge(layers...); err != nil {
 			r.Invalid = append(r.Invalid, sweepInvalid{point, briefParamsError(err)})
 		} else {
 			r.Runs = append(r.Runs, &sweepRun{sweepPoint: point})
@@ -136,7 +136,7 @@ func (j *job) runGrid(ctx context.Context, r *sweepResult) error {
 					return
 				}
 				run.Figures, run.Refused, run.Rejected = got.Figures, got.Refused, got.Rejected
-				run.NoTrades, run.Failures, run.Warnings = got.NoTrades, got.Failures, got.Warnings
+				run.NoTrades, run.Failures, run.Warnings, run.Strategies = got.NoTrades, got.Failures, got.Warnings, got.Strategies
 				if n == 0 {
 					r.Data, r.Costs, r.Notices = got.Data, got.Costs, got.Notices
 				}

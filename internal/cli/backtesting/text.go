@@ -198,6 +198,11 @@ func sweepText(j *job, r *sweepResult) string {
 		t.Note = fmt.Sprintf("The best %d of %s; --output json lists all.", maxSweepRows, plural(len(r.Runs), "run"))
 	}
 	writeTable(&b, t)
+	if best := r.Runs[0].Strategies; len(best) > 1 {
+		shares := strategyTable(best)
+		shares.Note = "The strategies of rank 1; --output json has those of every run."
+		writeTable(&b, shares)
+	}
 	for _, run := range r.Runs {
 		for _, warning := range run.Warnings {
 			warnings = append(warnings, fmt.Sprintf("Rank %d: %s", run.Rank, warning))

@@ -206,7 +206,7 @@ func (w *walk) finish(ctx context.Context) (Outcome, error) {
 		return Outcome{}, err
 	}
 	r.Params, r.Figures, r.Breakdown, r.Symbols = w.strategy.params, figures.Figures, figures.Breakdown, figures.Symbols
-	r.curves, r.days = figures.Curves, figures.Days
+	r.curves, r.days, r.Strategies = figures.Curves, figures.Days, w.withIdle(r.Strategies)
 	if err := w.addBenchmark(ctx, r); err != nil {
 		return Outcome{}, err
 	}
