@@ -43,8 +43,8 @@ type executor struct {
 
 func (*executor) Policy() strategy.Policy { return strategy.Policy{OnCrash: strategy.Keep} }
 
-func (s *executor) OnOrder(_ *strategy.Context, e strategy.OrderEvent) error {
-	if e.Kind == "cancelled" {
+func (s *executor) OnOrder(c *strategy.Context, e strategy.OrderEvent) error {
+	if e.Kind == "cancelled" && c.Now().Sub(scenario.Start.Time()) < 6*time.Second { // not by the shutdown
 		*s.seen = append(*s.seen, e.Kind)
 	}
 	return nil
