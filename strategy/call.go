@@ -33,14 +33,14 @@ const (
 )
 
 // Call runs work on another goroutine and passes its result to then, which runs like any other
-// handler and may place orders. Like an order, the call starts when the current handler returns nil.
-// work must not use the Context or fields that handlers change: copy what it needs first.
+// handler and may place orders. Like an order, the call starts when the current handler returns
+// nil. work must not use the Context or fields that handlers change: copy what it needs first.
 //
-// then runs once, unless the strategy stops or restarts first, which cancels the context of work and
-// discards its result. It sees the positions, prices and trading mode of its own time, not those of
-// the call. Successful results of calls with the same name are handled in the order of the calls, so
-// an older one never overrides a newer one. Errors do not wait. Besides the error of work, then can
-// receive:
+// then runs once, unless the strategy stops or restarts first, which cancels the context of work
+// and discards its result. It sees the positions, prices and trading mode of its own time, not
+// those of the call. Successful results of calls with the same name are handled in the order of the
+// calls, so an older one never overrides a newer one. Errors do not wait. Besides the error of
+// work, then can receive:
 //   - context.DeadlineExceeded after 5 s or the [Timeout], even if work has not returned.
 //   - [ErrCallPanicked]. The stack is logged.
 //   - [ErrTooManyCalls] if 256 calls are in flight. Work counts until it returns, even across
@@ -51,8 +51,8 @@ const (
 // Failures are counted in metrics, and logged once a minute for each name.
 //
 // In a backtest and in package strategytest, calls run one at a time while the clock stands still,
-// and each result arrives after the [VirtualDelay]. Work that exceeds its deadline in real time fails
-// the run. Call has no effect in OnStop.
+// and each result arrives after the [VirtualDelay]. Work that exceeds its deadline in real time
+// fails the run. Call has no effect in OnStop.
 func Call[T any](c *Context, work func(context.Context) (T, error), then func(c *Context, v T, err error) error, opts ...CallOption) {
 	c.callWork(reflect.TypeFor[T](), func(ctx context.Context) (any, error) { return work(ctx) }, untyped(then), opts)
 }
@@ -78,15 +78,15 @@ type callOptions struct {
 	guard    *resilience.GuardConfig
 }
 
-// Named names a call in logs, metrics and test scripts. The default is "call". A strategy may use 64
-// names of 1 to 128 printable ASCII characters other than space.
+// Named names a call in logs, metrics and test scripts. The default is "call". A strategy may use
+// 64 names of 1 to 128 printable ASCII characters other than space.
 func Named(name string) CallOption { return func(o *callOptions) { o.name = name } }
 
 // Timeout sets the deadline of a call, including any retries. It must be positive.
 func Timeout(d time.Duration) CallOption { return func(o *callOptions) { o.timeout = d } }
 
-// VirtualDelay sets the time that a call takes in backtests and tests. The default is the backtest's
-// --call-delay, or 100 ms. A delay that exceeds the [Timeout] makes the call time out.
+// VirtualDelay sets the time that a call takes in backtests and tests. The default is the
+// backtest's --call-delay, or 100 ms. A delay that exceeds the [Timeout] makes the call time out.
 func VirtualDelay(d time.Duration) CallOption {
 	return func(o *callOptions) { o.delay, o.hasDelay = d, true }
 }
@@ -217,8 +217,9 @@ func (s *shell) checkCall(api string, p *pendingCall) (err error) {
 	return err
 }
 
-// resultRoot identifies the result of the next call by the current event and the call's index in it.
-// An event that is handled again after a crash therefore repeats no order of its calls' results.
+// resultRoot identifies the result of the next call by the current event and the call's index in
+// it. An event that is handled again after a crash therefore repeats no order of its calls'
+// results.
 func (s *shell) resultRoot() root {
 	t := &s.background
 	if t.origin != s.root {
@@ -268,7 +269,8 @@ func (s *shell) onCallDue(m *Message) error {
 	return nil
 }
 
-// holdResult keeps a successful result, and reports true, while an earlier call of its name is open.
+// holdResult keeps a successful result, and reports true, while an earlier call of its name is
+// open.
 func (s *shell) holdResult(a *arrival) bool {
 	t := &s.background
 	p, queue := t.pending[a.id], t.groups[a.name].queue
@@ -314,8 +316,8 @@ func (s *shell) leaveGroup(p *pendingCall) {
 	}
 }
 
-// refuseWarmupCalls gives ErrWarmingUp to the calls of a warm-up handler. It does so before the next
-// event, because a later result could place orders that are based on past data.
+// refuseWarmupCalls gives ErrWarmingUp to the calls of a warm-up handler. It does so before the
+// next event, because a later result could place orders that are based on past data.
 func (s *shell) refuseWarmupCalls() error {
 	t := &s.background
 	for round := 0; len(t.warmup) > 0; round++ {

@@ -60,7 +60,8 @@ func (s *shell) startWork(p *pendingCall, work workFunc) {
 	})
 }
 
-// context returns the context of p's work, which ends at its deadline in real time, or with the run.
+// context returns the context of p's work, which ends at its deadline in real time, or with the
+// run.
 func (p *pendingCall) context() (context.Context, context.CancelFunc) {
 	return context.WithTimeout(actors.WithTrace(p.box.run, p.trace), p.timeout)
 }
@@ -69,8 +70,8 @@ func guarded(g *resilience.Guard, work workFunc) workFunc {
 	return func(ctx context.Context) (any, error) { return resilience.DoIdempotent(ctx, g, work) }
 }
 
-// spawnWork runs work on a new goroutine and calls done, however work ends. No handler is running, so
-// the goroutine has no profiler labels and is not counted as leaked.
+// spawnWork runs work on a new goroutine and calls done, however work ends. No handler is running,
+// so the goroutine has no profiler labels and is not counted as leaked.
 func spawnWork(ctx context.Context, log *slog.Logger, name string, work workFunc, done func(calls.Result)) {
 	go func() {
 		var r calls.Result
@@ -91,7 +92,8 @@ func spawnWork(ctx context.Context, log *slog.Logger, name string, work workFunc
 	}()
 }
 
-// simulateWork obtains the result of p while the virtual clock stands still, and schedules its arrival.
+// simulateWork obtains the result of p while the virtual clock stands still, and schedules its
+// arrival.
 func (s *shell) simulateWork(p *pendingCall, work workFunc) {
 	host := s.callHost()
 	obtain := sync.OnceValues(func() (calls.Result, error) { return s.awaitWork(p, work) })
@@ -163,7 +165,8 @@ func isA(v any, t reflect.Type) bool {
 	return reflect.TypeOf(v) == t || t.Kind() == reflect.Interface && reflect.TypeOf(v).Implements(t)
 }
 
-// retriesOnly returns a guard for one call that retries as often as cfg, and never acts on elapsed time.
+// retriesOnly returns a guard for one call that retries as often as cfg, and never acts on elapsed
+// time.
 func retriesOnly(cfg resilience.GuardConfig) *resilience.Guard {
 	const never = 24 * time.Hour
 	c := resilience.DefaultGuard()

@@ -259,8 +259,8 @@ type Address[T any] struct {
 // children or other goroutines send them. The handler runs like any other and may place orders. A
 // message that crashes it is not delivered again.
 //
-// The strategy exits with an error if Inbox is called outside OnStart, or if name is taken or is not
-// 1 to 128 printable ASCII characters other than space.
+// The strategy exits with an error if Inbox is called outside OnStart, or if name is taken or is
+// not 1 to 128 printable ASCII characters other than space.
 func Inbox[T any](c *Context, name string, handle func(c *Context, m T) error) Address[T] {
 	return Address[T]{name: name, box: c.openInbox(name, reflect.TypeFor[T](), func(c *Context, a *arrival) error {
 		m, _ := a.value.(T) // nil if T is an interface

@@ -14,12 +14,13 @@ import (
 
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/internal/backtest"
+	"github.com/failshut/failshut/internal/testing/scenario"
 	"github.com/failshut/failshut/strategy"
 	"github.com/failshut/failshut/strategy/model"
 )
 
-// modelSettings runs the model example against a server that is long above 100, and fails at 99. Its
-// real latency is random.
+// modelSettings runs the model example against a server that is long above 100, and fails at 99.
+// Its real latency is random.
 func modelSettings(t *testing.T) backtest.Settings {
 	t.Helper()
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -107,5 +108,21 @@ func TestBacktestFailsIfWorkExceedsItsDeadlineInRealTime(t *testing.T) {
 		if err == nil || strings.Count(err.Error(), `the call "call" took more than its timeout of 1ms in real time`) != 1 {
 			t.Errorf("%s: got %v, want an error that names the call", params, err)
 		}
+	}
+}
+
+func TestReplayOfARecordingSimulatesCalls(t *testing.T) {
+	t.Parallel()
+	s := modelSettings(t)
+	got := scenario.Scenario{
+		Market:     "0 book ACME 100.99 100 101.01 100; 1 trade ACME 101 1; 5 end",
+		Strategies: []strategy.Def{strategy.Define("model", func() *model.Model { return &model.Model{} })},
+		Set: []string{
+			"risk.controls.entitlements[0].strategies=[s1, m]",
+			"strategies[1]={name: m, use: model, account: A1, feeds: [sim], instruments: [ACME], bars: 1s, params: " + s.Params + "}",
+		},
+	}.Run(t).Summary
+	if got.Fills != 1 || len(got.Calls) != 1 || got.Calls[0].Calls != 1 || *got.Calls[0].Delay != 100*time.Millisecond {
+		t.Errorf("%d fills and the calls %+v, want one of each", got.Fills, got.Calls)
 	}
 }

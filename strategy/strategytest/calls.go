@@ -34,8 +34,8 @@ func (w *W) unmadeCalls(o strategy.Outcome) (out []string) {
 	return out
 }
 
-// Calls scripts results like [W.Calls], for the calls of that name whose result has not arrived yet.
-// It replaces an earlier script. Use [Handler.Wait] to let a result arrive.
+// Calls scripts results like [W.Calls], for the calls of that name whose result has not arrived
+// yet. It replaces an earlier script. Use [Handler.Wait] to let a result arrive.
 func (h *Handler) Calls(name string, results ...any) {
 	h.t.Helper()
 	delete(h.calls, name)

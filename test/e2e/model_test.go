@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/failshut/failshut"
+	"github.com/failshut/failshut/internal/testing/binancefeed"
 	"github.com/failshut/failshut/internal/testing/ports"
 	"github.com/failshut/failshut/strategy"
 	"github.com/failshut/failshut/strategy/model"
@@ -40,7 +41,7 @@ func TestBacktestStatesItsCalls(t *testing.T) {
 	params := fmt.Sprintf("{url: %q}", serveModel(t, "127.0.0.1:0", func() int { return 1 }).URL)
 	bars := write(t, "ACME.csv", "Date,Open,High,Low,Close,Volume\n2024-01-02,10,10,10,10,500\n2024-01-03,11,12,11,12,500\n")
 	for output, want := range map[string]string{
-		"text": `Calls +2 +model/call: 0 failed, delay 250ms`,
+		"table": `Calls +2 +model/call: 0 failed, delay 250ms`,
 		"json": `"calls":\[\{"strategy":"model","name":"call","calls":2,"failed":0,"unfinished":0,"delay_ns":250000000\}\]`,
 	} {
 		var out, log strings.Builder
@@ -114,5 +115,18 @@ func TestModelTradesWhileItsServerIsSlowDownAndRestarted(t *testing.T) {
 	await("/api/v1/traces/"+call[1], `"name":"strategy.call"`)
 	if p.stopped(t, 0); strings.Contains(p.seen.String(), "leaked") || strings.Contains(p.seen.String(), "hung") {
 		t.Errorf("the strategy did not run cleanly: %s", p.seen.String())
+	}
+}
+
+func TestPaperCountsCallsWithoutADelay(t *testing.T) {
+	t.Parallel()
+	params := fmt.Sprintf("{url: %q}", serveModel(t, "127.0.0.1:0", func() int { return 1 }).URL)
+	f := serveFeed(t, binancefeed.Synthetic(200))
+	f.process = start(t, "model", append([]string{"paper"}, f.flags("--params", params, "--bars", "10ms", "--output", "json")...)...)
+	f.playTo(t, 80, 0, 1)
+	f.wait(t, "ready to trade", f.seen.has)
+	f.mirrorUntil(t, 1, "bought 1 BTCUSDT")
+	if r := f.interrupt(t); r.code != 0 || !regexp.MustCompile(`"calls":[1-9]\d*,"failed":0,"unfinished":\d+,"delay_ns":null`).MatchString(r.stdout) {
+		t.Error(r)
 	}
 }

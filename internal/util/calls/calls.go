@@ -71,7 +71,8 @@ type Host struct {
 	// Span, if not nil, begins the span of a call. parent is zero unless the handler's event is a
 	// result or message that has a trace. The span is kept when end is called.
 	Span func(parent Trace, name string) (span Trace, end func(Outcome))
-	// Ordered, if not nil, links an order to the sampled trace of the result or message that caused it.
+	// Ordered, if not nil, links an order to the sampled trace of the result or message that caused
+	// it.
 	Ordered func(t Trace, cause [24]byte)
 }
 

@@ -3,9 +3,9 @@
 //
 // It handles plain data by reflection, including unexported fields, and gives equal values equal
 // bytes. Pointers are followed, so two that shared a target are decoded as separate copies. A time
-// keeps its instant and zone, but not its monotonic reading. A non-nil channel or function, a cycle,
-// and an interface that holds a named type other than an error or those in dynamicTypes cannot be
-// recorded.
+// keeps its instant and zone, but not its monotonic reading. A non-nil channel or function, a
+// cycle, and an interface that holds a named type other than an error or those in dynamicTypes
+// cannot be recorded.
 package codec
 
 import (
@@ -113,7 +113,8 @@ var dynamicTypes = []reflect.Type{
 	reflect.TypeFor[market.Side](), reflect.TypeFor[market.Timestamp](),
 }
 
-// field returns field i of the addressable struct v, readable and settable even if it is unexported.
+// field returns field i of the addressable struct v, readable and settable even if it is
+// unexported.
 func field(v reflect.Value, i int) reflect.Value {
 	f := v.Field(i)
 	return reflect.NewAt(f.Type(), unsafe.Pointer(f.UnsafeAddr())).Elem() //nolint:gosec // the same type and address

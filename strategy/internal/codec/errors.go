@@ -61,8 +61,8 @@ func (e *encoder) failure(err error) {
 	e.depth--
 }
 
-// concrete encodes the fields of err for errors.As. It returns nil if they cannot be recorded, or if
-// err is of a type of package fmt or errors, which no caller can name.
+// concrete encodes the fields of err for errors.As. It returns nil if they cannot be recorded, or
+// if err is of a type of package fmt or errors, which no caller can name.
 func concrete(err error, depth int) (data []byte) {
 	t := reflect.TypeOf(err)
 	if t.Kind() == reflect.Pointer && (t.Elem().PkgPath() == "fmt" || t.Elem().PkgPath() == "errors") {
