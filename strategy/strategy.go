@@ -34,6 +34,7 @@
 //   - Market state: [BookHandler], [FeedStateHandler], [TradingStatusHandler] and [GateHandler].
 //   - Restarts: [SnapshotHandler] and [RestoreHandler] preserve the strategy's own state.
 //     [PolicyHandler] selects what happens to its orders.
+//   - Blocking work, such as a model server: [Call]. Messages from other goroutines: [Inbox].
 //   - Signals between strategies: [Context.Publish] and [SignalHandler].
 //   - Messages from other programs and from files: [Accept] and [Answer].
 //   - Splits and dividends: [CorporateActionHandler].
