@@ -24,7 +24,9 @@ risk:
 // anyStrategy has parameters of most supported types under every name that the test files use.
 type anyStrategy struct{}
 
-func (anyStrategy) Names() []string { return []string{"any", "cross", "hedge", "quoter", "rotation"} }
+func (anyStrategy) Names() []string {
+	return []string{"any", "cross", "follower", "hedge", "quoter", "rotation"}
+}
 
 func (anyStrategy) Params(string) any {
 	return &struct {

@@ -37,7 +37,8 @@ var goroutineExceptions = map[string]string{
 var clockExceptions = map[string]string{
 	"resilience/guard.go": "Guard is the blocking API for code outside actors",
 
-	"internal/ops/daemon/demofaults.go": "the demo's faults are injected from outside a live node",
+	"internal/ops/daemon/demofaults.go":   "the demo's faults are injected from outside a live node",
+	"examples/protoactor/program/main.go": "a plain protoactor-go program, which uses nothing of this module",
 
 	"internal/telemetry/tracing/export.go": "export timeouts use the system clock, like the SDK's own",
 	"cluster/link/timeouts.go":             "socket deadlines use the system clock, even if the node uses a virtual one",
