@@ -140,7 +140,7 @@ func bucketsOf(t *testing.T, m *Metrics, name, labels string) string {
 		return ""
 	}
 	s := m.strategies
-	for _, c := range append(slices.Collect(maps.Values(m.vectors)), s.readyIn, s.decidedIn, s.snapshotIn, m.tree.recovery, m.tree.start, m.tree.stop) {
+	for _, c := range append(slices.Collect(maps.Values(m.vectors)), s.readyIn, s.decidedIn, s.snapshotIn, s.calledIn, m.tree.recovery, m.tree.start, m.tree.stop) {
 		v, ok := c.(*prometheus.HistogramVec)
 		if !ok {
 			continue
