@@ -57,7 +57,7 @@ func (s *shell) onAction(m *Message) error {
 	s.restateGoals(a, r.held)
 	s.restateBrackets(a)
 	s.adjustBars(a)
-	if r.held.Fraction != 0 && s.self.Self().Tell(Message{kind: gotActionDue, payload: a}) == nil {
+	if r.held.Fraction != 0 && s.tellSelf(Message{kind: gotActionDue, payload: a}) == nil {
 		return nil // after the fill that closes the fraction
 	}
 	return s.onActionDue(a)

@@ -349,7 +349,7 @@ func (s *shell) scheduleBars() {
 // onBarTimer queues the close behind the market data. Timers have a higher priority, so closing at
 // once would leave out trades that are still in the mailbox.
 func (s *shell) onBarTimer() {
-	if s.self.Self().Tell(Message{kind: gotBarClose, book: true}) != nil {
+	if s.tellSelf(Message{kind: gotBarClose, book: true}) != nil {
 		s.self.After(barsKey{}, resendDelay, Message{kind: gotBarTimer})
 	}
 }

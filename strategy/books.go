@@ -153,19 +153,24 @@ type bookReader struct {
 	version uint64
 	lent    bool
 	out     feeds.BookView // the view that the current handler holds
+
+	// What the last read found and did, for the recorder.
+	state         feeds.State
+	copied, whole bool
+	applied       []change // valid until the next read
 }
 
 // read updates the private copy and returns a view of it. It normally holds the lock only to swap
 // two slices. On the first read, and after the change queue overflows, it copies the whole book.
 func (r *bookReader) read(s *sharedBook) (feeds.BookView, error) {
 	s.mu.Lock()
-	if s.state != feeds.Live {
+	if r.state, r.copied = s.state, s.reader != r; s.state != feeds.Live {
 		defer s.mu.Unlock()
 		return feeds.BookView{}, fmt.Errorf("%w: the book is %s", feeds.ErrNotLive, s.state)
 	}
 	r.view, r.version = s.view, s.version
 	book := r.lender.Book()
-	if s.reader != r {
+	if r.copied {
 		book.Copy(s.book)
 		s.reader, s.changes, s.whole = r, s.changes[:0], false
 	}
@@ -178,6 +183,7 @@ func (r *bookReader) read(s *sharedBook) (feeds.BookView, error) {
 	for _, c := range changes {
 		book.Set(c.side, c.price, c.qty)
 	}
+	r.whole, r.applied = whole, changes
 	r.spare, r.lent, r.out = changes[:0], true, r.lender.Lend(r.view)
 	return r.out, nil
 }
@@ -246,7 +252,7 @@ func (s *shell) bookOf(i market.Instrument) (feeds.BookView, error) {
 	case r.lent:
 		return r.out, nil
 	}
-	v, err := r.read(s.cfg.Books.shared(i))
+	v, err := s.readBook(i, r)
 	if err != nil {
 		return v, err
 	}

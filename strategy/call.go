@@ -172,7 +172,7 @@ func (c *Context) newCall(api, name string, result reflect.Type, then resultHand
 	p.id, p.root = t.last, s.resultRoot()
 	t.pending[p.id] = p
 	s.onCommit(func() {
-		if s.replaying {
+		if s.noteDecision("call", p.name, nil); s.replaying {
 			return
 		}
 		if s.beginCall(p, api == "Call") {

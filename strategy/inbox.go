@@ -165,7 +165,7 @@ func (b *inbox) close() {
 // that neither can starve the other.
 func (s *shell) onArrivals() error {
 	if s.replaying {
-		return nil
+		return s.replayArrivals()
 	}
 	s.arrivals.due = s.inbox().count()
 	return s.onNextArrival()
@@ -192,6 +192,9 @@ func (s *shell) onNextArrival() error {
 
 // onArrival runs the handler of a. Every result and message passes through it.
 func (s *shell) onArrival(a *arrival) error {
+	if s.recorder != nil {
+		s.recorder.arrival(a)
+	}
 	s.arrivals.current = a
 	defer func() { s.arrivals.current = nil }()
 	if a.kind == ofCall {

@@ -102,7 +102,7 @@ func (m Metrics) make(want Meter) *meter {
 	}
 	want.Strategy = s.cfg.Name
 	made, err := s.cfg.Meters.make(want)
-	if err != nil {
+	if err = s.observed("metric "+want.Name, err); err != nil {
 		s.fail("%w", err)
 		return newMeter(want)
 	}

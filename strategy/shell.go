@@ -11,6 +11,7 @@ import (
 
 	"github.com/failshut/failshut/actors"
 	"github.com/failshut/failshut/feeds"
+	"github.com/failshut/failshut/internal/replay"
 	"github.com/failshut/failshut/internal/util/calls"
 	"github.com/failshut/failshut/internal/util/outside"
 	"github.com/failshut/failshut/mailbox"
@@ -111,6 +112,8 @@ type Config struct {
 	// Outside admits the messages for [Accept] and [Answer] to this run. Its owner closes it when the
 	// run ends. It may be nil.
 	Outside *outside.Port
+	// Recorder stores what the run receives, reads and decides. It may be nil.
+	Recorder replay.Writer
 }
 
 // Events holds optional hooks for metrics and logging. Each receives the strategy's name. Hooks may
@@ -167,7 +170,9 @@ type shell struct {
 	background callState
 	replaying  bool // the run repeats a recording, so nothing is started or sent
 
-	self          *actors.Context[Message]
+	self          host
+	tape          tape // nil unless the run is recorded or replayed
+	recorder      *recorder
 	contexts      [contextRingSize]Context // reused in rotation
 	calls         uint64                   // number of handler calls
 	now           time.Time
@@ -264,7 +269,10 @@ func NeedsOf(user any) Needs {
 
 // Starting schedules the request for the initial State.
 func (s *shell) Starting(c *actors.Context[Message]) error {
-	s.log, s.self = c.Log(), c
+	s.log, s.self.actorContext = c.Log(), c
+	if s.cfg.Recorder != nil {
+		s.startRecording(c.Now())
+	}
 	s.startedAt, s.labels = s.clock(), labelsOf(s.cfg.Name, uint64(c.Epoch()))
 	c.After(attachKey{}, 0, Message{kind: gotAttach}) // deferred, because the mailbox accepts no events yet
 	return nil
@@ -280,7 +288,7 @@ type attachKey struct{}
 
 // attach requests the initial State and schedules a retry, so that an unavailable venue delays the
 // strategy instead of crashing it.
-func (s *shell) attach(c *actors.Context[Message]) {
+func (s *shell) attach(c *host) {
 	if err := s.cfg.Desk.Attach(s.cfg.Name, uint64(c.Epoch())); err != nil {
 		s.log.Debug("order manager unavailable; retrying", "account", s.cfg.Account, "err", err)
 		s.retryAttach()
@@ -302,7 +310,14 @@ func (s *shell) Receive(c *actors.Context[Message], m Message) error { return s.
 
 // ReceiveInPlace implements actors.InPlaceReceiver.
 func (s *shell) ReceiveInPlace(c *actors.Context[Message], m *Message) error {
-	s.self, s.now, s.instant, s.read = c, c.Now(), c.Instant(), 0
+	s.self.actorContext, s.now, s.instant, s.read = c, c.Now(), c.Instant(), 0
+	if s.recorder != nil {
+		return s.recorder.receive(m)
+	}
+	return s.receive(m)
+}
+
+func (s *shell) receive(m *Message) error {
 	var err error
 	if s.started {
 		if err = s.dispatch(m); err == nil && s.queue.inPhase[queued] > 0 {
@@ -400,7 +415,7 @@ func (s *shell) dispatch(m *Message) error {
 func (s *shell) beforeStart(m Message) error {
 	switch m.kind {
 	case gotAttach:
-		s.attach(s.self)
+		s.attach(&s.self)
 	case gotMissed:
 		s.minSeq = m.seq
 	case gotAgain:
@@ -422,7 +437,7 @@ func (s *shell) tryStart(state State) error {
 	if state.Seq < s.minSeq {
 		return nil
 	}
-	snapshot, known := s.loadSnapshot()
+	snapshot, known := s.observedSnapshot(s.loadSnapshot())
 	if !known {
 		s.retryAttach()
 		return nil
@@ -473,7 +488,7 @@ func (s *shell) begin(state State, snapshot []byte) error {
 	if f := s.cfg.Events.Ready; f != nil {
 		f(s.cfg.Name, evidence, time.Duration(s.clock()-s.startedAt))
 	}
-	if err := s.ready(evidence); err != nil {
+	if err := s.observed("ready", s.ready(evidence)); err != nil {
 		return err
 	}
 	s.isReady, s.readyAt = true, s.instant
@@ -486,7 +501,14 @@ func (s *shell) Stopping(c *actors.Context[Message], r actors.Reason) error {
 	if f := s.cfg.Events.Ended; f != nil {
 		f(s.cfg.Name, string(r))
 	}
-	s.self, s.now, s.instant = c, c.Now(), c.Instant()
+	s.self.actorContext, s.now, s.instant = c, c.Now(), c.Instant()
+	if s.recorder != nil {
+		return s.recorder.stop(r)
+	}
+	return s.stop(r)
+}
+
+func (s *shell) stop(r actors.Reason) error {
 	defer s.reportLeaks()
 	s.arrivals.box.close()
 	s.reportUnreached()

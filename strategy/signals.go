@@ -186,7 +186,7 @@ func (s *shell) onNextSignal() error {
 		return nil
 	}
 	if s.signals.due--; s.signals.due > 0 {
-		_ = s.self.Self().Tell(Message{kind: gotNextSignal}) // fails only if the strategy is stopping
+		_ = s.tellSelf(Message{kind: gotNextSignal}) // fails only if the strategy is stopping
 	}
 	return s.cfg.Signals.Next(func(x Signal) error {
 		defer s.leaveSignal(s.enterSignal(&x))

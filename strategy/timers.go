@@ -13,13 +13,20 @@ type tick struct {
 
 // clock returns the current monotonic time. Timers need it because s.instant is stale after a slow
 // handler.
-func (s *shell) clock() int64 { return s.self.System().Mono() }
-
-func (s *shell) after(key string, d time.Duration) {
-	s.set(tick{key: key, due: s.clock() + int64(max(d, 0))})
+func (s *shell) clock() int64 {
+	if s.replaying {
+		return s.instant
+	}
+	return s.self.System().Mono()
 }
 
-func (s *shell) every(key string, d time.Duration) { s.set(tick{key, s.clock() + int64(d), d}) }
+func (s *shell) after(key string, d time.Duration) {
+	s.set(tick{key: key, due: s.timerClock(key) + int64(max(d, 0))})
+}
+
+func (s *shell) every(key string, d time.Duration) {
+	s.set(tick{key, s.timerClock(key) + int64(d), d})
+}
 
 func (s *shell) stopTimer(key string) {
 	s.self.Cancel(timerKey(key))
@@ -36,7 +43,7 @@ func (s *shell) set(t tick) {
 func (s *shell) onTick(t tick) error {
 	told := Timer{Key: t.key, Due: t.due}
 	if t.period > 0 {
-		told.Missed = int(max(0, s.clock()-t.due) / int64(t.period))
+		told.Missed = int(max(0, s.timerClock(t.key)-t.due) / int64(t.period))
 		s.set(tick{t.key, t.due + int64(told.Missed+1)*int64(t.period), t.period})
 	}
 	h, ok := s.user.(TimerHandler)

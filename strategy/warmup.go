@@ -97,7 +97,7 @@ func (s *shell) continueWarmup() error {
 		if !more {
 			break
 		}
-		if s.self.Self().Tell(Message{kind: gotWarmup}) == nil {
+		if s.tellSelf(Message{kind: gotWarmup}) == nil {
 			return nil
 		}
 	}

@@ -1,0 +1,274 @@
+package strategy
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/failshut/failshut/actors"
+	"github.com/failshut/failshut/internal/replay"
+)
+
+// warmupPerFrame is the number of events of Config.Warmup in one frame.
+const warmupPerFrame = 1024
+
+// recorder is the tape of a live run. It appends each frame at once, so that an event whose handler
+// never returns is recorded as far as it got.
+type recorder struct {
+	s       *shell
+	w       replay.Writer
+	has     connections
+	stopped bool // the writer has refused a frame
+
+	frame   coder
+	value   coder // the value of the current state read
+	clock   eventClock
+	event   uint64 // counts the events
+	states  map[stateKey]*lastState
+	key     stateKey // of the current read
+	reading bool     // the current read is of a state
+	timer   Message  // the message being coded; a local one would escape
+}
+
+// lastState is the last recorded value of a stateKey.
+type lastState struct {
+	value []byte
+	event uint64 // in which it was last read
+	reads int    // in that event
+}
+
+// eventClock codes the times of an event as differences from those of the previous one.
+type eventClock struct{ instant, offset int64 }
+
+func (k *eventClock) code(c *coder, wall, instant *int64) {
+	near(c, instant, k.instant)
+	offset := *wall - *instant
+	near(c, &offset, k.offset)
+	k.instant, k.offset, *wall = *instant, offset, *instant+offset
+}
+
+// startRecording writes the run's configuration and connects the recorder.
+func (s *shell) startRecording(now time.Time) {
+	r := &recorder{s: s, w: s.cfg.Recorder, has: connectionsOf(&s.cfg), states: map[stateKey]*lastState{}}
+	h := runHeader{cfg: s.cfg, why: s.why, epoch: uint64(s.self.Epoch()), started: now, has: r.has, needs: NeedsOf(s.user)}
+	version := recordingVersion
+	number(r.frame.write(frameConfig), &version)
+	r.frame.header(&h)
+	r.append()
+	r.value.instruments, r.value.places = r.frame.instruments, r.frame.places
+	for events := range slices.Chunk(s.cfg.Warmup, warmupPerFrame) {
+		sequence(r.frame.write(frameWarmup), &events, (*coder).pastEvent)
+		r.append()
+	}
+	s.recorder, s.arrivals.recorded = r, true
+	s.tap(r, &r.has)
+}
+
+func (r *recorder) append() { r.stopped = r.stopped || !r.w.Append(r.frame.Buf) }
+
+// begin starts the frame of an event. It removes the monotonic reading from the shell's time,
+// because a replay cannot restore it, and differences of such times would not repeat.
+func (r *recorder) begin(frame byte) *coder {
+	s := r.s
+	s.now = s.now.Round(0)
+	r.event++
+	wall, instant := s.now.UnixNano(), s.instant
+	r.clock.code(r.frame.write(frame), &wall, &instant)
+	return &r.frame
+}
+
+// receive records the handling of m.
+func (r *recorder) receive(m *Message) (err error) {
+	if r.stopped {
+		return r.s.receive(m)
+	}
+	c := r.begin(frameMessage)
+	if at := c.message(m); m.kind == gotQuote { // World.Quote usually returns the same
+		last := r.last(stateKey{readQuote, m.quote.Instrument})
+		last.value = append(append(last.value[:0], c.Buf[at:]...), 1)
+	}
+	r.append()
+	returned := false
+	defer func() {
+		if !returned {
+			r.panicked(recover())
+		}
+	}()
+	err = r.s.receive(m)
+	returned = true
+	if err == nil && (m.kind == gotRestored || m.kind == gotGate) {
+		r.survey(m.kind == gotRestored)
+	}
+	return r.finish(err)
+}
+
+// survey records values that the strategy may never read, as a basis for other code that does.
+func (r *recorder) survey(all bool) {
+	cfg := &r.s.cfg
+	if r.has.capital {
+		_, _ = cfg.Funds.Capital()
+	}
+	if !all {
+		return
+	}
+	for _, i := range r.s.instruments {
+		cfg.World.Quote(i)
+		if r.has.sizeLimit {
+			cfg.OrderSizeLimit(i)
+		}
+		if r.has.minValue {
+			cfg.MinOrderValue(i)
+		}
+	}
+}
+
+// stop records the end of the run.
+func (r *recorder) stop(why actors.Reason) error {
+	defer r.w.Close()
+	text(r.begin(frameStop), &why)
+	r.append()
+	returned := false
+	defer func() {
+		if !returned {
+			r.panicked(recover())
+		}
+	}()
+	err := r.s.stop(why)
+	returned = true
+	return r.finish(err)
+}
+
+func (r *recorder) finish(err error) error {
+	if err != nil {
+		r.fail("error: " + err.Error())
+		return err
+	}
+	r.frame.write(frameDone)
+	r.append()
+	return nil
+}
+
+// panicked records a panic and continues it. The stack still includes its origin.
+func (r *recorder) panicked(p any) {
+	if r.fail(panicText(p)); p != nil {
+		panic(p)
+	}
+}
+
+func panicText(p any) string {
+	if p == nil {
+		return "runtime.Goexit"
+	}
+	return fmt.Sprint("panic: ", p)
+}
+
+func (r *recorder) fail(why string) {
+	text(r.frame.write(frameFailed), &why)
+	r.append()
+}
+
+func (r *recorder) arrival(a *arrival) {
+	r.frame.write(frameArrival).arrival(&recordedArrival{a, r.s.warm.active})
+	r.append()
+}
+
+type recordedArrival struct {
+	*arrival
+	past bool // it is handled as warm-up data
+}
+
+func (c *coder) arrival(a *recordedArrival) {
+	c.Bool(&a.past)
+	number(c, &a.kind)
+	number(c, &a.id)
+	text(c, &a.name)
+	c.bytes(&a.data)
+}
+
+func (r *recorder) last(k stateKey) *lastState {
+	last := r.states[k]
+	if last == nil {
+		last = &lastState{}
+		r.states[k] = last
+	}
+	return last
+}
+
+func (r *recorder) state(k stateKey) *coder {
+	if r.stopped {
+		return nil
+	}
+	r.key, r.reading, r.value.Buf = k, true, r.value.Buf[:0]
+	return &r.value
+}
+
+func (r *recorder) answer(k answerKey) *coder {
+	if r.stopped {
+		return nil
+	}
+	r.reading = false
+	r.frame.write(frameAnswer).answerKey(&k)
+	return &r.frame
+}
+
+// end records a state at its first read in an event and whenever it changes, with the number of
+// reads that preceded. The value is left out if it is the last one.
+func (r *recorder) end() {
+	if !r.reading {
+		r.append()
+		return
+	}
+	last := r.last(r.key)
+	if last.event != r.event {
+		last.event, last.reads = r.event, 0
+	}
+	if changed := !bytes.Equal(last.value, r.value.Buf); changed || last.reads == 0 {
+		c := r.frame.write(frameState)
+		c.stateKey(&r.key)
+		if number(c, &last.reads); changed {
+			c.Buf, last.value = append(c.Buf, r.value.Buf...), append(last.value[:0], r.value.Buf...)
+		}
+		r.append()
+	}
+	last.reads++
+}
+
+func (r *recorder) decision(kind byte) *coder {
+	c := r.frame.write(frameDecision)
+	c.Buf = append(c.Buf, 0, kind) // 0 stands for no error
+	return c
+}
+
+// decided puts err before the decision, so that the rest of the frame can be compared as bytes.
+func (r *recorder) decided(err error) error {
+	if err != nil {
+		body := slices.Clone(r.frame.Buf[2:])
+		r.frame.write(frameDecision).error(&err)
+		r.frame.Buf = append(r.frame.Buf, body...)
+	}
+	r.append()
+	return err
+}
+
+func (r *recorder) schedule(_ any, d time.Duration, m Message) {
+	if r.timer = m; simulated(m.kind) {
+		r.frame.write(frameTimer).scheduled(d, &r.timer)
+		r.append()
+	}
+}
+
+func (*recorder) cancel(any) {}
+
+// simulated reports whether a replay delivers a message of this kind that the shell has scheduled
+// but the recorded shell has not.
+func simulated(k messageKind) bool {
+	return tagOf[k] != 0 && k != gotAttach && k != gotResend && k != gotSnapshot && k != gotNextSignal
+}
+
+// scheduled writes what identifies a scheduled message. A tick has its due time instead of d.
+func (c *coder) scheduled(d time.Duration, m *Message) {
+	if c.message(m); m.kind != gotTimer {
+		number(c, &d)
+	}
+}

@@ -1,0 +1,294 @@
+package strategy
+
+import (
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/failshut/failshut/feeds"
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/orders"
+	"github.com/failshut/failshut/risk"
+)
+
+// errNotRecorded is the result of a read that only the replayed code makes.
+var errNotRecorded = errors.New("the recording does not have this value")
+
+// tap routes the connections of s.cfg through t. In a replay they are nil beforehand.
+func (s *shell) tap(t tape, has *connections) {
+	s.tape, s.self.tape = t, t
+	cfg := &s.cfg
+	live := &tapped{s: s, t: t, cfg: *cfg}
+	cfg.World = live
+	r := &cfg.Routing
+	tapRoute(t, has.routes[0], &cfg.Desk, &r.SetExits, &r.StopPasses)
+	r.Others = slices.Clone(r.Others)
+	for n := range r.Others {
+		o := &r.Others[n]
+		tapRoute(t, has.routes[n+1], &o.Desk, &o.SetExits, &o.StopPasses)
+	}
+	setIf(has.sizeLimit, &cfg.OrderSizeLimit, live.sizeLimit)
+	setIf(has.minValue, &cfg.MinOrderValue, live.minValue)
+	setIf(has.capital, &cfg.Funds.Capital, live.capital)
+	setIf(has.throttles, &cfg.Pacing.Throttles, live.throttles)
+	setIf(has.fee, &cfg.Pacing.Fee, live.fee)
+	setIf(has.actions, &cfg.Actions, live.actions)
+	setIf[SignalRouter](has.signals, &cfg.Signals, live)
+	setIf(has.publishWarmup, &cfg.PublishWarmup, live.publishWarmup)
+}
+
+func setIf[T any](condition bool, field *T, v T) {
+	if condition {
+		*field = v
+	}
+}
+
+// tapped stands between the shell and the connections in cfg, each of which may be nil.
+type tapped struct {
+	s       *shell
+	t       tape
+	cfg     Config
+	lastFee map[market.Instrument]feeRead // in a replay
+}
+
+// Quote implements World.
+func (x *tapped) Quote(i market.Instrument) (q feeds.Quote, ok bool) {
+	if x.cfg.World != nil {
+		q, ok = x.cfg.World.Quote(i)
+	}
+	if c := x.t.state(stateKey{readQuote, i}); c != nil {
+		c.quote(&q)
+		c.Bool(&ok)
+		x.t.end()
+	}
+	return q, ok
+}
+
+// Gate implements World.
+func (x *tapped) Gate(i market.Instrument) (g Gate) {
+	if x.cfg.World != nil {
+		g = x.cfg.World.Gate(i)
+	}
+	if c := x.t.state(stateKey{readGate, i}); c != nil {
+		c.gate(&g)
+		x.t.end()
+	}
+	return g
+}
+
+func (x *tapped) sizeLimit(i market.Instrument) (most market.Qty, ok bool) {
+	if f := x.cfg.OrderSizeLimit; f != nil {
+		most, ok = f(i)
+	}
+	if c := x.t.state(stateKey{readSizeLimit, i}); c != nil {
+		number(c, &most)
+		c.Bool(&ok)
+		x.t.end()
+	}
+	return most, ok
+}
+
+func (x *tapped) minValue(i market.Instrument) (least market.Notional) {
+	if f := x.cfg.MinOrderValue; f != nil {
+		least = f(i)
+	}
+	if c := x.t.state(stateKey{readMinValue, i}); c != nil {
+		c.notional(&least)
+		x.t.end()
+	}
+	return least
+}
+
+func (x *tapped) capital() (capital Capital, err error) {
+	if f := x.cfg.Funds.Capital; f != nil {
+		capital, err = f()
+	}
+	if c := x.t.state(stateKey{of: readCapital}); c != nil {
+		c.capital(&capital)
+		c.error(&err)
+		x.t.end()
+	} else if x.s.replaying {
+		err = errNotRecorded
+	}
+	return capital, err
+}
+
+func (x *tapped) throttles(i market.Instrument, now int64) (t risk.Throttles, ok bool) {
+	if f := x.cfg.Pacing.Throttles; f != nil {
+		t, ok = f(i, now)
+	}
+	if c := x.t.state(stateKey{readThrottles, i}); c != nil {
+		c.throttles(&t)
+		c.Bool(&ok)
+		x.t.end()
+	}
+	return t, ok
+}
+
+// feeRead is a call of Pacing.Fee.
+type feeRead struct {
+	qty market.Qty
+	fee market.Notional
+	err error
+}
+
+// fee scales the last recorded fee if a replay asks about another quantity.
+func (x *tapped) fee(k market.Contract, price market.Price, qty market.Qty) (market.Notional, error) {
+	r := x.lastFee[k.Instrument]
+	if f := x.cfg.Pacing.Fee; f != nil {
+		r.qty = qty
+		r.fee, r.err = f(k, price, qty)
+	}
+	if c := x.t.answer(answerKey{of: answerFee, instrument: k.Instrument}); c != nil {
+		number(c, &r.qty)
+		c.notional(&r.fee)
+		c.error(&r.err)
+		x.t.end()
+	}
+	if x.s.replaying {
+		if x.lastFee == nil {
+			x.lastFee = map[market.Instrument]feeRead{}
+		}
+		x.lastFee[k.Instrument] = r
+	}
+	if r.qty != qty && r.qty > 0 && r.err == nil {
+		return r.fee.Share(qty, r.qty, true)
+	}
+	return r.fee, r.err
+}
+
+func (x *tapped) actions(all bool) (actions []market.CorporateAction, done func()) {
+	if done = func() {}; x.cfg.Actions != nil {
+		actions, done = x.cfg.Actions(all)
+	}
+	if c := x.t.answer(answerKey{of: answerActions}); c != nil {
+		sequence(c, &actions, (*coder).action)
+		x.t.end()
+	}
+	return actions, done
+}
+
+// Subscribe implements SignalRouter.
+func (x *tapped) Subscribe(topics []string) {
+	if x.cfg.Signals != nil {
+		x.cfg.Signals.Subscribe(topics)
+	}
+}
+
+// Publish implements SignalRouter.
+func (x *tapped) Publish(topic, data string) {
+	if x.cfg.Signals != nil {
+		x.cfg.Signals.Publish(topic, data)
+	}
+	noteOther(x.t, "signal", topic, data)
+}
+
+func (x *tapped) publishWarmup(topic, data string, at time.Time) {
+	if f := x.cfg.PublishWarmup; f != nil {
+		f(topic, data, at)
+	}
+	noteOther(x.t, "warm-up signal", topic, data)
+}
+
+// Queued implements SignalRouter.
+func (x *tapped) Queued() (n int) {
+	if x.cfg.Signals != nil {
+		n = x.cfg.Signals.Queued()
+	}
+	if c := x.t.answer(answerKey{of: answerQueued}); c != nil {
+		number(c, &n)
+		x.t.end()
+	}
+	return min(n, maxQueuedSignals)
+}
+
+// maxQueuedSignals is far above any router's bound. It limits the work that a damaged count causes.
+const maxQueuedSignals = 1 << 20
+
+// Next implements SignalRouter.
+func (x *tapped) Next(handle func(Signal) error) error {
+	tap := func(signal Signal) error {
+		c := x.t.answer(answerKey{of: answerSignal})
+		if c != nil {
+			c.signal(&signal)
+			x.t.end()
+		}
+		if x.s.replaying && (c == nil || !slices.Contains(x.s.signals.topics, signal.Topic)) {
+			return nil
+		}
+		return handle(signal)
+	}
+	if x.cfg.Signals == nil {
+		return tap(Signal{})
+	}
+	return x.cfg.Signals.Next(tap)
+}
+
+// tappedRoute is tapped for one account. A decision is recorded after it has been submitted.
+type tappedRoute struct {
+	t    tape
+	live Route
+}
+
+func tapRoute(t tape, has routeConnections, desk *OrderRouter, setExits *func(risk.Cause, orders.Exits) error, passes *func(market.Instrument) bool) {
+	x := &tappedRoute{t, Route{Desk: *desk, SetExits: *setExits, StopPasses: *passes}}
+	*desk = x
+	setIf(has.setExits, setExits, x.setExits)
+	setIf(has.stopPasses, passes, x.stopPasses)
+}
+
+// Place implements OrderRouter.
+func (x *tappedRoute) Place(in risk.Intent) (err error) {
+	if x.live.Desk != nil {
+		err = x.live.Desk.Place(in)
+	}
+	x.t.decision(decidePlace).intent(&in)
+	return x.t.decided(err)
+}
+
+// Cancel implements OrderRouter.
+func (x *tappedRoute) Cancel(strategy string, cause risk.Cause) (err error) {
+	if x.live.Desk != nil {
+		err = x.live.Desk.Cancel(strategy, cause)
+	}
+	x.t.decision(decideCancel).cause(&cause)
+	return x.t.decided(err)
+}
+
+// CancelAll implements OrderRouter.
+func (x *tappedRoute) CancelAll(strategy string) (err error) {
+	if x.live.Desk != nil {
+		err = x.live.Desk.CancelAll(strategy)
+	}
+	x.t.decision(decideCancelAll)
+	return x.t.decided(err)
+}
+
+// Attach implements OrderRouter. Its error only decides when the next recorded attempt is made.
+func (x *tappedRoute) Attach(strategy string, epoch uint64) error {
+	if x.live.Desk == nil {
+		return nil
+	}
+	return x.live.Desk.Attach(strategy, epoch)
+}
+
+func (x *tappedRoute) setExits(entry risk.Cause, to orders.Exits) (err error) {
+	if f := x.live.SetExits; f != nil {
+		err = f(entry, to)
+	}
+	c := x.t.decision(decideExits)
+	c.cause(&entry)
+	c.exits(&to)
+	return x.t.decided(err)
+}
+
+func (x *tappedRoute) stopPasses(i market.Instrument) (passes bool) {
+	if f := x.live.StopPasses; f != nil {
+		passes = f(i)
+	}
+	if c := x.t.state(stateKey{readStopPasses, i}); c != nil {
+		c.Bool(&passes)
+		x.t.end()
+	}
+	return passes
+}
