@@ -79,6 +79,7 @@ func (s *shell) answer(a *arrival, result any) {
 	var err error
 	if _, none := result.(noReply); !none {
 		reply, err = outside.Encode(result, a.encoding())
+		s.noteDecision("answer", a.name, reply.Payload)
 	}
 	if d, ok := a.extra.(*outside.Delivery); ok {
 		d.Finish(reply, err)

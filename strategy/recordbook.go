@@ -28,7 +28,7 @@ func (c *coder) bookRead(b *bookRead) {
 		}
 		x := &b.changes[n]
 		number(c, &x.side)
-		near(c, &x.price, last)
+		relative(c, &x.price, last)
 		number(c, &x.qty)
 		last = x.price
 	}

@@ -42,9 +42,9 @@ type lastState struct {
 type eventClock struct{ instant, offset int64 }
 
 func (k *eventClock) code(c *coder, wall, instant *int64) {
-	near(c, instant, k.instant)
+	relative(c, instant, k.instant)
 	offset := *wall - *instant
-	near(c, &offset, k.offset)
+	relative(c, &offset, k.offset)
 	k.instant, k.offset, *wall = *instant, offset, *instant+offset
 }
 

@@ -71,8 +71,8 @@ func (c *coder) varint() (n int64) {
 	return n
 }
 
-// near codes v as its distance from base.
-func near[T ~int64](c *coder, v *T, base T) {
+// relative codes v as its distance from base.
+func relative[T ~int64](c *coder, v *T, base T) {
 	d := *v - base
 	if number(c, &d); c.Reading {
 		*v = base + d

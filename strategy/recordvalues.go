@@ -103,7 +103,7 @@ func (c *coder) pos(p *feeds.Pos) {
 
 func (c *coder) stamps(event, recv *market.Timestamp, mono *int64) {
 	number(c, recv)
-	near(c, event, *recv)
+	relative(c, event, *recv)
 	number(c, mono)
 }
 
@@ -114,7 +114,7 @@ func (c *coder) quote(q *feeds.Quote) {
 	number(c, &q.Status)
 	number(c, &q.Bid.Price)
 	number(c, &q.Bid.Qty)
-	near(c, &q.Ask.Price, q.Bid.Price)
+	relative(c, &q.Ask.Price, q.Bid.Price)
 	number(c, &q.Ask.Qty)
 	number(c, &q.Last)
 	number(c, &q.Range.Low)

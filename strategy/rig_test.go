@@ -61,6 +61,7 @@ type rig struct {
 	ready []string
 	told  uint64 // events of orders so far, over all incarnations
 	noes  map[string]int
+	runs  []*recording // one for each incarnation
 }
 
 // desk is the account: it keeps what it was handed.
@@ -165,7 +166,14 @@ func (r *rig) spawn(user any) {
 	if r.epoch > 1 {
 		why = strategy.WhyCrash
 	}
-	shell := strategy.NewShell(r.cfg, user, why, func(evidence string) error {
+	cfg, run := r.cfg, &recording{}
+	cfg.Recorder, r.runs = run, append(r.runs, run)
+	r.t.Cleanup(func() { // the tests' handlers have state and assertions, so another strategy reads the recording
+		if got := run.replay(r.t, &trader{}); got.Stopped != nil || got.Panic != nil {
+			r.t.Errorf("a replay of the test was stopped by %v, panic %+v; want neither", got.Stopped, got.Panic)
+		}
+	})
+	shell := strategy.NewShell(cfg, user, why, func(evidence string) error {
 		r.ready = append(r.ready, evidence)
 		if u, ok := user.(*trader); ok {
 			u.say("ready %s", evidence)

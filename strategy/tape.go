@@ -142,7 +142,7 @@ func (s *shell) timerClock(key string) int64 {
 		return now
 	}
 	if c := s.tape.answer(answerKey{of: answerClock, name: key}); c != nil {
-		near(c, &now, s.instant)
+		relative(c, &now, s.instant)
 		s.tape.end()
 	}
 	return now
