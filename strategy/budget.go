@@ -1,6 +1,8 @@
 package strategy
 
 import (
+	"maps"
+	"slices"
 	"sort"
 	"time"
 
@@ -47,8 +49,8 @@ func (s *shell) planCredit() {
 	if q.unplanned = err != nil; q.unplanned {
 		return
 	}
-	for i, set := range s.goalSets { // the sum is exact, so the order does not matter
-		a := set[0]
+	for _, i := range slices.SortedFunc(maps.Keys(s.goalSets), market.Instrument.Compare) { // a replay must read the same quotes
+		a := s.goalSets[i][0]
 		if a == nil || !s.inPlan(a) || !s.paysInFull(i) || s.need(a) == 0 {
 			continue
 		}

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"flag"
 	"io"
+	"math/rand/v2"
 	"os"
 	"slices"
 	"strings"
@@ -16,6 +17,7 @@ import (
 
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/internal/replay"
+	"github.com/failshut/failshut/internal/testing/soak"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/strategy"
@@ -333,14 +335,29 @@ func TestRecordingOfVersion1Replays(t *testing.T) {
 	}
 }
 
+// replayBytes replays frames that may be damaged. Whatever they hold, Run must return.
+func replayBytes(t *testing.T, all [][]byte) {
+	t.Helper()
+	o := optionsFor(buyFrom(0, func(c *strategy.Context) { _, _ = c.Equity() }))
+	if r, err := replay.Run(&frames{all, io.EOF}, o); err == nil && (r.Differences > 0) != (r.First != nil) {
+		t.Errorf("%d differences, the first is %+v", r.Differences, r.First)
+	}
+}
+
+func TestDamagedFramesDoNotCrashTheReplay(t *testing.T) {
+	golden, random := splitFrames(goldenRun(t))[:600], rand.New(rand.NewPCG(1, 2))
+	for range soak.N(300, 5000) {
+		all := slices.Clone(golden)
+		n := random.IntN(1 + random.IntN(len(all)))
+		all[n] = slices.Clone(all[n])
+		all[n][random.IntN(len(all[n]))] = byte(random.Uint32())
+		replayBytes(t, all)
+	}
+}
+
 func FuzzReplay(f *testing.F) {
 	all := splitFrames(goldenRun(f))
 	f.Add(joinFrames(all[:300]))
 	f.Add(joinFrames(slices.Delete(all[:300], 1, 2)))
-	f.Fuzz(func(t *testing.T, b []byte) {
-		o := optionsFor(buyFrom(0, func(c *strategy.Context) { _, _ = c.Equity() }))
-		if r, err := replay.Run(&frames{splitFrames(b), io.EOF}, o); err == nil && (r.Differences > 0) != (r.First != nil) {
-			t.Errorf("%d differences, the first is %+v", r.Differences, r.First)
-		}
-	})
+	f.Fuzz(func(t *testing.T, b []byte) { replayBytes(t, splitFrames(b)) })
 }

@@ -51,6 +51,9 @@ func runReplay(src replay.Source, o replay.Options) (replay.Result, error) {
 	p.in, p.out = coder{instruments: events.coder.instruments, places: events.coder.places}, coder{places: events.coder.places}
 	for p.result.Stopped == nil {
 		e, err := events.next()
+		if err == nil && e.failure == panicText(nil) { // it would end the caller's goroutine
+			err = errors.New("the strategy called runtime.Goexit")
+		}
 		if err != nil {
 			p.finish(e, err)
 			break

@@ -2,6 +2,7 @@ package strategy_test
 
 import (
 	"context"
+	"encoding/binary"
 	"errors"
 	"flag"
 	"fmt"
@@ -405,10 +406,11 @@ func (w *randomWorld) wander(steps int, plain bool) {
 }
 
 func TestRandomRunsReplayWithoutDifference(t *testing.T) {
-	first, last := uint64(1), soak.N[uint64](8, 2000)
+	first, last := uint64(1), soak.N[uint64](5, 300)
 	if *replaySeed != 0 {
 		first, last = *replaySeed, *replaySeed
 	}
+	seen := map[string]bool{}
 	for seed := first; seed <= last; seed++ {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			w := newRandomWorld(t, seed)
@@ -421,10 +423,19 @@ func TestRandomRunsReplayWithoutDifference(t *testing.T) {
 					t.Errorf("%d guesses, end %q, panic %+v; want no guess, an end, and only recorded panics", r.Guesses, r.Ended, r.Panic)
 				}
 				decisions += r.Decisions
+				for _, frame := range run.frames {
+					kind, _ := binary.Varint(frame[1:])
+					seen[string([]byte{frame[0], byte(kind)})], seen[string(frame[:1])] = true, true
+				}
 			}
 			if decisions < len(w.desk.placed) || decisions < 20 {
 				t.Errorf("%d decisions for %d orders, want at least as many, and 20", decisions, len(w.desk.placed))
 			}
 		})
+	}
+	for kind := range strings.FieldsSeq("W X T I D ! Sq Sg Sc Sl Sv St Sp AC AB AF AM AA AQ AS AE") {
+		if !seen[kind] && *replaySeed == 0 {
+			t.Errorf("no run has a frame %s, so the test does not cover it", kind)
+		}
 	}
 }

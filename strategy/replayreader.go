@@ -123,8 +123,7 @@ func (r *eventReader) next() (*recordedEvent, error) {
 		}
 		e.add(kind, c)
 		if err := c.End(replay.ErrFrame); err != nil {
-			e.complete = false
-			return e, err
+			return nil, err
 		}
 	}
 	return e, nil
