@@ -38,6 +38,9 @@ var exceptions = map[string][]string{
 
 	"bench": {"bench/load"},
 
+	// The strategy is a package of its own, so that a node's test can run it.
+	"examples/protoactor": {"examples/protoactor/follower"},
+
 	// The FIX acceptor and the test kits run the simulated exchange. The venue kit closes positions
 	// as an operator does.
 	"venues/fix":                 {"venues/sim"},
