@@ -11,6 +11,7 @@ import (
 
 	"github.com/failshut/failshut/actors"
 	"github.com/failshut/failshut/feeds"
+	"github.com/failshut/failshut/internal/children"
 	"github.com/failshut/failshut/internal/replay"
 	"github.com/failshut/failshut/internal/util/calls"
 	"github.com/failshut/failshut/internal/util/outside"
@@ -88,6 +89,8 @@ type Config struct {
 	Calendars map[market.Instrument]*calendar.Calendar
 	// Series describes the data of a backtest on history files. It may be nil.
 	Series map[market.Instrument]BarSeries
+	// Children provides what [Spawn] needs. If it is nil, Spawn fails the strategy.
+	Children *children.Host
 	// MidBars builds bars from the mid prices of quotes instead of trades.
 	MidBars bool
 	// Warmup holds past bars, trades and quotes in time order. They are replayed to the strategy
@@ -135,6 +138,8 @@ type Events struct {
 	Ended            func(name, reason string)
 	// Unreached is called at the strategy's exit for each target that is under way or has failed.
 	Unreached func(name string, i market.Instrument, target, position market.Qty)
+	// ChildLost is called when n messages to or from a child will not be handled.
+	ChildLost func(name, child string, n int)
 	// OutOfTurn is called, on the offending goroutine, when a Context is used outside its handler.
 	OutOfTurn func(name string)
 	// Plotted receives each value of Context.Plot. PlotDropped receives the first name that it drops.
@@ -158,7 +163,8 @@ type shell struct {
 	instruments []market.Instrument
 
 	orderState
-	valuation *valuation // nil until the strategy asks for its equity or cash
+	children  *childGroup // nil until the strategy declares a child
+	valuation *valuation  // nil until the strategy asks for its equity or cash
 
 	bars     barState
 	sessions sessionTimers
@@ -492,6 +498,7 @@ func (s *shell) begin(state State, snapshot []byte) error {
 		return err
 	}
 	s.isReady, s.readyAt = true, s.instant
+	s.startChildren()
 	s.scheduleSnapshot()
 	return s.admitIfWarm(s.beginWarmup(restored, append(state.Untold, s.waiting...)))
 }

@@ -42,6 +42,10 @@ type Trial struct {
 	Strategy func(a actors.Actor[Message]) actors.Actor[Message]
 	Orders   func(d OrderRouter) OrderRouter
 
+	// Child, if set, is called for each message of a child actor, and must call handle to have it
+	// handled. Tests use it to inject faults.
+	Child func(sys *actors.System, child actors.Name, handle func() error) error
+
 	// Dies, if set, is polled between messages. The first time it returns true, the run simulates a
 	// process crash: memory is lost, and unsynced journal writes are lost according to Loss. The
 	// venue keeps its orders, a new process recovers, and the script continues.

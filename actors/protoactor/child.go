@@ -132,7 +132,7 @@ func (h *host) loop(ctx context.Context, out actors.Outside) {
 		}
 		if h.step() {
 			if !ready && h.startSeen && !h.stopping {
-				ready = h.sc.Ready("") == nil
+				ready = h.sc.Ready(supervision.Flat) == nil // also suits a strategy's child
 			}
 			continue
 		}

@@ -183,6 +183,7 @@ func (t *testRun) memNode() memNode {
 	if f := t.cfg.Strategy; f != nil {
 		w.Strategy = func(_ string, a actors.Actor[strategy.Message]) actors.Actor[strategy.Message] { return f(a) }
 	}
+	w.Child = t.cfg.Child
 	if f := t.cfg.Orders; f != nil {
 		w.Orders = func(_ string, d strategy.OrderRouter) strategy.OrderRouter { return f(d) }
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/failshut/failshut/actors"
 	"github.com/failshut/failshut/feeds"
+	"github.com/failshut/failshut/internal/children"
 	"github.com/failshut/failshut/internal/config/nodeplan"
 	"github.com/failshut/failshut/internal/config/overrides"
 	"github.com/failshut/failshut/internal/journal"
@@ -75,7 +76,9 @@ type Env struct {
 	// Strategy and Orders, if set, wrap each strategy's actor and order router. Tests use them to
 	// inject faults.
 	Strategy func(name string, a actors.Actor[strategy.Message]) actors.Actor[strategy.Message]
-	Orders   func(name string, d strategy.OrderRouter) strategy.OrderRouter
+	// Child, if set, wraps each message of a strategy's child.
+	Child  children.Around
+	Orders func(name string, d strategy.OrderRouter) strategy.OrderRouter
 	// Backtest says that Disk is in memory, so its free space is not polled, and that a quote whose
 	// bid equals its ask is the price of a bar or trade, which the gates accept as a reference. A gate
 	// that stays closed is not logged, because no operator can open it.

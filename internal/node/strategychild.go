@@ -8,6 +8,7 @@ import (
 
 	"github.com/failshut/failshut/actors"
 	"github.com/failshut/failshut/feeds"
+	"github.com/failshut/failshut/internal/children"
 	"github.com/failshut/failshut/internal/config"
 	"github.com/failshut/failshut/internal/config/nodeplan"
 	"github.com/failshut/failshut/market"
@@ -32,12 +33,12 @@ func (n *Node) strategyChildren() []supervision.Child {
 			return n.startStrategy(b, p)
 		}), s.Shutdown.Strategy, s.Watchdogs.Strategy)
 		c.Class, c.StartTimeout, c.Backoff = supervision.StrategyClass, supervision.Infinity, BackoffOf(g.Backoff)
-		children := []supervision.Child{c}
+		members := []supervision.Child{c}
 		if k := n.snapshotStores[p.Name]; k != nil && k.wake != nil {
-			children = []supervision.Child{n.snapshotWriterChild(p, k), c}
+			members = []supervision.Child{n.snapshotWriterChild(p, k), c}
 		}
 		out = append(out, supervision.SubTree(p.Name, supervision.Spec{
-			Strategy: supervision.OneForOne, Intensity: g.Intensity, Period: g.Period, Children: children,
+			Strategy: supervision.OneForOne, Intensity: g.Intensity, Period: g.Period, Children: members,
 		}))
 	}
 	return out
@@ -89,6 +90,9 @@ func (n *Node) startStrategy(b *supervision.StartContext, p nodeplan.StrategyPla
 	}
 	cfg.Calls = n.callHost(p.Name, endpoint)
 	cfg.Calendars = p.Calendars
+	cfg.Children = &children.Host{Parent: b, Around: n.env.Child, Span: func(parent actors.Trace, name, child string) (actors.Trace, func(error)) {
+		return n.hooks.Tracer.ChildSpan(parent, name, p.Name, child)
+	}}
 	cfg.Outside = n.openPort(p.Name, b.Epoch())
 	cfg.PublishWarmup = endpoint.PublishWarmup
 	cfg.Actions = n.streams[p.Name].pastActions

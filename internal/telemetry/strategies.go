@@ -17,6 +17,7 @@ type strategies struct {
 	starts, ready, decisions, effects, refused, held, lapsed, unreached, plotsDropped, absorbed, repeated *prometheus.CounterVec
 	withdrawn, snapshots, setAside, ended, outOfTurn, remainders                                          *prometheus.CounterVec
 	readyIn, decidedIn, snapshotIn                                                                        *prometheus.HistogramVec
+	childLost                                                                                             *prometheus.CounterVec
 	snapshotBytes, goroutines, plots                                                                      *prometheus.GaugeVec
 
 	decided sync.Map // strategy name to *decisionMetrics
@@ -83,6 +84,7 @@ func newStrategies(r prometheus.Registerer) *strategies {
 		snapshots:     count("snapshots_total", "Strategy state snapshots taken."),
 		setAside:      count("snapshots_set_aside_total", "Strategy state snapshots rejected as unusable, by cause.", "why"),
 		ended:         count("ended_total", "Strategy exits, by reason.", "reason"),
+		childLost:     count("child_messages_lost_total", "Messages to or from a child actor that were not handled.", "child"),
 		outOfTurn:     count("out_of_turn_total", "Uses of a Context outside its handler."),
 		readyIn:       times("ready_seconds", "Time from requesting a strategy's initial state until it is ready.", slowTimes),
 		decidedIn:     times("decided_seconds", "Time from the start of a handler until its order requests are submitted.", quickTimes),
@@ -136,6 +138,7 @@ func (m *Metrics) Strategies() strategy.Events {
 		Plotted:          func(name, plot string, value float64) { s.plots.WithLabelValues(name, plot).Set(value) },
 		Unreached:        func(name string, _ market.Instrument, _, _ market.Qty) { s.unreached.WithLabelValues(name).Inc() },
 		PlotDropped:      func(name, _ string) { s.plotsDropped.WithLabelValues(name).Inc() },
+		ChildLost:        func(name, child string, n int) { s.childLost.WithLabelValues(name, child).Add(float64(n)) },
 		OutOfTurn:        func(name string) { s.outOfTurn.WithLabelValues(name).Inc() },
 	}
 }

@@ -4,7 +4,9 @@ import (
 	"context"
 	"flag"
 	"fmt"
+	"maps"
 	"runtime"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -19,7 +21,8 @@ var only = flag.String("crash", "", "strategytest: run only this CrashEach crash
 type crashPoint struct {
 	k      int
 	point  point
-	effect int // for afterEffect, the 1-based OrderRouter call; for kill, the delay in scheduler steps
+	effect int    // for afterEffect, the 1-based OrderRouter call; for kill, the delay in scheduler steps
+	child  string // if set, k counts the messages of this child, which crashes instead
 }
 
 // point is the kind of crash and its timing relative to the message.
@@ -39,24 +42,33 @@ func (t crashPoint) String() string {
 	if t.point == afterEffect || t.point == kill {
 		s += "/" + strconv.Itoa(t.effect)
 	}
+	if t.child != "" {
+		s = t.child + ":" + s
+	}
 	return s
 }
 
 // parseCrashPoint is the inverse of String.
 func parseCrashPoint(s string) (crashPoint, error) {
-	bad := fmt.Errorf("invalid crash point %q, want K/before, K/after, K/hang, K/effect/N or K/kill/N, where K is the number of a message", s)
+	bad := fmt.Errorf("invalid crash point %q, want K/before, K/after, K/hang, K/effect/N or K/kill/N, where K is the number of a message; for a child, put NAME: before one of the first three", s)
+	child, rest, ofChild := strings.Cut(s, ":")
+	if ofChild {
+		s = rest
+	} else {
+		child = ""
+	}
 	parts := strings.Split(s, "/")
 	if len(parts) < 2 {
 		return crashPoint{}, bad
 	}
 	k, err := strconv.Atoi(parts[0])
-	t := crashPoint{k: k, point: point(parts[1])}
+	t := crashPoint{k: k, point: point(parts[1]), child: child}
 	switch {
 	case err != nil || k < 1:
 		return crashPoint{}, bad
 	case len(parts) == 2 && (t.point == before || t.point == after || t.point == hang):
 		return t, nil
-	case len(parts) == 3 && (t.point == afterEffect || t.point == kill):
+	case len(parts) == 3 && !ofChild && (t.point == afterEffect || t.point == kill):
 		if t.effect, err = strconv.Atoi(parts[2]); err == nil && (t.effect > 0 || t.effect == 0 && t.point == kill) {
 			return t, nil
 		}
@@ -69,18 +81,19 @@ const errCrash = "strategytest: injected crash"
 
 // injector counts a strategy's messages and OrderRouter calls, and injects one crash.
 type injector struct {
-	at      crashPoint
-	message int   // 1-based number of the current message
-	effects []int // OrderRouter calls per message
-	fired   bool
-	turns   int  // scheduler steps since the message of a kill
-	missed  bool // the crash point was unreachable, which is not a failure
-	died    bool // the first process has been killed
+	at       crashPoint
+	message  int            // 1-based number of the current message
+	effects  []int          // OrderRouter calls per message
+	children map[string]int // messages per child
+	fired    bool
+	turns    int  // scheduler steps since the message of a kill
+	missed   bool // the crash point was unreachable, which is not a failure
+	died     bool // the first process has been killed
 }
 
 // fires reports whether this is the crash point. It returns true at most once.
 func (b *injector) fires(at point, effect int) bool {
-	if b.fired || b.at != (crashPoint{b.message, at, effect}) {
+	if b.fired || b.at != (crashPoint{k: b.message, point: at, effect: effect}) {
 		return false
 	}
 	b.fired = true
@@ -113,6 +126,7 @@ func (b *injector) install(t strategy.Trial) strategy.Trial {
 	if b.at.point == kill {
 		t.Dies, t.Loss = b.dies, strategy.Loss(b.at.k%3) //nolint:gosec // below 3
 	}
+	t.Child = b.aroundChild
 	t.Orders = func(d strategy.OrderRouter) strategy.OrderRouter { return crashRouter{d, b} }
 	return t
 }
@@ -133,7 +147,7 @@ func (a *crashActor) Receive(c *actors.Context[strategy.Message], m strategy.Mes
 	}
 	a.injector.message++
 	a.injector.effects = append(a.injector.effects, 0)
-	if a.injector.at == (crashPoint{a.injector.message, kill, 0}) {
+	if a.injector.at == (crashPoint{k: a.injector.message, point: kill}) {
 		a.injector.died = true
 		return nil
 	}
@@ -206,6 +220,8 @@ type Crashes struct {
 //   - a hang, after which the abandoned strategy wakes up and handles the message
 //   - a process kill up to seven scheduler steps later, losing all, some or no unsynced writes
 //
+// Each child actor also panics before and after each of its messages, and hangs in it.
+//
 // After each run it checks that no order was duplicated or sent before the strategy was ready, that
 // positions and open orders match the venue's, that the bound in [Crashes.Most] was respected, that
 // all mailbox messages are accounted for, and any check added with [W.Invariant]. Finally it checks
@@ -230,10 +246,17 @@ func (w *W) CrashEach(c Crashes) {
 	for k := 1; k <= len(clean.effects); k += max(1, c.Stride) {
 		points = append(points, crashPoint{k: k, point: before}, crashPoint{k: k, point: after}, crashPoint{k: k, point: hang})
 		if c.dies(w) {
-			points = append(points, crashPoint{k, kill, k % 8})
+			points = append(points, crashPoint{k: k, point: kill, effect: k % 8})
 		}
 		for n := range clean.effects[k-1] {
-			points = append(points, crashPoint{k, afterEffect, n + 1})
+			points = append(points, crashPoint{k: k, point: afterEffect, effect: n + 1})
+		}
+	}
+	for _, child := range slices.Sorted(maps.Keys(clean.children)) {
+		for k := 1; k <= clean.children[child]; k += max(1, c.Stride) {
+			for _, at := range []point{before, after, hang} {
+				points = append(points, crashPoint{k: k, point: at, child: child})
+			}
 		}
 	}
 	if !w.crashes(points, c) {
@@ -337,7 +360,7 @@ func (w *W) check(r crashResult, c Crashes) bool {
 		bad = append(bad, fmt.Sprintf("the crash point was not reached in %d messages", b.message))
 	} else if b.at.point == kill && o.Lives != 2 {
 		bad = append(bad, fmt.Sprintf("the process started %d times in a run with one kill, want 2", o.Lives))
-	} else if b.at.point != kill && len(o.Ended) == 0 {
+	} else if b.at.point != kill && b.at.child == "" && len(o.Ended) == 0 {
 		bad = append(bad, "the injected crash did not terminate the strategy")
 	}
 	if len(bad) == 0 {

@@ -14,6 +14,7 @@ import (
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy"
+	"github.com/failshut/failshut/supervision"
 )
 
 // Effects records what a strategy's handlers requested. Each list is in chronological order.
@@ -36,6 +37,7 @@ type Effects struct {
 type Handler struct {
 	t      testing.TB
 	sys    *actors.System
+	tree   *supervision.Tree
 	to     actors.Address[strategy.Message]
 	feed   feeds.Sink
 	market *scriptBuilder
@@ -67,16 +69,24 @@ func Handle(t testing.TB, s any, symbols ...string) *Handler {
 	h := &Handler{t: t, market: newMarket(contracts, 0), quotes: map[market.Instrument]feeds.Quote{}, mode: risk.Open}
 	h.sys, err = actors.New(actors.Config{
 		Name: "handle", Clock: actors.Virtual(time.Date(2026, time.January, 5, 14, 30, 0, 0, time.UTC)), Dispatch: actors.Deterministic(), AskMax: time.Second,
+		Events: actors.Events{Ended: func(x actors.Exit) {
+			if x.Name != handled {
+				return
+			}
+			if h.tree.Stop(); x.Reason.Abnormal() {
+				h.now.Err = fmt.Errorf("%s: %w", x.Reason, x.Err)
+				h.port.Close(h.now.Err.Error())
+			}
+		}},
 	})
 	if err != nil {
 		t.Fatalf("strategytest: %v", err)
 	}
-	t.Cleanup(func() { h.must(h.sys.Stop(context.Background())) })
-	h.sys.OnExit(func(x actors.Exit) {
-		if x.Reason.Abnormal() {
-			h.now.Err = fmt.Errorf("%s: %w", x.Reason, x.Err)
-			h.port.Close(h.now.Err.Error())
-		}
+	host := h.supervise()
+	t.Cleanup(func() {
+		_ = h.sys.StopActor(handled, 0) // it may have failed already
+		h.advance(0)
+		h.must(h.sys.Stop(context.Background()))
 	})
 	h.to = actors.Follow[strategy.Message](h.sys, handled)
 	h.signals = &fakeSignals{h: h, received: map[string]uint64{}, published: map[string]uint64{}}
@@ -86,7 +96,7 @@ func Handle(t testing.TB, s any, symbols ...string) *Handler {
 	_, h.joinsBars = s.(strategy.BarsHandler)
 	h.feed = strategy.Inlet(h.to, 0, contracts, needs)
 	shell := strategy.NewShell(strategy.Config{
-		Name: "handled", Account: "TEST", Contracts: contracts, TTL: time.Second, Desk: fakeNode{h}, World: fakeNode{h}, Books: books, Signals: h.signals,
+		Children: host, Name: "handled", Account: "TEST", Contracts: contracts, TTL: time.Second, Desk: fakeNode{h}, World: fakeNode{h}, Books: books, Signals: h.signals,
 		Outside: &h.port,
 		Calls:   h.callHost(),
 		Funds: strategy.Funds{Capital: func() (strategy.Capital, error) {

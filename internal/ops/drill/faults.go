@@ -30,6 +30,9 @@ const (
 	injectSlow  = "slow"
 	injectPanic = "panic"
 	injectKill  = "kill"
+
+	injectKillChildren = "kill-children"
+	injectHangChildren = "hang-children"
 )
 
 // kind describes one value of inject.
@@ -66,9 +69,11 @@ var kinds = map[string]kind{
 		targets: []string{"venue"}, keys: []string{"for"}, detect: []reaction{orderUnknown, breakerOpen},
 		rules: []string{"status_noanswer msg=H every=1", "status_noanswer msg=AF every=1"},
 	},
-	"rule":      {targets: []string{"venue"}, keys: []string{"for", "rule"}, detect: allReactions},
-	injectSlow:  {targets: []string{"strategy"}, keys: []string{"for", "delay"}, detect: []reaction{strategyLagging, strategyRestarted}},
-	injectPanic: {targets: []string{"strategy"}, detect: []reaction{strategyRestarted}},
+	"rule":             {targets: []string{"venue"}, keys: []string{"for", "rule"}, detect: allReactions},
+	injectSlow:         {targets: []string{"strategy"}, keys: []string{"for", "delay"}, detect: []reaction{strategyLagging, strategyRestarted}},
+	injectPanic:        {targets: []string{"strategy"}, detect: []reaction{strategyRestarted}},
+	injectKillChildren: {targets: []string{"strategy"}, detect: []reaction{childRestarted, strategyRestarted}},
+	injectHangChildren: {targets: []string{"strategy"}, detect: []reaction{childRestarted, strategyRestarted}},
 	injectKill: {
 		targets: []string{"leader", "follower", "majority"}, keys: []string{"for"},
 		detect: []reaction{gateClosed, leaderLost, leaderChanged, accountMoved},
@@ -97,7 +102,7 @@ func (d *Drill) validateFaults(doc *config.File) {
 		}
 		for j, other := range d.Faults[:i] {
 			if f.conflicts(other) {
-				reject(doc, path+".at", "%s overlaps faults[%d]; leave time between faults of the kinds kill, slow and panic", path, j)
+				reject(doc, path+".at", "%s overlaps faults[%d]; leave time between faults of the kinds kill, slow and panic, and those on children", path, j)
 			}
 		}
 	}
@@ -145,7 +150,11 @@ func (f fault) conflicts(other fault) bool {
 }
 
 func (f fault) onProcess() bool {
-	return f.Inject == injectSlow || f.Inject == injectPanic || f.Inject == injectKill
+	return f.Inject == injectSlow || f.Inject == injectPanic || f.Inject == injectKill || f.onChildren()
+}
+
+func (f fault) onChildren() bool {
+	return f.Inject == injectKillChildren || f.Inject == injectHangChildren
 }
 
 // plan returns the entries of the exchange's fault plan for f. Their IDs start with id and a slash.

@@ -86,6 +86,8 @@ func (r *runner) inject(f *injection) error {
 			n.kill()
 		}
 		return nil
+	case injectKillChildren, injectHangChildren:
+		return r.broadcast(&strategyFault{ID: f.id, Children: f.Inject})
 	case injectSlow, injectPanic:
 		return r.broadcast(&strategyFault{ID: f.id, Delay: f.Delay, Panic: f.Inject == injectPanic})
 	default:

@@ -85,6 +85,7 @@ func (s *sample) compare(before, after series.Snapshot) {
 	s.react(orderUnknown, increase("failshut_order_outcome_total", "outcome", "timeout") > 0)
 	s.react(breakerOpen, after.Sum("failshut_breaker_state", "state", "open") > 0)
 	s.react(strategyRestarted, strategyRestarts(after) > strategyRestarts(before))
+	s.react(childRestarted, increase("failshut_restarts_total", "child", "strategies/*/*") > 0)
 }
 
 // lagging reports whether the strategies handled less than half of their market data between two

@@ -24,6 +24,7 @@ const (
 	breakerOpen       reaction = "breaker-open"
 	strategyLagging   reaction = "strategy-lagging"
 	strategyRestarted reaction = "strategy-restarted"
+	childRestarted    reaction = "child-restarted"
 	leaderLost        reaction = "leader-lost"
 	leaderChanged     reaction = "leader-changed"
 	accountMoved      reaction = "account-moved"
@@ -31,7 +32,7 @@ const (
 
 var allReactions = []reaction{
 	gateClosed, sessionDown, feedStale, feedGap, orderUnknown, breakerOpen, strategyLagging, strategyRestarted,
-	leaderLost, leaderChanged, accountMoved,
+	childRestarted, leaderLost, leaderChanged, accountMoved,
 }
 
 // sample is the state of all nodes, read between began and at.

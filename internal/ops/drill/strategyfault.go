@@ -6,12 +6,14 @@ import (
 	"errors"
 	"io"
 	"log/slog"
+	"path"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/failshut/failshut/actors"
+	"github.com/failshut/failshut/internal/children"
 	"github.com/failshut/failshut/internal/ops/harness"
 	"github.com/failshut/failshut/internal/ops/harness/portfolio"
 	"github.com/failshut/failshut/strategy"
@@ -23,6 +25,9 @@ type strategyFault struct {
 	ID    string
 	Delay time.Duration // added to every message
 	Panic bool          // once in each strategy
+
+	// Children is injectKillChildren or injectHangChildren, to apply once to each strategy's children.
+	Children string
 
 	affected sync.Map // names of the strategies that the fault has reached
 }
@@ -74,7 +79,9 @@ type faultyStrategy struct {
 // portfolio's strategies, and that does not count as a firing.
 func (s faultyStrategy) Receive(c *actors.Context[strategy.Message], m strategy.Message) error {
 	users := !portfolio.UsesStops(s.name)
-	if f := s.faults.current.Load(); f != nil && f.ID != "" && (users || f.Panic) {
+	if f := s.faults.current.Load(); f != nil && f.Children != "" {
+		s.endChildren(c, f)
+	} else if f != nil && f.ID != "" && (users || f.Panic) {
 		if _, again := f.affected.LoadOrStore(s.name, true); !again {
 			if users {
 				s.faults.log.Warn(firedMessage(f.ID), "event", "drill", "strategy", s.name)
@@ -87,4 +94,22 @@ func (s faultyStrategy) Receive(c *actors.Context[strategy.Message], m strategy.
 		_ = harness.Pause(context.Background(), f.Delay)
 	}
 	return s.strategyActor.Receive(c, m)
+}
+
+// endChildren kills the strategy's children, or abandons them as their watchdog would after a hang.
+// The fault fires only if the strategy has a child.
+func (s faultyStrategy) endChildren(c *actors.Context[strategy.Message], f *strategyFault) {
+	if _, again := f.affected.LoadOrStore(s.name, true); again {
+		return
+	}
+	sys := c.System()
+	end, prefix := sys.Kill, path.Dir(string(c.Name()))+"/"+children.Supervisor+"/"
+	if f.Children == injectHangChildren {
+		end = sys.Hang
+	}
+	for _, b := range sys.Boxes() {
+		if strings.HasPrefix(string(b.Name), prefix) && end(b.Name, b.Epoch) == nil {
+			s.faults.log.Warn(firedMessage(f.ID), "event", "drill", "strategy", s.name, "child", path.Base(string(b.Name)))
+		}
+	}
 }

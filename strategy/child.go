@@ -1,0 +1,286 @@
+package strategy
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"reflect"
+	"time"
+
+	"github.com/failshut/failshut/actors"
+	"github.com/failshut/failshut/mailbox"
+	"github.com/failshut/failshut/supervision"
+)
+
+// ErrChildExited is the result of a request to a child that exited before it replied. The child may
+// have acted on the request.
+var ErrChildExited = errors.New("the child exited before it replied")
+
+// Child refers to a child actor of one run of a strategy. It follows the child across restarts.
+type Child[M any] struct{ child *child }
+
+// Spawn declares a supervised child actor, which starts once OnStart has returned and stops with
+// this run of the strategy. It appears in the supervision tree as strategies/STRATEGY/children/NAME.
+// A child cannot place orders: give it the address of an [Inbox] through which to report.
+//
+// create is called for each start of the child, on another goroutine, so it must not use fields that
+// handlers change. The child has a goroutine of its own and may block for up to its [Watchdog]. It is
+// restarted after any exit, as set by [Context.Supervise]. If it fails too often, or in its first
+// start, the strategy exits with an error that names it. In backtests and tests, the clock stands
+// still while a child handles a message.
+//
+// The strategy exits with an error if Spawn is called outside OnStart or more than 32 times, or if
+// name is taken or is not 1 to 64 letters, digits, '_', '-' and '.'.
+func Spawn[M any](c *Context, name string, create func() actors.Actor[M], opts ...ChildOption) Child[M] {
+	return Child[M]{c.addChild("Spawn", name, opts, func(ch *child) supervision.Child {
+		return ch.native(func(r *childRun) (open func() bool, err error) {
+			ref, err := supervision.Spawn[M](r.start, &childActor[M]{r, create()}, r.actorOptions()...)
+			r.send = func(l *letter) error {
+				m, _ := l.message.(M) // nil if M is an interface
+				return ref.TellTraced(l.trace, m)
+			}
+			return ref.Open, err
+		})
+	})}
+}
+
+// Tell sends m to the child when the handler returns nil. The child owns m from then on. Messages
+// arrive in order, and wait while the child starts or restarts. They are lost if its mailbox is full,
+// or if it exits with them in its mailbox; losses are logged and counted in metrics. Tell has no
+// effect in OnStop or in handlers of warm-up data.
+func (ch Child[M]) Tell(c *Context, m M) { c.tellChild(ch.child, m) }
+
+// Ask sends the message that build returns like [Child.Tell], and passes the reply to then, which
+// runs like any other handler. The child may reply after its handler has returned. Instead of a
+// reply, then can receive:
+//   - context.DeadlineExceeded after 5 s or the [Timeout].
+//   - [ErrChildExited].
+//   - actors.ErrFull if the child's mailbox is full.
+//   - [ErrWarmingUp], as for a [Call].
+//
+// A request is named after its child. In backtests and tests it takes no time unless it has a
+// [VirtualDelay]. [Guarded] does not apply.
+func Ask[M, R any](c *Context, ch Child[M], build func(actors.ReplyTo[R]) M, then func(c *Context, r R, err error) error, opts ...CallOption) {
+	q := &request{}
+	m := build(actors.ReplyFunc(func(r R) error { return q.reply(r, nil) }))
+	c.askChild("Ask", ch.child, q, m, reflect.TypeFor[R](), untyped(then), opts)
+}
+
+// ChildOption configures a child. The strategy exits with an error if an option's value is invalid.
+type ChildOption func(*child)
+
+// MailboxSize sets how many messages may wait for a child, from 1 to 65,536. The default is 1,024.
+func MailboxSize(n int) ChildOption { return func(ch *child) { ch.capacity = n } }
+
+// Watchdog sets how long a child may take to start or to handle one message. It is then abandoned
+// and restarted. The default is 30 s. It does not apply in backtests and tests.
+func Watchdog(d time.Duration) ChildOption { return func(ch *child) { ch.watchdog = d } }
+
+// Restarts describes how a strategy's children are restarted. A zero field selects the default.
+type Restarts struct {
+	// Strategy is supervision.OneForOne (the default), OneForAll or RestForOne. Children are ordered
+	// as they were spawned.
+	Strategy supervision.Strategy
+	// Intensity is the number of restarts that all children together may have within Period. The
+	// default is 5 in a minute, and a negative value allows none.
+	Intensity int
+	Period    time.Duration
+	// Backoff is the delay before a restart. The default grows from 10 ms to 1 s.
+	Backoff supervision.Backoff
+}
+
+func (r Restarts) withDefaults() Restarts {
+	return Restarts{
+		Strategy: cmp.Or(r.Strategy, supervision.OneForOne), Intensity: max(cmp.Or(r.Intensity, 5), 0), Period: cmp.Or(r.Period, time.Minute),
+		Backoff: cmp.Or(r.Backoff, supervision.Backoff{Base: 10 * time.Millisecond, Cap: time.Second, Reset: time.Minute}),
+	}
+}
+
+// Supervise sets how the children from [Spawn] and [SpawnProto] are restarted. The strategy exits
+// with an error if Supervise is called outside OnStart or r is invalid.
+func (c *Context) Supervise(r Restarts) {
+	if !c.valid() {
+		return
+	}
+	s, r := c.s, r.withDefaults()
+	switch err := r.validate("child"); {
+	case !s.starting:
+		s.fail("Supervise called outside OnStart")
+	case r.Strategy == supervision.SimpleOneForOne:
+		s.fail("Supervise: the strategy is %s, want one_for_one, one_for_all or rest_for_one", r.Strategy)
+	case err != nil:
+		s.fail("Supervise: %w", err)
+	default:
+		s.childGroup().restarts = r
+	}
+}
+
+// validate checks r and the name of a child.
+func (r Restarts) validate(name string) error {
+	return r.spec(supervision.DefaultChild(name, func(context.Context, *supervision.StartContext) error { return nil })).Validate()
+}
+
+const (
+	maxChildren          = 32
+	defaultChildMailbox  = 1024
+	maxChildMailbox      = 1 << 16
+	defaultChildWatchdog = 30 * time.Second
+	maxChildWatchdog     = 24 * time.Hour
+)
+
+// addChild declares a child for the function named by api. It returns nil, and fails the strategy, on
+// misuse.
+func (c *Context) addChild(api, name string, opts []ChildOption, define func(*child) supervision.Child) *child {
+	if !c.valid() {
+		return nil
+	}
+	s := c.s
+	if !s.starting {
+		s.fail("%s called outside OnStart", api)
+		return nil
+	}
+	g := s.childGroup()
+	ch := &child{group: g, name: name, capacity: defaultChildMailbox, watchdog: defaultChildWatchdog, define: define}
+	for _, set := range opts {
+		set(ch)
+	}
+	switch {
+	case s.cfg.Children == nil && !s.replaying:
+		s.fail("%s: the strategy has no supervisor; run it in a node or with package strategytest", api)
+	case g.restarts.validate(name) != nil:
+		s.fail("%s: invalid name %.200q: want 1 to 64 letters, digits, '_', '-' and '.'", api, name)
+	case g.has(name):
+		s.fail("%s: there is already a child named %q", api, name)
+	case len(g.children) == maxChildren:
+		s.fail("%s: more than %d children", api, maxChildren)
+	case ch.capacity < 1 || ch.capacity > maxChildMailbox:
+		s.fail("%s: the MailboxSize of %s is %d, want 1 to %d", api, name, ch.capacity, maxChildMailbox)
+	case ch.watchdog < time.Millisecond || ch.watchdog > maxChildWatchdog:
+		s.fail("%s: the Watchdog of %s is %v, want 1ms to %v", api, name, ch.watchdog, maxChildWatchdog)
+	case len(ch.forwards) > 0 && api == "Spawn":
+		s.fail("Spawn: the option Forward applies only to SpawnProto")
+	default:
+		g.children = append(g.children, ch)
+		return ch
+	}
+	return nil
+}
+
+// owns reports whether ch belongs to this run, and fails the strategy if not.
+func (c *Context) owns(api string, ch *child) bool {
+	if !c.valid() {
+		return false
+	}
+	if ch == nil || ch.group != c.s.children {
+		c.s.fail("%s: the child was not spawned by this run of the strategy", api)
+		return false
+	}
+	return true
+}
+
+func (c *Context) tellChild(ch *child, m any) {
+	if !c.owns("Tell", ch) {
+		return
+	}
+	s, l := c.s, &letter{message: m}
+	a := s.arrivals.current
+	if c.stop || s.warming() && !s.starting && a == nil {
+		return
+	}
+	if a != nil {
+		l.trace = a.trace
+	}
+	s.onCommit(func() {
+		if !s.replaying {
+			var end func(error)
+			l.trace, end = ch.span(l.trace, "child.tell")
+			end(nil)
+			ch.post(l)
+		}
+	})
+}
+
+func (c *Context) askChild(api string, ch *child, q *request, m any, result reflect.Type, then resultHandler, opts []CallOption) {
+	if !c.owns(api, ch) {
+		return
+	}
+	s := c.s
+	c.newCall(api, ch.name, result, then, opts, func(p *pendingCall) {
+		q.call = p
+		if !p.hasDelay || !p.sys.Deterministic() {
+			p.delay = 0
+		} else {
+			q.delayed = true
+			if p.delay <= p.timeout {
+				p.resume = func() error {
+					s.scheduleCall(p, p.timeout)
+					q.release()
+					return nil
+				}
+				s.scheduleCall(p, p.delay)
+			}
+		}
+		ch.post(&letter{message: m, trace: p.trace, request: q})
+	})
+}
+
+// native returns the specification of a child that is a Failshut actor. spawn starts that actor and
+// sets the run's send function.
+func (ch *child) native(spawn func(*childRun) (open func() bool, err error)) supervision.Child {
+	return supervision.DefaultChild(ch.name, func(ctx context.Context, b *supervision.StartContext) error {
+		r := ch.newRun(ctx, b)
+		return r.guard(func() error {
+			open, err := spawn(r)
+			if err == nil {
+				b.Run(func(ctx context.Context, out actors.Outside) error { return r.watch(ctx, out, open) })
+			}
+			return err
+		})
+	})
+}
+
+// actorOptions gives the actor its own goroutine, so that it never occupies a shared worker.
+func (r *childRun) actorOptions() []actors.Option {
+	box := r.child.mailbox()
+	box.Events.Dropped = func(_ string, _ mailbox.Lane, why mailbox.Reason, n int) { r.child.lost(n, why.String()) }
+	return []actors.Option{actors.WithBox(box), actors.WithPlace(actors.Pinned(actors.Park))}
+}
+
+// childActor wraps a user's actor to trace it and to report its start and failure.
+type childActor[M any] struct {
+	run   *childRun
+	actor actors.Actor[M]
+}
+
+// Starting implements actors.Starter.
+func (a *childActor[M]) Starting(c *actors.Context[M]) error {
+	if a.actor == nil {
+		return a.run.guard(func() error { return errors.New("its constructor returned nil") })
+	}
+	if s, ok := a.actor.(actors.Starter[M]); ok {
+		if err := a.run.guard(func() error { return s.Starting(c) }); err != nil {
+			return err
+		}
+	}
+	a.run.started()
+	return nil
+}
+
+// Receive implements actors.Actor.
+func (a *childActor[M]) Receive(c *actors.Context[M], m M) error {
+	return a.run.handle(c.Trace(), func(t actors.Trace) error {
+		c.SetTrace(t)
+		return a.actor.Receive(c, m)
+	})
+}
+
+// Stopping implements actors.Stopper.
+func (a *childActor[M]) Stopping(c *actors.Context[M], r actors.Reason) error {
+	if r != actors.ReasonShutdown {
+		a.run.failed("exit reason " + string(r))
+	}
+	if s, ok := a.actor.(actors.Stopper[M]); ok {
+		return s.Stopping(c, r)
+	}
+	return nil
+}

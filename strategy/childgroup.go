@@ -1,0 +1,177 @@
+package strategy
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"reflect"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/asynkron/protoactor-go/actor"
+
+	"github.com/failshut/failshut/actors"
+	"github.com/failshut/failshut/internal/children"
+	"github.com/failshut/failshut/supervision"
+)
+
+// childGroup holds the children of one run of a strategy. Only failure changes once they start.
+type childGroup struct {
+	strategy string
+	host     *children.Host
+	log      *slog.Logger
+	onLost   func(strategy, child string, n int)
+	box      *inbox
+	restarts Restarts
+	children []*child
+	proto    *actor.ActorSystem // nil without protoactor children
+
+	failure atomic.Pointer[childFailure] // the latest
+}
+
+type childFailure struct{ child, cause string }
+
+const (
+	// childFailed is the inbox through which a strategy learns that it must exit. The space keeps it
+	// apart from the names of users' inboxes. Recordings store it.
+	childFailed = "child failed"
+	// childStopTimeout is short because children stop one at a time.
+	childStopTimeout = time.Second
+	// childRetry is the wait before a refused request to the tree or the inbox is repeated.
+	childRetry = 50 * time.Millisecond
+)
+
+func (s *shell) childGroup() *childGroup {
+	if s.children != nil {
+		return s.children
+	}
+	s.children = &childGroup{
+		strategy: s.cfg.Name, host: s.cfg.Children, log: s.log, onLost: s.cfg.Events.ChildLost, restarts: Restarts{}.withDefaults(),
+	}
+	if s.arrivals.receivers == nil {
+		s.arrivals.receivers = map[receiverKey]receiver{}
+	}
+	s.arrivals.receivers[receiverKey{ofInbox, childFailed}] = receiver{
+		decode: func(a *arrival) error { return a.decodeAs(reflect.TypeFor[string]()) },
+		handle: func(_ *Context, a *arrival) error { return errors.New(fmt.Sprint(a.value)) },
+	}
+	return s.children
+}
+
+func (g *childGroup) has(name string) bool {
+	return slices.ContainsFunc(g.children, func(ch *child) bool { return ch.name == name })
+}
+
+// startChildren starts the children that OnStart declared. The strategy must have reported that it is
+// ready, because its supervisor takes no requests before that.
+func (s *shell) startChildren() {
+	if g := s.children; g != nil && len(g.children) > 0 && !s.replaying {
+		g.box = s.inbox()
+		g.host.Parent.Run(g.run)
+	}
+}
+
+func (r Restarts) spec(members ...supervision.Child) supervision.Spec {
+	for i := range members {
+		members[i].Backoff = r.Backoff
+	}
+	return supervision.Spec{Name: children.Supervisor, Strategy: r.Strategy, Intensity: r.Intensity, Period: r.Period, Children: members}
+}
+
+// subtree returns the children's supervisor. It is temporary, so only the strategy's exit counts
+// towards the strategy's restart limit.
+func (g *childGroup) subtree() supervision.Child {
+	members := make([]supervision.Child, len(g.children))
+	for i, ch := range g.children {
+		m := ch.define(ch)
+		// In the tree's restart budget, this class waits behind order managers and feeds.
+		m.Class, m.Manual = supervision.StrategyClass, true
+		m.Watchdog, m.StartTimeout, m.Shutdown = ch.watchdog, 2*ch.watchdog, childStopTimeout
+		members[i] = m
+	}
+	sub := supervision.SubTree(children.Supervisor, g.restarts.spec(members...))
+	sub.Restart = supervision.Temporary
+	return sub
+}
+
+// run is a worker function of the strategy's run, so its context ends however that run ends, even if
+// the strategy hangs. It does not wait for the children to stop: that would delay the restart of a
+// strategy that has orders to manage.
+func (g *childGroup) run(ctx context.Context, out actors.Outside) error {
+	defer func() {
+		g.host.Parent.Tree().TerminateChild(g.host.Parent.Above(), children.Supervisor, nil)
+		for _, ch := range g.children {
+			ch.dropWaiting()
+		}
+	}()
+	for sub := g.subtree(); ; {
+		failure, err := g.supervise(ctx, out, sub)
+		if err != nil {
+			return err
+		}
+		for failure != "" && errors.Is(g.fail(failure), actors.ErrFull) {
+			if err := out.Until(ctx, out.Now().Add(childRetry)); err != nil {
+				return err
+			}
+		}
+		wait := childRetry
+		if failure != "" {
+			wait = maxChildWatchdog // the strategy is about to exit
+		}
+		if err := out.Until(ctx, out.Now().Add(wait)); err != nil {
+			return err
+		}
+	}
+}
+
+// supervise replaces the children of an earlier run with sub, and waits for sub to end. It returns
+// why the strategy must exit, or "" if sub was refused or stopped from outside.
+func (g *childGroup) supervise(ctx context.Context, out actors.Outside, sub supervision.Child) (failure string, err error) {
+	tree, parent := g.host.Parent.Tree(), g.host.Parent.Above()
+	ends, err := actors.NewPipe[string](out.System(), 2)
+	if err != nil {
+		return "", err
+	}
+	end := func(how string) { _ = ends.Offer(how) } // there is room for both callbacks
+	tree.TerminateChild(parent, sub.Name, func(supervision.Answer) { end("") })
+	if _, err := ends.Next(ctx, out); err != nil || ctx.Err() != nil {
+		return "", errors.Join(err, ctx.Err())
+	}
+	tree.StartChild(parent, sub, func(a supervision.Answer) {
+		switch {
+		case a.OK:
+		case slices.Contains([]string{"busy", "not_running", "interrupted", "already_started", "already_present"}, a.Word):
+			end("")
+		default:
+			end("failed to start")
+		}
+	}, func(r supervision.Reason) {
+		if r == supervision.Intensity {
+			end(fmt.Sprintf("exceeded the limit of %d restarts in %v", g.restarts.Intensity, g.restarts.Period))
+		} else if r.Orderly() {
+			end("")
+		} else {
+			end("lost its supervisor, which exited with reason " + string(r))
+		}
+	})
+	how, err := ends.Next(ctx, out)
+	if how == "" {
+		return "", err
+	}
+	for _, ch := range g.children {
+		if r := ch.latest.Load(); r != nil {
+			r.end() // the watcher of a hung run may not have woken yet
+		}
+	}
+	if f := g.failure.Load(); f != nil {
+		return fmt.Sprintf("child %s %s: %s", f.child, how, f.cause), nil
+	}
+	return "a child " + how, nil
+}
+
+// fail makes the strategy exit with the given error. A replay repeats that, because it is an arrival.
+func (g *childGroup) fail(text string) error {
+	return g.box.tell(&arrival{kind: ofInbox, name: childFailed, value: text}, reflect.TypeFor[string]())
+}
