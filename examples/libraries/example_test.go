@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"os"
 	"time"
 
 	"github.com/failshut/failshut/actors"
@@ -64,6 +65,32 @@ func Example_actors() {
 	check(sys.Drive(ctx, nil)) // run until idle
 	check(sys.Stop(ctx))
 	// Output: run 1 total 5
+}
+
+type read struct {
+	name  string
+	reply actors.ReplyTo[[]byte]
+}
+
+func Example_blocking() {
+	ctx := context.Background()
+	sys, err := actors.New(actors.Config{Clock: actors.Real(), Dispatch: actors.Shared(0)})
+	check(err)
+	files, err := actors.SpawnReady(ctx, sys, actors.Spec[read]{
+		Name: "files", Box: mailbox.One(64, mailbox.Reject), Place: actors.Pinned(actors.Park),
+		Actor: actors.Func[read](func(_ *actors.Context[read], m read) error {
+			data, err := os.ReadFile(m.name) // blocks only this actor
+			if err == nil {
+				_ = m.reply.Send(data)
+			}
+			return nil // without a reply, Ask returns ErrNoReply
+		}),
+	})
+	check(err)
+	data, err := actors.Ask(ctx, files, func(r actors.ReplyTo[[]byte]) read { return read{"doc.go", r} })
+	fmt.Println(len(data) > 0, err)
+	check(sys.Stop(ctx))
+	// Output: true <nil>
 }
 
 func Example_supervision() {

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/failshut/failshut/actors"
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/internal/backtest"
 	"github.com/failshut/failshut/internal/testing/soak"
@@ -17,9 +18,25 @@ import (
 )
 
 // barGambler is a gambler that takes only bars, bets on a fifth of them, and fails now and then.
-type barGambler struct{ g gambler }
+type barGambler struct {
+	g     gambler
+	child strategy.Child[uint64]
+}
 
 func (s *barGambler) OnStart(c *strategy.Context, _ strategy.Start) error {
+	inbox := strategy.Inbox(c, "child", func(c *strategy.Context, sum uint64) error {
+		s.g.log(c, sum)
+		return s.g.bet(c)
+	})
+	s.child = strategy.Spawn(c, "sum", func() actors.Actor[uint64] {
+		var sum uint64
+		return actors.Func[uint64](func(_ *actors.Context[uint64], n uint64) error {
+			if sum += n; sum%7 == 0 {
+				panic("unlucky")
+			}
+			return inbox.Tell(sum)
+		})
+	})
 	c.Every("bet", 7*time.Minute) // due together with a bar, at least after a restart
 	return nil
 }
@@ -32,6 +49,9 @@ func (s *barGambler) OnTimer(c *strategy.Context, _ strategy.Timer) error {
 func (s *barGambler) OnBar(c *strategy.Context, b feeds.Bar) error {
 	q, _ := c.Quote(b.Instrument)
 	s.g.log(c, []any{b, q})
+	if b.Seq%23 == 0 {
+		s.child.Tell(c, b.Seq)
+	}
 	switch {
 	case b.Seq%211 == 0:
 		return errors.New("unlucky")
@@ -64,7 +84,7 @@ func TestBarRunsChangeNoEvent(t *testing.T) {
 				data.DisableBarRuns()
 			}
 			s := settings(t, "gambler", "", strategy.Define("gambler", func() *barGambler {
-				return &barGambler{gambler{func(c *strategy.Context, what any) {
+				return &barGambler{g: gambler{func(c *strategy.Context, what any) {
 					logs[n] = append(logs[n], fmt.Sprintf("%s %+v", c.Now().UTC(), what))
 				}}}
 			}))

@@ -30,6 +30,7 @@ type puppetState struct {
 	events   []string
 	working  []strategy.Working
 
+	inStart      func(*strategy.Context) // runs in OnStart itself
 	failsToStart bool
 }
 
@@ -44,6 +45,9 @@ func (p *puppet) state() *puppetState { return p.of(p.Steps[0]) }
 func (p *puppet) OnStart(c *strategy.Context, _ strategy.Start) error {
 	if p.state().failsToStart {
 		panic("test")
+	}
+	if f := p.state().inStart; f != nil {
+		f(c)
 	}
 	c.Every("step", 50*time.Millisecond)
 	if s := p.state(); s.onStart != nil {

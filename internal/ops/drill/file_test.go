@@ -11,7 +11,7 @@ import (
 	"github.com/failshut/failshut/strategy/quoter"
 )
 
-var testDefs = strategy.Defs{"cross": strategy.Define("cross", cross.New), "quoter": strategy.Define("quoter", quoter.New)}
+var testDefs = strategy.Defs{"cross": strategy.Define("cross", cross.New), "quoter": strategy.Define("quoter", quoter.New), "parent": parentDef}
 
 func load(t *testing.T, text string) *Drill {
 	t.Helper()

@@ -42,11 +42,13 @@ func TestRunInjectsAndChecks(t *testing.T) {
 	r, err := load(t, `
 name: x
 warmup: 5m
-strategies: [{use: quoter}]
+strategies: [{use: parent}]
 faults:
-  - {at: 0s, inject: panic}
+  - {at: 0s, inject: kill-children}
   - {at: 0s, for: 1ms, inject: rule, rule: reject nth=1000000}
-expect: {reactions: [strategy-restarted], alerts: [FailshutJournalDead]}
+  - {at: 500ms, inject: hang-children}
+  - {at: 1s, inject: panic}
+expect: {reactions: [strategy-restarted, child-restarted], alerts: [FailshutJournalDead]}
 `).Run(t.Context(), testOptions(t))
 	if err != nil {
 		t.Fatal(err)
