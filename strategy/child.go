@@ -9,6 +9,7 @@ import (
 
 	"github.com/failshut/failshut/actors"
 	"github.com/failshut/failshut/mailbox"
+	"github.com/failshut/failshut/strategy/internal/codec"
 	"github.com/failshut/failshut/supervision"
 )
 
@@ -190,6 +191,7 @@ func (c *Context) tellChild(ch *child, m any) {
 	if a != nil {
 		l.trace = a.trace
 	}
+	s.noteMessage("tell", ch, m)
 	s.onCommit(func() {
 		if !s.replaying {
 			var end func(error)
@@ -200,12 +202,24 @@ func (c *Context) tellChild(ch *child, m any) {
 	})
 }
 
+// noteMessage records m as a decision if the current handler succeeds. Call it before m is sent.
+func (s *shell) noteMessage(kind string, ch *child, m any) {
+	if s.tape == nil {
+		return
+	}
+	var data []byte
+	if m != nil {
+		data = codec.Encode(reflect.TypeOf(m), m, nil)
+	}
+	s.onCommit(func() { s.noteDecision(kind, ch.name, data) })
+}
+
 func (c *Context) askChild(api string, ch *child, q *request, m any, result reflect.Type, then resultHandler, opts []CallOption) {
 	if !c.owns(api, ch) {
 		return
 	}
 	s := c.s
-	c.newCall(api, ch.name, result, then, opts, func(p *pendingCall) {
+	p := c.newCall(api, ch.name, result, then, opts, func(p *pendingCall) {
 		q.call = p
 		if !p.hasDelay || !p.sys.Deterministic() {
 			p.delay = 0
@@ -222,6 +236,9 @@ func (c *Context) askChild(api string, ch *child, q *request, m any, result refl
 		}
 		ch.post(&letter{message: m, trace: p.trace, request: q})
 	})
+	if p != nil {
+		s.noteMessage("ask", ch, m) // m leaves only when the handler returns
+	}
 }
 
 // native returns the specification of a child that is a Failshut actor. spawn starts that actor and
