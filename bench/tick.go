@@ -27,6 +27,7 @@ type TickConfig struct {
 	Thresholds []string                       // such as "horizon:p50<=100us"; the default system is journal
 	Progress   func(run, of int, what string) // optional; called before each run
 	Standby    bool                           // compare only journal mode, with and without a standby
+	Recording  bool                           // compare only horizon and journal mode, with and without recording
 
 	change func(*nodeplan.Plan) // lets tests lift timeouts
 }
@@ -38,6 +39,7 @@ const (
 	journalMode = "journal"
 	withStandby = "standby"
 	pacedSync   = "paced fdatasync"
+	recorded    = "+recording" // follows the name of a mode
 )
 
 const (
@@ -47,6 +49,8 @@ const (
 	syncAllowance = 1.3
 	// standbyAllowance is the factor by which a standby may raise journal mode's latency.
 	standbyAllowance = 1.5
+	// recordingAllowance is the factor by which recording the strategy may raise the latency.
+	recordingAllowance = 1.05
 )
 
 // Validate returns an error that lists every invalid field.
@@ -57,6 +61,9 @@ func (c TickConfig) Validate() error {
 	}
 	if c.Rate < 1 || c.Rate > maxTickRate {
 		errs = append(errs, fmt.Errorf("rate = %d, want 1 to %d packets per second", c.Rate, maxTickRate))
+	}
+	if c.Standby && c.Recording {
+		errs = append(errs, errors.New("standby and recording are both set, want one comparison at a time"))
 	}
 	if c.Duration <= 0 || c.Runs < 1 {
 		errs = append(errs, fmt.Errorf("duration = %s and runs = %d, want more than 0", c.Duration, c.Runs))
@@ -76,16 +83,19 @@ func (c TickConfig) systems() []string {
 	if c.Standby {
 		return []string{journalMode, withStandby}
 	}
+	if c.Recording {
+		return []string{horizonMode, horizonMode + recorded, journalMode, journalMode + recorded}
+	}
 	return []string{plainClient, horizonMode, journalMode, pacedSync, bareSync}
 }
 
 // figures returns the figures that a threshold can refer to.
 func (c TickConfig) figures(medians []Row) map[string]float64 {
-	out, other := orderFigures(rowNamed(medians, journalMode)), horizonMode
-	if c.Standby {
-		other = withStandby
+	out, nodes := orderFigures(rowNamed(medians, journalMode)), []string{horizonMode, journalMode}
+	if c.Standby || c.Recording {
+		nodes = c.systems()
 	}
-	for _, system := range []string{other, journalMode} {
+	for _, system := range nodes {
 		for name, v := range orderFigures(rowNamed(medians, system)) {
 			out[system+":"+name] = v
 		}
@@ -134,6 +144,9 @@ func Tick(ctx context.Context, cfg TickConfig) (Answer, error) {
 	if cfg.Standby {
 		b.result.Notes = append(b.result.Notes[:1], "standby: journal mode with a standby in another process, on the same disk, over mutual TLS")
 	}
+	if cfg.Recording {
+		b.result.Notes = append(b.result.Notes[:1], "+recording: the same node with recording.enabled")
+	}
 	err = errors.Join(b.measure(ctx), os.RemoveAll(dir))
 	a := b.summarize()
 	if err != nil {
@@ -157,8 +170,13 @@ func (b *tickBench) announce(system string) {
 }
 
 func (b *tickBench) measure(ctx context.Context) error {
-	if b.Standby {
-		return b.measureClients(ctx, b.systems()...)
+	if b.Standby || b.Recording {
+		for pair := range slices.Chunk(b.systems(), 2) {
+			if err := b.measureClients(ctx, pair...); err != nil {
+				return err
+			}
+		}
+		return nil
 	}
 	for _, system := range b.systems() {
 		var err error
@@ -229,8 +247,8 @@ func (b *tickBench) measureClients(ctx context.Context, systems ...string) (err 
 	return nil
 }
 
-// standbyRatio returns the median, over all pairs of runs, of the p50 with a standby relative to that without.
-func standbyRatio(runs []Row) *float64 {
+// pairRatio returns the median, over all pairs of runs, of the second p50 relative to the first.
+func pairRatio(runs []Row) *float64 {
 	var ratios []float64
 	for i := 1; i < len(runs); i += 2 {
 		if r := ratio(runs[i].P50, runs[i-1].P50); r != nil {
@@ -256,7 +274,15 @@ func (b *tickBench) summarize() Answer {
 	}
 	a.Median = rowNamed(a.Medians, journalMode)
 	if b.Standby {
-		a.Targets = []Target{atMost("standby p50 / journal p50, median of the pairs of runs", standbyRatio(a.Runs), standbyAllowance)}
+		a.Targets = []Target{atMost("standby p50 / journal p50, median of the pairs of runs", pairRatio(a.Runs), standbyAllowance)}
+		return a
+	}
+	if b.Recording {
+		for _, mode := range []string{horizonMode, journalMode} {
+			runs := slices.DeleteFunc(slices.Clone(a.Runs), func(r Row) bool { return r.System != mode && r.System != mode+recorded })
+			text := fmt.Sprintf("%s p50 / %s p50, median of the pairs of runs", mode+recorded, mode)
+			a.Targets = append(a.Targets, atMost(text, pairRatio(runs), recordingAllowance))
+		}
 		return a
 	}
 	plain := rowNamed(a.Medians, plainClient).P50

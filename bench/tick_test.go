@@ -93,12 +93,27 @@ func TestTickAlternatesRunsWithAndWithoutStandby(t *testing.T) {
 	}
 }
 
-func TestStandbyRatioIsTheMedianOfPairs(t *testing.T) {
+func TestTickAlternatesRunsWithAndWithoutRecording(t *testing.T) {
+	cfg := shortTick(t)
+	cfg.Recording, cfg.Runs, cfg.Thresholds = true, 1, []string{"horizon+recording:p50>=1"}
+	a, err := Tick(t.Context(), cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if len(a.Runs) != 4 || len(a.Targets) != 2 || a.Targets[0].Got == nil || a.Targets[1].Got == nil || !a.Thresholds[0].Pass {
+		t.Errorf("got %+v, want two pairs of runs, their ratios and a met threshold", a)
+	}
+	if stage := a.TickView().Stages[2]; stage.HorizonRecorded == "" || stage.JournalRecorded == "" {
+		t.Errorf("got %+v, want the stages of the recorded nodes", stage)
+	}
+}
+
+func TestPairRatioIsTheMedianOfPairs(t *testing.T) {
 	var runs []Row
 	for _, p50 := range []int64{100, 300, 400, 500, 200, 220, 7} { // the last pair is incomplete
 		runs = append(runs, Row{P50: &p50})
 	}
-	if got := standbyRatio(runs); got == nil || *got != 1.25 {
+	if got := pairRatio(runs); got == nil || *got != 1.25 {
 		t.Errorf("ratio = %v, want 1.25", got)
 	}
 }

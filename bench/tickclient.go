@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"path/filepath"
+	"strings"
 
 	"github.com/failshut/failshut/bench/internal/tickrig"
 	"github.com/failshut/failshut/bench/load"
@@ -34,6 +35,9 @@ func (c *tickClient) start(ctx context.Context, b *tickBench, fail func(error)) 
 		}
 		cfg.Mode, cfg.Standby = journalMode, c.standby
 	}
+	if mode, ok := strings.CutSuffix(c.system, recorded); ok {
+		cfg.Mode, cfg.Settings = mode, "recording: {enabled: true}\n"
+	}
 	c.done = min(b.ticks(), b.Rate/2+1) // the warm-up
 	if total := c.done + b.Runs*b.ticks(); c.system == plainClient {
 		c.client, err = tickrig.StartPlain(ctx, c.venue.Addresses, total)
@@ -63,6 +67,11 @@ func (c *tickClient) run(ctx context.Context, ticks, rate int) (Row, error) {
 	row, total := stopRow(m, uint64(ticks)), load.NewLatencies() //nolint:gosec // at least 1
 	if c.standby != nil && !c.client.Replicated() {
 		return Row{}, errOutOfSync
+	}
+	if strings.HasSuffix(c.system, recorded) {
+		if gaps := c.client.Node.RecordingWarnings(); len(gaps) > 0 {
+			return Row{}, errors.New(gaps[0])
+		}
 	}
 	for i, sent := range times.Sent {
 		total.Record(times.Arrived[i] - sent)

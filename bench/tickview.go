@@ -20,6 +20,9 @@ type ViewStage struct {
 	Horizon string `json:"horizon"`
 	Journal string `json:"journal"`
 	Standby string `json:"standby"`
+
+	HorizonRecorded string `json:"horizon+recording,omitempty"`
+	JournalRecorded string `json:"journal+recording,omitempty"`
 }
 
 // TickView formats the result of the tick-to-trade benchmark for display.
@@ -38,6 +41,10 @@ func (a Answer) TickView() TickView {
 			row.Horizon = nanos(&s.P50)
 		case journalMode:
 			row.Journal = nanos(&s.P50)
+		case horizonMode + recorded:
+			row.HorizonRecorded = nanos(&s.P50)
+		case journalMode + recorded:
+			row.JournalRecorded = nanos(&s.P50)
 		case withStandby:
 			row.Standby = nanos(&s.P50)
 		}

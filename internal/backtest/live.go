@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"path/filepath"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -14,8 +15,10 @@ import (
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/feeds/judge"
 	"github.com/failshut/failshut/internal/config"
+	"github.com/failshut/failshut/internal/journal"
 	"github.com/failshut/failshut/internal/node"
 	"github.com/failshut/failshut/internal/node/feedrun"
+	"github.com/failshut/failshut/internal/storage/runlog"
 	"github.com/failshut/failshut/internal/util/calls"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
@@ -29,6 +32,8 @@ type LiveConfig struct {
 	Feeds feedrun.Sources
 	// Children run beside the node, and start before its feeds and accounts.
 	Children []supervision.Child
+	// Record, if not empty, is the directory in which the strategies are recorded.
+	Record string
 	// Refused is called for the first order that is refused or rejected for each reason. It must
 	// not block.
 	Refused func(reason string)
@@ -130,6 +135,10 @@ func (l *Live) complete(m *memNode) {
 		defer l.lock()()
 		l.r.callStarted(strategy, name, delay)
 	}}
+	if l.cfg.Record != "" {
+		m.plan.Recording.Enabled = true
+		m.env.Recordings = node.Recordings{Disk: journal.OS(), Dir: filepath.Join(l.cfg.Record, runlog.Dir)}
+	}
 	l.cfg.Feeds.Attach(m.plan, &m.env, l.wire)
 }
 

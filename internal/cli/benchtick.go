@@ -35,6 +35,7 @@ func (c *cli) benchTickCommand() *cobra.Command {
 	durationVar(flags, &f.Duration, "duration", f.Duration, time.Millisecond, time.Hour, "length of each run")
 	flags.IntVar(&f.Runs, "runs", f.Runs, "number of runs; the median is shown")
 	flags.BoolVar(&f.Standby, "standby", false, "compare journal mode with and without a standby, in alternating runs")
+	flags.BoolVar(&f.Recording, "recording", false, "compare each mode with and without the recording of strategies, in alternating runs")
 	thresholdVar(flags, &f.Thresholds, "horizon:p50<=100us")
 	flags.BoolVar(&serve, "serve-venue", false, "run the benchmark's venue or standby process")
 	flags.Lookup("serve-venue").Hidden = true

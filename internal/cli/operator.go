@@ -97,7 +97,7 @@ func (c *cli) strategyCommand() *cobra.Command {
 	f.register(list)
 	list.Flags().BoolVar(&local, "local", false, "list only the strategies that the node at --addr runs or is a standby for")
 	parent := &cobra.Command{Use: "strategy", Short: "List, stop, start and reconfigure strategies", Args: cobra.NoArgs, RunE: help}
-	parent.AddCommand(list, c.strategyStopCommand(), c.strategyStartCommand(), c.strategySetCommand(), c.strategySendCommand())
+	parent.AddCommand(list, c.strategyStopCommand(), c.strategyStartCommand(), c.strategySetCommand(), c.strategySendCommand(), c.strategyReplayCommand())
 	return parent
 }
 

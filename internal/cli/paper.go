@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"slices"
 	"strings"
@@ -15,6 +16,7 @@ import (
 	"github.com/failshut/failshut/internal/config/nodeplan"
 	"github.com/failshut/failshut/internal/node/feedrun"
 	"github.com/failshut/failshut/internal/ops/daemon"
+	"github.com/failshut/failshut/internal/ops/datadir"
 	"github.com/failshut/failshut/supervision"
 )
 
@@ -24,6 +26,7 @@ const sharedWithBacktest = "strategy params config cash borrow fee maker-fee tak
 type paperFlags struct {
 	feed    liveFeedFlags
 	trading backtestFlags
+	record  string
 }
 
 func (c *cli) paperCommand() *cobra.Command {
@@ -42,6 +45,7 @@ func (c *cli) paperCommand() *cobra.Command {
 	for name := range strings.FieldsSeq(sharedWithBacktest) {
 		cmd.Flags().AddFlag(backtest.Flags().Lookup(name))
 	}
+	cmd.Flags().StringVar(&f.record, "record", "", "record the strategies in this directory, for 'failshut strategy replay --data'")
 	cmd.Flags().Lookup("bars").Usage = "length of the bars that the strategy receives, such as 10s or 5m (default: the warm-up file's bars, or 1m)"
 	cmd.Flags().Lookup("tick").Usage = "price increment (default: from the venue)"
 	cmd.Flags().Lookup("lot").Usage = "quantity increment (default: from the venue)"
@@ -74,6 +78,15 @@ func (c *cli) paper(ctx context.Context, f *paperFlags) (failed error) {
 		return backtestError(err)
 	}
 	defer p.Discard()
+	if p.Record = f.record; p.Record != "" {
+		lock, err := datadir.Acquire(p.Record, "paper", c.now())
+		if err != nil {
+			return withExit(ExitPrecondition, fmt.Errorf("--record: %w", err))
+		}
+		defer func() { failed = cmp.Or(failed, lock.Release()) }()
+	} else if file := o.Settings.Config; file != nil && file.Node.Recording.Enabled {
+		c.progressf("the strategies are not recorded: paper trading does not use node.data; add --record DIR")
+	}
 	if source != nil {
 		if err := source.Load(ctx); err != nil {
 			return err

@@ -22,6 +22,7 @@ func DefaultNode() Node {
 		Orders:      defaultOrders(),
 		Risk:        defaultRisk(),
 		Signals:     Signals{Queue: 1024, Timeout: time.Second},
+		Recording:   Recording{MaxSize: 10 * GiB},
 		Telemetry:   DefaultTelemetry(),
 		Supervision: defaultSupervision(),
 		Watchdog: Watchdog{

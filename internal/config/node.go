@@ -30,6 +30,7 @@ type Node struct {
 
 	Signals     Signals     `yaml:"signals" opt:""`
 	Protoactor  Protoactor  `yaml:"protoactor" opt:""`
+	Recording   Recording   `yaml:"recording" opt:""`
 	Telemetry   Telemetry   `yaml:"telemetry" opt:""`
 	Supervision Supervision `yaml:"supervision" opt:""`
 	Watchdog    Watchdog    `yaml:"watchdog" opt:""`

@@ -161,6 +161,7 @@ func (n *Node) strategyEnded(e supervision.End) {
 			continue
 		}
 		n.closePort(s.Name, e)
+		n.endRecording(s.Name)
 		if n.movedAway(s) {
 			n.exitPolicies[s.Name].moved()
 			return

@@ -21,6 +21,7 @@ func (n *Node) Warnings() []string {
 	out = append(out, n.journalWarnings()...)
 	out = append(out, n.configWarnings()...)
 	out = append(out, n.calendarWarnings()...)
+	out = append(out, n.RecordingWarnings()...)
 	out = append(out, n.StandbyWarnings()...)
 	for _, a := range n.OwnedAccounts() {
 		out = append(out, a.connector.warnings()...)

@@ -19,6 +19,7 @@ import (
 	"github.com/failshut/failshut/internal/journal"
 	"github.com/failshut/failshut/internal/node/risklog"
 	"github.com/failshut/failshut/internal/node/signals"
+	"github.com/failshut/failshut/internal/storage/runlog"
 	"github.com/failshut/failshut/internal/telemetry"
 	"github.com/failshut/failshut/internal/telemetry/tracing"
 	"github.com/failshut/failshut/internal/util/calls"
@@ -54,6 +55,8 @@ type Env struct {
 	Decisions supervision.Journal
 	// RiskLog configures the risk decision log. The zero value disables it.
 	RiskLog risklog.Options
+	// Recordings is where the strategies are recorded.
+	Recordings Recordings
 	// Cluster returns the child that replicates the risk state. The child must call
 	// n.SetReplicatedLog once its log accepts proposals.
 	Cluster func(n *Node) supervision.Child
@@ -141,6 +144,8 @@ type Node struct {
 	riskLog   *risklog.Log // nil if disabled
 	catalogue *market.Catalogue
 
+	recordings *runlog.Store // nil if disabled
+
 	tree           atomic.Pointer[supervision.Tree]
 	journal        atomic.Pointer[committer]
 	replica        atomic.Pointer[replicated]
@@ -211,7 +216,7 @@ func New(p *nodeplan.Plan, w Env, h Hooks) (*Node, error) {
 	if n.riskLog, err = risklog.New(w.System, n.riskLogOptions()); err != nil {
 		return nil, err
 	}
-	n.Monitor = n.newMonitor(h.Metrics)
+	n.Monitor, n.recordings = n.newMonitor(h.Metrics), n.newRecordings()
 	n.Signals = signals.New(signals.Config{
 		Node: p.Node, Run: w.Nonce, Queue: p.SignalQueue, Now: w.System.Now, Log: n.log, Metrics: h.Metrics, Tracer: h.Tracer,
 		Strategies: strategyNames(p),

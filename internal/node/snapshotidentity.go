@@ -1,18 +1,13 @@
 package node
 
 import (
-	"crypto/rand"
 	"crypto/sha256"
-	"errors"
 	"fmt"
-	"io"
-	"os"
-	"runtime"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/failshut/failshut/internal/config/nodeplan"
+	"github.com/failshut/failshut/internal/storage/runlog"
 	"github.com/failshut/failshut/strategy"
 )
 
@@ -41,7 +36,7 @@ func (n *Node) snapshotIdentity(p *nodeplan.StrategyPlan, user any) snapshotIden
 	if v, declared := user.(strategy.StateVersionHandler); declared {
 		id.build = fmt.Sprint("state version ", v.StateVersion())
 	} else if n.env.Snapshots != "" {
-		id.build, _ = executableHash() // snapshotsOf has logged the error
+		id.build, _ = runlog.Executable() // snapshotsOf has logged the error
 		id.release = nodeplan.Build()
 	}
 	// A restore from a backup is left out: the backup holds the snapshots that belong to its journal.
@@ -53,31 +48,4 @@ func (n *Node) snapshotIdentity(p *nodeplan.StrategyPlan, user any) snapshotIden
 	}
 	id.takeovers = strings.Join(takeovers, " ")
 	return id
-}
-
-// executableHash identifies the running binary. With an error, it returns a value that no other
-// process has. The module version would not do, because it ignores uncommitted edits.
-var executableHash = sync.OnceValues(func() (string, error) {
-	name, err := "/proc/self/exe", error(nil) // the running file, even if its path has been replaced
-	if runtime.GOOS != "linux" {
-		name, err = os.Executable()
-	}
-	var hash string
-	if err == nil {
-		hash, err = hashFile(name)
-	}
-	if err != nil {
-		return "unknown " + rand.Text(), err
-	}
-	return hash, nil
-})
-
-func hashFile(name string) (string, error) {
-	f, err := os.Open(name)
-	if err != nil {
-		return "", err
-	}
-	h := sha256.New()
-	_, err = io.Copy(h, f)
-	return fmt.Sprintf("sha256 %x", h.Sum(nil)), errors.Join(err, f.Close())
 }

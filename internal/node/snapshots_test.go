@@ -18,6 +18,7 @@ import (
 
 	"github.com/failshut/failshut/actors"
 	"github.com/failshut/failshut/internal/journal"
+	"github.com/failshut/failshut/internal/storage/runlog"
 	"github.com/failshut/failshut/strategy"
 )
 
@@ -328,7 +329,7 @@ func TestFirstSnapshotVersionIsRead(t *testing.T) {
 func TestBuildIsTheHashOfTheExecutable(t *testing.T) {
 	name, err := os.Executable()
 	content, errRead := os.ReadFile(name)
-	got, errHash := executableHash()
+	got, errHash := runlog.Executable()
 	if err := errors.Join(err, errRead, errHash); err != nil {
 		t.Fatal(err)
 	}

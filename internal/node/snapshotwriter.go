@@ -12,6 +12,7 @@ import (
 	"github.com/failshut/failshut/actors"
 	"github.com/failshut/failshut/internal/config/nodeplan"
 	"github.com/failshut/failshut/internal/journal"
+	"github.com/failshut/failshut/internal/storage/runlog"
 	"github.com/failshut/failshut/strategy"
 	"github.com/failshut/failshut/supervision"
 )
@@ -32,7 +33,7 @@ func (n *Node) snapshotsOf(p *nodeplan.StrategyPlan) (*snapshots, error) {
 		return s, nil
 	}
 	if _, declared := user.(strategy.StateVersionHandler); !declared {
-		if _, err := executableHash(); err != nil { // hashed here, so that a takeover need not wait for it
+		if _, err := runlog.Executable(); err != nil { // hashed here, so that a takeover need not wait for it
 			n.log.Warn("failed to read the executable, so no other process restores the strategy's snapshots; implement StateVersion",
 				"event", "snapshot", "strategy", p.Name, "err", err)
 		}

@@ -101,6 +101,7 @@ func (n *Node) startStrategy(b *supervision.StartContext, p nodeplan.StrategyPla
 		k.use(n.snapshotIdentity(&p, user))
 		cfg.Memory = k.begin(b.Epoch())
 	}
+	n.beginRecording(&cfg, &p, user, b.Epoch())
 	shell := strategy.NewShell(cfg, user, why, func(evidence string) error {
 		if show := n.bookRequester(p.Name); show != nil {
 			_ = show() // a channel that is down sends all books when it recovers

@@ -39,7 +39,7 @@ func (n *Node) spec() (supervision.Spec, error) {
 		Name: "root", Strategy: supervision.RestForOne, Intensity: s.Root.Intensity, Period: s.Root.Period,
 		Budget: supervision.Budget{Starts: s.Budget.Restarts, Within: s.Budget.Within},
 	}
-	root.Children = append(root.Children, n.env.Before...)
+	root.Children = slices.Concat(n.env.Before, n.recordingChildren())
 	if len(n.env.Control) > 0 {
 		for i, c := range n.env.Control {
 			c.Start = n.seen(c.Start)

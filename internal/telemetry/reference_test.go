@@ -103,6 +103,7 @@ func TestMetricsReferenceIsCurrent(t *testing.T) {
 	m.WatchCoverage("n1", func() []Coverage { return nil })
 	m.WatchNotifications(func() []Deliveries { return nil })
 	m.WatchRecording("main", func() uint64 { return 0 })
+	m.WatchStrategyRecording("sma", func() uint64 { return 0 })
 	// Package tracing registers these three.
 	m.Counter("traces_dropped_total", "Traces dropped by a full export queue or the rate limit on refused orders.")
 	m.Counter("spans_exported_total", "Spans that the trace collector accepted.")

@@ -54,6 +54,8 @@ func TestMain(m *testing.M) {
 			failshut.Strategy("keeper", func() *loudKeeper { return &loudKeeper{} }))
 	case "patient":
 		failshut.Main(failshut.Strategy("quoter", func() *patientQuoter { return &patientQuoter{Quoter: *quoter.New()} }))
+	case "busy":
+		failshut.Main(busyDefs()...)
 	case "portfolio":
 		portfolioMain()
 	case "upgraded":

@@ -77,7 +77,7 @@ func TestPaperTradesThroughCutsAndGaps(t *testing.T) {
 			t.Parallel()
 			f, trades := serveFeed(t, load(t)), filepath.Join(t.TempDir(), "trades.csv")
 			f.process = start(t, "product", append([]string{"paper"}, f.flags("--strategy", "cross", "--params", "{fast: 2, slow: 5, qty: 0.01}",
-				"--fee", "0.1%", "--trades", trades, "--output", "json")...)...)
+				"--fee", "0.1%", "--trades", trades, "--record", filepath.Dir(trades), "--output", "json")...)...)
 			f.playWithFaults(t)
 			f.wait(t, " bought ", f.seen.has)
 			r := f.interrupt(t)
@@ -92,6 +92,9 @@ func TestPaperTradesThroughCutsAndGaps(t *testing.T) {
 			}
 			if fills := readFills(t, trades); float64(len(fills)) != v["fills"] {
 				t.Errorf("the trades file has %d fills: %v", len(fills), r)
+			}
+			if got, r := replayReport("cross", "--data", filepath.Dir(trades)); r.code != 0 || got.Decisions == 0 {
+				t.Errorf("want a replay with the same decisions: %v", r)
 			}
 		})
 	}

@@ -21,6 +21,9 @@ import (
 type Paper struct {
 	*backtest.Live // nil until Start
 
+	// Record, if set before Start, is the directory in which the strategies are recorded.
+	Record string
+
 	job      *job
 	console  *feedrun.Console
 	books    []*feedrun.Books // of each feed
@@ -50,7 +53,7 @@ func (p *Paper) Start(ctx context.Context, sources ...*feedrun.Source) (err erro
 	j := p.job
 	p.observer = &liveObserver{console: p.console, books: map[market.Instrument]*feedrun.Books{}}
 	cfg := backtest.LiveConfig{
-		Settings: j.settingsFor(j.strategy.params), Feeds: sources, Refused: p.refused, Trading: p.trading,
+		Settings: j.settingsFor(j.strategy.params), Feeds: sources, Refused: p.refused, Trading: p.trading, Record: p.Record,
 		Children: []supervision.Child{p.console.Child(p.observer.status)},
 	}
 	cfg.Observer = p.observer

@@ -41,7 +41,7 @@ func PaperWith(venue market.Venue, contracts []market.Contract, use string, defs
 	p.Supervision.Watchdogs = config.Timeouts{} // watchdogs are meaningless in virtual time
 	p.Journal.Segment, p.Journal.Floor = config.MiB, 64*config.MiB
 	p.Journal.Keep = 0 // an in-memory journal needs no checkpoints
-	p.Contracts, p.SignalQueue = contracts, defaults.Signals.Queue
+	p.Contracts, p.SignalQueue, p.Recording = contracts, defaults.Signals.Queue, defaults.Recording
 	limits, err := paperLimits(paperMeasures, "1000000000")
 	if err != nil {
 		return nil, err

@@ -42,6 +42,7 @@ type Plan struct {
 	Journal     config.Journal
 	Disk        config.DiskWatch // disk latency and space thresholds; zero disables them
 	Supervision config.Supervision
+	Recording   config.Recording
 	SignalQueue int               // signals that may wait for each subscriber
 	Fingerprint map[string]string // hashes of the settings that must be equal on all nodes
 	Lists       config.Lists      // the items behind some of those hashes; may be nil
@@ -101,7 +102,7 @@ func FromFile(f *config.File, defs strategy.Defs) (*Plan, error) {
 	}
 	p := &Plan{
 		Node: n.Node.ID, Group: n.Journal.Group, Contracts: contracts,
-		Orders: n.Orders, Journal: n.Journal, Disk: n.Watchdog.Disk, Supervision: n.Supervision,
+		Orders: n.Orders, Journal: n.Journal, Disk: n.Watchdog.Disk, Supervision: n.Supervision, Recording: n.Recording,
 	}
 	p.Cluster, p.TripResend, p.SignalQueue = n.Cluster.Name, n.Risk.Trip.Resend, n.Signals.Queue
 	p.NearLimit, p.BreakAfter = n.Risk.NearLimit, n.Risk.Controls.Break.CloseAfter

@@ -31,6 +31,7 @@ import (
 	"github.com/failshut/failshut/internal/ops/control"
 	"github.com/failshut/failshut/internal/ops/datadir"
 	"github.com/failshut/failshut/internal/ops/simserver"
+	"github.com/failshut/failshut/internal/storage/runlog"
 	"github.com/failshut/failshut/internal/telemetry/tracing"
 	"github.com/failshut/failshut/internal/wire/certs"
 	"github.com/failshut/failshut/market"
@@ -104,6 +105,7 @@ func (s *process) openNode(ctx context.Context, plan *nodeplan.Plan, c nodeOptio
 		Cluster: node.RaftCluster(c.Raft), Strategy: s.wrapStrategy, Decisions: c.Decisions,
 		RiskLog: risklog.Options{Dir: filepath.Join(c.Dir, "decisions"), Size: c.Decisions.Size, Files: c.Decisions.Files},
 	}
+	env.Recordings = node.Recordings{Disk: c.Disk, Dir: filepath.Join(c.Dir, runlog.Dir)}
 	params, err := overrides.Open(filepath.Join(env.Snapshots, "params.json"), plan.Strategies)
 	if err != nil {
 		return err

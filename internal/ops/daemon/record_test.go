@@ -24,9 +24,10 @@ import (
 	"github.com/failshut/failshut/strategy"
 )
 
-// recordDisk is the OS file system, with faults in the directory rec.
+// recordDisk is the OS file system, with faults in one directory.
 type recordDisk struct {
 	journal.FS
+	dir          string
 	hang         sync.RWMutex // writes wait while it is locked
 	full, broken atomic.Bool
 }
@@ -38,14 +39,14 @@ type recordFile struct {
 
 func (d *recordDisk) Create(name string) (journal.File, error) {
 	f, err := d.FS.Create(name)
-	if err != nil || filepath.Base(filepath.Dir(name)) != "rec" {
+	if err != nil || filepath.Base(filepath.Dir(name)) != d.dir {
 		return f, err
 	}
 	return recordFile{f, d}, nil
 }
 
 func (d *recordDisk) Free(dir string) (free, size int64, err error) {
-	if d.full.Load() && filepath.Base(dir) == "rec" {
+	if d.full.Load() && filepath.Base(dir) == d.dir {
 		return 200 << 20, 10 << 30, nil // still enough for the journal
 	}
 	return 5 << 30, 10 << 30, nil
@@ -70,7 +71,7 @@ type recordRig struct {
 
 func newRecordRig(t *testing.T, record string) *recordRig {
 	prices := binancefeed.Synthetic(2000)
-	r := &recordRig{rig: newRig(t), faults: &recordDisk{FS: journal.OS()}, server: feedtest.NewServer(t, prices.Venue()), frames: prices.Frames}
+	r := &recordRig{rig: newRig(t), faults: &recordDisk{FS: journal.OS(), dir: "rec"}, server: feedtest.NewServer(t, prices.Venue()), frames: prices.Frames}
 	r.disk, r.text = r.faults, fmt.Sprintf(`node: {data: data}
 venues: [{name: EAST, kind: paper}]
 feeds: [{format: binance-spot, options: %s, snapshots: {per_second: 100, burst: 10}, record: %s}]

@@ -102,6 +102,8 @@ var Schemas = map[string]int{
 	"failshut.strategies":           1,
 	"failshut.strategy":             1,
 	"failshut.strategy.send":        1,
+	"failshut.strategy.replay":      1,
+	"failshut.strategy.runs":        1,
 	"failshut.token":                1,
 	"failshut.token.offline":        1,
 	"failshut.tokens":               1,

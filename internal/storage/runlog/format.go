@@ -55,7 +55,8 @@ var crcTable = crc32.MakeTable(crc32.Castagnoli)
 // Header identifies a run.
 type Header struct {
 	Strategy string    `json:"strategy"`
-	Use      string    `json:"use"` // the name under which the strategy's type is registered
+	Use      string    `json:"use"`    // the name under which the strategy's type is registered
+	Params   string    `json:"params"` // those that are not defaults, as YAML
 	Node     string    `json:"node"`
 	Epoch    uint64    `json:"epoch"`
 	Start    time.Time `json:"start"`

@@ -18,6 +18,7 @@ import (
 	"github.com/failshut/failshut/internal/node"
 	"github.com/failshut/failshut/internal/ops/harness"
 	"github.com/failshut/failshut/internal/ops/harness/portfolio"
+	"github.com/failshut/failshut/internal/storage/runlog"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
@@ -34,6 +35,8 @@ type member struct {
 	trips  risk.MemTrips
 	starts uint64
 	faults []portfolio.Fault
+
+	recordings *journal.MemFS // loses nothing in a crash, like a disk when only the process is killed
 
 	downUntil, isolatedUntil, cutUntil, pausedUntil, stalledUntil time.Time
 
@@ -56,8 +59,8 @@ type process struct {
 	page    *feeds.Page
 	readers []feeds.Subscriber
 	all     *feeds.Fanout
-	unshown []string // strategies that have asked for the current quote
-	seq     uint64   // of the last quote that it received
+	unshown []string    // strategies that have asked for the current quote
+	last    feeds.Quote // that it received
 }
 
 func (m *member) start() {
@@ -74,8 +77,8 @@ func (m *member) start() {
 	must(t, err)
 	env := node.Env{
 		System: p.sys, Disk: m.disk, Dir: "journal", Trips: tripStore{&m.trips, p}, Nonce: m.starts, Seed: w.rng.Uint64(), Log: log,
-		Cluster: p.joinCluster,
-		Ports:   map[market.Venue]sim.Port{m.plan.Venues[0].Venue: &p.wire}, Feeds: p.connectFeed,
+		Cluster: p.joinCluster, Recordings: node.Recordings{Disk: m.recordings, Dir: runlog.Dir},
+		Ports: map[market.Venue]sim.Port{m.plan.Venues[0].Venue: &p.wire}, Feeds: p.connectFeed,
 		Show: func(name string) error { p.unshown = append(p.unshown, name); return nil },
 	}
 	if w.standbys > 0 || w.scripted {
@@ -134,11 +137,14 @@ func (p *process) publish() {
 	q := p.w.quote
 	q.Event, q.Recv, q.Mono = p.w.stamp(), p.w.stamp(), p.sys.Mono()
 	live := feeds.StateChange{Pos: q.Pos, State: feeds.Live, Reset: true, Recv: q.Recv, Mono: q.Mono}
-	if p.seq == 0 {
+	if p.last.Seq == 0 {
 		p.page.State(live)
 	}
-	if p.seq != q.Seq {
-		p.seq = q.Seq
+	if p.last.Seq != q.Seq {
+		if p.w.recorded {
+			sendBook(p.page, p.last, q)
+		}
+		p.last = q
 		p.page.Quote(q)
 	}
 	p.page.Proven(q.Mono)
@@ -146,7 +152,9 @@ func (p *process) publish() {
 		if slices.Contains(p.unshown, reader.Name) {
 			to, err := feeds.NewFanout(reader)
 			must(p.w.t, err)
-			to.State(live)
+			if to.State(live); p.w.recorded {
+				sendBook(to, q, q)
+			}
 			to.Quote(q)
 		}
 	}

@@ -40,6 +40,7 @@ type setup struct {
 	quotes             bool // the strategies receive quotes, so brackets need not poll
 	standbys           int  // of each account: the next one or two nodes
 	scripted           bool // puppets replace the portfolio, and a dealer the background orders; see script
+	recorded           bool // the strategies of recordedDefs replace the portfolio, and receive books
 	faults             []fault
 }
 
@@ -88,7 +89,7 @@ func newWorld(t *testing.T, s setup, now time.Time) *world {
 	w := &world{setup: s, t: t, rng: rand.New(rand.NewPCG(s.seed, 1)), now: now, sessions: map[sim.SessionID]*wire{}}
 	current, w.raft.w = w, w
 	for i, name := range accounts {
-		m := &member{w: w, plan: w.plan(i), disk: journal.NewMemFS(s.seed)}
+		m := &member{w: w, plan: w.plan(i), disk: journal.NewMemFS(s.seed), recordings: journal.NewMemFS(s.seed)}
 		w.members, w.accounts = append(w.members, m), append(w.accounts, newAccount(name, m))
 	}
 	w.openExchange()
@@ -129,7 +130,7 @@ var plans = map[string]*nodeplan.Plan{}
 
 // plan returns the plan of a node. Its timings are the defaults, except that backoffs end at 2s.
 func (w *world) plan(i int) *nodeplan.Plan {
-	key := fmt.Sprint(i, w.cancelOnDisconnect, w.lossLimit, w.quotes, w.standbys, w.scripted)
+	key := fmt.Sprint(i, w.cancelOnDisconnect, w.lossLimit, w.quotes, w.standbys, w.scripted, w.recorded)
 	if plans[key] != nil {
 		return plans[key]
 	}
@@ -172,6 +173,9 @@ func (w *world) plan(i int) *nodeplan.Plan {
 	}
 	if w.scripted {
 		set, defs["puppet"] = append(set, scriptedKeys()...), strategy.Define("puppet", func() *puppet { return &puppet{} })
+	}
+	if w.recorded {
+		set, defs = append(set, recordedKeys()...), recordedDefs()
 	}
 	file := config.Read("node.yaml", scenario.NodeFile(w.t, set...), defs)
 	must(w.t, file.Err())

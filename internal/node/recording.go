@@ -1,0 +1,124 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/failshut/failshut/actors"
+	"github.com/failshut/failshut/internal/config"
+	"github.com/failshut/failshut/internal/config/nodeplan"
+	"github.com/failshut/failshut/internal/journal"
+	"github.com/failshut/failshut/internal/storage/runlog"
+	"github.com/failshut/failshut/strategy"
+	"github.com/failshut/failshut/supervision"
+)
+
+// RecordingPath is the supervisor of the workers that write the strategies' recordings.
+const RecordingPath = "recording"
+
+const (
+	flushRecordingsEvery = 100 * time.Millisecond // also the most that a killed process loses
+	reportGapsEvery      = time.Second
+	finalFlushTimeout    = 2 * time.Second
+	// recordingMargin is left free above the threshold at which the node reacts to low disk space.
+	recordingMargin = 128 << 20
+)
+
+// Recordings is where a node records its strategies, if its plan asks for that. The zero value
+// disables recording.
+type Recordings struct {
+	Disk journal.FS
+	Dir  string
+}
+
+// newRecordings returns the store of the strategies' recordings, or nil if they are not recorded.
+func (n *Node) newRecordings() *runlog.Store {
+	to := n.env.Recordings
+	if !n.plan.Recording.Enabled || to.Disk == nil {
+		return nil
+	}
+	var names []string
+	for i := range n.plan.Strategies {
+		names = append(names, n.plan.Strategies[i].Name)
+	}
+	store := runlog.New(runlog.Options{
+		Disk: to.Disk, Dir: to.Dir, MaxSize: int64(n.plan.Recording.MaxSize), Strategies: names,
+		KeepFree: func(size int64) int64 { return n.plan.LowSpaceFloor(size, true) + recordingMargin },
+		Code:     func() string { hash, _ := runlog.Executable(); return hash }, // after an error it matches no executable
+	})
+	if m := n.hooks.Metrics; m != nil {
+		for _, name := range names {
+			m.WatchStrategyRecording(name, func() uint64 { gaps, _ := store.Status(name); return gaps })
+		}
+	}
+	return store
+}
+
+// beginRecording makes cfg record a new run of a strategy.
+func (n *Node) beginRecording(cfg *strategy.Config, p *nodeplan.StrategyPlan, user any, epoch uint64) {
+	if n.recordings != nil {
+		cfg.Recorder = n.recordings.Begin(runlog.Header{
+			Strategy: p.Name, Use: p.Use, Params: config.MergeParams(user, p.Params), Node: n.plan.Node, Epoch: epoch, Start: n.sys.Now().UTC(),
+		})
+	}
+}
+
+func (n *Node) endRecording(name string) {
+	if n.recordings != nil {
+		n.recordings.End(name)
+	}
+}
+
+// recordingChildren returns the supervisor that writes the recordings, if there are any. It stops
+// after the strategies. Trading does not depend on it, so it has no watchdog, and nothing restarts
+// if it gives up.
+func (n *Node) recordingChildren() []supervision.Child {
+	if n.recordings == nil {
+		return nil
+	}
+	writer := periodic("writer", flushRecordingsEvery, n.recordings.Flush)
+	reporter := periodic("reporter", reportGapsEvery, n.reportGaps) // separate, because a write can hang
+	c := supervision.SubTree(RecordingPath, supervision.Spec{
+		Strategy: supervision.OneForOne, Intensity: 5, Period: time.Minute,
+		Children: []supervision.Child{reporter, timed(writer, finalFlushTimeout, 0)},
+	})
+	c.Restart = supervision.Temporary
+	return []supervision.Child{c}
+}
+
+// periodic returns a worker that calls do at intervals, and once more when it stops.
+func periodic(name string, every time.Duration, do func()) supervision.Child {
+	return supervision.DefaultChild(name, func(_ context.Context, b *supervision.StartContext) error {
+		b.Run(func(ctx context.Context, out actors.Outside) error {
+			for {
+				err := out.Until(ctx, out.Now().Add(every))
+				if do(); err != nil {
+					return err
+				}
+			}
+		})
+		return nil
+	})
+}
+
+func (n *Node) reportGaps() {
+	for _, gap := range n.recordings.Gaps() {
+		n.log.Warn("the strategy's recording has a gap and resumes at its next start; trading is not affected",
+			"event", "recording", "strategy", gap.Strategy, "err", gap.Cause)
+	}
+}
+
+// RecordingWarnings names each running strategy whose recording has ended in a gap.
+func (n *Node) RecordingWarnings() (out []string) {
+	if n.recordings == nil {
+		return nil
+	}
+	for i := range n.plan.Strategies {
+		name := n.plan.Strategies[i].Name
+		if _, gap := n.recordings.Status(name); gap != nil {
+			out = append(out, fmt.Sprintf("strategy %s is not recorded until its next start: %v", name, gap))
+		}
+	}
+	return out
+}
