@@ -1,7 +1,9 @@
 package node_test
 
 import (
+	"encoding/hex"
 	"errors"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -11,7 +13,9 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"github.com/failshut/failshut/actors"
+	"github.com/failshut/failshut/internal/journal"
 	"github.com/failshut/failshut/internal/ops/control"
+	"github.com/failshut/failshut/internal/telemetry/tracing"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy"
@@ -180,5 +184,55 @@ func TestGivenUpChildFailsOnlyItsStrategyAndKeepsStops(t *testing.T) {
 		if e, _ := r.node.TreeSnapshot().Find(path); !e.Ready || e.Epoch != want {
 			t.Errorf("%s is %+v, want run %d to be ready", path, e, want)
 		}
+	}
+}
+
+func TestChildrenAppearInTracesMetricsAndTheDecisionLog(t *testing.T) {
+	t.Parallel()
+	r := &stopRig{venueRig: stoppedVenueRig(t), s1: &puppetState{}, set: []string{"strategies[0].params.steps=[s1]"}}
+	disk := journal.NewMemFS(1)
+	r.decisions = supervision.Journal{Dir: "tree", Size: 1 << 20, Disk: disk}
+	r.tracer = tracing.New(tracing.Config{SampleBps: 10_000})
+	defer r.tracer.Close()
+	var child strategy.Child[int]
+	var traceID, order string
+	lost := 0
+	r.events.ChildLost = func(_, _ string, n int) { lost += n }
+	r.s1.inStart = func(c *strategy.Context) {
+		inbox := strategy.Inbox(c, "buy", func(c *strategy.Context, _ int) error {
+			c.Buy(c.Instruments()[0], market.Unit, strategy.Limit(99*rigDollar))
+			return nil
+		})
+		child = strategy.Spawn(c, "model", func() actors.Actor[int] {
+			return actors.Func[int](func(c *actors.Context[int], n int) error {
+				trace := c.Trace()
+				traceID = hex.EncodeToString(trace.ID[:])
+				return inbox.TellTraced(trace, 1/n)
+			})
+		})
+	}
+	r.boot()
+	r.do(r.s1, func(c *strategy.Context, _ market.Instrument) { child.Tell(c, 0); child.Tell(c, 1) })
+	r.do(r.s1, func(c *strategy.Context, _ market.Instrument) { child.Tell(c, 1) })
+	r.do(r.s1, func(c *strategy.Context, i market.Instrument) { order = string(c.Working(i)[0].Order) })
+
+	sent, _ := r.tracer.Lookup(traceID)
+	if !slices.ContainsFunc(sent.Spans, func(tell tracing.Span) bool {
+		return tell.Name == "child.tell" && slices.ContainsFunc(sent.Spans, func(s tracing.Span) bool { return s.Name == "child.handle" && s.Parent == tell.ID })
+	}) {
+		t.Errorf("spans %+v, want child.handle below child.tell", sent.Spans)
+	}
+	placed, _ := r.tracer.Lookup(order)
+	wantContains(t, jsonOf(t, placed), `signal_trace":"`+traceID)
+
+	if lost != 1 {
+		t.Errorf("%d messages were counted as lost, want the one behind the crash", lost)
+	}
+
+	r.node.Tree().Stop()
+	r.run(5)
+	replay, err := supervision.ReplayJournal(journal.Read(disk, "tree", 0))
+	if err != nil || replay.Judged == 0 || replay.Judged != replay.Records || replay.First != nil || replay.Damage != nil {
+		t.Errorf("the replay of the supervisors' decisions is %+v, %v", replay, err)
 	}
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/failshut/failshut/internal/journal"
 	"github.com/failshut/failshut/internal/node"
 	"github.com/failshut/failshut/internal/telemetry"
+	"github.com/failshut/failshut/internal/telemetry/tracing"
 	"github.com/failshut/failshut/internal/testing/scenario"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
@@ -183,7 +184,11 @@ type venueRig struct {
 	seen    strategy.Position
 	placed  byte
 	starts  int
-	monitor *telemetry.Metrics // may be nil
+
+	tracer    *tracing.Tracer
+	decisions supervision.Journal
+	events    strategy.Events
+	monitor   *telemetry.Metrics // may be nil
 
 	restored map[market.Account]uint64 // see node.Env.Restored
 }
@@ -226,9 +231,9 @@ func (r *venueRig) start(def strategy.Def, overrides ...string) {
 	}
 	r.node, err = node.New(plan, node.Env{
 		System: r.sys, Disk: r.disk, Dir: "journal", Trips: &r.trips, Nonce: uint64(r.starts), Log: log,
-		Cluster: node.MemoryCluster, Ports: ports, Restored: r.restored,
+		Cluster: node.MemoryCluster, Ports: ports, Restored: r.restored, Decisions: r.decisions,
 		Feeds: func(*node.Node, node.Subscribers) ([]supervision.Child, error) { return nil, nil },
-	}, node.Hooks{Metrics: r.monitor, Order: func(o node.OrderEvent) {
+	}, node.Hooks{Metrics: r.monitor, Tracer: r.tracer, Strategy: r.events, Order: func(o node.OrderEvent) {
 		if o.Event.Kind == orders.EventRefused || o.Event.Kind == orders.EventUnsent {
 			r.refused = append(r.refused, string(o.Event.Reason))
 		}
