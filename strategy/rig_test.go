@@ -166,11 +166,12 @@ func (r *rig) spawn(user any) {
 	if r.epoch > 1 {
 		why = strategy.WhyCrash
 	}
-	cfg, run := r.cfg, &recording{}
+	cfg, run, epoch := r.cfg, &recording{}, r.epoch
 	cfg.Recorder, r.runs = run, append(r.runs, run)
 	r.t.Cleanup(func() { // the tests' handlers have state and assertions, so another strategy reads the recording
-		if got := run.replay(r.t, &trader{}); got.Stopped != nil || got.Panic != nil {
-			r.t.Errorf("a replay of the test was stopped by %v, panic %+v; want neither", got.Stopped, got.Panic)
+		goexit := slices.ContainsFunc(r.exits, func(x actors.Exit) bool { return x.Epoch == epoch && x.Reason == actors.ReasonGoexit })
+		if got := run.replay(r.t, &trader{}); (got.Stopped != nil) != goexit || got.Panic != nil {
+			r.t.Errorf("a replay of the test was stopped by %v, panic %+v; want it to stop only at a Goexit", got.Stopped, got.Panic)
 		}
 	})
 	shell := strategy.NewShell(cfg, user, why, func(evidence string) error {

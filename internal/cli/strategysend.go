@@ -25,7 +25,7 @@ func (c *cli) strategySendCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "send NAME TOPIC [DATA]",
 		Short: "Send a message to a strategy and show its reply",
-		Example: "  failshut strategy send news1 score '{\"symbol\": \"ACME\", \"score\": 0.8}'\n" +
+		Example: "  failshut strategy send news1 score 0.8\n" +
 			"  failshut strategy send news1 mood --json",
 		Args: cobra.RangeArgs(2, 3),
 		RunE: func(cmd *cobra.Command, args []string) error {

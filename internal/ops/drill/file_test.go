@@ -64,7 +64,7 @@ func TestLoadReportsLineAndCause(t *testing.T) {
 		{"faults: []\nnodes: 2", "want 1 or 3"},
 		{"faults: []\nvenues: []", `unknown key "venues"`},
 		{"faults: []\nstrategies: []", "found 0 strategies"},
-		{"faults: []\nstrategies: [{use: other}]", "want one of cross, quoter"},
+		{"faults: []\nstrategies: [{use: other}]", "want one of cross, parent, quoter"},
 		{"faults: []\nstrategies: [{use: cross, params: {fsat: 1}}]", `unknown key "fsat"`},
 		{"faults: []\nstrategies: [{use: cross, params: {fast: 500}}]", "want 0 < fast < slow"},
 		{"faults: []\nstrategies: [{use: cross, instruments: [CANARY]}]", "other than CANARY"},

@@ -85,6 +85,7 @@ func TestStoredVersionsMatchSource(t *testing.T) {
 		"internal/node/snapshotfile.go":        {"strategy_snapshot", `"fshtsnp`},
 		"supervision/journal.go":               {"supervision_record", `recordVersion += `},
 		"risk/trip.go":                         {"trip_file", `Version != `},
+		"strategy/recordformat.go":             {"strategy_frames", `recordingVersion += `},
 		"risk/command.go":                      {}, // reported as command_version
 
 		"internal/config/overrides/overrides.go": {"strategy_params", `fileVersion += `},

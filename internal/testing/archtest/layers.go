@@ -16,7 +16,7 @@ var layers = [][]string{
 	{"actors", "internal/storage/runlog"},
 	{"supervision", "internal/wire"},
 	// actors/remote is not below risk and cluster, which must not depend on it.
-	{"feeds", "risk", "cluster", "actors/protoactor", "actors/remote"},
+	{"feeds", "risk", "cluster", "actors/protoactor", "actors/remote", "internal/children"},
 	{"orders", "feeds/history", "strategy/indicator", "internal/replay"},
 	{"strategy", "venues"},
 	{"internal/config", "internal/telemetry"},
