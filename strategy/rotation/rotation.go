@@ -16,29 +16,20 @@ type Rotation struct {
 	Lookback, Top, Every uint16 // Every is the number of bars between rebalances; 0 means each month
 	Weight               float64
 	bars, month          int
-	restarted            bool // and has not rebalanced since
 }
 
 // New returns a Rotation with default parameters.
 func New() *Rotation { return &Rotation{Lookback: 126, Top: 2, Weight: 0.45} }
 
-// OnStart notes a restart, which drops the targets of an unfinished rebalance.
-func (s *Rotation) OnStart(_ *strategy.Context, start strategy.Start) error {
-	s.restarted = start.Why != strategy.WhyFirst
-	return nil
-}
-
-// OnBars rebalances at the first bar of each period and after a restart, given enough history.
+// OnBars rebalances at the first tradable bar of each period or after a start, given enough history.
 func (s *Rotation) OnBars(c *strategy.Context, bars []feeds.Bar) error {
+	if _, err := c.Equity(); err != nil || c.WarmingUp() || c.Gate().Mode != risk.Open {
+		return nil
+	}
 	n, month := int(s.Lookback), int(bars[0].Start.Time().Month())
 	due := s.Every == 0 && month != s.month || s.Every > 0 && s.bars%int(s.Every) == 0
 	young := func(i market.Instrument) bool { return len(c.History(i, n+1)) <= n }
-	if s.month, s.bars = month, s.bars+1; !due && !s.restarted || young(bars[0].Instrument) {
-		return nil
-	}
-	if _, err := c.Equity(); err == nil && !c.WarmingUp() && c.Gate().Mode == risk.Open {
-		s.restarted = false
-	} else if !due {
+	if s.month, s.bars = month, s.bars+1; !due || young(bars[0].Instrument) {
 		return nil
 	}
 	gain := func(h []feeds.Bar) float64 { return h[n].Close.Float() / h[0].Close.Float() }

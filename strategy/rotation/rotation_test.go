@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/failshut/failshut"
+	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/internal/testing/soak"
 	"github.com/failshut/failshut/strategy"
 	"github.com/failshut/failshut/strategy/rotation"
@@ -33,22 +34,28 @@ func TestRotatesIntoTheLeader(t *testing.T) {
 	}
 }
 
-// restarted starts as after a crash.
-type restarted struct{ rotation.Rotation }
+// crashing panics at a bar that closes at 11.
+type crashing struct{ rotation rotation.Rotation }
 
-func (s *restarted) OnStart(c *strategy.Context, _ strategy.Start) error {
-	s.Rotation = rotation.Rotation{Lookback: 1, Top: 1, Every: 100, Weight: 0.5}
-	return s.Rotation.OnStart(c, strategy.Start{Why: strategy.WhyCrash})
+func (s *crashing) OnBars(c *strategy.Context, bars []feeds.Bar) error {
+	if bars[0].Close.String() == "11" {
+		panic("planted")
+	}
+	return s.rotation.OnBars(c, bars)
 }
 
+// A restart drops the targets of an unfinished rebalance, so it must not wait for the next period.
 func TestRebalancesOnceAfterARestart(t *testing.T) {
-	def := strategy.Define("restarted", func() *restarted { return &restarted{} })
+	def := strategy.Define("crashing", func() *crashing { return &crashing{rotation.Rotation{Top: 1, Every: 100, Weight: 0.5}} })
 	w := strategytest.New(t, failshut.World(), def, strategytest.Setup{Bars: time.Second, Cash: "1000"})
 	w.Feed(strategytest.Lines(`
+		bar ACME 10 10 10 10 1 # 500 buys 50
 		bar ACME 10 10 10 10 1
-		bar ACME 10 10 10 10 1 # not the first of a period: 500 buys 50
-		bar ACME 10 20 10 20 1
-		bar ACME 20 20 20 20 1`))
+		bar ACME 10 11 10 11 1
+		bar ACME 20 20 20 20 1 # the equity is 1,500, and 750 buys 37
+		bar ACME 20 40 20 40 1
+		bar ACME 40 40 40 40 1`))
 	w.ExpectOrder(strategytest.Buy("ACME", "50"))
+	w.ExpectOrder(strategytest.Sell("ACME", "13"))
 	w.ExpectNoMore()
 }
