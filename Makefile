@@ -181,6 +181,13 @@ bench-cluster: ## Measure Raft traffic and failover with 3 voters and 9 non-voti
 bench-failover: ## Time the takeovers and moves of a trading account in three nodes with default timings (ROUNDS=6)
 	$(GO) test -vet=off -count=1 -v ./test/e2e -run TestFailoverBenchmark -failover-rounds $(or $(ROUNDS),6)
 
+bin/vectorbt/complete:
+	micromamba create -q -y -p $(abspath bin/vectorbt) -c conda-forge vectorbt=0.28.2 'plotly<6' && touch $@
+
+.PHONY: bench-vectorbt
+bench-vectorbt: build $(if $(VECTORBT),,bin/vectorbt/complete) ## Compare the CPU time of backtests with vectorbt, which micromamba installs unless VECTORBT names a Python that has it (RUNS=11)
+	$(GO) test -vet=off -run '^$$' -bench AgainstVectorbt -benchtime $(or $(RUNS),11)x -timeout 3600s ./bench -python $(or $(VECTORBT),$(abspath bin/vectorbt/bin/python))
+
 .PHONY: bench-feeds
 bench-feeds: ## Run the market data benchmarks on one core
 	$(GO) test -run '^$$' -bench . -benchmem -benchtime $(BENCHTIME) -cpu 1 ./feeds/...
