@@ -349,7 +349,7 @@ func (t *actionTable) decode(cells [][]byte, a *listedAction) error {
 }
 
 // midnight returns the start of the day of a wall clock time.
-func midnight(wall int64) int64 { return wall - (wall%day+day)%day }
+func midnight(wall int64) int64 { return wall - floorMod(wall, day) }
 
 // place names the line of a.
 func (a *listedAction) place(prices *file) string {

@@ -76,8 +76,8 @@ func (t *actionTally) add(c *cursor) {
 	if t.close == 0 || c.stamp >= t.tomorrow {
 		t.openDay(c, open, last, factor)
 	}
-	if a := c.actions; a.dividend != 0 || a.split != 0 {
-		own := listedAction{line: c.line, symbol: c.Symbol, date: t.today.date, dividend: a.dividend, split: a.split}
+	if a := &c.actions; a.dividend != 0 || a.split != 0 {
+		own := listedAction{line: c.line, symbol: c.series[c.symbol].symbol, date: t.today.date, dividend: a.dividend, split: a.split}
 		for _, part := range own.appendParts(nil) {
 			t.place(part, t.today.long)
 		}
@@ -122,11 +122,10 @@ func (t *actionTally) openDay(c *cursor, open, last market.Price, factor float64
 	}
 	t.sessions = begun && pause >= 4*hour || !begun && first-date >= 4*hour
 	t.tomorrow = c.stamp + date + day - first - 2*hour // early enough for a change of the clocks
-	t.today = opening{
-		file: c.file, line: c.line, date: date, start: start, time: c.Time, before: t.close, open: open, close: last,
-		high: max(c.High, open), low: cmp.Or(c.Low, open), daysSince: pause / day, noise: max(minNoise, math.Sqrt(t.variance)),
-		long: midnight(through) > date,
-	}
+	o := &t.today                                      // filled in place, which saves a copy for each daily bar
+	o.file, o.line, o.date, o.start, o.time = c.file, c.line, date, start, c.Time
+	o.before, o.open, o.close, o.high, o.low = t.close, open, last, max(c.High, open), cmp.Or(c.Low, open)
+	o.daysSince, o.noise, o.adjustedStep, o.long = pause/day, max(minNoise, math.Sqrt(t.variance)), 0, through >= date+day
 	if factor > 0 && t.factor > 0 {
 		t.today.adjustedStep = factor / t.factor
 	}

@@ -30,6 +30,9 @@ func isQualifier(word string) bool {
 // normalize reduces a column name to lower-case letters and digits. It drops a number before the
 // name, and a remark after it unless that changes the meaning, as in "High (52 weeks)".
 func normalize(name string) string {
+	if !strings.ContainsFunc(name, func(r rune) bool { return r > 'z' || !isLetter(byte(r)) }) {
+		return strings.ToLower(name)
+	}
 	name = numbering.ReplaceAllString(name, "")
 	if at := remark.FindStringIndex(name); at != nil {
 		bare, unit := squeeze(name[:at[0]]+name[at[1]:]), unitText.FindStringSubmatch(strings.TrimSpace(name[at[0]+1:at[1]-1]))

@@ -18,16 +18,13 @@ type cursor struct {
 	pass   *pass
 	sorted *sorted   // nil if the file is read directly
 	series []*series // by record.symbol
+	err    error     // from the last advance
 
 	lastKey  int64
 	ahead    record // read early, to see a change of the clocks
 	aheadErr error
 	peeked   bool
 	extended bool // the file has had a bar outside its calendar's sessions
-}
-
-func (c *cursor) before(o *cursor) bool { //nolint:unused // minHeap calls it
-	return c.Time < o.Time || c.Time == o.Time && c.index < o.index
 }
 
 func (c *cursor) read(r *record) error {
@@ -52,7 +49,8 @@ func (c *cursor) read(r *record) error {
 func (c *cursor) advance() (err error) {
 	previous, begun := c.Time, c.line != 0
 	if c.peeked {
-		c.record, err, c.peeked = c.ahead, c.aheadErr, false
+		c.record = c.ahead // in a tuple assignment it would be copied twice
+		err, c.peeked = c.aheadErr, false
 	} else {
 		err = c.read(&c.record)
 	}
@@ -77,8 +75,10 @@ func (c *cursor) span() (start, end int64) {
 	if c.length < 0 {
 		c.pass.note(noteBadEnd, c.line)
 	}
-	if start, end, ok := c.sessionSpan(); ok {
-		return start, end
+	if c.file.options.Calendars != nil {
+		if start, end, ok := c.sessionSpan(); ok {
+			return start, end
+		}
 	}
 	start, end = c.file.span(&c.record)
 	if c.file.interval >= day && !c.file.endStamped {

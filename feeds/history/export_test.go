@@ -8,3 +8,9 @@ func SetSpoolMemory(t *testing.T, bytes int) {
 	spoolMemory = bytes
 	t.Cleanup(func() { spoolMemory = old })
 }
+
+// WithoutShortcuts returns o for reading every row in its turn, with the general parser.
+func (o Options) WithoutShortcuts() Options {
+	o.general = true
+	return o
+}

@@ -30,6 +30,7 @@ type file struct {
 	multiSymbol bool          // rows name their symbol
 	newSource   func(*stream, *pass) (source, error)
 
+	symbols    []market.Symbol // all of them, unless the file is multiSymbol and not surveyed
 	empty      bool
 	first      int64 // the lowest record.key
 	firstLine  int64 // the first row
@@ -81,6 +82,7 @@ func detectFiles(ctx context.Context, paths []string, venues []market.Venue, o O
 		return nil, errors.New("history: no files given")
 	}
 	var files []*file
+	var head bytes.Buffer
 	for n, path := range paths {
 		inputs, err := inputsOf(path)
 		if err != nil {
@@ -91,7 +93,7 @@ func detectFiles(ctx context.Context, paths []string, venues []market.Venue, o O
 			if venues != nil {
 				f.venue = venues[n]
 			}
-			err := f.detect(ctx)
+			err := f.detect(ctx, &head)
 			if err == nil {
 				err = f.survey(ctx, false)
 			}
@@ -108,22 +110,25 @@ func detectFiles(ctx context.Context, paths []string, venues []market.Venue, o O
 	return files, err
 }
 
-// readHead returns the start of the file as UTF-8, if it is text.
-func (f *file) readHead(ctx context.Context) ([]byte, error) {
+// readHead returns the start of the file as UTF-8, if it is text. The result lies in buf.
+func (f *file) readHead(ctx context.Context, buf *bytes.Buffer) ([]byte, error) {
 	s, err := f.open(ctx)
 	if err != nil {
 		return nil, err
 	}
 	f.compression = s.compression
-	head, err := io.ReadAll(io.LimitReader(toUTF8(s), headSize))
+	buf.Reset()
+	buf.Grow(headSize + bytes.MinRead)
+	_, err = buf.ReadFrom(io.LimitReader(toUTF8(s), headSize))
+	head := buf.Bytes()
 	if err != nil && len(head) > 0 {
 		err = f.errorAt(int64(bytes.Count(head, []byte("\n"))+1), err)
 	}
 	return head, errors.Join(err, s.Close())
 }
 
-func (f *file) detect(ctx context.Context) error {
-	head, err := f.readHead(ctx)
+func (f *file) detect(ctx context.Context, buf *bytes.Buffer) error {
+	head, err := f.readHead(ctx, buf)
 	format := f.options.formatOf(head)
 	switch {
 	case format.prepare == nil:
@@ -164,7 +169,9 @@ func (f *file) useTable(ctx context.Context, l *layout, sep byte, open func(*str
 	}
 	f.newSource = func(s *stream, p *pass) (source, error) {
 		t, err := open(s, p.bufferSize)
-		return &tableSource{table: t, layout: l, conventions: c, pass: p, local: localZone{location: f.options.Timezone}}, err
+		source := &tableSource{table: t, layout: l, conventions: c, pass: p, local: localZone{location: f.options.Timezone}}
+		source.usePlainBars()
+		return source, err
 	}
 	return nil
 }
@@ -184,11 +191,12 @@ func (f *file) survey(ctx context.Context, whole bool) error {
 	var r record
 	p.sample = &s
 	for whole || !s.full() || s.backward {
-		if err := p.decode(&r); errors.Is(err, io.EOF) {
+		if err := p.decode(&r); err != nil {
+			if !errors.Is(err, io.EOF) {
+				return err
+			}
 			f.surveyed = true
 			break
-		} else if err != nil {
-			return err
 		}
 		f.firstLine = cmp.Or(f.firstLine, r.line)
 		s.add(&r, &p.symbols[r.symbol])
@@ -203,6 +211,10 @@ func (f *file) survey(ctx context.Context, whole bool) error {
 	f.first, f.descending, f.unsorted = s.lowest, s.descending(), s.backward
 	f.naive, f.dateOnly = !p.zoned && f.options.Timezone == nil, !p.clock
 	f.kind, f.symbol = p.kind, p.symbols[0].name
+	f.symbols = make([]market.Symbol, len(p.symbols))
+	for i := range p.symbols {
+		f.symbols[i] = p.symbols[i].name
+	}
 	if f.statesEnd = len(s.lengths) > 0; f.kind == Bars && f.interval == 0 {
 		f.interval = f.inferInterval(&s)
 	}

@@ -68,8 +68,8 @@ func (p *pass) skip(r *record, err error) bool {
 	} else {
 		row.key, row.timed = p.lastKey, p.lastKey != 0
 	}
-	if len(p.notes.flawed) < maxFlawedRows {
-		p.notes.flawed = append(p.notes.flawed, row)
+	if n := p.notesFor(noteSkipped); len(n.flawed) < maxFlawedRows {
+		n.flawed = append(n.flawed, row)
 	}
 	p.note(noteSkipped, r.line)
 	return true

@@ -97,29 +97,23 @@ func summarize(ctx context.Context, files []*file, visit func(*Row)) (Summary, e
 		return Summary{}, err
 	}
 	defer func() { _ = r.Close() }() // read-only
-	var tallies []tally
-	rows := make([]int64, len(files))
+	r.tallying, r.rows = true, make([]int64, len(files))
 	for {
 		row, err := r.Next()
-		if errors.Is(err, io.EOF) {
-			break
-		} else if err != nil {
+		if err != nil {
+			if errors.Is(err, io.EOF) {
+				break
+			}
 			return Summary{}, err
 		}
-		if row.Series == len(tallies) {
-			tallies = append(tallies, newTally(r.current))
-		}
-		if !tallies[row.Series].add(r.current) {
-			return Summary{}, r.current.file.errorAt(r.current.line, errors.New("the sum of the volumes is out of range"))
-		}
-		rows[r.current.index]++
 		if visit != nil {
 			visit(row)
 		}
 	}
+	tallies := r.tallies
 	s := Summary{Notices: r.Notices(), files: files, flawed: r.notes.flawed, skipped: r.notes.kinds[noteSkipped].count}
 	for i, f := range files {
-		s.Files = append(s.Files, File{Name: f.name, Format: f.format, Compression: f.compression, Kind: f.kind, Rows: rows[i], Columns: f.columns})
+		s.Files = append(s.Files, File{Name: f.name, Format: f.format, Compression: f.compression, Kind: f.kind, Rows: r.rows[i], Columns: f.columns})
 		if !f.empty {
 			s.Format, s.Kind = combine(s.Format, f.format), combine(s.Kind, f.kind)
 		}
@@ -132,6 +126,21 @@ func summarize(ctx context.Context, files []*file, visit func(*Row)) (Summary, e
 	s.setZones(tallies)
 	err = s.setActions(tallies, files[0].options.Actions)
 	return s, err
+}
+
+// tally counts the row of c, which is new.
+func (r *Reader) tally(c *cursor) error {
+	if r.tallies == nil {
+		r.tallies = make([]tally, 0, max(len(r.suppliers), 1))
+	}
+	if c.Series == len(r.tallies) {
+		r.tallies = append(r.tallies, newTally(c))
+	}
+	if !r.tallies[c.Series].add(c) {
+		return errors.New("the sum of the volumes is out of range")
+	}
+	r.rows[c.index]++
+	return nil
 }
 
 func combine[T ~string](sofar, next T) T {
@@ -198,7 +207,7 @@ func newTally(c *cursor) tally {
 func (t *tally) add(c *cursor) (fits bool) {
 	t.Rows++
 	t.actions.add(c)
-	if c.Kind != t.Kind {
+	if (c.Kind != Bars || t.Kind != Bars) && c.Kind != t.Kind { // comparing with a constant needs no call
 		t.Kind = mixed
 	}
 	if c.stamp >= t.last {
@@ -215,10 +224,10 @@ func (t *tally) add(c *cursor) (fits bool) {
 			t.Interval = time.Duration(interval)
 		}
 		from, tolerance, t.Start = c.Start, slack(interval), min(t.Start, c.Start)
-		t.addPrice(c.Open)
 		t.addPrice(c.High)
 		t.addPrice(c.Low)
-		t.addPrice(c.Close)
+		t.fitTick(c.Open) // the range holds the open and close
+		t.fitTick(c.Close)
 	} else {
 		t.addPrice(c.Price)
 		t.addPrice(c.Bid)
@@ -244,14 +253,18 @@ func (t *tally) addPrice(p market.Price) {
 	if p == 0 {
 		return
 	}
-	for p%cent != 0 && p%t.Tick != 0 { // dividing by a constant is several times faster
-		t.Tick /= 10
-	}
+	t.fitTick(p)
 	if p < t.Low || t.Low == 0 {
 		t.Low = p
 	}
 	if p > t.High || t.High == 0 {
 		t.High = p
+	}
+}
+
+func (t *tally) fitTick(p market.Price) {
+	for p%cent != 0 && p%t.Tick != 0 { // dividing by a constant is several times faster
+		t.Tick /= 10
 	}
 }
 
@@ -262,7 +275,15 @@ func (t *tally) addQty(q market.Qty) {
 }
 
 // sinceFriday returns the time since the last Friday began. 1970 began on a Thursday.
-func sinceFriday(wall int64) int64 { return ((wall-day)%week + week) % week }
+func sinceFriday(wall int64) int64 { return floorMod(wall-day, week) }
+
+// floorMod returns the remainder of v that is not negative.
+func floorMod(v, by int64) int64 {
+	if v %= by; v < 0 {
+		v += by
+	}
+	return v
+}
 
 // addGap sets apart the gaps from Friday afternoon to Monday morning, which count only for a symbol
 // that also trades on Saturdays.

@@ -95,6 +95,18 @@ func (n *notes) add(kind note, f *file, line int64) {
 	}
 }
 
+// addAll adds notes that were made after those in n.
+func (n *notes) addAll(later *notes) {
+	for kind, seen := range later.kinds {
+		if n.kinds[kind].count == 0 {
+			n.kinds[kind] = seen
+		} else {
+			n.kinds[kind].count += seen.count
+		}
+	}
+	n.flawed = append(n.flawed, later.flawed[:min(len(later.flawed), maxFlawedRows-len(n.flawed))]...)
+}
+
 // texts returns one notice for each kind that occurred.
 func (n *notes) texts() []string {
 	var out []string

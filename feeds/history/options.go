@@ -52,6 +52,8 @@ type Options struct {
 	Format string
 	// Formats holds the formats that can be read. If it is nil, they are the built-in ones.
 	Formats *Registry
+
+	general bool // no shortcut is taken; set by tests
 }
 
 // Validate returns an error for the first invalid option.

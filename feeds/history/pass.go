@@ -54,6 +54,9 @@ type pass struct {
 	byText     map[string]int32
 	current    int32
 
+	early bool   // rows are being read ahead of their turn
+	held  *notes // made early, and not yet added to notes; may be nil
+
 	sample        *sample // in a survey, gets the times of skipped rows, which show the bar length too
 	strict        bool    // a flawed row is an error
 	lastKey       int64   // of the last row that was not flawed
@@ -73,7 +76,18 @@ func (f *file) begin(ctx context.Context, n *notes, bufferSize int) (*pass, erro
 	return p, nil
 }
 
-func (p *pass) note(n note, line int64) { p.notes.add(n, p.file, line) }
+func (p *pass) note(n note, line int64) { p.notesFor(n).add(n, p.file, line) }
+
+// notesFor returns where a note belongs. An early one is held back, unless it only raises a count.
+func (p *pass) notesFor(n note) *notes {
+	if !p.early || n != noteSkipped && p.notes.kinds[n].count > 0 {
+		return p.notes
+	}
+	if p.held == nil {
+		p.held = &notes{}
+	}
+	return p.held
+}
 
 // setFileSymbol gives r the symbol of a file whose rows name none.
 func (p *pass) setFileSymbol(r *record) {

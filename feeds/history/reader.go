@@ -2,7 +2,6 @@ package history
 
 import (
 	"cmp"
-	"container/heap"
 	"context"
 	"errors"
 	"io"
@@ -22,17 +21,28 @@ const (
 // Reader returns the rows of a set of files in order of Row.Time. Rows with equal times come in the
 // order of the files. A Reader is not safe for concurrent use and must be closed.
 type Reader struct {
-	ctx     context.Context // stored because Next takes no context
-	files   []*file
-	waiting []int // files that are not open yet, by their first time
-	open    minHeap[*cursor]
-	current *cursor // holds the last row returned
-	spool   spool
-	notes   notes
-	series  map[seriesKey]*series
-	numbers map[listing]int
-	calls   uint
-	err     error
+	ctx        context.Context // stored because Next takes no context
+	files      []*file
+	lanes      []lane // by file
+	waiting    []int  // files that are not open yet, by their first time
+	nextStart  int64  // file.earliest of the first of waiting
+	turns      turnQueue
+	current    *lane // of the last row returned; it has no turn
+	index      int   // of current
+	bar        Row   // the last one that was read ahead
+	bufferSize int
+	mixedZones bool // checkZones can fail
+	spool      spool
+	notes      notes
+	series     map[seriesKey]*series
+	numbers    map[listing]int
+	suppliers  map[listing]*suppliers
+	calls      uint
+	err        error
+
+	tallying bool
+	tallies  []tally // by Row.Series
+	rows     []int64 // by file
 }
 
 type listing struct {
@@ -62,7 +72,12 @@ func Open(ctx context.Context, files []string, o Options) (*Reader, error) {
 }
 
 func newReader(ctx context.Context, files []*file) (*Reader, error) {
-	r := &Reader{ctx: ctx, files: files, series: map[seriesKey]*series{}, numbers: map[listing]int{}}
+	r := &Reader{
+		ctx: ctx, files: files, lanes: make([]lane, len(files)), bar: Row{Kind: Bars},
+		bufferSize: min(max(bufferBudget/len(files), minBuffer), maxBuffer),
+		mixedZones: slices.ContainsFunc(files, (*file).needsZone) && slices.ContainsFunc(files, func(f *file) bool { return !f.naive }),
+		series:     map[seriesKey]*series{}, numbers: map[listing]int{},
+	}
 	for i, f := range files {
 		if f.empty {
 			r.notes.add(noteEmptyFile, f, 0)
@@ -74,6 +89,8 @@ func newReader(ctx context.Context, files []*file) (*Reader, error) {
 		return nil, files[0].errorAt(0, errNoRows)
 	}
 	slices.SortStableFunc(r.waiting, func(a, b int) int { return cmp.Compare(files[a].first, files[b].first) })
+	r.nextStart = files[r.waiting[0]].earliest()
+	r.listSuppliers()
 	return r, nil
 }
 
@@ -85,53 +102,66 @@ func (r *Reader) Next() (*Row, error) {
 		if r.err = r.step(); r.err != nil {
 			break
 		}
-		if fresh, r.err = r.admit(r.current); fresh {
-			return &r.current.Row, nil
+		if l := r.current; l.next < len(l.bars) {
+			l.take(&r.bar)
+			return &r.bar, nil
+		}
+		if fresh, r.err = r.admit(r.current.cursor); fresh {
+			return &r.current.cursor.Row, nil
 		}
 	}
 	return nil, r.err
 }
 
-// step sets r.current to the cursor with the earliest row.
+// step sets r.current to the lane with the earliest row.
 func (r *Reader) step() error {
 	if r.calls++; r.calls%1024 == 1 && r.ctx.Err() != nil {
 		return r.ctx.Err()
 	}
-	if r.current != nil {
-		switch err := r.current.advance(); {
+	if l := r.current; l != nil {
+		var err error
+		if l.next == len(l.bars) {
+			err = r.refill(l)
+		}
+		switch {
+		case err == nil && r.turns.empty() && int64(l.nextTime()) < r.nextStart:
+			return nil
 		case err == nil:
-			r.open.fixTop()
+			r.turns.push(turn{l.nextTime(), r.index})
 		case errors.Is(err, io.EOF):
-			heap.Pop(&r.open)
-			if err := r.current.release(); err != nil {
-				return r.current.file.errorAt(0, err)
+			c := l.cursor
+			*l = lane{}
+			r.countSupplier(c.file, false)
+			if err := c.release(); err != nil {
+				return c.file.errorAt(0, err)
 			}
 		default:
 			return err
 		}
 	}
-	for len(r.waiting) > 0 && (len(r.open) == 0 || r.files[r.waiting[0]].earliest() <= int64(r.open[0].Time)) {
+	for len(r.waiting) > 0 && (r.turns.empty() || r.nextStart <= int64(r.turns.first().time)) {
 		if err := r.start(r.waiting[0]); err != nil {
 			return err
 		}
-		r.waiting = r.waiting[1:]
+		if r.waiting, r.nextStart = r.waiting[1:], math.MaxInt64; len(r.waiting) > 0 {
+			r.nextStart = r.files[r.waiting[0]].earliest()
+		}
 	}
-	if len(r.open) == 0 {
+	if r.turns.empty() {
 		return io.EOF
 	}
-	r.current = r.open[0]
+	r.index = r.turns.pop().file
+	r.current = &r.lanes[r.index]
 	return nil
 }
 
 // start opens a file and reads its first row.
 func (r *Reader) start(index int) error {
 	f := r.files[index]
-	for _, other := range r.open {
-		if err := cmp.Or(checkZones(f, other.file), checkZones(other.file, f)); err != nil {
-			return err
-		}
+	if err := r.checkZones(f); err != nil {
+		return err
 	}
-	p, err := f.begin(r.ctx, &r.notes, min(max(bufferBudget/len(r.files), minBuffer), maxBuffer))
+	p, err := f.begin(r.ctx, &r.notes, r.bufferSize)
 	if err != nil {
 		return err
 	}
@@ -152,18 +182,38 @@ func (r *Reader) start(index int) error {
 		}
 		return errors.Join(err, c.release())
 	}
-	heap.Push(&r.open, c)
+	r.lanes[index].cursor = c
+	r.turns.push(turn{c.Time, index})
+	r.countSupplier(f, true)
 	return nil
 }
 
 // checkZones returns an error if times of day without a zone would be merged with times that have
-// one. A wrong guess would show a strategy one market hours ahead of the other.
-func checkZones(f, other *file) error {
-	if f.naive && !other.naive && !f.dateOnly && f.interval < day {
-		return f.errorAt(f.firstLine, ambiguousf("the times have no zone, and those of %s have one; set --timezone", other.name))
+// one. A wrong guess would show a strategy one market hours ahead of the other. The error names f
+// and the first such file that is open.
+func (r *Reader) checkZones(f *file) error {
+	if !r.mixedZones {
+		return nil
 	}
-	return nil
+	var first *lane
+	for i := range r.lanes {
+		l, other := &r.lanes[i], r.files[i]
+		if l.cursor != nil && (f.needsZone() && !other.naive || other.needsZone() && !f.naive) && (first == nil || l.nextTime() < first.nextTime()) {
+			first = l
+		}
+	}
+	if first == nil {
+		return nil
+	}
+	zoned := first.cursor.file
+	if zoned.naive {
+		f, zoned = zoned, f
+	}
+	return f.errorAt(f.firstLine, ambiguousf("the times have no zone, and those of %s have one; set --timezone", zoned.name))
 }
+
+// needsZone reports whether the file has times of day without a zone.
+func (f *file) needsZone() bool { return f.naive && !f.dateOnly && f.interval < day }
 
 // admit completes the row of c, and reports whether it is new.
 func (r *Reader) admit(c *cursor) (fresh bool, err error) {
@@ -180,6 +230,9 @@ func (r *Reader) admit(c *cursor) (fresh bool, err error) {
 	} else {
 		fresh, err = s.admitTick(c)
 	}
+	if fresh && r.tallying {
+		err = r.tally(c)
+	}
 	if err != nil {
 		return false, c.file.errorAt(c.line, err)
 	}
@@ -191,7 +244,7 @@ func (r *Reader) seriesOf(key seriesKey) *series {
 		r.numbers[key.listing] = len(r.numbers)
 	}
 	if r.series[key] == nil {
-		r.series[key] = &series{number: r.numbers[key.listing], symbol: key.symbol}
+		r.series[key] = &series{number: r.numbers[key.listing], symbol: key.symbol, suppliers: r.suppliers[key.listing]}
 	}
 	return r.series[key]
 }
@@ -202,9 +255,11 @@ func (r *Reader) Notices() []string { return r.notes.texts() }
 // Close closes the files. It is safe to call more than once.
 func (r *Reader) Close() error {
 	err := r.spool.Close()
-	for _, c := range r.open {
-		err = errors.Join(err, c.release())
+	for _, l := range r.lanes {
+		if l.cursor != nil {
+			err = errors.Join(err, l.cursor.release())
+		}
 	}
-	r.open, r.spool, r.err = nil, spool{}, errors.New("history: the reader is closed")
+	r.lanes, r.current, r.spool, r.err = nil, nil, spool{}, errors.New("history: the reader is closed")
 	return err
 }

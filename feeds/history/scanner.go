@@ -71,6 +71,13 @@ func (s *scanner) next() ([][]byte, error) {
 	}
 }
 
+// skipLine consumes a row that is one line of size bytes, and returns its position.
+func (s *scanner) skipLine(size int) int64 {
+	s.start, s.lines = s.start+size, s.lines+1
+	s.row = s.lines
+	return s.row
+}
+
 // fill reads more input, and grows the buffer if one line fills it.
 func (s *scanner) fill() error {
 	s.end = copy(s.buf, s.buf[s.start:s.end])

@@ -13,9 +13,10 @@ import (
 type series struct {
 	number     int // Row.Series
 	symbol     market.Symbol
-	last       record // the last row delivered, with the start that it had in its file
-	file       *file  // of last; nil before the first row
-	overlapped bool   // last started before its predecessor ended
+	suppliers  *suppliers // nil if unknown
+	last       record     // the last row admitted, with the start that it had in its file
+	file       *file      // of last; nil before the first row
+	overlapped bool       // last started before its predecessor ended
 
 	finished []*file    // files that another has taken over from
 	burst    []identity // the rows delivered at last.Time
@@ -78,12 +79,19 @@ func (s *series) admitBar(c *cursor) (bool, error) {
 		c.pass.note(noteOverlap, c.line)
 	}
 	earliest, begun := last.Time, s.file != nil
-	s.last = c.record // in a tuple assignment it would be copied twice
-	s.file, s.overlapped = c.file, overlaps
+	s.file = c.file
+	s.setLastBar(c, overlaps)
 	if begun {
 		c.Start = max(start, earliest)
 	}
 	return true, nil
+}
+
+// setLastBar copies what admitBar compares the next bar with.
+func (s *series) setLastBar(c *cursor, overlaps bool) {
+	l := &s.last
+	l.Start, l.Time, l.Open, l.High, l.Low, l.Close, l.volume, l.line = c.Start, c.Time, c.Open, c.High, c.Low, c.Close, c.volume, c.line
+	s.overlapped = overlaps
 }
 
 const (

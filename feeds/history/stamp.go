@@ -56,6 +56,8 @@ type timeFormat struct {
 	lastDate     [11]byte
 	lastMidnight int64
 	hasLast      bool
+
+	month plainMonth // of the last call to plainStamp
 }
 
 // styleOf returns the style of a file from its first time. ok is false for a number that is too
@@ -295,6 +297,52 @@ func (d *date) resolve(order string) (int64, error) {
 		return 0, errYear
 	}
 	return t.UnixNano(), nil
+}
+
+// plainMonth is the start of a date of the form "2024-01-31".
+type plainMonth struct {
+	text  [8]byte
+	start int64
+	days  uint // 0 if text is not a month
+}
+
+func monthOf(text [8]byte) plainMonth {
+	year, yearWidth, _ := leadingInt(text[:], 4)
+	month, monthWidth, _ := leadingInt(text[5:], 2)
+	if yearWidth != 4 || monthWidth != 2 || text[4] != '-' || text[7] != '-' || year < firstYear || year > lastYear || month < 1 || month > 12 {
+		return plainMonth{text: text}
+	}
+	first := func(month int) int64 { return time.Date(year, time.Month(month), 1, 0, 0, 0, 0, time.UTC).UnixNano() }
+	start := first(month)
+	return plainMonth{text, start, uint((first(month+1) - start) / day)}
+}
+
+// plainStamp parses the usual forms of a time at the start of b: "2024-01-31", optionally followed
+// by a space or T and a time for plainClock. width is 0 for any other form.
+func (f *timeFormat) plainStamp(b []byte) (wall int64, width int, zoned bool) {
+	const dateWidth, clockWidth = len("2024-01-31"), len("15:04:05")
+	if len(b) < dateWidth || b[4] != '-' {
+		return 0, 0, false
+	}
+	if [8]byte(b) != f.month.text {
+		f.month = monthOf([8]byte(b))
+	}
+	days := 10*uint(b[8]-'0') + uint(b[9]-'0') - 1
+	if days >= f.month.days || !isDigit(b[9]) {
+		return 0, 0, false
+	}
+	wall, width = f.month.start+int64(days)*day, dateWidth+1+clockWidth
+	if len(b) < width || b[dateWidth] != ' ' && b[dateWidth] != 'T' {
+		return wall, dateWidth, false
+	}
+	if len(b) > width && b[width] == 'Z' {
+		width++
+	}
+	clock, zoned, ok := plainClock(b[dateWidth+1 : width])
+	if !ok {
+		return 0, 0, false
+	}
+	return wall + clock, width, zoned
 }
 
 // plainClock parses the usual forms of a time of day, "15:04:05" and "15:04:05Z". It returns ok

@@ -30,11 +30,15 @@ type tableSource struct {
 	number  decimal
 	err     error // the first error in the current record
 	begun   bool
-	zoned   bool // the first time had a zone
-	last    Row  // the previous quote
+	zoned   bool       // the first time had a zone
+	last    Row        // the previous quote
+	plain   *plainBars // nil if the layout has no shortcut
 }
 
 func (t *tableSource) next(r *record) error {
+	if t.plain != nil && t.begun && t.nextPlain(r) {
+		return nil
+	}
 	for {
 		if len(t.pending) == 0 {
 			var err error
@@ -85,7 +89,7 @@ func (t *tableSource) screen() (bool, error) {
 	case len(cell) > 0 && string(cell) == t.header[price]:
 		return false, nil
 	case first[0] == '#' && (len(t.cells) < t.width || !isValue(cell)),
-		isAnyOf(bytes.TrimRight(first, "s:"), "total", "sum", "average", "mean") && !isTime(cellAt(t.cells, c.timeColumn())),
+		isFooterLabel(first) && !isTime(cellAt(t.cells, c.timeColumn())),
 		len(t.cells) < t.width && !isDigit(first[0]) && !isTime(cellAt(t.cells, c.timeColumn())):
 		t.note(noteText)
 		return false, nil
@@ -98,6 +102,10 @@ func (t *tableSource) screen() (bool, error) {
 		return false, nil
 	}
 	return true, nil
+}
+
+func isFooterLabel(cell []byte) bool {
+	return isAnyOf(bytes.TrimRight(cell, "s:"), "total", "sum", "average", "mean")
 }
 
 func (t *tableSource) allNull(g *group) bool {

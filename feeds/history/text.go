@@ -65,9 +65,10 @@ type headRow struct {
 }
 
 func newHeadRow(cells [][]byte, line, last int64) headRow {
-	row := headRow{line: line, last: last}
-	for _, cell := range cells {
-		row.cells = append(row.cells, bytes.Clone(cell))
+	row := headRow{cells: make([][]byte, len(cells)), line: line, last: last}
+	text := bytes.Join(cells, nil)
+	for i, cell := range cells {
+		row.cells[i], text = text[:len(cell):len(cell)], text[len(cell):]
 		if isValue(cell) {
 			row.values++
 		} else if !isNull(cell) {
@@ -88,13 +89,20 @@ func (r headRow) names() []string {
 }
 
 func isValue(cell []byte) bool {
+	if _, ok := plainNumber(cell, '.'); ok {
+		return true
+	}
+	if _, width, _ := new(timeFormat).plainStamp(cell); width > 0 && width == len(cell) {
+		return true
+	}
 	point, comma := readings(cell)
 	return point || comma || isTime(cell) || fits('c', cell)
 }
 
 // splitHead splits the start of a file into rows, and counts the values in them.
 func splitHead(head []byte, sep, eol byte) (rows []headRow, values int) {
-	s := newScanner(bytes.NewReader(head), sep, eol, 4096)
+	s := &scanner{sep: sep, eol: eol, buf: head, end: len(head), err: io.EOF}
+	rows = make([]headRow, 0, headRows)
 	for len(rows) < headRows {
 		cells, err := s.next()
 		if err != nil {
