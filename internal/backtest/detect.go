@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"slices"
 
@@ -19,7 +20,12 @@ import (
 var examined = []struct {
 	family  capture.Family
 	packets int
-}{{capture.Datagrams, 10_000}, {capture.Records, 1}, {capture.Lines, 100}}
+}{{capture.Datagrams, 10_000}, {capture.Records, 1}, {capture.Lines, examinedLines}}
+
+const (
+	examinedLines  = 100
+	plainTextBytes = 16 << 10 // read by isPlainText
+)
 
 // DetectFormat returns the name of the recording format of files, for [RecordingFormat]. It returns
 // "" if none of them is a recording, so that the caller can read them as history files. Files of
@@ -28,8 +34,12 @@ var examined = []struct {
 func DetectFormat(ctx context.Context, r *history.Registry, files []string) (string, error) {
 	r = orBuiltin(r)
 	var format string
+	var head []byte // nil if a registered format could be any text
+	if !slices.ContainsFunc(r.Formats(), detectsCustomRecording) {
+		head = make([]byte, plainTextBytes)
+	}
 	for i, path := range files {
-		found, err := detectFile(ctx, r, path)
+		found, err := detectFile(ctx, r, path, head)
 		if err != nil {
 			return "", err
 		}
@@ -49,11 +59,14 @@ func describeFormat(name string) string {
 	return "a recording in format " + name
 }
 
-func detectFile(ctx context.Context, r *history.Registry, path string) (string, error) {
+func detectFile(ctx context.Context, r *history.Registry, path string, head []byte) (string, error) {
 	if info, err := os.Stat(path); err != nil {
 		return "", err
 	} else if !info.Mode().IsRegular() {
 		return "", fmt.Errorf("%s is not a regular file; its format cannot be detected", path)
+	}
+	if head != nil && isPlainText(path, head) {
+		return "", ctx.Err()
 	}
 	for _, e := range examined {
 		rec, err := capture.Open(ctx, e.family, []string{path}, nil)
@@ -71,6 +84,40 @@ func detectFile(ctx context.Context, r *history.Registry, path string) (string, 
 		}
 	}
 	return "", ctx.Err()
+}
+
+// detectsCustomRecording reports whether f recognises recordings of a format that is not built in.
+func detectsCustomRecording(f history.Format) bool {
+	return f.Recording != nil && f.Detect != nil &&
+		!slices.ContainsFunc(recordings, func(builtin history.Format) bool { return builtin.Name == f.Name })
+}
+
+// isPlainText reports whether the start of a file, which it reads into head, rules out the built-in
+// recording formats. They are compressed, binary, or lines with JSON objects. Trying each of them
+// would take longer than parsing years of daily bars.
+func isPlainText(path string, head []byte) bool {
+	f, err := os.Open(path)
+	if err != nil {
+		return false
+	}
+	defer func() { _ = f.Close() }() // read only
+	n, err := io.ReadFull(f, head)
+	whole, text := errors.Is(err, io.ErrUnexpectedEOF), bytes.TrimPrefix(head[:n], []byte("\ufeff"))
+	if err != nil && !whole || len(text) < 4 || bytes.HasPrefix(text, []byte("BZh")) || bytes.IndexByte(text, '{') >= 0 ||
+		bytes.HasPrefix(bytes.TrimLeft(text, "\ufeff \t\r\n"), []byte("#")) || // as a feed log does
+		slices.ContainsFunc(text[:4], func(c byte) bool { return c < ' ' && c != '\t' || c > '~' }) {
+		return false
+	}
+	lines := 0
+	for line := range bytes.Lines(text) {
+		if line[0] > ' ' && line[0] <= '~' {
+			lines++
+		}
+		if lines > examinedLines {
+			return true
+		}
+	}
+	return whole
 }
 
 // identify returns the format that rec names in its header, or else the first that recognises one

@@ -5,7 +5,6 @@ import (
 	"io"
 	"math"
 	"math/bits"
-	"slices"
 
 	"github.com/failshut/failshut/feeds/history"
 	"github.com/failshut/failshut/market"
@@ -18,93 +17,125 @@ type rowReader interface {
 }
 
 const (
-	chunkRows     = 256
-	maxCacheBytes = 32 << 20
+	chunkRows     = 256       // so that a uint8 is a valid index
+	maxCacheBytes = 256 << 20 // about 20 million bars
+	blockBytes    = 256 << 10 // chunks are allocated this many bytes at a time
 )
 
 // rowCache keeps the rows of the first pass in compressed chunks, so that runs need not parse the
 // files again. It keeps nothing if there are too many.
 type rowCache struct {
 	chunks     [][]byte
-	last       []packedRow // the rows after the chunks
-	scratch    []byte
-	size       int // of the chunks, in bytes
+	free       []byte   // the rest of the last block
+	last       *columns // the rows after the chunks
+	lastRows   int
+	size       int // of the blocks, in bytes
 	overflowed bool
 }
 
-// packedRow is a Row without its symbol: time, start, series, kind and aggressor, and five values
-// that depend on the kind.
-type packedRow [8]int64
+// columns holds rows without their symbols: the time, the time less the start, the kind and
+// aggressor, the series, and five values that depend on the kind.
+type columns [9][chunkRows]int64
 
-var rowKinds = [...]history.Kind{history.Bars, history.Trades, history.Quotes}
+// The low byte of a row's third column.
+const (
+	cachedBar = iota
+	cachedTrade
+	cachedQuote
+)
 
-func (p *packedRow) pack(r *history.Row) {
-	p[0], p[1] = int64(r.Time), int64(r.Start)
-	switch tag := int64(r.Series)<<16 | int64(r.Aggressor)<<8; r.Kind {
+func (c *columns) set(i uint8, r *history.Row) {
+	c[0][i], c[1][i], c[3][i] = int64(r.Time), 0, int64(r.Series)
+	switch r.Kind {
 	case history.Bars:
-		p[2], p[3], p[4], p[5], p[6], p[7] = tag, int64(r.Qty), int64(r.Open), int64(r.High), int64(r.Low), int64(r.Close)
+		c[1][i], c[2][i], c[4][i] = int64(r.Time-r.Start), cachedBar, int64(r.Qty)
+		c[5][i], c[6][i], c[7][i], c[8][i] = int64(r.Open), int64(r.High), int64(r.Low), int64(r.Close)
 	case history.Trades:
-		p[2], p[3], p[4], p[5], p[6], p[7] = tag|1, int64(r.Qty), int64(r.Price), 0, 0, 0
+		c[2][i], c[4][i] = cachedTrade|int64(r.Aggressor)<<8, int64(r.Qty)
+		c[5][i], c[6][i], c[7][i], c[8][i] = int64(r.Price), 0, 0, 0
 	default:
-		p[2], p[3], p[4], p[5], p[6], p[7] = tag|2, int64(r.BidQty), int64(r.Bid), int64(r.AskQty), int64(r.Ask), 0
+		c[2][i], c[4][i] = cachedQuote, int64(r.BidQty)
+		c[5][i], c[6][i], c[7][i], c[8][i] = int64(r.Bid), int64(r.AskQty), int64(r.Ask), 0
 	}
 }
 
-func (p *packedRow) unpack(r *history.Row) {
-	*r = history.Row{}
-	r.Time, r.Start = market.Timestamp(p[0]), market.Timestamp(p[1])
-	r.Series, r.Aggressor, r.Kind = int(p[2]>>16), market.Side(p[2]>>8&0xff), rowKinds[p[2]&0xff]
-	switch r.Kind {
-	case history.Bars:
-		r.Qty, r.Open, r.High, r.Low, r.Close = market.Qty(p[3]), market.Price(p[4]), market.Price(p[5]), market.Price(p[6]), market.Price(p[7])
-	case history.Trades:
-		r.Qty, r.Price = market.Qty(p[3]), market.Price(p[4])
-	default:
-		r.BidQty, r.Bid, r.AskQty, r.Ask = market.Qty(p[3]), market.Price(p[4]), market.Qty(p[5]), market.Price(p[6])
+// tick returns row i, which is a trade or a quote.
+func (c *columns) tick(i uint8) history.Row {
+	r := history.Row{Time: market.Timestamp(c[0][i]), Series: int(c[3][i])}
+	if c[2][i] == cachedQuote {
+		r.Kind, r.BidQty, r.Bid, r.AskQty, r.Ask = history.Quotes, market.Qty(c[4][i]), market.Price(c[5][i]), market.Qty(c[6][i]), market.Price(c[7][i])
+	} else {
+		r.Kind, r.Aggressor, r.Qty, r.Price = history.Trades, market.Side(c[2][i]>>8), market.Qty(c[4][i]), market.Price(c[5][i])
 	}
+	return r
 }
 
 func (c *rowCache) add(r *history.Row) {
-	if c.overflowed {
-		return
+	if c.last == nil {
+		if c.overflowed {
+			return
+		}
+		c.last = new(columns)
 	}
-	c.last = slices.Grow(c.last, 1)[:len(c.last)+1]
-	if c.last[len(c.last)-1].pack(r); len(c.last) < chunkRows {
-		return
-	}
-	c.scratch = compress(c.scratch[:0], (*[chunkRows]packedRow)(c.last))
-	c.chunks, c.last = append(c.chunks, slices.Clone(c.scratch)), c.last[:0]
-	if c.size += len(c.scratch); c.size > maxCacheBytes {
-		*c = rowCache{overflowed: true}
+	c.last.set(uint8(c.lastRows), r)
+	if c.lastRows++; c.lastRows == chunkRows {
+		c.flush()
 	}
 }
 
-// compress appends rows to b by column. A column holds the differences between neighbours, less the
-// smallest one and divided by a power of ten, in as few bytes each as the largest needs. Arithmetic
-// wraps, so every int64 is kept exactly.
-func compress(b []byte, rows *[chunkRows]packedRow) []byte {
-	var steps [chunkRows - 1]int64
-	for col := range rows[0] {
-		least, most := int64(math.MaxInt64), int64(math.MinInt64)
-		for i := range steps {
-			step := rows[i+1][col] - rows[i][col]
-			steps[i], least, most = step, min(least, step), max(most, step)
+func (c *rowCache) flush() {
+	const maxChunkBytes = len(columns{})*(8*chunkRows+4*binary.MaxVarintLen64) + 8
+	if len(c.free) < maxChunkBytes {
+		if c.size += blockBytes; c.size > maxCacheBytes {
+			*c = rowCache{overflowed: true}
+			return
 		}
-		unit := powersOfTen[9]
-		for i := 0; least != most && i < len(steps); i++ {
-			for unit.divide(uint64(steps[i]-least)) > unit.most {
-				unit = powersOfTen[unit.zeros-1]
-			}
-		}
-		width := (bits.Len64(unit.divide(uint64(most-least))) + 7) / 8
-		for _, v := range [...]int64{rows[0][col], least, int64(unit.value), int64(width)} {
-			b = binary.AppendVarint(b, v)
-		}
-		for i := 0; width > 0 && i < len(steps); i++ {
-			b = binary.LittleEndian.AppendUint64(b, unit.divide(uint64(steps[i]-least)))[:len(b)+width]
+		c.free = make([]byte, blockBytes)
+	}
+	size := 0
+	for col := range c.last {
+		size += compress(c.free[size:], &c.last[col])
+	}
+	size += 8 // expand loads eight bytes at a time
+	c.chunks, c.free, c.lastRows = append(c.chunks, c.free[:size]), c.free[size:], 0
+}
+
+// compress writes values to b and returns their size there. Each is stored less the smallest and
+// divided by a power of ten, in as few bytes as the largest needs. Arithmetic wraps, so every int64
+// is kept exactly.
+func compress(b []byte, values *[chunkRows]int64) int {
+	least, most := bounds(values)
+	for zeros := len(powersOfTen) - 1; ; zeros-- {
+		unit := powersOfTen[zeros]
+		width := (bits.Len64(uint64(most-least)/unit.value) + 7) / 8
+		head := len(append(binary.AppendVarint(b[:0], least), byte(zeros), byte(width)))
+		if least == most || writeMultiples(b[head:], values, least, unit, width) {
+			return head + width*chunkRows
 		}
 	}
-	return binary.LittleEndian.AppendUint64(b, 0) // expand loads eight bytes at a time
+}
+
+func bounds(values *[chunkRows]int64) (least, most int64) {
+	least, most = values[0], values[0]
+	for i := 0; i < chunkRows; i += 4 {
+		v := (*[4]int64)(values[i:])
+		least, most = min(least, min(v[0], v[1], v[2], v[3])), max(most, max(v[0], v[1], v[2], v[3]))
+	}
+	return least, most
+}
+
+// writeMultiples returns false if unit does not divide a value's distance from least.
+func writeMultiples(b []byte, values *[chunkRows]int64, least int64, unit powerOfTen, width int) bool {
+	at := 0
+	for _, v := range values {
+		multiple := unit.divide(uint64(v - least))
+		if multiple > unit.most {
+			return false
+		}
+		binary.LittleEndian.PutUint64(b[at:at+8], multiple)
+		at += width
+	}
+	return true
 }
 
 // powerOfTen divides its multiples by multiplying them with its inverse modulo 2^64.
@@ -127,51 +158,69 @@ var powersOfTen = func() (all [10]powerOfTen) {
 // divide returns v divided by p, or more than p.most if there is a remainder.
 func (p powerOfTen) divide(v uint64) uint64 { return bits.RotateLeft64(v*p.inverse, -p.zeros) }
 
-// expand is the inverse of compress.
-func expand(rows *[chunkRows]packedRow, b []byte) {
-	for col := range rows[0] {
-		var head [4]int64
-		for i := range head {
-			v, n := binary.Varint(b)
-			head[i], b = v, b[n:]
+// expand is the inverse of compress. It returns the rest of b.
+func expand(values *[chunkRows]int64, b []byte) []byte {
+	least, n := binary.Varint(b)
+	unit, width := int64(powersOfTen[b[n]].value), int(b[n+1])
+	b = b[n+2:]
+	if width == 0 {
+		for i := 0; i < chunkRows; i += 4 {
+			*(*[4]int64)(values[i:]) = [4]int64{least, least, least, least}
 		}
-		v, least, unit, width := head[0], head[1], head[2], head[3]
-		mask := uint64(1)<<(8*width) - 1
-		rows[0][col] = v
-		at := int64(0)
-		for i := 1; i < chunkRows; i, at = i+1, at+width {
-			v += least + unit*int64(binary.LittleEndian.Uint64(b[at:at+8])&mask)
-			rows[i][col] = v
-		}
-		b = b[at:]
+		return b
 	}
+	mask, at := uint64(1)<<(8*width)-1, 0
+	for i := range values {
+		values[i] = least + unit*int64(binary.LittleEndian.Uint64(b[at:at+8])&mask)
+		at += width
+	}
+	return b[at:]
 }
 
 // reader returns a rowReader for the rows that were added.
-func (c *rowCache) reader() *cacheReader { return &cacheReader{chunks: c.chunks, last: c.last} }
+func (c *rowCache) reader() *cacheReader {
+	return &cacheReader{chunks: c.chunks, last: c.last, lastRows: c.lastRows, bar: history.Row{Kind: history.Bars}}
+}
 
 // cacheReader reads a rowCache.
 type cacheReader struct {
-	chunks [][]byte
-	last   []packedRow
-	rows   [chunkRows]packedRow // the current chunk
-	rest   []packedRow          // of rows or last
-	row    history.Row
+	chunks    [][]byte
+	last      *columns
+	lastRows  int
+	next, end int // the unread part of rows
+	bar, tick history.Row
+	rows      columns
 }
 
 // Next implements rowReader. It leaves Row.Symbol empty.
 func (c *cacheReader) Next() (*history.Row, error) {
-	switch {
-	case len(c.rest) > 0:
-	case len(c.chunks) > 0:
-		expand(&c.rows, c.chunks[0])
-		c.rest, c.chunks = c.rows[:], c.chunks[1:]
-	case len(c.last) > 0:
-		c.rest, c.last = c.last, nil
-	default:
+	if c.next == c.end && !c.load() {
 		return nil, io.EOF
 	}
-	c.rest[0].unpack(&c.row)
-	c.rest = c.rest[1:]
-	return &c.row, nil
+	rows, i, r := &c.rows, uint8(c.next), &c.bar
+	if c.next++; rows[2][i] != cachedBar {
+		c.tick = rows.tick(i)
+		return &c.tick, nil
+	}
+	r.Time, r.Start, r.Series, r.Qty = market.Timestamp(rows[0][i]), market.Timestamp(rows[0][i]-rows[1][i]), int(rows[3][i]), market.Qty(rows[4][i])
+	r.Open, r.High, r.Low, r.Close = market.Price(rows[5][i]), market.Price(rows[6][i]), market.Price(rows[7][i]), market.Price(rows[8][i])
+	return r, nil
+}
+
+// load fills c.rows, and reports whether there were any left.
+func (c *cacheReader) load() bool {
+	switch {
+	case len(c.chunks) > 0:
+		b := c.chunks[0]
+		for col := range c.rows {
+			b = expand(&c.rows[col], b)
+		}
+		c.chunks, c.next, c.end = c.chunks[1:], 0, chunkRows
+	case c.lastRows > 0:
+		c.rows = *c.last
+		c.next, c.end, c.lastRows = 0, c.lastRows, 0
+	default:
+		return false
+	}
+	return true
 }

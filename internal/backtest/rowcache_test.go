@@ -50,7 +50,7 @@ func TestRowCacheDropsAllRowsWhenFull(t *testing.T) {
 	for range chunkRows + 1 {
 		cache.add(&history.Row{Kind: history.Bars})
 	}
-	if !cache.overflowed || len(cache.chunks)+len(cache.last) > 0 {
-		t.Errorf("overflowed is %v with %d chunks and %d rows, want true and none", cache.overflowed, len(cache.chunks), len(cache.last))
+	if !cache.overflowed || len(cache.chunks)+cache.lastRows > 0 {
+		t.Errorf("overflowed is %v with %d chunks and %d rows, want true and none", cache.overflowed, len(cache.chunks), cache.lastRows)
 	}
 }
