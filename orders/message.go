@@ -125,6 +125,8 @@ type Recall struct {
 	Ahead bool
 	// Causes asks for Recalled.Causes.
 	Causes bool
+	// Adjustment is the Adjustment.Key that Recalled.Adjusted is about.
+	Adjustment string
 }
 
 // Recalled is the reply to a [Recall] request: a strategy's open orders and positions. Positions is
@@ -138,6 +140,7 @@ type Recalled struct {
 	Brackets   []Bracket
 	Stops      int          // how many of Orders are protective stops
 	Causes     []risk.Cause // idempotency keys of all retained orders, in no particular order
+	Adjusted   bool         // the account has applied Recall.Adjustment
 }
 
 func (Place) orderMessage()        {}

@@ -345,6 +345,7 @@ func (d *Manager) recall(v Recall) {
 		return // a strategy must not start from the state of an earlier ownership
 	}
 	var r Recalled
+	_, r.Adjusted = d.m.adjustments[v.Adjustment]
 	if v.Causes {
 		r.Causes = d.m.causesOf(v.Strategy)
 	}

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"iter"
 	"slices"
-	"sync"
 	"sync/atomic"
 
 	"github.com/failshut/failshut/actors"
@@ -35,7 +34,6 @@ type Account struct {
 	refusals   refusalCounts
 	reported   atomic.Pointer[reportedCapital]   // nil until the venue reports its cash
 	configured atomic.Pointer[configuredCapital] // for the latest blotter; may be nil
-	splits     sync.Map                          // keys of the splits that this process has applied
 }
 
 func newAccount(n *Node, p nodeplan.AccountPlan) (*Account, error) {
@@ -167,18 +165,11 @@ func (a *Account) positionsChecked(c orders.PositionCheck) {
 	a.n.notifyChange()
 }
 
-// AppliedSplit reports whether this process has applied a split with the given key to the account.
-func (a *Account) AppliedSplit(key string) bool {
-	_, applied := a.splits.Load(key)
-	return applied
-}
-
 // adjusted restarts the strategies that a split affects: their positions and prices are in old units.
 func (a *Account) adjusted(v orders.Adjustment) {
 	if v.NewShares == 0 {
 		return
 	}
-	a.splits.Store(v.Key, nil)
 	affected := func(c market.Contract) bool { return c.Instrument == v.Instrument }
 	for _, s := range a.n.plan.Strategies {
 		if !s.Trades(a.plan.Account) || len(s.Contracts) > 0 && !slices.ContainsFunc(s.Contracts, affected) {

@@ -45,7 +45,7 @@ func (svc *Service) AdjustPosition(ctx context.Context, r control.AdjustRequest)
 	if err != nil {
 		return nil, err
 	}
-	if r.Split != "" && !acc.AppliedSplit(r.ID) { // the brackets that a retry finds are in new shares
+	if r.Split != "" {
 		if err := svc.requireNoBrackets(ctx, acc, a.Instrument, r); err != nil {
 			return nil, err
 		}

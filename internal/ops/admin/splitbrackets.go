@@ -33,7 +33,7 @@ func (b ownedBracket) String() string {
 // requireNoBrackets refuses a split while i has brackets, unless the request ends them. A split
 // does not convert them, so they would resume with their old prices and quantities.
 func (svc *Service) requireNoBrackets(ctx context.Context, a *node.Account, i market.Instrument, r control.AdjustRequest) error {
-	brackets, working, err := svc.bracketsIn(ctx, a, i, true)
+	brackets, working, err := svc.bracketsIn(ctx, a, i, r.ID, true)
 	if err != nil || len(brackets) == 0 {
 		return err
 	}
@@ -46,7 +46,7 @@ func (svc *Service) requireNoBrackets(ctx context.Context, a *node.Account, i ma
 				return bracketsUnavailable(err)
 			}
 		}
-		if brackets, _, err = svc.bracketsIn(ctx, a, i, false); err != nil || len(brackets) == 0 {
+		if brackets, _, err = svc.bracketsIn(ctx, a, i, r.ID, false); err != nil || len(brackets) == 0 {
 			return err
 		}
 	}
@@ -60,18 +60,21 @@ func (svc *Service) requireNoBrackets(ctx context.Context, a *node.Account, i ma
 }
 
 // bracketsIn returns the account's brackets in i, and whether a strategy has an order there. For
-// ahead, see orders.Recall.
-func (svc *Service) bracketsIn(ctx context.Context, a *node.Account, i market.Instrument, ahead bool) (brackets []ownedBracket, working bool, err error) {
+// ahead, see orders.Recall. It returns none if the split id was applied: they are then in new shares.
+func (svc *Service) bracketsIn(ctx context.Context, a *node.Account, i market.Instrument, id string, ahead bool) (brackets []ownedBracket, working bool, err error) {
 	for _, s := range svc.n.Plan().Strategies {
 		if !s.Trades(a.ID()) {
 			continue
 		}
 		answer := make(chan orders.Recalled, 1)
-		if err := a.Tell(orders.Recall{Strategy: s.Name, Ahead: ahead, Reply: func(r orders.Recalled) { answer <- r }}); err != nil {
+		if err := a.Tell(orders.Recall{Strategy: s.Name, Ahead: ahead, Adjustment: id, Reply: func(r orders.Recalled) { answer <- r }}); err != nil {
 			return nil, false, bracketsUnavailable(err)
 		}
 		select {
 		case r := <-answer:
+			if r.Adjusted {
+				return nil, false, nil
+			}
 			for _, b := range r.Brackets {
 				if b.Instrument == i {
 					brackets = append(brackets, ownedBracket{b, s.Name})
