@@ -2,6 +2,7 @@ package risk
 
 import (
 	"fmt"
+	"maps"
 	"reflect"
 	"slices"
 
@@ -31,6 +32,9 @@ func (h *Holder) Audit() error {
 			return fmt.Errorf("account %s: the view differs from a new one", name)
 		}
 		if err := auditLeaves(l, g, kept); err != nil {
+			return err
+		}
+		if err := g.AuditChildren(); err != nil {
 			return err
 		}
 		if a := l.accounts[string(name)]; a == nil || a.matched == "" || kept.conditions != h.conditions(l, a) {
@@ -70,6 +74,31 @@ func auditLeaves(l *ledger, g *Gate, p *plan) error {
 		if p.use[i] != use[key.row()] || p.cells[i] != l.scopes.cell(key.row()) {
 			return fmt.Errorf("%v: usage is %s, want %s, or the cell is stale", key.row(), p.use[i], use[key.row()])
 		}
+	}
+	return nil
+}
+
+// AuditChildren compares the index of child orders with a scan of the live orders.
+func (g *Gate) AuditChildren() error {
+	scanned, indexed := map[*slot]parentKey{}, map[*slot]parentKey{}
+	for _, n := range g.working {
+		if s := &g.slots[n]; s.parent != (Cause{}) {
+			scanned[s] = s.parentKey()
+		}
+	}
+	for key, s := range g.children {
+		if s == nil {
+			return fmt.Errorf("parent %v is indexed without a child", key)
+		}
+		for prev := (*slot)(nil); s != nil; prev, s = s, s.nextSibling {
+			if s.prevSibling != prev {
+				return fmt.Errorf("order %s has the wrong previous sibling", s.id)
+			}
+			indexed[s] = key
+		}
+	}
+	if !maps.Equal(scanned, indexed) {
+		return fmt.Errorf("the index has the child orders %v, want %v", indexed, scanned)
 	}
 	return nil
 }

@@ -347,6 +347,9 @@ func TestReferenceRulesMatchGateOnRandomOrders(t *testing.T) {
 		for range 80 {
 			w.step()
 			n++
+			if err := w.gate.AuditChildren(); err != nil {
+				t.Fatalf("step %d: %v", n, err)
+			}
 		}
 		for code, times := range w.rules.of {
 			found[code] += times

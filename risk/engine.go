@@ -153,6 +153,7 @@ func NewEngine(cfg Config, p Deps) (*Engine, error) {
 func (e *Engine) newGate(a market.Account) *Gate {
 	g := &Gate{
 		engine: e, account: a, scope: AccountScope(a), lines: map[market.Instrument]*instrumentState{}, traders: map[string]*trader{}, orders: newOrders(e.cfg.MaxOrders), parents: map[parentKey]parentOrder{},
+		children: map[parentKey]*slot{},
 	}
 	window := e.cfg.Controls.OrderToTradeWindow
 	g.activity = activity{messages: newWindowCounter(window), trades: newWindowCounter(window), duplicates: newDuplicateDetector(e.cfg.MaxOrders)}

@@ -45,6 +45,7 @@ type Gate struct {
 	shown     accountUsage
 	pnl       pnlState
 	parents   map[parentKey]parentOrder // parent orders that are being executed as child orders
+	children  map[parentKey]*slot       // the newest live order of each parent that has any
 	inputs    checkInputs               // inputs of the current check
 	rule      rule                      // of the latest check
 

@@ -268,6 +268,7 @@ func (g *Gate) forget() {
 		l.publish()
 	}
 	clear(g.parents)
+	clear(g.children)
 	g.pnl.cash, g.pnl.marked = market.Notional{}, g.pnl.marked[:0]
 	g.total, g.live, g.open, g.unpriced = exposure{}, market.Notional{}, 0, 0
 	g.broken.Store(false)

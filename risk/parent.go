@@ -38,8 +38,8 @@ func (g *Gate) checkParent(l *leaf, in *Intent, now int64) error {
 		return Refusal{Code: CodeOverParent, Scope: l.scope(strategyScope), Value: "too many parent orders"}
 	}
 	sum, err := f.done, error(nil)
-	for _, n := range g.working {
-		if s := &g.slots[n]; s.parentKey() == key && s.id != in.Amends.Order && err == nil {
+	for s := g.children[key]; s != nil && err == nil; s = s.nextSibling {
+		if s.id != in.Amends.Order {
 			sum, err = sum.Add(s.leaves)
 		}
 	}
@@ -52,6 +52,30 @@ func (g *Gate) checkParent(l *leaf, in *Intent, now int64) error {
 	return nil
 }
 
+// addChild adds s to the live orders of its parent.
+func (g *Gate) addChild(s *slot) {
+	key := s.parentKey()
+	if s.prevSibling, s.nextSibling = nil, g.children[key]; s.nextSibling != nil {
+		s.nextSibling.prevSibling = s
+	}
+	g.children[key] = s
+}
+
+// removeChild undoes addChild.
+func (g *Gate) removeChild(s *slot) {
+	switch {
+	case s.prevSibling != nil:
+		s.prevSibling.nextSibling = s.nextSibling
+	case s.nextSibling != nil:
+		g.children[s.parentKey()] = s.nextSibling
+	default:
+		delete(g.children, s.parentKey())
+	}
+	if s.nextSibling != nil {
+		s.nextSibling.prevSibling = s.prevSibling
+	}
+}
+
 // touchParent records when a parent's latest child order was permitted.
 func (g *Gate) touchParent(of parentKey, now int64) {
 	f := g.parents[of]
@@ -61,13 +85,9 @@ func (g *Gate) touchParent(of parentKey, now int64) {
 
 // pruneParents removes inactive parents and reports whether there is room for another.
 func (g *Gate) pruneParents(now int64) bool {
-	live := map[parentKey]bool{}
-	for _, n := range g.working {
-		live[g.slots[n].parentKey()] = true
-	}
 	for c, f := range g.parents {
 		switch {
-		case live[c]:
+		case g.children[c] != nil:
 		case f.done == 0:
 			delete(g.parents, c)
 		case f.at == 0: // restored from the journal; start its retention period now

@@ -41,7 +41,8 @@ type slot struct {
 	price   market.Price // valuation price; never decreases
 	cost    market.Notional
 
-	prev, next *slot // the other live orders of its instrument
+	prev, next               *slot // the other live orders of its instrument
+	prevSibling, nextSibling *slot // those of its parent
 }
 
 // opened counts s as a live order.
@@ -52,6 +53,9 @@ func (g *Gate) opened(s *slot) {
 		s.next.prev = s
 	}
 	line.live = s
+	if s.parent != (Cause{}) {
+		g.addChild(s)
+	}
 }
 
 // ended undoes opened.
@@ -64,6 +68,9 @@ func (g *Gate) ended(s *slot) {
 	}
 	if s.next != nil {
 		s.next.prev = s.prev
+	}
+	if s.parent != (Cause{}) {
+		g.removeChild(s)
 	}
 }
 
