@@ -94,7 +94,8 @@ func TestNodeTakesSplitOnlyWithoutBrackets(t *testing.T) {
 
 func TestSplitThatIsNotAppliedKeepsBrackets(t *testing.T) {
 	r := stoppedVenueRig(t)
-	r.start(strategy.Define("script", func() *bracketAfterFill { return &bracketAfterFill{resumed: new([]strategy.Bracket)} }), allowStops)
+	def := strategy.Define("script", func() *bracketAfterFill { return &bracketAfterFill{resumed: new([]strategy.Bracket)} })
+	r.start(def, allowStops)
 	r.run(2)
 	svc := admin.New(r.node, nil)
 	split := func(ratio string) error {
@@ -116,6 +117,11 @@ func TestSplitThatIsNotAppliedKeepsBrackets(t *testing.T) {
 	}))
 	r.run(1)
 	r.must(split("2:1"))
+	r.must(r.sys.Stop(t.Context()))
+	r.start(def, allowStops)
+	r.run(5)
+	svc = admin.New(r.node, nil)
+	r.must(split("2:1")) // only the journal knows that it was applied
 	if err := split("3:1"); !strings.Contains(fmt.Sprint(err), "already entered with other values") {
 		t.Fatalf("error = %v, want a refusal of the ID", err)
 	}
