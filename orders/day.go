@@ -36,6 +36,7 @@ func (d *Manager) turnDay() {
 	if d.p.Calendar.Zone == nil {
 		return
 	}
+	d.dayChecked = d.m.created
 	if last := d.m.dayStart; last < d.p.Calendar.Begun(d.now.Wall) || last > d.now.Wall+int64(24*time.Hour) {
 		d.newDay()
 	}

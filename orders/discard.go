@@ -26,3 +26,24 @@ func (d *Manager) sendUnjournalled() {
 		d.durable(math.MaxUint64)
 	}
 }
+
+const (
+	// ordersPerDayCheck is the number of new orders after which a backtest looks for a new day.
+	ordersPerDayCheck = 64
+	// backtestUnpacked is the number of orders, about 40 MB, that a backtest keeps before it packs
+	// any. Most are then retired first, which saves encoding and decoding them.
+	backtestUnpacked = 1 << 15
+)
+
+// retireBetweenTicks starts the days of a backtest on many instruments. Its ticks are thousands of
+// orders apart, and closed orders age by at most a day each time that one starts.
+func (d *Manager) retireBetweenTicks() {
+	if d.discarding && d.p.Calendar.Civil && d.m.created > d.dayChecked+ordersPerDayCheck {
+		d.turnDay()
+	}
+}
+
+// postponesPacking reports whether the closed orders of a backtest are too few to pack.
+func (d *Manager) postponesPacking() bool {
+	return d.discarding && len(d.m.orders) < backtestUnpacked
+}

@@ -189,6 +189,7 @@ type Manager struct {
 	overflowed    bool             // the backlog overflowed; venue messages are no longer journalled
 	dead          bool
 	discarding    bool        // see discarder
+	dayChecked    uint64      // Machine.created at the last check for a new day
 	handing       risk.Permit // permit of the order being sent
 	cancelReason  string      // passed to Events.CloseStep
 	partial       error       // cause of cancel-only mode, or nil

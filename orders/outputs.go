@@ -334,7 +334,7 @@ func (d *Manager) tick() {
 	d.reviewCopy()
 	d.retryDeferred()
 	d.watchLoss()
-	if d.m.compactionDue() {
+	if d.m.compactionDue() && !d.postponesPacking() {
 		d.rows.count()
 		d.m.compact()
 	}

@@ -75,7 +75,7 @@ func (m *Machine) retire(last, now int64, keep time.Duration) {
 // remove drops the orders for which leaves is true, and carries forward the executions that c
 // covers. Packed orders that leave are in the due pages.
 func (m *Machine) remove(c *carry, due func(*page) bool, leaves func(*order) bool) {
-	var ordinary []*order
+	ordinary := make([]*order, 0, c.orders)
 	for _, o := range m.orders {
 		if o.leaving || len(o.execs) > 0 && o.execs[0].nth <= c.newest {
 			ordinary = append(ordinary, o)
@@ -108,7 +108,7 @@ const longestDay = 25 * time.Hour
 // inOpenBlock reports whether one of o's IDs is in an open reserved block. Retiring o would make
 // crash recovery treat that ID as UNKNOWN.
 func (m *Machine) inOpenBlock(o *order) bool {
-	return slices.ContainsFunc(o.reqs, func(q request) bool {
+	return len(m.blocks) > 0 && slices.ContainsFunc(o.reqs, func(q request) bool {
 		group, epoch, seq, _ := ParseID(q.id)
 		return slices.ContainsFunc(m.blocks, func(b block) bool { return b.group == group && b.epoch == epoch && b.from <= seq && seq <= b.to })
 	})
@@ -122,6 +122,9 @@ func (o *order) settled() bool {
 	}
 	group, _, _, _ := ParseID(o.ID)
 	return group != "" && !slices.ContainsFunc(o.reqs, func(q request) bool {
+		if q.id == o.ID {
+			return false
+		}
 		of, _, _, _ := ParseID(q.id)
 		return of != group
 	})
@@ -233,9 +236,11 @@ func (m *Machine) addCounted(o *order, e execution) {
 type carry struct {
 	last   map[positionKey]uint64 // arrival number of the last one
 	newest uint64                 // the highest in last; spares most lookups
+	orders int                    // number of retiring orders
 }
 
 func (c *carry) include(o *order) {
+	c.orders++
 	for i := range o.execs {
 		c.last[o.positionKey()] = max(c.last[o.positionKey()], o.execs[i].nth)
 		c.newest = max(c.newest, o.execs[i].nth)
@@ -249,7 +254,7 @@ func (c *carry) covers(o *order, e *execution) bool {
 // carryForward adds the executions that c covers to the carried-forward positions. It returns the
 // positions that it left unchanged because they would overflow; their orders are not retired.
 func (m *Machine) carryForward(c *carry, orders iter.Seq[*order]) (broken map[positionKey]bool) {
-	var all []executed
+	all := make([]executed, 0, c.orders)
 	for o := range orders {
 		for i := range o.execs {
 			if e := &o.execs[i]; e.listed() && c.covers(o, e) {
@@ -258,22 +263,29 @@ func (m *Machine) carryForward(c *carry, orders iter.Seq[*order]) (broken map[po
 		}
 	}
 	slices.SortFunc(all, func(a, b executed) int { return cmp.Compare(a.nth, b.nth) })
-	next, broken := map[positionKey]carried{}, map[positionKey]bool{}
-	for _, x := range all {
-		s, begun := next[x.key]
+	type update struct {
+		carried
+		to *carried // nil after an overflow
+	}
+	next, at, broken := make([]update, 0, len(c.last)), make(map[positionKey]int, len(c.last)), map[positionKey]bool{}
+	for i := range all {
+		x := &all[i]
+		n, begun := at[x.key]
 		if !begun {
-			s = *m.carriedOf(x.key)
+			to := m.carriedOf(x.key)
+			n = len(next)
+			at[x.key], next = n, append(next, update{*to, to})
 		}
+		s := &next[n]
 		s.executions++
 		s.fees = addFee(s.fees, x.fee)
-		if !broken[x.key] && s.inventory.Take(x.px, x.qty) != nil {
-			broken[x.key] = true
+		if s.to != nil && s.inventory.Take(x.px, x.qty) != nil {
+			broken[x.key], s.to = true, nil
 		}
-		next[x.key] = s
 	}
-	for key, s := range next {
-		if !broken[key] {
-			*m.carried[key] = s
+	for i := range next {
+		if s := &next[i]; s.to != nil {
+			*s.to = s.carried
 		}
 	}
 	return broken

@@ -27,6 +27,7 @@ type eventBacklog struct {
 
 	mu   sync.Mutex
 	all  []pendingEvent // in delivery order
+	room []pendingEvent // the array that all is part of
 	lost uint64         // events dropped on overflow
 }
 
@@ -55,10 +56,24 @@ func (u *eventBacklog) add(n uint64, e *orders.Event) {
 		copy(u.all[1:], u.all[:oldest]) // moves only the quarantined events
 		u.all[0], u.all = pendingEvent{}, u.all[1:]
 	}
+	if len(u.all) == cap(u.all) {
+		u.makeRoom()
+	}
 	u.all = append(u.all, pendingEvent{})
 	x := &u.all[len(u.all)-1]
 	x.N = n
 	x.Event = *e
+}
+
+// makeRoom moves the events to the start of an array that has space for as many more. Events leave
+// at the front, so append alone would keep allocating.
+func (u *eventBacklog) makeRoom() {
+	if len(u.room) <= 2*len(u.all) {
+		u.room = make([]pendingEvent, min(4*len(u.all), 2*maxBacklog)+1)
+	}
+	n := copy(u.room, u.all)
+	clear(u.room[n:])
+	u.all = u.room[:n]
 }
 
 // upTo returns the events numbered up to n that are not quarantined.
