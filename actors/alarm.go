@@ -2,6 +2,7 @@ package actors
 
 import (
 	"fmt"
+	"math"
 	"time"
 )
 
@@ -27,14 +28,23 @@ func (s *System) NewAlarm(f func()) (*Alarm, error) {
 
 // Set schedules one call after d of virtual time, replacing any earlier schedule.
 func (a *Alarm) Set(d time.Duration) {
-	ts := &a.sys.timers
+	ts, when := &a.sys.timers, a.sys.virtual.now.Load()+int64(max(d, 0))
+	if h := &a.sys.ordered.held; h.alarm == a {
+		a.timer.when, a.timer.seq, h.set = when, ts.seq.Add(1), true
+		h.seq++
+		return
+	}
 	ts.mu.Lock()
-	ts.arm(&a.timer, a.sys.virtual.now.Load()+int64(max(d, 0)))
+	ts.arm(&a.timer, when)
 	ts.mu.Unlock()
 }
 
 // Stop cancels the scheduled call, if there is one.
 func (a *Alarm) Stop() {
+	if h := &a.sys.ordered.held; h.alarm == a {
+		h.set = false
+		return
+	}
 	ts := &a.sys.timers
 	ts.mu.Lock()
 	ts.disarm(&a.timer)
@@ -50,26 +60,62 @@ func (c *Context[M]) RunAlarm(a *Alarm) bool { return a.runAfter(c.cell) }
 
 func (a *Alarm) runAfter(c *cell) bool {
 	s := a.sys
-	if c.sys != s || !c.awaitsMessages() || !s.ordered.idle() {
+	d := s.ordered
+	if c.sys != s || !d.idle() || !c.awaitsMessages() {
 		return false
 	}
-	ts := &s.timers
-	ts.mu.Lock()
-	due, seq := a.timer.pos == 0 && a.timer.when <= s.ordered.end, a.timer.seq
-	ts.mu.Unlock()
-	if !due {
+	h := &d.held
+	if known := h.alarm == a && h.seq == s.timers.seq.Load() && a.timer.when < h.horizon; !known && !h.take(a) {
 		return false
 	}
-	c.instant = max(c.instant, a.timer.when)
-	s.virtual.now.Store(c.instant)
-	s.ordered.unchecked++
-	defer func() {
-		if a.timer.seq == seq { // it stayed in the heap, so that setting it again costs little
-			a.Stop()
-		}
-	}()
+	if !h.set || a.timer.when > d.end {
+		return false
+	}
+	h.set, c.instant = false, max(c.instant, a.timer.when)
+	if s.virtual.now.Load() != c.instant {
+		s.virtual.now.Store(c.instant)
+	}
+	d.unchecked++
 	a.call()
 	return true
+}
+
+// heldAlarm keeps the Alarm that RunAlarm was given outside the timer heap, so that setting and
+// running it again takes no lock. It goes back before the system next looks for a timer.
+type heldAlarm struct {
+	alarm   *Alarm // nil if there is none
+	set     bool
+	horizon int64  // no timer in the heap is earlier
+	seq     uint64 // equals timers.seq until another timer is armed, which invalidates horizon
+}
+
+// take holds a, and reports whether it precedes all other timers.
+func (h *heldAlarm) take(a *Alarm) bool {
+	if h.alarm != a {
+		h.release()
+	}
+	ts := &a.sys.timers
+	ts.mu.Lock()
+	defer ts.mu.Unlock()
+	if h.alarm == nil {
+		h.alarm, h.set = a, a.timer.pos >= 0
+		ts.disarm(&a.timer)
+	}
+	if h.horizon, h.seq = math.MaxInt64, ts.seq.Load(); len(ts.heap) == 0 {
+		return true
+	}
+	h.horizon = ts.heap[0].when
+	return a.timer.before(ts.heap[0])
+}
+
+// release returns the alarm, if there is one, to the heap. It keeps its order among equal deadlines.
+func (h *heldAlarm) release() {
+	a := h.alarm
+	if h.alarm = nil; a != nil && h.set {
+		a.sys.timers.mu.Lock()
+		a.sys.timers.place(&a.timer)
+		a.sys.timers.mu.Unlock()
+	}
 }
 
 // awaitsMessages reports whether the actor accepts messages and has none to handle.

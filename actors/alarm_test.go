@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"testing"
 	"time"
@@ -124,6 +125,58 @@ func TestRunAlarmRunsOnlyNextStep(t *testing.T) {
 				t.Fatal(err)
 			}
 		})
+	}
+}
+
+func TestRunAlarmKeepsOrderAmongRandomTimers(t *testing.T) {
+	play := func(seed uint64, runs bool) (steps []string, ran int) {
+		s, err := actors.New(actors.Config{Name: "alarms", Clock: actors.Virtual(time.Unix(0, 0)), Dispatch: actors.Deterministic()})
+		if err != nil {
+			t.Fatal(err)
+		}
+		r := rand.New(rand.NewPCG(seed, 1))
+		delay := func(n int) time.Duration { return time.Duration(r.IntN(n)) }
+		var alarms [2]*actors.Alarm
+		for n := range alarms {
+			alarms[n], _ = s.NewAlarm(func() {
+				steps = append(steps, fmt.Sprint("alarm ", n, " at ", s.Mono()))
+				if r.IntN(8) > 0 {
+					alarms[n].Set(delay(2 + 8*n))
+				}
+			})
+		}
+		ref, err := actors.Spawn(s, actors.Spec[int]{
+			Name: "a", Box: mailbox.One(8, mailbox.Reject),
+			Actor: actors.Func[int](func(c *actors.Context[int], n int) error {
+				steps = append(steps, fmt.Sprint("timer ", n, " at ", s.Mono()))
+				c.After(n, 1+delay(20), n)
+				if a := alarms[r.IntN(2)]; r.IntN(5) == 0 {
+					a.Stop()
+				} else {
+					a.Set(delay(4))
+				}
+				for runs && (c.RunAlarm(alarms[0]) || c.RunAlarm(alarms[1])) {
+					ran++
+				}
+				return nil
+			}),
+		})
+		if err := errors.Join(err, s.Advance(t.Context(), 0), ref.Tell(0), ref.Tell(1), s.Advance(t.Context(), 300),
+			s.Advance(t.Context(), 300)); err != nil {
+			t.Fatal(err)
+		}
+		alarms[0].Stop()
+		alarms[1].Stop()
+		if err := s.Stop(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		return steps, ran
+	}
+	for seed := range uint64(20) {
+		want, _ := play(seed, false)
+		if got, ran := play(seed, true); !slices.Equal(got, want) || ran == 0 {
+			t.Errorf("seed %d: with %d calls by RunAlarm, steps = %q, want %q", seed, ran, got, want)
+		}
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -22,9 +23,12 @@ type deterministic struct {
 	races   bool       // timers may fire ahead of runnable actors
 	waiting []*work    // coroutines blocked on a context other than their own, oldest first
 
+	empty atomic.Bool // idle found the queue empty, and nothing was pushed since
+
 	// These belong to the goroutine that calls Drive or Advance.
 	end       int64 // the time up to which it runs
 	unchecked int   // steps and calls of RunAlarm since it checked its context
+	held      heldAlarm
 }
 
 func newDeterministic(cfg Config) *deterministic {
@@ -63,6 +67,9 @@ func (d *deterministic) overtaken() bool {
 func (d *deterministic) push(r runnable) {
 	d.mu.Lock()
 	d.queue.push(r)
+	if d.empty.Load() {
+		d.empty.Store(false)
+	}
 	d.mu.Unlock()
 }
 
@@ -83,14 +90,19 @@ func (d *deterministic) next() runnable {
 }
 
 // idle reports whether a timer is certain to be the next step.
-func (d *deterministic) idle() bool {
+func (d *deterministic) idle() bool { return d.empty.Load() && len(d.waiting) == 0 || d.checkIdle() }
+
+func (d *deterministic) checkIdle() bool {
 	if d.races || slices.ContainsFunc(d.waiting, func(w *work) bool { return w.waitsFor.Err() != nil }) {
 		return false
 	}
 	d.mu.Lock()
-	n := d.queue.n
-	d.mu.Unlock()
-	return n == 0
+	defer d.mu.Unlock()
+	if d.queue.n > 0 {
+		return false
+	}
+	d.empty.Store(true)
+	return true
 }
 
 func (d *deterministic) replace() {}
@@ -192,7 +204,7 @@ func (s *System) steps(ctx context.Context, until func() bool, end int64) error 
 		if s.ordered.wakeEnded() {
 			continue
 		}
-		if !s.timers.advance(s.virtual, end) {
+		if d.held.release(); !s.timers.advance(s.virtual, end) {
 			return nil
 		}
 	}

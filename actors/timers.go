@@ -2,6 +2,7 @@ package actors
 
 import (
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -23,7 +24,7 @@ type expirer interface {
 type timers struct {
 	mu   sync.Mutex
 	heap []*timer
-	seq  uint64
+	seq  atomic.Uint64 // of the timer armed last; a held Alarm takes one without the lock
 	// moved, if set, is called when a newly armed timer becomes the earliest.
 	moved func()
 
@@ -33,8 +34,12 @@ type timers struct {
 
 // arm schedules or reschedules t. The lock must be held.
 func (ts *timers) arm(t *timer, when int64) {
-	ts.seq++
-	t.when, t.seq = when, ts.seq
+	t.when, t.seq = when, ts.seq.Add(1)
+	ts.place(t)
+}
+
+// place moves t to its position in the heap. The lock must be held.
+func (ts *timers) place(t *timer) {
 	if t.pos < 0 {
 		t.pos, ts.heap = len(ts.heap), append(ts.heap, t)
 	} else {
@@ -110,10 +115,9 @@ func (ts *timers) fireFirst(now int64) {
 	}
 }
 
-func (ts *timers) less(i, j int) bool {
-	a, b := ts.heap[i], ts.heap[j]
-	return a.when < b.when || a.when == b.when && a.seq < b.seq
-}
+func (t *timer) before(o *timer) bool { return t.when < o.when || t.when == o.when && t.seq < o.seq }
+
+func (ts *timers) less(i, j int) bool { return ts.heap[i].before(ts.heap[j]) }
 
 func (ts *timers) swap(i, j int) {
 	ts.heap[i], ts.heap[j] = ts.heap[j], ts.heap[i]
