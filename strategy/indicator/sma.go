@@ -1,6 +1,11 @@
 package indicator
 
-import "github.com/failshut/failshut/market"
+import (
+	"cmp"
+	"math/bits"
+
+	"github.com/failshut/failshut/market"
+)
 
 // SMA is a simple moving average. Its sum is exact, so it does not drift.
 type SMA struct {
@@ -12,7 +17,9 @@ type SMA struct {
 
 // Add adds p and returns the new average of the last n prices.
 func (a *SMA) Add(p market.Price, n int) market.Price {
-	a.push(p, n)
+	if a.push(p, n); len(a.window) == a.n && a.sum.small() {
+		return market.Price((a.sum.w0 + uint64(a.n)/2) / uint64(a.n))
+	}
 	return a.Value()
 }
 
@@ -49,6 +56,13 @@ func (a *SMA) Value() market.Price {
 func (a *SMA) Compare(b *SMA) int {
 	if !a.Ready() || !b.Ready() {
 		return 0
+	}
+	if a.sum.small() && b.sum.small() {
+		aHigh, aLow := bits.Mul64(a.sum.w0, uint64(b.n))
+		bHigh, bLow := bits.Mul64(b.sum.w0, uint64(a.n))
+		if aHigh|bHigh == 0 {
+			return cmp.Compare(aLow, bLow)
+		}
 	}
 	return a.sum.mul(uint64(b.n)).compare(b.sum.mul(uint64(a.n)))
 }

@@ -44,6 +44,9 @@ func (a wide) mul(n uint64) (r wide) {
 
 func (a wide) negative() bool { return int64(a.w3) < 0 }
 
+// small reports whether 0 <= a < 2⁶³, so that w0 is its value.
+func (a *wide) small() bool { return a.w0>>63|a.w1|a.w2|a.w3 == 0 }
+
 func (a wide) abs() wide {
 	if a.negative() {
 		return wide{}.sub(a)
