@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/bits"
 
+	"github.com/failshut/failshut/internal/util/cyclemap"
 	"github.com/failshut/failshut/market"
 )
 
@@ -54,31 +55,11 @@ func step(p, v market.Price, d uint64) market.Price {
 // Per stores one value of type T per instrument. The zero value is ready to use. It is not safe for
 // concurrent use. It cannot be iterated, so that decisions cannot depend on map order.
 type Per[T any] struct {
-	of map[market.Instrument]*T
-
-	last      market.Instrument // of the latest call, since events of one instrument come in runs
-	lastValue *T
+	of cyclemap.Map[market.Instrument, T]
 }
 
 // Of returns the value for i, creating a zero T on first use. Later calls return the same pointer.
-func (p *Per[T]) Of(i market.Instrument) *T {
-	if p.lastValue == nil || p.last != i {
-		p.last, p.lastValue = i, p.lookUp(i)
-	}
-	return p.lastValue
-}
-
-func (p *Per[T]) lookUp(i market.Instrument) *T {
-	v := p.of[i]
-	if v == nil {
-		if p.of == nil {
-			p.of = make(map[market.Instrument]*T)
-		}
-		v = new(T)
-		p.of[i] = v
-	}
-	return v
-}
+func (p *Per[T]) Of(i market.Instrument) *T { return p.of.Of(i) }
 
 // Want returns nil if ok is true, and a formatted error otherwise. It is a helper for writing
 // Validate methods.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/failshut/failshut/actors"
 	"github.com/failshut/failshut/feeds"
+	"github.com/failshut/failshut/internal/util/cyclemap"
 	"github.com/failshut/failshut/market"
 )
 
@@ -38,15 +39,37 @@ func (i *inlet) Bar(b feeds.Bar) {
 }
 
 // ReceiveBar handles b as if the strategy's Inlet had sent it. A backtest calls it instead of the
-// Inlet while the strategy's mailbox is empty and no other actor has work.
+// Inlet while the strategy's mailbox is empty and no other actor has work. It does not keep b.
 func (s *shell) ReceiveBar(c *actors.Context[Message], b *feeds.Bar) error {
-	n, mine := s.places[b.Instrument]
-	if !mine || !s.cfg.Interest.Wants(feeds.Trades, b.Instrument) {
+	place := s.bars.places.Of(b.Instrument)
+	if *place == 0 {
+		n, mine := s.places[b.Instrument]
+		if !mine {
+			return nil
+		}
+		*place = uint16(n + 1) //nolint:gosec // the number of contracts fits in 16 bits
+	}
+	if !s.cfg.Interest.Wants(feeds.Trades, b.Instrument) {
 		return nil
 	}
-	var m Message
-	m.packBar(uint16(n+1), b) //nolint:gosec // the number of contracts fits in 16 bits
-	return s.ReceiveInPlace(c, &m)
+	if !s.started || s.recorder != nil || s.warm.places != nil || s.warm.early { // these need a Message
+		var m Message
+		m.packBar(*place, b)
+		return s.ReceiveInPlace(c, &m)
+	}
+	if instant := c.Instant(); instant != s.instant { // on the virtual clock it determines the time
+		s.now, s.instant = c.Now(), instant
+	}
+	s.read, s.onBars = b.Mono, !s.warm.replaying
+	s.recordStreamPos(s.streamOf(0, *place, false), b.Pos)
+	err := s.takeBar(*place, b)
+	if err == nil && s.queue.inPhase[queued] > 0 {
+		err = s.drainQueue()
+	}
+	if err != nil {
+		return s.failedAt(gotBar, err)
+	}
+	return nil
 }
 
 // midOf returns the mid price of q as a trade without quantity, and false if q has none.
@@ -68,6 +91,8 @@ type barState struct {
 	own      *barBuilder   // of the configured length
 	current  *barBuilder   // whose bar a handler has
 	health   barHealth
+
+	places cyclemap.Map[market.Instrument, uint16] // 1-based contract indexes, for ReceiveBar
 
 	feedLengths []time.Duration // of the feed's bars, by 1-based contract index; 0 if unknown
 	longest     time.Duration   // of feedLengths
@@ -95,28 +120,35 @@ func (s *shell) afterFeedBars(t market.Timestamp) market.Timestamp {
 	return t
 }
 
-// onBar delivers a bar from the feed, or merges it into longer ones.
 func (s *shell) onBar(m *Message) error {
 	var b feeds.Bar
 	m.unpackBar(&b)
 	s.read, s.onBars = b.Mono, !s.warm.replaying
 	s.recordPos(m, b.Pos)
-	if !s.cfg.Interest.Wants(feeds.Trades, b.Instrument) || s.warm.covers(m.place, b.End) {
+	if !s.cfg.Interest.Wants(feeds.Trades, b.Instrument) {
+		return nil
+	}
+	return s.takeBar(m.place, &b)
+}
+
+// takeBar delivers a bar from the feed, or merges it into longer ones.
+func (s *shell) takeBar(place uint16, b *feeds.Bar) error {
+	if s.warm.covers(place, b.End) {
 		return nil
 	}
 	if len(s.brackets.byEntry) > 0 {
-		s.trailBar(&b)
+		s.trailBar(b)
 	}
 	x := &s.bars
 	waits := x.all != nil || len(x.builders) > 1 // for the other bars that end with b
-	if !waits && !s.merges(x.own, m.place, &b) {
-		return s.deliverBar(x.own, m.place, &b)
+	if !waits && !s.merges(x.own, place, b) {
+		return s.deliverBar(x.own, place, b)
 	}
 	if err := s.closeBars(b.End-1, true); err != nil {
 		return err
 	}
 	for _, to := range x.builders {
-		if err := s.addFeedBar(to, m.place, &b); err != nil {
+		if err := s.addFeedBar(to, place, b); err != nil {
 			return err
 		}
 	}

@@ -1,7 +1,6 @@
 package strategy
 
 import (
-	"maps"
 	"slices"
 	"sort"
 	"time"
@@ -49,8 +48,8 @@ func (s *shell) planCredit() {
 	if q.unplanned = err != nil; q.unplanned {
 		return
 	}
-	for _, i := range slices.SortedFunc(maps.Keys(s.goalSets), market.Instrument.Compare) { // a replay must read the same quotes
-		a := s.goalSets[i][0]
+	for _, i := range slices.SortedFunc(s.goalSets.Keys(), market.Instrument.Compare) { // a replay must read the same quotes
+		a := s.goalsOf(i)[0]
 		if a == nil || !s.inPlan(a) || !s.paysInFull(i) || s.need(a) == 0 {
 			continue
 		}

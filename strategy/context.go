@@ -312,7 +312,10 @@ func (c *Context) Target(i market.Instrument, qty market.Qty, options ...TargetO
 	if !c.valid() || c.s.warming() {
 		return
 	}
-	o := applyOptions(options)
+	var o targetOptions
+	if len(options) > 0 {
+		o = applyOptions(options)
+	}
 	if o.rests && !o.price.Valid() { // At(0) must not fall back to a marketable order
 		c.s.refuse(effect{intent: risk.Intent{Instrument: i, Qty: qty}, decision: c.decision()}, ReasonBadIntent)
 		return

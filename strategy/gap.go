@@ -18,8 +18,9 @@ const resendDelay = 10 * time.Millisecond
 type resendKey struct{}
 
 // recordPos records the latest feed position handled in m's stream.
-func (s *shell) recordPos(m *Message, at feeds.Pos) {
-	n := s.stream(m)
+func (s *shell) recordPos(m *Message, at feeds.Pos) { s.recordStreamPos(s.stream(m), at) }
+
+func (s *shell) recordStreamPos(n int, at feeds.Pos) {
 	if n >= len(s.lastPos) {
 		s.lastPos = append(s.lastPos, make([]feeds.Pos, n+1-len(s.lastPos))...)
 	}
@@ -28,9 +29,11 @@ func (s *shell) recordPos(m *Message, at feeds.Pos) {
 
 // stream returns a dense index for m's stream, which is determined by feed, instrument and whether
 // m is a book notification.
-func (s *shell) stream(m *Message) int {
-	n := (int(m.feed)*(len(s.instruments)+1) + int(m.place)) * 2
-	if m.book {
+func (s *shell) stream(m *Message) int { return s.streamOf(m.feed, m.place, m.book) }
+
+func (s *shell) streamOf(feed uint8, place uint16, book bool) int {
+	n := (int(feed)*(len(s.instruments)+1) + int(place)) * 2
+	if book {
 		n++
 	}
 	return n

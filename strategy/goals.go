@@ -1,7 +1,6 @@
 package strategy
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
@@ -28,11 +27,11 @@ type goal interface {
 // goalState links a goal to its working order.
 type goalState struct {
 	key        goalKey
-	set        *goalSet // the goals of its instrument
 	goal       goal
+	held       *holding // cached blotter entry for the instrument
+	hasOrder   bool     // order is open or about to be sent
 	order      Decision
 	past       []Decision // earlier orders, oldest first
-	hasOrder   bool       // order is open or about to be sent
 	cancelling bool       // the goal itself requested a cancel or a replace
 	amending   bool       // its replace has no outcome yet
 	adopted    bool       // order was placed before the last restart
@@ -57,19 +56,28 @@ type goalSet [market.Sell + 1]*goalState
 
 // goalsOf returns the goals of i. The caller must not modify them.
 func (s *shell) goalsOf(i market.Instrument) *goalSet {
-	if a := s.recent; a != nil && a.key.instrument == i {
-		return a.set
+	if set := s.goalSets.Get(i); set != nil {
+		return set
 	}
-	return cmp.Or(s.goalSets[i], &noGoals)
+	return &noGoals
 }
 
 var noGoals goalSet
 
+// atRest reports whether the set has no goal other than an inactive target.
+func (set *goalSet) atRest() bool {
+	return set[market.Buy] == nil && set[market.Sell] == nil && (set[0] == nil || !set[0].goal.(*targetGoal).active)
+}
+
 // target sets a target position and takes the first step toward it.
 func (s *shell) target(c *Context, i market.Instrument, qty market.Qty, price market.Price) {
-	a := s.goalFor(goalKey{instrument: i}, func() goal { return &targetGoal{} })
+	set := s.goalSets.Of(i)
+	a := set[0]
+	if a == nil {
+		a = s.addGoal(set, goalKey{instrument: i}, &targetGoal{})
+	}
 	w := a.goal.(*targetGoal)
-	if !a.hasOrder && w.reached(qty, price, s.blotter.position(i)) {
+	if !a.hasOrder && w.reached(qty, price, s.positionOf(a)) {
 		return
 	}
 	repeated := w.matches(qty, price)
@@ -86,7 +94,11 @@ func (s *shell) target(c *Context, i market.Instrument, qty market.Qty, price ma
 
 // rest sets the desired resting order for a side and takes the first step toward it.
 func (s *shell) rest(c *Context, i market.Instrument, side market.Side, price market.Price, qty market.Qty, postOnly bool) {
-	a := s.goalFor(goalKey{instrument: i, side: side}, func() goal { return &restGoal{side: side} })
+	set := s.goalSets.Of(i)
+	a := set[side]
+	if a == nil {
+		a = s.addGoal(set, goalKey{instrument: i, side: side}, &restGoal{side: side})
+	}
 	r := a.goal.(*restGoal)
 	if a.postOnly != postOnly {
 		if a.postOnly = postOnly; a.hasOrder && !s.workingOf(a).closing {
@@ -100,26 +112,21 @@ func (s *shell) rest(c *Context, i market.Instrument, side market.Side, price ma
 	s.execute(c, a, r.set(price, qty, s.situation(a)))
 }
 
-func (s *shell) goalFor(key goalKey, first func() goal) *goalState {
-	if a := s.recent; a != nil && a.key == key {
-		return a
-	}
-	set := s.goalSets[key.instrument]
-	if set == nil {
-		if s.goalSets == nil {
-			s.goalSets = map[market.Instrument]*goalSet{}
-		}
-		set = new(goalSet)
-		s.goalSets[key.instrument] = set
-	}
-	a := set[key.side]
-	if a == nil {
-		a = &goalState{key: key, set: set, goal: first()}
-		set[key.side] = a
-		s.adopt(a)
-	}
-	s.recent = a
+func (s *shell) addGoal(set *goalSet, key goalKey, g goal) *goalState {
+	a := &goalState{key: key, goal: g}
+	set[key.side] = a
+	s.adopt(a)
 	return a
+}
+
+// positionOf returns the position in the goal's instrument.
+func (s *shell) positionOf(a *goalState) market.Qty {
+	if a.held == nil {
+		if a.held = s.blotter.held[a.key.instrument]; a.held == nil {
+			return 0
+		}
+	}
+	return a.held.sum.Qty()
 }
 
 // adopt assigns an order left working by an earlier incarnation to a new goal, so that the goal
@@ -141,7 +148,7 @@ func (s *shell) adopt(a *goalState) {
 }
 
 // hasGoals reports whether any goal or bracket may need to see new market data.
-func (s *shell) hasGoals() bool { return len(s.goalSets) > 0 || len(s.brackets.byEntry) > 0 }
+func (s *shell) hasGoals() bool { return s.goalSets.Len() > 0 || len(s.brackets.byEntry) > 0 }
 
 // advanceGoals re-evaluates the goals and brackets of i, which new data or an order event may have
 // unblocked.
@@ -149,7 +156,11 @@ func (s *shell) advanceGoals(i market.Instrument) error {
 	if !s.hasGoals() {
 		return nil
 	}
-	for _, a := range *s.goalsOf(i) { // a copy: a goal that is set meanwhile has taken its first step
+	set := s.goalsOf(i)
+	if set.atRest() && len(s.brackets.of) == 0 {
+		return nil
+	}
+	for _, a := range *set { // a copy: a goal that is set meanwhile has taken its first step
 		if a == nil {
 			continue
 		}

@@ -58,7 +58,9 @@ func (s *shell) call(call func(c *Context) error, stopping bool) error {
 	s.setLabels(s.labels)
 	defer func() {
 		s.setLabels(noLabels)
-		s.releaseBooks()
+		if len(s.lent) > 0 {
+			s.releaseBooks()
+		}
 		c.close()
 	}()
 	err := call(c)

@@ -41,8 +41,8 @@ func (p Per[T]) MarshalJSON() ([]byte, error) {
 	if field := unsavedField(reflect.TypeFor[T](), map[reflect.Type]bool{}); field != "" {
 		return nil, fmt.Errorf("save strategy.Per: field %s is unexported and would be lost; export it, or tag it `json:\"-\"`", field)
 	}
-	values := make(map[string]*T, len(p.of))
-	for i, v := range p.of {
+	values := make(map[string]*T, p.of.Len())
+	for i, v := range p.of.All() {
 		values[i.String()] = v
 	}
 	return json.Marshal(values)

@@ -1,6 +1,7 @@
 package strategy
 
 import (
+	"github.com/failshut/failshut/internal/util/cyclemap"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
@@ -31,7 +32,7 @@ type Routing struct {
 
 // orderState is the shell's state for goals, brackets and order warnings.
 type orderState struct {
-	goalSets map[market.Instrument]*goalSet
+	goalSets cyclemap.Map[market.Instrument, goalSet]
 	queue    targetQueue
 	brackets brackets
 	onBars   bool            // the feed delivers bars, so the venue trades on them too

@@ -199,7 +199,6 @@ type shell struct {
 	seq           uint64 // number of the last order event applied
 	minSeq        uint64 // minimum acceptable State.Seq
 	blotter       *blotter
-	recent        *goalState           // the most recently used goal
 	gapped        map[mailbox.Key]bool // streams with an unrepaired gap
 	snapshotIdle  bool                 // the snapshot timer waits for the next handler call
 	resendPending bool                 // a resend request is scheduled
@@ -333,9 +332,14 @@ func (s *shell) receive(m *Message) error {
 		err = s.beforeStart(*m)
 	}
 	if err != nil {
-		return fmt.Errorf("handle %s at %s: %w", m.kind.subject(), market.StampOf(s.now), err)
+		return s.failedAt(m.kind, err)
 	}
 	return nil
+}
+
+// failedAt adds the kind of message and the time to err.
+func (s *shell) failedAt(kind messageKind, err error) error {
+	return fmt.Errorf("handle %s at %s: %w", kind.subject(), market.StampOf(s.now), err)
 }
 
 func (s *shell) dispatch(m *Message) error {

@@ -2,16 +2,15 @@ package sim
 
 import (
 	"github.com/failshut/failshut/feeds"
+	"github.com/failshut/failshut/internal/util/cyclemap"
 	"github.com/failshut/failshut/market"
 )
 
 // PaperFeed is a feeds.Sink and feeds.BarSink that supplies a paper venue with the market data of one feed.
 type PaperFeed struct {
 	paper *Paper
-	by    map[market.Instrument]*recordedBook
+	by    cyclemap.Map[market.Instrument, *recordedBook]
 	list  []*recordedBook // in the order in which they were seen
-	last  market.Instrument
-	at    *recordedBook // cached book of last, as updates for one instrument come in runs
 }
 
 // Feed returns the sink through which one market data feed supplies the paper trading venue.
@@ -20,7 +19,7 @@ type PaperFeed struct {
 // reports a change in that book's state. Instruments are matched by symbol, so two feeds must not
 // carry the same symbol.
 func (p *Paper) Feed() *PaperFeed {
-	return &PaperFeed{paper: p, by: map[market.Instrument]*recordedBook{}}
+	return &PaperFeed{paper: p}
 }
 
 // HistoryFeed is like [Paper.Feed], but for historical data files, which have quotes, trades or
@@ -164,27 +163,24 @@ func (f *PaperFeed) Status(e feeds.StatusChange) {
 
 // bookOf returns an instrument's book, binding it to this feed on first use.
 func (f *PaperFeed) bookOf(i market.Instrument) *recordedBook {
-	if i == f.last && f.at != nil {
-		return f.at
+	d := f.by.Of(i)
+	if *d == nil {
+		*d = f.paper.core.bookOf(i.Symbol())
+		f.list = append(f.list, *d)
 	}
-	d := f.by[i]
-	if d == nil {
-		d = f.paper.core.bookOf(i.Symbol())
-		f.by[i] = d
-		f.list = append(f.list, d)
-	}
-	f.last, f.at = i, d
-	return d
+	return *d
 }
 
 // catchUp processes the requests that arrive before time t.
 func (f *PaperFeed) catchUp(t market.Timestamp) {
-	c := f.paper.core
-	if len(c.timers.list) == 0 || c.timers.list[0].at >= t {
-		return
+	if due := f.paper.core.timers.list; len(due) > 0 && due[0].at < t {
+		f.arrive(t)
 	}
-	c.clear()
-	c.arrive(t)
+}
+
+func (f *PaperFeed) arrive(t market.Timestamp) {
+	f.paper.core.clear()
+	f.paper.core.arrive(t)
 	f.leave()
 }
 

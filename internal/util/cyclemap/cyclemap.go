@@ -1,0 +1,79 @@
+// Package cyclemap provides a map for keys that are used in runs or in a repeating order, such as
+// the instruments of a feed of bars. It remembers which key followed each one last time, so most
+// lookups need no hashing.
+package cyclemap
+
+import (
+	"iter"
+	"maps"
+)
+
+// Map stores a V for each key, at an address that does not change. The zero value is empty. Lookups
+// modify the Map, so it is not safe for concurrent use.
+type Map[K comparable, V any] struct {
+	last    *entry[K, V] // the latest one found
+	entries map[K]*entry[K, V]
+}
+
+type entry[K comparable, V any] struct {
+	key   K
+	next  *entry[K, V] // found after this one last time; never nil
+	value V
+}
+
+// Get returns the value of key, or nil if it has none.
+func (m *Map[K, V]) Get(key K) *V {
+	if e := m.last; e != nil && e.key == key {
+		return &e.value
+	}
+	return m.find(key, false)
+}
+
+// Of returns the value of key, and adds a zero value if it has none.
+func (m *Map[K, V]) Of(key K) *V {
+	if e := m.last; e != nil && e.key == key {
+		return &e.value
+	}
+	return m.find(key, true)
+}
+
+func (m *Map[K, V]) find(key K, add bool) *V {
+	last := m.last
+	if last != nil && last.next.key == key {
+		m.last = last.next
+		return &last.next.value
+	}
+	e := m.entries[key]
+	if e == nil {
+		if !add {
+			return nil
+		}
+		if m.entries == nil {
+			m.entries = map[K]*entry[K, V]{}
+		}
+		e = &entry[K, V]{key: key}
+		e.next, m.entries[key] = e, e
+	}
+	if last != nil {
+		last.next = e
+	}
+	m.last = e
+	return &e.value
+}
+
+// Len returns the number of keys.
+func (m *Map[K, V]) Len() int { return len(m.entries) }
+
+// Keys returns the keys, in no particular order.
+func (m *Map[K, V]) Keys() iter.Seq[K] { return maps.Keys(m.entries) }
+
+// All returns the keys and their values, in no particular order. It does not modify the Map.
+func (m *Map[K, V]) All() iter.Seq2[K, *V] {
+	return func(yield func(K, *V) bool) {
+		for key, e := range m.entries {
+			if !yield(key, &e.value) {
+				return
+			}
+		}
+	}
+}
