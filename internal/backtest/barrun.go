@@ -8,7 +8,7 @@ import (
 
 // maxBarRun is the number of steps after which a run of bars returns to the scheduler, which checks
 // for cancellation.
-const maxBarRun = 64
+const maxBarRun = 160
 
 // strategyShell is the actor of strategy.NewShell.
 type strategyShell interface {

@@ -72,7 +72,16 @@ func (s *barGambler) OnOrder(c *strategy.Context, e strategy.OrderEvent) error {
 func TestBarRunsChangeNoEvent(t *testing.T) {
 	const minutes = 250
 	for seed := *firstSeed; seed < *firstSeed+soak.N[uint64](3, 200); seed++ {
-		src := file(t, rowKinds[0].lines(seeded(seed), minutes, minutes, 0)...)
+		var lines []string
+		for n, line := range rowKinds[0].lines(seeded(seed), minutes, minutes, 0) {
+			lines = append(lines, line)
+			for _, symbol := range []string{",C,", ",D,"}[:n%3] { // two to four bars end together
+				if strings.Contains(line, ",B,") {
+					lines = append(lines, strings.Replace(line, ",B,", symbol, 1))
+				}
+			}
+		}
+		src := file(t, lines...)
 		var logs [2][]string
 		var results [2]backtest.Result
 		for n := range logs {

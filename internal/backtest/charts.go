@@ -17,12 +17,6 @@ type ChartObserver interface {
 	Plot(at market.Timestamp, strategy, name string, value float64)
 }
 
-func (h *historyChannel) chartBar(b *closedBar) {
-	if c := h.run.settings.Charts; c != nil && b.Start >= h.from {
-		c.Bar(b.series.contract, &b.Bar)
-	}
-}
-
 func (r *runner) plotted(name, plot string, value float64) {
 	if c := r.settings.Charts; c != nil {
 		c.Plot(r.now(), name, plot, value)

@@ -134,7 +134,23 @@ func (h *historyChannel) Receive(c *actors.Context[turn], m turn) error {
 
 // play plays what is due and schedules the next turn.
 func (h *historyChannel) play() {
-	defer h.failOnPanic()
+	if h.inRun && h.shown > 0 && h.shown+1 < len(h.bars) && h.run.messages == nil { // most bars of a portfolio
+		h.handed = &h.bars[h.shown].Bar
+		h.shown++
+		h.alarm.Set(0)
+		return
+	}
+	returned := false
+	defer func() {
+		if !returned {
+			h.failOnPanic(recover())
+		}
+	}()
+	h.playNext()
+	returned = true
+}
+
+func (h *historyChannel) playNext() {
 	mono := h.run.sys.Mono()
 	now := h.origin + market.Timestamp(mono)
 	switch {
@@ -163,8 +179,8 @@ func (h *historyChannel) play() {
 }
 
 // failOnPanic ends the run with an error if a file reader, which may be a user's, panics.
-func (h *historyChannel) failOnPanic() {
-	if p := recover(); p != nil {
+func (h *historyChannel) failOnPanic(p any) {
+	if p != nil {
 		h.ended, h.failed = true, fmt.Errorf("play the data: panic: %v\n%s", p, debug.Stack())
 	}
 }
@@ -174,7 +190,9 @@ func (h *historyChannel) untilNext(now market.Timestamp) time.Duration {
 	if h.shown < len(h.bars) || !h.peek() || h.row.Time <= now {
 		return 0
 	}
-	h.run.poller.expect(int64(h.row.Time))
+	if p := h.run.poller; p.watchesLoss() {
+		p.expect(int64(h.row.Time))
+	}
 	if h.actionDue() {
 		return time.Duration(h.row.Time - now - 1)
 	}
@@ -182,7 +200,9 @@ func (h *historyChannel) untilNext(now market.Timestamp) time.Duration {
 }
 
 // peek reads up to the next row that is to be played, and reports whether there is one.
-func (h *historyChannel) peek() bool {
+func (h *historyChannel) peek() bool { return h.row != nil || h.read() }
+
+func (h *historyChannel) read() bool {
 	for h.row == nil && h.readErr == nil {
 		row, err := h.rows.Next()
 		h.progress.step()
@@ -240,11 +260,15 @@ func (h *historyChannel) closeBars(mono int64) {
 		h.run.follower.barStart[s.contract] = b.Start
 		h.setPrice(s, pos, b.Close, end, mono)
 	}
-	h.dates.follow(h.bars, wait)
+	if h.dates != nil {
+		h.dates.follow(h.bars, wait)
+	}
 	if p := h.run.messages; p != nil {
 		p.endOpens(h.bars)
 	}
-	h.fundBars()
+	if h.run.follower.cash != nil {
+		h.fundBars()
+	}
 	for i := range h.bars {
 		h.bars[i].series.venue.Bar(h.bars[i].Bar)
 	}
@@ -258,10 +282,7 @@ func (h *historyChannel) closeBars(mono int64) {
 // showBar sends the strategies the next bar. The first call also marks all bars that ended with it.
 func (h *historyChannel) showBar() {
 	if h.shown == 0 {
-		for i := range h.bars {
-			h.chartBar(&h.bars[i])
-			h.mark(h.bars[i].series, h.bars[i].Start, h.bars[i].End, h.bars[i].Close)
-		}
+		h.markBars()
 	}
 	b := &h.bars[h.shown]
 	h.shown++
@@ -271,6 +292,17 @@ func (h *historyChannel) showBar() {
 	}
 	h.sendQuote(b.series)
 	h.readers.Bar(b.Bar)
+}
+
+func (h *historyChannel) markBars() {
+	charts := h.run.settings.Charts
+	for i := range h.bars {
+		b := &h.bars[i]
+		if charts != nil && b.Start >= h.from {
+			charts.Bar(b.series.contract, &b.Bar)
+		}
+		h.mark(b.series, b.Start, b.End, b.Close)
+	}
 }
 
 func (h *historyChannel) mark(s *series, start, at market.Timestamp, price market.Price) {

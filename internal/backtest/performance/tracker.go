@@ -70,6 +70,7 @@ type Tracker struct {
 	drawdown    drawdown
 	daily       dailyEquity
 	utcDays     dailyReturns
+	sameDays    market.Timestamp // until then, neither daily nor utcDays begins a new day
 	periods     float64
 	hasSession  func(time.Time) bool
 	oneBasis    bool
@@ -83,15 +84,15 @@ type Tracker struct {
 
 // holding is the state of one instrument. Its amounts are in the base currency.
 type holding struct {
-	Instrument
 	position    market.Qty
 	first, last market.Price
 	growth      float64         // shares that one share has become by splits and reinvested dividends
 	unmarked    bool            // a fill has arrived since the last mark
 	flow        market.Notional // proceeds less costs and fees
 	pnl, worth  market.Notional // this holding's parts of the tracker's equity and exposure
-	totals      Totals
-	chart       *priceChart // nil without Config.Curves
+	chart       *priceChart     // nil without Config.Curves
+	Instrument
+	totals Totals
 }
 
 // change returns the result of buying at the first price, which must be positive, and holding.
@@ -214,8 +215,14 @@ func (t *Tracker) sample() {
 		t.updateExtremes()
 	}
 	t.drawdown.advance(t.now)
-	t.daily.add(t.now, t.equity)
-	t.utcDays.mark(t.now, t.equityNow)
+	if t.now <= t.sameDays && len(t.daily.days) > 0 {
+		t.daily.days[len(t.daily.days)-1].Equity, t.utcDays.current = t.equity, t.equityNow
+	} else {
+		t.daily.add(t.now, t.equity)
+		t.utcDays.mark(t.now, t.equityNow)
+		_, midnight := utcDays(t.now)
+		t.sameDays = min(midnight, t.daily.through)
+	}
 	if c := t.charts; c != nil {
 		c.equity.add(Point{t.now, t.equityNow})
 		c.benchmark.add(Point{t.now, c.gains})
