@@ -173,6 +173,10 @@ otlp-test: build ## Check that the OpenTelemetry Collector's OTLP receiver accep
 bench: ## Run all Go benchmarks (BENCHTIME=1s)
 	$(GO) test -run '^$$' -bench . -benchmem -benchtime $(BENCHTIME) ./...
 
+.PHONY: bench-build
+bench-build: ## Compare the CPU time of a build with an empty cache with that of the last release (RELEASE=commit selects another)
+	GO=$(GO) bench/buildtime $(lastword $(RELEASE))
+
 .PHONY: bench-cluster
 bench-cluster: ## Measure Raft traffic and failover with 3 voters and 9 non-voting trading nodes, and check the limits
 	FAILSHUT_BENCH_CLUSTER=1 $(GO) test -vet=off -count=1 -v ./test/e2e -run TestLargeClusterBenchmark
