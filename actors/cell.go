@@ -112,6 +112,11 @@ type body interface {
 	records() []Record
 	snapshot() recorderSnapshot
 	taken() uint64
+	cancelTimer(key any) bool
+	unwatch(target *cell) bool
+	stashCurrent(n int) error
+	unstash() int
+	coalesced() mailbox.Coalesced
 }
 
 // kick schedules the cell unless it is already queued or running.

@@ -19,6 +19,7 @@ import (
 type Context[M any] struct {
 	cell *cell
 	port *port[M]
+	ops  typedOps[M]
 }
 
 // mayAct reports whether the actor is running. It does not check which goroutine is calling.
@@ -81,7 +82,7 @@ func (c *Context[M]) Coalesced() mailbox.Coalesced {
 	if !c.mayAct() {
 		return mailbox.Coalesced{}
 	}
-	return c.port.ops.coalesced()
+	return c.cell.body.coalesced()
 }
 
 // Context returns a context that is cancelled when the actor is asked to stop or ends.
@@ -105,7 +106,7 @@ func (l *Life) logger() *slog.Logger {
 // is never delivered, and all timers stop when the actor ends.
 func (c *Context[M]) After(key any, d time.Duration, m M) {
 	if c.mayAct() {
-		c.port.ops.setTimer(key, d, 0, m)
+		c.ops.setTimer(key, d, 0, m)
 	}
 }
 
@@ -113,13 +114,13 @@ func (c *Context[M]) After(key any, d time.Duration, m M) {
 // is skipped and reported to Events.TimerMissed. Every does nothing unless d is positive.
 func (c *Context[M]) Every(key any, d time.Duration, m M) {
 	if d > 0 && c.mayAct() {
-		c.port.ops.setTimer(key, d, d, m)
+		c.ops.setTimer(key, d, d, m)
 	}
 }
 
 // Cancel removes the timer with the given key, even if it is already due, and reports whether it
 // existed.
-func (c *Context[M]) Cancel(key any) bool { return c.mayAct() && c.port.ops.cancelTimer(key) }
+func (c *Context[M]) Cancel(key any) bool { return c.mayAct() && c.cell.body.cancelTimer(key) }
 
 // Beat tells the watchdog that a long message handler is still making progress.
 func (c *Context[M]) Beat() { c.cell.moves.Add(1) }

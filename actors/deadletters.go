@@ -42,7 +42,7 @@ type deadLetters struct {
 	next   int
 	counts map[DeadCount]uint64
 
-	subscribers []Ref[DeadLetter] // copy-on-write
+	subscribers []subscriber // copy-on-write
 }
 
 // recordDeadLetter records and publishes a message that c will not handle.

@@ -14,10 +14,7 @@ import (
 // engine wraps protoactor, which is used only for actor identity and lifecycle. Messages, failures
 // and restarts bypass it. All Systems share one protoactor system, which is expensive to create and
 // owns no goroutines.
-type engine struct {
-	system *actor.ActorSystem
-	prefix string
-}
+type engine struct{ prefix string }
 
 var (
 	engineOnce = sync.OnceValue(func() *actor.ActorSystem {
@@ -28,7 +25,8 @@ var (
 )
 
 func newEngine() *engine {
-	return &engine{system: engineOnce(), prefix: strconv.FormatUint(engineUsers.Add(1), 36) + "/"}
+	engineOnce() // so that the first Spawn does not pay for it
+	return &engine{prefix: strconv.FormatUint(engineUsers.Add(1), 36) + "/"}
 }
 
 // spawn registers the actor with protoactor, which posts Started and starts the mailbox. The ID
@@ -39,7 +37,7 @@ func (e *engine) spawn(c *cell) {
 	props := actor.PropsFromFunc(func(actor.Context) {},
 		actor.WithMailbox(func() actor.Mailbox { return &c.engine }),
 		actor.WithDispatcher(engineDispatcher{d: c.sys.dispatch}))
-	if _, err := e.system.Root.SpawnNamed(props, id); err != nil {
+	if _, err := engineOnce().Root.SpawnNamed(props, id); err != nil {
 		panic("actors: register actor with protoactor: " + err.Error())
 	}
 }

@@ -50,17 +50,17 @@ func TestEngineContract(t *testing.T) {
 			seen = append(seen, "user")
 		}
 	}, actor.WithMailbox(func() actor.Mailbox { return b }))
-	pid, err := e.system.Root.SpawnNamed(props, e.prefix+"contract")
+	pid, err := engineOnce().Root.SpawnNamed(props, e.prefix+"contract")
 	if err != nil {
 		t.Fatal(err)
 	}
 	if want := []string{"handlers", "started", "start"}; !slices.Equal(b.calls, want) {
 		t.Fatalf("at spawn the engine calls %v, want %v", b.calls, want)
 	}
-	if _, err := e.system.Root.SpawnNamed(props, e.prefix+"contract"); err == nil {
+	if _, err := engineOnce().Root.SpawnNamed(props, e.prefix+"contract"); err == nil {
 		t.Fatal("the engine took a name twice")
 	}
-	if _, there := e.system.ProcessRegistry.Get(pid); !there {
+	if _, there := engineOnce().ProcessRegistry.Get(pid); !there {
 		t.Fatal("a spawned process is not registered")
 	}
 	b.invoker.InvokeSystemMessage(&actor.Started{})
@@ -70,7 +70,7 @@ func TestEngineContract(t *testing.T) {
 	if want := []string{"started", "stopping", "stopped"}; !slices.Equal(seen, want) {
 		t.Fatalf("the engine's actor sees %v, want %v, each once, and nothing after them", seen, want)
 	}
-	if _, there := e.system.ProcessRegistry.Get(pid); there {
+	if _, there := engineOnce().ProcessRegistry.Get(pid); there {
 		t.Fatal("a stopped process is still registered")
 	}
 }

@@ -92,18 +92,26 @@ func (w *work) expire(*timer, int64) func() {
 // mailbox.ErrPolicy. OfferWait can also return the errors of Tell, the cause of ctx, or ErrFenced
 // if the system has given up on the caller.
 func OfferWait[M any](ctx context.Context, out Outside, to Recipient[M], m M) error {
-	if out.w == nil {
-		return ErrInActor
-	}
-	w := out.w
-	if err := w.mayWait(ctx); err != nil {
+	p, err := to.resolve()
+	if err = out.waitError(ctx, to.Name(), err); err != nil {
 		return err
 	}
-	p, err := to.resolve()
-	if err != nil {
-		return fmt.Errorf("%w: %s", err, to.Name())
+	return p.sendWait(ctx, out.w, m)
+}
+
+// waitError returns why o cannot wait to send to the named actor, or nil. unresolved is the error
+// from resolving that actor.
+func (o Outside) waitError(ctx context.Context, to Name, unresolved error) error {
+	if o.w == nil {
+		return ErrInActor
 	}
-	return p.sendWait(ctx, w, m)
+	if err := o.w.mayWait(ctx); err != nil {
+		return err
+	}
+	if unresolved != nil {
+		return fmt.Errorf("%w: %s", unresolved, to)
+	}
+	return nil
 }
 
 // offerWait queues e in lane l, parking w while the lane is full.

@@ -21,24 +21,19 @@ type port[M any] struct {
 	sendData func(m *M, d mailbox.Description) error
 	// sendWait is send for a worker function, which waits while the mailbox is full.
 	sendWait func(ctx context.Context, w *work, m M) error
-	ops      typedOps[M]
 }
 
-// typedOps holds the other operations that depend on the message type.
+// typedOps holds the operations of a Context whose signatures depend on the message type. The
+// others belong in body, whose methods importers do not compile.
 type typedOps[M any] interface {
 	setTimer(key any, d, period time.Duration, m M)
-	cancelTimer(key any) bool
 	setReceiveTimeout(d time.Duration, m M)
 	watch(target *cell, wrap func(Down) M)
-	unwatch(target *cell) bool
-	stashCurrent(n int) error
-	unstash() int
-	coalesced() mailbox.Coalesced
 }
 
 // openPort connects the incarnation's port and Context to it.
 func (in *incarnation[M]) openPort() {
-	in.port = port[M]{cell: &in.cell, ops: in}
+	in.port = port[M]{cell: &in.cell}
 	in.port.send = func(m M, h *header) error {
 		var e envelope[M]
 		e.message = m // a composite literal would be built elsewhere and copied
@@ -83,12 +78,12 @@ func (in *incarnation[M]) openPort() {
 		in.kick()
 		return nil
 	}
-	in.ctx = Context[M]{cell: &in.cell, port: &in.port}
+	in.ctx = Context[M]{cell: &in.cell, port: &in.port, ops: in}
 	in.current = &in.item[0].Message.header
 }
 
 func incarnationOf[M any](p *port[M]) *incarnation[M] {
-	in, _ := p.ops.(*incarnation[M])
+	in, _ := p.cell.body.(*incarnation[M])
 	return in
 }
 

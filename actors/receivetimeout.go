@@ -19,7 +19,7 @@ type idleKey struct{}
 // the previous timeout, and d <= 0 disables it.
 func (c *Context[M]) ReceiveTimeout(d time.Duration, m M) {
 	if c.mayAct() {
-		c.port.ops.setReceiveTimeout(d, m)
+		c.ops.setReceiveTimeout(d, m)
 	}
 }
 

@@ -46,7 +46,8 @@ func (r Ref[M]) OfferWait(ctx context.Context, out Outside, m M) error {
 	if p := r.port; p != nil && out.w != nil && !p.cell.barred.Load() {
 		return p.sendWait(ctx, out.w, m)
 	}
-	return OfferWait(ctx, out, r, m)
+	_, err := r.resolve()
+	return out.waitError(ctx, r.Name(), err)
 }
 
 // Name returns the actor's name, or "" for the zero Ref.
@@ -175,7 +176,11 @@ func (a Address[M]) retry(p *port[M], m *M, h *header, err error) error {
 // OfferWait sends m to the actor from a worker function, waiting while the mailbox is full. See the
 // function [OfferWait] for the requirements and errors.
 func (a Address[M]) OfferWait(ctx context.Context, out Outside, m M) error {
-	return OfferWait(ctx, out, a, m)
+	p, err := a.resolve()
+	if err = out.waitError(ctx, a.Name(), err); err != nil {
+		return err
+	}
+	return p.sendWait(ctx, out.w, m)
 }
 
 // Name returns the actor name, or "" for the zero Address.

@@ -38,7 +38,7 @@ func (c *Context[M]) Stash(n int) error {
 	if !c.mayAct() {
 		return ErrOutOfTurn
 	}
-	return c.port.ops.stashCurrent(n)
+	return c.cell.body.stashCurrent(n)
 }
 
 func (in *incarnation[M]) stashCurrent(n int) error {
@@ -77,7 +77,7 @@ func (c *Context[M]) Unstash() int {
 	if !c.mayAct() {
 		return 0
 	}
-	return c.port.ops.unstash()
+	return c.cell.body.unstash()
 }
 
 func (in *incarnation[M]) unstash() int {

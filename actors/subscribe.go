@@ -7,6 +7,12 @@ import (
 	"github.com/failshut/failshut/mailbox"
 )
 
+// subscriber is an actor that receives dead letters. It is not a Ref; see DESIGN.md on build time.
+type subscriber struct {
+	cell *cell
+	tell func(DeadLetter) error
+}
+
 // SubscribeDeadLetters spawns an actor that is notified of every message that was accepted but
 // never handled (a dead letter). Delivery is asynchronous, so the subscriber never delays a sender.
 // Its mailbox must have only the [mailbox.Data] queue, with the DropOldest policy; the default
@@ -28,29 +34,29 @@ func SubscribeDeadLetters(s *System, sp Spec[DeadLetter]) (Ref[DeadLetter], erro
 	}
 	d := &s.dead
 	d.mu.Lock()
-	d.subscribers = append(slices.Clone(d.subscribers), ref)
+	d.subscribers = append(slices.Clone(d.subscribers), subscriber{ref.port.cell, ref.Tell})
 	d.mu.Unlock()
 	return ref, nil
 }
 
 // publish sends l to the subscribers and removes those that have ended.
-func (d *deadLetters) publish(subscribers []Ref[DeadLetter], l DeadLetter) {
+func (d *deadLetters) publish(subscribers []subscriber, l DeadLetter) {
 	gone := 0
-	for _, ref := range subscribers {
-		if ref.port.cell.over.Load() {
+	for _, s := range subscribers {
+		if s.cell.over.Load() {
 			gone++
 			continue
 		}
-		_ = ref.Tell(l) // a subscriber that is starting or stopping misses it
+		_ = s.tell(l) // a subscriber that is starting or stopping misses it
 	}
 	if gone > 0 {
 		d.mu.Lock()
-		d.subscribers = slices.DeleteFunc(slices.Clone(d.subscribers), func(r Ref[DeadLetter]) bool { return r.port.cell.over.Load() })
+		d.subscribers = slices.DeleteFunc(slices.Clone(d.subscribers), func(s subscriber) bool { return s.cell.over.Load() })
 		d.mu.Unlock()
 	}
 }
 
 // subscribed reports whether c is one of the subscribers.
-func subscribed(subscribers []Ref[DeadLetter], c *cell) bool {
-	return slices.ContainsFunc(subscribers, func(r Ref[DeadLetter]) bool { return r.port.cell == c })
+func subscribed(subscribers []subscriber, c *cell) bool {
+	return slices.ContainsFunc(subscribers, func(s subscriber) bool { return s.cell == c })
 }

@@ -33,7 +33,7 @@ func (c *Context[M]) Watch(ref Watched, wrap func(Down) M) error {
 	if !c.mayAct() {
 		return ErrOutOfTurn
 	}
-	c.port.ops.watch(target, wrap)
+	c.ops.watch(target, wrap)
 	return nil
 }
 
@@ -53,7 +53,7 @@ func (in *incarnation[M]) watch(target *cell, wrap func(Down) M) {
 // Unwatch cancels a [Context.Watch] of ref, including any [Down] notification already queued, and
 // reports whether the watch existed.
 func (c *Context[M]) Unwatch(ref Watched) bool {
-	return c.mayAct() && c.port.ops.unwatch(ref.watched())
+	return c.mayAct() && c.cell.body.unwatch(ref.watched())
 }
 
 func (in *incarnation[M]) unwatch(target *cell) bool {

@@ -39,11 +39,13 @@ const streamName = "connection"
 
 // Port connects a [Stream] to its Feed. It is safe for concurrent use.
 type Port struct {
-	service *Service
+	pool    *pool
+	symbols int    // Limits.Symbols of the Feed
+	unasked func() // reports a request that did not fit
 	sys     *actors.System
 	bind    sync.Once
 	bound   chan struct{} // closed once to is set
-	to      actors.Ref[Message]
+	to      channelRef
 	asked   chan struct{} // signals that requests is not empty
 
 	mu       sync.Mutex
@@ -53,6 +55,10 @@ type Port struct {
 	room     chan struct{} // closed when an input leaves the queue; nil if no caller waits
 	requests []Output
 }
+
+// channelRef is the actors.Ref of a channel actor. A Port names neither that type nor the Service,
+// so that adapters do not compile their generic types; see actors/DESIGN.md on build time.
+type channelRef interface{ Tell(m Message) error }
 
 // Deliver passes a copy of in to the Feed, with the current time as its receive time. If the queue
 // is full, it waits briefly for room and then returns [ErrOverrun]. Inputs without data, such as
@@ -64,7 +70,7 @@ func (p *Port) Deliver(ctx context.Context, in Input) error {
 		if err := p.reserve(ctx, len(in.Data)); err != nil {
 			return err
 		}
-		m.packet = p.service.pool.get(in.Data)
+		m.packet = p.pool.get(in.Data)
 	}
 	if err := p.to.Tell(m); err != nil {
 		if m.packet != nil {
@@ -153,13 +159,13 @@ func (p *Port) Forget() {
 // ask queues a request of the Feed. There is room for one per book and one for the whole feed.
 func (p *Port) ask(o Output) {
 	p.mu.Lock()
-	merged, full := slices.Contains(p.requests, o), len(p.requests) > p.service.cfg.Feed.Limits.Symbols
+	merged, full := slices.Contains(p.requests, o), len(p.requests) > p.symbols
 	if !merged && !full {
 		p.requests = append(p.requests, o)
 	}
 	p.mu.Unlock()
 	if !merged && full {
-		p.service.unasked()
+		p.unasked()
 	}
 	select {
 	case p.asked <- struct{}{}:
@@ -168,7 +174,7 @@ func (p *Port) ask(o Output) {
 }
 
 // connect directs the Port to its channel actor, which lets the Stream begin.
-func (p *Port) connect(to actors.Ref[Message]) {
+func (p *Port) connect(to channelRef) {
 	p.bind.Do(func() {
 		p.to = to
 		close(p.bound)
@@ -178,7 +184,10 @@ func (p *Port) connect(to actors.Ref[Message]) {
 // startStream starts the Stream, which first waits for the channel actor that starts next. The
 // channel actor is ready only once data flows, so it cannot be the first child.
 func (s *Service) startStream(_ context.Context, b *supervision.StartContext) error {
-	p := &Port{service: s, sys: b.System(), bound: make(chan struct{}), asked: make(chan struct{}, 1)}
+	p := &Port{
+		pool: &s.pool, symbols: s.cfg.Feed.Limits.Symbols, unasked: s.unasked,
+		sys: b.System(), bound: make(chan struct{}), asked: make(chan struct{}, 1),
+	}
 	s.port.Store(p)
 	b.Run(func(ctx context.Context, out actors.Outside) error {
 		select {

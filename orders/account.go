@@ -52,14 +52,21 @@ type AccountConfig struct {
 	Instruments int
 }
 
+// managerRef is the order manager's actors.Ref or actors.Address. It is an interface so that
+// importers do not compile those types; see actors/DESIGN.md on build time.
+type managerRef interface{ Tell(m Message) error }
+
+// sessionAddress sends to a session actor. Each start of that actor has its own.
+type sessionAddress struct{ Tell func(linkMessage) error }
+
 // Account runs one venue account as supervised actors: the venue session, the order manager and the
 // reconciler. It is safe for concurrent use.
 type Account struct {
 	cfg         AccountConfig
-	owner       atomic.Pointer[actors.Address[Message]]
-	session     atomic.Pointer[actors.Address[linkMessage]]
+	owner       atomic.Pointer[managerRef]
+	session     atomic.Pointer[sessionAddress]
 	line        atomic.Pointer[Line]
-	copySession atomic.Pointer[actors.Address[linkMessage]]
+	copySession atomic.Pointer[sessionAddress]
 	copyLine    atomic.Pointer[Line]
 	copies      copies
 	durable     atomic.Uint64 // highest argument of Durable
@@ -113,7 +120,7 @@ func (a *Account) Tell(m Message) error {
 	if to == nil {
 		return fmt.Errorf("%w: order manager of account %s", actors.ErrUnknown, a.cfg.Parts.Options.Account)
 	}
-	return to.Tell(m)
+	return (*to).Tell(m)
 }
 
 // Durable notifies the order manager that all journal records up to the log sequence number lsn are
@@ -170,7 +177,7 @@ func (a *Account) StartOwner(ctx context.Context, b *supervision.StartContext) e
 	if _, err := supervision.Spawn(b, &managerActor{account: a, manager: d, barrier: before}, actors.WithBox(managerMailbox(a.cfg.Instruments)), actors.WithLane(LaneOf), actors.WithKey(sameCancel)); err != nil {
 		return err
 	}
-	to := actors.Follow[Message](b.System(), b.Path())
+	var to managerRef = actors.Follow[Message](b.System(), b.Path())
 	a.owner.Store(&to)
 	if a.cfg.Opened != nil {
 		a.cfg.Opened(b.Epoch())

@@ -19,8 +19,8 @@ const tickEvery = 100 * time.Millisecond
 type managerActor struct {
 	account     *Account
 	manager     *Manager
-	copySession *actors.Address[linkMessage] // attached drop copy session, or nil
-	barrier     *journalBarrier              // set while a stalled disk forces cancel-only mode
+	copySession *sessionAddress // attached drop copy session, or nil
+	barrier     *journalBarrier // set while a stalled disk forces cancel-only mode
 }
 
 // attach makes the manager attach to its venue session once its mailbox is open.

@@ -65,7 +65,7 @@ type Ear struct {
 
 // attachment identifies the order manager that a session serves.
 type attachment struct {
-	to     actors.Ref[Message]
+	to     managerRef
 	fence  actors.Fence
 	nextIn map[string]uint64
 
@@ -106,17 +106,16 @@ type link struct {
 // [Account.Child] uses StartSession as the start function of the child named "session".
 func (a *Account) StartSession(_ context.Context, b *supervision.StartContext) error {
 	l := &link{account: a, dials: a.cfg.Dial, shown: &a.line, hand: func(s *attachment, in Inbound) error { return s.to.Tell(Received{In: in}) }}
-	return a.startLink(b, l, &a.session)
+	return l.start(b, &a.session)
 }
 
-func (a *Account) startLink(b *supervision.StartContext, l *link, at *atomic.Pointer[actors.Address[linkMessage]]) error {
+func (l *link) start(b *supervision.StartContext, at *atomic.Pointer[sessionAddress]) error {
 	l.state = new(atomic.Int32)
 	l.shown.Store(nil)
 	if _, err := supervision.Spawn(b, l, actors.WithBox(mailbox.One(64, mailbox.Reject))); err != nil {
 		return err
 	}
-	to := actors.Follow[linkMessage](b.System(), b.Path())
-	at.Store(&to)
+	at.Store(&sessionAddress{actors.Follow[linkMessage](b.System(), b.Path()).Tell})
 	return nil
 }
 
@@ -127,7 +126,7 @@ func (a *Account) startLink(b *supervision.StartContext, l *link, at *atomic.Poi
 // [Account.Child] uses StartDropCopy as the start function of the child named "copy".
 func (a *Account) StartDropCopy(_ context.Context, b *supervision.StartContext) error {
 	l := &link{account: a, dials: a.cfg.DropCopy, shown: &a.copyLine, hand: func(_ *attachment, in Inbound) error { return a.copies.receive(in) }}
-	return a.startLink(b, l, &a.copySession)
+	return l.start(b, &a.copySession)
 }
 
 // attach binds an order manager to the session actor.

@@ -12,8 +12,18 @@ import (
 // needs no entitlement. Later kill switches and all other controls apply. The zero value exempts
 // nothing.
 type Exemption struct {
-	engine  *Engine
+	// engine is the *Engine that issued the exemption. With that type, every package that uses an
+	// Intent would compile the engine's generic types; see actors/DESIGN.md on build time.
+	engine  any
 	latches []Latch
+}
+
+// issuingGate returns the gate of account a in the engine that issued x, or nil.
+func issuingGate(x *Exemption, a market.Account) *Gate {
+	if e, _ := x.engine.(*Engine); e != nil {
+		return e.gates[a]
+	}
+	return nil
 }
 
 // Exempt returns an [Exemption] from the kill switches that are active now. It leaves out those set
@@ -39,10 +49,10 @@ func doubtsState(l Latch) bool {
 
 // OrderSizeLimit is like [Engine.OrderSizeLimit], but also covers positions without an entitlement.
 func (x *Exemption) OrderSizeLimit(a market.Account, strategy string, i market.Instrument) (most market.Qty, ok bool) {
-	if x.engine == nil || x.engine.gates[a] == nil {
+	g := issuingGate(x, a)
+	if g == nil {
 		return 0, false
 	}
-	g := x.engine.gates[a]
 	v, l := g.view.Load(), g.lookUp(strategy, i)
 	if v == nil || l == nil || int(l.at) >= len(v.terms) || !v.terms[l.at].complete {
 		return 0, false

@@ -5,10 +5,11 @@ import "github.com/failshut/failshut/market"
 // Obstacle returns the Refusal that any limit order with x would now meet in a position, whatever its
 // price and size, or nil if it finds none. It is safe for concurrent use.
 func (x *Exemption) Obstacle(a market.Account, strategy string, i market.Instrument, now Reading) error {
-	if x.engine == nil || x.engine.gates[a] == nil {
+	g := issuingGate(x, a)
+	if g == nil {
 		return Refusal{Code: CodeNotEntitled, Value: string(a)}
 	}
-	e, g := x.engine, x.engine.gates[a]
+	e := g.engine
 	v, l := g.view.Load(), g.lookUp(strategy, i)
 	if v == nil || l == nil || int(l.at) >= len(v.terms) {
 		return Refusal{Code: CodeShut, Why: CodeTermOpening, Scope: AccountScope(a)}

@@ -58,10 +58,60 @@ var errInjected = errors.New("supervision: injected fault")
 
 // faultInjector holds the faults that are waiting for a child's next start or for Release.
 type faultInjector struct {
-	starts sync.Map // pending PanicStart faults, by path
+	mu     sync.Mutex
+	starts map[string]bool // paths with a pending PanicStart fault
+	hold   chan struct{}   // closed by Release
+}
 
-	mu   sync.Mutex
-	hold chan struct{} // closed by Release
+// failNextStart schedules a PanicStart fault for path.
+func (d *faultInjector) failNextStart(path string) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.starts == nil {
+		d.starts = map[string]bool{}
+	}
+	d.starts[path] = true
+}
+
+// takeStartFault removes the PanicStart fault for path, and reports whether there was one.
+func (d *faultInjector) takeStartFault(path string) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	pending := d.starts[path]
+	delete(d.starts, path)
+	return pending
+}
+
+// workerTable maps the path of each running worker to its StartContext, for Inject. It is safe for
+// concurrent use.
+type workerTable struct {
+	mu     sync.Mutex
+	byPath map[string]*StartContext
+}
+
+func (w *workerTable) add(path string, b *StartContext) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.byPath == nil {
+		w.byPath = map[string]*StartContext{}
+	}
+	w.byPath[path] = b
+}
+
+// remove removes b, unless a successor has replaced it.
+func (w *workerTable) remove(path string, b *StartContext) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.byPath[path] == b {
+		delete(w.byPath, path)
+	}
+}
+
+// find returns the worker at path, or nil.
+func (w *workerTable) find(path string) *StartContext {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.byPath[path]
 }
 
 // Inject schedules a fault in the running child at path, for tests and failure drills. A supervisor
@@ -79,11 +129,10 @@ func (t *Tree) Inject(path string, f Fault) error {
 		t.post(supCrash{path})
 		return nil
 	}
-	v, ok := t.workers.Load(path)
-	if !ok {
+	b := t.workers.find(path)
+	if b == nil {
 		return fmt.Errorf("%w: %s", ErrNotFound, path)
 	}
-	b := v.(*StartContext)
 	acts, runs := b.hasParts()
 	switch {
 	case f == Hang && t.sys.Deterministic():
@@ -91,7 +140,7 @@ func (t *Tree) Inject(path string, f Fault) error {
 	case (f == Hang || f == PanicStop) && !acts && !runs:
 		return fmt.Errorf("%w: %s: %s has no actor or Run function", ErrFault, f, path)
 	case f == PanicStart:
-		t.faults.starts.Store(path, f)
+		t.faults.failNextStart(path)
 	case f == PanicStop:
 		b.panicOnStop.Store(true)
 	case f == PanicRun || !acts:

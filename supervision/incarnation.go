@@ -37,7 +37,7 @@ func (k *treeActor) start(a Action, now time.Time) {
 		k.serial++
 		id := Incarnation{a.Path, a.Epoch}
 		k.incarnations[id] = &incarnation{id: id, b: b, serial: k.serial, began: now}
-		k.tree.workers.Store(a.Path, b)
+		k.tree.workers.add(a.Path, b)
 		if err = b.begin(); err == nil {
 			return
 		}
@@ -118,7 +118,7 @@ func (k *treeActor) abandon(in *incarnation) {
 		return
 	}
 	k.ended = append(k.ended, in.id.Path)
-	k.tree.workers.CompareAndDelete(in.id.Path, in.b)
+	k.tree.workers.remove(in.id.Path, in.b)
 	delete(k.waiting, in.id)
 }
 
@@ -234,6 +234,6 @@ func (k *treeActor) forget(in *incarnation) {
 	delete(k.incarnations, in.id)
 	delete(k.waiting, in.id)
 	k.c.Cancel(in.id)
-	k.tree.workers.CompareAndDelete(in.id.Path, in.b)
+	k.tree.workers.remove(in.id.Path, in.b)
 	k.ended = append(k.ended, in.id.Path)
 }

@@ -22,8 +22,8 @@ import (
 // stops those that are no longer wanted.
 type Roster struct {
 	o     RosterOptions
-	addr  atomic.Pointer[actors.Address[rosterMsg]]
-	names atomic.Pointer[[]string] // children that may be running; survives a Roster restart
+	tell  atomic.Pointer[func(rosterMsg) error] // sends to the Roster's actor
+	names atomic.Pointer[[]string]              // children that may be running; survives a Roster restart
 }
 
 // RosterOptions configures a [Roster], which starts and stops a changing set of supervised
@@ -79,7 +79,7 @@ func (r *Roster) Start(_ context.Context, b *StartContext) error {
 	if names := r.names.Load(); names != nil {
 		a.m.inherit(*names)
 	}
-	r.addr.Store(&a.self)
+	r.tell.Store(new(a.self.Tell))
 	_, err := Spawn(b, a, actors.WithLane(func(n rosterMsg) mailbox.Lane {
 		if n.kind == msgReconcile {
 			return mailbox.Control
@@ -97,11 +97,11 @@ func (r *Roster) Start(_ context.Context, b *StartContext) error {
 // starts the missing children and stops the unwanted ones. Look returns an error if the request
 // cannot be sent. A Roster that is not running refreshes when it next starts.
 func (r *Roster) Look() error {
-	addr := r.addr.Load()
-	if addr == nil {
+	tell := r.tell.Load()
+	if tell == nil {
 		return actors.ErrUnknown
 	}
-	return addr.Tell(rosterMsg{kind: msgReconcile})
+	return (*tell)(rosterMsg{kind: msgReconcile})
 }
 
 // rosterActor performs the actions that a childSet requests.

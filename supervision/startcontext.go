@@ -122,7 +122,7 @@ const startPart = "start"
 // begin runs the Start function.
 func (b *StartContext) begin() error {
 	return b.life.Run(startPart, func(ctx context.Context, out actors.Outside) error {
-		if _, ok := b.tree.faults.starts.LoadAndDelete(string(b.Path())); ok {
+		if b.tree.faults.takeStartFault(string(b.Path())) {
 			_ = b.tree.faults.trigger(PanicStart)
 		}
 		err := b.child.Start(context.WithValue(ctx, outsideKey{}, out), b)

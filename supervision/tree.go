@@ -45,12 +45,12 @@ type Tree struct {
 	sys     *actors.System
 	o       Options
 	spec    Spec
-	life    *actors.Life // incarnation of the tree actor
-	ref     actors.Ref[wakeup]
+	life    *actors.Life       // incarnation of the tree actor
+	wake    func(wakeup) error // sends to the tree actor; guarded by mu
 	actor   *treeActor
 	writer  *writer // nil if journaling is disabled
 	snap    atomic.Pointer[Snapshot]
-	workers sync.Map // maps the path of each running worker to its *StartContext
+	workers workerTable
 	faults  faultInjector
 	done    chan Result
 	gone    chan struct{} // closed when the tree has terminated
@@ -118,7 +118,7 @@ func (t *Tree) open() (err error) {
 	}
 	t.sys.OnExit(t.onExit)
 	ref, err := actors.Spawn(t.sys, actors.Spec[wakeup]{
-		Life: t.life, Name: t.life.Name(), Class: "supervisor", Box: mailbox.One(1, mailbox.Reject), Actor: t.actor,
+		Life: t.life, Name: t.life.Name(), Class: "supervisor", Box: mailbox.One(1, mailbox.Reject), Actor: treeReceiver{t.actor},
 	})
 	if err != nil {
 		if t.writer != nil {
@@ -128,7 +128,7 @@ func (t *Tree) open() (err error) {
 		return err
 	}
 	t.mu.Lock()
-	t.ref = ref
+	t.wake = ref.Tell
 	t.mu.Unlock()
 	t.life.Open()
 	t.life.Ready()
@@ -290,9 +290,11 @@ func (t *Tree) post(item any) {
 		return
 	}
 	t.inbox = append(t.inbox, item)
-	ref := t.ref
+	wake := t.wake
 	t.mu.Unlock()
-	_ = ref.Tell(wakeup{})
+	if wake != nil {
+		_ = wake(wakeup{})
+	}
 }
 
 // refuse fails a request that the tree actor can no longer process.

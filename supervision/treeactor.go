@@ -18,7 +18,7 @@ type treeActor struct {
 	tree  *Tree
 	t     *treeState
 	hooks *hookTracker
-	c     *actors.Context[wakeup]
+	c     treeTimers
 
 	incarnations  map[Incarnation]*incarnation
 	pending       []Input
@@ -56,14 +56,26 @@ func newTreeActor(t *Tree, names Names) *treeActor {
 	}
 }
 
+// treeTimers is the part of its actors.Context that a treeActor uses.
+type treeTimers interface {
+	Now() time.Time
+	After(key any, d time.Duration, m wakeup)
+	Cancel(key any) bool
+}
+
+// treeReceiver makes a treeActor an actors.Actor. It is a separate type, which a Tree does not refer
+// to, so that importers do not compile its Context; see actors/DESIGN.md on build time.
+type treeReceiver struct{ k *treeActor }
+
 // Starting schedules an inbox check, because wake-ups sent before the mailbox opened were rejected.
-func (k *treeActor) Starting(c *actors.Context[wakeup]) error {
+func (treeReceiver) Starting(c *actors.Context[wakeup]) error {
 	c.After("open", 0, wakeup{})
 	return nil
 }
 
 // Receive processes all pending events in order of arrival.
-func (k *treeActor) Receive(c *actors.Context[wakeup], m wakeup) error {
+func (r treeReceiver) Receive(c *actors.Context[wakeup], m wakeup) error {
+	k := r.k
 	k.c = c
 	if m.fired {
 		k.decide(Fired{m.timer})

@@ -16,7 +16,13 @@ type writer struct {
 	tree  *Tree
 	life  *actors.Life
 	m     *decisionLog
-	queue *actors.Pipe[logRecord]
+	queue recordPipe
+}
+
+// recordPipe is the reading end of an actors.Pipe.
+type recordPipe interface {
+	Next(ctx context.Context, out actors.Outside) (logRecord, error)
+	Len() int
 }
 
 // newWriter creates the decision queue and its writer, if journaling is enabled.

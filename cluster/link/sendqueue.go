@@ -20,11 +20,19 @@ type queuedFrame struct {
 	request *request // nil if no caller is waiting for a response
 }
 
+// frameBox is a mailbox.Box of frames. It is an interface so that importers do not compile the Box;
+// see actors/DESIGN.md on build time.
+type frameBox interface {
+	OfferIn(lane mailbox.Lane, f queuedFrame) error
+	Take(buf []mailbox.Item[queuedFrame]) int
+	Close(r mailbox.Reason) mailbox.Drained
+}
+
 // sendQueue is a connection's outgoing priority queue. Senders never block, and one goroutine
 // writes.
 type sendQueue struct {
 	conn *connection
-	box  *mailbox.Box[queuedFrame]
+	box  frameBox
 	wake chan struct{} // capacity 1
 }
 

@@ -4,17 +4,21 @@ import (
 	"errors"
 	"sync"
 
-	"github.com/failshut/failshut/actors"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/strategy"
 )
 
+// strategyAddress is a strategy's actors.Address; see actors/DESIGN.md on build time.
+type strategyAddress interface {
+	Tell(m strategy.Message) error
+}
+
 // eventStream merges the order events of a strategy's accounts into one numbered sequence. Each
 // account's order manager calls it on its own goroutine.
 type eventStream struct {
 	backlog *eventBacklog
-	to      actors.Address[strategy.Message]
+	to      strategyAddress
 
 	mu     sync.Mutex // held while a message is enqueued, so that numbers arrive in order
 	count  uint64
