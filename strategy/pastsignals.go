@@ -12,6 +12,7 @@ const maxHeldSignals = 4096
 
 // pastSignals is the part of the shell that handles retained and warm-up signals.
 type pastSignals struct {
+	wanted   bool          // see ReceivePastSignals
 	tradeAge time.Duration // see TradeOnRetained; 0 if it was not called
 
 	handling   bool      // OnSignal has such a signal
@@ -22,8 +23,41 @@ type pastSignals struct {
 	heldAt map[string]int  // index into held, by topic
 }
 
-// TradeOnRetained lets OnSignal trade on a Retained signal that is at most maxAge old and is not a
-// Warmup signal. Use it to act on a signal that was published while the strategy was down.
+// pastRouter is a SignalRouter that has signals from the past.
+type pastRouter interface {
+	// IncludePast makes a later Subscribe queue them too. Those that it queues at once are not
+	// announced.
+	IncludePast()
+}
+
+// ReceivePastSignals makes OnSignal also receive, on all subscribed topics, each publisher's last
+// signal (marked Retained) and the signals published during warm-up (marked Warmup). Use it for
+// signals that describe a state, such as a trend. Do not use it for commands such as "buy once",
+// because a Retained signal arrives again after each restart.
+//
+// While OnSignal handles such a signal, [Context.WarmingUp] is true, and orders, targets and cancels
+// have no effect. So do not skip a signal because it equals the previous one, which may not have
+// been traded. Call [Context.Target] for every signal, or remember only those that could trade:
+//
+//	if c.WarmingUp() || x.Data == s.traded {
+//		return nil
+//	}
+//	s.traded = x.Data
+//
+// The strategy exits with an error if ReceivePastSignals is called outside OnStart.
+func (c *Context) ReceivePastSignals() {
+	switch {
+	case !c.valid():
+	case !c.s.starting:
+		c.s.fail("ReceivePastSignals called outside OnStart")
+	default:
+		c.s.signals.wanted = true
+	}
+}
+
+// TradeOnRetained is like [Context.ReceivePastSignals], and lets OnSignal trade on a Retained signal
+// that is at most maxAge old and is not a Warmup signal. Use it to act on a signal that was
+// published while the strategy was down.
 //
 // The idempotency keys of OnSignal then derive from the signal, with the limits of [Once]. An order
 // is not placed again if an earlier run, which also called TradeOnRetained, placed it for the same
@@ -43,7 +77,7 @@ func (c *Context) TradeOnRetained(maxAge time.Duration) {
 	case s.cfg.Horizon:
 		s.fail("TradeOnRetained could repeat an order, because orders.mode is horizon")
 	default:
-		s.signals.tradeAge = maxAge
+		s.signals.wanted, s.signals.tradeAge = true, maxAge
 	}
 }
 
@@ -120,7 +154,7 @@ func (s *shell) publishWarmup(p pendingSignal) {
 // takeRetainedSignals begins to handle the signals that were queued during the start. They precede
 // the market data in the mailbox, so the first price is handled with the last signal known.
 func (s *shell) takeRetainedSignals() error {
-	if len(s.signals.topics) == 0 {
+	if len(s.signals.topics) == 0 || !s.signals.wanted {
 		return nil
 	}
 	return s.onSignals()

@@ -43,6 +43,7 @@ func (w *wanderer) see(values ...any) {
 
 func (w *wanderer) OnStart(c *strategy.Context, s strategy.Start) error {
 	c.SubscribeSignals("in")
+	c.ReceivePastSignals()
 	c.SubscribeBars(2 * time.Minute)
 	c.KeepHistory(3)
 	c.Every("every", 20*time.Second)

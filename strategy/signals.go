@@ -9,8 +9,8 @@ import (
 // nodes. Each run of a subscriber receives it at most once. The signals of one publisher arrive in
 // order, but any of them can be lost, so publish complete values instead of changes.
 //
-// A Retained or Warmup signal describes the past. While OnSignal handles one, [Context.WarmingUp]
-// is true, and orders and cancels have no effect; but see [Context.TradeOnRetained].
+// A Retained or Warmup signal describes the past. Only a subscriber that has called
+// [Context.ReceivePastSignals] receives those.
 type Signal struct {
 	Topic    string
 	Data     string    // any bytes, as given to [Context.Publish]
@@ -30,7 +30,8 @@ type Signal struct {
 	// or when a link between nodes has opened. An earlier run of the subscriber may have handled it.
 	Retained bool
 	// Warmup marks a signal that was published during warm-up, or while handling a Retained or Warmup
-	// signal. Time is then that of the data or signal that it was derived from.
+	// signal. Time is then that of the data or signal that it was derived from. Seq and Missed count
+	// these signals separately from the others.
 	Warmup bool
 }
 
@@ -44,7 +45,7 @@ type SignalHandler interface {
 // its methods, which must not block.
 type SignalRouter interface {
 	// Subscribe begins to queue the signals on topics. The router announces them with
-	// [SignalsQueued]. Retained signals that it queues at once need no announcement.
+	// [SignalsQueued].
 	Subscribe(topics []string)
 	// Publish sends a signal to the subscribers of topic.
 	Publish(topic, data string)
@@ -80,8 +81,8 @@ type pendingSignal struct {
 	at          time.Time // of a warm-up signal
 }
 
-// SubscribeSignals delivers other strategies' signals on the given topics to OnSignal, beginning
-// with the last one of each publisher, which is marked Retained.
+// SubscribeSignals delivers other strategies' signals on the given topics to OnSignal, from the time
+// at which the strategy is ready. For earlier ones, also call [Context.ReceivePastSignals].
 //
 // The strategy exits with an error if SubscribeSignals is called outside OnStart, if it has no
 // OnSignal handler, or if it subscribes to an invalid topic or to more than 1,024.
@@ -110,8 +111,9 @@ func (c *Context) SubscribeSignals(topics ...string) {
 // sent when the handler returns nil, and discarded if it fails. Publish never waits for a subscriber
 // or for the network. It has no effect in OnStop.
 //
-// During warm-up the signal is marked Warmup. On a live node, a warm-up file yields only the last
-// signal on each topic, and none if the strategy has published a later one before a restart.
+// During warm-up the signal is marked Warmup, and reaches only subscribers that have called
+// [Context.ReceivePastSignals]. On a live node, a warm-up file yields only the last signal on each
+// topic, and none if the strategy has published a later one before a restart.
 //
 // The strategy exits with an error if the signal fails [Signal.Validate], or if one handler call
 // publishes more than 1,024 signals.
@@ -149,9 +151,13 @@ func (s Signal) Validate() error {
 
 // subscribeSignals activates the subscriptions made in OnStart.
 func (s *shell) subscribeSignals() {
-	if len(s.signals.topics) > 0 && s.cfg.Signals != nil {
-		s.cfg.Signals.Subscribe(s.signals.topics)
+	if len(s.signals.topics) == 0 || s.cfg.Signals == nil {
+		return
 	}
+	if r, ok := s.cfg.Signals.(pastRouter); ok && s.signals.wanted {
+		r.IncludePast()
+	}
+	s.cfg.Signals.Subscribe(s.signals.topics)
 }
 
 // publishSignals sends the signals of a handler that has succeeded.

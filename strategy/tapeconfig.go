@@ -168,6 +168,13 @@ func (x *tapped) actions(all bool) (actions []market.CorporateAction, done func(
 	return actions, done
 }
 
+// IncludePast implements pastRouter.
+func (x *tapped) IncludePast() {
+	if r, ok := x.cfg.Signals.(pastRouter); ok {
+		r.IncludePast()
+	}
+}
+
 // Subscribe implements SignalRouter.
 func (x *tapped) Subscribe(topics []string) {
 	if x.cfg.Signals != nil {

@@ -38,6 +38,7 @@ func (*commander) OnTrade(c *strategy.Context, t feeds.Trade) error {
 type executor struct {
 	Age   time.Duration // for TradeOnRetained
 	Panic bool
+	Plain bool // it does not ask for signals from the past
 	seen  *[]string
 }
 
@@ -53,6 +54,8 @@ func (s *executor) OnOrder(c *strategy.Context, e strategy.OrderEvent) error {
 func (s *executor) OnStart(c *strategy.Context, _ strategy.Start) error {
 	if c.SubscribeSignals("buy"); s.Age != 0 {
 		c.TradeOnRetained(s.Age)
+	} else if !s.Plain {
+		c.ReceivePastSignals()
 	}
 	return nil
 }
@@ -66,6 +69,9 @@ func (*executor) OnTrade(_ *strategy.Context, t feeds.Trade) error {
 
 func (s *executor) OnSignal(c *strategy.Context, x strategy.Signal) error {
 	text := x.Data
+	if s.Plain {
+		text += fmt.Sprint(" ", x.Seq, x.Missed, x.First)
+	}
 	if x.Retained {
 		text += " retained"
 	}
@@ -104,6 +110,11 @@ func TestSignalsFromThePast(t *testing.T) {
 		"unless TradeOnRetained allows it":                {signalWhileDown, "", "{age: 1h}", []string{"100 retained"}, 1},
 		"and it is recent":                                {signalWhileDown, "", "{age: 1ms}", []string{"100 retained"}, 0},
 		"a signal causes one crash":                       {"1 trade ACME 100 1", "", "{panic: true}", []string{"100"}, 0},
+		"a plain subscriber gets no signal twice":         {signalThenCrash, "", "{plain: true}", []string{"100 1 0 true"}, 1},
+		"nor one that it missed":                          {signalWhileDown + "; 5 trade ACME 100 1", "", "{plain: true}", []string{"100 2 1 true"}, 1},
+		"and warm-up leaves no gap in its numbers": {
+			"1 trade ACME 100 1", ", warmup: [" + warmup + "]", "{plain: true}", []string{"100 1 0 true"}, 1,
+		},
 		"a warm-up file yields its last signal, and none after a restart": {
 			"1 trade ACME 100 1; 2 trade ACME 100.02 1", ", warmup: [" + warmup + "]", "{age: 48h}",
 			[]string{"98 retained from 2026-03-02 15:00:01", "100"},
@@ -125,5 +136,36 @@ func TestSignalsFromThePast(t *testing.T) {
 				t.Errorf("%d orders, want %d", s.Orders, c.orders)
 			}
 		})
+	}
+}
+
+// deduper buys when the signal changes, in the way that the doc of ReceivePastSignals shows.
+type deduper struct {
+	executor
+	traded string
+}
+
+func (s *deduper) OnSignal(c *strategy.Context, x strategy.Signal) error {
+	if c.WarmingUp() || x.Data == s.traded {
+		return nil
+	}
+	s.traded = x.Data
+	c.Target(c.Instruments()[0], market.Unit)
+	return nil
+}
+
+func TestRepeatOfARetainedSignalTrades(t *testing.T) {
+	t.Parallel()
+	r := scenario.Scenario{
+		Market: "0 book ACME 99.99 100 100.03 100; 1 trade ACME 100.01 1; 1.1 trade ACME 100 1; " +
+			"4 book ACME 99.98 100 100.03 100; 4.1 trade ACME 100 1; 6 end",
+		Strategies: []strategy.Def{
+			strategy.Define("commander", func() *commander { return &commander{} }),
+			strategy.Define("deduper", func() *deduper { return &deduper{executor: executor{seen: new([]string)}} }),
+		},
+		Set: withStrategies("use: commander", "use: deduper"),
+	}.Run(t)
+	if r.Summary.Orders != 1 {
+		t.Errorf("%d orders, want one for the repeated signal", r.Summary.Orders)
 	}
 }

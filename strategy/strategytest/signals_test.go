@@ -75,10 +75,11 @@ func TestSimultaneousSignalsPlaceSeparateOrders(t *testing.T) {
 
 func TestSignalMisuseStopsTheStrategy(t *testing.T) {
 	for want, misuse := range map[string]func(c *strategy.Context){
-		"outside OnStart":     func(c *strategy.Context) { c.SubscribeSignals("late") },
-		`invalid topic "a b"`: func(c *strategy.Context) { c.Publish("a b", "") },
-		`invalid topic ""`:    func(c *strategy.Context) { c.Publish("", "") },
-		"has 4097 bytes":      func(c *strategy.Context) { c.Publish("t", strings.Repeat("x", strategy.MaxSignalSize+1)) },
+		"outside OnStart":           func(c *strategy.Context) { c.SubscribeSignals("late") },
+		"ReceivePastSignals called": (*strategy.Context).ReceivePastSignals,
+		`invalid topic "a b"`:       func(c *strategy.Context) { c.Publish("a b", "") },
+		`invalid topic ""`:          func(c *strategy.Context) { c.Publish("", "") },
+		"has 4097 bytes":            func(c *strategy.Context) { c.Publish("t", strings.Repeat("x", strategy.MaxSignalSize+1)) },
 		"more than 1024 signals": func(c *strategy.Context) {
 			for range 1024 {
 				c.Publish("t", "")

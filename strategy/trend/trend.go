@@ -60,9 +60,10 @@ func (s *Follower) Validate() error {
 	return strategy.Want(0 < s.Qty && 0 < s.MaxAge, "qty = %v, max_age = %v, want both above 0", s.Qty, s.MaxAge)
 }
 
-// OnStart subscribes to the trend of each instrument. The timer closes a recovered position if no
-// signal arrives.
+// OnStart subscribes to the trend of each instrument, beginning with its last signal. The timer
+// closes a recovered position if no signal arrives.
 func (s *Follower) OnStart(c *strategy.Context, _ strategy.Start) error {
+	c.ReceivePastSignals()
 	for _, i := range c.Instruments() {
 		s.instruments[topic(i)] = i
 		c.SubscribeSignals(topic(i))
@@ -71,7 +72,8 @@ func (s *Follower) OnStart(c *strategy.Context, _ strategy.Start) error {
 	return nil
 }
 
-// OnSignal sets the target position and restarts the timer.
+// OnSignal sets the target position and restarts the timer. It does so even if the trend has not
+// changed, because the previous signal may have been from the past, and then set no target.
 func (s *Follower) OnSignal(c *strategy.Context, x strategy.Signal) error {
 	if c.Now().Sub(x.Time) > s.MaxAge {
 		return nil

@@ -49,6 +49,7 @@ type breakout struct {
 
 func (s *breakout) OnStart(c *strategy.Context, _ strategy.Start) error {
 	c.SubscribeSignals("regime")
+	c.ReceivePastSignals()
 	return nil
 }
 
@@ -93,6 +94,7 @@ type switcher struct{}
 
 func (*switcher) OnStart(c *strategy.Context, _ strategy.Start) error {
 	c.SubscribeSignals("regime")
+	c.ReceivePastSignals()
 	return nil
 }
 

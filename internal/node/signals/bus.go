@@ -3,8 +3,8 @@
 //
 // A signal is delivered at most once to each run of a subscriber. The publisher's node numbers it
 // before anything can drop it, so a subscriber sees every loss as a gap in the numbers. The last
-// signal of each publisher and topic is retained for new subscribers. Nothing here waits, and no risk
-// control reads a signal.
+// signal of each publisher and topic is retained for new subscribers that ask for it. Nothing here
+// waits, and no risk control reads a signal.
 package signals
 
 import (
@@ -45,6 +45,7 @@ type Config struct {
 type Message struct {
 	strategy.Signal
 	Run   uint64 // Config.Run of the publisher's node
+	After uint64 // for a Warmup signal: the Seq of the last other signal on its topic
 	Hops  uint8  // number of signals that led to this one
 	Trace actors.Trace
 }
@@ -55,9 +56,9 @@ type Bus struct {
 	cfg Config
 
 	mu          sync.Mutex
-	published   map[string]map[string]uint64 // last Seq, by strategy and topic
-	subscribers map[string][]*Endpoint       // by topic, in order of subscription
-	current     map[string]*Endpoint         // by strategy
+	published   map[string]map[string]numbers // last Seq, by strategy and topic
+	subscribers map[string][]*Endpoint        // by topic, in order of subscription
+	current     map[string]*Endpoint          // by strategy
 	forward     func(Message)
 	runs        uint64 // endpoints created
 
@@ -70,7 +71,7 @@ type Bus struct {
 func New(cfg Config) *Bus {
 	cfg.Queue = max(1, cfg.Queue)
 	return &Bus{
-		cfg: cfg, published: map[string]map[string]uint64{}, subscribers: map[string][]*Endpoint{}, current: map[string]*Endpoint{},
+		cfg: cfg, published: map[string]map[string]numbers{}, subscribers: map[string][]*Endpoint{}, current: map[string]*Endpoint{},
 		retained: map[string][]*retained{},
 	}
 }
@@ -97,6 +98,9 @@ func (b *Bus) deliver(m *Message, from uint64) {
 		return
 	}
 	for _, e := range b.subscribers[m.Topic] {
+		if m.past() && !e.past {
+			continue
+		}
 		if e.name != m.Strategy || m.Node != b.cfg.Node && !m.past() { // not its own
 			e.enqueue(m)
 		}
@@ -114,20 +118,46 @@ func (b *Bus) send(m *Message, from uint64) {
 	}
 }
 
-// number returns the next Seq of a publisher's topic, or 0 if the publisher has too many topics.
-func (b *Bus) number(name, topic string) uint64 {
+// numbers holds the last Seq of each kind of signal on one topic. Warmup signals have their own, so
+// that a subscriber that does not receive them sees no gap.
+type numbers struct{ current, warmup uint64 }
+
+// number sets the Seq and After of m. It returns false if the publisher has too many topics.
+func (b *Bus) number(m *Message) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	last := b.published[name]
-	if last == nil {
-		last = map[string]uint64{}
-		b.published[name] = last
+	topics := b.published[m.Strategy]
+	if topics == nil {
+		topics = map[string]numbers{}
+		b.published[m.Strategy] = topics
 	}
-	if last[topic] == 0 && len(last) == maxStreams {
-		return 0
+	n, known := topics[m.Topic]
+	switch {
+	case !known && len(topics) == maxStreams:
+		return false
+	case m.Warmup:
+		n.warmup++
+		m.Seq, m.After = n.warmup, n.current
+	default:
+		n.current++
+		m.Seq = n.current
 	}
-	last[topic]++
-	return last[topic]
+	topics[m.Topic] = n
+	return true
+}
+
+// rank orders the signals of one publisher, topic and run of a node.
+type rank numbers
+
+func (m *Message) rank() rank {
+	if m.Warmup {
+		return rank{m.After, m.Seq}
+	}
+	return rank{current: m.Seq}
+}
+
+func (r rank) after(o rank) bool {
+	return r.current > o.current || r.current == o.current && r.warmup > o.warmup
 }
 
 // Connect returns the endpoint for a new run of the named strategy, and disconnects the previous

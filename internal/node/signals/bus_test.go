@@ -36,7 +36,15 @@ type run struct {
 	state     error
 }
 
+// start begins a run that also receives signals from the past.
 func (r *rig) start(name string, topics ...string) *run {
+	s := r.startPlain(name)
+	s.IncludePast()
+	s.Subscribe(topics)
+	return s
+}
+
+func (r *rig) startPlain(name string, topics ...string) *run {
 	s := &run{}
 	s.Endpoint = r.Connect(name, func(strategy.Message) error { s.announced++; return nil }, func() error { return s.state })
 	s.Subscribe(topics)

@@ -31,6 +31,7 @@ type Endpoint struct {
 	started time.Time
 
 	// Guarded by bus.mu.
+	past      bool // it receives Retained and Warmup signals
 	topics    []string
 	queue     []*Message // oldest first
 	announced bool       // the strategy has been told and has not called Queued since
@@ -50,7 +51,18 @@ type Endpoint struct {
 type stream struct{ node, strategy, topic string }
 
 // position is the last signal of a stream that the subscriber received.
-type position struct{ run, seq uint64 }
+type position struct {
+	run  uint64
+	rank rank
+	seen numbers
+}
+
+// IncludePast makes a later Subscribe include Retained and Warmup signals. The strategy calls it.
+func (e *Endpoint) IncludePast() {
+	e.bus.mu.Lock()
+	defer e.bus.mu.Unlock()
+	e.past = true
+}
 
 // Subscribe implements strategy.SignalRouter.
 func (e *Endpoint) Subscribe(topics []string) {
@@ -63,7 +75,9 @@ func (e *Endpoint) Subscribe(topics []string) {
 	for _, topic := range topics {
 		if !slices.Contains(b.subscribers[topic], e) {
 			b.subscribers[topic], e.topics = append(b.subscribers[topic], e), append(e.topics, topic)
-			e.queueRetained(topic)
+			if e.past {
+				e.queueRetained(topic)
+			}
 		}
 	}
 	slices.SortStableFunc(e.initial[e.taken:], func(x, y *Message) int { return x.Time.Compare(y.Time) })
@@ -84,18 +98,17 @@ func (e *Endpoint) publish(topic, data string, at time.Time, warmup bool) {
 		return
 	}
 	b := e.bus
-	seq := b.number(e.name, topic)
+	m := Message{
+		Signal: strategy.Signal{Topic: topic, Data: data, Strategy: e.name, Node: b.cfg.Node, Time: at.Round(0).UTC(), Warmup: warmup},
+		Run:    b.cfg.Run, Hops: e.hops,
+	}
 	switch {
-	case seq == 0:
+	case !b.number(&m):
 		e.refuse(dropTopics, topic, "signal dropped: the strategy has published on too many topics", maxStreams)
 		return
 	case e.hops >= maxHops:
 		e.refuse(dropLoop, topic, "signal dropped: too many signals in a row were each published in OnSignal", maxHops)
 		return
-	}
-	m := Message{
-		Signal: strategy.Signal{Topic: topic, Data: data, Strategy: e.name, Node: b.cfg.Node, Time: at.Round(0).UTC(), Seq: seq, Warmup: warmup},
-		Run:    b.cfg.Run, Hops: e.hops,
 	}
 	m.Trace = b.cfg.Tracer.SignalPublished(e.trace, &m.Signal)
 	e.metrics.Published()
@@ -198,15 +211,20 @@ func (e *Endpoint) place(m *Message) (strategy.Signal, bool) {
 	s, key := m.Signal, stream{m.Node, m.Strategy, m.Topic}
 	last, known := e.positions[key]
 	if s.First = !known || last.run != m.Run; s.First {
-		last.seq = 0
+		last = position{run: m.Run}
 	}
-	if s.Seq <= last.seq {
+	if !m.rank().after(last.rank) {
 		return s, false
 	}
 	if e.positions == nil || !known && len(e.positions) == maxStreams {
 		e.positions = map[stream]position{} // the next signal of each stream is marked First
 	}
-	s.Missed, e.positions[key] = s.Seq-last.seq-1, position{m.Run, s.Seq}
+	seen := &last.seen.current
+	if m.Warmup {
+		seen = &last.seen.warmup
+	}
+	s.Missed, *seen, last.rank = s.Seq-*seen-1, s.Seq, m.rank()
+	e.positions[key] = last
 	return s, true
 }
 

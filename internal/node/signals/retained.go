@@ -26,10 +26,11 @@ type retained struct {
 	crashes map[string]int // blamed on last, by subscriber
 }
 
-// origin is the highest Seq seen from one run of a node.
+// origin is the latest signal seen from one run of a node.
 type origin struct {
-	node     string
-	run, seq uint64
+	node string
+	run  uint64
+	rank rank
 }
 
 // past reports whether m is not a current signal.
@@ -64,7 +65,7 @@ func (b *Bus) retain(m *Message, from uint64) bool {
 		return false
 	}
 	r.last, r.from, r.crashes = m, from, nil
-	r.origins = append(slices.DeleteFunc(r.origins, func(o origin) bool { return o.sent(m) }), origin{m.Node, m.Run, m.Seq})
+	r.origins = append(slices.DeleteFunc(r.origins, func(o origin) bool { return o.sent(m) }), origin{m.Node, m.Run, m.rank()})
 	if len(r.origins) > maxOrigins {
 		r.origins = slices.Delete(r.origins, 0, 1)
 	}
@@ -78,7 +79,7 @@ func (o origin) sent(m *Message) bool { return o.node == m.Node && o.run == m.Ru
 func (r *retained) precedes(m *Message) bool {
 	n := slices.IndexFunc(r.origins, func(o origin) bool { return o.sent(m) })
 	switch {
-	case n >= 0 && m.Seq <= r.origins[n].seq:
+	case n >= 0 && !m.rank().after(r.origins[n].rank):
 		return false
 	case m.Warmup && m.Time.Before(r.last.Time):
 		return false

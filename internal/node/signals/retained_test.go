@@ -44,18 +44,18 @@ func TestRetainedSignalIsNeitherRepeatedNorOutOfOrder(t *testing.T) {
 		from("n2", 3, 30, true, false), // and again, after a loss
 		from("n2", 2, 20, true, false),
 		from("n3", 1, 5, false, true),   // the publisher has moved, and warms up
-		from("n3", 2, 25, false, false), // that node's clock is behind
+		from("n3", 1, 25, false, false), // that node's clock is behind
 		from("n2", 3, 30, true, false),  // its old node is back
 		from("n4", 9, 1, true, false),   // and so is an even older one
 	} {
 		r.Deliver(m)
 	}
-	r.expect(to, "n2/1/0/true", "n2/3/1/false retained", "n3/2/1/true")
-	r.expect(r.start("late", "t"), "n3/2/1/true retained")
+	r.expect(to, "n2/1/0/true", "n2/3/1/false retained", "n3/1/0/true")
+	r.expect(r.start("late", "t"), "n3/1/0/true retained")
 	r.expect(r.start("p", "t")) // the publisher has moved here
 
 	r.Forget("n2", "p", "t")
-	r.expect(r.start("late", "t"), "n3/2/1/true retained")
+	r.expect(r.start("late", "t"), "n3/1/0/true retained")
 	r.Forget("n3", "p", "t")
 	r.expect(r.start("late", "t"))
 }
@@ -66,7 +66,30 @@ func TestWarmupAfterARestartDoesNotReplaceALaterSignal(t *testing.T) {
 	p.Publish("t", "OnStart")
 	p.PublishWarmup("t", "file", past)
 	r.start("p").PublishWarmup("t", "file again", past)
-	r.expect(to, "OnStart/1/0/true", "file/2/0/false warm-up")
+	r.expect(to, "OnStart/1/0/true", "file/1/0/false warm-up")
+}
+
+func TestPlainSubscriberSeesNoTraceOfThePast(t *testing.T) {
+	r := newRig(t, 8)
+	p, plain, to := r.start("p"), r.startPlain("plain", "t"), r.start("to", "t")
+	for range 2 {
+		p.PublishWarmup("t", "w", r.now)
+		p.PublishWarmup("t", "w", r.now)
+		p.Publish("t", "x")
+	}
+	r.expect(to, "w/1/0/true warm-up", "w/2/0/false warm-up", "x/1/0/false", "w/3/0/false warm-up", "w/4/0/false warm-up", "x/2/0/false")
+	r.Deliver(from("n2", 1, 2000, true, false)) // a link has opened
+	r.Deliver(from("n2", 2, 2001, false, false))
+	r.expect(plain, "x/1/0/true", "x/2/0/false", "n2/2/1/true")
+	r.expect(r.startPlain("late", "t"))
+}
+
+func TestLateWarmupSignalDoesNotReplaceALaterOne(t *testing.T) {
+	r := newRig(t, 8)
+	to := r.start("to", "t")
+	r.Deliver(from("n2", 1, 10, false, false))
+	r.Deliver(from("n2", 9, 10, false, true)) // After is 0
+	r.expect(to, "n2/1/0/true")
 }
 
 func TestSignalThatCrashesASubscriberIsWithheld(t *testing.T) {

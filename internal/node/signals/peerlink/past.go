@@ -20,7 +20,8 @@ const pastTarget = "signals-past"
 var pastCodec = remote.Codec[frame]{Name: "past-signal/1", Encode: encodeFrame, Decode: decodeFrame}
 
 // frame is a message to pastTarget. A request is encoded as its kind. The others continue with the
-// flags (1 byte), the length of Node (2 bytes, big-endian), Node and the encoded signal.
+// flags (1 byte), the length of Node (2 bytes, big-endian), After (8 bytes), Node and the encoded
+// signal.
 type frame struct {
 	kind    frameKind
 	message signals.Message
@@ -39,7 +40,7 @@ const (
 	flagWarmup
 )
 
-const frameHeaderSize = 4
+const frameHeaderSize = 12
 
 func encodeFrame(f frame) ([]byte, error) {
 	if f.kind == frameRequest {
@@ -62,6 +63,7 @@ func encodeFrame(f frame) ([]byte, error) {
 		flags |= flagWarmup
 	}
 	b := binary.BigEndian.AppendUint16(append(make([]byte, 0, size), byte(f.kind), flags), uint16(len(m.Node)))
+	b = binary.BigEndian.AppendUint64(b, m.After)
 	return append(append(b, m.Node...), signal...), nil
 }
 
@@ -78,6 +80,7 @@ func decodeFrame(b []byte) (f frame, err error) {
 		return f, errors.New("decode past signal: invalid header")
 	}
 	f.message, err = decode(rest[node:])
+	f.message.After = binary.BigEndian.Uint64(b[4:])
 	f.message.Node, f.message.Retained, f.message.Warmup = string(rest[:node]), flags&flagRetained != 0, flags&flagWarmup != 0
 	return f, err
 }

@@ -19,11 +19,11 @@ import (
 )
 
 // pastWire is version 1 of the encoding of a frame.
-const pastWire = "\x02\x03\x00\x02" + "n1" + wire
+const pastWire = "\x02\x03\x00\x02" + "\x00\x00\x00\x00\x00\x00\x00\x05" + "n1" + wire
 
 func TestFrameEncoding(t *testing.T) {
 	want, _ := decode([]byte(wire))
-	want.Node, want.Retained, want.Warmup = "n1", true, true
+	want.Node, want.Retained, want.Warmup, want.After = "n1", true, true, 5
 	if got, err := decodeFrame([]byte(pastWire)); err != nil || got != (frame{frameSignal, want}) {
 		t.Errorf("decoded %+v (%v), want %+v", got, err, want)
 	}
@@ -110,6 +110,7 @@ func (n *network) retains(bus *signals.Bus, count int) {
 
 func connect(bus *signals.Bus, name string, topics ...string) *signals.Endpoint {
 	e := bus.Connect(name, func(strategy.Message) error { return nil }, func() error { return nil })
+	e.IncludePast()
 	e.Subscribe(topics)
 	return e
 }
