@@ -38,10 +38,11 @@ const (
 //
 // then runs once, unless the strategy stops or restarts first, which cancels the context of work
 // and discards its result. It sees the positions, prices and trading mode of its own time, not
-// those of the call. Successful results of calls with the same name are handled in the order of the
-// calls, so an older one never overrides a newer one. Errors do not wait. Besides the error of
-// work, then can receive:
-//   - context.DeadlineExceeded after 5 s or the [Timeout], even if work has not returned.
+// those of the call. Successful results of calls with the same [Named] name, or of unnamed calls on
+// the same source line, are handled in the order of the calls, so an older one never overrides a
+// newer one. Errors do not wait. Besides the error of work, then can receive:
+//   - context.DeadlineExceeded after 5 s or the [Timeout], even if work has not returned, or if its
+//     result still waits for an earlier call.
 //   - [ErrCallPanicked]. The stack is logged.
 //   - [ErrTooManyCalls] if 256 calls are in flight. Work counts until it returns, even across
 //     restarts.
@@ -72,15 +73,24 @@ type CallOption func(*callOptions)
 
 type callOptions struct {
 	name     string
+	site     callSite // zero if the call is Named
 	timeout  time.Duration
 	delay    time.Duration
 	hasDelay bool
 	guard    *resilience.GuardConfig
 }
 
-// Named names a call in logs, metrics and test scripts. The default is "call". A strategy may use
-// 64 names of 1 to 128 printable ASCII characters other than space.
-func Named(name string) CallOption { return func(o *callOptions) { o.name = name } }
+// callSite separates the unnamed calls whose results need not wait for each other.
+type callSite struct {
+	file   string
+	line   int
+	result reflect.Type
+}
+
+// Named names a call in logs, metrics and test scripts. The default is "call". Results of one name
+// keep the order of their calls, wherever those are made. A strategy may use 64 names of 1 to 128
+// printable ASCII characters other than space.
+func Named(name string) CallOption { return func(o *callOptions) { o.name, o.site = name, callSite{} } }
 
 // Timeout sets the deadline of a call, including any retries. It must be positive.
 func Timeout(d time.Duration) CallOption { return func(o *callOptions) { o.timeout = d } }
@@ -94,8 +104,8 @@ func VirtualDelay(d time.Duration) CallOption {
 // Guarded runs a call under the retries and circuit breaker of cfg, such as
 // resilience.DefaultGuard(). As in [resilience.DoIdempotent], every error that is not marked
 // Permanent is retried, so the work must be safe to repeat. Calls with the same name share one
-// breaker, and must use the same cfg. Backtests and tests apply only the retries, without backoff,
-// because the other policies measure real time.
+// breaker, and must use the same cfg. Backtests and tests apply the retries and the breaker as if
+// attempts and backoff took no time, and have no retry budget.
 func Guarded(cfg resilience.GuardConfig) CallOption {
 	return func(o *callOptions) { o.guard = &cfg }
 }
@@ -113,9 +123,10 @@ type callState struct {
 
 // callGroup holds what the calls of one name share.
 type callGroup struct {
-	queue  []*pendingCall // admitted calls of Call whose result has not been handled, oldest first
-	config resilience.GuardConfig
-	guard  *resilience.Guard
+	queue   []*pendingCall // admitted calls of Call whose result has not been handled, oldest first
+	config  resilience.GuardConfig
+	guard   *resilience.Guard
+	virtual *virtualBreaker // nil until used on a virtual clock
 
 	quietUntil int64 // no failure is logged before this instant
 }
@@ -136,6 +147,7 @@ type pendingCall struct {
 
 	// Used only by the strategy's actor.
 	held    *arrival            // a result that waits for earlier calls
+	waited  bool                // its result is or was held
 	resume  func() error        // runs at the end of the virtual delay
 	endSpan func(calls.Outcome) // nil unless the call is traced
 }
@@ -263,22 +275,57 @@ func (s *shell) onCallDue(m *Message) error {
 		resume := p.resume
 		p.resume = nil
 		return resume()
+	case p.held != nil:
+		p.expire(p.held)
+		p.release()
 	default:
 		p.finish(nil, p.timedOut())
 	}
 	return nil
 }
 
-// holdResult keeps a successful result, and reports true, while an earlier call of its name is
-// open.
+// holdResult keeps a successful result, and reports true, while an earlier call of its name and
+// site is open. A result that waiting makes late becomes a timeout.
 func (s *shell) holdResult(a *arrival) bool {
 	t := &s.background
-	p, queue := t.pending[a.id], t.groups[a.name].queue
-	if a.err != nil || slices.Index(queue, p) <= 0 {
+	p, g := t.pending[a.id], t.groups[a.name]
+	if a.err != nil || !slices.Contains(g.queue, p) {
 		return false
 	}
-	p.held = a
-	return true
+	blocked, left := g.oldest(p.site) != p, p.timeout-time.Duration(s.clock()-p.started)
+	switch {
+	case blocked && left > 0:
+		p.held, p.waited = a, true
+		s.scheduleCall(p, p.timeout) // a virtual delay has replaced that timer
+		return true
+	case blocked, p.waited && left < 0:
+		p.expire(a)
+	}
+	return false
+}
+
+// oldest returns the first open call of a site, or nil.
+func (g *callGroup) oldest(site callSite) *pendingCall {
+	for _, p := range g.queue {
+		if p.site == site {
+			return p
+		}
+	}
+	return nil
+}
+
+// expire replaces the successful result a with a timeout.
+func (p *pendingCall) expire(a *arrival) {
+	p.took = time.Duration(p.sys.Mono() - p.started)
+	a.value = nil
+	a.err = fmt.Errorf("%s: the result waited for an earlier call until its timeout of %v: %w", p.name, p.timeout, context.DeadlineExceeded)
+	p.box.encode(a, p.result)
+}
+
+// release queues the held result again.
+func (p *pendingCall) release() {
+	_ = p.box.put(p.held) // fails only if the run has ended
+	p.held = nil
 }
 
 // onResult passes the result of a call to its handler.
@@ -311,8 +358,8 @@ func (s *shell) leaveGroup(p *pendingCall) {
 	}
 	g.queue = slices.Delete(g.queue, n, n+1)
 	s.background.working--
-	if n == 0 && len(g.queue) > 0 && g.queue[0].held != nil {
-		_ = p.box.put(g.queue[0].held) // fails only if the run has ended
+	if next := g.oldest(p.site); next != nil && next.held != nil {
+		next.release()
 	}
 }
 

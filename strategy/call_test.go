@@ -133,6 +133,78 @@ func TestSuccessfulResultsKeepTheOrderOfTheirCalls(t *testing.T) {
 	})
 }
 
+// sleeper returns work that takes the given number of seconds, and returns that number.
+func sleeper(seconds int) func(context.Context) (int, error) {
+	return func(context.Context) (int, error) {
+		<-time.After(time.Duration(seconds) * time.Second)
+		return seconds, nil
+	}
+}
+
+// slowThenQuick makes calls of one name that take 60, 1 and 2 s. The second has the default deadline.
+func slowThenQuick(work func(seconds int) func(context.Context) (int, error)) *trader {
+	u := &trader{}
+	u.start = func(c *strategy.Context, _ strategy.Start) error {
+		for _, x := range [][2]int{{60, 600}, {1, 5}, {2, 600}} {
+			strategy.Call(c, work(x[0]), noteResult(u), strategy.Named("n"),
+				strategy.VirtualDelay(time.Duration(x[0])*time.Second), strategy.Timeout(time.Duration(x[1])*time.Second))
+		}
+		return nil
+	}
+	return u
+}
+
+func TestHeldResultTimesOutAtItsDeadline(t *testing.T) {
+	check := func(t *testing.T, u *trader, pass func(time.Duration)) {
+		pass(5*time.Second - 1)
+		same(t, resultsOf(u), nil)
+		pass(1)
+		same(t, resultsOf(u), []string{"result 0 n: the result waited for an earlier call until its timeout of 5s: context deadline exceeded"})
+		pass(time.Minute)
+		same(t, resultsOf(u), []string{"result 60 <nil>", "result 2 <nil>"})
+	}
+	r, u := newRig(t, nil), slowThenQuick(func(n int) func(context.Context) (int, error) {
+		return func(context.Context) (int, error) { return n, nil }
+	})
+	r.start(u, strategy.State{})
+	check(t, u, func(d time.Duration) { r.pass(d) })
+	inBubble(t, func(t *testing.T, r *liveRig) {
+		u := slowThenQuick(sleeper)
+		r.start(u)
+		check(t, u, r.pass)
+	})
+}
+
+func TestHeldResultExpiresDuringTheHandlerThatItWaitedFor(t *testing.T) {
+	inBubble(t, func(t *testing.T, r *liveRig) {
+		u := &trader{}
+		u.start = func(c *strategy.Context, _ strategy.Start) error {
+			strategy.Call(c, sleeper(4), func(*strategy.Context, int, error) error { <-time.After(2 * time.Second); return nil }, strategy.Named("n"))
+			strategy.Call(c, sleeper(1), noteResult(u), strategy.Named("n"))
+			return nil
+		}
+		r.start(u)
+		r.pass(time.Minute)
+		same(t, resultsOf(u), []string{"result 0 n: the result waited for an earlier call until its timeout of 5s: context deadline exceeded"})
+	})
+}
+
+func TestUnnamedCallsOnDifferentLinesDoNotWaitForEachOther(t *testing.T) {
+	inBubble(t, func(t *testing.T, r *liveRig) {
+		u := &trader{}
+		u.start = func(c *strategy.Context, _ strategy.Start) error {
+			for _, seconds := range []int{4, 2} {
+				strategy.Call(c, sleeper(seconds), noteResult(u))
+			}
+			strategy.Call(c, sleeper(3), noteResult(u))
+			return nil
+		}
+		r.start(u)
+		r.pass(time.Minute)
+		same(t, resultsOf(u), []string{"result 3 <nil>", "result 4 <nil>", "result 2 <nil>"})
+	})
+}
+
 func TestPanicInWorkIsAnErrorResult(t *testing.T) {
 	inBubble(t, func(t *testing.T, r *liveRig) {
 		u := callOnTrade(func(_ context.Context, n int) (int, error) {
@@ -270,19 +342,30 @@ func TestVirtualDelayAndTimeout(t *testing.T) {
 	same(t, resultsOf(u), []string{"result 2 false after 100ms", "result 0 true after 1s", "result 1 false after 2s"})
 }
 
-func TestGuardedCallOnlyRetriesInVirtualTime(t *testing.T) {
-	r, attempts := newRig(t, nil), 0
-	u := callOnTrade(func(context.Context, int) (int, error) { attempts++; return 0, errPlanted }, strategy.Guarded(resilience.DefaultGuard()))
+func TestGuardedCallOpensAndClosesItsBreakerInVirtualTime(t *testing.T) {
+	r, attempts, trades := newRig(t, nil), 0, uint64(0)
+	var failure error
+	u := callOnTrade(func(context.Context, int) (int, error) { attempts++; return 1, failure }, strategy.Guarded(resilience.DefaultGuard()))
 	r.start(u, strategy.State{})
 	feed := strategy.Inlet(r.to, 0, r.cfg.Contracts, strategy.NeedsOf(u))
-	for n := range uint64(10) {
-		feed.Trade(trade(acme, n+1))
+	expect := func(err error, wantAttempts int, want ...string) {
+		t.Helper()
+		failure, attempts = err, 0
+		for range want {
+			trades++
+			feed.Trade(trade(acme, trades))
+		}
+		r.pass(time.Second) // the longest that the breaker first stays open
+		got := resultsOf(u)
+		slices.Sort(got)
+		if same(t, got, want); attempts != wantAttempts {
+			t.Errorf("%d attempts, want %d", attempts, wantAttempts)
+		}
 	}
-	r.pass(time.Second)
-	same(t, resultsOf(u), slices.Repeat([]string{"result 0 resilience: gave up after attempt 3 (attempts): planted"}, 10))
-	if attempts != 30 {
-		t.Errorf("%d attempts, want 30", attempts)
-	}
+	const gaveUp = "result 0 resilience: gave up after attempt "
+	expect(resilience.Mark(errPlanted, resilience.Permanent), 6, slices.Repeat([]string{gaveUp + "1 (permanent): planted"}, 6)...)
+	expect(errPlanted, 5, "result 0 resilience: call not made (breaker)", gaveUp+"2 (breaker): planted", gaveUp+"3 (attempts): planted")
+	expect(nil, 4, slices.Repeat([]string{"result 1 <nil>"}, 4)...)
 }
 
 func TestKeysOfResultsDifferAndSurviveRedelivery(t *testing.T) {

@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"log/slog"
 	"reflect"
+	"runtime"
 	"runtime/debug"
 	"sync"
-	"time"
 
 	"github.com/failshut/failshut/actors"
 	"github.com/failshut/failshut/internal/util/calls"
@@ -22,6 +22,8 @@ type workFunc func(context.Context) (any, error)
 // callWork is Call without its type parameter.
 func (c *Context) callWork(result reflect.Type, work workFunc, then resultHandler, opts []CallOption) {
 	s := c.s
+	_, file, line, _ := runtime.Caller(2) // of Call; unlike a program counter, it does not depend on inlining
+	opts = append([]CallOption{func(o *callOptions) { o.site = callSite{file, line, result} }}, opts...)
 	c.newCall("Call", defaultCallName, result, then, opts, func(p *pendingCall) {
 		if p.sys.Deterministic() {
 			s.simulateWork(p, work)
@@ -142,7 +144,7 @@ func (s *shell) awaitWork(p *pendingCall, work workFunc) (calls.Result, error) {
 		}
 	}
 	if p.guard != nil {
-		work = guarded(retriesOnly(*p.guard), work)
+		work = s.background.groups[p.name].simulateGuard(resilience.Instant(s.clock()), work)
 	}
 	ctx, cancel := p.context()
 	defer cancel()
@@ -163,19 +165,4 @@ func (s *shell) awaitWork(p *pendingCall, work workFunc) (calls.Result, error) {
 // isA reports whether a type assertion of v to t succeeds.
 func isA(v any, t reflect.Type) bool {
 	return reflect.TypeOf(v) == t || t.Kind() == reflect.Interface && reflect.TypeOf(v).Implements(t)
-}
-
-// retriesOnly returns a guard for one call that retries as often as cfg, and never acts on elapsed
-// time.
-func retriesOnly(cfg resilience.GuardConfig) *resilience.Guard {
-	const never = 24 * time.Hour
-	c := resilience.DefaultGuard()
-	c.Timeout, c.Breaker.ProbeDeadline, c.Breaker.SlowAfter, c.Breaker.OpenFor, c.Breaker.OpenMax = never, never, never, never, never
-	c.Breaker.Consecutive, c.Budget.Reserve, c.Budget.BucketSpan = cfg.Breaker.Consecutive, 1000*1000, never
-	c.Retry = resilience.Backoff{Base: 1, Cap: 1, Jitter: resilience.NoJitter, Attempts: cfg.Retry.Attempts, First: resilience.Now}
-	g, err := resilience.NewGuard(c)
-	if err != nil {
-		panic(err) // cfg has been validated
-	}
-	return g
 }
