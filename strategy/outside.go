@@ -14,10 +14,11 @@ import (
 // that crashes the handler is not delivered again.
 //
 // A message is decoded into T before it is queued, so invalid data is the sender's error and never
-// reaches the strategy. It is JSON, or protobuf if T is a proto.Message. An unknown field is an
-// error, and so is a missing one unless it can be nil or has the tag omitempty. A string, or a type
-// with UnmarshalText, also takes plain text. If T has a method Validate() error, that must return
-// nil too; it runs on the sender's goroutine.
+// reaches the strategy. In JSON, an unknown field or an array of the wrong length is an error, and
+// so is a missing field unless it can be nil or has the tag omitempty. A string, or a type with
+// UnmarshalText, also takes plain text. A proto.Message follows protobuf's rules instead: fields
+// may be missing, and its binary form may have unknown ones. If T has a method Validate() error,
+// that must return nil too; it runs on the sender's goroutine.
 //
 // The strategy exits with an error if Accept is called outside OnStart, or if topic is taken or is
 // not 1 to 128 printable ASCII characters other than space.
@@ -57,7 +58,10 @@ func (c *Context) accept(api, topic string, t reflect.Type, handle func(*Context
 		},
 		handle: func(c *Context, a *arrival) error {
 			result, err := handle(c, a.value)
-			if err == nil {
+			if err == nil && s.fault == nil {
+				if d, ok := a.extra.(*outside.Delivery); ok {
+					d.Returned()
+				}
 				s.onCommit(func() { s.answer(a, result) })
 			}
 			return err

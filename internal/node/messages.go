@@ -49,11 +49,12 @@ func (n *Node) Port(strategy string) *outside.Port {
 // done is called exactly once with the outcome. done must not block, and may be nil. Errors match
 // those of package outside.
 func (n *Node) Deliver(strategy string, m outside.Message, done func(outside.Reply, error)) error {
-	_, err := n.deliver(strategy, m, done)
+	_, err := n.Admit(strategy, m, done)
 	return err
 }
 
-func (n *Node) deliver(strategy string, m outside.Message, done func(outside.Reply, error)) (*outside.Delivery, error) {
+// Admit is like Deliver, and returns the admitted message so that the caller can withdraw it.
+func (n *Node) Admit(strategy string, m outside.Message, done func(outside.Reply, error)) (*outside.Delivery, error) {
 	if n.streams[strategy] == nil {
 		return nil, fmt.Errorf("%w %.100q on node %s", outside.ErrUnknownStrategy, strategy, n.plan.Node)
 	}
@@ -68,7 +69,7 @@ func (n *Node) Send(ctx context.Context, strategy string, m outside.Message) (ou
 		err   error
 	}
 	done := make(chan outcome, 1)
-	d, err := n.deliver(strategy, m, func(r outside.Reply, err error) { done <- outcome{r, err} })
+	d, err := n.Admit(strategy, m, func(r outside.Reply, err error) { done <- outcome{r, err} })
 	if err != nil {
 		return outside.Reply{}, err
 	}

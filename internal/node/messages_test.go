@@ -50,6 +50,7 @@ func TestMessageReachesItsStrategyFromAnyNodeAndAfterAFailover(t *testing.T) {
 			t.Errorf("the owner's record is %s", jsonOf(t, r))
 		}
 		f.want("n3", command(long+"x"), http.StatusRequestEntityTooLarge, "TOO_LARGE")
+		f.want("n3", command(long+long), http.StatusRequestEntityTooLarge, "TOO_LARGE")
 		f.want("n3", `POST strategies/s1/messages "topic":"go"`, http.StatusBadRequest, "the strategy accepts do")
 		f.want("n3", `POST strategies/s9/messages "topic":"do"`, http.StatusNotFound, "not configured")
 

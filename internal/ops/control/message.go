@@ -70,6 +70,12 @@ func bodyLimit(r *http.Request) int {
 	return maxBody
 }
 
+func messageTooLarge() *Problem {
+	p := usage("the message was not delivered: the body is longer than %d bytes, and its data may have at most %d", maxMessageBody, outside.MaxPayload)
+	p.Status, p.Code = http.StatusRequestEntityTooLarge, strings.ToUpper(outside.Code(outside.ErrTooLarge))
+	return p
+}
+
 // messenger is a Node that delivers messages to its strategies. SendMessage returns an error only if
 // the handler was not called, because a retry of a failed request runs again.
 type messenger interface {

@@ -24,7 +24,7 @@ func TestMessageRouteChecksRoleAndBody(t *testing.T) {
 		{"vera-token", map[string]any{"topic": "t"}, 403, "trader or risk"},
 		{"all-token", map[string]any{"data": 1}, 400, "no topic"},
 		{"all-token", map[string]any{"topic": "t", "data": 1, "text": "1"}, 400, "either data or text"},
-		{"all-token", map[string]any{"topic": "t", "text": strings.Repeat("x", 140_000)}, 400, "longer than"},
+		{"all-token", map[string]any{"topic": "t", "text": strings.Repeat("x", 140_000)}, 413, "TOO_LARGE"},
 	} {
 		if status, body := post(t, addr, c.token, "/api/v1/strategies/s/messages", control.NewKey(), c.body); status != c.status || !strings.Contains(body, c.want) {
 			t.Errorf("got %d %s, want %d and %s", status, body, c.status, c.want)

@@ -56,6 +56,9 @@ func (s *Server) handlePost(roles anyOf, do change, by executor) slotHandler {
 		a.setBody(body)
 		if problem == nil && (err != nil || len(body) > limit) {
 			problem = usage("the body is unreadable or longer than %d bytes", limit)
+			if r.Pattern == messageRoute && len(body) > limit {
+				problem = messageTooLarge()
+			}
 		}
 		if problem != nil {
 			a.fail(ctx, w, problem)

@@ -23,9 +23,9 @@ import (
 // programService is the service to which members forward the messages of protoactor programs.
 const programService = "program"
 
-// forwardedWait is how long a forwarded message may wait for its strategy. It is shorter than the
-// forwarding node's timeout, so that the program learns that the message was withdrawn.
-const forwardedWait = 4 * time.Second
+// strategyWait is how long a message may wait for its strategy. It is shorter than a forwarding
+// node's timeout, so that the program learns that the message was withdrawn.
+const strategyWait = 4 * time.Second
 
 // listenRetry is the delay between attempts to bind protoactor.listen.
 const listenRetry = 5 * time.Second
@@ -91,7 +91,8 @@ func (p programs) config(listen string, certificates strategypid.Certificates, l
 	metrics := p.n.Metrics()
 	return strategypid.Config{
 		Listen: listen, Certificates: certificates, Log: log,
-		Deliver: p.n.Deliver, Forward: p.forward, Elsewhere: func(strategy string) bool { return p.owner(strategy) != "" },
+		Admit: p.n.Admit, Wait: strategyWait,
+		Forward: p.forward, Elsewhere: func(strategy string) bool { return p.owner(strategy) != "" },
 		Events: strategypid.Events{
 			Connected: func(from strategypid.Peer) { p.record(from, audit.Record{Outcome: audit.Applied}) },
 			Handled:   func(from strategypid.Peer) { metrics.ProgramHandled(from.Program) },
@@ -174,7 +175,7 @@ func (p programs) serve(ctx context.Context, _ string, request []byte) []byte {
 
 // deliver passes a message to a strategy on this node, and waits for the result.
 func (p programs) deliver(ctx context.Context, strategy string, m outside.Message) (outside.Reply, error) {
-	ctx, cancel := context.WithTimeout(ctx, forwardedWait)
+	ctx, cancel := context.WithTimeout(ctx, strategyWait)
 	defer cancel()
 	return p.n.Send(ctx, strategy, m)
 }

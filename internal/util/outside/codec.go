@@ -105,20 +105,25 @@ func decodeJSON(v reflect.Value, data []byte) error {
 	if err := strictly(bytes.NewReader(data), into); err != nil {
 		return explain(v.Type(), text, err)
 	}
-	if path, missing := missingIn(v.Type(), text); missing {
-		return fmt.Errorf("at %s: the value is missing or null; an optional field is a pointer or has the tag omitempty", strings.TrimPrefix(path, "."))
+	path, err := mismatchIn(v.Type(), text)
+	if path != "" {
+		return fmt.Errorf("at %s: %w", strings.TrimPrefix(path, "."), err)
 	}
-	return nil
+	return err
 }
 
-// missingIn returns the path of the first required value that data lacks. encoding/json would leave
-// it zero, and a strategy would take that for a price or a target.
-func missingIn(t reflect.Type, data []byte) (path string, missing bool) {
+var errMissing = errors.New("the value is missing or null; an optional field is a pointer or has the tag omitempty")
+
+// mismatchIn finds the first required value that data lacks, or array that has the wrong length.
+// encoding/json would leave zeros, and a strategy would take those for prices or targets.
+func mismatchIn(t reflect.Type, data []byte) (path string, err error) {
 	switch k := t.Kind(); {
 	case data == nil || string(data) == "null":
-		return "", k != reflect.Pointer && k != reflect.Slice && k != reflect.Map && k != reflect.Interface
+		if k != reflect.Pointer && k != reflect.Slice && k != reflect.Map && k != reflect.Interface {
+			return "", errMissing
+		}
 	case k == reflect.Pointer:
-		return missingIn(t.Elem(), data)
+		return mismatchIn(t.Elem(), data)
 	case reflect.PointerTo(t).Implements(reflect.TypeFor[json.Unmarshaler]()), parsesText(t):
 	case k == reflect.Struct:
 		members := membersOf(data)
@@ -127,21 +132,26 @@ func missingIn(t reflect.Type, data []byte) (path string, missing bool) {
 			if at := slices.IndexFunc(members, func(m member) bool { return strings.EqualFold(m.name[1:], f.name) }); at >= 0 {
 				value = members[at].value
 			}
-			if path, missing := missingIn(t.FieldByIndex(f.index).Type, value); missing && (path != "" || !f.optional) {
-				return "." + f.name + path, true
+			path, err := mismatchIn(t.FieldByIndex(f.index).Type, value)
+			if omitted := f.optional && path == "" && errors.Is(err, errMissing); err != nil && !omitted {
+				return "." + f.name + path, err
 			}
 		}
 	case k == reflect.Slice, k == reflect.Array, k == reflect.Map:
-		for _, m := range membersOf(data) {
-			if path, missing := missingIn(t.Elem(), m.value); missing {
-				return m.name + path, true
+		members := membersOf(data)
+		if k == reflect.Array && len(members) != t.Len() {
+			return "", fmt.Errorf("found %d elements, want %d", len(members), t.Len())
+		}
+		for _, m := range members {
+			if path, err := mismatchIn(t.Elem(), m.value); err != nil {
+				return m.name + path, err
 			}
 		}
 	}
-	return "", false
+	return "", nil
 }
 
-// maxDepth bounds the work of explain and missingIn, which parse a value once for each level above it.
+// maxDepth bounds the work of explain and mismatchIn, which parse a value once for each level above it.
 const maxDepth = 32
 
 func depthOf(data []byte) (deepest int) {
@@ -298,6 +308,11 @@ func CheckType(t reflect.Type) error {
 // Encode returns the reply with the value v to a message that had the given encoding. Errors match
 // ErrReply.
 func Encode(v any, asked Encoding) (r Reply, err error) {
+	defer func() {
+		if p := recover(); p != nil { // in a method of the strategy's type
+			r, err = Reply{}, fmt.Errorf("%w: panic: %.500s", ErrReply, fmt.Sprint(p))
+		}
+	}()
 	switch m, isProto := v.(proto.Message); {
 	case isProto && asked == Proto:
 		r.Encoding, r.Type = Proto, string(proto.MessageName(m))

@@ -49,9 +49,10 @@ var (
 
 // After these errors the handler has been called.
 var (
-	ErrCrashed = errors.New("the strategy failed while it handled the message")
-	ErrReply   = errors.New("the message was handled, but the reply cannot be sent")
-	ErrTimeout = errors.New("the handler did not return before the timeout")
+	ErrCrashed     = errors.New("the strategy failed while it handled the message")
+	ErrReply       = errors.New("the message was handled, but the reply cannot be sent")
+	ErrTimeout     = errors.New("the handler did not return before the timeout")
+	ErrUnconfirmed = errors.New("the handler returned and its orders may have been sent, but the strategy exited before it replied")
 )
 
 var codes = []struct {
@@ -71,8 +72,8 @@ var codes = []struct {
 	{nil, "handled"},
 }
 
-// Code returns the stable name of an outcome: "handled" for nil, and "unknown" for ErrTimeout and
-// the errors of other packages.
+// Code returns the stable name of an outcome: "handled" for nil, and "unknown" for ErrTimeout,
+// ErrUnconfirmed and the errors of other packages.
 func Code(err error) string {
 	for _, c := range codes {
 		if errors.Is(err, c.err) {

@@ -29,9 +29,9 @@ type Delivery struct {
 	Message
 	Value any // the decoded payload
 
-	port  *Port
-	done  func(Reply, error)
-	begun bool // guarded by port.mu
+	port            *Port
+	done            func(Reply, error)
+	begun, returned bool // guarded by port.mu
 }
 
 // Open declares the type of each topic, and the function that queues a message for the strategy
@@ -67,9 +67,12 @@ func (p *Port) Close(why string) {
 	p.opened, p.state, p.enqueue, p.pending = true, ErrNotRunning, nil, nil
 	p.mu.Unlock()
 	for _, d := range pending {
-		if d.begun {
+		switch {
+		case d.returned:
+			d.done(Reply{}, fmt.Errorf("%w: %s", ErrUnconfirmed, why))
+		case d.begun:
 			d.done(Reply{}, fmt.Errorf("%w: %s", ErrCrashed, why))
-		} else {
+		default:
 			d.done(Reply{}, fmt.Errorf("%w: it exited before the message's turn (%s)", ErrNotRunning, why))
 		}
 	}
@@ -174,6 +177,16 @@ func (d *Delivery) Begin() bool {
 	}
 	d.begun = true
 	return true
+}
+
+// Returned is called when the handler has succeeded, before its orders are submitted. From then on,
+// d is never reported as unhandled.
+func (d *Delivery) Returned() {
+	d.port.mu.Lock()
+	defer d.port.mu.Unlock()
+	if slices.Contains(d.port.pending, d) { // otherwise Close may be reading it
+		d.returned = true
+	}
 }
 
 // Finish reports the outcome, unless d already has one.

@@ -18,37 +18,62 @@ type forwarded struct {
 	deadline time.Time
 }
 
+// forwardQueue holds the messages for one strategy.
+type forwardQueue struct {
+	waiting chan forwarded
+	open    int // waiting or in progress; guarded by Server.mu
+}
+
+// forwarding reports whether a strategy has forwarded messages without an outcome. Newer ones must
+// follow them, even if the strategy has moved to this node.
+func (s *Server) forwarding(strategy string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	q := s.forwards[strategy]
+	return q != nil && q.open > 0
+}
+
 // forward queues a message for another node. Each strategy has one queue and one call in progress,
 // which keeps its messages in order and keeps a slow node from delaying other strategies.
 func (s *Server) forward(strategy string, m outside.Message, done func(outside.Reply, error)) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.forwards[strategy] == nil {
-		queue := make(chan forwarded, maxForwarded)
-		s.forwards[strategy] = queue
-		s.running.Go(func() { s.drain(strategy, queue) })
+	q := s.forwards[strategy]
+	if q == nil {
+		q = &forwardQueue{waiting: make(chan forwarded, maxForwarded)}
+		s.forwards[strategy] = q
+		s.running.Go(func() { s.drain(strategy, q) })
 	}
 	select {
-	case s.forwards[strategy] <- forwarded{m, done, time.Now().Add(timeout)}:
+	case q.waiting <- forwarded{m, done, time.Now().Add(timeout)}:
+		q.open++
 		return nil
 	default:
 		return fmt.Errorf("%w: %d messages wait for the node that runs strategy %s", outside.ErrFull, maxForwarded, strategy)
 	}
 }
 
-func (s *Server) drain(strategy string, queue <-chan forwarded) {
+func (s *Server) drain(strategy string, q *forwardQueue) {
 	for {
 		select {
 		case <-s.ctx.Done():
 			return
-		case f := <-queue:
-			if time.Now().After(f.deadline) {
-				f.done(outside.Reply{}, errorf(CodeUnreachable, "the message waited %s for the node that runs strategy %s", timeout, strategy))
-				continue
-			}
-			ctx, cancel := context.WithTimeout(s.ctx, timeout)
-			f.done(s.cfg.Forward(ctx, strategy, f.message))
-			cancel()
+		case f := <-q.waiting:
+			reply, err := s.send(strategy, f)
+			s.mu.Lock()
+			q.open--
+			s.mu.Unlock()
+			f.done(reply, err)
 		}
 	}
+}
+
+// send forwards f, unless it has waited too long.
+func (s *Server) send(strategy string, f forwarded) (outside.Reply, error) {
+	if time.Now().After(f.deadline) {
+		return outside.Reply{}, errorf(CodeUnreachable, "the message waited %s for the node that runs strategy %s", timeout, strategy)
+	}
+	ctx, cancel := context.WithTimeout(s.ctx, timeout)
+	defer cancel()
+	return s.cfg.Forward(ctx, strategy, f.message)
 }

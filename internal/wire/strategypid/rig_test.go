@@ -49,6 +49,7 @@ type rig struct {
 	t         *testing.T
 	ca        pki.Dir
 	port      atomic.Pointer[outside.Port]
+	tookOver  atomic.Bool // "far" now runs on this node
 	admitted  chan *outside.Delivery
 	failed    chan *Error
 	forwarded chan outside.Message
@@ -61,7 +62,9 @@ func newCA(t *testing.T) pki.Dir {
 	return ca
 }
 
-func newRig(t *testing.T) *rig {
+func newRig(t *testing.T) *rig { return newRigWithWait(t, time.Hour) }
+
+func newRigWithWait(t *testing.T, wait time.Duration) *rig {
 	r := &rig{
 		t: t, ca: newCA(t), admitted: make(chan *outside.Delivery, outside.MaxPending), failed: make(chan *Error, 4096),
 		forwarded: make(chan outside.Message, 2*maxForwarded), results: make(chan error, 2*maxForwarded),
@@ -76,11 +79,11 @@ func newRig(t *testing.T) *rig {
 			default:
 			}
 		}},
-		Deliver: func(_ string, m outside.Message, done func(outside.Reply, error)) error {
-			_, err := r.port.Load().Deliver(m, done)
-			return err
+		Admit: func(_ string, m outside.Message, done func(outside.Reply, error)) (*outside.Delivery, error) {
+			return r.port.Load().Deliver(m, done)
 		},
-		Elsewhere: func(strategy string) bool { return strategy == "far" },
+		Wait:      wait,
+		Elsewhere: func(strategy string) bool { return strategy == "far" && !r.tookOver.Load() },
 		Forward: func(ctx context.Context, _ string, m outside.Message) (outside.Reply, error) {
 			r.forwarded <- m
 			select {

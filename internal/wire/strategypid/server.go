@@ -73,8 +73,10 @@ type Config struct {
 	Log          *slog.Logger
 	Events       Events
 
-	// Deliver admits a message to a strategy on this node, like node.Node.Deliver.
-	Deliver func(strategy string, m outside.Message, done func(outside.Reply, error)) error
+	// Admit queues a message for a strategy on this node, like node.Node.Admit.
+	Admit func(strategy string, m outside.Message, done func(outside.Reply, error)) (*outside.Delivery, error)
+	// Wait is the time after which an admitted message is withdrawn, unless its handler has begun.
+	Wait time.Duration
 	// Elsewhere reports whether a configured strategy runs on another node. It must not block.
 	Elsewhere func(strategy string) bool
 	// Forward delivers a message on the node that runs the strategy, and waits for the result or
@@ -106,9 +108,9 @@ type Server struct {
 	running  sync.WaitGroup
 
 	mu       sync.Mutex
-	pacers   map[string]*pacer           // by program
-	forwards map[string]chan<- forwarded // by strategy
-	logged   map[string]*throttle        // by error code
+	pacers   map[string]*pacer        // by program
+	forwards map[string]*forwardQueue // by strategy
+	logged   map[string]*throttle     // by error code
 }
 
 // Start listens and serves in the background until Close is called.
@@ -119,7 +121,7 @@ func Start(cfg Config) (*Server, error) {
 	}
 	s := &Server{
 		cfg: cfg, listener: listener,
-		pacers: map[string]*pacer{}, forwards: map[string]chan<- forwarded{}, logged: map[string]*throttle{},
+		pacers: map[string]*pacer{}, forwards: map[string]*forwardQueue{}, logged: map[string]*throttle{},
 	}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.grpc = grpc.NewServer(

@@ -185,8 +185,8 @@ func TestForwardingIsOrderedBoundedAndDelaysNoOtherStrategy(t *testing.T) {
 	p.request("strategy/near", sent[0])
 	next(t, r.admitted)
 
-	// The first two may have been handled, so a dead letter would be wrong.
-	for _, err := range []error{outside.ErrTimeout, outside.ErrReply, &Error{CodeUnreachable, "down"}, nil} {
+	// The first three may have been handled, so a dead letter would be wrong.
+	for _, err := range []error{outside.ErrTimeout, outside.ErrReply, outside.ErrUnconfirmed, &Error{CodeUnreachable, "down"}, nil} {
 		r.results <- err
 	}
 	p.expect(t, "unreachable")
@@ -195,6 +195,36 @@ func TestForwardingIsOrderedBoundedAndDelaysNoOtherStrategy(t *testing.T) {
 		if got := next(t, r.forwarded); !slices.Equal(got.Payload, must(proto.Marshal(want))) {
 			t.Errorf("forwarded %x, want %v", got.Payload, want)
 		}
+	}
+}
+
+func TestMessageDoesNotOvertakeForwardedOnesAfterATakeover(t *testing.T) {
+	r := newRig(t)
+	p, sent := r.program("model"), numbers(3)
+	p.request("strategy/far", sent[0])
+	next(t, r.forwarded)
+	r.tookOver.Store(true)
+	p.request("strategy/far", sent[1])
+	p.request("strategy/near/nothing", sent[1]) // once refused, the other has been admitted
+	p.expect(t, "unknown_topic")
+	if len(r.admitted) > 0 {
+		t.Fatal("a message was delivered while an older one was being forwarded")
+	}
+	for range 2 {
+		r.results <- nil
+		p.expect(t, "actor.Touched")
+	}
+	p.request("strategy/far", sent[2])
+	next(t, r.admitted)
+}
+
+func TestMessageForABusyStrategyIsWithdrawn(t *testing.T) {
+	r := newRigWithWait(t, time.Millisecond)
+	p := r.program("model")
+	p.request("strategy/near", numbers(1)...)
+	p.expect(t, "expired")
+	if next(t, r.admitted).Begin() {
+		t.Error("an expired message could still be handled")
 	}
 }
 

@@ -166,8 +166,23 @@ func (c *session) admit(r request) error {
 			s.fail(c.peer, errorf(codeNoReply, "a reply was dropped, because the program has disconnected or reads too slowly"))
 		}
 	}
-	if s.cfg.Elsewhere(r.strategy) {
+	if s.cfg.Elsewhere(r.strategy) || s.forwarding(r.strategy) {
 		return s.forward(r.strategy, r.message, done)
 	}
-	return s.cfg.Deliver(r.strategy, r.message, done)
+	return s.deliver(r.strategy, r.message, done)
+}
+
+// deliver queues a message for a strategy on this node, and withdraws it after Config.Wait.
+func (s *Server) deliver(strategy string, m outside.Message, done func(outside.Reply, error)) error {
+	ctx, cancel := context.WithTimeout(s.ctx, s.cfg.Wait)
+	d, err := s.cfg.Admit(strategy, m, func(reply outside.Reply, err error) {
+		cancel()
+		done(reply, err)
+	})
+	if err != nil {
+		cancel()
+		return err
+	}
+	context.AfterFunc(ctx, d.Withdraw) // no effect once d has an outcome
+	return nil
 }
