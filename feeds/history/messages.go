@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"slices"
 	"time"
+	"unicode/utf8"
 
 	"github.com/failshut/failshut/market"
 )
@@ -76,6 +77,9 @@ func (f *timedFile) parseLines(text []byte) (line int64, err error) {
 		line++
 		if row = trim(bytes.TrimPrefix(row, []byte("\ufeff"))); len(row) == 0 || row[0] == '#' {
 			continue
+		}
+		if !utf8.Valid(row) {
+			return line, errors.New("the line is not UTF-8 text; save the file as UTF-8")
 		}
 		if err := f.parseLine(row, line); err != nil {
 			return line, fmt.Errorf(`%w; want one object a line, such as {"time": "2024-01-31T14:30:00Z", "topic": "news", "data": 1}`, err)
@@ -151,6 +155,8 @@ func (f *timedFile) setTimes(daily bool) (written []time.Time, line int64, err e
 	return written, 0, nil
 }
 
+const timeExamples = "2021-03-15T14:30:00Z, 2021-03-15, 2021-03 or Mar 2021"
+
 func (f *timedFile) parseTimes() (stamps []stamp, line int64, err error) {
 	if len(f.times) == 0 {
 		return nil, 0, errNoRows
@@ -175,7 +181,10 @@ func (f *timedFile) parseTimes() (stamps []stamp, line int64, err error) {
 			s, err = c.parse(cell)
 		}
 		if err != nil {
-			return nil, f.messages[n].Line, fmt.Errorf("time %s %w", quote(cell), c.describe(cell, err))
+			if err = c.describe(cell, err); errors.Is(err, errTime) {
+				err = fmt.Errorf("%w; want a form such as %s", err, timeExamples)
+			}
+			return nil, f.messages[n].Line, fmt.Errorf("time %s %w", quote(cell), err)
 		}
 		stamps = append(stamps, s)
 	}

@@ -57,6 +57,11 @@ var timedFiles = []struct{ text, want string }{
 	{"date,v\n2024-01-02,1\nsoon,1\n", `read f: line 3: time "soon" is not a date or time`},
 	{"date,v\n2024-01-02,1\n2024-01-03,1,2\n", "read f: line 3: the row has 3 cells, want 2"},
 	{"time,v\n2024-03-10 02:30,1\n", `read f: line 2: time "2024-03-10 02:30" does not exist in America/New_York`},
+	{"month,v\nMar 2021,1\n", "2021-04-01T04:00 2 v=1"},
+	{"Date,v\nMar-21,1\n", "read f: none of the first rows has both a time and a value; want columns such as date,value, with times such as 2021-"},
+	{"Date,v\n2021-02,1\nMar-21,1\n", `read f: line 3: time "Mar-21" is not a date or time; want a form such as 2021-`},
+	{"date,caf\xe9 \x80\x9f\n2024-01-02,1\n", "2024-01-03T05:00 2 café €Ÿ=1; the text is not UTF-8 and is read as Windows-1252"},
+	{"{\"time\": \"2024-01-02\", \"topic\": \"a\", \"data\": \"caf\xe9\"}", "read f: line 1: the line is not UTF-8"},
 	{"a,b\n1,2\n", "read f: none of the first rows has both a time and a value"},
 	{
 		`{"time": "2024-01-02", "topic": "a", "data": {"x": 1}}` + "\r\n\n" + `{"time": 1704189600, "topic": "b", "strategy": "s"}`,

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unicode/utf8"
 )
 
 // Cell is one cell of a row of [ReadSeries].
@@ -48,7 +49,7 @@ func findSeriesTable(text []byte) (best seriesTable, err error) {
 		}
 	}
 	if best.header == nil {
-		return best, errors.New("none of the first rows has both a time and a value; want columns such as date,value")
+		return best, errors.New("none of the first rows has both a time and a value; want columns such as date,value, with times such as " + timeExamples)
 	}
 	return best, nil
 }
@@ -138,6 +139,10 @@ func (f *timedFile) parseSeries(text []byte) (line int64, err error) {
 	if bytes.HasPrefix(trim(text), []byte("{")) {
 		return 0, errors.New("this is JSON, want delimited text; give JSON lines to --messages")
 	}
+	if !utf8.Valid(text) {
+		text = fromWindows1252(text)
+		f.notices = append(f.notices, "the text is not UTF-8 and is read as Windows-1252; if it has another encoding, save it as UTF-8")
+	}
 	t, err := findSeriesTable(text)
 	if err != nil {
 		return 0, err
@@ -160,6 +165,21 @@ func (f *timedFile) parseSeries(text []byte) (line int64, err error) {
 		}
 	}
 	return f.setNumbers(t.sep)
+}
+
+// fromWindows1252 decodes the bytes of text that are not UTF-8 as Windows-1252, which Excel writes.
+func fromWindows1252(text []byte) (out []byte) {
+	from0x80 := []rune("€\u0081‚ƒ„…†‡ˆ‰Š‹Œ\u008dŽ\u008f\u0090‘’“”•–—˜™š›œ\u009džŸ") // the rest is as in Unicode
+	for len(text) > 0 {
+		r, size := utf8.DecodeRune(text)
+		if r == utf8.RuneError && size == 1 {
+			if r = rune(text[0]); r < 0xa0 {
+				r = from0x80[r-0x80]
+			}
+		}
+		out, text = utf8.AppendRune(out, r), text[size:]
+	}
+	return out
 }
 
 func (f *timedFile) readSeriesRows(t *seriesTable, s *scanner) (line int64, err error) {
