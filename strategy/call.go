@@ -49,7 +49,8 @@ const (
 //   - [ErrWarmingUp], directly after a handler that made the call during warm-up. The calls of
 //     OnStart, and those made in turn from their results, run normally.
 //
-// Failures are counted in metrics, and logged once a minute for each name.
+// Failures are counted in metrics, and logged once a minute for each name and kind. The node's status
+// has a warning while the last three calls of a name have failed.
 //
 // In a backtest and in package strategytest, calls run one at a time while the clock stands still,
 // and each result arrives after the [VirtualDelay]. Work that exceeds its deadline in real time
@@ -128,7 +129,7 @@ type callGroup struct {
 	guard   *resilience.Guard
 	virtual *virtualBreaker // nil until used on a virtual clock
 
-	quietUntil int64 // no failure is logged before this instant
+	health callHealth
 }
 
 // pendingCall is a call or request whose result has not been handled.

@@ -3,10 +3,12 @@ package strategy
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"time"
 
 	"github.com/failshut/failshut/actors"
 	"github.com/failshut/failshut/internal/util/calls"
+	"github.com/failshut/failshut/resilience"
 	"github.com/failshut/failshut/risk"
 )
 
@@ -65,16 +67,49 @@ func (s *shell) reportCall(p *pendingCall, err error) {
 	case errors.Is(err, ErrTooManyCalls):
 		outcome = calls.Refused
 	}
-	if g := s.background.groups[p.name]; err != nil && s.instant >= g.quietUntil && !p.sys.Deterministic() { // a backtest has a summary
-		g.quietUntil = s.instant + int64(time.Minute)
-		s.log.Warn("call failed; further failures are not logged for a minute", "call", p.name, "outcome", outcome, "err", err)
+	h := &s.background.groups[p.name].health
+	if !p.sys.Deterministic() { // a backtest has a summary
+		h.log(s.log, s.instant, p.name, outcome, err)
+	}
+	if h.failed++; err == nil {
+		h.failed = 0
 	}
 	if p.endSpan != nil {
 		p.endSpan(outcome)
 	}
 	if f := s.callHost().Ended; f != nil {
-		f(calls.Report{Strategy: s.cfg.Name, Name: p.name, Outcome: outcome, Err: err, Took: p.took})
+		f(calls.Report{Strategy: s.cfg.Name, Name: p.name, Outcome: outcome, Err: err, Took: p.took, FailedInARow: h.failed})
 	}
+}
+
+// callHealth follows the failures of the calls of one name.
+type callHealth struct {
+	failed     int              // in a row
+	logged     bool             // a failure was logged since the last success
+	quietUntil map[string]int64 // by kind of failure: it is not logged before this instant
+}
+
+// log logs each kind of failure once a minute, and the first success after a logged failure.
+func (h *callHealth) log(log *slog.Logger, now int64, name string, outcome calls.Outcome, err error) {
+	if err == nil {
+		if h.logged {
+			log.Info("call succeeded again", "call", name, "failures", h.failed)
+		}
+		h.logged = false
+		return
+	}
+	kind, text := string(outcome), "call failed; further failures of this kind are not logged for a minute"
+	if e, ok := errors.AsType[*resilience.CallError](err); ok && e.Why == resilience.WhyBreaker {
+		kind, text = string(e.Why), "call failed because its circuit breaker is open; this is logged once a minute"
+	}
+	if until, seen := h.quietUntil[kind]; seen && now < until {
+		return
+	}
+	if h.quietUntil == nil {
+		h.quietUntil = map[string]int64{}
+	}
+	h.quietUntil[kind], h.logged = now+int64(time.Minute), true
+	log.Warn(text, "call", name, "outcome", outcome, "in_a_row", h.failed+1, "err", err)
 }
 
 // linkOrder links an order to the trace of the arrival that caused it.

@@ -80,6 +80,8 @@ type arrivalState struct {
 	messages  uint64   // number of messages handled
 	current   *arrival // the one being handled
 	commits   []func() // see onCommit
+
+	latest receiverKey // of the last arrival that was handled, for errors
 }
 
 // inbox returns the run's queue, which may then be given to other goroutines.
@@ -195,7 +197,7 @@ func (s *shell) onArrival(a *arrival) error {
 	if s.recorder != nil {
 		s.recorder.arrival(a)
 	}
-	s.arrivals.current = a
+	s.arrivals.current, s.arrivals.latest = a, receiverKey{a.kind, a.name}
 	defer func() { s.arrivals.current = nil }()
 	if a.kind == ofCall {
 		return s.onResult(a)
@@ -213,6 +215,20 @@ func (s *shell) onArrival(a *arrival) error {
 	s.arrivals.messages++
 	key := strconv.FormatUint(uint64(s.self.Epoch()), 10) + " " + strconv.FormatUint(s.arrivals.messages, 10)
 	return s.handle(momentRoot(s.cfg.Incarnation, ofMessage, key, s.instant), func(c *Context) error { return r.handle(c, a) })
+}
+
+// subjectOf names an event of the given kind in the error of its handler.
+func (s *shell) subjectOf(kind messageKind) string {
+	switch a := s.arrivals.latest; {
+	case kind != gotArrivals && kind != gotNextArrival, a.kind == 0:
+		return kind.subject()
+	case a.kind == ofCall:
+		return fmt.Sprintf("the result of %q", a.name)
+	case a.name == childFailed:
+		return "the failure of a child"
+	default:
+		return fmt.Sprintf("a message for %q", a.name)
+	}
 }
 
 // addReceiver registers the handler of an inbox or topic for the function named by api. It reports

@@ -150,8 +150,10 @@ func (k messageKind) subject() string {
 		return "signal"
 	case gotAction, gotActionDue:
 		return "corporate action"
-	case gotArrivals, gotNextArrival, gotCallDue:
-		return "result or message"
+	case gotArrivals, gotNextArrival:
+		return "message"
+	case gotCallDue:
+		return "call"
 	case gotSnapshot:
 		return "snapshot"
 	default:

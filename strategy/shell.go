@@ -339,7 +339,7 @@ func (s *shell) receive(m *Message) error {
 
 // failedAt adds the kind of message and the time to err.
 func (s *shell) failedAt(kind messageKind, err error) error {
-	return fmt.Errorf("handle %s at %s: %w", kind.subject(), market.StampOf(s.now), err)
+	return fmt.Errorf("handle %s at %s: %w", s.subjectOf(kind), market.StampOf(s.now), err)
 }
 
 func (s *shell) dispatch(m *Message) error {

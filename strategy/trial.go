@@ -99,6 +99,9 @@ type Outcome struct {
 
 	Messages []OutsideMessage // the script's outside messages with their outcomes, in order
 	Calls    map[string]int   // number of background calls by name
+
+	CallErrors   map[string][]error // the errors that calls ended with, by name, in order
+	ChildCrashes []string           // the name and cause for each crash of a child, in order
 }
 
 // Ordered is an order sent in a test run, with any unsafe conditions, such as an unreliable order

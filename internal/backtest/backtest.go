@@ -130,6 +130,7 @@ type Result struct {
 	Cancels    uint64            // orders that it cancelled on request before the end
 	Loose      LooseEnds
 	Deaf       []string // strategies without a handler for this kind of data
+	Outside    OutsideCounts
 	Trips      []Trip
 	Actions    []history.Action // splits and dividends, applied or not, except those of the warm-up
 	Notices    []string         // assumptions of this run; those of the data are in Data.Notices

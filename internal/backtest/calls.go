@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/internal/util/calls"
+	"github.com/failshut/failshut/market"
 )
 
 // MaxCallDelay is the largest Settings.CallDelay.
@@ -23,6 +24,8 @@ type CallSummary struct {
 	// Delay is the longest virtual delay. It is nil on a real clock.
 	Delay      *time.Duration `json:"delay_ns"`
 	FirstError string         `json:"first_error,omitempty"`
+
+	firstFailed market.Timestamp
 }
 
 // callOptions returns the settings and hooks for the strategies' calls.
@@ -61,17 +64,21 @@ func (r *runner) callEnded(report calls.Report) {
 		return
 	}
 	if c.Failed++; c.Failed == 1 {
-		c.FirstError = report.Err.Error()
+		c.FirstError, c.firstFailed = report.Err.Error(), r.now()
 	}
 }
 
-// noteCalls states the delay of the calls, and warns of their failures.
+// noteCalls states the delay of the calls, and warns of their failures. A name without any success
+// makes the run a failure.
 func (r *Result) noteCalls() {
 	for _, c := range r.Calls {
-		if c.Delay != nil {
+		if c.Delay != nil && *c.Delay > 0 {
 			r.Notices = append(r.Notices, fmt.Sprintf("the results of %q reach %s after a virtual delay of %v", c.Name, c.Strategy, *c.Delay))
 		}
-		if c.Failed > 0 {
+		if c.Failed > 0 && c.Failed+c.Unfinished == c.Calls {
+			r.Failures = append(r.Failures,
+				StrategyFailure{Strategy: c.Strategy, Call: c.Name, Count: c.Failed, FirstTime: c.firstFailed.String(), FirstError: c.FirstError})
+		} else if c.Failed > 0 {
 			r.Warnings = append(r.Warnings, fmt.Sprintf("Strategy %s: %d of %d calls named %q failed, the first with: %s.",
 				c.Strategy, c.Failed, c.Calls, c.Name, c.FirstError))
 		}
@@ -91,7 +98,20 @@ func (t *testRun) callOptions() calls.Options {
 			t.outcome.Calls[name]++
 			p.note(t, "call %s", name)
 		},
-		Ended: func(r calls.Report) { p.note(t, "result %s %s", r.Name, r.Outcome) },
-		Abort: func(err error) { t.find("%v", err) },
+		Ended: func(r calls.Report) {
+			if p.note(t, "result %s %s", r.Name, r.Outcome); r.Err == nil || p.dead {
+				return
+			}
+			if t.outcome.CallErrors == nil {
+				t.outcome.CallErrors = map[string][]error{}
+			}
+			t.outcome.CallErrors[r.Name] = append(t.outcome.CallErrors[r.Name], r.Err)
+		},
+		Abort: func(err error) {
+			if !p.aborted { // the strategy restarts and fails in the same way
+				t.find("%v", err)
+			}
+			p.aborted = true
+		},
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"sort"
 	"strings"
@@ -20,6 +21,13 @@ import (
 type MessageFile struct {
 	Name  string
 	Topic string // of every row of a series; empty for JSON lines
+}
+
+// OutsideCounts describes the outside messages of a run.
+type OutsideCounts struct {
+	Topics   []string // that the strategies accept, sorted
+	Given    int      // lines and rows of the files
+	InPeriod int      // those that were sent after the warm-up
 }
 
 // message is one line or row of a MessageFile.
@@ -97,14 +105,15 @@ type messagePlayer struct {
 
 // startMessages checks every message against the strategies, and schedules the first.
 func (r *runner) startMessages(all []message) (err error) {
-	if len(all) == 0 {
-		return nil
-	}
 	p := &messagePlayer{run: r, all: all, from: r.result.Start, takers: map[string][]string{}}
 	for _, s := range r.plan.Strategies {
 		for _, topic := range r.node.Port(s.Name).Topics() {
 			p.takers[topic] = append(p.takers[topic], s.Name)
 		}
+	}
+	r.result.Outside = OutsideCounts{Topics: slices.Sorted(maps.Keys(p.takers)), Given: len(all)}
+	if len(all) == 0 {
+		return nil
 	}
 	heard := map[string]bool{}
 	for n := range all {
@@ -195,7 +204,9 @@ func (p *messagePlayer) play() {
 
 func (p *messagePlayer) deliver(m *message) {
 	sent := m.Message
-	sent.Past = m.at < p.from
+	if sent.Past = m.at < p.from; !sent.Past {
+		p.run.result.Outside.InPeriod++
+	}
 	for _, name := range p.receivers(m) {
 		done := func(_ outside.Reply, err error) {
 			if err == nil || errors.Is(err, outside.ErrReply) { // nobody reads the reply

@@ -3,6 +3,7 @@ package backtest
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"strings"
 	"time"
 
@@ -16,14 +17,28 @@ import (
 	"github.com/failshut/failshut/venues/sim"
 )
 
-// StrategyFailure summarizes the errors and panics of one strategy in a replay.
+// StrategyFailure summarizes the errors and panics of one strategy or child, or the calls of one name
+// if all failed.
 type StrategyFailure struct {
 	Strategy   string `json:"strategy"`
+	Child      string `json:"child,omitempty"`
+	Call       string `json:"call,omitempty"`
 	Count      uint64 `json:"count"`
 	GaveUp     bool   `json:"gave_up"`    // it exceeded its restart limit and did not run again
 	FirstTime  string `json:"first_time"` // market time, RFC 3339
 	FirstError string `json:"first_error"`
 	FirstPanic string `json:"-"` // the handler and line, if the first failure was a panic
+}
+
+// Subject names what failed, such as "child watcher of strategy s1".
+func (f StrategyFailure) Subject() string {
+	switch {
+	case f.Child != "":
+		return "child " + f.Child + " of strategy " + f.Strategy
+	case f.Call != "":
+		return fmt.Sprintf("every call named %q of strategy %s", f.Call, f.Strategy)
+	}
+	return "strategy " + f.Strategy
 }
 
 type intentKey struct {
@@ -48,6 +63,7 @@ type tally struct {
 	makers         map[string]bool // executions of resting orders whose event is on its way; nil without an observer
 	legs           map[intentKey]*legs
 	lastInstrument market.Instrument // of last
+	crashes        node.CrashFilter
 }
 
 func newTally(result *Result, strategies []nodeplan.StrategyPlan, now func() market.Timestamp) *tally {
@@ -246,11 +262,19 @@ func (p reportReader) Logon(s sim.Session) error {
 }
 
 func (t *tally) ended(e supervision.End) {
+	if c, ok := t.crashes.Crash(e); ok && c.Child != "" {
+		if f := t.failureOf(c.Strategy, c.Child); f != nil {
+			f.Count++
+			return
+		}
+		t.summary.Failures = append(t.summary.Failures,
+			StrategyFailure{Strategy: c.Strategy, Child: c.Child, Count: 1, FirstTime: t.now().String(), FirstError: c.Cause})
+	}
 	for _, s := range t.strategies {
 		if !e.Reason.Abnormal() || e.Path != string(node.StrategyActor(s.Name)) {
 			continue
 		}
-		if f := t.failureOf(s.Name); f != nil {
+		if f := t.failureOf(s.Name, ""); f != nil {
 			f.Count++
 			return
 		}
@@ -271,14 +295,14 @@ func (t *tally) escalated(supervisor, _ string) {
 }
 
 func (t *tally) setGaveUp(name string, gaveUp bool) {
-	if f := t.failureOf(name); f != nil {
+	if f := t.failureOf(name, ""); f != nil {
 		f.GaveUp = gaveUp
 	}
 }
 
-func (t *tally) failureOf(name string) *StrategyFailure {
+func (t *tally) failureOf(name, child string) *StrategyFailure {
 	for i := range t.summary.Failures {
-		if f := &t.summary.Failures[i]; f.Strategy == name {
+		if f := &t.summary.Failures[i]; f.Strategy == name && f.Child == child {
 			return f
 		}
 	}

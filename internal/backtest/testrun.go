@@ -77,6 +77,8 @@ type testProcess struct {
 	up      bool
 	died    bool // a kill has been requested
 	dead    bool // killed: its events are ignored and nothing reaches the venue
+	aborted bool // a call could not be simulated
+	crashes node.CrashFilter
 }
 
 // scriptStart is the virtual start time of every scripted test.
@@ -240,6 +242,9 @@ func (t *testRun) hooks(l *testProcess) node.Hooks {
 			}
 		},
 		Ended: func(e supervision.End) {
+			if c, ok := l.crashes.Crash(e); ok && c.Child != "" && !l.dead {
+				t.outcome.ChildCrashes = append(t.outcome.ChildCrashes, c.Child+": "+c.Cause)
+			}
 			if !l.dead && e.Path == string(node.StrategyActor(t.plan.Strategies[0].Name)) && e.Part == "" && !supervision.Reason(e.Reason).Orderly() {
 				t.outcome.Ended = append(t.outcome.Ended, string(e.Reason))
 				t.note("ended %s", e.Reason)

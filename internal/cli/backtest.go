@@ -94,14 +94,14 @@ func withVenueHint(err error, o *backtesting.Options) error {
 	return fmt.Errorf("%w; if the files are from different venues, write each as VENUE=FILE, such as %s=FILE", err, file.Node.Venues[0].Name)
 }
 
-// failedError returns an error if a strategy failed at all. A strategy that fails on every daily
-// bar would never reach its restart limit.
+// failedError returns an error if the run has any failure. A strategy or child that fails on every
+// daily bar would never reach its restart limit.
 func failedError(failures []backtest.StrategyFailure) error {
 	if err := gaveUpError(failures); err != nil || len(failures) == 0 {
 		return err
 	}
 	f := failures[0]
-	return exitAfterOutput(ExitTripped, fmt.Sprintf("strategy %s failed at %s: %s", f.Strategy, f.FirstTime, f.FirstError))
+	return exitAfterOutput(ExitTripped, fmt.Sprintf("%s failed at %s: %s", f.Subject(), f.FirstTime, f.FirstError))
 }
 
 func (c *cli) console() backtesting.Console {

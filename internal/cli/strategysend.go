@@ -3,6 +3,7 @@ package cli
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -12,6 +13,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/failshut/failshut/internal/config"
 	"github.com/failshut/failshut/internal/ops/control"
@@ -48,6 +50,13 @@ func (c *cli) strategySendCommand() *cobra.Command {
 			return c.showMessage(status, body)
 		},
 	}
+	cmd.SetFlagErrorFunc(func(_ *cobra.Command, err error) error {
+		if e, ok := errors.AsType[*pflag.NotExistError](err); ok && strings.IndexAny(e.GetSpecifiedShortnames(), ".0123456789") == 0 {
+			return usagef("put -- before DATA that starts with a minus sign, and any flags before that: strategy send NAME TOPIC -- -%s",
+				e.GetSpecifiedShortnames())
+		}
+		return withExit(ExitUsage, flagError(err))
+	})
 	f.registerWait(cmd, 5*time.Second, "how long to wait for the strategy")
 	cmd.Flags().Lookup("reason").Usage = "reason for the message, for the audit log"
 	cmd.Flags().StringVar(&file, "file", "", "read DATA from this file; - is standard input")

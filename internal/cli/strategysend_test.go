@@ -55,6 +55,8 @@ func TestSendReportsEachOutcomeAndNeverRetries(t *testing.T) {
 	for args, want := range map[string][2]string{
 		"echo t a<b":        {"exit 0", `"topic":"t","text":"a<b"`},
 		"echo t --json":     {"exit 0", `{"schema":"failshut.strategy.send/1"`},
+		"echo t -0.5":       {"exit 2", "TOPIC -- -0.5"},
+		"echo t -- -0.5":    {"exit 0", `"text":"-0.5"`},
 		"crashed t":         {"exit 1", "panic"},
 		"slow t":            {"exit 7", "late"},
 		"dropped t":         {"exit 7", "may or may not have been handled"},
@@ -94,7 +96,9 @@ func TestBacktestReadsSeriesAndMessages(t *testing.T) {
 		series + " --date-order dmy --benchmark X":                        {"exit 0", `"net_pnl":"4"`},
 		series + " --date-order dmy --sweep qty=2,3":                      {"exit 0", `"net_pnl":"12"`},
 		series + " --date-order dmy --sweep qty=2,3 --walk-forward 2d,2d": {"exit 0", `"net_pnl":"4"`}, // 2 units, closed at 56
-		series:          {"exit 2", "--date-order dmy or mdy"},
+		series: {"exit 2", "--date-order dmy or mdy"},
+		"":     {"exit 0", "got no messages on rate; give it some with --messages or --series"},
+		"--messages " + textFile(t, `{"time": "2025-01-09", "topic": "rate", "data": {"rate": 4}}`): {"exit 0", "no message falls within the period of the prices"},
 		"--series rate": {"exit 2", "want TOPIC=FILE"},
 		"--messages " + textFile(t, `{"time": "2024-01-09", "topic": "rate", "data": {"rate": 4}}`): {"exit 0", `"net_pnl":"4"`},
 		"--messages " + textFile(t, `{"time": "2024-01-09", "topic": "rates"}`):                     {"exit 1", "line 1: no strategy accepts"},

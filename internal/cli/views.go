@@ -12,6 +12,7 @@ import (
 // textViews rearranges the results of some schemas for table output. JSON output is not affected.
 var textViews = map[string]func([]member) []member{
 	"failshut.status/1":         statusView,
+	"failshut.strategies/1":     strategiesView,
 	"failshut.gate/1":           gateView,
 	"failshut.reset/1":          resetView,
 	"failshut.positions/1":      positionsView,
@@ -76,6 +77,19 @@ func statusView(v []member) []member {
 	gate := valueOf[[]member](v, "gate")
 	details := member{"gate", omit(gate, "open", "mode", "why", "standby", "approvals", "node", "incarnation")}
 	return slices.Concat(gateSummary(gate, "gate", "why"), approvalsSummary(v), omit(v, "gate", "approvals"), []member{details})
+}
+
+// strategiesView moves the warnings out of the table.
+func strategiesView(v []member) []member {
+	var warnings []member
+	rows := valueOf[[]any](v, "strategies")
+	for i, row := range rows {
+		for _, text := range valueOf[[]any](row, "warnings") {
+			warnings = append(warnings, member{"warning", text})
+		}
+		rows[i] = omit(row, "warnings")
+	}
+	return append(warnings, v...)
 }
 
 // approvalsSummary returns two lines for each request that waits for a second operator.

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/failshut/failshut/cluster/link"
@@ -98,6 +99,9 @@ func TestMessageIsHandledAtMostOnce(t *testing.T) {
 
 		for _, id := range []string{"n3", "n4", "n1"} {
 			retried(id, "crash", command("panic"), "207", `"outcome":"crashed"`, "told to")
+			if r := f.audited(id); id != "n1" && (r.Outcome != audit.Applied || r.Code != "CRASHED" || !strings.Contains(r.Cause, "told to")) {
+				t.Errorf("the record of a crash is %s", jsonOf(t, r))
+			}
 			<-time.After(5 * time.Second)
 		}
 		f.want("n1", command("count"), http.StatusOK, `"reply":1`)
@@ -111,5 +115,20 @@ func TestMessageIsHandledAtMostOnce(t *testing.T) {
 			return nil, errors.Join(link.ErrNotSent, link.ErrNoCalls)
 		}))
 		f.want("n3", command("count"), http.StatusConflict, "NODE_TOO_OLD", "node n1 runs an older release, which cannot deliver messages")
+	})
+}
+
+func TestCrashLoopAppearsInStatusListAndSend(t *testing.T) {
+	tradingFirm(t, nil, func(t *testing.T, f *firm) {
+		for range 3 {
+			<-time.After(3 * time.Second)
+			f.want("n1", command("panic"), http.StatusMultiStatus)
+		}
+		synctest.Wait()
+		f.want("n1", command("count"), http.StatusConflict, "it is restarting")
+		<-time.After(10 * time.Second)
+		const warning = "strategy s1 has crashed 3 times, last 10s ago: panic: told to"
+		f.want("n1", "GET status", http.StatusOK, warning)
+		f.want("n4", "GET strategies?firm=true", http.StatusOK, warning)
 	})
 }

@@ -12,6 +12,7 @@ func (n *Node) callHost(name string, endpoint *signals.Endpoint) *calls.Host {
 	h := &calls.Host{Options: n.env.Calls, Running: running.(*calls.Counter)} //nolint:forcetypeassert // the only type stored
 	h.Ended = func(r calls.Report) {
 		n.hooks.Metrics.CallEnded(r)
+		n.crashes.health.callEnded(r)
 		if f := n.env.Calls.Ended; f != nil {
 			f(r)
 		}

@@ -103,6 +103,7 @@ func (n *Node) treeEvents() supervision.Events {
 				n.logFailure(e)
 			}
 			n.crashes.panicked(e.Path, e.Stack)
+			n.noteExit(e)
 			n.strategyEnded(e)
 		},
 		Escalated: func(sup, child string) {
@@ -133,11 +134,13 @@ type Zombie struct {
 }
 
 // crashRecords holds details that the tree snapshot omits: the stack hash of each actor's last
-// panic, and why and when incarnations were abandoned.
+// panic, why and when incarnations were abandoned, and which strategies keep failing.
 type crashRecords struct {
 	mu     sync.Mutex
 	stacks map[string]string
 	left   map[supervision.Incarnation]Zombie
+
+	health strategyHealth // has its own lock
 }
 
 func (w *crashRecords) panicked(path string, stack []byte) {

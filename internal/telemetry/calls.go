@@ -1,6 +1,8 @@
 package telemetry
 
 import (
+	"github.com/prometheus/client_golang/prometheus"
+
 	"github.com/failshut/failshut/internal/util/calls"
 )
 
@@ -14,6 +16,14 @@ func (m *Metrics) CallEnded(r calls.Report) {
 	name := s.callLabel(r.Strategy, r.Name)
 	s.calls.WithLabelValues(r.Strategy, name, string(r.Outcome)).Inc()
 	s.calledIn.WithLabelValues(r.Strategy, name).Observe(r.Took.Seconds())
+	s.failing.WithLabelValues(r.Strategy, name).Set(float64(r.FailedInARow))
+}
+
+// CallsAbandoned removes the state of the calls of a strategy that has exited. m may be nil.
+func (m *Metrics) CallsAbandoned(strategy string) {
+	if m != nil {
+		m.strategies.failing.DeletePartialMatch(prometheus.Labels{"strategy": strategy})
+	}
 }
 
 const maxCallNames = 128

@@ -24,6 +24,7 @@ type strategies struct {
 
 	calls     *prometheus.CounterVec
 	calledIn  *prometheus.HistogramVec
+	failing   *prometheus.GaugeVec
 	callsMu   sync.Mutex
 	callNames map[string]map[string]bool // by strategy
 }
@@ -95,6 +96,7 @@ func newStrategies(r prometheus.Registerer) *strategies {
 
 		calls:     count("calls_total", "Background calls and requests to children, by outcome: ok, error, timeout, panic or refused.", "call", "outcome"),
 		calledIn:  times("call_seconds", "Time from the start of a background call until its result is ready.", slowTimes, "call"),
+		failing:   gauge("calls_failed_in_a_row", "Calls that have failed since the last success or restart of the strategy.", "call"),
 		callNames: map[string]map[string]bool{},
 	}
 }

@@ -239,7 +239,7 @@ func (w *W) CrashEach(c Crashes) {
 	running := goroutines()
 	clean := &injector{}
 	o := w.try(clean.install(w.trial))
-	if bad := append(w.crashViolations(o, c), w.unfiredFaults(o)...); len(bad) > 0 {
+	if bad := slices.Concat(w.crashViolations(o, c), w.unfiredFaults(o), w.childCrashes(o)); len(bad) > 0 {
 		w.t.Fatalf("strategytest: failed even without a crash: %s", strings.Join(bad, "; "))
 	}
 	var points []crashPoint
@@ -267,7 +267,7 @@ func (w *W) CrashEach(c Crashes) {
 	}
 	w.t.Logf("strategytest: %d messages, %d crashes, %d orders in the crash-free run", len(clean.effects), len(points), len(o.Applied))
 	if len(o.Applied) == 0 {
-		w.t.Error("strategytest: no order was placed in the crash-free run; use market data that makes the strategy trade")
+		w.t.Error("strategytest: no order was placed in the crash-free run; use market data that makes the strategy trade" + troubles(o))
 	}
 }
 

@@ -47,13 +47,13 @@ func (w *W) ExpectOrder(want Order) {
 	w.t.Helper()
 	applied := w.Outcome().Applied
 	if w.ordered == len(applied) {
-		w.t.Errorf("strategytest: no further order after the first %d, want %s", w.ordered, want)
+		w.unmet("no further order after the first %d, want %s", w.ordered, want)
 		return
 	}
 	got := applied[w.ordered]
 	w.ordered++
 	if !want.is(got) {
-		w.t.Errorf("strategytest: order %d is %s, want %s", w.ordered, shown(got), want)
+		w.unmet("order %d is %s, want %s", w.ordered, shown(got), want)
 	}
 }
 
@@ -63,7 +63,7 @@ func (w *W) ExpectNoMore() {
 	w.t.Helper()
 	w.requireData(w.Outcome())
 	if applied := w.Outcome().Applied; w.ordered < len(applied) {
-		w.t.Errorf("strategytest: %d unexpected orders, starting with %s", len(applied)-w.ordered, shown(applied[w.ordered]))
+		w.unmet("%d unexpected orders, starting with %s", len(applied)-w.ordered, shown(applied[w.ordered]))
 	}
 }
 

@@ -39,7 +39,7 @@ func (w *W) ExpectReplies(topic string, want ...string) {
 		got, causes = append(got, m.Reply), append(causes, m.Err)
 	}
 	if !slices.Equal(got, want) {
-		w.t.Errorf("strategytest: the replies on %s are %q, want %q; errors: %v", topic, got, want, errors.Join(causes...))
+		w.unmet("the replies on %s are %q, want %q; errors: %v", topic, got, want, errors.Join(causes...))
 	}
 }
 

@@ -37,7 +37,7 @@ func (w *W) ExpectSignals(topic string, want ...string) {
 		}
 	}
 	if !slices.Equal(got, want) {
-		w.t.Errorf("strategytest: the signals on %s are %q, want %q", topic, got, want)
+		w.unmet("the signals on %s are %q, want %q", topic, got, want)
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"slices"
 	"testing"
 	"time"
 
@@ -36,6 +37,9 @@ type Setup struct {
 	// Calendar is the name or the file of the instruments' calendar, such as XNYS. The node starts on
 	// Monday, 5 January 2026 at 14:30 UTC, when New York opens.
 	Calendar string
+	// AllowChildCrashes keeps the crash of a child actor from failing the test. Outcome.ChildCrashes
+	// lists the crashes.
+	AllowChildCrashes bool
 }
 
 // W is the test harness for one strategy. It is not safe for concurrent use.
@@ -159,7 +163,7 @@ func (w *W) Outcome() strategy.Outcome {
 	w.t.Helper()
 	if w.outcome == nil {
 		o := w.try(w.trial)
-		for _, what := range append(w.violations(o), w.unfiredFaults(o)...) {
+		for _, what := range slices.Concat(w.violations(o), w.unfiredFaults(o), w.childCrashes(o)) {
 			w.t.Errorf("strategytest: %s", what)
 		}
 		w.outcome, w.ordered = &o, 0

@@ -32,7 +32,7 @@ var healthy = values{
 	`risk_leak_total`: 0, `feed_silent_gap_total`: 0, `audit_writable`: 1, feedAge: 43200,
 	`positions_unprotected`: 0, `standby_in_sync`: 1, `account_traded`: 1, `account_usable_standbys`: 1,
 	`strategy_refused_in_a_row`: 4, `notification_oldest_seconds`: 300, `account_info{account="A1",venue="SIM"}`: 1,
-	`feed_open_pending_seconds`: 60, instrumentInSession: 1, accountInSession: 1,
+	`strategy_calls_failed_in_a_row`: 2, `feed_open_pending_seconds`: 60, instrumentInSession: 1, accountInSession: 1,
 	`instrument_in_session{instrument="BOLT@ALT"}`: 0, `account_in_session{account="A2"}`: 0,
 
 	`gate_seconds_total{mode="OPEN"}`: 15, `gate_seconds_total{mode="CLOSED"}`: 0,
@@ -114,6 +114,7 @@ var alertCases = map[string]struct {
 	"FailshutCertificateExpiring":        {adminExpiry, twoWeeks, scrapeEvery, true, ""},
 	"FailshutClusterCertificateExpiring": {clusterExpiry, 1, scrapeEvery, true, ""},
 	"FailshutNotificationsFailing":       {`notification_oldest_seconds`, 301, scrapeEvery, true, ""},
+	"FailshutCallsFailing":               {`strategy_calls_failed_in_a_row`, 3, time.Minute, true, ""},
 	"FailshutRestartLoop":                {`child_restarts_total`, 1, time.Minute, true, metricMissing},
 	"FailshutRestartLimit":               {`intensity_spent_total`, 1, scrapeEvery, true, metricMissing},
 	"FailshutZombie":                     {`zombies`, 1, time.Minute, true, ""},

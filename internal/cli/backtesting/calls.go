@@ -9,7 +9,7 @@ func callRows(all []backtest.CallSummary) (rows [][]string) {
 		if c.Unfinished > 0 {
 			note += ", " + formatCount(c.Unfinished) + " unfinished"
 		}
-		if c.Delay != nil {
+		if c.Delay != nil && *c.Delay > 0 {
 			note += ", delay " + c.Delay.String()
 		}
 		rows = append(rows, []string{"Calls", formatCount(c.Calls), note})

@@ -29,6 +29,9 @@ func resultText(j *job, r *result) string {
 	if r.folds != nil {
 		b.WriteString(describeFolds(r.folds) + "\n")
 	}
+	if len(r.Failures) > 0 {
+		b.WriteString("Failed run: " + safetext.Line(r.Failures[0].Subject()) + " failed, which affects every figure; see below.\n")
+	}
 	var rows [][]string
 	for _, f := range headlineFigures(j, r) {
 		rows = append(rows, []string{f.Label, f.Value, f.Note})
@@ -191,6 +194,9 @@ func sweepText(j *job, r *sweepResult) string {
 		)
 		if j.rankBy.format != nil {
 			row = append(row, j.rankBy.format(j.rankBy.value(&run.Figures)))
+		}
+		if len(run.Failures) > 0 {
+			row[0] += " (failed)"
 		}
 		t.Rows = append(t.Rows, row)
 	}

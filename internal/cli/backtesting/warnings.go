@@ -28,6 +28,11 @@ func whyNoTrades(j *job, run backtest.Result) string {
 		return "no order book was ever live (in sync with the feed), so the recording has no tradable prices"
 	case j.neverLive:
 		return "no order book was ever live (in sync with the feed)"
+	case len(run.Failures) > 0 && run.Intents == 0:
+		return failedBeforeAnOrder(run.Failures[0])
+	case run.Outside.Given > 0 && run.Outside.InPeriod == 0 && run.Intents == 0:
+		return fmt.Sprintf("no message falls within the period of the prices, %s to %s; check the times in --messages and --series",
+			formatTime(run.Start), formatTime(run.End))
 	case len(run.Deaf) > 0 && run.Intents == 0:
 		return missingHandler(j, run)
 	case run.Orders > 0:
@@ -39,7 +44,7 @@ func whyNoTrades(j *job, run backtest.Result) string {
 	case len(run.RejectedBy) > 0:
 		return "the venue rejected every order (" + strings.Join(byCount(run.RejectedBy), ", ") + ")"
 	case len(run.Failures) > 0:
-		return "the strategy failed before it placed an order"
+		return failedBeforeAnOrder(run.Failures[0])
 	case len(run.LapsedBy) > 0:
 		return "the strategy's targets expired before an order could be sent (" + strings.Join(byCount(run.LapsedBy), ", ") + ")"
 	case run.Remainders > 0 && j.settings.Config != nil:
@@ -54,7 +59,25 @@ func whyNoTrades(j *job, run backtest.Result) string {
 	if j.data.Kind != history.Bars && strategy.NeedsOf(j.settings.Defs.Params(j.settings.Strategy)).Bars {
 		text += fmt.Sprintf(", which spans %v, or shorten its bars with --bars", run.End.Time().Sub(run.Start.Time()).Round(time.Second))
 	}
+	if hint := missingMessages(run); hint != "" {
+		text += "; it also " + hint
+	}
 	return text
+}
+
+func failedBeforeAnOrder(f backtest.StrategyFailure) string {
+	if f.Child != "" || f.Call != "" {
+		return f.Subject() + " failed"
+	}
+	return "the strategy failed before it placed an order"
+}
+
+// missingMessages returns advice if a strategy accepts messages and the run has none.
+func missingMessages(run backtest.Result) string {
+	if len(run.Outside.Topics) == 0 || run.Outside.Given > 0 {
+		return ""
+	}
+	return "got no messages on " + strings.Join(run.Outside.Topics, ", ") + "; give it some with --messages or --series"
 }
 
 func unfilledOrders(run backtest.Result) string {
@@ -71,6 +94,9 @@ func unfilledOrders(run backtest.Result) string {
 func missingHandler(j *job, run backtest.Result) string {
 	kind := string(j.data.Kind)
 	text := fmt.Sprintf("strategy %s has no handler for the %s in this data", strings.Join(run.Deaf, ", "), kind)
+	if hint := missingMessages(run); hint != "" {
+		return text + ", and " + hint
+	}
 	if j.data.Kind == history.Quotes {
 		text += "; implement OnQuote or OnBar"
 	}
@@ -172,9 +198,13 @@ func runWarnings(run backtest.Result) (out []string) {
 		if f.FirstPanic != "" {
 			where += " in " + f.FirstPanic
 		}
-		out = append(out, fmt.Sprintf("Strategy %s failed %s, first at %s: %s", f.Strategy, plural(f.Count, "time"), where, f.FirstError))
+		who, count := f.Subject(), plural(f.Count, "time")
+		if f.Call != "" {
+			count = "(" + plural(f.Count, "call") + ")"
+		}
+		out = append(out, fmt.Sprintf("%s failed %s, first at %s: %s", strings.ToUpper(who[:1])+who[1:], count, where, f.FirstError))
 	}
-	if len(run.Failures) > 0 {
+	if slices.ContainsFunc(run.Failures, func(f backtest.StrategyFailure) bool { return f.Child == "" && f.Call == "" }) {
 		out = append(out, "A restart resets a strategy's fields, such as its indicators, so failures change the result.")
 	}
 	return out

@@ -11,6 +11,7 @@ import (
 
 	"github.com/failshut/failshut/internal/ops/control"
 	"github.com/failshut/failshut/internal/util/outside"
+	"github.com/failshut/failshut/supervision"
 )
 
 // messageWait is the default time that a sender waits for the handler.
@@ -71,6 +72,8 @@ func (svc *Service) notDelivered(strategy string, err error) *control.Problem {
 	case errors.Is(err, outside.ErrNotRunning):
 		if len(svc.n.Stops(strategy)) > 0 {
 			p.Message += "; resume it with failshut strategy start"
+		} else if s, ok := svc.configured(strategy); ok && svc.strategyStatus(s).Status == supervision.Restarting.String() {
+			p.Message += "; it is restarting, so try again shortly"
 		}
 	case errors.Is(err, outside.ErrWarmingUp), errors.Is(err, outside.ErrExpired):
 	default:

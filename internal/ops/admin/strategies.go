@@ -39,6 +39,7 @@ type strategyRow struct {
 	StopReason *string           `json:"stop_reason"`
 	Params     map[string]string `json:"params"`
 	Overrides  *string           `json:"overrides"` // set by operators, as YAML
+	Warnings   []string          `json:"warnings,omitempty"`
 }
 
 // strategyResponse is the result of stopping, starting or reconfiguring a strategy.
@@ -65,7 +66,7 @@ func (svc *Service) Strategies() any {
 func (svc *Service) strategyRow(s nodeplan.StrategyPlan) strategyRow {
 	row := strategyRow{
 		Name: s.Name, Node: svc.ownerOf(s.Account), Use: s.Use, Accounts: s.Accounts(), Status: svc.strategyStatus(s).Status,
-		Params: svc.paramsOf(s), Overrides: textOrNil(svc.n.Overrides().Of(s.Name)),
+		Params: svc.paramsOf(s), Overrides: textOrNil(svc.n.Overrides().Of(s.Name)), Warnings: svc.n.StrategyWarnings(s.Name),
 	}
 	if stops := svc.n.Stops(s.Name); len(stops) > 0 {
 		row.StoppedBy, row.StopReason = &stops[0].By, new(strings.TrimPrefix(stops[0].Reason, node.StopPrefix))
@@ -227,11 +228,11 @@ func (svc *Service) togetherWarnings(s nodeplan.StrategyPlan) (out []string) {
 	return out
 }
 
-// strategyWarnings describes problems with the parameters and accounts of strategies, and positions that
-// no configured strategy manages.
+// strategyWarnings describes the failures of strategies, problems with their parameters and accounts,
+// and positions that no configured strategy manages.
 func (svc *Service) strategyWarnings() (out []string) {
 	for _, s := range svc.n.Plan().Strategies {
-		out = slices.Concat(out, svc.paramsWarnings(s), svc.togetherWarnings(s))
+		out = slices.Concat(out, svc.paramsWarnings(s), svc.togetherWarnings(s), svc.n.StrategyWarnings(s.Name))
 	}
 	for _, a := range svc.n.OwnedAccounts() {
 		for _, p := range a.Blotter().Positions {

@@ -71,7 +71,7 @@ type action struct {
 	body      []byte
 	record    audit.Record
 	committed bool // the Started record is durable
-	uncertain bool // the change failed with ErrOutcomeUnknown
+	uncertain bool // the change may or may not have been applied
 	endSpan   func(who string, status int)
 }
 
@@ -154,6 +154,9 @@ func (a *action) recording(do change) change {
 		}
 		status, answer, err := do(ctx, m)
 		a.uncertain = errors.Is(err, ErrOutcomeUnknown)
+		if status == http.StatusMultiStatus && a.record.Action == audit.SendMessage {
+			a.record.Code, a.record.Cause, a.uncertain = messageFailure(answer)
+		}
 		if audited, ok := answer.(Audited); ok && err == nil {
 			before, after := audited.Change()
 			a.record.Before, a.record.After = audit.Value(before), audit.Value(after)
@@ -171,7 +174,7 @@ func (a *action) succeed(ctx context.Context, status int) {
 		outcome = audit.DryRun
 	case status == http.StatusAccepted:
 		outcome = audit.Pending
-	case status == http.StatusMultiStatus && a.record.Action == audit.SendMessage:
+	case a.uncertain:
 		outcome = audit.Unknown
 	}
 	a.finish(ctx, outcome, status)

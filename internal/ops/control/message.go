@@ -63,6 +63,15 @@ func messageFields(body []byte) map[string]any {
 	}
 }
 
+// messageFailure returns what the audit log keeps of a 207 response, which may be another member's.
+func messageFailure(answer any) (code, cause string, unknown bool) {
+	var a struct{ Outcome, Error string }
+	b, _ := json.Marshal(answer)
+	_ = json.Unmarshal(b, &a) // an invalid response has no known outcome
+	known := a.Outcome == outside.Code(outside.ErrCrashed) || a.Outcome == outside.Code(outside.ErrReply)
+	return strings.ToUpper(a.Outcome), a.Error, !known
+}
+
 func bodyLimit(r *http.Request) int {
 	if r.Pattern == messageRoute {
 		return maxMessageBody

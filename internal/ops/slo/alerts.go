@@ -151,6 +151,11 @@ var defaultAlerts = []rule{
 		summary: "Node {node} has been unable to notify {receiver} for five minutes", runbook: "connectivity.md",
 	},
 	{
+		name: "FailshutCallsFailing", severity: ticket, hold: time.Minute,
+		when:    gauge{of: metric("strategy_calls_failed_in_a_row"), above: 2, presence: optional},
+		summary: "The calls named {call} of strategy {strategy} on {node} keep failing", runbook: "component-failure.md",
+	},
+	{
 		name: "FailshutRestartLoop", severity: ticket,
 		when:    increase{of: metric("child_restarts_total"), within: 5 * time.Minute, above: 3},
 		summary: "More than three restarts on {node} in five minutes", runbook: "component-failure.md",

@@ -35,6 +35,7 @@ type Report struct {
 	Outcome        Outcome
 	Err            error
 	Took           time.Duration // until the result was ready, on the node's clock
+	FailedInARow   int           // calls of this name in this run, including this one
 }
 
 // Options holds what a backtest or test decides about calls. Its functions run on the strategy's
