@@ -527,6 +527,14 @@ groups:
     annotations:
       summary: "Node {{ $labels.instance }} has been unable to notify {{ $labels.receiver }} for five minutes"
       runbook_url: "https://github.com/failshut/failshut/blob/main/docs/operations/connectivity.md"
+  - alert: FailshutCallsFailing
+    expr: |
+      failshut_strategy_calls_failed_in_a_row{job="failshut"} > 2
+    for: 1m
+    labels: {severity: ticket}
+    annotations:
+      summary: "The calls named {{ $labels.call }} of strategy {{ $labels.strategy }} on {{ $labels.instance }} keep failing"
+      runbook_url: "https://github.com/failshut/failshut/blob/main/docs/operations/component-failure.md"
   - alert: FailshutRestartLoop
     expr: |
       round(sum by (job, instance) (increase(failshut_child_restarts_total{job="failshut"}[5m]))) > 3
