@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/actors"
+	"github.com/failshut/failshut/internal/children"
 	"github.com/failshut/failshut/mailbox"
 	"github.com/failshut/failshut/strategy/internal/codec"
 	"github.com/failshut/failshut/supervision"
@@ -33,7 +34,10 @@ type Child[M any] struct{ child *child }
 // The strategy exits with an error if Spawn is called outside OnStart or more than 32 times, or if
 // name is taken or is not 1 to 64 letters, digits, '_', '-' and '.'.
 func Spawn[M any](c *Context, name string, create func() actors.Actor[M], opts ...ChildOption) Child[M] {
-	return Child[M]{c.addChild("Spawn", name, opts, func(ch *child) supervision.Child {
+	return Child[M]{c.addChild(name, opts, func(ch *child) supervision.Child {
+		if ch.Foreign != nil {
+			return ch.foreign()
+		}
 		return ch.native(func(r *childRun) (open func() bool, err error) {
 			ref, err := supervision.Spawn[M](r.start, &childActor[M]{r, create()}, r.actorOptions()...)
 			r.send = func(l *letter) error {
@@ -64,18 +68,18 @@ func (ch Child[M]) Tell(c *Context, m M) { c.tellChild(ch.child, m) }
 func Ask[M, R any](c *Context, ch Child[M], build func(actors.ReplyTo[R]) M, then func(c *Context, r R, err error) error, opts ...CallOption) {
 	q := &request{}
 	m := build(actors.ReplyFunc(func(r R) error { return q.reply(r, nil) }))
-	c.askChild("Ask", ch.child, q, m, reflect.TypeFor[R](), untyped(then), opts)
+	c.askChild(ch.child, q, m, reflect.TypeFor[R](), untyped(then), opts)
 }
 
 // ChildOption configures a child. The strategy exits with an error if an option's value is invalid.
-type ChildOption func(*child)
+type ChildOption func(*children.Options)
 
 // MailboxSize sets how many messages may wait for a child, from 1 to 65,536. The default is 1,024.
-func MailboxSize(n int) ChildOption { return func(ch *child) { ch.capacity = n } }
+func MailboxSize(n int) ChildOption { return func(o *children.Options) { o.Capacity = n } }
 
 // Watchdog sets how long a child may take to start or to handle one message. It is then abandoned
 // and restarted. The default is 30 s. It does not apply in backtests and tests.
-func Watchdog(d time.Duration) ChildOption { return func(ch *child) { ch.watchdog = d } }
+func Watchdog(d time.Duration) ChildOption { return func(o *children.Options) { o.Watchdog = d } }
 
 // Restarts describes how a strategy's children are restarted. A zero field selects the default.
 type Restarts struct {
@@ -97,8 +101,8 @@ func (r Restarts) withDefaults() Restarts {
 	}
 }
 
-// Supervise sets how the children from [Spawn] and [SpawnProto] are restarted. The strategy exits
-// with an error if Supervise is called outside OnStart or r is invalid.
+// Supervise sets how the strategy's children are restarted. The strategy exits with an error if
+// Supervise is called outside OnStart or r is invalid.
 func (c *Context) Supervise(r Restarts) {
 	if !c.valid() {
 		return
@@ -129,37 +133,37 @@ const (
 	maxChildWatchdog     = 24 * time.Hour
 )
 
-// addChild declares a child for the function named by api. It returns nil, and fails the strategy, on
-// misuse.
-func (c *Context) addChild(api, name string, opts []ChildOption, define func(*child) supervision.Child) *child {
+// addChild declares a child. It returns nil, and fails the strategy, on misuse.
+func (c *Context) addChild(name string, opts []ChildOption, define func(*child) supervision.Child) *child {
 	if !c.valid() {
 		return nil
 	}
 	s := c.s
 	if !s.starting {
-		s.fail("%s called outside OnStart", api)
+		s.fail("Spawn called outside OnStart")
 		return nil
 	}
 	g := s.childGroup()
-	ch := &child{group: g, name: name, capacity: defaultChildMailbox, watchdog: defaultChildWatchdog, define: define}
+	ch := &child{group: g, name: name, define: define}
+	ch.Capacity, ch.Watchdog = defaultChildMailbox, defaultChildWatchdog
 	for _, set := range opts {
-		set(ch)
+		set(&ch.Options)
 	}
 	switch {
 	case s.cfg.Children == nil && !s.replaying:
-		s.fail("%s: the strategy has no supervisor; run it in a node or with package strategytest", api)
+		s.fail("Spawn: the strategy has no supervisor; run it in a node or with package strategytest")
 	case g.restarts.validate(name) != nil:
-		s.fail("%s: invalid name %.200q: want 1 to 64 letters, digits, '_', '-' and '.'", api, name)
+		s.fail("Spawn: invalid name %.200q: want 1 to 64 letters, digits, '_', '-' and '.'", name)
 	case g.has(name):
-		s.fail("%s: there is already a child named %q", api, name)
+		s.fail("Spawn: there is already a child named %q", name)
 	case len(g.children) == maxChildren:
-		s.fail("%s: more than %d children", api, maxChildren)
-	case ch.capacity < 1 || ch.capacity > maxChildMailbox:
-		s.fail("%s: the MailboxSize of %s is %d, want 1 to %d", api, name, ch.capacity, maxChildMailbox)
-	case ch.watchdog < time.Millisecond || ch.watchdog > maxChildWatchdog:
-		s.fail("%s: the Watchdog of %s is %v, want 1ms to %v", api, name, ch.watchdog, maxChildWatchdog)
-	case len(ch.forwards) > 0 && api == "Spawn":
-		s.fail("Spawn: the option Forward applies only to SpawnProto")
+		s.fail("Spawn: more than %d children", maxChildren)
+	case ch.Capacity < 1 || ch.Capacity > maxChildMailbox:
+		s.fail("Spawn: the MailboxSize of %s is %d, want 1 to %d", name, ch.Capacity, maxChildMailbox)
+	case ch.Watchdog < time.Millisecond || ch.Watchdog > maxChildWatchdog:
+		s.fail("Spawn: the Watchdog of %s is %v, want 1ms to %v", name, ch.Watchdog, maxChildWatchdog)
+	case len(ch.Forwards) > 0 && ch.Foreign == nil:
+		s.fail("Spawn: the option Forward applies only to protochild.Spawn")
 	default:
 		g.children = append(g.children, ch)
 		return ch
@@ -214,12 +218,12 @@ func (s *shell) noteMessage(kind string, ch *child, m any) {
 	s.onCommit(func() { s.noteDecision(kind, ch.name, data) })
 }
 
-func (c *Context) askChild(api string, ch *child, q *request, m any, result reflect.Type, then resultHandler, opts []CallOption) {
-	if !c.owns(api, ch) {
+func (c *Context) askChild(ch *child, q *request, m any, result reflect.Type, then resultHandler, opts []CallOption) {
+	if !c.owns("Ask", ch) {
 		return
 	}
 	s := c.s
-	p := c.newCall(api, ch.name, result, then, opts, func(p *pendingCall) {
+	p := c.newCall("Ask", ch.name, result, then, opts, func(p *pendingCall) {
 		q.call = p
 		if !p.hasDelay || !p.sys.Deterministic() {
 			p.delay = 0

@@ -10,8 +10,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/asynkron/protoactor-go/actor"
-
 	"github.com/failshut/failshut/actors"
 	"github.com/failshut/failshut/internal/children"
 	"github.com/failshut/failshut/supervision"
@@ -26,7 +24,7 @@ type childGroup struct {
 	box      *inbox
 	restarts Restarts
 	children []*child
-	proto    *actor.ActorSystem // nil without protoactor children
+	siblings children.Siblings
 
 	failure atomic.Pointer[childFailure] // the latest
 }
@@ -49,6 +47,7 @@ func (s *shell) childGroup() *childGroup {
 	}
 	s.children = &childGroup{
 		strategy: s.cfg.Name, host: s.cfg.Children, log: s.log, onLost: s.cfg.Events.ChildLost, restarts: Restarts{}.withDefaults(),
+		siblings: children.Siblings{Log: s.log},
 	}
 	if s.arrivals.receivers == nil {
 		s.arrivals.receivers = map[receiverKey]receiver{}
@@ -88,7 +87,7 @@ func (g *childGroup) subtree() supervision.Child {
 		m := ch.define(ch)
 		// In the tree's restart budget, this class waits behind order managers and feeds.
 		m.Class, m.Manual = supervision.StrategyClass, true
-		m.Watchdog, m.StartTimeout, m.Shutdown = ch.watchdog, 2*ch.watchdog, childStopTimeout
+		m.Watchdog, m.StartTimeout, m.Shutdown = ch.Watchdog, 2*ch.Watchdog, childStopTimeout
 		members[i] = m
 	}
 	sub := supervision.SubTree(children.Supervisor, g.restarts.spec(members...))

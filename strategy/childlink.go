@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/actors"
+	"github.com/failshut/failshut/internal/children"
 	"github.com/failshut/failshut/mailbox"
 	"github.com/failshut/failshut/supervision"
 )
@@ -17,12 +18,10 @@ import (
 // child carries a strategy's messages to whichever run of a child is up.
 type child struct {
 	// Constant after OnStart.
-	group    *childGroup
-	name     string
-	capacity int
-	watchdog time.Duration
-	forwards []forward
-	define   func(*child) supervision.Child
+	children.Options
+	group  *childGroup
+	name   string
+	define func(*child) supervision.Child
 
 	latest     atomic.Pointer[childRun]
 	quietUntil atomic.Int64 // no loss is logged before this instant
@@ -70,7 +69,7 @@ func (q *request) release() {
 
 func (q *request) over() bool { return q != nil && q.call.done.Load() }
 
-func (ch *child) mailbox() mailbox.Config { return mailbox.One(ch.capacity, mailbox.Reject) }
+func (ch *child) mailbox() mailbox.Config { return mailbox.One(ch.Capacity, mailbox.Reject) }
 
 // post sends l, or keeps it until the child is up.
 func (ch *child) post(l *letter) {
@@ -93,10 +92,10 @@ func (ch *child) deliver(l *letter) {
 		r.take(func(q *request) bool { return q == l.request })
 		ch.up = nil // the run is ending
 	}
-	if len(ch.waiting) == ch.capacity {
+	if len(ch.waiting) == ch.Capacity {
 		ch.waiting = slices.DeleteFunc(ch.waiting, func(l *letter) bool { return l.request.over() })
 	}
-	if len(ch.waiting) == ch.capacity {
+	if len(ch.waiting) == ch.Capacity {
 		ch.refuse(l)
 		return
 	}

@@ -10,15 +10,15 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/asynkron/protoactor-go/actor"
-
 	"github.com/failshut/failshut/actors"
+	"github.com/failshut/failshut/examples/protoactor/echo"
 	"github.com/failshut/failshut/internal/journal"
 	"github.com/failshut/failshut/internal/ops/control"
 	"github.com/failshut/failshut/internal/telemetry/tracing"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy"
+	"github.com/failshut/failshut/strategy/protochild"
 	"github.com/failshut/failshut/supervision"
 )
 
@@ -37,19 +37,13 @@ type family struct {
 type delegator struct {
 	f      *family
 	native strategy.Child[actors.ReplyTo[int]]
-	proto  strategy.ProtoChild
+	proto  protochild.Child
 }
 
 func (s *delegator) OnStart(c *strategy.Context, _ strategy.Start) error {
 	inbox := strategy.Inbox(c, "in", func(*strategy.Context, int) error { return nil })
 	s.native = strategy.Spawn(c, "native", func() actors.Actor[actors.ReplyTo[int]] { return adviser{s.f} }, strategy.Watchdog(2*time.Second))
-	s.proto = strategy.SpawnProto(c, "proto", func() actor.Actor {
-		return actor.ReceiveFunc(func(c actor.Context) {
-			if n, ok := c.Message().(int); ok {
-				c.Respond(n)
-			}
-		})
-	})
+	s.proto = echo.Spawn(c, "proto", func(*strategy.Context, echo.Ready) error { return nil })
 	c.Every("ask", 100*time.Millisecond)
 	s.f.mu.Lock()
 	defer s.f.mu.Unlock()
@@ -65,7 +59,7 @@ func (s *delegator) OnTimer(c *strategy.Context, _ strategy.Timer) error {
 			s.f.errs = append(s.f.errs, err)
 			return nil
 		}
-		strategy.AskProto(c, s.proto, n, s.buy)
+		protochild.Ask(c, s.proto, n, s.buy)
 		return nil
 	})
 	return nil
@@ -187,12 +181,18 @@ func TestGivenUpChildFailsOnlyItsStrategyAndKeepsStops(t *testing.T) {
 	}
 }
 
+// rigClock is the clock of the rig's current node.
+type rigClock struct{ r *venueRig }
+
+func (c rigClock) Now() time.Time { return c.r.sys.Now() }
+func (c rigClock) Mono() int64    { return c.r.sys.Mono() }
+
 func TestChildrenAppearInTracesMetricsAndTheDecisionLog(t *testing.T) {
 	t.Parallel()
 	r := &stopRig{venueRig: stoppedVenueRig(t), s1: &puppetState{}, set: []string{"strategies[0].params.steps=[s1]"}}
 	disk := journal.NewMemFS(1)
 	r.decisions = supervision.Journal{Dir: "tree", Size: 1 << 20, Disk: disk}
-	r.tracer = tracing.New(tracing.Config{SampleBps: 10_000})
+	r.tracer = tracing.New(tracing.Config{SampleBps: 10_000, Clock: rigClock{r.venueRig}})
 	defer r.tracer.Close()
 	var child strategy.Child[int]
 	var traceID, order string

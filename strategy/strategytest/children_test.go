@@ -9,13 +9,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/asynkron/protoactor-go/actor"
-
 	"github.com/failshut/failshut"
 	"github.com/failshut/failshut/actors"
+	"github.com/failshut/failshut/examples/protoactor/echo"
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/strategy"
+	"github.com/failshut/failshut/strategy/protochild"
 	"github.com/failshut/failshut/strategy/strategytest"
 	"github.com/failshut/failshut/supervision"
 )
@@ -180,6 +180,9 @@ func TestMisuseOfChildrenFailsTheStrategy(t *testing.T) {
 		"MailboxSize of a is 0":     func(c *strategy.Context) { strategy.Spawn(c, "a", joiner, strategy.MailboxSize(0)) },
 		"Watchdog of a is 0s":       func(c *strategy.Context) { strategy.Spawn(c, "a", joiner, strategy.Watchdog(0)) },
 		"period, want more than 0":  func(c *strategy.Context) { c.Supervise(strategy.Restarts{Period: -1}) },
+		"Forward applies only to protochild.Spawn": func(c *strategy.Context) {
+			strategy.Spawn(c, "a", joiner, protochild.Forward(strategy.Address[int]{}))
+		},
 		"more than 32 children": func(c *strategy.Context) {
 			for n := range 33 {
 				strategy.Spawn(c, fmt.Sprint("c", n), joiner)
@@ -199,75 +202,12 @@ type lenient struct{ testing.TB }
 
 func (lenient) Fatalf(string, ...any) {}
 
-// protoJoiner is an ordinary protoactor actor.
-func protoJoiner() actor.Actor {
-	all := ""
-	return actor.ReceiveFunc(func(c actor.Context) {
-		switch m := c.Message().(type) {
-		case *actor.Started:
-			c.Send(c.Parent(), "started")
-		case int:
-			c.Respond(m + 1)
-		case func(actor.Context):
-			m(c)
-		case string:
-			all += m
-			c.Respond(all)
-		}
-	})
-}
-
-func TestProtoactorChild(t *testing.T) {
-	p := &parent{}
-	var ch strategy.ProtoChild
-	p.start = func(c *strategy.Context) {
-		words := strategy.Inbox(c, "words", func(c *strategy.Context, m string) error { return p.note(c, "inbox "+m, nil) })
-		ch = strategy.SpawnProto(c, "joiner", protoJoiner, strategy.Forward(words))
-		ch.Tell(c, "a")
-		strategy.AskProto(c, ch, "b", p.note)
-		strategy.AskProto(c, ch, 1, p.note)
-	}
-	h := strategytest.Handle(t, p)
-	p.want(t, "inbox started", "inbox a", "ab", "child joiner replied with a int, want string")
-
-	p.trade = func(c *strategy.Context) {
-		strategy.AskProto(c, ch, func(actor.Context) { panic("no model") }, p.note)
-		strategy.AskProto(c, ch, "queued", p.note)
-	}
-	h.Tell(aTrade)
-	p.want(t, childExited, childExited)
-	p.trade = func(c *strategy.Context) { strategy.AskProto(c, ch, "c", p.note) }
-	h.Tell(aTrade)
-	h.Wait(time.Second)
-	p.want(t, "inbox started", "c")
-}
-
-func TestProtoactorChildThatCannotRepeatIsRefused(t *testing.T) {
-	for want, do := range map[string]func(actor.Context){
-		"spawns an actor":        func(c actor.Context) { c.Spawn(actor.PropsFromProducer(protoJoiner)) },
-		"sets a receive timeout": func(c actor.Context) { c.SetReceiveTimeout(time.Second) },
-		"uses a future":          func(c actor.Context) { c.RequestFuture(c.Self(), 1, time.Second) },
-		"sends from a timer or another goroutine": func(c actor.Context) {
-			done := make(chan struct{})
-			go func() { c.Send(c.Self(), 1); close(done) }()
-			<-done
-		},
-	} {
-		var ch strategy.ProtoChild
-		h := strategytest.Handle(t, &parent{
-			start: func(c *strategy.Context) { ch = strategy.SpawnProto(c, "p", protoJoiner) },
-			trade: func(c *strategy.Context) { ch.Tell(c, do) },
-		})
-		wantFailure(t, h.Tell(aTrade).Err, "child p "+want+", which a backtest or test cannot repeat")
-	}
-}
-
 func TestCrashEachCoversChildren(t *testing.T) {
 	starts := map[string]int{}
 	most := map[string]int{}
 	def := strategy.Define("parent", func() *parent {
 		var native strategy.Child[word]
-		var proto strategy.ProtoChild
+		var proto protochild.Child
 		buy := func(c *strategy.Context, _ string, err error) error {
 			if err == nil {
 				c.Target(c.Instruments()[0], market.Unit)
@@ -278,11 +218,11 @@ func TestCrashEachCoversChildren(t *testing.T) {
 			start: func(c *strategy.Context) {
 				clear(starts)
 				native = strategy.Spawn(c, "native", func() actors.Actor[word] { starts["native"]++; return joiner() })
-				proto = strategy.SpawnProto(c, "proto", func() actor.Actor { starts["proto"]++; return protoJoiner() })
+				proto = echo.Spawn(c, "proto", func(*strategy.Context, echo.Ready) error { starts["proto"]++; return nil })
 			},
 			trade: func(c *strategy.Context) {
 				strategy.Ask(c, native, func(r actors.ReplyTo[string]) word { return word{"a", r} }, buy)
-				strategy.AskProto(c, proto, "a", buy)
+				protochild.Ask(c, proto, 1, func(c *strategy.Context, _ int, err error) error { return buy(c, "", err) })
 			},
 		}
 	})

@@ -13,7 +13,7 @@ var owners = []struct {
 	pkgs   []string
 	why    string
 }{
-	{"github.com/asynkron/protoactor-go", []string{"actors", "internal/wire/strategypid", "examples/protoactor"}, "package actors wraps protoactor"},
+	{"github.com/asynkron/protoactor-go", []string{"actors", "strategy/protochild", "internal/wire/strategypid", "examples/protoactor"}, "package actors wraps protoactor"},
 	{"google.golang.org/grpc", []string{"actors/remote", "internal/wire/remoting", "internal/wire/strategypid", "examples/protoactor"}, "only protoactor's remoting protocol needs gRPC"},
 	{"github.com/hashicorp/raft", []string{"cluster"}, "package cluster wraps Raft"},
 	{"github.com/quickfixgo", []string{"orders/fix", "venues/fix", "internal/wire/fix44/fix44test", "bench/internal/tickrig"}, "FIX stays behind Gateway and Port"},
@@ -29,7 +29,10 @@ var owners = []struct {
 
 // bridges maps each package that exists to connect to a dependency to the import path whose types
 // it may expose.
-var bridges = map[string]string{"actors/protoactor": "github.com/asynkron/protoactor-go/actor"}
+var bridges = map[string]string{
+	"actors/protoactor":   "github.com/asynkron/protoactor-go/actor",
+	"strategy/protochild": "github.com/asynkron/protoactor-go/actor",
+}
 
 // standardOnly lists the packages that may import only the standard library.
 var standardOnly = []string{"market", "mailbox", "resilience"}
