@@ -132,7 +132,7 @@ func (c *check) child(ch *Child, sup *Spec) {
 		{"significant", ch.Significant && (ch.Restart == Permanent || sup.AutoShutdown == NeverShutdown)},
 		{"shutdown", ch.Shutdown < 0 && (ch.Shutdown != Brutal || sub)},
 		{"start_timeout", ch.StartTimeout <= 0},
-		{"class", !ch.Class.valid() || (sub && ch.Class != Plain)},
+		{"class", !ch.Class.valid() || (sub && ch.Class != Plain && !ch.auxiliary())},
 		{"ready", false},
 		{"backoff", !ch.Backoff.valid()},
 		{"watchdog", ch.Watchdog < 0},

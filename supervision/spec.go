@@ -214,6 +214,10 @@ func DefaultChild(name string, start StartFunc) Child {
 }
 
 // SubTree returns a Permanent child supervisor with no start or stop timeout of its own.
+//
+// A supervisor's Class is Plain, with one exception. A Temporary one of StrategyClass holds the
+// helpers of a sibling strategy. It stops after its siblings, and the restarts of its children are
+// exempt from the [Budget].
 func SubTree(name string, sub Spec) Child {
 	return Child{Name: name, Restart: Permanent, Shutdown: Infinity, StartTimeout: Infinity, Class: Plain, Sub: &sub}
 }
@@ -230,6 +234,11 @@ func validRecorder(n int) bool {
 
 // auto reports whether the child is ready as soon as it has started.
 func (c *Child) auto() bool { return c.Sub != nil || (c.Class == Plain && !c.Manual) }
+
+// auxiliary reports whether the child is a subtree that serves a strategy; see [SubTree].
+func (c *Child) auxiliary() bool {
+	return c.Sub != nil && c.Class == StrategyClass && c.Restart == Temporary
+}
 
 // fields is a set of field names.
 type fields map[string]bool

@@ -143,16 +143,27 @@ func (s *State) disarmDeadline() {
 	}
 }
 
-// closeNext stops the last live child, or terminates the supervisor if none is left.
+// nextToStop returns the last live child, or nil. Auxiliary subtrees come after all others.
+func (s *State) nextToStop() (next *entry) {
+	for _, e := range slices.Backward(s.children) {
+		switch {
+		case !e.alive:
+		case !e.child.auxiliary():
+			return e
+		case next == nil:
+			next = e
+		}
+	}
+	return next
+}
+
+// closeNext stops the next live child, or terminates the supervisor if none is left.
 // SimpleOneForOne instances have already been asked to stop.
 func (s *State) closeNext() {
 	if s.lifecycle != closing {
 		return
 	}
-	for _, e := range slices.Backward(s.children) {
-		if !e.alive {
-			continue
-		}
+	if e := s.nextToStop(); e != nil {
 		if e.status != Stopping && !s.simple() {
 			s.stop(e)
 		}

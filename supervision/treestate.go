@@ -234,7 +234,7 @@ func (t *treeState) started(in Started) {
 		t.send(p, Exited{in.Path, in.Epoch, ShutdownEnd})
 	default:
 		t.route(p, p.Decide(Begun(in), t.at))
-		s := NewState(e.child.Sub, in.Path, in.Epoch, t.ledger, t.budget.size > 0)
+		s := NewState(e.child.Sub, in.Path, in.Epoch, t.ledger, t.budget.size > 0 && !e.child.auxiliary())
 		t.add(s)
 		t.send(s, Boot{})
 	}
