@@ -30,6 +30,21 @@ type OutsideCounts struct {
 	InPeriod int      // those that were sent after the warm-up
 }
 
+// MessageFiles returns the files that the flags --series and --messages name.
+func MessageFiles(series, messages []string) (files []MessageFile, err error) {
+	for _, arg := range series {
+		topic, name, _ := strings.Cut(arg, "=")
+		if topic == "" || name == "" {
+			return nil, fmt.Errorf("--series is %q, want TOPIC=FILE, such as rates=rates.csv", arg)
+		}
+		files = append(files, MessageFile{Name: name, Topic: topic})
+	}
+	for _, name := range messages {
+		files = append(files, MessageFile{Name: name})
+	}
+	return files, nil
+}
+
 // message is one line or row of a MessageFile.
 type message struct {
 	outside.Message

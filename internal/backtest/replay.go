@@ -115,9 +115,9 @@ func prepare(ctx context.Context, cfg ReplayConfig, found *recordingSurvey, sour
 	if err != nil {
 		return nil, err
 	}
-	var files []MessageFile
-	for _, name := range cfg.Messages {
-		files = append(files, MessageFile{Name: name})
+	files, err := MessageFiles(cfg.Series, cfg.Messages)
+	if err != nil {
+		return nil, err
 	}
 	if r.toSend, _, err = readMessages(ctx, files, history.Options{}); err != nil {
 		return nil, err

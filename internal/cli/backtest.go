@@ -175,7 +175,7 @@ func (f *backtestFlags) register(cmd *cobra.Command, formats *history.Registry) 
 	flags.StringVar(&f.calendar, "calendar", "", "trading sessions of every symbol: XNYS, XLON, CMES, 24/7, 24/7:ZONE or a calendar file (default: always open)")
 	flags.StringArrayVar(&f.actions, "actions", nil, "file of splits and dividends, with columns such as ex_date,symbol,dividend,split (repeatable)")
 	flags.StringArrayVar(&f.messages, "messages", nil, messagesUsage)
-	flags.StringArrayVar(&f.series, "series", nil, "send each row of a CSV file with a time column to the strategies that accept a topic, as TOPIC=FILE (repeatable)")
+	flags.StringArrayVar(&f.series, "series", nil, seriesUsage)
 	flags.BoolVar(&f.adjusted, "adjusted", false, "scale open, high, low and close by the adjusted close, in place of applying splits and dividends")
 	flags.StringVar(&f.tick, "tick", "", "price increment, if the one inferred from the data is wrong")
 	flags.StringVar(&f.lot, "lot", "", "quantity increment, if the one inferred from the data is wrong")
@@ -221,7 +221,7 @@ func (f *backtestFlags) source(files []string) (src backtest.Source, err error) 
 			return src, fmt.Errorf("--calendar: %w", err)
 		}
 	}
-	if src.Messages, err = f.messageFiles(); err != nil {
+	if src.Messages, err = backtest.MessageFiles(f.series, f.messages); err != nil {
 		return src, err
 	}
 	src.Actions, src.Reader.Adjusted = f.actions, f.adjusted
@@ -244,20 +244,6 @@ func (f *backtestFlags) source(files []string) (src backtest.Source, err error) 
 	}
 	src.Lot, err = parseIncrement("--lot", f.lot, market.ParseQty)
 	return src, err
-}
-
-func (f *backtestFlags) messageFiles() (files []backtest.MessageFile, err error) {
-	for _, arg := range f.series {
-		topic, name, _ := strings.Cut(arg, "=")
-		if topic == "" || name == "" {
-			return nil, fmt.Errorf("--series is %q, want TOPIC=FILE, such as rates=rates.csv", arg)
-		}
-		files = append(files, backtest.MessageFile{Name: name, Topic: topic})
-	}
-	for _, name := range f.messages {
-		files = append(files, backtest.MessageFile{Name: name})
-	}
-	return files, nil
 }
 
 // splitVenues returns the files in args and the venue of each, or nil if none has one. An argument

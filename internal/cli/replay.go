@@ -29,12 +29,14 @@ type replayFlags struct {
 	from, until    string
 	symbols        []string
 	messages       []string
+	series         []string
 }
 
 // Help for the flags that replay and backtest share.
 const (
 	seedUsage     = "random seed for the order in which actors run; 0 runs them as their messages arrive"
 	messagesUsage = "file of messages for the strategies, as JSON lines with time, topic, data and optionally strategy (repeatable)"
+	seriesUsage   = "send each row of a CSV file with a time column to the strategies that accept a topic, as TOPIC=FILE (repeatable)"
 	symbolsUsage  = "trade only these symbols of the data, separated by commas"
 )
 
@@ -58,6 +60,7 @@ func (c *cli) replayCommand() *cobra.Command {
 	cmd.Flags().StringVar(&f.from, "from", "", "start trading at this point in the recording: a UTC date, RFC 3339 time or Unix time in nanoseconds")
 	cmd.Flags().StringVar(&f.until, "until", "", "stop before this point in the recording: a UTC date, RFC 3339 time or Unix time in nanoseconds")
 	cmd.Flags().StringArrayVar(&f.messages, "messages", nil, messagesUsage)
+	cmd.Flags().StringArrayVar(&f.series, "series", nil, seriesUsage)
 	cmd.Flags().StringVar(&f.ledger, "ledger", "", "write the simulated orders and fills to this file as JSON lines")
 	cmd.Flags().StringVar(&f.events, "events", "", "write a log of the backtest's events to this file")
 	return cmd
@@ -75,7 +78,7 @@ func (c *cli) replay(ctx context.Context, f replayFlags, files []string) error {
 	}
 	cfg := backtest.ReplayConfig{
 		Format: format, Files: files, Snapshots: f.snapshots, Strategy: f.strategy, Seed: f.seed, Defs: c.defs, Log: c.log(),
-		Progress: c.console().Progress("replaying"), Messages: f.messages,
+		Progress: c.console().Progress("replaying"), Messages: f.messages, Series: f.series,
 	}
 	if cfg.Symbols, err = parseSymbols(f.symbols); err != nil {
 		return withExit(ExitUsage, err)
@@ -86,8 +89,16 @@ func (c *cli) replay(ctx context.Context, f replayFlags, files []string) error {
 	if err := requireRereadable(cfg); err != nil {
 		return err
 	}
+	sent, err := backtest.MessageFiles(f.series, f.messages)
+	if err != nil {
+		return withExit(ExitUsage, err)
+	}
+	inputs := slices.Concat(files, f.snapshots, []string{f.config})
+	for _, file := range sent {
+		inputs = append(inputs, file.Name)
+	}
 	for _, out := range [][2]string{{"--ledger", f.ledger}, {"--events", f.events}} {
-		if err := backtesting.CheckNotInput(out[0], out[1], slices.Concat(files, f.snapshots, f.messages, []string{f.config})); err != nil {
+		if err := backtesting.CheckNotInput(out[0], out[1], inputs); err != nil {
 			return withExit(ExitUsage, err)
 		}
 	}

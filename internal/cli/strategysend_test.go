@@ -124,4 +124,12 @@ func TestRecordingsTakeMessages(t *testing.T) {
 			t.Errorf("%s: %s, want %s", args, got, want)
 		}
 	}
+	for series, want := range map[string]string{
+		"rate=" + textFile(t, "time,rate\n2026-03-03T15:00:01Z,4\n"): `"positions":{"ACME":"1"}`, "rate": "exit 2",
+	} {
+		got := runWith(defs, "replay", "--output", "json", "--strategy", "rates", "--format", scenario.IEX, "--series", series, recording)
+		if !strings.Contains(got, want) {
+			t.Errorf("--series %s: %s, want %s", series, got, want)
+		}
+	}
 }

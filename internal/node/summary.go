@@ -82,5 +82,6 @@ type ReplayConfig struct {
 
 	Symbols  []market.Symbol    // symbols to trade if Config is nil; empty selects all
 	Messages []string           // files of outside messages, as JSON lines
+	Series   []string           // CSV files of outside messages, each as TOPIC=FILE
 	Progress func(done float64) // called every few thousand packets with 0 to 1; may be nil
 }
