@@ -451,3 +451,36 @@ func TestMisuseOfCallsEndsTheStrategy(t *testing.T) {
 		}
 	}
 }
+
+func TestFloodOfMessagesDoesNotStarveMarketData(t *testing.T) {
+	inBubble(t, func(t *testing.T, r *liveRig) {
+		var to strategy.Address[int]
+		release, handled, before := make(chan struct{}), 0, 0
+		u := &trader{}
+		u.trade = func(*strategy.Context, feeds.Trade) error { before = handled; return nil }
+		u.start = func(c *strategy.Context, _ strategy.Start) error {
+			to = strategy.Inbox(c, "n", func(_ *strategy.Context, n int) error {
+				<-release
+				if <-time.After(10 * time.Millisecond); n != handled {
+					return fmt.Errorf("got message %d, want %d", n, handled)
+				}
+				handled++
+				return nil
+			})
+			return nil
+		}
+		r.start(u)
+		for n := range 200 {
+			if err := to.Tell(n); err != nil {
+				t.Fatal(err)
+			}
+			synctest.Wait()
+		}
+		close(release)
+		r.pass(55 * time.Millisecond)
+		r.trade()
+		if r.pass(2 * time.Second); before != 6 || handled != 200 {
+			t.Errorf("the trade came after %d of %d messages, want it after the sixth of 200", before, handled)
+		}
+	})
+}

@@ -9,6 +9,7 @@ import (
 	"runtime"
 	"runtime/debug"
 	"sync"
+	"time"
 
 	"github.com/failshut/failshut/actors"
 	"github.com/failshut/failshut/internal/util/calls"
@@ -112,6 +113,11 @@ func (s *shell) simulateWork(p *pendingCall, work workFunc) {
 			}
 		}
 	}
+	s.scheduleResult(p, due, obtain)
+}
+
+// scheduleResult gives p the result of obtain at the virtual time due after its start.
+func (s *shell) scheduleResult(p *pendingCall, due time.Duration, obtain func() (calls.Result, error)) {
 	s.scheduleCall(p, due)
 	p.resume = func() error {
 		r, err := obtain()
@@ -129,19 +135,25 @@ func (s *shell) simulateWork(p *pendingCall, work workFunc) {
 // errScriptedTimeout is the result of a call that a test has scripted to get no answer.
 var errScriptedTimeout = errors.New("scripted timeout")
 
+// scriptedResult takes the next result that a test has scripted for p, if there is one.
+func (s *shell) scriptedResult(p *pendingCall) (r calls.Result, scripted bool, err error) {
+	if script := s.callHost().Script; script != nil {
+		r, scripted = script(p.name)
+	}
+	switch {
+	case r.Err == context.DeadlineExceeded: //nolint:errorlint // a wrapped one is an ordinary failure
+		r = calls.Result{Err: errScriptedTimeout}
+	case r.Value != nil && !isA(r.Value, p.result):
+		err = fmt.Errorf("the scripted result of the call %q is of type %T, want %s", p.name, r.Value, p.result)
+	}
+	return r, scripted, err
+}
+
 // awaitWork returns the scripted result of p, or else waits for work. An error means that the run
 // cannot continue.
 func (s *shell) awaitWork(p *pendingCall, work workFunc) (calls.Result, error) {
-	if script := s.callHost().Script; script != nil {
-		switch r, scripted := script(p.name); {
-		case !scripted:
-		case r.Err == context.DeadlineExceeded: //nolint:errorlint // a wrapped one is an ordinary failure
-			return calls.Result{Err: errScriptedTimeout}, nil
-		case r.Value != nil && !isA(r.Value, p.result):
-			return r, fmt.Errorf("the scripted result of the call %q is of type %T, want %s", p.name, r.Value, p.result)
-		default:
-			return r, nil
-		}
+	if r, scripted, err := s.scriptedResult(p); scripted {
+		return r, err
 	}
 	if p.guard != nil {
 		work = s.background.groups[p.name].simulateGuard(resilience.Instant(s.clock()), work)

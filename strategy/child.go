@@ -9,6 +9,7 @@ import (
 
 	"github.com/failshut/failshut/actors"
 	"github.com/failshut/failshut/internal/children"
+	"github.com/failshut/failshut/internal/util/calls"
 	"github.com/failshut/failshut/mailbox"
 	"github.com/failshut/failshut/strategy/internal/codec"
 	"github.com/failshut/failshut/supervision"
@@ -78,7 +79,9 @@ type ChildOption func(*children.Options)
 func MailboxSize(n int) ChildOption { return func(o *children.Options) { o.Capacity = n } }
 
 // Watchdog sets how long a child may take to start or to handle one message. It is then abandoned
-// and restarted. The default is 30 s. It does not apply in backtests and tests.
+// and restarted. If its handler returns later, a reply is dropped but an [Address] still accepts
+// messages, so check the actor's Fence after blocking. The default is 30 s. It does not apply in
+// backtests and tests.
 func Watchdog(d time.Duration) ChildOption { return func(o *children.Options) { o.Watchdog = d } }
 
 // Restarts describes how a strategy's children are restarted. A zero field selects the default.
@@ -189,15 +192,14 @@ func (c *Context) tellChild(ch *child, m any) {
 	}
 	s, l := c.s, &letter{message: m}
 	a := s.arrivals.current
-	if c.stop || s.warming() && !s.starting && a == nil {
+	if c.stop || s.warming() && !s.starting && (a == nil || a.kind == ofOutside) {
 		return
 	}
 	if a != nil {
 		l.trace = a.trace
 	}
-	s.noteMessage("tell", ch, m)
 	s.onCommit(func() {
-		if !s.replaying {
+		if s.noteMessage("tell", ch, m); !s.replaying {
 			var end func(error)
 			l.trace, end = ch.span(l.trace, "child.tell")
 			end(nil)
@@ -206,7 +208,8 @@ func (c *Context) tellChild(ch *child, m any) {
 	})
 }
 
-// noteMessage records m as a decision if the current handler succeeds. Call it before m is sent.
+// noteMessage records m as a decision. Call it after the handler's orders have left, because encoding
+// can be slow, and before m is sent, because the child may change it.
 func (s *shell) noteMessage(kind string, ch *child, m any) {
 	if s.tape == nil {
 		return
@@ -215,34 +218,41 @@ func (s *shell) noteMessage(kind string, ch *child, m any) {
 	if m != nil {
 		data = codec.Encode(reflect.TypeOf(m), m, nil)
 	}
-	s.onCommit(func() { s.noteDecision(kind, ch.name, data) })
+	s.noteDecision(kind, ch.name, data)
 }
 
 func (c *Context) askChild(ch *child, q *request, m any, result reflect.Type, then resultHandler, opts []CallOption) {
 	if !c.owns("Ask", ch) {
 		return
 	}
-	s := c.s
-	p := c.newCall("Ask", ch.name, result, then, opts, func(p *pendingCall) {
-		q.call = p
-		if !p.hasDelay || !p.sys.Deterministic() {
-			p.delay = 0
-		} else {
-			q.delayed = true
-			if p.delay <= p.timeout {
-				p.resume = func() error {
-					s.scheduleCall(p, p.timeout)
-					q.release()
-					return nil
-				}
-				s.scheduleCall(p, p.delay)
-			}
+	s, accepted := c.s, false
+	s.onCommit(func() { // before the one of newCall, which sends m
+		if accepted {
+			s.noteMessage("ask", ch, m)
 		}
-		ch.post(&letter{message: m, trace: p.trace, request: q})
 	})
-	if p != nil {
-		s.noteMessage("ask", ch, m) // m leaves only when the handler returns
+	accepted = c.newCall("Ask", ch.name, result, then, opts, func(p *pendingCall) { s.startRequest(ch, q, m, p) }) != nil
+}
+
+// startRequest sends m to ch, unless a test has scripted the result.
+func (s *shell) startRequest(ch *child, q *request, m any, p *pendingCall) {
+	virtual := p.sys.Deterministic()
+	if !virtual {
+		p.delay = 0
+	} else if r, scripted, err := s.scriptedResult(p); scripted {
+		s.scheduleResult(p, min(p.delay, p.timeout), func() (calls.Result, error) { return r, err })
+		return
 	}
+	q.call, q.delayed = p, virtual && p.hasDelay
+	if q.delayed && p.delay <= p.timeout {
+		p.resume = func() error {
+			s.scheduleCall(p, p.timeout)
+			q.release()
+			return nil
+		}
+		s.scheduleCall(p, p.delay)
+	}
+	ch.post(&letter{message: m, trace: p.trace, request: q})
 }
 
 // native returns the specification of a child that is a Failshut actor. spawn starts that actor and

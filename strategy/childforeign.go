@@ -2,6 +2,7 @@ package strategy
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"reflect"
 	"strconv"
@@ -68,9 +69,14 @@ func (r foreignRun) FailStrategy(text string) { _ = r.child.group.fail(text) }
 // Received implements children.Run.
 func (r foreignRun) Received(t actors.Trace, id uint32, m any) {
 	ch := r.child
-	if q := r.take(func(q *request) bool { return q.number() == id }); q != nil {
+	if errors.Is(r.start.Fence().Check(), actors.ErrFenced) { // the run was abandoned
+		return
+	}
+	if id != 0 {
+		q := r.take(func(q *request) bool { return q.number() == id })
 		err, isError := m.(error)
 		switch {
+		case q == nil: // the request has already ended
 		case m != nil && reflect.TypeOf(m).AssignableTo(q.call.result):
 			_ = q.reply(m, nil)
 		case isError:
@@ -88,9 +94,7 @@ func (r foreignRun) Received(t actors.Trace, id uint32, m any) {
 			return
 		}
 	}
-	if id == 0 { // otherwise it is a late reply, whose request has already failed
-		ch.lost(1, "no Forward for type "+strconv.Quote(fmt.Sprintf("%T", m)))
-	}
+	ch.lost(1, "no Forward for type "+strconv.Quote(fmt.Sprintf("%T", m)))
 }
 
 // Undelivered implements children.Run.

@@ -35,8 +35,10 @@ const (
 	// childFailed is the inbox through which a strategy learns that it must exit. The space keeps it
 	// apart from the names of users' inboxes. Recordings store it.
 	childFailed = "child failed"
-	// childStopTimeout is short because children stop one at a time.
-	childStopTimeout = time.Second
+	// Children stop one at a time, and an account move or a shutdown waits for them. These bound the
+	// wait for one child and for all of a strategy's.
+	childStopTimeout    = 250 * time.Millisecond
+	childrenStopTimeout = time.Second
 	// childRetry is the wait before a refused request to the tree or the inbox is repeated.
 	childRetry = 50 * time.Millisecond
 )
@@ -80,18 +82,19 @@ func (r Restarts) spec(members ...supervision.Child) supervision.Spec {
 }
 
 // subtree returns the children's supervisor. It is temporary, so only the strategy's exit counts
-// towards the strategy's restart limit.
+// towards the strategy's restart limit. Its class makes it stop after the strategy, and keeps failing
+// children from using up the restart budget of order managers and feeds.
 func (g *childGroup) subtree() supervision.Child {
 	members := make([]supervision.Child, len(g.children))
+	stop := min(childStopTimeout, childrenStopTimeout/time.Duration(len(members)))
 	for i, ch := range g.children {
 		m := ch.define(ch)
-		// In the tree's restart budget, this class waits behind order managers and feeds.
 		m.Class, m.Manual = supervision.StrategyClass, true
-		m.Watchdog, m.StartTimeout, m.Shutdown = ch.Watchdog, 2*ch.Watchdog, childStopTimeout
+		m.Watchdog, m.StartTimeout, m.Shutdown = ch.Watchdog, 2*ch.Watchdog, stop
 		members[i] = m
 	}
 	sub := supervision.SubTree(children.Supervisor, g.restarts.spec(members...))
-	sub.Restart = supervision.Temporary
+	sub.Restart, sub.Class = supervision.Temporary, supervision.StrategyClass
 	return sub
 }
 

@@ -268,7 +268,13 @@ func (r *childRun) guard(f func() error) (err error) {
 		switch {
 		case r.ctx.Err() != nil: // the run was already ending for another reason
 		case !returned:
-			r.failed("it panicked")
+			v := recover()
+			if v == nil {
+				r.failed("it called runtime.Goexit")
+				return
+			}
+			r.failed(fmt.Sprintf("it panicked: %.200s", fmt.Sprint(v)))
+			panic(v) // the original frames are still on the stack
 		case err != nil:
 			r.failed(err.Error())
 		}

@@ -6,6 +6,7 @@ import (
 	"reflect"
 	"strconv"
 	"sync"
+	"time"
 
 	"github.com/failshut/failshut/actors"
 	"github.com/failshut/failshut/strategy/internal/codec"
@@ -54,6 +55,8 @@ const (
 	// of their own, because each pending call has one.
 	maxQueuedMessages = 1024
 	maxReceivers      = 1024
+	// arrivalsTurn is how long arrivals may keep market data waiting, besides the last one's handler.
+	arrivalsTurn = int64(time.Millisecond)
 )
 
 // inbox is the queue of one run's arrivals. It is outside the mailbox, so that a flood of messages
@@ -77,6 +80,7 @@ type arrivalState struct {
 	recorded  bool   // producers must set arrival.data; set before OnStart
 	receivers map[receiverKey]receiver
 	due       int      // announced arrivals that have not been handled yet
+	turnBegan int64    // when they were announced, on the monotonic clock
 	messages  uint64   // number of messages handled
 	current   *arrival // the one being handled
 	commits   []func() // see onCommit
@@ -123,8 +127,20 @@ func (b *inbox) put(a *arrival) error {
 	}
 	b.queue = append(b.queue, a)
 	b.queued[a.kind]++
-	b.announced = b.announced || b.to.Tell(Message{kind: gotArrivals}) == nil
+	b.announce()
 	return nil
+}
+
+// announce sends gotArrivals, unless one is on its way. b.mu must be held.
+func (b *inbox) announce() {
+	b.announced = b.announced || b.to.Tell(Message{kind: gotArrivals}) == nil
+}
+
+// announceAgain puts the queued arrivals behind the market data.
+func (b *inbox) announceAgain() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.announce()
 }
 
 // count returns the number of queued arrivals. The next one is announced again.
@@ -163,19 +179,29 @@ func (b *inbox) close() {
 	}
 }
 
-// onArrivals handles the arrivals that are queued now. Later ones wait behind the market data, so
-// that neither can starve the other.
+// onArrivals handles the arrivals that are queued now, for up to arrivalsTurn. The others wait behind
+// the market data, so that neither can starve the other.
 func (s *shell) onArrivals() error {
 	if s.replaying {
 		return s.replayArrivals()
 	}
-	s.arrivals.due = s.inbox().count()
-	return s.onNextArrival()
+	s.arrivals.due, s.arrivals.turnBegan = s.inbox().count(), s.self.System().Mono()
+	return s.takeArrival()
 }
 
-// onNextArrival handles one arrival. Each has a message of its own, so that order events and gate
-// changes are handled in between and the watchdog sees progress.
+// onNextArrival continues the turn of onArrivals. The time is not recorded, because a replay follows
+// the recorded order of events.
 func (s *shell) onNextArrival() error {
+	if s.arrivals.due > 0 && s.self.System().Mono()-s.arrivals.turnBegan > arrivalsTurn {
+		s.arrivals.due = 0
+		s.inbox().announceAgain()
+	}
+	return s.takeArrival()
+}
+
+// takeArrival handles one arrival. Each has a message of its own, so that order events, timers and
+// gate changes are handled in between and the watchdog sees progress.
+func (s *shell) takeArrival() error {
 	if s.arrivals.due == 0 {
 		return nil
 	}

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/failshut/failshut/actors"
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/internal/backtest"
 	"github.com/failshut/failshut/internal/testing/scenario"
@@ -103,6 +104,28 @@ func TestMessagesOutsideThePeriodDoNotTrade(t *testing.T) {
 	if scenario.Want(t, log, "02T23:00:00 message 1 holds 0 warming"); result.Intents != 0 {
 		t.Errorf("%d orders, want none", result.Intents)
 	}
+}
+
+// relay passes each message through a child, and then targets its position.
+type relay struct{}
+
+func (*relay) OnStart(c *strategy.Context, _ strategy.Start) error {
+	back := strategy.Inbox(c, "back", func(c *strategy.Context, n int) error {
+		c.Target(c.Instruments()[0], market.Qty(n)*market.Unit)
+		return nil
+	})
+	child := strategy.Spawn(c, "sum", func() actors.Actor[int] {
+		sum := 0
+		return actors.Func[int](func(_ *actors.Context[int], n int) error { sum += n; return back.Tell(sum) })
+	})
+	strategy.Accept(c, "target", func(c *strategy.Context, n int) error { child.Tell(c, n); return nil })
+	return nil
+}
+
+func TestWarmupMessageReachesNoChild(t *testing.T) {
+	s := settings(t, "relay", "", strategy.Define("relay", func() *relay { return &relay{} }))
+	_, p := run(t, withSeries(t, flatBars(t, "10", "11", "12"), "2023-06-01,7", "2024-01-01,1"), s)
+	scenario.Want(t, p.texts(), "2024-01-02T00:00 buy 1 at 11")
 }
 
 func TestMessageThatCrashesIsReportedAndNotRepeated(t *testing.T) {

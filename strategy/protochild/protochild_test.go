@@ -125,3 +125,29 @@ func TestProtoactorChildThatCannotRepeatIsRefused(t *testing.T) {
 		wantFailure(t, h.Tell(aTrade).Err, "child p "+want+", which a backtest or test cannot repeat")
 	}
 }
+
+func TestLateReplyReachesNoInbox(t *testing.T) {
+	p := &parent{}
+	var ch protochild.Child
+	var asker *actor.PID
+	p.start = func(c *strategy.Context) {
+		words := strategy.Inbox(c, "words", func(c *strategy.Context, m string) error { return p.note(c, "inbox "+m, nil) })
+		ch = protochild.Spawn(c, "joiner", joiner, protochild.Forward(words))
+		protochild.Ask(c, ch, func(c actor.Context) { asker = c.Sender() }, p.note)
+	}
+	h := strategytest.Handle(t, p)
+	h.Wait(5 * time.Second)
+	p.want(t, "inbox started", context.DeadlineExceeded.Error())
+	p.trade = func(c *strategy.Context) {
+		protochild.Ask(c, ch, func(c actor.Context) { c.Send(asker, "late"); c.Respond("timely") }, p.note)
+	}
+	h.Tell(aTrade)
+	p.want(t, "timely")
+
+	p.trade = func(c *strategy.Context) { ch.Tell(c, func(c actor.Context) { asker = c.Sender(); panic("no model") }) }
+	h.Tell(aTrade)
+	h.Wait(time.Second)
+	p.trade = func(c *strategy.Context) { ch.Tell(c, func(c actor.Context) { c.Send(asker, "for the run before") }) }
+	h.Tell(aTrade)
+	p.want(t, "inbox started")
+}

@@ -3,6 +3,7 @@ package protochild
 import (
 	"context"
 	"log/slog"
+	"strconv"
 	"sync/atomic"
 	"time"
 
@@ -27,7 +28,6 @@ func define(s *children.Siblings, name string, producer actor.Producer) children
 		s.System = system
 	}
 	var current atomic.Pointer[run]
-	sender, _ := system.ProcessRegistry.Add(parent{&current}, name+"#strategy")
 	system.EventStream.Subscribe(func(e any) { // what others, such as the actor's children, send to its parent
 		letter, ok := e.(*actor.DeadLetterEvent)
 		if p := current.Load(); ok && p != nil && letter.PID.GetId() != "" && letter.PID.GetId() == p.parent.Load().GetId() {
@@ -35,8 +35,12 @@ func define(s *children.Siblings, name string, producer actor.Producer) children
 		}
 	})
 	return func(ctx context.Context, b *supervision.StartContext, box mailbox.Config, host children.Run) (children.Send, error) {
-		p := &run{name: name, host: host, system: system, sender: sender, virtual: b.System().Deterministic()}
-		current.Store(p)
+		p := &run{name: name, host: host, system: system, virtual: b.System().Deterministic()}
+		// Each run has its own sender, so that a late reply is never taken for one of the next run.
+		p.sender, _ = system.ProcessRegistry.Add(parent{p}, name+"#strategy"+strconv.FormatUint(b.Epoch(), 10))
+		if before := current.Swap(p); before != nil {
+			system.ProcessRegistry.Remove(before.sender)
+		}
 		opts := []actor.PropsOption{actor.WithReceiverMiddleware(p.receiving), actor.WithSenderMiddleware(p.sending)}
 		if p.virtual {
 			opts = append(opts, actor.WithContextDecorator(func(next actor.ContextDecoratorFunc) actor.ContextDecoratorFunc {
@@ -150,14 +154,12 @@ func (p *run) received(request uint32, m any) {
 	p.host.Received(t, request, m)
 }
 
-// parent is the process behind the sender of the strategy's messages to one child.
-type parent struct{ current *atomic.Pointer[run] }
+// parent is the process behind the sender of the strategy's messages to one run of a child.
+type parent struct{ run *run }
 
 // SendUserMessage implements actor.Process.
 func (s parent) SendUserMessage(to *actor.PID, m any) {
-	if p := s.current.Load(); p != nil {
-		p.received(to.GetRequestId(), actor.UnwrapEnvelopeMessage(m))
-	}
+	s.run.received(to.GetRequestId(), actor.UnwrapEnvelopeMessage(m))
 }
 
 // SendSystemMessage implements actor.Process. A strategy outlives its children, so a watch never fires.

@@ -14,7 +14,8 @@ import (
 // work then does not run. Each result is a value of the call's result type, or an error. They are
 // used in order, also across restarts, and the last one repeats. A result arrives after the call's
 // virtual delay, except context.DeadlineExceeded, which arrives at its deadline. The test fails if
-// the strategy makes no such call.
+// the strategy makes no such call. A [strategy.Ask] is scripted in the same way, under its child's
+// name, and the child then does not receive the request.
 func (w *W) Calls(name string, results ...any) {
 	w.t.Helper()
 	var err error

@@ -188,7 +188,7 @@ func TestMisuseOfChildrenFailsTheStrategy(t *testing.T) {
 				strategy.Spawn(c, fmt.Sprint("c", n), joiner)
 			}
 		},
-		"child a failed to start: it panicked": func(c *strategy.Context) {
+		"child a failed to start: it panicked: no model": func(c *strategy.Context) {
 			strategy.Spawn(c, "a", func() actors.Actor[word] { panic("no model") })
 		},
 	} {

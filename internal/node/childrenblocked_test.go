@@ -1,0 +1,171 @@
+package node_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/failshut/failshut/actors"
+	"github.com/failshut/failshut/internal/ops/control"
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy"
+	"github.com/failshut/failshut/supervision"
+)
+
+const blockedChildren = 8
+
+// blockedRun is one run of a waiter.
+type blockedRun struct {
+	release   chan struct{}
+	blocked   atomic.Int32 // children and calls that wait for release
+	cancelled atomic.Int32 // those whose context had ended by then
+	handled   atomic.Int32 // results and messages that reached a handler
+}
+
+// waiter buys one of each instrument. Its children and its call block until the test releases them,
+// and each of their results then buys two more.
+type waiter struct {
+	Tag   int
+	begin func() *blockedRun
+}
+
+func (s *waiter) OnStart(c *strategy.Context, _ strategy.Start) error {
+	run := s.begin()
+	block := func(ctx context.Context) (int, error) {
+		run.blocked.Add(1)
+		if <-run.release; ctx.Err() != nil {
+			run.cancelled.Add(1)
+		}
+		return 0, nil
+	}
+	buy := func(c *strategy.Context, _ int, _ error) error {
+		run.handled.Add(1)
+		c.Buy(c.Instruments()[0], 2*market.Unit)
+		return nil
+	}
+	inbox := strategy.Inbox(c, "in", func(c *strategy.Context, n int) error { return buy(c, n, nil) })
+	type reply = actors.ReplyTo[int]
+	for n := range blockedChildren {
+		child := strategy.Spawn(c, fmt.Sprint("c", n), func() actors.Actor[reply] {
+			return actors.Func[reply](func(c *actors.Context[reply], r reply) error {
+				n, _ := block(c.Context())
+				_, _ = r.Send(n), inbox.Tell(n)
+				return nil
+			})
+		}, strategy.Watchdog(time.Hour))
+		strategy.Ask(c, child, func(r reply) reply { return r }, buy, strategy.Timeout(time.Hour))
+	}
+	strategy.Call(c, block, buy, strategy.Timeout(time.Hour))
+	c.Every("buy", 100*time.Millisecond)
+	return nil
+}
+
+func (s *waiter) OnTimer(c *strategy.Context, _ strategy.Timer) error {
+	for _, i := range c.Instruments() {
+		if c.Gate(i).Mode == risk.Open && c.Position(i).Qty == 0 && len(c.Working(i)) == 0 {
+			c.Buy(i, market.Unit)
+		}
+	}
+	return nil
+}
+
+func TestBlockedChildrenAndCallsOfAnEndedRunHaveNoEffect(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var mu sync.Mutex
+		var runs []*blockedRun
+		begin := func() *blockedRun {
+			mu.Lock()
+			defer mu.Unlock()
+			runs = append(runs, &blockedRun{release: make(chan struct{})})
+			return runs[len(runs)-1]
+		}
+		latest := func() *blockedRun {
+			mu.Lock()
+			defer mu.Unlock()
+			return runs[len(runs)-1]
+		}
+		w := newRoaming(t, func(w *roaming) {
+			w.defs = []strategy.Def{strategy.Define("waiter", func() *waiter { return &waiter{begin: begin} })}
+			w.set = append(w.set, "strategies[0].use=waiter")
+		})
+		untilBlocked := func(on string, after *blockedRun) time.Duration {
+			t.Helper()
+			return w.node(on).until("a blocked run", func() bool { r := latest(); return r != after && r.blocked.Load() == blockedChildren+1 })
+		}
+		w.untilTrading("n1")
+		untilBlocked("n1", nil)
+		for _, step := range []struct {
+			name, next string
+			standbys   []string
+			within     time.Duration
+			do         func()
+		}{
+			{"crash", "n1", nil, 2 * time.Second, func() {
+				mustSucceed(t, w.node("n1").Node.Tree().Inject("strategies/s1/strategy", supervision.Panic))
+			}},
+			{"set", "n1", nil, 2 * time.Second, func() { _, err := w.setParams("n1", "{tag: 1}"); mustSucceed(t, err) }},
+			{"move", "n2", []string{"n1", "n2", "n3"}, 5 * time.Second, func() { w.move("n1", "A1", "n2") }},
+			{"failover", "n1", []string{"n2", "n1", "n3"}, time.Minute, func() { w.kill("n2") }},
+		} {
+			if s := step.standbys; s != nil {
+				for _, a := range []market.Account{"A1", "A2"} {
+					p := w.node(s[0])
+					p.until("standbys", func() bool { return len(p.Risk.Standbys(a, nil).InSync) == len(s)-1 })
+				}
+			}
+			old, began := latest(), time.Now()
+			step.do()
+			untilBlocked(step.next, old)
+			if took := time.Since(began); took > step.within {
+				t.Errorf("%s: the next run had its children after %v of virtual time, want at most %v", step.name, took, step.within)
+			}
+			w.untilTrading(step.next)
+			close(old.release)
+			<-time.After(100 * time.Millisecond)
+			if handled, cancelled := old.handled.Load()+latest().handled.Load(), old.cancelled.Load(); handled > 0 || cancelled != blockedChildren+1 {
+				t.Errorf("%s: %d late results were handled and %d contexts had ended, want 0 and %d", step.name, handled, cancelled, blockedChildren+1)
+			}
+		}
+
+		_, _, err := w.node("n1").StopStrategy(t.Context(), control.StopRequest{Operation: control.Operation{Target: "s1", Reason: "test"}})
+		mustSucceed(t, err)
+		for _, r := range runs {
+			if r.blocked.Load() > r.cancelled.Load() {
+				close(r.release)
+			}
+		}
+		<-time.After(time.Second)
+		_, _, err = w.node("n1").StartStrategy(t.Context(), control.Operation{Target: "s1", Reason: "test"})
+		mustSucceed(t, err)
+		<-time.After(time.Second)
+		if got := w.orders(); len(got) != 2 {
+			t.Errorf("the exchanges got the orders %s, want only the first two", jsonOf(t, got))
+		}
+	})
+}
+
+func TestRestartsOfChildrenTakeNothingFromTheRestartBudget(t *testing.T) {
+	t.Parallel()
+	r := &stopRig{venueRig: stoppedVenueRig(t), s1: &puppetState{}, set: []string{"strategies[0].params.steps=[s1]"}}
+	var child strategy.Child[int]
+	r.s1.inStart = func(c *strategy.Context) {
+		child = strategy.Spawn(c, "model", func() actors.Actor[int] {
+			return actors.Func[int](func(*actors.Context[int], int) error { return errors.New("no server") })
+		})
+	}
+	r.boot()
+	for range 3 {
+		r.do(r.s1, func(c *strategy.Context, _ market.Instrument) { child.Tell(c, 1) })
+	}
+	tree := r.node.TreeSnapshot()
+	if e, _ := tree.Find("strategies/s1/children/model"); e.Epoch != 4 || tree.Taken != 0 || tree.Budget.Starts == 0 {
+		t.Errorf("run %d of the child, with %d of %d slots taken; want run 4 and none", e.Epoch, tree.Taken, tree.Budget.Starts)
+	}
+}
