@@ -22,7 +22,8 @@ const blockedChildren = 8
 
 // blockedRun is one run of a waiter.
 type blockedRun struct {
-	release   chan struct{}
+	released  context.Context
+	release   func()
 	blocked   atomic.Int32 // children and calls that wait for release
 	cancelled atomic.Int32 // those whose context had ended by then
 	handled   atomic.Int32 // results and messages that reached a handler
@@ -39,7 +40,7 @@ func (s *waiter) OnStart(c *strategy.Context, _ strategy.Start) error {
 	run := s.begin()
 	block := func(ctx context.Context) (int, error) {
 		run.blocked.Add(1)
-		if <-run.release; ctx.Err() != nil {
+		if <-run.released.Done(); ctx.Err() != nil {
 			run.cancelled.Add(1)
 		}
 		return 0, nil
@@ -83,7 +84,8 @@ func TestBlockedChildrenAndCallsOfAnEndedRunHaveNoEffect(t *testing.T) {
 		begin := func() *blockedRun {
 			mu.Lock()
 			defer mu.Unlock()
-			runs = append(runs, &blockedRun{release: make(chan struct{})})
+			released, release := context.WithCancel(t.Context())
+			runs = append(runs, &blockedRun{released: released, release: release})
 			return runs[len(runs)-1]
 		}
 		latest := func() *blockedRun {
@@ -111,6 +113,13 @@ func TestBlockedChildrenAndCallsOfAnEndedRunHaveNoEffect(t *testing.T) {
 				mustSucceed(t, w.node("n1").Node.Tree().Inject("strategies/s1/strategy", supervision.Panic))
 			}},
 			{"set", "n1", nil, 2 * time.Second, func() { _, err := w.setParams("n1", "{tag: 1}"); mustSucceed(t, err) }},
+			{"stop and start", "n1", nil, 5 * time.Second, func() {
+				o := control.Operation{Target: "s1", Reason: "test"}
+				_, _, err := w.node("n1").StopStrategy(t.Context(), control.StopRequest{Operation: o})
+				mustSucceed(t, err)
+				_, _, err = w.node("n1").StartStrategy(t.Context(), o)
+				mustSucceed(t, err)
+			}},
 			{"move", "n2", []string{"n1", "n2", "n3"}, 5 * time.Second, func() { w.move("n1", "A1", "n2") }},
 			{"failover", "n1", []string{"n2", "n1", "n3"}, time.Minute, func() { w.kill("n2") }},
 		} {
@@ -127,26 +136,16 @@ func TestBlockedChildrenAndCallsOfAnEndedRunHaveNoEffect(t *testing.T) {
 				t.Errorf("%s: the next run had its children after %v of virtual time, want at most %v", step.name, took, step.within)
 			}
 			w.untilTrading(step.next)
-			close(old.release)
+			old.release()
 			<-time.After(100 * time.Millisecond)
 			if handled, cancelled := old.handled.Load()+latest().handled.Load(), old.cancelled.Load(); handled > 0 || cancelled != blockedChildren+1 {
 				t.Errorf("%s: %d late results were handled and %d contexts had ended, want 0 and %d", step.name, handled, cancelled, blockedChildren+1)
 			}
 		}
-
-		_, _, err := w.node("n1").StopStrategy(t.Context(), control.StopRequest{Operation: control.Operation{Target: "s1", Reason: "test"}})
-		mustSucceed(t, err)
-		for _, r := range runs {
-			if r.blocked.Load() > r.cancelled.Load() {
-				close(r.release)
+		for _, o := range w.orders() {
+			if o.Qty != market.Unit {
+				t.Errorf("a late result placed the order %s", jsonOf(t, o))
 			}
-		}
-		<-time.After(time.Second)
-		_, _, err = w.node("n1").StartStrategy(t.Context(), control.Operation{Target: "s1", Reason: "test"})
-		mustSucceed(t, err)
-		<-time.After(time.Second)
-		if got := w.orders(); len(got) != 2 {
-			t.Errorf("the exchanges got the orders %s, want only the first two", jsonOf(t, got))
 		}
 	})
 }
