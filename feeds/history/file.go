@@ -1,6 +1,7 @@
 package history
 
 import (
+	"bufio"
 	"bytes"
 	"cmp"
 	"context"
@@ -29,6 +30,10 @@ type file struct {
 	venue       market.Venue  // see ScanVenues
 	multiSymbol bool          // rows name their symbol
 	newSource   func(*stream, *pass) (source, error)
+
+	// head is the start of the file, if that is uncompressed and not UTF-16. It is set only during
+	// detection, which reads the start several times.
+	head []byte
 
 	symbols    []market.Symbol // all of them, unless the file is multiSymbol and not surveyed
 	empty      bool
@@ -97,6 +102,7 @@ func detectFiles(ctx context.Context, paths []string, venues []market.Venue, o O
 			if err == nil {
 				err = f.survey(ctx, false)
 			}
+			f.head = nil
 			if f.empty = errors.Is(err, errNoRows); err != nil && !f.empty {
 				return nil, f.errorAt(0, err)
 			}
@@ -110,6 +116,16 @@ func detectFiles(ctx context.Context, paths []string, venues []market.Venue, o O
 	return files, err
 }
 
+// open opens the file. While f.head is set, it does so only once that has been read.
+func (f *file) open(ctx context.Context) (*stream, error) {
+	if f.head == nil {
+		return f.input.open(ctx)
+	}
+	s := &stream{ctx: ctx, compression: uncompressed}
+	s.r = io.MultiReader(bytes.NewReader(f.head), &fileTail{stream: s, path: f.path, offset: int64(len(f.head))})
+	return s, nil
+}
+
 // readHead returns the start of the file as UTF-8, if it is text. The result lies in buf.
 func (f *file) readHead(ctx context.Context, buf *bytes.Buffer) ([]byte, error) {
 	s, err := f.open(ctx)
@@ -119,8 +135,12 @@ func (f *file) readHead(ctx context.Context, buf *bytes.Buffer) ([]byte, error) 
 	f.compression = s.compression
 	buf.Reset()
 	buf.Grow(headSize + bytes.MinRead)
-	_, err = buf.ReadFrom(io.LimitReader(toUTF8(s), headSize))
+	text := toUTF8(s)
+	_, err = buf.ReadFrom(io.LimitReader(text, headSize))
 	head := buf.Bytes()
+	if _, unchanged := text.(*bufio.Reader); unchanged && err == nil && s.compression == uncompressed && !f.options.general {
+		f.head = head
+	}
 	if err != nil && len(head) > 0 {
 		err = f.errorAt(int64(bytes.Count(head, []byte("\n"))+1), err)
 	}
@@ -130,6 +150,9 @@ func (f *file) readHead(ctx context.Context, buf *bytes.Buffer) ([]byte, error) 
 func (f *file) detect(ctx context.Context, buf *bytes.Buffer) error {
 	head, err := f.readHead(ctx, buf)
 	format := f.options.formatOf(head)
+	if format.Name != "text" { // Parquet needs the file itself
+		f.head = nil
+	}
 	switch {
 	case format.prepare == nil:
 		return f.useDecoder(format)

@@ -66,7 +66,7 @@ var builtin = []Format{
 			if jsonArrays.Match(head) {
 				return f.detectJSON(ctx, head)
 			}
-			text, l, line, err := detectText(head, f.columnSpec(), f.input)
+			text, l, line, err := detectText(head, f.columnSpec(), f.input, !f.options.general)
 			if err != nil {
 				return f.errorAt(line, err)
 			}

@@ -94,8 +94,8 @@ func isClutter(entry string) bool {
 type stream struct {
 	ctx         context.Context // stored because Read takes no context
 	r           io.Reader
-	file        *os.File
-	compression string // the outermost one, or "none"
+	file        *os.File // nil before a fileTail is read
+	compression string   // the outermost one, or "none"
 	free        func()
 }
 
@@ -192,7 +192,29 @@ func (s *stream) Close() error {
 	if s.free != nil {
 		s.free()
 	}
+	if s.file == nil {
+		return nil
+	}
 	return s.file.Close()
+}
+
+// fileTail reads a file from an offset. The first read opens it as the file of stream.
+type fileTail struct {
+	stream *stream
+	path   string
+	offset int64
+}
+
+func (t *fileTail) Read(p []byte) (n int, err error) {
+	if t.stream.file == nil {
+		if t.stream.file, err = os.Open(t.path); err != nil {
+			return 0, err
+		}
+		if _, err = t.stream.file.Seek(t.offset, io.SeekStart); err != nil {
+			return 0, err
+		}
+	}
+	return t.stream.file.Read(p)
 }
 
 // tempFile is a temporary file that is removed when it is closed, or earlier where the system

@@ -12,38 +12,67 @@ import (
 // note of a kind, a skipped row, an overlap, or a row that another file's rows could precede in its
 // series. Those take effect in their turn, so that reading ahead changes no result.
 
-// maxBarsAhead is the length of a run if the files are few.
-const maxBarsAhead = 128
+// The runs of all files share aheadBudget bars, within these limits for each.
+const (
+	minBarsAhead = 8
+	maxBarsAhead = 128
+	aheadBudget  = 128 << 10
+)
 
 // lane is the part of a file's state that the merge needs for each row.
 type lane struct {
 	cursor *cursor // nil unless the file is open
-	bars   []bar   // admitted ahead of their turn; they precede the cursor's row
-	next   int     // index in bars
-	symbol market.Symbol
-	series int
+	// The bars that were admitted ahead of their turn, and precede the cursor's row, are in
+	// Reader.ahead from next up to end, one in every len(Reader.lanes).
+	next, end int
 }
 
 type bar struct {
 	start, end             market.Timestamp
 	open, high, low, close market.Price
 	volume                 market.Qty
+	series                 int
 }
 
 // nextTime returns the time of the next row of an open file.
-func (l *lane) nextTime() market.Timestamp {
-	if l.next < len(l.bars) {
-		return l.bars[l.next].end
+func (r *Reader) nextTime(l *lane) market.Timestamp {
+	if l.next < l.end {
+		return r.ahead[l.next].end
 	}
 	return l.cursor.Time
 }
 
-// take moves the next of the bars to r, whose other fields stay as they are.
-func (l *lane) take(r *Row) {
-	b := &l.bars[l.next]
-	l.next++
-	r.Symbol, r.Series, r.Start, r.Time = l.symbol, l.series, b.start, b.end
-	r.Open, r.High, r.Low, r.Close, r.Qty = b.open, b.high, b.low, b.close, b.volume
+// gather sets r.ready to the bars that were read ahead and come next, starting in the current lane.
+func (r *Reader) gather() {
+	l := r.current
+	if len(r.lanes) == 1 {
+		r.ready, l.next = r.ahead[l.next:l.end], l.end
+		return
+	}
+	for n := range r.merged {
+		r.merged[n] = r.ahead[l.next]
+		r.ready = r.merged[:n+1]
+		if l.next += len(r.lanes); l.next == l.end || n == len(r.merged)-1 {
+			break
+		}
+		r.turns.push(turn{r.ahead[l.next].end, r.index})
+		first := r.turns.first()
+		if l = &r.lanes[first.file]; l.next == l.end || int64(first.time) >= r.nextStart {
+			l = nil
+			break
+		}
+		r.index = r.turns.pop().file
+	}
+	r.current = l
+}
+
+// takeReady returns the first of r.ready as a row.
+func (r *Reader) takeReady() *Row {
+	b, row := &r.ready[0], &r.bar
+	r.ready = r.ready[1:]
+	row.Symbol, row.Series, row.Start, row.Time = r.symbols[b.series], b.series, b.start, b.end
+	row.Open, row.High, row.Low, row.Close, row.Qty = b.open, b.high, b.low, b.close, b.volume
+	return row
 }
 
 // suppliers describes the files that have rows of one listing.
@@ -91,13 +120,13 @@ func (r *Reader) countSupplier(f *file, opened bool) {
 // refill moves on in a file whose rows so far have all had their turn. It returns io.EOF at the end.
 func (r *Reader) refill(l *lane) error {
 	c := l.cursor
-	if len(l.bars) == 0 {
+	if l.end == 0 {
 		c.err = c.advance()
 	} else if held := c.pass.held; held != nil {
 		r.notes.addAll(held)
 		c.pass.held = nil
 	}
-	if l.bars, l.next = l.bars[:0], 0; c.err != nil {
+	if l.next, l.end = 0, 0; c.err != nil {
 		return c.err
 	}
 	if c.file.interval != 0 && len(c.file.symbols) == 1 && len(c.series) == 1 && !c.file.options.general {
@@ -113,12 +142,13 @@ func (r *Reader) readAhead(l *lane, s *series) {
 	if s.file != c.file {
 		return
 	}
-	if l.bars == nil {
-		l.bars, l.symbol, l.series = make([]bar, 0, min(r.bufferSize/128, maxBarsAhead)), s.symbol, s.number
+	files := len(r.lanes)
+	if r.ahead == nil {
+		r.ahead = make([]bar, files*min(max(aheadBudget/files, minBarsAhead), maxBarsAhead))
 	}
 	c.pass.early = true
-	for len(l.bars) < cap(l.bars) && c.err == nil && c.pass.held == nil &&
-		c.symbol == 0 && c.Start >= s.last.Time && s.suppliers.soleUntil(c.Time) {
+	for at := c.index; at < len(r.ahead) && c.err == nil && c.pass.held == nil &&
+		c.symbol == 0 && c.Start >= s.last.Time && s.suppliers.soleUntil(c.Time); at += files {
 		if r.tallying {
 			t := &r.tallies[s.number]
 			if _, fits := t.Volume.Plus(c.volume); !fits {
@@ -128,9 +158,10 @@ func (r *Reader) readAhead(l *lane, s *series) {
 			r.rows[c.index]++
 		}
 		s.setLastBar(c, false)
-		l.bars = l.bars[:len(l.bars)+1]
-		b := &l.bars[len(l.bars)-1] // filled in place, which saves a copy
-		b.start, b.end, b.open, b.high, b.low, b.close, b.volume = c.Start, c.Time, c.Open, c.High, c.Low, c.Close, c.Qty
+		l.next, l.end = c.index, at+files
+		b := &r.ahead[at] // filled in place, which saves a copy
+		b.start, b.end, b.series = c.Start, c.Time, s.number
+		b.open, b.high, b.low, b.close, b.volume = c.Open, c.High, c.Low, c.Close, c.Qty
 		c.err = c.advance()
 	}
 	c.pass.early = false

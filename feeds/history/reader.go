@@ -27,15 +27,19 @@ type Reader struct {
 	waiting    []int  // files that are not open yet, by their first time
 	nextStart  int64  // file.earliest of the first of waiting
 	turns      turnQueue
-	current    *lane // of the last row returned; it has no turn
+	current    *lane // of the last row taken, unless it has a turn again
 	index      int   // of current
-	bar        Row   // the last one that was read ahead
+	ahead      []bar // the lanes' bars, interleaved so that merging reads them almost in sequence
+	ready      []bar // the next rows, in ahead or merged
+	merged     [maxBarsAhead]bar
+	bar        Row // the last one that was ready
 	bufferSize int
 	mixedZones bool // checkZones can fail
 	spool      spool
 	notes      notes
 	series     map[seriesKey]*series
 	numbers    map[listing]int
+	symbols    []market.Symbol // by Row.Series
 	suppliers  map[listing]*suppliers
 	calls      uint
 	err        error
@@ -98,15 +102,17 @@ func newReader(ctx context.Context, files []*file) (*Reader, error) {
 // an error, every call returns that error.
 func (r *Reader) Next() (*Row, error) {
 	for r.err == nil {
+		if len(r.ready) > 0 {
+			return r.takeReady(), nil
+		}
 		var fresh bool
 		if r.err = r.step(); r.err != nil {
 			break
 		}
-		if l := r.current; l.next < len(l.bars) {
-			l.take(&r.bar)
-			return &r.bar, nil
-		}
-		if fresh, r.err = r.admit(r.current.cursor); fresh {
+		if l := r.current; l.next < l.end {
+			r.gather()
+			r.err = r.ctx.Err()
+		} else if fresh, r.err = r.admit(r.current.cursor); fresh {
 			return &r.current.cursor.Row, nil
 		}
 	}
@@ -120,14 +126,14 @@ func (r *Reader) step() error {
 	}
 	if l := r.current; l != nil {
 		var err error
-		if l.next == len(l.bars) {
+		if l.next == l.end {
 			err = r.refill(l)
 		}
 		switch {
-		case err == nil && r.turns.empty() && int64(l.nextTime()) < r.nextStart:
+		case err == nil && r.turns.empty() && int64(r.nextTime(l)) < r.nextStart:
 			return nil
 		case err == nil:
-			r.turns.push(turn{l.nextTime(), r.index})
+			r.turns.push(turn{r.nextTime(l), r.index})
 		case errors.Is(err, io.EOF):
 			c := l.cursor
 			*l = lane{}
@@ -198,7 +204,7 @@ func (r *Reader) checkZones(f *file) error {
 	var first *lane
 	for i := range r.lanes {
 		l, other := &r.lanes[i], r.files[i]
-		if l.cursor != nil && (f.needsZone() && !other.naive || other.needsZone() && !f.naive) && (first == nil || l.nextTime() < first.nextTime()) {
+		if l.cursor != nil && (f.needsZone() && !other.naive || other.needsZone() && !f.naive) && (first == nil || r.nextTime(l) < r.nextTime(first)) {
 			first = l
 		}
 	}
@@ -241,7 +247,7 @@ func (r *Reader) admit(c *cursor) (fresh bool, err error) {
 
 func (r *Reader) seriesOf(key seriesKey) *series {
 	if _, ok := r.numbers[key.listing]; !ok {
-		r.numbers[key.listing] = len(r.numbers)
+		r.numbers[key.listing], r.symbols = len(r.numbers), append(r.symbols, key.symbol)
 	}
 	if r.series[key] == nil {
 		r.series[key] = &series{number: r.numbers[key.listing], symbol: key.symbol, suppliers: r.suppliers[key.listing]}

@@ -99,11 +99,11 @@ func isValue(cell []byte) bool {
 	return point || comma || isTime(cell) || fits('c', cell)
 }
 
-// splitHead splits the start of a file into rows, and counts the values in them.
-func splitHead(head []byte, sep, eol byte) (rows []headRow, values int) {
+// splitHead splits the start of a file into at most limit rows, and counts the values in them.
+func splitHead(head []byte, sep, eol byte, limit int) (rows []headRow, values int) {
 	s := &scanner{sep: sep, eol: eol, buf: head, end: len(head), err: io.EOF}
-	rows = make([]headRow, 0, headRows)
-	for len(rows) < headRows {
+	rows = make([]headRow, 0, limit)
+	for len(rows) < limit {
 		cells, err := s.next()
 		if err != nil {
 			break
@@ -118,19 +118,38 @@ func splitHead(head []byte, sep, eol byte) (rows []headRow, values int) {
 	return rows, values
 }
 
+func lineEnd(head []byte) byte {
+	if bytes.Count(head, []byte("\r")) > 2*bytes.Count(head, []byte("\n")) {
+		return '\r'
+	}
+	return '\n'
+}
+
+// detectPlainCSV is a shortcut of detectText for text that has no separator but commas, and starts
+// with a header and data, so that further rows cannot change the result. Otherwise l is nil.
+func detectPlainCSV(head []byte, pairs map[role]string) (t textFormat, l *layout) {
+	if slices.ContainsFunc([]byte(";\t|{"), func(c byte) bool { return bytes.IndexByte(head, c) >= 0 }) {
+		return t, nil
+	}
+	t = textFormat{sep: ',', eol: lineEnd(head)}
+	rows, _ := splitHead(head, t.sep, t.eol, 3)
+	if len(rows) < 3 || !rows[1].isData() || !rows[2].isData() {
+		return t, nil
+	}
+	l, t.skip, _, _ = findHeader(rows, pairs)
+	return t, l
+}
+
 // detectDialect chooses the separator that yields the most numbers and times. Excel's "sep=;" line
 // needs no special case: it is a title row.
 func detectDialect(head []byte) (t textFormat, rows []headRow) {
-	t.eol = '\n'
-	if bytes.Count(head, []byte("\r")) > 2*bytes.Count(head, []byte("\n")) {
-		t.eol = '\r'
-	}
+	t.eol = lineEnd(head)
 	best := -1
 	for _, sep := range []byte(",;\t| ") {
 		if sep == ' ' && best > 0 || bytes.IndexByte(head, sep) < 0 {
 			continue
 		}
-		if split, values := splitHead(head, sep, t.eol); len(split) > 0 && values > best {
+		if split, values := splitHead(head, sep, t.eol, headRows); len(split) > 0 && values > best {
 			t.sep, rows, best = sep, split, values
 		}
 	}
@@ -139,7 +158,7 @@ func detectDialect(head []byte) (t textFormat, rows []headRow) {
 
 // detectText finds the dialect and layout of text that starts with head. On error it also returns
 // the line at fault, or 0.
-func detectText(head []byte, spec columnSpec, in input) (t textFormat, l *layout, line int64, err error) {
+func detectText(head []byte, spec columnSpec, in input, shortcut bool) (t textFormat, l *layout, line int64, err error) {
 	switch text := bytes.TrimLeft(head, "\ufeff \t\r\n"); {
 	case len(text) == 0:
 		return t, nil, 0, errNoRows
@@ -153,6 +172,11 @@ func detectText(head []byte, spec columnSpec, in input) (t textFormat, l *layout
 	if len(head) >= headSize {
 		if head = head[:bytes.LastIndexAny(head, "\r\n")+1]; len(head) == 0 {
 			return t, nil, 1, errors.New("the line is longer than 64 KiB")
+		}
+	}
+	if shortcut && spec.header == nil {
+		if t, l := detectPlainCSV(head, spec.pairs); l != nil {
+			return t, l, 0, nil
 		}
 	}
 	t, rows := detectDialect(head)
