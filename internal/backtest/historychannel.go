@@ -12,6 +12,7 @@ import (
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/feeds/history"
 	"github.com/failshut/failshut/internal/node"
+	"github.com/failshut/failshut/internal/util/cyclemap"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/supervision"
 	"github.com/failshut/failshut/venues/sim"
@@ -34,23 +35,23 @@ type historyChannel struct {
 	origin  market.Timestamp // the time at instant 0
 	page    *feeds.Page
 	readers *feeds.Fanout
-	quotes  bool             // a strategy subscribes to quotes
-	depths  bool             // a strategy subscribes to depth updates
-	series  []series         // by Row.Series
+	quotes  bool     // a strategy subscribes to quotes
+	depths  bool     // a strategy subscribes to depth updates
+	series  []series // by Row.Series
+	traded  cyclemap.Map[market.Instrument, *series]
 	from    market.Timestamp // earlier rows are warm-up
 	until   market.Timestamp // 0 for no limit
 
-	row       *history.Row // read, and not played yet; nil if there is none
-	readErr   error
-	seq       uint64
-	bars      []closedBar // ended together
-	shown     int         // bars that the strategies have been sent
-	unwritten []*series
-	dates     *dateOrder // nil unless daily bars of several time zones are played
-	actions   actionPlayer
-	playing   bool
-	ended     bool
-	failed    error
+	row     *history.Row // read, and not played yet; nil if there is none
+	readErr error
+	seq     uint64
+	bars    []closedBar // ended together
+	shown   int         // bars that the strategies have been sent
+	dates   *dateOrder  // nil unless daily bars of several time zones are played
+	actions actionPlayer
+	playing bool
+	ended   bool
+	failed  error
 
 	barsOnly bool       // the data is bars, and the only strategy takes nothing else from it
 	inRun    bool       // a barRunner is playing the current turn
@@ -94,6 +95,9 @@ func (h *historyChannel) connect(r *runner, n *node.Node, strategies []feeds.Sub
 			s.zone, s.timed = y.Zone, r.plan.Calendars[i] != nil
 		}
 		h.series = append(h.series, s)
+	}
+	for n := range h.series {
+		*h.traded.Of(h.series[n].instrument) = &h.series[n]
 	}
 	h.dates = newDateOrder(h.data, h.series)
 	h.readers, err = feeds.NewFanout(strategies...)
@@ -373,19 +377,21 @@ func (h *historyChannel) setPrice(s *series, pos feeds.Pos, price market.Price, 
 	q, level := &s.quote, levelOf(price, 0)
 	q.Pos, q.Instrument, q.State, q.Bid, q.Ask, q.Last = pos, s.instrument, feeds.Live, level, level, price
 	q.Event, q.Recv, q.Mono = at, at, mono
-	if !s.unwritten {
-		s.unwritten, h.unwritten = true, append(h.unwritten, s)
-	}
+	s.unwritten = true
 }
 
-// updateBoard writes the quotes that setPrice stored to the Board. It is called only before a read,
-// because most quotes are replaced without being read.
-func (h *historyChannel) updateBoard() {
-	for _, s := range h.unwritten {
+// quote returns what the Board would if setPrice had written to it. Most prices are replaced without
+// being read, and to that of a bar the Board has nothing to add.
+func (h *historyChannel) quote(i market.Instrument) (feeds.Quote, bool) {
+	if at := h.traded.Get(i); at != nil && (*at).unwritten {
+		s := *at
+		if h.data.Kind == history.Bars && s.quote.Last != 0 && !h.data.unbatched {
+			return s.quote, true
+		}
 		h.page.Quote(s.quote)
 		s.unwritten = false
 	}
-	h.unwritten = h.unwritten[:0]
+	return h.run.node.Board.Read(i)
 }
 
 func (h *historyChannel) sendQuote(s *series) {

@@ -205,7 +205,7 @@ func (r *runner) usePoller(env *node.Env) {
 // restart or a gap, as on a live node.
 func (r *runner) connectFeeds(env *node.Env) {
 	if h, ok := r.channel.(*historyChannel); ok {
-		env.UpdateBoard, env.Strategy = h.updateBoard, h.wrapStrategy
+		env.Quote, env.Strategy = h.quote, h.wrapStrategy
 	}
 	var strategies []feeds.Subscriber
 	env.Feeds = func(n *node.Node, subscribers node.Subscribers) (_ []supervision.Child, err error) {

@@ -82,17 +82,17 @@ func (n *Node) memoryLog() risk.Log {
 // prices gives the risk engine the latest quotes and their feed state.
 type prices struct{ n *Node }
 
-// board returns the Board, with the latest quotes.
-func (n *Node) board() *feeds.Board {
-	if update := n.env.UpdateBoard; update != nil {
-		update()
+// quote returns the latest quote of i.
+func (n *Node) quote(i market.Instrument) (feeds.Quote, bool) {
+	if read := n.env.Quote; read != nil {
+		return read(i)
 	}
-	return n.Board
+	return n.Board.Read(i)
 }
 
 // Price returns the best bid and ask of i.
 func (p prices) Price(i market.Instrument) (risk.Price, bool) {
-	q, ok := p.n.board().Read(i)
+	q, ok := p.n.quote(i)
 	if !ok {
 		return risk.Price{}, false
 	}

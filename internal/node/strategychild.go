@@ -233,7 +233,7 @@ type marketView struct {
 }
 
 // Quote returns the latest quote for i.
-func (w marketView) Quote(i market.Instrument) (feeds.Quote, bool) { return w.n.board().Read(i) }
+func (w marketView) Quote(i market.Instrument) (feeds.Quote, bool) { return w.n.quote(i) }
 
 // Gate returns the strategy's gate state for i.
 func (w marketView) Gate(i market.Instrument) strategy.Gate { return w.n.gateOf(w.plan, i, w.n.Now()) }
