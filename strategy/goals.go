@@ -54,30 +54,57 @@ type goalKey struct {
 // that was never set is nil.
 type goalSet [market.Sell + 1]*goalState
 
+// instrumentGoals is a goalSet with a summary that answers most bars. With thousands of instruments,
+// reading the goal and the position instead costs several cache misses.
+type instrumentGoals struct {
+	goalSet
+	met    bool // the only goal is a marketable target of metQty, which was reached and has no order
+	metQty market.Qty
+}
+
 // goalsOf returns the goals of i. The caller must not modify them.
 func (s *shell) goalsOf(i market.Instrument) *goalSet {
-	if set := s.goalSets.Get(i); set != nil {
-		return set
+	if g := s.goalSets.Get(i); g != nil {
+		return &g.goalSet
 	}
 	return &noGoals
 }
 
 var noGoals goalSet
 
-// atRest reports whether the set has no goal other than an inactive target.
-func (set *goalSet) atRest() bool {
-	return set[market.Buy] == nil && set[market.Sell] == nil && (set[0] == nil || !set[0].goal.(*targetGoal).active)
+// unmeet must be called before an event changes the position or the orders in i.
+func (s *shell) unmeet(i market.Instrument) {
+	if g := s.goalSets.Get(i); g != nil {
+		g.met = false
+	}
+}
+
+// checkMet panics if the summary of g is wrong. It runs only in tests.
+func (s *shell) checkMet(g *instrumentGoals) {
+	a := g.goalSet[0]
+	w := *a.goal.(*targetGoal)
+	if g.goalSet != (goalSet{a}) || a.hasOrder || w.tried || w.failed() || !w.reached(g.metQty, 0, s.blotter.position(a.key.instrument)) {
+		panic("strategy: the target in " + a.key.instrument.String() + " is wrongly marked as met")
+	}
 }
 
 // target sets a target position and takes the first step toward it.
 func (s *shell) target(c *Context, i market.Instrument, qty market.Qty, price market.Price) {
-	set := s.goalSets.Of(i)
-	a := set[0]
+	g := s.goalSets.Of(i)
+	if g.met && g.metQty == qty && price == 0 {
+		if panics {
+			s.checkMet(g)
+		}
+		return
+	}
+	g.met = false
+	a := g.goalSet[0]
 	if a == nil {
-		a = s.addGoal(set, goalKey{instrument: i}, &targetGoal{})
+		a = s.addGoal(g, goalKey{instrument: i}, &targetGoal{})
 	}
 	w := a.goal.(*targetGoal)
 	if !a.hasOrder && w.reached(qty, price, s.positionOf(a)) {
+		g.met, g.metQty = price == 0 && g.goalSet == goalSet{a}, qty
 		return
 	}
 	repeated := w.matches(qty, price)
@@ -94,10 +121,10 @@ func (s *shell) target(c *Context, i market.Instrument, qty market.Qty, price ma
 
 // rest sets the desired resting order for a side and takes the first step toward it.
 func (s *shell) rest(c *Context, i market.Instrument, side market.Side, price market.Price, qty market.Qty, postOnly bool) {
-	set := s.goalSets.Of(i)
-	a := set[side]
+	g := s.goalSets.Of(i)
+	a := g.goalSet[side]
 	if a == nil {
-		a = s.addGoal(set, goalKey{instrument: i, side: side}, &restGoal{side: side})
+		a = s.addGoal(g, goalKey{instrument: i, side: side}, &restGoal{side: side})
 	}
 	r := a.goal.(*restGoal)
 	if a.postOnly != postOnly {
@@ -112,9 +139,9 @@ func (s *shell) rest(c *Context, i market.Instrument, side market.Side, price ma
 	s.execute(c, a, r.set(price, qty, s.situation(a)))
 }
 
-func (s *shell) addGoal(set *goalSet, key goalKey, g goal) *goalState {
+func (s *shell) addGoal(to *instrumentGoals, key goalKey, g goal) *goalState {
 	a := &goalState{key: key, goal: g}
-	set[key.side] = a
+	to.goalSet[key.side], to.met = a, false
 	s.adopt(a)
 	return a
 }
@@ -156,19 +183,17 @@ func (s *shell) advanceGoals(i market.Instrument) error {
 	if !s.hasGoals() {
 		return nil
 	}
-	set := s.goalsOf(i)
-	if set.atRest() && len(s.brackets.of) == 0 {
-		return nil
-	}
-	for _, a := range *set { // a copy: a goal that is set meanwhile has taken its first step
-		if a == nil {
-			continue
-		}
-		if err := s.advanceGoal(a); err != nil {
-			return err
+	if g := s.goalSets.Get(i); g != nil && !g.met {
+		for _, a := range g.goalSet { // a copy: a goal that is set meanwhile has taken its first step
+			if a == nil {
+				continue
+			}
+			if err := s.advanceGoal(a); err != nil {
+				return err
+			}
 		}
 	}
-	if s.reviewBrackets(i) {
+	if len(s.brackets.of) > 0 && s.reviewBrackets(i) {
 		return s.settle()
 	}
 	return nil

@@ -32,7 +32,7 @@ type Routing struct {
 
 // orderState is the shell's state for goals, brackets and order warnings.
 type orderState struct {
-	goalSets cyclemap.Map[market.Instrument, goalSet]
+	goalSets cyclemap.Map[market.Instrument, instrumentGoals]
 	queue    targetQueue
 	brackets brackets
 	onBars   bool            // the feed delivers bars, so the venue trades on them too

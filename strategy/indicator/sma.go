@@ -3,6 +3,7 @@ package indicator
 import (
 	"cmp"
 	"math/bits"
+	"slices"
 
 	"github.com/failshut/failshut/market"
 )
@@ -15,6 +16,10 @@ type SMA struct {
 	sum    wide
 }
 
+// maxReserved is the longest window that is allocated at once. The windows of a portfolio then lie
+// side by side in memory.
+const maxReserved = 1024
+
 // Add adds p and returns the new average of the last n prices.
 func (a *SMA) Add(p market.Price, n int) market.Price {
 	if a.push(p, n); len(a.window) == a.n && a.sum.small() {
@@ -26,7 +31,7 @@ func (a *SMA) Add(p market.Price, n int) market.Price {
 // push adds p and returns the price that left the window, or 0.
 func (a *SMA) push(p market.Price, n int) (dropped market.Price) {
 	if n = max(n, 1); n != a.n {
-		*a = SMA{n: n, window: a.window[:0]}
+		*a = SMA{n: n, window: slices.Grow(a.window[:0], min(n, maxReserved))}
 	}
 	if len(a.window) < n {
 		a.window = append(a.window, p)

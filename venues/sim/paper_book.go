@@ -162,24 +162,26 @@ const (
 
 // recordedBook holds one instrument's recorded market and its open paper orders.
 type recordedBook struct {
-	kind       dataKind
-	synced     bool // the book is live and has received a complete batch of updates
-	inBatch    bool // a batch of updates is in progress
-	halted     bool // not in continuous trading
-	bids, asks recordedSide
-	last       market.Price     // last trade or close, or 0
-	seen       market.Timestamp // time of the last quote or trade, or end of the last bar, of a history
-	entries    []bracketEntry   // filled in the last bar
-	barStart   market.Timestamp // of the last bar
-	opens      market.Timestamp // see PaperFeed.OpensAfter
-	opened     market.Timestamp // see PaperFeed.OpenedBefore
-	withdrawn  []withdrawnOrder
-	doubts     BarDoubts
+	kind      dataKind
+	synced    bool             // the book is live and has received a complete batch of updates
+	inBatch   bool             // a batch of updates is in progress
+	halted    bool             // not in continuous trading
+	last      market.Price     // last trade or close, or 0
+	seen      market.Timestamp // time of the last quote or trade, or end of the last bar, of a history
+	barStart  market.Timestamp // of the last bar
+	entries   []bracketEntry   // filled in the last bar
+	withdrawn []withdrawnOrder
 
 	rest    [2][]*order // resting orders by side, best price first, then by arrival
 	parked  []*order    // orders waiting for their first chance to trade, in arrival order
 	stops   []*order    // untriggered stop orders, in arrival order
 	closing []*order    // orders at the close, in arrival order
+
+	// A bar without orders does not read the fields below, so they come last.
+	bids, asks recordedSide
+	opens      market.Timestamp // see PaperFeed.OpensAfter
+	opened     market.Timestamp // see PaperFeed.OpenedBefore
+	doubts     BarDoubts
 }
 
 func newRecordedBook() *recordedBook {

@@ -13,7 +13,12 @@ import (
 type Map[K comparable, V any] struct {
 	last    *entry[K, V] // the latest one found
 	entries map[K]*entry[K, V]
+	free    []entry[K, V]
 }
+
+// maxBlock is the number of entries that a large Map allocates together. Neighbours in a cycle are
+// then neighbours in memory, which the CPU prefetches.
+const maxBlock = 256
 
 type entry[K comparable, V any] struct {
 	key   K
@@ -51,8 +56,11 @@ func (m *Map[K, V]) find(key K, add bool) *V {
 		if m.entries == nil {
 			m.entries = map[K]*entry[K, V]{}
 		}
-		e = &entry[K, V]{key: key}
-		e.next, m.entries[key] = e, e
+		if len(m.free) == 0 {
+			m.free = make([]entry[K, V], min(len(m.entries)/2+1, maxBlock))
+		}
+		e, m.free = &m.free[0], m.free[1:]
+		e.key, e.next, m.entries[key] = key, e, e
 	}
 	if last != nil {
 		last.next = e
