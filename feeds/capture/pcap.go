@@ -2,12 +2,10 @@ package capture
 
 import (
 	"bufio"
-	"encoding/binary"
 	"errors"
-	"fmt"
 	"io"
-	"slices"
-	"time"
+
+	"github.com/gopacket/gopacket/pcapgo"
 
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/market"
@@ -19,10 +17,7 @@ const maxFrame = 256 << 10 // maximum frame size in bytes, as in tcpdump
 type pcap struct {
 	stream *stream
 	in     *bufio.Reader
-	order  binary.ByteOrder
-	unit   time.Duration // of the fraction of a second
-	header [16]byte      // of the current record
-	frame  []byte
+	r      *pcapgo.Reader
 	link   uint32
 	net    network
 	used   int64
@@ -32,26 +27,16 @@ type pcap struct {
 }
 
 func newPcap(st *stream, in *bufio.Reader) (source, error) {
-	var h [24]byte
-	_, err := io.ReadFull(in, h[:])
+	r, err := pcapgo.NewReader(in)
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 		return &pcap{stream: st, in: in, torn: true, unread: st.n, broken: true}, nil
 	}
 	if err != nil {
 		return nil, errors.Join(ErrNoCapture, err)
 	}
-	p := &pcap{stream: st, in: in, order: binary.LittleEndian, unit: time.Microsecond, used: int64(len(h))}
-	if h[0] == 0xa1 { // the caller has recognized the magic number
-		p.order = binary.BigEndian
-	}
-	if p.order.Uint32(h[:]) == 0xa1b23c4d {
-		p.unit = time.Nanosecond
-	}
-	if major, minor := p.order.Uint16(h[4:]), p.order.Uint16(h[6:]); major != 2 || minor != 4 {
-		return nil, errors.Join(ErrNoCapture, fmt.Errorf("pcap version %d.%d, want 2.4", major, minor))
-	}
-	p.link = p.order.Uint32(h[20:]) & 0xffff // the other bits describe frame checksums
-	return p, nil
+	r.SetSnaplen(maxFrame)
+	const header = 24
+	return &pcap{stream: st, in: in, r: r, link: uint32(r.LinkType()), used: header}, nil
 }
 
 func (p *pcap) network() *network { return &p.net }
@@ -62,34 +47,18 @@ func (p *pcap) rest() (bool, int64) { return p.torn || p.stream.torn, p.unread }
 
 func (p *pcap) next() (feeds.Input, error) {
 	for !p.broken {
-		at, err := p.readRecord()
+		frame, ci, err := p.r.ZeroCopyReadPacketData()
 		if err != nil {
 			return p.end(err)
 		}
-		if payload, line, ok := p.net.udp(p.link, p.frame); ok {
+		const header = 16
+		p.used += header + int64(len(frame))
+		at := market.StampOf(ci.Timestamp)
+		if payload, line, ok := p.net.udp(p.link, frame); ok {
 			return feeds.Input{Kind: feeds.Packet, Line: line, Data: payload, Recv: at}, nil
 		}
 	}
 	return feeds.Input{}, io.EOF
-}
-
-// readRecord reads the next frame into p.frame and returns its time. It ignores the snapshot length
-// in the file header, which some writers exceed.
-func (p *pcap) readRecord() (market.Timestamp, error) {
-	h := p.header[:]
-	if _, err := io.ReadFull(p.in, h); err != nil {
-		return 0, err
-	}
-	captured := p.order.Uint32(h[8:])
-	if limit := min(p.order.Uint32(h[12:]), maxFrame); captured > limit {
-		return 0, fmt.Errorf("%d bytes captured, want at most %d", captured, limit)
-	}
-	p.frame = slices.Grow(p.frame[:0], int(captured))[:captured]
-	if _, err := io.ReadFull(p.in, p.frame); err != nil {
-		return 0, err
-	}
-	p.used += int64(len(h) + len(p.frame))
-	return market.StampOf(time.Unix(int64(p.order.Uint32(h)), int64(p.order.Uint32(h[4:]))*int64(p.unit))), nil
 }
 
 // end classifies a read error as a clean end, a truncated file or a corrupt record header. After a
