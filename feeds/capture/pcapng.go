@@ -2,10 +2,12 @@ package capture
 
 import (
 	"bufio"
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"math/bits"
 	"time"
 
@@ -117,6 +119,9 @@ type blocks struct {
 	good   int64 // offset of the current block
 	used   int64 // offset of the end of the current block
 	err    error
+
+	described bool   // the section has an interface
+	snapshot  uint32 // the most bytes captured of a frame on its first interface, or 0 for no limit
 }
 
 func (b *blocks) Read(p []byte) (int, error) {
@@ -135,6 +140,7 @@ func (b *blocks) Read(p []byte) (int, error) {
 
 const (
 	sectionHeader  = 0x0a0d0d0a
+	interfaceBlock = 1
 	enhancedPacket = 6
 	simplePacket   = 3
 	oldPacket      = 2
@@ -154,6 +160,7 @@ func (b *blocks) fill() error {
 		if binary.BigEndian.Uint32(head[8:]) == 0x1a2b3c4d {
 			b.order = binary.BigEndian
 		}
+		b.described, b.snapshot = false, 0
 	}
 	if b.order == nil {
 		return errBlock
@@ -173,8 +180,30 @@ func (b *blocks) fill() error {
 	if b.order.Uint32(b.buf[size-4:]) != size || !b.holds(b.order.Uint32(b.buf), b.buf[8:size-4]) {
 		return errBlock
 	}
+	if b.order.Uint32(b.buf) == interfaceBlock {
+		b.describe(b.buf[8 : size-4])
+	}
 	b.left = b.buf
 	return nil
+}
+
+// describe notes an interface's snapshot length. It also rewrites a time resolution of 10^0, which
+// the library takes for the default of microseconds, as the equal 2^0.
+func (b *blocks) describe(body []byte) {
+	const endOfOptions, timeResolution, binaryFlag = 0, 9, 0x80
+	if len(body) < 8 {
+		return
+	}
+	if !b.described {
+		b.described, b.snapshot = true, b.order.Uint32(body[4:])
+	}
+	for options := body[8:]; len(options) > 4 && b.order.Uint16(options) != endOfOptions; {
+		size := int(b.order.Uint16(options[2:]))
+		if b.order.Uint16(options) == timeResolution && size > 0 && options[4] == 0 {
+			options[4] = binaryFlag
+		}
+		options = options[min(4+(size+3)&^3, len(options)):] // values are padded to 32 bits
+	}
 }
 
 // exactTime corrects t, the time that the library read from the current packet block. For a binary
@@ -196,7 +225,8 @@ func (b *blocks) holds(kind uint32, body []byte) bool {
 	case enhancedPacket, oldPacket:
 		fixed = 20
 	case simplePacket:
-		return len(body) >= 4 && int64(b.order.Uint32(body)) <= int64(len(body)-4)
+		// It declares the frame's original length, and holds at most the snapshot length.
+		return len(body) >= 4 && int64(min(b.order.Uint32(body), cmp.Or(b.snapshot, math.MaxUint32))) <= int64(len(body)-4)
 	default:
 		return true
 	}
