@@ -48,7 +48,7 @@ type AccountConfig struct {
 	// abandons a logon 5 s after that timeout, but always waits at least 10 s.
 	LogonTimeout time.Duration
 	// Instruments is the number of instruments that the account can trade, or 0. The order manager's
-	// mailbox has room for reports in all of them at once.
+	// mailbox has room for orders, cancels and reports in all of them at once.
 	Instruments int
 }
 

@@ -38,9 +38,9 @@ func (committed) orderMessage() {}
 // resend.
 func managerMailbox(instruments int) mailbox.Config {
 	return mailbox.Config{Class: "orders", Lanes: [4]mailbox.LaneConfig{
-		{Cap: 4096, Policy: mailbox.Reject},
+		{Cap: max(4096, 2*instruments), Policy: mailbox.Reject},
 		{Cap: max(8192, 2*instruments), Policy: mailbox.Reject},
-		{Cap: 1024, Policy: mailbox.Reject},
+		{Cap: max(1024, 2*instruments), Policy: mailbox.Reject},
 		{},
 	}}
 }

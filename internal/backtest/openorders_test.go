@@ -9,41 +9,77 @@ import (
 
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/internal/backtest"
+	"github.com/failshut/failshut/internal/util/meter"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/strategy"
 )
 
-// BenchmarkOpenOrders reports the cost of an order while every symbol has one open. The time of a
-// run without orders is subtracted.
+// BenchmarkOpenOrders reports the CPU time of an order while each of 1,000 and of 4,000 symbols has
+// one open. The time of a run without orders is subtracted.
 func BenchmarkOpenOrders(b *testing.B) {
-	sizes := [2]int{1000, 4000}
-	var data [2]*backtest.Data
+	const dollar, rounds = market.Price(market.Unit), 6
+	sizes := [...]int{1000, 4000}
+	var data [len(sizes)]*backtest.Data
 	for n, symbols := range sizes {
 		var err error
-		if data[n], err = backtest.Survey(b.Context(), wideBars(b, symbols, 100, 101, 99, 102, 98, 103, 97, 104), nil); err != nil {
+		if data[n], err = backtest.Survey(b.Context(), wideBars(b, symbols, slices.Repeat([]int{100, 110}, rounds)...), nil); err != nil {
 			b.Fatal(err)
 		}
 	}
-	timed := func(d *backtest.Data, params string, fills int) time.Duration {
-		s := settings(b, "sma", params)
+	type placer func(c *strategy.Context, i market.Instrument, low bool)
+	run := func(b *testing.B, d *backtest.Data, place placer) (cpu time.Duration, orders uint64) {
+		s := settings(b, "script", "", strategy.Define("script", func() *onBar {
+			return &onBar{do: func(c *strategy.Context, _ int, bar feeds.Bar) error {
+				place(c, bar.Instrument, bar.Close == 100*dollar)
+				return nil
+			}}
+		}))
 		runtime.GC()
-		began := time.Now()
-		if result, err := d.Run(b.Context(), s); err != nil || int(result.Fills) != fills {
-			b.Fatalf("%d fills and the error %v, want %d fills", result.Fills, err, fills)
+		m := meter.Start()
+		result, err := d.Run(b.Context(), s)
+		if err != nil || len(result.Refused) > 0 {
+			b.Fatalf("error %v, refused %v", err, result.Refused)
 		}
-		return time.Since(began)
+		return m.Stop().CPU, result.Orders
 	}
-	var perOrder [2]float64
-	for b.Loop() {
-		for n, symbols := range sizes {
-			took := timed(data[n], "{fast: 1, slow: 2}", 6*symbols) - timed(data[n], "{fast: 1, slow: 9}", 0)
-			perOrder[n] += float64(took) / float64(6*symbols)
-		}
+	for _, kind := range []struct {
+		name  string
+		place placer
+	}{
+		{"market", func(c *strategy.Context, i market.Instrument, _ bool) {
+			c.Target(i, market.Unit-c.Position(i).Qty)
+		}},
+		{"resting", func(c *strategy.Context, i market.Instrument, low bool) {
+			if low {
+				c.Buy(i, market.Unit, strategy.Limit(90*dollar), strategy.TimeInForce(market.GTC))
+			} else {
+				c.Cancel(c.Working(i)[0].Decision)
+			}
+		}},
+		{"bracket", func(c *strategy.Context, i market.Instrument, low bool) {
+			if low {
+				c.Buy(i, market.Unit, strategy.StopLoss(105*dollar), strategy.Limit(120*dollar))
+			}
+		}},
+	} {
+		b.Run(kind.name, func(b *testing.B) {
+			var perOrder [len(sizes)]float64
+			for b.Loop() {
+				for n := range sizes {
+					idle, _ := run(b, data[n], func(*strategy.Context, market.Instrument, bool) {})
+					busy, orders := run(b, data[n], kind.place)
+					if int(orders) < rounds*sizes[n] {
+						b.Fatalf("%d orders, want at least %d", orders, rounds*sizes[n])
+					}
+					perOrder[n] += float64(busy-idle) / float64(orders)
+				}
+			}
+			for n, symbols := range sizes {
+				b.ReportMetric(perOrder[n]/float64(b.N), fmt.Sprintf("ns/order-of-%d", symbols))
+			}
+			b.ReportMetric(perOrder[1]/perOrder[0], "ratio")
+		})
 	}
-	for n, symbols := range sizes {
-		b.ReportMetric(perOrder[n]/float64(b.N), fmt.Sprintf("ns/order-of-%d", symbols))
-	}
-	b.ReportMetric(perOrder[1]/perOrder[0], "ratio")
 }
 
 // A portfolio's order manager gets a tick only every few days, and must still count each day.
@@ -64,5 +100,19 @@ func TestPortfolioKeepsOnceKeyForAWeek(t *testing.T) {
 	}))
 	if len(placed) != 2 || placed[0] != 0 || placed[1] < 8 {
 		t.Errorf("the order was placed on days %v with %d repeats, want day 0 and again a week after its fill", placed, result.Repeated)
+	}
+}
+
+// All entries fill at one instant, so the order manager gets all stops before it can handle any.
+func TestEveryBracketOfLargePortfolioGetsItsStopAtOnce(t *testing.T) {
+	const symbols = 2200
+	result, _ := run(t, wideBars(t, symbols, 100, 100, 90), barSettings(t, func(c *strategy.Context, n int, b feeds.Bar) error {
+		if n < symbols {
+			c.Buy(b.Instrument, market.Unit, strategy.StopLoss(95*market.Price(market.Unit)))
+		}
+		return nil
+	}))
+	if result.Fills != 2*symbols || len(result.Refused) > 0 {
+		t.Errorf("%d fills, refused %v; want %d fills and no refusal", result.Fills, result.Refused, 2*symbols)
 	}
 }
