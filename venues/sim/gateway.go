@@ -62,7 +62,8 @@ type Gateway struct {
 	resetNext     atomic.Bool // the next logon requests a sequence reset
 	resetRejected atomic.Bool // the venue rejected the last sequence reset
 
-	listed atomic.Pointer[market.Instrument] // of the last report
+	listing sync.Mutex                          // guards listed
+	listed  map[market.Symbol]market.Instrument // of recent reports
 }
 
 var _ orders.Gateway = (*Gateway)(nil)
@@ -72,7 +73,7 @@ func NewGateway(cfg GatewayConfig) (*Gateway, error) {
 	if cfg.Port == nil || cfg.Now == nil || cfg.Hand == nil || cfg.Session == "" || !cfg.Venue.Valid() {
 		return nil, fmt.Errorf("gateway %q at %q: the config fields Port, Now, Hand, Session and Venue are required", cfg.Session, cfg.Venue)
 	}
-	g := &Gateway{cfg: cfg, out: max(1, cfg.NextOut), reset: cfg.Reset}
+	g := &Gateway{cfg: cfg, out: max(1, cfg.NextOut), reset: cfg.Reset, listed: map[market.Symbol]market.Instrument{}}
 	g.in.Store(max(1, cfg.NextIn))
 	return g, nil
 }
@@ -374,14 +375,22 @@ func (g *Gateway) inbound(o orders.Origin, b Body) inbounds {
 	return inbounds{}
 }
 
-// instrument is like market.Listed, but faster if the symbol is that of the last call.
+// maxListed bounds Gateway.listed.
+const maxListed = 1 << 16
+
+// instrument is like market.Listed, but faster for a symbol that it has seen.
 func (g *Gateway) instrument(s market.Symbol) (market.Instrument, error) {
-	if i := g.listed.Load(); i != nil && i.Symbol() == s {
-		return *i, nil
+	g.listing.Lock()
+	defer g.listing.Unlock()
+	if i, ok := g.listed[s]; ok {
+		return i, nil
+	}
+	if len(g.listed) == maxListed {
+		clear(g.listed)
 	}
 	i, err := market.Listed(g.cfg.Venue, s)
 	if err == nil {
-		g.listed.Store(&i)
+		g.listed[i.Symbol()] = i
 	}
 	return i, err
 }
