@@ -147,12 +147,12 @@ func (p *accountState) read(version byte, b []byte) error {
 
 // restoreKeys tells each order of a checkpoint which keys it has.
 func (m *Machine) restoreKeys() {
-	maps.DeleteFunc(m.execs, func(_ execKey, o *order) bool { return o == nil }) // a report without an order had no effect
-	for _, key := range slices.SortedFunc(maps.Keys(m.execs), compareExecs) {
-		m.execs[key].execKeys = append(m.execs[key].execKeys, key)
+	execs, causes := maps.Collect(m.execs.all()), maps.Collect(m.causes.all())
+	for _, key := range slices.SortedFunc(maps.Keys(execs), compareExecs) {
+		execs[key].execKeys = append(execs[key].execKeys, key)
 	}
-	for _, key := range slices.SortedFunc(maps.Keys(m.causes), compareKeys) {
-		if o := m.causes[key]; o != nil && key.cause != o.cause {
+	for _, key := range slices.SortedFunc(maps.Keys(causes), compareKeys) {
+		if o := causes[key]; key.cause != o.cause {
 			o.replaceCauses = append(o.replaceCauses, key.cause)
 		}
 	}
@@ -197,10 +197,10 @@ func (s *stateCoder) state(p *accountState) {
 	})
 	s.orders = m.orders
 	list(s, &m.live, s.ref)
-	table(s, m.ids, cmp.Compare, func(k *market.ClOrdID) { code(&s.coder, k) }, s.ref)
-	table(s, m.oids, cmp.Compare, func(k *string) { code(&s.coder, k) }, s.ref)
-	table(s, m.causes, compareKeys, s.key, s.ref)
-	table(s, m.execs, compareExecs, s.execKey, s.ref)
+	orderKeys(s, &m.ids, cmp.Compare, func(k *market.ClOrdID) { code(&s.coder, k) })
+	orderKeys(s, &m.oids, cmp.Compare, func(k *string) { code(&s.coder, k) })
+	orderKeys(s, &m.causes, compareKeys, s.key)
+	orderKeys(s, &m.execs, compareExecs, s.execKey)
 	table(s, m.pos, market.Instrument.Compare, s.instrument, func(q *market.Qty) { number64(&s.coder, q) })
 	table(s, m.unknown, market.Instrument.Compare, s.instrument, func(n *int) { number64(&s.coder, n) })
 	table(s, m.carried, positionKey.compare, func(k *positionKey) { code(&s.coder, &k.strategy); s.instrument(&k.instrument) }, s.stock)
@@ -336,11 +336,9 @@ func (m *Machine) upgradeVersion4() {
 			most[o] = sumQty(most[o], o.execs[i].qty)
 		}
 	}
-	for k, o := range m.execs {
-		if o != nil {
-			o.arrived = true
-			o.seen.put(reportKey{exec: k.id}, max(most[o], o.greatest))
-		}
+	for k, o := range m.execs.all() {
+		o.arrived = true
+		o.seen.put(reportKey{exec: k.id}, max(most[o], o.greatest))
 	}
 }
 
@@ -511,5 +509,19 @@ func table[K comparable, V any](s *stateCoder, m map[K]V, order func(a, b K) int
 	}
 	if s.Err == nil && len(m) != n {
 		s.fail() // duplicate key
+	}
+}
+
+// orderKeys is table for the keys of orders.
+func orderKeys[K comparable](s *stateCoder, t *keyTable[K], compare func(a, b K) int, key func(*K)) {
+	all := make(map[K]*order, t.used)
+	maps.Insert(all, t.all())
+	if table(s, all, compare, key, s.ref); !s.Reading {
+		return
+	}
+	for k, o := range all {
+		if o != nil { // an old checkpoint has the ExecIDs of reports without an order
+			t.set(k, o)
+		}
 	}
 }

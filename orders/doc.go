@@ -33,7 +33,7 @@
 //     events.go, exectype.go.
 //   - State machine: machine.go, order.go, status.go, request.go, report.go, answer.go, check.go,
 //     match.go, seen.go, trade.go, holding.go, product.go, identity.go, day.go, view.go, lookup.go,
-//     digest.go.
+//     keytable.go, digest.go.
 //   - Order manager: manager.go, placing.go, replacing.go, cancelling.go, cancelretry.go,
 //     outputs.go, deferred.go, immediate.go, pacing.go, timing.go, fence.go, cancelonly.go.
 //   - Venue messages before they are journalled: normalize.go, sanitize.go, fill.go, fees.go,

@@ -1,10 +1,12 @@
 package orders
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"fmt"
 	"maps"
 	"reflect"
+	"strings"
 
 	"github.com/failshut/failshut/market"
 )
@@ -40,7 +42,8 @@ func Differ(a, b *Checkpoint) string {
 			return string(who) + ": other reports were seen"
 		}
 		x, y := reflect.ValueOf(a.accounts[who]).Elem(), reflect.ValueOf(b.accounts[who]).Elem()
-		if why := differ(string(who), x, y, map[[2]uintptr]bool{}); why != "" {
+		seen := map[[2]uintptr]bool{}
+		if why := cmp.Or(differ(string(who), x, y, seen), differ(string(who), keysOf(a.accounts[who].m), keysOf(b.accounts[who].m), seen)); why != "" {
 			return why
 		}
 	}
@@ -48,6 +51,16 @@ func Differ(a, b *Checkpoint) string {
 		return "other accounts, or another LSN"
 	}
 	return ""
+}
+
+// keysOf returns the contents of the key tables, whose layout depends on their history.
+func keysOf(m *Machine) reflect.Value {
+	return reflect.ValueOf(struct {
+		ids    map[market.ClOrdID]*order
+		oids   map[string]*order
+		causes map[idempotencyKey]*order
+		execs  map[execKey]*order
+	}{maps.Collect(m.ids.all()), maps.Collect(m.oids.all()), maps.Collect(m.causes.all()), maps.Collect(m.execs.all())})
 }
 
 func reportsOf(m *Machine) map[[3]any]market.Qty {
@@ -76,12 +89,15 @@ func differ(at string, a, b reflect.Value, seen map[[2]uintptr]bool) string {
 		seen[pair] = true
 		return differ(at, a.Elem(), b.Elem(), seen)
 	case reflect.Struct:
+		if strings.HasPrefix(a.Type().Name(), "keyTable[") { // see keysOf
+			return ""
+		}
 		for i := range a.NumField() {
 			switch name := a.Type().Field(i).Name; name {
 			case "out", "opt": // what was answered last, and what was given
 			case "block": // where the data of a page is stored
 			case "seen": // has no fixed order: Differ compares it
-			case "execKeys", "replaceCauses", "ownsOID", "index": // derived from the Machine's maps and pages
+			case "execKeys", "replaceCauses", "ownsOID", "index": // derived from the Machine's tables and pages
 			default:
 				if why := differ(at+"."+name, a.Field(i), b.Field(i), seen); why != "" {
 					return why

@@ -7,21 +7,21 @@ import (
 	"github.com/failshut/failshut/risk"
 )
 
-// The Machine's maps hold only the orders that are not packed, so read them through the methods
+// The Machine's tables hold only the orders that are not packed, so read them through the methods
 // here. Each key belongs to at most one order, packed or not.
 
 var noCause risk.Cause
 
-func (m *Machine) byID(id market.ClOrdID) *order   { return lookUp(m, m.ids, keyClientID, id) }
-func (m *Machine) byOrderID(oid string) *order     { return lookUp(m, m.oids, keyOrderID, oid) }
-func (m *Machine) byCause(k idempotencyKey) *order { return lookUp(m, m.causes, keyCause, k) }
-func (m *Machine) byExec(k execKey) *order         { return lookUp(m, m.execs, keyExec, k) }
+func (m *Machine) byID(id market.ClOrdID) *order   { return lookUp(m, &m.ids, keyClientID, id) }
+func (m *Machine) byOrderID(oid string) *order     { return lookUp(m, &m.oids, keyOrderID, oid) }
+func (m *Machine) byCause(k idempotencyKey) *order { return lookUp(m, &m.causes, keyCause, k) }
+func (m *Machine) byExec(k execKey) *order         { return lookUp(m, &m.execs, keyExec, k) }
 
-func lookUp[K comparable](m *Machine, unpacked map[K]*order, kind keyKind, key K) *order {
-	o := unpacked[key]
+func lookUp[K comparable](m *Machine, unpacked *keyTable[K], kind keyKind, key K) *order {
+	o := unpacked.get(key)
 	if o == nil && len(m.archive.pages) > 0 {
 		m.unpackKey(keyOf(kind, key))
-		o = unpacked[key]
+		o = unpacked.get(key)
 	}
 	return o
 }
@@ -31,8 +31,9 @@ func (m *Machine) setOrderID(o *order, oid string) {
 	if len(m.archive.pages) > 0 {
 		m.byOrderID(oid) // a packed order would keep it
 	}
-	release(m.oids, o.oid, o)
-	o.oid, m.oids[oid] = oid, o
+	m.oids.release(o.oid, o)
+	o.oid = oid
+	m.oids.set(oid, o)
 }
 
 // clientIDs yields the IDs of o and its requests.
@@ -59,46 +60,31 @@ func (o *order) idempotencyKeys(yield func(idempotencyKey) bool) {
 	}
 }
 
-// unregister removes o from the maps. o keeps only the reusable keys that it still had.
+// unregister removes o from the tables. o keeps only the reusable keys that it still had.
 func (m *Machine) unregister(o *order) {
 	for id := range o.clientIDs {
-		release(m.ids, id, o)
+		m.ids.release(id, o)
 	}
-	o.ownsOID = release(m.oids, o.oid, o)
-	release(m.causes, idempotencyKey{o.Strategy, o.cause}, o)
+	o.ownsOID = m.oids.release(o.oid, o)
+	m.causes.release(idempotencyKey{o.Strategy, o.cause}, o)
 	o.replaceCauses = slices.DeleteFunc(o.replaceCauses, func(c risk.Cause) bool {
-		return !release(m.causes, idempotencyKey{o.Strategy, c}, o)
+		return !m.causes.release(idempotencyKey{o.Strategy, c}, o)
 	})
-	o.execKeys = slices.DeleteFunc(o.execKeys, func(k execKey) bool { return !release(m.execs, k, o) })
-}
-
-// release deletes key if it belongs to o, and reports whether it did.
-func release[K comparable](in map[K]*order, key K, o *order) bool {
-	if in[key] != o {
-		return false
-	}
-	delete(in, key)
-	return true
+	o.execKeys = slices.DeleteFunc(o.execKeys, func(k execKey) bool { return !m.execs.release(k, o) })
 }
 
 // register reverses unregister.
 func (m *Machine) register(o *order) {
 	for id := range o.clientIDs {
-		claim(m.ids, id, o)
+		m.ids.claim(id, o)
 	}
 	if o.ownsOID {
-		claim(m.oids, o.oid, o)
+		m.oids.claim(o.oid, o)
 	}
 	for key := range o.idempotencyKeys {
-		claim(m.causes, key, o)
+		m.causes.claim(key, o)
 	}
 	for _, key := range o.execKeys {
-		claim(m.execs, key, o)
-	}
-}
-
-func claim[K comparable](in map[K]*order, key K, o *order) {
-	if in[key] == nil {
-		in[key] = o
+		m.execs.claim(key, o)
 	}
 }

@@ -32,7 +32,7 @@ func (d *Manager) watchLoss() {
 	}
 	ask := watchStops(d.p.Gate, d.now, d.openStops(), d.heard)
 	d.heard = false
-	if o := d.m.ids[ask]; o != nil {
+	if o := d.m.ids.get(ask); o != nil {
 		d.askAboutStop(o)
 	}
 }

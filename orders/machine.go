@@ -79,11 +79,11 @@ type Machine struct {
 	archive        archive
 	created        uint64   // serial number of the next order
 	live           []*order // those not closed, and some that closed since the last sweep
-	ids            map[market.ClOrdID]*order
-	oids           map[string]*order
-	causes         map[idempotencyKey]*order
-	execs          map[execKey]*order // the last order filled under each ExecID
-	executed       uint64             // executions so far
+	ids            keyTable[market.ClOrdID]
+	oids           keyTable[string]
+	causes         keyTable[idempotencyKey]
+	execs          keyTable[execKey] // the last order filled under each ExecID
+	executed       uint64            // executions so far
 	pos            map[market.Instrument]market.Qty
 	unknown        map[market.Instrument]int
 	unknowns       int
@@ -139,8 +139,9 @@ func NewMachine(opt Options) *Machine {
 	opt.AbsentNeeded = min(opt.AbsentNeeded, math.MaxInt8)
 	opt.AbsentSpacing = cmp.Or(opt.AbsentSpacing, 2*time.Second)
 	m := &Machine{
-		opt: opt, ids: map[market.ClOrdID]*order{}, oids: map[string]*order{}, causes: map[idempotencyKey]*order{},
-		execs: map[execKey]*order{}, pos: map[market.Instrument]market.Qty{}, unknown: map[market.Instrument]int{},
+		opt: opt, ids: newKeyTable(hashText[market.ClOrdID]), oids: newKeyTable(hashText[string]),
+		causes: newKeyTable(idempotencyKey.hash), execs: newKeyTable(execKey.hash),
+		pos: map[market.Instrument]market.Qty{}, unknown: map[market.Instrument]int{},
 		carried: map[positionKey]*carried{}, spent: map[string]idRank{},
 		adjustments: map[string]Adjustment{}, brackets: map[idempotencyKey]Exits{}, stops: map[idempotencyKey]guardedStop{},
 		stopCancels:   map[idempotencyKey]stopCancel{},

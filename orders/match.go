@@ -145,7 +145,8 @@ func (m *Machine) remember(o *order, r *Report) {
 	if m.byExec(k) != nil {
 		m.flag(FlagExecIDReused, o, r.ID)
 	}
-	m.execs[k], o.execKeys = o, append(o.execKeys, k)
+	m.execs.set(k, o)
+	o.execKeys = append(o.execKeys, k)
 }
 
 func (m *Machine) execKey(id string, sym market.Instrument) execKey {

@@ -387,7 +387,7 @@ func sumPositions(stocks []Stock, executions []Execution) []Position {
 // causesOf returns the idempotency keys of a strategy's retained orders.
 func (m *Machine) causesOf(strategy string) (out []risk.Cause) {
 	for o := range m.each(everyPage) {
-		if o.Strategy == strategy && o.cause != noCause && (o.packed || m.causes[idempotencyKey{strategy, o.cause}] == o) {
+		if o.Strategy == strategy && o.cause != noCause && (o.packed || m.causes.get(idempotencyKey{strategy, o.cause}) == o) {
 			out = append(out, o.cause)
 		}
 	}

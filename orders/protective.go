@@ -88,7 +88,7 @@ func (d *Manager) spared() map[*order]bool {
 	}
 	entries := d.liveOrders().entries
 	for _, s := range d.m.stops {
-		o := d.m.ids[s.ID]
+		o := d.m.ids.get(s.ID)
 		if o != nil && o.Type == market.Stop && !s.cancelled && !o.closed() && !o.closing && !stops[o] && entries[s.exitKey()] > 0 {
 			stops[o] = true
 		}

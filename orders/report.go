@@ -105,7 +105,7 @@ func (m *Machine) adopt(r *Report) *order {
 	m.add(o)
 	m.addDifference(o)
 	if r.ID != "" {
-		m.ids[r.ID] = o
+		m.ids.set(r.ID, o)
 	}
 	if r.OrderID != "" {
 		m.setOrderID(o, r.OrderID)
@@ -338,7 +338,7 @@ func (m *Machine) joinChain(o *order, r *Report) {
 	o.adoptPrice(r.Price)
 	if r.ID != "" && m.byID(r.ID) == nil {
 		o.reqs = append(o.reqs, request{id: r.ID, orig: r.Orig, kind: kindReplace, ev: accepted, qty: r.Qty, px: o.px})
-		m.ids[r.ID] = o
+		m.ids.set(r.ID, o)
 	}
 }
 

@@ -44,9 +44,9 @@ func (m *Machine) create(c *Create) {
 	o.New, o.cause, o.ttl, o.qty, o.px, o.w, o.round = c.New, c.Cause, c.TTL, c.Qty, c.Price, wSent, m.round
 	o.reqs = append(o.reqs, request{id: c.ID, kind: kindNew, ev: journalled, qty: c.Qty, px: c.Price, held: c.Held})
 	m.add(o)
-	m.ids[c.ID] = o
+	m.ids.set(c.ID, o)
 	if c.Cause != (risk.Cause{}) {
-		m.causes[idempotencyKey{c.Strategy, c.Cause}] = o
+		m.causes.set(idempotencyKey{c.Strategy, c.Cause}, o)
 	}
 	m.touch(o)
 }
@@ -158,7 +158,7 @@ func (m *Machine) cancel(o *order, id market.ClOrdID, again bool) {
 		q.ev = journalled
 	}
 	o.reqs = append(o.reqs, q)
-	m.ids[id] = o
+	m.ids.set(id, o)
 	of := Ref{ID: o.ID, OrderID: o.oid}
 	if queued {
 		m.event(EventQueued, o).Request = id
@@ -228,7 +228,7 @@ func (m *Machine) foldCancel(c cancelSent) {
 		ev = journalled
 	}
 	o.reqs = append(o.reqs, request{id: c.ID, orig: c.Orig, kind: kindCancel, ev: ev, qty: o.qty, again: c.Again})
-	m.ids[c.ID] = o
+	m.ids.set(c.ID, o)
 }
 
 // change adds a replace request unless RefusesChange refuses it.
@@ -249,11 +249,12 @@ func (m *Machine) change(c *Change) {
 	q.px = cmp.Or(q.px, px)
 	q.stop = cmp.Or(c.StopPrice, o.stopPrice(true))
 	o.reqs = append(o.reqs, q)
-	m.ids[c.ID] = o
+	m.ids.set(c.ID, o)
 	if c.Cause != (risk.Cause{}) {
 		key := idempotencyKey{o.Strategy, c.Cause}
 		m.byCause(key) // a packed order would keep it
-		m.causes[key], o.replaceCauses = o, append(o.replaceCauses, c.Cause)
+		m.causes.set(key, o)
+		o.replaceCauses = append(o.replaceCauses, c.Cause)
 	}
 	m.touch(o)
 }

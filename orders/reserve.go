@@ -73,7 +73,7 @@ func (m *Machine) phantom(id market.ClOrdID) {
 	o := &order{New: New{ID: id, Account: m.opt.Account}, w: wSent, round: m.round, phantom: true}
 	o.reqs = append(o.reqs, request{id: id, kind: kindNew, ev: unknown})
 	m.add(o)
-	m.ids[id] = o
+	m.ids.set(id, o)
 	m.phantoms++
 	m.sought++
 	m.touch(o)
@@ -132,7 +132,7 @@ func (m *Machine) forget() {
 	m.sweep()
 	m.orders = slices.DeleteFunc(m.orders, func(o *order) bool {
 		if o.phantom {
-			delete(m.ids, o.ID)
+			m.ids.drop(o.ID)
 		}
 		return o.phantom
 	})

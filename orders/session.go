@@ -265,7 +265,7 @@ func (m *Machine) crashRequests(o *order) {
 		switch {
 		case !q.ev.open():
 		case q.kind == kindCancel && q.ev == journalled:
-			delete(m.ids, q.id)
+			m.ids.drop(q.id)
 			o.reqs = slices.Delete(o.reqs, i, i+1)
 			i--
 		case q.held && !m.partial:

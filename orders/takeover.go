@@ -431,7 +431,7 @@ func (m *Machine) book(l Lot) {
 		qty: l.Qty, px: l.Price, w: wWorking, foreign: true, signed: true, round: m.round,
 	}
 	m.add(o)
-	m.ids[l.ID] = o
+	m.ids.set(l.ID, o)
 	m.touch(o)
 	m.addSynthetic(o, l.Qty, l.Price)
 }

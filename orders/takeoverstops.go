@@ -53,15 +53,15 @@ func (m *Machine) assignStop(v *stopAssigned) {
 	if o.cause == noCause {
 		sum := sha256.Sum256([]byte(o.ID))
 		copy(o.cause[copy(o.cause[:], assignedStopPrefix):], sum[:])
-		m.causes[idempotencyKey{o.Strategy, o.cause}] = o
+		m.causes.set(idempotencyKey{o.Strategy, o.cause}, o)
 	}
 }
 
 // dropKeys removes the idempotency keys of an order that leaves its strategy.
 func (m *Machine) dropKeys(o *order) {
 	for _, cause := range append(o.replaceCauses, o.cause) {
-		if key := (idempotencyKey{o.Strategy, cause}); m.causes[key] == o {
-			delete(m.causes, key)
+		if key := (idempotencyKey{o.Strategy, cause}); m.causes.get(key) == o {
+			m.causes.drop(key)
 			delete(m.stops, key)
 		}
 	}

@@ -26,7 +26,7 @@ var ofTheOrders = []mutant{
 		id: "M19", what: "a fill is dropped when another order had its ExecID",
 		file: "orders/match.go", judges: byOrders,
 		old: `if !dup {`,
-		new: `if !dup && m.execs[m.execKey(r.ExecID, r.Instrument)] != nil { return true }; if !dup {`,
+		new: `if !dup && m.execs.get(m.execKey(r.ExecID, r.Instrument)) != nil { return true }; if !dup {`,
 	},
 	{
 		id: "M28", what: "a kill switch is CONFIRMED without a later mass status from the venue",
