@@ -58,6 +58,7 @@ func (c *cli) backtest(ctx context.Context, f *backtestFlags, files []string) er
 	if err := requireRegular(slices.Concat(o.Source.Files, f.recording.snapshots, f.warmup)...); err != nil { // each is read twice
 		return fmt.Errorf("open market data: %w", err)
 	}
+	addHeapHeadroom()
 	out, err := backtesting.Run(ctx, o)
 	if stuck, ok := errors.AsType[backtest.StuckError](err); ok {
 		return stuck
