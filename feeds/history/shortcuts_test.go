@@ -125,9 +125,9 @@ func (w barWriter) file(symbol string, rows int) string {
 }
 
 func TestShortcutsChangeNoResult(t *testing.T) {
-	seeds, accepted := soak.N(80, 3000), 0
+	var accepted, rejected int
 	york := zone(t, "America/New_York")
-	for seed := range seeds {
+	for seed := range soak.N(80, 3000) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			r := rand.New(rand.NewPCG(uint64(seed), 0))
 			w, rows := newBarWriter(r), pick(r, 10, 10, 30, 30, 30, 260)
@@ -142,11 +142,13 @@ func TestShortcutsChangeNoResult(t *testing.T) {
 			}
 			if compareShortcuts(t, paths, o) {
 				accepted++
+			} else {
+				rejected++
 			}
 		})
 	}
-	if accepted < seeds/3 {
-		t.Errorf("%d of %d sets of files were accepted, want at least a third", accepted, seeds)
+	if rejected > 2*accepted+1 {
+		t.Errorf("%d sets of files were accepted and %d rejected, want at least a third accepted", accepted, rejected)
 	}
 }
 

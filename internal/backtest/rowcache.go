@@ -18,7 +18,7 @@ type rowReader interface {
 
 const (
 	chunkRows     = 256       // so that a uint8 is a valid index
-	maxCacheBytes = 256 << 20 // about 20 million bars
+	maxCacheBytes = 256 << 20 // 15 to 20 million bars
 	blockBytes    = 256 << 10 // chunks are allocated this many bytes at a time
 )
 

@@ -38,7 +38,7 @@ func benchmark(b *testing.B, src backtest.Source, s backtest.Settings) {
 	b.ReportMetric(float64(result.Fills), "fills")
 }
 
-// BenchmarkBars reads a CSV file of minute bars, twice as a backtest does, and trades on it.
+// BenchmarkBars reads a CSV file of minute bars and trades on it.
 func BenchmarkBars(b *testing.B) {
 	benchmark(b, randomWalk(b, *benchBars, time.Minute), settings(b, "sma", ""))
 }
