@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/failshut/failshut/bench/internal/tickrig"
 	"github.com/failshut/failshut/bench/load"
 	"github.com/failshut/failshut/internal/config/nodeplan"
 	"github.com/failshut/failshut/market"
@@ -127,7 +128,8 @@ func newEscrowSim(ctx context.Context, defs strategy.Defs, nodes int, seed uint6
 			return s, nil
 		}
 	}
-	return nil, fmt.Errorf("%w: a pre-trade risk gate still blocks orders: %+v", errRig, s.nodes[0].engine.Gatez(s.nodes[0].reading(), "").Why)
+	return nil, fmt.Errorf("%w: a pre-trade risk gate still blocks orders: %s", errRig,
+		tickrig.Blockers(s.nodes[0].engine.Gatez(s.nodes[0].reading(), "").Why))
 }
 
 func (s *escrowSim) open(defs strategy.Defs, at int, phase float64) (*escrowNode, error) {

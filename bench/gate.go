@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/failshut/failshut/bench/internal/tickrig"
 	"github.com/failshut/failshut/bench/load"
 	"github.com/failshut/failshut/internal/config/nodeplan"
 	"github.com/failshut/failshut/internal/util/meter"
@@ -222,5 +223,6 @@ func openGateRig(defs strategy.Defs) (*gateRig, error) {
 			return g, err
 		}
 	}
-	return nil, fmt.Errorf("%w: the pre-trade risk gate still blocks orders: %+v", errRig, engine.Gatez(g.reading(time.Now()), "").Why)
+	return nil, fmt.Errorf("%w: the pre-trade risk gate still blocks orders: %s", errRig,
+		tickrig.Blockers(engine.Gatez(g.reading(time.Now()), "").Why))
 }

@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/failshut/failshut/bench/internal/tickrig"
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/internal/config"
 	"github.com/failshut/failshut/internal/config/nodeplan"
@@ -249,8 +250,8 @@ func (r *rig) until(ctx context.Context, what string, is func() bool) error {
 			if e := r.refused.Load(); e != nil {
 				why = e.Reason
 			}
-			return fmt.Errorf("%w: timed out waiting for %s (account status %+v, gate blocked by %+v, last refusal %s)",
-				errRig, what, n.Account(benchAccount), n.Risk.Gatez(n.Now(), "").Why, why)
+			return fmt.Errorf("%w: timed out waiting for %s (account status %+v, gate blocked by %s, last refusal %s)",
+				errRig, what, n.Account(benchAccount), tickrig.Blockers(n.Risk.Gatez(n.Now(), "").Why), why)
 		}
 		select {
 		case <-ctx.Done():

@@ -1,6 +1,7 @@
 package tickrig
 
 import (
+	"cmp"
 	"context"
 	_ "embed"
 	"errors"
@@ -82,6 +83,21 @@ func buyers(started *atomic.Bool) strategy.Defs {
 	return strategy.Defs{"tick": strategy.Define("tick", func() *buyer { return &buyer{started: started} })}
 }
 
+var senders atomic.Int64
+
+// newSender returns a CompID that no other node has, because a process has one table of FIX
+// sessions.
+func newSender() string { return fmt.Sprint("N", senders.Add(1)) }
+
+// Blockers lists the reasons why a gate is not open, each with its scope.
+func Blockers(reasons []risk.GatezReason) string {
+	var texts []string
+	for _, r := range reasons {
+		texts = append(texts, fmt.Sprint(r.Code, " on ", r.Scope))
+	}
+	return cmp.Or(strings.Join(texts, ", "), "nothing")
+}
+
 // StartNode starts a node as `failshut run` does, with metrics and tracing, and waits until it can
 // trade. It times up to ticks trades.
 func StartNode(ctx context.Context, venue Addresses, ticks int, cfg NodeConfig) (*Client, error) {
@@ -95,7 +111,7 @@ func StartNode(ctx context.Context, venue Addresses, ticks int, cfg NodeConfig) 
 	if err != nil {
 		return nil, err
 	}
-	spec := nodeSpec{ID: ownerID, Mode: cfg.Mode, Sender: clientID, Venue: venue, Settings: cfg.Settings, Folder: cfg.Dir, Sockets: sockets}
+	spec := nodeSpec{ID: ownerID, Mode: cfg.Mode, Sender: newSender(), Venue: venue, Settings: cfg.Settings, Folder: cfg.Dir, Sockets: sockets}
 	if cfg.Standby != nil {
 		spec = cfg.Standby.join(spec)
 	}
@@ -122,7 +138,8 @@ func StartNode(ctx context.Context, venue Addresses, ticks int, cfg NodeConfig) 
 		return started.Load() && quote.State == feeds.Live && n.Account(clientID).Session == "open" && n.Risk.Gatez(n.Now(), "").Open
 	})
 	if err != nil {
-		err = fmt.Errorf("wait for the node to start trading: %w (session %s, blocked by %v)", err, n.Account(clientID).Session, n.Risk.Gatez(n.Now(), "").Why)
+		err = fmt.Errorf("wait for the node to start trading: %w (session %s, blocked by %s)",
+			err, n.Account(clientID).Session, Blockers(n.Risk.Gatez(n.Now(), "").Why))
 		return nil, errors.Join(err, c.Close())
 	}
 	return c, nil

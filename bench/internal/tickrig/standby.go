@@ -51,7 +51,6 @@ func NewStandby(command []string) (*Standby, error) {
 // join derives the standby's spec from the owner's, and returns the owner's as a member of their cluster.
 func (s *Standby) join(owner nodeSpec) nodeSpec {
 	owner.Failover = fmt.Sprintf(", home: %s, standby: [%s]", ownerID, standbyID)
-	owner.Sender += "R" // a node without a standby may run in the same process, which has one table of FIX sessions
 	s.spec = owner
 	s.spec.ID, s.spec.Venue.Feed = standbyID, s.addrs[2]
 	for i, member := range []*nodeSpec{&owner, &s.spec} {
