@@ -78,6 +78,10 @@ soak: ## Run the tests with more iterations, then the long simulations and fuzzi
 	FAILSHUT_SOAK=1 $(TEST) -timeout 3600s ./...
 	$(MAKE) race random-trees crash-each crash prove kills fuzz-smoke
 
+.PHONY: replay-soak
+replay-soak: ## Trade on three nodes through a strategy crash and a failover, then replay the recordings (SOAK=10m sets the duration)
+	$(GO) test -count=1 -timeout 0 -v ./test/e2e -run TestClusterTradingReplays -replay.duration $(or $(SOAK),10m)
+
 .PHONY: fuzz-smoke
 fuzz-smoke: ## Run each fuzz target briefly (FUZZTIME=5s)
 	@set -e; out=$$(mktemp -d); trap 'rm -rf "$$out"' EXIT; \

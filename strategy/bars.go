@@ -311,6 +311,9 @@ func (s *shell) deliverBar(x *barBuilder, place uint16, b *feeds.Bar) error {
 			return nil
 		}
 	}
+	if s.replaying {
+		s.showBars(*b)
+	}
 	defer s.leaveBar(s.enterBar(x, b.End))
 	s.root.setBar(s.cfg.Incarnation, x.id, place, b)
 	err := s.handleRoot(func(c *Context) error {
@@ -347,6 +350,9 @@ func (s *shell) deliverStep(x *barBuilder) error {
 	bars := make([]feeds.Bar, len(step))
 	for n := range step {
 		bars[n] = step[n].bar
+	}
+	if s.replaying && s.bars.one == nil {
+		s.showBars(bars...)
 	}
 	defer s.leaveBar(s.enterBar(x, x.stepEnd))
 	s.root.setData(s.cfg.Incarnation, x.id, 'S', x.repeats, uint64(x.stepEnd), 0)

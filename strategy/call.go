@@ -34,7 +34,9 @@ const (
 
 // Call runs work on another goroutine and passes its result to then, which runs like any other
 // handler and may place orders. Like an order, the call starts when the current handler returns
-// nil. work must not use the Context or fields that handlers change: copy what it needs first.
+// nil. work must not use the Context or fields that handlers change: copy what it needs first. The
+// strategy owns the result, so nothing may change it, or what it refers to, after work has returned.
+// A replay stops at a result that is not plain data, such as one with a lock or a channel.
 //
 // then runs once, unless the strategy stops or restarts first, which cancels the context of work
 // and discards its result. It sees the positions, prices and trading mode of its own time, not

@@ -484,3 +484,18 @@ func TestFloodOfMessagesDoesNotStarveMarketData(t *testing.T) {
 		}
 	})
 }
+
+func TestFailedCallIsLoggedWithoutTheSecretsOfItsURL(t *testing.T) {
+	inBubble(t, func(t *testing.T, r *liveRig) {
+		r.start(&trader{trade: func(c *strategy.Context, _ feeds.Trade) error {
+			strategy.Call(c, func(context.Context) (int, error) {
+				return 0, errors.New(`Get "https://me:hush@model.invalid/score?key=hush": refused`)
+			}, func(*strategy.Context, int, error) error { return nil })
+			return nil
+		}})
+		r.trade()
+		if log := r.log.String(); strings.Contains(log, "hush") || !strings.Contains(log, `https://model.invalid/score\": refused`) {
+			t.Errorf("the log is %s, want the URL without its password and query", log)
+		}
+	})
+}

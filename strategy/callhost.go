@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"regexp"
+	"sync"
 	"time"
 
 	"github.com/failshut/failshut/actors"
@@ -109,8 +111,16 @@ func (h *callHealth) log(log *slog.Logger, now int64, name string, outcome calls
 		h.quietUntil = map[string]int64{}
 	}
 	h.quietUntil[kind], h.logged = now+int64(time.Minute), true
-	log.Warn(text, "call", name, "outcome", outcome, "in_a_row", h.failed+1, "err", err)
+	log.Warn(text, "call", name, "outcome", outcome, "in_a_row", h.failed+1, "err", withoutURLSecrets(err))
 }
+
+var urlParts = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`(://)(?:[^\s"/?#]*@)?([^\s"?#]*)(?:[?#][^\s"]*)?`)
+})
+
+// withoutURLSecrets returns the text of err without the user information and query of any URL in it.
+// Errors of net/http quote the URL, which may hold an API key.
+func withoutURLSecrets(err error) string { return urlParts().ReplaceAllString(err.Error(), "$1$2") }
 
 // linkOrder links an order to the trace of the arrival that caused it.
 func (s *shell) linkOrder(a *arrival, cause risk.Cause) {

@@ -214,11 +214,7 @@ func (s *shell) noteMessage(kind string, ch *child, m any) {
 	if s.tape == nil {
 		return
 	}
-	var data []byte
-	if m != nil {
-		data = codec.Encode(reflect.TypeOf(m), m, nil)
-	}
-	s.noteDecision(kind, ch.name, data)
+	s.noteDecision(kind, ch.name, codec.Outline(m))
 }
 
 func (c *Context) askChild(ch *child, q *request, m any, result reflect.Type, then resultHandler, opts []CallOption) {

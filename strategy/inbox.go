@@ -2,6 +2,7 @@ package strategy
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"reflect"
 	"strconv"
@@ -111,6 +112,11 @@ func (b *inbox) encode(a *arrival, t reflect.Type) {
 func (a *arrival) decodeAs(t reflect.Type) error {
 	r, err := codec.Decode(t, a.data)
 	a.value, a.err = r.Value, r.Err
+	for _, own := range [...]error{ErrTooManyCalls, ErrChildExited, actors.ErrFull} { // so that == works as it did live
+		if errors.Is(a.err, own) && a.err.Error() == own.Error() {
+			a.err = own
+		}
+	}
 	return err
 }
 
@@ -321,7 +327,8 @@ func (c *Context) openInbox(name string, t reflect.Type, handle func(*Context, *
 	return c.s.inbox()
 }
 
-// Tell queues m for the strategy, which owns it from then on. Tell never blocks and is safe on any
+// Tell queues m for the strategy, which owns it from then on: nothing else may change m or what it
+// refers to. A replay stops at a message that is not plain data. Tell never blocks and is safe on any
 // goroutine. It returns actors.ErrFull if 1,024 messages are waiting in the strategy's inboxes,
 // actors.ErrFenced once that run of the strategy has ended, and actors.ErrUnknown for the zero
 // Address.

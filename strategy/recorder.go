@@ -13,10 +13,11 @@ import (
 // warmupPerFrame is the number of events of Config.Warmup in one frame.
 const warmupPerFrame = 1024
 
-// recorder is the tape of a live run. It appends each frame at once, so that an event whose handler
-// never returns is recorded as far as it got.
+// recorder is the tape of a live run. It appends each frame at once or through its queue, so that an
+// event whose handler never returns is recorded as far as it got.
 type recorder struct {
 	s       *shell
+	queue   recordQueue
 	w       replay.Writer
 	has     connections
 	stopped bool // the writer has refused a frame
@@ -63,32 +64,41 @@ func (s *shell) startRecording(now time.Time) {
 	}
 	s.recorder, s.arrivals.recorded = r, true
 	s.tap(r, &r.has)
+	r.w.BeforeFlush(r.drain)
 }
 
 func (r *recorder) append() { r.stopped = r.stopped || !r.w.Append(r.frame.Buf) }
 
-// begin starts the frame of an event. It removes the monotonic reading from the shell's time,
-// because a replay cannot restore it, and differences of such times would not repeat.
-func (r *recorder) begin(frame byte) *coder {
-	s := r.s
-	s.now = s.now.Round(0)
+// begin starts the frame of an event.
+func (r *recorder) begin(frame byte, wall, instant int64) *coder {
 	r.event++
-	wall, instant := s.now.UnixNano(), s.instant
 	r.clock.code(r.frame.write(frame), &wall, &instant)
 	return &r.frame
 }
 
-// receive records the handling of m.
-func (r *recorder) receive(m *Message) (err error) {
-	if r.stopped {
-		return r.s.receive(m)
-	}
-	c := r.begin(frameMessage)
+func (r *recorder) writeMessage(wall, instant int64, m *Message) {
+	c := r.begin(frameMessage, wall, instant)
 	if at := c.message(m); m.kind == gotQuote { // World.Quote usually returns the same
 		last := r.last(stateKey{readQuote, m.quote.Instrument})
 		last.value = append(append(last.value[:0], c.Buf[at:]...), 1)
 	}
 	r.append()
+}
+
+// receive records the handling of m. It removes the monotonic reading from the times that the
+// strategy sees, because a replay cannot restore it, and differences of them would not repeat.
+func (r *recorder) receive(m *Message) (err error) {
+	s := r.s
+	if s.now = s.now.Round(0); m.kind == gotGate {
+		g := m.payload.(Gate)
+		g.Since = g.Since.Round(0)
+		m.payload = g
+	}
+	if m.payload == nil { // so the copy shares nothing with the shell
+		r.queueMessage(m)
+	} else if r.catchUp(); !r.stopped {
+		r.writeMessage(s.now.UnixNano(), s.instant, m)
+	}
 	returned := false
 	defer func() {
 		if !returned {
@@ -126,7 +136,10 @@ func (r *recorder) survey(all bool) {
 // stop records the end of the run.
 func (r *recorder) stop(why actors.Reason) error {
 	defer r.w.Close()
-	text(r.begin(frameStop), &why)
+	defer r.catchUp()
+	r.catchUp()
+	r.s.now = r.s.now.Round(0)
+	text(r.begin(frameStop, r.s.now.UnixNano(), r.s.instant), &why)
 	r.append()
 	returned := false
 	defer func() {
@@ -144,8 +157,7 @@ func (r *recorder) finish(err error) error {
 		r.fail("error: " + err.Error())
 		return err
 	}
-	r.frame.write(frameDone)
-	r.append()
+	r.queueDone()
 	return nil
 }
 
@@ -164,11 +176,13 @@ func panicText(p any) string {
 }
 
 func (r *recorder) fail(why string) {
+	r.catchUp()
 	text(r.frame.write(frameFailed), &why)
 	r.append()
 }
 
 func (r *recorder) arrival(a *arrival) {
+	r.catchUp()
 	r.frame.write(frameArrival).arrival(&recordedArrival{a, r.s.warm.active})
 	r.append()
 }
@@ -196,15 +210,19 @@ func (r *recorder) last(k stateKey) *lastState {
 }
 
 func (r *recorder) state(k stateKey) *coder {
-	if r.stopped {
+	if r.catchUp(); r.stopped {
 		return nil
 	}
+	return r.beginState(k)
+}
+
+func (r *recorder) beginState(k stateKey) *coder {
 	r.key, r.reading, r.value.Buf = k, true, r.value.Buf[:0]
 	return &r.value
 }
 
 func (r *recorder) answer(k answerKey) *coder {
-	if r.stopped {
+	if r.catchUp(); r.stopped {
 		return nil
 	}
 	r.reading = false
@@ -235,6 +253,11 @@ func (r *recorder) end() {
 }
 
 func (r *recorder) decision(kind byte) *coder {
+	r.catchUp()
+	return r.beginDecision(kind)
+}
+
+func (r *recorder) beginDecision(kind byte) *coder {
 	c := r.frame.write(frameDecision)
 	c.Buf = append(c.Buf, 0, kind) // 0 stands for no error
 	return c
@@ -252,7 +275,9 @@ func (r *recorder) decided(err error) error {
 }
 
 func (r *recorder) schedule(_ any, d time.Duration, m Message) {
-	if r.timer = m; simulated(m.kind) {
+	if simulated(m.kind) {
+		r.catchUp()
+		r.timer = m
 		r.frame.write(frameTimer).scheduled(d, &r.timer)
 		r.append()
 	}

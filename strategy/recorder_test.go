@@ -20,6 +20,7 @@ type idleNode struct {
 }
 
 func (n *idleNode) Append(frame []byte) bool                    { n.bytes += len(frame); return true }
+func (*idleNode) BeforeFlush(func())                            {}
 func (*idleNode) Close()                                        {}
 func (*idleNode) Place(risk.Intent) error                       { return nil }
 func (n *idleNode) Quote(market.Instrument) (feeds.Quote, bool) { return n.m.quote, true }
@@ -62,6 +63,17 @@ func TestRecordingAQuoteAndAnOrderDoesNotAllocate(t *testing.T) {
 	n, handle := quoteAndOrder(t, true)
 	if allocs := testing.AllocsPerRun(100, handle); allocs != 0 || n.bytes < 100*100 {
 		t.Errorf("%v allocations for each quote and %d bytes in all, want 0 and at least 10,000", allocs, n.bytes)
+	}
+}
+
+func TestNothingIsEncodedUntilAnOrderHasLeftTheStrategy(t *testing.T) {
+	n, handle := quoteAndOrder(t, true)
+	before := n.bytes
+	if handle(); n.bytes != before {
+		t.Errorf("%d bytes were encoded on the strategy's goroutine, want none", n.bytes-before)
+	}
+	if n.s.recorder.drain(); n.bytes < before+100 {
+		t.Errorf("a flush found %d bytes, want the whole event", n.bytes-before)
 	}
 }
 

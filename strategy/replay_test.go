@@ -7,7 +7,9 @@ import (
 	"encoding/binary"
 	"errors"
 	"flag"
+	"fmt"
 	"io"
+	"log/slog"
 	"math/rand/v2"
 	"os"
 	"slices"
@@ -29,6 +31,7 @@ var newGolden = flag.String("replay.golden", "", "write a recording of the curre
 type recording struct {
 	frames [][]byte
 	limit  int
+	flush  func()
 }
 
 func (r *recording) Append(frame []byte) bool {
@@ -41,6 +44,8 @@ func (r *recording) Append(frame []byte) bool {
 }
 
 func (*recording) Close() {}
+
+func (r *recording) BeforeFlush(f func()) { r.flush = f }
 
 // frames yields some frames and then an error.
 type frames struct {
@@ -63,6 +68,9 @@ func optionsFor(user any) replay.Options {
 
 func (r *recording) replay(t testing.TB, user any) replay.Result {
 	t.Helper()
+	if r.flush != nil {
+		r.flush()
+	}
 	result, err := replay.Run(&frames{r.frames, io.EOF}, optionsFor(user))
 	if err != nil {
 		t.Fatalf("Run() error = %v, want nil", err)
@@ -162,6 +170,42 @@ func TestDifferenceNamesGuessedReads(t *testing.T) {
 	}
 }
 
+// barBuyer has only OnBar, and logs each bar.
+type barBuyer struct{ buys bool }
+
+func (s *barBuyer) OnBar(c *strategy.Context, b feeds.Bar) error {
+	if c.Log().With("close", b.Close).Info("bar"); s.buys {
+		c.Place(buy(acme))
+	}
+	return nil
+}
+
+func TestReplayShowsBarsAndLogsAtTheRecordedTime(t *testing.T) {
+	r := newRig(t, func(r *rig) { r.cfg.BarInterval = time.Minute })
+	u := &barBuyer{}
+	r.start(u, strategy.State{})
+	feed := r.bookFeed(u)
+	feed.State(feeds.StateChange{State: feeds.Live})
+	r.pass(time.Minute)
+	x := trade(acme, 1)
+	x.Recv = market.StampOf(r.sys.Now())
+	feed.Trade(x)
+	r.pass(2 * time.Minute)
+	r.stop()
+
+	var log bytes.Buffer
+	o := optionsFor(&barBuyer{buys: true})
+	o.Log = slog.New(slog.NewTextHandler(&log, nil))
+	got, err := replay.Run(&frames{r.runs[0].frames, io.EOF}, o)
+	if err != nil || got.First == nil || !strings.Contains(got.First.Event.Text, "bar ACME@SIM open 50 ") {
+		t.Fatalf("first difference = %+v, error %v, want one at the bar", got.First, err)
+	}
+	e := got.First.Event
+	if want := fmt.Sprintf("time=%s level=INFO msg=bar close=50 event_number=%d\n", e.Time.Format("2006-01-02T15:04:05.000Z07:00"), e.Number); log.String() != want {
+		t.Errorf("the log is %q, want %q", log.String(), want)
+	}
+}
+
 func TestReplayFollowsAChangedTimer(t *testing.T) {
 	every := func(d time.Duration) *trader {
 		return &trader{
@@ -196,7 +240,7 @@ func TestReplayReproducesAPanic(t *testing.T) {
 	run := recordQuotes(t, buyFrom(5002*cent, plantedPanic))
 	r := run.replay(t, buyFrom(5002*cent, plantedPanic))
 	wantSame(t, r)
-	if p := r.Panic; p == nil || !p.Recorded || !strings.Contains(p.Stack, "plantedPanic") || !strings.HasSuffix(r.Ended, ": panic: planted") {
+	if p := r.Panic; p == nil || !p.Recorded || !strings.Contains(p.Stack, "plantedPanic") || r.Ended != "panic: planted" {
 		t.Errorf("panic = %+v, end %q, want the recorded one with its stack", p, r.Ended)
 	}
 	if d := run.replay(t, buyFrom(5002*cent, nil)).First; d == nil || d.Recorded != "cancel all orders" {
@@ -217,6 +261,7 @@ func TestUnfinishedEventRunsOnlyOnRequest(t *testing.T) {
 	r := newRig(t, nil)
 	u := &trader{trade: func(c *strategy.Context, _ feeds.Trade) error {
 		_, _ = c.Quote(bolt)
+		r.runs[0].flush()
 		hung = slices.Clone(r.runs[0].frames) // all that a handler which stays here leaves behind
 		return nil
 	}}

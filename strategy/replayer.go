@@ -86,8 +86,11 @@ func newReplayer(h *runHeader, o replay.Options) (*replayer, error) {
 	setIf[Memory](h.has.memory, &cfg.Memory, noMemory{})
 	setIf(h.has.show, &cfg.Show, func() error { return nil })
 	s := NewShell(cfg, user, h.why, func(string) error { return nil }).(*shell)
-	s.replaying, s.self.epoch, s.log = true, actors.Epoch(h.epoch), cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	p := &replayer{s: s, options: o, digest: fnv.New64a(), orders: map[Decision]string{}}
+	s.replaying, s.self.epoch, s.log = true, actors.Epoch(h.epoch), slog.New(slog.DiscardHandler)
+	if o.Log != nil {
+		s.log = slog.New(replayLog{o.Log.Handler(), p})
+	}
 	p.result.From, p.result.To, p.result.Notes = h.started, h.started, unrecordedNeeds(NeedsOf(user), h.needs)
 	s.tap(p, &h.has)
 	return p, nil
@@ -158,10 +161,8 @@ func (p *replayer) run(e *recordedEvent) {
 	}
 	r := &p.result
 	r.Events, r.To = r.Events+1, e.now
-	if e.stop && r.Ended != "" {
-		r.Ended = string(e.reason) + ": " + r.Ended
-	} else if e.stop {
-		r.Ended = string(e.reason)
+	if e.stop {
+		r.Ended = cmp.Or(r.Ended, string(e.reason)) // a failure is the more exact reason
 	}
 	if e.failure != "" && r.Ended != "" {
 		r.Ended += "; "

@@ -44,6 +44,9 @@ func (w *wanderer) see(values ...any) {
 func (w *wanderer) OnStart(c *strategy.Context, s strategy.Start) error {
 	c.SubscribeSignals("in")
 	c.ReceivePastSignals()
+	if !w.plain {
+		c.TradeOnRetained(time.Minute)
+	}
 	c.SubscribeBars(2 * time.Minute)
 	c.KeepHistory(3)
 	c.Every("every", 20*time.Second)
@@ -366,7 +369,10 @@ func (w *randomWorld) step(u *wanderer) {
 		w.board.mode = []risk.Mode{risk.Open, risk.Open, risk.Open, risk.ReduceOnly, risk.Closed}[w.rand.IntN(5)]
 		w.send(strategy.GateChanged(w.Gate(market.Instrument{})))
 	case 8, 9:
-		w.signals = append(w.signals, strategy.Signal{Topic: "in", Data: "x", Strategy: "p", Seq: w.seq, Time: w.sys.Now().UTC(), Retained: w.chance(4)})
+		w.signals = append(w.signals, strategy.Signal{
+			Topic: "in", Data: "x", Strategy: "p", Seq: w.seq, Time: w.sys.Now().UTC(), Retained: w.chance(4),
+			Warmup: w.chance(6),
+		})
 		w.send(strategy.SignalsQueued())
 	case 10:
 		feeds.SendStatus(w.feed, feeds.StatusChange{Pos: feeds.Pos{Seq: w.seq}, Instrument: acme, Status: market.StatusHalted})
@@ -389,13 +395,29 @@ func (w *randomWorld) step(u *wanderer) {
 	w.settle()
 }
 
+// recovered returns the open orders as a restart or a takeover finds them. Some have exits.
+func (w *randomWorld) recovered() (working []strategy.Working, brackets []orders.Bracket) {
+	for _, e := range w.open {
+		working = append(working, strategy.Working{
+			Order: e.Order, Decision: strategy.DecisionOf(e.Cause), Instrument: e.Instrument, Side: e.Side, Qty: e.Qty, Leaves: e.Qty, Price: e.Price,
+			Unknown: w.chance(5),
+		})
+		if w.chance(2) {
+			brackets = append(brackets, orders.Bracket{Entry: e.Cause, Exits: orders.Exits{Trail: 10 * cent}, Instrument: e.Instrument, Side: e.Side})
+		}
+	}
+	return working, brackets
+}
+
 // wander runs the strategy for some steps, and restarts it whenever it crashes.
 func (w *randomWorld) wander(steps int, plain bool) {
 	var u *wanderer
 	for range steps {
 		if len(w.exits) == int(w.epoch) {
-			u, w.open, w.answered = &wanderer{plain: plain}, nil, len(w.desk.placed)
+			u, w.answered = &wanderer{plain: plain}, len(w.desk.placed)
+			working, brackets := w.recovered()
 			w.start(u, strategy.State{
+				Working: working, Brackets: brackets,
 				Executions: []strategy.Execution{{Order: "H", Exec: "H1", Instrument: acme, Qty: 3 * market.Unit, Price: 49e9}},
 				Untold:     []strategy.Untold{{N: 1, Event: orders.Event{Kind: orders.EventFill, Instrument: acme, Side: market.Buy, LastQty: market.Unit}}},
 			})

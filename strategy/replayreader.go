@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/actors"
+	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/internal/replay"
 )
 
@@ -29,6 +30,8 @@ type recordedEvent struct {
 	arrivals  []recordedArrival
 	signal    []byte // the last among answers, which are used up
 	decisions []recordedDecision
+
+	bars []feeds.Bar // the last that the replayed handlers received
 }
 
 // recordedState is the value of a key from a given read in an event on.
@@ -108,7 +111,9 @@ func (r *eventReader) next() (*recordedEvent, error) {
 	r.clock.code(c, &wall, &e.instant)
 	switch e.now = time.Unix(0, wall).In(r.zone); kind {
 	case frameMessage:
-		c.message(&e.message)
+		if c.message(&e.message); e.message.kind == 0 {
+			e.message.kind = gotArrivals // see messageTags
+		}
 	case frameStop:
 		text(c, &e.reason)
 	default:
@@ -155,7 +160,7 @@ func (e *recordedEvent) add(kind byte, c *coder) {
 	case frameArrival:
 		a := recordedArrival{arrival: &arrival{}}
 		c.arrival(&a)
-		e.arrivals, e.message.kind = append(e.arrivals, a), gotArrivals
+		e.arrivals = append(e.arrivals, a)
 	case frameDecision:
 		var d recordedDecision
 		c.error(&d.err)

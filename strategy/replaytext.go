@@ -2,7 +2,9 @@ package strategy
 
 import (
 	"cmp"
+	"context"
 	"fmt"
+	"log/slog"
 	"strings"
 	"unicode/utf8"
 
@@ -15,11 +17,17 @@ import (
 
 const (
 	maxShownData = 120     // bytes of a signal or message
+	maxShownBars = 4       // of one event
 	maxOrders    = 1 << 16 // remembered for the text of a cancel
 )
 
 func (p *replayer) describe(e *recordedEvent) replay.Event {
 	out := replay.Event{Number: e.number, Time: e.now, Text: p.eventText(e)}
+	for n := range e.bars {
+		if bar := barText(&e.bars[n]); bar != out.Text {
+			out.Text += "; " + bar
+		}
+	}
 	if e.own {
 		out.Text += " (only in the replay)"
 	}
@@ -31,6 +39,43 @@ func (p *replayer) describe(e *recordedEvent) replay.Event {
 		out.Decisions = append(out.Decisions, line)
 	}
 	return out
+}
+
+// showBars adds the bars that a handler receives to the description of the current event.
+func (s *shell) showBars(bars ...feeds.Bar) {
+	e := s.tape.(*replayer).event
+	e.bars = append(e.bars, bars...)
+	e.bars = e.bars[max(0, len(e.bars)-maxShownBars):]
+}
+
+func barText(b *feeds.Bar) string {
+	return fmt.Sprintf("bar %s open %s high %s low %s close %s volume %s", b.Instrument, b.Open, b.High, b.Low, b.Close, b.Volume)
+}
+
+// replayLog gives each entry of the strategy's log the time and the number of the recorded event.
+type replayLog struct {
+	slog.Handler
+	p *replayer
+}
+
+// Handle implements slog.Handler.
+func (l replayLog) Handle(ctx context.Context, r slog.Record) error {
+	if e := l.p.event; e != nil {
+		r = r.Clone()
+		r.Time = e.now
+		r.AddAttrs(slog.Int("event_number", e.number))
+	}
+	return l.Handler.Handle(ctx, r)
+}
+
+// WithAttrs implements slog.Handler.
+func (l replayLog) WithAttrs(attrs []slog.Attr) slog.Handler {
+	return replayLog{l.Handler.WithAttrs(attrs), l.p}
+}
+
+// WithGroup implements slog.Handler.
+func (l replayLog) WithGroup(name string) slog.Handler {
+	return replayLog{l.Handler.WithGroup(name), l.p}
 }
 
 func (p *replayer) eventText(e *recordedEvent) string {
@@ -52,7 +97,7 @@ var runtimeTexts = map[messageKind]string{
 	gotAttach: "request for positions and orders", gotRefusalsDue: "refusals are due", gotMissed: "order events were missed",
 	gotSnapshot: "snapshot", gotResend: "request for the market state", gotBarTimer: "bar or session timer",
 	gotBarClose: "end of a bar or session timer", gotWarmup: "warm-up data", gotWarmupOver: "end of warm-up",
-	gotSignals: "signals are queued", gotNextSignal: "signals are queued", gotGoalTimer: "timer of a target or bracket",
+	gotArrivals: "results or messages are queued", gotSignals: "signals are queued", gotNextSignal: "signals are queued", gotGoalTimer: "timer of a target or bracket",
 }
 
 func arrivalText(a *arrival) string {
@@ -82,7 +127,7 @@ func marketText(m *Message, i market.Instrument) string {
 	case gotBar:
 		var b feeds.Bar
 		m.unpackBar(&b)
-		return fmt.Sprintf("bar %s open %s high %s low %s close %s volume %s", b.Instrument, b.Open, b.High, b.Low, b.Close, b.Volume)
+		return barText(&b)
 	case gotBook:
 		return "book " + of
 	case gotGap:

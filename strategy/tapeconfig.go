@@ -56,7 +56,9 @@ func (x *tapped) Quote(i market.Instrument) (q feeds.Quote, ok bool) {
 	if x.cfg.World != nil {
 		q, ok = x.cfg.World.Quote(i)
 	}
-	if c := x.t.state(stateKey{readQuote, i}); c != nil {
+	if r := x.s.recorder; r != nil {
+		r.queueQuote(i, &q, ok)
+	} else if c := x.t.state(stateKey{readQuote, i}); c != nil {
 		c.quote(&q)
 		c.Bool(&ok)
 		x.t.end()
@@ -68,8 +70,11 @@ func (x *tapped) Quote(i market.Instrument) (q feeds.Quote, ok bool) {
 func (x *tapped) Gate(i market.Instrument) (g Gate) {
 	if x.cfg.World != nil {
 		g = x.cfg.World.Gate(i)
+		g.Since = g.Since.Round(0) // see recorder.receive
 	}
-	if c := x.t.state(stateKey{readGate, i}); c != nil {
+	if r := x.s.recorder; r != nil {
+		r.queueGate(i, &g)
+	} else if c := x.t.state(stateKey{readGate, i}); c != nil {
 		c.gate(&g)
 		x.t.end()
 	}
@@ -215,6 +220,7 @@ const maxQueuedSignals = 1 << 20
 // Next implements SignalRouter.
 func (x *tapped) Next(handle func(Signal) error) error {
 	tap := func(signal Signal) error {
+		signal.Time = signal.Time.Round(0) // see recorder.receive
 		c := x.t.answer(answerKey{of: answerSignal})
 		if c != nil {
 			c.signal(&signal)
@@ -248,6 +254,10 @@ func tapRoute(t tape, has routeConnections, desk *OrderRouter, setExits *func(ri
 func (x *tappedRoute) Place(in risk.Intent) (err error) {
 	if x.live.Desk != nil {
 		err = x.live.Desk.Place(in)
+	}
+	if r, ok := x.t.(*recorder); ok && err == nil {
+		r.queueOrder(&in)
+		return nil
 	}
 	x.t.decision(decidePlace).intent(&in)
 	return x.t.decided(err)

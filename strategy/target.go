@@ -343,7 +343,7 @@ func (s *shell) reportUnreached() {
 			}
 		}
 	}
-	if len(dropped) > 0 && !s.onHistory() { // a backtest lists them in its result
+	if len(dropped) > 0 && !s.onHistory() && !s.replaying { // a backtest lists them in its result
 		s.log.Warn("the strategy exited before its targets were reached; they are dropped unless its next run sets them again",
 			"targets", len(dropped), "first", dropped[0].String())
 	}

@@ -251,6 +251,8 @@ func formatValue(key, text string) string {
 		return formatDuration(time.Duration(n))
 	case word == "bytes" && n >= 1<<30:
 		return round(n/(1<<30)) + " GiB"
+	case word == "bytes" && n < 1<<20:
+		return round(n/(1<<10)) + " KiB"
 	case word == "bytes":
 		return round(n/(1<<20)) + " MiB"
 	case word == "op", key == "cost", key == "realised", key == "unrealised", key == "total", key == "fees", key == "net":

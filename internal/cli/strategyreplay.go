@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"errors"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -21,44 +22,50 @@ const maxEventsBefore = 100_000
 func (c *cli) strategyReplayCommand() *cobra.Command {
 	var f strategyReplayFlags
 	cmd := &cobra.Command{
-		Use:   "replay NAME --data DIR",
+		Use:   "replay [NAME]",
 		Short: "Run a recorded strategy again and compare its decisions",
-		Example: "  failshut strategy replay sma --data ./data\n" +
-			"  failshut strategy replay sma --data ./data --run last --params '{fast: 5}'\n" +
+		Example: "  failshut strategy replay --list\n" +
+			"  failshut strategy replay sma\n" +
+			"  failshut strategy replay sma --run last --params '{fast: 5}'\n" +
 			"  failshut strategy replay sma-A1 --data n1/data --data n2/data",
-		Args: oneName,
+		Args: func(cmd *cobra.Command, args []string) error {
+			if f.list && len(args) == 0 {
+				return nil
+			}
+			return oneName(cmd, args)
+		},
 		RunE: func(cmd *cobra.Command, args []string) error {
-			for _, name := range []string{"params", "before", "panic"} {
+			for _, name := range []string{"params", "before", "replays", "panic"} {
 				if f.list && cmd.Flags().Changed(name) {
 					return usagef("--%s has no effect with --list", name)
 				}
 			}
-			return c.strategyReplay(cmd.Context(), args[0], &f)
+			return c.strategyReplay(cmd.Context(), strings.Join(args, ""), &f)
 		},
 	}
 	flags := cmd.Flags()
-	flags.StringArrayVar(&f.data, "data", nil, "data directory of a node that ran the strategy (required; repeatable)")
-	flags.BoolVar(&f.list, "list", false, "list the recorded runs instead of replaying them")
+	flags.StringArrayVar(&f.data, "data", []string{"./data"}, "data directory of a node, or the parent of several (repeatable)")
+	flags.BoolVar(&f.list, "list", false, "list the recorded runs, of all strategies if there is no NAME")
 	flags.StringArrayVar(&f.runs, "run", nil, "only the runs whose ID begins with this text, or 'last' for the latest (repeatable)")
 	flags.StringVar(&f.Params, "params", "", "parameters that override the recorded ones, as YAML such as '{qty: 2}'")
 	flags.IntVar(&f.Before, "before", 10, "number of events to show before the first difference")
+	flags.IntVar(&f.Replays, "replays", 0, "replay each run this often to check that it is deterministic; 0 means up to 40 times, within 3s")
 	flags.BoolVar(&f.Panic, "panic", false, "do not recover the strategy's panic, so that a debugger stops at it")
 	return cmd
 }
 
 // runsOutput is the output of --list.
 type runsOutput struct {
-	Schema   string          `json:"schema"`
-	Strategy string          `json:"strategy"`
-	Runs     []replaying.Run `json:"runs"`
+	Schema string          `json:"schema"`
+	Runs   []replaying.Run `json:"runs"`
 }
 
 func (c *cli) strategyReplay(ctx context.Context, name string, f *strategyReplayFlags) error {
-	if len(f.data) == 0 {
-		return usagef("--data is missing, want a node's data directory (node.data in its config file)")
-	}
 	if f.Before < 0 || f.Before > maxEventsBefore {
 		return usagef("--before is %d, want 0 to %d", f.Before, maxEventsBefore)
+	}
+	if f.Replays < 0 || f.Replays > 1 && f.Panic {
+		return usagef("--replays is %d, want at least 0, and at most 1 with --panic", f.Replays)
 	}
 	runs, err := replaying.Find(name, f.data)
 	if err != nil {
@@ -68,7 +75,7 @@ func (c *cli) strategyReplay(ctx context.Context, name string, f *strategyReplay
 		return withExit(ExitUsage, err)
 	}
 	if f.list {
-		return printResult(c.stdout, c.output, runsOutput{"failshut.strategy.runs/1", name, runs})
+		return printResult(c.stdout, c.output, runsOutput{"failshut.strategy.runs/1", runs})
 	}
 	f.Defs, f.Log = c.defs, c.log()
 	report, err := replaying.Replay(ctx, name, runs, f.Options)
@@ -85,7 +92,7 @@ func (c *cli) strategyReplay(ctx context.Context, name string, f *strategyReplay
 	switch err := printResult(c.stdout, c.output, shown); {
 	case err != nil:
 		return err
-	case report.Verdict != replaying.Identical:
+	case report.Verdict == replaying.Different || report.Verdict == replaying.NotDeterministic:
 		return exitAfterOutput(ExitVerification, report.Failure())
 	case !report.Complete:
 		return exitAfterOutput(ExitPartial, report.Failure())

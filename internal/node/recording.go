@@ -20,7 +20,7 @@ const RecordingPath = "recording"
 const (
 	flushRecordingsEvery = 100 * time.Millisecond // also the most that a killed process loses
 	reportGapsEvery      = time.Second
-	finalFlushTimeout    = 2 * time.Second
+	finalFlushTimeout    = time.Second
 	// recordingMargin is left free above the threshold at which the node reacts to low disk space.
 	recordingMargin = 128 << 20
 )
@@ -77,23 +77,23 @@ func (n *Node) recordingChildren() []supervision.Child {
 	if n.recordings == nil {
 		return nil
 	}
-	writer := periodic("writer", flushRecordingsEvery, n.recordings.Flush)
+	writer := periodic("writer", flushRecordingsEvery, n.flushRecordings)
 	reporter := periodic("reporter", reportGapsEvery, n.reportGaps) // separate, because a write can hang
 	c := supervision.SubTree(RecordingPath, supervision.Spec{
 		Strategy: supervision.OneForOne, Intensity: 5, Period: time.Minute,
-		Children: []supervision.Child{reporter, timed(writer, finalFlushTimeout, 0)},
+		Children: []supervision.Child{reporter, timed(writer, 4*finalFlushTimeout, 0)},
 	})
 	c.Restart = supervision.Temporary
 	return []supervision.Child{c}
 }
 
 // periodic returns a worker that calls do at intervals, and once more when it stops.
-func periodic(name string, every time.Duration, do func()) supervision.Child {
+func periodic(name string, every time.Duration, do func(context.Context)) supervision.Child {
 	return supervision.DefaultChild(name, func(_ context.Context, b *supervision.StartContext) error {
 		b.Run(func(ctx context.Context, out actors.Outside) error {
 			for {
 				err := out.Until(ctx, out.Now().Add(every))
-				if do(); err != nil {
+				if do(ctx); err != nil {
 					return err
 				}
 			}
@@ -102,7 +102,38 @@ func periodic(name string, every time.Duration, do func()) supervision.Child {
 	})
 }
 
-func (n *Node) reportGaps() {
+// flushRecordings writes the buffered frames. Once ctx has ended, it stops waiting for a disk that
+// does not respond, so that the shutdown is still orderly.
+func (n *Node) flushRecordings(ctx context.Context) {
+	if n.sys.Deterministic() {
+		n.recordings.Flush()
+		return
+	}
+	last, done := ctx.Err() != nil, make(chan any, 1)
+	go func() {
+		defer func() { done <- recover() }()
+		n.recordings.Flush()
+	}()
+	var failure any
+	select {
+	case failure = <-done:
+	case <-ctx.Done():
+		grace, cancel := context.WithTimeout(context.WithoutCancel(ctx), finalFlushTimeout)
+		defer cancel()
+		select {
+		case failure = <-done:
+		case <-grace.Done():
+			if last {
+				n.log.Warn("the end of the strategies' recordings is missing", "event", "recording", "err", "the disk does not respond")
+			}
+		}
+	}
+	if failure != nil {
+		panic(failure) // for the supervisor
+	}
+}
+
+func (n *Node) reportGaps(context.Context) {
 	for _, gap := range n.recordings.Gaps() {
 		n.log.Warn("the strategy's recording has a gap and resumes at its next start; trading is not affected",
 			"event", "recording", "strategy", gap.Strategy, "err", gap.Cause)

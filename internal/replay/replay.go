@@ -13,6 +13,9 @@ type Writer interface {
 	// Append copies a frame and must not block. It reports false if the frame was not stored, which
 	// ends the recording.
 	Append(frame []byte) bool
+	// BeforeFlush sets a function that appends any frames that the caller has held back. The Writer
+	// calls it, on any goroutine, before it stores frames and before it closes.
+	BeforeFlush(appendHeld func())
 	Close()
 }
 

@@ -24,6 +24,8 @@ import (
 
 var replayDuration = flag.Duration("replay.duration", 0, "how long TestClusterTradingReplays trades, such as 10m; 0 skips it")
 
+const gaveUp = "child helper exceeded the limit"
+
 func busyDefs() []strategy.Def {
 	return []strategy.Def{busy.Def(), failshut.Strategy("cross", cross.New), failshut.Strategy("quoter", quoter.New)}
 }
@@ -31,6 +33,9 @@ func busyDefs() []strategy.Def {
 // replayCommand runs `strategy replay` in a binary that has the busy strategy.
 func replayCommand(args ...string) ran {
 	var out, log bytes.Buffer
+	if !slices.Contains(args, "--list") {
+		args = append([]string{"--replays", "2"}, args...)
+	}
 	code := failshut.Run(append([]string{"strategy", "replay"}, args...), &out, &log, busyDefs()...)
 	return ran{code, out.String(), log.String()}
 }
@@ -49,7 +54,7 @@ func TestStrategyReplayOfANodeFromInit(t *testing.T) {
 	if p := start(t, "busy", "init", file, "--strategy", "busy"); p.end(t) != 0 {
 		t.Fatal(p.seen.String())
 	}
-	text := strings.Replace(readConfigText(t, file), "crash_after: 0", "crash_after: 2", 1) + "journal: {segment: 1MiB, floor: 64MiB}\n" +
+	text := strings.Replace(readConfigText(t, file), "crashafter: 0", "crashafter: 2", 1) + "journal: {segment: 1MiB, floor: 64MiB}\n" +
 		"watchdog: {disk: {no_grants: 128MiB, no_grants_bps: 0}}\nsupervision: {groups: {strategy: {intensity: 100, period: 1m, backoff: {base: 10ms, cap: 1s, reset: 1m}}}}\n"
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
@@ -64,9 +69,32 @@ func TestStrategyReplayOfANodeFromInit(t *testing.T) {
 			t.Fatalf("while the node runs: %v\n%s", r, p.seen.String())
 		}
 	}
+	admin := func(args ...string) {
+		t.Helper()
+		for deadline := time.Now().Add(waitLimit); ; nextPoll() {
+			r := run(append(args, "--addr", "unix:"+filepath.Join(data, "n1", "admin.sock"))...)
+			if r.code == 0 {
+				return
+			} else if r.code != 6 || time.Now().After(deadline) { // 6: it is restarting
+				t.Fatalf("%v: %v", args, r)
+			}
+		}
+	}
+	admin("strategy", "send", "busy", "do", "calls")
+	for deadline := time.Now().Add(waitLimit); !strings.Contains(p.seen.String(), gaveUp) && time.Now().Before(deadline); nextPoll() {
+		run("strategy", "send", "busy", "do", "fail", "--addr", "unix:"+filepath.Join(data, "n1", "admin.sock"))
+	}
+	admin("strategy", "set", "busy", "--params", "{every: 50ms}", "--reason", "test")
+	for deadline := time.Now().Add(waitLimit); ; nextPoll() {
+		if live, r := replayReport("busy", "--data", data); r.code == 0 && len(live.Runs) > 3 && live.Runs[len(live.Runs)-1].Decisions > 20 {
+			break
+		} else if r.code == 8 || time.Now().After(deadline) {
+			t.Fatalf("after strategy set: %v\n%s", r, p.seen.String())
+		}
+	}
 	p.stopped(t, 0)
 
-	whole, r := replayReport("busy", "--data", data, "--data", filepath.Join(data, "recordings"))
+	whole, r := replayReport("busy", "--data", data, "--data", filepath.Join(data, "n1", "recordings"))
 	last := whole.Runs[len(whole.Runs)-1]
 	if v := object(t, r.stdout, "failshut.strategy.replay/1"); r.code != 0 || v["differences"] != 0.0 || v["decisions"] != v["recorded_decisions"] ||
 		whole.Runs[0].ID == whole.Runs[1].ID || last.Ended == nil || len(last.Notes) > 0 {
@@ -92,20 +120,25 @@ func TestStrategyReplayOfANodeFromInit(t *testing.T) {
 		want       string
 	}{
 		{data, "busy", 0, "busy.(*Strategy).OnFill"},
+		{data, "busy --output json", 0, gaveUp},
 		{data, "busy --list", 0, last.ID},
 		{data, "busy --list --run last --output json", 0, `"runs":[{"run":"` + last.ID},
 		{data, `busy --params {"qty":2} --run ` + last.ID, 0, "busy: identical"},
 		{data, `busy --params {"qty":3} --run last`, 8, "with the same executable and other parameters"},
-		{data, `busy --params {"size":3}`, 2, "size"},
+		{data, `busy --params {"size":3}`, 2, "invalid parameters: unknown key"},
 		{data, "busy --params 3", 2, "want a YAML mapping"},
 		{data, "busy --run 1999", 2, "want last or the beginning of an ID"},
 		{data, "busy --list --panic", 2, "no effect with --list"},
+		{data, "busy --replays -1", 2, "want at least 0"},
+		{data, "busy --replays 0 --run last", 0, "busy: identical"},
 		{data, "other", 1, "there are recordings of busy"},
-		{t.TempDir(), "busy", 1, "recording.enabled"},
+		{data, "busy --data " + t.TempDir(), 1, "holds no recordings and no node's data"},
+		{data, "--list", 0, last.ID},
+		{copyWith(), "--list", 0, "the file is empty"},
 		{copyWith(recording[:nearEnd]), "busy", 7, "the recording is truncated after byte"},
 		{copyWith(recording[:nearEnd], []byte{^recording[nearEnd]}, recording[nearEnd+1:]), "busy", 7, "the recording is damaged at byte"},
 		{copyWith(recording[:30]), "busy", 7, "only up to event 0"},
-		{copyWith(), "busy", 7, "the file is empty"},
+		{copyWith(), "busy", 7, "busy: nothing replayed"},
 		{copyWith(newer, recording[len(newer):]), "busy", 1, "newer format: version 99"},
 	} {
 		if r := replayCommand(append(strings.Fields(c.args), "--data", c.data)...); r.code != c.code || !strings.Contains(r.stdout+r.stderr, c.want) {
@@ -130,7 +163,7 @@ func TestClusterTradingReplays(t *testing.T) {
 		t.Skip("needs -replay.duration; package wholenode runs the same in virtual time")
 	}
 	c := (&trio{t: t, kind: "busy"}).open(slices.Concat(noWatchdogs, []string{
-		"\ntelemetry:\n", "\nrecording: {enabled: true}\ntelemetry:\n",
+		"\ntelemetry:\n", "\nrecording: {enabled: true}\ntelemetry:\n", "\nledger:\n", "\nledger:\n  max_size: 64GiB\n",
 		`name: cross1, use: cross,`, `name: cross1, use: busy,`, `{fast: 5, slow: 20, qty: "1"}`, "{crash_after: 20, every: 250ms}",
 	}))
 	<-time.After(*replayDuration / 2)
@@ -142,7 +175,7 @@ func TestClusterTradingReplays(t *testing.T) {
 	c.trades("A1")
 	c.finish(c.leader())
 
-	data := []string{"--data", c.path("data/n1"), "--data", c.path("data/n2"), "--data", c.path("data/n3")}
+	data := []string{"--data", c.path("data")}
 	for _, name := range []string{"cross1", "quoter2", "cross3"} {
 		began := time.Now()
 		got, r := replayReport(append(data, name)...)
@@ -154,9 +187,27 @@ func TestClusterTradingReplays(t *testing.T) {
 		if r.code != 0 || got.Differences != 0 || got.Decisions == 0 || got.Decisions != got.Recorded {
 			t.Fatalf("%s: %v", name, r)
 		}
+		if name == "cross1" {
+			logInputs(t, got.Runs)
+		}
 		crashed := slices.ContainsFunc(got.Runs, func(r replaying.RunReport) bool { return r.Panic != nil && r.Panic.Recorded })
 		if last := got.Runs[len(got.Runs)-1]; name == "cross1" && (!crashed || last.Node == owner || last.Decisions == 0) {
 			t.Error("want a reproduced panic, and decisions on the standby")
+		}
+	}
+}
+
+// logInputs logs what the runs of the busy strategy received, and checks that no kind is missing.
+func logInputs(t *testing.T, runs []replaying.RunReport) {
+	for _, run := range runs {
+		s := busy.New()
+		o := replaying.Options{Defs: strategy.Defs{"busy": strategy.Define("busy", func() *busy.Strategy { s = busy.New(); return s })}, Replays: 1}
+		if _, err := replaying.Replay(t.Context(), "cross1", []replaying.Run{run.Run}, o); err != nil {
+			t.Fatal(err)
+		}
+		n := s.Seen()
+		if t.Logf("run %s on %s: %+v", run.ID, run.Node, n); run.Decisions > 100 && min(n.Quotes, n.Books, n.Timers, n.Results, n.Replies, n.Notes, n.Fills) == 0 {
+			t.Error("want inputs of each kind except signals")
 		}
 	}
 }

@@ -5,8 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"log/slog"
 	"slices"
+	"strings"
+	"time"
 
 	"github.com/failshut/failshut/internal/config"
 	"github.com/failshut/failshut/internal/replay"
@@ -17,36 +20,69 @@ import (
 // ErrParams is wrapped by the error for parameters that the strategy rejects.
 var ErrParams = errors.New("invalid parameters")
 
-// repeats is how often a run that differs under other code or parameters is replayed again, to
-// find out whether the replays agree with each other.
-const repeats = 3
+// A strategy that is not deterministic can agree with its recording by chance, so each run is
+// replayed several times. The least likely case is one pass over a map of two keys, which changes
+// order with probability 1/8; defaultReplays miss that with probability 0.005.
+const (
+	defaultReplays = 40
+	repeatTime     = 3 * time.Second // for all repeats, unless Options.Replays is set
+	// minIfDifferent applies to a run that differs under other code or parameters, whatever the time.
+	minIfDifferent = 4
+)
 
 // Options configures Replay.
 type Options struct {
-	Defs   strategy.Defs
-	Params string       // YAML that overrides the recorded parameters; may be empty
-	Before int          // number of events to show before a difference
-	Panic  bool         // do not recover a panic, so that a debugger stops at it
-	Log    *slog.Logger // receives the strategy's log
+	Defs    strategy.Defs
+	Params  string       // YAML that overrides the recorded parameters; may be empty
+	Before  int          // number of events to show before a difference
+	Replays int          // of each run; 0 means as many as take a few seconds
+	Panic   bool         // do not recover a panic, so that a debugger stops at it
+	Log     *slog.Logger // receives the strategy's log
 }
 
 // Replay replays runs in order. A recording that ends early is not an error: the report names it.
 func Replay(ctx context.Context, name string, runs []Run, o Options) (*Report, error) {
-	report := &Report{Schema: "failshut.strategy.replay/1", Strategy: name, Verdict: Identical, Complete: true, Runs: []RunReport{}}
-	for _, run := range runs {
-		p := player{Options: o, run: run}
-		result, err := p.play(ctx)
-		if err != nil {
+	players := make([]player, len(runs))
+	for n, run := range runs {
+		players[n] = player{Options: o, run: run}
+		if err := players[n].judge(ctx); errors.Is(err, ErrParams) {
+			return nil, fmt.Errorf("replay run %s: %w", run.ID, err)
+		} else if err != nil {
 			return nil, fmt.Errorf("replay %s: %w", run.File, err)
 		}
-		verdict, err := p.verdict(ctx, &result)
-		if err != nil {
-			return nil, fmt.Errorf("replay %s again: %w", run.File, err)
-		}
-		report.add(&p, &result, verdict)
+	}
+	if err := repeatAll(ctx, players, o.Replays); err != nil {
+		return nil, err
+	}
+	report := &Report{Schema: "failshut.strategy.replay/1", Strategy: name, Verdict: NothingReplayed, Complete: true, Runs: []RunReport{}}
+	for n := range players {
+		report.add(&players[n])
 	}
 	report.Complete = report.Complete && report.Events > 0
 	return report, nil
+}
+
+// repeatAll replays the runs in turn until each has had the given number of replays, or the default.
+func repeatAll(ctx context.Context, players []player, replays int) error {
+	limited := ctx
+	if replays == 0 {
+		var cancel func()
+		limited, cancel = context.WithTimeout(ctx, repeatTime)
+		defer cancel()
+		replays = defaultReplays
+	}
+	for count := 2; count <= replays; count++ {
+		for n := range players {
+			p := &players[n]
+			switch err := p.repeat(limited, count); {
+			case limited.Err() != nil:
+				return ctx.Err()
+			case err != nil && !errors.Is(err, fs.ErrNotExist): // a running node deletes old runs
+				return fmt.Errorf("replay %s again: %w", p.run.File, err)
+			}
+		}
+	}
+	return nil
 }
 
 // player replays one run.
@@ -54,6 +90,10 @@ type player struct {
 	Options
 	run                  Run
 	sameCode, sameParams bool // as in the live run; set by play
+
+	result  replay.Result // of the first replay, or of the first that departs from the recording
+	verdict Verdict
+	replays int
 }
 
 // play replays the run once.
@@ -104,8 +144,9 @@ func (p *player) fresh(h *runlog.Header, recorded []replay.Param) (any, []replay
 		return nil, nil, fmt.Errorf("%w: --params is %q, want a YAML mapping such as {qty: 2}", ErrParams, p.Params)
 	}
 	merged := config.MergeParams(user, config.RawParams(h.Params), flag)
-	if err := config.ReadParams(merged, user); err != nil {
-		return nil, nil, fmt.Errorf("%w %s: %w", ErrParams, merged, err)
+	if mistakes, _ := errors.AsType[config.Mistakes](config.ReadParams(merged, user)); len(mistakes) > 0 {
+		m := mistakes[0] // its position is in merged, which the user has not written
+		return nil, nil, fmt.Errorf("%w: %s", ErrParams, strings.TrimSuffix(m.Message+"; "+m.Suggestion, "; "))
 	}
 	var params []replay.Param
 	for _, x := range config.ParamsInForce(flag, user) {
@@ -122,23 +163,43 @@ func (p *player) fresh(h *runlog.Header, recorded []replay.Param) (any, []replay
 	return user, params, nil
 }
 
-// verdict judges the result of the first replay.
-func (p *player) verdict(ctx context.Context, first *replay.Result) (Verdict, error) {
-	switch {
-	case first.Differences == 0:
-		return Identical, nil
-	case p.sameCode && p.sameParams:
-		return NotDeterministic, nil
+// judge replays the run for the first time.
+func (p *player) judge(ctx context.Context) (err error) {
+	if p.result, err = p.play(ctx); err != nil {
+		return err
 	}
-	quiet := *p
-	quiet.Log = slog.New(slog.DiscardHandler)
-	for range repeats {
-		again, err := quiet.play(ctx)
-		if err != nil || again.Digest != first.Digest {
-			return NotDeterministic, err
+	switch p.replays, p.Log = 1, nil; {
+	case p.result.Events == 0:
+		p.verdict = NothingReplayed
+	case p.result.Differences == 0:
+		p.verdict = Identical
+	case p.sameCode && p.sameParams:
+		p.verdict = NotDeterministic
+	default:
+		p.verdict = Different
+		for count := 2; count <= minIfDifferent && p.Replays == 0 && err == nil; count++ {
+			err = p.repeat(ctx, count)
 		}
 	}
-	return Different, nil
+	return err
+}
+
+// repeat replays the run once more, unless it has had count replays or the verdict is final.
+func (p *player) repeat(ctx context.Context, count int) error {
+	if p.replays >= count || p.verdict == NotDeterministic || p.verdict == NothingReplayed || p.Panic { // a breakpoint should be hit once
+		return nil
+	}
+	again, err := p.play(ctx)
+	if err != nil {
+		return err
+	}
+	if p.replays++; again.Digest != p.result.Digest {
+		if p.verdict == Identical {
+			p.result = again
+		}
+		p.verdict = NotDeterministic
+	}
+	return nil
 }
 
 // source passes the frames of a recording to the engine until the command is cancelled.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"regexp"
 	"strings"
 	"text/tabwriter"
 	"time"
@@ -22,6 +23,8 @@ const (
 	Different Verdict = "different" // under other code or parameters
 	// NotDeterministic means that the same code and parameters made different decisions.
 	NotDeterministic Verdict = "not deterministic"
+	// NothingReplayed means that no event could be read.
+	NothingReplayed Verdict = "nothing replayed"
 )
 
 // Report is the result of Replay, and the JSON output of the command.
@@ -42,13 +45,14 @@ type Report struct {
 type RunReport struct {
 	Run
 	Verdict     Verdict  `json:"verdict"`
+	Replays     int      `json:"replays"` // that were compared
 	Events      int      `json:"events"`
 	Decisions   int      `json:"decisions"`
+	Recorded    int      `json:"recorded_decisions"`
 	Differences int      `json:"differences"`
 	SameCode    bool     `json:"same_code"`
 	SameParams  bool     `json:"same_params"`
-	Ended       *string  `json:"ended"`   // why the live run ended, if that is recorded
-	Problem     *string  `json:"problem"` // why the replay stopped early
+	Ended       *string  `json:"ended"` // why the live run ended, if that is recorded
 	Panic       *Panic   `json:"panic"`
 	Notes       []string `json:"notes"`
 }
@@ -96,9 +100,11 @@ func textOr(text *string, other string) string {
 	return *text
 }
 
-func (r *Report) add(p *player, result *replay.Result, verdict Verdict) {
+func (r *Report) add(p *player) {
+	result, verdict := &p.result, p.verdict
 	run := RunReport{
-		Run: p.run, Verdict: verdict, Events: result.Events, Decisions: result.Decisions, Differences: result.Differences,
+		Run: p.run, Verdict: verdict, Replays: p.replays, Events: result.Events, Decisions: result.Decisions,
+		Recorded: result.Recorded, Differences: result.Differences,
 		SameCode: p.sameCode, SameParams: p.sameParams, Ended: optional(result.Ended), Notes: append([]string{}, result.Notes...),
 	}
 	switch e := result.Unfinished; {
@@ -120,7 +126,7 @@ func (r *Report) add(p *player, result *replay.Result, verdict Verdict) {
 			r.First.Before = append(r.First.Before, eventOf(e))
 		}
 	}
-	if verdict != Identical && r.Verdict != NotDeterministic {
+	if verdict != NothingReplayed && r.Verdict != NotDeterministic && (verdict != Identical || r.Verdict == NothingReplayed) {
 		r.Verdict = verdict
 	}
 	r.Events, r.Decisions, r.Recorded = r.Events+run.Events, r.Decisions+run.Decisions, r.Recorded+result.Recorded
@@ -152,18 +158,20 @@ const usualCauses = `The usual causes:
   random numbers       use c.Rand()
   goroutines or I/O    use strategy.Call or strategy.Spawn, whose results are recorded
   shared variables     keep all state in the strategy's struct
+  == on errors         use errors.Is for the error of a call
 `
 
 // Text formats the report for a terminal.
 func (r *Report) Text() string {
 	var b strings.Builder
 	printf := func(format string, args ...any) { b.WriteString(safetext.Lines(fmt.Sprintf(format, args...))) }
+	handling := regexp.MustCompile(`handle .+? at \d\S+: `) // would leave no room for the cause
 	table := tabwriter.NewWriter(&b, 0, 4, 2, ' ', 0)
-	_, _ = fmt.Fprintln(table, "RUN\tNODE\tEVENTS\tDECISIONS\tDIFFERENCES\tENDED")
+	_, _ = fmt.Fprintln(table, "RUN\tNODE\tEVENTS\tRECORDED\tREPLAYED\tDIFFERENCES\tREPLAYS\tENDED")
 	for _, run := range r.Runs {
-		ended, _, _ := strings.Cut(textOr(run.Ended, "-"), "\n")
-		_, _ = fmt.Fprintf(table, "%s\t%s\t%d\t%d\t%d\t%.80s\n",
-			run.ID, safetext.Line(cmp.Or(run.Node, "-")), run.Events, run.Decisions, run.Differences, safetext.Line(ended))
+		ended, _, _ := strings.Cut(handling.ReplaceAllString(textOr(run.Ended, "-"), ""), "\n")
+		_, _ = fmt.Fprintf(table, "%s\t%s\t%d\t%d\t%d\t%d\t%d\t%.80s\n",
+			run.ID, safetext.Line(cmp.Or(run.Node, "-")), run.Events, run.Recorded, run.Decisions, run.Differences, run.Replays, safetext.Line(ended))
 	}
 	_ = table.Flush() // a Builder does not fail
 	stacks := map[string]bool{}
@@ -190,7 +198,8 @@ func (r *Report) Text() string {
 	if r.Verdict == Identical && !r.Complete {
 		verdict += " as far as recorded"
 	}
-	printf("\n%s: %s; events %d, decisions %d, differences %d\n", r.Strategy, verdict, r.Events, r.Decisions, r.Differences)
+	printf("\n%s: %s; events %d, recorded decisions %d, replayed decisions %d, differences %d\n",
+		r.Strategy, verdict, r.Events, r.Recorded, r.Decisions, r.Differences)
 	if r.Verdict == NotDeterministic {
 		b.WriteString(usualCauses)
 	}

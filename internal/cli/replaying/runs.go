@@ -21,40 +21,41 @@ const idLayout = "20060102T150405.000000000Z"
 
 // Run is the recording of one incarnation of a strategy.
 type Run struct {
-	ID    string    `json:"run"`
-	Node  string    `json:"node"`
-	Start time.Time `json:"start"`
-	Bytes int64     `json:"bytes"` // when it was found; a replay reads no further
-	File  string    `json:"file"`
+	ID       string    `json:"run"`
+	Strategy string    `json:"strategy"`
+	Node     string    `json:"node"`
+	Start    time.Time `json:"start"`
+	Bytes    int64     `json:"bytes"` // when it was found; a replay reads no further
+	File     string    `json:"file"`
+	// Problem says why the file cannot be opened or, in a RunReport, why the replay stopped early.
+	Problem *string `json:"problem"`
 }
 
-// Find returns the runs of a strategy in time order. Each of dirs is a data directory, or its
-// directory of recordings.
+// Find returns the runs of a strategy, or of all if its name is empty, in time order. Each of dirs
+// is a data directory, the parent of some, or a directory of recordings.
 func Find(strategy string, dirs []string) (runs []Run, err error) {
 	var seen []fs.FileInfo
 	others := map[string]bool{}
 	for _, dir := range dirs {
-		if _, err := os.Stat(filepath.Join(dir, runlog.Dir)); err == nil || errors.Is(err, fs.ErrPermission) {
-			dir = filepath.Join(dir, runlog.Dir)
-		}
-		entries, err := os.ReadDir(dir)
+		files, err := recordingsIn(dir)
 		if err != nil {
-			return nil, fmt.Errorf("read the data directory: %w", err)
+			return nil, err
 		}
-		info, err := os.Stat(dir)
-		if err != nil || slices.ContainsFunc(seen, func(s fs.FileInfo) bool { return os.SameFile(s, info) }) {
-			continue
-		}
-		seen = append(seen, info)
-		for _, e := range entries {
-			switch name, start, ok := runlog.ParseName(e.Name()); {
-			case !ok:
-			case name != strategy:
+		for _, file := range files {
+			name, start, _ := runlog.ParseName(filepath.Base(file))
+			if name != strategy && strategy != "" {
 				others[name] = true
-			default:
-				if r, exists := describe(filepath.Join(dir, e.Name()), start); exists {
-					runs = append(runs, r)
-				}
+				continue
+			}
+			info, err := os.Stat(file)
+			if errors.Is(err, fs.ErrNotExist) { // the node has just deleted it
+				continue
+			} else if err != nil {
+				return nil, err
+			}
+			if !slices.ContainsFunc(seen, func(s fs.FileInfo) bool { return os.SameFile(s, info) }) {
+				seen = append(seen, info)
+				runs = append(runs, describe(Run{ID: start.Format(idLayout), Strategy: name, Start: start, Bytes: info.Size(), File: file}))
 			}
 		}
 	}
@@ -65,20 +66,56 @@ func Find(strategy string, dirs []string) (runs []Run, err error) {
 	case len(others) > 0:
 		return nil, fmt.Errorf("no recording of strategy %q in %s; there are recordings of %s", strategy, where, strings.Join(slices.Sorted(maps.Keys(others)), ", "))
 	default:
-		return nil, fmt.Errorf("no recordings in %s, want the data directory of a node that ran with recording.enabled", where)
+		return nil, fmt.Errorf("no recordings in %s; a node records its strategies if its config file sets recording.enabled", where)
 	}
 }
 
-// describe reports false if the node has just deleted the file. Replay reports any other problem.
-func describe(file string, start time.Time) (r Run, exists bool) {
-	r = Run{ID: start.Format(idLayout), Start: start, File: file}
-	info, err := os.Stat(file)
+// recordingsIn returns the recordings in or below dir. Only a node's directory may have none,
+// because a standby may never have run a strategy.
+func recordingsIn(dir string) (files []string, err error) {
+	entries, err := os.ReadDir(dir)
 	if err != nil {
-		return r, !errors.Is(err, fs.ErrNotExist)
+		return nil, fmt.Errorf("read the data directory: %w", err)
 	}
-	r.Bytes = info.Size()
-	_ = r.read(func(rd *runlog.Reader) { r.Node = rd.Header.Node })
-	return r, true
+	nodes := []string{dir}
+	for _, e := range entries {
+		if _, _, ok := runlog.ParseName(e.Name()); ok {
+			files = append(files, filepath.Join(dir, e.Name()))
+		} else if !isNode(dir) {
+			nodes = append(nodes, filepath.Join(dir, e.Name()))
+		}
+	}
+	if nodes = slices.DeleteFunc(nodes, func(dir string) bool { return !isNode(dir) }); len(nodes)+len(files) == 0 {
+		return nil, fmt.Errorf("%s holds no recordings and no node's data, want node.data of the config file, or its parent", dir)
+	}
+	for _, node := range nodes {
+		entries, err := os.ReadDir(filepath.Join(node, runlog.Dir))
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return nil, fmt.Errorf("read the data directory: %w", err)
+		}
+		for _, e := range entries {
+			if _, _, ok := runlog.ParseName(e.Name()); ok {
+				files = append(files, filepath.Join(node, runlog.Dir, e.Name()))
+			}
+		}
+	}
+	return files, nil
+}
+
+// isNode reports whether dir is the data directory of a node or of paper trading.
+func isNode(dir string) bool {
+	return slices.ContainsFunc([]string{runlog.Dir, "identity"}, func(name string) bool {
+		_, err := os.Stat(filepath.Join(dir, name))
+		return err == nil || errors.Is(err, fs.ErrPermission) && filepath.Base(dir) != "lost+found"
+	})
+}
+
+// describe adds what the header of r says.
+func describe(r Run) Run {
+	if err := r.read(func(rd *runlog.Reader) { r.Node = rd.Header.Node }); err != nil {
+		r.Problem = optional(err.Error())
+	}
+	return r
 }
 
 // read opens the recording and passes it to use.

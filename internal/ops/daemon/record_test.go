@@ -47,7 +47,7 @@ func (d *recordDisk) Create(name string) (journal.File, error) {
 
 func (d *recordDisk) Free(dir string) (free, size int64, err error) {
 	if d.full.Load() && filepath.Base(dir) == d.dir {
-		return 200 << 20, 10 << 30, nil // still enough for the journal
+		return 100 << 20, 10 << 30, nil // only for the recordings, so the journal goes on
 	}
 	return 5 << 30, 10 << 30, nil
 }

@@ -81,12 +81,14 @@ func TestStrategyRecordingStopsOnFullOrFailingDisk(t *testing.T) {
 	t.Run("full", func(t *testing.T) {
 		r := newRecordingRig(t, "{enabled: true}")
 		r.faults.full.Store(true)
+		r.do(func(*strategy.Context) {}) // an event to record
 		r.wantTradingWithGap("free disk space is low, and")
 		r.untilGapIsMarked()
 	})
 	t.Run("failing", func(t *testing.T) {
 		r := newRecordingRig(t, "{enabled: true}")
 		r.faults.broken.Store(true)
+		r.do(func(*strategy.Context) {}) // an event to record
 		r.wantTradingWithGap(syscall.ENOSPC.Error())
 		r.faults.broken.Store(false)
 		r.untilGapIsMarked()

@@ -115,7 +115,7 @@ func (v *inventory) cost(strategy string, n int64) int64 {
 // makeRoom deletes finished runs until e can grow by n bytes within the size limit.
 func (v *inventory) makeRoom(e *entry, n int64) error {
 	if e.size+n > v.o.MaxSize/2 {
-		return fmt.Errorf("the run has reached %d MiB, which is half of recording.max_size", v.o.MaxSize/2>>20)
+		return fmt.Errorf("the run has reached %.1f MiB, which is half of recording.max_size", float64(v.o.MaxSize/2)/(1<<20))
 	}
 	for v.charged+v.cost(e.strategy, n) > v.o.MaxSize {
 		old := v.expendable(func(s string) bool { return v.used[s] > v.reserved[s] || s == e.strategy && v.cost(s, n) > 0 })

@@ -276,3 +276,13 @@ func BenchmarkAppend(b *testing.B) {
 		}
 	}
 }
+
+func TestHeldFramesAreCollectedBeforeAFlushAndTheEnd(t *testing.T) {
+	w := New(Options{}).Begin(Header{Strategy: "a"})
+	w.BeforeFlush(func() { w.Append([]byte("held")) })
+	first, _, _ := w.take()
+	w.Close()
+	if last, _, _ := w.take(); len(first) != 1 || len(last) != 1 {
+		t.Errorf("got the blocks %q and %q, want one from each", first, last)
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 )
 
 // Bounds of the memory that waits for the disk.
@@ -20,6 +21,7 @@ var errSlowDisk = errors.New("the disk is too slow, and the buffer is full")
 type Writer struct {
 	store  *Store
 	header Header
+	before atomic.Pointer[func()] // see BeforeFlush
 
 	mu      sync.Mutex
 	block   []byte   // the frames after those in full
@@ -55,8 +57,18 @@ func (w *Writer) Append(frame []byte) bool {
 	return true
 }
 
+// BeforeFlush sets a function that may call Append. It is called before each flush, and by Close.
+func (w *Writer) BeforeFlush(appendHeld func()) { w.before.Store(&appendHeld) }
+
+func (w *Writer) collect() {
+	if f := w.before.Load(); f != nil {
+		(*f)()
+	}
+}
+
 // Close ends the run. The next Flush writes the rest. Further calls do nothing.
 func (w *Writer) Close() {
+	w.collect()
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.closed = true
@@ -86,6 +98,7 @@ func (w *Writer) fail(cause error) {
 
 // take removes the buffered blocks. If it reports closed or a gap, they are the last.
 func (w *Writer) take() (blocks [][]byte, closed bool, gap error) {
+	w.collect()
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if len(w.block) > 0 {

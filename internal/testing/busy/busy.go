@@ -23,15 +23,24 @@ type Strategy struct {
 	Every      time.Duration // between calls
 	CrashAfter int           // fills of the first run; 0 means never
 
-	mix                  uint64
-	first                bool
-	quotes, books, fills int
+	mix    uint64
+	first  bool
+	seen   Counts
+	helper strategy.Child[job]
+	notes  strategy.Address[int64]
 }
 
+// Counts holds the number of a strategy's inputs of each kind.
+type Counts struct{ Quotes, Books, Timers, Results, Replies, Notes, Signals, Fills int }
+
+// Seen returns what the strategy has received. Call it after the run.
+func (s *Strategy) Seen() Counts { return s.seen }
+
+// New returns the strategy with its default parameters.
+func New() *Strategy { return &Strategy{Qty: 2, Every: 100 * time.Millisecond} }
+
 // Def returns the definition of the strategy, named busy.
-func Def() strategy.Def {
-	return strategy.Define("busy", func() *Strategy { return &Strategy{Qty: 2, Every: 100 * time.Millisecond} })
-}
+func Def() strategy.Def { return strategy.Define("busy", New) }
 
 func (s *Strategy) add(values ...int64) {
 	for _, v := range values {
@@ -39,24 +48,35 @@ func (s *Strategy) add(values ...int64) {
 	}
 }
 
-// OnStart sets the timer.
+// OnStart sets the timer, and declares the other inputs.
 func (s *Strategy) OnStart(c *strategy.Context, start strategy.Start) error {
 	s.first = start.Why == strategy.WhyFirst
 	s.add(int64(len(start.Positions)), int64(len(start.Working)))
 	c.Every("call", s.Every)
+	c.SubscribeSignals("mix")
+	c.ReceivePastSignals()
+	s.declareActors(c)
+	return nil
+}
+
+// OnSignal reads the number of another busy strategy.
+func (s *Strategy) OnSignal(_ *strategy.Context, x strategy.Signal) error {
+	s.seen.Signals++
+	s.addText(x.Data)
+	s.add(x.Time.UnixNano())
 	return nil
 }
 
 // OnQuote reads the quote.
 func (s *Strategy) OnQuote(c *strategy.Context, q feeds.Quote) error {
-	s.quotes++
+	s.seen.Quotes++
 	s.add(int64(q.Bid.Price), int64(q.Ask.Qty), int64(q.Recv), c.Now().UnixNano())
 	return nil
 }
 
 // OnBook reads all bids.
 func (s *Strategy) OnBook(_ *strategy.Context, v feeds.BookView) error {
-	s.books++
+	s.seen.Books++
 	for i := range v.Len(market.Buy) {
 		level, _ := v.Level(market.Buy, i)
 		s.add(int64(level.Price), int64(level.Qty))
@@ -66,8 +86,10 @@ func (s *Strategy) OnBook(_ *strategy.Context, v feeds.BookView) error {
 
 // OnTimer asks the model, but only after a quote and a book, so that a fill proves that both came.
 func (s *Strategy) OnTimer(c *strategy.Context, t strategy.Timer) error {
-	if s.add(t.Due, int64(t.Missed), c.Rand().Int64()); s.quotes > 0 && s.books > 0 {
+	s.seen.Timers++
+	if s.add(t.Due, int64(t.Missed), c.Rand().Int64()); s.seen.Quotes > 0 && s.seen.Books > 0 {
 		strategy.Call(c, model, s.trade, strategy.VirtualDelay(s.Every/2))
+		s.ask(c, false)
 	}
 	return nil
 }
@@ -81,6 +103,7 @@ func model(context.Context) (int64, error) {
 }
 
 func (s *Strategy) trade(c *strategy.Context, score int64, err error) error {
+	s.seen.Results++
 	i := c.Instruments()[0]
 	q, stale := c.Quote(i)
 	s.add(score, int64(q.Ask.Price), int64(c.Position(i).Qty), int64(c.Gate(i).Mode), int64(len(c.Working(i))))
@@ -98,7 +121,7 @@ func (s *Strategy) trade(c *strategy.Context, score int64, err error) error {
 // OnFill panics once.
 func (s *Strategy) OnFill(_ *strategy.Context, f strategy.Fill) error {
 	s.add(int64(f.Price), int64(f.Qty))
-	if s.fills++; s.first && s.fills == s.CrashAfter {
+	if s.seen.Fills++; s.first && s.seen.Fills == s.CrashAfter {
 		panic(Crash)
 	}
 	return nil

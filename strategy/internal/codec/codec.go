@@ -4,8 +4,8 @@
 // It handles plain data by reflection, including unexported fields, and gives equal values equal
 // bytes. Pointers are followed, so two that shared a target are decoded as separate copies. A time
 // keeps its instant and zone, but not its monotonic reading. A non-nil channel or function, a
-// cycle, and an interface that holds a named type other than an error or those in dynamicTypes
-// cannot be recorded.
+// cycle, a type of package sync or sync/atomic, and an interface that holds a named type other than
+// an error or those in dynamicTypes cannot be recorded.
 package codec
 
 import (
@@ -46,18 +46,25 @@ const (
 
 // Encode encodes v, which is nil or assignable to t, and the error that came with it. If that is
 // impossible, the result holds the reason, and Decode returns it.
-func Encode(t reflect.Type, v any, failure error) (data []byte) {
+func Encode(t reflect.Type, v any, failure error) []byte { return encode(encoder{}, t, v, failure) }
+
+func encode(e encoder, t reflect.Type, v any, failure error) (data []byte) {
 	defer func() {
 		if p := recover(); p != nil { // also from the methods of an error
 			data = fmt.Appendf([]byte{formatUnrecordable}, "%s: %v", t, p)
 		}
 	}()
-	e := encoder{out: append(make([]byte, 0, 64), formatValue)}
-	e.failure(failure)
-	e.out = binary.LittleEndian.AppendUint32(e.out, shapeOf(t))
+	e.out = append(make([]byte, 0, 64), formatValue)
+	if !e.outline { // the shape includes the internals of an address, which change between releases
+		e.failure(failure)
+		e.out = binary.LittleEndian.AppendUint32(e.out, shapeOf(t))
+	}
 	holder := reflect.New(t).Elem()
 	if v != nil {
 		holder.Set(reflect.ValueOf(v))
+	}
+	if !e.outline && v != nil && reachesSync(t) && (t.Kind() != reflect.Pointer || !holder.IsNil()) {
+		panic("it contains a lock or an atomic value, so other goroutines may use it; pass a copy of the data")
 	}
 	e.value(holder)
 	e.checkSize()

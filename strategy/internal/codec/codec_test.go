@@ -8,9 +8,11 @@ import (
 	"io"
 	"io/fs"
 	"math"
+	"net"
 	"net/url"
 	"reflect"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -139,4 +141,64 @@ func FuzzDecode(f *testing.F) {
 			t.Errorf("a decoded value does not encode: %v", err)
 		}
 	})
+}
+
+func TestDecodedErrorIsANetErrorIfItWasOne(t *testing.T) {
+	for _, failure := range []error{&net.DNSError{IsTimeout: true}, &net.OpError{Err: syscall.ECONNREFUSED}, errors.New("other")} {
+		failure = fmt.Errorf("score: %w", failure)
+		r, err := codec.Decode(reflect.TypeFor[int](), codec.Encode(reflect.TypeFor[int](), nil, failure))
+		want, was := errors.AsType[net.Error](failure)
+		if got, is := errors.AsType[net.Error](r.Err); err != nil || is != was || is && got.Timeout() != want.Timeout() {
+			t.Errorf("%v is decoded as %#v, %v", failure, got, err)
+		}
+	}
+}
+
+func TestOutlineDependsOnlyOnPlainData(t *testing.T) {
+	type counter struct {
+		mu sync.Mutex
+		n  int
+	}
+	type message struct {
+		shared *counter
+		reply  func()
+		at     time.Time
+		size   *int
+	}
+	at := time.Unix(5, 0)
+	live := codec.Outline(message{&counter{mu: sync.Mutex{}, n: 1}, func() {}, at.In(time.FixedZone("X", 60)), new(1)})
+	if !bytes.Equal(live, codec.Outline(message{at: at, size: new(1)})) || bytes.Equal(live, codec.Outline(message{at: at, size: new(2)})) {
+		t.Error("want equal outlines exactly if the size is equal")
+	}
+	type rebuilt struct {
+		shared *sync.RWMutex
+		at     time.Time
+		size   *int
+	}
+	if !bytes.Equal(live, codec.Outline(rebuilt{shared: nil, at: at, size: new(1)})) {
+		t.Error("the outline depends on the types that it leaves out")
+	}
+}
+
+type lockedCache struct {
+	entries map[int]int
+	mu      *sync.Mutex
+}
+
+func (*lockedCache) Error() string { return "cache" }
+
+func TestValueWithALockIsNotRead(t *testing.T) {
+	of := func(n int) *lockedCache { return &lockedCache{entries: map[int]int{1: n}, mu: &sync.Mutex{}} }
+	if _, err := codec.Decode(reflect.TypeOf(of(1)), codec.Encode(reflect.TypeOf(of(1)), of(1), nil)); !errors.Is(err, codec.ErrUnrecordable) {
+		t.Errorf("Decode() error = %v, want ErrUnrecordable", err)
+	}
+	for name, encode := range map[string]func(*lockedCache) []byte{
+		"pointer": func(c *lockedCache) []byte { return codec.Outline(c) },
+		"copy":    func(c *lockedCache) []byte { return codec.Outline(*c) },
+		"error":   func(c *lockedCache) []byte { return codec.Encode(reflect.TypeFor[int](), nil, c) },
+	} {
+		if !bytes.Equal(encode(of(1)), encode(of(2))) {
+			t.Errorf("%s: the encoding depends on the guarded map", name)
+		}
+	}
 }

@@ -18,8 +18,10 @@ import (
 
 // encoder panics with the reason if a value cannot be recorded. Encode recovers.
 type encoder struct {
-	out   []byte
-	depth int
+	out     []byte
+	depth   int
+	outline bool // see Outline
+	shared  bool // the type of the whole value reaches a lock
 }
 
 func (e *encoder) uint(n uint64)   { e.out = binary.AppendUvarint(e.out, n) }
@@ -73,6 +75,7 @@ func (e *encoder) value(v reflect.Value) {
 		e.fields(v)
 	case kind == reflect.Array:
 		e.elements(v)
+	case e.outline && e.omits(v.Type()):
 	case e.bool(!v.IsNil()):
 		e.reference(v)
 	}
@@ -99,7 +102,9 @@ func (e *encoder) reference(v reflect.Value) {
 		e.failure(v.Interface().(error))
 	case t.Kind() == reflect.Interface:
 		n := slices.Index(dynamicTypes, v.Elem().Type())
-		if n < 0 {
+		if n < 0 && e.outline {
+			return
+		} else if n < 0 {
 			panic(fmt.Sprintf("it holds a %s in an interface; use a concrete type", v.Elem().Type()))
 		}
 		e.count(n)
@@ -149,7 +154,9 @@ func (e *encoder) fields(v reflect.Value) {
 	case *time.Time:
 		zone, offset := x.Zone()
 		e.int(x.Unix())
-		e.count(x.Nanosecond())
+		if e.count(x.Nanosecond()); e.outline {
+			return
+		}
 		e.string(x.Location().String())
 		e.string(zone)
 		e.int(int64(offset))

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"net"
 	"os"
 	"reflect"
 	"slices"
@@ -25,13 +26,34 @@ const (
 	firstSentinel
 )
 
+// Bits of recordedError.matches that describe a net.Error.
+const (
+	isNetError = 1 << (63 - iota)
+	isTimeout
+	isTemporary
+)
+
+func netBits(err error) (bits uint64) {
+	e, ok := err.(net.Error) //nolint:errorlint // the caller unwraps
+	if !ok {
+		return 0
+	}
+	if e.Timeout() {
+		bits |= isTimeout
+	}
+	if e.Temporary() { //nolint:staticcheck // a strategy may call it
+		bits |= isTemporary
+	}
+	return bits | isNetError
+}
+
 // failure appends err and the errors that it wraps.
 func (e *encoder) failure(err error) {
 	if err == nil {
 		e.uint(noError)
 		return
 	}
-	var matches uint64
+	matches := netBits(err)
 	for n, s := range sentinels {
 		if err == s { //nolint:errorlint // identity
 			e.count(firstSentinel + n)
@@ -65,7 +87,7 @@ func (e *encoder) failure(err error) {
 // if err is of a type of package fmt or errors, which no caller can name.
 func concrete(err error, depth int) (data []byte) {
 	t := reflect.TypeOf(err)
-	if t.Kind() == reflect.Pointer && (t.Elem().PkgPath() == "fmt" || t.Elem().PkgPath() == "errors") {
+	if t.Kind() == reflect.Pointer && (t.Elem().PkgPath() == "fmt" || t.Elem().PkgPath() == "errors") || reachesSync(t) {
 		return nil
 	}
 	defer func() {
@@ -95,9 +117,17 @@ func (d *decoder) failure() error {
 			r.inner = append(r.inner, inner)
 		}
 	}
-	d.depth--
+	if d.depth--; r.matches&isNetError != 0 {
+		return recordedNetError{r}
+	}
 	return r
 }
+
+// recordedNetError stands for a net.Error in a replay.
+type recordedNetError struct{ *recordedError }
+
+func (r recordedNetError) Timeout() bool   { return r.matches&isTimeout != 0 }
+func (r recordedNetError) Temporary() bool { return r.matches&isTemporary != 0 }
 
 // recordedError stands for an error in a replay.
 type recordedError struct {

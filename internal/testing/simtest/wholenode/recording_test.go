@@ -27,8 +27,8 @@ func recordedKeys() []string {
 	}
 	return []string{
 		"recording={enabled: true}",
-		"strategies=[" + strings.Join([]string{row("busy", "crash_after: 5"), row("clock", ""), row("maps", "")}, ",") + "]",
-		"risk.controls.entitlements[0].strategies=[busy-A1, clock-A1, maps-A1]",
+		"strategies=[" + strings.Join([]string{row("busy", "crash_after: 5"), row("peer", "qty: 0"), row("clock", ""), row("maps", ""), row("coin", "")}, ",") + "]",
+		"risk.controls.entitlements[0].strategies=[busy-A1, peer-A1, clock-A1, maps-A1, coin-A1]",
 		"risk.controls.entitlements[1].strategies=[]", "risk.controls.entitlements[2].strategies=[]",
 	}
 }
@@ -36,6 +36,8 @@ func recordedKeys() []string {
 func recordedDefs() strategy.Defs {
 	return strategy.Defs{
 		"busy":  busy.Def(),
+		"peer":  strategy.Define("peer", busy.New),
+		"coin":  strategy.Define("coin", func() *coin { return &coin{} }),
 		"clock": strategy.Define("clock", func() *careless { return &careless{pick: func() int { return time.Now().Nanosecond() / 1000 }} }),
 		"maps":  strategy.Define("maps", func() *careless { return &careless{pick: anyKey} }),
 	}
@@ -63,6 +65,16 @@ func (*careless) OnStart(c *strategy.Context, _ strategy.Start) error {
 func (s *careless) OnTimer(c *strategy.Context, _ strategy.Timer) error {
 	price := dollars(99.9 - float64(s.pick()%100)/1000)
 	c.Buy(c.Instruments()[0], market.Qty(1+s.Qty)*market.Unit, strategy.Limit(price), strategy.TimeInForce(market.IOC))
+	return nil
+}
+
+// coin publishes coinSide, which stands for a choice that seldom changes.
+type coin struct{}
+
+var coinSide = func() string { return "heads" }
+
+func (*coin) OnStart(c *strategy.Context, _ strategy.Start) error {
+	c.Publish("coin", coinSide())
 	return nil
 }
 
@@ -111,7 +123,7 @@ func TestTradingThroughCrashAndFailoverReplays(t *testing.T) {
 	replay := func(name, params string) *replaying.Report {
 		runs, err := replaying.Find(name, dirs)
 		must(t, err)
-		o := replaying.Options{Defs: recordedDefs(), Params: params, Before: 3, Log: slog.New(slog.DiscardHandler)}
+		o := replaying.Options{Defs: recordedDefs(), Params: params, Before: 3, Replays: 4, Log: slog.New(slog.DiscardHandler)}
 		report, err := replaying.Replay(t.Context(), name, runs, o)
 		must(t, err)
 		return report
@@ -129,6 +141,21 @@ func TestTradingThroughCrashAndFailoverReplays(t *testing.T) {
 		t.Errorf("the first run ends with %+v, want the live panic and its stack", p)
 	}
 	t.Log(got.Text())
+
+	if got := replay("peer-A1", ""); got.Failure() != "" || got.Decisions < 20 || got.Runs[0].Replays != 4 {
+		t.Errorf("want four identical replays of the subscriber:\n%s", got.Text())
+	}
+	tosses, heads := 0, coinSide
+	defer func() { coinSide = heads }()
+	coinSide = func() string {
+		if tosses++; tosses == 5 { // the third replay of the first run
+			return "tails"
+		}
+		return heads()
+	}
+	if got := replay("coin-A1", ""); got.Verdict != replaying.NotDeterministic || got.Runs[0].Replays != 3 || got.First == nil {
+		t.Errorf("want the verdict not deterministic, with the difference of the third replay:\n%s", got.Text())
+	}
 
 	got = replay("busy-A1", "{qty: 3}")
 	if d := got.First; got.Verdict != replaying.Different || d.Recorded == nil || d.Replayed == nil || len(d.Before) != 3 {
