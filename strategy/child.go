@@ -79,9 +79,8 @@ type ChildOption func(*children.Options)
 func MailboxSize(n int) ChildOption { return func(o *children.Options) { o.Capacity = n } }
 
 // Watchdog sets how long a child may take to start or to handle one message. It is then abandoned
-// and restarted. If its handler returns later, a reply is dropped but an [Address] still accepts
-// messages, so check the actor's Fence after blocking. The default is 30 s. It does not apply in
-// backtests and tests.
+// and restarted. If its handler continues later, its replies and its messages to an [Address] are
+// dropped. The default is 30 s. It does not apply in backtests and tests.
 func Watchdog(d time.Duration) ChildOption { return func(o *children.Options) { o.Watchdog = d } }
 
 // Restarts describes how a strategy's children are restarted. A zero field selects the default.

@@ -12,6 +12,7 @@ import (
 	"github.com/failshut/failshut/actors"
 	"github.com/failshut/failshut/internal/children"
 	"github.com/failshut/failshut/mailbox"
+	"github.com/failshut/failshut/strategy/internal/goroutine"
 	"github.com/failshut/failshut/supervision"
 )
 
@@ -263,6 +264,9 @@ func (r *childRun) failed(cause string) {
 
 // guard calls f and records its error or panic. A panic continues, so that it keeps its stack.
 func (r *childRun) guard(f func() error) (err error) {
+	handlers, id := &r.child.group.box.childHandlers, goroutine.ID()
+	handlers.Store(id, r)
+	defer handlers.Delete(id)
 	returned := false
 	defer func() {
 		switch {
@@ -282,6 +286,17 @@ func (r *childRun) guard(f func() error) (err error) {
 	err = f()
 	returned = true
 	return err
+}
+
+// fromAbandonedChild reports whether the caller is the handler of a child's run that hung or was
+// killed. All runs share their addresses, so only the goroutine tells them apart.
+func (b *inbox) fromAbandonedChild() bool {
+	if b == nil {
+		return false
+	}
+	v, _ := b.childHandlers.Load(goroutine.ID())
+	r, ok := v.(*childRun)
+	return ok && errors.Is(r.start.Fence().Check(), actors.ErrFenced)
 }
 
 // errChildPanicked ends the span of a handler that did not return.

@@ -68,6 +68,8 @@ type inbox struct {
 	run      context.Context // ends with the run
 	recorded bool
 
+	childHandlers sync.Map // goroutine ID to the *childRun whose handler it is running
+
 	mu        sync.Mutex
 	queue     []*arrival // oldest first
 	queued    [ofOutside + 1]int
@@ -330,12 +332,15 @@ func (c *Context) openInbox(name string, t reflect.Type, handle func(*Context, *
 // Tell queues m for the strategy, which owns it from then on: nothing else may change m or what it
 // refers to. A replay stops at a message that is not plain data. Tell never blocks and is safe on any
 // goroutine. It returns actors.ErrFull if 1,024 messages are waiting in the strategy's inboxes,
-// actors.ErrFenced once that run of the strategy has ended, and actors.ErrUnknown for the zero
-// Address.
+// actors.ErrFenced once that run of the strategy has ended or in the handler of an abandoned child,
+// and actors.ErrUnknown for the zero Address.
 func (a Address[T]) Tell(m T) error { return a.TellTraced(actors.Trace{}, m) }
 
 // TellTraced is like Tell, and makes the handling of m part of the trace t.
 func (a Address[T]) TellTraced(t actors.Trace, m T) error {
+	if a.box.fromAbandonedChild() {
+		return actors.ErrFenced
+	}
 	return a.box.tell(&arrival{kind: ofInbox, name: a.name, value: m, trace: t}, reflect.TypeFor[T]())
 }
 

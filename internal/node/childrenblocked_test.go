@@ -150,6 +150,43 @@ func TestBlockedChildrenAndCallsOfAnEndedRunHaveNoEffect(t *testing.T) {
 	})
 }
 
+// abandoner has a child whose first run blocks beyond its watchdog, and then reports.
+type abandoner struct {
+	release chan struct{}
+	told    chan error
+	runs    *atomic.Int32
+}
+
+func (s *abandoner) OnStart(c *strategy.Context, _ strategy.Start) error {
+	inbox := strategy.Inbox(c, "in", func(*strategy.Context, int) error { return nil })
+	strategy.Spawn(c, "model", func() actors.Actor[int] {
+		s.runs.Add(1)
+		return actors.Func[int](func(_ *actors.Context[int], n int) error {
+			s.told <- inbox.Tell(n)
+			<-s.release
+			s.told <- inbox.Tell(n)
+			return nil
+		})
+	}, strategy.Watchdog(time.Second)).Tell(c, 1)
+	return nil
+}
+
+func TestAbandonedChildCannotReachItsStrategy(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s := abandoner{release: make(chan struct{}), told: make(chan error, 2), runs: &atomic.Int32{}}
+		w := newRoaming(t, func(w *roaming) {
+			w.defs = []strategy.Def{strategy.Define("abandoner", func() *abandoner { return new(s) })}
+			w.set = append(w.set, "strategies[0].use=abandoner")
+		})
+		w.node("n1").until("the child's second run", func() bool { return s.runs.Load() == 2 })
+		close(s.release)
+		if before, after := <-s.told, <-s.told; before != nil || !errors.Is(after, actors.ErrFenced) {
+			t.Errorf("Tell returned %v before the hang and %v after it, want nil and %v", before, after, actors.ErrFenced)
+		}
+	})
+}
+
 func TestRestartsOfChildrenTakeNothingFromTheRestartBudget(t *testing.T) {
 	t.Parallel()
 	r := &stopRig{venueRig: stoppedVenueRig(t), s1: &puppetState{}, set: []string{"strategies[0].params.steps=[s1]"}}
