@@ -10,7 +10,7 @@ type turn struct {
 
 func (t turn) before(o turn) bool { return t.time < o.time || t.time == o.time && t.file < o.file }
 
-// turnQueue is a priority queue that takes constant time for turns that are pushed in order, as they
+// turnQueue is a priority queue that takes constant time for turns pushed in order, as they
 // are when files share their times. The other turns go through a heap.
 type turnQueue struct {
 	ordered []turn // ascending from head on

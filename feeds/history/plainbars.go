@@ -6,7 +6,7 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// plainBars reads the usual row of a text file of bars in one pass: it has no quotes, and its prices
+// plainBars reads the usual row of a text file of bars in one pass: it has no quotes, and prices
 // and volume are digits with an optional fraction. Any other row is left to the general parser,
 // which alone reports errors.
 type plainBars struct {
@@ -128,7 +128,7 @@ func (t *tableSource) nextPlain(r *record) bool {
 	return true
 }
 
-// numberAt parses the number at b[from:], of up to nine digits and an optional fraction, in units of
+// numberAt parses the number at b[from:], up to nine digits and an optional fraction, in units of
 // 1e-9. It returns the index after it, or len(b) if there is no such number.
 func numberAt(b []byte, from int, mark byte) (v int64, end int, rounded bool) {
 	at := uint(from) // unsigned, so that indexing needs no second check

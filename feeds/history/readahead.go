@@ -6,7 +6,7 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// Reading one row from each of thousands of files in turn would miss the CPU's caches at every step.
+// Reading one row from each of thousands of files in turn would miss the CPU's caches every time.
 // A Reader therefore reads, admits and tallies a run of bars from one file at once, and merges only
 // the results. A run ends before anything whose order among the files matters: an error, the first
 // note of a kind, a skipped row, an overlap, or a row that another file's rows could precede in its
@@ -117,7 +117,7 @@ func (r *Reader) countSupplier(f *file, opened bool) {
 	}
 }
 
-// refill moves on in a file whose rows so far have all had their turn. It returns io.EOF at the end.
+// refill moves on in a file whose rows so far have had their turn. It returns io.EOF at the end.
 func (r *Reader) refill(l *lane) error {
 	c := l.cursor
 	if l.end == 0 {
