@@ -82,6 +82,7 @@ type Row struct {
 
 	*Mailboxed
 	*Journaled
+	*OrderCounts
 }
 
 // Mailboxed holds the results that are specific to mailbox benchmarks. A pointer field is nil if

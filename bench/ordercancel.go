@@ -67,7 +67,7 @@ func DeskCancel(ctx context.Context, cfg DeskConfig) (Answer, error) {
 	}
 	a.Median = a.Medians[len(a.Medians)-1]
 	var err error
-	a.Thresholds, err = checkThresholds(cfg.Thresholds, orderFigures(a.Median))
+	a.Thresholds, err = checkThresholds(cfg.Thresholds, deskFigures(a.Median))
 	return a, err
 }
 
@@ -203,7 +203,7 @@ func DeskRestart(ctx context.Context, cfg DeskConfig) (Answer, error) {
 	a.Medians = []Row{a.Median}
 	a.Targets = []Target{atMost(fmt.Sprintf("restart time with %d open orders (ns)", cfg.Orders), figure(a.Median.P50), restartTarget)}
 	var err error
-	a.Thresholds, err = checkThresholds(cfg.Thresholds, orderFigures(a.Median))
+	a.Thresholds, err = checkThresholds(cfg.Thresholds, deskFigures(a.Median))
 	return a, err
 }
 

@@ -6,13 +6,14 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"sync/atomic"
 	"time"
 
 	"github.com/failshut/failshut/bench/load"
 	"github.com/failshut/failshut/internal/util/meter"
+	"github.com/failshut/failshut/mailbox"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
+	"github.com/failshut/failshut/strategy"
 )
 
 // Performance targets.
@@ -29,6 +30,7 @@ const passivePrice = 90 * market.Price(1_000_000_000)
 // DeskPath measures the time from an order decision until the order reaches the venue session,
 // through the mailbox, risk checks and journal. It sends immediate-or-cancel orders that never
 // fill, at a fixed rate. Each run also measures a plain write and fdatasync as a baseline.
+// Overload is not an error: the row holds the rate of the orders sent, and counts the others.
 func DeskPath(ctx context.Context, cfg DeskConfig) (Answer, error) {
 	if err := cfg.Validate(); err != nil {
 		return Answer{}, err
@@ -61,15 +63,20 @@ func DeskPath(ctx context.Context, cfg DeskConfig) (Answer, error) {
 	}
 	disk, ours := medianSystem(a.Runs, bareSync), medianSystem(a.Runs, cfg.Mode)
 	a.Medians, a.Median = []Row{disk, ours}, ours
+	p50, p99 := ours.P50, ours.P99
+	if ours.Overloaded {
+		p50, p99 = nil, nil // makes the targets void
+		a.Notes = append(a.Notes, fmt.Sprintf("overloaded: %d of %d offered orders per second were sent; latencies cover only those", ours.Achieved, cfg.Rate))
+	}
 	switch cfg.Mode {
 	case "horizon":
 		a.Targets = []Target{
-			atMost("order latency p50 (ns)", figure(ours.P50), horizonP50), atMost("order latency p99 (ns)", figure(ours.P99), horizonP99),
+			atMost("order latency p50 (ns)", figure(p50), horizonP50), atMost("order latency p99 (ns)", figure(p99), horizonP99),
 		}
 	default:
-		a.Targets = []Target{atMost("order latency p99, relative to bare fdatasync", ratio(ours.P99, disk.P99), 2)}
+		a.Targets = []Target{atMost("order latency p99, relative to bare fdatasync", ratio(p99, disk.P99), 2)}
 	}
-	a.Thresholds, err = checkThresholds(cfg.Thresholds, orderFigures(ours))
+	a.Thresholds, err = checkThresholds(cfg.Thresholds, deskFigures(ours))
 	return a, err
 }
 
@@ -87,67 +94,86 @@ func (c DeskConfig) progress(run, of int, what string) {
 }
 
 // runOrders performs one run on a fresh node.
-func (c DeskConfig) runOrders(ctx context.Context) (Row, error) {
+func (c DeskConfig) runOrders(ctx context.Context) (row Row, err error) {
 	r, err := c.openRig(ctx)
 	if err != nil {
 		return Row{}, err
 	}
-	took, sent := load.NewLatencies(), &atomic.Int64{}
-	record := func(n orders.New) {
-		took.Record(r.demo.Node().Now().Mono - n.Decided)
-		sent.Add(1)
-	}
-	warm, err := c.pace(ctx, 0, warmUp, r.placeIOC) // lets the node acquire limit capacity
-	if err == nil {
+	took := load.NewLatencies()
+	warm := min(c.ordersIn(warmUp), maxWarmUpOrders)
+	if _, err = c.offer(ctx, r, 0, warm); err == nil { // lets the node acquire limit capacity
 		err = r.until(ctx, "the warm-up orders to close", func() bool { return r.demo.Node().Account(benchAccount).Live == 0 })
 	}
-	r.sent.Store(&record)
-	refused := r.refusals.Load()
-	m, asked := meter.Start(), 0
 	if err == nil {
-		asked, err = c.pace(ctx, warm, c.Duration, r.placeIOC)
+		r.sent.Store(new(func(n orders.New) { took.Record(r.demo.Node().Now().Mono - n.Decided) }))
+		row, err = c.offer(ctx, r, warm, c.ordersIn(c.Duration))
+		r.sent.Store(nil)
 	}
-	over := func() int64 { return r.refusals.Load() - refused }
-	if err == nil {
-		err = r.until(ctx, fmt.Sprintf("%d orders to be sent", asked), func() bool { return sent.Load()+over() >= int64(asked) })
-	}
-	if err == nil && over() > int64(asked)/100 {
-		err = fmt.Errorf("%w: %d of %d orders were refused, the last for %s", errRig, over(), asked, r.refused.Load().Reason)
-	}
-	row := stopRow(m, max(1, uint64(sent.Load()))) //nolint:gosec // not below 0
-	r.sent.Store(nil)
 	err = errors.Join(err, r.close(ctx), ctx.Err())
-	row.System, row.Offered = c.Mode, new(int64(c.Rate))
 	row.setLatencies(took)
 	return row, err
 }
 
-// warmUp is how long orders are sent before measurement starts.
-const warmUp = 2 * time.Second
+// The warm-up before a measurement ends at whichever of these limits it reaches first.
+const (
+	warmUp          = 2 * time.Second
+	maxWarmUpOrders = 10_000
+)
+
+// ordersIn returns the number of orders that are offered in d, at least 1.
+func (c DeskConfig) ordersIn(d time.Duration) int { return max(1, int(float64(c.Rate)*d.Seconds())) }
+
+// offer places n orders at c.Rate, numbered from from+1, and waits until each has been sent or
+// refused. The row's rate and costs count only the orders that were sent.
+func (c DeskConfig) offer(ctx context.Context, r *rig, from, n int) (Row, error) {
+	r.outcomes.take()
+	m := meter.Start()
+	err := c.pace(ctx, from, n, func(nth int) error {
+		err := r.placeIOC(nth)
+		if errors.Is(err, mailbox.ErrFull) {
+			r.outcomes.refuse(strategy.ReasonFull)
+			return nil
+		}
+		return err
+	})
+	if err == nil {
+		err = r.until(ctx, fmt.Sprintf("%d orders to be sent or refused", n), func() bool { return r.outcomes.total() >= n })
+	}
+	if err != nil {
+		return Row{}, err
+	}
+	counts := r.outcomes.take()
+	row := stopRow(m, uint64(max(1, counts.Sent))) //nolint:gosec // above 0
+	if counts.Sent == 0 {
+		row.Achieved = 0
+	}
+	row.System, row.Offered, row.OrderCounts = c.Mode, new(int64(c.Rate)), &counts
+	row.Overloaded = counts.refusedPercent() > 1 || float64(row.Achieved) < 0.9*float64(c.Rate)
+	return row, nil
+}
 
 // placeIOC submits an immediate-or-cancel order that will not fill.
 func (r *rig) placeIOC(nth int) error { return r.place(nth, market.Unit, passivePrice, market.IOC) }
 
-// pace calls do on a fixed schedule of c.Rate calls per second for d, and returns the number of
-// calls. The calls are numbered starting at from+1.
-func (c DeskConfig) pace(ctx context.Context, from int, d time.Duration, do func(nth int) error) (int, error) {
-	start, nth := time.Now(), 0
+// pace calls do n times, on a fixed schedule of c.Rate calls per second. The calls are numbered
+// starting at from+1.
+func (c DeskConfig) pace(ctx context.Context, from, n int, do func(nth int) error) error {
+	start := time.Now()
 	timer := time.NewTimer(0) // reused, so that pacing adds no allocations to the count
 	defer timer.Stop()
-	for total := int(float64(c.Rate) * d.Seconds()); nth < total && ctx.Err() == nil; {
-		due := start.Add(time.Duration(nth) * time.Second / time.Duration(c.Rate))
+	for i := 0; i < n && ctx.Err() == nil; i++ {
+		due := start.Add(time.Duration(i) * time.Second / time.Duration(c.Rate))
 		if wait := time.Until(due); wait > 0 {
 			timer.Reset(wait)
 			select {
 			case <-ctx.Done():
-				return nth, ctx.Err()
+				return ctx.Err()
 			case <-timer.C:
 			}
 		}
-		nth++
-		if err := do(from + nth); err != nil {
-			return nth - 1, fmt.Errorf("place order %d: %w", nth, err)
+		if err := do(from + i + 1); err != nil {
+			return fmt.Errorf("place order %d: %w", i+1, err)
 		}
 	}
-	return nth, ctx.Err()
+	return ctx.Err()
 }

@@ -47,7 +47,7 @@ type DeskConfig struct {
 }
 
 const (
-	maxRate     = 50_000
+	maxRate     = 1_000_000
 	maxOrders   = 10_000
 	waitTimeout = 10 * time.Second // for the gate to open or orders to be acknowledged
 )
@@ -67,7 +67,7 @@ func (c DeskConfig) Validate() error {
 	if c.Orders < 1 || c.Orders > maxOrders {
 		errs = append(errs, fmt.Errorf("number of orders = %d, want 1 to %d", c.Orders, maxOrders))
 	}
-	_, err := checkThresholds(c.Thresholds, orderFigures(Row{}))
+	_, err := checkThresholds(c.Thresholds, deskFigures(Row{}))
 	return configError(ErrDesk, append(errs, err))
 }
 
@@ -79,6 +79,13 @@ func orderFigures(r Row) map[string]float64 {
 			out[name] = float64(*v)
 		}
 	}
+	return out
+}
+
+// deskFigures adds the figures that only a whole node has.
+func deskFigures(r Row) map[string]float64 {
+	out := orderFigures(r)
+	out["refused_percent"] = r.refusedPercent()
 	return out
 }
 
@@ -99,6 +106,7 @@ type rig struct {
 	sent       atomic.Pointer[func(orders.New)]     // optional; called by the order manager for each order sent
 	cancelSent atomic.Pointer[func(market.ClOrdID)] // optional; called for each cancel sent
 
+	outcomes orderTally
 	refused  atomic.Pointer[orders.Event] // the last refusal
 	refusals atomic.Int64
 	closed   atomic.Int64              // number of closed orders
@@ -119,6 +127,7 @@ func (c DeskConfig) openRig(ctx context.Context) (*rig, error) {
 	flow := &venueFile.Exchange.Flow
 	flow.DriftBpsPerMinute, flow.TradeShareBps, venueFile.Exchange.Faults = 0, 0, nil // so that the benchmark's orders never fill
 	r := &rig{disk: &breakableFS{FS: journal.OS()}}
+	r.outcomes.take()
 	if r.dir, err = os.MkdirTemp(c.Dir, "failshut-bench-path-"); err != nil {
 		return nil, fmt.Errorf("create node directory: %w", err)
 	}
@@ -135,12 +144,20 @@ func (c DeskConfig) openRig(ctx context.Context) (*rig, error) {
 		},
 		Hooks: node.Hooks{
 			Tripped: func(risk.Latch) { r.latched.Store(new(time.Now())) },
-			Sent:    func(_ market.Account, n orders.New) { callHook(&r.sent, n) },
+			Sent: func(_ market.Account, n orders.New) {
+				callHook(&r.sent, n)
+				r.outcomes.send()
+			},
 			Order: func(o node.OrderEvent) {
 				switch o.Event.Kind {
 				case orders.EventRefused:
 					r.refused.Store(new(o.Event))
 					r.refusals.Add(1)
+					r.outcomes.refuse(string(o.Event.Reason))
+				case orders.EventUnsent:
+					if o.Event.Request == "" { // a new order that was journalled and then withheld
+						r.outcomes.refuse(string(o.Event.Reason))
+					}
 				case orders.EventClosed:
 					r.closed.Add(1)
 				default: // other events are read from the account status
@@ -196,7 +213,9 @@ func (f breakableFile) Sync() error {
 
 // raiseLimits raises every risk limit in f so that none rejects the benchmark's orders.
 func raiseLimits(f *config.File) {
-	special := map[string]config.Count{"CollarBps": 5_000, "CollarTicks": 1_000_000, "MaxConcentrationBps": 10_000, "MaxUnknownOrders": 0}
+	special := map[string]config.Count{
+		"CollarBps": 5_000, "CollarTicks": 1_000_000, "MaxConcentrationBps": 10_000, "MaxUnknownOrders": 0, "MaxOrderToTrade": 1_000_000_000,
+	}
 	for i := range f.Node.Risk.Limits {
 		v := reflect.ValueOf(&f.Node.Risk.Limits[i]).Elem()
 		for j := range v.NumField() {
@@ -266,7 +285,7 @@ func (r *rig) until(ctx context.Context, what string, is func() bool) error {
 func (r *rig) place(nth int, qty market.Qty, px market.Price, tif market.TIF) error {
 	now := r.demo.Node().Now()
 	in := risk.Intent{
-		Cause: risk.Cause{byte(nth), byte(nth >> 8), byte(nth >> 16), 1}, Strategy: benchStrategy, Instrument: benchInstrument, Side: market.Buy,
+		Cause: risk.Cause{byte(nth), byte(nth >> 8), byte(nth >> 16), byte(nth >> 24), 1}, Strategy: benchStrategy, Instrument: benchInstrument, Side: market.Buy,
 		Type: market.Limit, TIF: tif, Qty: qty, Price: px, Decided: now.Mono, DecidedWall: market.Timestamp(now.Wall),
 	}
 	return r.demo.Node().Tell(benchAccount, orders.Place{Intent: in})

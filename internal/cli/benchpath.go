@@ -31,7 +31,7 @@ func (f *orderPathFlags) register(cmd *cobra.Command) {
 	flags.BoolVar(&f.cancel, "cancel", false, "measure the time to cancel all orders, with and without failures")
 	flags.BoolVar(&f.restart, "restart", false, "measure the time an account takes to resume trading after a restart")
 	flags.StringVar(&f.Dir, "dir", os.TempDir(), "directory for the benchmark's temporary files; selects which disk is measured")
-	flags.IntVar(&f.Rate, "rate", 500, "orders per second, 1 to 50000")
+	flags.IntVar(&f.Rate, "rate", 500, "orders per second, 1 to 1000000")
 	durationVar(flags, &f.Duration, "duration", 1500*time.Millisecond, 100*time.Millisecond, time.Hour, "length of each run")
 	flags.IntVar(&f.Runs, "runs", 3, "number of runs; the median is shown")
 	flags.IntVar(&f.Orders, "orders", 1000, "number of open orders in the --cancel and --restart benchmarks, 1 to 10000")

@@ -8,7 +8,32 @@ import (
 
 	"github.com/failshut/failshut"
 	"github.com/failshut/failshut/bench"
+	"github.com/failshut/failshut/strategy"
 )
+
+// An overloaded run reports its rate and refusals. The name is short, because it is part of a socket path.
+func TestBenchPathOverload(t *testing.T) {
+	t.Parallel()
+	const offered = 100_000 // 100 ms at a million a second
+	path := []string{"bench", "path", "--dir", t.TempDir(), "--runs", "1", "--duration", "100ms", "--rate", "1000000"}
+	r := run(append(path, "--output", "json")...)
+	var a bench.Answer
+	if err := json.Unmarshal([]byte(r.stdout), &a); err != nil || r.code != 0 || a.Median.OrderCounts == nil {
+		t.Fatal(r, err)
+	}
+	row := a.Median
+	total := row.Sent
+	for _, n := range row.Refusals {
+		total += n
+	}
+	if !row.Overloaded || row.Refusals[strategy.ReasonFull] == 0 || total != offered || row.Achieved >= 1_000_000 || (row.Achieved > 0) != (row.Sent > 0) {
+		t.Errorf("%v: want an overloaded run that accounts for %d orders", r, offered)
+	}
+	r = run(append(path, "--threshold", "refused_percent<=1")...)
+	if r.code != int(failshut.ExitVerification) || !strings.Contains(r.stdout, "overloaded: ") || !strings.Contains(r.stdout, "\n"+strategy.ReasonFull+" ") {
+		t.Errorf("%v: want exit %d, the sustained rate and a table of refusals", r, failshut.ExitVerification)
+	}
+}
 
 // TestBenchPathOfOrders runs each form once and short: what it measures is not judged here.
 func TestBenchPathOfOrders(t *testing.T) {
