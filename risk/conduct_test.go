@@ -134,7 +134,8 @@ func conductTable() []control {
 		{name: "duplicate order: another side", config: twice, before: orders(2, 0, nil), intent: sell, want: ""},
 		{name: "duplicate order: another strategy", config: twice, before: orders(2, 0, nil), intent: func(in *risk.Intent) { in.Strategy = "ann" }, want: ""},
 		{name: "duplicate order: the window is over", config: twice, before: all(orders(2, 0, nil), func(w *world) { w.pass(time.Second + 1) }), want: ""},
-		{name: "duplicate order: more than can be compared", config: twoOf(limits(map[string]string{"+/*/* submit_burst": "1000", "+/+/+ max_duplicates": "1000"}), func(c *risk.Config) { c.MaxOrders = 64 }), before: orders(64, 0, nil), want: risk.CodeDuplicateOrder},
+		{name: "duplicate order: more than the gate has slots", config: twoOf(limits(map[string]string{"+/*/* submit_burst": "10000", "+/+/+ max_duplicates": "10000", "+/*/* max_order_to_trade": "10000"}), func(c *risk.Config) { c.MaxOrders = 64 }), before: orders(2047, 0, nil), want: ""},
+		{name: "duplicate order: more than can be compared", config: twoOf(limits(map[string]string{"+/*/* submit_burst": "10000", "+/+/+ max_duplicates": "10000", "+/*/* max_order_to_trade": "10000"}), func(c *risk.Config) { c.MaxOrders = 64 }), before: orders(2048, 0, nil), want: risk.CodeDuplicateOrder},
 		{name: "duplicate order: zero denies", config: limits(map[string]string{"+/+/+ max_duplicates": "0"}), want: risk.CodeDuplicateOrder},
 		{name: "duplicate order: unset", config: limits(map[string]string{"+/+/+ max_duplicates": ""}), want: risk.CodeNoLimit},
 
