@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"bytes"
 	"encoding/json"
+	"errors"
 	"flag"
 	"fmt"
 	"io"
@@ -102,7 +103,13 @@ func compare(b *testing.B, pair func() (measured, baseline cost)) {
 // writeWalk writes n bars of a random walk around 100, on weekdays if they are daily, and returns path.
 func writeWalk(b *testing.B, path string, seed uint64, n int, length time.Duration) string {
 	b.Helper()
-	daily, layout, csv := length == 24*time.Hour, time.DateTime, []byte("Date,Open,High,Low,Close,Volume\n")
+	file, err := os.Create(path)
+	if err != nil {
+		b.Fatal(err)
+	}
+	// A child's peak memory counts from that of this process, so the file is not built in memory.
+	csv, daily, layout := bufio.NewWriter(file), length == 24*time.Hour, time.DateTime
+	_, _ = csv.WriteString("Date,Open,High,Low,Close,Volume\n") // Flush returns any error
 	if daily {
 		layout = time.DateOnly
 	}
@@ -114,10 +121,10 @@ func writeWalk(b *testing.B, path string, seed uint64, n int, length time.Durati
 		open := price
 		price = max(5, price+random.NormFloat64()*0.5+(100-price)*0.001)
 		high, low := max(open, price)+math.Abs(random.NormFloat64()*0.1), min(open, price)-math.Abs(random.NormFloat64()*0.1)
-		csv = fmt.Appendf(at.AppendFormat(csv, layout), ",%.2f,%.2f,%.2f,%.2f,%d\n", open, high, low, price, 1000+random.IntN(89_000))
+		_, _ = fmt.Fprintf(csv, "%s,%.2f,%.2f,%.2f,%.2f,%d\n", at.Format(layout), open, high, low, price, 1000+random.IntN(89_000))
 		n--
 	}
-	if err := os.WriteFile(path, csv, 0o600); err != nil {
+	if err := errors.Join(csv.Flush(), file.Close()); err != nil {
 		b.Fatal(err)
 	}
 	return path
