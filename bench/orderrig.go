@@ -135,6 +135,7 @@ func (c DeskConfig) openRig(ctx context.Context) (*rig, error) {
 		Node: nodeFile, Venue: venueFile, Defs: c.Defs, Seed: 1, Listen: "127.0.0.1:0", Dir: filepath.Join(r.dir, "data"),
 		Log: slog.New(slog.DiscardHandler), Metrics: func(*node.Node) http.Handler { return http.NotFoundHandler() },
 		Progress: func(string, ...any) {}, Disk: r.disk,
+		NoLedger: true, // it would take a third of the CPU time, and share the journal's disk
 		Change: func(p *nodeplan.Plan) {
 			p.Orders.Mode, p.Orders.TTL, p.Venues[0].CancelOnDisconnect = c.Mode, time.Minute, false
 			// The lease is renewed as often as usual, but a stall of the machine refuses no order.

@@ -40,6 +40,7 @@ type DemoConfig struct {
 	Progress    func(format string, args ...any) // prints progress messages
 	Change      func(*nodeplan.Plan)             // lets tests modify the plan; may be nil
 	Disk        journal.FS                       // holds the journal; nil means the OS file system
+	NoLedger    bool                             // the exchange keeps no ledger, so Close checks no positions
 }
 
 // DemoSummary describes a finished demo.
@@ -158,7 +159,12 @@ func (d *Demo) narrate(format string, args ...any) {
 	d.cfg.Progress("%5.1fs  %s", d.sys.Now().Sub(d.started).Seconds(), fmt.Sprintf(format, args...))
 }
 
-func (d *Demo) ledgerPath() string { return filepath.Join(d.cfg.Dir, "ledger.jsonl") }
+func (d *Demo) ledgerPath() string {
+	if d.cfg.NoLedger {
+		return ""
+	}
+	return filepath.Join(d.cfg.Dir, "ledger.jsonl")
+}
 
 func (d *Demo) disk() journal.FS {
 	if d.cfg.Disk != nil {
@@ -276,6 +282,9 @@ func (d *Demo) Close(ctx context.Context, result supervision.Result) (DemoSummar
 	d.summary.Result = result
 	d.summary.Positions = positions
 	d.summary.Mailboxes, d.summary.Differences = node.CountMailboxes(d.sys, d.exchanges[d.node.Plan().Venues[0].Venue].System())
+	if d.cfg.NoLedger {
+		return d.summary, nil
+	}
 	truth, err := ledger.Open(d.ledgerPath())
 	if errors.Is(err, ledger.ErrTrimmed) {
 		d.summary.Trimmed = true

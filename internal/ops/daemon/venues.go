@@ -76,14 +76,17 @@ func (d *Daemon) openExchanges(ctx context.Context) (err error) {
 	return nil
 }
 
+// openExchange starts a simulated exchange. If ledger, the path of its ledger, is empty, it keeps none.
 func (s *process) openExchange(ctx context.Context, venue market.Venue, ledger string, cfg simserver.ExchangeConfig) error {
-	cfg.Archive = filepath.Join(filepath.Dir(ledger), "ledger.jsonl")
-	file, err := simserver.OpenLedger(ledger, cfg.Archive, cfg.File.Ledger.MaxSize)
-	if err != nil {
-		return err
+	if ledger != "" {
+		cfg.Archive = filepath.Join(filepath.Dir(ledger), "ledger.jsonl")
+		file, err := simserver.OpenLedger(ledger, cfg.Archive, cfg.File.Ledger.MaxSize)
+		if err != nil {
+			return err
+		}
+		s.files = append(s.files, file)
+		cfg.Ledger = file
 	}
-	s.files = append(s.files, file)
-	cfg.Ledger = file
 	x, err := simserver.OpenExchange(ctx, cfg)
 	if err != nil {
 		return fmt.Errorf("start the simulated exchange: %w", err)

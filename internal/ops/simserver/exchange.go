@@ -29,7 +29,7 @@ type ExchangeConfig struct {
 	File   *config.Exchange
 	Folder string // base directory for password files
 	Seed   uint64
-	Ledger io.Writer // each line is written before the message it describes is sent
+	Ledger io.Writer // each line is written before the message it describes is sent; may be nil
 	Log    *slog.Logger
 	// Embedded makes the exchange use free loopback ports instead of the configured addresses, for
 	// a node in the same process.
@@ -62,8 +62,8 @@ type Exchange struct {
 	fix      bound[net.Addr]       // FIX acceptor
 	acceptor *fix.Acceptor
 	entry    atomic.Pointer[supervision.StartContext] // start context of the acceptor's child
-	ledger   *sim.Ledger
-	silence  atomic.Int64 // monotonic time until which the feed sends nothing
+	ledger   *sim.Ledger                              // may be nil
+	silence  atomic.Int64                             // monotonic time until which the feed sends nothing
 }
 
 const exchangeName = "exchange"
@@ -100,7 +100,9 @@ func OpenExchange(ctx context.Context, cfg ExchangeConfig) (*Exchange, error) {
 	}
 	x := &Exchange{
 		cfg: cfg, sys: sys, request: newBound[netip.AddrPort](), snapshot: newBound[string](), fix: newBound[net.Addr](),
-		ledger: sim.NewLedger(cfg.Ledger, cfg.File.Ledger.Sync),
+	}
+	if cfg.Ledger != nil {
+		x.ledger = sim.NewLedger(cfg.Ledger, cfg.File.Ledger.Sync)
 	}
 	if err := x.start(ctx); err != nil {
 		err = errors.Join(err, sys.Stop(context.WithoutCancel(ctx)))
@@ -268,7 +270,10 @@ func (x *Exchange) Stop(ctx context.Context) error {
 
 // release frees the exchange's resources after its tree has stopped.
 func (x *Exchange) release(ctx context.Context) error {
-	err := errors.Join(x.sys.Stop(ctx), x.ledger.Flush())
+	err := x.sys.Stop(ctx)
+	if x.ledger != nil {
+		err = errors.Join(err, x.ledger.Flush())
+	}
 	if x.acceptor != nil {
 		err = errors.Join(err, x.acceptor.Close())
 	}
