@@ -151,8 +151,8 @@ func (a *app) FromApp(m *quickfix.Message, _ quickfix.SessionID) quickfix.Messag
 
 // deliver decodes a message and passes the result to the order manager.
 func (e *Engine) deliver(m *quickfix.Message) {
-	if text, _ := m.Body.GetString(fix44.Text); text != "" {
-		m.Body.SetString(fix44.Text, e.secrets.Redact(text))
+	if text := valueOf(&m.Body.FieldMap, fix44.Text); len(text) > 0 {
+		m.Body.SetString(fix44.Text, e.secrets.Redact(string(text)))
 	}
 	o := e.origin(m)
 	in, err := e.decoder.decode(m, o)
@@ -170,8 +170,8 @@ func (e *Engine) deliver(m *quickfix.Message) {
 
 func (e *Engine) origin(m *quickfix.Message) orders.Origin {
 	seq, _ := m.Header.GetInt(fix44.MsgSeqNum)
-	dup, _ := m.Header.GetBool(fix44.PossDupFlag)
-	resend, _ := m.Header.GetBool(fix44.PossResend)
+	dup := string(valueOf(&m.Header.FieldMap, fix44.PossDupFlag)) == "Y"
+	resend := string(valueOf(&m.Header.FieldMap, fix44.PossResend)) == "Y"
 	return orders.Origin{
 		Session: e.Session(), Seq: uint64(max(0, seq)), PossDup: dup, PossResend: resend, Recv: market.Timestamp(e.cfg.Now().Wall), //nolint:gosec // clamped to be non-negative
 	}

@@ -53,7 +53,7 @@ func (t *tally) count(request string) {
 // decode translates a message for the order manager and ignores types that do not concern orders.
 // For an unreadable message it returns the cause and the input that starts a reconciliation.
 func (d *decoder) decode(m *quickfix.Message, o orders.Origin) ([]orders.Inbound, error) {
-	msgType, _ := m.MsgType()
+	msgType := string(valueOf(&m.Header.FieldMap, fix44.MsgType))
 	r := &reader{body: &m.Body.FieldMap, symbols: d.symbols}
 	var out []orders.Inbound
 	switch msgType {

@@ -103,8 +103,15 @@ func (e *Engine) sendDirect(r *orderRequest, permit *risk.Permit, logon uint64, 
 // encodeDirect returns the bytes of r, which are valid until the next call. The caller holds
 // direct.mu.
 func (e *Engine) encodeDirect(r *orderRequest, seq int, now market.Timestamp) (message []byte, err error) {
-	d, at := &e.direct, stamp(now)
-	body, err := r.body(at)
+	d := &e.direct
+	var buf [32]byte
+	var n orderNumbers
+	qty, _ := r.Qty.AppendText(buf[:0]) // never fails
+	n.qty = string(qty)
+	n.price = string(appendPrice(buf[:0], r.Price))
+	n.stopPrice = string(appendPrice(buf[:0], r.StopPrice))
+	n.transactTime = string(appendStamp(buf[:0], now))
+	body, err := r.body(n)
 	if err != nil {
 		return nil, err
 	}
@@ -113,6 +120,6 @@ func (e *Engine) encodeDirect(r *orderRequest, seq int, now market.Timestamp) (m
 	if r.msgType != layout.msgType {
 		layout = &d.replace
 	}
-	message, d.buf = layout.encode(d.buf, seq, at, body[:])
+	message, d.buf = layout.encode(d.buf, seq, n.transactTime, body[:])
 	return message, nil
 }

@@ -11,12 +11,16 @@ import (
 	"github.com/failshut/failshut/orders"
 )
 
-// stamp formats t in fix44.StampLayout. It avoids time.Format, which takes a seventh of a direct write.
-func stamp(t market.Timestamp) string {
+// stamp formats t in fix44.StampLayout.
+func stamp(t market.Timestamp) string { return string(appendStamp(nil, t)) }
+
+// appendStamp avoids time.AppendFormat, which takes a seventh of a direct write.
+func appendStamp(to []byte, t market.Timestamp) []byte {
 	at := time.Unix(0, int64(t)).UTC()
 	year, month, day := at.Date()
 	hour, minute, second := at.Clock()
-	b := []byte(fix44.StampLayout)
+	to = append(to, fix44.StampLayout...)
+	b := to[len(to)-len(fix44.StampLayout):]
 	put := func(digits []byte, n int) {
 		for i := len(digits) - 1; i >= 0; i-- {
 			digits[i], n = byte('0'+n%10), n/10
@@ -27,7 +31,7 @@ func stamp(t market.Timestamp) string {
 	put(b[12:14], minute)
 	put(b[15:17], second)
 	put(b[18:], at.Nanosecond()/1e6)
-	return string(b)
+	return to
 }
 
 // message returns an empty message of the given type.

@@ -36,8 +36,9 @@ func sortedFields(m *quickfix.FieldMap) (out []fix44.Field) {
 
 // encode returns a whole message. It reuses buf, and returns it for the next call.
 func (l *layout) encode(buf []byte, seq int, sendingTime string, body []fix44.Field) (message, next []byte) {
+	number := string(strconv.AppendInt(buf[:0], int64(seq), 10))
 	b := appendField(buf[:0], fix44.Field{Tag: fix44.MsgType, Value: l.msgType})
-	b = appendMerged(b, l.header, []fix44.Field{{Tag: fix44.MsgSeqNum, Value: strconv.Itoa(seq)}, {Tag: fix44.SendingTime, Value: sendingTime}})
+	b = appendMerged(b, l.header, []fix44.Field{{Tag: fix44.MsgSeqNum, Value: number}, {Tag: fix44.SendingTime, Value: sendingTime}})
 	b = appendMerged(b, l.body, body)
 	length := len(b)
 	b = append(strconv.AppendInt(append(b, l.prefix...), int64(length), 10), 1)

@@ -21,13 +21,17 @@ type reader struct {
 	err     error
 }
 
-func (r *reader) bytes(tag quickfix.Tag) []byte {
-	b, err := r.body.GetBytes(tag)
-	if err != nil {
+// valueOf returns the value of a field, or nil if it is absent. quickfixgo's getters allocate and
+// format an error for an absent field.
+func valueOf(fields *quickfix.FieldMap, tag quickfix.Tag) []byte {
+	if !fields.Has(tag) {
 		return nil
 	}
+	b, _ := fields.GetBytes(tag)
 	return b
 }
+
+func (r *reader) bytes(tag quickfix.Tag) []byte { return valueOf(r.body, tag) }
 
 func (r *reader) text(tag quickfix.Tag) string { return string(r.bytes(tag)) }
 

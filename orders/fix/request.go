@@ -30,8 +30,12 @@ type orderBody [14]fix44.Field
 // symbolAt is the index of Symbol in an orderBody.
 const symbolAt = 9
 
-// body returns the request's fields, or ErrUnsupported for a value with no FIX code.
-func (r *orderRequest) body(transactTime string) (orderBody, error) {
+// orderNumbers holds the formatted numbers of an orderRequest.
+type orderNumbers struct{ qty, price, stopPrice, transactTime string }
+
+// body returns the request's fields, or ErrUnsupported for a value with no FIX code. The caller
+// formats the numbers, so that they can stay on its stack.
+func (r *orderRequest) body(n orderNumbers) (orderBody, error) {
 	ordType, okT := fix44.OrderTypes.Word(r.Type)
 	tif, okF := fix44.TIFs.Word(r.TIF)
 	if !okT || !okF {
@@ -53,30 +57,31 @@ func (r *orderRequest) body(transactTime string) (orderBody, error) {
 		{Tag: fix44.ClOrdID, Value: string(r.ID)},
 		{Tag: fix44.ExecInst, Value: execInst},
 		{Tag: fix44.OrderID, Value: r.OrderID},
-		{Tag: fix44.OrderQty, Value: r.Qty.String()},
+		{Tag: fix44.OrderQty, Value: n.qty},
 		{Tag: fix44.OrdType, Value: ordType},
 		{Tag: fix44.OrigClOrdID, Value: string(r.Orig)},
-		{Tag: fix44.Price, Value: optionalPrice(r.Price)},
+		{Tag: fix44.Price, Value: n.price},
 		{Tag: fix44.Side, Value: side},
 		symbolAt: {Tag: fix44.Symbol, Value: symbol},
 		{Tag: fix44.TimeInForce, Value: tif},
-		{Tag: fix44.TransactTime, Value: transactTime},
-		{Tag: fix44.StopPx, Value: optionalPrice(r.StopPrice)},
+		{Tag: fix44.TransactTime, Value: n.transactTime},
+		{Tag: fix44.StopPx, Value: n.stopPrice},
 		{Tag: fix44.LocateReqd, Value: locate},
 	}, nil
 }
 
-func optionalPrice(p market.Price) string {
-	if p == 0 {
-		return ""
+// appendPrice appends p unless it is 0.
+func appendPrice(b []byte, p market.Price) []byte {
+	if p != 0 {
+		b, _ = p.AppendText(b) // never fails
 	}
-	return p.String()
+	return b
 }
 
 // message returns the request in the form that quickfixgo sends.
 func (r *orderRequest) message(now market.Timestamp) (*quickfix.Message, error) {
 	m := message(r.msgType)
-	body, err := r.body(stamp(now))
+	body, err := r.body(orderNumbers{r.Qty.String(), string(appendPrice(nil, r.Price)), string(appendPrice(nil, r.StopPrice)), stamp(now)})
 	for _, f := range body {
 		setOptional(m, quickfix.Tag(f.Tag), f.Value)
 	}

@@ -3,6 +3,7 @@ package fix44
 import (
 	"errors"
 	"io"
+	"slices"
 )
 
 // ErrGarbled is returned for a garbled message when Sift.Strict is set.
@@ -12,7 +13,8 @@ var ErrGarbled = errors.New("fix: garbled message")
 // concurrent use.
 type Sift struct {
 	from  io.Reader
-	buf   []byte
+	space []byte // storage of buf
+	buf   []byte // input that has not been consumed
 	ready []byte // unread part of the current message
 	after int    // bytes to drop from buf after the current message
 	err   error
@@ -65,8 +67,10 @@ func (s *Sift) next() error {
 	case s.err != nil:
 		return s.err
 	}
-	more := make([]byte, 4096)
-	n, s.err = s.from.Read(more)
-	s.buf = append(s.buf, more[:n]...)
+	const readSize = 4096
+	have := len(s.buf)
+	s.space = slices.Grow(append(s.space[:0], s.buf...), readSize)
+	n, s.err = s.from.Read(s.space[have : have+readSize])
+	s.buf = s.space[:have+n]
 	return nil
 }

@@ -103,7 +103,8 @@ func validated(m []byte, body, end int) []byte {
 	if at < body || m[at-1] != soh || string(m[at:at+3]) != "10=" || m[end-1] != soh {
 		return nil
 	}
-	if string(m[at+3:end-1]) != fmt.Sprintf("%03d", checksum(m[:at])) || !bytes.HasPrefix(m[body:], []byte("35=")) {
+	sum := checksum(m[:at])
+	if [3]byte(m[at+3:end-1]) != [3]byte{'0' + sum/100, '0' + sum/10%10, '0' + sum%10} || !bytes.HasPrefix(m[body:], []byte("35=")) {
 		return nil
 	}
 	hasData := false
