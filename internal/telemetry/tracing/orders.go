@@ -43,6 +43,17 @@ type accountTracer struct {
 	refusals int
 	// unacked holds send times apart from the store, so that eviction loses no slow acknowledgement.
 	unacked map[market.ClOrdID]int64
+
+	horizon  bool     // orders are sent without waiting for the disk
+	approved approval // traced by the next hook
+}
+
+// approval is an order that has passed the risk check in horizon mode. Its trace begins after the
+// send, which would otherwise wait for the store's cache misses.
+type approval struct {
+	waiting bool
+	intent  risk.Intent
+	timing  orders.Timing
 }
 
 // InstrumentOrders returns d with hooks added that trace orders and observe their latency. It
@@ -52,7 +63,7 @@ func (t *Tracer) InstrumentOrders(d orders.Deps) orders.Deps {
 		return d
 	}
 	a := &accountTracer{Tracer: t, account: d.Options.Account, latency: t.cfg.Metrics.OrderLatency(string(d.Options.Account))}
-	a.unacked = make(map[market.ClOrdID]int64, 256)
+	a.unacked, a.horizon = make(map[market.ClOrdID]int64, 256), d.Block > 0
 	e := &d.Events
 	d.Mono, e.Decided = t.cfg.Clock.Mono, a.decided
 	d.Listener = chain(a.event, d.Listener)
@@ -75,13 +86,30 @@ func chain2[A, B any](first, next func(A, B)) func(A, B) {
 	return func(a A, b B) { first(a, b); next(a, b) }
 }
 
-// decided begins an order's trace.
-func (a *accountTracer) decided(in risk.Intent, at orders.Timing, refusal orders.Reason) {
+// lock locks the tracer, and begins the trace of the last approved order if that is still due.
+func (a *accountTracer) lock() {
 	a.mu.Lock()
+	if p := &a.approved; p.waiting {
+		p.waiting = false
+		a.traceDecision(&p.intent, p.timing, "")
+	}
+}
+
+func (a *accountTracer) decided(in risk.Intent, at orders.Timing, refusal orders.Reason) {
+	a.lock()
 	defer a.mu.Unlock()
+	if a.horizon && refusal == "" && in.Type != market.Stop { // a stop waits for the disk
+		a.approved = approval{true, in, at}
+		return
+	}
+	a.traceDecision(&in, at, refusal)
+}
+
+// traceDecision begins an order's trace.
+func (a *accountTracer) traceDecision(in *risk.Intent, at orders.Timing, refusal orders.Reason) {
 	var r *record
 	if refusal == "" || a.admitRefusal(at.Attempted) {
-		r = a.begin(&in, at)
+		r = a.begin(in, at)
 		switch {
 		case refusal != "":
 			a.store.keepOrder(r, "rejected")
@@ -89,7 +117,7 @@ func (a *accountTracer) decided(in risk.Intent, at orders.Timing, refusal orders
 			a.store.keepOrder(r, "sampled")
 		}
 		if len(a.store.signalled) > 0 {
-			a.store.linkSignal(r, &in)
+			a.store.linkSignal(r, in)
 		}
 		a.changed(r)
 	}
@@ -143,7 +171,7 @@ func (a *accountTracer) observe(in telemetry.Timer, d time.Duration, r *record) 
 func (a *accountTracer) find(id market.ClOrdID) *record { return a.store.byID[localID(string(id))] }
 
 func (a *accountTracer) durable(id market.ClOrdID, _ time.Duration) {
-	a.mu.Lock()
+	a.lock()
 	defer a.mu.Unlock()
 	if r := a.find(id); r != nil {
 		r.advance("journal.sync", a.Mono())
@@ -153,7 +181,7 @@ func (a *accountTracer) durable(id market.ClOrdID, _ time.Duration) {
 
 func (a *accountTracer) sent(n orders.New, _ risk.Reading) {
 	now := a.Mono()
-	a.mu.Lock()
+	a.lock()
 	defer a.mu.Unlock()
 	r := a.find(n.ID)
 	if r == nil { // evicted while it waited for the disk
@@ -187,7 +215,7 @@ func (a *accountTracer) event(e orders.Event) {
 		return
 	}
 	now, why := a.Mono(), failureOf(e.Kind)
-	a.mu.Lock()
+	a.lock()
 	defer a.mu.Unlock()
 	sent, acked := a.takeAck(&e)
 	took := time.Duration(now - sent)
