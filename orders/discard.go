@@ -18,7 +18,7 @@ func (d *Manager) discards() bool {
 }
 
 // Discarding implements discarder.
-func (l fencedLog) Discarding() bool { return discards(l.Log) }
+func (l *fencedLog) Discarding() bool { return discards(l.Log) }
 
 // sendUnjournalled sends the requests that wait for a record which was discarded.
 func (d *Manager) sendUnjournalled() {

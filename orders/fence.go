@@ -13,7 +13,7 @@ import (
 // Otherwise a hung actor could resume and corrupt its successor's state. All managers of an account
 // share the mutex.
 func fencedDeps(p Deps, f actors.Fence, mu *sync.Mutex) Deps {
-	p.Gate, p.Log = &fencedGate{gate: p.Gate, fence: f, mu: mu}, fencedLog{p.Log, f}
+	p.Gate, p.Log = &fencedGate{gate: p.Gate, fence: f, mu: mu}, &fencedLog{Log: p.Log, fence: f}
 	if listener := p.Listener; listener != nil {
 		p.Listener = func(e Event) {
 			if fenced(f) == nil {
@@ -142,12 +142,26 @@ func (g *fencedGate) Split(i market.Instrument, newShares, oldShares int64) {
 type fencedLog struct {
 	Log
 	fence actors.Fence
+	quiet *journal.Log // Log, from delayCommit until commit
 }
 
 // Append fails if the actor has been replaced.
-func (l fencedLog) Append(k journal.Kind, version uint8, body []byte) (journal.LSN, error) {
+func (l *fencedLog) Append(k journal.Kind, version uint8, body []byte) (journal.LSN, error) {
 	if err := fenced(l.fence); err != nil {
 		return 0, err
 	}
+	if l.quiet != nil {
+		return l.quiet.AppendQuietly(k, version, body)
+	}
 	return l.Log.Append(k, version, body)
+}
+
+// delayCommit keeps Append from waking the journal's committer until commit is called.
+func (l *fencedLog) delayCommit() { l.quiet, _ = l.Log.(*journal.Log) }
+
+func (l *fencedLog) commit() {
+	if l.quiet != nil {
+		l.quiet.Wake()
+		l.quiet = nil
+	}
 }

@@ -3,6 +3,7 @@ package orders_test
 import (
 	"errors"
 	"slices"
+	"sync"
 	"testing"
 	"time"
 
@@ -50,6 +51,40 @@ func TestHorizonOrderIsSentEarlyUnderReservedID(t *testing.T) {
 	}
 	if s := b.manager.Status(); s.Reserved != 8 || s.Live != 0 || s.Unknown != 8 {
 		t.Errorf("status %+v, want 8 reserved, none live", s)
+	}
+}
+
+func TestHorizonOrderWakesCommitterAfterSend(t *testing.T) {
+	b, life := newBench(t), incarnation(t, "orders")
+	var sentAtWake []int
+	var err error
+	b.log, _, err = journal.Open(journal.NewMemFS(1<<30), "journal", journal.Options{
+		Node: "n1", Group: "10", Segment: 1 << 20, Floor: 2 << 20,
+		OnQueued: func() { sentAtWake = append(sentAtWake, len(b.wire.placed)) },
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	deps := b.parts()
+	deps.Block = 8
+	if b.manager, err = orders.Open(orders.FencedParts(deps, life.Fence(), new(sync.Mutex)), b.risk.Now); err != nil {
+		t.Fatal(err)
+	}
+	b.logon()
+	b.hear(orders.MassEnd{})
+	for _, step := range []struct {
+		name string
+		do   func()
+	}{
+		{"sent order", func() { b.place(1) }},
+		{"report", func() { b.hear(newReport(b.wire.placed[0])) }},
+		{"refused send", func() { b.wire.refuse = errors.New("down"); b.place(2) }},
+	} {
+		b.commit()
+		sentAtWake = nil
+		if step.do(); !slices.Equal(sentAtWake, []int{1}) {
+			t.Fatalf("%s: orders sent at each wake-up = %v, want [1]", step.name, sentAtWake)
+		}
 	}
 }
 

@@ -129,6 +129,10 @@ func (d *Manager) refusesPlace(v Place, in risk.Intent) Reason {
 // appendIntent journals an order. An order with a reserved ID is sent immediately; any other waits
 // until its record is durable.
 func (d *Manager) appendIntent(permit risk.Permit, held, ahead bool) {
+	if l, ok := d.p.Log.(*fencedLog); ok && ahead { // the send need not wait for the committer's wake-up
+		l.delayCommit()
+		defer l.commit()
+	}
 	in := permit.Intent()
 	d.guard(&in)
 	c := Input(Create{New: newOf(in), Cause: in.Cause, TTL: in.TTL, Held: held})

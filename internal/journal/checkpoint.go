@@ -184,7 +184,7 @@ func (w *CheckpointWriter) append(p Part) (LSN, error) {
 		w.l.mu.Unlock()
 		return 0, fmt.Errorf("%w: its writer is already closed, or a newer checkpoint has begun", ErrCheckpoint)
 	}
-	lsn, wake, err := w.l.queue(KindCheckpoint, checkpointVersion, w.buf)
+	lsn, wake, err := w.l.queue(KindCheckpoint, checkpointVersion, w.buf, false)
 	if err == nil {
 		w.c.Size += int64(frameSize(len(w.buf)))
 	}

@@ -201,6 +201,24 @@ func (l *Log) append(k Kind, version uint8, body []byte) LSN {
 // is durable once Watermark reaches that LSN. On ErrFull, ErrDead, ErrCorrupt, ErrTooLarge or
 // ErrKind, nothing is queued. Append does not allocate in the steady state.
 func (l *Log) Append(k Kind, version uint8, body []byte) (LSN, error) {
+	return l.add(k, version, body, false)
+}
+
+// AppendQuietly is like Append, but does not wake the committer, which can cost a system call. The
+// caller must call Wake as soon as its urgent work is done.
+func (l *Log) AppendQuietly(k Kind, version uint8, body []byte) (LSN, error) {
+	return l.add(k, version, body, true)
+}
+
+// Wake wakes the committer if records are waiting for it.
+func (l *Log) Wake() {
+	l.mu.Lock()
+	wake := l.needsNotify()
+	l.mu.Unlock()
+	l.afterQueue(wake, nil)
+}
+
+func (l *Log) add(k Kind, version uint8, body []byte, quiet bool) (LSN, error) {
 	if len(body) > MaxBody {
 		return 0, fmt.Errorf("%w: %d bytes, want at most %d", ErrTooLarge, len(body), MaxBody)
 	}
@@ -208,7 +226,7 @@ func (l *Log) Append(k Kind, version uint8, body []byte) (LSN, error) {
 		return 0, fmt.Errorf("%w: got kind %d, want %d or more", ErrKind, k, KindFirst)
 	}
 	l.mu.Lock()
-	lsn, wake, err := l.queue(k, version, body)
+	lsn, wake, err := l.queue(k, version, body, quiet)
 	l.mu.Unlock()
 	l.afterQueue(wake, err)
 	return lsn, err
@@ -216,7 +234,7 @@ func (l *Log) Append(k Kind, version uint8, body []byte) (LSN, error) {
 
 // queue adds a record and reports whether to wake the committer. The caller holds mu, and passes
 // the results to afterQueue after unlocking.
-func (l *Log) queue(k Kind, version uint8, body []byte) (lsn LSN, wake bool, err error) {
+func (l *Log) queue(k Kind, version uint8, body []byte, quiet bool) (lsn LSN, wake bool, err error) {
 	switch {
 	case l.State() != OK:
 		return 0, false, l.err
@@ -224,7 +242,7 @@ func (l *Log) queue(k Kind, version uint8, body []byte) (lsn LSN, wake bool, err
 		return 0, false, ErrFull
 	}
 	lsn = l.append(k, version, body)
-	return lsn, l.needsNotify(), nil
+	return lsn, !quiet && l.needsNotify(), nil
 }
 
 func (l *Log) afterQueue(wake bool, err error) {
