@@ -51,6 +51,8 @@ const (
 	standbyAllowance = 1.5
 	// recordingAllowance is the factor by which recording the strategy may raise the latency.
 	recordingAllowance = 1.05
+	// allocAllowance is the number of allocations per order in horizon mode.
+	allocAllowance = 30
 )
 
 // Validate returns an error that lists every invalid field.
@@ -161,6 +163,7 @@ type tickBench struct {
 	TickConfig
 	dir    string
 	result Answer
+	toSend *float64 // horizon mode's allocations per order without the venue's replies
 }
 
 func (b *tickBench) announce(system string) {
@@ -244,7 +247,10 @@ func (b *tickBench) measureClients(ctx context.Context, systems ...string) (err 
 		}
 		b.result.Runs = append(b.result.Runs, row)
 	}
-	return nil
+	if slices.Equal(systems, []string{horizonMode}) {
+		b.toSend, err = clients[0].allocsToSend(ctx, b.ticks())
+	}
+	return err
 }
 
 // pairRatio returns the median, over all pairs of runs, of the second p50 relative to the first.
@@ -295,5 +301,12 @@ func (b *tickBench) summarize() Answer {
 		text := fmt.Sprintf("journal p50 / (quickfixgo + %v %s)", syncAllowance, system)
 		a.Targets = append(a.Targets, atMost(text, ratio(a.Median.P50, allowed), 1))
 	}
+	var whole *float64
+	if horizon := rowNamed(a.Medians, horizonMode); horizon.P50 != nil {
+		whole = &horizon.AllocsPerOp
+	}
+	a.Targets = append(a.Targets,
+		atMost("horizon allocations per order, from packet to send", b.toSend, allocAllowance),
+		atMost("horizon allocations per order, with the venue's two replies", whole, allocAllowance))
 	return a
 }

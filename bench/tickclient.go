@@ -85,6 +85,20 @@ func (c *tickClient) run(ctx context.Context, ticks, rate int) (Row, error) {
 	return row, nil
 }
 
+// allocsToSend returns the allocations per order while the venue holds back its replies. The run is
+// short enough that neither an order nor the session times out.
+func (c *tickClient) allocsToSend(ctx context.Context, ticks int) (*float64, error) {
+	const most, rate = 100, 500
+	ticks = min(ticks, most)
+	m := meter.Start()
+	if _, err := c.venue.PublishUnanswered(ctx, ticks, rate); err != nil {
+		return nil, err
+	}
+	allocs := float64(m.Stop().Allocs) / float64(ticks)
+	_, err := c.venue.Publish(ctx, 0, rate)
+	return &allocs, err
+}
+
 // stageLatencies returns the latencies of the stages over all runs.
 func (c *tickClient) stageLatencies() (out []Stage) {
 	for i, l := range c.stages {

@@ -29,6 +29,9 @@ type acceptor struct {
 
 	mu      sync.Mutex
 	arrived []int64
+	conn    net.Conn
+	holding bool // replies wait in unsent
+	unsent  []byte
 }
 
 func newAcceptor() (*acceptor, error) {
@@ -62,8 +65,27 @@ func (a *acceptor) serve(ctx context.Context, conn *net.TCPConn) {
 			return
 		}
 		if reply := a.answer(buf[:n], in.at); reply != nil {
-			_, _ = conn.Write(reply) // the next read reports a broken connection
+			a.mu.Lock()
+			a.conn, a.unsent = conn, append(a.unsent, reply...)
+			a.flush()
+			a.mu.Unlock()
 		}
+	}
+}
+
+// hold suspends or resumes the sending of replies.
+func (a *acceptor) hold(on bool) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.holding = on
+	a.flush()
+}
+
+// flush sends the replies unless they are being held. The caller holds mu.
+func (a *acceptor) flush() {
+	if !a.holding && len(a.unsent) > 0 {
+		_, _ = a.conn.Write(a.unsent) // the next read reports a broken connection
+		a.unsent = a.unsent[:0]
 	}
 }
 

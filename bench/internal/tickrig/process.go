@@ -104,15 +104,24 @@ func StartVenue(ctx context.Context, command []string) (*Venue, error) {
 
 // Publish makes the venue send the given number of trades at rate per second, and waits for their
 // orders. The schedule does not depend on the orders, so a slow client cannot hide its delays.
-func (v *Venue) Publish(ctx context.Context, ticks, rate int) (t Times, err error) {
-	if err = v.requests.Encode(request{ticks, rate}); err == nil {
-		err = v.receive(&t, time.Duration(ticks)*time.Second/time.Duration(rate))
+func (v *Venue) Publish(ctx context.Context, ticks, rate int) (Times, error) {
+	return v.publish(ctx, request{Ticks: ticks, Rate: rate})
+}
+
+// PublishUnanswered is like Publish, but the venue sends no FIX message until the next Publish.
+func (v *Venue) PublishUnanswered(ctx context.Context, ticks, rate int) (Times, error) {
+	return v.publish(ctx, request{Ticks: ticks, Rate: rate, Hold: true})
+}
+
+func (v *Venue) publish(ctx context.Context, r request) (t Times, err error) {
+	if err = v.requests.Encode(r); err == nil {
+		err = v.receive(&t, time.Duration(r.Ticks)*time.Second/time.Duration(r.Rate))
 	}
 	if err != nil {
 		return t, v.failed(ctx, err)
 	}
-	if len(t.Arrived) != ticks {
-		return t, fmt.Errorf("the venue received %d orders for %d trades; try a lower rate", len(t.Arrived), ticks)
+	if len(t.Arrived) != r.Ticks {
+		return t, fmt.Errorf("the venue received %d orders for %d trades; try a lower rate", len(t.Arrived), r.Ticks)
 	}
 	return t, nil
 }

@@ -31,7 +31,10 @@ type Addresses struct {
 }
 
 // request asks the venue to publish trades on a fixed schedule.
-type request struct{ Ticks, Rate int }
+type request struct {
+	Ticks, Rate int
+	Hold        bool // send no replies until the next request
+}
 
 // Times holds, for each trade, when its packet was sent and when its order arrived. Arrived is
 // shorter than Sent if orders are missing.
@@ -78,6 +81,7 @@ func serveVenue(ctx context.Context, requests *json.Decoder, replies *json.Encod
 		} else if err != nil {
 			return fmt.Errorf("read benchmark request: %w", err)
 		}
+		orders.hold(r.Hold)
 		if t.Sent, err = feed.publish(ctx, r); err == nil {
 			t.Arrived = orders.take(ctx, len(t.Sent))
 			err = replies.Encode(t)
