@@ -9,11 +9,12 @@ import (
 )
 
 // Map stores a V for each key, at an address that does not change. The zero value is empty. Lookups
-// modify the Map, so it is not safe for concurrent use.
+// modify the Map, so it is not safe for concurrent use. Copies of a Map that is not empty share its
+// keys and values.
 type Map[K comparable, V any] struct {
 	last    *entry[K, V] // the latest one found
 	entries map[K]*entry[K, V]
-	free    []entry[K, V]
+	free    *[]entry[K, V] // shared with copies, like entries
 }
 
 // maxBlock is the number of entries that a large Map allocates together. Neighbours in a cycle are
@@ -54,12 +55,12 @@ func (m *Map[K, V]) find(key K, add bool) *V {
 			return nil
 		}
 		if m.entries == nil {
-			m.entries = map[K]*entry[K, V]{}
+			m.entries, m.free = map[K]*entry[K, V]{}, new([]entry[K, V])
 		}
-		if len(m.free) == 0 {
-			m.free = make([]entry[K, V], min(len(m.entries)/2+1, maxBlock))
+		if len(*m.free) == 0 {
+			*m.free = make([]entry[K, V], min(len(m.entries)/2+1, maxBlock))
 		}
-		e, m.free = &m.free[0], m.free[1:]
+		e, *m.free = &(*m.free)[0], (*m.free)[1:]
 		e.key, e.next, m.entries[key] = key, e, e
 	}
 	if last != nil {
