@@ -29,12 +29,14 @@ func (d *Manager) tripOnIntrusion(in Inbound) {
 			d.p.Trip(mode, describe(what))
 		}
 	}
-	group, _, _, ours := ParseID(r.ID)
-	switch {
-	case o != nil:
+	if o != nil {
 		if o.ended() && (o.why == ReasonAbsent || o.why == ReasonOperator) && (open || r.Cum > o.cum) {
 			trip(risk.Closed, "appeared at the venue after it was closed as absent or resolved")
 		}
+		return
+	}
+	group, _, _, ours := ParseID(r.ID)
+	switch {
 	case !open && (d.m.isSpent(r.ID) || d.m.predatesTakeover(&r)):
 	case ours && group == d.p.Log.Group() && !d.m.isSpent(r.ID) && d.p.Events.Unrecorded != nil:
 		if (open || r.Leaves > 0 || r.Cum > 0) && !d.m.isSpent(r.Orig) && !d.m.predatesTakeover(&r) {

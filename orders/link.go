@@ -220,7 +220,7 @@ func linked(state *atomic.Int32, e LinkEvent) bool {
 // fenced returns an error only if the actor has ended. An actor that is not ready yet passes,
 // because reconciliation needs status requests and cancels.
 func fenced(f actors.Fence) error {
-	if err := f.Check(); errors.Is(err, actors.ErrFenced) {
+	if err := f.Check(); err != nil && errors.Is(err, actors.ErrFenced) {
 		return err
 	}
 	return nil

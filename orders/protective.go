@@ -116,6 +116,8 @@ func (d *Manager) noteDiscoveredStop(in Inbound) {
 		of, price = Ref{ID: r.ID, OrderID: r.OrderID}, r.StopPrice
 	} else if a, ok := in.(Answer); ok && a.report.StopPrice != 0 {
 		of, price = Ref{ID: a.report.ID, OrderID: a.report.OrderID}, a.report.StopPrice
+	} else {
+		return
 	}
 	if o := d.m.find(of); o != nil && o.foreign && o.Type != market.Stop && d.mayBeOurs(of.ID) {
 		d.protection.discovered[o] = price

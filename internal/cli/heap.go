@@ -6,8 +6,9 @@ import (
 )
 
 // heapHeadroom is how many more bytes a backtest allocates between garbage collections. Its heap is
-// small and its garbage is short-lived, so it would otherwise collect every few milliseconds.
-const heapHeadroom = 48 << 20
+// small and its garbage is short-lived, so it would otherwise collect every few milliseconds. More
+// headroom costs more in page faults than it saves.
+const heapHeadroom = 16 << 20
 
 // ballast is never written, so it takes no physical memory, but the collector counts it as live.
 // Unlike a higher GOGC, it does not multiply the memory of a strategy with a large heap.

@@ -115,7 +115,10 @@ type acker struct {
 	alive func() error
 }
 
-func (e acker) fenced() bool { return errors.Is(e.alive(), actors.ErrFenced) }
+func (e acker) fenced() bool {
+	err := e.alive()
+	return err != nil && errors.Is(err, actors.ErrFenced)
+}
 
 // Telling counts a delivery attempt for event n.
 func (e acker) Telling(n uint64) { e.count(n, 1) }
