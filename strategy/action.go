@@ -51,7 +51,7 @@ func (s *shell) onAction(m *Message) error {
 	if _, mine := s.places[a.Instrument]; !mine {
 		return nil
 	}
-	s.unmeet(a.Instrument)
+	s.clearMet(a.Instrument)
 	if change := r.held.After - r.held.Before; change != 0 {
 		s.blotter.of(a.Instrument).split(change)
 	}

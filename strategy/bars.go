@@ -62,7 +62,16 @@ func (s *shell) ReceiveBar(c *actors.Context[Message], b *feeds.Bar) error {
 	}
 	s.read, s.onBars = b.Mono, !s.warm.replaying
 	s.recordStreamPos(s.streamOf(0, *place, false), b.Pos)
-	err := s.takeBar(*place, b)
+	var err error
+	if s.takesBarsAsTheyAre() {
+		s.bars.unkept++
+		s.root.setBar(s.cfg.Incarnation, s.bars.own.id, *place, b)
+		if err = s.handleRoot(func(c *Context) error { return s.bars.one.OnBar(c, *b) }); err == nil {
+			err = s.advanceGoals(b.Instrument)
+		}
+	} else {
+		err = s.takeBar(*place, b)
+	}
 	if err == nil && s.queue.inPhase[queued] > 0 {
 		err = s.drainQueue()
 	}
@@ -70,6 +79,14 @@ func (s *shell) ReceiveBar(c *actors.Context[Message], b *feeds.Bar) error {
 		return s.failedAt(gotBar, err)
 	}
 	return nil
+}
+
+// takesBarsAsTheyAre reports whether takeBar would only call OnBar, because the strategy has no other
+// lengths, history, brackets or warm-up.
+func (s *shell) takesBarsAsTheyAre() bool {
+	x := &s.bars
+	return x.one != nil && x.depth == 0 && x.unkept > 0 && x.own.merge == 0 && len(s.brackets.byEntry) == 0 &&
+		s.warm.last == nil && s.cfg.WarmupUntil == 0
 }
 
 // midOf returns the mid price of q as a trade without quantity, and false if q has none.

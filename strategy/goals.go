@@ -72,8 +72,8 @@ func (s *shell) goalsOf(i market.Instrument) *goalSet {
 
 var noGoals goalSet
 
-// unmeet must be called before an event changes the position or the orders in i.
-func (s *shell) unmeet(i market.Instrument) {
+// clearMet must be called before an event changes the position or the orders in i.
+func (s *shell) clearMet(i market.Instrument) {
 	if g := s.goalSets.Get(i); g != nil {
 		g.met = false
 	}

@@ -195,7 +195,7 @@ func (s *shell) onSequenced(m *Message) error {
 // onOrder updates the blotter, then calls the user's handlers, then advances the goals.
 func (s *shell) onOrder(e *orders.Event, n uint64) error {
 	d := Decision{cause: e.Cause}
-	s.unmeet(e.Instrument)
+	s.clearMet(e.Instrument)
 	fill, ended := s.blotter.apply(e)
 	if ended && e.Kind == orders.EventRefused {
 		s.usedKeys.forget(d)

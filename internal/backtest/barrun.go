@@ -1,8 +1,11 @@
 package backtest
 
 import (
+	"time"
+
 	"github.com/failshut/failshut/actors"
 	"github.com/failshut/failshut/feeds"
+	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/strategy"
 )
 
@@ -49,4 +52,35 @@ func (r *barRunner) ReceiveInPlace(c *actors.Context[strategy.Message], m *strat
 		}
 	}
 	return err
+}
+
+// isLoneBarDue reports whether playLoneBar can replace playNext.
+func (h *historyChannel) isLoneBarDue() bool {
+	return h.lone && h.shown == 1 && len(h.bars) == 1 && h.row != nil && h.row.Start >= h.from && h.run.result.Rows > 0 &&
+		!h.run.tally.working()
+}
+
+// playLoneBar is playNext for the next bar of the only series, while the venue has no orders.
+func (h *historyChannel) playLoneBar() {
+	row, b, r := h.row, &h.bars[0], h.run
+	s, end, mono := b.series, row.Time, r.sys.Mono()
+	h.row = nil
+	h.seq++
+	r.result.Rows++
+	r.result.End, r.follower.barStart[s.contract] = end, row.Start
+	b.Seq, b.Start, b.End, b.Mono = h.seq, row.Start, end, mono
+	b.Open, b.High, b.Low, b.Close, b.Volume = row.Open, row.High, row.Low, row.Close, row.Qty
+	h.setPrice(s, b.Pos, b.Close, end, mono)
+	now := h.origin + market.Timestamp(mono)
+	if !h.read() || h.row.Time <= now { // the last bar, or one of several with this end
+		h.shown = 0
+		h.takeBars(end, mono)
+		h.matchBars(false)
+		h.alarm.Set(h.untilNext(now))
+		return
+	}
+	s.venue.Bar(b.Bar)
+	r.follower.mark(end, s.contract, b.Close)
+	h.handed = &b.Bar
+	h.alarm.Set(time.Duration(h.row.Time - now))
 }

@@ -14,6 +14,8 @@ import (
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/internal/backtest"
 	"github.com/failshut/failshut/internal/testing/soak"
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy"
 )
 
@@ -112,6 +114,59 @@ func TestBarRunsChangeNoEvent(t *testing.T) {
 		if with.Fills == 0 || len(with.Failures) == 0 || with.Steps() > without.Steps()-minutes {
 			t.Errorf("seed %d: %d fills, failures %v, and %d steps against %d; the test proves nothing",
 				seed, with.Fills, with.Failures, with.Steps(), without.Steps())
+		}
+	}
+}
+
+// markLog is an Observer that logs its calls.
+type markLog struct{ log *[]string }
+
+func (markLog) Start([]market.Contract, risk.Currencies) {}
+func (l markLog) Fill(f backtest.Fill)                   { *l.log = append(*l.log, fmt.Sprint(f)) }
+func (l markLog) Mark(at market.Timestamp, contract int, price market.Price) {
+	*l.log = append(*l.log, fmt.Sprint(at, contract, price))
+}
+
+func TestBarRunsOnOneSeriesChangeNoEvent(t *testing.T) {
+	src := randomWalk(t, 600, time.Minute)
+	for seed := range uint64(4) {
+		var logs [2][]string
+		var results [2]backtest.Result
+		for n := range logs {
+			data, err := backtest.Survey(t.Context(), src, nil)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if n == 1 {
+				data.DisableBarRuns()
+			}
+			s := barSettings(t, func(c *strategy.Context, _ int, b feeds.Bar) error {
+				q, _ := c.Quote(b.Instrument)
+				logs[n] = append(logs[n], fmt.Sprint(c.Now(), c.BarLength(), b, q, c.Position(b.Instrument)))
+				switch c.Rand().IntN(20) {
+				case 0:
+					c.Target(b.Instrument, market.Qty(c.Rand().IntN(3)-1)*market.Unit)
+				case 1:
+					logs[n] = append(logs[n], c.Buy(b.Instrument, market.Unit, strategy.Limit(b.Low)).String())
+				case 2, 3:
+					c.CancelAll()
+				}
+				return nil
+			})
+			s.Seed, s.Observer = seed, markLog{&logs[n]}
+			if seed%2 == 1 {
+				s.From, s.Until = data.Start+market.Timestamp(time.Hour), data.End-market.Timestamp(time.Hour)
+			}
+			if results[n], err = data.Run(t.Context(), s); err != nil {
+				t.Fatal(err)
+			}
+		}
+		with, without := results[0], results[1]
+		if !slices.Equal(logs[0], logs[1]) {
+			t.Errorf("seed %d: events with bar runs:\n%s\nwithout:\n%s", seed, strings.Join(logs[0], "\n"), strings.Join(logs[1], "\n"))
+		}
+		if !reflect.DeepEqual(with.ReplaySummary, without.ReplaySummary) || with.Rows != without.Rows || with.End != without.End || with.Fills == 0 {
+			t.Errorf("seed %d: result with bar runs = %+v, without = %+v", seed, with, without)
 		}
 	}
 }

@@ -54,6 +54,7 @@ type historyChannel struct {
 	failed  error
 
 	barsOnly bool       // the data is bars, and the only strategy takes nothing else from it
+	lone     bool       // those are of one series, and need only the venue and the observer
 	inRun    bool       // a barRunner is playing the current turn
 	handed   *feeds.Bar // the bar that it must deliver; may be nil
 }
@@ -100,6 +101,8 @@ func (h *historyChannel) connect(r *runner, n *node.Node, strategies []feeds.Sub
 		*h.traded.Of(h.series[n].instrument) = &h.series[n]
 	}
 	h.dates = newDateOrder(h.data, h.series)
+	h.lone = h.barsOnly && len(h.series) == 1 && r.follower.cash == nil && r.settings.Charts == nil && r.plan.Calendars == nil &&
+		!r.poller.watchesLoss() && len(r.toSend) == 0 && len(h.actions.pending) == 0
 	h.readers, err = feeds.NewFanout(strategies...)
 	return channelSupervisor(h, 1024), err
 }
@@ -150,7 +153,11 @@ func (h *historyChannel) play() {
 			h.failOnPanic(recover())
 		}
 	}()
-	h.playNext()
+	if h.inRun && h.isLoneBarDue() {
+		h.playLoneBar()
+	} else {
+		h.playNext()
+	}
 	returned = true
 }
 
@@ -255,15 +262,29 @@ func (h *historyChannel) take() (*history.Row, *series, feeds.Pos) {
 func (h *historyChannel) closeBars(mono int64) {
 	h.bars, h.shown = h.bars[:0], 0
 	wait := h.run.tally.working()
-	for end := h.row.Time; h.peek() && h.row.Time == end && h.row.Kind == history.Bars; {
+	h.takeBars(h.row.Time, mono)
+	h.matchBars(wait)
+}
+
+// takeBars adds the rows that are bars with the given end to h.bars.
+func (h *historyChannel) takeBars(end market.Timestamp, mono int64) {
+	for h.peek() && h.row.Time == end && h.row.Kind == history.Bars {
 		row, s, pos := h.take()
-		h.bars = slices.Grow(h.bars, 1)[:len(h.bars)+1]
-		b := &h.bars[len(h.bars)-1] // filled in place, which saves three copies
+		n := len(h.bars)
+		if n == cap(h.bars) {
+			h.bars = slices.Grow(h.bars, 1)
+		}
+		h.bars = h.bars[:n+1]
+		b := &h.bars[n] // filled in place, which saves three copies
 		b.series, b.Pos, b.Instrument, b.Start, b.End, b.Mono = s, pos, s.instrument, row.Start, end, mono
 		b.Open, b.High, b.Low, b.Close, b.Volume = row.Open, row.High, row.Low, row.Close, row.Qty
 		h.run.follower.barStart[s.contract] = b.Start
 		h.setPrice(s, pos, b.Close, end, mono)
 	}
+}
+
+// matchBars gives h.bars to the venues. wait is true if those may have orders.
+func (h *historyChannel) matchBars(wait bool) {
 	if h.dates != nil {
 		h.dates.follow(h.bars, wait)
 	}
@@ -380,18 +401,19 @@ func (h *historyChannel) setPrice(s *series, pos feeds.Pos, price market.Price, 
 	s.unwritten = true
 }
 
-// quote returns what the Board would if setPrice had written to it. Most prices are replaced without
-// being read, and to that of a bar the Board has nothing to add.
-func (h *historyChannel) quote(i market.Instrument) (feeds.Quote, bool) {
+// quote is called before each read of the Board, because setPrice does not write to it. On bars it
+// returns the stored quote, which replaces the read. On other data the Board also tracks when a quote
+// was last confirmed, so quote writes to it and returns nil.
+func (h *historyChannel) quote(i market.Instrument) *feeds.Quote {
 	if at := h.traded.Get(i); at != nil && (*at).unwritten {
 		s := *at
 		if h.data.Kind == history.Bars && s.quote.Last != 0 && !h.data.unbatched {
-			return s.quote, true
+			return &s.quote
 		}
 		h.page.Quote(s.quote)
 		s.unwritten = false
 	}
-	return h.run.node.Board.Read(i)
+	return nil
 }
 
 func (h *historyChannel) sendQuote(s *series) {

@@ -86,9 +86,9 @@ type Env struct {
 	// bid equals its ask is the price of a bar or trade, which the gates accept as a reference. A gate
 	// that stays closed is not logged, because no operator can open it.
 	Backtest bool
-	// Quote, if set, is what strategies and gates call instead of Board.Read. A single-threaded feed
-	// can then skip writing to the Board.
-	Quote func(market.Instrument) (feeds.Quote, bool)
+	// Quote, if set, is called before a strategy or a gate reads the Board, and replaces that read
+	// unless it returns nil. A single-threaded feed can then skip writing to the Board.
+	Quote func(market.Instrument) *feeds.Quote
 	// Calls holds the settings and hooks of a backtest or test for the strategies' background calls.
 	Calls calls.Options
 	// Before and Control are optional children that start ahead of all others.

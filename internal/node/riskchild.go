@@ -85,7 +85,9 @@ type prices struct{ n *Node }
 // quote returns the latest quote of i.
 func (n *Node) quote(i market.Instrument) (feeds.Quote, bool) {
 	if read := n.env.Quote; read != nil {
-		return read(i)
+		if q := read(i); q != nil {
+			return *q, true
+		}
 	}
 	return n.Board.Read(i)
 }
