@@ -22,6 +22,7 @@ import (
 // TestAcceptance plays the definitions by which QuickFIX engines are accepted, from the source of quickfixgo, against our acceptor with an application that sends
 // orders back. The engine below is that of quickfixgo; what is judged is what stands before and behind it.
 func TestAcceptance(t *testing.T) {
+	t.Parallel()
 	source := counterparts.Definitions(t)
 	for _, set := range []struct {
 		name     string

@@ -10,6 +10,7 @@ import (
 // openExchange validates every message against FIX44.xml. This test adds the requests that no
 // other test of the package sends.
 func TestStatusAndMassCancelFollowFIX44(t *testing.T) {
+	t.Parallel()
 	n := openNode(t, openExchange(t, nil), nil)
 	n.connect()
 	const id = "0100000000000001"

@@ -58,6 +58,7 @@ func (o *other) limit(id market.ClOrdID, side market.Side, qty market.Qty, px ma
 }
 
 func TestMissedReportsAreDeliveredAfterReconnect(t *testing.T) {
+	t.Parallel()
 	x := openExchange(t, withOther)
 	o := x.other()
 	n := openNode(t, x, nil)
@@ -87,6 +88,7 @@ func TestMissedReportsAreDeliveredAfterReconnect(t *testing.T) {
 // TestRestartedSessionSkipsAheadAndReceivesMissingReports has numbers of ours that the venue never
 // saw filled, and its own sent again.
 func TestRestartedSessionSkipsAheadAndReceivesMissingReports(t *testing.T) {
+	t.Parallel()
 	x := openExchange(t, withOther)
 	o := x.other()
 	n := openNode(t, x, nil)
@@ -130,6 +132,7 @@ func TestRestartedSessionSkipsAheadAndReceivesMissingReports(t *testing.T) {
 }
 
 func TestUndeliveredReportsAreResent(t *testing.T) {
+	t.Parallel()
 	x := openExchange(t, withOther)
 	o := x.other()
 	n := openNode(t, x, nil)
@@ -178,6 +181,7 @@ func TestUndeliveredReportsAreResent(t *testing.T) {
 }
 
 func TestSecondNodeTakesOverSession(t *testing.T) {
+	t.Parallel()
 	x := openExchange(t, nil)
 	n := openNode(t, x, nil)
 	n.connect()
@@ -200,6 +204,7 @@ func TestSecondNodeTakesOverSession(t *testing.T) {
 // TestTakeoverResetsSessionSequence: it knows none of the numbers, and its own are lower than those
 // that the venue has seen. Once it is there, it goes on as any.
 func TestTakeoverResetsSessionSequence(t *testing.T) {
+	t.Parallel()
 	x := openExchange(t, withOther)
 	n := openNode(t, x, nil)
 	n.connect()
@@ -251,6 +256,7 @@ func TestTakeoverResetsSessionSequence(t *testing.T) {
 	}
 }
 
+// This test is not parallel, because another one could take the port that it closes and reopens.
 func TestUnreachableVenueIsReported(t *testing.T) {
 	x := openExchange(t, nil)
 	x.stop()
@@ -270,6 +276,7 @@ func TestUnreachableVenueIsReported(t *testing.T) {
 
 // TestUnresponsiveVenueIsDisconnected has a listener that takes connections and nothing else.
 func TestUnresponsiveVenueIsDisconnected(t *testing.T) {
+	t.Parallel()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)

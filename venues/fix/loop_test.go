@@ -297,6 +297,7 @@ func (x *exchange) truth() *ledger.Ledger {
 
 // TestBustAndSplitAreReportedOverFIX: a bust names its execution, and a split says that it is one.
 func TestBustAndSplitAreReportedOverFIX(t *testing.T) {
+	t.Parallel()
 	x := openExchange(t, func(c *sim.Config) { c.SelfTrade = sim.SelfTradeOff })
 	n := openNode(t, x, nil)
 	n.connect()
@@ -341,6 +342,7 @@ func TestBustAndSplitAreReportedOverFIX(t *testing.T) {
 }
 
 func TestOrderRoundTripsOverFIX(t *testing.T) {
+	t.Parallel()
 	x := openExchange(t, nil)
 	n := openNode(t, x, nil)
 	n.connect()

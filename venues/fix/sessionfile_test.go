@@ -16,7 +16,8 @@ import (
 )
 
 // TestSessionSurvivesAcceptorRestart has a fill happen while nobody listens: the next acceptor, as
-// of another process, goes on with the numbers, and tells it once.
+// of another process, goes on with the numbers, and tells it once. It reopens its port, so it is
+// not parallel.
 func TestSessionSurvivesAcceptorRestart(t *testing.T) {
 	x := openExchange(t, withOther)
 	x.stop()
@@ -66,6 +67,7 @@ func stateOf(t *testing.T, a *fix.Acceptor) string {
 // TestTruncatedSessionFileGivesValidState cuts the file at every byte: what is read is always a
 // state that the session had.
 func TestTruncatedSessionFileGivesValidState(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	a, err := keeper(dir, 1)
 	if err != nil {
