@@ -105,6 +105,18 @@ func (c newCluster) eventually(operator, id, command, want string) (out string) 
 	return out
 }
 
+// approveStart repeats an operator's reset of the firm until it prints want. An attempt that timed
+// out may have been applied, so a later one also succeeds if applied reports that.
+func (c newCluster) approveStart(operator, id, want string, applied func(ran) bool) {
+	c.t.Helper()
+	attempts := 0
+	c.await("the reset by "+operator+" prints "+want, func() (bool, any) {
+		r := c.as(operator, id, "reset --scope */*/* --reason start")
+		attempts++
+		return strings.Contains(r.stdout, want) || attempts > 1 && applied(r), r
+	})
+}
+
 func TestClusterNewTradesAfterOneRunOnEachNode(t *testing.T) {
 	t.Parallel()
 	c := createCluster(t)
@@ -116,8 +128,8 @@ func TestClusterNewTradesAfterOneRunOnEachNode(t *testing.T) {
 	for _, id := range []string{"n1", "n2"} {
 		c.eventually("alice", id, "gate", "NEEDS_OPERATOR")
 	}
-	c.eventually("alice", "n3", "reset --scope */*/* --reason start", `"have":1`)
-	c.eventually("bob", "n2", "reset --scope */*/* --reason start", `"approval":null`)
+	c.approveStart("alice", "n3", `"have":1`, func(r ran) bool { return strings.Contains(r.stdout, "SAME_PERSON") })
+	c.approveStart("bob", "n2", `"approval":null`, func(ran) bool { return c.as("bob", "n2", "gate").code == 0 })
 	c.eventually("bob", "n1", "orders --account A1", `"status":"F"`)
 	c.eventually("bob", "n2", "orders --account A2", `"status":"F"`)
 	c.checkRenewal()

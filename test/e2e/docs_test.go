@@ -90,6 +90,27 @@ func anchorsOf(page string) []string {
 	return anchors
 }
 
+// pageAnchors caches the result of anchorsOf by file, for tests that do not run in parallel.
+var pageAnchors = map[string][]string{}
+
+func hasAnchor(t *testing.T, file, anchor string) bool {
+	t.Helper()
+	if _, ok := pageAnchors[file]; !ok {
+		pageAnchors[file] = anchorsOf(readText(t, file))
+	}
+	return slices.Contains(pageAnchors[file], anchor)
+}
+
+// docsPathsIn returns the matches of docsPath, which is too slow to try on every line.
+func docsPathsIn(text string) (matches [][]string) {
+	for line := range strings.Lines(text) {
+		if strings.Contains(line, "docs/") || strings.Contains(line, ".md") {
+			matches = append(matches, docsPath.FindAllStringSubmatch(line, -1)...)
+		}
+	}
+	return matches
+}
+
 // checkLink checks a link found in the file from. Its target is relative to dir.
 func checkLink(t *testing.T, from, dir, target string) {
 	t.Helper()
@@ -100,7 +121,7 @@ func checkLink(t *testing.T, from, dir, target string) {
 	}
 	if _, err := os.Stat(file); err != nil || !filepath.IsLocal(file) {
 		t.Errorf("%s: %s: no such file in the repository", from, target)
-	} else if anchor != "" && !slices.Contains(anchorsOf(readText(t, file)), anchor) {
+	} else if anchor != "" && !hasAnchor(t, file, anchor) {
 		t.Errorf("%s: %s: no such heading", from, target)
 	}
 }
@@ -149,7 +170,7 @@ func TestMarkdownLinksResolve(t *testing.T) {
 func TestDocsPathsInSourceResolve(t *testing.T) {
 	checked := 0
 	for _, name := range append(repositoryFiles(t, ".go", ".tmpl", ".txt", ".yaml", ".yml"), "Makefile", "docs/reference/cli.md") {
-		for _, m := range docsPath.FindAllStringSubmatch(readText(t, name), -1) {
+		for _, m := range docsPathsIn(readText(t, name)) {
 			switch {
 			case strings.HasPrefix(m[1], "bin/"): // build output
 			case strings.HasPrefix(m[1], "testdata/"):

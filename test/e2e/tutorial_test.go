@@ -78,7 +78,7 @@ type tutorialShell struct {
 
 // newTutorialShell starts in a temporary directory with copies of the example files, changed to
 // use free ports and less disk space. The go command has no network access and skips vet, which
-// takes minutes on a cold cache.
+// takes minutes on a cold cache, and debug information, which is slow to link.
 func newTutorialShell(t *testing.T) *tutorialShell {
 	t.Helper()
 	checkout, err := os.Getwd()
@@ -98,7 +98,7 @@ func newTutorialShell(t *testing.T) *tutorialShell {
 	}
 	return &tutorialShell{t: t, dir: dir, env: append(os.Environ(),
 		"CHECKOUT="+checkout, "GOBIN="+bin, "PATH="+bin+":"+os.Getenv("PATH"),
-		"GOPROXY=off", "GOWORK=off", "GOFLAGS="+os.Getenv("GOFLAGS")+" -vet=off",
+		"GOPROXY=off", "GOWORK=off", "GOFLAGS="+os.Getenv("GOFLAGS")+" -vet=off -ldflags=-s",
 		"MAKEFLAGS=", "FAILSHUT_ADDR=", "FAILSHUT_TOKEN=",
 	)}
 }
