@@ -30,6 +30,16 @@ LINT = $(GO) tool -modfile=tools/go.mod golangci-lint
 # `make lint` runs vet.
 TEST = GOGC=400 $(GO) test -vet=off -count=1 -p 3 -parallel 8
 
+# These packages take longest, so they start first. The end-to-end tests mostly wait, and share the machine with the
+# simulations that follow them here. Packages with real-time deadlines come later, when there is less load.
+SLOW_TESTS := ./test/e2e ./examples/herd ./internal/testing/simtest/... ./venues/sim ./risk ./orders ./supervision \
+  ./examples/retrystorm ./strategy/strategytest ./internal/backtest ./orders/fix ./cluster ./bench ./internal/node \
+  ./test/fixbroker ./internal/ops/daemon ./internal/ops/drill
+
+# Go's build cache holds no test binaries, and linking them takes a quarter of the CPU time. `make test` keeps them here,
+# so that Go links only those whose code has changed. Every test still runs. An empty value keeps none.
+TESTBIN ?= bin/tests
+
 .PHONY: help
 help: ## List the targets
 	@awk -F':.*## ' '/^[a-z-]+:.*## /{printf "  make %-13s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -43,11 +53,16 @@ demo: ARGS = --for 10s
 demo: build ## Trade through a crash and a feed outage for 10 seconds ('make demo ARGS=' runs until Ctrl-C)
 	$(BIN) demo $(ARGS)
 
+# One directory cannot hold the binaries of two packages with the same name, so the second of each runs apart.
 .PHONY: test
 test: ## Run all tests, and list those skipped for lack of market data recordings
-	@list=$$(mktemp); status=0; \
-	FAILSHUT_SKIPPED_LIST=$$list $(TEST) -timeout 900s ./... || status=$$?; \
-	(cd examples/kraken && FAILSHUT_SKIPPED_LIST=$$list $(TEST) -timeout 300s ./...) || status=$$?; \
+	@all=$$($(GO) list $(SLOW_TESTS) ./...) || exit; \
+	list=$$(mktemp); status=0; export FAILSHUT_SKIPPED_LIST=$$list; \
+	run() { $(TEST) -timeout 900s -ldflags='-s -w' $(if $(TESTBIN),-o "$(abspath $(TESTBIN))/$$1/") "$${@:2}"; }; \
+	{ run second -p 1 $$(awk -F/ 'seen[$$NF]++' <<<"$$all") || status=$$?; \
+	  cd examples/kraken && run kraken -p 1 ./... && exit $$status; } & \
+	run first -p 4 $$(awk -F/ '!seen[$$NF]++' <<<"$$all") || status=$$?; \
+	wait $$! || status=$$?; \
 	sort -u $$list; echo "recordings not found: $$(wc -l <$$list) tests skipped"; rm -f $$list; exit $$status
 
 RACE = GOGC=400 $(GO) test -race -gcflags='./...=-dwarf=false -l' -vet=off -short -count=1 -parallel 2 -timeout 1800s
