@@ -135,7 +135,8 @@ func (deafLog) Term() uint64                                    { return 1 }
 // by a trip, while the part that the case names is broken (P7). The exchange's word on each order
 // counts; the process and its sessions stay up, and no order leaves any more.
 func TestClosingWorksWithoutJournalRaftOrMailboxSpace(t *testing.T) {
-	// Not parallel: flooding a mailbox would starve the tests that run Raft in real time.
+	// Not parallel: flooding a mailbox would starve the other cases, and the tests that run Raft in
+	// real time.
 	fails := func(call journal.Call, err error) func(h *siege) {
 		return func(h *siege) {
 			h.disk.Inject(journal.Fault{Call: call, At: h.disk.Calls(call) + 1, Err: err})
@@ -160,7 +161,6 @@ func TestClosingWorksWithoutJournalRaftOrMailboxSpace(t *testing.T) {
 	} {
 		for _, by := range []string{"cancel-all", "trip"} {
 			t.Run(name+"/"+by, func(t *testing.T) {
-				t.Parallel()
 				h := besieged(t)
 				owner := h.Node().Stands("A1").Generation
 				tt.breaks(h)

@@ -280,7 +280,12 @@ func TestNodeWithoutAccountsRuns(t *testing.T) {
 		t.Errorf("a node that waits to be added reports a fault:\n%s", log)
 	}
 	add := []string{"cluster", "add", "n4", "127.0.0.1" + portOf(c.ports, ":7104"), "--reason", "a fourth machine"}
-	if step := c.ask("n2", "failshut.cluster.change/1", add...)["step"]; step != "done" {
+	var added ran
+	c.await("the cluster accepts n4", func() (bool, any) { // it refuses changes during an election
+		added = c.command("n2", add...)
+		return !strings.Contains(added.stdout, `"code":"refused"`), added
+	})
+	if step := object(t, added.stdout, "failshut.cluster.change/1")["step"]; step != "done" {
 		t.Fatalf("step %v, want done: it has no vote to wait for", step)
 	}
 	var gate map[string]any

@@ -271,9 +271,13 @@ func (r *adapterRun) resolveUnsent() {
 // judge stops trading, and compares the node with the exchange's ledger.
 func (r *adapterRun) judge() {
 	t := r.t
-	if latches := r.ask("failshut.gate/1", "gate")["latches"].([]any); len(latches) > 0 {
-		t.Errorf("the node tripped itself: %v", latches)
-	}
+	r.await("the gate is open", func() bool { // an election on a busy machine closes it briefly
+		gate := run("gate", "--addr", "unix:"+r.path("data/n1/admin.sock"), "--output", "json")
+		if latches := object(t, gate.stdout, "failshut.gate/1")["latches"].([]any); len(latches) > 0 {
+			t.Fatalf("the node tripped itself: %v", latches)
+		}
+		return gate.code == 0
+	})
 	r.ask("failshut.trip/1", "trip", "--reason", "the end of the test", "--wait", "1m")
 	gross := map[market.Symbol]market.Qty{} // the ledger has no fees
 	for _, p := range r.positionsSince(time.Now()) {
