@@ -281,7 +281,7 @@ func TestNodeWithoutAccountsRuns(t *testing.T) {
 	}
 	add := []string{"cluster", "add", "n4", "127.0.0.1" + portOf(c.ports, ":7104"), "--reason", "a fourth machine"}
 	var added ran
-	c.await("the cluster accepts n4", func() (bool, any) { // it refuses changes during an election
+	c.await("the cluster accepts n4", func() (bool, any) { // a busy member can have an outdated view
 		added = c.command("n2", add...)
 		return !strings.Contains(added.stdout, `"code":"refused"`), added
 	})
