@@ -512,7 +512,7 @@ func table[K comparable, V any](s *stateCoder, m map[K]V, order func(a, b K) int
 	}
 }
 
-// orderKeys is table for the keys of orders.
+// orderKeys encodes or decodes a table that maps keys to orders.
 func orderKeys[K comparable](s *stateCoder, t *keyTable[K], compare func(a, b K) int, key func(*K)) {
 	all := make(map[K]*order, t.used)
 	maps.Insert(all, t.all())

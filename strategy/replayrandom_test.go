@@ -57,17 +57,26 @@ func (w *wanderer) OnStart(c *strategy.Context, s strategy.Start) error {
 	return nil
 }
 
-func (w *wanderer) OnQuote(c *strategy.Context, q feeds.Quote) error           { return w.act(c, q) }
-func (w *wanderer) OnTrade(c *strategy.Context, t feeds.Trade) error           { return w.act(c, t) }
-func (w *wanderer) OnBar(c *strategy.Context, b feeds.Bar) error               { return w.act(c, b) }
-func (w *wanderer) OnFill(c *strategy.Context, f strategy.Fill) error          { return w.act(c, f) }
-func (w *wanderer) OnTimer(c *strategy.Context, t strategy.Timer) error        { return w.act(c, t) }
-func (w *wanderer) OnGate(c *strategy.Context, g strategy.Gate) error          { return w.act(c, g) }
-func (w *wanderer) OnSignal(c *strategy.Context, s strategy.Signal) error      { return w.act(c, s) }
+func (w *wanderer) OnQuote(c *strategy.Context, q feeds.Quote) error { return w.act(c, q) }
+
+func (w *wanderer) OnTrade(c *strategy.Context, t feeds.Trade) error { return w.act(c, t) }
+
+func (w *wanderer) OnBar(c *strategy.Context, b feeds.Bar) error { return w.act(c, b) }
+
+func (w *wanderer) OnFill(c *strategy.Context, f strategy.Fill) error { return w.act(c, f) }
+
+func (w *wanderer) OnTimer(c *strategy.Context, t strategy.Timer) error { return w.act(c, t) }
+
+func (w *wanderer) OnGate(c *strategy.Context, g strategy.Gate) error { return w.act(c, g) }
+
+func (w *wanderer) OnSignal(c *strategy.Context, s strategy.Signal) error { return w.act(c, s) }
+
 func (w *wanderer) OnFeedState(c *strategy.Context, e feeds.StateChange) error { return w.act(c, e) }
+
 func (w *wanderer) OnTradingStatus(c *strategy.Context, e feeds.StatusChange) error {
 	return w.act(c, e)
 }
+
 func (w *wanderer) OnCorporateAction(c *strategy.Context, a market.CorporateAction) error {
 	return w.act(c, a)
 }

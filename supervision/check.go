@@ -28,7 +28,7 @@ var validValues = map[string]string{
 	"children":  "at most 256 nested supervisors, and exactly one worker with simple_one_for_one",
 	"duplicate": "a name that no sibling has", "name": "1 to 64 letters, digits, '_', '-', '.'", "restart": "permanent, transient or temporary",
 	"significant": "a non-permanent child of a supervisor that has auto_shutdown enabled", "shutdown": "0 or more, or Brutal (workers only)",
-	"start_timeout": "more than 0", "class": "plain, feed, strategy, orders or risk (only plain for a supervisor)", "ready": "manual readiness unless the class is plain",
+	"start_timeout": "more than 0", "class": "plain, feed, strategy, orders or risk (for a supervisor plain, or strategy if it is temporary)", "ready": "manual readiness unless the class is plain",
 	"backoff": "0 < base <= cap and reset > 0, or none", "watchdog": "0 or more", "recorder": "a power of two up to 65536, 0 or none",
 	"start": "exactly one of Start and Sub",
 }

@@ -158,8 +158,8 @@ func (b Backoff) delay(k int, draw float64) time.Duration {
 
 // Budget limits the restart rate of a whole tree. The Starts field is the number of restarts
 // allowed in any period of length Within. Further restarts are queued, never dropped. RiskClass
-// children are exempt, and StrategyClass children wait behind all others. The zero value means no
-// limit.
+// children and those of auxiliary subtrees (see [SubTree]) are exempt, and StrategyClass children
+// wait behind all others. The zero value means no limit.
 type Budget struct {
 	Starts int
 	Within time.Duration
@@ -216,7 +216,7 @@ func DefaultChild(name string, start StartFunc) Child {
 // SubTree returns a Permanent child supervisor with no start or stop timeout of its own.
 //
 // A supervisor's Class is Plain, with one exception. A Temporary one of StrategyClass holds the
-// helpers of a sibling strategy. It stops after its siblings, and the restarts of its children are
+// children of a sibling strategy. Such an auxiliary subtree stops after its siblings, and the restarts of its children are
 // exempt from the [Budget].
 func SubTree(name string, sub Spec) Child {
 	return Child{Name: name, Restart: Permanent, Shutdown: Infinity, StartTimeout: Infinity, Class: Plain, Sub: &sub}

@@ -56,7 +56,7 @@ func (q *turnQueue) push(t turn) {
 	q.ordered = append(q.ordered, t)
 }
 
-// pushHeap does without container/heap, which would allocate each turn.
+// pushHeap avoids container/heap, which would allocate for each turn.
 func (q *turnQueue) pushHeap(t turn) {
 	q.heap = append(q.heap, t)
 	h, at := q.heap, len(q.heap)-1

@@ -39,7 +39,7 @@ func (t *tableSource) usePlainBars() {
 	case !isText || text.sep == ' ' || text.sep == t.mark || text.eol != '\n' || o.general,
 		t.kind != Bars || len(t.groups) > 1 || g.symbol != "" || slices.Min(g.columns[colOpen:colClose+1]) < 0,
 		slices.Max(g.columns[:]) >= t.width || t.width > len(t.header) || isValue([]byte(t.header[g.columns[colClose]])),
-		t.conventions.exponent != 0 || g.turnover != 0 || o.Adjusted && g.has(colAdjusted):
+		t.exponent != 0 || g.turnover != 0 || o.Adjusted && g.has(colAdjusted):
 		return
 	}
 	p := &plainBars{text: text.scanner, cells: make([][]byte, t.width)}

@@ -255,7 +255,8 @@ func (r *Reader) seriesOf(key seriesKey) *series {
 	return r.series[key]
 }
 
-// Notices describes what was rounded, skipped or assumed in the rows read so far.
+// Notices describes what was rounded, skipped or assumed in the rows read so far. Before the end of
+// the files, its counts may include rows that were read ahead.
 func (r *Reader) Notices() []string { return r.notes.texts() }
 
 // Close closes the files. It is safe to call more than once.

@@ -82,8 +82,12 @@ func TestOrderOnAMessageNeverFillsAtAnEarlierPrice(t *testing.T) {
 		src       backtest.Source
 		at, price string
 	}{
-		{bars, "00:00:00", "11"}, {bars, "00:00:00.001", "12"}, {bars, "12:00:00", "12"}, {bars, "23:59:59.999999999", "12"},
-		{trades, "00:00:00.5", "11"}, {trades, "00:00:01", "12"},
+		{bars, "00:00:00", "11"},
+		{bars, "00:00:00.001", "12"},
+		{bars, "12:00:00", "12"},
+		{bars, "23:59:59.999999999", "12"},
+		{trades, "00:00:00.5", "11"},
+		{trades, "00:00:01", "12"},
 	} {
 		for _, latency := range []time.Duration{0, time.Millisecond} {
 			s := listen(t, new([]string))

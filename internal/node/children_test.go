@@ -123,7 +123,7 @@ func TestChildrenFollowTheirStrategyThroughRestartsAndAFailover(t *testing.T) {
 		}
 		w.untilTrading("n1")
 		n1 := w.node("n1")
-		tree, err := n1.Service.Tree(control.TreeQuery{Match: "children"}) // as the console and `failshut tree` do
+		tree, err := n1.Tree(control.TreeQuery{Match: "children"}) // as the console and `failshut tree` do
 		mustSucceed(t, err)
 		wantContains(t, jsonOf(t, tree), `"path":"`+native+`","epoch":1,"kind":"worker"`, `"path":"`+proto+`"`, `"capacity":1024`, `"watchdog_ms":2000`)
 

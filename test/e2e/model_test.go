@@ -42,7 +42,7 @@ func TestBacktestStatesItsCalls(t *testing.T) {
 	bars := write(t, "ACME.csv", "Date,Open,High,Low,Close,Volume\n2024-01-02,10,10,10,10,500\n2024-01-03,11,12,11,12,500\n")
 	for output, want := range map[string]string{
 		"table": `Calls +2 +model/call: 0 failed, delay 250ms`,
-		"json": `"calls":\[\{"strategy":"model","name":"call","calls":2,"failed":0,"unfinished":0,"delay_ns":250000000\}\]`,
+		"json":  `"calls":\[\{"strategy":"model","name":"call","calls":2,"failed":0,"unfinished":0,"delay_ns":250000000\}\]`,
 	} {
 		var out, log strings.Builder
 		code := failshut.Run([]string{"backtest", bars, "--params", params, "--call-delay", "250ms", "--output", output}, &out, &log, modelStrategy())

@@ -42,7 +42,7 @@ func main() {
 		if err != nil {
 			log.Print(err) // the node's log has the cause
 		} else if held, ok := reply.(*wrapperspb.Int64Value); ok && held.GetValue() == *shares {
-			fmt.Println("the strategy holds", held.GetValue(), "shares")
+			_, _ = fmt.Fprintln(os.Stdout, "the strategy holds", held.GetValue(), "shares")
 			return
 		}
 		<-time.After(100 * time.Millisecond)

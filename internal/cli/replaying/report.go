@@ -135,10 +135,10 @@ func (r *Report) add(p *player) {
 
 // Failure describes a difference, or else why the replay is incomplete. It is empty if neither applies.
 func (r *Report) Failure() string {
-	switch {
-	case r.Verdict == NotDeterministic:
+	if r.Verdict == NotDeterministic {
 		return "strategy " + r.Strategy + " is not deterministic: the same code and parameters made different decisions"
-	case r.Verdict == Different:
+	}
+	if r.Verdict == Different {
 		return "the replay of strategy " + r.Strategy + " differs from its recording"
 	}
 	for _, run := range r.Runs {

@@ -41,7 +41,7 @@ func Decode(t reflect.Type, m Message) (value any, err error) {
 	default:
 		err = fmt.Errorf("unknown encoding %d", m.Encoding)
 	}
-	if checked, ok := target.Addr().Interface().(interface{ Validate() error }); ok && err == nil {
+	if checked, ok := reflect.TypeAssert[interface{ Validate() error }](target.Addr()); ok && err == nil {
 		err = checked.Validate()
 	}
 	return v.Interface(), err
@@ -57,7 +57,7 @@ func allocate(v reflect.Value) reflect.Value {
 }
 
 func protoName(t reflect.Type) (string, bool) {
-	m, ok := reflect.Zero(t).Interface().(proto.Message)
+	m, ok := reflect.TypeAssert[proto.Message](reflect.Zero(t))
 	if !ok {
 		return "", false
 	}

@@ -70,7 +70,7 @@ func (s *Server) mayLog(kind string) (skipped int, due bool) {
 	return skipped, true
 }
 
-// fail counts and logs err.
+// fail counts and logs err, and returns it for a reply.
 func (s *Server) fail(p Peer, err error) *Error {
 	e := ErrorOf(err)
 	if skipped, due := s.mayLog(e.Code); due {

@@ -170,7 +170,7 @@ func (s *Server) serverTLS(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 		VerifyConnection: func(state tls.ConnectionState) error {
 			err := s.verify(state.PeerCertificates)
 			if err != nil {
-				s.fail(Peer{Addr: hello.Conn.RemoteAddr().String()}, err)
+				_ = s.fail(Peer{Addr: hello.Conn.RemoteAddr().String()}, err)
 			}
 			return err
 		},

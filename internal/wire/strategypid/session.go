@@ -59,7 +59,7 @@ func (v service) Receive(stream protoremote.Remoting_ReceiveServer) error {
 	}
 	cause := context.Cause(c.ctx)
 	if e, ok := errors.AsType[*Error](cause); ok {
-		s.fail(c.peer, e)
+		_ = s.fail(c.peer, e)
 	}
 	return status.Error(codes.Aborted, cause.Error())
 }
@@ -127,7 +127,7 @@ func (c *session) receive(batch *protoremote.MessageBatch, e *protoremote.Messag
 	switch {
 	case r.sender == nil:
 	case r.sender.GetAddress() != c.address:
-		c.server.fail(c.peer, errorf(CodeForbidden, "the sender is at %.64q, but replies go only to the program, at %.64q", r.sender.GetAddress(), c.address))
+		_ = c.server.fail(c.peer, errorf(CodeForbidden, "the sender is at %.64q, but replies go only to the program, at %.64q", r.sender.GetAddress(), c.address))
 		return nil
 	case c.replies == nil:
 		var err error
@@ -163,7 +163,7 @@ func (c *session) admit(r request) error {
 			return
 		}
 		if to != nil && (c.ctx.Err() != nil || !replies.offer(out)) {
-			s.fail(c.peer, errorf(codeNoReply, "a reply was dropped, because the program has disconnected or reads too slowly"))
+			_ = s.fail(c.peer, errorf(codeNoReply, "a reply was dropped, because the program has disconnected or reads too slowly"))
 		}
 	}
 	if s.cfg.Elsewhere(r.strategy) || s.forwarding(r.strategy) {

@@ -47,7 +47,7 @@ func newSample() sample {
 	return sample{
 		Price: -5, notional: notional, instrument: acme, at: time.Date(2026, 1, 2, 3, 4, 5, 6, time.UTC), empty: []int{}, raw: []byte{0, 255},
 		id: [2]byte{1, 2}, weights: map[market.Instrument]float32{acme: 0.1, bolt: -1}, next: &sample{Price: 1}, err: io.EOF, z: 1i,
-		json: map[string]any{"a": []any{1.5, nil, "x", true}, "b": map[string]any{}},
+		none: market.Instrument{}, not: nil, json: map[string]any{"a": []any{1.5, nil, "x", true}, "b": map[string]any{}},
 	}
 }
 
@@ -72,7 +72,7 @@ func TestValuesComeBackExactly(t *testing.T) {
 		}
 	}
 	for _, at := range []time.Time{{}, time.Unix(1e9, 1), time.Unix(-1e12, 0).In(time.FixedZone("X", 3601))} {
-		if got, _ := roundTrip(t, at, nil); got.String() != at.String() || at.IsZero() && got != at { //nolint:revive,staticcheck // identical
+		if got, _ := roundTrip(t, at, nil); got.String() != at.String() || at.IsZero() && got != at { //nolint:staticcheck // identical
 			t.Errorf("got %v, want %v", got, at)
 		}
 	}
