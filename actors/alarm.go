@@ -108,7 +108,8 @@ func (h *heldAlarm) take(a *Alarm) bool {
 	return a.timer.before(ts.heap[0])
 }
 
-// release returns the alarm, if there is one, to the heap. It keeps its order among equal deadlines.
+// release returns the alarm, if there is one, to the heap. It keeps its order among equal
+// deadlines.
 func (h *heldAlarm) release() {
 	a := h.alarm
 	if h.alarm = nil; a != nil && h.set {

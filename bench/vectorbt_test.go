@@ -100,7 +100,8 @@ func compare(b *testing.B, pair func() (measured, baseline cost)) {
 	b.ReportMetric(0, "ns/op")
 }
 
-// writeWalk writes n bars of a random walk around 100, on weekdays if they are daily, and returns path.
+// writeWalk writes n bars of a random walk around 100, on weekdays if they are daily, and returns
+// path.
 func writeWalk(b *testing.B, path string, seed uint64, n int, length time.Duration) string {
 	b.Helper()
 	file, err := os.Create(path)

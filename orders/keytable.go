@@ -119,7 +119,8 @@ func (t *keyTable[K]) grow() {
 	}
 }
 
-// all yields the keys and their orders, in no particular order. The table must not change meanwhile.
+// all yields the keys and their orders, in no particular order. The table must not change
+// meanwhile.
 func (t *keyTable[K]) all() iter.Seq2[K, *order] {
 	return func(yield func(K, *order) bool) {
 		for n, tag := range t.tags {

@@ -19,9 +19,9 @@ func duplicateKeyOf(l *leaf, in *Intent) duplicateKey {
 	return duplicateKey{l.at, in.Side, in.Qty, price}
 }
 
-// duplicateDetector counts identical orders in a sliding window, in constant time on average. It is a
-// ring buffer of the orders in the window. Hash chains, which run from newest to oldest, link only the
-// newest order of each key, and that order holds the key's count.
+// duplicateDetector counts identical orders in a sliding window, in constant time on average. It is
+// a ring buffer of the orders in the window. Hash chains, which run from newest to oldest, link
+// only the newest order of each key, and that order holds the key's count.
 //
 // It allocates only to double the ring, when the window holds more orders than ever before.
 type duplicateDetector struct {

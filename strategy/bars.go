@@ -81,8 +81,8 @@ func (s *shell) ReceiveBar(c *actors.Context[Message], b *feeds.Bar) error {
 	return nil
 }
 
-// takesBarsAsTheyAre reports whether takeBar would only call OnBar, because the strategy has no other
-// lengths, history, brackets or warm-up.
+// takesBarsAsTheyAre reports whether takeBar would only call OnBar, because the strategy has no
+// other lengths, history, brackets or warm-up.
 func (s *shell) takesBarsAsTheyAre() bool {
 	x := &s.bars
 	return x.one != nil && x.depth == 0 && x.unkept > 0 && x.own.merge == 0 && len(s.brackets.byEntry) == 0 &&

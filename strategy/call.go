@@ -35,8 +35,9 @@ const (
 // Call runs work on another goroutine and passes its result to then, which runs like any other
 // handler and may place orders. Like an order, the call starts when the current handler returns
 // nil. work must not use the Context or fields that handlers change: copy what it needs first. The
-// strategy owns the result, so nothing may change it, or what it refers to, after work has returned.
-// A replay stops at a result that is not plain data, such as one with a lock or a channel.
+// strategy owns the result, so nothing may change it, or what it refers to, after work has
+// returned. A replay stops at a result that is not plain data, such as one with a lock or a
+// channel.
 //
 // then runs once, unless the strategy stops or restarts first, which cancels the context of work
 // and discards its result. It sees the positions, prices and trading mode of its own time, not
@@ -51,8 +52,8 @@ const (
 //   - [ErrWarmingUp], directly after a handler that made the call during warm-up. The calls of
 //     OnStart, and those made in turn from their results, run normally.
 //
-// Failures are counted in metrics, and logged once a minute for each name and kind. The node's status
-// has a warning while the last three calls of a name have failed.
+// Failures are counted in metrics, and logged once a minute for each name and kind. The node's
+// status has a warning while the last three calls of a name have failed.
 //
 // In a backtest and in package strategytest, calls run one at a time while the clock stands still,
 // and each result arrives after the [VirtualDelay]. Work that exceeds its deadline in real time

@@ -141,7 +141,8 @@ func sleeper(seconds int) func(context.Context) (int, error) {
 	}
 }
 
-// slowThenQuick makes calls of one name that take 60, 1 and 2 s. The second has the default deadline.
+// slowThenQuick makes calls of one name that take 60, 1 and 2 s. The second has the default
+// deadline.
 func slowThenQuick(work func(seconds int) func(context.Context) (int, error)) *trader {
 	u := &trader{}
 	u.start = func(c *strategy.Context, _ strategy.Start) error {

@@ -118,8 +118,8 @@ var urlParts = sync.OnceValue(func() *regexp.Regexp {
 	return regexp.MustCompile(`(://)(?:[^\s"/?#]*@)?([^\s"?#]*)(?:[?#][^\s"]*)?`)
 })
 
-// withoutURLSecrets returns the text of err without the user information and query of any URL in it.
-// Errors of net/http quote the URL, which may hold an API key.
+// withoutURLSecrets returns the text of err without the user information and query of any URL in
+// it. Errors of net/http quote the URL, which may hold an API key.
 func withoutURLSecrets(err error) string { return urlParts().ReplaceAllString(err.Error(), "$1$2") }
 
 // linkOrder links an order to the trace of the arrival that caused it.

@@ -23,14 +23,15 @@ var ErrChildExited = errors.New("the child exited before it replied")
 type Child[M any] struct{ child *child }
 
 // Spawn declares a supervised child actor, which starts once OnStart has returned and stops with
-// this run of the strategy. It appears in the supervision tree as strategies/STRATEGY/children/NAME.
-// A child cannot place orders: give it the address of an [Inbox] through which to report.
+// this run of the strategy. It appears in the supervision tree as
+// strategies/STRATEGY/children/NAME. A child cannot place orders: give it the address of an [Inbox]
+// through which to report.
 //
-// create is called for each start of the child, on another goroutine, so it must not use fields that
-// handlers change. The child has a goroutine of its own and may block for up to its [Watchdog]. It is
-// restarted after any exit, as set by [Context.Supervise]. If it fails too often, or in its first
-// start, the strategy exits with an error that names it. In backtests and tests, the clock stands
-// still while a child handles a message.
+// create is called for each start of the child, on another goroutine, so it must not use fields
+// that handlers change. The child has a goroutine of its own and may block for up to its
+// [Watchdog]. It is restarted after any exit, as set by [Context.Supervise]. If it fails too often,
+// or in its first start, the strategy exits with an error that names it. In backtests and tests,
+// the clock stands still while a child handles a message.
 //
 // The strategy exits with an error if Spawn is called outside OnStart or more than 32 times, or if
 // name is taken or is not 1 to 64 letters, digits, '_', '-' and '.'.
@@ -51,9 +52,9 @@ func Spawn[M any](c *Context, name string, create func() actors.Actor[M], opts .
 }
 
 // Tell sends m to the child when the handler returns nil. The child owns m from then on. Messages
-// arrive in order, and wait while the child starts or restarts. They are lost if its mailbox is full,
-// or if it exits with them in its mailbox; losses are logged and counted in metrics. Tell has no
-// effect in OnStop or in handlers of warm-up data.
+// arrive in order, and wait while the child starts or restarts. They are lost if its mailbox is
+// full, or if it exits with them in its mailbox; losses are logged and counted in metrics. Tell has
+// no effect in OnStop or in handlers of warm-up data.
 func (ch Child[M]) Tell(c *Context, m M) { c.tellChild(ch.child, m) }
 
 // Ask sends the message that build returns like [Child.Tell], and passes the reply to then, which
@@ -85,8 +86,8 @@ func Watchdog(d time.Duration) ChildOption { return func(o *children.Options) { 
 
 // Restarts describes how a strategy's children are restarted. A zero field selects the default.
 type Restarts struct {
-	// Strategy is supervision.OneForOne (the default), OneForAll or RestForOne. Children are ordered
-	// as they were spawned.
+	// Strategy is supervision.OneForOne (the default), OneForAll or RestForOne. Children are
+	// ordered as they were spawned.
 	Strategy supervision.Strategy
 	// Intensity is the number of restarts that all children together may have within Period. The
 	// default is 5 in a minute, and a negative value allows none.
@@ -207,8 +208,8 @@ func (c *Context) tellChild(ch *child, m any) {
 	})
 }
 
-// noteMessage records m as a decision. Call it after the handler's orders have left, because encoding
-// can be slow, and before m is sent, because the child may change it.
+// noteMessage records m as a decision. Call it after the handler's orders have left, because
+// encoding can be slow, and before m is sent, because the child may change it.
 func (s *shell) noteMessage(kind string, ch *child, m any) {
 	if s.tape == nil {
 		return

@@ -32,11 +32,11 @@ type childGroup struct {
 type childFailure struct{ child, cause string }
 
 const (
-	// childFailed is the inbox through which a strategy learns that it must exit. The space keeps it
-	// apart from the names of users' inboxes. Recordings store it.
+	// childFailed is the inbox through which a strategy learns that it must exit. The space keeps
+	// it apart from the names of users' inboxes. Recordings store it.
 	childFailed = "child failed"
-	// Children stop one at a time, and an account move or a shutdown waits for them. These bound the
-	// wait for one child and for all of a strategy's.
+	// Children stop one at a time, and an account move or a shutdown waits for them. These bound
+	// the wait for one child and for all of a strategy's.
 	childStopTimeout    = 250 * time.Millisecond
 	childrenStopTimeout = time.Second
 	// childRetry is the wait before a refused request to the tree or the inbox is repeated.
@@ -65,8 +65,8 @@ func (g *childGroup) has(name string) bool {
 	return slices.ContainsFunc(g.children, func(ch *child) bool { return ch.name == name })
 }
 
-// startChildren starts the children that OnStart declared. The strategy must have reported that it is
-// ready, because its supervisor takes no requests before that.
+// startChildren starts the children that OnStart declared. The strategy must have reported that it
+// is ready, because its supervisor takes no requests before that.
 func (s *shell) startChildren() {
 	if g := s.children; g != nil && len(g.children) > 0 && !s.replaying {
 		g.box = s.inbox()
@@ -82,8 +82,8 @@ func (r Restarts) spec(members ...supervision.Child) supervision.Spec {
 }
 
 // subtree returns the children's supervisor. It is temporary, so only the strategy's exit counts
-// towards the strategy's restart limit. Its class makes it stop after the strategy, and keeps failing
-// children from using up the restart budget of order managers and feeds.
+// towards the strategy's restart limit. Its class makes it stop after the strategy, and keeps
+// failing children from using up the restart budget of order managers and feeds.
 func (g *childGroup) subtree() supervision.Child {
 	members := make([]supervision.Child, len(g.children))
 	stop := min(childStopTimeout, childrenStopTimeout/time.Duration(len(members)))
@@ -98,9 +98,9 @@ func (g *childGroup) subtree() supervision.Child {
 	return sub
 }
 
-// run is a worker function of the strategy's run, so its context ends however that run ends, even if
-// the strategy hangs. It does not wait for the children to stop: that would delay the restart of a
-// strategy that has orders to manage.
+// run is a worker function of the strategy's run, so its context ends however that run ends, even
+// if the strategy hangs. It does not wait for the children to stop: that would delay the restart of
+// a strategy that has orders to manage.
 func (g *childGroup) run(ctx context.Context, out actors.Outside) error {
 	defer func() {
 		g.host.Parent.Tree().TerminateChild(g.host.Parent.Above(), children.Supervisor, nil)
@@ -173,7 +173,8 @@ func (g *childGroup) supervise(ctx context.Context, out actors.Outside, sub supe
 	return "a child " + how, nil
 }
 
-// fail makes the strategy exit with the given error. A replay repeats that, because it is an arrival.
+// fail makes the strategy exit with the given error. A replay repeats that, because it is an
+// arrival.
 func (g *childGroup) fail(text string) error {
 	return g.box.tell(&arrival{kind: ofInbox, name: childFailed, value: text}, reflect.TypeFor[string]())
 }

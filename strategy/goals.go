@@ -54,8 +54,8 @@ type goalKey struct {
 // that was never set is nil.
 type goalSet [market.Sell + 1]*goalState
 
-// instrumentGoals is a goalSet with a summary that answers most bars. With thousands of instruments,
-// reading the goal and the position instead costs several cache misses.
+// instrumentGoals is a goalSet with a summary that answers most bars. With thousands of
+// instruments, reading the goal and the position instead costs several cache misses.
 type instrumentGoals struct {
 	goalSet
 	met    bool // the only goal is a marketable target of metQty, which was reached and has no order

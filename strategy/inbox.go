@@ -52,11 +52,12 @@ type receiverKey struct {
 }
 
 const (
-	// maxQueuedMessages bounds the queued arrivals of each kind except ofCall. Results need no bound
-	// of their own, because each pending call has one.
+	// maxQueuedMessages bounds the queued arrivals of each kind except ofCall. Results need no
+	// bound of their own, because each pending call has one.
 	maxQueuedMessages = 1024
 	maxReceivers      = 1024
-	// arrivalsTurn is how long arrivals may keep market data waiting, besides the last one's handler.
+	// arrivalsTurn is how long arrivals may keep market data waiting, besides the last one's
+	// handler.
 	arrivalsTurn = int64(time.Millisecond)
 )
 
@@ -187,8 +188,8 @@ func (b *inbox) close() {
 	}
 }
 
-// onArrivals handles the arrivals that are queued now, for up to arrivalsTurn. The others wait behind
-// the market data, so that neither can starve the other.
+// onArrivals handles the arrivals that are queued now, for up to arrivalsTurn. The others wait
+// behind the market data, so that neither can starve the other.
 func (s *shell) onArrivals() error {
 	if s.replaying {
 		return s.replayArrivals()
@@ -197,8 +198,8 @@ func (s *shell) onArrivals() error {
 	return s.takeArrival()
 }
 
-// onNextArrival continues the turn of onArrivals. The time is not recorded, because a replay follows
-// the recorded order of events.
+// onNextArrival continues the turn of onArrivals. The time is not recorded, because a replay
+// follows the recorded order of events.
 func (s *shell) onNextArrival() error {
 	if s.arrivals.due > 0 && s.self.System().Mono()-s.arrivals.turnBegan > arrivalsTurn {
 		s.arrivals.due = 0
@@ -330,8 +331,8 @@ func (c *Context) openInbox(name string, t reflect.Type, handle func(*Context, *
 }
 
 // Tell queues m for the strategy, which owns it from then on: nothing else may change m or what it
-// refers to. A replay stops at a message that is not plain data. Tell never blocks and is safe on any
-// goroutine. It returns actors.ErrFull if 1,024 messages are waiting in the strategy's inboxes,
+// refers to. A replay stops at a message that is not plain data. Tell never blocks and is safe on
+// any goroutine. It returns actors.ErrFull if 1,024 messages are waiting in the strategy's inboxes,
 // actors.ErrFenced once that run of the strategy has ended or in the handler of an abandoned child,
 // and actors.ErrUnknown for the zero Address.
 func (a Address[T]) Tell(m T) error { return a.TellTraced(actors.Trace{}, m) }

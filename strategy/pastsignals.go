@@ -35,9 +35,10 @@ type pastRouter interface {
 // signals that describe a state, such as a trend. Do not use it for commands such as "buy once",
 // because a Retained signal arrives again after each restart.
 //
-// While OnSignal handles such a signal, [Context.WarmingUp] is true, and orders, targets and cancels
-// have no effect. So do not skip a signal because it equals the previous one, which may not have
-// been traded. Call [Context.Target] for every signal, or remember only those that could trade:
+// While OnSignal handles such a signal, [Context.WarmingUp] is true, and orders, targets and
+// cancels have no effect. So do not skip a signal because it equals the previous one, which may not
+// have been traded. Call [Context.Target] for every signal, or remember only those that could
+// trade:
 //
 //	if c.WarmingUp() || x.Data == s.traded {
 //		return nil
@@ -55,8 +56,8 @@ func (c *Context) ReceivePastSignals() {
 	}
 }
 
-// TradeOnRetained is like [Context.ReceivePastSignals], and lets OnSignal trade on a Retained signal
-// that is at most maxAge old and is not a Warmup signal. Use it to act on a signal that was
+// TradeOnRetained is like [Context.ReceivePastSignals], and lets OnSignal trade on a Retained
+// signal that is at most maxAge old and is not a Warmup signal. Use it to act on a signal that was
 // published while the strategy was down.
 //
 // The idempotency keys of OnSignal then derive from the signal, with the limits of [Once]. An order

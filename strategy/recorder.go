@@ -13,8 +13,8 @@ import (
 // warmupPerFrame is the number of events of Config.Warmup in one frame.
 const warmupPerFrame = 1024
 
-// recorder is the tape of a live run. It appends each frame at once or through its queue, so that an
-// event whose handler never returns is recorded as far as it got.
+// recorder is the tape of a live run. It appends each frame at once or through its queue, so that
+// an event whose handler never returns is recorded as far as it got.
 type recorder struct {
 	s       *shell
 	queue   recordQueue

@@ -223,7 +223,8 @@ func (s *shell) replayArrivals() error {
 // clock jumps to the next recorded event.
 const maxOwnEvents = 1 << 16
 
-// ownEventTime is the time that such a timer takes, so that one without a delay cannot stop the clock.
+// ownEventTime is the time that such a timer takes, so that one without a delay cannot stop the
+// clock.
 const ownEventTime = int64(10 * time.Microsecond)
 
 // runOwnEvents delivers the messages that only the replayed shell has scheduled, up to the time of

@@ -11,7 +11,8 @@ import (
 // maxGuesses is the number of guessed reads that a difference reports.
 const maxGuesses = 8
 
-// replayedReads answers the reads of the replayed shell by key, so that their order does not matter.
+// replayedReads answers the reads of the replayed shell by key, so that their order does not
+// matter.
 type replayedReads struct {
 	states  map[stateKey]*knownState
 	gates   map[stateKey]knownState // from gate changes; used only for guesses

@@ -29,10 +29,10 @@ func (c *Context) AtOpen(key string, offset time.Duration, of ...market.Instrume
 
 // AtClose is like [Context.AtOpen] for the close, which is earlier on a half day.
 //
-// If the strategy starts between the timer's time and the close, OnTimer is called as soon as trading
-// is allowed, and at the latest at the close, so that a restart does not leave a position open
-// overnight. Orders that an earlier call placed for that session are not repeated. Accounts that do
-// not persist decisions get no such late call.
+// If the strategy starts between the timer's time and the close, OnTimer is called as soon as
+// trading is allowed, and at the latest at the close, so that a restart does not leave a position
+// open overnight. Orders that an earlier call placed for that session are not repeated. Accounts
+// that do not persist decisions get no such late call.
 func (c *Context) AtClose(key string, offset time.Duration, of ...market.Instrument) {
 	if c.valid() {
 		c.s.setSessionTimer(sessionRule{key: key, offset: offset, atClose: true}, of)
@@ -145,12 +145,13 @@ func (s *shell) missedAtStart(t *sessionTimer) bool {
 	return t.atClose && !s.cfg.Horizon && t.due <= started && started < market.StampOf(t.session.Close)
 }
 
-// openingGrace is how long a restriction delays a late call if some instrument can trade. An account
-// is REDUCE_ONLY for a moment while it opens, and several accounts open one after another.
+// openingGrace is how long a restriction delays a late call if some instrument can trade. An
+// account is REDUCE_ONLY for a moment while it opens, and several accounts open one after another.
 const openingGrace = 2 * time.Second
 
-// awaitsGate reports whether t is a late call that has to wait, because its orders would be refused. A
-// node that starts or takes over an account runs its strategies before it has reached the venue.
+// awaitsGate reports whether t is a late call that has to wait, because its orders would be
+// refused. A node that starts or takes over an account runs its strategies before it has reached
+// the venue.
 func (s *shell) awaitsGate(t *sessionTimer) bool {
 	if !s.missedAtStart(t) || !s.now.Before(t.session.Close) || s.onHistory() {
 		return false

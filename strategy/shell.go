@@ -112,8 +112,8 @@ type Config struct {
 	PublishWarmup func(topic, data string, at time.Time)
 	// Calls connects the background calls to the node. It may be nil.
 	Calls *calls.Host
-	// Outside admits the messages for [Accept] and [Answer] to this run. Its owner closes it when the
-	// run ends. It may be nil.
+	// Outside admits the messages for [Accept] and [Answer] to this run. Its owner closes it when
+	// the run ends. It may be nil.
 	Outside *outside.Port
 	// Recorder stores what the run receives, reads and decides. It may be nil.
 	Recorder replay.Writer

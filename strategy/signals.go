@@ -26,12 +26,13 @@ type Signal struct {
 	// before that node's start.
 	First   bool
 	TraceID string // for `failshut trace`; empty unless the signal's trace is kept
-	// Retained marks the publisher's last signal on Topic, delivered late: at the subscriber's start,
-	// or when a link between nodes has opened. An earlier run of the subscriber may have handled it.
+	// Retained marks the publisher's last signal on Topic, delivered late: at the subscriber's
+	// start, or when a link between nodes has opened. An earlier run of the subscriber may have
+	// handled it.
 	Retained bool
-	// Warmup marks a signal that was published during warm-up, or while handling a Retained or Warmup
-	// signal. Time is then that of the data or signal that it was derived from. Seq and Missed count
-	// these signals separately from the others.
+	// Warmup marks a signal that was published during warm-up, or while handling a Retained or
+	// Warmup signal. Time is then that of the data or signal that it was derived from. Seq and
+	// Missed count these signals separately from the others.
 	Warmup bool
 }
 

@@ -10,8 +10,8 @@ import (
 // tape is the recorder or the replayer of a run. The shell codes each value that it reads from
 // outside: the recorder's coder stores the value, and the replayer's overwrites it.
 type tape interface {
-	// state and answer begin a read, which end completes. They return nil, and end is not called, if
-	// there is nothing to code.
+	// state and answer begin a read, which end completes. They return nil, and end is not called,
+	// if there is nothing to code.
 	state(k stateKey) *coder
 	answer(k answerKey) *coder
 	end()

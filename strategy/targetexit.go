@@ -10,9 +10,9 @@ import (
 // heldExited is why a target lapses when it would undo the fill of a stop or a take-profit.
 const heldExited = "exited"
 
-// yieldToExit keeps a target from trading back what the fill e has closed, if e belongs to a bracket's
-// exit or to a stop order against the position. It runs before the handlers, which may set the target
-// again.
+// yieldToExit keeps a target from trading back what the fill e has closed, if e belongs to a
+// bracket's exit or to a stop order against the position. It runs before the handlers, which may
+// set the target again.
 func (s *shell) yieldToExit(e *orders.Event) {
 	a := s.goalsOf(e.Instrument)[0]
 	if a == nil {
@@ -35,7 +35,8 @@ func (s *shell) isExit(e *orders.Event) bool {
 		slices.ContainsFunc(s.brackets.of[e.Instrument], func(b *bracket) bool { return b.child(e.Cause) >= 0 })
 }
 
-// undoesExit reports whether trading need would reverse an exit that filled after the target was set.
+// undoesExit reports whether trading need would reverse an exit that filled after the target was
+// set.
 func (w *targetGoal) undoesExit(need market.Qty) bool {
 	return need != 0 && w.exited != 0 && sideOf(need) != w.exited
 }

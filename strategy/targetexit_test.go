@@ -42,7 +42,8 @@ func (r exitRace) reportExit(e orders.Event) {
 	r.event(e)
 }
 
-// finish fills the orders that follow order 1, except the exits of brackets, and returns the position.
+// finish fills the orders that follow order 1, except the exits of brackets, and returns the
+// position.
 func (r exitRace) finish() (shares market.Qty) {
 	for n := 2; n < len(r.desk.placed); n++ {
 		if in := r.desk.placed[n]; in.Parent != r.desk.placed[0].Cause {

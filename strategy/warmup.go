@@ -120,8 +120,8 @@ func (s *shell) continueWarmup() error {
 	return s.takeRetainedSignals()
 }
 
-// scheduleWarmup sets a timer for the next event, if it is due before Config.WarmupUntil. Strategies
-// that start before their warm-up data therefore replay it in step.
+// scheduleWarmup sets a timer for the next event, if it is due before Config.WarmupUntil.
+// Strategies that start before their warm-up data therefore replay it in step.
 func (s *shell) scheduleWarmup() {
 	w := &s.warm
 	if !w.early || len(w.events) == 0 || !precedes(w.events[0], s.cfg.WarmupUntil) {

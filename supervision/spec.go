@@ -216,8 +216,8 @@ func DefaultChild(name string, start StartFunc) Child {
 // SubTree returns a Permanent child supervisor with no start or stop timeout of its own.
 //
 // A supervisor's Class is Plain, with one exception. A Temporary one of StrategyClass holds the
-// children of a sibling strategy. Such an auxiliary subtree stops after its siblings, and the restarts of its children are
-// exempt from the [Budget].
+// children of a sibling strategy. Such an auxiliary subtree stops after its siblings, and the
+// restarts of its children are exempt from the [Budget].
 func SubTree(name string, sub Spec) Child {
 	return Child{Name: name, Restart: Permanent, Shutdown: Infinity, StartTimeout: Infinity, Class: Plain, Sub: &sub}
 }

@@ -63,8 +63,8 @@ type treeTimers interface {
 	Cancel(key any) bool
 }
 
-// treeReceiver makes a treeActor an actors.Actor. It is a separate type, which a Tree does not refer
-// to, so that importers do not compile its Context; see actors/DESIGN.md on build time.
+// treeReceiver makes a treeActor an actors.Actor. It is a separate type, which a Tree does not
+// refer to, so that importers do not compile its Context; see actors/DESIGN.md on build time.
 type treeReceiver struct{ k *treeActor }
 
 // Starting schedules an inbox check, because wake-ups sent before the mailbox opened were rejected.

@@ -61,8 +61,9 @@ type Traits struct {
 	// EmulateIOC makes the Session send every IOC order as a day order. The order manager cancels
 	// what has not filled after a second. TIFs must still list IOC.
 	EmulateIOC bool
-	// CloseCutoff is how long before the close the venue stops accepting orders at the close. If the
-	// instrument has a calendar, the node refuses later ones, also in paper trading and backtests.
+	// CloseCutoff is how long before the close the venue stops accepting orders at the close. If
+	// the instrument has a calendar, the node refuses later ones, also in paper trading and
+	// backtests.
 	CloseCutoff time.Duration
 
 	// Balances is true if Conn.Holdings returns asset balances instead of positions. The balances at

@@ -9,7 +9,8 @@ func SetSpoolMemory(t *testing.T, bytes int) {
 	t.Cleanup(func() { spoolMemory = old })
 }
 
-// WithoutShortcuts returns o for reading every row in its turn, with the general detection and parser.
+// WithoutShortcuts returns o for reading every row in its turn, with the general detection and
+// parser.
 func (o Options) WithoutShortcuts() Options {
 	o.general = true
 	return o

@@ -21,8 +21,8 @@ type Format struct {
 	Name string
 	// Detect reports whether a file has this format. With Open, head holds up to the first 64 KiB
 	// of the decompressed content, with UTF-16 converted to UTF-8. With Recording, it is one of the
-	// first packets. It is valid only during the call. If Detect is nil, the format must be selected
-	// by name.
+	// first packets. It is valid only during the call. If Detect is nil, the format must be
+	// selected by name.
 	Detect func(head []byte) bool
 	// Open returns a Decoder for the decompressed content of one file or zip entry. A file is read
 	// several times, possibly at once, and must give the same rows each time.

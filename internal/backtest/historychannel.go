@@ -402,8 +402,8 @@ func (h *historyChannel) setPrice(s *series, pos feeds.Pos, price market.Price, 
 }
 
 // quote is called before each read of the Board, because setPrice does not write to it. On bars it
-// returns the stored quote, which replaces the read. On other data the Board also tracks when a quote
-// was last confirmed, so quote writes to it and returns nil.
+// returns the stored quote, which replaces the read. On other data the Board also tracks when a
+// quote was last confirmed, so quote writes to it and returns nil.
 func (h *historyChannel) quote(i market.Instrument) *feeds.Quote {
 	if at := h.traded.Get(i); at != nil && (*at).unwritten {
 		s := *at

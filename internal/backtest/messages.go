@@ -58,7 +58,8 @@ func (m *message) errorOf(err error) error {
 	return &history.Error{File: m.file, Place: fmt.Sprint("line ", m.line), Err: err}
 }
 
-// readMessages returns the messages of all files in order of time, and otherwise of files and lines.
+// readMessages returns the messages of all files in order of time, and otherwise of files and
+// lines.
 func readMessages(ctx context.Context, files []MessageFile, o history.Options) (all []message, notices []string, err error) {
 	for _, f := range files {
 		read := history.ReadMessages

@@ -17,8 +17,8 @@ import (
 	"github.com/failshut/failshut/venues/sim"
 )
 
-// StrategyFailure summarizes the errors and panics of one strategy or child, or the calls of one name
-// if all failed.
+// StrategyFailure summarizes the errors and panics of one strategy or child, or the calls of one
+// name if all failed.
 type StrategyFailure struct {
 	Strategy   string `json:"strategy"`
 	Child      string `json:"child,omitempty"`

@@ -9,8 +9,8 @@ import (
 // Supervisor is the name of the children's supervisor, which is a sibling of the strategy's actor.
 const Supervisor = "children"
 
-// Around runs in place of a child's handling of one message, which is handle. Tests use it to inject
-// faults.
+// Around runs in place of a child's handling of one message, which is handle. Tests use it to
+// inject faults.
 type Around = func(sys *actors.System, child actors.Name, handle func() error) error
 
 // Host serves one run of a strategy.

@@ -14,8 +14,8 @@ import (
 type Options struct {
 	Capacity int
 	Watchdog time.Duration
-	// Foreign, if not nil, defines a child that another actor library runs. It is called once for each
-	// run of the strategy, and never in a replay.
+	// Foreign, if not nil, defines a child that another actor library runs. It is called once for
+	// each run of the strategy, and never in a replay.
 	Foreign func(*Siblings) Start
 	// Forwards receive what a foreign child sends to its strategy, except for replies.
 	Forwards []Forward
@@ -39,7 +39,8 @@ type Send func(t actors.Trace, request uint32, m any)
 
 // Run is the strategy's side of one run of a foreign child. It is safe for concurrent use.
 type Run interface {
-	// Guard calls f, which creates or starts the actor, and records a panic as the cause of its exit.
+	// Guard calls f, which creates or starts the actor, and records a panic as the cause of its
+	// exit.
 	Guard(f func())
 	// Started reports that the actor accepts messages.
 	Started()

@@ -1,7 +1,7 @@
 package config
 
-// Protoactor gives each strategy a PID, at which protoactor-go programs reach it over mutual TLS. It is
-// off unless both keys are set.
+// Protoactor gives each strategy a PID, at which protoactor-go programs reach it over mutual TLS.
+// It is off unless both keys are set.
 type Protoactor struct {
 	// IP:PORT for connections from programs.
 	Listen string `yaml:"listen" opt:""`

@@ -45,9 +45,9 @@ func (n *Node) Port(strategy string) *outside.Port {
 	return nil
 }
 
-// Deliver passes a message to a strategy on this node, without blocking. Unless it returns an error,
-// done is called exactly once with the outcome. done must not block, and may be nil. Errors match
-// those of package outside.
+// Deliver passes a message to a strategy on this node, without blocking. Unless it returns an
+// error, done is called exactly once with the outcome. done must not block, and may be nil. Errors
+// match those of package outside.
 func (n *Node) Deliver(strategy string, m outside.Message, done func(outside.Reply, error)) error {
 	_, err := n.Admit(strategy, m, done)
 	return err

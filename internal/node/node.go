@@ -89,7 +89,8 @@ type Env struct {
 	// Quote, if set, is called before a strategy or a gate reads the Board, and replaces that read
 	// unless it returns nil. A single-threaded feed can then skip writing to the Board.
 	Quote func(market.Instrument) *feeds.Quote
-	// Calls holds the settings and hooks of a backtest or test for the strategies' background calls.
+	// Calls holds the settings and hooks of a backtest or test for the strategies' background
+	// calls.
 	Calls calls.Options
 	// Before and Control are optional children that start ahead of all others.
 	Before  []supervision.Child

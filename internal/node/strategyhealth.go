@@ -16,7 +16,8 @@ import (
 )
 
 const (
-	// warnAfterFailures is the number of crashes, or of failed calls in a row, that causes a warning.
+	// warnAfterFailures is the number of crashes, or of failed calls in a row, that causes a
+	// warning.
 	warnAfterFailures = 3
 	// crashMemory is the time without a crash after which earlier ones are forgotten.
 	crashMemory = 10 * time.Minute

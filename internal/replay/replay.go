@@ -44,8 +44,8 @@ type Options struct {
 	Before int
 	// Log receives the strategy's log. It may be nil.
 	Log *slog.Logger
-	// Repanic lets a panic propagate, so that a debugger stops on it. It also runs a last event whose
-	// handler never returned, which may hang.
+	// Repanic lets a panic propagate, so that a debugger stops on it. It also runs a last event
+	// whose handler never returned, which may hang.
 	Repanic bool
 }
 
@@ -54,9 +54,9 @@ type Result struct {
 	Events    int // recorded events that were completed
 	Decisions int // made in the replay
 	Recorded  int // decisions in the recording
-	// Differences counts, event by event, the decisions that have no counterpart on the other side. A
-	// changed decision counts once, and so does an error or a panic. The replay continues with the
-	// recorded order events, so later differences may be mere consequences of the first.
+	// Differences counts, event by event, the decisions that have no counterpart on the other side.
+	// A changed decision counts once, and so does an error or a panic. The replay continues with
+	// the recorded order events, so later differences may be mere consequences of the first.
 	Differences int
 	First       *Difference
 	// Guesses counts the reads that the recording lacks, which returned the last known value.

@@ -17,8 +17,8 @@ import (
 	"github.com/failshut/failshut/supervision"
 )
 
-// define returns the start function of a child. Siblings share an actor system, so that they can use
-// each other's PIDs.
+// define returns the start function of a child. Siblings share an actor system, so that they can
+// use each other's PIDs.
 func define(s *children.Siblings, name string, producer actor.Producer) children.Start {
 	system, ok := s.System.(*actor.ActorSystem)
 	if !ok {
@@ -138,7 +138,8 @@ func (p *run) refuse(what string) string {
 	return text
 }
 
-// received handles a message from the actor. request is the number of the request that it answers, or 0.
+// received handles a message from the actor. request is the number of the request that it answers,
+// or 0.
 func (p *run) received(request uint32, m any) {
 	if _, undelivered := m.(*actor.DeadLetterResponse); undelivered {
 		p.host.Undelivered(request)
@@ -162,7 +163,8 @@ func (s parent) SendUserMessage(to *actor.PID, m any) {
 	s.run.received(to.GetRequestId(), actor.UnwrapEnvelopeMessage(m))
 }
 
-// SendSystemMessage implements actor.Process. A strategy outlives its children, so a watch never fires.
+// SendSystemMessage implements actor.Process. A strategy outlives its children, so a watch never
+// fires.
 func (parent) SendSystemMessage(*actor.PID, any) {}
 
 // Stop implements actor.Process. A child cannot stop its strategy.

@@ -21,7 +21,8 @@ type Rotation struct {
 // New returns a Rotation with default parameters.
 func New() *Rotation { return &Rotation{Lookback: 126, Top: 2, Weight: 0.45} }
 
-// OnBars rebalances at the first tradable bar of each period or after a start, given enough history.
+// OnBars rebalances at the first tradable bar of each period or after a start, given enough
+// history.
 func (s *Rotation) OnBars(c *strategy.Context, bars []feeds.Bar) error {
 	if _, err := c.Equity(); err != nil || c.WarmingUp() || c.Gate().Mode != risk.Open {
 		return nil

@@ -23,8 +23,8 @@ func (m *scriptBuilder) send(line string) error {
 	return nil
 }
 
-// ExpectReplies checks the outcome of each scripted message on topic, in order. want holds the reply
-// as JSON, or else one of handled, bad_payload, not_running and crashed.
+// ExpectReplies checks the outcome of each scripted message on topic, in order. want holds the
+// reply as JSON, or else one of handled, bad_payload, not_running and crashed.
 func (w *W) ExpectReplies(topic string, want ...string) {
 	w.t.Helper()
 	var got []string

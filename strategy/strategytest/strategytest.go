@@ -37,8 +37,8 @@ type Setup struct {
 	// Calendar is the name or the file of the instruments' calendar, such as XNYS. The node starts on
 	// Monday, 5 January 2026 at 14:30 UTC, when New York opens.
 	Calendar string
-	// AllowChildCrashes keeps the crash of a child actor from failing the test. Outcome.ChildCrashes
-	// lists the crashes.
+	// AllowChildCrashes keeps the crash of a child actor from failing the test.
+	// Outcome.ChildCrashes lists the crashes.
 	AllowChildCrashes bool
 }
 

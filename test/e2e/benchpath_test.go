@@ -11,7 +11,8 @@ import (
 	"github.com/failshut/failshut/strategy"
 )
 
-// An overloaded run reports its rate and refusals. The name is short, because it is part of a socket path.
+// An overloaded run reports its rate and refusals. The name is short, because it is part of a
+// socket path.
 func TestBenchPathOverload(t *testing.T) {
 	t.Parallel()
 	const offered = 100_000 // 100 ms at a million a second

@@ -156,8 +156,8 @@ func TestStrategyReplayOfANodeFromInit(t *testing.T) {
 	}
 }
 
-// TestClusterTradingReplays runs three nodes and an exchange as processes. The strategy of A1 crashes
-// early, and its node is killed halfway.
+// TestClusterTradingReplays runs three nodes and an exchange as processes. The strategy of A1
+// crashes early, and its node is killed halfway.
 func TestClusterTradingReplays(t *testing.T) {
 	if *replayDuration == 0 {
 		t.Skip("needs -replay.duration; package wholenode runs the same in virtual time")

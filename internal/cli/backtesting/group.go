@@ -143,7 +143,8 @@ func (g *group) with(params string) []config.Strategy {
 	return members
 }
 
-// newGroup returns the strategies that --strategy selects, and those that --params and --sweep name.
+// newGroup returns the strategies that --strategy selects, and those that --params and --sweep
+// name.
 func (j *job) newGroup(all []config.Strategy) (*group, error) {
 	s := &j.settings
 	g := &group{defs: s.Defs, all: all}

@@ -138,7 +138,8 @@ func january(day int) market.Timestamp {
 	return market.StampOf(time.Date(2025, 1, day, 0, 0, 0, 0, time.UTC))
 }
 
-// hourlyFile writes the bars from one day of January until another. Prices rise for four days in six.
+// hourlyFile writes the bars from one day of January until another. Prices rise for four days in
+// six.
 func hourlyFile(t *testing.T, from, until int) string {
 	t.Helper()
 	var text strings.Builder

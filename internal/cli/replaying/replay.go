@@ -26,7 +26,8 @@ var ErrParams = errors.New("invalid parameters")
 const (
 	defaultReplays = 40
 	repeatTime     = 3 * time.Second // for all repeats, unless Options.Replays is set
-	// minIfDifferent applies to a run that differs under other code or parameters, whatever the time.
+	// minIfDifferent applies to a run that differs under other code or parameters, whatever the
+	// time.
 	minIfDifferent = 4
 )
 
@@ -62,7 +63,8 @@ func Replay(ctx context.Context, name string, runs []Run, o Options) (*Report, e
 	return report, nil
 }
 
-// repeatAll replays the runs in turn until each has had the given number of replays, or the default.
+// repeatAll replays the runs in turn until each has had the given number of replays, or the
+// default.
 func repeatAll(ctx context.Context, players []player, replays int) error {
 	limited := ctx
 	if replays == 0 {

@@ -133,7 +133,8 @@ func (r *Report) add(p *player) {
 	r.Differences, r.Runs = r.Differences+run.Differences, append(r.Runs, run)
 }
 
-// Failure describes a difference, or else why the replay is incomplete. It is empty if neither applies.
+// Failure describes a difference, or else why the replay is incomplete. It is empty if neither
+// applies.
 func (r *Report) Failure() string {
 	if r.Verdict == NotDeterministic {
 		return "strategy " + r.Strategy + " is not deterministic: the same code and parameters made different decisions"

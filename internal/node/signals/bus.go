@@ -107,8 +107,8 @@ func (b *Bus) deliver(m *Message, from uint64) {
 	}
 }
 
-// send delivers and forwards a signal of this node. It does both under the lock, so that a copy from
-// Bus.Retained cannot overtake the original.
+// send delivers and forwards a signal of this node. It does both under the lock, so that a copy
+// from Bus.Retained cannot overtake the original.
 func (b *Bus) send(m *Message, from uint64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -184,8 +184,8 @@ func (e *Endpoint) Next(handle func(strategy.Signal) error) error {
 	return err
 }
 
-// take removes the oldest signal, if there is one, and reports whether it was retained at Subscribe.
-// The signal is blamed if the run ends before done is called.
+// take removes the oldest signal, if there is one, and reports whether it was retained at
+// Subscribe. The signal is blamed if the run ends before done is called.
 func (e *Endpoint) take() (m *Message, initial bool) {
 	e.bus.mu.Lock()
 	defer e.bus.mu.Unlock()

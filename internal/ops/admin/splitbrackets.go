@@ -60,7 +60,8 @@ func (svc *Service) requireNoBrackets(ctx context.Context, a *node.Account, i ma
 }
 
 // bracketsIn returns the account's brackets in i, and whether a strategy has an order there. For
-// ahead, see orders.Recall. It returns none if the split id was applied: they are then in new shares.
+// ahead, see orders.Recall. It returns none if the split id was applied: they are then in new
+// shares.
 func (svc *Service) bracketsIn(ctx context.Context, a *node.Account, i market.Instrument, id string, ahead bool) (brackets []ownedBracket, working bool, err error) {
 	for _, s := range svc.n.Plan().Strategies {
 		if !s.Trades(a.ID()) {

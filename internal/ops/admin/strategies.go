@@ -228,8 +228,8 @@ func (svc *Service) togetherWarnings(s nodeplan.StrategyPlan) (out []string) {
 	return out
 }
 
-// strategyWarnings describes the failures of strategies, problems with their parameters and accounts,
-// and positions that no configured strategy manages.
+// strategyWarnings describes the failures of strategies, problems with their parameters and
+// accounts, and positions that no configured strategy manages.
 func (svc *Service) strategyWarnings() (out []string) {
 	for _, s := range svc.n.Plan().Strategies {
 		out = slices.Concat(out, svc.paramsWarnings(s), svc.togetherWarnings(s), svc.n.StrategyWarnings(s.Name))

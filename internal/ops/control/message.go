@@ -85,8 +85,8 @@ func messageTooLarge() *Problem {
 	return p
 }
 
-// messenger is a Node that delivers messages to its strategies. SendMessage returns an error only if
-// the handler was not called, because a retry of a failed request runs again.
+// messenger is a Node that delivers messages to its strategies. SendMessage returns an error only
+// if the handler was not called, because a retry of a failed request runs again.
 type messenger interface {
 	SendMessage(context.Context, MessageRequest) (answer any, handled bool, err error)
 }

@@ -47,7 +47,8 @@ func (p *ServerTLS) config() *tls.Config {
 	return c
 }
 
-// rejectPrograms refuses the certificate of a protoactor program, which the same CA may have signed.
+// rejectPrograms refuses the certificate of a protoactor program, which the same CA may have
+// signed.
 func rejectPrograms(s tls.ConnectionState) error {
 	if len(s.PeerCertificates) > 0 && len(programcert.Strategies(s.PeerCertificates[0])) > 0 {
 		return errors.New("the certificate belongs to a protoactor program, want an operator's")

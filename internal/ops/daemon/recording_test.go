@@ -42,7 +42,8 @@ func (r *recordRig) recordingEnd() error {
 	return err
 }
 
-// publishUntilGap makes the strategy publish signals, which are recorded, until the node logs a gap.
+// publishUntilGap makes the strategy publish signals, which are recorded, until the node logs a
+// gap.
 func (r *recordRig) publishUntilGap(cause string, data func() string) {
 	r.t.Helper()
 	r.until("a gap", func() bool {

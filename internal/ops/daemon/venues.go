@@ -76,7 +76,8 @@ func (d *Daemon) openExchanges(ctx context.Context) (err error) {
 	return nil
 }
 
-// openExchange starts a simulated exchange. If ledger, the path of its ledger, is empty, it keeps none.
+// openExchange starts a simulated exchange. If ledger, the path of its ledger, is empty, it keeps
+// none.
 func (s *process) openExchange(ctx context.Context, venue market.Venue, ledger string, cfg simserver.ExchangeConfig) error {
 	if ledger != "" {
 		cfg.Archive = filepath.Join(filepath.Dir(ledger), "ledger.jsonl")

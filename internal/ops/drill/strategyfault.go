@@ -26,7 +26,8 @@ type strategyFault struct {
 	Delay time.Duration // added to every message
 	Panic bool          // once in each strategy
 
-	// Children is injectKillChildren or injectHangChildren, to apply once to each strategy's children.
+	// Children is injectKillChildren or injectHangChildren, to apply once to each strategy's
+	// children.
 	Children string
 
 	affected sync.Map // names of the strategies that the fault has reached

@@ -12,7 +12,8 @@ import (
 const (
 	maxRuns  = 256             // files of one strategy
 	shortRun = 5 * time.Minute // runs that begin at shorter intervals count as a crash loop
-	// overhead is added to the size of each file, for its last block and the file system's rounding.
+	// overhead is added to the size of each file, for its last block and the file system's
+	// rounding.
 	overhead = 4 << 10
 )
 

@@ -48,8 +48,8 @@ type Options struct {
 	// Deferred obtains a result at the end of its virtual delay instead of the beginning, so that a
 	// test can still script the calls of OnStart.
 	Deferred bool
-	// Started is called when a call leaves the strategy. delay is its virtual delay, and nil on a real
-	// clock.
+	// Started is called when a call leaves the strategy. delay is its virtual delay, and nil on a
+	// real clock.
 	Started func(strategy, name string, delay *time.Duration)
 	// Ended is called once for each result.
 	Ended func(Report)

@@ -151,7 +151,8 @@ func mismatchIn(t reflect.Type, data []byte) (path string, err error) {
 	return "", nil
 }
 
-// maxDepth bounds the work of explain and mismatchIn, which parse a value once for each level above it.
+// maxDepth bounds the work of explain and mismatchIn, which parse a value once for each level above
+// it.
 const maxDepth = 32
 
 func depthOf(data []byte) (deepest int) {

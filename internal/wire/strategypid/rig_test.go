@@ -42,8 +42,8 @@ func next[T any](t *testing.T, c <-chan T) (v T) {
 	return v
 }
 
-// rig is a server with the strategies "near", whose messages the test handles, and "far", which runs
-// on another node.
+// rig is a server with the strategies "near", whose messages the test handles, and "far", which
+// runs on another node.
 type rig struct {
 	*Server
 	t         *testing.T
@@ -136,8 +136,8 @@ func (r *rig) credentials(cert tls.Certificate) credentials.TransportCredentials
 	})
 }
 
-// program speaks the remoting protocol itself, because protoactor-go's remote package has data races
-// and sleeps after a failed connection.
+// program speaks the remoting protocol itself, because protoactor-go's remote package has data
+// races and sleeps after a failed connection.
 type program struct {
 	protoremote.UnimplementedRemotingServer
 	addr    string

@@ -93,8 +93,8 @@ type response struct {
 	err      *Error
 }
 
-// encode builds the batch that carries r. protoactor-go panics on a type that is not linked into the
-// program, so a response without a reply uses that library's own types.
+// encode builds the batch that carries r. protoactor-go panics on a type that is not linked into
+// the program, so a response without a reply uses that library's own types.
 func (r response) encode() (*protoremote.RemoteMessage, error) {
 	e := &protoremote.MessageEnvelope{MessageData: r.reply.Payload, TargetRequestId: r.to.GetRequestId()}
 	typeName := r.reply.Type

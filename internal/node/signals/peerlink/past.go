@@ -102,7 +102,8 @@ type peer struct {
 	backlog   []signals.Message // those that exchange.serve has not sent yet
 }
 
-// forward sends a signal of this node. Events.Dropped counts a loss, and the subscriber sees the gap.
+// forward sends a signal of this node. Events.Dropped counts a loss, and the subscriber sees the
+// gap.
 func (p *peer) forward(m signals.Message) {
 	if m.Retained || m.Warmup {
 		_ = p.past.TellTraced(m.Trace, frame{frameSignal, m})
@@ -175,8 +176,8 @@ func (x *exchange) resend() (more bool) {
 	return more
 }
 
-// retainedFor returns the retained signals for p. Those of a third node are included only if that is
-// unreachable, because a copy could overtake the original, on which subscribers may trade.
+// retainedFor returns the retained signals for p. Those of a third node are included only if that
+// is unreachable, because a copy could overtake the original, on which subscribers may trade.
 func (x *exchange) retainedFor(p *peer) []signals.Message {
 	up := map[string]bool{}
 	for _, link := range x.node.Stats() {

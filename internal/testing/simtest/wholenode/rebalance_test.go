@@ -10,8 +10,8 @@ import (
 	"github.com/failshut/failshut/strategy"
 )
 
-// A session timer turns 4 shares into a short position of 4, which takes two orders. The strategy or
-// its node dies between them. The strategy's capital is 25,000.
+// A session timer turns 4 shares into a short position of 4, which takes two orders. The strategy
+// or its node dies between them. The strategy's capital is 25,000.
 func TestRebalanceIsRepeatedAfterARestart(t *testing.T) {
 	failover := hit(crash.lasting(4 * time.Second))
 	for name, c := range map[string]struct {

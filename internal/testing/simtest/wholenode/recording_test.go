@@ -43,8 +43,8 @@ func recordedDefs() strategy.Defs {
 	}
 }
 
-// careless bids at a price that depends on pick. If that yields at least eight values at random, the
-// chance that two runs make the same twenty bids is below 1e-18.
+// careless bids at a price that depends on pick. If that yields at least eight values at random,
+// the chance that two runs make the same twenty bids is below 1e-18.
 type careless struct {
 	Qty  int
 	pick func() int
