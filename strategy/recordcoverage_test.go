@@ -31,7 +31,7 @@ var notCoded = map[string]string{
 	"Config.Interest": "follows from OnStart",
 	"Intent.Decided":  "timestamp", "Intent.Read": "timestamp", "Intent.DecidedWall": "timestamp",
 	"Intent.ID": "refused", "Intent.Exemption": "refused", "Intent.Strategy": "Config.Name",
-	"BookView.lender": "lent anew", "BookView.loan": "lent anew",
+	"BookView.lender": "lent again", "BookView.loan": "lent again",
 }
 
 // filler gives every field of a value a different, non-zero content.
