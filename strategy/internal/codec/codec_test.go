@@ -72,7 +72,7 @@ func TestValuesComeBackExactly(t *testing.T) {
 		}
 	}
 	for _, at := range []time.Time{{}, time.Unix(1e9, 1), time.Unix(-1e12, 0).In(time.FixedZone("X", 3601))} {
-		if got, _ := roundTrip(t, at, nil); got.String() != at.String() || at.IsZero() && got != at { //nolint:staticcheck // identical
+		if got, _ := roundTrip(t, at, nil); got.String() != at.String() || at.IsZero() && got != at {
 			t.Errorf("got %v, want %v", got, at)
 		}
 	}
