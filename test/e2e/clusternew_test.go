@@ -105,13 +105,13 @@ func (c newCluster) eventually(operator, id, command, want string) (out string) 
 	return out
 }
 
-// approveStart repeats an operator's reset of the firm until it prints want. An attempt that timed
-// out may have been applied, so a later one also succeeds if applied reports that.
-func (c newCluster) approveStart(operator, id, want string, applied func(ran) bool) {
+// approve repeats an operator's approval until it prints want. An attempt that timed out may have
+// been applied, so a later one also succeeds if applied reports that.
+func (c newCluster) approve(operator, id, command, want string, applied func(ran) bool) {
 	c.t.Helper()
 	attempts := 0
-	c.await("the reset by "+operator+" prints "+want, func() (bool, any) {
-		r := c.as(operator, id, "reset --scope */*/* --reason start")
+	c.await(command+" by "+operator+" prints "+want, func() (bool, any) {
+		r := c.as(operator, id, command)
 		attempts++
 		return strings.Contains(r.stdout, want) || attempts > 1 && applied(r), r
 	})
@@ -128,12 +128,15 @@ func TestClusterNewTradesAfterOneRunOnEachNode(t *testing.T) {
 	for _, id := range []string{"n1", "n2"} {
 		c.eventually("alice", id, "gate", "NEEDS_OPERATOR")
 	}
-	c.approveStart("alice", "n3", `"have":1`, func(r ran) bool { return strings.Contains(r.stdout, "SAME_PERSON") })
-	c.approveStart("bob", "n2", `"approval":null`, func(ran) bool { return c.as("bob", "n2", "gate").code == 0 })
+	const reset = "reset --scope */*/* --reason start"
+	c.approve("alice", "n3", reset, `"have":1`, func(r ran) bool { return strings.Contains(r.stdout, "SAME_PERSON") })
+	c.approve("bob", "n2", reset, `"approval":null`, func(ran) bool { return c.as("bob", "n2", "gate").code == 0 })
 	c.eventually("bob", "n1", "orders --account A1", `"status":"F"`)
 	c.eventually("bob", "n2", "orders --account A2", `"status":"F"`)
-	c.checkRenewal()
 	c.checkTokens()
+	// The links reconnect up to a second after a new CA, so only repeatable commands may follow.
+	c.checkRenewal()
+	c.eventually("alice", "n2", "token revoke bob --reason renewed", `"unconfirmed":[]`)
 
 	// Without a quorum, a node cannot replay its Raft log. It still knows the tokens.
 	c.await("n3 has saved the revocation", func() (bool, any) {
@@ -206,7 +209,7 @@ func (c newCluster) checkTokens() {
 	approve := "token approve --reason checked " + regexp.MustCompile(`"id":"(\w+)"`).FindStringSubmatch(pending)[1]
 	c.expect("carol", "n2", approve, 5, "unknown token")
 	c.expect("alice", "n2", approve, 5, "SAME_PERSON")
-	c.eventually("bob", "n1", approve, `"state":"active"`)
+	c.approve("bob", "n1", approve, `"state":"active"`, func(ran) bool { return c.as("carol", "n1", "status").code == 0 })
 	raise := "limits set --scope */*/* --measure max_gross --value 900000000 --reason busy"
 	c.eventually("bob", "n1", raise, `"state":"pending_approval"`)
 	c.eventually("carol", "n3", "token revoke bob --reason left", `"unconfirmed":[]`)
