@@ -22,7 +22,7 @@ import (
 func define(s *children.Siblings, name string, producer actor.Producer) children.Start {
 	system, ok := s.System.(*actor.ActorSystem)
 	if !ok {
-		// Each of the strategy's messages has a sender, which is told of a loss.
+		// Dead letters need no log: each of the strategy's messages has a sender that counts them.
 		system = actor.NewActorSystem(actor.WithDeadLetterRequestLogging(false),
 			actor.WithLoggerFactory(func(*actor.ActorSystem) *slog.Logger { return s.Log }))
 		s.System = system
