@@ -83,6 +83,9 @@ func (a *Account) lostSession(since int64) bool {
 func (n *Node) open(since int64) []string {
 	var out []string
 	for _, a := range n.working() {
+		if a.unused() {
+			continue
+		}
 		s := a.Status()
 		if n.shutdownKeepsStops() {
 			s.Live -= s.StopsIn(risk.Firm)
@@ -92,6 +95,13 @@ func (n *Node) open(since int64) []string {
 		}
 	}
 	return out
+}
+
+// unused reports whether the account cannot have orders: this is the first run of the journal, no
+// other node has had the account, and its order manager has not started. A shutdown may prevent
+// that start, and then no status arrives.
+func (a *Account) unused() bool {
+	return a.Status().Generation == 0 && a.n.JournalEpoch() == 1 && a.lastMove() == 0
 }
 
 // until polls ok on the actor system's clock. It must be called from a shutdown phase.

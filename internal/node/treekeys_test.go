@@ -11,6 +11,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/failshut/failshut/actors"
+	"github.com/failshut/failshut/internal/node"
 	"github.com/failshut/failshut/internal/ops/admin"
 	"github.com/failshut/failshut/supervision"
 )
@@ -180,6 +182,33 @@ func TestStopPhaseKeys(t *testing.T) {
 		m.Shutdown()
 		wantSeconds(t, "timed out", m.untilLogged("phase=confirm ok=false"), 3, 3.1)
 	})
+}
+
+// A shutdown starts no more actors. An order manager that has never run has no orders to cancel,
+// unless the journal is from an earlier run.
+func TestShutdownBeforeOrderManagerStarts(t *testing.T) {
+	t.Parallel()
+	for _, firstRun := range []bool{true, false} {
+		synctest.Test(t, func(t *testing.T) {
+			m := virtualMember(t, func(n *node.Node) supervision.Child {
+				name, err := n.System().Begin(actors.StartOptions{Name: "venues/A1/orders"}) // makes its start fail
+				mustSucceed(t, err)
+				t.Cleanup(func() { name.End(false) })
+				return new(memoryRaft).join(n)
+			})
+			synctest.Wait()
+			if !firstRun {
+				m.crash("journal")
+				m.until("the second opening", func() bool { return m.JournalEpoch() == 2 })
+				synctest.Wait()
+			}
+			if got := m.AccountOf("A1").Status().Generation; got != 0 {
+				t.Fatalf("the order manager ran with epoch %d", got)
+			}
+			m.Shutdown()
+			m.untilLogged(fmt.Sprintf("phase=confirm ok=%t", firstRun))
+		})
+	}
 }
 
 func TestLeaseHolderRestartsWhileStrategiesWaitForBudget(t *testing.T) {
