@@ -27,6 +27,8 @@ func recordedKeys() []string {
 	}
 	return []string{
 		"recording={enabled: true}",
+		`risk.limits[1].max_repeat_executions="1000"`, // busy trades about 100 times in the window
+		`risk.limits[7].max_long_qty="30"`,            // leaves room for busy once clock and maps hold 9 each
 		"strategies=[" + strings.Join([]string{row("busy", "crash_after: 5"), row("peer", "qty: 0"), row("clock", ""), row("maps", ""), row("coin", "")}, ",") + "]",
 		"risk.controls.entitlements[0].strategies=[busy-A1, peer-A1, clock-A1, maps-A1, coin-A1]",
 		"risk.controls.entitlements[1].strategies=[]", "risk.controls.entitlements[2].strategies=[]",
