@@ -13,6 +13,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -75,7 +76,8 @@ func BenchmarkAgainstVectorbt(b *testing.B) {
 	b.Run("TenTimesTheSymbols", func(b *testing.B) {
 		compare(b, func() (all, tenth cost) {
 			all, tenth = backtest(b, single(daily)), backtest(b, single(daily[:len(daily)/10]))
-			tenth.cpu *= 10
+			startUp := backtest(b, single(daily[:1])).cpu
+			all.cpu, tenth.cpu = all.cpu-startUp, 10*(tenth.cpu-startUp)
 			return all, tenth
 		})
 	})
@@ -158,7 +160,9 @@ func backtest(b *testing.B, w workload) cost {
 		c.fills += run.Fills
 	}
 	if usage, ok := cmd.ProcessState.SysUsage().(*syscall.Rusage); ok {
-		c.peak = usage.Maxrss << 10
+		if c.peak = usage.Maxrss; runtime.GOOS != "darwin" { // the others count KiB
+			c.peak <<= 10
+		}
 	}
 	return c
 }
