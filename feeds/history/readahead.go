@@ -19,11 +19,11 @@ const (
 	aheadBudget  = 128 << 10
 )
 
-// lane is the part of a file's state that the merge needs for each row.
-type lane struct {
+// fileHead is the part of a file's state that the merge needs for each row.
+type fileHead struct {
 	cursor *cursor // nil unless the file is open
 	// The bars that were admitted ahead of their turn, and precede the cursor's row, are in
-	// Reader.ahead from next up to end, one in every len(Reader.lanes).
+	// Reader.ahead from next up to end, one in every len(Reader.heads).
 	next, end int
 }
 
@@ -35,29 +35,29 @@ type bar struct {
 }
 
 // nextTime returns the time of the next row of an open file.
-func (r *Reader) nextTime(l *lane) market.Timestamp {
+func (r *Reader) nextTime(l *fileHead) market.Timestamp {
 	if l.next < l.end {
 		return r.ahead[l.next].end
 	}
 	return l.cursor.Time
 }
 
-// gather sets r.ready to the bars that were read ahead and come next, starting in the current lane.
+// gather sets r.ready to the bars that were read ahead and come next, starting in the current file.
 func (r *Reader) gather() {
 	l := r.current
-	if len(r.lanes) == 1 {
+	if len(r.heads) == 1 {
 		r.ready, l.next = r.ahead[l.next:l.end], l.end
 		return
 	}
 	for n := range r.merged {
 		r.merged[n] = r.ahead[l.next]
 		r.ready = r.merged[:n+1]
-		if l.next += len(r.lanes); l.next == l.end || n == len(r.merged)-1 {
+		if l.next += len(r.heads); l.next == l.end || n == len(r.merged)-1 {
 			break
 		}
 		r.turns.push(turn{r.ahead[l.next].end, r.index})
 		first := r.turns.first()
-		if l = &r.lanes[first.file]; l.next == l.end || int64(first.time) >= r.nextStart {
+		if l = &r.heads[first.file]; l.next == l.end || int64(first.time) >= r.nextStart {
 			l = nil
 			break
 		}
@@ -118,7 +118,7 @@ func (r *Reader) countSupplier(f *file, opened bool) {
 }
 
 // refill moves on in a file whose rows so far have had their turn. It returns io.EOF at the end.
-func (r *Reader) refill(l *lane) error {
+func (r *Reader) refill(l *fileHead) error {
 	c := l.cursor
 	if l.end == 0 {
 		c.err = c.advance()
@@ -137,12 +137,12 @@ func (r *Reader) refill(l *lane) error {
 
 // readAhead admits a run of bars of s, from the cursor's row on. It leaves the cursor at the row or
 // error that follows them.
-func (r *Reader) readAhead(l *lane, s *series) {
+func (r *Reader) readAhead(l *fileHead, s *series) {
 	c := l.cursor
 	if s.file != c.file {
 		return
 	}
-	files := len(r.lanes)
+	files := len(r.heads)
 	if r.ahead == nil {
 		r.ahead = make([]bar, files*min(max(aheadBudget/files, minBarsAhead), maxBarsAhead))
 	}

@@ -23,14 +23,14 @@ const (
 type Reader struct {
 	ctx        context.Context // stored because Next takes no context
 	files      []*file
-	lanes      []lane // by file
-	waiting    []int  // files that are not open yet, by their first time
-	nextStart  int64  // file.earliest of the first of waiting
+	heads      []fileHead // by file
+	waiting    []int      // files that are not open yet, by their first time
+	nextStart  int64      // file.earliest of the first of waiting
 	turns      turnQueue
-	current    *lane // of the last row taken, unless it has a turn again
-	index      int   // of current
-	ahead      []bar // the lanes' bars, interleaved so that merging reads them almost in sequence
-	ready      []bar // the next rows, in ahead or merged
+	current    *fileHead // of the last row taken, unless it has a turn again
+	index      int       // of current
+	ahead      []bar     // the files' bars, interleaved so that merging reads them almost in sequence
+	ready      []bar     // the next rows, in ahead or merged
 	merged     [maxBarsAhead]bar
 	bar        Row // the last one that was ready
 	bufferSize int
@@ -77,7 +77,7 @@ func Open(ctx context.Context, files []string, o Options) (*Reader, error) {
 
 func newReader(ctx context.Context, files []*file) (*Reader, error) {
 	r := &Reader{
-		ctx: ctx, files: files, lanes: make([]lane, len(files)), bar: Row{Kind: Bars},
+		ctx: ctx, files: files, heads: make([]fileHead, len(files)), bar: Row{Kind: Bars},
 		bufferSize: min(max(bufferBudget/len(files), minBuffer), maxBuffer),
 		mixedZones: slices.ContainsFunc(files, (*file).needsZone) && slices.ContainsFunc(files, func(f *file) bool { return !f.naive }),
 		series:     map[seriesKey]*series{}, numbers: map[listing]int{},
@@ -119,7 +119,7 @@ func (r *Reader) Next() (*Row, error) {
 	return nil, r.err
 }
 
-// step sets r.current to the lane with the earliest row.
+// step sets r.current to the file with the earliest row.
 func (r *Reader) step() error {
 	if r.calls++; r.calls%1024 == 1 && r.ctx.Err() != nil {
 		return r.ctx.Err()
@@ -136,7 +136,7 @@ func (r *Reader) step() error {
 			r.turns.push(turn{r.nextTime(l), r.index})
 		case errors.Is(err, io.EOF):
 			c := l.cursor
-			*l = lane{}
+			*l = fileHead{}
 			r.countSupplier(c.file, false)
 			if err := c.release(); err != nil {
 				return c.file.errorAt(0, err)
@@ -157,7 +157,7 @@ func (r *Reader) step() error {
 		return io.EOF
 	}
 	r.index = r.turns.pop().file
-	r.current = &r.lanes[r.index]
+	r.current = &r.heads[r.index]
 	return nil
 }
 
@@ -188,7 +188,7 @@ func (r *Reader) start(index int) error {
 		}
 		return errors.Join(err, c.release())
 	}
-	r.lanes[index].cursor = c
+	r.heads[index].cursor = c
 	r.turns.push(turn{c.Time, index})
 	r.countSupplier(f, true)
 	return nil
@@ -201,9 +201,9 @@ func (r *Reader) checkZones(f *file) error {
 	if !r.mixedZones {
 		return nil
 	}
-	var first *lane
-	for i := range r.lanes {
-		l, other := &r.lanes[i], r.files[i]
+	var first *fileHead
+	for i := range r.heads {
+		l, other := &r.heads[i], r.files[i]
 		if l.cursor != nil && (f.needsZone() && !other.naive || other.needsZone() && !f.naive) && (first == nil || r.nextTime(l) < r.nextTime(first)) {
 			first = l
 		}
@@ -262,11 +262,11 @@ func (r *Reader) Notices() []string { return r.notes.texts() }
 // Close closes the files. It is safe to call more than once.
 func (r *Reader) Close() error {
 	err := r.spool.Close()
-	for _, l := range r.lanes {
+	for _, l := range r.heads {
 		if l.cursor != nil {
 			err = errors.Join(err, l.cursor.release())
 		}
 	}
-	r.lanes, r.current, r.spool, r.err = nil, nil, spool{}, errors.New("history: the reader is closed")
+	r.heads, r.current, r.spool, r.err = nil, nil, spool{}, errors.New("history: the reader is closed")
 	return err
 }

@@ -10,12 +10,12 @@ import (
 // headroom costs more in page faults than it saves.
 const heapHeadroom = 16 << 20
 
-// ballast is never written, so it takes no physical memory, but the collector counts it as live.
+// headroom is never written, so it takes no physical memory, but the collector counts it as live.
 // Unlike a higher GOGC, it does not multiply the memory of a strategy with a large heap.
-var ballast = sync.OnceValue(func() []byte { return make([]byte, heapHeadroom) })
+var headroom = sync.OnceValue(func() []byte { return make([]byte, heapHeadroom) })
 
 // addHeapHeadroom makes garbage collections rarer for the rest of the process, unless the user has
 // configured them. It reports whether it did.
 func addHeapHeadroom() bool {
-	return os.Getenv("GOGC") == "" && os.Getenv("GOMEMLIMIT") == "" && ballast() != nil
+	return os.Getenv("GOGC") == "" && os.Getenv("GOMEMLIMIT") == "" && headroom() != nil
 }
