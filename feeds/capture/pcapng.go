@@ -144,6 +144,10 @@ const (
 	enhancedPacket = 6
 	simplePacket   = 3
 	oldPacket      = 2
+	nameResolution = 4
+	localBlock     = 1 << 31 // reserved for private use, so the library skips it
+
+	maxBlock = maxFrame + 4096 // in bytes
 )
 
 // fill reads one block.
@@ -166,7 +170,7 @@ func (b *blocks) fill() error {
 		return errBlock
 	}
 	size := b.order.Uint32(head[4:])
-	if size < 12 || size%4 != 0 || size > maxFrame+4096 {
+	if size < 12 || size%4 != 0 || size > maxBlock {
 		return errBlock
 	}
 	if cap(b.buf) < int(size) {
@@ -180,15 +184,25 @@ func (b *blocks) fill() error {
 	if b.order.Uint32(b.buf[size-4:]) != size || !b.holds(b.order.Uint32(b.buf), b.buf[8:size-4]) {
 		return errBlock
 	}
-	if b.order.Uint32(b.buf) == interfaceBlock {
-		b.describe(b.buf[8 : size-4])
+	switch body := b.buf[8 : size-4]; b.order.Uint32(b.buf) {
+	case sectionHeader:
+		// Version 1.2 is the same format as 1.0, but the library would skip the section.
+		if len(body) >= 8 && b.order.Uint16(body[4:]) == 1 && b.order.Uint16(body[6:]) == 2 {
+			b.order.PutUint16(body[6:], 0)
+		}
+	case interfaceBlock:
+		b.describe(body)
+	case nameResolution:
+		// Names are not needed, and the library loses its position after that of a MAC address.
+		b.order.PutUint32(b.buf, localBlock)
 	}
 	b.left = b.buf
 	return nil
 }
 
-// describe notes an interface's snapshot length. It also rewrites a time resolution of 10^0, which
-// the library takes for the default of microseconds, as the equal 2^0.
+// describe notes an interface's snapshot length, and limits it, because the library allocates a
+// buffer of that size. It also rewrites a time resolution of 10^0, which the library takes for the
+// default of microseconds, as the equal 2^0.
 func (b *blocks) describe(body []byte) {
 	const endOfOptions, timeResolution, binaryFlag = 0, 9, 0x80
 	if len(body) < 8 {
@@ -197,6 +211,7 @@ func (b *blocks) describe(body []byte) {
 	if !b.described {
 		b.described, b.snapshot = true, b.order.Uint32(body[4:])
 	}
+	b.order.PutUint32(body[4:], min(b.order.Uint32(body[4:]), maxBlock))
 	for options := body[8:]; len(options) > 4 && b.order.Uint16(options) != endOfOptions; {
 		size := int(b.order.Uint16(options[2:]))
 		if b.order.Uint16(options) == timeResolution && size > 0 && options[4] == 0 {

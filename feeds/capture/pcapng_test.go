@@ -2,6 +2,7 @@ package capture_test
 
 import (
 	"encoding/binary"
+	"runtime"
 	"slices"
 	"testing"
 
@@ -64,6 +65,13 @@ func TestPcapngBlocks(t *testing.T) {
 			"old packet block": {[][]byte{w.device(1, 0), w.block(2, []uint16{0, 5}, []uint32{0, 7, n, n}, frame)}, "7000"},
 			"simple block":     {[][]byte{w.device(1, 0), w.block(3, n, frame)}, "0"},
 			"simple block cut to the snapshot length": {[][]byte{w.device(1, n), w.block(3, n+100, frame)}, "0"},
+			"section of version 1.2": {
+				[][]byte{w.block(0x0a0d0d0a, uint32(0x1a2b3c4d), []uint16{1, 2}, int64(-1)), w.device(1, 0), w.packet(0, 7, frame)}, "7000",
+			},
+			"name of a MAC address": {
+				[][]byte{w.device(1, 0), w.block(4, []uint16{3, 11}, []byte("\x02\x00\x00\x00\x00\x01host\x00"), uint32(0)), w.packet(0, 7, frame)},
+				"7000",
+			},
 			"section in the other byte order": {
 				[][]byte{w.device(101, 0), other.section(), other.device(1, 0), other.packet(0, 7, frame)}, "7000",
 			},
@@ -91,5 +99,17 @@ func TestPcapngDamageIsReportedWithTheUnreadBytes(t *testing.T) {
 		if unread := int64(len(bad) + len(good)); got != "packet 0 7000 hello\ngarbled 0 0 " || r.Truncated() || r.Unread() != unread {
 			t.Errorf("%s: %q, truncated %t, unread %d, want a packet, damage and %d unread", name, got, r.Truncated(), r.Unread(), unread)
 		}
+	}
+}
+
+func TestPcapngSnapshotLengthDoesNotSizeTheBuffer(t *testing.T) {
+	w := ngBlocks{binary.LittleEndian}
+	content := slices.Concat(w.section(), w.device(1, 1<<30), w.packet(0, 7, iextest.Frame([]byte("hello"), 1)))
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	got, _ := read(t, capture.Datagrams, content)
+	runtime.ReadMemStats(&after)
+	if allocated := after.TotalAlloc - before.TotalAlloc; got != "packet 0 7000 hello" || allocated > 64<<20 {
+		t.Errorf("read %q and allocated %d bytes, want one packet and at most 64 MiB", got, allocated)
 	}
 }
