@@ -35,12 +35,12 @@ func (committed) orderMessage() {}
 
 // managerMailbox ranks cancels above venue reports, and reports above new orders. A full lane
 // rejects the message instead of blocking; a venue session then logs on again and requests a
-// resend.
+// resend. At 20,000 orders a second, the lane of commands covers a pause of 200 ms.
 func managerMailbox(instruments int) mailbox.Config {
 	return mailbox.Config{Class: "orders", Lanes: [4]mailbox.LaneConfig{
 		{Cap: max(4096, 2*instruments), Policy: mailbox.Reject},
 		{Cap: max(8192, 2*instruments), Policy: mailbox.Reject},
-		{Cap: max(1024, 2*instruments), Policy: mailbox.Reject},
+		{Cap: max(4096, 2*instruments), Policy: mailbox.Reject},
 		{},
 	}}
 }
