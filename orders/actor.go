@@ -105,7 +105,6 @@ func (o *managerActor) Receive(c *actors.Context[Message], m Message) error {
 		o.manager.Handle(now, m)
 	}
 	o.manager.sendUnjournalled()
-	o.manager.retireBetweenTicks()
 	if n, left := o.manager.Short(); n > 0 {
 		c.After("short", max(left, 0), Capacity{})
 	}

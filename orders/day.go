@@ -30,22 +30,36 @@ func (c Calendar) Begun(wall int64) int64 {
 	return begun.UnixNano()
 }
 
+// next returns the start of the trading day that follows the given wall-clock time.
+func (c Calendar) next(wall int64) int64 {
+	if c.Sessions != nil {
+		return c.Sessions.Next(time.Unix(0, wall)).Close.UnixNano()
+	}
+	for later := wall; ; {
+		later += int64(12 * time.Hour) // shorter than any day, so that none is skipped
+		if begun := c.Begun(later); begun > wall {
+			return begun
+		}
+	}
+}
+
 // turnDay starts a trading day if the last one has ended, or if the clock was set back by more than
 // a day.
 func (d *Manager) turnDay() {
 	if d.p.Calendar.Zone == nil {
 		return
 	}
-	d.dayChecked = d.m.created
 	if last := d.m.dayStart; last < d.p.Calendar.Begun(d.now.Wall) || last > d.now.Wall+int64(24*time.Hour) {
 		d.newDay()
 	}
 }
 
-// newDay starts a trading day, but only if that can be journalled: a replay must retire the same
+func (d *Manager) newDay() { d.newDayAt(d.now.Wall) }
+
+// newDayAt starts a trading day, but only if that can be journalled: a replay must retire the same
 // orders.
-func (d *Manager) newDay() {
-	v := NewDay{At: d.now.Wall, Keep: d.p.RetainIDs, Civil: d.p.Calendar.Civil}
+func (d *Manager) newDayAt(wall int64) {
+	v := NewDay{At: wall, Keep: d.p.RetainIDs, Civil: d.p.Calendar.Civil}
 	if d.partial != nil || d.hasBacklog() {
 		return
 	}

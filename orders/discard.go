@@ -1,6 +1,9 @@
 package orders
 
-import "math"
+import (
+	"cmp"
+	"math"
+)
 
 // discarder is a Log that can declare that no record will be read again, as in a backtest. The
 // Manager then neither encodes records nor waits for them, and stops updating its blotter.
@@ -27,19 +30,19 @@ func (d *Manager) sendUnjournalled() {
 	}
 }
 
-const (
-	// ordersPerDayCheck is the number of new orders after which a backtest looks for a new day.
-	ordersPerDayCheck = 64
-	// backtestUnpacked is the number of orders, about 40 MB, that a backtest keeps before it packs
-	// any. Most are then retired first, which saves encoding and decoding them.
-	backtestUnpacked = 1 << 15
-)
+// backtestUnpacked is the number of orders, about 40 MB, that a backtest keeps before it packs any.
+// Most are then retired first, which saves encoding and decoding them.
+const backtestUnpacked = 1 << 15
 
-// retireBetweenTicks starts the days of a backtest on many instruments. Its ticks are thousands of
-// orders apart, and closed orders age by at most a day each time that one starts.
-func (d *Manager) retireBetweenTicks() {
-	if d.discarding && d.p.Calendar.Civil && d.m.created > d.dayChecked+ordersPerDayCheck {
-		d.turnDay()
+// startMissedDays starts each day that has begun since a backtest's last message. Its ticks can be
+// years apart, so closed orders and their idempotency keys would outlast those of a live node.
+func (d *Manager) startMissedDays() {
+	if d.now.Wall < d.nextDay || !d.p.Calendar.Civil || d.p.Calendar.Zone == nil {
+		return
+	}
+	d.nextDay = d.p.Calendar.next(cmp.Or(d.m.dayStart, d.now.Wall))
+	for ; d.nextDay <= d.now.Wall; d.nextDay = d.p.Calendar.next(d.nextDay) {
+		d.newDayAt(d.nextDay)
 	}
 }
 

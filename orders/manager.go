@@ -189,7 +189,7 @@ type Manager struct {
 	overflowed    bool             // the backlog overflowed; venue messages are no longer journalled
 	dead          bool
 	discarding    bool        // see discarder
-	dayChecked    uint64      // Machine.created at the last check for a new day
+	nextDay       int64       // wall time at which startMissedDays next has work
 	handing       risk.Permit // permit of the order being sent
 	cancelReason  string      // passed to Events.CloseStep
 	partial       error       // cause of cancel-only mode, or nil
@@ -333,7 +333,9 @@ func (d *Manager) Machine() *Machine { return d.m }
 // Handle applies one message at time now. It never blocks. An invalid message produces an event,
 // not a panic.
 func (d *Manager) Handle(now risk.Reading, m Message) {
-	d.now = now
+	if d.now = now; d.discarding {
+		d.startMissedDays()
+	}
 	switch v := m.(type) {
 	case Place:
 		d.place(v)

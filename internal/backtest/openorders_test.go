@@ -82,24 +82,27 @@ func BenchmarkOpenOrders(b *testing.B) {
 	}
 }
 
-// A portfolio's order manager gets a tick only every few days, and must still count each day.
-func TestPortfolioKeepsOnceKeyForAWeek(t *testing.T) {
-	const symbols, traded, days = 400, 70, 12
-	var placed []int // the days on which the order was accepted
-	result, _ := run(t, wideBars(t, symbols, slices.Repeat([]int{100}, days)...), barSettings(t, func(c *strategy.Context, n int, b feeds.Bar) error {
-		switch day, symbol := n/symbols, n%symbols; {
-		case symbol < traded:
-			c.Target(b.Instrument, market.Qty(1-day%2)*market.Unit)
-		case symbol == traded:
-			if int(c.Position(b.Instrument).Qty/market.Unit) > len(placed) {
-				placed = append(placed, day-1)
+// A live node starts a day at each midnight. The fill of an order from the bar of day 0 arrives on
+// day 2. The order is retired seven days after day 3 starts, which is when the bar of day 9 ends.
+func TestOnceKeyExpiresAsOnLiveNodeWhateverElseTrades(t *testing.T) {
+	const days = 21
+	for _, size := range []struct{ symbols, traded int }{{1, 0}, {2, 1}, {100, 10}, {100, 70}} {
+		var placed []int // the days on which the order was accepted
+		run(t, wideBars(t, size.symbols, slices.Repeat([]int{100}, days)...), barSettings(t, func(c *strategy.Context, n int, b feeds.Bar) error {
+			switch day, symbol := n/size.symbols, n%size.symbols; {
+			case symbol < size.traded:
+				c.Target(b.Instrument, market.Qty(1-day%2)*market.Unit)
+			case symbol == size.traded:
+				if int(c.Position(b.Instrument).Qty/market.Unit) > len(placed) {
+					placed = append(placed, day-1)
+				}
+				c.Buy(b.Instrument, market.Unit, strategy.Once("key"))
 			}
-			c.Buy(b.Instrument, market.Unit, strategy.Once("key"))
+			return nil
+		}))
+		if want := []int{0, 9, 18}; !slices.Equal(placed, want) {
+			t.Errorf("%+v: the order was placed on days %v, want %v", size, placed, want)
 		}
-		return nil
-	}))
-	if len(placed) != 2 || placed[0] != 0 || placed[1] < 8 {
-		t.Errorf("the order was placed on days %v with %d repeats, want day 0 and again a week after its fill", placed, result.Repeated)
 	}
 }
 

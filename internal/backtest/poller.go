@@ -17,7 +17,7 @@ const (
 	tickEvery = 100 * time.Millisecond
 	// dayRollover is how long a gate waits before it accepts a new trading day.
 	dayRollover = 2 * time.Second
-	// eventsPerTick is the number of order events after which closed orders are retired.
+	// eventsPerTick is the number of order events after which closed orders may be packed.
 	eventsPerTick = 128
 	// eventsPerContract raises that number for a portfolio, because a tick visits every position.
 	eventsPerContract = 4
