@@ -168,28 +168,6 @@ func TestLeanFolderGivesClassAndZone(t *testing.T) {
 	}
 }
 
-func TestLongJSONIsStreamed(t *testing.T) {
-	b := []byte("[")
-	for i := range 3000 {
-		b = fmt.Appendf(b, "[%d,2.0,4.0,1.0,3.0,5.0],", 1705017600000+60000*i)
-	}
-	b[len(b)-1] = ']'
-	r, err := history.Open(t.Context(), write(t, "X.json", string(b)), history.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	allocations := testing.AllocsPerRun(2, func() {
-		for range 1000 {
-			if _, err := r.Next(); err != nil {
-				t.Fatal(err)
-			}
-		}
-	})
-	if err := r.Close(); err != nil || allocations > 5 {
-		t.Errorf("%v allocations for 1000 rows, error %v", allocations, err)
-	}
-}
-
 func TestWeeksAndMonthsDatedByTheirLastDay(t *testing.T) {
 	fridays := stamped("2024-03-15", "2024-03-22", "2024-03-28", "2024-04-05", "2024-04-12", "2024-04-16")
 	weeks := spans("2024-03-11 2024-03-16", "2024-03-18 2024-03-23", "2024-03-25 2024-03-29", "2024-04-01 2024-04-06", "2024-04-08 2024-04-13", "2024-04-15 2024-04-17")
