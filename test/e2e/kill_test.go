@@ -54,6 +54,7 @@ func openDuel(t *testing.T, mode string, between func(d *duel, venue []string) (
 	ports := free(t)
 	d.write("venue.yaml", "examples/cluster/venue.example.yaml", append(ports,
 		"cancel_on_disconnect: both ", "cancel_on_disconnect: off ", "rate: 200 ", "rate: 500 ",
+		"\nledger:\n", "\nledger:\n  max_size: 2GiB\n", // 50 recoveries in horizon mode outgrow the default
 		"sessions:\n", "sessions:\n  - {target: A1C, account: A1, cancel_on_disconnect: off, grace: 0s, takeover: true, reset: takeover, drop_copy: true}\n",
 	))
 	if between != nil {
