@@ -171,7 +171,9 @@ func (x *Exchange) do(c *actors.Context[ExchangeMessage], in Input) error {
 	return x.venue.Handle(x.now(), in)
 }
 
-func (x *Exchange) now() market.Timestamp { return market.StampOf(x.ctx.Now()) }
+// now reads the clock. After a pause, the actor's cached time could precede the arrival of the
+// input, and the ledger would show an effect before its cause.
+func (x *Exchange) now() market.Timestamp { return market.StampOf(x.ctx.Fresh()) }
 
 // arm schedules the next Tick. It does nothing when called from a paper venue's feed sink. The sink
 // only runs timers that were due, so at worst the existing timer fires early and schedules the

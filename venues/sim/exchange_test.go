@@ -9,6 +9,7 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"go.uber.org/goleak"
@@ -325,4 +326,27 @@ func (b *bourse) must(t *testing.T, err error) {
 	if err != nil {
 		t.Fatal(err)
 	}
+}
+
+// descheduled is an exchange that pauses after the actor's time has been cached.
+type descheduled struct{ *sim.Exchange }
+
+func (x descheduled) Receive(c *actors.Context[sim.ExchangeMessage], m sim.ExchangeMessage) error {
+	<-time.After(time.Until(c.Now().Add(time.Second)))
+	return x.Exchange.Receive(c, m)
+}
+
+func TestLedgerTimeIncludesAPauseOfTheExchange(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := startBourse(t, false, nil, func(x *sim.Exchange) actors.Actor[sim.ExchangeMessage] { return descheduled{x} })
+		synctest.Wait()
+		answered := make(chan time.Time, 16)
+		if err := b.port.Logon(sim.Session{ID: "A1", Seq: 1, Send: func(sim.Reply) { answered <- time.Now() }}); err != nil {
+			t.Fatal(err)
+		}
+		want := <-answered
+		if got := ledger.Of[*sim.LinkLine](b.stop(t))[0].At().T; got != want.UnixNano() {
+			t.Errorf("the logon is recorded at %v, want %v", time.Unix(0, got), want)
+		}
+	})
 }
