@@ -66,7 +66,8 @@ func DeskPath(ctx context.Context, cfg DeskConfig) (Answer, error) {
 	p50, p99 := ours.P50, ours.P99
 	if ours.Overloaded {
 		p50, p99 = nil, nil // makes the targets void
-		a.Notes = append(a.Notes, fmt.Sprintf("overloaded: %d of %d offered orders per second were sent; latencies cover only those", ours.Achieved, cfg.Rate))
+		a.Notes = append(a.Notes, fmt.Sprintf("overloaded: %d of %d offered orders per second were sent, counting the time to empty the queue; "+
+			"latencies cover only those, so the targets are void", ours.Achieved, cfg.Rate))
 	}
 	switch cfg.Mode {
 	case "horizon":
