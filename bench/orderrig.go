@@ -142,6 +142,9 @@ func (c DeskConfig) openRig(ctx context.Context) (*rig, error) {
 			p.Risk.Permission.TTL, p.Risk.Controls.MaxAge, p.Risk.ClockStep = time.Minute, time.Minute, time.Minute
 			p.Venues[0].Rate, p.Risk.Controls.VenueRate = config.Rate{}, 0 // unlimited
 			p.Journal.Segment, p.Supervision.Watchdogs, p.Disk = 64*config.MiB, config.Timeouts{}, config.DiskWatch{}
+			// A writer that was abandoned on a slow disk would create files while close removes them.
+			stop := &p.Supervision.Shutdown
+			stop.Control, stop.Journal, stop.Cluster = time.Minute, time.Minute, time.Minute
 		},
 		Hooks: node.Hooks{
 			Tripped: func(risk.Latch) { r.latched.Store(new(time.Now())) },
