@@ -142,7 +142,7 @@ func (c DeskConfig) openRig(ctx context.Context) (*rig, error) {
 			p.Risk.Permission.TTL, p.Risk.Controls.MaxAge, p.Risk.ClockStep = time.Minute, time.Minute, time.Minute
 			p.Venues[0].Rate, p.Risk.Controls.VenueRate = config.Rate{}, 0 // unlimited
 			p.Journal.Segment, p.Supervision.Watchdogs, p.Disk = 64*config.MiB, config.Timeouts{}, config.DiskWatch{}
-			// A writer that was abandoned on a slow disk would create files while close removes them.
+			// On a slow disk, an abandoned writer would create files while close removes them.
 			stop := &p.Supervision.Shutdown
 			stop.Control, stop.Journal, stop.Cluster = time.Minute, time.Minute, time.Minute
 		},
