@@ -62,7 +62,6 @@ type Exchange struct {
 	fix      bound[net.Addr]       // FIX acceptor
 	acceptor *fix.Acceptor
 	entry    atomic.Pointer[supervision.StartContext] // start context of the acceptor's child
-	ledger   *sim.Ledger                              // may be nil
 	silence  atomic.Int64                             // monotonic time until which the feed sends nothing
 }
 
@@ -101,9 +100,6 @@ func OpenExchange(ctx context.Context, cfg ExchangeConfig) (*Exchange, error) {
 	x := &Exchange{
 		cfg: cfg, sys: sys, request: newBound[netip.AddrPort](), snapshot: newBound[string](), fix: newBound[net.Addr](),
 	}
-	if cfg.Ledger != nil {
-		x.ledger = sim.NewLedger(cfg.Ledger, cfg.File.Ledger.Sync)
-	}
 	if err := x.start(ctx); err != nil {
 		err = errors.Join(err, sys.Stop(context.WithoutCancel(ctx)))
 		if x.acceptor != nil {
@@ -133,7 +129,10 @@ func (x *Exchange) start(ctx context.Context) error {
 	if x.feed, err = sim.NewFeed(cfg.Listings, feed); err != nil {
 		return err
 	}
-	out := sim.Outlets{Ledger: x.ledger, Feed: x.feed.Publish, Line: x.cfg.Line}
+	out := sim.Outlets{Feed: x.feed.Publish, Line: x.cfg.Line}
+	if x.cfg.Ledger != nil {
+		out.Ledger = sim.NewLedger(x.cfg.Ledger, x.cfg.File.Ledger.Sync)
+	}
 	if x.cfg.Inputs != nil {
 		out.Inputs = sim.NewInputLog(x.cfg.Inputs)
 	}
@@ -258,7 +257,7 @@ func (x *Exchange) command(ctx context.Context, what string, send func(e *sim.En
 	}
 }
 
-// Stop shuts the exchange down gracefully, flushes the ledger and releases all resources.
+// Stop shuts the exchange down gracefully and releases all resources.
 func (x *Exchange) Stop(ctx context.Context) error {
 	x.tree.Stop()
 	select {
@@ -268,12 +267,10 @@ func (x *Exchange) Stop(ctx context.Context) error {
 	return x.release(ctx)
 }
 
-// release frees the exchange's resources after its tree has stopped.
+// release frees the exchange's resources after its tree has stopped. It must not flush the ledger:
+// the actor does so after each input, and may have been abandoned in the middle of a slow write.
 func (x *Exchange) release(ctx context.Context) error {
 	err := x.sys.Stop(ctx)
-	if x.ledger != nil {
-		err = errors.Join(err, x.ledger.Flush())
-	}
 	if x.acceptor != nil {
 		err = errors.Join(err, x.acceptor.Close())
 	}

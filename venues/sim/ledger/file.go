@@ -11,6 +11,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"sync/atomic"
 
 	"github.com/failshut/failshut/venues/sim"
 )
@@ -40,11 +41,11 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 // File stores the simulated exchange's audit log with a size limit. Pass it to sim.NewLedger. At the
 // limit, the lines move to a second file, whose earlier content is lost. The first file then starts
-// with a summary of the accounts. Only Behind is safe for concurrent use.
+// with a summary of the accounts. Only Behind and Close are safe for concurrent use.
 type File struct {
 	path  string
 	limit int64
-	f     *os.File
+	f     atomic.Pointer[os.File] // nil after Close
 	out   *sim.ResumedLedger
 	start int64 // offset in the whole ledger of the file's first ordinary line
 	at    int64 // length of the whole ledger so far
@@ -61,7 +62,8 @@ func OpenFile(path string, limit int64) (*File, error) {
 	if err != nil {
 		return nil, err
 	}
-	w := &File{path: path, limit: limit, f: f, lines: latestLines{kept: map[string]*keptLine{}}}
+	w := &File{path: path, limit: limit, lines: latestLines{kept: map[string]*keptLine{}}}
+	w.f.Store(f)
 	info, err := f.Stat()
 	if err == nil {
 		w.start, err = trimmedBytes(f)
@@ -150,6 +152,10 @@ func (w *File) summary() ([]byte, error) {
 
 // trim replaces the file atomically, so a crash or a concurrent backup finds the positions in it.
 func (w *File) trim() error {
+	old := w.f.Load()
+	if old == nil {
+		return os.ErrClosed
+	}
 	summary, err := w.summary()
 	if err != nil {
 		return err
@@ -169,9 +175,12 @@ func (w *File) trim() error {
 	if err := os.Rename(temp, w.path); err != nil {
 		return errors.Join(err, f.Close())
 	}
+	if !w.f.CompareAndSwap(old, f) { // Close did not wait for a slow disk
+		return errors.Join(os.ErrClosed, f.Close())
+	}
 	_, err = w.out.Write(summary)
-	err = errors.Join(err, w.f.Close(), syncDir(filepath.Dir(w.path)))
-	w.f, w.out, w.start = f, out, w.at
+	err = errors.Join(err, old.Close(), syncDir(filepath.Dir(w.path)))
+	w.out, w.start = out, w.at
 	return err
 }
 
@@ -196,7 +205,12 @@ func syncDir(name string) error {
 func (w *File) Behind() int64 { return w.first.Behind() }
 
 // Sync flushes the file to disk.
-func (w *File) Sync() error { return w.f.Sync() }
+func (w *File) Sync() error { return w.f.Load().Sync() }
 
-// Close closes the file.
-func (w *File) Close() error { return w.f.Close() }
+// Close closes the file without waiting for a Write in progress. Later writes fail.
+func (w *File) Close() error {
+	if f := w.f.Swap(nil); f != nil {
+		return f.Close()
+	}
+	return os.ErrClosed
+}

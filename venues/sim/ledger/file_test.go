@@ -90,6 +90,25 @@ func TestFirstPartOfTrimmedFileIsNotAWholeLedger(t *testing.T) {
 	}
 }
 
+func TestClosedFileIsNotTrimmed(t *testing.T) {
+	path, day := filepath.Join(t.TempDir(), "ledger.jsonl"), longDay(t, 0)
+	f, err := ledger.OpenFile(path, 1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	first := bytes.IndexByte(day, '\n') + 1
+	_, err = f.Write(day[:first])
+	if err := errors.Join(err, f.Close()); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := f.Write(day[first:]); !errors.Is(err, os.ErrClosed) {
+		t.Errorf("Write: %v, want ErrClosed", err)
+	}
+	if l, err := ledger.Open(path); err != nil || len(l.Lines) != 1 {
+		t.Errorf("Open: %v, %v; want the first line", l, err)
+	}
+}
+
 func TestReplayVerifiesTrimmedFile(t *testing.T) {
 	const limit = 1000
 	dir, day := t.TempDir(), longDay(t, 30)
