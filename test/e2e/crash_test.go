@@ -24,7 +24,7 @@ import (
 var crashSites = flag.String("crash.sites", "handler", "where the strategy overflows its stack, in turn: handler,call,child")
 
 func poisonedMain() {
-	debug.SetMaxStack(1 << 20) // the trace of a deep stack takes seconds
+	debug.SetMaxStack(1 << 20) // the trace of a deep stack takes a second of CPU time
 	failshut.Main(failshut.Strategy("poisoned", func() *poisoned { return &poisoned{} }), failshut.Strategy("quoter", quoter.New))
 }
 

@@ -49,25 +49,31 @@ func Read(name string) (Report, error) {
 // Capture makes a fatal error write its trace to Pending in dir, and end the process with SIGABRT. Go's own
 // exit status, 2, means a usage error to the service manager. An earlier trace becomes Last. The settings
 // apply to the whole process, and those that succeed stay in effect after an error.
-func Capture(dir string) error {
+//
+// On Linux, a slow trace is cut short until the caller closes limit, which is nil if that is not so.
+func Capture(dir string) (limit io.Closer, err error) {
 	debug.SetTraceback("crash")
 	if was := debug.SetMaxStack(maxStack); was != defaultMaxStack {
 		debug.SetMaxStack(was) // the program's own choice
 	}
-	return errors.Join(os.Setenv("GODEBUG", "tracebacklabels=1,"+os.Getenv("GODEBUG")), disableCoreDump(), redirect(dir))
+	limit, err = redirect(dir)
+	return limit, errors.Join(os.Setenv("GODEBUG", "tracebacklabels=1,"+os.Getenv("GODEBUG")), disableCoreDump(), err)
 }
+
+// debugging reports whether the operator has asked for the whole trace and a core dump.
+func debugging() bool { return os.Getenv("GOTRACEBACK") == "crash" }
 
 // disableCoreDump prevents a core file that nobody asked for. It would hold secrets and delay the restart.
 func disableCoreDump() error {
 	var limit syscall.Rlimit
-	if err := syscall.Getrlimit(syscall.RLIMIT_CORE, &limit); err != nil || os.Getenv("GOTRACEBACK") == "crash" {
+	if err := syscall.Getrlimit(syscall.RLIMIT_CORE, &limit); err != nil || debugging() {
 		return err
 	}
 	limit.Cur = min(1, limit.Max) // Linux pipes a dump to a handler at any other limit, even 0
 	return syscall.Setrlimit(syscall.RLIMIT_CORE, &limit)
 }
 
-func redirect(dir string) error {
+func redirect(dir string) (limit io.Closer, err error) {
 	name := filepath.Join(dir, Pending)
 	var errKeep error
 	if info, err := os.Stat(name); err == nil && info.Size() > 0 {
@@ -75,7 +81,11 @@ func redirect(dir string) error {
 	}
 	f, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	return errors.Join(errKeep, debug.SetCrashOutput(f, debug.CrashOptions{}), f.Close())
+	if err := debug.SetCrashOutput(f, debug.CrashOptions{}); err != nil || debugging() {
+		return nil, errors.Join(errKeep, err, f.Close())
+	}
+	limit, err = limitTrace(f)
+	return limit, errors.Join(errKeep, err)
 }

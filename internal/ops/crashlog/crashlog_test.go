@@ -63,9 +63,11 @@ var faults = map[string]struct {
 
 func TestBlameOfRealCrashes(t *testing.T) {
 	if dir := os.Getenv("CRASH_DIR"); dir != "" {
-		if err := Capture(dir); err != nil {
+		limit, err := Capture(dir)
+		if err != nil {
 			t.Fatal(err)
 		}
+		defer runtime.KeepAlive(limit)
 		pprof.Do(t.Context(), pprof.Labels("incarnation", "1", "strategy", "b"), func(context.Context) { go faults[os.Getenv("CRASH_FAULT")].do() })
 		select {}
 	}

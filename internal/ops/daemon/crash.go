@@ -18,7 +18,7 @@ const warnOfCrashFor = 24 * time.Hour
 
 // handleCrashes acts on a crash of the previous process, and prepares for one of this process. Call it before
 // the node starts.
-func handleCrashes(n *node.Node, dir string) {
+func (s *process) handleCrashes(n *node.Node, dir string) {
 	crash, err := crashlog.Read(filepath.Join(dir, crashlog.Pending))
 	if crash.Cause != "" {
 		trace := filepath.Join(dir, crashlog.Last)
@@ -33,7 +33,11 @@ func handleCrashes(n *node.Node, dir string) {
 				crash.At.UTC().Format(time.RFC3339), crash.Cause, node.CrashRunbook)}
 		})
 	}
-	if err := errors.Join(err, crashlog.Capture(dir)); err != nil {
+	limit, errCapture := crashlog.Capture(dir)
+	if limit != nil {
+		s.files = append(s.files, limit)
+	}
+	if err := errors.Join(err, errCapture); err != nil {
 		n.Log().Warn("cannot record crashes; a strategy that causes one may not be stopped", "event", "crash", "err", err)
 	}
 }

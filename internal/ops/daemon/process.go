@@ -144,7 +144,7 @@ func (s *process) openNode(ctx context.Context, plan *nodeplan.Plan, c nodeOptio
 		return err
 	}
 	if c.HandleCrashes {
-		handleCrashes(n, c.Dir)
+		s.handleCrashes(n, c.Dir)
 	}
 	announceOperatorChanges(n, c.Progress)
 	access.Backup = func(ctx context.Context, w io.Writer) error { return writeBackup(ctx, w, n, c.Dir) }
