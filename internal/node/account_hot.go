@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"iter"
 	"log/slog"
+	"runtime/debug"
 	"sync"
 	"time"
 
@@ -18,6 +19,10 @@ import (
 // maxUnapplied bounds the bytes of an account's records that wait to be applied. Beyond it, the standby
 // starts again from its journal.
 const maxUnapplied = 128 << 20
+
+// largeCopy is the size of a stream from which loading its copy leaves enough garbage to return to the OS.
+// A standby allocates too little for the collector to do that soon.
+const largeCopy = 4 << 20
 
 // hotState keeps the state of an account that trades elsewhere in memory, for this node's next order
 // manager. It is only a cache of the journal: without it, the manager replays. It is safe for concurrent use.
@@ -47,6 +52,7 @@ type hotRun struct {
 	queued  int  // bytes in queue
 	busy    bool // a goroutine is applying records
 	failed  bool
+	applied int // bytes since the latest stream began
 }
 
 func (r *hotRun) due() bool {
@@ -120,8 +126,10 @@ func (l standbyLog) Append(k journal.Kind, version uint8, body []byte) (journal.
 func (h *hotState) admit(log *journal.Log) standbyLog {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.current != nil && h.current.failed {
+	if r := h.current; r != nil && r.failed {
 		h.current = nil
+	} else if r != nil {
+		r.applied = 0
 	}
 	return standbyLog{log, h}
 }
@@ -129,27 +137,33 @@ func (h *hotState) admit(log *journal.Log) standbyLog {
 // catchUp applies the records that have arrived. It may block on the disk.
 func (h *hotState) catchUp(ctx context.Context, out actors.Outside) {
 	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.advance(ctx, out, h.current)
+	large := h.advance(ctx, out, h.current)
+	h.mu.Unlock()
+	if large {
+		debug.FreeOSMemory()
+	}
 }
 
-// advance does the work that is due in r. The caller holds mu, which is released meanwhile.
-func (h *hotState) advance(ctx context.Context, out actors.Outside, r *hotRun) {
+// advance does the work that is due in r, and reports whether that completed a large copy. The caller holds
+// mu, which is released meanwhile.
+func (h *hotState) advance(ctx context.Context, out actors.Outside, r *hotRun) bool {
 	if !r.due() {
-		return
+		return false
 	}
 	records := r.queue
+	r.applied += r.queued
 	r.queue, r.queued, r.busy = nil, 0, true
 	h.mu.Unlock()
-	state, err := h.apply(ctx, out, r, records)
+	state, copied, err := h.apply(ctx, out, r, records)
 	if err != nil && ctx.Err() == nil {
 		h.log.Warn("failed to keep the account in memory; a takeover will replay the journal", "err", err)
 	}
 	h.mu.Lock()
 	r.state, r.busy, r.failed = state, false, err != nil
+	return copied && r.applied >= largeCopy
 }
 
-func (h *hotState) apply(ctx context.Context, out actors.Outside, r *hotRun, records []journal.Record) (_ *orders.Replayed, err error) {
+func (h *hotState) apply(ctx context.Context, out actors.Outside, r *hotRun, records []journal.Record) (_ *orders.Replayed, copied bool, err error) {
 	defer func() {
 		if p := recover(); p != nil { // a record that crashes the owner must not stop its standbys' other accounts
 			err = fmt.Errorf("panic: %v", p)
@@ -158,17 +172,17 @@ func (h *hotState) apply(ctx context.Context, out actors.Outside, r *hotRun, rec
 	state := r.state
 	if state == nil {
 		if state, err = orders.Replay(h.options, durableRecords(ctx, out, r.journal, r.base), r.base); err != nil {
-			return nil, err
+			return nil, false, err
 		}
 	}
-	copied, err := state.Apply(records, out.Beat)
+	copied, err = state.Apply(records, out.Beat)
 	if err != nil {
-		return nil, err
+		return nil, false, err
 	}
 	if copied {
 		h.log.Info("loaded the owner's copy of the account")
 	}
-	return state, nil
+	return state, copied, nil
 }
 
 // promote sets the run aside for an order manager that starts on log. The stream must have ended.
