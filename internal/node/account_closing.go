@@ -21,7 +21,7 @@ func (a *Account) closed(risk.Reading) []risk.Scope {
 	if !a.granted() {
 		return nil
 	}
-	if n.stopping.Load() && !n.pausing.Load() && !n.shutdownKeepsStops() {
+	if n.Stopper.stopping() && !n.Stopper.pausing() && !n.shutdownKeepsStops() {
 		return []risk.Scope{risk.AccountScope(a.plan.Account)}
 	}
 	return n.latchedClosed(false)
@@ -64,7 +64,7 @@ func (n *Node) KeepsStops(l risk.Latch) bool { return l.KeepsStops(n.plan.Orders
 // shutdownKeepsStops reports whether the shutdown in progress leaves protective stops at the venue.
 // A paper venue ends with the node.
 func (n *Node) shutdownKeepsStops() bool {
-	return !n.env.Backtest && (n.plan.Orders.KeepStops || n.gaveUp.Load())
+	return !n.env.Backtest && (n.plan.Orders.KeepStops || n.Stopper.gaveUp())
 }
 
 func (a *Account) modeOf(strategy string, i market.Instrument, now risk.Reading) risk.Mode {

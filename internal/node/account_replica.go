@@ -180,7 +180,7 @@ func (r *replica) listed(standby string, inSync bool, why string) {
 // admit implements replication.StandbyConfig.Admit.
 func (r *replica) admit(from string, taken uint64) replication.Journal {
 	log, s := r.a.n.OpenedJournal(), r.standbys()
-	if log == nil || log.Low() || r.a.n.stopping.Load() || !s.Registered || s.Owner != from || s.Taken != taken || r.a.Running() {
+	if log == nil || log.Low() || r.a.n.Stopper.stopping() || !s.Registered || s.Owner != from || s.Taken != taken || r.a.Running() {
 		return nil
 	}
 	r.a.TrimBlotter() // the copy has the same orders

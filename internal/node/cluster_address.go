@@ -10,8 +10,8 @@ import (
 
 // AddressWarnings names the members that cannot be reached, and whose address in the config file differs
 // from the one in the Raft log. The file does not change the log by itself: it may be a clone's.
-func (n *Node) AddressWarnings() (out []string) {
-	p := n.peers.Load()
+// p may be nil.
+func (p *Peers) AddressWarnings() (out []string) {
 	if p == nil || p.link == nil {
 		return nil
 	}

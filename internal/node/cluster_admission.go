@@ -63,8 +63,7 @@ func newAdmission(p *Peers, m Membership, ready func() error) *admission {
 func (a *admission) run(ctx context.Context, out actors.Outside) error {
 	n := a.p.n
 	if err := a.check(ctx, out); err != nil && ctx.Err() == nil {
-		n.gaveUp.Store(true)
-		n.stopping.Store(true) // so that it trips nothing: its accounts may be trading elsewhere
+		n.Stopper.giveUp() // so that it trips nothing: its accounts may be trading elsewhere
 		if err := n.failed(err); n.Tree() == nil || n.hooks.Fatal == nil {
 			return err
 		}

@@ -54,7 +54,7 @@ func (n *Node) startRaft(m Membership, b *supervision.StartContext) error {
 			n.log.Warn("this node is not a member yet; add it with `failshut cluster add` on a member", "event", "leader", "code", "joining")
 		case yes:
 			n.log.Error("the cluster has no leader", "event", "leader", "code", "none")
-			for _, warning := range n.AddressWarnings() {
+			for _, warning := range n.Peers().AddressWarnings() {
 				n.log.Error("a member's address has changed", "event", "peer", "code", "address", "err", warning)
 			}
 		default:
@@ -89,7 +89,7 @@ func (n *Node) startRaft(m Membership, b *supervision.StartContext) error {
 		}
 		// Raft may be stuck in a write, in which case a restart could not reopen its log. Leave the
 		// cluster to the other nodes and shut down while the venue sessions can still cancel.
-		n.StopForDisk(err)
+		n.Stopper.StopForDisk(err)
 		if f := n.hooks.Fatal; f != nil {
 			f(err)
 		}

@@ -28,22 +28,13 @@ func (p *Peers) logIsSlow() bool {
 // transferOnSlowLog transfers leadership if this node's Raft log stays slow and another voter's does not.
 // Writes that are too short for the disk watchdog can still cost every node its lease.
 func (p *Peers) transferOnSlowLog(ctx context.Context, out actors.Outside) error {
-	var since, until time.Duration       // of this node's latest slow period
-	slowAt := map[string]time.Duration{} // of the others
+	watch := slowLogWatch{slowAt: map[string]time.Duration{}}
 	for {
 		now, m, wait, to := time.Duration(out.Instant()), p.member.Load(), beaconEvery, ""
-		if now >= until {
-			since = now
-		}
-		if m.Leader() == p.id && p.logIsSlow() {
-			until = now + 2*diskHold
-		}
-		if now < until {
+		if watch.observe(now, m.Leader() == p.id && p.logIsSlow()) {
 			for _, other := range m.Members().List {
-				if b, known := p.beaconOf(other.ID); !known || b.DiskAge >= p.slowWrite() {
-					slowAt[other.ID] = now
-				}
-				if other.ID != p.id && other.Role == cluster.Voter && now-max(since, slowAt[other.ID]) >= fitness.YieldAfter {
+				b, known := p.beaconOf(other.ID)
+				if watch.outlasts(now, other.ID, known && b.DiskAge < p.slowWrite()) && other.ID != p.id && other.Role == cluster.Voter {
 					to = other.ID
 				}
 			}
@@ -57,4 +48,29 @@ func (p *Peers) transferOnSlowLog(ctx context.Context, out actors.Outside) error
 			return err
 		}
 	}
+}
+
+// slowLogWatch compares the leader's slow periods with those of the other members. Its times are monotonic.
+type slowLogWatch struct {
+	since, until time.Duration            // of the leader's latest slow period
+	slowAt       map[string]time.Duration // by member
+}
+
+// observe reports whether the leader is in a slow period, which bridges the gaps between slow writes.
+func (w *slowLogWatch) observe(now time.Duration, slow bool) bool {
+	if now >= w.until {
+		w.since = now
+	}
+	if slow {
+		w.until = now + 2*diskHold
+	}
+	return now < w.until
+}
+
+// outlasts reports whether a member has been fast for fitness.YieldAfter of the current slow period.
+func (w *slowLogWatch) outlasts(now time.Duration, id string, fast bool) bool {
+	if !fast {
+		w.slowAt[id] = now
+	}
+	return now-max(w.since, w.slowAt[id]) >= fitness.YieldAfter
 }

@@ -65,7 +65,7 @@ func TestChangedAddressIsNamedAndApplied(t *testing.T) {
 	})
 	moved.untilGate(risk.Open, "")
 	for _, m := range []*member{c.nodes[0], moved} {
-		m.until("the end of the warning", func() bool { return len(m.AddressWarnings()) == 0 })
+		m.until("the end of the warning", func() bool { return len(m.Peers().AddressWarnings()) == 0 })
 	}
 }
 

@@ -77,7 +77,7 @@ func (n *Node) Coverage() (out []telemetry.Coverage) {
 		}
 		for _, id := range n.Risk.FailoverOrder(a) {
 			c.Replicated = owner == n.plan.Node
-			if id != owner && slices.Contains(members, id) && n.Responds(id) && n.WhyUnfit(id, a) == "" {
+			if id != owner && slices.Contains(members, id) && n.Responds(id) && n.Succession.WhyUnfit(id, a) == "" {
 				c.Usable++
 			}
 		}
@@ -131,7 +131,7 @@ func (n *Node) StandbyWarnings() (out []string) {
 		for _, id := range standbys {
 			if !slices.Contains(members, id) {
 				out = append(out, fmt.Sprintf("account %s has lost a standby: %s", a, n.whyNoStandby(id, a, members)))
-			} else if why := n.WhyUnfit(id, a); why != "" && n.Responds(id) {
+			} else if why := n.Succession.WhyUnfit(id, a); why != "" && n.Responds(id) {
 				out = append(out, fmt.Sprintf("account %s: standby %s", a, why))
 			}
 		}
@@ -147,7 +147,7 @@ func (n *Node) whyNoStandby(id string, a market.Account, members []string) strin
 	case !n.Risk.Machine().Registration(id).Live:
 		return fmt.Sprintf("node %s is not running", id)
 	}
-	return cmp.Or(n.WhyConfigUnfit(id, a), n.WhyUnfit(id, a))
+	return cmp.Or(n.WhyConfigUnfit(id, a), n.Succession.WhyUnfit(id, a))
 }
 
 // WhyNoSuccessor returns why the config file with which node id last started keeps it from replacing the

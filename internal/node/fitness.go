@@ -16,6 +16,7 @@ import (
 	"github.com/failshut/failshut/market/calendar"
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/supervision"
+	"github.com/failshut/failshut/venues"
 )
 
 const (
@@ -121,7 +122,7 @@ func (m *fitnessMonitor) update(now, elapsed time.Duration) {
 	m.probe.schedule(now, s.Owner)
 	group := n.Risk.MovingTogether(name)
 	m.yielder.update(now, elapsed, group)
-	if n.stopping.Load() {
+	if n.Stopper.stopping() {
 		return
 	}
 	m.published.write(n, now, fitness.Key(n.plan.Node, string(name)), fitness.Encode(n.AccountOf(group[0]).fitness.yielder.mark(m.report, now)))
@@ -177,11 +178,16 @@ func (m *fitnessMonitor) offline() bool {
 		return m.probe.failed.Load()
 	}
 	if c, ok := a.connector.(*sessionConnector); ok {
-		s := c.session.Status()
-		return s.BannedFor <= 0 && (!a.connected() || s.NoStream || m.probe.failed.Load()) // a move must not evade a ban
+		return adapterOffline(c.session.Status(), a.connected() && !m.probe.failed.Load())
 	}
 	e := a.fixEngine(wireChild)
 	return !a.connected() && (e == nil || !e.Halted())
+}
+
+// adapterOffline reports whether another node might do better than an adapter's session. A ban does not
+// count, because a move must not evade it.
+func adapterOffline(s venues.Status, reachable bool) bool {
+	return s.BannedFor <= 0 && (!reachable || s.NoStream)
 }
 
 // connected reports whether the account's order manager has a venue session.
@@ -237,22 +243,6 @@ func (w *recordWriter) write(n *Node, now time.Duration, key, value string) bool
 	*w = recordWriter{value, r.Revision, now + 5*fitnessEvery}
 	n.Risk.ProposeRecord(records.Record{Key: key, Value: value, Revision: r.Revision})
 	return first
-}
-
-// FitnessOf returns a node's latest report on an account and those that move with it.
-func (n *Node) FitnessOf(id string, a market.Account) (r fitness.Report, known bool) {
-	return fitness.Read(n.Risk.Records(), id, n.Risk.MovingTogether(a)...)
-}
-
-// WhyUnfit returns what a standby lacks that the owner of an account has, or "".
-func (n *Node) WhyUnfit(id string, a market.Account) string {
-	owner, _ := n.Risk.Owner(a)
-	theirs, _ := n.FitnessOf(id, a)
-	owners, known := n.FitnessOf(owner, a)
-	if lacks := theirs.Beyond(owners); known && !lacks.Fit() {
-		return "node " + id + " has " + lacks.String()
-	}
-	return ""
 }
 
 // warnings says why an owner that cannot trade keeps the account. m may be nil.

@@ -82,7 +82,7 @@ func (p *venueProbe) schedule(now time.Duration, owner string) {
 	if p.last != 0 && now-p.last < urgentProbeEvery {
 		return
 	}
-	owners, _ := n.FitnessOf(owner, m.a.ID())
+	owners, _ := n.Succession.FitnessOf(owner, m.a.ID())
 	state := probeState{p.failed.Load(), !n.Risk.Machine().Registration(owner).Live, len(owners.Venues), m.report.Better(owners)}
 	if state != p.state {
 		p.state, p.urgent = state, urgentProbes

@@ -63,13 +63,13 @@ func (y *yielder) update(now, elapsed time.Duration, group []market.Account) {
 		y.advance(now, own.Rank() == 0 && !y.attempt.why.NoCopy && a.granted())
 		return
 	}
-	if to := n.returningCopy(own, group); to != "" && group[0] == a.ID() {
+	if to := y.returningCopy(own, group); to != "" && group[0] == a.ID() {
 		if now >= t.retryAt {
 			y.attempt = &yieldAttempt{to: to, why: own.With(fitness.Report{NoCopy: true, Yielding: true}), deadline: now + HandoverWait}
 		}
 		return
 	}
-	if group[0] != a.ID() || !n.Risk.Here(a.ID()) || !open || n.stopping.Load() {
+	if group[0] != a.ID() || !n.Risk.Here(a.ID()) || !open || n.Stopper.stopping() {
 		*t = tenure{}
 		y.m.stuck.Store(nil)
 		return
@@ -132,6 +132,25 @@ func (y *yielder) successor(own fitness.Report, verified bool, elapsed time.Dura
 	return to, best, recent
 }
 
+// returningCopy returns the node that can undo this node's takeover of the accounts and trade them, or "".
+func (y *yielder) returningCopy(own fitness.Report, accounts []market.Account) string {
+	n := y.m.a.n
+	first := n.AccountOf(accounts[0])
+	if !first.mayLogOn() || n.Stopper.stopping() {
+		return ""
+	}
+	for _, id := range first.otherNodes() {
+		if !n.Succession.undoesTakeover(id, accounts) || !n.Responds(id) || !n.Risk.Machine().Registration(id).Live {
+			continue
+		}
+		r, known := fitness.Read(n.Risk.Records(), id, accounts...)
+		if known && r.Beyond(own).Fit() && !slices.ContainsFunc(accounts, func(a market.Account) bool { return n.WhyConfigUnfit(id, a) != "" }) {
+			return id
+		}
+	}
+	return ""
+}
+
 // canPassTo reports whether a standby has all that this node can give it.
 func (m *fitnessMonitor) canPassTo(id string) bool {
 	s := m.a.n.Risk.Standbys(m.a.ID(), nil)
@@ -145,12 +164,12 @@ func (y *yielder) advance(now time.Duration, recovered bool) {
 		y.attempt = nil
 		return
 	}
-	if x.handover == nil && !n.stopping.Load() && !slices.ContainsFunc(n.Risk.MovingTogether(name), func(a market.Account) bool {
+	if x.handover == nil && !n.Stopper.stopping() && !slices.ContainsFunc(n.Risk.MovingTogether(name), func(a market.Account) bool {
 		r, _ := fitness.Read(n.Risk.Records(), n.plan.Node, a)
 		return !r.Yielding
 	}) {
 		n.log.Warn("yielding the account to a standby", "event", "duty", "account", name, "to", x.to, "why", x.why.String())
-		x.handover = n.beginHandover(name, x.to, true)
+		x.handover = beginHandover(n, name, x.to, true)
 	}
 	h, why := x.handover, "the replicated log is unavailable"
 	continues := h == nil || h.Poll()

@@ -60,11 +60,11 @@ type Handover struct {
 }
 
 // BeginHandover starts to move an account. to is empty if no node is available.
-func (n *Node) BeginHandover(name market.Account, to string) *Handover {
-	return n.beginHandover(name, to, false)
+func BeginHandover(n *Node, name market.Account, to string) *Handover {
+	return beginHandover(n, name, to, false)
 }
 
-func (n *Node) beginHandover(name market.Account, to string, yield bool) *Handover {
+func beginHandover(n *Node, name market.Account, to string, yield bool) *Handover {
 	owner, _ := n.Risk.Owner(name)
 	h := &Handover{MoveResult: MoveResult{Account: string(name), From: owner, To: to, State: NotMoved}, n: n, began: n.Now().Mono}
 	h.names, h.yield = n.Risk.MovingTogether(name), yield
@@ -84,8 +84,8 @@ func (n *Node) beginHandover(name market.Account, to string, yield bool) *Handov
 	case !slices.Contains(order, to):
 		h.Why = fmt.Sprintf("node %q is not among its home and standbys (%s)", to, strings.Join(order, ", "))
 	default:
-		h.undoes = n.undoesTakeover(to, h.names)
-		h.copied = h.accounts[0].Replicates(to) && (h.undoes || !n.anyProvisional(h.names))
+		h.undoes = n.Succession.undoesTakeover(to, h.names)
+		h.copied = h.accounts[0].Replicates(to) && (h.undoes || !n.Succession.anyProvisional(h.names))
 		h.Why = cmp.Or(WhyUnfitToReceive(to, n.HealthOf(to), n.Plan()), h.firstProblem(func(a *Account) string {
 			if unknown := a.Status().Unknown; yield && unknown > 0 && a.needsOperatorFence() {
 				return fmt.Sprintf("%d UNKNOWN orders may still reach the venue; stop this node and run `failshut account fence`", unknown)

@@ -144,18 +144,20 @@ type Hooks struct {
 type Node struct {
 	Interventions interventions.History
 
-	plan      *nodeplan.Plan
-	env       Env
-	hooks     Hooks
-	sys       *actors.System
-	log       *slog.Logger
-	Board     *feeds.Board
-	Risk      *risk.Engine
-	Monitor   *telemetry.Monitor // nil without Hooks.Metrics
-	Targets   *targets.Tracker
-	Signals   *signals.Bus
-	riskLog   *risklog.Log // nil if disabled
-	catalogue *market.Catalogue
+	plan       *nodeplan.Plan
+	env        Env
+	hooks      Hooks
+	sys        *actors.System
+	log        *slog.Logger
+	Board      *feeds.Board
+	Risk       *risk.Engine
+	Monitor    *telemetry.Monitor // nil without Hooks.Metrics
+	Targets    *targets.Tracker
+	Signals    *signals.Bus
+	Succession succession
+	Stopper    *stopper
+	riskLog    *risklog.Log // nil if disabled
+	catalogue  *market.Catalogue
 
 	strategies *strategies
 	recorder   *recorder // nil if disabled
@@ -175,10 +177,7 @@ type Node struct {
 	changes      changeNotifier
 	unconfirmed  sync.Map // risk.Reading by trip ID: when this process learned of the trip
 	moreWarnings []func() []string
-	stopping     atomic.Bool
 	leaseLost    atomic.Bool // since the observer last looked
-	pausing      atomic.Bool // the shutdown waits for the last orders of the strategies
-	gaveUp       atomic.Bool // the shutdown was not requested
 	pathLabels   atomic.Pointer[telemetry.PathLabels]
 	crashes      crashRecords
 	adminTLS     *certs.Bundle // nil without TLS; read-only after Start
@@ -213,6 +212,7 @@ func New(p *nodeplan.Plan, w Env, h Hooks) (*Node, error) {
 	if n.log == nil {
 		n.log = slog.New(slog.DiscardHandler)
 	}
+	n.Stopper = newStopper(n.log, n.Tree)
 	n.riskLog, err = risklog.New(w.System, n.riskLogOptions())
 	if err != nil {
 		return nil, err
@@ -230,6 +230,7 @@ func New(p *nodeplan.Plan, w Env, h Hooks) (*Node, error) {
 	if err != nil {
 		return nil, fmt.Errorf("create the risk engine: %w", err)
 	}
+	n.Succession = newSuccession(n.Risk)
 	for _, l := range n.Risk.Latches() {
 		n.unconfirmed.Store(l.ID, risk.Reading{}) // restored, so any reconciliation by this process is later
 	}
@@ -242,7 +243,7 @@ func New(p *nodeplan.Plan, w Env, h Hooks) (*Node, error) {
 	}
 	n.strategies, err = newStrategies(&strategyEnv{
 		host: n, plan: p, env: &n.env, hooks: &n.hooks, sys: n.sys, log: n.log, risk: n.Risk, monitor: n.Monitor,
-		targets: n.Targets, signals: n.Signals, recorder: n.recorder, meters: &n.meters, stopping: &n.stopping,
+		targets: n.Targets, signals: n.Signals, recorder: n.recorder, meters: &n.meters, stopping: n.Stopper.stopping,
 	}, n.AccountOf)
 	if err != nil {
 		return nil, err
@@ -274,8 +275,7 @@ func (n *Node) Start(ctx context.Context) error {
 // gates, cancels all orders, waits for confirmation, and stops its actors in reverse start order.
 func (n *Node) Shutdown() {
 	n.Risk.BeginShutdown()
-	n.pausing.Store(!n.env.NoCommits && !n.stopping.Load())
-	n.stopping.Store(true)
+	n.Stopper.request(!n.env.NoCommits)
 	n.Tree().Shutdown()
 }
 

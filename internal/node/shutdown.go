@@ -28,28 +28,13 @@ func (n *Node) phases() []supervision.Phase {
 	}
 }
 
-// StopForDisk begins a shutdown because the Raft log cannot be written. Nothing is in doubt, so it keeps the
-// protective stops and activates no kill switch.
-func (n *Node) StopForDisk(cause error) {
-	n.log.Error("stopping because the disk of the Raft log has failed", "event", "disk", "err", cause)
-	if !n.stopping.Load() {
-		n.gaveUp.Store(true)
-		n.stopping.Store(true)
-	}
-	if t := n.Tree(); t != nil {
-		t.Shutdown()
-	}
-}
-
 // closeGates closes all gates. If the shutdown was not requested, it also calls tripOwn.
 func (n *Node) closeGates(ctx context.Context) error {
 	n.Risk.BeginShutdown()
-	if !n.stopping.Load() {
-		n.gaveUp.Store(true)
-		n.stopping.Store(true)
+	if n.Stopper.giveUp() {
 		n.tripOwn("supervision", "the supervision tree gave up"+n.crashes.lastFailure())
 	}
-	if n.pausing.Load() {
+	if n.Stopper.pausing() {
 		var accounts []market.Account
 		for _, a := range n.all {
 			if a.granted() {
@@ -64,7 +49,7 @@ func (n *Node) closeGates(ctx context.Context) error {
 			_ = n.cancelAll(ctx) // a stop that has made way for a slow order can only return while the gate is open
 			_ = n.until(ctx, pause.Settled)
 		}
-		n.pausing.Store(false)
+		n.Stopper.endPause()
 	}
 	n.tellRisk(risk.Stop{})
 	n.leaveReplication()

@@ -43,7 +43,7 @@ type strategyEnv struct {
 	signals  *signals.Bus
 	recorder *recorder
 	meters   *strategy.Meters
-	stopping *atomic.Bool // the node is shutting down
+	stopping func() bool // the node is shutting down
 
 	feeds         int           // number of market data channels; set before the tree starts
 	quarantineIDs atomic.Uint64 // last ID given to a quarantined event

@@ -192,12 +192,12 @@ func (s *hostedStrategy) ended(e supervision.End) {
 		s.exit.moved()
 		return
 	}
-	if s.stopping.Load() && s.pauses.Load() > 0 { // the shutdown cancels all orders at once
+	if s.stopping() && s.pauses.Load() > 0 { // the shutdown cancels all orders at once
 		s.policyTaken(false)
 		return
 	}
 	orderly, told := supervision.Reason(e.Reason).Orderly(), s.exit.withdrawing()
-	kept := s.exit.end(orderly, s.now().Mono) && !s.stopping.Load()
+	kept := s.exit.end(orderly, s.now().Mono) && !s.stopping()
 	if !told { // do not count orders again while their cancels are in flight
 		s.policyTaken(kept)
 	}

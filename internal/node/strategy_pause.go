@@ -132,4 +132,4 @@ func (p *Pause) Resume() {
 }
 
 // noteEnding keeps a strategy that stops for a move from cancelling the orders that move with it.
-func (s *hostedStrategy) noteEnding() { s.leaving.Store(s.pauses.Load() > 0 && !s.stopping.Load()) }
+func (s *hostedStrategy) noteEnding() { s.leaving.Store(s.pauses.Load() > 0 && !s.stopping()) }

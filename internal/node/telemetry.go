@@ -52,7 +52,7 @@ func (n *Node) newMonitor(m *telemetry.Metrics) *telemetry.Monitor {
 	p := n.plan
 	of := telemetry.Node{
 		Build: nodeplan.Build(), MaxAge: p.Risk.Controls.MaxAge, Board: n.Board,
-		Now: n.Now, Journal: n.OpenedJournal, Stopping: n.stopping.Load, Confirmed: n.tripComplete, IsStop: isStop,
+		Now: n.Now, Journal: n.OpenedJournal, Stopping: n.Stopper.stopping, Confirmed: n.tripComplete, IsStop: isStop,
 		KeepStops:  p.Orders.KeepStops,
 		Risk:       func() telemetry.RiskState { return n.Risk },
 		Status:     func(a market.Account) orders.AccountStatus { return n.AccountOf(a).Status() },

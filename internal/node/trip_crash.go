@@ -1,6 +1,7 @@
 package node
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -16,14 +17,17 @@ const ByCrash = "crash recovery"
 const CrashRunbook = "docs/operations/crash.md"
 
 // StopAfterCrash stops a strategy on every node, and keeps its protective stops. It does not depend on
-// ownership, because the next owner runs the same code.
-func (n *Node) StopAfterCrash(s *nodeplan.StrategyPlan, cause string) {
+// ownership, because the next owner runs the same code. After an error the strategy is stopped, but that may
+// not survive a restart.
+func StopAfterCrash(engine *risk.Engine, s *nodeplan.StrategyPlan, cause string, now risk.Reading) (err error) {
 	for _, a := range s.Accounts() {
 		k := risk.Scope{Account: string(a), Strategy: s.Name, Instrument: risk.All}
-		if !slices.ContainsFunc(n.Stops(s.Name), func(l risk.Latch) bool { return l.Scope == k && l.By == ByCrash }) {
-			n.trip(risk.TripRequest{Scope: k, By: ByCrash, Reason: StopPrefix + cause, Stops: risk.StopsKept})
+		if !slices.ContainsFunc(stopsOf(engine, s.Name), func(l risk.Latch) bool { return l.Scope == k && l.By == ByCrash }) {
+			_, errTrip := engine.Trip(risk.TripRequest{Scope: k, By: ByCrash, Reason: StopPrefix + cause, Stops: risk.StopsKept}, now)
+			err = errors.Join(err, errTrip)
 		}
 	}
+	return err
 }
 
 // crashWarnings describes each strategy that is stopped because of a crash.

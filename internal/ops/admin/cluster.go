@@ -51,7 +51,7 @@ type memberRow struct {
 func (svc *Service) Cluster() any {
 	a := ClusterResponse{Schema: "failshut.cluster.peers/1", Cluster: svc.n.Plan().Cluster, Node: svc.n.Plan().Node, Nodes: []memberRow{}}
 	a.Warnings = append([]string{}, svc.n.StandbyWarnings()...)
-	a.Warnings = append(a.Warnings, svc.n.AddressWarnings()...)
+	a.Warnings = append(a.Warnings, svc.n.Peers().AddressWarnings()...)
 	p := svc.n.Peers()
 	if p == nil {
 		return a

@@ -240,7 +240,7 @@ func (svc *Service) standbysOf(a *FirmAccount, f *Firm) []FirmStandby {
 		if b.Usable = row.Reachable; !b.Usable {
 			b.Detail = row.Detail
 		} else {
-			b.Unfit = svc.n.WhyUnfit(id, a.Account)
+			b.Unfit = svc.n.Succession.WhyUnfit(id, a.Account)
 		}
 		out = append(out, b)
 	}

@@ -29,7 +29,7 @@ func (svc *Service) Move(ctx context.Context, r control.MoveRequest) (any, bool,
 	if owner, _ := svc.n.Risk.Owner(account); owner == "" && !svc.knows(r.Account) {
 		return nil, false, control.Precondition("NOT_MOVED", "cannot move: %s", svc.whyNotHere(account))
 	}
-	h, with := svc.n.BeginHandover(account, r.To), svc.movingWith(account)
+	h, with := node.BeginHandover(svc.n, account, r.To), svc.movingWith(account)
 	svc.runHandovers(ctx, h)
 	if h.State == node.NotMoved {
 		return nil, false, control.Precondition("NOT_MOVED", "cannot move account %q: %s", r.Account, h.Why)
@@ -62,7 +62,7 @@ func (svc *Service) Drain(ctx context.Context) (any, bool, error) {
 	var all []*node.Handover
 	for _, a := range svc.n.OwnedAccounts() {
 		if !slices.ContainsFunc(all, func(h *node.Handover) bool { return slices.Contains(h.Accounts(), a.ID()) }) {
-			all = append(all, svc.n.BeginHandover(a.ID(), svc.successor(a.ID())))
+			all = append(all, node.BeginHandover(svc.n, a.ID(), svc.successor(a.ID())))
 		}
 	}
 	svc.runHandovers(ctx, all...)
@@ -99,8 +99,8 @@ func (svc *Service) successor(a market.Account) (running string) {
 		inSync = slices.DeleteFunc(inSync, func(id string) bool { return !slices.Contains(svc.n.AccountOf(other).InSync(), id) })
 	}
 	slices.SortStableFunc(inSync, func(x, y string) int {
-		first, _ := svc.n.FitnessOf(x, a)
-		second, _ := svc.n.FitnessOf(y, a)
+		first, _ := svc.n.Succession.FitnessOf(x, a)
+		second, _ := svc.n.Succession.FitnessOf(y, a)
 		return first.Rank() - second.Rank()
 	})
 	for _, id := range slices.Concat(inSync, svc.n.Risk.FailoverOrder(a)) {

@@ -58,7 +58,9 @@ func stopCrashed(n *node.Node, crash, previous crashlog.Report) (stopped []strin
 		// A standby has long since run the strategy, and an operator may have repaired it.
 		outdated := n.System().Now().Sub(crash.At) > crashlog.Recent && len(n.Risk.FailoverOrder(s.Account)) > 1
 		if slices.Contains(names, s.Name) && !outdated {
-			n.StopAfterCrash(&s, cause)
+			if err := node.StopAfterCrash(n.Risk, &s, cause, n.Now()); err != nil {
+				n.Log().Error("failed to save the strategy's stop to disk; it may not survive a restart", "event", "trip", "strategy", s.Name, "err", err)
+			}
 			stopped = append(stopped, s.Name)
 		}
 	}

@@ -44,7 +44,7 @@ func viewOf(n *node.Node, alerts *slo.Monitor) view {
 		account := string(c.Account)
 		v.changes[account] = n.Risk.OwnerChange(c.Account)
 		for _, id := range n.FailoverOrder(c.Account) {
-			if n.WhyUnfit(id, c.Account) != "" {
+			if n.Succession.WhyUnfit(id, c.Account) != "" {
 				v.unfit = append(v.unfit, subject{Name: yielded, Account: account, Peer: id})
 			}
 		}

@@ -17,6 +17,8 @@ var components = []archtest.Component{
 	{Package: "orders", Type: "takeover", Prefix: "takeover", Owner: "Manager"},
 	{Package: "internal/node", Type: "hotState", Prefix: "account_hot", Owner: "replica"},
 	{Package: "internal/node", Type: "strategies", Prefix: "strategy", Owner: "Node"},
+	{Package: "internal/node", Type: "stopper", Prefix: "stopper", Owner: "Node"},
+	{Package: "internal/node", Type: "succession", Prefix: "succession", Owner: "Node"},
 	{Package: "strategy", Type: "async", Prefix: "async", Owner: "shell"},
 	{Package: "strategy", Type: "bars", Prefix: "bars", Owner: "shell"},
 	{Package: "strategy", Type: "commits", Prefix: "commits", Owner: "shell"},

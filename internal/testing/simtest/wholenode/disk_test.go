@@ -34,7 +34,7 @@ func TestDiskFailureNeedsNoOperator(t *testing.T) {
 			d.run(lasts)
 		}
 	}
-	failWrite := func(d *desk) { d.node().StopForDisk(syscall.EIO) }
+	failWrite := func(d *desk) { d.node().Stopper.StopForDisk(syscall.EIO) }
 	for name, c := range map[string]struct {
 		standbys int
 		fault    func(*desk)
@@ -124,5 +124,16 @@ func TestStoppingNodeAdoptsNothing(t *testing.T) {
 	d.await("another node trades", d.settled)
 	if strings.Contains(d.owners(), "n2") {
 		t.Fatal(d)
+	}
+}
+
+// No standby could continue the account, so its state is in doubt. The other nodes' accounts are not.
+func TestOwnerWithoutAStandbyTripsOnlyItsAccount(t *testing.T) {
+	d := newDesk(t, setup{seed: 1})
+	d.node().Tree().Shutdown()
+	d.run(8 * time.Second)
+	got := d.members[2].node.Risk.Latches()
+	if len(got) != 1 || got[0].Scope != risk.AccountScope("A1") || d.holding("ACME").stops != 100 {
+		t.Fatalf("n3 has the kill switches %v, want one for A1, and its stop; %v", got, d)
 	}
 }

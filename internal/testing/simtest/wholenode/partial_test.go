@@ -100,7 +100,7 @@ func (p *process) awaitDisk(out actors.Outside) {
 func (p *process) watchRaftLog() {
 	if dead := p.plan.Disk.Dead; dead > 0 && !p.raftStopped && p.has(diskStall) && p.w.now.Sub(p.stalledAt) >= max(dead, node.ExitAfterStall) {
 		p.raftStopped = true
-		p.node.StopForDisk(os.ErrDeadlineExceeded)
+		p.node.Stopper.StopForDisk(os.ErrDeadlineExceeded)
 	}
 }
 
