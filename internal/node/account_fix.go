@@ -174,7 +174,7 @@ func (s *fixSession) config(log *slog.Logger) ordersfix.Config {
 	c.ResetOnLogon, c.ResetSchedule = v.Link.Reset.OnLogon, v.FIX.Schedule
 	c.EmptyMassStatus = v.Dialect.EmptyMassStatus
 	c.NextOut, c.Out = n.numbers.first(), n.numbers.used
-	c.LastMove, c.NoMassStatus = s.a.lastMove, !v.Dialect.MassStatus
+	c.LastMove, c.NoMassStatus, c.NoResend = s.a.lastMove, !v.Dialect.MassStatus, !v.Dialect.Resend
 	c.Now, c.Log = n.Now, log
 	return c
 }

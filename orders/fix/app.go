@@ -146,6 +146,7 @@ func (a *app) FromApp(m *quickfix.Message, _ quickfix.SessionID) quickfix.Messag
 		fromFIX42(m)
 	}
 	a.e.deliver(m)
+	a.e.moveAnchor(m.Bytes())
 	return nil
 }
 

@@ -102,6 +102,9 @@ type Config struct {
 	// NoMassStatus states that the venue cannot list open orders. A takeover then does not reset the
 	// sequence numbers, because only the resend shows the previous node's orders.
 	NoMassStatus bool
+	// NoResend states that the venue answers every ResendRequest with a gap fill. The session then does
+	// not have a message resent after a move to check its sequence numbers.
+	NoResend bool
 
 	Now func() risk.Reading // wall and monotonic clocks; required
 	Log *slog.Logger        // required
@@ -184,6 +187,7 @@ type Engine struct {
 	closing       atomic.Pointer[closing] // set when the session hours end during a logon
 	problem       atomic.Pointer[string]
 	resetter      resetter
+	check         anchorCheck
 	gap           gapTimer
 	decoder       decoder
 	rejects       map[string]string // text of the last logged reject of each kind of request; used with decoder

@@ -19,6 +19,7 @@ type line struct {
 	e         *Engine
 	callbacks orders.SessionCallbacks
 	next      atomic.Uint64 // first sequence number not yet delivered
+	anchor    atomic.Uint64 // of the numbering that next belongs to
 	broken    atomic.Bool   // delivery failed, and is suspended until the next logon
 	fresh     atomic.Bool   // the next logon must start from next
 }
@@ -30,12 +31,21 @@ var _ orders.Line = (*line)(nil)
 func (e *Engine) Dial(callbacks orders.SessionCallbacks) (orders.Line, error) {
 	l := &line{e: e, callbacks: callbacks}
 	l.next.Store(max(1, callbacks.NextIn(e.Session())))
+	if !e.cfg.NoResend {
+		l.anchor.Store(max(1, callbacks.NextIn(e.Session()+anchorCursor)) - 1)
+	}
 	l.fresh.Store(true)
 	e.deliverMu.Lock()
 	defer e.deliverMu.Unlock()
 	e.resetForTakeover(callbacks.Takeover)
 	e.line.Store(l)
 	return l, nil
+}
+
+// renumber follows a sequence reset.
+func (l *line) renumber() {
+	l.next.Store(1)
+	l.anchor.Store(0)
 }
 
 // Connect starts a logon. The outcome is delivered as orders.Link messages.

@@ -148,8 +148,9 @@ func (e *Engine) acknowledgeReset(received *quickfix.Message) {
 	}
 	e.sent.forget()
 	if l := e.line.Load(); l != nil {
-		l.next.Store(1)
+		l.renumber()
 	}
+	e.check.begin(false, 0)
 	m := message(fix44.MsgLogon)
 	m.Body.SetInt(fix44.EncryptMethod, 0)
 	m.Body.SetInt(fix44.HeartBtInt, int(e.cfg.Heartbeat/time.Second))

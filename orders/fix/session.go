@@ -58,12 +58,15 @@ func (e *Engine) up() {
 		e.cut()
 		return
 	}
+	if l := e.line.Load(); l != nil {
+		if e.store.NextTargetMsgSeqNum() == 1 { // either side has reset the numbers
+			l.renumber()
+			e.sent.forget()
+		}
+		e.check.begin(e.moved(), anchor(l.anchor.Load()))
+	}
 	e.settleTakeover()
 	e.settleReset()
-	if l := e.line.Load(); l != nil && e.store.NextTargetMsgSeqNum() == 1 { // either side has reset the numbers
-		l.next.Store(1)
-		e.sent.forget()
-	}
 	e.logon.Add(1)
 	e.notify(orders.Link{Origin: orders.Origin{Session: e.Session()}, Event: orders.LinkLogon})
 	if e.rewinds.Swap(false) || e.renumbered.Load() {
@@ -75,13 +78,15 @@ func (e *Engine) up() {
 // messages have been delivered.
 func (e *Engine) counted(in int) {
 	waits := e.waits.Load()
-	if waits == 0 || int64(in) <= waits || e.logon.Load()&1 == 0 || !e.waits.CompareAndSwap(waits, 0) {
+	if waits == 0 || int64(in) <= waits || e.logon.Load()&1 == 0 || e.awaitsAnchor(int(waits)) || !e.waits.CompareAndSwap(waits, 0) {
 		return
 	}
+	seq := uint64(waits) //nolint:gosec // above 0
+	if l := e.line.Load(); l != nil {
+		seq = max(seq, l.next.Load()-1) // later messages may have preceded the anchor
+	}
 	e.problem.Store(nil)
-	e.notify(orders.Link{
-		Origin: orders.Origin{Session: e.Session(), Seq: uint64(waits)}, Event: orders.LinkReplayed, //nolint:gosec // above 0
-	})
+	e.notify(orders.Link{Origin: orders.Origin{Session: e.Session(), Seq: seq}, Event: orders.LinkReplayed})
 }
 
 // down handles a logout or a failed logon.
@@ -128,6 +133,7 @@ func (e *Engine) inspect(message []byte) {
 		e.gap = gapTimer{}
 	default:
 		e.watchGap(rawSeq(message))
+		e.watchAnchor(message)
 		e.pollReset()
 		e.pollHours()
 	}

@@ -91,6 +91,41 @@ func TestCopyThatPredatesASequenceResetContinues(t *testing.T) {
 	standby.awaitShares(0, 0)
 }
 
+// After the reset, the broker fills the stop and forgets it, and its numbers pass those of the copy.
+func TestCopyThatPredatesASequenceResetMissesNoFill(t *testing.T) {
+	home, standby := withStandby(t, func(b *fix44test.Broker) { b.Forget, b.NoPositions = true, true })
+	standby.open()
+	home.start()
+	home.target(10)
+	stop, broker := home.protect(), home.orders
+	broker.Do(func() {
+		broker.Rewrite = func(text string) string {
+			if last := broker.Seq; strings.HasPrefix(text, "35=A|") {
+				broker.Seq, broker.Rewrite = 0, func(string) string { return "" }
+				broker.Fill(stop)
+				for broker.Seq < last {
+					broker.Send("0", "")
+				}
+				broker.Rewrite = nil
+			}
+			return text
+		}
+	})
+	home.moveTo(standby)
+	standby.awaitShares(0, 0)
+	standby.lift(acme, 100_100_000_000)
+	standby.awaitShares(1, 0)
+
+	// A copy with the current numbers needs one logon, and one message resent.
+	logons, resends := len(received(broker, "A")), len(received(broker, "2"))
+	standby.moveTo(home)
+	home.awaitShares(1, 0)
+	asked := received(broker, "2")[resends:]
+	if n := len(received(broker, "A")) - logons; n != 1 || len(asked) == 0 || asked[len(asked)-1][7] != asked[len(asked)-1][16] {
+		t.Errorf("%d logons and the resend requests %v, want one logon, and a request for one message", n, asked)
+	}
+}
+
 // The home fails without a handover, and one of its two stops fills before the standby logs on.
 func TestFailoverAtFIX42BrokerWithoutResetsOrPositions(t *testing.T) {
 	if !soak.Enabled() {

@@ -168,7 +168,7 @@ func (b *Broker) session(m Message) {
 	case "1":
 		b.Send("0", "112="+m[112]+"|")
 	case "2":
-		const again = "43=Y|122=20200101-00:00:00|"
+		const again = "43=Y|122=20260105-14:30:00|"
 		for seq := atoi(m[7]); seq <= b.Seq; seq++ {
 			if body, ok := b.sent[seq]; ok && !b.NoResend {
 				b.write(seq, "8", again+body)
