@@ -52,3 +52,28 @@ func (s *blotterBuilder) recall(m *Machine, strategy string) ([]Stock, []Executi
 	}
 	return m.StocksOf(strategy), m.ExecutionsOf(strategy)
 }
+
+// addInventories sets Event.Inventory in the outputs of the last step. If one is needed, it reads every order.
+func (s *blotterBuilder) addInventories(m *Machine, out []Output) {
+	isOld := func(e execution) bool { return m.executed-e.nth >= recalledFills }
+	if !slices.ContainsFunc(s.recent, func(o *order) bool { return o.edited && slices.ContainsFunc(o.execs, isOld) }) {
+		return
+	}
+	amended := false
+	for i := range out {
+		e := &out[i].Event
+		if out[i].Kind != OutEvent {
+			continue
+		}
+		amends := e.Ref != "" || e.Kind == EventRestated && e.LastQty != 0
+		amended = amended || amends
+		if !amends && (!amended || e.Kind != EventFill) {
+			continue
+		}
+		s.count()
+		s.recompute(m)
+		if p := s.stock(positionKey{e.Strategy, e.Instrument}); p.Err == nil {
+			e.Inventory = new(p.Inventory)
+		}
+	}
+}

@@ -134,6 +134,11 @@ type Event struct {
 	// Fee is the change in the order's fees, in the contract's currency. It is negative for a rebate,
 	// and for the refund that comes with a bust.
 	Fee market.Notional
+
+	// Inventory is the strategy's position in Instrument once all events of the same venue message have been
+	// applied. It is nil unless that message changes a fill so old that Recalled.Executions may omit it.
+	// It must not be modified.
+	Inventory *market.Inventory
 }
 
 // Flag identifies an anomaly that the order state machine detected and handled. The zero value is

@@ -275,6 +275,7 @@ func (m *Manager) drain() {
 		m.machine.watched = m.machine.watched && !m.discards()
 		out := m.machine.Step(m.now.Mono, next)
 		m.rows.take(m.machine)
+		m.rows.addInventories(m.machine, out)
 		m.carryOut(out)
 		m.rows.markWritten()
 	}

@@ -120,3 +120,30 @@ func TestTakeoverWorkDoesNotGrowWithTheJournal(t *testing.T) {
 		}
 	}
 }
+
+// The orders alternate between buying and selling one share, and the first two are at 100 and 100.01.
+func TestBustOfAFillThatRecallOmitsCarriesThePosition(t *testing.T) {
+	const count = 9_002
+	all, b := busyDay(t, count), newBench(t)
+	p := b.parts()
+	p.Records, p.Settled = replayOf(all), journal.LSN(len(all))
+	m, err := orders.Open(p, b.risk.Now)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var want market.Inventory
+	for i := 1; i < count-1; i++ {
+		_ = want.Take(market.Price(100e9+i%7*1e7), market.Qty(1-i%2*2)*market.Unit)
+	}
+	for _, n := range []int{count - 1, 0} {
+		_, _, in, _ := orders.Decode(filledOrder(t, n)[2])
+		bust := in.(orders.Report)
+		bust.Type, bust.Status, bust.ExecID, bust.ExecRef, bust.Cum = orders.ExecBust, orders.StatusCanceled, "bust"+bust.ExecID, bust.ExecID, 0
+		b.events = nil
+		m.Handle(b.risk.Now, orders.Received{In: bust})
+		at := slices.IndexFunc(b.events, func(e orders.Event) bool { return e.Kind == orders.EventBusted })
+		if got := b.events[at].Inventory; (got != nil) != (n == 0) || got != nil && *got != want {
+			t.Errorf("the bust of fill %d has the position %+v, want %+v for the oldest and none for the newest", n, got, want)
+		}
+	}
+}

@@ -146,6 +146,12 @@ func (b *blotter) uncertain(i market.Instrument) bool {
 func (b *blotter) apply(e *orders.Event) (fill *Fill, ended bool) {
 	d := Decision{cause: e.Cause}
 	fill = b.fill(e, d)
+	if e.Kind == orders.EventRestated {
+		b.of(e.Instrument).restate(e.Order, e.Side, e.Cum, e.LastQty)
+	}
+	if e.Inventory != nil {
+		b.of(e.Instrument).adopt(*e.Inventory)
+	}
 	w := b.live[d]
 	if b.replaceEnded(e) {
 		return nil, false
@@ -169,8 +175,6 @@ func (b *blotter) apply(e *orders.Event) (fill *Fill, ended bool) {
 	case orders.EventReopened:
 		b.add(Working{Order: e.Order, Decision: d, Instrument: e.Instrument, Side: e.Side, Qty: e.Qty, Leaves: e.Leaves, Price: e.Price, StopPrice: e.StopPrice})
 		return fill, false
-	case orders.EventRestated:
-		b.of(e.Instrument).restate(e.Order, e.Side, e.Cum, e.LastQty)
 	case orders.EventUnknown:
 		if w != nil {
 			w.Unknown = true

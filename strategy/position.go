@@ -28,6 +28,7 @@ type holding struct {
 	sum     market.Inventory
 	fees    market.Notional // of the opening position and all executions
 	broken  error           // set on overflow
+	inexact bool            // an execution in opening has changed, so the cost is approximate
 }
 
 // keptExecution is what a bust, correction or restatement needs of an Execution. It keeps hashes of
@@ -42,7 +43,7 @@ var idSeed = maphash.MakeSeed()
 
 func hashID[S ~string](id S) uint64 { return maphash.String(idSeed, string(id)) }
 
-// maxExecutions bounds holding.all. A bust of an older execution is applied as an opposite trade.
+// maxExecutions bounds holding.all. For a bust of an older execution, see adopt.
 const maxExecutions = 1 << 15
 
 // execute adds an execution.
@@ -97,6 +98,15 @@ func (a *holding) change(ref string, by Execution) {
 		return
 	}
 	a.execute(by)
+	a.inexact = true
+}
+
+// adopt replaces an approximate position with the order manager's, which follows from all executions. The
+// quantities differ if more events of the same venue message follow.
+func (a *holding) adopt(exact market.Inventory) {
+	if a.inexact && exact.Qty() == a.sum.Qty() {
+		a.opening, a.sum, a.all, a.inexact = exact, exact, a.all[:0], false
+	}
 }
 
 // recompute rebuilds the position from all executions.
@@ -150,6 +160,7 @@ func (a *holding) restate(id market.ClOrdID, side market.Side, cum, change marke
 	}
 	if was != cum-change {
 		err := a.opening.Restate(change * market.Qty(side.Sign()))
+		a.inexact = true
 		a.recompute()
 		if err != nil {
 			a.broken = err

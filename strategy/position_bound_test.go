@@ -36,3 +36,25 @@ func TestPositionAddsUpRestoredAndNewFees(t *testing.T) {
 		t.Errorf("fees = %s, want 10.5", got)
 	}
 }
+
+// The strategy bought 10 at 10, 10 at 20 and 20 at 30, and then started with only the total.
+func TestOldFillsAreAmendedAsIfTheStrategyHadThem(t *testing.T) {
+	b := newBlotter(State{Stocks: []orders.Stock{{Instrument: lotted, Inventory: market.Opened(px("22.5"), qty("40"))}}},
+		func(market.Instrument) market.Factor { return market.One })
+	for _, c := range []struct {
+		kind                    orders.EventKind
+		by, price, cum, n, cost string
+	}{
+		{orders.EventBusted, "-20", "30", "0", "20", "15"},
+		{orders.EventCorrected, "0", "12", "10", "20", "16"},
+		{orders.EventRestated, "20", "0", "30", "40", "8"},
+	} {
+		b.apply(&orders.Event{
+			Kind: c.kind, Ref: "old", Instrument: lotted, Side: market.Buy, LastQty: qty(c.by), LastPx: px(c.price), Cum: qty(c.cum),
+			Inventory: new(market.Opened(px(c.cost), qty(c.n))),
+		})
+		if got, want := b.fullPosition(lotted), (Position{Instrument: lotted, Qty: qty(c.n), Avg: px(c.cost)}); got != want {
+			t.Errorf("%s: position %+v, want %+v", c.kind, got, want)
+		}
+	}
+}

@@ -66,6 +66,9 @@ func (f *filler) fill(v reflect.Value, path string) {
 	case kind == reflect.Slice:
 		v.Set(reflect.MakeSlice(v.Type(), 1, 1))
 		f.fill(v.Index(0), path)
+	case v.Type() == reflect.TypeFor[*market.Inventory]():
+		v.Set(reflect.New(v.Type().Elem()))
+		f.fill(v.Elem(), path)
 	case kind == reflect.Array:
 		for n := range v.Len() {
 			f.fill(v.Index(n), path)

@@ -185,6 +185,12 @@ func (c *coder) orderEvent(e *orders.Event) {
 	c.Bool(&e.Retained)
 	c.Bool(&e.Takeover)
 	c.notional(&e.Fee)
+	if !c.version1 && c.present(e.Inventory != nil) {
+		if c.Reading {
+			e.Inventory = new(market.Inventory)
+		}
+		c.inventory(e.Inventory)
+	}
 }
 
 func (c *coder) untold(u *Untold) {
@@ -330,11 +336,15 @@ func (c *coder) position(p *Position) {
 
 func (c *coder) stock(s *orders.Stock) {
 	c.instrument(&s.Instrument)
-	b, _ := s.Inventory.AppendBinary(nil) // it cannot fail
-	if c.Fixed(b); c.Reading {
-		_ = s.Inventory.UnmarshalBinary(b) // it checks only the length
-	}
+	c.inventory(&s.Inventory)
 	c.notional(&s.Fees)
+}
+
+func (c *coder) inventory(v *market.Inventory) {
+	b, _ := v.AppendBinary(nil) // it cannot fail
+	if c.Fixed(b); c.Reading {
+		_ = v.UnmarshalBinary(b) // it checks only the length
+	}
 }
 
 func (c *coder) execution(e *Execution) {
