@@ -208,6 +208,9 @@ func (bs *bars) addBar(place uint16, b *feeds.Bar) error {
 	}
 	waits := bs.all || len(bs.builders) > 1 // for the other bars that end with b
 	if !waits && !bs.merges(bs.own, place, b) {
+		if !bs.own.supersede(place, b) {
+			return nil
+		}
 		return bs.deliverBar(bs.own, place, b)
 	}
 	if err := bs.closeDue(b.End-1, true); err != nil {
@@ -263,6 +266,7 @@ func (bs *bars) addFeedBar(x *barBuilder, place uint16, b *feeds.Bar) error {
 		if slot = x.addPart(place, b); slot != nil && first && slot.due == b.End {
 			return bs.deliverBar(x, place, x.take(place, bs.health))
 		}
+	case !x.supersede(place, b):
 	case first:
 		return bs.deliverBar(x, place, b)
 	default:

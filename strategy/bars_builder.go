@@ -47,6 +47,22 @@ type slotState struct {
 	due      market.Timestamp // the bar closes once all data up to this time has arrived
 	tradedAt market.Timestamp // of the latest trade
 	ofBars   bool             // the latest data was a bar
+	overlap  barOverlap       // not stored, because a later run does not receive that data
+}
+
+// barOverlap is the part of a venue's unfinished bar that the feed may deliver too. The venue answers some
+// time after the feed has begun.
+type barOverlap struct {
+	until  market.Timestamp // data that begins earlier may be in the venue's bar
+	volume market.Qty       // the most that such data can repeat
+}
+
+// deduct removes from b, which begins at the given time, the volume that is already counted.
+func (o *barOverlap) deduct(b *feeds.Bar, at market.Timestamp) {
+	if at < o.until {
+		counted := min(o.volume, b.Volume)
+		o.volume, b.Volume = o.volume-counted, b.Volume-counted
+	}
 }
 
 type placedBar struct {
@@ -93,6 +109,7 @@ func (x *barBuilder) addTrade(place uint16, t *feeds.Trade, at market.Timestamp)
 	b := feeds.Bar{Pos: t.Pos, Instrument: t.Instrument, Open: t.Price, High: t.Price, Low: t.Price, Close: t.Price, Volume: t.Qty}
 	s.ofBars, s.tradedAt = false, at
 	if s.isOpen {
+		s.overlap.deduct(&b, at)
 		s.extend(&b)
 		return s
 	}
@@ -111,6 +128,18 @@ func (x *barBuilder) closingPrice(place int, now market.Timestamp) market.Price 
 		return 0
 	}
 	return s.bar.Close
+}
+
+// supersede drops the venue's unfinished version of the feed's complete bar b. It reports false if that
+// version has been delivered.
+func (x *barBuilder) supersede(place uint16, b *feeds.Bar) bool {
+	s := &x.slots[place]
+	if s.overlap.until == 0 || s.bar.End != b.End {
+		return true
+	}
+	wasOpen := s.isOpen
+	s.isOpen = false
+	return wasOpen
 }
 
 // addWhole holds a bar that is already complete.
@@ -134,7 +163,9 @@ func (x *barBuilder) addPart(place uint16, b *feeds.Bar) *barSlot {
 		at, endsSession = min(b.End, session.close)-1, b.End == session.close
 	}
 	if s.isOpen {
-		s.extend(b)
+		part := *b
+		s.overlap.deduct(&part, b.Start)
+		s.extend(&part)
 	} else {
 		previous := s.bar.End
 		s.interval = s.grid.intervalAt(at)

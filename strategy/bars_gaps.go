@@ -80,6 +80,7 @@ func (p *pastBars) untilCut(answer *backfill.Series) []knownBar {
 		known := p.supplied(pastOf(&b))
 		if b.End > p.cut || n == len(answer.Bars) {
 			known.partial, known.slot = true, &slotState{interval: barInterval{start: b.Start, end: b.End}, due: b.End, tradedAt: p.cut}
+			known.slot.overlap = barOverlap{min(max(answer.At, p.cut), b.End), b.Volume}
 		}
 		bars = append(bars, known)
 	}

@@ -174,7 +174,7 @@ func (r *restartRig) Result() (all []backfill.Series, done bool) {
 		return nil, false
 	}
 	for _, q := range r.requests {
-		s, length := backfill.Series{Failure: r.failure}, market.Timestamp(q.Length)
+		s, length := backfill.Series{Failure: r.failure, At: r.now() + 1}, market.Timestamp(q.Length)
 		for _, t := range r.trades {
 			start := t.Recv - t.Recv%length
 			if t.Instrument != q.Instrument || start+length < q.After || r.failure != "" {
@@ -683,4 +683,63 @@ func TestFirstLiveBarCanStartAHistory(t *testing.T) {
 	r.print(1, acme, 12)
 	r.until(60)
 	same(t, strings.Fields(r.history), []string{"10", "11", "12"})
+}
+
+// Each trade is of one share. The venue's answer includes those that the feed delivers while it loads.
+func TestContinuedBarCountsEachTradeOnce(t *testing.T) {
+	for name, c := range map[string]struct {
+		ranBefore bool
+		answers   int
+		want      string
+	}{
+		"first start":   {false, 35, "ACME 0-60 10 14 10 14 5 partial"},
+		"stored bar":    {true, 35, "ACME 0-60 10 14 10 14 5 partial"},
+		"after its end": {true, 70, "ACME 0-60 10 14 10 14 5 partial"},
+		"much too late": {true, 130, "ACME 0-60 10 14 10 14 5 partial warm"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newRestartRig(t, time.Minute, true)
+			r.cfg.Backfill = r
+			if c.ranBefore {
+				r.up(0)
+				r.print(1, acme, 10)
+				r.kill(5)
+			} else {
+				r.trades = append(r.trades, r.tradeOf(1, acme, 10))
+			}
+			r.trades, r.slow = append(r.trades, r.tradeOf(10, acme, 11)), true
+			r.up(20)
+			r.print(25, acme, 12)
+			r.print(30, acme, 13)
+			r.until(35)
+			r.slow = c.answers > 35
+			r.print(40, acme, 14)
+			r.until(c.answers)
+			r.slow = false
+			r.until(135)
+			r.want(c.want)
+			wantSame(t, r.runs[len(r.runs)-1].replay(t, r.fresh()))
+		})
+	}
+}
+
+// The venue has one share at the start, which is also all that the feed's bar of that minute has.
+func TestFeedBarIsNotAddedToTheVenuesVersionOfIt(t *testing.T) {
+	for length, want := range map[time.Duration][]string{
+		0:               {"ACME 120-180 11 13 10 12 1", "ACME 180-240 11 13 10 12 1"},
+		2 * time.Minute: {"ACME 120-240 11 13 10 12 2 partial"},
+	} {
+		r := newRestartRig(t, length, true)
+		r.cfg.Backfill = r
+		r.up(0)
+		r.bar(0, 60, 10)
+		r.bar(60, 120, 10)
+		r.kill(125)
+		r.trades = append(r.trades, r.tradeOf(130, acme, 11))
+		r.up(140)
+		r.bar(120, 180, 11)
+		r.bar(180, 240, 11)
+		r.until(250)
+		r.want(want...)
+	}
 }

@@ -97,6 +97,9 @@ func (s *pastSeries) merge(bars []knownBar, corrects bool) {
 		default:
 			own.high, own.low = max(own.high, b.high), min(own.low, b.low)
 			if b.volume > own.volume {
+				if own.slot != nil && b.slot != nil {
+					own.slot.overlap = barOverlap{min(b.slot.overlap.until, own.end), min(b.slot.overlap.volume, b.volume-own.volume)}
+				}
 				own.open, own.close, own.volume = b.open, b.close, b.volume
 			}
 			own.supplied, own.stored = own.supplied || own.stored, false

@@ -271,6 +271,7 @@ func (bs *bars) resumeSlot(x *barBuilder, place uint16) {
 	case s.isOpen(p.cut):
 		x.begin(place, &slot.bar)
 		slot.slotState, done = *last.slot, last.start
+		slot.ofBars = slot.ofBars || slot.overlap.until != 0 && (p.open.onBars || bs.longest != 0)
 		if p.open.onBars { // the parts that it has must not be added again
 			bs.warmedTo[place] = max(bs.warmedTo[place], p.open.at-1)
 		}

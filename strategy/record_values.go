@@ -395,6 +395,7 @@ func (c *coder) exitTerms(t *ExitTerms) {
 func (c *coder) series(s *backfill.Series) {
 	sequence(c, &s.Bars, (*coder).bar)
 	c.bar(&s.Open)
+	number(c, &s.At)
 	text(c, &s.Failure)
 }
 

@@ -25,6 +25,8 @@ type Series struct {
 	Bars []feeds.Bar
 	// Open is the unfinished bar as far as the source knows it, or zero.
 	Open feeds.Bar
+	// At is when the source returned the latest bar, which may include the trades until then.
+	At market.Timestamp
 	// Failure says why Bars may be incomplete. It is empty if the source has returned all that it has.
 	Failure string
 }

@@ -135,13 +135,16 @@ func (l *Loader) work(ctx context.Context, job *load, queue <-chan int) {
 	refusals := 0
 	for n := range queue {
 		r := job.requests[n]
+		var at market.Timestamp
 		q := query{
 			Request: r, feed: l.feeds[r.Instrument], grid: grid{market.Timestamp(r.Length), l.calendars[r.Instrument]},
 			most: max(maxGapBars/len(job.requests), r.Count), now: job.began,
+			caughtUp: func() { at = market.StampOf(l.now()) },
 		}
 		var s backfill.Series
 		if refusals < maxRefusals && !errors.Is(err, errUnavailable) {
 			s, err = q.run(ctx, l.now())
+			s.At = at
 		}
 		switch {
 		case errors.Is(ctx.Err(), context.Canceled):

@@ -136,6 +136,9 @@ func (r *rig) expect(l *Loader, after time.Duration, bars, failure string) {
 		}
 		if s.Open.End != 0 {
 			got = append(got, "open", text(s.Open))
+			if s.At < l.current.began {
+				r.t.Errorf("the open bar is as of %s, want the time of the answer", s.At)
+			}
 		}
 		if strings.Join(got, " ") != bars || !strings.Contains(s.Failure, failure) || failure == "" && s.Failure != "" {
 			r.t.Fatalf("got %v, %q; want [%s], %q", got, s.Failure, bars, failure)

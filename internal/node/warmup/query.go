@@ -27,6 +27,8 @@ type query struct {
 	grid grid
 	most int              // bars that fit in its share of memory
 	now  market.Timestamp // when the load began; the strategy has later data from its feed
+
+	caughtUp func() // called when the latest bar has been read
 }
 
 // run returns the series without its Failure. After an error, it has no hole.
@@ -88,6 +90,7 @@ func (q query) latest(ctx context.Context) ([]feeds.Bar, error) {
 // recent reads up to the present. An empty page looks like the end of the data, so if the bars end
 // early, it asks again from the last one.
 func (q query) recent(ctx context.Context, from market.Timestamp) ([]feeds.Bar, error) {
+	defer q.caughtUp()
 	bars, err := q.read(ctx, from, q.now)
 	for latest := q.grid.back(q.now, 1, 0); err == nil; {
 		kept := max(len(bars)-1, 0)
