@@ -67,6 +67,9 @@ func (m *Manager) newDayAt(wall int64) {
 	if _, err := m.append(v); err == nil {
 		m.rows.count() // spares recomputing the positions after orders have been retired
 		m.step(v)
+		for n := range m.blocks {
+			m.blocks[n].abandonIfRetired(m.machine)
+		}
 	}
 }
 

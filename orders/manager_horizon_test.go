@@ -28,6 +28,13 @@ func aheadOf(t *testing.T, size int) *bench {
 	return b
 }
 
+func reservedIDs(b *bench) (ids []market.ClOrdID) {
+	for _, r := range b.manager.Machine().InDoubt() {
+		ids = append(ids, r.ID)
+	}
+	return ids
+}
+
 func absentFor(ids []market.ClOrdID, b *bench) {
 	for _, id := range ids {
 		b.hear(orders.Absent(id))
@@ -191,10 +198,7 @@ func TestAccountStaysClosedUntilReservedIDsAreResolved(t *testing.T) {
 	b := aheadOf(t, 4)
 	b.place(1)
 	b.restart()
-	var ids []market.ClOrdID
-	for _, r := range b.manager.Machine().InDoubt() {
-		ids = append(ids, r.ID)
-	}
+	ids := reservedIDs(b)
 	b.wire.asked = nil
 	b.logon()
 	b.hear(orders.MassEnd{}) // the first time that none is named
@@ -231,14 +235,15 @@ func TestAccountStaysClosedUntilReservedIDsAreResolved(t *testing.T) {
 func TestMassStatusSettlesReservedIDsOnlyIfNoFillCanBeMissing(t *testing.T) {
 	for _, doubt := range []string{"", "mismatch", "no positions", "lost message", "report without terms", "short list", "late fill"} {
 		b := newBench(t)
-		b.wrap = func(p orders.Deps) orders.Deps { p.PositionsEvery, p.Block = time.Minute, 4; return p }
+		b.wrap = func(p orders.Deps) orders.Deps { p.PositionsEvery, p.Block = time.Minute, 8; return p }
 		b.restart()
 		b.commit()
 		b.restart()
 		b.wire.asked = nil
+		ids := reservedIDs(b)
 		b.hear(orders.Link{Event: orders.LinkLogon})
 		positions, second := orders.Inbound(orders.PositionReport{}), orders.MassEnd{}
-		reserved, asked := 4, true
+		reserved, asked := 8, true
 		switch doubt {
 		case "mismatch":
 			positions = orders.PositionReport{Instrument: acme, Qty: market.Unit, Total: 1}
@@ -251,6 +256,7 @@ func TestMassStatusSettlesReservedIDsOnlyIfNoFillCanBeMissing(t *testing.T) {
 		case "short list":
 			second.Count, asked = 1, false
 		case "late fill": // between the lists, without a report
+			reserved = 4
 		default:
 			reserved, asked = 0, false
 		}
@@ -258,11 +264,15 @@ func TestMassStatusSettlesReservedIDsOnlyIfNoFillCanBeMissing(t *testing.T) {
 		b.hear(orders.MassEnd{})
 		b.hear(positions)
 		b.handle(orders.AskUnknown{})
-		if b.tickAfter(3 * time.Second); b.manager.Machine().Reserved() != 4 {
+		if b.tickAfter(3 * time.Second); b.manager.Machine().Reserved() != 8 {
 			t.Errorf("%q: one list settled the IDs", doubt)
 		}
 		b.hear(second)
 		b.tickAfter(time.Second)
+		if doubt == "" || doubt == "late fill" {
+			absentFor(ids[:4], b)
+			b.tickAfter(time.Second)
+		}
 		if doubt == "late fill" {
 			b.hear(orders.PositionReport{Instrument: acme, Qty: market.Unit, Total: 1})
 			b.hear(orders.MassEnd{})
@@ -270,11 +280,44 @@ func TestMassStatusSettlesReservedIDsOnlyIfNoFillCanBeMissing(t *testing.T) {
 			b.hear(positions)
 		}
 		b.tickAfter(time.Second)
-		single := slices.ContainsFunc(b.wire.asked, func(q orders.Question) bool { return q.ID != "" })
+		single := slices.ContainsFunc(b.wire.asked, func(q orders.Question) bool { return q.ID == ids[7] })
 		if got := b.manager.Machine().Reserved(); got != reserved || single != asked {
 			t.Errorf("%q: %d IDs left, single requests %t; want %d and %t", doubt, got, single, reserved, asked)
 		}
 	}
+}
+
+// Recovery finds an unrecorded order only next to a record, to another order at the venue or to a block's start.
+func TestHorizonModeLeavesNoGapInReservedIDs(t *testing.T) {
+	t.Run("unsent order", func(t *testing.T) {
+		b := aheadOf(t, 8)
+		b.wire.refuse = errors.New("down")
+		b.place(1)
+		b.wire.refuse, b.wire.placed = nil, nil
+		if b.place(2); len(b.wire.placed) != 0 {
+			t.Fatal("an order left before the unsent one had a durable record")
+		}
+		b.commit()
+		if b.place(3); len(b.wire.placed) != 2 {
+			t.Fatalf("%d orders left, want 2", len(b.wire.placed))
+		}
+	})
+	t.Run("retired order", func(t *testing.T) {
+		b := aheadOf(t, 8)
+		b.place(1)
+		n := b.wire.placed[0]
+		b.hear(fill(n, "E1", n.Qty, n.Qty))
+		for range 3 {
+			b.pass(8 * 24 * time.Hour)
+			b.handle(orders.Day{})
+		}
+		b.place(2)
+		b.commit()
+		b.restart()
+		if slices.Contains(reservedIDs(b), n.ID) {
+			t.Fatal("the block of the retired order is still in use")
+		}
+	})
 }
 
 func TestCleanShutdownReleasesReservedIDs(t *testing.T) {

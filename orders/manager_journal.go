@@ -155,15 +155,19 @@ func (m *Manager) backlogRecovered() bool {
 // only its record proves that it was not sent; a replace, because recovery must link it to its
 // order; an order that stops depend on (see stops.dependOn); and any order while
 // no ID block is durable.
+//
+// Recovery searches a block from its last record on (see reconcile.probeIDs). An ID is therefore used only
+// if the one before it has reached the venue or has a durable record.
 
 // idBlock is a block of client order IDs that this Manager reserved.
 type idBlock struct {
 	Reserve
 	next, last uint64
-	lsn        journal.LSN // position of the Reserve record
+	lsn        journal.LSN // of the Reserve record, or of a later order that was not sent
 }
 
-// nextReservedID returns the next reserved ID. ok is false if the order must wait for the disk.
+// nextReservedID returns the next reserved ID, which stays free until the order is journalled. ok is false if
+// the order must wait for the disk.
 func (m *Manager) nextReservedID(held bool) (id market.ClOrdID, ok bool) {
 	if m.deps.Block == 0 || held {
 		return "", false
@@ -176,10 +180,19 @@ func (m *Manager) nextReservedID(held bool) (id market.ClOrdID, ok bool) {
 	if len(m.blocks) == 0 || m.blocks[0].lsn > m.secured() {
 		return "", false
 	}
-	b := &m.blocks[0]
-	id, err := MakeID(m.deps.Log.Group(), m.deps.Log.Epoch(), b.next)
-	b.next++
+	id, err := MakeID(m.deps.Log.Group(), m.deps.Log.Epoch(), m.blocks[0].next)
 	return id, err == nil
+}
+
+// abandon uses no further ID of b, because recovery may find no trace of the last one.
+func (b *idBlock) abandon() { b.next = b.last + 1 }
+
+// abandonIfRetired abandons b if m has retired its last order.
+func (b *idBlock) abandonIfRetired(m *Machine) {
+	group, epoch, first, _ := ParseID(b.From)
+	if last, _ := MakeID(group, epoch, b.next-1); b.next > first && m.byID(last) == nil {
+		b.abandon()
+	}
 }
 
 // reserveIDs journals a new block when at most half a block remains.

@@ -82,6 +82,7 @@ func (m *Manager) tryPlace(v deferredOrder) {
 		return
 	}
 	id, ahead := m.nextReservedID(v.Held || v.restores || m.deps.Block > 0 && m.stops.dependOn(&in))
+	unreserved := in.ID
 	if ahead {
 		in.ID = id
 	}
@@ -89,6 +90,7 @@ func (m *Manager) tryPlace(v deferredOrder) {
 	permit, err := m.deps.Gate.Check(in, m.now)
 	t.CheckEnd, t.Checked = m.mono(), true
 	if err != nil {
+		in.ID = unreserved
 		if !m.deferOrder(v, in, err) {
 			m.decide(&in, t, m.stops.stopRefusal(&in, refusalOf(err)))
 		}
@@ -162,6 +164,9 @@ func (m *Manager) appendIntent(permit risk.Permit, held, ahead bool) {
 	c := Input(Create{New: newOf(in), Cause: in.Cause, TTL: in.TTL, Held: held})
 	lsn, err := m.append(c)
 	if err != nil {
+		if ahead {
+			m.blocks[0].abandon()
+		}
 		m.deps.Gate.Veto(in.ID)
 		m.refuse(in, ReasonJournal)
 		return
@@ -173,7 +178,9 @@ func (m *Manager) appendIntent(permit risk.Permit, held, ahead bool) {
 	if held {
 		m.held[in.ID] = w
 	}
-	if !ahead {
+	if ahead {
+		m.blocks[0].next++
+	} else {
 		m.pending = append(m.pending, w)
 	}
 	m.step(c)
@@ -182,6 +189,9 @@ func (m *Manager) appendIntent(permit risk.Permit, held, ahead bool) {
 		m.ahead = lsn
 		m.crash(CrashArmed)
 		m.handOver(w)
+		if o := m.machine.ids.get(in.ID); o == nil || o.ended() {
+			m.blocks[0].lsn = lsn
+		}
 	}
 }
 

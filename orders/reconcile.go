@@ -29,6 +29,8 @@ type reconcile struct {
 	manualDue bool // a position without a strategy may have changed
 	unclearID bool // see onReport
 
+	probes map[market.ClOrdID]probe // of this logon; see probeIDs
+
 	disputes    disputes  // disagreements with the drop copy
 	lastDispute uint64    // last dispute.number assigned
 	copyMode    risk.Mode // trading mode that the disputes allow
@@ -40,6 +42,7 @@ type reconcileHost interface {
 	step(in Input)
 	record(in Input) bool
 	requestPositions() (tried bool, err error)
+	requestStatus(n New) (tried bool)
 	hasQueuedQuestions() bool
 	applyBreak(mode risk.Mode)
 	takeBalance(b *Balance, doubt map[market.Instrument]market.Qty)
@@ -47,7 +50,10 @@ type reconcileHost interface {
 }
 
 func newReconcile(state *managerState, host reconcileHost) *reconcile {
-	return &reconcile{managerState: state, host: host, result: unchecked(&state.deps), disputes: disputes{}, copyMode: risk.Open}
+	return &reconcile{
+		managerState: state, host: host, result: unchecked(&state.deps), disputes: disputes{}, copyMode: risk.Open,
+		probes: map[market.ClOrdID]probe{},
+	}
 }
 
 // start restores the mismatches that were found before a restart.
@@ -67,11 +73,15 @@ func (rc *reconcile) onInbound(in Inbound) {
 		if v.Event != LinkReplayed { // the request of an earlier logon gets no reply
 			rc.request, rc.atLogon, rc.failures = nil, rc.deps.PositionsEvery > 0, 0
 			rc.unverified(unchecked(&rc.deps).Why)
+			clear(rc.probes)
 		}
 	case Missed:
 		rc.soon = true
 	case Answer:
 		rc.soon = rc.soon || v.kind == garbled || v.kind == absent
+		if v.kind == noAnswer {
+			rc.onNoAnswer(v.id)
+		}
 	}
 }
 

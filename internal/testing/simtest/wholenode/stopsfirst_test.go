@@ -249,6 +249,62 @@ func TestHorizonModeLosesNoOrderThatStopsDependOn(t *testing.T) {
 	}
 }
 
+// The owner's last orders cancel out, and the exchange resends none of their reports.
+func TestHorizonModeFindsUnrecordedFillsThatNetToZero(t *testing.T) {
+	for _, c := range []struct {
+		name    string
+		refused int // before the orders
+		status  sim.FaultKind
+		reason  string
+	}{
+		{"found", 0, "", "the venue has an order"},
+		{"found after refusals", 20, "", "the venue has an order"},
+		{"no status", 0, sim.StatusNoAnswer, "order IDs reserved before a crash"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			r := newStopsRig(t, setup{standbys: 2, cancelOnDisconnect: c.status == ""}, inHorizonMode)
+			r.enter()
+			r.members[0].stalledUntil = r.now.Add(300 * time.Millisecond)
+			before := len(r.atVenue)
+			r.puppets[plain].next = func(_ *puppet, ctx *strategy.Context, _ market.Instrument) {
+				bolt := r.contracts[1].Instrument
+				for n := range market.Qty(c.refused) {
+					ctx.Buy(bolt, (n+1)*market.Unit, strategy.Limit(dollars(900)))
+				}
+				for _, qty := range []market.Qty{1, 2, 3, 4, 5} {
+					ctx.Buy(bolt, qty*market.Unit)
+				}
+			}
+			r.await("the orders fill", func() bool { return len(r.atVenue) == before+5 })
+			r.puppets[bracketed].next = func(_ *puppet, ctx *strategy.Context, _ market.Instrument) {
+				ctx.Sell(r.contracts[1].Instrument, 15*market.Unit)
+			}
+			r.await("the sale fills", func() bool { return len(r.atVenue) == before+6 })
+			faults := []sim.Fault{{ID: "g", Kind: sim.GapFillForReplay, On: sim.FaultOn{Msg: "A"}, When: sim.FaultWhen{Every: 1}}}
+			within, fills := 5*time.Second, 6
+			if c.status != "" {
+				faults = append(faults, sim.Fault{ID: "s", Kind: c.status, On: sim.FaultOn{Msg: "H"}, When: sim.FaultWhen{Every: 1}})
+				within, fills = failoverWithin, 0
+			}
+			must(t, r.venue.Arm(r.stamp(), faults))
+			r.killOwner(nil)
+			r.wantAfter(within, bothStops)
+			for _, row := range r.node().AccountOf("A1").Blotter().Positions {
+				if row.Instrument == r.contracts[1].Instrument {
+					fills -= row.Executions
+				}
+			}
+			if fills != 0 {
+				t.Errorf("the node lacks %d fills", fills)
+			}
+			if latches := fmt.Sprint(r.node().Risk.Latches()); !strings.Contains(latches, c.reason) {
+				t.Errorf("kill switches %s, want one for %q", latches, c.reason)
+			}
+			r.wantStoppedOut("0 []")
+		})
+	}
+}
+
 // flattenUntil runs the rounds of a flatten of the plain strategy, as the admin API does in real time.
 func (r stopsRig) flattenUntil(state string) {
 	n := r.node()
