@@ -72,6 +72,8 @@ type pending struct {
 	id     market.ClOrdID
 	permit risk.Permit
 	since  int64
+
+	amendsStop bool
 }
 
 type timer struct {
@@ -249,6 +251,7 @@ func (m *Manager) Handle(now risk.Reading, msg Message) {
 		m.enforceCancels()
 	}
 	m.stops.reviewIfDue()
+	m.stops.saveChangedLevels()
 	_, tick := msg.(Tick)
 	m.report(tick)
 	if m.deps.Awaits != nil {

@@ -263,9 +263,12 @@ func (m *Manager) durable(lsn journal.LSN) {
 			continue
 		}
 		m.crash(CrashArmed)
-		m.handOver(w)
+		if !w.amendsStop || !m.stops.holdsMove(w) {
+			m.handOver(w)
+		}
 	}
 	m.pending = append(m.pending[:0], m.pending[n:]...)
+	m.stops.releaseMoves()
 }
 
 func (m *Manager) handOver(w pending) {

@@ -169,7 +169,7 @@ func (m *Manager) appendChange(permit risk.Permit, o *order, c Change) {
 		in := permit.Intent()
 		m.deps.Events.Intent(&in)
 	}
-	m.pending = append(m.pending, pending{lsn: lsn, id: c.ID, permit: permit, since: m.now.Mono})
+	m.pending = append(m.pending, pending{lsn: lsn, id: c.ID, permit: permit, since: m.now.Mono, amendsStop: o.Type == market.Stop})
 	m.step(c)
 	m.crash(CrashAppended)
 }

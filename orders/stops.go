@@ -21,7 +21,10 @@ type stops struct {
 	lost       []UnprotectedPosition
 	due        bool // a stop has just ended
 
-	savedOrders map[market.ClOrdID]savedOrder // see deductFills
+	savedOrders   map[market.ClOrdID]savedOrder // see deductFills
+	moves         []heldMove                    // oldest first
+	levelsChanged bool                          // by the current message
+	levelsUnsaved bool                          // an urgent write is under way
 
 	usesStops map[string]bool // by strategy
 	fresh     []freshEntry
@@ -45,6 +48,7 @@ type stopsHost interface {
 	makeWayForStop(in risk.Intent) (wait bool)
 	placeStop(in risk.Intent)
 	requestStatus(n New) (tried bool)
+	handOver(w pending)
 }
 
 // mismatches is what stops needs of reconcile.
@@ -101,7 +105,7 @@ func (st *stops) onLogon() {
 func (st *stops) onTick() {
 	st.guardLiveStops()
 	st.review()
-	st.saveLevels()
+	st.saveLevels(false)
 }
 
 // reviewIfDue runs after each message, so that a stop which has ended need not wait for a tick.
@@ -136,6 +140,9 @@ func (st *stops) onEvent(e *Event) {
 	}
 	if st.placing != nil && e.Kind == EventRefused && e.Order == "" && isBracketStopKey(e.Cause) {
 		st.placing.refused, e.Retained = e.Reason, true // reviewBracketStop takes the refusal
+	}
+	if e.StopPrice != 0 && !e.Retained && slices.Contains(changesLevel, e.Kind) {
+		st.levelsChanged = true
 	}
 }
 

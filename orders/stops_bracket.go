@@ -182,6 +182,7 @@ func (st *stops) setExits(v SetExits) {
 func (st *stops) storeExits(set exitsSet) {
 	if st.machine.brackets[set.entry] != set.Exits {
 		st.host.record(set) // a journal that fails also refuses the entry
+		st.levelsChanged = true
 	}
 }
 

@@ -18,6 +18,8 @@ func (st *stops) setStop(key idempotencyKey, s guardedStop) error {
 	st.machine.setStop(stopSet{key, s})
 	if s == (guardedStop{}) {
 		delete(st.attempts, key)
+	} else { // a cancel is saved once it is confirmed, together with a stop that was sent in its place
+		st.levelsChanged = true
 	}
 	return err
 }

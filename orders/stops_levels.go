@@ -13,8 +13,62 @@ import (
 // The owner copies the terms of its stops to Deps.StopLevels. A takeover without a current copy guards
 // those that are missing at the venue, as plain stops.
 
+// changesLevel lists the events that settle a cancel or a replace.
+var changesLevel = []EventKind{EventCancelled, EventReplaced, EventReplaceRejected, EventReplaceLost, EventUnsent}
+
+// heldMove is a replace of a stop that waits until the stop's new level is saved.
+type heldMove struct {
+	pending
+	order  *order
+	change uint64 // see stoplevels.Store.Latest
+}
+
+// holdsMove reports whether the replace w must wait, because a successor without a copy would otherwise
+// place the stop at its previous prices. The stop keeps working meanwhile.
+func (st *stops) holdsMove(w pending) bool {
+	o := st.machine.byID(w.id)
+	q := requestNamed(o, w.id)
+	if st.deps.StopLevels == nil || q == nil {
+		return false
+	}
+	moves := q.stop != o.stopPrice(false) || q.px != o.px
+	follows := slices.ContainsFunc(st.moves, func(h heldMove) bool { return h.order == o })
+	if !follows && (!moves || !st.deps.StopLevels.Needed()) {
+		return false
+	}
+	st.saveLevels(true)
+	st.moves = append(st.moves, heldMove{w, o, st.deps.StopLevels.Latest(o.Instrument)})
+	return true
+}
+
+// releaseMoves hands over the replaces whose levels are saved, and those that are too old to be sent.
+func (st *stops) releaseMoves() {
+	if st.levelsUnsaved {
+		st.saveLevels(false)
+	}
+	held := st.moves
+	st.moves = nil
+	for _, h := range held {
+		q := requestNamed(h.order, h.id)
+		if q != nil && st.now.Mono <= q.due && !st.deps.StopLevels.Saved(h.order.Instrument, h.change) {
+			st.moves = append(st.moves, h)
+		} else {
+			st.host.handOver(h.pending)
+		}
+	}
+}
+
+// saveChangedLevels runs after each message. While a successor could lack a copy, a change of a stop does not
+// wait for a tick.
+func (st *stops) saveChangedLevels() {
+	if st.levelsChanged && st.deps.StopLevels != nil && st.machine.Accepts() && st.deps.StopLevels.Needed() {
+		st.saveLevels(true)
+	}
+	st.levelsChanged = false
+}
+
 // saveLevels copies the stops that the positions should have.
-func (st *stops) saveLevels() {
+func (st *stops) saveLevels(urgent bool) {
 	if st.deps.StopLevels == nil || !st.guards() || st.machine.takingOver {
 		return
 	}
@@ -41,7 +95,12 @@ func (st *stops) saveLevels() {
 		}
 	}
 	for _, key := range st.stopKeys() {
-		switch s, _ := st.machine.current(st.machine.stops[key]); {
+		s, o := st.machine.current(st.machine.stops[key])
+		if o != nil && o.Type == market.Stop {
+			_, s.Price = o.terms()
+			s.StopPrice = o.stopPrice(true)
+		}
+		switch {
 		case s.cancelled:
 		case s.TIF != market.Day || st.deps.Calendar.Zone == nil || st.deps.Calendar.Civil:
 			add(key, &s.New, 0)
@@ -58,7 +117,7 @@ func (st *stops) saveLevels() {
 			}, 0)
 		}
 	}
-	st.deps.StopLevels.Save(levels, st.now.Mono)
+	st.levelsUnsaved = st.deps.StopLevels.Save(levels, urgent, st.now.Mono)
 }
 
 // guardSavedLevels guards the saved stops that the venue lacks, and reports whether it is done.

@@ -4,17 +4,23 @@ import (
 	"bytes"
 	"slices"
 	"testing"
+	"time"
 
+	"github.com/failshut/failshut/internal/util/records"
+	"github.com/failshut/failshut/internal/util/stoplevels"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
 )
 
 // stopBench returns a bench whose strategy holds 10 with a stop at 45, and that stop.
-func stopBench(t *testing.T) (*bench, orders.New) {
+func stopBench(t *testing.T, edits ...func(*orders.Deps)) (*bench, orders.New) {
 	b := newBench(t, market.Stop)
 	b.wrap = func(p orders.Deps) orders.Deps {
 		p.ModeOf = func(string, market.Instrument, risk.Reading) risk.Mode { return risk.Open }
+		for _, edit := range edits {
+			edit(&p)
+		}
 		return p
 	}
 	b.restart()
@@ -51,6 +57,33 @@ func stopReport(n orders.New, t orders.ExecType, s orders.Status) orders.Report 
 		r.Leaves = n.Qty
 	}
 	return r
+}
+
+func TestOnlyTheMoveOfAStopWaitsForTheRaftLog(t *testing.T) {
+	for _, needed := range []bool{true, false} {
+		b, stop := stopBench(t, func(p *orders.Deps) {
+			p.StopLevels = &stoplevels.Store{
+				Records: records.NewMemory(), Needed: func() bool { return needed },
+				Propose: func(records.Record, func(error)) {}, // no quorum
+			}
+		})
+		b.handle(orders.ReplaceOrder{ID: stop.ID, StopPrice: 44 * dollar})
+		b.place(3)
+		b.commit()
+		if waits := len(b.wire.replaced) == 0; waits != needed || len(b.wire.placed) != 3 {
+			t.Fatalf("levels needed %t: the replace waits: %t, and %d of 3 orders left", needed, waits, len(b.wire.placed))
+		}
+		if !needed {
+			continue
+		}
+		b.tickAfter(2 * time.Second)
+		if o := b.order(stop.ID); len(b.wire.replaced) != 0 || !b.saw(orders.EventUnsent) || o.Trigger != stop.StopPrice {
+			t.Errorf("the stop is %+v, want it unchanged and the replace ended as unsent", o)
+		}
+		if b.handle(orders.CancelOrder{ID: stop.ID}); len(b.wire.cancelled) != 1 {
+			t.Errorf("%d cancels left, want 1", len(b.wire.cancelled))
+		}
+	}
 }
 
 func TestCancelledStopIsPlacedOnceAfterCrashAtAnyPoint(t *testing.T) {

@@ -47,9 +47,14 @@ func (s recordStore) Set(ctx context.Context, key, value string, revision uint64
 	return records.Record{Key: key, Value: value, Revision: index}, nil
 }
 
-// ProposeRecord is like Set of [Engine.Records], but neither waits nor reports the result. It is runtime plumbing.
-func (e *Engine) ProposeRecord(r records.Record) {
-	_ = e.post(writeRecord{setRecord{r.Key, r.Value, r.Revision}, func(uint64, error) {}})
+// ProposeRecord is like Set of [Engine.Records], but does not wait. done gets the result, if there is one. It
+// may be nil and must not block. ProposeRecord is runtime plumbing.
+func (e *Engine) ProposeRecord(r records.Record, done func(error)) {
+	_ = e.post(writeRecord{setRecord{r.Key, r.Value, r.Revision}, func(_ uint64, err error) {
+		if done != nil {
+			done(err)
+		}
+	}})
 }
 
 // Upgraded reports whether each of the other nodes last registered with a release that keeps the state of

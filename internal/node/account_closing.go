@@ -89,11 +89,16 @@ func (a *Account) stopLevels() *stoplevels.Store {
 	return &stoplevels.Store{
 		Account: a.plan.Account, Records: a.n.Risk.Records(),
 		Trusted: func() bool { return a.n.Risk.Upgraded(a.otherNodes()) && !a.restoring() },
-		Propose: func(r records.Record) {
+		Needed: func() bool {
+			s := a.n.Risk.Standbys(a.plan.Account, nil)
+			return s.Provisional || slices.ContainsFunc(a.otherNodes(), func(id string) bool { return !slices.Contains(s.InSync, id) })
+		},
+		Propose: func(r records.Record, done func(error)) {
 			if a.granted() {
-				a.n.Risk.ProposeRecord(r)
+				a.n.Risk.ProposeRecord(r, done)
 			}
 		},
+		Wake: func() { a.Durable(0) },
 		Full: func() {
 			a.n.log.Warn("too many stops for the Raft log; a takeover without a current copy would not place all of them again",
 				"event", "stop", "account", a.plan.Account)

@@ -241,7 +241,7 @@ func (w *recordWriter) write(n *Node, now time.Duration, key, value string) bool
 		return false
 	}
 	*w = recordWriter{value, r.Revision, now + 5*fitnessEvery}
-	n.Risk.ProposeRecord(records.Record{Key: key, Value: value, Revision: r.Revision})
+	n.Risk.ProposeRecord(records.Record{Key: key, Value: value, Revision: r.Revision}, nil)
 	return first
 }
 

@@ -60,7 +60,7 @@ func (n *Node) saveInterventions(now risk.Reading) {
 		return
 	}
 	for _, r := range n.Interventions.Unsaved(n.Risk.Records(), now.Mono) {
-		n.Risk.ProposeRecord(r)
+		n.Risk.ProposeRecord(r, nil)
 	}
 }
 

@@ -4,11 +4,13 @@ package stoplevels
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"hash/crc32"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/failshut/failshut/internal/util/records"
@@ -21,7 +23,7 @@ const (
 	version = 1
 	// shards is the number of records of an account. The levels of an instrument are in one of them.
 	shards     = 8
-	writeEvery = int64(500 * time.Millisecond) // for each shard
+	writeEvery = int64(500 * time.Millisecond) // for each shard, unless a change is urgent
 )
 
 // Level is a stop that a position should have, whether or not it is at the venue.
@@ -46,9 +48,11 @@ type Level struct {
 type Store struct {
 	Account market.Account
 	Records records.Store
-	Propose func(records.Record) // must not block
-	Trusted func() bool          // reports whether every possible owner keeps the records up to date
-	Full    func()               // called the first time that levels do not fit
+	Propose func(r records.Record, done func(error)) // must not block, and need not call done
+	Trusted func() bool                              // reports whether every possible owner keeps the records up to date
+	Needed  func() bool                              // reports whether a node without a current copy could take over
+	Wake    func()                                   // called when a write has ended; must not block
+	Full    func()                                   // called the first time that levels do not fit
 
 	mu     sync.Mutex
 	shards [shards]shard
@@ -56,47 +60,100 @@ type Store struct {
 	warned bool
 }
 
+// shard numbers the changes of its levels from 1.
 type shard struct {
-	levels []Level
-	text   string // levels, encoded
-	due    int64  // monotonic time of the earliest next write
+	levels                       []Level
+	latest, urgent, sent, stored uint64 // numbers of changes
+
+	text     string // levels, encoded; empty until it is needed
+	sentText string
+	due      int64       // monotonic time of the earliest next write
+	refused  atomic.Bool // the cluster cannot store the record, so waiting would not help
 }
 
 func (s *Store) prefix() string { return fmt.Sprintf("%s%d/%s/", area, version, s.Account) }
 
-// Save proposes at most one record that differs from levels. The caller repeats it periodically, with the
-// monotonic time.
-func (s *Store) Save(levels []Level, now int64) {
+func shardOf(i market.Instrument) uint32 { return crc32.ChecksumIEEE([]byte(i.Symbol())) % shards }
+
+// Save proposes at most one record that differs from levels, or all of them if the change is urgent. The
+// caller repeats it periodically, with the monotonic time, and after Wake while waiting is true.
+func (s *Store) Save(levels []Level, urgent bool, now int64) (waiting bool) {
 	var parts [shards][]Level
 	for _, l := range levels {
-		n := crc32.ChecksumIEEE([]byte(l.Instrument.Symbol())) % shards
+		n := shardOf(l.Instrument)
 		parts[n] = append(parts[n], l)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	prefix := s.prefix()
-	for range shards {
-		s.next = (s.next + 1) % shards
-		p := &s.shards[s.next]
-		if now < p.due {
-			continue
+	prefix, first, wrote := s.prefix(), s.next, false
+	for i := range shards {
+		n := (first + i) % shards
+		p, r := &s.shards[n], s.Records.Get(fmt.Sprint(prefix, n))
+		if !slices.Equal(p.levels, parts[n]) {
+			p.levels, p.text = parts[n], ""
+			p.latest++
 		}
-		if !slices.Equal(p.levels, parts[s.next]) {
-			p.levels, p.text = parts[s.next], encode(parts[s.next])
+		if urgent {
+			p.urgent = p.latest
 		}
-		if r := s.Records.Get(fmt.Sprint(prefix, s.next)); r.Value != p.text {
-			p.due = now + writeEvery
-			s.write(r, p.text)
-			return
+		idle := r.Value == p.sentText
+		if idle {
+			p.stored = max(p.stored, p.sent)
 		}
+		switch {
+		case p.waits() && (idle || now >= p.due):
+			s.write(p, r, now)
+		case !wrote && now >= p.due:
+			wrote = s.write(p, r, now)
+			s.next = n + 1
+		}
+		waiting = waiting || p.waits()
 	}
+	return waiting
 }
 
-// write replaces r with the lines of text that fit. A refused write would leave outdated levels.
-func (s *Store) write(r records.Record, text string) {
-	room := records.MaxArea - len(r.Key)
+func (p *shard) waits() bool { return p.stored < p.urgent && !p.refused.Load() }
+
+// Latest returns the number of the last change that Save has made to the record with the levels of i.
+func (s *Store) Latest(i market.Instrument) uint64 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.shards[shardOf(i)].latest
+}
+
+// Saved reports whether the last Save found that change in the records, or they cannot take it.
+func (s *Store) Saved(i market.Instrument, change uint64) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	p := &s.shards[shardOf(i)]
+	return p.stored >= change || p.refused.Load()
+}
+
+// write replaces r with the levels of p, and reports whether they differed.
+func (s *Store) write(p *shard, r records.Record, now int64) bool {
+	if p.text == "" {
+		p.text = encode(p.levels)
+	}
+	p.sent, p.sentText = p.latest, p.text
+	if r.Value != p.text {
+		p.sentText, p.due = s.fit(r.Key, p.text), now+writeEvery
+	}
+	if r.Value == p.sentText {
+		p.stored = p.sent
+		return false
+	}
+	s.Propose(records.Record{Key: r.Key, Value: p.sentText, Revision: r.Revision}, func(err error) {
+		p.refused.Store(errors.Is(err, records.ErrUnsupported) || errors.Is(err, records.ErrTooLarge))
+		s.Wake()
+	})
+	return true
+}
+
+// fit returns the lines of text that a record can hold. A refused write would leave outdated levels.
+func (s *Store) fit(key, text string) string {
+	room := records.MaxArea - len(key)
 	for _, other := range s.Records.List(area) {
-		if other.Key != r.Key {
+		if other.Key != key {
 			room -= len(other.Key) + len(other.Value)
 		}
 	}
@@ -107,9 +164,7 @@ func (s *Store) write(r records.Record, text string) {
 			s.Full()
 		}
 	}
-	if r.Value != text {
-		s.Propose(records.Record{Key: r.Key, Value: text, Revision: r.Revision})
-	}
+	return text
 }
 
 // Load returns the saved levels, or nil if they cannot be trusted.

@@ -16,7 +16,7 @@ var sample = Level{
 func TestStoreKeepsTheLatestLevelsThatFit(t *testing.T) {
 	var writes, warnings int
 	s := &Store{Account: "A1", Records: records.NewMemory(), Trusted: func() bool { return true }, Full: func() { warnings++ }}
-	s.Propose = func(r records.Record) {
+	s.Propose = func(r records.Record, _ func(error)) {
 		if writes++; writes == 1 {
 			return // lost
 		}
@@ -30,7 +30,7 @@ func TestStoreKeepsTheLatestLevelsThatFit(t *testing.T) {
 		levels := slices.Repeat([]Level{sample}, n)
 		for range 3 {
 			now += writeEvery
-			s.Save(levels, now)
+			s.Save(levels, false, now)
 		}
 		if got := s.Load(); !slices.Equal(got, levels[:min(n, fit)]) {
 			t.Errorf("loaded %d of %d levels, want %d", len(got), n, min(n, fit))
@@ -40,6 +40,38 @@ func TestStoreKeepsTheLatestLevelsThatFit(t *testing.T) {
 	if writes != 5 || warnings != 1 || s.Load() != nil {
 		t.Errorf("%d writes, %d warnings and the untrusted levels %v; want 5, 1 and none", writes, warnings, s.Load())
 	}
+}
+
+func TestUrgentChangeFollowsThePreviousWriteAtOnce(t *testing.T) {
+	var writes []func(error)
+	s := &Store{Account: "A1", Records: records.NewMemory(), Wake: func() {}}
+	s.Propose = func(r records.Record, done func(error)) {
+		writes = append(writes, func(err error) {
+			if err == nil {
+				_, err = s.Records.Set(t.Context(), r.Key, r.Value, r.Revision)
+			}
+			done(err)
+		})
+	}
+	levels := []Level{sample}
+	move := func() uint64 {
+		levels[0].Stop++
+		s.Save(levels, true, 1)
+		return s.Latest(sample.Instrument)
+	}
+	check := func(change uint64, saved bool, proposed int) {
+		t.Helper()
+		if s.Save(levels, false, 1); s.Saved(sample.Instrument, change) != saved || len(writes) != proposed {
+			t.Fatalf("change %d: saved %t after %d writes, want %t after %d", change, !saved, len(writes), saved, proposed)
+		}
+	}
+	first, second := move(), move()
+	check(first, false, 1)
+	writes[0](nil)
+	check(first, true, 2)
+	check(second, false, 2)
+	writes[1](records.ErrUnsupported)
+	check(second, true, 2)
 }
 
 func FuzzDecode(f *testing.F) {

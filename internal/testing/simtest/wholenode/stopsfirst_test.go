@@ -183,6 +183,55 @@ func TestTakeoverWithoutCopyFindsStopFillThatAnEntryHides(t *testing.T) {
 	}
 }
 
+// The owner dies just after the exchange has taken a change. The market then passes the previous level.
+func TestTakeoverWithoutCopyKeepsLastChangeOfStop(t *testing.T) {
+	var last strategy.Decision
+	stopAt := func(price float64) puppetStep {
+		return func(_ *puppet, c *strategy.Context, i market.Instrument) {
+			last = c.Sell(i, 60*market.Unit, strategy.StopAt(dollars(price)))
+		}
+	}
+	bracket := func(_ *puppet, c *strategy.Context, i market.Instrument) {
+		last = c.Buy(i, 60*market.Unit, strategy.StopLoss(dollars(95)))
+	}
+	cancel := func(_ *puppet, c *strategy.Context, _ market.Instrument) { c.Cancel(last) }
+	for _, c := range []struct {
+		name   string
+		change puppetStep
+		want   string
+		lives  time.Duration // a cancel does not wait for the Raft log
+	}{
+		{"replace", func(_ *puppet, c *strategy.Context, _ market.Instrument) {
+			c.Replace(last, strategy.Terms{StopPrice: dollars(90)})
+		}, "60 [60@90]", 0},
+		{"bracket", func(_ *puppet, c *strategy.Context, _ market.Instrument) { c.SetExits(last, dollars(90), 0) }, "60 [60@90]", 0},
+		{"cancel and place", func(p *puppet, c *strategy.Context, i market.Instrument) {
+			cancel(p, c, i)
+			stopAt(90)(p, c, i)
+		}, "60 [60@90]", 2 * step},
+		{"cancel", cancel, "60 []", 5 * step},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			r := newStopsRig(t, setup{standbys: 2, cancelOnDisconnect: true}, twoStocks)
+			r.outdateCopies()
+			name, enter := bracketed, puppetStep(bracket)
+			if c.name != "bracket" {
+				name, enter = plain, stopAt(95)
+				r.place(plain, 60)
+				r.run(2 * time.Second)
+			}
+			r.do(name, enter)
+			r.wantAfter(time.Second/5, "60 [60@95]")
+			r.puppets[name].next = c.change
+			r.await("the exchange has the change", func() bool { return r.state() == c.want })
+			r.run(c.lives)
+			r.killOwner(nil)
+			r.moveMarket(94)
+			r.wantAfter(failoverWithin, c.want)
+		})
+	}
+}
+
 func TestTakeoverWithoutCopyPlacesNoStopForUnverifiedPositions(t *testing.T) {
 	r := newStopsRig(t, setup{standbys: 2, cancelOnDisconnect: true}, twoStocks+"orders: {position_check: 0s}\n")
 	r.outdateCopies()
