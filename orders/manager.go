@@ -138,6 +138,7 @@ func newManager(p Deps, now risk.Reading) (*Manager, error) {
 // begin runs crash recovery for the requests that the previous manager left open.
 func (m *Manager) begin() {
 	m.restore()
+	m.unwatched = true
 	_, _ = m.append(Crash{}) // marks the restart; a failed journal rejects later records too
 	m.machine.epoch = m.deps.Log.Epoch()
 	m.step(Crash{})

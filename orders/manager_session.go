@@ -221,12 +221,10 @@ func watchStops(g Gate, now risk.Reading, stops []risk.OpenStop, heard bool) (as
 // outageWatcher is a Gate that can check the loss limits in retrospect, like *risk.Gate.
 type outageWatcher interface{ WatchOutage(now risk.Reading) }
 
-// watchLoss checks the loss limits. If an order may have closed a position during an outage, the check
+// watchLoss checks the loss limits. If an order may have changed a position during an outage, the check
 // waits for the missed fills. No order is sent meanwhile anyway.
 func (m *Manager) watchLoss() {
-	m.unwatched = m.machine.session != sessionOpen && slices.ContainsFunc(m.machine.sweep(), func(o *order) bool {
-		return o.uncertain() && m.reducible(o.exitKey()) > 0
-	})
+	m.unwatched = m.machine.session != sessionOpen && slices.ContainsFunc(m.machine.sweep(), (*order).uncertain)
 	if m.unwatched {
 		if g, ok := m.deps.Gate.(outageWatcher); ok {
 			g.WatchOutage(m.now)

@@ -176,9 +176,11 @@ func decodeDay(name string, body []byte) (day storedDay, err error) {
 // storedDay is the content of a day file.
 type storedDay struct {
 	dayMark
-	Positions dayPositions `json:"positions,omitzero"`
-	Version   int          `json:"version"`
+	Positions dayPositions   `json:"positions,omitzero"`
+	Samples   []outageSample `json:"samples,omitempty"`
+	Version   int            `json:"version"`
 }
 
-// dayVersion 2 adds valuation and positions. Older files have no version field.
+// dayVersion 2 adds valuation and positions. Older files have no version field. The samples
+// are optional and need no version: a standby of an older release ignores them, but rejects a newer file.
 const dayVersion = 2

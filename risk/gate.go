@@ -59,7 +59,7 @@ type Gate struct {
 // ErrNoPermission, ErrNotEntitled, ErrInvalid, ErrInstrument, ErrStalePrice, ErrOverLimit,
 // ErrNoLimit, ErrDuplicate, ErrUnknown, ErrNoCapacity or ErrOverflow.
 func (g *Gate) Check(in Intent, now Reading) (p Permit, err error) {
-	if g.pnl.unchecked {
+	if g.pnl.unchecked && !g.pnl.outage.down {
 		g.Watch(now) // an order must not overtake the first loss check
 	}
 	g.turn.Add(1)

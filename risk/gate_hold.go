@@ -238,6 +238,7 @@ func (g *Gate) Restore(positions []Position, held []Held) {
 	}
 	g.loadDay()
 	g.catchUpDay()
+	g.restoreOutage()
 	g.pnl.unchecked = true
 	if _, _, err := g.revalue(); err != nil {
 		g.broken.Store(true)

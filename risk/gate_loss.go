@@ -20,7 +20,8 @@ type dayMark struct {
 	Last    market.Notional `json:"last"`            // latest PnL, which becomes the next day's From
 	Taken   uint64          `json:"taken,omitempty"` // log index of the takeover that these figures follow; 0 if none
 
-	Valuation uint64 `json:"valuation,omitempty"` // see valuationOf
+	Valuation uint64 `json:"valuation,omitempty"`  // see valuationOf
+	Sampled   int64  `json:"sampled_ns,omitempty"` // when the outage samples last changed; it only grows
 }
 
 // pnlState tracks an account's profit and loss.
@@ -41,8 +42,8 @@ type pnlState struct {
 	outage    outage
 
 	unvalued atomic.Pointer[leaf]      // a position that cannot be valued, or nil
-	kept     atomic.Pointer[dayMark]   // the last value written to disk
-	shared   atomic.Pointer[dayMark]   // the last value of kept that the ledger was seen to have
+	kept     atomic.Pointer[storedDay] // the last value written to disk
+	shared   atomic.Pointer[storedDay] // the last value of kept that the ledger was seen to have
 	received atomic.Pointer[storedDay] // the latest day of another owner, until loadDay takes it
 
 	published publishedDay // for DailyPnL and Usage
@@ -124,6 +125,7 @@ func (g *Gate) watch(now Reading, stops []OpenStop) {
 	g.showUsage()
 	v := g.view.Load()
 	r := &g.pnl
+	r.outage.down = false
 	worth, known, err := g.revalue()
 	r.deferred = r.deferred && !r.reconciled.Load()
 	if r.deferred {
@@ -148,6 +150,9 @@ func (g *Gate) watch(now Reading, stops []OpenStop) {
 		r.published.store(dayFigures{})
 		return
 	}
+	if r.day.Valuation != g.engine.valuation {
+		g.checkOutage(v, now) // the samples have the old valuation too
+	}
 	r.day.rebase(worth, g.engine.valuation)
 	g.notePassed(stops, worth)
 	low, high := g.pnlRange(worth)
@@ -164,6 +169,10 @@ func (g *Gate) watch(now Reading, stops []OpenStop) {
 	g.checkLoss(CodeDrawdown, r.day.Peak, high, v.drawdown, now)
 	g.checkLoss(CodeDailyLoss, r.day.From, high, v.dailyLoss, now)
 	g.suspect(v, worth)
+	if s := &r.suspected; len(s.losses) > 0 || len(s.stops) > 0 && s.peak.Cmp(r.day.Peak) > 0 {
+		g.sample(v, worth, true, now) // the suspicion itself is not saved
+		g.saveDay(v, now.Mono)
+	}
 }
 
 // rollDay starts a new trading day after rolloverDelay, with the previous day's last PnL as its
@@ -174,7 +183,7 @@ func (g *Gate) rollDay(worth market.Notional, now Reading) {
 	r, begun := &g.pnl, g.engine.cfg.Controls.begun(now.Wall)
 	switch {
 	case r.day.Account == "": // no day yet; Begun is 0 on the first day of a recording without dates
-		r.day = dayMark{g.account, begun, worth, worth, worth, r.day.Taken, g.engine.valuation}
+		r.day = dayMark{g.account, begun, worth, worth, worth, r.day.Taken, g.engine.valuation, r.day.Sampled}
 		r.positions.From = g.valuePositions(nil)
 		return
 	case begun <= r.day.Begun && r.day.Begun-begun <= civilDay:
@@ -191,7 +200,7 @@ func (g *Gate) rollDay(worth market.Notional, now Reading) {
 		r.day.Begun = begun
 		return
 	}
-	r.day = dayMark{g.account, begun, r.day.Last, r.day.Last, worth, r.day.Taken, g.engine.valuation}
+	r.day = dayMark{g.account, begun, r.day.Last, r.day.Last, worth, r.day.Taken, g.engine.valuation, r.day.Sampled}
 	r.positions.From, r.positions.Peak = maps.Clone(r.positions.Last), maps.Clone(r.positions.Last)
 }
 
@@ -221,7 +230,7 @@ func excessOf(why Code, from, worth market.Notional, most lossLimits) excess {
 // no baseline, its loss is unknown and Watch latches it REDUCE_ONLY.
 func (g *Gate) loadDay() {
 	r := &g.pnl
-	r.suspected.stops, r.suspected.losses, r.outage = nil, nil, outage{} // the positions have been replaced
+	r.suspected.stops, r.suspected.losses = nil, nil // the positions have been replaced
 	stored, kept := g.engine.days[g.account]
 	if received := r.received.Swap(nil); received != nil {
 		stored, kept = *received, received.Account != ""
@@ -229,7 +238,7 @@ func (g *Gate) loadDay() {
 	} else if r.known {
 		return
 	}
-	r.day, r.positions = stored.dayMark, stored.Positions
+	r.day, r.positions, r.outage.samples = stored.dayMark, stored.Positions, slices.Clone(stored.Samples)
 	r.known, r.lost = true, !kept && !r.cash.IsZero()
 	r.deferred = g.open > 0
 	r.untraded.Store(!kept && r.cash.IsZero() && len(r.marked) == 0)
@@ -241,9 +250,10 @@ func (g *Gate) saveDay(v *view, now int64) {
 	r := &g.pnl
 	kept, every := r.kept.Load(), daySaveInterval
 	switch {
-	case kept != nil && *kept == r.day:
+	case kept != nil && kept.dayMark == r.day:
 		return
-	case kept != nil && !r.writing.Load() && (v.matters(kept.Peak, r.day.Peak) || v.matters(kept.Last, r.day.Last)):
+	case kept != nil && !r.writing.Load() &&
+		(v.matters(kept.Peak, r.day.Peak) || v.matters(kept.Last, r.day.Last) || kept.Sampled != r.day.Sampled):
 		every = promptSaveInterval // not on a slow disk, whose queue also holds the kill switches
 	case kept == nil || kept.Begun != r.day.Begun || kept.From != r.day.From:
 		every = baselineRetry
@@ -252,7 +262,7 @@ func (g *Gate) saveDay(v *view, now int64) {
 		return
 	}
 	r.asked = now
-	g.writeDay(r.day, r.positions)
+	g.writeDay(r.day, r.positions, slices.Clone(r.outage.samples))
 }
 
 // matters reports whether two amounts of PnL differ by more than a hundredth of a loss limit.
@@ -268,11 +278,11 @@ func (v *view) matters(a, b market.Notional) bool {
 type unreadStore interface{ NeverRead() }
 
 // writeDay stores a day, in the background if the engine has a file writer.
-func (g *Gate) writeDay(day dayMark, positions dayPositions) {
+func (g *Gate) writeDay(day dayMark, positions dayPositions, samples []outageSample) {
 	r, files := &g.pnl, &g.engine.files
 	var body []byte
 	if _, unread := files.store.(unreadStore); !unread {
-		body = addChecksum(storedDay{day, positions, dayVersion})
+		body = addChecksum(storedDay{day, positions, samples, dayVersion})
 	}
 	r.writing.Store(true)
 	work := func() {
@@ -283,7 +293,7 @@ func (g *Gate) writeDay(day dayMark, positions dayPositions) {
 		if f := g.engine.events.DaySaved; f != nil {
 			f(day.Account, body)
 		}
-		if r.kept.Swap(&day) == nil {
+		if r.kept.Swap(&storedDay{dayMark: day, Samples: samples}) == nil {
 			g.engine.wake() // see awaitsBaseline
 		}
 	}
@@ -300,7 +310,7 @@ func (r *pnlState) continueFrom(day *storedDay) {
 	r.reconciled.Store(false)
 	r.latest.Store(nil)
 	if r.kept.Store(nil); day.Account != "" {
-		r.kept.Store(&day.dayMark)
+		r.kept.Store(day)
 	}
 }
 
@@ -413,6 +423,7 @@ func (g *Gate) settleSuspicion(now Reading) {
 		}
 	}
 	s.stops, s.losses = nil, nil
+	g.dropSamples(now, func(s outageSample) bool { return s.suspected })
 }
 
 func (g *Gate) publishSuspicion() {

@@ -7,12 +7,15 @@ import (
 )
 
 // A standby that is down stays listed while no order waits, but misses the account's day file. The owner
-// therefore also keeps the file's baselines in a replicated record.
+// therefore also keeps the file's baselines and samples in a replicated record.
 
 // sharedDay is the value of that record.
 type sharedDay struct {
 	dayMark
 	Tenure uint64 `json:"tenure"` // the takeover by which its writer owned the account
+
+	Samples []outageSample `json:"samples,omitempty"`
+	Omitted bool           `json:"omitted,omitempty"` // there are samples, but they do not fit
 }
 
 func sharedDayKey(a market.Account) string { return "day/" + string(a) }
@@ -29,7 +32,12 @@ func (h *Holder) shareDays(l *ledger) {
 		if kept == nil || kept == pnl.shared.Load() {
 			continue
 		}
-		value, _ := json.Marshal(sharedDay{*kept, a.taken}) // none of its types fails to encode
+		day := sharedDay{dayMark: kept.dayMark, Tenure: a.taken, Samples: thinned(kept.Samples, maxSharedMarks)}
+		value, _ := json.Marshal(day) // none of its types fails to encode
+		if len(day.Samples) > 0 && !l.records.Fits(sharedDayKey(d.Account), string(value)) {
+			day.Samples, day.Omitted = nil, true
+			value, _ = json.Marshal(day)
+		}
 		if r := l.records.Get(sharedDayKey(d.Account)); r.Value == string(value) || !l.records.Fits(r.Key, string(value)) {
 			pnl.shared.Store(kept)
 		} else {
@@ -45,9 +53,16 @@ func (g *Gate) catchUpDay() {
 	if tenure == 0 || json.Unmarshal([]byte(g.engine.Records().Get(sharedDayKey(g.account)).Value), &s) != nil {
 		return
 	}
-	switch {
-	case s.Tenure >= tenure || s.Taken != r.day.Taken || s.dayMark == r.day || g.dayIsElsewhere():
+	if s.Tenure >= tenure || s.Taken != r.day.Taken || s.dayMark == r.day || g.dayIsElsewhere() {
 		return
+	}
+	if newer := s.Sampled > r.day.Sampled; newer && s.Omitted {
+		r.lost = true
+	} else if newer {
+		r.outage.samples, r.day.Sampled = s.Samples, s.Sampled
+	}
+	s.Sampled = r.day.Sampled
+	switch {
 	case s.Begun > r.day.Begun:
 		r.day, r.positions = s.dayMark, dayPositions{}
 	case s.Begun == r.day.Begun && s.From == r.day.From && s.Valuation == r.day.Valuation:

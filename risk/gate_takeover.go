@@ -152,6 +152,7 @@ func (g *Gate) resumeDay(worth market.Notional) error {
 	r := &g.pnl
 	old := r.inherited
 	r.inherited, r.day.Taken = nil, g.ownership.Load().rebuilt
+	r.outage.samples = nil // they value an earlier journal
 	if old.begun == 0 {
 		r.lost = !r.cash.IsZero()
 		return nil
@@ -161,7 +162,7 @@ func (g *Gate) resumeDay(worth market.Notional) error {
 	then, err1 := worth.Add(since)
 	from, err2 := then.Add(old.lost)
 	peak, err3 := then.Add(old.fallen)
-	r.day, r.lost = dayMark{g.account, old.begun, from, peak, then, r.day.Taken, g.engine.valuation}, old.more || !whole
+	r.day, r.lost = dayMark{g.account, old.begun, from, peak, then, r.day.Taken, g.engine.valuation, r.day.Sampled}, old.more || !whole
 	return first(err, err1, err2, err3)
 }
 

@@ -201,7 +201,7 @@ func (h *Holder) awaitsBaseline(g *Gate) bool {
 	}
 	if h.now.Mono >= r.baselineDue.Load() {
 		r.baselineDue.Store(h.now.Mono + int64(baselineRetry))
-		g.writeDay(dayMark{Account: g.account, Begun: d.cfg.Controls.begun(h.now.Wall), Valuation: d.valuation}, dayPositions{})
+		g.writeDay(dayMark{Account: g.account, Begun: d.cfg.Controls.begun(h.now.Wall), Valuation: d.valuation}, dayPositions{}, nil)
 	}
 	return r.kept.Load() == nil
 }

@@ -251,6 +251,104 @@ func TestLossDuringOutageTripsBeforeAccountReopens(t *testing.T) {
 	}
 }
 
+// The rig holds 8 shares from 100, with stops at 92 and 91. The node has no session, or does not know
+// that it is dead.
+func TestLossThatPassedBeforeARestartTrips(t *testing.T) {
+	for name, c := range map[string]struct{ silent, stopsFill bool }{
+		"disconnect":               {},
+		"disconnect, stops filled": {stopsFill: true},
+		"silence":                  {silent: true},
+		"silence, stops filled":    {silent: true, stopsFill: true},
+	} {
+		run := func(t *testing.T) {
+			r := newStopRig(t, `risk.limits[1].daily_loss_reduce="100"`)
+			r.ignores = []sim.RequestKind{sim.CancelOrder, sim.MassStatus, sim.StatusRequest, sim.Positions}
+			if !c.silent {
+				r.disconnect()
+			}
+			r.run(1)
+			var fills []sim.Report
+			for _, stop := range []string{plainStop, bracketStop} {
+				if r.first(stop); c.stopsFill {
+					r.working[0].Price = r.working[0].StopPx
+					fills = append(fills, r.execute())
+				}
+			}
+			r.mid = 70 * rigDollar
+			r.run(0.25)
+			r.mid = 100 * rigDollar
+			r.restart()
+			for _, f := range fills {
+				r.send("A1", f)
+				r.run(0.5)
+				r.restart() // the journal has a fill that the samples lack
+			}
+			r.ignores = nil
+			if r.run(45); c.stopsFill {
+				r.wantLimit(risk.Open, "")
+				return
+			}
+			r.wantLimit(risk.ReduceOnly, risk.CodeDailyLoss)
+			r.wantWorking(plainStop, bracketStop, restingBid)
+			r.reset()
+			r.restart()
+			r.wantLimit(risk.Open, "")
+		}
+		t.Run(name, func(t *testing.T) { synctest.Test(t, run) })
+	}
+}
+
+// ACME and BOLT move together. The account holds 8 ACME from 100, and offers 8 BOLT at 101.
+func TestHedgeThatFillsUnseenDistortsNoLossLimit(t *testing.T) {
+	for name, c := range map[string]struct {
+		stops, fills bool
+		price        market.Price
+		want         risk.Code
+	}{
+		"loss":               {true, true, 95, ""},
+		"peak":               {true, true, 110, ""},
+		"loss without stops": {false, true, 95, ""},
+		"no fill":            {false, false, 95, risk.CodeDrawdown},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newStopRig(t, `risk.limits[1].drawdown_reduce="30"`)
+			if !c.stops {
+				for _, stop := range []string{plainStop, bracketStop} {
+					r.first(stop)
+					r.tell(orders.CancelOrder{ID: r.working[0].ClOrdID})
+					r.run(0.5)
+				}
+			}
+			r.do(r.s1, func(c *strategy.Context, _ market.Instrument) {
+				c.Sell(c.Instruments()[1], 8*market.Unit, strategy.Limit(101*rigDollar))
+			})
+			r.ignores = []sim.RequestKind{sim.MassStatus, sim.StatusRequest}
+			r.disconnect()
+			r.run(1)
+			var fills []sim.Report
+			if r.first("sell 8 at 101"); c.fills {
+				fills = append(fills, r.execute())
+			}
+			r.mid = c.price * rigDollar
+			r.run(1)
+			r.mid = 100 * rigDollar
+			r.run(1)
+			r.ignores = nil
+			for _, f := range fills {
+				r.send("A1", f)
+			}
+			if r.run(45); c.want == "" {
+				r.wantLimit(risk.Open, "")
+			} else {
+				r.wantLimit(risk.ReduceOnly, c.want)
+			}
+			if c.stops {
+				r.wantWorking(plainStop, bracketStop, restingBid)
+			}
+		})
+	}
+}
+
 // The outage is long enough for the gate to thin out its samples.
 func TestDrawdownEarlyInALongOutageTrips(t *testing.T) {
 	r := newStopRig(t, `risk.limits[1].drawdown_reduce="100"`)
