@@ -21,6 +21,8 @@ type tripFiles struct {
 	store    TripStore
 	executor atomic.Pointer[func(work func()) error]
 
+	allReadSamples atomic.Bool // every member reads dayVersion
+
 	mu   sync.Mutex
 	kept map[string]bool // IDs whose files may exist
 	busy map[string]bool // ids of files that are being written or removed
@@ -107,14 +109,28 @@ func (f *tripFiles) submit(id string, was bool, work func()) {
 
 var errDayBusy = errors.New("this node is still saving its own daily PnL")
 
-// ReadDay returns the file that holds an account's loss baseline and peak, or nil if there is none. It
-// blocks on the TripStore, and is runtime plumbing for standbys.
+// ReadDay returns the file that holds an account's loss baseline and peak, or nil if there is none, in a
+// format that every member reads. It blocks on the TripStore, and is runtime plumbing for standbys.
 func (e *Engine) ReadDay(a market.Account) ([]byte, error) {
 	file, err := e.files.store.Read(dayName(a))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
-	return file, err
+	return e.dayForStandbys(a, file), err
+}
+
+// dayForStandbys converts a day file to the released format while a member may reject the current one. Upgraded
+// standbys then get the samples from the replicated record.
+func (e *Engine) dayForStandbys(a market.Account, file []byte) []byte {
+	if e.files.allReadSamples.Load() {
+		return file
+	}
+	day, err := decodeDay(dayName(a), file)
+	if err != nil || day.Version <= unsampledDayVersion {
+		return file
+	}
+	day.Samples, day.Sampled, day.Version = nil, 0, unsampledDayVersion
+	return addChecksum(day)
 }
 
 // WriteDay stores the result of ReadDay on the account's owner. The next [Gate.Restore] continues from
@@ -181,6 +197,8 @@ type storedDay struct {
 	Version   int            `json:"version"`
 }
 
-// dayVersion 2 adds valuation and positions. Older files have no version field. The samples
-// are optional and need no version: a standby of an older release ignores them, but rejects a newer file.
-const dayVersion = 2
+// Version 2 adds valuation and positions, and version 3 the samples. Older files have no version field.
+const (
+	unsampledDayVersion = 2
+	dayVersion          = 3
+)

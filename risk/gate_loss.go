@@ -291,7 +291,7 @@ func (g *Gate) writeDay(day dayMark, positions dayPositions, samples []outageSam
 			return
 		}
 		if f := g.engine.events.DaySaved; f != nil {
-			f(day.Account, body)
+			f(day.Account, g.engine.dayForStandbys(day.Account, body))
 		}
 		if r.kept.Swap(&storedDay{dayMark: day, Samples: samples}) == nil {
 			g.engine.wake() // see awaitsBaseline

@@ -73,3 +73,21 @@ func TestOrderDuringOutageDoesNotCheckTheLossEarly(t *testing.T) {
 	g.Execute(risk.Execution{Strategy: "cross1", Instrument: bolt, Side: market.Sell, Qty: qty("10"), Price: px("99")})
 	w.wantMode(risk.Open, "")
 }
+
+// No member of this ledger has announced a version, so any of them may be a release that reads only version 2.
+func TestOlderStandbyGetsTheDayWithoutSamples(t *testing.T) {
+	w := opened(t, nil)
+	w.restartWith(exampleConfig(), holding(bolt))
+	w.engine.Gate("A1").WatchOutage(w.now)
+	stored, err := w.trips.Read("day-A1.json")
+	if err != nil || !strings.Contains(string(stored), `"samples"`) || !strings.Contains(string(stored), `"version":3`) {
+		t.Fatalf("the stored day is %s, %v; want version 3 with samples", stored, err)
+	}
+	sent, err := w.engine.ReadDay("A1")
+	if err != nil || strings.Contains(string(sent), "sample") || !strings.Contains(string(sent), `"version":2`) {
+		t.Fatalf("a standby gets %s, %v; want version 2 without samples", sent, err)
+	}
+	if err := w.engine.WriteDay("A1", sent); err != nil {
+		t.Errorf("the converted day cannot be read: %v", err)
+	}
+}

@@ -120,6 +120,7 @@ func (h *Holder) Step(now Reading, m Message) []Proposal {
 		h.updateOwnership(l)
 		h.answerFences(l)
 		h.proposeInSync(l)
+		h.engine.files.allReadSamples.Store(l.keepsCopies)
 		if h.inc > 0 && !h.engine.stopping.Load() {
 			if !h.engine.leaving.Load() {
 				h.adoptVacant(l)

@@ -7,7 +7,7 @@ var Stored = map[string]int{
 	"audit_record":       1,
 	"backup":             1,
 	"cluster_identity":   1,
-	"daily_pnl":          2,
+	"daily_pnl":          3,
 	"feed_log":           1,
 	"journal_checkpoint": 1,
 	"journal_epoch":      1,
