@@ -14,6 +14,9 @@ import (
 // Model holds the position that the server at URL returns.
 type Model struct{ URL string }
 
+// Validate requires a URL.
+func (s *Model) Validate() error { return strategy.Want(s.URL != "", "the parameter url is missing") }
+
 // OnBar asks the server without waiting, and trades when the answer arrives.
 func (s *Model) OnBar(c *strategy.Context, b feeds.Bar) error {
 	ask := func(ctx context.Context) (int32, error) { return get(ctx, s.URL+"?price="+b.Close.String()) }
@@ -23,7 +26,7 @@ func (s *Model) OnBar(c *strategy.Context, b feeds.Bar) error {
 		}
 		return nil
 	})
-	return strategy.Want(s.URL != "", "the parameter url is missing")
+	return nil
 }
 
 func get(ctx context.Context, url string) (units int32, err error) {

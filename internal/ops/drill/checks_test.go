@@ -1,6 +1,7 @@
 package drill
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -95,6 +96,35 @@ func TestTakeoverNeedsAnOrderDuringTheFaultAndNoKillSwitch(t *testing.T) {
 func TestHealthBeforeDetectionIsNotRecovery(t *testing.T) {
 	if got := formatDelay(outage(t).recovered(&injection{fault: fault{Inject: "rule", At: time.Second}, from: ms(500), to: ms(600)})); got != "3s" {
 		t.Errorf("recovered after %s, want 3s", got)
+	}
+}
+
+// The fault lasts from 1s to 3s. The periods exclude their ends.
+func TestUntradedTime(t *testing.T) {
+	for name, c := range map[string]struct {
+		silent, notOpen [2]int64
+		want            time.Duration
+	}{
+		"detected late":        {[2]int64{900, 3500}, [2]int64{2900, 3500}, 2500 * time.Millisecond},
+		"never detected":       {[2]int64{1000, 3000}, [2]int64{}, 2 * time.Second},
+		"brief":                {[2]int64{1000, 1600}, [2]int64{1400, 1600}, 600 * time.Millisecond},
+		"a standby takes over": {[2]int64{1000, 2500}, [2]int64{1000, 2500}, 1500 * time.Millisecond},
+		"a late canary":        {[2]int64{1000, 1600}, [2]int64{}, 0},
+	} {
+		h := outage(t)
+		h.received = nil
+		for i := range h.samples {
+			at := int64(100 * i)
+			if at <= c.silent[0] || at >= c.silent[1] {
+				h.received = append(h.received, request{ms(at), "A1", canaryOrder, ""})
+			}
+			if at > c.notOpen[0] && at < c.notOpen[1] {
+				h.samples[i].untraded = h.accounts()
+			}
+		}
+		if account, got := h.untraded(h.injections[0]); got != c.want || slices.Contains(h.accounts(), account) != (got > 0) {
+			t.Errorf("%s: got %q and %v, want %v", name, account, got, c.want)
+		}
 	}
 }
 

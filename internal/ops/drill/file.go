@@ -49,6 +49,8 @@ type Drill struct {
 	file
 	source Source
 	user   *userConfig // nil without a node file
+
+	omitted []string // strategies of the binary that do not run by default, because they need parameters
 }
 
 // file is the schema of a drill file. docs/guides/drills.md describes the keys.
@@ -125,7 +127,8 @@ func Load(src Source, defs strategy.Defs) (*Drill, error) {
 	return d, nil
 }
 
-// selectStrategies applies the overrides. Without any selection, all strategies of the binary run.
+// selectStrategies applies the overrides. Without any selection, all strategies of the binary run
+// whose default parameters are valid.
 func (d *Drill) selectStrategies(defs strategy.Defs) error {
 	use, params := d.source.Strategy, d.source.Params
 	switch {
@@ -144,7 +147,14 @@ func (d *Drill) selectStrategies(defs strategy.Defs) error {
 		return fmt.Errorf("%w: --params requires --strategy", ErrOverride)
 	case d.Strategies == nil:
 		for _, name := range defs.Names() {
+			if config.ReadParams("", defs.Params(name)) != nil {
+				d.omitted = append(d.omitted, name)
+				continue
+			}
 			d.Strategies = append(d.Strategies, userStrategy{Use: name})
+		}
+		if d.Strategies == nil && d.omitted != nil {
+			return fmt.Errorf("%w: every strategy needs parameters (%s); set --strategy and --params", ErrOverride, list(d.omitted))
 		}
 	}
 	return nil

@@ -8,6 +8,7 @@ import (
 
 	"github.com/failshut/failshut/strategy"
 	"github.com/failshut/failshut/strategy/cross"
+	"github.com/failshut/failshut/strategy/model"
 	"github.com/failshut/failshut/strategy/quoter"
 )
 
@@ -39,6 +40,27 @@ func TestBuiltinDrillsAreValid(t *testing.T) {
 		if e := load(t, string(text)).Expect; len(e.Reactions) == 0 || e.RecoveredWithin == 0 {
 			t.Errorf("%s must expect a reaction and a recovery", s.Name)
 		}
+	}
+}
+
+func TestStrategyDoesNotRunWithoutItsParameters(t *testing.T) {
+	text := []byte("{name: x, faults: []}")
+	defs := strategy.Defs{"cross": testDefs["cross"], "model": strategy.Define("model", func() *model.Model { return &model.Model{} })}
+	d, err := Load(Source{Text: text}, defs)
+	if err != nil || len(d.Strategies) != 1 || list(d.omitted) != "model" {
+		t.Fatalf("got %+v and error %v, want only cross to run", d, err)
+	}
+	delete(defs, "cross")
+	for want, src := range map[string]Source{
+		"needs parameters (model)": {Text: text},
+		"url is missing":           {Text: text, Strategy: "model"},
+	} {
+		if _, err := Load(src, defs); !errors.Is(err, ErrOverride) || !strings.Contains(err.Error(), want) {
+			t.Errorf("error %v, want %q", err, want)
+		}
+	}
+	if _, err := Load(Source{Text: text, Strategy: "model", Params: "{url: 'http://127.0.0.1:1'}"}, defs); err != nil {
+		t.Error(err)
 	}
 }
 

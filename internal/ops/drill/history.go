@@ -90,26 +90,45 @@ func (h *history) takenOver(f *injection) (longest *time.Duration) {
 	return longest
 }
 
-// untraded returns the account whose gate was OPEN on no node for the longest, from the start of f until
-// the recovery, and that time. The objective gate-availability counts the same seconds.
+// untraded returns the account that could not trade for the longest, from the start of f until the
+// recovery, and that time.
 func (h *history) untraded(f *injection) (worst market.Account, longest time.Duration) {
-	end, previous := h.last().at, f.from
+	end := h.last().at
 	if delay := h.recovered(f); delay != nil {
 		end = f.to.Add(*delay)
 	}
-	times := map[market.Account]time.Duration{}
-	for _, s := range h.since(f.from) {
-		if s.at.After(end) {
-			break
-		}
-		for _, a := range s.untraded {
-			if times[a] += s.at.Sub(previous); times[a] > longest {
-				worst, longest = a, times[a]
+	orders := h.received.orders(f.from, end)
+	for _, account := range h.accounts() {
+		var total time.Duration
+		previous := f.from
+		for _, r := range append(orders.of(account), request{at: end}) {
+			if gap := r.at.Sub(previous); gap > maxSilence || h.notOpen(account, previous, r.at) {
+				total += gap
 			}
+			previous = r.at
 		}
-		previous = s.at
+		if total > longest {
+			worst, longest = account, total
+		}
 	}
 	return worst, longest
+}
+
+// maxSilence is the longest gap between the orders of an account that can trade. Gates alone do not
+// show an outage: they stay OPEN until a node detects the fault, and some faults close none.
+const maxSilence = 5 * canaryPeriod
+
+// notOpen reports whether a sample between from and to found the account's gate OPEN on no node.
+func (h *history) notOpen(account market.Account, from, to time.Time) bool {
+	for _, s := range h.since(from) {
+		if s.at.After(to) {
+			break
+		}
+		if slices.Contains(s.untraded, account) {
+			return true
+		}
+	}
+	return false
 }
 
 func (h *history) allTraded(from, to time.Time) bool {

@@ -82,6 +82,9 @@ func (d *Drill) Run(ctx context.Context, options Options) (*result.Result, error
 }
 
 func (r *runner) execute(ctx context.Context) (checks, error) {
+	for _, name := range r.omitted {
+		r.options.Progress("strategy %s does not run, because it needs parameters; select it with --strategy and --params", name)
+	}
 	r.options.Progress("%s: waiting for the strategies to trade", safetext.Line(r.Name))
 	for deadline := time.Now().Add(r.Warmup); !r.warm(); {
 		if err := r.poll(ctx); err != nil {

@@ -183,14 +183,3 @@ func TestDrillUsesNodeFileAndContactsNothingInIt(t *testing.T) {
 		t.Error("the drill connected to an address of the node file")
 	}
 }
-
-func TestUntradedTimeEndsWhenAnyNodeOpens(t *testing.T) {
-	h := outage(t)
-	for i := 11; i <= 25; i++ { // a standby opens at 2.5s, half a second before the fault ends
-		h.samples[i].untraded = []market.Account{"A1"}
-	}
-	h.samples[12].untraded = []market.Account{"A2", "A1"}
-	if account, d := h.untraded(h.injections[0]); account != "A1" || d != 1500*time.Millisecond {
-		t.Errorf("got %s and %v, want A1 and 1.5s", account, d)
-	}
-}

@@ -45,8 +45,9 @@ type Fault struct {
 	// Recover is the time from To until the system was healthy and traded again. It is nil if it
 	// did not recover.
 	Recover *time.Duration `json:"recover_ns"`
-	// Untraded is the longest time, between From and the recovery, for which one account's gate was OPEN
-	// on no node. UntradedAccount is that account, or empty.
+	// Untraded is the longest time, between From and the recovery, for which one account could not
+	// trade: the sum of the gaps between its accepted orders that exceed a second, or in which its
+	// gate was OPEN on no node. UntradedAccount is that account, or empty.
 	Untraded        time.Duration `json:"untraded_ns"`
 	UntradedAccount string        `json:"untraded_account"`
 }
