@@ -63,6 +63,7 @@ func statusView(v []member) []member {
 	v = append(v, takeTargets(valueOf[[]any](v, "accounts"))...)
 	v = append(v, takeRefusals(valueOf[[]any](v, "accounts"))...)
 	v = append(v, takeOwnerChanges(valueOf[[]any](v, "accounts"))...)
+	markUnconfirmedOwners(valueOf[[]any](v, "accounts"))
 	for _, account := range valueOf[[]any](v, "accounts") {
 		summariseStandbys(account)
 		positions := valueOf[[]any](account, "positions")

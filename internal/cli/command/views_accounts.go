@@ -22,6 +22,16 @@ func takeRefusals(accounts []any) []member {
 	return []member{{"refused orders", rows}}
 }
 
+// markUnconfirmedOwners replaces the column owner_unconfirmed with a note on the owner.
+func markUnconfirmedOwners(accounts []any) {
+	for i, a := range accounts {
+		if valueOf[string](a, "owner_unconfirmed") == "true" {
+			setField(a, "owner", valueOf[string](a, "owner")+" (unconfirmed)")
+		}
+		accounts[i] = omit(a, "owner_unconfirmed")
+	}
+}
+
 // takeOwnerChanges moves the latest change of each account's owner into a table.
 func takeOwnerChanges(accounts []any) []member {
 	var rows []any

@@ -13,6 +13,7 @@ func TestTextViews(t *testing.T) {
 		{"strategies", `"strategies":[{"name":"a","warnings":["a has crashed"]},{"name":"b"}]`, "warning a has crashed strategies NAME a b"},
 		{"strategies", `"strategies":[{"status":"running","suspended":true}]`, "strategies STATUS running (suspended)"},
 		{"orders", `"orders":[]`, "orders none"},
+		{"status", `"accounts":[{"owner":"n3","owner_unconfirmed":true}]`, "accounts OWNER n3 (unconfirmed)"},
 		{"new.strategy", `"next":["cd my","go test ./..."]`, "next cd my && go test ./..."},
 		{"feed.verify", `"messages":0,"gaps":0,"truncated":false,"saturated":2,"states":{}`, "messages 0 quantities capped 2"},
 		{

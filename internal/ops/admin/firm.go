@@ -159,7 +159,7 @@ func (svc *Service) report() []FirmAccount {
 		a := FirmAccount{
 			Account: acc.ID(), Owner: svc.self(), State: AccountTrading, Mode: gate.Mode.String(), Reported: true,
 			LiveOrders: &s.LiveOrders, Positions: s.Positions, Unprotected: s.Unprotected, Refusals: s.Refusals,
-			Targets: new(s.Targets.First(firmTargets)),
+			Targets: new(s.Targets.First(firmTargets)), Detail: svc.whyUnconfirmed(acc.ID()),
 		}
 		a.Stopped, a.AllStopped = svc.stoppedIn(acc.ID())
 		if gate.Mode != risk.Open {
@@ -263,7 +263,6 @@ func (svc *Service) standbyState() *standbyState {
 	}
 	var names []market.Account
 	var unhealthy, closed []string
-	leader, _ := svc.n.Leader()
 	for _, acc := range accounts {
 		a := acc.ID()
 		names = append(names, a)
@@ -271,7 +270,7 @@ func (svc *Service) standbyState() *standbyState {
 		copies, mode := svc.n.Risk.Standbys(a, nil), svc.n.HealthOf(owner).Mode
 		why := ""
 		switch {
-		case !copies.Registered || leader == "" && svc.n.Peers() != nil:
+		case !svc.inContact(a):
 			why = "this node is not in contact with a leader"
 		case owner == svc.self():
 			why = fmt.Sprintf("this node is taking account %s over", a)

@@ -45,7 +45,8 @@ type clusterStatus struct {
 type accountStatus struct {
 	Account         market.Account      `json:"account"`
 	Owner           string              `json:"owner"`
-	OwnerChange     *fitness.Change     `json:"owner_change"` // the latest; null if there is none
+	Unconfirmed     bool                `json:"owner_unconfirmed"` // Owner is only the last one that this node knows of
+	OwnerChange     *fitness.Change     `json:"owner_change"`      // the latest; null if there is none
 	Venue           market.Venue        `json:"venue"`
 	Session         string              `json:"session"`
 	Mode            string              `json:"mode"`
@@ -154,6 +155,9 @@ func (svc *Service) accountStatus(acc *node.Account) (out accountStatus, warning
 		PositionCheck: string(s.PositionCheck.State), ProtectiveStops: s.StopsIn(risk.Firm), Unprotected: []unprotectedStatus{},
 		Standbys: []standbyStatus{}, Refusals: acc.Refusals(), Targets: n.Targets.List(acc.ID()), OwnerChange: n.Risk.OwnerChange(acc.ID()),
 	}
+	if why := svc.whyUnconfirmed(acc.ID()); why != "" {
+		out.Unconfirmed, warnings = true, []string{fmt.Sprintf("account %s: %s", acc.ID(), why)}
+	}
 	for _, b := range acc.Standbys() {
 		if out.Standbys = append(out.Standbys, standbyStatus{b.Node, b.InSync, b.Lag.Milliseconds(), b.Why}); !b.InSync {
 			warnings = append(warnings, fmt.Sprintf("account %s: standby %s is not in sync: %s", acc.ID(), b.Node, b.Why))
@@ -180,6 +184,23 @@ func (svc *Service) accountStatus(acc *node.Account) (out accountStatus, warning
 		}
 	}
 	return out, warnings
+}
+
+// whyUnconfirmed returns a warning if a standby may have taken over one of this node's accounts
+// without this node's replica showing it.
+func (svc *Service) whyUnconfirmed(a market.Account) string {
+	n := svc.n
+	if len(n.Risk.FailoverOrder(a)) < 2 || svc.inContact(a) || !n.Risk.MayHaveSuccessor(a, n.Now()) {
+		return ""
+	}
+	return fmt.Sprintf("node %s is only its last known owner: it is not in contact with a leader, so a standby may have taken over "+
+		"and changed the positions; run `failshut account list` on another member", svc.self())
+}
+
+// inContact reports whether this node's replica follows a leader. The account must have a standby.
+func (svc *Service) inContact(a market.Account) bool {
+	leader, _ := svc.n.Leader()
+	return svc.n.Risk.Standbys(a, nil).Registered && (leader != "" || svc.n.Peers() == nil)
 }
 
 const unlistedPosition = "account %s holds %s %s, which is not configured, so the account may only reduce positions: add the symbol " +
