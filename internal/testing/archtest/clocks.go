@@ -34,6 +34,8 @@ var goroutineExceptions = map[string]string{
 	"internal/node/warmup/loader.go":       "a download blocks, and must not trigger the strategy's watchdog; Run waits for all",
 	"internal/node/warmup/reload.go":       "a read of warm-up files can hang, and must not keep a strategy from starting",
 	"venues/session.go":                    "a driver's calls block and its panics must not restart the account; Close waits for all",
+
+	"internal/ops/crashlog/limit_linux.go": "it must run while the runtime crashes, and ends when the daemon closes",
 }
 
 // clockExceptions lists other files that may read a clock, with the reason.
