@@ -86,7 +86,7 @@ func TestLossDuringDisconnectOutlivesItsOwner(t *testing.T) {
 func TestStandbyWithoutTheSamplesOfADisconnectFailsClosed(t *testing.T) {
 	d := newDesk(t, setup{seed: 1, standbys: 1}, "max_daily_loss: 1000000", "max_daily_loss: 600")
 	for i := range records.MaxArea / records.MaxValue {
-		d.node().Risk.ProposeRecord(records.Record{Key: fmt.Sprintf("day/%02d", i), Value: strings.Repeat("x", records.MaxValue-20)})
+		d.node().Risk.ProposeRecord(records.Record{Key: fmt.Sprintf("day/%02d", i), Value: strings.Repeat("x", records.MaxValue-20)}, nil)
 	}
 	d.members[1].crashFor(4 * time.Second)
 	d.inject(disconnect.lasting(forever), d.members[0])
