@@ -382,7 +382,7 @@ func (t *testRun) begin(ctx context.Context) error {
 	t.up = true
 	began := t.script.outage.Began // a strategy that pauses in its start must not delay the script
 	over := func() bool {
-		return t.dies() || t.cfg.Pause.DropMessages && !began.IsZero() && !t.sys.Now().Before(began)
+		return t.dies() || t.awaitsPrice() || t.cfg.Pause.DropMessages && !began.IsZero() && !t.sys.Now().Before(began)
 	}
 	if err := openUnless(ctx, t.node, over); err != nil && (!t.script.blocksOpening() || !errors.Is(err, ErrNotOpen)) {
 		return err

@@ -11,6 +11,7 @@ import (
 	"github.com/failshut/failshut/internal/node"
 	"github.com/failshut/failshut/internal/pause"
 	"github.com/failshut/failshut/orders"
+	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy"
 	"github.com/failshut/failshut/venues/sim"
 	"github.com/failshut/failshut/venues/sim/ledger"
@@ -78,6 +79,21 @@ func (t *testRun) killAndRestart(ctx context.Context) error {
 		return err
 	}
 	return t.run(ctx)
+}
+
+// awaitsPrice reports whether a restarted process lacks only the value of a position. With a wide spread,
+// that takes a trade, so the script must continue.
+func (t *testRun) awaitsPrice() bool {
+	if t.outcome.Lives == 1 {
+		return false
+	}
+	s := &t.plan.Strategies[0]
+	_, why := t.node.Risk.Mode(s.Account, t.node.Now())
+	if len(why) != 1 || why[0].Code != risk.CodeStalePrice {
+		return false
+	}
+	e, ok := t.node.TreeSnapshot().Find(string(node.StrategyActor(s.Name)))
+	return ok && e.Ready
 }
 
 // settleUnknown gives a restarted process time to resolve the orders that the kill has left UNKNOWN. They
