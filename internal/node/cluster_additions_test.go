@@ -220,9 +220,8 @@ func TestAdditionTradesOnlyOnceMostVotersHaveIt(t *testing.T) {
 // With a stale copy, n3 would take the account over as if it had every order.
 func TestNodeRemovedFromStandbyListIsUnlisted(t *testing.T) {
 	tradingAtHome(t, nil, func(_ *testing.T, w *roaming) {
-		disk := w.kill("n1")
 		w.set = append(w.set, "venues[0].accounts[0].standby=[n2]", "venues[1].accounts[0].standby=[n2]")
-		w.start("n1", disk)
+		w.start("n1", w.kill("n1"))
 		w.untilTrading("n1")
 		w.untilInSync("A1", "n2")
 	})

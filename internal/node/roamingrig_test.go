@@ -322,6 +322,7 @@ func (w *roaming) kill(id string) *journal.MemFS {
 	p.isolated.Store(true)
 	disk := p.disk.Clone(1)
 	p.stop()
+	p.disk = disk // so that a start on this disk also finds the latches and the loss day
 	return disk
 }
 
