@@ -11,7 +11,8 @@ import (
 
 // A copy may predate a sequence reset, and a Logon does not say which reset its number counts from. The
 // journal therefore identifies one message of its numbering. After a move, the session has the venue resend
-// that number. If it gets anything else, it logs on again and requests every message.
+// that number. Another message proves a reset, so it logs on again and requests every message. A gap fill
+// proves nothing, because a venue may keep only recent messages, so the account only reconciles.
 
 const (
 	anchorCursor = "/anchor" // follows the session's name
@@ -57,6 +58,8 @@ type checkStep uint8
 const (
 	notAsked checkStep = iota
 	asked
+	confirmed
+	doubted // the venue has resent nothing
 	refuted // the session is logging out
 	ignored // the venue has not answered the Logout
 )
@@ -90,23 +93,29 @@ func (c *anchorCheck) replayed(now int64) (want anchor, ask bool) {
 	return c.want, true
 }
 
-// observe takes a venue message. It reports whether that confirmed the anchor, or else the step that it began.
-func (c *anchorCheck) observe(message []byte, now, timeout int64) (confirmed bool, began checkStep) {
+// observe takes a venue message. It returns the step that this began, or notAsked.
+func (c *anchorCheck) observe(message []byte, now, timeout int64) checkStep {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.want == 0 || c.step == notAsked {
-		return false, notAsked
-	}
-	answers := c.step == asked && rawSeq(message) == c.want.seq()
+	answers, late := rawSeq(message) == c.want.seq(), now-c.stepped > timeout
 	switch {
+	case c.want == 0:
+		return notAsked
+	case c.step >= refuted && late:
+		c.step = ignored
+	case c.step != asked:
+		return notAsked
 	case answers && anchorOf(message) == c.want:
-		c.want = 0
-		return true, notAsked
-	case answers, now-c.stepped > timeout:
-		c.step, c.stepped = min(c.step+1, ignored), now
-		return false, c.step
+		c.step, c.want = confirmed, 0
+	case answers && !rawIs(message, fix44.MsgSequenceReset):
+		c.step = refuted
+	case answers, late, rawIs(message, fix44.MsgReject):
+		c.step, c.want = doubted, 0
+	default:
+		return notAsked
 	}
-	return false, notAsked
+	c.stepped = now
+	return c.step
 }
 
 // moveAnchor makes a delivered message the anchor if that is due. Order events are preferred, because a
@@ -148,20 +157,28 @@ func (e *Engine) watchAnchor(message []byte) {
 	if e.waits.Load() == 0 {
 		return
 	}
-	switch confirmed, began := e.check.observe(message, e.cfg.Now().Mono, int64(e.cfg.LogonWithin)); {
+	switch e.check.observe(message, e.cfg.Now().Mono, int64(e.cfg.LogonWithin)) {
+	case doubted:
+		if l := e.line.Load(); l != nil {
+			l.anchor.Store(0)
+		}
+		e.lost("the venue did not resend a known message, so the sequence numbers may have been reset since this node's copy")
+		fallthrough
 	case confirmed:
 		e.counted(e.store.NextTargetMsgSeqNum())
-	case began == refuted:
+	case refuted:
 		e.logOutToRewind()
-	case began == ignored:
+	case ignored:
 		e.cut()
+	default:
 	}
 }
 
-// logOutToRewind makes the next logon request every message. A disconnect might cancel the account's orders.
+// logOutToRewind makes the next logon request every message. Fewer venues cancel orders on a Logout than on a
+// disconnect.
 func (e *Engine) logOutToRewind() {
 	e.rewinds.Store(true)
-	e.cfg.Log.Warn("the FIX sequence numbers may have been reset since this node's copy; requesting all messages",
+	e.cfg.Log.Warn("the FIX sequence numbers were reset since this node's copy; requesting all messages",
 		"event", "sequence", "session", e.Session())
 	_ = e.put(e.urgent, item{message: message(fix44.MsgLogout)}, "logout") // watchAnchor has a timeout
 }

@@ -50,6 +50,7 @@ func TestMoveTrustsItsNumbersOnlyIfTheVenueResendsTheAnchor(t *testing.T) {
 		"the same":        func() { v.fill(2, "X1", again) },
 		"another message": func() { v.fill(2, "X2", again) },
 		"a gap fill":      func() { v.as(2, "4", again, "123=Y", "36=3") },
+		"a reject":        func() { v.say("3", "45=1", "372=2") },
 		"none": func() {
 			skew.Add(int64(soon + time.Second))
 			v.say("0", "112=1")
@@ -69,7 +70,11 @@ func TestMoveTrustsItsNumbersOnlyIfTheVenueResendsTheAnchor(t *testing.T) {
 			t.Fatalf("%s: an order got %v, want %v", name, err, fix.ErrReplay)
 		}
 		answer()
-		if name != "the same" {
+		switch name {
+		case "the same":
+		default: // the session stays up, because a Logout may cancel stops
+			o.missed()
+		case "another message":
 			v.want("5")
 			o.disconnect(v)
 			o.sendLogon(v)
@@ -81,7 +86,9 @@ func TestMoveTrustsItsNumbersOnlyIfTheVenueResendsTheAnchor(t *testing.T) {
 			}
 			v.as(1, "4", again, "123=Y", "36=6")
 		}
-		o.link(orders.LinkReplayed)
+		if o.link(orders.LinkReplayed); name == "a reject" {
+			o.hear()
+		}
 		o.disconnect(v)
 	}
 }

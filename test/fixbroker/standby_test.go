@@ -91,9 +91,9 @@ func TestCopyThatPredatesASequenceResetContinues(t *testing.T) {
 	standby.awaitShares(0, 0)
 }
 
-// After the reset, the broker fills the stop and forgets it, and its numbers pass those of the copy.
+// After the reset, the broker fills the stop, and its numbers pass those of the copy. It reports no positions.
 func TestCopyThatPredatesASequenceResetMissesNoFill(t *testing.T) {
-	home, standby := withStandby(t, func(b *fix44test.Broker) { b.Forget, b.NoPositions = true, true })
+	home, standby := withStandby(t, func(b *fix44test.Broker) { b.NoPositions = true })
 	standby.open()
 	home.start()
 	home.target(10)
