@@ -106,6 +106,7 @@ func (m *Machine) unsent(u Unsent) {
 	m.touch(o)
 	q.ev = unsent
 	if q.kind != kindNew {
+		o.bypass(q)
 		e := m.event(EventUnsent, o)
 		e.Request, e.Reason = u.ID, u.Reason
 		if q.kind == kindReplace {
@@ -258,6 +259,15 @@ func (m *Machine) change(c *Change) {
 		o.replaceCauses = append(o.replaceCauses, c.Cause)
 	}
 	m.touch(o)
+}
+
+// bypass makes the waiting replaces follow the predecessor of an unsent request, whose ID the venue never saw.
+func (o *order) bypass(gone *request) {
+	for i := range o.reqs {
+		if q := &o.reqs[i]; q.kind == kindReplace && q.ev == journalled && q.orig == gone.id {
+			q.orig = gone.orig
+		}
+	}
 }
 
 // terms returns the quantity and price of the latest pending replace, or else of the order.

@@ -302,6 +302,14 @@ func TestHorizonModeLeavesNoGapInReservedIDs(t *testing.T) {
 			t.Fatalf("%d orders left, want 2", len(b.wire.placed))
 		}
 	})
+	t.Run("order dropped from the gateway's queue", func(t *testing.T) {
+		b := aheadOf(t, 8)
+		b.place(1)
+		b.hear(orders.Unsent{ID: b.wire.placed[0].ID, Reason: orders.ReasonGateway})
+		if b.place(2); len(b.wire.placed) != 1 {
+			t.Fatal("an order left before the unsent one had a durable record")
+		}
+	})
 	t.Run("retired order", func(t *testing.T) {
 		b := aheadOf(t, 8)
 		b.place(1)

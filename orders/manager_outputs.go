@@ -185,6 +185,9 @@ func (m *Manager) watch(e *Event) {
 	case EventRefused:
 		call(m.deps.Events.Refused)
 	case EventUnsent:
+		if len(m.blocks) > 0 && e.Request == "" {
+			m.blocks[0].lsn = max(m.blocks[0].lsn, m.ahead)
+		}
 		if m.deps.Events.Vetoed != nil {
 			m.deps.Events.Vetoed(e.Order, e.Reason)
 		}

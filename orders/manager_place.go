@@ -189,9 +189,6 @@ func (m *Manager) appendIntent(permit risk.Permit, held, ahead bool) {
 		m.ahead = lsn
 		m.crash(CrashArmed)
 		m.handOver(w)
-		if o := m.machine.ids.get(in.ID); o == nil || o.ended() {
-			m.blocks[0].lsn = lsn
-		}
 	}
 }
 

@@ -86,6 +86,31 @@ func TestOnlyTheMoveOfAStopWaitsForTheRaftLog(t *testing.T) {
 	}
 }
 
+func TestMoveAfterAStaleMoveNamesTheStopAtTheVenue(t *testing.T) {
+	var proposed []records.Record
+	log := records.NewMemory()
+	b, stop := stopBench(t, func(p *orders.Deps) {
+		p.StopLevels = &stoplevels.Store{
+			Records: log, Needed: func() bool { return true },
+			Propose: func(r records.Record, _ func(error)) { proposed = append(proposed, r) },
+		}
+	})
+	b.handle(orders.ReplaceOrder{ID: stop.ID, StopPrice: 44 * dollar, TTL: time.Millisecond})
+	b.handle(orders.ReplaceOrder{ID: stop.ID, StopPrice: 43 * dollar})
+	b.commit()
+	b.tickAfter(2 * time.Millisecond)
+	for i := 0; i < len(proposed); i++ {
+		r := proposed[i]
+		if _, err := log.Set(t.Context(), r.Key, r.Value, r.Revision); err != nil {
+			t.Fatal(err)
+		}
+		b.tickAfter(time.Millisecond)
+	}
+	if got := b.wire.replaced; len(got) != 1 || got[0].Orig != stop.ID || got[0].StopPrice != 43*dollar {
+		t.Errorf("the venue got the replaces %+v, want one that moves %s to 43", got, stop.ID)
+	}
+}
+
 func TestCancelledStopIsPlacedOnceAfterCrashAtAnyPoint(t *testing.T) {
 	for _, point := range []int{orders.CrashHeard, orders.CrashEvidence, orders.CrashStepped, orders.CrashPosted, orders.CrashChecked, orders.CrashAppended} {
 		b, stop := stopBench(t)
