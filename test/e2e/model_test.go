@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -34,6 +35,28 @@ func serveModel(t *testing.T, addr string, units func() int) *httptest.Server {
 	server.Start()
 	t.Cleanup(server.Close)
 	return server
+}
+
+func TestNewFilesAskForMissingParams(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	file := filepath.Join(dir, "node.yaml")
+	for _, args := range [][]string{
+		{"init", file},
+		{"cluster", "new", filepath.Join(dir, "desk"), "--node", "n1=127.0.0.1:7101", "--node", "n2=127.0.0.1:7102", "--node", "n3=127.0.0.1:7103"},
+	} {
+		var out, log strings.Builder
+		if code := failshut.Run(args, &out, &log, modelStrategy()); code != 0 || !strings.Contains(log.String(), "url is missing; complete its params") {
+			t.Errorf("%v: exit %d, want 0 and a warning:\n%s", args, code, &log)
+		}
+	}
+	for params, want := range map[string]bool{"{}": false, `{url: "http://127.0.0.1:1"}`: true} {
+		var out, log strings.Builder
+		edited := write(t, "node.yaml", strings.Replace(readText(t, file), "use: model\n", "use: model\n    params: "+params+"\n", 1))
+		if code := failshut.Run([]string{"config", "check", edited}, &out, &log, modelStrategy()); (code == 0) != want {
+			t.Errorf("with %s, config check exits with %d:\n%s%s", params, code, &out, &log)
+		}
+	}
 }
 
 func TestBacktestStatesItsCalls(t *testing.T) {

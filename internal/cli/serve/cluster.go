@@ -206,7 +206,8 @@ func clusterNew(ctx context.Context, env *command.Env, dir string, f clusterNewF
 	if err != nil {
 		return err
 	}
-	if err := checkNewCluster(env, dir, plan); err != nil {
+	defs, paramsErr := defsForNewFile(env, plan.Strategy)
+	if err := checkNewCluster(env, dir, plan, defs); err != nil {
 		return command.Usagef("cannot create a working cluster: %v", err)
 	}
 	switch err := plan.Write(dir, env.Now()); {
@@ -216,6 +217,7 @@ func clusterNew(ctx context.Context, env *command.Env, dir string, f clusterNewF
 		return pkiError(err)
 	}
 	a := describeCluster(dir, plan)
+	askForParams(env, a.Config, paramsErr)
 	runs := 1 + len(plan.Members)
 	return env.PrintView(a, command.Preformatted(safetext.Lines(fmt.Sprintf(
 		"Created %s. Review its limits, and copy it to each machine with that node's directory.\n"+
@@ -335,7 +337,7 @@ func lookUp(ctx context.Context, host string) (netip.Addr, error) {
 }
 
 // checkNewCluster returns the first error in the files, without its position in the unwritten file.
-func checkNewCluster(env *command.Env, dir string, plan scaffold.Cluster) error {
+func checkNewCluster(env *command.Env, dir string, plan scaffold.Cluster, defs config.Strategies) error {
 	text, errText := plan.Text()
 	venueText, errVenue := plan.VenueText()
 	if err := errors.Join(errText, errVenue); err != nil {
@@ -343,7 +345,7 @@ func checkNewCluster(env *command.Env, dir string, plan scaffold.Cluster) error 
 	}
 	mistakes := config.Mistakes{}
 	for _, m := range plan.Members {
-		mistakes = append(mistakes, config.ReadMember(filepath.Join(dir, scaffold.ClusterFile), text, m.ID, env.Defs, env.Registry).Mistakes...)
+		mistakes = append(mistakes, config.ReadMember(filepath.Join(dir, scaffold.ClusterFile), text, m.ID, defs, env.Registry).Mistakes...)
 	}
 	venue := config.Read(scaffold.VenueFile, venueText, nil)
 	if mistakes = append(mistakes, venue.Mistakes...); len(mistakes) > 0 {

@@ -18,6 +18,7 @@ import (
 	"github.com/failshut/failshut/internal/config"
 	"github.com/failshut/failshut/internal/ops/daemon"
 	"github.com/failshut/failshut/internal/ops/datadir"
+	"github.com/failshut/failshut/internal/telemetry/logging"
 	"github.com/failshut/failshut/internal/util/safetext"
 )
 
@@ -63,8 +64,9 @@ func initNode(ctx context.Context, env *command.Env, name string, n scaffold.Nod
 	if err != nil {
 		return err
 	}
-	f := config.Read(name, text, env.Defs)
-	if err := checkNewNode(ctx, env, f); err != nil {
+	defs, paramsErr := defsForNewFile(env, n.Strategy)
+	f := config.Read(name, text, defs)
+	if err := checkNewNode(ctx, env, f, paramsErr == nil); err != nil {
 		return command.Usagef("cannot create a working node file: %v", err)
 	}
 	switch err := scaffold.Create(name, text); {
@@ -84,6 +86,7 @@ func initNode(ctx context.Context, env *command.Env, name string, n scaffold.Nod
 	if err := token.Write(tokenFile); err != nil {
 		return command.WithExit(command.ExitFailure, fmt.Errorf("write the console's token: %w", err))
 	}
+	askForParams(env, name, paramsErr)
 	next := commandsAfterInit(name, dir)
 	out := initOutput{"failshut.init/1", name, dir, n.Strategy, n.Symbols, next, tokenFile}
 	return env.PrintView(out, command.Preformatted(safetext.Lines(fmt.Sprintf(
@@ -112,9 +115,24 @@ func setInitStrategy(env *command.Env, n *scaffold.Node) error {
 	return nil
 }
 
+// defsForNewFile returns the strategies that a new file is validated with. If the default parameters of the named
+// strategy are invalid, it returns none and the cause, so that the user gets a file to complete.
+func defsForNewFile(env *command.Env, name string) (config.Strategies, error) {
+	if err := config.ReadParams("", env.Defs.Params(name)); err != nil {
+		return nil, fmt.Errorf("strategy %s: %w", name, err)
+	}
+	return env.Defs, nil
+}
+
+func askForParams(env *command.Env, file string, paramsErr error) {
+	if paramsErr != nil {
+		env.Progressf("%s", logging.Warning(fmt.Sprintf("%v; complete its params in %s before you start a node", paramsErr, file)))
+	}
+}
+
 // checkNewNode returns the errors that `run` would find, without positions in the unwritten file.
-func checkNewNode(ctx context.Context, env *command.Env, f *config.File) error {
-	if f.Err() == nil {
+func checkNewNode(ctx context.Context, env *command.Env, f *config.File, hasParams bool) error {
+	if f.Err() == nil && hasParams {
 		daemon.Check(ctx, f, env.Defs, command.DataDir("", f.Name, f))
 	}
 	if len(f.Mistakes) > 0 {
