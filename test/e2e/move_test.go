@@ -38,7 +38,12 @@ func (c *trio) command(id string, args ...string) ran {
 // await polls until done returns true. Its second result is shown on a timeout.
 func (c *trio) await(what string, done func() (bool, any)) {
 	c.t.Helper()
-	for end := time.Now().Add(waitLimit); ; nextPoll() {
+	c.awaitWithin(waitLimit, what, done)
+}
+
+func (c *trio) awaitWithin(limit time.Duration, what string, done func() (bool, any)) {
+	c.t.Helper()
+	for end := time.Now().Add(limit); ; nextPoll() {
 		ok, last := done()
 		if ok {
 			return
