@@ -235,6 +235,12 @@ func (w admittedWire) Dial(addr string, timeout time.Duration) (net.Conn, error)
 // would forget its orders, losses and Raft votes, so it must not run.
 var ErrLostData = errors.New("this node has lost data")
 
+// cloneError is ErrLostData for the copy of a running node, whose original has lost nothing.
+type cloneError string
+
+func (e cloneError) Error() string { return string(e) }
+func (cloneError) Unwrap() error   { return ErrLostData }
+
 // Files in the data directory.
 const (
 	unregisteredFile = "unregistered" // exists until the cluster is known never to have seen the node's ID
@@ -268,8 +274,10 @@ func (m Membership) CheckData(hasJournal bool) error {
 func (m Membership) lostData(why string) error {
 	step := "restore the node from a backup (`failshut restore`), or move the directory aside and set up a new one with an unused journal.group"
 	if strings.HasPrefix(why, cloneEvidence) {
-		step = "delete this copy; another member needs its own node.id and journal.group (`failshut cluster add`)"
-	} else if m.Port != "" {
+		return cloneError(fmt.Sprintf("node %s in %s: %s; delete this copy; another member needs its own node.id and "+
+			"journal.group (`failshut cluster add`)", m.Node, m.Dir, why))
+	}
+	if m.Port != "" {
 		step = "replace the member under a new node.id and journal.group (`failshut cluster replace`)"
 	}
 	return fmt.Errorf("%w: node %s in %s: %s; %s; see docs/operations/restore.md", ErrLostData, m.Node, m.Dir, why, step)

@@ -23,6 +23,8 @@ const (
 	fitnessEvery = 100 * time.Millisecond
 	// diskHold bridges the start of each write to a slow disk, when it does not look slow yet.
 	diskHold = time.Second
+	// pauseHold is how long a pause makes a node unfit. It is too short for one pause to move an account.
+	pauseHold = 2 * time.Second
 	// keepOrdersFor is how long an owner whose disk has failed expects a standby to adopt its orders.
 	keepOrdersFor = 2 * fitness.YieldAfter
 	// logOutAfter lets an election end before an owner without a lease gives up its session.
@@ -40,9 +42,9 @@ type fitnessMonitor struct {
 	keepUntil atomic.Int64           // monotonic; see keepsOrders
 
 	// Used only by the goroutine that calls update.
-	report              fitness.Report
-	diskUntil, leasedAt time.Duration
-	published, change   recordWriter
+	report                           fitness.Report
+	diskUntil, pausedUntil, leasedAt time.Duration
+	published, change                recordWriter
 }
 
 func newFitnessMonitor(a *Account) *fitnessMonitor {
@@ -91,8 +93,7 @@ func runMonitors(ctx context.Context, out actors.Outside, all []*fitnessMonitor)
 	for last := out.Instant(); ; {
 		now, wait := out.Instant(), fitnessEvery
 		for _, m := range all {
-			// A pause of the process says nothing about its connections.
-			m.update(time.Duration(now), min(time.Duration(now-last), 2*fitnessEvery))
+			m.update(time.Duration(now), m.observeInterval(time.Duration(now), time.Duration(now-last)))
 			if m.yielder.active() {
 				wait = HandoverPoll
 			}
@@ -102,6 +103,19 @@ func runMonitors(ctx context.Context, out actors.Outside, all []*fitnessMonitor)
 			return err
 		}
 	}
+}
+
+// observeInterval detects a pause of the process, and returns how much of the interval counts towards yielding. A
+// first pause says nothing about the node's connections, and may have affected all nodes.
+func (m *fitnessMonitor) observeInterval(now, interval time.Duration) time.Duration {
+	counted := 2 * fitnessEvery
+	if interval >= max(m.a.n.plan.Risk.Permission.TTL, 5*fitnessEvery) {
+		if now-interval < m.pausedUntil {
+			counted = pauseHold / 2
+		}
+		m.pausedUntil = now + pauseHold
+	}
+	return min(interval, counted)
 }
 
 func (m *fitnessMonitor) update(now, elapsed time.Duration) {
@@ -140,7 +154,7 @@ func (m *fitnessMonitor) measure(now time.Duration) (r fitness.Report) {
 	if c == nil || stateOf(c) != journal.OK.String() || n.peers.Load().logIsSlow() {
 		m.diskUntil = now + diskHold
 	}
-	r.Disk, r.Scarce = now < m.diskUntil, c != nil && c.lowSpace.Load()
+	r.Disk, r.Paused, r.Scarce = now < m.diskUntil, now < m.pausedUntil, c != nil && c.lowSpace.Load()
 	for feed, books := range m.books {
 		if !slices.ContainsFunc(books, func(i market.Instrument) bool {
 			q, _ := n.Board.Read(i)

@@ -74,7 +74,7 @@ func (y *yielder) update(now, elapsed time.Duration, group []market.Account) {
 		y.m.stuck.Store(nil)
 		return
 	}
-	if !a.mayLogOn() && !own.Disk { // neither a logon nor a move is possible, unless the Raft log is only slow
+	if !a.mayLogOn() && !own.Disk && !own.Paused { // neither a logon nor a move is possible, unless the lease is only late
 		clear(t.leads)
 		return
 	}
@@ -97,7 +97,7 @@ func (y *yielder) update(now, elapsed time.Duration, group []market.Account) {
 	case to == "":
 	case theirs.Barred:
 		y.stays(own, fmt.Sprintf("node %s has yielded it recently; `failshut account move` overrides that", to))
-	case now >= t.retryAt && (t.settled || unreachable || own.Disk):
+	case now >= t.retryAt && (t.settled || unreachable || own.Disk || own.Paused):
 		y.attempt = &yieldAttempt{to: to, why: own.With(fitness.Report{Yielding: true}), deadline: now + HandoverWait}
 	}
 }

@@ -46,6 +46,8 @@ func (r MoveResult) Done() bool { return r.State == moveTrading || r.State == mo
 // the outcome to report if time runs out.
 type Handover struct {
 	MoveResult
+	Draining bool // this node is about to stop, so any node that reaches the venue will do
+
 	n        *Node
 	names    []market.Account // of all accounts that move
 	accounts []*Account       // the same, if this node owns them
@@ -138,7 +140,8 @@ func (h *Handover) standby(a *Account) replication.Status {
 	return replication.Status{Why: "the account is not running"}
 }
 
-// awaitInSync stops the strategies once the new owner has current copies. Beside older nodes it gets none.
+// awaitInSync stops the strategies once the new owner is fit and has current copies. Beside older nodes it
+// gets none.
 func (h *Handover) awaitInSync() {
 	h.Why = h.firstProblem(func(a *Account) string {
 		if s := h.standby(a); h.copied && !s.InSync {
@@ -146,11 +149,21 @@ func (h *Handover) awaitInSync() {
 		}
 		return ""
 	})
+	h.Why = cmp.Or(h.Why, h.whyCannotTrade())
 	if h.Why != "" {
 		return
 	}
 	h.pause, h.step = h.n.PauseStrategies(h.names), h.awaitPaused
 	h.awaitPaused()
+}
+
+// whyCannotTrade returns why the new owner would only yield the accounts again, or "".
+func (h *Handover) whyCannotTrade() string {
+	lacks := h.n.Succession.lacks(h.To, h.names[0])
+	if h.yield || lacks.Fit() || h.Draining && !lacks.Offline() {
+		return ""
+	}
+	return fmt.Sprintf("node %s has %s", h.To, lacks)
 }
 
 // awaitPaused stops new orders once the strategies' last ones have left.

@@ -20,13 +20,19 @@ func (s succession) FitnessOf(id string, a market.Account) (r fitness.Report, kn
 
 // WhyUnfit returns what a standby lacks that the owner of an account has, or "".
 func (s succession) WhyUnfit(id string, a market.Account) string {
-	owner, _ := s.risk.Owner(a)
-	theirs, _ := s.FitnessOf(id, a)
-	owners, known := s.FitnessOf(owner, a)
-	if lacks := theirs.Beyond(owners); known && !lacks.Fit() {
+	if lacks := s.lacks(id, a); !lacks.Fit() {
 		return "node " + id + " has " + lacks.String()
 	}
 	return ""
+}
+
+func (s succession) lacks(id string, a market.Account) fitness.Report {
+	owner, _ := s.risk.Owner(a)
+	theirs, _ := s.FitnessOf(id, a)
+	if owners, known := s.FitnessOf(owner, a); known {
+		return theirs.Beyond(owners)
+	}
+	return fitness.Report{}
 }
 
 // undoesTakeover reports whether a move of the accounts to a node would undo a takeover. A takeover

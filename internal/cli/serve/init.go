@@ -118,8 +118,8 @@ func setInitStrategy(env *command.Env, n *scaffold.Node) error {
 // defsForNewFile returns the strategies that a new file is validated with. If the default parameters of the named
 // strategy are invalid, it returns none and the cause, so that the user gets a file to complete.
 func defsForNewFile(env *command.Env, name string) (config.Strategies, error) {
-	if err := config.ReadParams("", env.Defs.Params(name)); err != nil {
-		return nil, fmt.Errorf("strategy %s: %w", name, err)
+	if m, invalid := errors.AsType[config.Mistakes](config.ReadParams("", env.Defs.Params(name))); invalid {
+		return nil, fmt.Errorf("strategy %s: %s", name, m[0].Message)
 	}
 	return env.Defs, nil
 }

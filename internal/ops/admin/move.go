@@ -62,7 +62,9 @@ func (svc *Service) Drain(ctx context.Context) (any, bool, error) {
 	var all []*node.Handover
 	for _, a := range svc.n.OwnedAccounts() {
 		if !slices.ContainsFunc(all, func(h *node.Handover) bool { return slices.Contains(h.Accounts(), a.ID()) }) {
-			all = append(all, node.BeginHandover(svc.n, a.ID(), svc.successor(a.ID())))
+			h := node.BeginHandover(svc.n, a.ID(), svc.successor(a.ID()))
+			h.Draining = true
+			all = append(all, h)
 		}
 	}
 	svc.runHandovers(ctx, all...)

@@ -15,6 +15,7 @@ import (
 type Report struct {
 	Venues   []string `json:"venues,omitempty"`   // where the owner has no session, or a standby cannot connect
 	Disk     bool     `json:"disk,omitempty"`     // the journal is slow, full or has failed
+	Paused   bool     `json:"paused,omitempty"`   // the process has just been paused for as long as a lease
 	Feeds    []string `json:"feeds,omitempty"`    // those without any current price
 	Scarce   bool     `json:"scarce,omitempty"`   // free space is too low to request risk capacity
 	NoCopy   bool     `json:"no_copy,omitempty"`  // it took over without a copy, and a complete one has returned
@@ -52,7 +53,7 @@ func Encode[T Report | Change](v T) string {
 func (r Report) With(o Report) Report {
 	union := func(a, b []string) []string { return slices.Compact(slices.Sorted(slices.Values(slices.Concat(a, b)))) }
 	return Report{
-		Venues: union(r.Venues, o.Venues), Disk: r.Disk || o.Disk, Feeds: union(r.Feeds, o.Feeds),
+		Venues: union(r.Venues, o.Venues), Disk: r.Disk || o.Disk, Paused: r.Paused || o.Paused, Feeds: union(r.Feeds, o.Feeds),
 		Scarce: r.Scarce || o.Scarce, NoCopy: r.NoCopy || o.NoCopy, Yielding: r.Yielding || o.Yielding, Barred: r.Barred || o.Barred,
 	}
 }
@@ -62,14 +63,17 @@ func (r Report) Beyond(o Report) Report {
 	minus := func(a, b []string) []string {
 		return slices.DeleteFunc(slices.Clone(a), func(s string) bool { return slices.Contains(b, s) })
 	}
-	return Report{Venues: minus(r.Venues, o.Venues), Disk: r.Disk && !o.Disk, Feeds: minus(r.Feeds, o.Feeds), Scarce: r.Scarce && !o.Scarce}
+	return Report{
+		Venues: minus(r.Venues, o.Venues), Disk: r.Disk && !o.Disk, Paused: r.Paused && !o.Paused,
+		Feeds: minus(r.Feeds, o.Feeds), Scarce: r.Scarce && !o.Scarce,
+	}
 }
 
 // Offline reports whether the node lacks a venue.
 func (r Report) Offline() bool { return len(r.Venues) > 0 }
 
-// Fit reports whether the node has its venue, disk and feeds.
-func (r Report) Fit() bool { return !r.Offline() && !r.Disk && len(r.Feeds) == 0 }
+// Fit reports whether the node has its venue, disk, CPU time and feeds.
+func (r Report) Fit() bool { return !r.Offline() && !r.Disk && !r.Paused && len(r.Feeds) == 0 }
 
 // Better reports whether r lacks a problem of the owner, and adds none that stops trading. A venue
 // outweighs feeds, because orders can be cancelled without prices.
@@ -83,7 +87,7 @@ func (r Report) Better(owner Report) bool {
 
 // Rank orders the successors of an owner: the lowest comes first.
 func (r Report) Rank() (rank int) {
-	for _, problem := range []bool{r.Offline(), r.Disk, len(r.Feeds) > 0, r.Scarce, r.Barred} {
+	for _, problem := range []bool{r.Offline(), r.Disk, r.Paused, len(r.Feeds) > 0, r.Scarce, r.Barred} {
 		rank *= 2
 		if problem {
 			rank++
@@ -101,9 +105,12 @@ func (r Report) String() string {
 	for _, f := range r.Feeds {
 		all = append(all, "no prices from feed "+f)
 	}
-	if r.Disk {
+	switch {
+	case r.Paused: // a write that spans a pause looks slow too
+		all = append(all, "pauses or too little CPU time")
+	case r.Disk:
 		all = append(all, "a slow, full or failed disk")
-	} else if r.Scarce {
+	case r.Scarce:
 		all = append(all, "little free disk space")
 	}
 	if r.NoCopy {

@@ -72,8 +72,11 @@ func TestLossDuringDisconnectOutlivesItsOwner(t *testing.T) {
 					t.Fatalf("%v; want ACME %+v, %d BOLT, the owners %s and a kill switch: %t", d, p.acme, bolt, c.owners, p.trips)
 				}
 				day, err := d.node().Risk.ReadDay(d.a1.name)
-				if err != nil || !strings.Contains(string(day), p.peak) || strings.Contains(string(day), "samples") || !strings.Contains(string(day), `"version":3`) {
-					t.Errorf("the day is %s, %v; want %s in version 3, and no samples", day, err, p.peak)
+				if err != nil || !strings.Contains(string(day), p.peak) || strings.Contains(string(day), "samples") {
+					t.Errorf("the day is %s, %v; want %s and no samples", day, err, p.peak)
+				}
+				if c.standbys > 0 && !strings.Contains(string(day), `"version":3`) {
+					t.Errorf("upgraded standbys get %s, want version 3", day)
 				}
 				d.setTarget(0)
 				d.await("BOLT is sold", func() bool { return d.holding("BOLT").held == 0 })

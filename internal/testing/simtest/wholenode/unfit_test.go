@@ -4,9 +4,11 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
+	"github.com/failshut/failshut/internal/node"
 	"github.com/failshut/failshut/strategy"
 )
 
@@ -102,6 +104,70 @@ func TestClosedMarketMovesNothingUntilItOpens(t *testing.T) {
 			d.wantOwners("n1")
 			d.wantTrading()
 			d.wantOwners(owners)
+		})
+	}
+}
+
+func TestOnlyRepeatedPausesOfTheOwnerMoveTheAccount(t *testing.T) {
+	for name, c := range map[string]struct {
+		nodes, pauses int
+		between       time.Duration
+		owners        string
+	}{
+		"one pause":       {1, 1, time.Second, "n1"},
+		"rare pauses":     {1, 4, 10 * time.Second, "n1"},
+		"frequent pauses": {1, 6, 200 * time.Millisecond, "n1 n2"},
+		"all nodes":       {3, 20, 200 * time.Millisecond, "n1"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			const lasts = 700 * time.Millisecond // longer than a lease, and too short for an eviction
+			d := newDesk(t, setup{seed: 1, standbys: 2})
+			for range c.pauses {
+				for _, m := range d.members[:c.nodes] {
+					d.inject(pause.lasting(lasts), m)
+				}
+				d.run(lasts + c.between)
+			}
+			d.wantOwners(c.owners)
+			d.run(4 * time.Second)
+			d.wantTrading()
+			d.wantOwners(c.owners)
+			if change := d.node().Risk.OwnerChange(d.a1.name); c.owners != "n1" && !strings.Contains(change.Why, "pauses") {
+				t.Errorf("the owner changed because %q, want the pauses", change.Why)
+			}
+		})
+	}
+}
+
+func TestMoveWaitsForAFitNode(t *testing.T) {
+	for name, c := range map[string]struct {
+		fault    fault
+		draining bool
+		why      string
+	}{
+		"no route":         {disconnect.lasting(forever), false, "node n2 has no connection to the venue"},
+		"no route, drain":  {disconnect.lasting(forever), true, "node n2 has no connection to the venue"},
+		"no feed":          {feedLoss.lasting(forever), false, "node n2 has no prices"},
+		"no feed, drain":   {feedLoss.lasting(forever), true, ""},
+		"the feed returns": {feedLoss.lasting(17 * time.Second), false, ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			d := newDesk(t, setup{seed: 1, standbys: 2})
+			d.inject(c.fault, d.members[1])
+			d.run(16 * time.Second) // a standby probes the venue every 15 seconds
+			h := node.BeginHandover(d.node(), d.a1.name, "n2")
+			h.Draining = c.draining
+			for end := d.now.Add(node.HandoverWait); h.Poll() && d.now.Before(end); {
+				d.run(step)
+			}
+			h.End()
+			if h.Done() != (c.why == "") || !strings.HasPrefix(h.Why, c.why) {
+				t.Errorf("the move ended as %+v, want the refusal %q", h.MoveResult, c.why)
+			}
+			if c.why != "" {
+				d.wantTrading()
+				d.wantOwners("n1")
+			}
 		})
 	}
 }
