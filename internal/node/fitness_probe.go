@@ -76,7 +76,7 @@ func (p *venueProbe) schedule(now time.Duration, owner string) {
 	_, adapter := m.a.connector.(*sessionConnector) // its session can outlast the route of its requests
 	if m.a.granted() && !m.report.Offline() && !adapter || !m.open() {
 		p.failed.Store(false)
-		p.last = now
+		p.last = now - urgentProbeEvery // an owner that yields at once must not look like a fit standby
 		return
 	}
 	if p.last != 0 && now-p.last < urgentProbeEvery {

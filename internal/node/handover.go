@@ -317,6 +317,9 @@ func (h *Handover) awaitOpen() {
 		switch owner, blocked := h.n.Risk.Owner(name); {
 		case owner != h.To:
 			h.Why, h.step = fmt.Sprintf("node %s has since taken the account over", owner), nil
+			if c := h.n.Risk.OwnerChange(name); c != nil && c.From == h.To {
+				h.Why += ": " + c.Why
+			}
 			return
 		case blocked == risk.CodeTripped || blocked == risk.CodeNeedsOperator:
 			h.Why = h.about(name, string(blocked))

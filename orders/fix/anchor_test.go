@@ -72,8 +72,6 @@ func TestMoveTrustsItsNumbersOnlyIfTheVenueResendsTheAnchor(t *testing.T) {
 		answer()
 		switch name {
 		case "the same":
-		default: // the session stays up, because a Logout may cancel stops
-			o.missed()
 		case "another message":
 			v.want("5")
 			o.disconnect(v)
@@ -85,8 +83,11 @@ func TestMoveTrustsItsNumbersOnlyIfTheVenueResendsTheAnchor(t *testing.T) {
 				t.Fatalf("%s: got %v, want a request for all messages", name, m)
 			}
 			v.as(1, "4", again, "123=Y", "36=6")
+		default: // the session stays up, because a Logout may cancel stops
+			o.missed()
 		}
-		if o.link(orders.LinkReplayed); name == "a reject" {
+		o.link(orders.LinkReplayed)
+		if name == "a reject" {
 			o.hear()
 		}
 		o.disconnect(v)

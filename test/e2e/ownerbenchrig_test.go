@@ -145,7 +145,7 @@ func (b *ownerBench) startProxy(id string, args ...string) {
 
 // settle waits until the account trades with its stop, and both standbys have loaded their copies.
 func (b *ownerBench) settle() (owner string) {
-	b.trio.awaitWithin(5*time.Minute, "the standbys have loaded their copies", func() (bool, any) {
+	b.awaitWithin(5*time.Minute, "the standbys have loaded their copies", func() (bool, any) {
 		loaded := 0
 		for _, p := range b.nodes {
 			if strings.Contains(p.seen.String()[b.logged[p]:], "loaded the owner's copy") {

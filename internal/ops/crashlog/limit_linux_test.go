@@ -28,7 +28,7 @@ func TestEndlessTraceIsCutShort(t *testing.T) {
 			go func() { select {} }()
 		}
 		runtime.GC() // the watcher must not block it
-		pprof.Do(t.Context(), pprof.Labels("strategy", "b"), func(context.Context) { depth(0) })
+		pprof.Do(t.Context(), pprof.Labels("strategy", "b"), func(context.Context) { t.Log(depth(0)) })
 	}
 	unread, stderr, err := os.Pipe()
 	if err != nil {
