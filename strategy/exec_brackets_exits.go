@@ -50,6 +50,15 @@ func (b *backoff) fail(now int64, limit time.Duration) {
 	b.failures++
 }
 
+// failUnsent is fail for an order that passed the gate and then waited too long, as for a standby that has
+// just been dropped. The next attempt follows at once, unless that has failed before.
+func (b *backoff) failUnsent(now int64, limit time.Duration) {
+	b.fail(now, limit)
+	if b.failures == 1 {
+		b.until = now
+	}
+}
+
 // Longest delays between attempts.
 const (
 	maxRestingDelay   = 5 * time.Second
@@ -226,6 +235,7 @@ const (
 	endRequested                    // the goal cancelled it
 	endLost                         // the venue, the node or an operator cancelled it, or it expired
 	endDelayed                      // it was refused for a reason that passes by itself
+	endLapsed                       // like endDelayed, because its permit expired before it could be sent
 	endPostponed                    // like endDelayed, for an immediate order
 	endRefused                      // it was refused for another reason, or the venue rejected it
 )
@@ -247,6 +257,9 @@ func (g *exitGoal) ended(how exitEnd, now int64, history bool) {
 		g.lose(now)
 	case g.last.closed:
 		g.resting.fail(now, maxIdleDelay)
+	case how == endLapsed:
+		g.delayed = true
+		g.resting.failUnsent(now, maxTransientDelay)
 	default:
 		g.delayed = true
 		g.resting.fail(now, maxTransientDelay)
@@ -278,6 +291,8 @@ func (g *exitGoal) replaceEnded(outcome orders.EventKind, now int64, history boo
 		g.resting = backoff{}
 	case orders.EventReplaceRejected:
 		g.resend = true
+	case orders.EventUnsent:
+		g.resting.failUnsent(now, g.restingLimit(history))
 	default:
 		g.resting.fail(now, g.restingLimit(history))
 	}

@@ -110,6 +110,8 @@ func endOf(e *orders.Event) exitEnd {
 	switch {
 	case e.Cum > 0:
 		return endFilled
+	case e.Kind == orders.EventUnsent && e.Reason == orders.ReasonPermit:
+		return endLapsed
 	case e.Kind == orders.EventUnsent:
 		return endDelayed
 	case e.Kind == orders.EventRefused:
@@ -139,7 +141,7 @@ func refusalEnd(reason string) exitEnd {
 func (bs *brackets) exitEnded(b *bracket, how exitEnd) {
 	switch {
 	case how == endFilled:
-	case b.immediate && how == endDelayed && !bs.onHistory():
+	case b.immediate && (how == endDelayed || how == endLapsed) && !bs.onHistory():
 		how = endPostponed
 	case b.immediate:
 		how = endMissed

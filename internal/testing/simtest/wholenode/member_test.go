@@ -117,7 +117,7 @@ func (p *process) Write(line []byte) (int, error) {
 }
 
 func (p *process) orderChanged(o node.OrderEvent) {
-	if e := o.Event; p.w.market != nil && !p.dead {
+	if e := o.Event; (p.w.market != nil || e.Kind == orders.EventUnsent) && !p.dead {
 		p.w.trace("%s %s %s %s, decision %x", e.Strategy, e.Order, e.Kind, e.Reason, e.Cause[:])
 	}
 	if o.Event.Kind == orders.EventFill {
