@@ -69,6 +69,7 @@ func TestRollingUpgradeKeepsTradingAndPositions(t *testing.T) {
 			if !withPortfolio {
 				c.expectMoveRefusedBesideRelease()
 				c.failOverBothWays(release)
+				allTrade() // n2 may have adopted A1; killed in that takeover, it would rightly wait for an operator
 			} else {
 				if withState { // a slow restart leaves it on n2
 					c.move("A1", "n1")
