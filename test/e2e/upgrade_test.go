@@ -90,6 +90,7 @@ func TestRollingUpgradeKeepsTradingAndPositions(t *testing.T) {
 	// The release ran cross3 without the state that n1 had saved, so it is suspended if it had a position.
 	if got := c.command("n3", "gate"); withState && strings.Contains(got.stdout, "has run without saving") {
 		c.ask("n3", "failshut.reset/1", "reset", "--scope", "A3/cross3/*", "--reason", "it works from its position")
+		t.Log("cross3 was suspended, and has been reset")
 	}
 	for _, to := range []string{"n2", "n1"} {
 		c.awaitOwner("A1", "is replicated", ownedAccount.replicated)
