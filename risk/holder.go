@@ -123,6 +123,7 @@ func (h *Holder) Step(now Reading, m Message) []Proposal {
 		h.engine.files.allReadSamples.Store(l.keepsCopies)
 		if h.inc > 0 && !h.engine.stopping.Load() {
 			if !h.engine.leaving.Load() {
+				h.reclaim(l)
 				h.adoptVacant(l)
 				h.adoptFenced(l)
 			}

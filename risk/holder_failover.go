@@ -25,6 +25,18 @@ func (h *Holder) helloAccounts(l *ledger) []string {
 	return out
 }
 
+// reclaim ends this node's registration if that omitted one of its accounts, because the replica did not show
+// any owner yet. The next registration includes it. Otherwise a node without its journal could take it over.
+func (h *Holder) reclaim(l *ledger) {
+	self := h.engine.cfg.Node
+	for _, d := range h.engine.cfg.Duties {
+		if a := l.accounts[string(d.Account)]; a != nil && a.owner == self && a.inc == 0 && h.engine.gates[d.Account] != nil {
+			h.propose("orphan/"+self, &orphan{self, h.inc, l.nodes[self].seq, "registered without one of its accounts"})
+			return
+		}
+	}
+}
+
 // updateOwnership copies account ownership from the ledger to the gates.
 func (h *Holder) updateOwnership(l *ledger) {
 	for _, d := range h.engine.cfg.Duties {

@@ -315,9 +315,8 @@ func TestNodeThatNeverHadLeaseStopsLoggingOn(t *testing.T) {
 	}
 }
 
-// TestAccountMissingFromHelloIsTakenOverAgain restarts n2, which owns A1, with a replica in which
-// A1 has no owner, as in a recovery snapshot.
-func TestAccountMissingFromHelloIsTakenOverAgain(t *testing.T) {
+// n2 owns A1, and restarts with a replica in which A1 has no owner yet. A takeover would discard its journal.
+func TestAccountMissingFromHelloIsClaimedAtOnce(t *testing.T) {
 	w := newWorld(t, func(c *risk.Config) { *c = withStandby("n1") })
 	w.open(1)
 	w.another("n2", 2, "A2")
@@ -325,10 +324,16 @@ func TestAccountMissingFromHelloIsTakenOverAgain(t *testing.T) {
 	if _, err := w.log.Propose(context.Background(), risk.HelloFor("n2", "20", 3, "A2")); err != nil {
 		t.Fatal(err)
 	}
+	before := w.engine.OwnerChange("A1")
 	w.again("n2", 3, "A2")
-	w.pass(9 * time.Second)
-	if _, granted := w.engine.Granted("A1"); !granted {
-		t.Error("nobody trades A1")
+	w.pass(200 * time.Millisecond)
+	for _, a := range w.engine.Accounts() {
+		if _, granted := w.engine.Granted(a); !granted {
+			t.Errorf("nobody trades %s", a)
+		}
+	}
+	if after := w.engine.OwnerChange("A1"); after != nil && after.Index != before.Index {
+		t.Errorf("A1 was taken over again: %+v", after)
 	}
 }
 
