@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/failshut/failshut/actors"
 	"github.com/failshut/failshut/risk"
@@ -303,11 +304,11 @@ func (c Crashes) dies(w *W) bool { return !c.OneLife && w.trial.Recording == nil
 
 // leaked returns the growth in the goroutine count, after giving exiting goroutines time to finish.
 func leaked(before int) int {
-	for range 10_000 {
-		if runtime.NumGoroutine() <= before {
+	for range 200 {
+		if goroutines() <= before {
 			return 0
 		}
-		runtime.Gosched()
+		time.Sleep(10 * time.Millisecond) // on a busy machine, yielding does not let their threads run
 	}
 	return max(0, goroutines()-before)
 }

@@ -54,6 +54,7 @@ var clockExceptions = map[string]string{
 	"internal/node/fitness_probe.go":       "a socket's deadline is in real time",
 	"internal/node/warmup/feed.go":         "downloads wait for a venue in real time, outside the node's actors",
 	"internal/node/warmup/reload.go":       "files are read in real time, even if the node uses a virtual clock",
+	"strategy/strategytest/crash.go":       "goroutines that are exiting need real time",
 	"venues/clock.go":                      "a venue's rate limits and deadlines run in real time",
 }
 
