@@ -138,6 +138,7 @@ func (d *duel) judge() {
 			t.Fatalf("for %v nothing has been executed", waitLimit)
 		}
 	}
+	d.awaitDropCopy()
 	d.ask("failshut.trip/1", "trip", "--reason", "the end of the test", "--wait", "10s")
 	positions := map[market.Symbol]market.Qty{}
 	for _, p := range d.positionsSince(time.Now()) {
@@ -176,8 +177,20 @@ func (d *duel) judge() {
 	if len(execs) == 0 {
 		t.Error("nothing was executed: it proves nothing")
 	}
-	if d.witness != "" && !slices.ContainsFunc(ledger.Of[*sim.LinkLine](truth), func(l *sim.LinkLine) bool { return l.Session == "A1C" && l.Event == "logon" }) {
-		t.Error("the drop copy never logged on")
+}
+
+// awaitDropCopy waits for the logon of the drop copy, whose backoff can outlast several short runs of the exchange.
+func (d *duel) awaitDropCopy() {
+	d.t.Helper()
+	logon := func(l *sim.LinkLine) bool { return l.Session == "A1C" && l.Event == "logon" }
+	for end := time.Now().Add(waitLimit); d.witness != ""; nextPoll() {
+		l, err := ledger.Open(d.path("data/venue/ledger.jsonl"))
+		if err == nil && slices.ContainsFunc(ledger.Of[*sim.LinkLine](l), logon) {
+			return
+		}
+		if time.Now().After(end) {
+			d.t.Fatalf("the drop copy never logged on: %v\n%s", err, d.node.seen.String())
+		}
 	}
 }
 
