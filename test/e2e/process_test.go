@@ -63,6 +63,13 @@ func startCommand(t *testing.T, cmd *exec.Cmd) *process {
 		_ = p.Wait() // the code says it
 		close(p.ended)
 	}()
+	t.Cleanup(func() { // the child must not write to a directory that is being removed
+		_ = p.Process.Kill()
+		select {
+		case <-p.ended:
+		case <-time.After(5 * time.Second): // its own children can hold the pipes
+		}
+	})
 	return p
 }
 
