@@ -308,7 +308,7 @@ func leaked(before int) int {
 		if goroutines() <= before {
 			return 0
 		}
-		time.Sleep(10 * time.Millisecond) // on a busy machine, yielding does not let their threads run
+		<-time.After(10 * time.Millisecond) // on a busy machine, yielding does not let their threads run
 	}
 	return max(0, goroutines()-before)
 }
