@@ -12,8 +12,8 @@ import (
 	"github.com/failshut/failshut/risk"
 )
 
-// listedPages limits a blotter's list to about 10,000 of the older closed orders.
-const listedPages = 10_000/pageOrders + 1
+// listedOrders is roughly how many packed orders a blotter lists.
+const listedOrders = 10_000
 
 // Blotter is an immutable snapshot of an account's orders and positions. It is safe for concurrent
 // use.
@@ -65,7 +65,11 @@ type PositionRow struct {
 // Orders yields the orders, newest first. It may omit closed orders other than the newest 10,000;
 // [Blotter.Order] still finds those.
 func (b *Blotter) Orders() iter.Seq[*OrderRow] {
-	return b.newestFirst(b.pages[max(0, len(b.pages)-listedPages):], func(*order) bool { return true })
+	from := len(b.pages)
+	for n := 0; from > 0 && n < listedOrders; n += b.pages[from].len() {
+		from--
+	}
+	return b.newestFirst(b.pages[from:], func(*order) bool { return true })
 }
 
 // Order finds an order by any of its client order IDs, or by "@" followed by its venue order ID.

@@ -30,6 +30,14 @@ func newPage(orders []*order) *page {
 	return p
 }
 
+// len returns the number of orders in p.
+func (p *page) len() int {
+	c := binenc.Codec{Buf: p.data, Reading: true}
+	n := c.Len(0)
+	runtime.KeepAlive(p)
+	return n
+}
+
 func firstExecOf(orders []*order) uint64 {
 	first := uint64(noExecution)
 	for _, o := range orders {

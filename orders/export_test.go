@@ -157,6 +157,9 @@ func (m *Manager) Pack() {
 	m.machine.Pack()
 }
 
+// Blotter returns the blotter that a Manager would build from m.
+func (m *Machine) Blotter() *Blotter { return newBlotterBuilder().blotter(m, risk.Reading{}, nil) }
+
 // SkipSerials makes the next order the n-th after the last, which spreads few orders over many pages.
 func (m *Machine) SkipSerials(n uint64) { m.created += n }
 

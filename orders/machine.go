@@ -79,7 +79,7 @@ type Machine struct {
 	opt            Options
 	orders         []*order // those that are not packed, in order of creation
 	archive        archive
-	created        uint64   // serial number of the next order
+	created        uint64   // serial number of the next order; each replace skips one
 	live           []*order // those not closed, and some that closed since the last sweep
 	ids            keyTable[market.ClOrdID]
 	oids           keyTable[string]

@@ -18,7 +18,7 @@ import (
 
 const (
 	pageOrders   = 128  // consecutive serial numbers in one page
-	recentOrders = 1024 // how many of the newest orders are never packed
+	recentOrders = 1024 // how many of the newest serial numbers are never packed
 	pagesAtOnce  = 32   // bounds the time that one call of compact takes
 )
 
@@ -52,8 +52,8 @@ func (a *archive) search(number uint64) (int, bool) {
 	return slices.BinarySearchFunc(a.pages, number, func(p *page, n uint64) int { return cmp.Compare(p.number, n) })
 }
 
-// compact packs the older closed orders, once for every pageOrders new ones. Pointers to those
-// orders become invalid.
+// compact packs the older closed orders, once for every pageOrders new orders and replaces. Pointers
+// to those orders become invalid.
 func (m *Machine) compact() {
 	if m.compactionDue() && m.packBefore((m.created-recentOrders)/pageOrders*pageOrders) {
 		m.archive.due = m.created + pageOrders

@@ -195,3 +195,53 @@ func TestRestoredPagesOutliveTheirCheckpoint(t *testing.T) {
 			m.PackedOffHeap(), restored.PackedOffHeap(), m.Packed())
 	}
 }
+
+// replacedOrders replays n orders, each of which is replaced several times and then cancelled by the venue.
+func replacedOrders(n, replaces int) *orders.Machine {
+	m, seq := orders.NewMachine(orders.Options{Account: account, SessionOpen: true}), uint64(0)
+	next := func() (market.ClOrdID, risk.Cause) {
+		seq++
+		id, _ := orders.MakeID("10", 1, seq)
+		return id, risk.Cause{1, 16: byte(seq >> 16), byte(seq >> 8), byte(seq)}
+	}
+	for range n {
+		id, cause := next()
+		o := ours{New: orders.New{
+			ID: id, Account: account, Strategy: strategy, Instrument: acme, Side: market.Buy, Type: market.Limit,
+			TIF: market.GTC, Qty: market.Unit, Price: 100e9,
+		}}
+		m.Fold(0, orders.Create{New: o.New, Cause: cause})
+		m.Fold(0, orders.HandOver{ID: id})
+		m.Fold(0, o.says(orders.ExecNew, orders.StatusNew, "N"+string(id)))
+		for range replaces {
+			id, cause = next()
+			o.Price += 1e7
+			m.Fold(0, orders.Change{Of: orders.Ref{ID: o.ID}, ID: id, Price: o.Price, Cause: cause})
+			m.Fold(0, orders.HandOver{ID: id})
+			replaced := o.says(orders.ExecReplaced, orders.StatusNew, "R"+string(id))
+			replaced.ID = id
+			m.Fold(0, replaced)
+		}
+		m.Fold(0, o.says(orders.ExecCanceled, orders.StatusCanceled, "C"+string(id)))
+	}
+	return m
+}
+
+// A quoting strategy sends few orders and many replaces, and each replace takes memory.
+func TestReplacesCountTowardsPacking(t *testing.T) {
+	m := replacedOrders(100, 99)
+	if left := 100 - m.Packed(); left < 10 || left > 13 {
+		t.Errorf("%d orders of 100 requests each are not packed, want 10 to 13", left)
+	}
+	first, _ := orders.MakeID("10", 1, 1)
+	replace, _ := orders.MakeID("10", 1, 50)
+	if o, ok := m.Order(orders.Ref{ID: replace}); !ok || o.ID != first {
+		t.Errorf("the ID of an early replace finds %+v, want the first order", o)
+	}
+}
+
+func TestBlotterListsTenThousandReplacedOrders(t *testing.T) {
+	if n := len(slices.Collect(replacedOrders(12_000, 1).Blotter().Orders())); n < 10_000 || n > 11_000 {
+		t.Errorf("%d of 12,000 orders are listed, want 10,000 to 11,000", n)
+	}
+}

@@ -252,6 +252,7 @@ func (m *Machine) change(c *Change) {
 	q.stop = cmp.Or(c.StopPrice, o.stopPrice(true))
 	o.reqs = append(o.reqs, q)
 	m.ids.set(c.ID, o)
+	m.created++ // a replace takes about as much memory as an order, so it counts towards packing
 	if c.Cause != (risk.Cause{}) {
 		key := idempotencyKey{o.Strategy, c.Cause}
 		m.byCause(key) // a packed order would keep it
