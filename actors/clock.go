@@ -41,8 +41,8 @@ func Virtual(start time.Time) Clock {
 
 // Now returns the start time plus the elapsed virtual time.
 func (c *virtualClock) Now() time.Time {
-	now := c.now.Load()
-	return time.Unix(c.sec+now/1e9, c.nsec+now%1e9).In(c.zone)
+	now := uint64(c.nsec + c.now.Load())
+	return time.Unix(c.sec+int64(now/1e9), int64(now%1e9)).In(c.zone)
 }
 
 func (c *virtualClock) origin() time.Time { return c.start }

@@ -97,12 +97,12 @@ func (d *deterministic) checkIdle() bool {
 		return false
 	}
 	d.mu.Lock()
-	defer d.mu.Unlock()
-	if d.queue.n > 0 {
-		return false
+	idle := d.queue.n == 0
+	if idle {
+		d.empty.Store(true)
 	}
-	d.empty.Store(true)
-	return true
+	d.mu.Unlock()
+	return idle
 }
 
 func (d *deterministic) replace() {}

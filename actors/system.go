@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"math"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -188,7 +189,15 @@ func (s *System) Now() time.Time { return s.clock.Now() }
 
 // Instant converts t to monotonic time: nanoseconds since Real was called or since the virtual
 // clock's start.
-func (s *System) Instant(t time.Time) int64 { return int64(t.Sub(s.clock.origin())) }
+func (s *System) Instant(t time.Time) int64 {
+	if v := s.virtual; v != nil { // Time.Sub is slow without monotonic readings
+		const limit = math.MaxInt64 / int64(time.Second)
+		if sec := t.Unix() - v.sec; -limit < sec && sec < limit {
+			return sec*int64(time.Second) + int64(t.Nanosecond()) - v.nsec
+		}
+	}
+	return int64(t.Sub(s.clock.origin()))
+}
 
 // Mono returns the current monotonic time in nanoseconds. It is cheaper than Instant(Now()).
 func (s *System) Mono() int64 { return s.clock.instant() }

@@ -109,6 +109,10 @@ func (m magnitude) less(o magnitude) bool {
 
 // quo returns the quotient and remainder of w/d, for a non-zero d.
 func (w wide) quo(d uint64) (wide, uint64) {
+	if w.w2 == 0 && w.w1 < d {
+		q, r := bits.Div64(w.w1, w.w0, d)
+		return wide{w0: q}, r
+	}
 	q2, r := div(0, w.w2, d)
 	q1, r := div(r, w.w1, d)
 	q0, r := div(r, w.w0, d)

@@ -57,11 +57,13 @@ func (v *Inventory) Take(p Price, q Qty) error {
 		}
 		q -= closes
 	}
-	var errs [2]error
-	next.qty, errs[0] = next.qty.Add(q)
-	next.cost, errs[1] = next.cost.Add(exactly(p, q))
-	if err := errors.Join(errs[:]...); err != nil {
-		return err
+	if q != 0 {
+		qty, errQty := next.qty.Add(q)
+		cost, errCost := next.cost.Add(exactly(p, q))
+		if errQty != nil || errCost != nil {
+			return errors.Join(errQty, errCost)
+		}
+		next.qty, next.cost = qty, cost
 	}
 	*v = next
 	return nil

@@ -16,7 +16,9 @@ const stampLayout = "2006-01-02T15:04:05.000000000Z"
 
 // StampOf converts t to a Timestamp. The zero Time becomes 0, and times out of range are clamped.
 func StampOf(t time.Time) Timestamp {
-	switch {
+	const limit = math.MaxInt64 / int64(time.Second)
+	switch sec := t.Unix(); {
+	case -limit < sec && sec < limit:
 	case t.IsZero():
 		return 0
 	case t.Before(time.Unix(0, math.MinInt64)):

@@ -52,6 +52,9 @@ func (b *book) worst(s market.Side, f *flow) (worst sideExposure, fits bool) {
 		held = b.shortCost
 		qty, fitsQty = f.qty.Minus(b.pos)
 	}
+	if f.qty == 0 && f.cost.IsZero() {
+		return sideExposure{qty, held}, fitsQty
+	}
 	adds, err := b.adding(f, b.opposite(s))
 	cost, fitsCost := held.Plus(adds)
 	return sideExposure{qty, cost}, err == nil && fitsQty && fitsCost

@@ -1,0 +1,56 @@
+package keytable
+
+import (
+	"maps"
+	"math/rand/v2"
+	"testing"
+)
+
+func TestTableMatchesMap(t *testing.T) {
+	for name, hash := range map[string]func(int) uint64{
+		"spread":        func(k int) uint64 { return uint64(k) * 0x9E3779B97F4A7C15 >> 20 },
+		"few hashes":    func(k int) uint64 { return uint64(k % 5) },
+		"wraps around":  func(k int) uint64 { return uint64(3 - k%9) },
+		"same position": func(k int) uint64 { return uint64(k) << 16 },
+	} {
+		t.Run(name, func(t *testing.T) {
+			r, table, want := rand.New(rand.NewPCG(1, 2)), New[int, int](hash), map[int]int{}
+			for step, key := 0, 0; step < 10_000; step++ {
+				if r.IntN(2) == 0 { // otherwise it repeats the last lookup
+					key = r.IntN(2 + step/80)
+				}
+				switch r.IntN(4) {
+				case 0:
+					table.Set(key, step)
+					want[key] = step
+				case 1:
+					*table.Of(key)++
+					want[key]++
+				case 2:
+					if _, had := want[key]; table.Delete(key) != had {
+						t.Fatalf("step %d: Delete(%d) returned %t", step, key, !had)
+					}
+					delete(want, key)
+				}
+				if r.IntN(2) == 0 && table.Get(key) != want[key] || table.Len() != len(want) || step%50 == 0 && !maps.Equal(maps.Collect(table.All()), want) {
+					t.Fatalf("step %d: the table differs from a map after a change of %d", step, key)
+				}
+			}
+		})
+	}
+}
+
+// Idempotency keys differ in a counter, whose place depends on the kind of decision.
+func TestHashKeySpreadsCounters(t *testing.T) {
+	for at := range 23 {
+		slots := map[uint64]bool{}
+		for n := range 1024 {
+			var key [24]byte
+			key[at], key[at+1] = byte(n>>8), byte(n)
+			slots[HashKey(&key)%2048] = true
+		}
+		if len(slots) < 600 {
+			t.Errorf("1,024 counters at byte %d take %d of 2,048 slots, want about 800", at, len(slots))
+		}
+	}
+}
