@@ -1,7 +1,6 @@
 package orders
 
 import (
-	"errors"
 	"maps"
 	"sync"
 	"time"
@@ -50,12 +49,14 @@ func managerMailbox(instruments int) mailbox.Config {
 // LaneOf returns the priority queue that m uses in the order manager's mailbox: Control for
 // cancels, Reports for venue, journal and timer messages, and Commands for the rest.
 func LaneOf(m Message) mailbox.Lane {
-	if r, ok := m.(Recall); ok && r.Ahead {
-		return mailbox.Control
-	}
-	switch m.(type) {
+	switch v := m.(type) {
 	case CancelOrder, CancelAll:
 		return mailbox.Control
+	case Recall:
+		if v.Ahead {
+			return mailbox.Control
+		}
+		return mailbox.Commands
 	case Received, Durable, committed, Tick, Capacity, AskUnknown, Reconcile, AskPositions, Day, attach:
 		return mailbox.Reports
 	default:
@@ -83,7 +84,7 @@ func (o *managerActor) Starting(c *actors.Context[Message]) error {
 
 // Receive applies one message, unless the supervisor has replaced this actor.
 func (o *managerActor) Receive(c *actors.Context[Message], m Message) error {
-	if err := c.Fence().Check(); errors.Is(err, actors.ErrFenced) {
+	if err := fenced(c.Fence()); err != nil {
 		return err
 	}
 	if _, ok := m.(attach); ok {

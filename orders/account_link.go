@@ -249,8 +249,8 @@ func linked(state *atomic.Int32, e LinkEvent) bool {
 // fenced returns an error only if the actor has ended. An actor that is not ready yet passes,
 // because reconciliation needs status requests and cancels.
 func fenced(f actors.Fence) error {
-	if err := f.Check(); err != nil && errors.Is(err, actors.ErrFenced) {
-		return err
+	if f.Check() == actors.ErrFenced { //nolint:errorlint // never wrapped, and errors.Is would prevent inlining
+		return actors.ErrFenced
 	}
 	return nil
 }
@@ -346,7 +346,11 @@ func (w fencedGateway) line() (Line, error) {
 }
 
 func (w fencedGateway) Place(p risk.Permit, n New) error {
-	return w.with(func(l Line) error { return l.Place(p, n) })
+	l, err := w.line() // not with, whose closure would copy p and n twice more
+	if err != nil {
+		return err
+	}
+	return l.Place(p, n)
 }
 
 func (w fencedGateway) Replace(p risk.Permit, r Replace) error {

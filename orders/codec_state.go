@@ -158,7 +158,7 @@ func (p *accountState) read(version byte, b []byte) error {
 
 // restoreKeys tells each order of a checkpoint which keys it has.
 func (m *Machine) restoreKeys() {
-	execs, causes := maps.Collect(m.execs.all()), maps.Collect(m.causes.all())
+	execs, causes := maps.Collect(m.execs.All()), maps.Collect(m.causes.All())
 	for _, key := range slices.SortedFunc(maps.Keys(execs), compareExecs) {
 		execs[key].execKeys = append(execs[key].execKeys, key)
 	}
@@ -347,7 +347,7 @@ func (m *Machine) upgradeVersion4() {
 			most[o] = sumQty(most[o], o.execs[i].qty)
 		}
 	}
-	for k, o := range m.execs.all() {
+	for k, o := range m.execs.All() {
 		o.arrived = true
 		o.seen.put(reportKey{exec: k.id}, max(most[o], o.greatest))
 	}
@@ -525,14 +525,14 @@ func table[K comparable, V any](s *stateCoder, m map[K]V, order func(a, b K) int
 
 // orderKeys encodes or decodes a table that maps keys to orders.
 func orderKeys[K comparable](s *stateCoder, t *keyTable[K], compare func(a, b K) int, key func(*K)) {
-	all := make(map[K]*order, t.used)
-	maps.Insert(all, t.all())
+	all := make(map[K]*order, t.Len())
+	maps.Insert(all, t.All())
 	if table(s, all, compare, key, s.ref); !s.Reading {
 		return
 	}
 	for k, o := range all {
 		if o != nil { // an old checkpoint has the ExecIDs of reports without an order
-			t.set(k, o)
+			t.Set(k, o)
 		}
 	}
 }

@@ -67,7 +67,7 @@ func keysOf(m *Machine) reflect.Value {
 		oids   map[string]*order
 		causes map[idempotencyKey]*order
 		execs  map[execKey]*order
-	}{maps.Collect(m.ids.all()), maps.Collect(m.oids.all()), maps.Collect(m.causes.all()), maps.Collect(m.execs.all())})
+	}{maps.Collect(m.ids.All()), maps.Collect(m.oids.All()), maps.Collect(m.causes.All()), maps.Collect(m.execs.All())})
 }
 
 func reportsOf(m *Machine) map[[3]any]market.Qty {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/internal/util/commit"
+	"github.com/failshut/failshut/internal/util/keytable"
 	"github.com/failshut/failshut/market"
 )
 
@@ -143,7 +144,7 @@ func NewMachine(opt Options) *Machine {
 	opt.AbsentNeeded = min(opt.AbsentNeeded, math.MaxInt8)
 	opt.AbsentSpacing = cmp.Or(opt.AbsentSpacing, 2*time.Second)
 	m := &Machine{
-		opt: opt, ids: newKeyTable(hashText[market.ClOrdID]), oids: newKeyTable(hashText[string]),
+		opt: opt, ids: newKeyTable(keytable.HashText[market.ClOrdID]), oids: newKeyTable(keytable.HashText[string]),
 		causes: newKeyTable(idempotencyKey.hash), execs: newKeyTable(execKey.hash),
 		pos: map[market.Instrument]market.Qty{}, unknown: map[market.Instrument]int{},
 		carried: map[positionKey]*carried{}, spent: map[string]idRank{},
@@ -206,6 +207,10 @@ func (m *Machine) Step(now int64, in Input) []Output {
 // local applies an input that did not come from the venue.
 func (m *Machine) local(in Input) {
 	switch v := in.(type) {
+	case *Create:
+		m.create(v)
+	case *HandOver:
+		m.handOver(v.ID, in)
 	case Create:
 		m.create(&v)
 	case Arm:

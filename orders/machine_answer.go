@@ -123,7 +123,7 @@ func (m *Machine) reject(id market.ClOrdID) {
 // unanswered reports whether the request id awaits the venue's answer. A packed order has no such
 // request, so it stays packed.
 func (m *Machine) unanswered(id market.ClOrdID) bool {
-	q := requestNamed(m.ids.get(id), id)
+	q := requestNamed(m.ids.Get(id), id)
 	return q != nil && (q.ev == sent || q.ev == acked)
 }
 
@@ -132,7 +132,7 @@ func (m *Machine) timeout(id market.ClOrdID) {
 	if !m.unanswered(id) {
 		return
 	}
-	o := m.ids.get(id)
+	o := m.ids.Get(id)
 	m.record(Timeout{ID: id})
 	requestNamed(o, id).ev = unknown
 	m.ask(o)

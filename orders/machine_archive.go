@@ -109,11 +109,11 @@ func (m *Machine) packable(o *order) bool {
 		return false
 	}
 	for id := range o.clientIDs {
-		if m.ids.get(id) != o { // an external order has reused it
+		if m.ids.Get(id) != o { // an external order has reused it
 			return false
 		}
 	}
-	return o.cause == noCause || m.causes.get(idempotencyKey{o.Strategy, o.cause}) == o
+	return o.cause == noCause || m.causes.Get(idempotencyKey{o.Strategy, o.cause}) == o
 }
 
 // pack stores orders, which belong to one page, in the archive.

@@ -245,3 +245,17 @@ func TestBlotterListsTenThousandReplacedOrders(t *testing.T) {
 		t.Errorf("%d of 12,000 orders are listed, want 10,000 to 11,000", n)
 	}
 }
+
+func TestSyncPacksOrdersWithoutTick(t *testing.T) {
+	b := newBench(t)
+	b.place(1)
+	b.commit()
+	n := b.wire.placed[0]
+	b.hear(fill(n, "E1", n.Qty, n.Qty))
+	b.manager.Machine().SkipSerials(2_000)
+	b.place(2)
+	b.commit()
+	if packed := b.manager.Machine().Packed(); packed != 1 || len(b.wire.placed) != 2 {
+		t.Errorf("%d orders are packed and %d were sent, want 1 and 2", packed, len(b.wire.placed))
+	}
+}

@@ -3,9 +3,9 @@ package orders
 import (
 	"crypto/sha256"
 	"hash/maphash"
-	"iter"
 	"slices"
 
+	"github.com/failshut/failshut/internal/util/keytable"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
 )
@@ -21,10 +21,10 @@ func (m *Machine) byCause(k idempotencyKey) *order { return lookUp(m, &m.causes,
 func (m *Machine) byExec(k execKey) *order         { return lookUp(m, &m.execs, keyExec, k) }
 
 func lookUp[K comparable](m *Machine, unpacked *keyTable[K], kind keyKind, key K) *order {
-	o := unpacked.get(key)
+	o := unpacked.Get(key)
 	if o == nil && len(m.archive.pages) > 0 {
 		m.unpackKey(keyOf(kind, key))
-		o = unpacked.get(key)
+		o = unpacked.Get(key)
 	}
 	return o
 }
@@ -36,7 +36,7 @@ func (m *Machine) setOrderID(o *order, oid string) {
 	}
 	m.oids.release(o.oid, o)
 	o.oid = oid
-	m.oids.set(oid, o)
+	m.oids.Set(oid, o)
 }
 
 // clientIDs yields the IDs of o and its requests.
@@ -133,7 +133,10 @@ func (m *Machine) takeKey(o *order) {
 	if m.folding { // otherwise the Manager has looked it up
 		m.byCause(key) // a packed order would keep it
 	}
-	if last := m.causes.swap(key, o); last != nil && last.cause == o.cause && last.neverArrived() {
+	holder := m.causes.Of(key)
+	last := *holder
+	*holder = o
+	if last != nil && last.cause == o.cause && last.neverArrived() {
 		if _, guarded := m.stops[key]; !guarded && last.first().ev == unsent {
 			last.cause = noCause // so that it can be packed
 		}
@@ -149,7 +152,7 @@ func (m *Machine) separateRevived(o *order) {
 	}
 	if holder := m.byCause(key); holder != nil && holder != o {
 		o.cause, o.closing, o.again = o.lateKey(o.cause), true, true
-		m.causes.set(idempotencyKey{o.Strategy, o.cause}, o)
+		m.causes.Set(idempotencyKey{o.Strategy, o.cause}, o)
 	}
 }
 
@@ -162,140 +165,38 @@ func (o *order) lateKey(original risk.Cause) risk.Cause {
 // causesOf returns the idempotency keys that a strategy's retained orders have spent.
 func (m *Machine) causesOf(strategy string) (out []risk.Cause) {
 	for o := range m.each(everyPage) {
-		if o.Strategy == strategy && o.cause != noCause && (o.packed || m.causes.get(idempotencyKey{strategy, o.cause}) == o) && !m.freesKey(o) {
+		if o.Strategy == strategy && o.cause != noCause && (o.packed || m.causes.Get(idempotencyKey{strategy, o.cause}) == o) && !m.freesKey(o) {
 			out = append(out, o.cause)
 		}
 	}
 	return out
 }
 
-// keyTable maps one kind of key to orders. It is a hash table with linear probing, built for one
-// insertion and one deletion per order: unlike a map, it leaves no tombstones, finds an absent key
-// without reading any other, and repeats the last lookup without hashing.
-type keyTable[K comparable] struct {
-	hash    func(K) uint64
-	tags    []uint32 // of each entry, or 0 if it is empty; the length is a power of two
-	entries []keyEntry[K]
-	used    int
-	recent  uint32 // the entry that was last found or set; it may have changed since
-}
-
-type keyEntry[K comparable] struct {
-	key   K
-	order *order
-}
+// keyTable maps one kind of key to orders.
+type keyTable[K comparable] struct{ keytable.Table[K, *order] }
 
 func newKeyTable[K comparable](hash func(K) uint64) keyTable[K] {
-	const size = 8
-	return keyTable[K]{hash: hash, tags: make([]uint32, size), entries: make([]keyEntry[K], size)}
+	return keyTable[K]{keytable.New[K, *order](hash)}
 }
 
-func hashText[S ~string](s S) uint64 { return maphash.String(keySeed, string(s)) }
-
 func (k idempotencyKey) hash() uint64 {
-	return maphash.Bytes(keySeed, k.cause[:]) + 3*hashText(k.strategy)
+	return keytable.HashKey((*[24]byte)(&k.cause)) + 3*keytable.HashText(k.strategy)
 }
 
 func (k execKey) hash() uint64 {
-	h := hashText(k.id)
+	h := keytable.HashText(k.id)
 	if k.sym.Valid() {
 		h += 3*maphash.Comparable(keySeed, k.sym) + 5*uint64(k.day)
 	}
 	return h
 }
 
-// wrap reduces a tag or a position to an index.
-func (t *keyTable[K]) wrap(n uint32) uint32 { return n & uint32(len(t.tags)-1) }
-
-// find returns the index of key, or that of the empty entry where it belongs.
-func (t *keyTable[K]) find(key K) (at, tag uint32, found bool) {
-	if at = t.recent; t.tags[at] != 0 && t.entries[at].key == key {
-		return at, t.tags[at], true
-	}
-	tag = uint32(t.hash(key)) | 1<<31
-	for at = t.wrap(tag); t.tags[at] != 0; at = t.wrap(at + 1) {
-		if t.tags[at] == tag && t.entries[at].key == key {
-			t.recent = at
-			return at, tag, true
-		}
-	}
-	return at, tag, false
-}
-
-// get returns the order that has key, or nil.
-func (t *keyTable[K]) get(key K) *order {
-	if at, _, found := t.find(key); found {
-		return t.entries[at].order
-	}
-	return nil
-}
-
-// set gives key to o, which must not be nil.
-func (t *keyTable[K]) set(key K, o *order) { t.swap(key, o) }
-
-// swap is like set, and returns the order that had key, or nil.
-func (t *keyTable[K]) swap(key K, o *order) *order {
-	if 2*t.used >= len(t.tags) {
-		t.grow()
-	}
-	at, tag, found := t.find(key)
-	if !found {
-		t.used++
-	}
-	last := t.entries[at].order
-	t.tags[at], t.entries[at], t.recent = tag, keyEntry[K]{key, o}, at
-	return last
-}
-
-// claim is like set, but leaves a key with the order that has it.
+// claim is like Set, but leaves a key with the order that has it.
 func (t *keyTable[K]) claim(key K, o *order) {
-	if t.get(key) == nil {
-		t.set(key, o)
+	if holder := t.Of(key); *holder == nil {
+		*holder = o
 	}
 }
 
 // release deletes key if it belongs to o, and reports whether it did.
-func (t *keyTable[K]) release(key K, o *order) bool {
-	gap, _, found := t.find(key)
-	if !found || t.entries[gap].order != o {
-		return false
-	}
-	for at := t.wrap(gap + 1); t.tags[at] != 0; at = t.wrap(at + 1) {
-		if t.wrap(at-t.tags[at]) >= t.wrap(at-gap) { // a search for it passes the gap
-			t.tags[gap], t.entries[gap], gap = t.tags[at], t.entries[at], at
-		}
-	}
-	t.tags[gap], t.entries[gap] = 0, keyEntry[K]{}
-	t.used--
-	return true
-}
-
-// drop deletes key, whichever order has it.
-func (t *keyTable[K]) drop(key K) { t.release(key, t.get(key)) }
-
-func (t *keyTable[K]) grow() {
-	tags, entries := t.tags, t.entries
-	t.tags, t.entries = make([]uint32, 2*len(tags)), make([]keyEntry[K], 2*len(tags))
-	for n, tag := range tags {
-		if tag == 0 {
-			continue
-		}
-		at := t.wrap(tag)
-		for t.tags[at] != 0 {
-			at = t.wrap(at + 1)
-		}
-		t.tags[at], t.entries[at] = tag, entries[n]
-	}
-}
-
-// all yields the keys and their orders, in no particular order. The table must not change
-// meanwhile.
-func (t *keyTable[K]) all() iter.Seq2[K, *order] {
-	return func(yield func(K, *order) bool) {
-		for n, tag := range t.tags {
-			if tag != 0 && !yield(t.entries[n].key, t.entries[n].order) {
-				return
-			}
-		}
-	}
-}
+func (t *keyTable[K]) release(key K, o *order) bool { return t.Get(key) == o && t.Delete(key) }

@@ -146,7 +146,7 @@ func (m *Machine) remember(o *order, r *Report) {
 	if m.byExec(k) != nil {
 		m.flag(FlagExecIDReused, o, r.ID)
 	}
-	m.execs.set(k, o)
+	m.execs.Set(k, o)
 	o.execKeys = append(o.execKeys, k)
 }
 
@@ -190,6 +190,9 @@ func (s *seenReports) get(k reportKey) (market.Qty, bool) {
 		if s.few[i].reportKey == k {
 			return s.few[i].cum, true
 		}
+	}
+	if s.more == nil {
+		return 0, false
 	}
 	cum, ok := s.more[k]
 	return cum, ok

@@ -103,7 +103,7 @@ func (m *Machine) adopt(r *Report) *order {
 	m.add(o)
 	m.addDifference(o)
 	if r.ID != "" {
-		m.ids.set(r.ID, o)
+		m.ids.Set(r.ID, o)
 	}
 	if r.OrderID != "" {
 		m.setOrderID(o, r.OrderID)
@@ -340,7 +340,7 @@ func (m *Machine) joinChain(o *order, r *Report) {
 	o.adoptPrice(r.Price)
 	if r.ID != "" && m.byID(r.ID) == nil {
 		o.reqs = append(o.reqs, request{id: r.ID, orig: r.Orig, kind: kindReplace, ev: accepted, qty: r.Qty, px: o.px})
-		m.ids.set(r.ID, o)
+		m.ids.Set(r.ID, o)
 	}
 }
 
@@ -486,6 +486,9 @@ func zeroLeaves(s Status) bool {
 // sameAvg compares average prices. It tolerates rounding by half of the venue's last decimal place,
 // up to 0.005.
 func sameAvg(theirs, ours market.Price) bool {
+	if theirs == ours {
+		return true
+	}
 	unit := market.Price(1)
 	for unit < 10_000_000 && theirs%(unit*10) == 0 {
 		unit *= 10

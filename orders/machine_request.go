@@ -45,7 +45,7 @@ func (m *Machine) create(c *Create) {
 	o.New, o.cause, o.ttl, o.qty, o.px, o.w, o.round = c.New, c.Cause, c.TTL, c.Qty, c.Price, wSent, m.round
 	o.reqs = append(o.reqs, request{id: c.ID, kind: kindNew, ev: journalled, qty: c.Qty, px: c.Price, held: c.Held})
 	m.add(o)
-	m.ids.set(c.ID, o)
+	m.ids.Set(c.ID, o)
 	if c.Cause != (risk.Cause{}) {
 		m.takeKey(o)
 	}
@@ -160,7 +160,7 @@ func (m *Machine) cancel(o *order, id market.ClOrdID, again bool) {
 		q.ev = journalled
 	}
 	o.reqs = append(o.reqs, q)
-	m.ids.set(id, o)
+	m.ids.Set(id, o)
 	of := Ref{ID: o.ID, OrderID: o.oid}
 	if queued {
 		m.event(EventQueued, o).Request = id
@@ -230,7 +230,7 @@ func (m *Machine) foldCancel(c cancelSent) {
 		ev = journalled
 	}
 	o.reqs = append(o.reqs, request{id: c.ID, orig: c.Orig, kind: kindCancel, ev: ev, qty: o.qty, again: c.Again})
-	m.ids.set(c.ID, o)
+	m.ids.Set(c.ID, o)
 }
 
 // change adds a replace request unless RefusesChange refuses it.
@@ -251,12 +251,12 @@ func (m *Machine) change(c *Change) {
 	q.px = cmp.Or(q.px, px)
 	q.stop = cmp.Or(c.StopPrice, o.stopPrice(true))
 	o.reqs = append(o.reqs, q)
-	m.ids.set(c.ID, o)
+	m.ids.Set(c.ID, o)
 	m.created++ // a replace takes about as much memory as an order, so it counts towards packing
 	if c.Cause != (risk.Cause{}) {
 		key := idempotencyKey{o.Strategy, c.Cause}
 		m.byCause(key) // a packed order would keep it
-		m.causes.set(key, o)
+		m.causes.Set(key, o)
 		o.replaceCauses = append(o.replaceCauses, c.Cause)
 	}
 	m.touch(o)

@@ -331,7 +331,7 @@ func (m *Machine) phantom(id market.ClOrdID) {
 	o := &order{New: New{ID: id, Account: m.opt.Account}, w: wSent, round: m.round, phantom: true}
 	o.reqs = append(o.reqs, request{id: id, kind: kindNew, ev: unknown})
 	m.add(o)
-	m.ids.set(id, o)
+	m.ids.Set(id, o)
 	m.phantoms++
 	m.sought++
 	m.touch(o)
@@ -391,7 +391,7 @@ func (m *Machine) forget() {
 	m.sweep()
 	m.orders = slices.DeleteFunc(m.orders, func(o *order) bool {
 		if o.phantom {
-			m.ids.drop(o.ID)
+			m.ids.Delete(o.ID)
 		}
 		return o.phantom
 	})

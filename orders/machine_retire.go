@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/failshut/failshut/internal/util/cyclemap"
 	"github.com/failshut/failshut/market"
 )
 
@@ -49,32 +50,33 @@ func (m *Machine) retire(last, now int64, keep time.Duration) {
 		return over
 	}
 	old := func(over int64) bool { return now-over >= int64(keep) }
-	expired := func(o *order) bool {
-		return old(o.over) && o.settled() && !m.inOpenBlock(o) && !m.inBracket(o) && !m.isGuarded(o)
-	}
-	m.archive.age(age)
-	due := func(p *page) bool { return slices.ContainsFunc(p.overs, old) }
-	going, c := false, carry{last: map[positionKey]uint64{}}
-	for o := range m.each(due) {
+	mayLeave := func(o *order) bool { return o.settled() && !m.inOpenBlock(o) && !m.inBracket(o) && !m.isGuarded(o) }
+	var c carry
+	for _, o := range m.orders {
 		if !o.toldClosed || o.phantom {
 			continue
 		}
-		if !o.packed {
-			o.over = age(o.over)
-		}
-		o.leaving = expired(o)
+		o.over = age(o.over)
+		o.leaving = old(o.over) && mayLeave(o)
 		if o.leaving {
-			going = true
 			c.include(o)
 		}
 	}
-	if going {
-		m.remove(&c, due, func(o *order) bool { return o.leaving || o.packed && expired(o) })
+	m.archive.age(age)
+	due := func(p *page) bool { return slices.ContainsFunc(p.overs, old) }
+	leaves := func(o *order) bool { return o.leaving || o.packed && old(o.over) && mayLeave(o) }
+	for o := range m.among(nil, due) {
+		if leaves(o) {
+			c.include(o)
+		}
+	}
+	if c.orders > 0 {
+		m.remove(&c, due, leaves)
 	}
 }
 
 // remove drops the orders for which leaves is true, and carries forward the executions that c
-// covers. Packed orders that leave are in the due pages.
+// selects. Packed orders that leave are in the due pages.
 func (m *Machine) remove(c *carry, due func(*page) bool, leaves func(*order) bool) {
 	ordinary := make([]*order, 0, c.orders)
 	for _, o := range m.orders {
@@ -83,20 +85,31 @@ func (m *Machine) remove(c *carry, due func(*page) bool, leaves func(*order) boo
 		}
 	}
 	affected := func(p *page) bool { return due(p) || p.firstExec <= c.newest }
-	broken := m.carryForward(c, m.among(ordinary, affected))
+	m.carryForward(c, m.among(ordinary, affected))
+	var last market.ClOrdID // the highest retired ID that is not in m.spent yet
 	m.update(ordinary, affected, func(o *order) {
-		if len(broken) > 0 && broken[o.positionKey()] {
+		p := c.positions.Of(o.positionKey())
+		if p.broken {
 			o.leaving = false
 			return
 		}
 		for i := range o.execs {
-			o.execs[i].stocked = o.execs[i].stocked || c.covers(o, &o.execs[i])
+			o.execs[i].stocked = o.execs[i].stocked || o.execs[i].nth <= p.last
 		}
 		o.leaving = leaves(o)
-		if o.leaving {
-			m.leave(o)
+		if !o.leaving {
+			return
 		}
+		for i := range o.reqs {
+			id := o.reqs[i].id
+			if last != "" && (id[:groupLen] != last[:groupLen] || id < last) {
+				m.spend(last)
+			}
+			last = id
+		}
+		m.leave(o, p.to)
 	})
+	m.spend(last)
 	m.orders = slices.DeleteFunc(m.orders, isLeaving)
 	m.live = slices.DeleteFunc(m.live, isLeaving) // do not wait for the next sweep
 	m.retired = m.watched
@@ -132,22 +145,28 @@ func (o *order) settled() bool {
 	})
 }
 
-// leave records the IDs and turnover of an order that is being retired.
-func (m *Machine) leave(o *order) {
-	for i := range o.reqs {
-		group, epoch, seq, _ := ParseID(o.reqs[i].id)
-		if n := (idRank{epoch, seq}); n.compare(m.spent[group]) > 0 {
-			m.spent[group] = n
-		}
+// spend extends the retired range to id.
+func (m *Machine) spend(id market.ClOrdID) {
+	group, epoch, seq, _ := ParseID(id)
+	if n := (idRank{epoch, seq}); n.compare(m.spent[group]) > 0 {
+		m.spent[group] = n
 	}
+}
+
+// leave adds the turnover of an order that is being retired to its position s, which it looks up if
+// s is nil.
+func (m *Machine) leave(o *order, s *carried) {
 	if !o.packed {
 		m.unregister(o)
 	}
-	if o.cum != 0 {
-		s := m.carried[o.positionKey()]
-		s.turned(o.Side).count(o, 1)
-		s.net()
+	if o.cum == 0 {
+		return
 	}
+	if s == nil {
+		s = m.carried[o.positionKey()]
+	}
+	s.turned(o.Side).count(o, 1)
+	s.net()
 }
 
 // net offsets purchases against sales, at their average prices, before the totals can overflow.
@@ -236,61 +255,61 @@ func (m *Machine) addCounted(o *order, e execution) {
 // carry selects the executions to carry forward: those of retiring orders and, because cost depends
 // on execution order, the earlier ones of the same positions.
 type carry struct {
-	last   map[positionKey]uint64 // arrival number of the last one
-	newest uint64                 // the highest in last; spares most lookups
-	orders int                    // number of retiring orders
+	positions cyclemap.Map[positionKey, carriedPosition]
+	newest    uint64 // arrival number of the last execution in any position
+	orders    int    // number of retiring orders
+}
+
+type carriedPosition struct {
+	last   uint64   // arrival number of the last execution to carry forward
+	to     *carried // nil until one has been
+	before carried
+	broken bool // it would overflow, so it is unchanged and its orders are not retired
 }
 
 func (c *carry) include(o *order) {
 	c.orders++
 	for i := range o.execs {
-		c.last[o.positionKey()] = max(c.last[o.positionKey()], o.execs[i].nth)
-		c.newest = max(c.newest, o.execs[i].nth)
+		p, nth := c.positions.Of(o.positionKey()), o.execs[i].nth
+		p.last, c.newest = max(p.last, nth), max(c.newest, nth)
 	}
 }
 
-func (c *carry) covers(o *order, e *execution) bool {
-	return e.nth <= c.newest && e.nth <= c.last[o.positionKey()]
-}
-
-// carryForward adds the executions that c covers to the carried-forward positions. It returns the
-// positions that it left unchanged because they would overflow; their orders are not retired.
-func (m *Machine) carryForward(c *carry, orders iter.Seq[*order]) (broken map[positionKey]bool) {
-	all := make([]executed, 0, c.orders)
+// carryForward adds the executions that c selects to the carried-forward positions.
+func (m *Machine) carryForward(c *carry, orders iter.Seq[*order]) {
+	type selected struct {
+		in  *carriedPosition
+		nth uint64
+		qty market.Qty
+		px  market.Price
+		fee market.Notional
+	}
+	all := make([]selected, 0, c.orders)
 	for o := range orders {
+		p := c.positions.Of(o.positionKey())
 		for i := range o.execs {
-			if e := &o.execs[i]; e.listed() && c.covers(o, e) {
-				all = append(all, o.executed(e, o.positionKey()))
+			e := &o.execs[i]
+			if !e.listed() || e.nth > p.last {
+				continue
 			}
+			if p.to == nil {
+				p.to = m.carriedOf(o.positionKey())
+				p.before = *p.to
+			}
+			all = append(all, selected{p, e.nth, e.qty * market.Qty(o.Side.Sign()), e.px, e.fee})
 		}
 	}
-	slices.SortFunc(all, func(a, b executed) int { return cmp.Compare(a.nth, b.nth) })
-	type update struct {
-		carried
-		to *carried // nil after an overflow
-	}
-	next, at, broken := make([]update, 0, len(c.last)), make(map[positionKey]int, len(c.last)), map[positionKey]bool{}
+	slices.SortFunc(all, func(a, b selected) int { return cmp.Compare(a.nth, b.nth) })
 	for i := range all {
-		x := &all[i]
-		n, begun := at[x.key]
-		if !begun {
-			to := m.carriedOf(x.key)
-			n = len(next)
-			at[x.key], next = n, append(next, update{*to, to})
-		}
-		s := &next[n]
-		s.executions++
-		s.fees = addFee(s.fees, x.fee)
-		if s.to != nil && s.inventory.Take(x.px, x.qty) != nil {
-			broken[x.key], s.to = true, nil
+		switch x, p := &all[i], all[i].in; {
+		case p.broken:
+		case p.to.inventory.Take(x.px, x.qty) != nil:
+			*p.to, p.broken = p.before, true
+		default:
+			p.to.executions++
+			p.to.fees = addFee(p.to.fees, x.fee)
 		}
 	}
-	for i := range next {
-		if s := &next[i]; s.to != nil {
-			*s.to = s.carried
-		}
-	}
-	return broken
 }
 
 func (m *Machine) carriedOf(key positionKey) *carried {

@@ -270,7 +270,7 @@ func (m *Machine) crashRequests(o *order) {
 		switch {
 		case !q.ev.open():
 		case q.kind == kindCancel && q.ev == journalled:
-			m.ids.drop(q.id)
+			m.ids.Delete(q.id)
 			o.reqs = slices.Delete(o.reqs, i, i+1)
 			i--
 		case q.held && !m.partial:

@@ -28,10 +28,10 @@ func (o *order) uncertain() bool {
 // plain derives the status by the precedence rules of FIX 5.0 SP2, ignoring uncertainty. We rank
 // Expired next to Canceled.
 func (o *order) plain() Status {
-	switch {
-	case o.has(kindCancel, acked):
+	switch amended := len(o.reqs) != 1 || o.reqs[0].kind != kindNew; {
+	case amended && o.has(kindCancel, acked):
 		return StatusPendingCancel
-	case o.has(kindReplace, acked):
+	case amended && o.has(kindReplace, acked):
 		return StatusPendingReplace
 	case o.w == wDoneForDay:
 		return StatusDoneForDay
@@ -73,6 +73,9 @@ func (o *order) beforeWork() Status {
 
 // closed reports whether nothing more is expected of the order.
 func (o *order) closed() bool {
+	if o.cum < o.qty && !o.ended() {
+		return false
+	}
 	switch o.status() {
 	case StatusFilled, StatusCanceled, StatusRejected, StatusExpired:
 		return !o.anyOpen()
@@ -212,28 +215,36 @@ func (m *Machine) tellClosed(o *order) {
 }
 
 func (m *Machine) tellHeld(o *order) {
-	h := o.heldNow()
-	if o.phantom || h.Qty == o.toldQty && h.Price == o.toldPrice && h.Unknown == o.toldDoubt {
+	q, p := o.reserved()
+	unknown := o.uncertain()
+	if o.phantom || q == o.toldQty && p == o.toldPrice && unknown == o.toldDoubt {
 		return
 	}
-	o.toldQty, o.toldPrice, o.toldDoubt = h.Qty, h.Price, h.Unknown
+	o.toldQty, o.toldPrice, o.toldDoubt = q, p, unknown
 	n := o.first()
 	out := m.output(OutHold)
-	out.Held, out.Unsent = h, n != nil && n.ev == unsent && o.cum == 0
+	o.describeHeld(&out.Held, q, p)
+	out.Unsent = n != nil && n.ev == unsent && o.cum == 0
 }
 
-func (o *order) heldNow() risk.Held {
+func (o *order) heldNow() (h risk.Held) {
+	q, p := o.reserved()
+	o.describeHeld(&h, q, p)
+	return h
+}
+
+// reserved is like held, but values a stop order at no less than its stop price.
+func (o *order) reserved() (market.Qty, market.Price) {
 	q, p := o.held()
 	if q > 0 {
 		p = max(p, o.stopPrice(false), o.stopPrice(true))
 	}
-	h := risk.Held{
-		Order: o.ID, Strategy: o.Strategy, Instrument: o.Instrument, Side: o.Side, Qty: q, Price: p,
-		Unknown: o.uncertain(), Stop: o.Type == market.Stop, Short: o.Short, Parent: o.Parent,
-		Done: o.cum,
-	}
-	h.Order = heldID(o.ID, o.oid)
-	return h
+	return q, p
+}
+
+func (o *order) describeHeld(h *risk.Held, q market.Qty, p market.Price) {
+	h.Order, h.Strategy, h.Instrument, h.Side, h.Qty, h.Price = heldID(o.ID, o.oid), o.Strategy, o.Instrument, o.Side, q, p
+	h.Unknown, h.Stop, h.Short, h.Parent, h.Done = o.uncertain(), o.Type == market.Stop, o.Short, o.Parent, o.cum
 }
 
 // heldID returns the ID under which the gate tracks an order: its ClOrdID, or else "@" and the

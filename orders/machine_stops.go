@@ -35,6 +35,9 @@ func (m *Machine) setStop(v stopSet) {
 
 // isGuarded reports whether o is the latest order of a guarded stop.
 func (m *Machine) isGuarded(o *order) bool {
+	if len(m.stops) == 0 {
+		return false
+	}
 	s, ok := m.stops[idempotencyKey{o.Strategy, o.cause}]
 	return ok && s.ID == o.ID
 }
@@ -147,6 +150,9 @@ func (m *Machine) setExits(v exitsSet) {
 
 // inBracket reports whether o is the entry or an exit of a bracket that has not ended.
 func (m *Machine) inBracket(o *order) bool {
+	if len(m.brackets) == 0 {
+		return false
+	}
 	_, entry := m.brackets[idempotencyKey{o.Strategy, o.cause}]
 	_, exit := m.brackets[idempotencyKey{o.Strategy, o.Parent}]
 	return entry || exit

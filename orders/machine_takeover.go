@@ -128,7 +128,7 @@ func (m *Machine) book(l Lot) {
 		qty: l.Qty, px: l.Price, w: wWorking, foreign: true, signed: true, round: m.round,
 	}
 	m.add(o)
-	m.ids.set(l.ID, o)
+	m.ids.Set(l.ID, o)
 	m.touch(o)
 	m.addSynthetic(o, l.Qty, l.Price)
 }
@@ -174,15 +174,15 @@ func (m *Machine) assignStop(v *stopAssigned) {
 	if o.cause == noCause {
 		sum := sha256.Sum256([]byte(o.ID))
 		copy(o.cause[copy(o.cause[:], assignedStopPrefix):], sum[:])
-		m.causes.set(idempotencyKey{o.Strategy, o.cause}, o)
+		m.causes.Set(idempotencyKey{o.Strategy, o.cause}, o)
 	}
 }
 
 // dropKeys removes the idempotency keys of an order that leaves its strategy.
 func (m *Machine) dropKeys(o *order) {
 	for _, cause := range append(o.replaceCauses, o.cause) {
-		if key := (idempotencyKey{o.Strategy, cause}); m.causes.get(key) == o {
-			m.causes.drop(key)
+		if key := (idempotencyKey{o.Strategy, cause}); m.causes.Get(key) == o {
+			m.causes.Delete(key)
 			delete(m.stops, key)
 		}
 	}

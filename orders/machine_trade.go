@@ -326,7 +326,7 @@ func (m *Machine) bookFee(l *Lot, exec string) {
 		reqs: []request{{id: l.ID, kind: kindNew, ev: accepted, qty: l.Qty, px: l.Price}},
 	}
 	m.add(o)
-	m.ids.set(l.ID, o)
+	m.ids.Set(l.ID, o)
 	m.touch(o)
 	m.executed++
 	o.execs = []execution{{id: feeExec + exec, nth: m.executed, qty: l.Qty, px: l.Price, day: m.day}}

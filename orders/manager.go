@@ -24,6 +24,8 @@ type Manager struct {
 	todo         []Input // inputs that it has produced
 	evidence     journal.LSN
 	handing      risk.Permit // permit of the order being sent
+	creating     Create      // memory of the input, so that it needs no allocation
+	sending      HandOver    // likewise
 	cancelReason string      // passed to Events.CloseStep
 	inheriting   bool        // the fills being emitted are not new trading activity
 	freed        bool        // a reservation changed, so a waiting order may now fit
@@ -190,7 +192,7 @@ func (m *Manager) Handle(now risk.Reading, msg Message) {
 	}
 	switch v := msg.(type) {
 	case Place:
-		m.place(v)
+		m.place(&v)
 	case Flush:
 		m.commits.onFlush(v.Strategy)
 	case Capacity:
@@ -220,6 +222,7 @@ func (m *Manager) Handle(now risk.Reading, msg Message) {
 	case Durable:
 		m.durable(v.LSN)
 		m.commits.onDurable()
+		m.pack() // at a high rate, a tick would find many pages and hold up the orders behind it
 	case Tick:
 		m.tick()
 	case AskUnknown:
@@ -283,7 +286,9 @@ func (m *Manager) drain() {
 		m.machine.watched = m.machine.watched && !m.discards()
 		out := m.machine.Step(m.now.Mono, next)
 		m.rows.take(m.machine)
-		m.rows.addInventories(m.machine, out)
+		if len(m.rows.recent) > 0 {
+			m.rows.addInventories(m.machine, out)
+		}
 		m.carryOut(out)
 		m.rows.markWritten()
 	}
@@ -329,6 +334,10 @@ func (m *Manager) tick() {
 	m.reconcile.reviewCopy()
 	m.retryDeferred()
 	m.watchLoss()
+	m.pack()
+}
+
+func (m *Manager) pack() {
 	if m.machine.compactionDue() && !m.postponesPacking() {
 		m.rows.count()
 		m.machine.compact()

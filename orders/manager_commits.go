@@ -12,7 +12,7 @@ func (m *Manager) submit(request any, journalled bool) {
 		m.stops.setExits(v) // levels without an entry order have no effect
 	case Place:
 		v.uncommitted = !journalled
-		m.place(v)
+		m.place(&v)
 	}
 }
 
@@ -20,7 +20,7 @@ func (n *New) executesAtOnce() bool { return immediate(n.TIF) || n.Type == marke
 
 // outlivesRun reports whether a strategy's request is placed even if the strategy has ended since.
 func (m *Manager) outlivesRun(in *risk.Intent) bool {
-	n := newOf(*in)
+	n := newOf(in)
 	if in.Type != market.Stop || !m.commits.has(in.Strategy) {
 		return m.commits.outlivesRun(&n)
 	}
@@ -41,7 +41,7 @@ func (m *Manager) recallCommitted(strategy string, r *Recalled) {
 	for i := range m.deferred {
 		if in := m.deferred[i].Intent; in.Strategy == strategy {
 			in.ID = "" // it gets another when it is placed
-			r.Orders = append(r.Orders, waitingState(idempotencyKey{strategy, in.Cause}, guardedStop{New: newOf(in)}))
+			r.Orders = append(r.Orders, waitingState(idempotencyKey{strategy, in.Cause}, guardedStop{New: newOf(&in)}))
 		}
 	}
 }

@@ -132,7 +132,7 @@ func (m *Manager) admit(w *deferredOrder, in *risk.Intent) bool {
 		return true
 	}
 	why, wait := m.makeWay(in)
-	n, exit := newOf(*in), m.isExit(in)
+	n, exit := newOf(in), m.isExit(in)
 	deadline := in.Decided + int64(in.TTL)
 	if exit {
 		deadline = w.since + int64(maxExitWait)
@@ -160,7 +160,7 @@ func (m *Manager) admit(w *deferredOrder, in *risk.Intent) bool {
 // makeWay returns the rule that in breaks, or "". If all orders in its way will end, wait is true and
 // makeWay has cancelled those that are due.
 func (m *Manager) makeWay(in *risk.Intent) (why Reason, wait bool) {
-	n, open := openOrderOf(new(newOf(*in))), m.openOrders(in)
+	n, open := openOrderOf(new(newOf(in))), m.openOrders(in)
 	if why = m.brokenRule(in, &n, open); why == "" {
 		return "", false
 	}
@@ -205,7 +205,7 @@ func (m *Manager) openOrders(in *risk.Intent) (open []openOrder) {
 	}
 	for i := range m.deferred {
 		if w := &m.deferred[i]; w.blocked && w.Intent.Instrument == in.Instrument && w.Intent.Side != in.Side {
-			v := openOrderOf(new(newOf(w.Intent)))
+			v := openOrderOf(new(newOf(&w.Intent)))
 			v.ending = !v.stop
 			open = append(open, v)
 		}
@@ -319,7 +319,7 @@ func (m *Manager) retryDeferred() {
 	again := m.deferred
 	m.deferred = nil
 	for _, w := range again {
-		m.tryPlace(w)
+		m.tryPlace(&w)
 	}
 }
 

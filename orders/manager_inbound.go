@@ -11,28 +11,49 @@ import (
 
 // received journals a venue message and then applies it.
 func (m *Manager) received(in Inbound) {
-	if u, own := in.(Unsent); own { // comes from the gateway; the machine journals it
-		m.step(u)
+	if _, own := in.(Unsent); own { // comes from the gateway; the machine journals it
+		m.step(in)
 		return
 	}
 	m.crash(CrashHeard)
 	m.heard = m.heard || fromVenue(in)
-	if v, ok := in.(StatusUnsupported); ok {
+	switch v := in.(type) {
+	case StatusUnsupported:
 		m.settlement.onUnsupported(v)
 		return
+	case Report:
+		if v.amends() {
+			m.takeover.onAmendment()
+		}
+		if !v.needsNormalizing() && v.idsFit() && len(v.Text) <= maxText { // each step below would copy it
+			if m.settleFee(&v) {
+				in = v
+			}
+			m.applyInbound(in, &v)
+			return
+		}
 	}
 	if m.receivedPositions(in) || m.stops.onSavedOrder(in) {
 		count(m.nextIn, in)
 		return
 	}
-	if r, ok := in.(Report); ok && r.amends() {
-		m.takeover.onAmendment()
-	}
 	if in = m.complete(in); in == nil {
 		return
 	}
 	in = m.withFee(sanitize(in))
-	m.tripOnIntrusion(in)
+	if r, ok := in.(Report); ok {
+		m.applyInbound(in, &r)
+	} else if a, ok := in.(Answer); ok && a.kind == found {
+		m.applyInbound(in, &a.report)
+	} else {
+		m.applyInbound(in, nil)
+	}
+}
+
+// applyInbound journals and applies a message that is in its final form. r is the order's state in a
+// Report or an Answer, or nil.
+func (m *Manager) applyInbound(in Inbound, r *Report) {
+	m.tripOnIntrusion(r)
 	l, link := in.(Link)
 	if link && l.Event != LinkReplayed {
 		m.abandonPaced()
@@ -40,7 +61,11 @@ func (m *Manager) received(in Inbound) {
 	m.reconcile.onInbound(in)
 	m.settlement.beforeInbound(in)
 	m.evidence = m.journalInbound(in)
-	count(m.nextIn, in)
+	if r != nil {
+		r.countIn(m.nextIn)
+	} else {
+		count(m.nextIn, in)
+	}
 	m.crash(CrashEvidence)
 	if m.deps.Events.Report != nil {
 		m.deps.Events.Report(in)
@@ -66,9 +91,9 @@ func (m *Manager) received(in Inbound) {
 		m.listShort = true // not as long as announced, or overlapped by another request
 	}
 	m.settlement.afterInbound(in)
-	m.stops.noteDiscoveredStop(in)
-	if r, ok := in.(Report); ok && m.machine.sought > 0 {
-		m.reconcile.onReport(&r)
+	m.stops.noteDiscoveredStop(r)
+	if _, ok := in.(Report); ok && m.machine.sought > 0 {
+		m.reconcile.onReport(r)
 	}
 	if _, answer := in.(Answer); answer && reconciling {
 		m.crash(CrashAnswered)
@@ -238,21 +263,17 @@ func boundedID[S ~string](name S) S {
 
 func cutText(s string) string { return strings.ToValidUTF8(s[:min(len(s), maxText)], "") }
 
-// tripOnIntrusion calls Deps.Trip or Events.Unrecorded if in shows an order for which no risk
-// capacity is reserved. It runs before in is journalled, so a crash cannot keep the message and
+// tripOnIntrusion calls Deps.Trip or Events.Unrecorded if r shows an order for which no risk
+// capacity is reserved. It runs before r is journalled, so a crash cannot keep the message and
 // skip the call.
-func (m *Manager) tripOnIntrusion(in Inbound) {
+func (m *Manager) tripOnIntrusion(r *Report) {
 	if m.deps.Trip == nil && m.deps.Events.Unrecorded == nil || m.machine.takingOver || m.partial != nil { // unknown orders are expected then
 		return
 	}
-	r, ok := in.(Report)
-	if a, answer := in.(Answer); answer {
-		r, ok = a.Report()
-	}
-	if !ok || r.Status == StatusRejected {
+	if r == nil || r.Status == StatusRejected {
 		return
 	}
-	o, open := m.machine.named(&r), r.Status.reportedOpen()
+	o, open := m.machine.named(r), r.Status.reportedOpen()
 	describe := func(what string) string {
 		return fmt.Sprintf("order %q in %s %s", heldID(r.ID, r.OrderID), r.Instrument, what)
 	}
@@ -269,9 +290,9 @@ func (m *Manager) tripOnIntrusion(in Inbound) {
 	}
 	group, _, _, ours := ParseID(r.ID)
 	switch {
-	case !open && (m.machine.isSpent(r.ID) || m.machine.predatesTakeover(&r)):
+	case !open && (m.machine.isSpent(r.ID) || m.machine.predatesTakeover(r)):
 	case ours && group == m.deps.Log.Group() && !m.machine.isSpent(r.ID) && m.deps.Events.Unrecorded != nil:
-		if (open || r.Leaves > 0 || r.Cum > 0) && !m.machine.isSpent(r.Orig) && !m.machine.predatesTakeover(&r) {
+		if (open || r.Leaves > 0 || r.Cum > 0) && !m.machine.isSpent(r.Orig) && !m.machine.predatesTakeover(r) {
 			m.deps.Events.Unrecorded(describe("has this node's ID prefix but is not in its journal"))
 		}
 	case ours:

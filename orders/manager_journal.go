@@ -21,6 +21,12 @@ func (m *Manager) append(in Input) (journal.LSN, error) {
 	if m.discards() {
 		return 0, nil
 	}
+	switch v := in.(type) {
+	case *Create:
+		in = *v
+	case *HandOver:
+		in = *v
+	}
 	k, body, err := encode(m.buf[:0], m.deps.Options.Account, m.now.Mono, in)
 	m.buf = body
 	if err != nil {
@@ -270,11 +276,11 @@ func (m *Manager) sendUnjournalled() {
 	}
 }
 
-// backtestUnpacked is the number of orders, about 40 MB, that a backtest keeps before it packs any.
-// Most are then retired first, which saves encoding and decoding them.
+// backtestUnpacked is the number of requests, at most 40 MB, that a backtest keeps before it packs any
+// order. Most are then retired first, which saves encoding and decoding them.
 const backtestUnpacked = 1 << 15
 
 // postponesPacking reports whether the closed orders of a backtest are too few to pack.
 func (m *Manager) postponesPacking() bool {
-	return m.discarding && len(m.machine.orders) < backtestUnpacked
+	return m.discarding && m.machine.ids.Len() < backtestUnpacked
 }

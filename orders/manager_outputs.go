@@ -38,7 +38,7 @@ func (m *Manager) perform(o *Output) {
 	case OutRecord:
 		_, _ = m.append(o.Record) // if this fails, recovery queries the venue
 	case OutPlace:
-		m.sendNew(o.New())
+		m.sendNew(o.send.order)
 	case OutReplace:
 		m.sendReplace(o.Replace())
 	case OutCancel:
@@ -148,8 +148,8 @@ func (m *Manager) emit(e *Event) {
 	e.Takeover = m.takeover.inProgress()
 	m.commits.onEvent(e)
 	m.watch(e)
-	if m.deps.Listener != nil {
-		m.deps.Listener(*e)
+	if listener := m.deps.Listener; listener != nil {
+		listener(*e)
 	}
 }
 
@@ -247,7 +247,7 @@ func (m *Manager) paceCancel(c Cancel) {
 
 func (m *Manager) paceQuestion(q Question) {
 	switch p := &m.questions; {
-	case m.settlement.intercepts(q), m.reconcile.listAnswersFor(m.machine.ids.get(q.ID)):
+	case m.settlement.intercepts(q), m.reconcile.listAnswersFor(m.machine.ids.Get(q.ID)):
 	case len(p.queue) == 0 && p.take(m.now.Mono):
 		m.sendQuestion(q)
 	case m.queued[q]:

@@ -13,13 +13,13 @@ import (
 
 // place assigns an ID to an order, validates it, runs the risk check and journals it. The order is
 // sent when its record is durable, or immediately in horizon mode.
-func (m *Manager) place(v Place) {
+func (m *Manager) place(v *Place) {
 	if v.Intent.Amends != (risk.Amends{}) {
-		m.replace(replaceOf(&v))
+		m.replace(replaceOf(v))
 		return
 	}
 	waiting := len(m.deferred)
-	if c := v.Intent.Cause; c != (risk.Cause{}) { // a repeat replaces the order that is waiting for capacity
+	if c := v.Intent.Cause; waiting > 0 && c != (risk.Cause{}) { // a repeat replaces the order that is waiting for capacity
 		m.deferred = slices.DeleteFunc(m.deferred, func(w deferredOrder) bool { return w.Intent.Strategy == v.Intent.Strategy && w.Intent.Cause == c })
 	}
 	if v.Intent.Repeat && len(m.deferred) == waiting {
@@ -32,15 +32,17 @@ func (m *Manager) place(v Place) {
 	}
 	m.takeover.reviewUnassignedStops()
 	m.stops.beforeOrder(&v.Intent)
-	m.tryPlace(deferredOrder{Place: v, since: m.now.Mono})
+	w := deferredOrder{since: m.now.Mono}
+	w.Place = *v
+	m.tryPlace(&w)
 }
 
 // placeStop places the order of a guarded stop or a bracket's stop. A refusal is emitted at once.
 func (m *Manager) placeStop(in risk.Intent) {
-	m.tryPlace(deferredOrder{Place: Place{Intent: in}, since: m.now.Mono, restores: true})
+	m.tryPlace(&deferredOrder{Place: Place{Intent: in}, since: m.now.Mono, restores: true})
 }
 
-func (m *Manager) tryPlace(v deferredOrder) {
+func (m *Manager) tryPlace(v *deferredOrder) {
 	in := v.Intent
 	if !v.restores && m.repeats(idempotencyKey{in.Strategy, in.Cause}) {
 		return
@@ -52,8 +54,8 @@ func (m *Manager) tryPlace(v deferredOrder) {
 	if in.Decided == 0 {
 		in.Decided = m.now.Mono
 	}
-	t := m.timingOf(&v)
-	why := m.refusesPlace(v.Place, in)
+	t := m.timingOf(v)
+	why := m.refusesPlace(&v.Place, &in)
 	if why == "" && !v.restores {
 		why = m.takeover.refusesOrder(&in)
 	}
@@ -64,7 +66,7 @@ func (m *Manager) tryPlace(v deferredOrder) {
 		m.decide(&in, t, why)
 		return
 	}
-	if !m.admit(&v, &in) {
+	if !m.admit(v, &in) {
 		return
 	}
 	if m.reconcile.mismatched(in.Instrument) && !m.reconcile.trimToBoth(&in, v.restores) {
@@ -76,7 +78,7 @@ func (m *Manager) tryPlace(v deferredOrder) {
 		return
 	}
 	if err := m.stops.leaveRoom(&in); err != nil {
-		if !m.deferOrder(v, in, err) {
+		if !m.deferOrder(*v, in, err) {
 			m.decide(&in, t, refusalOf(err))
 		}
 		return
@@ -91,14 +93,14 @@ func (m *Manager) tryPlace(v deferredOrder) {
 	t.CheckEnd, t.Checked = m.mono(), true
 	if err != nil {
 		in.ID = unreserved
-		if !m.deferOrder(v, in, err) {
+		if !m.deferOrder(*v, in, err) {
 			m.decide(&in, t, m.stops.stopRefusal(&in, refusalOf(err)))
 		}
 		return
 	}
 	m.decide(&in, t, "")
 	m.crash(CrashChecked)
-	m.appendIntent(permit, v.Held, ahead)
+	m.appendIntent(&permit, v.Held, ahead)
 	if (in.Exemption != nil || v.restores) && in.Type != market.Stop {
 		// Its scope may be CLOSED, or its strategy down, so delay the cancel until it could execute.
 		wait := in.TTL + m.deps.AnswerAfter
@@ -122,8 +124,8 @@ func (m *Manager) repeats(key idempotencyKey) bool {
 }
 
 // refusesPlace returns why an intent is refused before the gate is asked, or "".
-func (m *Manager) refusesPlace(v Place, in risk.Intent) Reason {
-	if v.Alive != nil && v.Alive() != nil && !m.outlivesRun(&in) {
+func (m *Manager) refusesPlace(v *Place, in *risk.Intent) Reason {
+	if v.Alive != nil && v.Alive() != nil && !m.outlivesRun(in) {
 		return ReasonFenced
 	}
 	if i := slices.Index(m.early, idempotencyKey{in.Strategy, in.Cause}); i >= 0 {
@@ -137,13 +139,13 @@ func (m *Manager) refusesPlace(v Place, in risk.Intent) Reason {
 	if why := m.machine.RefusesNew(&n); why != "" {
 		return why
 	}
-	if m.reconcile.mismatched(in.Instrument) && (!m.isExit(&in) || m.reconcile.closableBy(exitKeyOf(&in)) == 0) {
+	if m.reconcile.mismatched(in.Instrument) && (!m.isExit(in) || m.reconcile.closableBy(exitKeyOf(in)) == 0) {
 		return Reason(risk.CodeBreak)
 	}
-	if m.reusesKeyInUpgrade(&in) {
+	if m.reusesKeyInUpgrade(in) {
 		return reasonMixedBuilds
 	}
-	if why := m.refusesStopOf(&in); why != "" {
+	if why := m.refusesStopOf(in); why != "" {
 		return why
 	}
 	if m.deps.Log.State() != journal.OK || m.hasBacklog() || v.uncommitted {
@@ -154,14 +156,15 @@ func (m *Manager) refusesPlace(v Place, in risk.Intent) Reason {
 
 // appendIntent journals an order. An order with a reserved ID is sent immediately; any other waits
 // until its record is durable.
-func (m *Manager) appendIntent(permit risk.Permit, held, ahead bool) {
+func (m *Manager) appendIntent(permit *risk.Permit, held, ahead bool) {
 	if l, ok := m.deps.Log.(*fencedLog); ok && ahead { // the send need not wait for the committer's wake-up
 		l.delayCommit()
 		defer l.commit()
 	}
 	in := permit.Intent()
 	m.stops.guard(&in)
-	c := Input(Create{New: newOf(in), Cause: in.Cause, TTL: in.TTL, Held: held})
+	c := &m.creating
+	c.New, c.Cause, c.TTL, c.Held = newOf(&in), in.Cause, in.TTL, held
 	lsn, err := m.append(c)
 	if err != nil {
 		if ahead {
@@ -174,7 +177,8 @@ func (m *Manager) appendIntent(permit risk.Permit, held, ahead bool) {
 	if m.deps.Events.Intent != nil {
 		m.deps.Events.Intent(new(in)) // a copy, so that in stays on the stack
 	}
-	w := pending{lsn: lsn, id: in.ID, permit: permit, since: m.now.Mono}
+	w := pending{lsn: lsn, id: in.ID, since: m.now.Mono}
+	w.permit = *permit
 	if held {
 		m.held[in.ID] = w
 	}
@@ -188,11 +192,11 @@ func (m *Manager) appendIntent(permit risk.Permit, held, ahead bool) {
 	if ahead {
 		m.ahead = lsn
 		m.crash(CrashArmed)
-		m.handOver(w)
+		m.handOver(&w)
 	}
 }
 
-func newOf(in risk.Intent) New {
+func newOf(in *risk.Intent) New {
 	return New{
 		ID: in.ID, Account: in.Account, Strategy: in.Strategy, Instrument: in.Instrument, Side: in.Side,
 		Type: in.Type, TIF: in.TIF, Qty: in.Qty, Price: in.Price, StopPrice: in.StopPrice, Decided: in.Decided, Short: in.Short, Parent: in.Parent,
@@ -251,7 +255,7 @@ func (m *Manager) durable(lsn journal.LSN) {
 		n++
 	}
 	for i := range n {
-		w := m.pending[i]
+		w := &m.pending[i]
 		if m.deps.Events.Durable != nil {
 			m.deps.Events.Durable(w.id, time.Duration(m.now.Mono-w.since))
 		}
@@ -260,7 +264,7 @@ func (m *Manager) durable(lsn journal.LSN) {
 			continue
 		}
 		m.crash(CrashArmed)
-		if !w.amendsStop || !m.stops.holdsMove(w) {
+		if !w.amendsStop || !m.stops.holdsMove(*w) {
 			m.handOver(w)
 		}
 	}
@@ -268,7 +272,7 @@ func (m *Manager) durable(lsn journal.LSN) {
 	m.stops.releaseMoves()
 }
 
-func (m *Manager) handOver(w pending) {
+func (m *Manager) handOver(w *pending) {
 	if m.hasBacklog() {
 		m.step(Unsent{ID: w.id, Reason: ReasonJournal})
 		return
@@ -278,7 +282,8 @@ func (m *Manager) handOver(w pending) {
 		return
 	}
 	m.handing = w.permit
-	m.step(HandOver{ID: w.id})
+	m.sending.ID = w.id
+	m.step(&m.sending)
 	m.handing = risk.Permit{}
 }
 

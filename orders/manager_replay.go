@@ -153,8 +153,13 @@ func count(nextIn map[string]uint64, in Input) {
 	if _, takeover := in.(TakeOver); takeover {
 		clear(nextIn)
 	}
-	o, ok := originOf(in)
-	if ok && o.Session != "" && o.Seq > 0 {
+	if o, ok := originOf(in); ok {
+		o.countIn(nextIn)
+	}
+}
+
+func (o *Origin) countIn(nextIn map[string]uint64) {
+	if o.Session != "" && o.Seq > 0 {
 		nextIn[o.Session] = o.Seq + 1
 	}
 }

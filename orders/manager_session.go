@@ -236,7 +236,7 @@ func (m *Manager) watchLoss() {
 	m.heard = false
 	if m.settlement.active() {
 		m.heard = m.settlement.stopIsUnfilled(ask != "")
-	} else if o := m.machine.ids.get(ask); o != nil {
+	} else if o := m.machine.ids.Get(ask); o != nil {
 		m.askAboutStop(o)
 	}
 }

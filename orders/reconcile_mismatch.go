@@ -96,7 +96,7 @@ func (rc *reconcile) reducesBoth(o *order, qty market.Qty) bool {
 // A new plain stop is not trimmed until it is guarded with its whole quantity.
 func (rc *reconcile) trimToBoth(in *risk.Intent, guarded bool) bool {
 	room := rc.roomInBoth(exitKeyOf(in), func(*order) bool { return true })
-	if room == 0 || room < in.Qty && (in.TIF == market.FOK || !guarded && guardable(new(newOf(*in)), in.Cause)) {
+	if room == 0 || room < in.Qty && (in.TIF == market.FOK || !guarded && guardable(new(newOf(in)), in.Cause)) {
 		return false
 	}
 	in.Qty = min(in.Qty, room)

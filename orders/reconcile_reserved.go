@@ -103,7 +103,7 @@ func (m *Machine) followsUsedID(id market.ClOrdID) bool {
 	group, epoch, seq, _ := ParseID(id)
 	for n := range uint64(probeDepth) {
 		before, err := MakeID(group, epoch, seq-1-n)
-		if o := m.ids.get(before); err != nil || o == nil || !o.phantom {
+		if o := m.ids.Get(before); err != nil || o == nil || !o.phantom {
 			return true
 		}
 	}
@@ -120,7 +120,7 @@ func (rc *reconcile) onNoAnswer(id market.ClOrdID) {
 // onReport takes a report that has been applied. One that names a reserved ID without giving the order's
 // terms shows that the ID was used.
 func (rc *reconcile) onReport(r *Report) {
-	if o := rc.machine.ids.get(r.ID); o != nil && o.phantom {
+	if o := rc.machine.ids.Get(r.ID); o != nil && o.phantom {
 		rc.unclearID = true
 	}
 }

@@ -48,7 +48,7 @@ type stopsHost interface {
 	makeWayForStop(in risk.Intent) (wait bool)
 	placeStop(in risk.Intent)
 	requestStatus(n New) (tried bool)
-	handOver(w pending)
+	handOver(w *pending)
 }
 
 // mismatches is what stops needs of reconcile.
@@ -148,7 +148,7 @@ func (st *stops) onEvent(e *Event) {
 
 // onExecution takes an execution that has changed a position by the signed quantity by. o may be nil.
 func (st *stops) onExecution(e *Event, o *order, by market.Qty) {
-	if o != nil {
+	if o != nil && len(st.machine.brackets) > 0 {
 		st.bracketMoved(o, by)
 	}
 	k := exitKey{positionKey{e.Strategy, e.Instrument}, e.Side.Opposite()}

@@ -43,7 +43,7 @@ var reversalRefusals = []risk.Code{risk.CodeNoLocate, risk.CodeReduceOnly, risk.
 // of orders that are being cancelled or are inherited. It cancels the latter, and in then waits as a
 // guarded stop.
 func (st *stops) stopRefusal(in *risk.Intent, why Reason) Reason {
-	n := newOf(*in)
+	n := newOf(in)
 	if !slices.Contains(reversalRefusals, risk.Code(why)) || !st.guards() || !guardable(&n, in.Cause) {
 		return why
 	}

@@ -33,7 +33,7 @@ func (st *stops) guard(in *risk.Intent) {
 	if in.Type != market.Stop && len(st.machine.stops) == 0 || !st.restoresStops() {
 		return
 	}
-	key, n := idempotencyKey{in.Strategy, in.Cause}, newOf(*in)
+	key, n := idempotencyKey{in.Strategy, in.Cause}, newOf(in)
 	if s, ok := st.machine.stops[key]; ok {
 		s, last := st.machine.current(s)
 		s.again, s.ID, s.confirm = s.again || last != nil && last.w != wRejected, in.ID, true
@@ -74,7 +74,7 @@ func (st *stops) guardRefused(in *risk.Intent, why Reason) {
 	if in.Type != market.Stop || in.Amends != (risk.Amends{}) || !st.guards() || !slices.Contains(temporaryRefusals, why) {
 		return
 	}
-	key, n := idempotencyKey{in.Strategy, in.Cause}, newOf(*in)
+	key, n := idempotencyKey{in.Strategy, in.Cause}, newOf(in)
 	if _, known := st.machine.stops[key]; known || !guardable(&n, in.Cause) || in.Qty > st.uncovered(n.exitKey()) {
 		return
 	}

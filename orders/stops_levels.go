@@ -53,7 +53,7 @@ func (st *stops) releaseMoves() {
 		if q != nil && st.now.Mono <= q.due && !st.deps.StopLevels.Saved(h.order.Instrument, h.change) {
 			st.moves = append(st.moves, h)
 		} else {
-			st.host.handOver(h.pending)
+			st.host.handOver(&h.pending)
 		}
 	}
 }

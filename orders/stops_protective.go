@@ -62,7 +62,7 @@ func (st *stops) spared() map[*order]bool {
 	}
 	entries := st.liveOrders().entries
 	for _, s := range st.machine.stops {
-		o := st.machine.ids.get(s.ID)
+		o := st.machine.ids.Get(s.ID)
 		if o != nil && o.Type == market.Stop && !s.cancelled && !o.closed() && !o.closing && !stops[o] && entries[s.exitKey()] > 0 {
 			stops[o] = true
 		}
@@ -83,18 +83,12 @@ func (st *stops) keptStops() map[*order]bool {
 
 // noteDiscoveredStop remembers the price of a stop order of ours that the journal lacks. An order that
 // is discovered at the venue has no type otherwise.
-func (st *stops) noteDiscoveredStop(in Inbound) {
-	var of Ref
-	var price market.Price
-	if r, ok := in.(Report); ok && r.StopPrice != 0 {
-		of, price = Ref{ID: r.ID, OrderID: r.OrderID}, r.StopPrice
-	} else if a, ok := in.(Answer); ok && a.report.StopPrice != 0 {
-		of, price = Ref{ID: a.report.ID, OrderID: a.report.OrderID}, a.report.StopPrice
-	} else {
+func (st *stops) noteDiscoveredStop(r *Report) {
+	if r == nil || r.StopPrice == 0 {
 		return
 	}
-	if o := st.machine.find(of); o != nil && o.foreign && o.Type != market.Stop && st.mayBeOurs(of.ID) {
-		st.discovered[o] = price
+	if o := st.machine.find(Ref{ID: r.ID, OrderID: r.OrderID}); o != nil && o.foreign && o.Type != market.Stop && st.mayBeOurs(r.ID) {
+		st.discovered[o] = r.StopPrice
 	}
 }
 
