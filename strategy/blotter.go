@@ -4,6 +4,8 @@ import (
 	"iter"
 	"slices"
 
+	"github.com/failshut/failshut/internal/util/cyclemap"
+	"github.com/failshut/failshut/internal/util/keytable"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 )
@@ -12,7 +14,7 @@ import (
 type blotter struct {
 	held   map[market.Instrument]*holding
 	factor func(market.Instrument) market.Factor
-	live   map[Decision]*Working
+	live   keytable.Table[Decision, *Working]
 	open   openOrders // the entries of live, by age and by instrument
 	// restored are orders of an earlier incarnation that no goal has adopted, oldest first.
 	restored []Decision
@@ -27,7 +29,7 @@ type blotter struct {
 // newBlotter builds a blotter from s. The factor function returns an instrument's contract
 // multiplier.
 func newBlotter(s State, factor func(market.Instrument) market.Factor) *blotter {
-	b := &blotter{held: map[market.Instrument]*holding{}, factor: factor, live: map[Decision]*Working{}, refused: map[Decision]bool{}}
+	b := &blotter{held: map[market.Instrument]*holding{}, factor: factor, live: keytable.New[Decision, *Working](Decision.hash), refused: map[Decision]bool{}}
 	for _, p := range s.Positions {
 		a := b.of(p.Instrument)
 		a.opening, a.gained, a.fees = market.Opened(p.Avg, p.Qty), p.Realised, p.Fees
@@ -51,16 +53,21 @@ func newBlotter(s State, factor func(market.Instrument) market.Factor) *blotter 
 
 // add records an order and reports whether it is new.
 func (b *blotter) add(w Working) bool {
-	if _, known := b.live[w.Decision]; known {
+	if b.live.Get(w.Decision) != nil {
 		return false
 	}
-	b.live[w.Decision] = b.open.add(&w)
+	b.live.Set(w.Decision, b.open.add(&w))
 	return true
 }
 
 // in returns the open orders in i, oldest first. The slice is valid until an order is added or
 // removed.
-func (b *blotter) in(i market.Instrument) []*openOrder { return b.open.byInstrument[i] }
+func (b *blotter) in(i market.Instrument) []*openOrder {
+	if list := b.open.byInstrument.Get(i); list != nil {
+		return *list
+	}
+	return nil
+}
 
 // all yields the open orders, oldest first. None may be removed meanwhile.
 func (b *blotter) all() iter.Seq[*Working] {
@@ -73,10 +80,10 @@ func (b *blotter) all() iter.Seq[*Working] {
 
 // remove deletes an order, invalidating any pointers to its entry.
 func (b *blotter) remove(d Decision) {
-	if w := b.live[d]; w != nil {
+	if w := b.live.Get(d); w != nil {
 		b.open.remove(w)
 	}
-	delete(b.live, d)
+	b.live.Delete(d)
 	delete(b.refused, d)
 }
 
@@ -152,7 +159,7 @@ func (b *blotter) apply(e *orders.Event) (fill *Fill, ended bool) {
 	if e.Inventory != nil {
 		b.of(e.Instrument).adopt(*e.Inventory)
 	}
-	w := b.live[d]
+	w := b.live.Get(d)
 	if b.replaceEnded(e) {
 		return nil, false
 	}
@@ -249,7 +256,7 @@ func (b *blotter) replaceEnded(e *orders.Event) (unsent bool) {
 	if !ok {
 		return false
 	}
-	if w := b.live[d]; w != nil {
+	if w := b.live.Get(d); w != nil {
 		w.Replacing = max(0, w.Replacing-1)
 	}
 	return unsent
@@ -257,8 +264,8 @@ func (b *blotter) replaceEnded(e *orders.Event) (unsent bool) {
 
 // replaceOutcome reports whether e is the outcome of a replace, and of which order.
 func replaceOutcome(e *orders.Event) (order Decision, unsent, ok bool) {
-	if of := DecisionOf(e.Of); !of.Zero() {
-		return of, true, true
+	if !isZero(&e.Of) {
+		return DecisionOf(e.Of), true, true
 	}
 	ok = e.Kind == orders.EventReplaced || e.Kind == orders.EventReplaceRejected || e.Kind == orders.EventReplaceLost
 	return DecisionOf(e.Cause), false, ok
@@ -272,7 +279,7 @@ func (b *blotter) protects(w *Working) bool {
 // openOrders indexes a strategy's open orders, so that the cost of an operation does not depend on
 // the orders in other instruments. The zero value is empty.
 type openOrders struct {
-	byInstrument   map[market.Instrument][]*openOrder // oldest first
+	byInstrument   cyclemap.Map[market.Instrument, []*openOrder] // oldest first
 	oldest, newest *openOrder
 	spare          []*openOrder // entries of ended orders, for reuse
 }
@@ -297,19 +304,17 @@ func (x *openOrders) add(w *Working) *Working {
 		x.newest.newer = o
 	}
 	x.newest = o
-	if x.byInstrument == nil {
-		x.byInstrument = map[market.Instrument][]*openOrder{}
-	}
-	x.byInstrument[w.Instrument] = append(x.byInstrument[w.Instrument], o)
+	list := x.byInstrument.Of(w.Instrument)
+	*list = append(*list, o)
 	return &o.Working
 }
 
 // remove deletes and clears an entry that add returned.
 func (x *openOrders) remove(w *Working) {
-	list := x.byInstrument[w.Instrument]
-	at := slices.IndexFunc(list, func(o *openOrder) bool { return &o.Working == w })
-	o := list[at]
-	x.byInstrument[w.Instrument] = slices.Delete(list, at, at+1)
+	list := x.byInstrument.Of(w.Instrument)
+	at := slices.IndexFunc(*list, func(o *openOrder) bool { return &o.Working == w })
+	o := (*list)[at]
+	*list = slices.Delete(*list, at, at+1)
 	if o.older == nil {
 		x.oldest = o.newer
 	} else {

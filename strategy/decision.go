@@ -10,6 +10,7 @@ import (
 	"strconv"
 
 	"github.com/failshut/failshut/feeds"
+	"github.com/failshut/failshut/internal/util/keytable"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
 )
@@ -28,7 +29,14 @@ func DecisionOf(cause risk.Cause) Decision { return Decision{cause: cause} }
 func (d Decision) Cause() risk.Cause { return d.cause }
 
 // Zero reports whether d is the zero Decision.
-func (d Decision) Zero() bool { return d == Decision{} }
+func (d Decision) Zero() bool { return isZero(&d.cause) }
+
+// isZero is several times faster than comparing c with the zero value.
+func isZero(c *risk.Cause) bool {
+	return binary.NativeEndian.Uint64(c[:])|binary.NativeEndian.Uint64(c[8:])|binary.NativeEndian.Uint64(c[16:]) == 0
+}
+
+func (d Decision) hash() uint64 { return keytable.HashKey((*[24]byte)(&d.cause)) }
 
 // String returns the key as hexadecimal digits.
 func (d Decision) String() string { return hex.EncodeToString(d.cause[:]) }

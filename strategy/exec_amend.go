@@ -13,7 +13,7 @@ import (
 func (x *exec) replace(d Decision, to Terms) Decision {
 	e := effect{decision: x.decision(), intent: risk.Intent{Qty: to.Qty, Price: to.Price, StopPrice: to.StopPrice}}
 	e.intent.Amends.Of = d.cause
-	if w := x.blotter.live[d]; w != nil {
+	if w := x.blotter.live.Get(d); w != nil {
 		e.intent.Instrument, e.intent.Side = w.Instrument, w.Side
 	} else if n := slices.IndexFunc(x.effects, func(e effect) bool { return e.decision == d && !e.amends() }); n >= 0 {
 		e.intent.Instrument, e.intent.Side = x.effects[n].intent.Instrument, x.effects[n].intent.Side
@@ -21,7 +21,7 @@ func (x *exec) replace(d Decision, to Terms) Decision {
 		x.refuse(e, ReasonNotMine)
 		return e.decision
 	}
-	x.request(e)
+	x.request(&e)
 	return e.decision
 }
 
@@ -41,7 +41,7 @@ func (x *exec) identify(a *risk.Amends) {
 
 // managed reports whether a goal or a bracket controls the terms of order d.
 func (x *exec) managed(d Decision) bool {
-	w := x.blotter.live[d]
+	w := x.blotter.live.Get(d)
 	return w != nil && (x.goalOf(w.Instrument, d) != nil || x.brackets.manages(w))
 }
 
@@ -58,7 +58,7 @@ func (x *exec) amendRest(a *goalState, m move) {
 	}
 	a.amending = true
 	in := risk.Intent{Instrument: i, Side: w.Side, Qty: m.qty, Price: m.price, Amends: risk.Amends{Of: a.order.cause}}
-	x.request(effect{intent: in, decision: x.decision(), goal: a})
+	x.request(&effect{intent: in, decision: x.decision(), goal: a})
 }
 
 // crossesOwn reports whether w, moved to price, could trade with another order of the strategy.
@@ -95,7 +95,7 @@ func (x *exec) cancelOrder(d Decision) {
 	if x.warm.missed && x.downtime.takeCancel(d) {
 		return
 	}
-	if w := x.blotter.live[d]; w != nil {
+	if w := x.blotter.live.Get(d); w != nil {
 		if x.spares(w) || x.trading() && x.brackets.endByExit(w) {
 			return
 		}
@@ -111,7 +111,7 @@ func (x *exec) cancel(d Decision) {
 	if x.withdraw(func(e effect) bool { return e.decision == d }) {
 		return
 	}
-	w := x.blotter.live[d]
+	w := x.blotter.live.Get(d)
 	if w == nil {
 		x.refuse(effect{decision: d}, ReasonNotMine)
 		return

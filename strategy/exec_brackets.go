@@ -169,7 +169,7 @@ func (bs *brackets) add(b *bracket) {
 // open journals the levels of an entry that is about to be submitted. It does nothing if the
 // entry repeats one that is known.
 func (bs *brackets) open(e *effect) error {
-	if bs.byEntry[e.decision] != nil || bs.blotter.live[e.decision] != nil {
+	if bs.byEntry[e.decision] != nil || bs.blotter.live.Get(e.decision) != nil {
 		return nil
 	}
 	if save := bs.route(e.intent.Instrument).SetExits; save != nil {
@@ -196,7 +196,7 @@ func (bs *brackets) end(b *bracket) {
 	delete(bs.byEntry, b.entry)
 	bs.of[b.instrument] = slices.DeleteFunc(bs.of[b.instrument], func(o *bracket) bool { return o == b })
 	bs.saveExits(bs.route(b.instrument), b.entry, orders.Exits{})
-	if w := bs.blotter.live[b.order]; w != nil && !w.Closing {
+	if w := bs.blotter.live.Get(b.order); w != nil && !w.Closing {
 		bs.exec.cancel(b.order)
 	}
 	bs.review(b.instrument)
@@ -246,8 +246,8 @@ func (bs *brackets) restore(all []orders.Bracket) {
 			entry:    DecisionOf(r.Entry), instrument: r.Instrument, filled: r.Filled, children: slices.Clone(r.Children),
 		}
 		for _, c := range b.children {
-			if d := DecisionOf(c.Cause); bs.blotter.live[d] != nil {
-				b.order, b.cancelling = d, bs.blotter.live[d].Closing && bs.onHistory() // otherwise it counts as lost
+			if d := DecisionOf(c.Cause); bs.blotter.live.Get(d) != nil {
+				b.order, b.cancelling = d, bs.blotter.live.Get(d).Closing && bs.onHistory() // otherwise it counts as lost
 			}
 		}
 		bs.blotter.restored = slices.DeleteFunc(bs.blotter.restored, func(d Decision) bool { return d == b.entry || b.child(d.cause) >= 0 })
@@ -285,7 +285,7 @@ func (bs *brackets) hasExits(i market.Instrument, side market.Side) bool {
 // workingExits returns the side and the open quantity of the exits in i, which must have a bracket.
 func (bs *brackets) workingExits(i market.Instrument) (side market.Side, sum market.Qty) {
 	for _, b := range bs.of[i] {
-		if w := bs.blotter.live[b.order]; w != nil {
+		if w := bs.blotter.live.Get(b.order); w != nil {
 			sum += w.Leaves
 		}
 	}

@@ -174,7 +174,7 @@ func (bs *brackets) advance(i market.Instrument, urgent bool) {
 		b := bs.of[i][n]
 		held := bs.blotter.position(i) * market.Qty(-b.side.Sign())
 		flat := held < max(1, bs.contract(i).Lot, terms.Lot) // fees can leave less than a lot, which no order can close
-		if bs.blotter.live[b.entry] == nil && b.order.Zero() && (flat || b.open() == 0) {
+		if bs.blotter.live.Get(b.entry) == nil && b.order.Zero() && (flat || b.open() == 0) {
 			bs.end(b)
 			n--
 			continue
@@ -208,7 +208,7 @@ func (bs *brackets) exitView(b *bracket, held, claimed market.Qty, terms ExitTer
 	i := b.instrument
 	mode := bs.cfg.World.Gate(i).Mode
 	v := exitView{
-		now: bs.instant, price: bs.tradablePrice(i, b.side), order: bs.blotter.live[b.order], immediate: b.immediate,
+		now: bs.instant, price: bs.tradablePrice(i, b.side), order: bs.blotter.live.Get(b.order), immediate: b.immediate,
 		canReplace: bs.route(i).Replace, onBars: bs.onBars, history: bs.onHistory(), terms: terms, version1: bs.version1,
 	}
 	v.blocked, v.mark = bs.blotter.uncertain(i) || mode != risk.Open && mode != risk.ReduceOnly, v.price
@@ -284,7 +284,7 @@ func (bs *brackets) markPrice(b *bracket, q *feeds.Quote, usable bool) market.Pr
 // the entry, so the gate also holds them to the position and to the entry's filled quantity.
 func (bs *brackets) executeExit(b *bracket, step exitStep, v *exitView) {
 	exiting := step >= exitStop || b.open() < b.filled
-	if w := bs.blotter.live[b.entry]; exiting && w != nil && !w.Closing && w.Leaves > 0 && v.now >= b.cancels.until {
+	if w := bs.blotter.live.Get(b.entry); exiting && w != nil && !w.Closing && w.Leaves > 0 && v.now >= b.cancels.until {
 		bs.exec.cancel(b.entry)
 	}
 	if b.levels.Trail != 0 && step != exitWait {

@@ -26,7 +26,7 @@ type downtime struct {
 
 // downtimeHost is what downtime needs of exec.
 type downtimeHost interface {
-	request(e effect)
+	request(e *effect)
 	refuse(e effect, reason string)
 	cancel(d Decision)
 	flush()
@@ -121,7 +121,7 @@ func isImmediate(e *effect) bool {
 
 // takeOrder notes an order of a missed bar. It returns true if it keeps the order, to send it later.
 func (d *downtime) takeOrder(e *effect) bool {
-	in, amended := &e.intent, d.blotter.live[e.amended()]
+	in, amended := &e.intent, d.blotter.live.Get(e.amended())
 	d.requests++
 	switch {
 	case isImmediate(e):
@@ -140,7 +140,7 @@ func (d *downtime) takeOrder(e *effect) bool {
 func (d *downtime) takeCancel(order Decision) bool {
 	_, kept := d.stops[order]
 	delete(d.stops, order)
-	if w := d.blotter.live[order]; w != nil && d.blotter.protects(w) {
+	if w := d.blotter.live.Get(order); w != nil && d.blotter.protects(w) {
 		d.cancels[order] = true
 	}
 	return kept || d.cancels[order]
@@ -206,7 +206,7 @@ func (d *downtime) placeStops() {
 			for _, order := range old {
 				d.exec.cancel(order)
 			}
-			d.exec.request(e)
+			d.exec.request(&e)
 			d.exec.flush()
 		}
 	}

@@ -15,7 +15,7 @@ import (
 // the entries of ended orders.
 func (x *exec) orderOf(a *goalState) *Working {
 	if a.cached == nil || a.cached.Decision != a.order {
-		a.cached = x.blotter.live[a.order]
+		a.cached = x.blotter.live.Get(a.order)
 	}
 	return a.cached
 }
@@ -34,8 +34,8 @@ func (x *exec) workingOf(a *goalState) working {
 }
 
 // situation collects the inputs for the goal's next step.
-func (x *exec) situation(a *goalState) situation {
-	now := situation{now: x.instant, ttl: int64(x.cfg.TTL), position: x.blotter.position(a.key.instrument)}
+func (x *exec) situation(a *goalState) (now situation) {
+	now.now, now.ttl, now.position = x.instant, int64(x.cfg.TTL), x.blotter.position(a.key.instrument)
 	if a.hasOrder {
 		now.order = x.workingOf(a)
 	}
@@ -106,7 +106,7 @@ func (x *exec) has(a *goalState, side market.Side) bool {
 	if !a.hasOrder {
 		return a.pace.phase == queued && sideOf(x.need(a)) == side
 	}
-	if w := x.blotter.live[a.order]; w != nil {
+	if w := x.blotter.live.Get(a.order); w != nil {
 		return w.Side == side
 	}
 	return slices.ContainsFunc(x.effects, func(e effect) bool { return e.goal == a && e.intent.Side == side })
@@ -163,23 +163,26 @@ func (x *exec) sendLeg(a *goalState, m move) {
 	a.follow(d)
 	a.rests = m.price != 0 && a.stands()
 	i := a.key.instrument
-	in := risk.Intent{Instrument: i, Side: m.side, Type: market.Limit, TIF: x.restingTIF(i, market.Day), Qty: m.qty, Price: m.price, ReduceOnly: m.reduce, PostOnly: a.postOnly}
+	e := effect{decision: d, goal: a}
+	in := &e.intent
+	in.Instrument, in.Side, in.Type, in.TIF = i, m.side, market.Limit, x.restingTIF(i, market.Day)
+	in.Qty, in.Price, in.ReduceOnly, in.PostOnly = m.qty, m.price, m.reduce, a.postOnly
 	if m.price == 0 && a.key.side == 0 {
 		q, _ := x.cfg.World.Quote(i)
 		price, err := farTouch(x.contract(i), q, m.side)
 		if err != nil {
-			x.refuse(effect{intent: in, decision: d, goal: a}, ReasonBadIntent)
+			x.refuse(e, ReasonBadIntent)
 			return
 		}
 		in.TIF, in.Price, in.Marketable = market.IOC, price, true
 		if !m.reduce {
-			x.boundEntry(a.target(), &in, m.worst)
+			x.boundEntry(a.target(), in, m.worst)
 		}
 	}
 	if x.onBars {
 		in.DecidedWall = a.pace.since // the wait for a turn must not make it miss the open
 	}
-	x.request(effect{intent: in, decision: d, goal: a})
+	x.request(&e)
 }
 
 // boundEntry keeps the marketable order in within the price worst, unless that is 0.

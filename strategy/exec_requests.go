@@ -28,7 +28,10 @@ type effect struct {
 }
 
 // amends reports whether e replaces an order.
-func (e *effect) amends() bool { return e.intent.Amends != risk.Amends{} }
+func (e *effect) amends() bool {
+	a := &e.intent.Amends
+	return a.Order != "" || a.Done != 0 || a.Least != 0 || a.Price != 0 || !isZero(&a.Of)
+}
 
 // amended returns the order that e replaces, or the zero Decision.
 func (e *effect) amended() Decision { return DecisionOf(e.intent.Amends.Of) }
@@ -46,45 +49,46 @@ func (x *exec) place(in *risk.Intent, o *placeOptions) Decision {
 		}
 		e.decision = once(o.once)
 	}
-	x.request(e)
+	x.request(&e)
 	return e.decision
 }
 
 // request validates an order request and buffers it until the handler returns.
-func (x *exec) request(e effect) {
-	switch missing, badField := missingField(&e), x.fieldRefusal(&e); {
+func (x *exec) request(e *effect) {
+	switch missing, badField := missingField(e), x.fieldRefusal(e); {
 	case x.warming():
-		if !x.warm.missed || !x.downtime.takeOrder(&e) {
-			x.refuse(e, ReasonWarmingUp)
+		if !x.warm.missed || !x.downtime.takeOrder(e) {
+			x.refuse(*e, ReasonWarmingUp)
 		}
 	case x.stopping:
-		x.refuse(e, ReasonStopping)
+		x.refuse(*e, ReasonStopping)
 	case !x.isReady:
-		x.refuse(e, ReasonNotReady)
+		x.refuse(*e, ReasonNotReady)
 	case len(x.effects) >= maxEffects:
 		if x.firstWarning(ReasonFlood) {
 			x.log.Warn("order refused: one handler call may place at most 64 orders; use Target or Rebalance, which queue theirs, "+
 				"or spread the orders over timers", "reason", ReasonFlood)
 		}
-		x.refuse(e, ReasonFlood)
+		x.refuse(*e, ReasonFlood)
 	case missing != "":
 		if x.firstWarning(missing) {
 			x.log.Warn("order refused: a field is missing or invalid", "reason", ReasonBadIntent, "field", missing)
 		}
-		x.refuse(e, ReasonBadIntent)
+		x.refuse(*e, ReasonBadIntent)
 	case badField != "":
-		x.refuse(e, badField)
-	case x.origin == fromLateTimer && x.cfg.Commits != nil && x.addsRisk(&e):
-		x.refuse(e, endedLate)
-	case e.goal == nil && x.interferes(&e), x.warm.resuming && x.downtime.blocks(&e):
-		x.refuse(e, ReasonMixed)
+		x.refuse(*e, badField)
+	case x.origin == fromLateTimer && x.cfg.Commits != nil && x.addsRisk(e):
+		x.refuse(*e, endedLate)
+	case e.goal == nil && x.interferes(e), x.warm.resuming && x.downtime.blocks(e):
+		x.refuse(*e, ReasonMixed)
 	case !e.after.Zero():
-		x.awaitFirstLeg(e)
+		x.awaitFirstLeg(*e)
 	default:
 		if e.goal == nil && !e.amends() && e.intent.Type != market.Stop {
 			x.finish(e.intent.Instrument, endedByOrder)
 		}
-		x.effects = append(x.effects, x.splitReversal(e))
+		x.effects = append(x.effects, *e)
+		x.splitReversal(&x.effects[len(x.effects)-1])
 	}
 }
 
@@ -93,7 +97,7 @@ func (x *exec) request(e effect) {
 func (x *exec) addsRisk(e *effect) bool {
 	in := &e.intent
 	room := x.blotter.position(in.Instrument) * market.Qty(-in.Side.Sign())
-	switch w := x.blotter.live[e.amended()]; {
+	switch w := x.blotter.live.Get(e.amended()); {
 	case e.goal != nil && e.goal.key.side == 0:
 		return false
 	case e.amends():
@@ -164,13 +168,14 @@ func (x *exec) submitAll() {
 // submit passes one request to the order manager and records it in the blotter.
 func (x *exec) submit(e *effect) error {
 	to := x.route(x.instrumentFor(e))
-	in := x.complete(e, to.Account)
+	in := e.intent
+	x.complete(&in, e.decision, to.Account)
 	if x.cfg.Commits != nil {
 		x.noteOrder(e)
 	}
 	if e.amends() {
 		err := to.Desk.Place(in)
-		if w := x.blotter.live[e.amended()]; w != nil && err == nil {
+		if w := x.blotter.live.Get(e.amended()); w != nil && err == nil {
 			w.Replacing++
 			x.asked = append(x.asked, w.Decision)
 		}
@@ -202,15 +207,13 @@ func (x *exec) submit(e *effect) error {
 }
 
 // complete fills in the fields that the runtime sets, and caps the TTL at the account's.
-func (x *exec) complete(e *effect, account market.Account) risk.Intent {
-	in := e.intent
-	in.Cause, in.Account, in.Strategy = e.decision.cause, account, x.cfg.Name
+func (x *exec) complete(in *risk.Intent, d Decision, account market.Account) {
+	in.Cause, in.Account, in.Strategy = d.cause, account, x.cfg.Name
 	in.Decided = min(cmp.Or(in.Decided, x.instant), x.instant) // a later time would extend the TTL
 	in.Read, in.DecidedWall = cmp.Or(in.Read, x.triggeredAt()), cmp.Or(in.DecidedWall, market.StampOf(x.now))
 	if in.TTL <= 0 || in.TTL > x.cfg.TTL {
 		in.TTL = x.cfg.TTL
 	}
-	return in
 }
 
 // refuse rejects a request locally.
@@ -268,7 +271,7 @@ func reasonOf(err error) string {
 // instrumentFor returns the instrument of a request. A replace may leave it to the order.
 func (x *exec) instrumentFor(e *effect) market.Instrument {
 	if e.amends() {
-		if w := x.blotter.live[e.amended()]; w != nil {
+		if w := x.blotter.live.Get(e.amended()); w != nil {
 			return w.Instrument
 		}
 	}
@@ -327,7 +330,7 @@ func (x *exec) reservedRefusal(in *risk.Intent) string {
 	switch {
 	case in.ID != "":
 		return "RESERVED:ID"
-	case in.Cause != (risk.Cause{}):
+	case !isZero(&in.Cause):
 		return "RESERVED:Cause"
 	case in.Account != "" && in.Account != x.route(in.Instrument).Account:
 		return "RESERVED:Account"
@@ -395,8 +398,8 @@ type usedKeys struct {
 
 func (k *usedKeys) account(d Decision) market.Account {
 	for _, keys := range [...]map[Decision]market.Account{k.recent, k.older, k.recovered} {
-		if a, ok := keys[d]; ok {
-			return a
+		if len(keys) > 0 && keys[d] != "" {
+			return keys[d]
 		}
 	}
 	return ""
@@ -447,7 +450,7 @@ func (x *exec) trackKey(e *orders.Event) (ended bool) {
 		if k.freed == nil {
 			k.freed = map[market.ClOrdID]bool{}
 		}
-		k.freed[e.Order], ended = true, x.blotter.live[d] != nil
+		k.freed[e.Order], ended = true, x.blotter.live.Get(d) != nil
 		x.blotter.remove(d)
 		delete(x.secondLegs, d)
 		x.refuseLegsAfter(d)

@@ -62,11 +62,11 @@ func (x *exec) restore(missed []Untold) (refusals []Untold) {
 	x.queue.equity, x.queue.credit, x.queue.unplanned = r.equity, r.credit, r.unplanned
 	for _, e := range r.unanswered {
 		w := &e.intent
-		if known[e.decision.cause] || x.blotter.live[e.decision] != nil || e.amends() && !lacksReplace(x.blotter.live[e.amended()], w, byInstrument[w.Instrument]) {
+		if known[e.decision.cause] || x.blotter.live.Get(e.decision) != nil || e.amends() && !lacksReplace(x.blotter.live.Get(e.amended()), w, byInstrument[w.Instrument]) {
 			continue
 		}
 		if !e.amends() && x.blotter.protects(&Working{Instrument: w.Instrument, Side: w.Side, Leaves: w.Qty, StopPrice: w.StopPrice}) {
-			x.request(e)
+			x.request(&e)
 			x.flush()
 			continue
 		}
@@ -106,7 +106,7 @@ func (x *exec) restoreTarget(i market.Instrument, t *storedTarget, missed []*ord
 	a.pace.weighted = t.weighted
 	switch {
 	case t.order.Zero():
-	case x.blotter.live[t.order] != nil:
+	case x.blotter.live.Get(t.order) != nil:
 		a.hasOrder, a.cancelling = true, t.cancelling
 		x.blotter.restored = slices.DeleteFunc(x.blotter.restored, func(d Decision) bool { return d == t.order })
 	case end != nil && !t.cancelling:

@@ -95,10 +95,10 @@ func (x *exec) save(changes []commit.Entry) []commit.Entry {
 	}
 	x.changes.targets = x.changes.targets[:0]
 	x.changes.unanswered = slices.DeleteFunc(x.changes.unanswered, func(e effect) bool {
-		if w := x.blotter.live[e.amended()]; e.amends() {
+		if w := x.blotter.live.Get(e.amended()); e.amends() {
 			return w == nil || w.Replacing == 0
 		}
-		w := x.blotter.live[e.decision]
+		w := x.blotter.live.Get(e.decision)
 		return w == nil || w.Order != ""
 	})
 	q, unanswered := &x.queue, x.changes.unanswered

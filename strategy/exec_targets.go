@@ -405,7 +405,7 @@ func (x *exec) restateGoals(a market.CorporateAction, held orders.Entitlement) {
 		completes = held.Before+o.leaves*market.Qty(o.side.Sign()) == g.goal.(*targetGoal).qty
 	}
 	for _, old := range x.blotter.working(i) {
-		w := x.blotter.live[old.Decision]
+		w := x.blotter.live.Get(old.Decision)
 		if leaves, limit, stop := a.Order(c, w.Side, w.Leaves, w.Price, w.StopPrice); leaves > 0 {
 			w.Qty, w.Leaves, w.Price, w.StopPrice = w.Qty-w.Leaves+leaves, leaves, limit, stop
 		} else {

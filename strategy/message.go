@@ -4,6 +4,7 @@ import (
 	"github.com/failshut/failshut/actors"
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/internal/util/commit"
+	"github.com/failshut/failshut/internal/util/slab"
 	"github.com/failshut/failshut/mailbox"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
@@ -65,7 +66,13 @@ type Message struct {
 // cancel confirmation. Numbering starts at 1 and continues across strategy restarts. The strategy
 // ignores events that are already reflected in the [State] it started from. A gap in the numbers
 // makes it exit with ErrMissed.
-func Told(e orders.Event, n uint64) Message { return Message{kind: gotOrder, seq: n, payload: &e} }
+func Told(e orders.Event, n uint64) Message {
+	kept := toldEvents.Next()
+	*kept = e
+	return Message{kind: gotOrder, seq: n, payload: kept}
+}
+
+var toldEvents slab.Shared[orders.Event]
 
 // Again returns the actor message that redelivers an order event which was withheld because it kept
 // crashing the strategy. The message does not change positions. It is ignored if the event was

@@ -21,6 +21,9 @@ func (s *runState) currentQuote(i market.Instrument) (feeds.Quote, bool) {
 // hasGap reports whether an unrepaired gap in i's data, or in a channel's state changes, makes the
 // book for i unreadable.
 func (s *runState) hasGap(i market.Instrument) bool {
+	if len(s.gapped) == 0 {
+		return false
+	}
 	for k := range s.gapped {
 		if place := placeOf(k); place == 0 || s.instruments[place-1] == i {
 			return true

@@ -30,12 +30,14 @@ type shell struct {
 	async   async
 	commits commits
 
-	ready      func(evidence string) error
-	why        Why
-	warmup     warmup
-	recorder   *recorder
-	barHandler BarHandler                              // the user, or nil
-	barPlaces  cyclemap.Map[market.Instrument, uint16] // 1-based contract indexes, for ReceiveBar
+	ready        func(evidence string) error
+	why          Why
+	warmup       warmup
+	recorder     *recorder
+	fillHandler  FillHandler                             // the user, or nil
+	orderHandler OrderHandler                            // the user, or nil
+	barHandler   BarHandler                              // the user, or nil
+	barPlaces    cyclemap.Map[market.Instrument, uint16] // 1-based contract indexes, for ReceiveBar
 
 	contexts      [contextRingSize]Context // reused in rotation
 	startedAt     int64                    // monotonic start time
@@ -83,6 +85,8 @@ func NewShell(cfg Config, user any, why Why, ready func(evidence string) error) 
 		SnapshotHandler
 		RestoreHandler
 	})
+	s.fillHandler, _ = user.(FillHandler)
+	s.orderHandler, _ = user.(OrderHandler)
 	s.barHandler, _ = user.(BarHandler)
 	if s.cfg.Interest == nil {
 		s.cfg.Interest = &Interest{}

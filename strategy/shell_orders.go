@@ -52,7 +52,7 @@ func (s *shell) deliverEvent(e *orders.Event, n uint64, fill *Fill) error {
 
 func (s *shell) callOnEvent(r root, e *orders.Event, fill *Fill) error {
 	return s.handle(r, func(c *Context) error {
-		if h, ok := s.user.(FillHandler); ok && fill != nil {
+		if h := s.fillHandler; h != nil && fill != nil {
 			if err := s.deliverFill(c, h, *fill); err != nil {
 				return err
 			}
@@ -61,7 +61,7 @@ func (s *shell) callOnEvent(r root, e *orders.Event, fill *Fill) error {
 			s.exec.onRefusal(orderEvent(e))
 			return nil
 		}
-		if h, ok := s.user.(OrderHandler); ok {
+		if h := s.orderHandler; h != nil {
 			return h.OnOrder(c, orderEvent(e))
 		}
 		return nil
@@ -135,6 +135,10 @@ func (s *shell) deliverTracked(n uint64, tell func() error) error {
 	if s.cfg.Commits != nil {
 		return nil
 	}
+	if len(s.unacked) == 0 && len(s.asked) == 0 {
+		s.cfg.Ear.Told(n)
+		return nil
+	}
 	s.unacked = append(s.unacked, pendingAck{n, slices.Clone(s.asked)})
 	s.ackProcessed()
 	return nil
@@ -154,7 +158,7 @@ func (s *shell) ackProcessed() {
 }
 
 func (s *shell) unanswered(d Decision) bool {
-	w := s.blotter.live[d]
+	w := s.blotter.live.Get(d)
 	return w != nil && (w.Order == "" || w.Replacing > 0)
 }
 

@@ -79,7 +79,7 @@ type OneSided struct {
 
 // openOrders returns the orders that are working now.
 func (t *tally) openOrders() []OpenOrder {
-	return slices.SortedFunc(maps.Values(t.open), func(a, b OpenOrder) int {
+	return slices.SortedFunc(maps.Values(maps.Collect(t.open.All())), func(a, b OpenOrder) int {
 		return cmp.Or(cmp.Compare(a.Placed, b.Placed), cmp.Compare(a.Order, b.Order))
 	})
 }
@@ -161,7 +161,7 @@ func (t *tally) noteLeg(in *risk.Intent) {
 	switch l := t.legs[call]; {
 	case l != nil:
 		l.pending++
-	case previous != in.Instrument && t.pending[t.last] > 0:
+	case previous != in.Instrument && t.pending.Get(t.last) > 0:
 		t.legs[call] = &legs{pending: 2}
 	}
 }

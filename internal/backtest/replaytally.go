@@ -9,6 +9,7 @@ import (
 
 	"github.com/failshut/failshut/internal/config/nodeplan"
 	"github.com/failshut/failshut/internal/node"
+	"github.com/failshut/failshut/internal/util/keytable"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
@@ -46,14 +47,17 @@ type intentKey struct {
 	cause    risk.Cause
 }
 
+// hash leaves out the strategy, because a run has few.
+func (k intentKey) hash() uint64 { return keytable.HashKey((*[24]byte)(&k.cause)) }
+
 // tally fills in the counts of a replay's summary. Each intent gets exactly one outcome.
 type tally struct {
 	summary    *Result
 	strategies []nodeplan.StrategyPlan
 	now        func() market.Timestamp
 
-	pending     map[intentKey]int       // intents without an outcome; a repeated decision has several
-	open        map[intentKey]OpenOrder // accepted orders that have not ended
+	pending     keytable.Table[intentKey, int]       // intents without an outcome; a repeated decision has several
+	open        keytable.Table[intentKey, OpenOrder] // accepted orders that have not ended
 	last        intentKey
 	rejectTexts map[market.ClOrdID]string
 	held        string // what last held a goal
@@ -71,8 +75,8 @@ func newTally(result *Result, strategies []nodeplan.StrategyPlan, now func() mar
 	result.RejectedBy, result.Details, result.LapsedBy = map[string]uint64{}, map[string]string{}, map[string]uint64{}
 	return &tally{
 		summary: result, strategies: strategies, now: now,
-		pending: map[intentKey]int{}, open: map[intentKey]OpenOrder{}, rejectTexts: map[market.ClOrdID]string{},
-		legs: map[intentKey]*legs{}, missed: map[missedKey]int{},
+		pending: keytable.New[intentKey, int](intentKey.hash), open: keytable.New[intentKey, OpenOrder](intentKey.hash),
+		rejectTexts: map[market.ClOrdID]string{}, legs: map[intentKey]*legs{}, missed: map[missedKey]int{},
 	}
 }
 
@@ -100,7 +104,7 @@ func (t *tally) intent(in risk.Intent) {
 	if t.last = (intentKey{in.Strategy, in.Cause}); !creates {
 		return
 	}
-	t.pending[t.last]++
+	*t.pending.Of(t.last)++
 	t.summary.Intents++
 	t.summary.Unanswered++
 }
@@ -135,13 +139,13 @@ func (t *tally) working() bool { return t.summary.Open > 0 || t.summary.Unanswer
 
 // settle removes one pending intent and reports whether there was one.
 func (t *tally) settle(key intentKey) bool {
-	switch n := t.pending[key]; n {
+	switch n := t.pending.Get(key); n {
 	case 0:
 		return false
 	case 1:
-		delete(t.pending, key)
+		t.pending.Delete(key)
 	default:
-		t.pending[key] = n - 1
+		t.pending.Set(key, n-1)
 	}
 	t.summary.Unanswered--
 	return true
@@ -178,10 +182,9 @@ func (t *tally) order(e *orders.Event) {
 	case e.Kind == orders.EventAccepted && t.settle(key):
 		a.Orders++
 		a.Open++
-		t.open[key] = OpenOrder{e.Instrument, e.Strategy, e.Order, e.Side, e.Leaves, e.Price, e.StopPrice, t.now()}
+		*t.open.Of(key) = OpenOrder{e.Instrument, e.Strategy, e.Order, e.Side, e.Leaves, e.Price, e.StopPrice, t.now()}
 		t.legEnded(key, e.Side, "")
-	case e.Kind == orders.EventClosed && t.open[key].Order != "":
-		delete(t.open, key)
+	case e.Kind == orders.EventClosed && t.open.Delete(key):
 		a.Open--
 		if e.Cum == 0 {
 			a.Unfilled++
@@ -189,8 +192,7 @@ func (t *tally) order(e *orders.Event) {
 	case e.Kind == orders.EventRejected && t.settle(key):
 		a.Rejected++
 		t.legEnded(key, e.Side, t.rejected(e))
-	case e.Kind == orders.EventRejected && t.open[key].Order != "": // it could not be paid for when it was about to fill
-		delete(t.open, key)
+	case e.Kind == orders.EventRejected && t.open.Delete(key): // it could not be paid for when it was about to fill
 		a.Orders, a.Open, a.Rejected = a.Orders-1, a.Open-1, a.Rejected+1
 		t.rejected(e)
 	case e.Kind == orders.EventRepeated && t.settle(key):
@@ -209,9 +211,9 @@ func (t *tally) order(e *orders.Event) {
 
 // amended updates the terms of an open order.
 func (t *tally) amended(key intentKey, e *orders.Event) {
-	if o, open := t.open[key]; open {
+	if o := t.open.Get(key); o.Order != "" {
 		o.Qty, o.Price, o.Stop = e.Leaves, e.Price, e.StopPrice
-		t.open[key] = o
+		*t.open.Of(key) = o
 	}
 }
 
@@ -252,6 +254,9 @@ type fillKind struct{ maker, atClose bool }
 
 // kindOf returns the kind of an execution, once.
 func (t *tally) kindOf(exec string) fillKind {
+	if len(t.fills) == 0 {
+		return fillKind{}
+	}
 	defer delete(t.fills, exec)
 	return t.fills[exec]
 }

@@ -21,20 +21,22 @@ type OrderEvent struct {
 
 // onOrderEvent forwards an order event to the strategy that placed the order. The order manager
 // calls it.
-func (a *Account) onOrderEvent(e orders.Event) {
+func (a *Account) onOrderEvent(e *orders.Event) {
 	n := a.n
-	n.Monitor.OrderEvent(a.plan.Account, &e)
-	a.countRefusal(&e)
+	n.Monitor.OrderEvent(a.plan.Account, e)
+	a.countRefusal(e)
 	if f := n.hooks.Order; f != nil {
-		f(OrderEvent{a.plan.Account, e})
+		o := OrderEvent{Account: a.plan.Account}
+		o.Event = *e // a composite literal would copy it once more
+		f(o)
 	}
 	if e.Retained && e.Kind == orders.EventClosed {
 		n.log.Warn("a protective stop has ended; it is placed again if its position stays open", "event", "stop", "account", a.plan.Account, "order", e.Order, "code", string(e.Reason))
 	}
 	if Flattens(e.Cause) {
-		a.flattenEvent(&e)
+		a.flattenEvent(e)
 	} else {
-		n.strategies.orderEvent(a.plan.Account, &e)
+		n.strategies.orderEvent(a.plan.Account, e)
 	}
 	n.notifyChange()
 }

@@ -343,9 +343,9 @@ func (b *changeNotifier) next() <-chan struct{} {
 
 func (b *changeNotifier) notify() {
 	b.mu.Lock()
-	defer b.mu.Unlock()
 	if b.changed != nil {
 		close(b.changed)
 		b.changed = nil
 	}
+	b.mu.Unlock()
 }

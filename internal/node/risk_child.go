@@ -85,19 +85,29 @@ type prices struct{ n *Node }
 
 // quote returns the latest quote of i.
 func (n *Node) quote(i market.Instrument) (feeds.Quote, bool) {
-	if read := n.env.Quote; read != nil {
-		if q := read(i); q != nil {
-			return *q, true
-		}
+	if q := n.storedQuote(i); q != nil {
+		return *q, true
 	}
 	return n.Board.Read(i)
 }
 
+// storedQuote returns the quote of Env.Quote, or nil if the Board must be read.
+func (n *Node) storedQuote(i market.Instrument) *feeds.Quote {
+	if n.env.Quote == nil {
+		return nil
+	}
+	return n.env.Quote(i)
+}
+
 // Price returns the best bid and ask of i.
 func (p prices) Price(i market.Instrument) (risk.Price, bool) {
-	q, ok := p.n.quote(i)
-	if !ok {
-		return risk.Price{}, false
+	q := p.n.storedQuote(i)
+	if q == nil {
+		read, ok := p.n.Board.Read(i)
+		if !ok {
+			return risk.Price{}, false
+		}
+		q = &read
 	}
 	out := risk.Price{Bid: q.Bid.Price, Ask: q.Ask.Price, Last: q.Last, Mono: q.Mono, Status: q.Status}
 	if p.n.env.Backtest && out.Bid == out.Ask && out.Ask > 0 {

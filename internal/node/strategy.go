@@ -109,7 +109,7 @@ func newStrategies(shared *strategyEnv, accountOf func(market.Account) *Account)
 		p := &shared.plan.Strategies[i]
 		s := &hostedStrategy{strategyEnv: shared, spec: p, name: p.Name, actor: StrategyActor(p.Name), books: strategy.NewBooks(p.Contracts)}
 		s.backlog = eventBacklog{name: s.name, log: s.log, risk: s.risk}
-		s.stream = eventStream{backlog: &s.backlog, to: actors.Follow[strategy.Message](s.sys, s.actor), latest: map[market.Account]uint64{}}
+		s.stream = eventStream{backlog: &s.backlog, to: actors.Follow[strategy.Message](s.sys, s.actor)}
 		s.credits.Store(&market.Notional{})
 		s.warmup = warmup.New(p, s.env.PastBars, s.sys, s.log)
 		for _, a := range p.Accounts() {

@@ -68,8 +68,9 @@ func (u *eventBacklog) add(n uint64, from market.Account, e *orders.Event) {
 	if len(u.all) == cap(u.all) {
 		u.makeRoom()
 	}
-	u.all = append(u.all, pendingEvent{})
+	u.all = u.all[:len(u.all)+1]
 	x := &u.all[len(u.all)-1]
+	*x = pendingEvent{}
 	x.N, x.account = n, from
 	x.Event = *e
 }
@@ -147,13 +148,13 @@ func (e acker) count(n uint64, by int) {
 		return
 	}
 	e.mu.Lock()
-	defer e.mu.Unlock()
 	if x := e.find(n); x != nil {
 		x.tries += by
 		if by < 0 && e.commits {
 			e.markHeard(x)
 		}
 	}
+	e.mu.Unlock()
 }
 
 // find returns event n, or nil if it was dropped on overflow.
@@ -170,9 +171,6 @@ func (u *eventBacklog) find(n uint64) *pendingEvent {
 	return nil
 }
 
-// longBacklog is the length above which Told reslices the backlog instead of shifting its events.
-const longBacklog = 8
-
 // Told removes the processed events up to n.
 func (e acker) Told(n uint64) {
 	if e.fenced() {
@@ -183,8 +181,11 @@ func (e acker) Told(n uint64) {
 	if len(e.all) > 0 && e.all[0].N > n { // it was dropped on overflow
 		return
 	}
-	if len(e.all) > longBacklog && e.all[0].N == n && e.all[0].id == 0 { // the usual case, without moving the rest
-		e.all[0], e.all = pendingEvent{}, e.all[1:]
+	if len(e.all) > 0 && e.all[0].N == n && e.all[0].id == 0 { // the usual case, without moving the rest
+		e.all = e.all[1:]
+		if len(e.all) == 0 {
+			e.all = e.room[:0]
+		}
 		return
 	}
 	e.forget(func(x *pendingEvent) bool { return !x.quarantined && (x.N == n || x.N < n && !x.released) })

@@ -96,7 +96,7 @@ func TestEventIsRedeliveredUntilAcknowledged(t *testing.T) {
 }
 
 func TestLongBacklogIsAcknowledgedInOrder(t *testing.T) {
-	const events = 4 * longBacklog
+	const events = 32
 	u := &eventBacklog{log: slog.New(slog.DiscardHandler), name: "s"}
 	for n := range uint64(events) {
 		u.add(n+1, "", &orders.Event{})

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/failshut/failshut/actors"
+	"github.com/failshut/failshut/internal/util/cyclemap"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/strategy"
@@ -64,13 +65,13 @@ type eventStream struct {
 
 	mu     sync.Mutex // held while a message is enqueued, so that numbers arrive in order
 	count  uint64
-	latest map[market.Account]uint64 // number of each account's latest event
+	latest cyclemap.Map[market.Account, uint64] // number of each account's latest event
 	actionLog
 }
 
 func (s *eventStream) next(from market.Account) uint64 {
 	s.count++
-	s.latest[from] = s.count
+	*s.latest.Of(from) = s.count
 	return s.count
 }
 
@@ -138,7 +139,7 @@ func (r *recall) collect(from market.Account, reply orders.Recalled) (outdated [
 		return nil
 	}
 	for _, a := range r.accounts {
-		if r.latest[a.ID()] > r.replies[a.ID()].count {
+		if *r.latest.Of(a.ID()) > r.replies[a.ID()].count {
 			delete(r.replies, a.ID())
 			outdated = append(outdated, a)
 		}
