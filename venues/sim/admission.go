@@ -8,11 +8,9 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-func orderOf(req *Request) order {
-	return order{
-		cl0: req.ClOrdID, side: req.Side, typ: req.Type, tif: req.TIF, px: req.Price, stop: req.StopPx, post: req.PostOnly, qty: req.Qty,
-		orderFunding: orderFunding{trim: req.Trim}, paperOrder: paperOrder{bracket: req.Bracket, takeProfit: req.TakeProfit},
-	}
+func (o *order) setTerms(req *Request) {
+	o.cl0, o.side, o.typ, o.tif, o.px, o.stop, o.post = req.ClOrdID, req.Side, req.Type, req.TIF, req.Price, req.StopPx, req.PostOnly
+	o.qty, o.trim, o.bracket, o.takeProfit = req.Qty, req.Trim, req.Bracket, req.TakeProfit
 }
 
 // validateOrder sets the symbol of o and returns a reject code and text. The text is empty if the

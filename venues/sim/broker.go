@@ -105,8 +105,8 @@ func (h *exchangeState) acknowledge(o *order) {
 
 // asSent returns a reply as the client of s receives it.
 func (h *exchangeState) asSent(s *session, body Body) Body {
-	b := h.cfg.Broker
-	if b == (Broker{}) {
+	b := &h.cfg.Broker
+	if !b.DailyOrderIDs && !b.DailyExecIDs && b.UnreadableEvery == 0 {
 		return body
 	}
 	switch r := body.(type) {

@@ -23,6 +23,7 @@ type Engine struct {
 	day        bool // DayOpened was published and DayClosed was not
 	marked     []MarkLine
 
+	unrecorded   bool // ledger lines have no reader
 	preOpenEnded bool // PreOpenEnded was published
 }
 
@@ -272,6 +273,10 @@ func (e *Engine) remove(o *order) {
 	shown := o.visible()
 	if e.books[o.sym].of(o.side).remove(o); shown {
 		e.emit(e.event(Deleted, o, 0))
+	}
+	// No request, bust or ledger line can refer to such an order again.
+	if e.unrecorded && e.cfg.Broker.ForgetFinished && e.cfg.Dedupe == DedupeNone && len(o.execs) == 0 && !o.status.Open() {
+		e.unlist(o)
 	}
 }
 

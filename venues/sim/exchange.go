@@ -45,6 +45,9 @@ type Exchange struct {
 func NewExchange(core Core, out Outlets) *Exchange {
 	x := &Exchange{}
 	out.Due = x.arm
+	if e, ok := core.(*Engine); ok {
+		e.unrecorded = out.Ledger == nil && out.Line == nil
+	}
 	x.venue = NewVenue(core, out)
 	return x
 }

@@ -76,7 +76,8 @@ func (h *exchangeState) proposedOrder(s *session, req *Request) *order {
 	if s.account.byCl[req.ClOrdID] != nil && (h.cfg.Dedupe == DedupeStrict || (h.cfg.Dedupe == DedupePossResend && req.PossResend)) {
 		return nil
 	}
-	o := new(orderOf(req))
+	o := new(order)
+	o.setTerms(req)
 	if _, why := h.validateOrder(s.account, o, req.Symbol); why != "" {
 		return nil
 	}
@@ -221,8 +222,8 @@ func (h *exchangeState) forget(o *order) {
 	h.finish(o, StatusCancelled, "forgotten")
 	delete(h.byOID, o.oid)
 	for _, id := range o.ids {
-		if h := o.account.byCl; h[id] == o {
-			delete(h, id)
+		if o.account.byCl[id] == o {
+			delete(o.account.byCl, id)
 		}
 	}
 }

@@ -63,7 +63,8 @@ type Gateway struct {
 	resetNext     atomic.Bool // the next logon requests a sequence reset
 	resetRejected atomic.Bool // the venue rejected the last sequence reset
 
-	listing sync.Mutex                          // guards listed
+	listing sync.Mutex // guards listed and recent
+	recent  market.Instrument
 	listed  map[market.Symbol]market.Instrument // of recent reports
 }
 
@@ -387,7 +388,11 @@ const maxListed = 1 << 16
 func (g *Gateway) instrument(s market.Symbol) (market.Instrument, error) {
 	g.listing.Lock()
 	defer g.listing.Unlock()
+	if g.recent.Valid() && g.recent.Symbol() == s {
+		return g.recent, nil
+	}
 	if i, ok := g.listed[s]; ok {
+		g.recent = i
 		return i, nil
 	}
 	if len(g.listed) == maxListed {

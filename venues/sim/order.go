@@ -15,7 +15,8 @@ type order struct {
 	account  *account
 	cl0, cl  market.ClOrdID
 	ids      []market.ClOrdID
-	older    *order // previous order with the same ClOrdID, if duplicates execute
+	firstID  [1]market.ClOrdID // memory of ids until there is a second
+	older    *order            // previous order with the same ClOrdID, if duplicates execute
 	sym      int
 	side     market.Side
 	typ      market.OrderType
@@ -56,7 +57,7 @@ func (h *exchangeState) accept(a *account, o *order) {
 	h.orderCount++
 	o.ref, o.feedRef, o.priority, o.account, o.status = h.refs, h.refs, h.priorities, a, StatusNew
 	h.assignOrderID(o)
-	o.cl, o.ids = o.cl0, h.slabs.clientIDs.clone(o.cl0)
+	o.cl, o.firstID[0], o.ids = o.cl0, o.cl0, o.firstID[:]
 	if a.session != nil {
 		o.older = a.byCl[o.cl0]
 		a.byCl[o.cl0] = o
@@ -151,8 +152,8 @@ func (h *exchangeState) orderLine(o *order, why string) {
 	if h.noLedger {
 		return
 	}
-	h.line("order", h.slabs.order.new(OrderLine{
-		OID: o.oid, Account: o.account.id, Cl0: o.cl0, Cl: o.cl, IDs: h.slabs.clientIDs.clone(o.ids...),
+	h.line("order", h.slabs.order.New(OrderLine{
+		OID: o.oid, Account: o.account.id, Cl0: o.cl0, Cl: o.cl, IDs: h.slabs.clientIDs.Clone(o.ids...),
 		Sym: h.symbols[o.sym].sym, Side: o.side, Type: o.typ, TIF: o.tif, Px: cmp.Or(o.px, o.stop), Qty: o.qty, Cum: o.cum, Leaves: o.leaves(),
 		Avg: h.avg(o), Status: o.status, Priority: o.priority, By: h.cause.n, Why: why,
 	}))
@@ -184,7 +185,9 @@ func (h *exchangeState) report(o *order, t ExecType, shape func(*Report)) {
 	}
 	o.pending = t == ExecPendingNew
 	r := &h.spare.report
-	if *r = h.newReport(o, t); shape != nil {
+	*r = Report{}
+	h.describe(r, o, t)
+	if shape != nil {
 		shape(r)
 	}
 	if r.ExecID == "" {
@@ -198,13 +201,17 @@ func (h *exchangeState) report(o *order, t ExecType, shape func(*Report)) {
 }
 
 // newReport builds an execution report from the current state of o.
-func (h *exchangeState) newReport(o *order, t ExecType) Report {
-	r := Report{
-		Type: t, Status: o.status, OrderID: o.oid, ClOrdID: o.cl, Symbol: h.symbols[o.sym].sym, Side: o.side, Ord: o.typ,
-		TIF: o.tif, Price: o.px, StopPx: o.stop, PostOnly: o.post, Qty: o.qty, Cum: o.cum, Leaves: o.leaves(), AvgPx: h.avg(o), Paper: h.paper,
-	}
+func (h *exchangeState) newReport(o *order, t ExecType) (r Report) {
+	h.describe(&r, o, t)
+	return r
+}
+
+// describe is newReport for a report that is already allocated and zero.
+func (h *exchangeState) describe(r *Report, o *order, t ExecType) {
+	r.Type, r.Status, r.OrderID, r.ClOrdID, r.Symbol = t, o.status, o.oid, o.cl, h.symbols[o.sym].sym
+	r.Side, r.Ord, r.TIF, r.Price, r.StopPx, r.PostOnly = o.side, o.typ, o.tif, o.px, o.stop, o.post
+	r.Qty, r.Cum, r.Leaves, r.AvgPx, r.Paper = o.qty, o.cum, o.leaves(), h.avg(o), h.paper
 	if o.pending && o.status == StatusNew {
 		r.Status, r.OrderID = StatusPendingNew, noOrderID
 	}
-	return r
 }

@@ -35,7 +35,6 @@ type paperCore struct {
 	latency market.Timestamp
 	books   []*recordedBook // by symbol
 	bySym   map[market.Symbol]*recordedBook
-	arrival map[SessionID]market.Timestamp // arrival time of each session's latest request
 	trades  uint64
 	history bool // market data comes from HistoryFeed
 
@@ -54,9 +53,12 @@ func NewPaper(cfg Config, latency time.Duration, out Outlets) (*Paper, error) {
 	if cfg.Flow != (FlowConfig{}) || latency < 0 {
 		return nil, fmt.Errorf("paper venue: flow = %+v, latency = %v, want no simulated order flow and a latency of 0 or more", cfg.Flow, latency)
 	}
-	c := &paperCore{latency: market.Timestamp(latency), bySym: map[market.Symbol]*recordedBook{}, arrival: map[SessionID]market.Timestamp{}}
+	c := &paperCore{latency: market.Timestamp(latency), bySym: map[market.Symbol]*recordedBook{}}
 	c.exchangeState = *newExchangeState(cfg, c)
 	c.now, c.down = earliest, earliest
+	for _, s := range c.sessions {
+		s.arrival = earliest
+	}
 	c.paper, c.noLedger = true, out.Ledger == nil && out.Line == nil
 	if c.cfg.Calendar.Zone == nil {
 		c.cfg.Calendar.Zone = time.UTC
@@ -108,7 +110,9 @@ func (c *paperCore) Step(now market.Timestamp, in Input) []Output {
 	c.clear()
 	c.arrive(now + 1)
 	if r, ok := in.(Received); ok && c.open && !c.shut {
-		c.scheduleArrival(now, c.slabs.received.new(r))
+		a := c.slabs.arrivals.Next()
+		a.Received = r
+		c.scheduleArrival(now, a)
 		return c.out
 	}
 	c.step(now, in)
@@ -123,9 +127,27 @@ func (c *paperCore) clear() {
 	c.out = c.out[:0]
 }
 
+// arrival is a request on its way to the venue.
+type arrival struct {
+	Received
+	core    *paperCore
+	session *session
+	logon   uint64
+	sent    market.Timestamp
+}
+
+func (a *arrival) run() {
+	if a.session.up && a.session.logons == a.logon { // otherwise the request was lost in a disconnect
+		a.core.decided = a.sent
+		a.core.receive(&a.Received)
+		a.core.decided = 0
+	}
+}
+
 // scheduleArrival delays a request by the latency, keeping each session's requests in order.
-func (c *paperCore) scheduleArrival(now market.Timestamp, r *Received) {
-	s := c.bySession[r.Session]
+func (c *paperCore) scheduleArrival(now market.Timestamp, a *arrival) {
+	r := &a.Received
+	s := c.bySession.Get(r.Session)
 	if s == nil || !s.up {
 		c.receive(r) // rejects the request immediately
 		return
@@ -138,19 +160,9 @@ func (c *paperCore) scheduleArrival(now market.Timestamp, r *Received) {
 		c.receiveAtOnce(s, r, now)
 		return
 	}
-	at := max(sent+c.latency, now)
-	if previous, ok := c.arrival[r.Session]; ok {
-		at = max(at, previous)
-	}
-	c.arrival[r.Session] = at
-	logon := s.logons
-	c.timers.add(at, func() {
-		if s.up && s.logons == logon { // otherwise the request was lost in a disconnect
-			c.decided = sent
-			c.receive(r)
-			c.decided = 0
-		}
-	})
+	at := max(sent+c.latency, now, s.arrival)
+	s.arrival, a.core, a.session, a.logon, a.sent = at, c, s, s.logons, sent
+	c.timers.insert(timer{at, a})
 	if at <= now {
 		c.arrive(now + 1)
 	}

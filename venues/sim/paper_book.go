@@ -224,10 +224,9 @@ func (d *recordedBook) queue(o *order) {
 
 // drop removes o from the open orders.
 func (d *recordedBook) drop(o *order) {
-	same := func(x *order) bool { return x == o }
-	list := d.resting(o.side)
-	*list = slices.DeleteFunc(*list, same)
-	d.parked = slices.DeleteFunc(d.parked, same)
-	d.stops = slices.DeleteFunc(d.stops, same)
-	d.closing = slices.DeleteFunc(d.closing, same)
+	for _, list := range [...]*[]*order{d.resting(o.side), &d.parked, &d.stops, &d.closing} {
+		if len(*list) > 0 {
+			*list = slices.DeleteFunc(*list, func(x *order) bool { return x == o })
+		}
+	}
 }

@@ -58,7 +58,7 @@ func (c *paperCore) receiveAtOnce(s *session, r *Received, now market.Timestamp)
 	expected := s.in
 	c.now = max(c.now, now)
 	c.receive(r)
-	if c.arrival[r.Session] > now {
+	if s.arrival > now {
 		s.in = expected
 	}
 }

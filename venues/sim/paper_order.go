@@ -211,15 +211,21 @@ func (c *paperCore) remove(o *order) {
 	c.noteWithdrawn(c.books[o.sym], o)
 	c.finished = append(c.finished, finishedOrder{o, c.now})
 	for len(c.finished) > c.cfg.Store || c.history && c.now-c.finished[0].at > historyMemory {
-		c.forget(c.finished[0].order)
+		c.unlist(c.finished[0].order)
 		c.finished[0], c.finished = finishedOrder{}, c.finished[1:]
 	}
 }
 
-func (c *paperCore) forget(o *order) {
-	delete(c.byOID, o.oid)
+// unlist removes the IDs of a finished order, except a ClOrdID that leads to an open duplicate.
+func (h *exchangeState) unlist(o *order) {
+	delete(h.byOID, o.oid)
+	for twin := o.older; twin != nil; twin = twin.older {
+		if twin.status.Open() {
+			return
+		}
+	}
 	for _, id := range o.ids {
-		if o.account.byCl[id] == o && (o.older == nil || !o.older.status.Open()) {
+		if o.account.byCl[id] == o {
 			delete(o.account.byCl, id)
 		}
 	}

@@ -11,7 +11,7 @@ import (
 
 // receive checks a request's sequence number, applies faults and processes the request.
 func (h *exchangeState) receive(in *Received) {
-	s, req := h.bySession[in.Session], &in.Request
+	s, req := h.bySession.Get(in.Session), &in.Request
 	if s == nil || !s.up {
 		err := fmt.Errorf("%w: %q", ErrNotLoggedOn, in.Session)
 		if s == nil {
@@ -95,7 +95,7 @@ func (h *exchangeState) recvLine(s *session, req *Request) *RecvLine {
 	if word := orderNote(req.StopPx, req.PostOnly); word != "" {
 		text = strings.TrimSpace(word + " " + text)
 	}
-	return h.slabs.recv.new(RecvLine{
+	return h.slabs.recv.New(RecvLine{
 		Session: s.cfg.ID, Account: s.account.id, Seq: req.Seq, Msg: req.Kind.String(), PossDup: req.PossDup,
 		PossResend: req.PossResend, Cl: req.ClOrdID, Orig: req.Orig, OID: req.OrderID, Sym: req.Symbol, Side: validOr(req.Side),
 		Type: validOr(req.Type), TIF: validOr(req.TIF), Qty: req.Qty, Px: cmp.Or(req.Price, req.StopPx), Sent: int64(req.Sent), Text: text,
@@ -201,7 +201,8 @@ func (h *exchangeState) planNew(s *session, req *Request, l *RecvLine) func() {
 		}
 		l.Fate = FateAppliedDuplicate
 	}
-	o := h.slabs.orders.new(orderOf(req))
+	o := h.slabs.orders.Next()
+	o.setTerms(req)
 	if reason, why := h.validateOrder(s.account, o, req.Symbol); why != "" {
 		l.Fate = FateRejected
 		return func() { h.reject(s, req, reason, why) }

@@ -3,6 +3,8 @@ package sim
 import (
 	"fmt"
 	"slices"
+
+	"github.com/failshut/failshut/market"
 )
 
 // session is the state of an order entry session, which persists across logons.
@@ -13,7 +15,8 @@ type session struct {
 	sub     string // node that logged on most recently
 	in, out uint64 // next incoming and outgoing sequence numbers
 	stored  []Reply
-	logons  uint64 // logon count; lets timers detect a reconnect
+	arrival market.Timestamp // on a paper venue, when its latest request arrives
+	logons  uint64           // logon count; lets timers detect a reconnect
 
 	inherited bool // from the previous run: numbering continues where the first logon expects it
 	resetDue  bool // the day changed, and the next logon restarts the sequence numbers
@@ -31,7 +34,7 @@ func (h *exchangeState) link(s *session, event string, l LinkLine) {
 }
 
 func (h *exchangeState) logon(in Session) {
-	s := h.bySession[in.ID]
+	s := h.bySession.Get(in.ID)
 	if s == nil {
 		h.line("link", &LinkLine{Session: in.ID, Event: "refused", Why: ErrUnknownSession.Error()})
 		h.refuseLogon(in.ID, fmt.Errorf("%w: %q", ErrUnknownSession, in.ID))
@@ -179,7 +182,7 @@ func (s *session) number() uint64 {
 }
 
 func (h *exchangeState) ended(in Ended) {
-	s := h.bySession[in.Session]
+	s := h.bySession.Get(in.Session)
 	if s == nil || !s.up {
 		return
 	}
@@ -242,8 +245,11 @@ func (h *exchangeState) transmit(s *session, b Body, l *SendLine) uint64 {
 		fate = FateHeld
 	}
 	r, n := h.store(s, b, l, fate)
-	if hears {
-		h.emit(Deliver{Session: s.cfg.ID, Reply: r})
+	switch d := (Deliver{Session: s.cfg.ID, Reply: r}); {
+	case hears && h.paper: // only Venue reads its outputs, and a pointer needs no allocation of its own
+		h.emit(h.slabs.deliveries.New(d))
+	case hears:
+		h.emit(d)
 	}
 	h.releaseHeld(s)
 	return n
@@ -268,13 +274,13 @@ func (h *exchangeState) sendLine(s *session, b Body) *SendLine {
 	if h.linesUnused() {
 		return &h.spare.send
 	}
-	l := h.slabs.send.new(SendLine{Session: s.cfg.ID, Account: s.account.id})
+	l := h.slabs.send.New(SendLine{Session: s.cfg.ID, Account: s.account.id})
 	switch b := b.(type) {
 	case Report:
 		l.Msg, l.Cl, l.Orig, l.OID, l.Exec = "8", b.ClOrdID, b.Orig, b.OrderID, b.ExecID
 		l.Ref = b.ExecRef
 		l.Type, l.Status, l.Last, l.LastPx, l.Avg = b.Type, b.Status, b.LastQty, b.LastPx, b.AvgPx
-		totals := h.slabs.qty.clone(b.Qty, b.Cum, b.Leaves)
+		totals := h.slabs.qty.Clone(b.Qty, b.Cum, b.Leaves)
 		l.Qty, l.Cum, l.Leaves = &totals[0], &totals[1], &totals[2]
 		if b.Reason != 0 {
 			l.Reason = new(b.Reason)

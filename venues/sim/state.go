@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/failshut/failshut/internal/util/keytable"
 	"github.com/failshut/failshut/market"
 )
 
@@ -120,7 +121,7 @@ type exchangeState struct {
 	symbols      []symbolState
 	bySymbol     map[market.Symbol]int
 	sessions     []*session
-	bySession    map[SessionID]*session
+	bySession    keytable.Table[SessionID, *session]
 	accounts     []*account
 	byAccount    map[market.Account]*account
 	byOID        map[string]*order
@@ -175,7 +176,7 @@ type cause struct {
 func newExchangeState(cfg Config, m matcher) *exchangeState {
 	h := &exchangeState{
 		cfg: cfg, matcher: m, slabs: &slabs{}, plan: newPlan(cfg.Seed, cfg.Faults), bySymbol: map[market.Symbol]int{},
-		bySession: map[SessionID]*session{}, byAccount: map[market.Account]*account{}, byOID: map[string]*order{},
+		bySession: keytable.New[SessionID, *session](keytable.HashText), byAccount: map[market.Account]*account{}, byOID: map[string]*order{},
 		deferred: map[int][]*order{},
 	}
 	for _, l := range cfg.Listings {
@@ -196,7 +197,7 @@ func newExchangeState(cfg Config, m matcher) *exchangeState {
 			s.account.session = s
 		}
 		h.sessions = append(h.sessions, s)
-		h.bySession[sc.ID] = s
+		*h.bySession.Of(sc.ID) = s
 	}
 	return h
 }
@@ -239,7 +240,7 @@ func (h *exchangeState) step(now market.Timestamp, in Input) {
 	case Logon:
 		h.logon(in.Session)
 	case Received:
-		h.receive(h.slabs.received.new(in))
+		h.receive(h.slabs.received.New(in))
 	case Ended:
 		h.ended(in)
 	case Shut:
@@ -361,7 +362,7 @@ func (h *exchangeState) exposure(a *account, sym int) {
 	if a.hasCash() {
 		proceeds = new(a.proceeds)
 	}
-	h.line("exposure", h.slabs.exposure.new(ExposureLine{
+	h.line("exposure", h.slabs.exposure.New(ExposureLine{
 		Account: a.id, Sym: l.sym, Pos: a.pos[sym], OpenBuy: a.buys[sym], OpenSell: a.sells[sym],
 		WorstLong: long, WorstShort: short, WorstNotional: worst, Proceeds: proceeds,
 	}))
@@ -369,21 +370,33 @@ func (h *exchangeState) exposure(a *account, sym int) {
 
 // timer is a scheduled function. Timers with equal times run in the order they were set.
 type timer struct {
-	at  market.Timestamp
-	run func()
+	at market.Timestamp
+	task
 }
+
+type task interface{ run() }
+
+type taskFunc func()
+
+func (f taskFunc) run() { f() }
 
 // timers is a sorted slice, which is fast enough because there are few timers.
 type timers struct{ list []timer }
 
-func (t *timers) add(at market.Timestamp, run func()) {
-	i, _ := slices.BinarySearchFunc(t.list, at, func(x timer, at market.Timestamp) int {
+func (t *timers) add(at market.Timestamp, run func()) { t.insert(timer{at, taskFunc(run)}) }
+
+func (t *timers) insert(v timer) {
+	if n := len(t.list); n == 0 || t.list[n-1].at <= v.at {
+		t.list = append(t.list, v)
+		return
+	}
+	i, _ := slices.BinarySearchFunc(t.list, v.at, func(x timer, at market.Timestamp) int {
 		if x.at <= at {
 			return -1
 		}
 		return 1
 	})
-	t.list = slices.Insert(t.list, i, timer{at, run})
+	t.list = slices.Insert(t.list, i, v)
 }
 
 func (t *timers) next() (market.Timestamp, bool) {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"sync/atomic"
 
+	"github.com/failshut/failshut/internal/util/keytable"
 	"github.com/failshut/failshut/market"
 )
 
@@ -34,7 +35,7 @@ type Outlets struct {
 type Venue struct {
 	core     Core
 	out      Outlets
-	sends    map[SessionID]func(Reply)
+	sends    keytable.Table[SessionID, func(Reply)]
 	asked    map[SessionID]func(Reply) // callbacks of requested logons; copied to sends on Welcome
 	busy     atomic.Bool               // a call is in progress
 	err      error
@@ -51,7 +52,7 @@ var (
 // NewVenue returns a Venue that runs core, the exchange's state machine. Call Open before any other
 // input.
 func NewVenue(core Core, out Outlets) *Venue {
-	return &Venue{core: core, out: out, sends: map[SessionID]func(Reply){}, asked: map[SessionID]func(Reply){}}
+	return &Venue{core: core, out: out, sends: keytable.New[SessionID, func(Reply)](keytable.HashText), asked: map[SessionID]func(Reply){}}
 }
 
 // Handle applies one input to the simulated exchange and performs its outputs. After a failed write
@@ -182,6 +183,11 @@ func (v *Venue) dispatch(outs []Output) error {
 				return err
 			}
 			v.deliver(o)
+		case *Deliver:
+			if err := v.flush(); err != nil {
+				return err
+			}
+			v.deliver(*o)
 		case MarketEvent:
 			if v.out.Feed == nil {
 				continue
@@ -216,7 +222,7 @@ func (v *Venue) flush() error {
 func (v *Venue) deliver(d Deliver) {
 	switch b := d.Reply.Body.(type) {
 	case Welcome:
-		v.sends[d.Session] = v.asked[d.Session]
+		*v.sends.Of(d.Session) = v.asked[d.Session]
 	case Refused:
 		if send := v.asked[d.Session]; d.Logon && send != nil {
 			delete(v.asked, d.Session)
@@ -225,9 +231,9 @@ func (v *Venue) deliver(d Deliver) {
 		}
 		v.rejected = b.Err
 	case Cut, LoggedOut:
-		defer delete(v.sends, d.Session)
+		defer v.sends.Delete(d.Session)
 	}
-	if send := v.sends[d.Session]; send != nil {
+	if send := v.sends.Get(d.Session); send != nil {
 		send(d.Reply)
 	}
 }
