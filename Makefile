@@ -297,6 +297,16 @@ bin/vectorbt/complete:
 bench-vectorbt: build $(if $(VECTORBT),,bin/vectorbt/complete) ## Compare the CPU time of backtests with vectorbt, which micromamba installs unless VECTORBT names a Python that has it (RUNS=11)
 	$(GO) test -vet=off -run '^$$' -bench AgainstVectorbt -benchtime $(or $(RUNS),11)x -timeout 3600s ./bench -python $(or $(VECTORBT),$(abspath bin/vectorbt/bin/python))
 
+bin/valgrind/complete:
+	micromamba create -q -y -p $(abspath bin/valgrind) -c conda-forge valgrind && touch $@
+
+VALGRIND ?= $(shell command -v valgrind)
+
+.PHONY: bench-instructions
+bench-instructions: $(if $(OF),,build) $(if $(VALGRIND),,bin/valgrind/complete) ## Count the instructions of one order in a backtest, with valgrind, which micromamba installs if it is missing (OF=executable measures another build)
+	$(GO) test -vet=off -run '^$$' -bench OrderInstructions -benchtime 1x ./bench -failshut $(abspath $(or $(OF),$(BIN))) \
+	  -valgrind $(or $(VALGRIND),$(abspath bin/valgrind/bin/valgrind))
+
 .PHONY: breakers
 breakers: ## Compare circuit breakers, retry budgets and bulkheads with other libraries
 	cd bench/breakers && $(GO) vet ./... && $(GO) test -count=1 -v ./...

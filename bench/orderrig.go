@@ -124,6 +124,8 @@ func (c DeskConfig) openRig(ctx context.Context) (*rig, error) {
 	for i := range venueFile.Exchange.Sessions {
 		venueFile.Exchange.Sessions[i].CancelOnDisconnect = "off"
 	}
+	// The exchange shares the node's heap. If it kept every order and reply, each garbage collection would take longer.
+	venueFile.Exchange.Orders.Dedupe, venueFile.Exchange.Broker.ForgetFinished = "none", true
 	flow := &venueFile.Exchange.Flow
 	flow.DriftBpsPerMinute, flow.TradeShareBps, venueFile.Exchange.Faults = 0, 0, nil // so that the benchmark's orders never fill
 	r := &rig{disk: &breakableFS{FS: journal.OS()}}
@@ -136,6 +138,7 @@ func (c DeskConfig) openRig(ctx context.Context) (*rig, error) {
 		Log: slog.New(slog.DiscardHandler), Metrics: func(*node.Node) http.Handler { return http.NotFoundHandler() },
 		Progress: func(string, ...any) {}, Disk: r.disk,
 		NoLedger: true, // it would take a third of the CPU time, and share the journal's disk
+		Resends:  2 * maxOrders,
 		Change: func(p *nodeplan.Plan) {
 			p.Orders.Mode, p.Orders.TTL, p.Venues[0].CancelOnDisconnect = c.Mode, time.Minute, false
 			// The lease is renewed as often as usual, but a stall of the machine refuses no order.

@@ -24,7 +24,7 @@ import (
 
 var (
 	python     = flag.String("python", "", "Python interpreter that has vectorbt, for BenchmarkAgainstVectorbt")
-	executable = flag.String("failshut", "../bin/failshut", "executable that BenchmarkAgainstVectorbt measures")
+	executable = flag.String("failshut", "../bin/failshut", "executable that the backtest benchmarks measure")
 )
 
 // workload is a backtest of the sma strategy with each pair of a fast and a slow length.

@@ -41,6 +41,7 @@ type DemoConfig struct {
 	Change      func(*nodeplan.Plan)             // lets tests modify the plan; may be nil
 	Disk        journal.FS                       // holds the journal; nil means the OS file system
 	NoLedger    bool                             // the exchange keeps no ledger, so Close checks no positions
+	Resends     int                              // see simserver.ExchangeConfig
 }
 
 // DemoSummary describes a finished demo.
@@ -124,6 +125,7 @@ func (d *Demo) open(ctx context.Context) error {
 	exchange := simserver.ExchangeConfig{
 		File: d.cfg.Venue.Exchange, Seed: d.cfg.Seed, Log: d.cfg.Log, Embedded: true, ServeFIX: d.cfg.Node.Node.Venues[0].Kind == kindFIX,
 	}
+	exchange.Resends = d.cfg.Resends
 	if err := d.openExchange(ctx, plan.Venues[0].Venue, d.ledgerPath(), exchange); err != nil {
 		return err
 	}

@@ -2,6 +2,7 @@
 package simserver
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -47,6 +48,8 @@ type ExchangeConfig struct {
 	Line     func(sim.Line)                    // called for each ledger line, including replayed ones; may be nil
 	Control  func(*Exchange) supervision.Child // started before the exchange; may be nil
 	Ends     func() bool                       // reports whether stopping ends the day; nil means it does
+
+	Resends int // how many replies each session keeps for resending; 0 means the default
 }
 
 // Exchange is a running simulated exchange. It has its own actor system and supervision tree, which
@@ -118,6 +121,7 @@ func (x *Exchange) start(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	cfg.Store = cmp.Or(x.cfg.Resends, cfg.Store)
 	engine, err := sim.NewEngine(cfg)
 	if err != nil {
 		return err
