@@ -159,7 +159,7 @@ func (c JournalConfig) syncEvery(ctx context.Context, name string, interval time
 	m, n := meter.Start(), uint64(0)
 	for end := m.Began.Add(c.Duration); err == nil && ctx.Err() == nil; n++ {
 		begin := time.Now()
-		if !begin.Before(end) {
+		if n > 0 && !begin.Before(end) {
 			break
 		}
 		if _, err = f.WriteAt(frame, int64(n)*int64(len(frame))%(size-int64(len(frame)))&^7); err == nil {
@@ -258,7 +258,7 @@ func (c JournalConfig) produce(ctx context.Context, l *journal.Log, durable *syn
 		each[p] = load.NewLatencies()
 		all.Go(func() {
 			body := make([]byte, c.Bytes)
-			for begin := time.Now(); begin.Before(end) && ctx.Err() == nil; begin = time.Now() {
+			for begin := time.Now(); (each[p].Count() == 0 || begin.Before(end)) && ctx.Err() == nil; begin = time.Now() {
 				lsn, err := l.Append(journal.KindFirst, 1, body)
 				if err != nil {
 					errs[p] = err

@@ -179,7 +179,7 @@ func (c RaftConfig) commits(ctx context.Context, leader *cluster.Node, callers i
 		all.Go(func() {
 			for ctx.Err() == nil && errs[i] == nil {
 				began := time.Now()
-				if !began.Before(end) {
+				if took[i].Count() > 0 && !began.Before(end) { // a caller may start after the end
 					return
 				}
 				_, errs[i] = leader.Propose(ctx, make([]byte, commandSize))

@@ -7,7 +7,8 @@ func TestBenchRaftMeasuresCommitsAndFailovers(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it waits for elections; package cluster has its own under the race detector")
 	}
-	r := run("bench", "raft", "--dir", t.TempDir(), "--duration", "50ms", "--callers", "2", "--failovers", "4", "--threshold", "failover_p50>=1", "--output", "json")
+	// On a busy machine, the duration ends before any caller starts.
+	r := run("bench", "raft", "--dir", t.TempDir(), "--duration", "1ms", "--callers", "2", "--failovers", "4", "--threshold", "failover_p50>=1", "--output", "json")
 	if r.code != 0 {
 		t.Fatal(r)
 	}
