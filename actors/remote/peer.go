@@ -5,6 +5,9 @@ import (
 	"crypto/rand"
 	"slices"
 	"sync"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 )
 
 // peer holds the outbox and the counters of another node.
@@ -22,6 +25,7 @@ type peer struct {
 	seqs      map[string]uint64 // last sequence number used for each target
 	connected chan struct{}     // closed while stats.Up is set
 	lastError string
+	lastCode  codes.Code         // of lastError; each change is logged
 	endStream context.CancelFunc // ends the peer's current incoming stream
 }
 
@@ -117,7 +121,8 @@ func (p *peer) markUp() {
 // drops the outbox, whose messages would be stale after a reconnect.
 func (p *peer) markDown(err error) (wasUp bool) {
 	p.mu.Lock()
-	wasUp, first, dropped := p.stats.Up, p.lastError == "", len(p.outbox)
+	wasUp, first, dropped := p.stats.Up, p.lastError == "" || status.Code(err) != p.lastCode, len(p.outbox)
+	p.lastCode = status.Code(err)
 	p.stats.Up, p.lastError = false, err.Error()
 	p.remove(dropped)
 	p.stats.Dropped += uint64(dropped)

@@ -69,6 +69,9 @@ func Unmarshal(data []byte, m proto.Message) (Frame, error) {
 	if err == nil {
 		err = proto.Unmarshal(rest, m)
 	}
+	if r, ok := m.(*protoremote.RemoteMessage); ok && err == nil && len(data) > 0 && r.GetMessageType() == nil {
+		err = errors.New("unknown message type")
+	}
 	if err != nil {
 		return Frame{}, fmt.Errorf("%w: %w", ErrMalformed, err)
 	}

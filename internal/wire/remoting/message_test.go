@@ -26,6 +26,7 @@ var malformed = map[string]string{
 	"truncated PID":     "\x0a\x04\x12\x02\x0a\x05",
 	"invalid UTF-8":     "\x0a\x03\x12\x01\xff",
 	"invalid envelope":  "\x0a\x03\x1a\x01\xff",
+	"unknown type":      "\x2a\x00",
 	"both forms":        "\x0a\x08\x12\x01a\x12\x03\x12\x01a",
 }
 
