@@ -165,10 +165,22 @@ func (s *System) Advance(ctx context.Context, d time.Duration) error {
 // goroutine.
 func (s *System) drive(ctx context.Context, until func() bool, end int64) (err error) {
 	for lost := true; lost; {
-		next, _ := iter.Pull(func(func(struct{}) bool) { err = s.steps(ctx, until, end) })
+		next, _ := iter.Pull(func(func(struct{}) bool) {
+			growStack(0)
+			err = s.steps(ctx, until, end)
+		})
 		lost = goexits(next)
 	}
 	return err
+}
+
+// growStack enlarges a new coroutine's stack while it is cheap to copy. Handlers would double it several
+// times in each call of Advance.
+//
+//go:noinline
+func growStack(at int) byte {
+	var room [20 << 10]byte
+	return room[at]
 }
 
 // goexits resumes a coroutine and reports whether it ended by calling Goexit.
@@ -194,14 +206,14 @@ func (s *System) steps(ctx context.Context, until func() bool, end int64) error 
 				return context.Cause(ctx)
 			}
 		}
-		if s.ordered.races && s.fireEarly(end) {
+		if d.races && s.fireEarly(end) {
 			continue
 		}
-		if r := s.ordered.next(); r != nil {
+		if r := d.next(); r != nil {
 			r.turn()
 			continue
 		}
-		if s.ordered.wakeEnded() {
+		if d.wakeEnded() {
 			continue
 		}
 		if d.held.release(); !s.timers.advance(s.virtual, end) {

@@ -3,8 +3,10 @@ package config
 import (
 	"cmp"
 	"reflect"
+	"slices"
 	"sort"
 	"strings"
+	"sync"
 )
 
 type field struct {
@@ -19,6 +21,16 @@ type fieldList []field
 // fieldsOf lists the YAML keys of a struct in field order, including those of embedded structs. An
 // embedded pointer or interface is an ordinary field.
 func fieldsOf(t reflect.Type) fieldList {
+	known, ok := fieldLists.Load(t)
+	if !ok {
+		known, _ = fieldLists.LoadOrStore(t, readFields(t))
+	}
+	return slices.Clone(known.(fieldList))
+}
+
+var fieldLists sync.Map // by reflect.Type
+
+func readFields(t reflect.Type) fieldList {
 	var out fieldList
 	for i := range t.NumField() {
 		f := t.Field(i)

@@ -62,6 +62,7 @@ type Store struct {
 
 // shard numbers the changes of its levels from 1.
 type shard struct {
+	key                          string // of its record
 	levels                       []Level
 	latest, urgent, sent, stored uint64 // numbers of changes
 
@@ -85,10 +86,14 @@ func (s *Store) Save(levels []Level, urgent bool, now int64) (waiting bool) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	prefix, first, wrote := s.prefix(), s.next, false
+	first, wrote := s.next, false
 	for i := range shards {
 		n := (first + i) % shards
-		p, r := &s.shards[n], s.Records.Get(fmt.Sprint(prefix, n))
+		p := &s.shards[n]
+		if p.key == "" {
+			p.key = fmt.Sprint(s.prefix(), n)
+		}
+		r := s.Records.Get(p.key)
 		if !slices.Equal(p.levels, parts[n]) {
 			p.levels, p.text = parts[n], ""
 			p.latest++

@@ -172,6 +172,7 @@ func (s *script) stallReplication() { s.members[0].stalledUntil = opening.Add(ti
 func (s *script) dieUnreplicated() {
 	s.members[0].crashFor(failoverWithin)
 	s.network, s.members[0].wiped = nil, true
+	s.members[0].stalledUntil = s.now // or the run would wait for the end of the stall
 }
 
 // leaveVenue begins a move, and returns once no node is logged on.

@@ -80,8 +80,8 @@ type world struct {
 var current *world
 
 func must(t *testing.T, err error) {
-	t.Helper()
 	if err != nil {
+		t.Helper() // too slow for every step
 		t.Fatal(err)
 	}
 }
