@@ -57,8 +57,9 @@ func (q *ring) push(r runnable) {
 }
 
 func (q *ring) pop() runnable {
-	r := q.buf[q.head]
-	q.buf[q.head] = nil
+	first := &q.buf[q.head]
+	r := *first
+	*first = nil
 	q.head = (q.head + 1) & (len(q.buf) - 1)
 	q.n--
 	return r

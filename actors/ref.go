@@ -134,7 +134,16 @@ func Follow[M any](s *System, n Name) Address[M] { return Address[M]{entry: s.en
 // It returns ErrUnknown if there is none, ErrSuspended during a start or restart, and ErrType if
 // the actor accepts a different message type. Top-priority ([mailbox.Control]) messages are
 // accepted during a supervised restart and delivered to the restarted actor.
-func (a Address[M]) Tell(m M) error { return a.send(&m, nil) }
+func (a Address[M]) Tell(m M) error {
+	p, err := a.resolve() // not send, which would copy m once more
+	if err != nil {
+		return err
+	}
+	if err = p.send(m, nil); err != nil {
+		return a.retry(p, &m, nil, err)
+	}
+	return nil
+}
 
 func (a Address[M]) send(m *M, h *header) error {
 	p, err := a.resolve()

@@ -158,7 +158,7 @@ func (c DeskConfig) openRig(ctx context.Context) (*rig, error) {
 			Order: func(o node.OrderEvent) {
 				switch o.Event.Kind {
 				case orders.EventRefused:
-					r.refused.Store(new(o.Event))
+					r.refused.Store(o.Event)
 					r.refusals.Add(1)
 					r.outcomes.refuse(string(o.Event.Reason))
 				case orders.EventUnsent:

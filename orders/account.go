@@ -170,7 +170,7 @@ func (a *Account) StartOwner(ctx context.Context, b *supervision.StartContext) e
 	if parts.Log == nil {
 		return fmt.Errorf("%w: account %q has no journal yet", ErrParts, parts.Options.Account)
 	}
-	parts.Gateway, parts.Records = fencedGateway{account: a, fence: b.Fence()}, withHeartbeat(out, parts.Records)
+	parts.Gateway, parts.Records = &fencedGateway{account: a, fence: b.Fence()}, withHeartbeat(out, parts.Records)
 	parts.Options.progress = out.Beat
 	before := a.barrier(parts.Log)
 	unsettled := before.wait(ctx, out)

@@ -22,6 +22,7 @@ type managerActor struct {
 	manager     *Manager
 	copySession *sessionAddress // attached drop copy session, or nil
 	barrier     *journalBarrier // set while a stalled disk forces cancel-only mode
+	origin      int64           // on a virtual clock, the wall time of instant 0
 }
 
 // attach makes the manager attach to its venue session once its mailbox is open.
@@ -57,7 +58,7 @@ func LaneOf(m Message) mailbox.Lane {
 			return mailbox.Control
 		}
 		return mailbox.Commands
-	case Received, Durable, committed, Tick, Capacity, AskUnknown, Reconcile, AskPositions, Day, attach:
+	case Received, *reportMessage, Durable, committed, Tick, Capacity, AskUnknown, Reconcile, AskPositions, Day, attach:
 		return mailbox.Reports
 	default:
 		return mailbox.Commands
@@ -77,6 +78,7 @@ func sameCancel(m Message) any {
 // Starting sets the timers. Attaching the session is deferred because the mailbox is not open yet.
 func (o *managerActor) Starting(c *actors.Context[Message]) error {
 	o.manager.machine.opt.progress = c.Beat
+	o.origin = c.Now().UnixNano() - c.Instant()
 	c.Every("tick", tickEvery, Tick{})
 	c.After("attach", 0, attach{})
 	return nil
@@ -90,7 +92,7 @@ func (o *managerActor) Receive(c *actors.Context[Message], m Message) error {
 	if _, ok := m.(attach); ok {
 		return o.attach(c)
 	}
-	now := readingFor(c, m)
+	now := o.readingFor(c, m)
 	if n, _ := o.manager.Short(); n > 0 {
 		now = readingAt(c.System(), c.Fresh()) // any message may release a waiting order
 	}
@@ -187,13 +189,13 @@ func (o *managerActor) publish(c *actors.Context[Message]) {
 
 // readingFor returns the time at which to handle m. It reads the clocks again if m may issue or
 // test a permit, and otherwise uses the actor's cached time.
-func readingFor(c *actors.Context[Message], m Message) risk.Reading {
-	now := c.Now()
+func (o *managerActor) readingFor(c *actors.Context[Message], m Message) risk.Reading {
 	if c.System().Deterministic() { // its clock stands still during a message
-		return risk.Reading{Wall: now.UnixNano(), Mono: c.Instant()}
+		return risk.Reading{Wall: o.origin + c.Instant(), Mono: c.Instant()}
 	}
+	now := c.Now()
 	switch m.(type) {
-	case Flush, Recall, Place, ReplaceOrder, RestoreStop, Release, Durable, committed, Capacity, Reconcile, Tick:
+	case Flush, Recall, Place, *Place, ReplaceOrder, RestoreStop, Release, Durable, committed, Capacity, Reconcile, Tick:
 		now = c.Fresh()
 	default: // at most 100 µs old, and no risk check depends on it
 	}
@@ -211,6 +213,13 @@ func fencedDeps(p Deps, f actors.Fence, mu *sync.Mutex) Deps {
 	p.Gate, p.Log = &fencedGate{gate: p.Gate, fence: f, mu: mu}, &fencedLog{Log: p.Log, fence: f}
 	if listener := p.Listener; listener != nil {
 		p.Listener = func(e Event) {
+			if fenced(f) == nil {
+				listener(e)
+			}
+		}
+	}
+	if listener := p.SharedListener; listener != nil {
+		p.SharedListener = func(e *Event) {
 			if fenced(f) == nil {
 				listener(e)
 			}
@@ -247,12 +256,18 @@ func (g *fencedGate) enter() error {
 	return err
 }
 
-func (g *fencedGate) Check(in risk.Intent, now risk.Reading) (risk.Permit, error) {
-	if err := g.enter(); err != nil {
-		return risk.Permit{}, err
+func (g *fencedGate) Check(in risk.Intent, now risk.Reading) (p risk.Permit, err error) {
+	err = g.check(&p, &in, now)
+	return p, err
+}
+
+// check is Check with fewer copies of its large arguments.
+func (g *fencedGate) check(p *risk.Permit, in *risk.Intent, now risk.Reading) (err error) {
+	if err = g.enter(); err == nil {
+		defer g.mu.Unlock()
+		*p, err = g.gate.Check(*in, now)
 	}
-	defer g.mu.Unlock()
-	return g.gate.Check(in, now)
+	return err
 }
 
 func (g *fencedGate) Veto(id market.ClOrdID) {

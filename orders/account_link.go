@@ -110,8 +110,15 @@ type link struct {
 //
 // [Account.Child] uses StartSession as the start function of the child named "session".
 func (a *Account) StartSession(_ context.Context, b *supervision.StartContext) error {
-	l := &link{account: a, dials: a.cfg.Dial, shown: &a.line, hand: func(s *attachment, in Inbound) error { return s.to.Tell(Received{In: in}) }}
+	l := &link{account: a, dials: a.cfg.Dial, shown: &a.line, hand: (*attachment).hand}
 	return l.start(b, &a.session)
+}
+
+func (s *attachment) hand(in Inbound) error {
+	if r, ok := in.(*Report); ok {
+		return s.to.Tell((*reportMessage)(r))
+	}
+	return s.to.Tell(Received{In: in})
 }
 
 func (l *link) start(b *supervision.StartContext, at *atomic.Pointer[sessionAddress]) error {
@@ -130,7 +137,7 @@ func (l *link) start(b *supervision.StartContext, at *atomic.Pointer[sessionAddr
 //
 // [Account.Child] uses StartDropCopy as the start function of the child named "copy".
 func (a *Account) StartDropCopy(_ context.Context, b *supervision.StartContext) error {
-	l := &link{account: a, dials: a.cfg.DropCopy, shown: &a.copyLine, hand: func(_ *attachment, in Inbound) error { return a.copies.receive(in) }}
+	l := &link{account: a, dials: a.cfg.DropCopy, shown: &a.copyLine, hand: func(_ *attachment, in Inbound) error { return a.copies.receive(byValue(in)) }}
 	return l.start(b, &a.copySession)
 }
 
@@ -334,7 +341,7 @@ type fencedGateway struct {
 	fence   actors.Fence
 }
 
-func (w fencedGateway) line() (Line, error) {
+func (w *fencedGateway) line() (Line, error) {
 	if err := fenced(w.fence); err != nil {
 		return nil, err
 	}
@@ -345,29 +352,25 @@ func (w fencedGateway) line() (Line, error) {
 	return *l, nil
 }
 
-func (w fencedGateway) Place(p risk.Permit, n New) error {
-	l, err := w.line() // not with, whose closure would copy p and n twice more
-	if err != nil {
-		return err
-	}
-	return l.Place(p, n)
+func (w *fencedGateway) Place(p risk.Permit, n New) error {
+	return w.with(func(l Line) error { return l.Place(p, n) })
 }
 
-func (w fencedGateway) Replace(p risk.Permit, r Replace) error {
+func (w *fencedGateway) Replace(p risk.Permit, r Replace) error {
 	return w.with(func(l Line) error { return l.Replace(p, r) })
 }
 
-func (w fencedGateway) Cancel(c Cancel) error {
+func (w *fencedGateway) Cancel(c Cancel) error {
 	return w.with(func(l Line) error { return l.Cancel(c) })
 }
 
-func (w fencedGateway) MassCancel(s Scope) error {
+func (w *fencedGateway) MassCancel(s Scope) error {
 	return w.with(func(l Line) error { return l.MassCancel(s) })
 }
 
-func (w fencedGateway) Ask(q Question) error { return w.with(func(l Line) error { return l.Ask(q) }) }
+func (w *fencedGateway) Ask(q Question) error { return w.with(func(l Line) error { return l.Ask(q) }) }
 
-func (w fencedGateway) with(f func(Line) error) error {
+func (w *fencedGateway) with(f func(Line) error) error {
 	l, err := w.line()
 	if err != nil {
 		return err
@@ -375,4 +378,4 @@ func (w fencedGateway) with(f func(Line) error) error {
 	return f(l)
 }
 
-var _ Gateway = fencedGateway{}
+var _ Gateway = (*fencedGateway)(nil)

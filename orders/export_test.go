@@ -20,6 +20,12 @@ var (
 	Decode = decode
 )
 
+// ResetsWhole reports whether the Machine's reuse of o would leave nothing of it behind.
+func ResetsWhole(o Output) bool {
+	o.reset()
+	return reflect.ValueOf(&o).Elem().IsZero()
+}
+
 // FencedParts is fencedParts.
 var FencedParts = fencedDeps
 
@@ -101,6 +107,8 @@ func differ(at string, a, b reflect.Value, seen map[[2]uintptr]bool) string {
 		}
 		for i := range a.NumField() {
 			switch name := a.Type().Field(i).Name; name {
+			case "lastSpent": // a cache
+				continue
 			case "out", "opt": // what was answered last, and what was given
 			case "block": // where the data of a page is stored
 			case "seen": // has no fixed order: Differ compares it

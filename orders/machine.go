@@ -102,6 +102,7 @@ type Machine struct {
 	day            int32
 	dayStart       int64 // wall time of the last new day
 	carried        map[positionKey]*carried
+	lastSpent      market.ClOrdID    // the latest ID that raised spent, or empty
 	spent          map[string]idRank // highest retired ID of each ID group
 	epoch          uint32            // journal epoch being replayed or written
 	blocks         []block           // reserved IDs that may have been used without a record
@@ -163,7 +164,9 @@ func NewMachine(opt Options) *Machine {
 // perform. The next call reuses the slice. Invalid input produces an event or a flag, not a panic.
 // A report on a known order allocates only to store its execution.
 func (m *Machine) Step(now int64, in Input) []Output {
-	clear(m.out)
+	for i := range m.out {
+		m.out[i].reset()
+	}
 	m.out, m.now = m.out[:0], now
 	takingOver := m.takingOver
 	switch v := in.(type) {

@@ -42,6 +42,11 @@ func (p *packingPair) step(now int64, in orders.Input) {
 	if len(got) != len(want) || len(got) > 0 && !reflect.DeepEqual(got, want) {
 		p.t.Fatalf("%s: %T%+v gives\n%+v, want\n%+v", p.name, in, in, got, want)
 	}
+	for _, o := range got {
+		if !orders.ResetsWhole(o) {
+			p.t.Fatalf("%s: a later output would inherit fields of %+v", p.name, o)
+		}
+	}
 	p.plain.InDoubt() // like Pack, it drops closed orders from the list of live ones
 	p.packed.Pack()
 }

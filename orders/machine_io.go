@@ -197,3 +197,18 @@ func (o Output) Question() Question {
 
 // Scope returns the selection of orders to cancel when the output's kind is [OutMassCancel].
 func (o Output) Scope() Scope { return o.scope }
+
+// reset makes o zero. An Output is large, so for the frequent kinds it clears only the fields in use.
+func (o *Output) reset() {
+	switch o.Kind {
+	case OutEvent, OutExecute:
+		o.Event = Event{}
+	case OutHold:
+		o.Held, o.Unsent = risk.Held{}, false
+	case OutRecord:
+		o.Record = nil
+	default:
+		*o = Output{}
+	}
+	o.Kind = 0
+}

@@ -15,7 +15,13 @@ import (
 
 var noCause risk.Cause
 
-func (m *Machine) byID(id market.ClOrdID) *order   { return lookUp(m, &m.ids, keyClientID, id) }
+func (m *Machine) byID(id market.ClOrdID) *order {
+	if last, o := m.ids.Last(); o != nil && last == id { // a message leads to several lookups
+		return o
+	}
+	return lookUp(m, &m.ids, keyClientID, id)
+}
+
 func (m *Machine) byOrderID(oid string) *order     { return lookUp(m, &m.oids, keyOrderID, oid) }
 func (m *Machine) byCause(k idempotencyKey) *order { return lookUp(m, &m.causes, keyCause, k) }
 func (m *Machine) byExec(k execKey) *order         { return lookUp(m, &m.execs, keyExec, k) }
@@ -34,7 +40,9 @@ func (m *Machine) setOrderID(o *order, oid string) {
 	if len(m.archive.pages) > 0 {
 		m.byOrderID(oid) // a packed order would keep it
 	}
-	m.oids.release(o.oid, o)
+	if o.oid != "" {
+		m.oids.release(o.oid, o)
+	}
 	o.oid = oid
 	m.oids.Set(oid, o)
 }
@@ -73,7 +81,13 @@ func (m *Machine) unregister(o *order) {
 	o.replaceCauses = slices.DeleteFunc(o.replaceCauses, func(c risk.Cause) bool {
 		return !m.causes.release(idempotencyKey{o.Strategy, c}, o)
 	})
-	o.execKeys = slices.DeleteFunc(o.execKeys, func(k execKey) bool { return !m.execs.release(k, o) })
+	owned := o.execKeys[:0]
+	for _, k := range o.execKeys {
+		if m.execs.release(k, o) {
+			owned = append(owned, k)
+		}
+	}
+	o.execKeys = owned
 }
 
 // register reverses unregister.
@@ -199,4 +213,4 @@ func (t *keyTable[K]) claim(key K, o *order) {
 }
 
 // release deletes key if it belongs to o, and reports whether it did.
-func (t *keyTable[K]) release(key K, o *order) bool { return t.Get(key) == o && t.Delete(key) }
+func (t *keyTable[K]) release(key K, o *order) bool { return keytable.DeleteValue(&t.Table, key, o) }

@@ -13,6 +13,9 @@ import (
 
 // named returns the order that r is about, or nil if it is about no known order.
 func (m *Machine) named(r *Report) *order {
+	if id, o := m.ids.Last(); o != nil && !o.foreign && id != "" && id == r.ID { // the usual case
+		return o
+	}
 	o := m.find(Ref{ID: r.ID})
 	if o == nil {
 		o = m.find(Ref{ID: r.Orig})

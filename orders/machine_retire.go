@@ -149,7 +149,7 @@ func (o *order) settled() bool {
 func (m *Machine) spend(id market.ClOrdID) {
 	group, epoch, seq, _ := ParseID(id)
 	if n := (idRank{epoch, seq}); n.compare(m.spent[group]) > 0 {
-		m.spent[group] = n
+		m.spent[group], m.lastSpent = n, id
 	}
 }
 
@@ -196,6 +196,9 @@ func (m *Machine) taken(id market.ClOrdID) bool { return m.byID(id) != nil || m.
 func (m *Machine) isSpent(id market.ClOrdID) bool {
 	if len(m.spent) == 0 || m.partial {
 		return false
+	}
+	if last := m.lastSpent; len(last) == idLen && len(id) == idLen && id[:groupLen] == last[:groupLen] && id > last {
+		return false // the IDs of a group sort as text
 	}
 	group, epoch, seq, ok := ParseID(id)
 	last, known := m.spent[group]

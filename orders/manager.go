@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/internal/journal"
+	"github.com/failshut/failshut/internal/util/slab"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
 )
@@ -23,13 +24,14 @@ type Manager struct {
 	// The current step.
 	todo         []Input // inputs that it has produced
 	evidence     journal.LSN
-	handing      risk.Permit // permit of the order being sent
-	creating     Create      // memory of the input, so that it needs no allocation
-	sending      HandOver    // likewise
-	cancelReason string      // passed to Events.CloseStep
-	inheriting   bool        // the fills being emitted are not new trading activity
-	freed        bool        // a reservation changed, so a waiting order may now fit
-	revealed     bool        // an order may now need to be cancelled
+	events       slab.Slab[Event] // for Deps.SharedListener
+	handing      risk.Permit      // permit of the order being sent
+	creating     Create           // memory of the input, so that it needs no allocation
+	sending      HandOver         // likewise
+	cancelReason string           // passed to Events.CloseStep
+	inheriting   bool             // the fills being emitted are not new trading activity
+	freed        bool             // a reservation changed, so a waiting order may now fit
+	revealed     bool             // an order may now need to be cancelled
 
 	// The journal.
 	buf        []byte
@@ -164,7 +166,7 @@ func (m *Manager) begin() {
 func (m *Manager) restore() {
 	positions, held := m.machine.restoredFromTotals()
 	m.deps.Gate.Restore(positions, held)
-	m.positions = make(map[positionKey]market.Qty, len(positions))
+	m.positions, m.lastFilled = make(map[positionKey]market.Qty, len(positions)), positionKey{}
 	for _, v := range positions {
 		m.positions[positionKey{v.Strategy, v.Instrument}] = v.Qty
 	}
@@ -173,7 +175,7 @@ func (m *Manager) restore() {
 }
 
 // NextIn returns the next sequence number expected from the venue: the first that is not yet in the
-// journal. Numbering starts at 1.
+// journal. Numbering starts at 1. Reports that a backtest's journal discards do not count.
 func (m *Manager) NextIn(session string) uint64 { return max(1, m.nextIn[session]) }
 
 // Blotter returns an immutable snapshot of orders and positions. It rebuilds only what has changed
@@ -193,6 +195,8 @@ func (m *Manager) Handle(now risk.Reading, msg Message) {
 	switch v := msg.(type) {
 	case Place:
 		m.place(&v)
+	case *Place:
+		m.place(v)
 	case Flush:
 		m.commits.onFlush(v.Strategy)
 	case Capacity:
@@ -212,11 +216,9 @@ func (m *Manager) Handle(now risk.Reading, msg Message) {
 	case ReplaceOrder:
 		m.replace(v)
 	case Received:
-		m.freed = false
-		m.received(v.In)
-		if m.freed && len(m.deferred) > 0 {
-			m.retryDeferred()
-		}
+		m.onReceived(v.In)
+	case *reportMessage:
+		m.onReceived((*Report)(v))
 	case Copied:
 		m.reconcile.onCopy(v.In, m.rows.at.lsn)
 	case Durable:
@@ -269,8 +271,14 @@ func (m *Manager) Handle(now risk.Reading, msg Message) {
 
 // step applies in to the machine and carries out its outputs.
 func (m *Manager) step(in Input) {
-	m.todo = append(m.todo, in)
-	m.drain()
+	if len(m.todo) == 0 {
+		m.stepOnce(in)
+	} else {
+		m.todo = append(m.todo, in)
+	}
+	if len(m.todo) > 0 {
+		m.drain()
+	}
 }
 
 // drain applies the queued inputs until none is left.
@@ -283,15 +291,19 @@ func (m *Manager) drain() {
 		} else {
 			m.todo = m.todo[1:]
 		}
-		m.machine.watched = m.machine.watched && !m.discards()
-		out := m.machine.Step(m.now.Mono, next)
-		m.rows.take(m.machine)
-		if len(m.rows.recent) > 0 {
-			m.rows.addInventories(m.machine, out)
-		}
-		m.carryOut(out)
-		m.rows.markWritten()
+		m.stepOnce(next)
 	}
+}
+
+func (m *Manager) stepOnce(in Input) {
+	m.machine.watched = m.machine.watched && !m.discards()
+	out := m.machine.Step(m.now.Mono, in)
+	m.rows.take(m.machine)
+	if len(m.rows.recent) > 0 {
+		m.rows.addInventories(m.machine, out)
+	}
+	m.carryOut(out)
+	m.rows.markWritten()
 }
 
 func (m *Manager) crash(point int) {

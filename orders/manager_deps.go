@@ -53,6 +53,9 @@ type Deps struct {
 	Risk     func(risk.Message)               // optional; sends to the risk lease holder and must not block
 	Events   Events
 	Mono     func() int64 // optional monotonic clock, read only to time the risk check
+	// SharedListener is like Listener, and is called after it. It may keep the event, which nobody may
+	// modify. It is runtime plumbing.
+	SharedListener func(*Event)
 	// Closed, if not nil, returns the risk scopes that are currently CLOSED. The Manager cancels
 	// all live orders in them, including orders that it discovers later. It must not block.
 	Closed func(now risk.Reading) []risk.Scope

@@ -165,11 +165,14 @@ func (m *Manager) settleFee(r *Report) bool {
 	if r.Type == ExecStatus {
 		px, qty = cmp.Or(r.Avg, r.Price), r.Cum
 	}
+	if settled := r.HasFee && r.Fee.Sign() >= 0 && r.FeeRate == 0 && r.FeeCurrency == "" && !r.NoCommission; settled || !r.HasFee && qty <= 0 {
+		return false
+	}
 	fees := m.deps.Fees
 	if m.deps.FeesOf != nil {
 		fees = m.deps.FeesOf(r.Instrument)
 	}
-	if !r.HasFee && (fees == market.Fees{} || qty <= 0) {
+	if !r.HasFee && fees == (market.Fees{}) {
 		return false
 	}
 	var c market.Contract

@@ -17,6 +17,13 @@ func (m *Manager) received(in Inbound) {
 	}
 	m.crash(CrashHeard)
 	m.heard = m.heard || fromVenue(in)
+	// The journal's codec and the hook need a value.
+	if r, ok := in.(*Report); ok && m.discarding && m.deps.Events.Report == nil && !r.amends() && r.wellFormed() {
+		m.settleFee(r)
+		m.applyInbound(r, r)
+		return
+	}
+	in = byValue(in)
 	switch v := in.(type) {
 	case StatusUnsupported:
 		m.settlement.onUnsupported(v)
@@ -25,7 +32,7 @@ func (m *Manager) received(in Inbound) {
 		if v.amends() {
 			m.takeover.onAmendment()
 		}
-		if !v.needsNormalizing() && v.idsFit() && len(v.Text) <= maxText { // each step below would copy it
+		if v.wellFormed() {
 			if m.settleFee(&v) {
 				in = v
 			}
@@ -61,10 +68,10 @@ func (m *Manager) applyInbound(in Inbound, r *Report) {
 	m.reconcile.onInbound(in)
 	m.settlement.beforeInbound(in)
 	m.evidence = m.journalInbound(in)
-	if r != nil {
-		r.countIn(m.nextIn)
-	} else {
+	if r == nil {
 		count(m.nextIn, in)
+	} else if !m.discarding { // the number says where the journal ends
+		r.countIn(m.nextIn)
 	}
 	m.crash(CrashEvidence)
 	if m.deps.Events.Report != nil {
@@ -92,7 +99,7 @@ func (m *Manager) applyInbound(in Inbound, r *Report) {
 	}
 	m.settlement.afterInbound(in)
 	m.stops.noteDiscoveredStop(r)
-	if _, ok := in.(Report); ok && m.machine.sought > 0 {
+	if _, answer := in.(Answer); r != nil && !answer && m.machine.sought > 0 {
 		m.reconcile.onReport(r)
 	}
 	if _, answer := in.(Answer); answer && reconciling {
@@ -300,4 +307,26 @@ func (m *Manager) tripOnIntrusion(r *Report) {
 	default:
 		trip(risk.CancelOnly, "was not placed by this node")
 	}
+}
+
+// onReceived applies a message of the venue session, and retries the orders that it may have made room for.
+func (m *Manager) onReceived(in Inbound) {
+	m.freed = false
+	m.received(in)
+	if m.freed && len(m.deferred) > 0 {
+		m.retryDeferred()
+	}
+}
+
+// byValue replaces a *Report with the Report.
+func byValue(in Inbound) Inbound {
+	if r, ok := in.(*Report); ok {
+		return *r
+	}
+	return in
+}
+
+// wellFormed reports whether r can skip complete and sanitize, each of which would copy it.
+func (r *Report) wellFormed() bool {
+	return !r.needsNormalizing() && r.idsFit() && len(r.Text) <= maxText
 }

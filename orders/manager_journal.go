@@ -109,7 +109,7 @@ const maxBacklog = 1024
 // was not appended.
 func (m *Manager) journalInbound(in Inbound) journal.LSN {
 	m.flushBacklog()
-	if m.overflowed {
+	if m.overflowed || m.discarding {
 		return 0
 	}
 	if len(m.backlog) == 0 {

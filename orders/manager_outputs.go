@@ -38,7 +38,7 @@ func (m *Manager) perform(o *Output) {
 	case OutRecord:
 		_, _ = m.append(o.Record) // if this fails, recovery queries the venue
 	case OutPlace:
-		m.sendNew(o.send.order)
+		m.sendNew(&o.send.order)
 	case OutReplace:
 		m.sendReplace(o.Replace())
 	case OutCancel:
@@ -73,7 +73,7 @@ func (m *Manager) execute(e *Event) {
 	if o != nil {
 		parent = o.Parent
 	}
-	m.positions[key] = sumQty(m.positions[key], by)
+	m.addPosition(key, by)
 	m.stops.onExecution(e, o, by)
 	m.deps.Gate.Execute(risk.Execution{
 		Parent: parent,
@@ -150,6 +150,11 @@ func (m *Manager) emit(e *Event) {
 	m.watch(e)
 	if listener := m.deps.Listener; listener != nil {
 		listener(*e)
+	}
+	if listener := m.deps.SharedListener; listener != nil {
+		shared := m.events.Next()
+		*shared = *e
+		listener(shared)
 	}
 }
 

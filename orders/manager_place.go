@@ -89,7 +89,8 @@ func (m *Manager) tryPlace(v *deferredOrder) {
 		in.ID = id
 	}
 	t.CheckStart = m.mono()
-	permit, err := m.deps.Gate.Check(in, m.now)
+	var w pending
+	err := m.check(&w.permit, &in)
 	t.CheckEnd, t.Checked = m.mono(), true
 	if err != nil {
 		in.ID = unreserved
@@ -100,7 +101,7 @@ func (m *Manager) tryPlace(v *deferredOrder) {
 	}
 	m.decide(&in, t, "")
 	m.crash(CrashChecked)
-	m.appendIntent(&permit, v.Held, ahead)
+	m.appendIntent(&w, v.Held, ahead)
 	if (in.Exemption != nil || v.restores) && in.Type != market.Stop {
 		// Its scope may be CLOSED, or its strategy down, so delay the cancel until it could execute.
 		wait := in.TTL + m.deps.AnswerAfter
@@ -154,14 +155,23 @@ func (m *Manager) refusesPlace(v *Place, in *risk.Intent) Reason {
 	return ""
 }
 
+// check runs the risk check, and stores the result in permit.
+func (m *Manager) check(permit *risk.Permit, in *risk.Intent) (err error) {
+	if g, ok := m.deps.Gate.(*fencedGate); ok {
+		return g.check(permit, in, m.now)
+	}
+	*permit, err = m.deps.Gate.Check(*in, m.now)
+	return err
+}
+
 // appendIntent journals an order. An order with a reserved ID is sent immediately; any other waits
 // until its record is durable.
-func (m *Manager) appendIntent(permit *risk.Permit, held, ahead bool) {
+func (m *Manager) appendIntent(w *pending, held, ahead bool) {
 	if l, ok := m.deps.Log.(*fencedLog); ok && ahead { // the send need not wait for the committer's wake-up
 		l.delayCommit()
 		defer l.commit()
 	}
-	in := permit.Intent()
+	in := w.permit.Intent()
 	m.stops.guard(&in)
 	c := &m.creating
 	c.New, c.Cause, c.TTL, c.Held = newOf(&in), in.Cause, in.TTL, held
@@ -177,22 +187,22 @@ func (m *Manager) appendIntent(permit *risk.Permit, held, ahead bool) {
 	if m.deps.Events.Intent != nil {
 		m.deps.Events.Intent(new(in)) // a copy, so that in stays on the stack
 	}
-	w := pending{lsn: lsn, id: in.ID, since: m.now.Mono}
-	w.permit = *permit
+	w.lsn, w.id, w.since = lsn, in.ID, m.now.Mono
 	if held {
-		m.held[in.ID] = w
+		m.held[in.ID] = *w
 	}
 	if ahead {
 		m.blocks[0].next++
 	} else {
-		m.pending = append(m.pending, w)
+		m.pending = slices.Grow(m.pending, 1)[:len(m.pending)+1] // append would copy it twice
+		m.pending[len(m.pending)-1] = *w
 	}
 	m.step(c)
 	m.crash(CrashAppended)
 	if ahead {
 		m.ahead = lsn
 		m.crash(CrashArmed)
-		m.handOver(&w)
+		m.handOver(w)
 	}
 }
 
@@ -287,17 +297,17 @@ func (m *Manager) handOver(w *pending) {
 	m.handing = risk.Permit{}
 }
 
-func (m *Manager) sendNew(n New) {
-	n.Price = m.affordableLimit(&n)
+func (m *Manager) sendNew(n *New) {
+	n.Price = m.affordableLimit(n)
 	m.crash(CrashHanding)
-	if err := m.deps.Gateway.Place(m.handing, n); err != nil {
+	if err := m.sendToGateway(n); err != nil {
 		m.todo = append(m.todo, Unsent{ID: n.ID, Reason: ReasonGateway})
 		return
 	}
 	m.crash(CrashHandedOver)
 	m.timers = append(m.timers, timer{due: m.now.Mono + int64(m.deps.AnswerAfter), id: n.ID})
 	if m.deps.Events.Sent != nil {
-		m.deps.Events.Sent(n, m.now)
+		m.deps.Events.Sent(*n, m.now)
 	}
 }
 
@@ -409,4 +419,15 @@ func (m *Manager) refusesStopOf(in *risk.Intent) Reason {
 		return ReasonSmallStop
 	}
 	return ""
+}
+
+// sendToGateway calls Gateway.Place with as few copies of the permit as possible.
+func (m *Manager) sendToGateway(n *New) (err error) {
+	to := m.deps.Gateway
+	if g, ok := to.(*fencedGateway); ok {
+		if to, err = g.line(); err != nil {
+			return err
+		}
+	}
+	return to.Place(m.handing, *n)
 }

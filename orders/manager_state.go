@@ -19,6 +19,9 @@ type managerState struct {
 	discarding     bool   // see discarder
 	listShort      bool   // the last mass status reply was incomplete
 	takeoverNumber uint64 // takeover in progress when the Manager opened, or 0
+
+	lastFilled   positionKey // of the latest addPosition
+	lastPosition market.Qty  // positions[lastFilled]
 }
 
 func (s *managerState) nextID() market.ClOrdID {
@@ -166,4 +169,13 @@ func (s *managerState) doubtfulStops() (stops []*order) {
 	return slices.DeleteFunc(stops, func(o *order) bool {
 		return sums[o.exitKey()] <= opposing(s.positions[o.positionKey()], o.Side)
 	})
+}
+
+// addPosition changes a position, which saturates instead of overflowing.
+func (s *managerState) addPosition(key positionKey, by market.Qty) {
+	if key != s.lastFilled || !key.instrument.Valid() {
+		s.lastFilled, s.lastPosition = key, s.positions[key]
+	}
+	s.lastPosition = sumQty(s.lastPosition, by)
+	s.positions[key] = s.lastPosition
 }

@@ -103,6 +103,9 @@ type ReplaceOrder struct {
 // Received carries a message from the venue session.
 type Received struct{ In Inbound }
 
+// reportMessage stands for a Received with a *Report. Sending it does not allocate.
+type reportMessage Report
+
 // Durable is a [Message] that notifies the order manager that every journal record up to the log
 // sequence number LSN is on disk.
 type Durable struct{ LSN journal.LSN }
@@ -190,21 +193,22 @@ type AssignStop struct {
 	Reply    func(Signed) // see ResolveOrder.Reply
 }
 
-func (Place) orderMessage()        {}
-func (Release) orderMessage()      {}
-func (CancelOrder) orderMessage()  {}
-func (CancelAll) orderMessage()    {}
-func (ReplaceOrder) orderMessage() {}
-func (Received) orderMessage()     {}
-func (Durable) orderMessage()      {}
-func (Tick) orderMessage()         {}
-func (AskUnknown) orderMessage()   {}
-func (Reconcile) orderMessage()    {}
-func (Day) orderMessage()          {}
-func (Recall) orderMessage()       {}
-func (AskPositions) orderMessage() {}
-func (Copied) orderMessage()       {}
-func (Capacity) orderMessage()     {}
-func (RestoreStop) orderMessage()  {}
-func (DropStop) orderMessage()     {}
-func (AssignStop) orderMessage()   {}
+func (Place) orderMessage()          {}
+func (Release) orderMessage()        {}
+func (CancelOrder) orderMessage()    {}
+func (CancelAll) orderMessage()      {}
+func (ReplaceOrder) orderMessage()   {}
+func (*reportMessage) orderMessage() {}
+func (Received) orderMessage()       {}
+func (Durable) orderMessage()        {}
+func (Tick) orderMessage()           {}
+func (AskUnknown) orderMessage()     {}
+func (Reconcile) orderMessage()      {}
+func (Day) orderMessage()            {}
+func (Recall) orderMessage()         {}
+func (AskPositions) orderMessage()   {}
+func (Copied) orderMessage()         {}
+func (Capacity) orderMessage()       {}
+func (RestoreStop) orderMessage()    {}
+func (DropStop) orderMessage()       {}
+func (AssignStop) orderMessage()     {}

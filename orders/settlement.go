@@ -134,7 +134,7 @@ func (s *settlement) afterInbound(in Inbound) {
 	if !s.active() || s.machine.unknowns == 0 {
 		return
 	}
-	switch v := in.(type) {
+	switch v := byValue(in).(type) {
 	case Report:
 		if o := s.machine.find(Ref{ID: v.ID, OrderID: v.OrderID}); o != nil && o.uncertain() && v.HasAvg {
 			e := s.of(o)

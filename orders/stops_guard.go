@@ -292,7 +292,7 @@ func (st *stops) passesGate(key idempotencyKey, s *guardedStop, a *stopAttempts)
 // exemptBracketStop gives an exemption to a strategy's order that places or executes a bracket's
 // stop-loss while the gate is closed. It returns false if an operator has cancelled that stop.
 func (st *stops) exemptBracketStop(in *risk.Intent) bool {
-	if in.Parent == noCause || !in.ReduceOnly || in.Type != market.Stop && !in.Marketable || st.deps.ExemptStop == nil || !st.guards() {
+	if !in.ReduceOnly || in.Parent == noCause || in.Type != market.Stop && !in.Marketable || st.deps.ExemptStop == nil || !st.guards() {
 		return true
 	}
 	entry := idempotencyKey{in.Strategy, in.Parent}

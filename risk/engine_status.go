@@ -78,7 +78,11 @@ func (e *Engine) Confirmed(tripID string) bool {
 // Mode returns an account's effective trading mode and all reasons for it, strictest first. An
 // unknown account is CLOSED. It is lock-free and safe for concurrent use.
 func (e *Engine) Mode(a market.Account, now Reading) (Mode, []Reason) {
-	g := e.gates[a]
+	return e.accountMode(e.gates[a], a, now)
+}
+
+// accountMode is Mode for an account whose gate is g, which may be nil.
+func (e *Engine) accountMode(g *Gate, a market.Account, now Reading) (Mode, []Reason) {
 	if g == nil {
 		return Closed, []Reason{{CodeNoAccount, AccountScope(a)}}
 	}
@@ -91,8 +95,9 @@ func (e *Engine) Mode(a market.Account, now Reading) (Mode, []Reason) {
 		all.add(v.mode, v.why, v.scope)
 	}
 	all.add(g.valuationMode())
-	latched, code, scope := e.latched(AccountScope(a))
-	all.add(latched, code, scope)
+	if e.latches.Load() != nil {
+		all.add(e.latched(AccountScope(a)))
+	}
 	if p := e.permission.Load(); !p.valid(now) || p.Term != e.logTerm.Load() {
 		m := CancelOnly
 		if p == nil || now.Mono >= e.closesAt(p) {
@@ -108,7 +113,11 @@ func (e *Engine) Mode(a market.Account, now Reading) (Mode, []Reason) {
 // account. With the zero Instrument it returns the mode that applies to the strategy as a whole. It
 // is lock-free and safe for concurrent use.
 func (e *Engine) ModeOf(a market.Account, strategy string, i market.Instrument, now Reading) (Mode, []Reason) {
-	mode, why := e.Mode(a, now)
+	g := e.gates[a]
+	mode, why := e.accountMode(g, a, now)
+	if e.latches.Load() == nil && g.restrictedView() == nil {
+		return mode, why
+	}
 	all := causes{mode.Severity(), why}
 	k := Scope{string(a), strategy, All}
 	if i.Valid() {
@@ -128,7 +137,7 @@ func (e *Engine) ModeOf(a market.Account, strategy string, i market.Instrument, 
 // strategy's mode for all instruments. It is safe for concurrent use.
 func (e *Engine) ModeVariesByInstrument(a market.Account) bool {
 	ofInstrument := func(l Latch) bool { return l.Scope.Instrument != All }
-	return e.restrictedView(a) != nil || slices.ContainsFunc(e.Latches(), ofInstrument)
+	return e.gates[a].restrictedView() != nil || slices.ContainsFunc(e.Latches(), ofInstrument)
 }
 
 // ModeVersion returns a number that changes after a kill switch is activated or reset, and after a
@@ -136,9 +145,9 @@ func (e *Engine) ModeVariesByInstrument(a market.Account) bool {
 // stay the same, so do the results of [Engine.ModeOf]. It is safe for concurrent use.
 func (e *Engine) ModeVersion() uint64 { return e.narrowed.Load() }
 
-// restrictedView returns an account's view if it restricts some leaves, and otherwise nil.
-func (e *Engine) restrictedView(a market.Account) *view {
-	if g := e.gates[a]; g != nil {
+// restrictedView returns the view if it restricts some leaves, and otherwise nil. g may be nil.
+func (g *Gate) restrictedView() *view {
+	if g != nil {
 		if v := g.view.Load(); v != nil && v.restricts() {
 			return v
 		}
@@ -148,7 +157,7 @@ func (e *Engine) restrictedView(a market.Account) *view {
 
 // restriction is view.restriction for a strategy in an instrument.
 func (e *Engine) restriction(a market.Account, strategy string, i market.Instrument) (*Scope, Code) {
-	if v := e.restrictedView(a); v != nil {
+	if v := e.gates[a].restrictedView(); v != nil {
 		if l := e.gates[a].lookUp(strategy, i); l != nil && int(l.at) < len(v.places) {
 			return v.restriction(l)
 		}

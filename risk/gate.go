@@ -136,7 +136,7 @@ func (g *Gate) checkAddedRisk(v *view, r *rule, p *Permit, in *Intent, mode Mode
 	if err != nil {
 		return err
 	}
-	child := in.Parent != Cause{}
+	child := !in.Parent.isZero()
 	if child {
 		if err := g.checkParent(l, in, now.Mono); err != nil {
 			return err

@@ -27,11 +27,11 @@ func (g *Gate) Veto(id market.ClOrdID) {
 func (g *Gate) Hold(h Held) {
 	g.turn.Add(1)
 	defer g.turn.Add(1)
-	g.charge(h)
+	g.charge(&h)
 }
 
 // charge implements Hold. The caller holds the seqlock.
-func (g *Gate) charge(h Held) {
+func (g *Gate) charge(h *Held) {
 	if h.Qty > 0 || h.Unknown {
 		g.dropReusedID(h.Order, h.Instrument, h.Side)
 	}
@@ -40,7 +40,7 @@ func (g *Gate) charge(h Held) {
 		if h.Qty <= 0 && !h.Unknown {
 			return
 		}
-		if n = g.foreign(h); n < 0 {
+		if n = g.foreign(*h); n < 0 {
 			g.broken.Store(true) // out of slots, so exposure can no longer be tracked
 			return
 		}
@@ -83,7 +83,7 @@ func (g *Gate) foreign(h Held) int32 {
 
 // chargeOf returns the valuation price for h. A sell or a stop order may fill above its price, so
 // it is valued at no less than the highest quoted price.
-func (g *Gate) chargeOf(h Held) market.Price {
+func (g *Gate) chargeOf(h *Held) market.Price {
 	if h.Side != market.Sell && !h.Stop {
 		return h.Price
 	}
@@ -120,9 +120,13 @@ func (g *Gate) hold(n int32, qty market.Qty, at market.Price, doubt bool) {
 		g.broken.Store(true)
 		return
 	}
+	if floor := l.side(s.side).floor; qty == s.leaves && at == s.price && cost == s.cost && 0 < floor && floor <= at {
+		return // nothing changes, as for a new order that its check has reserved
+	}
 	grown := qty > s.leaves
 	g.put(l, s, qty, at, cost)
-	g.settle(l)
+	g.settleSide(l, s.side)
+	l.publish()
 	if grown {
 		l.out.turns.Add(1)
 	}
@@ -131,13 +135,19 @@ func (g *Gate) hold(n int32, qty market.Qty, at market.Price, doubt bool) {
 // live returns the notional of an order's open quantity, computed as total minus executed so that
 // rounding errors do not accumulate.
 func (b *book) live(cum, leaves market.Qty, at market.Price) (market.Notional, error) {
+	if cum == 0 {
+		return market.Worth(at, leaves, b.multiplier, true)
+	}
 	whole, err := cum.Add(leaves)
 	if err != nil {
 		return market.Notional{}, err
 	}
 	all, err := market.Worth(at, whole, b.multiplier, true)
-	if err != nil || cum == 0 {
+	if err != nil {
 		return all, err
+	}
+	if leaves == 0 {
+		return market.Notional{}, nil
 	}
 	done, err := market.Worth(at, cum, b.multiplier, true)
 	if err != nil {
@@ -165,7 +175,7 @@ func (g *Gate) Execute(e Execution) {
 	if e.Qty == 0 {
 		return // only the price or the fee was corrected
 	}
-	at, cost, ok := g.moved(l, e)
+	at, cost, ok := g.moved(l, &e)
 	by := e.Qty
 	if e.Side == market.Sell {
 		by = -by
@@ -182,7 +192,7 @@ func (g *Gate) Execute(e Execution) {
 
 // moved returns an execution's valuation price and the notional that it moves from the order to the
 // position. It returns false on overflow.
-func (g *Gate) moved(l *leaf, e Execution) (market.Price, market.Notional, bool) {
+func (g *Gate) moved(l *leaf, e *Execution) (market.Price, market.Notional, bool) {
 	n, known := g.slotOf(e.Order)
 	if !known || g.slots[n].leaf != l || g.slots[n].side != e.Side {
 		g.addParentFill(parentKey{e.Strategy, e.Parent}, e.Qty)
@@ -233,7 +243,7 @@ func (g *Gate) Restore(positions []Position, held []Held) {
 		g.settle(l)
 	}
 	for _, h := range held {
-		g.charge(h)
+		g.charge(&h)
 		g.addParentFill(parentKey{h.Strategy, h.Parent}, h.Done)
 	}
 	g.loadDay()

@@ -361,3 +361,11 @@ func (g *Gate) offsetByHand(strategy string, i market.Instrument) bool {
 	own, unowned := g.lookUp(strategy, i), g.lookUp("", i)
 	return own != nil && unowned != nil && cmp.Compare(own.out.pos.Load(), 0)*cmp.Compare(unowned.out.pos.Load(), 0) < 0
 }
+
+// traderOf returns the state of a strategy, or nil. It is usually that of the latest check.
+func (g *Gate) traderOf(strategy string) *trader {
+	if l := g.rule.leaf; l != nil && l.strategy == strategy {
+		return l.trader
+	}
+	return g.traders[strategy]
+}

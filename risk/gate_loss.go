@@ -74,11 +74,16 @@ func (g *Gate) bookCash(l *leaf, e *Execution) error {
 	sign := market.Qty(e.Side.Sign())
 	by := (e.Was + e.Qty) * sign
 	cost, err1 := market.Worth(e.Price, by, l.multiplier, by > 0)
-	was, err2 := market.Worth(e.WasPrice, e.Was*sign, l.multiplier, by > 0)
-	cash, err3 := g.pnl.cash.Sub(cost)
-	cash, err4 := cash.Add(was)
-	cash, err5 := cash.Sub(e.Fee)
-	if err := first(err1, err2, err3, err4, err5); err != nil {
+	cash, err2 := g.pnl.cash.Sub(cost)
+	if e.Was != 0 && err2 == nil {
+		was, err := market.Worth(e.WasPrice, e.Was*sign, l.multiplier, by > 0)
+		if err != nil {
+			return err
+		}
+		cash, err2 = cash.Add(was)
+	}
+	cash, err3 := cash.Sub(e.Fee)
+	if err := first(err1, err2, err3); err != nil {
 		return err
 	}
 	g.pnl.cash = cash

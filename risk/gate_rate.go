@@ -100,12 +100,13 @@ func (r *windowCounter) roll(now int64) {
 		*r = windowCounter{step: r.step, at: at}
 		return
 	}
-	for r.at < at {
+	for r.at < at && r.sum != 0 {
 		r.at++
 		old := &r.counts[r.at%(steps+1)]
 		r.sum -= *old
 		*old = 0
 	}
+	r.at = at
 }
 
 // Deed is a kind of order activity, such as a fill or a rejection, that [Gate.Count] records to
@@ -174,7 +175,7 @@ func (g *Gate) Count(d Deed, strategy string, now Reading) {
 	default:
 		return
 	}
-	by, v := g.traders[strategy], g.view.Load()
+	by, v := g.traderOf(strategy), g.view.Load()
 	if by == nil || v == nil {
 		return
 	}

@@ -314,7 +314,7 @@ func (g *Gate) pruneParents(now int64) bool {
 
 // addParentFill adds a child's fill, or a negative bust, to its parent's executed quantity.
 func (g *Gate) addParentFill(of parentKey, by market.Qty) {
-	if of.cause == (Cause{}) || by == 0 {
+	if of.cause.isZero() || by == 0 {
 		return
 	}
 	f := g.parents[of]

@@ -55,7 +55,7 @@ func (g *Gate) opened(s *slot) {
 		s.next.prev = s
 	}
 	line.live = s
-	if s.parent != (Cause{}) {
+	if !s.parent.isZero() {
 		g.addChild(s)
 	}
 }
@@ -71,7 +71,7 @@ func (g *Gate) ended(s *slot) {
 	if s.next != nil {
 		s.next.prev = s.prev
 	}
-	if s.parent != (Cause{}) {
+	if !s.parent.isZero() {
 		g.removeChild(s)
 	}
 }
@@ -198,14 +198,18 @@ func (g *Gate) put(l *leaf, s *slot, leaves market.Qty, at market.Price, cost ma
 // settle recomputes a leaf's exposure, updates the totals and publishes the leaf. An overflow
 // closes the gate.
 func (g *Gate) settle(l *leaf) {
-	for _, s := range [2]market.Side{market.Buy, market.Sell} {
-		worst, fitsWorst := l.worst(s, l.side(s))
-		by, fits := worst.since(l.now.of(s))
-		if !fitsWorst || !fits || by != (sideExposure{}) && !g.add(l, s, &by) {
-			g.broken.Store(true)
-		}
-	}
+	g.settleSide(l, market.Buy)
+	g.settleSide(l, market.Sell)
 	l.publish()
+}
+
+// settleSide is settle for one side, without publishing. Orders do not affect the other side.
+func (g *Gate) settleSide(l *leaf, s market.Side) {
+	worst, fitsWorst := l.worst(s, l.side(s))
+	by, fits := worst.since(l.now.of(s))
+	if !fitsWorst || !fits || by != (sideExposure{}) && !g.add(l, s, &by) {
+		g.broken.Store(true)
+	}
 }
 
 // settleBy sets one side of a leaf to after and adds by to the totals. On overflow it returns false

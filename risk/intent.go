@@ -1,6 +1,7 @@
 package risk
 
 import (
+	"encoding/binary"
 	"time"
 
 	"github.com/failshut/failshut/market"
@@ -127,4 +128,9 @@ type Execution struct {
 	WasPrice market.Price
 
 	Fee market.Notional // change in fees, in the contract's currency; negative for a rebate or refund
+}
+
+// isZero is like a comparison with the zero Cause, which would be a call.
+func (c *Cause) isZero() bool {
+	return binary.NativeEndian.Uint64(c[:])|binary.NativeEndian.Uint64(c[8:])|binary.NativeEndian.Uint64(c[16:]) == 0
 }

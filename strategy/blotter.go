@@ -6,6 +6,7 @@ import (
 
 	"github.com/failshut/failshut/internal/util/cyclemap"
 	"github.com/failshut/failshut/internal/util/keytable"
+	"github.com/failshut/failshut/internal/util/slab"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 )
@@ -22,6 +23,7 @@ type blotter struct {
 	// changed holds the instruments that equity must value again. It is nil until equity is used.
 	changed map[market.Instrument]bool
 
+	fills    slab.Slab[Fill]
 	recentOf market.Instrument // of the latest call of position
 	recent   *holding          // held[recentOf]
 }
@@ -152,7 +154,7 @@ func (b *blotter) uncertain(i market.Instrument) bool {
 // apply processes an order event. It returns the event's fill, if any, and whether the order ended.
 func (b *blotter) apply(e *orders.Event) (fill *Fill, ended bool) {
 	d := Decision{cause: e.Cause}
-	fill = b.fill(e, d)
+	fill = b.fill(e)
 	if e.Kind == orders.EventRestated {
 		b.of(e.Instrument).restate(e.Order, e.Side, e.Cum, e.LastQty)
 	}
@@ -160,7 +162,7 @@ func (b *blotter) apply(e *orders.Event) (fill *Fill, ended bool) {
 		b.of(e.Instrument).adopt(*e.Inventory)
 	}
 	w := b.live.Get(d)
-	if b.replaceEnded(e) {
+	if endsReplace(e) && b.replaceEnded(e) {
 		return nil, false
 	}
 	switch e.Kind {
@@ -214,8 +216,8 @@ func aboutRequest(e *orders.Event) bool {
 
 // fill applies a fill, bust or correction to the position. After an overflow, goals send no more
 // orders for the instrument.
-func (b *blotter) fill(e *orders.Event, d Decision) *Fill {
-	f := fillOf(e, d)
+func (b *blotter) fill(e *orders.Event) *Fill {
+	f := b.fillOf(e)
 	if f == nil {
 		return nil
 	}
@@ -231,7 +233,7 @@ func (b *blotter) fill(e *orders.Event, d Decision) *Fill {
 }
 
 // fillOf returns the fill, bust or correction in e, or nil. A bust has a negative quantity.
-func fillOf(e *orders.Event, d Decision) *Fill {
+func (b *blotter) fillOf(e *orders.Event) *Fill {
 	var kind FillKind
 	switch e.Kind {
 	case orders.EventFill:
@@ -243,19 +245,18 @@ func fillOf(e *orders.Event, d Decision) *Fill {
 	default:
 		return nil
 	}
-	return &Fill{
+	f := b.fills.Next()
+	*f = Fill{
 		Instrument: e.Instrument, Side: e.Side, Qty: e.LastQty, Price: e.LastPx, Fee: e.Fee, Exec: e.Exec, Order: e.Order,
-		Decision: d, Kind: kind, Replay: e.Replay, Paper: e.Paper,
+		Decision: DecisionOf(e.Cause), Kind: kind, Replay: e.Replay, Paper: e.Paper,
 	}
+	return f
 }
 
 // replaceEnded counts the outcome of a replace. It reports true if e says nothing else about the
 // order, because the replace was never sent.
 func (b *blotter) replaceEnded(e *orders.Event) (unsent bool) {
-	d, unsent, ok := replaceOutcome(e)
-	if !ok {
-		return false
-	}
+	d, unsent, _ := replaceOutcome(e)
 	if w := b.live.Get(d); w != nil {
 		w.Replacing = max(0, w.Replacing-1)
 	}
@@ -267,8 +268,11 @@ func replaceOutcome(e *orders.Event) (order Decision, unsent, ok bool) {
 	if !isZero(&e.Of) {
 		return DecisionOf(e.Of), true, true
 	}
-	ok = e.Kind == orders.EventReplaced || e.Kind == orders.EventReplaceRejected || e.Kind == orders.EventReplaceLost
-	return DecisionOf(e.Cause), false, ok
+	return DecisionOf(e.Cause), false, endsReplace(e)
+}
+
+func endsReplace(e *orders.Event) bool {
+	return !isZero(&e.Of) || e.Kind == orders.EventReplaced || e.Kind == orders.EventReplaceRejected || e.Kind == orders.EventReplaceLost
 }
 
 // protects reports whether w is a stop order that is no larger than the position that it closes.

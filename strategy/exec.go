@@ -111,7 +111,6 @@ func (x *exec) onOrder(e *orders.Event, n uint64) error {
 // applyEvent applies an order event before the handlers see it. It returns the event's fill, if any,
 // whether the order has ended, and whether the event is the outcome of a replace.
 func (x *exec) applyEvent(e *orders.Event) (fill *Fill, ended, replaced bool) {
-	d := DecisionOf(e.Cause)
 	x.clearMet(e.Instrument)
 	if x.usedKeys.trails(e) {
 		return nil, false, false
@@ -119,15 +118,15 @@ func (x *exec) applyEvent(e *orders.Event) (fill *Fill, ended, replaced bool) {
 	fill, ended = x.blotter.apply(e)
 	ended = x.trackKey(e) || ended
 	if ended {
-		x.endLift(e.Instrument, d)
+		x.endLift(e.Instrument, DecisionOf(e.Cause))
 	}
 	if ended && e.Kind == orders.EventRefused {
-		x.usedKeys.forget(d)
+		x.usedKeys.forget(DecisionOf(e.Cause))
 	}
 	replaced = x.trackOrder(e, ended)
 	switch f := x.cfg.Events.Repeated; {
 	case e.Kind == orders.EventReopened:
-		x.goalOrderReopened(d, e.Instrument)
+		x.goalOrderReopened(DecisionOf(e.Cause), e.Instrument)
 	case e.Kind == orders.EventRepeated && f != nil:
 		f(x.cfg.Name)
 	case e.Kind == orders.EventFill:
@@ -138,7 +137,6 @@ func (x *exec) applyEvent(e *orders.Event) (fill *Fill, ended, replaced bool) {
 
 // afterEvent sends the orders that follow from an event which the handlers have seen.
 func (x *exec) afterEvent(e *orders.Event, ended, replaced bool) error {
-	d := DecisionOf(e.Cause)
 	if ended && x.usedKeys.freed[e.Order] { // whatever has its key now belongs to a new order
 		return x.advanceGoals(e.Instrument)
 	}
@@ -153,6 +151,7 @@ func (x *exec) afterEvent(e *orders.Event, ended, replaced bool) error {
 	if !ended {
 		return nil
 	}
+	d := DecisionOf(e.Cause)
 	if err := x.continueReversal(d, e); err != nil {
 		return err
 	}

@@ -132,16 +132,18 @@ func (w *targetGoal) set(qty market.Qty, price market.Price, s situation) move {
 	if w.active && same {
 		w.requested = s.now
 		w.called(&s)
-		return w.next(s)
+		return w.step(&s)
 	}
 	again := w.tried && same && s.now-w.ended < retryAfter && w.touch == s.touch
 	reported := same && w.left != 0 && s.position == qty-w.left
 	if reported && w.weight == 0 || again && (s.position != qty || w.weight != 0 && w.missed) {
 		return move{kind: absorb}
 	}
-	*w = targetGoal{qty: qty, price: price, requested: s.now, active: true, touch: s.touch, standing: standing{targetCall: w.targetCall}}
+	call := w.targetCall
+	*w = targetGoal{}
+	w.qty, w.price, w.requested, w.active, w.touch, w.targetCall = qty, price, s.now, true, s.touch, call
 	w.called(&s)
-	return w.next(s)
+	return w.step(&s)
 }
 
 // matches reports whether the target is active with this quantity and price.
@@ -172,18 +174,20 @@ func (w *targetGoal) reached(qty market.Qty, price market.Price, position market
 }
 
 // next returns the next action toward the target.
-func (w *targetGoal) next(s situation) move {
+func (w *targetGoal) next(s situation) move { return w.step(&s) }
+
+func (w *targetGoal) step(s *situation) move {
 	if !w.active {
 		return move{kind: nothing}
 	}
 	if w.weight != 0 {
-		return w.awaitSize(&s)
+		return w.awaitSize(s)
 	}
 	if s.order.present {
 		if m := w.renew(w.requested, s.position, s.order); m.kind != nothing || !w.stands {
 			return m
 		}
-		return w.watch(&s)
+		return w.watch(s)
 	}
 	need, err := w.qty.Sub(s.position)
 	if err != nil {
@@ -198,7 +202,7 @@ func (w *targetGoal) next(s situation) move {
 		return w.yield()
 	}
 	if w.stands {
-		return w.advance(need, &s)
+		return w.advance(need, s)
 	}
 	if w.held == heldClosing && s.now < w.liftBy {
 		w.requested = s.now
@@ -210,7 +214,7 @@ func (w *targetGoal) next(s situation) move {
 	if s.now < w.resume {
 		return move{kind: nothing}
 	}
-	return w.advance(need, &s)
+	return w.advance(need, s)
 }
 
 // advance sends the next order, unless it is too small or must be held.
@@ -301,7 +305,7 @@ func (w *targetGoal) end(filled bool, s situation) move {
 	w.tried, w.missed, w.ended = true, !filled, s.now
 	if w.lifted && w.liftBy == 0 {
 		w.requested, w.liftBy, w.lifted = s.now, s.now, false
-		return w.next(s)
+		return w.step(&s)
 	}
 	if !filled {
 		w.active = false
@@ -310,7 +314,7 @@ func (w *targetGoal) end(filled bool, s situation) move {
 	if s.unpriced || w.split && s.size.round(magnitude(s.position)) > 0 { // the TTL applies to each order
 		w.requested, w.retries = s.now, 0
 	}
-	return w.next(s)
+	return w.step(&s)
 }
 
 // throttled takes a refusal by a rate or duplicate limit, and reports whether to retry after

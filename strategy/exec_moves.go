@@ -163,7 +163,8 @@ func (x *exec) sendLeg(a *goalState, m move) {
 	a.follow(d)
 	a.rests = m.price != 0 && a.stands()
 	i := a.key.instrument
-	e := effect{decision: d, goal: a}
+	var e effect // a composite literal would be copied
+	e.decision, e.goal = d, a
 	in := &e.intent
 	in.Instrument, in.Side, in.Type, in.TIF = i, m.side, market.Limit, x.restingTIF(i, market.Day)
 	in.Qty, in.Price, in.ReduceOnly, in.PostOnly = m.qty, m.price, m.reduce, a.postOnly

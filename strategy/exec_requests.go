@@ -3,6 +3,7 @@ package strategy
 import (
 	"cmp"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/failshut/failshut/actors"
@@ -87,8 +88,10 @@ func (x *exec) request(e *effect) {
 		if e.goal == nil && !e.amends() && e.intent.Type != market.Stop {
 			x.finish(e.intent.Instrument, endedByOrder)
 		}
-		x.effects = append(x.effects, *e)
-		x.splitReversal(&x.effects[len(x.effects)-1])
+		x.effects = slices.Grow(x.effects, 1)[:len(x.effects)+1] // append would copy it twice
+		last := &x.effects[len(x.effects)-1]
+		*last = *e
+		x.splitReversal(last)
 	}
 }
 
@@ -161,7 +164,6 @@ func (x *exec) submitAll() {
 	if f := x.cfg.Events.Decided; f != nil {
 		f(x.cfg.Name, len(effects), time.Duration(x.clock()-x.instant))
 	}
-	clear(effects)
 	x.spare = effects[:0]
 }
 

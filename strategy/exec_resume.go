@@ -147,7 +147,7 @@ func (x *exec) onMissed(e *orders.Event, n uint64) error {
 			delete(x.lastExits, e.Instrument)
 		}
 	}
-	if err := x.shell.deliverEvent(e, n, fillOf(e, d)); err != nil || !x.warm.resuming {
+	if err := x.shell.deliverEvent(e, n, x.blotter.fillOf(e)); err != nil || !x.warm.resuming {
 		return err
 	}
 	ended := (e.Kind == orders.EventClosed || e.Kind == orders.EventRefused || e.Kind == orders.EventUnsent) && !aboutRequest(e)

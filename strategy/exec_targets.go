@@ -228,18 +228,20 @@ func (x *exec) advanceGoals(i market.Instrument) error {
 // trackOrder passes an order event, which the blotter has applied, to the goals and brackets. It
 // reports whether the event is the outcome of a replace.
 func (x *exec) trackOrder(e *orders.Event, ended bool) bool {
-	order, unsent, replace := replaceOutcome(e)
-	if replace {
-		outcome := e.Kind
-		if unsent && e.Reason == orders.ReasonUnsupported { // only a new order can have these terms
-			outcome = orders.EventReplaceRejected
-		}
-		x.replaceEnded(e.Instrument, order, outcome)
+	if !endsReplace(e) {
+		x.brackets.track(e, ended)
+		return false
 	}
+	order, unsent, _ := replaceOutcome(e)
+	outcome := e.Kind
+	if unsent && e.Reason == orders.ReasonUnsupported { // only a new order can have these terms
+		outcome = orders.EventReplaceRejected
+	}
+	x.replaceEnded(e.Instrument, order, outcome)
 	if !unsent {
 		x.brackets.track(e, ended)
 	}
-	return replace
+	return true
 }
 
 // goalOf returns the goal whose open order is d, or nil.

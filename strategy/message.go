@@ -4,7 +4,6 @@ import (
 	"github.com/failshut/failshut/actors"
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/internal/util/commit"
-	"github.com/failshut/failshut/internal/util/slab"
 	"github.com/failshut/failshut/mailbox"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
@@ -66,13 +65,12 @@ type Message struct {
 // cancel confirmation. Numbering starts at 1 and continues across strategy restarts. The strategy
 // ignores events that are already reflected in the [State] it started from. A gap in the numbers
 // makes it exit with ErrMissed.
-func Told(e orders.Event, n uint64) Message {
-	kept := toldEvents.Next()
-	*kept = e
-	return Message{kind: gotOrder, seq: n, payload: kept}
-}
+func Told(e orders.Event, n uint64) Message { return ToldShared(&e, n) }
 
-var toldEvents slab.Shared[orders.Event]
+// ToldShared is like [Told], but keeps e, which nobody may modify afterwards. It is runtime plumbing.
+func ToldShared(e *orders.Event, n uint64) Message {
+	return Message{kind: gotOrder, seq: n, payload: e}
+}
 
 // Again returns the actor message that redelivers an order event which was withheld because it kept
 // crashing the strategy. The message does not change positions. It is ignored if the event was

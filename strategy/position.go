@@ -2,9 +2,9 @@ package strategy
 
 import (
 	"errors"
-	"hash/maphash"
 	"slices"
 
+	"github.com/failshut/failshut/internal/util/keytable"
 	"github.com/failshut/failshut/market"
 )
 
@@ -39,9 +39,7 @@ type keptExecution struct {
 	Price       market.Price
 }
 
-var idSeed = maphash.MakeSeed()
-
-func hashID[S ~string](id S) uint64 { return maphash.String(idSeed, string(id)) }
+func hashID[S ~string](id S) uint64 { return keytable.HashText(id) }
 
 // maxExecutions bounds holding.all. For a bust of an older execution, see adopt.
 const maxExecutions = 1 << 15

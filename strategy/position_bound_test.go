@@ -27,11 +27,11 @@ func TestPositionAddsUpRestoredAndNewFees(t *testing.T) {
 		Executions: []Execution{{Exec: "E1", Instrument: lotted, Qty: qty("1"), Price: px("5"), Fee: money("2")}},
 	}, func(market.Instrument) market.Factor { return market.One })
 	e := orders.Event{Kind: orders.EventFill, Instrument: lotted, Side: market.Buy, LastQty: qty("1"), LastPx: px("5"), Fee: money("0.5")}
-	if f := b.fill(&e, Decision{}); f.Fee != e.Fee {
+	if f := b.fill(&e); f.Fee != e.Fee {
 		t.Errorf("fill %+v, want a fee of 0.5", f)
 	}
 	e.Kind, e.Ref, e.LastQty, e.Fee = orders.EventBusted, "E1", qty("-1"), money("-2")
-	b.fill(&e, Decision{})
+	b.fill(&e)
 	if got := b.fullPosition(lotted).Fees; got != money("10.5") {
 		t.Errorf("fees = %s, want 10.5", got)
 	}

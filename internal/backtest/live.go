@@ -237,8 +237,8 @@ func (l *Live) hooks() node.Hooks {
 		l.r.plotted(name, plot, value)
 	}
 	h.Order = locked(l, func(o node.OrderEvent) {
-		t.order(&o.Event)
-		l.r.follower.order(o.Account, &o.Event)
+		t.order(o.Event)
+		l.r.follower.order(o.Account, o.Event)
 		if o.Event.Kind != orders.EventFill {
 			l.reportRefusals()
 		}

@@ -161,7 +161,7 @@ func (t *tally) noteLeg(in *risk.Intent) {
 	switch l := t.legs[call]; {
 	case l != nil:
 		l.pending++
-	case previous != in.Instrument && t.pending.Get(t.last) > 0:
+	case previous != in.Instrument && t.pending.has(t.last):
 		t.legs[call] = &legs{pending: 2}
 	}
 }

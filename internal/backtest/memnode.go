@@ -62,7 +62,7 @@ func (m memNode) newVenue(v *nodeplan.VenuePlan) (*papervenue.Venue, error) {
 	}
 	cfg := papervenue.Config(m.plan, v, m.env.Seed)
 	m.configure(&cfg)
-	return papervenue.New(name, cfg, m.latency, sim.Outlets{Ledger: m.ledger}, nil)
+	return papervenue.New(name, cfg, m.latency, sim.Outlets{ReportPointers: m.env.Backtest, Ledger: m.ledger}, nil)
 }
 
 // openGates runs a node until its gates are open and its strategies are ready, or the lead time has

@@ -56,7 +56,7 @@ type tally struct {
 	strategies []nodeplan.StrategyPlan
 	now        func() market.Timestamp
 
-	pending     keytable.Table[intentKey, int]       // intents without an outcome; a repeated decision has several
+	pending     intentCounts                         // intents without an outcome; a repeated decision has several
 	open        keytable.Table[intentKey, OpenOrder] // accepted orders that have not ended
 	last        intentKey
 	rejectTexts map[market.ClOrdID]string
@@ -75,7 +75,7 @@ func newTally(result *Result, strategies []nodeplan.StrategyPlan, now func() mar
 	result.RejectedBy, result.Details, result.LapsedBy = map[string]uint64{}, map[string]string{}, map[string]uint64{}
 	return &tally{
 		summary: result, strategies: strategies, now: now,
-		pending: keytable.New[intentKey, int](intentKey.hash), open: keytable.New[intentKey, OpenOrder](intentKey.hash),
+		pending: intentCounts{others: keytable.New[intentKey, int](intentKey.hash)}, open: keytable.New[intentKey, OpenOrder](intentKey.hash),
 		rejectTexts: map[market.ClOrdID]string{}, legs: map[intentKey]*legs{}, missed: map[missedKey]int{},
 	}
 }
@@ -97,14 +97,14 @@ func (t *tally) hooks() node.Hooks {
 }
 
 func (t *tally) intent(in risk.Intent) {
-	creates := in.Amends == (risk.Amends{}) // a replace creates no order
+	creates := in.Amends.Order == "" && in.Amends.Of == (risk.Cause{}) // a replace creates no order
 	if creates {
 		t.noteLeg(&in)
 	}
 	if t.last = (intentKey{in.Strategy, in.Cause}); !creates {
 		return
 	}
-	*t.pending.Of(t.last)++
+	t.pending.add(t.last)
 	t.summary.Intents++
 	t.summary.Unanswered++
 }
@@ -139,13 +139,8 @@ func (t *tally) working() bool { return t.summary.Open > 0 || t.summary.Unanswer
 
 // settle removes one pending intent and reports whether there was one.
 func (t *tally) settle(key intentKey) bool {
-	switch n := t.pending.Get(key); n {
-	case 0:
+	if !t.pending.remove(key) {
 		return false
-	case 1:
-		t.pending.Delete(key)
-	default:
-		t.pending.Set(key, n-1)
 	}
 	t.summary.Unanswered--
 	return true
@@ -234,10 +229,10 @@ func (t *tally) rejected(e *orders.Event) string {
 // reportReader is a venue's port that passes on its reports, for what order events lack.
 type reportReader struct {
 	sim.Port
-	note func(sim.Report)
+	note func(*sim.Report)
 }
 
-func (t *tally) noteReport(r sim.Report) {
+func (t *tally) noteReport(r *sim.Report) {
 	rests := r.Ord != market.Market && (r.TIF == market.Day || r.TIF == market.GTC)
 	switch {
 	case r.Type == sim.ExecRejected:
@@ -265,8 +260,11 @@ func (t *tally) kindOf(exec string) fillKind {
 func (p reportReader) Logon(s sim.Session) error {
 	send := s.Send
 	s.Send = func(r sim.Reply) {
-		if b, ok := r.Body.(sim.Report); ok {
+		switch b := r.Body.(type) {
+		case *sim.Report:
 			p.note(b)
+		case sim.Report:
+			p.note(&b)
 		}
 		send(r)
 	}

@@ -248,10 +248,10 @@ func (r *runner) hooks() node.Hooks {
 	}
 	h.Order = func(o node.OrderEvent) {
 		if r.events != nil {
-			r.events.order(o.Event)
+			r.events.order(*o.Event)
 		}
-		r.tally.order(&o.Event)
-		r.follower.order(o.Account, &o.Event)
+		r.tally.order(o.Event)
+		r.follower.order(o.Account, o.Event)
 		r.poller.orderEvent()
 	}
 	h.Tripped = func(l risk.Latch) {

@@ -235,9 +235,9 @@ func (t *testRun) hooks(l *testProcess) node.Hooks {
 			if l.dead {
 				return
 			}
-			t.log.order(o.Event)
-			t.cfg.Pause.Events = append(t.cfg.Pause.Events, pause.Event{At: l.sys.Now(), Order: o.Event})
-			t.doubt(o.Event)
+			t.log.order(*o.Event)
+			t.cfg.Pause.Events = append(t.cfg.Pause.Events, pause.Event{At: l.sys.Now(), Order: *o.Event})
+			t.doubt(*o.Event)
 			t.sampleDoubts()
 		},
 		Intent: func(in risk.Intent) {

@@ -56,7 +56,7 @@ func newAccount(n *Node, p nodeplan.AccountPlan) (*Account, error) {
 	running := func(strategy string) bool { return n.strategies.isRunning(strategy) }
 	cfg := orders.AccountConfig{
 		Parts: n.hooks.Tracer.InstrumentOrders(orders.Deps{
-			Options: n.optionsOf(p.Account), Gate: gate, Listener: func(e orders.Event) { a.onOrderEvent(&e) }, Risk: n.tellRisk, Events: events,
+			Options: n.optionsOf(p.Account), Gate: gate, SharedListener: a.onOrderEvent, Risk: n.tellRisk, Events: events,
 			Closed: a.closed, ClosedExceptStops: a.closedExceptStops, ModeOf: a.modeOf, ExemptStop: a.exemptStop,
 			Tradable: a.tradable, Running: running, LacksRecords: a.LacksRecords, MayCancel: a.MayCancel, MixedBuilds: a.mixedBuilds,
 			Withdrawn: a.withdrawn, Commits: a.queues, StopLevels: a.stopLevels(),

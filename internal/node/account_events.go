@@ -16,7 +16,7 @@ import (
 // OrderEvent is an order event together with its account.
 type OrderEvent struct {
 	Account market.Account
-	Event   orders.Event
+	Event   *orders.Event // must not be modified
 }
 
 // onOrderEvent forwards an order event to the strategy that placed the order. The order manager
@@ -26,9 +26,7 @@ func (a *Account) onOrderEvent(e *orders.Event) {
 	n.Monitor.OrderEvent(a.plan.Account, e)
 	a.countRefusal(e)
 	if f := n.hooks.Order; f != nil {
-		o := OrderEvent{Account: a.plan.Account}
-		o.Event = *e // a composite literal would copy it once more
-		f(o)
+		f(OrderEvent{a.plan.Account, e})
 	}
 	if e.Retained && e.Kind == orders.EventClosed {
 		n.log.Warn("a protective stop has ended; it is placed again if its position stays open", "event", "stop", "account", a.plan.Account, "order", e.Order, "code", string(e.Reason))

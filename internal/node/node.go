@@ -9,7 +9,6 @@ import (
 	"log/slog"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/failshut/failshut/actors"
 	"github.com/failshut/failshut/feeds"
@@ -148,6 +147,7 @@ type Node struct {
 	env        Env
 	hooks      Hooks
 	sys        *actors.System
+	readClocks func() risk.Reading
 	log        *slog.Logger
 	Board      *feeds.Board
 	Risk       *risk.Engine
@@ -204,7 +204,7 @@ func New(p *nodeplan.Plan, w Env, h Hooks) (*Node, error) {
 	}
 	n := &Node{
 		plan: p, env: w, hooks: h, sys: w.System, log: w.Log, Board: &feeds.Board{}, catalogue: catalogue,
-		grouped: map[string][]supervision.Child{},
+		grouped: map[string][]supervision.Child{}, readClocks: clockReader(w.System),
 	}
 	if w.Overrides == nil {
 		n.env.Overrides = &overrides.Store{}
@@ -242,7 +242,7 @@ func New(p *nodeplan.Plan, w Env, h Hooks) (*Node, error) {
 		n.all = append(n.all, acc)
 	}
 	n.strategies, err = newStrategies(&strategyEnv{
-		host: n, plan: p, env: &n.env, hooks: &n.hooks, sys: n.sys, log: n.log, risk: n.Risk, monitor: n.Monitor,
+		host: n, plan: p, env: &n.env, hooks: &n.hooks, sys: n.sys, now: n.readClocks, log: n.log, risk: n.Risk, monitor: n.Monitor,
 		targets: n.Targets, signals: n.Signals, recorder: n.recorder, meters: &n.meters, stopping: n.Stopper.stopping,
 	}, n.AccountOf)
 	if err != nil {
@@ -308,11 +308,7 @@ func (n *Node) trip(r risk.TripRequest) {
 }
 
 // Now reads the wall clock and the monotonic clock.
-func (n *Node) Now() risk.Reading { return readingOf(n.sys, n.sys.Now()) }
-
-func readingOf(sys *actors.System, t time.Time) risk.Reading {
-	return risk.Reading{Wall: t.UnixNano(), Mono: sys.Instant(t)}
-}
+func (n *Node) Now() risk.Reading { return n.readClocks() }
 
 // failed records err, if it is not nil, as the cause of a failed start, and returns it.
 func (n *Node) failed(err error) error {

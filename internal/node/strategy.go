@@ -36,6 +36,7 @@ type strategyEnv struct {
 	env      *Env
 	hooks    *Hooks
 	sys      *actors.System
+	now      func() risk.Reading
 	log      *slog.Logger
 	risk     *risk.Engine
 	monitor  *telemetry.Monitor
@@ -49,8 +50,6 @@ type strategyEnv struct {
 	quarantineIDs atomic.Uint64 // last ID given to a quarantined event
 	health        strategyHealth
 }
-
-func (e *strategyEnv) now() risk.Reading { return readingOf(e.sys, e.sys.Now()) }
 
 // strategyHost is the rest of the node, as the strategies use it.
 type strategyHost interface {
@@ -127,7 +126,18 @@ func newStrategies(shared *strategyEnv, accountOf func(market.Account) *Account)
 }
 
 // named returns a strategy, or nil if it is not configured on this node.
-func (ss *strategies) named(name string) *hostedStrategy { return ss.byName[name] }
+func (ss *strategies) named(name string) *hostedStrategy {
+	const few = 8 // comparing this many names is faster than hashing one
+	if len(ss.all) > few {
+		return ss.byName[name]
+	}
+	for _, s := range ss.all {
+		if s.name == name {
+			return s
+		}
+	}
+	return nil
+}
 
 // wanted reports whether a strategy's actors should run. Only its roster may call it: after Reload
 // or a change of parameters it returns false once and requests another refresh, so that the roster

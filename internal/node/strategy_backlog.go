@@ -39,7 +39,8 @@ type eventBacklog struct {
 }
 
 type pendingEvent struct {
-	strategy.Untold
+	N           uint64
+	Event       *orders.Event // shared, and never modified
 	account     market.Account
 	heard       bool   // the current run has handled it
 	tries       int    // deliveries that crashed or are in progress
@@ -49,10 +50,12 @@ type pendingEvent struct {
 	released    bool // if set, acknowledging a later event does not cover this one
 }
 
+func (x *pendingEvent) untold() strategy.Untold { return strategy.Untold{N: x.N, Event: *x.Event} }
+
 // trade reports whether the event is an execution, which changes the position.
 func (x *pendingEvent) trade() bool { return x.Event.Exec != "" }
 
-// add appends event number n. The order manager calls it.
+// add appends event number n, and keeps e. The order manager calls it.
 func (u *eventBacklog) add(n uint64, from market.Account, e *orders.Event) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -68,11 +71,7 @@ func (u *eventBacklog) add(n uint64, from market.Account, e *orders.Event) {
 	if len(u.all) == cap(u.all) {
 		u.makeRoom()
 	}
-	u.all = u.all[:len(u.all)+1]
-	x := &u.all[len(u.all)-1]
-	*x = pendingEvent{}
-	x.N, x.account = n, from
-	x.Event = *e
+	u.all = append(u.all, pendingEvent{N: n, Event: e, account: from})
 }
 
 func (u *eventBacklog) limit() int {
@@ -103,7 +102,7 @@ func (u *eventBacklog) upTo(n uint64) (out []strategy.Untold) {
 	}
 	for _, x := range u.all {
 		if (x.N <= n || x.N >= firstRecovered) && !x.quarantined {
-			out = append(out, x.Untold)
+			out = append(out, x.untold())
 		}
 	}
 	return out
@@ -132,19 +131,14 @@ type acker struct {
 	alive func() error
 }
 
-func (e acker) fenced() bool {
-	err := e.alive()
-	return err != nil && errors.Is(err, actors.ErrFenced)
-}
-
 // Telling counts a delivery attempt for event n.
-func (e acker) Telling(n uint64) { e.count(n, 1) }
+func (e *acker) Telling(n uint64) { e.count(n, 1) }
 
 // Heard undoes that count, because the handler did not crash on event n.
-func (e acker) Heard(n uint64) { e.count(n, -1) }
+func (e *acker) Heard(n uint64) { e.count(n, -1) }
 
-func (e acker) count(n uint64, by int) {
-	if e.fenced() {
+func (e *acker) count(n uint64, by int) {
+	if err := e.alive(); err != nil && errors.Is(err, actors.ErrFenced) {
 		return
 	}
 	e.mu.Lock()
@@ -159,6 +153,9 @@ func (e acker) count(n uint64, by int) {
 
 // find returns event n, or nil if it was dropped on overflow.
 func (u *eventBacklog) find(n uint64) *pendingEvent {
+	if len(u.all) > 0 && u.all[0].N == n {
+		return &u.all[0]
+	}
 	for i := range u.all {
 		x := &u.all[(i+u.heard)%len(u.all)] // it usually follows the handled ones
 		if x.N == n {
@@ -172,8 +169,8 @@ func (u *eventBacklog) find(n uint64) *pendingEvent {
 }
 
 // Told removes the processed events up to n.
-func (e acker) Told(n uint64) {
-	if e.fenced() {
+func (e *acker) Told(n uint64) {
+	if err := e.alive(); err != nil && errors.Is(err, actors.ErrFenced) {
 		return
 	}
 	e.mu.Lock()
@@ -300,7 +297,7 @@ type QuarantinedEvent struct {
 // Quarantined returns the quarantined order events of a strategy, oldest first.
 func (n *Node) Quarantined(strategy string) (out []QuarantinedEvent) {
 	for _, x := range n.strategies.named(strategy).backlog.listQuarantined() {
-		out = append(out, QuarantinedEvent{x.id, x.Event, market.Timestamp(x.at), !x.quarantined})
+		out = append(out, QuarantinedEvent{x.id, *x.Event, market.Timestamp(x.at), !x.quarantined})
 	}
 	return out
 }
@@ -313,7 +310,7 @@ func (ss *strategies) release(id uint64, attrs []any) bool {
 	for _, s := range ss.all {
 		if x, found := s.backlog.release(id); found {
 			s.log.With("event", "release", "strategy", s.name).Warn("redelivering a quarantined order event to the strategy", attrs...)
-			s.redeliver(x.Untold)
+			s.redeliver(x.untold())
 			return true
 		}
 	}

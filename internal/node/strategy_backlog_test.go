@@ -14,7 +14,7 @@ func TestEventIsRedeliveredUntilAcknowledged(t *testing.T) {
 	var ids atomic.Uint64
 	alive := func() error { return dead }
 	u := &eventBacklog{log: slog.New(slog.DiscardHandler), name: "s"}
-	e := acker{u, alive}
+	e := &acker{u, alive}
 	want := func(when string, upTo uint64, numbers ...uint64) {
 		t.Helper()
 		got := u.upTo(upTo)
@@ -102,7 +102,7 @@ func TestLongBacklogIsAcknowledgedInOrder(t *testing.T) {
 		u.add(n+1, "", &orders.Event{})
 	}
 	for n := uint64(1); n < events; n++ {
-		acker{u, func() error { return nil }}.Told(n)
+		(&acker{u, func() error { return nil }}).Told(n)
 		if got := u.upTo(events); uint64(len(got)) != events-n || got[0].N != n+1 {
 			t.Fatalf("after acknowledging event %d, the backlog is %+v, want events %d to %d", n, got, n+1, events)
 		}

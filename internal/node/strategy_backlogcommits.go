@@ -113,7 +113,7 @@ func (u *eventBacklog) merge(a market.Account, stored []orders.Event, reflected 
 	var last uint64
 	following := map[uint64][]pendingEvent{} // has the number of each event that stays, and 0
 	for i := range stored {
-		x := pendingEvent{Untold: strategy.Untold{Event: stored[i]}, account: a}
+		x := pendingEvent{Event: new(stored[i]), account: a}
 		switch k := x.key(); {
 		case slices.Contains(u.skipped, k):
 		case reflected[k.fingerprint] || Flattens(x.Event.Cause):

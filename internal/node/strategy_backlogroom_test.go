@@ -11,7 +11,7 @@ import (
 // The backlog grows, overflows and drains in phases, so that its array is both reused and replaced.
 func TestBacklogAgreesWithAList(t *testing.T) {
 	r, u := rand.New(rand.NewPCG(1, 2)), &eventBacklog{}
-	e := acker{u, func() error { return nil }}
+	e := &acker{u, func() error { return nil }}
 	var want []uint64
 	for n := range uint64(20_000) {
 		if adds := []int{5, 9, 5, 1}[n/2500%4]; len(want) == 0 || r.IntN(10) < adds {

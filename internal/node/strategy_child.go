@@ -102,7 +102,7 @@ func (s *hostedStrategy) start(ctx context.Context, b *supervision.StartContext,
 	cfg.Outside = s.openPort(b.Epoch())
 	cfg.PublishWarmup = endpoint.PublishWarmup
 	cfg.Actions = s.stream.pastActions
-	cfg.Ear = acker{&s.backlog, b.Fence().Check}
+	cfg.Ear = &acker{&s.backlog, b.Fence().Check}
 	s.guardState(&cfg, run, &p, user, b.Epoch())
 	if cfg.Commits != nil {
 		cfg.Actions = s.stream.journalledSplits

@@ -16,11 +16,11 @@ import (
 
 // orderEvent forwards an account's order event to the strategy that placed the order.
 func (ss *strategies) orderEvent(from market.Account, e *orders.Event) {
-	if s := ss.byName[e.Strategy]; s != nil && !e.Retained && !e.Takeover {
+	if s := ss.named(e.Strategy); s != nil && !e.Retained && !e.Takeover {
 		if e.Order != "" {
 			s.orderEvents.Add(1)
 		}
-		if err := s.stream.send(from, e); errors.Is(err, actors.ErrFull) {
+		if err := s.stream.send(from, e); err != nil && errors.Is(err, actors.ErrFull) {
 			s.lostEvent(err)
 		}
 	}
@@ -65,13 +65,16 @@ type eventStream struct {
 
 	mu     sync.Mutex // held while a message is enqueued, so that numbers arrive in order
 	count  uint64
-	latest cyclemap.Map[market.Account, uint64] // number of each account's latest event
+	sender market.Account                       // of the latest event
+	latest cyclemap.Map[market.Account, uint64] // number of each other account's latest event
 	actionLog
 }
 
 func (s *eventStream) next(from market.Account) uint64 {
 	s.count++
-	*s.latest.Of(from) = s.count
+	if from != s.sender {
+		*s.latest.Of(s.sender), s.sender = s.count-1, from
+	}
 	return s.count
 }
 
@@ -81,7 +84,7 @@ func (s *eventStream) send(from market.Account, e *orders.Event) error {
 	defer s.mu.Unlock()
 	number := s.next(from)
 	s.backlog.add(number, from, e)
-	return s.to.Tell(strategy.Told(*e, number))
+	return s.to.Tell(strategy.ToldShared(e, number))
 }
 
 // missed tells the strategy that an account may have had events that were not delivered.
@@ -138,6 +141,7 @@ func (r *recall) collect(from market.Account, reply orders.Recalled) (outdated [
 	if len(r.replies) < len(r.accounts) {
 		return nil
 	}
+	*r.latest.Of(r.sender) = r.count
 	for _, a := range r.accounts {
 		if *r.latest.Of(a.ID()) > r.replies[a.ID()].count {
 			delete(r.replies, a.ID())

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"sync/atomic"
 
+	"github.com/failshut/failshut/internal/util/slab"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
@@ -13,7 +14,7 @@ import (
 // routes returns a route for each account of the strategy.
 func (s *hostedStrategy) routes(alive func() error, run *runLog) (out []strategy.Route) {
 	for _, a := range s.accounts {
-		var router strategy.OrderRouter = orderRouter{s, a, alive, run, new(atomic.Uint64)}
+		var router strategy.OrderRouter = &orderRouter{s, a, alive, run, new(atomic.Uint64), nil}
 		if s.env.Orders != nil {
 			router = s.env.Orders(s.name, router)
 		}
@@ -46,21 +47,28 @@ type orderRouter struct {
 	alive   func() error
 	run     *runLog        // nil if the strategy does not commit
 	recalls *atomic.Uint64 // how many of this incarnation have completed
+	places  slab.Slab[orders.Place]
 }
 
 // Place submits an order intent.
-func (d orderRouter) Place(in risk.Intent) error {
+func (d *orderRouter) Place(in risk.Intent) error {
 	if f := d.s.hooks.Intent; f != nil {
 		f(in)
 	}
 	if d.run != nil {
 		return d.run.hold(d.a.ID(), orders.Place{Intent: in, Alive: d.run.mayPlace, Submitted: d.s.hooks.Tracer.Mono()})
 	}
+	if d.s.env.Backtest { // it has no dumps that name the message's type
+		p := d.places.Next()
+		p.Intent = in
+		p.Alive, p.Submitted = d.alive, d.s.hooks.Tracer.Mono()
+		return d.a.Tell(p)
+	}
 	return d.a.Tell(orders.Place{Intent: in, Alive: d.alive, Submitted: d.s.hooks.Tracer.Mono()})
 }
 
 // Cancel requests cancellation of the order identified by cause.
-func (d orderRouter) Cancel(name string, cause risk.Cause) error {
+func (d *orderRouter) Cancel(name string, cause risk.Cause) error {
 	if !d.a.granted() || d.s.leaving.Load() {
 		return nil // it is stopping here, and continues on another node
 	}
@@ -68,7 +76,7 @@ func (d orderRouter) Cancel(name string, cause risk.Cause) error {
 }
 
 // CancelAll requests cancellation of all the strategy's orders.
-func (d orderRouter) CancelAll(string) error { return d.s.cancelOrders(false) }
+func (d *orderRouter) CancelAll(string) error { return d.s.cancelOrders(false) }
 
 func (s *hostedStrategy) cancelOrders(keepStops bool) error {
 	return s.cancelFor("strategy", keepStops)
@@ -86,7 +94,7 @@ func (s *hostedStrategy) cancelFor(why string, keepStops bool) (err error) {
 
 // Attach asks the order managers to send the strategy its orders and positions. Orders of a previous
 // incarnation are cancelled first, unless they are protective stops or the exit policy keeps them.
-func (d orderRouter) Attach(_ string, epoch uint64) error {
+func (d *orderRouter) Attach(_ string, epoch uint64) error {
 	if epoch > 1 && d.s.exit.withdraws(d.s.now().Mono) {
 		if err := d.s.cancelOrders(true); err != nil {
 			return err

@@ -16,7 +16,7 @@ func (o *order) setTerms(req *Request) {
 // validateOrder sets the symbol of o and returns a reject code and text. The text is empty if the
 // order is valid.
 func (h *exchangeState) validateOrder(a *account, o *order, sym market.Symbol) (Reason, string) {
-	i, ok := h.bySymbol[sym]
+	i, ok := h.indexOf(sym)
 	if !ok {
 		return OrderUnknownSymbol, "unknown symbol " + string(sym)
 	}
@@ -135,4 +135,14 @@ func add3(a, b, c market.Qty) (market.Qty, error) {
 		return 0, err
 	}
 	return ab.Add(c)
+}
+
+// indexOf returns the index of a symbol, and whether it is listed.
+func (h *exchangeState) indexOf(sym market.Symbol) (int, bool) {
+	if i := h.lastSymbol; i < len(h.symbols) && h.symbols[i].sym == sym {
+		return i, true
+	}
+	i, listed := h.bySymbol[sym]
+	h.lastSymbol = i
+	return i, listed
 }

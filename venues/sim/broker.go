@@ -72,14 +72,15 @@ func (h *exchangeState) restartNumbering() {
 // assignOrderID gives a new order its ledger ID, which ends in its daily ID.
 func (h *exchangeState) assignOrderID(o *order) {
 	if !h.cfg.Broker.DailyOrderIDs || o.account.session == nil {
-		o.oid = h.slabs.id(h.prefix, "", o.ref)
+		o.oid = h.slabs.id(&h.slabs.orderID, h.prefix, "", o.ref)
 		return
 	}
 	for {
 		h.dayOrders++
 		id := "O" + strconv.FormatUint(h.dayOrders, 10)
-		if earlier := h.byOID[id]; earlier == nil || !earlier.status.Open() {
-			o.oid, h.byOID[id] = h.prefix+id, o
+		if earlier := h.byOID.Get(id); earlier == nil || !earlier.status.Open() {
+			o.oid = h.prefix + id
+			h.byOID.Set(id, o)
 			return
 		}
 	}
@@ -103,10 +104,14 @@ func (h *exchangeState) acknowledge(o *order) {
 	})
 }
 
+func (b *Broker) rewritesReports() bool {
+	return b.DailyOrderIDs || b.DailyExecIDs || b.UnreadableEvery != 0
+}
+
 // asSent returns a reply as the client of s receives it.
 func (h *exchangeState) asSent(s *session, body Body) Body {
 	b := &h.cfg.Broker
-	if !b.DailyOrderIDs && !b.DailyExecIDs && b.UnreadableEvery == 0 {
+	if !b.rewritesReports() {
 		return body
 	}
 	switch r := body.(type) {

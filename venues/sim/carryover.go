@@ -55,7 +55,7 @@ func (h *exchangeState) inherit(c *Carryover) {
 			px: l.Px, qty: l.Qty, cum: l.Cum, status: l.Status,
 		}
 		o.cost, _ = h.symbols[i].c.Worth(l.Avg, l.Cum, false) // on overflow no average price is reported
-		h.byOID[o.oid] = o
+		h.byOID.Set(o.oid, o)
 		for _, id := range o.ids {
 			a.inherited[id] = o
 		}

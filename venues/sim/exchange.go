@@ -138,6 +138,9 @@ func (x *Exchange) Receive(c *actors.Context[ExchangeMessage], m ExchangeMessage
 	if _, tick := m.in.(Tick); tick {
 		x.due = 0
 	}
+	if a, ok := m.in.(*arrival); ok && !x.venue.takesArrivals() {
+		m.in = a.Received
+	}
 	err := x.do(c, m.in)
 	if m.done != nil {
 		m.done(errors.Join(err, x.venue.rejected))
@@ -166,7 +169,7 @@ func (x *Exchange) Stopping(c *actors.Context[ExchangeMessage], r actors.Reason)
 }
 
 func (x *Exchange) do(c *actors.Context[ExchangeMessage], in Input) error {
-	if err := c.Fence().Check(); errors.Is(err, actors.ErrFenced) {
+	if err := c.Fence().Check(); err != nil && errors.Is(err, actors.ErrFenced) {
 		return err
 	}
 	x.ctx, x.inside = c, true
@@ -209,7 +212,10 @@ func (e *Entrance) Logon(s Session) error {
 
 // Receive submits a request; see Port.
 func (e *Entrance) Receive(id SessionID, r Request) error {
-	return e.to.Tell(ExchangeMessage{in: Received{id, r}})
+	a := arrivals.Next()
+	a.Session = id
+	a.Request = r
+	return e.to.Tell(ExchangeMessage{in: a})
 }
 
 // Logout ends a session; see Port.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/failshut/failshut/internal/util/keytable"
 	"github.com/failshut/failshut/market"
 )
 
@@ -62,7 +63,7 @@ func (h *exchangeState) targetOrder(s *session, req *Request) *order {
 		return nil
 	}
 	o := h.find(s.account, req.Orig, req.OrderID)
-	if o == nil || !o.status.Open() || (h.cfg.Dedupe == DedupeStrict && s.account.byCl[req.ClOrdID] != nil) {
+	if o == nil || !o.status.Open() || (h.cfg.Dedupe == DedupeStrict && s.account.byCl.Get(req.ClOrdID) != nil) {
 		return nil
 	}
 	return o
@@ -73,7 +74,7 @@ func (h *exchangeState) proposedOrder(s *session, req *Request) *order {
 	if req.Kind != NewOrder || malformed(req) != "" {
 		return nil
 	}
-	if s.account.byCl[req.ClOrdID] != nil && (h.cfg.Dedupe == DedupeStrict || (h.cfg.Dedupe == DedupePossResend && req.PossResend)) {
+	if s.account.byCl.Get(req.ClOrdID) != nil && (h.cfg.Dedupe == DedupeStrict || (h.cfg.Dedupe == DedupePossResend && req.PossResend)) {
 		return nil
 	}
 	o := new(order)
@@ -186,7 +187,7 @@ func (h *exchangeState) faultAfterReply(s *session, req *Request, f firing, by u
 	if f.armed == nil {
 		return
 	}
-	o := s.account.byCl[req.ClOrdID]
+	o := s.account.byCl.Get(req.ClOrdID)
 	act := map[FaultKind]func(){
 		Forget:             func() { h.forget(o) },
 		UnsolicitedCancel:  func() { h.unsolicited(o, by, func() error { return h.withdraw(o) }) },
@@ -220,11 +221,9 @@ func (h *exchangeState) forget(o *order) {
 		return
 	}
 	h.finish(o, StatusCancelled, "forgotten")
-	delete(h.byOID, o.oid)
+	h.byOID.Delete(o.oid)
 	for _, id := range o.ids {
-		if o.account.byCl[id] == o {
-			delete(o.account.byCl, id)
-		}
+		keytable.DeleteValue(&o.account.byCl, id, o)
 	}
 }
 

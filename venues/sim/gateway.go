@@ -7,6 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/failshut/failshut/internal/util/slab"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
@@ -66,6 +67,8 @@ type Gateway struct {
 	listing sync.Mutex // guards listed and recent
 	recent  market.Instrument
 	listed  map[market.Symbol]market.Instrument // of recent reports
+
+	reports slab.Slab[orders.Report] // used on the venue's goroutine
 }
 
 var _ orders.Gateway = (*Gateway)(nil)
@@ -262,7 +265,7 @@ func (g *Gateway) onReply(mine uint64, r Reply) {
 		return // the logon is outdated or delivery has failed
 	}
 	o := orders.Origin{Session: string(g.cfg.Session), Seq: r.Seq, PossDup: r.PossDup, Recv: market.Timestamp(g.cfg.Now().Wall)}
-	if err := g.checkSequence(r); err != nil {
+	if err := g.checkSequence(&r); err != nil {
 		g.fail(r, err)
 		return
 	}
@@ -311,7 +314,7 @@ func (g *Gateway) planNextLogon(b Body) {
 // checkSequence returns ErrGap if a reply outside a replay has an unexpected sequence number. The
 // connection then ends, and the next logon recovers what was missed. An unrequested reset is also
 // an error, because reports may have been lost for good.
-func (g *Gateway) checkSequence(r Reply) error {
+func (g *Gateway) checkSequence(r *Reply) error {
 	if w, ok := r.Body.(Welcome); ok && w.Reset && !g.resets.Load() {
 		return fmt.Errorf("%w: unrequested reset to 1, want %d", ErrGap, g.in.Load())
 	}
@@ -351,6 +354,8 @@ func (g *Gateway) inbound(o orders.Origin, b Body) inbounds {
 		return inbounds{orders.Link{Origin: o, Event: orders.LinkLogout, Why: b.Why}}
 	case Report:
 		return g.report(o, &b)
+	case *Report:
+		return g.reportPointer(o, b)
 	case CancelReject:
 		return inbounds{orders.CancelReject{
 			Origin: o, ID: b.ClOrdID, Orig: b.Orig, OrderID: b.OrderID,
@@ -417,18 +422,9 @@ func (g *Gateway) report(o orders.Origin, b *Report) inbounds {
 		}
 		return inbounds{orders.Absent(b.ClOrdID)}
 	}
-	if b.Status == StatusPendingNew {
-		b.OrderID = ""
-	}
-	i, err := g.instrument(b.Symbol)
-	if b.Unreadable || err != nil || ourType(b.Type) == 0 || ourStatus(b.Status) == 0 {
+	var r orders.Report
+	if !g.convert(&r, &o, b) {
 		return inbounds{unreadable(o, *b)}
-	}
-	r := orders.Report{
-		Origin: o, ID: b.ClOrdID, Orig: b.Orig, OrderID: b.OrderID, ExecID: b.ExecID, ExecRef: b.ExecRef, Restate: orders.RestateReason(b.Restate), Type: ourType(b.Type),
-		Status: ourStatus(b.Status), Instrument: i, Side: b.Side, Qty: b.Qty, Cum: b.Cum, Leaves: b.Leaves, LastQty: b.LastQty,
-		LastPx: b.LastPx, Price: b.Price, Avg: b.AvgPx, HasAvg: b.AvgPx != 0, Reason: int(b.Reason), Text: b.Text, Paper: b.Paper,
-		Fee: b.Fee, HasFee: b.HasFee, Maker: b.Maker,
 	}
 	if b.Type != ExecStatus {
 		return inbounds{r}
@@ -439,10 +435,34 @@ func (g *Gateway) report(o orders.Origin, b *Report) inbounds {
 	return inbounds{orders.Found(r)}
 }
 
+// reportPointer is like report, for Outlets.ReportPointers.
+func (g *Gateway) reportPointer(o orders.Origin, b *Report) inbounds {
+	if r := g.reports.Next(); b.Type != ExecStatus && g.convert(r, &o, b) {
+		return inbounds{r}
+	}
+	return g.report(o, b)
+}
+
+// convert fills in r, which must be zero, and reports whether b is readable.
+func (g *Gateway) convert(r *orders.Report, o *orders.Origin, b *Report) bool {
+	i, err := g.instrument(b.Symbol)
+	r.Origin = *o
+	r.ID, r.Orig, r.ExecID, r.ExecRef = b.ClOrdID, b.Orig, b.ExecID, b.ExecRef
+	if b.Status != StatusPendingNew {
+		r.OrderID = b.OrderID
+	}
+	r.Type, r.Status, r.Restate = ourType(b.Type), ourStatus(b.Status), orders.RestateReason(b.Restate)
+	r.Instrument, r.Side, r.Qty, r.Cum, r.Leaves = i, b.Side, b.Qty, b.Cum, b.Leaves
+	r.LastQty, r.LastPx, r.Price, r.Avg, r.HasAvg = b.LastQty, b.LastPx, b.Price, b.AvgPx, b.AvgPx != 0
+	r.Reason, r.Text, r.Paper = int(b.Reason), b.Text, b.Paper
+	r.Fee, r.HasFee, r.Maker = b.Fee, b.HasFee, b.Maker
+	return !b.Unreadable && err == nil && r.Type != 0 && r.Status != 0
+}
+
 // unreadable returns the input that makes the order manager reconcile with the venue. A report that
 // cannot be translated may have been a fill, so it must not be dropped.
 func unreadable(o orders.Origin, b Report) orders.Inbound {
-	if b.OrderID == noOrderID {
+	if b.OrderID == noOrderID || b.Status == StatusPendingNew {
 		b.OrderID = ""
 	}
 	if b.ClOrdID == "" && b.OrderID == "" {

@@ -124,7 +124,7 @@ func (e *Engine) operate(in Operation) error {
 
 // openOrder returns the open client order with the given OrderID.
 func (h *exchangeState) openOrder(oid string) (*order, error) {
-	o := h.byOID[oid]
+	o := h.orderByID(oid)
 	if o == nil || !o.status.Open() {
 		return nil, fmt.Errorf("%w: order %q is not open", ErrOperation, oid)
 	}

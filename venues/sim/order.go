@@ -59,9 +59,11 @@ func (h *exchangeState) accept(a *account, o *order) {
 	h.assignOrderID(o)
 	o.cl, o.firstID[0], o.ids = o.cl0, o.cl0, o.firstID[:]
 	if a.session != nil {
-		o.older = a.byCl[o.cl0]
-		a.byCl[o.cl0] = o
-		h.byOID[o.oid] = o
+		newest := a.byCl.Of(o.cl0)
+		o.older, *newest = *newest, o
+		if h.indexesOrderIDs() {
+			h.byOID.Set(o.oid, o)
+		}
 	}
 	a.open = append(a.open, o)
 	*a.openSide(o) += o.qty
@@ -94,6 +96,10 @@ func (h *exchangeState) finish(o *order, s OrdStatus, why string) {
 }
 
 func (a *account) closed(o *order) {
+	if last := len(a.open) - 1; last >= 0 && a.open[last] == o {
+		a.open[last], a.open = nil, a.open[:last]
+		return
+	}
 	i, ok := slices.BinarySearchFunc(a.open, o.ref, func(x *order, ref uint64) int {
 		if x.ref < ref {
 			return -1
@@ -114,7 +120,7 @@ func (a *account) closed(o *order) {
 // fill executes q at px. The sums cannot overflow because validateOrder has checked the account's
 // worst case.
 func (h *exchangeState) fill(o *order, q market.Qty, px market.Price) {
-	c := h.symbols[o.sym].c
+	c := &h.symbols[o.sym].c
 	*o.account.openSide(o) -= min(q, o.leaves())
 	o.cum += q
 	if w, err := c.Worth(px, q, false); err == nil {
@@ -173,7 +179,7 @@ func orderNote(stop market.Price, post bool) string {
 // execID returns a new execution ID.
 func (h *exchangeState) execID() string {
 	h.execs++
-	return h.slabs.id(h.prefix, "E", h.execs)
+	return h.slabs.id(&h.slabs.execID, h.prefix, "E", h.execs)
 }
 
 // report sends an execution report for o to its session and drop copies. shape, if not nil, fills
@@ -184,8 +190,12 @@ func (h *exchangeState) report(o *order, t ExecType, shape func(*Report)) {
 		return
 	}
 	o.pending = t == ExecPendingNew
-	r := &h.spare.report
-	*r = Report{}
+	r, pointer := &h.spare.report, h.reportPointers && h.linesUnused()
+	if pointer {
+		r = h.slabs.reports.Next()
+	} else {
+		*r = Report{}
+	}
 	h.describe(r, o, t)
 	if shape != nil {
 		shape(r)
@@ -193,7 +203,10 @@ func (h *exchangeState) report(o *order, t ExecType, shape func(*Report)) {
 	if r.ExecID == "" {
 		r.ExecID = h.execID()
 	}
-	body := Body(*r) // sending it can cause further reports
+	body := Body(r)
+	if !pointer {
+		body = *r // sending it can cause further reports
+	}
 	h.reply(s, body, r.Symbol)
 	for _, c := range o.account.copies {
 		h.transmit(c, body, h.sendLine(c, body))

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/failshut/failshut/internal/util/slab"
 	"github.com/failshut/failshut/market"
 )
 
@@ -60,6 +61,7 @@ func NewPaper(cfg Config, latency time.Duration, out Outlets) (*Paper, error) {
 		s.arrival = earliest
 	}
 	c.paper, c.noLedger = true, out.Ledger == nil && out.Line == nil
+	c.reportPointers = out.ReportPointers && !cfg.Broker.rewritesReports()
 	if c.cfg.Calendar.Zone == nil {
 		c.cfg.Calendar.Zone = time.UTC
 	}
@@ -109,13 +111,21 @@ func (c *paperCore) bookOf(sym market.Symbol) *recordedBook {
 func (c *paperCore) Step(now market.Timestamp, in Input) []Output {
 	c.clear()
 	c.arrive(now + 1)
-	if r, ok := in.(Received); ok && c.open && !c.shut {
-		a := c.slabs.arrivals.Next()
-		a.Received = r
-		c.scheduleArrival(now, a)
-		return c.out
+	var a *arrival
+	switch in := in.(type) {
+	case *arrival:
+		a = in
+	case Received:
+		a = &arrival{Received: in}
 	}
-	c.step(now, in)
+	switch {
+	case a == nil:
+		c.step(now, in)
+	case c.open && !c.shut:
+		c.scheduleArrival(now, a)
+	default:
+		c.step(now, a.Received)
+	}
 	return c.out
 }
 
@@ -123,7 +133,6 @@ func (c *paperCore) Step(now market.Timestamp, in Input) []Output {
 func (c *paperCore) Next() (market.Timestamp, bool) { return c.timers.next() }
 
 func (c *paperCore) clear() {
-	clear(c.out)
 	c.out = c.out[:0]
 }
 
@@ -136,12 +145,21 @@ type arrival struct {
 	sent    market.Timestamp
 }
 
+var arrivals slab.Shared[arrival]
+
+// takesArrivals reports whether Handle accepts an *arrival in place of its Received.
+func (v *Venue) takesArrivals() bool {
+	_, paper := v.core.(*paperCore)
+	return paper && v.out.Inputs == nil
+}
+
 func (a *arrival) run() {
 	if a.session.up && a.session.logons == a.logon { // otherwise the request was lost in a disconnect
 		a.core.decided = a.sent
 		a.core.receive(&a.Received)
 		a.core.decided = 0
 	}
+	a.core, a.session = nil, nil // its slab may outlive the venue
 }
 
 // scheduleArrival delays a request by the latency, keeping each session's requests in order.

@@ -54,8 +54,8 @@ func (c *paperCore) matchEach(d *recordedBook, list []*order, step func(*paperCo
 func (m *barMatch) begin(d *recordedBook, b feeds.Bar) {
 	m.Bar, m.orders, m.stops, m.late = b, m.orders[:0], m.stops[:0], m.late[:0]
 	m.cutoff, m.midBar = d.cutoff(&b), m.midBar[:0]
-	for _, list := range [...][]*order{d.stops, d.parked, d.rest[0], d.rest[1]} {
-		for _, o := range list {
+	for _, list := range [...]*[]*order{&d.stops, &d.parked, &d.rest[0], &d.rest[1]} {
+		for _, o := range *list {
 			if o.decided <= m.cutoff {
 				m.orders = append(m.orders, o)
 			} else if o.decided < b.End {
@@ -63,8 +63,10 @@ func (m *barMatch) begin(d *recordedBook, b feeds.Bar) {
 			}
 		}
 	}
-	slices.SortFunc(m.orders, byPriority)
-	slices.SortFunc(m.midBar, byPriority)
+	if len(m.orders)+len(m.midBar) > 1 {
+		slices.SortFunc(m.orders, byPriority)
+		slices.SortFunc(m.midBar, byPriority)
+	}
 }
 
 func byPriority(a, b *order) int { return cmp.Compare(a.priority, b.priority) }

@@ -225,7 +225,9 @@ func (d *recordedBook) queue(o *order) {
 // drop removes o from the open orders.
 func (d *recordedBook) drop(o *order) {
 	for _, list := range [...]*[]*order{d.resting(o.side), &d.parked, &d.stops, &d.closing} {
-		if len(*list) > 0 {
+		if len(*list) == 1 && (*list)[0] == o {
+			(*list)[0], *list = nil, (*list)[:0]
+		} else if len(*list) > 1 {
 			*list = slices.DeleteFunc(*list, func(x *order) bool { return x == o })
 		}
 	}

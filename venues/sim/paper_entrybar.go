@@ -48,8 +48,8 @@ func (c *paperCore) exitsEntryBar(s *session, r *Request) bool {
 	if r.Kind != NewOrder {
 		return false
 	}
-	d := c.bySym[r.Symbol]
-	return d != nil && d.entryOf(s.account, r.Bracket, r.Side) >= 0
+	i, listed := c.indexOf(r.Symbol)
+	return listed && c.books[i].entryOf(s.account, r.Bracket, r.Side) >= 0
 }
 
 // receiveAtOnce handles r without latency, so that the client has its fill before it sees the bar.

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/failshut/failshut/internal/util/keytable"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
 )
@@ -147,7 +148,9 @@ func (c *paperCore) execute(o *order, q market.Qty, px market.Price, maker bool)
 	c.trades++
 	c.tradeCount++
 	c.fill(o, q, px)
-	if o.fills.Take(px, q) == nil {
+	if q == o.cum && !o.status.Open() { // its only fill
+		o.average = px
+	} else if o.fills.Take(px, q) == nil {
 		o.average, _ = o.fills.Average() // an average of prices cannot overflow
 	}
 	if !o.status.Open() {
@@ -209,6 +212,9 @@ const historyMemory = market.Timestamp(time.Hour)
 func (c *paperCore) remove(o *order) {
 	c.books[o.sym].drop(o)
 	c.noteWithdrawn(c.books[o.sym], o)
+	if len(c.finished) == cap(c.finished) { // orders leave at the front, so append would grow it by little
+		c.finished = slices.Grow(c.finished, 64)
+	}
 	c.finished = append(c.finished, finishedOrder{o, c.now})
 	for len(c.finished) > c.cfg.Store || c.history && c.now-c.finished[0].at > historyMemory {
 		c.unlist(c.finished[0].order)
@@ -218,16 +224,16 @@ func (c *paperCore) remove(o *order) {
 
 // unlist removes the IDs of a finished order, except a ClOrdID that leads to an open duplicate.
 func (h *exchangeState) unlist(o *order) {
-	delete(h.byOID, o.oid)
+	if h.byOID.Len() > 0 {
+		h.byOID.Delete(o.oid)
+	}
 	for twin := o.older; twin != nil; twin = twin.older {
 		if twin.status.Open() {
 			return
 		}
 	}
 	for _, id := range o.ids {
-		if o.account.byCl[id] == o {
-			delete(o.account.byCl, id)
-		}
+		keytable.DeleteValue(&o.account.byCl, id, o)
 	}
 }
 

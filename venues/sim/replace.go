@@ -24,7 +24,7 @@ func (h *exchangeState) planReplace(s *session, req *Request, l *RecvLine) func(
 		l.Fate = FateUnknownOrder
 		return refuse(StatusRejected, CancelUnknown, "unknown order")
 	}
-	if first := s.account.byCl[req.ClOrdID]; first != nil {
+	if first := s.account.byCl.Get(req.ClOrdID); first != nil {
 		switch {
 		case h.cfg.Dedupe != DedupeNone && req.PossResend:
 			l.Fate = FateRefusedDuplicate
@@ -135,7 +135,7 @@ func (o *order) rename(cl market.ClOrdID) {
 	if !slices.Contains(o.ids, cl) {
 		o.ids = append(o.ids, cl)
 	}
-	if o.account.byCl[cl] == nil {
-		o.account.byCl[cl] = o
+	if o.account.byCl.Get(cl) == nil {
+		o.account.byCl.Set(cl, o)
 	}
 }

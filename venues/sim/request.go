@@ -188,9 +188,10 @@ func malformed(req *Request) string {
 	return ""
 }
 
-// planNew checks a new order for a duplicate ID, validates it and returns the action to take.
+// planNew checks a new order for a duplicate ID, validates it and returns the action to take. The action
+// is valid until the next call.
 func (h *exchangeState) planNew(s *session, req *Request, l *RecvLine) func() {
-	if first := s.account.byCl[req.ClOrdID]; first != nil {
+	if first := s.account.byCl.Get(req.ClOrdID); first != nil {
 		switch {
 		case h.cfg.Dedupe != DedupeNone && req.PossResend:
 			l.Fate = FateRefusedDuplicate
@@ -207,7 +208,11 @@ func (h *exchangeState) planNew(s *session, req *Request, l *RecvLine) func() {
 		l.Fate = FateRejected
 		return func() { h.reject(s, req, reason, why) }
 	}
-	return func() { h.accept(s.account, o) }
+	if h.spare.accept == nil { // a closure for each order would be allocated
+		h.spare.accept = func() { h.accept(h.spare.planned.account, h.spare.planned) }
+	}
+	o.account, h.spare.planned = s.account, o
+	return h.spare.accept
 }
 
 func (h *exchangeState) reject(s *session, req *Request, reason Reason, why string) {
@@ -221,13 +226,16 @@ func (h *exchangeState) reject(s *session, req *Request, reason Reason, why stri
 // find looks up an account's order. Among orders with the same ClOrdID it prefers the newest open
 // one, then the newest.
 func (h *exchangeState) find(a *account, cl market.ClOrdID, oid string) *order {
-	newest := a.byCl[cl]
+	newest := a.byCl.Get(cl)
 	for o := newest; o != nil; o = o.older {
 		if o.status.Open() {
 			return o
 		}
 	}
-	o := cmp.Or(newest, a.inherited[cl], h.byOID[oid])
+	o := cmp.Or(newest, a.inherited[cl])
+	if o == nil {
+		o = h.orderByID(oid)
+	}
 	if o == nil || o.account != a || h.cfg.Broker.ForgetFinished && !o.status.Open() {
 		return nil
 	}
@@ -247,7 +255,7 @@ func (h *exchangeState) planCancel(s *session, req *Request, l *RecvLine) func()
 	case o == nil:
 		l.Fate = FateUnknownOrder
 		return refuse(nil, StatusRejected, CancelUnknown, "unknown order")
-	case h.cfg.Dedupe == DedupeStrict && s.account.byCl[req.ClOrdID] != nil:
+	case h.cfg.Dedupe == DedupeStrict && s.account.byCl.Get(req.ClOrdID) != nil:
 		l.Fate = FateRefusedDuplicate
 		return refuse(o, o.status, CancelDuplicate, "duplicate ClOrdID")
 	case !o.status.Open():
@@ -344,4 +352,23 @@ func (h *exchangeState) massCancel(s *session, req *Request) {
 			h.report(o, ExecCancelled, nil)
 		}
 	}
+}
+
+// indexesOrderIDs reports whether new orders are added to byOID. A paper venue with unique ClOrdIDs searches
+// instead: it keeps a bounded number of orders, and requests nearly always find theirs by ClOrdID.
+func (h *exchangeState) indexesOrderIDs() bool { return !h.paper || h.cfg.Dedupe != DedupeStrict }
+
+// orderByID returns the client order with the given OrderID, or nil.
+func (h *exchangeState) orderByID(oid string) *order {
+	if o := h.byOID.Get(oid); o != nil || h.indexesOrderIDs() || oid == "" {
+		return o
+	}
+	for _, a := range h.accounts {
+		for _, o := range a.byCl.All() {
+			if o.oid == oid {
+				return o
+			}
+		}
+	}
+	return nil
 }

@@ -101,12 +101,13 @@ type exchangeState struct {
 	engine  *Engine // nil for a paper venue
 	paper   bool
 	// noLedger is set if ledger lines have no reader. They are then not emitted.
-	noLedger bool
-	now      market.Timestamp
-	out      []Output
-	open     bool
-	shut     bool
-	carried  Carryover
+	noLedger       bool
+	reportPointers bool // see Outlets.ReportPointers
+	now            market.Timestamp
+	out            []Output
+	open           bool
+	shut           bool
+	carried        Carryover
 	// rules is the revision with which the day began, because replay must reproduce its ledger and
 	// feed. Revision 1 writes ledger format 1, and has no split lines and no Quoting or PreOpenEnded
 	// events. Revisions 1 and 2 record each skipped client sequence number as a gap fill.
@@ -120,20 +121,23 @@ type exchangeState struct {
 
 	symbols      []symbolState
 	bySymbol     map[market.Symbol]int
+	lastSymbol   int // the latest result of indexOf
 	sessions     []*session
 	bySession    keytable.Table[SessionID, *session]
 	accounts     []*account
 	byAccount    map[market.Account]*account
-	byOID        map[string]*order
+	byOID        keytable.Table[string, *order]
 	timers       timers
 	plan         *plan
 	deferred     map[int][]*order // by symbol: the orders that wait for Config.BuyingPower
 	faultAccount *account         // counterparty of injected fills; nil on a paper venue without such faults
 	cause        cause
 	spare        struct { // reused to avoid allocations
-		recv   RecvLine
-		send   SendLine
-		report Report
+		recv    RecvLine
+		send    SendLine
+		report  Report
+		planned *order
+		accept  func() // accepts planned
 	}
 	slabs *slabs
 	entry firing           // fault to apply to the order being accepted
@@ -161,7 +165,7 @@ type account struct {
 	copies           []*session
 	pos, buys, sells []market.Qty
 	open             []*order // in arrival order
-	byCl             map[market.ClOrdID]*order
+	byCl             keytable.Table[market.ClOrdID, *order]
 	inherited        map[market.ClOrdID]*order // of the previous run; these IDs may be used again
 	proceeds         market.Notional           // sales less purchases and fees, over all runs; kept only with SessionConfig.Cash
 }
@@ -176,7 +180,7 @@ type cause struct {
 func newExchangeState(cfg Config, m matcher) *exchangeState {
 	h := &exchangeState{
 		cfg: cfg, matcher: m, slabs: &slabs{}, plan: newPlan(cfg.Seed, cfg.Faults), bySymbol: map[market.Symbol]int{},
-		bySession: keytable.New[SessionID, *session](keytable.HashText), byAccount: map[market.Account]*account{}, byOID: map[string]*order{},
+		bySession: keytable.New[SessionID, *session](keytable.HashText), byAccount: map[market.Account]*account{}, byOID: keytable.New[string, *order](keytable.HashText),
 		deferred: map[int][]*order{},
 	}
 	for _, l := range cfg.Listings {
@@ -213,7 +217,7 @@ func (h *exchangeState) list(c market.Contract) int {
 }
 
 func (h *exchangeState) addAccount(id market.Account) *account {
-	a := &account{id: id, byCl: map[market.ClOrdID]*order{}}
+	a := &account{id: id, byCl: keytable.New[market.ClOrdID, *order](keytable.HashText)}
 	a.grow(len(h.symbols))
 	h.accounts = append(h.accounts, a)
 	h.byAccount[id] = a
@@ -330,6 +334,9 @@ func (h *exchangeState) linesUnused() bool { return h.noLedger && len(h.plan.fau
 // line numbers, timestamps and emits a ledger line, and returns its number.
 func (h *exchangeState) line(kind string, l Line) uint64 {
 	h.lines++
+	if h.linesUnused() {
+		return h.lines
+	}
 	*l.At() = Head{N: h.lines, T: int64(h.now), K: kind}
 	if !h.noLedger {
 		h.emit(l)

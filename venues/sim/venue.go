@@ -27,6 +27,10 @@ type Outlets struct {
 	Due    func(at market.Timestamp) // receives the time of the next Tick whenever it may have changed
 	Line   func(Line)                // observes each ledger line; for tests and tools
 	Inputs *InputLog                 // records each input before it is applied
+
+	// ReportPointers lets a paper venue send a *Report, which must not be modified, in place of a Report.
+	// A Gateway passes it on as an *orders.Report, which the receiver owns. It is runtime plumbing.
+	ReportPointers bool
 }
 
 // Venue drives an exchange state machine ([Core]) and performs its outputs, always writing the

@@ -166,7 +166,7 @@ func reportFailures(hooks *node.Hooks, fail func(error)) {
 	order, refused := hooks.Order, hooks.Strategy.Refused
 	hooks.Order = func(o node.OrderEvent) {
 		order(o)
-		if e := &o.Event; e.Kind == orders.EventRefused || e.Kind == orders.EventClosed && e.Status == orders.StatusRejected {
+		if e := o.Event; e.Kind == orders.EventRefused || e.Kind == orders.EventClosed && e.Status == orders.StatusRejected {
 			report(string(e.Reason))
 		}
 	}

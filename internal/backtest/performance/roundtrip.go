@@ -65,8 +65,12 @@ func (a average) price() float64 {
 }
 
 func (t *Tracker) tripOf(strategy string, instrument int) *roundTrip {
-	key := tripKey{strategy, instrument}
+	h, key := &t.holdings[instrument], tripKey{strategy, instrument}
+	if h.lastTrip != nil && h.lastTrip.owner.Strategy.Strategy == strategy {
+		return h.lastTrip
+	}
 	if trip := t.trips[key]; trip != nil {
+		h.lastTrip = trip
 		return trip
 	}
 	if t.strategies[strategy] == nil {

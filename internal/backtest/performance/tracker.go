@@ -98,6 +98,8 @@ type holding struct {
 	chart       *priceChart     // nil without Config.Curves
 	Instrument
 	totals Totals
+
+	lastTrip *roundTrip // of the latest fill; saves a lookup
 }
 
 // change returns the result of buying at the first price, which must be positive, and holding.

@@ -59,6 +59,7 @@ func runBacktest(ctx context.Context, env *command.Env, f *backtestFlags, files 
 		return fmt.Errorf("open market data: %w", err)
 	}
 	addHeapHeadroom()
+	stopHeapProfiling()
 	out, err := backtesting.Run(ctx, o)
 	if stuck, ok := errors.AsType[backtest.StuckError](err); ok {
 		return stuck

@@ -2,6 +2,7 @@ package research
 
 import (
 	"os"
+	"runtime"
 	"sync"
 )
 
@@ -19,3 +20,6 @@ var headroom = sync.OnceValue(func() []byte { return make([]byte, heapHeadroom) 
 func addHeapHeadroom() bool {
 	return os.Getenv("GOGC") == "" && os.Getenv("GOMEMLIMIT") == "" && headroom() != nil
 }
+
+// stopHeapProfiling turns off the runtime's sampling of allocations, which only a node's admin API reads.
+var stopHeapProfiling = sync.OnceFunc(func() { runtime.MemProfileRate = 0 })

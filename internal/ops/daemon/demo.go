@@ -232,7 +232,7 @@ func (d *Demo) onOrderEvent(o node.OrderEvent) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.script != nil {
-		d.script.observe(o.Event)
+		d.script.observe(*o.Event)
 	}
 	switch o.Event.Kind {
 	case orders.EventAccepted:

@@ -82,9 +82,9 @@ var ofTheGate = []mutant{
 		id: "X15", what: "a restart restores positions but not live orders",
 		file: "risk/gate_hold.go", judges: byRisk,
 		old: `	for _, h := range held {
-		g.charge(h)`,
+		g.charge(&h)`,
 		new: `	for _, h := range held[:0] {
-		g.charge(h)`,
+		g.charge(&h)`,
 	},
 	{
 		id: "X16", what: "each copy of a permit can be spent",

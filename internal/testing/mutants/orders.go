@@ -78,12 +78,11 @@ var ofTheOrders = []mutant{
 	{
 		id: "X24", what: "a replaced order manager still gets permits",
 		file: "orders/account_actor.go", judges: byOrders,
-		old: `	if err := g.enter(); err != nil {
-		return risk.Permit{}, err
-	}
-	defer g.mu.Unlock()
-	return g.gate.Check(in, now)`,
-		new: `	return g.gate.Check(in, now)`,
+		old: `	if err = g.enter(); err == nil {
+		defer g.mu.Unlock()
+		*p, err = g.gate.Check(*in, now)
+	}`,
+		new: `	*p, err = g.gate.Check(*in, now)`,
 	},
 	{
 		id: "X25", what: "a repeated idempotency key creates a second order",

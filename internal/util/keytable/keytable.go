@@ -5,9 +5,9 @@ package keytable
 
 import (
 	"encoding/binary"
-	"hash/maphash"
 	"iter"
 	"math/bits"
+	"math/rand/v2"
 )
 
 // Table maps keys to values by linear probing. Create one with New. Lookups modify it, so it is not
@@ -35,19 +35,25 @@ func New[K comparable, V any](hash func(K) uint64) Table[K, V] {
 	return Table[K, V]{hash: hash, tags: make([]uint32, size), entries: make([]entry[K, V], size)}
 }
 
-var (
-	seed = maphash.MakeSeed()
-	salt = maphash.String(seed, "salt")
-)
+var salt = rand.Uint64() //nolint:gosec // seeded by the runtime, like the hashes of maps
 
 // HashText hashes a string. Results differ between processes.
-func HashText[S ~string](s S) uint64 {
-	n := len(s)
-	if n < 8 || n > 16 {
-		return maphash.String(seed, string(s))
+func HashText[S ~string](s S) uint64 { return hashText(string(s)) }
+
+func hashText(s string) uint64 {
+	h := salt + uint64(len(s))
+	var last uint64
+	if len(s) < 8 {
+		for i := range len(s) {
+			last = last<<8 | uint64(s[i])
+		}
+	} else {
+		last = binary.LittleEndian.Uint64([]byte(s[len(s)-8:]))
 	}
-	first, last := binary.LittleEndian.Uint64([]byte(s[:8])), binary.LittleEndian.Uint64([]byte(s[n-8:]))
-	return mix(mix(mix(salt^first)^last) + uint64(n))
+	for h = mix(h); len(s) > 8; s = s[8:] {
+		h = mix(h ^ binary.LittleEndian.Uint64([]byte(s[:8])))
+	}
+	return mix(mix(h ^ last))
 }
 
 // HashKey hashes a 24-byte idempotency key. Results differ between processes.
@@ -83,6 +89,15 @@ func (t *Table[K, V]) Get(key K) V {
 	return t.entries[t.at].value
 }
 
+// Last returns the key and value of the last lookup, or zero values if the table has forgotten it. Unlike
+// Get, it is inlined.
+func (t *Table[K, V]) Last() (key K, v V) {
+	if t.tag == 0 {
+		return key, v
+	}
+	return t.key, t.entries[t.at].value
+}
+
 // Of returns the value of key, and adds a zero value if it has none. The result is valid until the
 // table next changes.
 func (t *Table[K, V]) Of(key K) *V {
@@ -108,7 +123,17 @@ func (t *Table[K, V]) Delete(key K) bool {
 	if t.tag == 0 || t.key != key {
 		t.search(key)
 	}
-	tags, gap, mask := t.tags, t.at, uint32(len(t.tags)-1)
+	return t.deleteAt(t.at)
+}
+
+// DeleteValue removes key from t if it has the value v, and reports whether it did.
+func DeleteValue[K, V comparable](t *Table[K, V], key K, v V) bool {
+	t.search(key)
+	return t.entries[t.at].value == v && t.deleteAt(t.at)
+}
+
+func (t *Table[K, V]) deleteAt(gap uint32) bool {
+	tags, mask := t.tags, uint32(len(t.tags)-1)
 	if tags[gap] == 0 {
 		return false
 	}
