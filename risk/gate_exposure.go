@@ -104,11 +104,12 @@ func (f *flow) change(oldQty, newQty market.Qty, oldCost, newCost market.Notiona
 	if !fitsQty || !fitsRest || !fitsCost {
 		return false
 	}
+	alone := f.qty == oldQty // otherwise a floor of 0 may be the price of another order
 	f.qty, f.cost = qty, cost
 	switch {
 	case qty == 0:
 		f.floor = 0
-	case newQty > 0 && (f.floor == 0 || price < f.floor):
+	case newQty > 0 && (alone && f.floor == 0 || price < f.floor):
 		f.floor = price
 	}
 	return true
