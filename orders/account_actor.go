@@ -257,16 +257,21 @@ func (g *fencedGate) enter() error {
 }
 
 func (g *fencedGate) Check(in risk.Intent, now risk.Reading) (p risk.Permit, err error) {
-	err = g.check(&p, &in, now)
+	err = checkWith(g, &p, &in, now)
 	return p, err
 }
 
-// check is Check with fewer copies of its large arguments.
-func (g *fencedGate) check(p *risk.Permit, in *risk.Intent, now risk.Reading) (err error) {
-	if err = g.enter(); err == nil {
+// checkWith stores the result of gate.Check in p. It bypasses the method of a fencedGate, which would
+// copy the large arguments again.
+func checkWith(gate Gate, p *risk.Permit, in *risk.Intent, now risk.Reading) (err error) {
+	if g, ok := gate.(*fencedGate); ok {
+		if err = g.enter(); err != nil {
+			return err
+		}
 		defer g.mu.Unlock()
-		*p, err = g.gate.Check(*in, now)
+		gate = g.gate
 	}
+	*p, err = gate.Check(*in, now)
 	return err
 }
 

@@ -352,8 +352,17 @@ func (w *fencedGateway) line() (Line, error) {
 	return *l, nil
 }
 
-func (w *fencedGateway) Place(p risk.Permit, n New) error {
-	return w.with(func(l Line) error { return l.Place(p, n) })
+func (w *fencedGateway) Place(p risk.Permit, n New) error { return placeWith(w, &p, &n) }
+
+// placeWith calls to.Place. It bypasses the method of a fencedGateway, which would copy the large
+// arguments again.
+func placeWith(to Gateway, p *risk.Permit, n *New) (err error) {
+	if w, ok := to.(*fencedGateway); ok {
+		if to, err = w.line(); err != nil {
+			return err
+		}
+	}
+	return to.Place(*p, *n)
 }
 
 func (w *fencedGateway) Replace(p risk.Permit, r Replace) error {

@@ -90,7 +90,7 @@ func (m *Manager) tryPlace(v *deferredOrder) {
 	}
 	t.CheckStart = m.mono()
 	var w pending
-	err := m.check(&w.permit, &in)
+	err := checkWith(m.deps.Gate, &w.permit, &in, m.now)
 	t.CheckEnd, t.Checked = m.mono(), true
 	if err != nil {
 		in.ID = unreserved
@@ -153,15 +153,6 @@ func (m *Manager) refusesPlace(v *Place, in *risk.Intent) Reason {
 		return ReasonJournal
 	}
 	return ""
-}
-
-// check runs the risk check, and stores the result in permit.
-func (m *Manager) check(permit *risk.Permit, in *risk.Intent) (err error) {
-	if g, ok := m.deps.Gate.(*fencedGate); ok {
-		return g.check(permit, in, m.now)
-	}
-	*permit, err = m.deps.Gate.Check(*in, m.now)
-	return err
 }
 
 // appendIntent journals an order. An order with a reserved ID is sent immediately; any other waits
@@ -300,7 +291,7 @@ func (m *Manager) handOver(w *pending) {
 func (m *Manager) sendNew(n *New) {
 	n.Price = m.affordableLimit(n)
 	m.crash(CrashHanding)
-	if err := m.sendToGateway(n); err != nil {
+	if err := placeWith(m.deps.Gateway, &m.handing, n); err != nil {
 		m.todo = append(m.todo, Unsent{ID: n.ID, Reason: ReasonGateway})
 		return
 	}
@@ -419,15 +410,4 @@ func (m *Manager) refusesStopOf(in *risk.Intent) Reason {
 		return ReasonSmallStop
 	}
 	return ""
-}
-
-// sendToGateway calls Gateway.Place with as few copies of the permit as possible.
-func (m *Manager) sendToGateway(n *New) (err error) {
-	to := m.deps.Gateway
-	if g, ok := to.(*fencedGateway); ok {
-		if to, err = g.line(); err != nil {
-			return err
-		}
-	}
-	return to.Place(m.handing, *n)
 }
