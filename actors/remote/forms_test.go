@@ -99,3 +99,15 @@ func TestIDTargetIsDeliveredAndUndecodableBatchIsReported(t *testing.T) {
 	expect(t, got, delivery{Message: "pong", From: "p", Seq: 1, First: true})
 	a.expectRefusal(t, remote.ReasonMalformed)
 }
+
+func TestCallOfEarlyProtocolIsReported(t *testing.T) {
+	a := start(t, nil, "a")
+	conn, err := grpc.NewClient("passthrough:///"+a.Addr(), grpc.WithNoProxy(), grpc.WithTransportCredentials(insecure.NewCredentials()))
+	must(t, err)
+	t.Cleanup(func() { _ = conn.Close() })
+	err = conn.Invoke(t.Context(), "/remote.Remoting/Connect", &protoremote.ConnectRequest{}, &protoremote.ConnectResponse{})
+	if status.Code(err) != codes.Unimplemented {
+		t.Errorf("Connect() = %v, want Unimplemented", err)
+	}
+	a.expectRefusal(t, remote.ReasonMalformed)
+}

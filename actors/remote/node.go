@@ -77,6 +77,7 @@ func Start(cfg Config) (*Node, error) {
 		grpc.StaticStreamWindowSize(windowBytes),
 		grpc.StaticConnWindowSize(windowBytes),
 		grpc.WaitForHandlers(true),
+		remoting.ReportUnknownCalls(func(_ context.Context, err error) { n.refuse("", ReasonMalformed, err) }),
 	)
 	protoremote.RegisterRemotingServer(n.server, service{node: n})
 	n.mu.Lock()

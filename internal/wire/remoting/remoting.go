@@ -7,10 +7,14 @@ import (
 	"context"
 	"crypto/x509"
 	"errors"
+	"fmt"
 	"net"
 
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/peer"
+	"google.golang.org/grpc/status"
 
 	"github.com/failshut/failshut/internal/wire/connset"
 )
@@ -50,6 +54,17 @@ func (l *listener) Accept() (net.Conn, error) {
 func (l *listener) Close() error {
 	defer l.open.Close()
 	return l.Listener.Close()
+}
+
+// ReportUnknownCalls makes a server pass each call that is not part of the protocol to report, such
+// as the Connect of early protoactor-go versions. By default, gRPC refuses them silently.
+func ReportUnknownCalls(report func(stream context.Context, err error)) grpc.ServerOption {
+	return grpc.UnknownServiceHandler(func(_ any, stream grpc.ServerStream) error {
+		method, _ := grpc.MethodFromServerStream(stream)
+		err := fmt.Errorf("unknown gRPC method %.100q; check the peer's version of protoactor-go", method)
+		report(stream.Context(), err)
+		return status.Error(codes.Unimplemented, err.Error())
+	})
 }
 
 // Chain returns the certificates that the other side of a gRPC stream presented.

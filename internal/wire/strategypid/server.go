@@ -134,6 +134,9 @@ func Start(cfg Config) (*Server, error) {
 		grpc.StaticStreamWindowSize(windowBytes),
 		grpc.StaticConnWindowSize(windowBytes),
 		grpc.WaitForHandlers(true),
+		remoting.ReportUnknownCalls(func(stream context.Context, err error) {
+			_ = s.fail(peerOf(stream), errorf(codeMalformed, "%v", err))
+		}),
 	)
 	protoremote.RegisterRemotingServer(s.grpc, service{server: s})
 	s.running.Go(func() {

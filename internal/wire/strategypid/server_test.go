@@ -11,6 +11,7 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 	protoremote "github.com/asynkron/protoactor-go/remote"
+	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
@@ -285,4 +286,18 @@ func FuzzDecode(f *testing.F) {
 			}
 		}
 	})
+}
+
+func TestCallOfEarlyProtocolIsReported(t *testing.T) {
+	r := newRig(t)
+	trust := r.credentials(issue(r.ca, "old", time.Now()))
+	conn := must(grpc.NewClient("passthrough:///"+r.Addr(), grpc.WithNoProxy(), grpc.WithTransportCredentials(trust)))
+	t.Cleanup(func() { _ = conn.Close() })
+	const method = "/remote.Remoting/Connect"
+	if conn.Invoke(t.Context(), method, &protoremote.ConnectRequest{}, &protoremote.ConnectResponse{}) == nil {
+		t.Error("Connect succeeded")
+	}
+	if cause := r.expectFailure(codeMalformed); !strings.Contains(cause, method) {
+		t.Errorf("cause = %q, want it to name %s", cause, method)
+	}
 }

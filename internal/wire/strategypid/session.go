@@ -45,12 +45,11 @@ type session struct {
 // after a stream that ends without one.
 func (v service) Receive(stream protoremote.Remoting_ReceiveServer) error {
 	s, chain := v.server, remoting.Chain(stream.Context())
-	from, ok := peer.FromContext(stream.Context())
-	if !ok || s.verify(chain) != nil { // an idle connection may be older than the stream
+	if s.verify(chain) != nil { // an idle connection may be older than the stream
 		return status.Error(codes.PermissionDenied, "the certificate is no longer valid")
 	}
 	c := &session{server: s, cert: chain[0], strategies: programcert.Strategies(chain[0])}
-	c.peer = Peer{Program: c.cert.Subject.CommonName, Addr: from.Addr.String()}
+	c.peer = peerOf(stream.Context())
 	c.dialed = strings.ToValidUTF8(strings.Join(metadata.ValueFromIncomingContext(stream.Context(), ":authority"), ""), "?")
 	c.pacer = s.pacerOf(c.peer.Program)
 	c.ctx, c.end = context.WithCancelCause(s.ctx)
@@ -68,6 +67,17 @@ func (v service) Receive(stream protoremote.Remoting_ReceiveServer) error {
 		_ = s.fail(c.peer, e)
 	}
 	return status.Error(codes.Aborted, cause.Error())
+}
+
+// peerOf identifies the program that opened a stream.
+func peerOf(stream context.Context) (p Peer) {
+	if chain := remoting.Chain(stream); len(chain) > 0 {
+		p.Program = chain[0].Subject.CommonName
+	}
+	if from, ok := peer.FromContext(stream); ok {
+		p.Addr = from.Addr.String()
+	}
+	return p
 }
 
 // read receives messages until the session ends, and returns why.
