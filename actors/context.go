@@ -105,8 +105,8 @@ func (l *Life) logger() *slog.Logger {
 // messages of the same priority but after those of higher priority. A cancelled or replaced timer
 // is never delivered, and all timers stop when the actor ends.
 //
-// A timer does not go ahead of the same messages twice in a row. The second time, it waits for as
-// many messages of its own or lower priority as are queued then.
+// If a timer is due again before any message that it overtook was delivered, it waits for as many
+// messages of its own or lower priority as are queued then.
 func (c *Context[M]) After(key any, d time.Duration, m M) {
 	if c.mayAct() {
 		c.ops.setTimer(key, d, 0, m)

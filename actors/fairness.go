@@ -8,9 +8,10 @@ type byLane [mailbox.Data + 1]uint64
 // fairness keeps timers from starving what they overtake: messages of their own lane, and everything in
 // lower lanes. Only the actor accesses it.
 type fairness struct {
-	taken    byLane // all deliveries
+	taken    byLane // all deliveries, less those that timers repeat
 	ticks    byLane // those of timers
 	overtook byLane // progress when a timer last went ahead of waiting work
+	inTimer  bool   // a timer's handler is running
 }
 
 // timerTurn is one timer's state under that rule, as values of fairness.progress. 0 means none.
@@ -36,7 +37,12 @@ func (f *fairness) deliver(t *timerTurn, l mailbox.Lane, overtakes bool) {
 	}
 	f.overtook[l] = t.overtook
 	f.ticks[l]++
+	f.inTimer = true
 }
+
+// repeat takes back the delivery of a message that a timer unstashes. Otherwise a retry timer would
+// make its own progress, and never wait for the queue.
+func (f *fairness) repeat(l mailbox.Lane) { f.taken[l]-- }
 
 // backlog returns an upper bound on the deliveries that wait behind a due timer in lane l.
 func (in *incarnation[M]) backlog(l mailbox.Lane) uint64 {

@@ -204,3 +204,53 @@ func TestStashOrder(t *testing.T) {
 		}
 	}
 }
+
+// A pass over the stash takes longer than the period of the timers that unstash it.
+func TestRetryTimersStarveNothing(t *testing.T) {
+	const length = 4 * time.Second
+	for seed := *orderSeed; seed < *orderSeed+60; seed++ {
+		r := rand.New(rand.NewPCG(seed, 0))
+		timers, stashed := 1+r.IntN(3), 3+r.IntN(4)
+		last := make([]time.Duration, timers+stashed+1) // the latest delivery of each, and of a flood
+		runChores(t, length, func(c *choreContext, tell func(chore)) {
+			began := time.Now()
+			for i := range timers {
+				c.Every(i, time.Duration(1+r.IntN(10))*time.Millisecond, chore{mailbox.Control + mailbox.Lane(r.IntN(4)), func(c *choreContext) {
+					last[i] = time.Since(began)
+					c.Unstash()
+				}})
+			}
+			for i := range stashed {
+				tell(chore{mailbox.Commands, func(c *choreContext) {
+					last[timers+i] = time.Since(began)
+					busyFor(4 * time.Millisecond)
+					_ = c.Stash(stashed)
+				}})
+			}
+			flood := chore{lane: mailbox.Data}
+			flood.do = func(*choreContext) {
+				last[timers+stashed] = time.Since(began)
+				busyFor(time.Millisecond)
+				tell(flood)
+			}
+			tell(flood)
+		})
+		if slices.Min(last) < length/2 {
+			t.Errorf("seed %d: one of %d timers, %d stashed messages and the flood starves; last deliveries %v", seed, timers, stashed, last)
+		}
+	}
+}
+
+func TestReceiveTimeoutCountsFromTheEndOfItsOwnHandler(t *testing.T) {
+	var fired []time.Duration
+	runChores(t, 400*time.Millisecond, func(c *choreContext, _ func(chore)) {
+		began := time.Now()
+		c.ReceiveTimeout(50*time.Millisecond, chore{mailbox.Commands, func(*choreContext) {
+			fired = append(fired, time.Since(began))
+			busyFor(80 * time.Millisecond)
+		}})
+	})
+	if want := []time.Duration{50 * time.Millisecond, 180 * time.Millisecond, 310 * time.Millisecond}; !slices.Equal(fired, want) {
+		t.Errorf("timeouts at %v, want %v", fired, want)
+	}
+}

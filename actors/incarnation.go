@@ -309,11 +309,11 @@ func (in *incarnation[M]) serve(limit int) bool {
 				in.recordEnd(Handled)
 			}
 		}
-		if in.idle.length > 0 && (queued || item.Message.header != nil) {
+		if in.idle.length > 0 && (queued || item.Message.header != nil || in.idle.fired) {
 			in.noteActivity(item.Message.message)
 		}
 		*item = mailbox.Item[envelope[M]]{}
-		in.inHand, in.unstashed, in.traceSet = false, false, false
+		in.inHand, in.unstashed, in.traceSet, in.fair.inTimer = false, false, false, false
 		if in.draining {
 			in.finishQueue()
 		}

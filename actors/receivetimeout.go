@@ -9,6 +9,7 @@ type Unheard interface{ Unheard() }
 type idleTimeout struct {
 	length     int64 // nanoseconds; 0 disables the timeout
 	lastActive int64 // monotonic time of the last message or timeout
+	fired      bool  // the timeout's handler is running
 }
 
 // idleKey is the private timer key of the receive timeout.
@@ -16,8 +17,8 @@ type idleKey struct{}
 
 // ReceiveTimeout delivers m, like a timer message, each time the actor has received nothing for d.
 // The time counts from the end of the last handler, and queued messages go first.
-// Timer messages and messages that implement Unheard do not count as activity. Each call replaces
-// the previous timeout, and d <= 0 disables it.
+// Replies, unstashed messages and m itself count as activity; other timer messages and messages that
+// implement Unheard do not. Each call replaces the previous timeout, and d <= 0 disables it.
 func (c *Context[M]) ReceiveTimeout(d time.Duration, m M) {
 	if c.mayAct() {
 		c.ops.setReceiveTimeout(d, m)
@@ -30,15 +31,15 @@ func (in *incarnation[M]) setReceiveTimeout(d time.Duration, m M) {
 		in.ticks.cancel(in, idleKey{})
 		return
 	}
-	in.idle = idleTimeout{length: int64(d), lastActive: in.sys.Mono()}
+	in.idle = idleTimeout{length: int64(d), lastActive: in.sys.Mono(), fired: in.idle.fired}
 	in.ticks.set(in, idleKey{}, d, 0, m)
 	in.ticks.idle = in.ticks.byKey[idleKey{}]
 }
 
-// noteActivity restarts the receive timeout unless m implements Unheard.
+// noteActivity restarts the receive timeout unless m is another message that implements Unheard.
 func (in *incarnation[M]) noteActivity(m M) {
-	if _, no := any(m).(Unheard); !no {
-		in.idle.lastActive = in.sys.Mono()
+	if _, no := any(m).(Unheard); !no || in.idle.fired {
+		in.idle.lastActive, in.idle.fired = in.sys.Mono(), false
 	}
 }
 

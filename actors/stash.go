@@ -97,6 +97,13 @@ func (in *incarnation[M]) unstash() int {
 	st.mu.Lock()
 	defer st.mu.Unlock()
 	in.due.Add(int32(st.n - st.released)) //nolint:gosec // a stash holds far less than 2³¹ messages
+	if in.fair.inTimer && st.released < st.n {
+		for s, i := st.first, 0; s != nil; s, i = s.next, i+1 {
+			if i >= st.released {
+				in.fair.repeat(s.item.Lane)
+			}
+		}
+	}
 	st.released = st.n
 	if st.unsorted && st.n > 1 {
 		st.sort()

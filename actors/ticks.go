@@ -191,7 +191,7 @@ func (ts *ticks[M]) take(in *incarnation[M], item *mailbox.Item[envelope[M]], ah
 		timers.mu.Unlock()
 		return false
 	}
-	if overtakes && best.turn.waitsFor == 0 && (best == ts.idle || best.turn.overtook == in.fair.progress(best.lane)) {
+	if overtakes && best.turn.waitsFor == 0 && (best == ts.idle || best.turn.overtook >= in.fair.progress(best.lane)) {
 		timers.mu.Unlock()
 		best.turn.waitsFor = in.fair.progress(best.lane) + in.backlog(best.lane)
 		return ts.take(in, item, ahead)
@@ -201,7 +201,7 @@ func (ts *ticks[M]) take(in *incarnation[M], item *mailbox.Item[envelope[M]], ah
 	item.Message, item.Lane, item.At = envelope[M]{message: best.m}, best.lane, 0
 	once := best.period == 0
 	if best == ts.idle {
-		once, in.idle.lastActive = false, now
+		once, in.idle.fired = false, true
 		timers.arm(&best.timer, now+in.idle.length)
 	}
 	timers.mu.Unlock()
