@@ -77,7 +77,11 @@ func Start(cfg Config) (*Node, error) {
 		grpc.StaticStreamWindowSize(windowBytes),
 		grpc.StaticConnWindowSize(windowBytes),
 		grpc.WaitForHandlers(true),
-		remoting.ReportUnknownCalls(func(_ context.Context, err error) { n.refuse("", ReasonMalformed, err) }),
+		grpc.UnknownServiceHandler(func(_ any, stream grpc.ServerStream) error {
+			err := remoting.UnknownCall(stream.Context())
+			n.refuse("", ReasonMalformed, err)
+			return err
+		}),
 	)
 	protoremote.RegisterRemotingServer(n.server, service{node: n})
 	n.mu.Lock()

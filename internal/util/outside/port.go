@@ -147,7 +147,10 @@ func decodeFor(topics map[string]reflect.Type, m *Message) (any, error) {
 				takers = append(takers, topic)
 			}
 		}
-		if len(takers) != 1 {
+		if len(takers) == 0 {
+			return nil, fmt.Errorf("%w: no topic takes a %.200s; %s", ErrUnknownTopic, m.Type, listTopics(topics))
+		}
+		if len(takers) > 1 {
 			return nil, fmt.Errorf("%w: %d topics take a %.200s, so the message must name one; %s",
 				ErrUnknownTopic, len(takers), m.Type, listTopics(topics))
 		}

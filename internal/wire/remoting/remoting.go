@@ -7,7 +7,6 @@ import (
 	"context"
 	"crypto/x509"
 	"errors"
-	"fmt"
 	"net"
 
 	"google.golang.org/grpc"
@@ -56,15 +55,11 @@ func (l *listener) Close() error {
 	return l.Listener.Close()
 }
 
-// ReportUnknownCalls makes a server pass each call that is not part of the protocol to report, such
-// as the Connect of early protoactor-go versions. By default, gRPC refuses them silently.
-func ReportUnknownCalls(report func(stream context.Context, err error)) grpc.ServerOption {
-	return grpc.UnknownServiceHandler(func(_ any, stream grpc.ServerStream) error {
-		method, _ := grpc.MethodFromServerStream(stream)
-		err := fmt.Errorf("unknown gRPC method %.100q; check the peer's version of protoactor-go", method)
-		report(stream.Context(), err)
-		return status.Error(codes.Unimplemented, err.Error())
-	})
+// UnknownCall returns the gRPC error for a call that is not part of the protocol, such as the Connect
+// of early protoactor-go versions.
+func UnknownCall(stream context.Context) error {
+	method, _ := grpc.Method(stream)
+	return status.Errorf(codes.Unimplemented, "unknown method %.100q; check the peer's version of protoactor-go", method)
 }
 
 // Chain returns the certificates that the other side of a gRPC stream presented.

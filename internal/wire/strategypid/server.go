@@ -134,8 +134,10 @@ func Start(cfg Config) (*Server, error) {
 		grpc.StaticStreamWindowSize(windowBytes),
 		grpc.StaticConnWindowSize(windowBytes),
 		grpc.WaitForHandlers(true),
-		remoting.ReportUnknownCalls(func(stream context.Context, err error) {
-			_ = s.fail(peerOf(stream), errorf(codeMalformed, "%v", err))
+		grpc.UnknownServiceHandler(func(_ any, stream grpc.ServerStream) error {
+			err := remoting.UnknownCall(stream.Context())
+			_ = s.fail(peerOf(stream.Context()), errorf(codeMalformed, "%v", err))
+			return err
 		}),
 	)
 	protoremote.RegisterRemotingServer(s.grpc, service{server: s})
