@@ -78,11 +78,12 @@ var ofTheOrders = []mutant{
 	{
 		id: "X24", what: "a replaced order manager still gets permits",
 		file: "orders/account_actor.go", judges: byOrders,
-		old: `	if err = g.enter(); err == nil {
+		old: `		if err = g.enter(); err != nil {
+			return err
+		}
 		defer g.mu.Unlock()
-		*p, err = g.gate.Check(*in, now)
-	}`,
-		new: `	*p, err = g.gate.Check(*in, now)`,
+		gate = g.gate`,
+		new: `		gate = g.gate`,
 	},
 	{
 		id: "X25", what: "a repeated idempotency key creates a second order",
