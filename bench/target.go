@@ -68,7 +68,7 @@ func throughputTargets(m []Row) []Target {
 		}
 	}
 	return []Target{
-		atMost("time per message, 1 sender, relative to a channel", defaultRow(m, "1 sender").VsChannel, 0.8),
+		atMost("time per message, 1 sender, relative to a channel", defaultRow(m, "1 sender").VsChannel, 0.6),
 		atMost("time per message, 4 senders, relative to a channel", defaultRow(m, "4 senders").VsChannel, 0.8),
 		atMost("allocations per message", new(math.Round(allocs*10)/10), 0),
 	}
@@ -83,7 +83,7 @@ func pingPongTargets(m []Row) []Target {
 		hop = new(float64(*loop.P50) / 2)
 	}
 	return []Target{
-		atMost("round trip p50, relative to channels", pool.VsChannel, 1),
+		atMost("round trip p50, relative to channels", pool.VsChannel, 0.8),
 		atMost("round trip p99, relative to channels", ratio(pool.P99, channel.P99), 1.8),
 		atMost("half a round trip on one goroutine (ns)", hop, 60),
 	}

@@ -293,7 +293,7 @@ func (b *tickBench) summarize() Answer {
 		return a
 	}
 	plain := rowNamed(a.Medians, plainClient).P50
-	a.Targets = []Target{atMost("horizon p50 / quickfixgo", ratio(rowNamed(a.Medians, horizonMode).P50, plain), 1)}
+	a.Targets = []Target{atMost("horizon p50 / quickfixgo", ratio(rowNamed(a.Medians, horizonMode).P50, plain), 1.1)}
 	for _, system := range []string{pacedSync, bareSync} {
 		var allowed *int64
 		if disk := rowNamed(a.Medians, system).P50; plain != nil && disk != nil {

@@ -74,6 +74,9 @@ func (a Answer) View() View {
 	for _, n := range a.Notes {
 		v.Notes = append(v.Notes, ViewNote{n})
 	}
+	v.Notes = append(v.Notes,
+		ViewNote{"Ratios compare times, so below 1 is faster. A pinned actor has its own goroutine; by default actors share workers."},
+		ViewNote{"Targets are the project's goals on two idle cores, and do not affect the exit status."})
 	return v
 }
 
