@@ -41,9 +41,21 @@ func (c *trio) settings(i int, n3 string) []string {
 		"watchdog.disk.slow=4s") // a missing leader is noticed after a quarter of it
 }
 
+// stopThird stops n3 and waits for another leader. Otherwise n3 could win the election from a new
+// address, because it can still dial the others.
+func (c *trio) stopThird() {
+	c.nodes[2].stop()
+	for _, m := range c.nodes[:2] {
+		m.until("a leader other than n3", func() bool {
+			leader := m.Peers().Member().Leader()
+			return leader != "" && leader != "n3"
+		})
+	}
+}
+
 func TestChangedAddressIsNamedAndApplied(t *testing.T) {
 	c, addr := startTrio(t), reservedAddr(t)
-	c.nodes[2].stop()
+	c.stopThird()
 	moved, err := reopenMember(t, c.folders[2], c.settings(2, addr)...)
 	mustSucceed(t, err)
 	want := fmt.Sprintf("node n3 at %s, but the cluster dials %s", addr, c.addrs[2])

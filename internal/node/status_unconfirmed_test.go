@@ -29,7 +29,7 @@ func TestMovedNodeShowsOwnerAsUnconfirmed(t *testing.T) {
 	if !confirmed(c.nodes[2]) {
 		t.Errorf("the trading owner reports %+v", c.nodes[2].status())
 	}
-	c.nodes[2].stop()
+	c.stopThird()
 	moved, err := reopenMember(t, c.folders[2], settings(2, addr)...)
 	mustSucceed(t, err)
 	moved.untilLogged("but the cluster dials")
