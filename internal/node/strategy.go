@@ -3,6 +3,7 @@ package node
 import (
 	"log/slog"
 	"slices"
+	"sync"
 	"sync/atomic"
 
 	"github.com/failshut/failshut/actors"
@@ -99,7 +100,7 @@ type hostedStrategy struct {
 	pauses       atomic.Int32                    // see Pause
 	leaving      atomic.Bool                     // it has begun to stop for a move
 	reload       atomic.Bool                     // the roster must replace its actors
-	paramsBefore atomic.Pointer[string]          // its overrides before the changes that the roster has not seen
+	paramsBefore sync.Map                        // keys: its stored overrides before each change that the roster has not seen
 }
 
 func newStrategies(shared *strategyEnv, accountOf func(market.Account) *Account) (_ *strategies, err error) {

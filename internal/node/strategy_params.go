@@ -2,6 +2,7 @@ package node
 
 import (
 	"maps"
+	"slices"
 
 	"github.com/failshut/failshut/internal/config"
 	"github.com/failshut/failshut/internal/config/nodeplan"
@@ -17,12 +18,13 @@ func (n *Node) paramsSet(strategy, text string) {
 	if !changed {
 		return
 	}
-	before, _ = overrides.Split(before)
-	if text, _ = overrides.Split(text); before != text {
-		n.log.Warn("an operator changed the strategy's parameters", "event", "params", "strategy", strategy, "from", before, "to", text)
-		if s := n.strategies.named(strategy); s != nil {
-			s.paramsBefore.CompareAndSwap(nil, &before)
-		}
+	from, keptBefore := overrides.Split(before)
+	to, kept := overrides.Split(text)
+	if from != to {
+		n.log.Warn("an operator changed the strategy's parameters", "event", "params", "strategy", strategy, "from", from, "to", to)
+	}
+	if s := n.strategies.named(strategy); s != nil && (from != to || !slices.Equal(keptBefore, kept)) {
+		s.paramsBefore.Store(before, nil)
 		n.refreshRosters()
 	}
 	if tasks := n.diskTasks.Load(); tasks != nil {
@@ -36,15 +38,19 @@ func (n *Node) saveParams() {
 	}
 }
 
-// paramsChanged reports, once, whether paramsSet has changed a value of the strategy's parameters.
-func (s *hostedStrategy) paramsChanged() bool {
-	before := s.paramsBefore.Swap(nil)
-	if before == nil {
-		return false
+// paramsChanged reports, once, whether paramsSet has changed a value of the strategy's parameters, or
+// the states that it may restore. A change that was undone counts, because a run may have started with it.
+func (s *hostedStrategy) paramsChanged() (changed bool) {
+	for key := range s.paramsBefore.Range {
+		s.paramsBefore.Delete(key)
+		before, _ := key.(string)
+		from, keptBefore := overrides.Split(before)
+		to, kept := overrides.Split(s.env.Overrides.Stored(s.name))
+		was, _ := overrides.Effective(*s.spec, from)
+		is, _ := overrides.Effective(*s.spec, to) // the strategy's start reports an error
+		changed = changed || !maps.Equal(was, is) || !slices.Equal(keptBefore, kept)
 	}
-	was, _ := overrides.Effective(*s.spec, *before)
-	is, _ := overrides.Effective(*s.spec, s.env.Overrides.Of(s.name)) // the strategy's start reports an error
-	return !maps.Equal(was, is)
+	return changed
 }
 
 // Overrides returns the strategy parameters that operators have set.

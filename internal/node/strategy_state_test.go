@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/feeds"
+	"github.com/failshut/failshut/internal/config/overrides"
 	"github.com/failshut/failshut/internal/node"
 	"github.com/failshut/failshut/internal/ops/control"
 	"github.com/failshut/failshut/market"
@@ -212,6 +213,24 @@ func (r *stateRig) want(want string) {
 		log := r.owner().logText()
 		r.t.Fatalf("%s, want %s; log:\n%s", got, want, log[max(0, len(log)-3000):])
 	}
+}
+
+// A node that applies two changes at once sees the same parameters, and only more states to keep.
+func TestStateReturnsIfParametersAreUndoneAndRepeatedAtOnce(t *testing.T) {
+	holdingThree(t, "averager", func(r *stateRig) {
+		r.protect()
+		r.setProfit(3, false, "discarded")
+		r.want("holds 3, stop 3, suspended")
+		n, params := r.owner(), "{profit: 3}"
+		kept := []string{node.ParamsFingerprint(n.Plan().Strategies[0], ""), node.ParamsFingerprint(n.Plan().Strategies[0], params)}
+		mustSucceed(r.t, n.Risk.Tell(risk.SetParams{
+			Strategy: "s1", Text: overrides.Join(params, kept), Revision: n.Risk.Params("s1", nil).Revision, Done: func(error) {},
+		}))
+		r.want("holds 3, stop 3, suspended")
+		r.reset(scopeOfS1)
+		r.slices.Store(4)
+		r.want("holds 4, stop 3")
+	})
 }
 
 func TestOtherParametersSuspendUntilTheOldOnesReturn(t *testing.T) {

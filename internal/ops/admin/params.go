@@ -119,6 +119,7 @@ func (svc *Service) setOnAllNodes(ctx context.Context, s nodeplan.StrategyPlan, 
 	if err != nil {
 		return a, err
 	}
+	a = svc.paramsResponse(s, before, after) // before the change, which can itself suspend the strategy
 	ctx, cancel := context.WithTimeout(ctx, startWait)
 	defer cancel()
 	refusal, err := askRisk(ctx, svc.n.Risk, "nothing was changed", "the parameters may or may not have changed", func(done func(error)) risk.Message {
@@ -135,7 +136,7 @@ func (svc *Service) setOnAllNodes(ctx context.Context, s nodeplan.StrategyPlan, 
 		return a, refusedBy(refusal)
 	}
 	svc.await(ctx, startWait, func() bool { return svc.n.Risk.Params(s.Name, nil).Text == svc.n.Overrides().Stored(s.Name) })
-	return svc.paramsResponse(s, before, after), nil
+	return a, nil
 }
 
 func (svc *Service) paramsResponse(s nodeplan.StrategyPlan, before, after string) strategyResponse {
