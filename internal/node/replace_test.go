@@ -54,7 +54,7 @@ func TestSuccessorInheritsStandbyRoleDespiteOldConfigFiles(t *testing.T) {
 		w.replace(2)
 		w.untilInSync("A1", "n3", "n5")
 		w.restart("n3")
-		<-time.After(quoteEvery)
+		<-time.After(2 * quoteEvery) // n3 gets a quote, and then reports that it has prices
 		if got := w.warnings("n1") + w.warnings("n3"); strings.Contains(got, "standby") || strings.Contains(got, "n2") {
 			t.Errorf("after the replacement, the nodes warn:\n%s", got)
 		}
