@@ -12,6 +12,7 @@ import (
 	"github.com/failshut/failshut/internal/journal"
 	"github.com/failshut/failshut/internal/node"
 	"github.com/failshut/failshut/internal/ops/daemon"
+	"github.com/failshut/failshut/internal/testing/soak"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
@@ -33,7 +34,7 @@ func working() int {
 	if testing.Short() {
 		return 50
 	}
-	return 1000
+	return soak.N(200, 1000)
 }
 
 // siege is a house whose account has so many orders at the exchange, on a disk in memory that can be broken.
@@ -131,7 +132,7 @@ type deafLog struct{}
 func (deafLog) Propose(context.Context, []byte) (uint64, error) { return 0, risk.ErrNotAppended }
 func (deafLog) Term() uint64                                    { return 1 }
 
-// TestClosingWorksWithoutJournalRaftOrMailboxSpace cancels a thousand orders by a cancel-all, and
+// TestClosingWorksWithoutJournalRaftOrMailboxSpace cancels many orders by a cancel-all, and
 // by a trip, while the part that the case names is broken (P7). The exchange's word on each order
 // counts; the process and its sessions stay up, and no order leaves any more.
 func TestClosingWorksWithoutJournalRaftOrMailboxSpace(t *testing.T) {

@@ -44,10 +44,12 @@ func (c *trio) await(what string, done func() (bool, any)) {
 func (c *trio) awaitWithin(limit time.Duration, what string, done func() (bool, any)) {
 	c.t.Helper()
 	for end := time.Now().Add(limit); ; nextPoll() {
+		began := time.Now()
 		ok, last := done()
 		if ok {
 			return
 		}
+		<-time.After(min(4*time.Since(began), 200*time.Millisecond)) // a costly poll leaves the CPU to the nodes
 		if time.Now().After(end) {
 			for id, p := range c.nodes {
 				c.t.Logf("%s:\n%s", id, strings.Join(tail(p.seen.String(), 30), "\n"))

@@ -26,7 +26,7 @@ func TestGeneratedStrategyPassesItsTests(t *testing.T) {
 	if v["dir"] != "sma-cross" || v["replace"] == nil {
 		t.Fatalf("the answer is %v, want the folder sma-cross, built with this checkout", v)
 	}
-	commands := [][]string{{"test", "-vet=off", "-v", "./..."}}
+	commands := [][]string{{"test", "-vet=off", "-ldflags=-s", "-v", "./..."}}
 	if soak.Enabled() { // vet analyses every dependency, which takes minutes on a cold cache
 		commands = append(commands, []string{"vet", "./..."})
 	}
