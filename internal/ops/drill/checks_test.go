@@ -21,17 +21,17 @@ func outage(t *testing.T) *history {
   detected_within: 200ms, gate_closed_within: 200ms, orders_stop_within: 100ms, recovered_within: 600ms,
   max_order_gap: 2400ms, max_retries: 0, strategies_resume: true, reactions: [session-down], alerts: []}}`)
 	h := &history{Drill: d, steady: ms(500), injections: []*injection{{fault: d.Faults[0], id: "1", from: ms(1000), to: ms(3000), firings: 1}}}
-	h.received = requests{{ms(0), "A1", strategyOrder, ""}}
+	h.received = requests{{at: ms(0), account: "A1", kind: strategyOrder}}
 	for at := int64(0); at <= 7000; at += 100 {
 		s := sample{began: ms(at), at: ms(at), closures: map[market.Account]string{}}
 		if at >= 1200 && at < 3500 {
 			s.problem, s.reactions, s.closures["A1"] = "down", []reaction{gateClosed, sessionDown}, "first"
 		} else if at < 7000 {
-			h.received = append(h.received, request{ms(at), "A1", canaryOrder, ""})
+			h.received = append(h.received, request{at: ms(at), account: "A1", kind: canaryOrder})
 		}
 		h.samples = append(h.samples, s)
 	}
-	h.received = append(h.received, request{ms(6950), "A1", strategyOrder, ""})
+	h.received = append(h.received, request{at: ms(6950), account: "A1", kind: strategyOrder})
 	return h
 }
 
@@ -56,11 +56,13 @@ func TestEachCheckCanFail(t *testing.T) {
 		"time to stop orders":            func(h *history) { h.Expect.OrdersStopWithin-- },
 		"time to recover":                func(h *history) { h.Expect.RecoveredWithin-- },
 		"longest gap between orders":     func(h *history) { h.Expect.MaxOrderGap-- },
-		"most retries of one request":    func(h *history) { h.received = append(h.received, request{ms(2000), "A1", retry, ""}) },
+		"most retries of one request":    func(h *history) { h.received = append(h.received, request{at: ms(2000), account: "A1", kind: retry}) },
 		"strategy orders after recovery": func(h *history) { h.received = h.received[:len(h.received)-1] },
 		"reactions":                      func(h *history) { h.Expect.Reactions = []reaction{feedGap} },
 		"alerts":                         func(h *history) { h.alerts = []string{"FailshutSessionDown"} },
-		"orders while a gate was closed": func(h *history) { h.received = append(h.received, request{ms(3200), "A1", failedOrder, ""}) },
+		"orders while a gate was closed": func(h *history) {
+			h.received = append(h.received, request{at: ms(3200), account: "A1", kind: failedOrder})
+		},
 	} {
 		h := outage(t)
 		change(h)
@@ -116,7 +118,7 @@ func TestUntradedTime(t *testing.T) {
 		for i := range h.samples {
 			at := int64(100 * i)
 			if at <= c.silent[0] || at >= c.silent[1] {
-				h.received = append(h.received, request{ms(at), "A1", canaryOrder, ""})
+				h.received = append(h.received, request{at: ms(at), account: "A1", kind: canaryOrder})
 			}
 			if at > c.notOpen[0] && at < c.notOpen[1] {
 				h.samples[i].untraded = h.accounts()
@@ -143,6 +145,42 @@ func TestRejectedOrderIsAnAttempt(t *testing.T) {
 	seen.record(&sim.RecvLine{Account: "A1", Msg: "D", Sent: ms(0).UnixNano(), Fate: sim.FateRejected})
 	if all := seen.requests(); len(all.attempts(ms(0), ms(1))) != 1 || len(all.orders(ms(0), ms(1))) != 0 {
 		t.Errorf("got %v, want one attempt and no accepted order", all)
+	}
+}
+
+func TestOnlyAStopAfterAFillMayLeaveWithoutAFeed(t *testing.T) {
+	for name, tt := range map[string]struct {
+		target   string
+		order    market.OrderType
+		filledAt int64
+		want     time.Duration
+	}{
+		"stop after a fill":      {"feed", market.Stop, 5990, 0},
+		"stop long after a fill": {"feed", market.Stop, 1000, 6 * time.Second},
+		"limit order":            {"feed", market.Limit, 5990, 6 * time.Second},
+		"another fault":          {"majority", market.Stop, 5990, 6 * time.Second},
+	} {
+		seen := traffic{accounts: []market.Account{"A1"}}
+		seen.record(&sim.TradeLine{Head: sim.Head{T: ms(tt.filledAt).UnixNano()}, Sym: "ACME", Buy: &sim.Party{Account: "A1"}})
+		seen.record(&sim.RecvLine{Head: sim.Head{T: ms(6000).UnixNano()}, Account: "A1", Sym: "ACME", Msg: "D", Type: tt.order, Fate: sim.FateApplied})
+		h := history{received: seen.requests()}
+		if got := *h.ordersStopped(&injection{fault: fault{Target: tt.target}, from: ms(0), to: ms(9000)}); got != tt.want {
+			t.Errorf("%s: orders stopped after %v, want %v", name, got, tt.want)
+		}
+	}
+}
+
+func TestWarmupAwaitsTwoProtectiveStops(t *testing.T) {
+	seen := traffic{portfolio: true}
+	for _, step := range []struct {
+		id     string
+		shares market.Qty
+		waits  bool
+	}{{"entry", 1, true}, {"first", 3, true}, {"second", 3, false}, {"first", 0, true}} {
+		seen.record(&sim.OrderLine{OID: step.id, Sym: "SWING", Type: market.Stop, Leaves: step.shares * market.Unit})
+		if got := seen.awaitsStops(); got != step.waits {
+			t.Errorf("after %+v: awaitsStops() = %v", step, got)
+		}
 	}
 }
 

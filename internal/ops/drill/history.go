@@ -172,11 +172,14 @@ func (h *history) resumedOrders() int {
 	return len(h.received.between(from, h.last().at, strategyOrder))
 }
 
-// ordersStopped returns how long orders continued during f.
+// ordersStopped returns how long orders continued during f. A node needs no feed to protect a fill with
+// a stop, so such orders do not count during a fault of the feed.
 func (h *history) ordersStopped(f *injection) *time.Duration {
 	var last time.Duration
 	for _, r := range h.received.attempts(f.from, f.to) {
-		last = max(last, r.at.Sub(f.from))
+		if !r.protects || f.Target != "feed" {
+			last = max(last, r.at.Sub(f.from))
+		}
 	}
 	return &last
 }

@@ -86,11 +86,12 @@ func (r *runner) execute(ctx context.Context) (checks, error) {
 		r.options.Progress("strategy %s does not run, because it needs parameters; select it with --strategy and --params", name)
 	}
 	r.options.Progress("%s: waiting for the strategies to trade", safetext.Line(r.Name))
-	for deadline := time.Now().Add(r.Warmup); !r.warm(); {
+	// If only the portfolio's stops are missing at the deadline, the drill runs, and their own check decides.
+	for deadline := time.Now().Add(r.Warmup); !r.warm() || r.bed.traffic.awaitsStops() && time.Now().Before(deadline); {
 		if err := r.poll(ctx); err != nil {
 			return nil, err
 		}
-		if time.Now().After(deadline) {
+		if time.Now().After(deadline) && !r.warm() {
 			return r.checkWarmup(), nil
 		}
 	}

@@ -13,10 +13,11 @@ import (
 
 // request is a message that the exchange received from a node.
 type request struct {
-	at      time.Time // when the node sent it
-	account market.Account
-	kind    requestKind
-	subject string // equal for the retries of one operation
+	at       time.Time // when the node sent it
+	account  market.Account
+	kind     requestKind
+	subject  string // equal for the retries of one operation
+	protects bool   // a stop order that follows a fill
 }
 
 type requestKind int
@@ -64,19 +65,24 @@ type traffic struct {
 	mu       sync.Mutex
 	received requests
 	firings  map[string]int
+	stops    stopTracker
 }
 
 // record receives each line of the exchange's ledger.
 func (t *traffic) record(line sim.Line) {
 	at := time.Unix(0, line.At().T)
 	switch l := line.(type) {
+	case *sim.TradeLine, *sim.OrderLine:
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		t.stops.record(l)
 	case *sim.FaultLine:
 		if l.Firing > 0 { // arming a fault also writes a line
 			t.fired(l.ID)
 		}
 	case *sim.LinkLine:
 		if l.Event == "logon" || l.Event == "refused" {
-			t.add(request{at, market.Account(l.Session), retry, "logon"})
+			t.add(request{at: at, account: market.Account(l.Session), kind: retry, subject: "logon"})
 		}
 	case *sim.RecvLine:
 		if l.Sent != 0 {
@@ -84,15 +90,15 @@ func (t *traffic) record(line sim.Line) {
 		}
 		switch order := l.Msg == "D" || l.Msg == "G"; {
 		case order && l.Fate != sim.FateApplied:
-			t.add(request{at, l.Account, failedOrder, ""})
+			t.add(request{at: at, account: l.Account, kind: failedOrder, protects: t.followsFill(l)})
 		case order && (l.Sym == canarySymbol || t.portfolio && l.Sym == portfolio.Symbol):
-			t.add(request{at, l.Account, canaryOrder, ""})
+			t.add(request{at: at, account: l.Account, kind: canaryOrder, protects: t.followsFill(l)})
 		case order:
-			t.add(request{at, l.Account, strategyOrder, ""})
+			t.add(request{at: at, account: l.Account, kind: strategyOrder, protects: t.followsFill(l)})
 		case l.Msg == "H":
-			t.add(request{at, l.Account, retry, string(l.Cl)})
+			t.add(request{at: at, account: l.Account, kind: retry, subject: string(l.Cl)})
 		case l.Msg == "AF":
-			t.add(request{at, l.Account, retry, "mass status"})
+			t.add(request{at: at, account: l.Account, kind: retry, subject: "mass status"})
 		}
 	}
 }
@@ -103,6 +109,20 @@ func (t *traffic) add(r request) {
 	if slices.Contains(t.accounts, r.account) {
 		t.received = append(t.received, r)
 	}
+}
+
+func (t *traffic) followsFill(l *sim.RecvLine) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.stops.followsFill(l)
+}
+
+// awaitsStops reports whether the portfolio has too few stops for the faults to be scheduled. A single
+// one could trigger before the first fault.
+func (t *traffic) awaitsStops() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.portfolio && t.stops.openStops() < 2
 }
 
 // requests returns the requests so far. The caller must not modify them.
