@@ -37,13 +37,15 @@ func (r *runner) audit(ctx context.Context) (c checks, err error) {
 			return nil, err
 		}
 	}
-	// The admin API serves a published blotter, which may lag behind the last fills.
+	// The admin API serves a published blotter, which may lag behind the last fills, and the ledger
+	// records prices periodically. A comparison can take seconds, so the last one starts after the deadline.
 	for deadline := time.Now().Add(blotterWait); ; {
 		if err := harness.Pause(ctx, inFlight); err != nil {
 			return nil, err
 		}
+		last := time.Now().After(deadline)
 		compared, err := r.compareBooks(ctx, end)
-		if err != nil || compared.passed() || time.Now().After(deadline) {
+		if err != nil || compared.passed() || last {
 			return append(c, compared...), err
 		}
 	}
