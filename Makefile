@@ -106,7 +106,7 @@ prove: ## Check that risk limits hold and failovers keep every order, by model c
 	GOGC=400 $(GO) test -count=1 -timeout 1200s -v ./risk -run 'Exhaustive|SeveralNodes' -args -states $(or $(STATES),500000) -nodes.seeds 200 -nodes.steps 5000
 	GOGC=400 $(GO) test -count=1 -timeout 1200s -v ./internal/journal/replication -run 'Exhaustive|RandomWalks' -args -states 300000 -walks 2000
 	GOGC=400 $(GO) test -count=1 -timeout 1200s -v ./internal/testing/simtest -run 'SeveralNodes$$' -args -fleet.seeds 200 -fleet.steps 5000
-	GOGC=400 $(GO) test -count=1 -timeout 3600s ./internal/testing/simtest/wholenode -skip '^Test(Continuity|PartialFailures)$$' -args -seeds $(or $(SEEDS),500)
+	$(call WHOLENODE,Test.*,500,-test.timeout 3600s -test.skip '^Test(Continuity|PartialFailures)$$')
 	$(MAKE) partial-failures
 	$(GO) test -count=1 -timeout 1200s -v ./cluster -run 'Synctest|TestCheckerDetectsNonIdempotentStateMachine|TestRetriedProposalWithUnknownOutcomeAppliesOnce' -args -virtual $(or $(VIRTUAL),1h) -cuts 1000
 
@@ -126,7 +126,8 @@ parity: ## Check that whole nodes hold what backtests hold, through trouble, res
 define WHOLENODE
 $(GO) test -vet=off -c -o bin/wholenode.test ./internal/testing/simtest/wholenode
 @first=$(or $(SEED),1); count=$(or $(SEEDS),$(if $(SEED),1,$(2))); half=$$((count / 2)); set -o pipefail; \
-run() { [ $$2 = 0 ] || GOGC=400 bin/wholenode.test -test.v -test.run '^$(1)$$' -seed $$1 -seeds $$2 \
+cd internal/testing/simtest/wholenode; \
+run() { [ $$2 = 0 ] || GOGC=400 "$(CURDIR)/bin/wholenode.test" -test.v -test.run '^$(1)$$' -seed $$1 -seeds $$2 \
   $(3) $(ARGS) | grep -vE '^(=== |    --- PASS)'; }; \
 run $$first $$half & run $$((first + half)) $$((count - half)); status=$$?; wait $$! && exit $$status
 endef
