@@ -101,6 +101,7 @@ web-check: web/node_modules/.package-lock.json ## Type-check and lint web/, and 
 
 ##@ Test with simulations and random input
 
+# The whole-node run skips two tests that have their own targets and seed counts: continuity and partial-failures.
 .PHONY: prove
 prove: ## Check that risk limits hold and failovers keep every order, by model checking and cluster simulation (STATES=500000 states to explore, VIRTUAL=1h of simulated time, SEEDS=500 whole-node runs)
 	GOGC=400 $(GO) test -count=1 -timeout 1200s -v ./risk -run 'Exhaustive|SeveralNodes' -args -states $(or $(STATES),500000) -nodes.seeds 200 -nodes.steps 5000
