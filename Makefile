@@ -171,10 +171,12 @@ fuzz-smoke: ## Run each fuzz target briefly (FUZZTIME=5s)
 mutants: ## Check that the tests catch injected bugs; writes bin/mutants.md (ONLY=M1,X2 selects bugs by ID)
 	$(GO) run ./internal/testing/mutants -only "$(ONLY)"
 
+# The last three targets use simulated time and mostly one core each, so two of them run at once.
 .PHONY: soak
 soak: ## Run the tests with more iterations, then the long simulations and fuzzing
 	FAILSHUT_SOAK=1 $(TEST) -timeout 3600s ./...
-	$(MAKE) race random-trees crash-each crash prove continuity continuity-kills kills fuzz-smoke
+	$(MAKE) race continuity-kills kills random-trees continuity fuzz-smoke
+	$(MAKE) -j 2 prove crash crash-each
 
 ##@ Test real processes under faults
 
