@@ -284,8 +284,14 @@ func (t *testRun) checked(in risk.Intent, err error) {
 	t.outcome.Sent = append(t.outcome.Sent, strategy.Ordered{
 		Instrument: in.Instrument, Side: in.Side, Qty: in.Qty, Price: in.Price, Doubts: t.doubts(in.Instrument),
 	})
+	allowed, requested := t.committed[in.Cause]
+	// While the strategy is down, the order manager restores its stops, or exits if the market has passed one.
+	if in.Type == market.Stop || in.ReduceOnly {
+		allowed = allowed || !requested
+		delete(t.committed, in.Cause)
+	}
 	at := string(node.StrategyActor(t.plan.Strategies[0].Name))
-	if e, ok := t.node.TreeSnapshot().Find(at); (!ok || !e.Ready) && !t.committed[in.Cause] {
+	if e, ok := t.node.TreeSnapshot().Find(at); (!ok || !e.Ready) && !allowed {
 		t.find("the gate admitted an order for %s while the strategy was %s", in.Instrument, e.Status)
 	}
 	if cause, twice := t.names[in.ID]; twice {

@@ -46,6 +46,9 @@ type scriptFeed []string
 
 func (l scriptFeed) steps(m *scriptBuilder) ([]strategy.Step, error) {
 	err := l.into(m)
+	if m.wait > 0 {
+		m.steps = append(m.steps, strategy.Step{Wait: m.wait})
+	}
 	return m.steps, err
 }
 
@@ -91,6 +94,8 @@ type book struct {
 	quoted   bool        // set by a quote rather than inferred from a trade
 	state    feeds.State // updates are sent only while Live
 	barStep  int         // 1-based index of the step of the last bar
+	priced   bool        // the current feed has set a level
+	outage   bool        // Random ended while the book was not live
 }
 
 func newMarket(contracts []market.Contract, bars time.Duration) *scriptBuilder {
@@ -103,6 +108,19 @@ func newMarket(contracts []market.Contract, bars time.Duration) *scriptBuilder {
 		m.books[c.Instrument] = &book{state: feeds.Live}
 	}
 	return m
+}
+
+// next returns the steps of f, which follows the feeds of earlier calls.
+func (m *scriptBuilder) next(f Feed) ([]strategy.Step, error) {
+	m.steps, m.wait, m.barsFrom = nil, 0, 0
+	for _, c := range m.listed {
+		b := m.books[c.Instrument]
+		if b.outage {
+			m.state(c.Instrument, feeds.Live)
+		}
+		b.barStep, b.priced, b.outage = 0, false, false
+	}
+	return f.steps(m)
 }
 
 // states maps script keywords to feed states.
@@ -155,7 +173,7 @@ func (m *scriptBuilder) line(words []string) error {
 		m.step(strategy.Step{Events: []feeds.Event{feeds.StatusChange{Instrument: c.Instrument, Status: status}}})
 		return nil
 	}
-	if b := m.books[c.Instrument]; words[0] == "bar" && b.bid != (feeds.Level{}) || words[0] != "bar" && b.barStep != 0 {
+	if b := m.books[c.Instrument]; words[0] == "bar" && b.priced || words[0] != "bar" && b.barStep != 0 {
 		return fmt.Errorf("%s has both bars and quotes or trades, want only one kind", words[1])
 	}
 	if words[0] == "bar" {
@@ -223,6 +241,7 @@ func (m *scriptBuilder) atOnce() {
 // quote emits the removed levels, the new levels and then the top of the book.
 func (m *scriptBuilder) quote(i market.Instrument, bid, ask feeds.Level) {
 	b := m.books[i]
+	b.priced = true
 	if b.state != feeds.Live {
 		b.bid, b.ask = bid, ask
 		return
@@ -305,6 +324,9 @@ func (d randomFeed) steps(m *scriptBuilder) ([]strategy.Step, error) {
 			}
 		}
 		m.wait += time.Duration(r.IntN(200)) * time.Millisecond
+	}
+	for n, c := range contracts {
+		m.books[c.Instrument].outage = doubt[n] > 0
 	}
 	return m.steps, nil
 }

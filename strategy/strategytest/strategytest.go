@@ -10,7 +10,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"testing"
 	"time"
@@ -55,7 +54,7 @@ type W struct {
 	outcome    *strategy.Outcome // cached result of the crash-free run, or nil
 	ordered    int               // orders consumed by ExpectOrder
 	ran        bool
-	signals    map[string]uint64 // last Seq of the scripted signals, by topic
+	script     *scriptBuilder
 }
 
 // New returns a test harness for the strategy that def defines. The second argument is the runner
@@ -72,6 +71,7 @@ func New(t testing.TB, trials strategy.Trials, def strategy.Def, s Setup) *W {
 		t.Fatalf("strategytest: %v", err)
 	}
 	w := &W{t: t, trials: trials, setup: s, trial: strategy.Trial{Def: def, Params: s.Params, Contracts: contracts, Seed: s.Seed, Bars: s.Bars}}
+	w.script = newMarket(contracts, s.Bars)
 	w.trial.Cash, w.trial.NoContinuity = cash, s.NoContinuity
 	if s.Calendar != "" {
 		if w.trial.Calendar, err = calendar.Load(s.Calendar); err != nil {
@@ -114,7 +114,8 @@ func (s Setup) contracts() ([]market.Contract, error) {
 // tick is the default tick size, 0.01.
 const tick = market.Price(10_000_000)
 
-// Feed appends market data to the test. An invalid script fails the test immediately.
+// Feed appends market data to the test, starting from the books that earlier calls left. An invalid
+// script fails the test immediately.
 func (w *W) Feed(f Feed) {
 	w.t.Helper()
 	if r, ok := f.(recorded); ok {
@@ -127,10 +128,7 @@ func (w *W) Feed(f Feed) {
 	if w.trial.Recording != nil {
 		w.t.Fatalf("strategytest: %v", errRecorded)
 	}
-	m := newMarket(w.trial.Contracts, w.setup.Bars)
-	maps.Copy(m.signals, w.signals)
-	w.signals = m.signals
-	steps, err := f.steps(m)
+	steps, err := w.script.next(f)
 	if err != nil {
 		w.t.Fatalf("strategytest: %v", err)
 	}
