@@ -171,12 +171,23 @@ fuzz-smoke: ## Run each fuzz target briefly (FUZZTIME=5s)
 mutants: ## Check that the tests catch injected bugs; writes bin/mutants.md (ONLY=M1,X2 selects bugs by ID)
 	$(GO) run ./internal/testing/mutants -only "$(ONLY)"
 
-# The last three targets use simulated time and mostly one core each, so two of them run at once.
 .PHONY: soak
 soak: ## Run the tests with more iterations, then the long simulations and fuzzing
-	FAILSHUT_SOAK=1 $(TEST) -timeout 3600s ./...
-	$(MAKE) race continuity-kills kills random-trees continuity fuzz-smoke
-	$(MAKE) -j 2 prove crash crash-each
+	$(MAKE) soak-tests race soak-faults continuity random-trees fuzz-smoke
+
+# The later steps of soak run these tests with at least as many iterations.
+SOAKED_LATER := ExhaustiveLedger.* ExhaustiveReplication.* SeveralNodes SeveralNodesStayWithinTheLimit Ambiguous FillsOnce \
+  Continuity PartialFailures RandomTakeovers RandomTreesLive RestartEndsLikeAPause KilledNodeLosesNothingThroughAdapter \
+  FlattenSurvivesKills
+
+.PHONY: soak-tests
+soak-tests:
+	FAILSHUT_SOAK=1 $(TEST) -timeout 3600s -skip '^Test($(subst $() ,|,$(SOAKED_LATER)))$$' $(SLOW_TESTS) ./...
+
+# The kill tests mostly wait, so the simulations run beside them at a lower priority. Each simulation uses about one core.
+.PHONY: soak-faults
+soak-faults:
+	$(MAKE) continuity-kills kills & nice $(MAKE) -j 2 prove crash crash-each; status=$$?; wait $$! && exit $$status
 
 ##@ Test real processes under faults
 
