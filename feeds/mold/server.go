@@ -127,7 +127,7 @@ func (s *Server) answer(now int64, from netip.AddrPort, d, buf []byte) ([]byte, 
 		return nil, OverBudget
 	case !ok:
 		return nil, Garbled
-	case r.Session.String() != s.session.String():
+	case r.Session != s.session && r.Session.String() != s.session.String():
 		return nil, OtherSession
 	case r.First < s.ring.oldest():
 		return nil, Gone
