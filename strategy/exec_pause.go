@@ -23,3 +23,13 @@ func (x *exec) forgetRests() {
 		}
 	}
 }
+
+// forgetQuotes drops the quote of each target's latest order, which a restart does not keep. On bars, an
+// order that was lost is then retried at once, and so still fills in the next bar.
+func (x *exec) forgetQuotes() {
+	for _, i := range x.instruments {
+		if a := x.goalsOf(i)[0]; a != nil {
+			a.target().sentAt = touch{}
+		}
+	}
+}

@@ -90,6 +90,7 @@ func (s *shell) Retain(m Message, bars bool) (Message, bool) {
 // it ends each Rest.
 func (s *shell) EndPause(c *actors.Context[Message], retained []Message, unsent []orders.Event) error {
 	s.exec.forgetRests()
+	s.exec.forgetQuotes()
 	var events, others []Message
 	for _, m := range retained {
 		switch m.kind {

@@ -29,9 +29,7 @@ func TestRotatesIntoTheLeader(t *testing.T) {
 	w.ExpectOrder(strategytest.Sell("BOLT", "20"))
 	w.ExpectOrder(strategytest.Buy("ACME", "43"))
 	w.ExpectNoMore()
-	if soak.Enabled() {
-		w.CrashEach(strategytest.Crashes{Most: 1})
-	}
+	w.CrashEach(strategytest.Crashes{Stride: soak.N(2, 1)})
 }
 
 // crashing panics at a bar that closes at 11.

@@ -187,6 +187,11 @@ func (t *trace) cuts() (cuts []int) {
 	add(earliest)
 	add(t.handled)
 	add(t.before(t.crashedAt))
+	for n, m := range slices.Backward(t.messages) {
+		if m.put { // a kill can keep only the first bars of a period
+			add(n + 1)
+		}
+	}
 	return cuts
 }
 
