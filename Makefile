@@ -91,9 +91,11 @@ race-smoke: ## Run the core packages' tests and a few whole-node tests under the
 	$(RACE) ./mailbox ./resilience ./internal/ops/audit ./actors ./supervision ./cluster/... ./feeds ./feeds/wsfeed ./venues ./orders/fix ./internal/ops/control
 	$(RACE) ./internal/node -run '^($(RACE_NODE_TESTS))'
 
+# The simulations run on one thread. They also start a coroutine for each step, and the race detector never frees the
+# 6 kB that it keeps for one.
 .PHONY: race
 race: ## Run the short tests of concurrent packages under the race detector
-	$(RACE) $$($(GO) list ./... | grep -vE '/(internal/testing/simtest|feeds/itch|feeds/judge)$$')
+	$(RACE) $$($(GO) list ./... | grep -vE '/(internal/testing/simtest(/.*)?|feeds/itch|feeds/judge)$$')
 
 .PHONY: web-check
 web-check: web/node_modules/.package-lock.json ## Type-check and lint web/, and check that the committed JavaScript bundle matches it
