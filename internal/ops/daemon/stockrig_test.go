@@ -200,6 +200,18 @@ func (l *keptLog) Propose(_ context.Context, cmd []byte) (uint64, error) {
 	return uint64(len(l.entries)), nil
 }
 
+// mark returns a function that removes the entries appended from now on.
+func (l *keptLog) mark() (rewind func()) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	n := len(l.entries)
+	return func() {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		l.entries, l.terms = l.entries[:n], l.terms[:n]
+	}
+}
+
 // elect begins an election, which the node wins after d.
 func (r *stockRig) elect(d time.Duration) {
 	n := r.node
@@ -313,12 +325,13 @@ func (r *stockRig) kill() {
 	}
 	synctest.Wait()
 	r.network.SetOffline(true)
-	disk, committed := r.disk.Clone(1), len(r.raft.entries)
+	disk, rewind := r.disk.Clone(1), r.raft.mark()
 	r.node.Shutdown()
 	r.node.Tree().SkipPhases()
 	r.awaitExit()
 	r.network.SetOffline(false)
-	r.disk, r.raft.entries, r.raft.terms = disk, r.raft.entries[:committed], r.raft.terms[:committed]
+	r.disk = disk
+	rewind()
 }
 
 // shutDown stops the node as Ctrl-C does, and returns its exit status.
