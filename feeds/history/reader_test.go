@@ -30,6 +30,7 @@ func spans(pairs ...string) string {
 }
 
 func TestBarIsDeliveredAtItsClose(t *testing.T) {
+	lastSeconds := spans("2024-01-12T00:00:57 2024-01-12T00:00:58", "2024-01-12T00:00:58 2024-01-12T00:00:59", "2024-01-12T00:00:59 2024-01-12T00:01:00")
 	york := history.Options{Timezone: zone(t, "America/New_York")}
 	check(t, []example{
 		{name: "Friday and Monday", files: one(stamped("2024-01-12", "2024-01-15")), want: spans("2024-01-12 2024-01-13", "2024-01-15 2024-01-16")},
@@ -82,6 +83,15 @@ func TestBarIsDeliveredAtItsClose(t *testing.T) {
 			name: "open and close time", files: one("open_time,close_time," + stamped("1705017600,1705017659", "1705021200,1705021320")[5:]),
 			want: spans("2024-01-12 2024-01-12T00:01:00", "2024-01-12T01:00:00 2024-01-12T01:02:00"),
 		},
+		{
+			name:  "seconds with open and close time",
+			files: one("open_time,close_time," + stamped("1705017657,1705017658", "1705017658,1705017659", "1705017659,1705017660")[5:]),
+			want:  lastSeconds,
+		},
+		{name: "seconds with only a close time", files: one("close_time," + stamped("1705017658", "1705017659", "1705017660")[5:]), want: lastSeconds},
+		{name: "seconds, newest first", files: one("close_time," + stamped("1705017660", "1705017659", "1705017658")[5:]), want: lastSeconds},
+		{name: "last instants of seconds", files: one("close_time," + stamped("1705017657999", "1705017658999", "1705017659999")[5:]), want: lastSeconds},
+		{name: "seconds that begin with an ambiguous close time", files: one("close_time,close\n1705017659,1\n1705017660,2\n1705017661,3\n"), err: "line 3"},
 		{name: "one date", files: one(stamped("2024-01-12")), want: spans("2024-01-12 2024-01-13")},
 		{name: "one time", files: one(stamped("2024-01-12 09:00")), err: "set --interval"},
 		{name: "one time and the option", files: one(stamped("2024-01-12 09:00")), options: history.Options{Interval: time.Hour}, want: spans("2024-01-12T09:00:00 2024-01-12T10:00:00")},

@@ -33,6 +33,7 @@ type tableSource struct {
 	zoned   bool       // the first time had a zone
 	last    Row        // the previous quote
 	plain   *plainBars // nil if the layout has no shortcut
+	ends    endTimes
 }
 
 func (t *tableSource) next(r *record) error {
@@ -196,27 +197,15 @@ func (t *tableSource) decodeTimes(g *group, r *record) {
 		r.key, _ = t.instant(g, colReceived, t.stampAt(g, colReceived), r)
 	}
 	if main == colEnd {
-		r.key = roundEnd(r.stamp)
+		r.key = t.ends.round(r.stamp)
 	} else if g.has(colEnd) && !isNull(t.cells[g.columns[colEnd]]) {
 		e := t.stampAt(g, colEnd)
 		if !e.clock { // the last day of the bar
 			e.wall += day
 		}
 		end, _ := t.instant(g, colEnd, e, r)
-		r.length = roundEnd(end) - r.stamp
+		r.length = roundEnd(end, end-r.stamp) - r.stamp
 	}
-}
-
-// roundEnd turns the last instant of a bar, such as 12:00:59.999 or 12:00:59, into its end.
-func roundEnd(t int64) int64 {
-	const minute = 60 * second
-	switch rest := (minute - t%minute) % minute; {
-	case rest == second:
-		return t + second
-	case rest%second <= 1e6:
-		return t + rest%second
-	}
-	return t
 }
 
 func (t *tableSource) stampAt(g *group, r role) stamp {
