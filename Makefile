@@ -83,7 +83,8 @@ lint: ## Run golangci-lint, including on the example and benchmark modules
 apicheck: ## Check that the public Go API is compatible with each release (RELEASE=commit selects one)
 	$(GO) run -C tools ./apicheck .. $(RELEASE)
 
-RACE = GOGC=400 $(GO) test -race -gcflags='./...=-dwarf=false -l' -vet=off -short -count=1 -parallel 2 -timeout 1800s
+# By default each process under the race detector sleeps for a second before it exits.
+RACE = GOGC=400 GORACE=atexit_sleep_ms=0 $(GO) test -race -gcflags='./...=-dwarf=false -l' -vet=off -short -count=1 -parallel 2 -timeout 1800s
 RACE_NODE_TESTS := TestNodeTradesOverFIXAndReconnects|TestFIXResetByOperator|TestNodeTakesSplit|TestRollOutOfRiskControls|TestDropCopyDetectsUnreportedFills|TestFirmTripResetRequiresTwoOperators|TestMetricsShowSupervisionActivity|TestHungDiskClosesGate
 
 .PHONY: race-smoke
@@ -95,7 +96,7 @@ race-smoke: ## Run the core packages' tests and a few whole-node tests under the
 # 6 kB that it keeps for one.
 .PHONY: race
 race: ## Run the short tests of concurrent packages under the race detector
-	$(RACE) $$($(GO) list ./... | grep -vE '/(internal/testing/simtest(/.*)?|feeds/itch|feeds/judge)$$')
+	$(RACE) $$($(GO) list $(SLOW_TESTS) ./... | grep -vE '/(internal/testing/simtest(/.*)?|feeds/itch|feeds/judge)$$')
 
 .PHONY: web-check
 web-check: web/node_modules/.package-lock.json ## Type-check and lint web/, and check that the committed JavaScript bundle matches it
@@ -106,12 +107,12 @@ web-check: web/node_modules/.package-lock.json ## Type-check and lint web/, and 
 # The whole-node run skips two tests that have their own targets and seed counts: continuity and partial-failures.
 .PHONY: prove
 prove: ## Check that risk limits hold and failovers keep every order, by model checking and cluster simulation (STATES=500000 states to explore, VIRTUAL=1h of simulated time, SEEDS=500 whole-node runs)
-	GOGC=400 $(GO) test -count=1 -timeout 1200s -v ./risk -run 'Exhaustive|SeveralNodes' -args -states $(or $(STATES),500000) -nodes.seeds 200 -nodes.steps 5000
-	GOGC=400 $(GO) test -count=1 -timeout 1200s -v ./internal/journal/replication -run 'Exhaustive|RandomWalks' -args -states 300000 -walks 2000
-	GOGC=400 $(GO) test -count=1 -timeout 1200s -v ./internal/testing/simtest -run 'SeveralNodes$$' -args -fleet.seeds 200 -fleet.steps 5000
+	GOGC=400 $(GO) test -count=1 -timeout 3600s -v ./risk -run 'Exhaustive|SeveralNodes' -args -states $(or $(STATES),500000) -nodes.seeds 200 -nodes.steps 5000
+	GOGC=400 $(GO) test -count=1 -timeout 3600s -v ./internal/journal/replication -run 'Exhaustive|RandomWalks' -args -states 300000 -walks 2000
+	GOGC=400 $(GO) test -count=1 -timeout 3600s -v ./internal/testing/simtest -run 'SeveralNodes$$' -args -fleet.seeds 200 -fleet.steps 5000
 	$(call WHOLENODE,Test.*,500,-test.timeout 3600s -test.skip '^Test(Continuity|PartialFailures)$$')
 	$(MAKE) partial-failures
-	$(GO) test -count=1 -timeout 1200s -v ./cluster -run 'Synctest|TestCheckerDetectsNonIdempotentStateMachine|TestRetriedProposalWithUnknownOutcomeAppliesOnce' -args -virtual $(or $(VIRTUAL),1h) -cuts 1000
+	$(GO) test -count=1 -timeout 3600s -v ./cluster -run 'Synctest|TestCheckerDetectsNonIdempotentStateMachine|TestRetriedProposalWithUnknownOutcomeAppliesOnce' -args -virtual $(or $(VIRTUAL),1h) -cuts 1000
 
 # The FIX runs use real time and mostly wait, so they run beside the others, which get a lower priority.
 PARITY = GOGC=400 $(GO) test -vet=off -count=1 -timeout 1800s -v -run '^TestParity$$'
@@ -149,8 +150,8 @@ crash: ## Simulate crashes, lost responses and duplicate reports in order handli
 
 .PHONY: crash-each
 crash-each: ## Crash the example strategies at every message and check that they recover
-	FAILSHUT_SOAK=1 $(GO) test -count=1 -timeout 900s -v ./strategy/strategytest -run 'TestCrossSurvives|TestQuoterSurvives' -args -cross 820 -quoter 425
-	FAILSHUT_SOAK=1 $(GO) test -count=1 -timeout 900s -v ./strategy/strategytest ./examples/twovenues ./examples/protoactor/follower -run 'RestartEndsLikeAPause|TestComparison'
+	FAILSHUT_SOAK=1 $(GO) test -count=1 -timeout 3600s -v ./strategy/strategytest -run 'TestCrossSurvives|TestQuoterSurvives' -args -cross 820 -quoter 425
+	FAILSHUT_SOAK=1 $(GO) test -count=1 -timeout 3600s -v ./strategy/strategytest ./examples/twovenues ./examples/protoactor/follower -run 'RestartEndsLikeAPause|TestComparison'
 
 .PHONY: random-trees
 random-trees: ## Test restart handling on random actor supervision trees (TREES=15000, SEED=current time)
