@@ -98,6 +98,7 @@ type hostedStrategy struct {
 	guard        atomic.Pointer[snapshots.Guard] // of its latest run
 	credits      atomic.Pointer[market.Notional] // see Node.Credit
 	pauses       atomic.Int32                    // see Pause
+	pausing      atomic.Bool                     // its roster stops this run for a Pause, which may be over by then
 	leaving      atomic.Bool                     // it has begun to stop for a move
 	reload       atomic.Bool                     // the roster must replace its actors
 	paramsBefore sync.Map                        // keys: its stored overrides before each change that the roster has not seen
@@ -150,6 +151,7 @@ func (ss *strategies) wanted(name string) bool {
 		return false
 	}
 	if s.pauses.Load() > 0 {
+		s.pausing.Store(true)
 		return false
 	}
 	return !slices.ContainsFunc(s.accounts, func(a strategyAccount) bool { return !a.mayRun() }) && len(stopsOf(s.risk, name)) == 0

@@ -183,6 +183,7 @@ func (ss *strategies) ended(e supervision.End) {
 // ended cleans up after a run, and applies the exit policy to its working orders without running
 // strategy code.
 func (s *hostedStrategy) ended(e supervision.End) {
+	s.noteEnding()
 	s.hooks.Metrics.CallsAbandoned(s.name)
 	s.health.forgetCalls(s.name)
 	s.closePort(e)
@@ -251,8 +252,11 @@ func (ss *strategies) decided(d supervision.Decision) {
 		return
 	}
 	for _, s := range ss.all {
+		if string(ActorPath(StrategiesPath, s.name)) != d.Path {
+			continue
+		}
+		s.noteEnding()
 		switch {
-		case string(ActorPath(StrategiesPath, s.name)) != d.Path:
 		case s.movedAway():
 			s.exit.moved()
 			s.endRun(math.MaxUint64, targets.Moved)

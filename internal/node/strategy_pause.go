@@ -123,13 +123,15 @@ func (p *Pause) Resume() {
 		return
 	}
 	for _, s := range p.strategies {
-		if s.pauses.Add(-1) == 0 {
-			s.leaving.Store(false)
-		}
+		s.pauses.Add(-1)
 		s.host.refreshRosters()
 	}
 	p.strategies = nil
 }
 
-// noteEnding keeps a strategy that stops for a move from cancelling the orders that move with it.
-func (s *hostedStrategy) noteEnding() { s.leaving.Store(s.pauses.Load() > 0 && !s.stopping()) }
+// noteEnding keeps a strategy that stops for a move from cancelling the orders that move with it, even
+// if the move is refused meanwhile. Each stage of a stop calls it, because a starting run skips some.
+func (s *hostedStrategy) noteEnding() {
+	paused := s.pauses.Load() > 0 || s.pausing.Load() && len(stopsOf(s.risk, s.name)) == 0
+	s.leaving.Store(paused && !s.stopping())
+}
