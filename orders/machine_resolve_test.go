@@ -2,6 +2,7 @@ package orders_test
 
 import (
 	"errors"
+	"slices"
 	"testing"
 	"time"
 
@@ -101,7 +102,6 @@ func TestManualResolutionWaitsForOrderListBeforeReopening(t *testing.T) {
 	if s := b.manager.Status(); s.ListWhole {
 		t.Fatal("the list is whole, want it asked for anew")
 	}
-	b.handle(orders.Reconcile{})
 	b.place(3)
 	b.commit()
 	if len(b.wire.placed) != 1 {
@@ -112,6 +112,43 @@ func TestManualResolutionWaitsForOrderListBeforeReopening(t *testing.T) {
 	b.commit()
 	if len(b.wire.placed) != 2 {
 		t.Fatalf("refused for %s behind a whole list, want it placed", b.last().Reason)
+	}
+}
+
+// The account refuses every order until the list arrives, so the request must not wait for a backoff.
+func TestManualResolutionRequestsOrderListAtOnce(t *testing.T) {
+	b := newBench(t)
+	b.place(1)
+	b.place(2)
+	b.place(3)
+	b.commit()
+	b.risk.Pass(5 * time.Second)
+	b.handle(orders.Tick{})
+	b.wire.asked = nil
+	wantLists := func(want int, when string) {
+		t.Helper()
+		b.commit()
+		b.wire.asked = slices.DeleteFunc(b.wire.asked, func(q orders.Question) bool { return !q.Mass })
+		if got := len(b.wire.asked); got != want {
+			t.Fatalf("%d mass status requests %s, want %d", got, when, want)
+		}
+	}
+	b.resolve(word(b.wire.placed[0].ID, orders.EndingRejected))
+	wantLists(1, "after a resolution")
+	b.hear(orders.MassEnd{})
+	b.resolve(word(b.wire.placed[1].ID, orders.EndingRejected))
+	b.resolve(word(b.wire.placed[2].ID, orders.EndingRejected))
+	wantLists(2, "while the second is unanswered")
+	b.hear(orders.MassEnd{})
+	wantLists(3, "after a list that predates a resolution")
+	if b.manager.Status().ListWhole {
+		t.Fatal("a list that predates a resolution reopened the account")
+	}
+	b.hear(orders.MassEnd{})
+	b.place(4)
+	wantLists(3, "at the end")
+	if len(b.wire.placed) != 4 {
+		t.Errorf("the next order was refused: %s", b.last().Reason)
 	}
 }
 

@@ -87,6 +87,10 @@ func (m *Manager) sign(o *order, in Input, reply func(Signed)) (applied bool) {
 	s.HeldAfter, _ = o.held()
 	s.Unknown, s.Differences = m.machine.Unknown(), m.machine.foreigns
 	m.replies = append(m.replies, pendingReply{s, reply})
+	// Orders are refused until a new list arrives. One that is under way is repeated when it ends.
+	if len(m.lists) == 0 {
+		m.step(AskAll{})
+	}
 	return true
 }
 

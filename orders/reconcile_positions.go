@@ -196,12 +196,16 @@ func (rc *reconcile) onPosition(r PositionReport) {
 		rc.positionsFailed("the venue sent more position reports than it announced", false)
 		return
 	}
+	listed := rc.machine.listWhole && !rc.machine.listing
 	rc.settleVanished(q)
 	rc.reportBalance(q) // before the comparison lets the account open
 	rc.comparePositions(q)
 	rc.confirmByPositions(q)
 	if o := rc.machine.unexplainedIDs(); o != nil && slices.Contains(q.vanished, o) && rc.result.State == PositionsVerified {
 		rc.host.record(Accept{Difference: o.difference, By: byPositionCheck, Why: "positions match"})
+	}
+	if listed && !rc.machine.listWhole && !rc.machine.listing {
+		rc.host.step(AskAll{}) // after a resolution, orders are refused until a new list arrives
 	}
 }
 

@@ -95,6 +95,19 @@ func TestPositionReportSettlesForgottenOrders(t *testing.T) {
 	}
 }
 
+func TestSettlementByPositionRequestsOrderListAtOnce(t *testing.T) {
+	b := checkedBench(t, 1)
+	b.acknowledgeAll()
+	b.denyAll(200)
+	b.venueHolds(0)
+	b.venueHolds(0)
+	b.commit()
+	b.hear(orders.MassEnd{}) // ignored unless the manager has asked for it
+	if s := b.manager.Status(); s.Unknown != 0 || !s.ListWhole {
+		t.Fatalf("%d orders are UNKNOWN, list complete: %t; want 0 and true", s.Unknown, s.ListWhole)
+	}
+}
+
 func TestFillsSettleForgottenOrder(t *testing.T) {
 	b := checkedBench(t, 1)
 	b.acknowledgeAll()
