@@ -41,7 +41,7 @@ func createCluster(t *testing.T) newCluster {
 	args := []string{"cluster", "new", c.path("desk")}
 	change := append(free(t), "192.0.2.", "127.0.0.", "fast: 10, slow: 30", "fast: 1, slow: 2", "journal: {", "journal: {segment: 1MiB, floor: 64MiB, ", "\nrisk:\n", `
 watchdog: {clock: {step: 1m}, disk: {slow: 1m, dead: 2m, no_grants: 64MiB, no_grants_bps: 0, shut: 32MiB}}
-supervision: {watchdogs: {control: 1m, risk: 1m, session: 1m, orders: 1m, reconciler: 1m, feed: 1m, strategy: 1m}}
+`+longSupervision+`
 risk:
 `)
 	for i, id := range newMembers {

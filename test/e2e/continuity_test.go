@@ -23,8 +23,7 @@ import (
 // continuityFile has timeouts that an overloaded machine does not reach.
 const continuityFile = `node: {id: n1, data: data/n1}
 journal: {segment: 1MiB, floor: 64MiB}
-supervision:
-  watchdogs: {control: 1m, risk: 1m, session: 1m, orders: 1m, reconciler: 1m, feed: 1m, strategy: 1m}
+` + longSupervision + `
 watchdog: {clock: {step: 1m}, disk: {slow: 1m, dead: 2m, no_grants: 64MiB, no_grants_bps: 0, shut: 32MiB, ballast: 1MiB}}
 orders: {ttl: 1m, answer_after: 1m}
 venues:

@@ -37,7 +37,7 @@ type guideShell struct {
 // tolerantSettings lift the timeouts that only a busy machine would trigger, and save disk space.
 const tolerantSettings = `
 watchdog: {disk: {slow: 1m, dead: 2m, no_grants: 1MiB, no_grants_bps: 0, shut: 1MiB, ballast: 0B}, clock: {step: 1m}}
-supervision: {watchdogs: {control: 1m, risk: 1m, session: 1m, orders: 1m, reconciler: 1m, feed: 1m, strategy: 1m}}
+` + longSupervision + `
 `
 
 var backgroundJob = regexp.MustCompile(`^failshut (.*) 2>>\S+ & (\w+)=\$!$`)

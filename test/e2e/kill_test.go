@@ -62,6 +62,7 @@ func openDuel(t *testing.T, mode string, between func(d *duel, venue []string) (
 	}
 	d.write("node.yaml", "examples/single/node.example.yaml", append(ports,
 		"sender: A1, ", "sender: A1, "+d.witness, "listen: 127.0.0.1:7201", "listen: 127.0.0.1:0", "mode: journal", "mode: "+mode,
+		"\nstrategies: ", "\n"+longDiskShutdown+"\nstrategies: ",
 		"strategies: [cross1]", "strategies: [quoter1]", "A1/cross1/ACME", "A1/quoter1/ACME", `submit_rate: "50"`, `submit_rate: "500"`,
 		`modify_rate: "50"`, `modify_rate: "500"`, `_reduce: "500"`, `_reduce: "1000000"`, `_close: "1000"`, `_close: "1000000"`,
 		`max_order_to_trade: "2000"`, `max_order_to_trade: "1000000"`, `max_repeat_executions: "100"`, `max_repeat_executions: "1000000"`,

@@ -33,7 +33,7 @@ func single(t *testing.T, change ...string) string {
 // its state.
 func TestNodeBootstrapsOnceAndRuns(t *testing.T) {
 	t.Parallel()
-	file := single(t, "\nrisk:\n", "\nsupervision: {shutdown: {control: 1m, journal: 1m, cluster: 1m}}\nrisk:\n") // they wait for the disk
+	file := single(t, "\nrisk:\n", "\n"+longDiskShutdown+"\nrisk:\n")
 	args := []string{"run", "--config", file, "--venue", privateVenue(t)}
 	ends{"not founded", args, 6, "failshut cluster init --config " + file}.check(t)
 	data := filepath.Join(filepath.Dir(file), "data", "n1")
