@@ -159,15 +159,18 @@ random-trees: ## Test restart handling on random actor supervision trees (TREES=
 	echo "random trees: seed $$seed, $(TREES) trees; reproduce with make random-trees SEED=$$seed TREES=$(TREES)"; \
 	$(TEST) -timeout 1800s ./supervision -run '^TestRandomTrees(Live)?$$' -v -args -seed $$seed -n $(TREES) -live $(TREES)
 
+# Go's fuzzer sometimes returns the end of FUZZTIME as an error. That can hide only a failure that it was minimizing,
+# whose input it saves.
 .PHONY: fuzz-smoke
 fuzz-smoke: ## Run each fuzz target briefly (FUZZTIME=5s)
-	@set -e; out=$$(mktemp -d); trap 'rm -rf "$$out"' EXIT; \
+	@set -eo pipefail; out=$$(mktemp -d); trap 'rm -rf "$$out"' EXIT; \
 	for pkg in $$(grep -rl '^func Fuzz' --include='*_test.go' . | xargs -n1 dirname | sort -u); do \
 	  $(GO) test -C $$pkg -vet=off -c $(FUZZBUILD) -ldflags=-s -o "$$out/test"; \
 	  for target in $$(grep -ho '^func Fuzz[A-Za-z0-9]*' $$pkg/*_test.go | cut -c6-); do \
 	    echo "fuzz $$pkg $$target"; \
 	    fuzz="$$out/test -test.run ^$$ -test.fuzz ^$$target\$$ -test.fuzztime $(FUZZTIME) -test.fuzzminimizetime 1x -test.fuzzcachedir $$out/cache"; \
-	    (cd $$pkg && $$fuzz) || { echo "retrying: the fuzz deadline can cause a spurious failure; a real failing input is saved and will fail again"; (cd $$pkg && $$fuzz); }; \
+	    (cd $$pkg && $$fuzz) | tee "$$out/log" || { grep -qx '    context deadline exceeded' "$$out/log"; \
+	      echo "the fuzzer reported its own time limit; checking the saved inputs"; (cd $$pkg && "$$out/test" -test.run "^$$target\$$"); }; \
 	  done; done
 
 .PHONY: mutants
