@@ -70,6 +70,7 @@ type bars struct {
 	past     *pastBars // nil without it, and once the start has caught up
 	imported bool      // the snapshot had a history
 	handled  handledBars
+	progress dataProgress
 	counts   barCounts
 }
 
@@ -215,6 +216,7 @@ func (bs *bars) addBar(place uint16, b *feeds.Bar) error {
 	if bs.store != nil && bs.hasMerged() {
 		return nil
 	}
+	bs.progress.advance(b.Start) // other bars with its end may still be queued
 	waits := bs.all || len(bs.builders) > 1 // for the other bars that end with b
 	if !waits && !bs.merges(bs.own, place, b) {
 		if !bs.own.supersede(place, b) {
@@ -304,6 +306,7 @@ func (bs *bars) addTrade(m *Message) error {
 		return nil
 	}
 	at := cmp.Or(t.Recv, market.StampOf(bs.now))
+	bs.progress.advance(at)
 	if err := bs.closeDue(at, false); err != nil {
 		return err
 	}
@@ -462,18 +465,21 @@ func (bs *bars) schedule() {
 func (bs *bars) onTimer() {
 	if bs.tellSelf(Message{kind: gotBarClose, book: true}) != nil {
 		bs.self.After(barsKey{}, resendDelay, Message{kind: gotBarTimer})
+		return
 	}
+	bs.progress.markerQueued(market.StampOf(bs.now))
 }
 
 // onDeadline delivers the bars whose deadline has passed, and sets the timer again.
 func (bs *bars) onDeadline() error {
+	bs.progress.markerHandled()
 	if market.StampOf(bs.now) >= bs.deadline { // or else a later interval has begun, or the clock was set back
 		if err := bs.closeDue(bs.deadline, false); err != nil {
 			return err
 		}
 	}
 	if bs.storing() && bs.instant >= bs.store.openDue {
-		bs.storeOpen(market.StampOf(bs.now))
+		bs.storeOpen()
 		bs.storeOpenIn(idleEvery)
 	}
 	bs.scheduled = 0

@@ -67,7 +67,7 @@ type barCursor struct {
 
 // openBars holds the bars under construction.
 type openBars struct {
-	at      market.Timestamp // the strategy was receiving data until then
+	at      market.Timestamp // the strategy had handled its data until then
 	since   market.Timestamp // as in dataHealth
 	onBars  bool
 	lengths []time.Duration
@@ -228,12 +228,12 @@ func (bs *bars) storeOpenIn(d time.Duration) {
 	bs.self.After(openBarsTimer{}, d, Message{kind: gotBarTimer})
 }
 
-// storeOpen writes the open bars, which have all data up to the given time.
-func (bs *bars) storeOpen(at market.Timestamp, changes ...commit.Entry) {
+// storeOpen writes the open bars, and the time up to which they have all data.
+func (bs *bars) storeOpen(changes ...commit.Entry) {
 	if !bs.storing() {
 		return
 	}
-	all := openBars{at: at, since: bs.health[0].since, onBars: bs.onBars}
+	all := openBars{at: min(bs.progress.until, market.StampOf(bs.now)), since: bs.health[0].since, onBars: bs.onBars}
 	for n, x := range bs.builders {
 		all.lengths = append(all.lengths, x.length)
 		for _, place := range x.open {
@@ -253,7 +253,7 @@ func (bs *bars) storeAction(a market.CorporateAction) {
 	st.index.actions, st.moved = append(st.index.actions, storedAction{CorporateAction: a, at: now}), true
 	bs.blotter.logPosition(a.Instrument, now)
 	if bs.wanted() {
-		bs.storeOpen(now, st.indexEntry())
+		bs.storeOpen(st.indexEntry())
 	} else {
 		bs.put([]commit.Entry{st.indexEntry()})
 	}

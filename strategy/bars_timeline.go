@@ -306,6 +306,7 @@ func (bs *bars) deliverLatest() error {
 	bs.past, st.cursor.logs = nil, map[time.Duration]logCursor{}
 	st.cursor.liveFrom = min(cmp.Or(st.cursor.liveFrom, never), p.cut+1)
 	bs.moveCursor()
+	bs.progress.advance(p.cut)
 	if events := bs.cfg.Warmup; p.open.at != 0 || len(events) == 0 || precedes(events[len(events)-1], p.cut) {
 		bs.dataBegins(p.open.since)
 	}

@@ -229,9 +229,7 @@ func (s *shell) releaseHeld() error {
 // stopBars follows the last message of a run. The runtime's bars are intact after a handler's panic.
 func (s *shell) stopBars() {
 	s.bars.blameWarmup()
-	if len(s.warmup.held.data) == 0 {
-		s.bars.storeOpen(market.StampOf(s.now))
-	}
+	s.bars.storeOpen()
 }
 
 // onPastAction delivers a corporate action among past bars. A new one has come after the last commit.
