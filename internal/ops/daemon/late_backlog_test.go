@@ -17,7 +17,10 @@ func TestExitInABacklogOutlastsTheRun(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			withLaggard(t, 1, func(r *laggard) {
+			withStocks(t, 1, func(trader *trader) {
+				trader.must(trader.Move("SAA", 100*dollar)) // without any past bar, each start would ask again
+				trader.Pass(2 * time.Minute)
+				r := newLaggard(trader)
 				r.onBar = func(c *strategy.Context) { c.Target(stock(0), 0) }
 				r.command(holdTen())
 				r.expect(stock(0), 0, "holds 10")
@@ -29,7 +32,7 @@ func TestExitInABacklogOutlastsTheRun(t *testing.T) {
 				r.move(100 * dollar)
 				end(r)
 				r.expect(stock(0), time.Minute, "holds 0")
-			})
+			}, laggardKeys("1m")...)
 		})
 	}
 }
