@@ -29,11 +29,12 @@ type exec struct {
 	budget   cashBudget
 	waiting  waitingTargets
 
-	late     lateness
-	opening  opening
-	brackets brackets
-	setbacks setbacks
-	lifts    map[market.Instrument]liftPacing
+	late          lateness
+	opening       opening
+	rejectedStops rejectedStops
+	brackets      brackets
+	setbacks      setbacks
+	lifts         map[market.Instrument]liftPacing
 
 	changes  execChanges
 	downtime downtime
@@ -168,6 +169,9 @@ func (x *exec) applyEvent(e *orders.Event) (fill *Fill, ended, replaced bool) {
 	ended = x.blotter.trackAbandoned(e) || ended
 	if ended {
 		x.endLift(e.Instrument, DecisionOf(e.Cause))
+	}
+	if e.StopPrice != 0 && (ended || e.Kind == orders.EventReopened) {
+		x.trackRejectedStop(e)
 	}
 	if ended && e.Kind == orders.EventRefused {
 		x.usedKeys.forget(DecisionOf(e.Cause))

@@ -103,6 +103,8 @@ func (x *exec) cancelOrder(d Decision) {
 		if a := x.goalOf(w.Instrument, d); a != nil && a.stands() {
 			x.finish(w.Instrument, endedCancelled)
 		}
+	} else if x.cancelRejected(func(s rejectedStop) bool { return s.decision == d && x.mayEndRejected(s) }) {
+		return
 	}
 	x.cancel(d)
 }
@@ -158,15 +160,19 @@ func (x *exec) cancelAll() {
 		x.downtime.takeCancelAll()
 	}
 	if x.cancelUnspared() || x.cancelUnshielded() {
+		x.cancelRejected(x.mayEndRejected)
 		return
 	}
 	x.endTargets()
 	x.withdraw(func(effect) bool { return true })
 	singly := slices.ContainsFunc(slices.Collect(x.blotter.all()), x.opening.mustOutlastNight)
 	if singly {
-		x.opening.deferCancelAll()
+		x.cancelRejected(x.mayEndRejected)
 	} else {
-		x.sendCancelAll()
+		x.rejectedStops = nil // the message ends them
+		if err := x.cfg.Desk.CancelAll(x.cfg.Name); err != nil {
+			x.log.Error("failed to submit cancel-all request", "err", err)
+		}
 	}
 	for w := range x.blotter.all() {
 		d := w.Decision
@@ -183,13 +189,6 @@ func (x *exec) cancelAll() {
 	}
 	if x.trading() {
 		x.brackets.endAll()
-	}
-}
-
-// sendCancelAll also ends the rejected stops that the order manager retries, which the blotter lacks.
-func (x *exec) sendCancelAll() {
-	if err := x.cfg.Desk.CancelAll(x.cfg.Name); err != nil {
-		x.log.Error("failed to submit cancel-all request", "err", err)
 	}
 }
 

@@ -37,6 +37,7 @@ type downtimeHost interface {
 	refuse(e effect, reason string)
 	cancel(d Decision)
 	cancelOrDefer(d Decision)
+	holdsCancel(i market.Instrument, d Decision) bool
 	flush()
 	setExits(entry Decision, stopLoss, takeProfit market.Price)
 	bracketsIn(i market.Instrument) []Bracket
@@ -250,7 +251,7 @@ func (d *downtime) placeStops() {
 				if in.Qty == 0 && d.passed(in) {
 					in.Qty = w.Leaves
 				}
-			case d.cancels[w.Decision]:
+			case d.cancels[w.Decision], d.exec.holdsCancel(i, w.Decision):
 				old = append(old, w.Decision)
 			default:
 				room -= w.Leaves

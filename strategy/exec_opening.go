@@ -18,7 +18,7 @@ import (
 // waiting, and the handlers see only that it is held.
 //
 // This file takes the strategy's requests and the order events. exec_opening_review.go sends the
-// orders, and exec_opening_stops.go protects the position meanwhile.
+// orders, and exec_opening_stops.go and exec_opening_cancels.go protect the position meanwhile.
 type opening struct {
 	*runState
 	exec   openingHost
@@ -33,10 +33,7 @@ type opening struct {
 	call       uint64 // the latest handler call that added orders
 	added      int    // their number
 
-	// Of the current handler call.
-	unsettled    []market.Instrument // in which it has added orders or cancelled stops
-	cancelsAllIn uint64              // the last handler call whose CancelAll has waited for its end
-	cancels      []Decision          // of protective stops, not yet sent
+	unsettled []market.Instrument // in which the current handler call has added orders or cancelled stops
 }
 
 // openingHost is what opening needs of exec.
@@ -50,7 +47,6 @@ type openingHost interface {
 	takeBufferedStops(in []market.Instrument) []effect
 	cancel(d Decision)
 	cancelOrder(d Decision)
-	sendCancelAll()
 	isBracketExit(w *Working) bool
 	mayLiftStops(i market.Instrument, side market.Side) bool
 }
@@ -58,8 +54,9 @@ type openingHost interface {
 // openingQueue holds the orders of one instrument.
 type openingQueue struct {
 	orders   []*openingOrder // oldest first
-	tradable int64           // when a review first found that the market trades, or 0
-	shown    TargetStatus    // zero unless it is shown as waiting
+	cancels  []heldCancel
+	tradable int64        // when a review first found that the market trades, or 0
+	shown    TargetStatus // zero unless it is shown as waiting
 }
 
 func newOpening(run *runState, exec openingHost, events *localEvents) opening {
@@ -125,7 +122,7 @@ func (op *opening) ofLastBar() bool { return op.lastBarEnd != 0 && op.lastBar ==
 // takes reports whether the request e has to wait.
 func (op *opening) takes(e *effect) bool {
 	ofLastBar := op.ofLastBar()
-	if len(op.of)+len(op.cancels) == 0 && !ofLastBar || e.goal != nil || e.waited || !op.trading() {
+	if len(op.of) == 0 && !ofLastBar || e.goal != nil || e.waited || !op.trading() {
 		return false
 	}
 	if e.amends() {
@@ -168,7 +165,7 @@ func (op *opening) entering(in *risk.Intent) (sum market.Qty) {
 // openStops returns the quantity of the stop orders on the side of in that are to stay.
 func (op *opening) openStops(in *risk.Intent) (sum market.Qty) {
 	for _, w := range op.blotter.in(in.Instrument) {
-		if w.Side == in.Side && w.StopPrice != 0 && !w.Closing && !op.holdsCancel(&w.Working) {
+		if w.Side == in.Side && w.StopPrice != 0 && !w.Closing && !op.holdsCancel(w.Instrument, w.Decision) {
 			sum += w.Leaves
 		}
 	}
@@ -241,12 +238,17 @@ func (op *opening) add(e *effect) {
 	op.noteChange(i)
 }
 
-func (op *opening) insert(o *openingOrder) {
-	i := o.intent.Instrument
+// queue returns the queue of i, which it creates if necessary.
+func (op *opening) queue(i market.Instrument) *openingQueue {
 	if op.of[i] == nil {
 		op.of[i] = &openingQueue{}
 	}
-	op.of[i].orders = append(op.of[i].orders, o)
+	return op.of[i]
+}
+
+func (op *opening) insert(o *openingOrder) {
+	q := op.queue(o.intent.Instrument)
+	q.orders = append(q.orders, o)
 }
 
 func (op *opening) remove(o *openingOrder) {
@@ -271,7 +273,9 @@ func (op *opening) withdraw(o *openingOrder, reason string) {
 	switch {
 	case o.state == orderWaits:
 		op.end(o, reason)
-		op.releaseOldStops(o)
+		if o.guards() && !op.trading() {
+			op.keepOldStops(o)
+		}
 	case o.state == orderGrows:
 		op.remove(o)
 	case o.final == "":
@@ -349,8 +353,6 @@ func (op *opening) amend(e *effect) {
 	in.Price = cmp.Or(to.Price, in.Price)
 	in.StopPrice = cmp.Or(to.StopPrice, in.StopPrice)
 	o.closes = op.closingPart(&o.effect)
-	op.releaseOldStops(o) // it may no longer be a protective stop
-	o.succeeds = nil
 	op.unsettle(in.Instrument)
 	op.notify(o, orders.EventReplaced.String(), "")
 	op.noteChange(in.Instrument)
@@ -379,7 +381,7 @@ func (op *opening) setLevels(entry Decision, stopLoss, takeProfit market.Price) 
 
 // working appends the waiting orders in i to those of the blotter.
 func (op *opening) working(i market.Instrument, open []Working) []Working {
-	if len(op.of)+len(op.cancels) == 0 {
+	if len(op.of) == 0 {
 		return open
 	}
 	for n := range open {

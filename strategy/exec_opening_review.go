@@ -52,9 +52,9 @@ func (op *opening) review(timersDue bool) error {
 			return err
 		}
 		op.show(i, q)
-		if len(q.orders) == 0 {
+		if len(q.orders)+len(q.cancels) == 0 {
 			delete(op.of, i)
-		} else if slices.ContainsFunc(q.orders, (*openingOrder).pending) {
+		} else if len(q.cancels) > 0 || slices.ContainsFunc(q.orders, (*openingOrder).pending) {
 			next = min(next, op.nextReview(i, q))
 		}
 	}
@@ -67,6 +67,11 @@ func (op *opening) review(timersDue bool) error {
 // nextReview returns how long the waiting orders in i can go without a review.
 func (op *opening) nextReview(i market.Instrument, q *openingQueue) time.Duration {
 	if night := afterOpenTime(op.cfg.Calendars[i], op.now, 0).Sub(op.now); night > 0 {
+		for _, c := range q.cancels {
+			if wait := c.due.Time().Sub(op.now); wait > 0 {
+				night = min(night, wait)
+			}
+		}
 		return min(night, nightReview)
 	}
 	if q.tradable != 0 && time.Duration(op.instant-q.tradable) < firstReview {
@@ -88,8 +93,9 @@ func (op *opening) advance(i market.Instrument, q *openingQueue, timersDue, sell
 	// The handlers see the first quote and the session timers before that, and may replace the orders.
 	trading := time.Duration(op.instant - q.tradable)
 	handlersFirst := timersDue || trading < firstReview
+	op.sendCancels(i, state)
 	for _, o := range q.orders {
-		if !o.pending() || op.keepsOldStops(o, state) {
+		if !o.pending() || o.maySucceed() && op.hasOldStop(&o.intent) {
 			continue
 		}
 		v := op.view(o, state, &quote)

@@ -52,9 +52,8 @@ type openingOrder struct {
 
 	rejection string // the venue's own words
 
-	succeeds []Decision // the stops whose cancels wait for this one
-	growth   market.Qty // the open quantity that a pending replace asks for, or 0
-	moved    bool       // this run has sent the prices of a Replace that waited
+	growth market.Qty // the open quantity that a pending replace asks for, or 0
+	moved  bool       // this run has sent the prices of a Replace that waited
 }
 
 // openingView holds the inputs for the next step of an openingOrder.

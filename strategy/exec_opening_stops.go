@@ -9,13 +9,9 @@ import (
 	"github.com/failshut/failshut/risk"
 )
 
-// This file keeps a stop at the venue for what a strategy holds while its market is closed:
-//
-//   - A stop that is exchanged for another stays until the market trades, as a bracket's does, and
-//     the new one waits. A venue may leave a cancel pending until the open, and would then have
-//     neither stop if no node runs at that time.
-//   - Without an old stop, one that waits for an entry is placed at once for the position. It grows
-//     as the entry fills, and keeps its Decision.
+// This file keeps a stop at the venue for what a strategy holds while its market is closed. A new
+// stop waits behind an old one; see exec_opening_cancels.go. Without an old stop, one that waits for
+// an entry is placed at once for the position. It grows as the entry fills, and keeps its Decision.
 //
 // A backtest has no failures, and does neither.
 
@@ -92,11 +88,6 @@ func (op *opening) endCall() {
 // requests.
 func (op *opening) settleStops() {
 	changed := op.unsettled
-	for _, i := range changed { // a new stop waits behind the old ones of earlier handlers too
-		for _, o := range op.in(i) {
-			op.releaseOldStops(o)
-		}
-	}
 	for _, e := range op.exec.takeBufferedStops(changed) {
 		switch {
 		case op.takes(&e):
@@ -115,7 +106,6 @@ func (op *opening) settleStops() {
 			}
 		}
 	}
-	op.settleCancels()
 	for _, i := range changed {
 		for _, o := range op.in(i) {
 			op.cover(o)
@@ -145,44 +135,6 @@ func (op *opening) splitEntry(o *openingOrder) {
 	o.exits = orders.Exits{}
 }
 
-// mustOutlastNight reports whether w is a protective stop at a closed market.
-func (op *opening) mustOutlastNight(w *Working) bool {
-	return w.StopPrice != 0 && !w.Closing && op.commitsState() && op.ordersAwaitOpen() && op.trading() &&
-		op.blotter.protects(w) && op.closedAt(w.Instrument, market.StampOf(op.now))
-}
-
-// defersCancel reports whether the cancel of d has to wait for the end of the handler call, which
-// may yet request a stop in its place.
-func (op *opening) defersCancel(d Decision) bool {
-	w := op.blotter.live.Get(d)
-	if w == nil || !op.mustOutlastNight(w) {
-		return false
-	}
-	op.cancels = append(op.cancels, d)
-	op.unsettle(w.Instrument)
-	return true
-}
-
-// cancelOrDefer is cancel for an order that may be such a stop.
-func (x *exec) cancelOrDefer(d Decision) {
-	if !x.opening.defersCancel(d) {
-		x.cancel(d)
-	}
-}
-
-// holdsCancel reports whether the strategy has cancelled the open order w, but that is not sent yet.
-func (op *opening) holdsCancel(w *Working) bool {
-	succeeds := func(o *openingOrder) bool { return slices.Contains(o.succeeds, w.Decision) }
-	return slices.Contains(op.cancels, w.Decision) || slices.ContainsFunc(op.in(w.Instrument), succeeds)
-}
-
-// hasOldStop reports whether there is such an order on the side of in.
-func (op *opening) hasOldStop(in *risk.Intent) bool {
-	return slices.ContainsFunc(op.blotter.in(in.Instrument), func(w *openOrder) bool {
-		return w.Side == in.Side && !w.Closing && op.holdsCancel(&w.Working)
-	})
-}
-
 // fitsBesideWaiting reports whether the position has room for the stop in and those that wait.
 func (op *opening) fitsBesideWaiting(in *risk.Intent) bool {
 	room := op.uncovered(in) + op.entering(in)
@@ -192,89 +144,6 @@ func (op *opening) fitsBesideWaiting(in *risk.Intent) bool {
 		}
 	}
 	return in.Qty <= room
-}
-
-// releaseOldStops defers the cancels that wait for o again, because a handler may request another
-// stop in its place. A missed bar cancels them only for such a stop; OnStart and OnStop never do.
-func (op *opening) releaseOldStops(o *openingOrder) {
-	for _, d := range o.succeeds {
-		switch w := op.blotter.live.Get(d); {
-		case w == nil:
-		case op.trading():
-			op.cancels = append(op.cancels, d)
-			op.unsettle(w.Instrument)
-		case op.source == sourceMissed:
-			op.exec.cancelOrder(d)
-		}
-	}
-}
-
-// settleCancels sends the deferred cancels, except those of stops that a waiting one succeeds.
-func (op *opening) settleCancels() {
-	cancels := op.cancels
-	op.cancels = nil
-	kept := false
-	for _, d := range cancels {
-		switch w := op.blotter.live.Get(d); {
-		case w == nil || w.Closing:
-		case op.handOver(w):
-			kept = true
-		default:
-			op.exec.cancel(d)
-		}
-	}
-	if op.cancelsAllIn == op.calls && !kept {
-		op.exec.sendCancelAll()
-	}
-}
-
-// deferCancelAll sends the current handler's cancel-all at the end of its call, unless a stop has to stay.
-func (op *opening) deferCancelAll() { op.cancelsAllIn = op.calls }
-
-// handOver makes the waiting stops on the side of w its successors, and reports whether there are
-// any. Their prices and quantities do not matter: w may sell what they would have kept, but that
-// loss is bounded, and the loss of a position without a stop is not.
-func (op *opening) handOver(w *Working) (found bool) {
-	for _, o := range op.in(w.Instrument) {
-		if !o.maySucceed(w) {
-			continue
-		}
-		found = true
-		if !slices.Contains(o.succeeds, w.Decision) {
-			o.succeeds = append(o.succeeds, w.Decision)
-			op.noteChange(w.Instrument)
-		}
-	}
-	return found
-}
-
-func (o *openingOrder) maySucceed(w *Working) bool {
-	return o.state == orderWaits && o.guards() && o.after.Zero() && o.intent.Side == w.Side
-}
-
-// keepsOldStops reports whether o still waits behind the stops that it succeeds. It cancels them
-// once the market trades and o can follow. State is the result of marketState.
-func (op *opening) keepsOldStops(o *openingOrder, state string) bool {
-	o.succeeds = slices.DeleteFunc(o.succeeds, func(d Decision) bool { return op.blotter.live.Get(d) == nil })
-	if len(o.succeeds) == 0 {
-		return false
-	}
-	in := &o.intent
-	if state != "" || !op.exec.mayLiftStops(in.Instrument, in.Side) {
-		return true
-	}
-	for _, d := range o.succeeds {
-		if !op.blotter.live.Get(d).Closing {
-			op.exec.cancel(d)
-		}
-	}
-	o.succeeds = nil
-	// An earlier kill switch or adjustment must not end o now that it alone protects the position.
-	o.final = ""
-	o.since = market.StampOf(op.now)
-	o.requested = op.instant
-	op.noteChange(in.Instrument)
-	return false
 }
 
 // cancelParts cancels the orders that were split from the stop d, and reports whether there were
@@ -297,7 +166,7 @@ func (op *opening) cover(o *openingOrder) {
 	if !op.commitsState() || o.state != orderWaits || !o.guards() || o.decision.part() != 0 {
 		return
 	}
-	if len(o.succeeds) > 0 || !o.after.Zero() || o.final != "" || op.instant < o.backoff.Until {
+	if op.hasOldStop(&o.intent) || !o.after.Zero() || o.final != "" || op.instant < o.backoff.Until {
 		return
 	}
 	qty := op.coverable(o, 0)
@@ -402,7 +271,7 @@ func (op *opening) trackGrowth(o *openingOrder, e *orders.Event) {
 // waiting entry.
 func (op *opening) takesReplace(e *effect) bool {
 	w := op.plainStop(e.amended())
-	if w == nil || e.intent.Qty == 0 || !op.commitsState() {
+	if w == nil || e.intent.Qty == 0 || !op.commitsState() || op.holdsCancel(w.Instrument, w.Decision) {
 		return false
 	}
 	if o := op.findIn(w.Instrument, w.Decision); o != nil {
@@ -451,7 +320,7 @@ func (op *opening) addReplace(e *effect) {
 
 // asRequested changes the open order w to what its strategy has asked for.
 func (op *opening) asRequested(w *Working) {
-	w.Closing = w.Closing || op.holdsCancel(w)
+	w.Closing = w.Closing || op.holdsCancel(w.Instrument, w.Decision)
 	for _, o := range op.in(w.Instrument) {
 		if o.state == orderGrows && o.decision == w.Decision {
 			w.Qty = filledOf(w) + o.intent.Qty

@@ -17,9 +17,15 @@ import (
 // return after that release has run the strategy. Another format needs another key.
 const openingKeys = commit.Targets + "orders in "
 
-// openingOrders leaves out the backoff, which begins again.
-func (c *coder) openingOrders(all *[]openingOrder) {
-	sequence(c, all, func(c *coder, o *openingOrder) {
+// openingEntry is the stored form of an openingQueue.
+type openingEntry struct {
+	orders  []openingOrder
+	cancels []heldCancel
+}
+
+// openingEntry leaves out the backoff, which begins again.
+func (c *coder) openingEntry(e *openingEntry) {
+	sequence(c, &e.orders, func(c *coder, o *openingOrder) {
 		c.leg(&o.effect)
 		number(c, &o.state)
 		number(c, &o.closes)
@@ -27,7 +33,10 @@ func (c *coder) openingOrders(all *[]openingOrder) {
 		number(c, &o.anchor)
 		text(c, &o.final)
 		text(c, &o.noEntry)
-		sequence(c, &o.succeeds, (*coder).decision)
+	})
+	sequence(c, &e.cancels, func(c *coder, h *heldCancel) {
+		c.decision(&h.stop)
+		number(c, &h.due)
 	})
 }
 
@@ -37,13 +46,16 @@ func (op *opening) save(changes []commit.Entry) []commit.Entry {
 		return changes
 	}
 	for _, i := range slices.SortedFunc(maps.Keys(op.changed), market.Instrument.Compare) {
-		var all []openingOrder
+		var all openingEntry
 		for _, o := range op.in(i) {
-			all = append(all, *o)
+			all.orders = append(all.orders, *o)
+		}
+		if q := op.of[i]; q != nil {
+			all.cancels = q.cancels
 		}
 		entry := commit.Entry{Key: openingKeys + i.String()}
-		if len(all) > 0 {
-			entry = encodeEntry(entry.Key, &all, (*coder).openingOrders)
+		if len(all.orders)+len(all.cancels) > 0 {
+			entry = encodeEntry(entry.Key, &all, (*coder).openingEntry)
 		}
 		changes = append(changes, entry)
 	}
@@ -54,9 +66,15 @@ func (op *opening) save(changes []commit.Entry) []commit.Entry {
 // load reads the stored orders before OnStart, so that every handler finds them in Context.Working.
 func (op *opening) load() {
 	for _, entry := range op.stored.Under(openingKeys) {
-		all, _ := decodeEntry(op.runState, entry, (*coder).openingOrders)
-		for n := range all {
-			o := &all[n]
+		all, _ := decodeEntry(op.runState, entry, (*coder).openingEntry)
+		for _, i := range op.instruments {
+			if len(all.cancels) > 0 && entry.Key == openingKeys+i.String() {
+				op.queue(i).cancels = all.cancels
+				op.changed[i] = true
+			}
+		}
+		for n := range all.orders {
+			o := &all.orders[n]
 			i := o.intent.Instrument
 			if _, mine := op.places[i]; !mine {
 				op.log.Warn("a waiting order was dropped, because the strategy no longer has its instrument",

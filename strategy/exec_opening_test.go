@@ -90,10 +90,21 @@ func TestWaitingOrderIsRetriedOnlyIfItNeverLeft(t *testing.T) {
 	}
 }
 
+func TestHeldCancelIsSentBeforeTheOpen(t *testing.T) {
+	open := time.Date(2026, 3, 2, 14, 30, 0, 0, time.UTC)
+	for night, want := range map[time.Duration]time.Duration{
+		65 * time.Hour: 10 * time.Minute, 8 * time.Minute: 2 * time.Minute, time.Second: 10 * time.Second,
+	} {
+		if got := open.Sub(cancelTime(open.Add(-night), open)); got != want {
+			t.Errorf("a cancel from %v before the open is sent %v before it, want %v", night, got, want)
+		}
+	}
+}
+
 func sampleOpeningEntry() []byte {
 	o := openingOrder{state: orderSent, closes: 1, since: 4, anchor: 5, final: "a", noEntry: "b"}
 	o.intent = risk.Intent{Instrument: market.MustListed("SIM", "A"), Side: market.Sell, Qty: 2, Price: 3}
-	return encodeEntry("", &[]openingOrder{o}, (*coder).openingOrders).Value
+	return encodeEntry("", &openingEntry{orders: []openingOrder{o}}, (*coder).openingEntry).Value
 }
 
 func TestWaitingOrdersKeepTheirFormat(t *testing.T) {
@@ -114,5 +125,5 @@ func TestEarlierReleasesDropWaitingOrders(t *testing.T) {
 
 func FuzzWaitingOrders(f *testing.F) {
 	f.Add(sampleOpeningEntry())
-	f.Fuzz(func(t *testing.T, b []byte) { checkEntry(t, b, (*coder).openingOrders) })
+	f.Fuzz(func(t *testing.T, b []byte) { checkEntry(t, b, (*coder).openingEntry) })
 }

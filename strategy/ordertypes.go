@@ -61,6 +61,7 @@ func (c *Context) place(in risk.Intent, o *placeOptions) Decision {
 // Cancelling the exit order of a [Bracket] ends the bracket. In OnStart, in OnStop and during
 // warm-up, Cancel leaves the same stop orders as [Context.CancelAll]. While the strategy is suspended for
 // lost state, both cancel a protective stop only once an exit or a tighter stop takes its place.
+// At a closed market, both may leave a protective stop until the open; see docs/guides/orders.md.
 func (c *Context) Cancel(d Decision) {
 	if c.valid() && !c.s.exec.keepsStop(d) {
 		c.s.exec.cancelOrder(d)

@@ -38,8 +38,9 @@ type overnight struct {
 	firstQuote func(*strategy.Context)
 	openOffset time.Duration
 
-	mu     sync.Mutex
-	events []string
+	mu      sync.Mutex
+	events  []string
+	onOrder func(*strategy.Context, strategy.OrderEvent) // may be nil
 }
 
 type overnightStrategy struct {
@@ -81,9 +82,12 @@ func (s *overnightStrategy) OnTimer(c *strategy.Context, t strategy.Timer) error
 	return nil
 }
 
-func (s *overnightStrategy) OnOrder(_ *strategy.Context, e strategy.OrderEvent) error {
+func (s *overnightStrategy) OnOrder(c *strategy.Context, e strategy.OrderEvent) error {
 	s.r.mu.Lock()
 	defer s.r.mu.Unlock()
+	if f := s.r.onOrder; f != nil {
+		f(c, e)
+	}
 	if e.Reason != strategy.ReasonWarmingUp {
 		s.r.events = append(s.r.events, strings.TrimSpace(fmt.Sprint(e.Kind, " ", e.Side, " ", e.Qty, " ", e.Reason)))
 	}

@@ -164,7 +164,8 @@ func TestStrategyChangesAStopThatWaitsForTheOpen(t *testing.T) {
 				})
 				r.do(func(c *strategy.Context) { m.calls(c, stop) })
 				r.Pass(time.Second)
-				if m.want == "holds 10" {
+				if m.want == "holds 10" { // the cancel is sent shortly before the open
+					r.Pass(time.Until(r.opens.Add(-15 * time.Second)))
 					r.openWithoutNode(m.want)
 				} else {
 					r.openWithoutNode(protected(10 * share))

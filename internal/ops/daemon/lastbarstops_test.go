@@ -136,7 +136,7 @@ func TestOldStopStandsInForALowerOne(t *testing.T) {
 	})
 }
 
-func TestCancelOfTheLastBarWaitsOnlyForAWaitingStop(t *testing.T) {
+func TestCancelOfTheLastBarAwaitsTheOpenOnlyForAWaitingStop(t *testing.T) {
 	for calls, want := range map[string]string{
 		"cancel":          "holds 10",
 		"cancel buy":      "holds 10",
@@ -147,6 +147,8 @@ func TestCancelOfTheLastBarWaitsOnlyForAWaitingStop(t *testing.T) {
 			withNight(t, alone, func(r *overnight) {
 				r.begin()
 				r.dusk(r.holdForAddition(true).calls(calls))
+				r.expectToStay(stock(0), time.Minute, protected(10*share))
+				r.Pass(time.Until(r.opens.Add(-15 * time.Second)))
 				r.expect(stock(0), 0, want)
 				r.expectEvents()
 			})
@@ -374,6 +376,7 @@ func TestStopWithAPendingCancelDoesNotReturnAfterARestart(t *testing.T) {
 		r.Alpaca.DelayCancels()
 		r.begin()
 		r.dusk(r.holdForAddition(true).calls("cancel"))
+		r.Pass(time.Until(r.opens.Add(-25 * time.Second)))
 		r.Kill(n1)
 		r.start()
 		r.expect(stock(0), 0, protected(10*share))
@@ -390,7 +393,8 @@ func TestStopThatReversesProtectsThePositionAtNight(t *testing.T) {
 		r.expect(stock(0), 0, a.night)
 		r.expectWorkingStops("10 at 99, 5 at 99")
 		r.do(func(c *strategy.Context) { c.Cancel(a.stop) })
-		r.expect(stock(0), soon, "holds 10")
+		r.Pass(time.Until(r.opens.Add(-15 * time.Second)))
+		r.expect(stock(0), 0, "holds 10")
 		r.expectWorking("")
 	})
 }

@@ -1,0 +1,147 @@
+package strategy
+
+import (
+	"slices"
+	"time"
+
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/risk"
+)
+
+// This file holds back the cancel of a protective stop at a closed market. A venue may leave that
+// cancel pending until the open and take no other stop meanwhile, so the position would have none
+// if no node runs at the open. The stop therefore stays:
+//
+//   - until the market trades, while a new stop waits to succeed it;
+//   - otherwise until shortly before the open, because any handler may yet request a successor.
+
+// The bounds of how long before the open a cancel without a successor is sent.
+const (
+	minCancelLead = 10 * time.Second
+	maxCancelLead = 10 * time.Minute // an exchange takes no cancels in the last minutes
+)
+
+// heldCancel is the cancel of a stop that has not been sent.
+type heldCancel struct {
+	stop Decision
+	due  market.Timestamp // unless a successor waits
+}
+
+// cancelTime returns when to send a cancel that was requested at now, before the given open.
+func cancelTime(now, open time.Time) time.Time {
+	return open.Add(-min(max(open.Sub(now)/4, minCancelLead), maxCancelLead))
+}
+
+// mustOutlastNight reports whether w is a protective stop at a closed market.
+func (op *opening) mustOutlastNight(w *Working) bool {
+	return w.StopPrice != 0 && !w.Closing && op.commitsState() && op.ordersAwaitOpen() && op.trading() &&
+		op.blotter.protects(w) && op.closedAt(w.Instrument, market.StampOf(op.now))
+}
+
+// defersCancel holds back the cancel of d if that is such a stop, and reports whether it is.
+func (op *opening) defersCancel(d Decision) bool {
+	w := op.blotter.live.Get(d)
+	if w == nil || !op.mustOutlastNight(w) {
+		return false
+	}
+	i := w.Instrument
+	if op.holdsCancel(i, d) {
+		return true
+	}
+	due := op.now // a venue that takes a second stop needs no time for a later handler
+	if op.route(i).NoReversal {
+		due = cancelTime(op.now, afterOpenTime(op.cfg.Calendars[i], op.now, 0))
+	}
+	q := op.queue(i)
+	q.cancels = append(q.cancels, heldCancel{d, market.StampOf(due)})
+	op.unsettle(i)
+	op.noteChange(i)
+	return true
+}
+
+// cancelOrDefer is cancel for an order that may be such a stop.
+func (x *exec) cancelOrDefer(d Decision) {
+	if !x.opening.defersCancel(d) {
+		x.cancel(d)
+	}
+}
+
+// holdsCancel reports whether the cancel of the order d in i is held back.
+func (op *opening) holdsCancel(i market.Instrument, d Decision) bool {
+	q := op.of[i]
+	return q != nil && slices.ContainsFunc(q.cancels, func(c heldCancel) bool { return c.stop == d })
+}
+
+func (x *exec) holdsCancel(i market.Instrument, d Decision) bool { return x.opening.holdsCancel(i, d) }
+
+// hasOldStop reports whether there is such an order on the side of in.
+func (op *opening) hasOldStop(in *risk.Intent) bool {
+	return slices.ContainsFunc(op.blotter.in(in.Instrument), func(w *openOrder) bool {
+		return w.Side == in.Side && !w.Closing && op.holdsCancel(w.Instrument, w.Decision)
+	})
+}
+
+// maySucceed reports whether o can take the place of an old stop. Its price and quantity do not
+// matter: the old stop may sell what o would have kept, but that loss is bounded, and the loss of a
+// position without a stop is not.
+func (o *openingOrder) maySucceed() bool {
+	return o.state == orderWaits && o.guards() && o.after.Zero()
+}
+
+// successors returns the waiting stops that can take the place of w.
+func (op *opening) successors(w *Working) []*openingOrder {
+	return slices.DeleteFunc(slices.Clone(op.in(w.Instrument)), func(o *openingOrder) bool {
+		return !o.maySucceed() || o.intent.Side != w.Side
+	})
+}
+
+// sendCancels sends the cancels in i that are due. State is the result of marketState.
+func (op *opening) sendCancels(i market.Instrument, state string) {
+	op.dropCancels(i, func(c heldCancel, w *Working) bool {
+		next := op.successors(w)
+		due := market.StampOf(op.now) >= c.due
+		if len(next) > 0 {
+			due = state == "" && op.exec.mayLiftStops(i, w.Side)
+		}
+		if !due {
+			return false
+		}
+		op.exec.cancel(c.stop)
+		// An earlier kill switch or adjustment must not end what alone protects the position now.
+		for _, o := range next {
+			o.final = ""
+			o.since = market.StampOf(op.now)
+			o.requested = op.instant
+		}
+		return w.Closing
+	})
+}
+
+// keepOldStops takes the end of the waiting stop o outside live trading, which must leave the old
+// stops. A missed bar cancels them only for another; OnStart and OnStop never do.
+func (op *opening) keepOldStops(o *openingOrder) {
+	var kept []Decision
+	op.dropCancels(o.intent.Instrument, func(c heldCancel, w *Working) bool {
+		keeps := w.Side == o.intent.Side && len(op.successors(w)) == 0
+		if keeps && op.source == sourceMissed {
+			kept = append(kept, c.stop)
+		}
+		return keeps
+	})
+	for _, d := range kept {
+		op.exec.cancelOrder(d)
+	}
+}
+
+// dropCancels removes the cancels in i for which done is true, and those of orders that are ending.
+func (op *opening) dropCancels(i market.Instrument, done func(heldCancel, *Working) bool) {
+	q := op.of[i]
+	before := len(q.cancels)
+	q.cancels = slices.DeleteFunc(slices.Clone(q.cancels), func(c heldCancel) bool {
+		w := op.blotter.live.Get(c.stop)
+		return w == nil || w.Closing || done(c, w)
+	})
+	if len(q.cancels) < before {
+		op.noteChange(i)
+	}
+}
