@@ -24,7 +24,8 @@ const leverageBps = 100
 // to the estimated costs of all that have yet to send an order. The cost of its order stays reserved
 // until it has been spent or the order has ended.
 //
-// On bars, all orders fill at one open, so the paper venue bounds them; see risk.Intent.Trim.
+// On bars, all orders fill at one open, so the paper venue bounds them; see risk.Intent.Trim and
+// shell.CashBudget.
 type cashBudget struct {
 	*runState
 	exec    budgetHost
@@ -181,6 +182,22 @@ func (b *cashBudget) freeCash() (market.Notional, error) {
 	free, _ = free.Minus(b.reserved)
 	return free, err
 }
+
+// CashBudget returns what purchases by weight may spend at the next open, before the proceeds of its
+// sales. It reports false if no queued target has an order, or the cash is unknown. A backtest on bars
+// calls it before each open, while no actor has work. The run must not be recorded.
+func (s *shell) CashBudget() (free market.Notional, ok bool) {
+	q := &s.exec.queue
+	if !s.fillsAtNextOpen() || q.inFlight() == 0 {
+		return free, false
+	}
+	q.budget.plan(q.batches)
+	free, err := q.budget.freeCash()
+	return free, err == nil
+}
+
+// OwnPosition returns the strategy's position in i. A backtest calls it after CashBudget.
+func (s *shell) OwnPosition(i market.Instrument) market.Qty { return s.blotter.position(i) }
 
 // limitOf returns the limit price of the next purchase of a, or 0 if there is no quote.
 func (b *cashBudget) limitOf(a *goalState) market.Price {

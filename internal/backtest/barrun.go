@@ -30,7 +30,10 @@ type barRunner struct {
 	channel *historyChannel
 }
 
-func (h *historyChannel) wrapStrategy(_ string, a actors.Actor[strategy.Message]) actors.Actor[strategy.Message] {
+func (h *historyChannel) wrapStrategy(name string, a actors.Actor[strategy.Message]) actors.Actor[strategy.Message] {
+	if h.budgets != nil {
+		h.budgets.add(name, a.(budgeted))
+	}
 	if shell, ok := a.(strategyShell); ok && h.barsOnly {
 		return &barRunner{shell, h}
 	}

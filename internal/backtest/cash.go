@@ -30,6 +30,7 @@ type cashAccount struct {
 	proceeds market.Notional               // of the fills that are expected at the open
 	granted  map[sim.Purchase][]market.Qty // see apportion
 	trimmed  uint64                        // orders that were cut down to the cash
+	budgets  *budgets                      // nil unless several strategies trade on history files
 }
 
 type holding struct {
@@ -259,8 +260,11 @@ func (a *cashAccount) requested(in *risk.Intent) {
 	}
 }
 
-// apply forgets a sale that has ended.
+// apply forgets a sale that has ended, and passes e to the budgets.
 func (a *cashAccount) apply(e *orders.Event) {
+	if a.budgets != nil {
+		a.budgets.apply(e)
+	}
 	ofOrder := e.Order == "" || e.Request == "" || e.Request == e.Order
 	unsent := e.Kind == orders.EventRefused || e.Kind == orders.EventUnsent || e.Kind == orders.EventRepeated && e.Leaves == 0
 	if key := (intentKey{e.Strategy, e.Cause}); e.Kind == orders.EventClosed || unsent && ofOrder {
@@ -284,6 +288,9 @@ func (h *historyChannel) fundBars() {
 	a.atOpen = true
 	for i := range h.bars {
 		b := &h.bars[i]
+		if a.budgets != nil {
+			a.budgets.revalue(&a.holdings[b.series.contract], b.Open)
+		}
 		a.mark(b.series.contract, b.Open)
 		b.series.venue.ExpectOpen(b.Bar)
 	}

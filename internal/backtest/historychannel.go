@@ -48,6 +48,7 @@ type historyChannel struct {
 	bars    []closedBar // ended together
 	shown   int         // bars that the strategies have been sent
 	dates   *dateOrder  // nil unless daily bars of several time zones are played
+	budgets *budgets    // those of the cash account; may be nil
 	actions actionPlayer
 	playing bool
 	ended   bool
@@ -85,6 +86,10 @@ func (h *historyChannel) connect(r *runner, n *node.Node, strategies []feeds.Sub
 	}
 	h.barsOnly = h.data.Kind == history.Bars && len(r.plan.Strategies) == 1 && !r.plan.Strategies[0].NoFeeds &&
 		len(strategies) == 1 && strategies[0].Kinds == feeds.Trades && r.events == nil && !h.data.unbatched
+	if cash := r.follower.cash; cash != nil && len(r.plan.Strategies) > 1 {
+		h.budgets = &budgets{owners: map[market.ClOrdID]*budget{}}
+		cash.budgets = h.budgets
+	}
 	venues := map[market.Venue]*sim.PaperFeed{}
 	for name, v := range r.venues {
 		venues[name] = v.HistoryFeed()
@@ -262,6 +267,9 @@ func (h *historyChannel) take() (*history.Row, *series, feeds.Pos) {
 func (h *historyChannel) closeBars(mono int64) {
 	h.bars, h.shown = h.bars[:0], 0
 	wait := h.run.tally.working()
+	if wait && h.budgets != nil {
+		h.budgets.read()
+	}
 	h.takeBars(h.row.Time, mono)
 	h.matchBars(wait)
 }

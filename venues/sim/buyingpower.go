@@ -29,6 +29,19 @@ type BuyingPower interface {
 	Selling() bool
 }
 
+// openWatcher is a BuyingPower that distinguishes the owners of the orders.
+type openWatcher interface {
+	// AtOpen reports an order that will fill at the open of the bars that are about to be matched or,
+	// with trim, the next one that PaperFeed.FundWhole returns.
+	AtOpen(id market.ClOrdID, p Purchase, trim bool)
+}
+
+func (c *paperCore) reportAtOpen(o *order, p Purchase) {
+	if w, ok := c.cfg.BuyingPower.(openWatcher); ok {
+		w.AtOpen(o.cl0, p, o.deferred && o.trim)
+	}
+}
+
 // Purchase is an order or a fill, on either side, that a [BuyingPower] is asked about.
 type Purchase struct {
 	Instrument market.Instrument
@@ -118,7 +131,9 @@ func (f *PaperFeed) ExpectOpen(b feeds.Bar) {
 	c := f.paper.core
 	for _, o := range f.ordersIn(b) {
 		if px, fills := c.priceAtOpen(o, b); fills && !o.deferred {
-			c.cfg.BuyingPower.Expect(c.purchase(o, px))
+			p := c.purchase(o, px)
+			c.cfg.BuyingPower.Expect(p)
+			c.reportAtOpen(o, p)
 		}
 	}
 }
@@ -147,10 +162,15 @@ func (f *PaperFeed) fund(b feeds.Bar, trim bool) (left []Purchase) {
 		if !fills {
 			px = cmp.Or(o.px, c.slipped(o, b.Close))
 		}
-		if p := c.purchase(o, px); o.trim && !trim {
+		p := c.purchase(o, px)
+		if o.trim && !trim {
 			left = append(left, p)
-		} else {
-			c.settleFunding(o, c.cfg.BuyingPower.Afford(p, o.trim))
+			c.reportAtOpen(o, p)
+			continue
+		}
+		c.settleFunding(o, c.cfg.BuyingPower.Afford(p, o.trim))
+		if fills && !o.trim && o.status.Open() {
+			c.reportAtOpen(o, p)
 		}
 	}
 	return left
