@@ -46,7 +46,9 @@ func (w *targetGoal) conclude(e orderEnd, s *situation) (isSetback bool) {
 	w.liftBy = 0
 	w.resume = 0
 	if e.cum > 0 {
-		w.failures, w.rejects = 0, 0
+		w.failures = 0
+		w.unsent = 0
+		w.rejects = 0
 	}
 	if filled {
 		if s.history || w.price != 0 { // the wait for the next row, or for the limit, does not count
@@ -61,7 +63,7 @@ func (w *targetGoal) conclude(e orderEnd, s *situation) (isSetback bool) {
 	}
 	switch {
 	case s.history:
-	case e.aged && w.failure == heldUnfilled && w.failures == 1 && e.cum == 0: // the attempt gets a current price
+	case e.aged && w.failure == heldUnfilled && w.misses() == 1 && e.cum == 0: // the attempt gets a current price
 		w.resume = 0
 	case s.retriesRejections && (e.status == orders.StatusRejected && w.failure == heldRejected || e.lifted && !e.entry):
 		w.resume = 0
@@ -90,7 +92,7 @@ func (w *targetGoal) planRetry(e *orderEnd, s *situation) (final string) {
 	case refused && !isTransient(e.reason):
 		return e.reason
 	case refused, e.kind == orders.EventUnsent, e.reason == string(orders.ReasonAbsent):
-		w.delay(cmp.Or(e.reason, string(orders.ReasonUnsent)), maxRefusalDelay, s)
+		w.delayUnsent(cmp.Or(e.reason, string(orders.ReasonUnsent)), s)
 	case e.status == orders.StatusRejected:
 		if !s.retriesRejections {
 			w.rejects++
@@ -98,18 +100,18 @@ func (w *targetGoal) planRetry(e *orderEnd, s *situation) (final string) {
 				return heldRejected
 			}
 		}
-		w.delay(heldRejected, retry.Max, s)
+		w.delay(heldRejected, s)
 	case w.price != 0 && w.renews:
 		w.started = s.wall
 	case w.price != 0 && (e.status != orders.StatusCanceled || s.history || s.market == heldClosed):
 		return endedExpired
 	case w.price != 0: // a failure has cancelled the resting order
 		w.started = s.wall
-		w.delay(heldUnfilled, retry.Max, s)
+		w.delay(heldUnfilled, s)
 	default:
 		w.partial = w.partial || e.entry && e.cum > 0
-		w.delay(whyUnfilled(e.reason), retry.Max, s)
-		w.eager = s.history || w.failures <= eagerRetries
+		w.delay(whyUnfilled(e.reason), s)
+		w.eager = s.history || w.misses() <= eagerRetries
 	}
 	return ""
 }
@@ -122,13 +124,30 @@ func whyUnfilled(reason string) string {
 	return heldUnfilled
 }
 
-// delay doubles the wait before the next attempt, up to limit.
-func (w *targetGoal) delay(reason string, limit time.Duration, s *situation) {
+// misses returns how many orders the venue has ended since the last fill.
+func (w *targetGoal) misses() int { return w.failures - w.unsent }
+
+// delay doubles the wait before the next attempt, after an order that the venue has ended.
+func (w *targetGoal) delay(reason string, s *situation) {
+	w.failures++
+	w.backOff(reason, w.misses(), retry.Max, s)
+}
+
+// delayUnsent is delay for an order that never reached the venue. A long wait for the gate, or for
+// another strategy's order, says nothing about the venue, so it must not slow the retries there.
+func (w *targetGoal) delayUnsent(reason string, s *situation) {
+	w.failures++
+	if s.retriesRejections {
+		w.unsent++
+	}
+	w.backOff(reason, w.failures, maxRefusalDelay, s)
+}
+
+func (w *targetGoal) backOff(reason string, failures int, limit time.Duration, s *situation) {
 	if s.history {
 		limit = maxHistoryDelay
 	}
-	w.failures++
-	w.resume = s.now + int64(retry.Delay(w.failures, limit))
+	w.resume = s.now + int64(retry.Delay(failures, limit))
 	w.failure, w.held, w.liftBy, w.eager, w.offHours = reason, reason, 0, s.history, false
 }
 

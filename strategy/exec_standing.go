@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"time"
 
-	"github.com/failshut/failshut/internal/retry"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/market/calendar"
 	"github.com/failshut/failshut/risk"
@@ -83,6 +82,7 @@ type standing struct {
 
 	failure  string // why its latest order failed
 	failures int    // since the last fill
+	unsent   int    // of those, the orders that never reached the venue; see delayUnsent
 	rejects  int
 	sentAt   touch // the quote of its latest order
 	eager    bool  // another quote ends its backoff
@@ -237,7 +237,7 @@ func (w *targetGoal) obstacle(m *move, s *situation) (_ move, blocked bool) {
 		return w.abandon(why, s), true
 	}
 	if w.held == heldClosing && w.liftBy != 0 && s.now >= w.liftBy {
-		w.delay(heldClosing+" timeout", retry.Max, s) // so that the stops return
+		w.delay(heldClosing+" timeout", s) // so that the stops return
 	}
 	switch {
 	case s.market != "" && !w.asksGate(s):
