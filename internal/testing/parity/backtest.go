@@ -65,6 +65,7 @@ feeds: [{venue: %[1]s, format: binance-spot, options: {stream_url: "ws://127.0.0
 	})
 	o := &observer{Run: r, held: make([]expected, r.symbols), traded: map[string]bool{}}
 	r.want = make([][]expected, r.symbols)
+	r.fills = map[int][]backtest.Fill{}
 	cash, _ := market.NotionalOf(Cash, 0)
 	result, err := backtest.Run(r.t.Context(), backtest.Config{
 		Source:   backtest.Source{Files: []string{r.write("bars.csv", "time,end,symbol,open,high,low,close,volume\n"+rows.String())}},
@@ -98,10 +99,16 @@ func (o *observer) Mark(_ market.Timestamp, n int, _ market.Price) {
 
 func (o *observer) Fill(f backtest.Fill) {
 	held, qty := &o.held[f.Contract], f.Qty*market.Qty(f.Side.Sign())
-	o.trace("backtest: bar %d: %s trades %s %s at %s", len(o.want[f.Contract]), f.Strategy, qty, f.Instrument, f.Price)
+	k := len(o.want[f.Contract])
+	o.fills[k] = append(o.fills[k], f)
+	o.trace("backtest: bar %d: %s trades %s %s at %s", k, f.Strategy, qty, f.Instrument, f.Price)
 	o.traded[f.Strategy] = true
 	held.qty += qty
-	if slices.ContainsFunc(o.strategies, func(s instance) bool { return s.weighted && s.use+"-A1" == f.Strategy }) {
+	if o.usesWeights(f.Strategy) {
 		held.weighted += qty
 	}
+}
+
+func (r *Run) usesWeights(name string) bool {
+	return slices.ContainsFunc(r.strategies, func(s instance) bool { return s.weighted && s.use+"-A1" == name })
 }

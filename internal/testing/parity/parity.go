@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/failshut/failshut/internal/backtest"
 	"github.com/failshut/failshut/internal/testing/shortdays"
 	"github.com/failshut/failshut/market"
 )
@@ -65,11 +66,14 @@ type Run struct {
 
 	t      *testing.T
 	seed   uint64
+	source *rand.PCG // of rng
 	rng    *rand.Rand
 	days   int
-	bars   [][]bar      // by contract
-	want   [][]expected // by contract, at the end of each bar
-	start  time.Time    // of the first bar
+	bars   [][]bar                 // by contract
+	want   [][]expected            // by contract, at the end of each bar
+	fills  map[int][]backtest.Fill // by bar
+	spare  time.Duration           // added to each bar; see lengthenBars
+	start  time.Time               // of the first bar
 	folder string
 }
 
@@ -94,7 +98,8 @@ func Each(t *testing.T, test func(t *testing.T, seed uint64), venues ...Venue) {
 
 // New draws prices on which each strategy trades, and runs the backtest.
 func New(t *testing.T, seed uint64) *Run {
-	r := &Run{t: t, seed: seed, rng: rand.New(rand.NewPCG(seed, 1)), days: 20, Continuity: *continuity, folder: t.TempDir()}
+	r := &Run{t: t, seed: seed, source: rand.NewPCG(seed, 1), days: 20, Continuity: *continuity, folder: t.TempDir()}
+	r.rng = rand.New(r.source)
 	if *seeds == 0 {
 		r.days = 8
 	}
@@ -109,6 +114,7 @@ func New(t *testing.T, seed uint64) *Run {
 	}
 	for range 50 {
 		if r.drawPrices(); r.backtest() {
+			r.lengthenBars()
 			return r
 		}
 	}
@@ -132,7 +138,7 @@ func (r *Run) write(name, text string) string {
 // beats returns the duration of n beats, the unit of a run's schedule.
 func (r *Run) beats(n float64) time.Duration { return time.Duration(n * float64(venues[r.Venue].beat)) }
 
-func (r *Run) barLength() time.Duration { return r.beats(cmp.Or(r.length, 30)) }
+func (r *Run) barLength() time.Duration { return r.beats(cmp.Or(r.length, 30)) + r.spare }
 
 // Hours returns the first session, and the time from one open to the next. Call it after Keys.
 func (r *Run) Hours() (opens, closes time.Time, period time.Duration) {

@@ -59,24 +59,25 @@ func (e Event) String() string {
 
 // schedule returns the events in order. A bar stays at its open, where the backtest fills, while the
 // last decision completes. It then trades at its high, low and close, and is compared five beats
-// before its end. Trouble falls between the comparison and the next high, so it meets the decisions
-// and changes no bar.
+// before its usual end. Trouble falls between the comparison and the next high, so it meets the
+// decisions and changes no bar. Slow fills postpone the high and the comparison; see overrun.
 func (r *Run) schedule() (events []Event) {
 	_, _, period := r.Hours()
 	var previous time.Time // the end of the last bar
 	for k := range r.days * r.perDay {
 		start := r.start.Add(time.Duration(k/r.perDay)*period + time.Duration(k%r.perDay)*r.barLength())
 		end := start.Add(r.barLength())
-		moves := end.Add(-r.beats(9))
-		if r.trails { // the stops need time to follow or fill
-			moves = moves.Add(-r.beats(17))
-		}
+		var late time.Duration
 		if k > 0 {
-			events = append(events, r.addFailure(r.drawTrouble(k, previous, start), k, previous, start)...)
+			trouble := r.drawTrouble(k, previous, start)
+			late = r.overrun(k, trouble)
+			events = append(events, r.addFailure(trouble, k, previous, start)...)
 			if start.After(previous) {
 				events = append(events, Event{Kind: Close, at: previous, bar: k})
 			}
 		}
+		moves := start.Add(r.timeAtOpen() + late)
+		compared := end.Add(late - r.spare - r.beats(5))
 		for n, c := range r.Contracts {
 			b := r.bars[n][k]
 			add := func(kind Kind, at time.Time, p market.Price) {
@@ -95,7 +96,7 @@ func (r *Run) schedule() (events []Event) {
 				add(Trade, moves.Add(r.beats(0.7*float64(step))), p)
 			}
 		}
-		events = append(events, Event{Kind: compare, at: end.Add(-r.beats(5)), bar: k}, Event{Kind: Calm, at: end.Add(-r.beats(5)), bar: k})
+		events = append(events, Event{Kind: compare, at: compared, bar: k}, Event{Kind: Calm, at: compared, bar: k})
 		previous = end
 	}
 	slices.SortStableFunc(events, func(a, b Event) int { return a.at.Compare(b.at) })
@@ -119,7 +120,7 @@ func (r *Run) drawTrouble(k int, ended, starts time.Time) (events []Event) {
 			if edge.After(ended) {
 				e.at, e.Price = edge.Add(r.beats(0.03)), r.bars[n][k].open
 			}
-		case PartialFills: // the largest trade takes three parts
+		case PartialFills: // the largest net trade takes three parts
 			e.Qty = 12 * market.Unit
 			for _, want := range r.want {
 				change := want[k].qty - want[k-1].qty
