@@ -209,7 +209,9 @@ func (m *Machine) absent(o *order, asked bool) {
 		o.absents++
 	}
 	o.absentAt = m.now
-	if !o.phantom {
+	// An order that has filled or ended is not missing: lists leave it out, and many venues deny it.
+	explained := (o.cum >= o.qty || o.ended()) && (!asked || o.worstCase() == 0)
+	if !o.phantom && !explained {
 		m.event(EventAbsent, o)
 	}
 	if int(o.absents) < m.opt.AbsentNeeded || !asked {
