@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/failshut/failshut/internal/util/commit"
 	"github.com/failshut/failshut/internal/util/cyclemap"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
@@ -20,8 +21,21 @@ const lateLogEvery = int64(time.Minute)
 type lateness struct {
 	fills cyclemap.Map[market.Instrument, recentFills]
 
+	flattened  map[market.Instrument]bool // by an operator, since the previous run
+	unbalanced unbalanced
+
 	quietUntil int64 // of the log
 	unlogged   int   // entries since its last line
+}
+
+// loadLateness precedes OnStart in a run with commits.
+func (x *exec) loadLateness() {
+	x.late.flattened = map[market.Instrument]bool{}
+	for _, e := range x.stored.Under(commit.Flattened) {
+		i, _ := market.ParseInstrument(e.Key[len(commit.Flattened):]) // the node has formatted it
+		x.late.flattened[i] = true
+	}
+	x.late.unbalanced.load(x.runState)
 }
 
 // verdict is what the current event may do in one instrument. The zero value stands for a run that does not
@@ -45,6 +59,7 @@ func (x *exec) judge(i market.Instrument, within time.Duration, voided bool) ver
 	v := verdict{judged: true, at: at, age: age}
 	f := eventFacts{source: x.source, kind: kind, age: age, bounded: within != 0, voided: voided}
 	f.expired = x.origin == fromLateTimer
+	f.voided = f.voided || at < x.startup.readySince() && x.late.flattened[i]
 	if age > freshFor || x.source == sourceMissed {
 		x.readPast(i, &f, &v)
 	}
@@ -353,6 +368,7 @@ func (x *exec) noteFill(e *orders.Event) {
 		return
 	}
 	i := e.Instrument
+	x.late.unbalanced.onFill(x.runState, i)
 	fills := x.late.fills.Of(i)
 	target := x.goalsOf(i)[0]
 	ofTarget := target != nil && target.order.cause == e.Cause

@@ -75,7 +75,7 @@ func (x *exec) restore(missed []Untold) (refusals []Untold) {
 	x.opening.reconcile(known)
 	x.downtime.placeStops()
 	for _, entry := range x.stored.Under(commit.Targets) {
-		if entry.Key == requestsKey || strings.HasPrefix(entry.Key, openingKeys) {
+		if entry.Key == requestsKey || entry.Key == unbalancedKey || strings.HasPrefix(entry.Key, openingKeys) {
 			continue
 		}
 		name := entry.Key[len(commit.Targets):]

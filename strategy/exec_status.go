@@ -109,7 +109,9 @@ func (x *exec) lapse(a *goalState, reason string) {
 		x.countLate(e.Instrument)
 	}
 	if a.key.side == 0 && !chosen {
-		x.alert(a, x.statusOf(a, TargetUnreached, reason))
+		t := x.statusOf(a, TargetUnreached, reason)
+		t.Unbalanced = a.target().switches && reason == endedLate && !t.Exit && x.commitsState()
+		x.alert(a, t)
 	}
 	if counts && !held {
 		x.countHeld(reason)
@@ -149,11 +151,18 @@ func (x *exec) reportCut(a *goalState, cut market.Qty) {
 // alert logs and publishes an unreached target. A strategy may repeat it on every tick.
 func (x *exec) alert(a *goalState, t TargetStatus) {
 	r := a.reports
-	if r.ended.Reason == t.Reason && r.ended.Exit == t.Exit && r.ended.Hedge == t.Hedge && x.instant-r.endedAt < repeatAlertAfter {
+	same := r.ended.Reason == t.Reason && r.ended.Exit == t.Exit && r.ended.Hedge == t.Hedge
+	repeated := same && x.instant-r.endedAt < repeatAlertAfter
+	if t.Unbalanced { // its call has ended the previous report
+		x.late.unbalanced.add(x.runState, &t)
+	}
+	if t.Unbalanced || !repeated {
+		x.publish(t)
+	}
+	if repeated {
 		return
 	}
 	*r = targetReports{ended: t, endedAt: x.instant}
-	x.publish(t)
 	if !x.logsUnreached() {
 		return
 	}

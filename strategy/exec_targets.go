@@ -117,6 +117,9 @@ func (x *exec) target(i market.Instrument, qty market.Qty, o *targetOptions) {
 		return
 	}
 	g.met = false
+	if x.late.unbalanced.any() {
+		x.late.unbalanced.end(x.runState, i)
+	}
 	a := g.goalSet[0]
 	if a == nil {
 		a = x.addGoal(g, goalKey{instrument: i}, &targetGoal{})

@@ -27,9 +27,8 @@ func (x *exec) targetWeight(i market.Instrument, weight float64, o targetOptions
 }
 
 func (x *exec) rebalance(weights map[market.Instrument]float64, o targetOptions) {
-	o.switches = x.boundsLateEntries() && slices.ContainsFunc(x.instruments, func(i market.Instrument) bool {
-		return x.blotter.position(i) != 0
-	})
+	holds := func(i market.Instrument) bool { return x.blotter.position(i) != 0 }
+	o.switches = x.boundsLateEntries() && (x.late.unbalanced.any() || slices.ContainsFunc(x.instruments, holds))
 	if (x.source == sourceMissed || x.startup.catchingUp()) && !o.rests {
 		for _, i := range x.instruments {
 			x.noteMissed(i, missedTarget{weight: weights[i], call: x.missedCall(i, &o)})
@@ -94,6 +93,7 @@ func (x *exec) targetByWeight(i market.Instrument, z sizedWeight, o targetOption
 	x.opening.yieldToTarget(i)
 	held := x.blotter.position(i)
 	if z.qty == 0 && z.waits == 0 && x.goalsOf(i)[0] == nil && held == 0 && len(x.blotter.in(i)) == 0 {
+		x.late.unbalanced.end(x.runState, i)
 		return
 	}
 	o.weight, o.unsized, o.sizedAt = z.waits, z.reason, z.price

@@ -327,6 +327,7 @@ func (s *shell) begin(state State, snapshot []byte) error {
 		s.bars.load(s.why == WhyCrash)
 		s.timers.load(snapshot != nil)
 		s.exec.loadWaited()
+		s.exec.loadLateness()
 	}
 	restored, err := s.restore(snapshot)
 	if err != nil {

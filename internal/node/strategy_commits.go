@@ -365,5 +365,6 @@ func (r *runLog) complete(state *strategy.State, replies map[market.Account]reca
 		return false
 	}
 	s.backlog.skip(all, state.Untold)
+	state.Stored = withFlattened(state.Stored, stored)
 	return true
 }

@@ -12,7 +12,7 @@ var unreachedKinds = map[string]telemetry.ProblemKind{
 }
 
 // Problems returns the exits that are waiting, unless for their own open order, and the targets that have
-// recently ended unreached. Like Counts, it includes accounts that have moved.
+// recently ended unreached or are still unbalanced. Like Counts, it includes accounts that have moved.
 func (t *Tracker) Problems() (out []telemetry.Problem) {
 	add := func(kind telemetry.ProblemKind, key groupKey, x record, age time.Duration) {
 		topic := telemetry.Topic{Kind: kind, Account: key.account, Strategy: key.strategy, Instrument: x.Instrument}
@@ -28,7 +28,7 @@ func (t *Tracker) Problems() (out []telemetry.Problem) {
 			add(telemetry.ExitWaiting, key, x, blocked)
 		}
 	}, func(key groupKey, x record, age time.Duration) {
-		if age < alertsFor {
+		if x.alerts(age) {
 			add(unreachedKinds[key.kind], key, x, age)
 		}
 	})

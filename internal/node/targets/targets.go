@@ -86,6 +86,9 @@ type run struct {
 	targets   records
 	resumed   bool   // it has reported the targets that it continues
 	pausedBy  string // why the run has ended, if the next one continues its targets
+
+	// unbalanced holds the unreached targets that alert until the strategy reports their end.
+	unbalanced records
 }
 
 // restarting is the reason of a waiting target whose strategy is down.
@@ -98,7 +101,11 @@ type record struct {
 	strategy.TargetStatus
 	at      time.Time     // of the status
 	blocked time.Duration // until then
+	epoch   uint64        // of the run that reported it
 }
+
+// alerts reports whether an unreached target raises an alert at the given time after its end.
+func (x record) alerts(age time.Duration) bool { return x.Unbalanced || age < alertsFor }
 
 type groupKey struct {
 	strategy string
@@ -119,11 +126,12 @@ func NewTracker(now func() time.Time, log *slog.Logger, next func(string, strate
 func (t *Tracker) Begin(
 	name string, epoch uint64, accounts []market.Account, accountOf func(market.Instrument) market.Account,
 ) func(string, strategy.TargetStatus) {
-	r := &run{epoch: epoch, accountOf: accountOf, targets: records{}}
+	r := &run{epoch: epoch, accountOf: accountOf, targets: records{}, unbalanced: records{}}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if paused := t.runs[name]; paused != nil {
 		r.targets = paused.targets
+		r.unbalanced = paused.unbalanced
 	}
 	t.runs[name] = r
 	for _, a := range accounts {
@@ -179,6 +187,7 @@ func (t *Tracker) Resumed(name string, epoch uint64) {
 	defer t.mu.Unlock()
 	if r := t.runs[name]; r != nil && r.epoch == epoch && r.pausedBy == "" {
 		maps.DeleteFunc(r.targets, func(_ market.Instrument, x record) bool { return x.Reason == restarting })
+		maps.DeleteFunc(r.unbalanced, func(_ market.Instrument, x record) bool { return x.epoch != epoch })
 		r.resumed = true
 	}
 }
@@ -191,7 +200,7 @@ func (t *Tracker) HasResumed(name string) bool {
 }
 
 // End ends a strategy's run, unless that is later than epoch. Its waiting targets become unreached
-// with the given reason.
+// with the given reason. The alert for an unbalanced one ends with a stop, and otherwise like any other.
 func (t *Tracker) End(name string, epoch uint64, reason string) {
 	var lost []strategy.TargetStatus
 	logged := reason != Failed // by the runtime, if it stops in order and does not store its targets
@@ -202,6 +211,12 @@ func (t *Tracker) End(name string, epoch uint64, reason string) {
 				s.State, s.Reason = strategy.TargetUnreached, reason
 				t.update(name, r, s)
 				lost = append(lost, s)
+			}
+		}
+		for _, x := range r.unbalanced {
+			if reason != Stopped {
+				x.Unbalanced = false
+				t.update(name, r, x.TargetStatus)
 			}
 		}
 		logged = logged && r.pausedBy == ""
@@ -218,8 +233,14 @@ func (t *Tracker) End(name string, epoch uint64, reason string) {
 }
 
 func (t *Tracker) update(name string, r *run, s strategy.TargetStatus) {
-	old, x := r.targets[s.Instrument], record{TargetStatus: s, at: t.now()}
+	old, x := r.targets[s.Instrument], record{TargetStatus: s, at: t.now(), epoch: r.epoch}
 	switch {
+	case s.Unbalanced && s.State == strategy.TargetEnded:
+		delete(r.unbalanced, s.Instrument)
+		return
+	case s.Unbalanced:
+		delete(t.unreached[r.keyOf(name, s)], s.Instrument)
+		r.unbalanced[s.Instrument] = x
 	case s.State == strategy.TargetUnreached:
 		t.unreached[r.keyOf(name, s)][s.Instrument] = x
 	case s.Reason == "closed", s.State == strategy.TargetEnded && s.Remainder == 0:
@@ -265,6 +286,9 @@ func (t *Tracker) each(waiting, unreached func(groupKey, record, time.Duration))
 				waiting(r.keyOf(name, x.TargetStatus), x, x.blockedFor(now))
 			}
 		}
+		for _, x := range r.unbalanced {
+			unreached(r.keyOf(name, x.TargetStatus), x, now.Sub(x.at))
+		}
 	}
 	for key, g := range t.unreached {
 		for _, x := range g {
@@ -285,8 +309,8 @@ func (t *Tracker) List(a market.Account) List {
 			l.Waiting = append(l.Waiting, x.view(key, x.Exit && blocked > overdueAfter))
 		}
 	}, func(key groupKey, x record, age time.Duration) {
-		if key.account == a && age < listedFor {
-			l.Unreached = append(l.Unreached, x.view(key, age < alertsFor))
+		if key.account == a && (age < listedFor || x.alerts(age)) {
+			l.Unreached = append(l.Unreached, x.view(key, x.alerts(age)))
 		}
 	})
 	t.mu.Unlock()
@@ -330,8 +354,8 @@ func (t *Tracker) Counts() []*telemetry.TargetCounts {
 	t.each(func(key groupKey, _ record, blocked time.Duration) {
 		c := counts[key]
 		c.Waiting, c.Oldest = c.Waiting+1, max(c.Oldest, blocked)
-	}, func(key groupKey, _ record, age time.Duration) {
-		if age < alertsFor {
+	}, func(key groupKey, x record, age time.Duration) {
+		if x.alerts(age) {
 			counts[key].Recent++
 		}
 	})

@@ -174,6 +174,11 @@ func TestOraclesNameWhatIsWrong(t *testing.T) {
 		"false overload":   {func(r *Record) { show(r, 0, alertOverloaded) }, "false page, alert stays"},
 		"needless restart": {func(r *Record) { r.Starts = append(r.Starts, start{8 * time.Minute, "s1"}) }, "restart without a cause"},
 		"stopped strategy": {func(r *Record) { r.callAt(ended, OnTrade).Trigger = OnInterval }, "strategy not running"},
+		"page of a replaced rebalance": {func(r *Record) {
+			r.callAt(entered, OnBar).Requests[0].Rule.Do = EnterRebalance
+			r.Notices = []notice{{At: entered, Kind: strategy.KindLapsed, Reason: "late"}}
+			show(r, 0, alertHedge)
+		}, "alert stays"},
 		"endless retries": {func(r *Record) {
 			r.Notices = slices.Repeat([]notice{{At: ended, Kind: strategy.KindRefused}}, 3)
 		}, "retries go on"},

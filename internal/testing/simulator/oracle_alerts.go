@@ -18,6 +18,7 @@ const (
 	exitWaits = 5 * time.Minute
 
 	alertOverloaded = "FailshutStrategyOverloaded"
+	alertHedge      = "FailshutHedgeUnreached"
 
 	// alertStays is the kind of violation that more time can end.
 	alertStays = "alert stays"
@@ -157,7 +158,10 @@ func (j *judge) checkHealed() {
 			j.fail("order stays UNKNOWN", j.End, noSymbol, "%s; the venue has it: %t; it pages: %t", o.ID, received, last.fires(alertUnknown))
 		}
 	}
-	if stale := last.stale(); len(stale) > 0 && len(last.Unknown) == 0 {
+	stale := slices.DeleteFunc(last.stale(), func(name string) bool {
+		return name == alertHedge && slices.ContainsFunc(j.symbols(), j.staysUnbalanced)
+	})
+	if len(stale) > 0 && len(last.Unknown) == 0 {
 		j.fail(alertStays, j.End, noSymbol, "%s", strings.Join(stale, ", "))
 	}
 	for _, symbol := range j.symbols() {
@@ -165,6 +169,29 @@ func (j *judge) checkHealed() {
 			j.fail("retries go on", j.End, symbol, "%d orders failed in the last %v", n, dueWithin)
 		}
 	}
+}
+
+// staysUnbalanced reports whether the purchase of a Rebalance has lapsed as late, and no later target has
+// replaced it. Its page then still has a cause.
+func (j *judge) staysUnbalanced(symbol int) bool {
+	lapsed, rebalanced := time.Duration(-1), false
+	for _, n := range j.Notices {
+		if n.Symbol == symbol && n.Kind == strategy.KindLapsed && n.Reason == "late" {
+			lapsed = n.At
+		}
+	}
+	for _, c := range j.Calls {
+		for _, r := range c.Requests {
+			switch do := r.Rule.Do; {
+			case r.Symbol != symbol:
+			case c.Began <= lapsed:
+				rebalanced = rebalanced || do == EnterRebalance
+			case !c.Warmup && (do == EnterTarget || do == EnterWeight || do == EnterRebalance || do == ExitTarget):
+				return false
+			}
+		}
+	}
+	return rebalanced
 }
 
 // attemptsSince counts the orders that the node refused or that the venue rejected or left unfilled.

@@ -1,0 +1,110 @@
+package strategy
+
+import (
+	"maps"
+
+	"github.com/failshut/failshut/internal/util/commit"
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/risk"
+)
+
+// unbalancedKey holds the shortfalls. Like an entry under openingKeys, an earlier release logs and deletes it.
+const unbalancedKey = commit.Targets + "unbalanced"
+
+// shortfall is an entry that a late Rebalance has left out, while its exits went ahead.
+type shortfall struct {
+	qty       market.Qty // the position that was asked for
+	remainder market.Qty // 0 if the weight was never sized
+	since     market.Timestamp
+}
+
+// reachedBy reports whether other orders have made up for s.
+func (s shortfall) reachedBy(position market.Qty) bool {
+	return s.remainder > 0 && position >= s.qty || s.remainder < 0 && position <= s.qty
+}
+
+// unbalanced keeps and reports each shortfall until its position is reached or gets another target. It sends
+// no orders.
+type unbalanced struct {
+	of      map[market.Instrument]shortfall
+	changed bool // since the last commit
+}
+
+func (u *unbalanced) any() bool { return len(u.of) > 0 }
+
+// add takes a status with Unbalanced, which the caller publishes.
+func (u *unbalanced) add(run *runState, t *TargetStatus) {
+	if u.of == nil {
+		u.of = map[market.Instrument]shortfall{}
+	}
+	u.of[t.Instrument] = shortfall{t.Qty, t.Remainder, market.StampOf(t.Since)}
+	u.changed = true
+	run.uncommitted.need(commitAfterOrders)
+}
+
+// end removes the shortfall in i, if there is one.
+func (u *unbalanced) end(run *runState, i market.Instrument) {
+	if _, ok := u.of[i]; ok {
+		u.publish(run, i, TargetEnded)
+		delete(u.of, i)
+		u.changed = true
+		run.uncommitted.need(commitAfterOrders)
+	}
+}
+
+// onFill follows a change of the position in i.
+func (u *unbalanced) onFill(run *runState, i market.Instrument) {
+	if u.any() && u.of[i].reachedBy(run.blotter.position(i)) {
+		u.end(run, i)
+	}
+}
+
+func (u *unbalanced) publish(run *runState, i market.Instrument, state TargetState) {
+	if f, s := run.cfg.Events.Target, u.of[i]; f != nil {
+		f(run.cfg.Name, TargetStatus{
+			Instrument: i, State: state, Qty: s.qty, Remainder: s.qty - run.blotter.position(i), Reason: endedLate,
+			Since: s.since.Time(), Hedge: true, Unbalanced: true,
+		})
+	}
+}
+
+// load reports the stored shortfalls again. What would have ended a waiting target meanwhile ends them too.
+func (u *unbalanced) load(run *runState) {
+	entry := commit.Entry{Key: unbalancedKey, Value: run.stored.Get(unbalancedKey)}
+	u.of, u.changed = decodeEntry(run, entry, (*coder).shortfalls)
+	maps.DeleteFunc(u.of, func(i market.Instrument, s shortfall) bool {
+		if _, mine := run.places[i]; !mine || s.reachedBy(run.blotter.position(i)) {
+			return true
+		}
+		mode := risk.Open
+		if f := run.cfg.Intervention; f != nil {
+			mode, _ = f(i, min(run.instantOf(s.since), run.instant-1))
+		}
+		return mode != risk.Open && mode != risk.ReduceOnly
+	})
+	for _, i := range run.instruments {
+		if _, ok := u.of[i]; ok {
+			u.publish(run, i, TargetUnreached)
+		}
+	}
+}
+
+// save appends the entry if it has changed.
+func (u *unbalanced) save(changes []commit.Entry) []commit.Entry {
+	if !u.changed {
+		return changes
+	}
+	u.changed = false
+	if !u.any() {
+		return append(changes, commit.Entry{Key: unbalancedKey})
+	}
+	return append(changes, encodeEntry(unbalancedKey, &u.of, (*coder).shortfalls))
+}
+
+func (c *coder) shortfalls(all *map[market.Instrument]shortfall) {
+	table(c, all, market.Instrument.Compare, (*coder).instrument, func(c *coder, s *shortfall) {
+		number(c, &s.qty)
+		number(c, &s.remainder)
+		number(c, &s.since)
+	})
+}
