@@ -17,6 +17,9 @@ func (r *Record) Effects() (t Traits) {
 			if !c.Warmup && r.orderFollows(q.Symbol, c.At) {
 				t |= r.venueTraits() | q.Rule.traits() | p.traits()&SlowHandlers
 			}
+			if !c.Warmup && q.Rule.Do.movesStops() && r.stopFollows(q) {
+				t |= q.Rule.traits() & nightMoves
+			}
 			if !c.Warmup && !r.isOpen(c.At) {
 				t |= Nights
 			}
@@ -35,6 +38,11 @@ func (r *Record) Effects() (t Traits) {
 
 func (r *Record) orderFollows(symbol int, at time.Duration) bool {
 	return slices.ContainsFunc(r.Books[symbol].Orders, func(o order) bool { return o.Sent >= at && o.Sent <= at+inFlight })
+}
+
+// stopFollows reports whether the venue got the stop of q, which may have waited for the open.
+func (r *Record) stopFollows(q request) bool {
+	return q.Stop > 0 && slices.ContainsFunc(r.Books[q.Symbol].Orders, func(o order) bool { return o.Stop == q.Stop })
 }
 
 func (r *Record) tookEffect(x trouble) bool {

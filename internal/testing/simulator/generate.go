@@ -23,6 +23,7 @@ func Generate(seed uint64, avoid []KnownFault) Scenario {
 		}
 		// A program can use more than its allowed traits: an exit by Sell reads the position, for example.
 		s := g.scenario(seed)
+		addStopMoves(&s)
 		if !slices.ContainsFunc(avoid, func(k KnownFault) bool { return k.metBy(s.Traits()) }) {
 			return s
 		}
@@ -61,7 +62,7 @@ func (g *generator) drawTraits() {
 		impossible = Nights
 	}
 	rarity := 2 + g.IntN(4)
-	for t := range (allTraits &^ venues &^ NoShorting &^ impossible).All() {
+	for t := range (allTraits &^ venues &^ NoShorting &^ nightMoves &^ impossible).All() {
 		if t.Has(faults) && g.oneIn(rarity) || !t.Has(faults) && g.oneIn(2) {
 			g.allowed |= t
 		}
@@ -175,6 +176,24 @@ func (g *generator) program(n int) Program {
 	}
 	p.Rules = append(p.Rules, exit)
 	return p
+}
+
+// addStopMoves lets most programs with plain stops move them at night. It has its own random stream, so
+// that it does not change the rest of a seed's scenario.
+func addStopMoves(s *Scenario) {
+	g := generator{Rand: rand.New(rand.NewPCG(s.Seed, 1<<32))}
+	for n := range s.Programs {
+		p := &s.Programs[n]
+		if !s.has(Nights) || !p.traits().Has(StopInOnFill) || g.oneIn(5) {
+			continue
+		}
+		r := Rule{On: OnBar, If: []Condition{MarketClosed}, Do: MoveStops + Action(g.IntN(2)), StopLoss: g.distance()}
+		if !p.traits().Has(Bars) || g.oneIn(3) {
+			r.On = OnInterval
+			r.Period = g.between(20*time.Second, time.Minute)
+		}
+		p.Rules = append(p.Rules, r)
+	}
 }
 
 // distance returns that of a stop-loss or take-profit, in basis points.

@@ -69,6 +69,7 @@ func (r *Record) Judge() []Violation {
 			j.checkPlainOrders(symbol)
 			j.checkStops(p, symbol)
 			j.checkTrails(symbol)
+			j.checkStopMoves(symbol)
 			j.checkTakeProfits(symbol)
 			j.checkEntriesRequested(symbol)
 			j.checkBars(p, symbol)
@@ -186,7 +187,7 @@ func (j *judge) exitAwaitsOperator(symbol int, at time.Duration) bool {
 
 // orders returns the requests in a symbol that are no stops. Each ends the target before it.
 func (j *judge) orders(symbol int) []decision {
-	return slices.DeleteFunc(slices.Clone(j.requests[symbol]), func(d decision) bool { return d.Rule.Do == SellStop })
+	return slices.DeleteFunc(slices.Clone(j.requests[symbol]), func(d decision) bool { return d.Rule.Do.isAboutStops() })
 }
 
 // latest returns the index of the last of the decisions that were made by a time, or -1.

@@ -107,7 +107,10 @@ func TestOraclesNameWhatIsWrong(t *testing.T) {
 		change func(*Record)
 		want   string
 	}{
-		"clean run":     {func(*Record) {}, ""},
+		"clean run": {func(*Record) {}, ""},
+		"cancelled stop stays": {func(r *Record) {
+			r.callAt(2*time.Minute, OnBar).Requests = []request{{Rule: Rule{Do: MoveStops}, Cancels: true}}
+		}, "stop not cancelled"},
 		"resent order":  {func(r *Record) { r.Arrivals = append(r.Arrivals, r.Arrivals[0]) }, "order sent twice"},
 		"sale too many": {func(r *Record) { r.Books[0].Fills[1].Position = -market.Unit }, "short position"},
 		"dear position": {func(r *Record) {

@@ -42,6 +42,23 @@ func (j *judge) checkTrails(symbol int) {
 	}
 }
 
+// checkStopMoves requires that the stops which a program has cancelled leave the venue.
+func (j *judge) checkStopMoves(symbol int) {
+	for _, d := range j.requests[symbol] {
+		if !d.Cancels || !d.timely() {
+			continue
+		}
+		at, failed := j.lasting(dueWithin, func(at time.Duration) bool {
+			stays := func(o order) bool { return o.Stop > 0 && o.Begin < d.Event && at < o.End }
+			return at > d.At && j.healthy(at) && !j.exitAwaitsOperator(symbol, at) &&
+				slices.ContainsFunc(j.Books[symbol].Orders, stays)
+		})
+		if failed {
+			j.fail("stop not cancelled", at, symbol, "the venue has a stop that was cancelled at %s", clock(d.At))
+		}
+	}
+}
+
 func (j *judge) unprotected(symbol int, at time.Duration) bool {
 	b := &j.Books[symbol]
 	return b.holds(at) && b.position(at)-j.covered(symbol, at) >= b.Dust

@@ -16,6 +16,7 @@ const (
 	averageBars = 5
 	heldBars    = 2
 	cooldown    = 50 * time.Second
+	moveDelay   = 5 * time.Second // between the two handlers of MoveStopsLater
 )
 
 // Program is a generated strategy. It trades long only, and no other program has its symbols, so the
@@ -63,7 +64,8 @@ const (
 	Flat // and without an open purchase
 	Holding
 	HeldForBars
-	CooledDown // since the last entry, whose time is saved
+	CooledDown   // since the last entry, whose time is saved
+	MarketClosed // at the time of the event
 )
 
 // Action is a call of the strategy API.
@@ -77,26 +79,34 @@ const (
 	Buy
 	ExitTarget
 	SellPosition
-	SellStop // for the fill's quantity
+	SellStop       // for the fill's quantity
+	MoveStops      // cancels the stops, and places one for their quantity
+	MoveStopsLater // the same, but a timer places it
 )
 
 var (
 	triggerNames   = []string{"OnBar", "OnTrade", "OnTimer(Every %v)", "OnFill(purchase)", "OnTimer(%v after a purchase)"}
 	conditionNames = []string{
 		"the price fell", "the price rose", "below the average", "above the average", "Position.Qty <= 0 and no open purchase",
-		"Position.Qty > 0", "held for two bars", "the saved cooldown is over",
+		"Position.Qty > 0", "held for two bars", "the saved cooldown is over", "the market is closed",
 	}
 	actionNames = []string{
 		"Target(10)", "TargetWeight(0.1)", "Rebalance(0.1 in this symbol alone)", "Buy(10%s)", "Target(0)", "Sell(Position.Qty)",
-		"Sell(Fill.Qty%s)",
+		"Sell(Fill.Qty%s)", "Cancel(stops), Sell(their quantity%s)", "Cancel(stops), and in a timer Sell(the rest%s)",
 	}
 
 	triggerTraits   = []Traits{Bars, Ticks, Timers, 0, Timers}
-	conditionTraits = []Traits{0, 0, Indicator, Indicator, PositionChecks, PositionChecks, BarsHeld, SavedState}
-	actionTraits    = []Traits{Targets, Weights, Weights, PlainOrders, Targets, PlainOrders, StopInOnFill}
+	conditionTraits = []Traits{0, 0, Indicator, Indicator, PositionChecks, PositionChecks, BarsHeld, SavedState, 0}
+	actionTraits    = []Traits{
+		Targets, Weights, Weights, PlainOrders, Targets, PlainOrders, StopInOnFill, StopMoves, LaterStopMoves,
+	}
 )
 
 func (a Action) enters() bool { return a <= Buy }
+
+func (a Action) isAboutStops() bool { return a >= SellStop }
+
+func (a Action) movesStops() bool { return a >= MoveStops }
 
 // stands reports whether the action sets a target, which stays in force until it is reached or replaced.
 func (a Action) stands() bool { return a < Buy || a == ExitTarget }
@@ -116,7 +126,7 @@ func (r Rule) traits() Traits {
 
 // call returns the rule's action as it reads in a handler.
 func (r Rule) call() string {
-	if r.Do != Buy && r.Do != SellStop {
+	if r.Do != Buy && !r.Do.isAboutStops() {
 		return actionNames[r.Do]
 	}
 	var options string
@@ -125,7 +135,7 @@ func (r Rule) call() string {
 			options += fmt.Sprintf(format, float64(bps)/100)
 		}
 	}
-	if r.Do == SellStop {
+	if r.Do.isAboutStops() {
 		add(", StopAt(-%v%%)", r.StopLoss)
 	} else {
 		add(", StopLoss(-%v%%)", r.StopLoss)
@@ -166,5 +176,5 @@ func (p Program) traits() (t Traits) {
 
 // protects reports whether the program asks for a stop with each entry.
 func (p Program) protects() bool {
-	return slices.ContainsFunc(p.Rules, func(r Rule) bool { return r.StopLoss+r.Trail > 0 })
+	return slices.ContainsFunc(p.Rules, func(r Rule) bool { return r.StopLoss+r.Trail > 0 && !r.Do.movesStops() })
 }

@@ -101,6 +101,9 @@ func (r *run) openVenue() {
 	if r.nights {
 		r.broker.SetHours(r.origin.Add(marketBegins), r.origin.Add(marketBegins+sessionLength), dayLength)
 	}
+	if r.Traits().Has(nightMoves) {
+		r.broker.Alpaca.DelayCancels()
+	}
 	for _, n := range r.symbols() {
 		for at := -2*pastBars*r.BarLength + tradeOffset; at < 0; at += r.BarLength / 3 {
 			if r.isOpen(at) {

@@ -110,7 +110,7 @@ func (s *interpreter) OnTrade(c *strategy.Context, t feeds.Trade) error {
 	return nil
 }
 
-// OnTimer handles the key RULE of a repeating timer, and RULE/INSTRUMENT of one that a fill has set.
+// OnTimer handles the key RULE of a repeating timer, and RULE/INSTRUMENT of one that a handler has set.
 func (s *interpreter) OnTimer(c *strategy.Context, t strategy.Timer) error {
 	number, only, _ := strings.Cut(t.Key, "/")
 	rule, err := strconv.Atoi(number)
@@ -120,8 +120,13 @@ func (s *interpreter) OnTimer(c *strategy.Context, t strategy.Timer) error {
 	var events []event
 	for _, i := range c.Instruments() {
 		q, err := c.Quote(i)
-		if only == i.String() || only == "" && err == nil {
-			events = append(events, event{instrument: i, trigger: s.program.Rules[rule].On, rule: rule, time: time.Now(), price: q.Bid.Price})
+		r := s.program.Rules[rule]
+		if only != "" {
+			r.On = OnHoldTimer
+		}
+		if only == i.String() || only == "" && (err == nil || r.Do.movesStops()) {
+			e := event{instrument: i, trigger: r.On, rule: rule, time: time.Now(), price: q.Bid.Price}
+			events = append(events, e)
 		}
 	}
 	s.handle(c, events...)
@@ -175,6 +180,9 @@ func (s *interpreter) handle(c *strategy.Context, events ...event) {
 func (s *interpreter) applyRules(c *strategy.Context, e event) (requests []request) {
 	state := s.symbols[e.instrument]
 	for n, r := range s.program.Rules {
+		if r.Do == MoveStopsLater && e.trigger == OnHoldTimer && n == e.rule {
+			requests = append(requests, s.placeMovedStop(c, r, e, uncovered(c, e.instrument))...)
+		}
 		if r.On != e.trigger || r.Period > 0 && n != e.rule {
 			continue
 		}
@@ -186,7 +194,11 @@ func (s *interpreter) applyRules(c *strategy.Context, e event) (requests []reque
 		if r.Do != SellStop && s.log.isCalm() {
 			continue
 		}
-		if !slices.ContainsFunc(r.If, func(x Condition) bool { return !s.holds(c, x, e, before) }) {
+		switch {
+		case slices.ContainsFunc(r.If, func(x Condition) bool { return !s.holds(c, x, e, before) }):
+		case r.Do.movesStops():
+			requests = append(requests, s.moveStops(c, n, e)...)
+		default:
 			requests = append(requests, s.act(c, r, e)...)
 		}
 	}
@@ -213,6 +225,8 @@ func (s *interpreter) holds(c *strategy.Context, x Condition, e event, before ma
 		return state.barsHeld >= heldBars
 	case CooledDown:
 		return e.time.Sub(s.state.Entered[state.index].Time()) >= cooldown
+	case MarketClosed:
+		return !hours{nights: true}.isOpen(s.log.since(e.time))
 	}
 	return false
 }
@@ -257,6 +271,7 @@ func (s *interpreter) act(c *strategy.Context, rule Rule, e event) []request {
 	case SellStop:
 		r.Qty = e.qty
 		r.Decision = c.Sell(i, r.Qty, strategy.StopAt(r.Stop))
+	case MoveStops, MoveStopsLater: // see moveStops
 	}
 	return append(others, r)
 }

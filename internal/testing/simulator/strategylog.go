@@ -56,6 +56,7 @@ type request struct {
 	Ask          market.Price // 0 if the strategy had no quote
 	Stop, Profit market.Price
 	Decision     strategy.Decision
+	Cancels      bool // the stops in the symbol
 }
 
 // notice is an order event.

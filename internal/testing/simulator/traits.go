@@ -7,7 +7,7 @@ import (
 )
 
 // Traits is a set of venues, features of strategies and faults.
-type Traits uint32
+type Traits uint64
 
 // The venues.
 const (
@@ -51,6 +51,11 @@ const (
 
 	NoShorting // Alpaca refuses short sales, so a lost sale must be replaced
 
+	// The ways in which a program moves its stops at night.
+
+	StopMoves      // one handler cancels them and places another
+	LaterStopMoves // a later handler places the other
+
 	allTraits Traits = 1<<iota - 1
 )
 
@@ -60,6 +65,7 @@ const (
 	orderStyles = Targets | Weights | PlainOrders | Brackets
 	triggers    = Bars | Ticks | Timers
 	faults      = Downtime - Rejections
+	nightMoves  = StopMoves | LaterStopMoves
 	restarts    = Panics | Kills | Failovers
 )
 
@@ -76,6 +82,8 @@ var traitNames = map[Traits]string{
 	Panics: "panic", Kills: "kill", Failovers: "failover", Downtime: "downtime", LongFaults: "long faults",
 
 	NoShorting: "no_shorting",
+
+	StopMoves: "stop moved at night", LaterStopMoves: "stop moved by two handlers",
 }
 
 // Has reports whether t contains any of other.
@@ -85,7 +93,7 @@ func (t Traits) Has(other Traits) bool { return t&other != 0 }
 func (t Traits) All() iter.Seq[Traits] {
 	return func(yield func(Traits) bool) {
 		for rest := t; rest != 0; rest &= rest - 1 {
-			if !yield(1 << bits.TrailingZeros32(uint32(rest))) {
+			if !yield(1 << bits.TrailingZeros64(uint64(rest))) {
 				return
 			}
 		}

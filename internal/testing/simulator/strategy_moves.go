@@ -1,0 +1,56 @@
+package simulator
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/strategy"
+)
+
+// openStops returns the stops in i that the program has not cancelled.
+func openStops(c *strategy.Context, i market.Instrument) []strategy.Working {
+	return slices.DeleteFunc(c.Working(i), func(w strategy.Working) bool { return w.StopPrice == 0 || w.Closing })
+}
+
+// uncovered returns the part of the position in i that has no such stop.
+func uncovered(c *strategy.Context, i market.Instrument) market.Qty {
+	qty := c.Position(i).Qty
+	for _, w := range openStops(c, i) {
+		qty -= w.Leaves
+	}
+	return qty
+}
+
+// moveStops applies rule n, which cancels the stops of a position and requests another.
+func (s *interpreter) moveStops(c *strategy.Context, n int, e event) []request {
+	rule, i := s.program.Rules[n], e.instrument
+	stops := openStops(c, i)
+	if len(stops) == 0 || c.Position(i).Qty <= 0 {
+		return nil
+	}
+	var qty market.Qty
+	for _, w := range stops {
+		c.Cancel(w.Decision)
+		qty += w.Leaves
+	}
+	cancel := []request{{Rule: rule, Symbol: s.symbols[i].index, Cancels: true}}
+	if rule.Do == MoveStopsLater {
+		c.After(strconv.Itoa(n)+"/"+i.String(), moveDelay)
+		return cancel
+	}
+	return append(cancel, s.placeMovedStop(c, rule, e, min(qty, c.Position(i).Qty))...)
+}
+
+// placeMovedStop requests the new stop. A timer at night may have no quote.
+func (s *interpreter) placeMovedStop(c *strategy.Context, rule Rule, e event, qty market.Qty) []request {
+	if qty <= 0 {
+		return nil
+	}
+	i := e.instrument
+	r := request{Rule: rule, Symbol: s.symbols[i].index, Qty: qty}
+	r.Stop = moved(cmp.Or(e.price, c.Position(i).Avg), -rule.StopLoss)
+	r.Decision = c.Sell(i, qty, strategy.StopAt(r.Stop))
+	return []request{r}
+}
