@@ -186,15 +186,9 @@ func (b *cashBudget) freeCash() (market.Notional, error) {
 // CashBudget returns what purchases by weight may spend at the next open, before the proceeds of its
 // sales. It reports false if no queued target has an order, or the cash is unknown. A backtest on bars
 // calls it before each open, while no actor has work. The run must not be recorded.
-func (s *shell) CashBudget() (free market.Notional, ok bool) {
-	q := &s.exec.queue
-	if !s.fillsAtNextOpen() || q.inFlight() == 0 {
-		return free, false
-	}
-	q.budget.plan(q.batches)
-	free, err := q.budget.freeCash()
-	return free, err == nil
-}
+func (s *shell) CashBudget() (free market.Notional, ok bool) { return s.exec.budgetAtOpen() }
+
+func (x *exec) budgetAtOpen() (free market.Notional, ok bool) { return x.queue.budgetAtOpen() }
 
 // OwnPosition returns the strategy's position in i. A backtest calls it after CashBudget.
 func (s *shell) OwnPosition(i market.Instrument) market.Qty { return s.blotter.position(i) }

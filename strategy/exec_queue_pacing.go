@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
 )
 
@@ -79,6 +80,16 @@ func (q *targetQueue) fundingObstacle(a *goalState) string {
 		return heldSales // the open purchases may cost less than their limits
 	}
 	return ""
+}
+
+// budgetAtOpen implements shell.CashBudget.
+func (q *targetQueue) budgetAtOpen() (free market.Notional, ok bool) {
+	if !q.fillsAtNextOpen() || q.inFlight() == 0 {
+		return free, false
+	}
+	q.budget.plan(q.batches)
+	free, err := q.budget.freeCash()
+	return free, err == nil
 }
 
 // awaitsLane reports whether a waits for the targets of a lane because they are making progress, and
