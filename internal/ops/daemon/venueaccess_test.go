@@ -172,6 +172,19 @@ func TestIdleAccountNoticesRefusedKey(t *testing.T) {
 	})
 }
 
+// A standby that takes over is in the same position: it has no record of the refusal, and no order to send.
+func TestStartNoticesAKeyThatMayNotTrade(t *testing.T) {
+	withCoins(t, 1, func(r *trader) {
+		r.Gateway.Intercept((&keyFault{failure: nodetest.RefuseKey}).judge)
+		r.Start(n1)
+		r.Pass(soon)
+		r.staysSuspended(20*time.Second, condition.KeyRefused, binanceKeyText)
+		r.stopIntercepting()
+		r.Pass(10 * time.Second)
+		r.expectNoCondition()
+	})
+}
+
 func TestRefusedKeyOutlastsRestartAndLogon(t *testing.T) {
 	withCoins(t, 1, func(r *trader) {
 		r.start()
