@@ -1,6 +1,7 @@
 package backtest
 
 import (
+	"github.com/failshut/failshut/internal/config/nodeplan"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/venues/sim"
@@ -13,8 +14,17 @@ type budgeted interface {
 	OwnPosition(i market.Instrument) market.Qty
 }
 
-// budgets keeps the purchases by weight of several strategies on bars within their own cash and
-// credit. A live strategy does that itself, but on bars it cannot know the prices of the open.
+// splitsCash reports whether a strategy of the plan has less than all the cash.
+func splitsCash(plan *nodeplan.Plan) bool {
+	if len(plan.Strategies) != 1 {
+		return true
+	}
+	share := plan.Strategies[0].Allocation
+	return share != 0 && share < market.One
+}
+
+// budgets keeps each strategy's purchases by weight on bars within its own cash and credit. A live
+// strategy does that itself, but on bars it cannot know the prices of the open.
 type budgets struct {
 	all    []*budget
 	owners map[market.ClOrdID]*budget // of the open orders

@@ -3,6 +3,7 @@ package backtest_test
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/failshut/failshut/internal/backtest"
@@ -31,6 +32,7 @@ func TestPurchasesByWeightStayWithinTheirStrategysCash(t *testing.T) {
 	for name, test := range map[string]struct {
 		first, second steps
 		plain         market.Qty // of c, which the first strategy buys beside its first weights
+		alone         bool       // the second strategy is not configured
 		margin        string     // of c
 		a, b, c       []int
 		want          []string
@@ -39,6 +41,11 @@ func TestPurchasesByWeightStayWithinTheirStrategysCash(t *testing.T) {
 			first: steps{0: {a: 0.6, b: 0.4}}, second: steps{0: {c: 0.1}},
 			a: []int{100, 125}, b: []int{100, 125}, c: []int{100, 125},
 			want: []string{"first buy 240 S0000 at 125", "first buy 160 S0001 at 125", "second buy 50 S0002 at 125"},
+		},
+		"a single strategy has only its allocation": {
+			first: steps{0: {a: 1}}, alone: true,
+			a: []int{100, 125}, b: []int{100, 100}, c: []int{100, 100},
+			want: []string{"first buy 400 S0000 at 125"},
 		},
 		"its own sale pays, at the open": { // 500 × 90 = 360 × 125
 			first: steps{0: {a: 1}, 1: {b: 1}}, second: steps{0: {c: 0.2}, 1: {}},
@@ -90,7 +97,11 @@ func TestPurchasesByWeightStayWithinTheirStrategysCash(t *testing.T) {
 				})
 			}
 			s := settings(t, "", "", define("first", test.first, test.plain), define("second", test.second, 0))
-			s.Config = config.Read("node.yaml", []byte(twoHalves), s.Defs)
+			file := twoHalves
+			if test.alone {
+				file = strings.Replace(file, ", {name: second, use: second, allocation: 0.5}", "", 1)
+			}
+			s.Config = config.Read("node.yaml", []byte(file), s.Defs)
 			if err := s.Config.Err(); err != nil {
 				t.Fatal(err)
 			}

@@ -86,7 +86,7 @@ func (h *historyChannel) connect(r *runner, n *node.Node, strategies []feeds.Sub
 	}
 	h.barsOnly = h.data.Kind == history.Bars && len(r.plan.Strategies) == 1 && !r.plan.Strategies[0].NoFeeds &&
 		len(strategies) == 1 && strategies[0].Kinds == feeds.Trades && r.events == nil && !h.data.unbatched
-	if cash := r.follower.cash; cash != nil && len(r.plan.Strategies) > 1 {
+	if cash := r.follower.cash; cash != nil && splitsCash(r.plan) {
 		h.budgets = &budgets{owners: map[market.ClOrdID]*budget{}}
 		cash.budgets = h.budgets
 	}
