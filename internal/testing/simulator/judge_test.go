@@ -114,7 +114,7 @@ func TestOraclesNameWhatIsWrong(t *testing.T) {
 		"resent order":  {func(r *Record) { r.Arrivals = append(r.Arrivals, r.Arrivals[0]) }, "order sent twice"},
 		"sale too many": {func(r *Record) { r.Books[0].Fills[1].Position = -market.Unit }, "short position"},
 		"dear position": {func(r *Record) {
-			r.prices[0][0].price = 900e9
+			r.Books[0].Fills[0].Price = 900e9
 			entry(r).Ask = 900e9
 		}, "limit exceeded"},
 

@@ -13,8 +13,7 @@ func (j *judge) checkSentOnce() {
 	}
 }
 
-// checkExposure values the positions after each purchase at the lowest prices since its order left, because
-// a rise in between is no fault of the gate.
+// checkExposure values the positions after each purchase at their cost, as the limits do.
 func (j *judge) checkExposure() {
 	for _, symbol := range j.symbols() {
 		b := &j.Books[symbol]
@@ -30,11 +29,10 @@ func (j *judge) checkExposure() {
 			at := min(o.End, j.End)
 			var total float64
 			for _, other := range j.symbols() {
-				low, _ := j.prices.between(other, o.Sent-tradeEvery, at)
-				total += j.Books[other].position(at).Float() * low.Float()
+				total += j.Books[other].cost(at)
 			}
 			if total > exposureLimit {
-				j.fail("limit exceeded", at, symbol, "the positions are worth %.0f, and the limit is %d", total, exposureLimit)
+				j.fail("limit exceeded", at, symbol, "the positions have cost %.0f, and the limit is %d", total, exposureLimit)
 			}
 		}
 	}

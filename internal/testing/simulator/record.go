@@ -108,6 +108,21 @@ func (b *book) position(at time.Duration) market.Qty {
 	return 0
 }
 
+// cost returns the holding at a time, at its average purchase price.
+func (b *book) cost(at time.Duration) float64 {
+	var held, average float64
+	for _, f := range b.Fills {
+		if f.At > at {
+			break
+		}
+		if f.Side == market.Buy {
+			average = (held*average + f.Qty.Float()*f.Price.Float()) / (held + f.Qty.Float())
+		}
+		held = max(0, f.Position.Float())
+	}
+	return held * average
+}
+
 // positions returns each holding of a period.
 func (b *book) positions(from, to time.Duration) []market.Qty {
 	all := []market.Qty{b.position(from)}
