@@ -73,6 +73,7 @@ type Account struct {
 	copyLine    atomic.Pointer[Line]
 	copies      copies
 	durable     atomic.Uint64 // highest argument of Durable
+	cancels     atomic.Uint64 // see cancelBarrier
 	status      atomic.Pointer[AccountStatus]
 	blotter     atomic.Pointer[Blotter]
 	settled     atomic.Pointer[journalBarrier] // completed journal barrier, passed to the next manager
@@ -123,7 +124,11 @@ func (a *Account) Tell(m Message) error {
 	if to == nil {
 		return fmt.Errorf("%w: order manager of account %s", actors.ErrUnknown, a.cfg.Parts.Options.Account)
 	}
-	return (*to).Tell(m)
+	err := (*to).Tell(m)
+	if err == nil && sameCancel(m) != nil {
+		a.cancels.Add(1)
+	}
+	return err
 }
 
 // Durable notifies the order manager that all journal records up to the log sequence number lsn are

@@ -23,6 +23,7 @@ type managerActor struct {
 	copySession *sessionAddress // attached drop copy session, or nil
 	barrier     *journalBarrier // set while a stalled disk forces cancel-only mode
 	origin      int64           // on a virtual clock, the wall time of instant 0
+	cancels     cancelBarrier
 }
 
 // attach makes the manager attach to its venue session once its mailbox is open.
@@ -78,6 +79,10 @@ func sameCancel(m Message) any {
 // Starting sets the timers. Attaching the session is deferred because the mailbox is not open yet.
 func (o *managerActor) Starting(c *actors.Context[Message]) error {
 	o.manager.machine.opt.progress = c.Beat
+	o.cancels.sent = &o.account.cancels
+	o.cancels.retry = func(strategy string) { _ = c.Self().Tell(Flush{strategy}) } // or else the next tick
+	o.cancels.endMessage()
+	o.manager.commits.cancels = &o.cancels
 	o.origin = c.Now().UnixNano() - c.Instant()
 	c.Every("tick", tickEvery, Tick{})
 	c.After("attach", 0, attach{})
@@ -91,6 +96,9 @@ func (o *managerActor) Receive(c *actors.Context[Message], m Message) error {
 	}
 	if _, ok := m.(attach); ok {
 		return o.attach(c)
+	}
+	if LaneOf(m) != mailbox.Control {
+		o.cancels.nextMessage()
 	}
 	now := o.readingFor(c, m)
 	if n, _ := o.manager.Short(); n > 0 {
@@ -110,6 +118,7 @@ func (o *managerActor) Receive(c *actors.Context[Message], m Message) error {
 		o.manager.Handle(now, m)
 	}
 	o.manager.sendUnjournalled()
+	o.cancels.endMessage()
 	if n, left := o.manager.Short(); n > 0 {
 		c.After("short", max(left, 0), Capacity{})
 	}

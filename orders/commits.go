@@ -35,6 +35,7 @@ type commits struct {
 	host    commitsHost
 	writers []*batchWriter
 	byName  map[string]*batchWriter
+	cancels *cancelBarrier // nil without a mailbox
 }
 
 // commitsHost is what commits needs of the Manager.
@@ -137,6 +138,7 @@ func (c *commits) onRecall(v Recall) bool {
 
 // close writes what it can. The rest stays for the next Manager.
 func (c *commits) close() {
+	c.cancels = nil
 	for _, w := range c.writers {
 		c.fail(w, errStopped)
 		for moved := true; moved; moved = w.pauseAt != 0 {
@@ -152,7 +154,11 @@ func (c *commits) flush(w *batchWriter) {
 		w.head, w.pauseAt = nil, 0 // the queue may have been cleared
 	}
 	log, _ := c.deps.Log.(*fencedLog)
-	for n := w.Len(); n > 0; n-- {
+	waiting := w.Len() // the cancels that precede these batches have been counted
+	if w.Requests() > 0 && c.cancels.postpones(w.Strategy) {
+		return
+	}
+	for n := waiting; n > 0; n-- {
 		b := w.Head()
 		if b == nil || log != nil && fenced(log.fence) != nil {
 			return
