@@ -14,6 +14,7 @@ import (
 
 	"github.com/failshut/failshut/actors"
 	"github.com/failshut/failshut/internal/journal"
+	"github.com/failshut/failshut/internal/util/commit"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/resilience"
@@ -35,6 +36,7 @@ type house struct {
 	log     *journal.Log
 	crowd   *crowded // the same, with or without room
 	account *orders.Account
+	commits []*commit.Queue
 	port    *gate
 	slow    atomic.Bool   // the disk does not answer
 	lag     atomic.Int64  // each commit takes so many nanoseconds
@@ -80,7 +82,7 @@ func onVirtualTime(t *testing.T, test func(h *house)) {
 	inHouse(t, actors.Config{Clock: actors.Virtual(houseStart), Dispatch: actors.Deterministic()}, false, test)
 }
 
-func inHouse(t *testing.T, cfg actors.Config, away bool, test func(h *house)) {
+func inHouse(t *testing.T, cfg actors.Config, away bool, test func(h *house), commits ...*commit.Queue) {
 	t.Helper()
 	sys, err := actors.New(cfg)
 	if err != nil {
@@ -93,7 +95,7 @@ func inHouse(t *testing.T, cfg actors.Config, away bool, test func(h *house)) {
 			t.Error(err)
 		}
 	}()
-	h := newHouse(t, sys, away)
+	h := newHouse(t, sys, away, commits)
 	test(h)
 	h.tree.Stop()
 	h.until("the tree is down", func() bool { return len(h.tree.Done()) == 1 })
@@ -102,9 +104,9 @@ func inHouse(t *testing.T, cfg actors.Config, away bool, test func(h *house)) {
 	}
 }
 
-func newHouse(t *testing.T, sys *actors.System, away bool) *house {
+func newHouse(t *testing.T, sys *actors.System, away bool, commits []*commit.Queue) *house {
 	t.Helper()
-	h := &house{t: t, sys: sys, fs: journal.NewMemFS(1 << 30)}
+	h := &house{t: t, sys: sys, commits: commits, fs: journal.NewMemFS(1 << 30)}
 	h.newRisk()
 	engine, err := sim.NewEngine(exchangeConfig())
 	if err != nil {
@@ -178,6 +180,7 @@ func (h *house) newAccount() {
 	h.account, err = orders.NewAccount(orders.AccountConfig{
 		Parts: orders.Deps{
 			Options: orders.Options{Account: account}, Gate: &houseGate{h}, AnswerAfter: time.Second, TTL: time.Hour,
+			Commits: h.commits,
 			Events: orders.Events{Breaker: func(_, to resilience.State) {
 				h.mu.Lock()
 				defer h.mu.Unlock()

@@ -1,0 +1,49 @@
+package orders_test
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/failshut/failshut/actors"
+	"github.com/failshut/failshut/internal/util/commit"
+	"github.com/failshut/failshut/internal/util/holdings"
+	"github.com/failshut/failshut/orders"
+	"github.com/failshut/failshut/risk"
+)
+
+// The strategy cancels an order and commits its successor while the manager is handling an earlier Flush.
+func TestCommittedOrderDoesNotOvertakeACancel(t *testing.T) {
+	for name, cancel := range map[string]orders.Message{
+		"one order":  orders.CancelOrder{Strategy: strategy, Cause: risk.Cause{1}},
+		"all orders": orders.CancelAll{Scope: orders.Scope{Strategy: strategy}, Why: "strategy"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			duringFlush := func() {}
+			queue := &commit.Queue{Strategy: strategy, Holdings: func(holdings.Account) { duringFlush() }}
+			cfg := actors.Config{Clock: actors.Virtual(houseStart), Dispatch: actors.Deterministic()}
+			inHouse(t, cfg, false, func(h *house) {
+				h.open()
+				h.place(1, strategy, 49*dollar)
+				h.event(orders.EventAccepted, 1)
+				before := len(h.events)
+				duringFlush = func() {
+					duringFlush = func() {}
+					h.tell(cancel)
+					successor := intent(2)
+					successor.Price = 48 * dollar
+					queue.Push(&commit.Batch{Requests: []any{orders.Place{Intent: successor}}})
+				}
+				h.tell(orders.Flush{Strategy: strategy})
+				h.event(orders.EventCancelled, 1)
+				h.event(orders.EventAccepted, 2)
+				h.until("one live order", func() bool { return h.account.Status().Live == 1 })
+
+				cancelled := func(e orders.Event) bool { return e.Kind == orders.EventCancelled }
+				accepted := func(e orders.Event) bool { return e.Kind == orders.EventAccepted }
+				if events := h.events[before:]; slices.IndexFunc(events, accepted) < slices.IndexFunc(events, cancelled) {
+					t.Errorf("the venue got the successor before the cancel: %+v", events)
+				}
+			}, queue)
+		})
+	}
+}
