@@ -1,7 +1,6 @@
 package orders_test
 
 import (
-	"slices"
 	"testing"
 
 	"github.com/failshut/failshut/actors"
@@ -25,7 +24,6 @@ func TestCommittedOrderDoesNotOvertakeACancel(t *testing.T) {
 				h.open()
 				h.place(1, strategy, 49*dollar)
 				h.event(orders.EventAccepted, 1)
-				before := len(h.events)
 				duringFlush = func() {
 					duringFlush = func() {}
 					h.tell(cancel)
@@ -35,14 +33,11 @@ func TestCommittedOrderDoesNotOvertakeACancel(t *testing.T) {
 				}
 				h.tell(orders.Flush{Strategy: strategy})
 				h.event(orders.EventCancelled, 1)
-				h.event(orders.EventAccepted, 2)
-				h.until("one live order", func() bool { return h.account.Status().Live == 1 })
-
-				cancelled := func(e orders.Event) bool { return e.Kind == orders.EventCancelled }
-				accepted := func(e orders.Event) bool { return e.Kind == orders.EventAccepted }
-				if events := h.events[before:]; slices.IndexFunc(events, accepted) < slices.IndexFunc(events, cancelled) {
-					t.Errorf("the venue got the successor before the cancel: %+v", events)
+				id := h.event(orders.EventAccepted, 2).Order
+				if _, _, n, _ := orders.ParseID(id); n != 3 {
+					t.Errorf("the successor is %s, want the third ID, after those of the order and its cancel", id)
 				}
+				h.until("one live order", func() bool { return h.account.Status().Live == 1 })
 			}, queue)
 		})
 	}
