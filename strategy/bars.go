@@ -216,7 +216,8 @@ func (bs *bars) addBar(place uint16, b *feeds.Bar) error {
 	if bs.store != nil && bs.hasMerged() {
 		return nil
 	}
-	bs.progress.advance(b.Start) // other bars with its end may still be queued
+	// Other bars with its end may still be queued.
+	bs.progress.advance(b.Start)
 	waits := bs.all || len(bs.builders) > 1 // for the other bars that end with b
 	if !waits && !bs.merges(bs.own, place, b) {
 		if !bs.own.supersede(place, b) {
