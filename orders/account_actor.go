@@ -82,7 +82,7 @@ func (o *managerActor) Starting(c *actors.Context[Message]) error {
 	o.cancels.sent = &o.account.cancels
 	o.cancels.retry = func(strategy string) { _ = c.Self().Tell(Flush{strategy}) } // or else the next tick
 	o.cancels.endMessage()
-	o.manager.commits.cancels = &o.cancels
+	o.manager.commits.stayBehind(&o.cancels)
 	o.origin = c.Now().UnixNano() - c.Instant()
 	c.Every("tick", tickEvery, Tick{})
 	c.After("attach", 0, attach{})

@@ -70,6 +70,9 @@ func newCommits(state *managerState, host commitsHost) *commits {
 	return c
 }
 
+// stayBehind makes the requests wait for the cancels that b counts.
+func (c *commits) stayBehind(b *cancelBarrier) { c.cancels = b }
+
 // announce journals the strategies whose entries this Manager maintains. The Crash record must follow.
 func (c *commits) announce() error {
 	if len(c.writers) == 0 {
