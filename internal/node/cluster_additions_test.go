@@ -133,7 +133,7 @@ func (w *fleet) longestGap(do func()) (longest time.Duration) {
 func (w *fleet) restart(id string) {
 	w.t.Helper()
 	p := w.node(id)
-	if result, done, err := p.Drain(w.t.Context()); err != nil || !done {
+	if result, done, err := p.Drain(w.t.Context(), control.DrainRequest{}); err != nil || !done {
 		w.t.Fatalf("drain %s: %s, %v", id, jsonOf(w.t, result), err)
 	}
 	p.Shutdown()

@@ -109,7 +109,7 @@ func TestDrainWarnsOfQuorumLoss(t *testing.T) {
 	c := startTrio(t)
 	awaitDrain := func(want string) {
 		c.nodes[0].until(want, func() bool {
-			result, drained, err := admin.New(c.nodes[0].Node, nil).Drain(t.Context())
+			result, drained, err := admin.New(c.nodes[0].Node, nil).Drain(t.Context(), control.DrainRequest{})
 			mustSucceed(t, err)
 			text, err := json.Marshal(result)
 			mustSucceed(t, err)

@@ -85,7 +85,7 @@ func TestAccountsAndStateMoveTogether(t *testing.T) {
 			t.Errorf("error %v, want one that names A2", err)
 		}
 		w.untilTrading("n1")
-		result, drained, err := w.node("n1").Drain(t.Context())
+		result, drained, err := w.node("n1").Drain(t.Context(), control.DrainRequest{})
 		if err != nil || !drained {
 			t.Fatalf("drain: %s, %v", jsonOf(t, result), err)
 		}

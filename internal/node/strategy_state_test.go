@@ -409,7 +409,7 @@ func TestWaitingTargetResumesUnlessIntervened(t *testing.T) {
 		"exit, parameters":  {0, func(r *stateRig) { r.setProfit(3, false, "none") }, "holds 0"},
 		"entry, parameters": {5, func(r *stateRig) { r.setProfit(3, false, "none") }, "holds 3, entry ended strategy_changed"},
 		"drain": {5, func(r *stateRig) {
-			_, _, err := r.owner().Drain(r.t.Context())
+			_, _, err := r.owner().Drain(r.t.Context(), control.DrainRequest{})
 			if l := r.node("n1").Targets.List("A1"); err != nil || len(l.Waiting)+len(l.Unreached) > 0 {
 				r.t.Errorf("the drained node lists %+v; error %v", l, err)
 			}

@@ -59,7 +59,7 @@ func moveCommand(env *command.Env) *cobra.Command {
 				return err
 			}
 			r.Reason, r.By = f.reason, f.by
-			return post(cmd.Context(), env, f, "/api/v1/accounts/move", control.MoveSchema, r)
+			return post(cmd.Context(), env, f, "/api/v1/accounts/move"+waitQuery(env.Timeout), control.MoveSchema, r)
 		},
 	}
 	f.register(move)

@@ -3,7 +3,9 @@ package operate
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"net/http"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -25,12 +27,23 @@ func nodeCommand(env *command.Env) *cobra.Command {
 					return err
 				}
 			}
-			return post(cmd.Context(), env, f, "/api/v1/node/drain", control.DrainSchema, control.DrainRequest{Reason: f.reason, By: f.by})
+			query := fmt.Sprintf("%s&keep_standby=%t", waitQuery(env.Timeout), keepQuorum)
+			request := control.DrainRequest{Reason: f.reason, By: f.by}
+			return post(cmd.Context(), env, f, "/api/v1/node/drain"+query, control.DrainSchema, request)
 		}),
 	}
 	f.register(drain)
-	drain.Flags().BoolVar(&keepQuorum, "keep-quorum", false, "refuse if stopping the node would lose the Raft quorum")
+	drain.Flags().BoolVar(&keepQuorum, "keep-quorum", false,
+		"refuse if stopping the node would lose the Raft quorum, and wait for another standby in sync")
 	return command.Parent("node", "Prepare a node for maintenance", drain)
+}
+
+// waitQuery returns the query that lets the node spend most of a timeout on moves. The rest is for the
+// transfer of the leadership and for the response.
+func waitQuery(timeout time.Duration) string {
+	const rest = 3 * time.Second
+	wait := min(max(timeout-rest, timeout*7/10, time.Millisecond), control.LongestWait)
+	return fmt.Sprint("?wait_ms=", wait.Milliseconds())
 }
 
 // checkQuorum returns an error if stopping the node would lose the quorum. The client decides, so that

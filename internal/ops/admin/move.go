@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -30,7 +31,9 @@ func (svc *Service) Move(ctx context.Context, r control.MoveRequest) (any, bool,
 		return nil, false, control.Precondition("NOT_MOVED", "cannot move: %s", svc.whyNotHere(account))
 	}
 	h, with := node.BeginHandover(svc.n, account, r.To), svc.movingWith(account)
-	svc.runHandovers(ctx, h)
+	waiting, cancel := context.WithTimeout(ctx, cmp.Or(r.Wait, node.HandoverWait))
+	defer cancel()
+	svc.runHandovers(waiting, h)
 	if h.State == node.NotMoved {
 		return nil, false, control.Precondition("NOT_MOVED", "cannot move account %q: %s", r.Account, h.Why)
 	}
@@ -38,13 +41,16 @@ func (svc *Service) Move(ctx context.Context, r control.MoveRequest) (any, bool,
 	return moveResponse{control.MoveSchema, h.MoveResult, with, changed{values{"owner": h.From}, values{"owner": owner}}}, h.Done(), nil
 }
 
+// transferWait bounds the transfer of the leadership that follows the moves of a drain.
+const transferWait = 2500 * time.Millisecond
+
 // drainResponse is the result of draining a node.
 type drainResponse struct {
 	Schema     string            `json:"schema"`
 	Node       string            `json:"node"`
 	Drained    bool              `json:"drained"`
 	Leadership string            `json:"leadership"` // not_leader, transferred or kept
-	Why        string            `json:"why"`        // why leadership was kept
+	Why        string            `json:"why"`        // why leadership was kept, or a standby is missing
 	Accounts   []node.MoveResult `json:"accounts"`
 	TookMS     int64             `json:"took_ms"`
 	control.StopEffect
@@ -53,7 +59,7 @@ type drainResponse struct {
 
 // Drain moves each account of this node to the first healthy node in its failover order, and then
 // transfers leadership. What cannot be moved does not hold up the rest.
-func (svc *Service) Drain(ctx context.Context) (any, bool, error) {
+func (svc *Service) Drain(ctx context.Context, r control.DrainRequest) (any, bool, error) {
 	self, began := svc.n.Plan().Node, svc.n.Now().Mono
 	if len(svc.n.MemberIDs()) == 0 {
 		return nil, false, control.Precondition("ALONE", "cannot drain node %s: it is not running in a cluster", self)
@@ -67,7 +73,9 @@ func (svc *Service) Drain(ctx context.Context) (any, bool, error) {
 			all = append(all, h)
 		}
 	}
-	svc.runHandovers(ctx, all...)
+	waiting, cancel := context.WithTimeout(ctx, cmp.Or(r.Wait, node.HandoverWait))
+	defer cancel()
+	svc.runHandovers(waiting, all...)
 	a := drainResponse{Schema: control.DrainSchema, Node: self, Leadership: "not_leader", Accounts: []node.MoveResult{}}
 	for _, h := range all {
 		for _, name := range h.Accounts() {
@@ -77,6 +85,8 @@ func (svc *Service) Drain(ctx context.Context) (any, bool, error) {
 		}
 	}
 	if p := svc.n.Peers(); p != nil && p.Member().Leader() == self {
+		ctx, cancel := context.WithTimeout(ctx, transferWait)
+		defer cancel()
 		a.Leadership = "transferred"
 		if err := p.Member().Transfer(ctx, ""); err != nil {
 			a.Leadership, a.Why = "kept", err.Error()
@@ -86,6 +96,10 @@ func (svc *Service) Drain(ctx context.Context) (any, bool, error) {
 	}
 	after := svc.n.Risk.Owned(self)
 	a.Drained = a.Why == "" && len(after) == 0 && !slices.ContainsFunc(all, func(h *node.Handover) bool { return !h.Done() })
+	if a.Drained && r.KeepStandby {
+		a.Why = svc.awaitStandbys(waiting)
+		a.Drained = a.Why == ""
+	}
 	a.TookMS = time.Duration(svc.n.Now().Mono - began).Milliseconds()
 	a.changed = changed{values{"accounts": fmt.Sprint(before)}, values{"accounts": fmt.Sprint(after)}}
 	a.StopEffect = svc.stopEffect()
@@ -117,10 +131,36 @@ func (svc *Service) successor(a market.Account) (running string) {
 	return running
 }
 
-// runHandovers polls handovers until all have finished. It aborts those that run out of time.
+// awaitStandbys waits until each account of this node's file could fail over with a current copy after this
+// node has stopped. If ctx ends first, it returns the reason.
+func (svc *Service) awaitStandbys(ctx context.Context) string {
+	for {
+		accounts := svc.n.ConfiguredAccounts()
+		i := slices.IndexFunc(accounts, func(a *node.Account) bool { return svc.lacksStandby(a.ID()) })
+		if i < 0 {
+			return ""
+		}
+		if ctx.Err() != nil {
+			return fmt.Sprintf("account %s would have no standby in sync; see failshut account list", accounts[i].ID())
+		}
+		svc.Pause(ctx, node.HandoverPoll)
+	}
+}
+
+// lacksStandby reports whether no other standby of an account is in sync. If the account has no other
+// standby, this node must be.
+func (svc *Service) lacksStandby(a market.Account) bool {
+	copies, order := svc.n.Risk.Standbys(a, svc.n.MemberIDs()), svc.n.Risk.FailoverOrder(a)
+	if copies.Live == nil { // it has no standby, or a member is too old for copies
+		return false
+	}
+	return !slices.ContainsFunc(copies.InSync, func(id string) bool {
+		return svc.n.Responds(id) && (id != svc.self() || len(order) == 2)
+	})
+}
+
+// runHandovers polls handovers until all have finished. It aborts the others when ctx ends.
 func (svc *Service) runHandovers(ctx context.Context, all ...*node.Handover) {
-	ctx, cancel := context.WithTimeout(ctx, node.HandoverWait)
-	defer cancel()
 	for all = slices.Clone(all); ; {
 		all = slices.DeleteFunc(all, func(h *node.Handover) bool { return !h.Poll() })
 		if len(all) == 0 || ctx.Err() != nil {

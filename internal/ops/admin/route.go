@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -150,6 +151,9 @@ func targetOf(c control.Call) (t target) {
 	_ = json.Unmarshal(c.Body, &t) // the node that runs the request validates it
 	if values := c.Query["account"]; t.Account == "" && len(values) > 0 {
 		t.Account = market.Account(values[len(values)-1])
+	}
+	if t.WaitMS == 0 {
+		t.WaitMS, _ = strconv.ParseInt(c.Query.Get("wait_ms"), 10, 64) // 0 if it is absent
 	}
 	return t
 }

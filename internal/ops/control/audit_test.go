@@ -34,7 +34,9 @@ func (*node) RetryFeed(control.FeedRetryRequest) (any, error)          { return 
 
 func (*node) Move(context.Context, control.MoveRequest) (any, bool, error) { return nil, true, nil }
 
-func (*node) Drain(context.Context) (any, bool, error) { return nil, true, nil }
+func (*node) Drain(context.Context, control.DrainRequest) (any, bool, error) {
+	return nil, true, nil
+}
 
 func (*node) ReplaceMember(context.Context, control.ReplaceRequest) (any, bool, error) {
 	return nil, true, nil

@@ -1,5 +1,11 @@
 package control
 
+import (
+	"cmp"
+	"strconv"
+	"time"
+)
+
 // MemberRequest adds a node to the cluster or changes whether it votes.
 type MemberRequest struct {
 	ID     string `json:"id"`
@@ -68,17 +74,44 @@ type MoveRequest struct {
 	To      string `json:"to"`
 	Reason  string `json:"reason"`
 	By      string `json:"by"`
+
+	Wait time.Duration `json:"-"` // see bindMove
 }
 
-func (r *MoveRequest) bind(mutation) error { return needReason(r.Reason, "moving an account") }
+func (r *MoveRequest) bind(m mutation) (err error) {
+	r.Wait, err = bindMove(m, r.Reason)
+	return err
+}
 
 // DrainRequest asks a node to hand over all its accounts and its Raft leadership.
 type DrainRequest struct {
 	Reason string `json:"reason"`
 	By     string `json:"by"`
+
+	Wait        time.Duration `json:"-"` // see bindMove
+	KeepStandby bool          `json:"-"` // from the query: also wait for another standby in sync
 }
 
-func (r *DrainRequest) bind(mutation) error { return needReason(r.Reason, "moving an account") }
+func (r *DrainRequest) bind(m mutation) (err error) {
+	keep := m.query.Get("keep_standby")
+	r.KeepStandby, err = strconv.ParseBool(cmp.Or(keep, "false"))
+	if err != nil {
+		return usage("keep_standby is %q, want true or false", keep)
+	}
+	r.Wait, err = bindMove(m, r.Reason)
+	return err
+}
+
+// bindMove validates a move or a drain, and returns how long it may wait for the new owners, or 0 for the
+// default. That is a query parameter, because a node of an older release would reject it in the body.
+func bindMove(m mutation, reason string) (time.Duration, error) {
+	wait := m.query.Get("wait_ms")
+	ms, err := strconv.ParseInt(cmp.Or(wait, "0"), 10, 64)
+	if err != nil || ms < 0 || ms > LongestWait.Milliseconds() {
+		return 0, usage("wait_ms is %q, want 0 to %d", wait, LongestWait.Milliseconds())
+	}
+	return time.Duration(ms) * time.Millisecond, needReason(reason, "moving an account")
+}
 
 // FenceSchema identifies the response to a FenceRequest.
 const FenceSchema = "failshut.account.fence/1"

@@ -56,7 +56,7 @@ type Node interface {
 	Fence(ctx context.Context, r FenceRequest) (any, error)
 	// In the next three methods, done is false if the result is incomplete.
 	Move(ctx context.Context, r MoveRequest) (answer any, done bool, err error)
-	Drain(ctx context.Context) (answer any, done bool, err error)
+	Drain(ctx context.Context, r DrainRequest) (answer any, done bool, err error)
 	ReplaceMember(ctx context.Context, r ReplaceRequest) (answer any, done bool, err error)
 	Cluster() any
 	AddMember(ctx context.Context, r MemberRequest) (any, error)

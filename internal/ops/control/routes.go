@@ -1,7 +1,6 @@
 package control
 
 import (
-	"context"
 	"net/http"
 	"net/http/pprof"
 
@@ -20,7 +19,6 @@ func (s *Server) routes() []route {
 	const longWait = LongestWait + resetWait
 	n, trader, risk, admin := s.node, anyOf{Trader}, anyOf{Risk}, anyOf{Admin}
 	metrics := func(w http.ResponseWriter, r *http.Request) { n.Metrics().ServeHTTP(w, r) }
-	drain := func(ctx context.Context, _ DrainRequest) (any, bool, error) { return n.Drain(ctx) }
 	table := []route{
 		{"GET /livez", s.health, ignoreSlot(s.livez)},
 		{"GET /gatez", s.health, ignoreSlot(s.gatez)},
@@ -51,8 +49,8 @@ func (s *Server) routes() []route {
 		{"POST /api/v1/poison/{id}/discard", s.all, s.mutate(risk, immediate(n.Discard))},
 
 		{"POST /api/v1/accounts/fence", s.all, s.mutate(risk, bounded(n.Fence))},
-		{"POST /api/v1/accounts/move", s.all, s.mutate(admin, operate(resetWait, n.Move))},
-		{"POST /api/v1/node/drain", s.all, s.mutate(admin, operate(resetWait, drain))},
+		{"POST /api/v1/accounts/move", s.all, s.mutate(admin, operate(longWait, n.Move))},
+		{"POST /api/v1/node/drain", s.all, s.mutate(admin, operate(longWait, n.Drain))},
 		{"POST /api/v1/cluster/members", s.all, s.mutate(admin, bounded(n.AddMember))},
 		{"POST /api/v1/cluster/members/{id}/remove", s.all, s.mutate(admin, bounded(n.RemoveMember))},
 		{"POST /api/v1/cluster/members/{id}/replace", s.all, s.mutate(admin, operate(resetWait, n.ReplaceMember))},
