@@ -148,18 +148,18 @@ func (e *Engine) ModeVersion() uint64 { return e.narrowed.Load() }
 // restrictedView returns the view if it restricts some leaves, and otherwise nil. g may be nil.
 func (g *Gate) restrictedView() *view {
 	if g != nil {
-		if v := g.view.Load(); v != nil && v.restricts() {
+		if v := g.view.Load(); v != nil && g.restricts(v) {
 			return v
 		}
 	}
 	return nil
 }
 
-// restriction is view.restriction for a strategy in an instrument.
+// restriction is Gate.restriction for a strategy in an instrument.
 func (e *Engine) restriction(a market.Account, strategy string, i market.Instrument) (*Scope, Code) {
 	if v := e.gates[a].restrictedView(); v != nil {
 		if l := e.gates[a].lookUp(strategy, i); l != nil && int(l.at) < len(v.places) {
-			return v.restriction(l)
+			return e.gates[a].restriction(v, l)
 		}
 	}
 	return nil, ""

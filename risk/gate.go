@@ -26,6 +26,8 @@ type Gate struct {
 	short  atomic.Bool                  // capacity is exhausted or running low
 	lacked atomic.Bool                  // an order was refused for lack of capacity since the last view
 
+	exitsOnly atomic.Pointer[[]*Scope] // by leaf.at; see Engine.AllowOnlyExits
+
 	entitled map[entitledLeaf]*leaf // the first leaves; immutable after NewEngine
 	layout   layout                 // guarded by the machine's lock
 
@@ -177,8 +179,8 @@ func (g *Gate) mode(v *view, l *leaf, x *Exemption) (Mode, error) {
 	}
 	if l != nil {
 		narrowest = l.scopeRef(leafScope)
-		if mode == Open && v.restricts() {
-			if at, code := v.restriction(l); at != nil {
+		if mode == Open && g.restricts(v) {
+			if at, code := g.restriction(v, l); at != nil {
 				mode, why, scope = ReduceOnly, code, at
 			}
 		}

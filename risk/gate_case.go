@@ -126,7 +126,7 @@ func (g *Gate) modesOf(c *Case, l *leaf, no Refusal, x *Exemption) {
 	}
 	if l != nil {
 		scope = l.scope(leafScope)
-		if at, code := g.inputs.view.restriction(l); at != nil {
+		if at, code := g.restriction(g.inputs.view, l); at != nil {
 			add(ReduceOnly, code, *at)
 		}
 	}

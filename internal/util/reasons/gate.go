@@ -29,6 +29,10 @@ var gateReasons = []Reason{
 		"check its position, then run failshut reset for the strategy", lostState,
 	},
 	{
+		"REMOVED", "the config file no longer has the instrument, or the strategy that holds a position in it",
+		"failshut status names the position; close it, or put the name back", runbooks + "removed-position.md",
+	},
+	{
 		"EVIDENCE_WAITS", "a fill crashed a strategy twice and is quarantined",
 		"fix the crash, release the fill or restart the node, then run failshut reset", restrictedGate + "#evidence_waits",
 	},
