@@ -28,6 +28,9 @@ type VenueRules struct {
 	// the limit of an immediate order to fit. It needs Deps.Quote and Deps.Contract. Positions are then
 	// spot balances: they have no splits, and a purchase may pay its fee from what it receives.
 	CashOnly bool
+	// Balances states that the venue has balances instead of positions, so that a position report
+	// covers only the instruments of Deps.Contract.
+	Balances bool
 	// MaxStops, if not nil, returns how many stop orders may be open in an instrument, or 0 for no
 	// limit. Each bracket with a stop-loss counts from its entry on. It must not block.
 	MaxStops func(market.Instrument) int

@@ -44,6 +44,16 @@ func (p PositionMismatch) resemblesSplit() bool {
 	return n > 1 && own/n-venue < market.Unit
 }
 
+// covers reports whether a reply says what the venue holds in i. A balance that was not checked is
+// unknown, not zero.
+func (rc *reconcile) covers(q *positionRequest, i market.Instrument) bool {
+	if _, reported := q.rows[i]; reported || !rc.deps.Rules.Balances || rc.deps.Contract == nil {
+		return true
+	}
+	_, configured := rc.deps.Contract(i)
+	return configured
+}
+
 // mismatched reports whether the position in i is in dispute. An order that reduces our figure may
 // then increase the venue's.
 func (rc *reconcile) mismatched(i market.Instrument) bool {

@@ -222,7 +222,7 @@ func (rc *reconcile) comparePositions(q *positionRequest) {
 	for _, i := range slices.SortedFunc(maps.Keys(all), market.Instrument.Compare) {
 		own, venue := all[i], q.rows[i].Qty
 		r, moved := q.moved[i]
-		if own == venue {
+		if own == venue || !rc.covers(q, i) {
 			continue
 		}
 		if net := sumQty(venue, -rc.dust[i]); moved && r.low <= net && net <= r.high && !rc.mismatched(i) {
@@ -284,7 +284,7 @@ func (rc *reconcile) publishPositions(next PositionCheck) {
 func (rc *reconcile) settleVanished(q *positionRequest) {
 	groups := map[market.Instrument][]*order{}
 	for _, o := range q.vanished {
-		if _, moved := q.moved[o.Instrument]; !moved && !o.phantom && rc.machine.vanished(o) {
+		if _, moved := q.moved[o.Instrument]; !moved && !o.phantom && rc.machine.vanished(o) && rc.covers(q, o.Instrument) {
 			groups[o.Instrument] = append(groups[o.Instrument], o)
 		}
 	}

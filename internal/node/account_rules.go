@@ -17,7 +17,7 @@ func (a *Account) applyRules(cfg *orders.AccountConfig) {
 	t := &a.venue.Traits
 	cfg.Parts.Rules = orders.VenueRules{
 		NoWashTrades: t.NoWashTrades, NoReversal: t.NoReversal, TIFs: t.TIFs, ImmediateReversal: a.n.plan.Risk.Controls.MarketUnpriced,
-		CashOnly: a.isSpot(), NoStopMarket: a.venue.Rules.NoStopMarket,
+		CashOnly: a.isSpot(), Balances: t.Balances, NoStopMarket: a.venue.Rules.NoStopMarket,
 	}
 	if t.EmulateIOC && a.venue.Driver == nil { // an adapter's session sets this itself
 		cfg.Parts.CancelIOCAfter = time.Second
