@@ -127,6 +127,9 @@ type Config struct {
 	// Commits stores the strategy's state, targets, timers and bars with its orders, in place of Memory.
 	// It may be nil.
 	Commits commit.Log
+	// Removed counts the last of Contracts, which the configuration no longer has. Their brackets and
+	// waiting exits continue, but the handlers get none of their market data.
+	Removed int
 	// Backfill loads past bars from the venue. It may be nil.
 	Backfill backfill.Source
 }

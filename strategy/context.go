@@ -74,7 +74,7 @@ func (c *Context) Log() *slog.Logger { return c.s.log }
 
 // Instruments returns the strategy's instruments in configuration order.
 func (c *Context) Instruments() []market.Instrument {
-	return append([]market.Instrument{}, c.s.instruments...)
+	return append([]market.Instrument{}, c.s.configured()...)
 }
 
 // Contract returns the tick size, lot size and other terms of i. It returns the zero Contract if

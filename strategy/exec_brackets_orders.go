@@ -230,6 +230,9 @@ func (bs *brackets) advance(i market.Instrument, urgent bool) {
 
 // receivesData reports whether the quotes of i, and whether any of its data, reach the strategy.
 func (bs *brackets) receivesData(i market.Instrument) (quotes, anyData bool) {
+	if bs.isRemoved(i) {
+		return false, false
+	}
 	needs, wants := NeedsOf(bs.user), bs.cfg.Interest.Wants
 	quotes = needs.Quotes && wants(feeds.Quotes, i) || needs.Depths && wants(feeds.Depths, i)
 	return quotes, quotes || (needs.Trades || needs.Bars) && wants(feeds.Trades, i)

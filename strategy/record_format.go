@@ -339,6 +339,12 @@ func (c *coder) config(cfg *Config) {
 	c.Bool(&cfg.NoContinuity)
 	table(c, &cfg.Funds.CashOnly, cmp.Compare[market.Venue], text[market.Venue], (*coder).Bool)
 	table(c, &cfg.Funds.MinPurchase, cmp.Compare[market.Venue], text[market.Venue], (*coder).notional)
+	if c.version.atLeast(3) {
+		number(c, &cfg.Removed)
+	}
+	if cfg.Removed < 0 || cfg.Removed > len(cfg.Contracts) {
+		c.Failf("%d of %d instruments are removed", cfg.Removed, len(cfg.Contracts))
+	}
 }
 
 func (c *coder) barConfig(cfg *Config) {

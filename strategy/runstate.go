@@ -3,6 +3,7 @@ package strategy
 import (
 	"fmt"
 	"log/slog"
+	"maps"
 	"time"
 
 	"github.com/failshut/failshut/actors"
@@ -70,6 +71,26 @@ func (s *runState) contract(i market.Instrument) market.Contract {
 		return s.cfg.Contracts[n]
 	}
 	return market.Contract{}
+}
+
+// configured returns the instruments that the handlers see: all but those of Config.Removed.
+func (s *runState) configured() []market.Instrument {
+	return s.instruments[:len(s.instruments)-s.cfg.Removed]
+}
+
+// configuredPlaces returns the places of those instruments.
+func (s *runState) configuredPlaces() map[market.Instrument]int {
+	if s.cfg.Removed == 0 {
+		return s.places
+	}
+	places := maps.Clone(s.places)
+	maps.DeleteFunc(places, func(i market.Instrument, _ int) bool { return s.isRemoved(i) })
+	return places
+}
+
+// isRemoved reports whether i is among Config.Removed.
+func (s *runState) isRemoved(i market.Instrument) bool {
+	return s.cfg.Removed > 0 && s.places[i] >= len(s.configured())
 }
 
 // clock returns the current monotonic time. Timers need it because s.instant is stale after a slow

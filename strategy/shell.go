@@ -69,6 +69,10 @@ type shell struct {
 func NewShell(cfg Config, user any, why Why, ready func(evidence string) error) actors.Actor[Message] {
 	s := &shell{why: why, ready: ready}
 	s.runState = runState{cfg: cfg, user: user, places: make(map[market.Instrument]int, len(cfg.Contracts)), gapped: map[mailbox.Key]bool{}}
+	s.instruments = make([]market.Instrument, len(cfg.Contracts))
+	for n, c := range cfg.Contracts {
+		s.places[c.Instrument], s.instruments[n] = n, c.Instrument
+	}
 	run := &s.runState
 	s.equity = newEquity(run)
 	s.exec = newExec(run, s, &s.equity)
@@ -90,10 +94,6 @@ func NewShell(cfg Config, user any, why Why, ready func(evidence string) error) 
 	s.barHandler, _ = user.(BarHandler)
 	if s.cfg.Interest == nil {
 		s.cfg.Interest = &Interest{}
-	}
-	s.instruments = make([]market.Instrument, len(cfg.Contracts))
-	for n, c := range cfg.Contracts {
-		s.places[c.Instrument], s.instruments[n] = n, c.Instrument
 	}
 	return s
 }

@@ -33,7 +33,7 @@ func (s *shell) awaitsMarket() bool {
 	if g := s.cfg.World.Gate(market.Instrument{}); g.Mode != risk.Open {
 		return waited < gateWait && g.Why != risk.CodeTripped && g.Why != risk.CodeNeedsOperator
 	}
-	return waited < quoteWait && !s.onHistory() && slices.ContainsFunc(s.instruments, func(i market.Instrument) bool {
+	return waited < quoteWait && !s.onHistory() && slices.ContainsFunc(s.configured(), func(i market.Instrument) bool {
 		q, _ := s.cfg.World.Quote(i)
 		_, open := s.cfg.Calendars[i].Trading(s.now)
 		return open && q.State != feeds.Live

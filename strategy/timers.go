@@ -179,7 +179,7 @@ func (ts *timers) setSession(r sessionRule, of []market.Instrument) {
 		return
 	}
 	if len(of) == 0 {
-		of = ts.instruments
+		of = ts.configured()
 	}
 	for n, i := range of {
 		switch _, mine := ts.places[i]; {
@@ -265,7 +265,7 @@ func (ts *timers) blocks(g *Gate) bool {
 		mode := ts.cfg.World.Gate(i).Mode
 		return mode == risk.Open || mode == risk.ReduceOnly
 	}
-	return g.Mode != risk.Open && (ts.now.Sub(g.Since) < openingGrace || !slices.ContainsFunc(ts.instruments, trades))
+	return g.Mode != risk.Open && (ts.now.Sub(g.Since) < openingGrace || !slices.ContainsFunc(ts.configured(), trades))
 }
 
 type sessionsKey struct{}
