@@ -81,6 +81,7 @@ func (c *commits) announce() error {
 	var names []string
 	for _, w := range c.writers {
 		names = append(names, w.Strategy)
+		c.showHoldings(w)
 		if ends := c.machine.retainedEnds(w.Strategy); len(ends) > 0 {
 			w.Push(&commit.Batch{Handled: ends})
 		}
@@ -100,7 +101,15 @@ func (c *commits) announce() error {
 
 func (c *commits) onFlush(strategy string) {
 	if w := c.byName[strategy]; w != nil {
+		c.showHoldings(w)
 		c.flush(w)
+	}
+}
+
+// showHoldings serves Queue.Holdings, unless the journal is incomplete.
+func (c *commits) showHoldings(w *batchWriter) {
+	if w.Holdings != nil && c.partial == nil {
+		w.Holdings(c.machine.describeHoldings())
 	}
 }
 

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"sync"
+
+	"github.com/failshut/failshut/internal/util/stateshape"
 )
 
 // Saved holds state that survives restarts and failovers. A strategy embeds it by value, and so
@@ -53,13 +55,31 @@ func (s *Saved[T]) Restore(snapshot []byte) error {
 }
 
 // StateVersion returns a hash of the JSON names and types of T's fields, so State survives a rebuild
-// that changes none of them. A strategy can define its own StateVersion instead.
+// that changes none of them. It also survives added fields that are tagged `json:",omitzero"`, which
+// begin as zero. A strategy can define its own StateVersion instead.
 func (*Saved[T]) StateVersion() int { return shapeOf(reflect.TypeFor[T]()).version }
 
 type embedsSaved interface {
 	checkState() error
 	checkpoint() undo
+	stateShape() *shape
 }
+
+func (*Saved[T]) stateShape() *shape { return shapeOf(reflect.TypeFor[T]()) }
+
+func init() {
+	stateshape.Of = func(user any) *stateshape.Shape {
+		saved, embeds := user.(embedsSaved)
+		versioned, has := user.(StateVersionHandler)
+		if !embeds || !has || versioned.StateVersion() != saved.stateShape().version {
+			return nil
+		}
+		return &saved.stateShape().Shape
+	}
+}
+
+// fieldFilter reports whether a description includes the field with a path.
+type fieldFilter func(path string, f reflect.StructField) bool
 
 // checkState saves and restores the initial state.
 func (s *Saved[T]) checkState() error {
@@ -77,13 +97,13 @@ func isSaved(t reflect.Type) bool {
 
 // describeType returns the text that StateVersion hashes, or why JSON would not restore a t. Changing the
 // text discards the stored state of every strategy. at is t's path, and outer the types around it.
-func describeType(t reflect.Type, at string, outer []reflect.Type) (string, error) {
+func describeType(t reflect.Type, at string, outer []reflect.Type, include fieldFilter) (string, error) {
 	if n := slices.Index(outer, t); n >= 0 {
 		return fmt.Sprint("^", n), nil
 	}
 	outer = append(outer, t)
 	wrap := func(prefix string, element reflect.Type) (string, error) {
-		text, err := describeType(element, at, outer)
+		text, err := describeType(element, at, outer, include)
 		return prefix + text, err
 	}
 	if encodesItself(t) {
@@ -104,13 +124,13 @@ func describeType(t reflect.Type, at string, outer []reflect.Type) (string, erro
 	case reflect.Array:
 		return wrap(fmt.Sprintf("[%d]", t.Len()), t.Elem())
 	case reflect.Map:
-		key, err := describeType(t.Key(), at, outer)
+		key, err := describeType(t.Key(), at, outer, include)
 		if err != nil || json.Unmarshal([]byte("{}"), reflect.New(t).Interface()) != nil {
 			return "", fmt.Errorf("%s has keys of type %s, which JSON cannot store; use strings or integers", at, t.Key())
 		}
 		return wrap("map["+key+"]", t.Elem())
 	case reflect.Struct:
-		return describeFields(t, at, outer)
+		return describeFields(t, at, outer, include)
 	case reflect.Interface, reflect.Func, reflect.Chan, reflect.Complex64, reflect.Complex128, reflect.UnsafePointer:
 		return "", fmt.Errorf("%s has type %s, which JSON cannot restore; change the type, or tag the field `json:\"-\"`", at, t)
 	default:
@@ -118,18 +138,18 @@ func describeType(t reflect.Type, at string, outer []reflect.Type) (string, erro
 	}
 }
 
-func describeFields(t reflect.Type, at string, outer []reflect.Type) (string, error) {
+func describeFields(t reflect.Type, at string, outer []reflect.Type, include fieldFilter) (string, error) {
 	var fields []string
 	for f := range t.Fields() {
 		switch {
-		case omitted(f), addedByRelease(t, f):
+		case omitted(f), addedByRelease(t, f), !include(at+"."+f.Name, f):
 			continue
 		case hidden(f):
 			return "", fmt.Errorf("%s.%s is unexported and would be lost; export it, or tag it `json:\"-\"`", at, f.Name)
 		case f.Anonymous && encodesItself(f.Type):
 			return "", embeddedEncoder(at, f)
 		}
-		text, err := describeType(f.Type, at+"."+f.Name, outer)
+		text, err := describeType(f.Type, at+"."+f.Name, outer, include)
 		if err != nil {
 			return "", err
 		}
@@ -167,6 +187,7 @@ func embeddedEncoder(at string, f reflect.StructField) error {
 
 // shape is what reflection finds in a type of state.
 type shape struct {
+	stateshape.Shape
 	version int
 	err     error  // why Saved rejects the type
 	unsaved string // see unsavedField
@@ -179,8 +200,23 @@ func shapeOf(t reflect.Type) *shape {
 	if s, ok := shapes.Load(t); ok {
 		return s.(*shape)
 	}
-	text, err := describeType(t, "State", nil)
-	s := &shape{int(crc32.ChecksumIEEE([]byte(text)) >> 1), err, unsavedField(t, map[reflect.Type]bool{})}
-	shapes.Store(t, s)
-	return s
+	s := &shape{unsaved: unsavedField(t, map[reflect.Type]bool{})}
+	s.version, s.err = versionOf(t, func(path string, f reflect.StructField) bool {
+		s.Fields = append(s.Fields, path)
+		if !f.Anonymous && slices.Contains(strings.Split(f.Tag.Get("json"), ",")[1:], "omitzero") {
+			s.Optional = append(s.Optional, path)
+		}
+		return true
+	})
+	s.VersionWithout = func(fields []string) int {
+		version, _ := versionOf(t, func(path string, _ reflect.StructField) bool { return !slices.Contains(fields, path) })
+		return version
+	}
+	first, _ := shapes.LoadOrStore(t, s)
+	return first.(*shape)
+}
+
+func versionOf(t reflect.Type, include fieldFilter) (int, error) {
+	text, err := describeType(t, "State", nil, include)
+	return int(crc32.ChecksumIEEE([]byte(text)) >> 1), err
 }

@@ -94,6 +94,7 @@ func DeadlineKey(a market.Account) string { return fmt.Sprintf("accounts[%s].dea
 // strategyText encodes a strategy with its effective parameters. The order of its lists matters.
 func (f *File) strategyText(s Strategy, known Strategies) (string, error) {
 	s.Warmup = nil               // paths are local to a node
+	s.KeepState = false          // it only affects a start with other parameters
 	s.Continuity = !s.Continuity // the default must be left out, because earlier releases lack the key
 	text := canonical(reflect.ValueOf(s), false)
 	params := known.Params(s.Use)

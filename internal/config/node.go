@@ -194,6 +194,10 @@ type Listing struct {
 type Strategy struct {
 	// Unique instance name, used in entitlements and limit scopes.
 	Name string `yaml:"name"`
+	// Earlier name of the strategy. Its positions, orders, state and limits
+	// [continue](../operations/deploying.md#rename-a-strategy) under the new one. The key can be removed
+	// once every node has run with it.
+	RenamedFrom string `yaml:"renamed_from" opt:""`
 	// Name of a strategy compiled into the binary.
 	Use string `yaml:"use"`
 	// Account that the strategy trades.
@@ -229,6 +233,9 @@ type Strategy struct {
 	// session timers wait for the gate. If false, state is saved once a minute, nothing is suspended, and
 	// a target gets one attempt and expires after `orders.ttl`.
 	Continuity bool `yaml:"continuity"`
+	// Keeps the [saved state](../operations/deploying.md#change-a-parameter) when `params` change, as
+	// `strategy set --keep-state` does. If false, such a change discards it.
+	KeepState bool `yaml:"keep_state" opt:""`
 }
 
 // Telemetry configures the export of monitoring data.

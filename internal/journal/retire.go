@@ -130,19 +130,7 @@ func (l *Log) Replay() iter.Seq2[Record, error] {
 	return func(yield func(Record, error) bool) {
 		c, release := l.pinCheckpoint()
 		defer release()
-		more := true
-		if c.Close > 0 {
-			Read(l.fs, l.dir, c.First)(func(r Record, err error) bool {
-				if err == nil && r.Kind != KindCheckpoint {
-					return true
-				}
-				more = yield(r, err)
-				return more && r.LSN != c.Close
-			})
-		}
-		if more {
-			Read(l.fs, l.dir, c.from())(yield)
-		}
+		replayFrom(l.fs, l.dir, c, yield)
 	}
 }
 

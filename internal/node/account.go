@@ -10,6 +10,7 @@ import (
 	"github.com/failshut/failshut/internal/config"
 	"github.com/failshut/failshut/internal/config/nodeplan"
 	"github.com/failshut/failshut/internal/journal"
+	"github.com/failshut/failshut/internal/node/redeploy"
 	"github.com/failshut/failshut/internal/util/commit"
 	"github.com/failshut/failshut/internal/util/condition"
 	"github.com/failshut/failshut/market"
@@ -34,6 +35,7 @@ type Account struct {
 	replica    *replica        // nil without standbys
 	fitness    *fitnessMonitor // nil without standbys
 	queues     []*commit.Queue
+	manifest   *redeploy.Keeper // nil in a backtest
 	refusals   refusalCounts
 	lastLogout condition.Current                 // why the session is down
 	reported   atomic.Pointer[reportedCapital]   // nil until the venue reports its cash
@@ -61,7 +63,7 @@ func newAccount(n *Node, p nodeplan.AccountPlan) (*Account, error) {
 			Options: n.optionsOf(p.Account), Gate: gate, SharedListener: a.onOrderEvent, Risk: n.tellRisk, Events: events,
 			Closed: a.closed, ClosedExceptStops: a.closedExceptStops, ModeOf: a.modeOf, ExemptStop: a.exemptStop,
 			Tradable: a.tradable, Running: running, LacksRecords: a.LacksRecords, MayCancel: a.MayCancel, MixedBuilds: a.mixedBuilds,
-			Withdrawn: a.withdrawn, Commits: a.queues, StopLevels: a.stopLevels(),
+			Withdrawn: a.withdrawn, Commits: a.keepManifest(), StopLevels: a.stopLevels(),
 			OlderMembers: func() bool { return !n.Risk.ReadFillTimes(n.Risk.FailoverOrder(p.Account)) },
 			TTL:          o.TTL, AnswerAfter: o.AnswerAfter, QuietAfter: o.QuietAfter,
 			RetainIDs: o.RetainIDs, Calendar: v.Calendar, FeesOf: v.FeesOf, Contract: n.Catalogue().Contract,

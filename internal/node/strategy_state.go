@@ -210,7 +210,7 @@ func (s *hostedStrategy) snapshotIdentity(p *nodeplan.StrategyPlan, user any) sn
 		}
 	}
 	_, kept := overrides.Split(s.env.Overrides.Stored(s.name))
-	return s.snapshots.Identity(s.name, user, paramsOf(p, user), takeovers).Keeping(kept)
+	return s.snapshots.Identity(s.name, user, paramsOf(p, user), takeovers).Keeping(kept).Configured(s.spec, user)
 }
 
 // snapshotFiles returns the store of a strategy whose snapshot is saved and travels with account a.

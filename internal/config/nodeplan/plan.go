@@ -28,6 +28,7 @@ type Plan struct {
 	Accounts    []AccountPlan
 	Strategies  []StrategyPlan
 	Remote      []StrategyPlan // the file's strategies that only other nodes run; without Bars
+	Retained    Retained
 	Orders      config.Orders
 	Others      []string           // IDs of the other configured nodes
 	Self        config.Peer        // the node's own entry among them
@@ -86,6 +87,7 @@ type StrategyPlan struct {
 	Calendars  Calendars // shared with the Plan
 
 	NoContinuity bool // see strategy.Config
+	KeepState    bool // its saved state survives a change of parameters
 }
 
 // FromFile returns the plan for a validated node config file. It includes the accounts for which
@@ -189,6 +191,7 @@ func strategyPlan(f *config.File, s config.Strategy, contracts contractIndex, de
 	accounts := s.AllAccounts()
 	out := StrategyPlan{Name: s.Name, Use: s.Use, Account: accounts[0], Others: accounts[1:], Params: s.Params, From: strategy.FromFile}
 	out.NoFeeds, out.Allocation, out.NoContinuity = len(s.Feeds) == 0, s.Allocation, !s.Continuity
+	out.KeepState = s.KeepState
 	out.Contracts = contracts.selected(s.Instruments)
 	out.Fresh = func() (any, error) {
 		into := defs.Params(s.Use)

@@ -2,15 +2,19 @@ package snapshots
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
 	"encoding/hex"
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"strconv"
 	"strings"
+	"time"
 
 	"github.com/failshut/failshut/internal/config/nodeplan"
+	"github.com/failshut/failshut/internal/util/stateshape"
 	"github.com/failshut/failshut/strategy"
 )
 
@@ -39,6 +43,29 @@ type Identity struct {
 	// release stands for build in a file of version 1. It is empty if no such file matches.
 	release string
 	kept    string // the fingerprints of other parameters whose state an operator has kept
+
+	keepsState bool              // it accepts any parameters
+	shape      *stateshape.Shape // nil unless build is the version of a strategy.Saved
+
+	// Only a stamp stores these. They are zero if unknown.
+	bars   time.Duration // the length of its bars, if it handles any
+	fields string        // the Fields of shape, separated by spaces
+}
+
+// versionPrefix begins a build that is a state version.
+const versionPrefix = "state version "
+
+// Configured returns id with the settings of p and the type of user, a strategy of that plan.
+func (id Identity) Configured(p *nodeplan.StrategyPlan, user any) Identity {
+	id.keepsState = p.KeepState
+	id.shape = stateshape.Of(user)
+	if id.shape != nil {
+		id.fields = strings.Join(id.shape.Fields, " ")
+	}
+	if strategy.NeedsOf(user).Bars {
+		id.bars = cmp.Or(p.Bars.Interval, strategy.DefaultBarInterval)
+	}
+	return id
 }
 
 // Fingerprint returns a short hash of a strategy's effective parameters.
@@ -56,13 +83,28 @@ func (id Identity) Keeping(fingerprints []string) Identity {
 }
 
 func (id Identity) acceptsParams(old Identity) bool {
-	return old.params == id.params || strings.Contains(id.kept, old.fingerprint())
+	return old.params == id.params || id.keepsState || strings.Contains(id.kept, old.fingerprint())
+}
+
+func (id Identity) versioned() bool { return strings.HasPrefix(id.build, versionPrefix) }
+
+// acceptsBuild reports whether the state has the same version, apart from added omitzero fields.
+func (id Identity) acceptsBuild(old Identity) bool {
+	if old.build == id.build {
+		return true
+	}
+	var fields []string
+	if old.fields != "" {
+		fields = strings.Fields(old.fields)
+	}
+	version, err := strconv.Atoi(strings.TrimPrefix(old.build, versionPrefix))
+	return err == nil && old.versioned() && id.shape.Extends(version, fields)
 }
 
 // accepts returns nil if state that was saved as old can be restored.
 func (id Identity) accepts(old Identity) error {
 	switch {
-	case old.name != id.name || !id.acceptsParams(old) || old.build != id.build:
+	case old.name != id.name || !id.acceptsParams(old) || !id.acceptsBuild(old):
 		return errIdentityMismatch
 	case old.takeovers != id.takeovers:
 		return errSuperseded
@@ -84,7 +126,7 @@ func (s *Store) Identity(name string, user any, params []strategy.Param, takeove
 	id := identityOf(name, params, "")
 	id.takeovers = strings.Join(takeovers, " ")
 	if v, declared := user.(strategy.StateVersionHandler); declared {
-		id.build = fmt.Sprint("state version ", v.StateVersion())
+		id.build = fmt.Sprint(versionPrefix, v.StateVersion())
 	} else if s.Persistent() {
 		id.build, id.release = s.executable, nodeplan.Build()
 	}

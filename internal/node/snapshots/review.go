@@ -2,6 +2,7 @@ package snapshots
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"slices"
@@ -27,15 +28,17 @@ var (
 	errOverflow   = errors.New("missed events")
 	errUnreadable = errors.New("unreadable")
 	errOutdated   = errors.New("outdated")
+	errBarLength  = errors.New("bar length")
 )
 
-var recoverableLosses = []error{errIdentityMismatch, errRefused, errUnreadable}
+var recoverableLosses = []error{errIdentityMismatch, errBarLength, errRefused, errUnreadable}
 
 var explanations = map[error]string{
 	errCorrupt:          "the saved state is damaged",
 	errIdentityMismatch: "the saved state is from other parameters, another StateVersion or another executable",
+	errBarLength:        "the saved state is from another bar length",
 	errSuperseded:       "the account was restored from a backup or taken over without a current copy",
-	errBehind:           "the state was too large to save with the latest orders",
+	errBehind:           "the state was too large to save with the latest orders, or missed fills while removed",
 	errRefused:          "Restore rejected the saved state",
 	errRepaired:         "the journal was repaired",
 	errUnrecorded:       "the venue has an order that was sent after the state was last saved",
@@ -45,6 +48,7 @@ var explanations = map[error]string{
 }
 
 // stamp describes the run that wrote a strategy's entries. It is stored in the format of a snapshot file.
+// Earlier releases write only the three times of its body, and ignore the rest.
 type stamp struct {
 	Identity
 	repaired market.Timestamp // the latest journal repair before that run
@@ -55,7 +59,9 @@ type stamp struct {
 func (s stamp) encode() []byte {
 	body := binary.BigEndian.AppendUint64(nil, uint64(s.repaired))
 	body = binary.BigEndian.AppendUint64(body, uint64(s.changed))
-	return encodeSnapshot(s.Identity, binary.BigEndian.AppendUint64(body, uint64(s.ended)))
+	body = binary.BigEndian.AppendUint64(body, uint64(s.ended))
+	body = binary.BigEndian.AppendUint64(body, uint64(s.bars))
+	return encodeSnapshot(s.Identity, append(body, s.fields...))
 }
 
 func decodeStamp(b []byte) (stamp, error) {
@@ -64,6 +70,10 @@ func decodeStamp(b []byte) (stamp, error) {
 		return stamp{}, errCorrupt
 	}
 	at := func(offset int) market.Timestamp { return market.Timestamp(binary.BigEndian.Uint64(body[offset:])) }
+	if len(body) >= 32 {
+		id.bars = time.Duration(at(24))
+		id.fields = string(body[32:])
+	}
 	return stamp{id, at(0), at(8), at(16)}, nil
 }
 
@@ -135,7 +145,7 @@ func judge(id Identity, stored commit.Entries, f Facts, local localState) verdic
 		v.lost = damage
 	default:
 		old.takeovers = id.takeovers // Loss reports them, and this text also changes with the config
-		v.lost = id.accepts(old.Identity)
+		v.lost = cmp.Or(id.accepts(old.Identity), id.acceptsBars(old.Identity, stored))
 	}
 	if v.lost == nil && v.state != nil && bytes.Equal(v.state, local.refused) {
 		v.lost = errRefused
@@ -151,6 +161,20 @@ func judge(id Identity, stored commit.Entries, f Facts, local localState) verdic
 	}
 	v.state = nil
 	return v
+}
+
+// acceptsBars returns errBarLength if the state has counted bars of another length. If the stamp lacks
+// that length, the stored bars tell.
+func (id Identity) acceptsBars(old Identity, stored commit.Entries) error {
+	differs := old.bars != id.bars
+	if old.bars == 0 {
+		own := stored.Under(commit.BarLogs + id.bars.String() + "/")
+		differs = len(own) == 0 && len(stored.Under(commit.BarLogs)) > 0
+	}
+	if differs && id.bars != 0 {
+		return errBarLength
+	}
+	return nil
 }
 
 // recoverable reports whether a start with other parameters or another build could use the lost state.

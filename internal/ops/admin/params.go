@@ -154,11 +154,11 @@ func (svc *Service) paramsResponse(s nodeplan.StrategyPlan, before, after string
 		a.SavedState = "unknown"
 		a.Warnings = append(a.Warnings, "the strategy is suspended; before a reset, check that `failshut strategy list` says "+
 			"that it has its saved state back, see "+snapshots.Runbook)
-	case a.Stopped:
+	case a.Stopped && !s.KeepState:
 		a.SavedState = "unknown"
 		a.Warnings = append(a.Warnings, "the strategy is stopped; it will restore its state only with the parameters that it last ran with, "+
 			"or if every change since then had --keep-state")
-	case !a.Changed || len(kept) > 0:
+	case !a.Changed || len(kept) > 0 || s.KeepState:
 		a.SavedState = "kept"
 	case s.NoContinuity:
 		a.SavedState = "discarded"

@@ -20,6 +20,8 @@ const (
 	Bars    = "bars/"
 	Node    = "node/" // the node's own entries
 
+	// BarLogs is followed by a bar length and a slash.
+	BarLogs = Bars + "log/"
 	// BarCursor tells which of the stored bars State reflects.
 	BarCursor = Bars + "cursor"
 	// Recovered is never stored. The node adds it if a suspended strategy has its lost state back.

@@ -1,0 +1,223 @@
+package redeploy
+
+import (
+	"slices"
+
+	"github.com/failshut/failshut/internal/node/snapshots"
+	"github.com/failshut/failshut/internal/util/commit"
+	"github.com/failshut/failshut/internal/util/holdings"
+	"github.com/failshut/failshut/internal/util/ordersize"
+	"github.com/failshut/failshut/market"
+)
+
+// Change is what a deployment does to a strategy's entry in the file.
+type Change string
+
+// The values appear in JSON output.
+const (
+	Unchanged Change = "unchanged"
+	Added     Change = "added"
+	Renamed   Change = "renamed"
+	Removed   Change = "removed"   // an empty shell runs its exits while it holds anything
+	Unmanaged Change = "unmanaged" // neither the file nor a manifest has it, or the file lacks its account
+)
+
+// State is what a start does with a strategy's saved state.
+type State string
+
+// The values appear in JSON output.
+const (
+	NoState     State = "none"
+	Kept        State = "kept"
+	Discarded   State = "discarded" // the strategy is flat, so it starts afresh
+	Lost        State = "lost"      // the strategy is suspended
+	NotCompared State = "not compared"
+)
+
+// Outcome is what a start does with one strategy in one account.
+type Outcome struct {
+	Account   market.Account
+	Strategy  string // its name in the journal
+	Alias     string // see Strategy
+	Change    Change
+	Positions []holdings.Position // without amounts that no order can close
+
+	Dropped []market.Instrument // held, but no longer in its list; it may only reduce them
+	Blocked []market.Instrument // a removed strategy holds them, so this newer one may not enter them
+
+	State    State
+	Forecast snapshots.Forecast
+
+	// Ongoing says that the manifest already records the removal, or all of Dropped.
+	Ongoing bool
+}
+
+func (o *Outcome) instruments() (out []market.Instrument) {
+	for _, p := range o.Positions {
+		out = append(out, p.Instrument)
+	}
+	return out
+}
+
+// Plan is what a start does with all strategies.
+type Plan struct {
+	Strategies []Outcome // by account; those of the file come first
+	Warnings   []string  // risks that concern a whole account
+}
+
+// Compare returns what a start of d does with what the accounts hold. It is a pure function.
+func Compare(held []Held, d Deployment) Plan {
+	var p Plan
+	for i := range held {
+		if h := &held[i]; !d.Elsewhere[h.Account] {
+			p.Strategies = append(p.Strategies, compareAccount(h, d.Accounts[h.Account])...)
+		}
+	}
+	for i := range p.Strategies {
+		p.compareState(&p.Strategies[i], held, d)
+	}
+	return p
+}
+
+// compareAccount leaves out the state. file is nil if the deployment lacks the account.
+func compareAccount(h *Held, file *Manifest) (out []Outcome) {
+	if file != nil {
+		for _, s := range file.Strategies {
+			out = append(out, compareListed(h, s))
+		}
+	}
+	listed := len(out)
+	for _, name := range h.names() {
+		if _, inFile := file.Strategy(name); inFile {
+			continue
+		}
+		old, recorded := h.Manifest.Strategy(name)
+		o := Outcome{Account: h.Account, Strategy: name, Alias: old.Alias, Positions: h.tradable(name)}
+		switch {
+		case recorded && file != nil:
+			o.Change, o.Ongoing = Removed, old.Removed
+			block(out[:listed], file, h.Manifest.removed(name).Beside, o.instruments())
+		case len(o.Positions) > 0:
+			o.Change, o.Ongoing = Unmanaged, file != nil && h.Manifest != nil
+		default:
+			continue
+		}
+		out = append(out, o)
+	}
+	return out
+}
+
+// compareListed returns the outcome for a strategy that the file has.
+func compareListed(h *Held, s Strategy) Outcome {
+	o := Outcome{Account: h.Account, Strategy: s.Name, Alias: s.Alias, Change: Unchanged, Positions: h.tradable(s.Name)}
+	old, recorded := h.Manifest.Strategy(s.Name)
+	switch {
+	case !recorded && (h.Manifest != nil || h.strategy(s.Name).Name == ""), old.Removed:
+		o.Change = Added
+	case s.Alias != old.Alias:
+		o.Change = Renamed
+	}
+	for _, i := range o.instruments() {
+		known := slices.Contains(old.Instruments, i) || slices.Contains(old.Dropped, i)
+		if known && !slices.Contains(s.Instruments, i) {
+			o.Dropped = append(o.Dropped, i)
+		}
+	}
+	o.Ongoing = len(o.Dropped) > 0 &&
+		!slices.ContainsFunc(o.Dropped, func(i market.Instrument) bool { return !slices.Contains(old.Dropped, i) })
+	return o
+}
+
+// block keeps the strategies that are not among older out of the instruments. listed is parallel to the
+// strategies of file.
+func block(listed []Outcome, file *Manifest, older []string, instruments []market.Instrument) {
+	for n, s := range file.Strategies {
+		if slices.Contains(older, s.Name) {
+			continue
+		}
+		for _, i := range instruments {
+			if slices.Contains(s.Instruments, i) && !slices.Contains(listed[n].Blocked, i) {
+				listed[n].Blocked = append(listed[n].Blocked, i)
+			}
+		}
+	}
+}
+
+// names returns the strategies of the manifest and of the journal, sorted.
+func (h *Held) names() (names []string) {
+	for _, s := range h.Strategies {
+		if s.Name != "" { // orders that were discovered at the venue
+			names = append(names, s.Name)
+		}
+	}
+	if h.Manifest != nil {
+		for _, s := range h.Manifest.Strategies {
+			names = append(names, s.Name)
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// tradable returns a strategy's positions that have an open order, or that an order could close.
+func (h *Held) tradable(name string) []holdings.Position {
+	return slices.DeleteFunc(slices.Clone(h.strategy(name).Positions), func(p holdings.Position) bool {
+		c, _ := h.Manifest.contract(p.Instrument)
+		return p.Orders == 0 && ordersize.Of(c, market.Notional{}).Tradable(max(p.Qty, -p.Qty), 0) == 0
+	})
+}
+
+// compareState sets o.State. A strategy's state is stored in its first account, and a position in any of
+// its accounts makes the loss of that state a suspension.
+func (p *Plan) compareState(o *Outcome, held []Held, d Deployment) {
+	o.State = NotCompared
+	s, inFile := d.Accounts[o.Account].Strategy(o.Strategy)
+	if !inFile || d.Identities == nil {
+		return
+	}
+	id, restores := d.Identities[o.Strategy]
+	if !restores {
+		o.State = NoState
+		return
+	}
+	stored, inJournal := storedState(held, s)
+	if !inJournal {
+		return
+	}
+	o.Forecast = snapshots.Predict(id, stored.Entries, commit.Loss(stored.Loss))
+	exposed := slices.ContainsFunc(p.Strategies, func(other Outcome) bool {
+		return other.Strategy == o.Strategy && len(other.Positions) > 0
+	})
+	switch {
+	case !o.Forecast.Exists:
+		o.State = NoState
+	case o.Forecast.Lost == "":
+		o.State = Kept
+	case exposed:
+		o.State = Lost
+	default:
+		o.State = Discarded
+	}
+}
+
+// storedState returns the entries that a strategy starts from, or false if it uses a snapshot file.
+func storedState(held []Held, s Strategy) (stored holdings.Strategy, inJournal bool) {
+	for i := range held {
+		h := &held[i]
+		if !slices.Contains(s.Accounts, h.Account) {
+			continue
+		}
+		if old, _ := h.Manifest.Strategy(s.Name); old.NoContinuity {
+			return stored, false
+		}
+		own := h.strategy(s.Name)
+		if h.Account != s.Accounts[0] && len(own.Entries) > 0 { // that account used to be the first
+			own.Loss |= uint8(commit.Outdated)
+			return own, !s.NoContinuity
+		}
+		if h.Account == s.Accounts[0] {
+			stored = own
+		}
+	}
+	return stored, !s.NoContinuity
+}

@@ -1,0 +1,67 @@
+package redeploy
+
+import (
+	"github.com/failshut/failshut/internal/config/nodeplan"
+	"github.com/failshut/failshut/internal/node/snapshots"
+	"github.com/failshut/failshut/market"
+)
+
+// Deployment is a binary and its config file.
+type Deployment struct {
+	Accounts  map[market.Account]*Manifest // those that the node can own
+	Elsewhere map[market.Account]bool      // those that only other nodes can own
+	// Identities has the strategies that restore state. If it is nil, their state is not compared.
+	Identities map[string]snapshots.Identity
+}
+
+// Describe returns the deployment of a node, without Identities.
+func Describe(p *nodeplan.Plan) Deployment {
+	d := Deployment{Accounts: map[market.Account]*Manifest{}, Elsewhere: map[market.Account]bool{}}
+	for a := range p.Placement {
+		d.Elsewhere[a] = !p.Owns(a)
+	}
+	for _, a := range p.Accounts {
+		d.Accounts[a.Account] = manifestOf(p, a)
+	}
+	return d
+}
+
+func manifestOf(p *nodeplan.Plan, a nodeplan.AccountPlan) *Manifest {
+	m, listed := &Manifest{}, map[market.Instrument]bool{}
+	for i := range p.Strategies {
+		sp := &p.Strategies[i]
+		if !sp.Trades(a.Account) {
+			continue
+		}
+		s := Strategy{Name: sp.Name, Alias: p.Retained.Aliases[sp.Name], Accounts: sp.Accounts()}
+		s.NoContinuity = sp.NoContinuity
+		for _, c := range sp.Contracts {
+			if c.Instrument.Venue() != a.Venue {
+				continue
+			}
+			s.Instruments = append(s.Instruments, c.Instrument)
+			if !listed[c.Instrument] {
+				listed[c.Instrument] = true
+				m.Contracts = append(m.Contracts, c)
+			}
+		}
+		m.Strategies = append(m.Strategies, s)
+	}
+	return m
+}
+
+// Identify returns the value of Deployment.Identities for this executable. overrides returns the stored
+// form of the parameters that operators have set for a strategy.
+func Identify(p *nodeplan.Plan, overrides func(strategy string) string) (map[string]snapshots.Identity, error) {
+	all := map[string]snapshots.Identity{}
+	for _, s := range p.Strategies {
+		id, restores, err := snapshots.Expect(s, overrides(s.Name))
+		if err != nil {
+			return nil, err
+		}
+		if restores {
+			all[s.Name] = id
+		}
+	}
+	return all, nil
+}

@@ -1,0 +1,131 @@
+// Package redeploy compares what an account holds with a new binary and config file.
+//
+// Each account's journal has a Manifest of what ran there last. Compare says what a start does with each
+// strategy's positions, stops and state. `config check`, `node drain` and the start itself all use it.
+//
+// The manifest is an entry of a pseudo strategy, so copies, checkpoints and backups include it, and
+// releases that do not know it keep it. The identity of a strategy's state is not part of it, because
+// package snapshots stores that atomically with the state.
+package redeploy
+
+import (
+	"encoding/json"
+	"slices"
+
+	"github.com/failshut/failshut/internal/util/commit"
+	"github.com/failshut/failshut/internal/util/holdings"
+	"github.com/failshut/failshut/market"
+)
+
+const (
+	// owner is the name under which the manifest is stored. It is not a valid name of a strategy.
+	owner       = "/manifest"
+	manifestKey = commit.Node + "manifest"
+)
+
+// Manifest lists the strategies and contracts of an account. It keeps those that the file no longer has
+// for as long as they are held. It is stored as JSON, so fields can be added.
+type Manifest struct {
+	Strategies []Strategy        `json:"strategies"`
+	Contracts  []market.Contract `json:"contracts"` // of the instruments that the strategies name
+}
+
+// Strategy is a strategy of a Manifest.
+type Strategy struct {
+	Name         string              `json:"name"`           // in the journal
+	Alias        string              `json:"alias,omitzero"` // in the file, if that differs
+	Accounts     []market.Account    `json:"accounts"`       // the first one stores its state
+	Instruments  []market.Instrument `json:"instruments"`
+	NoContinuity bool                `json:"no_continuity,omitzero"`
+
+	Dropped []market.Instrument `json:"dropped,omitzero"` // held, but no longer among Instruments
+	Removed bool                `json:"removed,omitzero"` // the file no longer has it
+	Beside  []string            `json:"beside,omitzero"`  // the account's strategies before it was removed
+}
+
+// Strategy returns the named strategy of m, which may be nil.
+func (m *Manifest) Strategy(name string) (Strategy, bool) {
+	if m != nil {
+		if n := slices.IndexFunc(m.Strategies, func(s Strategy) bool { return s.Name == name }); n >= 0 {
+			return m.Strategies[n], true
+		}
+	}
+	return Strategy{}, false
+}
+
+// contract returns the terms of an instrument. m may be nil.
+func (m *Manifest) contract(i market.Instrument) (market.Contract, bool) {
+	if m != nil {
+		if n := slices.IndexFunc(m.Contracts, func(c market.Contract) bool { return c.Instrument == i }); n >= 0 {
+			return m.Contracts[n], true
+		}
+	}
+	return market.Contract{}, false
+}
+
+// Held is what the journal holds for an account.
+type Held struct {
+	Account    market.Account      `json:"account"`
+	Manifest   *Manifest           `json:"manifest"` // nil if none has been recorded
+	Strategies []holdings.Strategy `json:"strategies"`
+}
+
+// HeldIn decodes the manifest of an account. One that cannot be decoded counts as missing.
+func HeldIn(a holdings.Account) Held {
+	h := Held{Account: a.Account}
+	for _, s := range a.Strategies {
+		if s.Name != owner {
+			h.Strategies = append(h.Strategies, s)
+		} else if m := new(Manifest); json.Unmarshal(s.Entries[manifestKey], m) == nil {
+			h.Manifest = m
+		}
+	}
+	return h
+}
+
+// strategy returns what is held under a name, or the zero value.
+func (h *Held) strategy(name string) holdings.Strategy {
+	if n := slices.IndexFunc(h.Strategies, func(s holdings.Strategy) bool { return s.Name == name }); n >= 0 {
+		return h.Strategies[n]
+	}
+	return holdings.Strategy{}
+}
+
+// nextManifest returns the manifest that a start records. p is its comparison.
+func nextManifest(h Held, d Deployment, p Plan) Manifest {
+	file := d.Accounts[h.Account]
+	next := Manifest{Strategies: slices.Clone(file.Strategies), Contracts: slices.Clone(file.Contracts)}
+	keep := func(instruments []market.Instrument) {
+		for _, i := range instruments {
+			_, listed := next.contract(i)
+			if c, known := h.Manifest.contract(i); known && !listed {
+				next.Contracts = append(next.Contracts, c)
+			}
+		}
+	}
+	for _, o := range p.Strategies {
+		if n := slices.IndexFunc(next.Strategies, func(s Strategy) bool { return s.Name == o.Strategy }); n >= 0 {
+			next.Strategies[n].Dropped = o.Dropped
+			keep(o.Dropped)
+		} else if o.Change == Removed && len(o.Positions) > 0 {
+			s := h.Manifest.removed(o.Strategy)
+			s.Instruments = o.instruments()
+			s.Dropped = nil
+			next.Strategies = append(next.Strategies, s)
+			keep(s.Instruments)
+		}
+	}
+	return next
+}
+
+// removed returns a strategy of m as it is listed once the file lacks it.
+func (m *Manifest) removed(name string) Strategy {
+	s, _ := m.Strategy(name)
+	if !s.Removed {
+		s.Removed = true
+		for _, other := range m.Strategies {
+			s.Beside = append(s.Beside, other.Name)
+		}
+	}
+	return s
+}

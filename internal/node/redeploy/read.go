@@ -1,0 +1,58 @@
+package redeploy
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"iter"
+
+	"github.com/failshut/failshut/internal/journal"
+	"github.com/failshut/failshut/internal/util/holdings"
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/orders"
+)
+
+// Read returns what the accounts of a journal hold, including those of which it is a standby's copy.
+// records is the result of journal.Log.Replay or journal.ReplayDir. A journal that does not exist holds
+// nothing. options is as in orders.NewCheckpoint.
+func Read(records iter.Seq2[journal.Record, error], options func(market.Account) orders.Options) ([]Held, error) {
+	state := orders.NewCheckpoint(options)
+	for r, err := range records {
+		if errors.Is(err, fs.ErrNotExist) && !errors.Is(err, journal.ErrCorrupt) {
+			return nil, nil
+		}
+		if err == nil {
+			err = state.Fold(r)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("read the journal: %w", err)
+		}
+	}
+	var held []Held
+	for _, a := range holdings.Of(state) {
+		held = append(held, HeldIn(a))
+	}
+	return held, nil
+}
+
+// ReadManifests returns the manifests in a journal that is not open. It is faster than Read, because it
+// skips the records of orders.
+func ReadManifests(disk journal.FS, dir string) (map[market.Account]Manifest, error) {
+	held, err := Read(func(yield func(journal.Record, error) bool) {
+		for r, err := range journal.ReplayDir(disk, dir) {
+			if r.Kind == orders.KindIntent || r.Kind == orders.KindArmed || r.Kind == orders.KindEvidence {
+				r = journal.Record{LSN: r.LSN}
+			}
+			if !yield(r, err) {
+				return
+			}
+		}
+	}, nil)
+	all := map[market.Account]Manifest{}
+	for _, h := range held {
+		if h.Manifest != nil {
+			all[h.Account] = *h.Manifest
+		}
+	}
+	return all, err
+}

@@ -1,0 +1,129 @@
+package redeploy
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/failshut/failshut/market"
+)
+
+// Risks returns a line for each restriction that the deployment adds, with its remedy.
+func (p Plan) Risks() []string {
+	out := slices.Clone(p.Warnings)
+	for i := range p.Strategies {
+		for _, risk := range p.Strategies[i].risks() {
+			if !slices.Contains(out, risk) { // all accounts of a strategy share its state
+				out = append(out, risk)
+			}
+		}
+	}
+	return out
+}
+
+func (o *Outcome) risks() (out []string) {
+	add := func(format string, args ...any) {
+		out = append(out, "strategy "+o.name()+" "+fmt.Sprintf(format, args...))
+	}
+	switch held := o.positionText(); {
+	case o.Ongoing || len(o.Positions) == 0:
+	case o.Change == Unmanaged:
+		add("holds %s in account %s, and nothing would manage that; keep the strategy and its account in the file "+
+			"until it is flat", held, o.Account)
+	case o.Change == Removed:
+		add("is not in the file, but holds %s in account %s, where only its stops and exits would run; to rename it, "+
+			"set `renamed_from: %s`, or else close its positions first", held, o.Account, o.name())
+	case len(o.Dropped) > 0:
+		add("no longer lists %s, which it holds in account %s and could only reduce; keep that in the file until it "+
+			"is flat", list(o.Dropped), o.Account)
+	}
+	if o.State == Lost {
+		add("would lose its state and be suspended, because %s; %s", o.Forecast.Lost,
+			cmp.Or(o.Forecast.Remedy, "close its positions first"))
+	}
+	return out
+}
+
+// name returns the name that operators use.
+func (o *Outcome) name() string { return cmp.Or(o.Alias, o.Strategy) }
+
+// Row is an Outcome in words.
+type Row struct {
+	Account   market.Account `json:"account"`
+	Strategy  string         `json:"strategy"`
+	Change    Change         `json:"change"`
+	Positions string         `json:"positions"`
+	Stops     string         `json:"stops"`
+	State     State          `json:"state"`
+	Trading   string         `json:"trading"`
+}
+
+// Rows describes each strategy.
+func (p Plan) Rows() []Row {
+	rows := []Row{}
+	for i := range p.Strategies {
+		o := &p.Strategies[i]
+		rows = append(rows, Row{o.Account, o.name(), o.Change, o.positionText(), o.stopText(), o.State, o.tradingText()})
+	}
+	return rows
+}
+
+func (o *Outcome) positionText() string {
+	var parts []string
+	for _, p := range o.Positions {
+		if p.Qty == 0 {
+			parts = append(parts, fmt.Sprint("an open order in ", p.Instrument.Symbol()))
+		} else {
+			parts = append(parts, fmt.Sprint(p.Qty, " ", p.Instrument.Symbol()))
+		}
+	}
+	return cmp.Or(shorten(parts), "flat")
+}
+
+func (o *Outcome) stopText() string {
+	var parts []string
+	for _, p := range o.Positions {
+		if p.Stops > 0 {
+			parts = append(parts, fmt.Sprint(p.Stops, " ", p.Instrument.Symbol()))
+		}
+	}
+	switch {
+	case len(parts) == 0:
+		return "none"
+	case o.Change == Unmanaged:
+		return "unmanaged for " + shorten(parts)
+	}
+	return "kept for " + shorten(parts)
+}
+
+func (o *Outcome) tradingText() string {
+	switch {
+	case o.Change == Unmanaged, o.Change == Removed && len(o.Positions) == 0:
+		return "ends"
+	case o.Change == Removed:
+		return "exits only"
+	case o.State == Lost:
+		return "suspended"
+	case len(o.Dropped)+len(o.Blocked) > 0:
+		return "no entries in " + list(slices.Concat(o.Dropped, o.Blocked))
+	}
+	return "unrestricted"
+}
+
+func list(instruments []market.Instrument) string {
+	var symbols []string
+	for _, i := range instruments {
+		symbols = append(symbols, string(i.Symbol()))
+	}
+	return shorten(symbols)
+}
+
+// shorten joins the first few parts, and counts the rest.
+func shorten(parts []string) string {
+	const shown = 4
+	if len(parts) > shown {
+		return fmt.Sprintf("%s and %d more", strings.Join(parts[:shown], ", "), len(parts)-shown)
+	}
+	return strings.Join(parts, ", ")
+}

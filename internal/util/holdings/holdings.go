@@ -1,0 +1,34 @@
+// Package holdings lets a node see what the journal holds for each strategy of an account, without adding
+// to the public API of package orders.
+package holdings
+
+import (
+	"github.com/failshut/failshut/market"
+)
+
+// Position is a strategy's position and open orders in one instrument.
+type Position struct {
+	Instrument market.Instrument `json:"instrument"`
+	Qty        market.Qty        `json:"qty"`    // negative if short
+	Stops      market.Qty        `json:"stops"`  // the quantity of its stops on the closing side
+	Orders     int               `json:"orders"` // open orders, including stops
+}
+
+// Strategy is what an account's journal holds under one name.
+type Strategy struct {
+	Name      string     `json:"name"`
+	Positions []Position `json:"positions"` // sorted; without those that are flat and have no order
+	// Entries holds the node's own entries. Of the state and of each log of bars, it has only one byte.
+	Entries map[string][]byte `json:"entries"`
+	Loss    uint8             `json:"loss"` // a commit.Loss
+}
+
+// Account is what the journal holds for an account.
+type Account struct {
+	Account    market.Account `json:"account"`
+	Strategies []Strategy     `json:"strategies"` // sorted by name
+}
+
+// Of returns the accounts of an *orders.Checkpoint or an *orders.Replayed. Package orders sets it during
+// initialisation.
+var Of func(source any) []Account

@@ -1,0 +1,94 @@
+package orders
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/failshut/failshut/internal/util/commit"
+	"github.com/failshut/failshut/internal/util/holdings"
+	"github.com/failshut/failshut/market"
+)
+
+// This file describes what an account holds, so that a node can compare it with a new binary and file.
+
+func init() { holdings.Of = holdingsOf }
+
+func holdingsOf(source any) (out []holdings.Account) {
+	switch v := source.(type) {
+	case *Checkpoint:
+		for _, a := range v.Accounts() {
+			out = append(out, v.accounts[a].m.describeHoldings())
+		}
+	case *Replayed:
+		out = append(out, v.state.m.describeHoldings())
+	}
+	return out
+}
+
+func (m *Machine) describeHoldings() holdings.Account {
+	byName := map[string]holdings.Strategy{}
+	for name, s := range m.commits.strategies {
+		byName[name] = holdings.Strategy{Entries: outline(s.entries), Loss: uint8(s.loss)}
+	}
+	positions := m.openPositions()
+	for _, key := range slices.SortedFunc(maps.Keys(positions), positionKey.compare) {
+		s, p := byName[key.strategy], positions[key]
+		p.Instrument = key.instrument
+		s.Positions = append(s.Positions, p)
+		byName[key.strategy] = s
+	}
+	out := holdings.Account{Account: m.opt.Account}
+	for _, name := range slices.Sorted(maps.Keys(byName)) {
+		s := byName[name]
+		s.Name = name
+		out.Strategies = append(out.Strategies, s)
+	}
+	return out
+}
+
+// openPositions returns the positions that are not flat or have an open order.
+func (m *Machine) openPositions() map[positionKey]holdings.Position {
+	out := map[positionKey]holdings.Position{}
+	for _, h := range m.holdingsWith(m.totals().holdings, noPage) {
+		if qty := h.bought.qty - h.sold.qty; qty != 0 {
+			out[positionKey{h.strategy, h.instrument}] = holdings.Position{Qty: qty}
+		}
+	}
+	add := func(strategy string, n *New, qty market.Qty) {
+		key := positionKey{strategy, n.Instrument}
+		p := out[key]
+		p.Orders++
+		if n.Type == market.Stop && opposing(p.Qty, n.Side) > 0 {
+			p.Stops = sumQty(p.Stops, qty)
+		}
+		out[key] = p
+	}
+	for _, o := range m.live {
+		if !o.closed() && !o.phantom {
+			add(o.Strategy, &o.New, o.leaves())
+		}
+	}
+	for key, stored := range m.stops {
+		if s, o := m.current(stored); !s.cancelled && (o == nil || o.closed() && s.Qty > 0) { // it is placed again
+			add(key.strategy, &s.New, s.Qty)
+		}
+	}
+	return out
+}
+
+// outline returns the value of holdings.Strategy.Entries.
+func outline(entries map[string][]byte) map[string][]byte {
+	out := map[string][]byte{}
+	for key, value := range entries {
+		switch {
+		case strings.HasPrefix(key, commit.Node):
+			out[key] = value
+		case key == commit.State, key == commit.Behind:
+			out[key] = []byte{0}
+		case strings.HasPrefix(key, commit.BarLogs):
+			out[key[:strings.LastIndex(key, "/")+1]] = []byte{0}
+		}
+	}
+	return out
+}
