@@ -82,14 +82,22 @@ func (h *Holder) inLine(l *ledger, d Duty) []string {
 		able = current
 	}
 	nodes := slices.DeleteFunc(h.engine.FailoverOrder(d.Account), func(node string) bool { return h.config.undecided || !able(node) })
-	if slices.ContainsFunc(nodes, func(node string) bool { return l.nodes[node].reads < commitsVersion }) {
-		return nodes // an older node would wait for the first, which must not wait for it
+	older := func(version uint64) bool {
+		return slices.ContainsFunc(nodes, func(node string) bool { return l.nodes[node].reads < version })
 	}
-	slices.SortStableFunc(nodes, func(a, b string) int {
-		first, _ := fitness.Read(l.records, a, accounts...)
-		second, _ := fitness.Read(l.records, b, accounts...)
-		return first.Rank() - second.Rank()
-	})
+	// Each node waits for the first, so all must arrive at the same order, also those of older releases.
+	if older(commitsVersion) {
+		return nodes
+	}
+	legacy := older(announcedVersion)
+	rank := func(node string) int {
+		r, _ := fitness.Read(l.records, node, accounts...)
+		if legacy {
+			r = r.Legacy()
+		}
+		return r.Rank()
+	}
+	slices.SortStableFunc(nodes, func(a, b string) int { return rank(a) - rank(b) })
 	return nodes
 }
 

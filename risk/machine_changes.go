@@ -15,6 +15,9 @@ func changeOf(l *ledger, c body, name, from string) fitness.Change {
 	group, _ := c.(*together)
 	handedOver := c.kind() == kindHandOver || group != nil && len(group.moves) > 0
 	switch {
+	case handedOver && report.Yielding && report.Planned():
+		change.Kind = fitness.Moved
+		change.Why = from + " had " + report.String()
 	case handedOver && report.Yielding:
 		change.Kind, change.Why = fitness.Yielded, from+" had "+report.String()
 	case handedOver:

@@ -5,7 +5,6 @@ import (
 
 	"github.com/failshut/failshut/cluster"
 	"github.com/failshut/failshut/internal/node/configcheck"
-	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
 )
 
@@ -53,17 +52,6 @@ func (n *Node) configWarnings() []string {
 		return c.Warnings
 	}
 	return nil
-}
-
-// WhyConfigUnfit returns why the configuration with which a node last started keeps it from taking an
-// account over from its owner, or "".
-func (n *Node) WhyConfigUnfit(id string, a market.Account) string {
-	c := n.configCheck.Load()
-	if c == nil {
-		return ""
-	}
-	owner, _ := n.Risk.Owner(a)
-	return c.WhyUnfit(id, owner, a)
 }
 
 // ConfigCheck returns the latest comparison of the members' configurations, or nil. It does not block.

@@ -1,7 +1,6 @@
 package node
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -68,7 +67,7 @@ func (n *Node) Coverage() (out []telemetry.Coverage) {
 		accounts = append(accounts, n.plan.Elsewhere...)
 	}
 	slices.Sort(accounts)
-	current, members := n.HasCurrentLog(), n.MemberIDs()
+	current := n.HasCurrentLog()
 	for _, a := range slices.Compact(accounts) {
 		owner, blocked := n.Risk.Owner(a)
 		c := telemetry.Coverage{
@@ -77,7 +76,7 @@ func (n *Node) Coverage() (out []telemetry.Coverage) {
 		}
 		for _, id := range n.Risk.FailoverOrder(a) {
 			c.Replicated = owner == n.plan.Node
-			if id != owner && slices.Contains(members, id) && n.Responds(id) && n.Succession.WhyUnfit(id, a) == "" {
+			if id != owner && n.Succession.WhyUnfit(id, a) == "" {
 				c.Usable++
 			}
 		}
@@ -118,36 +117,26 @@ func (n *Node) StandbyWarnings() (out []string) {
 		if len(members) == 0 || owner == "" {
 			continue
 		}
-		var problems []string
+		var problems, warnings []string
 		for _, id := range standbys {
-			if why := n.whyNoStandby(id, a, members); why != "" {
-				problems = append(problems, why)
+			why := n.Succession.WhyUnfit(id, a)
+			if why == "" {
+				continue
+			}
+			problems = append(problems, why)
+			switch {
+			case !slices.Contains(members, id):
+				warnings = append(warnings, fmt.Sprintf("account %s has lost a standby: %s", a, why))
+			case n.Succession.StandingOf(id, a).Obstacle == "": // obstacles have warnings of their own
+				warnings = append(warnings, fmt.Sprintf("account %s: standby %s", a, why))
 			}
 		}
 		if len(problems) > 0 && len(problems) == len(standbys) {
-			out = append(out, fmt.Sprintf("account %s has no usable standby: %s", a, strings.Join(problems, "; ")))
-			continue
+			warnings = []string{fmt.Sprintf("account %s has no usable standby: %s", a, strings.Join(problems, "; "))}
 		}
-		for _, id := range standbys {
-			if !slices.Contains(members, id) {
-				out = append(out, fmt.Sprintf("account %s has lost a standby: %s", a, n.whyNoStandby(id, a, members)))
-			} else if why := n.Succession.WhyUnfit(id, a); why != "" && n.Responds(id) {
-				out = append(out, fmt.Sprintf("account %s: standby %s", a, why))
-			}
-		}
+		out = append(out, warnings...)
 	}
 	return out
-}
-
-// whyNoStandby returns why a node could not take an account over, or "".
-func (n *Node) whyNoStandby(id string, a market.Account, members []string) string {
-	switch {
-	case !slices.Contains(members, id):
-		return fmt.Sprintf("node %s is not a member (see `failshut cluster replace`)", id)
-	case !n.Risk.Machine().Registration(id).Live:
-		return fmt.Sprintf("node %s is not running", id)
-	}
-	return cmp.Or(n.WhyConfigUnfit(id, a), n.Succession.WhyUnfit(id, a))
 }
 
 // WhyNoSuccessor returns why the config file with which node id last started keeps it from replacing the
@@ -163,7 +152,8 @@ func (n *Node) WhyNoSuccessor(id, old string) (why string, voter, decided bool) 
 	}
 	for _, a := range n.FirmAccounts() {
 		if order := n.FailoverOrder(a); why == "" && (slices.Contains(order, old) || slices.Contains(order, id)) {
-			why = n.WhyConfigUnfit(id, a)
+			owner, _ := n.Risk.Owner(a)
+			why = c.WhyUnfit(id, owner, a)
 		}
 	}
 	return why, voter, true

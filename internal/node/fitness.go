@@ -25,7 +25,7 @@ const (
 	diskHold = time.Second
 	// pauseHold is how long a pause makes a node unfit. It is too short for one pause to move an account.
 	pauseHold = 2 * time.Second
-	// keepOrdersFor is how long an owner whose disk has failed expects a standby to adopt its orders.
+	// keepOrdersFor is how long an owner that has had to close expects a standby to adopt its orders.
 	keepOrdersFor = 2 * fitness.YieldAfter
 	// logOutAfter lets an election end before an owner without a lease gives up its session.
 	logOutAfter = 2 * time.Second
@@ -39,10 +39,13 @@ type fitnessMonitor struct {
 	probe     venueProbe
 	yielder   yielder
 	stuck     atomic.Pointer[string] // why the last attempt to yield failed
-	keepUntil atomic.Int64           // monotonic; see keepsOrders
+
+	// Until when its orders may pass to a standby if the disk fails or the configuration differs; monotonic.
+	keepUntil, keepOnChangeUntil atomic.Int64
 
 	// Used only by the goroutine that calls update.
 	report                           fitness.Report
+	failures                         fitness.Failures
 	diskUntil, pausedUntil, leasedAt time.Duration
 	published, change                recordWriter
 }
@@ -125,13 +128,16 @@ func (m *fitnessMonitor) update(now, elapsed time.Duration) {
 	if !s.Registered || s.Live == nil {
 		return
 	}
-	m.report = m.measure(now)
+	m.report = m.addAttempts(m.measure(now), elapsed)
+	until := now
+	if len(m.a.InSync()) > 0 {
+		until += keepOrdersFor
+	}
 	if !m.report.Disk {
-		until := now
-		if len(m.a.InSync()) > 0 {
-			until += keepOrdersFor
-		}
 		m.keepUntil.Store(int64(until))
+	}
+	if !m.report.Config {
+		m.keepOnChangeUntil.Store(int64(until))
 	}
 	m.probe.schedule(now, s.Owner)
 	group := n.Risk.MovingTogether(name)
@@ -150,6 +156,7 @@ func (m *fitnessMonitor) measure(now time.Duration) (r fitness.Report) {
 	if m.offline() && m.open() {
 		r.Venues = []string{string(m.a.venue.Venue)}
 	}
+	r.Config = n.ConfigCheck().Differs(n.plan.Node)
 	c := n.journal.Load()
 	if c == nil || stateOf(c) != journal.OK.String() || n.peers.Load().logIsSlow() {
 		m.diskUntil = now + diskHold
@@ -167,9 +174,38 @@ func (m *fitnessMonitor) measure(now time.Duration) (r fitness.Report) {
 	return r
 }
 
-// keepsOrders reports whether the account was closed by a disk failure so recently that its orders may
-// still pass to a standby, as they would if the node had died. It takes no lock, and m may be nil.
+// addAttempts adds to r what came of this node's logons and of the starts of its strategies.
+func (m *fitnessMonitor) addAttempts(r fitness.Report, elapsed time.Duration) fitness.Report {
+	a, n := m.a, m.a.n
+	failing, pending := n.strategies.unstarted(a.ID()) // first, because the loss of the account resets them
+	if a.granted() {
+		r.Strategies = failing
+		r.Pending = pending
+		if !m.probe.failed.Load() && a.mayLogOn() {
+			r.Refused = r.Venues
+		}
+		m.failures.Record(r, elapsed)
+		return r
+	}
+	owner, blocked := n.Risk.Owner(a.ID())
+	if owner != n.plan.Node && blocked != risk.CodeHolderSilent && !AwaitsLogon(blocked) {
+		owners, _ := fitness.Read(n.Risk.Records(), owner, a.ID())
+		m.failures.Forget(owners)
+	}
+	if !m.open() { // the next session may have a round of its own
+		m.failures.ForgetLogon()
+	}
+	r.Pending = true
+	return m.failures.AddTo(r)
+}
+
+// keepsOrders reports whether the account was closed by a disk failure or a change of the cluster's
+// configuration so recently that its orders may still pass to a standby, as they would if the node had
+// died. It takes no lock, and m may be nil.
 func (m *fitnessMonitor) keepsOrders(why risk.Code) bool {
+	if why == risk.CodeConfigDiffers {
+		return m != nil && m.a.n.Now().Mono < m.keepOnChangeUntil.Load()
+	}
 	disk := why == risk.CodeDiskStuck || why == risk.CodeDiskFull || why == risk.CodeJournalDead
 	return disk && m.expectsSuccessor()
 }
@@ -209,12 +245,17 @@ func (a *Account) connected() bool {
 	return cmp.Or(a.Status().Session, "down") != "down" && a.Running()
 }
 
+// OutsideHours reports whether the account's session is logged out by its schedule. a may be nil.
+func (a *Account) OutsideHours() bool {
+	return a != nil && a.venue.FIX.InHours != nil && !a.venue.FIX.InHours(a.n.Now().Wall)
+}
+
 // open reports whether the account's session is scheduled and one of its markets trades.
 func (m *fitnessMonitor) open() bool {
-	now := m.a.n.sys.Now()
-	if inHours := m.a.venue.FIX.InHours; inHours != nil && !inHours(now.UnixNano()) {
+	if m.a.OutsideHours() {
 		return false
 	}
+	now := m.a.n.sys.Now()
 	return len(m.calendars) == 0 || slices.ContainsFunc(m.calendars, func(c *calendar.Calendar) bool {
 		_, trading := c.Trading(now)
 		return trading

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/actors"
+	"github.com/failshut/failshut/internal/util/fitness"
 	"github.com/failshut/failshut/supervision"
 	"github.com/failshut/failshut/venues"
 )
@@ -84,7 +85,7 @@ func (p *venueProbe) schedule(now time.Duration, owner string) {
 	if p.last != 0 && now-p.last < urgentProbeEvery {
 		return
 	}
-	owners, _ := n.Succession.FitnessOf(owner, m.a.ID())
+	owners, _ := fitness.Read(n.Risk.Records(), owner, n.Risk.MovingTogether(m.a.ID())...)
 	state := probeState{p.failed.Load(), !n.Risk.Machine().Registration(owner).Live, len(owners.Venues), m.report.Better(owners)}
 	if state != p.state {
 		p.state, p.urgent = state, urgentProbes

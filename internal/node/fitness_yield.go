@@ -82,7 +82,7 @@ func (y *yielder) update(now, elapsed time.Duration, group []market.Account) {
 	t.settled = t.settled || own.Fit() || t.settling >= fitness.SettleFor
 	to, theirs, recent := y.successor(own, unreachable || !own.Offline(), elapsed, group)
 	// Once the venue is back, only the owner's backoff makes a standby look better.
-	retry := now >= t.redialAt && (recent || !t.settled && a.venue.Link.SingleLogon) || t.unreachable && !unreachable
+	retry := now >= t.redialAt && (t.settled && recent || !t.settled && a.venue.Link.SingleLogon) || t.unreachable && !unreachable
 	t.unreachable = unreachable
 	if retry && own.Offline() && a.venue.Link.Connect.Base <= time.Second {
 		t.redialAt = now + time.Second
@@ -94,10 +94,10 @@ func (y *yielder) update(now, elapsed time.Duration, group []market.Account) {
 	case own.Rank() == 0:
 		t.waited = 0
 		y.m.stuck.Store(nil)
-	case to == "":
+	case to == "" || n.Succession.isMoving(group[0]):
 	case theirs.Barred:
 		y.stays(own, fmt.Sprintf("node %s has yielded it recently; `failshut account move` overrides that", to))
-	case now >= t.retryAt && (t.settled || unreachable || own.Disk || own.Paused):
+	case now >= t.retryAt && (t.settled || unreachable || own.Disk || own.Paused || own.Config || len(own.Strategies) > 0):
 		y.attempt = &yieldAttempt{to: to, why: own.With(fitness.Report{Yielding: true}), deadline: now + HandoverWait}
 	}
 }
@@ -111,17 +111,15 @@ func (y *yielder) successor(own fitness.Report, verified bool, elapsed time.Dura
 		t.leads = map[string]fitness.Lead{}
 	}
 	for _, id := range a.otherNodes() {
-		var r fitness.Report
-		known := false
-		if own.Rank() > 0 && n.Responds(id) && n.Risk.Machine().Registration(id).Live {
-			r, known = fitness.Read(n.Risk.Records(), id, group...)
+		var st Standing
+		if own.Rank() > 0 {
+			st = n.Succession.StandingOf(id, a.ID())
 		}
-		lead := t.leads[id]
-		due := lead.Add(known && r.Better(own), elapsed)
+		r, lead := st.Report, t.leads[id]
+		better := st.Known && st.Obstacle == "" && r.Better(own)
+		due := lead.Add(better, elapsed) || better && own.Config // a configuration does not flap
 		t.leads[id], recent = lead, recent || lead.Recent()
-		if !due || slices.ContainsFunc(group, func(name market.Account) bool {
-			return n.WhyConfigUnfit(id, name) != "" || !n.AccountOf(name).fitness.canPassTo(id)
-		}) {
+		if !due || slices.ContainsFunc(group, func(name market.Account) bool { return !n.AccountOf(name).fitness.canPassTo(id) }) {
 			continue
 		}
 		r.Barred = r.Barred && (!verified || !lead.Steady())
@@ -140,11 +138,10 @@ func (y *yielder) returningCopy(own fitness.Report, accounts []market.Account) s
 		return ""
 	}
 	for _, id := range first.otherNodes() {
-		if !n.Succession.undoesTakeover(id, accounts) || !n.Responds(id) || !n.Risk.Machine().Registration(id).Live {
+		if !n.Succession.undoesTakeover(id, accounts) {
 			continue
 		}
-		r, known := fitness.Read(n.Risk.Records(), id, accounts...)
-		if known && r.Beyond(own).Fit() && !slices.ContainsFunc(accounts, func(a market.Account) bool { return n.WhyConfigUnfit(id, a) != "" }) {
+		if st := n.Succession.StandingOf(id, accounts[0]); st.Known && st.Obstacle == "" && st.Beyond(own).Fit() {
 			return id
 		}
 	}
@@ -184,7 +181,7 @@ func (y *yielder) advance(now time.Duration, recovered bool) {
 		why = h.Why
 	}
 	if owner != n.plan.Node {
-		if !x.why.NoCopy {
+		if !x.why.NoCopy && !x.why.Planned() {
 			y.bar.Start(now)
 		}
 		return

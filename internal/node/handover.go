@@ -7,14 +7,13 @@ import (
 	"strings"
 	"time"
 
-	"github.com/failshut/failshut/internal/config/nodeplan"
 	"github.com/failshut/failshut/internal/journal/replication"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
 )
 
-// The time limit of a Handover, and the interval of its polls.
+// The default time limit of a Handover, and the interval of its polls.
 const (
 	HandoverWait = 7 * time.Second // leaves a drain time to transfer leadership
 	HandoverPoll = 5 * time.Millisecond
@@ -22,11 +21,12 @@ const (
 
 // Outcomes of a handover.
 const (
-	moveTrading = "trading"   // the new owner has opened the account
-	moveStopped = "stopped"   // it has reconciled, and trading waits for an operator
-	moveOpening = "opening"   // it owns the account, but has not opened it in time
-	movePending = "pending"   // the log entry was proposed, and may still be applied
-	NotMoved    = "not_moved" // the owner has not changed
+	moveTrading   = "trading"   // the new owner has opened the account, and started its strategies
+	moveScheduled = "scheduled" // it owns the account, whose session is outside its hours
+	moveStopped   = "stopped"   // it has reconciled, and trading waits for an operator
+	moveOpening   = "opening"   // it owns the account, but has not opened it in time
+	movePending   = "pending"   // the log entry was proposed, and may still be applied
+	NotMoved      = "not_moved" // the owner has not changed
 )
 
 // MoveResult is the outcome of one account's handover.
@@ -39,8 +39,10 @@ type MoveResult struct {
 	TookMS  int64  `json:"took_ms"`
 }
 
-// Done reports whether the new owner has reconciled the account.
-func (r MoveResult) Done() bool { return r.State == moveTrading || r.State == moveStopped }
+// Done reports whether the new owner has done all that it can do now.
+func (r MoveResult) Done() bool {
+	return r.State == moveTrading || r.State == moveStopped || r.State == moveScheduled
+}
 
 // Handover drives one risk.Move, for an account and those that move with it. Its MoveResult is always
 // the outcome to report if time runs out.
@@ -85,10 +87,12 @@ func beginHandover(n *Node, name market.Account, to string, yield bool) *Handove
 		h.Why = "no other node among its home and standbys is running"
 	case !slices.Contains(order, to):
 		h.Why = fmt.Sprintf("node %q is not among its home and standbys (%s)", to, strings.Join(order, ", "))
+	case !n.Responds(to):
+		h.Why = fmt.Sprintf("node %s does not respond", to)
 	default:
 		h.undoes = n.Succession.undoesTakeover(to, h.names)
 		h.copied = h.accounts[0].Replicates(to) && (h.undoes || !n.Succession.anyProvisional(h.names))
-		h.Why = cmp.Or(WhyUnfitToReceive(to, n.HealthOf(to), n.Plan()), h.firstProblem(func(a *Account) string {
+		h.Why = h.firstProblem(func(a *Account) string {
 			if unknown := a.Status().Unknown; yield && unknown > 0 && a.needsOperatorFence() {
 				return fmt.Sprintf("%d UNKNOWN orders may still reach the venue; stop this node and run `failshut account fence`", unknown)
 			}
@@ -96,7 +100,7 @@ func beginHandover(n *Node, name market.Account, to string, yield bool) *Handove
 				return ""
 			}
 			return h.whyUnfitToMove(a.Status())
-		}))
+		})
 		if h.Why != "" {
 			break
 		}
@@ -143,13 +147,23 @@ func (h *Handover) standby(a *Account) replication.Status {
 // awaitInSync stops the strategies once the new owner is fit and has current copies. Beside older nodes it
 // gets none.
 func (h *Handover) awaitInSync() {
+	if owner, _ := h.n.Risk.Owner(h.names[0]); owner != h.From { // as after a yield that began first
+		if h.Draining {
+			h.To = owner
+		}
+		h.step = h.awaitOpen
+		return
+	}
 	h.Why = h.firstProblem(func(a *Account) string {
 		if s := h.standby(a); h.copied && !s.InSync {
 			return fmt.Sprintf("node %s is not in sync: %s", h.To, s.Why)
 		}
 		return ""
 	})
-	h.Why = cmp.Or(h.Why, h.whyCannotTrade())
+	h.Why = cmp.Or(h.whyCannotTrade(), h.Why)
+	if h.Why == "" && !h.n.Succession.claim(h) {
+		h.Why = "it is already moving"
+	}
 	if h.Why != "" {
 		return
 	}
@@ -157,13 +171,13 @@ func (h *Handover) awaitInSync() {
 	h.awaitPaused()
 }
 
-// whyCannotTrade returns why the new owner would only yield the accounts again, or "".
+// whyCannotTrade returns why the new owner cannot take the accounts, or would only yield them again, or "".
 func (h *Handover) whyCannotTrade() string {
-	lacks := h.n.Succession.lacks(h.To, h.names[0])
-	if h.yield || lacks.Fit() || h.Draining && !lacks.Offline() {
+	st := h.n.Succession.StandingOf(h.To, h.names[0])
+	if st.Obstacle == "" && (h.yield || h.Draining && !st.Lacks.Offline()) {
 		return ""
 	}
-	return fmt.Sprintf("node %s has %s", h.To, lacks)
+	return h.n.Succession.WhyUnfit(h.To, h.names[0])
 }
 
 // awaitPaused stops new orders once the strategies' last ones have left.
@@ -201,7 +215,12 @@ func (h *Handover) End() {
 	if h.move != nil {
 		h.move.Abort(h.Why)
 	}
+	h.release()
+}
+
+func (h *Handover) release() {
 	h.pause.Resume()
+	h.n.Succession.release(h)
 }
 
 // Accounts returns all accounts that move.
@@ -215,13 +234,14 @@ func (h *Handover) Poll() bool {
 			h.State, h.Why, h.step = NotMoved, strings.TrimPrefix(err.Error(), risk.ErrPrecondition.Error()+": "), nil
 		case ended:
 			h.move, h.step = nil, h.awaitOpen
+			h.release() // the accounts may return while it waits
 		}
 	}
 	if h.step != nil {
 		h.step()
 	}
 	if h.step == nil {
-		h.pause.Resume()
+		h.release()
 	}
 	h.TookMS = time.Duration(h.n.Now().Mono - h.began).Milliseconds()
 	return h.step != nil
@@ -311,8 +331,10 @@ func (h *Handover) awaitLogout() {
 	h.step = func() {} // Poll sees the end of the move
 }
 
+// awaitOpen waits until the new owner has opened the accounts and started their strategies.
 func (h *Handover) awaitOpen() {
 	h.State, h.Why = moveOpening, ""
+	outcome, why := moveTrading, ""
 	for _, name := range h.names {
 		switch owner, blocked := h.n.Risk.Owner(name); {
 		case owner != h.To:
@@ -321,39 +343,31 @@ func (h *Handover) awaitOpen() {
 				h.Why += ": " + c.Why
 			}
 			return
+		case (blocked == "" || AwaitsLogon(blocked)) && h.n.AccountOf(name).OutsideHours():
+			outcome, why = moveScheduled, h.about(name, "moved; opens with the session")
 		case blocked == risk.CodeTripped || blocked == risk.CodeNeedsOperator:
-			h.Why = h.about(name, string(blocked))
+			if outcome == moveTrading {
+				outcome, why = moveStopped, h.about(name, string(blocked))
+			}
 		case blocked != "":
 			h.Why = h.about(name, string(blocked))
 			return
 		}
 	}
-	if h.Why != "" {
-		h.State, h.step = moveStopped, nil
-		return
-	}
-	// The replicated log does not show a gate that its own node has closed.
-	if health := h.n.HealthOf(h.To); health.Mode != nil && *health.Mode != risk.Open.String() {
-		h.Why = WhyUnfitToReceive(h.To, health, h.n.Plan())
-	}
-	if h.Why == "" {
-		h.State, h.step = moveTrading, nil
+	st, mode := h.n.Succession.StandingOf(h.To, h.names[0]), h.n.HealthOf(h.To).Mode
+	switch {
+	case len(st.Strategies) > 0:
+		h.Why = fmt.Sprintf("node %s has %s", h.To, st.Report)
+	case st.Pending && outcome != moveScheduled: // strategies start after the logon
+		h.Why = fmt.Sprintf("node %s has not started all strategies", h.To)
+	case st.Obstacle != "" && outcome == moveTrading && mode != nil && *mode != risk.Open.String():
+		h.Why = st.Obstacle // the replicated log does not show a gate that its own node has closed
+	default:
+		h.State, h.Why, h.step = outcome, why, nil
 	}
 }
 
-// WhyUnfitToReceive returns why node id could not open an account, or "". Heartbeats carry no
-// thresholds, so those of this node's plan apply.
-func WhyUnfitToReceive(id string, h PeerHealth, p *nodeplan.Plan) string {
-	enough := uint64(p.CloseFloor() + int64(p.Journal.Segment)) // a gate reopens only a segment above the floor
-	switch {
-	case h.Mode == nil:
-		return fmt.Sprintf("node %s does not respond", id)
-	case h.FreeBytes == nil:
-		return fmt.Sprintf("node %s reports no free disk space; check its journal with failshut status", id)
-	case *h.FreeBytes < enough:
-		return fmt.Sprintf("node %s has %d MiB of free disk space, and needs %d MiB", id, *h.FreeBytes>>20, enough>>20)
-	case p.Disk.Slow > 0 && time.Duration(*h.DiskWriteAgeMS)*time.Millisecond >= p.Disk.Slow:
-		return fmt.Sprintf("a disk write on node %s has been pending for %d ms", id, *h.DiskWriteAgeMS)
-	}
-	return ""
+// AwaitsLogon reports whether an account that is blocked for this reason needs only a venue session.
+func AwaitsLogon(blocked risk.Code) bool {
+	return blocked == risk.CodeOrphaned || blocked == risk.CodeReconciling || blocked == risk.CodeUnknownOrders
 }

@@ -24,7 +24,7 @@ func TestMoveRejectsTargetWithFullOrStalledDisk(t *testing.T) {
 		"a disk write on node n2 has been pending for 400 ms":                        health(5000, 400),
 		"node n2 reports no free disk space; check its journal with failshut status": {Mode: &mode},
 	} {
-		if got := node.WhyUnfitToReceive("n2", h, &p); got != want {
+		if got := node.HeartbeatObstacle("n2", h, &p); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}

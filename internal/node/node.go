@@ -244,7 +244,7 @@ func New(p *nodeplan.Plan, w Env, h Hooks) (*Node, error) {
 	if err != nil {
 		return nil, fmt.Errorf("create the risk engine: %w", err)
 	}
-	n.Succession = newSuccession(n.Risk)
+	n.Succession = newSuccession(n.Risk, n)
 	for _, l := range n.Risk.Latches() {
 		n.unconfirmed.Store(l.ID, risk.Reading{}) // restored, so any reconciliation by this process is later
 	}

@@ -88,6 +88,7 @@ type hostedStrategy struct {
 	backlog      eventBacklog
 	commits      *commitWriter // nil if it does not commit
 	exit         exitPolicy
+	runs         runTracker
 	gates        gateCache
 	load         overload.Tracker
 	interest     strategy.Interest
@@ -148,6 +149,8 @@ func (ss *strategies) named(name string) *hostedStrategy {
 // replaces them.
 func (ss *strategies) wanted(name string) bool {
 	s := ss.byName[name]
+	should := s.shouldRun()
+	s.runs.expect(should)
 	if reload := s.reload.Swap(false); s.paramsChanged() || reload {
 		s.host.refreshRosters()
 		return false
@@ -156,7 +159,7 @@ func (ss *strategies) wanted(name string) bool {
 		s.pausing.Store(true)
 		return false
 	}
-	return !slices.ContainsFunc(s.accounts, func(a strategyAccount) bool { return !a.mayRun() }) && len(stopsOf(s.risk, name)) == 0
+	return should && !slices.ContainsFunc(s.accounts, func(a strategyAccount) bool { return !a.mayRun() })
 }
 
 // movedAway reports whether the strategy's accounts are leaving this node, or have left.

@@ -172,7 +172,10 @@ func (ss *strategies) withdrawn(a market.Account, now risk.Reading) (out []risk.
 // ended handles the exit of any actor. Exits of abandoned incarnations and of Start functions do not
 // end a strategy's run.
 func (ss *strategies) ended(e supervision.End) {
-	ss.shared.health.noteCrash(e, ss.shared.sys.Mono())
+	now := ss.shared.sys.Mono()
+	if c, ok := ss.shared.health.noteCrash(e, now); ok && c.Child == "" && ss.byName[c.Strategy] != nil {
+		ss.byName[c.Strategy].runs.failed(c.Cause, now)
+	}
 	for _, s := range ss.all {
 		if !e.Late && e.Part == "" && string(s.actor) == e.Path {
 			s.ended(e)

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/actors"
-	"github.com/failshut/failshut/internal/telemetry"
 	"github.com/failshut/failshut/supervision"
 )
 
@@ -38,7 +37,6 @@ func (s *hostedStrategy) awaitHungRuns(ctx context.Context) error {
 		return nil
 	}
 	s.log.Error("strategy is down until one of its hung handlers returns", "event", "abandon", "strategy", s.name)
-	defer s.health.beginWait(s.name, s.sys.Mono())()
 	out, _ := supervision.OutsideOf(ctx)
 	for s.hungRuns() >= maxHungRuns {
 		if err := out.Until(ctx, out.Now().Add(hungPoll)); err != nil {
@@ -48,47 +46,11 @@ func (s *hostedStrategy) awaitHungRuns(ctx context.Context) error {
 	return nil
 }
 
-// beginWait notes that a strategy waits for its hung runs, until end is called.
-func (h *strategyHealth) beginWait(strategy string, now int64) (end func()) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if h.waiting == nil {
-		h.waiting = map[string]int64{}
-	}
-	h.waiting[strategy] = now
-	return func() {
-		h.mu.Lock()
-		defer h.mu.Unlock()
-		delete(h.waiting, strategy)
-	}
-}
-
-// waitingSince returns when a strategy began to wait for its hung runs.
-func (h *strategyHealth) waitingSince(strategy string) (since int64, waits bool) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	since, waits = h.waiting[strategy]
-	return since, waits
-}
-
 // lastHung reports whether the latest failure of a strategy was a hang.
 func (h *strategyHealth) lastHung(strategy string) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.crashes[string(StrategyActor(strategy))].Cause == string(actors.ReasonHung)
-}
-
-// hangProblems returns a problem for each strategy that waits for its hung runs.
-func (ss *strategies) hangProblems() (out []telemetry.Problem) {
-	for _, s := range ss.all {
-		if since, waits := s.health.waitingSince(s.name); waits {
-			out = append(out, telemetry.Problem{
-				Topic: telemetry.Topic{Kind: telemetry.Hung, Account: s.spec.Account, Strategy: s.name},
-				Age:   time.Duration(s.sys.Mono() - since), Cause: hungCause,
-			})
-		}
-	}
-	return out
 }
 
 // lastHung reports whether the latest failure of a strategy was a hang.

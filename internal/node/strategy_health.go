@@ -67,7 +67,6 @@ type strategyHealth struct {
 	filter  CrashFilter
 	crashes map[string]crashLoop     // by path
 	failing map[callKey]calls.Report // the latest
-	waiting map[string]int64         // monotonic time since which a strategy waits for its hung runs
 }
 
 type callKey struct{ strategy, name string }
@@ -93,19 +92,20 @@ func (h *strategyHealth) callEnded(r calls.Report) {
 	}
 }
 
-// noteCrash counts e if it is a crash of a strategy or child.
-func (h *strategyHealth) noteCrash(e supervision.End, now int64) {
+// noteCrash counts and returns e if it is a crash of a strategy or child.
+func (h *strategyHealth) noteCrash(e supervision.End, now int64) (Crash, bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	c, ok := h.filter.Crash(e)
 	if !ok {
-		return
+		return c, false
 	}
 	if h.crashes == nil {
 		h.crashes = map[string]crashLoop{}
 	}
 	maps.DeleteFunc(h.crashes, func(_ string, l crashLoop) bool { return l.over(now) })
 	h.crashes[e.Path] = crashLoop{c, h.crashes[e.Path].count + 1, now}
+	return c, true
 }
 
 // forgetCalls ends the warnings about the calls of a strategy that has exited.
@@ -122,6 +122,9 @@ func (n *Node) StrategyWarnings(strategy string) []string { return n.strategies.
 func (ss *strategies) warnings(strategy string) (out []string) {
 	if s := ss.byName[strategy]; s != nil {
 		out = s.warmup.Warnings()
+		if cause, _ := s.whyDown(); cause != "" {
+			out = append(out, "strategy "+strategy+" is down: "+cause)
+		}
 	}
 	h, now := &ss.shared.health, ss.shared.sys.Mono()
 	h.mu.Lock()
@@ -140,9 +143,6 @@ func (ss *strategies) warnings(strategy string) (out []string) {
 		if r.Strategy == strategy {
 			out = append(out, fmt.Sprintf("strategy %s: the last %d calls named %q failed: %.300v", strategy, r.FailedInARow, r.Name, r.Err))
 		}
-	}
-	if _, waits := h.waiting[strategy]; waits {
-		out = append(out, "strategy "+strategy+" is down: "+hungCause)
 	}
 	slices.Sort(out)
 	return append(out, ss.suspensionWarnings(strategy)...)

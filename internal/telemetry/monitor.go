@@ -136,7 +136,7 @@ func (m *Monitor) inService() bool { return !m.allClosed.Load() && !m.node.Stopp
 
 // accountInService is like inService for an account whose venue may be closed while others are open.
 func (m *Monitor) accountInService(a market.Account) bool {
-	return m.inService() && m.sessions.accounts[a].trading(m.node.Now().Wall)
+	return m.inService() && m.sessions.inSession(a, m.node.Now().Wall)
 }
 
 func (m *Monitor) starting(now int64) bool { return now-m.started.Mono < int64(startupGrace) }

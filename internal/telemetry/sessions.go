@@ -15,7 +15,8 @@ var (
 	instrumentInSession = desc("instrument_in_session",
 		"0 while an instrument's calendar is closed or in a break, otherwise 1. Absent without a calendar.", "instrument")
 	accountInSession = desc("account_in_session",
-		"0 while all calendars of an account's venue are closed or in a break, otherwise 1. Absent unless each instrument has one.", "account")
+		"0 outside an account's session hours, and while all calendars of its venue are closed or in a break, otherwise 1. "+
+			"Absent without hours, unless each instrument has a calendar.", "account")
 	awaitingOpen = desc("feed_open_pending_seconds",
 		"Time since a calendar opened if the feed has had no market data for it since, otherwise 0.", "venue", "feed")
 )
@@ -97,6 +98,12 @@ func newSessionMonitor(n *Node) *sessionMonitor {
 	return s
 }
 
+// inSession reports whether an account is scheduled to be logged on, and one of its markets trades.
+func (s *sessionMonitor) inSession(a market.Account, wall int64) bool {
+	inHours := s.node.InHours[a]
+	return (inHours == nil || inHours(wall)) && s.accounts[a].trading(wall)
+}
+
 // sessionTime returns the part of the period d before now in which the account's markets were open.
 func (s *sessionMonitor) sessionTime(a market.Account, d time.Duration, now risk.Reading) (open time.Duration) {
 	days := s.days[a]
@@ -167,8 +174,8 @@ func (s *sessionMonitor) collect(out gauges) {
 		out.flag(instrumentInSession, trading(c, wall), i.String())
 	}
 	for _, a := range s.node.Accounts {
-		if all := s.accounts[a]; all != nil {
-			out.flag(accountInSession, all.trading(wall), string(a))
+		if s.accounts[a] != nil || s.node.InHours[a] != nil {
+			out.flag(accountInSession, s.inSession(a, wall), string(a))
 		}
 	}
 	longest := map[*Feed]int64{}

@@ -138,7 +138,7 @@ var alertCases = map[string]struct {
 	"FailshutConnectionLimit":            {connectionLimit, 1, scrapeEvery, true, ""},
 	"FailshutWarmupFailing":              {warmup, 30, scrapeEvery, true, ""},
 	"FailshutStrategyOverloaded":         {overloaded, 1, scrapeEvery, true, ""},
-	"FailshutStrategyHung":               {hung, 30, scrapeEvery, true, ""},
+	"FailshutStrategyDown":               {hung, 30, scrapeEvery, true, ""},
 	"FailshutQuorumLost":                 {`cluster_led`, 0, scrapeEvery, true, metricMissing},
 	"FailshutJournalDead":                {`journal_dead`, 1, scrapeEvery, true, metricMissing},
 	"FailshutDiskFilling":                {`disk_free_bytes`, 14, 5 * time.Minute, true, metricMissing},

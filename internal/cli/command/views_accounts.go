@@ -76,9 +76,12 @@ func firmView(v []member) []member {
 		if valueOf[string](a, "all_stopped") == "true" {
 			warn("all its strategies are stopped; see failshut strategy list")
 		}
+		for _, s := range valueOf[[]any](a, "down_strategies") {
+			warn("strategy " + valueOf[string](s, "strategy") + " is down: " + valueOf[string](s, "detail"))
+		}
 		for _, s := range valueOf[[]any](a, "standbys") {
 			if unfit := valueOf[string](s, "unfit"); unfit != "" {
-				warn("standby " + unfit)
+				warn("unfit standby: " + unfit)
 			}
 		}
 		var positions []any
@@ -108,7 +111,7 @@ func firmView(v []member) []member {
 	}
 	targets, refusals, changes := takeTargets(accounts), takeRefusals(accounts), takeOwnerChanges(accounts)
 	for i, a := range accounts {
-		accounts[i] = omit(a, "detail", "reported", "unprotected", "all_stopped")
+		accounts[i] = omit(a, "detail", "reported", "unprotected", "all_stopped", "down_strategies")
 	}
 	head := append(omit(v, "complete", "nodes", "accounts", "firing", "conditions"), conditionsSummary(v, adviser{})...)
 	head = append(head, member{"warnings", warnings}, member{"accounts", accounts})

@@ -60,12 +60,19 @@ func (c *Result) Covers(members []cluster.Peer, builds map[string]string) bool {
 }
 
 // WhyUnfit returns why a node's configuration keeps it from taking an account over from owner, or "".
+// c may be nil.
 func (c *Result) WhyUnfit(node, owner string, a market.Account) string {
+	if c == nil {
+		return ""
+	}
 	if keys := c.Differing[node]; len(keys) > 0 {
 		return fmt.Sprintf("the configuration of node %s differs from the cluster's in %s", node, strings.Join(keys, ", "))
 	}
 	return c.lacks(node, owner, a)
 }
+
+// Differs reports whether a node's configuration keeps it from trading. c may be nil.
+func (c *Result) Differs(node string) bool { return c != nil && len(c.Differing[node]) > 0 }
 
 // Registered reports whether node is a member that has registered. c may be nil.
 func (c *Result) Registered(node string) bool {

@@ -69,7 +69,13 @@ type FirmAccount struct {
 	Refusals    []node.Refusals     `json:"refusals"`
 	Targets     *targets.List       `json:"targets"` // null if unknown
 	Stopped     []string            `json:"stopped_strategies"`
-	AllStopped  bool                `json:"all_stopped"` // it has strategies, and each is stopped
+	Down        []downStrategy      `json:"down_strategies"` // that should run and do not
+	AllStopped  bool                `json:"all_stopped"`     // it has strategies, and each is stopped
+}
+
+type downStrategy struct {
+	Strategy string `json:"strategy"`
+	Why      string `json:"detail"`
 }
 
 // FirmStandby is a node in an account's failover order other than its owner.
@@ -79,7 +85,7 @@ type FirmStandby struct {
 	InSync bool   `json:"in_sync"`
 	LagMS  *int64 `json:"lag_ms"` // null if unknown
 	Detail string `json:"detail"` // empty if it is usable and in sync
-	Unfit  string `json:"unfit"`  // what it lacks that the owner has
+	Unfit  string `json:"unfit"`  // why it could not trade as well as the owner
 }
 
 // FirmView returns Firm and whether it is complete.
@@ -168,13 +174,14 @@ func (svc *Service) report() []FirmAccount {
 	out := []FirmAccount{}
 	for _, acc := range svc.n.OwnedAccounts() {
 		s, _ := svc.accountStatus(acc)
-		gate := svc.n.Risk.Gatez(svc.n.Now(), risk.AccountScope(acc.ID()).String())
+		gate := svc.gatez(risk.AccountScope(acc.ID()).String())
 		a := FirmAccount{
 			Account: acc.ID(), Owner: svc.self(), State: AccountTrading, Mode: gate.Mode.String(), Reported: true,
 			LiveOrders: &s.LiveOrders, Positions: s.Positions, Unprotected: s.Unprotected, Refusals: s.Refusals,
 			Targets: new(s.Targets.First(firmTargets)), Detail: svc.whyUnconfirmed(acc.ID()),
 		}
 		a.Stopped, a.AllStopped = svc.stoppedIn(acc.ID())
+		a.Down = svc.downIn(acc.ID())
 		if gate.Mode != risk.Open {
 			a.State = AccountRestricted
 			since := gate.ShutAt
@@ -211,12 +218,24 @@ func (svc *Service) stoppedIn(a market.Account) (stopped []string, all bool) {
 	return stopped, all && len(stopped) > 0
 }
 
+// downIn returns the strategies of one of this node's accounts that should run and do not.
+func (svc *Service) downIn(a market.Account) []downStrategy {
+	down := []downStrategy{}
+	for _, s := range svc.n.Plan().Strategies {
+		if why := svc.n.WhyStrategyDown(s.Name); why != "" && s.Trades(a) {
+			down = append(down, downStrategy{s.Name, why})
+		}
+	}
+	return down
+}
+
 // unreported describes an account from the replicated log.
 func (svc *Service) unreported(name market.Account, owner FirmNode) FirmAccount {
 	_, blocked := svc.n.Risk.Owner(name)
 	a := FirmAccount{
 		Account: name, Owner: owner.ID, Reason: blocked, Detail: svc.whyMissing(name, map[string]string{owner.ID: owner.Detail}),
 		Positions: []positionStatus{}, Unprotected: []unprotectedStatus{}, Refusals: []node.Refusals{}, Stopped: []string{},
+		Down: []downStrategy{},
 	}
 	switch {
 	case owner.Reachable && blocked != "":

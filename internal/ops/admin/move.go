@@ -115,14 +115,12 @@ func (svc *Service) successor(a market.Account) (running string) {
 		inSync = slices.DeleteFunc(inSync, func(id string) bool { return !slices.Contains(svc.n.AccountOf(other).InSync(), id) })
 	}
 	slices.SortStableFunc(inSync, func(x, y string) int {
-		first, _ := svc.n.Succession.FitnessOf(x, a)
-		second, _ := svc.n.Succession.FitnessOf(y, a)
-		return first.Rank() - second.Rank()
+		return svc.n.Succession.StandingOf(x, a).Rank() - svc.n.Succession.StandingOf(y, a).Rank()
 	})
 	for _, id := range slices.Concat(inSync, svc.n.Risk.FailoverOrder(a)) {
-		switch health := svc.n.HealthOf(id); {
-		case id == svc.n.Plan().Node || health.Mode == nil:
-		case node.WhyUnfitToReceive(id, health, svc.n.Plan()) == "" && svc.n.WhyConfigUnfit(id, a) == "":
+		switch {
+		case id == svc.self() || !svc.n.Responds(id):
+		case svc.n.Succession.StandingOf(id, a).Obstacle == "":
 			return id
 		case running == "":
 			running = id

@@ -12,6 +12,7 @@ import (
 	"github.com/failshut/failshut/internal/node"
 	"github.com/failshut/failshut/internal/ops/control"
 	"github.com/failshut/failshut/internal/ops/slo"
+	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/supervision"
 )
@@ -115,12 +116,32 @@ func (svc *Service) Gatez(scope *string) (any, bool, error) {
 		}
 		within = k
 	}
-	b := svc.n.Risk.Gatez(svc.n.Now(), one)
+	b := svc.gatez(one)
 	a := gateResponse{Schema: gateSchema, GatezBody: b, Approvals: svc.approvals(), Conditions: svc.conditions(within)}
 	if scope == nil {
 		a.Standby = svc.standbyState()
 	}
 	return a, b.Open, nil
+}
+
+// codeOutsideHours is the reason in a gate's state for an account whose session is closed by its schedule.
+const codeOutsideHours risk.Code = "OUTSIDE_HOURS"
+
+// gatez returns the state of a gate. Outside its hours, an account that has yet to be reconciled has no fault.
+func (svc *Service) gatez(scope string) risk.GatezBody {
+	b := svc.n.Risk.Gatez(svc.n.Now(), scope)
+	why := []risk.GatezReason{}
+	for _, r := range b.Why {
+		closed := svc.n.AccountOf(market.Account(r.Scope.Account)).OutsideHours()
+		if closed && r.Code == risk.CodeSessionDown {
+			why = append(why, risk.GatezReason{Code: codeOutsideHours, Scope: r.Scope, Since: r.Since})
+		}
+		if !closed || !node.AwaitsLogon(r.Code) {
+			why = append(why, r)
+		}
+	}
+	b.Why = why
+	return b
 }
 
 // Metrics returns the Prometheus handler.

@@ -15,10 +15,29 @@ import (
 // takeoverShownFor is how long a takeover stays in the metrics.
 const takeoverShownFor = 5 * time.Minute
 
+// futileAfter is how long a new owner may fail to trade before the yield to it counts as futile. All nodes
+// may then have the same problem, which has an alert of its own.
+const futileAfter = 2 * fitness.SettleFor
+
 // recentTakeovers keeps a node's takeovers after their accounts have moved on, so that a short one still
 // raises the alert. The zero value is ready, and safe for concurrent use.
 type recentTakeovers struct {
 	byAccount sync.Map // of *fitness.Change
+	futile    sync.Map // the Index of an account's latest futile yield
+}
+
+// counts reports whether an account's latest change, which may be nil, can be a takeover. A yield is one
+// only once it has helped. own is this node's report.
+func (r *recentTakeovers) counts(account market.Account, c *fitness.Change, own fitness.Report, now time.Time) bool {
+	if c == nil || c.Kind != fitness.Yielded {
+		return true
+	}
+	at, err := time.Parse(time.RFC3339Nano, c.At)
+	if err == nil && now.Sub(at) >= futileAfter && (own.Offline() || len(own.Strategies) > 0) {
+		r.futile.Store(account, c.Index)
+	}
+	futile, _ := r.futile.Load(account)
+	return futile != c.Index && !own.Offline() && !own.Pending
 }
 
 // observe takes an account's latest change, which may be nil. It returns the recent takeover by self, or nil.
@@ -49,7 +68,11 @@ func ownershipOf(n *node.Node, recent *recentTakeovers) (out []telemetry.Ownersh
 		// With automatic reopening, only an account that has never been open needs an operator.
 		_, blocked := n.Risk.Owner(o.Account)
 		o.Unopened = owns && blocked == risk.CodeNeedsOperator && n.Plan().Risk.Reopen == risk.PolicyAuto
-		if c := recent.observe(n.Plan().Node, o.Account, n.Risk.OwnerChange(o.Account), n.System().Now()); c != nil {
+		self, latest := n.Plan().Node, n.Risk.OwnerChange(o.Account)
+		if !recent.counts(o.Account, latest, n.Succession.StandingOf(self, o.Account).Report, n.System().Now()) {
+			latest = nil
+		}
+		if c := recent.observe(self, o.Account, latest, n.System().Now()); c != nil {
 			o.From, o.Cause = c.From, c.Why
 		}
 		if owns || o.From != "" {

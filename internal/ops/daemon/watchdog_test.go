@@ -303,7 +303,7 @@ func TestHungStrategyKeepsItsStopAndReturnsWithItsHandler(t *testing.T) {
 			t.Errorf("unhealthy: %q, want %q", got, want)
 		}
 		warnings := strings.Join(r.node().StrategyWarnings("hanger"), "\n")
-		if !strings.Contains(warnings, "is down") || !r.firing("FailshutStrategyHung") {
+		if !strings.Contains(warnings, "is down") || !r.firing("FailshutStrategyDown") {
 			t.Errorf("the page or the warning is missing; the warnings are %q", warnings)
 		}
 		r.target(stock(1), share)
@@ -315,7 +315,7 @@ func TestHungStrategyKeepsItsStopAndReturnsWithItsHandler(t *testing.T) {
 		}
 		h.expectExit(r)
 		r.Pass(2 * time.Minute)
-		if got := r.unhealthy(); len(got) > 0 || r.firing("FailshutStrategyHung") {
+		if got := r.unhealthy(); len(got) > 0 || r.firing("FailshutStrategyDown") {
 			t.Errorf("unhealthy: %q, want nothing and no page", got)
 		}
 		r.expectOrdersReceived(4) // two entries, one stop and the exit

@@ -46,6 +46,9 @@ const (
 	connectionLimit = "FailshutConnectionLimit"
 	warmupFailing   = "FailshutWarmupFailing"
 	overloaded      = "FailshutStrategyOverloaded"
+	strategyDown    = "FailshutStrategyDown"
+	restartLoop     = "FailshutRestartLoop"
+	restartLimit    = "FailshutRestartLimit"
 	exitRejected    = "FailshutExitRejected"
 	entryRejected   = "FailshutEntryRejected"
 	entryUnreached  = "FailshutEntryUnreached"
@@ -117,7 +120,7 @@ func (s subject) key() string {
 		return tripKey + s.Trip
 	case stopped:
 		return stopKey + s.Trip
-	case burnFast, burnSlow, overloaded:
+	case burnFast, burnSlow, overloaded, strategyDown:
 		return s.Name + "/" + s.Detail
 	case nodeDown, failover, untraded:
 		if s.Peer != "" {
@@ -168,7 +171,7 @@ func (s subject) wait() time.Duration {
 // causes lists the findings that can explain others, the most fundamental first.
 var causes = []string{
 	noLeader, nodeDown, journalDead, keyRefused, banned, connectionLimit, sessionDown, trip, feedStale, mismatch,
-	unprotected, unknownOrder, exitRejected, overloaded, noStandby, burnFast,
+	unprotected, unknownOrder, exitRejected, strategyDown, overloaded, noStandby, burnFast,
 }
 
 // unprotectedExplains lists the findings that share the page of their position's missing stop.
@@ -208,8 +211,10 @@ func (c subject) explains(f subject) bool {
 		return f.Account == c.Account && (is(exitWaiting) && f.Detail == c.Detail || is(refused) && f.Detail == c.strategy())
 	case overloaded: // its late entries are refused
 		return is(entryUnreached) && f.Account == c.Account && f.strategy() == c.Detail
+	case strategyDown: // the account has tried each node in vain
+		return is(yielded) && f.Account == c.Account || is(restartLoop, restartLimit) && f.Node == c.Node
 	case sessionDown:
-		return is(gateClosed, unknownOrder, refused) && f.Account == c.Account || is(feedSilent) && f.Venue == c.Venue
+		return is(gateClosed, unknownOrder, refused, yielded) && f.Account == c.Account || is(feedSilent) && f.Venue == c.Venue
 	case trip:
 		return is(gateClosed) && (c.Detail == "*/*/*" || c.Detail == f.Account+"/*/*")
 	case feedStale:

@@ -156,9 +156,8 @@ var defaultAlerts = []rule{
 		summary: "Strategy {strategy} for account {account} on {node} cannot keep up with its events", runbook: "overload.md",
 	},
 	{
-		name: "FailshutStrategyHung", severity: page, scope: OfAccount,
-		when:    problem{kind: telemetry.Hung, above: 10 * time.Second},
-		lingers: whileAny(telemetry.Hung),
+		name: "FailshutStrategyDown", severity: page, hold: outageHold, scope: OfAccount,
+		when:    problem{kind: telemetry.Hung},
 		summary: "Strategy {strategy} for account {account} on {node} is down", runbook: "component-failure.md",
 	},
 	{

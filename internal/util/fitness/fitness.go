@@ -13,14 +13,18 @@ import (
 
 // Report lists what keeps a node from trading an account. The zero value is a fit node.
 type Report struct {
-	Venues   []string `json:"venues,omitempty"`   // where the owner has no session, or a standby cannot connect
-	Disk     bool     `json:"disk,omitempty"`     // the journal is slow, full or has failed
-	Paused   bool     `json:"paused,omitempty"`   // the process has just been paused for as long as a lease
-	Feeds    []string `json:"feeds,omitempty"`    // those without any current price
-	Scarce   bool     `json:"scarce,omitempty"`   // free space is too low to request risk capacity
-	NoCopy   bool     `json:"no_copy,omitempty"`  // it took over without a copy, and a complete one has returned
-	Yielding bool     `json:"yielding,omitempty"` // it is handing the account over for these reasons
-	Barred   bool     `json:"barred,omitempty"`   // it has yielded recently
+	Venues     []string `json:"venues,omitempty"`     // where the owner has no session, or a standby would get none
+	Refused    []string `json:"refused,omitempty"`    // those of Venues that accept a connection, but no logon
+	Config     bool     `json:"config,omitempty"`     // its configuration differs from the cluster's
+	Disk       bool     `json:"disk,omitempty"`       // the journal is slow, full or has failed
+	Paused     bool     `json:"paused,omitempty"`     // the process has just been paused for as long as a lease
+	Feeds      []string `json:"feeds,omitempty"`      // those without any current price
+	Strategies []string `json:"strategies,omitempty"` // those that fail to start
+	Scarce     bool     `json:"scarce,omitempty"`     // free space is too low to request risk capacity
+	NoCopy     bool     `json:"no_copy,omitempty"`    // it took over without a copy, and a complete one has returned
+	Yielding   bool     `json:"yielding,omitempty"`   // it is handing the account over for these reasons
+	Barred     bool     `json:"barred,omitempty"`     // it has yielded recently
+	Pending    bool     `json:"pending,omitempty"`    // it has not started all strategies, as on any standby
 }
 
 // Records is the read side of the replicated records.
@@ -51,43 +55,73 @@ func Encode[T Report | Change](v T) string {
 
 // With returns the problems of both reports.
 func (r Report) With(o Report) Report {
-	union := func(a, b []string) []string { return slices.Compact(slices.Sorted(slices.Values(slices.Concat(a, b)))) }
 	return Report{
-		Venues: union(r.Venues, o.Venues), Disk: r.Disk || o.Disk, Paused: r.Paused || o.Paused, Feeds: union(r.Feeds, o.Feeds),
-		Scarce: r.Scarce || o.Scarce, NoCopy: r.NoCopy || o.NoCopy, Yielding: r.Yielding || o.Yielding, Barred: r.Barred || o.Barred,
+		Venues: union(r.Venues, o.Venues), Refused: union(r.Refused, o.Refused), Feeds: union(r.Feeds, o.Feeds),
+		Strategies: union(r.Strategies, o.Strategies), Config: r.Config || o.Config, Disk: r.Disk || o.Disk,
+		Paused: r.Paused || o.Paused, Scarce: r.Scarce || o.Scarce, NoCopy: r.NoCopy || o.NoCopy,
+		Yielding: r.Yielding || o.Yielding, Barred: r.Barred || o.Barred, Pending: r.Pending || o.Pending,
 	}
 }
 
-// Beyond returns the problems of r that o does not have.
+// Beyond returns the problems of r that o does not have. A venue that cannot be reached is worse than one
+// that refuses the logon, because only a node that reaches it can find out when that ends.
 func (r Report) Beyond(o Report) Report {
-	minus := func(a, b []string) []string {
-		return slices.DeleteFunc(slices.Clone(a), func(s string) bool { return slices.Contains(b, s) })
-	}
 	return Report{
-		Venues: minus(r.Venues, o.Venues), Disk: r.Disk && !o.Disk, Paused: r.Paused && !o.Paused,
-		Feeds: minus(r.Feeds, o.Feeds), Scarce: r.Scarce && !o.Scarce,
+		Venues: union(minus(r.Venues, o.Venues), minus(r.unreachable(), o.unreachable())), Refused: minus(r.Refused, o.Venues),
+		Feeds: minus(r.Feeds, o.Feeds), Strategies: minus(r.Strategies, o.Strategies), Config: r.Config && !o.Config,
+		Disk: r.Disk && !o.Disk, Paused: r.Paused && !o.Paused, Scarce: r.Scarce && !o.Scarce,
 	}
+}
+
+func union(a, b []string) []string {
+	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(a, b))))
+}
+
+func minus(a, b []string) []string {
+	return slices.DeleteFunc(slices.Clone(a), func(s string) bool { return slices.Contains(b, s) })
+}
+
+// Legacy returns what a release without Refused, Config and Strategies reads of r.
+func (r Report) Legacy() Report {
+	return Report{Venues: r.Venues, Disk: r.Disk, Paused: r.Paused, Feeds: r.Feeds, Scarce: r.Scarce, Barred: r.Barred}
 }
 
 // Offline reports whether the node lacks a venue.
 func (r Report) Offline() bool { return len(r.Venues) > 0 }
 
-// Fit reports whether the node has its venue, disk, CPU time and feeds.
-func (r Report) Fit() bool { return !r.Offline() && !r.Disk && !r.Paused && len(r.Feeds) == 0 }
+func (r Report) unreachable() []string { return minus(r.Venues, r.Refused) }
 
-// Better reports whether r lacks a problem of the owner, and adds none that stops trading. A venue
-// outweighs feeds, because orders can be cancelled without prices.
+// halted reports whether a problem keeps the whole account from trading.
+func (r Report) halted() bool {
+	return r.Offline() || r.Config || r.Disk || r.Paused || len(r.Feeds) > 0
+}
+
+// Fit reports whether the node has its venue, configuration, disk, CPU time, feeds and strategies.
+func (r Report) Fit() bool { return !r.halted() && len(r.Strategies) == 0 }
+
+// Planned reports whether the configuration is the only problem, as it is for one node in each rolling
+// change.
+func (r Report) Planned() bool { return r.Config && r.Beyond(Report{Config: true}).Fit() }
+
+// Better reports whether r lacks a problem of the owner, and adds none that is as bad. A venue and the
+// configuration outweigh feeds, because exits need no prices. All of them outweigh a strategy.
 func (r Report) Better(owner Report) bool {
 	gain, loss := owner.Beyond(r), r.Beyond(owner)
-	if gain.Offline() {
+	if gain.Offline() || gain.Config {
 		loss.Feeds = nil
+	}
+	if gain.halted() {
+		loss.Strategies = nil
 	}
 	return loss.Fit() && (!gain.Fit() || gain.Scarce)
 }
 
 // Rank orders the successors of an owner: the lowest comes first.
 func (r Report) Rank() (rank int) {
-	for _, problem := range []bool{r.Offline(), r.Disk, r.Paused, len(r.Feeds) > 0, r.Scarce, r.Barred} {
+	for _, problem := range []bool{
+		r.Config, len(r.unreachable()) > 0, r.Offline(), r.Disk, r.Paused, len(r.Feeds) > 0, len(r.Strategies) > 0,
+		r.Scarce, r.Barred,
+	} {
 		rank *= 2
 		if problem {
 			rank++
@@ -99,11 +133,20 @@ func (r Report) Rank() (rank int) {
 // String lists the problems as the object of "has". It is empty if there are none.
 func (r Report) String() string {
 	var all []string
-	if r.Offline() {
+	if len(r.unreachable()) > 0 {
 		all = append(all, "no connection to the venue")
+	}
+	if len(r.Refused) > 0 {
+		all = append(all, "a refused or unanswered logon")
+	}
+	if r.Config {
+		all = append(all, "a configuration that differs from the cluster's")
 	}
 	for _, f := range r.Feeds {
 		all = append(all, "no prices from feed "+f)
+	}
+	for _, s := range r.Strategies {
+		all = append(all, "a failed start of strategy "+s)
 	}
 	switch {
 	case r.Paused: // a write that spans a pause looks slow too
@@ -121,7 +164,7 @@ func (r Report) String() string {
 
 // Kinds of a Change.
 const (
-	Moved   = "move"     // an operator's move or drain
+	Moved   = "move"     // an operator's move, drain or change of the configuration
 	Yielded = "yield"    // the owner could not trade
 	Failed  = "failover" // the owner was evicted, or had lost records
 )

@@ -1,0 +1,48 @@
+package fitness
+
+import "time"
+
+// refusedAfter is how long an owner must fail to log on before that is remembered.
+const refusedAfter = 2 * time.Second
+
+// Failures holds the problems that only an owner can find: a refused logon, and strategies that do not
+// start. A node that has lost the account keeps reporting them until another node succeeds. If all nodes
+// fail, the account therefore visits each once, and then stays with the last, which keeps trying.
+type Failures struct {
+	refusing            time.Duration
+	refused, strategies []string
+}
+
+// Record takes this node's report on an interval in which it was the owner.
+func (f *Failures) Record(own Report, d time.Duration) {
+	f.strategies = own.Strategies
+	f.refused = nil
+	f.refusing += d
+	switch {
+	case len(own.Refused) == 0:
+		f.refusing = 0
+	case f.refusing >= refusedAfter:
+		f.refused = own.Refused
+	}
+}
+
+// Forget drops the failures that another node, which has reconciled the account, has overcome.
+func (f *Failures) Forget(owner Report) {
+	if !owner.Offline() {
+		f.ForgetLogon()
+	}
+	if !owner.Pending {
+		f.strategies = nil
+	}
+}
+
+// ForgetLogon drops a refused logon.
+func (f *Failures) ForgetLogon() {
+	f.refused = nil
+	f.refusing = 0
+}
+
+// AddTo returns a standby's report with the failures. A venue that it cannot reach stays unreachable.
+func (f *Failures) AddTo(r Report) Report {
+	return r.With(Report{Venues: f.refused, Refused: minus(f.refused, r.Venues), Strategies: f.strategies})
+}
