@@ -80,7 +80,7 @@ func TestCommandsChooseAMember(t *testing.T) {
 		{"up up", "feed retry --reason r", 2, 0, "--member ID"},
 		{"up up", "status --ready", 2, 0, "--member ID"},
 		{"up up", "slo status --check", 2, 0, "--member ID"},
-		{"up isolated", drain + " --member n2", 0, 1, "n2 node/drain"},
+		{"up isolated", drain + " --member n2", 0, 2, "n2 node/drain"},
 		{"down up", drain + " --member n1", 4, 0, "this is node n2"},
 		{"up", drain + " --member n2", 4, 0, "NOT sent"},
 		{"refusing up", drain + " --member n1", 5, 0, "unknown token"},

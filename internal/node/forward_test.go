@@ -63,7 +63,8 @@ var anyNode = []struct {
 // notForwarded lists the routes that concern the node that gets them, or that reach the others through the
 // Raft log or the link.
 var notForwarded = strings.Fields(`watch backups tree/dump node/drain feeds/retry notify/test cluster/members/{id}/replace
-	trips limits accounts/fence strategies/{id}/stop tokens tokens/{id}/revoke tokens/{id}/approve`)
+	trips limits accounts/fence strategies/{id}/stop tokens tokens/{id}/revoke tokens/{id}/approve
+	node/holdings node/plan`)
 
 func TestEveryRouteIsForwardedOrNeedsNoForwarding(t *testing.T) {
 	files, _ := filepath.Glob("../ops/control/*.go")

@@ -15,7 +15,7 @@ import (
 
 func nodeCommand(env *command.Env) *cobra.Command {
 	var f mutationFlags
-	var keepQuorum bool
+	var keepQuorum, strict bool
 	drain := &cobra.Command{
 		Use:     "drain --reason TEXT",
 		Short:   "Move all accounts and the Raft leadership off a node",
@@ -27,6 +27,9 @@ func nodeCommand(env *command.Env) *cobra.Command {
 					return err
 				}
 			}
+			if err := showDrainPlan(cmd.Context(), env, f.clientFlags, strict); err != nil {
+				return err
+			}
 			query := fmt.Sprintf("%s&keep_standby=%t", waitQuery(env.Timeout), keepQuorum)
 			request := control.DrainRequest{Reason: f.reason, By: f.by}
 			return post(cmd.Context(), env, f, "/api/v1/node/drain"+query, control.DrainSchema, request)
@@ -35,6 +38,7 @@ func nodeCommand(env *command.Env) *cobra.Command {
 	f.register(drain)
 	drain.Flags().BoolVar(&keepQuorum, "keep-quorum", false,
 		"refuse if stopping the node would lose the Raft quorum, and wait for another standby in sync")
+	drain.Flags().BoolVar(&strict, "strict", false, "refuse if a successor would restrict a strategy, or if that is unknown")
 	return command.Parent("node", "Prepare a node for maintenance", drain)
 }
 

@@ -8,11 +8,14 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
 
 	"github.com/spf13/cobra"
 
 	"github.com/failshut/failshut/internal/cli/command"
+	"github.com/failshut/failshut/internal/cli/operate"
 	"github.com/failshut/failshut/internal/config"
+	"github.com/failshut/failshut/internal/node/redeploy"
 	"github.com/failshut/failshut/internal/ops/daemon"
 	"github.com/failshut/failshut/internal/ops/simserver"
 	"github.com/failshut/failshut/risk"
@@ -24,6 +27,7 @@ type configCheckOutput struct {
 	SeedHash      *string             `json:"seed_hash"`
 	ControlsHash  *string             `json:"controls_hash"`
 	MissingLimits []missingLimit      `json:"missing_limits"`
+	Plans         []redeploy.Report   `json:"plans"` // of the nodes that have traded
 }
 
 type configCheckedFile struct {
@@ -40,21 +44,24 @@ type missingLimit struct {
 }
 
 func configCommand(env *command.Env) *cobra.Command {
-	return command.Parent("config", "Work with config files", &cobra.Command{
+	var plans planFlags
+	check := &cobra.Command{
 		Use:     "check FILE...",
-		Short:   "Validate config files and report every error with its line",
+		Short:   "Validate config files and show what a start would do with open positions",
 		Example: "  failshut config check examples/cluster/venue.example.yaml",
 		Args:    cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, files []string) error {
-			return configCheck(cmd.Context(), env, files)
+			return configCheck(cmd.Context(), env, files, &plans)
 		},
-	}, configShowCommand(env))
+	}
+	plans.register(check)
+	return command.Parent("config", "Work with config files", check, configShowCommand(env))
 }
 
-func configCheck(ctx context.Context, env *command.Env, names []string) error {
+func configCheck(ctx context.Context, env *command.Env, names []string, plans *planFlags) error {
 	a := configCheckOutput{
 		Schema: "failshut.config.check/1", Files: []configCheckedFile{},
-		MissingLimits: []missingLimit{},
+		MissingLimits: []missingLimit{}, Plans: []redeploy.Report{},
 	}
 	bad := 0
 	for _, name := range names {
@@ -66,6 +73,12 @@ func configCheck(ctx context.Context, env *command.Env, names []string) error {
 		for _, f = range members {
 			if checkConfig(ctx, env, f); len(f.Mistakes) > 0 {
 				break
+			}
+			if f.Kind != config.KindNode {
+				continue
+			}
+			if report, traded := plans.plan(ctx, env, f); traded {
+				a.Plans = append(a.Plans, report)
 			}
 		}
 		checked := configCheckedFile{
@@ -83,8 +96,14 @@ func configCheck(ctx context.Context, env *command.Env, names []string) error {
 	if err := env.PrintView(a, a.view()); err != nil {
 		return err
 	}
+	for _, report := range a.Plans {
+		operate.WarnOfPlan(env, report)
+	}
 	if bad > 0 {
 		return command.ExitAfterOutput(command.ExitConfig, fmt.Sprintf("%d of %d files have errors", bad, len(names)))
+	}
+	if plans.strict && slices.ContainsFunc(a.Plans, func(r redeploy.Report) bool { return !r.Safe() }) {
+		return command.ExitAfterOutput(command.ExitPrecondition, "a start would restrict a strategy, or that is unknown")
 	}
 	return nil
 }
@@ -119,10 +138,21 @@ func (a configCheckOutput) view() any {
 	for _, f := range a.Files {
 		rows = append(rows, row{f.File, f.Kind, f.OK, len(f.Errors), len(f.Warnings)})
 	}
+	type planRow struct {
+		Node string `json:"node"`
+		redeploy.Row
+	}
+	var plan []planRow
+	for _, report := range a.Plans {
+		for _, r := range report.Strategies {
+			plan = append(plan, planRow{report.Node, r})
+		}
+	}
 	return struct {
 		configCheckOutput
-		Files []row `json:"files"`
-	}{a, rows}
+		Files []row     `json:"files"`
+		Plans []planRow `json:"plans,omitzero"`
+	}{a, rows, plan}
 }
 
 // addRisk adds the file's missing limits, and the hashes used to compare risk settings across

@@ -132,6 +132,28 @@ func (s *Store) Stored(strategy string) string {
 	return ""
 }
 
+// All returns the result of Stored for each strategy that has overrides.
+func (s *Store) All() map[string]string {
+	all := map[string]string{}
+	for name, e := range with(s.entries.Load(), "", entry{}) {
+		all[name] = e.text
+	}
+	return all
+}
+
+// ReadStored is like Store.All for the file at path, which need not exist. It validates no parameters.
+func ReadStored(path string) (map[string]string, error) {
+	var f file
+	b, err := os.ReadFile(path) //nolint:gosec // in the data directory
+	if err == nil {
+		err = json.Unmarshal(b, &f)
+	}
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, fmt.Errorf("read the parameters set with `failshut strategy set` from %s: %w", path, err)
+	}
+	return f.Params, nil
+}
+
 // Effective returns the value of each parameter of p under the overrides in text.
 func Effective(p nodeplan.StrategyPlan, text string) (map[string]string, error) {
 	p, out := With(p, text), map[string]string{}

@@ -50,12 +50,11 @@ func manifestOf(p *nodeplan.Plan, a nodeplan.AccountPlan) *Manifest {
 	return m
 }
 
-// Identify returns the value of Deployment.Identities for this executable. overrides returns the stored
-// form of the parameters that operators have set for a strategy.
-func Identify(p *nodeplan.Plan, overrides func(strategy string) string) (map[string]snapshots.Identity, error) {
+// Identify returns the value of Deployment.Identities for this executable. overrides is as in Holdings.
+func Identify(p *nodeplan.Plan, overrides map[string]string) (map[string]snapshots.Identity, error) {
 	all := map[string]snapshots.Identity{}
 	for _, s := range p.Strategies {
-		id, restores, err := snapshots.Expect(s, overrides(s.Name))
+		id, restores, err := snapshots.Expect(s, overrides[s.Name])
 		if err != nil {
 			return nil, err
 		}

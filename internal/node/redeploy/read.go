@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 	"iter"
+	"math"
 
 	"github.com/failshut/failshut/internal/journal"
 	"github.com/failshut/failshut/internal/util/holdings"
@@ -14,8 +15,16 @@ import (
 
 // Read returns what the accounts of a journal hold, including those of which it is a standby's copy.
 // records is the result of journal.Log.Replay or journal.ReplayDir. A journal that does not exist holds
-// nothing. options is as in orders.NewCheckpoint.
-func Read(records iter.Seq2[journal.Record, error], options func(market.Account) orders.Options) ([]Held, error) {
+// nothing.
+func Read(records iter.Seq2[journal.Record, error], options Options) ([]Held, error) {
+	return ReadUpTo(records, options, math.MaxUint64)
+}
+
+// Options is the argument of orders.NewCheckpoint. It may be nil.
+type Options func(market.Account) orders.Options
+
+// ReadUpTo is Read for an open journal, whose records after last may be partly written.
+func ReadUpTo(records iter.Seq2[journal.Record, error], options Options, last journal.LSN) ([]Held, error) {
 	state := orders.NewCheckpoint(options)
 	for r, err := range records {
 		if errors.Is(err, fs.ErrNotExist) && !errors.Is(err, journal.ErrCorrupt) {
@@ -26,6 +35,9 @@ func Read(records iter.Seq2[journal.Record, error], options func(market.Account)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("read the journal: %w", err)
+		}
+		if state.At() >= last {
+			break
 		}
 	}
 	var held []Held

@@ -34,6 +34,9 @@ func (*node) RetryFeed(control.FeedRetryRequest) (any, error)          { return 
 
 func (*node) Move(context.Context, control.MoveRequest) (any, bool, error) { return nil, true, nil }
 
+func (*node) Holdings(context.Context) (any, error)  { return nil, nil }
+func (*node) DrainPlan(context.Context) (any, error) { return nil, nil }
+
 func (*node) Drain(context.Context, control.DrainRequest) (any, bool, error) {
 	return nil, true, nil
 }

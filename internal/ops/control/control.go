@@ -58,6 +58,8 @@ type Node interface {
 	Move(ctx context.Context, r MoveRequest) (answer any, done bool, err error)
 	Drain(ctx context.Context, r DrainRequest) (answer any, done bool, err error)
 	ReplaceMember(ctx context.Context, r ReplaceRequest) (answer any, done bool, err error)
+	Holdings(ctx context.Context) (any, error)  // reads the whole journal
+	DrainPlan(ctx context.Context) (any, error) // asks the successors
 	Cluster() any
 	AddMember(ctx context.Context, r MemberRequest) (any, error)
 	RemoveMember(ctx context.Context, r LeaveRequest) (any, error)

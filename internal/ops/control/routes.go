@@ -1,6 +1,7 @@
 package control
 
 import (
+	"context"
 	"net/http"
 	"net/http/pprof"
 
@@ -27,6 +28,8 @@ func (s *Server) routes() []route {
 		{"GET /api/v1/watch", s.watches, ignoreSlot(s.viewer(s.watch))},
 		{"GET /api/v1/orders/{id}", s.all, s.query(s.routedReader("/api/v1/orders/{id}", s.order))},
 		{"GET /api/v1/traces/{id}", s.all, s.query(s.routedReader("/api/v1/traces/{id}", s.trace))},
+		{"GET /api/v1/node/holdings", s.auditReads, s.query(local(n.Holdings))},
+		{"GET /api/v1/node/plan", s.all, s.query(local(n.DrainPlan))},
 		{"POST /api/v1/tree/dump", s.all, s.auditedRead(trader, s.dump)},
 
 		{"POST /api/v1/trips", s.urgent, s.mutate(stoppers, s.trip)},
@@ -93,6 +96,14 @@ func (s *Server) routes() []route {
 		)
 	}
 	return table
+}
+
+// local adapts a read that takes no parameters, and concerns only the node that gets it.
+func local(read func(context.Context) (any, error)) reader {
+	return func(r *http.Request) (any, bool, error) {
+		body, err := read(r.Context())
+		return body, true, err
+	}
 }
 
 // snapshots returns the endpoints that read only published snapshots, by their path below /api/v1.

@@ -8,7 +8,6 @@ import (
 
 	"github.com/failshut/failshut/internal/config"
 	"github.com/failshut/failshut/internal/config/nodeplan"
-	"github.com/failshut/failshut/internal/ops/simserver"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/strategy"
 	"github.com/failshut/failshut/venues/sim"
@@ -105,10 +104,11 @@ const simulatedBars = 200 * time.Millisecond
 
 // shortenBars applies simulatedBars to the strategies that have no bar length and trade only on the
 // given exchanges, and reports it.
-func shortenBars(plan *nodeplan.Plan, exchanges map[market.Venue]*simserver.Exchange, progress func(format string, args ...any)) {
+func shortenBars(plan *nodeplan.Plan, simulated func(market.Venue) bool, progress func(format string, args ...any)) {
 	for i := range plan.Strategies {
 		s := &plan.Strategies[i]
-		if len(exchanges) == 0 || slices.ContainsFunc(s.Contracts, func(c market.Contract) bool { return exchanges[c.Instrument.Venue()] == nil }) {
+		if len(s.Contracts) == 0 ||
+			slices.ContainsFunc(s.Contracts, func(c market.Contract) bool { return !simulated(c.Instrument.Venue()) }) {
 			continue
 		}
 		if user, err := s.Fresh(); err == nil && s.Bars.Interval == 0 && strategy.NeedsOf(user).Bars {

@@ -126,7 +126,7 @@ func (s *process) openNode(ctx context.Context, plan *nodeplan.Plan, c nodeOptio
 	if err := s.connectVenues(ctx, plan, &env, c.Folder); err != nil {
 		return err
 	}
-	shortenBars(plan, s.exchanges, c.Progress)
+	shortenBars(plan, func(v market.Venue) bool { return s.exchanges[v] != nil }, c.Progress)
 	access, err := accessOf(c.File.Node.Admin, s.sys.Now)
 	if err != nil {
 		return err

@@ -1,0 +1,57 @@
+package serve
+
+import (
+	"context"
+
+	"github.com/spf13/cobra"
+
+	"github.com/failshut/failshut/internal/cli/command"
+	"github.com/failshut/failshut/internal/cli/operate"
+	"github.com/failshut/failshut/internal/config"
+	"github.com/failshut/failshut/internal/node/redeploy"
+	"github.com/failshut/failshut/internal/ops/daemon"
+)
+
+// planFlags selects the node with which `config check` compares a file.
+type planFlags struct {
+	data   string
+	strict bool
+	remote *operate.Remote
+}
+
+func (p *planFlags) register(cmd *cobra.Command) {
+	cmd.Flags().StringVar(&p.data, "data", "", "data directory (default: node.data in the config file)")
+	cmd.Flags().BoolVar(&p.strict, "strict", false, "fail if a start would restrict a strategy, or if that is unknown")
+	p.remote = operate.NewRemote(cmd)
+	cmd.MarkFlagsMutuallyExclusive("data", "addr")
+	cmd.MarkFlagsMutuallyExclusive("data", "profile")
+}
+
+// plan compares a valid node file with what its node holds. It returns false if the node has never traded.
+func (p *planFlags) plan(ctx context.Context, env *command.Env, f *config.File) (redeploy.Report, bool) {
+	held, err := p.read(ctx, env, f)
+	if err == nil && len(held.Accounts) == 0 {
+		return redeploy.Report{}, false
+	}
+	var plan redeploy.Plan
+	if err == nil {
+		plan, err = daemon.PlanStart(f, env.Defs, held)
+	}
+	if err != nil {
+		return redeploy.Unknown(f.Node.Node.ID, err), true
+	}
+	return plan.Report(f.Node.Node.ID), true
+}
+
+func (p *planFlags) read(ctx context.Context, env *command.Env, f *config.File) (redeploy.Holdings, error) {
+	ctx, cancel := context.WithTimeout(ctx, env.Timeout)
+	defer cancel()
+	if !p.remote.Selected() {
+		return daemon.ReadHoldings(ctx, f, command.DataDir(p.data, f.Name, f))
+	}
+	body, err := p.remote.Get(ctx, env, f.Node.Node.ID, daemon.HoldingsPath)
+	if err != nil {
+		return redeploy.Holdings{}, err
+	}
+	return daemon.DecodeHoldings(body)
+}

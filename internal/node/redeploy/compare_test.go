@@ -1,0 +1,129 @@
+package redeploy
+
+import (
+	"encoding/json"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/failshut/failshut/internal/util/holdings"
+	"github.com/failshut/failshut/market"
+)
+
+var (
+	acme = market.MustListed("SIM", "ACME")
+	bolt = market.MustListed("SIM", "BOLT")
+)
+
+// fileWith returns a deployment whose strategies have a name and the initials of their symbols, as in "s:AB".
+func fileWith(strategies ...string) Deployment {
+	m := &Manifest{}
+	for _, text := range strategies {
+		name, symbols, _ := strings.Cut(text, ":")
+		s := Strategy{Name: name, Accounts: []market.Account{"A1"}}
+		for _, i := range []market.Instrument{acme, bolt} {
+			if !strings.Contains(symbols, string(i.Symbol()[:1])) {
+				continue
+			}
+			s.Instruments = append(s.Instruments, i)
+			if _, listed := m.contract(i); !listed {
+				m.Contracts = append(m.Contracts, market.Contract{Instrument: i, Lot: market.Unit, MinQty: market.Unit})
+			}
+		}
+		m.Strategies = append(m.Strategies, s)
+	}
+	return Deployment{Accounts: map[market.Account]*Manifest{"A1": m}}
+}
+
+// account is a journal in which the strategy s has a position in ACME.
+type account struct {
+	t        *testing.T
+	manifest []byte
+	position holdings.Position
+}
+
+// start compares the plan of a start, and stores the manifest that it journals.
+func (a *account) start(d Deployment, wantRows, wantRisk string) {
+	a.t.Helper()
+	k := NewKeeper(KeeperConfig{Deployment: d})
+	k.Queue.Holdings(holdings.Account{Account: "A1", Strategies: []holdings.Strategy{
+		{Name: owner, Entries: map[string][]byte{manifestKey: a.manifest}},
+		{Name: "s", Positions: []holdings.Position{a.position}},
+	}})
+	if b := k.Queue.Head(); b != nil {
+		a.manifest = b.Changes[0].Value
+	}
+	var rows []string
+	for _, r := range k.Plan().Rows() {
+		rows = append(rows, fmt.Sprint(r.Strategy, " ", r.Change, ": ", r.Trading))
+	}
+	got, risks := strings.Join(rows, "; "), strings.Join(k.Plan().Risks(), "\n")
+	if got != wantRows || !strings.Contains(risks, wantRisk) || (risks == "") != (wantRisk == "") {
+		a.t.Fatalf("got %q with the risks %q, want %q and %q", got, risks, wantRows, wantRisk)
+	}
+}
+
+func holding(t *testing.T) *account {
+	bracket := holdings.Position{Instrument: acme, Qty: 10 * market.Unit, Stops: 10 * market.Unit, Orders: 1}
+	return &account{t: t, position: bracket}
+}
+
+func TestRemovedStrategyBlocksOnlyNewNamesUntilItIsFlat(t *testing.T) {
+	a, renamed := holding(t), fileWith("old:A", "v2:AB")
+	const restricted = "old unchanged: unrestricted; v2 %s: no entries in ACME; s removed: exits only"
+	a.start(fileWith("s:AB", "old:A"), "s unchanged: unrestricted; old added: unrestricted", "")
+	a.start(renamed, fmt.Sprintf(restricted, "added"), "set `renamed_from: s`")
+	a.start(renamed, fmt.Sprintf(restricted, "unchanged"), "")
+	a.position = holdings.Position{Instrument: acme, Qty: market.Unit / 100} // what fees have left
+	a.start(renamed, "old unchanged: unrestricted; v2 unchanged: unrestricted; s removed: ends", "")
+	a.start(renamed, "old unchanged: unrestricted; v2 unchanged: unrestricted", "")
+}
+
+func TestDroppedInstrumentKeepsItsContractWhileHeld(t *testing.T) {
+	a := holding(t)
+	a.start(fileWith("s:AB"), "s unchanged: unrestricted", "")
+	a.start(fileWith("s:B"), "s unchanged: no entries in ACME", "no longer lists ACME")
+	a.start(fileWith("s:B"), "s unchanged: no entries in ACME", "")
+	if !strings.Contains(string(a.manifest), `{"instrument":"ACME@SIM"`) {
+		t.Errorf("the manifest lacks the contract: %s", a.manifest)
+	}
+	a.position = holdings.Position{Instrument: acme}
+	a.start(fileWith("s:B"), "s unchanged: unrestricted", "")
+	if strings.Contains(string(a.manifest), "ACME") {
+		t.Errorf("the manifest keeps a flat instrument: %s", a.manifest)
+	}
+}
+
+func TestStartWithoutManifestAddsNoRestriction(t *testing.T) {
+	a := holding(t)
+	a.start(fileWith("v2:A"), "v2 added: unrestricted; s unmanaged: ends", "nothing would manage that")
+	a.start(fileWith("v2:A"), "v2 unchanged: unrestricted; s unmanaged: ends", "")
+}
+
+func TestAccountThatLeavesTheFileIsARisk(t *testing.T) {
+	held := []Held{{Account: "A1", Manifest: fileWith("s:A").Accounts["A1"], Strategies: []holdings.Strategy{
+		{Name: "s", Positions: []holdings.Position{holding(t).position}},
+	}}}
+	if risks := Compare(held, Deployment{}).Risks(); len(risks) != 1 || !strings.Contains(risks[0], "10 ACME in account A1") {
+		t.Errorf("got the risks %q, want the position", risks)
+	}
+	if p := Compare(held, Deployment{Elsewhere: map[market.Account]bool{"A1": true}}); len(p.Strategies) > 0 {
+		t.Errorf("got %+v for an account of other nodes, want nothing", p)
+	}
+}
+
+func FuzzManifest(f *testing.F) {
+	text, _ := json.Marshal(fileWith("s:AB", "t:B").Accounts["A1"])
+	f.Add(text)
+	f.Add([]byte(`{"strategies":[{"name":"s","removed":true}]}`))
+	f.Fuzz(func(t *testing.T, manifest []byte) {
+		k := NewKeeper(KeeperConfig{Deployment: fileWith("t:A")})
+		k.Queue.Holdings(holdings.Account{Account: "A1", Strategies: []holdings.Strategy{
+			{Name: owner, Entries: map[string][]byte{manifestKey: manifest}},
+			{Name: "s", Positions: []holdings.Position{holding(t).position}},
+		}})
+		if rows := k.Plan().Rows(); len(rows) < 2 {
+			t.Errorf("got %+v, want the strategy of the file and the one with a position", rows)
+		}
+	})
+}

@@ -1,0 +1,76 @@
+package redeploy
+
+import (
+	"strings"
+
+	"github.com/failshut/failshut/internal/util/records"
+	"github.com/failshut/failshut/market"
+)
+
+// Schemas of the admin API's responses.
+const (
+	HoldingsSchema   = "failshut.node.holdings/1"
+	SuccessorsSchema = "failshut.node.plan/1"
+)
+
+// Holdings is what a node's data directory holds, as far as a start depends on it.
+type Holdings struct {
+	Schema    string            `json:"schema"`
+	Node      string            `json:"node"`
+	Accounts  []Held            `json:"accounts"`
+	Overrides map[string]string `json:"overrides"` // by strategy, in the form of overrides.Join
+}
+
+// Report is the Plan of one node in words.
+type Report struct {
+	Node       string   `json:"node"`
+	Strategies []Row    `json:"strategies"`
+	Risks      []string `json:"risks"`
+	Unknown    string   `json:"unknown"` // why nothing was compared, or ""
+}
+
+// Report describes p, which applies to a node.
+func (p Plan) Report(node string) Report {
+	return Report{Node: node, Strategies: p.Rows(), Risks: append([]string{}, p.Risks()...)}
+}
+
+// Unknown returns the Report of a comparison that has failed.
+func Unknown(node string, why error) Report {
+	r := Plan{}.Report(node)
+	r.Unknown = why.Error()
+	return r
+}
+
+// Safe reports whether the comparison was made, and has found no new restriction.
+func (r Report) Safe() bool { return r.Unknown == "" && len(r.Risks) == 0 }
+
+// Successors holds the Reports of the nodes to which a drain would move the accounts.
+type Successors struct {
+	Schema string   `json:"schema"`
+	Node   string   `json:"node"`
+	Plans  []Report `json:"plans"`
+}
+
+// RisksRecord returns the replicated record in which a standby publishes p for an account. It names only
+// the strategies, so that it does not change with every fill.
+func RisksRecord(node string, a market.Account, p Plan) (key, value string) {
+	const most = 32
+	var names []string
+	for i := range p.Strategies {
+		if o := &p.Strategies[i]; o.Account == a && len(o.risks()) > 0 && len(names) < most {
+			names = append(names, o.name())
+		}
+	}
+	return risksKey(node, a), strings.Join(names, "\n")
+}
+
+func risksKey(node string, a market.Account) string { return "deploy/" + node + "/" + string(a) }
+
+// RisksOf returns the strategies of an account that a standby's binary and file would restrict if it took
+// over now. It is empty if that node has published none. It does not block, and any member may call it.
+func RisksOf(from interface{ Get(string) records.Record }, node string, a market.Account) []string {
+	if value := from.Get(risksKey(node, a)).Value; value != "" {
+		return strings.Split(value, "\n")
+	}
+	return nil
+}
