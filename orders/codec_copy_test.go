@@ -173,6 +173,57 @@ func TestTakeoverLooksUpTheOwnersReservedIDsDespiteAnEqualEpoch(t *testing.T) {
 	}
 }
 
+// A continued copy includes the starts of order managers on other nodes. Each must have the same
+// effect in every journal, whatever its epoch, and the owner's reserved IDs must still be looked up
+// at a takeover.
+func TestContinuedCopyLooksUpTheSameReservedIDsAsItsOwner(t *testing.T) {
+	b := aheadOf(t, 8)
+	b.commit()
+	logs := []*journal.Log{b.log}
+	for _, group := range []string{"20", "30"} {
+		disk := journal.NewMemFS(1)
+		options := journal.Options{Node: "n" + group, Group: group, Segment: 1 << 20, Floor: 1}
+		log, _, err := journal.Open(disk, "j", options)
+		for err == nil && log.Epoch() < b.log.Epoch() {
+			if err = log.Close(); err == nil {
+				log, _, err = journal.Open(disk, "j", options)
+			}
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, parts := copyOf(t, b.log.Replay(), b.log.Watermark())
+		appendRecords(t, log, parts)
+		commitAll(t, log)
+		logs = append(logs, log)
+	}
+	for i, start := range []struct{ node, lookedUp int }{{0, 0}, {1, 8}, {1, 8}, {2, 16}, {0, 24}} {
+		own, deps := logs[start.node], b.parts()
+		deps.Log, deps.Records = own, own.Replay()
+		before := own.Watermark()
+		m, err := orders.Open(deps, b.risk.Now)
+		if err != nil || m.Machine().Reserved() != start.lookedUp {
+			t.Fatalf("start %d: error %v, or not %d IDs are looked up", i, err, start.lookedUp)
+		}
+		commitAll(t, own)
+		for _, log := range slices.DeleteFunc(slices.Clone(logs), func(l *journal.Log) bool { return l == own }) {
+			for r := range own.Replay() {
+				if r.LSN > before {
+					appendRecords(t, log, []journal.Record{r})
+				}
+			}
+			commitAll(t, log)
+			c := orders.NewCheckpoint(nil)
+			for r := range log.Replay() {
+				foldAll(t, c, []journal.Record{r})
+			}
+			if got, _ := c.Digest(account); got != m.Machine().Digest() {
+				t.Fatalf("start %d: the copy of group %s differs from the owner's state", i, log.Group())
+			}
+		}
+	}
+}
+
 func appendRecords(tb testing.TB, log *journal.Log, records []journal.Record) {
 	for _, r := range records {
 		if _, err := log.Append(r.Kind, r.Version, r.Body); err != nil {

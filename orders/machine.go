@@ -232,8 +232,11 @@ func (m *Machine) local(in Input) {
 	case Unsent:
 		m.unsent(v)
 	case Timeout:
-		if v.ID == reconciliationID {
+		switch v.ID {
+		case reconciliationID:
 			m.openLate()
+		case lookUpID:
+			m.copied = true
 		}
 		m.timeout(v.ID)
 	case Quiet:

@@ -308,6 +308,10 @@ func (m *Machine) reserve(r Reserve) {
 	}
 }
 
+// lookUpID is the ID in the Timeout record that makes the next Crash treat every block as another
+// owner's. No request has it, so older releases ignore the record.
+const lookUpID market.ClOrdID = "?"
+
 // addPlaceholders creates a placeholder for each ID of an earlier epoch or owner that was reserved but has
 // no record. The current epoch loses no records, because a restarted manager waits for them.
 func (m *Machine) addPlaceholders() {

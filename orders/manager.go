@@ -148,13 +148,13 @@ func newManager(p Deps, now risk.Reading) (*Manager, error) {
 func (m *Manager) begin() {
 	m.restore()
 	m.unwatched = true
+	m.endOldBlocks()
 	_, _ = m.append(Crash{}) // marks the restart; a failed journal rejects later records too
 	m.machine.epoch = m.deps.Log.Epoch()
 	m.step(Crash{})
 	m.takeover.start()
 	if m.partial == nil {
 		m.turnDay() // before any order, so that new orders belong to the new day
-		m.closeOldBlocks()
 		m.reserveIDs()
 	}
 	m.machine.commits.newLoss = false // every strategy loads its state after a start

@@ -235,15 +235,22 @@ func (m *Manager) closeBlock(r Reserve) {
 	m.record(r)
 }
 
-// closeOldBlocks closes the blocks of an earlier manager in this process, whose records are all
-// durable by now.
-func (m *Manager) closeOldBlocks() {
+// endOldBlocks precedes the Crash of a start, so that it has the same effect in a standby's
+// journal, whatever the epoch there. It closes the blocks of an earlier manager in this process,
+// whose records are all durable by now, and has the IDs of any other block looked up.
+func (m *Manager) endOldBlocks() {
+	lostRecords := func(b block) bool {
+		return m.machine.copied || b.group != m.deps.Log.Group() || b.epoch != m.deps.Log.Epoch()
+	}
 	for _, b := range slices.Clone(m.machine.blocks) {
 		from, errFrom := MakeID(b.group, b.epoch, b.from)
 		to, errTo := MakeID(b.group, b.epoch, b.to)
-		if errFrom == nil && errTo == nil {
+		if errFrom == nil && errTo == nil && !lostRecords(b) && m.partial == nil {
 			m.closeBlock(Reserve{From: from, To: to})
 		}
+	}
+	if slices.ContainsFunc(m.machine.blocks, lostRecords) {
+		m.recordAnyway(Timeout{ID: lookUpID})
 	}
 }
 
