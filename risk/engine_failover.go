@@ -140,7 +140,9 @@ func (e *Engine) Standbys(name market.Account, members []string) (s Standbys) {
 		s.Incarnation = self.inc
 	}
 	if l.mayExtend(members) {
-		s.Live = slices.DeleteFunc(slices.Concat(e.others(d)), func(node string) bool { return !l.isLive(node) })
+		others := slices.Concat(e.others(d))
+		s.Continues = l.allRead(others, announcedVersion)
+		s.Live = slices.DeleteFunc(others, func(node string) bool { return !l.isLive(node) })
 	}
 	return s
 }

@@ -23,7 +23,7 @@ const standbyVersion = 6
 const commitsVersion = 7
 
 // announcedVersion is what this build registers with. It adds no command. A node of this version reads
-// order records with the time of an execution.
+// order records with the time of an execution, and replication messages with positions.
 const announcedVersion = 8
 
 // baseCommandVersion is the command version that all compatible builds can read.

@@ -15,6 +15,7 @@ type Standbys struct {
 	Live       []string // the account's other nodes that can receive a copy; nil only while copying is not supported
 	Registered bool     // this process has registered, so the replica has all that earlier ones saw
 
+	Continues   bool   // each of the account's nodes last registered with a release that can continue a copy
 	Provisional bool   // the owner has no copy and has released nothing; a move to a node of InSync undoes Rebuilt
 	Incarnation uint64 // of this process; 0 until it registers, and while it is evicted
 }

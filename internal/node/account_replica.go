@@ -38,10 +38,14 @@ type replica struct {
 
 // replicaWork wakes the goroutines that do the blocking work of all replicas.
 type replicaWork struct {
-	copies  *actors.Pipe[func(context.Context, actors.Outside)]
+	copies  *actors.Pipe[buildFunc]
+	reads   *actors.Pipe[buildFunc] // of the files for a continued copy, which must not wait for a whole one
 	files   *actors.Pipe[struct{}]
 	records *actors.Pipe[struct{}]
 }
+
+// buildFunc builds a copy for a standby.
+type buildFunc func(context.Context, actors.Outside)
 
 // ownerLog is the journal of an account whose records also go to its standbys.
 type ownerLog struct {
@@ -85,7 +89,8 @@ func (a *Account) replicate(cfg *orders.AccountConfig) {
 		},
 	})
 	r.standby = replication.NewStandby(replication.StandbyConfig{
-		Account: string(name), Send: n.sendReplication, Admit: r.admit, Wake: n.wakeFileWriter, Store: a.storeFile,
+		Account: string(name), Node: n.plan.Node, Owner: r.owner, Send: n.sendReplication,
+		Admit: r.admit, Wake: n.wakeFileWriter, Store: a.storeFile,
 	})
 	a.replica, n.replicas = r, append(n.replicas, r)
 	cfg.Journal, cfg.Parts.Replicated = r.openJournal, r.owner.Replicated
@@ -125,6 +130,7 @@ func (r *replica) tick() {
 		r.running.Store(false)
 	}
 	r.owner.Tick(r.viewOf(s))
+	r.standby.Tick()
 	if n := r.a.n; r.hot.follow(n.OpenedJournal(), func() bool { return s.Owner != "" && s.Owner != n.plan.Node && !r.a.Running() }) {
 		_ = n.replicaWork.Load().records.Offer(struct{}{}) // if the pipe is full, a wake-up is already pending
 	}
@@ -144,7 +150,7 @@ func (r *replica) standbys() risk.Standbys {
 func (r *replica) viewOf(s risk.Standbys) replication.View {
 	return replication.View{
 		Taken: s.Taken, Revision: s.Revision, InSync: s.InSync, Live: s.Live, Standbys: r.a.otherNodes(),
-		Provisional: s.Provisional, Incarnation: s.Incarnation,
+		Continues: s.Continues, Provisional: s.Provisional, Incarnation: s.Incarnation,
 	}
 }
 
@@ -182,25 +188,43 @@ func (r *replica) admit(from string, taken uint64) replication.Journal {
 // claim ends the account's incoming stream, and reports whether its actors may start.
 func (r *replica) claim() bool {
 	s := r.standbys()
-	return s.Owner == r.a.n.plan.Node && r.standby.Claim(s.Taken)
+	return s.Owner == r.a.n.plan.Node && r.standby.Claim(r.viewOf(s))
 }
 
 func (r *replica) requestCopy(q replication.Request) bool {
 	w := r.a.n.replicaWork.Load()
-	return w != nil && w.copies.Offer(func(ctx context.Context, out actors.Outside) {
-		if !r.owner.Wanted(q) {
-			return
-		}
-		at, records, err := orders.Copy(r.a.n.optionsOf(r.a.plan.Account), durableRecords(ctx, out, r.log.Load().Log, q.Covers), q.Covers)
-		files, errFiles := r.a.readFiles()
-		if err = cmp.Or(err, errFiles); err != nil && ctx.Err() == nil {
-			r.a.n.log.Error("failed to copy the account for a standby", "event", "standby", "account", r.a.plan.Account, "err", err)
-		}
-		if err != nil {
-			records = nil
-		}
-		r.owner.Install(q, at, records, files)
-	}) == nil
+	if w == nil {
+		return false
+	}
+	pipe := w.copies
+	if q.FilesOnly {
+		pipe = w.reads
+	}
+	return pipe.Offer(func(ctx context.Context, out actors.Outside) { r.buildCopy(ctx, out, q) }) == nil
+}
+
+func (r *replica) buildCopy(ctx context.Context, out actors.Outside, q replication.Request) {
+	if !r.owner.Wanted(q) {
+		return
+	}
+	var (
+		at      journal.LSN
+		records []journal.Record
+		err     error
+	)
+	if !q.FilesOnly {
+		replay := durableRecords(ctx, out, r.log.Load().Log, q.Covers)
+		at, records, err = orders.Copy(r.a.n.optionsOf(r.a.plan.Account), replay, q.Covers)
+	}
+	files, errFiles := r.a.readFiles()
+	if err = cmp.Or(err, errFiles); err != nil && ctx.Err() == nil {
+		r.a.n.log.Error("failed to copy the account for a standby",
+			"event", "standby", "account", r.a.plan.Account, "err", err)
+	}
+	if err != nil {
+		files = nil
+	}
+	r.owner.Install(q, at, records, files)
 }
 
 // startReplication runs the timer and the blocking work of all replicas, for as long as the journal.
@@ -208,28 +232,31 @@ func (n *Node) startReplication(b *supervision.StartContext) error {
 	if len(n.replicas) == 0 {
 		return nil
 	}
-	copies, err := actors.NewPipe[func(context.Context, actors.Outside)](n.sys, 64)
+	copies, err := actors.NewPipe[buildFunc](n.sys, 64)
+	reads, errReads := actors.NewPipe[buildFunc](n.sys, 64)
 	files, errFiles := actors.NewPipe[struct{}](n.sys, 1)
 	records, errRecords := actors.NewPipe[struct{}](n.sys, 1)
-	if err := cmp.Or(err, errFiles, errRecords); err != nil {
+	if err := cmp.Or(err, errReads, errFiles, errRecords); err != nil {
 		return err
 	}
-	n.replicaWork.Store(&replicaWork{copies, files, records})
+	n.replicaWork.Store(&replicaWork{copies, reads, files, records})
 	n.wakeFileWriter() // for the files that the previous writer left
 	b.Run(every(replicateEvery, func() {
 		for _, r := range n.replicas {
 			r.tick()
 		}
 	}))
-	b.Run(func(ctx context.Context, out actors.Outside) error {
-		for {
-			build, err := copies.Next(ctx, out)
-			if err != nil {
-				return err
+	for _, pipe := range []*actors.Pipe[buildFunc]{copies, reads} {
+		b.Run(func(ctx context.Context, out actors.Outside) error {
+			for {
+				build, err := pipe.Next(ctx, out)
+				if err != nil {
+					return err
+				}
+				build(ctx, out)
 			}
-			build(ctx, out)
-		}
-	})
+		})
+	}
 	b.Run(func(ctx context.Context, out actors.Outside) error {
 		for {
 			if _, err := records.Next(ctx, out); err != nil {
@@ -274,7 +301,7 @@ func (n *Node) storeFiles() {
 			n.log.Error("failed to store a file of the account's owner", "event", "standby", "account", r.a.plan.Account, "err", err)
 		}
 		if _, granted := n.Risk.Granted(r.a.plan.Account); granted && !r.a.Running() {
-			n.refreshRosters() // it may have waited for these files
+			n.refreshRosters() // it may have waited for these files, or for a fetch
 		}
 	}
 }
@@ -290,7 +317,8 @@ func (n *Node) ReceiveReplication(from string, message []byte) {
 		err = a.replica.standby.Receive(from, &m)
 	}
 	if err != nil {
-		n.log.Warn("stopped following the account's owner, which starts a new copy", "event", "standby", "account", m.Account, "node", from, "err", err)
+		n.log.Warn("stopped following the account's owner, which starts a new stream",
+			"event", "standby", "account", m.Account, "node", from, "err", err)
 	}
 }
 

@@ -1,12 +1,18 @@
 // Package replication copies an account's journal records and files from its owner to its standbys,
 // so that a standby can take the account over as if it restarted.
 //
-// An [Owner] sends one stream to each standby. A stream starts with a whole copy of the account and
+// An [Owner] sends one stream to each standby. A stream starts with what the standby lacks and
 // continues with each record that the owner appends. A [Standby] appends them to its own journal and
 // acknowledges them once they are durable. A stream that loses a message is replaced by a new one.
 //
+// Each node keeps the position of its copy and the latest records in memory. A stream continues
+// from the standby's position if the owner retains the records since then. A new owner first
+// fetches the records that only other standbys received, so that none of them is ahead. A standby
+// gets a whole copy if it or the owner has restarted, if it is far behind or has diverged, and
+// beside an older release.
+//
 // The invariant is that every standby which the Raft log lists as in sync has every order that was
-// released to the venue. Six rules keep it:
+// released to the venue. Seven rules keep it:
 //
 //  1. The owner releases an order only when each standby that it waits for has acknowledged it.
 //  2. It waits for a standby, and the standby catches up, before it proposes to list that standby.
@@ -16,6 +22,8 @@
 //  5. A node whose journal may have lost records is unlisted when it registers. If it is the owner,
 //     the account passes to a listed standby, whose copy a new stream would overwrite.
 //  6. An owner that took over without a copy opens no stream until the earlier copies are unlisted.
+//  7. A node appends the records of another only after a whole copy, or at the position that they
+//     follow.
 //
 // A copy stays listed for as long as the invariant allows: through a change of owner, and while no order
 // or reply waits for it.
@@ -52,6 +60,7 @@ type View struct {
 	Live     []string // the standbys that are registered and can receive a stream
 	Standbys []string // if not nil, replaces OwnerConfig.Standbys
 
+	Continues   bool   // all of the account's nodes read messages with positions
 	Provisional bool   // the listed copies predate a takeover without one, and a stream would overwrite them
 	Incarnation uint64 // of this process, or 0; it increases with each registration
 }

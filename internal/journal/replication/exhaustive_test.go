@@ -34,11 +34,39 @@ type scenario struct {
 	nodes   int
 	joining nodeSet // the standbys that have no copy at the start
 	older   bool    // see checker
+	mixed   nodeSet // the nodes that start with the last release
 	rules   []rule
 	expect  []string // outcomes without which the search would prove nothing
 }
 
 var scenarios = []scenario{
+	{
+		name: "a standby is ahead of the new owner", nodes: 3, expect: []string{"fetched", "continued", "whole copy"},
+		rules: []rule{
+			{deliver, n1, 0}, {apply, n0, 0}, {note, n0, 2}, {takeOver, n1, 1}, {stall, n1, 1}, {place, n1, 1},
+		},
+	},
+	{
+		name: "a standby is behind the new owner", nodes: 3,
+		expect: []string{"continued", "second takeover from a copy"},
+		rules:  []rule{{deliver, n2, 0}, {fsync, n2, 0}, {place, all, 2}, {takeOver, n1 | n2, 2}},
+	},
+	{
+		name: "the previous owner diverges", nodes: 2, expect: []string{"fetched", "continued", "whole copy"},
+		rules: []rule{{deliver, n1, 0}, {apply, n0, 0}, {note, all, 3}, {move, all, 2}, {heartbeat, all, 1}},
+	},
+	{
+		name: "crashes while the copies continue", nodes: 3, expect: []string{"fetched", "continued", "whole copy"},
+		rules: []rule{
+			{deliver, n1, 0}, {fsync, n1, 0}, {note, n0, 1}, {place, n1, 1}, {move, n1, 1}, {crash, n1 | n2, 1},
+			{takeOver, n2, 1},
+		},
+	},
+	{
+		name: "upgrades and downgrades", nodes: 3, mixed: n2,
+		expect: []string{"continued", "whole copy", "unreadable message"},
+		rules:  []rule{{apply, n0, 0}, {swap, n2, 2}, {heartbeat, all, 3}, {place, all, 1}, {move, all, 1}},
+	},
 	{
 		name: "a standby joins", nodes: 2, joining: n1, expect: []string{"listed", "takeover from a copy"},
 		rules: []rule{{deliver, n1, 0}, {fsync, n1, 0}, {build, n0, 0}, {commit, n0, 0}, {place, n0, 2}, {takeOver, n1, 1}},
@@ -105,17 +133,17 @@ func (sc *scenario) ruleFor(s step) (rule, bool) {
 
 // start returns a checker, and a state in which n0 has released one order and is in sync with every standby
 // that is not joining.
-func start(t *testing.T, nodes int, joining nodeSet, older bool) (*checker, *model) {
-	c, m := newChecker(t, nodes)
-	c.older = older
-	if !older {
+func start(t *testing.T, sc *scenario) (*checker, *model) {
+	c, m := newChecker(t, sc.nodes, sc.mixed)
+	c.older = sc.older
+	if !sc.older {
 		c.append(m, proposal{command: keepCopiesCommand()})
 	}
-	m.isolated = joining
+	m.isolated = sc.joining
 	c.settle(m, c.work)
 	c.do(m, step{action: place})
 	c.settle(m, c.work)
-	if m.isolated, m.snapshot = 0, m.head; joining != 0 {
+	if m.isolated, m.snapshot = 0, m.head; sc.joining != 0 {
 		c.do(m, step{action: heartbeat})
 	}
 	if m.owed != 1 {
@@ -131,7 +159,7 @@ func TestExhaustiveReplicationKeepsReleasedOrders(t *testing.T) {
 	tier.Long(t)
 	for _, sc := range scenarios {
 		t.Run(sc.name, func(t *testing.T) {
-			c, m := start(t, sc.nodes, sc.joining, sc.older)
+			c, m := start(t, &sc)
 			result := c.explore(&sc, m, *statesFlag)
 			report(t, c, result, sc.expect)
 		})
@@ -202,6 +230,7 @@ func report(t *testing.T, c *checker, result map[string]any, expect []string) {
 // faultWeights says how often a random walk chooses each event, relative to the others.
 var faultWeights = [actions]int{
 	place: 40, note: 10, heartbeat: 100, stall: 15, lose: 20, isolate: 1, reopen: 3, crash: 2, repair: 1, wipe: 1, evict: 1, takeOver: 6, move: 3,
+	swap: 1,
 }
 
 const (
@@ -212,7 +241,7 @@ const (
 // TestRandomWalksKeepReleasedOrders mixes every action on three nodes, far deeper than the search reaches.
 func TestRandomWalksKeepReleasedOrders(t *testing.T) {
 	tier.Long(t)
-	c, from := start(t, maxNodes, n2, false)
+	c, from := start(t, &scenario{nodes: maxNodes, joining: n2})
 	seed := *seedFlag
 	defer func() {
 		if t.Failed() {
@@ -227,7 +256,7 @@ func TestRandomWalksKeepReleasedOrders(t *testing.T) {
 	}
 	report(t, c, map[string]any{"seed": *seedFlag, "walks": *walksFlag, "depth": walkSteps}, append(actionNames[:],
 		"listed", "unlisted", "takeover from a copy", "second takeover from a copy", "takeover without a copy", "damaged owner replaced",
-		"released by a deposed owner", "stream ended by a gap", "takeover undone",
+		"released by a deposed owner", "stream ended by a gap", "takeover undone", "continued", "whole copy", "fetched",
 	))
 }
 
@@ -265,6 +294,8 @@ func (c *checker) events(m *model, choices []step) []step {
 			continue
 		case s.action == isolate && m.isolated.has(s.node):
 			weight = 50
+		case s.action == swap && m.hosts[s.node].released:
+			weight = 10
 		case s.action == place || s.action == heartbeat || s.action == stall:
 			weight *= c.nodes // usually only the owner can take these
 		}

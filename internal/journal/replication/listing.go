@@ -11,7 +11,8 @@ import (
 // stop waiting before their permits expire, so that one stall cannot carry an order into the next.
 func (o *Owner) stalled(p *peer, now int64) bool {
 	lag := p.lag(now)
-	return lag >= StallAfter || p.first && lag >= firstCopyWithin || lag >= StallAfter/2 && o.anyKeepsUp(now)
+	firstCopy := p.first && !p.mayContinue
+	return lag >= StallAfter || firstCopy && lag >= firstCopyWithin || lag >= StallAfter/2 && o.anyKeepsUp(now)
 }
 
 func (o *Owner) anyKeepsUp(now int64) bool {

@@ -72,6 +72,7 @@ const (
 	isolate   // its links break, or are restored
 	reopen    // its order manager restarts
 	crash     // its process restarts, without the records that were not durable
+	swap      // it also changes between this release and the last one
 	repair    // it also loses the end of its journal
 	wipe      // it restarts with an empty journal
 	evict     // the leader evicts it
@@ -83,7 +84,8 @@ const (
 
 var actionNames = [actions]string{
 	"commit", "apply", "stop", "tick", "claim", "fsync", "open", "store", "build", "deliver",
-	"place", "note", "heartbeat", "stall", "lose", "isolate", "reopen", "crash", "repair", "wipe", "evict", "take_over", "move",
+	"place", "note", "heartbeat", "stall", "lose", "isolate", "reopen", "crash", "swap", "repair", "wipe",
+	"evict", "take_over", "move",
 }
 
 // step is an action on a node. Its variant selects the sender, the proposal or the kind of copy.
@@ -110,7 +112,7 @@ type checker struct {
 }
 
 // newChecker returns a checker, and a state in which all processes have just started.
-func newChecker(t *testing.T, nodes int) (*checker, *model) {
+func newChecker(t *testing.T, nodes int, released nodeSet) (*checker, *model) {
 	c := &checker{t: t, nodes: nodes, seen: map[string]int{}}
 	variants := map[action]int{commit: maxProposals, build: 2, deliver: nodes, lose: nodes}
 	for a := range actions {
@@ -128,6 +130,7 @@ func newChecker(t *testing.T, nodes int) (*checker, *model) {
 	c.current, m.snapshot = m, m.head
 	for node := range nodes {
 		c.ports[node], m.hosts[node] = &port{c, node}, &host{disk: disk{id: JournalID{Group: names[node]}}}
+		m.hosts[node].released = released.has(node)
 		c.ports[node].boot(m.head)
 	}
 	for node := range nodes { // n0 registers first, and so owns the account
@@ -157,7 +160,9 @@ func (c *checker) enabled(m *model, s step) bool {
 	case tick:
 		return !h.ticked && h.owner.log != nil
 	case claim:
-		return h.phase == stopped && h.granted(s.node) && (h.standby.log != nil || len(h.standby.files) == 0)
+		waits := h.standby.latest.taken == h.replica.Taken && len(h.standby.fetch.pending) > 0 ||
+			h.standby.log == nil && len(h.standby.files) > 0 || h.standby.latest.taken > h.replica.Taken
+		return h.phase == stopped && h.granted(s.node) && !waits
 	case fsync:
 		return h.durable < len(h.records)
 	case open:
@@ -171,7 +176,7 @@ func (c *checker) enabled(m *model, s step) bool {
 	case place, note, reopen:
 		return h.phase == trading
 	case heartbeat, stall:
-		return h.owner.log != nil
+		return h.owner.log != nil || len(h.standby.fetch.pending) > 0
 	case repair:
 		return h.durable > 0
 	case evict:
@@ -200,7 +205,7 @@ func (c *checker) do(m *model, s step) {
 		c.changeLog(m, s)
 	case lose, isolate:
 		m.breakLinks(s)
-	case crash, repair, wipe:
+	case crash, swap, repair, wipe:
 		c.restart(m, s)
 	default:
 		h := m.edit(s.node)
@@ -280,6 +285,8 @@ func (m *model) breakLinks(s step) {
 func (c *checker) restart(m *model, s step) {
 	h := m.edit(s.node)
 	switch s.action {
+	case swap:
+		h.released = !h.released
 	case repair:
 		h.loseEnd()
 	case wipe:
@@ -312,8 +319,9 @@ func (c *checker) run(m *model, h *host, s step) {
 		h.now += int64(map[action]time.Duration{heartbeat: heartbeatEvery, stall: StallAfter}[s.action])
 		h.ticked = true
 		h.owner.Tick(h.view(s.node))
+		h.standby.Tick()
 	case claim:
-		if h.standby.Claim(h.replica.Taken) {
+		if h.standby.Claim(h.view(s.node)) {
 			h.phase, h.taken = recovering, h.replica.Taken
 			h.owner.Stop()
 		}
@@ -329,7 +337,7 @@ func (c *checker) run(m *model, h *host, s step) {
 		c.write(h, log, record{kind: orderRecord})
 	case fsync:
 		if !h.saved.fold(h.records[h.durable]) {
-			c.fail(m, "%s has the end of a copy without its start", names[s.node])
+			c.fail(m, "%s has a record that does not follow from its state", names[s.node])
 		}
 		h.durable++
 		h.standby.Durable()
@@ -340,9 +348,14 @@ func (c *checker) run(m *model, h *host, s step) {
 		at := max(r.Covers, journal.LSN(s.variant*h.durable))
 		state := replay(h.records[:at])
 		h.builds = h.builds[1:]
-		h.owner.Install(r, at, []journal.Record{
-			{Kind: firstPart, Body: record{}.body()}, {Kind: lastPart, Body: record{lastPart, state.orders, state.rebuilt}.body()},
-		}, map[string][]byte{"day": {1}})
+		parts := []journal.Record{
+			{Kind: firstPart, Body: record{}.body()},
+			{Kind: lastPart, Body: record{orders: state.orders, rebuilt: state.rebuilt, id: state.last}.body()},
+		}
+		if r.FilesOnly {
+			at, parts = 0, nil
+		}
+		h.owner.Install(r, at, parts, map[string][]byte{"day": {1}})
 	default:
 		c.receive(m, h, s)
 	}
@@ -352,14 +365,23 @@ func (c *checker) receive(m *model, h *host, s step) {
 	link := &m.links[s.variant][s.node]
 	message, err := Decode((*link)[0])
 	c.must(err)
-	if *link = (*link)[1:]; message.Reply {
+	*link = (*link)[1:]
+	records := len(h.records)
+	switch {
+	case h.released && message.purpose != plainStream:
+		c.seen["unreadable message"]++ // the sender's replica does not show the downgrade yet
+	case message.Reply:
 		h.owner.Receive(names[s.variant], &message)
-	} else if h.standby.Receive(names[s.variant], &message) != nil {
+	case h.standby.Receive(names[s.variant], &message) != nil:
 		c.seen["stream ended by a gap"]++
+	case message.purpose == fetchResponse && len(h.records) > records:
+		c.seen["fetched"]++
 	}
 }
 
-func (c *checker) write(h *host, log Journal, r record) journal.LSN {
+func (c *checker) write(h *host, log *port, r record) journal.LSN {
+	h.written++
+	r.id, r.follows = h.written*maxNodes+uint64(log.node), h.memory.last
 	lsn, err := h.owner.Append(log, r.kind, 1, r.body())
 	c.must(err)
 	h.memory.fold(r)
@@ -448,6 +470,43 @@ func (c *checker) settle(m *model, steps []step) {
 	}
 }
 
+// checkContinuation verifies that, from a state in which all standbys are in sync, a change of
+// owner needs no whole copy, and that each reachable node stays listed through the first order.
+// Before a takeover, the owner's last record reaches only one standby, so that the other is behind
+// or ahead.
+func (c *checker) checkContinuation(from *model, change action) {
+	old := from.head.owner()
+	for i := range (c.nodes - 1) * (c.nodes - 1) {
+		m := from.clone()
+		next, ahead := (old+1+i/2)%c.nodes, (old+1+i%2)%c.nodes
+		c.do(m, step{action: heartbeat, node: old})
+		c.settle(m, c.work)
+		c.do(m, step{action: note, node: old})
+		work, want := c.work, c.nodes-1
+		if change == takeOver {
+			work = slices.DeleteFunc(slices.Clone(work), func(s step) bool { return s.node == old })
+			want--
+			c.do(m, step{deliver, ahead, old})
+			c.do(m, step{action: isolate, node: old})
+		}
+		c.settle(m, work)
+		copies, order := c.seen["whole copy"], m.placed+1
+		c.do(m, step{action: change, node: next})
+		c.settle(m, work)
+		if m.hosts[next].phase != trading {
+			c.fail(m, "%s does not trade at once after a %s", names[next], actionNames[change])
+		}
+		c.do(m, step{action: place, node: next})
+		c.settle(m, work)
+		c.do(m, step{action: heartbeat, node: next})
+		c.settle(m, work)
+		if m.released&order == 0 || len(m.head.InSync) != want || c.seen["whole copy"] != copies {
+			c.fail(m, "a %s to %s with %s ahead does not continue the copies",
+				actionNames[change], names[next], names[ahead])
+		}
+	}
+}
+
 // checkProgress verifies that, once the faults end, the owner lists every standby and releases orders.
 // If one standby then stalls, the owner must unlist it and release orders again within a second.
 func (c *checker) checkProgress(m *model) {
@@ -457,6 +516,10 @@ func (c *checker) checkProgress(m *model) {
 	m.isolated = 0
 	c.settle(m, c.work)
 	owner := m.head.owner()
+	if len(m.hosts[owner].standby.fetch.pending) > 0 { // a message was lost
+		c.do(m, step{action: stall, node: owner})
+		c.settle(m, c.work)
+	}
 	if m.hosts[owner].phase != trading {
 		c.fail(m, "%s owns the account and does not trade", names[owner])
 	}
@@ -473,6 +536,10 @@ func (c *checker) checkProgress(m *model) {
 	}
 	if !within(abandonAfter+2*rejoinAfter, c.work, c.nodes-1) {
 		c.fail(m, "without faults, a standby stays unlisted or an order stays unreleased")
+	}
+	if m.head.Continues && !c.older {
+		c.checkContinuation(m, move)
+		c.checkContinuation(m, takeOver)
 	}
 	stalled := (owner + 1) % c.nodes
 	others := slices.DeleteFunc(slices.Clone(c.work), func(s step) bool { return s.node == stalled })

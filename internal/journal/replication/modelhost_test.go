@@ -25,6 +25,9 @@ type disk struct {
 	durable int
 	saved   accountState // the replay of the durable records
 	hasFile bool
+	written uint64 // how many records its order managers have written
+
+	released bool // it has a release that reads no message with a position
 }
 
 type process struct {
@@ -68,12 +71,15 @@ type accountState struct {
 	orders  orderSet
 	rebuilt uint64 // the takeover without a copy from which this state descends
 	copying bool   // the first part of a copy has arrived
+	last    uint64 // the ID of the last record, which identifies the state
 }
 
 type record struct {
 	kind    journal.Kind
 	orders  orderSet
 	rebuilt uint64
+	id      uint64 // unique among all nodes; in a copy, that of the last record covered
+	follows uint64 // the ID of the record before it, where it was written
 }
 
 const (
@@ -83,22 +89,31 @@ const (
 	lastPart
 )
 
-func (r record) body() []byte {
-	return binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(nil, uint64(r.orders)), r.rebuilt)
+func (r record) body() (b []byte) {
+	for _, field := range []uint64{uint64(r.orders), r.rebuilt, r.id, r.follows} {
+		b = binary.LittleEndian.AppendUint64(b, field)
+	}
+	return b
 }
 
-// fold applies a record as package orders does, and reports whether it could.
+// fold applies a record as package orders does. It reports false for the end of a copy without its
+// start, and for a record that was written in another state: after a gap, twice, or in a diverged
+// history.
 func (s *accountState) fold(r record) bool {
-	ok := r.kind != lastPart || s.copying
-	switch s.copying = r.kind == firstPart; r.kind {
+	ok := r.follows == s.last
+	switch r.kind {
+	case firstPart:
+		s.copying = true
+		return true
 	case orderRecord:
 		s.orders |= r.orders
 	case startRecord:
 		s.rebuilt = r.rebuilt
-	case lastPart:
-		s.orders, s.rebuilt = r.orders, r.rebuilt
 	default:
+		ok = s.copying
+		s.orders, s.rebuilt = r.orders, r.rebuilt
 	}
+	s.copying, s.last = false, r.id
 	return ok
 }
 
@@ -125,7 +140,8 @@ func (d *disk) loseEnd() {
 
 // replace installs an empty journal, which needs a new group.
 func (d *disk) replace(node int) {
-	*d = disk{id: JournalID{Group: names[node] + "-" + strconv.Itoa(d.damage+1)}, damage: d.damage + 1}
+	id := JournalID{Group: names[node] + "-" + strconv.Itoa(d.damage+1)}
+	*d = disk{id: id, damage: d.damage + 1, written: d.written}
 }
 
 // port is a node's Journal and callbacks. It refers to whichever state the checker is changing.
@@ -143,7 +159,8 @@ func (p *port) Watermark() journal.LSN { return journal.LSN(p.host().durable) }
 
 func (p *port) Append(k journal.Kind, _ uint8, body []byte) (journal.LSN, error) {
 	h := p.host()
-	h.records = append(h.records, record{k, orderSet(binary.LittleEndian.Uint64(body)), binary.LittleEndian.Uint64(body[8:])})
+	field := func(i int) uint64 { return binary.LittleEndian.Uint64(body[8*i:]) }
+	h.records = append(h.records, record{k, orderSet(field(0)), field(1), field(2), field(3)})
 	return journal.LSN(len(h.records)), nil
 }
 
@@ -153,6 +170,9 @@ func (p *port) send(to string, message []byte) error {
 	m, receiver := p.c.current, slices.Index(names, to)
 	if m.isolated.has(p.node) || m.isolated.has(receiver) {
 		return errUnreachable
+	}
+	if message[0] != plainWireVersion && !m.head.upgraded {
+		p.c.fail(m, "%s sends a position, although an older release has always been among the nodes", names[p.node])
 	}
 	m.links[p.node][receiver] = append(slices.Clip(m.links[p.node][receiver]), message)
 	return nil
@@ -176,6 +196,7 @@ func (p *port) boot(replica *entry) {
 		Now: func() int64 { return p.host().now }, Send: p.send, Advanced: func() {}, Listed: func(string, bool, string) {},
 		Build: func(r Request) bool {
 			p.host().builds = append(p.host().builds, r)
+			p.c.seen[map[bool]string{true: "continued", false: "whole copy"}[r.FilesOnly]]++
 			return true
 		},
 		Propose: func(v View, inSync map[string]JournalID) {
@@ -185,8 +206,9 @@ func (p *port) boot(replica *entry) {
 		},
 	})
 	h.owner.limits = limits{window: 3, batch: 1}
+	h.owner.history.ring = make([]retained, 4)
 	h.standby = NewStandby(StandbyConfig{
-		Account: account, Send: p.send, Admit: p.admit, Wake: func() {},
+		Account: account, Node: names[p.node], Owner: h.owner, Send: p.send, Admit: p.admit, Wake: func() {},
 		Store: func(string, []byte) error {
 			p.host().hasFile = true
 			return nil
@@ -211,6 +233,7 @@ func (h *host) granted(node int) bool {
 func (h *host) view(node int) View {
 	e := h.replica
 	v := View{Taken: e.Taken, Revision: e.Revision, InSync: e.InSync, Live: e.Live, Provisional: e.Provisional}
+	v.Continues = e.Continues && !h.released
 	if h.registered(node) && e.live(node) {
 		v.Incarnation = e.nodes[node].inc
 	}
@@ -218,7 +241,8 @@ func (h *host) view(node int) View {
 }
 
 func (h *host) proposeHello(node int) {
-	h.propose(proposal{helloCommand(node, h.id), node, registration{journal: h.id, damage: h.damage}})
+	r := registration{journal: h.id, damage: h.damage, released: h.released}
+	h.propose(proposal{helloCommand(node, h.id, h.released), node, r})
 }
 
 func (h *host) proposeInSync(node int) {

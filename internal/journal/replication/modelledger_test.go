@@ -39,6 +39,8 @@ type entry struct {
 	lastInc uint64
 	damaged bool    // the owner may have lost records, and the list has not changed since
 	former  nodeSet // the nodes that have been listed ever since they owned the account
+
+	upgraded bool // at some entry so far, no node was registered with an older release
 }
 
 // registration is a node's latest accepted hello.
@@ -46,6 +48,8 @@ type registration struct {
 	journal JournalID
 	damage  int // how often the node had lost records by then
 	inc     uint64
+
+	released bool
 }
 
 func newRaftLog(t *testing.T, nodes int) (*raftLog, *entry) {
@@ -107,8 +111,10 @@ func (l *raftLog) apply(head *entry, p proposal) *entry {
 	e := l.capture(&entry{index: head.index + 1, parent: head, nodes: head.nodes, lastInc: head.lastInc})
 	if p.hello != (registration{}) {
 		e.lastInc++
-		e.nodes[p.node] = registration{p.hello.journal, p.hello.damage, e.lastInc}
+		e.nodes[p.node] = registration{p.hello.journal, p.hello.damage, e.lastInc, p.hello.released}
 	}
+	older := func(r registration) bool { return r.inc == 0 || r.released }
+	e.upgraded = head.upgraded || !slices.ContainsFunc(e.nodes[:len(l.members)], older)
 	was := head.nodes[p.node]
 	mayBeRepaired := p.hello.journal.Epoch >= 1<<21 && p.hello.journal.Epoch > was.journal.Epoch+1
 	lost := p.hello != (registration{}) && head.owner() == p.node && (p.hello.damage != was.damage || mayBeRepaired)
@@ -128,8 +134,12 @@ func (e *entry) owner() int           { return slices.Index(names, e.Owner) }
 
 // The commands are in the ledger's stored format, which risk/testdata/commands.golden freezes.
 
-func helloCommand(node int, j JournalID) string {
-	return command(1, 2, names[node], j.Group, j.Epoch, j.Epoch, 1, account, "", 7)
+func helloCommand(node int, j JournalID, released bool) string {
+	reads := 8
+	if released {
+		reads = 7
+	}
+	return command(1, 2, names[node], j.Group, j.Epoch, j.Epoch, 1, account, "", reads)
 }
 
 func keepCopiesCommand() string { return command(7, 23) }

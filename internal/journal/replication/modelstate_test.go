@@ -14,8 +14,9 @@ import (
 // A field that the model does not copy or hash would make it skip states unnoticed.
 func TestModelCoversEveryField(t *testing.T) {
 	for typ, fields := range map[reflect.Type]int{
-		reflect.TypeFor[Owner](): 11, reflect.TypeFor[peer](): 10, reflect.TypeFor[stream](): 13, reflect.TypeFor[sent](): 5,
-		reflect.TypeFor[Standby](): 11, reflect.TypeFor[received](): 3,
+		reflect.TypeFor[Owner](): 12, reflect.TypeFor[peer](): 11, reflect.TypeFor[stream](): 14, reflect.TypeFor[sent](): 5,
+		reflect.TypeFor[Standby](): 13, reflect.TypeFor[received](): 3, reflect.TypeFor[history](): 7,
+		reflect.TypeFor[fetch](): 3,
 	} {
 		if typ.NumField() != fields {
 			t.Errorf("%v has %d fields, want %d; update its clone and its hash in this file", typ, typ.NumField(), fields)
@@ -34,6 +35,7 @@ func (m *model) edit(node int) *host {
 	if !m.private.has(node) {
 		h := *m.hosts[node]
 		h.owner, h.standby = h.owner.clone(), h.standby.clone()
+		h.standby.cfg.Owner = h.owner
 		h.records, h.builds, h.waiting = slices.Clip(h.records), slices.Clip(h.builds), slices.Clip(h.waiting)
 		m.hosts[node], m.private = &h, m.private|1<<node
 	}
@@ -45,6 +47,10 @@ func (o *Owner) clone() *Owner {
 	n := &Owner{cfg: o.cfg, limits: o.limits, log: o.log, view: o.view, last: o.last, streams: o.streams, proposal: o.proposal}
 	n.replicated.Store(o.replicated.Load())
 	n.awaited.Store(o.awaited.Load())
+	h := &o.history
+	n.history = history{
+		journal: h.journal, end: h.end, last: h.last, ring: slices.Clone(h.ring), kept: h.kept, bytes: h.bytes,
+	}
 	for _, p := range o.peers {
 		if p = new(*p); p.stream != nil {
 			s := *p.stream
@@ -60,6 +66,7 @@ func (s *Standby) clone() *Standby {
 	return &Standby{
 		cfg: s.cfg, latest: s.latest, from: s.from, log: s.log, seq: s.seq, unacked: slices.Clone(s.unacked), partial: slices.Clip(s.partial),
 		files: maps.Clone(s.files), storing: s.storing, failed: s.failed,
+		purpose: s.purpose, fetch: fetch{s.fetch.log, slices.Clone(s.fetch.pending), s.fetch.until},
 	}
 }
 
@@ -136,11 +143,11 @@ func (x *hasher) model(m *model, nodes int) stateSum {
 func (x *hasher) host(h *host) {
 	x.journalID(h.id)
 	x.int(h.damage, h.durable, len(h.records), len(h.proposals), len(h.builds), len(h.waiting), int(h.phase))
-	x.uint(h.replica.id, h.taken, uint64(h.memory.orders), h.memory.rebuilt)
-	x.bool(h.hasFile, h.ticked && h.owner.log != nil)
+	x.uint(h.replica.id, h.taken, uint64(h.memory.orders), h.memory.rebuilt, h.written)
+	x.bool(h.hasFile, h.released, h.ticked && h.owner.log != nil)
 	x.string(h.request.fields)
 	for _, r := range h.records {
-		x.uint(uint64(r.kind), uint64(r.orders), r.rebuilt)
+		x.uint(uint64(r.kind), uint64(r.orders), r.rebuilt, r.id)
 	}
 	for _, p := range h.proposals {
 		x.string(p.command)
@@ -149,23 +156,26 @@ func (x *hasher) host(h *host) {
 		x.string(r.standby)
 		x.streamID(r.stream)
 		x.uint(uint64(r.Covers))
+		x.bool(r.FilesOnly)
 	}
 	for _, w := range h.waiting {
 		x.uint(uint64(w.lsn))
 	}
 	x.owner(h.owner, h.now)
-	x.standby(h.standby)
+	x.standby(h.standby, h.now)
 }
 
 func (x *hasher) owner(o *Owner, now int64) {
 	x.uint(o.replicated.Load(), o.awaited.Load(), o.view.Taken, o.view.Revision, o.view.Incarnation, uint64(o.last), o.streams)
-	x.bool(o.log != nil, o.proposal != nil, o.view.Provisional)
+	x.bool(o.log != nil, o.proposal != nil, o.view.Provisional, o.view.Continues)
+	x.journalID(o.history.journal)
+	x.uint(o.history.end.count, o.history.end.sum, uint64(o.history.last), o.history.kept)
 	x.string(o.view.InSync...)
 	x.string(o.view.Live...)
 	for _, p := range o.peers {
 		j, named := o.proposal[p.name]
 		x.journalID(j)
-		x.bool(named, p.first, p.joining, p.proposed, p.stream != nil)
+		x.bool(named, p.first, p.mayContinue, p.joining, p.proposed, p.stream != nil)
 		x.uint(uint64(p.from), uint64(max(0, p.openAt-now)), uint64(max(0, p.joinAt-now)), uint64(min(now-p.behindAt, int64(abandonAfter))))
 		if p.stream != nil {
 			x.stream(p.stream, now)
@@ -176,6 +186,7 @@ func (x *hasher) owner(o *Owner, now int64) {
 func (x *hasher) stream(s *stream, now int64) {
 	x.streamID(s.id)
 	x.journalID(s.journal)
+	x.bool(s.continued)
 	x.int(int(s.state), len(s.queue), s.copy, len(s.files), len(s.sending.name), len(s.inFlight))
 	x.uint(s.seq, uint64(s.acked), uint64(min(now-s.sentAt, int64(heartbeatEvery))))
 	for _, r := range s.queue {
@@ -192,7 +203,9 @@ func (x *hasher) record(r journal.Record) {
 	x.buf = append(x.buf, r.Body...)
 }
 
-func (x *hasher) standby(s *Standby) {
+func (x *hasher) standby(s *Standby, now int64) {
+	x.string(s.fetch.pending...)
+	x.int(int(s.purpose), len(s.fetch.pending)*int(max(0, s.fetch.until-now)))
 	x.streamID(s.latest)
 	x.string(s.from)
 	x.bool(s.log != nil, s.storing, s.failed)

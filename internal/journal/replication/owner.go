@@ -17,8 +17,8 @@ const (
 	// half as long if another listed standby keeps up.
 	StallAfter = 500 * time.Millisecond
 
-	// firstCopyWithin replaces StallAfter for the copy that follows a start. A small account keeps its
-	// standbys through a failover, and a large one does not delay its first order.
+	// firstCopyWithin replaces StallAfter for a whole copy that follows a start. A small account
+	// keeps that standby, and a large one does not delay its first order.
 	firstCopyWithin = 100 * time.Millisecond
 
 	abandonAfter = 5 * time.Second       // silence after which a stream is replaced
@@ -48,7 +48,8 @@ type OwnerConfig struct {
 
 // Request asks for a copy of the account that covers at least the records up to Covers.
 type Request struct {
-	Covers journal.LSN
+	Covers    journal.LSN
+	FilesOnly bool // the standby continues its records; the request must not wait behind a whole copy
 
 	standby string
 	stream  streamID
@@ -60,6 +61,7 @@ type Owner struct {
 	limits     limits
 	replicated atomic.Uint64
 	awaited    atomic.Uint64
+	history    history // shared with the Standby
 
 	mu       sync.Mutex
 	log      Journal // nil while stopped
@@ -75,9 +77,11 @@ type peer struct {
 	name     string
 	stream   *stream // nil if there is none
 	openAt   int64   // earliest time of the next stream
-	behindAt int64   // when it last had no current stream
+	behindAt int64   // when it last had no stream that flows
 	joinAt   int64   // earliest time at which orders may wait for it again
-	first    bool    // it has had no current stream since Start
+	first    bool    // it has had no stream that flows since Start
+
+	mayContinue bool // it has not needed a whole copy since a Start that continued a history
 
 	joining  bool        // orders wait for it, so that it can be listed
 	from     journal.LSN // the last record that may have been released without it
@@ -87,7 +91,7 @@ type peer struct {
 
 // NewOwner returns an Owner that is stopped.
 func NewOwner(cfg OwnerConfig) *Owner {
-	o := &Owner{cfg: cfg, limits: limits{window, maxBatch}}
+	o := &Owner{cfg: cfg, limits: limits{window, maxBatch}, history: history{ring: make([]retained, maxRetained)}}
 	for _, name := range cfg.Standbys {
 		o.peers = append(o.peers, &peer{name: name})
 	}
@@ -101,8 +105,13 @@ func (o *Owner) Start(log Journal, v View) {
 	defer o.mu.Unlock()
 	o.stop()
 	o.log, o.last = log, max(o.last, log.Watermark())
+	at, _ := o.history.position(log)
+	if !at.known() {
+		o.history.set(log, origin(idOf(log), v, o.last))
+	}
 	for _, p := range o.peers {
 		p.openAt, p.behindAt, p.first = 0, o.cfg.Now(), true
+		p.mayContinue = v.Continues && at.known()
 	}
 	o.observe(v)
 	o.advance()
@@ -114,6 +123,15 @@ func (o *Owner) Stop() {
 	defer o.mu.Unlock()
 	o.stop()
 	o.awaited.Store(0)
+}
+
+// stopBefore ends all streams if they predate the takeover taken.
+func (o *Owner) stopBefore(taken uint64) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if taken > o.view.Taken {
+		o.stop()
+	}
 }
 
 func (o *Owner) stop() {
@@ -142,12 +160,12 @@ func (o *Owner) Await(lsn journal.LSN) {
 
 // Append appends a record of the account to log, and sends it to the standbys.
 func (o *Owner) Append(log Journal, k journal.Kind, version uint8, body []byte) (journal.LSN, error) {
-	return o.add(log.Append, true, k, version, body)
+	return o.add(log, log.Append, true, k, version, body)
 }
 
 // AppendQuietly is like Append, but leaves it to log.Wake and Flush to start the write and the send.
 func (o *Owner) AppendQuietly(log *journal.Log, k journal.Kind, version uint8, body []byte) (journal.LSN, error) {
-	return o.add(log.AppendQuietly, false, k, version, body)
+	return o.add(log, log.AppendQuietly, false, k, version, body)
 }
 
 // Flush sends the records that AppendQuietly has queued.
@@ -161,22 +179,25 @@ func (o *Owner) Flush() {
 
 type appendFunc func(k journal.Kind, version uint8, body []byte) (journal.LSN, error)
 
-func (o *Owner) add(write appendFunc, send bool, k journal.Kind, version uint8, body []byte) (journal.LSN, error) {
+func (o *Owner) add(
+	log Journal, write appendFunc, send bool, k journal.Kind, version uint8, body []byte,
+) (journal.LSN, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	lsn, err := write(k, version, body)
 	if err != nil {
+		if o.log == nil { // other nodes may apply an incomplete start of the order manager differently
+			o.history.set(log, position{})
+		}
 		return 0, err
 	}
 	o.last = lsn
-	var r journal.Record
+	r := journal.Record{LSN: lsn, Kind: k, Version: version, Body: bytes.Clone(body)}
+	o.history.add(log, r)
 	for _, p := range o.peers {
 		s := p.stream
 		if s == nil || s.state == opening {
 			continue
-		}
-		if r.LSN == 0 {
-			r = journal.Record{LSN: lsn, Kind: k, Version: version, Body: bytes.Clone(body)}
 		}
 		if s.queue, s.queued = append(s.queue, r), s.queued+len(body); s.queued > maxQueued {
 			o.reset(p, rejoinAfter, "it fell too far behind")
@@ -209,16 +230,19 @@ func (o *Owner) Wanted(r Request) bool {
 }
 
 // Install completes a request. The records replace the standby's state of the account by the state at
-// the LSN at. Without records, the request has failed.
+// the LSN at. Without files, or without the records that it asked for, the request has failed.
 func (o *Owner) Install(r Request, at journal.LSN, records []journal.Record, files map[string][]byte) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	switch p := o.peerOf(r.standby, r.stream); {
 	case p == nil:
-	case len(records) == 0 || at < r.Covers:
+	case files == nil || !r.FilesOnly && (len(records) == 0 || at < r.Covers):
 		o.reset(p, rejoinAfter, "the account could not be copied")
 	default:
-		p.stream.install(at, records, files)
+		if !r.FilesOnly {
+			p.stream.install(at, records)
+		}
+		p.stream.installFiles(files)
 		o.pump(p)
 	}
 }
@@ -241,15 +265,32 @@ func (o *Owner) Receive(from string, m *Message) {
 		o.reset(p, reopenAfter, "it ended the stream")
 	case s.state != opening:
 		s.acknowledge(m.seq)
-		if p.first && s.state == current && o.listed(p) {
+	default:
+		o.begin(p, m)
+	}
+	if p.first && p.stream.flows() {
+		p.first = false
+		if o.listed(p) {
 			o.cfg.Listed(p.name, true, "")
 		}
-		p.first = p.first && s.state != current
-	case o.cfg.Build(Request{o.last, from, s.id}):
-		s.acknowledge(m.seq)
-		s.state, s.journal = building, m.journal
 	}
 	o.advance()
+}
+
+// begin handles the reply with which a standby accepts its stream. The stream continues from the
+// standby's position if it can, and starts with a whole copy otherwise.
+func (o *Owner) begin(p *peer, m *Message) {
+	s := p.stream
+	missing, continues := o.history.since(m.at)
+	if !o.cfg.Build(Request{o.last, continues, p.name, s.id}) {
+		return
+	}
+	s.acknowledge(m.seq)
+	s.state, s.journal = building, m.journal
+	p.mayContinue = p.mayContinue && continues
+	if continues {
+		s.continueWith(missing, o.last)
+	}
 }
 
 // Tick applies the latest view and the timeouts. Call it several times within StallAfter.
@@ -394,10 +435,10 @@ func (o *Owner) drive(p *peer, now int64) {
 	}
 	o.pump(p)
 	switch s := p.stream; {
-	case s == nil || s.state != current:
+	case !s.flows():
 	case o.stalled(p, now):
 		p.joining, p.joinAt, p.why = false, now+int64(rejoinAfter), "it did not acknowledge in time"
-	case !p.joining && now >= p.joinAt && len(s.queue) == 0:
+	case s.state == current && !p.joining && now >= p.joinAt && len(s.queue) == 0:
 		p.joining, p.from = true, s.sentLSN()
 	}
 }
@@ -410,6 +451,12 @@ func (o *Owner) pump(p *peer) {
 			return
 		}
 		m.Account = o.cfg.Account
+		if o.view.Continues {
+			m.purpose = trackedStream
+		}
+		if p.stream.pastCopy() {
+			m.at = o.history.before(len(p.stream.queue))
+		}
 		if o.cfg.Send(p.name, m.encode()) != nil {
 			o.reset(p, reopenAfter, "it cannot be reached")
 		}
@@ -419,21 +466,21 @@ func (o *Owner) pump(p *peer) {
 // reset ends a standby's stream. If the standby is listed, orders wait for the next one.
 func (o *Owner) reset(p *peer, delay time.Duration, why string) {
 	now := o.cfg.Now()
-	if p.stream.state == current {
+	if p.stream.flows() {
 		p.behindAt = now - int64(p.stream.age(now))
 	}
 	p.stream, p.joining, p.openAt, p.why = nil, false, now+int64(delay), why
 }
 
 func (p *peer) acked() journal.LSN {
-	if p.stream == nil || p.stream.state != current {
+	if !p.stream.flows() {
 		return 0
 	}
 	return p.stream.acked
 }
 
 func (p *peer) lag(now int64) time.Duration {
-	if p.stream == nil || p.stream.state != current {
+	if !p.stream.flows() {
 		return time.Duration(now - p.behindAt)
 	}
 	return p.stream.age(now)

@@ -207,7 +207,7 @@ func TestFailingStandbyGetsAtMostOneCopyASecond(t *testing.T) {
 
 func TestClaimEndsTheStreamForGood(t *testing.T) {
 	p := inSync(t)
-	if !p.standby.Claim(7) {
+	if !p.standby.Claim(View{Taken: 7}) {
 		t.Fatal("Claim() = false without pending files")
 	}
 	records, lsn := len(p.copy.bodies), p.append([]byte("order"))
@@ -221,7 +221,7 @@ func TestLateClaimLeavesTheNextOwnersStream(t *testing.T) {
 	p.view.Taken = 9
 	p.owner.Start(p.primary, p.view)
 	p.until(time.Second, "the standby is listed", p.listed)
-	if p.standby.Claim(7) {
+	if p.standby.Claim(View{Taken: 7}) {
 		t.Error("Claim() = true for a takeover that a later one has superseded")
 	}
 	lsn := p.append([]byte("order"))
@@ -244,10 +244,10 @@ func TestClaimWaitsForReceivedFiles(t *testing.T) {
 	p := inSync(t)
 	p.owner.SetFile("day", []byte("day"))
 	m, err := Decode(p.wire[0])
-	if err = errors.Join(err, p.standby.Receive("n0", &m)); err != nil || p.standby.Claim(7) {
+	if err = errors.Join(err, p.standby.Receive("n0", &m)); err != nil || p.standby.Claim(View{Taken: 7}) {
 		t.Fatalf("error %v, or the account may start before its file is stored", err)
 	}
-	if err := p.standby.StoreFiles(); err != nil || !p.standby.Claim(7) || string(p.stored["day"]) != "day" {
+	if err := p.standby.StoreFiles(); err != nil || !p.standby.Claim(View{Taken: 7}) || string(p.stored["day"]) != "day" {
 		t.Fatalf("error %v, or the account may not start with file %q", err, p.stored["day"])
 	}
 }
@@ -267,6 +267,8 @@ func FuzzDecode(f *testing.F) {
 	for _, m := range []Message{
 		{Account: account, stream: streamID{7, 1, 1}, seq: 1},
 		{Account: account, Reply: true, stream: streamID{7, 1, 1}, seq: 3, journal: JournalID{"20", 4}},
+		{Account: account, stream: streamID{taken: 7}, purpose: fetchRequest, at: position{3, 1 << 60}},
+		{Account: account, stream: streamID{7, 1, 1}, seq: 2, purpose: trackedStream, at: position{3, 9}},
 		{Account: account, seq: 1, records: []journal.Record{{Kind: 16, Version: 4, Body: []byte("order")}}, chunk: chunk{"day", []byte("x"), true, true}},
 	} {
 		b := m.encode()

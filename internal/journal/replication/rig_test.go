@@ -15,10 +15,14 @@ type fakeLog struct {
 	durable      int
 	restarts     uint32
 	stalled, low bool
+	full         bool
 	state        journal.State
 }
 
 func (l *fakeLog) Append(_ journal.Kind, _ uint8, body []byte) (journal.LSN, error) {
+	if l.full {
+		return 0, journal.ErrFull
+	}
 	if l.bodies = append(l.bodies, body); !l.stalled {
 		l.durable = len(l.bodies)
 	}
@@ -42,7 +46,7 @@ type pair struct {
 	wire           [][]byte // in both directions
 	largest        int      // message so far
 	builds         []Request
-	copies         int // how many were requested
+	copies         int // how many whole ones were requested
 	holdCopies     bool
 	files, stored  map[string][]byte // of the owner and of the standby
 	storeErr       error
@@ -64,14 +68,18 @@ func newPair(t *testing.T) *pair {
 	p.owner = NewOwner(OwnerConfig{
 		Account: account, Standbys: []string{"n1"}, Now: func() int64 { return int64(p.now) }, Send: send, Advanced: func() {},
 		Build: func(r Request) bool {
-			p.builds, p.copies = append(p.builds, r), p.copies+1
+			p.builds = append(p.builds, r)
+			if !r.FilesOnly {
+				p.copies++
+			}
 			return true
 		},
 		Propose: func(_ View, inSync map[string]JournalID) { p.proposal, p.proposalIsOpen = inSync, true },
 		Listed:  func(_ string, _ bool, why string) { p.whyUnlisted = why },
 	})
 	p.standby = NewStandby(StandbyConfig{
-		Account: account, Send: send, Wake: func() {}, Admit: func(string, uint64) Journal { return p.copy },
+		Account: account, Node: "n1", Owner: NewOwner(p.owner.cfg), Send: send, Wake: func() {},
+		Admit: func(string, uint64) Journal { return p.copy },
 		Store: func(name string, body []byte) error {
 			if p.storeErr == nil {
 				p.stored[name] = body

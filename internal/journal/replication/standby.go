@@ -1,6 +1,7 @@
 package replication
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"maps"
@@ -17,12 +18,15 @@ const maxFiles = 4096
 // StandbyConfig configures a Standby. Only Store may block.
 type StandbyConfig struct {
 	Account string
+	Node    string // this node
+	Owner   *Owner // the account's other role on this node
 	Send    func(to string, message []byte) error
-	// Admit returns the journal for a new stream. It returns nil unless the Raft replica is current
-	// and shows that from has owned the account since the takeover taken, and nothing on this node
-	// still writes the account's records or files.
+	// Admit returns the journal for a new stream, or for a fetch if from is Node. It returns nil
+	// unless the Raft replica is current and shows that from has owned the account since the
+	// takeover taken, and nothing on this node still writes the account's records or files.
 	Admit func(from string, taken uint64) Journal
-	// Wake asks for a call of Standby.StoreFiles. It must not call the Standby.
+	// Wake asks for a call of Standby.StoreFiles, and then of Standby.Claim if that is due. It must
+	// not call the Standby.
 	Wake func()
 	// Store durably replaces a file, or removes it if body is empty.
 	Store func(name string, body []byte) error
@@ -37,8 +41,10 @@ type Standby struct {
 	from    string
 	log     Journal // nil if there is no stream
 	seq     uint64  // of the last message
+	purpose purpose // of the last message, and so of the replies
 	unacked []received
 	partial []byte // the chunks of the file that is being received
+	fetch   fetch
 
 	files   map[string][]byte // not stored yet
 	storing bool
@@ -55,15 +61,35 @@ type received struct {
 // NewStandby returns a Standby without a stream.
 func NewStandby(cfg StandbyConfig) *Standby { return &Standby{cfg: cfg, files: map[string][]byte{}} }
 
-// Receive handles the next message of a stream. It returns an error if it had to end the stream.
+func (s *Standby) history() *history { return &s.cfg.Owner.history }
+
+// admit returns the journal for records of another node, or nil. It stops the Owner, whose streams
+// would otherwise take the positions of those records for their own.
+func (s *Standby) admit(from string, taken uint64) Journal {
+	log := s.cfg.Admit(from, taken)
+	if log == nil || log.State() != journal.OK || log.Low() {
+		return nil
+	}
+	s.cfg.Owner.stopBefore(taken)
+	return log
+}
+
+// Receive handles a message that is not a reply. It returns an error if it had to end the stream or
+// a fetch.
 func (s *Standby) Receive(from string, m *Message) (err error) {
 	var log Journal
 	if m.seq == 1 {
-		log = s.cfg.Admit(from, m.stream.taken) // outside the lock; a Claim since then has raised latest
+		log = s.admit(from, m.stream.taken) // outside the lock; a Claim since then has raised latest
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if log != nil && log.State() == journal.OK && !log.Low() && m.stream.compare(s.latest) > 0 {
+	switch {
+	case m.purpose == fetchRequest:
+		s.serveFetch(from, m)
+		return nil
+	case m.purpose == fetchResponse:
+		return s.takeFetched(from, m)
+	case log != nil && m.stream.compare(s.latest) > 0:
 		s.latest, s.from, s.log, s.seq, s.unacked, s.partial = m.stream, from, log, 0, nil, nil
 	}
 	if s.log != nil && m.stream == s.latest && from == s.from {
@@ -89,17 +115,38 @@ func (s *Standby) take(m *Message) (err error) {
 		return errors.New("the owner sent too much")
 	}
 	r := received{seq: m.seq, sync: m.chunk.sync && m.chunk.last}
-	for i := range m.records {
-		if r.lsn, err = s.log.Append(m.records[i].Kind, m.records[i].Version, m.records[i].Body); err != nil {
-			return err
-		}
+	if r.lsn, err = s.appendAll(s.log, m.records); err != nil {
+		return err
+	}
+	if len(m.records) > 0 || m.at.known() {
+		s.history().set(s.log, m.at)
+	}
+	if m.seq == 1 {
+		_, r.lsn = s.history().position(s.log) // the reply acknowledges every record up to its position
 	}
 	if s.partial = append(s.partial, m.chunk.data...); m.chunk.last {
 		s.files[m.chunk.name], s.partial = s.partial, nil
 		s.cfg.Wake()
 	}
 	s.seq, s.unacked = m.seq, append(s.unacked, r)
+	s.purpose = m.purpose
 	return nil
+}
+
+// appendAll appends the records of another node to log, and returns the LSN of the last one.
+func (s *Standby) appendAll(log Journal, records []journal.Record) (last journal.LSN, err error) {
+	at, _ := s.history().position(log)
+	for _, r := range records {
+		if last, err = log.Append(r.Kind, r.Version, r.Body); err != nil {
+			return 0, err
+		}
+		if at.known() { // the history retains nothing otherwise
+			r.Body = bytes.Clone(r.Body)
+		}
+		r.LSN = last
+		s.history().add(log, r)
+	}
+	return last, nil
 }
 
 // Durable acknowledges the records that have reached the disk. Call it after each commit.
@@ -126,7 +173,9 @@ func (s *Standby) acknowledge() {
 func (s *Standby) reply(to string, id streamID, seq uint64) {
 	m := Message{Account: s.cfg.Account, Reply: true, stream: id, seq: seq}
 	if seq > 0 {
-		m.journal = JournalID{s.log.Group(), s.log.Epoch()}
+		m.journal = idOf(s.log)
+		m.purpose = s.purpose
+		m.at, _ = s.history().position(s.log)
 	}
 	_ = s.cfg.Send(to, m.encode()) // the reply to the next heartbeat covers a lost one
 }
@@ -168,17 +217,22 @@ func (s *Standby) StoreFiles() error {
 	return nil
 }
 
-// Claim ends the stream for good, because this node has owned the account since the takeover taken. It
-// reports whether the account may start, which it may once the files are stored or have failed.
-func (s *Standby) Claim(taken uint64) bool {
+// Claim ends the stream for good, because this node has owned the account since the takeover
+// v.Taken. It reports whether the account may start, which it may once the fetch has ended and the
+// files are stored or have failed.
+func (s *Standby) Claim(v View) bool {
+	log := s.admit(s.cfg.Node, v.Taken)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if taken < s.latest.taken {
+	if v.Taken < s.latest.taken {
 		return false // the account has moved on, and the stream is its next owner's
 	}
-	s.log, s.latest = nil, streamID{taken, math.MaxUint64, math.MaxUint64}
+	if claimed := (streamID{v.Taken, math.MaxUint64, math.MaxUint64}); s.latest != claimed {
+		s.log, s.latest = nil, claimed
+		s.beginFetch(log, v)
+	}
 	if s.failed && !s.storing {
 		clear(s.files) // they must not overwrite the new owner's
 	}
-	return len(s.files) == 0 && !s.storing
+	return len(s.files) == 0 && !s.storing && len(s.fetch.pending) == 0
 }

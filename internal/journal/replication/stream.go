@@ -32,6 +32,9 @@ type stream struct {
 	limits  limits
 	state   streamState
 	journal JournalID // the standby's
+	// continued means that the standby keeps its records, and the copy consists only of the files.
+	// Records are then sent and acknowledged without waiting for those.
+	continued bool
 
 	queue  []journal.Record // not sent yet; of the copy, only the last record has an LSN
 	queued int              // bytes in queue, besides the copy
@@ -61,6 +64,25 @@ type sent struct {
 	copy  bool // it has a part of the copy or of its files
 }
 
+// flows reports whether the standby has the account's state, so that each record that it
+// acknowledges counts. s may be nil.
+func (s *stream) flows() bool { return s != nil && (s.state == current || s.continued) }
+
+// pastCopy reports whether the queue holds exactly the records that the standby will lack once it
+// has the messages so far.
+func (s *stream) pastCopy() bool { return s.continued || s.state >= copying && s.copy == 0 }
+
+// continueWith queues the records that the standby lacks. last is the owner's last record.
+func (s *stream) continueWith(missing []journal.Record, last journal.LSN) {
+	s.continued = true
+	s.queue = missing
+	s.acked = last
+	for _, r := range missing {
+		s.queued += len(r.Body)
+		s.acked = min(s.acked, r.LSN-1)
+	}
+}
+
 // age returns how long the oldest message has been unacknowledged.
 func (s *stream) age(now int64) time.Duration {
 	if len(s.inFlight) == 0 {
@@ -70,12 +92,17 @@ func (s *stream) age(now int64) time.Duration {
 }
 
 // install puts the copy, which covers the records up to at, ahead of the records that followed.
-func (s *stream) install(at journal.LSN, records []journal.Record, files map[string][]byte) {
+func (s *stream) install(at journal.LSN, records []journal.Record) {
 	for len(s.queue) > 0 && s.queue[0].LSN <= at {
 		s.queued, s.queue = s.queued-len(s.queue[0].Body), s.queue[1:]
 	}
-	s.state, s.copy, s.queue = copying, len(records), slices.Concat(records, s.queue)
+	s.copy, s.queue = len(records), slices.Concat(records, s.queue)
 	s.queue[s.copy-1].LSN = at
+}
+
+// installFiles completes the copy.
+func (s *stream) installFiles(files map[string][]byte) {
+	s.state = copying
 	for name, body := range files {
 		if newer, changed := s.files[name]; changed {
 			body = newer.body
@@ -90,11 +117,12 @@ func (s *stream) next(now int64) (m Message, ok bool) {
 		return m, false
 	}
 	out := sent{seq: s.seq + 1, at: now}
-	if s.state >= copying {
+	if s.state >= copying || s.continued {
 		m.records = s.takeRecords(&out)
-		if !slices.ContainsFunc(s.inFlight, func(f sent) bool { return f.chunk }) { // a file must not delay orders
-			m.chunk = s.takeChunk(&out)
-		}
+	}
+	// A file must not delay orders.
+	if s.state >= copying && !slices.ContainsFunc(s.inFlight, func(f sent) bool { return f.chunk }) {
+		m.chunk = s.takeChunk(&out)
 	}
 	if len(m.records) == 0 && !out.chunk && s.seq > 0 && now-s.sentAt < int64(heartbeatEvery) {
 		return m, false
@@ -105,17 +133,16 @@ func (s *stream) next(now int64) (m Message, ok bool) {
 }
 
 func (s *stream) takeRecords(out *sent) []journal.Record {
-	n := 0
-	for size := 0; n < len(s.queue) && size < s.limits.batch; n++ {
-		r := &s.queue[n]
-		size, out.lsn = size+len(r.Body)+8, max(out.lsn, r.LSN)
+	n := batchOf(s.queue, s.limits.batch)
+	records := s.queue[:n]
+	for _, r := range records {
+		out.lsn = max(out.lsn, r.LSN)
 		if s.copy > 0 {
 			s.copy, out.copy = s.copy-1, true
 		} else {
 			s.queued -= len(r.Body)
 		}
 	}
-	records := s.queue[:n]
 	if s.queue = s.queue[n:]; len(s.queue) == 0 {
 		s.queue = nil // releases the copy
 	}

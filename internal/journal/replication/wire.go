@@ -8,7 +8,11 @@ import (
 	"github.com/failshut/failshut/internal/storage/binenc"
 )
 
-const wireVersion = 1
+// Version 2 adds Message.purpose and Message.at. It is sent only to nodes that read it.
+const (
+	wireVersion      = 2
+	plainWireVersion = 1
+)
 
 // Size limits in bytes. A message must fit in one frame of the cluster link.
 const (
@@ -31,7 +35,17 @@ func (a streamID) compare(b streamID) int {
 	return cmp.Or(cmp.Compare(a.taken, b.taken), cmp.Compare(a.inc, b.inc), cmp.Compare(a.number, b.number))
 }
 
-// Message is the next part of a stream, or a standby's reply.
+// purpose says what a message is for.
+type purpose uint8
+
+const (
+	plainStream   purpose = iota // a part of a stream or a reply, in version 1
+	trackedStream                // the same with a position
+	fetchRequest
+	fetchResponse
+)
+
+// Message is the next part of a stream, a standby's reply, or a step of a fetch.
 type Message struct {
 	Account string
 	Reply   bool
@@ -44,6 +58,11 @@ type Message struct {
 	leaving bool      // in a reply with seq 0: the standby is shutting down
 	records []journal.Record
 	chunk   chunk
+
+	purpose purpose
+	// at is the standby's position after this part of the stream, or at the time of this reply. In
+	// a fetch, it is the position that the requested records follow.
+	at position
 }
 
 // chunk is a part of a file. An empty file is removed.
@@ -62,7 +81,7 @@ func Decode(b []byte) (m Message, err error) {
 }
 
 func (m *Message) encode() []byte {
-	size := 64 + len(m.Account) + len(m.chunk.name) + len(m.chunk.data)
+	size := 96 + len(m.Account) + len(m.chunk.name) + len(m.chunk.data)
 	for i := range m.records {
 		size += len(m.records[i].Body) + 8
 	}
@@ -73,8 +92,19 @@ func (m *Message) encode() []byte {
 
 func (m *Message) code(c *binenc.Codec) {
 	version := uint8(wireVersion)
-	if binenc.Uint(c, &version); version != wireVersion {
-		c.Failf("format version %d, want %d", version, wireVersion)
+	if m.purpose == plainStream {
+		version = plainWireVersion
+	}
+	switch binenc.Uint(c, &version); version {
+	case plainWireVersion:
+	case wireVersion:
+		if binenc.Uint(c, &m.purpose); m.purpose == plainStream || m.purpose > fetchResponse {
+			c.Failf("unknown purpose %d", m.purpose)
+		}
+		binenc.Uint(c, &m.at.count)
+		binenc.Uint(c, &m.at.sum)
+	default:
+		c.Failf("format version %d, want %d to %d", version, plainWireVersion, wireVersion)
 	}
 	binenc.String(c, &m.Account)
 	c.Bool(&m.Reply)

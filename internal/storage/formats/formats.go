@@ -19,7 +19,7 @@ var Stored = map[string]int{
 	"order_record":       5,
 	"pnl_curves":         1,
 	"raft_snapshot":      3,
-	"replication":        1,
+	"replication":        2,
 	"restored_accounts":  2,
 	"risk_decision":      3,
 	"risk_snapshot":      7,

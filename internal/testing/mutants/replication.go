@@ -41,8 +41,8 @@ var ofReplication = []mutant{
 	{
 		id: "R6", what: "a standby acknowledges the previous owner after it has claimed the account",
 		file: "internal/journal/replication/standby.go", judges: byModel,
-		old: `s.log, s.latest = nil, streamID{taken, math.MaxUint64, math.MaxUint64}`,
-		new: `_ = math.MaxUint32`,
+		old: `s.latest != claimed {`,
+		new: `s.latest != claimed && s.log == nil {`,
 	},
 	{
 		id: "R7", what: "a stalled standby stays listed",
@@ -121,5 +121,62 @@ var ofReplication = []mutant{
 		file: "orders/manager_place.go", judges: byCopy,
 		old: `m.ahead = lsn`,
 		new: `m.ahead = 0`,
+	},
+	{
+		id: "R20", what: "a diverged copy is continued",
+		file: "internal/journal/replication/history.go", judges: byModel,
+		old: `h.back(h.end.count-p.count) != p`,
+		new: `h.back(h.end.count-p.count).count != p.count`,
+	},
+	{
+		id: "R21", what: "a copy that is ahead of its owner is continued",
+		file: "internal/journal/replication/history.go", judges: byModel,
+		old: `	if !p.known() || p.count > h.end.count ||`,
+		new: `	if p.count > h.end.count {
+		return nil, true
+	}
+	if !p.known() ||`,
+	},
+	{
+		id: "R22", what: "a continued copy counts as having the records that it missed",
+		file: "internal/journal/replication/stream.go", judges: byModel,
+		old: `s.acked = min(s.acked, r.LSN-1)`,
+		new: `_ = r.LSN`,
+	},
+	{
+		id: "R23", what: "a copy is continued from records that are not on its disk",
+		file: "internal/journal/replication/standby.go", judges: byModel,
+		old: `_, r.lsn = s.history().position(s.log)`,
+		new: `r.lsn = 0`,
+	},
+	{
+		id: "R24", what: "a new owner appends fetched records twice",
+		file: "internal/journal/replication/fetch.go", judges: byModel,
+		old: `at == m.at {`,
+		new: `at.known() {`,
+	},
+	{
+		id: "R25", what: "a new owner fetches nothing from a standby that is ahead",
+		file: "internal/journal/replication/fetch.go", judges: byModel,
+		old: `log == nil || !v.Continues`,
+		new: `true || !v.Continues`,
+	},
+	{
+		id: "R26", what: "a previous owner streams the positions of its successor",
+		file: "internal/journal/replication/standby.go", judges: byModel,
+		old: `s.cfg.Owner.stopBefore(taken)`,
+		new: `_ = taken`,
+	},
+	{
+		id: "R27", what: "an older release gets messages with positions",
+		file: "risk/engine_failover.go", judges: byModel,
+		old: `l.allRead(others, announcedVersion)`,
+		new: `true`,
+	},
+	{
+		id: "R28", what: "the start of an order manager depends on the epoch of a standby",
+		file: "orders/manager_journal.go", judges: byCopy,
+		old: `m.recordAnyway(Timeout{ID: lookUpID})`,
+		new: `m.machine.copied = true`,
 	},
 }

@@ -19,6 +19,7 @@ import (
 // concurrent use.
 type Link struct {
 	dropped atomic.Pointer[[]string]
+	largest atomic.Int64
 	fault   atomic.Pointer[CallFault]
 }
 
@@ -33,7 +34,14 @@ func (l *Link) InterceptCalls(fault CallFault) { l.fault.Store(&fault) }
 // MEMBER/ACCOUNT. It replaces the previous list.
 func (l *Link) DropCopies(copies ...string) { l.dropped.Store(&copies) }
 
+// DropLargeCopies silently drops the replication messages that exceed size bytes, or none if it is
+// 0. A whole copy then never arrives, which stands in for a long history.
+func (l *Link) DropLargeCopies(size int) { l.largest.Store(int64(size)) }
+
 func (l *Link) drops(to string, message []byte) bool {
+	if largest := l.largest.Load(); largest > 0 && int64(len(message)) > largest {
+		return true
+	}
 	copies := l.dropped.Load()
 	if copies == nil {
 		return false
