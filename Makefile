@@ -329,7 +329,7 @@ bench-failover: ## Time the takeovers and moves of a trading account in three no
 	$(GO) test -vet=off -count=1 -v ./test/e2e -run TestFailoverBenchmark -failover-rounds $(or $(ROUNDS),6)
 
 .PHONY: bench-owner
-bench-owner: ## Time changes of owner after long histories and partial failures (ROWS=kill,move,memory,route,feed,horizon ORDERS=1000,100000,1000000 ROUNDS=10)
+bench-owner: ## Time changes of owner after long histories and partial failures (ROWS=kill,move,sync,memory,route,feed,horizon,config ORDERS=1000,100000,1000000 ROUNDS=10)
 	GOGC=100 $(GO) test -vet=off -count=1 -timeout 1h -parallel 3 -v ./test/e2e -run TestOwnerBenchmark -owner-rounds $(or $(ROUNDS),10) \
 	  $(if $(ROWS),-owner-rows $(ROWS)) $(if $(ORDERS),-owner-orders $(ORDERS))
 

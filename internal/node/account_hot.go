@@ -174,6 +174,7 @@ func (h *hotState) apply(ctx context.Context, out actors.Outside, r *hotRun, rec
 		if state, err = orders.Replay(h.options, durableRecords(ctx, out, r.journal, r.base), r.base); err != nil {
 			return nil, false, err
 		}
+		h.log.Info("loaded the account from the journal, to stand by")
 	}
 	copied, err = state.Apply(records, out.Beat)
 	if err != nil {

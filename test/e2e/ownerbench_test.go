@@ -12,12 +12,13 @@ import (
 
 var (
 	ownerRounds = flag.Int("owner-rounds", 0, "samples for each row of TestOwnerBenchmark")
-	ownerRows   = flag.String("owner-rows", "kill,move,memory,route,feed,horizon", "rows of TestOwnerBenchmark")
-	ownerOrders = flag.String("owner-orders", "1000,100000,1000000", "filled orders before the rows kill, move and memory")
+	ownerRows   = flag.String("owner-rows", "kill,move,sync,memory,route,feed,horizon,config", "rows of TestOwnerBenchmark")
+	ownerOrders = flag.String("owner-orders", "1000,100000,1000000", "filled orders before the rows kill, move, sync and memory")
 	ownerTraded = flag.Int("owner-traded", 3000, "how many of those orders the exchange fills; the others are written to the journal beforehand")
 )
 
-// movedOrders is the only history at which moves are timed together with kills. Each sample waits for two whole copies.
+// movedOrders is the only history at which moves are timed together with kills. Each sample waits
+// for a replay.
 const movedOrders = 100_000
 
 // TestOwnerBenchmark times the changes of owner of an account with ten strategies, by the exchange's ledger.
@@ -27,7 +28,7 @@ func TestOwnerBenchmark(t *testing.T) {
 	}
 	wanted := func(row string) bool { return slices.Contains(strings.Split(*ownerRows, ","), row) }
 	for text := range strings.SplitSeq(*ownerOrders, ",") {
-		if !wanted("kill") && !wanted("move") && !wanted("memory") {
+		if !wanted("kill") && !wanted("move") && !wanted("sync") && !wanted("memory") {
 			break
 		}
 		t.Run(text, func(t *testing.T) {
@@ -45,6 +46,9 @@ func TestOwnerBenchmark(t *testing.T) {
 				if wanted("memory") {
 					b.logMemory(count, "after the moves")
 				}
+			}
+			if wanted("sync") {
+				b.sample(fmt.Sprintf("move after %d orders, no standby in sync", count), b.timeUnprotected)
 			}
 			if wanted("kill") {
 				b.sample(fmt.Sprintf("kill -9 after %d orders, to the first fill", count), b.timeKill(filledEvent))
@@ -87,6 +91,7 @@ func (b *ownerBench) timeKill(until venueEventKind) func(string) time.Duration {
 		b.kill(owner)
 		took := b.first(until, owner).Sub(began)
 		b.restart(owner)
+		b.loading = loading{loadedCopy, 1}
 		return took
 	}
 }
@@ -95,6 +100,7 @@ func (b *ownerBench) timeMove(owner string) time.Duration {
 	last := b.beginFault()
 	b.done = append(b.done, takenOver{})
 	b.moveAway(owner)
+	b.loading = loading{loadedJournal, 1}
 	first := b.first(orderEvent, owner)
 	for _, e := range b.ledger.events {
 		if e.kind == orderEvent && e.node == owner {

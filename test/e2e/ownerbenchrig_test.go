@@ -99,7 +99,20 @@ type ownerBench struct {
 	proxies map[string]*process // between each node and the exchange
 	ledger  ledgerTail
 	logged  map[*process]int // length of each log at the last fault
+	loading loading
 }
+
+// loading says how many nodes have to log a text after the last fault, before both standbys are
+// ready.
+type loading struct {
+	text  string
+	nodes int
+}
+
+const (
+	loadedCopy    = "loaded the owner's copy"
+	loadedJournal = "loaded the account from the journal"
+)
 
 func openOwnerBench(t *testing.T, row string, seeded int) *ownerBench {
 	c := &trio{t: t, kind: "portfolio"}
@@ -122,6 +135,7 @@ func openOwnerBench(t *testing.T, row string, seeded int) *ownerBench {
 	c.prepare(ownerBenchConfig(b.hurry, row == "horizon"))
 	if seeded > 0 {
 		b.seeded = true
+		b.loading = loading{loadedCopy, 2}
 		b.seedJournal(seeded)
 	}
 	c.launch()
@@ -148,11 +162,11 @@ func (b *ownerBench) settle() (owner string) {
 	b.awaitWithin(5*time.Minute, "the standbys have loaded their copies", func() (bool, any) {
 		loaded := 0
 		for _, p := range b.nodes {
-			if strings.Contains(p.seen.String()[b.logged[p]:], "loaded the owner's copy") {
+			if strings.Contains(p.seen.String()[b.logged[p]:], b.loading.text) {
 				loaded++
 			}
 		}
-		return loaded >= 2 || !b.seeded, loaded // a small copy can arrive before the first replay, which logs nothing
+		return loaded >= b.loading.nodes || !b.seeded, loaded // a small copy can arrive before the first replay, which logs nothing
 	})
 	<-time.After(time.Second) // a standby's FIX engine takes that long to start
 	owner = b.trio.awaitOwner("A1", "is replicated", func(a ownedAccount) bool { return a.replicated() && a.Stops == 1 }).Owner
