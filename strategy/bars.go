@@ -45,6 +45,10 @@ type bars struct {
 	one   bool // the strategy has OnBar
 	all   bool // it has OnBars
 
+	// These hide the fields of runState, because a removed instrument has no bars.
+	instruments []market.Instrument
+	places      map[market.Instrument]int
+
 	builders []*barBuilder // shortest first
 	own      *barBuilder   // of the configured length
 	current  *barBuilder   // whose bar a handler has
@@ -88,6 +92,8 @@ type barHost interface {
 // newBars returns bars of the configured length.
 func newBars(run *runState, shell barHost) bars {
 	bs := bars{runState: run, shell: shell, next: never, deadline: never}
+	bs.instruments = run.configured()
+	bs.places = run.configuredPlaces()
 	_, bs.one = bs.user.(BarHandler)
 	_, bs.all = bs.user.(BarsHandler)
 	bs.health, bs.feedLengths = make(barHealth, len(bs.cfg.Contracts)+1), make([]time.Duration, len(bs.cfg.Contracts)+1)
