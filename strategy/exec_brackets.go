@@ -245,7 +245,11 @@ func (bs *brackets) endIn(i market.Instrument) {
 // adopting their orders.
 func (bs *brackets) restore(all []orders.Bracket) {
 	for _, r := range all {
-		if _, mine := bs.places[r.Instrument]; !mine { // the entry was never placed, or the configuration has changed
+		_, mine := bs.places[r.Instrument]
+		if !mine && r.Filled > 0 && bs.keepsForeignBrackets() {
+			continue
+		}
+		if !mine { // the entry was never placed, or the configuration has changed
 			bs.saveExits(bs.route(market.Instrument{}), DecisionOf(r.Entry), orders.Exits{})
 			for _, to := range bs.cfg.Routing.Others {
 				bs.saveExits(to, DecisionOf(r.Entry), orders.Exits{})

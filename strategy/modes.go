@@ -122,6 +122,10 @@ func (s *runState) warmsBesideSaved() bool { return s.rules.atLeast(3) && s.comm
 // showsPastPositions reports whether a handled bar is replayed with the position of its time.
 func (s *runState) showsPastPositions() bool { return s.rules.atLeast(3) && s.commitsState() }
 
+// keepsForeignBrackets reports whether the levels of a position in an instrument that the run lacks stay
+// in the journal, for a run that has it again.
+func (s *runState) keepsForeignBrackets() bool { return s.rules.atLeast(3) }
+
 // readsClockPerHandler reports whether each handler call has its own time. Otherwise it has that of
 // its message.
 func (s *runState) readsClockPerHandler() bool { return s.rules.atLeast(3) }
