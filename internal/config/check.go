@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/market"
-	"github.com/failshut/failshut/risk"
 )
 
 // errorf records an error at the position of the value of path.
@@ -100,6 +99,7 @@ func (d *decoder) checkNode(f *File, strategies Strategies) {
 		d.checkLimits(f)
 	}
 	d.checkStrategies(n, known, strategies)
+	d.checkRenames(n, known)
 	d.checkIgnoredKeys(n)
 	d.checkFeedRoutes(n)
 	d.checkWatchdog(n.Watchdog)
@@ -265,7 +265,7 @@ func (d *decoder) checkStrategies(n *Node, known declared, strategies Strategies
 	accounts, instruments := n.accountsByName(), setOf(known.instruments)
 	for i, s := range n.Strategies {
 		path := fmt.Sprintf("strategies[%d]", i)
-		if k, err := risk.ParseScope("a/"+s.Name+"/*", false); err != nil || k.Strategy != s.Name || s.Name == risk.All {
+		if !isStrategyName(s.Name) {
 			d.errorf(path+".name", "%s.name is %q, want up to 100 ASCII characters without spaces or any of * + /", path, s.Name)
 		}
 		d.checkAccountsOf(path, s, accounts, known)

@@ -36,6 +36,7 @@ type Account struct {
 	fitness    *fitnessMonitor // nil without standbys
 	queues     []*commit.Queue
 	manifest   *redeploy.Keeper // nil in a backtest
+	leftovers  leftovers
 	refusals   refusalCounts
 	lastLogout condition.Current                 // why the session is down
 	reported   atomic.Pointer[reportedCapital]   // nil until the venue reports its cash

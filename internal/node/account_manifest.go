@@ -12,6 +12,14 @@ func (a *Account) keepManifest() []*commit.Queue {
 	if a.n.env.NoCommits {
 		return a.queues
 	}
-	a.manifest = redeploy.NewKeeper(redeploy.KeeperConfig{Deployment: redeploy.Describe(a.n.plan)})
+	for _, shell := range a.n.plan.Retained.Strategies {
+		if shell.Trades(a.plan.Account) && !shell.NoContinuity {
+			lost := func() { a.n.strategies.outdate(a.plan.Account, shell.Name) }
+			a.queues = append(a.queues, &commit.Queue{Strategy: shell.Name, Lost: lost})
+		}
+	}
+	a.leftovers.a = a
+	a.n.AddWarnings(a.leftovers.warnings)
+	a.manifest = redeploy.NewKeeper(redeploy.KeeperConfig{Deployment: redeploy.Describe(a.n.plan), Compared: a.leftovers.apply})
 	return append(slices.Clone(a.queues), a.manifest.Queue)
 }

@@ -70,6 +70,7 @@ type strategyAccount interface {
 	granted() bool
 	queueOf(name string) *commit.Queue
 	mayRun() bool
+	HasLeftover(strategy string, i market.Instrument) bool
 	route(name string, router strategy.OrderRouter, alive func() error) strategy.Route
 	refused(name, code string, count uint64)
 }
@@ -109,8 +110,7 @@ type hostedStrategy struct {
 
 func newStrategies(shared *strategyEnv, accountOf func(market.Account) *Account) (_ *strategies, err error) {
 	ss := &strategies{shared: shared, byName: map[string]*hostedStrategy{}}
-	for i := range shared.plan.Strategies {
-		p := &shared.plan.Strategies[i]
+	for _, p := range hostedPlans(shared.plan) {
 		s := &hostedStrategy{strategyEnv: shared, spec: p, name: p.Name, actor: StrategyActor(p.Name), books: strategy.NewBooks(p.Contracts)}
 		s.backlog = eventBacklog{name: s.name, log: s.log, risk: s.risk}
 		s.stream = eventStream{backlog: &s.backlog, to: actors.Follow[strategy.Message](s.sys, s.actor)}

@@ -29,7 +29,10 @@ func (ss *strategies) children() []supervision.Child {
 	g := sup.Groups.Strategy
 	var out []supervision.Child
 	for _, s := range ss.all {
-		p := s.env.Overrides.Apply(*s.spec)
+		p := *s.spec
+		if !s.isShell() {
+			p = s.env.Overrides.Apply(p)
+		}
 		c := timed(supervision.DefaultChild(strategyChild, func(ctx context.Context, b *supervision.StartContext) error {
 			return s.start(ctx, b, p)
 		}), sup.Shutdown.Strategy, sup.Watchdogs.Strategy)
@@ -76,7 +79,7 @@ func (s *hostedStrategy) start(ctx context.Context, b *supervision.StartContext,
 	run := s.newRunLog(alive)
 	routes := s.routes(alive, run)
 	to := actors.Follow[strategy.Message](s.sys, s.actor)
-	endpoint := s.signals.Connect(s.name, to.Tell, alive)
+	endpoint := s.signals.Connect(s.plan.Retained.FileName(s.name), to.Tell, alive)
 	if why == strategy.WhyCrash {
 		endpoint.NoteCrash()
 	}
@@ -107,11 +110,19 @@ func (s *hostedStrategy) start(ctx context.Context, b *supervision.StartContext,
 	cfg.PublishWarmup = endpoint.PublishWarmup
 	cfg.Actions = s.stream.pastActions
 	cfg.Ear = &acker{&s.backlog, b.Fence().Check}
-	s.guardState(&cfg, run, &p, user, b.Epoch())
+	empty, isShell := user.(*emptyStrategy)
+	if isShell && run != nil {
+		cfg.Commits = newShellLog(run, empty)
+	} else {
+		s.guardState(&cfg, run, &p, user, b.Epoch())
+	}
+	s.continueExits(&cfg)
 	if cfg.Commits != nil {
 		cfg.Actions = s.stream.journalledSplits
 	}
-	s.recorder.begin(&cfg, &p, user, b.Epoch())
+	if !isShell { // no binary could replay it
+		s.recorder.begin(&cfg, &p, user, b.Epoch())
+	}
 	shell := strategy.NewShell(cfg, user, why, func(evidence string) error {
 		if show := s.bookRequester(); show != nil {
 			_ = show() // a channel that is down sends all books when it recovers
@@ -135,7 +146,7 @@ func (s *hostedStrategy) start(ctx context.Context, b *supervision.StartContext,
 func strategyNames(p *nodeplan.Plan) (names []string) {
 	for _, group := range [][]nodeplan.StrategyPlan{p.Strategies, p.Remote} {
 		for i := range group {
-			names = append(names, group[i].Name)
+			names = append(names, p.Retained.FileName(group[i].Name))
 		}
 	}
 	return names

@@ -191,7 +191,7 @@ func (n *Node) observer() supervision.Child {
 	c := supervision.DefaultChild("observer", func(_ context.Context, b *supervision.StartContext) error {
 		b.Run(func(ctx context.Context, out actors.Outside) error {
 			var lease leaseWatch
-			var warnAt time.Time
+			var warnAt, reviewAt time.Time
 			for last := out.Instant(); ; {
 				if err := out.Until(ctx, out.Now().Add(observeEvery)); err != nil {
 					return err
@@ -203,6 +203,7 @@ func (n *Node) observer() supervision.Child {
 				n.changes.notify()
 				n.Monitor.Sample()
 				n.strategies.sampleLoad()
+				reviewAt = n.reviewLeftovers(out.Now(), reviewAt)
 				warnAt = n.logCalendarWarnings(out.Now(), warnAt)
 			}
 		})

@@ -64,6 +64,9 @@ func (svc *Service) Strategies() any {
 	return a
 }
 
+// Aliases returns the file's name by stored name, for the renamed strategies.
+func (svc *Service) Aliases() map[string]string { return svc.n.Plan().Retained.Aliases }
+
 func (svc *Service) strategyRow(s nodeplan.StrategyPlan) strategyRow {
 	row := strategyRow{
 		Name: s.Name, Node: svc.ownerOf(s.Account), Use: s.Use, Accounts: s.Accounts(), Status: svc.strategyStatus(s).Status,
@@ -244,6 +247,7 @@ func (svc *Service) strategyWarnings() (out []string) {
 		for _, p := range a.Blotter().Positions {
 			switch {
 			case p.Inventory.Qty() == 0 || svc.managed(a.ID(), p.Strategy, p.Instrument):
+			case a.HasLeftover(p.Strategy, p.Instrument): // it has its own warning
 			case p.Strategy == "" && a.TakenOverWithoutCopy():
 				out = append(out, fmt.Sprintf("account %s holds %s %s that belong to no strategy after a takeover without a current copy; give them to "+
 					"their strategy with `failshut positions adjust` before the reset, see %s", a.ID(), p.Inventory.Qty(), p.Instrument.Symbol(), node.TakeoverRunbook))

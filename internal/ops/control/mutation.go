@@ -71,6 +71,9 @@ func (s *Server) handlePost(roles anyOf, do change, by executor) slotHandler {
 			a.fail(ctx, w, usage("the header Idempotency-Key is missing or longer than %d bytes", maxKey))
 			return
 		}
+		if forwardedOf(r) == nil && r.Pattern != messageRoute {
+			body = s.storedNames.inJSON(body)
+		}
 		full := strings.Join([]string{id.name, r.Method, r.URL.Path, key}, "\x00")
 		status, answer, problem := by(ctx, full, mutation{id, body, p, r.PathValue("id"), r.URL.Query()}, a.recording(a.routedChange(r, do)))
 		if problem != nil {

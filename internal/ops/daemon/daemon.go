@@ -21,6 +21,7 @@ import (
 	"github.com/failshut/failshut/internal/journal"
 	"github.com/failshut/failshut/internal/node"
 	"github.com/failshut/failshut/internal/node/feedrun"
+	"github.com/failshut/failshut/internal/node/redeploy"
 	"github.com/failshut/failshut/internal/ops/backup"
 	"github.com/failshut/failshut/internal/ops/datadir"
 	"github.com/failshut/failshut/internal/telemetry/logging"
@@ -122,10 +123,17 @@ func (d *Daemon) open(ctx context.Context, seed uint64) error {
 	if d.cfg.File, listings, err = loadInstruments(ctx, d.cfg.File, host, false, readTerms(d.cfg.Dir)...); err != nil {
 		return err
 	}
-	plan, err := nodeplan.FromFile(d.cfg.File, d.cfg.Defs)
+	disk := d.cfg.Disk
+	if disk == nil {
+		disk = journal.OS()
+	}
+	earlier := readEarlier(disk, filepath.Join(d.cfg.Dir, journalDir), d.cfg.Log)
+	earlier.Names = readNames(d.cfg.Dir)
+	file, plan, err := redeploy.Retain(d.cfg.File, d.cfg.Defs, earlier)
 	if err != nil {
 		return err
 	}
+	d.cfg.File = file
 	listings.applyTo(plan)
 	for i, v := range plan.Venues {
 		if v.FIX, err = nodeplan.LoadFIXSettings(d.cfg.File.Node.Venues[i], plan.Node, d.cfg.Folder); err != nil {
@@ -155,10 +163,6 @@ func (d *Daemon) open(ctx context.Context, seed uint64) error {
 	if d.lock, err = datadir.Acquire(d.cfg.Dir, plan.Node, d.started); err != nil {
 		return err
 	}
-	disk := d.cfg.Disk
-	if disk == nil {
-		disk = journal.OS()
-	}
 	files, err := disk.List(filepath.Join(d.cfg.Dir, journalDir))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("read the journal directory: %w", err)
@@ -167,6 +171,7 @@ func (d *Daemon) open(ctx context.Context, seed uint64) error {
 		return err
 	}
 	saveTerms(d.cfg.Dir, listings.loaded, d.cfg.Log)
+	saveNames(d.cfg.Dir, plan.Retained.Aliases, d.cfg.Log)
 	if err := d.openExchanges(ctx); err != nil {
 		return err
 	}

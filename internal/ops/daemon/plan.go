@@ -7,17 +7,20 @@ import (
 	"github.com/failshut/failshut/internal/config"
 	"github.com/failshut/failshut/internal/config/nodeplan"
 	"github.com/failshut/failshut/internal/node"
+	"github.com/failshut/failshut/internal/node/redeploy"
 	"github.com/failshut/failshut/strategy"
 )
 
 // LoadPlan returns the plan of f for a node without a data directory. Like Open, it loads the omitted
-// terms of the instruments from their venues, through env.Dial. Paths are relative to folder.
+// terms of the instruments from their venues, through env.Dial, and retains what the journal on env.Disk
+// may still hold. Paths are relative to folder.
 func LoadPlan(ctx context.Context, f *config.File, defs strategy.Defs, env *node.Env, folder string) (*nodeplan.Plan, error) {
-	f, listings, err := loadInstruments(ctx, f, hostOf(env, folder), false)
+	host := hostOf(env, folder)
+	f, listings, err := loadInstruments(ctx, f, host, false)
 	if err != nil {
 		return nil, err
 	}
-	plan, err := nodeplan.FromFile(f, defs)
+	_, plan, err := redeploy.Retain(f, defs, readEarlier(env.Disk, env.Dir, host.Log))
 	if err != nil {
 		return nil, err
 	}

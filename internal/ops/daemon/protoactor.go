@@ -88,11 +88,16 @@ func (p programs) attach(c nodeOptions) ([]supervision.Child, error) {
 }
 
 func (p programs) config(listen string, certificates strategypid.Certificates, log *slog.Logger) strategypid.Config {
-	metrics := p.n.Metrics()
+	metrics, stored := p.n.Metrics(), p.n.Plan().Retained.StoredName
 	return strategypid.Config{
 		Listen: listen, Certificates: certificates, Log: log,
-		Admit: p.n.Admit, Wait: strategyWait,
-		Forward: p.forward, Elsewhere: func(strategy string) bool { return p.owner(strategy) != "" },
+		Admit: func(strategy string, m outside.Message, done func(outside.Reply, error)) (*outside.Delivery, error) {
+			return p.n.Admit(stored(strategy), m, done)
+		},
+		Forward: func(ctx context.Context, strategy string, m outside.Message) (outside.Reply, error) {
+			return p.forward(ctx, stored(strategy), m)
+		},
+		Elsewhere: func(strategy string) bool { return p.owner(stored(strategy)) != "" }, Wait: strategyWait,
 		Events: strategypid.Events{
 			Connected: func(from strategypid.Peer) { p.record(from, audit.Record{Outcome: audit.Applied}) },
 			Handled:   func(from strategypid.Peer) { metrics.ProgramHandled(from.Program) },

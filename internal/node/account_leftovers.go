@@ -1,0 +1,158 @@
+package node
+
+import (
+	"fmt"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/failshut/failshut/internal/node/flatten"
+	"github.com/failshut/failshut/internal/node/redeploy"
+	"github.com/failshut/failshut/internal/util/holdings"
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/orders"
+	"github.com/failshut/failshut/risk"
+)
+
+// leftoverPoll is how often an account with leftovers is compared again.
+const leftoverPoll = time.Second
+
+// leftover is a position, or open orders, of a strategy or in an instrument that the file no longer has.
+type leftover struct {
+	holdings.Position
+	strategy string
+	removed  bool // the strategy, as opposed to the instrument
+	managed  bool // a shell runs its exits
+}
+
+// leftovers applies the comparisons of one account's redeploy.Keeper. It is safe for concurrent use.
+type leftovers struct {
+	a       *Account
+	current atomic.Pointer[[]leftover]
+}
+
+// all returns the leftovers of the latest comparison, if the account is on this node.
+func (l *leftovers) all() []leftover {
+	if all := l.current.Load(); all != nil && len(*all) > 0 && l.a.mayRun() {
+		return *all
+	}
+	return nil
+}
+
+// apply restricts the scopes that p concerns, and starts or stops the shells. The order manager calls it
+// before its first logon, so no order precedes the restrictions.
+func (l *leftovers) apply(p redeploy.Plan) {
+	n, account := l.a.n, string(l.a.ID())
+	exitsOnly := l.retainedScopes()
+	var all []leftover
+	for _, o := range p.Strategies {
+		for _, i := range o.Blocked {
+			exitsOnly[risk.Scope{Account: account, Strategy: o.Strategy, Instrument: i.String()}] = true
+		}
+		for _, x := range o.Positions {
+			if removed := o.Change == redeploy.Removed; removed || slices.Contains(o.Dropped, x.Instrument) {
+				exitsOnly[risk.Scope{Account: account, Strategy: o.Strategy, Instrument: x.Instrument.String()}] = true
+				all = append(all, leftover{x, o.Strategy, removed, n.strategies.runsExits(o.Strategy, l.a.ID(), x.Instrument)})
+			}
+		}
+	}
+	n.Risk.AllowOnlyExits(l.a.ID(), exitsOnly)
+	if before := l.current.Swap(&all); before == nil && len(all) > 0 || before != nil && !slices.Equal(*before, all) {
+		n.refreshRosters()
+	}
+}
+
+// retainedScopes returns what the plan has beyond the file. It must not be entered even while it is flat.
+func (l *leftovers) retainedScopes() map[risk.Scope]bool {
+	r, account := &l.a.n.plan.Retained, string(l.a.ID())
+	scopes := map[risk.Scope]bool{}
+	for _, i := range r.Instruments {
+		scopes[risk.Scope{Account: account, Strategy: risk.All, Instrument: i.String()}] = true
+	}
+	for _, s := range r.Strategies {
+		scopes[risk.Scope{Account: account, Strategy: s.Name, Instrument: risk.All}] = true
+	}
+	for name, contracts := range r.Dropped {
+		for _, c := range contracts {
+			scopes[risk.Scope{Account: account, Strategy: name, Instrument: c.Instrument.String()}] = true
+		}
+	}
+	return scopes
+}
+
+// review cancels the orders that would enlarge a leftover, and asks for a new comparison.
+func (l *leftovers) review() {
+	all := l.all()
+	if len(all) == 0 {
+		return
+	}
+	_ = l.a.Tell(redeploy.Refresh) // the next review repeats it
+	b := l.a.Blotter()
+	if b == nil || !slices.ContainsFunc(all, func(x leftover) bool { return x.Orders > 0 }) {
+		return
+	}
+	for o := range b.Orders() {
+		concerns := func(x leftover) bool { return x.strategy == o.Strategy && x.Instrument == o.Instrument }
+		if o.Leaves > 0 && !o.Closing && slices.ContainsFunc(all, concerns) && enters(o, b) {
+			_ = l.a.Tell(orders.CancelOrder{Strategy: o.Strategy, Cause: o.Cause})
+		}
+	}
+}
+
+// enters reports whether an order would open, enlarge or reverse its strategy's position. The order manager
+// itself keeps the exits of brackets and the protective stops within the position.
+func enters(o *orders.OrderRow, b *orders.Blotter) bool {
+	var closable market.Qty
+	for _, p := range b.Positions {
+		if p.Strategy == o.Strategy && p.Instrument == o.Instrument {
+			closable = p.Inventory.Qty() * market.Qty(-o.Side.Sign())
+		}
+	}
+	return o.Parent == (risk.Cause{}) && o.Leaves > closable && (o.Trigger == 0 || closable <= 0)
+}
+
+// describe returns the cause, the state and the next command.
+func (x leftover) describe(a market.Account) string {
+	cause := fmt.Sprintf("the config file no longer gives %s to strategy %s", x.Instrument.Symbol(), x.strategy)
+	remedy := "put the instrument back"
+	if x.removed {
+		cause = fmt.Sprintf("the config file no longer has strategy %s for account %s", x.strategy, a)
+		remedy = "if it was renamed, add `renamed_from: " + x.strategy + "` to its entry"
+	}
+	held := fmt.Sprintf("%s %s", x.Qty, x.Instrument.Symbol())
+	if x.Qty == 0 {
+		held = "open orders in " + string(x.Instrument.Symbol())
+	}
+	state := "its stops and exits keep working"
+	if !x.managed {
+		state = "only its orders at the venue protect it"
+	}
+	return fmt.Sprintf("%s, which holds %s; %s; close it with `failshut flatten --scope %s`, or %s",
+		cause, held, state, flatten.ScopeOf(a, x.strategy, x.Instrument), remedy)
+}
+
+func (l *leftovers) warnings() (out []string) {
+	for _, x := range l.all() {
+		out = append(out, x.describe(l.a.ID()))
+	}
+	return out
+}
+
+// reviewLeftovers reviews all accounts if that is due, and returns the time of the next review.
+func (n *Node) reviewLeftovers(now, due time.Time) time.Time {
+	if now.Before(due) {
+		return due
+	}
+	for _, a := range n.all {
+		a.leftovers.review()
+	}
+	return now.Add(leftoverPoll)
+}
+
+// HasLeftover reports whether the account holds something of a strategy because of a removal from the
+// config file. The zero Instrument stands for any.
+func (a *Account) HasLeftover(strategy string, i market.Instrument) bool {
+	return slices.ContainsFunc(a.leftovers.all(), func(x leftover) bool {
+		return x.strategy == strategy && (!i.Valid() || x.Instrument == i)
+	})
+}

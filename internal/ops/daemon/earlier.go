@@ -1,0 +1,70 @@
+package daemon
+
+import (
+	"encoding/json"
+	"log/slog"
+	"maps"
+	"os"
+	"path/filepath"
+	"sync"
+
+	"github.com/failshut/failshut/internal/journal"
+	"github.com/failshut/failshut/internal/node/redeploy"
+	"github.com/failshut/failshut/internal/storage/atomicfile"
+	"github.com/failshut/failshut/market"
+)
+
+// readEarlier returns what the journal in dir says about earlier config files. Damage is left to the start of
+// the journal, which reports it.
+func readEarlier(disk journal.FS, dir string, log *slog.Logger) redeploy.Earlier {
+	manifests, err := redeploy.ReadManifests(disk, dir)
+	if err != nil {
+		log.Warn("cannot read which strategies and instruments ran before", "event", "deploy", "err", err)
+	}
+	read := sync.OnceValues(func() ([]redeploy.Held, error) { return redeploy.Read(journal.ReplayDir(disk, dir), nil) })
+	return redeploy.Earlier{Manifests: manifests, Holds: func(strategy string, i market.Instrument) bool {
+		held, err := read()
+		return err != nil || redeploy.Holds(held, strategy, i)
+	}}
+}
+
+// namesFile has the value of redeploy.Earlier.Names. It exists only once a strategy has been renamed.
+const namesFile = "names.json"
+
+type storedNames struct {
+	Version int               `json:"version"`
+	Names   map[string]string `json:"names"`
+}
+
+// readNames returns nil if the file is missing or damaged.
+func readNames(dir string) map[string]string {
+	var f storedNames
+	text, err := os.ReadFile(filepath.Join(dir, namesFile))
+	if err != nil || json.Unmarshal(text, &f) != nil || f.Version != 1 {
+		return nil
+	}
+	return f.Names
+}
+
+// saveNames records the aliases in force. It keeps the earlier ones of the same strategies, which
+// renamed_from may still name.
+func saveNames(dir string, aliases map[string]string, log *slog.Logger) {
+	before := readNames(dir)
+	names := map[string]string{}
+	for alias, stored := range before {
+		if aliases[stored] != "" {
+			names[alias] = stored
+		}
+	}
+	for stored, alias := range aliases {
+		names[alias] = stored
+		log.Info("a renamed strategy keeps its first name in logs, metrics and files", "event", "deploy", "strategy", stored, "name", alias)
+	}
+	if maps.Equal(before, names) {
+		return
+	}
+	text, _ := json.Marshal(storedNames{1, names}) // it has only strings
+	if err := atomicfile.Write(filepath.Join(dir, namesFile), text); err != nil {
+		log.Warn("failed to save the names of renamed strategies; keep renamed_from in the file", "event", "deploy", "err", err)
+	}
+}
