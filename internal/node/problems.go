@@ -35,7 +35,18 @@ func (n *Node) problems() []telemetry.Problem {
 	for _, f := range n.plan.Feeds {
 		add(telemetry.Topic{Feed: f.Name, Venue: f.Venue}, n.FeedConditions.Of(f.Name), telemetry.FeedLost)
 	}
-	return slices.Concat(out, n.strategies.warmupProblems(), n.strategies.overloadProblems(), n.strategies.hangProblems())
+	return slices.Concat(out, n.strategies.warmupProblems(), n.strategies.overloadProblems(), n.strategies.hangProblems(), n.leftoverProblems())
+}
+
+// leftoverProblems returns a problem for each leftover of the accounts on this node.
+func (n *Node) leftoverProblems() (out []telemetry.Problem) {
+	for _, a := range n.all {
+		for _, x := range a.leftovers.all() {
+			topic := telemetry.Topic{Kind: telemetry.Removed, Account: a.ID(), Strategy: x.strategy, Instrument: x.Instrument}
+			out = append(out, telemetry.Problem{Topic: topic, Cause: x.describe(a.ID())})
+		}
+	}
+	return out
 }
 
 // denials holds the conditions that have an alert of their own.

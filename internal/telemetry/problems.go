@@ -28,6 +28,7 @@ const (
 	ExitUnreached  ProblemKind = "exit_unreached"
 	HedgeUnreached ProblemKind = "hedge_unreached"
 	EntryUnreached ProblemKind = "entry_unreached"
+	Removed        ProblemKind = "removed"
 )
 
 // The problems of an account, a feed or a strategy.

@@ -78,6 +78,7 @@ const (
 	overloaded      = `problem_age_seconds{kind="overloaded",account="A1",strategy="s"}`
 	hung            = `problem_age_seconds{kind="hung",account="A1",strategy="s"}`
 	warmup          = `problem_age_seconds{kind="warmup",account="A1",strategy="s"}`
+	removed         = `problem_age_seconds{kind="removed",account="A1",strategy="s",instrument="ACME@SIM"}`
 	exitRejected    = `problem_age_seconds{kind="exit_rejected",account="A1",strategy="s",instrument="ACME@SIM"}`
 	entryRejected   = `problem_age_seconds{kind="entry_rejected",account="A1",strategy="s",instrument="ACME@SIM"}`
 
@@ -133,6 +134,7 @@ var alertCases = map[string]struct {
 	"FailshutExitWaiting":                {`targets_waiting_oldest_seconds{kind="exit"}`, 301, scrapeEvery, false, ""},
 	"FailshutExitRejected":               {exitRejected, 11, scrapeEvery, false, ""},
 	"FailshutEntryRejected":              {entryRejected, 11, scrapeEvery, false, ""},
+	"FailshutRemovedPosition":            {removed, 1, scrapeEvery, true, ""},
 	"FailshutKeyRefused":                 {keyRefused, 1, scrapeEvery, true, ""},
 	"FailshutBanned":                     {banned, 1, scrapeEvery, true, ""},
 	"FailshutConnectionLimit":            {connectionLimit, 1, scrapeEvery, true, ""},

@@ -183,6 +183,13 @@ var defaultAlerts = []rule{
 		runbook: "unprotected-position.md",
 	},
 	{
+		// The delay lets the orders of a flat strategy be cancelled.
+		name: "FailshutRemovedPosition", severity: page, hold: outageHold, scope: OfStrategy,
+		when:    problem{kind: telemetry.Removed},
+		summary: "No strategy code manages {instrument} of strategy {strategy} for account {account} on {node}",
+		runbook: "removed-position.md",
+	},
+	{
 		name: "FailshutExitRejected", severity: page, whileOpen: true, session: ofInstrument, scope: OfStrategy,
 		when:    problem{kind: telemetry.ExitRejected, above: rejectedFor},
 		lingers: whileAny(telemetry.ExitRejected, telemetry.ExitWaiting),
