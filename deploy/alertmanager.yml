@@ -33,8 +33,8 @@ inhibit_rules:
   - source_matchers: ['alertname=~"FailshutQuorumLost|FailshutJournalDead"', 'severity="page"']
     target_matchers: ['alertname="FailshutGateClosed"']
     equal: [job, instance]
-  # A refused key, a ban or a connection limit is the cause of these. A missing stop still pages.
-  - source_matchers: ['alertname=~"FailshutKeyRefused|FailshutBanned|FailshutConnectionLimit"', 'severity="page"', 'account!=""']
+  # A wrong account, a refused key, a ban or a connection limit is the cause of these. A missing stop still pages.
+  - source_matchers: ['alertname=~"FailshutWrongAccount|FailshutKeyRefused|FailshutBanned|FailshutConnectionLimit"', 'severity="page"', 'account!=""']
     target_matchers:
       - 'alertname=~"Failshut(SessionDown|GateClosed|UnknownOrder|OrdersRefused|ExitRejected|EntryRejected|ExitWaiting)"'
     equal: [job, instance, account]
@@ -76,7 +76,7 @@ inhibit_rules:
     equal: [job, instance, venue]
   # An outage spends error budget.
   - source_matchers:
-      - 'alertname=~"FailshutSessionDown|FailshutFeedStale|FailshutFeedSilentAtOpen|FailshutGateClosed|FailshutQuorumLost|FailshutAccountUntraded|FailshutKeyRefused|FailshutBanned|FailshutConnectionLimit"'
+      - 'alertname=~"FailshutSessionDown|FailshutFeedStale|FailshutFeedSilentAtOpen|FailshutGateClosed|FailshutQuorumLost|FailshutAccountUntraded|FailshutWrongAccount|FailshutKeyRefused|FailshutBanned|FailshutConnectionLimit"'
       - 'severity="page"'
     target_matchers:
       - 'alertname=~"FailshutBudgetBurn.*"'

@@ -78,6 +78,8 @@ type Account struct {
 	blotter     atomic.Pointer[Blotter]
 	settled     atomic.Pointer[journalBarrier] // completed journal barrier, passed to the next manager
 	gate        sync.Mutex                     // serializes gate calls across manager restarts
+
+	venueAccount atomic.Pointer[string] // see VenueAccount
 }
 
 // NewAccount returns an Account to be started with Child. It returns ErrParts if cfg is incomplete.
@@ -194,6 +196,7 @@ func (a *Account) StartOwner(ctx context.Context, b *supervision.StartContext) e
 	}
 	a.publish(b.Epoch(), d)
 	a.publishBlotter(b.Epoch(), d)
+	a.publishVenueAccount(d)
 	if _, err := supervision.Spawn(b, &managerActor{account: a, manager: d, barrier: before}, actors.WithBox(managerMailbox(a.cfg.Instruments)), actors.WithLane(LaneOf), actors.WithKey(sameCancel)); err != nil {
 		return err
 	}

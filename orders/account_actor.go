@@ -131,7 +131,11 @@ func (o *managerActor) Receive(c *actors.Context[Message], m Message) error {
 		}
 		return o.restartIfRecovered(c)
 	case Received:
-		switch v.In.(type) {
+		switch in := v.In.(type) {
+		case Cursor:
+			if !isProgress(in.Session) {
+				o.account.publishVenueAccount(o.manager)
+			}
 		case Link, MassEnd, Answer:
 			o.publish(c)
 		case PositionReport: // strategies size their exits by the result
@@ -179,7 +183,7 @@ func (o *managerActor) Stopping(c *actors.Context[Message], _ actors.Reason) err
 // journal.
 func (o *managerActor) attach(c *actors.Context[Message]) error {
 	s := attachment{to: c.Self(), fence: c.Fence(), nextIn: maps.Clone(o.manager.nextIn)}
-	if len(s.nextIn) == 0 { // no message has arrived since the takeover
+	if !hasProgress(s.nextIn) { // no message has arrived since the takeover
 		s.takeover = o.manager.takeoverNumber
 	}
 	return o.account.attach(s)

@@ -109,7 +109,7 @@ func (c *commits) onFlush(strategy string) {
 // showHoldings serves Queue.Holdings, unless the journal is incomplete.
 func (c *commits) showHoldings(w *batchWriter) {
 	if w.Holdings != nil && c.partial == nil {
-		w.Holdings(c.machine.describeHoldings())
+		w.Holdings(c.machine.describeHoldings(c.nextIn))
 	}
 }
 

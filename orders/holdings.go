@@ -18,15 +18,15 @@ func holdingsOf(source any) (out []holdings.Account) {
 	switch v := source.(type) {
 	case *Checkpoint:
 		for _, a := range v.Accounts() {
-			out = append(out, v.accounts[a].m.describeHoldings())
+			out = append(out, v.accounts[a].m.describeHoldings(v.accounts[a].nextIn))
 		}
 	case *Replayed:
-		out = append(out, v.state.m.describeHoldings())
+		out = append(out, v.state.m.describeHoldings(v.state.nextIn))
 	}
 	return out
 }
 
-func (m *Machine) describeHoldings() holdings.Account {
+func (m *Machine) describeHoldings(nextIn map[string]uint64) holdings.Account {
 	byName := map[string]holdings.Strategy{}
 	for name, s := range m.commits.strategies {
 		byName[name] = holdings.Strategy{Entries: outline(s.entries), Loss: uint8(s.loss)}
@@ -38,7 +38,7 @@ func (m *Machine) describeHoldings() holdings.Account {
 		s.Positions = append(s.Positions, p)
 		byName[key.strategy] = s
 	}
-	out := holdings.Account{Account: m.opt.Account}
+	out := holdings.Account{Account: m.opt.Account, VenueAccount: venueAccountIn(nextIn)}
 	for _, name := range slices.Sorted(maps.Keys(byName)) {
 		s := byName[name]
 		s.Name = name

@@ -151,7 +151,7 @@ func (m *Manager) load(r journal.Record) error {
 // a report that was not journalled is requested again.
 func count(nextIn map[string]uint64, in Input) {
 	if _, takeover := in.(TakeOver); takeover {
-		clear(nextIn)
+		clearProgress(nextIn)
 	}
 	if o, ok := originOf(in); ok {
 		o.countIn(nextIn)

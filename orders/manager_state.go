@@ -180,4 +180,4 @@ func (s *managerState) addPosition(key positionKey, by market.Qty) {
 func (s *managerState) noteTakeover(n uint64) { s.takeoverNumber = max(s.takeoverNumber, n) }
 
 // resetInbound restarts the inbound sequence numbers of all sessions.
-func (s *managerState) resetInbound() { clear(s.nextIn) }
+func (s *managerState) resetInbound() { clearProgress(s.nextIn) }

@@ -91,9 +91,9 @@ type Deps struct {
 	// With Now, a kill switch that the log replays from before NewEngine takes effect only once the
 	// node has registered, and so knows that it was not reset.
 	Now func() Reading
-	// Suspended, if set, returns CodeKeyRefused or CodeBanned while an account's venue takes no orders
-	// for that reason, and otherwise "". The account is then CANCEL_ONLY. It is polled, and must not
-	// block or call the Engine.
+	// Suspended, if set, returns CodeWrongAccount, CodeKeyRefused or CodeBanned while an account can
+	// send no orders for that reason, and otherwise "". The account is then CANCEL_ONLY. It is polled,
+	// and must not block or call the Engine.
 	Suspended func(market.Account) Code
 }
 

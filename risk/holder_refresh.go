@@ -106,6 +106,8 @@ func (h *Holder) localMode(l *ledger, name market.Account) (Mode, int) {
 	}
 	s, a := h.sessions[name], l.accounts[string(name)]
 	switch suspended := h.engine.suspension(name); {
+	case suspended == CodeWrongAccount:
+		return CancelOnly, localWrongAccount
 	case suspended == CodeKeyRefused:
 		return CancelOnly, localKeyRefused
 	case suspended == CodeBanned:

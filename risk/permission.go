@@ -30,6 +30,8 @@ func (p *Permission) ended() *Permission {
 const (
 	CodeKeyRefused Code = "KEY_REFUSED" // the venue refuses the API key, or its permission to trade
 	CodeBanned     Code = "BANNED"      // the venue has paused all requests because of a rate limit
+
+	CodeWrongAccount Code = "WRONG_ACCOUNT" // the config or key leads to another account than the journal's
 )
 
 // Reasons for a node-local mode. packLocal combines a mode and a reason into one atomic word.
@@ -55,6 +57,7 @@ const (
 	localMoving
 	localKeyRefused
 	localBanned
+	localWrongAccount
 	localNone
 )
 
@@ -65,7 +68,7 @@ var localCodes = [...]Code{
 	localDifference: CodeDifference, localClockJump: CodeClockJump, localStopping: CodeStopping, localFatal: CodeDigest,
 	localPermission: CodeNoPermission, localStale: CodeStaleIncarnation, localNoHolder: CodeHolderSilent, localElsewhere: CodeNoAccount, localNone: "",
 	localConfigDiffers: CodeConfigDiffers, localMoving: CodeMoving,
-	localKeyRefused: CodeKeyRefused, localBanned: CodeBanned,
+	localKeyRefused: CodeKeyRefused, localBanned: CodeBanned, localWrongAccount: CodeWrongAccount,
 }
 
 func packLocal(m Mode, reason int) uint32 { return uint32(m) | uint32(reason)<<8 }

@@ -36,6 +36,8 @@ type connection struct {
 	streamErr error     // why there is no event stream; see StreamOptional
 	listings  []Listing // as last read; used only by run
 
+	accountRead bool // see verifyAccount; used only by run
+
 	up        bool     // LinkLogon has been delivered
 	streaming bool     // events are delivered instead of buffered
 	buffer    []func() // events that wait for the missed fills
@@ -159,6 +161,10 @@ func (c *connection) call(op Op, f func(context.Context) error) error {
 	if op == OpFills || op == OpInstrumentFills || op == OpWorking || op == OpInstruments {
 		timeout *= listTimeouts
 	}
+	return c.callWithin(timeout, op, f)
+}
+
+func (c *connection) callWithin(timeout time.Duration, op Op, f func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(c.ctx, timeout)
 	defer cancel()
 	if err := c.s.limiter.Wait(ctx, op); err != nil {
@@ -188,6 +194,7 @@ func (c *connection) run() {
 		if c.s.hasDeadline() {
 			c.s.spawn(c.readClock)
 		}
+		c.reverifyAccount()
 		c.probeKey()
 		c.s.spawn(c.watchKey)
 		c.readSettings()
@@ -217,6 +224,9 @@ func (c *connection) logOn() (market.Timestamp, error) {
 	}
 	if err := c.call(OpLogon, func(ctx context.Context) error { return c.venue.Logon(ctx) }); err != nil {
 		return 0, fmt.Errorf("log on: %w", err)
+	}
+	if err := c.verifyAccount(accountWithin); err != nil {
+		return 0, err
 	}
 	return now, c.checkStream()
 }
@@ -345,6 +355,7 @@ func (c *connection) maintain() {
 		}
 		if now-settingsRead >= settingsEvery {
 			settingsRead = now
+			c.reverifyAccount()
 			c.readSettings()
 		}
 		switch {

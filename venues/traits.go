@@ -111,7 +111,7 @@ const (
 	OpInstrumentFills // InstrumentFills of an [InstrumentPoller]
 	OpReferencePrice  // ReferencePrice of a [ReferencePricer]
 	OpCash            // Cash of a [CashReader]
-	OpSettings        // NoShorting of a [ShortingReader]
+	OpSettings        // NoShorting of a [ShortingReader], and Account of an [AccountReader]
 )
 
 // Limit is a rate limit of the venue: requests may cost at most Max in any period of length Per.

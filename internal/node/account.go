@@ -38,6 +38,7 @@ type Account struct {
 	manifest   *redeploy.Keeper // nil in a backtest
 	leftovers  leftovers
 	refusals   refusalCounts
+	identity   *identityGuard
 	lastLogout condition.Current                 // why the session is down
 	reported   atomic.Pointer[reportedCapital]   // nil until the venue reports its cash
 	configured atomic.Pointer[configuredCapital] // for the latest blotter; may be nil
@@ -83,6 +84,7 @@ func newAccount(n *Node, p nodeplan.AccountPlan) (*Account, error) {
 	}
 	a.applyRules(&cfg)
 	a.replicate(&cfg)
+	a.guardIdentity(&cfg)
 	if a.replica != nil {
 		a.fitness = newFitnessMonitor(a)
 	}

@@ -1,16 +1,18 @@
 package node
 
 import (
+	"slices"
+
 	"github.com/failshut/failshut/internal/util/condition"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
 )
 
-// Conditions returns why the account cannot use its venue: a refused key and a ban, or else why its last
+// Conditions returns why the account cannot use its venue: its denials, or else why its last
 // connection ended. It is empty while the session works, and outside the session's hours.
 func (a *Account) Conditions() []condition.Condition {
-	if all := a.connector.conditions(); len(all) > 0 {
+	if all := a.denials(); len(all) > 0 {
 		return all
 	}
 	if inHours := a.venue.FIX.InHours; inHours != nil && !inHours(a.n.Now().Wall) {
@@ -22,6 +24,19 @@ func (a *Account) Conditions() []condition.Condition {
 	return nil
 }
 
+// denials returns the wrong account, the refused key and the ban that suspend the account, if any.
+func (a *Account) denials() []condition.Condition {
+	all, wrong := a.connector.conditions(), a.identity.wrong.Get()
+	if wrong.IsZero() {
+		return all
+	}
+	// Only a logon can end a refusal, so one that began earlier may be of another key.
+	all = slices.DeleteFunc(all, func(c condition.Condition) bool {
+		return c.Code == condition.KeyRefused && c.Since <= wrong.Since
+	})
+	return slices.Insert(all, 0, wrong)
+}
+
 // linkChanged is the value of orders.Events.LinkState.
 func (a *Account) linkChanged(e orders.LinkEvent, why string) {
 	a.n.log.Info("venue session changed state", "event", "session", "account", a.plan.Account, "code", e.String(), "why", why)
@@ -30,15 +45,18 @@ func (a *Account) linkChanged(e orders.LinkEvent, why string) {
 	} else {
 		a.lastLogout.Clear()
 	}
+	if e == orders.LinkLogon && !a.n.env.Backtest { // a backtest keeps no journal
+		_ = a.identity.verify("") // the logon has passed this check
+	}
 }
 
-// venueConditions holds the connector of each account. It is filled before the node starts.
-type venueConditions map[market.Account]connector
+// venueConditions holds each account. It is filled before the node starts.
+type venueConditions map[market.Account]*Account
 
 // gateCode is the value of risk.Deps.Suspended.
 func (all venueConditions) gateCode(a market.Account) risk.Code {
-	if c := all[a]; c != nil {
-		if found := c.conditions(); len(found) > 0 {
+	if account := all[a]; account != nil {
+		if found := account.denials(); len(found) > 0 {
 			return risk.Code(found[0].Code)
 		}
 	}

@@ -254,7 +254,7 @@ func New(p *nodeplan.Plan, w Env, h Hooks) (*Node, error) {
 			return nil, err
 		}
 		n.all = append(n.all, acc)
-		connectors[a.Account] = acc.connector
+		connectors[a.Account] = acc
 	}
 	n.strategies, err = newStrategies(&strategyEnv{
 		host: n, plan: p, env: &n.env, hooks: &n.hooks, sys: n.sys, now: n.readClocks, log: n.log, risk: n.Risk, monitor: n.Monitor,

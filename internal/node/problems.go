@@ -19,9 +19,13 @@ func (n *Node) problems() []telemetry.Problem {
 		}
 		t.Kind = cmp.Or(denials[c.Code], otherwise)
 		p := telemetry.Problem{Topic: t, Age: time.Duration(max(0, n.Now().Wall-int64(c.Since)))}
-		if t.Kind == otherwise {
+		switch t.Kind {
+		case otherwise:
 			p.Cause = "the last error was " + c.Quoted()
-		} else {
+		case telemetry.WrongAccount: // the text is ours
+			p.Reason = reasons.Of(reasons.Gate, string(c.Code))
+			p.Cause = c.Text
+		default:
 			p.Reason = reasons.Of(reasons.Gate, string(c.Code))
 			p.Text = c.Text
 		}
@@ -51,6 +55,7 @@ func (n *Node) leftoverProblems() (out []telemetry.Problem) {
 
 // denials holds the conditions that have an alert of their own.
 var denials = map[condition.Code]telemetry.ProblemKind{
+	condition.WrongAccount:    telemetry.WrongAccount,
 	condition.KeyRefused:      telemetry.KeyRefused,
 	condition.Banned:          telemetry.Banned,
 	condition.ConnectionLimit: telemetry.ConnectionLimit,

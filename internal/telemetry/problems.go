@@ -33,6 +33,7 @@ const (
 
 // The problems of an account, a feed or a strategy.
 const (
+	WrongAccount    ProblemKind = "wrong_account"
 	KeyRefused      ProblemKind = "key_refused"
 	Banned          ProblemKind = "banned"
 	ConnectionLimit ProblemKind = "connection_limit"

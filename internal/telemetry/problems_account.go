@@ -37,11 +37,14 @@ type accountProblems struct {
 	reported []Problem       // by the node, for all accounts
 }
 
+// denials lists the problems that keep an account from its venue.
+var denials = []ProblemKind{WrongAccount, KeyRefused, Banned, ConnectionLimit}
+
 // find returns the account's problems. If the venue denies it access, a position without a stop names
 // that cause too.
 func (x *accountProblems) find() []Problem {
 	denial := slices.IndexFunc(x.reported, func(p Problem) bool {
-		return p.Account == x.account && (p.Kind == KeyRefused || p.Kind == Banned || p.Kind == ConnectionLimit)
+		return p.Account == x.account && slices.Contains(denials, p.Kind)
 	})
 	if denial >= 0 {
 		x.rejections.forget(x.account) // they have a cause with its own alert, and will end with it

@@ -39,7 +39,7 @@ var healthy = values{
 	`targets_waiting_oldest_seconds{kind="exit"}`: 300, `targets_waiting_oldest_seconds{kind="entry"}`: 900,
 	unopened: 0, `account_taken_over`: 0,
 	keyRefused: absent, banned: absent, connectionLimit: absent, warmup: 0, overloaded: absent, exitRejected: 10, entryRejected: 10,
-	hung: 0,
+	hung: 0, wrongAccount: absent,
 
 	`gate_seconds_total{mode="OPEN"}`: 15, `gate_seconds_total{mode="CLOSED"}`: 0,
 	`feed_seconds_total{state="fresh"}`: 15, `feed_seconds_total{state="stale"}`: 0,
@@ -72,6 +72,7 @@ const (
 	clusterExpiry = `certificate_expiry_timestamp_seconds{listener="cluster"}`
 	twoWeeks      = 14 * 86400 // scenarios start at Unix time 0
 
+	wrongAccount    = `problem_age_seconds{kind="wrong_account",account="A1",venue="SIM"}`
 	keyRefused      = `problem_age_seconds{kind="key_refused",account="A1",venue="SIM"}`
 	banned          = `problem_age_seconds{kind="banned",account="A1",venue="SIM"}`
 	connectionLimit = `problem_age_seconds{kind="connection_limit",feed="main",venue="SIM"}`
@@ -135,6 +136,7 @@ var alertCases = map[string]struct {
 	"FailshutExitRejected":               {exitRejected, 11, scrapeEvery, false, ""},
 	"FailshutEntryRejected":              {entryRejected, 11, scrapeEvery, false, ""},
 	"FailshutRemovedPosition":            {removed, 1, scrapeEvery, true, ""},
+	"FailshutWrongAccount":               {wrongAccount, 1, scrapeEvery, true, ""},
 	"FailshutKeyRefused":                 {keyRefused, 1, scrapeEvery, true, ""},
 	"FailshutBanned":                     {banned, 1, scrapeEvery, true, ""},
 	"FailshutConnectionLimit":            {connectionLimit, 1, scrapeEvery, true, ""},

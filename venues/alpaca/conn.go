@@ -46,6 +46,7 @@ var (
 	_ venues.MarketHours      = (*conn)(nil)
 	_ venues.StreamOptional   = (*conn)(nil)
 	_ venues.InstrumentReader = (*conn)(nil)
+	_ venues.AccountReader    = (*conn)(nil)
 	_ venues.ShortingReader   = (*conn)(nil)
 	_ venues.TradingProber    = (*conn)(nil)
 )

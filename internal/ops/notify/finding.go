@@ -41,6 +41,7 @@ const (
 	noLeader        = "FailshutQuorumLost"
 	journalDead     = "FailshutJournalDead"
 	unprotected     = "FailshutUnprotectedPosition"
+	wrongAccount    = "FailshutWrongAccount"
 	keyRefused      = "FailshutKeyRefused"
 	banned          = "FailshutBanned"
 	connectionLimit = "FailshutConnectionLimit"
@@ -107,6 +108,8 @@ func (s subject) key() string {
 		return s.Name + "/" + s.Account + "/" + s.Detail
 	}
 	switch s.Name {
+	case wrongAccount:
+		return s.Name + "/" + s.Account
 	case keyRefused, banned, connectionLimit:
 		return s.Name + "/" + s.Venue
 	case sessionDown, feedStale, silentAtOpen:
@@ -170,8 +173,8 @@ func (s subject) wait() time.Duration {
 
 // causes lists the findings that can explain others, the most fundamental first.
 var causes = []string{
-	noLeader, nodeDown, journalDead, keyRefused, banned, connectionLimit, sessionDown, trip, feedStale, mismatch,
-	unprotected, unknownOrder, exitRejected, strategyDown, overloaded, noStandby, burnFast,
+	noLeader, nodeDown, journalDead, wrongAccount, keyRefused, banned, connectionLimit, sessionDown, trip, feedStale,
+	mismatch, unprotected, unknownOrder, exitRejected, strategyDown, overloaded, noStandby, burnFast,
 }
 
 // unprotectedExplains lists the findings that share the page of their position's missing stop.
@@ -179,7 +182,7 @@ var unprotectedExplains = []string{unknownOrder, exitRejected}
 
 // isDenial reports whether the finding says that a venue denies access to an account or a feed.
 func (s subject) isDenial() bool {
-	return s.Name == keyRefused || s.Name == banned || s.Name == connectionLimit
+	return s.Name == wrongAccount || s.Name == keyRefused || s.Name == banned || s.Name == connectionLimit
 }
 
 // isDenialKey reports whether key is that of the incident of such a finding.
@@ -199,7 +202,7 @@ func (c subject) explains(f subject) bool {
 		return is(outOfSync, noStandby) && f.Peer == c.Peer
 	case journalDead:
 		return is(gateClosed, outOfSync) && f.Node == c.Node
-	case keyRefused, banned, connectionLimit:
+	case wrongAccount, keyRefused, banned, connectionLimit:
 		// A position without a stop is not among these. Its own page names the same cause.
 		ofAccount := is(sessionDown, gateClosed, unknownOrder, refused, exitRejected, entryRejected, exitWaiting)
 		ofFeed := is(feedStale, feedSilent, silentAtOpen, warmupFailing, refused, exitWaiting)

@@ -128,6 +128,11 @@ var defaultAlerts = []rule{
 		summary: "No market data for {instrument} on {node} for 12 hours, so the venue may be open unnoticed", runbook: "connectivity.md",
 	},
 	{
+		name: "FailshutWrongAccount", severity: page, hold: outageHold, scope: OfAccount,
+		when:    problem{kind: telemetry.WrongAccount},
+		summary: "Account {account} on {node} sends no orders, exits or cancels", runbook: "venue-access.md",
+	},
+	{
 		name: "FailshutKeyRefused", severity: page, hold: outageHold, scope: OfAccount,
 		when:    problem{kind: telemetry.KeyRefused},
 		summary: "Venue {venue} refuses the API key of {account ?account} {feed ?feed} on {node}", runbook: "venue-access.md",

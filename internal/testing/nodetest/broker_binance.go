@@ -16,7 +16,10 @@ func Coin(n int) market.Instrument { return market.MustListed("BINANCE", symbolO
 
 // NewBinance returns an account at Binance Spot that holds 10,000 USDT and pays no fees. Its coins trade
 // at 100 USDT, in lots of 0.001. An order must be worth 5 USDT, and a market order may be for 40 coins.
-func NewBinance(t *testing.T, coins int) *Broker {
+func NewBinance(t *testing.T, coins int) *Broker { return NewBinanceAccount(t, coins, 1) }
+
+// NewBinanceAccount is NewBinance for the account with the given uid.
+func NewBinanceAccount(t *testing.T, coins int, uid int64) *Broker {
 	cash, _ := market.NotionalOf(10_000, 0)
 	minimum, _ := market.NotionalOf(5, 0)
 	cfg := venuetest.Config{Balances: map[string]market.Notional{"USDT": cash}}
@@ -27,7 +30,8 @@ func NewBinance(t *testing.T, coins int) *Broker {
 		}})
 	}
 	b, key, mux := newBroker(t, cfg), binancetest.NewKey(), http.NewServeMux()
-	mux.Handle("/", binancetest.New(b.Exchange, binancetest.Config{Key: key, MinNotional: minimum, MaxMarketQty: 40 * market.Unit}))
+	mock := binancetest.Config{Key: key, UID: uid, MinNotional: minimum, MaxMarketQty: 40 * market.Unit}
+	mux.Handle("/", binancetest.New(b.Exchange, mock))
 	b.Prices = binancefeed.NewLive(b.Exchange, mux)
 	gateway := newBinanceGateway(t, b.Gateway, mux)
 	b.serve = func(string) http.Handler { return gateway }

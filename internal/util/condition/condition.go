@@ -15,8 +15,9 @@ import (
 // Code is the reason code of a Condition.
 type Code string
 
-// The codes. KeyRefused and Banned also restrict an account's gate, under the same names.
+// The codes. The first three also restrict an account's gate, under the same names.
 const (
+	WrongAccount    Code = "WRONG_ACCOUNT"    // the config or key leads to another account than the journal's
 	KeyRefused      Code = "KEY_REFUSED"      // the venue refuses the API key, or its permission to trade
 	Banned          Code = "BANNED"           // the venue has paused all requests because of a rate limit
 	ConnectionLimit Code = "CONNECTION_LIMIT" // the login's connections are all in use

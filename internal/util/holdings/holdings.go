@@ -27,6 +27,8 @@ type Strategy struct {
 type Account struct {
 	Account    market.Account `json:"account"`
 	Strategies []Strategy     `json:"strategies"` // sorted by name
+
+	VenueAccount string `json:"venue_account,omitempty"` // see venueaccount.Parse; empty if unknown
 }
 
 // Of returns the accounts of an *orders.Checkpoint or an *orders.Replayed. Package orders sets it during

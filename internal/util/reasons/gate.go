@@ -37,7 +37,12 @@ var gateReasons = []Reason{
 		"fix the crash, release the fill or restart the node, then run failshut reset", restrictedGate + "#evidence_waits",
 	},
 
-	// The conditions of an account or a feed. The first two also restrict an account's gate.
+	// The conditions of an account or a feed. The first three also restrict an account's gate.
+	{
+		"WRONG_ACCOUNT", "the config or key leads to another venue account than the journal's",
+		"restore the earlier key and config; to change accounts, use a new data directory",
+		venueAccess + "#wrong-account",
+	},
 	{
 		"KEY_REFUSED", "the venue refuses the API key or its permission to trade",
 		"repair the key at the venue or replace it, and the node resumes by itself", venueAccess + "#refused-key",

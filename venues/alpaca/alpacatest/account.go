@@ -105,7 +105,19 @@ func (m *Mock) account(*http.Request) (int, any, error) {
 		}
 		equity, _ = equity.Plus(value)
 	}
-	return http.StatusOK, object{"status": "ACTIVE", "currency": "USD", "cash": cash, "equity": equity}, err
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return http.StatusOK, object{
+		"id": m.accountID, "status": "ACTIVE", "currency": "USD", "cash": cash, "equity": equity,
+		"account_blocked": false, "trading_blocked": false, "trade_suspended_by_user": false,
+	}, err
+}
+
+// SetAccountID changes the field id of the account.
+func (m *Mock) SetAccountID(id string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.accountID = id
 }
 
 func (m *Mock) configurations(*http.Request) (int, any, error) {

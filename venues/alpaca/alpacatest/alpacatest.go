@@ -44,6 +44,7 @@ type Mock struct {
 	streamDown       bool
 	noIOC            bool
 	noShorting       bool
+	accountID        string
 	inactive         map[market.Symbol]bool
 
 	hours             calendar
@@ -106,6 +107,8 @@ func ExchangeConfig() venuetest.Config {
 func New(x *venuetest.Exchange) *Mock {
 	m := &Mock{
 		x: x, mux: http.NewServeMux(), placing: make(chan struct{}, 1), limit: 200, quoteEvery: publishEvery,
+		accountID: "00000000-0000-4000-8000-0000000000a1",
+
 		inactive: map[market.Symbol]bool{}, opening: map[market.Symbol]market.Price{}, shown: map[market.Symbol][2]market.Price{},
 		pendingCancels: map[int64]bool{}, endings: map[int64]string{}, replaces: map[int64]int64{}, replacedBy: map[int64]int64{},
 		converted: map[string]bool{}, quietUntil: map[market.Symbol]time.Time{}, past: map[market.Symbol][]pastTrade{},

@@ -68,7 +68,7 @@ func (s *server) account(r *request) (any, error) {
 	}
 	return object{
 		"accountType": "SPOT", "canTrade": true, "canWithdraw": true, "canDeposit": true, "permissions": []string{"SPOT"},
-		"updateTime": s.x.Now().UnixMilli(), "uid": 1,
+		"updateTime": s.x.Now().UnixMilli(), "uid": max(1, s.cfg.UID),
 		"balances": objects(list, func(b venuetest.Balance) object {
 			return object{"asset": b.Asset, "free": decimal(b.Free()), "locked": decimal(b.Locked)}
 		}),

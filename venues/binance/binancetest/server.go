@@ -43,6 +43,7 @@ func NewKey() Key {
 // Config configures the mock.
 type Config struct {
 	Key         Key             // the only key that is accepted
+	UID         int64           // of the account; default 1
 	MinNotional market.Notional // the NOTIONAL filter of every symbol
 	WeightLimit int             // request weight per minute; default 6,000
 	OrderLimit  int             // unfilled orders per 10 seconds; default 50

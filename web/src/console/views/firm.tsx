@@ -39,6 +39,7 @@ const alarmsShown = 3;
 
 /** These alerts have a banner of their own. */
 const shownOtherwise = [
+  "FailshutWrongAccount",
   "FailshutKeyRefused",
   "FailshutBanned",
   "FailshutConnectionLimit",
