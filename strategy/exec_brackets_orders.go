@@ -215,6 +215,8 @@ func (bs *brackets) advance(i market.Instrument, urgent bool) {
 			claimed -= min(v.want, v.order.Leaves)
 		}
 		waits := v.order == nil && v.want > 0 && (v.blocked || v.price == 0 || v.opposed) && !bs.fillsAtNextRow()
+		// No event follows when the gate opens, and the price may have passed a level meanwhile.
+		waits = waits || v.blocked && v.price != 0 && bs.pollsBlockedBrackets()
 		poll = poll || !anyData || waits || b.fillBy != 0
 		wake = sooner(wake, b.retryAt(bs.instant, v.history))
 		if v.exitAfter > bs.instant {

@@ -99,6 +99,10 @@ func (s *runState) boundsByFirstFill() bool { return s.rules.atLeast(3) && !s.on
 // stop. Otherwise the strategy holds them all.
 func (s *runState) exitsBesideUnknown() bool { return s.rules.atLeast(3) }
 
+// pollsBlockedBrackets reports whether a bracket whose stop is working is reviewed when its gate opens.
+// Otherwise that waits for the next change of the quote.
+func (s *runState) pollsBlockedBrackets() bool { return s.rules.atLeast(3) && !s.onHistory() }
+
 // netsFees reports whether a fee in the instrument itself is distinguished from a sale, and leaves no
 // dust in positions and brackets.
 func (s *runState) netsFees() bool { return s.rules.atLeast(3) }
