@@ -74,7 +74,28 @@ func (m *Machine) openPositions() map[positionKey]holdings.Position {
 			add(key.strategy, &s.New, s.Qty)
 		}
 	}
+	m.countBrackets(out)
 	return out
+}
+
+// countBrackets sets Bracketed.
+func (m *Machine) countBrackets(positions map[positionKey]holdings.Position) {
+	strategies := map[string]bool{}
+	for key := range m.brackets {
+		strategies[key.strategy] = true
+	}
+	for strategy := range strategies {
+		for _, b := range m.bracketsOf(strategy) {
+			open, key := b.Filled, positionKey{strategy, b.Instrument}
+			for _, exit := range b.Children {
+				open -= exit.Cum
+			}
+			if p, held := positions[key]; held && open > 0 && b.Exits.StopLoss != 0 {
+				p.Bracketed = min(sumQty(p.Bracketed, open), max(p.Qty, -p.Qty))
+				positions[key] = p
+			}
+		}
+	}
 }
 
 // outline returns the value of holdings.Strategy.Entries.

@@ -17,7 +17,7 @@ import (
 // orderEvent forwards an account's order event to the strategy that placed the order.
 func (ss *strategies) orderEvent(from market.Account, e *orders.Event) {
 	if s := ss.named(e.Strategy); s != nil && !e.Retained && !e.Takeover {
-		if e.Order != "" {
+		if e.Order != "" && e.Kind != orders.EventUnknown && e.Kind != orders.EventResolved {
 			s.orderEvents.Add(1)
 		}
 		if err := s.stream.send(from, e); err != nil && errors.Is(err, actors.ErrFull) {

@@ -45,6 +45,8 @@ type Outcome struct {
 	Dropped []market.Instrument // held, but no longer in its list; it may only reduce them
 	Blocked []market.Instrument // a removed strategy holds them, so this newer one may not enter them
 
+	CancelsStops bool // see Held
+
 	State    State
 	Forecast snapshots.Forecast
 
@@ -103,6 +105,9 @@ func compareAccount(h *Held, file *Manifest) (out []Outcome) {
 			continue
 		}
 		out = append(out, o)
+	}
+	for i := range out {
+		out[i].CancelsStops = h.CancelsStops
 	}
 	return out
 }

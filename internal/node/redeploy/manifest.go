@@ -68,6 +68,8 @@ type Held struct {
 	Account    market.Account      `json:"account"`
 	Manifest   *Manifest           `json:"manifest"` // nil if none has been recorded
 	Strategies []holdings.Strategy `json:"strategies"`
+	// CancelsStops says that the node is running, and that its shutdown will cancel the account's stops.
+	CancelsStops bool `json:"cancels_stops"`
 }
 
 // HeldIn decodes the manifest of an account. One that cannot be decoded counts as missing.

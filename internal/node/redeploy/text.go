@@ -38,6 +38,10 @@ func (o *Outcome) risks() (out []string) {
 		add("no longer lists %s, which it holds in account %s and could only reduce; keep that in the file until it "+
 			"is flat", list(o.Dropped), o.Account)
 	}
+	if _, _, ended := o.stops(); len(ended) > 0 {
+		add("has no stop for %s after the shutdown, unless it places one again; set `orders.keep_stops: true` for "+
+			"later restarts", shorten(ended))
+	}
 	if o.State == Lost {
 		add("would lose its state and be suspended, because %s; %s", o.Forecast.Lost,
 			cmp.Or(o.Forecast.Remedy, "close its positions first"))
@@ -81,20 +85,39 @@ func (o *Outcome) positionText() string {
 	return cmp.Or(shorten(parts), "flat")
 }
 
-func (o *Outcome) stopText() string {
-	var parts []string
+// stops returns the quantities whose stops stay, are placed again by the start, and end with the shutdown.
+func (o *Outcome) stops() (kept, again, ended []string) {
 	for _, p := range o.Positions {
-		if p.Stops > 0 {
-			parts = append(parts, fmt.Sprint(p.Stops, " ", p.Instrument.Symbol()))
+		add := func(parts *[]string, qty market.Qty) {
+			if qty > 0 {
+				*parts = append(*parts, fmt.Sprint(qty, " ", p.Instrument.Symbol()))
+			}
+		}
+		if o.Change == Unmanaged {
+			p.Bracketed = 0
+		}
+		if o.CancelsStops {
+			add(&ended, p.Stops-p.Bracketed)
+			p.Stops = 0
+		}
+		add(&kept, p.Stops)
+		add(&again, p.Bracketed-p.Stops)
+	}
+	return kept, again, ended
+}
+
+func (o *Outcome) stopText() string {
+	var texts []string
+	add := func(what string, parts []string) {
+		if len(parts) > 0 {
+			texts = append(texts, what+" for "+shorten(parts))
 		}
 	}
-	switch {
-	case len(parts) == 0:
-		return "none"
-	case o.Change == Unmanaged:
-		return "unmanaged for " + shorten(parts)
-	}
-	return "kept for " + shorten(parts)
+	kept, again, ended := o.stops()
+	add("kept", kept)
+	add("placed again", again)
+	add("cancelled", ended)
+	return cmp.Or(strings.Join(texts, "; "), "none")
 }
 
 func (o *Outcome) tradingText() string {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/failshut/failshut/internal/util/commit"
 	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy"
 )
@@ -32,7 +33,8 @@ type Host interface {
 	SuspendedAt(reason string) market.Timestamp
 	// Suspensions returns the strategy's active suspensions.
 	Suspensions() []risk.Latch
-	// OrderEvents counts the events of the strategy's orders that passed the gate.
+	// OrderEvents counts the events of the strategy's orders that passed the gate. It leaves out that
+	// an order became unknown or was resolved, which every restart does to an open stop.
 	OrderEvents() uint64
 	// NeedsFiles reports whether a node that can run the strategy reads only snapshot files.
 	NeedsFiles() bool
@@ -118,10 +120,15 @@ func (g *Guard) Review(state *strategy.State, f Facts) bool {
 	if g.suspension != nil {
 		g.unwritten[suspensionKey] = g.suspension
 	}
-	g.defers = g.suspended && v.recoverable() && !slices.ContainsFunc(state.Untold, func(u strategy.Untold) bool { return u.Event.Order != "" })
+	g.defers = g.suspended && v.recoverable() && !slices.ContainsFunc(state.Untold, changesOrder)
 	g.markRecovery(state, lost)
 	state.Stored = apply(state.Stored, g.unwritten)
 	return true
+}
+
+// changesOrder reports whether an event counts as in Host.OrderEvents.
+func changesOrder(u strategy.Untold) bool {
+	return u.Event.Order != "" && u.Event.Kind != orders.EventUnknown && u.Event.Kind != orders.EventResolved
 }
 
 // markRecovery tells the run whether it has the lost state back. A fresh state is dated, so that no later

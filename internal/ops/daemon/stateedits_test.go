@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/failshut/failshut/feeds"
 	journals "github.com/failshut/failshut/internal/journal"
@@ -98,18 +99,15 @@ func (r *trader) expectPlan(want string) {
 
 const (
 	dipBracket = "holds 10, gtc sell 10 stop 90"
-	dipKept    = "dipper unchanged; 10 SYMBOL; stops kept for 10 SYMBOL; state kept; unrestricted"
-	dipLost    = "dipper unchanged; 10 SYMBOL; stops kept for 10 SYMBOL; state lost; suspended\n" +
+	dipKept    = "dipper unchanged; 10 SAA; stops kept for 10 SAA; state kept; unrestricted"
+	dipLost    = "dipper unchanged; 10 SAA; stops kept for 10 SAA; state lost; suspended\n" +
 		"strategy dipper would lose its state and be suspended, because "
 )
-
-func ofFirstStock(text string) string {
-	return strings.ReplaceAll(text, "SYMBOL", string(stock(0).Symbol()))
-}
 
 // enterDip starts the first version, which buys at 97 and then holds for three bars.
 func (r *trader) enterDip() {
 	r.use(300, dipperDef[firstDip]())
+	r.text += "orders: {keep_stops: true}\n"
 	r.start()
 	for range 4 {
 		r.closeBar(97)
@@ -148,9 +146,9 @@ func TestEditCausesNoTradeAndMatchesItsPlan(t *testing.T) {
 				r.enterDip()
 				r.defs = []strategy.Def{c.def}
 				r.text = strings.Replace(r.text, "bars: 1m", c.keys, 1)
-				r.expectPlan(ofFirstStock(c.plan))
+				r.expectPlan(c.plan)
 				r.Stop(n1)
-				r.expectPlan(ofFirstStock(c.plan))
+				r.expectPlan(c.plan)
 
 				r.start()
 				for range 6 {
@@ -177,6 +175,7 @@ func TestKeepStateKeepsTheAgeOfAPosition(t *testing.T) {
 			Operation: control.Operation{Target: "dipper", Reason: "tuning", Who: "ann"}, Params: "{qty: 14}",
 		})
 		r.must(err)
+		r.Pass(5 * time.Second)
 		for range 30 - 3 {
 			r.closeBar(97)
 		}
@@ -185,7 +184,7 @@ func TestKeepStateKeepsTheAgeOfAPosition(t *testing.T) {
 		r.expectOrders("holds 0", 3)
 		r.closeBar(97)
 		r.expect(stock(0), 0, "holds 14, gtc sell 14 stop 90")
-		r.expectPlan(ofFirstStock(strings.ReplaceAll(dipKept, "10", "14")))
+		r.expectPlan(strings.ReplaceAll(dipKept, "10", "14"))
 		r.expectHealthy()
 	})
 }
@@ -202,6 +201,24 @@ func TestPreviousBarLengthRecoversTheState(t *testing.T) {
 			r.t.Fatalf("got the warnings %q, want the state back", got)
 		}
 		r.expectOrders(dipBracket, 2)
+	})
+}
+
+func TestPlanShowsTheStopsThatAShutdownCancels(t *testing.T) {
+	withStocks(t, 2, func(r *trader) {
+		r.start()
+		r.buyBracket(stock(0), 10*share)
+		r.buyWithPlainStop(stock(1), 5*share)
+		r.Pass(2 * time.Second)
+		const held = "manual unchanged; 10 SAA, 5 SAB; stops placed again for 10 SAA"
+		r.expectPlan(held + "; cancelled for 5 SAB; state none; unrestricted\nstrategy manual has no stop for 5 SAB after " +
+			"the shutdown, unless it places one again; set `orders.keep_stops: true` for later restarts")
+		bracket := r.Holding(stock(0))
+		r.Stop(n1)
+		r.expectPlan(held + "; state none; unrestricted")
+		r.start()
+		r.expect(stock(0), 5*time.Second, bracket)
+		r.expect(stock(1), 0, "holds 5")
 	})
 }
 

@@ -12,6 +12,8 @@ type Position struct {
 	Qty        market.Qty        `json:"qty"`    // negative if short
 	Stops      market.Qty        `json:"stops"`  // the quantity of its stops on the closing side
 	Orders     int               `json:"orders"` // open orders, including stops
+	// Bracketed is the quantity that has a bracket's stop-loss, which a start places if it is missing.
+	Bracketed market.Qty `json:"bracketed"`
 }
 
 // Strategy is what an account's journal holds under one name.
