@@ -48,3 +48,43 @@ func TestDrainRefusesOnlyWithKeepQuorum(t *testing.T) {
 		}
 	}
 }
+
+func TestDrainShowsThePlanAndRefusesOnlyWithStrict(t *testing.T) {
+	const (
+		plan  = `{"schema":"failshut.node.plan/1","plans":[{"node":"n2","strategies":[{"strategy":"dip","state":"%s"}],%s}]}`
+		older = `{"schema":"failshut.error/1","exit":2,"message":"no such endpoint"}`
+	)
+	for _, tt := range []struct {
+		body, shown string
+		safe        bool
+	}{
+		{fmt.Sprintf(plan, "kept", `"risks":[]`), "plan on node n2", true},
+		{fmt.Sprintf(plan, "lost", `"risks":["a \u001b[2J risk"]`), "warning: on node n2, a  [2J risk", false},
+		{fmt.Sprintf(plan, "", `"unknown":"it is not in sync"`), "no plan for node n2: it is not in sync", false},
+		{older, "older release", false},
+	} {
+		for _, flag := range []string{"", "--strict"} {
+			var drained atomic.Bool
+			server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				body := tt.body
+				if r.Method == http.MethodPost {
+					drained.Store(true)
+					body = `{"schema":"failshut.node.drain/1"}`
+				} else if body == older {
+					w.WriteHeader(http.StatusNotFound)
+				}
+				_, _ = fmt.Fprint(w, body)
+			}))
+			var out bytes.Buffer
+			args := strings.Fields("node drain --reason test --timeout 1m --addr " + server.URL + " " + flag)
+			exit, want := Run(args, &out, &out, command.Assets{}, Extensions{}), command.ExitOK
+			server.Close()
+			if flag != "" && !tt.safe {
+				want = command.ExitPrecondition
+			}
+			if exit != want || drained.Load() != (want == command.ExitOK) || !strings.Contains(out.String(), tt.shown) {
+				t.Errorf("%+v %s: exit status %d, drained %v, output %s", tt, flag, exit, drained.Load(), &out)
+			}
+		}
+	}
+}

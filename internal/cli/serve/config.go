@@ -71,14 +71,14 @@ func configCheck(ctx context.Context, env *command.Env, names []string, plans *p
 		}
 		var f *config.File
 		for _, f = range members {
-			if checkConfig(ctx, env, f); len(f.Mistakes) > 0 {
+			checkConfig(ctx, env, f)
+			if len(f.Mistakes) == 0 && f.Kind == config.KindNode {
+				if report, traded := plans.plan(ctx, env, f); traded {
+					a.Plans = append(a.Plans, report)
+				}
+			}
+			if len(f.Mistakes) > 0 {
 				break
-			}
-			if f.Kind != config.KindNode {
-				continue
-			}
-			if report, traded := plans.plan(ctx, env, f); traded {
-				a.Plans = append(a.Plans, report)
 			}
 		}
 		checked := configCheckedFile{

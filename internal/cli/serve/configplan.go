@@ -2,12 +2,14 @@ package serve
 
 import (
 	"context"
+	"errors"
 
 	"github.com/spf13/cobra"
 
 	"github.com/failshut/failshut/internal/cli/command"
 	"github.com/failshut/failshut/internal/cli/operate"
 	"github.com/failshut/failshut/internal/config"
+	"github.com/failshut/failshut/internal/config/nodeplan"
 	"github.com/failshut/failshut/internal/node/redeploy"
 	"github.com/failshut/failshut/internal/ops/daemon"
 )
@@ -27,7 +29,8 @@ func (p *planFlags) register(cmd *cobra.Command) {
 	cmd.MarkFlagsMutuallyExclusive("data", "profile")
 }
 
-// plan compares a valid node file with what its node holds. It returns false if the node has never traded.
+// plan compares a valid node file with what its node holds. It returns false if the node has never traded,
+// or if a start would reject the file, which then has that error.
 func (p *planFlags) plan(ctx context.Context, env *command.Env, f *config.File) (redeploy.Report, bool) {
 	held, err := p.read(ctx, env, f)
 	if err == nil && len(held.Accounts) == 0 {
@@ -36,6 +39,10 @@ func (p *planFlags) plan(ctx context.Context, env *command.Env, f *config.File) 
 	var plan redeploy.Plan
 	if err == nil {
 		plan, err = daemon.PlanStart(f, env.Defs, held)
+	}
+	if errors.Is(err, nodeplan.ErrKind) {
+		f.Reject("strategies", err)
+		return redeploy.Report{}, false
 	}
 	if err != nil {
 		return redeploy.Unknown(f.Node.Node.ID, err), true

@@ -7,6 +7,7 @@ import (
 	"github.com/failshut/failshut/internal/util/commit"
 	"github.com/failshut/failshut/internal/util/holdings"
 	"github.com/failshut/failshut/internal/util/ordersize"
+	"github.com/failshut/failshut/internal/util/venueaccount"
 	"github.com/failshut/failshut/market"
 )
 
@@ -45,7 +46,8 @@ type Outcome struct {
 	Dropped []market.Instrument // held, but no longer in its list; it may only reduce them
 	Blocked []market.Instrument // a removed strategy holds them, so this newer one may not enter them
 
-	CancelsStops bool // see Held
+	CancelsStops bool  // see Held
+	WrongAccount error // the file leads to another account at the venue, so nothing is sent
 
 	State    State
 	Forecast snapshots.Forecast
@@ -64,16 +66,23 @@ func (o *Outcome) instruments() (out []market.Instrument) {
 // Plan is what a start does with all strategies.
 type Plan struct {
 	Strategies []Outcome // by account; those of the file come first
-	Warnings   []string  // risks that concern a whole account
 }
 
 // Compare returns what a start of d does with what the accounts hold. It is a pure function.
 func Compare(held []Held, d Deployment) Plan {
 	var p Plan
 	for i := range held {
-		if h := &held[i]; !d.Elsewhere[h.Account] {
-			p.Strategies = append(p.Strategies, compareAccount(h, d.Accounts[h.Account])...)
+		h := &held[i]
+		if d.Elsewhere[h.Account] {
+			continue
 		}
+		outcomes := compareAccount(h, d.Accounts[h.Account])
+		wrong := venueaccount.Parse(h.VenueAccount).Check(d.Venues[h.Account])
+		for n := range outcomes {
+			outcomes[n].CancelsStops = h.CancelsStops
+			outcomes[n].WrongAccount = wrong
+		}
+		p.Strategies = append(p.Strategies, outcomes...)
 	}
 	for i := range p.Strategies {
 		p.compareState(&p.Strategies[i], held, d)
@@ -105,9 +114,6 @@ func compareAccount(h *Held, file *Manifest) (out []Outcome) {
 			continue
 		}
 		out = append(out, o)
-	}
-	for i := range out {
-		out[i].CancelsStops = h.CancelsStops
 	}
 	return out
 }

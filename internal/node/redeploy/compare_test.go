@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/failshut/failshut/internal/util/holdings"
+	"github.com/failshut/failshut/internal/util/venueaccount"
 	"github.com/failshut/failshut/market"
 )
 
@@ -109,6 +110,17 @@ func TestAccountThatLeavesTheFileIsARisk(t *testing.T) {
 	}
 	if p := Compare(held, Deployment{Elsewhere: map[market.Account]bool{"A1": true}}); len(p.Strategies) > 0 {
 		t.Errorf("got %+v for an account of other nodes, want nothing", p)
+	}
+}
+
+func TestOtherVenueAccountBlocksAllStrategies(t *testing.T) {
+	paper := venueaccount.Identity{Kind: "alpaca", Environment: venueaccount.Test}
+	held := HeldIn(holdings.Account{Account: "A1", VenueAccount: paper.Encode()})
+	d := fileWith("s:A", "t:B")
+	d.Venues = map[market.Account]venueaccount.Identity{"A1": {Kind: "alpaca", Environment: venueaccount.Live}}
+	p := Compare([]Held{held}, d)
+	if _, names := RisksRecord("n1", "A1", p); len(p.Risks()) != 1 || p.Rows()[1].Trading != "blocked" || names != "s\nt" {
+		t.Errorf("got %+v with the risks %q, want both strategies blocked for one reason", p.Rows(), p.Risks())
 	}
 }
 

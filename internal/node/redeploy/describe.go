@@ -3,6 +3,7 @@ package redeploy
 import (
 	"github.com/failshut/failshut/internal/config/nodeplan"
 	"github.com/failshut/failshut/internal/node/snapshots"
+	"github.com/failshut/failshut/internal/util/venueaccount"
 	"github.com/failshut/failshut/market"
 )
 
@@ -10,6 +11,8 @@ import (
 type Deployment struct {
 	Accounts  map[market.Account]*Manifest // those that the node can own
 	Elsewhere map[market.Account]bool      // those that only other nodes can own
+	// Venues identifies each of Accounts at its venue.
+	Venues map[market.Account]venueaccount.Identity
 	// Identities has the strategies that restore state. If it is nil, their state is not compared.
 	Identities map[string]snapshots.Identity
 }
@@ -17,11 +20,13 @@ type Deployment struct {
 // Describe returns the deployment of a node, without Identities.
 func Describe(p *nodeplan.Plan) Deployment {
 	d := Deployment{Accounts: map[market.Account]*Manifest{}, Elsewhere: map[market.Account]bool{}}
+	d.Venues = map[market.Account]venueaccount.Identity{}
 	for a := range p.Placement {
 		d.Elsewhere[a] = !p.Owns(a)
 	}
 	for _, a := range p.Accounts {
 		d.Accounts[a.Account] = manifestOf(p, a)
+		d.Venues[a.Account] = p.VenueAccount(a.Account)
 	}
 	return d
 }

@@ -68,13 +68,15 @@ type Held struct {
 	Account    market.Account      `json:"account"`
 	Manifest   *Manifest           `json:"manifest"` // nil if none has been recorded
 	Strategies []holdings.Strategy `json:"strategies"`
+	// VenueAccount is as in holdings.Account.
+	VenueAccount string `json:"venue_account"`
 	// CancelsStops says that the node is running, and that its shutdown will cancel the account's stops.
 	CancelsStops bool `json:"cancels_stops"`
 }
 
 // HeldIn decodes the manifest of an account. One that cannot be decoded counts as missing.
 func HeldIn(a holdings.Account) Held {
-	h := Held{Account: a.Account}
+	h := Held{Account: a.Account, VenueAccount: a.VenueAccount}
 	for _, s := range a.Strategies {
 		if s.Name != owner {
 			h.Strategies = append(h.Strategies, s)

@@ -60,11 +60,16 @@ func ReadManifests(disk journal.FS, dir string) (map[market.Account]Manifest, er
 			}
 		}
 	}, nil)
+	return ManifestsOf(held), err
+}
+
+// ManifestsOf returns the manifests of the accounts that have one.
+func ManifestsOf(held []Held) map[market.Account]Manifest {
 	all := map[market.Account]Manifest{}
 	for _, h := range held {
 		if h.Manifest != nil {
 			all[h.Account] = *h.Manifest
 		}
 	}
-	return all, err
+	return all
 }

@@ -10,11 +10,10 @@ import (
 )
 
 // Risks returns a line for each restriction that the deployment adds, with its remedy.
-func (p Plan) Risks() []string {
-	out := slices.Clone(p.Warnings)
+func (p Plan) Risks() (out []string) {
 	for i := range p.Strategies {
 		for _, risk := range p.Strategies[i].risks() {
-			if !slices.Contains(out, risk) { // all accounts of a strategy share its state
+			if !slices.Contains(out, risk) { // some concern several strategies or accounts
 				out = append(out, risk)
 			}
 		}
@@ -23,6 +22,10 @@ func (p Plan) Risks() []string {
 }
 
 func (o *Outcome) risks() (out []string) {
+	if o.WrongAccount != nil {
+		return []string{fmt.Sprintf("account %s would send no orders, exits or cancels, because %v; give that account a "+
+			"data directory of its own", o.Account, o.WrongAccount)}
+	}
 	add := func(format string, args ...any) {
 		out = append(out, "strategy "+o.name()+" "+fmt.Sprintf(format, args...))
 	}
@@ -122,6 +125,8 @@ func (o *Outcome) stopText() string {
 
 func (o *Outcome) tradingText() string {
 	switch {
+	case o.WrongAccount != nil:
+		return "blocked"
 	case o.Change == Unmanaged, o.Change == Removed && len(o.Positions) == 0:
 		return "ends"
 	case o.Change == Removed:

@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 
 	"github.com/failshut/failshut/internal/config"
-	"github.com/failshut/failshut/internal/config/nodeplan"
 	"github.com/failshut/failshut/internal/config/overrides"
 	"github.com/failshut/failshut/internal/journal"
 	"github.com/failshut/failshut/internal/node/redeploy"
@@ -51,9 +50,14 @@ func DecodeHoldings(body []byte) (h redeploy.Holdings, _ error) {
 	return h, nil
 }
 
-// PlanStart returns what a start of this binary with f would do with h. f must have passed Check.
+// PlanStart returns what a start of this binary with f would do with h. f must have passed Check. An error
+// wraps nodeplan.ErrKind if the start would reject f.
 func PlanStart(f *config.File, defs strategy.Defs, h redeploy.Holdings) (redeploy.Plan, error) {
-	plan, err := nodeplan.FromFile(f.WithPlaceholders(), defs)
+	earlier := redeploy.Earlier{
+		Manifests: redeploy.ManifestsOf(h.Accounts),
+		Holds:     func(strategy string, i market.Instrument) bool { return redeploy.Holds(h.Accounts, strategy, i) },
+	}
+	_, plan, err := redeploy.Retain(f.WithPlaceholders(), defs, earlier)
 	if err != nil {
 		return redeploy.Plan{}, err
 	}

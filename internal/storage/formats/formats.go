@@ -40,6 +40,8 @@ var Stored = map[string]int{
 var Schemas = map[string]int{
 	"failshut.account.move":         1,
 	"failshut.node.drain":           1,
+	"failshut.node.holdings":        1,
+	"failshut.node.plan":            1,
 	"failshut.account.fence":        1,
 	"failshut.audit":                1,
 	"failshut.backtest":             1,
