@@ -6,18 +6,21 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// CodeRemoved means that a position belongs to a strategy or an instrument that the configuration no longer has.
+// CodeRemoved means that a position belongs to a strategy or an instrument that the configuration
+// no longer has.
 const CodeRemoved Code = "REMOVED"
 
-// AllowOnlyExits makes the given scopes of account a REDUCE_ONLY in this process, in place of those of the
-// previous call. It takes effect at once. It is runtime plumbing, and safe for concurrent use.
+// AllowOnlyExits makes the given scopes of account a REDUCE_ONLY in this process, in place of those
+// of the previous call. It takes effect at once. It is runtime plumbing, and safe for concurrent
+// use.
 func (e *Engine) AllowOnlyExits(a market.Account, scopes map[Scope]bool) {
 	g := e.gates[a]
 	var next *[]*Scope
 	if covering := heldLeaves(scopes, (*g.leaves.Load())[:len(g.entitled)]); covering != nil {
 		next = &covering
 	}
-	if before := g.exitsOnly.Swap(next); before != next && (before == nil || next == nil || !slices.Equal(*before, *next)) {
+	before := g.exitsOnly.Swap(next)
+	if before != next && (before == nil || next == nil || !slices.Equal(*before, *next)) {
 		e.narrowed.Add(1)
 	}
 }

@@ -6,8 +6,9 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// WithRemoved returns a copy of f that also lists c, which f no longer has, and gets it from a feed. No
-// strategy is configured for it. It returns false if f lacks the venue, or could not value the instrument.
+// WithRemoved returns a copy of f that also lists c, which f no longer has, and gets it from a
+// feed. No strategy is configured for it. It returns false if f lacks the venue, or could not value
+// the instrument.
 func (f *File) WithRemoved(c market.Contract) (*File, bool) {
 	out, n := *f, *f.Node
 	l := Listing{Symbol: c.Instrument.Symbol(), Venue: c.Instrument.Venue()}

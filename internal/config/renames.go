@@ -8,9 +8,9 @@ import (
 	"github.com/failshut/failshut/risk"
 )
 
-// A renamed strategy keeps the name under which it was first stored: in the journal, in the risk state and
-// in the comparison of the members' files. Nothing has to be moved, so a node with the old file or of an
-// older release can take over at any time.
+// A renamed strategy keeps the name under which it was first stored: in the journal, in the risk
+// state and in the comparison of the members' files. Nothing has to be moved, so a node with the
+// old file or of an older release can take over at any time.
 
 // checkRenames rejects the uses of renamed_from that would give one position to two strategies.
 func (d *decoder) checkRenames(n *Node, known declared) {
@@ -32,9 +32,9 @@ func isStrategyName(name string) bool {
 	return err == nil && k.Strategy == name && name != risk.All
 }
 
-// WithStoredNames returns a copy of f in which each strategy has the name that storedAs gives it, also in
-// entitlements and limits. The second result maps each such name that differs to the file's. Check the
-// copy's Err.
+// WithStoredNames returns a copy of f in which each strategy has the name that storedAs gives it,
+// also in entitlements and limits. The second result maps each such name that differs to the
+// file's. Check the copy's Err.
 func (f *File) WithStoredNames(storedAs func(Strategy) string) (*File, map[string]string) {
 	out, n := *f, *f.Node
 	d := &decoder{lines: f.source.lines, positions: f.source.positions, kind: f.Kind}

@@ -11,10 +11,11 @@ import (
 
 func TestBadRenamesAreErrors(t *testing.T) {
 	for want, edits := range map[string][]string{
-		"still has a strategy of that name": {"name: cross1\n", "name: cross1\n    renamed_from: quoter2\n"},
-		"want the earlier name":             {"name: cross1\n", "name: cross1\n    renamed_from: a/b\n"},
+		"still has a strategy of that name": {"name: cross1,", "name: cross1, renamed_from: quoter2,"},
+		"want the earlier name":             {"name: cross1,", "name: cross1, renamed_from: a/b,"},
 		"a duplicate of strategies[0].renamed_from": {
-			"name: cross1\n", "name: cross1\n    renamed_from: old\n", "name: quoter2\n", "name: quoter2\n    renamed_from: old\n",
+			"name: cross1,", "name: cross1, renamed_from: old,",
+			"name: quoter2,", "name: quoter2, renamed_from: old,",
 		},
 	} {
 		src := strings.NewReplacer(edits...).Replace(example(t, "node.example.yaml"))
@@ -33,14 +34,18 @@ func (noStrategies) Params(string) any { return nil }
 func TestRenamedFileEqualsTheOldOneUnderStoredNames(t *testing.T) {
 	src := example(t, "node.example.yaml")
 	before := config.Read("node.yaml", []byte(src), nil)
-	src = strings.Replace(strings.ReplaceAll(src, "cross1", "trend"), "name: trend\n", "name: trend\n    renamed_from: cross1\n", 1)
+	src = strings.ReplaceAll(src, "cross1", "trend")
+	src = strings.Replace(src, "name: trend,", "name: trend, renamed_from: cross1,", 1)
 	renamed := config.Read("node.yaml", []byte(src), nil)
-	after, aliases := renamed.WithStoredNames(func(s config.Strategy) string { return strings.Replace(s.Name, "trend", "cross1", 1) })
+	after, aliases := renamed.WithStoredNames(func(s config.Strategy) string {
+		return strings.Replace(s.Name, "trend", "cross1", 1)
+	})
 	if renamed.Err() != nil || after.Err() != nil || !maps.Equal(aliases, map[string]string{"cross1": "trend"}) {
 		t.Fatalf("errors %v and %v, aliases %v", renamed.Err(), after.Err(), aliases)
 	}
 	want, _ := before.Fingerprint(noStrategies{})
-	if got, _ := after.Fingerprint(noStrategies{}); !maps.Equal(got, want) || !reflect.DeepEqual(after.Node.Risk, before.Node.Risk) {
+	got, _ := after.Fingerprint(noStrategies{})
+	if !maps.Equal(got, want) || !reflect.DeepEqual(after.Node.Risk, before.Node.Risk) {
 		t.Errorf("fingerprint %v, want %v, and the same risk section", got, want)
 	}
 	both, _ := renamed.WithStoredNames(func(config.Strategy) string { return "cross1" })

@@ -17,7 +17,8 @@ import (
 // leftoverPoll is how often an account with leftovers is compared again.
 const leftoverPoll = time.Second
 
-// leftover is a position, or open orders, of a strategy or in an instrument that the file no longer has.
+// leftover is a position, or open orders, of a strategy or in an instrument that the file no longer
+// has.
 type leftover struct {
 	holdings.Position
 	strategy string
@@ -25,7 +26,8 @@ type leftover struct {
 	managed  bool // a shell runs its exits
 }
 
-// leftovers applies the comparisons of one account's redeploy.Keeper. It is safe for concurrent use.
+// leftovers applies the comparisons of one account's redeploy.Keeper. It is safe for concurrent
+// use.
 type leftovers struct {
 	a       *Account
 	current atomic.Pointer[[]leftover]
@@ -39,8 +41,8 @@ func (l *leftovers) all() []leftover {
 	return nil
 }
 
-// apply restricts the scopes that p concerns, and starts or stops the shells. The order manager calls it
-// before its first logon, so no order precedes the restrictions.
+// apply restricts the scopes that p concerns, and starts or stops the shells. The order manager
+// calls it before its first logon, so no order precedes the restrictions.
 func (l *leftovers) apply(p redeploy.Plan) {
 	n, account := l.a.n, string(l.a.ID())
 	exitsOnly := l.retainedScopes()
@@ -52,7 +54,8 @@ func (l *leftovers) apply(p redeploy.Plan) {
 		for _, x := range o.Positions {
 			if removed := o.Change == redeploy.Removed; removed || slices.Contains(o.Dropped, x.Instrument) {
 				exitsOnly[risk.Scope{Account: account, Strategy: o.Strategy, Instrument: x.Instrument.String()}] = true
-				all = append(all, leftover{x, o.Strategy, removed, n.strategies.runsExits(o.Strategy, l.a.ID(), x.Instrument)})
+				managed := n.strategies.runsExits(o.Strategy, l.a.ID(), x.Instrument)
+				all = append(all, leftover{x, o.Strategy, removed, managed})
 			}
 		}
 	}
@@ -62,7 +65,8 @@ func (l *leftovers) apply(p redeploy.Plan) {
 	}
 }
 
-// retainedScopes returns what the plan has beyond the file. It must not be entered even while it is flat.
+// retainedScopes returns what the plan has beyond the file. It must not be entered even while it is
+// flat.
 func (l *leftovers) retainedScopes() map[risk.Scope]bool {
 	r, account := &l.a.n.plan.Retained, string(l.a.ID())
 	scopes := map[risk.Scope]bool{}
@@ -99,8 +103,8 @@ func (l *leftovers) review() {
 	}
 }
 
-// enters reports whether an order would open, enlarge or reverse its strategy's position. The order manager
-// itself keeps the exits of brackets and the protective stops within the position.
+// enters reports whether an order would open, enlarge or reverse its strategy's position. The order
+// manager itself keeps the exits of brackets and the protective stops within the position.
 func enters(o *orders.OrderRow, b *orders.Blotter) bool {
 	var closable market.Qty
 	for _, p := range b.Positions {
@@ -149,8 +153,8 @@ func (n *Node) reviewLeftovers(now, due time.Time) time.Time {
 	return now.Add(leftoverPoll)
 }
 
-// HasLeftover reports whether the account holds something of a strategy because of a removal from the
-// config file. The zero Instrument stands for any.
+// HasLeftover reports whether the account holds something of a strategy because of a removal from
+// the config file. The zero Instrument stands for any.
 func (a *Account) HasLeftover(strategy string, i market.Instrument) bool {
 	return slices.ContainsFunc(a.leftovers.all(), func(x leftover) bool {
 		return x.strategy == strategy && (!i.Valid() || x.Instrument == i)

@@ -13,7 +13,8 @@ import (
 	"github.com/failshut/failshut/strategy"
 )
 
-// emptyStrategy stands in for a removed strategy, so that the runtime continues its brackets and waiting exits.
+// emptyStrategy stands in for a removed strategy, so that the runtime continues its brackets and
+// waiting exits.
 type emptyStrategy struct {
 	outdated atomic.Bool // the removed strategy's saved state lacks something
 }
@@ -48,15 +49,16 @@ func (s *hostedStrategy) dormant() bool {
 	return s.isShell() && !slices.ContainsFunc(s.accounts, holds)
 }
 
-// runsExits reports whether this process can manage a strategy's leftover in an instrument.
+// runsExits reports whether this process manages a strategy's leftover in an instrument.
 func (ss *strategies) runsExits(name string, a market.Account, i market.Instrument) bool {
 	s := ss.named(name)
 	is := func(c market.Contract) bool { return c.Instrument == i }
-	return s != nil && s.spec.Trades(a) &&
+	return s != nil && s.spec.Trades(a) && len(stopsOf(s.risk, name)) == 0 &&
 		(slices.ContainsFunc(s.spec.Contracts, is) || slices.ContainsFunc(s.plan.Retained.Dropped[name], is))
 }
 
-// continueExits adds the instruments that the strategy has lost to a new run. Only exits wait in them.
+// continueExits adds the instruments that the strategy has lost to a new run. Only exits wait in
+// them.
 func (s *hostedStrategy) continueExits(cfg *strategy.Config) {
 	dropped, shell, others := s.plan.Retained.Dropped[s.name], s.isShell(), cfg.Intervention
 	if len(dropped) == 0 && !shell {
@@ -66,15 +68,16 @@ func (s *hostedStrategy) continueExits(cfg *strategy.Config) {
 	cfg.Removed = len(dropped)
 	cfg.Intervention = func(i market.Instrument, since int64) (risk.Mode, string) {
 		mode, reason := others(i, since)
-		if mode == risk.Open && (shell || slices.ContainsFunc(dropped, func(c market.Contract) bool { return c.Instrument == i })) {
+		is := func(c market.Contract) bool { return c.Instrument == i }
+		if mode == risk.Open && (shell || slices.ContainsFunc(dropped, is)) {
 			return risk.ReduceOnly, "strategy_changed"
 		}
 		return mode, reason
 	}
 }
 
-// shellLog is the commit.Log of an empty shell. It leaves the state, timers and bars of the removed strategy
-// as they are, so that the strategy can be put back.
+// shellLog is the commit.Log of an empty shell. It leaves the state, timers and bars of the removed
+// strategy as they are, so that the strategy can be put back.
 type shellLog struct {
 	*runLog
 	user *emptyStrategy

@@ -15,8 +15,8 @@ type Retained struct {
 	Instruments []market.Instrument          // in Plan.Contracts, but not in the file
 }
 
-// AddShell adds contracts to the empty shell of a removed strategy, which it creates if necessary. The node
-// supplies its Fresh. The plan must own one of the accounts.
+// AddShell adds contracts to the empty shell of a removed strategy, which it creates if necessary.
+// The node supplies its Fresh. The plan must own one of the accounts.
 func (p *Plan) AddShell(name string, accounts []market.Account, contracts []market.Contract, noContinuity bool) {
 	r := &p.Retained
 	if i := slices.IndexFunc(r.Strategies, func(s StrategyPlan) bool { return s.Name == name }); i >= 0 {

@@ -13,15 +13,16 @@ import (
 	"github.com/failshut/failshut/strategy"
 )
 
-// A node's instruments, feeds and entitlements are fixed when its process starts, but a standby learns only at
-// a takeover what an account holds. So a plan includes all that the manifests name, and the comparison decides
-// what of it runs.
+// A node's instruments, feeds and entitlements are fixed when its process starts, but a standby
+// learns only at a takeover what an account holds. So a plan includes all that the manifests name,
+// and the comparison decides what of it runs.
 
-// Earlier is what a data directory says about earlier config files. The zero value is that of a new one.
+// Earlier is what a data directory says about earlier config files. The zero value is that of a new
+// one.
 type Earlier struct {
 	Manifests map[market.Account]Manifest
-	// Names has the stored name of each strategy that this node has seen renamed. A node has no manifest
-	// of an account that it never trades.
+	// Names has the stored name of each strategy that this node has seen renamed. A node has no
+	// manifest of an account that it never trades.
 	Names map[string]string
 	// Holds reports whether a strategy has a position or an order in an instrument. A zero argument
 	// stands for any. It is called only if the file differs from a manifest.
@@ -65,8 +66,9 @@ func (e Earlier) storedAs(s config.Strategy) string {
 	return cmp.Or(e.Names[s.Name], e.recorded(s.Name), s.Name)
 }
 
-// Retain is nodeplan.FromFile for a node that has run before: the plan uses the strategies' stored names, and
-// has Retained set. Retain also returns the file that the plan is made from. f must have complete instruments.
+// Retain is nodeplan.FromFile for a node that has run before: the plan uses the strategies' stored
+// names, and has Retained set. Retain also returns the file that the plan is made from. f must have
+// complete instruments.
 func Retain(f *config.File, defs strategy.Defs, e Earlier) (*config.File, *nodeplan.Plan, error) {
 	named, aliases := f.WithStoredNames(e.storedAs)
 	if err := named.Err(); err != nil {
@@ -74,8 +76,8 @@ func Retain(f *config.File, defs strategy.Defs, e Earlier) (*config.File, *nodep
 	}
 	for stored, alias := range aliases {
 		if e.recorded(alias) == alias && e.Holds(alias, market.Instrument{}) {
-			return nil, nil, fmt.Errorf("%w: strategy %s cannot be renamed to %s, which has positions or orders of its "+
-				"own; close them, or choose another name", nodeplan.ErrKind, stored, alias)
+			return nil, nil, fmt.Errorf("%w: strategy %s cannot be renamed to %s, which has positions or orders "+
+				"of its own; close them, or choose another name", nodeplan.ErrKind, stored, alias)
 		}
 	}
 	p, err := nodeplan.FromFile(named, defs)
@@ -88,7 +90,8 @@ func Retain(f *config.File, defs strategy.Defs, e Earlier) (*config.File, *nodep
 		if p, err = nodeplan.FromFile(full, defs); err != nil {
 			return nil, nil, err
 		}
-		// The members compare their files, and a strategy's selectors must not pick up what was removed.
+		// The members compare their files, and a strategy's selectors must not pick up what was
+		// removed.
 		p.Fingerprint = own.Fingerprint
 		p.Lists = own.Lists
 		for i := range p.Strategies {
@@ -113,13 +116,14 @@ func contractsOf(p *nodeplan.Plan) map[market.Instrument]market.Contract {
 	return all
 }
 
-// addInstruments adds to f the instruments that are held, or that another node may still enter. Others are
-// left out, because the venue may be the reason for their removal.
+// addInstruments adds to f the instruments that are held, or that another node may still enter.
+// Others are left out, because the venue may be the reason for their removal.
 func (e Earlier) addInstruments(f *config.File, p *nodeplan.Plan) (_ *config.File, added []market.Instrument) {
 	listed := contractsOf(p)
 	for _, a := range p.Accounts {
 		for _, c := range e.Manifests[a.Account].Contracts {
-			if _, found := listed[c.Instrument]; found || len(p.Placement[a.Account]) <= 1 && !e.Holds("", c.Instrument) {
+			_, found := listed[c.Instrument]
+			if found || len(p.Placement[a.Account]) <= 1 && !e.Holds("", c.Instrument) {
 				continue
 			}
 			listed[c.Instrument] = c
@@ -132,7 +136,8 @@ func (e Earlier) addInstruments(f *config.File, p *nodeplan.Plan) (_ *config.Fil
 	return f, added
 }
 
-// retainStrategy adds what a strategy of an account's manifest has lost to p.Retained, and entitles it to that.
+// retainStrategy adds what a strategy of an account's manifest has lost to p.Retained, and entitles
+// it to that.
 func retainStrategy(p *nodeplan.Plan, a market.Account, s Strategy, loaded map[market.Instrument]market.Contract) {
 	current, inFile := p.Strategy(s.Name)
 	kept := map[market.Instrument]bool{}

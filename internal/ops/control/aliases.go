@@ -8,8 +8,8 @@ import (
 	"strings"
 )
 
-// A node knows a renamed strategy by its stored name, and so do the requests between members, whose files may
-// differ. Clients may use either name, and are answered with that of the file.
+// A node knows a renamed strategy by its stored name, and so do the requests between members, whose
+// files may differ. Clients may use either name, and are answered with that of the file.
 
 // aliased is a Node with renamed strategies.
 type aliased interface {
@@ -38,8 +38,9 @@ func (m renaming) apply(value string) string {
 	return strings.Join(parts, "/")
 }
 
-// namingField matches the JSON fields that hold a strategy or a scope. A strategy's own row is recognized by
-// the field after its name. Text within a JSON string cannot match, because its quotes are escaped.
+// namingField matches the JSON fields that hold a strategy or a scope. A strategy's own row is
+// recognized by the field after its name. Text within a JSON string cannot match, because its
+// quotes are escaped.
 var namingField = regexp.MustCompile(`"(?:strategy|scope)"\s*:\s*("(?:[^"\\]|\\.)*")|` +
 	`"name":("(?:[^"\\]|\\.)*"),"(?:use|stopped|node":"[^"]*","use)"`)
 
@@ -62,7 +63,8 @@ func (m renaming) inJSON(text []byte) []byte {
 	return append(out, text[copied:]...)
 }
 
-// inQuery maps the parameters that hold a strategy or a scope. Those of an event stream are queries themselves.
+// inQuery maps the parameters that hold a strategy or a scope. Those of an event stream are queries
+// themselves.
 func (m renaming) inQuery(query string, stream bool) string {
 	words, err := url.ParseQuery(query)
 	if err != nil {

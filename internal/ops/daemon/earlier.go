@@ -14,8 +14,8 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// readEarlier returns what the journal in dir says about earlier config files. Damage is left to the start of
-// the journal, which reports it.
+// readEarlier returns what the journal in dir says about earlier config files. Damage is left to
+// the start of the journal, which reports it.
 func readEarlier(disk journal.FS, dir string, log *slog.Logger) redeploy.Earlier {
 	manifests, err := redeploy.ReadManifests(disk, dir)
 	if err != nil {
@@ -28,7 +28,8 @@ func readEarlier(disk journal.FS, dir string, log *slog.Logger) redeploy.Earlier
 	}}
 }
 
-// namesFile has the value of redeploy.Earlier.Names. It exists only once a strategy has been renamed.
+// namesFile has the value of redeploy.Earlier.Names. It exists only once a strategy has been
+// renamed.
 const namesFile = "names.json"
 
 type storedNames struct {
@@ -58,13 +59,15 @@ func saveNames(dir string, aliases map[string]string, log *slog.Logger) {
 	}
 	for stored, alias := range aliases {
 		names[alias] = stored
-		log.Info("a renamed strategy keeps its first name in logs, metrics and files", "event", "deploy", "strategy", stored, "name", alias)
+		log.Info("a renamed strategy keeps its first name in logs, metrics and files",
+			"event", "deploy", "strategy", stored, "name", alias)
 	}
 	if maps.Equal(before, names) {
 		return
 	}
 	text, _ := json.Marshal(storedNames{1, names}) // it has only strings
 	if err := atomicfile.Write(filepath.Join(dir, namesFile), text); err != nil {
-		log.Warn("failed to save the names of renamed strategies; keep renamed_from in the file", "event", "deploy", "err", err)
+		log.Warn("failed to save the names of renamed strategies; keep renamed_from in the file",
+			"event", "deploy", "err", err)
 	}
 }

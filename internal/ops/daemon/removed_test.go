@@ -69,8 +69,8 @@ func (s *onceBuyer) OnBars(c *strategy.Context, bars []feeds.Bar) error {
 	return nil
 }
 
-// rollout is a cluster whose members can have different files. Its strategy s holds a bracket in a, and the
-// strategy manual has not traded.
+// rollout is a cluster whose members can have different files. Its strategy s holds a bracket in a,
+// and the strategy manual has not traded.
 type rollout struct {
 	*nodetest.Cluster
 	*nodetest.Broker
@@ -90,8 +90,8 @@ var (
 
 var threeMembers = []string{"n1", "n2", "n3"}
 
-// withRollout runs test at Binance with orders.keep_stops, or at Alpaca, where each stop of a node cancels the
-// stop orders and the next start must place them again.
+// withRollout runs test at Binance with orders.keep_stops, or at Alpaca, where each stop of a node
+// cancels the stop orders and the next start must place them again.
 func withRollout(t *testing.T, alpaca bool, members []string, test func(*rollout)) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -214,7 +214,8 @@ func (r *rollout) expectPage(texts ...string) {
 
 // request calls a member's admin API.
 func (r *rollout) request(p *nodetest.Process, method, path, body string) (int, string) {
-	tokens := []control.Token{{Name: "ann", SHA256: sha256.Sum256([]byte("secret")), Roles: []control.Role{control.Risk, control.Viewer}}}
+	roles := []control.Role{control.Risk, control.Viewer}
+	tokens := []control.Token{{Name: "ann", SHA256: sha256.Sum256([]byte("secret")), Roles: roles}}
 	q, w := httptest.NewRequest(method, "/api/v1/"+path, strings.NewReader(body)), httptest.NewRecorder()
 	q.Header.Set("Authorization", "Bearer secret")
 	q.Header.Set("Idempotency-Key", time.Now().String())
@@ -224,7 +225,8 @@ func (r *rollout) request(p *nodetest.Process, method, path, body string) (int, 
 
 func (r *rollout) flatten(scope string) {
 	r.t.Helper()
-	status, answer := r.request(r.owner(), "POST", "flatten", `{"scope": "`+scope+`", "reason": "test", "wait_ms": 30000}`)
+	body := `{"scope": "` + scope + `", "reason": "test", "wait_ms": 30000}`
+	status, answer := r.request(r.owner(), "POST", "flatten", body)
 	if status != http.StatusOK || !strings.Contains(answer, `"flat":true`) {
 		r.t.Fatalf("flatten answered %d %s", status, answer)
 	}
@@ -240,7 +242,7 @@ func TestUnannouncedRenameKeepsOnePositionAndTakesItsProfit(t *testing.T) {
 		r.expect(r.a, withBracket)
 		r.expectOrders(2)
 
-		r.manual.Do(r.Cluster, func(c *strategy.Context) { c.Buy(r.a, share) }) // it ran before, so it is not restricted
+		r.manual.Do(r.Cluster, func(c *strategy.Context) { c.Buy(r.a, share) }) // it is not a new name
 		r.expect(r.a, "holds 11, gtc sell 10 stop 98")
 		r.move(r.a, 104*dollar)
 		r.Until("the take-profit", 5*time.Second, func() bool { return r.Holding(r.a) == "holds 1" })
@@ -378,7 +380,8 @@ func TestCommandsUseTheNewNameOfAStrategy(t *testing.T) {
 			"status": `"name":"s-v3"`, "strategies": `"name":"s-v3"`, "positions?strategy=s-v3": `"strategy":"s-v3"`,
 			"orders?strategy=s": `"strategy":"s-v3"`, "limits?scope=A1/s-v3/*": `"scope":"A1/s-v3/*"`,
 		} {
-			if _, got := r.request(r.owner(), "GET", path, ""); !strings.Contains(got, want) || strings.Contains(got, `:"s"`) {
+			_, got := r.request(r.owner(), "GET", path, "")
+			if !strings.Contains(got, want) || strings.Contains(got, `:"s"`) {
 				t.Errorf("%s: %s, want only %s", path, got, want)
 			}
 		}
