@@ -63,6 +63,14 @@ var scenarios = []scenario{
 		},
 	},
 	{
+		name: "a stream is replaced before its records are durable", nodes: 2, expect: []string{"continued"},
+		rules: []rule{{fsync, n1, 0}, {place, n0, 2}, {isolate, n1, 2}, {heartbeat, n0, 3}},
+	},
+	{
+		name: "the previous owner finishes a copy late", nodes: 3, joining: n2, expect: []string{"continued"},
+		rules: []rule{{build, n0, 0}, {tick, n0, 0}, {apply, n2, 0}, {move, n1, 1}, {heartbeat, n1, 2}, {place, n1, 1}},
+	},
+	{
 		name: "upgrades and downgrades", nodes: 3, mixed: n2,
 		expect: []string{"continued", "whole copy", "unreadable message"},
 		rules:  []rule{{apply, n0, 0}, {swap, n2, 2}, {heartbeat, all, 3}, {place, all, 1}, {move, all, 1}},
