@@ -9,9 +9,9 @@ import (
 )
 
 // A ClOrdID is 16 characters of Crockford base32: group (2), epoch (5) and sequence (9). The group
-// identifies the journal; it must be unique in the cluster and change if the journal is wiped. The
-// epoch counts how often the journal was opened, and the sequence counts requests since then. IDs
-// are therefore unique without relying on clocks or randomness.
+// identifies the journal; it must be unique in the cluster. The epoch increases each time the journal
+// is opened, and the sequence counts requests since then. The IDs of a cluster are therefore unique.
+// The first epoch is random, so that they rarely repeat those of an earlier data directory.
 const (
 	groupLen    = 2
 	epochLen    = 5

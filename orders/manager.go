@@ -239,6 +239,7 @@ func (m *Manager) Handle(now risk.Reading, msg Message) {
 		m.step(AskAll{})
 	case AskPositions:
 		m.takeover.askPositions()
+		m.reconcile.soon = m.reconcile.soon || !m.machine.takingOver
 	case Day:
 		m.newDay()
 	case Recall:

@@ -147,7 +147,7 @@ func (c *connection) fetch(op Op, q orders.Question) (Order, error) {
 }
 
 // checkAge returns an error if o, which was found by its client order ID, is older than the journal.
-// A new journal with the same group repeats the IDs of the last one, and venues keep old orders. A takeover
+// A new journal can by chance repeat the IDs of an earlier one, and venues keep old orders. A takeover
 // moves the journal's start, and then asks about the orders of its outdated copy.
 func (c *connection) checkAge(o Order) error {
 	c.mu.Lock()
@@ -157,7 +157,7 @@ func (c *connection) checkAge(o Order) error {
 		return nil
 	}
 	return fmt.Errorf("client order ID %s was used at %s, before this data directory's first logon; "+
-		"give each new data directory a new journal.group", o.ID, o.Created)
+		"start over with a new data directory", o.ID, o.Created)
 }
 
 func (l *line) deliverStatus(t *tracked, o Order) {

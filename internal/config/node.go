@@ -126,7 +126,7 @@ type Token struct {
 // Journal configures the write-ahead log of orders and venue reports.
 type Journal struct {
 	// Two Crockford base32 characters that start every client order ID. Use a different value on
-	// each node, and a new one for a new data directory.
+	// each node.
 	Group string `yaml:"group"`
 	// Size of each journal file.
 	Segment Size `yaml:"segment" opt:"" min:"64KiB" max:"1GiB"`

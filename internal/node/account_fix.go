@@ -75,6 +75,9 @@ func (c *fixConnector) warnings() (out []string) {
 	if s := c.entry.a.Status(); s.Heir && !s.ListWhole && s.Session == "reconciling" {
 		out = append(out, fmt.Sprintf("account %s: the takeover waits for a mass status; if the venue has none, set dialect.mass_status to false", s.Account))
 	}
+	if warning, _ := c.entry.a.OppositeTickets(); warning != "" {
+		out = append(out, warning)
+	}
 	if ids := c.entry.a.Status().Unsettled; len(ids) > 0 {
 		out = append(out, fmt.Sprintf("account %s: the venue has no order status requests, and no cancel has settled these UNKNOWN orders, "+
 			"which may have filled: %q (%d in all); look them up at the broker, then use failshut orders resolve",

@@ -28,6 +28,8 @@ type decoder struct {
 	balance   *orders.Balance // of the announced reply; may be nil
 	echoes    bool            // the venue has returned a PosReqID
 
+	summary atomic.Pointer[ticketSummary] // nil until a position request has been answered
+
 	emptyList string                     // see Config.EmptyMassStatus
 	refused   func(msgType, text string) // called for each rejected request; may be nil
 

@@ -62,6 +62,7 @@ func (d *decoder) positions(r *reader, m *quickfix.Message, o orders.Origin) []o
 	}
 	switch {
 	case result == fix44.NoPositionsFound:
+		d.endReply(nil)
 		return []orders.Inbound{report}
 	case result != "0" || r.text(fix44.PosReqStatus) == "2": // rejected
 		why := fmt.Sprintf("the venue rejected the position request with result %.8s: %.200q", result, r.text(fix44.Text))
@@ -71,6 +72,7 @@ func (d *decoder) positions(r *reader, m *quickfix.Message, o orders.Origin) []o
 	if m.IsMsgTypeOf(fix44.MsgRequestForPositionsAck) {
 		d.announced, d.tickets = tally{request, total}, tickets{}
 		if total == 0 && r.has(fix44.TotalNumPosReports) {
+			d.endReply(nil)
 			return []orders.Inbound{report}
 		}
 		return nil
@@ -85,6 +87,9 @@ func (d *decoder) positions(r *reader, m *quickfix.Message, o orders.Origin) []o
 	report.Qty, report.Price = r.netPosition(m.Bytes()), r.mean(fix44.SettlPrice)
 	if r.err == nil && !d.tickets.add(&report, request, latest) {
 		r.fail(fix44.LongQty, r.bytes(fix44.LongQty), "a quantity that can be added to the earlier reports")
+	}
+	if r.err == nil && d.tickets.reports == total {
+		d.endReply(d.tickets.opposed)
 	}
 	return []orders.Inbound{report}
 }
@@ -106,6 +111,7 @@ type tickets struct {
 	latest  *positionRequest // tells replies without a PosReqID apart
 	reports int
 	sums    map[market.Instrument]market.Qty
+	opposed map[market.Instrument]bool // has both long and short trades
 }
 
 // add turns r into the instrument's sum so far, and takes the repeated instruments off its Total. It returns
@@ -113,8 +119,12 @@ type tickets struct {
 func (t *tickets) add(r *orders.PositionReport, request string, latest *positionRequest) (fits bool) {
 	if t.sums == nil || t.request != request || request == "" && t.latest != latest || t.reports >= r.Total {
 		*t = tickets{request: request, latest: latest, sums: map[market.Instrument]market.Qty{}}
+		t.opposed = map[market.Instrument]bool{}
 	}
 	t.reports++
+	if sum := t.sums[r.Instrument]; sum != 0 && r.Qty != 0 && (sum < 0) != (r.Qty < 0) {
+		t.opposed[r.Instrument] = true
+	}
 	r.Qty, fits = r.Qty.Plus(t.sums[r.Instrument])
 	t.sums[r.Instrument] = r.Qty
 	r.Total -= t.reports - len(t.sums)

@@ -74,6 +74,7 @@ func (svc *Service) Flatten(ctx context.Context, r control.FlattenRequest) (any,
 	before := f.positions()
 	a.Left = f.run(ctx, cmp.Or(wait, flattenWait))
 	a.Warnings = append(a.Warnings, f.restoreStops(ctx)...)
+	a.Warnings = append(a.Warnings, f.oppositeTickets(ctx)...)
 	for _, name := range f.stopped {
 		svc.confirmStop(ctx, name, begun, 0)
 	}

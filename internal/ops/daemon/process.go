@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"math/rand/v2"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -107,6 +108,9 @@ func (s *process) openNode(ctx context.Context, plan *nodeplan.Plan, c nodeOptio
 		Nonce: uint64(s.started.UnixNano()), Seed: c.Seed, Snapshots: filepath.Join(c.Dir, "snapshots"), Boot: bootClock, Log: c.Log,
 		Cluster: node.RaftCluster(c.Raft), Strategy: s.wrapStrategy, Decisions: c.Decisions,
 		RiskLog: risklog.Options{Dir: filepath.Join(c.Dir, "decisions"), Size: c.Decisions.Size, Files: c.Decisions.Files},
+	}
+	if err := journal.SeedEpoch(c.Disk, env.Dir, rand.Uint64()); err != nil { //nolint:gosec // order IDs are no secret
+		return err
 	}
 	env.Recordings = node.Recordings{Disk: c.Disk, Dir: filepath.Join(c.Dir, runlog.Dir)}
 	params, err := overrides.Open(filepath.Join(env.Snapshots, "params.json"), plan.Strategies)

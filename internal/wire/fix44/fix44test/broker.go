@@ -37,6 +37,7 @@ type Broker struct {
 	Forget      bool                     // finished orders are reported as unknown
 	NoStatus    bool                     // order status and mass status requests are rejected as unsupported
 	NoPositions bool                     // position requests are rejected
+	Hedging     bool                     // a position request lists each filled order as a ticket
 	Rests       func(o *Order) bool      // selects the new orders that are not filled at once
 	NewOrderIDs bool                     // a replace changes the OrderID, and a request with an earlier one fails
 	Calculated  bool                     // a Calculated report (39=B) follows each fill
@@ -52,10 +53,13 @@ type Broker struct {
 	Received    map[string][]Message
 	Positions   map[string]int
 
-	t      testing.TB
-	mu     sync.Mutex
-	conn   net.Conn
-	logon  Message
+	t     testing.TB
+	mu    sync.Mutex
+	conn  net.Conn
+	logon Message
+
+	tickets []ticket
+
 	orders []*Order
 	sent   map[int]string // execution reports by sequence number
 }
@@ -302,11 +306,12 @@ func (b *Broker) Announce(o *Order, execType, status string) {
 func (b *Broker) Fill(o *Order) {
 	o.Price = cmp.Or(o.Price, o.StopPrice)
 	o.Status, o.Cum = "2", o.Qty
-	if o.Side == "1" {
-		b.Positions[o.Symbol] += o.Qty
-	} else {
-		b.Positions[o.Symbol] -= o.Qty
+	filled := ticket{o.Symbol, o.Qty}
+	if o.Side != "1" {
+		filled.qty = -o.Qty
 	}
+	b.Positions[o.Symbol] += filled.qty
+	b.tickets = append(b.tickets, filled)
 	b.report(o, "F", fmt.Sprintf("32=%d|31=%s|", o.Qty, o.Price))
 	if b.Calculated {
 		b.Announce(o, "B", "B")
@@ -351,14 +356,26 @@ func (b *Broker) listOrders(request, seq string) {
 	}
 }
 
+type ticket struct {
+	symbol string
+	qty    int // negative if short
+}
+
 func (b *Broker) listPositions(request string) {
-	if len(b.Positions) == 0 {
+	rows := b.tickets
+	if !b.Hedging {
+		rows = nil
+		for symbol, qty := range b.Positions {
+			rows = append(rows, ticket{symbol, qty})
+		}
+	}
+	if len(rows) == 0 {
 		b.Send("AO", "721=1|710="+request+"|728=2|729=0|")
 		return
 	}
-	b.Send("AO", fmt.Sprintf("721=1|710=%s|727=%d|728=0|729=0|", request, len(b.Positions)))
-	for symbol, qty := range b.Positions {
+	b.Send("AO", fmt.Sprintf("721=1|710=%s|727=%d|728=0|729=0|", request, len(rows)))
+	for _, row := range rows {
 		b.Send("AP", fmt.Sprintf("721=1|710=%s|728=0|55=%s|730=100|702=2|703=FIN|704=%d|705=%d|703=SOD|704=0|705=0|",
-			request, symbol, max(qty, 0), max(-qty, 0)))
+			request, row.symbol, max(row.qty, 0), max(-row.qty, 0)))
 	}
 }
