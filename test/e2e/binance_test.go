@@ -55,7 +55,8 @@ func TestBinancePageNodeTrades(t *testing.T) {
 	file = strings.NewReplacer(
 		"{environment: testnet}", binancefeed.Options(feed),
 		"{environment: testnet,", fmt.Sprintf(`{recv_window: 1m, rest_url: %q, ws_url: "ws://%s%s",`, mock.URL, mock.Listener.Addr(), binancetest.WebSocketPath),
-		"fast: 20, slow: 100", "fast: 2, slow: 5",
+		"use: sma\n    bars: 1h", "use: cross", // hourly bars take too long
+		"fast: 10, slow: 30", "fast: 2, slow: 5",
 	).Replace(withLongTimeouts(file))
 	if strings.Count(file, "rest_url") != 2 {
 		t.Fatalf("an endpoint was not replaced:\n%s", file)

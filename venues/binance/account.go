@@ -24,3 +24,15 @@ func (decoder) account(data []byte) (info venues.AccountInfo, _ error) {
 	}
 	return info, f.err
 }
+
+// TestOrder has Binance validate a small market purchase with order.test, which places nothing. It is
+// for `failshut venue check`.
+func (c *conn) TestOrder(ctx context.Context, l venues.Listing) error {
+	p := params{"symbol": string(l.Instrument.Symbol()), "side": "BUY", "type": "MARKET"}
+	p["quantity"] = max(l.MinQty, l.Lot).String()
+	_, err := c.call(ctx, "order.test", c.stamped(p, c.env.Now()))
+	if hasCode(err, codeFilter) { // Binance applies its filters after it has checked the key
+		return nil
+	}
+	return err
+}

@@ -95,7 +95,7 @@ func venueCheckCommand(env *command.Env) *cobra.Command {
 	var file, data, account, symbol, price, qty string
 	cmd := &cobra.Command{
 		Use:   "check --config FILE",
-		Short: "Check a node's credentials, clock and instruments at its venues",
+		Short: "Check whether a node could trade at its venues",
 		Example: "  failshut venue check --config node.yaml\n" +
 			"  failshut venue check --config node.yaml --place BTCUSDT --price 50000",
 		Args: cobra.NoArgs,
@@ -110,6 +110,7 @@ func venueCheckCommand(env *command.Env) *cobra.Command {
 			}
 			report, err := venuecheck.Run(cmd.Context(), f, venuecheck.Options{
 				Account: market.Account(account), Order: order, Data: command.DataDir(data, file, f), Log: env.Log(),
+				Feeds: true,
 			})
 			switch {
 			case errors.Is(err, venuecheck.ErrSelection):
@@ -126,7 +127,7 @@ func venueCheckCommand(env *command.Env) *cobra.Command {
 	cmd.Flags().StringVar(&file, "config", "", "node config file (required)")
 	cmd.Flags().StringVar(&account, "account", "", "check only this account (default: all that the node can trade)")
 	cmd.Flags().StringVar(&symbol, "place", "", "also place and cancel one limit buy order in this symbol; test accounts only")
-	cmd.Flags().StringVar(&data, "data", "", "data directory, for FIX sequence numbers (default: node.data in the config file)")
+	cmd.Flags().StringVar(&data, "data", "", "data directory with the journal (default: node.data in the config file)")
 	cmd.Flags().StringVar(&price, "price", "", "limit price for --place; choose one below the market, so that the order does not fill")
 	cmd.Flags().StringVar(&qty, "qty", "", "quantity for --place (default: the smallest that the venue accepts)")
 	return cmd

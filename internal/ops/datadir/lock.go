@@ -88,6 +88,9 @@ func RequireEmpty(dir string) error {
 	return nil
 }
 
+// InUse reports whether a process holds the lock of dir. It creates no files.
+func InUse(dir string) bool { return errors.Is(held(dir), ErrLocked) }
+
 // held returns an error if dir is locked. It creates no files.
 func held(dir string) error {
 	f, err := os.Open(filepath.Join(dir, lockFile))

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/venues"
 )
 
@@ -24,14 +25,16 @@ type driverCheck struct {
 	steps
 	*connection
 	traits   venues.Traits
+	expected Expected
 	listings []venues.Listing
 }
 
-// Driver checks an account's connection, clock, credentials, instruments, holdings, open orders and settings.
+// Driver checks an account's connection, clock, credentials, instruments, permission, holdings, cash,
+// open orders and settings, and compares it with what a node expects.
 // If order is not nil and those pass, it places and cancels that order. A contract in env without a
 // tick is not compared with the venue's terms. env.Log and env.Dial must be set.
-func Driver(ctx context.Context, driver venues.Driver, env venues.Env, order *Order) []Step {
-	c := &driverCheck{steps: steps{account: env.Account}, traits: driver.Traits()}
+func Driver(ctx context.Context, driver venues.Driver, env venues.Env, e Expected, order *Order) []Step {
+	c := &driverCheck{steps: steps{account: env.Account}, traits: driver.Traits(), expected: e}
 	c.connection = newConnection(env, cmp.Or(c.traits.Timeout, defaultTimeout))
 	defer c.close()
 	// A driver may first reach the venue, or first use the key, when it asks for the time.
@@ -56,7 +59,9 @@ func Driver(ctx context.Context, driver venues.Driver, env venues.Env, order *Or
 		c.passed("event stream", s.StreamErr())
 	}
 	c.passed("instruments", c.checkInstruments(ctx))
-	c.passed("holdings", c.call(ctx, c.checkHoldings))
+	own := c.checkAccount(ctx)
+	c.checkPermission(ctx)
+	c.checkHoldings(ctx, own)
 	c.passed("open orders", c.call(ctx, c.checkOpenOrders))
 	c.checkShorting(ctx)
 	switch {
@@ -106,24 +111,40 @@ func (c *driverCheck) listing(symbol market.Symbol) (venues.Listing, bool) {
 }
 
 func termsOf(l venues.Listing) string {
-	text := fmt.Sprintf("tick %s, lot %s", l.Tick, l.Lot)
+	text := "listed"
+	if l.Tick != 0 { // some venues state no terms
+		text = fmt.Sprintf("tick %s", l.Tick)
+	}
+	if l.Lot != 0 {
+		text += fmt.Sprintf(", lot %s", l.Lot)
+	}
 	if l.MinNotional.Sign() > 0 {
 		text += fmt.Sprintf(", minimum order %s %s", l.MinNotional, l.Currency)
 	}
 	return text
 }
 
-func (c *driverCheck) checkHoldings(ctx context.Context) error {
-	holdings, err := c.conn.Holdings(ctx)
-	if err != nil {
+// checkHoldings lists the holdings and the cash. With compare, it warns of differences from the journal.
+func (c *driverCheck) checkHoldings(ctx context.Context, compare bool) {
+	var holdings []venues.Holding
+	if !c.passed("holdings", c.call(ctx, func(ctx context.Context) (err error) {
+		holdings, err = c.conn.Holdings(ctx)
 		return err
+	})) {
+		return
 	}
 	var names []string
 	for _, h := range holdings {
 		names = append(names, h.Qty.String()+" "+h.Asset)
 	}
-	c.add("holdings", OK, "%s", summarize(names))
-	return nil
+	if differences := c.differences(holdings); compare && len(differences) > 0 {
+		c.add("holdings", Warning, "%s; %s; unless the node's own orders have filled since it stopped, "+
+			"it may only reduce positions; see docs/operations/position-mismatch.md",
+			summarize(names), summarize(differences))
+	} else {
+		c.add("holdings", OK, "%s", summarize(names))
+	}
+	c.checkCash(ctx, holdings)
 }
 
 func (c *driverCheck) checkOpenOrders(ctx context.Context) error {
@@ -131,14 +152,19 @@ func (c *driverCheck) checkOpenOrders(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	var ids []string
+	var own, foreign []string
 	for _, o := range open {
-		ids = append(ids, o.OrderID)
+		if _, _, _, ours := orders.ParseID(o.ID); ours && c.expected.Orders[o.Instrument.Symbol()] > 0 {
+			own = append(own, string(o.ID))
+		} else {
+			foreign = append(foreign, o.OrderID)
+		}
 	}
-	if len(ids) > 0 {
-		c.add("open orders", Warning, "%s; a node stops the account if it finds an order that it did not send", summarize(ids))
+	if len(foreign) > 0 {
+		c.add("open orders", Warning, "%s; a node stops the account if it finds an order that it did not send",
+			summarize(foreign))
 	} else {
-		c.add("open orders", OK, "none")
+		c.add("open orders", OK, "%s", summarize(own))
 	}
 	return nil
 }

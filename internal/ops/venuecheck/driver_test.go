@@ -103,7 +103,7 @@ func TestDriverCheck(t *testing.T) {
 				a := newAccount(t)
 				tt.change(t, a)
 				got := "\n"
-				for _, s := range Driver(t.Context(), a.options, a.env, a.order) {
+				for _, s := range Driver(t.Context(), a.options, a.env, Expected{}, a.order) {
 					got += s.Check + ": " + s.Result + ": " + s.Detail + "\n"
 				}
 				for _, want := range tt.want {
@@ -129,7 +129,8 @@ func TestWrongAlpacaKeyFailsCredentials(t *testing.T) {
 		defer func() { _ = server.Close(); <-time.After(time.Hour) }()
 		o := &alpaca.Options{RESTURL: "http://127.0.0.1:1", KeyID: secretFile(t, alpacatest.KeyID), SecretKey: secretFile(t, "mistyped")}
 		var got []string
-		for _, s := range Driver(t.Context(), o, venues.Env{Venue: "ALPACA", Log: slog.New(slog.DiscardHandler), Dial: network.Dial}, nil) {
+		env := venues.Env{Venue: "ALPACA", Log: slog.New(slog.DiscardHandler), Dial: network.Dial}
+		for _, s := range Driver(t.Context(), o, env, Expected{}, nil) {
 			got = append(got, s.Check+" "+s.Result)
 		}
 		if want := "connection ok, credentials failed"; strings.Join(got, ", ") != want {
@@ -147,7 +148,8 @@ func TestMissingAlpacaStreamFailsCheck(t *testing.T) {
 		defer func() { _ = server.Close(); <-time.After(time.Hour) }()
 		o := &alpaca.Options{RESTURL: "http://127.0.0.1:1", KeyID: secretFile(t, alpacatest.KeyID), SecretKey: secretFile(t, alpacatest.SecretKey)}
 		var got []string
-		for _, s := range Driver(t.Context(), o, venues.Env{Venue: "ALPACA", Log: slog.New(slog.DiscardHandler), Dial: network.Dial}, nil) {
+		env := venues.Env{Venue: "ALPACA", Log: slog.New(slog.DiscardHandler), Dial: network.Dial}
+		for _, s := range Driver(t.Context(), o, env, Expected{}, nil) {
 			got = append(got, s.Check+" "+s.Result)
 		}
 		if want := "credentials ok, event stream failed"; !strings.Contains(strings.Join(got, ", "), want) {
@@ -165,7 +167,8 @@ func TestAlpacaCheckRecommendsNoShortingWithoutFailing(t *testing.T) {
 			go func() { _ = server.Serve(network) }()
 			defer func() { _ = server.Close(); <-time.After(time.Hour) }()
 			o := &alpaca.Options{RESTURL: "http://127.0.0.1:1", KeyID: secretFile(t, alpacatest.KeyID), SecretKey: secretFile(t, alpacatest.SecretKey)}
-			steps := Driver(t.Context(), o, venues.Env{Venue: "ALPACA", Log: slog.New(slog.DiscardHandler), Dial: network.Dial}, nil)
+			env := venues.Env{Venue: "ALPACA", Log: slog.New(slog.DiscardHandler), Dial: network.Dial}
+			steps := Driver(t.Context(), o, env, Expected{}, nil)
 			last := steps[len(steps)-1]
 			if failed(steps) || last.Check != "short sales" || last.Result != want || strings.Contains(last.Detail, "no_shorting") == noShorting {
 				t.Errorf("with no_shorting %t, steps %+v; want no failure, and the result %s for short sales", noShorting, steps, want)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/failshut/failshut/internal/config"
 	"github.com/failshut/failshut/internal/config/registry"
+	"github.com/failshut/failshut/internal/node"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/venues"
 )
@@ -21,8 +22,10 @@ var ErrSelection = errors.New("cannot select the account to check")
 type Options struct {
 	Account market.Account // empty for all that the node can trade
 	Order   *Order         // nil sends no order
-	Data    string         // the node's data directory, which holds the sequence numbers of FIX sessions
+	Data    string         // the node's data directory, which holds the journal
 	Log     *slog.Logger
+	Feeds   bool          // also check the feeds
+	Dial    node.DialFunc // of the adapters; nil means the system's dialer
 }
 
 // target is an account at its venue.
@@ -39,8 +42,14 @@ func Run(ctx context.Context, f *config.File, o Options) (Report, error) {
 		return Report{}, err
 	}
 	var all []Step
+	journalled, unreadable := readJournal(o.Data)
 	for _, t := range targets {
-		all = append(all, t.check(ctx, f, o)...)
+		e := t.expected(o.Data, journalled)
+		e.Err = unreadable
+		all = append(all, t.check(ctx, f, e, o)...)
+	}
+	if o.Feeds {
+		all = append(all, checkFeeds(ctx, f, targets, o)...)
 	}
 	return NewReport(all), ctx.Err()
 }
@@ -71,15 +80,18 @@ func selectTargets(n *config.Node, o Options) (out []target, err error) {
 	return out, nil
 }
 
-func (t target) check(ctx context.Context, f *config.File, o Options) []Step {
+func (t target) check(ctx context.Context, f *config.File, e Expected, o Options) []Step {
 	if driver, ok := t.venue.Driver.(venues.Driver); ok {
+		if o.Dial == nil {
+			o.Dial = new(net.Dialer).DialContext
+		}
 		return Driver(ctx, driver, venues.Env{
 			Venue: string(t.venue.Name), Account: t.account.Account, Contracts: contractsAt(f.Node, t.venue.Name),
-			Log: o.Log, Dial: new(net.Dialer).DialContext,
-		}, o.Order)
+			Log: o.Log, Dial: o.Dial,
+		}, e, o.Order)
 	}
 	if t.venue.Kind == registry.FIX {
-		return t.checkFIX(ctx, f, o)
+		return t.checkFIX(ctx, f, e, o)
 	}
 	s := steps{account: t.account.Account}
 	result := Skipped

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -36,8 +37,9 @@ type fixCheck struct {
 //
 // The venue counts these messages, so they take their sequence numbers from the node's journal. The
 // lock on the data directory also keeps the check from ending a running node's session.
-func (t target) checkFIX(ctx context.Context, f *config.File, o Options) []Step {
+func (t target) checkFIX(ctx context.Context, f *config.File, e Expected, o Options) []Step {
 	c := &fixCheck{steps: steps{account: t.account.Account}}
+	c.warnOfWrongAccount(e, "")
 	settings, err := nodeplan.LoadFIXSettings(t.venue, f.Node.Node.ID, filepath.Dir(f.Name))
 	if !c.passed("credentials", err) {
 		return c.list
@@ -94,7 +96,11 @@ func lockData(n *config.Node, dir string) (*datadir.Lock, error) {
 // with the journal's new epoch.
 func takeNumbers(n *config.Node, dir string) (first uint64, epoch uint32, err error) {
 	plan := nodeplan.Plan{Node: n.Node.ID, Group: n.Journal.Group, Journal: n.Journal}
-	log, _, err := journal.Open(journal.OS(), filepath.Join(dir, "journal"), plan.JournalOptions())
+	dir = filepath.Join(dir, "journal")
+	if err := journal.SeedEpoch(journal.OS(), dir, rand.Uint64()); err != nil { //nolint:gosec // order IDs are no secret
+		return 0, 0, err
+	}
+	log, _, err := journal.Open(journal.OS(), dir, plan.JournalOptions())
 	if log == nil {
 		return 0, 0, err
 	}

@@ -131,7 +131,7 @@ func (s *binanceSession) relayRequests(ctx context.Context) {
 		_ = json.Unmarshal(frame, &f) // the mock rejects what is invalid
 		var q Request
 		switch strings.TrimPrefix(f.Method, "v3/") {
-		case "order.place":
+		case "order.place", "order.test":
 			q = binanceOrder(f.Params.NewClientOrderID, f.Params.Symbol, f.Params.Side)
 		case "order.cancel", "openOrders.cancelAll":
 			q.Kind = CancelOrder

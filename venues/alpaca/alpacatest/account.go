@@ -109,8 +109,15 @@ func (m *Mock) account(*http.Request) (int, any, error) {
 	defer m.mu.Unlock()
 	return http.StatusOK, object{
 		"id": m.accountID, "status": "ACTIVE", "currency": "USD", "cash": cash, "equity": equity,
-		"account_blocked": false, "trading_blocked": false, "trade_suspended_by_user": false,
+		"account_blocked": false, "trading_blocked": m.tradingBlocked, "trade_suspended_by_user": false,
 	}, err
+}
+
+// SetTradingBlocked changes the field trading_blocked of the account. It does not affect orders.
+func (m *Mock) SetTradingBlocked(blocked bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.tradingBlocked = blocked
 }
 
 // SetAccountID changes the field id of the account.

@@ -45,6 +45,7 @@ type Mock struct {
 	noIOC            bool
 	noShorting       bool
 	accountID        string
+	tradingBlocked   bool
 	inactive         map[market.Symbol]bool
 
 	hours             calendar

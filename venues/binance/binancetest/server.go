@@ -108,6 +108,7 @@ var methods = []method{
 		"order.place", "POST /api/v3/order", 1, true,
 		"symbol side type timeInForce price quantity stopPrice newClientOrderId newOrderRespType", (*server).place,
 	},
+	{"order.test", "POST /api/v3/order/test", 1, true, "symbol side type timeInForce price quantity", (*server).test},
 	{"order.cancel", "DELETE /api/v3/order", 1, true, "symbol orderId origClientOrderId newClientOrderId", (*server).cancel},
 	{"openOrders.cancelAll", "DELETE /api/v3/openOrders", 1, true, "symbol", (*server).cancelAll},
 	{"order.status", "GET /api/v3/order", 4, true, "symbol orderId origClientOrderId", (*server).order},

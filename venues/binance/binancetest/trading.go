@@ -64,6 +64,16 @@ func (s *server) place(r *request) (any, error) {
 	return response, nil
 }
 
+// test validates an order, and does not pass it to the exchange.
+func (s *server) test(r *request) (any, error) {
+	symbol, l := s.listing(r)
+	req := parseOrder(r, symbol)
+	if r.err != nil {
+		return nil, r.err
+	}
+	return object{}, s.checkFilters(l, req)
+}
+
 func parseOrder(r *request, symbol market.Symbol) venuetest.OrderRequest {
 	r.require("side", "type", "quantity")
 	t := orderTypes[r.params["type"]]
