@@ -38,6 +38,7 @@ func TestStoredBarsAreBoundedAndWrittenAtMostTwice(t *testing.T) {
 		minutes, days := &barBuilder{log: barLog{prefix: logPrefix(time.Minute)}}, &barBuilder{log: barLog{prefix: logPrefix(24 * time.Hour)}}
 		run := &runState{cfg: Config{Commits: log}, instruments: make([]market.Instrument, c.instruments), log: slog.New(slog.DiscardHandler)}
 		bs := bars{runState: run, own: minutes, builders: []*barBuilder{minutes, days}, store: &barStore{}}
+		bs.instruments = run.configured()
 		days.log.add(loggedBar{})
 		at := func(n int) loggedBar {
 			start := market.Timestamp(n/c.instruments) * 60e9

@@ -342,9 +342,6 @@ func (c *coder) config(cfg *Config) {
 	if c.version.atLeast(3) {
 		number(c, &cfg.Removed)
 	}
-	if cfg.Removed < 0 || cfg.Removed > len(cfg.Contracts) {
-		c.Failf("%d of %d instruments are removed", cfg.Removed, len(cfg.Contracts))
-	}
 }
 
 func (c *coder) barConfig(cfg *Config) {

@@ -75,7 +75,8 @@ func (s *runState) contract(i market.Instrument) market.Contract {
 
 // configured returns the instruments that the handlers see: all but those of Config.Removed.
 func (s *runState) configured() []market.Instrument {
-	return s.instruments[:len(s.instruments)-s.cfg.Removed]
+	removed := min(max(s.cfg.Removed, 0), len(s.instruments)) // a recording may be damaged
+	return s.instruments[:len(s.instruments)-removed]
 }
 
 // configuredPlaces returns the places of those instruments.
