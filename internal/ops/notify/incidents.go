@@ -84,7 +84,7 @@ func (g *grouper) step(s *state, in situation) (out []message) {
 	possible, groups := possibleCauses(g.withoutOldLosses(s, subjects)), map[string][]finding{}
 	for _, f := range all {
 		if echo := f.echo(); echo == 0 || in.now.Sub(outageEnded) >= echo {
-			key := attribute(f.subject, possible)
+			key := attributeInGroup(f.subject, possible, in.changes)
 			groups[key] = append(groups[key], f)
 		}
 	}
@@ -97,6 +97,23 @@ func (g *grouper) step(s *state, in situation) (out []message) {
 		}
 	}
 	return append(out, g.announcePositions(s, positions, in)...)
+}
+
+// attributeInGroup is attribute, except that a yield also belongs to the cause that any account of the same
+// change has.
+func attributeInGroup(s subject, possible []subject, changes map[string]*fitness.Change) string {
+	own := changes[s.Account]
+	if s.Name != yielded || own == nil {
+		return attribute(s, possible)
+	}
+	for _, account := range slices.Sorted(maps.Keys(changes)) {
+		s.Account = account
+		key := attribute(s, possible)
+		if c := changes[account]; c != nil && c.Index == own.Index && key != s.key() {
+			return key
+		}
+	}
+	return s.key()
 }
 
 // keepTripsInPlace keeps each announced kill switch in its incident when the account's owner changes again.
@@ -140,62 +157,73 @@ func (g *grouper) changes(s *state, in situation) (out []finding) {
 		if was == "" && is != "" {
 			s.Owners[account] = is
 		}
-		if via := s.Via[account]; via != "" && was == is {
-			if c := in.changes[account]; c != nil && c.Kind != fitness.Moved {
-				was = via // a takeover has undone a move
-			} else {
-				out = append(out, roundTrip(account, is, via))
-			}
-		}
-		if was == "" || is == "" || was == is {
+		via := s.Via[account]
+		if was == "" || is == "" || was == is && via == "" {
 			continue
 		}
-		s.Via[account] = is
-		f := finding{subject: subject{Name: moved, Node: is, Account: account, Peer: was}, Severity: info}
-		failed := f.subject
-		failed.Name = failover
-		// The first impression counts: a failed node may restart at once, and a drained one is stopped.
-		if _, planned := g.firing[f.id()]; !planned && (slices.Contains(in.down, was) || !g.firing[failed.id()].IsZero()) {
-			f.subject, f.Runbook = failed, in.runbooks+"/node-down.md"
+		c := in.changes[account]
+		if c != nil && c.To != is {
+			c = nil
 		}
 		switch {
-		case account == "":
-			f.Summary = fmt.Sprintf("Node %s is the leader instead of %s", is, was)
-		case f.Name == moved:
-			f.Summary = fmt.Sprintf("Account %s has moved from %s to %s", account, was, is)
+		case c != nil && c.Kind != fitness.Moved:
+			s.Takeovers[account] = takeoverOf(account, c, in.runbooks)
+			out = append(out, s.Takeovers[account])
+		case was == is:
+			out = append(out, roundTrip(account, is, via))
 		default:
-			f.Summary, f.Severity = fmt.Sprintf("Node %s has taken over account %s from %s", is, account, was), page
+			s.Via[account] = is
+			f := g.moveOf(account, was, c, in)
+			if f.Severity == page && c != nil {
+				s.Takeovers[account] = f
+			}
+			out = append(out, f)
 		}
-		f = explained(f, in)
-		if f.Severity == page && in.changes[account] != nil {
-			s.Takeovers[account] = f
-		}
-		out = append(out, f)
 	}
 	return out
 }
 
-// explained adds the reason that the Raft log gives for a change of owner. It outranks reachability, because
-// a node that has yielded or was paused still responds.
-func explained(f finding, in situation) finding {
-	c := in.changes[f.Account]
-	if c == nil || c.To != f.Node {
-		return f
+// takeoverOf returns the finding for a failover or a yield. Only the Raft log says which node has lost the
+// account: the last announced owner may be an earlier one, and a node that was paused still responds.
+func takeoverOf(account string, c *fitness.Change, runbooks string) finding {
+	f := finding{
+		subject:  subject{Name: failover, Node: c.To, Account: account, Peer: c.From},
+		Severity: page, Runbook: runbooks + "/node-down.md",
+		Summary: fmt.Sprintf("Node %s has taken over account %s from %s: %s", c.To, account, c.From, c.Why),
 	}
-	switch c.Kind {
-	case fitness.Moved:
-		if f.Name == failover && c.From != f.Peer {
-			return f // the move followed a failover
-		}
-		f.Name, f.Severity, f.Runbook = moved, info, ""
-		f.Summary = fmt.Sprintf("Account %s has moved from %s to %s: %s", f.Account, f.Peer, f.Node, c.Why)
-		return f
-	case fitness.Yielded:
-		f.Name, f.Runbook = yielded, in.runbooks+"/unfit-node.md"
+	if c.Kind == fitness.Yielded {
+		f.Name = yielded
+		f.Runbook = runbooks + "/unfit-node.md"
+	}
+	return f
+}
+
+// moveOf returns the finding for a change that the Raft log does not record as a takeover. last is the
+// account's latest move, or nil. Without a record that it left was, reachability decides: the leadership has
+// no record, and a move replaces that of the failover before it.
+func (g *grouper) moveOf(account, was string, last *fitness.Change, in situation) finding {
+	is := in.owners[account]
+	f := finding{subject: subject{Name: moved, Node: is, Account: account, Peer: was}, Severity: info}
+	failed := f.subject
+	failed.Name = failover
+	// The first impression counts: a failed node may restart at once, and a drained one is stopped.
+	_, planned := g.firing[f.id()]
+	planned = planned || last != nil && last.From == was
+	if !planned && (slices.Contains(in.down, was) || !g.firing[failed.id()].IsZero()) {
+		f.subject = failed
+		f.Runbook = in.runbooks + "/node-down.md"
+	}
+	switch {
+	case account == "":
+		f.Summary = fmt.Sprintf("Node %s is the leader instead of %s", is, was)
+	case f.Name == failover:
+		f.Summary = fmt.Sprintf("Node %s has taken over account %s from %s", is, account, was)
+		f.Severity = page
+	case last != nil:
+		f.Summary = fmt.Sprintf("Account %s has moved from %s to %s: %s", account, was, is, last.Why)
 	default:
-		f.Name, f.Runbook = failover, in.runbooks+"/node-down.md"
+		f.Summary = fmt.Sprintf("Account %s has moved from %s to %s", account, was, is)
 	}
-	f.Summary, f.Severity = fmt.Sprintf("Node %s has taken over account %s from %s: %s", f.Node, f.Account, f.Peer, c.Why), page
 	return f
 }
 
@@ -349,7 +377,8 @@ func (g *grouper) announce(s *state, key string, group []finding, in situation) 
 		return open.message(statusFiring, in.now, listed), true
 	}
 	s.Open[at] = open
-	spreading := (strings.HasPrefix(key, venueKey) || isDenialKey(key)) && in.now.Sub(open.Since) < spreadsFor && open.Severity == severity
+	spreads := strings.HasPrefix(key, venueKey) || isDenialKey(key) || strings.HasPrefix(key, strategyDown)
+	spreading := spreads && in.now.Sub(open.Since) < spreadsFor && open.Severity == severity
 	return open.message(statusUpdated, in.now, listed), widens && !spreading
 }
 

@@ -36,7 +36,7 @@ type state struct {
 	Seq         uint64             `json:"seq,omitempty"`
 	Open        []incident         `json:"open,omitempty"`
 	Owners      map[string]string  `json:"owners,omitempty"`    // as last announced; see situation
-	Via         map[string]string  `json:"via,omitempty"`       // the latest other owner since then
+	Via         map[string]string  `json:"via,omitempty"`       // the latest other owner since then; only for a round trip
 	Takeovers   map[string]finding `json:"takeovers,omitempty"` // not yet announced, by account
 	Opened      []opening          `json:"opened,omitempty"`    // within the minute before the latest
 	OutageEnded time.Time          `json:"outage_ended,omitzero"`
