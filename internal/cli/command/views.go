@@ -15,6 +15,7 @@ var textViews = map[string]func([]member) []member{
 	"failshut.strategies/1":     strategiesView,
 	"failshut.gate/1":           gateView,
 	"failshut.reset/1":          resetView,
+	"failshut.trip/1":           tripView,
 	"failshut.positions/1":      positionsView,
 	"failshut.positions.firm/1": positionsView,
 	"failshut.firm/1":           firmView,
@@ -86,8 +87,9 @@ func statusView(v []member) []member {
 	details := member{"gate", omit(gate, "open", "mode", "why", "standby", "approvals", "conditions", "node", "incarnation")}
 	explained := adviser{}
 	return slices.Concat(
+		incidentsSummary(v),
 		gateSummary(gate, "gate", "why", explained), conditionsSummary(v, explained), alertsSummary(v, hasConditions(v)), approvalsSummary(v),
-		omit(v, "gate", "approvals", "firing", "conditions"), []member{details},
+		omit(v, "gate", "approvals", "firing", "incidents", "conditions"), []member{details},
 	)
 }
 
@@ -126,6 +128,18 @@ func approvalsSummary(v []member) (out []member) {
 		out = append(out, member{"", "a second operator must run the same command by " + FormatTime(valueOf[string](a, "expires_at"))})
 	}
 	return out
+}
+
+// tripView replaces the number of live orders where a node has not reported it, or not lately.
+func tripView(v []member) []member {
+	total := valueOf[string](v, "live_orders")
+	for _, n := range valueOf[[]any](v, "nodes") {
+		if has("state", "ASSUMED")(n) || has("state", "PENDING")(n) && has("acked_at", "", absent)(n) {
+			setField(n, "live_orders", "unknown")
+			setField(v, "live_orders", "unknown, because a node has not answered; the nodes have reported "+total)
+		}
+	}
+	return v
 }
 
 func resetView(v []member) []member {

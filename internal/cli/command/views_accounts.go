@@ -75,6 +75,8 @@ func firmView(v []member) []member {
 		}
 		if valueOf[string](a, "all_stopped") == "true" {
 			warn("all its strategies are stopped; see failshut strategy list")
+		} else if has("idle", "true")(a) {
+			warn("all its strategies are suspended, down or stopped; see failshut strategy list")
 		}
 		for _, s := range valueOf[[]any](a, "down_strategies") {
 			warn("strategy " + valueOf[string](s, "strategy") + " is down: " + valueOf[string](s, "detail"))
@@ -111,7 +113,7 @@ func firmView(v []member) []member {
 	}
 	targets, refusals, changes := takeTargets(accounts), takeRefusals(accounts), takeOwnerChanges(accounts)
 	for i, a := range accounts {
-		accounts[i] = omit(a, "detail", "reported", "unprotected", "all_stopped", "down_strategies")
+		accounts[i] = omit(a, "detail", "reported", "unprotected", "all_stopped", "down_strategies", "idle")
 	}
 	head := append(omit(v, "complete", "nodes", "accounts", "firing", "conditions"), conditionsSummary(v, adviser{})...)
 	head = append(head, member{"warnings", warnings}, member{"accounts", accounts})

@@ -17,20 +17,21 @@ const (
 	lagShownMS           = 1000
 )
 
-// StatusSummary renders the responses of /status and /firm: the firm, then the node that sent them, then
-// tables of what needs attention. It returns false if it cannot read either.
+// StatusSummary renders the responses of /status and /firm: the incidents, the firm, the node that sent them,
+// and tables of what needs attention. It returns false if it cannot read either.
 func StatusSummary(status, firm []byte) (Preformatted, bool) {
 	s, errStatus := parseOrdered(status)
 	f, errFirm := parseOrdered(firm)
 	if errStatus != nil || errFirm != nil || valueOf[string](f, "schema") != "failshut.firm/1" {
 		return "", false
 	}
+	explained := adviser{}
+	foldTrips(s, explained)
 	trips := member{"active kill switches", valueOf[any](valueOf[any](s, "gate"), "latches")}
 	var out strings.Builder
-	explained := adviser{}
 	err := drawTable(&out, slices.Concat(
-		firmSummary(omit(f), explained), alertsSummary(s, hasConditions(f)), approvalsSummary(omit(s)), []member{trips},
-		nodeSummary(s, explained),
+		incidentsSummary(s), firmSummary(omit(f), explained), alertsSummary(s, hasConditions(f)),
+		approvalsSummary(omit(s)), []member{trips}, nodeSummary(s, explained),
 	))
 	return Preformatted(out.String()), err == nil
 }
@@ -48,6 +49,11 @@ func tally(rows []any, healthy func(any) bool) (count string, others []any) {
 
 func firmSummary(firm []member, explained adviser) []member {
 	accounts := valueOf[[]any](firm, "accounts")
+	for _, a := range accounts {
+		if has("state", "trading")(a) && has("idle", "true")(a) {
+			setField(a, "state", "idle")
+		}
+	}
 	trading, blocked := tally(accounts, has("state", "trading"))
 	out := []member{{"firm", trading + " accounts trading"}}
 	out = append(out, conditionsSummary(firm, explained)...)
@@ -113,11 +119,14 @@ func refusalsSummary(rows []any) []member {
 	return []member{{"refused orders", fmt.Sprint(total, "; failshut account list shows why")}}
 }
 
-// alertsSummary returns two lines for each alert that fires in the firm, and nothing for an older node.
+// alertsSummary returns two lines for each alert that fires in the firm, unless the node has grouped them
+// into incidents.
 // A problem takes time to raise its alert, so none may fire although there is one.
 func alertsSummary(status any, problems bool) (out []member) {
 	firing := valueOf[[]any](status, "firing")
 	switch {
+	case len(firing) > 0 && len(valueOf[[]any](status, "incidents")) > 0:
+		return nil
 	case firing == nil, len(firing) > 0:
 	case problems:
 		return []member{{"alerts", "none firing yet, but see the problems above"}}

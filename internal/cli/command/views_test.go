@@ -11,6 +11,15 @@ const runbook = "runbook: https://github.com/failshut/failshut/blob/main/docs/op
 func TestTextViews(t *testing.T) {
 	for _, c := range []struct{ schema, fields, want string }{
 		{"trip", `"state":"PENDING","logged":null,"by":""`, "state PENDING"},
+		{
+			"trip", `"live_orders":2,"nodes":[{"state":"CONFIRMED","live_orders":2},{"state":"ASSUMED","live_orders":0}]`,
+			"live orders unknown, because a node has not answered; the nodes have reported 2 " +
+				"nodes STATE LIVE ORDERS CONFIRMED 2 ASSUMED unknown",
+		},
+		{
+			"trip", `"live_orders":0,"nodes":[{"state":"PENDING","acked_at":"noon","live_orders":0}]`,
+			"live orders 0 nodes STATE ACKED AT LIVE ORDERS PENDING noon 0",
+		},
 		{"orders", `"orders":[{"status":"PF"},{"status":"NEW"}]`, "orders STATUS partly filled (PF) NEW"},
 		{"strategies", `"strategies":[{"name":"a","warnings":["a has crashed"]},{"name":"b"}]`, "warning a has crashed strategies NAME a b"},
 		{"strategies", `"strategies":[{"status":"running","suspended":true}]`, "strategies STATUS running (suspended)"},

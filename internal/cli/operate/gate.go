@@ -100,7 +100,7 @@ func resetCommand(env *command.Env) *cobra.Command {
 	var f mutationFlags
 	var scope string
 	var trips []string
-	var fenced bool
+	var fenced, release bool
 	cmd := &cobra.Command{
 		Use:     "reset --scope S --reason TEXT",
 		Short:   "Allow trading after a kill switch, or in a new cluster (alias: allow)",
@@ -116,6 +116,7 @@ func resetCommand(env *command.Env) *cobra.Command {
 			}
 			return post(cmd.Context(), env, f, "/api/v1/resets", "failshut.reset/1", control.ResetRequest{
 				Scope: scope, Trips: trips, Fenced: fenced, Reason: f.reason, By: f.by, Expect: f.expect,
+				ReleaseSuspended: release,
 			})
 		}),
 	}
@@ -123,6 +124,8 @@ func resetCommand(env *command.Env) *cobra.Command {
 	cmd.Flags().StringVar(&scope, "scope", "", "scope of the kill switch, as account/strategy/instrument, exactly as it was tripped (required)")
 	cmd.Flags().StringVar(&f.expect, "expect", "", "guard against concurrent changes: fail unless the revision shown by 'failshut gate' is still this number")
 	cmd.Flags().BoolVar(&fenced, "fenced", false, "after the restore of a cluster, attest that its old members can no longer send orders")
+	cmd.Flags().BoolVar(&release, "release-suspended", false,
+		"also release the strategies in the scope that a restore or a takeover has suspended, and list the risk of each")
 	cmd.Flags().StringArrayVar(&trips, "trip", nil, "clear only the kill switch with this ID, as shown by 'failshut gate' (repeatable; default: every kill switch with this scope)")
 	return cmd
 }

@@ -71,6 +71,7 @@ type FirmAccount struct {
 	Stopped     []string            `json:"stopped_strategies"`
 	Down        []downStrategy      `json:"down_strategies"` // that should run and do not
 	AllStopped  bool                `json:"all_stopped"`     // it has strategies, and each is stopped
+	Idle        bool                `json:"idle"`            // it has strategies, and each is stopped, down or suspended
 }
 
 type downStrategy struct {
@@ -116,7 +117,7 @@ func (svc *Service) Firm(ctx context.Context) Firm {
 	})
 	f := Firm{Schema: control.FirmSchema, Node: svc.self(), At: market.Timestamp(svc.n.Now().Wall), Complete: true, Accounts: []FirmAccount{}}
 	f.Leader, _ = svc.n.Leader()
-	f.Firing = svc.firing()
+	f.Firing = firingOf(svc.allAlerts())
 	f.Conditions = append([]Condition{}, slices.Concat(conditions...)...)
 	reports := map[string][]FirmAccount{}
 	for i, id := range ids {
@@ -182,6 +183,7 @@ func (svc *Service) report() []FirmAccount {
 		}
 		a.Stopped, a.AllStopped = svc.stoppedIn(acc.ID())
 		a.Down = svc.downIn(acc.ID())
+		a.Idle = svc.isIdle(acc.ID())
 		if gate.Mode != risk.Open {
 			a.State = AccountRestricted
 			since := gate.ShutAt
@@ -227,6 +229,22 @@ func (svc *Service) downIn(a market.Account) []downStrategy {
 		}
 	}
 	return down
+}
+
+// isIdle reports whether one of this node's accounts has strategies, none of which can open a position.
+func (svc *Service) isIdle(a market.Account) (idle bool) {
+	for _, s := range svc.n.Plan().Strategies {
+		if !s.Trades(a) {
+			continue
+		}
+		scope := risk.Scope{Account: string(a), Strategy: s.Name, Instrument: risk.All}
+		suspended := slices.ContainsFunc(svc.n.Risk.Latches(), func(l risk.Latch) bool { return l.Suspends() && l.Scope == scope })
+		if !suspended && len(svc.n.Stops(s.Name)) == 0 && svc.n.WhyStrategyDown(s.Name) == "" {
+			return false
+		}
+		idle = true
+	}
+	return idle
 }
 
 // unreported describes an account from the replicated log.

@@ -26,6 +26,8 @@ type ResetResponse struct {
 	WaitingFor []risk.GatezReason `json:"waiting_for"`
 	Revision   uint64             `json:"revision"`
 	Index      uint64             `json:"index"`
+
+	Suspended []suspendedStrategy `json:"suspended_strategies,omitempty"` // only with release_suspended
 	changed
 }
 
@@ -67,20 +69,39 @@ func (svc *Service) Reset(ctx context.Context, r control.ResetRequest) (any, err
 			"machines off or revoke their venue keys, then have both operators run `failshut reset` with --fenced; see docs/operations/restore-cluster.md")
 	}
 	request := risk.ResetRequest{Scope: scope, IDs: r.Trips, Reason: r.Reason, By: by(r.Who, r.By), Who: r.Person, Expect: expect}
-	x, err := askRisk(ctx, svc.n.Risk, "nothing was reset", "the reset may or may not have been applied",
-		func(done func(risk.ResetResult)) risk.Message { return risk.Reset{Request: request, Done: done} })
+	var listed []suspendedStrategy
+	if r.ReleaseSuspended {
+		listed = svc.suspendedIn(scope)
+	}
+	x, err := svc.askReset(ctx, request)
 	if err != nil {
 		return nil, err
+	}
+	if errors.Is(x.Err, risk.ErrUnknownLatch) && len(listed) > 0 && len(r.Trips) == 0 { // only the strategies are left
+		x.Err = nil
+		if expect != 0 && expect != x.Revision {
+			x.Err = risk.ErrStaleRevision
+		}
 	}
 	if x.Err != nil {
 		return nil, refusedBy(svc.whyNot(scope, r, x.Err))
 	}
 	svc.publishReason(ctx, x.Pending, r.Reason)
+	if x.Pending == "" {
+		svc.release(ctx, listed, request, &x)
+	}
 	svc.await(ctx, openingWait, func() bool {
 		s := svc.n.Risk.Status()
 		return s != nil && s.Index >= x.Index && !slices.ContainsFunc(s.Waiting, func(w risk.WaitingScope) bool { return w.Code == "" })
 	})
-	return svc.resetResponse(scope, x), nil
+	a := svc.resetResponse(scope, x)
+	a.Suspended = listed
+	return a, nil
+}
+
+func (svc *Service) askReset(ctx context.Context, r risk.ResetRequest) (risk.ResetResult, error) {
+	return askRisk(ctx, svc.n.Risk, "nothing was reset", "the reset may or may not have been applied",
+		func(done func(risk.ResetResult)) risk.Message { return risk.Reset{Request: r, Done: done} })
 }
 
 // atQuarantine serves a reset on the node that has quarantined a fill within its scope, because only that

@@ -12,6 +12,7 @@ import (
 	"github.com/failshut/failshut/internal/node"
 	"github.com/failshut/failshut/internal/node/overload"
 	"github.com/failshut/failshut/internal/node/targets"
+	"github.com/failshut/failshut/internal/ops/notify"
 	"github.com/failshut/failshut/internal/util/fitness"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
@@ -28,6 +29,7 @@ type StatusResponse struct {
 	Ready       bool               `json:"ready"`
 	Warnings    []string           `json:"warnings"`
 	Firing      []Firing           `json:"firing"`     // on any member
+	Incidents   []notify.Incident  `json:"incidents"`  // Firing and the kill switches, by cause
 	Conditions  []Condition        `json:"conditions"` // of this node
 	Cluster     clusterStatus      `json:"cluster"`
 	Gate        gateResponse       `json:"gate"`
@@ -72,7 +74,7 @@ type standbyStatus struct {
 	Why    string `json:"detail"` // empty if it is in sync
 }
 
-// unprotectedStatus is a position that has lost its stop.
+// unprotectedStatus is a position that lacks a stop which it had, or may have had.
 type unprotectedStatus struct {
 	Strategy string        `json:"strategy"`
 	Symbol   market.Symbol `json:"symbol"`
@@ -124,8 +126,11 @@ func (svc *Service) Status() any {
 	a := StatusResponse{
 		Schema: "failshut.status/1", Node: n.Plan().Node, Version: nodeplan.Build(), StartedAt: market.StampOf(svc.started).String(),
 		Ready: true, Warnings: n.Warnings(), Gate: gate.(gateResponse), Accounts: []accountStatus{}, Journal: n.JournalStatus(),
-		Feeds: []feedStatus{}, Strategies: []strategyStatus{}, Firing: svc.firing(),
+		Feeds: []feedStatus{}, Strategies: []strategyStatus{},
 	}
+	alerts := svc.allAlerts()
+	a.Firing = firingOf(alerts)
+	a.Incidents = svc.incidents(alerts)
 	a.Approvals = a.Gate.Approvals
 	a.Conditions = a.Gate.Conditions
 	for _, p := range svc.Readiness() {

@@ -39,11 +39,12 @@ func operate[R any, P request[R]](timeout time.Duration, do func(context.Context
 	}
 }
 
-// bounded is operate for a change that completes or fails within resetWait.
+// bounded is operate for a change that completes or fails within resetWait, perhaps only in part.
 func bounded[R any, P request[R]](do func(context.Context, R) (any, error)) change {
 	return operate[R, P](resetWait, func(ctx context.Context, r R) (any, bool, error) {
 		answer, err := do(ctx, r)
-		return answer, true, err
+		a, partial := answer.(interface{ Unfinished() bool })
+		return answer, !partial || !a.Unfinished(), err
 	})
 }
 

@@ -413,6 +413,22 @@ func TestEachTakeoverPagesOnce(t *testing.T) {
 	c.expect(time.Minute, "firing page: Node n3 is down [A1]", "resolved page: Node n3 is down [A1]")
 }
 
+func TestTakeoverAfterAnUnannouncedMoveNamesTheFailedNode(t *testing.T) {
+	for _, between := range []time.Duration{0, 2 * time.Second} {
+		c := newCluster(t)
+		c.change("n3", fitness.Moved)
+		c.expect(between)
+		delete(c.nodes, "n3")
+		c.change("n2", fitness.Failed)
+		c.expect(15*time.Second, "firing page: Node n3 is down [A1]")
+		const want = "Node n2 has taken over account A1 from n3: failover"
+		if m := c.messages[0]; !slices.Contains(m.Alerts, line{failover, want, "A1", "n2"}) || slices.Contains(m.Nodes, "n1") {
+			t.Errorf("the page is %+v, want %q and nothing about n1", m, want)
+		}
+		c.expect(time.Minute)
+	}
+}
+
 func TestTakeoverAndItsKillSwitchAreOnePage(t *testing.T) {
 	c := newCluster(t)
 	c.change("n2", fitness.Failed)
@@ -427,6 +443,23 @@ func TestTakeoverAndItsKillSwitchAreOnePage(t *testing.T) {
 	c.expect(time.Minute, "event info: Account A1 has moved from n2 to n1: move [A1]")
 	c.trips = nil
 	c.expect(time.Minute, "resolved page: Node n1 is down [A1]")
+}
+
+func TestSuspensionsAfterARestorePageOnlyIfTheyOutlastIt(t *testing.T) {
+	c := newCluster(t)
+	suspension := func(strategy, reason string) finding {
+		scope := risk.Scope{Account: "A1", Strategy: strategy, Instrument: risk.All}
+		return tripOf(risk.Latch{Scope: scope, Mode: risk.ReduceOnly, By: "runtime", Reason: "STATE_LOST: " + reason}, "")
+	}
+	c.trips = []finding{
+		tripOf(risk.Latch{Scope: risk.Firm, By: byRestore}, ""),
+		suspension("s1", "the account was restored from a backup or taken over without a current copy"),
+		suspension("s2", "unusable bars"),
+	}
+	c.trips[0].Trip = "0" // for the order of the messages
+	c.expect(time.Minute, "firing page: Kill switch for */*/* [A1]", "firing page: Kill switch for A1/s2/* [A1]")
+	c.trips = c.trips[1:]
+	c.expect(time.Minute, "resolved page: Kill switch for */*/* [A1]", "firing page: Kill switch for A1/s1/* [A1]")
 }
 
 func TestNodeThatFailsAgainBeforeTheResetIsAnnounced(t *testing.T) {

@@ -67,7 +67,14 @@ type subject struct {
 	Peer    string `json:"peer,omitempty"`   // the other node: the one that is down, the standby or the previous owner
 	Detail  string `json:"detail,omitempty"` // the objective, strategy, position, feed or receiver; for a kill switch or stop, its scope
 	Trip    string `json:"trip,omitempty"`   // equal for kill switches with the same author, reason and mode
+	Loss    string `json:"loss,omitempty"`   // of a kill switch that a restore or a takeover has caused
 }
+
+// Values of subject.Loss.
+const (
+	lostRecords = "records" // the kill switch of the restore, or of the takeover without a current copy
+	lostState   = "state"   // the suspension of a strategy that follows it
+)
 
 // finding is something that people should hear of.
 type finding struct {
@@ -89,6 +96,7 @@ func (s subject) id() subject {
 	}
 	if s.Name == trip {
 		s.Peer = ""
+		s.Loss = "" // a leader of an older release drops it
 	}
 	return s
 }
@@ -192,7 +200,7 @@ func isDenialKey(key string) bool {
 }
 
 // explains reports whether f is a consequence of c. Only findings that come later in causes, or not at
-// all, are consequences.
+// all, are consequences; and a suspension, which itself explains nothing.
 func (c subject) explains(f subject) bool {
 	is := func(names ...string) bool { return slices.Contains(names, f.Name) }
 	switch c.Name {
@@ -218,8 +226,10 @@ func (c subject) explains(f subject) bool {
 		return is(yielded) && f.Account == c.Account || is(restartLoop, restartLimit) && f.Node == c.Node
 	case sessionDown:
 		return is(gateClosed, unknownOrder, refused, yielded) && f.Account == c.Account || is(feedSilent) && f.Venue == c.Venue
-	case trip:
-		return is(gateClosed) && (c.Detail == "*/*/*" || c.Detail == f.Account+"/*/*")
+	case trip: // after a takeover without a copy, standbys get none until the first order or the reset
+		follows := is(gateClosed) || c.Loss == lostRecords && f.Loss == lostState ||
+			c.Loss == lostRecords && c.Account != "" && is(outOfSync, noStandby)
+		return follows && (c.Detail == "*/*/*" || c.Detail == f.Account+"/*/*")
 	case feedStale:
 		return is(feedSilent, refused) && f.Venue == c.Venue
 	case mismatch, unknownOrder:

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/failshut/failshut/internal/node"
+	"github.com/failshut/failshut/internal/node/snapshots"
 	"github.com/failshut/failshut/internal/ops/slo"
 	"github.com/failshut/failshut/internal/util/fitness"
 	"github.com/failshut/failshut/market"
@@ -28,19 +29,24 @@ type view struct {
 	observed slo.Observed
 	paused   bool      // its burn rates cannot show a recovery
 	trips    []finding // kill switches and strategy stops
+
+	venues        map[string]string // by account
+	failoverOrder func(market.Account) []string
 }
 
 const (
 	maxTrips  = 20
 	maxReason = 300 // characters
+	byRestore = "restore"
 )
 
-// viewOf reads the published state of a node.
-func viewOf(n *node.Node, alerts *slo.Monitor) view {
+// clusterView reads the members and accounts from the published state of a node.
+func clusterView(n *node.Node) view {
 	v := view{members: withNames(n.MemberIDs(), n.Plan().Node), owners: map[string]string{}, changes: map[string]*fitness.Change{}}
 	v.leader, _ = n.Leader()
 	v.down = slices.DeleteFunc(slices.Clone(v.members), n.Responds)
-	venues := map[string]string{}
+	v.venues = map[string]string{}
+	v.failoverOrder = n.Risk.FailoverOrder
 	for _, c := range n.Coverage() {
 		account := string(c.Account)
 		v.changes[account] = n.Risk.OwnerChange(c.Account)
@@ -49,32 +55,27 @@ func viewOf(n *node.Node, alerts *slo.Monitor) view {
 				v.unfit = append(v.unfit, subject{Name: yielded, Account: account, Peer: id})
 			}
 		}
-		if v.owners[account], venues[account] = c.Owner, string(c.Venue); !c.Traded {
+		if v.owners[account], v.venues[account] = c.Owner, string(c.Venue); !c.Traded {
 			v.untraded = append(v.untraded, account)
 		}
 	}
+	return v
+}
+
+// viewOf adds a node's own findings to clusterView.
+func viewOf(n *node.Node, alerts *slo.Monitor) view {
+	v := clusterView(n)
 	v.observed = alerts.Observed()
 	firing, pending, suppressed := alerts.Alerts()
 	firing = slices.SortedStableFunc(slices.Values(firing), func(a, b slo.Alert) int { return b.Since.Compare(a.Since) })
 	v.paused = alerts.BudgetsPaused()
 	for i, a := range slices.Concat(firing, pending, suppressed) {
-		f := findingOf(a, n.Plan().Node)
-		f.Pending, f.Venue = i >= len(firing), cmp.Or(venues[f.Account], f.Venue)
-		f.Suppressed = i >= len(firing)+len(pending)
-		switch f.Name {
-		case tripAlert, takeoverAlert: // the kill switches and changes of owner themselves say more
+		if a.Name == tripAlert || a.Name == takeoverAlert { // the kill switches and changes of owner themselves say more
 			continue
-		case untraded: // every node reports it, and its key depends on the owner
-			f.Node, f.Venue = "", ""
-			if owner := v.owners[f.Account]; slices.Contains(v.down, owner) {
-				f.Peer = owner
-			}
-		case noStandby:
-			order := n.Risk.FailoverOrder(market.Account(f.Account))
-			if j := slices.IndexFunc(order, func(id string) bool { return slices.Contains(v.down, id) }); j >= 0 {
-				f.Peer = order[j]
-			}
 		}
+		f := v.alert(a, n.Plan().Node)
+		f.Pending = i >= len(firing)
+		f.Suppressed = i >= len(firing)+len(pending)
 		v.alerts = append(v.alerts, f)
 	}
 	v.alerts = mostUrgent(limitPositions(merge(v.alerts)))
@@ -88,16 +89,40 @@ func viewOf(n *node.Node, alerts *slo.Monitor) view {
 	}
 	kills := n.KillSwitches()
 	for _, l := range kills[:min(len(kills), maxTrips)] {
-		f := tripOf(l, alerts.RunbookURL())
-		if c := v.changes[f.Account]; l.FromTakeover() && c != nil && c.Kind == fitness.Failed {
-			f.Peer = c.From
-		}
-		v.trips = append(v.trips, f)
+		v.trips = append(v.trips, v.killSwitch(l, alerts.RunbookURL()))
 	}
 	for _, l := range stops[:min(len(stops), maxTrips)] {
 		v.trips = append(v.trips, stopOf(l, alerts.RunbookURL()))
 	}
 	return v
+}
+
+// alert returns the finding for an alert of a member, with its venue and the node whose failure may explain it.
+func (v *view) alert(a slo.Alert, member string) finding {
+	f := findingOf(a, member)
+	f.Venue = cmp.Or(v.venues[f.Account], f.Venue)
+	switch f.Name {
+	case untraded: // every node reports it, and its key depends on the owner
+		f.Node, f.Venue = "", ""
+		if owner := v.owners[f.Account]; slices.Contains(v.down, owner) {
+			f.Peer = owner
+		}
+	case noStandby:
+		order := v.failoverOrder(market.Account(f.Account))
+		if j := slices.IndexFunc(order, func(id string) bool { return slices.Contains(v.down, id) }); j >= 0 {
+			f.Peer = order[j]
+		}
+	}
+	return f
+}
+
+// killSwitch returns the finding for l, with the failed node if a takeover has activated it.
+func (v *view) killSwitch(l risk.Latch, runbooks string) finding {
+	f := tripOf(l, runbooks)
+	if c := v.changes[f.Account]; l.FromTakeover() && c != nil && c.Kind == fitness.Failed {
+		f.Peer = c.From
+	}
+	return f
 }
 
 func findingOf(a slo.Alert, node string) finding {
@@ -145,8 +170,22 @@ func tripOf(l risk.Latch, runbooks string) finding {
 		Summary: fmt.Sprintf("%s is %s, set by %s on %s: %s", l.Scope, l.Mode,
 			shorten(cmp.Or(l.By, "the node"), maxReason, unitsOf), l.Origin, shorten(l.Reason, maxReason, unitsOf)),
 	}
-	if l.Suspends() {
+	switch {
+	case l.Suspends():
 		f.Runbook = runbooks + "/lost-state.md"
+		if risks := snapshots.RiskAfterRecovery(l); risks != "" {
+			f.Loss = lostState
+			f.Summary = fmt.Sprintf("%s is suspended after a restore or takeover (STATE_LOST): it %s", l.Scope, risks)
+		}
+	case l.FromTakeover():
+		f.Loss = lostRecords
+		f.Runbook = runbooks + "/takeover.md"
+	case l.FromClusterRestore():
+		f.Loss = lostRecords
+		f.Runbook = runbooks + "/restore-cluster.md"
+	case l.By == byRestore:
+		f.Loss = lostRecords
+		f.Runbook = runbooks + "/restore.md"
 	}
 	if l.Scope.Account != risk.All {
 		f.Account = l.Scope.Account
@@ -172,11 +211,16 @@ func (v *view) firm(runbooks string) []finding {
 		out = append(out, finding{subject: s, Pending: true})
 	}
 	for _, id := range v.down {
-		out = append(out, finding{
-			subject: subject{Name: nodeDown, Peer: id}, Severity: ticket, Summary: "Node " + id + " does not respond", Runbook: runbooks + "/node-down.md",
-		})
+		out = append(out, silentNode(id, runbooks))
 	}
 	return out
+}
+
+func silentNode(id, runbooks string) finding {
+	return finding{
+		subject:  subject{Name: nodeDown, Peer: id},
+		Severity: ticket, Summary: "Node " + id + " does not respond", Runbook: runbooks + "/node-down.md",
+	}
 }
 
 // inCharge returns the node that acts for the cluster: the leader if it is able, or else the first
