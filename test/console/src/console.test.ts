@@ -71,6 +71,38 @@ test("a trip closes the gate, its reason stays text, and the reset needs two ope
   assert.equal(await ann.locator("main img, main b").count(), 0);
 });
 
+test("both operators attest the fence to reset a restored cluster", async (t) => {
+  const { url } = await startDemo(t);
+  const restored = "t-restored-cluster-";
+  const attested: unknown[] = [];
+  // To the page, each kill switch has the ID of a cluster's restore.
+  const visit = async (demo: "ann" | "bob") => {
+    const page = await open(t, browser, url);
+    await signIn(page, { demo });
+    await page.route(/\/(gatez|api\/v1\/(status|gate))/, async (route) => {
+      const response = await route.fetch();
+      const body = (await response.text()).replace(/"trip_id":"|"trips":\["/g, `$&${restored}`);
+      await route.fulfill({ response, body });
+    });
+    await page.route("**/resets", (route) => {
+      attested.push(route.request().postDataJSON().fenced);
+      return route.continue({ postData: route.request().postData()?.replace(restored, "") });
+    });
+    return page;
+  };
+  const [ann, bob] = [await visit("ann"), await visit("bob")];
+  await button(ann, "Kill switch").click();
+  await submit(ann, "restore", /is active/);
+  await button(ann, "Reset */*/*").click();
+  await ann.getByLabel("The old members are turned off").check();
+  await submit(ann, "checked", /1 of 2 approvals/);
+  await bob.getByRole("button", { name: /^Approve/ }).click();
+  await bob.getByLabel("The old members are turned off").check();
+  await submit(bob, "checked", /approved and applied/);
+  assert.deepEqual(attested, [true, true]);
+  await Promise.all([ann, bob].map((page) => page.unrouteAll({ behavior: "ignoreErrors" })));
+});
+
 test("any node shows the firm, its approvals, its refusals and a dead node", async (t) => {
   const cluster = await newCluster(t);
   const [n1, n2, n3] = await Promise.all([cluster.run("n1"), cluster.run("n2"), cluster.run("n3")]);

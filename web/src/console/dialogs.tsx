@@ -79,12 +79,15 @@ function Scope({ scopes, initial = "*/*/*" }: { scopes: string[]; initial?: stri
 
 export function TripDialog({ scopes }: { scopes: string[] }) {
   const submit = async (fields: Fields) => {
-    type Answer = { scope: string; mode: string; state: string; live_orders: number };
+    type Progress = { state: string; acked_at: string | null };
+    type Answer = { scope: string; mode: string; state: string; live_orders: number; nodes: Progress[] };
     forgetRequests(); // a second trip is harmless, but a stored answer could hide that trading has resumed
     const a = await post<Answer>("/api/v1/trips", { ...fields, wait_ms: 3000 });
     const active = `The kill switch for ${a.scope} is active in mode ${a.mode}`;
     if (a.state === "CONFIRMED") return `${active} and confirmed.`;
-    return `${active}, but not confirmed yet (${a.state}). Open orders: ${a.live_orders}.`;
+    const silent = a.nodes.some((n) => n.state === "ASSUMED" || !n.acked_at);
+    const orders = silent ? "unknown, because a node has not answered" : a.live_orders;
+    return `${active}, but not confirmed yet (${a.state}). Open orders: ${orders}.`;
   };
   return (
     <Dialog title="Kill switch" verb="Stop trading" danger submit={submit}>
@@ -102,20 +105,34 @@ export function TripDialog({ scopes }: { scopes: string[] }) {
   );
 }
 
+/** Fenced asks for the attestation that the reset of a restored cluster needs, if trips has its kill switch. */
+function Fenced({ trips }: { trips?: string[] | null }) {
+  if (!trips?.some((id) => id.startsWith("t-restored-cluster-"))) return null;
+  return (
+    <label>
+      <input type="checkbox" name="fenced" required /> The old members are turned off, or their venue keys are revoked
+    </label>
+  );
+}
+
+/** attested returns the request's field for that checkbox. An older node rejects the field, even if it is false. */
+const attested = (fenced?: string) => (fenced ? { fenced: true } : {});
+
 /**
  * ResetDialog never clears a trip that the operator has not seen. The API takes an empty list for all trips, so then the
  * request is bound to the revision that the page showed.
  */
 export function ResetDialog({ scope, trips, revision }: { scope: string; trips: string[]; revision: number }) {
-  const submit = async ({ reason }: Fields) => {
+  const submit = async ({ reason, fenced }: Fields) => {
     type Answer = { approval: { needed: number; have: number } | null };
     const expect = trips.length === 0 ? `${revision}` : "";
-    const { approval } = await post<Answer>("/api/v1/resets", { scope, trips, reason, expect });
+    const { approval } = await post<Answer>("/api/v1/resets", { scope, trips, reason, expect, ...attested(fenced) });
     if (!approval) return `The reset of ${scope} was applied. Trading resumes when nothing else blocks it.`;
     return `This reset has ${approval.have} of ${approval.needed} approvals. Another operator must approve it within an hour.`;
   };
   return (
     <Dialog title={`Reset ${scope}`} verb="Allow trading" submit={submit}>
+      <Fenced trips={trips} />
       <Reason />
     </Dialog>
   );
@@ -136,9 +153,10 @@ export function Terms({ approval: a }: { approval: Approval }) {
 /** ApproveDialog sends the first operator's request again, which is how the API takes a second approval. */
 export function ApproveDialog({ approval }: { approval: Approval }) {
   const needsDuration = approval.temporary && !approval.request?.for_ms; // an older release took the request
-  const submit = async ({ reason, minutes }: Fields) => {
+  const submit = async ({ reason, minutes, fenced }: Fields) => {
     const duration = needsDuration ? { for_ms: 60_000 * Number(minutes) } : {};
-    const a = await post<{ approval?: object | null }>(approval.path, { ...approval.request, ...duration, reason });
+    const body = { ...approval.request, ...duration, ...attested(fenced), reason };
+    const a = await post<{ approval?: object | null }>(approval.path, body);
     if (a.approval) return "That request no longer waited. Yours is a new one, which another operator must approve.";
     return "The change was approved and applied.";
   };
@@ -154,6 +172,7 @@ export function ApproveDialog({ approval }: { approval: Approval }) {
           <input name="minutes" type="number" min="1" required />
         </label>
       )}
+      <Fenced trips={approval.request?.trips} />
       <Reason />
     </Dialog>
   );

@@ -54,7 +54,7 @@ export interface Approval {
   expires_at: string | null;
   /** A second operator approves by posting request, with a reason, to path. */
   path: string;
-  request: { for_ms?: number } | null;
+  request: { for_ms?: number; trips?: string[] | null } | null;
   /** The first operator's reason, and the value that the change replaces. Both may be empty. */
   reason?: string;
   old?: string;
