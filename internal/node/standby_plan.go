@@ -12,7 +12,6 @@ import (
 	"github.com/failshut/failshut/cluster/link"
 	"github.com/failshut/failshut/internal/journal"
 	"github.com/failshut/failshut/internal/node/redeploy"
-	"github.com/failshut/failshut/internal/util/holdings"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/supervision"
 )
@@ -127,23 +126,6 @@ func (n *Node) PlanOn(ctx context.Context, standby string, accounts []market.Acc
 		return redeploy.Unknown(standby, err)
 	}
 	return r
-}
-
-// holdings describes the copy, or returns false while that is being loaded or updated. The owner's records
-// keep arriving meanwhile.
-func (h *hotState) holdings() (holdings.Account, bool) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	r := h.current
-	if r == nil || r.busy || r.state == nil {
-		return holdings.Account{}, false
-	}
-	r.busy = true
-	h.mu.Unlock()
-	all := holdings.Of(r.state)
-	h.mu.Lock()
-	r.busy = false
-	return all[0], true
 }
 
 // Holdings replays the journal, and returns what it holds for the accounts that this node owns or copies.
