@@ -40,11 +40,12 @@ func TestStandbyPredictsWhatItsTakeoverRestricts(t *testing.T) {
 			"[strategy s1 would lose its state and be suspended, because its StateVersion changes; " +
 			"deploy this when it is flat] }]")
 		restart("n2", 1)
-		expectPlan("[{n2 [{A1 s1 unchanged 1 ACME none kept unrestricted} {A2 s1 unchanged 1 BOLT none kept unrestricted}] [] }]")
+		expectPlan("[{n2 [{A1 s1 unchanged 1 ACME none kept unrestricted} " +
+			"{A2 s1 unchanged 1 BOLT none kept unrestricted}] [] }]")
 
 		held, err := w.Process("n3").Holdings(t.Context())
 		mustSucceed(t, err)
-		if len(held.Accounts) != 2 || held.Accounts[1].Manifest == nil || len(held.Accounts[1].Strategies[0].Positions) != 1 {
+		if all := held.Accounts; len(all) != 2 || all[1].Manifest == nil || len(all[1].Strategies[0].Positions) != 1 {
 			t.Errorf("the standby holds %+v, want the manifest and a position of each account", held.Accounts)
 		}
 	})

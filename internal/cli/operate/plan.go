@@ -111,7 +111,9 @@ func planTable(rows []redeploy.Row) string {
 	w := tabwriter.NewWriter(&out, 0, 4, 2, ' ', 0)
 	_, _ = fmt.Fprint(w, "ACCOUNT\tSTRATEGY\tCHANGE\tPOSITIONS\tSTOPS\tSTATE\tTRADING")
 	for _, r := range rows {
-		cells := []string{string(r.Account), r.Strategy, string(r.Change), r.Positions, r.Stops, string(r.State), r.Trading}
+		cells := []string{
+			string(r.Account), r.Strategy, string(r.Change), r.Positions, r.Stops, string(r.State), r.Trading,
+		}
 		for i := range cells {
 			cells[i] = safetext.Line(cells[i])
 		}

@@ -105,7 +105,8 @@ func TestAccountThatLeavesTheFileIsARisk(t *testing.T) {
 	held := []Held{{Account: "A1", Manifest: fileWith("s:A").Accounts["A1"], Strategies: []holdings.Strategy{
 		{Name: "s", Positions: []holdings.Position{holding(t).position}},
 	}}}
-	if risks := Compare(held, Deployment{}).Risks(); len(risks) != 1 || !strings.Contains(risks[0], "10 ACME in account A1") {
+	risks := Compare(held, Deployment{}).Risks()
+	if len(risks) != 1 || !strings.Contains(risks[0], "10 ACME in account A1") {
 		t.Errorf("got the risks %q, want the position", risks)
 	}
 	if p := Compare(held, Deployment{Elsewhere: map[market.Account]bool{"A1": true}}); len(p.Strategies) > 0 {
@@ -119,7 +120,8 @@ func TestOtherVenueAccountBlocksAllStrategies(t *testing.T) {
 	d := fileWith("s:A", "t:B")
 	d.Venues = map[market.Account]venueaccount.Identity{"A1": {Kind: "alpaca", Environment: venueaccount.Live}}
 	p := Compare([]Held{held}, d)
-	if _, names := RisksRecord("n1", "A1", p); len(p.Risks()) != 1 || p.Rows()[1].Trading != "blocked" || names != "s\nt" {
+	_, names := RisksRecord("n1", "A1", p)
+	if len(p.Risks()) != 1 || p.Rows()[1].Trading != "blocked" || names != "s\nt" {
 		t.Errorf("got %+v with the risks %q, want both strategies blocked for one reason", p.Rows(), p.Risks())
 	}
 }

@@ -23,8 +23,8 @@ func (p Plan) Risks() (out []string) {
 
 func (o *Outcome) risks() (out []string) {
 	if o.WrongAccount != nil {
-		return []string{fmt.Sprintf("account %s would send no orders, exits or cancels, because %v; give that account a "+
-			"data directory of its own", o.Account, o.WrongAccount)}
+		return []string{fmt.Sprintf("account %s would send no orders, exits or cancels, because %v; give that "+
+			"account a data directory of its own", o.Account, o.WrongAccount)}
 	}
 	add := func(format string, args ...any) {
 		out = append(out, "strategy "+o.name()+" "+fmt.Sprintf(format, args...))
@@ -71,7 +71,8 @@ func (p Plan) Rows() []Row {
 	rows := []Row{}
 	for i := range p.Strategies {
 		o := &p.Strategies[i]
-		rows = append(rows, Row{o.Account, o.name(), o.Change, o.positionText(), o.stopText(), o.State, o.tradingText()})
+		row := Row{o.Account, o.name(), o.Change, o.positionText(), o.stopText(), o.State, o.tradingText()}
+		rows = append(rows, row)
 	}
 	return rows
 }

@@ -197,7 +197,8 @@ func TestPreviousBarLengthRecoversTheState(t *testing.T) {
 		r.closeBar(97)
 		r.restartWith("bars: 2m", "bars: 1m")
 		r.closeBar(97)
-		if got := strings.Join(r.node().StrategyWarnings("dipper"), "\n"); !strings.Contains(got, "has its saved state back") {
+		got := strings.Join(r.node().StrategyWarnings("dipper"), "\n")
+		if !strings.Contains(got, "has its saved state back") {
 			r.t.Fatalf("got the warnings %q, want the state back", got)
 		}
 		r.expectOrders(dipBracket, 2)
@@ -211,8 +212,9 @@ func TestPlanShowsTheStopsThatAShutdownCancels(t *testing.T) {
 		r.buyWithPlainStop(stock(1), 5*share)
 		r.Pass(2 * time.Second)
 		const held = "manual unchanged; 10 SAA, 5 SAB; stops placed again for 10 SAA"
-		r.expectPlan(held + "; cancelled for 5 SAB; state none; unrestricted\nstrategy manual has no stop for 5 SAB after " +
-			"the shutdown, unless it places one again; set `orders.keep_stops: true` for later restarts")
+		r.expectPlan(held + "; cancelled for 5 SAB; state none; unrestricted\n" +
+			"strategy manual has no stop for 5 SAB after the shutdown, unless it places one again; " +
+			"set `orders.keep_stops: true` for later restarts")
 		bracket := r.Holding(stock(0))
 		r.Stop(n1)
 		r.expectPlan(held + "; state none; unrestricted")
@@ -228,8 +230,8 @@ func TestPlanOfARename(t *testing.T) {
 		r.text = strings.Replace(r.text, "{use: dipper", "{name: dip2, use: dipper", 1)
 		r.expectPlan("dip2 added; flat; stops none; state none; no entries in SAA\n" +
 			"dipper removed; 10 SAA; stops kept for 10 SAA; state not compared; exits only\n" +
-			"strategy dipper is not in the file, but holds 10 SAA in account A1, where only its stops and exits would " +
-			"run; to rename it, set `renamed_from: dipper`, or else close its positions first")
+			"strategy dipper is not in the file, but holds 10 SAA in account A1, where only its stops and exits " +
+			"would run; to rename it, set `renamed_from: dipper`, or else close its positions first")
 		r.text = strings.Replace(r.text, "name: dip2", "name: dip2, renamed_from: dipper", 1)
 		r.expectPlan("dip2 renamed; 10 SAA; stops kept for 10 SAA; state kept; unrestricted")
 		r.Stop(n1)
