@@ -10,6 +10,7 @@ import (
 	"github.com/failshut/failshut/actors"
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/internal/journal"
+	"github.com/failshut/failshut/internal/node/redeploy"
 	"github.com/failshut/failshut/internal/util/fitness"
 	"github.com/failshut/failshut/internal/util/records"
 	"github.com/failshut/failshut/market"
@@ -174,7 +175,8 @@ func (m *fitnessMonitor) measure(now time.Duration) (r fitness.Report) {
 	return r
 }
 
-// addAttempts adds to r what came of this node's logons and of the starts of its strategies.
+// addAttempts adds to r what came of this node's logons and of the starts of its strategies. A standby adds
+// what it expects of them.
 func (m *fitnessMonitor) addAttempts(r fitness.Report, elapsed time.Duration) fitness.Report {
 	a, n := m.a, m.a.n
 	failing, pending := n.strategies.unstarted(a.ID()) // first, because the loss of the account resets them
@@ -196,6 +198,7 @@ func (m *fitnessMonitor) addAttempts(r fitness.Report, elapsed time.Duration) fi
 		m.failures.ForgetLogon()
 	}
 	r.Pending = true
+	r.Restricts = len(redeploy.RisksOf(n.Risk.Records(), n.plan.Node, a.ID())) > 0
 	return m.failures.AddTo(r)
 }
 

@@ -69,7 +69,8 @@ func (y *yielder) update(now, elapsed time.Duration, group []market.Account) {
 		}
 		return
 	}
-	if group[0] != a.ID() || !n.Risk.Here(a.ID()) || !open || n.Stopper.stopping() {
+	lasting := own.Config || len(own.Strategies) > 0 // a closed market explains neither
+	if group[0] != a.ID() || !n.Risk.Here(a.ID()) || !open && !lasting || n.Stopper.stopping() {
 		*t = tenure{}
 		y.m.stuck.Store(nil)
 		return
@@ -97,7 +98,7 @@ func (y *yielder) update(now, elapsed time.Duration, group []market.Account) {
 	case to == "" || n.Succession.isMoving(group[0]):
 	case theirs.Barred:
 		y.stays(own, fmt.Sprintf("node %s has yielded it recently; `failshut account move` overrides that", to))
-	case now >= t.retryAt && (t.settled || unreachable || own.Disk || own.Paused || own.Config || len(own.Strategies) > 0):
+	case now >= t.retryAt && (t.settled || unreachable || own.Disk || own.Paused || lasting):
 		y.attempt = &yieldAttempt{to: to, why: own.With(fitness.Report{Yielding: true}), deadline: now + HandoverWait}
 	}
 }

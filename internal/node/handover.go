@@ -19,6 +19,10 @@ const (
 	HandoverPoll = 5 * time.Millisecond
 )
 
+// unpricedStartWait is how long a Handover waits for the strategies of a node without prices. It covers two
+// failed starts.
+const unpricedStartWait = 4 * time.Second
+
 // Outcomes of a handover.
 const (
 	moveTrading   = "trading"   // the new owner has opened the account, and started its strategies
@@ -60,6 +64,7 @@ type Handover struct {
 	undoes   bool   // its copies predate this node's takeover without one
 	yield    bool   // this node cannot trade them
 	closed   int64  // when new orders were stopped
+	opened   int64  // when the new owner had reconciled
 	step     func() // polls the current stage; nil after the last
 }
 
@@ -355,10 +360,13 @@ func (h *Handover) awaitOpen() {
 		}
 	}
 	st, mode := h.n.Succession.StandingOf(h.To, h.names[0]), h.n.HealthOf(h.To).Mode
+	now := h.n.Now().Mono
+	h.opened = cmp.Or(h.opened, now)
+	held := len(st.Feeds) > 0 && now-h.opened >= int64(unpricedStartWait) // a start waits for the session and for prices
 	switch {
 	case len(st.Strategies) > 0:
 		h.Why = fmt.Sprintf("node %s has %s", h.To, st.Report)
-	case st.Pending && outcome != moveScheduled: // strategies start after the logon
+	case st.Pending && outcome != moveScheduled && !held:
 		h.Why = fmt.Sprintf("node %s has not started all strategies", h.To)
 	case st.Obstacle != "" && outcome == moveTrading && mode != nil && *mode != risk.Open.String():
 		h.Why = st.Obstacle // the replicated log does not show a gate that its own node has closed

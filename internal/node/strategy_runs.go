@@ -110,12 +110,12 @@ func (n *Node) WhyStrategyDown(name string) (cause string) {
 	return cause
 }
 
-// hangProblems returns a problem for each strategy that should run and does not.
-func (ss *strategies) hangProblems() (out []telemetry.Problem) {
+// downProblems returns a problem for each strategy that should run and does not.
+func (ss *strategies) downProblems() (out []telemetry.Problem) {
 	for _, s := range ss.all {
 		if cause, since := s.whyDown(); cause != "" {
 			out = append(out, telemetry.Problem{
-				Topic: telemetry.Topic{Kind: telemetry.Hung, Account: s.spec.Account, Strategy: s.name},
+				Topic: telemetry.Topic{Kind: telemetry.StrategyDown, Account: s.spec.Account, Strategy: s.name},
 				Age:   time.Duration(s.sys.Mono() - since), Cause: cause,
 			})
 		}

@@ -43,7 +43,7 @@ const (
 	OrdersRefused   ProblemKind = "orders_refused"
 	Warmup          ProblemKind = "warmup"
 	Overloaded      ProblemKind = "overloaded"
-	Hung            ProblemKind = "hung"
+	StrategyDown    ProblemKind = "strategy_down"
 )
 
 // Topic identifies a problem. Fields that do not apply to its kind are zero. All values must come

@@ -63,13 +63,14 @@ page in ~docs/operations~. After a problem's first minute, they change at most o
 | ~unprotected~ | position | time without a stop-loss |
 | ~unknown_order~ | position | age of its oldest UNKNOWN order |
 | ~mismatch~ | instrument, or account for orders | 0 |
+| ~removed~ | position | 0 |
 | ~exit_rejected~, ~entry_rejected~ | position | time from the first rejection to the latest; 0 before the third |
 | ~exit_waiting~ | position | time for which the exit has been blocked in an open market |
 | ~exit_unreached~, ~hedge_unreached~, ~entry_unreached~ | position | time since the end, up to 15 minutes unless a late rebalance is still unbalanced |
 | ~wrong_account~ | account | time since the node found the difference |
 | ~key_refused~, ~banned~, ~connection_limit~ | account or feed | time since the venue first said so |
 | ~session_lost~, ~feed_lost~ | account, feed | time without a connection |
-| ~hung~ | strategy | time for which it has waited for a hung handler to return |
+| ~strategy_down~ | strategy | time for which it should have run and has not |
 | ~warmup~ | strategy | time for which past bars have failed; 0 while they load |
 | ~overloaded~ | strategy | time since it fell [behind](../operations/overload.md) |
 | ~gate_closed~, ~orders_refused~ | account, strategy | 0 |

@@ -39,7 +39,7 @@ var healthy = values{
 	`targets_waiting_oldest_seconds{kind="exit"}`: 300, `targets_waiting_oldest_seconds{kind="entry"}`: 900,
 	unopened: 0, `account_taken_over`: 0,
 	keyRefused: absent, banned: absent, connectionLimit: absent, warmup: 0, overloaded: absent, exitRejected: 10, entryRejected: 10,
-	hung: 0, wrongAccount: absent,
+	strategyDown: absent, wrongAccount: absent,
 
 	`gate_seconds_total{mode="OPEN"}`: 15, `gate_seconds_total{mode="CLOSED"}`: 0,
 	`feed_seconds_total{state="fresh"}`: 15, `feed_seconds_total{state="stale"}`: 0,
@@ -77,7 +77,7 @@ const (
 	banned          = `problem_age_seconds{kind="banned",account="A1",venue="SIM"}`
 	connectionLimit = `problem_age_seconds{kind="connection_limit",feed="main",venue="SIM"}`
 	overloaded      = `problem_age_seconds{kind="overloaded",account="A1",strategy="s"}`
-	hung            = `problem_age_seconds{kind="hung",account="A1",strategy="s"}`
+	strategyDown    = `problem_age_seconds{kind="strategy_down",account="A1",strategy="s"}`
 	warmup          = `problem_age_seconds{kind="warmup",account="A1",strategy="s"}`
 	removed         = `problem_age_seconds{kind="removed",account="A1",strategy="s",instrument="ACME@SIM"}`
 	exitRejected    = `problem_age_seconds{kind="exit_rejected",account="A1",strategy="s",instrument="ACME@SIM"}`
@@ -142,7 +142,7 @@ var alertCases = map[string]struct {
 	"FailshutConnectionLimit":            {connectionLimit, 1, scrapeEvery, true, ""},
 	"FailshutWarmupFailing":              {warmup, 30, scrapeEvery, true, ""},
 	"FailshutStrategyOverloaded":         {overloaded, 1, scrapeEvery, true, ""},
-	"FailshutStrategyDown":               {hung, 30, scrapeEvery, true, ""},
+	"FailshutStrategyDown":               {strategyDown, 30, scrapeEvery, true, ""},
 	"FailshutQuorumLost":                 {`cluster_led`, 0, scrapeEvery, true, metricMissing},
 	"FailshutJournalDead":                {`journal_dead`, 1, scrapeEvery, true, metricMissing},
 	"FailshutDiskFilling":                {`disk_free_bytes`, 14, 5 * time.Minute, true, metricMissing},

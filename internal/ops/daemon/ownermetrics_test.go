@@ -24,3 +24,26 @@ func TestTakeoverStaysInMetricsAfterTheAccountMovesBack(t *testing.T) {
 		}
 	}
 }
+
+func TestYieldIsATakeoverOnlyIfItHelps(t *testing.T) {
+	at := time.Date(2026, 3, 2, 15, 0, 0, 0, time.UTC)
+	yield := &fitness.Change{Kind: fitness.Yielded, At: at.Format(time.RFC3339Nano), Index: 7}
+	for _, tt := range []struct {
+		first fitness.Report
+		lasts time.Duration
+		want  bool
+	}{
+		{fitness.Report{Venues: []string{"X"}}, 5 * time.Second, true},
+		{fitness.Report{Venues: []string{"X"}}, time.Minute, false},
+		{fitness.Report{Pending: true}, time.Minute, true}, // a slow start
+		{fitness.Report{Pending: true, Strategies: []string{"s"}}, time.Minute, false},
+	} {
+		var r recentTakeovers
+		if r.counts("A1", yield, tt.first, at.Add(tt.lasts)) {
+			t.Errorf("%+v: it counts before the node trades", tt)
+		}
+		if got := r.counts("A1", yield, fitness.Report{}, at.Add(tt.lasts)); got != tt.want {
+			t.Errorf("%+v: it counts is %t", tt, got)
+		}
+	}
+}

@@ -162,7 +162,7 @@ var defaultAlerts = []rule{
 	},
 	{
 		name: "FailshutStrategyDown", severity: page, hold: outageHold, scope: OfAccount,
-		when:    problem{kind: telemetry.Hung},
+		when:    problem{kind: telemetry.StrategyDown},
 		summary: "Strategy {strategy} for account {account} on {node} is down", runbook: "component-failure.md",
 	},
 	{

@@ -1,6 +1,7 @@
 package nodetest
 
 import (
+	"errors"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -35,6 +36,9 @@ type Exchange struct {
 	logons map[sim.SessionID]logon // the latest of each session
 	lines  []sim.Line
 	down   bool
+
+	refusal string // of each logon; empty if they are accepted
+	refused int
 }
 
 // logon is a session and the process that holds it.
@@ -125,14 +129,37 @@ func (x *Exchange) SetDown(down bool) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	x.down = down
-	if !down {
-		return
+	if down {
+		x.disconnect()
 	}
+}
+
+// disconnect requires x.mu.
+func (x *Exchange) disconnect() {
 	for id, l := range x.logons {
 		x.must(x.venue.Logout(id, "disconnect"))
 		l.Send(sim.Reply{Body: sim.Cut{Why: "disconnect"}})
 	}
 	clear(x.logons)
+}
+
+// RefuseLogons disconnects the sessions, and answers each logon with text, although connections succeed.
+// An empty text ends that.
+func (x *Exchange) RefuseLogons(text string) {
+	x.t.Helper()
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.refusal = text
+	if text != "" {
+		x.disconnect()
+	}
+}
+
+// RefusedLogons returns how many logons RefuseLogons has refused.
+func (x *Exchange) RefusedLogons() int {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	return x.refused
 }
 
 func (*Exchange) dial(string) node.DialFunc { return nil }
@@ -173,6 +200,11 @@ func (c exchangePort) Logon(s sim.Session) error {
 	defer c.x.mu.Unlock()
 	if !c.reachable() {
 		return sim.ErrNotLoggedOn
+	}
+	if c.x.refusal != "" {
+		c.x.refused++
+		s.Send(sim.Reply{Body: sim.Refused{Err: errors.New(c.x.refusal)}})
+		return nil
 	}
 	c.x.logons[s.ID] = logon{s, c.p}
 	return c.x.venue.Logon(s)

@@ -20,6 +20,7 @@ type Report struct {
 	Paused     bool     `json:"paused,omitempty"`     // the process has just been paused for as long as a lease
 	Feeds      []string `json:"feeds,omitempty"`      // those without any current price
 	Strategies []string `json:"strategies,omitempty"` // those that fail to start
+	Restricts  bool     `json:"restricts,omitempty"`  // its binary or file would restrict a held position; it only ranks
 	Scarce     bool     `json:"scarce,omitempty"`     // free space is too low to request risk capacity
 	NoCopy     bool     `json:"no_copy,omitempty"`    // it took over without a copy, and a complete one has returned
 	Yielding   bool     `json:"yielding,omitempty"`   // it is handing the account over for these reasons
@@ -60,6 +61,7 @@ func (r Report) With(o Report) Report {
 		Strategies: union(r.Strategies, o.Strategies), Config: r.Config || o.Config, Disk: r.Disk || o.Disk,
 		Paused: r.Paused || o.Paused, Scarce: r.Scarce || o.Scarce, NoCopy: r.NoCopy || o.NoCopy,
 		Yielding: r.Yielding || o.Yielding, Barred: r.Barred || o.Barred, Pending: r.Pending || o.Pending,
+		Restricts: r.Restricts || o.Restricts,
 	}
 }
 
@@ -67,9 +69,9 @@ func (r Report) With(o Report) Report {
 // that refuses the logon, because only a node that reaches it can find out when that ends.
 func (r Report) Beyond(o Report) Report {
 	return Report{
-		Venues: union(minus(r.Venues, o.Venues), minus(r.unreachable(), o.unreachable())), Refused: minus(r.Refused, o.Venues),
-		Feeds: minus(r.Feeds, o.Feeds), Strategies: minus(r.Strategies, o.Strategies), Config: r.Config && !o.Config,
-		Disk: r.Disk && !o.Disk, Paused: r.Paused && !o.Paused, Scarce: r.Scarce && !o.Scarce,
+		Venues:  union(minus(r.Venues, o.Venues), minus(r.unreachable(), o.unreachable())),
+		Refused: minus(r.Refused, o.Venues), Feeds: minus(r.Feeds, o.Feeds), Strategies: minus(r.Strategies, o.Strategies),
+		Config: r.Config && !o.Config, Disk: r.Disk && !o.Disk, Paused: r.Paused && !o.Paused, Scarce: r.Scarce && !o.Scarce,
 	}
 }
 
@@ -81,7 +83,7 @@ func minus(a, b []string) []string {
 	return slices.DeleteFunc(slices.Clone(a), func(s string) bool { return slices.Contains(b, s) })
 }
 
-// Legacy returns what a release without Refused, Config and Strategies reads of r.
+// Legacy returns the part of r by which nodes of older releases rank.
 func (r Report) Legacy() Report {
 	return Report{Venues: r.Venues, Disk: r.Disk, Paused: r.Paused, Feeds: r.Feeds, Scarce: r.Scarce, Barred: r.Barred}
 }
@@ -120,7 +122,7 @@ func (r Report) Better(owner Report) bool {
 func (r Report) Rank() (rank int) {
 	for _, problem := range []bool{
 		r.Config, len(r.unreachable()) > 0, r.Offline(), r.Disk, r.Paused, len(r.Feeds) > 0, len(r.Strategies) > 0,
-		r.Scarce, r.Barred,
+		r.Restricts, r.Scarce, r.Barred,
 	} {
 		rank *= 2
 		if problem {

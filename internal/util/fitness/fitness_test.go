@@ -25,11 +25,43 @@ func TestStandbyIsBetterOnlyIfItAddsNoProblem(t *testing.T) {
 		{Report{Disk: true}, Report{Scarce: true}, true},
 		{Report{Scarce: true}, Report{}, true},
 		{Report{Scarce: true}, Report{Venues: a}, false},
+		{Report{Venues: a, Refused: a}, Report{}, true},
+		{Report{Venues: a, Refused: a}, Report{Venues: a, Refused: a}, false},
+		{Report{Venues: a, Refused: a}, Report{Venues: a}, false},
+		{Report{Venues: a}, Report{Venues: a, Refused: a}, true},
+		{Report{Config: true}, Report{Feeds: a, Strategies: a, Restricts: true}, true},
+		{Report{Config: true}, Report{Venues: a}, false},
+		{Report{Venues: a}, Report{Config: true}, false},
+		{Report{Strategies: a}, Report{Pending: true}, true},
+		{Report{Strategies: a}, Report{Strategies: b}, false},
+		{Report{Strategies: a}, Report{Feeds: a}, false},
+		{Report{Feeds: a}, Report{Strategies: a}, true},
 	} {
 		if got := c.standby.Better(c.owner); got != c.want {
 			t.Errorf("owner %#v, standby %#v: better is %t", c.owner, c.standby, got)
 		}
 	}
+}
+
+func TestFailuresLastUntilAnotherNodeSucceeds(t *testing.T) {
+	var f Failures
+	want := func(standby Report, text string) {
+		t.Helper()
+		if got := f.AddTo(standby).String(); got != text {
+			t.Errorf("got %q, want %q", got, text)
+		}
+	}
+	own := Report{Venues: []string{"X"}, Refused: []string{"X"}, Strategies: []string{"s"}}
+	f.Record(own, time.Second) // a logon may still be on its way
+	want(Report{}, "a failed start of strategy s")
+	f.Record(own, time.Second)
+	f.Forget(Report{Venues: own.Venues, Pending: true})
+	want(Report{}, "a refused or unanswered logon and a failed start of strategy s")
+	want(Report{Venues: own.Venues}, "no connection to the venue and a failed start of strategy s")
+	f.Forget(Report{Pending: true})
+	want(Report{}, "a failed start of strategy s")
+	f.Forget(Report{})
+	want(Report{}, "")
 }
 
 func TestReadCombinesAccounts(t *testing.T) {

@@ -61,6 +61,7 @@ var gateReasons = []Reason{
 	},
 
 	// The venue and market data.
+	{"OUTSIDE_HOURS", "the venue session is outside its hours", "wait, and the account opens with the session", connectivity},
 	{
 		"SESSION_DOWN", "the venue is disconnected",
 		"restore the connection, and the node logs on by itself", connectivity,
