@@ -246,6 +246,9 @@ type Registration struct {
 	Epoch uint32 // the journal's epoch; 0 if the node has never registered
 	Own   bool   // this process made the registration
 	Live  bool   // the node has not been evicted since
+
+	Nonce   uint64 // identifies the process; see [Deps]
+	Renewed bool   // it has renewed its trading lease since the latest election
 }
 
 // Registration returns a node's latest registration in the local replica, even if the node has since
@@ -257,7 +260,10 @@ func (m *Machine) Registration(node string) Registration {
 	if n == nil {
 		return Registration{}
 	}
-	return Registration{n.group, n.epoch, node == m.nodeID && n.nonce == m.engine.nonce, n.inc != 0}
+	return Registration{
+		Group: n.group, Epoch: n.epoch, Own: node == m.nodeID && n.nonce == m.engine.nonce, Live: n.inc != 0,
+		Nonce: n.nonce, Renewed: n.term == m.ledger.term,
+	}
 }
 
 // GroupOwner returns the only node that may register a journal of the given group, or "" if the

@@ -74,6 +74,9 @@ func (n *Node) startJournal(_ context.Context, b *supervision.StartContext) erro
 	if slow := n.plan.Disk.Slow; slow > 0 {
 		b.Run(every(slow/2, c.report))
 	}
+	if n.plan.Supervision.StopAfterDeaths && !n.plan.Alone {
+		b.Run(n.deaths.run)
+	}
 	n.startPlanner(b)
 	return errors.Join(n.startReplication(b), startFitness(b, n.all))
 }

@@ -169,6 +169,7 @@ type Node struct {
 	catalogue  *market.Catalogue
 
 	strategies *strategies
+	deaths     *deathWatch
 	recorder   *recorder // nil if disabled
 
 	tree         atomic.Pointer[supervision.Tree]
@@ -256,6 +257,7 @@ func New(p *nodeplan.Plan, w Env, h Hooks) (*Node, error) {
 		n.all = append(n.all, acc)
 		connectors[a.Account] = acc
 	}
+	n.deaths = newDeathWatch(n)
 	n.strategies, err = newStrategies(&strategyEnv{
 		host: n, plan: p, env: &n.env, hooks: &n.hooks, sys: n.sys, now: n.readClocks, log: n.log, risk: n.Risk, monitor: n.Monitor,
 		targets: n.Targets, signals: n.Signals, recorder: n.recorder, meters: &n.meters, stopping: n.Stopper.stopping,

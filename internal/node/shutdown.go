@@ -34,6 +34,7 @@ func (n *Node) closeGates(ctx context.Context) error {
 	if n.Stopper.giveUp() {
 		n.tripOwn("supervision", "the supervision tree gave up"+n.crashes.lastFailure())
 	}
+	n.deaths.advanceAll() // records that this is no death
 	if n.Stopper.pausing() {
 		var accounts []market.Account
 		for _, a := range n.all {
@@ -82,6 +83,7 @@ func (n *Node) confirm(ctx context.Context) error {
 	err := n.until(ctx, func() bool {
 		return !slices.ContainsFunc(n.open(since), func(name string) bool { return !n.AccountOf(market.Account(name)).lostSession(since) })
 	})
+	_ = n.until(ctx, func() bool { return n.deaths.released() || n.Now().Mono-since >= int64(releaseWait) })
 	for _, a := range n.working() {
 		if lost := a.Status().Unprotected; len(lost) > 0 && n.shutdownKeepsStops() {
 			n.log.Error("the node is stopping while positions have no stop order", "event", "stop", "account", a.ID(),

@@ -59,6 +59,7 @@ type strategyHost interface {
 	describeAccounts(cfg *strategy.Config, p *nodeplan.StrategyPlan, credits *atomic.Pointer[market.Notional])
 	stateFacts(p *nodeplan.StrategyPlan, loss commit.Loss) snapshots.Facts
 	sendFile(a market.Account, name string, body []byte)
+	holdsForDeaths(accounts []market.Account) bool
 	refreshRosters()
 	notifyChange()
 }
@@ -157,6 +158,9 @@ func (ss *strategies) wanted(name string) bool {
 	}
 	if s.pauses.Load() > 0 {
 		s.pausing.Store(true)
+		return false
+	}
+	if should && s.host.holdsForDeaths(s.spec.Accounts()) {
 		return false
 	}
 	return should && !slices.ContainsFunc(s.accounts, func(a strategyAccount) bool { return !a.mayRun() })

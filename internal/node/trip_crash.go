@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"github.com/failshut/failshut/internal/config/nodeplan"
+	"github.com/failshut/failshut/internal/util/deaths"
+	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
 )
 
@@ -30,15 +32,61 @@ func StopAfterCrash(engine *risk.Engine, s *nodeplan.StrategyPlan, cause string,
 	return err
 }
 
+// deathsCause starts the cause of a stop that rests on the deaths of owners, and not on a trace.
+const deathsCause = "the owners of account "
+
+// StoppedAfterDeaths reports whether l stops a strategy because the owners of its account kept dying. Its
+// Origin is then the node that found that, and not one that crashed.
+func StoppedAfterDeaths(l risk.Latch) bool {
+	return l.By == ByCrash && strings.HasPrefix(l.Reason, StopPrefix+deathsCause)
+}
+
+// stopAfterDeaths stops those strategies of an account that were not stopped before.
+func stopAfterDeaths(n *Node, a market.Account, counted []deaths.Process) {
+	var nodes, names []string
+	for _, p := range counted {
+		nodes = append(nodes, p.Node)
+	}
+	for _, s := range n.strategies.suspects(a) {
+		names = append(names, s.name)
+	}
+	cause := fmt.Sprintf("%s%s keep dying (%s); once fixed, run `failshut strategy start NAME --reason TEXT` for %s",
+		deathsCause, a, strings.Join(nodes, ", "), strings.Join(names, ", "))
+	for _, name := range names {
+		n.log.Error("stopping a strategy because the owners of its account keep dying",
+			"event", "crash", "account", a, "strategy", name, "died", nodes)
+		if err := StopAfterCrash(n.Risk, n.strategies.named(name).spec, cause, n.Now()); err != nil {
+			n.log.Error("failed to save the strategy's stop to disk; it may not survive a restart",
+				"event", "trip", "strategy", name, "err", err)
+		}
+	}
+}
+
+// crashStopAt returns when a strategy of the account was last stopped because of a crash, or 0.
+func crashStopAt(engine *risk.Engine, a market.Account) (at int64) {
+	for _, l := range engine.Latches() {
+		if l.By == ByCrash && isStop(l) && l.Scope.Account == string(a) {
+			at = max(at, int64(l.At))
+		}
+	}
+	return at
+}
+
 // crashWarnings describes each strategy that is stopped because of a crash.
 func crashWarnings(latches []risk.Latch) (out []string) {
 	seen := map[string]bool{}
 	for _, l := range latches {
-		if name := l.Scope.Strategy; l.By == ByCrash && isStop(l) && !seen[name] {
-			seen[name] = true
+		name, cause := l.Scope.Strategy, strings.TrimPrefix(l.Reason, StopPrefix)
+		switch {
+		case l.By != ByCrash || !isStop(l) || seen[name]:
+			continue
+		case StoppedAfterDeaths(l):
+			out = append(out, fmt.Sprintf("strategy %s is stopped because %s; see %s", name, cause, CrashRunbook))
+		default:
 			out = append(out, fmt.Sprintf("strategy %s is stopped after a crash of node %s (%s); fix it and run "+
-				"`failshut strategy start %[1]s --reason TEXT`, see %[4]s", name, l.Origin, strings.TrimPrefix(l.Reason, StopPrefix), CrashRunbook))
+				"`failshut strategy start %[1]s --reason TEXT`, see %[4]s", name, l.Origin, cause, CrashRunbook))
 		}
+		seen[name] = true
 	}
 	return out
 }

@@ -57,7 +57,7 @@ func TestLeaderDeathCancelsNoOrder(t *testing.T) {
 }
 
 func killLeaders(t *testing.T, change []string) {
-	c := (&trio{t: t, kind: "holder"}).open(change)
+	c := (&trio{t: t, kind: "holder"}).open(slices.Concat(change, killsOwners))
 	homes := map[string]market.Account{"n1": "A1", "n2": "A2", "n3": "A3"}
 	for death := range *leaderDeaths {
 		var before []sim.Line

@@ -73,7 +73,7 @@ func ownerBenchConfig(hurry string, horizon bool) []string {
 		strategies = append(strategies, fmt.Sprintf("- {name: pulse%d, use: pulse, account: A1, feeds: [sim], instruments: [%s], params: {hurry: %q, guard: %t}}\n  ",
 			i, []string{"ACME", "BOLT"}[i%2], hurry, i == 0))
 	}
-	change := slices.Concat(defaultTimings, []string{
+	change := slices.Concat(defaultTimings, killsOwners, []string{
 		"- {name: cross1", strings.Join(strategies, "") + "#", "- {name: quoter2", "#", "- {name: cross3", "#", "- {account: A2", "#", "- {account: A3", "#",
 		"[cross1]", "[" + strings.Join(pulseNames(), ", ") + "]", "A1/cross1", "A1/pulse0", "standby: [n2]", "standby: [n2, n3]",
 		"continuous: [limit, market]", "continuous: [limit, market, stop]", "pprof: false", "pprof: true",

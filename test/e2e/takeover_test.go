@@ -129,10 +129,13 @@ func (c *trio) awaitViews(processes []*process, account market.Account, since ti
 	})
 }
 
+// killsOwners changes the example cluster for a test that keeps killing owners.
+var killsOwners = []string{"# stop_after_deaths: true", "stop_after_deaths: false"}
+
 // takeoverConfig returns the changes to the example cluster.
 func takeoverConfig() []string {
 	node, exchange := portfolio.ExampleChanges(trioAccounts...)
-	change := slices.Concat(node, exchange, []string{
+	change := slices.Concat(node, exchange, killsOwners, []string{
 		"standby: [n1]", "standby: [n1, n2]", "standby: [n2]", "standby: [n2, n3]", "standby: [n3]", "standby: [n3, n1]",
 		"level: warn, format: text}        #", "level: info, format: text} #",
 		"cancel_on_disconnect: both", "cancel_on_disconnect: off", "cancel_on_disconnect: true", "cancel_on_disconnect: false",

@@ -153,7 +153,7 @@ func (f finding) title() string {
 	case f.Name == trip:
 		return "Kill switch for " + f.Detail
 	case f.Name == stopped && f.Severity == page:
-		return "A strategy crashed node " + f.Node
+		return cmp.Or(f.Headline, "A strategy crashed node "+f.Node)
 	case f.Name == stopped:
 		return "Strategy stop by an operator"
 	}

@@ -201,6 +201,9 @@ func stopOf(l risk.Latch, runbooks string) finding {
 	if l.By == node.ByCrash {
 		f.Severity, f.Runbook = page, runbooks+"/crash.md"
 	}
+	if node.StoppedAfterDeaths(l) {
+		f.Headline = "The owners of account " + l.Scope.Account + " keep dying"
+	}
 	return f
 }
 

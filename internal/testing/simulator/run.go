@@ -166,6 +166,7 @@ func (r *run) configOf(member string) string {
 	}
 	fmt.Fprintf(&text, "risk:\n  first_open: auto\n"+
 		"  preset: {name: standard, max_order_value: %d, max_position_value: %[1]d, max_daily_loss: %d}\n", exposureLimit, cash)
+	text.WriteString("supervision: {stop_after_deaths: false}\n") // scenarios kill owners on purpose
 	return text.String()
 }
 

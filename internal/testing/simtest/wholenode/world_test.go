@@ -151,7 +151,7 @@ func (w *world) plan(i int) *nodeplan.Plan {
 		"instruments=[{venue: SIM, " + portfolio.Terms + "}]", "strategies=[" + strings.Join(strategies, ",") + "]",
 		"risk.controls.phases.continuous=[limit, market, stop]", "risk.controls.short_sale.locates=[]",
 		"venues[0].session.connect={base: 250ms, cap: 2s, spread: 100ms}", fmt.Sprint("venues[0].session.cancel_on_disconnect=", w.cancelOnDisconnect),
-		"orders.ask_again={base: 1s, cap: 2s}",
+		"orders.ask_again={base: 1s, cap: 2s}", "supervision.stop_after_deaths=false",
 		"supervision.groups.strategy={intensity: 100, period: 60s, backoff: {base: 1s, cap: 2s, reset: 5m}}",
 	}
 	for j, a := range accounts {
