@@ -271,3 +271,14 @@ func TestFIXAccountIsItsBrokerAndEnvironment(t *testing.T) {
 		})
 	}
 }
+
+func TestFlatJournalIsBoundToItsAccount(t *testing.T) {
+	withStocks(t, 1, func(r *trader) {
+		r.start()
+		r.Kill(n1)
+		r.Alpaca.SetAccountID("other")
+		r.Start(n1)
+		r.Pass(soon)
+		r.staysSuspended(time.Second, condition.WrongAccount, `"other"`)
+	})
+}

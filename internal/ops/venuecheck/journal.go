@@ -2,18 +2,15 @@ package venuecheck
 
 import (
 	"encoding/json"
-	"errors"
-	"io/fs"
 	"net/url"
 	"os"
 	"path/filepath"
 
 	"github.com/failshut/failshut/internal/config/nodeplan"
 	"github.com/failshut/failshut/internal/journal"
-	"github.com/failshut/failshut/internal/util/holdings"
+	"github.com/failshut/failshut/internal/node/redeploy"
 	"github.com/failshut/failshut/internal/util/venueaccount"
 	"github.com/failshut/failshut/market"
-	"github.com/failshut/failshut/orders"
 )
 
 // Expected is what a starting node expects of an account. The zero value is that of a first start.
@@ -27,23 +24,11 @@ type Expected struct {
 }
 
 // readJournal returns the accounts of the journal in a data directory. It takes no lock.
-func readJournal(data string) ([]holdings.Account, error) {
-	state := orders.NewCheckpoint(nil)
-	for r, err := range journal.ReplayDir(journal.OS(), filepath.Join(data, "journal")) {
-		if errors.Is(err, fs.ErrNotExist) && !errors.Is(err, journal.ErrCorrupt) {
-			return nil, nil
-		}
-		if err == nil {
-			err = state.Fold(r)
-		}
-		if err != nil {
-			return nil, err
-		}
-	}
-	return holdings.Of(state), nil
+func readJournal(data string) ([]redeploy.Held, error) {
+	return redeploy.Read(journal.ReplayDir(journal.OS(), filepath.Join(data, "journal")), nil)
 }
 
-func (t target) expected(data string, journalled []holdings.Account) Expected {
+func (t target) expected(data string, journalled []redeploy.Held) Expected {
 	e := Expected{
 		Configured: nodeplan.VenueAccountOf(t.venue, t.account),
 		Positions:  map[market.Symbol]market.Qty{},
