@@ -3,6 +3,7 @@ package risk
 import (
 	"encoding/json"
 
+	"github.com/failshut/failshut/internal/util/deaths"
 	"github.com/failshut/failshut/internal/util/fitness"
 	"github.com/failshut/failshut/market"
 )
@@ -20,6 +21,9 @@ func changeOf(l *ledger, c body, name, from string) fitness.Change {
 		change.Why = from + " had " + report.String()
 	case handedOver && report.Yielding:
 		change.Kind, change.Why = fitness.Yielded, from+" had "+report.String()
+	case handedOver && deaths.Decode(l.records.Get(deaths.Prefix+name).Value).Separating(l.at):
+		change.Kind = fitness.Moved
+		change.Why = "its owners kept dying together with those of another account"
 	case handedOver:
 		change.Kind, change.Why = fitness.Moved, "an operator moved it"
 	case c.kind() == kindHello:

@@ -219,6 +219,9 @@ func TestAccountWhoseOwnersKeepDyingIsStopped(t *testing.T) {
 					w.expectHoldings(bracketed, doubled)
 				} else {
 					w.expectStopped("s2")
+					if c := w.node("n3").Risk.OwnerChange("A2"); c == nil || !strings.Contains(c.Why, "kept dying") {
+						w.t.Errorf("A2 last changed its owner with %+v, want its separation", c)
+					}
 					w.expectHoldings(doubled, bracketed)
 				}
 			})
