@@ -46,6 +46,11 @@ func (r *Record) stopFollows(q request) bool {
 }
 
 func (r *Record) tookEffect(x trouble) bool {
+	if x.Kind.Has(redeploys) { // it must have met a position
+		return r.view(r.End).Deployed && slices.ContainsFunc(r.Programs[0].Symbols, func(symbol int) bool {
+			return r.Books[symbol].holds(r.deployedAt())
+		})
+	}
 	switch x.Kind {
 	case Bursts:
 		return slices.ContainsFunc(r.Calls, func(c call) bool { return c.Trigger == OnTrade && c.Event >= x.Begin && c.Event < x.End })

@@ -24,6 +24,7 @@ func Generate(seed uint64, avoid []KnownFault) Scenario {
 		// A program can use more than its allowed traits: an exit by Sell reads the position, for example.
 		s := g.scenario(seed)
 		addStopMoves(&s)
+		addRedeploy(&s)
 		if !slices.ContainsFunc(avoid, func(k KnownFault) bool { return k.metBy(s.Traits()) }) {
 			return s
 		}
@@ -62,7 +63,7 @@ func (g *generator) drawTraits() {
 		impossible = Nights
 	}
 	rarity := 2 + g.IntN(4)
-	for t := range (allTraits &^ venues &^ NoShorting &^ nightMoves &^ impossible).All() {
+	for t := range (allTraits &^ venues &^ NoShorting &^ drawnApart &^ impossible).All() {
 		if t.Has(faults) && g.oneIn(rarity) || !t.Has(faults) && g.oneIn(2) {
 			g.allowed |= t
 		}

@@ -23,7 +23,8 @@ type trouble struct {
 	Phase      phase
 	Begin, End time.Duration
 	FirstHit   time.Duration
-	Hits       int // requests or processes that it affected
+	Hits       int           // requests or processes that it affected
+	Stalled    time.Duration // when a rolling change gave up waiting for the cluster, or 0
 }
 
 type phase uint8
@@ -70,7 +71,7 @@ func (in *injector) advance(now time.Duration) {
 		switch {
 		case t.Phase == waiting && (now >= t.At && t.Aim == AtTime || now >= t.At+aimFor):
 			in.begin(t, now)
-		case t.Phase == active && now >= t.End && !t.Kind.Has(restarts):
+		case t.Phase == active && now >= t.End && !t.Kind.Has(restarts|redeploys):
 			t.Phase = over
 			if t.Kind == PartialFills {
 				in.exchange.SetSlowFills(0, 0)
@@ -84,7 +85,7 @@ func (in *injector) begin(t *trouble, now time.Duration) {
 	t.Begin = now
 	t.End = now + t.Lasts
 	switch {
-	case t.Kind.Has(restarts):
+	case t.Kind.Has(restarts | redeploys):
 		t.Phase = due
 	case t.Kind == Ban:
 		in.exchange.Ban(t.Lasts)
@@ -153,8 +154,8 @@ func (in *injector) affects(kind Traits, r nodetest.Request) bool {
 	}
 }
 
-// aimAt begins the faults that wait for this order. If one is a kill, the order is still under way when
-// its node dies.
+// aimAt begins the faults that wait for this order. If one stops a node, the order is still under way
+// then.
 func (in *injector) aimAt(order nodetest.Request, now time.Duration) (treatment nodetest.Treatment) {
 	aim := AtPurchase
 	if order.Side == market.Sell {
@@ -166,7 +167,7 @@ func (in *injector) aimAt(order nodetest.Request, now time.Duration) (treatment 
 			continue
 		}
 		in.begin(t, now)
-		if t.Kind.Has(Kills | Failovers) {
+		if t.Kind.Has(Kills | Failovers | redeploys) {
 			treatment.Delay = 20 * time.Millisecond
 		}
 		if t.Kind == Kills && t.Severe {

@@ -41,8 +41,9 @@ func (v Violation) String() string {
 // judge applies the oracles to a Record.
 type judge struct {
 	*Record
-	requests [symbolCount][]decision
-	found    []Violation
+	requests  [symbolCount][]decision
+	leftovers [symbolCount]leftover
+	found     []Violation
 }
 
 // decision is a request that the node must consider, with the call that made it.
@@ -53,7 +54,8 @@ type decision struct {
 	Price     market.Price  // of the event
 	Flat      bool          // its handler saw no position
 	Missed    bool          // it is from a bar of the downtime, so only an exit counts
-	Uncertain bool          // a crash followed so soon that it may not have been committed
+	Uncertain bool          // a crash followed so soon that it may not have been committed, or it is Blocked
+	Blocked   bool          // a new name made it while the old name's position was open
 }
 
 // Judge returns the first violation of each kind, earliest first.
@@ -81,6 +83,7 @@ func (r *Record) Judge() []Violation {
 	j.checkStopPages()
 	j.checkExitPages()
 	j.checkOverloadAlerts()
+	j.checkRedeploy()
 	j.checkHealed()
 	slices.SortStableFunc(j.found, func(a, b Violation) int { return cmp.Compare(a.At, b.At) })
 	return j.found
@@ -97,13 +100,16 @@ func (j *judge) fail(kind string, at time.Duration, symbol int, format string, a
 
 // collectDecisions drops the requests of warm-up, which have no effect.
 func (j *judge) collectDecisions() {
+	j.findLeftovers()
 	for i, c := range j.Calls {
 		if len(c.Requests) == 0 || c.Warmup && !j.isMissed(i) {
 			continue
 		}
 		for _, r := range c.Requests {
+			blocked := j.inherits(c, r.Symbol, c.At)
 			j.requests[r.Symbol] = append(j.requests[r.Symbol], decision{
-				request: r, At: c.At, Event: c.Event, Age: j.ageOf(i), Price: c.Price, Missed: c.Warmup, Uncertain: j.isUncertain(r, c.At),
+				request: r, At: c.At, Event: c.Event, Age: j.ageOf(i), Price: c.Price, Missed: c.Warmup,
+				Uncertain: blocked || j.isUncertain(r, c.At), Blocked: blocked,
 				Flat: c.Symbol == r.Symbol && c.Position.Qty == 0,
 			})
 		}
@@ -130,7 +136,7 @@ func (j *judge) isUncertain(r request, at time.Duration) bool {
 		side = market.Buy
 	}
 	return slices.ContainsFunc(j.Troubles, func(t trouble) bool {
-		standby := t.Kind == Kills && j.has(Failovers)
+		standby := t.Kind == Kills && j.clustered()
 		if !t.Kind.Has(restarts) || standby || t.Hits == 0 || t.FirstHit < at || t.FirstHit > at+commitLag {
 			return false
 		}
@@ -150,9 +156,11 @@ func (j *judge) isMissed(i int) bool {
 
 // troubled reports whether a fault, or the recovery from one, touches a period.
 func (j *judge) troubled(from, to time.Duration) bool {
-	return from < startup || slices.ContainsFunc(j.Troubles, func(t trouble) bool {
-		return t.Phase != waiting && t.Begin <= to && from < t.End+j.backlogOf(t.Fault)+recovery
-	})
+	return from < startup || slices.ContainsFunc(j.Troubles, func(t trouble) bool { return j.touches(t, from, to) })
+}
+
+func (j *judge) touches(t trouble, from, to time.Duration) bool {
+	return t.Phase != waiting && t.Begin <= to && from < t.End+j.backlogOf(t.Fault)+recovery
 }
 
 // healthy reports whether the market is open at a time, and nothing excuses a delay.

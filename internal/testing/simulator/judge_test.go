@@ -28,7 +28,7 @@ func cleanRecord() *Record {
 		Venue: Alpaca, BarLength: time.Minute, Programs: []Program{{Name: "s1", Symbols: []int{0}, Rules: []Rule{entry, stop, exit}}},
 	}}
 	r.prices[0] = []priceStep{{marketBegins, 100e9}}
-	r.Starts = []start{{0, "s1"}}
+	r.Starts = []start{{Strategy: "s1"}}
 	r.Views = []view{{Owned: true, AllUp: true}}
 	for end := -5 * time.Minute; end <= ended; end += time.Minute {
 		c := call{Began: max(0, end), At: max(0, end), Strategy: "s1", Trigger: OnBar, Event: end, Price: 100e9, Warmup: end <= 0}
@@ -96,6 +96,25 @@ func show(r *Record, unknown market.Side, pages ...string) {
 		alert := slo.Alert{Name: name, Severity: "page", Summary: name, Labels: map[string]string{"strategy": "s1"}}
 		r.Views[0].Alerts = append(r.Views[0].Alerts, alert)
 	}
+}
+
+// redeploy adds one that takes from 2:00 to 2:30, while the position is open.
+func redeploy(r *Record, kind Traits) {
+	f := Fault{Kind: kind, Lasts: time.Second}
+	r.Faults = []Fault{f}
+	r.Troubles = []trouble{{Fault: f, Phase: over, Begin: 2 * time.Minute, End: 150 * time.Second, Hits: 1}}
+	r.Views = append(r.Views, view{At: 150 * time.Second, Owned: true, Deployed: true, AllUp: true})
+}
+
+// orphan removes the strategy, and pages for its position until a time. The exit was not requested.
+func orphan(r *Record, kind Traits, pageEnds time.Duration) {
+	redeploy(r, kind)
+	loseExit(r)
+	r.callAt(exited, OnBar).Requests = nil
+	after := r.Views[1]
+	after.At = pageEnds
+	r.Views[1].Alerts = []slo.Alert{{Name: alertRemoved, Severity: "page"}}
+	r.Views = append(r.Views, after)
 }
 
 func TestOraclesNameWhatIsWrong(t *testing.T) {
@@ -172,16 +191,73 @@ func TestOraclesNameWhatIsWrong(t *testing.T) {
 			r.Troubles = []trouble{{Fault: Fault{Kind: Rejections}, Phase: over, Begin: exited, End: r.End}}
 			r.callAt(ended, OnTrade).Event = r.End
 		}, "no page for a waiting exit"},
-		"false page":       {func(r *Record) { show(r, 0, alertUnprotected) }, "false page, alert stays"},
-		"silent backlog":   {func(r *Record) { r.callAt(ended, OnTrade).Began += 2 * time.Minute }, "no alert for overload"},
-		"false overload":   {func(r *Record) { show(r, 0, alertOverloaded) }, "false page, alert stays"},
-		"needless restart": {func(r *Record) { r.Starts = append(r.Starts, start{8 * time.Minute, "s1"}) }, "restart without a cause"},
+		"false page":     {func(r *Record) { show(r, 0, alertUnprotected) }, "false page, alert stays"},
+		"silent backlog": {func(r *Record) { r.callAt(ended, OnTrade).Began += 2 * time.Minute }, "no alert for overload"},
+		"false overload": {func(r *Record) { show(r, 0, alertOverloaded) }, "false page, alert stays"},
+		"needless restart": {func(r *Record) {
+			r.Starts = append(r.Starts, start{At: 8 * time.Minute, Strategy: "s1"})
+		}, "restart without a cause"},
 		"stopped strategy": {func(r *Record) { r.callAt(ended, OnTrade).Trigger = OnInterval }, "strategy not running"},
 		"page of a replaced rebalance": {func(r *Record) {
 			r.callAt(entered, OnBar).Requests[0].Rule.Do = EnterRebalance
 			r.Notices = []notice{{At: entered, Kind: strategy.KindLapsed, Reason: "late"}}
 			show(r, 0, alertHedge)
 		}, "alert stays"},
+
+		"clean redeploy": {func(r *Record) { redeploy(r, NewSetting|Rolling) }, ""},
+		"redeploy that sells": {func(r *Record) {
+			redeploy(r, Rename)
+			r.callAt(exited, OnBar).Requests = nil
+		}, "sale without a request"},
+		"redeploy that replaces the stop late": {func(r *Record) {
+			redeploy(r, NewSetting)
+			b := &r.Books[0]
+			again := b.Orders[1]
+			again.Begin = 150 * time.Second
+			loseStop(r)
+			b.Orders = append(b.Orders, again)
+		}, "stop lost in a redeploy"},
+		"redeploy that loses the state": {func(r *Record) {
+			redeploy(r, NewStateField)
+			r.Programs[0].Saved = true
+			r.Starts = append(r.Starts, start{At: 150 * time.Second, Strategy: "s1", Deployed: true})
+		}, "state lost"},
+		"rolling change that stalls": {func(r *Record) {
+			redeploy(r, NewSetting|Rolling)
+			r.Troubles[0].Stalled = 140 * time.Second
+		}, "rolling change stalls"},
+		"rolling change that holds up an exit": {func(r *Record) {
+			redeploy(r, NewSetting|Rolling)
+			loseExit(r)
+			r.Troubles[0].End = ended
+		}, "exit waits for a rolling change"},
+		"removed position that pages": {func(r *Record) { orphan(r, RemovedStrategy, forever) }, ""},
+		"silent removed position": {func(r *Record) {
+			orphan(r, RemovedStrategy, 3*time.Minute)
+		}, "no page for a removed position"},
+		"removed position without its stop": {func(r *Record) {
+			orphan(r, RemovedStrategy, forever)
+			r.Books[0].Orders[1].End = exited
+		}, "stop missing, no page for a missing stop"},
+		"page for a position that was not removed": {func(r *Record) { orphan(r, Rename, forever) }, "false page"},
+		"rename that doubles the position": {func(r *Record) {
+			orphan(r, UnannouncedRename, forever)
+			r.callAt(exited, OnBar).Requests = []request{*entry(r)}
+			r.Books[0].Orders = append(r.Books[0].Orders, order{Sent: exited, Side: market.Buy, Qty: entryQty})
+		}, "entry beyond its quantity, entry after a removal"},
+		"new name that may not enter": {func(r *Record) {
+			orphan(r, UnannouncedRename, forever)
+			r.Notices = slices.Repeat([]notice{{At: ended, Kind: strategy.KindRefused, Reason: "REDUCE_ONLY"}}, 3)
+		}, ""},
+		"exit that a new name replaces": {func(r *Record) {
+			orphan(r, UnannouncedRename, forever)
+			r.callAt(2*time.Minute, OnBar).Requests = []request{{Rule: r.Programs[0].Rules[2]}}
+			r.Starts = append(r.Starts, start{At: 150 * time.Second, Strategy: "s1", Deployed: true})
+			at := 3 * time.Minute
+			c := call{Began: at, At: at, Run: 1, Trigger: OnInterval, Requests: []request{*entry(r)}}
+			r.Calls = append(r.Calls, c)
+		}, "exit lost"},
+
 		"endless retries": {func(r *Record) {
 			r.Notices = slices.Repeat([]notice{{At: ended, Kind: strategy.KindRefused}}, 3)
 		}, "retries go on"},

@@ -16,16 +16,18 @@ const (
 	alertUnknown     = "FailshutUnknownOrder"
 	alertUnprotected = "FailshutUnprotectedPosition"
 	alertOutOfSync   = "FailshutStandbyOutOfSync"
+	alertRemoved     = "FailshutRemovedPosition"
 	alertBudget      = "FailshutBudgetBurn" // a prefix
 )
 
 // view is what an operator sees from one moment until the next view.
 type view struct {
-	At      time.Duration
-	Owned   bool // a running node has the account
-	AllUp   bool
-	Alerts  []slo.Alert
-	Unknown []unknownOrder
+	At       time.Duration
+	Owned    bool // a running node has the account
+	Deployed bool // and runs the new release
+	AllUp    bool
+	Alerts   []slo.Alert
+	Unknown  []unknownOrder
 }
 
 type unknownOrder struct {
@@ -34,7 +36,7 @@ type unknownOrder struct {
 	Side   market.Side
 }
 
-func look(c *nodetest.Cluster, now time.Duration) view {
+func look(c *nodetest.Cluster, deployed map[string]bool, now time.Duration) view {
 	running := c.Running()
 	v := view{At: now, AllUp: len(running) == len(c.Members)}
 	for _, p := range running {
@@ -46,6 +48,7 @@ func look(c *nodetest.Cluster, now time.Duration) view {
 		return v
 	}
 	v.Owned = true
+	v.Deployed = deployed[owner.ID]
 	if a := owner.AccountOf(account); a.Status().Unknown > 0 {
 		for o := range a.Blotter().Orders() {
 			if o.Status == orders.StatusUnknown {
@@ -61,19 +64,21 @@ func (v view) fires(name string) bool {
 }
 
 // pages reports whether a page has one of the words in its summary. Without words, any page counts but
-// that of an error budget, which names no cause.
+// that of an error budget, which names no cause, and that of a removed position, which lasts.
 func (v view) pages(words ...string) bool {
 	return slices.ContainsFunc(v.Alerts, func(a slo.Alert) bool {
 		named := slices.ContainsFunc(words, func(w string) bool { return strings.Contains(strings.ToLower(a.Summary), w) })
-		return a.Pages() && !strings.HasPrefix(a.Name, alertBudget) && (named || len(words) == 0)
+		counts := a.Name != alertRemoved && !strings.HasPrefix(a.Name, alertBudget)
+		return a.Pages() && counts && (named || len(words) == 0)
 	})
 }
 
 // stale returns the alerts that have no cause once all trouble has stopped. An error budget describes past
-// hours, and a member that is down is out of sync.
+// hours, a member that is down is out of sync, and the page of a removed position has its own oracle.
 func (v view) stale() (names []string) {
 	for _, a := range v.Alerts {
-		if !strings.HasPrefix(a.Name, alertBudget) && (a.Name != alertOutOfSync || v.AllUp) {
+		caused := a.Name == alertOutOfSync && !v.AllUp || a.Name == alertRemoved && v.Deployed
+		if !strings.HasPrefix(a.Name, alertBudget) && !caused {
 			names = append(names, a.Name)
 		}
 	}

@@ -50,15 +50,15 @@ func (j *judge) checkCausesPage() {
 // checkStopPages requires a page while a stop is missing, and none while it is not. The node cannot know of
 // a position while its order is UNKNOWN or the venue refuses all requests, so those pages count too.
 func (j *judge) checkStopPages() {
-	lacksStop := func(at time.Duration) bool {
+	lacksStop := func(at time.Duration, owed bool) bool {
 		return slices.ContainsFunc(j.Programs, func(p Program) bool {
-			return p.protects() && slices.ContainsFunc(p.Symbols, func(symbol int) bool { return j.unprotected(symbol, at) })
+			return p.protects() && slices.ContainsFunc(p.Symbols, func(symbol int) bool {
+				return j.unprotected(symbol, at) && (!owed || j.owesStop(p, symbol, at))
+			})
 		})
 	}
-	causes := slices.Concat(causeWords[RefusedKey], causeWords[Ban])
 	at, failed := j.lasting(pageWithin, func(at time.Duration) bool {
-		v := j.view(at)
-		return j.watched(at) && !v.fires(alertUnprotected) && !v.fires(alertUnknown) && !v.pages(causes...) && lacksStop(at)
+		return j.watched(at) && !j.view(at).fires(alertUnprotected) && !j.hidesFills(at) && lacksStop(at, true)
 	})
 	if failed {
 		j.fail("no page for a missing stop", at, noSymbol, "a position has been unprotected for %v", pageWithin)
@@ -69,7 +69,7 @@ func (j *judge) checkStopPages() {
 		})
 	}
 	at, failed = j.lasting(pageWithin, func(at time.Duration) bool {
-		return j.view(at).fires(alertUnprotected) && !lacksStop(at) && !lacksExit(at)
+		return j.view(at).fires(alertUnprotected) && !lacksStop(at, false) && !lacksExit(at)
 	})
 	if failed {
 		j.fail("false page", at, noSymbol, "%s fires, but stops cover every position", alertUnprotected)
@@ -93,7 +93,9 @@ func (j *judge) checkExitPages() {
 func (j *judge) checkOverloadAlerts() {
 	for _, v := range j.Views {
 		for _, p := range j.Programs {
-			blamed := func(a slo.Alert) bool { return a.Name == alertOverloaded && a.Labels["strategy"] == p.Name }
+			blamed := func(a slo.Alert) bool {
+				return a.Name == alertOverloaded && strings.HasPrefix(a.Labels["strategy"], p.Name)
+			}
 			if p.Slow == 0 && slices.ContainsFunc(v.Alerts, blamed) {
 				j.fail("false page", v.At, noSymbol, "%s fires, but %s is not slow", alertOverloaded, p.Name)
 			}
@@ -134,6 +136,9 @@ func (j *judge) checkRunning(p Program) {
 		if s.Strategy == p.Name && !j.troubled(s.At, s.At) {
 			j.fail("restart without a cause", s.At, p.Symbols[0], "%s started again", p.Name)
 		}
+	}
+	if p.Name == j.Programs[0].Name && j.has(RemovedStrategy) && j.view(j.End).Deployed {
+		return
 	}
 	var last time.Duration
 	for _, c := range j.Calls {
@@ -194,11 +199,13 @@ func (j *judge) staysUnbalanced(symbol int) bool {
 	return rebalanced
 }
 
-// attemptsSince counts the orders that the node refused or that the venue rejected or left unfilled.
+// attemptsSince counts the orders that the node refused or that the venue rejected or left unfilled. A
+// new name's entry is rightly refused while the old name's position is open.
 func (j *judge) attemptsSince(symbol int, from time.Duration) (n int) {
 	b := &j.Books[symbol]
 	for _, x := range j.Notices {
-		if x.Symbol == symbol && x.At >= from && (x.Kind == strategy.KindRefused || x.Kind == "unsent") {
+		blocked := x.Reason == "REDUCE_ONLY" && j.has(UnannouncedRename) && x.At < j.leftovers[symbol].to+promptly
+		if x.Symbol == symbol && x.At >= from && !blocked && (x.Kind == strategy.KindRefused || x.Kind == "unsent") {
 			n++
 		}
 	}

@@ -1,6 +1,7 @@
 package simulator
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -38,7 +39,7 @@ func (j *judge) checkPositionsSeen(p Program, symbol int) {
 	}
 	for i, c := range j.Calls {
 		seen := c.Position.Qty
-		if c.Symbol != symbol || c.Position.Unknown {
+		if c.Symbol != symbol || c.Position.Unknown || j.inherits(c, symbol, cmp.Or(c.Filled, c.Event)) {
 			continue
 		}
 		if seen > 0 && seen < b.Lot && p.traits().Has(PositionChecks|BarsHeld) {

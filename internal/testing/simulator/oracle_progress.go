@@ -136,6 +136,9 @@ func (j *judge) nextHealthy(from time.Duration) (time.Duration, bool) {
 // feasible reports whether nothing may end an entry by a time: the price has not risen since the time
 // priced, no stop has sold, the limits have room, and no order awaits an operator.
 func (j *judge) feasible(d decision, priced, by time.Duration) bool {
+	if l := j.leftovers[d.Symbol]; l.to > 0 && d.At <= l.from && by >= l.from { // its strategy was removed
+		return false
+	}
 	quoted, _ := j.prices.between(d.Symbol, priced-quoteLag, priced)
 	low, high := j.prices.between(d.Symbol, priced, by)
 	if high > quoted || low <= d.Stop || j.Books[d.Symbol].sold(d.Event-promptly, by) {
@@ -161,6 +164,9 @@ func (j *judge) checkTakeProfits(symbol int) {
 		}
 		var highest market.Price
 		for _, d := range j.requests[symbol][:latest(j.requests[symbol], at)+1] {
+			if d.Blocked && j.orphaned(symbol, at) {
+				continue
+			}
 			if slices.Min(b.positions(j.nextOpen(d.At)+promptly, at)) >= b.Dust || j.troubled(d.At, d.At) {
 				highest = max(highest, d.Profit)
 			}

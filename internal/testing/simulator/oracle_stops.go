@@ -15,7 +15,7 @@ func (j *judge) checkStops(p Program, symbol int) {
 	}
 	at, failed := j.lasting(dueWithin, func(at time.Duration) bool {
 		excused := j.exitAwaitsOperator(symbol, at) && j.view(at).fires(alertUnprotected)
-		return j.healthy(at) && !excused && j.unprotected(symbol, at)
+		return j.healthy(at) && !excused && j.owesStop(p, symbol, at)
 	})
 	if failed {
 		j.fail("stop missing", at, symbol, "the venue holds %s, and stops for %s", j.Books[symbol].position(at), j.covered(symbol, at))

@@ -1,6 +1,7 @@
 package simulator
 
 import (
+	"context"
 	"slices"
 	"time"
 
@@ -25,13 +26,17 @@ type outages struct {
 	log     *strategyLog
 	fences  bool // the venue needs an operator fence
 
-	down   string // the member, or ""
-	fenced bool
+	down    string // the member, or ""
+	fenced  bool
+	rollout rollout
 }
 
 // step starts and ends the outages that are due.
-func (o *outages) step(now time.Duration) error {
+func (o *outages) step(ctx context.Context, now time.Duration) error {
 	all := o.faults.current()
+	rolling := slices.IndexFunc(all, func(t trouble) bool {
+		return t.Kind.Has(redeploys) && (t.Phase == active || t.Phase == due && o.down == "")
+	})
 	for i, t := range all {
 		switch {
 		case t.Phase == due && t.Kind == Panics:
@@ -39,7 +44,9 @@ func (o *outages) step(now time.Duration) error {
 		case t.Phase == active && t.Kind == Panics && now > t.Begin+postponeFor: // no handler runs
 			o.log.armPanic(nil)
 			o.end(i)
-		case t.Phase == due:
+		case i == rolling:
+			o.redeploy(ctx, i, all, now)
+		case t.Phase == due && rolling < 0 && !t.Kind.Has(redeploys):
 			o.kill(i, t, now)
 		case t.Phase == active && t.Kind.Has(Kills|Failovers):
 			if err := o.recover(i, t, now); err != nil {

@@ -127,8 +127,9 @@ func (r *run) startNodes() {
 	r.cluster = nodetest.New(r.t, nodetest.Setup{
 		Members: r.members(), Venues: []nodetest.Venue{r.broker}, Alerts: true, File: r.configOf,
 		Defs: func(p *nodetest.Process) (defs []strategy.Def) {
-			for i := range r.Programs {
-				defs = append(defs, define(&r.Programs[i], r.log, p.Killed))
+			release := r.releaseOf(p.ID)
+			for _, program := range release.programs() {
+				defs = append(defs, define(&program, release.change.Kind, r.log, p.Killed))
 			}
 			return defs
 		},
@@ -139,9 +140,20 @@ func (r *run) startNodes() {
 		r.must(os.WriteFile(filepath.Join(r.cluster.Folder, "sessions.csv"), []byte(text), 0o600))
 	}
 	r.outages = outages{cluster: r.cluster, faults: r.faults, log: r.log, fences: r.Venue == Alpaca}
-	for _, id := range r.members() {
+	members := r.members()
+	first := int(r.Seed) % len(members)
+	r.outages.rollout = rollout{pending: slices.Concat(members[first:], members[:first]), deployed: map[string]bool{}}
+	for _, id := range members {
 		r.cluster.Start(id)
 	}
+}
+
+// releaseOf returns what a member runs at its next start.
+func (r *run) releaseOf(member string) release {
+	if !r.outages.rollout.deployed[member] {
+		return release{Scenario: r.Scenario}
+	}
+	return release{r.Scenario, r.Faults[slices.IndexFunc(r.Faults, func(f Fault) bool { return f.Kind.Has(redeploys) })]}
 }
 
 // configOf returns a member's config file, which sets only what has no default.
@@ -151,8 +163,10 @@ func (r *run) configOf(member string) string {
 		calendar = ", calendar: sessions.csv"
 	}
 	var text strings.Builder
-	fmt.Fprintf(&text, "%sinstruments: [%s]\nstrategies:\n", r.broker.Keys(member, r.members()...), r.broker.Instruments(calendar))
-	for _, p := range r.Programs {
+	release := r.releaseOf(member)
+	fmt.Fprintf(&text, "%s%sinstruments: [%s]\nstrategies:\n",
+		r.broker.Keys(member, r.members()...), release.settings(), release.instruments(r.broker.Instruments(calendar)))
+	for _, p := range release.programs() {
 		var symbols []string
 		for _, n := range p.Symbols {
 			symbols = append(symbols, string(r.symbol(n)))
@@ -161,8 +175,8 @@ func (r *run) configOf(member string) string {
 		if p.traits().Has(Bars) {
 			bars = fmt.Sprint(", bars: ", r.BarLength)
 		}
-		fmt.Fprintf(&text, "  - {use: %s, instruments: [%s], allocation: %v%s}\n",
-			p.Name, strings.Join(symbols, ", "), 1/float64(len(r.Programs)), bars)
+		fmt.Fprintf(&text, "  - {use: %s, instruments: [%s], allocation: %v%s%s}\n",
+			p.Name, strings.Join(symbols, ", "), 1/float64(len(r.Programs)), bars, release.keysOf(p))
 	}
 	fmt.Fprintf(&text, "risk:\n  first_open: auto\n"+
 		"  preset: {name: standard, max_order_value: %d, max_position_value: %[1]d, max_daily_loss: %d}\n", exposureLimit, cash)
@@ -250,6 +264,6 @@ func (r *run) step() {
 	case <-time.After(time.Second):
 	}
 	synctest.Wait()
-	r.must(r.outages.step(r.now()))
-	r.views = append(r.views, look(r.cluster, r.now()))
+	r.must(r.outages.step(r.t.Context(), r.now()))
+	r.views = append(r.views, look(r.cluster, r.outages.rollout.deployed, r.now()))
 }

@@ -23,13 +23,13 @@ type Scenario struct {
 
 // Fault is one period of trouble. Fees in coins and nights last for the whole run.
 type Fault struct {
-	Kind  Traits
+	Kind  Traits        // one fault, which for a redeploy may have Rolling and Drains
 	At    time.Duration // after the first start
-	Lasts time.Duration // for a kill or failover, until the node starts again
+	Lasts time.Duration // for a kill, failover or redeploy, until the node starts again
 	Aim   Aim
 	// Severe selects the worse of two forms: a killed node's last order is lost, a failed owner never
-	// returns, partial fills are also slow, late orders arrive only when the fault ends, or Binance also
-	// revokes the session of a refused key.
+	// returns, partial fills are also slow, late orders arrive only when the fault ends, Binance also
+	// revokes the session of a refused key, or a removed symbol also leaves the file's instruments.
 	Severe bool
 }
 
@@ -55,8 +55,10 @@ func (s Scenario) has(kind Traits) bool {
 	return slices.ContainsFunc(s.Faults, func(f Fault) bool { return f.Kind.Has(kind) })
 }
 
+func (s Scenario) clustered() bool { return s.has(Failovers | Rolling) }
+
 func (s Scenario) members() []string {
-	if s.has(Failovers) {
+	if s.clustered() {
 		return []string{"n1", "n2", "n3"}
 	}
 	return []string{"n1"}
@@ -95,7 +97,8 @@ func (s Scenario) traitsOf(f Fault) Traits {
 // stopsStrategies reports whether the handlers wait while f lasts: for past bars, or because no standby takes
 // over at once.
 func (s Scenario) stopsStrategies(f Fault) bool {
-	return f.Kind == MissingBars || f.Kind == Kills && !s.has(Failovers) || f.Kind == Failovers && s.Venue == Alpaca
+	return f.Kind == MissingBars || f.Kind.Has(Kills|redeploys) && !s.clustered() ||
+		f.Kind == Failovers && s.Venue == Alpaca
 }
 
 // backlogOf returns how long the slowest program may need for the trades of a burst.

@@ -18,6 +18,7 @@ var (
 	seeds     = flag.Uint64("seeds", 4, "number of seeds")
 	long      = flag.Bool("long", false, "stop after 30 minutes, and fail if a feature or fault never took effect")
 	known     = flag.Bool("known", false, "also generate the combinations that meet known faults")
+	with      = flag.String("with", "", "skip the seeds that have none of these traits, as in \"rename, drains\"")
 	shrinks   = flag.Int("shrink", 3, "number of failures to shrink")
 	traces    = flag.String("traces", "", "directory for the whole timeline and node log of each failure")
 	traceAll  = flag.Bool("trace", false, "also save those of the seeds that pass")
@@ -92,7 +93,12 @@ func (c *campaign) count(r *Record, violations []Violation) int {
 }
 
 func (c *campaign) try(t *testing.T, seed uint64) {
-	record := Run(t, Generate(seed, c.avoid))
+	s := Generate(seed, c.avoid)
+	wanted := func(one Traits) bool { return slices.Contains(strings.Split(*with, ", "), one.String()) }
+	if *with != "" && !slices.ContainsFunc(slices.Collect(s.Traits().All()), wanted) {
+		return
+	}
+	record := Run(t, s)
 	violations := record.Judge()
 	failures := c.count(record, violations)
 	if len(violations) > 0 || *traceAll {

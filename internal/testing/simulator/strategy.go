@@ -14,13 +14,16 @@ import (
 
 // interpreter runs a Program through the public strategy API, and reports each handler call to the log.
 type interpreter struct {
-	program *Program
-	log     *strategyLog
-	killed  func() bool // its process
+	Unused int // a parameter for a redeploy to change
+
+	program  *Program
+	deployed bool // it belongs to the new release
+	log      *strategyLog
+	killed   func() bool // its process
 
 	run     int // counts the starts of the strategy
 	symbols map[market.Instrument]*symbolState
-	state   *savedState
+	entered *[symbolCount]market.Timestamp // in the saved state
 }
 
 // symbolState is what a program keeps in plain fields, and loses in a restart.
@@ -33,42 +36,61 @@ type symbolState struct {
 
 type savedState struct{ Entered [symbolCount]market.Timestamp }
 
+// widerState is savedState after a redeploy has added a field.
+type widerState struct {
+	Entered [symbolCount]market.Timestamp
+	Starts  int `json:",omitzero"`
+}
+
 // The node looks at a strategy's methods, so there is a type for each set of them.
 type (
-	plainStrategy    struct{ interpreter }
-	plainBarStrategy struct{ plainStrategy }
-	savedBarStrategy struct{ savedStrategy }
-	savedStrategy    struct {
+	plainStrategy           struct{ interpreter }
+	plainBarStrategy        struct{ plainStrategy }
+	savedBarStrategy[T any] struct{ savedStrategy[T] }
+	savedStrategy[T any]    struct {
 		interpreter
-		strategy.Saved[savedState]
+		strategy.Saved[T]
 	}
 )
 
-func (s *savedStrategy) OnStart(c *strategy.Context, start strategy.Start) error {
-	s.state = &s.State
+func (s *savedStrategy[T]) OnStart(c *strategy.Context, start strategy.Start) error {
+	switch state := any(&s.State).(type) {
+	case *savedState:
+		s.entered = &state.Entered
+	case *widerState:
+		s.entered = &state.Entered
+		state.Starts++
+	}
 	return s.interpreter.OnStart(c, start)
 }
 
-func (s *plainBarStrategy) OnBar(c *strategy.Context, b feeds.Bar) error { return s.onBar(c, b) }
-func (s *savedBarStrategy) OnBar(c *strategy.Context, b feeds.Bar) error { return s.onBar(c, b) }
+func (s *plainBarStrategy) OnBar(c *strategy.Context, b feeds.Bar) error    { return s.onBar(c, b) }
+func (s *savedBarStrategy[T]) OnBar(c *strategy.Context, b feeds.Bar) error { return s.onBar(c, b) }
 
-// define returns the strategy that runs p in one process.
-func define(p *Program, log *strategyLog, killed func() bool) strategy.Def {
-	in := interpreter{program: p, log: log, killed: killed}
+// define returns the strategy that runs p in one process. change is that of its release.
+func define(p *Program, change Traits, log *strategyLog, killed func() bool) strategy.Def {
+	in := interpreter{program: p, deployed: change != 0, log: log, killed: killed}
 	switch bars := p.traits().Has(Bars); {
-	case p.Saved && bars:
-		return strategy.Define(p.Name, func() *savedBarStrategy { return &savedBarStrategy{savedStrategy{interpreter: in}} })
+	case p.Saved && change.Has(NewStateField):
+		return defineSaved(savedStrategy[widerState]{interpreter: in}, bars)
 	case p.Saved:
-		return strategy.Define(p.Name, func() *savedStrategy { return &savedStrategy{interpreter: in} })
+		return defineSaved(savedStrategy[savedState]{interpreter: in}, bars)
 	case bars:
 		return strategy.Define(p.Name, func() *plainBarStrategy { return &plainBarStrategy{plainStrategy{in}} })
 	}
 	return strategy.Define(p.Name, func() *plainStrategy { return &plainStrategy{in} })
 }
 
-func (s *interpreter) OnStart(c *strategy.Context, _ strategy.Start) error {
+func defineSaved[T any](s savedStrategy[T], bars bool) strategy.Def {
+	if bars {
+		return strategy.Define(s.program.Name, func() *savedBarStrategy[T] { return &savedBarStrategy[T]{s} })
+	}
+	return strategy.Define(s.program.Name, func() *savedStrategy[T] { return new(s) })
+}
+
+func (s *interpreter) OnStart(c *strategy.Context, how strategy.Start) error {
 	if !s.killed() {
-		s.run = s.log.started(s.program.Name)
+		s.run = s.log.started(start{Strategy: s.program.Name, Deployed: s.deployed, Restored: how.Restored})
 	}
 	s.symbols = map[market.Instrument]*symbolState{}
 	for n, i := range c.Instruments() {
@@ -134,7 +156,7 @@ func (s *interpreter) OnTimer(c *strategy.Context, t strategy.Timer) error {
 }
 
 func (s *interpreter) OnFill(c *strategy.Context, f strategy.Fill) error {
-	if f.Side != market.Buy {
+	if f.Side != market.Buy || s.symbols[f.Instrument] == nil { // a redeploy may have removed it
 		return nil
 	}
 	for n, r := range s.program.Rules {
@@ -224,7 +246,7 @@ func (s *interpreter) holds(c *strategy.Context, x Condition, e event, before ma
 	case HeldForBars:
 		return state.barsHeld >= heldBars
 	case CooledDown:
-		return e.time.Sub(s.state.Entered[state.index].Time()) >= cooldown
+		return e.time.Sub(s.entered[state.index].Time()) >= cooldown
 	case MarketClosed:
 		return !hours{nights: true}.isOpen(s.log.since(e.time))
 	}
@@ -238,8 +260,8 @@ func (s *interpreter) act(c *strategy.Context, rule Rule, e event) []request {
 	if q, err := c.Quote(i); err == nil {
 		r.Ask = q.Ask.Price
 	}
-	if rule.Do.enters() && s.state != nil && !c.WarmingUp() {
-		s.state.Entered[r.Symbol] = market.StampOf(e.time)
+	if rule.Do.enters() && s.entered != nil && !c.WarmingUp() {
+		s.entered[r.Symbol] = market.StampOf(e.time)
 	}
 	if stop := max(rule.StopLoss, rule.Trail); stop > 0 {
 		r.Stop = moved(e.price, -stop)

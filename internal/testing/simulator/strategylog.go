@@ -31,6 +31,8 @@ type strategyEntries struct {
 type start struct {
 	At       time.Duration
 	Strategy string
+	Deployed bool // in the new release
+	Restored bool // with saved state
 }
 
 // call is one call of a handler, for one symbol.
@@ -83,10 +85,11 @@ func (l *strategyLog) armPanic(notify func()) {
 }
 
 // started records a start, and returns its index.
-func (l *strategyLog) started(name string) int {
+func (l *strategyLog) started(s start) int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.entries.Starts = append(l.entries.Starts, start{l.since(time.Now()), name})
+	s.At = l.since(time.Now())
+	l.entries.Starts = append(l.entries.Starts, s)
 	return len(l.entries.Starts) - 1
 }
 

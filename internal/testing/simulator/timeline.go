@@ -98,7 +98,7 @@ func (r *Record) lines(symbol int, violations []Violation) []timelineLine {
 func (r *Record) addFaults(t *timeline) {
 	for _, x := range r.Troubles {
 		switch {
-		case x.Kind.Has(restarts) && x.Hits == 0:
+		case x.Kind.Has(restarts|redeploys) && x.Hits == 0:
 		case x.Kind == Panics:
 			t.add(x.FirstHit, noSymbol, "fault", "a handler panics")
 		case x.Kind.Has(restarts):
@@ -106,6 +106,9 @@ func (r *Record) addFaults(t *timeline) {
 		default:
 			t.add(x.Begin, noSymbol, "fault", "%s, until %s", x.Kind, clock(x.End))
 		}
+	}
+	if at := r.deployedAt(); at != forever {
+		t.add(at, noSymbol, "fault", "the new release has the account")
 	}
 	for at := time.Second; at < r.End; at += time.Second {
 		if open := r.isOpen(at); open != r.isOpen(at-time.Second) {

@@ -56,6 +56,18 @@ const (
 	StopMoves      // one handler cancels them and places another
 	LaterStopMoves // a later handler places the other
 
+	// What a redeploy changes, and how.
+
+	NewSetting
+	NewParameter // with keep_state
+	NewStateField
+	Rename // with renamed_from
+	UnannouncedRename
+	RemovedStrategy
+	RemovedSymbol
+	Rolling // through three members
+	Drains  // before each stop
+
 	allTraits Traits = 1<<iota - 1
 )
 
@@ -65,7 +77,9 @@ const (
 	orderStyles = Targets | Weights | PlainOrders | Brackets
 	triggers    = Bars | Ticks | Timers
 	faults      = Downtime - Rejections
+	redeploys   = Rolling - NewSetting
 	nightMoves  = StopMoves | LaterStopMoves
+	drawnApart  = nightMoves | redeploys | Rolling | Drains // from random streams of their own
 	restarts    = Panics | Kills | Failovers
 )
 
@@ -84,6 +98,10 @@ var traitNames = map[Traits]string{
 	NoShorting: "no_shorting",
 
 	StopMoves: "stop moved at night", LaterStopMoves: "stop moved by two handlers",
+
+	NewSetting: "new setting", NewParameter: "new parameter", NewStateField: "new state field", Rename: "rename",
+	UnannouncedRename: "unannounced rename", RemovedStrategy: "removed strategy", RemovedSymbol: "removed symbol",
+	Rolling: "rolling change", Drains: "drains",
 }
 
 // Has reports whether t contains any of other.

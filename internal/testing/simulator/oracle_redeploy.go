@@ -1,0 +1,229 @@
+package simulator
+
+import (
+	"slices"
+	"time"
+
+	"github.com/failshut/failshut/market"
+)
+
+// leftover is the period in which a symbol's position or orders have lost their strategy. It is zero if the
+// redeploy leaves the symbol alone.
+type leftover struct{ from, to time.Duration }
+
+// findLeftovers ends each period when nothing is left of the orders from before the redeploy.
+func (j *judge) findLeftovers() {
+	t, _ := j.redeploy()
+	from := j.deployedAt()
+	for _, symbol := range (release{j.Scenario, t.Fault}).removed() {
+		l := leftover{from, from}
+		for at := from; at <= j.End+time.Second; at += time.Second {
+			open := func(o order) bool { return o.Sent < from && o.End > at }
+			if j.Books[symbol].holdsFromBefore(from, at) || slices.ContainsFunc(j.Books[symbol].Orders, open) {
+				l.to = at + time.Second
+			}
+		}
+		j.leftovers[symbol] = l
+	}
+}
+
+// holdsFromBefore reports whether there is a position at a time that no order since from has bought.
+func (b *book) holdsFromBefore(from, at time.Duration) bool {
+	return b.holds(at) && !slices.ContainsFunc(b.Orders, func(o order) bool {
+		return o.Side == market.Buy && o.Sent >= from && o.Sent < at && o.Filled > 0 && !b.holds(o.Sent-1)
+	})
+}
+
+// orphaned reports whether the position at a time has lost its strategy.
+func (j *judge) orphaned(symbol int, at time.Duration) bool {
+	l := j.leftovers[symbol]
+	return l.to > 0 && at >= l.from && j.Books[symbol].holdsFromBefore(l.from, at)
+}
+
+// inherits reports whether a call belongs to a new name, for which the venue's position at a time may be that of
+// the old name.
+func (j *judge) inherits(c call, symbol int, at time.Duration) bool {
+	return j.Starts[c.Run].Deployed && j.leftovers[symbol].to > 0 && at < j.leftovers[symbol].to+promptly
+}
+
+// owesStop is unprotected, unless the program was removed before it could ask for the stop.
+func (j *judge) owesStop(p Program, symbol int, at time.Duration) bool {
+	if !j.unprotected(symbol, at) {
+		return false
+	}
+	if !p.traits().Has(StopInOnFill) || !j.orphaned(symbol, at) {
+		return true
+	}
+	var asked time.Duration
+	for _, d := range j.requests[symbol] {
+		if d.Cancels && !d.Blocked {
+			asked = 0
+		} else if d.Rule.Do.isAboutStops() && !d.Uncertain {
+			asked = d.At
+		}
+	}
+	return !slices.ContainsFunc(j.Books[symbol].Fills, func(f fill) bool {
+		return f.Side == market.Buy && f.At > asked && f.At <= at
+	})
+}
+
+// otherTrouble is troubled without the redeploy.
+func (j *judge) otherTrouble(from, to time.Duration) bool {
+	return slices.ContainsFunc(j.Troubles, func(t trouble) bool {
+		return !t.Kind.Has(redeploys) && j.touches(t, from, to)
+	})
+}
+
+func (j *judge) checkRedeploy() {
+	t, begun := j.redeploy()
+	if !begun {
+		return
+	}
+	for _, symbol := range j.symbols() {
+		j.checkSalesRequested(symbol, t)
+		j.checkStopsStay(symbol, t)
+		j.checkLeftover(symbol)
+	}
+	j.checkLeftoverPageEnds()
+	j.checkStateKept(t)
+	j.checkUnattended(t)
+}
+
+// checkSalesRequested requires that each sale since the redeploy has a request, or a level that the price has
+// reached. Purchases have an oracle of their own.
+func (j *judge) checkSalesRequested(symbol int, t trouble) {
+	b := &j.Books[symbol]
+	var opened time.Duration // when the first purchase of the position left
+	for _, o := range b.Orders {
+		if o.Side == market.Buy && o.Filled > 0 && !b.holds(o.Begin-1) {
+			opened = o.Sent
+		}
+		if o.Side == market.Buy || o.Stop > 0 || o.Sent < t.Begin {
+			continue
+		}
+		orders, all := j.orders(symbol), j.requests[symbol]
+		from := opened - promptly
+		if n := latest(orders, from); n >= 0 {
+			from = orders[n].At
+		}
+		if !slices.ContainsFunc(all[latest(all, from-1)+1:], func(d decision) bool { return j.explainsSale(d, o) }) {
+			j.fail("sale without a request", o.Sent, symbol, "order %s sells %s", o.ID, o.Qty)
+		}
+	}
+}
+
+func (j *judge) explainsSale(d decision, o order) bool {
+	if d.At > o.Sent || d.Blocked && j.orphaned(d.Symbol, o.Sent-1) {
+		return false
+	}
+	low, high := j.prices.between(d.Symbol, d.At, o.Sent)
+	switch do := d.Rule.Do; {
+	case do == ExitTarget, do == SellPosition:
+		return true
+	case do == EnterWeight, do == EnterRebalance:
+		return o.Qty <= weightTolerance
+	case d.Rule.Trail > 0 && high-low >= d.Price-d.Stop-tick:
+		return true
+	}
+	return low <= d.Stop || d.Profit > 0 && high >= d.Profit
+}
+
+// checkStopsStay requires that the redeploy takes no stop from a position, even while the node is down.
+func (j *judge) checkStopsStay(symbol int, t trouble) {
+	b := &j.Books[symbol]
+	for _, o := range b.Orders {
+		due := o.End + promptly
+		if o.Stop == 0 || o.Filled > 0 || due > j.End || !j.touches(t, o.End, o.End) || j.otherTrouble(o.End, due) {
+			continue
+		}
+		withdrawn := slices.ContainsFunc(j.requests[symbol], func(d decision) bool {
+			return (d.Cancels || d.Rule.Do == ExitTarget) && !d.Blocked && d.At >= o.Sent-promptly && d.At <= o.End
+		})
+		unchanged := len(b.positions(o.End-1, due)) == 1
+		if !withdrawn && unchanged && j.unprotected(symbol, o.End) && j.unprotected(symbol, due) {
+			j.fail("stop lost in a redeploy", o.End, symbol, "order %s has ended", o.ID)
+		}
+	}
+}
+
+// checkLeftover requires that a position without its strategy pages, does not grow, and completes its exit.
+func (j *judge) checkLeftover(symbol int) {
+	l := j.leftovers[symbol]
+	if l.to == 0 {
+		return
+	}
+	for _, o := range j.Books[symbol].Orders {
+		if o.Side == market.Buy && o.Sent > l.from && (j.orphaned(symbol, o.Sent-1) || !j.has(UnannouncedRename)) {
+			j.fail("entry after a removal", o.Sent, symbol, "order %s buys %s", o.ID, o.Qty)
+		}
+	}
+	at, failed := j.lasting(pageWithin, func(at time.Duration) bool {
+		v := j.view(at)
+		return j.orphaned(symbol, at) && v.Deployed && !v.fires(alertRemoved) && !j.hidesFills(at)
+	})
+	if failed {
+		j.fail("no page for a removed position", at, symbol, "the venue holds %s", j.Books[symbol].position(at))
+	}
+	own := slices.DeleteFunc(j.orders(symbol), func(d decision) bool { return d.Blocked })
+	at, failed = j.lasting(dueWithin, func(at time.Duration) bool {
+		return j.orphaned(symbol, at) && j.healthy(at) && j.owesExit(own, at) && !j.exitAwaitsOperator(symbol, at)
+	})
+	if failed {
+		j.fail("exit lost", at, symbol, "the venue holds %s of a removed strategy", j.Books[symbol].position(at))
+	}
+}
+
+// hidesFills reports whether a page says that the node may not know the venue's position.
+func (j *judge) hidesFills(at time.Duration) bool {
+	v := j.view(at)
+	return v.fires(alertUnknown) || v.pages(slices.Concat(causeWords[RefusedKey], causeWords[Ban])...)
+}
+
+func (j *judge) checkLeftoverPageEnds() {
+	at, failed := j.lasting(dueWithin, func(at time.Duration) bool {
+		v := j.view(at)
+		return v.fires(alertRemoved) && len(v.Unknown) == 0 && !j.troubled(at, at) &&
+			!slices.ContainsFunc(j.leftovers[:], func(l leftover) bool { return at < l.to })
+	})
+	if failed {
+		j.fail("false page", at, noSymbol, "%s fires, but nothing is left", alertRemoved)
+	}
+}
+
+// checkStateKept requires that a program which has saved an entry starts with state in the new release.
+func (j *judge) checkStateKept(t trouble) {
+	for n, p := range j.Programs {
+		if !p.Saved || n == 0 && t.Kind.Has(UnannouncedRename) {
+			continue
+		}
+		for _, s := range j.Starts {
+			entered := func(symbol int) bool {
+				return slices.ContainsFunc(j.Books[symbol].Orders, func(o order) bool { return o.Sent < s.At })
+			}
+			if s.Strategy == p.Name && s.Deployed && !s.Restored && slices.ContainsFunc(p.Symbols, entered) {
+				j.fail("state lost", s.At, p.Symbols[0], "%s starts without it", p.Name)
+			}
+		}
+	}
+}
+
+// checkUnattended requires that a rolling change needs no operator: the cluster gets ready for each stop, and
+// exits go on meanwhile.
+func (j *judge) checkUnattended(t trouble) {
+	if !t.Kind.Has(Rolling) {
+		return
+	}
+	if t.Stalled > 0 && !j.view(t.Stalled-1).fires(alertUnknown) {
+		j.fail("rolling change stalls", t.Stalled, noSymbol, "no member could stop for %v", postponeFor)
+	}
+	for _, symbol := range j.symbols() {
+		all := j.orders(symbol)
+		at, failed := j.lasting(pageWithin+t.Lasts, func(at time.Duration) bool {
+			return j.touches(t, at, at) && !j.otherTrouble(at, at) && j.isOpen(at) && j.owesExit(all, at) &&
+				!j.exitAwaitsOperator(symbol, at)
+		})
+		if failed {
+			j.fail("exit waits for a rolling change", at, symbol, "the venue holds %s", j.Books[symbol].position(at))
+		}
+	}
+}

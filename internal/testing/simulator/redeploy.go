@@ -1,0 +1,122 @@
+package simulator
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"time"
+)
+
+// addRedeploy gives one scenario in three a redeploy, which changes its first program or a setting. It has its
+// own random stream, so that the other seeds keep their scenarios.
+func addRedeploy(s *Scenario) {
+	g := generator{Rand: rand.New(rand.NewPCG(s.Seed, 2<<32)), allowed: redeploys}
+	if !g.oneIn(3) {
+		return
+	}
+	if !s.Programs[0].Saved {
+		g.allowed &^= NewParameter | NewStateField
+	}
+	if len(s.Programs[0].Symbols) == 1 {
+		g.allowed &^= RemovedSymbol
+	}
+	f := g.fault(g.oneOf(redeploys))
+	f.Severe = f.Kind == RemovedSymbol && g.oneIn(2)
+	if s.has(Failovers) || g.oneIn(4) {
+		f.Kind |= Rolling
+		if g.oneIn(2) {
+			f.Kind |= Drains
+		}
+	}
+	for i := range s.Faults { // a cluster that has lost a member for good can stop no other
+		s.Faults[i].Severe = s.Faults[i].Severe && s.Faults[i].Kind != Failovers
+	}
+	s.Faults = append(s.Faults, f)
+}
+
+// release is the binary and the config file of a process.
+type release struct {
+	Scenario
+	change Fault // zero before the redeploy
+}
+
+// programs returns those of the file.
+func (r release) programs() []Program {
+	first := r.Programs[0]
+	switch {
+	case r.change.Kind.Has(RemovedStrategy):
+		return r.Programs[1:]
+	case r.change.Kind.Has(RemovedSymbol) && len(first.Symbols) > 1:
+		first.Symbols = first.Symbols[1:]
+	}
+	return replaced(r.Programs, 0, first)
+}
+
+// removed returns the symbols whose positions lose their strategy.
+func (r release) removed() []int {
+	symbols := r.Programs[0].Symbols
+	switch {
+	case r.change.Kind.Has(RemovedStrategy | UnannouncedRename):
+		return symbols
+	case r.change.Kind.Has(RemovedSymbol) && len(symbols) > 1:
+		return symbols[:1]
+	}
+	return nil
+}
+
+// instruments returns the entries of that key, without the removed symbol if the change is severe.
+func (r release) instruments(all string) string {
+	const separator = ",\n  "
+	if !r.change.Severe || r.removed() == nil {
+		return all
+	}
+	return strings.Join(without(strings.Split(all, separator), r.removed()[0]), separator)
+}
+
+// keysOf returns the keys that the change adds to a program's entry.
+func (r release) keysOf(p Program) string {
+	switch kind := r.change.Kind; {
+	case p.Name != r.Programs[0].Name:
+	case kind.Has(NewParameter):
+		return ", params: {unused: 1}, keep_state: true"
+	case kind.Has(Rename):
+		return fmt.Sprintf(", name: %s-v2, renamed_from: %[1]s", p.Name)
+	case kind.Has(UnannouncedRename):
+		return fmt.Sprintf(", name: %s-v2", p.Name)
+	}
+	return ""
+}
+
+// settings returns the key orders. A node that is stopped on purpose needs keep_stops, which `failshut init`
+// writes.
+func (r release) settings() string {
+	switch {
+	case r.change.Kind.Has(NewSetting):
+		return "orders: {keep_stops: true, position_check: 20s}\n"
+	case r.has(redeploys):
+		return "orders: {keep_stops: true}\n"
+	}
+	return ""
+}
+
+// redeploy returns the run's redeploy if it has begun.
+func (r *Record) redeploy() (trouble, bool) {
+	i := slices.IndexFunc(r.Troubles, func(t trouble) bool { return t.Kind.Has(redeploys) && t.Hits > 0 })
+	if i < 0 {
+		return trouble{}, false
+	}
+	return r.Troubles[i], true
+}
+
+// deployedAt returns when a process of the new release first had the account, or forever.
+func (r *Record) deployedAt() time.Duration {
+	at := forever
+	if i := slices.IndexFunc(r.Views, func(v view) bool { return v.Deployed }); i >= 0 {
+		at = r.Views[i].At
+	}
+	if i := slices.IndexFunc(r.Starts, func(s start) bool { return s.Deployed }); i >= 0 {
+		at = min(at, r.Starts[i].At)
+	}
+	return at
+}
