@@ -71,38 +71,6 @@ test("a trip closes the gate, its reason stays text, and the reset needs two ope
   assert.equal(await ann.locator("main img, main b").count(), 0);
 });
 
-test("both operators attest the fence to reset a restored cluster", async (t) => {
-  const { url } = await startDemo(t);
-  const restored = "t-restored-cluster-";
-  const attested: unknown[] = [];
-  // To the page, each kill switch has the ID of a cluster's restore.
-  const visit = async (demo: "ann" | "bob") => {
-    const page = await open(t, browser, url);
-    await signIn(page, { demo });
-    await page.route(/\/(gatez|api\/v1\/(status|gate))/, async (route) => {
-      const response = await route.fetch();
-      const body = (await response.text()).replace(/"trip_id":"|"trips":\["/g, `$&${restored}`);
-      await route.fulfill({ response, body });
-    });
-    await page.route("**/resets", (route) => {
-      attested.push(route.request().postDataJSON().fenced);
-      return route.continue({ postData: route.request().postData()?.replace(restored, "") });
-    });
-    return page;
-  };
-  const [ann, bob] = [await visit("ann"), await visit("bob")];
-  await button(ann, "Kill switch").click();
-  await submit(ann, "restore", /is active/);
-  await button(ann, "Reset */*/*").click();
-  await ann.getByLabel("The old members are turned off").check();
-  await submit(ann, "checked", /1 of 2 approvals/);
-  await bob.getByRole("button", { name: /^Approve/ }).click();
-  await bob.getByLabel("The old members are turned off").check();
-  await submit(bob, "checked", /approved and applied/);
-  assert.deepEqual(attested, [true, true]);
-  await Promise.all([ann, bob].map((page) => page.unrouteAll({ behavior: "ignoreErrors" })));
-});
-
 test("any node shows the firm, its approvals, its refusals and a dead node", async (t) => {
   const cluster = await newCluster(t);
   const [n1, n2, n3] = await Promise.all([cluster.run("n1"), cluster.run("n2"), cluster.run("n3")]);
@@ -388,4 +356,29 @@ test("an approval shows its terms, and sends the request unchanged", async (t) =
   await page.getByLabel("Minutes").fill("1");
   await submit(page, "ok", /approved and applied/);
   assert.deepEqual(sent, Array(2).fill({ ...request, reason: "ok" }));
+});
+
+test("the reset of a restored cluster and its approval attest the fence", async (t) => {
+  const page = await open(t, browser, (await startDemo(t)).url);
+  await gateIs(page, "OPEN");
+  await signIn(page, { demo: "ann" });
+  const request = { scope: "*/*/*", trips: ["t-restored-cluster-1"] };
+  const latch = { trip_id: request.trips[0], scope: request.scope, mode: "CLOSED", by: "restore", reason: "restored", at: "2026-01-05T14:35:00Z", state: "PENDING" };
+  const approval = { id: "1", kind: "reset", what: "restored", by: "bob", path: "/api/v1/resets", request };
+  const gate = { ...(await page.evaluate(() => fetch("/gatez").then((r) => r.json() as object))), latches: [latch], approvals: [approval] };
+  const event = { schema: "failshut.watch/1", elapsed_ms: 0, who: "ann", roles: ["risk"], gate, parts: {} };
+  await page.route("**/api/v1/watch?*", (route) => route.fulfill({ body: `data: ${JSON.stringify(event)}\n\n` }));
+  const sent: unknown[] = [];
+  await page.route("**/api/v1/resets", (route) => {
+    sent.push(route.request().postDataJSON());
+    return route.fulfill({ json: {} });
+  });
+  await page.reload();
+  for (const name of ["Reset */*/*", "Approve restored"]) {
+    await button(page, name).click();
+    await page.getByLabel("The old members are turned off").check();
+    await submit(page, "ok", /applied/);
+  }
+  const attested = { ...request, reason: "ok", fenced: true };
+  assert.deepEqual(sent, [{ ...attested, expect: "" }, attested]);
 });
