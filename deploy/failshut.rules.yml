@@ -481,6 +481,22 @@ groups:
     annotations:
       summary: "No market data for {{ $labels.instrument }} on {{ $labels.instance }} for 12 hours, so the venue may be open unnoticed"
       runbook_url: "https://github.com/failshut/failshut/blob/main/docs/operations/connectivity.md"
+  - alert: FailshutWrongAccount
+    expr: |
+      max without (kind, detail, runbook) (failshut_problem_age_seconds{job="failshut",kind="wrong_account"})
+      or (max without (alertname, alertstate, severity) (ALERTS{job="failshut",alertname="FailshutWrongAccount",alertstate="firing"})
+        and on (instance) (up{job="failshut"} == 0 and max_over_time(up{job="failshut"}[15m]) == 1
+        or time() - failshut_observed_timestamp_seconds{job="failshut",account=""} < 30)
+        or max without (alertname, alertstate, severity) (ALERTS{job="failshut",alertname="FailshutWrongAccount",alertstate="firing"})
+        and on (job, account) failshut_observed_timestamp_seconds{job="failshut",account!="",strategy=""}
+        or max without (alertname, alertstate, severity) (ALERTS{job="failshut",alertname="FailshutWrongAccount",account!="",alertstate="firing"})
+        and on (instance) up{job="failshut"} == 0)
+        unless on (job, account) time() - (failshut_observed_timestamp_seconds{job="failshut",account!="",strategy=""} > 0) >= 30
+    for: 10s
+    labels: {severity: page}
+    annotations:
+      summary: "Account {{ $labels.account }} on {{ $labels.instance }} sends no orders, exits or cancels{{ with printf `failshut_problem_age_seconds{kind='wrong_account',job=%q,instance=%q,account=%q,strategy=%q,instrument=%q}` $labels.job $labels.instance $labels.account $labels.strategy $labels.instrument | query }}{{ with first . | label `detail` }}: {{ reReplaceAll `[<>]` `_` . }}{{ end }}{{ end }}"
+      runbook_url: "https://github.com/failshut/failshut/blob/main/docs/operations/{{ with printf `failshut_problem_age_seconds{kind='wrong_account',job=%q,instance=%q,account=%q,strategy=%q,instrument=%q}` $labels.job $labels.instance $labels.account $labels.strategy $labels.instrument | query }}{{ or (first . | label `runbook`) `venue-access.md` }}{{ else }}venue-access.md{{ end }}"
   - alert: FailshutKeyRefused
     expr: |
       max without (kind, detail, runbook) (failshut_problem_age_seconds{job="failshut",kind="key_refused"})
@@ -561,23 +577,22 @@ groups:
     annotations:
       summary: "Strategy {{ $labels.strategy }} for account {{ $labels.account }} on {{ $labels.instance }} cannot keep up with its events{{ with printf `failshut_problem_age_seconds{kind='overloaded',job=%q,instance=%q,account=%q,strategy=%q,instrument=%q}` $labels.job $labels.instance $labels.account $labels.strategy $labels.instrument | query }}{{ with first . | label `detail` }}: {{ reReplaceAll `[<>]` `_` . }}{{ end }}{{ end }}"
       runbook_url: "https://github.com/failshut/failshut/blob/main/docs/operations/{{ with printf `failshut_problem_age_seconds{kind='overloaded',job=%q,instance=%q,account=%q,strategy=%q,instrument=%q}` $labels.job $labels.instance $labels.account $labels.strategy $labels.instrument | query }}{{ or (first . | label `runbook`) `overload.md` }}{{ else }}overload.md{{ end }}"
-  - alert: FailshutStrategyHung
+  - alert: FailshutStrategyDown
     expr: |
-      (max without (kind, detail, runbook) (failshut_problem_age_seconds{job="failshut",kind="hung"}) > 10
-      or max without (alertname, alertstate, severity) (ALERTS{job="failshut",alertname="FailshutStrategyHung",alertstate="firing"})
-        and ignoring (instance) max without (kind, detail, runbook) (failshut_problem_age_seconds{job="failshut",kind="hung"}))
-      or (max without (alertname, alertstate, severity) (ALERTS{job="failshut",alertname="FailshutStrategyHung",alertstate="firing"})
+      max without (kind, detail, runbook) (failshut_problem_age_seconds{job="failshut",kind="strategy_down"})
+      or (max without (alertname, alertstate, severity) (ALERTS{job="failshut",alertname="FailshutStrategyDown",alertstate="firing"})
         and on (instance) (up{job="failshut"} == 0 and max_over_time(up{job="failshut"}[15m]) == 1
         or time() - failshut_observed_timestamp_seconds{job="failshut",account=""} < 30)
-        or max without (alertname, alertstate, severity) (ALERTS{job="failshut",alertname="FailshutStrategyHung",alertstate="firing"})
+        or max without (alertname, alertstate, severity) (ALERTS{job="failshut",alertname="FailshutStrategyDown",alertstate="firing"})
         and on (job, account) failshut_observed_timestamp_seconds{job="failshut",account!="",strategy=""}
-        or max without (alertname, alertstate, severity) (ALERTS{job="failshut",alertname="FailshutStrategyHung",account!="",alertstate="firing"})
+        or max without (alertname, alertstate, severity) (ALERTS{job="failshut",alertname="FailshutStrategyDown",account!="",alertstate="firing"})
         and on (instance) up{job="failshut"} == 0)
         unless on (job, account) time() - (failshut_observed_timestamp_seconds{job="failshut",account!="",strategy=""} > 0) >= 30
+    for: 10s
     labels: {severity: page}
     annotations:
-      summary: "Strategy {{ $labels.strategy }} for account {{ $labels.account }} on {{ $labels.instance }} is down{{ with printf `failshut_problem_age_seconds{kind='hung',job=%q,instance=%q,account=%q,strategy=%q,instrument=%q}` $labels.job $labels.instance $labels.account $labels.strategy $labels.instrument | query }}{{ with first . | label `detail` }}: {{ reReplaceAll `[<>]` `_` . }}{{ end }}{{ end }}"
-      runbook_url: "https://github.com/failshut/failshut/blob/main/docs/operations/{{ with printf `failshut_problem_age_seconds{kind='hung',job=%q,instance=%q,account=%q,strategy=%q,instrument=%q}` $labels.job $labels.instance $labels.account $labels.strategy $labels.instrument | query }}{{ or (first . | label `runbook`) `component-failure.md` }}{{ else }}component-failure.md{{ end }}"
+      summary: "Strategy {{ $labels.strategy }} for account {{ $labels.account }} on {{ $labels.instance }} is down{{ with printf `failshut_problem_age_seconds{kind='strategy_down',job=%q,instance=%q,account=%q,strategy=%q,instrument=%q}` $labels.job $labels.instance $labels.account $labels.strategy $labels.instrument | query }}{{ with first . | label `detail` }}: {{ reReplaceAll `[<>]` `_` . }}{{ end }}{{ end }}"
+      runbook_url: "https://github.com/failshut/failshut/blob/main/docs/operations/{{ with printf `failshut_problem_age_seconds{kind='strategy_down',job=%q,instance=%q,account=%q,strategy=%q,instrument=%q}` $labels.job $labels.instance $labels.account $labels.strategy $labels.instrument | query }}{{ or (first . | label `runbook`) `component-failure.md` }}{{ else }}component-failure.md{{ end }}"
   - alert: FailshutUnknownOrder
     expr: |
       ((
@@ -641,6 +656,22 @@ groups:
     annotations:
       summary: "A position{{ with $labels.instrument }} in {{ . }}{{ end }}{{ with $labels.strategy }} of strategy {{ . }}{{ end }} for account {{ $labels.account }} on {{ $labels.instance }} is unprotected{{ with printf `failshut_problem_age_seconds{kind='unprotected',job=%q,instance=%q,account=%q,strategy=%q,instrument=%q}` $labels.job $labels.instance $labels.account $labels.strategy $labels.instrument | query }}{{ with first . | label `detail` }}: {{ reReplaceAll `[<>]` `_` . }}{{ end }}{{ end }}"
       runbook_url: "https://github.com/failshut/failshut/blob/main/docs/operations/{{ with printf `failshut_problem_age_seconds{kind='unprotected',job=%q,instance=%q,account=%q,strategy=%q,instrument=%q}` $labels.job $labels.instance $labels.account $labels.strategy $labels.instrument | query }}{{ or (first . | label `runbook`) `unprotected-position.md` }}{{ else }}unprotected-position.md{{ end }}"
+  - alert: FailshutRemovedPosition
+    expr: |
+      max without (kind, detail, runbook) (failshut_problem_age_seconds{job="failshut",kind="removed"})
+      or (max without (alertname, alertstate, severity) (ALERTS{job="failshut",alertname="FailshutRemovedPosition",alertstate="firing"})
+        and on (instance) (up{job="failshut"} == 0 and max_over_time(up{job="failshut"}[15m]) == 1
+        or time() - failshut_observed_timestamp_seconds{job="failshut",account=""} < 30)
+        or max without (alertname, alertstate, severity) (ALERTS{job="failshut",alertname="FailshutRemovedPosition",alertstate="firing"})
+        and on (job, account, strategy) failshut_observed_timestamp_seconds{job="failshut",account!=""}
+        or max without (alertname, alertstate, severity) (ALERTS{job="failshut",alertname="FailshutRemovedPosition",account!="",alertstate="firing"})
+        and on (instance) up{job="failshut"} == 0)
+        unless on (job, account, strategy) time() - (failshut_observed_timestamp_seconds{job="failshut",account!=""} > 0) >= 30
+    for: 10s
+    labels: {severity: page}
+    annotations:
+      summary: "No strategy code manages {{ $labels.instrument }} of strategy {{ $labels.strategy }} for account {{ $labels.account }} on {{ $labels.instance }}{{ with printf `failshut_problem_age_seconds{kind='removed',job=%q,instance=%q,account=%q,strategy=%q,instrument=%q}` $labels.job $labels.instance $labels.account $labels.strategy $labels.instrument | query }}{{ with first . | label `detail` }}: {{ reReplaceAll `[<>]` `_` . }}{{ end }}{{ end }}"
+      runbook_url: "https://github.com/failshut/failshut/blob/main/docs/operations/{{ with printf `failshut_problem_age_seconds{kind='removed',job=%q,instance=%q,account=%q,strategy=%q,instrument=%q}` $labels.job $labels.instance $labels.account $labels.strategy $labels.instrument | query }}{{ or (first . | label `runbook`) `removed-position.md` }}{{ else }}removed-position.md{{ end }}"
   - alert: FailshutExitRejected
     expr: |
       (max without (kind, detail, runbook) (failshut_problem_age_seconds{job="failshut",kind="exit_rejected"}) > 10
