@@ -166,6 +166,9 @@ func (r *run) configOf(member string) string {
 	release := r.releaseOf(member)
 	fmt.Fprintf(&text, "%s%sinstruments: [%s]\nstrategies:\n",
 		r.broker.Keys(member, r.members()...), release.settings(), release.instruments(r.broker.Instruments(calendar)))
+	if len(release.programs()) == 0 {
+		text.WriteString("  []\n")
+	}
 	for _, p := range release.programs() {
 		var symbols []string
 		for _, n := range p.Symbols {
