@@ -95,9 +95,15 @@ func (l *leftovers) review() {
 	if b == nil || !slices.ContainsFunc(all, func(x leftover) bool { return x.Orders > 0 }) {
 		return
 	}
+	var open []*orders.OrderRow
 	for o := range b.Orders() {
 		concerns := func(x leftover) bool { return x.strategy == o.Strategy && x.Instrument == o.Instrument }
-		if o.Leaves > 0 && !o.Closing && slices.ContainsFunc(all, concerns) && enters(o, b) {
+		if o.Leaves > 0 && slices.ContainsFunc(all, concerns) {
+			open = append(open, o)
+		}
+	}
+	for _, o := range open {
+		if !o.Closing && enters(o, open, b.Positions) {
 			_ = l.a.Tell(orders.CancelOrder{Strategy: o.Strategy, Cause: o.Cause})
 		}
 	}
@@ -105,14 +111,27 @@ func (l *leftovers) review() {
 
 // enters reports whether an order would open, enlarge or reverse its strategy's position. The order
 // manager itself keeps the exits of brackets and the protective stops within the position.
-func enters(o *orders.OrderRow, b *orders.Blotter) bool {
+func enters(o *orders.OrderRow, open []*orders.OrderRow, positions []orders.PositionRow) bool {
 	var closable market.Qty
-	for _, p := range b.Positions {
+	for _, p := range positions {
 		if p.Strategy == o.Strategy && p.Instrument == o.Instrument {
 			closable = p.Inventory.Qty() * market.Qty(-o.Side.Sign())
 		}
 	}
-	return o.Parent == (risk.Cause{}) && o.Leaves > closable && (o.Trigger == 0 || closable <= 0)
+	if o.Parent != (risk.Cause{}) || o.Leaves <= closable {
+		return false
+	}
+	return o.Trigger == 0 || closable <= 0 && !mayProtect(o, open)
+}
+
+// mayProtect reports whether a stop may be that of an entry whose fill has not been booked, as after
+// a fill while the node was down. Two opposite stops must not keep each other once both are known to
+// be open.
+func mayProtect(stop *orders.OrderRow, open []*orders.OrderRow) bool {
+	return slices.ContainsFunc(open, func(o *orders.OrderRow) bool {
+		opposite := o.Strategy == stop.Strategy && o.Instrument == stop.Instrument && o.Side != stop.Side
+		return opposite && (o.Trigger == 0 || len(o.Doubts) > 0)
+	})
 }
 
 // describe returns the cause, the state and the next command.
