@@ -194,6 +194,7 @@ func (m *fitnessMonitor) addAttempts(r fitness.Report, elapsed time.Duration) fi
 		owners, _ := fitness.Read(n.Risk.Records(), owner, a.ID())
 		m.failures.Forget(owners)
 	}
+	m.failures.Age(elapsed)
 	if !m.open() { // the next session may have a round of its own
 		m.failures.ForgetLogon()
 	}

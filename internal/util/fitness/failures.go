@@ -5,11 +5,16 @@ import "time"
 // refusedAfter is how long an owner must fail to log on before that is remembered.
 const refusedAfter = 2 * time.Second
 
+// refusalLasts is how long a standby remembers that. The refusal may have ended for all nodes but
+// the present owner, and only another round can show it.
+const refusalLasts = 10 * time.Minute
+
 // Failures holds the problems that only an owner can find: a refused logon, and strategies that do not
 // start. A node that has lost the account keeps reporting them until another node succeeds. If all nodes
 // fail, the account therefore visits each once, and then stays with the last, which keeps trying.
 type Failures struct {
 	refusing            time.Duration
+	away                time.Duration // since this node was the owner
 	refused, strategies []string
 }
 
@@ -17,12 +22,21 @@ type Failures struct {
 func (f *Failures) Record(own Report, d time.Duration) {
 	f.strategies = own.Strategies
 	f.refused = nil
+	f.away = 0
 	f.refusing += d
 	switch {
 	case len(own.Refused) == 0:
 		f.refusing = 0
 	case f.refusing >= refusedAfter:
 		f.refused = own.Refused
+	}
+}
+
+// Age takes an interval in which this node was a standby.
+func (f *Failures) Age(d time.Duration) {
+	f.away += d
+	if f.away >= refusalLasts {
+		f.ForgetLogon()
 	}
 }
 

@@ -64,6 +64,21 @@ func TestFailuresLastUntilAnotherNodeSucceeds(t *testing.T) {
 	want(Report{}, "")
 }
 
+func TestRefusedLogonIsTriedAgainAfterTenMinutes(t *testing.T) {
+	var f Failures
+	for round := range 2 {
+		f.Record(Report{Venues: []string{"X"}, Refused: []string{"X"}, Strategies: []string{"s"}}, refusedAfter)
+		f.Age(9 * time.Minute)
+		if !f.AddTo(Report{}).Offline() {
+			t.Errorf("round %d: the refusal is forgotten after nine minutes", round)
+		}
+		f.Age(time.Minute)
+		if got, want := f.AddTo(Report{}).String(), "a failed start of strategy s"; got != want {
+			t.Errorf("round %d: got %q, want %q", round, got, want)
+		}
+	}
+}
+
 func TestReadCombinesAccounts(t *testing.T) {
 	table := records.Table{
 		Key("n1", "A1"): {Value: `{"venues":["X"],"later":1}`},
