@@ -92,6 +92,7 @@ func newRig(t *testing.T, s setup, text string, more ...strategy.Def) *rig {
 		plan, err := nodeplan.FromFile(file, defs)
 		must(t, err)
 		plan.Journal.Segment, plan.Feeds = config.MiB, plan.Feeds[:1]
+		plan.Supervision.StopAfterDeaths = false // the tests kill owners on purpose
 		if !s.watchDisk {
 			plan.Disk = config.DiskWatch{}
 		}
