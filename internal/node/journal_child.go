@@ -74,7 +74,7 @@ func (n *Node) startJournal(_ context.Context, b *supervision.StartContext) erro
 	if slow := n.plan.Disk.Slow; slow > 0 {
 		b.Run(every(slow/2, c.report))
 	}
-	if n.plan.Supervision.StopAfterDeaths && !n.plan.Alone {
+	if n.plan.Supervision.StopAfterDeaths && !n.plan.Alone && !n.env.Backtest {
 		b.Run(n.deaths.run)
 	}
 	n.startPlanner(b)
