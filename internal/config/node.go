@@ -46,7 +46,8 @@ type Self struct {
 	Dispatch string `yaml:"dispatch" opt:"" one:"shared|loop|pinned"`
 	// Whether idle actors busy-wait.
 	Spin bool `yaml:"spin" opt:""`
-	// Seed for jitter and strategies' random numbers. With 0, one is chosen at startup.
+	// Seed for jitter, strategies' random numbers and the order IDs of a new data directory. With 0, one is
+	// chosen at startup.
 	Seed int64 `yaml:"seed" opt:"" min:"0"`
 
 	Log Log `yaml:"log" opt:""`

@@ -109,7 +109,8 @@ func (s *process) openNode(ctx context.Context, plan *nodeplan.Plan, c nodeOptio
 		Cluster: node.RaftCluster(c.Raft), Strategy: s.wrapStrategy, Decisions: c.Decisions,
 		RiskLog: risklog.Options{Dir: filepath.Join(c.Dir, "decisions"), Size: c.Decisions.Size, Files: c.Decisions.Files},
 	}
-	if err := journal.SeedEpoch(c.Disk, env.Dir, rand.Uint64()); err != nil { //nolint:gosec // order IDs are no secret
+	// The strategies' random numbers depend on the epoch, so node.seed must fix it.
+	if err := journal.SeedEpoch(c.Disk, env.Dir, rand.NewPCG(c.Seed, 0).Uint64()); err != nil {
 		return err
 	}
 	env.Recordings = node.Recordings{Disk: c.Disk, Dir: filepath.Join(c.Dir, runlog.Dir)}
