@@ -414,7 +414,16 @@ func TestWaitingTargetResumesUnlessIntervened(t *testing.T) {
 				r.t.Errorf("the drained node lists %+v; error %v", l, err)
 			}
 		}, "holds 5"},
+		"failed starts on one node": {0, func(r *stateRig) {
+			r.broken.Store(true)
+			r.crash()
+			r.until("the yield", func() bool { return len(r.node("n2").OwnedAccounts()) > 0 })
+			r.broken.Store(false)
+		}, "holds 0"},
 		"crash loop": {0, func(r *stateRig) {
+			r.setMembers("n4", "n1 n2 n3") // with a standby, the account would move
+			r.Kill("n2")
+			r.Kill("n3")
 			r.broken.Store(true)
 			r.crash()
 			r.until("the alert", func() bool { return len(r.owner().Targets.List("A1").Unreached) > 0 })

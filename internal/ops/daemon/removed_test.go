@@ -123,6 +123,7 @@ func (r *rollout) file(id string) string {
 		"instruments: [" + r.Instruments("") + "]\n" +
 		"strategies: [{name: s, use: once}, {use: manual}]\n" +
 		fmt.Sprintf("orders: {keep_stops: %t}\n", r.Alpaca == nil) +
+		"supervision: {stop_after_deaths: false}\n" + // the tests kill owners on purpose
 		"risk: {first_open: auto,\n" +
 		"  preset: {name: standard, max_order_value: 5000, max_position_value: 5000, max_daily_loss: 100}}\n")
 }
