@@ -207,14 +207,20 @@ func TestContinuedCopyLooksUpTheSameReservedIDsAsItsOwner(t *testing.T) {
 		}
 		commitAll(t, own)
 		for _, log := range slices.DeleteFunc(slices.Clone(logs), func(l *journal.Log) bool { return l == own }) {
-			for r := range own.Replay() {
+			for r, err := range own.Replay() {
+				if err != nil {
+					t.Fatal(err)
+				}
 				if r.LSN > before {
 					appendRecords(t, log, []journal.Record{r})
 				}
 			}
 			commitAll(t, log)
 			c := orders.NewCheckpoint(nil)
-			for r := range log.Replay() {
+			for r, err := range log.Replay() {
+				if err != nil {
+					t.Fatal(err)
+				}
 				foldAll(t, c, []journal.Record{r})
 			}
 			if got, _ := c.Digest(account); got != m.Machine().Digest() {

@@ -58,7 +58,12 @@ var scenarios = []scenario{
 	{
 		name: "crashes while the copies continue", nodes: 3, expect: []string{"fetched", "continued", "whole copy"},
 		rules: []rule{
-			{deliver, n1, 0}, {fsync, n1, 0}, {note, n0, 1}, {place, n1, 1}, {move, n1, 1}, {crash, n1 | n2, 1},
+			{deliver, n1, 0},
+			{fsync, n1, 0},
+			{note, n0, 1},
+			{place, n1, 1},
+			{move, n1, 1},
+			{crash, n1 | n2, 1},
 			{takeOver, n2, 1},
 		},
 	},

@@ -45,7 +45,7 @@ type Record struct {
 	Deaths []Death   `json:"deaths,omitempty"` // oldest first
 }
 
-// Prefix, followed by an account, is the key of its record.
+// Prefix precedes the account in the key of its record.
 const Prefix = "deaths/"
 
 // Decode returns a stored record. An unreadable one is empty.

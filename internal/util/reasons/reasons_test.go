@@ -62,6 +62,7 @@ var sources = []struct {
 }{
 	{Order, "risk/*.go", `^Code[A-Z]`, ""},
 	{Gate, "internal/ops/admin/firmlists.go", `^code[A-Z]`, ""},
+	{Gate, "internal/ops/admin/service.go", `^code[A-Z]`, ""},
 	{Gate, "internal/util/condition/*.go", `^[A-Z]`, ""},
 	{Order, "orders/*.go", `^[Rr]eason[A-Z]`, ""},
 	{Order, "strategy/*.go", `^[Rr]eason[A-Z]`, `^[A-Z_]+:\w+$`},
