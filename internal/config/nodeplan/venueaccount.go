@@ -34,9 +34,7 @@ func VenueAccountOf(v config.Venue, a config.Account) venueaccount.Identity {
 	case v.Kind == registry.FIX:
 		live = v.Live
 		i.Kind += ":" + a.Target
-		if senderSelectsAccount(v.Session) {
-			i.ID = a.Sender
-		}
+		i.ID = fixAccountID(v.Session, a.Sender)
 	default:
 		i.Kind = venueaccount.Simulated
 	}
@@ -46,11 +44,37 @@ func VenueAccountOf(v config.Venue, a config.Account) venueaccount.Identity {
 	return i
 }
 
-// senderSelectsAccount reports whether a FIX broker can tell the account only from the SenderCompID.
-// Otherwise that is like an API key, which may change: orders name the account in tag 1, as the
-// journal's records do, or the logon is signed with a key of the account.
-func senderSelectsAccount(s config.Session) bool {
-	return s.Sign.Method == "" && slices.ContainsFunc(s.Omit, func(o fixsession.Omission) bool {
+// fixAccountID returns what selects the account at a FIX broker, or "" if that is tag 1, which the
+// journal's records hold, or the key that signs the logon. The SenderCompID is the last resort: beside
+// any of the others it is like an API key, which may change.
+func fixAccountID(s config.Session, sender string) string {
+	if !slices.ContainsFunc(s.Omit, func(o fixsession.Omission) bool {
 		return slices.Contains(o.Messages, fix44.MsgNewOrderSingle) && slices.Contains(o.Tags, fix44.Account)
-	})
+	}) {
+		return ""
+	}
+	if id := accountParty(s.Groups); id != "" || s.Sign.Method != "" || s.Hook.Secret != "" {
+		return id
+	}
+	return sender
+}
+
+// accountParty returns the PartyID of the account in the Parties group of new orders, or "".
+func accountParty(groups []fixsession.Group) string {
+	const customerAccount, positionAccount = "24", "38" // values of PartyRole
+	for _, g := range groups {
+		if g.Tag != fix44.NoPartyIDs || !slices.Contains(g.Messages, fix44.MsgNewOrderSingle) {
+			continue
+		}
+		var id string
+		for _, f := range g.Fields {
+			switch {
+			case f.Tag == fix44.PartyID:
+				id = f.Value
+			case f.Tag == fix44.PartyRole && (f.Value == customerAccount || f.Value == positionAccount):
+				return id
+			}
+		}
+	}
+	return ""
 }
