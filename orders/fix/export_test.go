@@ -23,6 +23,18 @@ func NewDecoder(venue market.Venue) func([]byte, orders.Origin) ([]orders.Inboun
 	return (&decoder{venue: venue, sent: newRecent()}).decodeRaw
 }
 
+// OppositeTicketsAfter decodes messages, and returns the summary of the last position reply.
+func OppositeTicketsAfter(messages [][]byte) ([]market.Instrument, uint64) {
+	d := &decoder{venue: "SIM", sent: newRecent()}
+	for _, m := range messages {
+		_, _ = d.decodeRaw(m, orders.Origin{})
+	}
+	if s := d.summary.Load(); s != nil {
+		return s.opposed, s.replies
+	}
+	return nil, 0
+}
+
 func (d *decoder) decodeRaw(raw []byte, o orders.Origin) ([]orders.Inbound, error) {
 	sound, _, err := fix44.Frame(raw)
 	if err != nil || sound == nil {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -88,6 +89,9 @@ func (d *decoder) positions(r *reader, m *quickfix.Message, o orders.Origin) []o
 	if r.err == nil && !d.tickets.add(&report, request, latest) {
 		r.fail(fix44.LongQty, r.bytes(fix44.LongQty), "a quantity that can be added to the earlier reports")
 	}
+	if r.err == nil && r.holdsBothSides(m.Bytes()) {
+		d.tickets.opposed[report.Instrument] = true
+	}
 	if r.err == nil && d.tickets.reports == total {
 		d.endReply(d.tickets.opposed)
 	}
@@ -168,6 +172,15 @@ func (r *reader) netPosition(raw []byte) market.Qty {
 		r.fail(fix44.PosType, r.bytes(fix44.PosType), "a FIN row that equals TOT, or SOD plus TOT")
 	}
 	return final
+}
+
+// holdsBothSides reports whether the FIN row is both long and short. In a TOT row, that may be the
+// day's purchases and sales.
+func (r *reader) holdsBothSides(raw []byte) bool {
+	return slices.ContainsFunc(positionRows(raw), func(row positionRow) bool {
+		return string(row.kind) == fix44.EndOfDayQty &&
+			r.rowQty(fix44.LongQty, row.long) > 0 && r.rowQty(fix44.ShortQty, row.short) > 0
+	})
 }
 
 // rowQty parses one side of a row. An absent field (nil) is 0, but an empty one is an error.
