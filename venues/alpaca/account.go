@@ -25,7 +25,8 @@ func (c *conn) Account(ctx context.Context) (venues.AccountInfo, error) {
 			info.Restrictions = append(info.Restrictions, restriction)
 		}
 	}
-	note(account.Status != "" && account.Status != "ACTIVE", fmt.Sprintf("its status is %.40q", account.Status))
+	active := account.Status == "ACTIVE" || account.Status == "PAPER_ONLY" && !c.live
+	note(account.Status != "" && !active, fmt.Sprintf("its status is %.40q", account.Status))
 	note(account.AccountBlocked, "account_blocked is set")
 	note(account.TradingBlocked, "trading_blocked is set")
 	note(account.Suspended, "trade_suspended_by_user is set")

@@ -32,6 +32,7 @@ type conn struct {
 	stream    venues.Stream
 	key       alpacaapi.Key
 	readKey   func() (alpacaapi.Key, error)
+	live      bool // not a paper account
 	restURL   string
 	streamURL string
 	transport *http.Transport
@@ -59,6 +60,7 @@ func (o *Options) Open(_ context.Context, env venues.Env, stream venues.Stream) 
 		return nil, err
 	}
 	c := &conn{env: env, stream: stream, key: key, readKey: readKey, transport: newTransport(env)}
+	c.live = o.Traits().Production
 	c.restURL = o.restURL()
 	c.streamURL = o.streamURL()
 	c.clock.Store(&clock{})

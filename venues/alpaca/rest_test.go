@@ -194,3 +194,23 @@ func TestNoShortingIsFalseUnlessAlpacaSaysSo(t *testing.T) {
 		}
 	}
 }
+
+func TestAccountStatusRestrictsOnlyWhatItForbids(t *testing.T) {
+	for _, tc := range []struct {
+		body             string
+		live, restricted bool
+	}{
+		{`{"status":"ACTIVE","crypto_status":"INACTIVE","transfers_blocked":true}`, true, false},
+		{`{"status":"PAPER_ONLY"}`, false, false},
+		{`{"status":"PAPER_ONLY"}`, true, true},
+		{`{"status":"ACCOUNT_UPDATED"}`, false, true},
+		{`{"status":"ACTIVE","account_blocked":true}`, true, true},
+		{`{"status":"ACTIVE","trade_suspended_by_user":true}`, true, true},
+	} {
+		c := answering(t, func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, tc.body) })
+		c.live = tc.live
+		if info, err := c.Account(t.Context()); err != nil || len(info.Restrictions) > 0 != tc.restricted {
+			t.Errorf("%s, live %t: restrictions %q, %v; want any: %t", tc.body, tc.live, info.Restrictions, err, tc.restricted)
+		}
+	}
+}

@@ -186,7 +186,7 @@ func (c *driverCheck) checkShorting(ctx context.Context) {
 	case forbidden:
 		c.add("short sales", OK, "the venue refuses them, so a node can replace a stop or exit that is lost")
 	default:
-		c.add("short sales", Warning, "the venue allows them, so a stop or exit that is lost may need an operator; "+
+		c.add("short sales", Warning, "the venue may allow them, so a stop or exit that is lost may need an operator; "+
 			"unless a strategy sells short, set no_shorting in the account's configuration at the venue")
 	}
 }
