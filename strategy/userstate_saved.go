@@ -201,19 +201,36 @@ func shapeOf(t reflect.Type) *shape {
 		return s.(*shape)
 	}
 	s := &shape{unsaved: unsavedField(t, map[reflect.Type]bool{})}
+	keys := map[string]string{} // the JSON path of each field; an embedded struct adds nothing to it
+	uses := map[string]int{}
 	s.version, s.err = versionOf(t, func(path string, f reflect.StructField) bool {
 		s.Fields = append(s.Fields, path)
-		if !f.Anonymous && slices.Contains(strings.Split(f.Tag.Get("json"), ",")[1:], "omitzero") {
+		tag := strings.Split(f.Tag.Get("json"), ",")
+		keys[path] = keys[strings.TrimSuffix(path, "."+f.Name)]
+		if !f.Anonymous || tag[0] != "" {
+			keys[path] += "." + cmp.Or(tag[0], f.Name)
+			uses[keys[path]]++
+		}
+		if !f.Anonymous && slices.Contains(tag[1:], "omitzero") && omitsZero(f.Type) {
 			s.Optional = append(s.Optional, path)
 		}
 		return true
 	})
+	// Of the fields with one JSON name, at most one is restored, so adding another loses a value.
+	s.Optional = slices.DeleteFunc(s.Optional, func(path string) bool { return uses[keys[path]] > 1 })
 	s.VersionWithout = func(fields []string) int {
 		version, _ := versionOf(t, func(path string, _ reflect.StructField) bool { return !slices.Contains(fields, path) })
 		return version
 	}
 	first, _ := shapes.LoadOrStore(t, s)
 	return first.(*shape)
+}
+
+// omitsZero reports whether omitzero leaves out the zero value of t. An IsZero method can prevent that,
+// and Restore then requires the field.
+func omitsZero(t reflect.Type) bool {
+	zero, decides := reflect.TypeAssert[interface{ IsZero() bool }](reflect.New(t))
+	return !decides || zero.IsZero()
 }
 
 func versionOf(t reflect.Type, include fieldFilter) (int, error) {

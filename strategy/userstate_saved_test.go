@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/failshut/failshut/internal/util/stateshape"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy"
@@ -87,6 +88,48 @@ func TestSavedVersionDependsOnlyOnTheShape(t *testing.T) {
 	const text = "{Highs per Highest;Last Decision;Next *^0;Side Side;Since Time;Units map[Decision]Qty}"
 	if got, want := new(strategy.Saved[savedUnits]).StateVersion(), int(crc32.ChecksumIEEE([]byte(text))>>1); got != want {
 		t.Errorf("version %d, want %d", got, want)
+	}
+}
+
+// position is unset if it is negative, so omitzero writes its zero value.
+type position int
+
+func (p position) IsZero() bool { return p < 0 }
+
+func TestSavedSurvivesOnlyAddedFieldsThatJSONRestores(t *testing.T) {
+	type Range struct{ High int }
+	type before struct{ Range }
+	type plain struct {
+		Range
+		Since time.Time                                 `json:",omitzero"`
+		Until *time.Time                                `json:",omitzero"`
+		Other struct{ Range }                           `json:",omitzero"`
+		Each  strategy.Per[struct{ High market.Price }] `json:",omitzero"`
+	}
+	type shadows struct {
+		Range
+		Top int `json:"High,omitzero"`
+	}
+	type written struct {
+		Range
+		At position `json:",omitzero"`
+	}
+	old := new(strategy.Saved[before])
+	for name, tc := range map[string]struct {
+		after any
+		want  bool
+	}{
+		"plain":   {new(strategy.Saved[plain]), true},
+		"shadows": {new(strategy.Saved[shadows]), false},
+		"written": {new(strategy.Saved[written]), false},
+	} {
+		if got := stateshape.Of(tc.after).Extends(old.StateVersion(), stateshape.Of(old).Fields); got != tc.want {
+			t.Errorf("%s: the state is kept: %t, want %t", name, got, tc.want)
+		}
+	}
+	var restored strategy.Saved[plain]
+	if err := restored.Restore([]byte(`{"High":7}`)); err != nil || restored.State.High != 7 {
+		t.Errorf("restored %+v, %v; want a High of 7", restored.State, err)
 	}
 }
 
