@@ -47,6 +47,8 @@ type AccountConfig struct {
 	// RedialSpread replaces Redial.Base, if it is larger, as the upper bound of the random delay
 	// before the first logon attempt after a lost session.
 	RedialSpread time.Duration
+	// LeastRedial, if not nil, returns the minimum delay after a failed logon. It must not block.
+	LeastRedial func() time.Duration
 	// LogonTimeout is the logon timeout that the venue session ([Line]) applies itself. The Account
 	// abandons a logon 5 s after that timeout, but always waits at least 10 s.
 	LogonTimeout time.Duration

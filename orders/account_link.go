@@ -327,6 +327,9 @@ func (l *link) scheduleLogon(c *actors.Context[linkMessage]) {
 		b.Base = max(b.Base, l.account.cfg.RedialSpread)
 	}
 	wait := max(leastDial, b.jitter(l.attempt, c.System().Rand()))
+	if least := l.account.cfg.LeastRedial; least != nil && !l.deadline.IsZero() { // it has dialed
+		wait = max(wait, least())
+	}
 	c.Log().Debug("venue reconnect scheduled", "attempt", l.attempt, "delay", wait)
 	l.attempt++
 	l.due, l.deadline = c.Now().Add(wait), time.Time{}

@@ -87,6 +87,7 @@ func newAccount(n *Node, p nodeplan.AccountPlan) (*Account, error) {
 	a.guardIdentity(&cfg)
 	if a.replica != nil {
 		a.fitness = newFitnessMonitor(a)
+		cfg.LeastRedial = a.fitness.leastRedial
 	}
 	account, err := orders.NewAccount(cfg)
 	a.Account = account

@@ -247,24 +247,39 @@ func TestStrategyThatStartsNowherePagesOnce(t *testing.T) {
 	})
 }
 
+const defaultRedial = "venues[0].session.connect={base: 250ms, cap: 30s, spread: 1s}"
+
 func TestRefusedLogonsCauseOneRoundAndOnePage(t *testing.T) {
+	t.Run("default", func(t *testing.T) { testRefusedLogons(t, defaultRedial) })
+	t.Run("single logon", func(t *testing.T) {
+		testRefusedLogons(t, defaultRedial, "venues[0].session.single_logon=true")
+	})
+}
+
+func testRefusedLogons(t *testing.T, keys ...string) {
 	const lasts = 150 * time.Second
-	backoff := "venues[0].session.connect={base: 250ms, cap: 30s, spread: 1s}" // the default
-	watching(t, setting(backoff), func(t *testing.T, w *watchedFleet) {
+	watching(t, setting(keys...), func(t *testing.T, w *watchedFleet) {
 		x := w.exchanges["A1"]
 		x.RefuseLogons("system closed")
 		w.Pass(lasts)
 		w.wantOwners("n1 n2 n3")
 		w.wantPages("firing: Outage at venue SIM")
-		// The random backoff gives one node about 18. Each of the two that yield adds about 6.
-		if got := x.RefusedLogons(); got > 40 {
-			t.Errorf("there were %d logons", got)
+		// A single node makes about 18, at random times.
+		const (
+			first  = 7 + 3             // the steps below the cap, and one a second until it yields
+			second = 1 + 10/5          // at once, then every 5 s for 10 s
+			last   = 1 + (150-3-10)/15 // at once, then every 15 s
+		)
+		if got := x.RefusedLogons(); got > first+second+last {
+			t.Errorf("there were %d logons, want at most %d", got, first+second+last)
 		}
+		t.Logf("%d logons", x.RefusedLogons())
 		if got := w.summary("n4"); strings.Contains(got, "no connection") || strings.Contains(got, "FailshutTakeover") {
 			t.Errorf("the status misleads:\n%s", got)
 		}
 
 		x.RefuseLogons("")
+		w.Until("the logon", 31*time.Second, func() bool { return w.node("n3").AccountOf("A1").Status().Session == "open" })
 		w.Pass(time.Minute)
 		w.wantOrdersFlow()
 		w.wantOwners("n1 n2 n3")
@@ -273,6 +288,23 @@ func TestRefusedLogonsCauseOneRoundAndOnePage(t *testing.T) {
 			strings.Contains(got, "standby node") {
 			t.Errorf("the status still warns:\n%s", got)
 		}
+	})
+}
+
+func TestShortRefusalEndsOnTheSecondOwner(t *testing.T) {
+	watching(t, setting(defaultRedial), func(t *testing.T, w *watchedFleet) {
+		x := w.exchanges["A1"]
+		x.RefuseLogons("system closed")
+		w.until("the yield", func() bool { return !w.node("n1").ownsA1() })
+		before := x.RefusedLogons()
+		w.Pass(time.Second)
+		if got := x.RefusedLogons() - before; got != 1 {
+			t.Errorf("the new owner tried %d logons in its first second, want 1", got)
+		}
+		x.RefuseLogons("")
+		w.Pass(6 * time.Second)
+		w.wantOrdersFlow()
+		w.wantOwners("n1 n2")
 	})
 }
 

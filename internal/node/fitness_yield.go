@@ -82,8 +82,10 @@ func (y *yielder) update(now, elapsed time.Duration, group []market.Account) {
 	t.settling += elapsed
 	t.settled = t.settled || own.Fit() || t.settling >= fitness.SettleFor
 	to, theirs, recent := y.successor(own, unreachable || !own.Offline(), elapsed, group)
+	// The previous owner's session may block the logon, unless that node was refused too.
+	blocked := !t.settled && a.venue.Link.SingleLogon && y.m.leastRedial() == 0
 	// Once the venue is back, only the owner's backoff makes a standby look better.
-	retry := now >= t.redialAt && (t.settled && recent || !t.settled && a.venue.Link.SingleLogon) || t.unreachable && !unreachable
+	retry := now >= t.redialAt && (t.settled && recent || blocked) || t.unreachable && !unreachable
 	t.unreachable = unreachable
 	if retry && own.Offline() && a.venue.Link.Connect.Base <= time.Second {
 		t.redialAt = now + time.Second
@@ -201,4 +203,17 @@ func (y *yielder) stays(own fitness.Report, why string) {
 	if was := y.m.stuck.Swap(&text); was == nil || *was != text {
 		n.log.Error(text, "event", "duty", "account", y.m.a.ID())
 	}
+}
+
+// leastRedial keeps a change of the owner from restarting the backoff of refused logons, which could
+// lock the account out. It is safe for concurrent use.
+func (m *fitnessMonitor) leastRedial() time.Duration {
+	n, refused := m.a.n, 0
+	for _, id := range m.a.otherNodes() {
+		r, _ := fitness.Read(n.Risk.Records(), id, m.a.ID())
+		if len(r.Refused) > 0 && n.Risk.Machine().Registration(id).Live {
+			refused++
+		}
+	}
+	return fitness.LeastRedial(refused, m.a.venue.Link.Connect.Cap)
 }

@@ -9,6 +9,13 @@ const refusedAfter = 2 * time.Second
 // the present owner, and only another round can show it.
 const refusalLasts = 10 * time.Minute
 
+// LeastRedial returns an owner's minimum delay after a failed logon, if the venue has refused that
+// many other nodes. It stands in for the backoff that they have been through, so it is about as long
+// as the refusal has lasted, up to the mean delay of a backoff that has reached its limit.
+func LeastRedial(refused int, limit time.Duration) time.Duration {
+	return min(limit/2, max(0, time.Duration(refused)*SettleFor-SettleFor/2))
+}
+
 // Failures holds the problems that only an owner can find: a refused logon, and strategies that do not
 // start. A node that has lost the account keeps reporting them until another node succeeds. If all nodes
 // fail, the account therefore visits each once, and then stays with the last, which keeps trying.
