@@ -312,7 +312,8 @@ func (e *Engine) BeginMove(a market.Account, to string, members []string) *Move 
 func (m *Move) Accounts() []market.Account { return slices.Clone(m.accounts) }
 
 // State reports whether the move has closed the account and whether it has ended. After the end,
-// err is nil if the account was handed over, and otherwise matches [ErrPrecondition].
+// err is nil if the account was handed over, and otherwise matches [ErrPrecondition]. If its cause
+// may end without an operator, as a lost lease does, err has a method Temporary that returns true.
 func (m *Move) State() (closed, ended bool, err error) {
 	m.engine.machine.mu.RLock()
 	defer m.engine.machine.mu.RUnlock()
@@ -370,6 +371,18 @@ func (m *Move) end(why string) {
 			delete(m.engine.moving, a)
 		}
 	}
+}
+
+// temporaryError is the error of a move that may succeed if it is repeated.
+type temporaryError struct{ error }
+
+func (e temporaryError) Unwrap() error { return e.error }
+func (temporaryError) Temporary() bool { return true }
+
+// endForNow ends the move for a cause that may pass.
+func (m *Move) endForNow(why string) {
+	m.end(why)
+	m.err = temporaryError{m.err}
 }
 
 // reached reports whether the move has got as far as stage. m may be nil.

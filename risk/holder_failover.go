@@ -267,7 +267,11 @@ func (h *Holder) advanceMoves(l *ledger) {
 // beginMove closes the accounts of m, or ends it if one of them cannot move.
 func (h *Holder) beginMove(l *ledger, m *Move) {
 	for _, name := range m.accounts {
-		if why := h.whyNoMove(l, m, name); why != "" {
+		switch why, temporary := h.whyNoMove(l, m, name); {
+		case temporary:
+			m.endForNow(why)
+			return
+		case why != "":
 			m.end(why)
 			return
 		}
@@ -283,7 +287,8 @@ func (h *Holder) advanceMove(l *ledger, m *Move) {
 	case m.stage == moveCommitted && owner == m.to:
 		m.end("")
 	case l.mayApplyTogether(&m.command) != resOK:
-		m.end(fmt.Sprintf("node %s or %s restarted or was evicted during the move; account %s belongs to node %s", self, m.to, name, owner))
+		const why = "node %s or %s restarted or was evicted during the move; account %s belongs to node %s"
+		m.endForNow(fmt.Sprintf(why, self, m.to, name, owner))
 	case !m.proposed && l.commonVersion() < version(c): // propose would wait for its upgrade
 		m.end(fmt.Sprintf("a node of an older release started during the move; upgrade it first; account %s belongs to node %s", name, owner))
 	case m.stage == moveCommitted && l.nodes[self].seq >= m.lastSync:
@@ -296,8 +301,8 @@ func (h *Holder) advanceMove(l *ledger, m *Move) {
 	}
 }
 
-// whyNoMove returns the reason why an account of m cannot move, or "".
-func (h *Holder) whyNoMove(l *ledger, m *Move, name market.Account) string {
+// whyNoMove returns the reason why an account of m cannot move, or "", and whether it may pass.
+func (h *Holder) whyNoMove(l *ledger, m *Move, name market.Account) (why string, temporary bool) {
 	to, self := m.to, h.engine.cfg.Node
 	d, a, g := h.engine.cfg.shared(name), l.accounts[string(name)], h.engine.gates[name]
 	old := slices.DeleteFunc(slices.Clone(m.members), func(id string) bool {
@@ -305,33 +310,34 @@ func (h *Holder) whyNoMove(l *ledger, m *Move, name market.Account) string {
 	})
 	switch {
 	case d == nil:
-		return fmt.Sprintf("account %s has no standby", name)
+		return fmt.Sprintf("account %s has no standby", name), false
 	case !slices.Contains(slices.Concat(h.engine.others(d)), to):
-		return fmt.Sprintf("account %s can move to %s, not to %q", name, strings.Join(slices.Concat(h.engine.others(d)), " or "), clip(to))
+		return fmt.Sprintf("account %s can move to %s, not to %q", name, strings.Join(slices.Concat(h.engine.others(d)), " or "), clip(to)), false
 	case h.inc == 0 || h.engine.stopping.Load() || h.config.undecided:
-		return fmt.Sprintf("node %s is starting or stopping", self)
+		return fmt.Sprintf("node %s is starting or stopping", self), true
 	case a == nil || a.inc != h.inc:
-		return fmt.Sprintf("node %s does not own account %s", self, name)
+		return fmt.Sprintf("node %s does not own account %s", self, name), true
 	case len(old) > 0:
-		return "accounts can move only once every member runs a release that supports it; upgrade and start " + strings.Join(old, ", ")
+		return "accounts can move only once every member runs a release that supports it; upgrade and start " +
+			strings.Join(old, ", "), false
 	case l.commonVersion() < handOverVersion:
-		return "a node of an older release has been removed but not yet evicted; try again"
+		return "a node of an older release has been removed but not yet evicted; try again", true
 	case len(m.accounts) > 1 && !l.mayExtend(m.members):
-		return needsUpgrade(m.accounts)
+		return needsUpgrade(m.accounts), false
 	case !l.isLive(to):
-		return fmt.Sprintf("node %s is not running", to)
+		return fmt.Sprintf("node %s is not running", to), true
 	case h.config.differs(to):
-		return fmt.Sprintf("the configuration of node %s does not match the cluster's; see failshut status", to)
+		return fmt.Sprintf("the configuration of node %s does not match the cluster's; see failshut status", to), false
 	case h.config.lacks(l, to, name) != "":
-		return h.config.lacks(l, to, name)
+		return h.config.lacks(l, to, name), false
 	case h.lostAt != 0 && !h.yieldsForDisk(l, name):
-		return fmt.Sprintf("node %s has no trading lease; check that the cluster has a leader", self)
+		return fmt.Sprintf("node %s has no trading lease; check that the cluster has a leader", self), true
 	case g.withheld.Load() > 0 || g.breakMode() != Open: // only this node knows of them
-		return fmt.Sprintf("account %s has a quarantined fill or a reconciliation break; resolve it first", name)
+		return fmt.Sprintf("account %s has a quarantined fill or a reconciliation break; resolve it first", name), false
 	case d.OperatorFence && len(a.orphans) > 0:
-		return fmt.Sprintf("account %s has not been reconciled on node %s, and its venue allows several sessions", name, self)
+		return fmt.Sprintf("account %s has not been reconciled on node %s, and its venue allows several sessions", name, self), false
 	}
-	return ""
+	return "", false
 }
 
 // yieldsForDisk reports whether this node is handing an account over because of its disk, which may be too

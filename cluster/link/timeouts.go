@@ -13,7 +13,7 @@ const (
 	readTimeout       = 2 * time.Second        // longest wait for the peer's next frame
 	writeTimeout      = time.Second            // longest time to write one frame
 	requestTimeout    = 10 * time.Second
-	callTimeout       = 2 * time.Minute       // longest call
+	callTimeout       = 62 * time.Minute      // longest call; a forwarded move may wait for an hour
 	callIdleTimeout   = 30 * time.Second      // longest wait for a connection's next call
 	pollInterval      = time.Second           // how often members and certificates are rechecked
 	acceptRetryDelay  = 50 * time.Millisecond // delay after a failed Accept

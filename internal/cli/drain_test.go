@@ -12,6 +12,24 @@ import (
 	"github.com/failshut/failshut/internal/cli/command"
 )
 
+func TestMovesPassTheWholeTimeout(t *testing.T) {
+	for _, name := range []string{"node drain", "account move --account A1 --to n2"} {
+		var wait atomic.Value
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.Method == http.MethodPost {
+				wait.Store(r.URL.Query().Get("wait_ms"))
+			}
+			_, _ = fmt.Fprint(w, `{}`)
+		}))
+		var out bytes.Buffer
+		Run(strings.Fields(name+" --reason test --timeout 1h --addr "+server.URL), &out, &out, command.Assets{}, Extensions{})
+		server.Close()
+		if got := wait.Load(); got != "3597000" {
+			t.Errorf("%s sent wait_ms=%v, want 3 s less than an hour; output %s", name, got, &out)
+		}
+	}
+}
+
 func TestDrainRefusesOnlyWithKeepQuorum(t *testing.T) {
 	const (
 		up       = `"role":"voter","healthy":true,"mode":"OPEN"`

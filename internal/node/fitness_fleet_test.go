@@ -346,6 +346,34 @@ func TestDrainOutsideSessionHours(t *testing.T) {
 	})
 }
 
+func TestDrainOutlastsTemporaryCauses(t *testing.T) {
+	wantDrain := func(w *watchedFleet) {
+		if result, drained := w.drain("n1", control.DrainRequest{}); !drained {
+			w.t.Fatalf("the drain failed: %s", result)
+		}
+		w.wantOrdersFlow()
+	}
+	t.Run("an election", func(t *testing.T) {
+		watching(t, nil, func(_ *testing.T, w *watchedFleet) {
+			w.Raft.Depose(1500 * time.Millisecond)
+			w.Pass(time.Second)
+			wantDrain(w)
+		})
+	})
+	t.Run("silent standbys", func(t *testing.T) {
+		watching(t, nil, func(_ *testing.T, w *watchedFleet) {
+			isolate := func(isolated bool) {
+				w.Isolate("n2", isolated)
+				w.Isolate("n3", isolated)
+			}
+			isolate(true)
+			w.Pass(1500 * time.Millisecond)
+			time.AfterFunc(time.Second, func() { isolate(false) })
+			wantDrain(w)
+		})
+	})
+}
+
 func TestDrainWaitsAsLongAsRequested(t *testing.T) {
 	watching(t, nil, func(t *testing.T, w *watchedFleet) {
 		w.Link.DropCopies("n2/A1", "n3/A1")

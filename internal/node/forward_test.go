@@ -110,6 +110,15 @@ func TestAccountMovesFromAnyNode(t *testing.T) {
 	})
 }
 
+func TestForwardedMoveWaitsForMinutes(t *testing.T) {
+	tradingFirm(t, nil, func(t *testing.T, f *firm) {
+		f.Link.DropCopies("n2/A1")
+		f.until("n2 is not in sync", func() bool { return !slices.Contains(f.node("n1").AccountOf("A1").InSync(), "n2") })
+		time.AfterFunc(75*time.Second, func() { f.Link.DropCopies() })
+		f.want("n4", `POST accounts/move?wait_ms=300000 "account":"A1","to":"n2"`, http.StatusOK, `"state":"trading"`)
+	})
+}
+
 func TestForwardedRequestIsCheckedAndAuditedWhereItRuns(t *testing.T) {
 	tradingFirm(t, nil, func(t *testing.T, f *firm) {
 		order := f.orderOf("A1")

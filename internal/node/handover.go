@@ -2,6 +2,7 @@ package node
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -53,6 +54,8 @@ func (r MoveResult) Done() bool {
 type Handover struct {
 	MoveResult
 	Draining bool // this node is about to stop, so any node that reaches the venue will do
+	// Temporary means that it has ended without a move, for a cause that may pass. See Retry.
+	Temporary bool
 
 	n        *Node
 	names    []market.Account // of all accounts that move
@@ -76,7 +79,25 @@ func BeginHandover(n *Node, name market.Account, to string) *Handover {
 func beginHandover(n *Node, name market.Account, to string, yield bool) *Handover {
 	owner, _ := n.Risk.Owner(name)
 	h := &Handover{MoveResult: MoveResult{Account: string(name), From: owner, To: to, State: NotMoved}, n: n, began: n.Now().Mono}
-	h.names, h.yield = n.Risk.MovingTogether(name), yield
+	h.yield = yield
+	h.begin()
+	return h
+}
+
+// Retry begins a handover again that has ended for a temporary cause.
+func (h *Handover) Retry(to string) {
+	*h = Handover{MoveResult: h.MoveResult, Draining: h.Draining, n: h.n, began: h.began}
+	h.To = to
+	if owner, _ := h.n.Risk.Owner(market.Account(h.Account)); h.Draining && owner != h.From {
+		h.To = owner // it has failed over meanwhile
+	}
+	h.begin()
+}
+
+func (h *Handover) begin() {
+	n, name, to := h.n, market.Account(h.Account), h.To
+	owner, _ := n.Risk.Owner(name)
+	h.names = n.Risk.MovingTogether(name)
 	h.accounts = slices.DeleteFunc(n.OwnedAccounts(), func(a *Account) bool { return !slices.Contains(h.names, a.ID()) })
 	order := n.Risk.FailoverOrder(name)
 	switch {
@@ -90,15 +111,17 @@ func beginHandover(n *Node, name market.Account, to string, yield bool) *Handove
 		h.Why = "it has no standby"
 	case to == "":
 		h.Why = "no other node among its home and standbys is running"
+		h.Temporary = true
 	case !slices.Contains(order, to):
 		h.Why = fmt.Sprintf("node %q is not among its home and standbys (%s)", to, strings.Join(order, ", "))
 	case !n.Responds(to):
 		h.Why = fmt.Sprintf("node %s does not respond", to)
+		h.Temporary = true
 	default:
 		h.undoes = n.Succession.undoesTakeover(to, h.names)
 		h.copied = h.accounts[0].Replicates(to) && (h.undoes || !n.Succession.anyProvisional(h.names))
 		h.Why = h.firstProblem(func(a *Account) string {
-			if unknown := a.Status().Unknown; yield && unknown > 0 && a.needsOperatorFence() {
+			if unknown := a.Status().Unknown; h.yield && unknown > 0 && a.needsOperatorFence() {
 				return fmt.Sprintf("%d UNKNOWN orders may still reach the venue; stop this node and run `failshut account fence`", unknown)
 			}
 			if h.abandons(a) {
@@ -111,7 +134,6 @@ func beginHandover(n *Node, name market.Account, to string, yield bool) *Handove
 		}
 		h.step = h.awaitInSync
 	}
-	return h
 }
 
 // firstProblem returns the first result of check that is not empty.
@@ -165,7 +187,7 @@ func (h *Handover) awaitInSync() {
 		}
 		return ""
 	})
-	h.Why = cmp.Or(h.whyCannotTrade(), h.Why)
+	h.Why = cmp.Or(h.whyNoLease(), h.whyCannotTrade(), h.Why)
 	if h.Why == "" && !h.n.Succession.claim(h) {
 		h.Why = "it is already moving"
 	}
@@ -174,6 +196,16 @@ func (h *Handover) awaitInSync() {
 	}
 	h.pause, h.step = h.n.PauseStrategies(h.names), h.awaitPaused
 	h.awaitPaused()
+}
+
+// whyNoLease keeps the strategies running while the risk engine would refuse the move, as it does
+// during an election. A yield may do without a lease.
+func (h *Handover) whyNoLease() string {
+	_, reasons := h.n.Risk.Mode(h.names[0], h.n.Now())
+	if h.yield || !slices.ContainsFunc(reasons, func(r risk.Reason) bool { return r.Code == risk.CodeNoPermission }) {
+		return ""
+	}
+	return fmt.Sprintf("node %s has no trading lease; check that the cluster has a leader", h.From)
 }
 
 // whyCannotTrade returns why the new owner cannot take the accounts, or would only yield them again, or "".
@@ -237,6 +269,8 @@ func (h *Handover) Poll() bool {
 		switch _, ended, err := h.move.State(); {
 		case err != nil:
 			h.State, h.Why, h.step = NotMoved, strings.TrimPrefix(err.Error(), risk.ErrPrecondition.Error()+": "), nil
+			var cause interface{ Temporary() bool }
+			h.Temporary = errors.As(err, &cause) && cause.Temporary()
 		case ended:
 			h.move, h.step = nil, h.awaitOpen
 			h.release() // the accounts may return while it waits

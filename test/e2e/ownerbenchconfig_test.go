@@ -34,13 +34,9 @@ func (b *ownerBench) timeRollingChange(cancels int) (longest time.Duration) {
 		text, err := os.ReadFile(b.path(id + ".yaml"))
 		b.must(err)
 		b.must(os.WriteFile(b.path(id+".yaml"), cancelRate.ReplaceAll(text, fmt.Append(nil, "cancels: ", cancels)), 0o600))
-		b.await("the drain of "+id, func() (bool, any) {
-			got := b.command(id, "node", "drain", "--keep-quorum", "--timeout", "25s", "--reason", "a test")
-			if got.code != 0 { // as when a busy machine has cost the node its lease
-				b.t.Logf("the drain of %s needs another attempt: %s", id, got.stdout)
-			}
-			return got.code == 0, got
-		})
+		if got := b.command(id, "node", "drain", "--keep-quorum", "--timeout", "25s", "--reason", "a test"); got.code != 0 {
+			b.t.Fatalf("drain %s: %v", id, got)
+		}
 		b.must(b.nodes[id].Process.Signal(syscall.SIGTERM))
 		b.nodes[id].end(b.t)
 		b.restart(id)

@@ -46,7 +46,7 @@ func nodeCommand(env *command.Env) *cobra.Command {
 // transfer of the leadership and for the response.
 func waitQuery(timeout time.Duration) string {
 	const rest = 3 * time.Second
-	wait := min(max(timeout-rest, timeout*7/10, time.Millisecond), control.LongestWait)
+	wait := max(timeout-rest, timeout*7/10, time.Millisecond)
 	return fmt.Sprint("?wait_ms=", wait.Milliseconds())
 }
 

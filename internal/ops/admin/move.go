@@ -33,7 +33,7 @@ func (svc *Service) Move(ctx context.Context, r control.MoveRequest) (any, bool,
 	h, with := node.BeginHandover(svc.n, account, r.To), svc.movingWith(account)
 	waiting, cancel := context.WithTimeout(ctx, cmp.Or(r.Wait, node.HandoverWait))
 	defer cancel()
-	svc.runHandovers(waiting, h)
+	svc.runHandovers(waiting, func(market.Account) string { return r.To }, h)
 	if h.State == node.NotMoved {
 		return nil, false, control.Precondition("NOT_MOVED", "cannot move account %q: %s", r.Account, h.Why)
 	}
@@ -43,6 +43,9 @@ func (svc *Service) Move(ctx context.Context, r control.MoveRequest) (any, bool,
 
 // transferWait bounds the transfer of the leadership that follows the moves of a drain.
 const transferWait = 2500 * time.Millisecond
+
+// retryEvery is the delay before a move or a transfer is repeated after a temporary failure.
+const retryEvery = 500 * time.Millisecond
 
 // drainResponse is the result of draining a node.
 type drainResponse struct {
@@ -75,7 +78,7 @@ func (svc *Service) Drain(ctx context.Context, r control.DrainRequest) (any, boo
 	}
 	waiting, cancel := context.WithTimeout(ctx, cmp.Or(r.Wait, node.HandoverWait))
 	defer cancel()
-	svc.runHandovers(waiting, all...)
+	svc.runHandovers(waiting, svc.successor, all...)
 	a := drainResponse{Schema: control.DrainSchema, Node: self, Leadership: "not_leader", Accounts: []node.MoveResult{}}
 	for _, h := range all {
 		for _, name := range h.Accounts() {
@@ -85,13 +88,14 @@ func (svc *Service) Drain(ctx context.Context, r control.DrainRequest) (any, boo
 		}
 	}
 	if p := svc.n.Peers(); p != nil && p.Member().Leader() == self {
-		ctx, cancel := context.WithTimeout(ctx, transferWait)
-		defer cancel()
 		a.Leadership = "transferred"
-		if err := p.Member().Transfer(ctx, ""); err != nil {
-			a.Leadership, a.Why = "kept", err.Error()
-		} else if p.Member().Leader() == self {
-			a.Leadership, a.Why = "kept", "this node was elected again"
+		a.Why = svc.transferLeadership(ctx)
+		for a.Why != "" && waiting.Err() == nil && !svc.stopEffect().LosesQuorum {
+			svc.Pause(waiting, retryEvery)
+			a.Why = svc.transferLeadership(ctx)
+		}
+		if a.Why != "" {
+			a.Leadership = "kept"
 		}
 	}
 	after := svc.n.Risk.Owned(self)
@@ -104,6 +108,23 @@ func (svc *Service) Drain(ctx context.Context, r control.DrainRequest) (any, boo
 	a.changed = changed{values{"accounts": fmt.Sprint(before)}, values{"accounts": fmt.Sprint(after)}}
 	a.StopEffect = svc.stopEffect()
 	return a, a.Drained, nil
+}
+
+// transferLeadership returns why this node is still the leader, or "".
+func (svc *Service) transferLeadership(ctx context.Context) string {
+	ctx, cancel := context.WithTimeout(ctx, transferWait)
+	defer cancel()
+	member := svc.n.Peers().Member()
+	if leader := member.Leader(); leader != "" && leader != svc.self() {
+		return ""
+	}
+	if err := member.Transfer(ctx, ""); err != nil {
+		return err.Error()
+	}
+	if member.Leader() == svc.self() {
+		return "this node was elected again"
+	}
+	return ""
 }
 
 // successor returns the first other node in an account's failover order that can take it, those in sync
@@ -157,10 +178,20 @@ func (svc *Service) lacksStandby(a market.Account) bool {
 	})
 }
 
-// runHandovers polls handovers until all have finished. It aborts the others when ctx ends.
-func (svc *Service) runHandovers(ctx context.Context, all ...*node.Handover) {
+// runHandovers polls handovers until all have finished, and repeats those that fail for a temporary
+// cause, with the node that target returns. It aborts the others when ctx ends.
+func (svc *Service) runHandovers(ctx context.Context, target func(market.Account) string, all ...*node.Handover) {
+	retryAt := svc.n.Now().Mono + int64(retryEvery)
 	for all = slices.Clone(all); ; {
-		all = slices.DeleteFunc(all, func(h *node.Handover) bool { return !h.Poll() })
+		if now := svc.n.Now().Mono; now >= retryAt && ctx.Err() == nil {
+			retryAt = now + int64(retryEvery)
+			for _, h := range all {
+				if h.Temporary {
+					h.Retry(target(market.Account(h.Account)))
+				}
+			}
+		}
+		all = slices.DeleteFunc(all, func(h *node.Handover) bool { return !h.Poll() && !h.Temporary })
 		if len(all) == 0 || ctx.Err() != nil {
 			break
 		}

@@ -176,7 +176,8 @@ func (svc *Service) on(ctx context.Context, node string, c control.Call) control
 	}
 	wait := queryWait
 	if c.Body != nil || c.ID != "" { // an order's history is read from disk
-		wait = changeWait + time.Duration(min(max(0, targetOf(c).WaitMS), control.LongestWait.Milliseconds()))*time.Millisecond
+		ms := min(max(0, targetOf(c).WaitMS), control.LongestMoveWait.Milliseconds())
+		wait = changeWait + time.Duration(ms)*time.Millisecond
 	}
 	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()

@@ -2,6 +2,7 @@ package control
 
 import (
 	"cmp"
+	"net/http"
 	"strconv"
 	"time"
 )
@@ -102,13 +103,25 @@ func (r *DrainRequest) bind(m mutation) (err error) {
 	return err
 }
 
+// LongestMoveWait is the maximum time that a move or a drain waits. It is also the longest --timeout.
+const LongestMoveWait = time.Hour
+
+// waitsForMove replaces the server's write timeout, which a move or a drain may outlast.
+func (s *Server) waitsForMove(next slotHandler) slotHandler {
+	return func(w http.ResponseWriter, r *http.Request, p *slot) {
+		deadline := s.cfg.Now().Add(LongestMoveWait + writeTimeout)
+		_ = http.NewResponseController(w).SetWriteDeadline(deadline) // a forwarded request has none
+		next(w, r, p)
+	}
+}
+
 // bindMove validates a move or a drain, and returns how long it may wait for the new owners, or 0 for the
 // default. That is a query parameter, because a node of an older release would reject it in the body.
 func bindMove(m mutation, reason string) (time.Duration, error) {
 	wait := m.query.Get("wait_ms")
 	ms, err := strconv.ParseInt(cmp.Or(wait, "0"), 10, 64)
-	if err != nil || ms < 0 || ms > LongestWait.Milliseconds() {
-		return 0, usage("wait_ms is %q, want 0 to %d", wait, LongestWait.Milliseconds())
+	if err != nil || ms < 0 || ms > LongestMoveWait.Milliseconds() {
+		return 0, usage("wait_ms is %q, want 0 to %d", wait, LongestMoveWait.Milliseconds())
 	}
 	return time.Duration(ms) * time.Millisecond, needReason(reason, "moving an account")
 }

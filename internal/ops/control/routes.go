@@ -17,7 +17,7 @@ type route struct {
 
 // routes returns all endpoints. Only the Config decides which of them exist.
 func (s *Server) routes() []route {
-	const longWait = LongestWait + resetWait
+	const longWait, moveWait = LongestWait + resetWait, LongestMoveWait + resetWait
 	n, trader, risk, admin := s.node, anyOf{Trader}, anyOf{Risk}, anyOf{Admin}
 	metrics := func(w http.ResponseWriter, r *http.Request) { n.Metrics().ServeHTTP(w, r) }
 	table := []route{
@@ -52,8 +52,8 @@ func (s *Server) routes() []route {
 		{"POST /api/v1/poison/{id}/discard", s.all, s.mutate(risk, immediate(n.Discard))},
 
 		{"POST /api/v1/accounts/fence", s.all, s.mutate(risk, bounded(n.Fence))},
-		{"POST /api/v1/accounts/move", s.all, s.mutate(admin, operate(longWait, n.Move))},
-		{"POST /api/v1/node/drain", s.all, s.mutate(admin, operate(longWait, n.Drain))},
+		{"POST /api/v1/accounts/move", s.all, s.waitsForMove(s.mutate(admin, operate(moveWait, n.Move)))},
+		{"POST /api/v1/node/drain", s.all, s.waitsForMove(s.mutate(admin, operate(moveWait, n.Drain)))},
 		{"POST /api/v1/cluster/members", s.all, s.mutate(admin, bounded(n.AddMember))},
 		{"POST /api/v1/cluster/members/{id}/remove", s.all, s.mutate(admin, bounded(n.RemoveMember))},
 		{"POST /api/v1/cluster/members/{id}/replace", s.all, s.mutate(admin, operate(resetWait, n.ReplaceMember))},

@@ -2,11 +2,36 @@ package control_test
 
 import (
 	"context"
+	"net/http"
+	"net/http/httptest"
 	"testing"
 	"time"
 
 	"github.com/failshut/failshut/internal/ops/control"
 )
+
+// deadlineRecorder records the write deadline of a response.
+type deadlineRecorder struct {
+	http.ResponseWriter
+	deadline time.Time
+}
+
+func (w *deadlineRecorder) SetWriteDeadline(t time.Time) error {
+	w.deadline = t
+	return nil
+}
+
+func TestMovesOutlastTheWriteTimeout(t *testing.T) {
+	for _, path := range []string{"/api/v1/accounts/move", "/api/v1/node/drain"} {
+		cfg, w := config(), &deadlineRecorder{ResponseWriter: httptest.NewRecorder()}
+		cfg.Now = func() time.Time { return time.Unix(0, 0) }
+		r := httptest.NewRequestWithContext(t.Context(), http.MethodPost, path, nil)
+		control.New(cfg, &node{}).Handler().ServeHTTP(w, r)
+		if !w.deadline.After(cfg.Now().Add(time.Hour)) {
+			t.Errorf("%s must respond by %v, want more than an hour", path, w.deadline)
+		}
+	}
+}
 
 func TestShutdownEndsWaitingRequests(t *testing.T) {
 	n := &node{entered: make(chan struct{}, 1), left: make(chan struct{}, 1)}
