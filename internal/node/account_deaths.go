@@ -38,6 +38,8 @@ const (
 type deathWatch struct {
 	n          *Node
 	separation separation // used only by run
+	stops      cleanStops
+	stopped    []uint64 // the nonces in stops at the start
 
 	mu      sync.Mutex
 	tenures map[market.Account]*watchedTenure
@@ -60,6 +62,8 @@ type watchedTenures map[market.Account]watchedTenure
 
 func newDeathWatch(n *Node) *deathWatch {
 	w := &deathWatch{n: n, tenures: map[market.Account]*watchedTenure{}}
+	w.stops = cleanStops{n.env.Disk, n.env.Snapshots}
+	w.stopped = w.stops.nonces()
 	for _, a := range n.all {
 		w.tenures[a.ID()] = &watchedTenure{}
 	}
@@ -137,9 +141,26 @@ func (w *deathWatch) advanceAll() watchedTenures {
 // released reports whether a node that is shutting down has nothing more to write.
 func (w *deathWatch) released() bool {
 	w.advanceAll()
+	return !w.n.HasCurrentLog() || !w.named()
+}
+
+// named reports whether a record names this process, so that its end would count as a death.
+func (w *deathWatch) named() bool {
 	self := deaths.Process{Node: w.n.plan.Node, Nonce: w.n.env.Nonce}
-	namesSelf := func(r records.Record) bool { return deaths.Decode(r.Value).Runner == self }
-	return !w.n.HasCurrentLog() || !slices.ContainsFunc(w.n.Risk.Records().List(deaths.Prefix), namesSelf)
+	return slices.ContainsFunc(w.n.Risk.Records().List(deaths.Prefix), func(stored records.Record) bool {
+		r := deaths.Decode(stored.Value)
+		return r.Without(self).Encode() != r.Encode()
+	})
+}
+
+// saveCleanStop stores a shutdown on disk if the Raft log has not recorded it.
+func (w *deathWatch) saveCleanStop() {
+	if !w.named() {
+		return
+	}
+	if err := w.stops.add(w.n.env.Nonce); err != nil {
+		w.n.log.Warn("failed to record the shutdown; it counts as the death of an owner", "event", "stop", "err", err)
+	}
 }
 
 // advance brings an account's record up to date, and judges it once in each tenure. It does not block.
@@ -162,12 +183,16 @@ func (w *deathWatch) advance(a *Account) {
 	}
 	c, stored := w.view(), n.Risk.Records().Get(deaths.Prefix+string(a.ID()))
 	was := deaths.Decode(stored.Value)
-	next, decided := was.Without(c.Self), false
+	known := was
+	for _, nonce := range w.stopped {
+		known = known.Without(deaths.Process{Node: n.plan.Node, Nonce: nonce})
+	}
+	next, decided := known.Without(c.Self), false
 	if owner, _ := n.Risk.Owner(a.ID()); owner == n.plan.Node {
 		if c.StateOf(c.Self) < deaths.Uncertain { // evicted, so the replica may be outdated
 			return
 		}
-		next, decided = was.Next(c, runs, crashStopAt(n.Risk, a.ID()))
+		next, decided = known.Next(c, runs, crashStopAt(n.Risk, a.ID()))
 		isNew := func(d deaths.Death) bool { return d.Process == was.Runner }
 		t.afterDeath = t.afterDeath || slices.ContainsFunc(next.Deaths, isNew)
 	}

@@ -336,6 +336,16 @@ func TestOnlyDeathsCount(t *testing.T) {
 			}
 			w.kill(owner)
 		},
+		"clean stop while cut off": func(w *mortalFleet, owner string) {
+			w.Isolate(owner, true)
+			w.Pass(4 * time.Second)
+			w.Stop(owner)
+			w.Start(owner)
+			w.Pass(time.Second)
+			w.Stop(owner) // the process that could have reported it
+			w.Isolate(owner, false)
+			w.Start(owner)
+		},
 		"partition": func(w *mortalFleet, owner string) {
 			w.Isolate(owner, true)
 			w.Pass(4 * time.Second)

@@ -84,6 +84,7 @@ func (n *Node) confirm(ctx context.Context) error {
 		return !slices.ContainsFunc(n.open(since), func(name string) bool { return !n.AccountOf(market.Account(name)).lostSession(since) })
 	})
 	_ = n.until(ctx, func() bool { return n.deaths.released() || n.Now().Mono-since >= int64(releaseWait) })
+	n.deaths.saveCleanStop()
 	for _, a := range n.working() {
 		if lost := a.Status().Unprotected; len(lost) > 0 && n.shutdownKeepsStops() {
 			n.log.Error("the node is stopping while positions have no stop order", "event", "stop", "account", a.ID(),

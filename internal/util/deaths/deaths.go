@@ -3,7 +3,7 @@
 // Each account has a replicated [Record]. A process enters itself there before it runs the account's
 // strategies, and removes itself when it gives the account up or shuts down. An owner that finds the entry
 // of a process which has left the cluster has therefore found a death. A process that was only cut off
-// removes its death when it returns.
+// removes its death when it returns. If it has shut down meanwhile, its node's next process does so.
 package deaths
 
 import (
@@ -84,7 +84,7 @@ type Cluster struct {
 	Now     int64 // Unix nanoseconds
 }
 
-// Without returns r with no trace of a process that is alive and does not run the strategies.
+// Without returns r with no trace of a process that has not died and does not run the strategies.
 func (r Record) Without(p Process) Record {
 	if r.Runner == p {
 		r = Record{Deaths: r.Deaths}
