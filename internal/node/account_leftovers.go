@@ -26,11 +26,16 @@ type leftover struct {
 	managed  bool // a shell runs its exits
 }
 
+func isLeftover(o *redeploy.Outcome, i market.Instrument) bool {
+	return o.Change == redeploy.Removed || slices.Contains(o.Dropped, i)
+}
+
 // leftovers applies the comparisons of one account's redeploy.Keeper. It is safe for concurrent
 // use.
 type leftovers struct {
 	a       *Account
 	current atomic.Pointer[[]leftover]
+	outlook outlook
 }
 
 // all returns the leftovers of the latest comparison, if the account is on this node.
@@ -52,14 +57,15 @@ func (l *leftovers) apply(p redeploy.Plan) {
 			exitsOnly[risk.Scope{Account: account, Strategy: o.Strategy, Instrument: i.String()}] = true
 		}
 		for _, x := range o.Positions {
-			if removed := o.Change == redeploy.Removed; removed || slices.Contains(o.Dropped, x.Instrument) {
+			if isLeftover(&o, x.Instrument) {
 				exitsOnly[risk.Scope{Account: account, Strategy: o.Strategy, Instrument: x.Instrument.String()}] = true
 				managed := n.strategies.runsExits(o.Strategy, l.a.ID(), x.Instrument)
-				all = append(all, leftover{x, o.Strategy, removed, managed})
+				all = append(all, leftover{x, o.Strategy, o.Change == redeploy.Removed, managed})
 			}
 		}
 	}
 	n.Risk.AllowOnlyExits(l.a.ID(), exitsOnly)
+	l.outlook.update(n.strategies, l.a.ID(), p)
 	if before := l.current.Swap(&all); before == nil && len(all) > 0 || before != nil && !slices.Equal(*before, all) {
 		n.refreshRosters()
 	}
@@ -124,9 +130,9 @@ func enters(o *orders.OrderRow, open []*orders.OrderRow, positions []orders.Posi
 	return o.Trigger == 0 || closable <= 0 && !mayProtect(o, open)
 }
 
-// mayProtect reports whether a stop may be that of an entry whose fill has not been booked, as after
-// a fill while the node was down. Two opposite stops must not keep each other once both are known to
-// be open.
+// mayProtect reports whether a stop may be that of an entry whose fill has not been booked, as
+// after a fill while the node was down. Two opposite stops must not keep each other once both are
+// known to be open.
 func mayProtect(stop *orders.OrderRow, open []*orders.OrderRow) bool {
 	return slices.ContainsFunc(open, func(o *orders.OrderRow) bool {
 		opposite := o.Strategy == stop.Strategy && o.Instrument == stop.Instrument && o.Side != stop.Side

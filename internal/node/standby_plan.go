@@ -21,8 +21,8 @@ const (
 	planEvery   = 2 * time.Second
 )
 
-// standbyPlanner compares this node's copies of accounts with its own binary and file. Only the standby can
-// do that, because the binary decides whether a saved state is usable.
+// standbyPlanner compares this node's copies of accounts with its own binary and file. Only the
+// standby can do that, because the binary decides whether a saved state is usable.
 type standbyPlanner struct {
 	n       *Node
 	writers map[market.Account]*recordWriter // only publish uses them
@@ -32,7 +32,8 @@ type standbyPlanner struct {
 	overrides  map[string]string // behind deployment.Identities
 }
 
-// startPlanner publishes what a takeover by this node would restrict, and answers the plan of a drain.
+// startPlanner publishes what a takeover by this node would restrict, and answers the plan of a
+// drain.
 func (n *Node) startPlanner(b *supervision.StartContext) {
 	if len(n.replicas) == 0 {
 		return
@@ -82,6 +83,7 @@ func (p *standbyPlanner) publish() {
 			if plan, err = p.compare(p.n.Risk.MovingTogether(a)); err != nil {
 				continue
 			}
+			p.n.AccountOf(a).leftovers.outlook.update(p.n.strategies, a, plan)
 		}
 		key, value := redeploy.RisksRecord(p.n.plan.Node, a, plan)
 		if w.write(p.n, time.Duration(p.n.sys.Mono()), key, value) && value != "" {
@@ -128,7 +130,8 @@ func (n *Node) PlanOn(ctx context.Context, standby string, accounts []market.Acc
 	return r
 }
 
-// Holdings replays the journal, and returns what it holds for the accounts that this node owns or copies.
+// Holdings replays the journal, and returns what it holds for the accounts that this node owns or
+// copies.
 func (n *Node) Holdings(ctx context.Context) (redeploy.Holdings, error) {
 	log := n.OpenedJournal()
 	if log == nil {

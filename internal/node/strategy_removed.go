@@ -51,9 +51,15 @@ func (s *hostedStrategy) dormant() bool {
 
 // runsExits reports whether this process manages a strategy's leftover in an instrument.
 func (ss *strategies) runsExits(name string, a market.Account, i market.Instrument) bool {
+	return ss.hasLoaded(name, a, i) && len(stopsOf(ss.shared.risk, name)) == 0
+}
+
+// hasLoaded reports whether a strategy or its shell has an instrument of an account. That is fixed
+// when the process starts.
+func (ss *strategies) hasLoaded(name string, a market.Account, i market.Instrument) bool {
 	s := ss.named(name)
 	is := func(c market.Contract) bool { return c.Instrument == i }
-	return s != nil && s.spec.Trades(a) && len(stopsOf(s.risk, name)) == 0 &&
+	return s != nil && s.spec.Trades(a) &&
 		(slices.ContainsFunc(s.spec.Contracts, is) || slices.ContainsFunc(s.plan.Retained.Dropped[name], is))
 }
 

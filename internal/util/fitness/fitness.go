@@ -16,10 +16,12 @@ type Report struct {
 	Venues     []string `json:"venues,omitempty"`     // where the owner has no session, or a standby would get none
 	Refused    []string `json:"refused,omitempty"`    // those of Venues that accept a connection, but no logon
 	Config     bool     `json:"config,omitempty"`     // its configuration differs from the cluster's
+	Mismatch   bool     `json:"mismatch,omitempty"`   // its file leads to another venue account than the journal's
 	Disk       bool     `json:"disk,omitempty"`       // the journal is slow, full or has failed
 	Paused     bool     `json:"paused,omitempty"`     // the process has just been paused for as long as a lease
 	Feeds      []string `json:"feeds,omitempty"`      // those without any current price
 	Strategies []string `json:"strategies,omitempty"` // those that fail to start
+	Unmanaged  []string `json:"unmanaged,omitempty"`  // strategies with a leftover whose exits it cannot run
 	Restricts  bool     `json:"restricts,omitempty"`  // its binary or file would restrict a held position; it only ranks
 	Scarce     bool     `json:"scarce,omitempty"`     // free space is too low to request risk capacity
 	NoCopy     bool     `json:"no_copy,omitempty"`    // it took over without a copy, and a complete one has returned
@@ -61,7 +63,8 @@ func (r Report) With(o Report) Report {
 		Strategies: union(r.Strategies, o.Strategies), Config: r.Config || o.Config, Disk: r.Disk || o.Disk,
 		Paused: r.Paused || o.Paused, Scarce: r.Scarce || o.Scarce, NoCopy: r.NoCopy || o.NoCopy,
 		Yielding: r.Yielding || o.Yielding, Barred: r.Barred || o.Barred, Pending: r.Pending || o.Pending,
-		Restricts: r.Restricts || o.Restricts,
+		Restricts: r.Restricts || o.Restricts, Mismatch: r.Mismatch || o.Mismatch,
+		Unmanaged: union(r.Unmanaged, o.Unmanaged),
 	}
 }
 
@@ -72,6 +75,7 @@ func (r Report) Beyond(o Report) Report {
 		Venues:  union(minus(r.Venues, o.Venues), minus(r.unreachable(), o.unreachable())),
 		Refused: minus(r.Refused, o.Venues), Feeds: minus(r.Feeds, o.Feeds), Strategies: minus(r.Strategies, o.Strategies),
 		Config: r.Config && !o.Config, Disk: r.Disk && !o.Disk, Paused: r.Paused && !o.Paused, Scarce: r.Scarce && !o.Scarce,
+		Mismatch: r.Mismatch && !o.Mismatch, Unmanaged: minus(r.Unmanaged, o.Unmanaged),
 	}
 }
 
@@ -95,11 +99,11 @@ func (r Report) unreachable() []string { return minus(r.Venues, r.Refused) }
 
 // halted reports whether a problem keeps the whole account from trading.
 func (r Report) halted() bool {
-	return r.Offline() || r.Config || r.Disk || r.Paused || len(r.Feeds) > 0
+	return r.Offline() || r.Config || r.Mismatch || r.Disk || r.Paused || len(r.Feeds) > 0
 }
 
 // Fit reports whether the node has its venue, configuration, disk, CPU time, feeds and strategies.
-func (r Report) Fit() bool { return !r.halted() && len(r.Strategies) == 0 }
+func (r Report) Fit() bool { return !r.halted() && len(r.Strategies)+len(r.Unmanaged) == 0 }
 
 // Planned reports whether the configuration is the only problem, as it is for one node in each rolling
 // change.
@@ -114,6 +118,7 @@ func (r Report) Better(owner Report) bool {
 	}
 	if gain.halted() {
 		loss.Strategies = nil
+		loss.Unmanaged = nil
 	}
 	return loss.Fit() && (!gain.Fit() || gain.Scarce)
 }
@@ -121,8 +126,8 @@ func (r Report) Better(owner Report) bool {
 // Rank orders the successors of an owner: the lowest comes first.
 func (r Report) Rank() (rank int) {
 	for _, problem := range []bool{
-		r.Config, len(r.unreachable()) > 0, r.Offline(), r.Disk, r.Paused, len(r.Feeds) > 0, len(r.Strategies) > 0,
-		r.Restricts, r.Scarce, r.Barred,
+		r.Mismatch, r.Config, len(r.unreachable()) > 0, r.Offline(), r.Disk, r.Paused, len(r.Feeds) > 0,
+		len(r.Strategies) > 0, len(r.Unmanaged) > 0, r.Restricts, r.Scarce, r.Barred,
 	} {
 		rank *= 2
 		if problem {
@@ -144,11 +149,17 @@ func (r Report) String() string {
 	if r.Config {
 		all = append(all, "a configuration that differs from the cluster's")
 	}
+	if r.Mismatch {
+		all = append(all, "a configuration for another account at the venue")
+	}
 	for _, f := range r.Feeds {
 		all = append(all, "no prices from feed "+f)
 	}
 	for _, s := range r.Strategies {
 		all = append(all, "a failed start of strategy "+s)
+	}
+	for _, s := range r.Unmanaged {
+		all = append(all, "to be restarted to run the exits of strategy "+s)
 	}
 	switch {
 	case r.Paused: // a write that spans a pause looks slow too

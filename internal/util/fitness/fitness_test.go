@@ -36,6 +36,11 @@ func TestStandbyIsBetterOnlyIfItAddsNoProblem(t *testing.T) {
 		{Report{Strategies: a}, Report{Strategies: b}, false},
 		{Report{Strategies: a}, Report{Feeds: a}, false},
 		{Report{Feeds: a}, Report{Strategies: a}, true},
+		{Report{Venues: a}, Report{Mismatch: true}, false},
+		{Report{Mismatch: true}, Report{}, true},
+		{Report{Unmanaged: a}, Report{}, true},
+		{Report{Unmanaged: a}, Report{Unmanaged: a}, false},
+		{Report{Venues: a}, Report{Unmanaged: a}, true},
 	} {
 		if got := c.standby.Better(c.owner); got != c.want {
 			t.Errorf("owner %#v, standby %#v: better is %t", c.owner, c.standby, got)

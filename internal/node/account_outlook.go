@@ -1,0 +1,69 @@
+package node
+
+import (
+	"slices"
+	"sync/atomic"
+
+	"github.com/failshut/failshut/internal/node/redeploy"
+	"github.com/failshut/failshut/internal/util/fitness"
+	"github.com/failshut/failshut/market"
+)
+
+// outlook keeps the findings of the latest comparison of an account with this process. The owner
+// compares its journal, and a standby its copy. It is safe for concurrent use.
+type outlook struct {
+	latest atomic.Pointer[deployFindings]
+}
+
+type deployFindings struct {
+	lacks fitness.Report // what keeps this process from trading the account
+	// others has the strategies that hold something in the account, but are not in the file.
+	others []string
+}
+
+func (l *outlook) get() deployFindings {
+	if f := l.latest.Load(); f != nil {
+		return *f
+	}
+	return deployFindings{}
+}
+
+// update takes a comparison, which may include further accounts.
+func (l *outlook) update(ss *strategies, a market.Account, p redeploy.Plan) {
+	var f deployFindings
+	for i := range p.Strategies {
+		o := &p.Strategies[i]
+		if o.Account != a {
+			continue
+		}
+		f.lacks.Mismatch = o.WrongAccount != nil
+		for _, x := range o.Positions {
+			if isLeftover(o, x.Instrument) && !ss.hasLoaded(o.Strategy, a, x.Instrument) {
+				f.lacks.Unmanaged = append(f.lacks.Unmanaged, o.Strategy)
+				break
+			}
+		}
+		if len(o.Positions) > 0 && (o.Change == redeploy.Removed || o.Change == redeploy.Unmanaged) {
+			f.others = append(f.others, o.Strategy)
+		}
+	}
+	l.latest.Store(&f)
+}
+
+// Aliases returns the file's name by stored name, for the renamed strategies. It leaves out a name
+// under which another strategy holds something, as it can if the owner's file lacked renamed_from.
+// Commands can then address each of the two positions.
+func (n *Node) Aliases() map[string]string {
+	var aliases map[string]string
+	for stored, alias := range n.plan.Retained.Aliases {
+		holds := func(a *Account) bool { return slices.Contains(a.leftovers.outlook.get().others, alias) }
+		if slices.ContainsFunc(n.all, holds) {
+			continue
+		}
+		if aliases == nil {
+			aliases = map[string]string{}
+		}
+		aliases[stored] = alias
+	}
+	return aliases
+}
