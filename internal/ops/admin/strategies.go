@@ -65,7 +65,7 @@ func (svc *Service) Strategies() any {
 }
 
 // Aliases returns the file's name by stored name, for the renamed strategies.
-func (svc *Service) Aliases() map[string]string { return svc.n.Plan().Retained.Aliases }
+func (svc *Service) Aliases() map[string]string { return svc.n.Aliases() }
 
 func (svc *Service) strategyRow(s nodeplan.StrategyPlan) strategyRow {
 	row := strategyRow{

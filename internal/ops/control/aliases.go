@@ -14,6 +14,7 @@ import (
 // aliased is a Node with renamed strategies.
 type aliased interface {
 	// Aliases returns the file's name by stored name, for the strategies in which they differ.
+	// The result may change between requests.
 	Aliases() map[string]string
 }
 
@@ -82,21 +83,29 @@ func (m renaming) inQuery(query string, stream bool) string {
 	return words.Encode()
 }
 
+func (s *Server) aliases() renaming {
+	if n, ok := s.node.(aliased); ok {
+		return n.Aliases()
+	}
+	return nil
+}
+
 // useAliases makes the server translate between the names of the file and the stored ones.
-func (s *Server) useAliases(aliases renaming) {
+func (s *Server) useAliases() {
 	const strategies = "/api/v1/strategies/"
-	s.storedNames = aliases.inverse()
 	next := s.handler
 	s.handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if forwardedOf(r) != nil {
+		aliases := s.aliases()
+		if len(aliases) == 0 || forwardedOf(r) != nil {
 			next.ServeHTTP(w, r)
 			return
 		}
+		storedNames := aliases.inverse()
 		r = r.Clone(r.Context())
-		r.URL.RawQuery = s.storedNames.inQuery(r.URL.RawQuery, r.URL.Path == "/api/v1/watch")
+		r.URL.RawQuery = storedNames.inQuery(r.URL.RawQuery, r.URL.Path == "/api/v1/watch")
 		rest, ofStrategy := strings.CutPrefix(r.URL.Path, strategies)
 		name, action, _ := strings.Cut(rest, "/")
-		if stored := s.storedNames[name]; ofStrategy && stored != "" {
+		if stored := storedNames[name]; ofStrategy && stored != "" {
 			r.URL.Path = strategies + stored + "/" + action
 		}
 		if !ofStrategy || action != "messages" { // a reply is the strategy's own JSON

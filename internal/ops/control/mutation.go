@@ -72,7 +72,7 @@ func (s *Server) handlePost(roles anyOf, do change, by executor) slotHandler {
 			return
 		}
 		if forwardedOf(r) == nil && r.Pattern != messageRoute {
-			body = s.storedNames.inJSON(body)
+			body = s.aliases().inverse().inJSON(body)
 		}
 		full := strings.Join([]string{id.name, r.Method, r.URL.Path, key}, "\x00")
 		status, answer, problem := by(ctx, full, mutation{id, body, p, r.PathValue("id"), r.URL.Query()}, a.recording(a.routedChange(r, do)))

@@ -48,8 +48,6 @@ type Server struct {
 	messages   chan struct{} // slots for messages to strategies
 	readers    map[string]reader
 	logins     logins
-
-	storedNames renaming // by the file's name; see useAliases
 }
 
 // New returns a Server for node. cfg.Now must be set.
@@ -72,9 +70,7 @@ func New(cfg Config, node Node) *Server {
 		s.fail(w, &Problem{http.StatusNotFound, "usage", "no such endpoint: " + r.URL.Path, 2})
 	})
 	s.handler = s.mux
-	if n, ok := node.(aliased); ok && len(n.Aliases()) > 0 {
-		s.useAliases(n.Aliases())
-	}
+	s.useAliases()
 	node.ServeForwarded(s.serveForwarded)
 	return s
 }
