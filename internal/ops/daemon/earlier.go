@@ -2,6 +2,7 @@ package daemon
 
 import (
 	"encoding/json"
+	"errors"
 	"log/slog"
 	"maps"
 	"os"
@@ -29,8 +30,10 @@ func readEarlier(disk journal.FS, dir string, log *slog.Logger) redeploy.Earlier
 }
 
 // namesFile has the value of redeploy.Earlier.Names. It exists only once a strategy has been
-// renamed.
-const namesFile = "names.json"
+// renamed. It is in the directory of snapshots, so that backups include it.
+const namesFile = "snapshots/names.json"
+
+const namesVersion = 1
 
 type storedNames struct {
 	Version int               `json:"version"`
@@ -41,7 +44,7 @@ type storedNames struct {
 func readNames(dir string) map[string]string {
 	var f storedNames
 	text, err := os.ReadFile(filepath.Join(dir, namesFile))
-	if err != nil || json.Unmarshal(text, &f) != nil || f.Version != 1 {
+	if err != nil || json.Unmarshal(text, &f) != nil || f.Version != namesVersion {
 		return nil
 	}
 	return f.Names
@@ -65,8 +68,13 @@ func saveNames(dir string, aliases map[string]string, log *slog.Logger) {
 	if maps.Equal(before, names) {
 		return
 	}
-	text, _ := json.Marshal(storedNames{1, names}) // it has only strings
-	if err := atomicfile.Write(filepath.Join(dir, namesFile), text); err != nil {
+	text, _ := json.Marshal(storedNames{namesVersion, names}) // it has only strings
+	name := filepath.Join(dir, namesFile)
+	err := errors.Join(os.MkdirAll(filepath.Dir(name), 0o700), atomicfile.SyncDir(dir))
+	if err == nil {
+		err = atomicfile.Write(name, text)
+	}
+	if err != nil {
 		log.Warn("failed to save the names of renamed strategies; keep renamed_from in the file",
 			"event", "deploy", "err", err)
 	}

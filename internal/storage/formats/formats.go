@@ -27,6 +27,7 @@ var Stored = map[string]int{
 	"stop_levels":        1,
 	"strategy_entries":   1,
 	"strategy_frames":    3,
+	"strategy_names":     1,
 	"strategy_params":    2,
 	"strategy_run":       1,
 	"strategy_snapshot":  2,

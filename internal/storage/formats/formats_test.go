@@ -62,6 +62,7 @@ func TestStoredVersionsMatchSource(t *testing.T) {
 		"internal/ops/audit/record.go":         {"audit_record", `recordVersion += `},
 		"internal/ops/backup/archive.go":       {"backup", `clusterVersion += `},
 		"internal/ops/backup/takeovers.go":     {"restored_accounts", `originVersion += `},
+		"internal/ops/daemon/earlier.go":       {"strategy_names", `namesVersion += `},
 		"internal/ops/notify/stream.go":        {"notifications", `recordVersion += `},
 		"internal/ops/tokens/registry.go":      {"tokens", `formatVersion += `},
 		"internal/ops/pnl/recorder.go":         {"pnl_curves", `fileVersion += `},
