@@ -49,6 +49,7 @@ type asyncHost interface {
 	recordArrival(a *arrival)
 	deliverArrival(r root, h arrivalHandler, a *arrival) error
 	refuseCall(then arrivalHandler, why error) error
+	isLastMissedBar() bool
 }
 
 func newAsync(run *runState, shell asyncHost) async {
@@ -78,6 +79,7 @@ type arrival struct {
 	at     int64 // monotonic time at which it was queued; see also relay
 	warmup bool  // it comes from the handler of a warm-up event
 	trace  actors.Trace
+	missed *missedCause // of its call
 	// extra belongs to the producer and its receiver. It is nil in a replay.
 	extra any
 }
@@ -284,9 +286,15 @@ func (x *async) onArrival(a *arrival) error {
 	return x.deliver(momentRoot(x.cfg.Incarnation, ofMessage, key, x.instant), r.handle, a)
 }
 
-// deliver calls the handler of a. Its age counts from its arrival, however long a call has taken.
+// deliver calls the handler of a. Its age counts from its arrival, however long a call has taken,
+// unless a missed bar has made that call.
 func (x *async) deliver(r root, h arrivalHandler, a *arrival) error {
-	x.dateEvent(&r, queuedEvent, x.instant-x.waited(a))
+	at := x.instant - x.waited(a)
+	if a.missed != nil {
+		at = a.missed.at
+		defer x.enterOrigin(x.enterOrigin(fromExpired))
+	}
+	x.dateEvent(&r, queuedEvent, at)
 	return x.shell.deliverArrival(r, h, a)
 }
 

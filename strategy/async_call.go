@@ -54,7 +54,8 @@ const (
 //   - [ErrTooManyCalls] if 256 calls are in flight. Work counts until it returns, even across
 //     restarts.
 //   - [ErrWarmingUp], directly after a handler that made the call during warm-up. The calls of
-//     OnStart, and those made in turn from their results, run normally.
+//     OnStart, and those made in turn from their results, run normally. So do those of the latest
+//     bar that the strategy has missed, but if it is too old to enter, their results only reduce.
 //
 // Failures are counted in metrics, and logged once a minute for each name and kind. The node's
 // status has a warning while the last three calls of a name have failed.
@@ -132,7 +133,8 @@ type callGroup struct {
 
 // pendingCall is a call or request whose result has not been handled.
 type pendingCall struct {
-	ofBar bool // the handler of a bar made it
+	ofBar  bool // the handler of a bar made it
+	missed *missedCause
 	callOptions
 	id      uint64
 	result  reflect.Type
@@ -166,11 +168,12 @@ func (x *async) newCall(api, name string, result reflect.Type, then arrivalHandl
 		x.fail("%s: %w", api, err)
 		return nil
 	}
+	p.missed = x.missedCause()
 	switch a := x.current; {
 	case x.stopping:
 		x.log.Warn("call not started: the strategy is stopping", "call", p.name)
 		return nil
-	case x.warming() && !x.startup.inOnStart() && (a == nil || a.kind != ofCall):
+	case x.warming() && !x.startup.inOnStart() && (a == nil || a.kind != ofCall) && p.missed == nil:
 		x.warmupCalls = append(x.warmupCalls, p)
 		return nil
 	case a != nil:
@@ -336,6 +339,7 @@ func (x *async) onResult(a *arrival) error {
 		}
 	}
 	delete(x.pending, p.id)
+	a.missed = p.missed
 	x.barCalls -= int(bit(p.ofBar))
 	if !x.replaying {
 		x.self.Cancel(callKey(p.id))

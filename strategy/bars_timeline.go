@@ -169,6 +169,19 @@ func (bs *bars) firstMissed() market.Timestamp {
 	return never
 }
 
+// isLastPast reports whether the timeline is being delivered, and has no bar of x after end.
+func (bs *bars) isLastPast(x *barBuilder, end market.Timestamp) bool {
+	if bs.past == nil {
+		return false
+	}
+	for _, at := range slices.Backward(bs.past.items) {
+		if builder, _ := bs.barAt(at); builder == x {
+			return at.at <= end
+		}
+	}
+	return true
+}
+
 // newActions returns the corporate actions on the timeline that have come after the last commit.
 func (bs *bars) newActions() (actions []storedAction) {
 	for _, at := range bs.past.items {

@@ -58,7 +58,7 @@ func (x *exec) judge(i market.Instrument, within time.Duration, voided bool) ver
 	kind, at, age := x.eventTime()
 	v := verdict{judged: true, at: at, age: age}
 	f := eventFacts{source: x.source, kind: kind, age: age, bounded: within != 0, voided: voided}
-	f.expired = x.origin == fromLateTimer
+	f.expired = x.origin == fromExpired
 	f.voided = f.voided || at < x.startup.readySince() && x.late.flattened[i]
 	if age > freshFor || x.source == sourceMissed {
 		x.readPast(i, &f, &v)
@@ -124,7 +124,7 @@ func (x *exec) judgeOrder(i market.Instrument, voided bool) verdict {
 // admitLate cuts a plain order or a replace to what its event may do, and reports whether any of it is left.
 func (x *exec) admitLate(e *effect) bool {
 	if !x.boundsLateEntries() {
-		return x.origin != fromLateTimer || !x.refusesLateEntries() || !x.addsRisk(e)
+		return x.origin != fromExpired || !x.refusesLateEntries() || !x.addsRisk(e)
 	}
 	if e.goal != nil { // it was judged when it was set
 		return true

@@ -44,7 +44,7 @@ func (x *exec) ignoresEvent() bool {
 	if !x.lost.active {
 		return false
 	}
-	missed := x.source == sourceMissed || x.origin == fromLateTimer || x.startup.catchingUp() && x.root[0] != ofGate
+	missed := x.source == sourceMissed || x.origin == fromExpired || x.startup.catchingUp() && x.root[0] != ofGate
 	return missed && x.stateLost()
 }
 

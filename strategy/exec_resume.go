@@ -204,7 +204,7 @@ func (x *exec) resumeTargets() error {
 	x.beginRuntimeEvent("resume")
 	x.leaveMarketData()
 	missed := x.downtime.finish()
-	was := x.enterOrigin(fromLateTimer)
+	was := x.enterOrigin(fromExpired)
 	x.shell.beginStep()
 	for _, i := range x.instruments {
 		m, ok := missed[i]

@@ -40,7 +40,7 @@ type reviewKey struct{}
 func (x *exec) completeCall(i market.Instrument, call targetCall) targetCall {
 	call.stands = x.cfg.targetsStand() && x.trading()
 	call.hedge = x.origin == fromFill
-	call.late = call.late || call.verdict.reducesOnly() || !call.verdict.judged && (x.origin == fromLateTimer || x.fillFollows(i))
+	call.late = call.late || call.verdict.reducesOnly() || !call.verdict.judged && (x.origin == fromExpired || x.fillFollows(i))
 	if call.verdict.may == mayEnterNear {
 		call.mark = call.verdict.price
 	}

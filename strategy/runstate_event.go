@@ -32,7 +32,7 @@ const (
 	fromFill
 	fromSessionTimer
 	fromNewAction // a corporate action that no earlier run has handled
-	fromLateTimer // its session has closed
+	fromExpired   // it may only reduce, like a timer whose session has closed
 )
 
 // handlerReads has the numbers of the last handler calls that read the position and the open orders.

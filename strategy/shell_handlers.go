@@ -139,7 +139,7 @@ func (s *shell) deliverOrder(e OrderEvent) error {
 		return nil
 	}
 	if e.Reason == endedLate && s.boundsLateEntries() { // a retry is no younger than the request
-		defer s.enterOrigin(s.enterOrigin(fromLateTimer))
+		defer s.enterOrigin(s.enterOrigin(fromExpired))
 	}
 	return s.call(func(c *Context) error { return h.OnOrder(c, e) })
 }

@@ -173,6 +173,8 @@ func (s *shell) saveRequests(changes []commit.Entry) []commit.Entry {
 
 func (s *shell) hasBarCalls() bool { return s.async.hasBarCalls() }
 
+func (s *shell) isLastMissedBar() bool { return s.bars.isLastPast(s.date.builder, s.date.basket.end) }
+
 func (s *shell) saveBars(changes []commit.Entry) []commit.Entry {
 	if s.startup.reducesOnly() { // no bar has been handled
 		return changes

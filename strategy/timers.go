@@ -354,7 +354,7 @@ func (ts *timers) fireSession(t sessionTimer, missed int) error {
 	defer ts.enterSource(ts.enterSource(ts.source.orPast(past)))
 	from := fromSessionTimer
 	if t.due < market.StampOf(t.end) && !ts.now.Before(t.end) && !ts.onHistory() {
-		from = fromLateTimer
+		from = fromExpired
 	}
 	defer ts.enterOrigin(ts.enterOrigin(from))
 	told := Timer{Key: t.key, Due: ts.instant + int64(t.due-market.StampOf(ts.now)), Missed: missed, Session: t.session}

@@ -67,7 +67,7 @@ func (ts *timers) repeatEarly() error {
 	for _, c := range calls {
 		ts.enterOrigin(c.origin)
 		if ts.outlived(&c) {
-			ts.enterOrigin(fromLateTimer)
+			ts.enterOrigin(fromExpired)
 		}
 		c.timer.Late = true
 		if err := ts.deliver(c.root, c.timer); err != nil {

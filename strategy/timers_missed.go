@@ -102,7 +102,7 @@ func (ts *timers) fireLate(t tick) error {
 	timer.Late = true
 	last := stored.due.Time().Add(time.Duration(timer.Missed) * t.period)
 	if len(ts.instruments) > 0 && stored.reduces || ts.sessionPassedSince(last) {
-		defer ts.enterOrigin(ts.enterOrigin(fromLateTimer))
+		defer ts.enterOrigin(ts.enterOrigin(fromExpired))
 	}
 	if _, ok := ts.user.(TimerHandler); !ok || !ts.admitsLate(&timer, stored.due) {
 		return nil

@@ -253,7 +253,7 @@ func (ts *timers) admitsLate(t *Timer, due market.Timestamp) bool {
 	case !ts.attempt("timer " + t.Key + " " + strconv.FormatInt(int64(due), 10)):
 		log.Error("a timer is skipped, because the strategy has crashed on it twice")
 		return false
-	case ts.origin == fromLateTimer:
+	case ts.origin == fromExpired:
 		log.Warn("a timer was due while the strategy was down, and is so late that it can only reduce positions")
 	default:
 		log.Info("a timer was due while the strategy was down")

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/failshut/failshut/internal/util/calls"
 	"github.com/failshut/failshut/market"
 )
 
@@ -144,6 +145,11 @@ func (r *Run) addFailure(trouble []Event, k int, ended, starts time.Time) []Even
 	from := []time.Time{ended, ended.Add(starts.Sub(ended) / 2), starts}[rng.IntN(3)]
 	e := Event{Kind: kinds[rng.IntN(len(kinds))], Lasts: r.beats(1 + 2*rng.Float64()).Round(time.Millisecond), bar: k}
 	e.at = from.Add(r.beats(0.2 + rng.Float64()*rng.Float64()).Round(time.Millisecond))
+	if from.Equal(ended) && r.perDay == 1 && slices.Contains(r.strategies, useModel) {
+		// The decision is made when its call returns. If it is lost, and the node is not back by the
+		// open, a daily bar no longer enters.
+		e.at = e.at.Add(calls.DefaultDelay)
+	}
 	if e.Kind != Kill || r.Venue == Cluster {
 		trouble = slices.DeleteFunc(trouble, func(o Event) bool { return o.Kind == Election || o.Kind == Disconnect })
 	}
