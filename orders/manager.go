@@ -239,7 +239,7 @@ func (m *Manager) Handle(now risk.Reading, msg Message) {
 		m.step(AskAll{})
 	case AskPositions:
 		m.takeover.askPositions()
-		m.reconcile.soon = m.reconcile.soon || !m.machine.takingOver
+		m.reconcile.onAskPositions()
 	case Day:
 		m.newDay()
 	case Recall:

@@ -108,6 +108,9 @@ func (rc *reconcile) onExecution(e *Event, by market.Qty) {
 // onAnomaly brings the next comparison forward.
 func (rc *reconcile) onAnomaly() { rc.soon = true }
 
+// onAskPositions brings the next comparison forward, unless a takeover makes its own request.
+func (rc *reconcile) onAskPositions() { rc.soon = rc.soon || !rc.machine.takingOver }
+
 // onAdjustment replaces the outstanding request, whose reply may predate the adjustment.
 func (rc *reconcile) onAdjustment() { rc.request, rc.soon = nil, true }
 
