@@ -312,7 +312,8 @@ func (h *Holder) whyNoMove(l *ledger, m *Move, name market.Account) (why string,
 	case d == nil:
 		return fmt.Sprintf("account %s has no standby", name), false
 	case !slices.Contains(slices.Concat(h.engine.others(d)), to):
-		return fmt.Sprintf("account %s can move to %s, not to %q", name, strings.Join(slices.Concat(h.engine.others(d)), " or "), clip(to)), false
+		others := strings.Join(slices.Concat(h.engine.others(d)), " or ")
+		return fmt.Sprintf("account %s can move to %s, not to %q", name, others, clip(to)), false
 	case h.inc == 0 || h.engine.stopping.Load() || h.config.undecided:
 		return fmt.Sprintf("node %s is starting or stopping", self), true
 	case a == nil || a.inc != h.inc:
@@ -335,7 +336,8 @@ func (h *Holder) whyNoMove(l *ledger, m *Move, name market.Account) (why string,
 	case g.withheld.Load() > 0 || g.breakMode() != Open: // only this node knows of them
 		return fmt.Sprintf("account %s has a quarantined fill or a reconciliation break; resolve it first", name), false
 	case d.OperatorFence && len(a.orphans) > 0:
-		return fmt.Sprintf("account %s has not been reconciled on node %s, and its venue allows several sessions", name, self), false
+		return fmt.Sprintf("account %s has not been reconciled on node %s, and its venue allows several sessions",
+			name, self), false
 	}
 	return "", false
 }

@@ -22,7 +22,8 @@ func TestMovesPassTheWholeTimeout(t *testing.T) {
 			_, _ = fmt.Fprint(w, `{}`)
 		}))
 		var out bytes.Buffer
-		Run(strings.Fields(name+" --reason test --timeout 1h --addr "+server.URL), &out, &out, command.Assets{}, Extensions{})
+		args := strings.Fields(name + " --reason test --timeout 1h --addr " + server.URL)
+		Run(args, &out, &out, command.Assets{}, Extensions{})
 		server.Close()
 		if got := wait.Load(); got != "3597000" {
 			t.Errorf("%s sent wait_ms=%v, want 3 s less than an hour; output %s", name, got, &out)

@@ -17,7 +17,8 @@ import (
 
 const (
 	deathsEvery = 100 * time.Millisecond
-	// holdForRecord bounds the wait of strategies for the Raft log. Without it they cannot trade anyway.
+	// holdForRecord bounds the wait of strategies for the Raft log. Without it they cannot trade
+	// anyway.
 	holdForRecord = 3 * time.Second
 	// releaseWait bounds how long a shutdown waits for the log to record that it is no death.
 	releaseWait = 500 * time.Millisecond
@@ -163,7 +164,8 @@ func (w *deathWatch) saveCleanStop() {
 	}
 }
 
-// advance brings an account's record up to date, and judges it once in each tenure. It does not block.
+// advance brings an account's record up to date, and judges it once in each tenure. It does not
+// block.
 func (w *deathWatch) advance(a *Account) {
 	n, t, now := w.n, w.tenures[a.ID()], w.n.Now().Mono
 	members := n.MemberIDs()

@@ -29,7 +29,8 @@ var mortalKeys = []string{
 	"risk.opening={collect: 300ms, orphan_after: 3s, adopt_after: 5s, stuck_after: 10s}",
 }
 
-// mortalFleet is a fleet whose strategies can kill their processes. A voter leads, so deaths cause elections.
+// mortalFleet is a fleet whose strategies can kill their processes. A voter leads, so deaths cause
+// elections.
 type mortalFleet struct {
 	*fleet
 	restartAfter time.Duration

@@ -9,8 +9,8 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// separation spreads accounts that have died together over the nodes. Their strategies are held meanwhile,
-// because one of them may kill this node. It is not safe for concurrent use.
+// separation spreads accounts that have died together over the nodes. Their strategies are held
+// meanwhile, because one of them may kill this node. It is not safe for concurrent use.
 type separation struct {
 	deadline int64                        // monotonic; 0 if no account waits
 	moves    map[market.Account]*tiedMove // by the first account of each group; nil until planned
@@ -25,7 +25,8 @@ type tiedMove struct {
 
 func (s *separation) active() bool { return s.deadline != 0 }
 
-// advance polls the moves. Once they have ended or the time is up, it returns the accounts that have waited.
+// advance polls the moves. Once they have ended or the time is up, it returns the accounts that
+// have waited.
 func (s *separation) advance(n *Node, tenures watchedTenures) (done []market.Account) {
 	now := n.Now().Mono
 	if s.moves == nil {
@@ -58,8 +59,9 @@ func (s *separation) advance(n *Node, tenures watchedTenures) (done []market.Acc
 	return done
 }
 
-// planSeparation sends each group of accounts to the usable node that has the fewest of them. It returns nil
-// while a node that is restarting could improve the result or, unless late, a tied account has yet to arrive.
+// planSeparation sends each group of accounts to the usable node that has the fewest of them. It
+// returns nil while a node that is restarting could improve the result or, unless late, a tied
+// account has yet to arrive.
 func planSeparation(n *Node, accounts []market.Account, tenures watchedTenures, late bool) map[market.Account]*tiedMove {
 	arriving := func(other string) bool {
 		owner, _ := n.Risk.Owner(market.Account(other))

@@ -205,8 +205,8 @@ func (y *yielder) stays(own fitness.Report, why string) {
 	}
 }
 
-// leastRedial keeps a change of the owner from restarting the backoff of refused logons, which could
-// lock the account out. It is safe for concurrent use.
+// leastRedial keeps a change of the owner from restarting the backoff of refused logons, which
+// could lock the account out. It is safe for concurrent use.
 func (m *fitnessMonitor) leastRedial() time.Duration {
 	n, refused := m.a.n, 0
 	for _, id := range m.a.otherNodes() {

@@ -20,8 +20,8 @@ const (
 	HandoverPoll = 5 * time.Millisecond
 )
 
-// unpricedStartWait is how long a Handover waits for the strategies of a node without prices. It covers two
-// failed starts.
+// unpricedStartWait is how long a Handover waits for the strategies of a node without prices. It
+// covers two failed starts.
 const unpricedStartWait = 4 * time.Second
 
 // Outcomes of a handover.
@@ -208,7 +208,8 @@ func (h *Handover) whyNoLease() string {
 	return fmt.Sprintf("node %s has no trading lease; check that the cluster has a leader", h.From)
 }
 
-// whyCannotTrade returns why the new owner cannot take the accounts, or would only yield them again, or "".
+// whyCannotTrade returns why the new owner cannot take the accounts, or would only yield them
+// again, or "".
 func (h *Handover) whyCannotTrade() string {
 	st := h.n.Succession.StandingOf(h.To, h.names[0])
 	if st.Obstacle == "" && (h.yield || h.Draining && !st.Lacks.Offline()) {
@@ -409,7 +410,8 @@ func (h *Handover) awaitOpen() {
 	}
 }
 
-// AwaitsLogon reports whether an account that is blocked for this reason needs only a venue session.
+// AwaitsLogon reports whether an account that is blocked for this reason needs only a venue
+// session.
 func AwaitsLogon(blocked risk.Code) bool {
 	return blocked == risk.CodeOrphaned || blocked == risk.CodeReconciling || blocked == risk.CodeUnknownOrders
 }

@@ -14,8 +14,9 @@ import (
 	"github.com/failshut/failshut/risk"
 )
 
-// succession decides which nodes could continue an account. Yields, moves, drains, the status and the
-// alerts all use its Standing. A takeover ranks the same reports. It is safe for concurrent use.
+// succession decides which nodes could continue an account. Yields, moves, drains, the status and
+// the alerts all use its Standing. A takeover ranks the same reports. It is safe for concurrent
+// use.
 type succession struct {
 	risk   *risk.Engine
 	host   successionHost

@@ -35,8 +35,8 @@ func StopAfterCrash(engine *risk.Engine, s *nodeplan.StrategyPlan, cause string,
 // deathsCause starts the cause of a stop that rests on the deaths of owners, and not on a trace.
 const deathsCause = "the owners of account "
 
-// StoppedAfterDeaths reports whether l stops a strategy because the owners of its account kept dying. Its
-// Origin is then the node that found that, and not one that crashed.
+// StoppedAfterDeaths reports whether l stops a strategy because the owners of its account kept
+// dying. Its Origin is then the node that found that, and not one that crashed.
 func StoppedAfterDeaths(l risk.Latch) bool {
 	return l.By == ByCrash && strings.HasPrefix(l.Reason, StopPrefix+deathsCause)
 }

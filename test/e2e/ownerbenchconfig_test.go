@@ -26,8 +26,9 @@ func TestOwnerBenchmarkConfig(t *testing.T) {
 
 var cancelRate = regexp.MustCompile(`cancels: \d+`)
 
-// timeRollingChange restarts each node with another rate.cancels, and returns the longest time without an
-// order. After two restarts, the account is on the only node with the old value, and must leave by itself.
+// timeRollingChange restarts each node with another rate.cancels, and returns the longest time
+// without an order. After two restarts, the account is on the only node with the old value, and
+// must leave by itself.
 func (b *ownerBench) timeRollingChange(cancels int) (longest time.Duration) {
 	last := b.beginFault()
 	for _, id := range []string{"n1", "n2", "n3"} {

@@ -42,8 +42,8 @@ func nodeCommand(env *command.Env) *cobra.Command {
 	return command.Parent("node", "Prepare a node for maintenance", drain)
 }
 
-// waitQuery returns the query that lets the node spend most of a timeout on moves. The rest is for the
-// transfer of the leadership and for the response.
+// waitQuery returns the query that lets the node spend most of a timeout on moves. The rest is for
+// the transfer of the leadership and for the response.
 func waitQuery(timeout time.Duration) string {
 	const rest = 3 * time.Second
 	wait := max(timeout-rest, timeout*7/10, time.Millisecond)

@@ -150,8 +150,8 @@ func (svc *Service) successor(a market.Account) (running string) {
 	return running
 }
 
-// awaitStandbys waits until each account of this node's file could fail over with a current copy after this
-// node has stopped. If ctx ends first, it returns the reason.
+// awaitStandbys waits until each account of this node's file could fail over with a current copy
+// after this node has stopped. If ctx ends first, it returns the reason.
 func (svc *Service) awaitStandbys(ctx context.Context) string {
 	for {
 		accounts := svc.n.ConfiguredAccounts()
@@ -166,8 +166,8 @@ func (svc *Service) awaitStandbys(ctx context.Context) string {
 	}
 }
 
-// lacksStandby reports whether no other standby of an account is in sync. If the account has no other
-// standby, this node must be.
+// lacksStandby reports whether no other standby of an account is in sync. If the account has no
+// other standby, this node must be.
 func (svc *Service) lacksStandby(a market.Account) bool {
 	copies, order := svc.n.Risk.Standbys(a, svc.n.MemberIDs()), svc.n.Risk.FailoverOrder(a)
 	if copies.Live == nil { // it has no standby, or a member is too old for copies

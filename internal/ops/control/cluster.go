@@ -103,7 +103,8 @@ func (r *DrainRequest) bind(m mutation) (err error) {
 	return err
 }
 
-// LongestMoveWait is the maximum time that a move or a drain waits. It is also the longest --timeout.
+// LongestMoveWait is the maximum time that a move or a drain waits. It is also the longest
+// --timeout.
 const LongestMoveWait = time.Hour
 
 // waitsForMove replaces the server's write timeout, which a move or a drain may outlast.
@@ -115,8 +116,9 @@ func (s *Server) waitsForMove(next slotHandler) slotHandler {
 	}
 }
 
-// bindMove validates a move or a drain, and returns how long it may wait for the new owners, or 0 for the
-// default. That is a query parameter, because a node of an older release would reject it in the body.
+// bindMove validates a move or a drain, and returns how long it may wait for the new owners, or 0
+// for the default. That is a query parameter, because a node of an older release would reject it in
+// the body.
 func bindMove(m mutation, reason string) (time.Duration, error) {
 	wait := m.query.Get("wait_ms")
 	ms, err := strconv.ParseInt(cmp.Or(wait, "0"), 10, 64)

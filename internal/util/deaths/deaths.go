@@ -1,9 +1,10 @@
 // Package deaths holds the rules that find an account whose strategies kill each of its owners.
 //
-// Each account has a replicated [Record]. A process enters itself there before it runs the account's
-// strategies, and removes itself when it gives the account up or shuts down. An owner that finds the entry
-// of a process which has left the cluster has therefore found a death. A process that was only cut off
-// removes its death when it returns. If it has shut down meanwhile, its node's next process does so.
+// Each account has a replicated [Record]. A process enters itself there before it runs the
+// account's strategies, and removes itself when it gives the account up or shuts down. An owner
+// that finds the entry of a process which has left the cluster has therefore found a death. A
+// process that was only cut off removes its death when it returns. If it has shut down meanwhile,
+// its node's next process does so.
 package deaths
 
 import (
@@ -17,7 +18,8 @@ const (
 	Window = 10 * time.Minute
 	// Limit is the number of deaths that stops the only account which has had them all.
 	Limit = 3
-	// tiedLimit is the number that stops all such accounts. The shipped unit restarts a node five times.
+	// tiedLimit is the number that stops all such accounts. The shipped unit restarts a node five
+	// times.
 	tiedLimit = 5
 	// SeparateWithin is how long the strategies of tied accounts wait for their moves.
 	SeparateWithin = 7 * time.Second
@@ -93,9 +95,9 @@ func (r Record) Without(p Process) Record {
 	return r
 }
 
-// Next returns the record that the account's owner must store. runs says whether it has strategies to run.
-// stoppedAt is when one of them was last stopped for a crash, or 0. decided is false until the log shows
-// which voters have outlived the previous runner.
+// Next returns the record that the account's owner must store. runs says whether it has strategies
+// to run. stoppedAt is when one of them was last stopped for a crash, or 0. decided is false until
+// the log shows which voters have outlived the previous runner.
 func (r Record) Next(c Cluster, runs bool, stoppedAt int64) (next Record, decided bool) {
 	next.Deaths = slices.DeleteFunc(slices.Clone(r.Deaths), func(d Death) bool {
 		return c.Now-d.At > int64(Window) || c.StateOf(d.Process) >= Uncertain
@@ -121,9 +123,9 @@ func (r Record) Next(c Cluster, runs bool, stoppedAt int64) (next Record, decide
 	return next, true
 }
 
-// quorumSurvived reports whether a majority of the voters has outlived r.Runner. A voter that was still down
-// after an earlier death counts among them. Otherwise no death would count once the strategy kills nodes
-// faster than they restart.
+// quorumSurvived reports whether a majority of the voters has outlived r.Runner. A voter that was
+// still down after an earlier death counts among them. Otherwise no death would count once the
+// strategy kills nodes faster than they restart.
 func quorumSurvived(r Record, earlier []Death, c Cluster) bool {
 	var survivors, recovering int
 	for _, voter := range c.Voters {
@@ -158,9 +160,9 @@ func (r Record) Separating(now int64) bool {
 	return !latest.Explained && now-latest.At <= int64(SeparateWithin)
 }
 
-// Judge returns the verdict on the account with the record own, and the deaths that count against it.
-// others has the records of all accounts that do not move with it. tied lists, sorted, those of them that
-// have had the same deaths.
+// Judge returns the verdict on the account with the record own, and the deaths that count against
+// it. others has the records of all accounts that do not move with it. tied lists, sorted, those of
+// them that have had the same deaths.
 func Judge(c Cluster, own Record, others map[string]Record) (v Verdict, counted []Process, tied []string) {
 	explained := map[Process]bool{}
 	for _, r := range others {

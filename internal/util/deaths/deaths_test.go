@@ -10,7 +10,8 @@ import (
 func old(node string) Process    { return Process{node, 1} }
 func latest(node string) Process { return Process{node, 2} }
 
-// clusterOf has the voters n1 to n3. Their latest processes are alive, unless states says otherwise.
+// clusterOf has the voters n1 to n3. Their latest processes are alive, unless states says
+// otherwise.
 func clusterOf(states map[Process]State) Cluster {
 	return Cluster{
 		Self: latest("n3"), Voters: []Process{latest("n1"), latest("n2"), latest("n3")}, Now: int64(time.Hour),

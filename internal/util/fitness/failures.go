@@ -10,15 +10,16 @@ const refusedAfter = 2 * time.Second
 const refusalLasts = 10 * time.Minute
 
 // LeastRedial returns an owner's minimum delay after a failed logon, if the venue has refused that
-// many other nodes. It stands in for the backoff that they have been through, so it is about as long
-// as the refusal has lasted, up to the mean delay of a backoff that has reached its limit.
+// many other nodes. It stands in for the backoff that they have been through, so it is about as
+// long as the refusal has lasted, up to the mean delay of a backoff that has reached its limit.
 func LeastRedial(refused int, limit time.Duration) time.Duration {
 	return min(limit/2, max(0, time.Duration(refused)*SettleFor-SettleFor/2))
 }
 
-// Failures holds the problems that only an owner can find: a refused logon, and strategies that do not
-// start. A node that has lost the account keeps reporting them until another node succeeds. If all nodes
-// fail, the account therefore visits each once, and then stays with the last, which keeps trying.
+// Failures holds the problems that only an owner can find: a refused logon, and strategies that do
+// not start. A node that has lost the account keeps reporting them until another node succeeds. If
+// all nodes fail, the account therefore visits each once, and then stays with the last, which keeps
+// trying.
 type Failures struct {
 	refusing            time.Duration
 	away                time.Duration // since this node was the owner
@@ -63,7 +64,8 @@ func (f *Failures) ForgetLogon() {
 	f.refusing = 0
 }
 
-// AddTo returns a standby's report with the failures. A venue that it cannot reach stays unreachable.
+// AddTo returns a standby's report with the failures. A venue that it cannot reach stays
+// unreachable.
 func (f *Failures) AddTo(r Report) Report {
 	return r.With(Report{Venues: f.refused, Refused: minus(f.refused, r.Venues), Strategies: f.strategies})
 }
