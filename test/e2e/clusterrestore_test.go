@@ -113,8 +113,10 @@ func TestWholeClusterIsRestored(t *testing.T) {
 		c.eventually("alice", "n3", "status", "sma-"+a+" has the state of the backup")
 	}
 	c.resetFirm("--fenced")
+	c.approve("alice", "n1", "reset --scope A1/sma-A1/* --reason checked", `"approval":null`, nothingToReset)
+	c.approve("alice", "n1", "reset --scope A2/*/* --release-suspended --reason checked", `"released":true`,
+		nothingToReset)
 	for a, state := range map[market.Account]string{"A1": "wants 2", "A2": "wants 1"} {
-		c.approve("alice", "n1", fmt.Sprintf("reset --scope %s/sma-%[1]s/* --reason checked", a), `"approval":null`, nothingToReset)
 		c.eventually("alice", "n1", fmt.Sprintf("strategy send sma-%s hold 0 --reason test", a), state)
 		c.hold(a, 3)
 	}
