@@ -10,7 +10,8 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// This file describes what an account holds, so that a node can compare it with a new binary and file.
+// This file describes what an account holds, so that a node can compare it with a new binary and
+// file.
 
 func init() { holdings.Of = holdingsOf }
 

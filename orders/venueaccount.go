@@ -5,8 +5,9 @@ import (
 	"strings"
 )
 
-// venueAccountCursor starts the name of a cursor whose remainder identifies the account at the venue.
-// Older releases keep any cursor in their checkpoints and copies, so it needs no format of its own.
+// venueAccountCursor starts the name of a cursor whose remainder identifies the account at the
+// venue. Older releases keep any cursor in their checkpoints and copies, so it needs no format of
+// its own.
 const venueAccountCursor = "venue-account/"
 
 // venueAccountIn returns the longest identity among the cursors, or "" if there is none.
@@ -37,8 +38,8 @@ func hasProgress(nextIn map[string]uint64) bool {
 	return false
 }
 
-// VenueAccount returns the longest identity that RecordVenueAccount has journalled, or "" if there is
-// none or the order manager has never started. It is runtime plumbing.
+// VenueAccount returns the longest identity that RecordVenueAccount has journalled, or "" if there
+// is none or the order manager has never started. It is runtime plumbing.
 func (a *Account) VenueAccount() string {
 	if identity := a.venueAccount.Load(); identity != nil {
 		return *identity

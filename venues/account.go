@@ -15,18 +15,19 @@ type AccountReader interface {
 
 // AccountInfo describes an account at a venue.
 type AccountInfo struct {
-	// ID is the same for all keys of the account, and is no secret. Journals store it, so its form must
-	// never change. It is empty if the venue gives none.
+	// ID is the same for all keys of the account, and is no secret. Journals store it, so its form
+	// must never change. It is empty if the venue gives none.
 	ID string
-	// Restrictions says in one phrase each why the account cannot trade. `failshut venue check` shows them.
+	// Restrictions says in one phrase each why the account cannot trade. `failshut venue check`
+	// shows them.
 	Restrictions []string
 }
 
 // accountWithin bounds the request for the account during a logon, which cancels wait for.
 const accountWithin = 2 * time.Second
 
-// verifyAccount returns an error if Config.VerifyAccount rejects the account. It asks the venue until
-// that has answered on this connection.
+// verifyAccount returns an error if Config.VerifyAccount rejects the account. It asks the venue
+// until that has answered on this connection.
 func (c *connection) verifyAccount(timeout time.Duration) error {
 	if c.accountRead || c.s.cfg.VerifyAccount == nil {
 		return nil

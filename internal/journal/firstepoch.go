@@ -13,11 +13,11 @@ const (
 	maxFirstEpoch = 50_000
 )
 
-// SeedEpoch makes a journal that does not exist yet start at an epoch that depends on random. Order IDs
-// contain the epoch, so a new data directory then rarely repeats those of an earlier one.
+// SeedEpoch makes a journal that does not exist yet start at an epoch that depends on random. Order
+// IDs contain the epoch, so a new data directory then rarely repeats those of an earlier one.
 //
-// It does nothing if any trace of a journal remains. One that was deleted must not get a higher epoch
-// by chance, because a cluster would take it for the journal that registered.
+// It does nothing if any trace of a journal remains. One that was deleted must not get a higher
+// epoch by chance, because a cluster would take it for the journal that registered.
 func SeedEpoch(fsys FS, dir string, random uint64) error {
 	if names, err := fsys.List(dir); len(names) > 0 || err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err

@@ -2,8 +2,8 @@ package journal
 
 import "iter"
 
-// ReplayDir is like Log.Replay for a journal that is not open. It writes nothing and takes no lock, so it
-// can fail while another process writes the journal.
+// ReplayDir is like Log.Replay for a journal that is not open. It writes nothing and takes no lock,
+// so it can fail while another process writes the journal.
 func ReplayDir(fs FS, dir string) iter.Seq2[Record, error] {
 	return func(yield func(Record, error) bool) {
 		c, err := findCheckpoint(fs, dir)
@@ -37,7 +37,8 @@ func findCheckpoint(fs FS, dir string) (latest Checkpoint, _ error) {
 	return latest, nil
 }
 
-// replayFrom yields the records of c, which may be zero, and then those after the last that it covers.
+// replayFrom yields the records of c, which may be zero, and then those after the last that it
+// covers.
 func replayFrom(fs FS, dir string, c Checkpoint, yield func(Record, error) bool) {
 	more := true
 	if c.Close > 0 {

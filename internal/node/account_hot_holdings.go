@@ -2,8 +2,8 @@ package node
 
 import "github.com/failshut/failshut/internal/util/holdings"
 
-// holdings describes the copy, or returns false while that is being loaded or updated. The owner's records
-// keep arriving meanwhile.
+// holdings describes the copy, or returns false while that is being loaded or updated. The owner's
+// records keep arriving meanwhile.
 func (h *hotState) holdings() (holdings.Account, bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

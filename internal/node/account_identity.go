@@ -19,8 +19,8 @@ type identityJournal interface {
 // identityGuard keeps an account from logging on to another venue account than its journal's. The
 // order manager then receives nothing from that account, and can send nothing to it.
 //
-// A flat journal is bound too. Its fill cursors, opening balances, execution IDs and PnL would all be
-// wrong in another account. It is safe for concurrent use.
+// A flat journal is bound too. Its fill cursors, opening balances, execution IDs and PnL would all
+// be wrong in another account. It is safe for concurrent use.
 type identityGuard struct {
 	journal identityJournal
 	now     func() market.Timestamp
@@ -57,11 +57,11 @@ func (g *identityGuard) check(found venueaccount.Identity) error {
 	return err
 }
 
-// verify checks the account of a logon, and is the value of venues.Config.VerifyAccount. Without an ID
-// the venue's last answer stands, so that one failed request does not let a wrong key through.
+// verify checks the account of a logon, and is the value of venues.Config.VerifyAccount. Without an
+// ID the venue's last answer stands, so that one failed request does not let a wrong key through.
 //
-// If the account is right, verify ends the condition and journals what the journal lacks of the identity.
-// Only a logon does that, so a mistake in a new config binds nothing.
+// If the account is right, verify ends the condition and journals what the journal lacks of the
+// identity. Only a logon does that, so a mistake in a new config binds nothing.
 func (g *identityGuard) verify(id string) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -25,8 +25,8 @@ func (decoder) account(data []byte) (info venues.AccountInfo, _ error) {
 	return info, f.err
 }
 
-// TestOrder has Binance validate a small market purchase with order.test, which places nothing. It is
-// for `failshut venue check`.
+// TestOrder has Binance validate a small market purchase with order.test, which places nothing. It
+// is for `failshut venue check`.
 func (c *conn) TestOrder(ctx context.Context, l venues.Listing) error {
 	p := params{"symbol": string(l.Instrument.Symbol()), "side": "BUY", "type": "MARKET"}
 	p["quantity"] = max(l.MinQty, l.Lot).String()

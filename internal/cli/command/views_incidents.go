@@ -6,8 +6,9 @@ import (
 	"strings"
 )
 
-// incidentsSummary returns the lines with which a status begins: for each incident its cause and the next
-// step, and then its consequences. It returns nothing for a healthy firm, or for an older node.
+// incidentsSummary returns the lines with which a status begins: for each incident its cause and
+// the next step, and then its consequences. It returns nothing for a healthy firm, or for an older
+// node.
 func incidentsSummary(status any) (out []member) {
 	shown := map[string]bool{} // runbooks
 	for _, i := range valueOf[[]any](status, "incidents") {
@@ -39,8 +40,9 @@ func linesOf(heading string, texts []any) (out []member) {
 	return out
 }
 
-// foldTrips removes from a status what only repeats the kill switches that its incidents list: their rows,
-// their reasons in the gate and their warnings. The row of an operator's kill switch stays until it is confirmed.
+// foldTrips removes from a status what only repeats the kill switches that its incidents list:
+// their rows, their reasons in the gate and their warnings. The row of an operator's kill switch
+// stays until it is confirmed.
 func foldTrips(status any, explained adviser) {
 	var listed []any
 	for _, i := range valueOf[[]any](status, "incidents") {

@@ -17,8 +17,8 @@ const (
 	lagShownMS           = 1000
 )
 
-// StatusSummary renders the responses of /status and /firm: the incidents, the firm, the node that sent them,
-// and tables of what needs attention. It returns false if it cannot read either.
+// StatusSummary renders the responses of /status and /firm: the incidents, the firm, the node that
+// sent them, and tables of what needs attention. It returns false if it cannot read either.
 func StatusSummary(status, firm []byte) (Preformatted, bool) {
 	s, errStatus := parseOrdered(status)
 	f, errFirm := parseOrdered(firm)
@@ -119,9 +119,9 @@ func refusalsSummary(rows []any) []member {
 	return []member{{"refused orders", fmt.Sprint(total, "; failshut account list shows why")}}
 }
 
-// alertsSummary returns two lines for each alert that fires in the firm, unless the node has grouped them
-// into incidents.
-// A problem takes time to raise its alert, so none may fire although there is one.
+// alertsSummary returns two lines for each alert that fires in the firm, unless the node has
+// grouped them into incidents. A problem takes time to raise its alert, so none may fire although
+// there is one.
 func alertsSummary(status any, problems bool) (out []member) {
 	firing := valueOf[[]any](status, "firing")
 	switch {

@@ -31,8 +31,8 @@ func NewRemote(cmd *cobra.Command) *Remote {
 	return r
 }
 
-// Selected reports whether a connection flag is set. Variables alone do not count, because they may belong
-// to another cluster.
+// Selected reports whether a connection flag is set. Variables alone do not count, because they may
+// belong to another cluster.
 func (r *Remote) Selected() bool {
 	f := &r.flags
 	return cmp.Or(f.addr, f.profile, f.member, f.tokenFile, f.files.CA, f.files.Cert, f.files.Key) != ""
@@ -72,8 +72,8 @@ func fetchBody(ctx context.Context, env *command.Env, f clientFlags, path string
 // planWait bounds the time that the plan adds to a drain.
 const planWait = 4 * time.Second
 
-// showDrainPlan prints what the successors would do with the strategies. With strict, it returns an error
-// unless that restricts nothing.
+// showDrainPlan prints what the successors would do with the strategies. With strict, it returns an
+// error unless that restricts nothing.
 func showDrainPlan(ctx context.Context, env *command.Env, f clientFlags, strict bool) error {
 	ctx, cancel := context.WithTimeout(ctx, planWait)
 	defer cancel()

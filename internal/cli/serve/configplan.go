@@ -29,8 +29,8 @@ func (p *planFlags) register(cmd *cobra.Command) {
 	cmd.MarkFlagsMutuallyExclusive("data", "profile")
 }
 
-// plan compares a valid node file with what its node holds. It returns false if the node has never traded,
-// or if a start would reject the file, which then has that error.
+// plan compares a valid node file with what its node holds. It returns false if the node has never
+// traded, or if a start would reject the file, which then has that error.
 func (p *planFlags) plan(ctx context.Context, env *command.Env, f *config.File) (redeploy.Report, bool) {
 	held, err := p.read(ctx, env, f)
 	if err == nil && len(held.Accounts) == 0 {

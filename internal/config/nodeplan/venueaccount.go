@@ -45,8 +45,8 @@ func VenueAccountOf(v config.Venue, a config.Account) venueaccount.Identity {
 }
 
 // fixAccountID returns what selects the account at a FIX broker, or "" if that is tag 1, which the
-// journal's records hold, or the key that signs the logon. The SenderCompID is the last resort: beside
-// any of the others it is like an API key, which may change.
+// journal's records hold, or the key that signs the logon. The SenderCompID is the last resort:
+// beside any of the others it is like an API key, which may change.
 func fixAccountID(s config.Session, sender string) string {
 	if !slices.ContainsFunc(s.Omit, func(o fixsession.Omission) bool {
 		return slices.Contains(o.Messages, fix44.MsgNewOrderSingle) && slices.Contains(o.Tags, fix44.Account)

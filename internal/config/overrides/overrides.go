@@ -141,7 +141,8 @@ func (s *Store) All() map[string]string {
 	return all
 }
 
-// ReadStored is like Store.All for the file at path, which need not exist. It validates no parameters.
+// ReadStored is like Store.All for the file at path, which need not exist. It validates no
+// parameters.
 func ReadStored(path string) (map[string]string, error) {
 	var f file
 	b, err := os.ReadFile(path) //nolint:gosec // in the data directory

@@ -139,8 +139,8 @@ func compareListed(h *Held, s Strategy) Outcome {
 	return o
 }
 
-// block keeps the strategies that are not among older out of the instruments. listed is parallel to the
-// strategies of file.
+// block keeps the strategies that are not among older out of the instruments. listed is parallel to
+// the strategies of file.
 func block(listed []Outcome, file *Manifest, older []string, instruments []market.Instrument) {
 	for n, s := range file.Strategies {
 		if slices.Contains(older, s.Name) {
@@ -178,8 +178,8 @@ func (h *Held) tradable(name string) []holdings.Position {
 	})
 }
 
-// compareState sets o.State. A strategy's state is stored in its first account, and a position in any of
-// its accounts makes the loss of that state a suspension.
+// compareState sets o.State. A strategy's state is stored in its first account, and a position in
+// any of its accounts makes the loss of that state a suspension.
 func (p *Plan) compareState(o *Outcome, held []Held, d Deployment) {
 	o.State = NotCompared
 	s, inFile := d.Accounts[o.Account].Strategy(o.Strategy)

@@ -16,7 +16,8 @@ var (
 	bolt = market.MustListed("SIM", "BOLT")
 )
 
-// fileWith returns a deployment whose strategies have a name and the initials of their symbols, as in "s:AB".
+// fileWith returns a deployment whose strategies have a name and the initials of their symbols, as
+// in "s:AB".
 func fileWith(strategies ...string) Deployment {
 	m := &Manifest{}
 	for _, text := range strategies {

@@ -55,7 +55,8 @@ func manifestOf(p *nodeplan.Plan, a nodeplan.AccountPlan) *Manifest {
 	return m
 }
 
-// Identify returns the value of Deployment.Identities for this executable. overrides is as in Holdings.
+// Identify returns the value of Deployment.Identities for this executable. overrides is as in
+// Holdings.
 func Identify(p *nodeplan.Plan, overrides map[string]string) (map[string]snapshots.Identity, error) {
 	all := map[string]snapshots.Identity{}
 	for _, s := range p.Strategies {

@@ -13,13 +13,14 @@ import (
 // KeeperConfig configures a Keeper.
 type KeeperConfig struct {
 	Deployment Deployment
-	// Compared, if not nil, receives each comparison on the order manager's goroutine. It must not block.
+	// Compared, if not nil, receives each comparison on the order manager's goroutine. It must not
+	// block.
 	Compared func(Plan)
 }
 
-// Keeper compares an account with the node's deployment, and journals the next manifest. It does that
-// whenever an order manager opens the account, before the first logon, and after each Refresh. It is safe
-// for concurrent use.
+// Keeper compares an account with the node's deployment, and journals the next manifest. It does
+// that whenever an order manager opens the account, before the first logon, and after each Refresh.
+// It is safe for concurrent use.
 type Keeper struct {
 	// Queue belongs in the order manager's Deps.Commits.
 	Queue *commit.Queue
@@ -60,7 +61,8 @@ func (k *Keeper) compare(a holdings.Account) {
 	}
 }
 
-// Held returns what the account held at the latest comparison, or false before the first. k may be nil.
+// Held returns what the account held at the latest comparison, or false before the first. k may be
+// nil.
 func (k *Keeper) Held() (Held, bool) {
 	if k == nil || k.last.Load() == nil {
 		return Held{}, false

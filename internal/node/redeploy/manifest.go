@@ -1,11 +1,12 @@
 // Package redeploy compares what an account holds with a new binary and config file.
 //
-// Each account's journal has a Manifest of what ran there last. Compare says what a start does with each
-// strategy's positions, stops and state. `config check`, `node drain` and the start itself all use it.
+// Each account's journal has a Manifest of what ran there last. Compare says what a start does with
+// each strategy's positions, stops and state. `config check`, `node drain` and the start itself all
+// use it.
 //
 // The manifest is an entry of a pseudo strategy, so copies, checkpoints and backups include it, and
-// releases that do not know it keep it. The identity of a strategy's state is not part of it, because
-// package snapshots stores that atomically with the state.
+// releases that do not know it keep it. The identity of a strategy's state is not part of it,
+// because package snapshots stores that atomically with the state.
 package redeploy
 
 import (
@@ -23,8 +24,8 @@ const (
 	manifestKey = commit.Node + "manifest"
 )
 
-// Manifest lists the strategies and contracts of an account. It keeps those that the file no longer has
-// for as long as they are held. It is stored as JSON, so fields can be added.
+// Manifest lists the strategies and contracts of an account. It keeps those that the file no longer
+// has for as long as they are held. It is stored as JSON, so fields can be added.
 type Manifest struct {
 	Strategies []Strategy        `json:"strategies"`
 	Contracts  []market.Contract `json:"contracts"` // of the instruments that the strategies name
@@ -70,7 +71,8 @@ type Held struct {
 	Strategies []holdings.Strategy `json:"strategies"`
 	// VenueAccount is as in holdings.Account.
 	VenueAccount string `json:"venue_account"`
-	// CancelsStops says that the node is running, and that its shutdown will cancel the account's stops.
+	// CancelsStops says that the node is running, and that its shutdown will cancel the account's
+	// stops.
 	CancelsStops bool `json:"cancels_stops"`
 }
 

@@ -13,9 +13,9 @@ import (
 	"github.com/failshut/failshut/orders"
 )
 
-// Read returns what the accounts of a journal hold, including those of which it is a standby's copy.
-// records is the result of journal.Log.Replay or journal.ReplayDir. A journal that does not exist holds
-// nothing.
+// Read returns what the accounts of a journal hold, including those of which it is a standby's
+// copy. records is the result of journal.Log.Replay or journal.ReplayDir. A journal that does not
+// exist holds nothing.
 func Read(records iter.Seq2[journal.Record, error], options Options) ([]Held, error) {
 	return ReadUpTo(records, options, math.MaxUint64)
 }
@@ -47,8 +47,8 @@ func ReadUpTo(records iter.Seq2[journal.Record, error], options Options, last jo
 	return held, nil
 }
 
-// ReadManifests returns the manifests in a journal that is not open. It is faster than Read, because it
-// skips the records of orders.
+// ReadManifests returns the manifests in a journal that is not open. It is faster than Read,
+// because it skips the records of orders.
 func ReadManifests(disk journal.FS, dir string) (map[market.Account]Manifest, error) {
 	held, err := Read(func(yield func(journal.Record, error) bool) {
 		for r, err := range journal.ReplayDir(disk, dir) {

@@ -51,8 +51,8 @@ type Successors struct {
 	Plans  []Report `json:"plans"`
 }
 
-// RisksRecord returns the replicated record in which a standby publishes p for an account. It names only
-// the strategies, so that it does not change with every fill.
+// RisksRecord returns the replicated record in which a standby publishes p for an account. It names
+// only the strategies, so that it does not change with every fill.
 func RisksRecord(node string, a market.Account, p Plan) (key, value string) {
 	const most = 32
 	var names []string
@@ -66,8 +66,9 @@ func RisksRecord(node string, a market.Account, p Plan) (key, value string) {
 
 func risksKey(node string, a market.Account) string { return "deploy/" + node + "/" + string(a) }
 
-// RisksOf returns the strategies of an account that a standby's binary and file would restrict if it took
-// over now. It is empty if that node has published none. It does not block, and any member may call it.
+// RisksOf returns the strategies of an account that a standby's binary and file would restrict if
+// it took over now. It is empty if that node has published none. It does not block, and any member
+// may call it.
 func RisksOf(from interface{ Get(string) records.Record }, node string, a market.Account) []string {
 	if value := from.Get(risksKey(node, a)).Value; value != "" {
 		return strings.Split(value, "\n")

@@ -89,7 +89,8 @@ func (o *Outcome) positionText() string {
 	return cmp.Or(shorten(parts), "flat")
 }
 
-// stops returns the quantities whose stops stay, are placed again by the start, and end with the shutdown.
+// stops returns the quantities whose stops stay, are placed again by the start, and end with the
+// shutdown.
 func (o *Outcome) stops() (kept, again, ended []string) {
 	for _, p := range o.Positions {
 		add := func(parts *[]string, qty market.Qty) {

@@ -14,8 +14,8 @@ import (
 
 // This file predicts the review of a start that has not happened yet.
 
-// Expect returns the identity with which this executable would start a strategy, or false if the strategy
-// restores no state. stored holds its overrides in the form of overrides.Join.
+// Expect returns the identity with which this executable would start a strategy, or false if the
+// strategy restores no state. stored holds its overrides in the form of overrides.Join.
 func Expect(p nodeplan.StrategyPlan, stored string) (_ Identity, restores bool, _ error) {
 	text, kept := overrides.Split(stored)
 	p = overrides.With(p, text)

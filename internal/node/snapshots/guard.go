@@ -33,8 +33,8 @@ type Host interface {
 	SuspendedAt(reason string) market.Timestamp
 	// Suspensions returns the strategy's active suspensions.
 	Suspensions() []risk.Latch
-	// OrderEvents counts the events of the strategy's orders that passed the gate. It leaves out that
-	// an order became unknown or was resolved, which every restart does to an open stop.
+	// OrderEvents counts the events of the strategy's orders that passed the gate. It leaves out
+	// that an order became unknown or was resolved, which every restart does to an open stop.
 	OrderEvents() uint64
 	// NeedsFiles reports whether a node that can run the strategy reads only snapshot files.
 	NeedsFiles() bool

@@ -6,8 +6,9 @@ import (
 	"github.com/failshut/failshut/risk"
 )
 
-// RiskAfterRecovery describes the state of a strategy that a restore or a takeover without a current copy has
-// suspended with l, and what it may do after a reset. It returns "" for any other kill switch.
+// RiskAfterRecovery describes the state of a strategy that a restore or a takeover without a
+// current copy has suspended with l, and what it may do after a reset. It returns "" for any other
+// kill switch.
 func RiskAfterRecovery(l risk.Latch) string {
 	switch {
 	case !l.Suspends():

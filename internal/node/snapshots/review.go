@@ -163,8 +163,8 @@ func judge(id Identity, stored commit.Entries, f Facts, local localState) verdic
 	return v
 }
 
-// acceptsBars returns errBarLength if the state has counted bars of another length. If the stamp lacks
-// that length, the stored bars tell.
+// acceptsBars returns errBarLength if the state has counted bars of another length. If the stamp
+// lacks that length, the stored bars tell.
 func (id Identity) acceptsBars(old Identity, stored commit.Entries) error {
 	differs := old.bars != id.bars
 	if old.bars == 0 {

@@ -78,8 +78,9 @@ func (svc *Service) otherMembers() []string {
 	return slices.DeleteFunc(slices.Sorted(slices.Values(svc.n.MemberIDs())), func(id string) bool { return id == svc.self() })
 }
 
-// allAlerts returns the alerts of all members without waiting for any. Those of the others date from the
-// latest call of Firm, which a running node makes every five seconds. The result is not nil.
+// allAlerts returns the alerts of all members without waiting for any. Those of the others date
+// from the latest call of Firm, which a running node makes every five seconds. The result is not
+// nil.
 func (svc *Service) allAlerts() []memberAlert {
 	out := svc.ownAlerts()
 	for _, id := range svc.otherMembers() {

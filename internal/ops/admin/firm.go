@@ -231,7 +231,8 @@ func (svc *Service) downIn(a market.Account) []downStrategy {
 	return down
 }
 
-// isIdle reports whether one of this node's accounts has strategies, none of which can open a position.
+// isIdle reports whether one of this node's accounts has strategies, none of which can open a
+// position.
 func (svc *Service) isIdle(a market.Account) (idle bool) {
 	for _, s := range svc.n.Plan().Strategies {
 		if !s.Trades(a) {

@@ -20,8 +20,8 @@ type suspendedStrategy struct {
 	latch risk.Latch
 }
 
-// suspendedIn returns those within a scope. It leaves out a suspension with another reason, such as unusable
-// bars, which needs a reset of its own.
+// suspendedIn returns those within a scope. It leaves out a suspension with another reason, such as
+// unusable bars, which needs a reset of its own.
 func (svc *Service) suspendedIn(scope risk.Scope) (out []suspendedStrategy) {
 	for _, l := range svc.n.Risk.Latches() {
 		if text := snapshots.RiskAfterRecovery(l); text != "" && scope.Covers(l.Scope) {
@@ -34,8 +34,9 @@ func (svc *Service) suspendedIn(scope risk.Scope) (out []suspendedStrategy) {
 	return out
 }
 
-// release clears the listed suspensions that x has not cleared, and adds them to x. Each is a reset of its own in
-// the ledger, by the operator of the request, so the ledger's rules apply as if the operator had sent it.
+// release clears the listed suspensions that x has not cleared, and adds them to x. Each is a reset
+// of its own in the ledger, by the operator of the request, so the ledger's rules apply as if the
+// operator had sent it.
 func (svc *Service) release(ctx context.Context, listed []suspendedStrategy, r risk.ResetRequest, x *risk.ResetResult) {
 	r.Expect = 0 // the first reset has checked the revision, and changed it
 	for i := range listed {

@@ -19,8 +19,9 @@ import (
 // HoldingsPath is the endpoint that returns redeploy.Holdings.
 const HoldingsPath = "/api/v1/node/holdings"
 
-// ReadHoldings returns what the node with the data directory dir holds, and writes nothing. It asks that node
-// through its socket. If the node is stopped, or does not serve the request, it reads the directory.
+// ReadHoldings returns what the node with the data directory dir holds, and writes nothing. It asks
+// that node through its socket. If the node is stopped, or does not serve the request, it reads the
+// directory.
 func ReadHoldings(ctx context.Context, f *config.File, dir string) (redeploy.Holdings, error) {
 	socket := f.Node.Admin.Socket.Path
 	if !filepath.IsAbs(socket) {
@@ -50,8 +51,8 @@ func DecodeHoldings(body []byte) (h redeploy.Holdings, _ error) {
 	return h, nil
 }
 
-// PlanStart returns what a start of this binary with f would do with h. f must have passed Check. An error
-// wraps nodeplan.ErrKind if the start would reject f.
+// PlanStart returns what a start of this binary with f would do with h. f must have passed Check.
+// An error wraps nodeplan.ErrKind if the start would reject f.
 func PlanStart(f *config.File, defs strategy.Defs, h redeploy.Holdings) (redeploy.Plan, error) {
 	earlier := redeploy.Earlier{
 		Manifests: redeploy.ManifestsOf(h.Accounts),

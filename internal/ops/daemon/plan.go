@@ -12,8 +12,8 @@ import (
 )
 
 // LoadPlan returns the plan of f for a node without a data directory. Like Open, it loads the omitted
-// terms of the instruments from their venues, through env.Dial, and retains what the journal on env.Disk
-// may still hold. Paths are relative to folder.
+// terms of the instruments from their venues, through env.Dial, and retains what the journal on
+// env.Disk may still hold. Paths are relative to folder.
 func LoadPlan(ctx context.Context, f *config.File, defs strategy.Defs, env *node.Env, folder string) (*nodeplan.Plan, error) {
 	host := hostOf(env, folder)
 	f, listings, err := loadInstruments(ctx, f, host, false)

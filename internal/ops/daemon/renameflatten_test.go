@@ -8,7 +8,8 @@ import (
 	"github.com/failshut/failshut/strategy"
 )
 
-// The owner runs s-v2 as a new strategy, which enters after a standby has started with renamed_from.
+// The owner runs s-v2 as a new strategy, which enters after a standby has started with
+// renamed_from.
 func TestFlattenSeparatesARenamedStrategyFromAnotherWithItsName(t *testing.T) {
 	for name, takeover := range map[string]bool{"through the standby": false, "after its takeover": true} {
 		t.Run(name, func(t *testing.T) {

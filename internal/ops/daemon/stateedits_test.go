@@ -67,8 +67,8 @@ func (s *dipper[T]) OnBar(c *strategy.Context, b feeds.Bar) error {
 	return nil
 }
 
-// startPlan returns the plan of `config check` for the current file and strategies, with one line for each
-// strategy and each risk.
+// startPlan returns the plan of `config check` for the current file and strategies, with one line
+// for each strategy and each risk.
 func (r *trader) startPlan() string {
 	r.t.Helper()
 	var held redeploy.Holdings

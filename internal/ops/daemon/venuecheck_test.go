@@ -19,8 +19,8 @@ import (
 	"github.com/failshut/failshut/venues/venuetest"
 )
 
-// expectCheck runs `venue check` on the node's directory. It requires that the check passes, sends no
-// order, and has a step that starts with each of want. It returns the steps, one a line.
+// expectCheck runs `venue check` on the node's directory. It requires that the check passes, sends
+// no order, and has a step that starts with each of want. It returns the steps, one a line.
 func (r *trader) expectCheck(want ...string) string {
 	r.t.Helper()
 	file, _ := r.load(r.text)

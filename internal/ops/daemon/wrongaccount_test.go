@@ -181,7 +181,8 @@ func TestPaperJournalDoesNotLogOnToTheBroker(t *testing.T) {
 	})
 }
 
-// A restore and a takeover without a copy take their positions from the venue, and reset the cursors.
+// A restore and a takeover without a copy take their positions from the venue, and reset the
+// cursors.
 func TestRestoredJournalKeepsItsAccount(t *testing.T) {
 	withStocks(t, 1, func(r *trader) {
 		r.start()

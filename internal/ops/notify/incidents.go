@@ -99,8 +99,8 @@ func (g *grouper) step(s *state, in situation) (out []message) {
 	return append(out, g.announcePositions(s, positions, in)...)
 }
 
-// attributeInGroup is attribute, except that a yield also belongs to the cause that any account of the same
-// change has.
+// attributeInGroup is attribute, except that a yield also belongs to the cause that any account of
+// the same change has.
 func attributeInGroup(s subject, possible []subject, changes map[string]*fitness.Change) string {
 	own := changes[s.Account]
 	if s.Name != yielded || own == nil {
@@ -183,8 +183,9 @@ func (g *grouper) changes(s *state, in situation) (out []finding) {
 	return out
 }
 
-// takeoverOf returns the finding for a failover or a yield. Only the Raft log says which node has lost the
-// account: the last announced owner may be an earlier one, and a node that was paused still responds.
+// takeoverOf returns the finding for a failover or a yield. Only the Raft log says which node has
+// lost the account: the last announced owner may be an earlier one, and a node that was paused
+// still responds.
 func takeoverOf(account string, c *fitness.Change, runbooks string) finding {
 	f := finding{
 		subject:  subject{Name: failover, Node: c.To, Account: account, Peer: c.From},
@@ -198,9 +199,9 @@ func takeoverOf(account string, c *fitness.Change, runbooks string) finding {
 	return f
 }
 
-// moveOf returns the finding for a change that the Raft log does not record as a takeover. last is the
-// account's latest move, or nil. Without a record that it left was, reachability decides: the leadership has
-// no record, and a move replaces that of the failover before it.
+// moveOf returns the finding for a change that the Raft log does not record as a takeover. last is
+// the account's latest move, or nil. Without a record that it left was, reachability decides: the
+// leadership has no record, and a move replaces that of the failover before it.
 func (g *grouper) moveOf(account, was string, last *fitness.Change, in situation) finding {
 	is := in.owners[account]
 	f := finding{subject: subject{Name: moved, Node: is, Account: account, Peer: was}, Severity: info}

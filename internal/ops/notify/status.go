@@ -27,7 +27,8 @@ type Incident struct {
 	Trips    []string `json:"trips"`  // the IDs of the kill switches that it covers
 }
 
-// MemberAlert is an alert that fires on a member. One without labels, as from an older release, is not grouped.
+// MemberAlert is an alert that fires on a member. One without labels, as from an older release, is
+// not grouped.
 type MemberAlert struct {
 	Node string
 	slo.Alert
@@ -41,8 +42,8 @@ type symptom struct {
 	latch  risk.Latch // if it is a kill switch
 }
 
-// Incidents groups the cluster's alerts and kill switches by the rule of the notifications, the most urgent
-// first. It keeps no state and has no delays, so it needs no receiver and no leader.
+// Incidents groups the cluster's alerts and kill switches by the rule of the notifications, the
+// most urgent first. It keeps no state and has no delays, so it needs no receiver and no leader.
 func Incidents(n *node.Node, alerts []MemberAlert, runbooks string) []Incident {
 	v := clusterView(n)
 	kills := n.KillSwitches()

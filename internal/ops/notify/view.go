@@ -97,7 +97,8 @@ func viewOf(n *node.Node, alerts *slo.Monitor) view {
 	return v
 }
 
-// alert returns the finding for an alert of a member, with its venue and the node whose failure may explain it.
+// alert returns the finding for an alert of a member, with its venue and the node whose failure may
+// explain it.
 func (v *view) alert(a slo.Alert, member string) finding {
 	f := findingOf(a, member)
 	f.Venue = cmp.Or(v.venues[f.Account], f.Venue)

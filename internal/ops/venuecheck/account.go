@@ -13,8 +13,8 @@ import (
 	"github.com/failshut/failshut/venues"
 )
 
-// This file predicts whether a node could trade the account. Its findings are warnings, which do not
-// change the exit status.
+// This file predicts whether a node could trade the account. Its findings are warnings, which do
+// not change the exit status.
 
 // orderTester is a venues.Conn whose venue validates an order without placing it.
 type orderTester interface {
@@ -103,8 +103,8 @@ func heldOf(held []venues.Holding, asset string) market.Qty {
 	return 0
 }
 
-// differences describes the positions in which the venue's holdings differ from the journal. Balances
-// count from the opening ones, which a first start takes from the venue.
+// differences describes the positions in which the venue's holdings differ from the journal.
+// Balances count from the opening ones, which a first start takes from the venue.
 func (c *driverCheck) differences(held []venues.Holding) (out []string) {
 	atVenue := map[market.Symbol]market.Qty{}
 	switch e := c.expected; {

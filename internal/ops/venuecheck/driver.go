@@ -29,10 +29,10 @@ type driverCheck struct {
 	listings []venues.Listing
 }
 
-// Driver checks an account's connection, clock, credentials, instruments, permission, holdings, cash,
-// open orders and settings, and compares it with what a node expects.
-// If order is not nil and those pass, it places and cancels that order. A contract in env without a
-// tick is not compared with the venue's terms. env.Log and env.Dial must be set.
+// Driver checks an account's connection, clock, credentials, instruments, permission, holdings,
+// cash, open orders and settings, and compares it with what a node expects. If order is not nil and
+// those pass, it places and cancels that order. A contract in env without a tick is not compared
+// with the venue's terms. env.Log and env.Dial must be set.
 func Driver(ctx context.Context, driver venues.Driver, env venues.Env, e Expected, order *Order) []Step {
 	c := &driverCheck{steps: steps{account: env.Account}, traits: driver.Traits(), expected: e}
 	c.connection = newConnection(env, cmp.Or(c.traits.Timeout, defaultTimeout))
@@ -124,7 +124,8 @@ func termsOf(l venues.Listing) string {
 	return text
 }
 
-// checkHoldings lists the holdings and the cash. With compare, it warns of differences from the journal.
+// checkHoldings lists the holdings and the cash. With compare, it warns of differences from the
+// journal.
 func (c *driverCheck) checkHoldings(ctx context.Context, compare bool) {
 	var holdings []venues.Holding
 	if !c.passed("holdings", c.call(ctx, func(ctx context.Context) (err error) {

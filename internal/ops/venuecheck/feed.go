@@ -25,8 +25,8 @@ const (
 	pastPeriod  = 6 * 24 * time.Hour // spans a long weekend, and is one page at Alpaca and Binance
 )
 
-// checkFeeds reads quotes and past bars from each feed that has an adapter. With Options.Account, it
-// checks only the feeds of that account's venue. Its findings are warnings.
+// checkFeeds reads quotes and past bars from each feed that has an adapter. With Options.Account,
+// it checks only the feeds of that account's venue. Its findings are warnings.
 func checkFeeds(ctx context.Context, f *config.File, targets []target, o Options) (all []Step) {
 	for i, symbols := range f.Node.FeedSymbols() {
 		feed, s := f.Node.Feeds[i], steps{}
@@ -55,7 +55,8 @@ func checkFeeds(ctx context.Context, f *config.File, targets []target, o Options
 	return all
 }
 
-// readQuotes runs a feed, without its recording, until each symbol has a quote. It returns the first one's.
+// readQuotes runs a feed, without its recording, until each symbol has a quote. It returns the
+// first one's.
 func readQuotes(ctx context.Context, feed config.Feed, env feeds.Env, o Options) (feeds.Quote, error) {
 	source, err := feedrun.NewSource(feed.Format, feed.Driver, env)
 	if err != nil {

@@ -70,7 +70,8 @@ func (t target) baseline(data string) map[string]market.Qty {
 	return state.Baseline
 }
 
-// warnOfWrongAccount reports whether the venue's account, whose ID may be unknown, is not the journal's.
+// warnOfWrongAccount reports whether the venue's account, whose ID may be unknown, is not the
+// journal's.
 func (s *steps) warnOfWrongAccount(e Expected, id string) bool {
 	if id != "" {
 		e.Configured.ID = id

@@ -1,5 +1,5 @@
-// Package holdings lets a node see what the journal holds for each strategy of an account, without adding
-// to the public API of package orders.
+// Package holdings lets a node see what the journal holds for each strategy of an account, without
+// adding to the public API of package orders.
 package holdings
 
 import (
@@ -12,7 +12,8 @@ type Position struct {
 	Qty        market.Qty        `json:"qty"`    // negative if short
 	Stops      market.Qty        `json:"stops"`  // the quantity of its stops on the closing side
 	Orders     int               `json:"orders"` // open orders, including stops
-	// Bracketed is the quantity that has a bracket's stop-loss, which a start places if it is missing.
+	// Bracketed is the quantity that has a bracket's stop-loss, which a start places if it is
+	// missing.
 	Bracketed market.Qty `json:"bracketed"`
 }
 
@@ -20,7 +21,8 @@ type Position struct {
 type Strategy struct {
 	Name      string     `json:"name"`
 	Positions []Position `json:"positions"` // sorted; without those that are flat and have no order
-	// Entries holds the node's own entries. Of the state and of each log of bars, it has only one byte.
+	// Entries holds the node's own entries. Of the state and of each log of bars, it has only one
+	// byte.
 	Entries map[string][]byte `json:"entries"`
 	Loss    uint8             `json:"loss"` // a commit.Loss
 }
@@ -33,6 +35,6 @@ type Account struct {
 	VenueAccount string `json:"venue_account,omitempty"` // see venueaccount.Parse; empty if unknown
 }
 
-// Of returns the accounts of an *orders.Checkpoint or an *orders.Replayed. Package orders sets it during
-// initialisation.
+// Of returns the accounts of an *orders.Checkpoint or an *orders.Replayed. Package orders sets it
+// during initialisation.
 var Of func(source any) []Account

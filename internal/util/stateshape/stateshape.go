@@ -1,5 +1,5 @@
-// Package stateshape lets a node see which earlier versions of a strategy.Saved state the current type
-// extends, without adding to the public API of package strategy.
+// Package stateshape lets a node see which earlier versions of a strategy.Saved state the current
+// type extends, without adding to the public API of package strategy.
 package stateshape
 
 import "slices"
@@ -12,16 +12,16 @@ type Shape struct {
 	VersionWithout func(fields []string) int
 }
 
-// Of returns the Shape of a strategy, or nil unless its StateVersion is that of Saved. Package strategy
-// replaces it during initialisation.
+// Of returns the Shape of a strategy, or nil unless its StateVersion is that of Saved. Package
+// strategy replaces it during initialisation.
 var Of = func(any) *Shape { return nil }
 
-// maxGuesses bounds the search for a version whose fields are unknown. It covers any of ten optional
-// fields, or any two of forty.
+// maxGuesses bounds the search for a version whose fields are unknown. It covers any of ten
+// optional fields, or any two of forty.
 const maxGuesses = 1024
 
-// Extends reports whether s, which may be nil, differs from an earlier version only by added optional
-// fields. fields holds the Fields of that version, or nil if they were not stored.
+// Extends reports whether s, which may be nil, differs from an earlier version only by added
+// optional fields. fields holds the Fields of that version, or nil if they were not stored.
 func (s *Shape) Extends(version int, fields []string) bool {
 	if s == nil {
 		return false

@@ -40,7 +40,8 @@ func Parse(text string) Identity {
 	return Identity{Kind: kind, Environment: environment, ID: id}
 }
 
-// String describes i, as in `the live alpaca account "1234"`. The ID is the venue's text, so it is quoted.
+// String describes i, as in `the live alpaca account "1234"`. The ID is the venue's text, so it is
+// quoted.
 func (i Identity) String() string {
 	switch {
 	case i.Kind == Simulated:
