@@ -19,6 +19,7 @@ import (
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy"
+	"github.com/failshut/failshut/venues/venuetest"
 )
 
 // singleEntry buys ten shares once in its life, so it buys again if it loses its state.
@@ -186,11 +187,14 @@ func TestLossOfAnOwnerWithoutACopyReadsAsOneIncident(t *testing.T) {
 	})
 }
 
-// restore restarts the node as `failshut restore` leaves it.
-func (d *desk) restore() {
+// restore restarts the node as `failshut restore` leaves it, and calls meanwhile while it is down.
+func (d *desk) restore(meanwhile ...func()) {
 	text, _ := d.status()
 	d.want(text, "firm 1 of 1 accounts trading", "alerts none firing", "!incident")
 	d.Kill("n1")
+	for _, f := range meanwhile {
+		f()
+	}
 	d.Configure = func(_ *nodetest.Process, _ *nodeplan.Plan, env *node.Env) {
 		env.Restored = map[market.Account]uint64{"A1": 1000}
 	}
@@ -231,6 +235,28 @@ func TestPlainResetAfterARestoreLeavesTheStrategiesSuspended(t *testing.T) {
 		_, err = d.reset("ann", control.ResetRequest{Scope: "A1/*/*", ReleaseSuspended: true})
 		d.must(err)
 		d.wantLatches()
+	})
+}
+
+func TestRestorePagesForAStopThatIsGone(t *testing.T) {
+	withDesk(t, []string{"n1"}, func(d *desk) {
+		d.restore(func() {
+			for _, o := range d.Exchange.State().Orders {
+				if o.Type == market.Stop {
+					_, err := d.Exchange.Cancel(venuetest.Ref{Serial: o.Serial}, "")
+					d.must(err)
+				}
+			}
+		})
+		_, status := d.status()
+		for _, symbol := range []string{"SAA", "SAB"} { // the second never had a stop
+			if !slices.ContainsFunc(status.Firing, func(a admin.Firing) bool {
+				return a.Name == "FailshutUnprotectedPosition" && a.Severity == "page" &&
+					strings.Contains(a.Summary, symbol) && !strings.Contains(a.Summary, "lost its stop")
+			}) {
+				t.Errorf("alerts %+v, want a page for %s", status.Firing, symbol)
+			}
+		}
 	})
 }
 
