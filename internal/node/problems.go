@@ -39,7 +39,8 @@ func (n *Node) problems() []telemetry.Problem {
 	for _, f := range n.plan.Feeds {
 		add(telemetry.Topic{Feed: f.Name, Venue: f.Venue}, n.FeedConditions.Of(f.Name), telemetry.FeedLost)
 	}
-	return slices.Concat(out, n.strategies.warmupProblems(), n.strategies.overloadProblems(), n.strategies.downProblems(), n.leftoverProblems())
+	return slices.Concat(out, n.strategies.warmupProblems(), n.strategies.overloadProblems(),
+		n.strategies.downProblems(), n.leftoverProblems())
 }
 
 // leftoverProblems returns a problem for each leftover of the accounts on this node.

@@ -23,7 +23,8 @@ var (
 	targetLabels   = []string{"strategy", "account", "kind"}
 	targetsWaiting = desc("targets_waiting", "Targets that are waiting, by kind: exit, hedge or entry.", targetLabels...)
 	targetsOldest  = desc("targets_waiting_oldest_seconds", "Longest time for which a waiting target has been blocked in an open market.", targetLabels...)
-	targetsRecent  = desc("targets_unreached_recent", "Instruments with a target that ended unreached in the last 15 minutes, or is still unbalanced.", targetLabels...)
+	targetsRecent  = desc("targets_unreached_recent",
+		"Instruments with a target that ended unreached in the last 15 minutes, or is still unbalanced.", targetLabels...)
 )
 
 // WatchTargets exports the counts of waiting and unreached targets. Call it at most once.
