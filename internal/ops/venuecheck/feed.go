@@ -14,7 +14,6 @@ import (
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/internal/config"
 	"github.com/failshut/failshut/internal/node/feedrun"
-	"github.com/failshut/failshut/internal/ops/datadir"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/supervision"
 )
@@ -26,8 +25,9 @@ const (
 )
 
 // checkFeeds reads quotes and past bars from each feed that has an adapter. With Options.Account,
-// it checks only the feeds of that account's venue. Its findings are warnings.
-func checkFeeds(ctx context.Context, f *config.File, targets []target, o Options) (all []Step) {
+// it checks only the feeds of that account's venue. Its findings are warnings. inUse is true if
+// a node may be connected to them.
+func checkFeeds(ctx context.Context, f *config.File, targets []target, inUse bool, o Options) (all []Step) {
 	for i, symbols := range f.Node.FeedSymbols() {
 		feed, s := f.Node.Feeds[i], steps{}
 		if at := slices.IndexFunc(targets, func(t target) bool { return t.venue.Name == feed.Venue }); at >= 0 {
@@ -40,8 +40,8 @@ func checkFeeds(ctx context.Context, f *config.File, targets []target, o Options
 			Venue: feed.Venue, Symbols: symbols, Dir: filepath.Dir(f.Name), Snapshots: feeds.Rate(feed.Snapshots),
 			Dial: o.Dial,
 		}
-		if check := "quotes " + feed.Name; datadir.InUse(o.Data) {
-			s.add(check, Skipped, "a second connection could end that of the running node; see failshut status")
+		if check := "quotes " + feed.Name; inUse {
+			s.add(check, Skipped, "a second connection could end that of a running node; see failshut status")
 		} else if quote, err := readQuotes(ctx, feed, env, o); err != nil {
 			s.add(check, Warning, "%v", err)
 		} else {

@@ -11,6 +11,7 @@ import (
 	"github.com/failshut/failshut/internal/config"
 	"github.com/failshut/failshut/internal/config/registry"
 	"github.com/failshut/failshut/internal/node"
+	"github.com/failshut/failshut/internal/ops/datadir"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/venues"
 )
@@ -32,6 +33,7 @@ type Options struct {
 type target struct {
 	venue   config.Venue
 	account config.Account
+	rival   string // another node of the account that is running, or ""
 }
 
 // Run checks the accounts of a valid node file, one after the other. It returns ErrSelection or
@@ -43,13 +45,19 @@ func Run(ctx context.Context, f *config.File, o Options) (Report, error) {
 	}
 	var all []Step
 	journalled, unreadable := readJournal(o.Data)
-	for _, t := range targets {
+	if o.Dial == nil {
+		o.Dial = new(net.Dialer).DialContext
+	}
+	running := runningPeers(ctx, f.Node, o)
+	for i := range targets {
+		t := &targets[i]
+		t.findRival(f.Node.Node.ID, running)
 		e := t.expected(o.Data, journalled)
 		e.Err = unreadable
 		all = append(all, t.check(ctx, f, e, o)...)
 	}
 	if o.Feeds {
-		all = append(all, checkFeeds(ctx, f, targets, o)...)
+		all = append(all, checkFeeds(ctx, f, targets, len(running) > 0 || datadir.InUse(o.Data), o)...)
 	}
 	return NewReport(all), ctx.Err()
 }
@@ -62,7 +70,7 @@ func selectTargets(n *config.Node, o Options) (out []target, err error) {
 				continue
 			}
 			if known = append(known, a.Account); o.Account == "" || o.Account == a.Account {
-				out = append(out, target{v, a})
+				out = append(out, target{venue: v, account: a})
 			}
 		}
 	}
@@ -81,10 +89,12 @@ func selectTargets(n *config.Node, o Options) (out []target, err error) {
 }
 
 func (t target) check(ctx context.Context, f *config.File, e Expected, o Options) []Step {
+	s := steps{account: t.account.Account}
+	if t.rival != "" && o.Order != nil {
+		s.add("order", Failed, "node %s is running, and would stop the account on seeing the order; stop it first", t.rival)
+		return s.list
+	}
 	if driver, ok := t.venue.Driver.(venues.Driver); ok {
-		if o.Dial == nil {
-			o.Dial = new(net.Dialer).DialContext
-		}
 		return Driver(ctx, driver, venues.Env{
 			Venue: string(t.venue.Name), Account: t.account.Account, Contracts: contractsAt(f.Node, t.venue.Name),
 			Log: o.Log, Dial: o.Dial,
@@ -93,7 +103,6 @@ func (t target) check(ctx context.Context, f *config.File, e Expected, o Options
 	if t.venue.Kind == registry.FIX {
 		return t.checkFIX(ctx, f, e, o)
 	}
-	s := steps{account: t.account.Account}
 	result := Skipped
 	if o.Order != nil {
 		result = Failed

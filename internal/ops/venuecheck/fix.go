@@ -44,6 +44,10 @@ func (t target) checkFIX(ctx context.Context, f *config.File, e Expected, o Opti
 	if !c.passed("credentials", err) {
 		return c.list
 	}
+	if why := t.whyNoLogon(f.Node.Node.ID, e, o); why != "" {
+		c.add("connection", Skipped, "%s", why)
+		return c.list
+	}
 	c.conn = &fixsession.Conn{Settings: settings.Settings, Now: time.Now}
 	c.conn.Settings.Addr, c.conn.Settings.Sender, c.conn.Settings.Target = t.account.Addr, t.account.Sender, t.account.Target
 	lock, err := lockData(f.Node, o.Data)

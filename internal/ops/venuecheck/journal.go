@@ -15,6 +15,7 @@ import (
 
 // Expected is what a starting node expects of an account. The zero value is that of a first start.
 type Expected struct {
+	Opened     bool                  // the journal has the account
 	Recorded   venueaccount.Identity // in the journal
 	Configured venueaccount.Identity
 	Positions  map[market.Symbol]market.Qty
@@ -39,6 +40,7 @@ func (t target) expected(data string, journalled []redeploy.Held) Expected {
 		if a.Account != t.account.Account {
 			continue
 		}
+		e.Opened = true
 		e.Recorded = venueaccount.Parse(a.VenueAccount)
 		for _, s := range a.Strategies {
 			for _, p := range s.Positions {
