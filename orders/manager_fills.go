@@ -24,7 +24,8 @@ type Fill struct {
 }
 
 // Cursor stores a session's progress in the journal, after the messages delivered before it. From
-// then on, SessionCallbacks.NextIn returns Seq + 1 for Session. A takeover clears the sessions' cursors.
+// then on, SessionCallbacks.NextIn returns Seq + 1 for Session. A takeover clears the sessions'
+// cursors.
 type Cursor struct{ Origin }
 
 func (Fill) inbound()   {}

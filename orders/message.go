@@ -162,8 +162,8 @@ type Recalled struct {
 	Committed commit.Stored[Event]
 }
 
-// AskPositions requests the account's positions from the venue. During a takeover, the request is ignored
-// while any order but a stop is live. Otherwise it brings the next position check forward.
+// AskPositions requests the account's positions from the venue. During a takeover, the request is
+// ignored while any order but a stop is live. Otherwise it brings the next position check forward.
 type AskPositions struct{}
 
 // Copied wraps a message received on the venue's drop copy session. An [Account] hands these

@@ -92,8 +92,8 @@ type Deps struct {
 	// node has registered, and so knows that it was not reset.
 	Now func() Reading
 	// Suspended, if set, returns CodeWrongAccount, CodeKeyRefused or CodeBanned while an account can
-	// send no orders for that reason, and otherwise "". The account is then CANCEL_ONLY. It is polled,
-	// and must not block or call the Engine.
+	// send no orders for that reason, and otherwise "". The account is then CANCEL_ONLY. It is
+	// polled, and must not block or call the Engine.
 	Suspended func(market.Account) Code
 }
 

@@ -335,6 +335,9 @@ func (e *Engine) modeOf(now Reading, scope string, body *GatezBody) (Mode, []Rea
 		if latched, code, at := e.latched(k); latched.Severity() > m.Severity() {
 			m, reasons = latched, append([]Reason{{code, at}}, reasons...)
 		}
+		if at, code := e.gates[a].restrictionOver(k); at != nil && m == Open {
+			m, reasons = ReduceOnly, []Reason{{code, *at}}
+		}
 		body.Scopes = append(body.Scopes, GatezScope{AccountScope(a), m})
 		mode = mode.Merge(m)
 		for _, r := range reasons {

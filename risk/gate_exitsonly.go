@@ -28,6 +28,27 @@ func (e *Engine) AllowOnlyExits(a market.Account, scopes map[Scope]bool) {
 // restricts reports whether the orders of some leaves may only reduce positions.
 func (g *Gate) restricts(v *view) bool { return v.restricts() || g.exitsOnly.Load() != nil }
 
+// restrictionOver returns a restriction whose scope includes all of k, or nil. g may be nil.
+func (g *Gate) restrictionOver(k Scope) (*Scope, Code) {
+	v := g.restrictedView()
+	if v == nil {
+		return nil, ""
+	}
+	for _, l := range *g.leaves.Load() {
+		if int(l.at) >= len(v.places) {
+			break
+		}
+		named := k
+		if full := l.instrument.String(); k.Instrument == symbolOf(full) {
+			named.Instrument = full
+		}
+		if at, code := g.restriction(v, l); at != nil && at.Covers(named) {
+			return at, code
+		}
+	}
+	return nil, ""
+}
+
 // restriction is view.restriction with the scopes of AllowOnlyExits.
 func (g *Gate) restriction(v *view, l *leaf) (*Scope, Code) {
 	if covering := g.exitsOnly.Load(); covering != nil && int(l.at) < len(*covering) && (*covering)[l.at] != nil {

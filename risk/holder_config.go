@@ -85,7 +85,8 @@ func (h *Holder) inLine(l *ledger, d Duty) []string {
 	older := func(version uint64) bool {
 		return slices.ContainsFunc(nodes, func(node string) bool { return l.nodes[node].reads < version })
 	}
-	// Each node waits for the first, so all must arrive at the same order, also those of older releases.
+	// Each node waits for the first, so all must arrive at the same order, also those of older
+	// releases.
 	if older(commitsVersion) {
 		return nodes
 	}

@@ -99,8 +99,8 @@ func (s *runState) boundsByFirstFill() bool { return s.rules.atLeast(3) && !s.on
 // stop. Otherwise the strategy holds them all.
 func (s *runState) exitsBesideUnknown() bool { return s.rules.atLeast(3) }
 
-// pollsBlockedBrackets reports whether a bracket whose stop is working is reviewed when its gate opens.
-// Otherwise that waits for the next change of the quote.
+// pollsBlockedBrackets reports whether a bracket whose stop is working is reviewed when its gate
+// opens. Otherwise that waits for the next change of the quote.
 func (s *runState) pollsBlockedBrackets() bool { return s.rules.atLeast(3) && !s.onHistory() }
 
 // netsFees reports whether a fee in the instrument itself is distinguished from a sale, and leaves no
@@ -126,8 +126,8 @@ func (s *runState) warmsBesideSaved() bool { return s.rules.atLeast(3) && s.comm
 // showsPastPositions reports whether a handled bar is replayed with the position of its time.
 func (s *runState) showsPastPositions() bool { return s.rules.atLeast(3) && s.commitsState() }
 
-// keepsForeignBrackets reports whether the levels of a position in an instrument that the run lacks stay
-// in the journal, for a run that has it again.
+// keepsForeignBrackets reports whether the levels of a position in an instrument that the run lacks
+// stay in the journal, for a run that has it again.
 func (s *runState) keepsForeignBrackets() bool { return s.rules.atLeast(3) }
 
 // readsClockPerHandler reports whether each handler call has its own time. Otherwise it has that of

@@ -226,8 +226,8 @@ func shapeOf(t reflect.Type) *shape {
 	return first.(*shape)
 }
 
-// omitsZero reports whether omitzero leaves out the zero value of t. An IsZero method can prevent that,
-// and Restore then requires the field.
+// omitsZero reports whether omitzero leaves out the zero value of t. An IsZero method can prevent
+// that, and Restore then requires the field.
 func omitsZero(t reflect.Type) bool {
 	zero, decides := reflect.TypeAssert[interface{ IsZero() bool }](reflect.New(t))
 	return !decides || zero.IsZero()

@@ -53,8 +53,8 @@ type Config struct {
 	// it. See [CashReader].
 	Cash bool
 	// VerifyAccount, if not nil, is called before each logon is reported, with the ID from an
-	// [AccountReader]. If the ID cannot be read it is empty, and further calls follow until it can. An
-	// error ends the connection. It must not block.
+	// [AccountReader]. If the ID cannot be read it is empty, and further calls follow until it can.
+	// An error ends the connection. It must not block.
 	VerifyAccount func(id string) error
 	// Ownership must be set if another node can take the account over.
 	Ownership *Ownership

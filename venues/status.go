@@ -147,8 +147,8 @@ func (c *connection) fetch(op Op, q orders.Question) (Order, error) {
 }
 
 // checkAge returns an error if o, which was found by its client order ID, is older than the journal.
-// A new journal can by chance repeat the IDs of an earlier one, and venues keep old orders. A takeover
-// moves the journal's start, and then asks about the orders of its outdated copy.
+// A new journal can by chance repeat the IDs of an earlier one, and venues keep old orders. A
+// takeover moves the journal's start, and then asks about the orders of its outdated copy.
 func (c *connection) checkAge(o Order) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()

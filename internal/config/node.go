@@ -46,8 +46,8 @@ type Self struct {
 	Dispatch string `yaml:"dispatch" opt:"" one:"shared|loop|pinned"`
 	// Whether idle actors busy-wait.
 	Spin bool `yaml:"spin" opt:""`
-	// Seed for jitter, strategies' random numbers and the order IDs of a new data directory. With 0, one is
-	// chosen at startup.
+	// Seed for jitter, strategies' random numbers and the order IDs of a new data directory. With
+	// 0, one is chosen at startup.
 	Seed int64 `yaml:"seed" opt:"" min:"0"`
 
 	Log Log `yaml:"log" opt:""`
@@ -196,8 +196,8 @@ type Strategy struct {
 	// Unique instance name, used in entitlements and limit scopes.
 	Name string `yaml:"name"`
 	// Earlier name of the strategy. Its positions, orders, state and limits
-	// [continue](../operations/deploying.md#rename-a-strategy) under the new one. The key can be removed
-	// once every node has run with it.
+	// [continue](../operations/deploying.md#rename-a-strategy) under the new one. The key can be
+	// removed once every node has run with it.
 	RenamedFrom string `yaml:"renamed_from" opt:""`
 	// Name of a strategy compiled into the binary.
 	Use string `yaml:"use"`

@@ -23,8 +23,9 @@ type Supervision struct {
 	// Number of recent messages recorded per actor for crash reports, rounded up to a power of
 	// two. 0 disables recording.
 	Recorder int `yaml:"recorder" opt:"" min:"0" max:"65536"`
-	// Whether the strategies of an account are [stopped](../operations/crash.md) once three of its owners
-	// have died in ten minutes. Set it to false on every node for drills and benchmarks that kill owners.
+	// Whether the strategies of an account are [stopped](../operations/crash.md) once three of its
+	// owners have died in ten minutes. Set it to false on every node for drills and benchmarks that
+	// kill owners.
 	StopAfterDeaths bool `yaml:"stop_after_deaths" opt:""`
 }
 

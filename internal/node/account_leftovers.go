@@ -156,7 +156,7 @@ func (x leftover) describe(a market.Account) string {
 	if !x.managed {
 		state = "only its orders at the venue protect it"
 	}
-	return fmt.Sprintf("%s, which holds %s; %s; close it with `failshut flatten --scope %s`, or %s",
+	return fmt.Sprintf("%s, which holds %s; %s; close it with `failshut flatten --scope %s --reason TEXT`, or %s",
 		cause, held, state, flatten.ScopeOf(a, x.strategy, x.Instrument), remedy)
 }
 

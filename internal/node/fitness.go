@@ -41,7 +41,8 @@ type fitnessMonitor struct {
 	yielder   yielder
 	stuck     atomic.Pointer[string] // why the last attempt to yield failed
 
-	// Until when its orders may pass to a standby if the disk fails or the configuration differs; monotonic.
+	// Until when its orders may pass to a standby if the disk fails or the configuration differs;
+	// monotonic.
 	keepUntil, keepOnChangeUntil atomic.Int64
 
 	// Used only by the goroutine that calls update.
@@ -176,8 +177,8 @@ func (m *fitnessMonitor) measure(now time.Duration) (r fitness.Report) {
 	return r
 }
 
-// addAttempts adds to r what came of this node's logons and of the starts of its strategies. A standby adds
-// what it expects of them.
+// addAttempts adds to r what came of this node's logons and of the starts of its strategies. A
+// standby adds what it expects of them.
 func (m *fitnessMonitor) addAttempts(r fitness.Report, elapsed time.Duration) fitness.Report {
 	a, n := m.a, m.a.n
 	failing, pending := n.strategies.unstarted(a.ID()) // first, because the loss of the account resets them
@@ -205,8 +206,8 @@ func (m *fitnessMonitor) addAttempts(r fitness.Report, elapsed time.Duration) fi
 }
 
 // keepsOrders reports whether the account was closed by a disk failure or a change of the cluster's
-// configuration so recently that its orders may still pass to a standby, as they would if the node had
-// died. It takes no lock, and m may be nil.
+// configuration so recently that its orders may still pass to a standby, as they would if the node
+// had died. It takes no lock, and m may be nil.
 func (m *fitnessMonitor) keepsOrders(why risk.Code) bool {
 	if why == risk.CodeConfigDiffers {
 		return m != nil && m.a.n.Now().Mono < m.keepOnChangeUntil.Load()

@@ -215,9 +215,8 @@ func (ss *strategies) restated(a market.Account, action market.CorporateAction, 
 
 // split restarts the strategies that a split affects: their positions and prices are in old units.
 func (ss *strategies) split(a market.Account, v orders.Adjustment, tree *supervision.Tree) {
-	affected := func(c market.Contract) bool { return c.Instrument == v.Instrument }
 	for _, s := range ss.all {
-		if !s.spec.Trades(a) || len(s.spec.Contracts) > 0 && !slices.ContainsFunc(s.spec.Contracts, affected) {
+		if !s.spec.Trades(a) || len(s.spec.Contracts) > 0 && !ss.hasLoaded(s.name, a, v.Instrument) {
 			continue
 		}
 		s.stream.keepAction(market.CorporateAction{Instrument: v.Instrument, NewShares: v.NewShares, OldShares: v.OldShares})

@@ -82,7 +82,8 @@ func (t *runTracker) failed(cause string, now int64) {
 	}
 }
 
-// shouldRun reports whether the strategy's accounts are this node's, and it is neither stopped nor dormant.
+// shouldRun reports whether the strategy's accounts are this node's, and it is neither stopped nor
+// dormant.
 func (s *hostedStrategy) shouldRun() bool {
 	away := slices.ContainsFunc(s.accounts, func(a strategyAccount) bool { return !a.granted() })
 	return !away && !s.dormant() && len(stopsOf(s.risk, s.name)) == 0
@@ -123,8 +124,9 @@ func (ss *strategies) downProblems() (out []telemetry.Problem) {
 	return out
 }
 
-// unstarted returns the strategies of an account that keep failing to start, and whether any has yet to
-// start. A crash after the start does not count: it would follow the account to the next node.
+// unstarted returns the strategies of an account that keep failing to start, and whether any has
+// yet to start. A crash after the start does not count: it would follow the account to the next
+// node.
 func (ss *strategies) unstarted(a market.Account) (failing []string, pending bool) {
 	for _, s := range ss.all {
 		r := s.runs.get()

@@ -22,9 +22,9 @@ func (d *decoder) endReply(opposed map[market.Instrument]bool) {
 	d.summary.Store(next)
 }
 
-// OppositeTickets returns the instruments in which the broker last reported both long and short trades,
-// and how many position requests it has answered. A hedging account keeps such trades open, although
-// their sum, the position, may be zero. It is runtime plumbing.
+// OppositeTickets returns the instruments in which the broker last reported both long and short
+// trades, and how many position requests it has answered. A hedging account keeps such trades open,
+// although their sum, the position, may be zero. It is runtime plumbing.
 func (e *Engine) OppositeTickets() (instruments []market.Instrument, replies uint64) {
 	if s := e.decoder.summary.Load(); s != nil {
 		return slices.Clone(s.opposed), s.replies

@@ -38,6 +38,9 @@ func (r *Remote) Selected() bool {
 	return cmp.Or(f.addr, f.profile, f.member, f.tokenFile, f.files.CA, f.files.Cert, f.files.Key) != ""
 }
 
+// Member returns the value of --member.
+func (r *Remote) Member() string { return r.flags.member }
+
 // Get returns the body of a successful response from the selected member, or else from node.
 func (r *Remote) Get(ctx context.Context, env *command.Env, node, path string) ([]byte, error) {
 	f := r.flags

@@ -70,7 +70,7 @@ func configCheck(ctx context.Context, env *command.Env, names []string, plans *p
 			return err
 		}
 		var f *config.File
-		for _, f = range members {
+		for _, f = range plans.selected(members) {
 			checkConfig(ctx, env, f)
 			if len(f.Mistakes) == 0 && f.Kind == config.KindNode {
 				if report, traded := plans.plan(ctx, env, f); traded {

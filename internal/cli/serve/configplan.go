@@ -29,6 +29,16 @@ func (p *planFlags) register(cmd *cobra.Command) {
 	cmd.MarkFlagsMutuallyExclusive("data", "profile")
 }
 
+// selected returns the readings of a shared file that --member leaves.
+func (p *planFlags) selected(members []*config.File) []*config.File {
+	for _, f := range members {
+		if f.Node != nil && p.remote.Member() != "" && f.Node.Node.ID == p.remote.Member() {
+			return []*config.File{f}
+		}
+	}
+	return members
+}
+
 // plan compares a valid node file with what its node holds. It returns false if the node has never
 // traded, or if a start would reject the file, which then has that error.
 func (p *planFlags) plan(ctx context.Context, env *command.Env, f *config.File) (redeploy.Report, bool) {

@@ -15,6 +15,16 @@ type Retained struct {
 	Instruments []market.Instrument          // in Plan.Contracts, but not in the file
 }
 
+// Managing returns the file's strategies and then the shells, each with all contracts in which the
+// node runs its exits.
+func (p *Plan) Managing() []StrategyPlan {
+	all := slices.Concat(p.Strategies, p.Retained.Strategies)
+	for i := range all {
+		all[i].Contracts = slices.Concat(all[i].Contracts, p.Retained.Dropped[all[i].Name])
+	}
+	return all
+}
+
 // AddShell adds contracts to the empty shell of a removed strategy, which it creates if necessary.
 // The node supplies its Fresh. The plan must own one of the accounts.
 func (p *Plan) AddShell(name string, accounts []market.Account, contracts []market.Contract, noContinuity bool) {

@@ -150,7 +150,8 @@ func (a *additions) describe(node string) (out []string) {
 		out = append(out, fmt.Sprintf("node %s opens no positions for %s, which most voters' config files lack", node, describeItems(items)))
 	}
 	if items := a.missing[node]; len(items) > 0 {
-		out = append(out, fmt.Sprintf("the config file of node %s lacks %s, which most voters have; restart it with their file", node, describeItems(items)))
+		out = append(out, fmt.Sprintf("the config file of node %s lacks %s, which most voters have; "+
+			"restart it with their file, or continue the rollout of its own", node, describeItems(items)))
 	}
 	return out
 }

@@ -16,7 +16,7 @@ type Change string
 
 // The values appear in JSON output.
 const (
-	Unchanged Change = "unchanged"
+	Continued Change = "continued"
 	Added     Change = "added"
 	Renamed   Change = "renamed"
 	Removed   Change = "removed"   // an empty shell runs its exits while it holds anything
@@ -120,7 +120,7 @@ func compareAccount(h *Held, file *Manifest) (out []Outcome) {
 
 // compareListed returns the outcome for a strategy that the file has.
 func compareListed(h *Held, s Strategy) Outcome {
-	o := Outcome{Account: h.Account, Strategy: s.Name, Alias: s.Alias, Change: Unchanged, Positions: h.tradable(s.Name)}
+	o := Outcome{Account: h.Account, Strategy: s.Name, Alias: s.Alias, Change: Continued, Positions: h.tradable(s.Name)}
 	old, recorded := h.Manifest.Strategy(s.Name)
 	switch {
 	case !recorded && (h.Manifest != nil || h.strategy(s.Name).Name == ""), old.Removed:

@@ -72,25 +72,25 @@ func holding(t *testing.T) *account {
 
 func TestRemovedStrategyBlocksOnlyNewNamesUntilItIsFlat(t *testing.T) {
 	a, renamed := holding(t), fileWith("old:A", "v2:AB")
-	const restricted = "old unchanged: unrestricted; v2 %s: no entries in ACME; s removed: exits only"
-	a.start(fileWith("s:AB", "old:A"), "s unchanged: unrestricted; old added: unrestricted", "")
+	const restricted = "old continued: unrestricted; v2 %s: no entries in ACME; s removed: exits only"
+	a.start(fileWith("s:AB", "old:A"), "s continued: unrestricted; old added: unrestricted", "")
 	a.start(renamed, fmt.Sprintf(restricted, "added"), "set `renamed_from: s`")
-	a.start(renamed, fmt.Sprintf(restricted, "unchanged"), "")
+	a.start(renamed, fmt.Sprintf(restricted, "continued"), "")
 	a.position = holdings.Position{Instrument: acme, Qty: market.Unit / 100} // what fees have left
-	a.start(renamed, "old unchanged: unrestricted; v2 unchanged: unrestricted; s removed: ends", "")
-	a.start(renamed, "old unchanged: unrestricted; v2 unchanged: unrestricted", "")
+	a.start(renamed, "old continued: unrestricted; v2 continued: unrestricted; s removed: ends", "")
+	a.start(renamed, "old continued: unrestricted; v2 continued: unrestricted", "")
 }
 
 func TestDroppedInstrumentKeepsItsContractWhileHeld(t *testing.T) {
 	a := holding(t)
-	a.start(fileWith("s:AB"), "s unchanged: unrestricted", "")
-	a.start(fileWith("s:B"), "s unchanged: no entries in ACME", "no longer lists ACME")
-	a.start(fileWith("s:B"), "s unchanged: no entries in ACME", "")
+	a.start(fileWith("s:AB"), "s continued: unrestricted", "")
+	a.start(fileWith("s:B"), "s continued: no entries in ACME", "no longer lists ACME")
+	a.start(fileWith("s:B"), "s continued: no entries in ACME", "")
 	if !strings.Contains(string(a.manifest), `{"instrument":"ACME@SIM"`) {
 		t.Errorf("the manifest lacks the contract: %s", a.manifest)
 	}
 	a.position = holdings.Position{Instrument: acme}
-	a.start(fileWith("s:B"), "s unchanged: unrestricted", "")
+	a.start(fileWith("s:B"), "s continued: unrestricted", "")
 	if strings.Contains(string(a.manifest), "ACME") {
 		t.Errorf("the manifest keeps a flat instrument: %s", a.manifest)
 	}
@@ -99,7 +99,7 @@ func TestDroppedInstrumentKeepsItsContractWhileHeld(t *testing.T) {
 func TestStartWithoutManifestAddsNoRestriction(t *testing.T) {
 	a := holding(t)
 	a.start(fileWith("v2:A"), "v2 added: unrestricted; s unmanaged: ends", "nothing would manage that")
-	a.start(fileWith("v2:A"), "v2 unchanged: unrestricted; s unmanaged: ends", "")
+	a.start(fileWith("v2:A"), "v2 continued: unrestricted; s unmanaged: ends", "")
 }
 
 func TestAccountThatLeavesTheFileIsARisk(t *testing.T) {

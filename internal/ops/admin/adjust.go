@@ -252,7 +252,7 @@ func (svc *Service) requireNoBrackets(ctx context.Context, a *node.Account, i ma
 // ahead, see orders.Recall. It returns none if the split id was applied: they are then in new
 // shares.
 func (svc *Service) bracketsIn(ctx context.Context, a *node.Account, i market.Instrument, id string, ahead bool) (brackets []ownedBracket, working bool, err error) {
-	for _, s := range svc.n.Plan().Strategies {
+	for _, s := range svc.n.Plan().Managing() {
 		if !s.Trades(a.ID()) {
 			continue
 		}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/failshut/failshut/internal/config/nodeplan"
 	"github.com/failshut/failshut/internal/node"
 	"github.com/failshut/failshut/internal/node/flatten"
 	"github.com/failshut/failshut/internal/ops/control"
@@ -136,7 +137,11 @@ func (svc *Service) flattenScope(text string) (risk.Scope, []*node.Account, erro
 func (f *flattening) stopStrategies(o control.Operation) ([]string, error) {
 	plan, warnings := f.svc.n.Plan(), []string{}
 	o.Reason = "flatten: " + o.Reason
-	for _, s := range plan.Strategies {
+	for _, s := range plan.Managing() {
+		s.Contracts = f.svc.activeContracts(&s)
+		if len(s.Contracts) == 0 && plan.Retained.HasShell(s.Name) {
+			continue
+		}
 		inScope := func(c market.Contract) bool {
 			a := plan.AccountFor(&s, c.Instrument)
 			return f.svc.n.Risk.Here(a) && f.scope.Covers(flatten.ScopeOf(a, s.Name, c.Instrument))
@@ -159,6 +164,16 @@ func (f *flattening) stopStrategies(o control.Operation) ([]string, error) {
 		}
 	}
 	return warnings, nil
+}
+
+// activeContracts leaves out the contracts that the file no longer gives to s, unless s holds them.
+func (svc *Service) activeContracts(s *nodeplan.StrategyPlan) []market.Contract {
+	listed, _ := svc.configured(s.Name)
+	return slices.DeleteFunc(s.Contracts, func(c market.Contract) bool {
+		is := func(other market.Contract) bool { return other.Instrument == c.Instrument }
+		holds := func(a *node.Account) bool { return a.HasLeftover(s.Name, c.Instrument) }
+		return !slices.ContainsFunc(listed.Contracts, is) && !slices.ContainsFunc(svc.n.OwnedAccounts(), holds)
+	})
 }
 
 // run does rounds until no further order could help or the time is up, and returns what is left.

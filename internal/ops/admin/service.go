@@ -124,10 +124,12 @@ func (svc *Service) Gatez(scope *string) (any, bool, error) {
 	return a, b.Open, nil
 }
 
-// codeOutsideHours is the reason in a gate's state for an account whose session is closed by its schedule.
+// codeOutsideHours is the reason in a gate's state for an account whose session is closed by its
+// schedule.
 const codeOutsideHours risk.Code = "OUTSIDE_HOURS"
 
-// gatez returns the state of a gate. Outside its hours, an account that has yet to be reconciled has no fault.
+// gatez returns the state of a gate. Outside its hours, an account that has yet to be reconciled
+// has no fault.
 func (svc *Service) gatez(scope string) risk.GatezBody {
 	b := svc.n.Risk.Gatez(svc.n.Now(), scope)
 	why := []risk.GatezReason{}

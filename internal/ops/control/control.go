@@ -166,7 +166,8 @@ type ResetRequest struct {
 	By     string   `json:"by"`
 	Expect string   `json:"expect"`
 	Fenced bool     `json:"fenced,omitempty"` // the old members of a restored cluster cannot send orders
-	// ReleaseSuspended also clears the suspensions that a restore or a takeover has caused within the scope.
+	// ReleaseSuspended also clears the suspensions that a restore or a takeover has caused within
+	// the scope.
 	ReleaseSuspended bool `json:"release_suspended,omitempty"`
 
 	Who    string `json:"-"`

@@ -15,8 +15,8 @@ import (
 // takeoverShownFor is how long a takeover stays in the metrics.
 const takeoverShownFor = 5 * time.Minute
 
-// futileAfter is how long a new owner may fail to trade before the yield to it counts as futile. All nodes
-// may then have the same problem, which has an alert of its own.
+// futileAfter is how long a new owner may fail to trade before the yield to it counts as futile.
+// All nodes may then have the same problem, which has an alert of its own.
 const futileAfter = 2 * fitness.SettleFor
 
 // recentTakeovers keeps a node's takeovers after their accounts have moved on, so that a short one still
@@ -26,8 +26,8 @@ type recentTakeovers struct {
 	futile    sync.Map // the Index of an account's latest futile yield
 }
 
-// counts reports whether an account's latest change, which may be nil, can be a takeover. A yield is one
-// only once it has helped. own is this node's report.
+// counts reports whether an account's latest change, which may be nil, can be a takeover. A yield
+// is one only once it has helped. own is this node's report.
 func (r *recentTakeovers) counts(account market.Account, c *fitness.Change, own fitness.Report, now time.Time) bool {
 	if c == nil || c.Kind != fitness.Yielded {
 		return true

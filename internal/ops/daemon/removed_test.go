@@ -268,6 +268,36 @@ func TestRemovedStrategyCanBeFlattened(t *testing.T) {
 	})
 }
 
+// A running bracket would place its stop again between the cancel and the sale.
+func TestFlattenStopsTheExitsOfWhatWasRemoved(t *testing.T) {
+	for name, edits := range map[string]func(*rollout) []string{
+		"strategy":   func(*rollout) []string { return withoutS },
+		"instrument": (*rollout).withoutA,
+	} {
+		t.Run(name, func(t *testing.T) {
+			withRollout(t, false, []string{n1}, func(r *rollout) {
+				r.deploy(edits(r), n1)
+				r.expectPage("--reason TEXT")
+				scope := "A1/s/" + string(r.a.Symbol())
+				p := r.owner()
+				if g := p.Risk.Gatez(p.Now(), scope); g.Open || len(g.Why) != 1 || g.Why[0].Code != risk.CodeRemoved {
+					t.Errorf("the gate of %s is %s because of %v, want the reason REMOVED", scope, g.Mode, g.Why)
+				}
+				if g := p.Risk.Gatez(p.Now(), "A1/manual/"+string(r.b.Symbol())); !g.Open {
+					t.Errorf("the gate of another scope is %s because of %v", g.Mode, g.Why)
+				}
+				r.flatten(scope)
+				r.expect(r.a, "holds 0")
+				r.expectOrders(3)
+				r.expectPage()
+				if len(p.Stops("s")) != 1 || len(p.Stops("manual")) != 0 {
+					t.Errorf("the kill switches are %v, want one for s", p.Risk.Latches())
+				}
+			})
+		})
+	}
+}
+
 func TestRemovedStrategyCanBePutBackWithItsState(t *testing.T) {
 	withRollout(t, true, []string{n1}, func(r *rollout) {
 		r.deploy(unannounced, n1)

@@ -99,8 +99,8 @@ func (r *trader) expectPlan(want string) {
 
 const (
 	dipBracket = "holds 10, gtc sell 10 stop 90"
-	dipKept    = "dipper unchanged; 10 SAA; stops kept for 10 SAA; state kept; unrestricted"
-	dipLost    = "dipper unchanged; 10 SAA; stops kept for 10 SAA; state lost; suspended\n" +
+	dipKept    = "dipper continued; 10 SAA; stops kept for 10 SAA; state kept; unrestricted"
+	dipLost    = "dipper continued; 10 SAA; stops kept for 10 SAA; state lost; suspended\n" +
 		"strategy dipper would lose its state and be suspended, because "
 )
 
@@ -211,7 +211,7 @@ func TestPlanShowsTheStopsThatAShutdownCancels(t *testing.T) {
 		r.buyBracket(stock(0), 10*share)
 		r.buyWithPlainStop(stock(1), 5*share)
 		r.Pass(2 * time.Second)
-		const held = "manual unchanged; 10 SAA, 5 SAB; stops placed again for 10 SAA"
+		const held = "manual continued; 10 SAA, 5 SAB; stops placed again for 10 SAA"
 		r.expectPlan(held + "; cancelled for 5 SAB; state none; unrestricted\n" +
 			"strategy manual has no stop for 5 SAB after the shutdown, unless it places one again; " +
 			"set `orders.keep_stops: true` for later restarts")
@@ -237,7 +237,7 @@ func TestPlanOfARename(t *testing.T) {
 		r.Stop(n1)
 		r.start()
 		r.closeBar(97)
-		r.expectPlan("dip2 unchanged; 10 SAA; stops kept for 10 SAA; state kept; unrestricted")
+		r.expectPlan("dip2 continued; 10 SAA; stops kept for 10 SAA; state kept; unrestricted")
 		r.expectOrders(dipBracket, 2)
 	})
 }
@@ -249,7 +249,7 @@ func TestFlatStrategyStartsAfreshAfterAnEdit(t *testing.T) {
 		r.start()
 		r.closeBar(100)
 		r.text = strings.Replace(r.text, "bars: 1m", "bars: 1m, params: {qty: 12}", 1)
-		r.expectPlan("dipper unchanged; flat; stops none; state discarded; unrestricted")
+		r.expectPlan("dipper continued; flat; stops none; state discarded; unrestricted")
 		r.Stop(n1)
 		r.start()
 		r.closeBar(97)

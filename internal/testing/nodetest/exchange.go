@@ -143,8 +143,8 @@ func (x *Exchange) disconnect() {
 	clear(x.logons)
 }
 
-// RefuseLogons disconnects the sessions, and answers each logon with text, although connections succeed.
-// An empty text ends that.
+// RefuseLogons disconnects the sessions, and answers each logon with text, although connections
+// succeed. An empty text ends that.
 func (x *Exchange) RefuseLogons(text string) {
 	x.t.Helper()
 	x.mu.Lock()

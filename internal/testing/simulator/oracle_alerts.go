@@ -199,8 +199,8 @@ func (j *judge) staysUnbalanced(symbol int) bool {
 	return rebalanced
 }
 
-// attemptsSince counts the orders that the node refused or that the venue rejected or left unfilled. A
-// new name's entry is rightly refused while the old name's position is open.
+// attemptsSince counts the orders that the node refused or that the venue rejected or left
+// unfilled. A new name's entry is rightly refused while the old name's position is open.
 func (j *judge) attemptsSince(symbol int, from time.Duration) (n int) {
 	b := &j.Books[symbol]
 	for _, x := range j.Notices {

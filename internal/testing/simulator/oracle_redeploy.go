@@ -7,8 +7,8 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// leftover is the period in which a symbol's position or orders have lost their strategy. It is zero if the
-// redeploy leaves the symbol alone.
+// leftover is the period in which a symbol's position or orders have lost their strategy. It is
+// zero if the redeploy leaves the symbol alone.
 type leftover struct{ from, to time.Duration }
 
 // findLeftovers ends each period when nothing is left of the orders from before the redeploy.
@@ -40,8 +40,8 @@ func (j *judge) orphaned(symbol int, at time.Duration) bool {
 	return l.to > 0 && at >= l.from && j.Books[symbol].holdsFromBefore(l.from, at)
 }
 
-// inherits reports whether a call belongs to a new name, for which the venue's position at a time may be that of
-// the old name.
+// inherits reports whether a call belongs to a new name, for which the venue's position at a time
+// may be that of the old name.
 func (j *judge) inherits(c call, symbol int, at time.Duration) bool {
 	return j.Starts[c.Run].Deployed && j.leftovers[symbol].to > 0 && at < j.leftovers[symbol].to+promptly
 }
@@ -89,8 +89,8 @@ func (j *judge) checkRedeploy() {
 	j.checkUnattended(t)
 }
 
-// checkSalesRequested requires that each sale since the redeploy has a request, or a level that the price has
-// reached. Purchases have an oracle of their own.
+// checkSalesRequested requires that each sale since the redeploy has a request, or a level that the
+// price has reached. Purchases have an oracle of their own.
 func (j *judge) checkSalesRequested(symbol int, t trouble) {
 	b := &j.Books[symbol]
 	var opened time.Duration // when the first purchase of the position left
@@ -128,7 +128,8 @@ func (j *judge) explainsSale(d decision, o order) bool {
 	return low <= d.Stop || d.Profit > 0 && high >= d.Profit
 }
 
-// checkStopsStay requires that the redeploy takes no stop from a position, even while the node is down.
+// checkStopsStay requires that the redeploy takes no stop from a position, even while the node is
+// down.
 func (j *judge) checkStopsStay(symbol int, t trouble) {
 	b := &j.Books[symbol]
 	for _, o := range b.Orders {
@@ -146,7 +147,8 @@ func (j *judge) checkStopsStay(symbol int, t trouble) {
 	}
 }
 
-// checkLeftover requires that a position without its strategy pages, does not grow, and completes its exit.
+// checkLeftover requires that a position without its strategy pages, does not grow, and completes
+// its exit.
 func (j *judge) checkLeftover(symbol int) {
 	l := j.leftovers[symbol]
 	if l.to == 0 {
@@ -190,7 +192,8 @@ func (j *judge) checkLeftoverPageEnds() {
 	}
 }
 
-// checkStateKept requires that a program which has saved an entry starts with state in the new release.
+// checkStateKept requires that a program which has saved an entry starts with state in the new
+// release.
 func (j *judge) checkStateKept(t trouble) {
 	for n, p := range j.Programs {
 		if !p.Saved || n == 0 && t.Kind.Has(UnannouncedRename) {
@@ -207,8 +210,8 @@ func (j *judge) checkStateKept(t trouble) {
 	}
 }
 
-// checkUnattended requires that a rolling change needs no operator: the cluster gets ready for each stop, and
-// exits go on meanwhile.
+// checkUnattended requires that a rolling change needs no operator: the cluster gets ready for each
+// stop, and exits go on meanwhile.
 func (j *judge) checkUnattended(t trouble) {
 	if !t.Kind.Has(Rolling) {
 		return

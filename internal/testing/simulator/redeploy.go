@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// addRedeploy gives one scenario in three a redeploy, which changes its first program or a setting. It has its
-// own random stream, so that the other seeds keep their scenarios.
+// addRedeploy gives one scenario in three a redeploy, which changes its first program or a setting.
+// It has its own random stream, so that the other seeds keep their scenarios.
 func addRedeploy(s *Scenario) {
 	g := generator{Rand: rand.New(rand.NewPCG(s.Seed, 2<<32)), allowed: redeploys}
 	if !g.oneIn(3) {
@@ -88,8 +88,8 @@ func (r release) keysOf(p Program) string {
 	return ""
 }
 
-// settings returns the key orders. A node that is stopped on purpose needs keep_stops, which `failshut init`
-// writes.
+// settings returns the key orders. A node that is stopped on purpose needs keep_stops, which
+// `failshut init` writes.
 func (r release) settings() string {
 	switch {
 	case r.change.Kind.Has(NewSetting):

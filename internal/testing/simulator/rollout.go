@@ -51,7 +51,8 @@ func (o *outages) redeploy(ctx context.Context, i int, all []trouble, now time.D
 	}
 }
 
-// mayStop reports whether the cluster is ready for a member's stop, after its drain if the redeploy has one.
+// mayStop reports whether the cluster is ready for a member's stop, after its drain if the redeploy
+// has one.
 func (o *outages) mayStop(ctx context.Context, member string, kind Traits) bool {
 	if o.victimOf(Failovers) == "" {
 		return false
@@ -64,7 +65,8 @@ func (o *outages) mayStop(ctx context.Context, member string, kind Traits) bool 
 	return drained && err == nil
 }
 
-// stopNext shuts the next member down. stalled is the time at which the wait for that was given up, or 0.
+// stopNext shuts the next member down. stalled is the time at which the wait for that was given up,
+// or 0.
 func (o *outages) stopNext(i int, stalled time.Duration) {
 	r := &o.rollout
 	o.down = r.pending[0]

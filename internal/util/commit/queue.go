@@ -59,8 +59,8 @@ type Queue struct {
 	Strategy string
 	// Lost is called by a running order manager that has found a Loss. It must not block.
 	Lost func()
-	// Holdings, if not nil, is called by an order manager when it opens, and at each orders.Flush of this
-	// queue. It must not block.
+	// Holdings, if not nil, is called by an order manager when it opens, and at each orders.Flush
+	// of this queue. It must not block.
 	Holdings func(holdings.Account)
 	// Unjournalled is set while the strategy may have received an event that has no record. If the order
 	// manager ends then, the venue repeats that event, so the waiting batches must be dropped.

@@ -68,8 +68,8 @@ func (r Report) With(o Report) Report {
 	}
 }
 
-// Beyond returns the problems of r that o does not have. A venue that cannot be reached is worse than one
-// that refuses the logon, because only a node that reaches it can find out when that ends.
+// Beyond returns the problems of r that o does not have. A venue that cannot be reached is worse
+// than one that refuses the logon, because only a node that reaches it can find out when that ends.
 func (r Report) Beyond(o Report) Report {
 	return Report{
 		Venues:  union(minus(r.Venues, o.Venues), minus(r.unreachable(), o.unreachable())),
@@ -105,12 +105,12 @@ func (r Report) halted() bool {
 // Fit reports whether the node has its venue, configuration, disk, CPU time, feeds and strategies.
 func (r Report) Fit() bool { return !r.halted() && len(r.Strategies)+len(r.Unmanaged) == 0 }
 
-// Planned reports whether the configuration is the only problem, as it is for one node in each rolling
-// change.
+// Planned reports whether the configuration is the only problem, as it is for one node in each
+// rolling change.
 func (r Report) Planned() bool { return r.Config && r.Beyond(Report{Config: true}).Fit() }
 
-// Better reports whether r lacks a problem of the owner, and adds none that is as bad. A venue and the
-// configuration outweigh feeds, because exits need no prices. All of them outweigh a strategy.
+// Better reports whether r lacks a problem of the owner, and adds none that is as bad. A venue and
+// the configuration outweigh feeds, because exits need no prices. All of them outweigh a strategy.
 func (r Report) Better(owner Report) bool {
 	gain, loss := owner.Beyond(r), r.Beyond(owner)
 	if gain.Offline() || gain.Config {
