@@ -233,7 +233,7 @@ func (r *run) playTrouble() {
 func (r *run) playCalm() *Record {
 	healed := r.now()
 	for _, t := range r.faults.current() {
-		healed = max(healed, t.End+r.backlogOf(t.Fault))
+		healed = max(healed, t.End+r.backlogOf(t.Fault)+r.catchUpAfter(t.Fault))
 	}
 	for r.openTime(healed+recovery, r.now()) < 2*dueWithin {
 		r.step()
