@@ -159,9 +159,17 @@ func (m *Manager) admit(w *deferredOrder, in *risk.Intent) bool {
 		w.Intent, w.blocked = *in, true
 		m.deferred = append(m.deferred, *w)
 		return false
+	case !w.restores && m.isBarredEntry(in):
+		why = Reason(risk.CodeReduceOnly) // cancelling the orders in its way would not help
 	}
 	m.decide(in, m.timingOf(w), why)
 	return false
+}
+
+// isBarredEntry reports whether in reduces no position, while the gate allows its strategy only exits.
+func (m *Manager) isBarredEntry(in *risk.Intent) bool {
+	return m.deps.ModeOf != nil && opposing(m.positions[exitKeyOf(in).positionKey], in.Side) == 0 &&
+		m.deps.ModeOf(in.Strategy, in.Instrument, m.now) == risk.ReduceOnly
 }
 
 // makeWay returns the rule that in breaks, or "". If all orders in its way will end, wait is true and
