@@ -1,8 +1,11 @@
 package strategy
 
 import (
+	"errors"
 	"strconv"
 	"time"
+
+	"github.com/failshut/failshut/actors"
 )
 
 // One message can call many handlers: the bars of all instruments, a batch of warm-up data, or OnFill
@@ -67,6 +70,21 @@ func (s *runState) beginCall() {
 	if s.message.kind != clockVirtual { // kept small so that it is inlined
 		s.advanceClock()
 	}
+}
+
+// checkAbandoned returns an error if the run was abandoned since an earlier call for the same message.
+// One message can make many calls, as in a warm-up, and they must not go on beside the next run.
+func (s *runState) checkAbandoned() error {
+	var err error
+	switch {
+	case s.message.calls == 0:
+		return nil
+	case s.message.kind == clockReal && errors.Is(s.self.Fence().Check(), actors.ErrFenced):
+		err = actors.ErrFenced
+	case !s.replaying:
+		return nil
+	}
+	return s.observed("abandoned "+strconv.Itoa(s.message.calls), err)
 }
 
 // beat restarts the watchdog's timeout.

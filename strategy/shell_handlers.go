@@ -82,6 +82,9 @@ func (s *shell) flush() {
 func (s *shell) submitting(order risk.Cause) { s.async.linkOrder(order) }
 
 func (s *shell) call(call func(c *Context) error) error {
+	if err := s.checkAbandoned(); err != nil {
+		return err
+	}
 	if s.snapshotIdle && !s.stopping {
 		s.scheduleSnapshot()
 	}
