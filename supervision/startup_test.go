@@ -110,12 +110,10 @@ func TestFailedStartRollsBackAndNamesChild(t *testing.T) {
 	}
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {
-			worlds(t, func(w *world) {
-				within := time.Minute // of the real clock: only who is to be late has little of it
-				if tt.want == "timeout" || tt.want == "not_ready" {
-					within = 5 * time.Millisecond
+			test := func(w *world) {
+				bad := supervision.Child{
+					Name: "bad", Restart: supervision.Permanent, Start: tt.start, Class: tt.class, StartTimeout: time.Minute,
 				}
-				bad := supervision.Child{Name: "bad", Restart: supervision.Permanent, Start: tt.start, Class: tt.class, StartTimeout: within}
 				spec := supervision.DefaultSpec("root", worker("a"), supervision.SubTree("m", supervision.DefaultSpec("m", worker("x"), bad, worker("y"))), worker("b"))
 				tree, err := supervision.Start(w.t.Context(), w.sys, spec, supervision.Options{Events: w.events()})
 				if tree != nil || !errors.Is(err, supervision.ErrStartFailed) || !strings.Contains(err.Error(), "m/bad: "+tt.want) {
@@ -125,7 +123,9 @@ func TestFailedStartRollsBackAndNamesChild(t *testing.T) {
 				for _, l := range []string{"exit m/x#1 shutdown", "failed m#1 start_failed", "exit a#1 shutdown", "failed root#1 start_failed"} {
 					w.sees(l)
 				}
-			})
+			}
+			t.Run("shared", func(t *testing.T) { inBubble(t, test) })
+			t.Run("deterministic", func(t *testing.T) { worldOf(t, "deterministic", test) })
 		})
 	}
 }

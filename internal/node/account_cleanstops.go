@@ -42,10 +42,10 @@ func (s cleanStops) nonces() (all []uint64) {
 
 // add stores a process, and drops the oldest ones.
 func (s cleanStops) add(nonce uint64) error {
-	if s.dir == "" {
+	earlier := s.nonces()
+	if s.dir == "" || slices.Contains(earlier, nonce) {
 		return nil
 	}
-	earlier := s.nonces()
 	for _, old := range earlier[:max(0, len(earlier)+1-maxCleanStops)] {
 		_ = s.disk.Remove(s.file(old)) // an empty file that stays does no harm
 	}

@@ -91,6 +91,7 @@ func (t *watchedTenure) holds(now int64) bool {
 
 // run does the work that may block or take time, and retries lost writes.
 func (w *deathWatch) run(ctx context.Context, out actors.Outside) error {
+	defer w.saveCleanStop() // a second signal skips the phases of the shutdown
 	for wasHeld := false; ; {
 		tenures := w.advanceAll()
 		held, wait := false, deathsEvery
@@ -156,7 +157,7 @@ func (w *deathWatch) named() bool {
 
 // saveCleanStop stores a shutdown on disk if the Raft log has not recorded it.
 func (w *deathWatch) saveCleanStop() {
-	if !w.named() {
+	if !w.n.Stopper.stopping() || !w.named() {
 		return
 	}
 	if err := w.stops.add(w.n.env.Nonce); err != nil {

@@ -324,6 +324,12 @@ func TestOnlyDeathsCount(t *testing.T) {
 				w.Pass(2 * time.Second)
 			}
 		},
+		"second signal": func(w *mortalFleet, owner string) {
+			w.Isolate(owner, true) // so that the log cannot record the shutdown
+			w.stopAtOnce(owner)
+			w.Isolate(owner, false)
+			w.Start(owner)
+		},
 		"clean stop of all": func(w *mortalFleet, _ string) {
 			for _, id := range w.Members {
 				w.Stop(id)

@@ -206,6 +206,7 @@ func TestSnapshotIsRestoredOnlyWithItsStateVersion(t *testing.T) {
 			version int
 			route   string
 		}{{1, "n1 "}, {2, ""}, {0, ""}, {1, "n1 n1 "}} {
+			<-time.After(2 * time.Second) // a forced stop does not wait for a commit in both accounts
 			w.stopAtOnce("n1")
 			w.version = c.version
 			w.Start("n1")

@@ -77,12 +77,13 @@ func openHolding(t *testing.T, qty int, change ...string) *holding {
 	return h
 }
 
-func (h *holding) configure(name string, qty int) {
+// configure writes the node file with one holder, and then applies the pairs of old and new text in more.
+func (h *holding) configure(name string, qty int, more ...string) {
 	h.write("node.yaml", "examples/single/node.example.yaml", slices.Concat(h.change, []string{
 		"strategies: [cross1]", "strategies: [" + name + "]", "A1/cross1/ACME", "A1/" + name + "/ACME",
 		`{name: cross1, use: cross, account: A1, feeds: [sim], instruments: [ACME], params: {fast: 5, slow: 20, qty: "1"}}`,
 		fmt.Sprintf(`{name: %s, use: holder, account: A1, feeds: [sim], instruments: [ACME, BOLT], params: {qty: "%d"}}`, name, qty),
-	}))
+	}, more))
 }
 
 func (h *holding) run() {
@@ -201,10 +202,16 @@ func TestFlattenClosesPositionOfRemovedStrategy(t *testing.T) {
 	t.Parallel()
 	h := openHolding(t, 15, "market_orders: collar", "market_orders: deny")
 	h.stop(h.node)
-	h.configure("second", -4)
+	// A name that is new since the removal could not enter the same symbols.
+	const first = `{name: first, use: holder, account: A1, feeds: [sim], instruments: [ACME, BOLT], params: {qty: "15"}}`
+	h.configure("second", -4, "strategies: [second]", "strategies: [first, second]",
+		"- {name: second,", "- "+first+"\n  - {name: second,")
 	h.run()
 	h.holds("second", -4)
-	h.awaitOutput("status", "holds 15 ACME that no configured strategy manages", "flatten --scope A1/first/ACME@SIM")
+	h.stop(h.node)
+	h.configure("second", -4)
+	h.run()
+	h.awaitOutput("status", "no longer has strategy first for account A1, which holds 15 ACME", "flatten --scope A1/first/ACME@SIM")
 	h.expect("strategy stop second --reason test --wait 1m", 0)
 	from := len(h.exposures())
 	h.expect("flatten --reason test --wait 1m --scope A1/first/*", 7, `"flat":false`, `"symbol":"ACME","qty":"4","open_orders":0,"code":"OFFSET"`)

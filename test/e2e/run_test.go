@@ -64,8 +64,9 @@ func TestNodeBootstrapsOnceAndRuns(t *testing.T) {
 		t.Fatal(err)
 	}
 	v = p.stopped(t, 0)
-	if v["incarnation"] != float64(1) || v["exit"] != float64(0) || len(v["unstopped"].([]any)) != 0 || v["restarts"] != float64(0) {
-		t.Errorf("at the end %v, want the first incarnation and nobody unstopped", v)
+	first, _ := v["incarnation"].(float64) // a new journal draws it at random
+	if first < 1 || v["exit"] != float64(0) || len(v["unstopped"].([]any)) != 0 || v["restarts"] != float64(0) {
+		t.Errorf("at the end %v, want an incarnation and nobody unstopped", v)
 	}
 	phases := v["phases"].([]any)
 	if len(phases) == 0 {
@@ -92,7 +93,7 @@ func TestNodeBootstrapsOnceAndRuns(t *testing.T) {
 	if r.code != 6 || !strings.Contains(r.stdout, "SESSION_DOWN") {
 		t.Errorf("the gate answers %v, want exit 6 for SESSION_DOWN", r)
 	}
-	if v := p.stopped(t, 0); v["incarnation"] != float64(3) || strings.Contains(p.seen.String(), "gate: OPEN") {
+	if v := p.stopped(t, 0); v["incarnation"] != first+2 || strings.Contains(p.seen.String(), "gate: OPEN") {
 		t.Errorf("at the end %v after\n%s, want the third incarnation, which never opened", v, p.seen.String())
 	}
 }

@@ -47,7 +47,8 @@ func (*node) ReplaceMember(context.Context, control.ReplaceRequest) (any, bool, 
 
 func auditedServer(t *testing.T, dataDir string) (addr string, log *audit.Log) {
 	cfg := withRegistry(t, config())
-	cfg.Now = func() time.Time { return time.Unix(1e9, 0) }
+	now := time.Now() // it stands still, but also sets the deadlines of real connections
+	cfg.Now = func() time.Time { return now }
 	cfg.Audit = audit.Open(dataDir, "n1", slog.New(slog.DiscardHandler))
 	cfg.Command = func(r *http.Request) (string, func(string, int)) {
 		return r.Header.Get("traceparent"), func(string, int) {}
