@@ -26,7 +26,7 @@ func TestConfigCheckShowsThePlanOfARunningAndAStoppedNode(t *testing.T) {
 	const removed = "n1 A1 first removed 5 ACME, -5 BOLT none not compared exits only"
 	socket := "--addr unix:" + h.path("data/n1/admin.sock")
 	check("--strict", 0, "n1 A1 first continued 5 ACME, -5 BOLT none none unrestricted")
-	h.configure("second", 5)
+	h.configure(map[string]int{"second": 5})
 	check("", 0, removed, "second added flat none none no entries in ACME, BOLT", "set `renamed_from: first`")
 	check("--strict "+socket, 6, removed)
 

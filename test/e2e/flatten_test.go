@@ -2,6 +2,7 @@ package e2e_test
 
 import (
 	"fmt"
+	"maps"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -67,7 +68,7 @@ func openHolding(t *testing.T, qty int, change ...string) *holding {
 		`max_repeat_executions: "100"`, `max_repeat_executions: "10000"`, "cancel_on_disconnect: both ", "cancel_on_disconnect: off ",
 	})}
 	h.write("venue.yaml", venueFile, h.change)
-	h.configure("first", qty)
+	h.configure(map[string]int{"first": qty})
 	if p := start(t, "holder", "cluster", "init", "--config", h.path("node.yaml")); p.end(t) != 0 {
 		t.Fatal(p.seen.String())
 	}
@@ -77,13 +78,20 @@ func openHolding(t *testing.T, qty int, change ...string) *holding {
 	return h
 }
 
-// configure writes the node file with one holder, and then applies the pairs of old and new text in more.
-func (h *holding) configure(name string, qty int, more ...string) {
+// configure writes the node file with a holder for each name, and its quantity.
+func (h *holding) configure(holders map[string]int) {
+	const entry = `{name: %s, use: holder, account: A1, feeds: [sim], instruments: [ACME, BOLT], params: {qty: "%d"}}`
+	names := slices.Sorted(maps.Keys(holders))
+	var entries []string
+	for _, name := range names {
+		entries = append(entries, fmt.Sprintf(entry, name, holders[name]))
+	}
 	h.write("node.yaml", "examples/single/node.example.yaml", slices.Concat(h.change, []string{
-		"strategies: [cross1]", "strategies: [" + name + "]", "A1/cross1/ACME", "A1/" + name + "/ACME",
+		"strategies: [cross1]", "strategies: [" + strings.Join(names, ", ") + "]",
+		"A1/cross1/ACME", "A1/" + names[0] + "/ACME",
 		`{name: cross1, use: cross, account: A1, feeds: [sim], instruments: [ACME], params: {fast: 5, slow: 20, qty: "1"}}`,
-		fmt.Sprintf(`{name: %s, use: holder, account: A1, feeds: [sim], instruments: [ACME, BOLT], params: {qty: "%d"}}`, name, qty),
-	}, more))
+		strings.Join(entries, "\n  - "),
+	}))
 }
 
 func (h *holding) run() {
@@ -203,13 +211,11 @@ func TestFlattenClosesPositionOfRemovedStrategy(t *testing.T) {
 	h := openHolding(t, 15, "market_orders: collar", "market_orders: deny")
 	h.stop(h.node)
 	// A name that is new since the removal could not enter the same symbols.
-	const first = `{name: first, use: holder, account: A1, feeds: [sim], instruments: [ACME, BOLT], params: {qty: "15"}}`
-	h.configure("second", -4, "strategies: [second]", "strategies: [first, second]",
-		"- {name: second,", "- "+first+"\n  - {name: second,")
+	h.configure(map[string]int{"first": 15, "second": -4})
 	h.run()
 	h.holds("second", -4)
 	h.stop(h.node)
-	h.configure("second", -4)
+	h.configure(map[string]int{"second": -4})
 	h.run()
 	h.awaitOutput("status", "no longer has strategy first for account A1, which holds 15 ACME", "flatten --scope A1/first/ACME@SIM")
 	h.expect("strategy stop second --reason test --wait 1m", 0)
