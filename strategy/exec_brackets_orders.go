@@ -76,7 +76,7 @@ func (bs *brackets) track(e *orders.Event, ended bool) {
 		case b.order == d && (ended || bs.losesStop(b, e)):
 			bs.exitEnded(b, endOf(e))
 			if e.Status == orders.StatusRejected && bs.retriesRejections() {
-				bs.exitRejected(b)
+				bs.exitRejected(b, e)
 			}
 		case e.Kind == orders.EventReopened && b.order.Zero():
 			b.order, b.immediate = d, false
@@ -92,13 +92,13 @@ func (bs *brackets) track(e *orders.Event, ended bool) {
 func (b *bracket) setbackKey() setbackKey { return setbackKey{b.instrument, b.side} }
 
 // exitRejected lets the exit and the stop of b take turns, after the venue has rejected one of them.
-func (bs *brackets) exitRejected(b *bracket) {
+func (bs *brackets) exitRejected(b *bracket, e *orders.Event) {
 	k := b.setbackKey()
 	if !b.immediate {
 		b.resting.Until = max(b.resting.Until, bs.setbacks.stopWaitsUntil(k, bs.instant))
 		return
 	}
-	bs.setbacks.failed(k, heldRejected, b.sentAt, bs.instant)
+	bs.setbacks.failed(k, heldRejected, liftedSince(e, b.sentAt, bs.instant), bs.instant)
 	bs.followExit(k)
 }
 

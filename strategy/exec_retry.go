@@ -209,7 +209,7 @@ func (x *exec) concludeOrder(a *goalState, e *orders.Event) {
 		x.setbacks.failed(k, w.failure, 0, x.instant)
 		return
 	}
-	x.setbacks.failed(k, w.failure, cmp.Or(a.sentAt, x.instant), x.instant)
+	x.setbacks.failed(k, w.failure, liftedSince(e, a.sentAt, x.instant), x.instant)
 	x.brackets.followExit(k)
 }
 

@@ -54,6 +54,16 @@ func restAfter(liftedAt, now int64, limit time.Duration) int64 {
 	return now + min(liftRest*(now-liftedAt), int64(limit))
 }
 
+// liftedSince returns from when the stops count as away for the failed exit e, which was requested at
+// sentAt. An order that never left has waited for this node, as in a stall of its disk. That time
+// must not delay the exit again once the stall is over.
+func liftedSince(e *orders.Event, sentAt, now int64) int64 {
+	if e.Kind == orders.EventUnsent || sentAt == 0 {
+		return now
+	}
+	return sentAt
+}
+
 // current returns the setback of k, or nil. The caller must not modify it.
 func (s *setbacks) current(k setbackKey, now int64) *setback {
 	if len(s.of) == 0 {

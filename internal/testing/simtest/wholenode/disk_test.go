@@ -139,3 +139,20 @@ func TestOwnerWithoutAStandbyTripsOnlyItsAccount(t *testing.T) {
 		t.Fatalf("n3 has the kill switches %v, want one for A1, and its stop; %v", got, d)
 	}
 }
+
+// The stop is cancelled for the take-profit, whose order then waits for the disk until it is too old to send.
+func TestExitFollowsSoonAfterAStallOfTheJournal(t *testing.T) {
+	const stall = 6 * time.Second
+	d := newDesk(t, setup{seed: 1, standbys: 1})
+	d.inject(disconnect.lasting(forever), d.members[1]) // so that the account stays
+	d.run(5 * time.Second)
+	d.inject(journalStall.lasting(stall), d.members[0])
+	d.run(200 * time.Millisecond)
+	d.Trade("ACME", dollars(104))
+	if d.run(stall - time.Second); d.holding("ACME") != (holding{held: 100, traded: 100}) {
+		t.Fatalf("%v; want the position without its stop during the stall", d)
+	}
+	if d.run(4 * time.Second); !d.exited() {
+		t.Errorf("%v; want no position three seconds after the stall", d)
+	}
+}
