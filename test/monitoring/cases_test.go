@@ -39,7 +39,7 @@ var healthy = values{
 	`targets_waiting_oldest_seconds{kind="exit"}`: 300, `targets_waiting_oldest_seconds{kind="entry"}`: 900,
 	unopened: 0, `account_taken_over`: 0,
 	keyRefused: absent, banned: absent, connectionLimit: absent, warmup: 0, overloaded: absent, exitRejected: 10, entryRejected: 10,
-	strategyDown: absent, wrongAccount: absent,
+	strategyDown: absent, wrongAccount: absent, removed: absent,
 
 	`gate_seconds_total{mode="OPEN"}`: 15, `gate_seconds_total{mode="CLOSED"}`: 0,
 	`feed_seconds_total{state="fresh"}`: 15, `feed_seconds_total{state="stale"}`: 0,
