@@ -2,8 +2,8 @@ package e2e_test
 
 import (
 	"fmt"
-	"maps"
 	"io"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"os"
