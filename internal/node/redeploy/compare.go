@@ -222,7 +222,7 @@ func storedState(held []Held, s Strategy) (stored holdings.Strategy, inJournal b
 			return stored, false
 		}
 		own := h.strategy(s.Name)
-		if h.Account != s.Accounts[0] && len(own.Entries) > 0 { // that account used to be the first
+		if h.Account != s.Accounts[0] && len(own.Entries) > 0 { // the file has reordered its accounts
 			own.Loss |= uint8(commit.Outdated)
 			return own, !s.NoContinuity
 		}

@@ -255,7 +255,8 @@ func (svc *Service) strategyWarnings() (out []string) {
 				out = append(out, fmt.Sprintf("account %s holds %s %s from orders that the journal has lost; give them to their strategy with "+
 					"`failshut positions adjust` before the reset, see %s", a.ID(), p.Inventory.Qty(), p.Instrument.Symbol(), node.JournalRunbook))
 			default:
-				out = append(out, fmt.Sprintf("account %s holds %s %s that no configured strategy manages; close it with `failshut flatten --scope %s --reason TEXT`",
+				out = append(out, fmt.Sprintf("account %s holds %s %s that no configured strategy manages; "+
+					"close it with `failshut flatten --scope %s --reason TEXT`",
 					a.ID(), p.Inventory.Qty(), p.Instrument.Symbol(), flatten.ScopeOf(a.ID(), p.Strategy, p.Instrument)))
 			}
 		}
