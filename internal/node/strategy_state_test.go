@@ -370,7 +370,10 @@ func TestStateSurvivesSwitchingContinuity(t *testing.T) {
 		for _, on := range []string{"false", "false", "true", "true"} {
 			r.restartAll("strategies[0].continuity=" + on)
 			r.want(fmt.Sprint("holds ", r.slices.Add(1)))
-			if names, _ := r.Disk(r.owner().ID).List("snapshots"); (len(names) == 0) != (on == "true") {
+			names, _ := r.Disk(r.owner().ID).List("snapshots")
+			// A member that stops after the quorum has gone records that in the same directory.
+			names = slices.DeleteFunc(names, func(name string) bool { return strings.HasPrefix(name, "clean-stop.") })
+			if (len(names) == 0) != (on == "true") {
 				r.t.Errorf("continuity %s leaves the files %q", on, names)
 			}
 		}
