@@ -99,7 +99,7 @@ func TestStoppedActorsAreEvicted(t *testing.T) {
 		}
 		return n
 	}
-	live(n) // the engine's registry takes its memory at first use
+	live(n) // maps and queues take their memory at first use
 	for ended() < names {
 		runtime.Gosched()
 	}

@@ -21,7 +21,7 @@ const (
 
 // Scheduling states of a cell or coroutine.
 const (
-	stateNew uint32 = iota // not started by the engine; must not be queued
+	stateNew uint32 = iota // Spawn has not finished; must not be queued
 	stateIdle
 	stateReady   // in the run queue
 	stateRunning // running on a worker
@@ -61,7 +61,6 @@ type cell struct {
 	moves  atomic.Uint64 // counts steps other than dequeues, for the watchdog
 	behind *cell         // next cell in a loop's run queue
 	folded sync.Once
-	engine engineMailbox
 	asked  askList // incoming requests
 	asking askList // outgoing requests
 
@@ -117,6 +116,12 @@ type body interface {
 	stashCurrent(n int) error
 	unstash() int
 	coalesced() mailbox.Coalesced
+}
+
+// launch schedules the first turn. Signals raised earlier could not schedule one, and are seen then.
+func (c *cell) launch() {
+	c.state.Store(stateIdle)
+	c.kick()
 }
 
 // kick schedules the cell unless it is already queued or running.
@@ -318,7 +323,6 @@ func (c *cell) step() bool {
 }
 
 func (c *cell) start() {
-	c.engine.started()
 	if c.applySignals(c.body.signals()) {
 		return
 	}
@@ -456,7 +460,6 @@ func (c *cell) complete() {
 	c.body.cancelAll()
 	c.stopAsking()
 	c.failAsks(c.reason)
-	c.engine.stopped()
 	c.fold()
 	c.life.partEnded(Exit{Reason: c.reason, Err: c.err, Stack: c.stack, MessageType: c.messageType, Recent: c.recent, Fingerprint: c.fingerprint}, c, nil)
 }

@@ -152,7 +152,7 @@ func Spawn[M any](s *System, sp Spec[M]) (Ref[M], error) {
 		return Ref[M]{}, err
 	}
 	in.inherit()
-	s.engine.spawn(&in.cell)
+	in.launch()
 	s.hooks.spawned(&s.events, l.name, l.epoch, l.class)
 	return Ref[M]{port: &in.port}, nil
 }

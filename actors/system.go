@@ -100,7 +100,6 @@ type System struct {
 	boxes       mailbox.Events
 	onExit      atomic.Pointer[func(Exit)]
 	dead        deadLetters
-	engine      *engine
 
 	randMu sync.Mutex
 	rand   *rand.Rand
@@ -133,7 +132,6 @@ func New(cfg Config) (*System, error) {
 		log:     cfg.Log,
 		events:  cfg.Events,
 		boxes:   cfg.Boxes,
-		engine:  newEngine(),
 		rand:    rand.New(rand.NewPCG(cfg.Seed, 0x6661696c73687574)),
 		entries: make(map[Name]*entry),
 		lives:   make(map[*Life]struct{}),

@@ -336,7 +336,7 @@ func TestRespawnDoesNotLeakMemory(t *testing.T) {
 		runtime.ReadMemStats(&m)
 		return m.HeapAlloc
 	}
-	// The engine's registry is 32,768 little maps, each of which takes its memory at its first use.
+	// Maps and queues take their memory at first use.
 	respawn(n)
 	before := heap()
 	respawn(n)

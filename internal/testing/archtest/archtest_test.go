@@ -25,6 +25,14 @@ var rules = []struct {
 	{"heavy dependencies have one owner", archtest.Owners, one("orders/bad.go", `import _ "github.com/hashicorp/raft"`)},
 	{"the raft store has the same owner", archtest.Owners, one("orders/bad.go", `import _ "github.com/hashicorp/raft-wal"`)},
 	{"market is standard library only", archtest.Owners, one("market/bad.go", `import _ "example.com/x"`)},
+	{"a library needs no third-party module", archtest.Libraries, one("actors/bad.go", `import _ "example.com/x"`)},
+	{
+		"a library needs no third-party module through another package", archtest.Libraries,
+		fstest.MapFS{
+			"supervision/bad.go":      {Data: []byte(`package p; import _ "` + archtest.ModulePath + `/internal/journal"`)},
+			"internal/journal/bad.go": {Data: []byte(`package p; import _ "golang.org/x/sysctl"`)},
+		},
+	},
 	{
 		"no heavy type in an exported signature", archtest.Signatures,
 		one("actors/bad.go", "import \"github.com/asynkron/protoactor-go/actor\"\nfunc Spawn() *actor.PID { return nil }"),

@@ -13,7 +13,7 @@ var owners = []struct {
 	pkgs   []string
 	why    string
 }{
-	{"github.com/asynkron/protoactor-go", []string{"actors", "strategy/protochild", "internal/wire/remoting", "internal/wire/strategypid", "examples/protoactor"}, "package actors wraps protoactor"},
+	{"github.com/asynkron/protoactor-go", []string{"actors/protoactor", "actors/remote", "strategy/protochild", "internal/wire/remoting", "internal/wire/strategypid", "examples/protoactor"}, "only the bridges need protoactor"},
 	{"google.golang.org/grpc", []string{"actors/remote", "internal/wire/remoting", "internal/wire/strategypid", "examples/protoactor"}, "only protoactor's remoting protocol needs gRPC"},
 	{"github.com/hashicorp/raft", []string{"cluster"}, "package cluster wraps Raft"},
 	{"github.com/quickfixgo", []string{"orders/fix", "venues/fix", "internal/wire/fix44/fix44test", "bench/internal/tickrig"}, "FIX stays behind Gateway and Port"},
@@ -54,7 +54,7 @@ func Owners(m *Module) []Violation {
 					out = append(out, Violation{f.Name, fmt.Sprintf("imports %s, want it only in %v: %s", imported, o.pkgs, o.why)})
 				}
 			}
-			if !f.Test && anyInside(pkg, standardOnly) && strings.Contains(strings.Split(imported, "/")[0], ".") {
+			if !f.Test && anyInside(pkg, standardOnly) && !isStandard(imported) {
 				out = append(out, Violation{f.Name, fmt.Sprintf("imports %s, want the standard library only", imported)})
 			}
 		}
