@@ -13,6 +13,7 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/failshut/failshut/bench/load"
 	"github.com/failshut/failshut/internal/util/meter"
 )
 
@@ -20,6 +21,9 @@ import (
 const Schema = "failshut.bench/1"
 
 // Answer is the result of a benchmark. Figures that were not measured are nil.
+//
+// Medians summarizes each system and case. Rates and costs are those of the median run. Latency
+// percentiles come from the merged histogram of all runs.
 type Answer struct {
 	Schema     string      `json:"schema"`
 	Bench      string      `json:"bench"`
@@ -29,7 +33,7 @@ type Answer struct {
 	Floor      *Floor      `json:"floor"`
 	Runs       []Row       `json:"runs"`
 	Median     Row         `json:"median"`
-	Medians    []Row       `json:"medians,omitempty"` // the median run of each system and case
+	Medians    []Row       `json:"medians,omitempty"`
 	Targets    []Target    `json:"targets,omitempty"`
 	Notes      []string    `json:"notes"`
 	Thresholds []Threshold `json:"thresholds"`
@@ -53,7 +57,7 @@ type Machine struct {
 }
 
 // Floor is the machine's noise floor: the scheduling delay, in nanoseconds, of a thread that only
-// reads the clock. Latency percentiles below the floor are not reported.
+// reads the clock. Latency percentiles below the floor are listed in [Mailboxed.Void].
 type Floor struct {
 	P50 int64 `json:"p50"`
 	P99 int64 `json:"p99"`
@@ -83,6 +87,8 @@ type Row struct {
 	*Mailboxed
 	*Journaled
 	*OrderCounts
+
+	latencies *load.Latencies // set by setLatencies
 }
 
 // Mailboxed holds the results that are specific to mailbox benchmarks. A pointer field is nil if
@@ -100,8 +106,8 @@ type Mailboxed struct {
 	Behind   *int     `json:"behind"`        // instruments whose last quote was never handled
 	// VsChannel is NsPerOp (or P50, if NsPerOp is nil) divided by the same figure for a Go channel.
 	VsChannel *float64 `json:"vs_channel"`
-	// Void lists the percentiles that were omitted because they are below the machine's noise
-	// floor.
+	// Void lists the percentiles that are below the machine's noise floor. They are reported and
+	// checked like the others, but may not repeat.
 	Void []string `json:"void,omitempty"`
 	Note string   `json:"note,omitempty"`
 }
@@ -144,8 +150,25 @@ func peakMemory() int64 {
 	return u.Maxrss << 10
 }
 
-// medianOf returns the run with the median rate.
-func medianOf(rows []Row) Row { return byRate(rows)[len(rows)/2] }
+// medianOf returns the run with the median rate, with the percentiles of all runs.
+func medianOf(rows []Row) Row { return withLatenciesOf(byRate(rows)[len(rows)/2], rows) }
+
+// withLatenciesOf returns r with the percentiles of the merged latencies of runs.
+func withLatenciesOf(r Row, runs []Row) Row {
+	all := load.NewLatencies()
+	for _, run := range runs {
+		if run.latencies != nil {
+			all.Merge(run.latencies)
+		}
+	}
+	r.setLatencies(all)
+	for _, run := range runs {
+		if run.Max != nil && r.Max != nil && *run.Max > *r.Max { // beyond the histogram's range
+			r.Max = run.Max
+		}
+	}
+	return r
+}
 
 // byRate returns a copy of rows, slowest first.
 func byRate(rows []Row) []Row {

@@ -179,6 +179,7 @@ func (c JournalConfig) syncEvery(ctx context.Context, name string, interval time
 func (r *Row) setLatencies(l *load.Latencies) {
 	p, ok := l.Percentiles()
 	if ok {
+		r.latencies = l
 		r.P50, r.P90, r.P99, r.P999, r.P9999, r.Max = &p.P50, &p.P90, &p.P99, &p.P999, &p.P9999, &p.Max
 	}
 }

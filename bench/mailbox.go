@@ -65,7 +65,8 @@ func (c MailboxConfig) Validate() error {
 const floorTime = time.Second
 
 // Mailbox compares Failshut's mailboxes with Go channels under the workload cfg.Mode. It runs each
-// case cfg.Runs times, shuffling the order of the systems, and reports the median runs.
+// case cfg.Runs times, shuffling the order of the systems, and summarizes each by its median
+// run, with the percentiles of all runs' merged latencies.
 func Mailbox(ctx context.Context, cfg MailboxConfig) (Answer, error) {
 	if err := cfg.Validate(); err != nil {
 		return Answer{}, err
@@ -124,6 +125,7 @@ type series struct {
 type distribution struct {
 	system, caseName string
 	latencies        *load.Latencies
+	idle             *load.Latencies // see load.Outcome.Idle
 }
 
 func (s *series) run(ctx context.Context) error {
@@ -155,7 +157,7 @@ func (s *series) one(ctx context.Context, d load.Driver, c mailboxCase) error {
 		return fmt.Errorf("%s, %s: %w", d.Name(), c.name, err)
 	default:
 		s.fill(&row, o)
-		s.keep(row, o.Latencies)
+		s.keep(row, o)
 	}
 	s.rows = append(s.rows, row)
 	return nil
@@ -181,12 +183,16 @@ func (s *series) fill(row *Row, o load.Outcome) {
 	}
 	s.mode.fill(row, o)
 	if o.Latencies != nil {
-		row.setAboveFloor(o.Latencies, s.floor)
+		row.setPercentiles(o.Latencies, s.floor)
 	}
 }
 
-// setAboveFloor sets the row's percentiles. Those below the noise floor are listed in Void instead.
-func (r *Row) setAboveFloor(l, floor *load.Latencies) {
+// setPercentiles replaces the row's percentiles, and lists those below the noise floor in Void.
+func (r *Row) setPercentiles(l, floor *load.Latencies) {
+	if l.Count() == 0 {
+		return
+	}
+	r.Void = nil
 	for _, q := range []struct {
 		name    string
 		percent float64
@@ -200,40 +206,68 @@ func (r *Row) setAboveFloor(l, floor *load.Latencies) {
 		{"max", 100, &r.Max},
 	} {
 		v := l.At(q.percent)
-		if l.Count() == 0 || v < floor.At(q.percent) {
-			r.Void = append(r.Void, q.name)
-			continue
-		}
 		*q.into = &v
+		if v < floor.At(q.percent) {
+			r.Void = append(r.Void, q.name)
+		}
 	}
 }
 
-func (s *series) keep(row Row, l *load.Latencies) {
-	if l == nil {
+// keep merges the latencies of a run with those of the row's earlier runs.
+func (s *series) keep(row Row, o load.Outcome) {
+	if o.Latencies == nil {
 		return
 	}
-	for _, d := range s.distributions {
-		if d.system == row.System && d.caseName == row.Case {
-			d.latencies.Merge(l)
-			return
-		}
+	d, ok := s.distributionOf(row)
+	if !ok {
+		s.distributions = append(s.distributions, distribution{row.System, row.Case, o.Latencies, o.Idle})
+		return
 	}
-	s.distributions = append(s.distributions, distribution{row.System, row.Case, l})
+	d.latencies.Merge(o.Latencies)
+	if o.Idle != nil {
+		d.idle.Merge(o.Idle)
+	}
 }
 
-// medians returns the median run of each system and case, ranked by primary figure.
+func (s *series) distributionOf(row Row) (distribution, bool) {
+	for _, d := range s.distributions {
+		if d.system == row.System && d.caseName == row.Case {
+			return d, true
+		}
+	}
+	return distribution{}, false
+}
+
+// summary returns the median of the runs of one system and case, with the percentiles of all runs.
+func (s *series) summary(runs []Row) Row {
+	m := middle(runs)
+	m.Mailboxed = new(*m.Mailboxed)
+	if d, ok := s.distributionOf(m); ok {
+		m.setPercentiles(d.latencies, s.floor)
+		cancelRow(&m, load.Outcome{Idle: d.idle})
+	}
+	if !m.Overloaded && m.Note == "" && slices.ContainsFunc(runs, func(r Row) bool { return r.Overloaded }) {
+		m.Note = "includes an overloaded run"
+	}
+	return m
+}
+
+// runsOf returns the rows of one system and case.
+func runsOf(rows []Row, system, caseName string) []Row {
+	return slices.DeleteFunc(slices.Clone(rows), func(r Row) bool { return r.System != system || r.Case != caseName })
+}
+
+// medians returns the summary of each system and case.
 func (s *series) medians() []Row {
 	var out []Row
 	for _, c := range s.cases {
 		var channel *float64
 		for _, d := range s.mode.systems {
-			of := slices.DeleteFunc(slices.Clone(s.rows), func(r Row) bool { return r.System != d.Name() || r.Case != c.name })
+			of := runsOf(s.rows, d.Name(), c.name)
 			if len(of) == 0 { // the benchmark was interrupted
 				continue
 			}
-			m := middle(of)
-			own := *m.Mailboxed
-			m.Mailboxed = &own
+			m := s.summary(of)
 			figure, ok := m.primary()
 			if ok && d.Name() == (load.Channel{}).Name() {
 				channel = &figure
@@ -277,30 +311,6 @@ func (r Row) primary() (float64, bool) {
 		return float64(*r.P50), true
 	}
 	return 0, false
-}
-
-// compare returns notes that compare each row's primary figure with the baseline.
-func compare(base, now Answer) []string {
-	var out []string
-	if base.Machine != now.Machine {
-		out = append(out, "the baseline was measured on another machine: "+base.Machine.CPU+", "+base.Machine.Go)
-	}
-	for _, r := range now.Medians {
-		at := slices.IndexFunc(base.Medians, func(b Row) bool { return b.System == r.System && b.Case == r.Case })
-		name := r.System + ", " + r.Case
-		if at < 0 {
-			out = append(out, name+": not in the baseline")
-			continue
-		}
-		was, had := base.Medians[at].primary()
-		is, has := r.primary()
-		if !had || !has || was == 0 {
-			out = append(out, name+": nothing to compare")
-			continue
-		}
-		out = append(out, fmt.Sprintf("%s: %.0f ns, was %.0f ns (%.2f times the baseline)", name, is, was, is/was))
-	}
-	return out
 }
 
 func mailboxModeNames() []string {

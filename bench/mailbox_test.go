@@ -26,7 +26,7 @@ func voidRow(system, caseName string) bench.Row {
 	return bench.Row{System: system, Case: caseName, Mailboxed: &bench.Mailboxed{Handled: 1, Void: []string{"p50", "p99"}}}
 }
 
-func TestPercentileBelowNoiseFloorIsVoid(t *testing.T) {
+func TestPercentileBelowNoiseFloorIsMarkedAndChecked(t *testing.T) {
 	l, floor := load.NewLatencies(), load.NewLatencies()
 	for range 100 {
 		l.Record(1000)
@@ -37,11 +37,28 @@ func TestPercentileBelowNoiseFloorIsVoid(t *testing.T) {
 	if r.P50 == nil || *r.P50 < 999 || *r.P50 > 1001 {
 		t.Errorf("p50 = %v, want 1000", r.P50)
 	}
-	if r.Max != nil || r.P999 != nil || !slices.Equal(r.Void, []string{"p999", "p9999", "max"}) {
-		t.Errorf("max = %v, void = %v, want what lies under the stall void", r.Max, r.Void)
+	if r.Max == nil || r.P999 == nil || !slices.Equal(r.Void, []string{"p999", "p9999", "max"}) {
+		t.Errorf("max = %v, void = %v, want values, and those under the stall listed", r.Max, r.Void)
 	}
-	if r := bench.Quote(load.NewLatencies(), floor); r.P50 != nil || len(r.Void) != 6 {
-		t.Errorf("of nothing, p50 = %v, void = %v, want all void", r.P50, r.Void)
+	if r := bench.Quote(load.NewLatencies(), floor); r.P50 != nil || len(r.Void) != 0 {
+		t.Errorf("of nothing, p50 = %v, void = %v, want neither", r.P50, r.Void)
+	}
+	r.System = "failshut"
+	checked, err := bench.JudgeRows([]string{"max<=1000ms", "max<=999ns", "goodput>=0"}, []bench.Row{r})
+	if err != nil {
+		t.Fatal(err)
+	}
+	v := bench.Answer{Medians: []bench.Row{r}, Thresholds: checked}.View()
+	if v.Rows[0].P99 != "1µs" || v.Rows[0].Max != "1µs*" {
+		t.Errorf("row = %+v, want a mark on the maximum and none on p99", v.Rows[0])
+	}
+	want := []bench.ViewTarget{
+		{Text: "max<=1000ms", Got: "1000", Met: "yes"},
+		{Text: "max<=999ns", Got: "1000", Met: "no"},
+		{Text: "goodput>=0", Got: "not measured", Met: "no"},
+	}
+	if !slices.Equal(v.Bounds, want) {
+		t.Errorf("thresholds = %+v, want %+v", v.Bounds, want)
 	}
 }
 
@@ -98,7 +115,7 @@ func TestMedianRowAndComparison(t *testing.T) {
 	base := bench.Answer{Medians: []bench.Row{row("a", "x", 100), voidRow("a", "y")}}
 	now := bench.Answer{Medians: []bench.Row{row("a", "x", 150), row("a", "y", 1), row("b", "x", 1)}}
 	notes := bench.Compare(base, now)
-	for i, want := range []string{"1.50 times", "nothing to compare", "not in the baseline"} {
+	for i, want := range []string{"1.50 times", "p99 300ns, was 200ns", "nothing to compare", "not in the baseline"} {
 		if i >= len(notes) || !strings.Contains(notes[i], want) {
 			t.Errorf("notes = %q, want %q at %d", notes, want, i)
 		}

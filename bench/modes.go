@@ -148,7 +148,11 @@ func steadyCases(ctx context.Context, cfg MailboxConfig) ([]mailboxCase, error) 
 
 func noExtraFigures(*Row, load.Outcome) {}
 
-func fullSpeedRow(r *Row, o load.Outcome) { r.NsPerOp = new(o.NsPerOp()) }
+func fullSpeedRow(r *Row, o load.Outcome) {
+	if o.Handled > 0 { // 0 ns would meet every upper bound
+		r.NsPerOp = new(o.NsPerOp())
+	}
+}
 
 // offeredRow reports costs per offered message instead of per handled message.
 func offeredRow(r *Row, o load.Outcome) {

@@ -231,6 +231,10 @@ func (c DeskConfig) runRestart(ctx context.Context) (row Row, err error) {
 	if live := n.Account(benchAccount).Live; live < c.Orders {
 		return Row{}, fmt.Errorf("%w: %d orders are open after the restart, want %d", errRig, live, c.Orders)
 	}
-	row.System, row.P50, row.P99, row.Max = "restart", &took, &took, &took
+	row.System = "restart"
+	sample := load.NewLatencies()
+	sample.Record(took)
+	row.setLatencies(sample)
+	row.Max = &took // not limited to the histogram's range
 	return row, nil
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -71,10 +72,11 @@ func (c DeskConfig) Validate() error {
 	return configError(ErrDesk, append(errs, err))
 }
 
-// orderFigures returns the figures that a threshold can refer to.
+// orderFigures returns the figures that a threshold can refer to. Unmeasured ones are NaN.
 func orderFigures(r Row) map[string]float64 {
-	out := map[string]float64{"achieved": float64(r.Achieved), "allocs_per_op": r.AllocsPerOp, "p50": 0, "p99": 0, "max": 0}
+	out := map[string]float64{"achieved": float64(r.Achieved), "allocs_per_op": r.AllocsPerOp}
 	for name, v := range map[string]*int64{"p50": r.P50, "p99": r.P99, "max": r.Max} {
+		out[name] = math.NaN()
 		if v != nil {
 			out[name] = float64(*v)
 		}

@@ -2,6 +2,7 @@ package bench
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 )
@@ -59,7 +60,7 @@ var rowFigures = []string{
 }
 
 // figure looks up a figure by its JSON name and reports whether the name is valid. The value is nil
-// if it was not measured or is below the noise floor.
+// if it was not measured.
 func (r Row) figure(name string) (*float64, bool) {
 	measured := func(v float64) *float64 {
 		if r.Handled == 0 {
@@ -131,8 +132,7 @@ func checkRows(texts []string, medians []Row) ([]Threshold, error) {
 }
 
 func (b rowBound) check(medians []Row) (t Threshold, found bool) {
-	t.Text = b.text
-	shown := false
+	worst := math.NaN()
 	for _, r := range medians {
 		if r.System != b.system || b.caseName != "" && r.Case != b.caseName {
 			continue
@@ -142,11 +142,9 @@ func (b rowBound) check(medians []Row) (t Threshold, found bool) {
 		if v == nil {
 			continue
 		}
-		if !shown || b.atLeast == (*v < t.Value) {
-			t.Value = *v
+		if math.IsNaN(worst) || b.atLeast == (*v < worst) {
+			worst = *v
 		}
-		shown = true
 	}
-	t.Pass = shown && (b.atLeast && t.Value >= b.value || !b.atLeast && t.Value <= b.value)
-	return t, found
+	return b.verify(worst), found
 }

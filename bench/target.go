@@ -8,8 +8,8 @@ import (
 )
 
 // Target compares a measurement with one of the project's performance goals. Got and Met are nil if
-// the figure was not measured or is below the noise floor. A missed target does not fail the
-// benchmark; use a [Threshold] for that.
+// the figure was not measured. A missed target does not fail the benchmark;
+// use a [Threshold] for that.
 type Target struct {
 	Text   string   `json:"text"`
 	Got    *float64 `json:"got"`

@@ -3,6 +3,7 @@ package bench
 import (
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -16,6 +17,8 @@ type Threshold struct {
 	Text  string  `json:"text"`
 	Value float64 `json:"value"`
 	Pass  bool    `json:"pass"`
+
+	unmeasured bool // Value is 0 and Pass is false
 }
 
 // bound is a parsed threshold.
@@ -47,6 +50,14 @@ func parseBound(s string) (bound, error) {
 	return bound{}, fmt.Errorf("%w: %q, want NAME<=NUMBER or NAME>=NUMBER", ErrThreshold, s)
 }
 
+// verify checks v, which is NaN if it was not measured.
+func (b bound) verify(v float64) Threshold {
+	if math.IsNaN(v) {
+		return Threshold{Text: b.text, unmeasured: true}
+	}
+	return Threshold{Text: b.text, Value: v, Pass: b.atLeast && v >= b.value || !b.atLeast && v <= b.value}
+}
+
 // checkThresholds checks each bound against figures. An unknown figure name is an error.
 func checkThresholds(texts []string, figures map[string]float64) ([]Threshold, error) {
 	out := []Threshold{}
@@ -59,7 +70,7 @@ func checkThresholds(texts []string, figures map[string]float64) ([]Threshold, e
 		if !ok {
 			return nil, fmt.Errorf("%w: %q names the unknown measurement %q", ErrThreshold, text, b.name)
 		}
-		out = append(out, Threshold{text, v, b.atLeast && v >= b.value || !b.atLeast && v <= b.value})
+		out = append(out, b.verify(v))
 	}
 	return out, nil
 }

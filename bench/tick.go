@@ -269,14 +269,15 @@ func pairRatio(runs []Row) *float64 {
 	return &ratios[len(ratios)/2]
 }
 
-// summarize adds the run with the median p50 of each system, and the targets.
+// summarize adds the targets, and each system's run with the median p50, with the percentiles of
+// all its runs.
 func (b *tickBench) summarize() Answer {
 	a := b.result
 	for _, system := range b.systems() {
 		runs := slices.DeleteFunc(slices.Clone(a.Runs), func(r Row) bool { return r.System != system || r.P50 == nil })
 		if len(runs) > 0 {
 			slices.SortFunc(runs, func(a, b Row) int { return cmp.Compare(*a.P50, *b.P50) })
-			a.Medians = append(a.Medians, runs[len(runs)/2])
+			a.Medians = append(a.Medians, withLatenciesOf(runs[len(runs)/2], runs))
 		}
 	}
 	a.Median = rowNamed(a.Medians, journalMode)

@@ -2,6 +2,7 @@ package bench
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -18,7 +19,7 @@ type View struct {
 	Notes   []ViewNote   `json:"notes"`
 }
 
-// ViewRow is the formatted median run of one system and case. Unmeasured figures are empty.
+// ViewRow is the formatted summary of one system and case. Unmeasured figures are empty.
 type ViewRow struct {
 	System    string `json:"system"`
 	Case      string `json:"case"`
@@ -56,7 +57,7 @@ func (a Answer) View() View {
 		Rows: []ViewRow{}, Targets: []ViewTarget{}, Bounds: []ViewTarget{}, Notes: []ViewNote{},
 	}
 	if a.Floor != nil {
-		v.Floor = fmt.Sprintf("p50 %s, p99 %s, max %s (scheduling noise; percentiles below it are shown as void)",
+		v.Floor = fmt.Sprintf("p50 %s, p99 %s, max %s (scheduling noise; percentiles below it are marked *)",
 			nanos(&a.Floor.P50), nanos(&a.Floor.P99), nanos(&a.Floor.Max))
 	}
 	for _, r := range a.Medians {
@@ -69,7 +70,11 @@ func (a Answer) View() View {
 		v.Targets = append(v.Targets, t.view())
 	}
 	for _, t := range a.Thresholds {
-		v.Bounds = append(v.Bounds, ViewTarget{t.Text, number(&t.Value), "", verdict(&t.Pass)})
+		got := number(&t.Value)
+		if t.unmeasured {
+			got = "not measured"
+		}
+		v.Bounds = append(v.Bounds, ViewTarget{t.Text, got, "", verdict(&t.Pass)})
 	}
 	for _, n := range a.Notes {
 		v.Notes = append(v.Notes, ViewNote{n})
@@ -83,11 +88,11 @@ func (a Answer) View() View {
 func (a Answer) runsEach() string {
 	switch n := len(a.Runs) / max(len(a.Medians), 1); {
 	case a.Interrupted:
-		return "medians of the completed runs"
+		return "medians of the completed runs, with their latencies merged"
 	case n == 1:
 		return "one run each"
 	default:
-		return fmt.Sprintf("medians of %d runs", n)
+		return fmt.Sprintf("medians of %d runs, with their latencies merged", n)
 	}
 }
 
@@ -103,11 +108,10 @@ func (r Row) view() ViewRow {
 	return v
 }
 
+// percentile formats v, and marks it if it is below the noise floor.
 func (r Row) percentile(name string, v *int64) string {
-	for _, void := range r.Void {
-		if void == name && r.Handled > 0 {
-			return "void"
-		}
+	if v != nil && slices.Contains(r.Void, name) {
+		return nanos(v) + "*"
 	}
 	return nanos(v)
 }

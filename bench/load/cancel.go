@@ -22,13 +22,15 @@ func CancelLane(ctx context.Context, d Driver, p Plan) (Outcome, error) {
 	o := Outcome{Latencies: NewLatencies(), Idle: NewLatencies()}
 	c := clock{time.Now()}
 	var handled, loaded atomic.Uint64
+	var begin, last int64 // when the loaded phase began, and when the last cancel was handled
 	r, err := d.Open(ctx, Setup{Capacity: p.Capacity, Lanes: true, Handle: func(m Message) {
 		if m.Lane == Cancel {
 			to := o.Idle
 			if loaded.Load() != 0 {
 				to = o.Latencies
 			}
-			to.Record(c.now() - m.Due)
+			last = c.now()
+			to.Record(last - m.Due)
 		} else {
 			work(p.Work)
 		}
@@ -43,13 +45,14 @@ func CancelLane(ctx context.Context, d Driver, p Plan) (Outcome, error) {
 		for range p.Capacity { // fill the data lane
 			o.offer(s, Message{Due: c.now()})
 		}
+		begin = c.now()
 		loaded.Store(1)
 		o.push(ctx, c, s, p, true)
 	})
 	o.Cost = Cost(met.Stop())
 	o.Handled, o.Dropped = handled.Load(), r.Dropped()
 	err = cmp.Or(err, r.Close(), ctx.Err())
-	o.AchievedRate = float64(o.Latencies.Count()) / p.Duration.Seconds()
+	o.AchievedRate = perSecond(o.Latencies.Count(), max(int64(p.Duration), last-begin))
 	return o, err
 }
 

@@ -29,6 +29,22 @@ func (l *Latencies) Record(ns int64) {
 // Merge adds the samples of o to l.
 func (l *Latencies) Merge(o *Latencies) { l.h.Merge(o.h) }
 
+// MarshalText returns the histogram in HdrHistogram's compressed base64 encoding, so that runs in
+// separate processes can be merged.
+func (l *Latencies) MarshalText() ([]byte, error) {
+	return l.h.Encode(hdrhistogram.V2CompressedEncodingCookieBase)
+}
+
+// UnmarshalText replaces l with a histogram that MarshalText has encoded.
+func (l *Latencies) UnmarshalText(text []byte) error {
+	h, err := hdrhistogram.Decode(text)
+	if err != nil {
+		return fmt.Errorf("decode the histogram: %w", err)
+	}
+	l.h = h
+	return nil
+}
+
 // Count returns the number of samples.
 func (l *Latencies) Count() int64 { return l.h.TotalCount() }
 

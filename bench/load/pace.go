@@ -6,8 +6,8 @@ import (
 )
 
 // sleepAbove is the longest wait that is spent entirely spinning. A sleep can end a millisecond
-// late.
-const sleepAbove = 3 * time.Millisecond
+// late. Tests on a virtual clock set it to 0.
+var sleepAbove = 3 * time.Millisecond
 
 // clock measures nanoseconds since the start of a run.
 type clock struct{ start time.Time }
@@ -26,6 +26,14 @@ func (c clock) until(due int64) {
 			pause(time.Duration(left) - sleepAbove/2)
 		}
 	}
+}
+
+// perSecond returns the rate of n events in the elapsed nanoseconds, or 0 if no time has passed.
+func perSecond(n, elapsed int64) float64 {
+	if elapsed <= 0 {
+		return 0
+	}
+	return float64(n) / time.Duration(elapsed).Seconds()
 }
 
 // pause sleeps for d.

@@ -14,7 +14,8 @@ func PingPong(ctx context.Context, d Driver, p Plan) (Outcome, error) {
 	o := Outcome{Latencies: NewLatencies()}
 	c := clock{time.Now()}
 	begin, end := int64(p.Warmup), int64(p.Warmup+p.Duration)
-	last := int64(0)
+	last := int64(-1) // the first message ends no round trip
+	var elapsed int64 // sum of the recorded round trips
 	var stop atomic.Bool
 	done := make(chan struct{})
 	// No lock is needed: passing the message orders the two receivers' memory accesses.
@@ -25,11 +26,13 @@ func PingPong(ctx context.Context, d Driver, p Plan) (Outcome, error) {
 		now := c.now()
 		if last >= begin {
 			o.Latencies.Record(now - last)
+			elapsed += now - last
 		}
 		last = now
-		if now < end && !stop.Load() {
+		if (now < end || o.Latencies.Count() == 0) && !stop.Load() {
 			return true
 		}
+		o.Handled = m.Seq // includes the warm-up, as the cost does
 		close(done)
 		return false
 	})
@@ -48,8 +51,7 @@ func PingPong(ctx context.Context, d Driver, p Plan) (Outcome, error) {
 		<-done
 	}
 	o.Cost = Cost(met.Stop())
-	o.Handled = uint64(o.Latencies.Count()) * 2
-	o.AchievedRate = float64(o.Handled) / p.Duration.Seconds()
+	o.AchievedRate = perSecond(2*o.Latencies.Count(), elapsed)
 	if err := pair.Close(); err != nil {
 		return Outcome{}, err
 	}

@@ -40,7 +40,7 @@ func benchMailboxCommand(env *command.Env) *cobra.Command {
 	flags.Float64Var(&f.Rate, "rate", 0, "messages per second for --mode steady (default: 10%, 50% and 80% of the maximum rate)")
 	command.DurationVar(flags, &f.Duration, "duration", f.Duration, time.Millisecond, time.Hour, "length of each run")
 	command.DurationVar(flags, &f.Warmup, "warmup", f.Warmup, 0, time.Hour, "warm-up time before each run")
-	flags.IntVar(&f.Runs, "runs", f.Runs, "number of runs; the median is shown")
+	flags.IntVar(&f.Runs, "runs", f.Runs, "number of runs; shows the median rate, and the percentiles of all runs together")
 	flags.Uint64Var(&f.Seed, "seed", 0, "random seed for the order of runs and the times at which messages are sent")
 	thresholdVar(flags, &f.Thresholds, "p99<=2us")
 	flags.StringVar(&f.compare, "compare", "", "file with the JSON output of an earlier run, to compare the results with")
