@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/failshut/failshut/internal/wire/fix44"
+	"github.com/failshut/failshut/internal/wire/fixsession"
 	"github.com/failshut/failshut/orders"
 )
 
@@ -114,14 +115,11 @@ func (e *Engine) logonFailed(why string) {
 	if e.halted.Load() != nil {
 		return // reported already
 	}
-	if aboutSequence(why) {
+	if fixsession.AboutSequence(why) {
 		why += "; if this persists, " + resetRemedy
 	}
 	e.report("logon", "logon failed: "+cmp.Or(why, "no answer from the venue"))
 }
-
-// aboutSequence reports whether the text of a Logout blames sequence numbers. Venues word it freely.
-func aboutSequence(text string) bool { return strings.Contains(strings.ToLower(text), "seq") }
 
 // inspect sees each venue message before quickfixgo does, which reports neither a Logout that
 // answers a Logon nor the messages that it holds back after a gap.
@@ -153,7 +151,7 @@ func (e *Engine) recordLogout(who, text string) {
 	if who == "venue" && e.raiseOutbound(text) {
 		return
 	}
-	if aboutSequence(text) && e.resetter.explains(e.cfg.Now().Wall) {
+	if fixsession.AboutSequence(text) && e.resetter.explains(e.cfg.Now().Wall) {
 		e.requestReset("schedule: " + text)
 		return
 	}

@@ -4,6 +4,8 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+
+	"github.com/failshut/failshut/internal/wire/fixsession"
 )
 
 // A node that takes a session over without the previous node's journal resets the sequence numbers. If the
@@ -115,7 +117,7 @@ func outboundAfterSilence(n, sent int64) int64 {
 // outboundAfter returns the number to try after the venue refused the number sent with the given text. It
 // returns 0 if the text does not call that number too low, or if there is no higher one.
 func outboundAfter(text string, sent int64) int64 {
-	if text = strings.ToLower(text); !aboutSequence(text) || sent >= maxOutbound {
+	if text = strings.ToLower(text); !fixsession.AboutSequence(text) || sent >= maxOutbound {
 		return 0
 	}
 	if m := expectedNumber.FindStringSubmatch(text); m != nil {

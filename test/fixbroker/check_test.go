@@ -54,3 +54,13 @@ func TestVenueCheckUsesBrokerKeys(t *testing.T) {
 	r.edit("ca: broker-ca.pem", "server_name: other.test, ca: broker-ca.pem")
 	r.wantCheck(nil, "connection failed", "other.test")
 }
+
+func TestVenueCheckNamesALowSequenceNumber(t *testing.T) {
+	r := newRig(t)
+	r.initialized()
+	r.orders.Do(func() {
+		r.orders.NoReset = true
+		r.orders.Expected = 5000
+	})
+	r.wantCheck(nil, "connection ok, sequence numbers failed", "failshut session reset")
+}

@@ -24,6 +24,12 @@ import (
 // fixNumbers is how many outbound sequence numbers a check reserves.
 const fixNumbers = 256
 
+const (
+	placeRemedy    = "use --place on the account's home before its first start, or on a session that no cluster uses"
+	sequenceRemedy = "agree on a reset with the venue, then start the node and run `failshut session reset`, " +
+		"or set session.reset if the venue resets regularly"
+)
+
 // fixCheck checks one account at a venue of kind fix.
 type fixCheck struct {
 	steps
@@ -44,8 +50,12 @@ func (t target) checkFIX(ctx context.Context, f *config.File, e Expected, o Opti
 	if !c.passed("credentials", err) {
 		return c.list
 	}
-	if why := t.whyNoLogon(f.Node.Node.ID, e, o); why != "" {
-		c.add("connection", Skipped, "%s", why)
+	if why := t.whyNoLogon(f.Node.Node.ID, e); why != "" {
+		if o.Order != nil {
+			c.add("order", Failed, "%s; %s", why, placeRemedy)
+		} else {
+			c.add("connection", Skipped, "%s", why)
+		}
 		return c.list
 	}
 	c.conn = &fixsession.Conn{Settings: settings.Settings, Now: time.Now}
@@ -126,6 +136,10 @@ func (c *fixCheck) logon(ctx context.Context, seq uint64) bool {
 		c.add("connection", Warning, "%s, %s; credentials are sent without TLS", s.Addr, s.Version)
 	default:
 		c.add("connection", OK, "%s, %s without TLS", s.Addr, s.Version)
+	}
+	if errors.Is(err, fixsession.ErrSequence) {
+		c.add("sequence numbers", Failed, "%v; %s", err, sequenceRemedy)
+		return false
 	}
 	if !c.passed("credentials", err) {
 		return false

@@ -46,12 +46,12 @@ func (t *target) findRival(self string, running []string) {
 
 // whyNoLogon returns why a FIX logon from node self could end or block the session of another
 // node, or "". Only the first start of an account is certain to be on its home.
-func (t target) whyNoLogon(self string, e Expected, o Options) string {
+func (t target) whyNoLogon(self string, e Expected) string {
 	sharesNumbers := !t.venue.Session.Reset.OnLogon && len(t.otherNodes(self)) > 0
 	switch {
 	case t.rival != "":
 		return "node " + t.rival + " is running, and a second logon could end its session; see failshut status"
-	case sharesNumbers && o.Order == nil && (t.account.Home != self || e.Opened):
+	case sharesNumbers && (t.account.Home != self || e.Opened):
 		return "another node may log on next, and its sequence numbers could then be too low"
 	}
 	return ""

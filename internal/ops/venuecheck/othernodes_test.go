@@ -20,14 +20,16 @@ func TestFIXCheckLeavesTheSessionsOfOtherNodesAlone(t *testing.T) {
 		order         *Order
 		want          string
 	}{
-		"home before the first start": {self: "n1", want: proceeds},
-		"running standby":             {self: "n1", running: "n2", want: "connection skipped node n2 is running"},
-		"running home":                {self: "n2", running: "n1", resets: true, want: "connection skipped node n1"},
-		"node of other accounts":      {self: "n1", running: "n3", want: proceeds},
-		"standby":                     {self: "n2", want: "connection skipped another node may log on next"},
-		"standby with resets":         {self: "n2", resets: true, want: proceeds},
-		"order beside a standby":      {self: "n1", running: "n2", order: &Order{}, want: "order failed node n2"},
-		"order in a stopped cluster":  {self: "n2", order: &Order{}, want: proceeds},
+		"home before the first start":  {self: "n1", want: proceeds},
+		"running standby":              {self: "n1", running: "n2", want: "connection skipped node n2 is running"},
+		"running home":                 {self: "n2", running: "n1", resets: true, want: "connection skipped node n1"},
+		"node of other accounts":       {self: "n1", running: "n3", want: proceeds},
+		"standby":                      {self: "n2", want: "connection skipped another node may log on next"},
+		"standby with resets":          {self: "n2", resets: true, want: proceeds},
+		"order beside a standby":       {self: "n1", running: "n2", order: &Order{}, want: "order failed node n2"},
+		"order in a stopped cluster":   {self: "n2", order: &Order{}, want: "order failed another node may log on next"},
+		"order with resets":            {self: "n2", resets: true, order: &Order{}, want: proceeds},
+		"order before the first start": {self: "n1", order: &Order{}, want: proceeds},
 	} {
 		t.Run(name, func(t *testing.T) {
 			account := config.Account{Account: "A1", Home: "n1", Standby: []string{"n2"}, Addr: "127.0.0.1:1"}
@@ -59,11 +61,11 @@ func TestFIXCheckLeavesTheSessionsOfOtherNodesAlone(t *testing.T) {
 
 func TestHomeDoesNotLogOnOnceAStandbyMayHaveTraded(t *testing.T) {
 	home := target{account: config.Account{Home: "n1", Standby: []string{"n2"}}}
-	if home.whyNoLogon("n1", Expected{Opened: true}, Options{}) == "" {
+	if home.whyNoLogon("n1", Expected{Opened: true}) == "" {
 		t.Error("an account with a standby logs on")
 	}
 	home.account.Standby = nil
-	if why := home.whyNoLogon("n1", Expected{Opened: true}, Options{}); why != "" {
+	if why := home.whyNoLogon("n1", Expected{Opened: true}); why != "" {
 		t.Errorf("an account without standbys does not log on: %s", why)
 	}
 }

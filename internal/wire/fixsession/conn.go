@@ -10,6 +10,7 @@ import (
 	"os"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -23,6 +24,8 @@ var (
 	ErrHours = errors.New("outside session hours")
 	// ErrLogon means that the connection was made, but the logon was not accepted.
 	ErrLogon = errors.New("logon failed")
+	// ErrSequence means that the text of the venue's Logout blames the sequence numbers.
+	ErrSequence = errors.New("the sequence numbers disagree")
 )
 
 // Conn is a FIX session that lasts one connection. It stores no messages and requests no resends,
@@ -215,9 +218,15 @@ func (c *Conn) keepAlive() (time.Time, error) {
 	return silent, nil
 }
 
+// AboutSequence reports whether the text of a Logout blames sequence numbers. Venues word it freely.
+func AboutSequence(text string) bool { return strings.Contains(strings.ToLower(text), "seq") }
+
 func (c *Conn) answer(m []byte) error {
 	s, msgType := c.Settings, fix44.Get(m, fix44.MsgType)
 	if msgType == fix44.MsgLogout {
+		if AboutSequence(fix44.Get(m, fix44.Text)) {
+			return fmt.Errorf("%w: the venue logged out: %s", ErrSequence, c.Text(m))
+		}
 		return fmt.Errorf("the venue logged out: %s", c.Text(m))
 	}
 	version, sender, target := fix44.Get(m, fix44.BeginString), fix44.Get(m, fix44.SenderCompID), fix44.Get(m, fix44.TargetCompID)
