@@ -10,7 +10,6 @@ import (
 	"hash/crc32"
 	"io"
 	"slices"
-	"sync"
 
 	"github.com/klauspost/compress/zstd"
 )
@@ -26,11 +25,6 @@ var (
 // ErrNewer means that a later release wrote the recording.
 var ErrNewer = errors.New("the recording has a newer format")
 
-var decoder = sync.OnceValue(func() *zstd.Decoder {
-	d, _ := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxMemory(maxBlock)) // the options are valid
-	return d
-})
-
 // Reader reads the frames of one run. It is not safe for concurrent use.
 type Reader struct {
 	Header Header
@@ -38,6 +32,7 @@ type Reader struct {
 	in          *bufio.Reader
 	offset      int64 // of the next block
 	sum         uint32
+	decoder     *zstd.Decoder // created for the first compressed block
 	body, plain []byte
 	frames      []byte // the rest of the current block
 	err         error
@@ -103,7 +98,10 @@ func (r *Reader) nextBlock() error {
 	case plainBlock:
 		r.frames = r.body
 	case compressedBlock:
-		if r.plain, err = decoder().DecodeAll(r.body, r.plain[:0]); err != nil {
+		if r.decoder == nil { // the options are valid, and start no goroutine
+			r.decoder, _ = zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxMemory(maxBlock))
+		}
+		if r.plain, err = r.decoder.DecodeAll(r.body, r.plain[:0]); err != nil {
 			return r.damaged(err.Error())
 		}
 		r.frames = r.plain
