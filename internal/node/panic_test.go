@@ -139,27 +139,32 @@ type breakdown struct {
 var breakdowns = []breakdown{
 	{"control/api", `
 		exit control/api#1 crash
-		restart control control/api 1/5
+		restart control control/api 1/1000
+		backoff control/api
 		start control/api#2
 		started control/api#2`, nil, "control/api"},
 	{"control/observer", `
 		exit control/observer#1 crash
-		restart control control/observer 1/5
+		restart control control/observer 1/1000
+		backoff control/observer
 		start control/observer#2
 		started control/observer#2`, nil, "control/observer"},
 	{"control/pnl", `
 		exit control/pnl#1 crash
-		restart control control/pnl 1/5
+		restart control control/pnl 1/1000
+		backoff control/pnl
 		start control/pnl#2
 		started control/pnl#2`, nil, "control/pnl"},
 	{"control/tokens", `
 		exit control/tokens#1 crash
-		restart control control/tokens 1/5
+		restart control control/tokens 1/1000
+		backoff control/tokens
 		start control/tokens#2
 		started control/tokens#2`, nil, "control/tokens"},
 	{"control/rulings", `
 		exit control/rulings#1 crash
-		restart control control/rulings 1/5
+		restart control control/rulings 1/1000
+		backoff control/rulings
 		start control/rulings#2
 		started control/rulings#2`, nil, "control/rulings"},
 	{

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -27,6 +28,12 @@ const (
 	StrategiesPath = "strategies"
 )
 
+// The admin API and its siblings can fail for a passing cause, such as a port in use or too many open
+// files. They are retried until it has ended: their backoff keeps them far below controlIntensity.
+const controlIntensity = 1000
+
+var controlBackoff = supervision.Backoff{Base: 100 * time.Millisecond, Cap: 10 * time.Second, Reset: time.Minute}
+
 // spec returns the supervision tree. The root is rest_for_one, with children in dependency order.
 // Risk starts before the venues, so order managers cannot outlive it.
 func (n *Node) spec() (supervision.Spec, error) {
@@ -43,10 +50,11 @@ func (n *Node) spec() (supervision.Spec, error) {
 	if len(n.env.Control) > 0 {
 		for i, c := range n.env.Control {
 			c.Start = n.seen(c.Start)
+			c.Backoff = cmp.Or(c.Backoff, controlBackoff)
 			n.env.Control[i] = timed(c, s.Shutdown.Control, c.Watchdog)
 		}
 		control := supervision.SubTree(ControlPath, supervision.Spec{
-			Strategy: supervision.OneForOne, Intensity: 5, Period: time.Minute, Children: n.env.Control,
+			Strategy: supervision.OneForOne, Intensity: controlIntensity, Period: time.Minute, Children: n.env.Control,
 		})
 		control.Restart = supervision.Temporary
 		root.Children = append(root.Children, control)
