@@ -122,7 +122,7 @@ func (bs *bars) staleUntil() market.Timestamp {
 }
 
 // takeStale adds the bars of the data that arrived before staleUntil, and moves the cut there.
-func (bs *bars) takeStale(held []Message) (err error) {
+func (bs *bars) takeStale(held []heldMessage) (err error) {
 	p, until := bs.past, bs.staleUntil()
 	if until == p.cut {
 		return nil
@@ -139,7 +139,7 @@ func (bs *bars) takeStale(held []Message) (err error) {
 	bs.dataBegins(p.cut)
 	bs.findNextBar()
 	for n := 0; n < len(held) && err == nil; n++ {
-		switch m := &held[n]; {
+		switch m := &held[n].Message; {
 		case m.kind == gotMid, m.kind == gotTrade && !bs.cfg.MidBars:
 			err = bs.addTrade(m)
 		case m.kind == gotBar:

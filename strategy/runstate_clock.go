@@ -1,7 +1,9 @@
 package strategy
 
 import (
+	"context"
 	"errors"
+	"fmt"
 	"strconv"
 	"time"
 
@@ -85,6 +87,21 @@ func (s *runState) checkAbandoned() error {
 		return nil
 	}
 	return s.observed("abandoned "+strconv.Itoa(s.message.calls), err)
+}
+
+// stopEndsBatch reports whether a batch has to end after n events, because the run has been asked to
+// stop. The first event is always handled, so that a batch makes progress.
+func (s *runState) stopEndsBatch(n int) bool {
+	var err error
+	switch {
+	case n == 0:
+		return false
+	case s.message.kind == clockReal && s.self.Context().Err() != nil:
+		err = context.Canceled
+	case !s.replaying:
+		return false
+	}
+	return s.observed(fmt.Sprintf("stop %d %d", s.message.calls, n), err) != nil
 }
 
 // beat restarts the watchdog's timeout.

@@ -1,6 +1,7 @@
 package strategy
 
 import (
+	"math"
 	"slices"
 	"time"
 
@@ -21,29 +22,35 @@ const (
 	maxHeld = 1 << 19
 )
 
+// heldMessage is a message with the monotonic time from which it has been held.
+type heldMessage struct {
+	Message
+	since int64
+}
+
 // heldInput is what has arrived during the wait.
 type heldInput struct {
-	data     []Message // the zero Message where a later one has replaced it
-	stale    []Message // the data before bars.staleUntil, once the wait is over
+	data     []heldMessage // the zero Message where a later one has replaced it
+	stale    []heldMessage // the data before bars.staleUntil, once the wait is over
 	latest   map[mailbox.Key]int
 	replaced int
-	wakeups  []Message // announce what waits outside the mailbox
-	dropping bool      // trades and bars, which a second load has to supply
+	wakeups  []heldMessage // announce what waits outside the mailbox
+	dropping bool          // trades and bars, which a second load has to supply
 }
 
 // add holds market data. As in the mailbox, only the latest quote or book of a stream is kept.
-func (h *heldInput) add(m *Message) {
+func (h *heldInput) add(m *Message, now int64) {
 	if h.dropping && makesBars(*m) {
 		return
 	}
 	if m.kind == gotQuote || m.kind == gotBook {
 		if n, ok := h.latest[m.key()]; ok {
-			h.data[n] = Message{}
+			h.data[n].Message = Message{}
 			h.replaced++
 		}
 		h.latest[m.key()] = len(h.data)
 	}
-	h.data = append(h.data, *m)
+	h.data = append(h.data, heldMessage{*m, now})
 	if h.replaced > len(h.data)/2 {
 		h.compact()
 	}
@@ -53,7 +60,9 @@ func makesBars(m Message) bool { return m.kind == gotTrade || m.kind == gotMid |
 
 // compact removes the messages that were replaced or dropped.
 func (h *heldInput) compact() {
-	h.data = slices.DeleteFunc(h.data, func(m Message) bool { return m.kind == 0 || h.dropping && makesBars(m) })
+	h.data = slices.DeleteFunc(h.data, func(m heldMessage) bool {
+		return m.kind == 0 || h.dropping && makesBars(m.Message)
+	})
 	h.replaced = 0
 	for n := range h.data {
 		if m := &h.data[n]; m.kind == gotQuote || m.kind == gotBook {
@@ -64,7 +73,7 @@ func (h *heldInput) compact() {
 
 // splitAt moves the data that was received before t to stale.
 func (h *heldInput) splitAt(t market.Timestamp) {
-	n := slices.IndexFunc(h.data, func(m Message) bool {
+	n := slices.IndexFunc(h.data, func(m heldMessage) bool {
 		state, _ := m.payload.(feeds.StateChange)
 		return max(m.quote.Recv, state.Recv) >= t
 	})
@@ -74,10 +83,33 @@ func (h *heldInput) splitAt(t market.Timestamp) {
 	h.stale, h.data = h.data[:n], h.data[n:]
 }
 
+// oldest returns the time from which the oldest message has been held, or 0 if there is none.
+func (h *heldInput) oldest() int64 {
+	since := int64(math.MaxInt64)
+	for _, queue := range [...][]heldMessage{h.stale, h.data, h.wakeups} {
+		if len(queue) > 0 {
+			since = min(since, queue[0].since)
+		}
+	}
+	if since == math.MaxInt64 {
+		return 0
+	}
+	return since
+}
+
+// HeldSince returns the monotonic time at which the oldest unhandled message left the mailbox, or 0.
+// It is 0 while past bars are loading, because that wait has its own alert. It is safe for
+// concurrent use.
+func (s *shell) HeldSince() int64 { return s.warmup.heldSince.Load() }
+
+// publishHeld updates HeldSince.
+func (s *shell) publishHeld() { s.warmup.heldSince.Store(s.warmup.held.oldest()) }
+
 // replayStale handles the next stale message like a missed bar.
 func (s *shell) replayStale() error {
 	h := &s.warmup.held
-	m := &h.stale[0]
+	s.publishHeld()
+	m := &h.stale[0].Message
 	h.stale = h.stale[1:]
 	if s.stored.Get(barCursorKey) != nil {
 		if err := s.catchUpTo(m.quote.Recv); err != nil {
@@ -142,6 +174,7 @@ func (s *shell) replayMerged(answers []backfill.Series) error {
 	w := &s.warmup
 	late := s.startup.barsLate()
 	s.startup.beginWarming()
+	s.publishHeld()
 	s.bars.takeBackfill(answers)
 	s.bars.reportGaps()
 	if late {
@@ -187,12 +220,12 @@ func (s *shell) hold(m *Message) (held bool, err error) {
 	}
 	switch m.kind {
 	case gotTrade, gotMid, gotQuote, gotBar:
-		w.held.add(m)
+		w.held.add(m, s.instant)
 		err = s.retryGoals(m)
 	case gotState, gotStatus, gotBook, gotGap, gotBarrier:
-		w.held.add(m)
+		w.held.add(m, s.instant)
 	case gotSignals, gotArrivals, gotCallDue, gotRefusalsDue:
-		w.held.wakeups = append(w.held.wakeups, *m)
+		w.held.wakeups = append(w.held.wakeups, heldMessage{*m, s.instant})
 	case gotTimer: // as a timer, so that it can still be replaced
 		s.self.After(timerKey(m.payload.(tick).key), backfillPoll, *m)
 	case gotAgain:
@@ -208,21 +241,23 @@ func (s *shell) hold(m *Message) (held bool, err error) {
 func (s *shell) releaseHeld() error {
 	h := &s.warmup.held
 	for n := 0; len(h.data) > 0; n++ {
-		if n == warmupBatch && s.tellSelf(Message{kind: gotWarmupOver}) == nil {
+		s.publishHeld()
+		if (n == warmupBatch || s.stopEndsBatch(n)) && s.tellSelf(Message{kind: gotWarmupOver}) == nil {
 			return nil
 		}
-		m := &h.data[0]
+		m := &h.data[0].Message
 		h.data = h.data[1:]
 		if err := s.dispatch(m); err != nil {
 			return err
 		}
 	}
 	for _, m := range h.wakeups {
-		if err := s.tellSelf(m); err != nil {
+		if err := s.tellSelf(m.Message); err != nil {
 			return err
 		}
 	}
 	*h = heldInput{}
+	s.publishHeld()
 	return nil
 }
 

@@ -81,7 +81,7 @@ func (s *shell) releaseRefusals() error {
 		if m.kind != gotRefusalsDue {
 			continue
 		}
-		if err := s.dispatch(&m); err != nil {
+		if err := s.dispatch(&m.Message); err != nil {
 			return err
 		}
 	}

@@ -3,6 +3,7 @@ package strategy
 import (
 	"cmp"
 	"math"
+	"sync/atomic"
 
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/market"
@@ -15,6 +16,9 @@ const ReasonWarmingUp = "WARMING_UP"
 // a hung handler.
 const warmupBatch = 64
 
+// unbatched is the limit of a replay that must finish within the current message.
+const unbatched = math.MaxInt
+
 // warmup is the progress of an incarnation through its warm-up data.
 type warmup struct {
 	events []feeds.Event                // not replayed yet
@@ -26,6 +30,8 @@ type warmup struct {
 	held    heldInput
 	overdue overdueWait
 	missed  missedEvents
+
+	heldSince atomic.Int64 // see HeldSince
 
 	executions []Execution // of the State, until the catch-up has been planned
 }
@@ -146,18 +152,18 @@ func (s *shell) finishWarmup(m *Message) error {
 	case gotQuote:
 		until = m.quote.Recv - 1 // it may carry the close of a bar that follows
 	case gotState, gotBarClose: // these close bars, which so far hold only warm-up data
-		_, err := s.replay(now, math.MaxInt)
+		_, err := s.replay(now, unbatched)
 		return err
 	case gotWarmup, gotWarmupOver, gotSignals: // a signal follows the data of its instant
 		if w := &s.warmup; s.startup.beforeCatchUp() || !s.startup.early() || len(w.events) == 0 || !precedes(w.events[0], now) {
 			return nil
 		}
-		_, err := s.replay(now, math.MaxInt)
+		_, err := s.replay(now, unbatched)
 		return err
 	default:
 		return nil
 	}
-	_, err := s.replay(min(until, now), math.MaxInt)
+	_, err := s.replay(min(until, now), unbatched)
 	s.warmup.events, s.warmup.places = nil, nil
 	return err
 }
@@ -170,7 +176,7 @@ func (s *shell) replay(until market.Timestamp, limit int) (more bool, err error)
 		return false, nil
 	}
 	defer s.enterSource(s.enterSource(sourceWarmup))
-	for ; ; limit-- {
+	for n := 0; ; n++ {
 		bar, event := s.bars.nextPast(), never
 		ofFile := len(w.events) > 0 && precedes(w.events[0], until)
 		if ofFile {
@@ -181,7 +187,8 @@ func (s *shell) replay(until market.Timestamp, limit int) (more bool, err error)
 		if min(bar, event) == never {
 			break
 		}
-		if limit <= 0 && !s.startup.catchingUp() { // nothing may come between the parts of a catch-up
+		batched := limit != unbatched && !s.startup.catchingUp() // nothing may interrupt a catch-up
+		if batched && (n >= limit || s.stopEndsBatch(n)) {
 			return true, nil
 		}
 		if err := s.timers.replaySessions(min(bar, event)); err != nil {

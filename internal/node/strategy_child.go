@@ -106,7 +106,8 @@ func (s *hostedStrategy) start(ctx context.Context, b *supervision.StartContext,
 	cfg.Children = &children.Host{Parent: b, Around: s.env.Child, Span: func(parent actors.Trace, name, child string) (actors.Trace, func(error)) {
 		return s.hooks.Tracer.ChildSpan(parent, name, s.name, child)
 	}}
-	cfg.Outside = s.openPort(b.Epoch())
+	port := s.openPort(b.Epoch())
+	cfg.Outside = &port.Port
 	cfg.PublishWarmup = endpoint.PublishWarmup
 	cfg.Actions = s.stream.pastActions
 	cfg.Ear = &acker{&s.backlog, b.Fence().Check}
@@ -132,6 +133,7 @@ func (s *hostedStrategy) start(ctx context.Context, b *supervision.StartContext,
 		ready.Store(true)
 		return b.Ready(supervision.Evidence(evidence))
 	})
+	port.shell.Store(shell)
 	if s.env.Strategy != nil {
 		shell = s.env.Strategy(s.name, shell)
 	}

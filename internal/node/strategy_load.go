@@ -1,20 +1,39 @@
 package node
 
 import (
+	"time"
+
 	"github.com/failshut/failshut/internal/node/overload"
 	"github.com/failshut/failshut/internal/telemetry"
 )
+
+// dataHolder is the actor of a strategy, which holds data outside its mailbox while past bars load.
+type dataHolder interface {
+	// HeldSince returns the monotonic time from which that data has waited, or 0.
+	HeldSince() int64
+}
 
 // sampleLoad measures the backlog of each strategy. Its interval is the resolution of the lag.
 func (ss *strategies) sampleLoad() {
 	for _, s := range ss.all {
 		sample := overload.Sample{At: s.sys.Mono()}
 		sample.Backlog, _ = s.sys.Backlog(s.actor)
-		if p := s.port.Load(); p != nil {
-			sample.Live = p.epoch == uint64(sample.Epoch) && p.IsReady()
+		if p := s.port.Load(); p != nil && p.epoch == uint64(sample.Epoch) {
+			sample.Live = p.IsReady()
+			sample.Lag = max(sample.Lag, p.heldFor(sample.At))
 		}
 		s.load.Add(sample)
 	}
+}
+
+// heldFor returns the age of the oldest data that the run holds outside its mailbox.
+func (p *runPort) heldFor(now int64) time.Duration {
+	if h, ok := p.shell.Load().(dataHolder); ok {
+		if since := h.HeldSince(); since != 0 {
+			return time.Duration(now - since)
+		}
+	}
+	return 0
 }
 
 // StrategyLoad returns the lag and the dropped events of a strategy. It is zero for an unknown one.

@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"fmt"
+	"sync/atomic"
 
 	"github.com/failshut/failshut/internal/util/outside"
 	"github.com/failshut/failshut/supervision"
@@ -12,15 +13,16 @@ import (
 type runPort struct {
 	outside.Port
 	epoch uint64
+	shell atomic.Value // a dataHolder, once the run has its actor
 }
 
 // openPort returns the port for a run that is starting.
-func (s *hostedStrategy) openPort(epoch uint64) *outside.Port {
+func (s *hostedStrategy) openPort(epoch uint64) *runPort {
 	p := &runPort{epoch: epoch}
 	if old := s.port.Swap(p); old != nil {
 		old.Close("restart")
 	}
-	return &p.Port
+	return p
 }
 
 // closePort tells the senders of a run that has ended what became of their messages.
