@@ -89,8 +89,8 @@ func (s *runState) checkAbandoned() error {
 	return s.observed("abandoned "+strconv.Itoa(s.message.calls), err)
 }
 
-// stopEndsBatch reports whether a batch has to end after n events, because the run has been asked to
-// stop. The first event is always handled, so that a batch makes progress.
+// stopEndsBatch reports whether a batch has to end after n events, because the run has been asked
+// to stop. The first event is always handled, so that a batch makes progress.
 func (s *runState) stopEndsBatch(n int) bool {
 	var err error
 	switch {

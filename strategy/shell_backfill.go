@@ -97,8 +97,8 @@ func (h *heldInput) oldest() int64 {
 	return since
 }
 
-// HeldSince returns the monotonic time at which the oldest unhandled message left the mailbox, or 0.
-// It is 0 while past bars are loading, because that wait has its own alert. It is safe for
+// HeldSince returns the monotonic time at which the oldest unhandled message left the mailbox, or
+// 0. It is 0 while past bars are loading, because that wait has its own alert. It is safe for
 // concurrent use.
 func (s *shell) HeldSince() int64 { return s.warmup.heldSince.Load() }
 

@@ -28,8 +28,8 @@ const (
 	StrategiesPath = "strategies"
 )
 
-// The admin API and its siblings can fail for a passing cause, such as a port in use or too many open
-// files. They are retried until it has ended: their backoff keeps them far below controlIntensity.
+// The admin API and its siblings can fail for a passing cause, such as a port in use or too many
+// open files. They are retried until it has ended: their backoff keeps them below this limit.
 const controlIntensity = 1000
 
 var controlBackoff = supervision.Backoff{Base: 100 * time.Millisecond, Cap: 10 * time.Second, Reset: time.Minute}

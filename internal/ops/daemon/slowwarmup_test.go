@@ -159,7 +159,8 @@ func (w *slowWarmup) stopAfter(count *atomic.Int32) {
 	w.Until("the third call", 3*time.Minute, func() bool { return count.Load() == 3 })
 	code := w.Stop(n1)
 	if code != 0 || w.stops.Load() != 1 || w.Log.Count("level=ERROR") > 0 {
-		w.t.Fatalf("exit status %d after %d calls and %d of OnStop, want an orderly stop", code, count.Load(), w.stops.Load())
+		w.t.Fatalf("exit status %d after %d calls and %d of OnStop, want an orderly stop",
+			code, count.Load(), w.stops.Load())
 	}
 	w.expectSameReplay(1)
 }

@@ -218,7 +218,8 @@ func (c *Conn) keepAlive() (time.Time, error) {
 	return silent, nil
 }
 
-// AboutSequence reports whether the text of a Logout blames sequence numbers. Venues word it freely.
+// AboutSequence reports whether the text of a Logout blames sequence numbers. Venues word it
+// freely.
 func AboutSequence(text string) bool { return strings.Contains(strings.ToLower(text), "seq") }
 
 func (c *Conn) answer(m []byte) error {
