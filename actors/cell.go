@@ -76,6 +76,7 @@ type cell struct {
 	draining    bool // signalLastQueue was received
 	phase       phase
 	instant     int64     // monotonic time of this turn
+	reused      bool      // instant was read for an earlier turn; see recentReading
 	now         time.Time // wall-clock time of this turn, read lazily
 	took        int       // steps taken in this turn
 	reason      Reason
@@ -126,11 +127,14 @@ func (c *cell) launch() {
 
 // kick schedules the cell unless it is already queued or running.
 func (c *cell) kick() {
-	if c.state.Load() == stateIdle { // kept small so that it is inlined
+	if c.state.Load() == stateIdle {
 		c.schedule()
 	}
 }
 
+// schedule is the slow path of kick, which would be too large to inline with it.
+//
+//go:noinline
 func (c *cell) schedule() {
 	if c.state.CompareAndSwap(stateIdle, stateReady) {
 		c.queueUp()
@@ -139,7 +143,10 @@ func (c *cell) schedule() {
 
 // promptFunc returns the mailbox.Config.Prompt function of a cell in the pool. A message for an idle
 // actor is taken promptly if a spare worker is already waking up. Messages for a busy or hung actor,
-// or in a busy pool, keep their timestamp.
+// or in a busy pool, keep their timestamp. Inlined into generic code, the closure would call a
+// function for each atomic load.
+//
+//go:noinline
 func (c *cell) promptFunc() func() bool {
 	pool := c.sys.pool
 	return func() bool { return pool.waking.Load() && c.state.Load() == stateIdle }
@@ -203,14 +210,14 @@ func (c *cell) admit() {
 
 // turn handles one batch of messages. If a handler calls Goexit, the failure is recorded before the
 // goroutine, or Drive's coroutine, exits.
-func (c *cell) turn() bool {
+func (c *cell) turn(recent *recentReading) bool {
 	c.state.Store(stateRunning)
 	switch {
 	case c.sys.ordered != nil:
 		c.instant = c.sys.virtual.instant()
 		return c.run(1)
 	case c.loop == nil:
-		c.read(c.sys.clock.instant())
+		c.readOrReuse(recent)
 		return c.run(turnMessages)
 	}
 	c.read(c.loop.reading())
@@ -226,7 +233,31 @@ func (c *cell) turn() bool {
 }
 
 // read sets the timestamp of the current turn.
-func (c *cell) read(instant int64) { c.instant, c.now = instant, time.Time{} }
+func (c *cell) read(instant int64) {
+	c.instant = instant
+	c.reused = false
+	c.now = time.Time{}
+}
+
+// readOrReuse sets the timestamp of a turn in the pool.
+func (c *cell) readOrReuse(recent *recentReading) {
+	if recent.uses == 0 {
+		*recent = recentReading{instant: c.sys.clock.instant(), uses: turnCheckEvery - 1}
+		c.read(recent.instant)
+		return
+	}
+	recent.uses--
+	c.read(max(c.instant, recent.instant)) // the actor's last turn may have had a later reading
+	c.reused = true
+}
+
+// exactInstant returns a monotonic time that was read during the turn, or supplied by its loop.
+func (c *cell) exactInstant() int64 {
+	if c.reused {
+		c.read(c.sys.clock.instant())
+	}
+	return c.instant
+}
 
 // time returns the wall-clock time of the turn. It is read lazily because most turns do not need
 // it.
@@ -234,6 +265,7 @@ func (c *cell) time() time.Time {
 	if c.now.IsZero() {
 		c.now = c.sys.clock.Now()
 		c.instant = c.sys.Instant(c.now)
+		c.reused = false
 	}
 	return c.now
 }

@@ -18,11 +18,11 @@ type realClock struct{ start time.Time }
 
 // Real returns the system clock, or the fake clock inside a testing/synctest bubble. Instants are
 // measured from this call.
-func Real() Clock { return realClock{start: time.Now()} }
+func Real() Clock { return &realClock{start: time.Now()} }
 
-func (c realClock) Now() time.Time    { return time.Now() }
-func (c realClock) origin() time.Time { return c.start }
-func (c realClock) instant() int64    { return int64(time.Since(c.start)) }
+func (c *realClock) Now() time.Time    { return time.Now() }
+func (c *realClock) origin() time.Time { return c.start }
+func (c *realClock) instant() int64    { return int64(time.Since(c.start)) }
 
 // virtualClock advances only when its System is driven.
 type virtualClock struct {

@@ -73,7 +73,7 @@ func (c *Context[M]) Instant() int64 {
 	if v := c.cell.sys.virtual; v != nil {
 		return v.instant()
 	}
-	return c.cell.instant
+	return c.cell.exactInstant()
 }
 
 // Coalesced describes the older updates, such as quotes for the same instrument, that the current

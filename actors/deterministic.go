@@ -210,7 +210,7 @@ func (s *System) steps(ctx context.Context, until func() bool, end int64) error 
 			continue
 		}
 		if r := d.next(); r != nil {
-			r.turn()
+			r.turn(nil)
 			continue
 		}
 		if d.wakeEnded() {

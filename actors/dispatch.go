@@ -25,8 +25,9 @@ func Deterministic() Dispatch { return Dispatch{kind: deterministicKind} }
 
 // runnable is an entry in a run queue.
 type runnable interface {
-	// turn runs the entry. It returns false if the worker has been replaced and must exit.
-	turn() bool
+	// turn runs the entry. It returns false if the worker has been replaced and must exit. The
+	// argument belongs to the calling pool worker, and is nil for other callers.
+	turn(recent *recentReading) bool
 }
 
 // dispatcher is the run queue behind a System.

@@ -94,6 +94,11 @@ func (l *Loop) start() {
 
 // push queues a cell and wakes the loop if necessary. It is safe for concurrent use.
 func (l *Loop) push(c *cell) {
+	if l.parked.Load() && !l.queue.hasPushed() && l.parked.CompareAndSwap(true, false) {
+		l.queue.ready = c // see park
+		l.wake <- struct{}{}
+		return
+	}
 	l.queue.push(c)
 	l.unpark()
 }
@@ -126,7 +131,7 @@ func (l *Loop) work() {
 		if l.only != nil {
 			l.pace()
 		}
-		if !c.turn() && l.only == nil {
+		if !c.turn(nil) && l.only == nil {
 			return // a replacement goroutine now runs the loop
 		}
 	}
@@ -176,13 +181,14 @@ func (l *Loop) spin() bool {
 }
 
 // park sleeps until there is work. To avoid a lost wake-up, it sets the flag before rechecking the
-// queue, and the producer that clears the flag sends on wake.
+// queue, and the producer that clears the flag sends on wake. Until it sends, that producer owns
+// the consumer's end of the queue, which is empty, so it can put its cell there directly.
 func (l *Loop) park() {
 	l.parked.Store(true)
 	if (l.queue.hasPushed() || l.closed.Load()) && l.parked.CompareAndSwap(true, false) {
 		return
 	}
-	l.counts.turns.Store(l.turns)
+	l.publishTurns()
 	l.counts.parks.Add(1)
 	<-l.wake
 }
@@ -199,7 +205,13 @@ func (l *Loop) reading() int64 {
 func (l *Loop) refresh() {
 	l.now = l.sys.clock.instant()
 	l.stale = 0
-	l.counts.turns.Store(l.turns)
+	l.publishTurns()
+}
+
+func (l *Loop) publishTurns() {
+	if l.counts.turns.Load() != l.turns { // a load is much cheaper than a store
+		l.counts.turns.Store(l.turns)
+	}
 }
 
 // took records a completed turn of n messages.

@@ -35,7 +35,8 @@ func (o Outcome) String() string {
 
 // Record describes one message in an actor's flight recorder, a ring buffer of recent messages.
 type Record struct {
-	// At is the monotonic time of the batch in which the message was handled.
+	// At is the monotonic time of the batch in which the message was handled. If Wait was not
+	// sampled, At may be early by the time that a worker takes to wake up.
 	At   int64
 	Lane mailbox.Lane
 	// Type is the Go type of the message.
@@ -113,6 +114,7 @@ func (in *incarnation[M]) recordFunc() func(int) {
 		r.n++
 		f.fingerprint, f.at, f.lane, f.outcome, f.kind, f.wait, f.service = 0, in.instant, item.Lane, Handled, 0, 0, 0
 		if item.At != 0 {
+			f.at = in.exactInstant()
 			f.wait = micros(f.at - item.At)
 		}
 		if r.brief != nil {

@@ -23,6 +23,7 @@ type shared struct {
 	queue   ring
 	parked  []*worker
 	waking  atomic.Bool // a parked worker was woken and has not run yet; written under mu
+	wakeUps uint64      // how often waking was set
 	started bool
 	closed  bool
 	want    int
@@ -46,7 +47,22 @@ const (
 	stallWorkers = 256
 )
 
-type worker struct{ wake chan struct{} }
+type worker struct {
+	wake   chan struct{}
+	recent recentReading
+	wakeUp uint64 // value of shared.wakeUps when the worker last took work
+}
+
+// recentReading is a worker's last clock reading. A reading is a fifth of the cost of a short turn,
+// so up to turnCheckEvery turns share one, but only while one and the same wake-up of another worker
+// is pending. The reading was then taken during that wake-up, which bounds its age.
+//
+// A reused reading can only shorten a time slice, and date a flight record early. Handlers and
+// measured waits use cell.exactInstant or cell.time, which replace it.
+type recentReading struct {
+	instant int64
+	uses    int // turns that may still reuse it
+}
 
 func newShared(workers int, alert func()) *shared {
 	if workers <= 0 {
@@ -124,6 +140,7 @@ func (d *shared) idle() *worker {
 	d.parked[last] = nil
 	d.parked = d.parked[:last]
 	d.waking.Store(true)
+	d.wakeUps++
 	return w
 }
 
@@ -153,7 +170,7 @@ func (d *shared) lost() {
 }
 
 func (d *shared) work(w *worker) {
-	for r := d.next(w); r != nil && r.turn(); r = d.next(w) {
+	for r := d.next(w); r != nil && r.turn(&w.recent); r = d.next(w) {
 		continue
 	}
 }
@@ -175,6 +192,10 @@ func (d *shared) next(w *worker) runnable {
 	}
 	r := d.queue.pop()
 	d.turns++
+	if !d.waking.Load() || w.wakeUp != d.wakeUps {
+		w.wakeUp = d.wakeUps
+		w.recent.uses = 0
+	}
 	more := d.idle()
 	// Work queued while this worker was waking did not request a stall check, and the other workers
 	// may all be hung.

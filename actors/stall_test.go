@@ -11,7 +11,7 @@ import (
 // step is something to run, for tests of the pool.
 type step func()
 
-func (s step) turn() bool { s(); return true }
+func (s step) turn(*recentReading) bool { s(); return true }
 
 // A message that comes while the last idle worker is being woken finds nobody to wake. When that worker then hangs in its handler,
 // somebody has to have been asked to look: else cancels and supervisors wait behind it until a timer happens to fire.

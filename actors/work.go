@@ -109,7 +109,7 @@ func (w *work) ended() {
 }
 
 // turn switches to the coroutine until it waits again.
-func (w *work) turn() bool {
+func (w *work) turn(*recentReading) bool {
 	w.state.Store(stateRunning)
 	alive := false
 	goexits(func() (struct{}, bool) {
