@@ -64,7 +64,7 @@ func (n *Node) KeepsStops(l risk.Latch) bool { return l.KeepsStops(n.plan.Orders
 // shutdownKeepsStops reports whether the shutdown in progress leaves protective stops at the venue.
 // A paper venue ends with the node.
 func (n *Node) shutdownKeepsStops() bool {
-	return !n.env.Backtest && (n.plan.Orders.KeepStops || n.Stopper.gaveUp())
+	return !n.env.Backtest && (n.plan.Orders.KeepStops || n.Stopper.unrequested())
 }
 
 func (a *Account) modeOf(strategy string, i market.Instrument, now risk.Reading) risk.Mode {

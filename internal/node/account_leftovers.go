@@ -141,7 +141,8 @@ func mayProtect(stop *orders.OrderRow, open []*orders.OrderRow) bool {
 }
 
 // describe returns the cause, the state and the next command.
-func (x leftover) describe(a market.Account) string {
+func (x leftover) describe(in *Account) string {
+	a, loadable := in.ID(), in.leftovers.outlook.get().loadable
 	cause := fmt.Sprintf("the config file no longer gives %s to strategy %s", x.Instrument.Symbol(), x.strategy)
 	remedy := "put the instrument back"
 	if x.removed {
@@ -156,13 +157,16 @@ func (x leftover) describe(a market.Account) string {
 	if !x.managed {
 		state = "only its orders at the venue protect it"
 	}
+	if !x.managed && slices.Contains(loadable, x.strategy) {
+		state += " until this node restarts"
+	}
 	return fmt.Sprintf("%s, which holds %s; %s; close it with `failshut flatten --scope %s --reason TEXT`, or %s",
 		cause, held, state, flatten.ScopeOf(a, x.strategy, x.Instrument), remedy)
 }
 
 func (l *leftovers) warnings() (out []string) {
 	for _, x := range l.all() {
-		out = append(out, x.describe(l.a.ID()))
+		out = append(out, x.describe(l.a))
 	}
 	return out
 }

@@ -19,6 +19,8 @@ type deployFindings struct {
 	lacks fitness.Report // what keeps this process from trading the account
 	// others has the strategies that hold something in the account, but are not in the file.
 	others []string
+	// loadable has those of lacks.Unmanaged that a new start would load.
+	loadable []string
 }
 
 func (l *outlook) get() deployFindings {
@@ -38,9 +40,12 @@ func (l *outlook) update(ss *strategies, a market.Account, p redeploy.Plan) {
 		}
 		f.lacks.Mismatch = o.WrongAccount != nil
 		for _, x := range o.Positions {
-			if isLeftover(o, x.Instrument) && !ss.hasLoaded(o.Strategy, a, x.Instrument) {
-				f.lacks.Unmanaged = append(f.lacks.Unmanaged, o.Strategy)
-				break
+			if !isLeftover(o, x.Instrument) || ss.hasLoaded(o.Strategy, a, x.Instrument) {
+				continue
+			}
+			f.lacks.Unmanaged = slices.Compact(append(f.lacks.Unmanaged, o.Strategy))
+			if !ss.shared.plan.Retained.Considered(a, o.Strategy, x.Instrument) {
+				f.loadable = slices.Compact(append(f.loadable, o.Strategy))
 			}
 		}
 		if len(o.Positions) > 0 && (o.Change == redeploy.Removed || o.Change == redeploy.Unmanaged) {

@@ -39,6 +39,7 @@ type fitnessMonitor struct {
 	calendars []*calendar.Calendar
 	probe     venueProbe
 	yielder   yielder
+	reloader  reloader
 	stuck     atomic.Pointer[string] // why the last attempt to yield failed
 
 	// Until when its orders may pass to a standby if the disk fails or the configuration differs;
@@ -144,6 +145,7 @@ func (m *fitnessMonitor) update(now, elapsed time.Duration) {
 	m.probe.schedule(now, s.Owner)
 	group := n.Risk.MovingTogether(name)
 	m.yielder.update(now, elapsed, group)
+	m.reloader.update(m, elapsed)
 	if n.Stopper.stopping() {
 		return
 	}

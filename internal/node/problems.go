@@ -48,7 +48,7 @@ func (n *Node) leftoverProblems() (out []telemetry.Problem) {
 	for _, a := range n.all {
 		for _, x := range a.leftovers.all() {
 			topic := telemetry.Topic{Kind: telemetry.Removed, Account: a.ID(), Strategy: x.strategy, Instrument: x.Instrument}
-			out = append(out, telemetry.Problem{Topic: topic, Cause: x.describe(a.ID())})
+			out = append(out, telemetry.Problem{Topic: topic, Cause: x.describe(a)})
 		}
 	}
 	return out

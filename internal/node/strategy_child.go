@@ -79,7 +79,7 @@ func (s *hostedStrategy) start(ctx context.Context, b *supervision.StartContext,
 	run := s.newRunLog(alive)
 	routes := s.routes(alive, run)
 	to := actors.Follow[strategy.Message](s.sys, s.actor)
-	endpoint := s.signals.Connect(s.plan.Retained.FileName(s.name), to.Tell, alive)
+	endpoint := s.signals.Connect(s.plan.Retained.SignalName(s.name), to.Tell, alive)
 	if why == strategy.WhyCrash {
 		endpoint.NoteCrash()
 	}

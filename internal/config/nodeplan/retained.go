@@ -13,6 +13,14 @@ type Retained struct {
 	Strategies  []StrategyPlan               // empty shells for removed strategies
 	Dropped     map[string][]market.Contract // by configured strategy: those no longer in its list
 	Instruments []market.Instrument          // in Plan.Contracts, but not in the file
+	// Earlier has the instruments of each strategy in the manifests at the start, retained or not.
+	Earlier map[market.Account]map[string][]market.Instrument
+}
+
+// Considered reports whether the start knew that a strategy may hold an instrument in an account.
+// If so, another start with the same file retains no more of it.
+func (r *Retained) Considered(a market.Account, strategy string, i market.Instrument) bool {
+	return slices.Contains(r.Earlier[a][strategy], i)
 }
 
 // Managing returns the file's strategies and then the shells, each with all contracts in which the
@@ -44,6 +52,15 @@ func (p *Plan) AddShell(name string, accounts []market.Account, contracts []mark
 
 // FileName returns the name that the file has for the strategy with a stored name.
 func (r *Retained) FileName(stored string) string { return cmp.Or(r.Aliases[stored], stored) }
+
+// SignalName returns the name under which a strategy uses signals. If a strategy of the file has
+// taken the name of a shell, the shell gets that strategy's stored name.
+func (r *Retained) SignalName(stored string) string {
+	if r.HasShell(stored) {
+		return r.StoredName(stored)
+	}
+	return r.FileName(stored)
+}
 
 // StoredName is the inverse of FileName.
 func (r *Retained) StoredName(name string) string {

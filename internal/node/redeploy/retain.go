@@ -24,17 +24,17 @@ type Earlier struct {
 	// Names has the stored name of each strategy that this node has seen renamed. A node has no
 	// manifest of an account that it never trades.
 	Names map[string]string
-	// Holds reports whether a strategy has a position or an order in an instrument. A zero argument
-	// stands for any. It is called only if the file differs from a manifest.
-	Holds func(strategy string, i market.Instrument) bool
+	// Holds reports whether any strategy has a position or an order in an instrument. It is called
+	// only if the file differs from a manifest.
+	Holds func(market.Instrument) bool
 }
 
 // Holds is Earlier.Holds for accounts that have been read.
-func Holds(all []Held, strategy string, i market.Instrument) bool {
+func Holds(all []Held, i market.Instrument) bool {
 	for _, h := range all {
 		for _, s := range h.Strategies {
 			for _, p := range s.Positions {
-				if (strategy == "" || s.Name == strategy) && (!i.Valid() || p.Instrument == i) {
+				if p.Instrument == i {
 					return true
 				}
 			}
@@ -74,12 +74,6 @@ func Retain(f *config.File, defs strategy.Defs, e Earlier) (*config.File, *nodep
 	if err := named.Err(); err != nil {
 		return nil, nil, fmt.Errorf("%w: %w", nodeplan.ErrKind, err)
 	}
-	for stored, alias := range aliases {
-		if e.recorded(alias) == alias && e.Holds(alias, market.Instrument{}) {
-			return nil, nil, fmt.Errorf("%w: strategy %s cannot be renamed to %s, which has positions or orders "+
-				"of its own; close them, or choose another name", nodeplan.ErrKind, stored, alias)
-		}
-	}
 	p, err := nodeplan.FromFile(named, defs)
 	if err != nil {
 		return nil, nil, err
@@ -99,9 +93,12 @@ func Retain(f *config.File, defs strategy.Defs, e Earlier) (*config.File, *nodep
 		}
 	}
 	p.Retained = nodeplan.Retained{Aliases: aliases, Instruments: removed, Dropped: map[string][]market.Contract{}}
+	p.Retained.Earlier = map[market.Account]map[string][]market.Instrument{}
 	contracts := contractsOf(p)
 	for _, a := range p.Accounts {
+		p.Retained.Earlier[a.Account] = map[string][]market.Instrument{}
 		for _, s := range e.Manifests[a.Account].Strategies {
+			p.Retained.Earlier[a.Account][s.Name] = slices.Concat(s.Instruments, s.Dropped)
 			retainStrategy(p, a.Account, s, contracts)
 		}
 	}
@@ -123,7 +120,7 @@ func (e Earlier) addInstruments(f *config.File, p *nodeplan.Plan) (_ *config.Fil
 	for _, a := range p.Accounts {
 		for _, c := range e.Manifests[a.Account].Contracts {
 			_, found := listed[c.Instrument]
-			if found || len(p.Placement[a.Account]) <= 1 && !e.Holds("", c.Instrument) {
+			if found || len(p.Placement[a.Account]) <= 1 && !e.Holds(c.Instrument) {
 				continue
 			}
 			listed[c.Instrument] = c

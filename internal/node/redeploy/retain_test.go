@@ -31,12 +31,12 @@ func TestRetainResolvesStoredNames(t *testing.T) {
 		key     string
 		earlier redeploy.Earlier
 		held    bool
-		want    string // the stored name, or part of an error
+		want    string // the stored name
 	}{
 		"no manifest":        {key: "old", want: "old"},
 		"no key or manifest": {earlier: redeploy.Earlier{Names: map[string]string{"cross1": "old"}}, want: "old"},
 		"onto a flat name":   {key: "old", earlier: redeploy.Earlier{Manifests: both}, want: "old"},
-		"onto a held name":   {key: "old", earlier: redeploy.Earlier{Manifests: both}, held: true, want: "of its own"},
+		"onto a held name":   {key: "old", earlier: redeploy.Earlier{Manifests: both}, held: true, want: "old"},
 		"a mistyped key is corrected": {
 			key: "old", want: "old",
 			earlier: redeploy.Earlier{Manifests: recorded(
@@ -52,9 +52,8 @@ func TestRetainResolvesStoredNames(t *testing.T) {
 		if f.Err() != nil {
 			t.Fatal(f.Err())
 		}
-		tt.earlier.Holds = func(string, market.Instrument) bool { return tt.held }
+		tt.earlier.Holds = func(market.Instrument) bool { return tt.held }
 		switch _, p, err := redeploy.Retain(f, defs, tt.earlier); {
-		case err != nil && tt.held && strings.Contains(err.Error(), tt.want):
 		case err != nil:
 			t.Errorf("%s: %v", name, err)
 		case p.Strategies[0].Name != tt.want || !maps.Equal(p.Retained.Aliases, map[string]string{tt.want: "cross1"}):

@@ -23,9 +23,9 @@ func readEarlier(disk journal.FS, dir string, log *slog.Logger) redeploy.Earlier
 		log.Warn("cannot read which strategies and instruments ran before", "event", "deploy", "err", err)
 	}
 	read := sync.OnceValues(func() ([]redeploy.Held, error) { return redeploy.Read(journal.ReplayDir(disk, dir), nil) })
-	return redeploy.Earlier{Manifests: manifests, Holds: func(strategy string, i market.Instrument) bool {
+	return redeploy.Earlier{Manifests: manifests, Holds: func(i market.Instrument) bool {
 		held, err := read()
-		return err != nil || redeploy.Holds(held, strategy, i)
+		return err != nil || redeploy.Holds(held, i)
 	}}
 }
 

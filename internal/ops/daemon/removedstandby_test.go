@@ -9,6 +9,7 @@ import (
 	"github.com/failshut/failshut/internal/config/nodeplan"
 	"github.com/failshut/failshut/internal/node"
 	"github.com/failshut/failshut/internal/testing/nodetest"
+	"github.com/failshut/failshut/strategy"
 )
 
 // standbys returns the members other than the owner, in the order of failover.
@@ -50,7 +51,8 @@ func TestStandbyWithoutAShellIsUnfitUntilItRestarts(t *testing.T) {
 	})
 }
 
-// loseTheOnlyShell kills the owner while no standby has a shell for s, and returns its ID.
+// loseTheOnlyShell kills the owner while no standby has a shell for s, and returns its ID once
+// another member trades.
 func (r *rollout) loseTheOnlyShell() string {
 	r.deploy(withoutS, "n3", "n2", "n1")
 	for _, id := range r.standbys() {
@@ -58,14 +60,56 @@ func (r *rollout) loseTheOnlyShell() string {
 	}
 	id := r.owner().ID
 	r.Kill(id)
-	r.awaitOpen()
-	r.expectPage("only its orders at the venue protect it")
-	owner := r.owner()
-	if r.Pass(time.Minute); r.owner() != owner {
-		r.t.Fatal("the account has moved to another node without a shell")
+	if r.Alpaca != nil {
+		r.Pass(time.Minute)
+		if err := r.Fence("A1", id); err != nil {
+			r.t.Fatal(err)
+		}
 	}
+	r.awaitOpen()
 	r.expect(r.a, withBracket)
 	return id
+}
+
+// expectReloads checks how often members have restarted by themselves.
+func (r *rollout) expectReloads(want int) {
+	r.t.Helper()
+	if got := r.Log.Count("restarting to run the exits"); got != want {
+		r.t.Fatalf("members have restarted %d times, want %d", got, want)
+	}
+}
+
+func TestOwnerWithoutAShellRestartsAndTakesTheProfit(t *testing.T) {
+	for name, alpaca := range map[string]bool{"binance": false, "alpaca": true} {
+		t.Run(name, func(t *testing.T) {
+			withRollout(t, alpaca, threeMembers, func(r *rollout) {
+				r.loseTheOnlyShell()
+				r.manual.Do(r.Cluster, func(c *strategy.Context) { c.Buy(r.b, 5*share, strategy.StopLoss(90*dollar)) })
+				r.expect(r.b, "holds 5, gtc sell 5 stop 90")
+				orders := len(r.Exchange.State().Orders)
+				r.Pass(2 * time.Minute)
+				r.expectReloads(1)
+				r.expectPage("its stops and exits keep working")
+				r.expect(r.a, withBracket)
+				r.expectOrders(orders) // no stop has been cancelled and placed again
+				r.move(r.a, 104*dollar)
+				r.expect(r.a, "holds 0")
+				r.expect(r.b, "holds 5, gtc sell 5 stop 90")
+				r.expectPage()
+				if latches := r.owner().Risk.Latches(); len(latches) > 0 {
+					t.Errorf("kill switches %+v, want none", latches)
+				}
+			})
+		})
+	}
+}
+
+func TestTakeProfitThatIsReachedWithoutAShellFillsAfterTheRestart(t *testing.T) {
+	withRollout(t, false, threeMembers, func(r *rollout) {
+		r.loseTheOnlyShell()
+		r.move(r.a, 104*dollar)
+		r.Until("the take-profit", 30*time.Second, func() bool { return r.Holding(r.a) == "holds 0" })
+	})
 }
 
 func TestOwnerWithoutAShellYieldsToANodeThatHasOne(t *testing.T) {
@@ -76,6 +120,7 @@ func TestOwnerWithoutAShellYieldsToANodeThatHasOne(t *testing.T) {
 		r.Pass(15 * time.Second)
 		r.expectPage("its stops and exits keep working")
 		r.expectOrders(2)
+		r.expectReloads(0)
 		r.move(r.a, 104*dollar)
 		r.expect(r.a, "holds 0")
 		r.expectPage()
@@ -91,5 +136,20 @@ func TestOwnerWithoutAShellCanFlatten(t *testing.T) {
 		r.flatten("A1/s/*")
 		r.expect(r.a, "holds 0")
 		r.expectPage()
+	})
+}
+
+func TestOwnerWithoutAShellLeavesTheRestartToOperatorsWhoReopen(t *testing.T) {
+	withRollout(t, false, threeMembers, func(r *rollout) {
+		r.deploy(withoutS, "n3", "n2", "n1")
+		for _, id := range r.standbys() {
+			r.edits[id] = append(slices.Clone(withoutS), "first_open: auto", "first_open: auto, reopen: operator")
+			r.startWithoutManifest(id)
+		}
+		r.Kill(r.owner().ID)
+		r.Pass(2 * time.Minute)
+		r.expectReloads(0)
+		r.expectPage("only its orders at the venue protect it until this node restarts")
+		r.expect(r.a, withBracket)
 	})
 }

@@ -54,3 +54,22 @@ func TestFlattenSeparatesARenamedStrategyFromAnotherWithItsName(t *testing.T) {
 		})
 	}
 }
+
+func TestRenameOntoANameWithAPositionKeepsBoth(t *testing.T) {
+	withRollout(t, false, []string{n1}, func(r *rollout) {
+		r.manual.Do(r.Cluster, func(c *strategy.Context) {
+			c.Buy(r.b, 5*share, strategy.StopLoss(90*dollar), strategy.TakeProfit(105*dollar))
+		})
+		r.expect(r.b, "holds 5, gtc sell 5 stop 90")
+		renamed := []string{"{name: s, use: once}, {use: manual}", "{name: manual, renamed_from: s, use: once}"}
+		r.deploy(renamed, n1, n1)
+		r.expectPage("no longer has strategy manual", "its stops and exits keep working")
+		r.expect(r.a, withBracket)
+		r.expectOrders(4)
+		r.move(r.b, 106*dollar)
+		r.expect(r.b, "holds 0")
+		r.expectPage()
+		r.move(r.a, 104*dollar)
+		r.expect(r.a, "holds 0")
+	})
+}

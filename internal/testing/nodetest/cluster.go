@@ -61,8 +61,9 @@ type Cluster struct {
 	Link   Link
 	Log    Log // of all processes
 
-	t    *testing.T
-	runs uint64 // processes started
+	t       *testing.T
+	runs    uint64        // processes started
+	reloads chan *Process // those that have begun to shut down for a new start
 
 	mu      sync.Mutex
 	members map[string]*member
@@ -75,6 +76,7 @@ func New(t *testing.T, s Setup) *Cluster {
 	}
 	c := &Cluster{Setup: s, Folder: t.TempDir(), t: t, members: map[string]*member{}}
 	c.Raft = newRaft(s.Members)
+	c.reloads = make(chan *Process, 64)
 	t.Cleanup(func() {
 		if t.Failed() {
 			t.Log(c.Log.Tail(8000))
@@ -126,10 +128,21 @@ func (c *Cluster) Owner(account market.Account) *Process {
 	return nil
 }
 
-// Pass advances the time by d, and waits until every goroutine is idle.
+// Pass advances the time by d, and waits until every goroutine is idle. Meanwhile it restarts the
+// members that ask for that, as the daemon does.
 func (c *Cluster) Pass(d time.Duration) {
-	<-time.After(d)
-	synctest.Wait()
+	for end := time.After(d); ; {
+		select {
+		case <-end:
+			synctest.Wait()
+			return
+		case p := <-c.reloads:
+			if c.Process(p.ID) == p {
+				c.awaitExit(p)
+				c.Start(p.ID)
+			}
+		}
+	}
 }
 
 // Until fails the test unless holds becomes true within the given virtual time.
