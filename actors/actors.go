@@ -29,7 +29,8 @@
 //
 // Supervisors, telemetry and simulations use the following names. An ordinary actor does not need
 // them.
-//   - Supervision: [System.Abandon], [System.Expect], [System.OnExit], [Life.End] and [Zombie].
+//   - Supervision: [System.Abandon], [System.Expect], [System.Forget], [System.OnExit],
+//     [Life.Admit], [Life.End] and [Zombie].
 //   - Monitoring: [Events], [BoxStats], [LoopStats], [DeadCount], [Recording], [Record] and
 //     [Parked].
 //   - Latency tuning: [Loop], [Place], [Pinned], [Wait] and [InPlaceReceiver].

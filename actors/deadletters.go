@@ -70,6 +70,18 @@ func (s *System) recordDeadLetter(l DeadLetter, c *cell) {
 	}
 }
 
+// regroup adds the totals of the class from to those of the class to, and removes them.
+func (d *deadLetters) regroup(from, to Class) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for key, n := range d.counts {
+		if key.Class == from {
+			delete(d.counts, key)
+			d.counts[DeadCount{Class: to, Reason: key.Reason}] += n
+		}
+	}
+}
+
 // DeadLetters returns a copy of the last 1,024 dead letters, oldest first.
 func (s *System) DeadLetters() []DeadLetter {
 	d := &s.dead

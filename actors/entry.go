@@ -30,6 +30,9 @@ type entry struct {
 	boxes []anyBox       // the current mailbox, preceded by any that is being inherited
 	past  *mailbox.Stats // totals of closed mailboxes; allocated lazily because it is large
 	ended int
+	// supervised prevents eviction. It is set by System.Begin and cleared by System.Forget.
+	supervised bool
+	group      Class // the class that inherits the counters at eviction
 	// zombies counts abandoned incarnations that have not exited. They prevent eviction, so that a
 	// late Exit is not attributed to a new actor.
 	zombies int

@@ -2,16 +2,39 @@ package actors
 
 import "slices"
 
-// remembered is the number of ended, unsupervised actor names to retain. Older ones are evicted so
-// that short-lived actors do not leak memory. Supervised names are never evicted: configuration
-// bounds their number, and journals refer to their epochs.
+// remembered is the number of ended actor names to retain. Older ones are evicted so that
+// short-lived actors do not leak memory. A supervised name counts only after System.Forget, because
+// until then it may be restarted.
 const remembered = 256
 
-// endedNames tracks unsupervised actors that have ended. It is guarded by System.mu.
+// endedNames tracks the actors that have ended. It is guarded by System.mu.
 type endedNames struct {
 	names []*entry            // eviction candidates, oldest first
 	sums  map[Class]*BoxStats // mailbox totals of evicted names
 	epoch Epoch               // highest epoch of any evicted name
+}
+
+// Forget declares that a name that was reserved with [System.Begin] will not be restarted. Like the
+// name of an unsupervised actor, it is evicted after 256 more have ended, and its counters are then
+// added to those of the class group. Forget has no effect on a name that is running.
+func (s *System) Forget(n Name, group Class) {
+	s.mu.Lock()
+	e := s.entries[n]
+	s.mu.Unlock()
+	if e == nil {
+		return
+	}
+	e.expect(false)
+	e.mu.Lock()
+	idle := e.life == nil
+	if idle {
+		e.supervised = false
+		e.group = group
+	}
+	e.mu.Unlock()
+	if idle {
+		s.remember(e)
+	}
 }
 
 // remember records an ended name and evicts the oldest if there are too many. Nothing is evicted
@@ -39,7 +62,7 @@ func (s *System) remember(e *entry) {
 func (s *System) forget(e *entry) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if e.life != nil || e.retired != nil || len(e.boxes) > 0 || e.zombies != 0 {
+	if e.supervised || e.life != nil || e.retired != nil || len(e.boxes) > 0 || e.zombies != 0 {
 		return
 	}
 	m := &s.ended
@@ -48,13 +71,16 @@ func (s *System) forget(e *entry) {
 		if m.sums == nil {
 			m.sums = make(map[Class]*BoxStats)
 		}
-		sum := m.sums[e.class]
+		sum := m.sums[e.group]
 		if sum == nil {
-			sum = &BoxStats{Class: e.class}
-			m.sums[e.class] = sum
+			sum = &BoxStats{Class: e.group}
+			m.sums[e.group] = sum
 		}
 		sum.Ended += e.ended
 		sum.Stats = addStats(sum.Stats, *e.past)
+	}
+	if e.group != e.class {
+		s.dead.regroup(e.class, e.group)
 	}
 	s.quarantine.forget(e)
 	e.refuse(false)

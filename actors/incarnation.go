@@ -16,7 +16,7 @@ type Actor[M any] interface {
 }
 
 // Starter is implemented by actors that need setup before their first message. Senders get
-// ErrSuspended until Starting returns nil.
+// ErrSuspended until Starting returns nil, or a supervisor calls [Life.Admit].
 type Starter[M any] interface {
 	Starting(c *Context[M]) error
 }
@@ -108,7 +108,7 @@ type incarnation[M any] struct {
 	unstashed bool // item came from the stash
 	watching  map[*cell]*watch[M]
 	idle      idleTimeout
-	poison    int // failures before a message is quarantined
+	poison    int // failures before a message is quarantined; 0 selects the default
 	// before holds the previous incarnation's mailbox until it is inherited.
 	before anyBox
 }
@@ -354,7 +354,7 @@ func (in *incarnation[M]) failWith(err error) {
 		in.recent = in.records()
 	}
 	if r == ReasonError {
-		in.cell.fingerprint = in.blameCurrent()
+		in.cell.fingerprint = in.blame(in.poison != 0 || in.recorder.fingerprint != nil)
 	}
 	in.end(r, err)
 }
@@ -368,6 +368,7 @@ func (in *incarnation[M]) fold(e *entry)           { e.fold(in) }
 func (in *incarnation[M]) taken() uint64           { return in.box.Taken() }
 
 func (in *incarnation[M]) retire(r mailbox.Reason) {
+	in.life.noteRetired(&in.cell)
 	in.dropStash(r)
 	in.box.Retire(r)
 }

@@ -88,6 +88,7 @@ type Life struct {
 	abandoned bool
 	hung      bool
 	actor     *cell
+	retired   *cell // the actor, once its mailbox must not be resumed
 	works     []*work
 	left      int
 	begun     int // total parts started
@@ -135,6 +136,8 @@ func (s *System) begin(b StartOptions, auto bool) (*Life, error) {
 	l.serial = s.serial
 	s.lives[l] = struct{}{}
 	e.life, e.last, e.class = l, b.Epoch, b.Class
+	e.supervised = !auto
+	e.group = b.Class
 	if e.retired == nil {
 		e.refuse(true)
 	}
@@ -405,8 +408,9 @@ func (l *Life) partEnded(x Exit, c *cell, w *work) {
 func (l *Life) zombieExited() {
 	l.entry.mu.Lock()
 	l.entry.zombies--
+	supervised := l.entry.supervised
 	l.entry.mu.Unlock()
-	if l.auto {
+	if !supervised {
 		l.sys.remember(l.entry)
 	}
 }

@@ -1,9 +1,11 @@
 package actors
 
 import (
+	"cmp"
 	"fmt"
 	"hash/fnv"
 	"io"
+	"log/slog"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -60,8 +62,9 @@ type suspect struct {
 	blocked     bool
 }
 
-// failed records a failure and blocks the fingerprint when the threshold is reached.
-func (q *quarantine) failed(e *entry, fingerprint uint64, after int, now int64) {
+// failed records a failure and blocks the fingerprint when the threshold is reached. It reports
+// whether this failure did so.
+func (q *quarantine) failed(e *entry, fingerprint uint64, after int, now int64) (blocked bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	i := slices.IndexFunc(e.suspects, func(s suspect) bool { return s.fingerprint == fingerprint })
@@ -69,7 +72,7 @@ func (q *quarantine) failed(e *entry, fingerprint uint64, after int, now int64) 
 		if len(e.suspects) == suspectsMax {
 			old := slices.IndexFunc(e.suspects, func(s suspect) bool { return !s.blocked })
 			if old < 0 {
-				return
+				return false
 			}
 			e.suspects = slices.Delete(e.suspects, old, old+1)
 		}
@@ -79,10 +82,12 @@ func (q *quarantine) failed(e *entry, fingerprint uint64, after int, now int64) 
 	s := &e.suspects[i]
 	s.failures = slices.DeleteFunc(s.failures, func(at int64) bool { return now-at > int64(poisonWindow) })
 	s.failures = append(s.failures, now)
-	if !s.blocked && len(s.failures) >= after {
-		s.blocked = true
-		q.active.Add(1)
+	if s.blocked || len(s.failures) < after {
+		return false
 	}
+	s.blocked = true
+	q.active.Add(1)
+	return true
 }
 
 // hasBlocked reports whether any fingerprint is blocked for the name.
@@ -236,9 +241,16 @@ func (s *System) dropQuarantine() {
 	}
 }
 
-// blameCurrent records a failure against the current message and returns its fingerprint. It
-// returns 0 if there is no message or it cannot be quarantined, as with Control messages and ticks.
-func (in *incarnation[M]) blameCurrent() (mark uint64) {
+// blameCurrent is blame for a panic or Goexit, which always counts.
+func (in *incarnation[M]) blameCurrent() uint64 { return in.blame(true) }
+
+// blame returns the fingerprint of the current message, or 0 if there is no message or it cannot be
+// quarantined, as with Control messages and ticks. If counts is true, it records a failure against
+// the fingerprint.
+//
+// By default a returned error does not count: it usually means that a dependency is down, and a
+// printed value such as "flush" would match every later message of its kind.
+func (in *incarnation[M]) blame(counts bool) (mark uint64) {
 	item := &in.item[0]
 	if !in.inHand || item.Lane == mailbox.Control || in.poison < 0 {
 		return 0
@@ -246,10 +258,23 @@ func (in *incarnation[M]) blameCurrent() (mark uint64) {
 	in.inHand = false
 	defer func() { _ = recover() }() // Spec.Fingerprint may itself be the cause of the panic
 	mark = in.fingerprint(item.Message.message)
-	if mark != 0 {
-		in.sys.quarantine.failed(in.life.entry, mark, in.poison, in.sys.Mono())
+	after := cmp.Or(in.poison, poisonAfter)
+	if counts && mark != 0 && in.sys.quarantine.failed(in.life.entry, mark, after, in.sys.Mono()) {
+		in.life.logQuarantine(typeOf(item.Message), mark, after)
 	}
 	return mark
+}
+
+// logQuarantine logs a fingerprint that has become blocked. The messages that are withheld later
+// are not logged, because they may arrive at any rate.
+func (l *Life) logQuarantine(messageType string, fingerprint uint64, failures int) {
+	log := l.sys.log
+	if _, unset := log.Handler().(unsetLog); unset {
+		log = slog.Default()
+	}
+	log.Error("a message made its actor fail repeatedly; equal messages are quarantined until one is released",
+		"event", "quarantine", "actor", string(l.name), "epoch", uint64(l.epoch), "message_type", messageType,
+		"fingerprint", fmt.Sprintf("%016x", fingerprint), "failures", failures)
 }
 
 // park quarantines item if its fingerprint is blocked and reports whether it did.

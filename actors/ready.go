@@ -29,6 +29,27 @@ func SpawnReady[M any](ctx context.Context, s *System, sp Spec[M]) (Ref[M], erro
 	return ref, nil
 }
 
+// Admit is like [Life.Open], but an actor that has been spawned accepts messages at once, even if
+// its Starting method has not returned. They wait in its mailbox until then. A supervisor calls
+// Admit before it reports that a child is ready.
+func (l *Life) Admit() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.open = true
+	if c := l.actor; c != nil && c != l.retired && !l.ended && !c.open.Load() {
+		c.body.resume()
+		c.open.Store(true)
+		c.admit()
+	}
+}
+
+// noteRetired keeps Admit from resuming the mailbox of c, which is about to be retired.
+func (l *Life) noteRetired(c *cell) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.retired = c
+}
+
 // awaitOpen waits until the actor's mailbox opens or the actor ends.
 func (c *cell) awaitOpen(ctx context.Context) error {
 	opened := make(chan struct{})

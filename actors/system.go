@@ -33,13 +33,13 @@ type Config struct {
 	// AskMax is the timeout for requests without a deadline. The default is 5 seconds.
 	AskMax time.Duration
 	// PoisonAfter is how many times a message may make an actor fail within 10 minutes before
-	// further messages with its fingerprint are quarantined. The default is 2, and a negative value
-	// disables quarantine.
+	// further messages with its fingerprint are quarantined. A negative value disables
+	// quarantine. The default is 2, and counts returned errors only if Spec.Fingerprint is set.
 	PoisonAfter int
 	// Explore, if set, enables additional schedule randomization for tests.
 	Explore *Exploration
-	// Log receives state changes. If it is nil, they are discarded, and package supervision logs
-	// panics to [slog.Default].
+	// Log receives state changes. If it is nil, they are discarded, except that quarantines
+	// and the failures of supervised children go to [slog.Default].
 	Log *slog.Logger
 	// Events holds the system's hooks. Boxes holds the default hooks for mailboxes that set none.
 	Events Events
@@ -139,7 +139,7 @@ func New(cfg Config) (*System, error) {
 		drained: make(chan struct{}),
 	}
 	s.askTimeouts.sys, s.askTimeouts.max = s, int64(cmp.Or(cfg.AskMax, askMax))
-	s.poisonAfter = cmp.Or(cfg.PoisonAfter, poisonAfter)
+	s.poisonAfter = cfg.PoisonAfter
 	s.askTimeouts.pos, s.askTimeouts.owns = -1, &s.askTimeouts
 	if s.log == nil {
 		s.log = slog.New(unsetLog{slog.DiscardHandler})
