@@ -30,7 +30,7 @@ var answerErrors = map[string]error{
 }
 
 // Err returns nil if the call succeeded, and otherwise an error that matches one of the package's
-// Err variables.
+// Err variables. After a failed start it also wraps the child's own error or panic value.
 func (a Answer) Err() error {
 	if a.OK {
 		return nil
@@ -39,6 +39,8 @@ func (a Answer) Err() error {
 	switch {
 	case err == nil:
 		return fmt.Errorf("supervision: %s", a.Word)
+	case a.cause != nil && a.cause.err != nil:
+		return fmt.Errorf("%w: %s: %s: %w", err, a.At, a.Detail, a.cause.err)
 	case a.At != "":
 		return fmt.Errorf("%w: %s: %s", err, a.At, a.Detail)
 	}

@@ -5,28 +5,65 @@ import (
 	"slices"
 )
 
-// blockSize is the maximum number of children in a block.
+// blockSize is the maximum number of children, or of lower blocks, in a block.
 const blockSize = 16
 
-// block is a run of consecutive children with their cached snapshot. Snapshots share unchanged
-// blocks, so a change to one child does not copy a large supervisor's whole list.
+// block is a node of a tree whose leaves hold a supervisor's children in order. Snapshots share
+// unchanged blocks, so a change to one child copies only the blocks on its path. The zero value is
+// an empty tree.
 type block struct {
-	entries []*entry
-	cached  *[]Entry // nil if the cache is stale
+	parent  *block
+	height  int        // 0 for a leaf
+	entries []*entry   // of a leaf
+	blocks  []*block   // of any other block
+	cached  *blockView // nil if the cache is stale
 }
 
-// addToBlock appends e to the last block, starting a new block if that one is full.
+// blockView is the immutable snapshot of a block.
+type blockView struct {
+	entries []Entry
+	blocks  []*blockView
+	count   int // number of children in and below the block
+}
+
+// addToBlock appends e to the last leaf. If the tree is full, the root's contents move one level
+// down.
 func (s *State) addToBlock(e *entry) {
-	if n := len(s.blocks); n == 0 || len(s.blocks[n-1].entries) == blockSize {
-		s.blocks = append(s.blocks, &block{entries: make([]*entry, 0, blockSize)})
+	root := &s.blocks
+	for !root.add(e) {
+		lower := &block{parent: root, height: root.height, entries: root.entries, blocks: root.blocks}
+		for _, o := range lower.entries {
+			o.block = lower
+		}
+		for _, b := range lower.blocks {
+			b.parent = lower
+		}
+		*root = block{height: lower.height + 1, blocks: []*block{lower}}
 	}
-	e.block = s.blocks[len(s.blocks)-1]
-	e.block.entries = append(e.block.entries, e)
 	e.touch()
 }
 
-// removeFromBlock removes e from its block and drops the block if it becomes empty.
-func (s *State) removeFromBlock(e *entry) {
+// add appends e, or returns false if there is no room at the end of b.
+func (b *block) add(e *entry) bool {
+	n := len(b.blocks)
+	switch {
+	case len(b.entries) == blockSize:
+		return false
+	case b.height == 0:
+		b.entries = append(b.entries, e)
+		e.block = b
+		return true
+	case n > 0 && b.blocks[n-1].add(e):
+		return true
+	case n == blockSize:
+		return false
+	}
+	b.blocks = append(b.blocks, &block{parent: b, height: b.height - 1})
+	return b.blocks[n].add(e)
+}
+
+// removeFromBlock removes e from its leaf and drops the blocks that become empty.
+func (e *entry) removeFromBlock() {
 	b := e.block
 	if b == nil {
 		return
@@ -34,48 +71,66 @@ func (s *State) removeFromBlock(e *entry) {
 	b.entries = slices.DeleteFunc(b.entries, func(o *entry) bool { return o == e })
 	e.touch()
 	e.block = nil
-	if len(b.entries) == 0 {
-		s.blocks = slices.DeleteFunc(s.blocks, func(o *block) bool { return o == b })
+	for ; b.parent != nil && len(b.entries)+len(b.blocks) == 0; b = b.parent {
+		b.parent.blocks = slices.DeleteFunc(b.parent.blocks, func(o *block) bool { return o == b })
 	}
 }
 
 // touch invalidates the cached snapshot of e. Call it after changing any field that Entry exposes.
 func (e *entry) touch() {
-	if e.block != nil {
-		e.block.cached = nil
+	for b := e.block; b != nil; b = b.parent {
+		b.cached = nil
 	}
 }
 
-// snapshot returns an immutable copy of the block's entries.
-func (b *block) snapshot() *[]Entry {
-	if b.cached == nil {
-		shown := make([]Entry, len(b.entries))
-		for i, e := range b.entries {
-			shown[i] = e.snapshot()
-		}
-		b.cached = &shown
+// snapshot returns an immutable copy of the block.
+func (b *block) snapshot() *blockView {
+	if b.cached != nil {
+		return b.cached
 	}
-	return b.cached
+	v := &blockView{
+		entries: make([]Entry, len(b.entries)), blocks: make([]*blockView, len(b.blocks)), count: len(b.entries),
+	}
+	for i, e := range b.entries {
+		v.entries[i] = e.snapshot()
+	}
+	for i, lower := range b.blocks {
+		v.blocks[i] = lower.snapshot()
+		v.count += v.blocks[i].count
+	}
+	b.cached = v
+	return v
+}
+
+// find returns the first child that matches, or nil. A nil view is empty.
+func (v *blockView) find(match func(*Entry) bool) *Entry {
+	if v == nil {
+		return nil
+	}
+	for i := range v.entries {
+		if match(&v.entries[i]) {
+			return &v.entries[i]
+		}
+	}
+	for _, lower := range v.blocks {
+		if e := lower.find(match); e != nil {
+			return e
+		}
+	}
+	return nil
 }
 
 // Len returns the number of children, whether running or not.
 func (v *Supervisor) Len() int {
-	n := 0
-	for _, b := range v.blocks {
-		n += len(*b)
+	if v.blocks == nil {
+		return 0
 	}
-	return n
+	return v.blocks.count
 }
 
 // Children iterates over the children in start order.
 func (v *Supervisor) Children() iter.Seq[Entry] {
 	return func(yield func(Entry) bool) {
-		for _, b := range v.blocks {
-			for i := range *b {
-				if !yield((*b)[i]) {
-					return
-				}
-			}
-		}
+		v.blocks.find(func(e *Entry) bool { return !yield(*e) })
 	}
 }

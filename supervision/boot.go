@@ -20,13 +20,11 @@ func (s *State) advance() {
 	if s.op.step != starting || s.op.cur != nil || s.frozen {
 		return
 	}
-	for _, e := range s.children {
-		if e.todo {
-			e.todo = false
-			s.op.cur = e
-			s.begin(e)
-			return
-		}
+	if e := s.op.toStart.first(s.children, func(e *entry) bool { return e.todo }); e != nil {
+		e.todo = false
+		s.op.cur = e
+		s.begin(e)
+		return
 	}
 	s.op = operation{}
 	if s.lifecycle == booting {

@@ -56,7 +56,7 @@ func TestVersion2JournalReplaysWithItsOwnBudgetOrder(t *testing.T) {
 		t.Errorf("replay = %+v, %v; want every decision reproduced", r, err)
 	}
 	for i := range records {
-		records[i].Version = recordVersion
+		records[i].Version = keepsAllVersion
 	}
 	if r, err := read(records); err != nil || r.First == nil {
 		t.Errorf("replay under the current rules = %+v, %v; want a difference", r, err)

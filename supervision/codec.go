@@ -21,6 +21,8 @@ var errCodec = errors.New("supervision: invalid decision journal record")
 type codec struct {
 	binenc.Codec
 	base time.Time
+	// keepsAll selects the layout of state records before version 4; see Ledger.keepsAll.
+	keepsAll bool
 
 	depth   int
 	specs   []*Spec       // specs decoded so far, by number

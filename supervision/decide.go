@@ -24,7 +24,8 @@ type State struct {
 	failed        Failed // the child failure that aborted startup
 
 	children []*entry // in start order
-	blocks   []*block // the same children, grouped for snapshots
+	blocks   block    // the same children, grouped for snapshots
+	ranks    uint64   // rank of the newest child
 	index    map[string]*entry
 	window   []time.Time // times of recent restarts
 	op       operation
@@ -32,6 +33,9 @@ type State struct {
 	timer    uint64 // number of the most recent timer
 	deadline uint64 // stop timer shared by all SimpleOneForOne instances
 	last     uint64 // sequence number of the most recent call
+
+	// The searches of nextToStop. No child starts once the supervisor is closing.
+	toStop, toStopLast cursor
 
 	at   At
 	out  []Action
@@ -55,6 +59,8 @@ type operation struct {
 	step  opStep
 	cause *entry // child whose failure caused the group restart; nil at startup
 	cur   *entry // child now starting; the next waits until it is ready
+
+	toStop, toStart cursor
 }
 
 // opStep is the current step of an operation. The zero value means that none is in progress.

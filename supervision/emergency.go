@@ -10,10 +10,11 @@ import (
 
 // emergencyShutdown stops a tree whose tree actor has failed. It runs all shutdown phases under one
 // combined timeout, fences every child and finishes with CodeTripped.
-func (t *Tree) emergencyShutdown() {
+func (t *Tree) emergencyShutdown(cause *failure) {
+	r := Result{Code: CodeTripped, Reason: Crashed, Err: cause.asError()}
 	l, err := t.sys.Begin(actors.StartOptions{Name: t.life.Name() + "!"})
 	if err != nil { // The actor system is stopping and will stop or fence the children itself.
-		t.detach(Result{Code: CodeTripped, Reason: Crashed})
+		t.detach(r)
 		return
 	}
 	limit := time.Duration(0)
@@ -21,7 +22,7 @@ func (t *Tree) emergencyShutdown() {
 		limit += min(p.Timeout, time.Minute)
 	}
 	end := func() {
-		t.fenceAll()
+		t.fenceAll(r)
 		l.End(false)
 	}
 	err = l.Run("phases", func(ctx context.Context, out actors.Outside) error {
@@ -45,14 +46,13 @@ func (t *Tree) emergencyShutdown() {
 }
 
 // fenceAll fences all children in reverse start order and publishes the tree's Result.
-func (t *Tree) fenceAll() {
+func (t *Tree) fenceAll(r Result) {
 	t.once.Do(func() {
 		left := t.actor.inOrder()
 		slices.Reverse(left)
 		for _, in := range left {
 			in.b.life.Kill()
 		}
-		r := Result{Code: CodeTripped, Reason: Crashed}
 		for _, in := range left {
 			r.Unstopped = append(r.Unstopped, in.id)
 			in.b.life.End(false)

@@ -5,3 +5,10 @@ func (o Journal) Hold(records int) Journal {
 	o.queue = records
 	return o
 }
+
+// Remembered returns the number of paths of which an idle tree holds any record.
+func (t *Tree) Remembered() int {
+	k := t.actor
+	return len(k.t.ledger.epochs) + len(k.incarnations) + len(k.exitCallbacks) + len(k.restarting) +
+		len(k.causes.ended) + len(k.causes.blamed) + len(k.hooks.began) + len(t.workers.byPath)
+}

@@ -231,6 +231,9 @@ func (k *treeActor) injectRunFault(d runFault) {
 	if in == nil || in.stopping || in.abandoned || in.first != "" || in.final != nil {
 		return
 	}
+	if k.endWait(in) {
+		k.decide(Started(in.id))
+	}
 	in.b.runFault.Store(uint32(d.fault))
 	in.first, in.own = d.fault.reason(), true
 	if in.empty() {
@@ -304,10 +307,16 @@ func (b *StartContext) triggerFault() error {
 	return b.tree.faults.trigger(Fault(b.fault.Swap(0)))
 }
 
-// Starting calls the wrapped actor's Starting method, if it has one.
+// Starting calls the wrapped actor's Starting method, if it has one, and notifies a tree actor that
+// is waiting for it.
 func (g *faultableActor[M]) Starting(c *actors.Context[M]) error {
 	if s, ok := g.a.(actors.Starter[M]); ok {
-		return s.Starting(c)
+		if err := s.Starting(c); err != nil {
+			return err
+		}
+	}
+	if g.b.starting.Swap(startingOver) == startingAwaited {
+		g.b.tree.post(startingReturned{string(g.b.Path()), g.b.Epoch()})
 	}
 	return nil
 }

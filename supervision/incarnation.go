@@ -1,8 +1,8 @@
 package supervision
 
 import (
+	"cmp"
 	"errors"
-	"strings"
 	"time"
 
 	"github.com/failshut/failshut/actors"
@@ -18,10 +18,12 @@ type incarnation struct {
 	stopping  bool
 	killed    bool
 	abandoned bool
-	exits     int    // number of part exits received
-	own       bool   // exiting without a stop request, so the first reason is final
-	first     Reason // exit reason of the first part to exit
-	final     Input  // input to report after the last part exits; nil means Exited
+	awaited   bool     // its Start function has returned, but not its actor's Starting method
+	failure   *failure // of the first part that failed
+	exits     int      // number of part exits received
+	own       bool     // exiting without a stop request, so the first reason is final
+	first     Reason   // exit reason of the first part to exit
+	final     Input    // input to report after the last part exits; nil means Exited
 }
 
 // start launches a worker. A supervisor exists only in treeState, so there is nothing to launch for
@@ -33,7 +35,7 @@ func (k *treeActor) start(a Action, now time.Time) {
 	}
 	life, err := k.tree.sys.Begin(actors.StartOptions{Name: actors.Name(a.Path), Epoch: actors.Epoch(a.Epoch), Class: k.class(a.Path), Watchdog: a.Child.Watchdog})
 	if err == nil {
-		b := &StartContext{tree: k.tree, child: a.Child, life: life, class: k.class(a.Path), parent: a.Path[:max(strings.LastIndexByte(a.Path, '/'), 0)]}
+		b := &StartContext{tree: k.tree, child: a.Child, life: life, class: k.class(a.Path), parent: parentOf(a.Path)}
 		k.serial++
 		id := Incarnation{a.Path, a.Epoch}
 		k.incarnations[id] = &incarnation{id: id, b: b, serial: k.serial, began: now}
@@ -44,17 +46,15 @@ func (k *treeActor) start(a Action, now time.Time) {
 		k.forget(k.incarnations[id])
 	}
 	k.tree.sys.Log().Error("failed to start child", "actor", a.Path, "epoch", a.Epoch, "err", err)
+	k.causes.record(a.Path, "error", err)
 	k.enqueue(Failed{Path: a.Path, Epoch: a.Epoch, Reason: "error"})
 }
 
 // class returns the metrics label of a child's actor, normally its path. Dynamic children share one
 // label per supervisor, to bound cardinality.
 func (k *treeActor) class(path string) actors.Class {
-	i := max(strings.LastIndexByte(path, '/'), 0)
-	if s := k.t.sups[path[:i]]; s != nil {
-		if e := s.index[path]; e != nil && e.dynamic {
-			return actors.Class(join(path[:i], "*"))
-		}
+	if e := k.t.child(path); e != nil && e.dynamic {
+		return actors.Class(join(parentOf(path), "*"))
 	}
 	return actors.Class(path)
 }
@@ -74,6 +74,7 @@ func (k *treeActor) stop(in *incarnation) {
 	if in == nil {
 		return
 	}
+	k.endWait(in)
 	in.stopping = true
 	in.b.life.Stop()
 	k.finishIfEmpty(in)
@@ -87,6 +88,7 @@ func (k *treeActor) kill(in *incarnation) {
 	if in == nil {
 		return
 	}
+	k.endWait(in)
 	in.stopping, in.killed = true, true
 	in.b.life.Kill()
 	if !k.finishIfEmpty(in) {
@@ -110,6 +112,8 @@ func (k *treeActor) abandon(in *incarnation) {
 	if in == nil {
 		return
 	}
+	k.endWait(in)
+	k.noteFailure(in)
 	in.abandoned = true
 	in.b.life.Abandon()
 	if in.empty() { // No further exit notification will arrive.
@@ -139,9 +143,11 @@ func (k *treeActor) onExit(x actors.Exit) {
 	}
 	up := k.c.Now().Sub(in.began)
 	k.later = k.hooks.ended(k.later, x, up)
-	if x.Stack != nil && k.hooks.e.Ended == nil {
-		k.later = append(k.later, func() { logPanic(k.tree.sys.Log(), x) })
+	if in.isFailure(x) {
+		k.later = append(k.later, func() { logExit(k.tree.failureLog(), x) })
+		in.failure = cmp.Or(in.failure, &failure{in.id.Path, Reason(x.Reason), x.Err})
 	}
+	k.exitedWhileStarting(in, x)
 	switch {
 	case in.abandoned || x.Late:
 		if x.Left == 0 {
@@ -176,7 +182,7 @@ func (k *treeActor) startReturned(in *incarnation, x actors.Exit) {
 	reason := Reason(x.Reason)
 	switch {
 	case x.Err == nil && x.Reason == actors.ReasonNormal:
-		k.decide(Started{path, epoch})
+		k.awaitStarting(in)
 		return
 	case errors.Is(x.Err, ErrIgnore):
 		in.final = Ignored{path, epoch}
@@ -214,6 +220,7 @@ func (k *treeActor) partEnded(in *incarnation, x actors.Exit) {
 // finish reports the exit of a child after its last part has exited.
 func (k *treeActor) finish(in *incarnation) {
 	k.forget(in)
+	k.noteFailure(in)
 	reason := in.first
 	switch {
 	case in.killed:
@@ -226,6 +233,13 @@ func (k *treeActor) finish(in *incarnation) {
 		return
 	}
 	k.enqueue(Exited{in.id.Path, in.id.Epoch, reason})
+}
+
+// noteFailure makes the failure of in, if any, the cause of the decisions that follow its end.
+func (k *treeActor) noteFailure(in *incarnation) {
+	if in.failure != nil {
+		k.causes.ended[in.id.Path] = in.failure
+	}
 }
 
 // forget releases an incarnation and removes all references to it.

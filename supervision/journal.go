@@ -35,11 +35,12 @@ const (
 	group = "supervision"
 
 	// Version 2 has the same layout as version 3, but its restart budget was first come, first
-	// served.
-	fifoVersion   = 2
-	recordVersion = 3
-	kindDecision  = journal.KindFirst
-	kindState     = journal.KindFirst + 1
+	// served. Version 4 forgets finished children, and lists the latest ones in the state record.
+	fifoVersion     = 2
+	keepsAllVersion = 3
+	recordVersion   = 4
+	kindDecision    = journal.KindFirst
+	kindState       = journal.KindFirst + 1
 	// A long body is split across records. Flags in each record's first byte mark the first and
 	// last piece.
 	pieceFirst byte = 1
@@ -128,15 +129,15 @@ func (j *replayer) take(g *reassembler, r journal.Record) error {
 	if !slices.Contains([]journal.Kind{kindDecision, kindState}, r.Kind) {
 		return fmt.Errorf("%w: record kind = %d, want %d or %d", errCodec, r.Kind, kindDecision, kindState)
 	}
-	if r.Version != recordVersion && r.Version != fifoVersion {
-		return fmt.Errorf("%w: format version = %d, want %d or %d", errCodec, r.Version, fifoVersion, recordVersion)
+	if r.Version < fifoVersion || r.Version > recordVersion {
+		return fmt.Errorf("%w: format version = %d, want %d to %d", errCodec, r.Version, fifoVersion, recordVersion)
 	}
 	body, whole := g.take(r)
 	switch {
 	case !whole:
 		return nil
 	case r.Kind == kindState:
-		return j.state(body)
+		return j.state(body, r.Version <= keepsAllVersion)
 	}
 	if j.t != nil {
 		j.t.budget.fifo = r.Version == fifoVersion

@@ -140,15 +140,15 @@ func TestJournalEncodesEveryField(t *testing.T) {
 		left   string
 	}{
 		{treeState{}, 13, "running is made; queue and out are empty between decisions, at is that of the next"},
-		{State{}, 23, "ledger, index and blocks are made; at, out and view say nothing of the next decision"},
-		{entry{}, 28, "block is made"},
-		{operation{}, 3, ""},
+		{State{}, 26, "ledger, index, blocks, ranks and cursors are made; at, out and view affect no decision"},
+		{entry{}, 29, "block and rank are made"},
+		{operation{}, 5, "cursors are made"},
 		{rootState{}, 11, ""},
 		{budget{}, 5, "fifo follows from the version of a record"},
 		{shutdownProgress{}, 6, ""},
 		{Phase{}, 3, "Run cannot be written"},
 		{routed{}, 3, ""},
-		{Ledger{}, 3, ""},
+		{Ledger{}, 7, "keepsAll follows from the version of a record; onFinish affects no decision"},
 		{Spec{}, 8, ""},
 		{Child{}, 13, "Start cannot be written: that there was one is"},
 		{Call{}, 5, ""},
@@ -156,7 +156,7 @@ func TestJournalEncodesEveryField(t *testing.T) {
 		{Failed{}, 5, ""},
 		{Action{}, 11, "Child without what is below it"},
 		{Decision{}, 11, ""},
-		{Answer{}, 6, ""},
+		{Answer{}, 7, "cause is added after the decision"},
 		{Incarnation{}, 2, ""},
 		{At{}, 2, ""},
 	} {

@@ -52,8 +52,6 @@ func (m *model) path(name string) string {
 	return name
 }
 
-func parentOf(path string) string { return path[:max(strings.LastIndexByte(path, '/'), 0)] }
-
 // calls counts a command that has to be answered.
 func (m *model) calls(st statement, by int) {
 	verb := st.words[0]

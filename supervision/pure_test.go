@@ -12,13 +12,14 @@ import (
 // differ.
 func TestDecisionsUseNoClockLockOrRandomness(t *testing.T) {
 	pure := []string{
-		"answer", "boot", "budget", "calls", "check", "codec", "decide", "input", "inputcodec", "replay", "trace", "childset", "phases", "restart", "root", "snapshot", "spec",
+		"answer", "blocks", "cursor", "ledger", "boot", "budget", "calls", "check", "codec", "decide", "input",
+		"inputcodec", "replay", "trace", "childset", "phases", "restart", "root", "snapshot", "spec",
 		"speccodec", "state", "statecodec", "stop", "treestate", "../internal/storage/binenc/binenc",
 	}
 	allowed := map[string]bool{
 		"github.com/failshut/failshut/internal/storage/binenc": true,
 
-		"encoding/binary": true, "hash/crc64": true, "maps": true,
+		"encoding/binary": true, "hash/crc64": true, "iter": true, "maps": true,
 		"cmp": true, "context": true, "errors": true, "fmt": true, "math": true, "slices": true, "strconv": true, "strings": true, "time": true,
 	}
 	readers := map[string]bool{"Now": true, "Since": true, "Until": true, "After": true, "AfterFunc": true, "NewTimer": true, "NewTicker": true, "Tick": true, "Sleep": true}

@@ -72,9 +72,10 @@ type replayer struct {
 func (j *replayer) newRun() { j.t, j.next = nil, 1 }
 
 // state loads a state record and compares it with the state reached by replay.
-func (j *replayer) state(body []byte) error {
+func (j *replayer) state(body []byte, keepsAll bool) error {
 	var w stateRecord
 	in := newDecoder(body)
+	in.keepsAll = keepsAll
 	in.stateRecord(&w)
 	if err := in.end(); err != nil {
 		return fmt.Errorf("supervisor state record at decision %d: %w", w.seq, err)

@@ -1,9 +1,6 @@
 package supervision
 
-import (
-	"slices"
-	"time"
-)
+import "time"
 
 // restart schedules the restart of e and of the siblings that the strategy includes. It fails the
 // supervisor if the restart limit is exceeded.
@@ -149,10 +146,7 @@ func (s *State) interrupt() {
 
 // stopNext stops the last running member of the group. When none is left, it begins the backoff.
 func (s *State) stopNext() {
-	for _, e := range slices.Backward(s.children) {
-		if !e.member || !e.alive {
-			continue
-		}
+	if e := s.op.toStop.last(s.children, func(e *entry) bool { return e.member && e.alive }); e != nil {
 		if e.status != Stopping {
 			s.stop(e)
 		}

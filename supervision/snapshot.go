@@ -3,7 +3,6 @@ package supervision
 import (
 	"cmp"
 	"slices"
-	"strings"
 	"time"
 )
 
@@ -32,7 +31,7 @@ type Supervisor struct {
 	Period   time.Duration
 
 	window []time.Time
-	blocks []*[]Entry // children in start order
+	blocks *blockView // children in start order
 }
 
 // UsedAt returns the number of restarts that count toward the supervisor's restart limit at time
@@ -55,7 +54,7 @@ type Entry struct {
 	Restart Restart
 	// Watchdog is the time limit for handling one message, or 0 for no limit.
 	Watchdog time.Duration
-	Starts   uint64 // number of start attempts so far
+	Starts   uint64 // epoch of the latest start attempt; see StartContext.Epoch
 	End      Reason // reason for the last exit or failed start
 	EndAt    time.Time
 	Fails    int       // consecutive failures
@@ -73,16 +72,12 @@ func (s *Snapshot) Sup(path string) (*Supervisor, bool) {
 
 // Find returns the child at path.
 func (s *Snapshot) Find(path string) (Entry, bool) {
-	sup, ok := s.Sup(path[:max(strings.LastIndexByte(path, '/'), 0)])
+	sup, ok := s.Sup(parentOf(path))
 	if !ok {
 		return Entry{}, false
 	}
-	for _, b := range sup.blocks {
-		for i := range *b {
-			if (*b)[i].Path == path {
-				return (*b)[i], true
-			}
-		}
+	if e := sup.blocks.find(func(e *Entry) bool { return e.Path == path }); e != nil {
+		return *e, true
 	}
 	return Entry{}, false
 }
@@ -134,10 +129,7 @@ func (s *State) snapshot() *Supervisor {
 	v := &Supervisor{Path: s.path, Epoch: s.epoch, Strategy: s.spec.Strategy, Allowed: s.spec.Intensity, Period: s.spec.Period}
 	v.window = slices.Clip(s.window) // Safe to share: existing elements are never overwritten.
 	v.Used = v.UsedAt(s.at.Now)
-	v.blocks = make([]*[]Entry, len(s.blocks))
-	for i, b := range s.blocks {
-		v.blocks[i] = b.snapshot()
-	}
+	v.blocks = s.blocks.snapshot()
 	s.view = v
 	return v
 }

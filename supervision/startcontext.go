@@ -43,6 +43,7 @@ type Birth struct {
 	class  actors.Class
 	fault  atomic.Uint32 // Fault to inject at the next message
 
+	starting    atomic.Uint32 // a startingState
 	runFault    atomic.Uint32 // Fault to inject when a Run function returns
 	panicOnStop atomic.Bool   // set when PanicStop has been injected
 
@@ -59,7 +60,8 @@ type Birth struct {
 func (b *StartContext) Path() actors.Name { return b.life.Name() }
 
 // Epoch returns the child's run number, which starts at 1 and increases with each start attempt.
-// Numbers are never reused for the same child path.
+// Numbers are never reused for the same child path. A tree remembers only the last 256 children
+// that have left it. Once it has forgotten one, a new path starts above every forgotten number.
 func (b *StartContext) Epoch() uint64 { return uint64(b.life.Epoch()) }
 
 // Fence returns the guard that the child must check before each external side effect. The check
@@ -151,8 +153,14 @@ func (b *StartContext) open() {
 
 // Spawn starts the child's actor under the child's path. A child has at most one actor; a second
 // call returns an error. By default the actor uses mailbox.DefaultConfig and puts all messages in
-// the lowest-priority queue, [mailbox.Data]. Delivery begins once the Start function has returned
-// nil.
+// the lowest-priority queue, [mailbox.Data]. Delivery begins once the Start function and the
+// actor's Starting method have returned nil.
+//
+// The actor accepts messages by the time the child is ready. Unless the child calls
+// [StartContext.Ready] itself, its supervisor waits for Starting for up to two seconds, or half of
+// the time left until a start timeout. It then continues, and messages wait in the mailbox. If
+// Starting fails, so does a pending [Tree.StartChild] or [Tree.RestartChild] of the child;
+// otherwise its restart policy applies.
 func Spawn[M any](b *StartContext, a actors.Actor[M], o ...actors.Option) (actors.Ref[M], error) {
 	sp, err := specFor[M](b, a).With(o...)
 	if err != nil {
@@ -163,8 +171,12 @@ func Spawn[M any](b *StartContext, a actors.Actor[M], o ...actors.Option) (actor
 	if b.actor != nil {
 		return actors.Ref[M]{}, fmt.Errorf("%w: %s already has an actor", actors.ErrNameTaken, b.Path())
 	}
+	if _, ok := a.(actors.Starter[M]); ok {
+		b.starting.Store(startingPending)
+	}
 	ref, err := actors.Spawn(b.tree.sys, sp)
 	if err != nil {
+		b.starting.Store(startingOver)
 		return actors.Ref[M]{}, err
 	}
 	b.actor = ref

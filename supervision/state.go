@@ -2,7 +2,7 @@ package supervision
 
 import (
 	"cmp"
-	"slices"
+	"strings"
 	"time"
 )
 
@@ -39,56 +39,6 @@ const (
 	causeParent Reason = "parent"
 )
 
-// Ledger holds the data of a supervision tree that must survive supervisor restarts: each child's
-// latest run number, and which child has each name. All supervisors ([State] values) of a tree
-// share it, so their Decide methods must not run concurrently.
-type Ledger struct {
-	epochs map[string]uint64
-	names  Names
-	owner  map[string]string // with TreeWide, maps a name to its supervisor's path or to noOwner
-}
-
-// NewLedger returns an empty [Ledger], the record of child names and run numbers, for a tree that
-// has not started. The argument selects where child names must be unique.
-func NewLedger(names Names) *Ledger {
-	return &Ledger{epochs: map[string]uint64{}, names: names, owner: map[string]string{}}
-}
-
-// next allocates the next epoch of path, starting at 1.
-func (l *Ledger) next(path string) uint64 {
-	l.epochs[path]++
-	return l.epochs[path]
-}
-
-// noOwner marks a reserved name that StartChild may not use. It is not a valid path.
-const noOwner = "/"
-
-// claimSpec records the owner of each name in s and its descendants.
-func (l *Ledger) claimSpec(s *Spec, path string) {
-	if l.names != TreeWide {
-		return
-	}
-	for i := range s.Children {
-		c := &s.Children[i]
-		l.owner[c.Name] = path
-		if s.Strategy == SimpleOneForOne {
-			l.owner[c.Name] = noOwner
-		}
-		if c.Sub != nil {
-			l.claimSpec(c.Sub, join(path, c.Name))
-		}
-	}
-}
-
-// taken reports whether name belongs to a supervisor other than the one at path.
-func (l *Ledger) taken(name, path string) bool {
-	if l.names != TreeWide {
-		return false
-	}
-	owner, known := l.owner[name]
-	return known && owner != path
-}
-
 // entry is one child in a supervisor's list.
 type entry struct {
 	child   *Child
@@ -123,22 +73,29 @@ type entry struct {
 	next  time.Time // end of the current backoff
 
 	block *block // snapshot block that contains the entry
+	rank  uint64 // increases along the supervisor's list, starting at 1
 }
 
 func (s *State) add(c *Child, name string, dynamic bool) *entry {
 	e := &entry{child: c, name: name, path: join(s.path, name), dynamic: dynamic, status: Waiting, since: s.at.Now}
 	s.children = append(s.children, e)
-	s.addToBlock(e)
-	s.index[e.path] = e
+	s.register(e)
 	return e
 }
 
+// register builds the derived data of e, the newest child.
+func (s *State) register(e *entry) {
+	s.ranks++
+	e.rank = s.ranks
+	s.addToBlock(e)
+	s.index[e.path] = e
+}
+
 func (s *State) remove(e *entry) {
-	if i := slices.Index(s.children, e); i >= 0 {
-		s.children = slices.Delete(s.children, i, i+1)
-	}
+	s.ledger.finish(e.path)
+	s.children = without(s.children, e)
 	delete(s.index, e.path)
-	s.removeFromBlock(e)
+	e.removeFromBlock()
 	e.todo, e.member = false, false
 }
 
@@ -252,3 +209,6 @@ func join(path, name string) string {
 	}
 	return path + "/" + name
 }
+
+// parentOf returns the path of the supervisor of the child at path.
+func parentOf(path string) string { return path[:max(strings.LastIndexByte(path, '/'), 0)] }

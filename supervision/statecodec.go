@@ -9,6 +9,7 @@ import (
 func (c *codec) state(t *treeState) {
 	if c.Reading {
 		t.spec, t.ledger, t.sups, t.running = &Spec{}, NewLedger(0), map[string]*State{}, nil
+		t.ledger.keepsAll = c.keepsAll
 	}
 	c.spec(t.spec)
 	c.rootState(&t.root)
@@ -78,6 +79,10 @@ func (c *codec) ledger(v *Ledger) {
 	table(c, &v.epochs, func(n *uint64) { uvarint(c, n) })
 	uvarint(c, &v.names)
 	table(c, &v.owner, func(s *string) { text(c, s) })
+	if !v.keepsAll {
+		list(c, &v.finished, func(path *string) { text(c, path) })
+		uvarint(c, &v.floor)
+	}
 }
 
 func (c *codec) budget(v *budget) {
@@ -121,8 +126,7 @@ func (c *codec) supervisor(s *State) {
 	list(c, &s.children, func(e **entry) {
 		c.entryOf(s, e)
 		if c.Reading {
-			s.index[(*e).path] = *e
-			s.addToBlock(*e)
+			s.register(*e)
 		}
 	})
 	list(c, &s.window, func(t *time.Time) { c.time(t) })

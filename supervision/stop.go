@@ -144,17 +144,11 @@ func (s *State) disarmDeadline() {
 }
 
 // nextToStop returns the last live child, or nil. Auxiliary subtrees come after all others.
-func (s *State) nextToStop() (next *entry) {
-	for _, e := range slices.Backward(s.children) {
-		switch {
-		case !e.alive:
-		case !e.child.auxiliary():
-			return e
-		case next == nil:
-			next = e
-		}
+func (s *State) nextToStop() *entry {
+	if e := s.toStop.last(s.children, func(e *entry) bool { return e.alive && !e.child.auxiliary() }); e != nil {
+		return e
 	}
-	return next
+	return s.toStopLast.last(s.children, func(e *entry) bool { return e.alive })
 }
 
 // closeNext stops the next live child, or terminates the supervisor if none is left.

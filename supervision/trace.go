@@ -97,6 +97,8 @@ type Answer struct {
 	Word    string // error code, such as "not_found"
 	At      string // for start_failed, the relative path of the child at fault; for bad_spec, its name
 	Detail  string // for start_failed, the reason; for bad_spec, the invalid field
+
+	cause *failure // for start_failed, if known
 }
 
 // String formats the decision as one line of the supervision log, with full child paths.

@@ -30,6 +30,9 @@ type Result struct {
 	Reason    Reason // exit reason of the root
 	Unstopped []Incarnation
 	Phases    []PhaseResult
+	// Err is nil unless the root failed. It then names the child whose failure reached the root, and
+	// wraps that child's error or panic value.
+	Err error
 }
 
 // PhaseResult is the outcome of one shutdown step (see [Phase]), such as cancelling open orders.
@@ -70,11 +73,13 @@ type request struct {
 	in   Input
 	done func(Answer)
 	gone func(Reason)
+
+	deadline time.Time // of the context of Start, if any
 }
 
 // Start validates spec, starts the tree in sys and waits until every child is ready. On failure it
-// stops whatever it started and returns ErrBadSpec (listing every invalid field), ErrStartFailed or
-// the cause of ctx.
+// stops whatever it started and returns ErrBadSpec (listing every invalid field), ErrStartFailed
+// (wrapping the child's error) or the cause of ctx.
 //
 // A deterministic system runs only when driven: Start does that until it returns, and the caller
 // must then use [actors.System.Drive]. The tree installs the system's OnExit handler, so a system
@@ -151,7 +156,8 @@ func phasesWithDefaults(phases []Phase) []Phase {
 // boot starts the root and waits for the result.
 func (t *Tree) boot(ctx context.Context) (*Tree, error) {
 	answered := make(chan Answer, 1)
-	t.post(request{in: treeStart{}, done: func(a Answer) { answered <- a }})
+	deadline, _ := ctx.Deadline()
+	t.post(request{in: treeStart{}, deadline: deadline, done: func(a Answer) { answered <- a }})
 	err := t.await(ctx, func() bool { return len(answered) > 0 }, answered)
 	if err == nil {
 		a := <-answered
@@ -242,6 +248,8 @@ func (t *Tree) StartChild(sup string, c Child, done func(Answer), gone func(Reas
 }
 
 // TerminateChild stops a child and calls done when it is down. A Temporary child is also removed.
+// The call succeeds for an instance of a SimpleOneForOne supervisor that has already exited, until
+// the tree has forgotten it; see [StartContext.Epoch].
 func (t *Tree) TerminateChild(sup, name string, done func(Answer)) {
 	t.call(request{in: supCall{sup, Call{Verb: TerminateChild, Name: name}}, done: done})
 }
@@ -354,7 +362,7 @@ func (t *Tree) actorExited(x actors.Exit) {
 		level = slog.LevelWarn
 	}
 	t.sys.Log().Log(context.Background(), level, "supervision tree actor exited unexpectedly", "reason", string(x.Reason), "err", x.Err, "stack", string(x.Stack))
-	t.emergencyShutdown()
+	t.emergencyShutdown(&failure{t.spec.Name, Reason(x.Reason), x.Err})
 }
 
 func (t *Tree) finish(r Result) {

@@ -29,7 +29,11 @@ type treeActor struct {
 	tag           uint64                  // most recent request tag
 	exitCallbacks map[string]func(Reason) // exit callbacks from StartChild, by path
 	ends          map[string]Reason       // exit reasons seen during this Receive, by path
-	down          bool                    // a child may have stopped permanently during this Receive
+	restarting    map[string]bool         // paths in exitCallbacks whose child has exited and may restart
+	finished      []finishedChild         // children that left the tree during this Receive
+	causes        *causes
+	boot          bootGate
+	down          bool // a child may have stopped permanently during this Receive
 	waiting       map[Incarnation]func() error
 	serial        uint64
 	phase         string // part name of the running shutdown phase
@@ -40,20 +44,32 @@ type treeActor struct {
 	decisions     *decisionLog // nil if journaling is disabled
 }
 
-// wakeup signals that the inbox has items, a timer has fired or a killed child's grace period has
-// expired.
+// finishedChild is a child that has left the tree, and the class that inherits its counters.
+type finishedChild struct {
+	path  string
+	group actors.Class
+}
+
+// wakeup signals that the inbox has items or that a timer has fired.
 type wakeup struct {
-	fired bool
-	timer Timer
-	grace Incarnation
+	fired       bool
+	timer       Timer
+	grace       Incarnation // a killed child whose grace period has expired
+	starting    Incarnation // a child whose Starting method is no longer awaited
+	bootExpired bool        // see bootGate
 }
 
 func newTreeActor(t *Tree, names Names) *treeActor {
 	root := Child{StartTimeout: Infinity, Shutdown: t.o.Shutdown}
-	return &treeActor{
+	k := &treeActor{
 		tree: t, t: newTreeState(&t.spec, root, t.o.Phases, names), draw: t.draw, hooks: newHookTracker(t.o.Events), incarnations: map[Incarnation]*incarnation{},
 		requests: map[uint64]request{}, exitCallbacks: map[string]func(Reason){}, ends: map[string]Reason{}, waiting: map[Incarnation]func() error{},
+		restarting: map[string]bool{}, causes: newCauses(t.spec.Name), boot: bootGate{retrying: map[string]uint64{}},
 	}
+	k.t.ledger.onFinish = func(path string) {
+		k.finished = append(k.finished, finishedChild{path, actors.Class(k.t.pattern(path))})
+	}
+	return k
 }
 
 // treeTimers is the part of its actors.Context that a treeActor uses.
@@ -86,6 +102,10 @@ func (r treeReceiver) Receive(c *actors.Context[wakeup], m wakeup) error {
 	for _, item := range k.tree.take() {
 		k.accept(item)
 	}
+	k.startingTimedOut(k.incarnations[m.starting])
+	if m.bootExpired {
+		clear(k.boot.retrying)
+	}
 	k.publish()
 	if k.over {
 		return actors.ErrDone
@@ -101,6 +121,10 @@ func (k *treeActor) accept(item any) {
 		k.onRequest(item)
 	case func():
 		k.later = append(k.later, item)
+	case startingReturned:
+		if k.endWait(k.incarnations[Incarnation(item)]) {
+			k.decide(Started(item))
+		}
 	case runFault:
 		k.injectRunFault(item)
 	case Input:
@@ -113,6 +137,7 @@ func (k *treeActor) onRequest(o request) {
 	k.requests[k.tag] = o
 	switch in := o.in.(type) {
 	case treeStart:
+		k.boot.deadline = o.deadline
 		k.decide(treeStart{k.tag})
 	case treeStop:
 		k.decide(treeStop{k.tag})
@@ -156,6 +181,7 @@ func (k *treeActor) perform(a Action, now time.Time) {
 	case DoReady:
 		if in != nil {
 			in.b.life.Ready()
+			in.b.life.Admit()
 		}
 		k.later = k.hooks.ready(k.later, now, id)
 	case DoStop:
@@ -185,6 +211,8 @@ func (k *treeActor) perform(a Action, now time.Time) {
 func (k *treeActor) emit(d Decision, now time.Time) {
 	held := len(k.t.budget.waiting)
 	k.later = k.hooks.decision(k.later, now, d, held)
+	k.causes.follow(d)
+	k.logDecision(d)
 	switch d.Kind {
 	case LinePhaseOK, LinePhaseFailed:
 		k.result.Phases = append(k.result.Phases, PhaseResult{d.Path, d.Kind == LinePhaseOK, d.Reason})
@@ -213,6 +241,11 @@ func (k *treeActor) reply(a Action) {
 	switch in := o.in.(type) {
 	case treeStart:
 		k.result.Code, k.result.Reason = CodeFailed, StartFailed
+		if !a.Answer.OK {
+			a.Answer.cause = k.causes.blamed[""]
+		}
+		k.holdBoot(o.done, a.Answer)
+		return
 	case treeStop:
 		k.result.Code, k.result.Reason = CodeOrderly, ShutdownEnd
 		if len(k.result.Unstopped) > 0 {
@@ -222,7 +255,11 @@ func (k *treeActor) reply(a Action) {
 		k.tree.mu.Lock()
 		k.tree.calls--
 		k.tree.mu.Unlock()
-		k.watchExit(join(in.sup, in.call.Name), in.call.Verb, a.Answer, o.gone)
+		path := join(in.sup, in.call.Name)
+		k.watchExit(path, in.call.Verb, a.Answer, o.gone)
+		if a.Answer.Word == "start_failed" {
+			a.Answer.cause = k.causes.ended[path]
+		}
 	}
 	if o.done != nil {
 		k.later = append(k.later, func() { o.done(a.Answer) })
@@ -236,6 +273,7 @@ func (k *treeActor) refuseAll() {
 		k.tree.refuse(k.requests[tag])
 	}
 	clear(k.requests)
+	k.tree.refuse(request{done: k.boot.held})
 }
 
 // notifyAllExited calls and removes every registered exit callback.
@@ -263,6 +301,10 @@ func (k *treeActor) publish() {
 	k.over = k.t.root.epoch > 0 && !k.t.root.alive
 	k.whenUp()
 	k.expect()
+	k.queueExitCallbacks()
+	k.releaseBoot()
+	k.causes.endBatch()
+	k.result.Err = k.causes.fatal.asError()
 	k.reportJournal()
 	k.tree.snap.Store(k.t.snapshot())
 	later := k.later
@@ -293,31 +335,47 @@ func (k *treeActor) guard(f func()) {
 	f()
 }
 
-// expect informs the actor system which exited children will restart, and queues the exit callbacks
-// of those that will not.
+// expect informs the actor system which exited children will restart, and which have left the tree.
 func (k *treeActor) expect() {
 	for _, path := range k.ended {
 		k.tree.sys.Expect(actors.Name(path), k.t.active(path))
 	}
 	k.ended = k.ended[:0]
-	down := k.down
-	k.down = false
-	if !down || len(k.exitCallbacks) == 0 {
-		clear(k.ends)
+	for _, c := range k.finished {
+		if !k.t.active(c.path) {
+			k.tree.sys.Forget(actors.Name(c.path), c.group)
+		}
+	}
+	k.finished = nil
+}
+
+// queueExitCallbacks queues the exit callbacks of the children that will not restart. It examines
+// only children that have exited, so that its cost does not depend on how many are running.
+func (k *treeActor) queueExitCallbacks() {
+	if !k.down {
 		return
 	}
-	for _, path := range slices.Sorted(maps.Keys(k.exitCallbacks)) {
+	k.down = false
+	for path := range k.ends {
+		if k.exitCallbacks[path] != nil {
+			k.restarting[path] = true
+		}
+	}
+	exited := slices.Sorted(maps.Keys(k.restarting))
+	k.restarting = map[string]bool{}
+	for _, path := range exited {
 		if k.t.active(path) {
+			if !k.t.child(path).alive {
+				k.restarting[path] = true
+			}
 			continue
 		}
-		gone, reason := k.exitCallbacks[path], k.ends[path]
-		if reason == "" { // The child stopped together with its supervisor.
-			reason = ShutdownEnd
-		}
+		// Without a reason, the child stopped together with its supervisor.
+		gone, reason := k.exitCallbacks[path], cmp.Or(k.ends[path], ShutdownEnd)
 		delete(k.exitCallbacks, path)
 		k.later = append(k.later, func() { gone(reason) })
 	}
-	clear(k.ends)
+	k.ends = map[string]Reason{} // A cleared map would keep the size of the largest batch.
 }
 
 // whenUp sends the WhenUp messages of children whose supervisor has started. It retries shortly if

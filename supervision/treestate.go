@@ -3,7 +3,6 @@ package supervision
 import (
 	"cmp"
 	"slices"
-	"strings"
 )
 
 // treeState is the state machine of a whole tree: its supervisors, epochs, restart budget, shutdown
@@ -190,7 +189,15 @@ func (t *treeState) add(s *State) {
 	t.running = slices.Insert(t.running, at, s)
 }
 
+// remove unregisters a supervisor that has ended. Its dynamic children end with it, and so do all
+// children of a dynamic subtree.
 func (t *treeState) remove(s *State) {
+	dynamic := t.pattern(s.path) != s.path
+	for _, e := range s.children {
+		if dynamic || e.dynamic {
+			t.ledger.finish(e.path)
+		}
+	}
 	delete(t.sups, s.path)
 	if at, found := slices.BinarySearchFunc(t.running, s, byPath); found {
 		t.running = slices.Delete(t.running, at, at+1)
@@ -325,18 +332,31 @@ func (t *treeState) disarm(kind TimerKind, n uint64) {
 func (t *treeState) emit(d Decision) { t.out = append(t.out, Action{Do: DoEmit, Line: d}) }
 
 // parent returns the supervisor of path, or nil if it is not running.
-func (t *treeState) parent(path string) *State {
-	i := strings.LastIndexByte(path, '/')
-	return t.sups[path[:max(i, 0)]]
+func (t *treeState) parent(path string) *State { return t.sups[parentOf(path)] }
+
+// child returns the entry at path, or nil.
+func (t *treeState) child(path string) *entry {
+	if p := t.parent(path); p != nil {
+		return p.index[path]
+	}
+	return nil
+}
+
+// pattern returns path with "*" in place of the name of each dynamic child.
+func (t *treeState) pattern(path string) string {
+	e := t.child(path)
+	switch {
+	case e == nil || path == "":
+		return path
+	case e.dynamic:
+		return join(t.pattern(parentOf(path)), "*")
+	}
+	return join(t.pattern(parentOf(path)), e.name)
 }
 
 // active reports whether the child at path is running or will be started automatically.
 func (t *treeState) active(path string) bool {
-	p := t.parent(path)
-	if p == nil {
-		return false
-	}
-	e := p.index[path]
+	e := t.child(path)
 	return e != nil && e.status.active()
 }
 

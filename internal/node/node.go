@@ -5,6 +5,7 @@ package node
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net"
@@ -282,7 +283,7 @@ func (n *Node) Start(ctx context.Context) error {
 		Phases: n.phases(), Events: combineEvents(n.treeEvents(), n.hooks.Tree), Journal: n.env.Decisions,
 	})
 	if err != nil {
-		if f := n.boot.Load(); f != nil {
+		if f := n.boot.Load(); f != nil && !errors.Is(err, f.err) {
 			return fmt.Errorf("%w: %w", err, f.err)
 		}
 		return err

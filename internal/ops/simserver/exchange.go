@@ -168,15 +168,7 @@ func (x *Exchange) start(ctx context.Context) error {
 		}
 		spec.Children = append(spec.Children, x.acceptorChild())
 	}
-	var cause atomic.Pointer[error] // the error of Start names only the child
-	x.tree, err = supervision.Start(ctx, x.sys, spec, supervision.Options{Events: supervision.Events{Ended: func(e supervision.End) {
-		if e.Err != nil {
-			cause.CompareAndSwap(nil, &e.Err)
-		}
-	}}})
-	if first := cause.Load(); err != nil && first != nil {
-		return fmt.Errorf("%w: %w", err, *first)
-	}
+	x.tree, err = supervision.Start(ctx, x.sys, spec, supervision.Options{})
 	return err
 }
 

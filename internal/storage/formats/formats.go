@@ -31,7 +31,7 @@ var Stored = map[string]int{
 	"strategy_params":    2,
 	"strategy_run":       1,
 	"strategy_snapshot":  2,
-	"supervision_record": 3,
+	"supervision_record": 4,
 	"tokens":             2,
 	"trip_file":          1,
 	"venue_state":        1,
