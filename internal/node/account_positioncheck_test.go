@@ -151,7 +151,7 @@ func TestNodeWarnsOfHeldSymbolThatIsNotConfigured(t *testing.T) {
 		}))
 		r.fill()
 		r.run(3)
-		warnings := fmt.Sprint(admin.New(r.node, nil).Status().(admin.StatusResponse).Warnings)
+		warnings := fmt.Sprint(admin.New(r.node, nil).Status().Warnings)
 		if strings.Contains(warnings, "GONE, which is not configured") != (side == market.Buy) {
 			t.Errorf("after the %s: mode %s, warnings %s", side, r.mode(), warnings)
 		}

@@ -19,7 +19,7 @@ func TestBrokerThatOnceReportedPositionsMustDoSoAtEachLogon(t *testing.T) {
 			r.ignores, r.holds["BOLT"] = []sim.RequestKind{sim.Positions}, 48*market.Unit
 			logon(r)
 			r.run(10)
-			warnings := fmt.Sprint(admin.New(r.node, nil).Status().(admin.StatusResponse).Warnings)
+			warnings := fmt.Sprint(admin.New(r.node, nil).Status().Warnings)
 			if r.mode().Severity() < risk.CancelOnly.Severity() || !strings.Contains(warnings, "did not answer the position request; the account does not open") {
 				t.Fatalf("mode %s with the warnings %s, want no trading and the cause", r.mode(), warnings)
 			}

@@ -18,6 +18,7 @@ import (
 	"github.com/failshut/failshut/internal/journal"
 	"github.com/failshut/failshut/internal/node"
 	"github.com/failshut/failshut/internal/ops/admin"
+	"github.com/failshut/failshut/internal/ops/api"
 	"github.com/failshut/failshut/internal/ops/daemon"
 	"github.com/failshut/failshut/internal/telemetry"
 	"github.com/failshut/failshut/internal/testing/ports"
@@ -267,8 +268,8 @@ func (m *member) crash(path string) {
 	m.until("the failure of "+path, func() bool { return count() > before })
 }
 
-func (m *member) status() admin.StatusResponse {
-	return admin.New(m.Node, nil).Status().(admin.StatusResponse)
+func (m *member) status() api.Status {
+	return admin.New(m.Node, nil).Status()
 }
 
 func (m *member) ownsA1() bool {

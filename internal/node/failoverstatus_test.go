@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/failshut/failshut/internal/ops/admin"
 	"github.com/failshut/failshut/internal/ops/control"
 )
 
@@ -44,7 +43,7 @@ func TestStatusExplainsATakeoverWithoutACopy(t *testing.T) {
 		}
 		list, _, err := n2.Orders(control.OrdersQuery{Account: "A1"})
 		mustSucceed(t, err)
-		rows := list.(admin.OrdersResponse).Orders
+		rows := list.Orders
 		for i, row := range rows { // the oldest is the strategy's own
 			if want := i < len(rows)-1; row.Synthetic != want || len(rows) < 2 {
 				t.Errorf("order %d of %d is %s, want synthetic=%t", i, len(rows), jsonOf(t, row), want)

@@ -13,6 +13,7 @@ import (
 	"github.com/failshut/failshut/internal/journal/replication"
 	"github.com/failshut/failshut/internal/node"
 	"github.com/failshut/failshut/internal/ops/admin"
+	"github.com/failshut/failshut/internal/ops/api"
 	"github.com/failshut/failshut/internal/testing/nodetest"
 	"github.com/failshut/failshut/internal/testing/scenario"
 	"github.com/failshut/failshut/market"
@@ -146,7 +147,7 @@ func (w *fleet) ownerOf(account market.Account) fleetNode {
 	return w.node(id)
 }
 
-func (p fleetNode) status() admin.StatusResponse { return p.Status().(admin.StatusResponse) }
+func (p fleetNode) status() api.Status { return p.Status() }
 
 func (p fleetNode) warningText() string { return strings.Join(p.status().Warnings, "\n") }
 

@@ -16,6 +16,7 @@ import (
 
 	"github.com/failshut/failshut/cluster/link"
 	"github.com/failshut/failshut/internal/ops/admin"
+	"github.com/failshut/failshut/internal/ops/api"
 	"github.com/failshut/failshut/internal/ops/audit"
 	"github.com/failshut/failshut/internal/testing/soak"
 )
@@ -303,7 +304,7 @@ func TestRefusedOrdersAreShownByCode(t *testing.T) {
 		f.want("n3", "POST strategies/s1/start", http.StatusOK)
 		<-time.After(3 * time.Second)
 		f.want("n1", "GET status", http.StatusOK, "orders of strategy s1 were all refused, the latest with the reason ORDER_NOTIONAL")
-		var view admin.Firm
+		var view api.Firm
 		mustSucceed(t, json.Unmarshal([]byte(f.want("n4", "GET firm", http.StatusOK)), &view))
 		if r := view.Accounts[0].Refusals; len(r) != 1 || r[0].Strategy != "s1" || !r[0].AllRefused || r[0].ByCode["ORDER_NOTIONAL"] < 5 {
 			t.Errorf("the refusals of A1 are %+v", r)

@@ -9,7 +9,7 @@ import (
 
 	"github.com/failshut/failshut/internal/config"
 	"github.com/failshut/failshut/internal/config/nodeplan"
-	"github.com/failshut/failshut/internal/ops/admin"
+	"github.com/failshut/failshut/internal/ops/api"
 	"github.com/failshut/failshut/internal/ops/control"
 	"github.com/failshut/failshut/internal/ops/daemon"
 )
@@ -64,7 +64,7 @@ func TestOperatorResolvesUnknownOrder(t *testing.T) {
 	}
 	before := h.Fills()
 	status, body := resolve(lost, control.ResolveRequest{As: "rejected", Reason: "the venue's desk knows of none"})
-	var a admin.ResolveResponse
+	var a api.Resolution
 	if err := json.Unmarshal([]byte(body), &a); err != nil || status != http.StatusOK {
 		t.Fatalf("%d %s, %v", status, body, err)
 	}

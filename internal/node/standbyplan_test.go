@@ -29,7 +29,7 @@ func TestStandbyPredictsWhatItsTakeoverRestricts(t *testing.T) {
 			t.Helper()
 			answer, err := w.node("n1").Admin.DrainPlan(t.Context())
 			mustSucceed(t, err)
-			if got := fmt.Sprint(answer.(redeploy.Successors).Plans); got != want {
+			if got := fmt.Sprint(answer.Plans); got != want {
 				t.Fatalf("got the plans %s, want %s", got, want)
 			}
 		}

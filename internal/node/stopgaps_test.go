@@ -392,7 +392,7 @@ func TestRepairReportsPositionsWithoutStops(t *testing.T) {
 		r.must(r.Receive("A1", sim.Request{Kind: sim.NewOrder, ClOrdID: "LOST", Symbol: "ACME", Side: market.Buy, Qty: 4 * market.Unit, Price: r.mid}))
 		r.fillOf("buy 4 at 100")
 		r.wantUnprotected("- 4", "s1 2")
-		warnings := strings.Join(admin.New(r.node, nil).Status().(admin.StatusResponse).Warnings, "\n")
+		warnings := strings.Join(admin.New(r.node, nil).Status().Warnings, "\n")
 		if strings.Contains(warnings, "failshut flatten") || !strings.Contains(warnings, "positions adjust") {
 			t.Errorf("status advises:\n%s\nwant positions adjust, and not flatten", warnings)
 		}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/failshut/failshut/internal/node"
 	"github.com/failshut/failshut/internal/ops/admin"
+	"github.com/failshut/failshut/internal/ops/api"
 	"github.com/failshut/failshut/internal/ops/control"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
@@ -199,7 +200,7 @@ func (r *stopRig) wantUntouched() {
 	}
 }
 
-func (r *stopRig) trip(mode risk.Mode, keepStops *bool) admin.TripResponse {
+func (r *stopRig) trip(mode risk.Mode, keepStops *bool) api.Trip {
 	r.t.Helper()
 	confirm, err := admin.New(r.node, nil).Trip(control.TripRequest{Scope: "A1/*/*", Mode: mode.String(), Reason: "test", Who: "ann", KeepStops: keepStops})
 	r.must(err)
@@ -209,14 +210,14 @@ func (r *stopRig) trip(mode risk.Mode, keepStops *bool) admin.TripResponse {
 	ctx, cancel := context.WithCancel(r.t.Context())
 	cancel()
 	response, _ := confirm(ctx)
-	return response.(admin.TripResponse)
+	return response
 }
 
 // wantUnprotected compares the strategies and quantities that status reports as unprotected.
 func (r *stopRig) wantUnprotected(want ...string) {
 	r.t.Helper()
 	var got []string
-	status := admin.New(r.node, nil).Status().(admin.StatusResponse)
+	status := admin.New(r.node, nil).Status()
 	for _, u := range status.Accounts[0].Unprotected {
 		got = append(got, fmt.Sprint(u.Strategy, " ", u.Qty))
 	}

@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"testing"
 
-	"github.com/failshut/failshut/internal/ops/admin"
+	"github.com/failshut/failshut/internal/ops/api"
 	"github.com/failshut/failshut/internal/ops/control"
 	"github.com/failshut/failshut/supervision"
 )
@@ -19,7 +19,7 @@ func TestTreeShowsRestartsAndCauses(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	look := func(query string) (a admin.TreeResponse) {
+	look := func(query string) (a api.Tree) {
 		t.Helper()
 		status, body, err := client.Get(t.Context(), "/api/v1/tree"+query)
 		if err != nil || status != http.StatusOK {

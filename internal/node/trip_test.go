@@ -8,7 +8,7 @@ import (
 
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/internal/config/nodeplan"
-	"github.com/failshut/failshut/internal/ops/admin"
+	"github.com/failshut/failshut/internal/ops/api"
 	"github.com/failshut/failshut/internal/ops/control"
 	"github.com/failshut/failshut/internal/ops/daemon"
 	"github.com/failshut/failshut/market"
@@ -36,7 +36,7 @@ func (s *resting) OnTrade(c *strategy.Context, t feeds.Trade) error {
 }
 
 // trip asks the door for a trip, and gives its answer.
-func (h *testNode) trip(scope string, mode risk.Mode) (out admin.TripResponse) {
+func (h *testNode) trip(scope string, mode risk.Mode) (out api.Trip) {
 	h.t.Helper()
 	client, err := control.Dial("unix:"+h.Socket(), "")
 	if err != nil {
@@ -56,7 +56,7 @@ func (h *testNode) trip(scope string, mode risk.Mode) (out admin.TripResponse) {
 	if err := json.Unmarshal(body, &a); err != nil {
 		h.t.Fatal(err)
 	}
-	return admin.TripResponse{TripID: a.ID, State: a.State, LiveOrders: a.Live}
+	return api.Trip{TripID: a.ID, State: a.State, LiveOrders: a.Live}
 }
 
 // Working orders stay under CANCEL_ONLY and REDUCE_ONLY, and go under CLOSED: of the scope that is held, whoever asks.

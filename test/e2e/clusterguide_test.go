@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/failshut/failshut/internal/ops/admin"
+	"github.com/failshut/failshut/internal/ops/api"
 	"github.com/failshut/failshut/internal/testing/tier"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/venues/sim"
@@ -83,7 +83,7 @@ func (g *guideCluster) adminAddr(id string) string {
 }
 
 // firm returns the view of n3, which runs until the last restart.
-func (g *guideCluster) firm() (f admin.Firm) {
+func (g *guideCluster) firm() (f api.Firm) {
 	g.asOperator("n3", &f, "account", "list")
 	return f
 }
@@ -99,7 +99,7 @@ func (g *guideCluster) leadOnN1() {
 
 // confirmTakeovers resets the kill switch of a takeover without a current copy. One happens only if the
 // machine stalls for so long that a standby falls out of sync.
-func (g *guideCluster) confirmTakeovers(f admin.Firm) {
+func (g *guideCluster) confirmTakeovers(f api.Firm) {
 	for _, a := range f.Accounts {
 		if a.Reason == "TRIPPED" && strings.Contains(g.logs(), "did not acknowledge in time") {
 			g.t.Logf("confirming a takeover of %s: %v", a.Account, g.asOperator("n3", nil, "reset", "--scope", string(a.Account)+"/*/*", "--reason", "test"))
@@ -113,8 +113,8 @@ func (g *guideCluster) awaitSync() {
 		logged, f := len(g.jobs["n1"].seen.String()), g.firm()
 		g.confirmTakeovers(f)
 		g.n1Log = logged
-		return len(f.Accounts) == 2 && !slices.ContainsFunc(f.Accounts, func(a admin.FirmAccount) bool {
-			return a.State != admin.AccountTrading || slices.ContainsFunc(a.Standbys, func(s admin.FirmStandby) bool { return !s.InSync })
+		return len(f.Accounts) == 2 && !slices.ContainsFunc(f.Accounts, func(a api.FirmAccount) bool {
+			return a.State != api.AccountTrading || slices.ContainsFunc(a.Standbys, func(s api.FirmStandby) bool { return !s.InSync })
 		}), f
 	})
 }
@@ -166,7 +166,7 @@ func (g *guideCluster) awaitOrders(symbol market.Symbol) {
 func (g *guideCluster) awaitPosition() {
 	g.await("the firm has a position", func() (bool, any) {
 		f := g.firm()
-		return slices.ContainsFunc(f.Accounts, func(a admin.FirmAccount) bool { return len(a.Positions) > 0 }), f
+		return slices.ContainsFunc(f.Accounts, func(a api.FirmAccount) bool { return len(a.Positions) > 0 }), f
 	})
 }
 

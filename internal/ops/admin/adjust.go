@@ -11,6 +11,7 @@ import (
 
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/internal/node"
+	"github.com/failshut/failshut/internal/ops/api"
 	"github.com/failshut/failshut/internal/ops/control"
 	"github.com/failshut/failshut/internal/util/mark"
 	"github.com/failshut/failshut/market"
@@ -21,48 +22,35 @@ import (
 // maxAdjustmentID is the longest adjustment ID, in bytes.
 const maxAdjustmentID = 256
 
-// AdjustResponse is the result of a position adjustment.
-type AdjustResponse struct {
-	Schema   string         `json:"schema"`
-	ID       string         `json:"id"`
-	Account  market.Account `json:"account"`
-	Symbol   market.Symbol  `json:"symbol"`
-	Before   market.Qty     `json:"before"`
-	After    market.Qty     `json:"after"`
-	Repeated bool           `json:"repeated"`
-	By       string         `json:"by"`
-	LSN      string         `json:"lsn"`
-}
-
 // AdjustPosition applies an operator's position adjustment and returns once it is durable.
-func (svc *Service) AdjustPosition(ctx context.Context, r control.AdjustRequest) (any, error) {
+func (svc *Service) AdjustPosition(ctx context.Context, r control.AdjustRequest) (api.Adjustment, error) {
 	if r.Account == "" {
-		return nil, badValue("account is required")
+		return api.Adjustment{}, badValue("account is required")
 	}
 	accounts, err := svc.resolveFilter(r.Account, "", "")
 	if err != nil {
-		return nil, err
+		return api.Adjustment{}, err
 	}
 	acc := accounts[0]
 	a, err := svc.parseAdjustment(acc, r)
 	if err != nil {
-		return nil, err
+		return api.Adjustment{}, err
 	}
 	if r.Split != "" {
 		if err := svc.requireNoBrackets(ctx, acc, a.Instrument, r); err != nil {
-			return nil, err
+			return api.Adjustment{}, err
 		}
 	}
 	s, err := svc.submit(ctx, acc, func(reply func(orders.Signed)) orders.Message {
 		return orders.AdjustPosition{Adjustment: a, Reply: reply}
 	})
 	if err != nil {
-		return nil, err
+		return api.Adjustment{}, err
 	}
 	if s.Refused != "" {
-		return nil, adjustmentRefused(r, s.Refused)
+		return api.Adjustment{}, adjustmentRefused(r, s.Refused)
 	}
-	return AdjustResponse{
+	return api.Adjustment{
 		Schema: "failshut.positions.adjust/1", ID: r.ID, Account: acc.ID(), Symbol: a.Instrument.Symbol(),
 		Before: s.HeldBefore, After: s.HeldAfter, Repeated: s.Repeated, By: a.By,
 		LSN: strconv.FormatUint(uint64(s.LSN), 10),

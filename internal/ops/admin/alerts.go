@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/failshut/failshut/internal/ops/api"
 	"github.com/failshut/failshut/internal/ops/control"
 	"github.com/failshut/failshut/internal/ops/notify"
 	"github.com/failshut/failshut/internal/ops/slo"
@@ -19,18 +20,9 @@ import (
 // maxFiring bounds the alerts that one node reports.
 const maxFiring = 200
 
-// Firing is an alert that fires on a member.
-type Firing struct {
-	Node     string `json:"node"`
-	Name     string `json:"name"`
-	Severity string `json:"severity"` // page or ticket
-	Summary  string `json:"summary"`
-	Since    string `json:"since"`
-}
-
 // memberAlert is a Firing with what is needed to group it. An older release sends only the Firing.
 type memberAlert struct {
-	Firing
+	api.Firing
 	Labels   map[string]string `json:"labels"`
 	Headline string            `json:"headline"`
 	Runbook  string            `json:"runbook"`
@@ -48,7 +40,9 @@ func (svc *Service) ownAlerts() []memberAlert {
 	}
 	firing, _, _ := svc.Alerts.Alerts()
 	for _, a := range slo.Distinct(firing) {
-		f := Firing{svc.self(), a.Name, a.Severity, a.Summary, market.StampOf(a.Since).String()}
+		f := api.Firing{
+			Node: svc.self(), Name: a.Name, Severity: a.Severity, Summary: a.Summary, Since: market.StampOf(a.Since).String(),
+		}
 		labels := map[string]string{}
 		maps.Copy(labels, a.Labels)
 		out = append(out, memberAlert{f, labels, a.Headline, a.Runbook})
@@ -69,7 +63,9 @@ func (svc *Service) refreshAlerts(ctx context.Context, id string) {
 		svc.peerAlerts.Store(id, alerts)
 	case problemOf(err).Code == codeTooOld:
 		summary := fmt.Sprintf("Node %s runs an older release; run failshut slo status there to see its alerts", id)
-		f := Firing{id, "AlertsUnknown", "ticket", summary, market.StampOf(svc.started).String()}
+		f := api.Firing{
+			Node: id, Name: "AlertsUnknown", Severity: "ticket", Summary: summary, Since: market.StampOf(svc.started).String(),
+		}
 		svc.peerAlerts.Store(id, []memberAlert{{Firing: f}})
 	}
 }
@@ -86,7 +82,9 @@ func (svc *Service) allAlerts() []memberAlert {
 	for _, id := range svc.otherMembers() {
 		if !svc.n.Responds(id) {
 			since := cmp.Or(svc.n.LastSeen(id), market.StampOf(svc.started))
-			f := Firing{id, "NodeDown", "ticket", "Node " + id + " does not respond, so its alerts are unknown", since.String()}
+			f := api.Firing{
+				Node: id, Name: "NodeDown", Severity: "ticket", Summary: "Node " + id + " does not respond, so its alerts are unknown", Since: since.String(),
+			}
 			out = append(out, memberAlert{Firing: f})
 		} else if alerts, known := svc.peerAlerts.Load(id); known {
 			out = append(out, alerts.([]memberAlert)...)
@@ -96,8 +94,8 @@ func (svc *Service) allAlerts() []memberAlert {
 	return slices.CompactFunc(out, func(a, b memberAlert) bool { return a.Name == b.Name && a.Summary == b.Summary })
 }
 
-func firingOf(alerts []memberAlert) []Firing {
-	out := []Firing{}
+func firingOf(alerts []memberAlert) []api.Firing {
+	out := []api.Firing{}
 	for _, a := range alerts {
 		out = append(out, a.Firing)
 	}

@@ -8,45 +8,30 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/internal/config"
+	"github.com/failshut/failshut/internal/ops/api"
 	"github.com/failshut/failshut/internal/util/records"
 	"github.com/failshut/failshut/risk"
 )
 
-// pendingApproval is a request that waits for a second operator.
-type pendingApproval struct {
-	ID          string     `json:"id"`
-	Kind        string     `json:"kind"`
-	Scope       risk.Scope `json:"scope"`
-	What        string     `json:"what"`
-	By          string     `json:"by"`
-	RequestedAt string     `json:"requested_at"`
-	ExpiresAt   string     `json:"expires_at"`
-	Path        string     `json:"path"`      // the second operator posts Request there, with a reason
-	Request     values     `json:"request"`   // null for unauthenticated callers
-	Temporary   bool       `json:"temporary"` // Request needs for_ms, and lacks it if an older release took the request
-	Reason      string     `json:"reason"`    // of the first operator; may be empty
-	Old         string     `json:"old"`       // the limit's current value, if it has one
-}
-
 // approvals returns the cluster's pending approvals. The result is not nil.
-func (svc *Service) approvals() []pendingApproval {
-	out := []pendingApproval{}
+func (svc *Service) approvals() []api.PendingApproval {
+	out := []api.PendingApproval{}
 	for _, p := range svc.n.Risk.Approvals() {
-		a := pendingApproval{
+		a := api.PendingApproval{
 			ID: p.ID, Kind: p.Kind, Scope: p.Scope, What: p.What, By: p.By, RequestedAt: p.At.String(), ExpiresAt: p.Expires.String(), Temporary: p.Temporary,
 			Reason: svc.n.Risk.Records().Get(reasonPrefix + p.ID).Value,
 		}
 		switch p.Kind {
 		case "reset":
-			a.Path, a.Request = "/api/v1/resets", values{"scope": p.Scope, "trips": p.Args}
+			a.Path, a.Request = "/api/v1/resets", api.Values{"scope": p.Scope, "trips": p.Args}
 		case "limit":
-			a.Path, a.Request = "/api/v1/limits", values{"scope": p.Scope, "measure": p.Args[0], "value": p.Args[1]}
+			a.Path, a.Request = "/api/v1/limits", api.Values{"scope": p.Scope, "measure": p.Args[0], "value": p.Args[1]}
 			if p.For > 0 {
 				a.Request["for_ms"] = p.For.Milliseconds()
 			}
 			a.Old = svc.currentValue(p)
 		case "fence":
-			a.Path, a.Request = "/api/v1/accounts/fence", values{"account": p.Scope.Account, "node": p.Args[0]}
+			a.Path, a.Request = "/api/v1/accounts/fence", api.Values{"account": p.Scope.Account, "node": p.Args[0]}
 		}
 		out = append(out, a)
 	}
@@ -101,14 +86,4 @@ func (svc *Service) unmatched(id string, c config.LimitChange) (warnings []strin
 		}
 	}
 	return warnings
-}
-
-// redactApprovals returns a copy without the operators' names and the requested values.
-func redactApprovals(all []pendingApproval) []pendingApproval {
-	all = slices.Clone(all)
-	for i := range all {
-		all[i].By, all[i].What, all[i].Request = "", "", nil
-		all[i].Reason, all[i].Old = "", ""
-	}
-	return all
 }

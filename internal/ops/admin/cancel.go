@@ -6,43 +6,32 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/internal/node"
+	"github.com/failshut/failshut/internal/ops/api"
 	"github.com/failshut/failshut/internal/ops/control"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 )
 
-// cancelResponse is the state of an order after a request to cancel it.
-type cancelResponse struct {
-	Schema  string         `json:"schema"`
-	ID      string         `json:"id"`
-	Account market.Account `json:"account"`
-	Status  string         `json:"status"`
-	Closed  bool           `json:"closed"`
-	Cum     market.Qty     `json:"cum"`
-	Leaves  market.Qty     `json:"leaves"`
-	changed
-}
-
 // CancelOrder cancels one order and reports whether it ended within the requested time.
-func (svc *Service) CancelOrder(ctx context.Context, r control.CancelRequest) (any, bool, error) {
+func (svc *Service) CancelOrder(ctx context.Context, r control.CancelRequest) (api.Cancel, bool, error) {
 	wait, err := waitOf(r.WaitMS)
 	if err != nil {
-		return nil, false, err
+		return api.Cancel{}, false, err
 	}
 	acc, row, err := svc.order(r.Target, r.Account)
 	if err != nil {
-		return nil, false, err
+		return api.Cancel{}, false, err
 	}
 	before := row.Status.String()
 	if !row.Closed {
 		if !acc.MayCancel(row.ID) {
-			return nil, false, control.Precondition("NO_PERMISSION", "account %s: %s", acc.ID(), node.HeldCancels)
+			return api.Cancel{}, false, control.Precondition("NO_PERMISSION", "account %s: %s", acc.ID(), node.HeldCancels)
 		}
 		if row.Type != market.Stop {
 			svc.n.Interventions.Cancelling(acc.ID(), row.Strategy, row.Instrument, svc.n.Now())
 		}
 		if err := acc.Tell(orders.CancelOrder{ID: row.ID, OrderID: row.OrderID}); err != nil {
-			return nil, false, &control.Problem{
+			return api.Cancel{}, false, &control.Problem{
 				Status: http.StatusServiceUnavailable, Code: "busy", Exit: 6, Message: "the order manager is unavailable; nothing was changed: " + err.Error(),
 			}
 		}
@@ -53,9 +42,9 @@ func (svc *Service) CancelOrder(ctx context.Context, r control.CancelRequest) (a
 		}
 		return row.Closed
 	})
-	return cancelResponse{
+	return api.Cancel{
 		Schema: control.CancelSchema, ID: nameOf(row), Account: acc.ID(), Status: row.Status.String(), Closed: row.Closed, Cum: row.Cum, Leaves: row.Leaves,
-		changed: changed{values{"status": before}, values{"status": row.Status.String()}},
+		Audit: api.Changed(api.Values{"status": before}, api.Values{"status": row.Status.String()}),
 	}, row.Closed, nil
 }
 

@@ -13,43 +13,13 @@ import (
 	"github.com/failshut/failshut/cluster/link"
 	"github.com/failshut/failshut/internal/config/nodeplan"
 	"github.com/failshut/failshut/internal/node"
+	"github.com/failshut/failshut/internal/ops/api"
 	"github.com/failshut/failshut/internal/ops/control"
-	"github.com/failshut/failshut/market"
 )
 
-// ClusterResponse lists the cluster members as seen by this node. Only the leader knows their
-// replication lag.
-type ClusterResponse struct {
-	Schema      string      `json:"schema"`
-	Cluster     string      `json:"cluster"`
-	Node        string      `json:"node"`
-	Term        uint64      `json:"term"`
-	Leader      *string     `json:"leader"`
-	CommitIndex uint64      `json:"commit_index"`
-	ConfigIndex uint64      `json:"config_index"`
-	Nodes       []memberRow `json:"nodes"`
-	Warnings    []string    `json:"warnings"` // about accounts that lack a standby, and changed addresses
-}
-
-type memberRow struct {
-	ID            string  `json:"id"`
-	Addr          string  `json:"addr"`
-	Role          string  `json:"role"`
-	State         string  `json:"state"` // leader, follower or down
-	Healthy       bool    `json:"healthy"`
-	LastContactMS *int64  `json:"last_contact_ms"` // since its last response to the leader; null if unknown
-	Lag           *uint64 `json:"lag"`             // log entries behind the leader; null if unknown
-	Version       *string `json:"version"`         // build reported at its last connection
-	CertDaysLeft  *int    `json:"cert_days_left"`  // set only for this node
-	node.PeerHealth
-
-	Owns       []market.Account `json:"owns"`
-	StandbyFor []market.Account `json:"standby_for"`
-}
-
 // Cluster lists the members.
-func (svc *Service) Cluster() any {
-	a := ClusterResponse{Schema: "failshut.cluster.peers/1", Cluster: svc.n.Plan().Cluster, Node: svc.n.Plan().Node, Nodes: []memberRow{}}
+func (svc *Service) Cluster() api.Cluster {
+	a := api.Cluster{Schema: "failshut.cluster.peers/1", Cluster: svc.n.Plan().Cluster, Node: svc.n.Plan().Node, Nodes: []api.Member{}}
 	a.Warnings = append([]string{}, svc.n.StandbyWarnings()...)
 	a.Warnings = append(a.Warnings, svc.n.Peers().AddressWarnings()...)
 	p := svc.n.Peers()
@@ -74,8 +44,8 @@ func (svc *Service) Cluster() any {
 	return a
 }
 
-func (svc *Service) memberOf(p *node.Peers, x cluster.Member, met link.Peer) memberRow {
-	out := memberRow{ID: x.ID, Addr: x.Addr, Role: roleWord(x.Role), State: "follower", Healthy: x.Healthy, PeerHealth: p.HealthOf(x.ID)}
+func (svc *Service) memberOf(p *node.Peers, x cluster.Member, met link.Peer) api.Member {
+	out := api.Member{ID: x.ID, Addr: x.Addr, Role: roleWord(x.Role), State: "follower", Healthy: x.Healthy, PeerHealth: p.HealthOf(x.ID)}
 	out.Owns, out.StandbyFor = svc.rolesOf(x.ID, svc.n.FirmAccounts())
 	if m := p.Member(); m.Leader() != svc.n.Plan().Node { // only the leader tracks replication health
 		out.Healthy = x.ID == svc.n.Plan().Node || met.Up
@@ -105,9 +75,9 @@ func (svc *Service) memberOf(p *node.Peers, x cluster.Member, met link.Peer) mem
 }
 
 // stopEffect returns what stopping this node would do to the quorum.
-func (svc *Service) stopEffect() control.StopEffect {
+func (svc *Service) stopEffect() api.StopEffect {
 	var members []control.MemberHealth
-	for _, m := range svc.Cluster().(ClusterResponse).Nodes {
+	for _, m := range svc.Cluster().Nodes {
 		members = append(members, control.MemberHealth{ID: m.ID, Role: m.Role, Healthy: m.Healthy, Mode: m.Mode, DiskWriteAgeMS: m.DiskWriteAgeMS})
 	}
 	return control.EffectOfStop(svc.n.Plan().Node, members)
@@ -120,23 +90,14 @@ func roleWord(r cluster.Role) string {
 	return "nonvoter"
 }
 
-// ChangeResponse reports the progress of a membership change.
-type ChangeResponse struct {
-	Schema string `json:"schema"`
-	ID     string `json:"id"`
-	Step   string `json:"step"` // done, or catching_up if the request must be repeated
-	Lag    uint64 `json:"lag"`
-	changed
-}
-
 // AddMember asks the leader to add a node to the cluster.
-func (svc *Service) AddMember(ctx context.Context, r control.MemberRequest) (any, error) {
+func (svc *Service) AddMember(ctx context.Context, r control.MemberRequest) (api.MemberChange, error) {
 	role := cluster.NonVoter
 	if r.Voter {
 		role = cluster.Voter
 	}
 	if err := checkMember("add cluster member", r.ID, r.Addr); err != nil {
-		return nil, err
+		return api.MemberChange{}, err
 	}
 	return svc.change(r.ID, roleWord(role), r.Expect, func(m *cluster.Node, seen uint64) error {
 		return m.Add(ctx, cluster.Peer{ID: r.ID, Addr: r.Addr, Role: role}, seen)
@@ -159,9 +120,9 @@ func checkMember(operation, id, addr string) error {
 
 // RemoveMember asks the leader to remove a node. It rejects a node that owns accounts, which may
 // have orders at the venue, unless a successor can take them over.
-func (svc *Service) RemoveMember(ctx context.Context, r control.LeaveRequest) (any, error) {
+func (svc *Service) RemoveMember(ctx context.Context, r control.LeaveRequest) (api.MemberChange, error) {
 	if owned := svc.n.Risk.Owned(r.ID); len(owned) > 0 && svc.n.Risk.Successor(r.ID) == r.ID {
-		return nil, control.Precondition("OWNS_ACCOUNTS", "cannot remove node %s while it owns the accounts %v; drain it, or use `failshut cluster replace`", r.ID, owned)
+		return api.MemberChange{}, control.Precondition("OWNS_ACCOUNTS", "cannot remove node %s while it owns the accounts %v; drain it, or use `failshut cluster replace`", r.ID, owned)
 	}
 	return svc.change(r.ID, noRole, r.Expect, func(m *cluster.Node, seen uint64) error { return m.Remove(ctx, r.ID, seen) },
 		func(l *link.Link, leader string) (link.Step, error) {
@@ -170,32 +131,32 @@ func (svc *Service) RemoveMember(ctx context.Context, r control.LeaveRequest) (a
 }
 
 // change applies a membership change if this node is the leader, and otherwise forwards it.
-func (svc *Service) change(id, role, expect string, here func(*cluster.Node, uint64) error, there func(*link.Link, string) (link.Step, error)) (any, error) {
+func (svc *Service) change(id, role, expect string, here func(*cluster.Node, uint64) error, there func(*link.Link, string) (link.Step, error)) (api.MemberChange, error) {
 	seen, err := revisionOf(expect)
 	if err != nil {
-		return nil, err
+		return api.MemberChange{}, err
 	}
 	p := svc.n.Peers()
 	if p == nil || p.Link() == nil {
-		return nil, control.Precondition("ALONE", "this node was initialized as a single-node cluster and has no cluster port")
+		return api.MemberChange{}, control.Precondition("ALONE", "this node was initialized as a single-node cluster and has no cluster port")
 	}
 	before := memberRole(p.Member(), id)
 	step, err := p.ChangeMembers(func(m *cluster.Node) error { return here(m, seen) })
 	if other, elsewhere := errors.AsType[link.NotLeader](err); elsewhere {
 		if other.Leader == "" || seen != 0 {
-			return nil, control.Precondition("NOT_LEADER", "this node is not the leader; send the request to the leader (%q)", other.Leader)
+			return api.MemberChange{}, control.Precondition("NOT_LEADER", "this node is not the leader; send the request to the leader (%q)", other.Leader)
 		}
 		step, err = there(p.Link(), other.Leader)
 	}
 	if err != nil {
-		return nil, changeRefused(err)
+		return api.MemberChange{}, changeRefused(err)
 	}
 	if step.Step != "done" { // a member does not vote until it has caught up
 		role = roleWord(cluster.NonVoter)
 	}
-	return ChangeResponse{
+	return api.MemberChange{
 		Schema: "failshut.cluster.change/1", ID: id, Step: step.Step, Lag: step.Lag,
-		changed: changed{values{"role": before}, values{"role": role}},
+		Audit: api.Changed(api.Values{"role": before}, api.Values{"role": role}),
 	}, nil
 }
 
@@ -211,30 +172,21 @@ func changeRefused(err error) error {
 	return control.Precondition("refused", "%v", err)
 }
 
-// TransferResponse is the result of a leadership transfer.
-type TransferResponse struct {
-	Schema string `json:"schema"`
-	From   string `json:"from"`
-	To     string `json:"to"`
-	Term   uint64 `json:"term"`
-	TookMS int64  `json:"took_ms"`
-}
-
 // Transfer moves leadership to another node. It fails unless this node is the leader.
-func (svc *Service) Transfer(ctx context.Context, r control.TransferRequest) (any, error) {
+func (svc *Service) Transfer(ctx context.Context, r control.TransferRequest) (api.Transfer, error) {
 	p := svc.n.Peers()
 	if p == nil {
-		return nil, control.Precondition("ALONE", "cannot transfer leadership: this node is not running Raft")
+		return api.Transfer{}, control.Precondition("ALONE", "cannot transfer leadership: this node is not running Raft")
 	}
 	m := p.Member()
 	if leader := m.Leader(); leader != svc.n.Plan().Node {
-		return nil, control.Precondition("NOT_LEADER", "this node is not the leader; send the request to the leader (%s)", strconv.Quote(leader))
+		return api.Transfer{}, control.Precondition("NOT_LEADER", "this node is not the leader; send the request to the leader (%s)", strconv.Quote(leader))
 	}
 	began := svc.n.Now().Mono
 	if err := m.Transfer(ctx, r.To); err != nil {
-		return nil, changeRefused(err)
+		return api.Transfer{}, changeRefused(err)
 	}
-	return TransferResponse{
+	return api.Transfer{
 		Schema: "failshut.cluster.transfer/1", From: svc.n.Plan().Node, To: m.Leader(), Term: m.Term(), TookMS: time.Duration(svc.n.Now().Mono - began).Milliseconds(),
 	}, nil
 }

@@ -8,38 +8,20 @@ import (
 	"slices"
 	"time"
 
+	"github.com/failshut/failshut/internal/ops/api"
 	"github.com/failshut/failshut/internal/ops/control"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
 )
 
-// fenceResponse is the result of an operator's attestation.
-type fenceResponse struct {
-	Schema   string    `json:"schema"`
-	Account  string    `json:"account"`
-	Fenced   string    `json:"fenced"`   // the failed node
-	Owner    string    `json:"owner"`    // the failed node until the second approval, then the standby
-	Approval *Approval `json:"approval"` // null unless an approval is outstanding
-
-	With []market.Account `json:"with"` // the other accounts that the attestation and the takeover include
-}
-
-// Waits reports whether the takeover needs a second operator's approval.
-func (a fenceResponse) Waits() bool { return a.Approval != nil }
-
-// Change implements control.Audited.
-func (a fenceResponse) Change() (before, after any) {
-	return values{"owner": a.Fenced}, values{"owner": a.Owner}
-}
-
 // Fence records an operator's attestation that an account's owner can no longer send orders. The
 // second operator's attestation moves the account to the next standby.
-func (svc *Service) Fence(ctx context.Context, r control.FenceRequest) (any, error) {
+func (svc *Service) Fence(ctx context.Context, r control.FenceRequest) (api.Fence, error) {
 	if len(r.Reason) > maxReasonBytes {
-		return nil, badValue("reason has %d bytes, want at most %d", len(r.Reason), maxReasonBytes)
+		return api.Fence{}, badValue("reason has %d bytes, want at most %d", len(r.Reason), maxReasonBytes)
 	}
 	if r.Account == "" || r.Node == "" {
-		return nil, badValue("account and node are required")
+		return api.Fence{}, badValue("account and node are required")
 	}
 	request := risk.FenceRequest{Account: market.Account(r.Account), Node: r.Node, Who: r.Person}
 	if deadline, ok := ctx.Deadline(); ok { // leave time to say why the account has not moved
@@ -48,13 +30,13 @@ func (svc *Service) Fence(ctx context.Context, r control.FenceRequest) (any, err
 	with := svc.movingWith(request.Account)
 	x, err := svc.attest(ctx, request)
 	if err != nil {
-		return nil, err
+		return api.Fence{}, err
 	}
 	if x.Err != nil {
-		return nil, refusedBy(x.Err)
+		return api.Fence{}, refusedBy(x.Err)
 	}
 	svc.publishReason(ctx, x.Pending, r.Reason)
-	a := fenceResponse{Schema: control.FenceSchema, Account: r.Account, Fenced: r.Node, Owner: r.Node, Approval: approvalOf(x.Pending), With: with}
+	a := api.Fence{Schema: control.FenceSchema, Account: r.Account, Fenced: r.Node, Owner: r.Node, Approval: approvalOf(x.Pending), With: with}
 	if !a.Waits() {
 		a.Owner = x.Owner
 	}

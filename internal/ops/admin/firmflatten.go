@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/internal/node/flatten"
+	"github.com/failshut/failshut/internal/ops/api"
 	"github.com/failshut/failshut/internal/ops/control"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
@@ -30,7 +31,7 @@ type firmFlattening struct {
 	accounts []market.Account
 
 	results  map[market.Account]flattenResult
-	response flattenResponse
+	response api.Flatten
 	refusal  error // the first error of a node
 	answered bool  // a node has run the flatten
 }
@@ -71,9 +72,9 @@ func (svc *Service) firmFlatten(ctx context.Context, c control.Call) control.Rep
 		return c.Run(ctx)
 	}
 	f.request.Who = c.Who
-	f.response = flattenResponse{
+	f.response = api.Flatten{
 		Schema: control.FlattenSchema, Scope: f.scope, Stopped: []string{}, Left: []flatten.Left{}, Warnings: []string{},
-		changed: changed{values{}, values{}},
+		Audit: api.Changed(api.Values{}, api.Values{}),
 	}
 	f.run(ctx, cmp.Or(wait, flattenWait))
 	return f.reply()
@@ -141,7 +142,7 @@ func (f *firmFlattening) settled(a market.Account) bool {
 
 // record takes in a node's reply.
 func (f *firmFlattening) record(r nodeReply) {
-	part, err := answerOf[flattenResponse](r.Reply)
+	part, err := answerOf[api.Flatten](r.Reply)
 	if err != nil {
 		f.recordFailure(r, err)
 		return
@@ -149,9 +150,9 @@ func (f *firmFlattening) record(r nodeReply) {
 	a := &f.response
 	f.answered, a.Orders = true, a.Orders+part.Orders
 	a.Stopped, a.Warnings = union(a.Stopped, part.Stopped), union(a.Warnings, part.Warnings)
-	if before, own := part.before.(values); own { // the other nodes audit their own positions
-		maps.Copy(before, a.before.(values))
-		a.changed = changed{before, part.after}
+	if before, own := part.Before.(api.Values); own { // the other nodes audit their own positions
+		maps.Copy(before, a.Before.(api.Values))
+		a.Audit = api.Changed(before, part.After)
 	}
 	for _, of := range r.accounts {
 		f.results[of] = flattenResult{node: r.node, again: true, left: []flatten.Left{{Account: of, Code: codeOtherNode, Why: f.svc.whyMissing(of, nil)}}}
@@ -229,7 +230,7 @@ func (f *firmFlattening) reply() control.Reply {
 			r.flat, r.left = true, nil
 		}
 		a.Flat, a.Left = a.Flat && r.flat, append(a.Left, r.left...)
-		a.Accounts = append(a.Accounts, flattenedAccount{of, r.node, r.flat})
+		a.Accounts = append(a.Accounts, api.FlattenedAccount{Account: of, Node: r.node, Flat: r.flat})
 	}
 	slices.Sort(a.Stopped)
 	return control.ReplyOf(a, a.Flat, nil)

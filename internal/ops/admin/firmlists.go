@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/failshut/failshut/internal/ops/api"
 	"github.com/failshut/failshut/internal/ops/control"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
@@ -77,13 +78,13 @@ func (svc *Service) whyMissing(a market.Account, failures map[string]string) str
 
 // cover adds a view for each account that views lacks, and marks those that it has twice. It reports
 // whether there were none.
-func (svc *Service) cover(views []accountView, accounts []market.Account, failures map[string]string) ([]accountView, bool) {
+func (svc *Service) cover(views []api.AccountView, accounts []market.Account, failures map[string]string) ([]api.AccountView, bool) {
 	whole := true
 	for _, a := range accounts {
-		is := func(v accountView) bool { return v.Account == a }
+		is := func(v api.AccountView) bool { return v.Account == a }
 		switch i := slices.IndexFunc(views, is); {
 		case i < 0:
-			views, whole = append(views, accountView{Account: a, Why: new(svc.whyMissing(a, failures)), Differences: []differenceView{}}), false
+			views, whole = append(views, api.AccountView{Account: a, Why: new(svc.whyMissing(a, failures)), Differences: []api.Difference{}}), false
 		case slices.ContainsFunc(views[i+1:], is):
 			views[i].Whole, views[i].Why, whole = false, new("two nodes report the account; it is changing its owner"), false
 		}
@@ -105,9 +106,9 @@ func (svc *Service) firmPositions(ctx context.Context, c control.Call) control.R
 	if len(accounts) == 0 {
 		return c.Run(ctx)
 	}
-	g, err := gather[PositionsResponse](svc, accounts, svc.asking(ctx, c))
-	a := PositionsResponse{
-		Schema: "failshut.positions/1", Node: svc.self(), At: svc.timeText(), Elsewhere: []market.Account{}, Positions: []positionRow{},
+	g, err := gather[api.Positions](svc, accounts, svc.asking(ctx, c))
+	a := api.Positions{
+		Schema: "failshut.positions/1", Node: svc.self(), At: svc.timeText(), Elsewhere: []market.Account{}, Positions: []api.Position{},
 	}
 	for _, part := range g.answers {
 		a.Accounts, a.Positions = append(a.Accounts, part.Accounts...), append(a.Positions, part.Positions...)
@@ -130,14 +131,14 @@ func (svc *Service) firmOrders(ctx context.Context, c control.Call) control.Repl
 			return control.Reply{Err: cmp.Or[error](err, notFound("the page cursor (after) is %q, want an order ID from the previous page", after))}
 		}
 	}
-	g, err := gather[OrdersResponse](svc, accounts, func(node string) control.Reply {
+	g, err := gather[api.Orders](svc, accounts, func(node string) control.Reply {
 		part := c
 		if part.Query = maps.Clone(c.Query); node != first {
 			part.Query.Del("after")
 		}
 		return svc.on(ctx, node, part)
 	})
-	a, more := OrdersResponse{Schema: "failshut.orders/1", Node: svc.self(), At: svc.timeText(), Orders: []orderRow{}}, false
+	a, more := api.Orders{Schema: "failshut.orders/1", Node: svc.self(), At: svc.timeText(), Orders: []api.Order{}}, false
 	for i, part := range g.answers {
 		a.Accounts, a.Unknown = append(a.Accounts, part.Accounts...), a.Unknown+part.Unknown
 		if g.nodes[i] >= first {
@@ -155,8 +156,8 @@ func (svc *Service) firmOrders(ctx context.Context, c control.Call) control.Repl
 
 // firmStrategies takes each strategy's row from the node that runs it.
 func (svc *Service) firmStrategies(ctx context.Context, c control.Call) control.Reply {
-	g, err := gather[strategiesResponse](svc, svc.n.FirmAccounts(), svc.asking(ctx, c))
-	a := strategiesResponse{Schema: control.StrategiesSchema, Node: svc.self(), Strategies: []strategyRow{}, Unreachable: g.unreachable}
+	g, err := gather[api.Strategies](svc, svc.n.FirmAccounts(), svc.asking(ctx, c))
+	a := api.Strategies{Schema: control.StrategiesSchema, Node: svc.self(), Strategies: []api.Strategy{}, Unreachable: g.unreachable}
 	for i, part := range g.answers {
 		for _, row := range part.Strategies {
 			if len(row.Accounts) > 0 && svc.ownerOf(row.Accounts[0]) == g.nodes[i] {
@@ -165,7 +166,7 @@ func (svc *Service) firmStrategies(ctx context.Context, c control.Call) control.
 		}
 	}
 	for _, s := range slices.Concat(svc.n.Plan().Strategies, svc.n.Plan().Remote) {
-		if !slices.ContainsFunc(a.Strategies, func(r strategyRow) bool { return r.Name == s.Name }) {
+		if !slices.ContainsFunc(a.Strategies, func(r api.Strategy) bool { return r.Name == s.Name }) {
 			row := svc.strategyRow(s)
 			if g.whole = false; row.StoppedBy == nil {
 				row.Status = "unknown"
@@ -173,24 +174,24 @@ func (svc *Service) firmStrategies(ctx context.Context, c control.Call) control.
 			a.Strategies = append(a.Strategies, row)
 		}
 	}
-	slices.SortStableFunc(a.Strategies, func(x, y strategyRow) int { return cmp.Compare(x.Name, y.Name) })
+	slices.SortStableFunc(a.Strategies, func(x, y api.Strategy) int { return cmp.Compare(x.Name, y.Name) })
 	return control.ReplyOf(a, g.whole, err)
 }
 
 func (svc *Service) firmUsage(ctx context.Context, c control.Call) control.Reply {
 	accounts := svc.n.FirmAccounts()
-	g, err := gather[UsageResponse](svc, accounts, svc.asking(ctx, c))
-	a := UsageResponse{Schema: "failshut.limits.usage/1", Limits: []usageRow{}, Unreachable: g.unreachable}
+	g, err := gather[api.Usage](svc, accounts, svc.asking(ctx, c))
+	a := api.Usage{Schema: "failshut.limits.usage/1", Limits: []api.LimitUse{}, Unreachable: g.unreachable}
 	a.Unknown = slices.DeleteFunc(accounts, func(of market.Account) bool { return slices.Contains(g.nodes, svc.ownerOf(of)) })
 	for _, part := range g.answers {
 		a.Limits, a.Unknown, a.Omitted = append(a.Limits, part.Limits...), append(a.Unknown, part.Unknown...), a.Omitted+part.Omitted
 	}
-	return control.ReplyOf(a.highest(), g.whole, err)
+	return control.ReplyOf(highest(a), g.whole, err)
 }
 
 func (svc *Service) firmPoison(ctx context.Context, c control.Call) control.Reply {
-	g, err := gather[PoisonResponse](svc, svc.n.FirmAccounts(), svc.asking(ctx, c))
-	a := PoisonResponse{Schema: "failshut.poison/1", Items: []poisonRow{}, Unreachable: g.unreachable}
+	g, err := gather[api.Poison](svc, svc.n.FirmAccounts(), svc.asking(ctx, c))
+	a := api.Poison{Schema: "failshut.poison/1", Items: []api.PoisonItem{}, Unreachable: g.unreachable}
 	for _, part := range g.answers {
 		a.Items = append(a.Items, part.Items...)
 	}
@@ -213,10 +214,10 @@ func (svc *Service) firmGate(ctx context.Context, c control.Call) control.Reply 
 	if c.Forwarded || len(accounts) == 0 {
 		return c.Run(ctx)
 	}
-	g, err := gather[gateResponse](svc, accounts, svc.asking(ctx, c))
-	a := gateResponse{Schema: gateSchema, GatezBody: svc.n.Risk.Gatez(svc.n.Now(), ""), Approvals: svc.approvals(), Unreachable: g.unreachable}
+	g, err := gather[api.Gate](svc, accounts, svc.asking(ctx, c))
+	a := api.Gate{Schema: gateSchema, GatezBody: svc.n.Risk.Gatez(svc.n.Now(), ""), Approvals: svc.approvals(), Unreachable: g.unreachable}
 	a.Open, a.Mode, a.Why, a.Scopes, a.OpenedAt, a.ShutAt = true, risk.Open, []risk.GatezReason{}, a.Scopes[:1], nil, nil
-	a.Conditions = []Condition{}
+	a.Conditions = []api.Condition{}
 	for _, part := range g.answers {
 		a.Conditions = append(a.Conditions, part.Conditions...)
 		a.Open, a.Mode = a.Open && part.Open, a.Mode.Merge(part.Mode)

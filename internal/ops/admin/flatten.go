@@ -10,6 +10,7 @@ import (
 	"github.com/failshut/failshut/internal/config/nodeplan"
 	"github.com/failshut/failshut/internal/node"
 	"github.com/failshut/failshut/internal/node/flatten"
+	"github.com/failshut/failshut/internal/ops/api"
 	"github.com/failshut/failshut/internal/ops/control"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
@@ -21,26 +22,6 @@ const (
 	managerWait = time.Second      // for an order manager to publish its state or take an order
 	restoreWait = 2 * time.Second  // for the stops of a failed flatten to be placed again
 )
-
-// flattenResponse is the result of a flatten.
-type flattenResponse struct {
-	Schema   string             `json:"schema"`
-	Scope    risk.Scope         `json:"scope"`
-	Flat     bool               `json:"flat"` // the scope has no open orders and no net position
-	Stopped  []string           `json:"stopped"`
-	Orders   int                `json:"orders_sent"`
-	Left     []flatten.Left     `json:"left"`
-	Warnings []string           `json:"warnings"`
-	Accounts []flattenedAccount `json:"accounts"`
-	changed
-}
-
-// flattenedAccount is the result for one account in the scope.
-type flattenedAccount struct {
-	Account market.Account `json:"account"`
-	Node    string         `json:"node"` // its owner at the last attempt
-	Flat    bool           `json:"flat"`
-}
 
 // flattening is one request in progress. It stores nothing but the stops of its strategies.
 type flattening struct {
@@ -55,19 +36,19 @@ type flattening struct {
 
 // Flatten stops the strategies in a scope, cancels its orders and closes its positions on this
 // node's accounts. It reports whether the scope is flat.
-func (svc *Service) Flatten(ctx context.Context, r control.FlattenRequest) (any, bool, error) {
+func (svc *Service) Flatten(ctx context.Context, r control.FlattenRequest) (api.Flatten, bool, error) {
 	wait, err := waitOf(r.WaitMS)
 	if err != nil {
-		return nil, false, err
+		return api.Flatten{}, false, err
 	}
 	f := &flattening{svc: svc, stopped: []string{}}
 	f.exemption = svc.n.Risk.Exempt() // first, so that a trip during the stops aborts the flatten
 	if f.scope, f.accounts, err = svc.flattenScope(r.Scope); err != nil {
-		return nil, false, err
+		return api.Flatten{}, false, err
 	}
-	a, begun := flattenResponse{Schema: control.FlattenSchema, Scope: f.scope}, svc.n.Now()
+	a, begun := api.Flatten{Schema: control.FlattenSchema, Scope: f.scope}, svc.n.Now()
 	if a.Warnings, err = f.stopStrategies(r.Operation); err != nil {
-		return nil, false, err
+		return api.Flatten{}, false, err
 	}
 	f.closer = flatten.New(f.config())
 	f.keys = svc.n.NewFlattenKeys(f.closer.Refused)
@@ -79,10 +60,10 @@ func (svc *Service) Flatten(ctx context.Context, r control.FlattenRequest) (any,
 	for _, name := range f.stopped {
 		svc.confirmStop(ctx, name, begun, 0)
 	}
-	a.Accounts = []flattenedAccount{}
+	a.Accounts = []api.FlattenedAccount{}
 	for _, acc := range f.accounts {
 		open := slices.ContainsFunc(a.Left, func(l flatten.Left) bool { return !l.Netted && cmp.Or(l.Account, acc.ID()) == acc.ID() })
-		a.Accounts = append(a.Accounts, flattenedAccount{acc.ID(), svc.self(), !open})
+		a.Accounts = append(a.Accounts, api.FlattenedAccount{Account: acc.ID(), Node: svc.self(), Flat: !open})
 	}
 	for _, other := range svc.elsewhere() {
 		if f.scope.Account == risk.All && !svc.n.CanCall() { // otherwise firmFlatten covers it
@@ -90,7 +71,7 @@ func (svc *Service) Flatten(ctx context.Context, r control.FlattenRequest) (any,
 		}
 	}
 	a.Flat = !slices.ContainsFunc(a.Left, func(l flatten.Left) bool { return !l.Netted })
-	a.Stopped, a.Orders, a.changed = f.stopped, f.sent(), changed{before, f.positions()}
+	a.Stopped, a.Orders, a.Audit = f.stopped, f.sent(), api.Changed(before, f.positions())
 	return a, a.Flat, nil
 }
 
@@ -276,8 +257,8 @@ func (f *flattening) sent() (n int) {
 }
 
 // positions returns the scope's positions for the audit log.
-func (f *flattening) positions() values {
-	out := values{}
+func (f *flattening) positions() api.Values {
+	out := api.Values{}
 	for _, a := range f.accounts {
 		for _, p := range a.Blotter().Positions {
 			if k := flatten.ScopeOf(a.ID(), p.Strategy, p.Instrument); f.scope.Covers(k) && p.Inventory.Qty() != 0 {

@@ -13,7 +13,7 @@ import (
 	"github.com/failshut/failshut/internal/cli/command"
 	"github.com/failshut/failshut/internal/config/nodeplan"
 	"github.com/failshut/failshut/internal/node"
-	"github.com/failshut/failshut/internal/ops/admin"
+	"github.com/failshut/failshut/internal/ops/api"
 	"github.com/failshut/failshut/internal/ops/control"
 	"github.com/failshut/failshut/internal/testing/nodetest"
 	"github.com/failshut/failshut/market"
@@ -106,11 +106,11 @@ func (d *desk) must(err error) {
 }
 
 // status returns what `failshut status` prints on the account's owner, and its JSON.
-func (d *desk) status() (string, admin.StatusResponse) {
+func (d *desk) status() (string, api.Status) {
 	p := d.Owner("A1")
 	firm, err := json.Marshal(p.Admin.Firm(d.t.Context()))
 	d.must(err)
-	response := p.Admin.Status().(admin.StatusResponse)
+	response := p.Admin.Status()
 	status, err := json.Marshal(response)
 	d.must(err)
 	text, _ := command.StatusSummary(status, firm)
@@ -136,13 +136,11 @@ func (d *desk) want(view string, texts ...string) {
 	}
 }
 
-func (d *desk) reset(who string, r control.ResetRequest) (admin.ResetResponse, error) {
+func (d *desk) reset(who string, r control.ResetRequest) (api.Reset, error) {
 	r.Who = who
 	r.Person = who
 	r.Reason = "checked"
-	answer, err := d.Owner("A1").Admin.Reset(d.t.Context(), r)
-	a, _ := answer.(admin.ResetResponse)
-	return a, err
+	return d.Owner("A1").Admin.Reset(d.t.Context(), r)
 }
 
 // wantLatches checks the scopes of the active kill switches.
@@ -250,7 +248,7 @@ func TestRestorePagesForAStopThatIsGone(t *testing.T) {
 		})
 		_, status := d.status()
 		for _, symbol := range []string{"SAA", "SAB"} { // the second never had a stop
-			if !slices.ContainsFunc(status.Firing, func(a admin.Firing) bool {
+			if !slices.ContainsFunc(status.Firing, func(a api.Firing) bool {
 				return a.Name == "FailshutUnprotectedPosition" && a.Severity == "page" &&
 					strings.Contains(a.Summary, symbol) && !strings.Contains(a.Summary, "lost its stop")
 			}) {

@@ -8,58 +8,31 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/internal/config"
+	"github.com/failshut/failshut/internal/ops/api"
 	"github.com/failshut/failshut/internal/ops/control"
-	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
 )
 
-// LimitSetResponse is the result of a limit change.
-type LimitSetResponse struct {
-	Schema    string           `json:"schema"`
-	State     string           `json:"state"`     // applied, pending_approval, or dry_run
-	Direction string           `json:"direction"` // tighten, loosen or same; loosen if any of Limits does
-	Scope     risk.Scope       `json:"scope"`
-	Measure   string           `json:"measure"`
-	Old       *market.Notional `json:"old"` // null if the limit is new
-	New       market.Notional  `json:"new"`
-	Revision  uint64           `json:"revision"`
-	Index     uint64           `json:"index"`
-	Approval  *Approval        `json:"approval"`
-	Limits    []limitChange    `json:"limits"` // those that an amount of the preset stands for
-	Warnings  []string         `json:"warnings"`
-}
-
-type limitChange struct {
-	Scope     risk.Scope       `json:"scope"`
-	Measure   string           `json:"measure"`
-	Old       *market.Notional `json:"old"`
-	New       market.Notional  `json:"new"`
-	Direction string           `json:"direction"`
-}
-
-// Waits reports whether the change needs a second operator's approval before it takes effect.
-func (a LimitSetResponse) Waits() bool { return a.State == "pending_approval" }
-
 // SetLimit proposes a limit change to the risk ledger and waits for the result.
-func (svc *Service) SetLimit(ctx context.Context, r control.LimitRequest) (any, error) {
+func (svc *Service) SetLimit(ctx context.Context, r control.LimitRequest) (api.LimitSet, error) {
 	table := svc.n.Risk.Limits()
 	c, err := config.ParseLimitChange(r.Scope, r.Measure, r.Value, svc.accountCount())
 	if err == nil {
 		err = svc.checkLimitScope(table, c.Main)
 	}
 	if err != nil {
-		return nil, usageError(err)
+		return api.LimitSet{}, usageError(err)
 	}
 	expect, err := revisionOf(r.Expect)
 	if err != nil {
-		return nil, err
+		return api.LimitSet{}, err
 	}
 	kept := keepLowerLimits(table, &c)
 	a := dryRun(table, c)
 	a.Warnings = append(a.Warnings, kept...)
 	if r.DryRun {
 		if expect != 0 && expect != table.Revision {
-			return nil, svc.limitRejected(c, risk.ErrStaleRevision)
+			return api.LimitSet{}, svc.limitRejected(c, risk.ErrStaleRevision)
 		}
 		return a, nil
 	}
@@ -72,10 +45,10 @@ func (svc *Service) SetLimit(ctx context.Context, r control.LimitRequest) (any, 
 	x, err := askRisk(ctx, svc.n.Risk, "no limit was changed", "the limit may or may not have changed",
 		func(done func(risk.LimitResult)) risk.Message { m.Done = done; return m })
 	if err != nil {
-		return nil, err
+		return api.LimitSet{}, err
 	}
 	if x.Err != nil {
-		return nil, svc.limitRejected(c, x.Err)
+		return api.LimitSet{}, svc.limitRejected(c, x.Err)
 	}
 	a.State, a.Revision, a.Index = "applied", x.Revision, x.Index
 	if a.Approval = approvalOf(x.Pending); a.Approval != nil {
@@ -134,19 +107,19 @@ func keepLowerLimits(table risk.LimitTable, c *config.LimitChange) (warnings []s
 var directions = map[int]string{-1: "tighten", 0: "same", 1: "loosen"}
 
 // dryRun evaluates a change against the local replica.
-func dryRun(table risk.LimitTable, c config.LimitChange) LimitSetResponse {
-	a := LimitSetResponse{
+func dryRun(table risk.LimitTable, c config.LimitChange) api.LimitSet {
+	a := api.LimitSet{
 		Schema: "failshut.limits.set/1", State: "dry_run", Direction: "same", Scope: c.Scope, Measure: c.Name, New: c.Value,
-		Revision: table.Revision, Index: table.Index, Limits: []limitChange{}, Warnings: limitWarnings(table, c),
+		Revision: table.Revision, Index: table.Index, Limits: []api.LimitChange{}, Warnings: limitWarnings(table, c),
 	}
 	for _, l := range c.Limits {
-		row := limitChange{Scope: l.Scope, Measure: l.Measure.String(), New: l.Value, Direction: directions[table.Direction(l)]}
+		row := api.LimitChange{Scope: l.Scope, Measure: l.Measure.String(), New: l.Value, Direction: directions[table.Direction(l)]}
 		old, had, raises := table.Loosens(l)
 		if had {
 			row.Old = &old
 		}
 		if raises && l.Scope.Account == risk.All {
-			a.Approval = &Approval{Needed: 2}
+			a.Approval = &api.Approval{Needed: 2}
 		}
 		if a.Direction != "loosen" && row.Direction != "same" {
 			a.Direction = row.Direction

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/failshut/failshut/internal/ops/api"
 	"github.com/failshut/failshut/internal/ops/control"
 	"github.com/failshut/failshut/internal/util/outside"
 	"github.com/failshut/failshut/supervision"
@@ -17,39 +18,25 @@ import (
 // messageWait is the default time that a sender waits for the handler.
 const messageWait = 5 * time.Second
 
-// messageResponse is the outcome of a message that has, or may have, reached its handler.
-type messageResponse struct {
-	Schema  string          `json:"schema"`
-	Name    string          `json:"name"`
-	Node    string          `json:"node"`
-	Topic   string          `json:"topic"`
-	Outcome string          `json:"outcome"`
-	Reply   json.RawMessage `json:"reply"`
-	Error   *string         `json:"error"`
-}
-
-// Change implements control.Audited.
-func (a messageResponse) Change() (before, after any) { return nil, values{"outcome": a.Outcome} }
-
 // SendMessage delivers a message to a strategy on this node, and waits for its handler.
-func (svc *Service) SendMessage(ctx context.Context, r control.MessageRequest) (any, bool, error) {
+func (svc *Service) SendMessage(ctx context.Context, r control.MessageRequest) (api.Message, bool, error) {
 	wait := messageWait
 	if r.WaitMS != 0 {
 		var err error
 		if wait, err = waitOf(r.WaitMS); err != nil {
-			return nil, false, err
+			return api.Message{}, false, err
 		}
 	}
 	if len(svc.accountsOf(r.Target)) == 0 {
-		return nil, false, unknownStrategy(r.Target)
+		return api.Message{}, false, unknownStrategy(r.Target)
 	}
 	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
 	reply, err := svc.n.Send(ctx, r.Target, outside.Message{Topic: r.Topic, Payload: r.Payload(), Sender: r.Who})
 	if p := svc.notDelivered(r.Target, err); p != nil {
-		return nil, false, p
+		return api.Message{}, false, p
 	}
-	a := messageResponse{Schema: control.MessageSchema, Name: r.Target, Node: svc.self(), Topic: r.Topic, Outcome: outside.Code(err), Reply: reply.Payload}
+	a := api.Message{Schema: control.MessageSchema, Name: r.Target, Node: svc.self(), Topic: r.Topic, Outcome: outside.Code(err), Reply: reply.Payload}
 	if err != nil {
 		a.Error = new(err.Error())
 	}
@@ -98,7 +85,7 @@ func (svc *Service) atMessage(ctx context.Context, c control.Call) control.Reply
 		var request control.MessageRequest
 		_ = json.Unmarshal(c.Body, &request) // only for the topic
 		why, _, _ := strings.Cut(p.Message, "; ")
-		return control.ReplyOf(messageResponse{
+		return control.ReplyOf(api.Message{
 			Schema: control.MessageSchema, Name: c.ID, Node: owner, Topic: request.Topic, Outcome: outside.Code(r.Err),
 			Error: new(fmt.Sprintf("%s; the message may or may not have been handled", why)),
 		}, false, nil)

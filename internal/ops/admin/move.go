@@ -8,37 +8,32 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/internal/node"
+	"github.com/failshut/failshut/internal/ops/api"
 	"github.com/failshut/failshut/internal/ops/control"
 	"github.com/failshut/failshut/market"
 )
 
-// moveResponse is the result of moving one account.
-type moveResponse struct {
-	Schema string `json:"schema"`
-	node.MoveResult
-	With []market.Account `json:"with"` // the other accounts that moved in the same step
-	changed
-}
-
 // Move hands an account, and those that move with it, over to another node, and waits until that node
 // trades them. If that node already owns the account, Move only waits.
-func (svc *Service) Move(ctx context.Context, r control.MoveRequest) (any, bool, error) {
+func (svc *Service) Move(ctx context.Context, r control.MoveRequest) (api.Move, bool, error) {
 	if r.Account == "" || r.To == "" {
-		return nil, false, badValue("account and to are required")
+		return api.Move{}, false, badValue("account and to are required")
 	}
 	account := market.Account(r.Account)
 	if owner, _ := svc.n.Risk.Owner(account); owner == "" && !svc.knows(r.Account) {
-		return nil, false, control.Precondition("NOT_MOVED", "cannot move: %s", svc.whyNotHere(account))
+		return api.Move{}, false, control.Precondition("NOT_MOVED", "cannot move: %s", svc.whyNotHere(account))
 	}
 	h, with := node.BeginHandover(svc.n, account, r.To), svc.movingWith(account)
 	waiting, cancel := context.WithTimeout(ctx, cmp.Or(r.Wait, node.HandoverWait))
 	defer cancel()
 	svc.runHandovers(waiting, func(market.Account) string { return r.To }, h)
 	if h.State == node.NotMoved {
-		return nil, false, control.Precondition("NOT_MOVED", "cannot move account %q: %s", r.Account, h.Why)
+		return api.Move{}, false, control.Precondition("NOT_MOVED", "cannot move account %q: %s", r.Account, h.Why)
 	}
 	owner, _ := svc.n.Risk.Owner(account)
-	return moveResponse{control.MoveSchema, h.MoveResult, with, changed{values{"owner": h.From}, values{"owner": owner}}}, h.Done(), nil
+	return api.Move{
+		Schema: control.MoveSchema, MoveResult: h.MoveResult, With: with, Audit: api.Changed(api.Values{"owner": h.From}, api.Values{"owner": owner}),
+	}, h.Done(), nil
 }
 
 // transferWait bounds the transfer of the leadership that follows the moves of a drain.
@@ -47,25 +42,12 @@ const transferWait = 2500 * time.Millisecond
 // retryEvery is the delay before a move or a transfer is repeated after a temporary failure.
 const retryEvery = 500 * time.Millisecond
 
-// drainResponse is the result of draining a node.
-type drainResponse struct {
-	Schema     string            `json:"schema"`
-	Node       string            `json:"node"`
-	Drained    bool              `json:"drained"`
-	Leadership string            `json:"leadership"` // not_leader, transferred or kept
-	Why        string            `json:"why"`        // why leadership was kept, or a standby is missing
-	Accounts   []node.MoveResult `json:"accounts"`
-	TookMS     int64             `json:"took_ms"`
-	control.StopEffect
-	changed
-}
-
 // Drain moves each account of this node to the first healthy node in its failover order, and then
 // transfers leadership. What cannot be moved does not hold up the rest.
-func (svc *Service) Drain(ctx context.Context, r control.DrainRequest) (any, bool, error) {
+func (svc *Service) Drain(ctx context.Context, r control.DrainRequest) (api.Drain, bool, error) {
 	self, began := svc.n.Plan().Node, svc.n.Now().Mono
 	if len(svc.n.MemberIDs()) == 0 {
-		return nil, false, control.Precondition("ALONE", "cannot drain node %s: it is not running in a cluster", self)
+		return api.Drain{}, false, control.Precondition("ALONE", "cannot drain node %s: it is not running in a cluster", self)
 	}
 	before := svc.n.Risk.Owned(self)
 	var all []*node.Handover
@@ -79,7 +61,7 @@ func (svc *Service) Drain(ctx context.Context, r control.DrainRequest) (any, boo
 	waiting, cancel := context.WithTimeout(ctx, cmp.Or(r.Wait, node.HandoverWait))
 	defer cancel()
 	svc.runHandovers(waiting, svc.successor, all...)
-	a := drainResponse{Schema: control.DrainSchema, Node: self, Leadership: "not_leader", Accounts: []node.MoveResult{}}
+	a := api.Drain{Schema: control.DrainSchema, Node: self, Leadership: "not_leader", Accounts: []node.MoveResult{}}
 	for _, h := range all {
 		for _, name := range h.Accounts() {
 			result := h.MoveResult
@@ -105,7 +87,7 @@ func (svc *Service) Drain(ctx context.Context, r control.DrainRequest) (any, boo
 		a.Drained = a.Why == ""
 	}
 	a.TookMS = time.Duration(svc.n.Now().Mono - began).Milliseconds()
-	a.changed = changed{values{"accounts": fmt.Sprint(before)}, values{"accounts": fmt.Sprint(after)}}
+	a.Audit = api.Changed(api.Values{"accounts": fmt.Sprint(before)}, api.Values{"accounts": fmt.Sprint(after)})
 	a.StopEffect = svc.stopEffect()
 	return a, a.Drained, nil
 }

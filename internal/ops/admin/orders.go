@@ -12,101 +12,12 @@ import (
 
 	"github.com/failshut/failshut/internal/journal"
 	"github.com/failshut/failshut/internal/node"
+	"github.com/failshut/failshut/internal/ops/api"
 	"github.com/failshut/failshut/internal/ops/control"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
 )
-
-// OrdersResponse is one page of a node's order blotter.
-type OrdersResponse struct {
-	Schema   string        `json:"schema"`
-	Node     string        `json:"node"`
-	At       string        `json:"at"`
-	Unknown  int           `json:"unknown"` // UNKNOWN orders in the selected accounts, ignoring other filters
-	Next     *string       `json:"next"`    // value of "after" for the next page; null on the last
-	Accounts []accountView `json:"accounts"`
-	Orders   []orderRow    `json:"orders"`
-}
-
-// accountView reports whether the data shown for an account is complete.
-type accountView struct {
-	Account market.Account `json:"account"`
-	At      *string        `json:"at"` // time of publication; null if never published
-	Whole   bool           `json:"whole"`
-	Why     *string        `json:"why"` // set if the data is incomplete
-
-	Unverified bool `json:"unverified,omitempty"` // for positions: the venue may hold something else
-
-	// For positions, in the currency of the account's instruments. Each is omitted if it is unknown.
-	Equity        *market.Notional `json:"equity,omitempty"`
-	Cash          *market.Notional `json:"cash,omitempty"`
-	EquityUnknown string           `json:"equity_unknown,omitempty"` // the cause
-
-	Differences []differenceView `json:"differences"` // reconciliation breaks between venue and journal
-}
-
-// differenceView is a reconciliation break, with the number by which an operator accepts it.
-type differenceView struct {
-	Number uint64 `json:"number"`
-	Text   string `json:"text"`
-}
-
-type orderRow struct {
-	ID        string           `json:"id"`
-	IDs       []market.ClOrdID `json:"ids"`
-	OrderID   *string          `json:"order_id"` // assigned by the venue
-	Account   market.Account   `json:"account"`
-	Strategy  *string          `json:"strategy"` // null for an order known only from the venue
-	Cause     *string          `json:"cause"`
-	Symbol    market.Symbol    `json:"symbol"`
-	Side      string           `json:"side"`
-	Type      string           `json:"type"`
-	TIF       string           `json:"tif"`
-	Qty       market.Qty       `json:"qty"`
-	Price     *market.Price    `json:"price"`
-	StopPrice *market.Price    `json:"stop_price,omitempty"`
-	Cum       market.Qty       `json:"cum"`
-	Leaves    market.Qty       `json:"leaves"`
-	Avg       *market.Price    `json:"avg"`
-	Held      market.Qty       `json:"held"`
-	Status    string           `json:"status"`
-	Reason    *string          `json:"reason"`
-	Doubts    []string         `json:"doubts"`
-	Requests  []orderRequest   `json:"requests"`
-	Closing   bool             `json:"closing"`
-	Closed    bool             `json:"closed"`
-	Group     *string          `json:"group"`
-	Epoch     *uint32          `json:"epoch"`
-	OpenedAt  *string          `json:"opened_at"`
-	AgeMS     *int64           `json:"age_ms"`
-	Synthetic bool             `json:"synthetic"` // books a takeover or an adjustment; the venue never had it
-
-	History    []orderHistory   `json:"history,omitzero"` // History and Executions are set only in a lookup by ID
-	Executions []orderExecution `json:"executions,omitzero"`
-}
-
-type orderRequest struct {
-	Kind  string         `json:"kind"`
-	ID    market.ClOrdID `json:"id"`
-	State string         `json:"state"`
-}
-
-type orderHistory struct {
-	LSN  string `json:"lsn"`
-	At   string `json:"at"`
-	Kind string `json:"kind"`
-	Text string `json:"text"`
-}
-
-type orderExecution struct {
-	Exec      string       `json:"exec"`
-	Qty       market.Qty   `json:"qty"`
-	Price     market.Price `json:"price"`
-	Day       int32        `json:"day"`
-	Synthetic bool         `json:"synthetic"`
-	Paper     bool         `json:"paper"`
-}
 
 func notFound(format string, args ...any) *control.Problem {
 	return &control.Problem{Status: http.StatusNotFound, Code: "usage", Message: fmt.Sprintf(format, args...), Exit: 2}
@@ -136,8 +47,8 @@ func (svc *Service) resolveFilter(of, strategy, symbol string) ([]*node.Account,
 }
 
 // viewOf describes how complete an account's blotter is.
-func viewOf(a *node.Account, b *orders.Blotter) accountView {
-	v := accountView{Account: a.ID(), Whole: b.Generation > 0 && b.Partial == nil}
+func viewOf(a *node.Account, b *orders.Blotter) api.AccountView {
+	v := api.AccountView{Account: a.ID(), Whole: b.Generation > 0 && b.Partial == nil}
 	why := "the order manager has not read the journal yet"
 	if b.Generation > 0 {
 		v.At = stampText(b.At.Wall)
@@ -148,9 +59,9 @@ func viewOf(a *node.Account, b *orders.Blotter) accountView {
 	if !v.Whole {
 		v.Why = &why
 	}
-	v.Differences = []differenceView{}
+	v.Differences = []api.Difference{}
 	for _, d := range a.Status().Differing {
-		v.Differences = append(v.Differences, differenceView(d))
+		v.Differences = append(v.Differences, api.Difference(d))
 	}
 	return v
 }
@@ -166,18 +77,18 @@ func stampText(wall int64) *string {
 
 // Orders lists the orders that match q, grouped by account, newest first. It also reports whether
 // the data is complete.
-func (svc *Service) Orders(q control.OrdersQuery) (any, bool, error) {
+func (svc *Service) Orders(q control.OrdersQuery) (api.Orders, bool, error) {
 	accounts, err := svc.resolveFilter(q.Account, q.Strategy, q.Symbol)
 	if err != nil {
-		return nil, false, err
+		return api.Orders{}, false, err
 	}
 	pick, err := pickerOf(q)
 	if err != nil {
-		return nil, false, err
+		return api.Orders{}, false, err
 	}
 	now := svc.n.Now().Wall
-	a := OrdersResponse{
-		Schema: "failshut.orders/1", Node: svc.n.Plan().Node, At: market.Timestamp(now).String(), Accounts: []accountView{}, Orders: []orderRow{},
+	a := api.Orders{
+		Schema: "failshut.orders/1", Node: svc.n.Plan().Node, At: market.Timestamp(now).String(), Accounts: []api.AccountView{}, Orders: []api.Order{},
 	}
 	whole := true
 	for _, acc := range accounts {
@@ -196,7 +107,7 @@ func (svc *Service) Orders(q control.OrdersQuery) (any, bool, error) {
 		}
 	}
 	if pick.after != "" {
-		return nil, false, notFound("the page cursor (after) is %q, want an order ID from the previous page", pick.after)
+		return api.Orders{}, false, notFound("the page cursor (after) is %q, want an order ID from the previous page", pick.after)
 	}
 	return a, whole, nil
 }
@@ -248,15 +159,15 @@ func (p *picker) takes(r *orders.OrderRow) bool {
 	return p.since == 0 || r.OpenedAt == 0 || r.OpenedAt >= int64(p.since)
 }
 
-func rowOf(account market.Account, r *orders.OrderRow, now int64) orderRow {
-	row := orderRow{
+func rowOf(account market.Account, r *orders.OrderRow, now int64) api.Order {
+	row := api.Order{
 		ID: nameOf(r), IDs: []market.ClOrdID{}, Account: account, Symbol: r.Instrument.Symbol(), Side: r.Side.String(), Type: r.Type.String(),
 		TIF: r.TIF.String(), Qty: r.Total, Cum: r.Cum, Leaves: r.Leaves, Held: r.Held, Status: r.Status.String(),
-		Doubts: append([]string{}, r.Doubts...), Requests: []orderRequest{}, Closing: r.Closing, Closed: r.Closed, OpenedAt: stampText(r.OpenedAt),
+		Doubts: append([]string{}, r.Doubts...), Requests: []api.OrderRequest{}, Closing: r.Closing, Closed: r.Closed, OpenedAt: stampText(r.OpenedAt),
 	}
 	for _, q := range r.Requests {
 		row.IDs = append(row.IDs, q.ID)
-		row.Requests = append(row.Requests, orderRequest{kindWord(q.Kind), q.ID, q.Evidence})
+		row.Requests = append(row.Requests, api.OrderRequest{Kind: kindWord(q.Kind), ID: q.ID, State: q.Evidence})
 	}
 	if len(r.Requests) == 0 && r.ID != "" { // placed outside this node
 		row.IDs = append(row.IDs, r.ID)
@@ -316,37 +227,39 @@ func textOrNil(s string) *string {
 const historiesAtOnce = 4
 
 // Order returns one order with its history from the journal, and whether the data is complete.
-func (svc *Service) Order(ctx context.Context, id, account string) (any, bool, error) {
+func (svc *Service) Order(ctx context.Context, id, account string) (api.Orders, bool, error) {
 	acc, r, err := svc.order(id, account)
 	if err != nil {
-		return nil, false, err
+		return api.Orders{}, false, err
 	}
 	select {
 	case svc.histories <- struct{}{}:
 		defer func() { <-svc.histories }()
 	default:
-		return nil, false, &control.Problem{
+		return api.Orders{}, false, &control.Problem{
 			Status: http.StatusTooManyRequests, Code: "busy", Exit: 1,
 			Message: fmt.Sprintf("%d order history requests are already running; try again", historiesAtOnce),
 		}
 	}
 	now, b := svc.n.Now().Wall, acc.Blotter()
 	row := rowOf(acc.ID(), r, now)
-	row.Executions, row.History = []orderExecution{}, []orderHistory{}
+	row.Executions, row.History = []api.Execution{}, []api.OrderEvent{}
 	for _, e := range r.Executed {
-		row.Executions = append(row.Executions, orderExecution{e.ID, e.Qty, e.Price, e.Day, e.Synthetic, r.Paper})
+		row.Executions = append(row.Executions, api.Execution{
+			Exec: e.ID, Qty: e.Qty, Price: e.Price, Day: e.Day, Synthetic: e.Synthetic, Paper: r.Paper,
+		})
 	}
 	v := viewOf(acc, b)
 	if err := svc.history(ctx, acc.ID(), r, &row); err != nil {
 		if ctx.Err() != nil {
-			return nil, false, ctx.Err()
+			return api.Orders{}, false, ctx.Err()
 		}
 		why := err.Error()
 		v.Whole, v.Why = false, &why
 	}
-	return OrdersResponse{
+	return api.Orders{
 		Schema: "failshut.orders/1", Node: svc.n.Plan().Node, At: market.Timestamp(now).String(), Unknown: b.Unknown,
-		Accounts: []accountView{v}, Orders: []orderRow{row},
+		Accounts: []api.AccountView{v}, Orders: []api.Order{row},
 	}, v.Whole, nil
 }
 
@@ -390,7 +303,7 @@ func untilCancelled(ctx context.Context, records iter.Seq2[journal.Record, error
 }
 
 // history fills row.History from the durable part of the journal.
-func (svc *Service) history(ctx context.Context, account market.Account, r *orders.OrderRow, row *orderRow) error {
+func (svc *Service) history(ctx context.Context, account market.Account, r *orders.OrderRow, row *api.Order) error {
 	log := svc.n.OpenedJournal()
 	if log == nil {
 		return errors.New("the order journal is not open")
@@ -400,7 +313,9 @@ func (svc *Service) history(ctx context.Context, account market.Account, r *orde
 		if err != nil {
 			return fmt.Errorf("order history is incomplete: %w", err)
 		}
-		row.History = append(row.History, orderHistory{fmt.Sprint(uint64(line.LSN)), market.Timestamp(line.Wall).String(), line.Kind, line.Text})
+		row.History = append(row.History, api.OrderEvent{
+			LSN: fmt.Sprint(uint64(line.LSN)), At: market.Timestamp(line.Wall).String(), Kind: line.Kind, Text: line.Text,
+		})
 	}
 	return nil
 }

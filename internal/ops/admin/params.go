@@ -11,6 +11,7 @@ import (
 	"github.com/failshut/failshut/internal/config/overrides"
 	"github.com/failshut/failshut/internal/node"
 	"github.com/failshut/failshut/internal/node/snapshots"
+	"github.com/failshut/failshut/internal/ops/api"
 	"github.com/failshut/failshut/internal/ops/control"
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy"
@@ -20,18 +21,18 @@ const needsRelease = "not every member of the cluster has run a release that sha
 
 // SetParams changes a strategy's parameters, and restarts it if they differ. The change applies to all
 // nodes, or to this one if some member could not read it.
-func (svc *Service) SetParams(ctx context.Context, r control.ParamsRequest) (any, bool, error) {
+func (svc *Service) SetParams(ctx context.Context, r control.ParamsRequest) (api.StrategyChange, bool, error) {
 	s, here := svc.configured(r.Target)
 	if i := slices.IndexFunc(svc.n.Plan().Remote, func(s nodeplan.StrategyPlan) bool { return s.Name == r.Target }); i >= 0 {
 		s = svc.n.Plan().Remote[i]
 	} else if !here {
-		return nil, false, notFound("strategy %q is not configured on this node; list its strategies with failshut strategy list", r.Target)
+		return api.StrategyChange{}, false, notFound("strategy %q is not configured on this node; list its strategies with failshut strategy list", r.Target)
 	}
 	if r.Clear == (r.Params != "") {
-		return nil, false, badValue("give either params or clear")
+		return api.StrategyChange{}, false, badValue("give either params or clear")
 	}
 	members := svc.n.MemberIDs()
-	var a strategyResponse
+	var a api.StrategyChange
 	var err error
 	switch shared := svc.n.Risk.Params(s.Name, members); {
 	case len(members) > 1 && !shared.Registered:
@@ -54,7 +55,7 @@ func (svc *Service) SetParams(ctx context.Context, r control.ParamsRequest) (any
 		err = badValue("nothing was changed: %v", err)
 	}
 	if err != nil {
-		return nil, false, err
+		return api.StrategyChange{}, false, err
 	}
 	return a, true, nil
 }
@@ -89,18 +90,18 @@ func (svc *Service) storedOverrides(strategy string, shared risk.Params) string 
 	return shared.Text
 }
 
-func (svc *Service) previewParams(s nodeplan.StrategyPlan, r control.ParamsRequest, shared risk.Params) (a strategyResponse, err error) {
+func (svc *Service) previewParams(s nodeplan.StrategyPlan, r control.ParamsRequest, shared risk.Params) (a api.StrategyChange, err error) {
 	before := svc.storedOverrides(s.Name, shared)
 	after, err := nextOverrides(s, before, r)
 	if err != nil {
 		return a, err
 	}
 	a = svc.paramsResponse(s, before, after)
-	a.Changed, a.changed, a.Warnings = false, changed{}, append(a.Warnings, "dry run: nothing was changed")
+	a.Changed, a.Audit, a.Warnings = false, api.Audit{}, append(a.Warnings, "dry run: nothing was changed")
 	return a, nil
 }
 
-func (svc *Service) setOnThisNode(s nodeplan.StrategyPlan, r control.ParamsRequest) (a strategyResponse, err error) {
+func (svc *Service) setOnThisNode(s nodeplan.StrategyPlan, r control.ParamsRequest) (a api.StrategyChange, err error) {
 	before, after, err := svc.n.Overrides().Update(s.Name, func(before string) (string, error) { return nextOverrides(s, before, r) })
 	if err != nil {
 		return a, err
@@ -113,7 +114,7 @@ func (svc *Service) setOnThisNode(s nodeplan.StrategyPlan, r control.ParamsReque
 
 // setOnAllNodes writes the parameters to the replicated log. The first such change starts from the
 // parameters that were set on this node, and replaces those of the others.
-func (svc *Service) setOnAllNodes(ctx context.Context, s nodeplan.StrategyPlan, r control.ParamsRequest, shared risk.Params) (a strategyResponse, err error) {
+func (svc *Service) setOnAllNodes(ctx context.Context, s nodeplan.StrategyPlan, r control.ParamsRequest, shared risk.Params) (a api.StrategyChange, err error) {
 	before := svc.storedOverrides(s.Name, shared)
 	after, err := nextOverrides(s, before, r)
 	if err != nil {
@@ -139,12 +140,12 @@ func (svc *Service) setOnAllNodes(ctx context.Context, s nodeplan.StrategyPlan, 
 	return a, nil
 }
 
-func (svc *Service) paramsResponse(s nodeplan.StrategyPlan, before, after string) strategyResponse {
+func (svc *Service) paramsResponse(s nodeplan.StrategyPlan, before, after string) api.StrategyChange {
 	before, _ = overrides.Split(before)
 	after, kept := overrides.Split(after)
 	was, _ := overrides.Effective(s, before) // invalid parameters differ from all valid ones
 	is, _ := overrides.Effective(s, after)
-	a := svc.strategyResponse(s.Name, !maps.Equal(was, is), changed{values{"overrides": before}, values{"overrides": after}})
+	a := svc.strategyResponse(s.Name, !maps.Equal(was, is), api.Changed(api.Values{"overrides": before}, api.Values{"overrides": after}))
 	a.Overrides = textOrNil(after)
 	user, _ := s.Fresh() // the config check has called it
 	switch _, saves := user.(strategy.RestoreHandler); {

@@ -15,10 +15,12 @@ import (
 const planWait = 2 * time.Second
 
 // Holdings returns what this node's journal holds, for a comparison with another binary and file.
-func (svc *Service) Holdings(ctx context.Context) (any, error) { return svc.n.Holdings(ctx) }
+func (svc *Service) Holdings(ctx context.Context) (redeploy.Holdings, error) {
+	return svc.n.Holdings(ctx)
+}
 
 // DrainPlan returns what the successors of this node's accounts would do with their strategies.
-func (svc *Service) DrainPlan(ctx context.Context) (any, error) {
+func (svc *Service) DrainPlan(ctx context.Context) (redeploy.Successors, error) {
 	moves := map[string][]market.Account{}
 	for _, a := range svc.n.OwnedAccounts() {
 		to := svc.successor(a.ID())

@@ -6,66 +6,23 @@ import (
 
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/internal/node"
+	"github.com/failshut/failshut/internal/ops/api"
 	"github.com/failshut/failshut/internal/ops/control"
 	"github.com/failshut/failshut/internal/util/mark"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 )
 
-// PositionsResponse lists the positions and PnL of a node's strategies. Amounts are in the
-// contract's currency, include its multiplier and are truncated to 1e-9. Only `net` includes fees.
-type PositionsResponse struct {
-	Schema    string           `json:"schema"`
-	Node      string           `json:"node"`
-	At        string           `json:"at"`
-	Accounts  []accountView    `json:"accounts"`
-	Elsewhere []market.Account `json:"elsewhere"` // the cluster's other accounts, which are not included
-	Positions []positionRow    `json:"positions"`
-	Totals    []totalRow       `json:"totals"` // by account, strategy and currency
-}
-
-type positionRow struct {
-	Account    market.Account   `json:"account"`
-	Strategy   *string          `json:"strategy"` // null for orders known only from the venue
-	Symbol     market.Symbol    `json:"symbol"`
-	Currency   string           `json:"currency"`
-	Multiplier market.Factor    `json:"multiplier"`
-	Qty        market.Qty       `json:"qty"`
-	Avg        *market.Price    `json:"avg"`  // null if flat
-	Cost       *market.Notional `json:"cost"` // cost of the open position; negative if short
-	Mark       *market.Price    `json:"mark"` // price to close at; null if flat or without a live quote
-	MarkState  string           `json:"mark_state"`
-	MarkAgeMS  *int64           `json:"mark_age_ms"`
-	Realised   *market.Notional `json:"realised"`
-	Unrealised *market.Notional `json:"unrealised"`
-	Total      *market.Notional `json:"total"`
-	Fees       *market.Notional `json:"fees"`
-	Net        *market.Notional `json:"net"` // total minus fees
-	Executions int              `json:"executions"`
-	Unknown    int              `json:"unknown"` // UNKNOWN orders that may still change the position
-}
-
-type totalRow struct {
-	Account    market.Account   `json:"account"`
-	Strategy   *string          `json:"strategy"`
-	Currency   string           `json:"currency"`
-	Realised   *market.Notional `json:"realised"`
-	Unrealised *market.Notional `json:"unrealised"` // null if any position lacks a mark
-	Total      *market.Notional `json:"total"`
-	Fees       *market.Notional `json:"fees"`
-	Net        *market.Notional `json:"net"`
-}
-
 // Positions returns the matching positions, marked to live quotes. It also reports whether the
 // result is complete: every figure is known and no UNKNOWN order could change one.
-func (svc *Service) Positions(q control.PositionsQuery) (any, bool, error) {
+func (svc *Service) Positions(q control.PositionsQuery) (api.Positions, bool, error) {
 	accounts, err := svc.resolveFilter(q.Account, q.Strategy, q.Symbol)
 	if err != nil {
-		return nil, false, err
+		return api.Positions{}, false, err
 	}
-	a := PositionsResponse{
+	a := api.Positions{
 		Schema: "failshut.positions/1", Node: svc.n.Plan().Node, At: market.Timestamp(svc.n.Now().Wall).String(),
-		Accounts: []accountView{}, Elsewhere: svc.elsewhere(), Positions: []positionRow{}, Totals: []totalRow{},
+		Accounts: []api.AccountView{}, Elsewhere: svc.elsewhere(), Positions: []api.Position{}, Totals: []api.Total{},
 	}
 	whole := true
 	for _, acc := range accounts {
@@ -104,8 +61,8 @@ func (svc *Service) elsewhere() []market.Account {
 }
 
 // position values one position. Figures that cannot be computed are nil.
-func (svc *Service) position(account market.Account, p *orders.PositionRow) positionRow {
-	row := positionRow{
+func (svc *Service) position(account market.Account, p *orders.PositionRow) api.Position {
+	row := api.Position{
 		Account: account, Strategy: textOrNil(p.Strategy), Symbol: p.Instrument.Symbol(), Qty: p.Inventory.Qty(), Executions: p.Executions,
 		Unknown: p.Unknown,
 	}
@@ -133,7 +90,7 @@ func (svc *Service) position(account market.Account, p *orders.PositionRow) posi
 
 // mark sets the row's mark price from a live quote: the bid if long, the ask if short. Outside
 // trading hours and in a wide market, it takes the mark of the loss limits instead.
-func (svc *Service) mark(row *positionRow, strategy string, i market.Instrument) {
+func (svc *Service) mark(row *api.Position, strategy string, i market.Instrument) {
 	row.MarkState = feeds.Unknown.String()
 	quote, ok := svc.n.Board.Read(i)
 	if !ok {
@@ -192,16 +149,16 @@ func netOf(total, fees *market.Notional) *market.Notional {
 }
 
 // totalsOf sums PnL by account, strategy and currency.
-func totalsOf(rows []positionRow) []totalRow {
-	out, zero := []totalRow{}, &market.Notional{}
+func totalsOf(rows []api.Position) []api.Total {
+	out, zero := []api.Total{}, &market.Notional{}
 	for i := range rows {
 		r := &rows[i]
-		at := slices.IndexFunc(out, func(t totalRow) bool {
+		at := slices.IndexFunc(out, func(t api.Total) bool {
 			return t.Account == r.Account && equal(t.Strategy, r.Strategy) && t.Currency == r.Currency
 		})
 		if at < 0 {
 			at = len(out)
-			out = append(out, totalRow{Account: r.Account, Strategy: r.Strategy, Currency: r.Currency, Realised: zero, Unrealised: zero, Fees: zero})
+			out = append(out, api.Total{Account: r.Account, Strategy: r.Strategy, Currency: r.Currency, Realised: zero, Unrealised: zero, Fees: zero})
 		}
 		t := &out[at]
 		t.Realised, t.Unrealised = sumOf(t.Realised, r.Realised), sumOf(t.Unrealised, r.Unrealised)

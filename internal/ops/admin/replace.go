@@ -9,6 +9,7 @@ import (
 
 	"github.com/failshut/failshut/cluster"
 	"github.com/failshut/failshut/cluster/link"
+	"github.com/failshut/failshut/internal/ops/api"
 	"github.com/failshut/failshut/internal/ops/control"
 	"github.com/failshut/failshut/internal/util/records"
 	"github.com/failshut/failshut/market"
@@ -30,31 +31,20 @@ const (
 	stepDone       = "done"
 )
 
-// replaceResponse reports the progress of a replacement.
-type replaceResponse struct {
-	Schema   string           `json:"schema"`
-	Old      string           `json:"old"`
-	ID       string           `json:"id"`
-	Step     string           `json:"step"`
-	Why      string           `json:"why"`      // what it waits for; empty when it is done
-	Accounts []market.Account `json:"accounts"` // those of which the new node is the home or a standby
-	changed
-}
-
 // replacement drives one ReplaceRequest. Each poll derives the next step from the replicated state, so
 // any node can continue after an interruption.
 type replacement struct {
 	svc *Service
 	control.ReplaceRequest
-	out replaceResponse
+	out api.Replacement
 }
 
 // ReplaceMember puts a new node in the place of a dead member: in the Raft membership, and in the failover
 // order of each account. Accounts that the dead member still owns move by the usual rules of a takeover.
-func (svc *Service) ReplaceMember(ctx context.Context, r control.ReplaceRequest) (any, bool, error) {
-	x := &replacement{svc, r, replaceResponse{Schema: control.ReplaceSchema, Old: r.Old, ID: r.ID, Accounts: []market.Account{}}}
+func (svc *Service) ReplaceMember(ctx context.Context, r control.ReplaceRequest) (api.Replacement, bool, error) {
+	x := &replacement{svc, r, api.Replacement{Schema: control.ReplaceSchema, Old: r.Old, ID: r.ID, Accounts: []market.Account{}}}
 	if err := x.validate(); err != nil {
-		return nil, false, err
+		return api.Replacement{}, false, err
 	}
 	before, began := svc.n.MemberIDs(), svc.n.Now().Mono
 	for {
@@ -70,11 +60,11 @@ func (svc *Service) ReplaceMember(ctx context.Context, r control.ReplaceRequest)
 			continue
 		}
 		if err != nil {
-			return nil, false, err
+			return api.Replacement{}, false, err
 		}
 		break
 	}
-	x.out.changed = changed{values{"members": fmt.Sprint(before)}, values{"members": fmt.Sprint(svc.n.MemberIDs())}}
+	x.out.Audit = api.Changed(api.Values{"members": fmt.Sprint(before)}, api.Values{"members": fmt.Sprint(svc.n.MemberIDs())})
 	return x.out, x.out.Step == stepDone, nil
 }
 
@@ -216,13 +206,13 @@ func (x *replacement) checkAccounts(ctx context.Context) {
 			continue
 		}
 		x.out.Accounts = append(x.out.Accounts, a.Account)
-		i := slices.IndexFunc(a.Standbys, func(s FirmStandby) bool { return s.Node == x.ID })
+		i := slices.IndexFunc(a.Standbys, func(s api.FirmStandby) bool { return s.Node == x.ID })
 		switch {
 		case a.Owner == x.ID || x.out.Step == control.StepNeedsFence:
 		case n.Risk.Successor(a.Owner) == x.ID && x.needsFence(a.Account):
 			x.waitFor(control.StepNeedsFence, "node %[1]s may still reach the venue of account %[2]s: revoke its API key or turn its machine off, "+
 				"then have two operators run `failshut account fence --account %[2]s --node %[1]s`", a.Owner, a.Account)
-		case a.State == AccountUntraded || i < 0:
+		case a.State == api.AccountUntraded || i < 0:
 			x.waitFor(stepCopying, "no node has taken over account %s yet", a.Account)
 		case !a.Standbys[i].InSync:
 			x.waitFor(stepCopying, "node %s has no current copy of account %s: %s", x.ID, a.Account, a.Standbys[i].Detail)

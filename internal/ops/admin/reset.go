@@ -11,71 +11,45 @@ import (
 	"strings"
 	"time"
 
+	"github.com/failshut/failshut/internal/ops/api"
 	"github.com/failshut/failshut/internal/ops/control"
 	"github.com/failshut/failshut/risk"
 )
 
-// ResetResponse is the result of a reset.
-type ResetResponse struct {
-	Schema     string             `json:"schema"`
-	Scope      risk.Scope         `json:"scope"`
-	Cleared    []string           `json:"cleared"`
-	Remaining  []string           `json:"remaining"`
-	Approval   *Approval          `json:"approval"` // null unless an approval is outstanding
-	Mode       risk.Mode          `json:"mode"`
-	WaitingFor []risk.GatezReason `json:"waiting_for"`
-	Revision   uint64             `json:"revision"`
-	Index      uint64             `json:"index"`
-
-	Suspended []suspendedStrategy `json:"suspended_strategies,omitempty"` // only with release_suspended
-	changed
-}
-
-// Approval describes a pending four-eyes approval. A second operator gives it by sending the same
-// command.
-type Approval struct {
-	Needed int    `json:"needed"`
-	Have   int    `json:"have"`
-	ID     string `json:"id"` // identifies the pending change; empty in a dry run
-}
-
-func approvalOf(pending string) *Approval {
+func approvalOf(pending string) *api.Approval {
 	if pending == "" {
 		return nil
 	}
-	return &Approval{Needed: 2, Have: 1, ID: pending}
+	return &api.Approval{Needed: 2, Have: 1, ID: pending}
 }
-
-// Waits reports whether the reset needs a second operator's approval before it takes effect.
-func (a ResetResponse) Waits() bool { return a.Approval != nil }
 
 // openingWait limits how long a reset waits for the leader to open the scopes that are ready.
 const openingWait = 2 * time.Second
 
 // Reset asks the risk ledger to clear latches and waits for the result.
-func (svc *Service) Reset(ctx context.Context, r control.ResetRequest) (any, error) {
+func (svc *Service) Reset(ctx context.Context, r control.ResetRequest) (api.Reset, error) {
 	scope, err := risk.ParseScope(r.Scope, false)
 	if err != nil {
-		return nil, usageError(err)
+		return api.Reset{}, usageError(err)
 	}
 	expect, err := revisionOf(r.Expect)
 	if err != nil {
-		return nil, err
+		return api.Reset{}, err
 	}
 	if scope == risk.Firm && !r.Fenced && slices.ContainsFunc(svc.n.Risk.Latches(), func(l risk.Latch) bool {
 		return l.FromClusterRestore() && (len(r.Trips) == 0 || slices.Contains(r.Trips, l.ID))
 	}) {
-		return nil, control.Precondition("NOT_FENCED", "the cluster was restored from a backup, and its old members may still trade; turn their "+
+		return api.Reset{}, control.Precondition("NOT_FENCED", "the cluster was restored from a backup, and its old members may still trade; turn their "+
 			"machines off or revoke their venue keys, then have both operators run `failshut reset` with --fenced; see docs/operations/restore-cluster.md")
 	}
 	request := risk.ResetRequest{Scope: scope, IDs: r.Trips, Reason: r.Reason, By: by(r.Who, r.By), Who: r.Person, Expect: expect}
-	var listed []suspendedStrategy
+	var listed []api.SuspendedStrategy
 	if r.ReleaseSuspended {
 		listed = svc.suspendedIn(scope)
 	}
 	x, err := svc.askReset(ctx, request)
 	if err != nil {
-		return nil, err
+		return api.Reset{}, err
 	}
 	if errors.Is(x.Err, risk.ErrUnknownLatch) && len(listed) > 0 && len(r.Trips) == 0 { // only the strategies are left
 		x.Err = nil
@@ -84,7 +58,7 @@ func (svc *Service) Reset(ctx context.Context, r control.ResetRequest) (any, err
 		}
 	}
 	if x.Err != nil {
-		return nil, refusedBy(svc.whyNot(scope, r, x.Err))
+		return api.Reset{}, refusedBy(svc.whyNot(scope, r, x.Err))
 	}
 	svc.publishReason(ctx, x.Pending, r.Reason)
 	if x.Pending == "" {
@@ -200,10 +174,10 @@ func (svc *Service) clusterMode(scope risk.Scope) (risk.Mode, []risk.GatezReason
 	return mode, why
 }
 
-func (svc *Service) resetResponse(scope risk.Scope, x risk.ResetResult) ResetResponse {
-	a := ResetResponse{
+func (svc *Service) resetResponse(scope risk.Scope, x risk.ResetResult) api.Reset {
+	a := api.Reset{
 		Schema: "failshut.reset/1", Scope: scope, Cleared: x.Cleared, Remaining: x.Remain,
-		Revision: x.Revision, Index: x.Index, Approval: approvalOf(x.Pending), changed: svc.tripsChanged(x.Cleared, nil),
+		Revision: x.Revision, Index: x.Index, Approval: approvalOf(x.Pending), Audit: svc.tripsChanged(x.Cleared, nil),
 	}
 	a.Mode, a.WaitingFor = svc.clusterMode(scope)
 	if a.Cleared == nil {

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/cluster/link"
+	"github.com/failshut/failshut/internal/ops/api"
 	"github.com/failshut/failshut/internal/ops/control"
 	"github.com/failshut/failshut/market"
 )
@@ -316,7 +317,7 @@ func (svc *Service) atStrategy(ctx context.Context, c control.Call) control.Repl
 		return remote
 	}
 	r := c.Run(ctx)
-	if a, ok := r.Answer.(strategyResponse); ok {
+	if a, ok := r.Answer.(api.StrategyChange); ok {
 		why, _, _ := strings.Cut(problemOf(remote.Err).Message, "; ")
 		a.Warnings = append(a.Warnings, fmt.Sprintf("the change is saved, but strategy %s has not confirmed it: %s", c.ID, why))
 		r.Answer = a

@@ -5,11 +5,11 @@ import (
 	"context"
 	"errors"
 	"net/http"
-	"slices"
 	"sync"
 	"time"
 
 	"github.com/failshut/failshut/internal/node"
+	"github.com/failshut/failshut/internal/ops/api"
 	"github.com/failshut/failshut/internal/ops/control"
 	"github.com/failshut/failshut/internal/ops/slo"
 	"github.com/failshut/failshut/market"
@@ -74,50 +74,25 @@ func (svc *Service) find(path string) (supervision.Entry, bool) {
 	return s.Find(path)
 }
 
-// gateResponse is the body of /gatez.
-type gateResponse struct {
-	Schema string `json:"schema"`
-	risk.GatezBody
-	Approvals   []pendingApproval `json:"approvals"`
-	Conditions  []Condition       `json:"conditions"`
-	Standby     *standbyState     `json:"standby"`               // null unless the node is only a standby
-	Unreachable []string          `json:"unreachable,omitempty"` // for a scope on several nodes: why one gave no answer
-}
-
 const gateSchema = "failshut.gate/1"
-
-// StandsBy reports whether the node is a healthy standby for accounts that are trading.
-func (a gateResponse) StandsBy() bool {
-	return a.Standby != nil && a.Standby.Healthy && a.Standby.Trading
-}
-
-// Redacted returns the answer without operator names and free text, for unauthenticated callers.
-func (a gateResponse) Redacted() any {
-	a.Latches, a.Approvals = slices.Clone(a.Latches), redactApprovals(a.Approvals)
-	a.Conditions = redactConditions(a.Conditions)
-	for i := range a.Latches {
-		a.Latches[i].By, a.Latches[i].Reason = "", ""
-	}
-	return a
-}
 
 // Gatez returns the gate state of the node, or of scope if it is not nil, and whether the gate is
 // open.
-func (svc *Service) Gatez(scope *string) (any, bool, error) {
+func (svc *Service) Gatez(scope *string) (api.Gate, bool, error) {
 	one, within := "", risk.Firm
 	if scope != nil {
 		one = *scope
 		k, err := risk.ParseScope(one, false)
 		if err != nil {
-			return nil, false, err
+			return api.Gate{}, false, err
 		}
 		if why := svc.whyNotCovered(k); why != "" { // never report an unknown scope as open
-			return nil, false, errors.New(why)
+			return api.Gate{}, false, errors.New(why)
 		}
 		within = k
 	}
 	b := svc.gatez(one)
-	a := gateResponse{Schema: gateSchema, GatezBody: b, Approvals: svc.approvals(), Conditions: svc.conditions(within)}
+	a := api.Gate{Schema: gateSchema, GatezBody: b, Approvals: svc.approvals(), Conditions: svc.conditions(within)}
 	if scope == nil {
 		a.Standby = svc.standbyState()
 	}

@@ -11,122 +11,24 @@ import (
 	"github.com/failshut/failshut/internal/config/nodeplan"
 	"github.com/failshut/failshut/internal/node"
 	"github.com/failshut/failshut/internal/node/overload"
-	"github.com/failshut/failshut/internal/node/targets"
-	"github.com/failshut/failshut/internal/ops/notify"
-	"github.com/failshut/failshut/internal/util/fitness"
+	"github.com/failshut/failshut/internal/ops/api"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
 )
 
-// StatusResponse is the node summary that `failshut status` prints.
-type StatusResponse struct {
-	Schema      string             `json:"schema"`
-	Node        string             `json:"node"`
-	Version     string             `json:"version"`
-	Incarnation uint64             `json:"incarnation"`
-	StartedAt   string             `json:"started_at"`
-	Ready       bool               `json:"ready"`
-	Warnings    []string           `json:"warnings"`
-	Firing      []Firing           `json:"firing"`     // on any member
-	Incidents   []notify.Incident  `json:"incidents"`  // Firing and the kill switches, by cause
-	Conditions  []Condition        `json:"conditions"` // of this node
-	Cluster     clusterStatus      `json:"cluster"`
-	Gate        gateResponse       `json:"gate"`
-	Approvals   []pendingApproval  `json:"approvals"`
-	Accounts    []accountStatus    `json:"accounts"`
-	Journal     node.JournalStatus `json:"journal"`
-	Feeds       []feedStatus       `json:"feeds"`
-	Strategies  []strategyStatus   `json:"strategies"`
-	SeedDiffers bool               `json:"seed_hash_differs"`
+func loadOf(s overload.Status) api.StrategyLoad {
+	return api.StrategyLoad{LagMS: s.Lag.Milliseconds(), Dropped: s.Dropped, Overloaded: s.Episode != nil}
 }
 
-type clusterStatus struct {
-	Leader       string `json:"leader"`
-	Term         uint64 `json:"term"`
-	AppliedIndex uint64 `json:"applied_index"`
-}
-
-type accountStatus struct {
-	Account         market.Account      `json:"account"`
-	Owner           string              `json:"owner"`
-	Unconfirmed     bool                `json:"owner_unconfirmed"` // Owner is only the last one that this node knows of
-	OwnerChange     *fitness.Change     `json:"owner_change"`      // the latest; null if there is none
-	Venue           market.Venue        `json:"venue"`
-	Session         string              `json:"session"`
-	Mode            string              `json:"mode"`
-	LiveOrders      int                 `json:"live_orders"`
-	UnknownOrders   int                 `json:"unknown_orders"`
-	Positions       []positionStatus    `json:"positions"`
-	PositionCheck   string              `json:"position_check"`
-	ProtectiveStops int                 `json:"protective_stops"` // how many of LiveOrders
-	Unprotected     []unprotectedStatus `json:"unprotected"`
-	Standbys        []standbyStatus     `json:"standbys"`
-	Refusals        []node.Refusals     `json:"refusals"`
-	Targets         targets.List        `json:"targets"`
-}
-
-// standbyStatus is the state of a standby's copy of an account.
-type standbyStatus struct {
-	Node   string `json:"node"`
-	InSync bool   `json:"in_sync"`
-	LagMS  int64  `json:"lag_ms"`
-	Why    string `json:"detail"` // empty if it is in sync
-}
-
-// unprotectedStatus is a position that lacks a stop which it had, or may have had.
-type unprotectedStatus struct {
-	Strategy string        `json:"strategy"`
-	Symbol   market.Symbol `json:"symbol"`
-	Qty      market.Qty    `json:"qty"`
-	Since    string        `json:"since"`
-	Why      string        `json:"detail"`
-}
-
-type positionStatus struct {
-	Symbol market.Symbol `json:"symbol"`
-	Qty    market.Qty    `json:"qty"`
-}
-
-type feedStatus struct {
-	Name          string        `json:"name"`
-	Symbol        market.Symbol `json:"symbol"`
-	State         string        `json:"state"`
-	Epoch         uint32        `json:"epoch"`
-	Seq           string        `json:"seq"`
-	AgeMS         int64         `json:"age_ms"`
-	TradingStatus string        `json:"trading_status"`
-}
-
-type strategyStatus struct {
-	Name    string           `json:"name"`
-	Use     string           `json:"use"`
-	Account market.Account   `json:"account"`
-	Others  []market.Account `json:"other_accounts"` // at other venues
-	Status  string           `json:"status"`
-	Since   *string          `json:"since"`
-	StrategyLoad
-}
-
-// StrategyLoad says whether a strategy keeps up with its events.
-type StrategyLoad struct {
-	LagMS      int64  `json:"lag_ms"`
-	Dropped    uint64 `json:"dropped_events"` // since the node started
-	Overloaded bool   `json:"overloaded"`
-}
-
-func loadOf(s overload.Status) StrategyLoad {
-	return StrategyLoad{LagMS: s.Lag.Milliseconds(), Dropped: s.Dropped, Overloaded: s.Episode != nil}
-}
-
-// Status returns the node's current StatusResponse.
-func (svc *Service) Status() any {
+// Status returns the summary of this node.
+func (svc *Service) Status() api.Status {
 	n := svc.n
 	gate, _, _ := svc.Gatez(nil)
-	a := StatusResponse{
+	a := api.Status{
 		Schema: "failshut.status/1", Node: n.Plan().Node, Version: nodeplan.Build(), StartedAt: market.StampOf(svc.started).String(),
-		Ready: true, Warnings: n.Warnings(), Gate: gate.(gateResponse), Accounts: []accountStatus{}, Journal: n.JournalStatus(),
-		Feeds: []feedStatus{}, Strategies: []strategyStatus{},
+		Ready: true, Warnings: n.Warnings(), Gate: gate, Accounts: []api.AccountStatus{}, Journal: n.JournalStatus(),
+		Feeds: []api.FeedStatus{}, Strategies: []api.StrategyStatus{},
 	}
 	alerts := svc.allAlerts()
 	a.Firing = firingOf(alerts)
@@ -166,33 +68,37 @@ func (svc *Service) Status() any {
 }
 
 // accountStatus describes one of this node's accounts, and what needs attention in it.
-func (svc *Service) accountStatus(acc *node.Account) (out accountStatus, warnings []string) {
+func (svc *Service) accountStatus(acc *node.Account) (out api.AccountStatus, warnings []string) {
 	n := svc.n
 	s := acc.Status()
 	mode, _ := n.Risk.Mode(acc.ID(), n.Now())
-	out = accountStatus{
+	out = api.AccountStatus{
 		Account: acc.ID(), Owner: n.Plan().Node, Venue: n.Plan().VenueOf(acc.ID()).Venue, Session: s.Session, Mode: mode.String(),
-		LiveOrders: s.Live, UnknownOrders: s.Unknown, Positions: []positionStatus{},
-		PositionCheck: string(s.PositionCheck.State), ProtectiveStops: s.StopsIn(risk.Firm), Unprotected: []unprotectedStatus{},
-		Standbys: []standbyStatus{}, Refusals: acc.Refusals(), Targets: n.Targets.List(acc.ID()), OwnerChange: n.Risk.OwnerChange(acc.ID()),
+		LiveOrders: s.Live, UnknownOrders: s.Unknown, Positions: []api.NetPosition{},
+		PositionCheck: string(s.PositionCheck.State), ProtectiveStops: s.StopsIn(risk.Firm), Unprotected: []api.Unprotected{},
+		Standbys: []api.StandbyStatus{}, Refusals: acc.Refusals(), Targets: n.Targets.List(acc.ID()), OwnerChange: n.Risk.OwnerChange(acc.ID()),
 	}
 	if why := svc.whyUnconfirmed(acc.ID()); why != "" {
 		out.Unconfirmed, warnings = true, []string{fmt.Sprintf("account %s: %s", acc.ID(), why)}
 	}
 	for _, b := range acc.Standbys() {
-		if out.Standbys = append(out.Standbys, standbyStatus{b.Node, b.InSync, b.Lag.Milliseconds(), b.Why}); !b.InSync {
+		if out.Standbys = append(out.Standbys, api.StandbyStatus{
+			Node: b.Node, InSync: b.InSync, LagMS: b.Lag.Milliseconds(), Why: b.Why,
+		}); !b.InSync {
 			warnings = append(warnings, fmt.Sprintf("account %s: standby %s is not in sync: %s", acc.ID(), b.Node, b.Why))
 		}
 	}
 	for _, u := range s.Unprotected {
 		u.Why = whyUnprotected(acc, u.Why)
-		out.Unprotected = append(out.Unprotected, unprotectedStatus{u.Strategy, u.Instrument.Symbol(), u.Qty, market.Timestamp(u.Since).String(), u.Why})
+		out.Unprotected = append(out.Unprotected, api.Unprotected{
+			Strategy: u.Strategy, Symbol: u.Instrument.Symbol(), Qty: u.Qty, Since: market.Timestamp(u.Since).String(), Why: u.Why,
+		})
 		warnings = append(warnings, unprotectedWarning(acc.ID(), u, acc.Blotter().Positions))
 	}
 	warnings = append(warnings, positionWarnings(acc.ID(), s.PositionCheck)...)
 	for _, p := range s.Positions {
 		if p.Qty != 0 {
-			out.Positions = append(out.Positions, positionStatus{p.Instrument.Symbol(), p.Qty})
+			out.Positions = append(out.Positions, api.NetPosition{Symbol: p.Instrument.Symbol(), Qty: p.Qty})
 		}
 		if _, listed := n.Catalogue().Contract(p.Instrument); !listed && p.Qty != 0 {
 			warnings = append(warnings, fmt.Sprintf(unlistedPosition, acc.ID(), p.Qty, p.Instrument.Symbol()))
@@ -240,9 +146,9 @@ func positionWarnings(account market.Account, c orders.PositionCheck) (out []str
 	return out
 }
 
-func (svc *Service) feedStatus(i market.Instrument, now int64) feedStatus {
+func (svc *Service) feedStatus(i market.Instrument, now int64) api.FeedStatus {
 	q, ok := svc.n.Board.Read(i)
-	out := feedStatus{Name: string(i.Venue()), Symbol: i.Symbol(), State: feeds.Unknown.String(), Seq: "0"}
+	out := api.FeedStatus{Name: string(i.Venue()), Symbol: i.Symbol(), State: feeds.Unknown.String(), Seq: "0"}
 	out.TradingStatus = q.Status.String()
 	if ok {
 		out.State, out.Epoch, out.Seq = q.State.String(), q.Epoch, strconv.FormatUint(q.Seq, 10)
@@ -251,8 +157,8 @@ func (svc *Service) feedStatus(i market.Instrument, now int64) feedStatus {
 	return out
 }
 
-func (svc *Service) strategyStatus(s nodeplan.StrategyPlan) strategyStatus {
-	out := strategyStatus{Name: s.Name, Use: s.Use, Account: s.Account, Others: append([]market.Account{}, s.Others...), Status: "down"}
+func (svc *Service) strategyStatus(s nodeplan.StrategyPlan) api.StrategyStatus {
+	out := api.StrategyStatus{Name: s.Name, Use: s.Use, Account: s.Account, Others: append([]market.Account{}, s.Others...), Status: "down"}
 	out.StrategyLoad = loadOf(svc.n.StrategyLoad(s.Name))
 	if e, ok := svc.find(string(node.StrategyActor(s.Name))); ok {
 		out.Status = e.Status.String()

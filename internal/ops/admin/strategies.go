@@ -13,51 +13,15 @@ import (
 	"github.com/failshut/failshut/internal/config/overrides"
 	"github.com/failshut/failshut/internal/node"
 	"github.com/failshut/failshut/internal/node/flatten"
+	"github.com/failshut/failshut/internal/ops/api"
 	"github.com/failshut/failshut/internal/ops/control"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
 )
 
-// strategiesResponse lists the strategies that a node runs or is a standby for.
-type strategiesResponse struct {
-	Schema     string        `json:"schema"`
-	Node       string        `json:"node"`
-	Strategies []strategyRow `json:"strategies"`
-
-	Unreachable []string `json:"unreachable,omitempty"` // with firm=true: why a node gave no answer
-}
-
-type strategyRow struct {
-	Name       string            `json:"name"`
-	Node       string            `json:"node"` // the owner of its accounts
-	Use        string            `json:"use"`
-	Accounts   []market.Account  `json:"accounts"`
-	Status     string            `json:"status"`
-	Suspended  bool              `json:"suspended,omitempty"`
-	StoppedBy  *string           `json:"stopped_by"`
-	StopReason *string           `json:"stop_reason"`
-	Params     map[string]string `json:"params"`
-	Overrides  *string           `json:"overrides"` // set by operators, as YAML
-	Warnings   []string          `json:"warnings,omitempty"`
-}
-
-// strategyResponse is the result of stopping, starting or reconfiguring a strategy.
-type strategyResponse struct {
-	Schema    string   `json:"schema"`
-	Name      string   `json:"name"`
-	Stopped   bool     `json:"stopped"`
-	Changed   bool     `json:"changed"`
-	State     *string  `json:"state"` // of a stop, as for a trip
-	Overrides *string  `json:"overrides"`
-	Warnings  []string `json:"warnings"`
-
-	SavedState string `json:"saved_state,omitempty"` // after a change of parameters: none, kept, discarded or unknown
-	changed
-}
-
 // Strategies lists the configured strategies with their state and effective parameters.
-func (svc *Service) Strategies() any {
-	a := strategiesResponse{Schema: control.StrategiesSchema, Node: svc.n.Plan().Node, Strategies: []strategyRow{}}
+func (svc *Service) Strategies() api.Strategies {
+	a := api.Strategies{Schema: control.StrategiesSchema, Node: svc.n.Plan().Node, Strategies: []api.Strategy{}}
 	for _, s := range svc.n.Plan().Strategies {
 		a.Strategies = append(a.Strategies, svc.strategyRow(s))
 	}
@@ -67,8 +31,8 @@ func (svc *Service) Strategies() any {
 // Aliases returns the file's name by stored name, for the renamed strategies.
 func (svc *Service) Aliases() map[string]string { return svc.n.Aliases() }
 
-func (svc *Service) strategyRow(s nodeplan.StrategyPlan) strategyRow {
-	row := strategyRow{
+func (svc *Service) strategyRow(s nodeplan.StrategyPlan) api.Strategy {
+	row := api.Strategy{
 		Name: s.Name, Node: svc.ownerOf(s.Account), Use: s.Use, Accounts: s.Accounts(), Status: svc.strategyStatus(s).Status,
 		Params: svc.paramsOf(s), Overrides: textOrNil(svc.n.Overrides().Of(s.Name)), Warnings: svc.n.StrategyWarnings(s.Name),
 		Suspended: svc.isSuspended(s.Name),
@@ -111,19 +75,19 @@ func unknownStrategy(name string) error {
 	return notFound("strategy %q is not configured; list the strategies with failshut strategy list", name)
 }
 
-func (svc *Service) strategyResponse(name string, differs bool, change changed) strategyResponse {
-	return strategyResponse{
+func (svc *Service) strategyResponse(name string, differs bool, change api.Audit) api.StrategyChange {
+	return api.StrategyChange{
 		Schema: control.StrategySchema, Name: name, Stopped: len(svc.n.Stops(name)) > 0, Changed: differs,
-		Overrides: textOrNil(svc.n.Overrides().Of(name)), Warnings: []string{}, changed: change,
+		Overrides: textOrNil(svc.n.Overrides().Of(name)), Warnings: []string{}, Audit: change,
 	}
 }
 
 // StopStrategy stops a strategy on all nodes, and reports whether they confirmed that it has no
 // live orders.
-func (svc *Service) StopStrategy(ctx context.Context, r control.StopRequest) (any, bool, error) {
+func (svc *Service) StopStrategy(ctx context.Context, r control.StopRequest) (api.StrategyChange, bool, error) {
 	wait, err := waitOf(r.WaitMS)
 	if err != nil {
-		return nil, false, err
+		return api.StrategyChange{}, false, err
 	}
 	var since risk.Reading // a repeat starts no new reconciliation
 	was := len(svc.n.Stops(r.Target)) > 0
@@ -132,10 +96,10 @@ func (svc *Service) StopStrategy(ctx context.Context, r control.StopRequest) (an
 	}
 	warnings, err := svc.stop(r.Target, r.Operation, risk.StopsAsConfigured)
 	if err != nil {
-		return nil, false, err
+		return api.StrategyChange{}, false, err
 	}
 	nodes := svc.confirmStop(ctx, r.Target, since, wait)
-	a := svc.strategyResponse(r.Target, !was, changed{values{"stopped": was}, values{"stopped": true}})
+	a := svc.strategyResponse(r.Target, !was, api.Changed(api.Values{"stopped": was}, api.Values{"stopped": true}))
 	a.State, a.Warnings = new(svc.tripResponse(risk.Latch{}, nodes).State), append(a.Warnings, warnings...)
 	for _, n := range nodes {
 		if n.State != node.TripConfirmed {
@@ -188,20 +152,20 @@ func (svc *Service) stop(strategy string, o control.Operation, stops risk.StopPo
 const startWait = 8 * time.Second
 
 // StartStrategy clears a strategy's stops. It leaves other kill switches active.
-func (svc *Service) StartStrategy(ctx context.Context, o control.Operation) (any, bool, error) {
+func (svc *Service) StartStrategy(ctx context.Context, o control.Operation) (api.StrategyChange, bool, error) {
 	stops := svc.n.Stops(o.Target)
 	if len(stops) == 0 && len(svc.accountsOf(o.Target)) == 0 {
-		return nil, false, unknownStrategy(o.Target)
+		return api.StrategyChange{}, false, unknownStrategy(o.Target)
 	}
 	ctx, cancel := context.WithTimeout(ctx, startWait)
 	defer cancel()
 	for _, l := range stops {
 		if _, err := svc.Reset(ctx, control.ResetRequest{Scope: l.Scope.String(), Trips: []string{l.ID}, Reason: o.Reason, By: o.By, Who: o.Who}); err != nil {
-			return nil, false, err
+			return api.StrategyChange{}, false, err
 		}
 	}
 	started := svc.await(ctx, startWait, func() bool { return len(svc.n.Stops(o.Target)) == 0 })
-	a := svc.strategyResponse(o.Target, len(stops) > 0, changed{values{"stopped": len(stops) > 0}, values{"stopped": !started}})
+	a := svc.strategyResponse(o.Target, len(stops) > 0, api.Changed(api.Values{"stopped": len(stops) > 0}, api.Values{"stopped": !started}))
 	for _, l := range svc.n.Risk.Latches() {
 		if slices.ContainsFunc(svc.accountsOf(o.Target), func(of market.Account) bool {
 			return l.Scope.MayHold(risk.Scope{Account: string(of), Strategy: o.Target, Instrument: risk.All})

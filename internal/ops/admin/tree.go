@@ -9,89 +9,25 @@ import (
 
 	"github.com/failshut/failshut/actors"
 	"github.com/failshut/failshut/internal/node"
+	"github.com/failshut/failshut/internal/ops/api"
 	"github.com/failshut/failshut/internal/ops/control"
 	"github.com/failshut/failshut/mailbox"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/supervision"
 )
 
-// TreeResponse lists the supervision tree in start order.
-type TreeResponse struct {
-	Schema string      `json:"schema"`
-	Node   string      `json:"node"`
-	At     string      `json:"at"`
-	Frozen bool        `json:"frozen"` // the tree is shutting down and restarts nothing
-	Budget *treeBudget `json:"budget"` // tree-wide restart budget; null if unlimited
-	Nodes  []treeNode  `json:"nodes"`
-	Total  int         `json:"total"` // matching entries, including those outside offset and limit
-}
-
-type treeBudget struct {
-	Used     int      `json:"used"`
-	Allowed  int      `json:"allowed"`
-	WithinMS int64    `json:"within_ms"`
-	Held     []string `json:"held"` // children waiting for restart budget
-}
-
-type treeNode struct {
-	Path          string         `json:"path"`
-	Epoch         uint64         `json:"epoch"` // 0 if not running
-	Kind          string         `json:"kind"`
-	Strategy      *string        `json:"strategy"` // set for running supervisors
-	Class         string         `json:"class"`
-	Restart       string         `json:"restart"`
-	Status        string         `json:"status"`
-	Since         string         `json:"since"`
-	Ready         bool           `json:"ready"`
-	Intensity     *treeIntensity `json:"intensity"` // set for running supervisors
-	NextAttemptAt *string        `json:"next_attempt_at"`
-	LastEnd       *treeEnd       `json:"last_end"`
-	Restarts      uint64         `json:"restarts"` // start attempts after the first
-	Mailbox       *treeBox       `json:"mailbox"`
-	WatchdogMS    int64          `json:"watchdog_ms"` // 0 if there is no watchdog
-	Zombies       []node.Zombie  `json:"zombies"`
-
-	*StrategyLoad // of a strategy's actor
-}
-
-type treeIntensity struct {
-	Used     int   `json:"used"`
-	Allowed  int   `json:"allowed"`
-	PeriodMS int64 `json:"period_ms"`
-}
-
-type treeEnd struct {
-	Reason    string  `json:"reason"`
-	At        string  `json:"at"`
-	StackHash *string `json:"stack_hash"` // identifies the last panic
-}
-
-type treeBox struct {
-	Lanes    []treeLane        `json:"lanes"`
-	Accepted uint64            `json:"accepted"`
-	Handled  uint64            `json:"handled"`
-	Dropped  map[string]uint64 `json:"dropped"`
-	Refused  map[string]uint64 `json:"refused"`
-}
-
-type treeLane struct {
-	Lane      string `json:"lane"`
-	Capacity  int    `json:"capacity"`
-	Queued    int    `json:"queued"`
-	HighWater int    `json:"high_water"`
-	OldestMS  int64  `json:"oldest_ms"`
-}
-
 // Tree returns the latest snapshot of the supervision tree, filtered by path, depth and health.
-func (svc *Service) Tree(q control.TreeQuery) (any, error) {
-	a := TreeResponse{Schema: "failshut.tree/1", Node: svc.n.Plan().Node, At: market.StampOf(svc.n.System().Now()).String(), Nodes: []treeNode{}}
+func (svc *Service) Tree(q control.TreeQuery) (api.Tree, error) {
+	a := api.Tree{Schema: "failshut.tree/1", Node: svc.n.Plan().Node, At: market.StampOf(svc.n.System().Now()).String(), Nodes: []api.TreeNode{}}
 	s := svc.n.TreeSnapshot()
 	if s == nil {
 		return a, nil
 	}
 	a.Frozen = s.Frozen
 	if s.Budget != (supervision.Budget{}) {
-		a.Budget = &treeBudget{s.Taken, s.Budget.Starts, s.Budget.Within.Milliseconds(), append([]string{}, s.Held...)}
+		a.Budget = &api.TreeBudget{
+			Used: s.Taken, Allowed: s.Budget.Starts, WithinMS: s.Budget.Within.Milliseconds(), Held: append([]string{}, s.Held...),
+		}
 	}
 	v := &treeView{svc: svc, s: s, q: q, now: svc.n.System().Now(), boxes: map[string]actors.BoxStats{}}
 	for _, b := range svc.n.System().Boxes() {
@@ -103,7 +39,7 @@ func (svc *Service) Tree(q control.TreeQuery) (any, error) {
 	}
 	v.walk("")
 	if q.Path != "" && !v.found {
-		return nil, &control.Problem{
+		return api.Tree{}, &control.Problem{
 			Status: http.StatusNotFound, Code: "usage", Exit: 2,
 			Message: fmt.Sprintf("path %q not found; list paths with failshut tree or /api/v1/tree", q.Path),
 		}
@@ -119,7 +55,7 @@ type treeView struct {
 	q     control.TreeQuery
 	now   time.Time
 	boxes map[string]actors.BoxStats
-	nodes []treeNode
+	nodes []api.TreeNode
 	total int
 	found bool
 
@@ -148,8 +84,8 @@ func (v *treeView) findLost() {
 func parentOf(path string) string { return path[:max(strings.LastIndexByte(path, '/'), 0)] }
 
 // add counts n if it matches the query, and keeps it if it is within the requested page.
-func (v *treeView) add(n treeNode) {
-	if v.q.Unhealthy && !n.unhealthy() || !strings.Contains(n.Path, v.q.Match) {
+func (v *treeView) add(n api.TreeNode) {
+	if v.q.Unhealthy && !unhealthy(&n) || !strings.Contains(n.Path, v.q.Match) {
 		return
 	}
 	if v.total++; v.total > v.q.Offset && (v.q.Limit == 0 || len(v.nodes) < v.q.Limit) {
@@ -161,7 +97,7 @@ func (v *treeView) add(n treeNode) {
 // root adds the root supervisor, with the mailbox of the actor that runs the tree.
 func (v *treeView) root() {
 	name := "/" + v.s.Name
-	n := treeNode{
+	n := api.TreeNode{
 		Path: name, Epoch: v.s.Epoch, Kind: "supervisor", Class: supervision.Plain.String(), Restart: supervision.Temporary.String(),
 		Status: supervision.Starting.String(), Since: market.StampOf(v.now).String(), Ready: v.s.Up,
 		Zombies: append([]node.Zombie{}, v.zombies[""]...),
@@ -220,8 +156,8 @@ func (v *treeView) asked(path string) bool {
 	return v.q.Depth == 0 || depth <= v.q.Depth
 }
 
-func (v *treeView) node(e supervision.Entry) treeNode {
-	n := treeNode{
+func (v *treeView) node(e supervision.Entry) api.TreeNode {
+	n := api.TreeNode{
 		Path: e.Path, Epoch: e.Epoch, Kind: "worker", Class: e.Class.String(), Restart: e.Restart.String(), Status: e.Status.String(),
 		Since: market.StampOf(e.Since).String(), Ready: e.Ready, Restarts: e.Starts - min(1, e.Starts),
 		WatchdogMS: e.Watchdog.Milliseconds(), Zombies: append([]node.Zombie{}, v.zombies[e.Path]...),
@@ -235,7 +171,7 @@ func (v *treeView) node(e supervision.Entry) treeNode {
 		n.NextAttemptAt = &at
 	}
 	if e.End != "" {
-		n.LastEnd = &treeEnd{Reason: string(e.End), At: market.StampOf(e.EndAt).String()}
+		n.LastEnd = &api.TreeEnd{Reason: string(e.End), At: market.StampOf(e.EndAt).String()}
 		if stack, ok := v.svc.n.StackHash(e.Path); ok {
 			n.LastEnd.StackHash = &stack
 		}
@@ -247,22 +183,24 @@ func (v *treeView) node(e supervision.Entry) treeNode {
 }
 
 // supervisor fills in the fields that only a running supervisor has.
-func (v *treeView) supervisor(n *treeNode, path string) {
+func (v *treeView) supervisor(n *api.TreeNode, path string) {
 	if sup, ok := v.s.Sup(path); ok {
 		strategy := sup.Strategy.String()
 		n.Strategy = &strategy
-		n.Intensity = &treeIntensity{sup.UsedAt(v.now), sup.Allowed, sup.Period.Milliseconds()}
+		n.Intensity = &api.TreeIntensity{
+			Used: sup.UsedAt(v.now), Allowed: sup.Allowed, PeriodMS: sup.Period.Milliseconds(),
+		}
 	}
 }
 
 // box returns an actor's mailbox statistics, accumulated across restarts.
-func (v *treeView) box(path string) *treeBox {
+func (v *treeView) box(path string) *api.TreeMailbox {
 	b, ok := v.boxes[path]
 	if !ok {
 		return nil
 	}
 	total := b.Total()
-	out := &treeBox{Accepted: total.Accepted, Handled: total.Handled, Dropped: map[string]uint64{}, Refused: map[string]uint64{}}
+	out := &api.TreeMailbox{Accepted: total.Accepted, Handled: total.Handled, Dropped: map[string]uint64{}, Refused: map[string]uint64{}}
 	for reason, n := range total.Dropped.All() {
 		out.Dropped[reason.String()] = n
 	}
@@ -271,7 +209,9 @@ func (v *treeView) box(path string) *treeBox {
 	}
 	for i, l := range b.Lanes {
 		if l.Cap > 0 {
-			out.Lanes = append(out.Lanes, treeLane{mailbox.Lane(i + 1).String(), l.Cap, l.Queued, l.HighWater, l.OldestAge.Milliseconds()})
+			out.Lanes = append(out.Lanes, api.TreeLane{
+				Lane: mailbox.Lane(i + 1).String(), Capacity: l.Cap, Queued: l.Queued, HighWater: l.HighWater, OldestMS: l.OldestAge.Milliseconds(),
+			})
 		}
 	}
 	return out
@@ -279,7 +219,7 @@ func (v *treeView) box(path string) *treeBox {
 
 // unhealthy reports whether n is not running and ready, has recently restarted a child, has
 // abandoned incarnations, or is overloaded.
-func (n *treeNode) unhealthy() bool {
+func unhealthy(n *api.TreeNode) bool {
 	running := n.Status == supervision.Running.String() && n.Ready
 	used := n.Intensity != nil && n.Intensity.Used > 0
 	overloaded := n.StrategyLoad != nil && n.Overloaded

@@ -7,13 +7,14 @@ import (
 	"net/http"
 
 	"github.com/failshut/failshut/internal/node"
+	"github.com/failshut/failshut/internal/ops/api"
 	"github.com/failshut/failshut/internal/ops/control"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
 )
 
 // Trip trips a scope immediately. The returned function waits for confirmation from all nodes.
-func (svc *Service) Trip(r control.TripRequest) (func(context.Context) (any, bool), error) {
+func (svc *Service) Trip(r control.TripRequest) (func(context.Context) (api.Trip, bool), error) {
 	scope, mode, err := svc.parseTrip(r)
 	if err != nil {
 		return nil, &control.Problem{Status: http.StatusBadRequest, Code: "usage", Message: err.Error(), Exit: 2}
@@ -33,13 +34,13 @@ func (svc *Service) Trip(r control.TripRequest) (func(context.Context) (any, boo
 		svc.n.Log().Error("failed to save the kill switch to disk; it may not survive a restart", "event", "trip", "trip", latch.ID, "err", err)
 	}
 	change := svc.tripsChanged(nil, []string{latch.ID})
-	return func(ctx context.Context) (any, bool) {
+	return func(ctx context.Context) (api.Trip, bool) {
 		nodes := svc.n.AwaitTrip(ctx, latch, at)
 		if nodes[0].State == node.TripConfirmed {
 			svc.n.Risk.Confirm(latch.ID)
 		}
 		a := svc.tripResponse(latch, nodes)
-		a.changed = change
+		a.Audit = change
 		return a, a.State == node.TripConfirmed
 	}, nil
 }
@@ -82,27 +83,9 @@ func (svc *Service) parseTrip(r control.TripRequest) (risk.Scope, risk.Mode, err
 	return scope, mode, nil
 }
 
-// TripResponse is the result of a trip.
-type TripResponse struct {
-	Schema      string          `json:"schema"`
-	TripID      string          `json:"trip_id"`
-	Scope       risk.Scope      `json:"scope"`
-	Mode        risk.Mode       `json:"mode"`
-	By          string          `json:"by"`
-	Reason      string          `json:"reason"`
-	RequestedAt string          `json:"requested_at"`
-	State       string          `json:"state"`
-	ConfirmedAt *string         `json:"confirmed_at"`
-	LiveOrders  int             `json:"live_orders"`
-	KeepStops   bool            `json:"keep_stops"` // protective stops stay at the venue
-	Logged      *struct{}       `json:"logged"`
-	Nodes       []node.TripNode `json:"nodes"`
-	changed
-}
-
 // tripResponse builds the response, whose overall state is that of the least advanced node.
-func (svc *Service) tripResponse(l risk.Latch, nodes []node.TripNode) TripResponse {
-	a := TripResponse{
+func (svc *Service) tripResponse(l risk.Latch, nodes []node.TripNode) api.Trip {
+	a := api.Trip{
 		Schema: "failshut.trip/1", TripID: l.ID, Scope: l.Scope, Mode: l.Mode, By: l.By, Reason: l.Reason, RequestedAt: l.At.String(),
 		State: node.TripConfirmed, Nodes: nodes, KeepStops: svc.n.KeepsStops(l),
 	}

@@ -16,33 +16,41 @@ import (
 	"testing"
 	"time"
 
+	"github.com/failshut/failshut/internal/node/redeploy"
+	"github.com/failshut/failshut/internal/ops/api"
 	"github.com/failshut/failshut/internal/ops/audit"
 	"github.com/failshut/failshut/internal/ops/control"
 )
 
-func (*node) LimitUsage() any                      { return nil }
-func (*node) FirmView(context.Context) (any, bool) { return nil, true }
-func (*node) Routes(string) bool                   { return false }
+func (*node) LimitUsage() api.Usage         { return api.Usage{} }
+func (*node) Firm(context.Context) api.Firm { return api.Firm{Complete: true} }
+func (*node) Routes(string) bool            { return false }
 
 func (*node) Route(ctx context.Context, c control.Call) control.Reply     { return c.Run(ctx) }
 func (*node) Forward(context.Context, string, []byte) ([]byte, error)     { return nil, nil }
 func (*node) ServeForwarded(func(context.Context, string, []byte) []byte) {}
 
-func (*node) ResetSession(control.SessionResetRequest) (any, error)    { return nil, nil }
-func (*node) Fence(context.Context, control.FenceRequest) (any, error) { return nil, nil }
-func (*node) RetryFeed(control.FeedRetryRequest) (any, error)          { return nil, nil }
+func (*node) ResetSession(control.SessionResetRequest) (api.SessionReset, error) {
+	return api.SessionReset{}, nil
+}
+func (*node) Fence(context.Context, control.FenceRequest) (api.Fence, error) { return api.Fence{}, nil }
+func (*node) RetryFeed(control.FeedRetryRequest) (api.FeedRetry, error)      { return api.FeedRetry{}, nil }
 
-func (*node) Move(context.Context, control.MoveRequest) (any, bool, error) { return nil, true, nil }
-
-func (*node) Holdings(context.Context) (any, error)  { return nil, nil }
-func (*node) DrainPlan(context.Context) (any, error) { return nil, nil }
-
-func (*node) Drain(context.Context, control.DrainRequest) (any, bool, error) {
-	return nil, true, nil
+func (*node) Move(context.Context, control.MoveRequest) (api.Move, bool, error) {
+	return api.Move{}, true, nil
 }
 
-func (*node) ReplaceMember(context.Context, control.ReplaceRequest) (any, bool, error) {
-	return nil, true, nil
+func (*node) Holdings(context.Context) (redeploy.Holdings, error) { return redeploy.Holdings{}, nil }
+func (*node) DrainPlan(context.Context) (redeploy.Successors, error) {
+	return redeploy.Successors{}, nil
+}
+
+func (*node) Drain(context.Context, control.DrainRequest) (api.Drain, bool, error) {
+	return api.Drain{}, true, nil
+}
+
+func (*node) ReplaceMember(context.Context, control.ReplaceRequest) (api.Replacement, bool, error) {
+	return api.Replacement{}, true, nil
 }
 
 func auditedServer(t *testing.T, dataDir string) (addr string, log *audit.Log) {

@@ -21,6 +21,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/failshut/failshut/internal/node/redeploy"
+	"github.com/failshut/failshut/internal/ops/api"
 	"github.com/failshut/failshut/internal/ops/audit"
 )
 
@@ -33,40 +35,40 @@ type Node interface {
 	Operator
 	Router
 	Readiness() []Component
-	Gatez(scope *string) (body any, open bool, err error) // a nil scope means the whole node
-	Status() any
-	FirmView(ctx context.Context) (answer any, whole bool) // describes the whole cluster
-	Tree(q TreeQuery) (any, error)
-	Dump(path string) (any, error) // must not send a message to the actor
+	Gatez(scope *string) (body api.Gate, open bool, err error) // a nil scope means the whole node
+	Status() api.Status
+	Firm(ctx context.Context) api.Firm // describes the whole cluster
+	Tree(q TreeQuery) (api.Tree, error)
+	Dump(path string) (api.Dump, error) // must not send a message to the actor
 	// In the next three methods, whole is false if some data was unavailable.
-	Orders(q OrdersQuery) (answer any, whole bool, err error)
-	Order(ctx context.Context, id, account string) (answer any, whole bool, err error) // an empty account searches all
-	Positions(q PositionsQuery) (answer any, whole bool, err error)
-	Trip(r TripRequest) (confirm func(ctx context.Context) (answer any, confirmed bool), err error)
-	Reset(ctx context.Context, r ResetRequest) (any, error)
-	Limits(scope string) (any, error) // an empty scope lists all
-	LimitUsage() any
-	SetLimit(ctx context.Context, r LimitRequest) (any, error)
-	Tightens(r LimitRequest) bool                                 // whether r lowers an existing limit
-	Resolve(ctx context.Context, r ResolveRequest) (any, error)   // returns once the change is durable
-	Accept(ctx context.Context, r DifferenceRequest) (any, error) // returns once the change is durable
-	AdjustPosition(ctx context.Context, r AdjustRequest) (any, error)
-	ResetSession(r SessionResetRequest) (any, error)
-	RetryFeed(r FeedRetryRequest) (any, error)
-	Fence(ctx context.Context, r FenceRequest) (any, error)
+	Orders(q OrdersQuery) (answer api.Orders, whole bool, err error)
+	Order(ctx context.Context, id, account string) (answer api.Orders, whole bool, err error) // an empty account searches all
+	Positions(q PositionsQuery) (answer api.Positions, whole bool, err error)
+	Trip(r TripRequest) (confirm func(ctx context.Context) (answer api.Trip, confirmed bool), err error)
+	Reset(ctx context.Context, r ResetRequest) (api.Reset, error)
+	Limits(scope string) (api.Limits, error) // an empty scope lists all
+	LimitUsage() api.Usage
+	SetLimit(ctx context.Context, r LimitRequest) (api.LimitSet, error)
+	Tightens(r LimitRequest) bool                                            // whether r lowers an existing limit
+	Resolve(ctx context.Context, r ResolveRequest) (api.Resolution, error)   // returns once the change is durable
+	Accept(ctx context.Context, r DifferenceRequest) (api.Resolution, error) // returns once the change is durable
+	AdjustPosition(ctx context.Context, r AdjustRequest) (api.Adjustment, error)
+	ResetSession(r SessionResetRequest) (api.SessionReset, error)
+	RetryFeed(r FeedRetryRequest) (api.FeedRetry, error)
+	Fence(ctx context.Context, r FenceRequest) (api.Fence, error)
 	// In the next three methods, done is false if the result is incomplete.
-	Move(ctx context.Context, r MoveRequest) (answer any, done bool, err error)
-	Drain(ctx context.Context, r DrainRequest) (answer any, done bool, err error)
-	ReplaceMember(ctx context.Context, r ReplaceRequest) (answer any, done bool, err error)
-	Holdings(ctx context.Context) (any, error)  // reads the whole journal
-	DrainPlan(ctx context.Context) (any, error) // asks the successors
-	Cluster() any
-	AddMember(ctx context.Context, r MemberRequest) (any, error)
-	RemoveMember(ctx context.Context, r LeaveRequest) (any, error)
-	Transfer(ctx context.Context, r TransferRequest) (any, error)
-	Poison() any // lists quarantined messages
-	Release(r PoisonRequest) (any, error)
-	Discard(r PoisonRequest) (any, error)
+	Move(ctx context.Context, r MoveRequest) (answer api.Move, done bool, err error)
+	Drain(ctx context.Context, r DrainRequest) (answer api.Drain, done bool, err error)
+	ReplaceMember(ctx context.Context, r ReplaceRequest) (answer api.Replacement, done bool, err error)
+	Holdings(ctx context.Context) (redeploy.Holdings, error)    // reads the whole journal
+	DrainPlan(ctx context.Context) (redeploy.Successors, error) // asks the successors
+	Cluster() api.Cluster
+	AddMember(ctx context.Context, r MemberRequest) (api.MemberChange, error)
+	RemoveMember(ctx context.Context, r LeaveRequest) (api.MemberChange, error)
+	Transfer(ctx context.Context, r TransferRequest) (api.Transfer, error)
+	Poison() api.Poison // lists quarantined messages
+	Release(r PoisonRequest) (api.PoisonResult, error)
+	Discard(r PoisonRequest) (api.PoisonResult, error)
 	Metrics() http.Handler
 }
 

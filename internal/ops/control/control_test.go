@@ -18,13 +18,17 @@ import (
 
 	"go.uber.org/goleak"
 
+	"github.com/failshut/failshut/internal/ops/api"
 	"github.com/failshut/failshut/internal/ops/control"
+	"github.com/failshut/failshut/risk"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // node is a node that answers what it is told to.
 type node struct {
+	control.Node // nil; for the reads that no test calls
+
 	open    bool
 	trips   atomic.Int64
 	dumps   atomic.Int64
@@ -37,52 +41,52 @@ func (n *node) Readiness() []control.Component {
 	return []control.Component{{Name: "control", Ready: true, State: "ok"}, {Name: "risk", Ready: n.open, State: "starting 2.1s"}}
 }
 
-func (n *node) Gatez(scope *string) (any, bool, error) {
+func (n *node) Gatez(scope *string) (api.Gate, bool, error) {
 	if scope != nil && *scope != "good" {
-		return nil, false, errors.New("scope is \"bad\"")
+		return api.Gate{}, false, errors.New("scope is \"bad\"")
 	}
-	return map[string]any{"open": n.open}, n.open, nil
+	return api.Gate{GatezBody: risk.GatezBody{Open: n.open}}, n.open, nil
 }
-func (n *node) Status() any { return map[string]string{"schema": "failshut.status/1"} }
-func (n *node) Tree(q control.TreeQuery) (any, error) {
+func (n *node) Status() api.Status { return api.Status{Schema: "failshut.status/1"} }
+func (n *node) Tree(q control.TreeQuery) (api.Tree, error) {
 	if q.Path == "bad" {
-		return nil, &control.Problem{Status: 404, Code: "usage", Message: "nobody", Exit: 2}
+		return api.Tree{}, &control.Problem{Status: 404, Code: "usage", Message: "nobody", Exit: 2}
 	}
-	return map[string]any{"schema": "failshut.tree/1", "asked": fmt.Sprintf("%+v", q)}, nil
+	return api.Tree{Schema: "failshut.tree/1", Node: fmt.Sprintf("%+v", q)}, nil
 }
 
-func (n *node) Dump(path string) (any, error) {
+func (n *node) Dump(path string) (api.Dump, error) {
 	n.dumps.Add(1)
 	if path != "good" {
-		return nil, &control.Problem{Status: http.StatusNotFound, Code: "usage", Message: "no actor", Exit: 2}
+		return api.Dump{}, &control.Problem{Status: http.StatusNotFound, Code: "usage", Message: "no actor", Exit: 2}
 	}
-	return map[string]string{"schema": "failshut.tree.dump/1"}, nil
+	return api.Dump{Schema: "failshut.tree.dump/1"}, nil
 }
 
-func (n *node) Orders(q control.OrdersQuery) (any, bool, error) {
+func (n *node) Orders(q control.OrdersQuery) (api.Orders, bool, error) {
 	if q.Account == "bad" {
-		return nil, false, &control.Problem{Status: http.StatusNotFound, Code: "usage", Message: "no account", Exit: 2}
+		return api.Orders{}, false, &control.Problem{Status: http.StatusNotFound, Code: "usage", Message: "no account", Exit: 2}
 	}
-	return map[string]any{"schema": "failshut.orders/1", "asked": fmt.Sprintf("%+v", q)}, q.Account != "half", nil
+	return api.Orders{Schema: "failshut.orders/1", Node: fmt.Sprintf("%+v", q)}, q.Account != "half", nil
 }
 
-func (n *node) Order(ctx context.Context, id, account string) (any, bool, error) {
+func (n *node) Order(ctx context.Context, id, account string) (api.Orders, bool, error) {
 	if id == "slow" {
-		return nil, false, context.DeadlineExceeded
+		return api.Orders{}, false, context.DeadlineExceeded
 	}
 	if _, ok := ctx.Deadline(); !ok {
-		return nil, false, errors.New("a question that may take for ever")
+		return api.Orders{}, false, errors.New("a question that may take for ever")
 	}
-	return map[string]any{"schema": "failshut.orders/1", "id": id, "account": account}, true, nil
+	return api.Orders{Schema: "failshut.orders/1", Node: account + " " + id}, true, nil
 }
 
-func (n *node) Positions(q control.PositionsQuery) (any, bool, error) {
-	return map[string]any{"schema": "failshut.positions/1", "asked": fmt.Sprintf("%+v", q)}, q.Strategy != "half", nil
+func (n *node) Positions(q control.PositionsQuery) (api.Positions, bool, error) {
+	return api.Positions{Schema: "failshut.positions/1", Node: fmt.Sprintf("%+v", q)}, q.Strategy != "half", nil
 }
 
-func (n *node) Trip(r control.TripRequest) (func(context.Context) (any, bool), error) {
+func (n *node) Trip(r control.TripRequest) (func(context.Context) (api.Trip, bool), error) {
 	id := n.trips.Add(1)
-	return func(ctx context.Context) (any, bool) {
+	return func(ctx context.Context) (api.Trip, bool) {
 		if r.Mode == "slow" {
 			if n.entered != nil {
 				n.entered <- struct{}{}
@@ -92,62 +96,64 @@ func (n *node) Trip(r control.TripRequest) (func(context.Context) (any, bool), e
 				n.left <- struct{}{}
 			}
 		}
-		return map[string]any{"trip_id": id, "who": r.Who}, r.Mode != "slow"
+		return api.Trip{TripID: fmt.Sprint(id), By: r.Who}, r.Mode != "slow"
 	}, nil
 }
 
-func (n *node) Reset(_ context.Context, r control.ResetRequest) (any, error) {
+func (n *node) Reset(_ context.Context, r control.ResetRequest) (api.Reset, error) {
 	if n.block != nil {
 		n.entered <- struct{}{}
 		<-n.block
 	}
 	if r.Scope == "*/*/*" {
-		return nil, control.Precondition("TWO_PERSONS", "the firm scope needs two persons")
+		return api.Reset{}, control.Precondition("TWO_PERSONS", "the firm scope needs two persons")
 	}
-	return map[string]any{"cleared": r.Trips}, nil
+	return api.Reset{Cleared: r.Trips}, nil
 }
 
-func (n *node) Limits(scope string) (any, error) {
-	return map[string]any{"schema": "failshut.limits/1", "asked": scope}, nil
+func (n *node) Limits(string) (api.Limits, error) {
+	return api.Limits{Schema: "failshut.limits/1"}, nil
 }
 
-func (n *node) SetLimit(_ context.Context, r control.LimitRequest) (any, error) {
-	return map[string]any{"schema": "failshut.limits.set/1", "asked": fmt.Sprintf("%+v", r)}, nil
+func (n *node) SetLimit(context.Context, control.LimitRequest) (api.LimitSet, error) {
+	return api.LimitSet{Schema: "failshut.limits.set/1"}, nil
 }
 
 func (n *node) Tightens(r control.LimitRequest) bool { return r.Value == "lower" }
 
-func (n *node) Resolve(_ context.Context, r control.ResolveRequest) (any, error) {
-	return map[string]any{"schema": "failshut.orders.resolve/1", "asked": fmt.Sprintf("%+v", r)}, nil
+func (n *node) Resolve(context.Context, control.ResolveRequest) (api.Resolution, error) {
+	return api.Resolution{Schema: "failshut.orders.resolve/1"}, nil
 }
 
-func (n *node) AdjustPosition(_ context.Context, r control.AdjustRequest) (any, error) { return r, nil }
-
-func (n *node) Accept(_ context.Context, r control.DifferenceRequest) (any, error) {
-	return map[string]any{"schema": "failshut.orders.resolve/1", "asked": fmt.Sprintf("%+v", r)}, nil
+func (n *node) AdjustPosition(_ context.Context, r control.AdjustRequest) (api.Adjustment, error) {
+	return api.Adjustment{ID: r.ID}, nil
 }
 
-func (n *node) Cluster() any { return map[string]string{"schema": "failshut.cluster.peers/1"} }
-
-func (n *node) AddMember(_ context.Context, r control.MemberRequest) (any, error) {
-	return map[string]string{"schema": "failshut.cluster.change/1", "id": r.ID}, nil
+func (n *node) Accept(context.Context, control.DifferenceRequest) (api.Resolution, error) {
+	return api.Resolution{Schema: "failshut.orders.resolve/1"}, nil
 }
 
-func (n *node) RemoveMember(_ context.Context, r control.LeaveRequest) (any, error) {
-	return map[string]string{"schema": "failshut.cluster.change/1", "id": r.ID}, nil
+func (n *node) Cluster() api.Cluster { return api.Cluster{Schema: "failshut.cluster.peers/1"} }
+
+func (n *node) AddMember(_ context.Context, r control.MemberRequest) (api.MemberChange, error) {
+	return api.MemberChange{Schema: "failshut.cluster.change/1", ID: r.ID}, nil
 }
 
-func (n *node) Transfer(context.Context, control.TransferRequest) (any, error) {
-	return map[string]string{"schema": "failshut.cluster.transfer/1"}, nil
+func (n *node) RemoveMember(_ context.Context, r control.LeaveRequest) (api.MemberChange, error) {
+	return api.MemberChange{Schema: "failshut.cluster.change/1", ID: r.ID}, nil
 }
 
-func (n *node) Poison() any { return map[string]string{"schema": "failshut.poison/1"} }
-func (n *node) Release(r control.PoisonRequest) (any, error) {
-	return map[string]string{"did": "release " + r.ID + " " + r.Who}, nil
+func (n *node) Transfer(context.Context, control.TransferRequest) (api.Transfer, error) {
+	return api.Transfer{Schema: "failshut.cluster.transfer/1"}, nil
 }
 
-func (n *node) Discard(r control.PoisonRequest) (any, error) {
-	return map[string]string{"did": "discard " + r.ID + " " + r.Who}, nil
+func (n *node) Poison() api.Poison { return api.Poison{Schema: "failshut.poison/1"} }
+func (n *node) Release(r control.PoisonRequest) (api.PoisonResult, error) {
+	return api.PoisonResult{State: "release " + r.ID + " " + r.Who}, nil
+}
+
+func (n *node) Discard(r control.PoisonRequest) (api.PoisonResult, error) {
+	return api.PoisonResult{State: "discard " + r.ID + " " + r.Who}, nil
 }
 
 func (n *node) Metrics() http.Handler {
@@ -258,11 +264,11 @@ func TestHealth(t *testing.T) {
 		{"/readyz?verbose", false, 503, "[+]control ok\n[-]risk starting 2.1s\nreadyz failed\n"},
 		{"/readyz?exclude=risk", false, 200, "readyz ok\n"},
 		{"/readyz", true, 200, "readyz ok\n"},
-		{"/gatez", false, 503, "{\"open\":false}\n"},
-		{"/gatez", true, 200, "{\"open\":true}\n"},
+		{"/gatez", false, 503, `"open":false`},
+		{"/gatez", true, 200, `"open":true`},
 		{"/gatez?scope=bad", true, 400, `"code":"usage"`},
 		{"/gatez?scope=", true, 400, `"code":"usage"`},
-		{"/gatez?scope=good", true, 200, "{\"open\":true}\n"},
+		{"/gatez?scope=good", true, 200, `"open":true`},
 		{"/nothing", true, 404, `"code":"usage"`},
 	} {
 		n.open = c.open

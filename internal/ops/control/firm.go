@@ -6,8 +6,8 @@ import "net/http"
 const FirmSchema = "failshut.firm/1"
 
 func (s *Server) firm(r *http.Request) (any, bool, error) {
-	body, whole := s.node.FirmView(r.Context())
-	return body, whole, nil
+	firm := s.node.Firm(r.Context())
+	return firm, firm.Complete, nil
 }
 
 // gate serves the gate state of a scope. Unlike /gatez it is not a health check: it covers accounts on

@@ -47,12 +47,10 @@ func (s *Server) gatez(w http.ResponseWriter, r *http.Request) {
 	}
 	// Health checks need no token, but only a viewer may read who tripped the gate and why.
 	if id, problem := s.authenticate(r); problem != nil || !id.may(Viewer) || sameOrigin(r) != nil {
-		if b, ok := body.(interface{ Redacted() any }); ok {
-			body = b.Redacted()
-		}
+		body = body.Redacted()
 	}
 	status := http.StatusServiceUnavailable
-	if b, ok := body.(interface{ StandsBy() bool }); open || ok && r.URL.Query().Get("standby") == "ok" && b.StandsBy() {
+	if open || r.URL.Query().Get("standby") == "ok" && body.StandsBy() {
 		status = http.StatusOK
 	}
 	s.write(w, status, body)

@@ -5,11 +5,12 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/failshut/failshut/internal/ops/api"
 	"github.com/failshut/failshut/internal/ops/control"
 )
 
-func (*node) SendMessage(_ context.Context, r control.MessageRequest) (any, bool, error) {
-	return map[string]string{"got": string(r.Payload())}, true, nil
+func (*node) SendMessage(_ context.Context, r control.MessageRequest) (api.Message, bool, error) {
+	return api.Message{Reply: r.Payload()}, true, nil
 }
 
 func TestMessageRouteChecksRoleAndBody(t *testing.T) {
@@ -20,7 +21,7 @@ func TestMessageRouteChecksRoleAndBody(t *testing.T) {
 		status int
 		want   string
 	}{
-		{"all-token", map[string]any{"topic": "t", "data": []int{1}}, 200, `"got":"[1]"`},
+		{"all-token", map[string]any{"topic": "t", "data": []int{1}}, 200, `"reply":[1]`},
 		{"vera-token", map[string]any{"topic": "t"}, 403, "trader or risk"},
 		{"all-token", map[string]any{"data": 1}, 400, "no topic"},
 		{"all-token", map[string]any{"topic": "t", "data": 1, "text": "1"}, 400, "either data or text"},

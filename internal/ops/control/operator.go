@@ -1,6 +1,10 @@
 package control
 
-import "context"
+import (
+	"context"
+
+	"github.com/failshut/failshut/internal/ops/api"
+)
 
 // Schemas of the responses to the requests below.
 const (
@@ -57,15 +61,15 @@ type FlattenRequest struct {
 // Operator is the part of a Node that runs strategies. A false result means that the work is
 // unfinished.
 type Operator interface {
-	Strategies() any
-	StopStrategy(context.Context, StopRequest) (any, bool, error)
-	StartStrategy(context.Context, Operation) (any, bool, error)
-	SetParams(context.Context, ParamsRequest) (any, bool, error)
+	Strategies() api.Strategies
+	StopStrategy(context.Context, StopRequest) (api.StrategyChange, bool, error)
+	StartStrategy(context.Context, Operation) (api.StrategyChange, bool, error)
+	SetParams(context.Context, ParamsRequest) (api.StrategyChange, bool, error)
 	// SendMessage returns an error only if the handler was not called, because a retry of a failed
 	// request runs again.
-	SendMessage(context.Context, MessageRequest) (answer any, handled bool, err error)
-	CancelOrder(context.Context, CancelRequest) (any, bool, error)
-	Flatten(context.Context, FlattenRequest) (any, bool, error)
+	SendMessage(context.Context, MessageRequest) (answer api.Message, handled bool, err error)
+	CancelOrder(context.Context, CancelRequest) (api.Cancel, bool, error)
+	Flatten(context.Context, FlattenRequest) (api.Flatten, bool, error)
 }
 
 // FeedRetrySchema identifies the response to a FeedRetryRequest.

@@ -5,29 +5,30 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/failshut/failshut/internal/ops/api"
 	"github.com/failshut/failshut/internal/ops/control"
 )
 
-func (*node) Strategies() any { return nil }
+func (*node) Strategies() api.Strategies { return api.Strategies{} }
 
-func (*node) StopStrategy(context.Context, control.StopRequest) (any, bool, error) {
-	return nil, true, nil
+func (*node) StopStrategy(context.Context, control.StopRequest) (api.StrategyChange, bool, error) {
+	return api.StrategyChange{}, true, nil
 }
 
-func (*node) StartStrategy(context.Context, control.Operation) (any, bool, error) {
-	return nil, true, nil
+func (*node) StartStrategy(context.Context, control.Operation) (api.StrategyChange, bool, error) {
+	return api.StrategyChange{}, true, nil
 }
 
-func (*node) SetParams(context.Context, control.ParamsRequest) (any, bool, error) {
-	return nil, true, nil
+func (*node) SetParams(context.Context, control.ParamsRequest) (api.StrategyChange, bool, error) {
+	return api.StrategyChange{}, true, nil
 }
 
-func (*node) CancelOrder(context.Context, control.CancelRequest) (any, bool, error) {
-	return nil, true, nil
+func (*node) CancelOrder(context.Context, control.CancelRequest) (api.Cancel, bool, error) {
+	return api.Cancel{}, true, nil
 }
 
-func (*node) Flatten(context.Context, control.FlattenRequest) (any, bool, error) {
-	return nil, true, nil
+func (*node) Flatten(context.Context, control.FlattenRequest) (api.Flatten, bool, error) {
+	return api.Flatten{}, true, nil
 }
 
 func TestOperatorRoutesNeedRoleAndReason(t *testing.T) {

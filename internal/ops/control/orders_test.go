@@ -22,7 +22,7 @@ func TestOrderAndPositionQueriesAreValidated(t *testing.T) {
 		"/api/v1/orders?limit=0":                {400, `limit is \"0\", want 1 to 10000 orders`},
 		"/api/v1/orders?limit=10001":            {400, "10001"},
 		"/api/v1/orders?limit=some":             {400, "some"},
-		"/api/v1/orders/@V%2F1?account=A1":      {200, `"account":"A1","id":"@V/1"`},
+		"/api/v1/orders/@V%2F1?account=A1":      {200, "A1 @V/1"},
 		"/api/v1/orders/X?open=true":            {400, "open"},
 		"/api/v1/orders/slow":                   {504, `"exit":4`},
 		"/api/v1/positions":                     {200, "failshut.positions/1"},

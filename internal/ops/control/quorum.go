@@ -3,6 +3,8 @@ package control
 import (
 	"fmt"
 	"strings"
+
+	"github.com/failshut/failshut/internal/ops/api"
 )
 
 // MemberHealth is the part of a member in GET /api/v1/cluster that shows whether it can vote. Every
@@ -19,16 +21,9 @@ type MemberHealth struct {
 // stalledMS is the age of a disk write from which its member counts as unable to vote.
 const stalledMS = 1000
 
-// StopEffect says whether the cluster would have a quorum without a node.
-type StopEffect struct {
-	LosesQuorum   bool     `json:"loses_quorum"`
-	MissingVoters []string `json:"missing_voters"`
-	Warning       string   `json:"warning"` // empty unless LosesQuorum
-}
-
 // EffectOfStop returns the effect of stopping the member id.
-func EffectOfStop(id string, members []MemberHealth) StopEffect {
-	e := StopEffect{MissingVoters: []string{}}
+func EffectOfStop(id string, members []MemberHealth) api.StopEffect {
+	e := api.StopEffect{MissingVoters: []string{}}
 	voters, left, votes := 0, 0, false
 	for _, m := range members {
 		switch {

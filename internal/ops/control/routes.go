@@ -26,10 +26,10 @@ func (s *Server) routes() []route {
 		{"GET /readyz", s.all, ignoreSlot(s.readyz)},
 		{"GET /metrics", s.all, s.restricted(Viewer, metrics)},
 		{"GET /api/v1/watch", s.watches, ignoreSlot(s.viewer(s.watch))},
-		{"GET /api/v1/orders/{id}", s.all, s.query(s.routedReader("/api/v1/orders/{id}", s.order))},
-		{"GET /api/v1/traces/{id}", s.all, s.query(s.routedReader("/api/v1/traces/{id}", s.trace))},
+		s.get("/api/v1/orders/{id}", s.order),
+		s.get("/api/v1/traces/{id}", s.trace),
 		{"GET /api/v1/node/holdings", s.auditReads, s.query(local(n.Holdings))},
-		{"GET /api/v1/node/plan", s.all, s.query(local(n.DrainPlan))},
+		s.get("/api/v1/node/plan", local(n.DrainPlan)),
 		{"POST /api/v1/tree/dump", s.all, s.auditedRead(trader, s.dump)},
 
 		{"POST /api/v1/trips", s.urgent, s.mutate(stoppers, s.trip)},
@@ -68,7 +68,7 @@ func (s *Server) routes() []route {
 		table = append(table, route{"GET /api/v1/" + path, s.all, s.query(read)})
 	}
 	if s.cfg.Audit != nil {
-		table = append(table, route{"GET /api/v1/audit", s.all, s.query(s.routedReader("/api/v1/audit", s.readAudit))})
+		table = append(table, s.get("/api/v1/audit", s.readAudit))
 	}
 	if s.cfg.Backup != nil {
 		table = append(table, route{"POST /api/v1/backups", s.all, s.backupHandler()})
@@ -98,19 +98,26 @@ func (s *Server) routes() []route {
 	return table
 }
 
+// get returns the endpoint of a read by a viewer. The Router decides which members serve it.
+func (s *Server) get(path string, read reader) route {
+	return route{"GET " + path, s.all, s.query(s.routedReader(path, read))}
+}
+
 // local adapts a read that takes no parameters, and concerns only the node that gets it.
-func local(read func(context.Context) (any, error)) reader {
+func local[A any](read func(context.Context) (A, error)) reader {
 	return func(r *http.Request) (any, bool, error) {
 		body, err := read(r.Context())
 		return body, true, err
 	}
 }
 
+// always adapts a read that takes no parameters and cannot fail.
+func always[A any](get func() A) reader {
+	return func(*http.Request) (any, bool, error) { return get(), true, nil }
+}
+
 // snapshots returns the endpoints that read only published snapshots, by their path below /api/v1.
 func (s *Server) snapshots() map[string]reader {
-	always := func(get func() any) reader {
-		return func(*http.Request) (any, bool, error) { return get(), true, nil }
-	}
 	readers := map[string]reader{
 		"status": always(s.node.Status), "cluster": always(s.node.Cluster), "poison": always(s.node.Poison),
 		"tree": s.tree, "orders": s.orders, "positions": s.positions, "limits": s.limits, "gate": s.gate,

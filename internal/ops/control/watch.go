@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/failshut/failshut/internal/ops/api"
 )
 
 const (
@@ -31,7 +33,7 @@ type watchEvent struct {
 	Who       string         `json:"who"`
 	Roles     []Role         `json:"roles"`
 	Demo      bool           `json:"demo"`
-	Gate      any            `json:"gate"`
+	Gate      api.Gate       `json:"gate"`
 	Parts     map[string]any `json:"parts"` // the response or error of each requested endpoint
 }
 

@@ -37,7 +37,7 @@ func printedViews(t *testing.T, p *nodetest.Process) (status, gate, anonymous st
 		t.Fatal(err)
 	}
 	collapse := func(s string) string { return strings.Join(strings.Fields(s), " ") }
-	return collapse(string(summary)), collapse(table.String()), string(encode(answer.(interface{ Redacted() any }).Redacted()))
+	return collapse(string(summary)), collapse(table.String()), string(encode(answer.Redacted()))
 }
 
 // wantInView checks a view. A want that starts with "!" must be absent.

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/feeds"
-	"github.com/failshut/failshut/internal/ops/admin"
 	"github.com/failshut/failshut/internal/testing/nodetest"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/strategy"
@@ -367,7 +366,7 @@ func TestLateRebalanceSellsAndPages(t *testing.T) {
 				if bought := r.Holding(stock(1)) != "holds 0"; bought != tc.buys {
 					t.Errorf("the second stock %s, want a purchase: %t", r.Holding(stock(1)), tc.buys)
 				}
-				unreached := r.node().Admin.Status().(admin.StatusResponse).Accounts[0].Targets.Unreached
+				unreached := r.node().Admin.Status().Accounts[0].Targets.Unreached
 				if pages := len(unreached) == 1 && unreached[0].Kind == "hedge" && unreached[0].Alert; pages == tc.buys {
 					t.Errorf("unreached targets: %+v", unreached)
 				}

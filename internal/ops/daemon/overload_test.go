@@ -11,7 +11,7 @@ import (
 
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/internal/cli/command"
-	"github.com/failshut/failshut/internal/ops/admin"
+	"github.com/failshut/failshut/internal/ops/api"
 	"github.com/failshut/failshut/internal/ops/control"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/strategy"
@@ -56,15 +56,15 @@ func (c *onCall) asJSON(v any) []byte {
 	return text
 }
 
-func (c *onCall) loadOf(name string) admin.StrategyLoad {
+func (c *onCall) loadOf(name string) api.StrategyLoad {
 	c.t.Helper()
-	for _, s := range c.node().Admin.Status().(admin.StatusResponse).Strategies {
+	for _, s := range c.node().Admin.Status().Strategies {
 		if s.Name == name {
 			return s.StrategyLoad
 		}
 	}
 	c.t.Fatalf("the status lacks strategy %s", name)
-	return admin.StrategyLoad{}
+	return api.StrategyLoad{}
 }
 
 func (c *onCall) expectLag(name string, want time.Duration) {
@@ -80,7 +80,7 @@ func (c *onCall) expectUnhealthy(want ...string) {
 	tree, err := c.node().Admin.Tree(control.TreeQuery{Unhealthy: true})
 	c.must(err)
 	var got []string
-	for _, n := range tree.(admin.TreeResponse).Nodes {
+	for _, n := range tree.Nodes {
 		got = append(got, n.Path)
 		if n.StrategyLoad == nil || n.LagMS == 0 || n.Dropped == 0 {
 			c.t.Errorf("%s shows the load %+v, want a lag and dropped events", n.Path, n.StrategyLoad)
@@ -120,8 +120,8 @@ func TestDroppedTradesPage(t *testing.T) {
 
 		c.expectPages(3*time.Minute, "resolved "+overloadPage("slow"))
 		c.expectUnhealthy()
-		want := admin.StrategyLoad{Dropped: uint64(seconds*rate - slow.handled.Load())}
-		if got := c.loadOf("slow"); got != want || want.Dropped < 8192 || c.loadOf("quick") != (admin.StrategyLoad{}) {
+		want := api.StrategyLoad{Dropped: uint64(seconds*rate - slow.handled.Load())}
+		if got := c.loadOf("slow"); got != want || want.Dropped < 8192 || c.loadOf("quick") != (api.StrategyLoad{}) {
 			c.t.Errorf("slow shows %+v and quick %+v, want %+v and nothing", got, c.loadOf("quick"), want)
 		}
 		metrics, err := c.node().Metrics().Snapshot()
@@ -238,7 +238,7 @@ func TestConflatedQuotesAreNoOverload(t *testing.T) {
 		c.addSluggish("idle", 0, 0)
 		c.start()
 		c.expectPages(time.Minute)
-		if got := c.loadOf("quoter"); got.LagMS > 2000 || got.Dropped > 0 || c.loadOf("idle") != (admin.StrategyLoad{}) {
+		if got := c.loadOf("quoter"); got.LagMS > 2000 || got.Dropped > 0 || c.loadOf("idle") != (api.StrategyLoad{}) {
 			c.t.Errorf("quoter shows %+v and idle %+v, want no lag or drops", got, c.loadOf("idle"))
 		}
 	})

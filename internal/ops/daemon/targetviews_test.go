@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/internal/node/targets"
-	"github.com/failshut/failshut/internal/ops/admin"
+	"github.com/failshut/failshut/internal/ops/api"
 	"github.com/failshut/failshut/internal/ops/control"
 	"github.com/failshut/failshut/internal/testing/tier"
 	"github.com/failshut/failshut/market"
@@ -15,10 +15,10 @@ import (
 )
 
 // wantTargets compares the targets in the node's status and in the firm view, and returns the status.
-func (r *trader) wantTargets(want ...string) admin.StatusResponse {
+func (r *trader) wantTargets(want ...string) api.Status {
 	r.t.Helper()
 	svc := r.node().Admin
-	status := svc.Status().(admin.StatusResponse)
+	status := svc.Status()
 	for _, l := range []targets.List{status.Accounts[0].Targets, *svc.Firm(r.t.Context()).Accounts[0].Targets} {
 		var got []string
 		for _, x := range l.Waiting {

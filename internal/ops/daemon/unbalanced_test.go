@@ -5,7 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/failshut/failshut/internal/ops/admin"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/strategy"
 )
@@ -23,7 +22,7 @@ func (r *laggard) unbalance() {
 
 func (r *laggard) expectUnbalanced(want bool) {
 	r.t.Helper()
-	all := r.node().Admin.Status().(admin.StatusResponse).Accounts[0].Targets.Unreached
+	all := r.node().Admin.Status().Accounts[0].Targets.Unreached
 	if got := len(all) == 1 && all[0].Kind == "hedge" && all[0].Alert; got != want || len(all) > 0 && !want {
 		r.t.Fatalf("unreached targets: %+v, want an alert for a hedge: %t", all, want)
 	}

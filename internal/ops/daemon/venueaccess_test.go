@@ -11,7 +11,7 @@ import (
 
 	"github.com/coder/websocket"
 
-	"github.com/failshut/failshut/internal/ops/admin"
+	"github.com/failshut/failshut/internal/ops/api"
 	"github.com/failshut/failshut/internal/testing/nodetest"
 	"github.com/failshut/failshut/internal/util/condition"
 	"github.com/failshut/failshut/market"
@@ -59,7 +59,7 @@ func (r *trader) staysSuspended(d time.Duration, code condition.Code, text strin
 		if c.Code != code || c.Since != since || !strings.Contains(c.Text, text) {
 			r.t.Fatalf("condition = %+v, want %s since %s with %q", c, code, since, text)
 		}
-		if shown.State == admin.AccountTrading || string(shown.Reason) != string(code) {
+		if shown.State == api.AccountTrading || string(shown.Reason) != string(code) {
 			r.t.Fatalf("status shows the account as %s because of %q, want it restricted by %s", shown.State, shown.Reason, code)
 		}
 	}

@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/failshut/failshut/internal/ops/admin"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
@@ -65,7 +64,7 @@ func TestStrategyTradesOnTwoVenuesAndRecovers(t *testing.T) {
 	}
 	r.until("status to show both positions", func() bool {
 		var got []string
-		for _, a := range r.service.Status().(admin.StatusResponse).Accounts {
+		for _, a := range r.service.Status().Accounts {
 			got = append(got, fmt.Sprint(a.Account, " ", a.Venue, " ", a.Positions))
 		}
 		return slices.Equal(got, []string{"E1 EAST [{BTCUSDT 3}]", "W1 WEST [{BTCUSDT 3}]"})

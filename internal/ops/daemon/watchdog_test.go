@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/feeds"
-	"github.com/failshut/failshut/internal/ops/admin"
 	"github.com/failshut/failshut/internal/ops/control"
 	"github.com/failshut/failshut/internal/testing/nodetest"
 	"github.com/failshut/failshut/market"
@@ -284,7 +283,7 @@ func (s *hanger) expectExit(r *trader) {
 func (r *trader) unhealthy() (rows []string) {
 	answer, err := r.node().Admin.Tree(control.TreeQuery{Unhealthy: true})
 	r.must(err)
-	for _, n := range answer.(admin.TreeResponse).Nodes {
+	for _, n := range answer.Nodes {
 		rows = append(rows, fmt.Sprint(n.Path, " ", n.Status, " ", len(n.Zombies)))
 	}
 	return rows
