@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/failshut/failshut/internal/storage/binenc"
+	"github.com/failshut/failshut/internal/util/attribution"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
 )
@@ -20,7 +21,7 @@ func newPage(orders []*order) *page {
 	p := &page{number: orders[0].pageNumber(), firstExec: firstExecOf(orders)}
 	c := pageCoder{page: p}
 	c.Buf = make([]byte, 0, 64*len(orders))
-	c.dated = slices.ContainsFunc(orders, (*order).hasTimes)
+	c.dated = slices.ContainsFunc(orders, (*order).needsDatedPage)
 	c.head(len(orders))
 	previous := &order{serial: p.number * pageOrders}
 	for _, o := range orders {
@@ -92,7 +93,7 @@ func (r *pageReader) decode(p *page) ([]*order, error) {
 type pageCoder struct {
 	binenc.Codec
 	page  *page
-	dated bool // the executions have times
+	dated bool // the orders have attributions, and the executions have times
 
 	bitsAt int  // when writing, the position of the current byte of bits
 	bits   byte // when reading, that byte
@@ -119,8 +120,8 @@ func (c *pageCoder) head(orders int) int {
 	return n
 }
 
-func (o *order) hasTimes() bool {
-	return slices.ContainsFunc(o.execs, func(e execution) bool { return e.time != 0 })
+func (o *order) needsDatedPage() bool {
+	return o.isAttributed() || slices.ContainsFunc(o.execs, func(e execution) bool { return e.time != 0 })
 }
 
 func (c *pageCoder) order(o, previous *order) {
@@ -137,6 +138,15 @@ func (c *pageCoder) order(o, previous *order) {
 	c.requests(o, previous)
 	c.reports(o, previous)
 	c.times(o, previous)
+	if c.dated {
+		c.attribution(&o.attribution, &previous.attribution)
+	}
+}
+
+func (c *pageCoder) attribution(a, previous *attribution.Order) {
+	counter(c, &a.Cause, previous.Cause)
+	amount(c, &a.Bid, previous.Bid)
+	amount(c, &a.Ask, a.Bid+previous.Ask-previous.Bid)
 }
 
 func (c *pageCoder) terms(n, previous *New) {

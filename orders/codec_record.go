@@ -6,6 +6,7 @@ import (
 
 	"github.com/failshut/failshut/internal/journal"
 	"github.com/failshut/failshut/internal/storage/binenc"
+	"github.com/failshut/failshut/internal/util/attribution"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
 )
@@ -22,8 +23,8 @@ const (
 )
 
 // Record versions. Version 2 adds the tags from tagMissed on, version 3 those from tagChangeStop on
-// and the flags in the order type, version 4 those from tagStop on, and version 5 tagDated. Older
-// tags have the same layout in all versions.
+// and the flags in the order type, version 4 those from tagStop on, and version 5 those from tagDated on.
+// Older tags have the same layout in all versions.
 const (
 	recordVersion       = 5
 	plainRecordVersion  = 4 // written for every other tag, so that older standbys can read it
@@ -81,6 +82,7 @@ const (
 	tagExitsTrail // an exitsSet with a trailing distance
 	tagCommit
 	tagDated // a time, followed by the tag and fields of a Report
+	tagCreateAttributed
 )
 
 // coder reads or writes one record body. Sharing the code keeps both directions consistent.
@@ -115,7 +117,7 @@ func timeOf(in Input) market.Timestamp {
 
 // versionOf returns the lowest record version that can represent in.
 func versionOf(in Input) uint8 {
-	if timeOf(in) != 0 {
+	if c, ok := in.(Create); ok && c.attribution.Cause != attribution.Unknown || timeOf(in) != 0 {
 		return recordVersion
 	}
 	return plainRecordVersion
@@ -164,6 +166,9 @@ func (c *coder) datedReport() Input {
 func kindOf(in Input) (journal.Kind, tag) {
 	switch v := in.(type) {
 	case Create:
+		if v.attribution.Cause != attribution.Unknown {
+			return KindIntent, tagCreateAttributed
+		}
 		return KindIntent, tagCreate
 	case Change:
 		if v.StopPrice != 0 {
@@ -265,9 +270,12 @@ func kindOf(in Input) (journal.Kind, tag) {
 // input reads or writes the fields of the input with tag t. in is nil when reading.
 func (c *coder) input(t tag, in Input) Input {
 	switch t {
-	case tagCreate:
+	case tagCreate, tagCreateAttributed:
 		v, _ := in.(Create)
 		c.create(&v)
+		if t == tagCreateAttributed {
+			c.attribution(&v.attribution)
+		}
 		return coded(c, in, &v)
 	case tagCommit:
 		v, _ := in.(commitPart)
@@ -410,6 +418,15 @@ func (c *coder) create(v *Create) {
 	c.cause(&v.Cause)
 	number64(c, &v.TTL)
 	c.bool(&v.Held)
+}
+
+// attribution reads or writes a cause and, unless that is unknown, the quote.
+func (c *coder) attribution(v *attribution.Order) {
+	small(c, &v.Cause)
+	if v.Cause != attribution.Unknown {
+		number64(c, &v.Bid)
+		number64(c, &v.Ask)
+	}
 }
 
 // Extensions of the stored side byte: the value for a short sale, and a flag that an extra field

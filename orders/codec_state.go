@@ -18,7 +18,7 @@ import (
 // Versions 5 to 10 each append fields to the version before, which is still read.
 const (
 	stateVersion        = 10
-	undatedStateVersion = 9 // written for a state without times of executions
+	undatedStateVersion = 9 // written for a state without times of executions or attributions
 	plainStateVersion   = 8 // written for a state without commits either
 	oldestStateVersion  = 4
 )
@@ -318,9 +318,10 @@ func (s *stateCoder) sinceVersion8(m *Machine) {
 	}
 }
 
-// sinceVersion10 covers the times of executions. A page has its own.
+// sinceVersion10 covers the attributions of orders and the times of executions. A page has its own.
 func (s *stateCoder) sinceVersion10(m *Machine) {
 	for _, o := range m.orders {
+		s.attribution(&o.attribution)
 		for i := range o.execs {
 			number64(&s.coder, &o.execs[i].time)
 		}

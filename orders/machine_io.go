@@ -3,6 +3,7 @@ package orders
 import (
 	"time"
 
+	"github.com/failshut/failshut/internal/util/attribution"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
 )
@@ -24,6 +25,8 @@ type Create struct {
 	Cause risk.Cause    // idempotency key; zero for none
 	TTL   time.Duration // maximum age when sent; 0 means no limit
 	Held  bool          // needs [Arm] before it can be sent
+
+	attribution attribution.Order
 }
 
 // Arm is the input that tells the order state machine that a request which was held back (created

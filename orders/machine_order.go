@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/failshut/failshut/internal/util/attribution"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
 )
@@ -47,6 +48,8 @@ type order struct {
 	lostAs    lostState // set by lostOrders, and not journalled
 
 	difference uint64 // Difference.Number of a foreign order, otherwise 0
+
+	attribution attribution.Order // of its first request; a replace keeps it
 
 	serial        uint64 // position in the order of creation
 	seen          seenReports

@@ -44,6 +44,8 @@ func (m *Machine) create(c *Create) {
 	o := newOrder()
 	o.New, o.cause, o.ttl, o.qty, o.px, o.w, o.round = c.New, c.Cause, c.TTL, c.Qty, c.Price, wSent, m.round
 	o.reqs = append(o.reqs, request{id: c.ID, kind: kindNew, ev: journalled, qty: c.Qty, px: c.Price, held: c.Held})
+	o.attribution = c.attribution
+	m.dated = m.dated || o.isAttributed()
 	m.add(o)
 	m.ids.Set(c.ID, o)
 	if c.Cause != (risk.Cause{}) {

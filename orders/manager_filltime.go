@@ -22,7 +22,7 @@ func (m *Manager) settleTime(r *Report) bool {
 	case stated == 0:
 	case r.Type != ExecTrade && r.Type != ExecCorrect && r.Type != ExecBust:
 		r.Time = 0
-	case !m.machine.dated && m.deps.OlderMembers != nil && m.deps.OlderMembers():
+	case m.holdsBackNewFormat():
 		r.Time = 0
 	default:
 		live := m.machine.session == sessionOpen && !r.PossDup && !r.PossResend

@@ -170,6 +170,7 @@ func (m *Manager) appendIntent(w *pending, held, ahead bool) {
 	m.stops.guard(&in)
 	c := &m.creating
 	c.New, c.Cause, c.TTL, c.Held = newOf(&in), in.Cause, in.TTL, held
+	c.attribution = m.attribute(&in)
 	lsn, err := m.append(c)
 	if err != nil {
 		if ahead {

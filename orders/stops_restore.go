@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/failshut/failshut/internal/util/attribution"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
 )
@@ -218,6 +219,7 @@ func (s *guardedStop) intent(cause risk.Cause, whole market.Qty) risk.Intent {
 	return risk.Intent{
 		Cause: cause, Strategy: s.Strategy, Instrument: s.Instrument, Side: s.Side, Type: market.Stop, TIF: s.TIF, Qty: s.Qty,
 		Price: s.Price, StopPrice: s.StopPrice, ReduceOnly: s.ReduceOnly, Confirm: s.confirm, Parent: s.Parent, Whole: whole,
+		Attribution: attribution.Order{Cause: attribution.Stop},
 	}
 }
 

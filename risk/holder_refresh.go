@@ -248,6 +248,9 @@ func (h *Holder) publish(l *ledger) {
 		if e := l.accounts[string(name)]; e != nil {
 			a.Owner = e.owner
 		}
+		if e := h.engine.machine.vacancies.accounts[string(name)]; e != nil {
+			a.VacantSince = market.Timestamp(e.since)
+		}
 		if e := h.sessions[name]; e != nil {
 			a.Session = e.up
 			if e.report != nil {

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"time"
 
+	"github.com/failshut/failshut/internal/util/attribution"
 	"github.com/failshut/failshut/market"
 )
 
@@ -65,6 +66,9 @@ type Intent struct {
 	// Exemption is set on an operator's order that closes a position. It has an effect only on a new
 	// order with ReduceOnly set.
 	Exemption *Exemption
+	// Attribution is journalled with a new order, for reports. The runtime sets it, and the gate
+	// ignores it.
+	Attribution attribution.Order
 }
 
 // Amends identifies the live order that a cancel/replace request ([Intent]) modifies. The request's

@@ -36,6 +36,7 @@ type ownerHistory struct {
 	inc      uint64
 	change   fitness.Change // the latest
 	measured int64          // clock up to which the vacancy has been measured
+	since    int64          // clock at which the latest vacancy began; 0 if the replica has not seen that
 }
 
 // applied follows a command that the ledger has accepted.
@@ -82,6 +83,7 @@ func (v *vacancies) followOwners(l *ledger, c body) {
 			a.Latest = 0
 			if n := l.nodes[a.owner]; n == nil || n.inc != a.inc { // otherwise it was a planned move
 				a.Vacant, a.measured, v.open = true, max(a.measured, v.renewed[a.owner]), append(v.open, a)
+				a.since = a.measured
 			}
 		}
 		if a.owner != "" && a.owner != now.owner {

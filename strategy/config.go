@@ -8,6 +8,7 @@ import (
 	"github.com/failshut/failshut/internal/backfill"
 	"github.com/failshut/failshut/internal/children"
 	"github.com/failshut/failshut/internal/replay"
+	"github.com/failshut/failshut/internal/util/activity"
 	"github.com/failshut/failshut/internal/util/calls"
 	"github.com/failshut/failshut/internal/util/commit"
 	"github.com/failshut/failshut/internal/util/outside"
@@ -166,6 +167,8 @@ type Events struct {
 	// Plotted receives each value of Context.Plot. PlotDropped receives the first name that it drops.
 	Plotted     func(name, plot string, value float64)
 	PlotDropped func(name, plot string)
+	// RecordLapse receives each request that has ended without its trade. It is runtime plumbing.
+	RecordLapse func(activity.Lapse)
 }
 
 // Routing describes what a strategy's account and venue support.

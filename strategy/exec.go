@@ -243,6 +243,7 @@ func (x *exec) setExits(entry Decision, stopLoss, takeProfit market.Price) {
 
 // requestExit buffers an order of a bracket. The checks of the user's requests do not apply to it.
 func (x *exec) requestExit(in risk.Intent, d Decision) {
+	in.Attribution = x.exitAttribution(&in)
 	x.effects = append(x.effects, effect{intent: in, decision: d, ofBracket: true})
 }
 

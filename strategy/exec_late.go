@@ -388,6 +388,7 @@ func (x *exec) reportLate(e OrderEvent) {
 	e.Reason = endedLate
 	x.events.addRefusal(e)
 	x.countLate(e.Instrument)
+	x.recordLapse(e.Instrument, e.Side, e.Qty, endedLate)
 }
 
 // countLate counts and logs one late entry. It is no part of a flood: it burdens no other strategy, and the

@@ -40,6 +40,7 @@ func (x *exec) situation(a *goalState) (now situation) {
 		now.order = x.workingOf(a)
 	}
 	q, known := x.cfg.World.Quote(a.key.instrument)
+	x.noteQuote(a.key.instrument, &q)
 	gate := x.cfg.World.Gate(a.key.instrument)
 	mode := gate.Mode
 	if a.stands() {

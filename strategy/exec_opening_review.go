@@ -321,6 +321,7 @@ func (op *opening) lapse(o *openingOrder, reason string) {
 		return
 	}
 	op.alert(o, reason, "", o.intent.Qty)
+	op.recordLapse(o.intent.Instrument, o.intent.Side, o.intent.Qty, reason)
 	if f := op.cfg.Events.Lapsed; f != nil {
 		f(op.cfg.Name)
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/actors"
+	"github.com/failshut/failshut/internal/util/attribution"
 	"github.com/failshut/failshut/mailbox"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
@@ -17,12 +18,13 @@ import (
 const maxEffects = 64
 
 type effect struct {
-	intent    risk.Intent
-	decision  Decision
-	beside    bool
-	ofBracket bool
-	waited    bool       // for the open
-	goal      *goalState // the goal that requested it; nil for Place
+	intent     risk.Intent
+	decision   Decision
+	beside     bool
+	ofBracket  bool
+	attributed bool
+	waited     bool       // for the open
+	goal       *goalState // the goal that requested it; nil for Place
 
 	exits     orders.Exits // levels of a bracket's entry
 	after     Decision     // the order that the venue must accept first, or zero
@@ -120,6 +122,7 @@ func (x *exec) buffer(e *effect) {
 	x.effects = slices.Grow(x.effects, 1)[:len(x.effects)+1] // append would copy it twice
 	last := &x.effects[len(x.effects)-1]
 	*last = *e
+	x.attribute(last)
 	x.splitReversal(last)
 }
 
@@ -263,6 +266,9 @@ func (x *exec) refuse(e effect, reason string) {
 		return
 	}
 	x.countRefusal(e.intent.Instrument, reason)
+	if reason == endedLate && e.goal == nil {
+		x.recordLapse(e.intent.Instrument, e.intent.Side, e.intent.Qty, reason)
+	}
 	if a := e.goal; a != nil && a.order == e.decision {
 		withdrawn := a.releaseOrder()
 		switch {
@@ -369,6 +375,8 @@ func (x *exec) fieldRefusal(e *effect, waits bool) string {
 		return ReasonBadIntent + ":Short"
 	case in.TTL < 0:
 		return ReasonBadIntent + ":TTL"
+	case !e.attributed && in.Attribution != (attribution.Order{}):
+		return "RESERVED:Attribution"
 	}
 	if reason := cmp.Or(x.reservedRefusal(&e.intent), x.routeRefusal(e)); reason != "" {
 		return reason

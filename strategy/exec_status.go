@@ -105,6 +105,9 @@ func (x *exec) lapse(a *goalState, reason string) {
 		counts, held = counts && !w.refused, reason == w.held && reason != w.failure
 	}
 	x.events.add(e)
+	if !chosen {
+		x.recordGoalLapse(a, reason)
+	}
 	if reason == endedLate && x.boundsLateEntries() {
 		x.countLate(e.Instrument)
 	}

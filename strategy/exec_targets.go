@@ -37,6 +37,7 @@ type goalState struct {
 	batch      uint64         // the latest batch that set it
 	listed     bool           // in waitingTargets
 	reports    *targetReports // nil until there is one
+	decidedAt  seenQuote      // of a target; see attribute
 
 	// For commits.
 	wish        wish
@@ -153,7 +154,11 @@ func (x *exec) target(i market.Instrument, qty market.Qty, o *targetOptions) {
 		x.execute(a, w.renew(x.instant, x.blotter.position(i), x.workingOf(a)))
 		return
 	}
-	x.execute(a, w.set(qty, price, x.situation(a)))
+	now := x.situation(a)
+	if !repeated {
+		a.decidedAt = x.quoteSeen(i)
+	}
+	x.execute(a, w.set(qty, price, now))
 }
 
 // rest sets the desired resting order for a side and takes the first step toward it.

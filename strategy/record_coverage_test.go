@@ -32,8 +32,9 @@ var notCoded = map[string]string{
 	"Config.Events": "output", "Config.Ear": "output", "Config.Recorder": "output", "Config.Show": "its retries are messages",
 	"Config.Interest": "follows from OnStart", "Config.Commits": "output", "Config.Backfill": "tapped",
 	"Intent.Decided": "timestamp", "Intent.Read": "timestamp", "Intent.DecidedWall": "timestamp",
-	"Intent.Paced": "follows from the order's target",
-	"Intent.ID":    "refused", "Intent.Exemption": "refused", "Intent.Strategy": "Config.Name",
+	"Intent.Attribution": "output",
+	"Intent.Paced":       "follows from the order's target",
+	"Intent.ID":          "refused", "Intent.Exemption": "refused", "Intent.Strategy": "Config.Name",
 	"BookView.lender": "lent again", "BookView.loan": "lent again",
 }
 

@@ -35,8 +35,12 @@ const (
 	fromExpired   // it may only reduce, like a timer whose session has closed
 )
 
-// handlerReads has the numbers of the last handler calls that read the position and the open orders.
-type handlerReads struct{ position, working uint64 }
+// handlerReads has the numbers of the last handler calls that read the position and the open orders,
+// and the last quote that a call has seen.
+type handlerReads struct {
+	position, working uint64
+	quote             seenQuote
+}
 
 // reliesOnPosition reports whether the current handler has read a position, but no open orders.
 func (s *runState) reliesOnPosition() bool {

@@ -16,6 +16,7 @@ func (s *runState) currentQuote(i market.Instrument) (feeds.Quote, bool) {
 	if limit := int64(s.cfg.MaxQuoteAge); limit > 0 && q.State == feeds.Live && s.instant-q.Mono > limit {
 		q = feeds.Quote{Pos: q.Pos, Instrument: i, State: feeds.Stale, Mono: q.Mono}
 	}
+	s.noteQuote(i, &q)
 	return q, ok
 }
 

@@ -7,9 +7,11 @@ import (
 	"sync/atomic"
 
 	"github.com/failshut/failshut/actors"
+	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/internal/config"
 	"github.com/failshut/failshut/internal/config/nodeplan"
 	"github.com/failshut/failshut/internal/journal"
+	"github.com/failshut/failshut/internal/node/activitylog"
 	"github.com/failshut/failshut/internal/node/redeploy"
 	"github.com/failshut/failshut/internal/util/commit"
 	"github.com/failshut/failshut/internal/util/condition"
@@ -35,7 +37,8 @@ type Account struct {
 	replica    *replica        // nil without standbys
 	fitness    *fitnessMonitor // nil without standbys
 	queues     []*commit.Queue
-	manifest   *redeploy.Keeper // nil in a backtest
+	manifest   *redeploy.Keeper    // nil in a backtest
+	activity   *activitylog.Keeper // nil in a backtest
 	leftovers  leftovers
 	refusals   refusalCounts
 	identity   *identityGuard
@@ -65,7 +68,7 @@ func newAccount(n *Node, p nodeplan.AccountPlan) (*Account, error) {
 			Options: n.optionsOf(p.Account), Gate: gate, SharedListener: a.onOrderEvent, Risk: n.tellRisk, Events: events,
 			Closed: a.closed, ClosedExceptStops: a.closedExceptStops, ModeOf: a.modeOf, ExemptStop: a.exemptStop,
 			Tradable: a.tradable, Running: running, LacksRecords: a.LacksRecords, MayCancel: a.MayCancel, MixedBuilds: a.mixedBuilds,
-			Withdrawn: a.withdrawn, Commits: a.keepManifest(), StopLevels: a.stopLevels(),
+			Withdrawn: a.withdrawn, Commits: a.keepManifest(), StopLevels: a.stopLevels(), DecisionQuote: a.quote,
 			OlderMembers: func() bool { return !n.Risk.ReadFillTimes(n.Risk.FailoverOrder(p.Account)) },
 			TTL:          o.TTL, AnswerAfter: o.AnswerAfter, QuietAfter: o.QuietAfter,
 			RetainIDs: o.RetainIDs, Calendar: v.Calendar, FeesOf: v.FeesOf, Contract: n.Catalogue().Contract,
@@ -92,6 +95,18 @@ func newAccount(n *Node, p nodeplan.AccountPlan) (*Account, error) {
 	account, err := orders.NewAccount(cfg)
 	a.Account = account
 	return a, err
+}
+
+// quote is the value of orders.Deps.Quote and DecisionQuote.
+func (a *Account) quote(i market.Instrument) (bid, ask market.Price, ok bool) {
+	q, ok := a.n.Board.Read(i)
+	if q.Bid.Qty > 0 {
+		bid = q.Bid.Price
+	}
+	if q.Ask.Qty > 0 {
+		ask = q.Ask.Price
+	}
+	return bid, ask, ok && q.State == feeds.Live && q.Status.Continuous()
 }
 
 // moreCapacity makes an account retry the orders that wait for risk capacity. A failed send is

@@ -68,20 +68,8 @@ func (c *sessionConnector) configure(cfg *orders.AccountConfig) (err error) {
 	if err != nil {
 		return err
 	}
-	cfg.Dial, cfg.Parts.Trip, cfg.Parts.Quote = c.session.Dial, a.tripOnForeignOrder, c.quote
+	cfg.Dial, cfg.Parts.Trip, cfg.Parts.Quote = c.session.Dial, a.tripOnForeignOrder, a.quote
 	return c.session.Configure(&cfg.Parts)
-}
-
-// quote is the value of orders.Deps.Quote.
-func (c *sessionConnector) quote(i market.Instrument) (bid, ask market.Price, ok bool) {
-	q, ok := c.a.n.Board.Read(i)
-	if q.Bid.Qty > 0 {
-		bid = q.Bid.Price
-	}
-	if q.Ask.Qty > 0 {
-		ask = q.Ask.Price
-	}
-	return bid, ask, ok && q.State == feeds.Live && q.Status.Continuous()
 }
 
 // tighten replaces the venue's order rate by the adapter's request budget if that has less room. The

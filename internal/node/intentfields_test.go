@@ -52,6 +52,7 @@ var intentCases = []struct {
 	{"LiftStops", func(in *risk.Intent) { in.LiftStops = true }, "refused RESERVED:LiftStops"},
 	{"Repeat", func(in *risk.Intent) { in.Repeat = true }, "refused RESERVED:Repeat"},
 	{"Paced", func(in *risk.Intent) { in.Paced = true }, "refused RESERVED:Paced"},
+	{"Attribution", func(in *risk.Intent) { in.Attribution.Bid = in.Price }, "refused RESERVED:Attribution"},
 	{"Trim", func(in *risk.Intent) { in.Trim = true }, "refused RESERVED:Trim"},
 	{"Amends", func(in *risk.Intent) { in.Amends.Order = "1" }, "refused no_order"},
 	{"Amends", func(in *risk.Intent) { in.Amends = risk.Amends{Order: "1", Done: 1} }, "refused RESERVED:Amends"},

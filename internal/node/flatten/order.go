@@ -3,6 +3,7 @@ package flatten
 import (
 	"slices"
 
+	"github.com/failshut/failshut/internal/util/attribution"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
 )
@@ -46,7 +47,7 @@ func (c *Closer) order(a *Account, h *exposure, reach int) (risk.Intent, *Left) 
 	}
 	in := risk.Intent{
 		Instrument: h.instrument, Side: market.Sell, Type: market.Market, TIF: market.IOC, ReduceOnly: true, Marketable: true,
-		Exemption: c.cfg.Exemption,
+		Exemption: c.cfg.Exemption, Attribution: attribution.Order{Cause: attribution.Operator},
 	}
 	for _, p := range h.positions {
 		if part := overlap(p.Inventory.Qty(), h.closable()); max(part, -part) > in.Qty {
