@@ -96,7 +96,10 @@ func (s *shell) onQuote(m *Message) error {
 	}
 	s.root.setQuote(s.cfg.Incarnation, m)
 	s.dateState(q.Mono)
-	return s.handleData(q.Instrument, func(c *Context) error { return h.OnQuote(c, *q) })
+	return s.handleData(q.Instrument, func(c *Context) error {
+		s.noteQuote(q.Instrument, q)
+		return h.OnQuote(c, *q)
+	})
 }
 
 func (s *shell) onState(m Message) error {
