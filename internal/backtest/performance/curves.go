@@ -113,7 +113,7 @@ func (t *Tracker) curves(holdings []*holding, closedTrips uint64, members float6
 		}
 	}
 	for _, h := range holdings[:min(len(holdings), maxCharts)] {
-		if h.totals.Fills > 0 || holdings[0].totals.Fills == 0 {
+		if h.listed() || holdings[0].totals.Fills == 0 {
 			c.Prices = append(c.Prices, PriceCurve{h.Symbol, h.chart.candles, h.chart.buys.kept, h.chart.sells.kept, h.chart.splits, h.totals.Fills})
 		}
 	}

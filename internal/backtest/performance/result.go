@@ -110,7 +110,7 @@ func (t *Tracker) result() Result {
 		return cmp.Or(b.totals.Turnover.Cmp(a.totals.Turnover), cmp.Compare(a.Symbol, b.Symbol))
 	})
 	for _, h := range priced {
-		if h.totals.Fills > 0 {
+		if h.listed() {
 			r.Symbols = append(r.Symbols, Symbol{h.Symbol, h.totals, h.position, h.last})
 		}
 	}
@@ -175,8 +175,12 @@ func (t *Tracker) breakdown() Breakdown {
 	return b
 }
 
-func (t *Trading) addFill(m *arithmetic, e Effect) {
-	t.Fills, t.Fees, t.Turnover = t.Fills+1, m.add(t.Fees, e.Fee), m.add(t.Turnover, e.Value)
+func (t *Trading) addFill(m *arithmetic, e Effect, uncounted bool) {
+	t.Fees = m.add(t.Fees, e.Fee)
+	if !uncounted {
+		t.Fills++
+		t.Turnover = m.add(t.Turnover, e.Value)
+	}
 }
 
 func (t *Trading) addTrip(m *arithmetic, pnl market.Notional) {

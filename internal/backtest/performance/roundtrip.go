@@ -130,10 +130,13 @@ func (t *Tracker) take(h *holding, r *roundTrip, f Fill, cost market.Notional) (
 func (t *Tracker) endTrip(h *holding, r *roundTrip, at market.Timestamp, pnl market.Notional) {
 	h.totals.addTrip(&t.math, pnl)
 	r.owner.addTrip(&t.math, pnl)
+	trip := r.describe(h, pnl)
+	trip.Closed = at
 	if t.charts != nil && len(t.charts.trips) < maxTrips {
-		trip := r.describe(h, pnl)
-		trip.Closed = at
 		t.charts.trips = append(t.charts.trips, trip)
+	}
+	if t.ended != nil {
+		t.ended(trip)
 	}
 	r.entry, r.exit = average{}, average{}
 }

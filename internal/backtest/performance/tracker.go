@@ -29,6 +29,8 @@ type Config struct {
 	// Joined also receives everything that this Tracker records, and so joins consecutive runs of the
 	// same instruments. It may be nil.
 	Joined *Tracker
+	// Ended is called for each round trip that ends. It may be nil.
+	Ended func(Trip)
 }
 
 // Instrument holds the terms that convert prices to money.
@@ -48,6 +50,7 @@ type Fill struct {
 	Price      market.Price
 	Fee        market.Notional // in the instrument's currency; negative for a rebate
 	InCoins    bool            // the fee was taken from the purchase, and Qty is what it left
+	Uncounted  bool            // it changes the position and the PnL, but is no trade
 }
 
 // Tracker accumulates fills and prices. It is not safe for concurrent use.
@@ -62,6 +65,7 @@ type Tracker struct {
 	strategies map[string]*strategyState
 	math       arithmetic
 	joined     *Tracker
+	ended      func(Trip)
 
 	equity, exposure market.Notional
 	now              market.Timestamp
@@ -104,6 +108,9 @@ type holding struct {
 	lastTrip *roundTrip // of the latest fill; saves a lookup
 }
 
+// listed reports whether the instrument was traded or held.
+func (h *holding) listed() bool { return h.totals.Fills > 0 || h.position != 0 }
+
 // change returns the result of buying at the first price, which must be positive, and holding.
 func (h *holding) change() float64 { return float64(h.last)/float64(h.first)*h.growth - 1 }
 
@@ -114,6 +121,7 @@ func New(cfg Config) *Tracker {
 		trips: map[tripKey]*roundTrip{}, drawdown: drawdown{peak: cfg.Cash},
 		strategies: map[string]*strategyState{}, joined: cfg.Joined, periods: cfg.PeriodsPerYear, oneBasis: cfg.OneBasis,
 		daily: dailyEquity{dateOf: cfg.Days}, utcDays: dailyReturns{previous: toFloat(cfg.Cash)}, hasSession: cfg.HasSession,
+		ended: cfg.Ended,
 	}
 	if cfg.Days == nil {
 		t.daily.dateOf = utcDays
@@ -176,13 +184,13 @@ func (t *Tracker) Fill(f Fill) Effect {
 	if h.last == 0 {
 		h.last = f.Price
 	}
-	if h.chart != nil {
+	if h.chart != nil && !f.Uncounted {
 		h.chart.addFill(f, h.position)
 	}
 
 	trip, effect := t.tripOf(f.Strategy, f.Instrument), Effect{Value: m.abs(value), Fee: fee}
-	h.totals.addFill(m, effect)
-	trip.owner.addFill(m, effect)
+	h.totals.addFill(m, effect, f.Uncounted)
+	trip.owner.addFill(m, effect, f.Uncounted)
 	trip.owner.flow = m.sub(trip.owner.flow, m.add(value, fee))
 	effect.TripPnL, effect.EndsTrip = t.take(h, trip, f, m.add(value, fee))
 	effect.Position = trip.position

@@ -1,0 +1,19 @@
+package performance
+
+import "github.com/failshut/failshut/market"
+
+// Open gives a strategy a position that it held before the first mark. Equity counts its PnL from
+// price, and its round trip from entry. The trip's Opened is 0.
+func (t *Tracker) Open(instrument int, strategy string, qty market.Qty, entry, price market.Price) {
+	h, m, trip := &t.holdings[instrument], &t.math, t.tripOf(strategy, instrument)
+	value := m.worth(h.Instrument, price, qty)
+	h.flow = m.sub(h.flow, value)
+	h.position = m.addQty(h.position, qty)
+	h.last = price
+	h.unmarked = true
+	trip.owner.flow = m.sub(trip.owner.flow, value)
+	trip.position = qty
+	trip.flow = m.sub(trip.flow, m.worth(h.Instrument, entry, qty))
+	trip.inCoins = h.Lot > 0 && qty%h.Lot != 0
+	trip.entry.add(qty, entry)
+}
