@@ -3,11 +3,12 @@ package node
 import (
 	"slices"
 
+	"github.com/failshut/failshut/internal/node/activitylog"
 	"github.com/failshut/failshut/internal/node/redeploy"
 	"github.com/failshut/failshut/internal/util/commit"
 )
 
-// keepManifest creates the account's Keeper, and returns the value of orders.Deps.Commits.
+// keepManifest creates the account's Keepers, and returns the value of orders.Deps.Commits.
 func (a *Account) keepManifest() []*commit.Queue {
 	if a.n.env.NoCommits {
 		return a.queues
@@ -21,5 +22,6 @@ func (a *Account) keepManifest() []*commit.Queue {
 	a.leftovers.a = a
 	a.n.AddWarnings(a.leftovers.warnings)
 	a.manifest = redeploy.NewKeeper(redeploy.KeeperConfig{Deployment: redeploy.Describe(a.n.plan), Compared: a.leftovers.apply})
-	return append(slices.Clone(a.queues), a.manifest.Queue)
+	a.activity = activitylog.NewKeeper()
+	return append(slices.Clone(a.queues), a.manifest.Queue, a.activity.Queue)
 }

@@ -25,6 +25,7 @@ func (n *Node) describeAccounts(cfg *strategy.Config, p *nodeplan.StrategyPlan, 
 		return market.Notional{}
 	}
 	cfg.Intervention = n.interventionsOf(p)
+	cfg.Events.RecordLapse = n.lapseRecorder(p)
 }
 
 // route returns the route by which one run of the named strategy trades the account.

@@ -27,6 +27,7 @@ func (n *Node) riskEvents() risk.Events {
 		Looked: func(now risk.Reading) {
 			n.strategies.publishGates(now)
 			n.saveInterventions(now)
+			n.observeActivity(now)
 		},
 		Duty:     n.ownershipChanged,
 		Capacity: n.moreCapacity,

@@ -13,6 +13,7 @@ import (
 	"encoding/json"
 	"slices"
 
+	"github.com/failshut/failshut/internal/util/activity"
 	"github.com/failshut/failshut/internal/util/commit"
 	"github.com/failshut/failshut/internal/util/holdings"
 	"github.com/failshut/failshut/market"
@@ -80,6 +81,9 @@ type Held struct {
 func HeldIn(a holdings.Account) Held {
 	h := Held{Account: a.Account, VenueAccount: a.VenueAccount}
 	for _, s := range a.Strategies {
+		if s.Name == activity.Owner {
+			continue
+		}
 		if s.Name != owner {
 			h.Strategies = append(h.Strategies, s)
 		} else if m := new(Manifest); json.Unmarshal(s.Entries[manifestKey], m) == nil {
