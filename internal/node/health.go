@@ -26,6 +26,7 @@ func (n *Node) Warnings() []string {
 	out = append(out, n.Peers().AddressWarnings()...)
 	out = append(out, n.calendarWarnings()...)
 	out = append(out, n.RecordingWarnings()...)
+	out = append(out, n.history.warnings()...)
 	out = append(out, n.StandbyWarnings()...)
 	for _, a := range n.OwnedAccounts() {
 		out = append(out, a.connector.warnings()...)

@@ -71,6 +71,9 @@ func (n *Node) startJournal(_ context.Context, b *supervision.StartContext) erro
 	if n.plan.Journal.Keep > 0 {
 		b.Run((&checkpointer{n: n, log: log}).run)
 	}
+	if n.history != nil {
+		b.Run(func(ctx context.Context, out actors.Outside) error { return n.history.run(ctx, out, log) })
+	}
 	if slow := n.plan.Disk.Slow; slow > 0 {
 		b.Run(every(slow/2, c.report))
 	}

@@ -50,6 +50,8 @@ type Env struct {
 	// in memory.
 	Snapshots string
 	Log       *slog.Logger
+	// History is the directory on Disk for the trade history. If it is empty, the node keeps none.
+	History string
 	// Overrides holds the strategy parameters that operators set. Nil keeps them in memory.
 	Overrides *overrides.Store
 
@@ -174,7 +176,8 @@ type Node struct {
 
 	strategies *strategies
 	deaths     *deathWatch
-	recorder   *recorder // nil if disabled
+	recorder   *recorder     // nil if disabled
+	history    *tradeHistory // nil if disabled
 
 	tree         atomic.Pointer[supervision.Tree]
 	journal      atomic.Pointer[committer]
@@ -262,6 +265,7 @@ func New(p *nodeplan.Plan, w Env, h Hooks) (*Node, error) {
 		connectors[a.Account] = acc
 	}
 	n.deaths = newDeathWatch(n)
+	n.history = n.newTradeHistory()
 	n.strategies, err = newStrategies(&strategyEnv{
 		host: n, plan: p, env: &n.env, hooks: &n.hooks, sys: n.sys, now: n.readClocks, log: n.log, risk: n.Risk, monitor: n.Monitor,
 		targets: n.Targets, signals: n.Signals, recorder: n.recorder, meters: &n.meters, stopping: n.Stopper.stopping,

@@ -66,7 +66,7 @@ const (
 	Adjusted               // a manual trade or an opening holding
 	Inferred               // from an order's status or an operator's resolution; price and time are estimates
 	Bridged                // the net change of a position during a Gap; price and time are estimates
-	counted                // already part of a position, and so in no History
+	Counted                // already part of a position, like a takeover's lot; a History has none
 )
 
 // Fill is an execution after its corrections. A busted one is left out.
@@ -115,7 +115,7 @@ type Day struct {
 	Realised, Fees market.Notional // of the day
 	Unrealised     market.Notional // of the open positions at its end
 	PnL            market.Notional // Realised, less Fees, plus the day's change in Unrealised
-	Estimated      bool            // it has an estimated fill, a Gap, or an open position that never had a Mark
+	Estimated      bool            // it has an estimated fill, a Gap, or an open position without a Mark of that day
 }
 
 // Lapse is an entry that a strategy asked for and did not get.

@@ -28,6 +28,7 @@ import (
 const (
 	formatVersion  = 1
 	clusterVersion = 2 // of a cluster member, with the risk state, Restores and Accounts
+	historyVersion = 3 // like either, with files of the trade history
 )
 
 // Names in the archive. Other files have their path in the data directory.
@@ -86,9 +87,14 @@ type File struct {
 // single reports whether the node was the only member of its cluster.
 func (m Manifest) single() bool { return slices.Equal(m.Members, []string{m.Node}) }
 
+// restoresCluster reports whether the backup of a cluster member has the risk state.
+func (m Manifest) restoresCluster() bool {
+	return m.Version == clusterVersion || m.Version == historyVersion && m.RaftIndex != 0
+}
+
 var (
 	// copiedDir matches the directories that are copied file by file.
-	copiedDir   = regexp.MustCompile(`^(audit|snapshots|trips|venues|exchange|(exchange|paper)-[^/]+)$`)
+	copiedDir   = regexp.MustCompile(`^(audit|history|snapshots|trips|venues|exchange|(exchange|paper)-[^/]+)$`)
 	segmentPath = regexp.MustCompile(`^journal/[0-9]{20}\.seg$`)
 )
 
@@ -221,8 +227,8 @@ func readManifest(r io.Reader, size int64, found []File) (Manifest, error) {
 	switch err := json.Unmarshal(text, &m); {
 	case err != nil:
 		return Manifest{}, err
-	case m.Version != formatVersion && m.Version != clusterVersion:
-		return Manifest{}, fmt.Errorf("format version %d, want 1 to %d; use the release that wrote it", m.Version, clusterVersion)
+	case m.Version < formatVersion || m.Version > historyVersion:
+		return Manifest{}, fmt.Errorf("format version %d, want 1 to %d; use the release that wrote it", m.Version, historyVersion)
 	case len(m.Accounts) > maxManifestHead:
 		return Manifest{}, fmt.Errorf("its list of accounts is larger than %d bytes", maxManifestHead)
 	case len(m.Members) > maxManifestHead:

@@ -25,7 +25,7 @@ func (t Target) acceptsMember(m Manifest) error {
 	const others = "If the cluster has a quorum, replace the member under a new ID (`failshut cluster init --join`, `failshut cluster replace`). " +
 		"If too few members are left, run `failshut cluster recover` on them"
 	switch {
-	case m.Version != clusterVersion:
+	case !m.restoresCluster():
 		return fmt.Errorf("%w: the backup lacks the risk state, because node %s ran an older release or had found no leader. %s", ErrRefused, m.Node, others)
 	case t.Raft.Restores <= m.Restores:
 		return fmt.Errorf("%w: one member cannot return to a backup. %s. If all are lost, set cluster.restores to an unused number above %d "+

@@ -75,7 +75,7 @@ func Inspect(ctx context.Context, name string) (Summary, error) {
 	}
 	return Summary{
 		"failshut.backup/1", name, size, m.Cluster, m.Node, m.TakenAt, m.LastRecord, len(m.Files),
-		m.single() || m.Version == clusterVersion, missing(m, keepersOf([]source{{Manifest: m}})),
+		m.single() || m.restoresCluster(), missing(m, keepersOf([]source{{Manifest: m}})),
 	}, nil
 }
 

@@ -41,7 +41,7 @@ func readSource(ctx context.Context, name string) (b source, err error) {
 		}
 		return discard(entry, content)
 	})
-	if err == nil && b.risk == nil && (b.single() || b.Version == clusterVersion) {
+	if err == nil && b.risk == nil && (b.single() || b.restoresCluster()) {
 		err = fmt.Errorf("%w: it has no %s", ErrDamaged, riskName)
 	}
 	return b, err

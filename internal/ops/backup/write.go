@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/internal/journal"
+	"github.com/failshut/failshut/internal/journal/tradelog"
 	"github.com/failshut/failshut/market"
 )
 
@@ -103,6 +104,9 @@ func (a *writer) entry(name string, size int64, content io.Reader) error {
 func (a *writer) add(name string, size int64, content io.Reader) error {
 	if !allowed(name) || len(a.m.Files) == maxFiles {
 		return fmt.Errorf("copy %q: a backup holds up to %d files with printable paths of up to %d bytes; move it out of the data directory", name, maxFiles, maxName)
+	}
+	if path.Dir(name) == tradelog.Dir {
+		a.m.Version = historyVersion
 	}
 	sum := sha256.New()
 	if err := a.entry(name, size, io.TeeReader(content, sum)); err != nil {

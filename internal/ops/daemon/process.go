@@ -22,6 +22,7 @@ import (
 	"github.com/failshut/failshut/internal/config/nodeplan"
 	"github.com/failshut/failshut/internal/config/overrides"
 	"github.com/failshut/failshut/internal/journal"
+	"github.com/failshut/failshut/internal/journal/tradelog"
 	"github.com/failshut/failshut/internal/node"
 	"github.com/failshut/failshut/internal/node/papervenue"
 	"github.com/failshut/failshut/internal/node/risklog"
@@ -106,7 +107,7 @@ func (s *process) openNode(ctx context.Context, plan *nodeplan.Plan, c nodeOptio
 		System: s.sys, Disk: c.Disk, Dir: filepath.Join(c.Dir, journalDir),
 		Trips: datadir.WithBallast(risk.NewDirTrips(trips), journal.OS(), filepath.Join(c.Dir, "ballast"), int64(plan.Disk.Ballast), c.Log),
 		Nonce: uint64(s.started.UnixNano()), Seed: c.Seed, Snapshots: filepath.Join(c.Dir, "snapshots"), Boot: bootClock, Log: c.Log,
-		Cluster: node.RaftCluster(c.Raft), Strategy: s.wrapStrategy, Decisions: c.Decisions,
+		Cluster: node.RaftCluster(c.Raft), Strategy: s.wrapStrategy, Decisions: c.Decisions, History: filepath.Join(c.Dir, tradelog.Dir),
 		RiskLog: risklog.Options{Dir: filepath.Join(c.Dir, "decisions"), Size: c.Decisions.Size, Files: c.Decisions.Files},
 	}
 	// The strategies' random numbers depend on the epoch, so node.seed must fix it.

@@ -5,7 +5,7 @@ package formats
 // Stored holds the newest version in which each file and cluster message format is written.
 var Stored = map[string]int{
 	"audit_record":       1,
-	"backup":             2,
+	"backup":             3,
 	"cluster_identity":   1,
 	"daily_pnl":          3,
 	"feed_log":           1,
@@ -33,6 +33,7 @@ var Stored = map[string]int{
 	"strategy_snapshot":  2,
 	"supervision_record": 4,
 	"tokens":             2,
+	"trade_history":      1,
 	"trip_file":          1,
 	"venue_state":        1,
 }

@@ -60,7 +60,7 @@ func TestSchemasMatchSource(t *testing.T) {
 func TestStoredVersionsMatchSource(t *testing.T) {
 	definitions := map[string]struct{ name, prefix string }{
 		"internal/ops/audit/record.go":         {"audit_record", `recordVersion += `},
-		"internal/ops/backup/archive.go":       {"backup", `clusterVersion += `},
+		"internal/ops/backup/archive.go":       {"backup", `historyVersion += `},
 		"internal/ops/backup/takeovers.go":     {"restored_accounts", `originVersion += `},
 		"internal/ops/daemon/earlier.go":       {"strategy_names", `namesVersion += `},
 		"internal/ops/notify/stream.go":        {"notifications", `recordVersion += `},
@@ -68,6 +68,7 @@ func TestStoredVersionsMatchSource(t *testing.T) {
 		"internal/ops/pnl/recorder.go":         {"pnl_curves", `fileVersion += `},
 		"internal/ops/slo/historyfile.go":      {"slo_history", `historyVersion += `},
 		"internal/storage/runlog/format.go":    {"strategy_run", `formatVersion += `},
+		"internal/journal/tradelog/codec.go":   {"trade_history", `frameVersion += `},
 		"cluster/identity.go":                  {"cluster_identity", `identity\{Version: `},
 		"feeds/capture/feedlog.go":             {"feed_log", `feedLogVersion += "`},
 		"venues/state.go":                      {"venue_state", `stateVersion += `},

@@ -1,0 +1,198 @@
+package tradelog
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/failshut/failshut/market"
+)
+
+// ledger books an ordered history, and fills in a History's positions, fills, marks and days.
+type ledger struct {
+	h         *History
+	dayOf     func(int64) int64
+	contracts map[market.Instrument]Contract
+	positions map[Key]*holding
+	marks     map[market.Instrument]Mark
+	begun     bool             // the period has
+	day       market.Timestamp // the start of the current trading day
+	err       error
+}
+
+type holding struct {
+	Position
+	priced market.Timestamp // the time of Price
+
+	// At the last close.
+	realised, fees, unrealised market.Notional
+	// Since then.
+	active, estimated bool
+}
+
+func newLedger(h *History, dayOf func(int64) int64, contracts map[market.Instrument]Contract) *ledger {
+	return &ledger{h: h, dayOf: dayOf, contracts: contracts, positions: map[Key]*holding{}, marks: map[market.Instrument]Mark{}}
+}
+
+func (l *ledger) open(positions []Position, wanted func(Key) bool) {
+	for _, p := range positions {
+		if wanted(p.Key) {
+			p.Price, _ = p.Inventory.Average() // until there is a mark
+			l.positions[p.Key] = &holding{Position: p}
+		}
+	}
+}
+
+func (l *ledger) run(all []booking, marks []Mark) error {
+	l.h.Fills = make([]Fill, 0, len(all))
+	for _, b := range all {
+		for ; len(marks) > 0 && marks[0].Time < b.counts; marks = marks[1:] {
+			l.mark(marks[0])
+		}
+		l.advance(b.counts)
+		l.book(b)
+	}
+	for ; len(marks) > 0 && marks[0].Time < l.h.To; marks = marks[1:] {
+		l.mark(marks[0])
+	}
+	l.advance(max(l.h.From, l.h.To-1))
+	l.closeDay(l.h.To)
+	for _, p := range l.sorted() {
+		l.h.Closing = append(l.h.Closing, p.Position)
+		l.h.Contracts[p.Instrument] = l.contract(p.Instrument)
+	}
+	l.h.Marks = slices.DeleteFunc(l.h.Marks, func(m Mark) bool { return l.h.Contracts[m.Instrument] == Contract{} })
+	if l.err != nil {
+		return fmt.Errorf("compute the PnL of the trade history: %w", l.err)
+	}
+	return nil
+}
+
+func (l *ledger) contract(i market.Instrument) Contract {
+	return cmp.Or(l.contracts[i], Contract{Multiplier: market.One})
+}
+
+func (l *ledger) sorted() []*holding {
+	return slices.SortedFunc(maps.Values(l.positions), func(a, b *holding) int { return a.compare(b.Key) })
+}
+
+// advance begins the period or closes a day, if either comes before the time.
+func (l *ledger) advance(at market.Timestamp) {
+	if at < l.h.From {
+		return
+	}
+	if !l.begun {
+		l.begin()
+	}
+	if day := market.Timestamp(l.dayOf(int64(at))); day > l.day {
+		l.closeDay(day)
+		l.day = day
+	}
+}
+
+func (l *ledger) begin() {
+	l.begun, l.day = true, market.Timestamp(l.dayOf(int64(l.h.From)))
+	maps.DeleteFunc(l.positions, func(_ Key, p *holding) bool { return p.Inventory.Qty() == 0 })
+	for _, p := range l.sorted() {
+		*p = holding{Position: Position{Key: p.Key, Inventory: withoutPnL(p.Inventory), Price: p.Price}, priced: p.priced}
+		p.unrealised = l.value(p)
+		p.estimated = l.marks[p.Instrument].Time == 0
+		l.h.Opening = append(l.h.Opening, p.Position)
+	}
+}
+
+// withoutPnL keeps the exact cost, which an average price would round.
+func withoutPnL(v market.Inventory) market.Inventory {
+	const pnlAt = 3 * 8
+	b, _ := v.AppendBinary(nil) // never fails
+	clear(b[pnlAt:])
+	_ = v.UnmarshalBinary(b) // has the right length
+	return v
+}
+
+func (l *ledger) mark(m Mark) {
+	l.advance(m.Time)
+	l.marks[m.Instrument] = m
+	if l.begun {
+		l.h.Marks = append(l.h.Marks, m)
+	}
+}
+
+func (l *ledger) book(b booking) {
+	p := l.positions[b.Key]
+	if p == nil {
+		p = &holding{Position: Position{Key: b.Key}}
+		l.positions[b.Key] = p
+	}
+	p.active = true
+	if s := b.split; s != nil {
+		l.value(p)
+		l.check(p.Inventory.Restate(s.Qty - p.Inventory.Qty()))
+		p.Price = market.Price(float64(p.Price) * float64(s.OldShares) / float64(max(1, s.NewShares)))
+		p.priced = b.counts
+		if l.begun {
+			s.Fills = len(l.h.Fills)
+			l.h.Splits = append(l.h.Splits, *s)
+		}
+		return
+	}
+	l.check(p.Inventory.Take(b.Price, b.Qty))
+	p.Fees = l.must(p.Fees.Add(b.Fee))
+	p.Price, p.priced = b.Price, b.counts
+	p.estimated = p.estimated || b.Estimated()
+	if l.begun {
+		l.h.Fills = append(l.h.Fills, *b.Fill)
+	}
+}
+
+// value updates the price of p, and returns its unrealised PnL.
+func (l *ledger) value(p *holding) market.Notional {
+	if m := l.marks[p.Instrument]; m.Time > p.priced {
+		p.Price, p.priced = m.Long, m.Time
+		if p.Inventory.Qty() < 0 {
+			p.Price = m.Short
+		}
+	}
+	return l.must(p.Inventory.Unrealised(p.Price, l.contract(p.Instrument).Multiplier))
+}
+
+// closeDay adds the rows of the current day. end is the start of the next day that has a record.
+func (l *ledger) closeDay(end market.Timestamp) {
+	first := len(l.h.Days)
+	for _, p := range l.sorted() {
+		held := p.Inventory.Qty() != 0
+		if !p.active && !held {
+			continue
+		}
+		c := l.contract(p.Instrument)
+		row := Day{Start: l.day, Account: p.Account, Strategy: p.Strategy, Currency: c.Currency}
+		i := len(l.h.Days) - 1
+		for i >= first && (l.h.Days[i].Account != row.Account || l.h.Days[i].Strategy != row.Strategy || l.h.Days[i].Currency != row.Currency) {
+			i--
+		}
+		if i < first {
+			row.Estimated = slices.ContainsFunc(l.h.Gaps, func(g Gap) bool {
+				return g.Account == p.Account && g.To > l.day && g.From < end && l.dayOf(int64(g.From)) <= int64(l.day)
+			})
+			i, l.h.Days = len(l.h.Days), append(l.h.Days, row)
+		}
+		d := &l.h.Days[i]
+		realised, unrealised := l.must(p.Inventory.Realised(c.Multiplier)), l.value(p)
+		gain, fees := l.must(realised.Sub(p.realised)), l.must(p.Fees.Sub(p.fees))
+		change := l.must(unrealised.Sub(p.unrealised))
+		d.Realised = l.must(d.Realised.Add(gain))
+		d.Fees = l.must(d.Fees.Add(fees))
+		d.Unrealised = l.must(d.Unrealised.Add(unrealised))
+		d.PnL = l.must(l.must(d.PnL.Add(gain)).Add(l.must(change.Sub(fees))))
+		d.Estimated = d.Estimated || p.estimated || held && l.marks[p.Instrument].Time < l.day
+		*p = holding{Position: p.Position, priced: p.priced, realised: realised, fees: p.Fees, unrealised: unrealised}
+	}
+}
+
+func (l *ledger) check(err error) { l.err = cmp.Or(l.err, err) }
+
+func (l *ledger) must(n market.Notional, err error) market.Notional {
+	l.check(err)
+	return n
+}

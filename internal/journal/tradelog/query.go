@@ -1,0 +1,214 @@
+package tradelog
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/failshut/failshut/market"
+)
+
+// skew bounds how much later than its own time a fill is booked on any member's clock, for choosing the
+// Books at which a query starts.
+const skew = market.Timestamp(time.Minute)
+
+// Firm is what a query needs of a cluster.
+type Firm struct {
+	Now      market.Timestamp
+	Accounts []market.Account // for which missing records are a Gap
+	Day      func(wall int64) int64
+	// Amendable is how long after a fill a bust or correction is still booked.
+	Amendable time.Duration
+	// Ask returns the answer of every member.
+	Ask func(Request) []Part
+}
+
+// Part is a member's answer to a Request.
+type Part struct {
+	Pages [][]byte // the Records of each
+	Err   error    // names the member
+}
+
+// ReadAll collects the pages that read returns.
+func ReadAll(q Request, read func(Request) (Page, error)) Part {
+	var part Part
+	for {
+		p, err := read(q)
+		if err != nil {
+			return Part{Err: err}
+		}
+		part.Pages = append(part.Pages, p.Records)
+		if p.Next <= q.Next {
+			return part
+		}
+		q.Next = p.Next
+	}
+}
+
+// Query merges the members' records. It fails only if an amount overflows.
+func (f Firm) Query(q Query) (*History, error) {
+	if q.To == 0 || q.To > f.Now {
+		q.To = f.Now + 1
+	}
+	late := int64(f.Amendable)
+	r := Request{Since: int64(max(0, q.From-skew)), Until: int64(q.To) + late, Account: q.Account}
+	c := f.collect(r)
+	if c.partial && r.Since > 0 {
+		r.Since = max(0, r.Since-late)
+		c = f.collect(r)
+	}
+	if q.From == 0 {
+		q.From = c.begins(q.To)
+	}
+	h := &History{From: q.From, To: q.To, Contracts: map[market.Instrument]Contract{}, Unreachable: c.unreachable}
+	books := newLedger(h, f.Day, c.contracts)
+	var all []booking
+	for _, name := range slices.Sorted(maps.Keys(c.accounts)) {
+		a, m, before := c.accounts[name], c.merged[name], len(all)
+		wanted := func(k Key) bool { return q.Strategy == "" || k.Strategy == q.Strategy }
+		if m.start != nil {
+			books.open(m.start.Positions, wanted)
+		}
+		var latest market.Timestamp
+		for _, b := range m.bookings {
+			latest = max(latest, b.Time)
+			b.counts = latest
+			if wanted(b.Key) && latest < q.To && (b.Qty != 0 || b.split != nil) {
+				all = append(all, b)
+			}
+		}
+		if len(all) > before || slices.Contains(f.Accounts, name) {
+			h.addActivity(a, m.gaps, wanted)
+		}
+	}
+	slices.SortStableFunc(all, func(a, b booking) int { return cmp.Compare(a.counts, b.counts) })
+	slices.SortStableFunc(c.marks, func(a, b Mark) int { return cmp.Compare(a.Time, b.Time) })
+	slices.SortStableFunc(h.Lapses, func(a, b Lapse) int { return cmp.Compare(a.Time, b.Time) })
+	slices.SortStableFunc(h.Outages, func(a, b Outage) int { return cmp.Compare(a.From, b.From) })
+	slices.SortStableFunc(h.Gaps, func(a, b Gap) int { return cmp.Compare(a.From, b.From) })
+	return h, books.run(all, slices.Compact(c.marks))
+}
+
+// collection holds the decoded answers to a Request.
+type collection struct {
+	accounts    map[market.Account]*account
+	merged      map[market.Account]*merged
+	contracts   map[market.Instrument]Contract
+	marks       []Mark
+	unreachable []string
+	partial     bool
+}
+
+func (f Firm) collect(r Request) *collection {
+	c := &collection{
+		accounts: map[market.Account]*account{}, merged: map[market.Account]*merged{}, contracts: map[market.Instrument]Contract{},
+	}
+	for _, name := range f.Accounts {
+		c.account(name)
+	}
+	for member, part := range f.Ask(r) {
+		for _, page := range part.Pages {
+			part.Err = cmp.Or(part.Err, c.decode(member, page))
+		}
+		if part.Err != nil {
+			c.unreachable = append(c.unreachable, part.Err.Error())
+		}
+	}
+	for name, a := range c.accounts {
+		m := a.merge(market.Timestamp(r.Since), f.Now)
+		if a.end == nil && slices.Contains(f.Accounts, name) || m.start == nil {
+			m.gaps = append(m.gaps, Gap{name, m.known, f.Now + 1, gapOwner})
+		}
+		c.merged[name], c.partial = m, c.partial || m.partial
+	}
+	return c
+}
+
+func (c *collection) account(name market.Account) *account {
+	a := c.accounts[name]
+	if a == nil {
+		a = &account{name: name, owner: -1}
+		c.accounts[name] = a
+	}
+	return a
+}
+
+func (c *collection) decode(member int, page []byte) error {
+	var d coder
+	for e, err := range eachEncoded(page) {
+		if err != nil {
+			return err
+		}
+		r, err := d.decode(e)
+		if err != nil {
+			return err
+		}
+		switch v := r.(type) {
+		case nil:
+		case *Mark:
+			c.marks = append(c.marks, *v)
+		case *listing:
+			c.contracts[v.instrument] = v.Contract
+		default:
+			_, name := r.header()
+			c.account(*name).add(member, r)
+		}
+	}
+	return nil
+}
+
+func (a *account) add(member int, r Record) {
+	switch v := r.(type) {
+	case *Execution:
+		a.executions = append(a.executions, version{v, member})
+	case *Books:
+		a.books = append(a.books, v)
+	case *Restatement:
+		a.splits = append(a.splits, v)
+	case *Lapse:
+		a.lapses = append(a.lapses, v)
+	case *Outage:
+		a.outages = append(a.outages, v)
+	case *head:
+		a.heads = append(a.heads, v)
+		if v.owned && v.current && (a.end == nil || v.Point.compare(a.end.Point) > 0) {
+			a.end, a.owner = v, member
+		}
+	}
+}
+
+// begins returns the earliest time of the history, or latest if that is earlier.
+func (c *collection) begins(latest market.Timestamp) market.Timestamp {
+	for _, m := range c.merged {
+		if m.start != nil {
+			latest = min(latest, m.start.At)
+		}
+		if len(m.bookings) > 0 {
+			latest = min(latest, m.bookings[0].Time)
+		}
+	}
+	return latest
+}
+
+// addActivity adds an account's lapses, outages and gaps in the period, each once.
+func (h *History) addActivity(a *account, gaps []Gap, wanted func(Key) bool) {
+	slices.SortFunc(a.lapses, func(x, y *Lapse) int { return cmp.Or(cmp.Compare(x.Time, y.Time), cmp.Compare(y.Count, x.Count)) })
+	for _, l := range slices.CompactFunc(a.lapses, func(x, y *Lapse) bool { return x.Time == y.Time }) {
+		if wanted(l.Key) && h.From <= l.Time && l.Time < h.To {
+			h.Lapses = append(h.Lapses, *l)
+		}
+	}
+	slices.SortFunc(a.outages, func(x, y *Outage) int { return cmp.Or(cmp.Compare(x.From, y.From), cmp.Compare(y.To, x.To)) })
+	for _, o := range slices.CompactFunc(a.outages, func(x, y *Outage) bool { return x.From == y.From }) {
+		if from, to := max(o.From, h.From), min(o.To, h.To); from < to {
+			h.Outages = append(h.Outages, Outage{o.Account, from, to, o.Mode, o.Reason})
+		}
+	}
+	for _, g := range gaps {
+		g.From = min(g.From, g.To-1) // the members' clocks may differ
+		if from, to := max(g.From, h.From), min(g.To, h.To); from < to {
+			h.Gaps = append(h.Gaps, Gap{g.Account, from, to, g.Reason})
+		}
+	}
+}
