@@ -85,6 +85,7 @@ func (r *Record) Judge() []Violation {
 	j.checkOverloadAlerts()
 	j.checkRedeploy()
 	j.checkHealed()
+	j.checkHistory()
 	slices.SortStableFunc(j.found, func(a, b Violation) int { return cmp.Compare(a.At, b.At) })
 	return j.found
 }

@@ -21,6 +21,7 @@ type Record struct {
 	Arrivals  []arrival
 	Views     []view
 	Books     [symbolCount]book
+	History   tradeHistory
 	NodeLog   string // for people only
 }
 
@@ -55,9 +56,11 @@ type fill struct {
 const forever = marketEnds
 
 func (r *run) record() *Record {
+	r.awaitHistory()
 	record := &Record{
 		Scenario: r.Scenario, hours: r.hours, strategyEntries: r.log.contents(), prices: r.prices, Calm: r.calm, End: r.now(),
 		Troubles: r.faults.current(), Arrivals: r.faults.arrived(), Views: r.views, NodeLog: r.cluster.Log.String(),
+		History: r.history(),
 	}
 	state := r.broker.Exchange.State()
 	for n, l := range r.broker.Exchange.Listings() {
