@@ -169,6 +169,8 @@ type Events struct {
 	PlotDropped func(name, plot string)
 	// RecordLapse receives each request that has ended without its trade. It is runtime plumbing.
 	RecordLapse func(activity.Lapse)
+	// RecordBar receives each bar after its handler, possibly twice. It is runtime plumbing.
+	RecordBar func(feeds.Bar)
 }
 
 // Routing describes what a strategy's account and venue support.

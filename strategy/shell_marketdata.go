@@ -162,6 +162,7 @@ func (s *shell) ReceiveBar(c *actors.Context[Message], b *feeds.Bar) error {
 		if err = s.handleRoot(func(c *Context) error { return s.barHandler.OnBar(c, *b) }); err == nil {
 			err = s.exec.advanceGoals(b.Instrument)
 		}
+		s.recordBar(b)
 	} else {
 		err = s.takeBar(*place, b)
 	}
@@ -219,7 +220,7 @@ func (s *shell) callOnBar(b feeds.Bar) error {
 		s.showBars(b)
 	}
 	s.exec.noteBar(&b)
-	return s.handleData(b.Instrument, func(c *Context) error {
+	err := s.handleData(b.Instrument, func(c *Context) error {
 		s.bars.dateCall(b.End)
 		if s.barHandler != nil {
 			return s.barHandler.OnBar(c, b)
@@ -231,6 +232,14 @@ func (s *shell) callOnBar(b feeds.Bar) error {
 		}
 		return nil
 	})
+	s.recordBar(&b)
+	return err
+}
+
+func (s *shell) recordBar(b *feeds.Bar) {
+	if f := s.cfg.Events.RecordBar; f != nil {
+		f(*b)
+	}
 }
 
 // callOnBars handles the bars that s.root identifies.
@@ -253,6 +262,7 @@ func (s *shell) callOnBars(step []placedBar) error {
 		return err
 	}
 	for n := range step {
+		s.recordBar(&step[n].bar)
 		if err := s.exec.advanceGoals(step[n].bar.Instrument); err != nil {
 			return err
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/failshut/failshut/actors"
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/internal/config/nodeplan"
+	"github.com/failshut/failshut/internal/node/charts"
 	"github.com/failshut/failshut/internal/node/overload"
 	"github.com/failshut/failshut/internal/node/signals"
 	"github.com/failshut/failshut/internal/node/snapshots"
@@ -96,6 +97,7 @@ type hostedStrategy struct {
 	interest     strategy.Interest
 	books        *strategy.Books
 	warmup       *warmup.Data
+	charts       *charts.Store
 	snapshots    *snapshots.Store // nil if it cannot restore snapshots
 	orderEvents  atomic.Uint64    // see snapshots.Host
 	runningCalls calls.Counter
@@ -116,6 +118,7 @@ func newStrategies(shared *strategyEnv, accountOf func(market.Account) *Account)
 		s.backlog = eventBacklog{name: s.name, log: s.log, risk: s.risk}
 		s.stream = eventStream{backlog: &s.backlog, to: actors.Follow[strategy.Message](s.sys, s.actor)}
 		s.credits.Store(&market.Notional{})
+		s.charts = charts.New(slices.Concat(p.Contracts, s.plan.Retained.Dropped[s.name]))
 		s.warmup = warmup.New(p, s.env.PastBars, s.sys, s.log)
 		for _, a := range p.Accounts() {
 			s.accounts = append(s.accounts, accountOf(a))

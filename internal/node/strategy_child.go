@@ -118,6 +118,7 @@ func (s *hostedStrategy) start(ctx context.Context, b *supervision.StartContext,
 		s.guardState(&cfg, run, &p, user, b.Epoch())
 	}
 	s.continueExits(&cfg)
+	s.feedCharts(&cfg)
 	if cfg.Commits != nil {
 		cfg.Actions = s.stream.journalledSplits
 	}

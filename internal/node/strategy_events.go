@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/failshut/failshut/actors"
+	"github.com/failshut/failshut/internal/node/charts"
 	"github.com/failshut/failshut/internal/util/cyclemap"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
@@ -104,6 +105,7 @@ type recall struct {
 	*eventStream
 	run      *runLog // may be nil
 	accounts []strategyAccount
+	charts   *charts.Store
 	replies  map[market.Account]recallReply // guarded by mu, like rounds
 	rounds   int
 
@@ -151,6 +153,7 @@ func (r *recall) collect(from market.Account, reply orders.Recalled) (outdated [
 	if len(outdated) == 0 {
 		r.completed.Add(1)
 		if state := r.state(); r.run == nil || r.run.complete(&state, r.replies) {
+			r.charts.Restore(state.Brackets)
 			_ = r.to.Tell(strategy.Restored(state)) // the strategy asks again if this is lost
 		}
 	}

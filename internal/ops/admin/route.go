@@ -71,6 +71,7 @@ var routes = map[string]route{
 	"POST /api/v1/resets":                (*Service).atQuarantine,
 	"POST /api/v1/accounts/move":         (*Service).atMovingAccount,
 
+	"GET /api/v1/strategy/live":             (*Service).atRunningStrategy,
 	"POST /api/v1/strategies/{id}/start":    (*Service).atStart,
 	"POST /api/v1/strategies/{id}/params":   (*Service).atParams,
 	"POST /api/v1/strategies/{id}/messages": (*Service).atMessage,

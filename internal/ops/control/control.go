@@ -66,6 +66,8 @@ type Node interface {
 	AddMember(ctx context.Context, r MemberRequest) (api.MemberChange, error)
 	RemoveMember(ctx context.Context, r LeaveRequest) (api.MemberChange, error)
 	Transfer(ctx context.Context, r TransferRequest) (api.Transfer, error)
+	StrategyLive(q StrategyQuery) (api.StrategyLive, error)
+	StrategyTrades(ctx context.Context, q StrategyQuery) (answer api.StrategyTrades, whole bool, err error)
 	Poison() api.Poison // lists quarantined messages
 	Release(r PoisonRequest) (api.PoisonResult, error)
 	Discard(r PoisonRequest) (api.PoisonResult, error)

@@ -28,6 +28,8 @@ func (s *Server) routes() []route {
 		{"GET /api/v1/watch", s.watches, ignoreSlot(s.viewer(s.watch))},
 		s.get("/api/v1/orders/{id}", s.order),
 		s.get("/api/v1/traces/{id}", s.trace),
+		s.get("/api/v1/strategy/live", s.strategyLive),
+		s.get("/api/v1/strategy/trades", s.strategyTrades),
 		{"GET /api/v1/node/holdings", s.auditReads, s.query(local(n.Holdings))},
 		s.get("/api/v1/node/plan", local(n.DrainPlan)),
 		{"POST /api/v1/tree/dump", s.all, s.auditedRead(trader, s.dump)},

@@ -195,7 +195,7 @@ func (s *process) openNode(ctx context.Context, plan *nodeplan.Plan, c nodeOptio
 	if err != nil {
 		return err
 	}
-	monitors = append(monitors, recordPnL(n, s.service, c.Dir, &server.Access))
+	monitors = append(monitors, recordPnL(n, s.service, c.Dir, &server.Access), n.ChartSampler())
 	if m := n.Metrics(); m != nil {
 		m.WatchAudit(s.audit.Writable)
 	}
