@@ -94,8 +94,8 @@ func newBars(run *runState, shell barHost) bars {
 	bs := bars{runState: run, shell: shell, next: never, deadline: never}
 	bs.instruments = run.configured()
 	bs.places = run.configuredPlaces()
-	_, bs.one = bs.user.(BarHandler)
-	_, bs.all = bs.user.(BarsHandler)
+	bs.one = bs.on.bar != nil
+	bs.all = bs.on.bars != nil
 	bs.health, bs.feedLengths = make(barHealth, len(bs.cfg.Contracts)+1), make([]time.Duration, len(bs.cfg.Contracts)+1)
 	var shortest time.Duration
 	for n, c := range bs.cfg.Contracts {

@@ -70,7 +70,7 @@ func (bs *bars) deliverHandled(handle func(call func(*Context) error) error) err
 	skipped := func(id int) bool { return slices.Contains(bs.store.index.skipped, barID{id, x.length, b.End}) }
 	if bs.one && !skipped(bs.store.ids[at.place]) {
 		bs.root.setBar(bs.cfg.Incarnation, x.id, at.place, &b)
-		if err := handle(func(c *Context) error { return bs.user.(BarHandler).OnBar(c, b) }); err != nil {
+		if err := handle(func(c *Context) error { return bs.on.bar.OnBar(c, b) }); err != nil {
 			return err
 		}
 	}
@@ -82,7 +82,7 @@ func (bs *bars) deliverHandled(handle func(call func(*Context) error) error) err
 		return nil
 	}
 	bs.root.setData(bs.cfg.Incarnation, x.id, 'S', 0, uint64(b.End), 0)
-	return handle(func(c *Context) error { return bs.user.(BarsHandler).OnBars(c, step) })
+	return handle(func(c *Context) error { return bs.on.bars.OnBars(c, step) })
 }
 
 // takeStep returns the bars for OnBars, in the order of their instruments.

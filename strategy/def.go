@@ -9,6 +9,8 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+
+	"github.com/failshut/failshut/internal/util/handlers"
 )
 
 // Def defines a strategy by its name and constructor. The zero Def fails Check.
@@ -43,8 +45,8 @@ var optional = []method{
 	{"StateVersion", reflect.TypeFor[StateVersionHandler]()},
 }
 
-// handlers lists the event handlers.
-var handlers = []method{
+// eventMethods lists the event handlers.
+var eventMethods = []method{
 	{"OnStart", reflect.TypeFor[StartHandler]()},
 	{"OnQuote", reflect.TypeFor[QuoteHandler]()},
 	{"OnBook", reflect.TypeFor[BookHandler]()},
@@ -78,7 +80,7 @@ func (d Def) Check() error {
 	} else if at := sharedMap(value.Elem(), again.Elem(), ""); at != "" {
 		errs = append(errs, fmt.Errorf("strategy %q: instances share the map in %s; allocate a new map in the constructor", d.name, at))
 	}
-	errs = append(errs, d.checkHandlers(value.Type())...)
+	errs = append(errs, d.checkHandlers(value.Interface())...)
 	errs = append(errs, d.checkParams(value.Elem().Type())...)
 	if saved, ok := reflect.TypeAssert[embedsSaved](value); ok && len(errs) == 0 {
 		if err := saved.checkState(); err != nil {
@@ -95,10 +97,14 @@ func kindName(v reflect.Value) string {
 	return v.Type().String()
 }
 
-func (d Def) checkHandlers(t reflect.Type) []error {
+func (d Def) checkHandlers(user any) []error {
 	var errs []error
+	t, adapter := reflect.TypeOf(user), handlers.Of(user).Adapter
+	if adapter != nil && adapter.Err != nil {
+		errs = append(errs, fmt.Errorf("strategy %q: %w", d.name, adapter.Err))
+	}
 	found := 0
-	for _, h := range handlers {
+	for _, h := range eventMethods {
 		if t.Implements(h.is) {
 			found++
 			continue
@@ -116,10 +122,14 @@ func (d Def) checkHandlers(t reflect.Type) []error {
 	if _, gives := t.MethodByName("Restore"); takes != gives {
 		errs = append(errs, fmt.Errorf("strategy %q must implement both Snapshot and Restore, or neither", d.name))
 	}
-	if p := PolicyOf(d.fresh()); (p.OnCrash == Keep || p.OnStop == Keep) && !t.Implements(reflect.TypeFor[OrderHandler]()) {
+	if p := PolicyOf(user); (p.OnCrash == Keep || p.OnStop == Keep) && !handlers.Has[OrderHandler](user) {
 		errs = append(errs, fmt.Errorf("strategy %q keeps orders across restarts, so it must implement OnOrder to receive their events", d.name))
 	}
-	if found == 0 {
+	switch _, receives := t.MethodByName("Receive"); {
+	case found > 0 || adapter != nil:
+	case receives:
+		errs = append(errs, fmt.Errorf("strategy %q has no handler; define a protoactor-go actor with protostrategy.Define", d.name))
+	default:
 		errs = append(errs, fmt.Errorf("strategy %q has no handler; implement at least one, such as OnQuote or OnTrade", d.name))
 	}
 	return errs

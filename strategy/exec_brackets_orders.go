@@ -235,7 +235,7 @@ func (bs *brackets) receivesData(i market.Instrument) (quotes, anyData bool) {
 	if bs.isRemoved(i) {
 		return false, false
 	}
-	needs, wants := NeedsOf(bs.user), bs.cfg.Interest.Wants
+	needs, wants := bs.on.needs(), bs.cfg.Interest.Wants
 	quotes = needs.Quotes && wants(feeds.Quotes, i) || needs.Depths && wants(feeds.Depths, i)
 	return quotes, quotes || (needs.Trades || needs.Bars) && wants(feeds.Trades, i)
 }

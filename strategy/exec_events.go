@@ -50,7 +50,7 @@ func (l *localEvents) throttles(key refusalKey) bool {
 // addRefusal queues a refusal for OnOrder, immediately or merged with others at the end of the
 // refusalEvery interval.
 func (l *localEvents) addRefusal(e OrderEvent) {
-	if _, listens := l.user.(OrderHandler); !listens {
+	if l.on.order == nil {
 		return
 	}
 	key := refusalKey{e.Instrument, e.Reason}

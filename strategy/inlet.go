@@ -238,14 +238,8 @@ func midOf(q *feeds.Quote) (feeds.Trade, bool) {
 
 // NeedsOf returns the kinds of market data for which the given strategy instance has handlers.
 func NeedsOf(user any) Needs {
-	_, quotes := user.(QuoteHandler)
-	_, trades := user.(TradeHandler)
-	_, depths := user.(BookHandler)
-	_, states := user.(FeedStateHandler)
-	_, statuses := user.(TradingStatusHandler)
-	_, bars := user.(BarHandler)
-	_, steps := user.(BarsHandler)
-	return Needs{Quotes: quotes, Depths: depths, Trades: trades, States: states, Statuses: statuses, Bars: bars || steps}
+	on := handlersOf(user)
+	return on.needs()
 }
 
 // feedPart turns the state changes of a feed into changes of single instruments, so that an outage

@@ -56,7 +56,7 @@ func (k *eventClock) code(c *coder, wall, instant *int64) {
 // startRecording writes the run's configuration and connects the recorder.
 func (s *shell) startRecording(now time.Time) {
 	r := &recorder{s: s, w: s.cfg.Recorder, has: connectionsOf(&s.cfg), states: map[stateKey]*lastState{}}
-	h := runHeader{cfg: s.cfg, why: s.why, epoch: uint64(s.self.Epoch()), started: now, has: r.has, needs: NeedsOf(s.user)}
+	h := runHeader{cfg: s.cfg, why: s.why, epoch: uint64(s.self.Epoch()), started: now, has: r.has, needs: s.on.needs()}
 	version := recordingVersion
 	number(r.frame.write(frameConfig), &version)
 	r.frame.header(&h)

@@ -17,7 +17,8 @@ import (
 // strategy's orders and positions.
 type runState struct {
 	cfg         Config
-	user        any
+	user        any // has the parameters and the saved state
+	on          handlerSet
 	log         *slog.Logger
 	places      map[market.Instrument]int // into cfg.Contracts
 	instruments []market.Instrument

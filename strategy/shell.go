@@ -30,14 +30,11 @@ type shell struct {
 	async   async
 	commits commits
 
-	ready        func(evidence string) error
-	why          Why
-	warmup       warmup
-	recorder     *recorder
-	fillHandler  FillHandler                             // the user, or nil
-	orderHandler OrderHandler                            // the user, or nil
-	barHandler   BarHandler                              // the user, or nil
-	barPlaces    cyclemap.Map[market.Instrument, uint16] // 1-based contract indexes, for ReceiveBar
+	ready     func(evidence string) error
+	why       Why
+	warmup    warmup
+	recorder  *recorder
+	barPlaces cyclemap.Map[market.Instrument, uint16] // 1-based contract indexes, for ReceiveBar
 
 	contexts      [contextRingSize]Context // reused in rotation
 	startedAt     int64                    // monotonic start time
@@ -69,6 +66,7 @@ type shell struct {
 func NewShell(cfg Config, user any, why Why, ready func(evidence string) error) actors.Actor[Message] {
 	s := &shell{why: why, ready: ready}
 	s.runState = runState{cfg: cfg, user: user, places: make(map[market.Instrument]int, len(cfg.Contracts)), gapped: map[mailbox.Key]bool{}}
+	s.on = handlersOf(user)
 	s.instruments = make([]market.Instrument, len(cfg.Contracts))
 	for n, c := range cfg.Contracts {
 		s.places[c.Instrument], s.instruments[n] = n, c.Instrument
@@ -89,9 +87,6 @@ func NewShell(cfg Config, user any, why Why, ready func(evidence string) error) 
 		SnapshotHandler
 		RestoreHandler
 	})
-	s.fillHandler, _ = user.(FillHandler)
-	s.orderHandler, _ = user.(OrderHandler)
-	s.barHandler, _ = user.(BarHandler)
 	if s.cfg.Interest == nil {
 		s.cfg.Interest = &Interest{}
 	}
@@ -339,7 +334,7 @@ func (s *shell) begin(state State, snapshot []byte) error {
 	start := Start{Epoch: uint64(s.self.Epoch()), Why: s.why, Positions: s.openPositions(), Working: state.Working, Restored: restored}
 	s.startup.beginOnStart(restored, market.StampOf(s.now), s.cfg.WarmupUntil)
 	err = s.handle(startRoot(s.cfg.Incarnation, start.Epoch), func(c *Context) error {
-		if h, ok := s.user.(StartHandler); ok {
+		if h := s.on.start; h != nil {
 			return h.OnStart(c, start)
 		}
 		return nil
@@ -394,8 +389,8 @@ func (s *shell) stop(r actors.Reason) error {
 }
 
 func (s *shell) deliverStop(r actors.Reason) error {
-	h, ok := s.user.(StopHandler)
-	if !ok || !s.startup.attached() {
+	h := s.on.stop
+	if h == nil || !s.startup.attached() {
 		return nil
 	}
 	s.stopping = true

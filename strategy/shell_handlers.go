@@ -99,7 +99,7 @@ func (s *shell) call(call func(c *Context) error) error {
 		}
 		c.close()
 	}()
-	return s.endCall(call(c))
+	return s.endCall(s.on.result(call(c)))
 }
 
 // beginStep precedes orders that the runtime requests outside a user's handler.
@@ -137,8 +137,8 @@ func (s *shell) endCall(err error) error {
 }
 
 func (s *shell) deliverOrder(e OrderEvent) error {
-	h, ok := s.user.(OrderHandler)
-	if !ok {
+	h := s.on.order
+	if h == nil {
 		return nil
 	}
 	if e.Reason == endedLate && s.boundsLateEntries() { // a retry is no younger than the request
@@ -152,12 +152,12 @@ func (s *shell) deliverTimer(r root, t Timer) error {
 	if s.startup.runsWithoutBars() {
 		return s.deliverEarlyTimer(r, t)
 	}
-	return s.handle(r, func(c *Context) error { return s.user.(TimerHandler).OnTimer(c, t) })
+	return s.handle(r, func(c *Context) error { return s.on.timer.OnTimer(c, t) })
 }
 
 func (s *shell) deliverSignal(r root, x Signal) error {
 	s.signals.dateSignal(&r, &x)
-	return s.handle(r, func(c *Context) error { return s.user.(SignalHandler).OnSignal(c, x) })
+	return s.handle(r, func(c *Context) error { return s.on.signal.OnSignal(c, x) })
 }
 
 func (s *shell) recordArrival(a *arrival) {
@@ -180,8 +180,8 @@ func (s *shell) refuseCall(then arrivalHandler, why error) error {
 }
 
 func (s *shell) onGate(g Gate) error {
-	h, ok := s.user.(GateHandler)
-	if !ok || s.startup.beforeCatchUp() { // the end of the replay reports the current mode
+	h := s.on.gate
+	if h == nil || s.startup.beforeCatchUp() { // the end of the replay reports the current mode
 		return nil
 	}
 	return s.handle(s.moment(ofGate, g.Mode.String()+" "+g.Scope.String(), s.instant), func(c *Context) error { return h.OnGate(c, g) })

@@ -12,7 +12,7 @@ import (
 
 // subscribe implements Context.Subscribe.
 func (s *shell) subscribe(i market.Instrument, kinds feeds.Kinds) {
-	needs := NeedsOf(s.user)
+	needs := s.on.needs()
 	switch _, mine := s.places[i]; {
 	case !s.startup.inOnStart():
 		s.fail("Subscribe(%s) called outside OnStart", i)
@@ -53,8 +53,8 @@ func (s *shell) onTrade(m *Message) error {
 			return err
 		}
 	}
-	h, ok := s.user.(TradeHandler)
-	if !ok {
+	h := s.on.trade
+	if h == nil {
 		return s.retryGoals(m)
 	}
 	s.root.setTrade(s.cfg.Incarnation, m)
@@ -90,8 +90,8 @@ func (s *shell) onQuote(m *Message) error {
 	if !s.cfg.Interest.Wants(feeds.Quotes, q.Instrument) {
 		return nil
 	}
-	h, ok := s.user.(QuoteHandler)
-	if !ok {
+	h := s.on.quote
+	if h == nil {
 		return nil
 	}
 	s.root.setQuote(s.cfg.Incarnation, m)
@@ -105,8 +105,8 @@ func (s *shell) onState(m Message) error {
 	if err := s.bars.onFeedState(m.place, &e); err != nil {
 		return err
 	}
-	h, ok := s.user.(FeedStateHandler)
-	if !ok {
+	h := s.on.feedState
+	if h == nil {
 		return nil
 	}
 	s.root = stateRoot(s.cfg.Incarnation, m.feed, e)
@@ -117,8 +117,8 @@ func (s *shell) onState(m Message) error {
 func (s *shell) onStatus(m Message) error {
 	e := m.payload.(feeds.StatusChange)
 	s.recordPos(&m, e.Pos)
-	h, ok := s.user.(TradingStatusHandler)
-	if !ok {
+	h := s.on.status
+	if h == nil {
 		return nil
 	}
 	// Status values do not overlap the letters that name the other kinds of data.
@@ -156,7 +156,7 @@ func (s *shell) ReceiveBar(c *actors.Context[Message], b *feeds.Bar) error {
 	var err error
 	if !s.exec.hasBrackets() && s.bars.bypass() {
 		s.root.setBar(s.cfg.Incarnation, 0, *place, b)
-		if err = s.handleRoot(func(c *Context) error { return s.barHandler.OnBar(c, *b) }); err == nil {
+		if err = s.handleRoot(func(c *Context) error { return s.on.bar.OnBar(c, *b) }); err == nil {
 			err = s.exec.advanceGoals(b.Instrument)
 		}
 	} else {
@@ -218,10 +218,10 @@ func (s *shell) callOnBar(b feeds.Bar) error {
 	s.exec.noteBar(&b)
 	return s.handleData(b.Instrument, func(c *Context) error {
 		s.bars.dateCall(b.End)
-		if s.barHandler != nil {
-			return s.barHandler.OnBar(c, b)
+		if s.on.bar != nil {
+			return s.on.bar.OnBar(c, b)
 		}
-		if h, ok := s.user.(TradeHandler); ok {
+		if h := s.on.trade; h != nil {
 			return h.OnTrade(c, feeds.Trade{
 				Pos: b.Pos, Instrument: b.Instrument, State: feeds.Live, Price: b.Close, Qty: b.Volume, Event: b.End, Recv: b.End, Mono: b.Mono,
 			})
@@ -237,16 +237,16 @@ func (s *shell) callOnBars(step []placedBar) error {
 		bars[n] = step[n].bar
 		s.exec.noteBar(&bars[n])
 	}
-	if s.replaying && s.barHandler == nil {
+	if s.replaying && s.on.bar == nil {
 		s.showBars(bars...)
 	}
 	err := s.handleRoot(func(c *Context) error {
 		if len(bars) > 0 {
 			s.bars.dateCall(bars[0].End)
 		}
-		return s.user.(BarsHandler).OnBars(c, bars)
+		return s.on.bars.OnBars(c, bars)
 	})
-	if err != nil || s.barHandler != nil {
+	if err != nil || s.on.bar != nil {
 		return err
 	}
 	for n := range step {
@@ -261,9 +261,9 @@ func (s *shell) callOnBars(step []placedBar) error {
 // learns the reason through OnFeedState.
 func (s *shell) onBook(m Message) error {
 	i := s.instrumentOf(m.place)
-	h, ok := s.user.(BookHandler)
+	h := s.on.book
 	r := s.reader(i)
-	if !ok || r == nil || !s.cfg.Interest.Wants(feeds.Depths, i) {
+	if h == nil || r == nil || !s.cfg.Interest.Wants(feeds.Depths, i) {
 		return nil
 	}
 	before := r.version
@@ -361,8 +361,8 @@ func (s *shell) onGap(m Message) error {
 	if !m.book {
 		s.bars.onGap(m.place)
 	}
-	h, ok := s.user.(FeedStateHandler)
-	if !ok {
+	h := s.on.feedState
+	if h == nil {
 		return nil
 	}
 	e := feeds.StateChange{Instrument: s.instrumentOf(m.place), State: feeds.Suspect, Why: gapWhy, Mono: s.instant}

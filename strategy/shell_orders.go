@@ -51,7 +51,7 @@ func (s *shell) deliverEvent(e *orders.Event, n uint64, fill *Fill) error {
 
 func (s *shell) callOnEvent(r root, e *orders.Event, fill *Fill) error {
 	return s.handle(r, func(c *Context) error {
-		if h := s.fillHandler; h != nil && fill != nil {
+		if h := s.on.fill; h != nil && fill != nil {
 			if err := s.deliverFill(c, h, *fill); err != nil {
 				return err
 			}
@@ -60,7 +60,7 @@ func (s *shell) callOnEvent(r root, e *orders.Event, fill *Fill) error {
 			s.exec.onRefusal(orderEvent(e))
 			return nil
 		}
-		if h := s.orderHandler; h != nil {
+		if h := s.on.order; h != nil {
 			if fill != nil {
 				s.beginCall() // OnFill may have run
 			}
@@ -207,8 +207,8 @@ func (s *shell) onActionDue(a market.CorporateAction) error {
 }
 
 func (s *shell) deliverAction(a market.CorporateAction) error {
-	h, ok := s.user.(CorporateActionHandler)
-	if !ok {
+	h := s.on.action
+	if h == nil {
 		return nil
 	}
 	key := fmt.Sprint("action ", a.Instrument, a.NewShares, a.OldShares, a.Dividend)

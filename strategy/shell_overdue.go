@@ -120,7 +120,7 @@ func (s *shell) deliverEarlyTimer(r root, t Timer) error {
 			o.outcome = noTimer
 			o.readHistory = false
 		}()
-		return s.user.(TimerHandler).OnTimer(c, t)
+		return s.on.timer.OnTimer(c, t)
 	})
 	if outcome == timerIdle || outcome == timerWithheld {
 		s.timers.keepEarly(r, t)

@@ -185,11 +185,12 @@ type pendingSignal struct {
 }
 
 func (s *signals) subscribe(topics []string) {
-	switch _, handles := s.user.(SignalHandler); {
+	switch {
 	case !s.startup.inOnStart():
 		s.fail("SubscribeSignals called outside OnStart")
-	case !handles:
-		s.fail("SubscribeSignals needs the method OnSignal(*strategy.Context, strategy.Signal) error")
+	case s.on.signal == nil:
+		s.fail("SubscribeSignals needs the method OnSignal(*strategy.Context, strategy.Signal) error, " +
+			"or Needs.Signals for an actor")
 	case len(s.topics)+len(topics) > maxTopics:
 		s.fail("SubscribeSignals: %d topics, want at most %d", len(s.topics)+len(topics), maxTopics)
 	}
@@ -257,7 +258,7 @@ func (s *signals) onQueued() error {
 // onNext handles one signal. Each has a message of its own, so that order events and gate
 // changes are handled in between and the watchdog sees progress.
 func (s *signals) onNext() error {
-	if _, ok := s.user.(SignalHandler); !ok || s.due == 0 {
+	if s.on.signal == nil || s.due == 0 {
 		return nil
 	}
 	s.due--

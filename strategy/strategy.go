@@ -39,6 +39,7 @@
 //     of [Saved]. [PolicyHandler] selects what happens to the strategy's orders.
 //   - Blocking work, such as a model server: [Call]. Messages from other goroutines: [Inbox].
 //   - Supervised child actors: [Spawn] starts one, and [Child.Tell] and [Ask] send it messages.
+//   - A protoactor-go actor in place of handlers: package protostrategy.
 //   - Signals between strategies: [Context.Publish] and [SignalHandler].
 //   - Messages from other programs and from files: [Accept] and [Answer].
 //   - Splits and dividends: [CorporateActionHandler].

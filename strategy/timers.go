@@ -96,7 +96,7 @@ func (ts *timers) onTick(t tick) error {
 		return ts.onLateTick(t)
 	}
 	told := ts.advance(t)
-	if _, ok := ts.user.(TimerHandler); !ok {
+	if ts.on.timer == nil {
 		return nil
 	}
 	return ts.deliver(ts.moment(ofTimer, t.key, t.due), told)
@@ -346,7 +346,7 @@ func (ts *timers) fireSession(t sessionTimer, missed int) error {
 	ts.sessions[n] = ts.following(&t)
 	ts.noteSession(&ts.sessions[n], ts.store.current[t.key].fromStart, t.due)
 	ts.uncommitted.need(commitAfterOrders)
-	if _, ok := ts.user.(TimerHandler); !ok {
+	if ts.on.timer == nil {
 		return nil
 	}
 	until := ts.cfg.WarmupUntil

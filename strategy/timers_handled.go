@@ -13,7 +13,7 @@ import (
 // handledSessions returns the occurrences of the session timers since first that are over, earliest first.
 // A timer that no earlier run has stored gets those before last.
 func (ts *timers) handledSessions(first, last market.Timestamp) (all []sessionTimer) {
-	if _, ok := ts.user.(TimerHandler); !ok {
+	if ts.on.timer == nil {
 		return nil
 	}
 	for _, current := range ts.sessions {

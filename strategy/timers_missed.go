@@ -104,7 +104,7 @@ func (ts *timers) fireLate(t tick) error {
 	if len(ts.instruments) > 0 && stored.reduces || ts.sessionPassedSince(last) {
 		defer ts.enterOrigin(ts.enterOrigin(fromExpired))
 	}
-	if _, ok := ts.user.(TimerHandler); !ok || !ts.admitsLate(&timer, stored.due) {
+	if ts.on.timer == nil || !ts.admitsLate(&timer, stored.due) {
 		return nil
 	}
 	return ts.deliver(ts.moment(ofTimer, t.key, ts.instant), timer)

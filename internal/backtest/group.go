@@ -5,6 +5,7 @@ import (
 
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/internal/config/nodeplan"
+	"github.com/failshut/failshut/internal/util/handlers"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/strategy"
 )
@@ -33,8 +34,7 @@ func (d *Data) warmUpInStep(r *runner) market.Timestamp {
 
 func subscribes(p nodeplan.StrategyPlan) bool {
 	user, _ := p.Fresh() // Data.deaf has reported the error
-	_, handles := user.(strategy.SignalHandler)
-	return handles
+	return handlers.Has[strategy.SignalHandler](user)
 }
 
 // startOfEvent returns the time at which a row of warm-up data begins.

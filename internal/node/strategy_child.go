@@ -12,6 +12,7 @@ import (
 	"github.com/failshut/failshut/internal/node/signals"
 	"github.com/failshut/failshut/internal/node/targets"
 	"github.com/failshut/failshut/internal/util/calls"
+	"github.com/failshut/failshut/internal/util/handlers"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/strategy"
 	"github.com/failshut/failshut/supervision"
@@ -83,7 +84,7 @@ func (s *hostedStrategy) start(ctx context.Context, b *supervision.StartContext,
 	if why == strategy.WhyCrash {
 		endpoint.NoteCrash()
 	}
-	if _, subscribes := user.(strategy.SignalHandler); subscribes {
+	if handlers.Has[strategy.SignalHandler](user) {
 		for i := range routes {
 			routes[i].Desk = endpoint.TraceOrders(routes[i].Desk)
 		}

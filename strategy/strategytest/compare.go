@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/feeds"
+	"github.com/failshut/failshut/internal/util/handlers"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/strategy"
 )
@@ -74,8 +75,7 @@ func (j *comparison) plans(t *trace) (plans []pausePlan) {
 	if open := t.run.Outage.Continued; open.After(t.resumedAt) {
 		ends = append(ends, open)
 	}
-	user := j.w.trial.Def.Fresh()
-	_, signals := user.(strategy.SignalHandler)
+	signals := handlers.Has[strategy.SignalHandler](j.w.trial.Def.Fresh())
 	var variants []pausePlan
 	for _, open := range t.openBars() {
 		variants = append(variants, pausePlan{stored: true, openBars: open})

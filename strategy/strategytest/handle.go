@@ -9,6 +9,7 @@ import (
 	"github.com/failshut/failshut/actors"
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/internal/util/calls"
+	"github.com/failshut/failshut/internal/util/handlers"
 	"github.com/failshut/failshut/internal/util/outside"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
@@ -104,7 +105,7 @@ func handle(t testing.TB, s any, setup Setup) *Handler {
 	books := strategy.NewBooks(contracts)
 	needs := strategy.NeedsOf(s)
 	needs.Books = books
-	_, h.joinsBars = s.(strategy.BarsHandler)
+	h.joinsBars = handlers.Has[strategy.BarsHandler](s)
 	h.feed = strategy.Inlet(h.to, 0, contracts, needs)
 	shell := strategy.NewShell(strategy.Config{
 		Children: host, Name: "handled", Account: "TEST", Contracts: contracts, TTL: time.Second, Desk: fakeNode{h}, World: fakeNode{h}, Books: books, Signals: h.signals,

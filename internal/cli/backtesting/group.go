@@ -12,6 +12,7 @@ import (
 	"github.com/failshut/failshut/internal/backtest"
 	"github.com/failshut/failshut/internal/backtest/performance"
 	"github.com/failshut/failshut/internal/config"
+	"github.com/failshut/failshut/internal/util/handlers"
 	"github.com/failshut/failshut/strategy"
 )
 
@@ -214,8 +215,7 @@ func (j *job) chooseGroup() (err error) {
 }
 
 func (g *group) subscribes(s config.Strategy) bool {
-	_, handles := g.defs.Params(s.Use).(strategy.SignalHandler)
-	return handles
+	return handlers.Has[strategy.SignalHandler](g.defs.Params(s.Use))
 }
 
 // addPartners adds to a sweep the strategies that exchange signals with those chosen. Topics are

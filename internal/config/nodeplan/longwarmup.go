@@ -10,6 +10,7 @@ import (
 
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/feeds/history"
+	"github.com/failshut/failshut/internal/util/handlers"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/strategy"
 )
@@ -17,8 +18,7 @@ import (
 // canSubscribeBars reports whether a strategy may call SubscribeBars. Only its start shows if it
 // does.
 func canSubscribeBars(user any) bool {
-	_, starts := user.(strategy.StartHandler)
-	return starts && strategy.NeedsOf(user).Bars
+	return handlers.Has[strategy.StartHandler](user) && strategy.NeedsOf(user).Bars
 }
 
 // readAllWarmup reads the warm-up files of o. Files whose bars are longer than own, the length of

@@ -41,6 +41,8 @@ var exceptions = map[string][]string{
 
 	"bench": {"bench/load"},
 
+	"strategy/protosma": {"strategy/protostrategy"},
+
 	// The hooks and the strategy are packages of their own, so that a node's test can run them.
 	"examples/brokers":    {"examples/brokers/hooks"},
 	"examples/protoactor": {"examples/protoactor/follower"},

@@ -13,7 +13,7 @@ var owners = []struct {
 	pkgs   []string
 	why    string
 }{
-	{"github.com/asynkron/protoactor-go", []string{"actors/protoactor", "actors/remote", "strategy/protochild", "internal/wire/remoting", "internal/wire/strategypid", "examples/protoactor"}, "only the bridges need protoactor"},
+	{"github.com/asynkron/protoactor-go", []string{"actors/protoactor", "actors/remote", "strategy/protochild", "strategy/protostrategy", "strategy/protosma", "internal/wire/remoting", "internal/wire/strategypid", "examples/protoactor"}, "only the bridges need protoactor"},
 	{"google.golang.org/grpc", []string{"actors/remote", "internal/wire/remoting", "internal/wire/strategypid", "examples/protoactor"}, "only protoactor's remoting protocol needs gRPC"},
 	{"github.com/hashicorp/raft", []string{"cluster"}, "package cluster wraps Raft"},
 	{"github.com/quickfixgo", []string{"orders/fix", "venues/fix", "internal/wire/fix44/fix44test", "bench/internal/tickrig"}, "FIX stays behind Gateway and Port"},
@@ -30,8 +30,10 @@ var owners = []struct {
 // bridges maps each package that exists to connect to a dependency to the import path whose types
 // it may expose.
 var bridges = map[string]string{
-	"actors/protoactor":   "github.com/asynkron/protoactor-go/actor",
-	"strategy/protochild": "github.com/asynkron/protoactor-go/actor",
+	"actors/protoactor":      "github.com/asynkron/protoactor-go/actor",
+	"strategy/protochild":    "github.com/asynkron/protoactor-go/actor",
+	"strategy/protostrategy": "github.com/asynkron/protoactor-go/actor",
+	"strategy/protosma":      "github.com/asynkron/protoactor-go/actor",
 
 	// These build commands for internal/cli, whose own API stays free of cobra.
 	"internal/cli/benchcmd": "github.com/spf13/cobra",
