@@ -10,6 +10,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"github.com/failshut/failshut/actors"
+	"github.com/failshut/failshut/internal/util/hostedbox"
 	"github.com/failshut/failshut/mailbox"
 	"github.com/failshut/failshut/supervision"
 )
@@ -24,8 +25,8 @@ import (
 // messages become dead letters.
 //
 // The actor runs on its own goroutine, where it may block for up to the child's Watchdog. Its
-// mailbox is like that of [Mailbox]. Mailbox, dispatcher, guardian and spawn function options are
-// ignored.
+// mailbox is like that of [Mailbox], and [actors.System.Boxes] lists it under the child's path.
+// Mailbox, dispatcher, guardian and spawn function options are ignored.
 func Child(system *actor.ActorSystem, name string, box mailbox.Config, producer actor.Producer, opts ...actor.PropsOption) supervision.Child {
 	child := supervision.DefaultChild(name, func(_ context.Context, sc *supervision.StartContext) error {
 		if system == nil || producer == nil {
@@ -82,7 +83,8 @@ func (h *host) run(ctx context.Context, out actors.Outside) error {
 		return err
 	}
 	defer public.end()
-	defer h.box.Close(mailbox.Stopped)
+	hostedbox.Add(h.sc.System(), string(h.sc.Path()), h.box)
+	defer h.closeBox()
 	h.public.Store(public)
 
 	// An abandoned run may still be registered, so the actor's own ID includes the epoch.
@@ -101,6 +103,8 @@ func (h *host) run(ctx context.Context, out actors.Outside) error {
 	return h.failure
 }
 
+func (h *host) closeBox() { hostedbox.Close(h.sc.System(), string(h.sc.Path()), h.box) }
+
 // monitor releases the senders and watchers of an actor whose handler hangs, which run cannot do.
 // It returns only after ctx has ended, so it never sets the child's exit reason.
 func (h *host) monitor(ctx context.Context, out actors.Outside) error {
@@ -108,7 +112,7 @@ func (h *host) monitor(ctx context.Context, out actors.Outside) error {
 		_, _ = h.exited.Next(ctx, out) // waits for ctx
 		return nil
 	}
-	h.box.Close(mailbox.Stopped)
+	h.closeBox()
 	if !h.begun.Swap(true) {
 		return nil
 	}
