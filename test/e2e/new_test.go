@@ -4,6 +4,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -18,7 +19,12 @@ func TestGeneratedStrategyPassesItsTests(t *testing.T) {
 		t.Skip("it compiles a module of its own, of which nothing runs in this process")
 	}
 	t.Parallel()
-	create := child(t, "product", "new", "strategy", "sma-cross", "--output", "json")
+	t.Run("native", func(t *testing.T) { generatedStrategyWorks(t, "OnBar(") })
+	t.Run("protoactor", func(t *testing.T) { generatedStrategyWorks(t, "Receive(ctx actor.Context)", "--protoactor") })
+}
+
+func generatedStrategyWorks(t *testing.T, method string, flags ...string) {
+	create := child(t, "product", append([]string{"new", "strategy", "sma-cross", "--output", "json"}, flags...)...)
 	create.Dir = t.TempDir()
 	created, err := create.Output()
 	if err != nil {
@@ -28,7 +34,15 @@ func TestGeneratedStrategyPassesItsTests(t *testing.T) {
 	if v["dir"] != "sma-cross" || v["replace"] == nil {
 		t.Fatalf("the answer is %v, want the folder sma-cross, built with this checkout", v)
 	}
-	commands := [][]string{{"test", "-vet=off", "-ldflags=-s", "-v", "./..."}}
+	source, err := os.ReadFile(filepath.Join(create.Dir, "sma-cross", "strategy.go"))
+	if err != nil || !strings.Contains(string(source), method) {
+		t.Fatalf("strategy.go lacks %s: %v\n%s", method, err, source)
+	}
+	prices := filepath.Join(v["replace"].(string), "examples", "backtest", "ACME.csv")
+	commands := [][]string{
+		{"test", "-vet=off", "-ldflags=-s", "-v", "./..."},
+		{"run", ".", "backtest", prices, "--strategy", "sma-cross"},
+	}
 	if soak.Enabled() { // vet analyses every dependency, which takes minutes on a cold cache
 		commands = append(commands, []string{"vet", "./..."})
 	}
@@ -42,6 +56,9 @@ func TestGeneratedStrategyPassesItsTests(t *testing.T) {
 		}
 		if args[0] == "test" && strings.Count(string(out), "--- PASS: ") != 2 {
 			t.Errorf("go test: want two tests that pass, got\n%s", out)
+		}
+		if args[0] == "run" && !regexp.MustCompile(`(?i)fills +[1-9]`).Match(out) {
+			t.Errorf("backtest: want fills, got\n%s", out)
 		}
 	}
 }

@@ -19,14 +19,18 @@ func newCommand(env *command.Env) *cobra.Command {
 
 func newStrategyCommand(env *command.Env) *cobra.Command {
 	var replace string
+	var protoactor bool
 	cmd := &cobra.Command{
 		Use:     "strategy NAME",
 		Short:   "Create a Go module with a strategy, a main function and tests",
-		Example: "  failshut new strategy my",
+		Example: "  failshut new strategy my\n  failshut new strategy my --protoactor",
 		Args:    cobra.ExactArgs(1),
-		RunE:    func(_ *cobra.Command, args []string) error { return newStrategy(env, args[0], replace) },
+		RunE: func(_ *cobra.Command, args []string) error {
+			return newStrategy(env, args[0], replace, protoactor)
+		},
 	}
 	cmd.Flags().StringVar(&replace, "replace", "", "directory of the Failshut checkout to build against")
+	cmd.Flags().BoolVar(&protoactor, "protoactor", false, "write the strategy as a protoactor-go actor")
 	return cmd
 }
 
@@ -39,11 +43,11 @@ type newStrategyOutput struct {
 	Next    []string `json:"next"`
 }
 
-func newStrategy(env *command.Env, name, replace string) error {
+func newStrategy(env *command.Env, name, replace string, protoactor bool) error {
 	if err := scaffold.CheckName(name); err != nil {
 		return command.WithExit(command.ExitUsage, err)
 	}
-	s := scaffold.Strategy{Name: name, GoMod: env.Assets.GoMod, GoSum: env.Assets.GoSum}
+	s := scaffold.Strategy{Name: name, GoMod: env.Assets.GoMod, GoSum: env.Assets.GoSum, Protoactor: protoactor}
 	var err error
 	if s.Source, err = moduleSource(replace); err != nil {
 		return err

@@ -30,6 +30,8 @@ type Strategy struct {
 	Name  string // name of the strategy, module and directory; see CheckName
 	GoMod string // Failshut's own go.mod, whose requirements are copied
 	GoSum string
+
+	Protoactor bool // the strategy is a protoactor-go actor
 }
 
 var names = regexp.MustCompile(`^[a-z][a-z0-9_-]{0,39}$`)
@@ -98,7 +100,11 @@ func (s Strategy) files() ([]file, error) {
 	}
 	for _, name := range []string{"main.go", "strategy.go", "strategy_test.go"} {
 		var text bytes.Buffer
-		if err := all.ExecuteTemplate(&text, name+".tmpl", s); err != nil {
+		source := name
+		if s.Protoactor && name == "strategy.go" {
+			source = "actor.go"
+		}
+		if err := all.ExecuteTemplate(&text, source+".tmpl", s); err != nil {
 			return nil, err
 		}
 		out = append(out, file{name, text.Bytes()})
@@ -120,7 +126,11 @@ func (s Strategy) goMod() []byte {
 	}
 	out.WriteString("require (\n")
 	for _, r := range requires(s.GoMod) {
-		_, _ = fmt.Fprintf(&out, "\t%s // indirect\n", r)
+		comment := " // indirect"
+		if s.Protoactor && strings.HasPrefix(r, "github.com/asynkron/protoactor-go ") {
+			comment = ""
+		}
+		_, _ = fmt.Fprintf(&out, "\t%s%s\n", r, comment)
 	}
 	out.WriteString(")\n")
 	if s.Replace != "" {
