@@ -6,6 +6,7 @@ import (
 	"github.com/failshut/failshut/strategy/cross"
 	"github.com/failshut/failshut/strategy/model"
 	"github.com/failshut/failshut/strategy/openingrange"
+	"github.com/failshut/failshut/strategy/protosma"
 	"github.com/failshut/failshut/strategy/quoter"
 	"github.com/failshut/failshut/strategy/rotation"
 	"github.com/failshut/failshut/strategy/sma"
@@ -19,5 +20,6 @@ func main() {
 		failshut.Strategy("trend", trend.New), failshut.Strategy("follower", trend.NewFollower),
 		failshut.Strategy("twoframes", twoframes.New), failshut.Strategy("openingrange", openingrange.New),
 		failshut.Strategy("rotation", rotation.New), failshut.Strategy("model", func() *model.Model { return &model.Model{} }),
+		protosma.Define("protosma"),
 	)
 }

@@ -3,6 +3,7 @@ package backtest_test
 import (
 	"flag"
 	"fmt"
+	"reflect"
 	"runtime"
 	"testing"
 	"time"
@@ -15,6 +16,7 @@ import (
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy"
+	"github.com/failshut/failshut/strategy/protosma"
 )
 
 var benchBars = flag.Int("bars", 500_000, "number of bars in BenchmarkBars")
@@ -42,6 +44,21 @@ func benchmark(b *testing.B, src backtest.Source, s backtest.Settings) {
 // BenchmarkBars reads a CSV file of minute bars and trades on it.
 func BenchmarkBars(b *testing.B) {
 	benchmark(b, randomWalk(b, *benchBars, time.Minute), settings(b, "sma", ""))
+}
+
+// BenchmarkBarsProtoactor is BenchmarkBars with the strategy as a protoactor-go actor.
+func BenchmarkBarsProtoactor(b *testing.B) {
+	benchmark(b, randomWalk(b, *benchBars, time.Minute), settings(b, "actor", "", protosma.Define("actor")))
+}
+
+func TestProtoactorStrategyBacktestsLikeTheNativeOne(t *testing.T) {
+	src := randomWalk(t, 3000, time.Minute)
+	_, want := run(t, src, settings(t, "sma", ""))
+	s := settings(t, "sma", "")
+	s.Defs["sma"] = protosma.Define("sma")
+	if _, got := run(t, src, s); len(want.fills) < 50 || !reflect.DeepEqual(got.fills, want.fills) {
+		t.Errorf("the actor's %d fills differ from the native %d", len(got.fills), len(want.fills))
+	}
 }
 
 func BenchmarkTwentyYearsOfDailyBars(b *testing.B) {

@@ -30,6 +30,9 @@ func demoRecovers(t *testing.T, binary string) {
 	for _, step := range []string{"first fill", "restarted cross1", "prices stale", "trading resumed"} {
 		p.until(t, step)
 	}
+	if actor := "protosma1, a protoactor-go actor, got its first fill"; !strings.Contains(p.seen.String(), actor) {
+		p.until(t, actor)
+	}
 	if err := p.Process.Signal(os.Interrupt); err != nil {
 		t.Fatal(err)
 	}

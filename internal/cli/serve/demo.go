@@ -175,12 +175,19 @@ var demoSymbols = []market.Symbol{"CRUX", "DUNE", "ECHO", "FERN"}
 // signals of trend, which places no orders.
 var demoPartners = map[string]string{"trend": "follower", "follower": "trend"}
 
+// exampleOf returns the name of the example package that declares the strategy s, or "".
+func exampleOf(s any) string {
+	t := reflect.Indirect(reflect.ValueOf(s)).Type()
+	if name, ok := strings.CutPrefix(t.PkgPath(), "github.com/failshut/failshut/strategy/"); ok {
+		return name
+	}
+	return ""
+}
+
 // idleInDemo reports whether s is one of the examples that trade only after a session or
 // months of bars, or with a server of their own, and so would stay idle in a demo.
 func idleInDemo(s any) bool {
-	t := reflect.Indirect(reflect.ValueOf(s)).Type()
-	name, example := strings.CutPrefix(t.PkgPath(), "github.com/failshut/failshut/strategy/")
-	return example && (name == "model" || name == "openingrange" || name == "rotation" || name == "twoframes")
+	return slices.Contains([]string{"model", "openingrange", "rotation", "twoframes"}, exampleOf(s))
 }
 
 // demoStrategies edits f to run the strategies in this binary. A strategy that f already lists
@@ -218,6 +225,10 @@ func demoStrategies(env *command.Env, f *config.File, x *config.Exchange) {
 			traded[use] = config.Selectors(free[:1])
 		}
 		own := config.Strategy{Name: use + "1", Use: use, Account: first.Account, Feeds: first.Feeds, Instruments: traded[use], Continuity: true}
+		if exampleOf(env.Defs.Params(use)) == "protosma" { // with its defaults it would need half an hour
+			own.Bars = 200 * time.Millisecond
+			own.Params = config.RawParams("{fast: 1, slow: 3}")
+		}
 		entitled.Strategies = append(entitled.Strategies, own.Name)
 		kept = append(kept, own)
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/failshut/failshut/internal/node"
 	"github.com/failshut/failshut/internal/ops/datadir"
 	"github.com/failshut/failshut/internal/ops/simserver"
+	"github.com/failshut/failshut/internal/util/handlers"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
@@ -83,6 +84,8 @@ type Demo struct {
 	summary DemoSummary
 	fatal   error
 	script  *faultScript // nil without InjectFaults
+
+	unfilledActors map[string]bool // the protoactor-go strategies that have had no fill
 }
 
 // OpenDemo starts the exchange and the node, and returns once the supervision tree is up. The gate
@@ -114,6 +117,10 @@ func (d *Demo) open(ctx context.Context) error {
 	plan.Disk = config.DiskWatch{Slow: plan.Disk.Slow, Dead: plan.Disk.Dead} // no space thresholds, so it runs on a small disk
 	if d.cfg.Change != nil {
 		d.cfg.Change(plan)
+	}
+	d.unfilledActors = map[string]bool{}
+	for _, s := range plan.Strategies {
+		d.unfilledActors[s.Name] = handlers.Of(d.cfg.Defs.Params(s.Use)).Adapter != nil
 	}
 	if d.lock, err = datadir.Acquire(d.cfg.Dir, plan.Node, d.started); err != nil {
 		return err
@@ -254,6 +261,11 @@ func (d *Demo) onOrderEvent(o node.OrderEvent) {
 			ms := d.sys.Now().Sub(d.started).Milliseconds()
 			d.summary.FirstFillMS = &ms
 			d.narrate("trading began: the first fill was %s at %s", o.Event.LastQty, o.Event.LastPx)
+		}
+		if d.unfilledActors[o.Event.Strategy] {
+			delete(d.unfilledActors, o.Event.Strategy)
+			d.narrate("%s, a protoactor-go actor, got its first fill: %s at %s",
+				o.Event.Strategy, o.Event.LastQty, o.Event.LastPx)
 		}
 	default:
 	}
