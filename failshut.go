@@ -6,7 +6,8 @@
 //		failshut.Main(failshut.Strategy("cross", cross.New))
 //	}
 //
-// Use [App] to add venues, feeds, file formats or FIX hooks as well.
+// Use [App] to add venues, feeds, file formats or FIX hooks as well, and [App.Start] to run a node
+// inside a program of your own.
 //
 // The binary has every command, including the trading node, the demo, backtests and the operator
 // tools, so the code that you backtest is the code that trades. See docs/reference/cli.md.
@@ -52,7 +53,7 @@ func Strategy[T any](name string, fresh func() T) strategy.Def { return strategy
 func Main(defs ...strategy.Def) { App{Strategies: defs}.Main() }
 
 // Run is like [Main], but takes the arguments without the program name and returns the exit status.
-// It installs process-wide signal handlers, so it must not be called concurrently.
+// See [App.Run] for its effects on the process.
 func Run(args []string, stdout, stderr io.Writer, defs ...strategy.Def) int {
 	return App{Strategies: defs}.Run(args, stdout, stderr)
 }
@@ -69,10 +70,12 @@ type App struct {
 
 // Main runs the command in os.Args and exits with its status. If a strategy or adapter is invalid,
 // it exits with status 1 without running the command.
-func (a App) Main() { os.Exit(a.Run(os.Args[1:], os.Stdout, os.Stderr)) }
+func (a App) Main() { os.Exit(cli.Main(assets, cli.Extensions(a))) }
 
 // Run is like [App.Main], but takes the arguments without the program name and returns the exit
-// status. It installs process-wide signal handlers, so it must not be called concurrently.
+// status. It subscribes to signals until it returns, beside the program's own handlers, so it must
+// not be called concurrently. The command "run" also changes how the process ends after a fatal
+// error, for the rest of its life. [App.Start] does neither.
 func (a App) Run(args []string, stdout, stderr io.Writer) int {
 	return cli.Run(args, stdout, stderr, assets, cli.Extensions(a))
 }

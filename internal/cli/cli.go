@@ -40,16 +40,30 @@ type Extensions struct {
 	FIXHooks   []fixhook.Hook
 }
 
-// Run runs the command in args and returns its exit status. It installs process-wide signal
-// handlers, so it must not be called concurrently.
+// Main runs the command in os.Args and returns the status with which the process must exit.
+func Main(assets command.Assets, x Extensions) int {
+	return run(&command.Env{Stdout: os.Stdout, Stderr: os.Stderr, Assets: assets, OwnsProcess: true}, x, os.Args[1:])
+}
+
+// Run runs the command in args and returns its exit status. It subscribes to signals until it
+// returns, so it must not be called concurrently.
 func Run(args []string, stdout, stderr io.Writer, assets command.Assets, x Extensions) int {
-	known, strategyErr := strategy.Collect(x.Strategies...)
-	env := &command.Env{Stdout: stdout, Stderr: stderr, Assets: assets, Defs: known}
-	if err := errors.Join(strategyErr, register(env, x)); err != nil {
-		_, _ = fmt.Fprintf(stderr, "failshut: %v\n", err)
-		return command.ExitFailure
+	return run(&command.Env{Stdout: stdout, Stderr: stderr, Assets: assets}, x, args)
+}
+
+// Start starts a node in another program's process.
+func Start(ctx context.Context, o serve.EmbedOptions, x Extensions) (*serve.Embedded, error) {
+	env := &command.Env{Stdout: io.Discard, Stderr: os.Stderr}
+	if err := extend(env, x); err != nil {
+		return nil, err
 	}
-	return run(env, args)
+	return serve.Embed(ctx, env, o)
+}
+
+// extend validates and stores the strategies and adapters of x.
+func extend(env *command.Env, x Extensions) (err error) {
+	env.Defs, err = strategy.Collect(x.Strategies...)
+	return errors.Join(err, register(env, x))
 }
 
 // register validates and stores the built-in adapters and those of x.
@@ -65,12 +79,16 @@ func register(env *command.Env, x Extensions) (err error) {
 	return err
 }
 
-func run(env *command.Env, args []string) int {
+func run(env *command.Env, x Extensions, args []string) int {
+	if err := extend(env, x); err != nil {
+		_, _ = fmt.Fprintf(env.Stderr, "failshut: %v\n", err)
+		return command.ExitFailure
+	}
 	root := rootCommand(env)
 	root.SetArgs(args)
 	root.SetOut(env.Stdout)
 	root.SetErr(env.Stderr)
-	signal.Ignore(syscall.SIGPIPE) // writes to a closed pipe return EPIPE, which Fail handles
+	defer env.IgnoreSignals(syscall.SIGPIPE)() // writes to a closed pipe return EPIPE, which Fail handles
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	defer context.AfterFunc(ctx, stop)() // a second signal kills a command that ignores the first

@@ -217,15 +217,19 @@ type item struct {
 	id      market.ClOrdID // set for orders and replaces
 }
 
+// engines numbers the engines of this process. quickfixgo has one session table per process, but two
+// venues, or two nodes in one process, may use the same CompIDs.
+var engines atomic.Uint64
+
 // NewEngine returns a disconnected session, or ErrConfig.
 func NewEngine(cfg Config) (*Engine, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
+	qualifier := fmt.Sprintf("%s/%d", cfg.Venue, engines.Add(1))
 	e := &Engine{
 		cfg: cfg, secrets: append(fix44.Secrets{cfg.Password}, cfg.Secrets...),
-		// quickfixgo has one session table per process, and two venues may use the same CompIDs.
-		id:     quickfix.SessionID{BeginString: cfg.Version, SenderCompID: cfg.Sender, TargetCompID: cfg.Target, Qualifier: string(cfg.Venue)},
+		id:     quickfix.SessionID{BeginString: cfg.Version, SenderCompID: cfg.Sender, TargetCompID: cfg.Target, Qualifier: qualifier},
 		urgent: make(chan item, cancelLane), usual: make(chan item, orderLane), sent: newRecent(), pace: newPace(),
 	}
 	e.store = &store{created: e.wall(), out: int(cfg.NextOut), top: int(cfg.NextOut), in: 1, moved: e.counted, left: cfg.Out} //nolint:gosec // Validate bounds it

@@ -1,13 +1,6 @@
 package fix
 
-import (
-	"context"
-	"strconv"
-	"sync/atomic"
-)
-
-// spares numbers the spares of this process.
-var spares atomic.Uint64
+import "context"
 
 // Spare is an [Engine] that a standby keeps ready. quickfixgo sleeps until the next whole second when it
 // starts, which would delay every takeover. A Spare has done that, and contacts no venue. It is runtime
@@ -20,7 +13,6 @@ func NewSpare(cfg Config) (*Spare, error) {
 	if err != nil {
 		return nil, err
 	}
-	e.id.Qualifier += "/" + strconv.FormatUint(spares.Add(1), 10) // the owner may run in the same process
 	life, err := e.Begin()
 	if err != nil {
 		return nil, err

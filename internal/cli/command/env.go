@@ -33,6 +33,8 @@ type Env struct {
 	Defs           strategy.Defs
 	Registry       *registry.Registry
 	Formats        *history.Registry
+	OwnsProcess    bool         // the process exits when the command returns
+	HostLog        *slog.Logger // an embedding program's logger, which replaces stderr; may be nil
 
 	Output  string
 	Quiet   bool
@@ -49,6 +51,8 @@ type Env struct {
 func (env *Env) Progressf(format string, args ...any) {
 	switch {
 	case env.Quiet:
+	case env.HostLog != nil:
+		logging.Progressf(env.HostLog, format, args...)
 	case env.JSONLog != nil:
 		env.JSONLog.Progressf(format, args...)
 	default:
@@ -60,8 +64,11 @@ func (env *Env) Progressf(format string, args ...any) {
 func (env *Env) Log() *slog.Logger { return env.LogAs(config.Log{}) }
 
 // LogAs returns a logger on stderr with the level and format of a config file. --quiet and --verbose
-// override the level.
+// override the level. HostLog overrides all of them.
 func (env *Env) LogAs(l config.Log) *slog.Logger {
+	if env.HostLog != nil {
+		return env.HostLog
+	}
 	var level slog.Level
 	if level.UnmarshalText([]byte(l.Level)) != nil { // the key is absent
 		level = slog.LevelWarn

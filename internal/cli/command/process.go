@@ -30,6 +30,19 @@ func (s Signals) Stop() {
 	signal.Stop(s.trip)
 }
 
+// IgnoreSignals keeps the signals from ending the process until restore is called. In another
+// program's process it subscribes to them instead, because signal.Ignore would remove that
+// program's handlers for good.
+func (env *Env) IgnoreSignals(signals ...os.Signal) (restore func()) {
+	if env.OwnsProcess {
+		signal.Ignore(signals...)
+		return func() {} // the process exits after the command
+	}
+	discarded := make(chan os.Signal, 1)
+	signal.Notify(discarded, signals...)
+	return func() { signal.Stop(discarded) }
+}
+
 // Process is a long-running server that signals control.
 type Process interface {
 	Trip()

@@ -3,24 +3,16 @@ package serve
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net"
 	"os"
-	"os/signal"
-	"path/filepath"
 	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
 
-	"github.com/failshut/failshut/cluster"
 	"github.com/failshut/failshut/internal/cli/command"
 	"github.com/failshut/failshut/internal/config"
-	"github.com/failshut/failshut/internal/config/nodeplan"
 	"github.com/failshut/failshut/internal/journal"
-	"github.com/failshut/failshut/internal/node"
-	"github.com/failshut/failshut/internal/ops/backup"
-	"github.com/failshut/failshut/internal/ops/control"
 	"github.com/failshut/failshut/internal/ops/daemon"
 	"github.com/failshut/failshut/internal/ops/datadir"
 	"github.com/failshut/failshut/supervision"
@@ -52,44 +44,25 @@ func runNode(ctx context.Context, env *command.Env, f runFlags) error {
 	if env.JSONLog != nil {
 		defer env.JSONLog.CaptureDefault()()
 	}
-	dir := command.DataDir(f.data, f.file, file)
-	daemon.Check(ctx, file, env.Defs, dir)
-	if err := file.Err(); err != nil {
-		return command.WithExit(command.ExitConfig, err)
-	}
-	var venue *config.File
-	if f.venue != "" {
-		venue, err = env.LoadConfig("venue", f.venue, config.KindVenue)
-	} else if venue, err = daemon.BuiltinExchange(file); err != nil {
-		err = command.WithExit(command.ExitConfig, err)
-	}
+	cfg, err := daemonConfig(ctx, env, file, f)
 	if err != nil {
 		return err
 	}
+	cfg.HandleCrashes = true
 	signals := command.NotifySignals()
 	defer signals.Stop()
-	defer ignoreReloadSignals()()
-	metrics, hooks := node.NewMetrics()
-	d, err := daemon.Open(ctx, daemon.Config{
-		File: file, Venue: venue, Defs: env.Defs, Dir: dir, Folder: filepath.Dir(f.file),
-		Log: env.LogAs(file.Node.Node.Log), Metrics: metrics, Hooks: hooks, Progress: env.Progressf, HandleCrashes: true,
+	defer ignoreReloadSignals(env)()
+	summary, err := runDaemon(ctx, cfg, func(d *daemon.Daemon) (supervision.Result, error) {
+		return awaitService(ctx, env, d, signals)
 	})
 	switch {
-	case err != nil && command.StoppedBy(ctx, err):
-		env.Progressf("interrupted during startup: %v", err)
+	case errors.Is(err, errInterrupted):
+		env.Progressf("%v", err)
 		return nil // startup was rolled back before any trading
-	case errors.Is(err, backup.ErrUnfinished), errors.Is(err, node.ErrLostData):
-		return command.WithExit(command.ExitPrecondition, err)
-	case errors.Is(err, cluster.ErrNotFounded) && file.Shared():
-		return command.WithExit(command.ExitPrecondition, fmt.Errorf("%w; a new node needs the directory that `failshut cluster new` wrote for it, or `failshut cluster init --join`; a member that has run before must be replaced under a new ID", err))
-	case errors.Is(err, cluster.ErrNotFounded):
-		return command.WithExit(command.ExitPrecondition, fmt.Errorf("%w; for a new node, run `failshut cluster init --config %s` first; if this node has traded before, see docs/operations/restore.md instead", err, f.file))
-	case errors.Is(err, cluster.ErrIdentity), errors.Is(err, cluster.ErrConfig), errors.Is(err, nodeplan.ErrKind), errors.Is(err, control.ErrCertFiles):
-		return command.WithExit(command.ExitConfig, err)
 	case err != nil:
-		return startupError(err)
+		return err
 	}
-	return serve(ctx, env, d, signals, d.Close)
+	return printSummary(env, summary, summary.Result)
 }
 
 // startupError attaches the exit status for a failed startup.
@@ -104,31 +77,24 @@ func startupError(err error) error {
 
 // ignoreReloadSignals ignores SIGHUP and SIGUSR2. Operators often send them to reload a server, and
 // they must not terminate this one.
-func ignoreReloadSignals() (restore func()) {
-	signal.Ignore(syscall.SIGHUP, syscall.SIGUSR2)
-	return func() { signal.Reset(syscall.SIGHUP, syscall.SIGUSR2) }
+func ignoreReloadSignals(env *command.Env) (restore func()) {
+	return env.IgnoreSignals(syscall.SIGHUP, syscall.SIGUSR2)
 }
 
-// serve waits until p stops, then calls finish and prints the summary that it returns.
-func serve[T any](
-	ctx context.Context, env *command.Env, p command.Process, signals command.Signals, finish func(context.Context, supervision.Result) (T, error),
-) error {
+// awaitService waits until p stops, and reports its state to the service manager.
+func awaitService(
+	ctx context.Context, env *command.Env, p command.Process, signals command.Signals,
+) (supervision.Result, error) {
 	notifySystemd(env, "READY=1")
-	result, err := command.AwaitShutdown(ctx, notifyingProcess{p, env}, signals)
-	if err != nil {
-		return err
-	}
-	summary, err := finish(context.WithoutCancel(ctx), result)
-	if err != nil {
-		return command.WithExit(command.ExitTripped, err)
-	}
+	return command.AwaitShutdown(ctx, notifyingProcess{p, env}, signals)
+}
+
+// printSummary prints the summary of a server that has stopped, and returns its exit status.
+func printSummary(env *command.Env, summary any, result supervision.Result) error {
 	if err := env.Print(summary); err != nil {
 		return err
 	}
-	if result.Code != supervision.CodeOrderly {
-		return command.ExitAfterOutput(result.Code, command.DescribeShutdown(result, nil))
-	}
-	return nil
+	return shutdownError(result)
 }
 
 // notifyTimeout limits the wait for a service manager whose socket is full.

@@ -75,7 +75,7 @@ func exchangeConfig(env *command.Env, f venueFlags, seeded bool) (*config.Exchan
 func runVenue(ctx context.Context, env *command.Env, f venueFlags, file *config.Exchange) error {
 	signals := command.NotifySignals()
 	defer signals.Stop()
-	defer ignoreReloadSignals()()
+	defer ignoreReloadSignals(env)()
 	v, err := simserver.OpenVenue(ctx, simserver.VenueConfig{
 		File: file, Dir: filepath.Dir(f.file), Ledger: f.ledger, Log: env.LogAs(file.Venue.Log), Progress: env.Progressf,
 	})
@@ -88,7 +88,15 @@ func runVenue(ctx context.Context, env *command.Env, f venueFlags, file *config.
 	case err != nil:
 		return startupError(err)
 	}
-	return serve(ctx, env, v, signals, v.Close)
+	result, err := awaitService(ctx, env, v, signals)
+	if err != nil {
+		return err
+	}
+	summary, err := v.Close(context.WithoutCancel(ctx), result)
+	if err != nil {
+		return command.WithExit(command.ExitTripped, err)
+	}
+	return printSummary(env, summary, result)
 }
 
 func venueCheckCommand(env *command.Env) *cobra.Command {

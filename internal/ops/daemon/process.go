@@ -34,6 +34,7 @@ import (
 	"github.com/failshut/failshut/internal/ops/simserver"
 	"github.com/failshut/failshut/internal/storage/runlog"
 	"github.com/failshut/failshut/internal/telemetry/tracing"
+	"github.com/failshut/failshut/internal/util/meter"
 	"github.com/failshut/failshut/internal/wire/certs"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
@@ -84,6 +85,7 @@ type nodeOptions struct {
 	Removed   []market.Instrument // see venueListings
 
 	HandleCrashes bool
+	Embedded      bool
 }
 
 // begin creates the node's actor system on the real clock.
@@ -139,6 +141,7 @@ func (s *process) openNode(ctx context.Context, plan *nodeplan.Plan, c nodeOptio
 	access.Log, access.Stranger, access.Demo = c.Log, c.Hooks.HandshakeFailed, c.Demo
 	s.tracer = node.NewTracer(c.File.Node.Telemetry, tracing.Config{
 		Cluster: c.Raft.Cluster, Node: plan.Node, Clock: s.sys, Metrics: c.Hooks.Metrics, Log: c.Log, Environ: os.Environ(),
+		KeepSDKLogger: c.Embedded,
 	})
 	c.Hooks.Tracer, access.Command = s.tracer, s.tracer.Command
 	access.Trace = func(id string) (any, bool) { return s.tracer.Lookup(id) }
@@ -149,6 +152,7 @@ func (s *process) openNode(ctx context.Context, plan *nodeplan.Plan, c nodeOptio
 	if err != nil {
 		return err
 	}
+	s.node = n // close releases its connectors, even if it never starts
 	if c.HandleCrashes {
 		s.handleCrashes(n, c.Dir)
 	}
@@ -220,8 +224,29 @@ func (s *process) openNode(ctx context.Context, plan *nodeplan.Plan, c nodeOptio
 		cert = c.TLS.Bundle
 	}
 	n.AttachAdmin(ControlChild(server, s.service), cert, monitors...)
-	s.node = n
+	if c.Embedded {
+		return startWhole(ctx, n)
+	}
 	return n.Start(ctx)
+}
+
+// startGrace is how long a cancelled start may continue.
+const startGrace = 10 * time.Second
+
+// startWhole starts n, and lets the start finish if ctx ends meanwhile. A child that is stopped during
+// its start function never runs the workers that close its files and sockets, which would keep the
+// next node in this process from starting. A start that outlasts startGrace is cancelled after all.
+func startWhole(ctx context.Context, n *node.Node) error {
+	if cause := context.Cause(ctx); cause != nil {
+		return cause
+	}
+	starting, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
+	defer cancel(nil)
+	defer context.AfterFunc(ctx, func() {
+		_ = meter.Pause(starting, startGrace) // ends early when the start does
+		cancel(context.Cause(ctx))
+	})()
+	return n.Start(starting)
 }
 
 // announceOperatorChanges reports the saved stops and parameters, which the config file does not
@@ -250,6 +275,9 @@ func (s *process) Socket() string { return s.socket }
 
 // Node returns the running node.
 func (s *process) Node() *node.Node { return s.node }
+
+// Ready reports whether `failshut status --ready` would succeed.
+func (s *process) Ready() bool { return s.service.Ready() }
 
 // Ended returns a channel that receives the result when the node stops for any reason.
 func (s *process) Ended() <-chan supervision.Result { return s.node.Tree().Done() }

@@ -88,7 +88,7 @@ func (s *process) openExchange(ctx context.Context, venue market.Venue, ledger s
 		s.files = append(s.files, file)
 		cfg.Ledger = file
 	}
-	x, err := simserver.OpenExchange(ctx, cfg)
+	x, err := simserver.OpenExchange(context.WithoutCancel(ctx), cfg) // brief; see startWhole
 	if err != nil {
 		return fmt.Errorf("start the simulated exchange: %w", err)
 	}

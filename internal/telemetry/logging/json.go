@@ -48,6 +48,11 @@ type Warning string
 
 // Progressf writes a progress message, whatever the level of other loggers.
 func (j *JSON) Progressf(format string, args ...any) {
+	Progressf(j.Logger(slog.LevelInfo, TraceIDs{}), format, args...)
+}
+
+// Progressf logs a progress message, with the attributes that its arguments mark.
+func Progressf(to *slog.Logger, format string, args ...any) {
 	level, attrs := slog.LevelInfo, []any{"event", "progress"}
 	for _, arg := range args {
 		switch arg := arg.(type) {
@@ -60,7 +65,7 @@ func (j *JSON) Progressf(format string, args ...any) {
 			level = slog.LevelWarn
 		}
 	}
-	j.Logger(slog.LevelInfo, TraceIDs{}).Log(context.Background(), level, fmt.Sprintf(format, args...), attrs...)
+	to.Log(context.Background(), level, fmt.Sprintf(format, args...), attrs...)
 }
 
 // Exit writes the error with which the process exits.

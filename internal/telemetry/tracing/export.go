@@ -36,7 +36,9 @@ type exporter struct {
 
 func (e *exporter) start(s *exportSettings) (err error) {
 	// The exporter reports invalid headers and certificate files only to the SDK's global logger.
-	otel.SetLogger(logr.FromSlogHandler(sdkLog{e.tracer.cfg.Log.Handler()}))
+	if !e.tracer.cfg.KeepSDKLogger {
+		otel.SetLogger(logr.FromSlogHandler(sdkLog{e.tracer.cfg.Log.Handler()}))
+	}
 	if e.SpanExporter, err = otlptracehttp.New(context.Background(), s.exporter...); err != nil {
 		return err
 	}

@@ -29,6 +29,8 @@ type Config struct {
 	Slow      time.Duration // tick-to-order time above which an order is kept
 	Exemplars bool
 	Environ   []string // as returned by os.Environ
+
+	KeepSDKLogger bool // leave the OpenTelemetry SDK's global logger to the program
 }
 
 // Tracer records the traces of one node. It is safe for concurrent use.

@@ -24,6 +24,7 @@ var goroutineExceptions = map[string]string{
 
 	"internal/backtest/stuck.go":           "a run whose handler hangs must be abandoned, so that Ctrl-C works",
 	"internal/cli/backtesting/sweep.go":    "each worker runs its own node, and the sweep waits for all of them",
+	"internal/cli/serve/embedded.go":       "an embedded node runs beside its program, and Wait returns when it has stopped",
 	"internal/ops/drill/child.go":          "a drill's node must exit when its input closes, even if it is stuck",
 	"internal/telemetry/tracing/export.go": "trace export outlives the supervision tree and must never restart it",
 	"venues/venuetest/rig.go":              "the mock's server runs until its case ends",
