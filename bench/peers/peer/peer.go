@@ -42,6 +42,26 @@ type Figures struct {
 	// Note explains missing figures. Failed distinguishes a failed run from a skipped one.
 	Note   string `json:"note,omitempty"`
 	Failed bool   `json:"failed,omitempty"`
+	// Latencies is the histogram behind P50, P99 and Max, or nil.
+	Latencies *load.Latencies `json:"latencies,omitempty"`
+}
+
+// Merge replaces the percentiles of f with those of the runs' merged histograms, if they have any.
+func (f *Figures) Merge(runs []Figures) {
+	all := load.NewLatencies()
+	for _, r := range runs {
+		if r.Latencies != nil {
+			all.Merge(r.Latencies)
+		}
+	}
+	f.setLatencies(all)
+}
+
+func (f *Figures) setLatencies(l *load.Latencies) {
+	if p, ok := l.Percentiles(); ok {
+		f.Latencies = l
+		f.P50, f.P99, f.Max = p.P50, p.P99, p.Max
+	}
 }
 
 // Case is a workload and its parameters.
@@ -96,8 +116,8 @@ func Run(ctx context.Context, d load.Driver, c Case) (Figures, error) {
 	f.Allocs, f.Goodput, f.Memory, f.AgeBound = o.AllocsPerOp(), o.Goodput, o.MemoryGrowth, o.AgeBound
 	if o.Latencies == nil {
 		f.NsPerOp = o.NsPerOp()
-	} else if p, ok := o.Latencies.Percentiles(); ok {
-		f.P50, f.P99, f.Max = p.P50, p.P99, p.Max
+	} else {
+		f.setLatencies(o.Latencies)
 	}
 	return f, nil
 }

@@ -50,8 +50,8 @@ func first(f peer.Figures) float64 {
 	return float64(f.P50)
 }
 
-// median returns the (lower) median run of a system and workload, or false if there is no run. Runs
-// without figures rank as slowest.
+// median returns the (lower) median run of a system and workload, with the percentiles of all runs, or
+// false if there is no run. Runs without figures rank as slowest.
 func median(all []peer.Figures, name string, l load) (peer.Figures, bool) {
 	var of []peer.Figures
 	for _, f := range all {
@@ -72,7 +72,11 @@ func median(all []peer.Figures, name string, l load) (peer.Figures, bool) {
 		}
 		return -1
 	})
-	return of[(len(of)-1)/2], true
+	m := of[(len(of)-1)/2]
+	if m.Latencies != nil {
+		m.Merge(of)
+	}
+	return m, true
 }
 
 // over returns a/b, or 0 if b is 0.

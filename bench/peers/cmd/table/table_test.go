@@ -1,12 +1,14 @@
 package main
 
 import (
+	"encoding/json"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
+	benchload "github.com/failshut/failshut/bench/load"
 	"github.com/failshut/failshut/bench/peers/peer"
 )
 
@@ -32,6 +34,28 @@ func TestMedianCountsFailedRunAsSlowest(t *testing.T) {
 	}
 	if _, ok := median(nil, "a", l); ok {
 		t.Error("a median of nothing")
+	}
+}
+
+func TestTailsComeFromAllRuns(t *testing.T) {
+	all := runs("a", "pingpong", 10, 20, 30)
+	for i, tail := range []int64{900, 400, 500} {
+		all[i].Latencies = benchload.NewLatencies()
+		for range 9 {
+			all[i].Latencies.Record(all[i].P50)
+		}
+		all[i].Latencies.Record(tail)
+	}
+	text, err := json.Marshal(all) // as each run's process prints it
+	if err != nil {
+		t.Fatal(err)
+	}
+	var read []peer.Figures
+	if err := json.Unmarshal(text, &read); err != nil {
+		t.Fatal(err)
+	}
+	if f, _ := median(read, "a", load{mode: "pingpong", senders: 1}); f.P50 != 20 || f.P99 != 900 || f.Max != 900 {
+		t.Errorf("p50 %d, p99 %d, max %d; want 20, 900, 900", f.P50, f.P99, f.Max)
 	}
 }
 
