@@ -12,24 +12,21 @@ type call struct {
 	first      uint64 // serial number of the first request
 	n          int    // number of the current or scheduled attempt
 	asks       int
-	out        []request // at most one request and its hedge
-	hedged     resilience.Hedged
-	waited     bool // queued for a bulkhead permit
+	out        request // the zero value if none is in flight
+	waited     bool    // queued for a bulkhead permit
 }
 
 // request is an attempt in flight.
 type request struct {
 	Attempt
-	at     resilience.Instant
 	ticket resilience.Ticket
 	permit resilience.Permit
 }
 
-// answerTimer and hedgeTimer are timer keys. The retry timer uses the call itself as its key.
-type (
-	answerTimer struct{ *call }
-	hedgeTimer  struct{ *call }
-)
+func (r request) active() bool { return r.serial != 0 }
+
+// answerTimer is a timer key. The retry timer uses the call itself as its key.
+type answerTimer struct{ *call }
 
 func (x *call) until() resilience.Instant {
 	if x.Deadline == 0 {
@@ -38,23 +35,14 @@ func (x *call) until() resilience.Instant {
 	return resilience.Instant(x.Deadline)
 }
 
-func (x *call) indexOf(serial uint64) int {
-	for i := range x.out {
-		if x.out[i].serial == serial {
-			return i
-		}
-	}
-	return -1
-}
-
 func (k *Caller[M]) fresh(in Call) *call {
 	var x *call
 	if n := len(k.spare); n > 0 {
 		x, k.spare = k.spare[n-1], k.spare[:n-1]
 	} else {
-		x = &call{out: make([]request, 0, 2)}
+		x = &call{}
 	}
-	x.Call, x.first, x.n, x.asks, x.hedged, x.waited = in, k.serial+1, 0, 0, resilience.Hedged{}, false
+	x.Call, x.first, x.n, x.asks, x.waited = in, k.serial+1, 0, 0, false
 	x.generation++
 	return x
 }
@@ -177,88 +165,42 @@ func (k *Caller[M]) later(c *actors.Context[M], x *call, at resilience.Instant, 
 	c.After(x, at.Sub(resilience.Instant(c.Instant())), k.wrap(Wake{kind: wakeAttempt, call: x, generation: x.generation}))
 }
 
-// ask sends a request and arms its timers.
+// ask sends a request and arms its timeout.
 func (k *Caller[M]) ask(c *actors.Context[M], x *call, now resilience.Instant, t resilience.Ticket, p resilience.Permit) {
 	x.generation++
 	k.serial++
 	x.asks++
-	a := request{Attempt{x.Key, x.n, len(x.out) > 0, k.serial}, now, t, p}
-	x.out = append(x.out, a)
-	generation := x.generation
-	if !a.Hedge {
-		answer := min(now.Add(k.cfg.Answer), x.until())
-		c.After(answerTimer{x}, answer.Sub(now), k.wrap(Wake{kind: wakeAnswer, call: x, generation: generation}))
-		if x.Read != nil {
-			if x.hedged = k.hedge.Begin(now, x.Read); x.hedged.At < answer {
-				c.After(hedgeTimer{x}, x.hedged.At.Sub(now), k.wrap(Wake{kind: wakeHedge, call: x, generation: generation}))
-			}
-		}
-	} else {
-		x.generation-- // the original request's timeout also covers the hedge
-	}
-	x.Try(a.Attempt)
+	x.out = request{Attempt{x.Key, x.n, k.serial}, t, p}
+	answer := min(now.Add(k.cfg.Answer), x.until())
+	c.After(answerTimer{x}, answer.Sub(now), k.wrap(Wake{kind: wakeAnswer, call: x, generation: x.generation}))
+	x.Try(x.out.Attempt)
 }
 
-// sendHedge duplicates a slow read if the rate limit, bulkhead and budget allow it. The breaker
-// counts the pair as one call.
-func (k *Caller[M]) sendHedge(c *actors.Context[M], x *call) {
-	now := resilience.Instant(c.Instant())
-	ok, _ := k.limit.Take(now, 1, x.Class)
-	if !ok {
-		return
+// settle returns the permit and the ticket of the request in flight.
+func (k *Caller[M]) settle(x *call, now resilience.Instant, o resilience.Outcome) {
+	r := x.out
+	x.out = request{}
+	k.bulkhead.Release(r.permit)
+	if r.ticket != (resilience.Ticket{}) {
+		k.breaker.Done(now, r.ticket, o)
 	}
-	p, err := k.bulkhead.Acquire(now, x.Owner)
-	if err != nil || !k.hedge.Extra(now, &x.hedged, k.budget) {
-		k.limit.Refund(1, x.Class)
-		if err == nil {
-			k.bulkhead.Release(p)
-		}
-		return
-	}
-	k.ask(c, x, now, resilience.Ticket{}, p)
 }
 
-func (k *Caller[M]) succeeded(c *actors.Context[M], x *call, i int, now resilience.Instant) {
-	if i >= 0 {
-		a := x.out[i]
-		if x.Read != nil {
-			k.hedge.Answered(&x.hedged, now.Sub(a.at))
-		}
-		if len(x.out) > 1 && k.events.Hedged != nil {
-			k.events.Hedged(a.Hedge)
-		}
-		for j := range x.out { // either request may hold the pair's breaker ticket
-			if x.out[j].ticket != (resilience.Ticket{}) {
-				k.breaker.Done(now, x.out[j].ticket, resilience.OK)
-				x.out[j].ticket = resilience.Ticket{}
-			}
-		}
-		k.bulkhead.Release(a.permit)
-		x.out = append(x.out[:i], x.out[i+1:]...)
+// succeeded ends a call. current is false if the response is to an earlier attempt.
+func (k *Caller[M]) succeeded(c *actors.Context[M], x *call, current bool, now resilience.Instant) {
+	if current {
+		k.settle(x, now, resilience.OK)
 	}
 	k.end(c, x, "")
 }
 
-// failed handles a failed request. The call continues if its hedge is still in flight.
-func (k *Caller[M]) failed(c *actors.Context[M], x *call, i int, w Answer) {
-	now := resilience.Instant(c.Instant())
-	a := x.out[i]
-	x.out = append(x.out[:i], x.out[i+1:]...)
-	k.bulkhead.Release(a.permit)
+// failed handles the failure of the request in flight.
+func (k *Caller[M]) failed(c *actors.Context[M], x *call, w Answer) {
 	outcome := resilience.Failed
 	if w.Failure == resilience.Permanent {
 		outcome = resilience.Ignored // the dependency is healthy but the request was invalid
 	}
-	if len(x.out) > 0 && outcome == resilience.Failed {
-		if a.ticket != (resilience.Ticket{}) {
-			x.out[0].ticket = a.ticket
-		}
-		k.serve(c)
-		return
-	}
-	if a.ticket != (resilience.Ticket{}) {
-		k.breaker.Done(now, a.ticket, outcome)
-	}
+	k.settle(x, resilience.Instant(c.Instant()), outcome)
 	if ok, why := w.Failure.Again(); !ok {
 		k.end(c, x, why)
 		return
@@ -267,7 +209,7 @@ func (k *Caller[M]) failed(c *actors.Context[M], x *call, i int, w Answer) {
 	k.serve(c)
 }
 
-// unanswered fails the call's requests after a timeout and schedules a retry.
+// unanswered fails the call's request after a timeout and schedules a retry.
 func (k *Caller[M]) unanswered(c *actors.Context[M], x *call) {
 	k.giveBack(c, x, resilience.Failed)
 	k.retry(c, x, resilience.Hint{})
@@ -277,7 +219,6 @@ func (k *Caller[M]) unanswered(c *actors.Context[M], x *call) {
 func (k *Caller[M]) retry(c *actors.Context[M], x *call, h resilience.Hint) {
 	now := resilience.Instant(c.Instant())
 	c.Cancel(answerTimer{x})
-	c.Cancel(hedgeTimer{x})
 	x.n++
 	at, ok, why := k.cfg.Retry.Next(now, x.until(), x.n, 0, k.rng, h)
 	if !ok {
@@ -287,31 +228,27 @@ func (k *Caller[M]) retry(c *actors.Context[M], x *call, h resilience.Hint) {
 	k.later(c, x, at, "")
 }
 
-// giveBack drops the in-flight requests and returns their permits and tickets.
+// giveBack drops the request in flight, if there is one.
 func (k *Caller[M]) giveBack(c *actors.Context[M], x *call, o resilience.Outcome) {
-	now := resilience.Instant(c.Instant())
-	for _, a := range x.out {
-		k.bulkhead.Release(a.permit)
-		if a.ticket != (resilience.Ticket{}) {
-			k.breaker.Done(now, a.ticket, o)
-		}
-		if x.Drop != nil {
-			x.Drop(a.Attempt)
-		}
+	if !x.out.active() {
+		return
 	}
-	x.out = x.out[:0]
+	a := x.out.Attempt
+	k.settle(x, resilience.Instant(c.Instant()), o)
+	if x.Drop != nil {
+		x.Drop(a)
+	}
 }
 
 // end releases the call's resources and invokes its End callback.
 func (k *Caller[M]) end(c *actors.Context[M], x *call, why resilience.Why) {
 	outcome := resilience.Abandoned
 	if why == "" {
-		outcome = resilience.Ignored // the winning request has already reported success
+		outcome = resilience.Ignored // an earlier attempt has succeeded
 	}
 	k.giveBack(c, x, outcome)
 	c.Cancel(x)
 	c.Cancel(answerTimer{x})
-	c.Cancel(hedgeTimer{x})
 	delete(k.calls, x.Key)
 	told, e := x.End, End{Key: x.Key, Asks: x.asks, Why: why}
 	x.Call = Call{}

@@ -1,7 +1,8 @@
 // Package caller applies a circuit breaker, rate limit, bulkhead, retry budget and backoff to calls
 // to one dependency. It runs inside the actor that owns the connection. Retries are timer messages,
 // so they never block the actor or delay a cancel. It is for queries and must not be used to resend
-// orders.
+// orders. It does not hedge: venues ration requests, and a duplicate query would use capacity that
+// orders need.
 //
 // The owner supplies a non-blocking send function and reports each response. Other actors send
 // their requests through the owner, so all share one retry budget.
@@ -49,14 +50,12 @@ type Events struct {
 	Refused func(why resilience.Why)                        // a call ended without success
 	Tokens  func(thousandths int64)                         // the budget's balance after a retry
 	Late    func()                                          // a response arrived after its call ended
-	Hedged  func(won bool)                                  // a hedged read succeeded; won is true if the duplicate was first
 }
 
 // Attempt identifies one request. Pass it to Answered with the response.
 type Attempt struct {
 	Key    uint64
-	N      int  // 0 is the first, n the n-th retry
-	Hedge  bool // this is the duplicate of a slow read
+	N      int // 0 is the first, n the n-th retry
 	serial uint64
 }
 
@@ -66,10 +65,9 @@ type Call struct {
 	Owner    resilience.Owner // the requesting actor; the call ends when it does
 	Deadline resilience.Deadline
 	Class    resilience.Class
-	Read     resilience.Read // if set, slow requests are hedged
-	Try      func(Attempt)   // sends the request without blocking
-	Drop     func(Attempt)   // called when a request is abandoned; may be nil
-	End      func(End)       // called once; may be nil
+	Try      func(Attempt) // sends the request without blocking
+	Drop     func(Attempt) // called when a request is abandoned; may be nil
+	End      func(End)     // called once; may be nil
 }
 
 // End is the final result of a call.
@@ -99,7 +97,6 @@ type wakeKind uint8
 const (
 	wakeAttempt wakeKind = iota + 1
 	wakeAnswer
-	wakeHedge
 	wakeBreaker
 	wakeDown
 )
@@ -116,7 +113,6 @@ type Caller[M any] struct {
 	limit    *resilience.Limit
 	bulkhead *resilience.Bulkhead
 	budget   *resilience.Budget
-	hedge    resilience.Hedge
 	calls    map[uint64]*call
 	spare    []*call
 	serial   uint64
@@ -190,12 +186,12 @@ func (k *Caller[M]) Answered(c *actors.Context[M], a Attempt, w Answer) {
 		k.limit.Learn(now, w.Hint, k.rng)
 		k.breaker.Learn(now, w.Hint)
 	}
-	i := x.indexOf(a.serial)
+	current := x.out.active() && x.out.serial == a.serial
 	switch {
 	case w.OK:
-		k.succeeded(c, x, i, now)
-	case i >= 0:
-		k.failed(c, x, i, w)
+		k.succeeded(c, x, current, now)
+	case current:
+		k.failed(c, x, w)
 	}
 	k.armBreakerTimer(c)
 }
@@ -214,8 +210,6 @@ func (k *Caller[M]) Woken(c *actors.Context[M], w Wake) {
 		k.attempt(c, w.call)
 	case w.kind == wakeAnswer:
 		k.unanswered(c, w.call)
-	case w.kind == wakeHedge:
-		k.sendHedge(c, w.call)
 	}
 	k.armBreakerTimer(c)
 }

@@ -104,10 +104,9 @@ func openWith(t *testing.T, cfg caller.Config, r resilience.Source) *house {
 	})
 	say := func(format string, args ...any) { h.log = append(h.log, fmt.Sprintf(format, args...)) }
 	d := &desk{cfg: cfg, chance: r, events: caller.Events{
-		State:  func(from, to resilience.State) { say("%s>%s", from, to) },
-		Retry:  func(resilience.Why, resilience.Instant) { h.waits++ },
-		Late:   func() { say("late") },
-		Hedged: func(won bool) { say("hedged %t", won) },
+		State: func(from, to resilience.State) { say("%s>%s", from, to) },
+		Retry: func(resilience.Why, resilience.Instant) { h.waits++ },
+		Late:  func() { say("late") },
 	}}
 	h.ref, err = actors.Spawn(sys, actors.Spec[message]{Name: "desk", Box: mailbox.One(4096, mailbox.Reject), Actor: d})
 	if err != nil {
@@ -446,37 +445,12 @@ func TestRateLimitedCallsAreStaggered(t *testing.T) {
 	t.Logf("looked at %d times, in %v", h.waits, time.Duration(h.sys.Mono()))
 }
 
-func TestSlowReadIsHedgedAndCountedOnce(t *testing.T) {
-	h := open(t, func(c *caller.Config) { c.Budget.Reserve = 100_000 })
-	for key := range uint64(20) {
-		h.call(caller.Call{Key: key, Read: resilience.StatusRead{}})
-		h.pass(10 * time.Millisecond)
-		h.answer(h.last(int(key)+1), ok)
-	}
-	h.log = nil
-	h.call(caller.Call{Key: 100, Read: resilience.StatusRead{}})
-	first := h.last(21)
-	h.pass(10 * time.Millisecond)
-	second := h.last(22)
-	if !second.Hedge || first.Hedge || second.N != 0 {
-		t.Fatalf("%+v and %+v, want an asking and its hedge", first, second)
-	}
-	h.pass(time.Second)
-	h.last(22) // no third
-	h.answer(second, ok)
-	h.want("hedged true", "drop 100/0", "end 100 answered after 2")
-	h.answer(first, ok)
-	h.want("late")
-
-	h.call(caller.Call{Key: 101, Read: resilience.StatusRead{}})
-	h.pass(10 * time.Millisecond)
-	second = h.last(24)
-	h.answer(h.asked[22], transient) // one of two has failed: the other may answer yet
-	h.answer(second, transient)
-	h.pass(time.Second)
-	if a := h.last(25); a.N != 1 || a.Hedge {
-		t.Fatalf("%+v, want one retry of both", a)
-	}
+func TestSlowCallIsNotDuplicated(t *testing.T) {
+	h := open(t, nil)
+	h.call(caller.Call{Key: 1})
+	h.pass(1999 * time.Millisecond)
+	h.answer(h.last(1), ok)
+	h.want("end 1 answered after 1")
 }
 
 func TestRetryHintDelaysAllCalls(t *testing.T) {
@@ -548,13 +522,12 @@ func history(t *testing.T, r *rand.Rand) {
 	cfg.Limit = resilience.LimitConfig{Rate: 20, Per: time.Second, Burst: 10, Share: 80, Clean: time.Second}
 	h := openWith(t, cfg, r)
 	begun, ended, key := map[uint64]bool{}, map[uint64]int{}, uint64(0)
-	reads := []resilience.Read{nil, resilience.GapRead{Channel: "c"}}
 	for range 150 {
 		switch n := r.IntN(10); {
 		case n < 3:
 			key++
 			begun[key] = true
-			in := caller.Call{Key: key, Owner: resilience.Owner{Name: fmt.Sprint(r.IntN(3))}, Class: resilience.Question, Read: reads[r.IntN(2)]}
+			in := caller.Call{Key: key, Owner: resilience.Owner{Name: fmt.Sprint(r.IntN(3))}, Class: resilience.Question}
 			if r.IntN(2) == 0 {
 				in.Deadline = resilience.Deadline(h.sys.Mono() + r.Int64N(int64(5*time.Second)))
 			}
