@@ -88,11 +88,11 @@ func (a Answer) View() View {
 func (a Answer) runsEach() string {
 	switch n := len(a.Runs) / max(len(a.Medians), 1); {
 	case a.Interrupted:
-		return "medians of the completed runs, with their latencies merged"
+		return "medians of the completed runs, latencies merged"
 	case n == 1:
 		return "one run each"
 	default:
-		return fmt.Sprintf("medians of %d runs, with their latencies merged", n)
+		return fmt.Sprintf("medians of %d runs, latencies merged", n)
 	}
 }
 
