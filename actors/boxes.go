@@ -23,7 +23,7 @@ type BoxStats struct {
 // Boxes returns a copy of every actor's mailbox counters, sorted by actor name. Each entry is a
 // consistent total over all runs of that actor. After Stop, the counters show no queued messages.
 //
-// Of the unsupervised actors that have ended, only the latest 256 are listed by name. Older ones
+// Of the actors that have ended and will not restart, the latest 256 are listed by name. Older ones
 // are summed into one unnamed entry per [Class].
 func (s *System) Boxes() []BoxStats {
 	entries, forgotten := s.allEntries()
