@@ -24,8 +24,8 @@ type NodeOptions struct {
 // use.
 type Node struct{ embedded *serve.Embedded }
 
-// Start starts the node that `failshut run` would, and returns once its components are running. The
-// data directory must have been initialized, by `failshut init` or `failshut cluster init`. The node
+// Start starts the node that `failshut run` would, and returns once its components are running.
+// `failshut init` or `failshut cluster init` must have initialized the data directory. The node
 // shuts down gracefully when ctx ends, so do not pass a context that only limits the start.
 //
 // Start changes nothing that belongs to the process, such as signal handlers, crash settings or the

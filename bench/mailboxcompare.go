@@ -42,10 +42,11 @@ func compareRow(base, now Answer, r Row) (out []string) {
 			continue
 		}
 		was, is := both[0], both[1]
-		noise := noiseVerdict(
-			samples(runsOf(base.Runs, r.System, r.Case), f.name), samples(runsOf(now.Runs, r.System, r.Case), f.name))
+		before := samples(runsOf(base.Runs, r.System, r.Case), f.name)
+		noise := noiseVerdict(before, samples(runsOf(now.Runs, r.System, r.Case), f.name))
 		out = append(out, fmt.Sprintf("%s %s, was %s (%.2f times the baseline); %s", f.label,
-			r.percentile(f.name, new(int64(math.Round(is)))), earlier[0].percentile(f.name, new(int64(math.Round(was)))),
+			r.percentile(f.name, new(int64(math.Round(is)))),
+			earlier[0].percentile(f.name, new(int64(math.Round(was)))),
 			is/was, noise))
 	}
 	if out == nil {

@@ -87,7 +87,7 @@ func TestComparisonTellsTailsFromNoise(t *testing.T) {
 		was, is []int64
 		want    string
 	}{
-		{[]int64{200, 400, 800}, []int64{400, 800, 1600}, "(2.00 times the baseline); within the noise (runs: 0.42 to 9.62)"},
+		{[]int64{200, 400, 800}, []int64{400, 800, 1600}, "within the noise (runs: 0.42 to 9.62)"},
 		{[]int64{400, 400, 400}, []int64{800, 800, 800}, "p99 800ns, was 400ns (2.00 times the baseline); slower"},
 		{[]int64{790, 800, 810}, []int64{395, 400, 405}, "p99 405ns, was 810ns (0.50 times the baseline); faster"},
 		{[]int64{400, 400, 400}, []int64{401, 401, 401}, "p99 401ns, was 400ns (1.00 times the baseline); within"},

@@ -68,7 +68,7 @@ func TestKnownWorkloads(t *testing.T) {
 			load.Steady, 10 * us, load.Plan{Rate: 1000, Warmup: 100 * ms, Duration: time.Second},
 			1000, 10 * us, 10 * us, false,
 		},
-		// Message n is due at n µs and handled at 15n + 1 µs, so the run lasts 15 times its duration.
+		// Message n is due at n µs and handled at 15n + 1 µs: the run lasts 15 times as long.
 		"steady beyond capacity": {
 			load.Steady, 15 * us, load.Plan{Rate: 1e6, Duration: 10 * ms},
 			1e6 / 15, 70 * ms, 140 * ms, true,
@@ -104,7 +104,8 @@ func TestKnownWorkloads(t *testing.T) {
 					t.Fatal(err)
 				}
 				if !near(o.AchievedRate, tt.rate) || o.Overloaded() != tt.overloaded {
-					t.Errorf("rate %.1f, overloaded %t; want %.1f, %t", o.AchievedRate, o.Overloaded(), tt.rate, tt.overloaded)
+					t.Errorf("rate %.1f, overloaded %t; want %.1f, %t",
+						o.AchievedRate, o.Overloaded(), tt.rate, tt.overloaded)
 				}
 				if tt.max == 0 {
 					return

@@ -1,5 +1,5 @@
-// Command embedded is a program of its own that runs a node. It waits until a strategy has bought ten
-// shares on a simulated exchange, and then stops the node:
+// Command embedded is a program of its own that runs a node. It waits until a strategy has bought
+// ten shares on a simulated exchange, and then stops the node:
 //
 //	go run . cluster init --config node.yaml # once
 //	go run .

@@ -29,8 +29,8 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// longTimeouts keeps the node trading on an overloaded machine. It continues the file's last section,
-// risk.
+// longTimeouts keeps the node trading on an overloaded machine. It continues the file's last
+// section, risk.
 const longTimeouts = `  permission: {ttl: 1m, renew: 100ms, cancel_after: 1m}
   near_limit: {queue: 64, wait: 1m}
 orders: {ttl: 1m, answer_after: 1m}
@@ -290,10 +290,11 @@ func processState(t *testing.T) string {
 	var core syscall.Rlimit
 	must(t, syscall.Getrlimit(syscall.RLIMIT_CORE, &core))
 	return fmt.Sprintf("stack %d, core %v, GODEBUG %q, logger %p, ignored %t %t %t", stack, core, os.Getenv("GODEBUG"),
-		slog.Default(), signal.Ignored(syscall.SIGHUP), signal.Ignored(syscall.SIGUSR2), signal.Ignored(syscall.SIGPIPE))
+		slog.Default(),
+		signal.Ignored(syscall.SIGHUP), signal.Ignored(syscall.SIGUSR2), signal.Ignored(syscall.SIGPIPE))
 }
 
-// hostSignals subscribes to the signals, and returns a function that checks that each still arrives.
+// hostSignals subscribes to the signals, and returns a check that each still arrives.
 func hostSignals(t *testing.T, signals ...syscall.Signal) (check func()) {
 	received := make(chan os.Signal, 1)
 	for _, s := range signals {
@@ -335,7 +336,8 @@ func TestRunKeepsTheProgramsSignalHandlers(t *testing.T) {
 	o := uninitialized(t)
 	check := hostSignals(t, syscall.SIGHUP, syscall.SIGUSR2, syscall.SIGPIPE)
 	var log bytes.Buffer
-	if status := newApp(nil).Run([]string{"run", "--config", o.Config}, &log, &log); status != failshut.ExitPrecondition {
+	status := newApp(nil).Run([]string{"run", "--config", o.Config}, &log, &log)
+	if status != failshut.ExitPrecondition {
 		t.Fatalf("status %d, want that of an uninitialized directory: %s", status, &log)
 	}
 	check()
