@@ -44,7 +44,7 @@ func (l *outlook) update(ss *strategies, a market.Account, p redeploy.Plan) {
 				continue
 			}
 			f.lacks.Unmanaged = slices.Compact(append(f.lacks.Unmanaged, o.Strategy))
-			if !ss.shared.plan.Retained.Considered(a, o.Strategy, x.Instrument) {
+			if !ss.considered(a, o.Strategy, x.Instrument) {
 				f.loadable = slices.Compact(append(f.loadable, o.Strategy))
 			}
 		}

@@ -63,6 +63,11 @@ func (ss *strategies) hasLoaded(name string, a market.Account, i market.Instrume
 		(slices.ContainsFunc(s.spec.Contracts, is) || slices.ContainsFunc(s.plan.Retained.Dropped[name], is))
 }
 
+// considered is nodeplan.Retained.Considered.
+func (ss *strategies) considered(a market.Account, name string, i market.Instrument) bool {
+	return ss.shared.plan.Retained.Considered(a, name, i)
+}
+
 // continueExits adds the instruments that the strategy has lost to a new run. Only exits wait in
 // them.
 func (s *hostedStrategy) continueExits(cfg *strategy.Config) {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"sync/atomic"
 
 	"github.com/failshut/failshut/cluster"
 	"github.com/failshut/failshut/internal/cli/command"
@@ -40,22 +41,29 @@ func daemonConfig(ctx context.Context, env *command.Env, file *config.File, f ru
 }
 
 // runDaemon opens a node, calls await, which returns when the node has stopped, and closes the node.
-// The run command and embedded nodes share it, so it must not change the state of the process. If
-// await fails, the process is about to exit, and the node is left open.
+// It repeats that if the node stopped in order to start again. The run command and embedded nodes
+// share it, so it must not change the state of the process. If await fails, the process is about to
+// exit, and the node is left open.
 func runDaemon(
 	ctx context.Context, cfg daemon.Config, await func(*daemon.Daemon) (supervision.Result, error),
 ) (daemon.Summary, error) {
-	cfg.Metrics, cfg.Hooks = node.NewMetrics()
-	d, err := daemon.Open(ctx, cfg)
-	if err != nil {
-		return daemon.Summary{}, openError(ctx, cfg.File, err)
+	for {
+		var again atomic.Bool
+		cfg.Reload = func() { again.Store(true) }
+		cfg.Metrics, cfg.Hooks = node.NewMetrics()
+		d, err := daemon.Open(ctx, cfg)
+		if err != nil {
+			return daemon.Summary{}, openError(ctx, cfg.File, err)
+		}
+		result, err := await(d)
+		if err != nil {
+			return daemon.Summary{}, err
+		}
+		summary, err := d.Close(context.WithoutCancel(ctx), result)
+		if err != nil || !again.Load() || ctx.Err() != nil {
+			return summary, command.WithExit(command.ExitTripped, err)
+		}
 	}
-	result, err := await(d)
-	if err != nil {
-		return daemon.Summary{}, err
-	}
-	summary, err := d.Close(context.WithoutCancel(ctx), result)
-	return summary, command.WithExit(command.ExitTripped, err)
 }
 
 // openError adds the exit status and the remedy to an error of daemon.Open.

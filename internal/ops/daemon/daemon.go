@@ -50,6 +50,8 @@ type Config struct {
 	HandleCrashes bool
 	// Embedded means that the process belongs to another program and outlives the node.
 	Embedded bool
+	// Reload is node.Env.Reload.
+	Reload func()
 
 	// WrapStrategy, if set, wraps each strategy's actor. Drills use it to inject faults.
 	WrapStrategy func(name string, a actors.Actor[strategy.Message]) actors.Actor[strategy.Message]
@@ -182,7 +184,7 @@ func (d *Daemon) open(ctx context.Context, seed uint64) error {
 		File: d.cfg.File, Dir: d.cfg.Dir, Folder: d.cfg.Folder, Raft: raft, Disk: disk, Seed: seed, Listen: admin.Listen, Socket: admin.Socket, TLS: shown,
 		Decisions: supervision.Journal{Dir: filepath.Join(d.cfg.Dir, "supervision"), Node: plan.Node, Size: int64(j.Size), Files: j.Files},
 		Log:       d.cfg.Log, Metrics: d.cfg.Metrics, Hooks: d.hooks(), Progress: d.cfg.Progress, HandleCrashes: d.cfg.HandleCrashes,
-		Removed: listings.removed, Embedded: d.cfg.Embedded,
+		Removed: listings.removed, Embedded: d.cfg.Embedded, Reload: d.cfg.Reload,
 	})
 	if err == nil {
 		d.journal = d.node.JournalEpoch()

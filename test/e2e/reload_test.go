@@ -1,0 +1,70 @@
+package e2e_test
+
+import (
+	"os"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/failshut/failshut/internal/testing/tier"
+	"github.com/failshut/failshut/testdata/027794f9/saver"
+)
+
+// redeploy restarts a node with pairs of old and new text applied to its file.
+func (c *trio) redeploy(id string, edits ...string) {
+	c.t.Helper()
+	if err := c.nodes[id].Process.Signal(syscall.SIGTERM); err != nil {
+		c.t.Fatal(err)
+	}
+	c.nodes[id].end(c.t)
+	text, err := os.ReadFile(c.path(id + ".yaml"))
+	if err == nil {
+		err = os.WriteFile(c.path(id+".yaml"), []byte(strings.NewReplacer(edits...).Replace(string(text))), 0o600)
+	}
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	c.run(id).until(c.t, "socket: ")
+}
+
+// A new strategy is rolled back before the change has reached n2, which then takes its account over.
+func TestOwnerRestartsInItsProcessToRunTheExitsOfAnUnknownStrategy(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+	const (
+		entitled, entitledToo = "strategies: [cross1]", "strategies: [cross1, saver1]"
+		last                  = "- {name: cross3,"
+		added                 = "- {name: saver1, use: saver, account: A1, instruments: [BOLT], bars: 200ms}\n  " + last
+	)
+	c := (&trio{t: t, kind: "keeper"}).open(killsOwners)
+	for _, id := range []string{"n3", "n1"} {
+		c.redeploy(id, entitled, entitledToo, last, added)
+	}
+	c.awaitOwner("A1", "is on n1", func(a ownedAccount) bool {
+		if a.Owner != "n1" { // a slow restart has caused a failover
+			c.command(a.Owner, "account", "move", "--account", "A1", "--to", "n1", "--reason", "test")
+		}
+		return a.Owner == "n1"
+	})
+	c.tellSaver("holds five shares", func(r saver.Report) bool { return r.Shares == 5 }, "hold", "5")
+	c.redeploy("n3", entitledToo, entitled, added, last)
+	c.await("n2 knows of the position", func() (bool, any) {
+		got := c.command("n2", "status")
+		return strings.Contains(got.stdout, "has to be restarted to run the exits of strategy saver1"), got
+	})
+	c.awaitOwner("A1", "has a standby in sync", ownedAccount.replicated)
+	c.kill("n1")
+
+	c.await("n2 runs the exits", func() (bool, any) {
+		got := c.command("n2", "status")
+		return strings.Contains(got.stdout, "which holds 5 BOLT; its stops and exits keep working"), got
+	})
+	if got := strings.Count(c.nodes["n2"].seen.String(), "restarting to run the exits"); got != 1 {
+		t.Errorf("n2 has restarted %d times, want once", got)
+	}
+	for _, account := range []string{"A1", "A2", "A3"} {
+		c.trades(account)
+	}
+	c.ask("n2", "failshut.trip/1", "trip", "--reason", "the end of the test", "--wait", "10s")
+	c.end()
+}
