@@ -6,17 +6,17 @@ import (
 )
 
 func init() {
-	hostedbox.Add = func(sys any, name string, box hostedbox.Box) {
+	hostedbox.Add = func(sys any, name string, box any) {
 		if e := sys.(*System).hostEntry(name); e != nil {
 			e.mu.Lock()
 			defer e.mu.Unlock()
-			e.boxes = append(e.boxes, box)
+			e.boxes = append(e.boxes, box.(anyBox))
 		}
 	}
-	hostedbox.Close = func(sys any, name string, box hostedbox.Box) {
-		box.Close(mailbox.Stopped)
+	hostedbox.Close = func(sys any, name string, box any) {
+		box.(anyBox).Close(mailbox.Stopped)
 		if e := sys.(*System).hostEntry(name); e != nil {
-			e.settle(box)
+			e.settle(box.(anyBox))
 		}
 	}
 }

@@ -2,17 +2,11 @@
 // actors.System.Boxes. Package actors sets its functions, which are safe for concurrent use.
 package hostedbox
 
-import "github.com/failshut/failshut/mailbox"
-
-// Box is a mailbox of any message type.
-type Box interface {
-	Stats() mailbox.Stats
-	Close(mailbox.Reason) mailbox.Drained
-}
-
+// In both functions, sys is an *actors.System, name is the path of one of its running children, and
+// box is a *mailbox.Box.
 var (
-	// Add lists box under the name of a running child of the *actors.System sys.
-	Add func(sys any, name string, box Box)
-	// Close closes box and, if it is listed, adds its counters to the totals of the name.
-	Close func(sys any, name string, box Box)
+	// Add lists box under name.
+	Add func(sys any, name string, box any)
+	// Close closes box and, if it is listed, adds its counters to the totals of name.
+	Close func(sys any, name string, box any)
 )
