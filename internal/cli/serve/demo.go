@@ -225,7 +225,7 @@ func demoStrategies(env *command.Env, f *config.File, x *config.Exchange) {
 			traded[use] = config.Selectors(free[:1])
 		}
 		own := config.Strategy{Name: use + "1", Use: use, Account: first.Account, Feeds: first.Feeds, Instruments: traded[use], Continuity: true}
-		if exampleOf(env.Defs.Params(use)) == "protosma" { // with its defaults it would need half an hour
+		if exampleOf(env.Defs.Params(use)) == "protosma" { // its default averages would outlast a short demo
 			own.Bars = 200 * time.Millisecond
 			own.Params = config.RawParams("{fast: 1, slow: 3}")
 		}
