@@ -15,7 +15,9 @@ import (
 
 func harness(t *testing.T, def strategy.Def) *strategytest.W {
 	t.Helper()
-	setup := strategytest.Setup{Params: "{fast: 1, slow: 2, qty: 5}", Symbols: []string{"ACME", "BOLT"}, Bars: time.Second}
+	setup := strategytest.Setup{
+		Params: "{fast: 1, slow: 2, qty: 5}", Symbols: []string{"ACME", "BOLT"}, Bars: time.Second,
+	}
 	w := strategytest.New(t, failshut.World(), def, setup)
 	w.Feed(strategytest.Lines(`
 		bar ACME 10 10 10 10 1

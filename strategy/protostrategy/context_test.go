@@ -303,7 +303,9 @@ func TestEndlessMessagesToItselfFail(t *testing.T) {
 }
 
 func TestHandlerCannotBeCalledFromReceive(t *testing.T) {
-	h := handle(t, buyAnd(func(ctx actor.Context) { _ = protostrategy.Handler[int](ctx)(protostrategy.Context(ctx), 1) }))
+	h := handle(t, buyAnd(func(ctx actor.Context) {
+		_ = protostrategy.Handler[int](ctx)(protostrategy.Context(ctx), 1)
+	}))
 	expectFailure(t, h.Tell(aQuote), "ctx.Send(ctx.Self(), m)")
 }
 

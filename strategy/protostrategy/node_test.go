@@ -81,7 +81,8 @@ func newTwoActors(t *testing.T) *twoActors {
 	r := &twoActors{Broker: b, t: t, opens: time.Now().Add(time.Hour), recordings: t.TempDir()}
 	r.defs = []strategy.Def{
 		protosma.Define("protosma"),
-		protostrategy.Define("holder", func() *holder { return new(holder) }, protostrategy.Needs{Bars: true}, recovering),
+		protostrategy.Define("holder", func() *holder { return new(holder) },
+			protostrategy.Needs{Bars: true}, recovering),
 	}
 	r.Cluster = nodetest.New(t, nodetest.Setup{
 		Members: members,
@@ -133,7 +134,8 @@ func (r *twoActors) expectIdenticalReplay(name string) {
 	must(r.t, err)
 	report, err := replaying.Replay(r.t.Context(), name, runs, replaying.Options{Defs: defs, Replays: 2})
 	must(r.t, err)
-	if report.Verdict != replaying.Identical || len(report.Runs) < 3 || report.Recorded == 0 || report.Decisions != report.Recorded {
+	if report.Verdict != replaying.Identical || len(report.Runs) < 3 ||
+		report.Recorded == 0 || report.Decisions != report.Recorded {
 		r.t.Errorf("want three or more identical runs of %s with decisions:\n%s", name, report.Text())
 	}
 }
@@ -173,8 +175,8 @@ func TestActorsTradeThroughARestartANightAndAFailoverAndReplay(t *testing.T) {
 		r.expect("holds 5", protected)
 		r.bar(12, 102, 97)
 		r.expect("holds 0", "holds 0")
-		if sent := len(r.Exchange.Received()); sent != 6 {
-			t.Errorf("the venue got %d orders, want two round trips, an entry and its stop: %+v", sent, r.Exchange.Received())
+		if sent := r.Exchange.Received(); len(sent) != 6 {
+			t.Errorf("the venue got %d orders, want two round trips, an entry and its stop: %+v", len(sent), sent)
 		}
 
 		r.Stop("n2")

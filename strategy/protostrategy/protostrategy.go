@@ -126,6 +126,7 @@ func Responder[T, R any](ctx actor.ReceiverContext) func(*strategy.Context, T) (
 			return response, fmt.Errorf("the actor responded %d times to a %T, want once", len(all), m)
 		}
 		response, ok := all[0].(R)
-		return response, strategy.Want(ok, "the actor responded to a %T with a %T, want a %v", m, all[0], reflect.TypeFor[R]())
+		return response, strategy.Want(ok, "the actor responded to a %T with a %T, want a %v",
+			m, all[0], reflect.TypeFor[R]())
 	}
 }

@@ -53,7 +53,10 @@ func TestNeedsSelectTheMessages(t *testing.T) {
 		want  []string
 	}{
 		{protostrategy.Needs{}, nil},
-		{protostrategy.Needs{Quotes: true}, []string{"feeds.Quote", "strategy.OrderEvent", "strategy.Fill", "strategy.Timer"}},
+		{
+			protostrategy.Needs{Quotes: true},
+			[]string{"feeds.Quote", "strategy.OrderEvent", "strategy.Fill", "strategy.Timer"},
+		},
 		{protostrategy.Needs{Books: true}, []string{"feeds.BookView"}},
 		{protostrategy.Needs{Trades: true}, []string{"feeds.Trade"}},
 		{protostrategy.Needs{Bars: true}, []string{"feeds.Bar"}},
@@ -62,7 +65,8 @@ func TestNeedsSelectTheMessages(t *testing.T) {
 		{protostrategy.Needs{Statuses: true}, []string{"feeds.StatusChange"}},
 		{protostrategy.Needs{Signals: true}, []string{"strategy.Signal"}},
 	} {
-		got := received(t, c.needs, aQuote, "trade ACME 100 1", "signal news up", "wait 2s", "halt ACME", "suspect ACME")
+		got := received(t, c.needs,
+			aQuote, "trade ACME 100 1", "signal news up", "wait 2s", "halt ACME", "suspect ACME")
 		if want := slices.Concat(always, c.want, last); !slices.Equal(got, want) {
 			t.Errorf("with %+v the actor received %q, want %q", c.needs, got, want)
 		}
@@ -108,7 +112,8 @@ func TestCallsChildrenAndOutsideMessagesReachReceive(t *testing.T) {
 }
 
 func TestResponderNeedsOneResponseOfItsType(t *testing.T) {
-	for want, responses := range map[string][]any{"0 times": nil, "2 times": {1, 2}, "with a string, want a int": {"one"}} {
+	cases := map[string][]any{"0 times": nil, "2 times": {1, 2}, "with a string, want a int": {"one"}}
+	for want, responses := range cases {
 		h := handle(t, func(ctx actor.Context) {
 			switch ctx.Message().(type) {
 			case *actor.Started:
@@ -177,7 +182,8 @@ func TestCrashedActorIsStopped(t *testing.T) {
 		buyAnd(actor.Context.Stash)(ctx)
 	})
 	expectFailure(t, h.Tell(aQuote), "stashes")
-	if want := "feeds.Quote strategy.Stop *actor.Stopping *actor.Stopped"; !strings.HasSuffix(strings.Join(got, " "), want) {
+	want := "feeds.Quote strategy.Stop *actor.Stopping *actor.Stopped"
+	if !strings.HasSuffix(strings.Join(got, " "), want) {
 		t.Errorf("the actor received %q, want it to end with %s", got, want)
 	}
 }

@@ -191,7 +191,8 @@ func (r *run) send(to *actor.PID, e *actor.MessageEnvelope) {
 	case to == r.requester:
 		r.responses = append(r.responses, e.Message)
 	case !to.Equal(r.self):
-		r.refuse("sends to "+to.GetId(), "use protochild.Child.Tell for a child, or Context.Publish for another strategy")
+		r.refuse("sends to "+to.GetId(),
+			"use protochild.Child.Tell for a child, or Context.Publish for another strategy")
 	default:
 		r.enqueue(e)
 	}
@@ -228,5 +229,6 @@ func (r *run) refuse(what, instead string) {
 }
 
 func (r *run) refuseStop() {
-	r.refuse("stops an actor", "panic to restart, or stop the strategy with `failshut strategy stop`; children stop with it")
+	r.refuse("stops an actor",
+		"panic to restart, or stop the strategy with `failshut strategy stop`; children stop with it")
 }
