@@ -124,9 +124,15 @@ func (l *Loop) work() {
 		runtime.LockOSThread() // never unlocked: the thread ends with the goroutine
 	}
 	for l.only == nil || l.only.state.Load() != stateDead {
-		c := l.next()
+		c := l.queue.pop()
 		if c == nil {
-			break
+			if l.closed.Load() {
+				break
+			}
+			if l.park() {
+				<-l.wake // not in park: after a goroutine switch, the processor mispredicts every return
+			}
+			continue
 		}
 		if l.only != nil {
 			l.pace()
@@ -153,24 +159,6 @@ func (l *Loop) pace() {
 	}
 }
 
-// next waits for a runnable cell. It returns nil when the loop is closed and empty.
-func (l *Loop) next() *cell {
-	for {
-		if c := l.queue.pop(); c != nil {
-			return c
-		}
-		if l.closed.Load() {
-			return nil
-		}
-		l.stale = turnMessages // refresh the cached time after waiting
-		l.sliceEnd = 0
-		if l.spins && l.spin() {
-			continue
-		}
-		l.park()
-	}
-}
-
 func (l *Loop) spin() bool {
 	hit, looked := l.window.wait(l.queue.hasPushed)
 	l.counts.looks.Add(uint64(looked))
@@ -180,17 +168,22 @@ func (l *Loop) spin() bool {
 	return hit
 }
 
-// park sleeps until there is work. To avoid a lost wake-up, it sets the flag before rechecking the
-// queue, and the producer that clears the flag sends on wake. Until it sends, that producer owns
-// the consumer's end of the queue, which is empty, so it can put its cell there directly.
-func (l *Loop) park() {
+// park reports whether the idle loop must sleep on wake. To avoid a lost wake-up, it sets the flag
+// before rechecking the queue, and the producer that clears the flag sends on wake. Until it sends,
+// that producer owns the consumer's end of the queue, which is empty, and can put its cell there.
+func (l *Loop) park() bool {
+	l.stale = turnMessages // refresh the cached time after waiting
+	l.sliceEnd = 0
+	if l.spins && l.spin() {
+		return false
+	}
 	l.parked.Store(true)
 	if (l.queue.hasPushed() || l.closed.Load()) && l.parked.CompareAndSwap(true, false) {
-		return
+		return false
 	}
 	l.publishTurns()
 	l.counts.parks.Add(1)
-	<-l.wake
+	return true
 }
 
 // reading returns the cached monotonic time. It is refreshed every turnMessages messages, because
