@@ -68,6 +68,7 @@ type config struct {
 	duration, warmup time.Duration
 	seed             uint64
 	json, svg        string
+	chartedOnly      bool
 }
 
 func main() {
@@ -79,6 +80,7 @@ func main() {
 	flag.Uint64Var(&c.seed, "seed", 1, "seed for the order of runs")
 	flag.StringVar(&c.json, "json", "", "write all runs to this JSON file")
 	flag.StringVar(&c.svg, "svg", "", "write a chart of throughput and ping-pong to this SVG file")
+	flag.BoolVar(&c.chartedOnly, "charted", false, "run only the workloads that the chart shows")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	err := run(ctx, c)
@@ -93,10 +95,14 @@ func run(ctx context.Context, c config) error {
 	if c.runs < 1 || c.duration <= 0 {
 		return fmt.Errorf("runs = %d and duration = %s, want both above 0", c.runs, c.duration)
 	}
+	selected := loads
+	if c.chartedOnly {
+		selected = charted
+	}
 	var all []peer.Figures
 	draw := rand.New(rand.NewPCG(c.seed, 0x7065657273))
 	for range c.runs {
-		for _, l := range loads {
+		for _, l := range selected {
 			for _, i := range draw.Perm(len(systems)) {
 				if !systems[i].has(l) {
 					continue

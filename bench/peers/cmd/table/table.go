@@ -90,6 +90,9 @@ func over(a, b float64) float64 {
 func print(w io.Writer, all []peer.Figures) error {
 	var t strings.Builder
 	for _, l := range loads {
+		if !slices.ContainsFunc(all, func(f peer.Figures) bool { return loadOf(f) == l }) {
+			continue
+		}
 		fmt.Fprintf(&t, "%s\n", l)
 		fmt.Fprintln(&t, "SYSTEM\tFIGURE\tP99\tMAX\t× CHANNEL\t× PROTOACTOR\tALLOCS\tGOODPUT\tMEMORY\tNOTE")
 		c, _ := median(all, channel, l)
