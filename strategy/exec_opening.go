@@ -43,7 +43,7 @@ type openingHost interface {
 	prepareExits(e *effect) (reason string)
 	sendNow(e *effect)
 	buffer(e *effect)
-	bufferedStops(in *risk.Intent) market.Qty
+	bufferedStops(i market.Instrument, side market.Side) market.Qty // a pointer would move each order to the heap
 	takeBufferedStops(in []market.Instrument) []effect
 	cancel(d Decision)
 	cancelOrder(d Decision)

@@ -51,11 +51,11 @@ func (x *exec) takeBufferedStops(in []market.Instrument) (stops []effect) {
 	return stops
 }
 
-// bufferedStops returns the quantity of the buffered stop orders on the side of in.
-func (x *exec) bufferedStops(in *risk.Intent) (sum market.Qty) {
+// bufferedStops returns the quantity of the buffered stop orders on one side of i.
+func (x *exec) bufferedStops(i market.Instrument, side market.Side) (sum market.Qty) {
 	for n := range x.effects {
 		e := &x.effects[n]
-		if o := &e.intent; o.Type == market.Stop && o.Instrument == in.Instrument && o.Side == in.Side && !e.amends() {
+		if o := &e.intent; o.Type == market.Stop && o.Instrument == i && o.Side == side && !e.amends() {
 			sum += o.Qty
 		}
 	}
@@ -65,7 +65,7 @@ func (x *exec) bufferedStops(in *risk.Intent) (sum market.Qty) {
 // uncovered returns the part of the position that has no stop on the side of in. It may be
 // negative.
 func (op *opening) uncovered(in *risk.Intent) market.Qty {
-	return op.reducible(in) - op.openStops(in) - op.exec.bufferedStops(in)
+	return op.reducible(in) - op.openStops(in) - op.exec.bufferedStops(in.Instrument, in.Side)
 }
 
 // plainStop returns the open order d if it is a protective stop outside a bracket, or nil.
@@ -289,7 +289,7 @@ func (op *opening) addReplace(e *effect) {
 		op.remove(o)
 	}
 	if e.intent.Qty <= w.Qty {
-		op.exec.buffer(e)
+		op.exec.buffer(new(*e)) // a copy, so that e stays on the stack
 		return
 	}
 	o := &openingOrder{state: orderGrows, since: market.StampOf(op.now), requested: op.instant, call: op.calls}
