@@ -60,3 +60,16 @@ func TestAttributionWaitsForOlderMembers(t *testing.T) {
 		t.Errorf("got %v, want it unknown", got)
 	}
 }
+
+func TestReplaceKeepsTheAttribution(t *testing.T) {
+	want := attribution.Order{Cause: attribution.Signal, Bid: 99e9, Ask: 101e9}
+	b := newCommitting(t)
+	b.placeAttributed(want)
+	placed := b.wire.placed[0]
+	b.handle(orders.ReplaceOrder{ID: placed.ID, Qty: placed.Qty + market.Unit})
+	b.commit()
+	got, _ := orders.AttributionsIn(stateAfter(t, b.written()), account)
+	if len(b.wire.replaced) != 1 || !slices.Equal(got, []attribution.Order{want}) {
+		t.Errorf("got %v after %d replaces, want %v after one", got, len(b.wire.replaced), want)
+	}
+}
