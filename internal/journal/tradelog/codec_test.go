@@ -1,0 +1,76 @@
+package tradelog
+
+import (
+	"encoding/hex"
+	"reflect"
+	"testing"
+
+	"github.com/failshut/failshut/market"
+)
+
+func sampleRecords() (all []Record, encoded []byte) {
+	key := Key{"A1", "s1", market.MustListed("SIM", "ACME")}
+	books := Books{Account: "A1", Point: Point{1, 2}, At: 3, Restated: true, owned: true}
+	withPosition := books
+	withPosition.Positions = []Position{{Key: key, Inventory: market.Opened(4, 5)}}
+	all = []Record{
+		&withPosition, &head{books, true}, &Mark{1, key.Instrument, 2, 3}, &listing{Contract{"USD", 1, 2}, key.Instrument},
+		&Execution{Fill{key, 1, "o", "x", -2, 3, market.NotionalFromWords(-1, 4), Inferred, "stop", 5, 6, 7}, Point{1, 4}, 9, true},
+		&Restatement{Split{key, 1, 2, 3, 4, 0}, Point{5, 6}}, &Lapse{key, 1, market.Sell, 2, "why", 3}, &Outage{"A1", 1, 2, "m", "r"},
+	}
+	var c coder
+	for _, r := range all {
+		encoded = c.appendRecord(encoded, r)
+	}
+	return all, encoded
+}
+
+const storedFrame = "" +
+	"46535401f4a0d1b0ce000000010000000000000002000000000000000300000000000000020241313a010206010101027331" +
+	"0841434d454053494d0500000000000000000000000000000014000000000000000000000000000000000000000000000008" +
+	"024131070102060101000106000c0841434d454053494d02040607000f0841434d454053494d035553440204010241312202" +
+	"73310841434d454053494d0104120201016f017803060a0c0e0104030473746f7003024131120273310841434d454053494d" +
+	"05060204060804024131140273310841434d454053494d020204037768790305024131060204016d0172"
+
+func TestStoredFrameIsReadAfterDamage(t *testing.T) {
+	want, records := sampleRecords()
+	if got := hex.EncodeToString(appendFrame(nil, cursor{1, 2, 3}, records)); got != storedFrame {
+		t.Fatalf("the format has changed: %s", got)
+	}
+	frame, _ := hex.DecodeString(storedFrame)
+	var got []Record
+	damaged := readFrames(append(frame[:50:50], frame...), func(_ cursor, records []byte) {
+		var c coder
+		for e := range eachEncoded(records) {
+			r, err := c.decode(e)
+			if err != nil {
+				t.Fatal(err)
+			}
+			got = append(got, r)
+		}
+	})
+	if !damaged || !reflect.DeepEqual(got, want) {
+		t.Errorf("got %v, %+v; want damage and %+v", damaged, got, want)
+	}
+}
+
+// FuzzRead takes its input as a file, and as the answer of two members.
+func FuzzRead(f *testing.F) {
+	_, records := sampleRecords()
+	f.Add(records)
+	f.Add(appendFrame(nil, cursor{}, records))
+	f.Fuzz(func(t *testing.T, input []byte) {
+		part := Part{Pages: [][]byte{input}}
+		readFrames(input, func(_ cursor, records []byte) { part.Pages = append([][]byte{records}, part.Pages...) })
+		firm := Firm{Now: 100, Day: func(at int64) int64 { return at - at%10 }, Ask: func(Request) []Part { return []Part{part, part} }}
+		h, err := firm.Query(Query{})
+		if err != nil {
+			return
+		}
+		for _, g := range h.Gaps {
+			if g.From < h.From || g.To > h.To || g.From >= g.To {
+				t.Errorf("the gap %+v is outside the period from %d to %d", g, h.From, h.To)
+			}
+		}
+	})
+}
