@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"syscall"
 
+	"github.com/failshut/failshut/internal/ops/api"
 	"github.com/failshut/failshut/internal/util/safetext"
 )
 
@@ -27,7 +28,7 @@ const (
 )
 
 // ErrorSchema is the schema of a JSON error, from a command or from the admin API.
-const ErrorSchema = "failshut.error/1"
+const ErrorSchema = api.ErrorSchema
 
 // CodeNames maps each exit status to the "code" field of a JSON error.
 var CodeNames = map[int]string{
@@ -78,18 +79,8 @@ func AsExitError(err error) *ExitError {
 	return &ExitError{Code: ExitFailure, Err: err}
 }
 
-// errorOutput is the JSON form of an error.
-type errorOutput struct {
-	Schema       string  `json:"schema"`
-	Code         string  `json:"code"`
-	Message      string  `json:"message"`
-	Exit         int     `json:"exit"`
-	Where        *string `json:"where"`
-	RetryAfterMS *int64  `json:"retry_after_ms"`
-}
-
-func (e *ExitError) json() errorOutput {
-	return errorOutput{Schema: ErrorSchema, Code: cmp.Or(e.APICode, CodeNames[e.Code]), Message: e.Error(), Exit: e.Code}
+func (e *ExitError) json() api.Error {
+	return api.Error{Schema: ErrorSchema, Code: cmp.Or(e.APICode, CodeNames[e.Code]), Message: e.Error(), Exit: e.Code}
 }
 
 // StoppedBy reports whether err was caused by the cancellation of ctx.

@@ -49,7 +49,20 @@ func printResult(w io.Writer, format string, v any) error {
 	if err != nil {
 		return fmt.Errorf("format output as a table: %w", err)
 	}
-	return drawTable(w, tree)
+	object, _ := tree.([]member)
+	if view := textViews[schemaOf(b)]; view != nil {
+		if arranged, err := view(b); err == nil { // otherwise every field is shown, as it was sent
+			object = arranged
+		}
+	}
+	return drawTable(w, object)
+}
+
+// schemaOf returns the schema of a JSON result, or "" if it has none.
+func schemaOf(body []byte) string {
+	var head struct{ Schema string }
+	_ = json.Unmarshal(body, &head) // what is not an object has no schema
+	return head.Schema
 }
 
 // member is one field of a JSON object.
@@ -116,11 +129,7 @@ func orderedList(d *json.Decoder) (any, error) {
 
 // drawTable prints the non-empty fields of an object one per line, followed by a table for each
 // list of objects.
-func drawTable(w io.Writer, v any) error {
-	object, _ := v.([]member)
-	if view := textViews[valueOf[string](v, "schema")]; view != nil {
-		object = view(object)
-	}
+func drawTable(w io.Writer, object []member) error {
 	var fields, tables bytes.Buffer
 	drawObject(&fields, &tables, "", object)
 	tw := tabwriter.NewWriter(w, 0, 4, 2, ' ', 0)

@@ -2,194 +2,204 @@ package command
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
+	"github.com/failshut/failshut/internal/node"
+	"github.com/failshut/failshut/internal/ops/api"
 	"github.com/failshut/failshut/risk"
 )
 
 // textViews rearranges the results of some schemas for table output. JSON output is not affected.
-var textViews = map[string]func([]member) []member{
-	"failshut.status/1":         statusView,
-	"failshut.strategies/1":     strategiesView,
-	"failshut.gate/1":           gateView,
-	"failshut.reset/1":          resetView,
-	"failshut.trip/1":           tripView,
-	"failshut.positions/1":      positionsView,
-	"failshut.positions.firm/1": positionsView,
-	"failshut.firm/1":           firmView,
-	"failshut.cluster.peers/1":  peersView,
-	"failshut.feed.verify/1":    verifyView,
-	"failshut.new.strategy/1":   newStrategyView,
-}
-
-// valueOf returns a field of a parsed object, or the zero value if it is missing or of another type.
-func valueOf[T any](object any, key string) (v T) {
-	members, _ := object.([]member)
-	if i := slices.IndexFunc(members, func(m member) bool { return m.key == key }); i >= 0 {
-		v, _ = members[i].value.(T)
-	}
-	return v
-}
-
-// omit returns a copy of a parsed object without the given fields.
-func omit(object any, keys ...string) []member {
-	members, _ := object.([]member)
-	return slices.DeleteFunc(slices.Clone(members), func(m member) bool { return slices.Contains(keys, m.key) })
+var textViews = map[string]view{
+	"failshut.status/1":         viewOf(statusView),
+	"failshut.strategies/1":     viewOf(strategiesView),
+	"failshut.gate/1":           viewOf(gateView),
+	"failshut.reset/1":          viewOf(resetView),
+	"failshut.trip/1":           viewOf(tripView),
+	"failshut.positions/1":      viewOf(positionsView),
+	"failshut.positions.firm/1": viewOf(positionsView),
+	"failshut.firm/1":           viewOf(firmView),
+	"failshut.cluster.peers/1":  viewOf(peersView),
+	"failshut.feed.verify/1":    viewOf(verifyView),
+	"failshut.new.strategy/1":   viewOf(newStrategyView),
 }
 
 // gateSummary returns the gate's mode followed by the reasons that restrict trading, with advice.
-func gateSummary(gate []member, heading, field string, explained adviser) []member {
-	if standby := valueOf[[]member](gate, "standby"); standby != nil {
-		return standbySummary(standby, heading)
+func gateSummary(s sent, g *api.Gate, heading string, explained adviser) []member {
+	if b := g.Standby; b != nil {
+		return []member{{heading, "STANDBY for " + cell(member{value: s.value(&b.For)})}, {"problem", b.Detail}}
 	}
-	out := []member{{heading, valueOf[string](gate, "mode")}}
-	for _, why := range valueOf[[]any](gate, field) {
-		code := valueOf[string](why, "code")
-		text := code + " in " + valueOf[string](why, "scope")
-		if since := valueOf[string](why, "since"); cmp.Or(since, absent) != absent {
-			text += " since " + FormatTime(since)
+	return append([]member{{heading, s.value(&g.Mode)}}, restrictions("why", g.Why, explained)...)
+}
+
+func restrictions(heading string, all []risk.GatezReason, explained adviser) (out []member) {
+	for _, why := range all {
+		text := fmt.Sprintf("%s in %s", why.Code, why.Scope)
+		if why.Since != nil && *why.Since != "" {
+			text += " since " + FormatTime(*why.Since)
 		}
-		out = append(out, member{field, text})
-		out = append(out, explained.advice(code)...)
+		out = append(out, member{heading, text})
+		out = append(out, explained.advice(string(why.Code))...)
 	}
 	return out
 }
 
-func gateView(v []member) []member {
+// gateDetails returns the fields of a gate that no summary shows.
+func gateDetails(s sent, g *api.Gate) []member {
+	s.hide(&g.Open, &g.Mode, &g.Why, &g.Standby, &g.Approvals, &g.Conditions)
+	return s.object(g)
+}
+
+func gateView(s sent, g *api.Gate) []member {
 	explained := adviser{}
 	return slices.Concat(
-		gateSummary(v, "mode", "why", explained), conditionsSummary(v, explained), approvalsSummary(v),
-		omit(v, "open", "mode", "why", "standby", "approvals", "conditions"),
+		gateSummary(s, g, "mode", explained), conditionsSummary(g.Conditions, explained), approvalsSummary(g.Approvals),
+		gateDetails(s, g),
 	)
 }
 
-func statusView(v []member) []member {
-	v = append(v, takeTargets(valueOf[[]any](v, "accounts"))...)
-	v = append(v, takeRefusals(valueOf[[]any](v, "accounts"))...)
-	v = append(v, takeOwnerChanges(valueOf[[]any](v, "accounts"))...)
-	markUnconfirmedOwners(valueOf[[]any](v, "accounts"))
-	for _, account := range valueOf[[]any](v, "accounts") {
-		summariseStandbys(account)
-		positions := valueOf[[]any](account, "positions")
-		for i, p := range positions {
-			positions[i] = valueOf[string](p, "symbol") + "=" + valueOf[string](p, "qty")
+func statusView(s sent, v *api.Status) []member {
+	var tables accountTables
+	for a := range each(v.Accounts) {
+		tables.add(s, a.Account, &a.Targets, a.Refusals, a.OwnerChange)
+		s.hide(&a.Targets, &a.Refusals, &a.OwnerChange, &a.Unconfirmed)
+		if a.Unconfirmed {
+			s.set(&a.Owner, a.Owner+" (unconfirmed)")
 		}
-		fields, _ := account.([]member)
-		for i, m := range fields {
-			if list, _ := m.value.([]any); m.key == "unprotected" && len(list) > 0 { // each has a warning
-				fields[i].value = strconv.Itoa(len(list))
-			}
+		var standbys []any
+		for _, b := range a.Standbys {
+			standbys = append(standbys, standbyText(b.Node, true, b.InSync, &b.LagMS))
+		}
+		s.set(&a.Standbys, standbys)
+		s.set(&a.Positions, positionTexts(a.Positions))
+		if len(a.Unprotected) > 0 { // each has a warning
+			s.set(&a.Unprotected, fmt.Sprint(len(a.Unprotected)))
 		}
 	}
-	gate := valueOf[[]member](v, "gate")
-	details := member{"gate", omit(gate, "open", "mode", "why", "standby", "approvals", "conditions", "node", "incarnation")}
 	explained := adviser{}
-	return slices.Concat(
-		incidentsSummary(v),
-		gateSummary(gate, "gate", "why", explained), conditionsSummary(v, explained), alertsSummary(v, hasConditions(v)), approvalsSummary(v),
-		omit(v, "gate", "approvals", "firing", "incidents", "conditions"), []member{details},
+	head := slices.Concat(
+		incidentsSummary(v.Incidents), gateSummary(s, &v.Gate, "gate", explained),
+		conditionsSummary(v.Conditions, explained), alertsSummary(v, v.Conditions), approvalsSummary(v.Approvals),
 	)
+	s.hide(&v.Gate.Node, &v.Gate.Incarnation)
+	details := []member{{"gate", gateDetails(s, &v.Gate)}}
+	s.hide(&v.Gate, &v.Approvals, &v.Firing, &v.Incidents, &v.Conditions)
+	return slices.Concat(head, s.object(v), tables.targets(), tables.refusals(), tables.ownerChanges(), details)
 }
 
 // strategiesView moves the warnings out of the table, and adds a suspension to the status.
-func strategiesView(v []member) []member {
-	var warnings []member
-	rows := valueOf[[]any](v, "strategies")
-	for i, row := range rows {
-		for _, text := range valueOf[[]any](row, "warnings") {
-			warnings = append(warnings, member{"warning", text})
+func strategiesView(s sent, v *api.Strategies) (out []member) {
+	for row := range each(v.Strategies) {
+		for _, text := range row.Warnings {
+			out = append(out, member{"warning", text})
 		}
-		cells := omit(row, "warnings", "suspended")
-		for n := range cells {
-			if cells[n].key == "status" && valueOf[string](row, "suspended") == "true" {
-				cells[n].value = valueOf[string](row, "status") + " (suspended)"
-			}
+		if row.Suspended {
+			s.set(&row.Status, row.Status+" (suspended)")
 		}
-		rows[i] = cells
+		s.hide(&row.Warnings, &row.Suspended)
 	}
-	return append(warnings, v...)
+	return append(out, s.object(v)...)
 }
 
 // approvalsSummary describes each request that waits for a second operator.
-func approvalsSummary(v []member) (out []member) {
-	for _, a := range valueOf[[]any](v, "approvals") {
-		what := cmp.Or(valueOf[string](a, "what"), valueOf[string](a, "kind")+" in "+valueOf[string](a, "scope")) // empty without a token
-		if by := valueOf[string](a, "by"); by != "" {
-			what += ", requested by " + by
+func approvalsSummary(all []api.PendingApproval) (out []member) {
+	for _, a := range all {
+		what := cmp.Or(a.What, a.Kind+" in "+a.Scope.String()) // empty without a token
+		if a.By != "" {
+			what += ", requested by " + a.By
 		}
 		out = append(out, member{"pending approval", what})
-		for _, detail := range [][2]string{{"old", "old value: "}, {"reason", "reason: "}} {
-			if text := valueOf[string](a, detail[0]); text != "" {
-				out = append(out, member{"", detail[1] + text})
-			}
+		if a.Old != "" {
+			out = append(out, member{"", "old value: " + a.Old})
 		}
-		out = append(out, member{"", "a second operator must run the same command by " + FormatTime(valueOf[string](a, "expires_at"))})
+		if a.Reason != "" {
+			out = append(out, member{"", "reason: " + a.Reason})
+		}
+		out = append(out, member{"", "a second operator must run the same command by " + FormatTime(a.ExpiresAt)})
 	}
 	return out
 }
 
 // tripView replaces the number of live orders where a node has not reported it, or not lately.
-func tripView(v []member) []member {
-	total := valueOf[string](v, "live_orders")
-	for _, n := range valueOf[[]any](v, "nodes") {
-		if has("state", "ASSUMED")(n) || has("state", "PENDING")(n) && has("acked_at", "", absent)(n) {
-			setField(n, "live_orders", "unknown")
-			setField(v, "live_orders", "unknown, because a node has not answered; the nodes have reported "+total)
+func tripView(s sent, v *api.Trip) []member {
+	for n := range each(v.Nodes) {
+		if n.State == node.TripAssumed || n.State == node.TripPending && (n.AckedAt == nil || *n.AckedAt == "") {
+			s.set(&n.LiveOrders, "unknown")
+			const note = "unknown, because a node has not answered; the nodes have reported "
+			s.set(&v.LiveOrders, fmt.Sprint(note, v.LiveOrders))
 		}
 	}
-	return v
+	return s.object(v)
 }
 
-func resetView(v []member) []member {
+func resetView(s sent, v *api.Reset) []member {
 	head := []member{{"result", "reset applied; the cluster allows trading in this scope (see failshut gate)"}}
-	if valueOf[[]member](v, "approval") != nil {
+	if v.Waits() {
 		head[0].value = "not reset yet: a second operator must run the same command"
-	} else if valueOf[string](v, "mode") != risk.Open.String() {
+	} else if v.Mode != risk.Open {
 		head[0].value = "reset applied, but trading is still restricted"
-		head = append(head, gateSummary(v, "mode", "waiting_for", adviser{})...)
+		head = slices.Concat(head, s.pick(&v.Mode), restrictions("waiting_for", v.WaitingFor, adviser{}))
 	}
-	return slices.Concat(head, []member{{"trips still active", valueOf[any](v, "remaining")}}, omit(v, "remaining", "mode", "waiting_for"))
+	head = append(head, member{"trips still active", s.value(&v.Remaining)})
+	s.hide(&v.Remaining, &v.Mode, &v.WaitingFor)
+	return append(head, s.object(v)...)
 }
 
 // positionsView keeps the main columns. Accounts, price states and unknown orders appear only when
 // they need attention.
-func positionsView(v []member) []member {
-	rows := valueOf[[]any](v, "positions")
-	for i, row := range rows {
-		rows[i] = slices.DeleteFunc(omit(row, "multiplier", "cost", "mark_age_ms", "executions"), func(m member) bool {
-			return m.key == "mark_state" && m.value == "live" || m.key == "unknown" && m.value == "0"
-		})
+func positionsView(s sent, v *api.Positions) []member {
+	for p := range each(v.Positions) {
+		s.hide(&p.Multiplier, &p.Cost, &p.MarkAgeMS, &p.Executions)
+		if p.MarkState == "live" {
+			s.hide(&p.MarkState)
+		}
+		if p.Unknown == 0 {
+			s.hide(&p.Unknown)
+		}
 	}
 	var funds []any
-	all := valueOf[[]any](v, "accounts")
-	for i, a := range all {
-		if cash := valueOf[string](a, "cash"); cash != "" {
-			equity := cmp.Or(valueOf[string](a, "equity"), "unknown")
-			funds = append(funds, []member{{"account", valueOf[string](a, "account")}, {"equity", equity}, {"cash", cash}})
+	for a := range each(v.Accounts) {
+		if a.Cash != nil {
+			equity := cmp.Or[any](s.value(&a.Equity), "unknown")
+			funds = append(funds, slices.Concat(s.pick(&a.Account), []member{{"equity", equity}}, s.pick(&a.Cash)))
 		}
-		all[i] = omit(a, "equity", "cash", "equity_unknown")
+		s.hide(&a.Equity, &a.Cash, &a.EquityUnknown)
+		if a.Whole && !a.Unverified && len(a.Differences) == 0 {
+			s.hide(a)
+		}
 	}
-	if funds != nil {
-		v = append(v, member{"funds", funds})
-	}
-	accounts := slices.DeleteFunc(all, func(a any) bool {
-		return valueOf[string](a, "whole") == "true" && valueOf[string](a, "unverified") == "" && len(valueOf[[]any](a, "differences")) == 0
-	})
-	v = append([]member{{"accounts", accounts}}, omit(v, "accounts")...)
-	switch elsewhere := valueOf[[]any](v, "elsewhere"); {
-	case elsewhere == nil: // an older release
-	case len(elsewhere) == 0:
-		v = omit(v, "node") // the figures are the firm's
+	accounts := s.pick(&v.Accounts)
+	tail := []member{{"funds", funds}}
+	s.hide(&v.Accounts)
+	switch {
+	case v.Elsewhere == nil: // an older release
+	case len(v.Elsewhere) == 0:
+		s.hide(&v.Node) // the figures are the firm's
 	default:
-		v = append(v, member{"note", "other nodes own the accounts that are not shown; use --firm to include them"})
+		const note = "other nodes own the accounts that are not shown; use --firm to include them"
+		tail = append(tail, member{"note", note})
 	}
-	return v
+	return slices.Concat(accounts, s.object(v), tail)
 }
 
-func verifyView(v []member) (out []member) {
-	for _, m := range v {
+// peersView names the role of a running member without accounts, in place of its closed gate.
+func peersView(s sent, v *api.Cluster) []member {
+	for n := range each(v.Nodes) {
+		switch {
+		case n.Owns == nil || len(n.Owns) > 0 || n.Mode == nil: // Owns is nil from an older release
+		case len(n.StandbyFor) > 0:
+			s.set(&n.Mode, "STANDBY")
+		default:
+			s.set(&n.Mode, "no account")
+		}
+	}
+	return s.object(v)
+}
+
+func verifyView(s sent, v *struct{}) (out []member) {
+	for _, m := range s.object(v) {
 		if m.key == "messages" || m.value != "0" && m.value != "false" {
 			out = append(out, member{cmp.Or(verifyLabels[m.key], m.key), m.value})
 		}
@@ -197,8 +207,14 @@ func verifyView(v []member) (out []member) {
 	return out
 }
 
-func newStrategyView(v []member) []member {
-	return append(omit(v, "next"), member{"next", strings.Join(items(member{value: valueOf[any](v, "next")}), " && ")})
+// nextSteps is the part of the result of `failshut new` that lists shell commands.
+type nextSteps struct {
+	Next []string `json:"next"`
+}
+
+func newStrategyView(s sent, v *nextSteps) []member {
+	s.hide(&v.Next)
+	return append(s.object(v), member{"next", strings.Join(v.Next, " && ")})
 }
 
 var verifyLabels = map[string]string{
@@ -212,33 +228,4 @@ var verifyLabels = map[string]string{
 var orderStatuses = map[string]string{
 	"F": "filled", "PF": "partly filled", "REJ": "rejected", "CXL": "cancelled", "EXP": "expired", "DFD": "done for day",
 	"PN": "pending new", "PC": "pending cancel", "PR": "pending replace", "SUS": "suspended", "STP": "stopped", "CALC": "calculated",
-}
-
-// setField replaces a field of a parsed object.
-func setField(object any, key string, value any) {
-	fields, _ := object.([]member)
-	if i := slices.IndexFunc(fields, func(m member) bool { return m.key == key }); i >= 0 {
-		fields[i].value = value
-	}
-}
-
-// peersView names the role of a running member without accounts, in place of its closed gate.
-func peersView(v []member) []member {
-	for _, n := range valueOf[[]any](v, "nodes") {
-		owns := valueOf[[]any](n, "owns") // nil from an older release
-		switch {
-		case owns == nil || len(owns) > 0 || valueOf[string](n, "mode") == absent:
-		case len(valueOf[[]any](n, "standby_for")) > 0:
-			setField(n, "mode", "STANDBY")
-		default:
-			setField(n, "mode", "no account")
-		}
-	}
-	return v
-}
-
-// standbySummary is gateSummary for a node that is only a standby.
-func standbySummary(standby []member, heading string) []member {
-	accounts := strings.Join(items(member{value: valueOf[any](standby, "for")}), ", ")
-	return []member{{heading, "STANDBY for " + accounts}, {"problem", valueOf[string](standby, "detail")}}
 }

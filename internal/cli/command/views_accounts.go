@@ -1,164 +1,179 @@
 package command
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
+	"time"
 
+	"github.com/failshut/failshut/internal/node"
+	"github.com/failshut/failshut/internal/node/targets"
+	"github.com/failshut/failshut/internal/ops/api"
+	"github.com/failshut/failshut/internal/util/fitness"
 	"github.com/failshut/failshut/internal/util/reasons"
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/orders"
 )
 
-// takeRefusals moves the refusals of accounts into a table with a row for each code.
-func takeRefusals(accounts []any) []member {
-	var rows []any
-	for i, a := range accounts {
-		for _, r := range valueOf[[]any](a, "refusals") {
-			for _, code := range valueOf[[]member](r, "by_code") {
-				rows = append(rows, []member{
-					{"account", valueOf[string](a, "account")}, {"strategy", valueOf[string](r, "strategy")}, {"code", code.key}, {"count", code.value},
-				})
-			}
-		}
-		accounts[i] = omit(a, "refusals")
-	}
-	return []member{{"refused orders", rows}, {"refusal codes", legend(reasons.Order, "code", rows)}}
-}
+// accountTables collects what has tables of its own, below that of the accounts.
+type accountTables struct {
+	waiting, unreached, refused, changes []any
+	targetReasons, refusalCodes          []string
 
-// markUnconfirmedOwners replaces the column owner_unconfirmed with a note on the owner.
-func markUnconfirmedOwners(accounts []any) {
-	for i, a := range accounts {
-		if valueOf[string](a, "owner_unconfirmed") == "true" {
-			setField(a, "owner", valueOf[string](a, "owner")+" (unconfirmed)")
-		}
-		accounts[i] = omit(a, "owner_unconfirmed")
-	}
-}
-
-// takeOwnerChanges moves the latest change of each account's owner into a table.
-func takeOwnerChanges(accounts []any) []member {
-	var rows []any
-	for i, a := range accounts {
-		if change := valueOf[[]member](a, "owner_change"); change != nil {
-			rows = append(rows, append([]member{{"account", valueOf[string](a, "account")}}, omit(change, "index")...))
-		}
-		accounts[i] = omit(a, "owner_change")
-	}
-	return []member{{"owner changes", rows}}
-}
-
-// summariseStandbys replaces each standby of an account with its name and state.
-func summariseStandbys(account any) {
-	var standbys []any
-	for _, s := range valueOf[[]any](account, "standbys") {
-		state := "in sync"
-		switch lag := valueOf[string](s, "lag_ms"); {
-		case valueOf[string](s, "usable") == "false": // a node's status lacks this field
-			state = "down"
-		case valueOf[string](s, "in_sync") != "true":
-			state = "not in sync"
-		case lag != absent:
-			state = "lag " + formatValue("lag_ms", lag)
-		}
-		standbys = append(standbys, valueOf[string](s, "node")+" ("+state+")")
-	}
-	setField(account, "standbys", standbys)
-}
-
-// firmView prints a row for each account, and puts what needs attention above.
-func firmView(v []member) []member {
-	var warnings []any
-	accounts := valueOf[[]any](v, "accounts")
-	for _, a := range accounts {
-		warn := func(text string) { warnings = append(warnings, "account "+valueOf[string](a, "account")+": "+text) }
-		if detail := valueOf[string](a, "detail"); detail != "" {
-			warn(detail)
-		}
-		if valueOf[string](a, "all_stopped") == "true" {
-			warn("all its strategies are stopped; see failshut strategy list")
-		} else if has("idle", "true")(a) {
-			warn("all its strategies are suspended, down or stopped; see failshut strategy list")
-		}
-		for _, s := range valueOf[[]any](a, "down_strategies") {
-			warn("strategy " + valueOf[string](s, "strategy") + " is down: " + valueOf[string](s, "detail"))
-		}
-		for _, s := range valueOf[[]any](a, "standbys") {
-			if unfit := valueOf[string](s, "unfit"); unfit != "" {
-				warn("unfit standby: " + unfit)
-			}
-		}
-		var positions []any
-		for _, p := range valueOf[[]any](a, "positions") {
-			positions = append(positions, valueOf[string](p, "symbol")+"="+valueOf[string](p, "qty"))
-		}
-		for _, u := range valueOf[[]any](a, "unprotected") {
-			owner := " of no strategy"
-			if name := valueOf[string](u, "strategy"); name != "-" && name != "" {
-				owner = " of strategy " + name
-			}
-			warn(valueOf[string](u, "qty") + " " + valueOf[string](u, "symbol") + owner + " has no stop-loss: " + valueOf[string](u, "detail"))
-		}
-		for _, r := range valueOf[[]any](a, "refusals") {
-			if valueOf[string](r, "all_refused") == "true" {
-				warn("the last " + valueOf[string](r, "in_a_row") + " orders of strategy " + valueOf[string](r, "strategy") + " were all refused")
-			}
-		}
-		if valueOf[string](a, "reported") != "true" {
-			positions = []any{"unknown"}
-		}
-		if pnl, err := strconv.ParseFloat(valueOf[string](a, "day_pnl"), 64); err == nil {
-			setField(a, "day_pnl", round(pnl))
-		}
-		summariseStandbys(a)
-		setField(a, "positions", positions)
-	}
-	targets, refusals, changes := takeTargets(accounts), takeRefusals(accounts), takeOwnerChanges(accounts)
-	for i, a := range accounts {
-		accounts[i] = omit(a, "detail", "reported", "unprotected", "all_stopped", "down_strategies", "idle")
-	}
-	head := append(omit(v, "complete", "nodes", "accounts", "firing", "conditions"), conditionsSummary(v, adviser{})...)
-	head = append(head, member{"warnings", warnings}, member{"accounts", accounts})
-	return slices.Concat(head, targets, refusals, changes, []member{{"nodes", valueOf[any](v, "nodes")}})
+	hiddenTargets int
+	refusedOrders uint64
 }
 
 // targetsShown limits the rows of one account in a table of targets.
 const targetsShown = 10
 
-// takeTargets removes the targets from the accounts, and returns them as tables.
-func takeTargets(accounts []any) (out []member) {
-	var waiting, unreached []any
-	hidden := 0
-	for i, a := range accounts {
-		lists := valueOf[[]member](a, "targets")
-		rows := func(list, last string) (rows []any) {
-			all := valueOf[[]any](lists, list)
-			for _, t := range all[:min(len(all), targetsShown)] {
-				rows = append(rows, targetRow(valueOf[string](a, "account"), t, last))
-			}
-			hidden += len(all) - len(rows)
-			return rows
+// add adds the rows of one account. The list and the change may be nil.
+func (t *accountTables) add(
+	s sent, of market.Account, list *targets.List, refusals []node.Refusals, change *fitness.Change,
+) {
+	row := func(cells ...member) any { return append([]member{{"account", string(of)}}, cells...) }
+	for r := range each(refusals) {
+		for _, code := range s.object(&r.ByCode) {
+			cells := []member{{"strategy", r.Strategy}, {"code", code.key}, {"count", code.value}}
+			t.refused = append(t.refused, row(cells...))
+			t.refusalCodes = append(t.refusalCodes, code.key)
+			t.refusedOrders += r.ByCode[code.key]
 		}
-		waiting, unreached = append(waiting, rows("waiting", "deadline")...), append(unreached, rows("unreached", "ended_at")...)
-		omitted, _ := strconv.Atoi(valueOf[string](lists, "omitted")) // an older node sends no targets
-		hidden += omitted
-		accounts[i] = omit(a, "targets")
 	}
-	if hidden > 0 {
-		out = append(out, member{"targets", fmt.Sprintf("%d are not shown; failshut status --output json on the owner lists all", hidden)})
+	if change != nil {
+		s.hide(&change.Index)
+		t.changes = append(t.changes, row(s.object(change)...))
 	}
-	explained := legend(reasons.Target, "reason", slices.Concat(waiting, unreached))
-	return append(out, member{"waiting targets", waiting}, member{"unreached targets", unreached}, member{"target reasons", explained})
+	if list == nil {
+		return
+	}
+	t.hiddenTargets += list.Omitted
+	shown := func(all []targets.Target) []targets.Target {
+		t.hiddenTargets += max(0, len(all)-targetsShown)
+		return all[:min(len(all), targetsShown)]
+	}
+	for x := range each(shown(list.Waiting)) {
+		t.waiting = append(t.waiting, row(targetCells(s, x, &x.Deadline)...))
+		t.targetReasons = append(t.targetReasons, x.Reason)
+	}
+	for x := range each(shown(list.Unreached)) {
+		t.unreached = append(t.unreached, row(targetCells(s, x, &x.EndedAt)...))
+		t.targetReasons = append(t.targetReasons, x.Reason)
+	}
 }
 
-// targetRow returns a row that ends with the time in the field last.
-func targetRow(account string, t any, last string) []member {
-	if weight := valueOf[string](t, "weight"); weight != "" {
-		setField(t, "target", "weight "+weight)
-		setField(t, "remainder", absent)
+// targetCells returns cells that end with the time in the field last.
+func targetCells(s sent, t *targets.Target, last *market.Timestamp) []member {
+	if t.Weight != 0 {
+		s.set(&t.Qty, fmt.Sprint("weight ", s.value(&t.Weight)))
+		s.set(&t.Remainder, absent)
 	}
-	when := "none"
-	if at := valueOf[string](t, last); at != "" {
-		when = FormatTime(at)
+	s.hide(&t.Weight, &t.Alert, &t.Since, last)
+	return append(s.object(t), member{s[last].key, cmp.Or(FormatTime(last.String()), "none")})
+}
+
+func (t *accountTables) targets() (out []member) {
+	if t.hiddenTargets > 0 {
+		const note = "%d are not shown; failshut status --output json on the owner lists all"
+		out = append(out, member{"targets", fmt.Sprintf(note, t.hiddenTargets)})
 	}
-	row := append([]member{{"account", account}}, omit(t, "weight", "alert", "since", last)...)
-	return append(row, member{last, when})
+	return append(out, member{"waiting targets", t.waiting}, member{"unreached targets", t.unreached},
+		member{"target reasons", legend(reasons.Target, "reason", t.targetReasons)})
+}
+
+func (t *accountTables) refusals() []member {
+	return []member{{"refused orders", t.refused}, {"refusal codes", legend(reasons.Order, "code", t.refusalCodes)}}
+}
+
+func (t *accountTables) ownerChanges() []member { return []member{{"owner changes", t.changes}} }
+
+// standbyText returns the name and state of a standby. Its lag is nil if it is unknown.
+func standbyText(name string, usable, inSync bool, lagMS *int64) string {
+	switch {
+	case !usable:
+		return name + " (down)"
+	case !inSync:
+		return name + " (not in sync)"
+	case lagMS == nil:
+		return name + " (in sync)"
+	}
+	return name + " (lag " + formatDuration(time.Duration(*lagMS)*time.Millisecond) + ")"
+}
+
+func positionTexts(all []api.NetPosition) (texts []any) {
+	for _, p := range all {
+		texts = append(texts, fmt.Sprintf("%s=%s", p.Symbol, p.Qty))
+	}
+	return texts
+}
+
+// firmView prints a row for each account, and puts what needs attention above.
+func firmView(s sent, f *api.Firm) []member {
+	warnings, tables := arrangeAccounts(s, f)
+	accounts := s.pick(&f.Accounts)
+	nodes := s.pick(&f.Nodes)
+	s.hide(&f.Complete, &f.Nodes, &f.Accounts, &f.Firing, &f.Conditions)
+	return slices.Concat(
+		s.object(f), conditionsSummary(f.Conditions, adviser{}), []member{{"warnings", warnings}}, accounts,
+		tables.targets(), tables.refusals(), tables.ownerChanges(), nodes,
+	)
+}
+
+// arrangeAccounts shortens each account to one row, and returns what it takes out.
+func arrangeAccounts(s sent, f *api.Firm) (warnings []any, tables accountTables) {
+	for a := range each(f.Accounts) {
+		for _, text := range accountWarnings(a) {
+			warnings = append(warnings, fmt.Sprintf("account %s: %s", a.Account, text))
+		}
+		var standbys []any
+		for _, b := range a.Standbys {
+			standbys = append(standbys, standbyText(b.Node, b.Usable, b.InSync, b.LagMS))
+		}
+		s.set(&a.Standbys, standbys)
+		s.set(&a.Positions, positionTexts(a.Positions))
+		if !a.Reported {
+			s.set(&a.Positions, "unknown")
+		}
+		if a.DayPnL != nil {
+			pnl, _ := strconv.ParseFloat(a.DayPnL.String(), 64) // a decimal
+			s.set(&a.DayPnL, round(pnl))
+		}
+		tables.add(s, a.Account, a.Targets, a.Refusals, a.Change)
+		s.hide(&a.Targets, &a.Refusals, &a.Change)
+		s.hide(&a.Detail, &a.Reported, &a.Unprotected, &a.AllStopped, &a.Down, &a.Idle)
+	}
+	return warnings, tables
+}
+
+func accountWarnings(a *api.FirmAccount) (out []string) {
+	if a.Detail != "" {
+		out = append(out, a.Detail)
+	}
+	if a.AllStopped {
+		out = append(out, "all its strategies are stopped; see failshut strategy list")
+	} else if a.Idle {
+		out = append(out, "all its strategies are suspended, down or stopped; see failshut strategy list")
+	}
+	for _, d := range a.Down {
+		out = append(out, "strategy "+d.Strategy+" is down: "+d.Why)
+	}
+	for _, b := range a.Standbys {
+		if b.Unfit != "" {
+			out = append(out, "unfit standby: "+b.Unfit)
+		}
+	}
+	for _, u := range a.Unprotected {
+		owner := "no strategy"
+		if u.Strategy != orders.NoStrategy && u.Strategy != "" {
+			owner = "strategy " + u.Strategy
+		}
+		out = append(out, fmt.Sprintf("%s %s of %s has no stop-loss: %s", u.Qty, u.Symbol, owner, u.Why))
+	}
+	for _, r := range a.Refusals {
+		if r.AllRefused {
+			out = append(out, fmt.Sprintf("the last %d orders of strategy %s were all refused", r.InARow, r.Strategy))
+		}
+	}
+	return out
 }

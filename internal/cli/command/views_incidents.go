@@ -4,35 +4,39 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/failshut/failshut/internal/node"
+	"github.com/failshut/failshut/internal/ops/api"
+	"github.com/failshut/failshut/internal/ops/notify"
+	"github.com/failshut/failshut/risk"
 )
 
 // incidentsSummary returns the lines with which a status begins: for each incident its cause and
 // the next step, and then its consequences. It returns nothing for a healthy firm, or for an older
 // node.
-func incidentsSummary(status any) (out []member) {
+func incidentsSummary(all []notify.Incident) (out []member) {
 	shown := map[string]bool{} // runbooks
-	for _, i := range valueOf[[]any](status, "incidents") {
-		field := func(key string) string { return valueOf[string](i, key) }
-		title, causes := field("title"), valueOf[[]any](i, "causes")
-		if len(causes) > 0 && strings.HasPrefix(fmt.Sprint(causes[0]), title) {
-			title = fmt.Sprint(causes[0])
-			causes = causes[1:]
+	for _, i := range all {
+		if len(i.Causes) > 0 && strings.HasPrefix(i.Causes[0], i.Title) {
+			i.Title = i.Causes[0]
+			i.Causes = i.Causes[1:]
 		}
-		out = append(out, member{"incident", fmt.Sprintf("%s (%s, since %s)", title, field("severity"), FormatTime(field("since")))})
-		out = append(out, linesOf("  cause", causes)...)
-		out = append(out, member{"  next", field("next")})
-		if runbook := field("runbook"); !shown[runbook] {
-			shown[runbook] = true
-			out = append(out, member{"  runbook", runbook})
+		title := fmt.Sprintf("%s (%s, since %s)", i.Title, i.Severity, FormatTime(i.Since))
+		out = append(out, member{"incident", title})
+		out = append(out, linesOf("  cause", i.Causes)...)
+		out = append(out, member{"  next", i.Next})
+		if !shown[i.Runbook] {
+			shown[i.Runbook] = true
+			out = append(out, member{"  runbook", i.Runbook})
 		}
-		out = append(out, linesOf("  effects", valueOf[[]any](i, "effects"))...)
-		out = append(out, member{"  alerts", cell(member{value: valueOf[any](i, "alerts")})})
+		out = append(out, linesOf("  effects", i.Effects)...)
+		out = append(out, member{"  alerts", strings.Join(i.Alerts, ", ")})
 	}
 	return out
 }
 
 // linesOf returns a line for each text, the first with a heading.
-func linesOf(heading string, texts []any) (out []member) {
+func linesOf(heading string, texts []string) (out []member) {
 	for _, text := range texts {
 		out = append(out, member{heading, text})
 		heading = ""
@@ -43,30 +47,21 @@ func linesOf(heading string, texts []any) (out []member) {
 // foldTrips removes from a status what only repeats the kill switches that its incidents list:
 // their rows, their reasons in the gate and their warnings. The row of an operator's kill switch
 // stays until it is confirmed.
-func foldTrips(status any, explained adviser) {
-	var listed []any
-	for _, i := range valueOf[[]any](status, "incidents") {
-		listed = append(listed, valueOf[[]any](i, "trips")...)
-	}
-	gate := valueOf[any](status, "gate")
-	warnings, why := valueOf[[]any](status, "warnings"), valueOf[[]any](gate, "why")
-	var rows []any
-	for _, l := range valueOf[[]any](gate, "latches") {
-		if !slices.Contains(listed, any(valueOf[string](l, "trip_id"))) {
-			rows = append(rows, l)
+func foldTrips(s sent, v *api.Status, explained adviser) {
+	for l := range each(v.Gate.Latches) {
+		lists := func(i notify.Incident) bool { return slices.Contains(i.Trips, l.TripID) }
+		if !slices.ContainsFunc(v.Incidents, lists) {
 			continue
 		}
-		explained["TRIPPED"] = true
-		scope := valueOf[string](l, "scope")
-		why = slices.DeleteFunc(why, func(w any) bool { return has("code", "TRIPPED")(w) && has("scope", scope)(w) })
-		warnings = slices.DeleteFunc(warnings, func(w any) bool {
-			return strings.HasSuffix(fmt.Sprint(w), "--scope '"+scope+"'`: "+valueOf[string](l, "reason"))
+		explained[string(risk.CodeTripped)] = true
+		v.Gate.Why = slices.DeleteFunc(v.Gate.Why, func(w risk.GatezReason) bool {
+			return w.Code == risk.CodeTripped && w.Scope == l.Scope
 		})
-		if !has("by", "risk", "runtime", "restore")(l) && !has("state", "CONFIRMED")(l) {
-			rows = append(rows, l)
+		v.Warnings = slices.DeleteFunc(v.Warnings, func(w string) bool {
+			return strings.HasSuffix(w, "--scope '"+l.Scope.String()+"'`: "+l.Reason)
+		})
+		if l.By == "risk" || l.By == "runtime" || l.By == "restore" || l.State == node.TripConfirmed {
+			s.hide(l)
 		}
 	}
-	setField(gate, "latches", rows)
-	setField(gate, "why", why)
-	setField(status, "warnings", warnings)
 }

@@ -1,9 +1,11 @@
 package command
 
 import (
+	"fmt"
 	"slices"
 	"strconv"
 
+	"github.com/failshut/failshut/internal/ops/api"
 	"github.com/failshut/failshut/internal/util/reasons"
 )
 
@@ -21,12 +23,8 @@ func (given adviser) advice(code string) []member {
 	return []member{{"", r.String()}, {"", "runbook: " + r.URL()}}
 }
 
-// legend returns a row for each known code in one column of rows.
-func legend(kind reasons.Kind, column string, rows []any) (out []any) {
-	var codes []string
-	for _, row := range rows {
-		codes = append(codes, valueOf[string](row, column))
-	}
+// legend returns a row for each known code.
+func legend(kind reasons.Kind, column string, codes []string) (out []any) {
 	slices.Sort(codes)
 	for _, code := range slices.Compact(codes) {
 		if r := reasons.Of(kind, code); r.Code != "" {
@@ -36,36 +34,23 @@ func legend(kind reasons.Kind, column string, rows []any) (out []any) {
 	return out
 }
 
-// conditionsSummary describes each account and feed in v that cannot use its venue. The venue's text
+// conditionsSummary describes each account and feed that cannot use its venue. The venue's text
 // stands on a line of its own, in quotes, so that it cannot pass for ours.
-func conditionsSummary(v any, explained adviser) (out []member) {
-	for _, c := range valueOf[[]any](v, "conditions") {
-		field := func(key string) string { return valueOf[string](c, key) }
-		subject := "account " + field("account")
-		if field("account") == "" {
-			subject = "feed " + field("feed") + " of " + field("venue")
+func conditionsSummary(all []api.Condition, explained adviser) (out []member) {
+	for _, c := range all {
+		subject := "account " + string(c.Account)
+		if c.Account == "" {
+			subject = fmt.Sprintf("feed %s of %s", c.Feed, c.Venue)
 		}
-		text := subject + " on " + field("node") + ": " + field("code") + " since " + FormatTime(field("since"))
-		if field("until") != "" {
-			text += ", until " + FormatTime(field("until"))
+		text := fmt.Sprintf("%s on %s: %s since %s", subject, c.Node, c.Code, FormatTime(c.Since.String()))
+		if c.Until != 0 {
+			text += ", until " + FormatTime(c.Until.String())
 		}
 		out = append(out, member{"problem", text})
-		if field("text") != "" { // it is withheld from a caller without a token
-			out = append(out, member{"", "last error: " + strconv.Quote(field("text"))})
+		if c.Text != "" { // it is withheld from a caller without a token
+			out = append(out, member{"", "last error: " + strconv.Quote(c.Text)})
 		}
-		out = append(out, explained.advice(field("code"))...)
+		out = append(out, explained.advice(string(c.Code))...)
 	}
 	return out
-}
-
-func hasConditions(v any) bool { return len(valueOf[[]any](v, "conditions")) > 0 }
-
-// markConditions adds the field problem to each account of a node's status that has a condition.
-func markConditions(status any) {
-	accounts := valueOf[[]any](status, "accounts")
-	for _, c := range valueOf[[]any](status, "conditions") {
-		if i := slices.IndexFunc(accounts, has("account", valueOf[string](c, "account"))); i >= 0 {
-			accounts[i] = append(omit(accounts[i]), member{"problem", valueOf[string](c, "code")})
-		}
-	}
 }

@@ -13,7 +13,8 @@ func TestVenueTextStaysText(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	conditions := `"conditions":[{"node":"n1","account":"A1","code":"BANNED","since":"noon","until":"one","text":` + string(text) + `}]`
+	conditions := `"conditions":[{"node":"n1","account":"A1","code":"BANNED",` +
+		`"since":"1970-01-01T12:00:00Z","until":"1970-01-01T13:00:00Z","text":` + string(text) + `}]`
 	status := `{"schema":"failshut.status/1","firing":[],"gate":{"mode":"OPEN",` + conditions + `},` + conditions + `}`
 	firm := `{"schema":"failshut.firm/1",` + conditions + `}`
 	summary, _ := StatusSummary([]byte(status), []byte(firm))
@@ -29,7 +30,8 @@ func TestVenueTextStaysText(t *testing.T) {
 	}
 	for name, view := range views {
 		for _, want := range []string{
-			"account A1 on n1: BANNED since noon, until one\n", "last error: " + strconv.Quote(hostile) + "\n", "venue-access.md#ban\n",
+			"account A1 on n1: BANNED since 12:00:00.000, until 13:00:00.000\n",
+			"last error: " + strconv.Quote(hostile) + "\n", "venue-access.md#ban\n",
 		} {
 			if strings.Count(view, want) != 1 {
 				t.Errorf("%s: want %q once in:\n%s", name, want, view)
@@ -42,7 +44,7 @@ func TestVenueTextStaysText(t *testing.T) {
 }
 
 func TestStatusExplainsACodeOnce(t *testing.T) {
-	const refused = `"conditions":[{"node":"n1","account":"A1","code":"KEY_REFUSED","since":"noon"}]`
+	const refused = `"conditions":[{"node":"n1","account":"A1","code":"KEY_REFUSED","since":"1970-01-01T12:00:00Z"}]`
 	status := `{"gate":{"mode":"CANCEL_ONLY","why":[{"code":"KEY_REFUSED","scope":"A1/*/*"}]},` + refused +
 		`,"accounts":[{"account":"A1","session":"open","position_check":"verified","unknown_orders":0}]}`
 	firm := `{"schema":"failshut.firm/1","accounts":[{"account":"A1","owner":"n1","state":"restricted","reason":"KEY_REFUSED"}],` + refused + `}`

@@ -4,10 +4,12 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
+	"github.com/failshut/failshut/internal/ops/api"
 	"github.com/failshut/failshut/internal/util/reasons"
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/orders"
 )
 
 // Limits that keep the summary of a healthy firm on one screen.
@@ -20,192 +22,173 @@ const (
 // StatusSummary renders the responses of /status and /firm: the incidents, the firm, the node that
 // sent them, and tables of what needs attention. It returns false if it cannot read either.
 func StatusSummary(status, firm []byte) (Preformatted, bool) {
-	s, errStatus := parseOrdered(status)
-	f, errFirm := parseOrdered(firm)
-	if errStatus != nil || errFirm != nil || valueOf[string](f, "schema") != "failshut.firm/1" {
+	v, f := new(api.Status), new(api.Firm)
+	s, errStatus := decode(status, v)
+	sentFirm, errFirm := decode(firm, f)
+	if errStatus != nil || errFirm != nil || f.Schema != "failshut.firm/1" {
 		return "", false
 	}
 	explained := adviser{}
-	foldTrips(s, explained)
-	trips := member{"active kill switches", valueOf[any](valueOf[any](s, "gate"), "latches")}
+	foldTrips(s, v, explained)
+	trips := member{"active kill switches", s.value(&v.Gate.Latches)}
 	var out strings.Builder
 	err := drawTable(&out, slices.Concat(
-		incidentsSummary(s), firmSummary(omit(f), explained), alertsSummary(s, hasConditions(f)),
-		approvalsSummary(omit(s)), []member{trips}, nodeSummary(s, explained),
+		incidentsSummary(v.Incidents), firmSummary(sentFirm, f, explained), alertsSummary(v, f.Conditions),
+		approvalsSummary(v.Approvals), []member{trips}, nodeSummary(s, v, explained),
 	))
 	return Preformatted(out.String()), err == nil
 }
 
-// has returns a test for the value of a field.
-func has(key string, values ...string) func(any) bool {
-	return func(row any) bool { return slices.Contains(values, valueOf[string](row, key)) }
+func firmSummary(s sent, f *api.Firm, explained adviser) []member {
+	lines := conditionsSummary(f.Conditions, explained)
+	trading := 0
+	for a := range each(f.Accounts) {
+		if a.State == api.AccountTrading && a.Idle {
+			a.State = "idle"
+			s.set(&a.State, a.State)
+		}
+		r := reasons.Of(reasons.Gate, string(a.Reason))
+		subject := fmt.Sprintf("%s on %s: ", a.Account, a.Owner)
+		if a.State == api.AccountTrading {
+			trading++
+		} else if advice := explained.advice(r.Code); advice != nil {
+			lines = append(lines, member{"restricted", subject + r.String()}, advice[1])
+		} else if r.Code != "" {
+			lines = append(lines, member{"restricted", subject + r.Meaning})
+		}
+	}
+	var down []member
+	for _, n := range f.Nodes {
+		if !n.Reachable {
+			down = append(down, member{"", n.Detail})
+		}
+	}
+	up := fmt.Sprintf("%d of %d nodes up", len(f.Nodes)-len(down), len(f.Nodes))
+	lines = slices.Concat(lines, []member{{"cluster", up + ", leader " + cmp.Or(f.Leader, "unknown")}}, down)
+
+	warnings, tables := arrangeAccounts(s, f)
+	if tables.refusedOrders > 0 { // they accumulate in a healthy firm too
+		text := fmt.Sprint(tables.refusedOrders, "; failshut account list shows why")
+		lines = append(lines, member{"refused orders", text})
+	}
+	head := fmt.Sprintf("%d of %d accounts trading", trading, len(f.Accounts))
+	rows := summaryRows(s, f.Accounts, trading == len(f.Accounts))
+	if more := len(f.Accounts) - len(rows); more > 0 {
+		head += fmt.Sprintf("; failshut account list shows %d more", more)
+	}
+	s.hide(&f.Node, &f.At, &f.Leader, &f.Complete, &f.Nodes, &f.Accounts, &f.Firing, &f.Conditions)
+	return slices.Concat(
+		[]member{{"firm", head}}, lines, s.object(f), []member{{"warnings", warnings}, {"accounts", rows}},
+		tables.targets(), tables.ownerChanges(),
+	)
 }
 
-// tally returns "N of M" for the rows that are healthy, and the other rows.
-func tally(rows []any, healthy func(any) bool) (count string, others []any) {
-	others = slices.DeleteFunc(slices.Clone(rows), healthy)
-	return fmt.Sprintf("%d of %d", len(rows)-len(others), len(rows)), others
-}
-
-func firmSummary(firm []member, explained adviser) []member {
-	accounts := valueOf[[]any](firm, "accounts")
-	for _, a := range accounts {
-		if has("state", "trading")(a) && has("idle", "true")(a) {
-			setField(a, "state", "idle")
+// summaryRows returns the first accounts, and all that need attention.
+func summaryRows(s sent, accounts []api.FirmAccount, allTrading bool) (rows []any) {
+	for i := range accounts {
+		a := &accounts[i]
+		synced := !slices.ContainsFunc(a.Standbys, func(b api.FirmStandby) bool { return !b.InSync || !b.Usable })
+		if synced && len(a.Standbys) > 0 {
+			s.set(&a.Standbys, fmt.Sprint(len(a.Standbys), " in sync"))
 		}
-	}
-	trading, blocked := tally(accounts, has("state", "trading"))
-	out := []member{{"firm", trading + " accounts trading"}}
-	out = append(out, conditionsSummary(firm, explained)...)
-	for _, a := range blocked {
-		code := valueOf[string](a, "reason")
-		r := reasons.Of(reasons.Gate, code)
-		if r.Code == "" {
-			continue
+		if a.Reported && len(a.Positions) > positionsShown {
+			s.set(&a.Positions, fmt.Sprint(len(a.Positions), " symbols"))
 		}
-		subject := valueOf[string](a, "account") + " on " + valueOf[string](a, "owner") + ": "
-		if lines := explained.advice(code); lines != nil {
-			out = append(out, member{"restricted", subject + r.String()}, lines[1])
-		} else {
-			out = append(out, member{"restricted", subject + r.Meaning})
+		if allTrading {
+			s.hide(&a.Mode)
 		}
-	}
-	up, down := tally(valueOf[[]any](firm, "nodes"), has("reachable", "true"))
-	out = append(out, member{"cluster", up + " nodes up, leader " + cmp.Or(valueOf[string](firm, "leader"), "unknown")})
-	for _, n := range down {
-		out = append(out, member{"", valueOf[string](n, "detail")})
-	}
-	synced := make([]int, len(accounts)) // zero unless all standbys are in sync
-	for i, a := range accounts {
-		standbys := valueOf[[]any](a, "standbys")
-		if !slices.ContainsFunc(standbys, has("in_sync", "false")) && !slices.ContainsFunc(standbys, has("usable", "false")) {
-			synced[i] = len(standbys)
-		}
-	}
-	view := omit(firmView(omit(firm, "conditions")), "schema", "node", "at", "leader", "nodes")
-	var rows []any
-	for i, a := range valueOf[[]any](view, "accounts") {
-		protected := synced[i] == len(valueOf[[]any](a, "standbys"))
-		if synced[i] > 0 {
-			setField(a, "standbys", fmt.Sprint(synced[i], " in sync"))
-		}
-		if n := len(valueOf[[]any](a, "positions")); n > positionsShown {
-			setField(a, "positions", fmt.Sprint(n, " symbols"))
-		}
-		if len(blocked) == 0 {
-			a = omit(a, "mode")
-		}
-		if i < tradingAccountsShown || !protected || !has("state", "trading")(a) {
-			rows = append(rows, a)
-		}
-	}
-	if hidden := len(accounts) - len(rows); hidden > 0 {
-		out[0].value = fmt.Sprintf("%s accounts trading; failshut account list shows %d more", trading, hidden)
-	}
-	setField(view, "accounts", rows)
-	return slices.Concat(out, refusalsSummary(valueOf[[]any](view, "refused orders")), omit(view, "refused orders", "refusal codes"))
-}
-
-// refusalsSummary sums the rows of takeRefusals, which accumulate in a healthy firm too.
-func refusalsSummary(rows []any) []member {
-	total := 0
-	for _, row := range rows {
-		n, _ := strconv.Atoi(valueOf[string](row, "count")) // a JSON integer
-		total += n
-	}
-	if total == 0 {
-		return nil
-	}
-	return []member{{"refused orders", fmt.Sprint(total, "; failshut account list shows why")}}
-}
-
-// alertsSummary returns two lines for each alert that fires in the firm, unless the node has
-// grouped them into incidents. A problem takes time to raise its alert, so none may fire although
-// there is one.
-func alertsSummary(status any, problems bool) (out []member) {
-	firing := valueOf[[]any](status, "firing")
-	switch {
-	case len(firing) > 0 && len(valueOf[[]any](status, "incidents")) > 0:
-		return nil
-	case firing == nil, len(firing) > 0:
-	case problems:
-		return []member{{"alerts", "none firing yet, but see the problems above"}}
-	default:
-		return []member{{"alerts", "none firing"}}
-	}
-	for _, a := range firing {
-		field := func(key string) string { return valueOf[string](a, key) }
-		text := fmt.Sprintf("%s on %s (%s) since %s", field("name"), field("node"), field("severity"), FormatTime(field("since")))
-		out = append(out, member{"alert", text}, member{"", field("summary")})
-	}
-	return out
-}
-
-func nodeSummary(status any, explained adviser) []member {
-	markConditions(status)
-	gate, journal := valueOf[[]member](status, "gate"), valueOf[any](status, "journal")
-	ready, disk := "ready", valueOf[string](journal, "state")
-	if !has("ready", "true")(status) {
-		ready = "not ready (see failshut tree)"
-	}
-	if free := valueOf[string](journal, "free_bytes"); cmp.Or(free, absent) != absent {
-		disk += ", " + formatValue("bytes", free) + " free"
-	}
-	lines := gateSummary(gate, "gate", "why", explained)
-	if valueOf[[]member](gate, "standby") == nil && len(valueOf[[]any](status, "accounts")) == 0 {
-		lines = []member{{"accounts", "none"}}
-	}
-	lines = append(lines, member{"warnings", valueOf[any](status, "warnings")}, member{"journal", disk})
-	if has("seed_hash_differs", "true")(status) {
-		lines = append(lines, member{"limits", "the initial limits differ from the config file; see failshut limits get"})
-	}
-	out := []member{{"this node", fmt.Sprintf("%s, %s, version %s", valueOf[string](status, "node"), ready, valueOf[string](status, "version"))}}
-	for _, line := range lines {
-		out = append(out, member{"  " + label(line.key), line.value})
-	}
-	for _, part := range nodeParts {
-		rows := valueOf[[]any](status, part.field)
-		count, others := tally(rows, part.healthy)
-		for i, row := range others {
-			others[i] = only(row, part.columns)
-		}
-		if len(rows) > 0 {
-			out = append(out, member{"  " + part.name, count + " " + part.state}, member{"other " + part.name + " of this node", others})
-		}
-	}
-	return append(out, member{"strategies that lag or have dropped events", lagging(valueOf[[]any](status, "strategies"))})
-}
-
-// lagging returns the load of each strategy that is overloaded, is noticeably behind or has dropped events.
-func lagging(strategies []any) (rows []any) {
-	for _, s := range strategies {
-		lag, _ := strconv.Atoi(valueOf[string](s, "lag_ms")) // absent on an older node
-		if lag >= lagShownMS || !has("dropped_events", "0", "")(s) || has("overloaded", "true")(s) {
-			rows = append(rows, only(s, "name account lag_ms dropped_events overloaded"))
+		if i < tradingAccountsShown || !synced || a.State != api.AccountTrading {
+			rows = append(rows, s.value(a))
 		}
 	}
 	return rows
 }
 
-// only returns the fields of row that columns lists.
-func only(row any, columns string) []member {
-	return slices.DeleteFunc(omit(row), func(m member) bool { return !slices.Contains(strings.Fields(columns), m.key) })
+// alertsSummary returns two lines for each alert that fires in the firm, unless the node has
+// grouped them into incidents. A problem takes time to raise its alert, so none may fire although
+// there is one.
+func alertsSummary(v *api.Status, problems []api.Condition) (out []member) {
+	switch {
+	case len(v.Firing) > 0 && len(v.Incidents) > 0:
+		return nil
+	case v.Firing == nil, len(v.Firing) > 0:
+	case len(problems) > 0:
+		return []member{{"alerts", "none firing yet, but see the problems above"}}
+	default:
+		return []member{{"alerts", "none firing"}}
+	}
+	for _, a := range v.Firing {
+		text := fmt.Sprintf("%s on %s (%s) since %s", a.Name, a.Node, a.Severity, FormatTime(a.Since))
+		out = append(out, member{"alert", text}, member{"", a.Summary})
+	}
+	return out
 }
 
-// nodeParts describes the lists of a node's status. The summary counts their healthy rows, and shows the others.
-var nodeParts = []struct {
-	field, name, state, columns string
-	healthy                     func(any) bool
-}{
-	{
-		"accounts", "sessions", "open, with verified positions and no UNKNOWN order",
-		"account venue session problem position_check unknown_orders",
-		func(a any) bool {
-			return has("session", "open")(a) && has("problem", "")(a) && has("position_check", "verified")(a) && has("unknown_orders", "0")(a)
-		},
-	},
-	{"feeds", "books", "live", "name symbol state age_ms trading_status", func(f any) bool {
-		return has("state", "live")(f) && !has("trading_status", "paused", "halted")(f)
-	}},
-	{"strategies", "strategies", "running", "name account status since", has("status", "running")},
+func nodeSummary(s sent, v *api.Status, explained adviser) []member {
+	ready, disk := "ready", v.Journal.State
+	if !v.Ready {
+		ready = "not ready (see failshut tree)"
+	}
+	if free := v.Journal.FreeBytes; free != nil {
+		disk += ", " + formatValue("bytes", fmt.Sprint(*free)) + " free"
+	}
+	lines := gateSummary(s, &v.Gate, "gate", explained)
+	if v.Gate.Standby == nil && len(v.Accounts) == 0 {
+		lines = []member{{"accounts", "none"}}
+	}
+	lines = append(lines, member{"warnings", listOf(v.Warnings)}, member{"journal", disk})
+	if v.SeedDiffers {
+		const text = "the initial limits differ from the config file; see failshut limits get"
+		lines = append(lines, member{"limits", text})
+	}
+	out := []member{{"this node", fmt.Sprintf("%s, %s, version %s", v.Node, ready, v.Version)}}
+	for _, line := range lines {
+		out = append(out, member{"  " + label(line.key), line.value})
+	}
+	return append(out, nodeParts(s, v)...)
+}
+
+// nodeParts counts the healthy sessions, books and strategies of a node, and lists the others.
+func nodeParts(s sent, v *api.Status) []member {
+	var sessions, books, strategies, lagging []any
+	problems := map[market.Account]string{}
+	for _, c := range v.Conditions {
+		problems[c.Account] = string(c.Code)
+	}
+	for a := range each(v.Accounts) {
+		verified := a.PositionCheck == string(orders.PositionsVerified)
+		problem := problems[a.Account]
+		if a.Session != "open" || problem != "" || !verified || a.UnknownOrders > 0 {
+			row := s.pick(&a.Account, &a.Venue, &a.Session, &a.UnknownOrders, &a.PositionCheck)
+			sessions = append(sessions, append(row, member{"problem", problem}))
+		}
+	}
+	for f := range each(v.Feeds) {
+		if f.State != "live" || f.TradingStatus == "paused" || f.TradingStatus == "halted" {
+			books = append(books, s.pick(&f.Name, &f.Symbol, &f.State, &f.AgeMS, &f.TradingStatus))
+		}
+	}
+	for x := range each(v.Strategies) {
+		if x.Status != "running" {
+			strategies = append(strategies, s.pick(&x.Name, &x.Account, &x.Status, &x.Since))
+		}
+		if x.LagMS >= lagShownMS || x.Dropped > 0 || x.Overloaded {
+			lagging = append(lagging, s.pick(&x.Name, &x.Account, &x.LagMS, &x.Dropped, &x.Overloaded))
+		}
+	}
+	return slices.Concat(
+		tally("sessions", len(v.Accounts), "open, with verified positions and no UNKNOWN order", sessions),
+		tally("books", len(v.Feeds), "live", books),
+		tally("strategies", len(v.Strategies), "running", strategies),
+		[]member{{"strategies that lag or have dropped events", lagging}},
+	)
+}
+
+// tally returns how many of all are in a healthy state, and a table of the others.
+func tally(name string, all int, state string, others []any) []member {
+	if all == 0 {
+		return nil
+	}
+	count := fmt.Sprintf("%d of %d %s", all-len(others), all, state)
+	return []member{{"  " + name, count}, {"other " + name + " of this node", others}}
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/failshut/failshut/internal/cli/command"
+	"github.com/failshut/failshut/internal/ops/api"
 	"github.com/failshut/failshut/internal/ops/control"
 )
 
@@ -57,12 +58,7 @@ type response struct {
 
 // show prints an admin API response and maps its HTTP status and body to an exit status.
 func show(env *command.Env, status int, body []byte, want response) error {
-	var head struct {
-		Schema  string `json:"schema"`
-		Code    string `json:"code"`
-		Message string `json:"message"`
-		Exit    int    `json:"exit"`
-	}
+	var head api.Error
 	if err := json.Unmarshal(body, &head); err != nil {
 		return command.WithExit(command.ExitUnreachable, fmt.Errorf("the node's response is not a JSON object: %w", err))
 	}

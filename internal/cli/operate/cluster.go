@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/failshut/failshut/internal/cli/command"
+	"github.com/failshut/failshut/internal/ops/api"
 	"github.com/failshut/failshut/internal/ops/control"
 )
 
@@ -99,7 +100,7 @@ func addMember(ctx context.Context, env *command.Env, f mutationFlags, wait time
 		if err != nil {
 			return err
 		}
-		var progress struct{ Step string }
+		var progress api.MemberChange
 		_ = json.Unmarshal(body, &progress) // show rejects an invalid response
 		behind := progress.Step == "catching_up"
 		if behind && waiting.Err() == nil {
@@ -140,9 +141,7 @@ func replaceMember(ctx context.Context, env *command.Env, f mutationFlags, wait 
 		if err != nil {
 			return err
 		}
-		var progress struct {
-			Step string `json:"step"`
-		}
+		var progress api.Replacement
 		if status != http.StatusMultiStatus || json.Unmarshal(body, &progress) != nil || progress.Step == control.StepNeedsFence || !env.Now().Before(until) {
 			return show(env, status, body, response{schema: control.ReplaceSchema})
 		}

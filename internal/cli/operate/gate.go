@@ -13,6 +13,7 @@ import (
 	"github.com/failshut/failshut/internal/cli/command"
 	"github.com/failshut/failshut/internal/journal"
 	"github.com/failshut/failshut/internal/node/risklog"
+	"github.com/failshut/failshut/internal/ops/api"
 	"github.com/failshut/failshut/internal/ops/control"
 	"github.com/failshut/failshut/risk"
 )
@@ -46,14 +47,9 @@ func gateCommand(env *command.Env) *cobra.Command {
 // requireOpenGate checks that the response body agrees with its HTTP status 200. An unknown mode
 // counts as closed.
 func requireOpenGate(body []byte) error {
-	var gate struct {
-		Open bool   `json:"open"`
-		Mode string `json:"mode"`
-
-		Standby struct{ Healthy, Trading bool } `json:"standby"`
-	}
+	var gate api.Gate
 	err := json.Unmarshal(body, &gate)
-	open := gate.Open && gate.Mode == risk.Open.String() || gate.Standby.Healthy && gate.Standby.Trading
+	open := gate.Open && gate.Mode == risk.Open || gate.StandsBy()
 	if err != nil || !open {
 		return command.ExitAfterOutput(command.ExitPrecondition, "the gate is not open: risk controls are restricting or blocking new orders")
 	}

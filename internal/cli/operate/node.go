@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/failshut/failshut/internal/cli/command"
+	"github.com/failshut/failshut/internal/ops/api"
 	"github.com/failshut/failshut/internal/ops/control"
 )
 
@@ -64,14 +65,11 @@ func checkQuorum(ctx context.Context, env *command.Env, f clientFlags) error {
 	if status != http.StatusOK {
 		return show(env, status, body, response{schema: "failshut.cluster.peers/1"})
 	}
-	var cluster struct {
-		Node  string                 `json:"node"`
-		Nodes []control.MemberHealth `json:"nodes"`
-	}
+	var cluster api.Cluster
 	if json.Unmarshal(body, &cluster) != nil || len(cluster.Nodes) == 0 {
 		return apiError(command.ExitPrecondition, "ALONE", "nothing was moved: the node lists no cluster members")
 	}
-	if e := control.EffectOfStop(cluster.Node, cluster.Nodes); e.LosesQuorum {
+	if e := cluster.EffectOfStop(); e.LosesQuorum {
 		return apiError(command.ExitPrecondition, "LOSES_QUORUM", "nothing was moved: "+e.Warning)
 	}
 	return nil

@@ -2,9 +2,7 @@ package operate
 
 import (
 	"context"
-	"encoding/json"
 	"net/url"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -84,7 +82,7 @@ func ordersCommand(env *command.Env) *cobra.Command {
 				return err
 			}
 			if len(args) == 0 || args[0] == "list" {
-				return getFirst(cmd.Context(), env, f.clientFlags, firmPaths("/api/v1/orders", q, f.local || f.account != ""), response{schema: ordersSchema, view: orderListView})
+				return getFirst(cmd.Context(), env, f.clientFlags, firmPaths("/api/v1/orders", q, f.local || f.account != ""), response{schema: ordersSchema, view: command.OrderList})
 			}
 			for _, name := range listOnlyFlags {
 				if cmd.Flags().Changed(name) {
@@ -95,78 +93,12 @@ func ordersCommand(env *command.Env) *cobra.Command {
 				return command.Usagef("ID is empty, want a client order ID, or @ followed by the venue's order ID")
 			}
 			path := withQuery("/api/v1/orders/"+url.PathEscape(args[0]), q)
-			return get(cmd.Context(), env, f.clientFlags, path, response{schema: ordersSchema, view: orderView})
+			return get(cmd.Context(), env, f.clientFlags, path, response{schema: ordersSchema, view: command.OneOrder})
 		},
 	}
 	f.register(cmd)
 	cmd.AddCommand(ordersCancelCommand(env), ordersResolveCommand(env))
 	return cmd
-}
-
-// orderRow holds the fields of an order that the table shows.
-type orderRow struct {
-	ID       string   `json:"id"`
-	Account  string   `json:"account"`
-	Strategy *string  `json:"strategy"`
-	Symbol   string   `json:"symbol"`
-	Side     string   `json:"side"`
-	Qty      string   `json:"qty"`
-	Price    *string  `json:"price"`
-	Cum      string   `json:"cum"`
-	Avg      *string  `json:"avg"`
-	Held     string   `json:"held"`
-	Status   string   `json:"status"`
-	Reason   *string  `json:"reason"`
-	Doubts   []string `json:"doubts"`
-	OpenedAt *string  `json:"opened_at"`
-
-	Synthetic bool `json:"synthetic,omitempty"`
-}
-
-// accountRow reports whether an account's order list is complete, and its reconciliation breaks.
-type accountRow struct {
-	Account string  `json:"account"`
-	Whole   bool    `json:"whole"`
-	Why     *string `json:"why"`
-
-	Unverified bool `json:"unverified,omitempty"`
-
-	Differences []struct {
-		Number uint64 `json:"number"`
-		Text   string `json:"text"`
-	} `json:"differences"`
-}
-
-// healthy reports whether the account has nothing that the operator needs to see.
-func (a accountRow) healthy() bool { return a.Whole && len(a.Differences) == 0 }
-
-func orderListView(body []byte) (any, bool) {
-	var v struct {
-		Node     string       `json:"node"`
-		At       string       `json:"at"`
-		Unknown  int          `json:"unknown"`
-		Next     *string      `json:"next,omitempty"`
-		Accounts []accountRow `json:"accounts,omitempty"`
-		Orders   []orderRow   `json:"orders"`
-	}
-	err := json.Unmarshal(body, &v)
-	v.Accounts = slices.DeleteFunc(v.Accounts, accountRow.healthy)
-	return v, err == nil
-}
-
-// orderView shows every field of a single order, and any problem with its account.
-func orderView(body []byte) (any, bool) {
-	var v struct {
-		Accounts []accountRow      `json:"accounts"`
-		Orders   []json.RawMessage `json:"orders"`
-	}
-	if json.Unmarshal(body, &v) != nil || len(v.Orders) != 1 {
-		return nil, false
-	}
-	if accounts := slices.DeleteFunc(v.Accounts, accountRow.healthy); len(accounts) > 0 {
-		return map[string]any{"accounts": accounts, "order": v.Orders[0]}, true
-	}
-	return v.Orders[0], true
 }
 
 const resolveSchema = "failshut.orders.resolve/1"

@@ -15,6 +15,7 @@ import (
 
 	"github.com/failshut/failshut/internal/cli/command"
 	"github.com/failshut/failshut/internal/node/redeploy"
+	"github.com/failshut/failshut/internal/ops/api"
 	"github.com/failshut/failshut/internal/util/safetext"
 )
 
@@ -63,9 +64,7 @@ func fetchBody(ctx context.Context, env *command.Env, f clientFlags, path string
 	case status == http.StatusNotFound:
 		return nil, errors.New("it runs an older release")
 	case status != http.StatusOK:
-		var problem struct {
-			Message string `json:"message"`
-		}
+		var problem api.Error
 		_ = json.Unmarshal(body, &problem) // the status is enough
 		return nil, fmt.Errorf("HTTP status %d: %s", status, problem.Message)
 	}

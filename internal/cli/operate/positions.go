@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/failshut/failshut/internal/cli/command"
+	"github.com/failshut/failshut/internal/ops/api"
 	"github.com/failshut/failshut/internal/ops/control"
 	"github.com/failshut/failshut/market"
 )
@@ -100,21 +101,17 @@ type firmPositions struct {
 }
 
 type firmNet struct {
-	Symbol   string     `json:"symbol"`
-	Currency string     `json:"currency"`
-	Qty      market.Qty `json:"qty"`
+	Symbol   market.Symbol `json:"symbol"`
+	Currency string        `json:"currency"`
+	Qty      market.Qty    `json:"qty"`
 }
 
 // nodePositions is one node's response.
 type nodePositions struct {
-	Schema    string            `json:"schema"`
-	Message   string            `json:"message"` // of an error
-	Node      string            `json:"node"`
-	Accounts  []accountRow      `json:"accounts"`
-	Elsewhere []string          `json:"elsewhere"` // nil if the node's release does not report it
-	Positions []json.RawMessage `json:"positions"`
+	api.Positions // Elsewhere is nil if the node's release does not report it
 
-	exact bool // all figures are known
+	rows  []json.RawMessage // the positions as they were sent, for the output
+	exact bool              // all figures are known
 }
 
 // showFirmPositions asks each node for its positions, and prints those that match keep.
@@ -153,9 +150,17 @@ func positionsAt(ctx context.Context, env *command.Env, f clientFlags, local boo
 	if err != nil {
 		return p, err
 	}
-	if err := json.Unmarshal(body, &p); err != nil || p.Schema != positionsSchema {
-		return p, fmt.Errorf("HTTP status %d: %s", status, cmp.Or(p.Message, "the response is not a list of positions"))
+	var rest struct {
+		api.Error
+		Positions []json.RawMessage
 	}
+	if json.Unmarshal(body, &rest) != nil || rest.Schema != positionsSchema {
+		return p, fmt.Errorf("HTTP status %d: %s", status, cmp.Or(rest.Message, "the response is not a list of positions"))
+	}
+	if err := json.Unmarshal(body, &p.Positions); err != nil {
+		return p, fmt.Errorf("invalid positions: %w", err)
+	}
+	p.rows = rest.Positions
 	p.exact = status == http.StatusOK
 	return p, nil
 }
@@ -163,21 +168,18 @@ func positionsAt(ctx context.Context, env *command.Env, f clientFlags, local boo
 // positionFilter selects positions. An empty field matches all.
 type positionFilter struct{ account, symbol, strategy string }
 
+func (f positionFilter) matches(p api.Position) bool {
+	is := func(want, got string) bool { return want == "" || want == got }
+	strategy := cmp.Or(p.Strategy, new(string))
+	return is(f.account, string(p.Account)) && is(f.symbol, string(p.Symbol)) && is(f.strategy, *strategy)
+}
+
 func combinePositions(nodes []nodePositions, keep positionFilter) firmPositions {
 	firm := firmPositions{Schema: "failshut.positions.firm/1", Problems: coverageProblems(nodes), Positions: []json.RawMessage{}}
 	net := map[firmNet]market.Qty{}
 	for _, n := range nodes {
-		for _, raw := range n.Positions {
-			var p struct {
-				firmNet
-				Account, Strategy string
-				Unknown           int
-			}
-			if err := json.Unmarshal(raw, &p); err != nil {
-				firm.Problems = append(firm.Problems, fmt.Sprintf("node %s sent an invalid position: %v", n.Node, err))
-				continue
-			}
-			if cmp.Or(keep.account, p.Account) != p.Account || cmp.Or(keep.symbol, p.Symbol) != p.Symbol || cmp.Or(keep.strategy, p.Strategy) != p.Strategy {
+		for i, p := range n.Positions.Positions {
+			if !keep.matches(p) {
 				continue
 			}
 			key := firmNet{Symbol: p.Symbol, Currency: p.Currency}
@@ -185,7 +187,7 @@ func combinePositions(nodes []nodePositions, keep positionFilter) firmPositions 
 			if !fits || p.Unknown > 0 {
 				firm.Problems = append(firm.Problems, fmt.Sprintf("the position of account %s in %s is uncertain; see failshut orders --unknown", p.Account, p.Symbol))
 			}
-			net[key], firm.Positions = sum, append(firm.Positions, raw)
+			net[key], firm.Positions = sum, append(firm.Positions, n.rows[i])
 		}
 	}
 	firm.Complete = len(firm.Problems) == 0
@@ -204,7 +206,7 @@ func combinePositions(nodes []nodePositions, keep positionFilter) firmPositions 
 
 // coverageProblems describes each account of the cluster that is not reported exactly once.
 func coverageProblems(nodes []nodePositions) []string {
-	out, owners := []string{}, map[string][]string{}
+	out, owners := []string{}, map[market.Account][]string{}
 	if !slices.ContainsFunc(nodes, func(n nodePositions) bool { return n.Elsewhere != nil }) {
 		out = append(out, "no node listed the cluster's accounts")
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/failshut/failshut/internal/cli/command"
+	"github.com/failshut/failshut/internal/ops/api"
 	"github.com/failshut/failshut/internal/telemetry/tracing"
 )
 
@@ -52,11 +53,7 @@ func showStatus(ctx context.Context, env *command.Env, f clientFlags, ready bool
 
 // requireReady checks more than /readyz, which also passes without a leader or a standby's copies.
 func requireReady(body []byte) error {
-	var status struct {
-		Ready   bool
-		Cluster struct{ Leader string }
-		Gate    struct{ Standby *struct{ Healthy bool } }
-	}
+	var status api.Status
 	switch err := json.Unmarshal(body, &status); {
 	case err != nil || !status.Ready:
 		return command.ExitAfterOutput(command.ExitPrecondition, "a component of the node is not ready; see failshut tree")

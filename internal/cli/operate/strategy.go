@@ -20,6 +20,7 @@ import (
 	"github.com/failshut/failshut/internal/cli/command"
 	"github.com/failshut/failshut/internal/cli/replaying"
 	"github.com/failshut/failshut/internal/config"
+	"github.com/failshut/failshut/internal/ops/api"
 	"github.com/failshut/failshut/internal/ops/control"
 	"github.com/failshut/failshut/internal/util/outside"
 )
@@ -180,11 +181,7 @@ func showMessage(env *command.Env, status int, body []byte) error {
 	if status == http.StatusNotFound && bytes.Contains(body, []byte("no such endpoint")) {
 		return apiError(command.ExitPrecondition, "NODE_TOO_OLD", "the message was not sent: the node runs an older release, which cannot deliver messages")
 	}
-	var a struct {
-		Name, Node, Outcome string
-		Reply               json.RawMessage
-		Error               string
-	}
+	var a api.Message
 	_ = json.Unmarshal(body, &a) // show reports an invalid response
 	err := show(env, status, body, response{schema: control.MessageSchema, view: func([]byte) (any, bool) {
 		if string(a.Reply) != "null" {
@@ -193,12 +190,12 @@ func showMessage(env *command.Env, status int, body []byte) error {
 		return command.Preformatted(fmt.Sprintf("%s (strategy %s on node %s)\n", a.Outcome, a.Name, a.Node)), true
 	}})
 	switch {
-	case status != http.StatusMultiStatus || a.Error == "":
+	case status != http.StatusMultiStatus || a.Error == nil:
 		return err
 	case a.Outcome == outside.Code(outside.ErrTimeout):
-		return command.ExitAfterOutput(command.ExitPartial, a.Error)
+		return command.ExitAfterOutput(command.ExitPartial, *a.Error)
 	}
-	return command.ExitAfterOutput(command.ExitFailure, a.Error)
+	return command.ExitAfterOutput(command.ExitFailure, *a.Error)
 }
 
 type strategyReplayFlags struct {

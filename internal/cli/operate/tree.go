@@ -3,7 +3,6 @@ package operate
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/url"
@@ -44,7 +43,7 @@ func treeCommand(env *command.Env) *cobra.Command {
 			if unhealthy {
 				q.Set("unhealthy", "true")
 			}
-			return get(cmd.Context(), env, f, withQuery("/api/v1/tree", q), response{schema: "failshut.tree/1", view: treeView})
+			return get(cmd.Context(), env, f, withQuery("/api/v1/tree", q), response{schema: "failshut.tree/1", view: command.TreeTable})
 		},
 	}
 	f.register(parent)
@@ -87,63 +86,6 @@ func dump(ctx context.Context, env *command.Env, f clientFlags, path string) err
 		return command.WithExit(command.ExitUnreachable, f.withAddrHint(err))
 	}
 	return show(env, status, body, response{schema: "failshut.tree.dump/1"})
-}
-
-// treeRow holds the fields of a supervised child that the table shows.
-type treeRow struct {
-	Path      string `json:"path"`
-	Epoch     uint64 `json:"epoch"`
-	Status    string `json:"status"`
-	Ready     bool   `json:"ready"`
-	Restarts  uint64 `json:"restarts"`
-	Intensity *struct {
-		Used    int `json:"used"`
-		Allowed int `json:"allowed"`
-	} `json:"intensity"`
-	LastEnd *struct {
-		Reason string `json:"reason"`
-		At     string `json:"at"`
-	} `json:"last_end"`
-	Mailbox *struct {
-		Lanes []struct {
-			Queued int `json:"queued"`
-		} `json:"lanes"`
-	} `json:"mailbox"`
-	Zombies []struct {
-		Epoch uint64 `json:"epoch"`
-	} `json:"zombies"`
-	LagMS   *int64  `json:"lag_ms"` // of strategies
-	Dropped *uint64 `json:"dropped_events"`
-
-	// treeView derives these columns from Intensity and Mailbox.
-	Recent string `json:"recent_restarts"`
-	Queued *int   `json:"queued"`
-}
-
-func treeView(body []byte) (any, bool) {
-	var v struct {
-		Node   string    `json:"node"`
-		At     string    `json:"at"`
-		Frozen bool      `json:"frozen"`
-		Nodes  []treeRow `json:"nodes"`
-		Rows   []treeRow `json:"components"`
-	}
-	err := json.Unmarshal(body, &v)
-	for i := range v.Nodes {
-		n := &v.Nodes[i]
-		if n.Intensity != nil {
-			n.Recent = fmt.Sprintf("%d of %d", n.Intensity.Used, n.Intensity.Allowed)
-		}
-		if n.Mailbox != nil {
-			n.Queued = new(int)
-			for _, lane := range n.Mailbox.Lanes {
-				*n.Queued += lane.Queued
-			}
-		}
-		n.Intensity, n.Mailbox = nil, nil // tables omit empty columns
-	}
-	v.Rows, v.Nodes = v.Nodes, nil // "nodes" would suggest cluster members
-	return v, err == nil
 }
 
 func treeReplayCommand(env *command.Env) *cobra.Command {

@@ -74,15 +74,6 @@ func (svc *Service) memberOf(p *node.Peers, x cluster.Member, met link.Peer) api
 	return out
 }
 
-// stopEffect returns what stopping this node would do to the quorum.
-func (svc *Service) stopEffect() api.StopEffect {
-	var members []control.MemberHealth
-	for _, m := range svc.Cluster().Nodes {
-		members = append(members, control.MemberHealth{ID: m.ID, Role: m.Role, Healthy: m.Healthy, Mode: m.Mode, DiskWriteAgeMS: m.DiskWriteAgeMS})
-	}
-	return control.EffectOfStop(svc.n.Plan().Node, members)
-}
-
 func roleWord(r cluster.Role) string {
 	if r == cluster.Voter {
 		return "voter"

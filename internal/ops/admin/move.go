@@ -72,7 +72,7 @@ func (svc *Service) Drain(ctx context.Context, r control.DrainRequest) (api.Drai
 	if p := svc.n.Peers(); p != nil && p.Member().Leader() == self {
 		a.Leadership = "transferred"
 		a.Why = svc.transferLeadership(ctx)
-		for a.Why != "" && waiting.Err() == nil && !svc.stopEffect().LosesQuorum {
+		for a.Why != "" && waiting.Err() == nil && !svc.Cluster().EffectOfStop().LosesQuorum {
 			svc.Pause(waiting, retryEvery)
 			a.Why = svc.transferLeadership(ctx)
 		}
@@ -88,7 +88,7 @@ func (svc *Service) Drain(ctx context.Context, r control.DrainRequest) (api.Drai
 	}
 	a.TookMS = time.Duration(svc.n.Now().Mono - began).Milliseconds()
 	a.Audit = api.Changed(api.Values{"accounts": fmt.Sprint(before)}, api.Values{"accounts": fmt.Sprint(after)})
-	a.StopEffect = svc.stopEffect()
+	a.StopEffect = svc.Cluster().EffectOfStop()
 	return a, a.Drained, nil
 }
 

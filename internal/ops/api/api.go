@@ -10,6 +10,19 @@
 // gather asks the owners of several accounts.
 package api
 
+// ErrorSchema identifies an Error.
+const ErrorSchema = "failshut.error/1"
+
+// Error is the body of a request that has failed, and a failed command's JSON output.
+type Error struct {
+	Schema       string  `json:"schema"`
+	Code         string  `json:"code"`
+	Message      string  `json:"message"`
+	Exit         int     `json:"exit"`
+	Where        *string `json:"where"`
+	RetryAfterMS *int64  `json:"retry_after_ms"`
+}
+
 // Values are named values, such as those that a request changes.
 type Values map[string]any
 

@@ -109,10 +109,3 @@ func (a Fence) Waits() bool { return a.Approval != nil }
 func (a Fence) Change() (before, after any) {
 	return Values{"owner": a.Fenced}, Values{"owner": a.Owner}
 }
-
-// StopEffect says whether the cluster would have a quorum without a node.
-type StopEffect struct {
-	LosesQuorum   bool     `json:"loses_quorum"`
-	MissingVoters []string `json:"missing_voters"`
-	Warning       string   `json:"warning"` // empty unless LosesQuorum
-}

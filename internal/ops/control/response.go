@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"io"
 	"net/http"
+
+	"github.com/failshut/failshut/internal/ops/api"
 )
 
 func plain(w http.ResponseWriter, status int, text string) {
@@ -26,13 +28,6 @@ func (s *Server) write(w http.ResponseWriter, status int, v any) {
 
 func (s *Server) fail(w http.ResponseWriter, p *Problem) { s.write(w, p.Status, errorBody(p)) }
 
-func errorBody(p *Problem) any {
-	return struct {
-		Schema       string  `json:"schema"`
-		Code         string  `json:"code"`
-		Message      string  `json:"message"`
-		Exit         int     `json:"exit"`
-		Where        *string `json:"where"`
-		RetryAfterMS *int64  `json:"retry_after_ms"`
-	}{Schema: "failshut.error/1", Code: p.Code, Message: p.Message, Exit: p.Exit}
+func errorBody(p *Problem) api.Error {
+	return api.Error{Schema: api.ErrorSchema, Code: p.Code, Message: p.Message, Exit: p.Exit}
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/internal/config"
+	"github.com/failshut/failshut/internal/ops/api"
 	"github.com/failshut/failshut/internal/ops/control"
 )
 
@@ -24,9 +25,7 @@ func standbys(ctx context.Context, n *config.Node, dir string) []Check {
 	}
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
-	var cluster struct {
-		Warnings []string `json:"warnings"` // nil in an older release
-	}
+	var cluster api.Cluster // an older release sends no warnings
 	status, body, err := client.Get(ctx, "/api/v1/cluster")
 	if err != nil || status != http.StatusOK || json.Unmarshal(body, &cluster) != nil || cluster.Warnings == nil {
 		return nil

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/failshut/failshut/internal/ops/api"
 	"github.com/failshut/failshut/internal/ops/control"
 	"github.com/failshut/failshut/internal/ops/harness"
 	"github.com/failshut/failshut/internal/ops/harness/portfolio"
@@ -26,7 +27,7 @@ const blotterWait = 3 * time.Second
 // ledger while the nodes are connected, so that cancel-on-disconnect cannot hide an open order.
 func (r *runner) audit(ctx context.Context) (c checks, err error) {
 	end := time.Now()
-	var trip struct{ State string }
+	var trip api.Trip
 	request := control.TripRequest{Scope: "*/*/*", Mode: "CLOSED", Reason: "end of drill", WaitMS: tripWait.Milliseconds()}
 	if err := r.bed.nodes[0].Post(ctx, "/api/v1/trips", request, &trip); err != nil {
 		return nil, err

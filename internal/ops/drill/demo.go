@@ -9,6 +9,7 @@ import (
 	"maps"
 	"time"
 
+	"github.com/failshut/failshut/internal/ops/api"
 	"github.com/failshut/failshut/internal/ops/drill/result"
 	"github.com/failshut/failshut/internal/ops/harness"
 	"github.com/failshut/failshut/internal/ops/harness/portfolio"
@@ -216,13 +217,13 @@ func (m *demo) expected(truth *ledger.Ledger) *harness.Book {
 
 // awaitedStandby returns why the account's standby could not take over now, or "" if it could.
 func awaitedStandby(ctx context.Context, owner *nodeProcess) string {
-	var status nodeStatus
+	var status api.Status
 	if err := owner.Get(ctx, "/api/v1/status", &status); err != nil {
 		return err.Error()
 	}
 	for _, a := range status.Accounts {
 		for _, s := range a.Standbys {
-			if a.Account == demoAccount && a.Mode == risk.Open && s.InSync {
+			if a.Account == demoAccount && a.Mode == risk.Open.String() && s.InSync {
 				return ""
 			}
 		}

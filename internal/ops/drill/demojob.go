@@ -3,9 +3,11 @@ package drill
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"fmt"
 	"time"
 
+	"github.com/failshut/failshut/internal/ops/api"
 	"github.com/failshut/failshut/internal/ops/control"
 	"github.com/failshut/failshut/internal/ops/harness"
 	"github.com/failshut/failshut/market"
@@ -63,18 +65,16 @@ type job struct {
 
 // addToJob asks twap to buy qty more, and returns how much it has left to buy.
 func addToJob(ctx context.Context, owner *nodeProcess, qty market.Qty) (market.Qty, error) {
-	var response struct {
-		Outcome string
-		Reply   *market.Qty
-	}
+	var response api.Message
 	request := control.MessageRequest{Topic: jobTopic, Text: qty.String()}
 	if err := owner.Post(ctx, "/api/v1/strategies/"+jobHolding.Strategy+"/messages", request, &response); err != nil {
 		return 0, err
 	}
-	if response.Reply == nil {
+	var left market.Qty
+	if json.Unmarshal(response.Reply, &left) != nil { // null unless it was handled
 		return 0, fmt.Errorf("send a job to %s: the outcome is %s", jobHolding.Strategy, response.Outcome)
 	}
-	return *response.Reply, nil
+	return left, nil
 }
 
 // beginJob returns the job's quantity when half of it is bought and the standby is in sync. If a busy

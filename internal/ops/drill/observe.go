@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/failshut/failshut/internal/ops/api"
 	"github.com/failshut/failshut/internal/ops/drill/result"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
@@ -63,33 +64,6 @@ func (s *sample) react(r reaction, happened bool) {
 	}
 }
 
-// nodeStatus is the part of GET /api/v1/status that a drill uses.
-type nodeStatus struct {
-	Cluster struct {
-		Leader string
-		Term   uint64
-	}
-	Gate struct {
-		Why     []struct{ Code string }
-		ShutAt  string `json:"shut_at"`
-		Latches []struct{ Scope, Reason string }
-	}
-	Accounts []struct {
-		Account  market.Account
-		Session  string
-		Mode     risk.Mode
-		Unknown  int `json:"unknown_orders"`
-		Standbys []struct {
-			InSync bool `json:"in_sync"`
-		}
-	}
-	Feeds      []struct{ State string }
-	Strategies []struct {
-		Name, Status string
-		LagMS        int64 `json:"lag_ms"`
-	}
-}
-
 // observer polls the nodes' status and reports state changes to the timeline.
 type observer struct {
 	event    func(at time.Time, kind result.EventKind, source, text string)
@@ -111,7 +85,7 @@ func (o *observer) sample(ctx context.Context, nodes []*nodeProcess) sample {
 	o.open = nil
 	complete := true // every running node responded
 	for _, n := range nodes {
-		var status nodeStatus
+		var status api.Status
 		if n.killed || n.Get(ctx, "/api/v1/status", &status) != nil {
 			o.track(&s, n.ID, "node", "down", false)
 			complete = complete && n.killed
@@ -163,7 +137,7 @@ func (o *observer) track(s *sample, node, subject, state string, healthy bool) i
 	return 0
 }
 
-func (o *observer) readLeader(s *sample, node string, status *nodeStatus) {
+func (o *observer) readLeader(s *sample, node string, status *api.Status) {
 	c := status.Cluster
 	o.track(s, node, "leader", cmp.Or(c.Leader, "none"), c.Leader != "")
 	s.react(leaderLost, c.Leader == "")
@@ -173,32 +147,33 @@ func (o *observer) readLeader(s *sample, node string, status *nodeStatus) {
 	}
 }
 
-func (o *observer) readAccounts(s *sample, node string, status *nodeStatus) {
+func (o *observer) readAccounts(s *sample, node string, status *api.Status) {
 	for _, a := range status.Accounts {
-		name, gate := string(a.Account), a.Mode.String()
-		if a.Mode != risk.Open && len(status.Gate.Why) > 0 {
-			gate += " (" + status.Gate.Why[0].Code + ")"
+		name, gate := string(a.Account), a.Mode
+		mode, _ := risk.ParseMode(a.Mode) // an unknown mode counts as closed
+		if mode != risk.Open && len(status.Gate.Why) > 0 {
+			gate += " (" + string(status.Gate.Why[0].Code) + ")"
 		}
 		o.track(s, node, "session "+name, a.Session, a.Session == "open")
-		s.gatesOpen += o.track(s, node, "gate "+name, gate, a.Mode == risk.Open)
+		s.gatesOpen += o.track(s, node, "gate "+name, gate, mode == risk.Open)
 		unknown := "none"
-		if a.Unknown > 0 {
+		if a.UnknownOrders > 0 {
 			unknown = "present"
 		}
-		o.track(s, node, "UNKNOWN orders in "+name, unknown, a.Unknown == 0)
-		s.unknownOrders += a.Unknown
-		s.react(gateClosed, a.Mode != risk.Open)
+		o.track(s, node, "UNKNOWN orders in "+name, unknown, a.UnknownOrders == 0)
+		s.unknownOrders += a.UnknownOrders
+		s.react(gateClosed, mode != risk.Open)
 		s.react(sessionDown, a.Session == "down")
-		s.react(orderUnknown, a.Unknown > 0)
+		s.react(orderUnknown, a.UnknownOrders > 0)
 
 		// A restarted node lists its former account as closed until it learns of the takeover.
 		switch _, listed := s.closures[a.Account]; {
-		case !blocksOrders(a.Mode):
+		case !blocksOrders(mode):
 			s.closures[a.Account] = ""
 		case !listed:
-			s.closures[a.Account] = node + " " + status.Gate.ShutAt
+			s.closures[a.Account] = node + " " + *cmp.Or(status.Gate.ShutAt, new(string))
 		}
-		if a.Mode == risk.Open {
+		if mode == risk.Open {
 			o.open = append(o.open, a.Account)
 			moved := cmp.Or(o.owners[a.Account], node) != node
 			s.react(accountMoved, moved)
@@ -210,7 +185,7 @@ func (o *observer) readAccounts(s *sample, node string, status *nodeStatus) {
 	}
 }
 
-func (o *observer) readFeed(s *sample, node string, status *nodeStatus) {
+func (o *observer) readFeed(s *sample, node string, status *api.Status) {
 	state := "live"
 	for _, f := range status.Feeds {
 		if f.State != "live" {

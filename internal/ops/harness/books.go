@@ -6,8 +6,10 @@ import (
 	"context"
 	"fmt"
 	"net/url"
+	"strconv"
 	"time"
 
+	"github.com/failshut/failshut/internal/ops/api"
 	"github.com/failshut/failshut/internal/telemetry/series"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
@@ -85,9 +87,7 @@ func (n *Admin) ReadBooks(ctx context.Context, into map[market.Account]*Book) er
 
 // Accounts returns the accounts that the node currently owns.
 func (n *Admin) Accounts(ctx context.Context) (out []market.Account, err error) {
-	var answer struct {
-		Accounts []struct{ Account market.Account }
-	}
+	var answer api.Status
 	err = n.Get(ctx, "/api/v1/status", &answer)
 	for _, a := range answer.Accounts {
 		out = append(out, a.Account)
@@ -101,48 +101,32 @@ func (n *Admin) Book(ctx context.Context, account market.Account) (*Book, error)
 		Positions: map[market.Symbol]market.Qty{}, Holdings: map[Holding]market.Qty{}, Costs: map[Holding]Cost{},
 		Origins: map[market.ClOrdID]Origin{}, Stops: map[Holding][]Stop{}, Lost: map[string][]Period{},
 	}
-	var held struct {
-		Positions []struct {
-			Holding
-			Qty      market.Qty
-			Avg      *market.Price // nil if flat
-			Realised float64       `json:",string"`
-		}
-	}
+	var held api.Positions
 	if err := n.Get(ctx, "/api/v1/positions?account="+string(account), &held); err != nil {
 		return nil, err
 	}
 	for _, p := range held.Positions {
 		b.Positions[p.Symbol] += p.Qty
-		b.Holdings[p.Holding] += p.Qty
-		b.Costs[p.Holding] = Cost{*cmp.Or(p.Avg, new(market.Price)), p.Realised}
+		h := Holding{orZero(p.Strategy), p.Symbol}
+		realised, _ := strconv.ParseFloat(orZero(p.Realised).String(), 64) // a decimal
+		b.Holdings[h] += p.Qty
+		b.Costs[h] = Cost{orZero(p.Avg), realised}
 	}
 	for after, left := "", true; left; {
-		var page struct {
-			Next   *string
-			Orders []struct {
-				ID, Strategy, Cause string
-				IDs                 []market.ClOrdID
-				Symbol              market.Symbol
-				Side                string
-				Cum, Leaves         market.Qty
-				StopPrice           market.Price `json:"stop_price"`
-				Closed              bool
-				Status, Reason      string
-			}
-		}
+		var page api.Orders
 		if err := n.Get(ctx, "/api/v1/orders?limit=10000&account="+string(account)+after, &page); err != nil {
 			return nil, err
 		}
 		for _, o := range page.Orders {
+			strategy := orZero(o.Strategy)
 			for _, id := range o.IDs {
 				b.Orders = append(b.Orders, ledger.NodeOrder{ID: id, Ended: o.Closed})
-				b.Origins[id] = Origin{o.Strategy, o.Cause}
+				b.Origins[id] = Origin{strategy, orZero(o.Cause)}
 			}
-			if h := (Holding{o.Strategy, o.Symbol}); o.StopPrice != 0 && !o.Closed && len(o.IDs) > 0 {
-				b.Stops[h] = append(b.Stops[h], Stop{o.IDs[0], o.Side, o.Leaves, o.StopPrice})
+			if h := (Holding{strategy, o.Symbol}); o.StopPrice != nil && !o.Closed && len(o.IDs) > 0 {
+				b.Stops[h] = append(b.Stops[h], Stop{o.IDs[0], o.Side, o.Leaves, *o.StopPrice})
 			}
-			lost := o.Status == orders.StatusRejected.String() && o.Reason == string(orders.ReasonAbsent)
+			lost := o.Status == orders.StatusRejected.String() && orZero(o.Reason) == string(orders.ReasonAbsent)
 			if o.Cum == 0 && !lost {
 				continue
 			}
@@ -154,7 +138,12 @@ func (n *Admin) Book(ctx context.Context, account market.Account) (*Book, error)
 				b.Execs = append(b.Execs, e.Exec)
 			}
 			if h := detail.History; lost && len(h) > 0 {
-				b.Lost[o.Strategy] = append(b.Lost[o.Strategy], Period{h[0].At, h[len(h)-1].At})
+				from, errFrom := time.Parse(time.RFC3339, h[0].At)
+				to, errTo := time.Parse(time.RFC3339, h[len(h)-1].At)
+				if err := cmp.Or(errFrom, errTo); err != nil {
+					return nil, fmt.Errorf("history of order %s: %w", o.ID, err)
+				}
+				b.Lost[strategy] = append(b.Lost[strategy], Period{from, to})
 			}
 		}
 		if left = page.Next != nil; left {
@@ -165,6 +154,8 @@ func (n *Admin) Book(ctx context.Context, account market.Account) (*Book, error)
 	b.PnL, err = n.dailyPnL(ctx, account)
 	return b, err
 }
+
+func orZero[T any](p *T) T { return *cmp.Or(p, new(T)) }
 
 func (n *Admin) dailyPnL(ctx context.Context, account market.Account) (*float64, error) {
 	body, err := n.Read(ctx, "/metrics")
@@ -178,19 +169,13 @@ func (n *Admin) dailyPnL(ctx context.Context, account market.Account) (*float64,
 	return nil, err
 }
 
-// orderDetail is what a lookup by ID adds to an order.
-type orderDetail struct {
-	Executions []struct{ Exec string }
-	History    []struct{ At time.Time } // oldest first
-}
-
-func (n *Admin) order(ctx context.Context, id string) (orderDetail, error) {
-	var answer struct{ Orders []orderDetail }
+func (n *Admin) order(ctx context.Context, id string) (api.Order, error) {
+	var answer api.Orders
 	if err := n.Get(ctx, "/api/v1/orders/"+id, &answer); err != nil {
-		return orderDetail{}, err
+		return api.Order{}, err
 	}
 	if len(answer.Orders) != 1 {
-		return orderDetail{}, fmt.Errorf("node %s returned %d orders with ID %s, want one", n.ID, len(answer.Orders), id)
+		return api.Order{}, fmt.Errorf("node %s returned %d orders with ID %s, want one", n.ID, len(answer.Orders), id)
 	}
 	return answer.Orders[0], nil
 }

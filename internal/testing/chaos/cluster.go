@@ -15,6 +15,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/failshut/failshut/internal/ops/api"
 	"github.com/failshut/failshut/internal/ops/control"
 	"github.com/failshut/failshut/internal/ops/harness"
 	"github.com/failshut/failshut/market"
@@ -184,7 +185,7 @@ func (c *cluster) books(ctx context.Context) (map[market.Account]*harness.Book, 
 
 // trades reports whether the node owns the account and its gate is open.
 func (n *node) trades(ctx context.Context, account market.Account) bool {
-	var answer struct{ Open bool }
+	var answer api.Gate
 	return n.Get(ctx, "/gatez?scope="+url.QueryEscape(string(account)+"/*/*"), &answer) == nil && answer.Open
 }
 
@@ -193,9 +194,9 @@ func (c *cluster) findLeader(ctx context.Context) (leader *node, err error) {
 	return leader, harness.Until(ctx, "a leader", func() (bool, error) {
 		says := map[string]int{}
 		for _, n := range c.nodes {
-			var answer struct{ Leader string }
-			if n.Get(ctx, "/api/v1/cluster", &answer) == nil {
-				says[answer.Leader]++
+			var answer api.Cluster
+			if n.Get(ctx, "/api/v1/cluster", &answer) == nil && answer.Leader != nil {
+				says[*answer.Leader]++
 			}
 		}
 		for _, n := range c.nodes {

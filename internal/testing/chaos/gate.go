@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/failshut/failshut/internal/ops/api"
 	"github.com/failshut/failshut/internal/ops/control"
 	"github.com/failshut/failshut/internal/ops/harness"
 	"github.com/failshut/failshut/risk"
@@ -41,17 +42,13 @@ func (g *gate) watch(ctx context.Context, node *control.Client) {
 		waiting, cancel := context.WithTimeout(ctx, pollTimeout)
 		_, body, err := node.Get(waiting, "/gatez")
 		cancel()
-		var answer struct {
-			Open bool
-			Mode string
-			Why  []struct{ Code, Scope string }
-		}
+		var answer api.Gate
 		if err != nil || json.Unmarshal(body, &answer) != nil {
 			continue
 		}
-		c := change{at: time.Now(), open: answer.Open || g.reduced.Load() && answer.Mode == risk.ReduceOnly.String(), mode: answer.Mode}
+		c := change{at: time.Now(), open: answer.Open || g.reduced.Load() && answer.Mode == risk.ReduceOnly, mode: answer.Mode.String()}
 		for _, why := range answer.Why {
-			c.why += " " + why.Code
+			c.why += " " + string(why.Code)
 		}
 		g.note(c)
 	}

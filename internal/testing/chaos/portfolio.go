@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/internal/config"
+	"github.com/failshut/failshut/internal/ops/api"
 	"github.com/failshut/failshut/internal/ops/control"
 	"github.com/failshut/failshut/internal/ops/harness"
 	"github.com/failshut/failshut/internal/ops/harness/portfolio"
@@ -81,7 +82,7 @@ func (c *cluster) retryFeeds(ctx context.Context) error {
 		}
 		retried := false
 		err := harness.Until(ctx, n.ID+" to have prices", func() (bool, error) {
-			var status struct{ Feeds []struct{ State string } }
+			var status api.Status
 			if err := n.Get(ctx, "/api/v1/status", &status); err != nil {
 				return false, err
 			}

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/failshut/failshut/internal/ops/api"
 	"github.com/failshut/failshut/internal/ops/control"
 	"github.com/failshut/failshut/internal/ops/harness"
 )
@@ -84,7 +85,7 @@ func anotherLeads(ctx context.Context, c *cluster, hit []*node, from time.Time) 
 // trading leases must have expired.
 func tripHolds(ctx context.Context, c *cluster, hit []*node, from time.Time) (time.Duration, error) {
 	asked := c.nodes[slices.IndexFunc(c.nodes, func(n *node) bool { return !slices.Contains(hit, n) })]
-	var answer struct{ State string }
+	var answer api.Trip
 	req := control.TripRequest{Scope: hit[0].account(), Mode: "CLOSED", Reason: "chaos", WaitMS: harness.WaitTimeout.Milliseconds()}
 	err := asked.Post(ctx, "/api/v1/trips", req, &answer)
 	if err == nil && answer.State != "ASSUMED" {

@@ -1,12 +1,14 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"time"
 
+	"github.com/failshut/failshut/internal/ops/api"
 	"github.com/failshut/failshut/internal/ops/control"
 	"github.com/failshut/failshut/internal/ops/harness"
 	"github.com/failshut/failshut/market"
@@ -138,13 +140,7 @@ func (c *cluster) trip(ctx context.Context, t *trial, wait time.Duration, whole 
 	if t.tripped.IsZero() {
 		t.tripped = time.Now()
 	}
-	var answer struct {
-		State string
-		Nodes []struct {
-			Node, State string
-			Acked       market.Timestamp `json:"acked_at"`
-		}
-	}
+	var answer api.Trip
 	req := control.TripRequest{Scope: "*/*/*", Mode: "CLOSED", Reason: "chaos", WaitMS: wait.Milliseconds()}
 	if err := c.nodes[i].Post(ctx, "/api/v1/trips", req, &answer); err != nil {
 		return err
@@ -155,8 +151,12 @@ func (c *cluster) trip(ctx context.Context, t *trial, wait time.Duration, whole 
 			continue
 		}
 		n := c.nodes[slices.IndexFunc(c.nodes, func(n *node) bool { return n.ID == x.Node })]
+		acked, err := market.ParseTimestamp(*cmp.Or(x.AckedAt, new(string)))
+		if err != nil {
+			return err
+		}
 		if n == c.nodes[i] { // this node's acked_at precedes the confirmation, so use the response time
-			x.Acked = answered
+			acked = answered
 		}
 		accounts, err := n.Accounts(ctx)
 		if err != nil {
@@ -164,7 +164,7 @@ func (c *cluster) trip(ctx context.Context, t *trial, wait time.Duration, whole 
 		}
 		for _, a := range accounts {
 			if _, before := t.confirmed[a]; !before {
-				t.confirmed[a] = x.Acked
+				t.confirmed[a] = acked
 			}
 		}
 	}
