@@ -49,7 +49,9 @@ func (f *follower) foldOrders(r journal.Record, emit func(tradelog.Record)) erro
 	_, known := f.state.accounts[account]
 	p := f.state.stateOf(account)
 	before := p.m
-	c := change{m: before, at: market.Timestamp(r.Wall), emit: emit, executed: before.executed, takingOver: before.takingOver}
+	c := change{
+		m: before, at: market.Timestamp(r.Wall), emit: emit, executed: before.executed, takingOver: before.takingOver,
+	}
 	if !known && emit != nil {
 		c.books(false)
 	}
@@ -202,7 +204,9 @@ func (c change) split(a Adjustment, before []PositionRow) {
 	}
 	for _, p := range before {
 		if qty := after[positionKey{p.Strategy, p.Instrument}]; qty != p.Inventory.Qty() {
-			s := tradelog.Split{Key: c.key(p.Strategy, p.Instrument), Time: c.at, NewShares: a.NewShares, OldShares: a.OldShares, Qty: qty}
+			s := tradelog.Split{
+				Key: c.key(p.Strategy, p.Instrument), Time: c.at, NewShares: a.NewShares, OldShares: a.OldShares, Qty: qty,
+			}
 			c.emit(&tradelog.Restatement{Split: s, Point: c.m.point()})
 		}
 	}

@@ -184,10 +184,12 @@ func (f *historyFirm) trade(qty market.Qty, price market.Price) (Create, Report)
 	fee, err := market.NotionalOf(1, 0)
 	f.must(err)
 	return Create{New: New{
-			ID: id, Account: "A1", Strategy: "s1", Instrument: historyStock, Side: side, Type: market.Limit, TIF: market.Day,
+			ID: id, Account: "A1", Strategy: "s1", Instrument: historyStock, Side: side, Type: market.Limit,
+			TIF: market.Day,
 			Qty: qty, Price: price,
 		}}, Report{
-			ID: id, OrderID: fmt.Sprint("o", f.orders), ExecID: fmt.Sprint("x", f.orders), Type: ExecTrade, Status: StatusFilled,
+			ID: id, OrderID: fmt.Sprint("o", f.orders), ExecID: fmt.Sprint("x", f.orders), Type: ExecTrade,
+			Status:     StatusFilled,
 			Instrument: historyStock, Side: side, Qty: qty, Cum: qty, LastQty: qty, LastPx: price, Fee: fee, HasFee: true,
 			Time: market.Timestamp(f.wall()) + 2e6,
 		}
@@ -298,23 +300,27 @@ func TestHistoryClosesEachDayThroughAdjustmentsSplitsAndRestarts(t *testing.T) {
 	f.pass(time.Hour)
 	m.restart()
 	f.pass(historyDay)
-	m.write(adjusted{Adjustment{Key: "b", Instrument: historyStock, NewShares: 2, OldShares: 1, By: "ann", Why: "split"}, "10000019999999AB", ""})
+	m.write(adjusted{Adjustment{Key: "b", Instrument: historyStock, NewShares: 2, OldShares: 1, By: "ann", Why: "split"},
+		"10000019999999AB", ""})
 	m.fill(-10, 55)
 	f.price = 56e9
 	f.pass(time.Hour)
 
 	days := func(h *tradelog.History) (all []string) {
 		for _, d := range h.Days {
-			all = append(all, fmt.Sprint(d.Strategy, " ", d.Currency, " ", d.Realised, " ", d.Unrealised, " ", d.PnL, " ", d.Estimated))
+			all = append(all, fmt.Sprint(d.Strategy, " ", d.Currency, " ",
+				d.Realised, " ", d.Unrealised, " ", d.PnL, " ", d.Estimated))
 		}
 		return all
 	}
 	want := []string{"s1 USD 0 100 99 false", "s1 USD 50 180 129 false"}
 	h := f.want(tradelog.Query{}, "10@90; 10@110; -10@55; split to 40 after 2; holds 30, realised 50, fees 2")
-	if got := days(h); !slices.Equal(got, want) || h.Fills[0].Origin != tradelog.Adjusted || h.Fills[0].Cause != "operator" {
+	if got := days(h); !slices.Equal(got, want) || h.Fills[0].Origin != tradelog.Adjusted ||
+		h.Fills[0].Cause != "operator" {
 		t.Errorf("days %q and the fill %+v, want %q and an operator's adjustment", got, h.Fills[0], want)
 	}
-	h = f.want(tradelog.Query{From: f.today() + 3600e9}, "from 20@100; -10@55; split to 40 after 0; holds 30, realised 50, fees 1")
+	h = f.want(tradelog.Query{From: f.today() + 3600e9},
+		"from 20@100; -10@55; split to 40 after 0; holds 30, realised 50, fees 1")
 	if got := days(h); !slices.Equal(got, want[1:]) {
 		t.Errorf("days %q, want %q", got, want[1:])
 	}
@@ -352,16 +358,19 @@ func TestHistoryBridgesATakeoverWithoutACopy(t *testing.T) {
 	a.fill(1, 100)
 	b.copyFrom(a)
 	f.pass(time.Hour)
-	a.fill(2, 100)
+	replayed := a.fill(2, 100)
 	f.pass(time.Hour)
 
 	// Another 4 were bought that neither journal has.
 	f.owner, a.down = b, true
-	lot := Lot{ID: "20000010000000AA", Strategy: "s1", Instrument: historyStock, Side: market.Buy, Qty: 6 * market.Unit, Price: 100e9}
-	b.write(Crash{}, TakeOver{7}, takeoverOnce{}, Inherit{[]Lot{lot}})
+	lot := Lot{ID: "20000010000000AA", Strategy: "s1", Instrument: historyStock, Side: market.Buy,
+		Qty: 6 * market.Unit, Price: 100e9}
+	offset := Lot{ID: "20000010000000AB", Instrument: historyStock, Side: market.Sell,
+		Qty: 2 * market.Unit, Price: 100e9}
+	b.write(Crash{}, TakeOver{7}, takeoverOnce{}, replayed, Inherit{[]Lot{lot, offset}})
 	b.fill(-7, 101)
 	f.pass(time.Hour)
-	f.want(tradelog.Query{}, "1@100; 6@100?; -7@101; gap; holds 0, realised 7, fees 2")
+	f.want(tradelog.Query{Strategy: "s1"}, "1@100; 6@100?; -7@101; gap; holds 0, realised 7, fees 2")
 	a.down = false
 	a.copyFrom(b)
 	f.pass(time.Hour)

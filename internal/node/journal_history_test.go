@@ -49,7 +49,8 @@ func seesawFleet(t *testing.T, configure func(*node.Env)) (*fleet, *atomic.Bool)
 	w := newFleet(t, func(w *fleet) {
 		w.defs = []strategy.Def{strategy.Define("seesaw", func() *seesaw { return &seesaw{trading} })}
 		w.set = append(w.set, "strategies[0].use=seesaw", "journal.segment=64KiB", "journal.keep=1s",
-			`venues[0].fees={per_unit: "0.01"}`, `venues[1].fees={per_unit: "0.01"}`, "supervision={stop_after_deaths: false}")
+			`venues[0].fees={per_unit: "0.01"}`, `venues[1].fees={per_unit: "0.01"}`,
+			"supervision={stop_after_deaths: false}")
 		w.Configure = func(_ *nodetest.Process, plan *nodeplan.Plan, env *node.Env) {
 			plan.Risk.Controls.Day = func(wall int64) int64 { return wall - wall%int64(shortDay) }
 			env.Restored = w.restored
@@ -164,7 +165,8 @@ func TestTradeHistoryEqualsTheBooksAfterManyDaysOfFailovers(t *testing.T) {
 		// Consecutive periods have each fill once.
 		var fills []tradelog.Fill
 		for from := h.From; from < h.To; from += market.Timestamp(7 * time.Second) {
-			fills = append(fills, w.tradeHistory("n2", tradelog.Query{From: from, To: from + market.Timestamp(7*time.Second)}).Fills...)
+			period := tradelog.Query{From: from, To: from + market.Timestamp(7*time.Second)}
+			fills = append(fills, w.tradeHistory("n2", period).Fills...)
 		}
 		if !slices.Equal(fills, h.Fills) {
 			t.Errorf("the periods have %d fills, want the same %d", len(fills), len(h.Fills))

@@ -14,7 +14,8 @@ import (
 
 // A file is a series of frames:
 //
-//	"FST" · u8 version · u32 CRC32C of the rest · u32 length of the records · u64 LSN · i64 wall · i64 clock · records
+//	"FST" · u8 version · u32 CRC32C of the rest · u32 length of the records ·
+//	u64 LSN · i64 wall · i64 clock · records
 //
 // A record is its kind, then its account and its fields, each with a length. Fixed integers are little
 // endian, and all others are varints.
@@ -60,7 +61,8 @@ func readFrames(file []byte, visit func(at cursor, records []byte)) (damaged boo
 		if bytes.HasPrefix(file, frameMagic) && size <= int64(len(file)) &&
 			crc32.Checksum(file[8:size], crcTable) == binary.LittleEndian.Uint32(file[4:]) {
 			word := func(n int) uint64 { return binary.LittleEndian.Uint64(file[12+8*n:]) }
-			visit(cursor{journal.LSN(word(0)), int64(word(1)), int64(word(2))}, file[frameHeader:size]) //nolint:gosec // as written
+			at := cursor{journal.LSN(word(0)), int64(word(1)), int64(word(2))} //nolint:gosec // as written
+			visit(at, file[frameHeader:size])
 			file, damaged = file[size:], skipped
 			continue
 		}

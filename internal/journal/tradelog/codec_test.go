@@ -2,6 +2,7 @@ package tradelog
 
 import (
 	"encoding/hex"
+	"errors"
 	"reflect"
 	"testing"
 
@@ -15,8 +16,11 @@ func sampleRecords() (all []Record, encoded []byte) {
 	withPosition.Positions = []Position{{Key: key, Inventory: market.Opened(4, 5)}}
 	all = []Record{
 		&withPosition, &head{books, true}, &Mark{1, key.Instrument, 2, 3}, &listing{Contract{"USD", 1, 2}, key.Instrument},
-		&Execution{Fill{key, 1, "o", "x", -2, 3, market.NotionalFromWords(-1, 4), Inferred, "stop", 5, 6, 7}, Point{1, 4}, 9, true},
-		&Restatement{Split{key, 1, 2, 3, 4, 0}, Point{5, 6}}, &Lapse{key, 1, market.Sell, 2, "why", 3}, &Outage{"A1", 1, 2, "m", "r"},
+		&Execution{
+			Fill{key, 1, "o", "x", -2, 3, market.NotionalFromWords(-1, 4), Inferred, "stop", 5, 6, 7}, Point{1, 4}, 9, true,
+		},
+		&Restatement{Split{key, 1, 2, 3, 4, 0}, Point{5, 6}},
+		&Lapse{key, 1, market.Sell, 2, "why", 3}, &Outage{"A1", 1, 2, "m", "r"},
 	}
 	var c coder
 	for _, r := range all {
@@ -54,6 +58,15 @@ func TestStoredFrameIsReadAfterDamage(t *testing.T) {
 	}
 }
 
+func TestQueryRefusesTooManyRecords(t *testing.T) {
+	page := make([]byte, fileSize)
+	endless := func(r Request) (Page, error) { return Page{page, r.Next + "x"}, nil }
+	firm := Firm{Now: 100, Ask: func(r Request) []Part { return []Part{ReadAll(r, endless)} }}
+	if _, err := firm.Query(Query{}); !errors.Is(err, ErrTooLarge) {
+		t.Errorf("got %v, want %v", err, ErrTooLarge)
+	}
+}
+
 // FuzzRead takes its input as a file, and as the answer of two members.
 func FuzzRead(f *testing.F) {
 	_, records := sampleRecords()
@@ -62,7 +75,8 @@ func FuzzRead(f *testing.F) {
 	f.Fuzz(func(t *testing.T, input []byte) {
 		part := Part{Pages: [][]byte{input}}
 		readFrames(input, func(_ cursor, records []byte) { part.Pages = append([][]byte{records}, part.Pages...) })
-		firm := Firm{Now: 100, Day: func(at int64) int64 { return at - at%10 }, Ask: func(Request) []Part { return []Part{part, part} }}
+		day := func(at int64) int64 { return at - at%10 }
+		firm := Firm{Now: 100, Day: day, Ask: func(Request) []Part { return []Part{part, part} }}
 		h, err := firm.Query(Query{})
 		if err != nil {
 			return

@@ -32,7 +32,9 @@ type holding struct {
 }
 
 func newLedger(h *History, dayOf func(int64) int64, contracts map[market.Instrument]Contract) *ledger {
-	return &ledger{h: h, dayOf: dayOf, contracts: contracts, positions: map[Key]*holding{}, marks: map[market.Instrument]Mark{}}
+	return &ledger{
+		h: h, dayOf: dayOf, contracts: contracts, positions: map[Key]*holding{}, marks: map[market.Instrument]Mark{},
+	}
 }
 
 func (l *ledger) open(positions []Position, wanted func(Key) bool) {
@@ -168,7 +170,10 @@ func (l *ledger) closeDay(end market.Timestamp) {
 		c := l.contract(p.Instrument)
 		row := Day{Start: l.day, Account: p.Account, Strategy: p.Strategy, Currency: c.Currency}
 		i := len(l.h.Days) - 1
-		for i >= first && (l.h.Days[i].Account != row.Account || l.h.Days[i].Strategy != row.Strategy || l.h.Days[i].Currency != row.Currency) {
+		same := func(d *Day) bool {
+			return d.Account == row.Account && d.Strategy == row.Strategy && d.Currency == row.Currency
+		}
+		for i >= first && !same(&l.h.Days[i]) {
 			i--
 		}
 		if i < first {

@@ -82,9 +82,15 @@ func (a *account) merge(since, now market.Timestamp) *merged {
 		a.executions = slices.DeleteFunc(a.executions, func(v version) bool { return v.Point.compare(end.Point) > 0 })
 		a.books = slices.DeleteFunc(a.books, func(b *Books) bool { return b.Point.compare(end.Point) > 0 })
 	}
-	slices.SortFunc(a.executions, func(x, y version) int { return cmp.Or(x.Point.compare(y.Point), cmp.Compare(x.At, y.At)) })
-	slices.SortFunc(a.books, func(x, y *Books) int { return cmp.Or(x.Point.compare(y.Point), cmp.Compare(x.At, y.At)) })
-	slices.SortFunc(a.splits, func(x, y *Restatement) int { return cmp.Or(x.Point.compare(y.Point), cmp.Compare(x.Time, y.Time)) })
+	slices.SortFunc(a.executions, func(x, y version) int {
+		return cmp.Or(x.Point.compare(y.Point), cmp.Compare(x.At, y.At))
+	})
+	slices.SortFunc(a.books, func(x, y *Books) int {
+		return cmp.Or(x.Point.compare(y.Point), cmp.Compare(x.At, y.At))
+	})
+	slices.SortFunc(a.splits, func(x, y *Restatement) int {
+		return cmp.Or(x.Point.compare(y.Point), cmp.Compare(x.Time, y.Time))
+	})
 	if len(a.books) == 0 {
 		m.partial = true
 		return m
@@ -108,7 +114,8 @@ func (a *account) merge(since, now market.Timestamp) *merged {
 			split := len(splits) > 0 && splits[0].Point.compare(p) < 0
 			book := len(books) > 0 && books[0].Point.compare(p) < 0
 			switch {
-			case split && (!book || cmp.Or(splits[0].Point.compare(books[0].Point), cmp.Compare(splits[0].Time, books[0].At)) <= 0):
+			case split && (!book ||
+				cmp.Or(splits[0].Point.compare(books[0].Point), cmp.Compare(splits[0].Time, books[0].At)) <= 0):
 				m.takeSplit(splits[0], applied)
 				splits = splits[1:]
 			case book:
@@ -167,13 +174,10 @@ func (m *merged) takeVersions(all []version, owner int) {
 	m.point = last.Point
 	m.prices[b.Instrument] = b.Price
 	if i, known := m.earlier[fillID{b.Order, b.Exec}]; known {
-		old := &m.bookings[i]
-		b.Time, b.Origin, b.was = old.Time, old.Origin, old.was
-		if old.Cause != b.Cause && !first.Listed { // the new owner lacks the order's record
-			b.Cause, b.Bid, b.Ask, b.Level = old.Cause, old.Bid, old.Ask, old.Level
-		}
-		if !first.Listed {
-			*old = b
+		// The new owner may lack the order's record, so it knows neither the strategy nor the cause.
+		if old := &m.bookings[i]; !first.Listed && (old.Qty != b.Qty || old.Price != b.Price) {
+			old.Qty, old.Price, old.Fee = b.Qty, b.Price, b.Fee
+			old.changed = b.changed
 		}
 		return
 	}
@@ -288,5 +292,6 @@ func (m *merged) differences(b *Books, at market.Timestamp) (fills []booking) {
 }
 
 func (k Key) compare(o Key) int {
-	return cmp.Or(cmp.Compare(k.Account, o.Account), cmp.Compare(k.Strategy, o.Strategy), k.Instrument.Compare(o.Instrument))
+	return cmp.Or(cmp.Compare(k.Account, o.Account), cmp.Compare(k.Strategy, o.Strategy),
+		k.Instrument.Compare(o.Instrument))
 }

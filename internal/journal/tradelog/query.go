@@ -2,6 +2,7 @@ package tradelog
 
 import (
 	"cmp"
+	"errors"
 	"maps"
 	"slices"
 	"time"
@@ -30,13 +31,25 @@ type Part struct {
 	Err   error    // names the member
 }
 
+// maxPart bounds the bytes that a query takes from one member, and so its memory on a node that trades.
+const maxPart = 128 << 20
+
+// ErrTooLarge means that a query would take too much memory.
+var ErrTooLarge = errors.New("the period and the days around it have more than 128 MiB of trade history; " +
+	"select a shorter period or one account")
+
 // ReadAll collects the pages that read returns.
 func ReadAll(q Request, read func(Request) (Page, error)) Part {
 	var part Part
+	size := 0
 	for {
 		p, err := read(q)
 		if err != nil {
 			return Part{Err: err}
+		}
+		size += len(p.Records)
+		if size > maxPart {
+			return Part{Err: ErrTooLarge}
 		}
 		part.Pages = append(part.Pages, p.Records)
 		if p.Next <= q.Next {
@@ -46,7 +59,7 @@ func ReadAll(q Request, read func(Request) (Page, error)) Part {
 	}
 }
 
-// Query merges the members' records. It fails only if an amount overflows.
+// Query merges the members' records. It fails only with ErrTooLarge, or if an amount overflows.
 func (f Firm) Query(q Query) (*History, error) {
 	if q.To == 0 || q.To > f.Now {
 		q.To = f.Now + 1
@@ -54,9 +67,12 @@ func (f Firm) Query(q Query) (*History, error) {
 	late := int64(f.Amendable)
 	r := Request{Since: int64(max(0, q.From-skew)), Until: int64(q.To) + late, Account: q.Account}
 	c := f.collect(r)
-	if c.partial && r.Since > 0 {
+	if c.partial && r.Since > 0 && !c.tooLarge {
 		r.Since = max(0, r.Since-late)
 		c = f.collect(r)
+	}
+	if c.tooLarge {
+		return nil, ErrTooLarge
 	}
 	if q.From == 0 {
 		q.From = c.begins(q.To)
@@ -98,16 +114,21 @@ type collection struct {
 	marks       []Mark
 	unreachable []string
 	partial     bool
+	tooLarge    bool
 }
 
 func (f Firm) collect(r Request) *collection {
 	c := &collection{
-		accounts: map[market.Account]*account{}, merged: map[market.Account]*merged{}, contracts: map[market.Instrument]Contract{},
+		accounts: map[market.Account]*account{}, merged: map[market.Account]*merged{},
+		contracts: map[market.Instrument]Contract{},
 	}
 	for _, name := range f.Accounts {
 		c.account(name)
 	}
 	for member, part := range f.Ask(r) {
+		if errors.Is(part.Err, ErrTooLarge) {
+			return &collection{tooLarge: true}
+		}
 		for _, page := range part.Pages {
 			part.Err = cmp.Or(part.Err, c.decode(member, page))
 		}
@@ -193,13 +214,17 @@ func (c *collection) begins(latest market.Timestamp) market.Timestamp {
 
 // addActivity adds an account's lapses, outages and gaps in the period, each once.
 func (h *History) addActivity(a *account, gaps []Gap, wanted func(Key) bool) {
-	slices.SortFunc(a.lapses, func(x, y *Lapse) int { return cmp.Or(cmp.Compare(x.Time, y.Time), cmp.Compare(y.Count, x.Count)) })
+	slices.SortFunc(a.lapses, func(x, y *Lapse) int {
+		return cmp.Or(cmp.Compare(x.Time, y.Time), cmp.Compare(y.Count, x.Count))
+	})
 	for _, l := range slices.CompactFunc(a.lapses, func(x, y *Lapse) bool { return x.Time == y.Time }) {
 		if wanted(l.Key) && h.From <= l.Time && l.Time < h.To {
 			h.Lapses = append(h.Lapses, *l)
 		}
 	}
-	slices.SortFunc(a.outages, func(x, y *Outage) int { return cmp.Or(cmp.Compare(x.From, y.From), cmp.Compare(y.To, x.To)) })
+	slices.SortFunc(a.outages, func(x, y *Outage) int {
+		return cmp.Or(cmp.Compare(x.From, y.From), cmp.Compare(y.To, x.To))
+	})
 	for _, o := range slices.CompactFunc(a.outages, func(x, y *Outage) bool { return x.From == y.From }) {
 		if from, to := max(o.From, h.From), min(o.To, h.To); from < to {
 			h.Outages = append(h.Outages, Outage{o.Account, from, to, o.Mode, o.Reason})

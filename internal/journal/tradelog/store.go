@@ -21,10 +21,12 @@ const (
 	// StepEvery is how often the owner of a Store calls Step.
 	StepEvery = time.Second
 
-	defaultMaxSize = 1 << 30
-	retryAfter     = int64(10 * time.Second)
-	staleAfter     = int64(10 * time.Second) // without progress, a step counts as hung
-	runbook        = "docs/operations/trade-history.md"
+	// MaxSize is the default of Config.MaxSize.
+	MaxSize = 1 << 30
+
+	retryAfter = int64(10 * time.Second)
+	staleAfter = int64(10 * time.Second) // without progress, a step counts as hung
+	runbook    = "docs/operations/trade-history.md"
 )
 
 var (
@@ -72,7 +74,7 @@ type Store struct {
 
 // NewStore returns a Store. It does not touch the disk.
 func NewStore(c Config) *Store {
-	c.MaxSize = cmp.Or(c.MaxSize, defaultMaxSize)
+	c.MaxSize = cmp.Or(c.MaxSize, MaxSize)
 	return &Store{config: c, damaged: map[string]error{}}
 }
 
@@ -172,7 +174,8 @@ func (s *Store) Warnings() (all []string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if err := s.failure(); err != nil {
-		all = append(all, fmt.Sprintf("the trade history is not being written: %v; trading continues; see %s", err, runbook))
+		all = append(all, fmt.Sprintf("the trade history is not being written: %v; trading continues; see %s",
+			err, runbook))
 	}
 	if names := slices.Sorted(maps.Keys(s.damaged)); len(names) > 0 {
 		all = append(all, fmt.Sprintf("the trade history has %d damaged files, such as %s (%v); see %s",

@@ -3,6 +3,7 @@ package admin
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -36,6 +37,9 @@ func (svc *Service) TradeHistory(ctx context.Context, q tradelog.Query) (*tradel
 	}.Query(q)
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
+	}
+	if errors.Is(err, tradelog.ErrTooLarge) {
+		return nil, badValue("%v", err)
 	}
 	return h, err
 }

@@ -15,7 +15,8 @@ func TestTradeHistoryIsRestored(t *testing.T) {
 	dir := t.TempDir()
 	check(os.Mkdir(filepath.Join(dir, "history"), 0o700))
 	check(os.WriteFile(filepath.Join(dir, name), []byte("fills"), 0o600))
-	log, _, err := journal.Open(journal.NewMemFS(1), "j", journal.Options{Node: "n1", Group: "10", Segment: journal.SegmentMin})
+	log, _, err := journal.Open(journal.NewMemFS(1), "j",
+		journal.Options{Node: "n1", Group: "10", Segment: journal.SegmentMin})
 	check(err)
 	for _, c := range []struct {
 		members    []string
@@ -29,13 +30,15 @@ func TestTradeHistoryIsRestored(t *testing.T) {
 		var m Manifest
 		s := must(Save(t.Context(), filepath.Join(t.TempDir(), "b"), func(w io.Writer) (err error) {
 			m, err = Write(t.Context(), w, Source{
-				Dir: dir, Cluster: "c", Node: "n1", Members: c.members, Journal: log, Now: takenAt, Risk: c.risk, RaftIndex: 40,
+				Dir: dir, Cluster: "c", Node: "n1", Members: c.members, Journal: log, Now: takenAt,
+				Risk: c.risk, RaftIndex: 40,
 				RaftTerm: 3,
 			})
 			return err
 		}))
 		if m.Version != historyVersion || s.Restorable != c.restorable {
-			t.Errorf("members %v: version %d and restorable %v, want %d and %v", c.members, m.Version, s.Restorable, historyVersion, c.restorable)
+			t.Errorf("members %v: version %d and restorable %v, want %d and %v",
+				c.members, m.Version, s.Restorable, historyVersion, c.restorable)
 		}
 		if m.single() {
 			to := target(t)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/failshut/failshut/internal/config"
 	"github.com/failshut/failshut/internal/journal"
+	"github.com/failshut/failshut/internal/journal/tradelog"
 )
 
 const sizingGuide = "docs/operations/disk.md#sizing"
@@ -18,7 +19,7 @@ const otherFiles = 512 * config.MiB
 // maxUse returns the formula of the sizing guide, without the terms that neededSpace has.
 func maxUse(n *config.Node) int64 {
 	logs := n.Supervision.Journal
-	sum := n.Journal.MaxSize + 2*logs.Size*config.Size(logs.Files+2) + otherFiles
+	sum := n.Journal.MaxSize + 2*logs.Size*config.Size(logs.Files+2) + tradelog.MaxSize + otherFiles
 	if n.Recording.Enabled {
 		sum += n.Recording.MaxSize
 	}

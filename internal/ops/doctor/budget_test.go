@@ -17,7 +17,7 @@ func TestDiskBudget(t *testing.T) {
 		t.Errorf("got %+v and %q, want a failure", c, advice(&n))
 	}
 	n.Recording.MaxSize, n.Supervision.Journal.Size, n.Supervision.Journal.Files = 10240*config.MiB, 16*config.MiB, 4
-	if got := (maxUse(&n) + neededSpace(&n, 20<<30)) >> 20; got != 4096+128+10240+192+512+16+1024 {
+	if got := (maxUse(&n) + neededSpace(&n, 20<<30)) >> 20; got != 4096+128+1024+10240+192+512+16+1024 {
 		t.Errorf("the example of the sizing guide needs %d MiB", got)
 	}
 }

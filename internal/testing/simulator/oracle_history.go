@@ -68,7 +68,8 @@ func (j *judge) checkHistory() {
 			}
 		}
 		if got.Inventory != p.Inventory || got.Fees != p.Fees || fills != p.Executions {
-			j.fail("history differs from the books", j.End, noSymbol, "%d fills give %+v, but the node has %+v", fills, got, p)
+			j.fail("history differs from the books", j.End, noSymbol,
+				"%d fills give %+v, but the node has %+v", fills, got, p)
 		}
 	}
 	for _, symbol := range j.symbols() {
