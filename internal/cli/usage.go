@@ -22,7 +22,7 @@ var groups = []struct {
 	{"Get started", []string{"demo", "init", "new"}},
 	{"Test strategies and market data", []string{"backtest", "calendar", "data", "drill", "feed", "paper", "replay"}},
 	{"Set up and run nodes", []string{"cert", "config", "doctor", "notify", "run", "token", "venue"}},
-	{"Manage trading", []string{"account", "limits", "orders", "positions", "session", "strategy"}},
+	{"Manage trading", []string{"account", "limits", "orders", "positions", "report", "session", "strategy"}},
 	{"Diagnose a node", []string{"audit", "gate", "slo", "trace", "tree"}},
 	{"Maintain nodes and the cluster", []string{"backup", "cluster", "journal", "node", "restore"}},
 	{"Other commands", []string{"bench", "version"}},

@@ -45,6 +45,7 @@ var sameOnAnyNode = []struct {
 	{"positions", "--firm", 0, `complete +true`},
 	{"account list", "", 0, `(?s)account A2: all its strategies are stopped.*STOPPED STRATEGIES.*\nA2 +n2 [^\n]* quoter2\n`},
 	{"positions", "", 0, `A2 +quoter2`},
+	{"report", "--account A2", 0, `(?s)Account A2, live.*Realised PnL.*\nsignal +[1-9]`},
 	{"positions", "--local", 0, `(?s)accounts not shown +A.*use --firm`},
 	{"audit", "--action flatten", 0, `(?s)log of +n1, n2, n3\n.* n2 +ann \(uid:\d+\) +n3 `},
 	{"positions", "--account A2", 0, `A2 +quoter2`},

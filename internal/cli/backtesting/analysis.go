@@ -32,6 +32,7 @@ type analysis struct {
 	equity         io.Writer            // may be nil
 	sessions       *calendar.Calendar   // of all symbols; may be nil
 	markets        []*calendar.Calendar // if the symbols have several
+	firmDays       performance.Days     // of a live report; otherwise nil
 	rankBy         criterion
 	walkPlan       *walkPlan     // may be nil
 	benchmark      market.Symbol // may be empty
@@ -90,6 +91,9 @@ func (j *job) zone() *time.Location {
 // dayOf is the [performance.Days] of the run: the trading date of a session, or else the local date.
 // A bar is marked at its end, which belongs to the day that it ends.
 func (j *job) dayOf(at market.Timestamp) (performance.Date, market.Timestamp) {
+	if j.firmDays != nil {
+		return j.firmDays(at)
+	}
 	t := at.Time().Add(-1).In(j.zone())
 	var session calendar.Session
 	var open bool

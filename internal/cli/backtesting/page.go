@@ -27,17 +27,21 @@ func newPage(j *job, r *result) *report.BacktestPage {
 		p.Subtitle += " · " + describeFolds(r.folds)
 		p.Tables = append(p.Tables, foldTable(j, r.folds, maxPageRows))
 	}
+	p.Tables = append(p.Tables, withRows(resultTables(j, r))...)
+	return p
+}
+
+// resultTables returns the tables that every report has.
+func resultTables(j *job, r *result) []report.Table {
 	tables := []report.Table{comparisonTable(r), drawdownTable(r.WorstDrawdowns), returnsTable(r.Breakdown, maxPageRows)}
 	if len(r.Strategies) > 1 {
 		tables = append(tables, strategyTable(r.Strategies))
 	}
-	tables = append(tables, symbolTable(r.Symbols, maxPageRows), tripTable(j, r))
-	for _, t := range tables {
-		if len(t.Rows) > 0 {
-			p.Tables = append(p.Tables, t)
-		}
-	}
-	return p
+	return append(tables, symbolTable(r.Symbols, maxPageRows), tripTable(j, r))
+}
+
+func withRows(tables []report.Table) []report.Table {
+	return slices.DeleteFunc(tables, func(t report.Table) bool { return len(t.Rows) == 0 })
 }
 
 // comparisonTable shows the figures of the daily returns beside those of the benchmark.
@@ -84,11 +88,15 @@ func tripTable(j *job, r *result) report.Table {
 		if trip.Qty < 0 {
 			side = "short"
 		}
+		opened := clock.describeFill(trip.Opened)
+		if trip.Opened == 0 && j.firmDays != nil {
+			opened = "earlier"
+		}
 		if !trip.Open {
 			closed, exit = clock.describeFill(trip.Closed), formatPrice(trip.Exit)
 		}
 		row := []string{
-			trip.Symbol, side, clock.describeFill(trip.Opened), closed, groupDigits(strconv.FormatFloat(math.Abs(trip.Qty), 'f', -1, 64)),
+			trip.Symbol, side, opened, closed, groupDigits(strconv.FormatFloat(math.Abs(trip.Qty), 'f', -1, 64)),
 			formatPrice(trip.Entry), exit, signed(formatMoney(trip.PnL)),
 		}
 		if several {

@@ -17,6 +17,10 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
+var tradeColumns = []string{
+	"time", "symbol", "side", "qty", "price", "value", "fee", "position", "round_trip_pnl", "strategy", "account", "order", "maker",
+}
+
 // tradesWriter streams fills as CSV, in time order.
 type tradesWriter struct {
 	csv   *csv.Writer
@@ -35,7 +39,7 @@ type tradeRow struct {
 
 func newTradesWriter(w io.Writer, zone *time.Location, data *backtest.Data) *tradesWriter {
 	t := &tradesWriter{csv: csv.NewWriter(w), zone: zone, zones: data.Zones(), lag: 2 * market.Timestamp(data.LongestBar())}
-	t.row("time", "symbol", "side", "qty", "price", "value", "fee", "position", "round_trip_pnl", "strategy", "account", "order", "maker")
+	t.row(tradeColumns...)
 	return t
 }
 
@@ -73,6 +77,9 @@ func (t *tradesWriter) flush() error {
 // textCell puts an apostrophe before text that a spreadsheet would evaluate as a formula. In many
 // locales a semicolon also starts a cell.
 func textCell(text string) string {
+	if isPlain(text) {
+		return text
+	}
 	parts := strings.Split(safetext.Line(text), ";")
 	for n, part := range parts {
 		if strings.IndexAny(strings.TrimLeft(part, ` "`), "=+-@") == 0 {
@@ -80,4 +87,14 @@ func textCell(text string) string {
 		}
 	}
 	return strings.Join(parts, ";")
+}
+
+// isPlain reports whether text is printable ASCII in which no formula can start.
+func isPlain(text string) bool {
+	for n := range len(text) {
+		if c := text[n]; c < ' ' || c > '~' || c == ';' || n == 0 && (c < '0' || c == '=' || c == '@') {
+			return false
+		}
+	}
+	return true
 }

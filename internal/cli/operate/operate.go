@@ -14,7 +14,7 @@ func Commands(env *command.Env) []*cobra.Command {
 		tripCommand(env), flattenCommand(env), resetCommand(env), statusCommand(env), gateCommand(env),
 		ordersCommand(env), positionsCommand(env), strategyCommand(env), limitsCommand(env), accountCommand(env),
 		nodeCommand(env), sessionCommand(env), tokenCommand(env), backupCommand(env), restoreCommand(env),
-		treeCommand(env), traceCommand(env), auditCommand(env), sloCommand(env),
+		treeCommand(env), traceCommand(env), auditCommand(env), sloCommand(env), reportCommand(env),
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 
 // BacktestPage is the content of a backtest report. All its strings are plain text.
 type BacktestPage struct {
+	Kind            string // "backtest" if empty
 	Title, Subtitle string
 	Warnings        []string
 	Figures         []Figure

@@ -8,7 +8,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -125,9 +124,6 @@ func backtestError(err error) error {
 	return command.RecordingError(err)
 }
 
-// defaultCash is the equity that ratios refer to without --cash. It does not limit orders.
-const defaultCash = "100000"
-
 const noContinuityUsage = "give each target one attempt, as 'continuity: false' does in a node file"
 
 type backtestFlags struct {
@@ -162,7 +158,7 @@ func (f *backtestFlags) register(cmd *cobra.Command, formats *history.Registry) 
 	flags.StringVar(&f.params, "params", "", "strategy parameters as YAML, such as '{fast: 10, slow: 30}'")
 	flags.StringArrayVar(&f.sweep, "sweep", nil, "try each value of a parameter, such as fast=5,10,20, fast=5..20 or fast=5:20:5, or STRATEGY.fast=5..20 if --config has several strategies; repeat the flag to try every combination of several parameters")
 	flags.StringVar(&f.config, "config", "", "node config file with the limits, instruments, fees and strategies to use")
-	flags.StringVar(&f.cash, "cash", "", "starting equity; orders that cost more than is available are rejected (default: no cash limit, and returns are based on an equity of "+defaultCash+")")
+	flags.StringVar(&f.cash, "cash", "", "starting equity; orders that cost more than is available are rejected (default: no cash limit, and returns are based on an equity of "+backtesting.DefaultCash+")")
 	flags.BoolVar(&f.borrow, "borrow", false, "allow positions of any size, whatever --cash is")
 	flags.StringVar(&f.fee, "fee", "", "commission on the value of every fill, such as 0.1% or 10bps")
 	flags.StringVar(&f.makerFee, "maker-fee", "", "commission on resting orders, in place of --fee; negative for a rebate")
@@ -287,9 +283,8 @@ func parseIncrement[T ~int64](flag, text string, parse func(string) (T, error)) 
 }
 
 func (f *backtestFlags) setCash(o *backtesting.Options) (err error) {
-	o.Equity, err = market.ParseNotional(strings.ReplaceAll(cmp.Or(f.cash, defaultCash), "_", ""))
-	if err != nil || o.Equity.Sign() <= 0 {
-		return fmt.Errorf("--cash is %q, want a positive amount such as 25000", f.cash)
+	if o.Equity, err = backtesting.ParseCash(f.cash); err != nil {
+		return err
 	}
 	if f.cash != "" && !f.borrow {
 		o.Settings.Cash = o.Equity
@@ -327,37 +322,16 @@ func (f *backtestFlags) setCosts(o *backtesting.Options) error {
 
 func (f *backtestFlags) setPeriod(o *backtesting.Options) (err error) {
 	s, zone := &o.Settings, cmp.Or(o.Source.Reader.Timezone, time.UTC)
-	if s.From, o.Period.From, err = parsePeriodFlag("--from", f.from, zone); err != nil {
+	if s.From, o.Period.From, err = backtesting.ParsePeriodFlag("--from", f.from, zone); err != nil {
 		return err
 	}
-	if s.Until, o.Period.Until, err = parsePeriodFlag("--until", f.until, zone); err != nil {
+	if s.Until, o.Period.Until, err = backtesting.ParsePeriodFlag("--until", f.until, zone); err != nil {
 		return err
 	}
 	if s.From != 0 && s.Until != 0 && s.From >= s.Until && (o.Period.From == nil) == (o.Period.Until == nil) {
 		return fmt.Errorf("--from %s must be before --until %s", f.from, f.until)
 	}
 	return nil
-}
-
-// parsePeriodFlag parses a date, a time or Unix nanoseconds. Empty text gives zero. Unlike
-// parseTimeFlag it accepts times before 1970, and does not take 2020 or 20200131 for nanoseconds.
-// Text without a zone is read in zone, and is also returned as a LocalTime.
-func parsePeriodFlag(flag, text string, zone *time.Location) (market.Timestamp, *backtest.LocalTime, error) {
-	if text == "" {
-		return 0, nil, nil
-	}
-	if ns, err := strconv.ParseInt(text, 10, 64); err == nil && ns >= 1e13 {
-		return market.Timestamp(ns), nil, nil
-	}
-	for _, layout := range []string{time.DateOnly, time.RFC3339, "2006-01-02T15:04:05", "2006-01-02T15:04"} {
-		t, err := time.Parse(layout, strings.Replace(text, " ", "T", 1))
-		if local := (backtest.LocalTime{Wall: t, Date: layout == time.DateOnly}); err == nil && layout != time.RFC3339 {
-			return local.In(zone), &local, nil
-		} else if err == nil {
-			return cmp.Or(market.StampOf(t), -1), nil, nil // zero would mean no limit
-		}
-	}
-	return 0, nil, fmt.Errorf("%s is %q, want a date such as 2024-01-31 or a time such as 2024-01-31T14:30:00Z", flag, text)
 }
 
 // registerAnalysis adds the flags that select how a backtest is measured.

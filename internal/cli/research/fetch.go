@@ -17,6 +17,7 @@ import (
 
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/feeds/wsfeed"
+	"github.com/failshut/failshut/internal/cli/backtesting"
 	"github.com/failshut/failshut/internal/cli/command"
 	"github.com/failshut/failshut/internal/config/nodeplan"
 	"github.com/failshut/failshut/internal/util/safetext"
@@ -94,8 +95,8 @@ func (f *fetchFlags) query(feed string, now market.Timestamp) (q feeds.BarQuery,
 	if err != nil || q.Length > 24*time.Hour {
 		return q, fmt.Errorf("--bars is %q, want a length up to 1d, such as 5m or 1h; backtest --bars merges them into longer ones", f.bars)
 	}
-	from, _, errFrom := parsePeriodFlag("--from", f.from, q.Calendar.Location())
-	until, _, errUntil := parsePeriodFlag("--until", f.until, q.Calendar.Location())
+	from, _, errFrom := backtesting.ParsePeriodFlag("--from", f.from, q.Calendar.Location())
+	until, _, errUntil := backtesting.ParsePeriodFlag("--until", f.until, q.Calendar.Location())
 	q.From, q.Until = from, min(cmp.Or(until, now), now)
 	switch err = cmp.Or(errFrom, errUntil); {
 	case err != nil:

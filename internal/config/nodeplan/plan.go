@@ -22,6 +22,7 @@ type Plan struct {
 	Group       string // journal group
 	Contracts   []market.Contract
 	Calendars   Calendars
+	Days        orders.Calendar // the firm's trading days; zero without a config file
 	Risk        risk.Config
 	Venues      []*VenuePlan // in configuration order; never empty
 	Feeds       []FeedPlan   // the live feeds; empty in a backtest
@@ -120,6 +121,7 @@ func FromFile(f *config.File, defs strategy.Defs) (*Plan, error) {
 	}
 	p.Risk = riskConfig(n, contracts, limits)
 	p.Risk.Controls.Day = days.Begun
+	p.Days = days
 	if err := p.addVenues(n, days); err != nil {
 		return nil, err
 	}

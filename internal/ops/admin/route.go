@@ -93,6 +93,7 @@ func (svc *Service) Route(ctx context.Context, c control.Call) control.Reply {
 func (svc *Service) ServeForwarded(serve func(ctx context.Context, from string, request []byte) []byte) {
 	svc.n.HandleCalls(adminService, serve)
 	svc.n.HandleCalls(reportService, svc.serveReport)
+	svc.n.HandleCalls(equityService, svc.serveEquity)
 	svc.n.HandleCalls(alertsService, svc.serveAlerts)
 	svc.n.HandleCalls(conditionsService, svc.serveConditions)
 	svc.n.HandleCalls(orderService, func(_ context.Context, _ string, id []byte) []byte {

@@ -119,7 +119,11 @@ func (c *Client) once(ctx context.Context, method, path, key string, body []byte
 		return 0, nil, c.trust.explain(cmp.Or(errors.Unwrap(err), err)) // omit the URL, a placeholder for Unix sockets
 	}
 	defer func() { _ = answer.Body.Close() }()
-	b, err := io.ReadAll(io.LimitReader(answer.Body, 64<<20))
+	limit := int64(64 << 20)
+	if r.URL.Path == HistoryPath {
+		limit = MaxHistoryBytes
+	}
+	b, err := io.ReadAll(io.LimitReader(answer.Body, limit))
 	if err != nil {
 		return 0, nil, fmt.Errorf("%w: incomplete response: %w", ErrUnreachable, err)
 	}

@@ -44,6 +44,7 @@ type Node interface {
 	Orders(q OrdersQuery) (answer api.Orders, whole bool, err error)
 	Order(ctx context.Context, id, account string) (answer api.Orders, whole bool, err error) // an empty account searches all
 	Positions(q PositionsQuery) (answer api.Positions, whole bool, err error)
+	History(ctx context.Context, q HistoryQuery) (answer api.History, whole bool, err error) // whole is false with a gap
 	Trip(r TripRequest) (confirm func(ctx context.Context) (answer api.Trip, confirmed bool), err error)
 	Reset(ctx context.Context, r ResetRequest) (api.Reset, error)
 	Limits(scope string) (api.Limits, error) // an empty scope lists all

@@ -30,6 +30,7 @@ func (s *Server) routes() []route {
 		s.get("/api/v1/traces/{id}", s.trace),
 		s.get("/api/v1/strategy/live", s.strategyLive),
 		s.get("/api/v1/strategy/trades", s.strategyTrades),
+		s.get(HistoryPath, s.history),
 		{"GET /api/v1/node/holdings", s.auditReads, s.query(local(n.Holdings))},
 		s.get("/api/v1/node/plan", local(n.DrainPlan)),
 		{"POST /api/v1/tree/dump", s.all, s.auditedRead(trader, s.dump)},

@@ -12,6 +12,7 @@ import (
 
 	"github.com/failshut/failshut/internal/backtest/performance"
 	"github.com/failshut/failshut/internal/journal/tradelog"
+	"github.com/failshut/failshut/internal/ops/api"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
 )
@@ -29,7 +30,8 @@ const (
 type Options struct {
 	Tracking   performance.Config // Measure sets Instruments and Ended; a zero Cash means 1
 	Currencies risk.Currencies
-	Each       func(*Trade) // may be nil; called for each fill in order, and must not keep its argument
+	Days       []api.TradingDay // those that have ended count in the daily figures even without a price
+	Each       func(*Trade)     // may be nil; called for each fill in order, and must not keep its argument
 }
 
 // Trade is a fill with its effect. Amounts are in Report.Currency.
@@ -72,7 +74,7 @@ type Slippage struct {
 
 // Measure computes the figures of h. It fails if its currencies cannot be added, or an amount overflows.
 func Measure(h *tradelog.History, o Options) (*Report, error) {
-	m := &measurement{h: h, each: o.Each, causes: map[string]*Cause{}, splits: h.Splits}
+	m := &measurement{h: h, each: o.Each, causes: map[string]*Cause{}, splits: h.Splits, days: o.Days}
 	if err := m.list(o.Currencies); err != nil {
 		return nil, err
 	}
@@ -80,6 +82,7 @@ func Measure(h *tradelog.History, o Options) (*Report, error) {
 	cfg.Cash = cmp.Or(cfg.Cash, m.must(market.ParseNotional("1")))
 	cfg.Instruments = m.instruments
 	cfg.Ended = m.ended
+	m.moved = make([]market.Timestamp, len(m.instruments))
 	m.tracker = performance.New(cfg)
 	m.replay()
 	m.addBooks()
@@ -103,8 +106,10 @@ type measurement struct {
 	tracker     *performance.Tracker
 	instruments []performance.Instrument
 	index       map[market.Instrument]int // into instruments
+	moved       []market.Timestamp        // the time of each instrument's last price
 	holders     map[tradelog.Key]string   // the tracker's name for the strategy of each position
 	splits      []tradelog.Split          // not booked yet
+	days        []api.TradingDay          // not ended yet
 	causes      map[string]*Cause
 	trade       Trade
 	err         error
@@ -130,7 +135,7 @@ func Rates(contracts map[market.Instrument]tradelog.Contract, c risk.Currencies)
 	case 1:
 		return names[0], rates, nil
 	default:
-		return "", nil, fmt.Errorf("the period has trades in %s and %s, and risk.controls.currencies has no rate between them; "+
+		return "", nil, fmt.Errorf("the period has trades in %s and %s, and risk.controls.currency has no rate between them; "+
 			"add one, or select an account, a strategy or a period with one currency", names[0], names[1])
 	}
 }
@@ -184,8 +189,10 @@ func (m *measurement) replay() {
 	marks := m.h.Marks
 	markUntil := func(at market.Timestamp) {
 		for ; len(marks) > 0 && marks[0].Time < at; marks = marks[1:] {
+			m.endDays(marks[0].Time)
 			m.mark(marks[0])
 		}
+		m.endDays(min(at, m.h.To))
 	}
 	for n := 0; ; n++ {
 		for len(m.splits) > 0 && m.splits[0].Fills <= n {
@@ -199,6 +206,16 @@ func (m *measurement) replay() {
 		m.fill(&m.h.Fills[n])
 	}
 	markUntil(math.MaxInt64)
+}
+
+// endDays ends the days before a time. A day that ends in a gap is left out, and not shown as flat.
+func (m *measurement) endDays(at market.Timestamp) {
+	for ; len(m.days) > 0 && m.days[0].End <= at; m.days = m.days[1:] {
+		last := m.days[0].End - 1
+		if !slices.ContainsFunc(m.h.Gaps, func(g tradelog.Gap) bool { return g.From <= last && last < g.To }) {
+			m.tracker.Pass(last)
+		}
+	}
 }
 
 // mark skips a price that already reflects a split which the books do not have yet. It would show as
@@ -219,7 +236,18 @@ func (m *measurement) mark(k tradelog.Mark) {
 			return
 		}
 	}
-	m.tracker.Mark(k.Time, n, price)
+	m.moveTo(k.Time, n, price)
+}
+
+// moveTo marks a price as the close of a candle since the previous one, so that the charts are continuous.
+func (m *measurement) moveTo(at market.Timestamp, instrument int, price market.Price) {
+	const longest = market.Timestamp(15 * time.Minute) // between two marks of an open market
+	if _, last := m.tracker.Holding(instrument); last != 0 && price != 0 {
+		start := min(at, max(m.moved[instrument], at-longest, m.h.From))
+		m.tracker.Bar(instrument, start, last, max(last, price), min(last, price))
+	}
+	m.moved[instrument] = at
+	m.tracker.Mark(at, instrument, price)
 }
 
 // nextSplit returns the split of an instrument that is booked soon after a time, or nil.
@@ -251,15 +279,15 @@ func (m *measurement) fill(f *tradelog.Fill) {
 	n, isFee := m.index[f.Instrument], f.Origin == tradelog.CoinFee
 	in, t := &m.instruments[n], &m.trade
 	*t = Trade{Fill: f, Symbol: in.Symbol, Currency: m.Currency, Reference: referenceOf(f)}
+	if f.Origin != tradelog.Adjusted { // its price may be long past
+		m.moveTo(f.Time, n, f.Price)
+	}
 	t.Effect = m.tracker.Fill(performance.Fill{
 		Time: f.Time, Instrument: n, Strategy: m.holders[f.Key], Qty: f.Qty, Price: f.Price, Fee: f.Fee,
 		InCoins: isFee, Uncounted: isFee,
 	})
-	if f.Origin != tradelog.Adjusted { // its price may be long past
-		m.tracker.Mark(f.Time, n, f.Price)
-	} else if _, last := m.tracker.Holding(n); last != 0 {
-		m.tracker.Mark(f.Time, n, last)
-	}
+	_, last := m.tracker.Holding(n)
+	m.tracker.Mark(f.Time, n, last) // the fill enters equity
 	if f.Estimated() {
 		m.Estimated++
 	}

@@ -70,6 +70,8 @@ var Schemas = map[string]int{
 	"failshut.drill":                1,
 	"failshut.drill.list":           1,
 	"failshut.error":                1,
+	"failshut.history":              1,
+	"failshut.report":               1,
 	"failshut.feed.done":            1,
 	"failshut.feed.fault":           1,
 	"failshut.feed.proxy":           1,

@@ -1,0 +1,93 @@
+package tradereport
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/failshut/failshut/internal/journal/tradelog"
+	"github.com/failshut/failshut/internal/ops/api"
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/market/calendar"
+	"github.com/failshut/failshut/orders"
+)
+
+// Today is the limit of a period that stands for the current date in the firm's zone.
+const Today = "today"
+
+// LocalLayout is the layout of a limit that is a time in the firm's zone.
+const LocalLayout = "2006-01-02T15:04:05.999999999"
+
+// FirmDays gives dates to the days of the loss limits. A day of sessions has its session's date, and any
+// other day the date on which most of it lies. Zone must not be nil.
+type FirmDays orders.Calendar
+
+// start returns when the first trading day on or after a date begins.
+func (d FirmDays) start(year int, month time.Month, day int) market.Timestamp {
+	within := time.Date(year, month, day, 12, 0, 0, 0, d.Zone)
+	if d.Sessions != nil {
+		within = d.Sessions.DayStart(year, month, day)
+	}
+	return market.Timestamp(orders.Calendar(d).Begun(within.UnixNano()))
+}
+
+// Resolve returns the instant that a limit of a period means, or 0 for empty text.
+func (d FirmDays) Resolve(text string, now market.Timestamp) (market.Timestamp, error) {
+	switch text {
+	case "":
+		return 0, nil
+	case Today:
+		return d.start(now.Time().In(d.Zone).Date()), nil
+	}
+	for _, layout := range []string{time.DateOnly, LocalLayout, time.RFC3339} {
+		t, err := time.ParseInLocation(layout, text, d.Zone)
+		switch {
+		case err != nil:
+			continue
+		case t.Year() < 1971 || t.Year() > 2200:
+			return 0, fmt.Errorf("is %q, want a year from 1971 to 2200", text)
+		case layout == time.DateOnly:
+			return d.start(t.Date()), nil
+		}
+		return market.StampOf(t), nil
+	}
+	return 0, fmt.Errorf("is %q, want today, a date such as 2024-01-31 or a time such as 2024-01-31T14:30:00Z", text)
+}
+
+// Between returns the days that overlap [from, to), and at least one.
+func (d FirmDays) Between(from, to market.Timestamp) (days []api.TradingDay) {
+	y, m, day := from.Time().In(d.Zone).Date()
+	var previous market.Timestamp
+	for day -= 2; len(days) == 0 || previous < to; day++ {
+		end := d.start(y, m, day+1)
+		if end > from && end > d.start(y, m, day) {
+			date := time.Date(y, m, day, 0, 0, 0, 0, time.UTC)
+			days = append(days, api.TradingDay{Date: date.Format(time.DateOnly), End: end})
+		}
+		previous = end
+	}
+	return days
+}
+
+// InMarketHours returns the parts of an outage in which a market trades. A nil calendar always does.
+func InMarketHours(o tradelog.Outage, c *calendar.Calendar) (parts []tradelog.Outage) {
+	if c == nil {
+		return []tradelog.Outage{o}
+	}
+	add := func(from, to time.Time) {
+		part := o
+		part.From = max(o.From, market.StampOf(from))
+		part.To = min(o.To, market.StampOf(to))
+		if part.From < part.To {
+			parts = append(parts, part)
+		}
+	}
+	for _, s := range c.Sessions(o.From.Time(), o.To.Time()) {
+		if s.BreakStart.IsZero() {
+			add(s.Open, s.Close)
+			continue
+		}
+		add(s.Open, s.BreakStart)
+		add(s.BreakEnd, s.Close)
+	}
+	return parts
+}
