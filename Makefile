@@ -304,6 +304,7 @@ test/console/node_modules/.package-lock.json: test/console/package.json test/con
 .PHONY: console-test
 console-test: build test/console/node_modules/.package-lock.json ## Test the web console in headless Chromium, installing it if needed (SCREENSHOTS=dir saves pictures)
 	test/console/install-browser
+	$(GO) build -o bin/plotter ./test/console/plotter
 	cd test/console && $(if $(SCREENSHOTS),SCREENSHOTS=$(abspath $(SCREENSHOTS))) npm test
 
 ##@ Measure performance

@@ -1,7 +1,7 @@
 // The charts of a backtest, on one time axis.
 import { candlePanels, type PriceChart } from "./backtest/candles";
 import { drawHistogram, type Histogram } from "./backtest/histogram";
-import { type Line, linePanel, type Series } from "./backtest/lines";
+import { type Line, linePanel, palette, type Series } from "./backtest/lines";
 import { type Span, Stack } from "./backtest/stack";
 
 /** Charts mirrors the Go type in internal/cli/report/backtest.go. */
@@ -18,8 +18,6 @@ export interface Charts {
   /** The data has no time of day. */
   daily: boolean;
 }
-
-const palette = ["line", "warn", "good", "bad", "text", "muted"];
 
 /** drawBacktest appends the charts to container. Those over time share one cursor and one zoom. */
 export function drawBacktest(container: HTMLElement, charts: Charts): void {

@@ -34,14 +34,17 @@ export function drawTimeline(container: HTMLElement, timeline: Timeline): void {
   followPage(container, charts);
 }
 
-/** followPage redraws charts when the width of their container or the page's theme changes. */
-export function followPage(container: HTMLElement, charts: uPlot[]): void {
-  new ResizeObserver(() => {
+/** followPage redraws charts when the width of their container or the page's theme changes, until signal aborts. */
+export function followPage(container: HTMLElement, charts: uPlot[], signal?: AbortSignal): void {
+  const resize = new ResizeObserver(() => {
     for (const chart of charts) chart.setSize({ width: container.clientWidth, height: chart.height });
-  }).observe(container);
-  matchMedia("(prefers-color-scheme: dark)").addEventListener("change", () => {
-    for (const chart of charts) chart.redraw();
   });
+  resize.observe(container);
+  signal?.addEventListener("abort", () => resize.disconnect());
+  const redraw = () => {
+    for (const chart of charts) chart.redraw();
+  };
+  matchMedia("(prefers-color-scheme: dark)").addEventListener("change", redraw, { signal });
 }
 
 /** axis is the style of every axis. */

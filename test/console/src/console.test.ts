@@ -15,6 +15,7 @@ test("every view shows the demo's data", async (t) => {
   const views = [
     ["Actors", "tree", "reconciler"],
     ["Firm", "firm-single", "owns A1"],
+    ["Strategies", "strategies", "cross1"],
     ["Feeds", "feeds", "BOLT"],
     ["Cluster", "cluster", "n1 (this node)"],
     ["SLOs", "slo", "gate-availability"],
@@ -155,6 +156,60 @@ test("any node shows the firm, its approvals, its refusals and a dead node", asy
   assert.deepEqual((await again.evaluate(curve, "A1")).points[0], first);
   assert.match((await again.evaluate(curve, "A9")).message, /account is "A9"/);
   await again.getByRole("img", { name: "Day PnL of all accounts" }).waitFor();
+});
+
+test("a strategy without bars has a page with sampled prices, also while it is stopped", async (t) => {
+  const page = await open(t, browser, (await startDemo(t)).url);
+  await signIn(page, { demo: "ann" });
+  await page.getByRole("link", { name: "cross1", exact: true }).first().click();
+  await page.getByText("Prices sampled once a second").waitFor();
+  await page.getByRole("cell", { name: /^(long|short)$/ }).first().waitFor();
+  await inspect(page, "strategy-demo");
+  await page.getByRole("link", { name: "Overview" }).click();
+  await button(page, "Stop cross1").click();
+  await submit(page, "test", /cross1 is stopped\./);
+  await page.goBack();
+  await page.getByRole("definition").getByText("stopped", { exact: true }).waitFor();
+  await page.getByRole("cell", { name: /^(long|short)$/ }).first().waitFor();
+
+  await page.evaluate(`location.hash = "#strategies?strategy=<i>gone"`);
+  await page.getByRole("heading", { name: "<i>gone" }).waitFor();
+  await page.getByText("No trade was closed in this period.").waitFor();
+});
+
+test("a strategy's page works on a node that does not own it, and after a failover", async (t) => {
+  const cluster = await newCluster(t, { plotting: true });
+  const [n1, , n3] = await Promise.all([cluster.run("n1"), cluster.run("n2"), cluster.run("n3")]);
+  const page = await open(t, browser, n3.url);
+  await signIn(page, { token: cluster.token("bob") });
+  for (const account of ["A1", "A2"]) await page.getByRole("row", { name: new RegExp(`^${account} .*needs operator`) }).waitFor();
+  await cluster.command(6, "reset", "--scope", "*/*/*", "--reason", "first start");
+  await page.getByRole("button", { name: /^Approve open/ }).click();
+  await submit(page, "checked", /approved and applied/);
+  await page.getByRole("link", { name: "Strategies" }).click();
+  await page.getByRole("link", { name: "plot-A1" }).click();
+
+  const runsOn = (node: string) => page.getByRole("definition").getByText(node, { exact: true }).waitFor();
+  const trades = page.getByRole("cell", { name: "long", exact: true });
+  await runsOn("n1");
+  await page.getByText("The strategy's bars of 1 second").waitFor();
+  await page.locator("figcaption", { hasText: "<b>distance" }).waitFor();
+  await page.getByLabel("slow").uncheck();
+  await trades.nth(3).waitFor();
+  assert.equal(await page.getByLabel("slow").isChecked(), false, "new data has reset the chart");
+  await page.getByLabel("slow").check();
+  await page.getByText(/^Current levels: stop [\d.]+, take profit [\d.]+$/).waitFor();
+  await inspect(page, "strategy");
+
+  const first = await page.getByRole("row", { name: / long / }).last().innerText();
+  n1.process.kill("SIGKILL");
+  await runsOn("n3");
+  await page.reload();
+  await page.getByText(/since n3 started/).waitFor();
+  await page.getByRole("definition").getByText("running", { exact: true }).waitFor();
+  await page.locator("figcaption", { hasText: "<b>distance" }).waitFor();
+  await eventually(async () => assert.equal(await page.getByRole("row", { name: / long / }).last().innerText(), first));
+  await inspect(page, "strategy-failover");
 });
 
 test("an adjustment is marked as a synthetic order", async (t) => {

@@ -13,6 +13,7 @@ import axe from "axe-core";
 import { type Browser, chromium, type Page } from "playwright-core";
 
 const binary = resolve(process.env.FAILSHUT ?? "../../bin/failshut");
+const plotter = resolve("../../bin/plotter");
 export const laptop = { width: 1280, height: 800 };
 export const phone = { width: 375, height: 740 };
 
@@ -32,8 +33,8 @@ let running = 0;
 const dirs: string[] = [];
 
 /** start runs the binary until the test ends, and returns the URL that it prints after prefix. */
-async function start(t: TestContext, dir: string, args: string[], prefix = "console: "): Promise<Node> {
-  const child = spawn(binary, args, { cwd: dir, stdio: ["ignore", "ignore", "pipe"] });
+async function start(t: TestContext, dir: string, args: string[], prefix = "console: ", program = binary): Promise<Node> {
+  const child = spawn(program, args, { cwd: dir, stdio: ["ignore", "ignore", "pipe"] });
   const exited = once(child, "exit");
   running++;
   dirs.push(dir);
@@ -97,8 +98,11 @@ export interface Cluster {
   command(status: number, ...args: string[]): Promise<void>;
 }
 
-/** newCluster starts an exchange, and prepares three members. n1 owns A1, with n3 as its standby. A2 has only n2. */
-export async function newCluster(t: TestContext): Promise<Cluster> {
+/**
+ * newCluster starts an exchange, and prepares three members. n1 owns A1, with n3 as its standby. A2 has only n2. With
+ * plotting, the strategies are plot-A1 and plot-A2, of the program in ../plotter.
+ */
+export async function newCluster(t: TestContext, { plotting = false } = {}): Promise<Cluster> {
   const dir = mkdtempSync(join(tmpdir(), "console"));
   const ports = await freePorts(11);
   const address = () => `127.0.0.1:${ports.pop()}`;
@@ -110,13 +114,14 @@ export async function newCluster(t: TestContext): Promise<Cluster> {
       .replace(/:(7001|7011|7012|7013|7091)"/g, (_, port) => `:${ports[["7001", "7011", "7012", "7013", "7091"].indexOf(port)]}"`)
       .replace(/standby: \["?n2"?, "?n3"?\]/, "standby: [n3]")
       .replace(/, standby: \["?n3"?, "?n1"?\]/, "");
-    writeFileSync(join(dir, name), text);
+    const plotted = text.replace(/sma-(\w+), use: sma(.*) bars: .*/g, "plot-$1, use: plotter$2 bars: 1s}");
+    writeFileSync(join(dir, name), plotting ? plotted : text);
   }
   await start(t, dir, ["venue", "--config", "desk/venue.yaml"], "control: ");
   const as = ["--addr", `https://${admin}`, "--ca", "desk/ca.pem", "--token-file", "desk/operators/alice.token"];
   return {
     dir,
-    run: (id) => start(t, dir, ["run", "--config", "desk/cluster.yaml", "--node", id]),
+    run: (id) => start(t, dir, ["run", "--config", "desk/cluster.yaml", "--node", id], undefined, plotting ? plotter : binary),
     token: (operator) => readFileSync(join(dir, `desk/operators/${operator}.token`), "utf8").trim(),
     command: (status, ...args) =>
       eventually(() => {
@@ -200,6 +205,6 @@ export async function inspect(page: Page, name: string): Promise<void> {
     const { x, width } = (await button(page, "Kill switch").boundingBox()) ?? assert.fail(`${name} has no kill switch`);
     assert.ok(x + width <= size.width, `${name}: the kill switch is off the screen`);
     const dir = process.env.SCREENSHOTS;
-    if (dir) await page.screenshot({ path: join(dir, `${name}-${size.width}.png`), fullPage: /^(overview|firm|standby)/.test(name) });
+    if (dir) await page.screenshot({ path: join(dir, `${name}-${size.width}.png`), fullPage: /^(overview|firm|standby|strategy)/.test(name) });
   }
 }

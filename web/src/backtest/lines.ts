@@ -13,6 +13,9 @@ export interface Series extends Line {
   name: string;
 }
 
+/** palette holds the colours of a panel's plots. */
+export const palette = ["line", "warn", "good", "bad", "text", "muted"];
+
 interface Styled extends Series {
   stroke: string;
   fill?: string;

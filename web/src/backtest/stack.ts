@@ -44,20 +44,35 @@ export class Stack {
 
   constructor(
     private readonly container: HTMLElement,
-    private readonly span: Span,
+    private span: Span,
     private readonly folds: number[],
     private readonly daily: boolean,
   ) {
     this.view = span;
   }
 
-  show(panels: Panel[]): void {
+  /** show draws the panels, and returns a function that empties the container. */
+  show(panels: Panel[]): () => void {
     this.measure(panels);
     for (const panel of panels) this.charts.set(this.create(panel), panel);
-    this.container.addEventListener("dblclick", (event) => {
-      if (event.target instanceof Element && event.target.closest(".u-over")) this.zoom(this.span);
-    });
-    followPage(this.container, [...this.charts.keys()]);
+    const shown = new AbortController();
+    const zoomOut = ({ target }: Event) =>
+      target instanceof Element && target.closest(".u-over") && this.zoom(this.span);
+    this.container.addEventListener("dblclick", zoomOut, { signal: shown.signal });
+    followPage(this.container, [...this.charts.keys()], shown.signal);
+    return () => {
+      shown.abort();
+      for (const chart of this.charts.keys()) chart.destroy();
+      this.container.replaceChildren();
+    };
+  }
+
+  /** update redraws the panels after their data has changed. It keeps a zoom, and a selection that is under way. */
+  update(span: Span): void {
+    if ([...this.charts.keys()].some((chart) => chart.select.width > 0)) return;
+    const view = this.view === this.span ? span : this.view;
+    this.span = span;
+    this.zoom(view);
   }
 
   /** measure makes all value axes as wide as the widest, so that the time axes line up. */

@@ -16,9 +16,12 @@ import { FirmAlarms, firm } from "./views/firm";
 import { orders } from "./views/orders";
 import { overview } from "./views/overview";
 import { slo } from "./views/slo";
+import { strategies } from "./views/strategies";
 import { tree } from "./views/tree";
 
-const views = new Map<string, View>(Object.entries({ overview, firm, tree, orders, feeds, cluster, slo, audit }));
+const views = new Map<string, View>(
+  Object.entries({ overview, firm, strategies, tree, orders, feeds, cluster, slo, audit }),
+);
 
 /** useRoute reads an address of the form #view?name=value. */
 function useRoute() {

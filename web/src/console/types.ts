@@ -168,6 +168,7 @@ export interface Positions {
     realised: string | null;
     unrealised: string | null;
     net: string | null;
+    executions: number;
   }[];
   totals: { currency: string; net: string | null }[];
 }
@@ -182,6 +183,53 @@ export interface Load {
   lag_ms?: number;
   dropped_events?: number;
   overloaded?: boolean;
+}
+
+export interface Strategies {
+  strategies: { name: string; node: string; use: string; accounts: string[]; status: string }[];
+  unreachable?: string[];
+}
+
+/** In the candles and plots of a StrategyLive, times are Unix seconds. */
+export interface StrategyLive extends Load {
+  node: string;
+  at: string;
+  strategy: string;
+  status: string;
+  restarts: number;
+  last_end: Actor["last_end"];
+  symbols: string[];
+  symbol: string;
+  bar_ms: number;
+  candles: Record<"start" | "end" | "open" | "high" | "low" | "close", number[]>;
+  levels: { kind: "stop" | "take_profit"; price: string; since?: string }[];
+  plots: { name: string; x: number[]; y: number[] }[];
+}
+
+export interface ChartFill {
+  at: string;
+  qty: string;
+  price: string;
+  cause: string;
+}
+
+export interface StrategyTrades {
+  to: string;
+  symbols: string[];
+  fills: ChartFill[];
+  omitted_fills: number;
+  currency: string;
+  closed: {
+    symbol: string;
+    opened_at?: string;
+    closed_at: string;
+    qty: number;
+    entry: number;
+    exit: number;
+    pnl: string;
+  }[];
+  round_trips: number;
+  warnings: string[];
 }
 
 export interface Actor extends Load {

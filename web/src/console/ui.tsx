@@ -1,7 +1,7 @@
 // Components that the views share.
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
-import { isProblem, usePolled } from "./api";
+import { isProblem, query, usePolled } from "./api";
 import { count, money } from "./format";
 import type { Firm, Gate, Problem, Role, WatchEvent } from "./types";
 
@@ -270,4 +270,8 @@ export function Action(props: {
       {props.verb}
     </button>
   );
+}
+
+export function StrategyLink({ name }: { name: string }) {
+  return <a href={`#strategies?${query({ strategy: name })}`}>{name}</a>;
 }

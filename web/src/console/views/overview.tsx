@@ -15,6 +15,7 @@ import {
   onNode,
   Profit,
   State,
+  StrategyLink,
   Table,
   useLive,
   type View,
@@ -158,7 +159,7 @@ function PositionTable({ positions }: { positions: Positions }) {
         empty="No positions."
         columns={[
           ["Account", (p) => p.account, "wide"],
-          ["Strategy", (p) => p.strategy ?? none],
+          ["Strategy", (p) => (p.strategy ? <StrategyLink name={p.strategy} /> : none)],
           ["Symbol", (p) => p.symbol],
           ["Quantity", (p) => amount(p.qty), "number"],
           ["Average price", (p) => rounded(p.avg), "number wide"],
@@ -220,7 +221,7 @@ function Strategies({ status, view }: { status: Status; view: ViewProps }) {
       page={20}
       empty="This node runs no strategy."
       columns={[
-        ["Strategy", (s) => s.name],
+        ["Strategy", (s) => <StrategyLink name={s.name} />],
         ["Type", (s) => s.use, "wide"],
         ["Account", (s) => s.account],
         ["Status", (s) => <State value={s.status} good="running" />],

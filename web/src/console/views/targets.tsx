@@ -20,10 +20,11 @@ export function targetAlarms(firm: Firm, meaning: (code: string) => string): str
   return [...texts("unreached", "ended unreached"), ...texts("waiting", "is still waiting")];
 }
 
-export function Targets({ firm }: { firm: Firm }) {
+/** Targets lists those of one strategy, or else of all. */
+export function Targets({ firm, strategy }: { firm: Firm; strategy?: string }) {
   const omitted = firm.accounts.reduce((n, a) => n + (a.targets?.omitted ?? 0), 0);
   const card = (title: string, list: List, last: string, when: (t: Target) => string | undefined) => {
-    const rows = rowsOf(firm, list);
+    const rows = rowsOf(firm, list).filter((t) => !strategy || t.strategy === strategy);
     if (rows.length === 0) return null;
     return (
       <Card title={title}>
