@@ -204,11 +204,19 @@ test("a strategy's page works on a node that does not own it, and after a failov
   const first = await page.getByRole("row", { name: / long / }).last().innerText();
   n1.process.kill("SIGKILL");
   await runsOn("n3");
+  const takenOver = new Date().toISOString().slice(11, 19);
   await page.reload();
-  await page.getByText(/since n3 started/).waitFor();
+  await page.getByText(/A restart of n3/).waitFor();
   await page.getByRole("definition").getByText("running", { exact: true }).waitFor();
   await page.locator("figcaption", { hasText: "<b>distance" }).waitFor();
-  await eventually(async () => assert.equal(await page.getByRole("row", { name: / long / }).last().innerText(), first));
+  await eventually(async () => {
+    const closed = await page.getByRole("row", { name: / long / }).first().getByRole("cell").first().innerText();
+    assert.ok(closed > takenOver || takenOver > "23:58", "no trade was closed after the takeover");
+  });
+  await eventually(async () => {
+    if (await button(page, "Next").count()) await button(page, "Next").dispatchEvent("click");
+    assert.equal(await page.getByRole("row", { name: / long / }).last().innerText(), first);
+  });
   await inspect(page, "strategy-failover");
 });
 

@@ -76,7 +76,7 @@ const orNothing = <T,>(value: T | Error | undefined) => (value instanceof Error 
 const settleMs = 1500;
 
 /**
- * useTrades reads the trade history again after version has changed, and otherwise once a minute. It pauses for 20 times
+ * useTrades reads the trade history again after version has changed, and otherwise once a minute. It pauses for five times
  * as long as the last read took, so that a long history does not keep the members busy.
  */
 function useTrades(path: string, version: string): StrategyTrades | Error | undefined {
@@ -92,7 +92,7 @@ function useTrades(path: string, version: string): StrategyTrades | Error | unde
         const started = performance.now();
         const value = await request<StrategyTrades>(path).catch((error: Error) => error);
         if (current) setResult({ path, value });
-        await pause(20 * (performance.now() - started));
+        await pause(5 * (performance.now() - started));
         const due = performance.now() + (value instanceof Error ? 5000 : minuteMs);
         while (current && (document.hidden || (latest.current === read && performance.now() < due))) await pause(500);
         read = latest.current;
@@ -152,7 +152,7 @@ function Page({ name: strategy, view }: { name: string; view: ViewProps }) {
     <>
       <div class="card-head">
         <h2 class="title">{live?.strategy ?? strategy}</h2>
-        <a href={`#orders?${query({ strategy })}`}>Its orders</a>
+        <a href={`#orders?${query({ strategy })}`}>Show orders</a>
       </div>
       <Loaded value={answer}>{(l) => <Health live={l} />}</Loaded>
       <Card title="Chart" actions={choices}>
@@ -177,7 +177,7 @@ function Page({ name: strategy, view }: { name: string; view: ViewProps }) {
       <Card title="Positions">
         <Loaded value={positions}>{(p) => <Held positions={p} />}</Loaded>
       </Card>
-      <Card title="Closed trades">
+      <Card title="Closed trades" actions={trades && <span class="note">as of {time(trades.to)}</span>}>
         <Loaded value={history}>{(t) => <Closed trades={t} />}</Loaded>
       </Card>
     </>
@@ -223,7 +223,8 @@ function ChartKey({ live, trades }: { live?: StrategyLive; trades?: StrategyTrad
         {live && <span>{levels.length > 0 ? `Current levels: ${levels.join(", ")}` : "No stop or take-profit"}</span>}
       </p>
       <p class="note">
-        {live && `${source}. Prices and plots are those since ${live.node} started. `}
+        {live && `${source}. A restart of ${live.node} or a failover clears the plots. `}
+        {trades && `Fills as of ${time(trades.to)}. `}
         {!!trades?.omitted_fills && `${count(trades.omitted_fills)} earlier fills are left out. `}
         Drag to zoom in, and double-click to zoom out.
       </p>
@@ -254,7 +255,10 @@ function Held({ positions }: { positions: Positions }) {
 }
 
 function Closed({ trades: { closed, currency, round_trips, warnings } }: { trades: StrategyTrades }) {
-  const price = (value: number) => rounded(`${value}`);
+  const price = (value: number) =>
+    rounded(`${value}`)
+      .replace(/^[^.]*$/, "$&.0")
+      .replace(/\.\d$/, "$&0");
   const total = closed.reduce((sum, t) => sum + Number(t.pnl), 0);
   const which =
     round_trips > closed.length ? `The last ${count(closed.length)} of ${count(round_trips)}` : count(closed.length);
