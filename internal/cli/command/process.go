@@ -32,14 +32,19 @@ func (s Signals) Stop() {
 
 // IgnoreSignals keeps the signals from ending the process until restore is called. In another
 // program's process it subscribes to them instead, because signal.Ignore would remove that
-// program's handlers for good.
+// program's handlers for good. It skips those that the program ignores, because a subscription
+// would end that for good.
 func (env *Env) IgnoreSignals(signals ...os.Signal) (restore func()) {
 	if env.OwnsProcess {
 		signal.Ignore(signals...)
 		return func() {} // the process exits after the command
 	}
 	discarded := make(chan os.Signal, 1)
-	signal.Notify(discarded, signals...)
+	for _, s := range signals {
+		if !signal.Ignored(s) {
+			signal.Notify(discarded, s)
+		}
+	}
 	return func() { signal.Stop(discarded) }
 }
 
