@@ -67,7 +67,7 @@ func (s *hostedStrategy) start(ctx context.Context, b *supervision.StartContext,
 	}
 	s.leaving.Store(false)
 	s.quarantineEvents()
-	why := s.exit.begin(strategy.PolicyOf(user), b.Epoch())
+	why := s.exit.begin(strategy.PolicyOf(user))
 	s.exit.follow(b.Fence().Check, s.now().Mono)
 	var ready atomic.Bool
 	alive := func() error {

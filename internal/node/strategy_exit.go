@@ -24,7 +24,7 @@ type exitPolicy struct {
 	policy strategy.Policy // declared by the latest incarnation
 	down   bool
 	keep   bool
-	why    strategy.Why // start reason for the next incarnation
+	why    strategy.Why // start reason for the next incarnation; empty before the first
 	since  int64        // monotonic time at which the strategy went down
 
 	fence   func() error // of the latest incarnation; nil before the first
@@ -52,17 +52,15 @@ func (ss *strategies) isRunning(name string) bool {
 }
 
 // begin records the policy of a starting incarnation and returns its start reason. A predecessor
-// whose Start function failed has recorded no exit and counts as crashed.
-func (f *exitPolicy) begin(p strategy.Policy, epoch uint64) strategy.Why {
+// whose Start function failed has recorded no exit and counts as crashed. The epoch cannot identify
+// the first start, because it exceeds 1 once the tree has forgotten other children.
+func (f *exitPolicy) begin(p strategy.Policy) strategy.Why {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.policy = p
 	why := f.why
 	f.why = strategy.WhyCrash
-	if epoch == 1 {
-		why = strategy.WhyFirst
-	}
-	return cmp.Or(why, strategy.WhyCrash)
+	return cmp.Or(why, strategy.WhyFirst)
 }
 
 // follow records the fence of a starting incarnation, for isRunning.

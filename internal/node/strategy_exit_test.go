@@ -12,7 +12,7 @@ func TestStartReasonReflectsPreviousExit(t *testing.T) {
 	var f exitPolicy
 	starts := func(epoch uint64, want strategy.Why) {
 		t.Helper()
-		if got := f.begin(strategy.Policy{}, epoch); got != want {
+		if got := f.begin(strategy.Policy{}); got != want {
 			t.Errorf("#%d starts for %s, want %s", epoch, got, want)
 		}
 	}
@@ -38,14 +38,14 @@ func TestOrderPolicyOfStoppedStrategy(t *testing.T) {
 		"before it ever ended":                          {func(*exitPolicy) {}, 10 * minute, false},
 		"a crash, and no policy":                        {func(f *exitPolicy) { f.end(false, 0) }, 0, true},
 		"ready again":                                   {func(f *exitPolicy) { f.end(false, 0); f.up() }, 10 * minute, false},
-		"a crash, and it keeps":                         {func(f *exitPolicy) { f.begin(keep, 1); f.end(false, 0) }, minute, false},
-		"a crash, and it has kept for long enough":      {func(f *exitPolicy) { f.begin(keep, 1); f.end(false, 0) }, minute + 1, true},
-		"a stop, where only a crash keeps":              {func(f *exitPolicy) { f.begin(keep, 1); f.end(true, 0) }, 0, true},
-		"given up":                                      {func(f *exitPolicy) { f.begin(keep, 1); f.end(false, 0); f.gone(1) }, 1, true},
-		"a crash before it was ready takes no new time": {func(f *exitPolicy) { f.begin(keep, 1); f.end(false, 0); f.end(false, minute) }, minute + 1, true},
-		"a stop after a crash does not keep":            {func(f *exitPolicy) { f.begin(keep, 1); f.end(false, 0); f.end(true, 1) }, 1, true},
+		"a crash, and it keeps":                         {func(f *exitPolicy) { f.begin(keep); f.end(false, 0) }, minute, false},
+		"a crash, and it has kept for long enough":      {func(f *exitPolicy) { f.begin(keep); f.end(false, 0) }, minute + 1, true},
+		"a stop, where only a crash keeps":              {func(f *exitPolicy) { f.begin(keep); f.end(true, 0) }, 0, true},
+		"given up":                                      {func(f *exitPolicy) { f.begin(keep); f.end(false, 0); f.gone(1) }, 1, true},
+		"a crash before it was ready takes no new time": {func(f *exitPolicy) { f.begin(keep); f.end(false, 0); f.end(false, minute) }, minute + 1, true},
+		"a stop after a crash does not keep":            {func(f *exitPolicy) { f.begin(keep); f.end(false, 0); f.end(true, 1) }, 1, true},
 		"ready between two crashes, which takes new time": {func(f *exitPolicy) {
-			f.begin(keep, 1)
+			f.begin(keep)
 			f.end(false, 0)
 			f.up()
 			f.end(false, minute)
@@ -70,7 +70,7 @@ func TestKeptOrderExpiryIsDetectedOnce(t *testing.T) {
 			t.Errorf("at %s lapses() = %t, want %t", at, got, want)
 		}
 	}
-	f.begin(strategy.Policy{OnCrash: strategy.Keep, KeepFor: time.Minute}, 1)
+	f.begin(strategy.Policy{OnCrash: strategy.Keep, KeepFor: time.Minute})
 	found(time.Hour, false) // it lives
 	f.end(false, 0)
 	found(time.Minute, false)
