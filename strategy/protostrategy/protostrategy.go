@@ -78,7 +78,7 @@ func Define[T any, A interface {
 }
 
 // checkType finds what would silently do nothing: a native handler, and a wall-clock timer, which a
-// backtest may outrun.
+// backtest may outrun. It also names the remedy for an embedded actor.Behavior.
 func checkType(t reflect.Type) error {
 	for m := range reflect.TypeFor[*run]().Methods() {
 		if own, ok := reflect.PointerTo(t).MethodByName(m.Name); ok && own.Type.NumIn() > 1 &&
@@ -93,6 +93,9 @@ func checkType(t reflect.Type) error {
 		kind := f.Type
 		if kind.Kind() == reflect.Pointer {
 			kind = kind.Elem()
+		}
+		if kind == reflect.TypeFor[actor.Behavior]() && f.IsExported() && f.Tag.Get("yaml") != "-" {
+			return fmt.Errorf("field %s would be a parameter; give it an unexported name, as in `mode actor.Behavior`", f.Name)
 		}
 		if strings.HasSuffix(kind.PkgPath(), "/protoactor-go/scheduler") {
 			return fmt.Errorf("field %s belongs to a timer on the wall clock; %s", f.Name, useTimers)

@@ -188,6 +188,24 @@ func TestCrashedActorIsStopped(t *testing.T) {
 	}
 }
 
+func TestStoppedIsTheLastMessage(t *testing.T) {
+	var got []string
+	h := handle(t, func(ctx actor.Context) {
+		got = append(got, fmt.Sprintf("%T", ctx.Message()))
+		switch ctx.Message().(type) {
+		case feeds.Quote:
+			panic("crash")
+		case strategy.Stop, *actor.Stopping, *actor.Stopped:
+			ctx.Send(ctx.Self(), "flush")
+		}
+	})
+	expectFailure(t, h.Tell(aQuote), "crash")
+	want := "strategy.Stop string *actor.Stopping *actor.Stopped"
+	if !strings.HasSuffix(strings.Join(got, " "), want) {
+		t.Errorf("the actor received %q, want it to end with %s", got, want)
+	}
+}
+
 type empty struct{}
 
 func (*empty) Receive(actor.Context) {}
@@ -200,6 +218,8 @@ type timed struct {
 	empty
 	_ scheduler.CancelFunc
 }
+
+type behaving struct{ actor.Behavior }
 
 type keeping struct{ empty }
 
@@ -217,6 +237,7 @@ func TestCheck(t *testing.T) {
 		"<nil>":                 plain(&keeping{}),
 		"never call OnBar":      plain(&mixed{}),
 		"Context.After":         plain(&timed{}),
+		"mode actor.Behavior":   plain(&behaving{}),
 		"the same value twice":  plain(&scripted{}),
 		"a pointer to a struct": plain((*empty)(nil)),
 		"protostrategy.Define":  strategy.Define("a", func() *empty { return new(empty) }),

@@ -126,6 +126,9 @@ func (r *run) deliver(c *strategy.Context, m any) error {
 	defer r.endTurn()
 	r.invoker.InvokeUserMessage(r.wrap(m))
 	for n := 0; n < len(r.queue) && r.receiving == 0 && r.fault.Load() == nil; n++ {
+		if endsActor(m) {
+			break
+		}
 		r.invoker.InvokeUserMessage(r.queue[n])
 	}
 	r.current = nil
@@ -136,6 +139,15 @@ func (r *run) deliver(c *strategy.Context, m any) error {
 		return *fault
 	}
 	return nil
+}
+
+// endsActor reports whether protoactor-go discards what an actor sends to itself while it handles m.
+func endsActor(m any) bool {
+	switch m.(type) {
+	case *actor.Stopping, *actor.Stopped:
+		return true
+	}
+	return false
 }
 
 func (r *run) fail(err error) { r.fault.CompareAndSwap(nil, &err) }
