@@ -174,7 +174,7 @@ func (l *Life) Open() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.open = true
-	if l.actor != nil {
+	if l.actor != nil && l.actor != l.retired {
 		l.actor.admit()
 	}
 }

@@ -43,7 +43,7 @@ func (l *Life) Admit() {
 	}
 }
 
-// noteRetired keeps Admit from resuming the mailbox of c, which is about to be retired.
+// noteRetired keeps Open and Admit from resuming the mailbox of c, which is about to be retired.
 func (l *Life) noteRetired(c *cell) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -97,3 +97,26 @@ func TestSpawnReadyFailsIfMailboxNeverOpens(t *testing.T) {
 		t.Error("SpawnReady succeeded although the mailbox never opened")
 	}
 }
+
+// A supervisor opens a child again when it sees that Starting has returned, which can be after a crash.
+func TestMailboxOfFailedActorIsNotOpenedAgain(t *testing.T) {
+	s := readySystem(t, true)
+	life, err := s.Begin(actors.StartOptions{Name: "a"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer life.End(false)
+	ref, err := actors.Spawn(s, actors.Spec[int]{
+		Life: life, Box: mailbox.One(1, mailbox.Reject),
+		Actor: actors.Func[int](func(*actors.Context[int], int) error { return errors.New("no database") }),
+	})
+	life.Open()
+	if err = errors.Join(err, s.Advance(t.Context(), 0), ref.Tell(1), s.Advance(t.Context(), 0)); err != nil {
+		t.Fatal(err)
+	}
+	life.Open()
+	life.Admit()
+	if err := ref.Tell(2); err == nil {
+		t.Error("the failed actor accepted a message")
+	}
+}
