@@ -11,7 +11,7 @@ type Ledger struct {
 	owner  map[string]string // with TreeWide, maps a name to its supervisor's path or to noOwner
 
 	finished []string          // paths whose children have left the tree, oldest first
-	floor    uint64            // highest epoch of any forgotten path
+	floors   map[string]uint64 // by path in epochs, the highest epoch of any forgotten path below it
 	keepsAll bool              // nothing is forgotten, as in journals before version 4
 	onFinish func(path string) // if set, called while the child is still in the tree
 }
@@ -22,15 +22,18 @@ const finishedMax = 256
 // NewLedger returns an empty [Ledger], the record of child names and run numbers, for a tree that
 // has not started. The argument selects where child names must be unique.
 func NewLedger(names Names) *Ledger {
-	return &Ledger{epochs: map[string]uint64{}, names: names, owner: map[string]string{}}
+	return &Ledger{epochs: map[string]uint64{}, floors: map[string]uint64{}, names: names, owner: map[string]string{}}
 }
 
-// next allocates the next epoch of path. An unknown path starts above every forgotten epoch,
-// because it may be one of the forgotten paths.
+// next allocates the next epoch of path. An unknown path may have been forgotten, so it starts
+// above the floors of its ancestors. What other supervisors have forgotten does not affect it.
 func (l *Ledger) next(path string) uint64 {
 	last, known := l.epochs[path]
 	if !known {
-		last = l.floor
+		for above := path; above != ""; {
+			above = parentOf(above)
+			last = max(last, l.floors[above])
+		}
 	} else if i := slices.Index(l.finished, path); i >= 0 {
 		l.finished = slices.Delete(l.finished, i, i+1)
 	}
@@ -53,8 +56,18 @@ func (l *Ledger) finish(path string) {
 	}
 	oldest := l.finished[0]
 	l.finished = l.finished[1:]
-	l.floor = max(l.floor, l.epochs[oldest])
-	delete(l.epochs, oldest)
+	l.forget(oldest)
+}
+
+// forget drops the records of path, and raises the floor of its nearest known ancestor instead.
+func (l *Ledger) forget(path string) {
+	above := parentOf(path)
+	for above != "" && l.epochs[above] == 0 {
+		above = parentOf(above)
+	}
+	l.floors[above] = max(l.floors[above], l.floors[path], l.epochs[path])
+	delete(l.floors, path)
+	delete(l.epochs, path)
 }
 
 // noOwner marks a reserved name that StartChild may not use. It is not a valid path.

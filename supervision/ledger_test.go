@@ -88,3 +88,30 @@ func TestSnapshotsOfManyChildrenKeepTheirOrderAndNeverChange(t *testing.T) {
 		before, wantBefore = s, slices.Clone(running)
 	}
 }
+
+func TestForgottenChildrenRaiseOnlyTheEpochsBelowTheirSupervisor(t *testing.T) {
+	l := NewLedger(Siblings)
+	for _, path := range []string{"", "jobs", "services"} {
+		l.next(path)
+	}
+	for i := range 1000 {
+		job := fmt.Sprint("jobs/", i)
+		paths := []string{job, job + "/worker"}
+		l.next(paths[0])
+		l.next(paths[1])
+		l.next(paths[1])
+		l.finish(paths[i%2])
+		l.finish(paths[1-i%2])
+	}
+	if len(l.floors) != 1 {
+		t.Errorf("floors = %v, want only that of jobs", l.floors)
+	}
+	if epoch := l.next("services/new"); epoch != 1 {
+		t.Errorf("a new child of another supervisor has epoch %d, want 1", epoch)
+	}
+	for _, path := range []string{"jobs/0/worker", "jobs/1/worker"} {
+		if epoch := l.next(path); epoch <= 2 {
+			t.Errorf("%s has epoch %d again", path, epoch)
+		}
+	}
+}

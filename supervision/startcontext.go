@@ -61,7 +61,8 @@ func (b *StartContext) Path() actors.Name { return b.life.Name() }
 
 // Epoch returns the child's run number, which starts at 1 and increases with each start attempt.
 // Numbers are never reused for the same child path. A tree remembers only the last 256 children
-// that have left it. Once it has forgotten one, a new path starts above every forgotten number.
+// that have left it. Once it has forgotten one, new paths below that child's supervisor start
+// above its number.
 func (b *StartContext) Epoch() uint64 { return uint64(b.life.Epoch()) }
 
 // Fence returns the guard that the child must check before each external side effect. The check

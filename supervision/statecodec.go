@@ -81,7 +81,7 @@ func (c *codec) ledger(v *Ledger) {
 	table(c, &v.owner, func(s *string) { text(c, s) })
 	if !v.keepsAll {
 		list(c, &v.finished, func(path *string) { text(c, path) })
-		uvarint(c, &v.floor)
+		table(c, &v.floors, func(n *uint64) { uvarint(c, n) })
 	}
 }
 
