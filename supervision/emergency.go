@@ -29,7 +29,7 @@ func (t *Tree) emergencyShutdown(cause *failure) {
 		defer end()
 		for _, p := range t.o.Phases {
 			if err := p.run(ctx, out); err != nil {
-				t.sys.Log().Error("shutdown phase failed", "phase", p.Name, "err", err)
+				t.log().Error("shutdown phase failed", "phase", p.Name, "err", err)
 			}
 		}
 		return nil

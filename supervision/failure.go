@@ -90,10 +90,15 @@ func (c *causes) childEnded(d Decision) {
 // failureLog returns the logger for failures. If the Ended hook is set, reporting them is left to
 // the hooks.
 func (t *Tree) failureLog() *slog.Logger {
-	log := t.sys.Log()
 	if t.o.Events.Ended != nil {
 		return slog.New(slog.DiscardHandler)
 	}
+	return t.log()
+}
+
+// log returns the actor system's logger, or slog.Default if the system has none.
+func (t *Tree) log() *slog.Logger {
+	log := t.sys.Log()
 	if _, unset := log.Handler().(interface{ Unset() }); unset {
 		return slog.Default()
 	}

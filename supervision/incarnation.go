@@ -45,7 +45,7 @@ func (k *treeActor) start(a Action, now time.Time) {
 		}
 		k.forget(k.incarnations[id])
 	}
-	k.tree.sys.Log().Error("failed to start child", "actor", a.Path, "epoch", a.Epoch, "err", err)
+	k.tree.log().Error("failed to start child", "actor", a.Path, "epoch", a.Epoch, "err", err)
 	k.causes.record(a.Path, "error", err)
 	k.enqueue(Failed{Path: a.Path, Epoch: a.Epoch, Reason: "error"})
 }

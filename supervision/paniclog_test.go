@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/failshut/failshut/actors"
@@ -53,4 +54,38 @@ func TestPanicIsLoggedUnlessAHookReportsIt(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestSlowStartAndCallbackPanicAreLoggedWithoutALogger(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := &library{}
+		defer slog.SetDefault(slog.Default())
+		slog.SetDefault(slog.New(slog.NewTextHandler(l, nil)))
+		sys, err := actors.New(actors.Config{Clock: actors.Real(), Dispatch: actors.Shared(2)})
+		if err != nil {
+			t.Fatal(err)
+		}
+		gate := make(chan struct{})
+		db := storeChild("db", func(*actors.Context[job]) error {
+			<-gate
+			return nil
+		})
+		tree, err := supervision.Start(t.Context(), sys, supervision.DefaultSpec("app", db), supervision.Options{})
+		close(gate)
+		if err != nil {
+			t.Fatal(err)
+		}
+		tree.StartChild("", storeChild("job", noSetup), func(supervision.Answer) { panic("boom") }, nil)
+		synctest.Wait()
+		tree.Stop()
+		<-tree.Done()
+		if err := sys.Stop(t.Context()); err != nil {
+			t.Error(err)
+		}
+		for _, want := range []string{`without waiting" actor=db epoch=1`, `callback panicked" panic=boom`} {
+			if l.logged(want) != 1 {
+				t.Errorf("logged %q, want one line with %s", &l.log, want)
+			}
+		}
+	})
 }

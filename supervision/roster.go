@@ -165,7 +165,8 @@ func (a *rosterActor) run(c *actors.Context[rosterMsg], e rosterAction) {
 	case actionRetry:
 		c.After(name, e.delay, rosterMsg{kind: msgRetry, name: name})
 	case actionGiveUp:
-		c.Log().Error("child failed too often and will not be restarted", "child", join(a.parent, name), "times", e.times)
+		a.tree.log().Error("child failed too often and will not be restarted",
+			"actor", string(c.Name()), "epoch", uint64(c.Epoch()), "child", join(a.parent, name), "times", e.times)
 		if gaveUp := a.tree.o.Events.GaveUp; gaveUp != nil {
 			a.tree.post(func() { gaveUp(join(a.parent, name), e.times) })
 		}

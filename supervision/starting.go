@@ -82,7 +82,8 @@ func (k *treeActor) startingTimedOut(in *incarnation) {
 		return
 	}
 	k.later = append(k.later, func() {
-		in.b.Log().Warn("the actor's Starting method has not returned; its supervisor continues without waiting")
+		k.tree.log().Warn("the actor's Starting method has not returned; its supervisor continues without waiting",
+			"actor", in.id.Path, "epoch", in.id.Epoch)
 	})
 	k.decide(Started(in.id))
 }

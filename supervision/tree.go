@@ -237,6 +237,8 @@ func (t *Tree) Stop() { t.post(request{in: treeStop{}}) }
 // gone callback when the child has exited and will not be restarted. If the child was already
 // running, gone is registered only if no other caller has registered one. Both callbacks may be nil
 // and must not block.
+//
+// At most 1,024 requests can await their answers. Further ones fail with [ErrBusy].
 func (t *Tree) StartChild(sup string, c Child, done func(Answer), gone func(Reason)) {
 	if c.Sub != nil && !depthOK(c.Sub, 1) { // Reject it here: a cyclic spec cannot be journaled.
 		if done != nil {
@@ -357,11 +359,14 @@ func (t *Tree) actorExited(x actors.Exit) {
 		t.finish(t.actor.result)
 		return
 	}
+	log := t.log()
 	level := slog.LevelError
 	if Reason(x.Reason).Orderly() { // The actor system was stopped before the tree.
+		log = t.sys.Log()
 		level = slog.LevelWarn
 	}
-	t.sys.Log().Log(context.Background(), level, "supervision tree actor exited unexpectedly", "reason", string(x.Reason), "err", x.Err, "stack", string(x.Stack))
+	log.Log(context.Background(), level, "supervision tree actor exited unexpectedly",
+		"reason", string(x.Reason), "err", x.Err, "stack", string(x.Stack))
 	t.emergencyShutdown(&failure{t.spec.Name, Reason(x.Reason), x.Err})
 }
 

@@ -329,7 +329,7 @@ func (k *treeActor) reportJournal() {
 func (k *treeActor) guard(f func()) {
 	defer func() {
 		if p := recover(); p != nil {
-			k.tree.sys.Log().Error("supervision callback panicked", "panic", fmt.Sprint(p))
+			k.tree.log().Error("supervision callback panicked", "panic", fmt.Sprint(p))
 		}
 	}()
 	f()

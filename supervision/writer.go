@@ -79,7 +79,8 @@ func (w *writer) dead(err error) {
 	if w.m.off.Swap(true) {
 		return
 	}
-	w.tree.sys.Log().Error("supervision journal failed; decisions are no longer recorded", "event", "tree_journal", "err", err)
+	w.tree.log().Error("supervision journal failed; decisions are no longer recorded",
+		"event", "tree_journal", "err", err)
 	w.tree.post(w.tree.journalDead(err))
 }
 
