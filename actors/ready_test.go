@@ -98,6 +98,16 @@ func TestSpawnReadyFailsIfMailboxNeverOpens(t *testing.T) {
 	}
 }
 
+// failsAndStops is an actor that fails on its first message. Its Stopping method calls the function.
+type failsAndStops func()
+
+func (failsAndStops) Receive(*actors.Context[int], int) error { return errors.New("no database") }
+
+func (f failsAndStops) Stopping(*actors.Context[int], actors.Reason) error {
+	f()
+	return nil
+}
+
 // A supervisor opens a child again when it sees that Starting has returned, which can be after a crash.
 func TestMailboxOfFailedActorIsNotOpenedAgain(t *testing.T) {
 	s := readySystem(t, true)
@@ -106,17 +116,21 @@ func TestMailboxOfFailedActorIsNotOpenedAgain(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer life.End(false)
-	ref, err := actors.Spawn(s, actors.Spec[int]{
+	var ref actors.Ref[int]
+	var late error
+	ref, err = actors.Spawn(s, actors.Spec[int]{
 		Life: life, Box: mailbox.One(1, mailbox.Reject),
-		Actor: actors.Func[int](func(*actors.Context[int], int) error { return errors.New("no database") }),
+		Actor: failsAndStops(func() {
+			life.Open()
+			life.Admit()
+			late = ref.Tell(2)
+		}),
 	})
 	life.Open()
 	if err = errors.Join(err, s.Advance(t.Context(), 0), ref.Tell(1), s.Advance(t.Context(), 0)); err != nil {
 		t.Fatal(err)
 	}
-	life.Open()
-	life.Admit()
-	if err := ref.Tell(2); err == nil {
+	if late == nil {
 		t.Error("the failed actor accepted a message")
 	}
 }
