@@ -97,3 +97,40 @@ func TestSpawnReadyFailsIfMailboxNeverOpens(t *testing.T) {
 		t.Error("SpawnReady succeeded although the mailbox never opened")
 	}
 }
+
+// failsAndStops is an actor that fails on its first message. Its Stopping method calls the function.
+type failsAndStops func()
+
+func (failsAndStops) Receive(*actors.Context[int], int) error { return errors.New("no database") }
+
+func (f failsAndStops) Stopping(*actors.Context[int], actors.Reason) error {
+	f()
+	return nil
+}
+
+// A supervisor opens a child again when it sees that Starting has returned, which can be after a crash.
+func TestMailboxOfFailedActorIsNotOpenedAgain(t *testing.T) {
+	s := readySystem(t, true)
+	life, err := s.Begin(actors.StartOptions{Name: "a"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer life.End(false)
+	var ref actors.Ref[int]
+	var late error
+	ref, err = actors.Spawn(s, actors.Spec[int]{
+		Life: life, Box: mailbox.One(1, mailbox.Reject),
+		Actor: failsAndStops(func() {
+			life.Open()
+			life.Admit()
+			late = ref.Tell(2)
+		}),
+	})
+	life.Open()
+	if err = errors.Join(err, s.Advance(t.Context(), 0), ref.Tell(1), s.Advance(t.Context(), 0)); err != nil {
+		t.Fatal(err)
+	}
+	if late == nil {
+		t.Error("the failed actor accepted a message")
+	}
+}
