@@ -53,8 +53,9 @@ type ReplaySummary struct {
 	Report judge.Report `json:"-"`
 }
 
-// ErrNotOpen means that nothing was replayed because the risk gates did not open.
-var ErrNotOpen = errors.New("trading could not start because the risk engine is still blocking orders")
+// ErrNotOpen means that nothing was replayed because a risk gate did not open or a strategy did not
+// start.
+var ErrNotOpen = errors.New("trading could not start")
 
 // lead is the virtual time before the first packet in which the node starts, reconciles and opens.
 const lead = time.Minute

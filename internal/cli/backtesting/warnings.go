@@ -101,7 +101,7 @@ func missingHandler(j *job, run backtest.Result) string {
 	if j.data.Kind == history.Quotes {
 		text += "; implement OnQuote or OnBar"
 	}
-	return text
+	return text + " (a protoactor-go actor selects its data with protostrategy.Needs)"
 }
 
 func wasOrWere(n uint64) string {
