@@ -29,14 +29,17 @@ func (n *Node) ChartSampler() supervision.Child {
 				if err := out.Until(ctx, out.Now().Add(charts.SampleEvery)); err != nil {
 					return err
 				}
-				now := market.StampOf(out.Now())
-				for _, s := range n.strategies.all {
-					s.charts.Sample(now, n.Board.Read)
-				}
+				n.strategies.sampleCharts(market.StampOf(out.Now()))
 			}
 		})
 		return nil
 	})
+}
+
+func (ss *strategies) sampleCharts(now market.Timestamp) {
+	for _, s := range ss.all {
+		s.charts.Sample(now, s.host.quote)
+	}
 }
 
 // feedCharts passes the bars, plots and bracket levels of a run to the strategy's charts.
