@@ -30,7 +30,7 @@ func holdingsOf(source any) (out []holdings.Account) {
 func (m *Machine) describeHoldings(nextIn map[string]uint64) holdings.Account {
 	byName := map[string]holdings.Strategy{}
 	for name, s := range m.commits.strategies {
-		byName[name] = holdings.Strategy{Entries: outline(s.entries), Loss: uint8(s.loss)}
+		byName[name] = holdings.Strategy{Entries: outline(s.entries), Loss: uint8(s.loss), Missed: s.missed > 0}
 	}
 	positions := m.openPositions()
 	for _, key := range slices.SortedFunc(maps.Keys(positions), positionKey.compare) {

@@ -36,7 +36,7 @@ type ownerHistory struct {
 	inc      uint64
 	change   fitness.Change // the latest
 	measured int64          // clock up to which the vacancy has been measured
-	since    int64          // clock at which the latest vacancy began; 0 if the replica has not seen that
+	since    int64          // clock at which the latest vacancy began; 0 if unknown, and after a planned move
 }
 
 // applied follows a command that the ledger has accepted.
@@ -81,6 +81,7 @@ func (v *vacancies) followOwners(l *ledger, c body) {
 		a := v.history(name)
 		if a.inc != 0 && a.inc != now.inc && !a.Vacant {
 			a.Latest = 0
+			a.since = 0
 			if n := l.nodes[a.owner]; n == nil || n.inc != a.inc { // otherwise it was a planned move
 				a.Vacant, a.measured, v.open = true, max(a.measured, v.renewed[a.owner]), append(v.open, a)
 				a.since = a.measured

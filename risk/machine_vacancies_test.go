@@ -63,6 +63,9 @@ func TestLeadersShareVacancyFromLastLease(t *testing.T) {
 
 	l.at(4001, "n3", &handOver{account: "A", inc: l.nodes["n3"].inc, taken: l.accounts["A"].taken, to: "n2", toInc: l.nodes["n2"].inc})
 	l.check("n3", 0, 10, false)
+	if since := l.processes["n2"].accounts["A"].since; since != 0 {
+		t.Errorf("after a planned move, the new owner counts an outage from %s", time.Duration(since))
+	}
 }
 
 func TestRestartCountsOnlyItsOwnVacancy(t *testing.T) {

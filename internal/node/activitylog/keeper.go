@@ -85,8 +85,10 @@ func (k *Keeper) load(a holdings.Account) {
 		return
 	}
 	entries := a.Strategies[n].Entries
-	mark, _ := strconv.ParseInt(string(entries[markKey]), 10, 64)
-	t.mark = market.Timestamp(mark)
+	if !a.Strategies[n].Missed { // otherwise an older release has run the account since the mark
+		mark, _ := strconv.ParseInt(string(entries[markKey]), 10, 64)
+		t.mark = market.Timestamp(mark)
+	}
 	lapses, outages := activity.Read(entries)
 	for _, l := range lapses {
 		t.lapses = append(t.lapses, l.Entry().Key)

@@ -97,6 +97,17 @@ func TestOutagesFollowTheGateAndADeathBeginsAtTheLastMark(t *testing.T) {
 		outage(275, 385, risk.Closed, activity.NoOwner))
 }
 
+func TestTimeUnderAnOlderReleaseIsNoOutage(t *testing.T) {
+	a := newAccount()
+	a.run(10, risk.Open, "")
+	a.now += 3600 * second
+	a.Keeper = activitylog.NewKeeper()
+	stored := holdings.Strategy{Name: activity.Owner, Entries: a.entries, Missed: true}
+	a.Queue.Holdings(holdings.Account{Strategies: []holdings.Strategy{stored}})
+	a.run(2, risk.Open, "")
+	a.expect(t)
+}
+
 func TestOutageIncludesAPauseOfTheProcess(t *testing.T) {
 	a := newAccount()
 	a.run(10, risk.Open, "")

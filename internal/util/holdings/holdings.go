@@ -25,6 +25,8 @@ type Strategy struct {
 	// byte.
 	Entries map[string][]byte `json:"entries"`
 	Loss    uint8             `json:"loss"` // a commit.Loss
+	// Missed means that the account's last order manager did not maintain Entries.
+	Missed bool `json:"-"`
 }
 
 // Account is what the journal holds for an account.
