@@ -47,11 +47,18 @@ func (m *Manager) protects(in *risk.Intent) bool {
 
 func (o *order) isAttributed() bool { return o.attribution.Cause != attribution.Unknown }
 
-// level returns the price at which an order waits at the venue to be triggered or to take a profit, or 0.
-// Its slippage counts from there, because its quote dates from when it was placed.
+// level returns the price at which an order waits at the venue for the market, or 0 if it was to trade at
+// once. Its slippage counts from there, because its quote dates from when it was placed.
 func (o *order) level() market.Price {
-	if o.attribution.Cause == attribution.TakeProfit && !immediate(o.TIF) {
+	if o.Type == market.Stop || immediate(o.TIF) {
+		return o.stopPrice(false)
+	}
+	touch := o.attribution.Ask
+	if o.Side == market.Sell {
+		touch = o.attribution.Bid
+	}
+	if o.attribution.Cause == attribution.TakeProfit || !crosses(o.Side, o.Price, touch) {
 		return o.px
 	}
-	return o.stopPrice(false)
+	return 0
 }

@@ -82,7 +82,7 @@ type Fill struct {
 
 	Cause    string       // signal, stop, take_profit, operator or unknown
 	Bid, Ask market.Price // the quote at the decision; 0 if unknown
-	Level    market.Price // of a resting stop or take-profit, whose slippage counts from it; otherwise 0
+	Level    market.Price // of an order that rested, whose slippage counts from it; otherwise 0
 }
 
 // Estimated reports whether the venue did not confirm the price.

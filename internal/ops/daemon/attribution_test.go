@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/failshut/failshut/internal/journal/tradelog"
 	"github.com/failshut/failshut/internal/testing/nodetest"
 	"github.com/failshut/failshut/internal/util/attribution"
 	"github.com/failshut/failshut/market"
@@ -85,5 +86,114 @@ func TestStopThatIsPlacedAgainStaysAStop(t *testing.T) {
 		if len(got) != 3 || !strings.HasPrefix(got[2], "stop ") {
 			t.Errorf("got %q, want an entry and two stops", got)
 		}
+	})
+}
+
+// expectHistory compares the fills and then the lapses that a member reports.
+func (r *overnight) expectHistory(member string, want ...string) {
+	r.t.Helper()
+	r.Pass(5 * time.Second)
+	h, err := r.Process(member).Admin.TradeHistory(r.t.Context(), tradelog.Query{})
+	r.must(err)
+	var got []string
+	for _, f := range h.Fills {
+		basis := fmt.Sprint("quote ", f.Bid, "/", f.Ask)
+		if f.Level != 0 {
+			basis = fmt.Sprint("level ", f.Level)
+		}
+		got = append(got, fmt.Sprint(f.Cause, " ", f.Qty, " at ", f.Price, ", ", basis))
+	}
+	for _, l := range h.Lapses {
+		got = append(got, fmt.Sprint(l.Count, " lapsed ", l.Side, " ", l.Qty, " ", l.Reason))
+	}
+	if !slices.Equal(got, want) {
+		r.t.Errorf("%s has %q, want %q", member, got, want)
+	}
+}
+
+func TestHistoryExplainsEachFill(t *testing.T) {
+	const entry = "signal 10 at 101.01, quote 101/101.01" // the night's gap is no slippage
+	afterReading := func(enter func(*strategy.Context)) func(*strategy.Context) {
+		return func(c *strategy.Context) {
+			c.Quote(stock(0))
+			enter(c)
+		}
+	}
+	for name, test := range map[string]func(*overnight){
+		"order that waited overnight": func(r *overnight) {
+			r.dusk(afterReading(buyTen()))
+			r.dawn(101*dollar, "holds 10")
+			r.expectHistory(n1, entry)
+		},
+		"target that waited overnight": func(r *overnight) {
+			r.dusk(afterReading(holdTen()))
+			r.dawn(101*dollar, "holds 10")
+			r.expectHistory(n1, entry)
+		},
+		"order from OnQuote": func(r *overnight) {
+			r.firstQuote = func(c *strategy.Context) {
+				r.must(r.Move("SAA", 10_120*cent))
+				<-time.After(200 * time.Millisecond)
+				buyTen()(c)
+			}
+			r.dusk(func(*strategy.Context) {})
+			r.dawn(101*dollar, "holds 10")
+			r.expectHistory(n1, "signal 10 at 101.21, quote 101/101.01")
+		},
+		"limit order that rests": func(r *overnight) {
+			r.do(buyTen(strategy.Limit(98 * dollar)))
+			r.expect(stock(0), soon, "holds 0, gtc buy 10 limit 98")
+			r.must(r.Move("SAA", 9799*cent))
+			r.expect(stock(0), soon, "holds 10")
+			r.expectHistory(n1, "signal 10 at 98, level 98")
+		},
+		"trailing stop": func(r *overnight) {
+			r.dusk(buyTen(strategy.Trail(301 * cent)))
+			r.dawn(101*dollar, protected(10*share))
+			r.must(r.Move("SAA", 10_501*cent))
+			r.settles(stock(0), "holds 10, gtc sell 10 stop 102")
+			r.must(r.Move("SAA", 10_150*cent))
+			r.expect(stock(0), soon, "holds 0")
+			r.expectHistory(n1, entry, "stop -10 at 101.5, level 102")
+		},
+		"watched stop": func(r *overnight) {
+			r.dusk(buyTen(strategy.Trail(301 * cent)))
+			r.dawn(101*dollar, protected(10*share))
+			r.must(r.Move("SAA", 10_501*cent))
+			r.Pass(200 * time.Millisecond)
+			r.must(r.Move("SAA", 10_601*cent))
+			r.Pass(200 * time.Millisecond)
+			r.expect(stock(0), 0, "holds 10, gtc sell 10 stop 102") // the level is 103 by now
+			r.must(r.Move("SAA", 10_250*cent))
+			r.expect(stock(0), time.Minute, "holds 0")
+			r.expectHistory(n1, entry, "stop -10 at 102.5, quote 102.5/102.51")
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withNight(t, alone, func(r *overnight) {
+				r.Alpaca.SetQuoteInterval(100 * time.Millisecond) // so that the node sees each move
+				r.begin()
+				test(r)
+			})
+		})
+	}
+}
+
+func TestHistoryHasEachLapseOnceThroughAFailover(t *testing.T) {
+	withNight(t, threeMembers, func(r *overnight) {
+		r.begin()
+		r.dusk(buyTen(strategy.StopLoss(98 * dollar)))
+		r.dawn(97*dollar, "holds 0")
+		r.nextSession()
+		r.dusk(func(c *strategy.Context) { c.Buy(stock(0), 5*share, strategy.StopLoss(98*dollar)) })
+		r.Kill(n1)
+		r.Pass(time.Minute)
+		r.must(r.Fence("A1", n1))
+		r.dawn(97*dollar, "holds 0")
+		want := []string{"1 lapsed buy 10 gap", "1 lapsed buy 5 gap"}
+		r.expectHistory("n2", want...)
+		r.Start(n1)
+		r.Pass(15 * time.Second)
+		r.expectHistory(n1, want...)
 	})
 }
