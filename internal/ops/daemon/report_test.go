@@ -143,7 +143,7 @@ func TestReportEqualsLedgerAndBooksAcrossAFailover(t *testing.T) {
 			expectRows(t, got.columns("strategy", "cause", "price", "reference", "slippage", "round_trip_pnl"),
 				"s signal 100.1 100.1 0",
 				"manual signal 100.1 100.1 0",
-				"manual stop 97 98 5 -16.4855", // 5 × (97 − 100.1), less 0.5005 and 0.485
+				"manual stop 97 98 5 -16.4855",  // 5 × (97 − 100.1), less 0.5005 and 0.485
 				"s take_profit 105 105 0 47.95", // 10 × (105 − 100.1), less 1.05
 				"manual signal 97.01 96.91 0.2",
 				"manual operator 99 99 0 3.58798", // 2 × (99 − 97.01), less 0.19402 and 0.198
