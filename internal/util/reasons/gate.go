@@ -101,6 +101,10 @@ var gateReasons = []Reason{
 		"wait; if it lasts, see failshut cluster peers", restrictedGate + "#term_opening",
 	},
 	{
+		"NO_OWNER", "no node runs the account, as during a failover or a restart",
+		"start its node, or find with failshut account list why no standby takes over", runbooks + "node-down.md",
+	},
+	{
 		"HOLDER_SILENT", "the risk engine of an account's owner has not reported to the leader",
 		"find the owner with failshut account list, and start it if it is down", accountStuck,
 	},

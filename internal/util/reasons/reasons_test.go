@@ -64,6 +64,7 @@ var sources = []struct {
 	{Gate, "internal/ops/admin/firmlists.go", `^code[A-Z]`, ""},
 	{Gate, "internal/ops/admin/service.go", `^code[A-Z]`, ""},
 	{Gate, "internal/util/condition/*.go", `^[A-Z]`, ""},
+	{Gate, "internal/util/activity/activity.go", `^NoOwner$`, ""},
 	{Order, "orders/*.go", `^[Rr]eason[A-Z]`, ""},
 	{Order, "strategy/*.go", `^[Rr]eason[A-Z]`, `^[A-Z_]+:\w+$`},
 	{Order, "venues/sim/*.go", `^Reason[A-Z]`, ""},
