@@ -93,7 +93,7 @@ func (r *pageReader) decode(p *page) ([]*order, error) {
 type pageCoder struct {
 	binenc.Codec
 	page  *page
-	dated bool // the orders have attributions, and the executions have times
+	dated bool // the orders have attributions, and the executions have times and fee sources
 
 	bitsAt int  // when writing, the position of the current byte of bits
 	bits   byte // when reading, that byte
@@ -121,7 +121,7 @@ func (c *pageCoder) head(orders int) int {
 }
 
 func (o *order) needsDatedPage() bool {
-	return o.isAttributed() || slices.ContainsFunc(o.execs, func(e execution) bool { return e.time != 0 })
+	return o.isAttributed() || slices.ContainsFunc(o.execs, func(e execution) bool { return e.time != 0 || e.feeStated })
 }
 
 func (c *pageCoder) order(o, previous *order) {
@@ -301,6 +301,7 @@ func (c *pageCoder) executions(o *order, guess int, seen []seenReport) (cum mark
 		counter(c, &e.day, last.day)
 		if c.dated {
 			amount(c, &e.time, last.time)
+			e.feeStated = c.bit(e.feeStated)
 		}
 		e.gone, e.synthetic, e.stocked = c.bit(e.gone), c.bit(e.synthetic), c.bit(e.stocked)
 		if *last = *e; !e.gone {

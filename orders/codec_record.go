@@ -81,7 +81,7 @@ const (
 	tagStopCancel
 	tagExitsTrail // an exitsSet with a trailing distance
 	tagCommit
-	tagDated // a time, followed by the tag and fields of a Report
+	tagDated // a time and whether the fee is an estimate, followed by the tag and fields of a Report
 	tagCreateAttributed
 )
 
@@ -101,6 +101,8 @@ func encode(buf []byte, account market.Account, now int64, in Input) (journal.Ki
 	if at := timeOf(in); at != 0 {
 		c.Buf = append(c.Buf, byte(tagDated))
 		number64(&c, &at)
+		estimated := in.(Report).feeEstimated
+		c.bool(&estimated)
 	}
 	c.Buf = append(c.Buf, byte(t))
 	c.input(t, in)
@@ -152,14 +154,17 @@ func decode(r journal.Record) (account market.Account, now int64, in Input, err 
 // datedReport reads what follows tagDated.
 func (c *coder) datedReport() Input {
 	var at market.Timestamp
+	var estimated bool
 	var t tag
 	number64(c, &at)
+	c.bool(&estimated)
 	small(c, &t)
 	r, ok := c.input(t, nil).(Report)
 	if !ok || at == 0 {
 		c.Failf("record type %d cannot have the time %d", t, at)
 	}
 	r.Time = at
+	r.feeEstimated = estimated
 	return r
 }
 

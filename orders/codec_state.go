@@ -318,12 +318,14 @@ func (s *stateCoder) sinceVersion8(m *Machine) {
 	}
 }
 
-// sinceVersion10 covers the attributions of orders and the times of executions. A page has its own.
+// sinceVersion10 covers the attributions of orders, and the times and fee sources of executions. A page
+// has its own.
 func (s *stateCoder) sinceVersion10(m *Machine) {
 	for _, o := range m.orders {
 		s.attribution(&o.attribution)
 		for i := range o.execs {
 			number64(&s.coder, &o.execs[i].time)
+			s.bool(&o.execs[i].feeStated)
 		}
 	}
 	for _, key := range slices.SortedFunc(maps.Keys(m.carried), positionKey.compare) {

@@ -183,6 +183,7 @@ func (c change) stepped(in Input, unsplit []PositionRow) {
 			switch {
 			case adjusts:
 				x.Origin, x.Cause = tradelog.Adjusted, attribution.Operator.String()
+				x.FeeEstimated = false
 			case e.synthetic && (c.takingOver || c.m.takingOver):
 				x.Origin = tradelog.Counted
 			}
@@ -263,6 +264,7 @@ func (c change) execution(o *order, e *execution) *tradelog.Execution {
 	}
 	if !e.gone {
 		x.Qty, x.Fee = e.qty*market.Qty(o.Side.Sign()), e.fee
+		x.FeeEstimated = !e.feeStated
 	}
 	switch {
 	case strings.HasPrefix(e.id, "OLD/"):
@@ -271,6 +273,7 @@ func (c change) execution(o *order, e *execution) *tradelog.Execution {
 		x.Origin = tradelog.Inferred
 	case strings.HasPrefix(e.id, feeExec):
 		x.Origin = tradelog.CoinFee
+		x.FeeEstimated = false
 	}
 	return x
 }

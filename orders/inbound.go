@@ -81,6 +81,7 @@ type Report struct {
 	// NoCommission says that the venue reported only charges other than its commission, and that
 	// FeeRate includes the configured rate. The order manager adds the fee per unit and the minimum.
 	NoCommission bool
+	feeEstimated bool // the order manager has estimated all or part of Fee; journalled only with Time
 
 	charge *Lot // a fee taken from a holding; see Fill.FeeQty
 }

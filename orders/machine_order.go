@@ -183,6 +183,7 @@ type execution struct {
 	gone      bool
 	synthetic bool
 	stocked   bool // included in the carried-forward position
+	feeStated bool // the venue is known to have reported the whole fee
 }
 
 type alias struct {

@@ -26,7 +26,9 @@ func (m *Machine) trade(o *order, r *Report) outcome {
 	}
 	i, late := len(o.execs), false
 	m.executed++
-	o.execs = append(o.execs, execution{id: r.ExecID, nth: m.executed, qty: q, px: px, fee: r.Fee, time: r.Time, day: m.day})
+	o.execs = append(o.execs, execution{
+		id: r.ExecID, nth: m.executed, qty: q, px: px, fee: r.Fee, time: r.Time, day: m.day, feeStated: r.statesFee(),
+	})
 	if len(o.parked) > 0 {
 		late = m.parkedFor(o, i)
 	}
@@ -138,6 +140,9 @@ func (m *Machine) correct(o *order, r *Report) outcome {
 	}
 	o.greatest = r.Cum
 	m.amend(o, i, c)
+	if e := &o.execs[i]; r.statesFee() && e.fee == r.Fee {
+		e.feeStated = true
+	}
 	late := false
 	for j := m.parkedOf(o, i); j >= 0 && !o.execs[i].gone; j = m.parkedOf(o, i) {
 		p := o.parked[j]
@@ -179,6 +184,7 @@ func (m *Machine) amend(o *order, i int, c correction) {
 	o.cost.add(q, px)
 	wasFee := e.fee
 	e.qty, e.px, e.fee = q, px, c.feeAfter(e, q)
+	e.feeStated = false
 	o.aliases = append(o.aliases, alias{id: c.id, idx: i})
 	m.moved(o, q-was, px, subFee(e.fee, wasFee), c.id, EventCorrected).Ref = e.id
 	posted := &m.out[len(m.out)-2].Event // the gate needs both the old and the new price
@@ -209,6 +215,7 @@ func (m *Machine) parkedFor(o *order, i int) bool {
 			continue
 		}
 		e.fee = c.feeAfter(e, max(0, c.qty))
+		e.feeStated = false
 		e.qty = max(0, c.qty)
 		if c.px != 0 {
 			e.px = c.px

@@ -184,6 +184,7 @@ func (m *Manager) settleFee(r *Report) bool {
 	if f := m.deps.Events.FeeIgnored; f != nil && r.HasFee && !known {
 		f(*r)
 	}
+	r.feeEstimated = r.feeEstimated || !known || r.NoCommission
 	if !known && r.Type != ExecCorrect && fees != (market.Fees{}) { // a correction scales the fill's fee instead
 		var err error
 		fee, err = r.estimateFee(fees, c, px, qty)
@@ -199,6 +200,9 @@ func (m *Manager) settleFee(r *Report) bool {
 	r.Fee, r.HasFee, r.FeeRate, r.FeeCurrency, r.NoCommission = fee, known, 0, "", false
 	return changed
 }
+
+// statesFee reports whether the journal shows that the fee of a settled report is the venue's own.
+func (r *Report) statesFee() bool { return r.HasFee && !r.feeEstimated && r.Time != 0 }
 
 // estimateFee returns what a fill of qty at px adds to the fee of its order. The minimum is charged
 // once, and earlier fills count towards it at this fill's price.

@@ -48,7 +48,7 @@ func TestReportMarksGapsAndEstimatesAndKeepsTextAsText(t *testing.T) {
 		From: start, To: start + 9*minute, Closing: []tradelog.Position{{Key: k}},
 		Contracts: map[market.Instrument]tradelog.Contract{acme: {Currency: "USD", Multiplier: market.One}},
 		Fills: []tradelog.Fill{
-			{Key: k, Time: start, Qty: market.Unit, Price: 100e9, Order: "@o", Exec: "-e;+f", Cause: "unknown"},
+			{Key: k, Time: start, Qty: market.Unit, Price: 100e9, Order: "@o", Exec: "-e;+f", Cause: "unknown", FeeEstimated: true},
 			{Key: k, Time: start + 2*minute, Qty: -market.Unit, Price: 101e9, Bid: 99e9, Cause: "unknown", Origin: tradelog.Bridged},
 		},
 		Lapses: []tradelog.Lapse{{Key: k, Time: start, Reason: markup, Count: 3}},
@@ -64,13 +64,14 @@ func TestReportMarksGapsAndEstimatesAndKeepsTextAsText(t *testing.T) {
 	for _, want := range []string{
 		"Net PnL +1.00 USD (incomplete)", "Slippage unknown", "Lapsed entries 3", "Not trading 3m0s", "100,000.00, assumed",
 		"may be missing from 2026-03-02 10:01:00 EST", "price and time of 1 fill", "(the venue is not connected); set it with --cash",
+		"estimated for 1 fill", "did not confirm the fee of 1 fill",
 	} {
 		if !strings.Contains(strings.Join(strings.Fields(text), " "), want) {
 			t.Errorf("the summary lacks %q:\n%s", want, text)
 		}
 	}
 	want := `time,symbol,side,qty,price,value,fee,position,round_trip_pnl,strategy,account,order,maker,cause,bid,ask,reference,slippage,currency,exec,origin,note
-2026-03-02T10:00:00-05:00,ACME,buy,1,100,100,0,1,,'=1+1<img src=x> [2J,A1,'@o,,unknown,,,,,USD,'-e;'+f,venue,
+2026-03-02T10:00:00-05:00,ACME,buy,1,100,100,0,1,,'=1+1<img src=x> [2J,A1,'@o,,unknown,,,,,USD,'-e;'+f,venue,estimated fee
 2026-03-02T10:01:00-05:00,,,,,,,,,,A1,,,,,,,,,,gap,fills may be missing until 2026-03-02T10:02:00-05:00: lost
 2026-03-02T10:02:00-05:00,ACME,sell,1,101,101,,0,1,'=1+1<img src=x> [2J,A1,,,unknown,99,,,,USD,,gap_estimate,
 `
@@ -82,6 +83,9 @@ func TestReportMarksGapsAndEstimatesAndKeepsTextAsText(t *testing.T) {
 	}
 	if page := string(contentOf(t, "r.html")); strings.Contains(page, "<img") || !strings.Contains(page, "&lt;img src=x&gt;") {
 		t.Error("the page does not show markup as text")
+	}
+	if !bytes.Contains(contentOf(t, "r.html"), []byte("estimated for 1 fill")) {
+		t.Error("the page does not mark the estimated fee")
 	}
 }
 

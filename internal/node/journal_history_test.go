@@ -236,5 +236,11 @@ func TestTradeHistoryOfARestoredNodeHasEachFillOnceAndAGap(t *testing.T) {
 		if !slices.Equal(h.Fills, before.Fills) || len(h.Gaps) != 2 {
 			t.Errorf("gaps %+v and the fills\n%+v\nwant a gap in each account and\n%+v", h.Gaps, h.Fills, before.Fills)
 		}
+		for _, o := range h.Outages {
+			overlaps := func(g tradelog.Gap) bool { return g.Account == o.Account && g.From < o.To && o.From < g.To }
+			if o.Reason == "NO_OWNER" && slices.ContainsFunc(h.Gaps, overlaps) {
+				t.Errorf("the time since the backup counts as an outage: %+v", o)
+			}
+		}
 	})
 }

@@ -43,6 +43,8 @@ type liveResult struct {
 	Currency   *string `json:"currency"`
 	CashSource string  `json:"cash_source"` // flag, accounts or default
 
+	EstimatedFees uint64 `json:"fills_with_estimated_fee"`
+
 	Realised   market.Notional      `json:"realised"`
 	Unrealised market.Notional      `json:"unrealised"`
 	Estimated  uint64               `json:"estimated_fills"`
@@ -186,6 +188,7 @@ func (l *live) measure(a *api.History) error {
 	l.shared = r
 	l.Figures, l.Breakdown, l.Profile, l.Symbols, l.Currency = r.Figures, r.Breakdown, r.Profile, r.Symbols, r.Currency
 	l.Realised, l.Unrealised, l.Estimated, l.Slippage = m.Realised, m.Unrealised, m.Estimated, m.Slippage
+	l.EstimatedFees = m.EstimatedFees
 	l.Causes = append([]tradereport.Cause{}, m.Causes...)
 	l.addActivity()
 	l.addWarnings(a)
@@ -236,6 +239,10 @@ func (l *live) addWarnings(a *api.History) {
 		if h.Contracts[p.Instrument].Currency == "" {
 			warn("Estimates: %s was not configured, so its multiplier and currency rate count as 1.", p.Instrument)
 		}
+	}
+	if l.EstimatedFees > 0 {
+		note("Estimates: the venue did not confirm the fee of %s, so fees and net PnL may differ from its statement; "+
+			"the column note of --trades marks them.", plural(l.EstimatedFees, "fill"))
 	}
 	for _, why := range h.Unreachable {
 		note("A member did not supply its history: %s.", why)

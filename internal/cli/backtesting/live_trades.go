@@ -43,7 +43,7 @@ func (w *liveTrades) write(t *tradereport.Trade) {
 		side, qty = market.Sell, -qty
 	}
 	fee := t.Effect.Fee.String()
-	var pnl, slippage string
+	var pnl, slippage, note string
 	if t.EndsTrip {
 		pnl = t.TripPnL.String()
 	}
@@ -52,12 +52,14 @@ func (w *liveTrades) write(t *tradereport.Trade) {
 	}
 	if t.Estimated() && t.Effect.Fee.IsZero() {
 		fee = ""
+	} else if t.FeeEstimated {
+		note = "estimated fee"
 	}
 	w.cells = append(w.cells[:0],
 		w.format(t.Time), textCell(t.Symbol), side.String(), qty.String(), t.Price.String(), t.Value.String(), fee,
 		t.Position.String(), pnl, textCell(t.Strategy), textCell(string(t.Account)), textCell(string(t.Order)), "",
 		textCell(t.Cause), priceCell(t.Bid), priceCell(t.Ask), priceCell(t.Reference), slippage, textCell(t.Currency),
-		textCell(t.Exec), originNames[t.Origin], "")
+		textCell(t.Exec), originNames[t.Origin], note)
 	_ = w.csv.Write(w.cells) // flush returns the error
 }
 

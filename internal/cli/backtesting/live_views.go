@@ -41,6 +41,9 @@ func (l *live) figures() []report.Figure {
 		switch f := &all[n]; f.Label {
 		case "Fees":
 			f.Note = "as booked with the fills"
+			if l.EstimatedFees > 0 {
+				f.Note = "estimated for " + plural(l.EstimatedFees, "fill")
+			}
 		case "Return":
 			f.Note += map[string]string{cashFromAccounts: ", estimated", cashByDefault: ", assumed"}[l.CashSource]
 		}

@@ -217,6 +217,7 @@ func (v *Execution) code(c *coder) {
 	c.notional(&v.Fee)
 	binenc.Uint(&c.Codec, &v.Origin)
 	c.name(&v.Cause)
+	c.Bool(&v.FeeEstimated)
 }
 
 func (v *Books) code(c *coder) {

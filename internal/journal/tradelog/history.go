@@ -79,6 +79,8 @@ type Fill struct {
 	Price  market.Price
 	Fee    market.Notional
 	Origin Origin
+	// FeeEstimated is set unless the venue is known to have reported the whole fee.
+	FeeEstimated bool
 
 	Cause    string       // signal, stop, take_profit, operator or unknown
 	Bid, Ask market.Price // the quote at the decision; 0 if unknown

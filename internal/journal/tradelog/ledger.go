@@ -48,7 +48,8 @@ func (l *ledger) open(positions []Position, wanted func(Key) bool) {
 
 func (l *ledger) run(all []booking, marks []Mark) error {
 	l.h.Fills = make([]Fill, 0, len(all))
-	for _, b := range all {
+	for i, b := range all {
+		all[i] = booking{} // frees its record
 		for ; len(marks) > 0 && marks[0].Time < b.counts; marks = marks[1:] {
 			l.mark(marks[0])
 		}

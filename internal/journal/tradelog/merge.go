@@ -177,6 +177,7 @@ func (m *merged) takeVersions(all []version, owner int) {
 		// The new owner may lack the order's record, so it knows neither the strategy nor the cause.
 		if old := &m.bookings[i]; !first.Listed && (old.Qty != b.Qty || old.Price != b.Price) {
 			old.Qty, old.Price, old.Fee = b.Qty, b.Price, b.Fee
+			old.FeeEstimated = b.FeeEstimated
 			old.changed = b.changed
 		}
 		return

@@ -119,4 +119,5 @@ func (c *coder) packFill(v *Fill) {
 	c.notional(&v.Fee)
 	binenc.Uint(&c.Codec, &v.Origin)
 	c.name(&v.Cause)
+	c.Bool(&v.FeeEstimated)
 }

@@ -16,7 +16,7 @@ func everyField() *tradelog.History {
 	p := []tradelog.Position{{k, market.Opened(3, 4), n(5), 6}}
 	return &tradelog.History{
 		From: 1, To: 2, Contracts: map[market.Instrument]tradelog.Contract{i: {"USD", 7, 8}}, Opening: p, Closing: p,
-		Fills:       []tradelog.Fill{{k, 9, "o", "e", -10, 11, n(12), tradelog.Inferred, "stop", 13, 14, 15}},
+		Fills:       []tradelog.Fill{{k, 9, "o", "e", -10, 11, n(12), tradelog.Inferred, true, "stop", 13, 14, 15}},
 		Splits:      []tradelog.Split{{k, 16, 17, 18, 19, 1}},
 		Marks:       []tradelog.Mark{{20, i, 21, 22}},
 		Days:        []tradelog.Day{{23, "A1", "s", "USD", n(24), n(25), n(26), n(27), true}},

@@ -5,8 +5,10 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"sync/atomic"
 	"time"
 
+	"github.com/failshut/failshut/internal/util/activity"
 	"github.com/failshut/failshut/market"
 )
 
@@ -21,7 +23,7 @@ type Firm struct {
 	Day      func(wall int64) int64
 	// Amendable is how long after a fill a bust or correction is still booked.
 	Amendable time.Duration
-	// Ask returns the answer of every member.
+	// Ask returns the answer of every member, each from ReadAll. The query consumes their pages.
 	Ask func(Request) []Part
 }
 
@@ -31,24 +33,24 @@ type Part struct {
 	Err   error    // names the member
 }
 
-// maxPart bounds the bytes that a query takes from one member, and so its memory on a node that trades.
-const maxPart = 128 << 20
+// maxRead bounds the bytes that a query takes from all members together, and so its memory on a node that
+// trades. The decoded records take up to four times as much.
+const maxRead = 128 << 20
 
 // ErrTooLarge means that a query would take too much memory.
-var ErrTooLarge = errors.New("the period and the days around it have more than 128 MiB of trade history; " +
-	"select a shorter period or one account")
+var ErrTooLarge = errors.New("the period and the days around it have more than 128 MiB of trade history on all " +
+	"members together, which would take too much of the node's memory; select a shorter period or one account")
 
-// ReadAll collects the pages that read returns.
+// ReadAll collects the pages that read returns. The calls for one Request of a Firm share its limit.
 func ReadAll(q Request, read func(Request) (Page, error)) Part {
 	var part Part
-	size := 0
+	taken := cmp.Or(q.taken, new(atomic.Int64))
 	for {
 		p, err := read(q)
 		if err != nil {
 			return Part{Err: err}
 		}
-		size += len(p.Records)
-		if size > maxPart {
+		if taken.Add(int64(len(p.Records))) > maxRead {
 			return Part{Err: ErrTooLarge}
 		}
 		part.Pages = append(part.Pages, p.Records)
@@ -87,6 +89,7 @@ func (f Firm) Query(q Query) (*History, error) {
 			books.open(m.start.Positions, wanted)
 		}
 		var latest market.Timestamp
+		all = slices.Grow(all, len(m.bookings))
 		for _, b := range m.bookings {
 			latest = max(latest, b.Time)
 			b.counts = latest
@@ -94,6 +97,7 @@ func (f Firm) Query(q Query) (*History, error) {
 				all = append(all, b)
 			}
 		}
+		m.bookings = nil // frees them
 		if len(all) > before || slices.Contains(f.Accounts, name) {
 			h.addActivity(a, m.gaps, wanted)
 		}
@@ -125,11 +129,14 @@ func (f Firm) collect(r Request) *collection {
 	for _, name := range f.Accounts {
 		c.account(name)
 	}
-	for member, part := range f.Ask(r) {
-		if errors.Is(part.Err, ErrTooLarge) {
-			return &collection{tooLarge: true}
-		}
-		for _, page := range part.Pages {
+	r.taken = new(atomic.Int64)
+	parts := f.Ask(r)
+	if r.taken.Load() > maxRead {
+		return &collection{tooLarge: true}
+	}
+	for member, part := range parts {
+		for i, page := range part.Pages {
+			part.Pages[i] = nil // frees it
 			part.Err = cmp.Or(part.Err, c.decode(member, page))
 		}
 		if part.Err != nil {
@@ -141,6 +148,7 @@ func (f Firm) collect(r Request) *collection {
 		if a.end == nil && slices.Contains(f.Accounts, name) || m.start == nil {
 			m.gaps = append(m.gaps, Gap{name, m.known, f.Now + 1, gapOwner})
 		}
+		a.executions = nil // frees the versions that were not booked
 		c.merged[name], c.partial = m, c.partial || m.partial
 	}
 	return c
@@ -226,7 +234,7 @@ func (h *History) addActivity(a *account, gaps []Gap, wanted func(Key) bool) {
 		return cmp.Or(cmp.Compare(x.From, y.From), cmp.Compare(y.To, x.To))
 	})
 	for _, o := range slices.CompactFunc(a.outages, func(x, y *Outage) bool { return x.From == y.From }) {
-		if from, to := max(o.From, h.From), min(o.To, h.To); from < to {
+		if from, to := max(knownFrom(o, gaps), h.From), min(o.To, h.To); from < to {
 			h.Outages = append(h.Outages, Outage{o.Account, from, to, o.Mode, o.Reason})
 		}
 	}
@@ -236,4 +244,16 @@ func (h *History) addActivity(a *account, gaps []Gap, wanted func(Key) bool) {
 			h.Gaps = append(h.Gaps, Gap{g.Account, from, to, g.Reason})
 		}
 	}
+}
+
+// knownFrom returns the time from which an outage is certain. A restored journal has no sign of an owner
+// after its backup, although one may have traded until the takeover.
+func knownFrom(o *Outage, gaps []Gap) market.Timestamp {
+	from := o.From
+	for _, g := range gaps {
+		if o.Reason == activity.NoOwner && g.Reason == gapTakeover && g.From < o.To {
+			from = max(from, g.To)
+		}
+	}
+	return from
 }

@@ -190,6 +190,8 @@ type Request struct {
 	Until   int64          `json:"until"`
 	Account market.Account `json:"account"` // empty for all
 	Next    string         `json:"next"`    // from the previous page
+
+	taken *atomic.Int64 // the bytes that the query has read from all members
 }
 
 // Page is a series of encoded records.

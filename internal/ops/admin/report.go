@@ -29,7 +29,12 @@ func (svc *Service) History(ctx context.Context, r control.HistoryQuery) (api.Hi
 	if err != nil {
 		return api.History{}, false, usageError(err)
 	}
-	h, err := svc.TradeHistory(ctx, q)
+	end, err := svc.beginTradeQuery(ctx)
+	if err != nil {
+		return api.History{}, false, err
+	}
+	defer end()
+	h, err := svc.queryTrades(ctx, q)
 	if err == nil {
 		err = svc.checkSelection(q, h)
 	}
@@ -41,15 +46,16 @@ func (svc *Service) History(ctx context.Context, r control.HistoryQuery) (api.Hi
 		Schema: api.HistorySchema, Node: svc.self(), Zone: days.Zone.String(), Days: days.Between(h.From, h.To),
 		Base: currencies.Base, Rates: currencies.Rates,
 	}
-	if r.Equity {
-		if a.Equity, err = svc.startingEquity(ctx, q, h); err != nil {
-			a.EquityUnknown = err.Error()
-		}
-	}
 	svc.cutOutages(h)
 	rename(h, svc.Aliases())
 	if a.Packed = h.Pack(); len(a.Packed) > control.MaxHistoryBytes/2 {
 		return a, false, usageError(fmt.Errorf("the period has %d fills, too many for one report; select a shorter one", len(h.Fills)))
+	}
+	h.Fills = nil // frees them before a second query
+	if r.Equity {
+		if a.Equity, err = svc.startingEquity(ctx, q, h); err != nil {
+			a.EquityUnknown = err.Error()
+		}
 	}
 	return a, len(h.Gaps) == 0, nil
 }
@@ -168,7 +174,7 @@ func (svc *Service) startingEquity(ctx context.Context, q tradelog.Query, h *tra
 	plan, since := svc.n.Plan(), h
 	currency, _, err := tradereport.Rates(h.Contracts, plan.Risk.Controls.Currencies)
 	if err == nil && (q.To != 0 || q.Strategy != "") {
-		since, err = svc.TradeHistory(ctx, tradelog.Query{From: max(h.From, 1), Account: q.Account})
+		since, err = svc.queryTrades(ctx, tradelog.Query{From: max(h.From, 1), Account: q.Account})
 	}
 	if err != nil {
 		return nil, err

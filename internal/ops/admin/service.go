@@ -30,6 +30,7 @@ type Service struct {
 	metrics http.Handler
 
 	histories  chan struct{} // semaphore for journal reads
+	tradeQuery chan struct{} // holds a value while a trade history is in memory
 	flattening sync.Mutex    // held during a round of a flatten
 	stopping   sync.Map      // *sync.Mutex by strategy, so that concurrent stops add one latch
 	peerAlerts sync.Map      // []Firing by member
@@ -37,7 +38,10 @@ type Service struct {
 
 // New returns the admin service for n.
 func New(n *node.Node, metrics http.Handler) *Service {
-	return &Service{Pause: pause, n: n, started: n.System().Now(), metrics: metrics, histories: make(chan struct{}, historiesAtOnce)}
+	return &Service{
+		Pause: pause, n: n, started: n.System().Now(), metrics: metrics,
+		histories: make(chan struct{}, historiesAtOnce), tradeQuery: make(chan struct{}, 1),
+	}
 }
 
 // pause waits until d has passed or ctx has ended.

@@ -26,7 +26,12 @@ func (svc *Service) StrategyTrades(
 	ctx context.Context, q control.StrategyQuery,
 ) (a api.StrategyTrades, whole bool, err error) {
 	from := market.Timestamp(svc.n.Now().Wall - int64(q.Period))
-	h, err := svc.TradeHistory(ctx, tradelog.Query{From: from, Strategy: q.Strategy})
+	end, err := svc.beginTradeQuery(ctx)
+	if err != nil {
+		return a, false, err
+	}
+	defer end()
+	h, err := svc.queryTrades(ctx, tradelog.Query{From: from, Strategy: q.Strategy})
 	if err != nil {
 		return a, false, err
 	}

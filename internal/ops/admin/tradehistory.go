@@ -20,12 +20,28 @@ const historyPageWait = 5 * time.Second
 // TradeHistory returns the fills and days of a period, from all members. What no reachable member has is a
 // gap in the result, and not an error.
 func (svc *Service) TradeHistory(ctx context.Context, q tradelog.Query) (*tradelog.History, error) {
-	select {
-	case svc.histories <- struct{}{}:
-		defer func() { <-svc.histories }()
-	case <-ctx.Done():
-		return nil, ctx.Err()
+	end, err := svc.beginTradeQuery(ctx)
+	if err != nil {
+		return nil, err
 	}
+	defer end()
+	return svc.queryTrades(ctx, q)
+}
+
+// beginTradeQuery waits until no other request holds a trade history, so that the limit of one query
+// bounds the memory of all.
+func (svc *Service) beginTradeQuery(ctx context.Context) (end func(), err error) {
+	select {
+	case svc.tradeQuery <- struct{}{}:
+		return func() { <-svc.tradeQuery }, nil
+	case <-ctx.Done():
+		return nil, fmt.Errorf("another query of the trade history is running; try again, or ask another member: %w",
+			ctx.Err())
+	}
+}
+
+// queryTrades is TradeHistory for a caller that has called beginTradeQuery.
+func (svc *Service) queryTrades(ctx context.Context, q tradelog.Query) (*tradelog.History, error) {
 	accounts := slices.DeleteFunc(svc.accountsFor(q.Strategy), func(a market.Account) bool {
 		return q.Account != "" && a != q.Account
 	})

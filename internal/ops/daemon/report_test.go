@@ -188,6 +188,22 @@ func TestReportBooksFeesInCoinsWithoutCountingThemAsFills(t *testing.T) {
 	})
 }
 
+func TestReportMarksTheFeesThatTheNodeEstimated(t *testing.T) {
+	withRollout(t, false, threeMembers, func(r *rollout) {
+		for n, asset := range []string{"", "UNTRADED"} {
+			r.Exchange.SetFees(market.Fees{Maker: market.Percent / 10, Taker: market.Percent / 10}, asset)
+			r.manual.Do(r.Cluster, func(c *strategy.Context) { c.Buy(r.b, share) })
+			r.expect(r.b, fmt.Sprint("holds ", n+1))
+		}
+		r.failOver()
+		got := r.reportOf(r.owner(), "strategy=manual")
+		expectRows(t, got.columns("origin", "note"), "venue", "venue estimated fee")
+		if !strings.Contains(got.text, "estimated for 1 fill") {
+			t.Errorf("the summary does not mark the fee:\n%s", got.text)
+		}
+	})
+}
+
 func TestReportFollowsRenamedAndRemovedStrategies(t *testing.T) {
 	withRollout(t, false, []string{n1}, func(r *rollout) {
 		r.deploy(announced, n1)

@@ -53,6 +53,7 @@ type Report struct {
 	Causes               []Cause         // those with fills, by name
 	Slippage             Slippage
 	Estimated            uint64 // fills whose price the venue did not confirm
+	EstimatedFees        uint64 // fills whose fee it did not confirm
 }
 
 // Cause holds the figures of the fills with one cause.
@@ -290,6 +291,9 @@ func (m *measurement) fill(f *tradelog.Fill) {
 	m.tracker.Mark(f.Time, n, last) // the fill enters equity
 	if f.Estimated() {
 		m.Estimated++
+	}
+	if f.FeeEstimated {
+		m.EstimatedFees++
 	}
 	if !isFee {
 		m.addCause(in, t)
