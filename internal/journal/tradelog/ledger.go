@@ -16,9 +16,16 @@ type ledger struct {
 	contracts map[market.Instrument]Contract
 	positions map[Key]*holding
 	marks     map[market.Instrument]Mark
+	traded    map[market.Instrument]lastTrade
 	begun     bool             // the period has
 	day       market.Timestamp // the start of the current trading day
 	err       error
+}
+
+// lastTrade is the latest fill in an instrument, of any position.
+type lastTrade struct {
+	at    market.Timestamp
+	price market.Price
 }
 
 type holding struct {
@@ -34,6 +41,7 @@ type holding struct {
 func newLedger(h *History, dayOf func(int64) int64, contracts map[market.Instrument]Contract) *ledger {
 	return &ledger{
 		h: h, dayOf: dayOf, contracts: contracts, positions: map[Key]*holding{}, marks: map[market.Instrument]Mark{},
+		traded: map[market.Instrument]lastTrade{},
 	}
 }
 
@@ -133,7 +141,7 @@ func (l *ledger) book(b booking) {
 		l.value(p)
 		l.check(p.Inventory.Restate(s.Qty - p.Inventory.Qty()))
 		p.Price = market.Price(float64(p.Price) * float64(s.OldShares) / float64(max(1, s.NewShares)))
-		p.priced = b.counts
+		p.priced = b.counts + 1 // a fill of the same time may have the old price
 		if l.begun {
 			s.Fills = len(l.h.Fills)
 			l.h.Splits = append(l.h.Splits, *s)
@@ -143,6 +151,9 @@ func (l *ledger) book(b booking) {
 	l.check(p.Inventory.Take(b.Price, b.Qty))
 	p.Fees = l.must(p.Fees.Add(b.Fee))
 	p.Price, p.priced = b.Price, b.counts
+	if b.Origin != Adjusted { // its price may be long past
+		l.traded[b.Instrument] = lastTrade{b.counts, b.Price}
+	}
 	p.estimated = p.estimated || b.Estimated()
 	if l.begun {
 		l.h.Fills = append(l.h.Fills, *b.Fill)
@@ -151,6 +162,10 @@ func (l *ledger) book(b booking) {
 
 // value updates the price of p, and returns its unrealised PnL.
 func (l *ledger) value(p *holding) market.Notional {
+	if t, ok := l.traded[p.Instrument]; ok && t.at >= p.priced {
+		p.Price = t.price
+		p.priced = t.at
+	}
 	if m := l.marks[p.Instrument]; m.Time > p.priced {
 		p.Price, p.priced = m.Long, m.Time
 		if p.Inventory.Qty() < 0 {

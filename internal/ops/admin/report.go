@@ -74,7 +74,7 @@ func (svc *Service) historyQuery(r control.HistoryQuery, days tradereport.FirmDa
 	case q.From > now:
 		return q, fmt.Errorf("--from %s is in the future; the node's time is %s", format(q.From), format(now))
 	case q.To != 0 && q.From >= q.To:
-		return q, fmt.Errorf("--from %s must be before --until %s", format(q.From), format(q.To))
+		return q, fmt.Errorf("--from %s must be before --until %s, which is not included", format(q.From), format(q.To))
 	}
 	return q, nil
 }

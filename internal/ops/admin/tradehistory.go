@@ -87,7 +87,7 @@ func (svc *Service) historyPage(ctx context.Context, id string, r tradelog.Reque
 		case p.Code == codeTooOld:
 			return page, fmt.Errorf("node %s runs an older release, which keeps no trade history", id)
 		case errCall != nil:
-			return page, &p
+			return page, errors.New(p.Message)
 		}
 		page, err = node.ParseHistoryPage(response)
 	}
