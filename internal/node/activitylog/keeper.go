@@ -27,6 +27,8 @@ const (
 
 	markEvery  = market.Timestamp(time.Minute)
 	writeEvery = market.Timestamp(time.Second) // at most, however often the gate changes
+	// outageLag keeps the journal's length of an outage that lasts within one part in so many.
+	outageLag = 10
 	// pausedAfter is the time between two observations above which the process must have been paused.
 	pausedAfter = market.Timestamp(5 * time.Second)
 )
@@ -126,7 +128,8 @@ func (k *Keeper) Observe(o Observation) {
 	}
 	t.follow(o)
 	since := max(o.At-t.mark, t.mark-o.At) // the clock may have been set back
-	if k.Queue.Len() == 0 && (since >= markEvery || since >= writeEvery && (t.changed || k.lapses.due())) {
+	outdated := t.changed || k.lapses.due() || t.lasts && since*outageLag >= o.At-t.lastOutage.From
+	if k.Queue.Len() == 0 && (since >= markEvery || since >= writeEvery && outdated) {
 		k.Queue.Push(&commit.Batch{Changes: t.changes(o.At, k.lapses.take())})
 	}
 }

@@ -134,3 +134,14 @@ func TestLapseOnEveryTickIsCountedInFewEntries(t *testing.T) {
 		t.Errorf("%d entries and %d writes for %d lapses", len(lapses), a.writes, a.lapses)
 	}
 }
+
+func TestJournalFollowsAnOutageThatLasts(t *testing.T) {
+	a := newAccount()
+	a.run(10, risk.Open, "")
+	a.run(5, risk.Closed, risk.CodeTripped)
+	a.expect(t, outage(10, 14, risk.Closed, risk.CodeTripped))
+	a.run(3600, risk.Closed, risk.CodeTripped)
+	if a.writes > 110 {
+		t.Errorf("%d writes in an hour, want about 50 in the first ten minutes and then one a minute", a.writes)
+	}
+}
