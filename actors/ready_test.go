@@ -108,7 +108,8 @@ func (f failsAndStops) Stopping(*actors.Context[int], actors.Reason) error {
 	return nil
 }
 
-// A supervisor opens a child again when it sees that Starting has returned, which can be after a crash.
+// A supervisor opens a child again when it sees that Starting has returned, which can be after a
+// crash.
 func TestMailboxOfFailedActorIsNotOpenedAgain(t *testing.T) {
 	s := readySystem(t, true)
 	life, err := s.Begin(actors.StartOptions{Name: "a"})

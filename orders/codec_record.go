@@ -23,8 +23,8 @@ const (
 )
 
 // Record versions. Version 2 adds the tags from tagMissed on, version 3 those from tagChangeStop on
-// and the flags in the order type, version 4 those from tagStop on, and version 5 those from tagDated on.
-// Older tags have the same layout in all versions.
+// and the flags in the order type, version 4 those from tagStop on, and version 5 those from
+// tagDated on. Older tags have the same layout in all versions.
 const (
 	recordVersion       = 5
 	plainRecordVersion  = 4 // written for every other tag, so that older standbys can read it

@@ -318,8 +318,8 @@ func (s *stateCoder) sinceVersion8(m *Machine) {
 	}
 }
 
-// sinceVersion10 covers the attributions of orders, and the times and fee sources of executions. A page
-// has its own.
+// sinceVersion10 covers the attributions of orders, and the times and fee sources of executions. A
+// page has its own.
 func (s *stateCoder) sinceVersion10(m *Machine) {
 	for _, o := range m.orders {
 		s.attribution(&o.attribution)

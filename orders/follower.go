@@ -22,8 +22,8 @@ type follower struct {
 	activity map[market.Account]map[string][]byte // the entries of activity.Owner as last seen
 }
 
-// Follow returns the source of the trade history. options is as for [NewCheckpoint]. Follow is runtime
-// plumbing.
+// Follow returns the source of the trade history. options is as for [NewCheckpoint]. Follow is
+// runtime plumbing.
 func Follow(options func(market.Account) Options) tradelog.Source {
 	return &follower{NewCheckpoint(options), map[market.Account]map[string][]byte{}}
 }

@@ -300,8 +300,10 @@ func TestHistoryClosesEachDayThroughAdjustmentsSplitsAndRestarts(t *testing.T) {
 	f.pass(time.Hour)
 	m.restart()
 	f.pass(historyDay)
-	m.write(adjusted{Adjustment{Key: "b", Instrument: historyStock, NewShares: 2, OldShares: 1, By: "ann", Why: "split"},
-		"10000019999999AB", ""})
+	m.write(adjusted{
+		Adjustment{Key: "b", Instrument: historyStock, NewShares: 2, OldShares: 1, By: "ann", Why: "split"},
+		"10000019999999AB", "",
+	})
 	m.fill(-10, 55)
 	f.price = 56e9
 	f.pass(time.Hour)
@@ -363,10 +365,14 @@ func TestHistoryBridgesATakeoverWithoutACopy(t *testing.T) {
 
 	// Another 4 were bought that neither journal has.
 	f.owner, a.down = b, true
-	lot := Lot{ID: "20000010000000AA", Strategy: "s1", Instrument: historyStock, Side: market.Buy,
-		Qty: 6 * market.Unit, Price: 100e9}
-	offset := Lot{ID: "20000010000000AB", Instrument: historyStock, Side: market.Sell,
-		Qty: 2 * market.Unit, Price: 100e9}
+	lot := Lot{
+		ID: "20000010000000AA", Strategy: "s1", Instrument: historyStock, Side: market.Buy,
+		Qty: 6 * market.Unit, Price: 100e9,
+	}
+	offset := Lot{
+		ID: "20000010000000AB", Instrument: historyStock, Side: market.Sell,
+		Qty: 2 * market.Unit, Price: 100e9,
+	}
 	b.write(Crash{}, TakeOver{7}, takeoverOnce{}, replayed, Inherit{[]Lot{lot, offset}})
 	b.fill(-7, 101)
 	f.pass(time.Hour)

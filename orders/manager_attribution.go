@@ -47,8 +47,8 @@ func (m *Manager) protects(in *risk.Intent) bool {
 
 func (o *order) isAttributed() bool { return o.attribution.Cause != attribution.Unknown }
 
-// level returns the price at which an order waits at the venue for the market, or 0 if it was to trade at
-// once. Its slippage counts from there, because its quote dates from when it was placed.
+// level returns the price at which an order waits at the venue for the market, or 0 if it was to
+// trade at once. Its slippage counts from there, because its quote dates from when it was placed.
 func (o *order) level() market.Price {
 	if o.Type == market.Stop || immediate(o.TIF) {
 		return o.stopPrice(false)

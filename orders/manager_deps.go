@@ -89,8 +89,8 @@ type Deps struct {
 	// entry of a bracket then cannot reuse an idempotency key. It must not block.
 	MixedBuilds func() bool
 	// OlderMembers, if not nil, reports whether a member of the cluster cannot read records with the time
-	// of an execution or the attribution of an order. Both are then dropped. It is runtime plumbing and
-	// must not block.
+	// of an execution or the attribution of an order. Both are then dropped. It is runtime plumbing
+	// and must not block.
 	OlderMembers func() bool
 	// MayCancel, if not nil, reports whether a cancel of the order may be sent now. The empty ID stands for a
 	// mass cancel. The Manager retries a cancel that it forbids. It must not block.
@@ -149,8 +149,8 @@ type Deps struct {
 	// Quote, if not nil, returns the last best prices of an instrument, however old, with 0 for an empty
 	// side. ok is false unless the feed is live and trading is continuous. It must not block.
 	Quote func(market.Instrument) (bid, ask market.Price, ok bool)
-	// DecisionQuote, if not nil, is like Quote, but serves only to journal a quote with an order whose
-	// request has none. It is runtime plumbing.
+	// DecisionQuote, if not nil, is like Quote, but serves only to journal a quote with an order
+	// whose request has none. It is runtime plumbing.
 	DecisionQuote func(market.Instrument) (bid, ask market.Price, ok bool)
 
 	// Admit, if not nil, returns why the venue session could not send an order now, or "". The order is

@@ -39,8 +39,8 @@ type AccountStatus struct {
 	Unknown int    // orders in an unknown state at the last reconciliation
 	Mode    Mode   // effective mode when the snapshot was taken
 	Why     []Reason
-	// VacantSince is when the account's latest [Vacancy] began, or 0 if that is not known or a planned
-	// move has followed. It is runtime plumbing.
+	// VacantSince is when the account's latest [Vacancy] began, or 0 if that is not known or a
+	// planned move has followed. It is runtime plumbing.
 	VacantSince market.Timestamp `json:"-"`
 }
 

@@ -72,7 +72,8 @@ func (s *runState) inThisSession(q *seenQuote) bool {
 	return !s.wallOf(q.instant).Time().Before(since)
 }
 
-// exitAttribution returns the attribution of an order of a bracket. Only its stop-loss trades at any price.
+// exitAttribution returns the attribution of an order of a bracket. Only its stop-loss trades at
+// any price.
 func (s *runState) exitAttribution(in *risk.Intent) attribution.Order {
 	q := s.quoteSeen(in.Instrument)
 	a := attribution.Order{Cause: attribution.TakeProfit, Bid: q.bid, Ask: q.ask}
@@ -82,8 +83,8 @@ func (s *runState) exitAttribution(in *risk.Intent) attribution.Order {
 	return a
 }
 
-// recordLapse passes a request that has ended without its trade to Events.RecordLapse, unless an earlier
-// run has handled the event.
+// recordLapse passes a request that has ended without its trade to Events.RecordLapse, unless an
+// earlier run has handled the event.
 func (s *runState) recordLapse(i market.Instrument, side market.Side, qty market.Qty, reason string) {
 	if f := s.cfg.Events.RecordLapse; f != nil && !s.startup.rebuilding() && !s.repeating() {
 		f(activity.Lapse{

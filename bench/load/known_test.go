@@ -65,30 +65,36 @@ func TestKnownWorkloads(t *testing.T) {
 		overloaded bool
 	}{
 		"steady": {
-			load.Steady, 10 * us, load.Plan{Rate: 1000, Warmup: 100 * ms, Duration: time.Second},
+			load.Steady, 10 * us,
+			load.Plan{Rate: 1000, Warmup: 100 * ms, Duration: time.Second},
 			1000, 10 * us, 10 * us, false,
 		},
 		// Message n is due at n µs and handled at 15n + 1 µs: the run lasts 15 times as long.
 		"steady beyond capacity": {
-			load.Steady, 15 * us, load.Plan{Rate: 1e6, Duration: 10 * ms},
+			load.Steady, 15 * us,
+			load.Plan{Rate: 1e6, Duration: 10 * ms},
 			1e6 / 15, 70 * ms, 140 * ms, true,
 		},
 		"steady with a backlog from the warm-up": {
-			load.Steady, 15 * us, load.Plan{Rate: 1e6, Warmup: 5 * ms, Duration: 5 * ms},
+			load.Steady, 15 * us,
+			load.Plan{Rate: 1e6, Warmup: 5 * ms, Duration: 5 * ms},
 			1e6 / 15, 105 * ms, 140 * ms, true,
 		},
 		// Bursts are due at 100 to 400 ms.
 		"bursts without a warm-up": {
-			load.Steady, us, load.Plan{Rate: 1000, Burst: 100, Duration: 500 * ms},
+			load.Steady, us,
+			load.Plan{Rate: 1000, Burst: 100, Duration: 500 * ms},
 			800, 50 * us, 100 * us, false,
 		},
 		"round trips that outlast the run": {
-			load.PingPong, 4 * ms, load.Plan{Duration: 10 * ms},
+			load.PingPong, 4 * ms,
+			load.Plan{Duration: 10 * ms},
 			250, 8 * ms, 8 * ms, false,
 		},
 		// A data message follows each cancel, so cancel n is due at 10n ms and handled at 40n ms.
 		"cancels that outlast the run": {
-			load.CancelLane, 20 * ms, load.Plan{Duration: 100 * ms},
+			load.CancelLane, 20 * ms,
+			load.Plan{Duration: 100 * ms},
 			25, 150 * ms, 270 * ms, false,
 		},
 		"throughput": {load.Throughput, 10 * us, load.Plan{Senders: 1, Duration: 640 * ms}, 1e5, 0, 0, false},

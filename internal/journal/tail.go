@@ -60,8 +60,8 @@ func (l *Log) earlierCheckpoint(upTo LSN, latest Checkpoint) Checkpoint {
 	return *chosen
 }
 
-// Records yields the durable records that it has not yielded yet. Each Body is valid only until the next
-// iteration. After an error or a break, the Tail must be discarded.
+// Records yields the durable records that it has not yielded yet. Each Body is valid only until the
+// next iteration. After an error or a break, the Tail must be discarded.
 func (t *Tail) Records() iter.Seq2[Record, error] {
 	return func(yield func(Record, error) bool) {
 		if c := t.checkpoint; c.Close > 0 {

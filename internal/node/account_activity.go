@@ -8,8 +8,8 @@ import (
 	"github.com/failshut/failshut/risk"
 )
 
-// observeActivity passes the state of each account to its Keeper. The lease holder calls it after it has
-// published a status.
+// observeActivity passes the state of each account to its Keeper. The lease holder calls it after
+// it has published a status.
 func (n *Node) observeActivity(now risk.Reading) {
 	if n.env.NoCommits {
 		return

@@ -42,7 +42,8 @@ func (n *Node) newTradeHistory() *tradeHistory {
 	return &tradeHistory{store, make(chan struct{}, 1)}
 }
 
-// TradingDay returns the start of the firm's trading day that contains a time, both in Unix nanoseconds.
+// TradingDay returns the start of the firm's trading day that contains a time, both in Unix
+// nanoseconds.
 func (n *Node) TradingDay(wall int64) int64 {
 	if day := n.plan.Risk.Controls.Day; day != nil {
 		return day(wall)

@@ -42,7 +42,8 @@ func (s *seesaw) OnTimer(c *strategy.Context, _ strategy.Timer) error {
 
 const shortDay = 5 * time.Second
 
-// seesawFleet returns a fleet with fees, short days and a journal that keeps almost nothing. configure may be nil.
+// seesawFleet returns a fleet with fees, short days and a journal that keeps almost nothing.
+// configure may be nil.
 func seesawFleet(t *testing.T, configure func(*node.Env)) (*fleet, *atomic.Bool) {
 	trading := new(atomic.Bool)
 	trading.Store(true)
@@ -83,7 +84,8 @@ func (w *fleet) tradeHistory(id string, q tradelog.Query) *tradelog.History {
 	return h
 }
 
-// wantWholeHistory compares the history that a member returns with the owner's books and the exchanges' ledgers.
+// wantWholeHistory compares the history that a member returns with the owner's books and the
+// exchanges' ledgers.
 func (w *fleet) wantWholeHistory(id string) *tradelog.History {
 	w.t.Helper()
 	h := w.tradeHistory(id, tradelog.Query{})

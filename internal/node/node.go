@@ -88,8 +88,8 @@ type Env struct {
 	FeedConditions FeedConditions
 	// RetryFeed asks the live feeds to end their quarantine. It is nil in backtests.
 	RetryFeed func() error
-	// Reload, if set, lets the node shut down by itself to get a new plan. It is called as that shutdown
-	// begins, and must not block. The caller then starts another node on the same data.
+	// Reload, if set, lets the node shut down by itself to get a new plan. It is called as that
+	// shutdown begins, and must not block. The caller then starts another node on the same data.
 	Reload func()
 	// Strategy and Orders, if set, wrap each strategy's actor and order router. Tests use them to
 	// inject faults.

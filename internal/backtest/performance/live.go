@@ -18,8 +18,8 @@ func (t *Tracker) Open(instrument int, strategy string, qty market.Qty, entry, p
 	trip.entry.add(qty, entry)
 }
 
-// Pass records that time has passed without a new price, so that a day without any still counts. It does
-// nothing before the first mark.
+// Pass records that time has passed without a new price, so that a day without any still counts. It
+// does nothing before the first mark.
 func (t *Tracker) Pass(at market.Timestamp) {
 	if t.started && at > t.now {
 		t.sample()

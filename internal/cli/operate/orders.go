@@ -82,7 +82,9 @@ func ordersCommand(env *command.Env) *cobra.Command {
 				return err
 			}
 			if len(args) == 0 || args[0] == "list" {
-				return getFirst(cmd.Context(), env, f.clientFlags, firmPaths("/api/v1/orders", q, f.local || f.account != ""), response{schema: ordersSchema, view: command.OrderList})
+				return getFirst(cmd.Context(), env, f.clientFlags,
+					firmPaths("/api/v1/orders", q, f.local || f.account != ""),
+					response{schema: ordersSchema, view: command.OrderList})
 			}
 			for _, name := range listOnlyFlags {
 				if cmd.Flags().Changed(name) {

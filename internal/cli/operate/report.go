@@ -39,13 +39,16 @@ func reportCommand(env *command.Env) *cobra.Command {
 	flags, o := cmd.Flags(), &f.options
 	flags.StringVar(&o.Account, "account", "", "report only this account")
 	flags.StringVar(&o.Strategy, "strategy", "", "report only this strategy or trader")
-	flags.StringVar(&f.from, "from", "", "start with this trading date or time in the firm's zone, or with today (default: the start of the history)")
+	flags.StringVar(&f.from, "from", "", "start with this trading date or time in the firm's zone, or with today "+
+		"(default: the start of the history)")
 	flags.StringVar(&f.until, "until", "", "stop before this date or time (default: now)")
-	flags.StringVar(&f.cash, "cash", "", "starting equity, on which returns are based (default: the accounts' equity less the PnL since the start)")
+	flags.StringVar(&f.cash, "cash", "", "starting equity, on which returns are based (default: the accounts' "+
+		"equity less the PnL since the start)")
 	flags.StringVar(&o.Report, "report", "", "write an HTML report with charts to this file")
 	flags.StringVar(&o.Trades, "trades", "", "write every fill to this file as CSV")
 	flags.StringVar(&o.EquityFile, "equity", "", "write the equity at the end of each day to this file as CSV")
-	flags.StringVar(&o.PeriodsPerYear, "periods-per-year", "", "days with data in a year, for all annualised figures (default: 252 or 365 if the period fits one, or else the observed number)")
+	flags.StringVar(&o.PeriodsPerYear, "periods-per-year", "", "days with data in a year, for all annualised "+
+		"figures (default: 252 or 365 if the period fits one, or else the observed number)")
 	return cmd
 }
 
@@ -77,8 +80,8 @@ func runReport(ctx context.Context, env *command.Env, f *reportFlags) error {
 	return command.ExitAfterOutput(command.ExitPartial, "the history has gaps in this period; see the output for details")
 }
 
-// periodLimit converts the value of a flag to the form of control.HistoryQuery. Only the node knows the
-// firm's zone and days.
+// periodLimit converts the value of a flag to the form of control.HistoryQuery. Only the node knows
+// the firm's zone and days.
 func periodLimit(flag, text string) (string, error) {
 	if text == "" || text == tradereport.Today {
 		return text, nil
@@ -108,7 +111,8 @@ func fetchHistory(ctx context.Context, env *command.Env, f clientFlags, path str
 		return nil, command.WithExit(command.ExitUnreachable, f.withAddrHint(err))
 	case status >= http.StatusBadRequest && bytes.Contains(body, []byte(`"no such endpoint`)):
 		return nil, command.WithExit(command.ExitPrecondition,
-			errors.New("the node runs an older release, which keeps no trade history; upgrade it, or select an upgraded member with --addr"))
+			errors.New("the node runs an older release, which keeps no trade history; upgrade it, or select an "+
+				"upgraded member with --addr"))
 	}
 	var h api.History
 	if err := json.Unmarshal(body, &h); err == nil && h.Schema == api.HistorySchema {

@@ -74,10 +74,15 @@ func openError(ctx context.Context, f *config.File, err error) error {
 	case errors.Is(err, backup.ErrUnfinished), errors.Is(err, node.ErrLostData):
 		return command.WithExit(command.ExitPrecondition, err)
 	case errors.Is(err, cluster.ErrNotFounded) && f.Shared():
-		return command.WithExit(command.ExitPrecondition, fmt.Errorf("%w; a new node needs the directory that `failshut cluster new` wrote for it, or `failshut cluster init --join`; a member that has run before must be replaced under a new ID", err))
+		return command.WithExit(command.ExitPrecondition, fmt.Errorf("%w; a new node needs the directory that "+
+			"`failshut cluster new` wrote for it, or `failshut cluster init --join`; a member that has run before "+
+			"must be replaced under a new ID", err))
 	case errors.Is(err, cluster.ErrNotFounded):
-		return command.WithExit(command.ExitPrecondition, fmt.Errorf("%w; for a new node, run `failshut cluster init --config %s` first; if this node has traded before, see docs/operations/restore.md instead", err, f.Name))
-	case errors.Is(err, cluster.ErrIdentity), errors.Is(err, cluster.ErrConfig), errors.Is(err, nodeplan.ErrKind), errors.Is(err, control.ErrCertFiles):
+		return command.WithExit(command.ExitPrecondition, fmt.Errorf("%w; for a new node, run "+
+			"`failshut cluster init --config %s` first; if this node has traded before, see "+
+			"docs/operations/restore.md instead", err, f.Name))
+	case errors.Is(err, cluster.ErrIdentity), errors.Is(err, cluster.ErrConfig), errors.Is(err, nodeplan.ErrKind),
+		errors.Is(err, control.ErrCertFiles):
 		return command.WithExit(command.ExitConfig, err)
 	}
 	return startupError(err)

@@ -17,8 +17,8 @@ import (
 //	"FST" · u8 version · u32 CRC32C of the rest · u32 length of the records ·
 //	u64 LSN · i64 wall · i64 clock · records
 //
-// A record is its kind, then its account and its fields, each with a length. Fixed integers are little
-// endian, and all others are varints.
+// A record is its kind, then its account and its fields, each with a length. Fixed integers are
+// little endian, and all others are varints.
 const (
 	frameVersion = 1
 	frameHeader  = 36

@@ -20,7 +20,8 @@ func sampleRecords() (all []Record, encoded []byte) {
 		&withPosition, &head{books, true}, &Mark{1, key.Instrument, 2, 3}, &listing{Contract{"USD", 1, 2}, key.Instrument},
 		&Execution{
 			Fill{key, 1, "o", "x", -2, 3, market.NotionalFromWords(-1, 4), Inferred, true, "stop", 5, 6, 7},
-			Point{1, 4}, 9, true,
+			Point{1, 4},
+			9, true,
 		},
 		&Restatement{Split{key, 1, 2, 3, 4, 0}, Point{5, 6}},
 		&Lapse{key, 1, market.Sell, 2, "why", 3}, &Outage{"A1", 1, 2, "m", "r"},

@@ -19,7 +19,8 @@ const (
 
 // Source replays the accounts of a journal. Package orders implements it.
 type Source interface {
-	// Fold applies the next record of a journal.Tail. If emit is not nil, it receives what the record changed.
+	// Fold applies the next record of a journal.Tail. If emit is not nil, it receives what the
+	// record changed.
 	Fold(r journal.Record, emit func(Record)) error
 	// List emits all that the accounts retain.
 	List(at market.Timestamp, emit func(Record))
@@ -46,7 +47,8 @@ type deriver struct {
 	sampled int64
 }
 
-// newDeriver continues the history in the directory. If skip is set, it starts at the latest checkpoint.
+// newDeriver continues the history in the directory. If skip is set, it starts at the latest
+// checkpoint.
 func newDeriver(c *Config, log *journal.Log, skip bool) (*deriver, error) {
 	dir := directory{c.FS, c.Dir}
 	if err := dir.probe(); err != nil { // spares a replay for as long as the disk fails
@@ -98,8 +100,8 @@ func (d *deriver) recover(names []string) {
 	}
 }
 
-// follow derives the records that have become durable, and calls progress for each. It does not return
-// the writer's error.
+// follow derives the records that have become durable, and calls progress for each. It does not
+// return the writer's error.
 func (d *deriver) follow(ctx context.Context, progress func()) error {
 	for r, err := range d.tail.Records() {
 		if err != nil {
@@ -141,8 +143,8 @@ func (d *deriver) derive(r journal.Record) error {
 	return nil
 }
 
-// advance moves the history's clock. At the first call, and then once a day, it starts a file at which a
-// query can begin. live says that no durable record is unread.
+// advance moves the history's clock. At the first call, and then once a day, it starts a file at
+// which a query can begin. live says that no durable record is unread.
 func (d *deriver) advance(now int64, live bool) {
 	d.w.at.clock = now
 	day := max(1, now/booksEvery)

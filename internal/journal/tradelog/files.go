@@ -161,8 +161,8 @@ func (w *writer) flush() {
 	w.stored = w.at
 }
 
-// create starts a file. It first syncs the last one, so that a power loss can only shorten the history,
-// which the journal then completes.
+// create starts a file. It first syncs the last one, so that a power loss can only shorten the
+// history, which the journal then completes.
 func (w *writer) create(ext string) {
 	if w.err == nil && w.name != "" {
 		w.err = w.dir.with(w.dir.fs.Open, w.name, journal.File.Sync)

@@ -29,8 +29,8 @@ type History struct {
 	Outages []Outage // cut to the period
 	Gaps    []Gap    // cut to the period
 
-	// Unreachable gives the reason for each member that did not answer. It causes a Gap only where the
-	// other members lack its part.
+	// Unreachable gives the reason for each member that did not answer. It causes a Gap only where
+	// the other members lack its part.
 	Unreachable []string
 }
 

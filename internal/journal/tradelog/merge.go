@@ -145,7 +145,8 @@ func (a *account) merge(since, now market.Timestamp) *merged {
 	return m
 }
 
-// takeVersions books the execution at one Point. The owner's latest version decides, or else the latest of all.
+// takeVersions books the execution at one Point. The owner's latest version decides, or else the
+// latest of all.
 func (m *merged) takeVersions(all []version, owner int) {
 	last := all[len(all)-1]
 	for _, v := range all {
@@ -158,7 +159,8 @@ func (m *merged) takeVersions(all []version, owner int) {
 	b := booking{Fill: &last.Fill, was: first.Qty}
 	b.changed = all[slices.IndexFunc(all, func(v version) bool { return v.Qty == last.Qty })].At
 	if last.Point.compare(m.start.Point) <= 0 {
-		// The Books include the fill, but not a later change of it. A standby may book the same version late.
+		// The Books include the fill, but not a later change of it. A standby may book the same
+		// version late.
 		amends := func(v version) bool {
 			return v.At > m.start.At && !v.Listed && (first.At > m.start.At || v.Fill != first.Fill)
 		}

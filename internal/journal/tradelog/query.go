@@ -12,8 +12,8 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// skew bounds how much later than its own time a fill is booked on any member's clock, for choosing the
-// Books at which a query starts.
+// skew bounds how much later than its own time a fill is booked on any member's clock, for choosing
+// the Books at which a query starts.
 const skew = market.Timestamp(time.Minute)
 
 // Firm is what a query needs of a cluster.
@@ -33,8 +33,8 @@ type Part struct {
 	Err   error    // names the member
 }
 
-// maxRead bounds the bytes that a query takes from all members together, and so its memory on a node that
-// trades. The decoded records take up to four times as much.
+// maxRead bounds the bytes that a query takes from all members together, and so its memory on a
+// node that trades. The decoded records take up to four times as much.
 const maxRead = 128 << 20
 
 // ErrTooLarge means that a query would take too much memory.
@@ -246,8 +246,8 @@ func (h *History) addActivity(a *account, gaps []Gap, wanted func(Key) bool) {
 	}
 }
 
-// knownFrom returns the time from which an outage is certain. A restored journal has no sign of an owner
-// after its backup, although one may have traded until the takeover.
+// knownFrom returns the time from which an outage is certain. A restored journal has no sign of an
+// owner after its backup, although one may have traded until the takeover.
 func knownFrom(o *Outage, gaps []Gap) market.Timestamp {
 	from := o.From
 	for _, g := range gaps {

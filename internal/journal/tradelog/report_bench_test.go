@@ -42,8 +42,8 @@ func benchMinute(n int) time.Time { return time.Date(2024, time.January, 1, 0, n
 
 func benchPrice(n int) market.Price { return market.Price(10_000+n*7%101) * 1e7 }
 
-// BenchmarkReport runs `failshut report` from a member's files to the HTML report and the trades file,
-// and `failshut backtest` with the same outputs and as many fills.
+// BenchmarkReport runs `failshut report` from a member's files to the HTML report and the trades
+// file, and `failshut backtest` with the same outputs and as many fills.
 func BenchmarkReport(b *testing.B) {
 	for _, run := range []struct {
 		name string

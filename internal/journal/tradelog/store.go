@@ -49,8 +49,8 @@ type Config struct {
 	Prices func(market.Instrument) (long, short market.Price)
 }
 
-// Store is one member's part of the history. It is safe for concurrent use, but calls of Step must not
-// overlap.
+// Store is one member's part of the history. It is safe for concurrent use, but calls of Step must
+// not overlap.
 type Store struct {
 	config Config
 
@@ -79,7 +79,8 @@ func NewStore(c Config) *Store {
 }
 
 // Step adds what log has made durable to the history. It blocks on the disk. After a failure it does
-// nothing for a while, and then continues from what the files have. A ctx that has ended marks the last step.
+// nothing for a while, and then continues from what the files have. A ctx that has ended marks the
+// last step.
 func (s *Store) Step(ctx context.Context, log *journal.Log) {
 	s.beats.Add(1)
 	s.busy.Store(true)

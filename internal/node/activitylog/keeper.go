@@ -1,9 +1,9 @@
 // Package activitylog journals an account's lapsed requests and its time without trading, as package
 // activity defines them.
 //
-// A process that dies can write nothing, so the next owner writes that outage. It begins at the previous
-// owner's last lease if the cluster knows that, and otherwise at the last mark, which a running account
-// journals once a minute.
+// A process that dies can write nothing, so the next owner writes that outage. It begins at the
+// previous owner's last lease if the cluster knows that, and otherwise at the last mark, which a
+// running account journals once a minute.
 //
 // Nothing waits for these entries. The order manager takes them at its next tick.
 package activitylog
@@ -43,7 +43,8 @@ type Observation struct {
 	LastLease  market.Timestamp // of the previous owner, or 0
 }
 
-// Keeper journals the activity of one account. It is safe for concurrent use, and its methods do not block.
+// Keeper journals the activity of one account. It is safe for concurrent use, and its methods do
+// not block.
 type Keeper struct {
 	// Queue belongs in the order manager's Deps.Commits.
 	Queue *commit.Queue

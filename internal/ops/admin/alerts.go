@@ -83,7 +83,8 @@ func (svc *Service) allAlerts() []memberAlert {
 		if !svc.n.Responds(id) {
 			since := cmp.Or(svc.n.LastSeen(id), market.StampOf(svc.started))
 			f := api.Firing{
-				Node: id, Name: "NodeDown", Severity: "ticket", Summary: "Node " + id + " does not respond, so its alerts are unknown", Since: since.String(),
+				Node: id, Name: "NodeDown", Severity: "ticket", Summary: "Node " + id + " does not respond, so its " +
+					"alerts are unknown", Since: since.String(),
 			}
 			out = append(out, memberAlert{Firing: f})
 		} else if alerts, known := svc.peerAlerts.Load(id); known {

@@ -113,7 +113,8 @@ func checkMember(operation, id, addr string) error {
 // have orders at the venue, unless a successor can take them over.
 func (svc *Service) RemoveMember(ctx context.Context, r control.LeaveRequest) (api.MemberChange, error) {
 	if owned := svc.n.Risk.Owned(r.ID); len(owned) > 0 && svc.n.Risk.Successor(r.ID) == r.ID {
-		return api.MemberChange{}, control.Precondition("OWNS_ACCOUNTS", "cannot remove node %s while it owns the accounts %v; drain it, or use `failshut cluster replace`", r.ID, owned)
+		return api.MemberChange{}, control.Precondition("OWNS_ACCOUNTS", "cannot remove node %s while it owns the "+
+			"accounts %v; drain it, or use `failshut cluster replace`", r.ID, owned)
 	}
 	return svc.change(r.ID, noRole, r.Expect, func(m *cluster.Node, seen uint64) error { return m.Remove(ctx, r.ID, seen) },
 		func(l *link.Link, leader string) (link.Step, error) {
@@ -122,20 +123,24 @@ func (svc *Service) RemoveMember(ctx context.Context, r control.LeaveRequest) (a
 }
 
 // change applies a membership change if this node is the leader, and otherwise forwards it.
-func (svc *Service) change(id, role, expect string, here func(*cluster.Node, uint64) error, there func(*link.Link, string) (link.Step, error)) (api.MemberChange, error) {
+func (svc *Service) change(id, role, expect string, here func(*cluster.Node, uint64) error,
+	there func(*link.Link, string) (link.Step, error),
+) (api.MemberChange, error) {
 	seen, err := revisionOf(expect)
 	if err != nil {
 		return api.MemberChange{}, err
 	}
 	p := svc.n.Peers()
 	if p == nil || p.Link() == nil {
-		return api.MemberChange{}, control.Precondition("ALONE", "this node was initialized as a single-node cluster and has no cluster port")
+		return api.MemberChange{}, control.Precondition("ALONE", "this node was initialized as a single-node "+
+			"cluster and has no cluster port")
 	}
 	before := memberRole(p.Member(), id)
 	step, err := p.ChangeMembers(func(m *cluster.Node) error { return here(m, seen) })
 	if other, elsewhere := errors.AsType[link.NotLeader](err); elsewhere {
 		if other.Leader == "" || seen != 0 {
-			return api.MemberChange{}, control.Precondition("NOT_LEADER", "this node is not the leader; send the request to the leader (%q)", other.Leader)
+			return api.MemberChange{}, control.Precondition("NOT_LEADER", "this node is not the leader; send the "+
+				"request to the leader (%q)", other.Leader)
 		}
 		step, err = there(p.Link(), other.Leader)
 	}
@@ -171,7 +176,8 @@ func (svc *Service) Transfer(ctx context.Context, r control.TransferRequest) (ap
 	}
 	m := p.Member()
 	if leader := m.Leader(); leader != svc.n.Plan().Node {
-		return api.Transfer{}, control.Precondition("NOT_LEADER", "this node is not the leader; send the request to the leader (%s)", strconv.Quote(leader))
+		return api.Transfer{}, control.Precondition("NOT_LEADER", "this node is not the leader; send the request to "+
+			"the leader (%s)", strconv.Quote(leader))
 	}
 	began := svc.n.Now().Mono
 	if err := m.Transfer(ctx, r.To); err != nil {

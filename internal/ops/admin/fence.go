@@ -36,7 +36,10 @@ func (svc *Service) Fence(ctx context.Context, r control.FenceRequest) (api.Fenc
 		return api.Fence{}, refusedBy(x.Err)
 	}
 	svc.publishReason(ctx, x.Pending, r.Reason)
-	a := api.Fence{Schema: control.FenceSchema, Account: r.Account, Fenced: r.Node, Owner: r.Node, Approval: approvalOf(x.Pending), With: with}
+	a := api.Fence{
+		Schema: control.FenceSchema, Account: r.Account, Fenced: r.Node, Owner: r.Node,
+		Approval: approvalOf(x.Pending), With: with,
+	}
 	if !a.Waits() {
 		a.Owner = x.Owner
 	}

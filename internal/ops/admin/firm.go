@@ -35,7 +35,10 @@ func (svc *Service) Firm(ctx context.Context) api.Firm {
 		svc.refreshAlerts(ctx, id)
 		return report
 	})
-	f := api.Firm{Schema: control.FirmSchema, Node: svc.self(), At: market.Timestamp(svc.n.Now().Wall), Complete: true, Accounts: []api.FirmAccount{}}
+	f := api.Firm{
+		Schema: control.FirmSchema, Node: svc.self(), At: market.Timestamp(svc.n.Now().Wall),
+		Complete: true, Accounts: []api.FirmAccount{},
+	}
 	f.Leader, _ = svc.n.Leader()
 	f.Firing = firingOf(svc.allAlerts())
 	f.Conditions = append([]api.Condition{}, slices.Concat(conditions...)...)
@@ -43,7 +46,10 @@ func (svc *Service) Firm(ctx context.Context) api.Firm {
 	for i, id := range ids {
 		report, err := answerOf[[]api.FirmAccount](replies[i])
 		disconnected := notSent(err) && problemOf(err).Code == codeUnreachable
-		row := api.FirmNode{ID: id, Reachable: err == nil || !disconnected && svc.n.Responds(id), Leader: id == f.Leader, Detail: problemOf(err).Message}
+		row := api.FirmNode{
+			ID: id, Reachable: err == nil || !disconnected && svc.n.Responds(id),
+			Leader: id == f.Leader, Detail: problemOf(err).Message,
+		}
 		if row.Owns, row.StandbyFor = svc.rolesOf(id, accounts); !row.Reachable {
 			row.LastSeenAt = svc.n.LastSeen(id)
 		}

@@ -84,7 +84,11 @@ func (svc *Service) cover(views []api.AccountView, accounts []market.Account, fa
 		is := func(v api.AccountView) bool { return v.Account == a }
 		switch i := slices.IndexFunc(views, is); {
 		case i < 0:
-			views, whole = append(views, api.AccountView{Account: a, Why: new(svc.whyMissing(a, failures)), Differences: []api.Difference{}}), false
+			whole = false
+			views = append(views, api.AccountView{
+				Account: a, Why: new(svc.whyMissing(a, failures)),
+				Differences: []api.Difference{},
+			})
 		case slices.ContainsFunc(views[i+1:], is):
 			views[i].Whole, views[i].Why, whole = false, new("two nodes report the account; it is changing its owner"), false
 		}

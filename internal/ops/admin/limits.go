@@ -28,7 +28,8 @@ func (svc *Service) Limits(scope string) (api.Limits, error) {
 			continue
 		}
 		row := api.Limit{
-			Scope: r.Scope, Measure: r.Measure.String(), Value: r.Value, By: r.By, Reason: r.Reason, ChangedAt: r.At.String(), Revision: r.Revision, Charges: []api.Charge{},
+			Scope: r.Scope, Measure: r.Measure.String(), Value: r.Value, By: r.By, Reason: r.Reason,
+			ChangedAt: r.At.String(), Revision: r.Revision, Charges: []api.Charge{},
 		}
 		if r.Expires != 0 {
 			row.ExpiresAt = new(r.Expires.String())

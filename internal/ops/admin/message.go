@@ -36,7 +36,10 @@ func (svc *Service) SendMessage(ctx context.Context, r control.MessageRequest) (
 	if p := svc.notDelivered(r.Target, err); p != nil {
 		return api.Message{}, false, p
 	}
-	a := api.Message{Schema: control.MessageSchema, Name: r.Target, Node: svc.self(), Topic: r.Topic, Outcome: outside.Code(err), Reply: reply.Payload}
+	a := api.Message{
+		Schema: control.MessageSchema, Name: r.Target, Node: svc.self(), Topic: r.Topic,
+		Outcome: outside.Code(err), Reply: reply.Payload,
+	}
 	if err != nil {
 		a.Error = new(err.Error())
 	}

@@ -32,7 +32,8 @@ func (svc *Service) Move(ctx context.Context, r control.MoveRequest) (api.Move, 
 	}
 	owner, _ := svc.n.Risk.Owner(account)
 	return api.Move{
-		Schema: control.MoveSchema, MoveResult: h.MoveResult, With: with, Audit: api.Changed(api.Values{"owner": h.From}, api.Values{"owner": owner}),
+		Schema: control.MoveSchema, MoveResult: h.MoveResult, With: with,
+		Audit: api.Changed(api.Values{"owner": h.From}, api.Values{"owner": owner}),
 	}, h.Done(), nil
 }
 

@@ -88,7 +88,8 @@ func (svc *Service) Orders(q control.OrdersQuery) (api.Orders, bool, error) {
 	}
 	now := svc.n.Now().Wall
 	a := api.Orders{
-		Schema: "failshut.orders/1", Node: svc.n.Plan().Node, At: market.Timestamp(now).String(), Accounts: []api.AccountView{}, Orders: []api.Order{},
+		Schema: "failshut.orders/1", Node: svc.n.Plan().Node, At: market.Timestamp(now).String(),
+		Accounts: []api.AccountView{}, Orders: []api.Order{},
 	}
 	whole := true
 	for _, acc := range accounts {
@@ -163,7 +164,8 @@ func rowOf(account market.Account, r *orders.OrderRow, now int64) api.Order {
 	row := api.Order{
 		ID: nameOf(r), IDs: []market.ClOrdID{}, Account: account, Symbol: r.Instrument.Symbol(), Side: r.Side.String(), Type: r.Type.String(),
 		TIF: r.TIF.String(), Qty: r.Total, Cum: r.Cum, Leaves: r.Leaves, Held: r.Held, Status: r.Status.String(),
-		Doubts: append([]string{}, r.Doubts...), Requests: []api.OrderRequest{}, Closing: r.Closing, Closed: r.Closed, OpenedAt: stampText(r.OpenedAt),
+		Doubts: append([]string{}, r.Doubts...), Requests: []api.OrderRequest{}, Closing: r.Closing,
+		Closed: r.Closed, OpenedAt: stampText(r.OpenedAt),
 	}
 	for _, q := range r.Requests {
 		row.IDs = append(row.IDs, q.ID)

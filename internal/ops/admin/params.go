@@ -26,7 +26,8 @@ func (svc *Service) SetParams(ctx context.Context, r control.ParamsRequest) (api
 	if i := slices.IndexFunc(svc.n.Plan().Remote, func(s nodeplan.StrategyPlan) bool { return s.Name == r.Target }); i >= 0 {
 		s = svc.n.Plan().Remote[i]
 	} else if !here {
-		return api.StrategyChange{}, false, notFound("strategy %q is not configured on this node; list its strategies with failshut strategy list", r.Target)
+		return api.StrategyChange{}, false, notFound("strategy %q is not configured on this node; list its "+
+			"strategies with failshut strategy list", r.Target)
 	}
 	if r.Clear == (r.Params != "") {
 		return api.StrategyChange{}, false, badValue("give either params or clear")
@@ -114,7 +115,9 @@ func (svc *Service) setOnThisNode(s nodeplan.StrategyPlan, r control.ParamsReque
 
 // setOnAllNodes writes the parameters to the replicated log. The first such change starts from the
 // parameters that were set on this node, and replaces those of the others.
-func (svc *Service) setOnAllNodes(ctx context.Context, s nodeplan.StrategyPlan, r control.ParamsRequest, shared risk.Params) (a api.StrategyChange, err error) {
+func (svc *Service) setOnAllNodes(ctx context.Context, s nodeplan.StrategyPlan, r control.ParamsRequest,
+	shared risk.Params,
+) (a api.StrategyChange, err error) {
 	before := svc.storedOverrides(s.Name, shared)
 	after, err := nextOverrides(s, before, r)
 	if err != nil {

@@ -158,7 +158,10 @@ func totalsOf(rows []api.Position) []api.Total {
 		})
 		if at < 0 {
 			at = len(out)
-			out = append(out, api.Total{Account: r.Account, Strategy: r.Strategy, Currency: r.Currency, Realised: zero, Unrealised: zero, Fees: zero})
+			out = append(out, api.Total{
+				Account: r.Account, Strategy: r.Strategy, Currency: r.Currency,
+				Realised: zero, Unrealised: zero, Fees: zero,
+			})
 		}
 		t := &out[at]
 		t.Realised, t.Unrealised = sumOf(t.Realised, r.Realised), sumOf(t.Unrealised, r.Unrealised)

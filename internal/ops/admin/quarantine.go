@@ -56,7 +56,8 @@ func (svc *Service) Release(r control.PoisonRequest) (api.PoisonResult, error) {
 		if !svc.parked(id) {
 			return api.PoisonResult{}, noPoison(r.ID)
 		}
-		return api.PoisonResult{}, control.Precondition("precondition", "quarantined item %s is outdated market data and cannot be redelivered; discard it", r.ID)
+		return api.PoisonResult{}, control.Precondition("precondition", "quarantined item %s is outdated market "+
+			"data and cannot be redelivered; discard it", r.ID)
 	}
 	if svc.n.ReleaseEvent(id, "id", r.ID, "by", by(r.Who, r.By), "reason", r.Reason) {
 		return api.PoisonResult{Schema: "failshut.poison.ended/1", ID: r.ID, State: "released"}, nil

@@ -149,9 +149,9 @@ func rename(h *tradelog.History, aliases map[string]string) {
 	}
 }
 
-// startingEquity returns the current equity of the selected accounts less their PnL since the start of
-// the period, so later deposits count as if they had been there. A strategy with an allocation has that
-// share of it.
+// startingEquity returns the current equity of the selected accounts less their PnL since the start
+// of the period, so later deposits count as if they had been there. A strategy with an allocation
+// has that share of it.
 func (svc *Service) startingEquity(ctx context.Context, q tradelog.Query, h *tradelog.History) (*market.Notional, error) {
 	accounts := slices.DeleteFunc(svc.accountsFor(q.Strategy), func(a market.Account) bool {
 		return q.Account != "" && a != q.Account

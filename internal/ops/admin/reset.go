@@ -39,7 +39,8 @@ func (svc *Service) Reset(ctx context.Context, r control.ResetRequest) (api.Rese
 	if scope == risk.Firm && !r.Fenced && slices.ContainsFunc(svc.n.Risk.Latches(), func(l risk.Latch) bool {
 		return l.FromClusterRestore() && (len(r.Trips) == 0 || slices.Contains(r.Trips, l.ID))
 	}) {
-		return api.Reset{}, control.Precondition("NOT_FENCED", "the cluster was restored from a backup, and its old members may still trade; turn their "+
+		return api.Reset{}, control.Precondition("NOT_FENCED", "the cluster was restored from a backup, and its old "+
+			"members may still trade; turn their "+
 			"machines off or revoke their venue keys, then have both operators run `failshut reset` with --fenced; see docs/operations/restore-cluster.md")
 	}
 	request := risk.ResetRequest{Scope: scope, IDs: r.Trips, Reason: r.Reason, By: by(r.Who, r.By), Who: r.Person, Expect: expect}

@@ -40,7 +40,8 @@ func (svc *Service) Resolve(ctx context.Context, r control.ResolveRequest) (api.
 		}
 	}
 	if (v.As == orders.EndingFilled) != (v.Qty > 0) || v.Price != 0 && v.As != orders.EndingFilled {
-		return api.Resolution{}, badValue("invalid outcome %q with qty %q and price %q: filled requires a quantity, and only filled accepts a quantity or price", r.As, r.Qty, r.Price)
+		return api.Resolution{}, badValue("invalid outcome %q with qty %q and price %q: filled requires a quantity, "+
+			"and only filled accepts a quantity or price", r.As, r.Qty, r.Price)
 	}
 	acc, row, err := svc.order(r.ID, r.Account)
 	if err != nil {
@@ -58,7 +59,8 @@ func (svc *Service) Resolve(ctx context.Context, r control.ResolveRequest) (api.
 		return api.Resolution{}, control.Precondition("KNOWN", "order %s is %s; only an UNKNOWN order can be resolved", r.ID, row.Status)
 	}
 	if s.Refused == orders.ReasonInvalid {
-		return api.Resolution{}, control.Precondition("CONTRADICTED", "order %s cannot be resolved as %s: its quantity is %s, of which %s has executed", r.ID, words(v), row.Total, row.Cum)
+		return api.Resolution{}, control.Precondition("CONTRADICTED", "order %s cannot be resolved as %s: its "+
+			"quantity is %s, of which %s has executed", r.ID, words(v), row.Total, row.Cum)
 	}
 	return api.Resolution{}, resolutionRejected(s, r.ID)
 }
@@ -83,9 +85,11 @@ func (svc *Service) assignStop(ctx context.Context, r control.ResolveRequest) (a
 	case s.Refused == orders.ReasonNoOrder:
 		return api.Resolution{}, control.Precondition("KNOWN", "order %s is not an open stop without a strategy", r.ID)
 	case s.Refused == orders.ReasonUnsupported:
-		return api.Resolution{}, control.Precondition("precondition", "stop %s has fills or was not placed by a node, so it cannot be assigned; cancel it instead", r.ID)
+		return api.Resolution{}, control.Precondition("precondition", "stop %s has fills or was not placed by a "+
+			"node, so it cannot be assigned; cancel it instead", r.ID)
 	case s.Refused == orders.ReasonInvalid:
-		return api.Resolution{}, control.Precondition("CONTRADICTED", "stop %s would %s %s %s, more than %q holds without a stop; correct the positions first",
+		return api.Resolution{}, control.Precondition("CONTRADICTED", "stop %s would %s %s %s, more than %q holds "+
+			"without a stop; correct the positions first",
 			r.ID, row.Side, row.Leaves, row.Instrument.Symbol(), r.Strategy)
 	}
 	return api.Resolution{}, resolutionRejected(s, r.ID)
@@ -113,7 +117,8 @@ func (svc *Service) Accept(ctx context.Context, r control.DifferenceRequest) (ap
 	case s.Refused == "":
 		return resolveResponse(s, v.By), nil
 	case s.Refused == orders.ReasonNoOrder:
-		return api.Resolution{}, control.Precondition("NO_DIFFERENCE", "account %s has no reconciliation difference %d; list differences with failshut orders", r.Account, r.Number)
+		return api.Resolution{}, control.Precondition("NO_DIFFERENCE", "account %s has no reconciliation difference "+
+			"%d; list differences with failshut orders", r.Account, r.Number)
 	}
 	return api.Resolution{}, resolutionRejected(s, fmt.Sprint(r.Number))
 }

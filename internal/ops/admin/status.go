@@ -76,7 +76,8 @@ func (svc *Service) accountStatus(acc *node.Account) (out api.AccountStatus, war
 		Account: acc.ID(), Owner: n.Plan().Node, Venue: n.Plan().VenueOf(acc.ID()).Venue, Session: s.Session, Mode: mode.String(),
 		LiveOrders: s.Live, UnknownOrders: s.Unknown, Positions: []api.NetPosition{},
 		PositionCheck: string(s.PositionCheck.State), ProtectiveStops: s.StopsIn(risk.Firm), Unprotected: []api.Unprotected{},
-		Standbys: []api.StandbyStatus{}, Refusals: acc.Refusals(), Targets: n.Targets.List(acc.ID()), OwnerChange: n.Risk.OwnerChange(acc.ID()),
+		Standbys: []api.StandbyStatus{}, Refusals: acc.Refusals(), Targets: n.Targets.List(acc.ID()),
+		OwnerChange: n.Risk.OwnerChange(acc.ID()),
 	}
 	if why := svc.whyUnconfirmed(acc.ID()); why != "" {
 		out.Unconfirmed, warnings = true, []string{fmt.Sprintf("account %s: %s", acc.ID(), why)}

@@ -32,8 +32,8 @@ func (svc *Service) atRunningStrategy(ctx context.Context, c control.Call) contr
 	return r
 }
 
-// StrategyLive returns a strategy's state, its plots, and the chart of one symbol. Without a symbol in
-// q, that is one with a position, or else the first.
+// StrategyLive returns a strategy's state, its plots, and the chart of one symbol. Without a symbol
+// in q, that is one with a position, or else the first.
 func (svc *Service) StrategyLive(q control.StrategyQuery) (api.StrategyLive, error) {
 	a := api.StrategyLive{
 		Schema: "failshut.strategy.live/1", Node: svc.self(), At: market.Timestamp(svc.n.Now().Wall),
@@ -104,8 +104,8 @@ func (svc *Service) heldBy(strategy string) map[market.Instrument]bool {
 	return held
 }
 
-// appendLevels adds the prices of open stop orders, and the levels of brackets whose entry has a fill.
-// The latter include those that the node watches instead of the venue.
+// appendLevels adds the prices of open stop orders, and the levels of brackets whose entry has a
+// fill. The latter include those that the node watches instead of the venue.
 func appendLevels(
 	levels []api.ExitLevel, b *orders.Blotter, strategy string, i market.Instrument,
 	brackets map[risk.Cause]orders.Exits,

@@ -20,8 +20,8 @@ const (
 	maxGapsNamed  = 3
 )
 
-// StrategyTrades returns a strategy's closed trades, and its fills in one symbol. The strategy need not
-// be configured any more. whole is false if fills may be missing.
+// StrategyTrades returns a strategy's closed trades, and its fills in one symbol. The strategy need
+// not be configured any more. whole is false if fills may be missing.
 func (svc *Service) StrategyTrades(
 	ctx context.Context, q control.StrategyQuery,
 ) (a api.StrategyTrades, whole bool, err error) {

@@ -17,8 +17,8 @@ import (
 // historyPageWait is how long another member may take for one page of its trade history.
 const historyPageWait = 5 * time.Second
 
-// TradeHistory returns the fills and days of a period, from all members. What no reachable member has is a
-// gap in the result, and not an error.
+// TradeHistory returns the fills and days of a period, from all members. What no reachable member
+// has is a gap in the result, and not an error.
 func (svc *Service) TradeHistory(ctx context.Context, q tradelog.Query) (*tradelog.History, error) {
 	end, err := svc.beginTradeQuery(ctx)
 	if err != nil {

@@ -18,7 +18,10 @@ import (
 
 // Tree returns the latest snapshot of the supervision tree, filtered by path, depth and health.
 func (svc *Service) Tree(q control.TreeQuery) (api.Tree, error) {
-	a := api.Tree{Schema: "failshut.tree/1", Node: svc.n.Plan().Node, At: market.StampOf(svc.n.System().Now()).String(), Nodes: []api.TreeNode{}}
+	a := api.Tree{
+		Schema: "failshut.tree/1", Node: svc.n.Plan().Node,
+		At: market.StampOf(svc.n.System().Now()).String(), Nodes: []api.TreeNode{},
+	}
 	s := svc.n.TreeSnapshot()
 	if s == nil {
 		return a, nil
@@ -210,7 +213,8 @@ func (v *treeView) box(path string) *api.TreeMailbox {
 	for i, l := range b.Lanes {
 		if l.Cap > 0 {
 			out.Lanes = append(out.Lanes, api.TreeLane{
-				Lane: mailbox.Lane(i + 1).String(), Capacity: l.Cap, Queued: l.Queued, HighWater: l.HighWater, OldestMS: l.OldestAge.Milliseconds(),
+				Lane: mailbox.Lane(i + 1).String(), Capacity: l.Cap, Queued: l.Queued, HighWater: l.HighWater,
+				OldestMS: l.OldestAge.Milliseconds(),
 			})
 		}
 	}

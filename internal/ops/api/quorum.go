@@ -35,7 +35,8 @@ func (c Cluster) EffectOfStop() StopEffect {
 	}
 	if need := voters/2 + 1; votes && left < need {
 		e.LosesQuorum = true
-		e.Warning = fmt.Sprintf("stopping node %s would stop all trading: %d of %d voters would be left, and a quorum needs %d", c.Node, left, voters, need)
+		e.Warning = fmt.Sprintf("stopping node %s would stop all trading: %d of %d voters would be left, and a "+
+			"quorum needs %d", c.Node, left, voters, need)
 		if len(e.MissingVoters) > 0 {
 			e.Warning += "; not responding: " + strings.Join(e.MissingVoters, ", ")
 		}

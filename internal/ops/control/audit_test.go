@@ -33,14 +33,17 @@ func (*node) ServeForwarded(func(context.Context, string, []byte) []byte) {}
 func (*node) ResetSession(control.SessionResetRequest) (api.SessionReset, error) {
 	return api.SessionReset{}, nil
 }
+
 func (*node) Fence(context.Context, control.FenceRequest) (api.Fence, error) { return api.Fence{}, nil }
-func (*node) RetryFeed(control.FeedRetryRequest) (api.FeedRetry, error)      { return api.FeedRetry{}, nil }
+
+func (*node) RetryFeed(control.FeedRetryRequest) (api.FeedRetry, error) { return api.FeedRetry{}, nil }
 
 func (*node) Move(context.Context, control.MoveRequest) (api.Move, bool, error) {
 	return api.Move{}, true, nil
 }
 
 func (*node) Holdings(context.Context) (redeploy.Holdings, error) { return redeploy.Holdings{}, nil }
+
 func (*node) DrainPlan(context.Context) (redeploy.Successors, error) {
 	return redeploy.Successors{}, nil
 }

@@ -39,7 +39,8 @@ func activityOf(t *testing.T, c *nodetest.Cluster, id string) ([]activity.Lapse,
 	return nil, nil
 }
 
-// expectOutage checks that the outages after begun cover from..to within a second and a half, and no other time.
+// expectOutage checks that the outages after begun cover from..to within a second and a half, and
+// no other time.
 func expectOutage(t *testing.T, all []activity.Outage, begun, from, to time.Time) {
 	t.Helper()
 	all = slices.DeleteFunc(slices.Clone(all), func(o activity.Outage) bool { return o.To.Time().Before(begun) })

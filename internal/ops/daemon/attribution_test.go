@@ -15,8 +15,8 @@ import (
 	"github.com/failshut/failshut/strategy"
 )
 
-// attributionsOf describes the orders in a member's journal. It reads them by reflection, because only
-// the attributions of fills leave package orders.
+// attributionsOf describes the orders in a member's journal. It reads them by reflection, because
+// only the attributions of fills leave package orders.
 func attributionsOf(t *testing.T, c *nodetest.Cluster, id string) (all []string) {
 	t.Helper()
 	accounts := reflect.ValueOf(foldJournal(t, c, id)).Elem().FieldByName("accounts")

@@ -236,9 +236,10 @@ func (s *process) openNode(ctx context.Context, plan *nodeplan.Plan, c nodeOptio
 // startGrace is how long a cancelled start may continue.
 const startGrace = 10 * time.Second
 
-// startWhole starts n, and lets the start finish if ctx ends meanwhile. A child that is stopped during
-// its start function never runs the workers that close its files and sockets, which would keep the
-// next node in this process from starting. A start that outlasts startGrace is cancelled after all.
+// startWhole starts n, and lets the start finish if ctx ends meanwhile. A child that is stopped
+// during its start function never runs the workers that close its files and sockets, which would
+// keep the next node in this process from starting. A start that outlasts startGrace is cancelled
+// after all.
 func startWhole(ctx context.Context, n *node.Node) error {
 	if cause := context.Cause(ctx); cause != nil {
 		return cause

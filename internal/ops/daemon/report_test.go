@@ -41,7 +41,8 @@ type liveReport struct {
 	trades []map[string]string
 }
 
-// reportOf asks a member through its admin API. It first waits until the history has the latest fills.
+// reportOf asks a member through its admin API. It first waits until the history has the latest
+// fills.
 func (r *rollout) reportOf(p *nodetest.Process, query string) (got liveReport) {
 	r.t.Helper()
 	r.Pass(3 * time.Second)

@@ -17,8 +17,8 @@ const Today = "today"
 // LocalLayout is the layout of a limit that is a time in the firm's zone.
 const LocalLayout = "2006-01-02T15:04:05.999999999"
 
-// FirmDays gives dates to the days of the loss limits. A day of sessions has its session's date, and any
-// other day the date on which most of it lies. Zone must not be nil.
+// FirmDays gives dates to the days of the loss limits. A day of sessions has its session's date,
+// and any other day the date on which most of it lies. Zone must not be nil.
 type FirmDays orders.Calendar
 
 // start returns when the first trading day on or after a date begins.

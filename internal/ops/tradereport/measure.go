@@ -64,7 +64,8 @@ type Cause struct {
 	Slippage Slippage        `json:"slippage"`
 }
 
-// Slippage is the cost of the fills that have a reference price. Amount and Ratio are nil if none has.
+// Slippage is the cost of the fills that have a reference price. Amount and Ratio are nil if none
+// has.
 type Slippage struct {
 	Fills  uint64           `json:"fills"`
 	Amount *market.Notional `json:"amount"`
@@ -73,7 +74,8 @@ type Slippage struct {
 	value float64
 }
 
-// Measure computes the figures of h. It fails if its currencies cannot be added, or an amount overflows.
+// Measure computes the figures of h. It fails if its currencies cannot be added, or an amount
+// overflows.
 func Measure(h *tradelog.History, o Options) (*Report, error) {
 	m := &measurement{h: h, each: o.Each, causes: map[string]*Cause{}, splits: h.Splits, days: o.Days}
 	if err := m.list(o.Currencies); err != nil {
@@ -116,8 +118,8 @@ type measurement struct {
 	err         error
 }
 
-// Rates returns the common currency of some contracts, and the rate into it of each of their currencies.
-// A contract without a currency counts as being in the common one.
+// Rates returns the common currency of some contracts, and the rate into it of each of their
+// currencies. A contract without a currency counts as being in the common one.
 func Rates(contracts map[market.Instrument]tradelog.Contract, c risk.Currencies) (string, map[string]market.Factor, error) {
 	rates := map[string]market.Factor{"": market.One}
 	common := map[string]bool{}
@@ -240,7 +242,8 @@ func (m *measurement) mark(k tradelog.Mark) {
 	m.moveTo(k.Time, n, price)
 }
 
-// moveTo marks a price as the close of a candle since the previous one, so that the charts are continuous.
+// moveTo marks a price as the close of a candle since the previous one, so that the charts are
+// continuous.
 func (m *measurement) moveTo(at market.Timestamp, instrument int, price market.Price) {
 	const longest = market.Timestamp(15 * time.Minute) // between two marks of an open market
 	if _, last := m.tracker.Holding(instrument); last != 0 && price != 0 {

@@ -1,8 +1,8 @@
 // Package activity defines what an account's journal says about trades that did not happen: requests
 // that lapsed, and time without trading.
 //
-// Both are entries of a pseudo strategy, so copies, checkpoints and backups include them, and releases
-// that do not know them keep them. The values are JSON, so fields can be added.
+// Both are entries of a pseudo strategy, so copies, checkpoints and backups include them, and
+// releases that do not know them keep them. The values are JSON, so fields can be added.
 package activity
 
 import (

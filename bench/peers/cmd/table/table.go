@@ -50,8 +50,8 @@ func first(f peer.Figures) float64 {
 	return float64(f.P50)
 }
 
-// median returns the (lower) median run of a system and workload, with the percentiles of all runs, or
-// false if there is no run. Runs without figures rank as slowest.
+// median returns the (lower) median run of a system and workload, with the percentiles of all runs,
+// or false if there is no run. Runs without figures rank as slowest.
 func median(all []peer.Figures, name string, l load) (peer.Figures, bool) {
 	var of []peer.Figures
 	for _, f := range all {
