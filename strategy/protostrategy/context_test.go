@@ -199,7 +199,7 @@ func TestSchedulerIsRefused(t *testing.T) {
 			}
 			buyAnd(func(actor.Context) {})(ctx)
 		})
-		time.Sleep(2 * time.Second)
+		<-time.After(2 * time.Second)
 		expectFailure(t, h.Tell(aQuote), "Context.After")
 	})
 }

@@ -49,7 +49,10 @@ func TestStoredFrameIsReadAfterDamage(t *testing.T) {
 	var got []Record
 	damaged := readFrames(append(frame[:50:50], frame...), func(_ cursor, records []byte) {
 		var c coder
-		for e := range eachEncoded(records) {
+		for e, err := range eachEncoded(records) {
+			if err != nil {
+				break
+			}
 			r, err := c.decode(e)
 			if err != nil {
 				t.Fatal(err)

@@ -115,7 +115,7 @@ func TestHistoryExplainsEachFill(t *testing.T) {
 	const entry = "signal 10 at 101.01, quote 101/101.01" // the night's gap is no slippage
 	afterReading := func(enter func(*strategy.Context)) func(*strategy.Context) {
 		return func(c *strategy.Context) {
-			c.Quote(stock(0))
+			_, _ = c.Quote(stock(0))
 			enter(c)
 		}
 	}

@@ -34,13 +34,13 @@ func (s *runCounter) OnStart(_ *strategy.Context, start strategy.Start) error {
 
 func (s *runCounter) OnBar(*strategy.Context, feeds.Bar) error {
 	s.bars.Add(1)
-	time.Sleep(time.Second)
+	<-time.After(time.Second)
 	return nil
 }
 
 func (s *runCounter) OnTrade(*strategy.Context, feeds.Trade) error {
 	s.w.trades.Add(1)
-	time.Sleep(time.Second)
+	<-time.After(time.Second)
 	return nil
 }
 
