@@ -8,6 +8,7 @@ import (
 
 	"github.com/failshut/failshut/actors"
 	"github.com/failshut/failshut/internal/journal"
+	"github.com/failshut/failshut/internal/node/charts"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/strategy"
@@ -69,7 +70,7 @@ func (n *countedMessages) Tell(strategy.Message) error {
 func TestQueuedRecallsOfAStrategyAreAnsweredOnce(t *testing.T) {
 	var replies countedMessages
 	a := &busyAccount{}
-	s := &hostedStrategy{accounts: []strategyAccount{a}, commits: &commitWriter{}}
+	s := &hostedStrategy{accounts: []strategyAccount{a}, commits: &commitWriter{}, charts: charts.New(nil)}
 	s.stream.backlog, s.stream.to = &s.backlog, &replies
 	router := orderRouter{s: s, recalls: new(atomic.Uint64)}
 	for round := range countedMessages(2) { // a strategy that asks after the reply gets another
