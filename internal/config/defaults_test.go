@@ -25,7 +25,7 @@ risk:
 type anyStrategy struct{}
 
 func (anyStrategy) Names() []string {
-	return []string{"any", "cross", "follower", "hedge", "quoter", "rotation"}
+	return []string{"any", "cross", "follower", "hedge", "hold", "quoter", "rotation"}
 }
 
 func (anyStrategy) Params(string) any {
