@@ -17,8 +17,10 @@ func TestStrategyActivityIsCounted(t *testing.T) {
 	e := m.Strategies()
 	v := reflect.ValueOf(e)
 	for i := range v.NumField() {
-		if v.Field(i).IsNil() {
-			t.Fatalf("the hook %s counts nothing", v.Type().Field(i).Name)
+		name := v.Type().Field(i).Name
+		forReports := name == "RecordLapse" || name == "RecordBar" // the node sets these
+		if v.Field(i).IsNil() != forReports {
+			t.Fatalf("the hook %s is nil: %t, want %t", name, !forReports, forReports)
 		}
 	}
 	e.Started("s", strategy.WhyAdopted)

@@ -196,7 +196,7 @@ func TestRestoreRefusesDamagedBackup(t *testing.T) {
 		"bad last record":   flip(3, true),
 		"no journal":        without(3, true),
 		"later format": repack(file, false, func(all []entry) []entry {
-			all[4].body = bytes.Replace(all[4].body, []byte(`"version": 1`), []byte(`"version": 3`), 1)
+			all[4].body = bytes.Replace(all[4].body, []byte(`"version": 1`), []byte(`"version": 4`), 1)
 			return all
 		}),
 	} {

@@ -268,9 +268,10 @@ func (c *onCall) startWarmer(takes time.Duration) *atomic.Int64 {
 // Trades wait and overflow while the bars take 40 seconds.
 func TestWarmupIsNoOverload(t *testing.T) {
 	withOnCall(t, 1, oneNode, func(c *onCall) {
+		began := time.Now()
 		bars := c.startWarmer(200 * time.Millisecond)
 		c.expectPages(30 * time.Second)
-		c.expectLag("warmer", 30*time.Second)
+		c.expectLag("warmer", time.Since(began)) // the first quote has been held since the start
 		c.printTrades(0, 9000)
 		c.expectPages(time.Minute)
 		if got := c.loadOf("warmer"); bars.Load() < 200 || got.LagMS > 0 || got.Dropped == 0 {

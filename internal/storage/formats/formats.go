@@ -114,6 +114,8 @@ var Schemas = map[string]int{
 	"failshut.strategy.send":        1,
 	"failshut.strategy.replay":      1,
 	"failshut.strategy.runs":        1,
+	"failshut.strategy.live":        1,
+	"failshut.strategy.trades":      1,
 	"failshut.token":                1,
 	"failshut.token.offline":        1,
 	"failshut.tokens":               1,

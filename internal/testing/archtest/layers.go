@@ -13,7 +13,7 @@ import (
 var layers = [][]string{
 	{"market", "secret", "orders/fix/fixhook", "internal/papers", "internal/storage"},
 	{"mailbox", "resilience", "internal/journal", "internal/util"},
-	{"actors", "internal/storage/runlog", "internal/retry", "internal/backtest/performance"},
+	{"actors", "internal/storage/runlog", "internal/journal/tradelog", "internal/retry", "internal/backtest/performance"},
 	{"supervision", "internal/wire"},
 	// actors/remote is not below risk and cluster, which must not depend on it.
 	{"feeds", "risk", "cluster", "actors/protoactor", "actors/remote", "internal/children"},
