@@ -23,7 +23,7 @@ func newStrategyCommand(env *command.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "strategy NAME",
 		Short:   "Create a Go module with a strategy, a main function and tests",
-		Example: "  failshut new strategy my\n  failshut new strategy my --protoactor",
+		Example: "  failshut new strategy my\n  failshut new strategy dip --protoactor",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
 			return newStrategy(env, args[0], replace, protoactor)
