@@ -148,7 +148,7 @@ func cut(a market.Account, state []byte, size int, yield func([]byte, error) boo
 
 // partHead appends the header of a part, which is the account name.
 func partHead(b []byte, a market.Account) []byte {
-	c := coder{binenc.Codec{Buf: b}}
+	c := coder{Codec: binenc.Codec{Buf: b}}
 	code(&c, &a)
 	return c.Buf
 }
@@ -163,7 +163,7 @@ func partOf(r journal.Record) (a market.Account, state []byte, covers journal.LS
 	case p.Last:
 		return "", nil, p.Covers, nil
 	}
-	c := coder{binenc.Codec{Buf: p.Bytes, Reading: true}}
+	c := coder{Codec: binenc.Codec{Buf: p.Bytes, Reading: true}}
 	if code(&c, &a); c.Err != nil {
 		return "", nil, 0, fmt.Errorf("%w: lsn %d: %w", ErrRecord, r.LSN, c.Err)
 	}

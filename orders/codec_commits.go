@@ -50,10 +50,10 @@ func (c *coder) commitPart(v *commitPart) {
 	}
 }
 
-func writerOf(buf []byte) stateCoder { return stateCoder{coder: coder{binenc.Codec{Buf: buf}}} }
+func writerOf(buf []byte) stateCoder { return stateCoder{coder: coder{Codec: binenc.Codec{Buf: buf}}} }
 
 func readerOf(b []byte) stateCoder {
-	return stateCoder{coder: coder{binenc.Codec{Buf: b, Reading: true}}}
+	return stateCoder{coder: coder{Codec: binenc.Codec{Buf: b, Reading: true}}}
 }
 
 func (v *strategyChange) encode(buf []byte) []byte {

@@ -86,12 +86,15 @@ const (
 )
 
 // coder reads or writes one record body. Sharing the code keeps both directions consistent.
-type coder struct{ binenc.Codec }
+type coder struct {
+	binenc.Codec
+	scratch *scratch // may be nil; only for reading
+}
 
 // encode appends the account, the monotonic time and the input to buf, and returns the record's
 // kind and body.
 func encode(buf []byte, account market.Account, now int64, in Input) (journal.Kind, []byte, error) {
-	c := coder{binenc.Codec{Buf: buf}}
+	c := coder{Codec: binenc.Codec{Buf: buf}}
 	k, t := kindOf(in)
 	if t == 0 {
 		return 0, buf, fmt.Errorf("%w: type %T has no journal encoding", ErrRecord, in)
@@ -119,7 +122,7 @@ func timeOf(in Input) market.Timestamp {
 
 // versionOf returns the lowest record version that can represent in.
 func versionOf(in Input) uint8 {
-	if c, ok := in.(Create); ok && c.attribution.Cause != attribution.Unknown || timeOf(in) != 0 {
+	if valueIn[Create](in).attribution.Cause != attribution.Unknown || timeOf(in) != 0 {
 		return recordVersion
 	}
 	return plainRecordVersion
@@ -127,15 +130,21 @@ func versionOf(in Input) uint8 {
 
 // decode reads what encode wrote.
 func decode(r journal.Record) (account market.Account, now int64, in Input, err error) {
+	return decodeWith(nil, r)
+}
+
+// decodeWith is decode with a scratch, which may be nil.
+func decodeWith(s *scratch, r journal.Record) (account market.Account, now int64, in Input, err error) {
 	if r.Version < oldestRecordVersion || r.Version > recordVersion {
 		return "", 0, nil, fmt.Errorf("%w: record %d: format version %d, want %d to %d", ErrRecord, r.LSN, r.Version, oldestRecordVersion, recordVersion)
 	}
-	c := coder{binenc.Codec{Buf: r.Body, Reading: true}}
+	c := coder{Codec: binenc.Codec{Buf: r.Body, Reading: true}, scratch: s}
 	code(&c, &account)
 	c.int(&now)
 	var t tag
 	small(&c, &t)
 	if t == tagDated {
+		c.scratch = nil // the strings of a fill are kept for long
 		in = c.datedReport()
 	} else {
 		in = c.input(t, nil)
@@ -170,8 +179,8 @@ func (c *coder) datedReport() Input {
 
 func kindOf(in Input) (journal.Kind, tag) {
 	switch v := in.(type) {
-	case Create:
-		if v.attribution.Cause != attribution.Unknown {
+	case Create, *Create:
+		if valueIn[Create](in).attribution.Cause != attribution.Unknown {
 			return KindIntent, tagCreateAttributed
 		}
 		return KindIntent, tagCreate
@@ -195,7 +204,7 @@ func kindOf(in Input) (journal.Kind, tag) {
 		return kindCommit, tagCommit
 	case Arm:
 		return KindArmed, tagArm
-	case HandOver:
+	case HandOver, *HandOver:
 		return KindVerdict, tagHandOver
 	case Unsent:
 		return KindVerdict, tagUnsent
@@ -276,10 +285,14 @@ func kindOf(in Input) (journal.Kind, tag) {
 func (c *coder) input(t tag, in Input) Input {
 	switch t {
 	case tagCreate, tagCreateAttributed:
-		v, _ := in.(Create)
+		v := valueIn[Create](in)
 		c.create(&v)
 		if t == tagCreateAttributed {
 			c.attribution(&v.attribution)
+		}
+		if c.scratch != nil {
+			c.scratch.create = v
+			return &c.scratch.create
 		}
 		return coded(c, in, &v)
 	case tagCommit:
@@ -291,8 +304,12 @@ func (c *coder) input(t tag, in Input) Input {
 	case tagArm:
 		return with(c, in, func(v *Arm) { code(c, &v.ID) })
 	case tagHandOver:
-		v, _ := in.(HandOver)
+		v := valueIn[HandOver](in)
 		code(c, &v.ID)
+		if c.scratch != nil {
+			c.scratch.handOver = v
+			return &c.scratch.handOver
+		}
 		return coded(c, in, &v)
 	case tagUnsent:
 		return with(c, in, func(v *Unsent) { code(c, &v.ID); code(c, &v.Reason) })
@@ -314,6 +331,10 @@ func (c *coder) input(t tag, in Input) Input {
 		v, _ := in.(Report)
 		if c.report(&v); t == tagReportFee {
 			c.fee(&v)
+		}
+		if c.scratch != nil {
+			c.scratch.report = v
+			return &c.scratch.report
 		}
 		return coded(c, in, &v)
 	case tagAnswerFee:
@@ -408,6 +429,15 @@ func with[T Input](c *coder, in Input, fields func(*T)) Input {
 	v, _ := in.(T)
 	fields(&v)
 	return coded(c, in, &v)
+}
+
+// valueIn returns the T that in holds or points to, or else the zero value.
+func valueIn[T Input](in Input) T {
+	if p, ok := any(in).(*T); ok {
+		return *p
+	}
+	v, _ := in.(T)
+	return v
 }
 
 // coded returns the input that was read into v, or the one that was written.
@@ -695,7 +725,15 @@ func (c *coder) instrument(v *market.Instrument) {
 	*v = i
 }
 
-func code[S ~string](c *coder, s *S)           { binenc.String(&c.Codec, s) }
+func code[S ~string](c *coder, s *S) {
+	if c.scratch == nil {
+		binenc.String(&c.Codec, s)
+	} else if n := c.Len(0); c.Err == nil {
+		*s = S(c.scratch.string(c.Buf[:n]))
+		c.Buf = c.Buf[n:]
+	}
+}
+
 func number64[N ~int64 | ~int](c *coder, v *N) { binenc.Int(&c.Codec, v) }
 func (c *coder) int(v *int64)                  { binenc.Int(&c.Codec, v) }
 func (c *coder) cause(v *risk.Cause)           { c.Fixed(v[:]) }

@@ -75,7 +75,7 @@ func (p *accountState) encode(buf []byte) []byte {
 		size += len(page.data) + 32
 	}
 	buf = slices.Grow(buf, size+orderSizeGuess*len(p.m.orders)) // growing in steps would copy all pages several times
-	s := stateCoder{coder: coder{binenc.Codec{Buf: append(buf, plainStateVersion)}}, at: map[*order]int64{nil: -1}}
+	s := stateCoder{coder: coder{Codec: binenc.Codec{Buf: append(buf, plainStateVersion)}}, at: map[*order]int64{nil: -1}}
 	for i, o := range p.m.orders {
 		s.at[o] = int64(i)
 	}
@@ -119,7 +119,7 @@ func (p *accountState) load(b []byte) error {
 
 // read decodes the fields of a state of the given version.
 func (p *accountState) read(version byte, b []byte) error {
-	s := stateCoder{coder: coder{binenc.Codec{Buf: b, Reading: true}}, verifyOnly: p.verifyOnly}
+	s := stateCoder{coder: coder{Codec: binenc.Codec{Buf: b, Reading: true}}, verifyOnly: p.verifyOnly}
 	s.state(p)
 	if version == oldestStateVersion {
 		p.m.upgradeVersion4()

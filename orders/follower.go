@@ -20,12 +20,13 @@ import (
 type follower struct {
 	state    *Checkpoint
 	activity map[market.Account]map[string][]byte // the entries of activity.Owner as last seen
+	scratch  scratch
 }
 
 // Follow returns the source of the trade history. options is as for [NewCheckpoint]. Follow is
 // runtime plumbing.
 func Follow(options func(market.Account) Options) tradelog.Source {
-	return &follower{NewCheckpoint(options), map[market.Account]map[string][]byte{}}
+	return &follower{state: NewCheckpoint(options), activity: map[market.Account]map[string][]byte{}}
 }
 
 // Fold implements tradelog.Source.
@@ -42,7 +43,7 @@ func (f *follower) Fold(r journal.Record, emit func(tradelog.Record)) (err error
 }
 
 func (f *follower) foldOrders(r journal.Record, emit func(tradelog.Record)) error {
-	account, now, in, err := decode(r)
+	account, now, in, err := decodeWith(&f.scratch, r)
 	if err != nil {
 		return err
 	}

@@ -21,12 +21,6 @@ func (m *Manager) append(in Input) (journal.LSN, error) {
 	if m.discards() {
 		return 0, nil
 	}
-	switch v := in.(type) {
-	case *Create:
-		in = *v
-	case *HandOver:
-		in = *v
-	}
 	k, body, err := encode(m.buf[:0], m.deps.Options.Account, m.now.Mono, in)
 	m.buf = body
 	if err != nil {

@@ -168,6 +168,8 @@ func originOf(in Input) (Origin, bool) {
 	switch v := in.(type) {
 	case Report:
 		return v.Origin, true
+	case *Report:
+		return v.Origin, true
 	case Answer:
 		return v.report.Origin, v.kind == found
 	case CancelReject, BusinessReject, SessionReject, MassEnd, MassCancelAck, Missed, PositionReport, PositionsUnavailable, Link, Cursor:

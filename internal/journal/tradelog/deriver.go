@@ -36,6 +36,7 @@ type deriver struct {
 	log    *journal.Log
 	tail   *journal.Tail
 	source Source
+	emit   func(Record) // add, bound once
 	w      writer
 	resume cursor      // the history had the records up to it
 	read   journal.LSN // the last record that source has, not counting a checkpoint's own
@@ -62,6 +63,7 @@ func newDeriver(c *Config, log *journal.Log, skip bool) (*deriver, error) {
 		Config: c, log: log, source: c.Source(), w: writer{dir: dir, maxSize: c.MaxSize},
 		held: map[market.Instrument]bool{}, marks: map[market.Instrument]Mark{},
 	}
+	d.emit = d.add
 	for end := len(names); end > 0 && d.resume == (cursor{}); {
 		start := startOf(names[:end], math.MaxInt64)
 		d.recover(names[start:end])
@@ -135,7 +137,7 @@ func (d *deriver) catchUp(r journal.Record) error {
 
 func (d *deriver) derive(r journal.Record) error {
 	d.advance(r.Wall, false)
-	if err := d.source.Fold(r, d.add); err != nil {
+	if err := d.source.Fold(r, d.emit); err != nil {
 		return err
 	}
 	d.read = r.LSN
