@@ -125,6 +125,11 @@ func nextManifest(h Held, d Deployment, p Plan) Manifest {
 			keep(s.Instruments)
 		}
 	}
+	for _, s := range h.Strategies { // also dust, because the gate closes for a position without terms
+		for _, x := range s.Positions {
+			keep([]market.Instrument{x.Instrument})
+		}
+	}
 	return next
 }
 
