@@ -127,7 +127,9 @@ func nextManifest(h Held, d Deployment, p Plan) Manifest {
 	}
 	for _, s := range h.Strategies { // also dust, because the gate closes for a position without terms
 		for _, x := range s.Positions {
-			keep([]market.Instrument{x.Instrument})
+			if x.Qty != 0 {
+				keep([]market.Instrument{x.Instrument})
+			}
 		}
 	}
 	return next
