@@ -143,6 +143,12 @@ var breakdowns = []breakdown{
 		backoff control/api
 		start control/api#2
 		started control/api#2`, nil, "control/api"},
+	{"control/charts", `
+		exit control/charts#1 crash
+		restart control control/charts 1/1000
+		backoff control/charts
+		start control/charts#2
+		started control/charts#2`, nil, "control/charts"},
 	{"control/observer", `
 		exit control/observer#1 crash
 		restart control control/observer 1/1000
