@@ -183,16 +183,16 @@ func (f *historyFirm) trade(qty market.Qty, price market.Price) (Create, Report)
 	id := market.ClOrdID(fmt.Sprintf("1000001%09d", f.orders))
 	fee, err := market.NotionalOf(1, 0)
 	f.must(err)
-	return Create{New: New{
-			ID: id, Account: "A1", Strategy: "s1", Instrument: historyStock, Side: side, Type: market.Limit,
-			TIF: market.Day,
-			Qty: qty, Price: price,
-		}}, Report{
-			ID: id, OrderID: fmt.Sprint("o", f.orders), ExecID: fmt.Sprint("x", f.orders), Type: ExecTrade,
-			Status:     StatusFilled,
-			Instrument: historyStock, Side: side, Qty: qty, Cum: qty, LastQty: qty, LastPx: price, Fee: fee, HasFee: true,
-			Time: market.Timestamp(f.wall()) + 2e6,
-		}
+	create := Create{New: New{
+		ID: id, Account: "A1", Strategy: "s1", Instrument: historyStock, Side: side, Type: market.Limit,
+		TIF: market.Day, Qty: qty, Price: price,
+	}}
+	return create, Report{
+		ID: id, OrderID: fmt.Sprint("o", f.orders), ExecID: fmt.Sprint("x", f.orders), Type: ExecTrade,
+		Status:     StatusFilled,
+		Instrument: historyStock, Side: side, Qty: qty, Cum: qty, LastQty: qty, LastPx: price, Fee: fee, HasFee: true,
+		Time: market.Timestamp(f.wall()) + 2e6,
+	}
 }
 
 func (m *historyMember) fill(qty market.Qty, price market.Price) Report {
