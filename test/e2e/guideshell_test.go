@@ -29,8 +29,10 @@ type guideShell struct {
 	jobs    map[string]*process // by the variable that holds the process ID
 	started []*process
 	section string
+	output  string // of the last foreground command
 
 	before  map[string]func() // called before each command that has the prefix
+	after   map[string]func() // called after it
 	entered map[string]bool   // the prefixes that have occurred
 }
 
@@ -40,12 +42,13 @@ watchdog: {disk: {slow: 1m, dead: 2m, no_grants: 1MiB, no_grants_bps: 0, shut: 1
 ` + longSupervision + `
 `
 
-var backgroundJob = regexp.MustCompile(`^failshut (.*) 2>>\S+ & (\w+)=\$!$`)
+var backgroundJob = regexp.MustCompile(`^(.*) 2>>(\S+) & (\w+)=\$!(?: +#.*)?$`)
 
-func newGuideShell(t *testing.T) *guideShell {
+// newGuideShell substitutes the ports of the example files, and the further ones given, such as ":7300".
+func newGuideShell(t *testing.T, morePorts ...string) *guideShell {
 	t.Helper()
 	var pairs []string
-	for _, port := range []string{":7201", ":7202", ":7203", ":7204"} {
+	for _, port := range append([]string{":7201", ":7202", ":7203", ":7204"}, morePorts...) {
 		pairs = append(pairs, port, ":"+strconv.Itoa(ports.Reserve(t)))
 	}
 	dir, err := os.MkdirTemp("", "guide") //nolint:usetesting // short enough for the nodes' sockets
@@ -135,23 +138,35 @@ func (s *guideShell) patch(diff string) {
 	})
 }
 
-func (s *guideShell) enter(line string) {
-	for prefix, do := range s.before {
+func (s *guideShell) callHooks(hooks map[string]func(), line string) {
+	for prefix, do := range hooks {
 		if strings.HasPrefix(line, prefix) {
 			s.entered[prefix] = true
 			do()
 		}
 	}
+}
+
+func (s *guideShell) enter(line string) {
+	s.callHooks(s.before, line)
+	defer func() {
+		if !s.t.Failed() {
+			s.callHooks(s.after, line)
+		}
+	}()
+	s.output = ""
 	s.t.Log(time.Now().Format("04:05.0"), "$", line)
 	switch job := backgroundJob.FindStringSubmatch(line); {
 	case job != nil:
-		s.startJob(job[2], strings.Fields(job[1]))
+		s.startJob(job[3], job[2], strings.Fields(s.ports.Replace(job[1])))
+	case strings.HasPrefix(line, "cd "):
+		s.dir = s.path(strings.Fields(line)[1])
 	case strings.HasPrefix(line, "kill "):
 		s.kill(line)
 	case strings.HasPrefix(line, "export "):
-		s.env = strings.Split(strings.TrimSuffix(s.run(s.ports.Replace(line)+"; env -0"), "\x00"), "\x00")
+		s.env = strings.Split(strings.TrimSuffix(s.run(s.ports.Replace(line)+"\nenv -0"), "\x00"), "\x00")
 	case strings.HasPrefix(line, "failshut cluster new desk "):
-		s.run(line) // the admin ports follow from these
+		s.output = s.run(line) // the admin ports follow from these
 		for _, name := range []string{"venue", "operators/alice", "operators/bob"} {
 			s.edit("desk/"+name+".yaml", s.ports.Replace)
 		}
@@ -159,20 +174,35 @@ func (s *guideShell) enter(line string) {
 			return strings.Replace(s.ports.Replace(text), "journal: {", "journal: {segment: 1MiB, ", 1) + tolerantSettings
 		})
 	default:
-		s.run(s.ports.Replace(line))
+		s.output = s.run(s.ports.Replace(line))
 	}
 }
 
-func (s *guideShell) startJob(name string, args []string) {
+// startJob starts a command in the background, and waits until a venue or node listens. The program is
+// failshut, or one that the reader has built. One without arguments must log "listening".
+func (s *guideShell) startJob(name, logName string, args []string) {
+	program, args := args[0], args[1:]
 	cmd := child(s.t, "trader", args...)
-	cmd.Dir, cmd.Env = s.dir, s.env
+	if program != "failshut" {
+		cmd = exec.CommandContext(s.t.Context(), s.path(program), args...)
+		cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	}
+	log, err := os.OpenFile(s.path(logName), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
+	s.check(err)
+	s.t.Cleanup(func() { _ = log.Close() })
+	cmd.Dir, cmd.Env, cmd.Stderr = s.dir, s.env, log
 	p := startCommand(s.t, cmd)
 	s.jobs[name], s.started = p, append(s.started, p)
-	p.until(s.t, map[string]string{"venue": "control: ", "run": "admin: "}[args[0]])
+	ready := "listening"
+	if len(args) > 0 {
+		ready = map[string]string{"venue": "control: ", "run": "admin: "}[args[0]]
+	}
+	p.until(s.t, ready)
 }
 
 // kill runs `kill -9 $A` or `kill $A $B; wait $A $B`. The second form must end each job with status 0.
 func (s *guideShell) kill(line string) {
+	line, _, _ = strings.Cut(line, "#")
 	line, _, _ = strings.Cut(line, ";")
 	names, signal := strings.Fields(strings.ReplaceAll(line, "$", ""))[1:], syscall.SIGTERM
 	if names[0] == "-9" {

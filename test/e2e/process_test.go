@@ -55,7 +55,11 @@ func startCommand(t *testing.T, cmd *exec.Cmd) *process {
 	t.Helper()
 	p := &process{Cmd: cmd, ended: make(chan struct{})}
 	p.out.more, p.seen.more = make(chan struct{}), make(chan struct{})
-	p.Stdout, p.Stderr = &p.out, &p.seen
+	var stderr io.Writer = &p.seen
+	if cmd.Stderr != nil { // a log file, which gets each line before a test can see it
+		stderr = io.MultiWriter(cmd.Stderr, stderr)
+	}
+	p.Stdout, p.Stderr = &p.out, stderr
 	if err := p.Start(); err != nil {
 		t.Fatal(err)
 	}

@@ -60,9 +60,9 @@ func TestTutorialCommands(t *testing.T) {
 						sh.expect(line, strings.Clone)
 					case "console":
 						sh.expect(line, func(s string) string { return figure.ReplaceAllString(s, "#") })
-					case "go": // see TestReadmeShowsTheExample
+					case "go", "mermaid": // see TestReadmeShowsTheExample
 					default:
-						t.Fatalf("%s: code block has language %q, want sh, text, console or go", page, block[1])
+						t.Fatalf("%s: code block has language %q, want sh, text, console, go or mermaid", page, block[1])
 					}
 				}
 			}
