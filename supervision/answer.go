@@ -18,7 +18,7 @@ var (
 	ErrRunning        = errors.New("supervision: child is still running")                                     // the child must be stopped first
 	ErrRestarting     = errors.New("supervision: child is waiting to restart")                                // the child is waiting to be restarted
 	ErrSimple         = errors.New("supervision: operation not supported by a simple_one_for_one supervisor") // from RestartChild and DeleteChild
-	ErrBusy           = errors.New("supervision: too many pending calls")                                     // the limit is 1,024
+	ErrBusy           = errors.New("supervision: too many pending calls (the limit is 1,024)")                // retry later
 	ErrFault          = errors.New("supervision: cannot inject fault")                                        // the fault does not apply to the child
 	ErrStalled        = errors.New("supervision: startup cannot finish because every actor is waiting")       // only under deterministic dispatch
 )

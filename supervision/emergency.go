@@ -51,6 +51,7 @@ func (t *Tree) fenceAll(r Result) {
 		left := t.actor.inOrder()
 		slices.Reverse(left)
 		for _, in := range left {
+			in.b.close()
 			in.b.life.Kill()
 		}
 		for _, in := range left {

@@ -12,3 +12,9 @@ func (t *Tree) Remembered() int {
 	return len(k.t.ledger.epochs) + len(k.incarnations) + len(k.exitCallbacks) + len(k.restarting) +
 		len(k.causes.ended) + len(k.causes.blamed) + len(k.hooks.began) + len(t.workers.byPath)
 }
+
+// snapshot returns what Tree.Snapshot would return for this state.
+func (t *treeState) snapshot() *Snapshot {
+	d := t.draft()
+	return d.complete()
+}

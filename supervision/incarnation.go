@@ -19,6 +19,7 @@ type incarnation struct {
 	killed    bool
 	abandoned bool
 	awaited   bool     // its Start function has returned, but not its actor's Starting method
+	cleaning  bool     // the exit of its cleanupPart has not been received
 	failure   *failure // of the first part that failed
 	exits     int      // number of part exits received
 	own       bool     // exiting without a stop request, so the first reason is final
@@ -76,8 +77,16 @@ func (k *treeActor) stop(in *incarnation) {
 	}
 	k.endWait(in)
 	in.stopping = true
+	in.close()
 	in.b.life.Stop()
 	k.finishIfEmpty(in)
+}
+
+// close makes sure that Run functions that have not begun are still called.
+func (in *incarnation) close() {
+	if in.b.close() {
+		in.cleaning = true
+	}
 }
 
 // killGrace is how long to wait for a killed child to exit before abandoning it. The child is
@@ -90,6 +99,7 @@ func (k *treeActor) kill(in *incarnation) {
 	}
 	k.endWait(in)
 	in.stopping, in.killed = true, true
+	in.close()
 	in.b.life.Kill()
 	if !k.finishIfEmpty(in) {
 		k.c.After(in.id, killGrace, wakeup{grace: in.id})
@@ -115,6 +125,7 @@ func (k *treeActor) abandon(in *incarnation) {
 	k.endWait(in)
 	k.noteFailure(in)
 	in.abandoned = true
+	in.close()
 	in.b.life.Abandon()
 	if in.empty() { // No further exit notification will arrive.
 		k.forget(in)
@@ -141,6 +152,10 @@ func (k *treeActor) onExit(x actors.Exit) {
 	if !notice {
 		in.exits++
 	}
+	if x.Part == cleanupPart {
+		in.cleaning = false
+	}
+	last := x.Left == 0 && !in.cleaning // x may have been sent before cleanupPart was added.
 	up := k.c.Now().Sub(in.began)
 	k.later = k.hooks.ended(k.later, x, up)
 	if in.isFailure(x) {
@@ -150,7 +165,7 @@ func (k *treeActor) onExit(x actors.Exit) {
 	k.exitedWhileStarting(in, x)
 	switch {
 	case in.abandoned || x.Late:
-		if x.Left == 0 {
+		if last {
 			k.forget(in)
 			k.decide(Exited{in.id.Path, in.id.Epoch, Reason(x.Reason)})
 		}
@@ -164,7 +179,7 @@ func (k *treeActor) onExit(x actors.Exit) {
 	case x.Part != startPart:
 		k.partEnded(in, x)
 	}
-	if x.Left == 0 && (in.stopping || in.first != "" || in.final != nil) {
+	if last && (in.stopping || in.first != "" || in.final != nil) {
 		k.finish(in)
 		k.run()
 	}

@@ -139,7 +139,7 @@ func TestJournalEncodesEveryField(t *testing.T) {
 		fields int
 		left   string
 	}{
-		{treeState{}, 13, "running is made; queue and out are empty between decisions, at is that of the next"},
+		{treeState{}, 13, "views is made; queue and out are empty between decisions, at is that of the next"},
 		{State{}, 26, "ledger, index, blocks, ranks and cursors are made; at, out and view affect no decision"},
 		{entry{}, 29, "block and rank are made"},
 		{operation{}, 5, "cursors are made"},

@@ -14,7 +14,7 @@ func TestDecisionsUseNoClockLockOrRandomness(t *testing.T) {
 	pure := []string{
 		"answer", "blocks", "cursor", "ledger", "boot", "budget", "calls", "check", "codec", "decide", "input",
 		"inputcodec", "replay", "trace", "childset", "phases", "restart", "root", "snapshot", "spec",
-		"speccodec", "state", "statecodec", "stop", "treestate", "../internal/storage/binenc/binenc",
+		"speccodec", "state", "statecodec", "stop", "treestate", "views", "../internal/storage/binenc/binenc",
 	}
 	allowed := map[string]bool{
 		"github.com/failshut/failshut/internal/storage/binenc": true,

@@ -102,9 +102,23 @@ func (v *Supervisor) Count() (specs, active, supervisors, workers int) {
 	return specs, active, supervisors, workers
 }
 
-// snapshot returns the current view of the tree, sharing unchanged parts with the previous one.
-func (t *treeState) snapshot() *Snapshot {
-	s := &Snapshot{Name: t.spec.Name, Up: t.root.started, Frozen: t.progress.down, Zombies: slices.Clone(t.zombies)}
+// draft is an immutable Snapshot whose supervisors have not been listed yet. Listing them takes
+// linear time, so it is left to the readers.
+type draft struct {
+	head  Snapshot // without Sups
+	sups  *viewNode
+	count int // of sups
+}
+
+func (d *draft) complete() *Snapshot {
+	s := d.head
+	s.Sups = d.sups.appendTo(make([]*Supervisor, 0, d.count))
+	return &s
+}
+
+// draft returns the current view of the tree, sharing unchanged parts with the previous one.
+func (t *treeState) draft() draft {
+	s := Snapshot{Name: t.spec.Name, Up: t.root.started, Frozen: t.progress.down, Zombies: slices.Clone(t.zombies)}
 	s.Budget, s.Taken = t.spec.Budget, t.budget.taken
 	for _, w := range t.budget.waiting {
 		s.Held = append(s.Held, w.in.(Granted).Path)
@@ -115,11 +129,7 @@ func (t *treeState) snapshot() *Snapshot {
 	if c := t.progress; c.down && !c.closed && c.next > 0 {
 		s.Phase = c.phases[c.next-1].Name
 	}
-	s.Sups = make([]*Supervisor, len(t.running))
-	for i, sup := range t.running {
-		s.Sups[i] = sup.snapshot()
-	}
-	return s
+	return draft{head: s, sups: t.views.update(t.sups), count: len(t.sups)}
 }
 
 func (s *State) snapshot() *Supervisor {

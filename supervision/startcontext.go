@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -51,6 +52,8 @@ type Birth struct {
 	runs   []func(ctx context.Context, out actors.Outside) error
 	parts  int
 	opened bool
+	ran    bool         // the Start function has returned nil
+	closed bool         // the tree is about to cancel the child's context
 	actor  any          // Ref of the child's actor
 	up     func() error // sends the message registered with WhenUp
 	err    error        // API misuse that will fail the start
@@ -100,6 +103,10 @@ func (b *StartContext) Ready(ev Evidence) error {
 // Run adds the blocking function f to the child as a worker goroutine. It starts f as soon as the
 // child's Start function has returned nil.
 //
+// If the child is stopped while it is starting, and Start still returns nil, the functions that
+// Start added are called one after another with a cancelled context. f can therefore release what
+// Start has opened. If Start fails, f is never called, and Start must release that itself.
+//
 // When the child's actor or any of its workers exits, the others must stop within the child's
 // Shutdown timeout. The first to exit sets the child's exit reason (a nil error means Normal). f
 // must follow the rules of [actors.Life.Run].
@@ -122,20 +129,55 @@ func (b *StartContext) run(f func(ctx context.Context, out actors.Outside) error
 // startPart is the part name under which the Start function runs.
 const startPart = "start"
 
+// cleanupPart is the part name under which Run functions are called if their child is stopped
+// between the return of its Start function and open.
+const cleanupPart = "cleanup"
+
 // begin runs the Start function.
 func (b *StartContext) begin() error {
 	return b.life.Run(startPart, func(ctx context.Context, out actors.Outside) error {
 		if b.tree.faults.takeStartFault(string(b.Path())) {
 			_ = b.tree.faults.trigger(PanicStart)
 		}
-		err := b.child.Start(context.WithValue(ctx, outsideKey{}, out), b)
+		if err := b.child.Start(context.WithValue(ctx, outsideKey{}, out), b); err != nil {
+			return err
+		}
 		b.mu.Lock()
-		defer b.mu.Unlock()
-		if err == nil {
-			err = b.err
+		err := b.err
+		b.ran = err == nil
+		stopped := b.ran && (b.closed || ctx.Err() != nil)
+		b.mu.Unlock()
+		if stopped { // A stopping child can have no new parts.
+			return b.cleanUp(ctx, out)
 		}
 		return err
 	})
+}
+
+// close must precede the cancellation of the child's context. It arranges for the Run functions of
+// a child that was never opened to be called, and reports whether it added cleanupPart for that.
+func (b *StartContext) close() bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.closed {
+		return false
+	}
+	b.closed = true
+	return b.ran && len(b.runs) > 0 && b.life.Run(cleanupPart, b.cleanUp) == nil
+}
+
+// cleanUp calls the pending Run functions once ctx is cancelled, so that they release what the
+// Start function has opened. A panic in one of them does not skip the others.
+func (b *StartContext) cleanUp(ctx context.Context, out actors.Outside) error {
+	<-ctx.Done() // The caller of close cancels it in the same turn.
+	b.mu.Lock()
+	runs := b.runs
+	b.runs = nil
+	b.mu.Unlock()
+	for _, f := range slices.Backward(runs) {
+		defer func() { _ = f(ctx, out) }() // Any result after a stop counts as a clean exit.
+	}
+	return nil
 }
 
 // open enables message delivery and starts the pending Run functions. It is called after the
@@ -162,6 +204,9 @@ func (b *StartContext) open() {
 // the time left until a start timeout. It then continues, and messages wait in the mailbox. If
 // Starting fails, so does a pending [Tree.StartChild] or [Tree.RestartChild] of the child;
 // otherwise its restart policy applies.
+//
+// An actor that is stopped before its Starting method begins gets no call of Stopping. Whatever
+// Stopping releases must therefore be opened in Starting, not in the Start function.
 func Spawn[M any](b *StartContext, a actors.Actor[M], o ...actors.Option) (actors.Ref[M], error) {
 	sp, err := specFor[M](b, a).With(o...)
 	if err != nil {

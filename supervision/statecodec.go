@@ -1,6 +1,7 @@
 package supervision
 
 import (
+	"maps"
 	"slices"
 	"time"
 )
@@ -8,7 +9,7 @@ import (
 // state encodes or decodes a treeState between decisions, when its internal queue is empty.
 func (c *codec) state(t *treeState) {
 	if c.Reading {
-		t.spec, t.ledger, t.sups, t.running = &Spec{}, NewLedger(0), map[string]*State{}, nil
+		t.spec, t.ledger, t.sups, t.views = &Spec{}, NewLedger(0), map[string]*State{}, views{}
 		t.ledger.keepsAll = c.keepsAll
 	}
 	c.spec(t.spec)
@@ -19,7 +20,7 @@ func (c *codec) state(t *treeState) {
 	list(c, &t.zombies, c.incarnation)
 	text(c, &t.tripped)
 	uvarint(c, &t.timer)
-	running := t.running
+	running := slices.SortedFunc(maps.Values(t.sups), byPath)
 	list(c, &running, func(v **State) {
 		if c.Reading {
 			*v = &State{ledger: t.ledger, index: map[string]*entry{}}

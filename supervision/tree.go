@@ -52,7 +52,7 @@ type Tree struct {
 	wake    func(wakeup) error // sends to the tree actor; guarded by mu
 	actor   *treeActor
 	writer  *writer // nil if journaling is disabled
-	snap    atomic.Pointer[Snapshot]
+	snap    atomic.Pointer[published]
 	workers workerTable
 	faults  faultInjector
 	done    chan Result
@@ -65,7 +65,13 @@ type Tree struct {
 	once   sync.Once
 }
 
-// maxCalls is the maximum number of pending calls.
+// published is the latest view of a tree.
+type published struct {
+	draft    draft
+	snapshot atomic.Pointer[Snapshot] // set by the first reader
+}
+
+// maxCalls is the maximum number of pending calls. The text of ErrBusy names it.
 const maxCalls = 1024
 
 // request is an input with the caller's reply and exit callbacks.
@@ -106,7 +112,7 @@ func specError(bad []*BadSpec) error {
 
 func newTree(sys *actors.System, spec Spec, o Options, names Names) *Tree {
 	t := &Tree{sys: sys, o: o, spec: spec, done: make(chan Result, 1), gone: make(chan struct{})}
-	t.snap.Store(&Snapshot{Name: spec.Name})
+	t.snap.Store(&published{draft: draft{head: Snapshot{Name: spec.Name}}})
 	t.actor = newTreeActor(t, names)
 	return t
 }
@@ -214,9 +220,16 @@ func (t *Tree) wait() error {
 // Done returns a channel that delivers a single Result when the tree has terminated.
 func (t *Tree) Done() <-chan Result { return t.done }
 
-// Snapshot returns the latest view of the tree with one atomic load. It never returns nil, even
-// after the tree has terminated.
-func (t *Tree) Snapshot() *Snapshot { return t.snap.Load() }
+// Snapshot returns the latest view of the tree without taking a lock. The first call after a change
+// lists the running supervisors, and later calls share the result. It never returns nil, even after
+// the tree has terminated.
+func (t *Tree) Snapshot() *Snapshot {
+	p := t.snap.Load()
+	if p.snapshot.Load() == nil {
+		p.snapshot.CompareAndSwap(nil, p.draft.complete())
+	}
+	return p.snapshot.Load()
+}
 
 // Shutdown begins a graceful shutdown: it disables restarts, runs the shutdown steps in
 // Options.Phases and then stops the children in reverse order. Repeated calls have no effect.

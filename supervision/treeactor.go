@@ -306,7 +306,7 @@ func (k *treeActor) publish() {
 	k.causes.endBatch()
 	k.result.Err = k.causes.fatal.asError()
 	k.reportJournal()
-	k.tree.snap.Store(k.t.snapshot())
+	k.tree.snap.Store(&published{draft: k.t.draft()})
 	later := k.later
 	k.later = nil
 	for _, f := range later {

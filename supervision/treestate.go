@@ -16,7 +16,7 @@ type treeState struct {
 	budget   budget
 	progress shutdownProgress
 
-	running []*State // the values of sups, sorted by path
+	views views // snapshots of sups
 
 	queue   []routed
 	zombies []Incarnation // abandoned children that are still running, oldest first
@@ -141,6 +141,7 @@ func (t *treeState) deliver(m routed) {
 
 // route handles the actions that are internal to the tree and outputs the rest.
 func (t *treeState) route(s *State, actions []Action) {
+	t.views.touch(s.path)
 	for i := range actions {
 		a := &actions[i]
 		switch a.Do {
@@ -181,12 +182,7 @@ func (t *treeState) isUp(s *State) {
 // add registers a running supervisor.
 func (t *treeState) add(s *State) {
 	t.sups[s.path] = s
-	at, found := slices.BinarySearchFunc(t.running, s, byPath)
-	if found { // This happens only when decoding a corrupt state.
-		t.running[at] = s
-		return
-	}
-	t.running = slices.Insert(t.running, at, s)
+	t.views.touch(s.path)
 }
 
 // remove unregisters a supervisor that has ended. Its dynamic children end with it, and so do all
@@ -199,9 +195,7 @@ func (t *treeState) remove(s *State) {
 		}
 	}
 	delete(t.sups, s.path)
-	if at, found := slices.BinarySearchFunc(t.running, s, byPath); found {
-		t.running = slices.Delete(t.running, at, at+1)
-	}
+	t.views.touch(s.path)
 }
 
 func byPath(a, b *State) int { return cmp.Compare(a.path, b.path) }

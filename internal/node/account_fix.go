@@ -167,8 +167,7 @@ func (s *fixSession) start(ctx context.Context, b *supervision.StartContext) err
 }
 
 // alwaysRun returns a function that calls run. If ctx ends first, run is called with the ended ctx
-// instead, so that it releases its resources. A child that is stopped right after its start never
-// begins its Run functions, and would otherwise leave its FIX engine running.
+// instead, so that it stops the FIX engine even if the child's Run functions never begin.
 func alwaysRun(ctx context.Context, run func(context.Context) error) func(context.Context) error {
 	claim := context.AfterFunc(ctx, func() { _ = run(ctx) })
 	return func(runCtx context.Context) error {
