@@ -13,7 +13,9 @@ builds:
     goos: [linux, darwin]
     goarch: [amd64, arm64]
     flags: [-trimpath]
-    ldflags: [-s]
+    ldflags:
+      - -s
+      - -X github.com/failshut/failshut/internal/cli.linkedCommit={{ .FullCommit }}{{ if .IsGitDirty }}+dirty{{ end }}
     mod_timestamp: "{{ .CommitTimestamp }}"
 
 archives:

@@ -87,7 +87,7 @@ func TestDemoListsAnInstrumentForEachStrategy(t *testing.T) {
 }
 
 func TestVersionPrintsOneLine(t *testing.T) {
-	version := object(t, run("version", "--output", "json").stdout, "failshut.version/1")["version"].(string)
+	version := object(t, run("version", "--output", "json").stdout, "failshut.version/1")["release"].(string)
 	if r := run("version"); r.code != 0 || strings.Count(r.stdout, "\n") != 1 || !strings.HasPrefix(r.stdout, "failshut "+version+" ") {
 		t.Errorf("want one line with the version %s, got %v", version, r)
 	}

@@ -45,7 +45,7 @@ func replayCommand(env *command.Env) *cobra.Command {
 	var f replayFlags
 	cmd := &cobra.Command{
 		Use:     "replay --format F --strategy S FILE...",
-		Short:   "Backtest strategies on recorded market data",
+		Short:   "Replay a feed recording and print its event hash, for regression tests",
 		Example: "  failshut replay --format iex-deep10 --strategy cross day.pcap.gz --output json",
 		Args:    cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, files []string) error {
