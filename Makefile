@@ -1,4 +1,4 @@
-# Run `make` to list the targets. A line that starts with ##@ names a group of them.
+# Run `make` to list the targets. A line that starts with ##@ names a group of them. Keep the first group short.
 SHELL := /bin/bash
 .DEFAULT_GOAL := help
 GO ?= go
@@ -45,15 +45,15 @@ TEST_JSON = GOFLAGS="$$($(GO) env GOFLAGS) -gcflags=github.com/failshut/failshut
 SKIPPED := bin/_test/skipped
 SUMMARY := bin/_test/summary
 
-##@ Get started
+# The commit for `failshut version`. It is empty in a source archive, even one that is unpacked inside another repository.
+COMMIT = $(if $(wildcard .git),$(shell git rev-parse -q --verify HEAD 2>/dev/null))
+DIRTY = $(if $(COMMIT),$(if $(shell git status --porcelain),+dirty))
 
-.PHONY: help
-help: ## List the targets
-	@awk -F':.*## ' '/^##@ /{printf "%s%s:\n", groups++ ? "\n" : "", substr($$0, 5)} /^[a-z-]+:.*## /{printf "  make %-16s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+##@ Everyday targets
 
 .PHONY: build
 build: ## Build bin/failshut
-	$(GO) build -o $(BIN) ./cmd/failshut
+	$(GO) build -ldflags='-X github.com/failshut/failshut/internal/cli.linkedCommit=$(COMMIT)$(DIRTY)' -o $(BIN) ./cmd/failshut
 
 .PHONY: demo
 demo: ARGS = --for 10s
@@ -71,10 +71,29 @@ test: ## Run the quick tests of every package, and the demo and a failover with 
 	  (cd examples/kraken && $(TEST_JSON) ./...) || status=$$?; \
 	  $(TEST_JSON) -count=1 ./test/e2e && exit $$status; } | $(SUMMARY) -skipped $(SKIPPED)
 
+.PHONY: ci
+ci: ## Run .ci/run, which must pass before a push: all tests, the linters and the API check
+	.ci/run
+
+.PHONY: docs
+docs: ## Regenerate the command, config, metrics and reason references, and the Prometheus rules
+	$(GO) test -vet=off -count=1 -run Reference ./internal/cli ./internal/config ./internal/telemetry ./internal/util/reasons ./internal/ops/slo -update
+
+.PHONY: help
+help:
+	@awk -F':.*## ' '/^##@ /{printf (++group == 1 ? "%s:\n" : "\n%s:"), substr($$0, 5); width = 100} \
+	  /^[a-z-]+:.*## /{if (group == 1) {printf "  make %-9s %s\n", $$1, $$2; next} \
+	    if (width + length($$1) > 96) {printf "\n "; width = 0} printf " %s", $$1; width += length($$1) + 1} \
+	  END{print ""}' $(MAKEFILE_LIST)
+
+.PHONY: help-all
+help-all: ## Describe every target, including those that 'make help' only names
+	@awk -F':.*## ' '/^##@ /{printf "%s%s:\n", groups++ ? "\n" : "", substr($$0, 5)} /^[a-z-]+:.*## /{printf "  make %-18s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+
 ##@ Check a change
 
 .PHONY: check
-check: lint apicheck test-all race-smoke ## Run the main checks of .ci/run, which must pass before a push
+check: lint apicheck test-all race-smoke ## Run .ci/run without its web check, random trees and fuzzing
 
 # The Kraken module runs in full, because the test cache does not see whether its recording has changed.
 .PHONY: test-all
@@ -92,8 +111,18 @@ lint: ## Run golangci-lint, including on the example and benchmark modules
 	cd bench/breakers && $(GO) tool -modfile=../../tools/go.mod golangci-lint run ./...
 
 .PHONY: apicheck
-apicheck: ## Check that the public Go API is compatible with each release (RELEASE=commit selects one)
+apicheck: ## Check that the public Go API is compatible with each release, and that the list of exports is current (RELEASE=commit selects one)
+	$(GO) test -C tools -vet=off ./apicheck
 	$(GO) run -C tools ./apicheck .. $(RELEASE)
+
+bin/actionlint/complete:
+	micromamba create -q -y -p $(abspath bin/actionlint) -c conda-forge actionlint && touch $@
+
+ACTIONLINT ?= $(shell command -v actionlint)
+
+.PHONY: workflow-check
+workflow-check: $(if $(ACTIONLINT),,bin/actionlint/complete) ## Check the GitHub Actions workflow with actionlint, which micromamba installs if it is missing (ACTIONLINT=executable names another)
+	$(or $(ACTIONLINT),bin/actionlint/bin/actionlint) .github/workflows/*.yml
 
 # By default each process under the race detector sleeps for a second before it exits.
 RACE = GOGC=400 GORACE=atexit_sleep_ms=0 $(GO) test -race -gcflags='./...=-dwarf=false -l' -vet=off -short -count=1 -parallel 2 -timeout 1800s
@@ -371,9 +400,9 @@ breakers: ## Compare circuit breakers, retry budgets and bulkheads with other li
 
 ##@ Generate files and packages
 
-.PHONY: docs
-docs: ## Regenerate the command, config, metrics and reason references, and the Prometheus rules
-	$(GO) test -vet=off -count=1 -run Reference ./internal/cli ./internal/config ./internal/telemetry ./internal/util/reasons ./internal/ops/slo -update
+.PHONY: exports
+exports: ## Rewrite tools/apicheck/exports.txt, the list of exported Go names
+	$(GO) run -C tools ./apicheck -update ..
 
 web/node_modules/.package-lock.json: web/package.json web/package-lock.json
 	cd web && npm ci

@@ -1,7 +1,12 @@
 // Command apicheck fails if a module's public Go API has changed incompatibly since any of the given
-// commits.
+// commits, or if it differs from the committed list of exports.
 //
-// Usage: apicheck DIR COMMIT...
+// Usage:
+//
+//	apicheck DIR COMMIT...
+//	apicheck -update DIR
+//
+// The second form rewrites the list of exports.
 //
 // It type-checks the source without function bodies, which is much faster than compiling each release.
 package main
@@ -30,14 +35,17 @@ func main() {
 }
 
 func run(args []string) error {
-	if len(args) < 2 {
-		return errors.New("usage: apicheck DIR COMMIT")
+	if len(args) == 2 && args[0] == "-update" {
+		return updateExports(args[1])
+	}
+	if len(args) < 2 || strings.HasPrefix(args[0], "-") {
+		return errors.New("usage: apicheck DIR COMMIT..., or apicheck -update DIR")
 	}
 	current, err := load(args[0])
 	if err != nil {
 		return err
 	}
-	var errs []error
+	errs := []error{checkExports(args[0], current)}
 	for _, commit := range args[1:] {
 		errs = append(errs, compare(args[0], commit, current))
 	}
