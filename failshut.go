@@ -11,6 +11,55 @@
 //
 // The binary has every command, including the trading node, the demo, backtests and the operator
 // tools, so the code that you backtest is the code that trades. See docs/reference/cli.md.
+//
+// The module has many packages, but each task needs only a few. The following sections list them.
+//
+// # Writing a strategy
+//
+// Start with docs/guides/strategies.md, and register the strategy with [Strategy] and [Main].
+//   - [strategy] has the handlers, and [strategy.Context] for targets, orders and timers.
+//     [strategy.Saved] holds the state that has to survive a restart.
+//   - [github.com/failshut/failshut/market] has prices, quantities, money and instruments.
+//   - [feeds] has the market data for handlers: [feeds.Bar], [feeds.Quote] and [feeds.Trade].
+//   - [github.com/failshut/failshut/strategy/indicator] has moving averages and other indicators.
+//   - [github.com/failshut/failshut/strategy/strategytest] tests a strategy. Pass it [World].
+//   - [github.com/failshut/failshut/strategy/protostrategy] makes a protoactor-go actor a strategy.
+//
+// [github.com/failshut/failshut/strategy/sma] is a short, complete strategy to read first.
+//
+// # Writing an adapter
+//
+// Start with docs/guides/adapters.md, and list the adapter in an [App].
+//   - For order entry, implement [venues.Driver] and register a [venues.Adapter]. Test it with
+//     [github.com/failshut/failshut/venues/venuetest].
+//   - For market data, register a [feeds.Adapter]. [github.com/failshut/failshut/feeds/wsfeed]
+//     manages its WebSocket connections, and
+//     [github.com/failshut/failshut/feeds/feedtest] tests it.
+//   - For a file format that backtests read, register a [history.Format].
+//   - For a FIX broker's rule that the config file cannot express, register a [fixhook.Hook].
+//   - [github.com/failshut/failshut/secret] reads credentials and keeps them out of logs.
+//
+// # Using the libraries without a node
+//
+// Start with docs/guides/libraries.md. These packages do not import this one.
+//   - [github.com/failshut/failshut/mailbox] is a bounded queue with priority lanes.
+//   - [github.com/failshut/failshut/actors] runs typed actors, and
+//     [github.com/failshut/failshut/actors/actorstest] tests them.
+//   - [github.com/failshut/failshut/supervision] restarts actors and goroutines that fail.
+//   - [github.com/failshut/failshut/resilience] has circuit breakers, retry budgets and bulkheads.
+//   - [github.com/failshut/failshut/actors/protoactor] connects actors to those of protoactor-go.
+//   - [github.com/failshut/failshut/actors/remote] sends messages to actors in other processes.
+//
+// # Embedding a node
+//
+// Start with docs/guides/embedding.md. [App.Start] takes [NodeOptions] and returns a [Node] that
+// runs inside your program. [Run] runs any command and returns its exit status.
+//
+// # Other packages
+//
+// A node is built from packages risk, orders and cluster, and from the built-in protocols under
+// feeds and venues. You select and configure them in the config file. A strategy or an adapter uses
+// a few of their types, such as the reason codes of package risk, but does not construct them.
 package failshut
 
 import (
