@@ -576,7 +576,7 @@ groups:
     labels: {severity: page}
     annotations:
       summary: "Strategy {{ $labels.strategy }} for account {{ $labels.account }} on {{ $labels.instance }} cannot keep up with its events{{ with printf `failshut_problem_age_seconds{kind='overloaded',job=%q,instance=%q,account=%q,strategy=%q,instrument=%q}` $labels.job $labels.instance $labels.account $labels.strategy $labels.instrument | query }}{{ with first . | label `detail` }}: {{ reReplaceAll `[<>]` `_` . }}{{ end }}{{ end }}"
-      runbook_url: "https://github.com/failshut/failshut/blob/main/docs/operations/{{ with printf `failshut_problem_age_seconds{kind='overloaded',job=%q,instance=%q,account=%q,strategy=%q,instrument=%q}` $labels.job $labels.instance $labels.account $labels.strategy $labels.instrument | query }}{{ or (first . | label `runbook`) `overload.md` }}{{ else }}overload.md{{ end }}"
+      runbook_url: "https://github.com/failshut/failshut/blob/main/docs/operations/{{ with printf `failshut_problem_age_seconds{kind='overloaded',job=%q,instance=%q,account=%q,strategy=%q,instrument=%q}` $labels.job $labels.instance $labels.account $labels.strategy $labels.instrument | query }}{{ or (first . | label `runbook`) `component-failure.md` }}{{ else }}component-failure.md{{ end }}"
   - alert: FailshutStrategyDown
     expr: |
       max without (kind, detail, runbook) (failshut_problem_age_seconds{job="failshut",kind="strategy_down"})

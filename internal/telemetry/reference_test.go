@@ -72,7 +72,7 @@ page in ~docs/operations~. After a problem's first minute, they change at most o
 | ~session_lost~, ~feed_lost~ | account, feed | time without a connection |
 | ~strategy_down~ | strategy | time for which it should have run and has not |
 | ~warmup~ | strategy | time for which past bars have failed; 0 while they load |
-| ~overloaded~ | strategy | time since it fell [behind](../operations/overload.md) |
+| ~overloaded~ | strategy | time since it fell [behind](../operations/component-failure.md#a-strategy-lags) |
 | ~gate_closed~, ~orders_refused~ | account, strategy | 0 |
 
 ## Buckets

@@ -108,7 +108,7 @@ func TestDroppedTradesPage(t *testing.T) {
 		}
 		m := c.expectPages(5*time.Second, "firing "+overloadPage("slow"))[0]
 		c.says(m, "behind and has dropped")
-		if !strings.HasSuffix(m.Runbook, "/overload.md") {
+		if !strings.HasSuffix(m.Runbook, "/component-failure.md") {
 			c.t.Errorf("the runbook is %s", m.Runbook)
 		}
 		summary, _ := command.StatusSummary(c.asJSON(c.node().Admin.Status()), []byte(`{"schema":"failshut.firm/1"}`))

@@ -194,7 +194,7 @@ func takeoverOf(account string, c *fitness.Change, runbooks string) finding {
 	}
 	if c.Kind == fitness.Yielded {
 		f.Name = yielded
-		f.Runbook = runbooks + "/unfit-node.md"
+		f.Runbook = runbooks + "/standby.md"
 	}
 	return f
 }

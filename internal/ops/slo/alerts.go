@@ -158,7 +158,7 @@ var defaultAlerts = []rule{
 		// Package overload has the thresholds. Exits are as late as entries, so it pages.
 		name: "FailshutStrategyOverloaded", severity: page, scope: OfAccount,
 		when:    problem{kind: telemetry.Overloaded},
-		summary: "Strategy {strategy} for account {account} on {node} cannot keep up with its events", runbook: "overload.md",
+		summary: "Strategy {strategy} for account {account} on {node} cannot keep up with its events", runbook: "component-failure.md",
 	},
 	{
 		name: "FailshutStrategyDown", severity: page, hold: outageHold, scope: OfAccount,
