@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"github.com/failshut/failshut/internal/testing/tier"
-	"github.com/failshut/failshut/testdata/027794f9/saver"
 )
 
 // redeploy restarts a node with pairs of old and new text applied to its file.
@@ -35,29 +34,31 @@ func TestOwnerRestartsInItsProcessToRunTheExitsOfAnUnknownStrategy(t *testing.T)
 		entitled, entitledToo = "strategies: [cross1]", "strategies: [cross1, saver1]"
 		last                  = "- {name: cross3,"
 		added                 = "- {name: saver1, use: saver, account: A1, instruments: [BOLT], bars: 200ms}\n  " + last
+		runsExits             = "which holds 5 BOLT; its stops and exits keep working"
 	)
 	c := (&trio{t: t, kind: "keeper"}).open(killsOwners)
 	for _, id := range []string{"n3", "n1"} {
 		c.redeploy(id, entitled, entitledToo, last, added)
 	}
-	c.awaitOwner("A1", "is on n1", func(a ownedAccount) bool {
-		if a.Owner != "n1" { // a slow restart has caused a failover
-			c.command(a.Owner, "account", "move", "--account", "A1", "--to", "n1", "--reason", "test")
+	c.await("saver1 holds five shares", func() (bool, any) {
+		got := c.command("n1", "strategy", "send", "saver1", "hold", "5")
+		if got.code != 0 { // the restart may have caused a failover, which n1 need not have noticed yet
+			c.command("n2", "account", "move", "--account", "A1", "--to", "n1", "--reason", "test")
 		}
-		return a.Owner == "n1"
+		return saverReport(t, got).Shares == 5, got
 	})
-	c.tellSaver("holds five shares", func(r saver.Report) bool { return r.Shares == 5 }, "hold", "5")
 	c.redeploy("n3", entitledToo, entitled, added, last)
 	c.await("n2 knows of the position", func() (bool, any) {
 		got := c.command("n2", "status")
-		return strings.Contains(got.stdout, "has to be restarted to run the exits of strategy saver1"), got
+		warns := strings.Contains(got.stdout, "has to be restarted to run the exits of strategy saver1")
+		return warns || strings.Contains(got.stdout, runsExits), got // a slow n1 may have lost the account
 	})
 	c.awaitOwner("A1", "has a standby in sync", ownedAccount.replicated)
 	c.kill("n1")
 
 	c.await("n2 runs the exits", func() (bool, any) {
 		got := c.command("n2", "status")
-		return strings.Contains(got.stdout, "which holds 5 BOLT; its stops and exits keep working"), got
+		return strings.Contains(got.stdout, runsExits), got
 	})
 	if got := strings.Count(c.nodes["n2"].seen.String(), "restarting to run the exits"); got != 1 {
 		t.Errorf("n2 has restarted %d times, want once", got)
