@@ -62,7 +62,7 @@ func newAccount(n *Node, p nodeplan.AccountPlan) (*Account, error) {
 	if p.Cash.IsZero() {
 		events.Balance = a.balanceReported
 	}
-	running := func(strategy string) bool { return n.strategies.isRunning(strategy) }
+	running := func(strategy string) bool { return n.strategies.isRunning(p.Account, strategy) }
 	cfg := orders.AccountConfig{
 		Parts: n.hooks.Tracer.InstrumentOrders(orders.Deps{
 			Options: n.optionsOf(p.Account), Gate: gate, SharedListener: a.onOrderEvent, Risk: n.tellRisk, Events: events,

@@ -79,6 +79,15 @@ func (s *mortal) OnTimer(c *strategy.Context, _ strategy.Timer) error {
 
 // withMortals runs test once both accounts hold their brackets. change may be nil.
 func withMortals(t *testing.T, change func(*fleet), test func(*mortalFleet)) {
+	withMortalFleet(t, change, func(w *mortalFleet) {
+		w.expectHoldings(bracketed, bracketed)
+		w.supervise(2 * time.Second)
+		test(w)
+	})
+}
+
+// withMortalFleet runs test as soon as the nodes have started.
+func withMortalFleet(t *testing.T, change func(*fleet), test func(*mortalFleet)) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := &mortalFleet{restartAfter: time.Second, dying: make(chan *nodetest.Process, 64), restarts: map[string]time.Time{}}
@@ -92,8 +101,6 @@ func withMortals(t *testing.T, change func(*fleet), test func(*mortalFleet)) {
 				change(f)
 			}
 		})
-		w.expectHoldings(bracketed, bracketed)
-		w.supervise(2 * time.Second)
 		test(w)
 	})
 }

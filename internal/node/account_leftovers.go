@@ -80,7 +80,9 @@ func (l *leftovers) retainedScopes() map[risk.Scope]bool {
 		scopes[risk.Scope{Account: account, Strategy: risk.All, Instrument: i.String()}] = true
 	}
 	for _, s := range r.Strategies {
-		scopes[risk.Scope{Account: account, Strategy: s.Name, Instrument: risk.All}] = true
+		if current, _ := l.a.n.plan.Strategy(s.Name); !current.Trades(l.a.ID()) {
+			scopes[risk.Scope{Account: account, Strategy: s.Name, Instrument: risk.All}] = true
+		}
 	}
 	for name, contracts := range r.Dropped {
 		for _, c := range contracts {

@@ -3,7 +3,6 @@ package node
 import (
 	"slices"
 
-	"github.com/failshut/failshut/internal/config/nodeplan"
 	"github.com/failshut/failshut/market"
 )
 
@@ -34,9 +33,8 @@ func (a *Account) Running() bool {
 		_, found := tree.Find(string(ActorPath(group, name)))
 		return found
 	}
-	return has(VenuesPath, string(a.plan.Account)) || slices.ContainsFunc(a.n.plan.Strategies, func(s nodeplan.StrategyPlan) bool {
-		return s.Trades(a.plan.Account) && has(StrategiesPath, s.Name)
-	})
+	runs := func(s *hostedStrategy) bool { return s.spec.Trades(a.plan.Account) && has(StrategiesPath, s.id) }
+	return has(VenuesPath, string(a.plan.Account)) || slices.ContainsFunc(a.n.strategies.all, runs)
 }
 
 // OwnedAccounts returns the accounts that this node owns according to its local state.

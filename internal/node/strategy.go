@@ -29,7 +29,7 @@ import (
 type strategies struct {
 	shared *strategyEnv
 	all    []*hostedStrategy // in the order of the plan
-	byName map[string]*hostedStrategy
+	byID   map[string]*hostedStrategy
 }
 
 // strategyEnv is what all strategies of a node share.
@@ -83,7 +83,8 @@ type strategyAccount interface {
 type hostedStrategy struct {
 	*strategyEnv
 	spec     *nodeplan.StrategyPlan // without the operators' overrides
-	name     string
+	name     string                 // in orders, the journal and risk scopes
+	id       string                 // in the supervision tree and the feeds; see nodeplan.StrategyPlan.ID
 	actor    actors.Name
 	accounts []strategyAccount // as in spec.Accounts
 
@@ -112,13 +113,14 @@ type hostedStrategy struct {
 }
 
 func newStrategies(shared *strategyEnv, accountOf func(market.Account) *Account) (_ *strategies, err error) {
-	ss := &strategies{shared: shared, byName: map[string]*hostedStrategy{}}
+	ss := &strategies{shared: shared, byID: map[string]*hostedStrategy{}}
 	for _, p := range hostedPlans(shared.plan) {
-		s := &hostedStrategy{strategyEnv: shared, spec: p, name: p.Name, actor: StrategyActor(p.Name), books: strategy.NewBooks(p.Contracts)}
+		s := &hostedStrategy{strategyEnv: shared, spec: p, name: p.Name, id: p.ID(), actor: StrategyActor(p.ID())}
+		s.books = strategy.NewBooks(p.Contracts)
 		s.backlog = eventBacklog{name: s.name, log: s.log, risk: s.risk}
 		s.stream = eventStream{backlog: &s.backlog, to: actors.Follow[strategy.Message](s.sys, s.actor)}
 		s.credits.Store(&market.Notional{})
-		s.charts = charts.New(slices.Concat(p.Contracts, s.plan.Retained.Dropped[s.name]))
+		s.charts = charts.New(slices.Concat(p.Contracts, s.plan.Retained.Dropped[s.id]))
 		s.warmup = warmup.New(p, s.env.PastBars, s.sys, s.log)
 		for _, a := range p.Accounts() {
 			s.accounts = append(s.accounts, accountOf(a))
@@ -129,7 +131,8 @@ func newStrategies(shared *strategyEnv, accountOf func(market.Account) *Account)
 		if err != nil {
 			return nil, err
 		}
-		ss.all, ss.byName[s.name] = append(ss.all, s), s
+		ss.all = append(ss.all, s)
+		ss.byID[s.id] = s
 	}
 	return ss, nil
 }
@@ -138,10 +141,23 @@ func newStrategies(shared *strategyEnv, accountOf func(market.Account) *Account)
 func (ss *strategies) named(name string) *hostedStrategy {
 	const few = 8 // comparing this many names is faster than hashing one
 	if len(ss.all) > few {
-		return ss.byName[name]
+		return ss.byID[name]
 	}
 	for _, s := range ss.all {
-		if s.name == name {
+		if s.id == name {
+			return s
+		}
+	}
+	return nil
+}
+
+// in returns the strategy or the shell that has a name's orders in an account, or nil.
+func (ss *strategies) in(a market.Account, name string) *hostedStrategy {
+	if s := ss.named(name); s != nil && s.name == name && s.spec.Trades(a) {
+		return s
+	}
+	for _, s := range ss.all {
+		if s.name == name && s.spec.Trades(a) {
 			return s
 		}
 	}
@@ -151,8 +167,8 @@ func (ss *strategies) named(name string) *hostedStrategy {
 // wanted reports whether a strategy's actors should run. Only its roster may call it: after Reload
 // or a change of parameters it returns false once and requests another refresh, so that the roster
 // replaces them.
-func (ss *strategies) wanted(name string) bool {
-	s := ss.byName[name]
+func (ss *strategies) wanted(id string) bool {
+	s := ss.byID[id]
 	should := s.shouldRun()
 	s.runs.expect(should)
 	if reload := s.reload.Swap(false); s.paramsChanged() || reload {

@@ -42,7 +42,7 @@ func (ss *strategies) children() []supervision.Child {
 		if s.snapshots.Persistent() {
 			members = []supervision.Child{s.snapshotWriterChild(p), c}
 		}
-		out = append(out, supervision.SubTree(s.name, supervision.Spec{
+		out = append(out, supervision.SubTree(s.id, supervision.Spec{
 			Strategy: supervision.OneForOne, Intensity: g.Intensity, Period: g.Period, Children: members,
 		}))
 	}
@@ -80,7 +80,7 @@ func (s *hostedStrategy) start(ctx context.Context, b *supervision.StartContext,
 	run := s.newRunLog(alive)
 	routes := s.routes(alive, run)
 	to := actors.Follow[strategy.Message](s.sys, s.actor)
-	endpoint := s.signals.Connect(s.plan.Retained.SignalName(s.name), to.Tell, alive)
+	endpoint := s.signals.Connect(s.plan.Retained.SignalName(s.id), to.Tell, alive)
 	if why == strategy.WhyCrash {
 		endpoint.NoteCrash()
 	}
@@ -99,7 +99,8 @@ func (s *hostedStrategy) start(ctx context.Context, b *supervision.StartContext,
 		Series: p.Bars.Series, LongWarmup: p.Bars.LongWarmup, Backfill: s.startBackfill(b),
 	}
 	s.endRun(b.Epoch(), targets.Failed) // if the previous one has reported no exit
-	cfg.Events.Target = s.targets.Begin(s.name, b.Epoch(), p.Accounts(), func(i market.Instrument) market.Account { return s.plan.AccountFor(&p, i) })
+	accountOf := func(i market.Instrument) market.Account { return s.plan.AccountFor(&p, i) }
+	cfg.Events.Target = s.targets.Begin(s.id, s.name, b.Epoch(), p.Accounts(), accountOf)
 	cfg.Calls = s.callHost(endpoint)
 	cfg.Calendars = p.Calendars
 	cfg.NoContinuity = p.NoContinuity

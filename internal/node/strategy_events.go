@@ -17,7 +17,7 @@ import (
 
 // orderEvent forwards an account's order event to the strategy that placed the order.
 func (ss *strategies) orderEvent(from market.Account, e *orders.Event) {
-	if s := ss.named(e.Strategy); s != nil && !e.Retained && !e.Takeover {
+	if s := ss.in(from, e.Strategy); s != nil && !e.Retained && !e.Takeover {
 		if e.Order != "" && e.Kind != orders.EventUnknown && e.Kind != orders.EventResolved {
 			s.orderEvents.Add(1)
 		}
@@ -39,7 +39,7 @@ func (s *hostedStrategy) lostEvent(err error) {
 
 // outdate tells a strategy that its orders or positions have changed without its knowledge.
 func (ss *strategies) outdate(from market.Account, name string) {
-	if s := ss.byName[name]; s != nil && errors.Is(s.stream.missed(from), actors.ErrFull) {
+	if s := ss.in(from, name); s != nil && errors.Is(s.stream.missed(from), actors.ErrFull) {
 		s.restart()
 	}
 }
@@ -224,7 +224,7 @@ func (ss *strategies) split(a market.Account, v orders.Adjustment, tree *supervi
 		}
 		s.stream.keepAction(market.CorporateAction{Instrument: v.Instrument, NewShares: v.NewShares, OldShares: v.OldShares})
 		// A requested restart is not a failure and does not count towards the restart intensity.
-		sup := string(ActorPath(StrategiesPath, s.name))
+		sup := string(ActorPath(StrategiesPath, s.id))
 		tree.TerminateChild(sup, strategyChild, func(answer supervision.Answer) {
 			if answer.Word == "busy" { // it must not keep running on the old position
 				s.restart()

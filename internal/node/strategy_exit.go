@@ -36,8 +36,8 @@ type exitPolicy struct {
 const startGrace = time.Second
 
 // isRunning reports whether a strategy manages its brackets. The order manager calls it.
-func (ss *strategies) isRunning(name string) bool {
-	s := ss.byName[name]
+func (ss *strategies) isRunning(a market.Account, name string) bool {
+	s := ss.in(a, name)
 	if s == nil {
 		return false
 	}
@@ -171,8 +171,8 @@ func (ss *strategies) withdrawn(a market.Account, now risk.Reading) (out []risk.
 // end a strategy's run.
 func (ss *strategies) ended(e supervision.End) {
 	now := ss.shared.sys.Mono()
-	if c, ok := ss.shared.health.noteCrash(e, now); ok && c.Child == "" && ss.byName[c.Strategy] != nil {
-		ss.byName[c.Strategy].runs.failed(c.Cause, now)
+	if c, ok := ss.shared.health.noteCrash(e, now); ok && c.Child == "" && ss.byID[c.Strategy] != nil {
+		ss.byID[c.Strategy].runs.failed(c.Cause, now)
 	}
 	for _, s := range ss.all {
 		if !e.Late && e.Part == "" && string(s.actor) == e.Path {
@@ -185,10 +185,10 @@ func (ss *strategies) ended(e supervision.End) {
 // strategy code.
 func (s *hostedStrategy) ended(e supervision.End) {
 	s.noteEnding()
-	s.hooks.Metrics.CallsAbandoned(s.name)
-	s.health.forgetCalls(s.name)
+	s.hooks.Metrics.CallsAbandoned(s.id)
+	s.health.forgetCalls(s.id)
 	s.closePort(e)
-	s.recorder.end(s.name)
+	s.recorder.end(s.id)
 	s.endTargets(e.Epoch, supervision.Reason(e.Reason))
 	if s.movedAway() {
 		s.exit.moved()
@@ -231,9 +231,9 @@ func (s *hostedStrategy) endTargets(epoch uint64, why supervision.Reason) {
 // endRun ends a run's waiting targets, unless the next run continues them.
 func (s *hostedStrategy) endRun(epoch uint64, reason string) {
 	if s.commits != nil {
-		s.targets.Pause(s.name, epoch, reason)
+		s.targets.Pause(s.id, epoch, reason)
 	} else {
-		s.targets.End(s.name, epoch, reason)
+		s.targets.End(s.id, epoch, reason)
 	}
 }
 
@@ -241,9 +241,9 @@ func (s *hostedStrategy) endRun(epoch uint64, reason string) {
 func (s *hostedStrategy) giveUpTargets() {
 	switch {
 	case len(stopsOf(s.risk, s.name)) > 0:
-		s.targets.End(s.name, math.MaxUint64, targets.Stopped)
-	case s.targets.Crashed(s.name):
-		s.targets.End(s.name, math.MaxUint64, targets.Failed)
+		s.targets.End(s.id, math.MaxUint64, targets.Stopped)
+	case s.targets.Crashed(s.id):
+		s.targets.End(s.id, math.MaxUint64, targets.Failed)
 	}
 }
 
@@ -253,7 +253,7 @@ func (ss *strategies) decided(d supervision.Decision) {
 		return
 	}
 	for _, s := range ss.all {
-		if string(ActorPath(StrategiesPath, s.name)) != d.Path {
+		if string(ActorPath(StrategiesPath, s.id)) != d.Path {
 			continue
 		}
 		s.noteEnding()

@@ -75,7 +75,7 @@ func (s *hostedStrategy) subscriber(feed uint8, contracts []market.Contract) (fe
 	if s.spec.NoFeeds {
 		sink = feeds.Discard{}
 	}
-	return feeds.Subscriber{Name: s.name, Kinds: kinds, Instruments: instruments, Sink: sink}, nil
+	return feeds.Subscriber{Name: s.id, Kinds: kinds, Instruments: instruments, Sink: sink}, nil
 }
 
 // bookRequester returns a function that requests the current books for a strategy, or nil if
@@ -84,7 +84,7 @@ func (s *hostedStrategy) bookRequester() func() error {
 	if s.env.Show == nil {
 		return nil
 	}
-	return func() error { return s.env.Show(s.name) }
+	return func() error { return s.env.Show(s.id) }
 }
 
 // both forwards market events to two sinks in order.

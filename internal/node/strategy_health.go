@@ -120,7 +120,7 @@ func (h *strategyHealth) forgetCalls(strategy string) {
 func (n *Node) StrategyWarnings(strategy string) []string { return n.strategies.warnings(strategy) }
 
 func (ss *strategies) warnings(strategy string) (out []string) {
-	if s := ss.byName[strategy]; s != nil {
+	if s := ss.byID[strategy]; s != nil {
 		out = s.warmup.Warnings()
 		if cause, _ := s.whyDown(); cause != "" {
 			out = append(out, "strategy "+strategy+" is down: "+cause)

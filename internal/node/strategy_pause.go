@@ -29,7 +29,7 @@ type Pause struct {
 func (n *Node) PauseStrategies(accounts []market.Account) *Pause {
 	p := n.strategies.pause(accounts, maxPauseWait, func(s *hostedStrategy) (found bool) {
 		if tree := n.TreeSnapshot(); tree != nil {
-			_, found = tree.Find(string(ActorPath(StrategiesPath, s.name)))
+			_, found = tree.Find(string(ActorPath(StrategiesPath, s.id)))
 		}
 		return found
 	})

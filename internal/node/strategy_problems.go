@@ -21,6 +21,6 @@ func (ss *strategies) warmupProblems() (out []telemetry.Problem) {
 
 // hasResumed reports whether the tracker has every target that a strategy continues from an earlier run.
 func (ss *strategies) hasResumed(name string) bool {
-	s := ss.byName[name]
-	return s.commits == nil || s.targets.HasResumed(name) || len(stopsOf(s.risk, name)) > 0
+	s := ss.byID[name]
+	return s.commits == nil || s.targets.HasResumed(s.id) || len(stopsOf(s.risk, name)) > 0
 }

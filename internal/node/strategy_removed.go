@@ -13,8 +13,8 @@ import (
 	"github.com/failshut/failshut/strategy"
 )
 
-// emptyStrategy stands in for a removed strategy, so that the runtime continues its brackets and
-// waiting exits.
+// emptyStrategy stands in for a strategy that the file no longer has for an account, so that the
+// runtime continues its brackets and waiting exits.
 type emptyStrategy struct {
 	outdated atomic.Bool // the removed strategy's saved state lacks something
 }
@@ -41,7 +41,7 @@ func hostedPlans(p *nodeplan.Plan) (all []*nodeplan.StrategyPlan) {
 }
 
 // isShell reports whether s stands in for a removed strategy.
-func (s *hostedStrategy) isShell() bool { return s.plan.Retained.HasShell(s.name) }
+func (s *hostedStrategy) isShell() bool { return s.plan.Retained.HasShell(s.id) }
 
 // dormant reports whether s is a shell without anything to manage.
 func (s *hostedStrategy) dormant() bool {
@@ -57,10 +57,10 @@ func (ss *strategies) runsExits(name string, a market.Account, i market.Instrume
 // hasLoaded reports whether a strategy or its shell has an instrument of an account. That is fixed
 // when the process starts.
 func (ss *strategies) hasLoaded(name string, a market.Account, i market.Instrument) bool {
-	s := ss.named(name)
+	s := ss.in(a, name)
 	is := func(c market.Contract) bool { return c.Instrument == i }
-	return s != nil && s.spec.Trades(a) &&
-		(slices.ContainsFunc(s.spec.Contracts, is) || slices.ContainsFunc(s.plan.Retained.Dropped[name], is))
+	return s != nil &&
+		(slices.ContainsFunc(s.spec.Contracts, is) || slices.ContainsFunc(s.plan.Retained.Dropped[s.id], is))
 }
 
 // considered is nodeplan.Retained.Considered.
@@ -71,7 +71,7 @@ func (ss *strategies) considered(a market.Account, name string, i market.Instrum
 // continueExits adds the instruments that the strategy has lost to a new run. Only exits wait in
 // them.
 func (s *hostedStrategy) continueExits(cfg *strategy.Config) {
-	dropped, shell, others := s.plan.Retained.Dropped[s.name], s.isShell(), cfg.Intervention
+	dropped, shell, others := s.plan.Retained.Dropped[s.id], s.isShell(), cfg.Intervention
 	if len(dropped) == 0 && !shell {
 		return
 	}

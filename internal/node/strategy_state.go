@@ -32,7 +32,7 @@ func (s *hostedStrategy) guardState(cfg *strategy.Config, run *runLog, p *nodepl
 	began, others := s.now(), cfg.Intervention
 	guard := snapshots.NewGuard(run, guardHost{s}, s.log.With("strategy", s.name), id, s.snapshots, epoch)
 	s.guard.Store(guard)
-	cfg.Commits = &resumingLog{guard, func() { s.targets.Resumed(s.name, epoch) }}
+	cfg.Commits = &resumingLog{guard, func() { s.targets.Resumed(s.id, epoch) }}
 	cfg.Intervention = func(i market.Instrument, since int64) (risk.Mode, string) {
 		mode, reason := others(i, since)
 		if m, why := guard.Restriction(market.Timestamp(began.Wall + since - began.Mono)); since < began.Mono && m.Severity() > mode.Severity() {
@@ -165,7 +165,7 @@ func (ss *strategies) suspensionWarnings(strategy string) (out []string) {
 		out = append(out, fmt.Sprintf("strategy %s is suspended, and may only reduce its positions until `failshut reset --scope '%s'`: %s",
 			strategy, l.Scope, l.Reason))
 	}
-	if s := ss.byName[strategy]; len(out) > 0 && s != nil && s.exit.alive() && s.guard.Load() != nil {
+	if s := ss.byID[strategy]; len(out) > 0 && s != nil && s.exit.alive() && s.guard.Load() != nil {
 		if text := s.guard.Load().Recovery(); text != "" {
 			out = append(out, "strategy "+strategy+" "+text)
 		}
@@ -215,7 +215,7 @@ func (s *hostedStrategy) snapshotIdentity(p *nodeplan.StrategyPlan, user any) sn
 
 // snapshotFiles returns the store of a strategy whose snapshot is saved and travels with account a.
 func (ss *strategies) snapshotFiles(name string, a market.Account) *snapshots.Store {
-	if s := ss.byName[name]; s != nil && s.snapshots.Persistent() && s.spec.Account == a {
+	if s := ss.byID[name]; s != nil && s.snapshots.Persistent() && s.spec.Account == a {
 		return s.snapshots
 	}
 	return nil

@@ -22,7 +22,7 @@ func (s *hostedStrategy) startBackfill(b *supervision.StartContext) backfill.Sou
 // checkWarmup warns of warm-up files that are out of date.
 func (ss *strategies) checkWarmup(f *config.File) {
 	for i, keys := range f.Node.Strategies {
-		if s := ss.byName[keys.Name]; s != nil {
+		if s := ss.byID[keys.Name]; s != nil {
 			if text := s.warmup.Stale(&s.spec.Bars); text != "" {
 				f.Warn(fmt.Sprintf("strategies[%d].warmup", i), errors.New(text))
 			}

@@ -89,6 +89,8 @@ type StrategyPlan struct {
 
 	NoContinuity bool // see strategy.Config
 	KeepState    bool // its saved state survives a change of parameters
+
+	id string // see ID
 }
 
 // FromFile returns the plan for a validated node config file. It includes the accounts for which

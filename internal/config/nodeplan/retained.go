@@ -2,6 +2,7 @@ package nodeplan
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 
 	"github.com/failshut/failshut/market"
@@ -10,7 +11,7 @@ import (
 // Retained is what a node keeps of earlier config files, because its accounts may still hold it.
 type Retained struct {
 	Aliases     map[string]string            // the file's name by stored name, if they differ
-	Strategies  []StrategyPlan               // empty shells for removed strategies
+	Strategies  []StrategyPlan               // empty shells, for accounts that a strategy has left
 	Dropped     map[string][]market.Contract // by configured strategy: those no longer in its list
 	Instruments []market.Instrument          // in Plan.Contracts, but not in the file
 	// Earlier has the instruments of each strategy in the manifests at the start, retained or not.
@@ -28,26 +29,43 @@ func (r *Retained) Considered(a market.Account, strategy string, i market.Instru
 func (p *Plan) Managing() []StrategyPlan {
 	all := slices.Concat(p.Strategies, p.Retained.Strategies)
 	for i := range all {
-		all[i].Contracts = slices.Concat(all[i].Contracts, p.Retained.Dropped[all[i].Name])
+		all[i].Contracts = slices.Concat(all[i].Contracts, p.Retained.Dropped[all[i].ID()])
 	}
 	return all
 }
 
-// AddShell adds contracts to the empty shell of a removed strategy, which it creates if necessary.
-// The node supplies its Fresh. The plan must own one of the accounts.
-func (p *Plan) AddShell(name string, accounts []market.Account, contracts []market.Contract, noContinuity bool) {
+// ID identifies a strategy or a shell among those of one node. It is the Name, except for a shell
+// that runs beside another plan with that name, which has other accounts.
+func (s *StrategyPlan) ID() string { return cmp.Or(s.id, s.Name) }
+
+// AddShell makes an empty shell run the exits of former.Contracts in account a, which the plan must
+// own, and which the file's strategy of that name must not trade. former has the name and the
+// accounts that the strategy had. The node supplies the shell's Fresh.
+func (p *Plan) AddShell(a market.Account, former StrategyPlan) {
 	r := &p.Retained
-	if i := slices.IndexFunc(r.Strategies, func(s StrategyPlan) bool { return s.Name == name }); i >= 0 {
-		r.Strategies[i].Contracts = append(r.Strategies[i].Contracts, contracts...)
+	covers := func(account market.Account) func(StrategyPlan) bool {
+		return func(s StrategyPlan) bool { return s.Name == former.Name && s.Trades(account) }
+	}
+	if i := slices.IndexFunc(r.Strategies, covers(a)); i >= 0 {
+		r.Strategies[i].Contracts = append(r.Strategies[i].Contracts, former.Contracts...)
 		return
 	}
-	accounts = slices.DeleteFunc(slices.Clone(accounts), func(a market.Account) bool { return !p.Owns(a) })
-	if len(accounts) > 0 {
-		r.Strategies = append(r.Strategies, StrategyPlan{
-			Name: name, Account: accounts[0], Others: accounts[1:], Contracts: contracts, Calendars: p.Calendars,
-			NoContinuity: noContinuity,
-		})
+	hosted := slices.Concat(p.Strategies, r.Strategies)
+	accounts := slices.DeleteFunc(former.Accounts(), func(other market.Account) bool {
+		return !p.Owns(other) || slices.ContainsFunc(hosted, covers(other))
+	})
+	if len(accounts) == 0 {
+		return
 	}
+	shell := former
+	shell.Account = accounts[0]
+	shell.Others = accounts[1:]
+	shell.Calendars = p.Calendars
+	taken := func(s StrategyPlan) bool { return s.ID() == shell.ID() }
+	for n := 1; slices.ContainsFunc(hosted, taken); n++ {
+		shell.id = fmt.Sprintf("%.50s.exits-%d", shell.Name, n) // a child's name has at most 64 bytes
+	}
+	r.Strategies = append(r.Strategies, shell)
 }
 
 // FileName returns the name that the file has for the strategy with a stored name.
@@ -72,7 +90,7 @@ func (r *Retained) StoredName(name string) string {
 	return name
 }
 
-// HasShell reports whether name is that of a removed strategy.
-func (r *Retained) HasShell(name string) bool {
-	return slices.ContainsFunc(r.Strategies, func(s StrategyPlan) bool { return s.Name == name })
+// HasShell reports whether id is the ID of a shell.
+func (r *Retained) HasShell(id string) bool {
+	return slices.ContainsFunc(r.Strategies, func(s StrategyPlan) bool { return s.ID() == id })
 }

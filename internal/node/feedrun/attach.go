@@ -63,10 +63,14 @@ func (all Sources) Attach(plan *nodeplan.Plan, env *node.Env, wire func(*Source)
 		return err
 	}
 	env.RetryFeed = func() error { return tell(feeds.Lift(), func(*nodeplan.FeedPlan) bool { return true }) }
-	env.Show = func(name string) error {
-		strategy, _ := plan.Strategy(name)
-		return tell(feeds.Show(name), func(f *nodeplan.FeedPlan) bool {
-			return len(all) == 1 || slices.ContainsFunc(strategy.Contracts, func(c market.Contract) bool { return f.Carries(c.Instrument) })
+	contracts := map[string][]market.Contract{}
+	for _, s := range slices.Concat(plan.Strategies, plan.Retained.Strategies) {
+		contracts[s.ID()] = s.Contracts
+	}
+	env.Show = func(id string) error {
+		return tell(feeds.Show(id), func(f *nodeplan.FeedPlan) bool {
+			carried := func(c market.Contract) bool { return f.Carries(c.Instrument) }
+			return len(all) == 1 || slices.ContainsFunc(contracts[id], carried)
 		})
 	}
 }

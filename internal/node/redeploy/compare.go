@@ -197,7 +197,7 @@ func (p *Plan) compareState(o *Outcome, held []Held, d Deployment) {
 	}
 	o.Forecast = snapshots.Predict(id, stored.Entries, commit.Loss(stored.Loss))
 	exposed := slices.ContainsFunc(p.Strategies, func(other Outcome) bool {
-		return other.Strategy == o.Strategy && len(other.Positions) > 0
+		return other.Strategy == o.Strategy && len(other.Positions) > 0 && slices.Contains(s.Accounts, other.Account)
 	})
 	switch {
 	case !o.Forecast.Exists:

@@ -136,7 +136,7 @@ func (e Earlier) addInstruments(f *config.File, p *nodeplan.Plan) (_ *config.Fil
 // retainStrategy adds what a strategy of an account's manifest has lost to p.Retained, and entitles
 // it to that.
 func retainStrategy(p *nodeplan.Plan, a market.Account, s Strategy, loaded map[market.Instrument]market.Contract) {
-	current, inFile := p.Strategy(s.Name)
+	current, _ := p.Strategy(s.Name)
 	kept := map[market.Instrument]bool{}
 	for _, c := range current.Contracts {
 		kept[c.Instrument] = current.Trades(a)
@@ -155,9 +155,11 @@ func retainStrategy(p *nodeplan.Plan, a market.Account, s Strategy, loaded map[m
 	p.Entitled = append(p.Entitled, exits)
 	p.Risk.Controls.Entitlements = append(p.Risk.Controls.Entitlements, exits)
 	switch {
-	case !inFile:
-		p.AddShell(s.Name, s.Accounts, lost, s.NoContinuity)
 	case current.Trades(a):
 		p.Retained.Dropped[s.Name] = append(p.Retained.Dropped[s.Name], lost...)
+	case len(s.Accounts) > 0:
+		p.AddShell(a, nodeplan.StrategyPlan{
+			Name: s.Name, Account: s.Accounts[0], Others: s.Accounts[1:], Contracts: lost, NoContinuity: s.NoContinuity,
+		})
 	}
 }

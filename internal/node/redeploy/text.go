@@ -35,8 +35,8 @@ func (o *Outcome) risks() (out []string) {
 		add("holds %s in account %s, and nothing would manage that; keep the strategy and its account in the file "+
 			"until it is flat", held, o.Account)
 	case o.Change == Removed:
-		add("is not in the file, but holds %s in account %s, where only its stops and exits would run; to rename it, "+
-			"set `renamed_from: %s`, or else close its positions first", held, o.Account, o.name())
+		add("holds %s in account %s, for which the file no longer has it, so only its stops and exits would run; "+
+			"to rename it, set `renamed_from: %s`, or else close its positions first", held, o.Account, o.name())
 	case len(o.Dropped) > 0:
 		add("no longer lists %s, which it holds in account %s and could only reduce; keep that in the file until it "+
 			"is flat", list(o.Dropped), o.Account)

@@ -75,12 +75,13 @@ type Tracker struct {
 	next func(string, strategy.TargetStatus)
 
 	mu        sync.Mutex
-	runs      map[string]*run
+	runs      map[string]*run // by ID
 	unreached map[groupKey]records
 }
 
 // run holds the targets of a running strategy.
 type run struct {
+	name      string
 	epoch     uint64
 	accountOf func(market.Instrument) market.Account
 	targets   records
@@ -122,18 +123,19 @@ func NewTracker(now func() time.Time, log *slog.Logger, next func(string, strate
 }
 
 // Begin returns the hook strategy.Events.Target for a new run. Call End or Pause for the previous run first.
-// The hook does nothing after those, because a hung strategy may resume.
+// The hook does nothing after those, because a hung strategy may resume. The other methods take id,
+// and the results show name.
 func (t *Tracker) Begin(
-	name string, epoch uint64, accounts []market.Account, accountOf func(market.Instrument) market.Account,
+	id, name string, epoch uint64, accounts []market.Account, accountOf func(market.Instrument) market.Account,
 ) func(string, strategy.TargetStatus) {
-	r := &run{epoch: epoch, accountOf: accountOf, targets: records{}, unbalanced: records{}}
+	r := &run{name: name, epoch: epoch, accountOf: accountOf, targets: records{}, unbalanced: records{}}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if paused := t.runs[name]; paused != nil {
+	if paused := t.runs[id]; paused != nil {
 		r.targets = paused.targets
 		r.unbalanced = paused.unbalanced
 	}
-	t.runs[name] = r
+	t.runs[id] = r
 	for _, a := range accounts {
 		for _, kind := range kinds {
 			if key := (groupKey{name, a, kind}); t.unreached[key] == nil {
@@ -143,9 +145,9 @@ func (t *Tracker) Begin(
 	}
 	return func(_ string, s strategy.TargetStatus) {
 		t.mu.Lock()
-		current := t.runs[name] == r && r.pausedBy == ""
+		current := t.runs[id] == r && r.pausedBy == ""
 		if current {
-			t.update(name, r, s)
+			t.update(r, s)
 		}
 		t.mu.Unlock()
 		if current {
@@ -155,37 +157,37 @@ func (t *Tracker) Begin(
 }
 
 // Pause is like End for a strategy whose next run continues its targets. They stay listed as blocked.
-func (t *Tracker) Pause(name string, epoch uint64, reason string) {
+func (t *Tracker) Pause(id string, epoch uint64, reason string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	r := t.runs[name]
+	r := t.runs[id]
 	if r == nil || r.epoch > epoch {
 		return
 	}
 	if reason == Moved {
-		delete(t.runs, name)
+		delete(t.runs, id)
 	}
 	r.pausedBy = cmp.Or(r.pausedBy, reason)
 	for _, x := range r.targets {
 		if x.State == strategy.TargetWaiting {
 			x.Reason = restarting
-			t.update(name, r, x.TargetStatus)
+			t.update(r, x.TargetStatus)
 		}
 	}
 }
 
 // Crashed reports whether a strategy is paused after a failure.
-func (t *Tracker) Crashed(name string) bool {
+func (t *Tracker) Crashed(id string) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.runs[name] != nil && t.runs[name].pausedBy == Failed
+	return t.runs[id] != nil && t.runs[id].pausedBy == Failed
 }
 
 // Resumed forgets the targets of earlier runs that this one has not reported again.
-func (t *Tracker) Resumed(name string, epoch uint64) {
+func (t *Tracker) Resumed(id string, epoch uint64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if r := t.runs[name]; r != nil && r.epoch == epoch && r.pausedBy == "" {
+	if r := t.runs[id]; r != nil && r.epoch == epoch && r.pausedBy == "" {
 		maps.DeleteFunc(r.targets, func(_ market.Instrument, x record) bool { return x.Reason == restarting })
 		maps.DeleteFunc(r.unbalanced, func(_ market.Instrument, x record) bool { return x.epoch != epoch })
 		r.resumed = true
@@ -193,34 +195,36 @@ func (t *Tracker) Resumed(name string, epoch uint64) {
 }
 
 // HasResumed reports whether Resumed has been called for a strategy's latest run.
-func (t *Tracker) HasResumed(name string) bool {
+func (t *Tracker) HasResumed(id string) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.runs[name] != nil && t.runs[name].resumed
+	return t.runs[id] != nil && t.runs[id].resumed
 }
 
 // End ends a strategy's run, unless that is later than epoch. Its waiting targets become unreached
 // with the given reason. The alert for an unbalanced one ends with a stop, and otherwise like any other.
-func (t *Tracker) End(name string, epoch uint64, reason string) {
+func (t *Tracker) End(id string, epoch uint64, reason string) {
 	var lost []strategy.TargetStatus
+	var name string
 	logged := reason != Failed // by the runtime, if it stops in order and does not store its targets
 	t.mu.Lock()
-	if r := t.runs[name]; r != nil && r.epoch <= epoch {
+	if r := t.runs[id]; r != nil && r.epoch <= epoch {
+		name = r.name
 		for _, i := range slices.SortedFunc(maps.Keys(r.targets), market.Instrument.Compare) {
 			if s := r.targets[i].TargetStatus; s.State == strategy.TargetWaiting {
 				s.State, s.Reason = strategy.TargetUnreached, reason
-				t.update(name, r, s)
+				t.update(r, s)
 				lost = append(lost, s)
 			}
 		}
 		for _, x := range r.unbalanced {
 			if reason != Stopped {
 				x.Unbalanced = false
-				t.update(name, r, x.TargetStatus)
+				t.update(r, x.TargetStatus)
 			}
 		}
 		logged = logged && r.pausedBy == ""
-		delete(t.runs, name)
+		delete(t.runs, id)
 	}
 	t.mu.Unlock()
 	for _, s := range lost {
@@ -232,17 +236,17 @@ func (t *Tracker) End(name string, epoch uint64, reason string) {
 	}
 }
 
-func (t *Tracker) update(name string, r *run, s strategy.TargetStatus) {
+func (t *Tracker) update(r *run, s strategy.TargetStatus) {
 	old, x := r.targets[s.Instrument], record{TargetStatus: s, at: t.now(), epoch: r.epoch}
 	switch {
 	case s.Unbalanced && s.State == strategy.TargetEnded:
 		delete(r.unbalanced, s.Instrument)
 		return
 	case s.Unbalanced:
-		delete(t.unreached[r.keyOf(name, s)], s.Instrument)
+		delete(t.unreached[r.keyOf(s)], s.Instrument)
 		r.unbalanced[s.Instrument] = x
 	case s.State == strategy.TargetUnreached:
-		t.unreached[r.keyOf(name, s)][s.Instrument] = x
+		t.unreached[r.keyOf(s)][s.Instrument] = x
 	case s.Reason == "closed", s.State == strategy.TargetEnded && s.Remainder == 0:
 	case s.Exit == old.Exit:
 		x.blocked = old.blockedFor(x.at)
@@ -262,8 +266,8 @@ func (x record) blockedFor(now time.Time) time.Duration {
 	return 0
 }
 
-func (r *run) keyOf(name string, s strategy.TargetStatus) groupKey {
-	return groupKey{name, r.accountOf(s.Instrument), kindOf(s)}
+func (r *run) keyOf(s strategy.TargetStatus) groupKey {
+	return groupKey{r.name, r.accountOf(s.Instrument), kindOf(s)}
 }
 
 func kindOf(s strategy.TargetStatus) string {
@@ -280,14 +284,14 @@ func kindOf(s strategy.TargetStatus) string {
 // with the time since their end. The caller holds the lock.
 func (t *Tracker) each(waiting, unreached func(groupKey, record, time.Duration)) {
 	now := t.now()
-	for name, r := range t.runs {
+	for _, r := range t.runs {
 		for _, x := range r.targets {
 			if x.State == strategy.TargetWaiting {
-				waiting(r.keyOf(name, x.TargetStatus), x, x.blockedFor(now))
+				waiting(r.keyOf(x.TargetStatus), x, x.blockedFor(now))
 			}
 		}
 		for _, x := range r.unbalanced {
-			unreached(r.keyOf(name, x.TargetStatus), x, now.Sub(x.at))
+			unreached(r.keyOf(x.TargetStatus), x, now.Sub(x.at))
 		}
 	}
 	for key, g := range t.unreached {

@@ -27,7 +27,8 @@ func newFixture() *fixture {
 }
 
 func (f *fixture) begin(epoch uint64) func(string, strategy.TargetStatus) {
-	return f.Begin("s", epoch, []market.Account{"A", "B"}, func(i market.Instrument) market.Account { return market.Account(i.Venue()) })
+	accountOf := func(i market.Instrument) market.Account { return market.Account(i.Venue()) }
+	return f.Begin("s", "s", epoch, []market.Account{"A", "B"}, accountOf)
 }
 
 func exit(state strategy.TargetState, reason string) strategy.TargetStatus {

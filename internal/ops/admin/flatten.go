@@ -120,7 +120,7 @@ func (f *flattening) stopStrategies(o control.Operation) ([]string, error) {
 	o.Reason = "flatten: " + o.Reason
 	for _, s := range plan.Managing() {
 		s.Contracts = f.svc.activeContracts(&s)
-		if len(s.Contracts) == 0 && plan.Retained.HasShell(s.Name) {
+		if len(s.Contracts) == 0 && plan.Retained.HasShell(s.ID()) {
 			continue
 		}
 		inScope := func(c market.Contract) bool {
@@ -149,7 +149,7 @@ func (f *flattening) stopStrategies(o control.Operation) ([]string, error) {
 
 // activeContracts leaves out the contracts that the file no longer gives to s, unless s holds them.
 func (svc *Service) activeContracts(s *nodeplan.StrategyPlan) []market.Contract {
-	listed, _ := svc.configured(s.Name)
+	listed, _ := svc.configured(s.ID())
 	return slices.DeleteFunc(s.Contracts, func(c market.Contract) bool {
 		is := func(other market.Contract) bool { return other.Instrument == c.Instrument }
 		holds := func(a *node.Account) bool { return a.HasLeftover(s.Name, c.Instrument) }

@@ -230,8 +230,8 @@ func TestPlanOfARename(t *testing.T) {
 		r.text = strings.Replace(r.text, "{use: dipper", "{name: dip2, use: dipper", 1)
 		r.expectPlan("dip2 added; flat; stops none; state none; no entries in SAA\n" +
 			"dipper removed; 10 SAA; stops kept for 10 SAA; state not compared; exits only\n" +
-			"strategy dipper is not in the file, but holds 10 SAA in account A1, where only its stops and exits " +
-			"would run; to rename it, set `renamed_from: dipper`, or else close its positions first")
+			"strategy dipper holds 10 SAA in account A1, for which the file no longer has it, so only its stops and " +
+			"exits would run; to rename it, set `renamed_from: dipper`, or else close its positions first")
 		r.text = strings.Replace(r.text, "name: dip2", "name: dip2, renamed_from: dipper", 1)
 		r.expectPlan("dip2 renamed; 10 SAA; stops kept for 10 SAA; state kept; unrestricted")
 		r.Stop(n1)

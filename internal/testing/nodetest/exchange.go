@@ -30,6 +30,7 @@ type Exchange struct {
 	name      market.Venue
 	listings  []sim.Listing
 	inAuction atomic.Bool
+	shift     atomic.Int64 // see ShiftQuotes
 
 	mu     sync.Mutex
 	venue  *sim.Venue

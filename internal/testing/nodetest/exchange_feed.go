@@ -16,6 +16,9 @@ const QuoteEvery = 200 * time.Millisecond
 // SetAuction makes the quotes report an auction, or continuous trading. It does not affect matching.
 func (x *Exchange) SetAuction(auction bool) { x.inAuction.Store(auction) }
 
+// ShiftQuotes adds an amount to the reference price in all quotes. It does not affect matching.
+func (x *Exchange) ShiftQuotes(by market.Price) { x.shift.Store(int64(by)) }
+
 // addFeed makes env publish the quotes as the feed with this index in the plan.
 func (x *Exchange) addFeed(p *Process, index uint8, env *node.Env) {
 	others := env.Feeds
@@ -51,10 +54,11 @@ func (x *Exchange) publisher(n *node.Node, next feeds.Sink) func() {
 		}
 		for _, l := range x.listings {
 			at.Seq++
+			mid := l.Reference + market.Price(x.shift.Load())
 			page.Quote(feeds.Quote{
 				Instrument: l.Contract.Instrument, Pos: at, State: feeds.Live, Status: status,
-				Bid:   feeds.Level{Price: l.Reference - l.Contract.Tick, Qty: market.Unit},
-				Ask:   feeds.Level{Price: l.Reference + l.Contract.Tick, Qty: market.Unit},
+				Bid:   feeds.Level{Price: mid - l.Contract.Tick, Qty: market.Unit},
+				Ask:   feeds.Level{Price: mid + l.Contract.Tick, Qty: market.Unit},
 				Event: stamp, Recv: stamp, Mono: mono,
 			})
 		}
