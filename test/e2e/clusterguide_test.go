@@ -19,50 +19,99 @@ import (
 	"github.com/failshut/failshut/venues/sim/ledger"
 )
 
-// TestClusteringGuide runs every command and edit of the clustering guide, with real processes.
-// After each section, it checks what the section promises against the exchange's ledger.
+// TestClusteringGuide runs every command and edit of the clustering guide, with real processes. It
+// supplies the steps that the guide only describes: starting nodes, failures and restarts. After
+// each section, it checks what the section promises against the exchange's ledger.
 func TestClusteringGuide(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
-	g := &guideCluster{guideShell: newGuideShell(t)}
-	g.before = map[string]func(){
-		"failshut allow":      g.leadOnN1, // so that n3, which gets an approval, is a follower
-		"kill -9":             g.awaitSync,
-		"failshut node drain": g.awaitSync,
-		"failshut cert renew": func() { g.serial = g.adminSerial() },
-		"failshut flatten":    g.awaitPosition,
-		"kill $n1 $n3 $n4":    g.checkFlat,
-		"failshut run --config desk/cluster.yaml --node n1": func() {
-			if g.section == "Membership" {
-				g.checkSecondFailover()
-			}
-		},
-	}
-	after := map[string]func(){
-		"Set up":                  func() { g.awaitOrders("ACME"); g.awaitPosition() },
-		"Failover":                func() { g.awaitOrders("ACME") },
-		"Membership":              g.awaitSync,
-		"Moving an account":       func() { g.awaitOrders("ACME") },
-		"Certificates and tokens": g.checkCredentials,
-		"Maintenance":             g.checkNewSymbol,
-		"Stopping":                g.checkLedger,
-	}
+	g := &guideCluster{guideShell: newGuideShell(t), sections: map[string]string{}}
 	for section := range strings.SplitSeq(readText(t, "docs/guides/clustering.md"), "\n## ") {
-		if g.follow(section); after[g.section] != nil {
-			after[g.section]()
-			delete(after, g.section)
+		if heading, _, _ := strings.Cut(section, "\n"); strings.Contains(section, "```sh\n") {
+			g.sections[heading] = section
 		}
 	}
-	if len(after) > 0 || len(g.entered) != len(g.before) {
-		t.Errorf("the guide lacks sections or commands that this test checks: %d sections, commands other than %v", len(after), g.entered)
+	g.after = map[string]func(){"failshut cluster new": g.startCluster}
+	g.followSection("Set up")
+	g.awaitOrders("ACME")
+	g.awaitPosition()
+
+	g.awaitSync()
+	g.enter("kill -9 $n2")
+	g.awaitOrders("ACME")
+	g.enter("rm -r desk/n2")
+	g.followSection("Membership")
+	g.awaitSync()
+	g.enter("kill -9 $n1")
+	g.checkSecondFailover()
+	g.startNode("n1")
+	g.awaitSync()
+
+	g.followSection("Moving an account")
+	g.awaitOrders("ACME")
+
+	g.serial = g.adminSerial()
+	g.followSection("Certificates and tokens")
+	g.checkCredentials()
+
+	g.awaitSync()
+	g.followSection("Maintenance") // drains n1
+	g.restartNode("n1")
+	for _, id := range []string{"n4", "n3"} {
+		g.awaitSync()
+		g.enter("failshut node drain --keep-quorum --reason maintenance --member " + id)
+		g.restartNode(id)
 	}
+	g.checkNewSymbol()
+
+	g.followSection("Backups")
+	g.awaitPosition()
+	g.followSection("Stopping")
+	g.checkFlat()
+	g.enter("kill $n1 $n3 $n4; wait $n1 $n3 $n4")
+	g.enter("kill $venue; wait $venue")
+	g.checkLedger()
+	for heading := range g.sections {
+		t.Errorf("the commands of the section %q were not run", heading)
+	}
+}
+
+func (g *guideCluster) followSection(heading string) {
+	section, ok := g.sections[heading]
+	if !ok {
+		g.t.Fatalf("the guide has no commands under %q", heading)
+	}
+	delete(g.sections, heading)
+	g.follow(section)
+}
+
+// startCluster starts the exchange and the nodes, and allows trading.
+func (g *guideCluster) startCluster() {
+	g.enter("failshut venue --config desk/venue.yaml 2>>venue.log & venue=$!")
+	for _, id := range []string{"n1", "n2", "n3"} {
+		g.startNode(id)
+	}
+	g.leadOnN1() // so that n3, which gets an approval, is a follower
+	const allow = "failshut allow --scope '*/*/*' --reason 'first start' --profile desk/operators/"
+	g.enter(allow + "alice.yaml # exits with status 6")
+	g.enter(allow + "bob.yaml --member n3")
+}
+
+func (g *guideCluster) startNode(id string) {
+	g.enter(fmt.Sprintf("failshut run --config desk/cluster.yaml --node %[1]s 2>>%[1]s.log & %[1]s=$!", id))
+}
+
+func (g *guideCluster) restartNode(id string) {
+	g.enter(fmt.Sprintf("kill $%[1]s; wait $%[1]s", id))
+	g.startNode(id)
 }
 
 // guideCluster observes the cluster of the guide.
 type guideCluster struct {
 	*guideShell
-	serial string // of the admin certificate of n3 before the renewal
-	n1Log  int    // length of its log when n4 was last seen in sync
+	sections map[string]string // those with commands that have not run yet, by heading
+	serial   string            // of the admin certificate of n3 before the renewal
+	n1Log    int               // length of its log when n4 was last seen in sync
 }
 
 // ask runs a command against a node, and decodes its output unless into is nil.

@@ -30,6 +30,7 @@ type guideShell struct {
 	started []*process
 	section string
 	output  string // of the last foreground command
+	pending string // the last command that gave the first of two approvals
 
 	before  map[string]func() // called before each command that has the prefix
 	after   map[string]func() // called after it
@@ -165,7 +166,7 @@ func (s *guideShell) enter(line string) {
 		s.kill(line)
 	case strings.HasPrefix(line, "export "):
 		s.env = strings.Split(strings.TrimSuffix(s.run(s.ports.Replace(line)+"\nenv -0"), "\x00"), "\x00")
-	case strings.HasPrefix(line, "failshut cluster new desk "):
+	case strings.Contains(line, " cluster new desk "):
 		s.output = s.run(line) // the admin ports follow from these
 		for _, name := range []string{"venue", "operators/alice", "operators/bob"} {
 			s.edit("desk/"+name+".yaml", s.ports.Replace)
@@ -227,17 +228,20 @@ func (s *guideShell) run(line string) (output string) {
 	}
 	inDoubt := false // an attempt may have taken effect
 	s.await(line, func() (bool, any) {
-		cmd := exec.CommandContext(s.t.Context(), "sh", "-c", line)
-		cmd.Dir, cmd.Env = s.dir, s.env
-		_, err := cmd.StdinPipe() // see endWithParent
-		s.check(err)
-		out, _ := cmd.CombinedOutput() // the status says it
-		status := cmd.ProcessState.ExitCode()
-		if output = string(out); status != want && !slices.Contains([]int{4, 6, 7}, status) {
+		var status int
+		output, status = s.runOnce(line)
+		if status != want && !slices.Contains([]int{4, 6, 7}, status) {
 			s.t.Fatalf("status %d, want %d:\n%s", status, want, output)
 		}
 		if status != want {
 			s.t.Logf("status %d: %s", status, tail(strings.TrimSpace(output), 1))
+		}
+		if strings.Contains(output, "approval pending") {
+			if want == 6 {
+				s.pending = line
+			} else if s.approveAgain() {
+				return true, output
+			}
 		}
 		inDoubt = inDoubt || strings.Contains(output, "outcome unknown")
 		if inDoubt && want == 0 && strings.Contains(output, "no kill switch is active") {
@@ -246,4 +250,23 @@ func (s *guideShell) run(line string) (output string) {
 		return status == want && (want != 6 || strings.Contains(output, "approval pending")), output
 	})
 	return output
+}
+
+func (s *guideShell) runOnce(line string) (output string, status int) {
+	cmd := exec.CommandContext(s.t.Context(), "sh", "-c", line)
+	cmd.Dir, cmd.Env = s.dir, s.env
+	_, err := cmd.StdinPipe() // see endWithParent
+	s.check(err)
+	out, _ := cmd.CombinedOutput() // the status says it
+	return string(out), cmd.ProcessState.ExitCode()
+}
+
+// approveAgain repeats the first operator's approval, which an election withdraws, and reports
+// whether that completed the change.
+func (s *guideShell) approveAgain() bool {
+	if s.pending == "" {
+		return false
+	}
+	_, status := s.runOnce(s.pending)
+	return status == 0
 }
