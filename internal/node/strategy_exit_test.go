@@ -35,15 +35,27 @@ func TestOrderPolicyOfStoppedStrategy(t *testing.T) {
 		at   int64
 		goes bool
 	}{
-		"before it ever ended":                          {func(*exitPolicy) {}, 10 * minute, false},
-		"a crash, and no policy":                        {func(f *exitPolicy) { f.end(false, 0) }, 0, true},
-		"ready again":                                   {func(f *exitPolicy) { f.end(false, 0); f.up() }, 10 * minute, false},
-		"a crash, and it keeps":                         {func(f *exitPolicy) { f.begin(keep); f.end(false, 0) }, minute, false},
-		"a crash, and it has kept for long enough":      {func(f *exitPolicy) { f.begin(keep); f.end(false, 0) }, minute + 1, true},
-		"a stop, where only a crash keeps":              {func(f *exitPolicy) { f.begin(keep); f.end(true, 0) }, 0, true},
-		"given up":                                      {func(f *exitPolicy) { f.begin(keep); f.end(false, 0); f.gone(1) }, 1, true},
-		"a crash before it was ready takes no new time": {func(f *exitPolicy) { f.begin(keep); f.end(false, 0); f.end(false, minute) }, minute + 1, true},
-		"a stop after a crash does not keep":            {func(f *exitPolicy) { f.begin(keep); f.end(false, 0); f.end(true, 1) }, 1, true},
+		"before it ever ended":   {func(*exitPolicy) {}, 10 * minute, false},
+		"a crash, and no policy": {func(f *exitPolicy) { f.end(false, 0) }, 0, true},
+		"ready again":            {func(f *exitPolicy) { f.end(false, 0); f.up() }, 10 * minute, false},
+		"a crash, and it keeps": {
+			func(f *exitPolicy) { f.begin(keep); f.end(false, 0) }, minute, false,
+		},
+		"a crash, and it has kept for long enough": {
+			func(f *exitPolicy) { f.begin(keep); f.end(false, 0) }, minute + 1, true,
+		},
+		"a stop, where only a crash keeps": {
+			func(f *exitPolicy) { f.begin(keep); f.end(true, 0) }, 0, true,
+		},
+		"given up": {
+			func(f *exitPolicy) { f.begin(keep); f.end(false, 0); f.gone(1) }, 1, true,
+		},
+		"a crash before it was ready takes no new time": {
+			func(f *exitPolicy) { f.begin(keep); f.end(false, 0); f.end(false, minute) }, minute + 1, true,
+		},
+		"a stop after a crash does not keep": {
+			func(f *exitPolicy) { f.begin(keep); f.end(false, 0); f.end(true, 1) }, 1, true,
+		},
 		"ready between two crashes, which takes new time": {func(f *exitPolicy) {
 			f.begin(keep)
 			f.end(false, 0)

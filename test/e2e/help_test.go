@@ -90,7 +90,8 @@ func TestExamplesRun(t *testing.T) {
 		"backup": 4, "trace": 4, "status": 4, "gate": 4, "trip": 4, "reset": 4, "limits get": 4, "limits set": 4, "cluster peers": 4, "cluster add": 4, "cluster replace": 4, "cluster remove": 4, "cluster transfer": 4, "tree dump": 4, "positions": 4, "orders": 4, "orders resolve": 4, // no such node
 		"drill list": 0, "drill show": 0, "audit": 4, "slo rules": 0, "slo status": 4, "new strategy": 0, "session reset": 4, "account fence": 4, "account list": 4, "account move": 4, "node drain": 4, "feed retry": 4, "positions adjust": 4,
 		"calendar": 0, "cluster new": 0, "cert issue": 1, "cert renew": 1, "cert replace-ca": 1, "token list": 4, "token create": 4, "token approve": 4, "token revoke": 4,
-		"report": 4, "flatten": 4, "orders cancel": 4, "strategy list": 4, "strategy stop": 4, "strategy start": 4, "strategy set": 4, "strategy send": 4,
+		"report": 4, "flatten": 4, "orders cancel": 4, "strategy list": 4, "strategy stop": 4,
+		"strategy start": 4, "strategy set": 4, "strategy send": 4,
 	}
 	for _, path := range leaves(t) {
 		name := strings.Join(path, " ")

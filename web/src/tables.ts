@@ -1,7 +1,7 @@
 // Sorting and shading for the tables of a backtest report.
 
 function numberIn(cell: Element | undefined): number {
-  return Number.parseFloat(cell?.textContent.replaceAll(",", "") ?? "");
+  return Number.parseFloat(cell?.textContent.replaceAll(/^estimated |,/g, "") ?? "");
 }
 
 /** shade colours each month by the sign and the relative size of its return. */

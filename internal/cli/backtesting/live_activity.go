@@ -45,7 +45,9 @@ type dayRow struct {
 	Fees       market.Notional  `json:"fees"`
 	Unrealised market.Notional  `json:"unrealised"`
 	PnL        market.Notional  `json:"pnl"`
-	Estimated  bool             `json:"estimated"`
+	Estimated  bool             `json:"estimated"` // PnL contains an estimate
+
+	FeesEstimated bool `json:"fees_estimated"`
 }
 
 // addActivity sums the lapses and outages, largest first, and lists the gaps and days.
@@ -77,10 +79,36 @@ func (l *live) addActivity() {
 	for _, g := range h.Gaps {
 		l.Gaps = append(l.Gaps, gapRow(g))
 	}
+	l.addDays()
+}
+
+// addDays lists the days, and marks those with an estimated fee.
+func (l *live) addDays() {
+	h := l.history
+	type rowKey struct {
+		date               performance.Date
+		account            market.Account
+		strategy, currency string
+	}
+	estimatedFee := map[rowKey]bool{}
+	latest := h.From // a fill that was booked after a later one counts on that one's day
+	for i := range h.Fills {
+		f := &h.Fills[i]
+		latest = max(latest, f.Time)
+		if f.FeeEstimated {
+			date, _ := l.job.dayOf(latest)
+			estimatedFee[rowKey{date, f.Account, f.Strategy, h.Contracts[f.Instrument].Currency}] = true
+		}
+	}
 	l.Days = []dayRow{}
 	for _, d := range h.Days {
 		date, _ := l.job.dayOf(d.Start)
-		l.Days = append(l.Days, dayRow{date, d.Account, d.Strategy, d.Currency, d.Realised, d.Fees, d.Unrealised, d.PnL, d.Estimated})
+		fees := estimatedFee[rowKey{date, d.Account, d.Strategy, d.Currency}]
+		l.Days = append(l.Days, dayRow{
+			Date: date, Account: d.Account, Strategy: d.Strategy, Currency: d.Currency,
+			Realised: d.Realised, Fees: d.Fees, Unrealised: d.Unrealised, PnL: d.PnL,
+			Estimated: d.Estimated || fees, FeesEstimated: fees,
+		})
 	}
 }
 

@@ -139,9 +139,13 @@ func (l *live) dayTable() report.Table {
 		if d.Estimated {
 			pnl = "estimated " + pnl
 		}
+		fees := formatMoney(d.Fees)
+		if d.FeesEstimated {
+			fees = "estimated " + fees
+		}
 		t.Rows = append(t.Rows, []string{
 			d.Date.String(), string(d.Account), cmp.Or(d.Strategy, tradereport.NoStrategy), d.Currency,
-			signed(formatMoney(d.Realised)), formatMoney(d.Fees), signed(formatMoney(d.Unrealised)), pnl,
+			signed(formatMoney(d.Realised)), fees, signed(formatMoney(d.Unrealised)), pnl,
 		})
 	}
 	return firstRows(t, maxPageRows)

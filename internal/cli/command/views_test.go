@@ -60,7 +60,8 @@ func TestTextViews(t *testing.T) {
 			"accounts STANDBYS n2 (lag 0s), n3 (not in sync)",
 		},
 		{
-			"status", `"accounts":[{"account":"A1","targets":{"omitted":2,"unreached":[{"weight":0.5,"target":"0","remainder":"0","ended_at":"2026-01-05T12:00:00Z"}],"waiting":[` +
+			"status", `"accounts":[{"account":"A1","targets":{"omitted":2,"unreached":[` +
+				`{"weight":0.5,"target":"0","remainder":"0","ended_at":"2026-01-05T12:00:00Z"}],"waiting":[` +
 				strings.Repeat(`{"remainder":"-2","reason":"closed"},`, 199) + `{}]}}]`,
 			"targets 192 are not shown; failshut status --output json on the owner lists all accounts ACCOUNT A1 " +
 				"waiting targets ACCOUNT REMAINDER REASON DEADLINE " + strings.Repeat("A1 -2 closed none ", 10) +
@@ -68,7 +69,10 @@ func TestTextViews(t *testing.T) {
 				"target reasons REASON EXPLANATION closed the market is closed; " +
 				"wait for the open, which an entry does only if its instrument has a calendar",
 		},
-		{"trip", `"state":"PENDING","added":1,"nodes":[{"node":"n1","added":2}]`, "state PENDING added 1 nodes NODE ADDED n1 2"},
+		{
+			"trip", `"state":"PENDING","added":1,"nodes":[{"node":"n1","added":2}]`,
+			"state PENDING added 1 nodes NODE ADDED n1 2",
+		},
 		{"gate", `"open":false,"mode":"NEW_MODE"`, "open false mode NEW_MODE"},
 		{"reset", `"mode":"OPEN"`, "result reset applied; the cluster allows trading in this scope (see failshut gate)"},
 		{

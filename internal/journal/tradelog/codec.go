@@ -205,11 +205,8 @@ func (c *coder) point(v *Point) {
 	binenc.Uint(&c.Codec, &v.Executed)
 }
 
-func (v *Execution) code(c *coder) {
-	c.key(&v.Key)
-	c.point(&v.Point)
-	numbers(c, &v.At, &v.Time)
-	c.Bool(&v.Listed)
+// fillTerms codes the fields of a Fill after its key and time, for the files and for Pack.
+func (c *coder) fillTerms(v *Fill) {
 	binenc.String(&c.Codec, &v.Order)
 	binenc.String(&c.Codec, &v.Exec)
 	numbers(c, &v.Qty)
@@ -218,6 +215,14 @@ func (v *Execution) code(c *coder) {
 	binenc.Uint(&c.Codec, &v.Origin)
 	c.name(&v.Cause)
 	c.Bool(&v.FeeEstimated)
+}
+
+func (v *Execution) code(c *coder) {
+	c.key(&v.Key)
+	c.point(&v.Point)
+	numbers(c, &v.At, &v.Time)
+	c.Bool(&v.Listed)
+	c.fillTerms(&v.Fill)
 }
 
 func (v *Books) code(c *coder) {

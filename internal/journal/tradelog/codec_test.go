@@ -5,6 +5,7 @@ import (
 	"errors"
 	"reflect"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/failshut/failshut/internal/util/activity"
@@ -71,6 +72,26 @@ func TestQueryRefusesTooManyRecords(t *testing.T) {
 	firm := Firm{Now: 100, Ask: func(r Request) []Part { return []Part{ReadAll(r, endless)} }}
 	if _, err := firm.Query(Query{}); !errors.Is(err, ErrTooLarge) {
 		t.Errorf("got %v, want %v", err, ErrTooLarge)
+	}
+	for _, want := range []string{"each member's copy", "select a shorter period or one account"} {
+		if !strings.Contains(ErrTooLarge.Error(), want) {
+			t.Errorf("the refusal lacks %q", want)
+		}
+	}
+}
+
+func TestQueryOfOneAccountSucceedsIfTheFirmIsTooLarge(t *testing.T) {
+	page := make([]byte, fileSize)
+	read := func(r Request) (Page, error) {
+		if r.Account == "A1" {
+			return Page{}, nil
+		}
+		return Page{page, r.Next + "x"}, nil
+	}
+	ask := func(r Request) []Part { return []Part{ReadAll(r, read)} }
+	firm := Firm{Now: 100, Day: func(int64) int64 { return 0 }, Ask: ask}
+	if _, err := firm.Query(Query{Account: "A1"}); err != nil {
+		t.Error(err)
 	}
 }
 

@@ -23,3 +23,17 @@ func WriteFills(dir string, c Contract, n int, fill func(n int) Fill) error {
 	w.flush()
 	return w.err
 }
+
+// FirmOf returns a firm of one member that has these records.
+func FirmOf(now market.Timestamp, day func(int64) int64, records []Record) Firm {
+	return Firm{Now: now, Day: day, Ask: func(q Request) []Part {
+		var c coder
+		var page []byte
+		for _, r := range records {
+			if _, a := r.header(); a == nil || q.Account == "" || *a == q.Account {
+				page = c.appendRecord(page, r)
+			}
+		}
+		return []Part{{Pages: [][]byte{page}}}
+	}}
+}

@@ -14,6 +14,7 @@ type ledger struct {
 	h         *History
 	dayOf     func(int64) int64
 	contracts map[market.Instrument]Contract
+	wanted    func(Key) bool // the fills of other positions only supply prices
 	positions map[Key]*holding
 	marks     map[market.Instrument]Mark
 	traded    map[market.Instrument]lastTrade
@@ -24,8 +25,9 @@ type ledger struct {
 
 // lastTrade is the latest fill in an instrument, of any position.
 type lastTrade struct {
-	at    market.Timestamp
-	price market.Price
+	at       market.Timestamp
+	price    market.Price
+	unlisted bool // the History has its price neither as a Fill nor as a Mark
 }
 
 type holding struct {
@@ -38,16 +40,18 @@ type holding struct {
 	active, estimated bool
 }
 
-func newLedger(h *History, dayOf func(int64) int64, contracts map[market.Instrument]Contract) *ledger {
+func newLedger(
+	h *History, dayOf func(int64) int64, contracts map[market.Instrument]Contract, wanted func(Key) bool,
+) *ledger {
 	return &ledger{
 		h: h, dayOf: dayOf, contracts: contracts, positions: map[Key]*holding{}, marks: map[market.Instrument]Mark{},
-		traded: map[market.Instrument]lastTrade{},
+		traded: map[market.Instrument]lastTrade{}, wanted: wanted,
 	}
 }
 
-func (l *ledger) open(positions []Position, wanted func(Key) bool) {
+func (l *ledger) open(positions []Position) {
 	for _, p := range positions {
-		if wanted(p.Key) {
+		if l.wanted(p.Key) {
 			p.Price, _ = p.Inventory.Average() // until there is a mark
 			l.positions[p.Key] = &holding{Position: p}
 		}
@@ -55,7 +59,13 @@ func (l *ledger) open(positions []Position, wanted func(Key) bool) {
 }
 
 func (l *ledger) run(all []booking, marks []Mark) error {
-	l.h.Fills = make([]Fill, 0, len(all))
+	fills := 0
+	for _, b := range all {
+		if l.wanted(b.Key) {
+			fills++
+		}
+	}
+	l.h.Fills = make([]Fill, 0, fills)
 	for i, b := range all {
 		all[i] = booking{} // frees its record
 		for ; len(marks) > 0 && marks[0].Time < b.counts; marks = marks[1:] {
@@ -74,6 +84,9 @@ func (l *ledger) run(all []booking, marks []Mark) error {
 		l.h.Contracts[p.Instrument] = l.contract(p.Instrument)
 	}
 	l.h.Marks = slices.DeleteFunc(l.h.Marks, func(m Mark) bool { return l.h.Contracts[m.Instrument] == Contract{} })
+	slices.SortStableFunc(l.h.Marks, func(a, b Mark) int {
+		return cmp.Or(cmp.Compare(a.Time, b.Time), a.Instrument.Compare(b.Instrument))
+	})
 	if l.err != nil {
 		return fmt.Errorf("compute the PnL of the trade history: %w", l.err)
 	}
@@ -131,6 +144,13 @@ func (l *ledger) mark(m Mark) {
 }
 
 func (l *ledger) book(b booking) {
+	wanted := l.wanted(b.Key)
+	if b.split == nil && b.Origin != Adjusted { // an adjustment's price may be long past
+		l.traded[b.Instrument] = lastTrade{at: b.counts, price: b.Price, unlisted: l.begun && !wanted}
+	}
+	if !wanted {
+		return
+	}
 	p := l.positions[b.Key]
 	if p == nil {
 		p = &holding{Position: Position{Key: b.Key}}
@@ -151,9 +171,6 @@ func (l *ledger) book(b booking) {
 	l.check(p.Inventory.Take(b.Price, b.Qty))
 	p.Fees = l.must(p.Fees.Add(b.Fee))
 	p.Price, p.priced = b.Price, b.counts
-	if b.Origin != Adjusted { // its price may be long past
-		l.traded[b.Instrument] = lastTrade{b.counts, b.Price}
-	}
 	p.estimated = p.estimated || b.Estimated()
 	if l.begun {
 		l.h.Fills = append(l.h.Fills, *b.Fill)
@@ -175,8 +192,20 @@ func (l *ledger) value(p *holding) market.Notional {
 	return l.must(p.Inventory.Unrealised(p.Price, l.contract(p.Instrument).Multiplier))
 }
 
+// listPrices adds a Mark for each instrument whose latest price is a fill outside the selection, so
+// that a reader of the History finds the same closing price.
+func (l *ledger) listPrices() {
+	for i, t := range l.traded {
+		if t.unlisted && t.at > l.marks[i].Time {
+			l.h.Marks = append(l.h.Marks, Mark{t.at, i, t.price, t.price})
+			l.traded[i] = lastTrade{at: t.at, price: t.price}
+		}
+	}
+}
+
 // closeDay adds the rows of the current day. end is the start of the next day that has a record.
 func (l *ledger) closeDay(end market.Timestamp) {
+	l.listPrices()
 	first := len(l.h.Days)
 	for _, p := range l.sorted() {
 		held := p.Inventory.Qty() != 0

@@ -42,7 +42,7 @@ func TestEveryPositionIsValuedAtTheLastFillOfItsInstrument(t *testing.T) {
 		}
 		h := &History{From: c.from, To: c.to, Contracts: map[market.Instrument]Contract{}}
 		marks := []Mark{{30, acme, 105 * dollar, 105 * dollar}}
-		if err := newLedger(h, func(int64) int64 { return 0 }, nil).run(all, marks); err != nil {
+		if err := newLedger(h, func(int64) int64 { return 0 }, nil, Query{}.selects).run(all, marks); err != nil {
 			t.Fatal(err)
 		}
 		got := fmt.Sprintf("%d %d", prices(h.Opening), prices(h.Closing))

@@ -112,12 +112,5 @@ func (c *coder) packPosition(v *Position) {
 func (c *coder) packFill(v *Fill) {
 	c.packKey(&v.Key)
 	numbers(c, &v.Time)
-	binenc.String(&c.Codec, &v.Order)
-	binenc.String(&c.Codec, &v.Exec)
-	numbers(c, &v.Qty)
-	numbers(c, &v.Price, &v.Bid, &v.Ask, &v.Level)
-	c.notional(&v.Fee)
-	binenc.Uint(&c.Codec, &v.Origin)
-	c.name(&v.Cause)
-	c.Bool(&v.FeeEstimated)
+	c.fillTerms(v)
 }

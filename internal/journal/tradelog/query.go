@@ -38,8 +38,9 @@ type Part struct {
 const maxRead = 128 << 20
 
 // ErrTooLarge means that a query would take too much memory.
-var ErrTooLarge = errors.New("the period and the days around it have more than 128 MiB of trade history on all " +
-	"members together, which would take too much of the node's memory; select a shorter period or one account")
+var ErrTooLarge = errors.New("the period and the days around it have more than 128 MiB of trade history, " +
+	"counting each member's copy of a fill, which would take too much of the node's memory; " +
+	"select a shorter period or one account (selecting a strategy does not help)")
 
 // ReadAll collects the pages that read returns. The calls for one Request of a Firm share its limit.
 func ReadAll(q Request, read func(Request) (Page, error)) Part {
@@ -66,40 +67,38 @@ func (f Firm) Query(q Query) (*History, error) {
 	if q.To == 0 || q.To > f.Now {
 		q.To = f.Now + 1
 	}
-	late := int64(f.Amendable)
-	r := Request{Since: int64(max(0, q.From-skew)), Until: int64(q.To) + late, Account: q.Account}
-	c := f.collect(r)
-	if c.partial && r.Since > 0 && !c.tooLarge {
-		r.Since = max(0, r.Since-late)
-		c = f.collect(r)
+	c := f.read(q, "") // the fills of other accounts are prices too
+	if c.tooLarge && q.Account != "" {
+		c = f.read(q, q.Account)
 	}
 	if c.tooLarge {
 		return nil, ErrTooLarge
 	}
 	if q.From == 0 {
-		q.From = c.begins(q.To)
+		q.From = c.begins(q)
 	}
 	h := &History{From: q.From, To: q.To, Contracts: map[market.Instrument]Contract{}, Unreachable: c.unreachable}
-	books := newLedger(h, f.Day, c.contracts)
+	books := newLedger(h, f.Day, c.contracts, q.selects)
 	var all []booking
 	for _, name := range slices.Sorted(maps.Keys(c.accounts)) {
-		a, m, before := c.accounts[name], c.merged[name], len(all)
-		wanted := func(k Key) bool { return q.Strategy == "" || k.Strategy == q.Strategy }
+		a, m := c.accounts[name], c.merged[name]
+		selected := slices.Contains(f.Accounts, name)
 		if m.start != nil {
-			books.open(m.start.Positions, wanted)
+			books.open(m.start.Positions)
 		}
 		var latest market.Timestamp
 		all = slices.Grow(all, len(m.bookings))
 		for _, b := range m.bookings {
 			latest = max(latest, b.Time)
 			b.counts = latest
-			if wanted(b.Key) && latest < q.To && (b.Qty != 0 || b.split != nil) {
+			if latest < q.To && (b.Qty != 0 || b.split != nil) {
 				all = append(all, b)
+				selected = selected || q.selects(b.Key)
 			}
 		}
 		m.bookings = nil // frees them
-		if len(all) > before || slices.Contains(f.Accounts, name) {
-			h.addActivity(a, m.gaps, wanted)
+		if selected {
+			h.addActivity(a, m.gaps, q.selects)
 		}
 	}
 	slices.SortStableFunc(all, func(a, b booking) int { return cmp.Compare(a.counts, b.counts) })
@@ -108,6 +107,22 @@ func (f Firm) Query(q Query) (*History, error) {
 	slices.SortStableFunc(h.Outages, func(a, b Outage) int { return cmp.Compare(a.From, b.From) })
 	slices.SortStableFunc(h.Gaps, func(a, b Gap) int { return cmp.Compare(a.From, b.From) })
 	return h, books.run(all, slices.Compact(c.marks))
+}
+
+func (q Query) selects(k Key) bool {
+	return (q.Account == "" || k.Account == q.Account) && (q.Strategy == "" || k.Strategy == q.Strategy)
+}
+
+// read collects the records that the period of q needs, of one account or, if it is empty, of all.
+func (f Firm) read(q Query, account market.Account) *collection {
+	late := int64(f.Amendable)
+	r := Request{Since: int64(max(0, q.From-skew)), Until: int64(q.To) + late, Account: account}
+	c := f.collect(r)
+	if c.partial && r.Since > 0 && !c.tooLarge {
+		r.Since = max(0, r.Since-late)
+		c = f.collect(r)
+	}
+	return c
 }
 
 // collection holds the decoded answers to a Request.
@@ -207,9 +222,13 @@ func (a *account) add(member int, r Record) {
 	}
 }
 
-// begins returns the earliest time of the history, or latest if that is earlier.
-func (c *collection) begins(latest market.Timestamp) market.Timestamp {
-	for _, m := range c.merged {
+// begins returns the earliest time in the history of the accounts of q, or q.To if that is earlier.
+func (c *collection) begins(q Query) market.Timestamp {
+	latest := q.To
+	for name, m := range c.merged {
+		if q.Account != "" && name != q.Account {
+			continue
+		}
 		if m.start != nil {
 			latest = min(latest, m.start.At)
 		}

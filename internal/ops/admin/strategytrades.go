@@ -63,6 +63,10 @@ func (svc *Service) StrategyTrades(
 	if r.Estimated > 0 {
 		a.Warnings = append(a.Warnings, fmt.Sprintf("fills with an estimated price: %d", r.Estimated))
 	}
+	if r.EstimatedFees > 0 {
+		a.Warnings = append(a.Warnings,
+			fmt.Sprintf("fills with an estimated fee, which the PnL includes: %d", r.EstimatedFees))
+	}
 	return a, len(h.Gaps) == 0, nil
 }
 
