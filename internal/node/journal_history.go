@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"sync/atomic"
 	"time"
 
 	"github.com/failshut/failshut/actors"
@@ -19,13 +20,15 @@ import (
 // HistoryService is the service through which members read each other's trade history.
 const HistoryService = "trade-history"
 
-// lastStepWait bounds how long a shutdown waits for the trade history.
-const lastStepWait = 500 * time.Millisecond
+// stepWait bounds how long a query or a shutdown waits for the trade history.
+const stepWait = 500 * time.Millisecond
 
 // tradeHistory runs the steps of a node's tradelog.Store.
 type tradeHistory struct {
 	*tradelog.Store
 	stepping chan struct{} // holds a value during a step, which may outlive the journal's child
+	// catchUp adds the latest fills while the journal is open, and is nil before.
+	catchUp atomic.Pointer[func()]
 }
 
 // newTradeHistory returns nil if the node keeps none.
@@ -39,7 +42,7 @@ func (n *Node) newTradeHistory() *tradeHistory {
 		Now: func() int64 { return n.sys.Now().UnixNano() }, Day: n.TradingDay, Owns: n.Risk.Here,
 		Contract: n.Catalogue().Contract, Prices: n.closingPrices,
 	})
-	return &tradeHistory{store, make(chan struct{}, 1)}
+	return &tradeHistory{Store: store, stepping: make(chan struct{}, 1)}
 }
 
 // TradingDay returns the start of the firm's trading day that contains a time, both in Unix
@@ -61,6 +64,11 @@ func (n *Node) closingPrices(i market.Instrument) (long, short market.Price) {
 
 // run follows log until ctx ends. It never waits for a step, except briefly at the end.
 func (h *tradeHistory) run(ctx context.Context, out actors.Outside, log *journal.Log) error {
+	h.catchUp.Store(new(func() {
+		if ctx.Err() == nil {
+			h.awaitStep(ctx, log)
+		}
+	}))
 	for ctx.Err() == nil {
 		h.Watch()
 		select {
@@ -69,7 +77,7 @@ func (h *tradeHistory) run(ctx context.Context, out actors.Outside, log *journal
 		default:
 		}
 		if err := out.Until(ctx, out.Now().Add(tradelog.StepEvery)); err != nil {
-			h.finish(ctx, log)
+			h.awaitStep(ctx, log)
 			return err
 		}
 	}
@@ -81,9 +89,9 @@ func (h *tradeHistory) step(ctx context.Context, log *journal.Log) {
 	h.Step(ctx, log)
 }
 
-// finish runs the last step, unless the disk does not respond.
-func (h *tradeHistory) finish(ctx context.Context, log *journal.Log) {
-	grace, cancel := context.WithTimeout(context.WithoutCancel(ctx), lastStepWait)
+// awaitStep runs a step and waits for it, unless the disk does not respond.
+func (h *tradeHistory) awaitStep(ctx context.Context, log *journal.Log) {
+	grace, cancel := context.WithTimeout(context.WithoutCancel(ctx), stepWait)
 	defer cancel()
 	select {
 	case h.stepping <- struct{}{}:
@@ -103,10 +111,14 @@ func (h *tradeHistory) warnings() []string {
 	return h.Warnings()
 }
 
-// ReadHistory returns a page of this member's part of the trade history.
+// ReadHistory returns a page of this member's part of the trade history. A query includes the
+// fills that were durable when it began.
 func (n *Node) ReadHistory(q tradelog.Request) (tradelog.Page, error) {
 	if n.history == nil {
 		return tradelog.Page{}, errors.New("it keeps no trade history")
+	}
+	if catchUp := n.history.catchUp.Load(); catchUp != nil && q.Next == "" {
+		(*catchUp)()
 	}
 	return n.history.Read(q)
 }

@@ -41,11 +41,16 @@ type liveReport struct {
 	trades []map[string]string
 }
 
-// reportOf asks a member through its admin API. It first waits until the history has the latest
-// fills.
-func (r *rollout) reportOf(p *nodetest.Process, query string) (got liveReport) {
+// reportOf is reportNow, once the market and the orders have settled.
+func (r *rollout) reportOf(p *nodetest.Process, query string) liveReport {
 	r.t.Helper()
 	r.Pass(3 * time.Second)
+	return r.reportNow(p, query)
+}
+
+// reportNow asks a member through its admin API.
+func (r *rollout) reportNow(p *nodetest.Process, query string) (got liveReport) {
+	r.t.Helper()
 	trades := filepath.Join(r.t.TempDir(), "trades.csv")
 	out, _, err := backtesting.Live(backtesting.LiveOptions{Trades: trades, Fetch: func() (h *api.History, _ error) {
 		status, body := r.request(p, "GET", "history?equity=true&"+query, "")
@@ -169,6 +174,24 @@ func TestReportEqualsLedgerAndBooksAcrossAFailover(t *testing.T) {
 		}
 		own := r.reportOf(r.owner(), "strategy=s&account=A1&from=today")
 		expectRows(t, own.columns("cause", "position"), "signal 10", "take_profit 0")
+	})
+}
+
+func TestReportHasTheFillOfAMomentAgo(t *testing.T) {
+	withRollout(t, false, threeMembers, func(r *rollout) {
+		for n := 1; n <= 4; n++ { // at several points of the history's interval
+			r.manual.Do(r.Cluster, func(c *strategy.Context) { c.Buy(r.b, share) })
+			r.expect(r.b, fmt.Sprint("holds ", n))
+			if got := r.reportNow(r.Process("n3"), "strategy=manual"); got.Fills != n {
+				t.Fatalf("want %d fills:\n%s", n, got.text)
+			}
+		}
+		r.flatten("A1/*/*")
+		got := r.reportNow(r.Process("n3"), "")
+		if got.Fills != 7 {
+			t.Errorf("want five purchases and two sales:\n%s", got.text)
+		}
+		r.expectBooks(got)
 	})
 }
 
