@@ -5,6 +5,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -186,6 +187,7 @@ func (s *guideShell) startJob(name, logName string, args []string) {
 	cmd := child(s.t, "trader", args...)
 	if program != "failshut" {
 		cmd = exec.CommandContext(s.t.Context(), s.path(program), args...)
+		runtime.LockOSThread() // Pdeathsig is sent when the starting thread ends, so the test keeps that thread
 		cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	}
 	log, err := os.OpenFile(s.path(logName), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)

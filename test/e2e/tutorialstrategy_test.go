@@ -106,7 +106,7 @@ func (g strategyTutorial) onlyStop() string {
 	orders, positions := g.list("orders"), g.list("positions")
 	if len(orders) != 1 || orders[0]["type"] != "stop" || orders[0]["side"] != "sell" || orders[0]["qty"] != "1" ||
 		len(positions) != 1 || positions[0]["qty"] != "1" {
-		g.t.Fatalf("%s: want one share with its stop, got the positions %v and the orders %v", g.section, positions, orders)
+		g.t.Fatalf("%s: want one share with its stop, got positions %v and orders %v", g.section, positions, orders)
 	}
 	id, _ := orders[0]["id"].(string)
 	return id
