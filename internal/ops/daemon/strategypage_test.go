@@ -67,6 +67,16 @@ func TestStrategyPageFollowsAFailoverAndARename(t *testing.T) {
 	})
 }
 
+func TestStrategyPageMarksEstimatedFees(t *testing.T) {
+	withRollout(t, true, threeMembers, func(r *rollout) { // Alpaca reports no fees
+		readEverywhere(r, "strategy/trades?strategy=s", func(a api.StrategyTrades) {
+			if want := "fills with an estimated fee, which the PnL includes: 1"; !slices.Contains(a.Warnings, want) {
+				t.Fatalf("warnings %q, want %q", a.Warnings, want)
+			}
+		})
+	})
+}
+
 func TestStrategyPageShowsTheExitsOfARemovedStrategy(t *testing.T) {
 	withRollout(t, false, threeMembers, func(r *rollout) {
 		r.deploy(withoutS, "n3", "n2", "n1")
