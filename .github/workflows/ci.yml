@@ -33,4 +33,6 @@ jobs:
           node-version: 20
           cache: npm
           cache-dependency-path: web/package-lock.json
+      # Some tests build programs offline, from the module cache, which is empty on a new runner.
+      - run: go mod download
       - run: .ci/run
