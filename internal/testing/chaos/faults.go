@@ -65,8 +65,11 @@ var faults = []fault{
 			return errors.Join(twoStandbys(ctx, c), smallDisks(ctx, c))
 		},
 	},
-	{name: "two of three are cut off", to: theFollowers, inject: dropping(fromNodes, toNodes), lasts: 3 * time.Second},
-	{name: "two of three are cut off during a trip", to: theFollowers, inject: dropping(fromNodes, toNodes), lasts: 3 * time.Second, tripped: true},
+	{name: "two of three are cut off", to: theFollowers, inject: cutOffInTurn, lasts: 3 * time.Second},
+	{
+		name: "two of three are cut off during a trip", to: theFollowers, inject: cutOffInTurn, lasts: 3 * time.Second,
+		tripped: true,
+	},
 	{name: "a follower's disk fails", to: aFollower, inject: thenRestart(faultySync("error=EIO")), lasts: 3 * time.Second, recovers: byYield},
 	{name: "a follower's disk is slow", to: aFollower, inject: faultySync("delay_enter=600ms"), lasts: 3 * time.Second, recovers: byYield},
 	{name: "the leader's disk hangs", to: theLeader, inject: faultySync("delay_enter=60s"), lasts: 3 * time.Second, recovers: byFailover},

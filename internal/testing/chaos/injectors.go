@@ -160,6 +160,26 @@ func dropping(in, out []string) injector {
 	}
 }
 
+// cutOffInTurn cuts two nodes off from their peers. Orders wait for a standby, so none is sent once
+// both are cut off. The pause between the two lets the fault meet orders, and is shorter than a lease.
+func cutOffInTurn(ctx context.Context, c *cluster, hit []*node) (func(context.Context) (int, error), error) {
+	const between = 250 * time.Millisecond
+	cutOff := dropping(fromNodes, toNodes)
+	endFirst, err := cutOff(ctx, c, hit[:1])
+	if err == nil {
+		err = harness.Pause(ctx, between)
+	}
+	if err != nil {
+		return nil, err
+	}
+	endRest, err := cutOff(ctx, c, hit[1:])
+	return func(ctx context.Context) (int, error) {
+		first, errFirst := endFirst(ctx)
+		rest, errRest := endRest(ctx)
+		return first + rest, errors.Join(errFirst, errRest)
+	}, err
+}
+
 // rollingRestart restarts the nodes gracefully one at a time, waiting for all gates to open in
 // between.
 func rollingRestart(ctx context.Context, c *cluster, hit []*node) (func(context.Context) (int, error), error) {
