@@ -183,11 +183,12 @@ func (m *measurement) list(c risk.Currencies) error {
 
 // replay passes the history to the tracker in order of time.
 func (m *measurement) replay() {
+	prices := openingPrices(m.h.Opening)
 	for _, p := range m.h.Opening {
 		entry, err := p.Inventory.Average()
 		m.err = cmp.Or(m.err, err)
-		m.tracker.Open(m.index[p.Instrument], m.holders[p.Key], p.Inventory.Qty(), entry, p.Price)
-		m.tracker.Mark(m.h.From, m.index[p.Instrument], p.Price)
+		m.tracker.Open(m.index[p.Instrument], m.holders[p.Key], p.Inventory.Qty(), entry, prices[p.Instrument])
+		m.tracker.Mark(m.h.From, m.index[p.Instrument], prices[p.Instrument])
 	}
 	marks := m.h.Marks
 	markUntil := func(at market.Timestamp) {
@@ -209,6 +210,23 @@ func (m *measurement) replay() {
 		m.fill(&m.h.Fills[n])
 	}
 	markUntil(math.MaxInt64)
+}
+
+// openingPrices returns the price of each instrument's net position. The previous period has ended
+// with that value; see mark.
+func openingPrices(positions []tradelog.Position) map[market.Instrument]market.Price {
+	net := map[market.Instrument]market.Qty{}
+	for _, p := range positions {
+		net[p.Instrument] += p.Inventory.Qty()
+	}
+	prices := map[market.Instrument]market.Price{}
+	for _, p := range positions {
+		qty, short := p.Inventory.Qty(), net[p.Instrument] < 0
+		if prices[p.Instrument] == 0 || short && qty < 0 || !short && qty > 0 {
+			prices[p.Instrument] = p.Price
+		}
+	}
+	return prices
 }
 
 // endDays ends the days before a time. A day that ends in a gap is left out, and not shown as flat.

@@ -68,6 +68,22 @@ func TestOpenPositionCountsFromTheStartAndItsTripFromItsCost(t *testing.T) {
 	}
 }
 
+func TestOppositePositionsGainNothingWhileTheQuoteStays(t *testing.T) {
+	const bid, ask = 100*dollar - dollar/50, 100*dollar + dollar/50
+	for _, sold := range []market.Qty{5, 10, 20} {
+		h := holding(tradelog.Key{Account: "A1", Strategy: "long", Instrument: acme},
+			tradelog.Key{Account: "A1", Strategy: "short", Instrument: acme})
+		h.Opening[0].Price = bid
+		h.Opening[1].Price = ask
+		h.Opening[1].Inventory = market.Opened(100*dollar, -sold*market.Unit)
+		h.Closing = h.Opening
+		h.Marks = []tradelog.Mark{{Time: hour(1), Instrument: acme, Long: bid, Short: ask}}
+		if got := must(tradereport.Measure(h, options())).NetPnL; !got.IsZero() {
+			t.Errorf("long 10 and short %d: the net PnL is %s, want 0", sold, got)
+		}
+	}
+}
+
 func TestLateSplitInTwoAccountsShowsNoLoss(t *testing.T) {
 	first, second := tradelog.Key{Account: "A1", Instrument: acme}, tradelog.Key{Account: "A2", Instrument: acme}
 	h := holding(first, second)
