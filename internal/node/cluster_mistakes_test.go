@@ -119,4 +119,14 @@ func TestDrainWarnsOfQuorumLoss(t *testing.T) {
 	awaitDrain(`"loses_quorum":false,"missing_voters":[],"warning":""`)
 	c.nodes[1].stop()
 	awaitDrain(`"loses_quorum":true,"missing_voters":["n2"],"warning":"stopping node n1 would stop all trading: 1 of 3 voters`)
+
+	safely := control.DrainRequest{KeepStandby: true, Wait: 200 * time.Millisecond}
+	c.nodes[0].until("a drain that keeps the quorum to name it", func() bool {
+		result, drained, err := admin.New(c.nodes[0].Node, nil).Drain(t.Context(), safely)
+		mustSucceed(t, err)
+		if drained {
+			t.Fatalf("the drain has succeeded without n2: %+v", result)
+		}
+		return strings.Contains(result.Why, "would stop all trading")
+	})
 }

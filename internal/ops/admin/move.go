@@ -84,12 +84,13 @@ func (svc *Service) Drain(ctx context.Context, r control.DrainRequest) (api.Drai
 	after := svc.n.Risk.Owned(self)
 	a.Drained = a.Why == "" && len(after) == 0 && !slices.ContainsFunc(all, func(h *node.Handover) bool { return !h.Done() })
 	if a.Drained && r.KeepStandby {
-		a.Why = svc.awaitStandbys(waiting)
+		a.StopEffect, a.Why = svc.awaitSafeStop(waiting)
 		a.Drained = a.Why == ""
+	} else {
+		a.StopEffect = svc.Cluster().EffectOfStop()
 	}
 	a.TookMS = time.Duration(svc.n.Now().Mono - began).Milliseconds()
 	a.Audit = api.Changed(api.Values{"accounts": fmt.Sprint(before)}, api.Values{"accounts": fmt.Sprint(after)})
-	a.StopEffect = svc.Cluster().EffectOfStop()
 	return a, a.Drained, nil
 }
 
@@ -133,17 +134,20 @@ func (svc *Service) successor(a market.Account) (running string) {
 	return running
 }
 
-// awaitStandbys waits until each account of this node's file could fail over with a current copy
-// after this node has stopped. If ctx ends first, it returns the reason.
-func (svc *Service) awaitStandbys(ctx context.Context) string {
+// awaitSafeStop waits until the cluster would keep its quorum without this node, and each account of
+// its file could still fail over with a current copy. If ctx ends first, it returns the reason. The
+// client's earlier check of the quorum can miss a voter that has just stopped.
+func (svc *Service) awaitSafeStop(ctx context.Context) (api.StopEffect, string) {
 	for {
 		accounts := svc.n.ConfiguredAccounts()
 		i := slices.IndexFunc(accounts, func(a *node.Account) bool { return svc.lacksStandby(a.ID()) })
-		if i < 0 {
-			return ""
+		effect := svc.Cluster().EffectOfStop()
+		why := effect.Warning
+		if why == "" && i >= 0 {
+			why = fmt.Sprintf("account %s would have no standby in sync; see failshut account list", accounts[i].ID())
 		}
-		if ctx.Err() != nil {
-			return fmt.Sprintf("account %s would have no standby in sync; see failshut account list", accounts[i].ID())
+		if why == "" || ctx.Err() != nil {
+			return effect, why
 		}
 		svc.Pause(ctx, node.HandoverPoll)
 	}
