@@ -178,6 +178,14 @@ func (m *childSet) due(name string) []rosterAction {
 	return s.start()
 }
 
+// terminateAgain repeats a termination that the tree has refused.
+func (m *childSet) terminateAgain(name string) []rosterAction {
+	if s := m.find(name); s != nil && s.state == stopPending {
+		return []rosterAction{{do: actionTerminate, child: s.child}}
+	}
+	return nil
+}
+
 func (s *managedChild) start() []rosterAction {
 	s.state = startPending
 	return []rosterAction{{do: actionStart, child: s.child}}

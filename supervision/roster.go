@@ -72,6 +72,8 @@ const (
 	msgAnswered                           // StartChild has replied
 	msgRetry                              // a backoff has expired
 	msgExited                             // a child has exited
+	msgBusy                               // the tree had no room for a TerminateChild
+	msgTerminate                          // it is time to repeat that call
 )
 
 // Start spawns the actor that manages r's dynamic children. It is the [StartFunc] that
@@ -119,6 +121,8 @@ func (r *Roster) Down() []Entry {
 	return nil
 }
 
+const terminateAgainAfter = 100 * time.Millisecond
+
 // rosterActor performs the actions that a childSet requests.
 type rosterActor struct {
 	r      *Roster
@@ -143,6 +147,10 @@ func (a *rosterActor) Receive(c *actors.Context[rosterMsg], n rosterMsg) error {
 		todo = a.m.due(n.name)
 	case msgExited:
 		todo = a.m.exited(n.name, n.reason, now, draw)
+	case msgBusy:
+		c.After("terminate/"+n.name, terminateAgainAfter, rosterMsg{kind: msgTerminate, name: n.name})
+	case msgTerminate:
+		todo = a.m.terminateAgain(n.name)
 	}
 	a.r.down.Store(new(a.m.down(a.parent)))
 	for _, e := range todo {
@@ -161,7 +169,13 @@ func (a *rosterActor) run(c *actors.Context[rosterMsg], e rosterAction) {
 		answered := func(ans Answer) { a.send(rosterMsg{kind: msgAnswered, name: name, answer: ans}) }
 		a.tree.StartChild(a.parent, e.child, answered, gone)
 	case actionTerminate:
-		a.tree.TerminateChild(a.parent, name, func(Answer) { gone(ShutdownEnd) })
+		a.tree.TerminateChild(a.parent, name, func(ans Answer) {
+			if ans.Word == "busy" {
+				a.send(rosterMsg{kind: msgBusy, name: name})
+			} else {
+				gone(ShutdownEnd)
+			}
+		})
 	case actionRetry:
 		c.After(name, e.delay, rosterMsg{kind: msgRetry, name: name})
 	case actionGiveUp:

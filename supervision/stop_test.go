@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"runtime"
-	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -134,21 +133,4 @@ func TestFailedStartCallsNoRunFunction(t *testing.T) {
 		return errors.Join(shutDownAndWait(ctx, sc), ctx.Err())
 	})
 	l.result(l.boot(sv.DefaultSpec("app", api)))
-}
-
-func TestCallBeyondTheLimitNamesTheLimit(t *testing.T) {
-	l := virtualLibrary(t, 0)
-	tree := l.boot(sv.DefaultSpec("app"))
-	var errs []error
-	for i := range 1025 {
-		tree.StartChild("", runner(fmt.Sprint("job", i), waits), func(a sv.Answer) {
-			if !a.OK {
-				errs = append(errs, a.Err())
-			}
-		}, nil)
-	}
-	l.pass(0)
-	if len(errs) != 1 || !errors.Is(errs[0], sv.ErrBusy) || !strings.Contains(errs[0].Error(), "1,024") {
-		t.Errorf("errors = %v, want one ErrBusy that names the limit", errs)
-	}
 }

@@ -59,8 +59,8 @@ type Tree struct {
 	gone    chan struct{} // closed when the tree has terminated
 
 	mu     sync.Mutex
-	inbox  []any // unprocessed events; bounded by the number of children and maxCalls
-	calls  int
+	inbox  []any            // unprocessed events; bounded by the number of children and maxCalls
+	calls  map[callKind]int // pending ones; it has no zeros
 	closed bool
 	once   sync.Once
 }
@@ -71,8 +71,21 @@ type published struct {
 	snapshot atomic.Pointer[Snapshot] // set by the first reader
 }
 
-// maxCalls is the maximum number of pending calls. The text of ErrBusy names it.
+// maxCalls is the maximum number of pending calls of one callKind. The text of ErrBusy names it.
 const maxCalls = 1024
+
+// callKind groups the calls that share a limit. Children that are starting may wait for a child of
+// another supervisor, or for their own termination, so those calls must not wait for them.
+type callKind struct {
+	sup  string
+	verb Verb
+}
+
+// kind returns the zero value for a request that is not addressed to a supervisor.
+func (o request) kind() callKind {
+	in, _ := o.in.(supCall)
+	return callKind{in.sup, in.call.Verb}
+}
 
 // request is an input with the caller's reply and exit callbacks.
 type request struct {
@@ -112,6 +125,7 @@ func specError(bad []*BadSpec) error {
 
 func newTree(sys *actors.System, spec Spec, o Options, names Names) *Tree {
 	t := &Tree{sys: sys, o: o, spec: spec, done: make(chan Result, 1), gone: make(chan struct{})}
+	t.calls = map[callKind]int{}
 	t.snap.Store(&published{draft: draft{head: Snapshot{Name: spec.Name}}})
 	t.actor = newTreeActor(t, names)
 	return t
@@ -251,7 +265,8 @@ func (t *Tree) Stop() { t.post(request{in: treeStop{}}) }
 // running, gone is registered only if no other caller has registered one. Both callbacks may be nil
 // and must not block.
 //
-// At most 1,024 requests can await their answers. Further ones fail with [ErrBusy].
+// At most 1,024 starts can be pending for each supervisor. Further ones fail with [ErrBusy]. The other
+// calls have the same limit, each of its own.
 func (t *Tree) StartChild(sup string, c Child, done func(Answer), gone func(Reason)) {
 	if c.Sub != nil && !depthOK(c.Sub, 1) { // Reject it here: a cyclic spec cannot be journaled.
 		if done != nil {
@@ -280,7 +295,7 @@ func (t *Tree) DeleteChild(sup, name string, done func(Answer)) {
 }
 
 func (t *Tree) call(o request) {
-	if word := t.admit(); word != "" {
+	if word := t.admit(o.kind()); word != "" {
 		if o.done != nil {
 			o.done(Answer{Word: word})
 		}
@@ -290,17 +305,27 @@ func (t *Tree) call(o request) {
 }
 
 // admit counts a new pending call, or returns the error code with which to reject it.
-func (t *Tree) admit() string {
+func (t *Tree) admit(kind callKind) string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	switch {
 	case t.closed:
 		return "not_running"
-	case t.calls >= maxCalls:
+	case t.calls[kind] >= maxCalls:
 		return "busy"
 	}
-	t.calls++
+	t.calls[kind]++
 	return ""
+}
+
+// answered ends a call that admit has counted.
+func (t *Tree) answered(kind callKind) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.calls[kind]--
+	if t.calls[kind] == 0 {
+		delete(t.calls, kind)
+	}
 }
 
 // post adds an item to the inbox and wakes the tree actor. A full mailbox means that a wake-up is

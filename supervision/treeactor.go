@@ -252,9 +252,7 @@ func (k *treeActor) reply(a Action) {
 			k.result.Code = CodePartial
 		}
 	case supCall:
-		k.tree.mu.Lock()
-		k.tree.calls--
-		k.tree.mu.Unlock()
+		k.tree.answered(o.kind())
 		path := join(in.sup, in.call.Name)
 		k.watchExit(path, in.call.Verb, a.Answer, o.gone)
 		if a.Answer.Word == "start_failed" {
