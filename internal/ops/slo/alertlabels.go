@@ -13,7 +13,7 @@ import (
 // matched. Its two methods must agree.
 type addedLabel interface {
 	promQL(p *Policy, expr string) string
-	addTo(l labels, snap series.Snapshot)
+	addTo(all []labels, snap series.Snapshot)
 }
 
 // labelPart copies the first group of a pattern from one label to another.
@@ -31,9 +31,11 @@ func (x labelPart) promQL(_ *Policy, expr string) string {
 	return fmt.Sprintf("label_replace(%s,\n  %q, \"$1\", %q, %q)", expr, x.to, x.from, x.pattern)
 }
 
-func (x labelPart) addTo(l labels, _ series.Snapshot) {
-	if m := x.pattern.FindStringSubmatch(l[x.from]); m != nil {
-		l[x.to] = m[1]
+func (x labelPart) addTo(all []labels, _ series.Snapshot) {
+	for _, l := range all {
+		if m := x.pattern.FindStringSubmatch(l[x.from]); m != nil {
+			l[x.to] = m[1]
+		}
 	}
 }
 
@@ -46,9 +48,15 @@ func (venueOfAccount) promQL(p *Policy, expr string) string {
 	return fmt.Sprintf("(\n  (%s)\n  * on (instance, account) group_left (venue) %s\n  or on (instance, account) (%[1]s)\n)", expr, accountInfo.promQL(p.job))
 }
 
-func (venueOfAccount) addTo(l labels, snap series.Snapshot) {
-	for _, s := range accountInfo.where("account", l["account"]).in(snap) {
-		l["venue"] = s.Labels["venue"]
+func (venueOfAccount) addTo(all []labels, snap series.Snapshot) {
+	venues := map[string]string{}
+	for _, s := range accountInfo.in(snap) {
+		venues[s.Labels["account"]] = s.Labels["venue"]
+	}
+	for _, l := range all {
+		if venue, ok := venues[l["account"]]; ok {
+			l["venue"] = venue
+		}
 	}
 }
 

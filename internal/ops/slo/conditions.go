@@ -63,11 +63,11 @@ func (g gauge) active(_ *Tracker, snap series.Snapshot) (out []labels) {
 		if g.below != 0 && s.Value < g.below || g.below == 0 && s.Value > g.above {
 			l := maps.Clone(s.Labels)
 			delete(l, g.of.label)
-			if g.adds != nil {
-				g.adds.addTo(l, snap)
-			}
 			out = append(out, l)
 		}
+	}
+	if g.adds != nil && len(out) > 0 {
+		g.adds.addTo(out, snap)
 	}
 	return out
 }
