@@ -1,12 +1,14 @@
 package nodetest
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -132,7 +134,8 @@ func (b *Broker) Instruments(more string) string {
 }
 
 // Holding describes the position and the open orders that the venue has in i, as in
-// "holds 10, gtc sell 10 stop 98".
+// "holds 10, gtc sell 10 stop 98". Orders that are sent together arrive in any order, so those of one
+// instant are listed by their IDs.
 func (b *Broker) Holding(i market.Instrument) string {
 	state, text := b.Exchange.State(), "holds 0"
 	listing, _ := b.Exchange.Listing(i.Symbol())
@@ -141,10 +144,14 @@ func (b *Broker) Holding(i market.Instrument) string {
 			text = "holds " + balance.Total.String()
 		}
 	}
-	for _, o := range state.Orders {
-		if o.Symbol == i.Symbol() && o.Status.Open() {
-			text += fmt.Sprintf(", %s %s %s %s %s", o.TIF, o.Side, o.Leaves(), o.Type, max(o.Price, o.StopPrice))
-		}
+	open := slices.DeleteFunc(slices.Clone(state.Orders), func(o venuetest.Order) bool {
+		return o.Symbol != i.Symbol() || !o.Status.Open()
+	})
+	slices.SortStableFunc(open, func(x, y venuetest.Order) int {
+		return cmp.Or(x.Created.Compare(y.Created), strings.Compare(x.OrigClientID, y.OrigClientID))
+	})
+	for _, o := range open {
+		text += fmt.Sprintf(", %s %s %s %s %s", o.TIF, o.Side, o.Leaves(), o.Type, max(o.Price, o.StopPrice))
 	}
 	return text
 }
