@@ -33,8 +33,8 @@ func (a *Account) Running() bool {
 		_, found := tree.Find(string(ActorPath(group, name)))
 		return found
 	}
-	runs := func(s *hostedStrategy) bool { return s.spec.Trades(a.plan.Account) && has(StrategiesPath, s.id) }
-	return has(VenuesPath, string(a.plan.Account)) || slices.ContainsFunc(a.n.strategies.all, runs)
+	runs := func(id string) bool { return has(StrategiesPath, id) }
+	return has(VenuesPath, string(a.plan.Account)) || slices.ContainsFunc(a.n.strategies.idsIn(a.plan.Account), runs)
 }
 
 // OwnedAccounts returns the accounts that this node owns according to its local state.

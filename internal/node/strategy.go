@@ -164,6 +164,16 @@ func (ss *strategies) in(a market.Account, name string) *hostedStrategy {
 	return nil
 }
 
+// idsIn returns the IDs of an account's strategies and shells.
+func (ss *strategies) idsIn(a market.Account) (ids []string) {
+	for _, s := range ss.all {
+		if s.spec.Trades(a) {
+			ids = append(ids, s.id)
+		}
+	}
+	return ids
+}
+
 // wanted reports whether a strategy's actors should run. Only its roster may call it: after Reload
 // or a change of parameters it returns false once and requests another refresh, so that the roster
 // replaces them.
