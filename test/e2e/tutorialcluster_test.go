@@ -21,12 +21,13 @@ risk:
   opening: {collect: 1s, orphan_after: 10s, adopt_after: 5m, stuck_after: 10m}
 `
 
-var runsWithNewQty = regexp.MustCompile(`hold-A1 .* running .*qty=20`)
+var runsWithNewQty = regexp.MustCompile(`hold-A1 .* running .*qty=2\b`)
 
 // TestClusterTutorial builds the tutorial's strategy, and takes three nodes through its failover
 // and its deploy. On a busy machine, an account can change its owner at any time. The page
 // therefore shows output that depends on the owner in blocks without a language, which are not
-// compared.
+// compared. The strategy buys one share, because a partial fill would add a replaced stop to the
+// ledger.
 func TestClusterTutorial(t *testing.T) {
 	tier.Long(t)
 	if testing.Short() {
