@@ -77,7 +77,7 @@ func (op *opening) load() {
 			o := &all.orders[n]
 			i := o.intent.Instrument
 			if _, mine := op.places[i]; !mine {
-				op.log.Warn("a waiting order was dropped, because the strategy no longer has its instrument",
+				op.log.Warn("a waiting order is not resumed by this strategy, which no longer has its instrument",
 					"event", "target", "instrument", i.String())
 				continue
 			}

@@ -81,7 +81,8 @@ func (x *exec) restore(missed []Untold) (refusals []Untold) {
 		name := entry.Key[len(commit.Targets):]
 		i, _ := market.ParseInstrument(name) // the zero Instrument is not configured
 		if _, mine := x.places[i]; !mine {
-			x.log.Warn("a waiting target was dropped, because the strategy no longer has its instrument", "event", "target", "instrument", name)
+			x.log.Warn("a waiting target is not resumed by this strategy, which no longer has its instrument",
+				"event", "target", "instrument", name)
 		} else if t, ok := decodeEntry(x.runState, entry, (*coder).storedTarget); ok {
 			x.restoreTarget(i, &t, byInstrument[i])
 		}

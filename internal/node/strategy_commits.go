@@ -4,13 +4,13 @@ import (
 	"encoding/binary"
 	"errors"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/failshut/failshut/actors"
 	"github.com/failshut/failshut/internal/journal"
+	"github.com/failshut/failshut/internal/node/entries"
 	"github.com/failshut/failshut/internal/util/commit"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
@@ -35,7 +35,7 @@ var errRunEnded = errors.New("the strategy or its account has restarted")
 // commitWriter passes a strategy's commits and orders to the order managers. It is safe for concurrent use.
 type commitWriter struct {
 	accounts []strategyAccount
-	queues   []*commit.Queue // by account; the first account stores the entries
+	queues   []*commit.Queue // by account; see package entries
 	flush    orders.Message
 
 	mu      sync.Mutex
@@ -215,9 +215,10 @@ type runLog struct {
 	// goroutine of an order manager.
 	review func(state *strategy.State, lost commit.Loss) (send bool)
 
-	next      []commit.Batch // by account
-	mayPlace  func() error
-	misplaced atomic.Pointer[[]accountEvents] // set until a commit deletes the entries of the other accounts
+	next     []commit.Batch // by account
+	mayPlace func() error
+	recalled atomic.Pointer[entries.Router] // for the latest State
+	router   *entries.Router                // its value at the first write
 }
 
 // newRunLog returns nil for a strategy that does not commit.
@@ -294,14 +295,8 @@ func (r *runLog) Commit(changes []commit.Entry, done func(error)) {
 	for _, e := range changes {
 		size += len(e.Value)
 	}
-	r.next[0].Changes, r.next[0].Done = changes, done
-	if stored := r.misplaced.Swap(nil); stored != nil {
-		for i := 1; i < len(r.next); i++ {
-			for _, e := range (*stored)[i].Entries {
-				r.next[i].Changes = append(r.next[i].Changes, commit.Entry{Key: e.Key})
-			}
-		}
-	}
+	r.next[0].Done = done
+	r.route(changes, r.next)
 	pushed := r.s.backlog.commit(r.ended, func(a market.Account, fingerprint uint64) {
 		b := &r.next[r.s.commits.indexOf(a)]
 		b.Handled = append(b.Handled, fingerprint)
@@ -328,8 +323,27 @@ func (r *runLog) Send() {
 // Put implements commit.Log.
 func (r *runLog) Put(changes []commit.Entry) {
 	if !r.ended() {
-		r.s.commits.push([]commit.Batch{{Changes: changes}}, false, true)
+		batches := make([]commit.Batch, len(r.next))
+		r.route(changes, batches)
+		r.s.commits.push(batches, true, true)
 	}
+}
+
+// route divides changes among the batches of the accounts.
+func (r *runLog) route(changes []commit.Entry, batches []commit.Batch) {
+	if r.router == nil {
+		r.router = r.recalled.Load()
+	}
+	if r.router == nil { // the run has no State yet
+		batches[0].Changes = changes
+		return
+	}
+	r.router.Route(changes, batches)
+}
+
+// membersReadCopies reports whether no older release can run the strategy.
+func (s *hostedStrategy) membersReadCopies() bool {
+	return s.risk.ReadFillTimes(s.risk.FailoverOrder(s.spec.Account))
 }
 
 // Suspend implements commit.Log, and does nothing.
@@ -341,23 +355,15 @@ func (r *runLog) complete(state *strategy.State, replies map[market.Account]reca
 		return false // a late reply may precede the run's commits
 	}
 	s := r.s
-	state.Stored = replies[s.accounts[0].ID()].Committed.Entries
-	var lost commit.Loss
-	stored := make([]accountEvents, len(s.accounts))
+	stored, parts := make([]accountEvents, len(s.accounts)), make([]entries.Part, len(s.accounts))
 	for i, a := range s.accounts {
-		stored[i] = accountEvents{a.ID(), replies[a.ID()].Committed}
-		lost |= stored[i].Loss
+		held := replies[a.ID()].Committed
+		stored[i] = accountEvents{a.ID(), held}
+		parts[i] = entries.Part{Account: a.ID(), Venue: s.plan.VenueOf(a.ID()).Venue, Entries: held.Entries, Loss: held.Loss}
 	}
-	for _, other := range stored[1:] {
-		if len(other.Entries) > 0 { // that account used to be the first
-			lost |= commit.Outdated
-			r.misplaced.Store(&stored)
-			if state.Stored.Get(commit.State) == nil {
-				state.Stored = slices.Concat(state.Stored, other.Entries.Under(commit.State)) // so that its loss is noticed
-				slices.SortFunc(state.Stored, func(a, b commit.Entry) int { return strings.Compare(a.Key, b.Key) })
-			}
-		}
-	}
+	gathered, lost := entries.Gather(parts)
+	state.Stored = gathered
+	r.recalled.Store(entries.NewRouter(parts, gathered, s.membersReadCopies))
 	s.backlog.reload(stored, s.commits.resume(state.Stored))
 	state.Untold = s.backlog.upTo(state.Seq)
 	all := slices.Clone(state.Untold)

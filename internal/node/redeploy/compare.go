@@ -3,6 +3,7 @@ package redeploy
 import (
 	"slices"
 
+	"github.com/failshut/failshut/internal/node/entries"
 	"github.com/failshut/failshut/internal/node/snapshots"
 	"github.com/failshut/failshut/internal/util/commit"
 	"github.com/failshut/failshut/internal/util/holdings"
@@ -178,8 +179,8 @@ func (h *Held) tradable(name string) []holdings.Position {
 	})
 }
 
-// compareState sets o.State. A strategy's state is stored in its first account, and a position in
-// any of its accounts makes the loss of that state a suspension.
+// compareState sets o.State. A position in any of a strategy's accounts makes the loss of its state
+// a suspension.
 func (p *Plan) compareState(o *Outcome, held []Held, d Deployment) {
 	o.State = NotCompared
 	s, inFile := d.Accounts[o.Account].Strategy(o.Strategy)
@@ -191,11 +192,11 @@ func (p *Plan) compareState(o *Outcome, held []Held, d Deployment) {
 		o.State = NoState
 		return
 	}
-	stored, inJournal := storedState(held, s)
+	stored, loss, inJournal := storedState(held, s)
 	if !inJournal {
 		return
 	}
-	o.Forecast = snapshots.Predict(id, stored.Entries, commit.Loss(stored.Loss))
+	o.Forecast = snapshots.Predict(id, stored, loss)
 	exposed := slices.ContainsFunc(p.Strategies, func(other Outcome) bool {
 		return other.Strategy == o.Strategy && len(other.Positions) > 0 && slices.Contains(s.Accounts, other.Account)
 	})
@@ -212,23 +213,20 @@ func (p *Plan) compareState(o *Outcome, held []Held, d Deployment) {
 }
 
 // storedState returns the entries that a strategy starts from, or false if it uses a snapshot file.
-func storedState(held []Held, s Strategy) (stored holdings.Strategy, inJournal bool) {
+func storedState(held []Held, s Strategy) (stored commit.Entries, loss commit.Loss, inJournal bool) {
+	parts := make([]entries.Part, len(s.Accounts))
 	for i := range held {
 		h := &held[i]
-		if !slices.Contains(s.Accounts, h.Account) {
+		n := slices.Index(s.Accounts, h.Account)
+		if n < 0 {
 			continue
 		}
 		if old, _ := h.Manifest.Strategy(s.Name); old.NoContinuity {
-			return stored, false
+			return nil, 0, false
 		}
 		own := h.strategy(s.Name)
-		if h.Account != s.Accounts[0] && len(own.Entries) > 0 { // the file has reordered its accounts
-			own.Loss |= uint8(commit.Outdated)
-			return own, !s.NoContinuity
-		}
-		if h.Account == s.Accounts[0] {
-			stored = own
-		}
+		parts[n] = entries.Part{Account: h.Account, Entries: snapshots.Sorted(own.Entries), Loss: commit.Loss(own.Loss)}
 	}
-	return stored, !s.NoContinuity
+	stored, loss = entries.Gather(parts)
+	return stored, loss, !s.NoContinuity
 }

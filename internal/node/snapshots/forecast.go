@@ -45,14 +45,16 @@ type Forecast struct {
 }
 
 // Predict applies the rules of Guard.Review to the entries of a strategy that would start as id.
-func Predict(id Identity, entries map[string][]byte, loss commit.Loss) Forecast {
-	stored := commit.Entries(sorted(entries))
+func Predict(id Identity, stored commit.Entries, loss commit.Loss) Forecast {
 	v := judge(id, stored, Facts{Loss: loss}, localState{})
 	f := Forecast{Exists: v.state != nil || v.lost != nil, Lost: explanations[v.lost]}
-	old, _ := decodeStamp(stored.Get(stampKey))
+	old, _ := decodeStamp(stored.Get(StampKey))
 	switch {
 	case errors.Is(v.lost, errBarLength):
 		f.Lost, f.Remedy = "its bar length changes", "keep `bars` until it is flat"
+	case errors.Is(v.lost, errElsewhere):
+		f.Lost = "it loses its first account, which stores its state"
+		f.Remedy = "put that account last in `accounts`, and take it out in a later deploy"
 	case !errors.Is(v.lost, errIdentityMismatch):
 	case id.acceptsBuild(old.Identity):
 		f.Lost, f.Remedy = "its parameters change", "set `keep_state: true` for it"

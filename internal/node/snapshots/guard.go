@@ -93,7 +93,7 @@ func (g *Guard) Review(state *strategy.State, f Facts) bool {
 	if f.Loss&commit.LostOrder != 0 {
 		v.ended = market.StampOf(g.began)
 	}
-	if state.Stored.Get(stampKey) == nil { // the Raft log may not have delivered an earlier repair yet
+	if state.Stored.Get(StampKey) == nil { // the Raft log may not have delivered an earlier repair yet
 		v.repaired = max(v.repaired, market.StampOf(g.began))
 	}
 	// An order or a position that the journal lacks belongs to no strategy yet.
@@ -145,7 +145,7 @@ func (g *Guard) markRecovery(state *strategy.State, lost bool) {
 		for _, l := range losses {
 			v.changed = max(v.changed, l.At)
 		}
-		g.unwritten[stampKey] = v.encode()
+		g.unwritten[StampKey] = v.encode()
 	}
 }
 
@@ -233,7 +233,8 @@ func (f Facts) hasPosition(s *strategy.State) bool {
 	return false
 }
 
-func sorted(values map[string][]byte) []commit.Entry {
+// Sorted returns values as entries.
+func Sorted(values map[string][]byte) []commit.Entry {
 	out := make([]commit.Entry, 0, len(values))
 	for _, key := range slices.Sorted(maps.Keys(values)) {
 		out = append(out, commit.Entry{Key: key, Value: values[key]})
@@ -251,7 +252,7 @@ func apply(stored commit.Entries, changes map[string][]byte) commit.Entries {
 			all[e.Key] = e.Value
 		}
 	}
-	return slices.DeleteFunc(sorted(all), func(e commit.Entry) bool { return len(e.Value) == 0 })
+	return slices.DeleteFunc(Sorted(all), func(e commit.Entry) bool { return len(e.Value) == 0 })
 }
 
 func (g *Guard) suspend(why string) {
@@ -309,7 +310,7 @@ func (g *Guard) complete(changes []commit.Entry, force bool) (_ []commit.Entry, 
 		return slices.DeleteFunc(changes, belongsToState), true
 	}
 	defer clear(g.unwritten)
-	return sorted(g.unwritten), false
+	return Sorted(g.unwritten), false
 }
 
 // staysSuspended reports whether no operator has reset the strategy. A suspension that has yet to reach

@@ -86,7 +86,7 @@ func TestSuspensionSurvivesACrash(t *testing.T) {
 		left    string
 	}{
 		"too large":      {changes: entry(commit.Behind, "1"), left: "target"},
-		"damaged":        {changes: entry(stampKey, "?"), left: "target"},
+		"damaged":        {changes: entry(StampKey, "?"), left: "target"},
 		"missed more":    {facts: Facts{Loss: commit.LostEvents}, left: "target"},
 		"taken over":     {facts: Facts{Loss: commit.LostTakeover}},
 		"venue has":      {facts: Facts{Loss: commit.LostOrder}, left: "target"},

@@ -14,8 +14,10 @@ import (
 	"github.com/failshut/failshut/risk"
 )
 
+// Keys of the node's own entries for a strategy.
 const (
-	stampKey      = commit.Node + "identity"  // a stamp
+	StampKey      = commit.Node + "identity"  // a stamp
+	ElsewhereKey  = commit.Node + "elsewhere" // an account; these entries lack the latest state
 	suspensionKey = commit.Node + "suspended" // a time and a reason, until the ledger has the kill switch
 )
 
@@ -29,6 +31,7 @@ var (
 	errUnreadable = errors.New("unreadable")
 	errOutdated   = errors.New("outdated")
 	errBarLength  = errors.New("bar length")
+	errElsewhere  = errors.New("other account")
 )
 
 var recoverableLosses = []error{errIdentityMismatch, errBarLength, errRefused, errUnreadable}
@@ -39,6 +42,7 @@ var explanations = map[error]string{
 	errBarLength:        "the saved state is from another bar length",
 	errSuperseded:       "the account was restored from a backup or taken over without a current copy",
 	errBehind:           "the state was too large to save with the latest orders, or missed fills while removed",
+	errElsewhere:        "the state was saved with another first account, which the strategy has left",
 	errRefused:          "Restore rejected the saved state",
 	errRepaired:         "the journal was repaired",
 	errUnrecorded:       "the venue has an order that was sent after the state was last saved",
@@ -94,7 +98,7 @@ const fileTimeSlack = int64(time.Second)
 
 // imports reports whether a snapshot file, if there is one, is newer than the entries.
 func (f Facts) imports(stored commit.Entries) bool {
-	return stored.Get(stampKey) == nil || f.Loss&commit.Outdated != 0
+	return stored.Get(StampKey) == nil || f.Loss&commit.Outdated != 0
 }
 
 // verdict says what a run starts from.
@@ -114,7 +118,7 @@ const backupState = "its state is that of the cluster's backup, and lacks what i
 
 // judge decides on the stored entries of a strategy that starts as id.
 func judge(id Identity, stored commit.Entries, f Facts, local localState) verdict {
-	old, damage := decodeStamp(stored.Get(stampKey))
+	old, damage := decodeStamp(stored.Get(StampKey))
 	v := verdict{stamp: stamp{id, max(old.repaired, f.Repaired), old.changed, old.ended}, state: stored.Get(commit.State)}
 	v.otherParams = damage == nil && !id.acceptsParams(old.Identity)
 	fromBackup := f.FromBackup && f.Loss == commit.LostTakeover && v.state != nil
@@ -134,6 +138,8 @@ func judge(id Identity, stored commit.Entries, f Facts, local localState) verdic
 		var body []byte
 		body, v.lost = decodeSnapshot(id, local.file)
 		v.state = append([]byte{0}, body...)
+	case stored.Get(ElsewhereKey) != nil:
+		v.lost = errElsewhere
 	case stored.Get(commit.Behind) != nil:
 		v.lost = errBehind
 	case v.state == nil:
@@ -202,7 +208,8 @@ func (v *verdict) changesTo(stored commit.Entries) map[string][]byte {
 			changes[e.Key] = nil
 		}
 	}
-	for key, value := range map[string][]byte{commit.State: v.state, commit.Behind: nil, stampKey: v.encode()} {
+	own := map[string][]byte{commit.State: v.state, commit.Behind: nil, ElsewhereKey: nil, StampKey: v.encode()}
+	for key, value := range own {
 		changes[key] = value
 		if bytes.Equal(stored.Get(key), value) {
 			delete(changes, key)
