@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/failshut/failshut/internal/node/redeploy"
 	"github.com/failshut/failshut/internal/testing/nodetest"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
@@ -40,6 +41,22 @@ func (s *holdThenExit) OnTimer(c *strategy.Context, _ strategy.Timer) error {
 		}
 	}
 	return nil
+}
+
+// deploy kills all nodes and starts them with a changed key. It returns the warnings of that plan.
+func (w *mortalFleet) deploy(key string) string {
+	held, err := w.ownerOf("A2").Holdings(w.t.Context())
+	mustSucceed(w.t, err)
+	for _, id := range w.Members {
+		w.Kill(id)
+	}
+	w.set = append(w.set, key)
+	w.startAll()
+	w.Pass(15 * time.Second)
+	d := redeploy.Describe(w.node("n1").Plan())
+	d.Identities, err = redeploy.Identify(w.node("n1").Plan(), held.Overrides)
+	mustSucceed(w.t, err)
+	return strings.Join(redeploy.Compare(held.Accounts, d).Risks(), "\n")
 }
 
 // The strategy starts with both accounts, and each case then deploys its lists of accounts in turn.
@@ -91,13 +108,12 @@ func TestWaitingExitsSurviveChangesToTheListOfAccounts(t *testing.T) {
 				w.Pass(time.Second)
 				exits.Store(true)
 				w.Pass(3 * time.Second)
+				var risks string
 				for _, accounts := range tt.deploys {
-					for _, id := range w.Members {
-						w.Kill(id)
-					}
-					w.set = append(w.set, entryWith(accounts))
-					w.startAll()
-					w.Pass(15 * time.Second)
+					risks += w.deploy(entryWith(accounts))
+				}
+				if strings.Contains(risks, "would lose its state") != (tt.suspension != "") {
+					t.Errorf("the plans warn %q, but the suspension is %q", risks, tt.suspension)
 				}
 				w.kill(w.ownerOf("A2").ID)
 				w.supervise(10 * time.Second)
