@@ -64,7 +64,7 @@ func TestWaitingExitsSurviveChangesToTheListOfAccounts(t *testing.T) {
 	const (
 		dollar = market.Price(1e9)
 		flat   = "holds 0, stops for 0"
-		lost   = "the state was saved with another first account"
+		lost   = "the latest state was saved with another first account"
 	)
 	entryWith := func(accounts string) string {
 		sources := map[string]string{"A1": "[sim], instruments: [ACME]", "A2": "[alt], instruments: [BOLT]"}[accounts]

@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -46,15 +47,19 @@ func (s *hostedStrategy) guardState(cfg *strategy.Config, run *runLog, p *nodepl
 }
 
 // exportState passes the journal's state to a strategy that no longer commits. It must precede a recall.
-func (s *hostedStrategy) exportState() error {
+func (s *hostedStrategy) exportState() (err error) {
 	if s.commits != nil || !s.snapshots.Persistent() {
 		return nil
 	}
-	return s.accounts[0].Tell(orders.Recall{Strategy: s.name, Committed: true, Ahead: true, Reply: func(r orders.Recalled) {
-		if r.Committed.Missed > 0 {
+	export := func(r orders.Recalled) {
+		if r.Committed.Missed > 0 && r.Committed.Entries.Get(commit.State) != nil {
 			s.snapshots.Export(r.Committed.Entries, s.host.stateFacts(s.spec, r.Committed.Loss))
 		}
-	}})
+	}
+	for _, a := range s.accounts { // the file may have reordered them
+		err = errors.Join(err, a.Tell(orders.Recall{Strategy: s.name, Committed: true, Ahead: true, Reply: export}))
+	}
+	return err
 }
 
 // resumingLog calls resumed at a run's first commit, by which it has reported the targets that it continues.

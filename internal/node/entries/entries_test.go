@@ -70,6 +70,10 @@ func TestGather(t *testing.T) {
 		"an older release has run": {
 			[]Part{part("A", ofFirst, commit.Outdated), part("B", copied, commit.Outdated)}, ofFirst, commit.Outdated,
 		},
+		"a loss while it was away": {
+			[]Part{part("A", "node/accounts=A; "+ofFirst, 0), part("B", copied, commit.Outdated|commit.LostTakeover)},
+			"node/accounts=A; " + ofFirst, 0,
+		},
 		"another account has a loss": {[]Part{first, part("B", "", commit.LostOrder)}, ofFirst, commit.LostOrder},
 	} {
 		if got, loss := Gather(tt.parts); format(got) != tt.want || loss != tt.loss {
@@ -91,10 +95,34 @@ func TestRouterMovesEntriesAndCopiesOnlyAfterTheUpgrade(t *testing.T) {
 			t.Fatalf("%q: got %q and %q, want %q and %q", changes, a, b, first, second)
 		}
 	}
-	expect("state=b", "node/identity=1; state=b; target/X@A=1", "node/identity=; state=; target/X@A=")
+	moved := "node/moved=" + string(parts[1].digest())
+	expect("state=b", "node/accounts=B\nA; node/identity=1; "+moved+"; state=b; target/X@A=1",
+		"node/identity=; state=; target/X@A=")
 	expect("target/orders in W@A=2", "target/orders in W@A=2", "")
 	upgraded = true
 	expect("", "", "node/elsewhere=B; target/X@A=1; target/orders in W@A=2")
 	expect("state=c; target/X@A=; target/Y@B=3", "state=c; target/X@A=; target/Y@B=3", "target/X@A=")
 	expect("state=d", "state=d", "")
+}
+
+func TestCrashBetweenTheBatchesOfAMoveKeepsTheState(t *testing.T) {
+	old := part("A", ofFirst, 0)
+	parts := []Part{part("B", "", 0), old}
+	batches := make([]commit.Batch, 2)
+	NewRouter(parts, old.Entries, func() bool { return true }).Route(parse("state=b"), batches)
+	parts[0].Entries = batches[0].Changes
+	for _, order := range [][]Part{parts, {old, parts[0]}} {
+		if got, loss := Gather(order); format(got) != format(parts[0].Entries) || loss != 0 {
+			t.Errorf("got %q with loss %d, want %q", format(got), loss, format(parts[0].Entries))
+		}
+	}
+}
+
+func TestRouterKeepsCopyingWhileAMemberIsUnknown(t *testing.T) {
+	parts := []Part{part("A", ofFirst, 0), part("B", copied, 0)}
+	batches := make([]commit.Batch, 2)
+	NewRouter(parts, parts[0].Entries, func() bool { return false }).Route(nil, batches)
+	if got, want := format(batches[1].Changes), "node/elsewhere=A; target/Y@B=new"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
 }

@@ -7,6 +7,9 @@
 package entries
 
 import (
+	"bytes"
+	"crypto/sha256"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -14,6 +17,11 @@ import (
 	"github.com/failshut/failshut/internal/node/snapshots"
 	"github.com/failshut/failshut/internal/util/commit"
 	"github.com/failshut/failshut/market"
+)
+
+const (
+	movedKey    = commit.Node + "moved"    // the digest of the Part from which the entries were last moved
+	accountsKey = commit.Node + "accounts" // those of the last run, if any run had several; one a line
 )
 
 // Part is what one account stores for a strategy.
@@ -34,6 +42,28 @@ func (p Part) copies(first Part) bool {
 	return string(p.Entries.Get(snapshots.ElsewhereKey)) == string(first.Account)
 }
 
+// ranWithout reports whether the run that wrote p's entries is known to have lacked an account.
+func (p Part) ranWithout(a market.Account) bool {
+	listed := p.Entries.Get(accountsKey)
+	return listed != nil && !slices.Contains(strings.Split(string(listed), "\n"), string(a))
+}
+
+// movedTo reports whether p's entries are those that first has taken over. A crash can precede
+// their deletion.
+func (p Part) movedTo(first Part) bool {
+	moved := first.Entries.Get(movedKey)
+	return moved != nil && bytes.Equal(moved, p.digest())
+}
+
+func (p Part) digest() []byte {
+	h := sha256.New()
+	for _, e := range p.Entries {
+		h.Write(fmt.Appendf(nil, "%q %d ", e.Key, len(e.Value)))
+		h.Write(e.Value)
+	}
+	return h.Sum(nil)
+}
+
 // waitsAt reports whether key is that of a target or of waiting orders at a venue.
 func waitsAt(key string, v market.Venue) bool {
 	_, venue, _ := strings.Cut(key, "@")
@@ -43,14 +73,16 @@ func waitsAt(key string, v market.Venue) bool {
 // Gather returns the entries that a run starts from, and why they may not reflect its orders. parts
 // must not be empty.
 func Gather(parts []Part) (commit.Entries, commit.Loss) {
-	base := baseOf(parts)
 	if len(parts) == 1 {
-		return base.Entries, base.Loss
+		return parts[0].Entries, parts[0].Loss
 	}
+	base := baseOf(parts)
 	all, loss := setOf(base.Entries), base.Loss
 	for _, p := range parts {
-		loss |= p.Loss &^ commit.Outdated // outdated entries are not used
-		if p.Account == base.Account || len(p.Entries) == 0 || p.copies(base) {
+		if !base.ranWithout(p.Account) {
+			loss |= p.Loss &^ commit.Outdated // outdated entries are not used
+		}
+		if p.Account == base.Account || len(p.Entries) == 0 || p.copies(base) || p.movedTo(base) {
 			continue
 		}
 		if behind := p.Entries.Get(commit.Behind); behind != nil { // a shell has had a fill there
@@ -70,6 +102,7 @@ func Gather(parts []Part) (commit.Entries, commit.Loss) {
 
 // baseOf returns the part that has the state, if any has.
 func baseOf(parts []Part) Part {
+	parts = slices.DeleteFunc(slices.Clone(parts), func(p Part) bool { return slices.ContainsFunc(parts, p.movedTo) })
 	for _, fits := range [...]func(Part) bool{
 		func(p Part) bool { return p.stamped() && p.current() },
 		Part.stamped,

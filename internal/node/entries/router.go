@@ -2,6 +2,8 @@ package entries
 
 import (
 	"bytes"
+	"slices"
+	"strings"
 
 	"github.com/failshut/failshut/internal/node/snapshots"
 	"github.com/failshut/failshut/internal/util/commit"
@@ -12,7 +14,7 @@ import (
 // to where they belong. It is not safe for concurrent use.
 type Router struct {
 	accounts []destination
-	// mayCopy is nil once it has returned true. An older release would take the copies for a sign
+	// mayCopy is nil once copies are allowed. An older release would take the copies for a sign
 	// that the state is outdated.
 	mayCopy func() bool
 }
@@ -26,23 +28,35 @@ type destination struct {
 // NewRouter returns the Router of a run that starts from gathered, the result of Gather(parts).
 func NewRouter(parts []Part, gathered commit.Entries, mayCopy func() bool) *Router {
 	r := &Router{mayCopy: mayCopy}
-	first := []byte(parts[0].Account)
-	for n, p := range parts {
-		d := destination{venue: p.Venue}
-		if n == 0 {
-			wanted := setOf(gathered)
-			if wanted[snapshots.ElsewhereKey] != nil {
-				wanted[snapshots.ElsewhereKey] = first // a shell keeps it, but its entries are no copies
-			}
-			d.next = changesTo(p.Entries, wanted)
-		} else {
-			d.next = changesTo(p.Entries, set{})
-			d.copies = set{snapshots.ElsewhereKey: first}
-			d.copies.replaceWaiting(Part{Venue: p.Venue, Entries: gathered})
-		}
-		r.accounts = append(r.accounts, d)
+	r.accounts = []destination{{next: changesTo(parts[0].Entries, ofFirstAccount(parts, gathered))}}
+	for _, p := range parts[1:] {
+		copies := set{snapshots.ElsewhereKey: []byte(parts[0].Account)}
+		copies.replaceWaiting(Part{Venue: p.Venue, Entries: gathered})
+		r.accounts = append(r.accounts, destination{p.Venue, changesTo(p.Entries, set{}), copies})
+	}
+	if slices.ContainsFunc(parts, func(p Part) bool { return p.Entries.Get(snapshots.ElsewhereKey) != nil }) {
+		r.mayCopy = nil // the upgrade is over, even if a new member has yet to register
 	}
 	return r
+}
+
+// ofFirstAccount returns what a run's first account stores before the run changes anything.
+func ofFirstAccount(parts []Part, gathered commit.Entries) set {
+	all, first := setOf(gathered), parts[0].Account
+	if all[snapshots.ElsewhereKey] != nil {
+		all[snapshots.ElsewhereKey] = []byte(first) // a shell keeps it, but its entries are no copies
+	}
+	if base := baseOf(parts); base.Account != first {
+		all[movedKey] = base.digest()
+	}
+	if len(parts) > 1 || all[accountsKey] != nil {
+		var names []string
+		for _, p := range parts {
+			names = append(names, string(p.Account))
+		}
+		all[accountsKey] = []byte(strings.Join(names, "\n"))
+	}
+	return all
 }
 
 // changesTo returns the changes that turn stored into wanted. It modifies wanted.

@@ -49,6 +49,8 @@ type Outcome struct {
 
 	CancelsStops bool  // see Held
 	WrongAccount error // the file leads to another account at the venue, so nothing is sent
+	// Uncopied says that its accounts change, while only another one has its entries for this one.
+	Uncopied bool
 
 	State    State
 	Forecast snapshots.Forecast
@@ -82,6 +84,7 @@ func Compare(held []Held, d Deployment) Plan {
 		for n := range outcomes {
 			outcomes[n].CancelsStops = h.CancelsStops
 			outcomes[n].WrongAccount = wrong
+			outcomes[n].Uncopied = h.lacksCopies(outcomes[n].Strategy, d.Accounts[h.Account])
 		}
 		p.Strategies = append(p.Strategies, outcomes...)
 	}
@@ -153,6 +156,15 @@ func block(listed []Outcome, file *Manifest, older []string, instruments []marke
 			}
 		}
 	}
+}
+
+// lacksCopies reports whether a strategy needs copies of its entries in h, and has none. They are
+// not written while a standby may have an older release.
+func (h *Held) lacksCopies(name string, file *Manifest) bool {
+	old, _ := h.Manifest.Strategy(name)
+	next, _ := file.Strategy(name)
+	return len(old.Accounts) > 1 && !old.Removed && !old.NoContinuity && len(h.strategy(name).Entries) == 0 &&
+		old.Accounts[0] != h.Account && !slices.Contains(next.Accounts, old.Accounts[0])
 }
 
 // names returns the strategies of the manifest and of the journal, sorted.

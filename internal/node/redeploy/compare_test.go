@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/failshut/failshut/internal/node/snapshots"
 	"github.com/failshut/failshut/internal/util/holdings"
 	"github.com/failshut/failshut/internal/util/venueaccount"
 	"github.com/failshut/failshut/market"
@@ -124,6 +125,24 @@ func TestOtherVenueAccountBlocksAllStrategies(t *testing.T) {
 	_, names := RisksRecord("n1", "A1", p)
 	if len(p.Risks()) != 1 || p.Rows()[1].Trading != "blocked" || names != "s\nt" {
 		t.Errorf("got %+v with the risks %q, want both strategies blocked for one reason", p.Rows(), p.Risks())
+	}
+}
+
+func TestAccountWithoutCopiesMustNotLoseTheFirst(t *testing.T) {
+	const warning = "not every standby has run this release"
+	before := fileWith("s:A").Accounts["A1"]
+	before.Strategies[0].Accounts = []market.Account{"A0", "A1"}
+	held := Held{Account: "A1", Manifest: before}
+	held.Strategies = []holdings.Strategy{{Name: "s", Positions: []holdings.Position{{Instrument: acme, Orders: 1}}}}
+	warns := func(d Deployment) bool {
+		return strings.Contains(strings.Join(Compare([]Held{held}, d).Risks(), ""), warning)
+	}
+	if !warns(fileWith("s:A")) || warns(Deployment{Accounts: map[market.Account]*Manifest{"A1": before}}) {
+		t.Error("want a warning only for the file without A0")
+	}
+	held.Strategies[0].Entries = map[string][]byte{snapshots.ElsewhereKey: []byte("A0")}
+	if warns(fileWith("s:A")) {
+		t.Error("the warning outlasts its cause")
 	}
 }
 

@@ -45,6 +45,10 @@ func (o *Outcome) risks() (out []string) {
 		add("has no stop for %s after the shutdown, unless it places one again; set `orders.keep_stops: true` for "+
 			"later restarts", shorten(ended))
 	}
+	if o.Uncopied && len(o.Positions) > 0 {
+		add("could lose its state and waiting exits in account %s, because not every standby has run this release; "+
+			"upgrade and start all of them first", o.Account)
+	}
 	if o.State == Lost {
 		add("would lose its state and be suspended, because %s; %s", o.Forecast.Lost,
 			cmp.Or(o.Forecast.Remedy, "close its positions first"))

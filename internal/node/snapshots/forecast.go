@@ -52,7 +52,7 @@ func Predict(id Identity, stored commit.Entries, loss commit.Loss) Forecast {
 	switch {
 	case errors.Is(v.lost, errBarLength):
 		f.Lost, f.Remedy = "its bar length changes", "keep `bars` until it is flat"
-	case errors.Is(v.lost, errElsewhere):
+	case errors.Is(v.lost, errElsewhere) && v.aside == nil: // otherwise two accounts have a state
 		f.Lost = "it loses its first account, which stores its state"
 		f.Remedy = "put that account last in `accounts`, and take it out in a later deploy"
 	case !errors.Is(v.lost, errIdentityMismatch):

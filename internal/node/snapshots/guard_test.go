@@ -116,6 +116,15 @@ func TestOldBuildGetsItsStateUntilSomethingTrades(t *testing.T) {
 	h.run("a", Facts{}, "target", "executable")
 }
 
+func TestCopiedTargetsOfAStatelessStrategyOnlyExit(t *testing.T) {
+	h := newGuarded(t, false)
+	g := NewGuard(storingLog{stored: &h.stored}, h, h.s.cfg.Log, h.k.identity, nil, 1)
+	g.Review(&strategy.State{Stored: entry(ElsewhereKey, "A1")}, Facts{})
+	if mode, why := g.Restriction(market.StampOf(h.Now()) - 1); mode != risk.ReduceOnly || h.reason != "" {
+		t.Errorf("got %s (%s) and the suspension %q, want REDUCE_ONLY and none", mode, why, h.reason)
+	}
+}
+
 func TestFileIsKeptOnlyForOlderNodes(t *testing.T) {
 	h := newGuarded(t, true)
 	h.stored, h.mixed = nil, false // a copy from an older node

@@ -42,7 +42,7 @@ var explanations = map[error]string{
 	errBarLength:        "the saved state is from another bar length",
 	errSuperseded:       "the account was restored from a backup or taken over without a current copy",
 	errBehind:           "the state was too large to save with the latest orders, or missed fills while removed",
-	errElsewhere:        "the state was saved with another first account, which the strategy has left",
+	errElsewhere:        "the latest state was saved with another first account",
 	errRefused:          "Restore rejected the saved state",
 	errRepaired:         "the journal was repaired",
 	errUnrecorded:       "the venue has an order that was sent after the state was last saved",
