@@ -3,6 +3,7 @@ package e2e_test
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/failshut/failshut/internal/testing/tier"
 )
@@ -11,11 +12,20 @@ func TestConfigCheckShowsThePlanOfARunningAndAStoppedNode(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
 	h := openHolding(t, 5)
-	check := func(flags string, code int, want ...string) {
-		t.Helper()
+	plan := func(flags string) ran {
 		p := start(t, "holder", append([]string{"config", "check", h.path("node.yaml"), "--timeout", "2m"},
 			strings.Fields(flags)...)...)
-		got := ran{p.end(t), p.out.String(), p.seen.String()}
+		return ran{p.end(t), p.out.String(), p.seen.String()}
+	}
+	// The check reads the journal, which has the fills only after its next sync.
+	for end := time.Now().Add(waitLimit); !strings.Contains(plan("").stdout, "5 ACME, -5 BOLT"); nextPoll() {
+		if time.Now().After(end) {
+			t.Fatalf("the plan lacks the positions: %v", plan(""))
+		}
+	}
+	check := func(flags string, code int, want ...string) {
+		t.Helper()
+		got := plan(flags)
 		text := strings.Join(strings.Fields(got.stdout+got.stderr), " ")
 		for _, w := range want {
 			if got.code != code || !strings.Contains(text, w) {

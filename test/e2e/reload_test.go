@@ -2,6 +2,7 @@ package e2e_test
 
 import (
 	"os"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -36,7 +37,9 @@ func TestOwnerRestartsInItsProcessToRunTheExitsOfAnUnknownStrategy(t *testing.T)
 		added                 = "- {name: saver1, use: saver, account: A1, instruments: [BOLT], bars: 200ms}\n  " + last
 		runsExits             = "which holds 5 BOLT; its stops and exits keep working"
 	)
-	c := (&trio{t: t, kind: "keeper"}).open(killsOwners)
+	// A3 stays on n3, whose restarts could otherwise move it to the node that is killed.
+	change := slices.Concat(killsOwners, []string{"home: n3, standby: [n1]", "home: n3"})
+	c := (&trio{t: t, kind: "keeper"}).open(change)
 	for _, id := range []string{"n3", "n1"} {
 		c.redeploy(id, entitled, entitledToo, last, added)
 	}

@@ -1,6 +1,7 @@
 package e2e_test
 
 import (
+	"fmt"
 	"os"
 	"strings"
 	"testing"
@@ -30,9 +31,13 @@ func TestReportOfARunningNodeEqualsItsPositionsAfterAKill(t *testing.T) {
 
 	books := d.ask("failshut.positions/1", "positions", addr)["totals"].([]any)[0].(map[string]any)
 	var got map[string]any
-	for end := time.Now().Add(waitLimit); got["realised"] != books["realised"] || got["net_pnl"] != books["net"]; nextPoll() {
+	complete := func() bool {
+		return got["realised"] == books["realised"] && got["net_pnl"] == books["net"] &&
+			strings.Contains(fmt.Sprint(got["outages"]), "NO_OWNER")
+	}
+	for end := time.Now().Add(waitLimit); !complete(); nextPoll() {
 		if time.Now().After(end) {
-			t.Fatalf("the report has %v, want the books' %v", got, books)
+			t.Fatalf("the report has %v, want the restart and the books' %v", got, books)
 		}
 		got = d.ask("failshut.report/1", "report", addr, "--trades", d.path("trades.csv"), "--report", d.path("report.html"))
 	}
