@@ -150,6 +150,9 @@ func (x leftover) describe(in *Account) string {
 	if x.removed {
 		cause = fmt.Sprintf("the config file no longer has strategy %s for account %s", x.strategy, a)
 		remedy = "if it was renamed, add `renamed_from: " + x.strategy + "` to its entry"
+		if _, inFile := in.n.plan.Strategy(x.strategy); inFile {
+			remedy = "put the account back in its entry"
+		}
 	}
 	held := fmt.Sprintf("%s %s", x.Qty, x.Instrument.Symbol())
 	if x.Qty == 0 {

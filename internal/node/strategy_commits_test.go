@@ -198,11 +198,20 @@ func TestJobInTwoAccountsFinishesExactly(t *testing.T) {
 	}
 }
 
-func TestChangeOfTheFirstAccountIsLostState(t *testing.T) {
-	tradingAtHome(t, nil, func(t *testing.T, w *fleet) {
-		w.restartAll("strategies[0].accounts=[A2, A1]")
-		p := w.node("n1")
-		w.until("a suspension", func() bool { return len(p.Risk.Latches()) > 0 })
-		wantContains(t, jsonOf(t, p.Risk.Latches()), "has run without saving")
-	})
+func TestStateFollowsAChangeOfTheFirstAccount(t *testing.T) {
+	for _, continuity := range []string{"true", "false"} {
+		t.Run("continuity "+continuity, func(t *testing.T) {
+			tradingAtHome(t, nil, func(t *testing.T, w *fleet) {
+				w.set = append(w.set, "strategies[0].continuity="+continuity)
+				w.restartAll("strategies[0].accounts=[A2, A1]")
+				if got := w.nextStart("n1"); got.route != "n1 " || got.positions != 2 {
+					t.Errorf("the strategy started with %+v, want the state and both positions of its first run", got)
+				}
+				w.Pass(3 * time.Second)
+				if latches := w.node("n1").Risk.Latches(); len(latches) > 0 {
+					t.Errorf("got the kill switches %+v, want none", latches)
+				}
+			})
+		})
+	}
 }

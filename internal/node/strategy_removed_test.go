@@ -74,6 +74,7 @@ func TestExitsContinueInAnAccountThatTheStrategyHasLeft(t *testing.T) {
 				warnings := w.ownerOf(tt.left).warningText()
 				wantContains(t, warnings, "no longer has strategy s1 for account "+string(tt.left))
 				wantContains(t, warnings, "its stops and exits keep working")
+				wantContains(t, warnings, "put the account back")
 
 				w.kill(w.ownerOf(tt.left).ID)
 				w.supervise(10 * time.Second)

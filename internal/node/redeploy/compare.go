@@ -1,6 +1,7 @@
 package redeploy
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/failshut/failshut/internal/node/entries"
@@ -55,6 +56,10 @@ type Outcome struct {
 	State    State
 	Forecast snapshots.Forecast
 
+	// These are set if the strategy is Removed here, or its state is Discarded.
+	Listed []market.Account // those for which the file has it, as far as this node can own them
+	Left   []market.Account // those in which it holds something, and for which the file lacks it
+
 	// Ongoing says that the manifest already records the removal, or all of Dropped.
 	Ongoing bool
 }
@@ -89,7 +94,11 @@ func Compare(held []Held, d Deployment) Plan {
 		p.Strategies = append(p.Strategies, outcomes...)
 	}
 	for i := range p.Strategies {
-		p.compareState(&p.Strategies[i], held, d)
+		o := &p.Strategies[i]
+		p.compareState(o, held, d)
+		if o.Change == Removed || o.State == Discarded {
+			p.compareAccounts(o, d)
+		}
 	}
 	return p
 }
@@ -189,6 +198,21 @@ func (h *Held) tradable(name string) []holdings.Position {
 		c, _ := h.Manifest.contract(p.Instrument)
 		return p.Orders == 0 && ordersize.Of(c, market.Notional{}).Tradable(max(p.Qty, -p.Qty), 0) == 0
 	})
+}
+
+// compareAccounts sets o.Listed and o.Left.
+func (p *Plan) compareAccounts(o *Outcome, d Deployment) {
+	for _, a := range slices.Sorted(maps.Keys(d.Accounts)) {
+		if _, inFile := d.Accounts[a].Strategy(o.Strategy); inFile {
+			o.Listed = append(o.Listed, a)
+		}
+	}
+	for i := range p.Strategies {
+		other := &p.Strategies[i]
+		if other.Strategy == o.Strategy && len(other.Positions) > 0 && !slices.Contains(o.Listed, other.Account) {
+			o.Left = append(o.Left, other.Account)
+		}
+	}
 }
 
 // compareState sets o.State. A position in any of a strategy's accounts makes the loss of its state

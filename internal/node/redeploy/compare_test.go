@@ -146,6 +146,24 @@ func TestAccountWithoutCopiesMustNotLoseTheFirst(t *testing.T) {
 	}
 }
 
+func TestPlanWarnsIfTheStateStaysInAnAccountWithAPosition(t *testing.T) {
+	before := fileWith("s:A").Accounts["A1"]
+	before.Strategies[0].Accounts = []market.Account{"A0", "A1"}
+	holds := holdings.Strategy{Name: "s", Positions: []holdings.Position{{Instrument: acme, Orders: 1}}}
+	flat := holdings.Strategy{Name: "s", Entries: map[string][]byte{snapshots.ElsewhereKey: []byte("A0")}}
+	d := fileWith("s:A")
+	d.Accounts["A0"] = &Manifest{}
+	d.Identities = map[string]snapshots.Identity{"s": {}}
+	risks := Compare([]Held{
+		{Account: "A0", Manifest: before, Strategies: []holdings.Strategy{holds}},
+		{Account: "A1", Manifest: before, Strategies: []holdings.Strategy{flat}},
+	}, d).Risks()
+	if len(risks) != 2 || !strings.Contains(risks[0], "keep that account in its entry") ||
+		!strings.Contains(risks[1], "could repeat trades") || !strings.Contains(risks[1], "put that account last") {
+		t.Errorf("the risks are %q, want the removal and the loss of the state, each with its remedy", risks)
+	}
+}
+
 func FuzzManifest(f *testing.F) {
 	text, _ := json.Marshal(fileWith("s:AB", "t:B").Accounts["A1"])
 	f.Add(text)

@@ -34,6 +34,9 @@ func (o *Outcome) risks() (out []string) {
 	case o.Change == Unmanaged:
 		add("holds %s in account %s, and nothing would manage that; keep the strategy and its account in the file "+
 			"until it is flat", held, o.Account)
+	case o.Change == Removed && len(o.Listed) > 0:
+		add("holds %s in account %s, for which the file no longer has it, so only its stops and exits would run there; "+
+			"keep that account in its entry until it is flat", held, o.Account)
 	case o.Change == Removed:
 		add("holds %s in account %s, for which the file no longer has it, so only its stops and exits would run; "+
 			"to rename it, set `renamed_from: %s`, or else close its positions first", held, o.Account, o.name())
@@ -48,6 +51,10 @@ func (o *Outcome) risks() (out []string) {
 	if o.Uncopied && len(o.Positions) > 0 {
 		add("could lose its state and waiting exits in account %s, because not every standby has run this release; "+
 			"upgrade and start all of them first", o.Account)
+	}
+	if o.State == Discarded && len(o.Left) > 0 {
+		add("would start without its state and could repeat trades, although it holds a position in account %s, "+
+			"because %s; %s", o.Left[0], o.Forecast.Lost, cmp.Or(o.Forecast.Remedy, "close its positions first"))
 	}
 	if o.State == Lost {
 		add("would lose its state and be suspended, because %s; %s", o.Forecast.Lost,
