@@ -36,6 +36,7 @@ const longTimeouts = `  permission: {ttl: 1m, renew: 100ms, cancel_after: 1m}
 orders: {ttl: 1m, answer_after: 1m}
 watchdog: {clock: {step: 1m}, disk: {slow: 1m, dead: 2m}}
 supervision:
+  phases: {trip: 1m, confirm: 1m}
   watchdogs: {control: 1m, risk: 1m, session: 1m, orders: 1m, reconciler: 1m, feed: 1m, strategy: 1m}
   shutdown:
     {control: 1m, journal: 1m, cluster: 1m, risk: 1m, session: 1m, orders: 1m, reconciler: 1m, feed: 1m, strategy: 1m}
@@ -138,7 +139,7 @@ func awaitAccount(ctx context.Context, t *testing.T, o failshut.NodeOptions, ope
 			Gate      struct{ Open bool }
 		}
 		for _, name := range []string{"status", "positions", "orders"} {
-			must(t, json.Unmarshal(command(t, name, addr(o), "--output=json"), &got))
+			must(t, json.Unmarshal(command(t, name, addr(o), "--output=json", "--timeout=2m"), &got))
 		}
 		working := 0
 		for _, order := range got.Orders {
@@ -208,10 +209,10 @@ func openFiles(t *testing.T) (names []string) {
 }
 
 func TestCancelledStartReturnsItsCauseAndLeaksNothing(t *testing.T) {
-	o := initialized(t)
 	files := openFiles(t)
 	cause := errors.New("the host is closing")
 	for after, started := int64(0), false; !started; after = 2*after + 1 {
+		o := initialized(t) // a later run that stops before its account has opened cannot confirm its cancels
 		ctx, cancel := context.WithCancelCause(limited(t))
 		var records atomic.Int64
 		o.Log = slog.New(slog.NewTextHandler(onRecord(func() {

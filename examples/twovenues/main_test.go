@@ -34,6 +34,7 @@ const longTimeouts = `  permission: {ttl: 1m, renew: 100ms, cancel_after: 1m}
 orders: {ttl: 1m, answer_after: 1m}
 watchdog: {clock: {step: 1m}, disk: {slow: 1m, dead: 2m}}
 supervision:
+  phases: {trip: 1m, confirm: 1m}
   watchdogs: {control: 1m, risk: 1m, session: 1m, orders: 1m, reconciler: 1m, feed: 1m, strategy: 1m}
   shutdown: {control: 1m, journal: 1m, cluster: 1m, risk: 1m, session: 1m, orders: 1m, reconciler: 1m, feed: 1m, strategy: 1m}
 `

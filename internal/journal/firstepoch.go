@@ -16,24 +16,26 @@ const (
 // SeedEpoch makes a journal that does not exist yet start at an epoch that depends on random. Order
 // IDs contain the epoch, so a new data directory then rarely repeats those of an earlier one.
 //
-// It does nothing if any trace of a journal remains. One that was deleted must not get a higher
-// epoch by chance, because a cluster would take it for the journal that registered.
-func SeedEpoch(fsys FS, dir string, random uint64) error {
+// It returns that epoch, or does nothing and returns 0 if any trace of a journal remains. One that
+// was deleted must not get a higher epoch by chance, because a cluster would take it for the
+// journal that registered.
+func SeedEpoch(fsys FS, dir string, random uint64) (first uint32, _ error) {
 	if names, err := fsys.List(dir); len(names) > 0 || err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
+		return 0, err
 	}
 	mark, err := fsys.OpenRead(highWaterName(dir))
 	if err == nil {
-		return mark.Close()
+		return 0, mark.Close()
 	}
 	if errors.Is(err, fs.ErrNotExist) {
 		err = fsys.MkdirAll(dir)
 	}
+	first = uint32(minFirstEpoch + random%(maxFirstEpoch-minFirstEpoch))
 	if err == nil {
-		err = nameEpoch(fsys, dir, uint32(minFirstEpoch+random%(maxFirstEpoch-minFirstEpoch))-1)
+		err = nameEpoch(fsys, dir, first-1)
 	}
 	if err != nil {
-		return fmt.Errorf("create the journal %s: %w", dir, err)
+		return 0, fmt.Errorf("create the journal %s: %w", dir, err)
 	}
-	return nil
+	return first, nil
 }

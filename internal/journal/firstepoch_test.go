@@ -11,12 +11,16 @@ func TestSeedEpochAppliesOnlyToANewJournal(t *testing.T) {
 	for random, want := range map[uint64]uint32{0: 1000, 48_999: 49_999, 49_000: 1000} {
 		disk := journal.NewMemFS(1)
 		open := func() uint32 {
-			if err := journal.SeedEpoch(disk, "journal", random); err != nil {
+			seeded, err := journal.SeedEpoch(disk, "journal", random)
+			if err != nil {
 				t.Fatal(err)
 			}
 			o := journal.Options{Node: "n1", Group: "10", Segment: journal.SegmentMin, Mark: true}
 			log, _, _ := journal.Open(disk, "journal", o)
 			defer func() { _ = log.Close() }()
+			if isFirst := log.Epoch() == want; isFirst && seeded != want || !isFirst && seeded != 0 {
+				t.Errorf("before epoch %d, SeedEpoch returned %d", log.Epoch(), seeded)
+			}
 			return log.Epoch()
 		}
 		if first, second := open(), open(); first != want || second != want+1 {

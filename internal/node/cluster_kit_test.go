@@ -100,9 +100,12 @@ func virtualMember(t *testing.T, cluster func(*node.Node) supervision.Child, set
 	}
 	exchange, _, err := sim.NewPaperExchange(venue, sim.PaperLatency, sim.Outlets{})
 	mustSucceed(t, err)
+	disk := journal.NewMemFS(1)
+	first, err := journal.SeedEpoch(disk, "journal", 0)
+	mustSucceed(t, err)
 	m.Node, err = node.New(plan, node.Env{
-		System: sys, Disk: journal.NewMemFS(1), Dir: "journal", Trips: &risk.MemTrips{}, Nonce: 1, Log: m.logger(),
-		Boot: m.bootClock, Cluster: cluster,
+		System: sys, Disk: disk, Dir: "journal", Trips: &risk.MemTrips{}, Nonce: 1, Log: m.logger(),
+		Boot: m.bootClock, Cluster: cluster, FirstEpoch: first,
 		Ports:  map[market.Venue]sim.Port{venue.Venue: sim.NewEntrance(actors.Follow[sim.ExchangeMessage](sys, "exchange"))},
 		Before: []supervision.Child{exchange.Child("exchange")}, Control: []supervision.Child{idleChild(func() {})},
 	}, m.hooks())

@@ -52,6 +52,8 @@ type Env struct {
 	Log       *slog.Logger
 	// History is the directory on Disk for the trade history. If it is empty, the node keeps none.
 	History string
+	// FirstEpoch is the result of journal.SeedEpoch for Dir, or 0.
+	FirstEpoch uint32
 	// Overrides holds the strategy parameters that operators set. Nil keeps them in memory.
 	Overrides *overrides.Store
 

@@ -125,7 +125,7 @@ func (n *Node) open(since int64) []string {
 // other node has had the account, and its order manager has not started. A shutdown may prevent
 // that start, and then no status arrives.
 func (a *Account) unused() bool {
-	return a.Status().Generation == 0 && a.n.JournalEpoch() == 1 && a.lastMove() == 0
+	return a.Status().Generation == 0 && a.n.JournalEpoch() == max(1, a.n.env.FirstEpoch) && a.lastMove() == 0
 }
 
 // until polls ok on the actor system's clock. It must be called from a shutdown phase.

@@ -200,8 +200,9 @@ func TestShutdownBeforeOrderManagerStarts(t *testing.T) {
 			})
 			synctest.Wait()
 			if !firstRun {
+				first := m.JournalEpoch()
 				m.crash("journal")
-				m.until("the second opening", func() bool { return m.JournalEpoch() == 2 })
+				m.until("the second opening", func() bool { return m.JournalEpoch() == first+1 })
 				synctest.Wait()
 			}
 			if got := m.AccountOf("A1").Status().Generation; got != 0 {

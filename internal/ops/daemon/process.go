@@ -115,9 +115,11 @@ func (s *process) openNode(ctx context.Context, plan *nodeplan.Plan, c nodeOptio
 		RiskLog: risklog.Options{Dir: filepath.Join(c.Dir, "decisions"), Size: c.Decisions.Size, Files: c.Decisions.Files},
 	}
 	// The strategies' random numbers depend on the epoch, so node.seed must fix it.
-	if err := journal.SeedEpoch(c.Disk, env.Dir, rand.NewPCG(c.Seed, 0).Uint64()); err != nil {
+	first, err := journal.SeedEpoch(c.Disk, env.Dir, rand.NewPCG(c.Seed, 0).Uint64())
+	if err != nil {
 		return err
 	}
+	env.FirstEpoch = first
 	env.Recordings = node.Recordings{Disk: c.Disk, Dir: filepath.Join(c.Dir, runlog.Dir)}
 	params, err := overrides.Open(filepath.Join(env.Snapshots, "params.json"), plan.Strategies)
 	if err != nil {

@@ -111,7 +111,7 @@ func lockData(n *config.Node, dir string) (*datadir.Lock, error) {
 func takeNumbers(n *config.Node, dir string) (first uint64, epoch uint32, err error) {
 	plan := nodeplan.Plan{Node: n.Node.ID, Group: n.Journal.Group, Journal: n.Journal}
 	dir = filepath.Join(dir, "journal")
-	if err := journal.SeedEpoch(journal.OS(), dir, rand.Uint64()); err != nil { //nolint:gosec // order IDs are no secret
+	if _, err := journal.SeedEpoch(journal.OS(), dir, rand.Uint64()); err != nil { //nolint:gosec // order IDs are no secret
 		return 0, 0, err
 	}
 	log, _, err := journal.Open(journal.OS(), dir, plan.JournalOptions())

@@ -17,6 +17,7 @@ func Lift(p *nodeplan.Plan) {
 	p.Risk.Permission.TTL, p.Risk.Opening.OrphanAfter, p.Risk.Controls.MaxAge, p.Risk.ClockStep = Long, Long, Long, 0
 	p.Orders.TTL, p.Orders.AnswerAfter, p.Orders.WriteStuck, p.NearLimit.Wait = Long, Long, Long, Long
 	p.Supervision.Watchdogs, p.Disk = config.Timeouts{}, config.DiskWatch{}
+	p.Supervision.Phases.Trip = Long
 	p.Supervision.Shutdown = config.Timeouts{
 		Control: Long, Journal: Long, Cluster: Long, Risk: Long, Session: Long, Orders: Long, Reconciler: Long, Feed: Long, Strategy: Long,
 	}
