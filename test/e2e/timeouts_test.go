@@ -4,7 +4,7 @@ import "strings"
 
 // longSupervision has watchdog and shutdown timeouts that an overloaded machine does not reach.
 const longSupervision = `supervision:
-  phases: {trip: 1m}
+  phases: {trip: 1m, confirm: 30s}
   watchdogs: {control: 1m, risk: 1m, session: 1m, orders: 1m, reconciler: 1m, feed: 1m, strategy: 1m}
   shutdown: {control: 1m, journal: 1m, cluster: 1m, risk: 1m, session: 1m, orders: 1m, reconciler: 1m, feed: 1m, strategy: 1m}`
 
