@@ -357,9 +357,9 @@ func (r *runLog) complete(state *strategy.State, replies map[market.Account]reca
 	s := r.s
 	stored, parts := make([]accountEvents, len(s.accounts)), make([]entries.Part, len(s.accounts))
 	for i, a := range s.accounts {
-		held := replies[a.ID()].Committed
-		stored[i] = accountEvents{a.ID(), held}
-		parts[i] = entries.Part{Account: a.ID(), Venue: s.plan.VenueOf(a.ID()).Venue, Entries: held.Entries, Loss: held.Loss}
+		reply := replies[a.ID()].Recalled
+		stored[i] = accountEvents{a.ID(), reply.Committed}
+		parts[i] = s.partOf(a, reply)
 	}
 	gathered, lost := entries.Gather(parts)
 	state.Stored = gathered

@@ -6,10 +6,12 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/failshut/failshut/internal/config/nodeplan"
 	"github.com/failshut/failshut/internal/config/overrides"
+	"github.com/failshut/failshut/internal/node/entries"
 	"github.com/failshut/failshut/internal/node/snapshots"
 	"github.com/failshut/failshut/internal/util/commit"
 	"github.com/failshut/failshut/internal/util/ordersize"
@@ -51,15 +53,27 @@ func (s *hostedStrategy) exportState() (err error) {
 	if s.commits != nil || !s.snapshots.Persistent() {
 		return nil
 	}
-	export := func(r orders.Recalled) {
-		if r.Committed.Missed > 0 && r.Committed.Entries.Get(commit.State) != nil {
-			s.snapshots.Export(r.Committed.Entries, s.host.stateFacts(s.spec, r.Committed.Loss))
+	parts := make([]entries.Part, len(s.accounts))
+	var missed atomic.Uint64
+	var replies atomic.Int64
+	for i, a := range s.accounts {
+		collect := func(r orders.Recalled) {
+			parts[i] = s.partOf(a, r)
+			missed.Add(r.Committed.Missed)
+			if replies.Add(1) == int64(len(parts)) && missed.Load() > 0 {
+				stored, loss := entries.Gather(parts)
+				s.snapshots.Export(stored, s.host.stateFacts(s.spec, loss))
+			}
 		}
-	}
-	for _, a := range s.accounts { // the file may have reordered them
-		err = errors.Join(err, a.Tell(orders.Recall{Strategy: s.name, Committed: true, Ahead: true, Reply: export}))
+		err = errors.Join(err, a.Tell(orders.Recall{Strategy: s.name, Committed: true, Ahead: true, Reply: collect}))
 	}
 	return err
+}
+
+// partOf returns the entries in an account's reply to a recall.
+func (s *hostedStrategy) partOf(a strategyAccount, r orders.Recalled) entries.Part {
+	venue := s.plan.VenueOf(a.ID()).Venue
+	return entries.Part{Account: a.ID(), Venue: venue, Entries: r.Committed.Entries, Loss: r.Committed.Loss}
 }
 
 // resumingLog calls resumed at a run's first commit, by which it has reported the targets that it continues.

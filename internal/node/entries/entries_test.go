@@ -70,9 +70,17 @@ func TestGather(t *testing.T) {
 		"an older release has run": {
 			[]Part{part("A", ofFirst, commit.Outdated), part("B", copied, commit.Outdated)}, ofFirst, commit.Outdated,
 		},
+		"two outdated states": {
+			[]Part{part("A", ofFirst, commit.Outdated), part("B", "node/identity=2; state=b", commit.Outdated)},
+			ofFirst, commit.Outdated,
+		},
 		"a loss while it was away": {
 			[]Part{part("A", "node/accounts=A; "+ofFirst, 0), part("B", copied, commit.Outdated|commit.LostTakeover)},
 			"node/accounts=A; " + ofFirst, 0,
+		},
+		"a loss hides what a shell has done": {
+			[]Part{part("A", "node/accounts=A; "+ofFirst, 0), part("B", "", commit.LostTakeover)},
+			"node/accounts=A; " + ofFirst, commit.LostTakeover,
 		},
 		"another account has a loss": {[]Part{first, part("B", "", commit.LostOrder)}, ofFirst, commit.LostOrder},
 	} {

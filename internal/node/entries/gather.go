@@ -79,7 +79,7 @@ func Gather(parts []Part) (commit.Entries, commit.Loss) {
 	base := baseOf(parts)
 	all, loss := setOf(base.Entries), base.Loss
 	for _, p := range parts {
-		if !base.ranWithout(p.Account) {
+		if p.current() || !base.ranWithout(p.Account) { // otherwise nothing has traded there
 			loss |= p.Loss &^ commit.Outdated // outdated entries are not used
 		}
 		if p.Account == base.Account || len(p.Entries) == 0 || p.copies(base) || p.movedTo(base) {
