@@ -88,10 +88,10 @@ func (p *pastBars) untilCut(answer *backfill.Series) []knownBar {
 	return bars
 }
 
-// askAgain merges the answers, moves the cut to the present, and returns the requests for the time between.
-func (bs *bars) askAgain(answers []backfill.Series) []backfill.Request {
+// askAgain merges the answers, moves the cut forward, and returns the requests for the time between.
+func (bs *bars) askAgain(answers []backfill.Series, cut market.Timestamp) []backfill.Request {
 	bs.takeBackfill(answers)
-	bs.past.cut = market.StampOf(bs.now)
+	bs.past.cut = cut
 	bs.past.requests = nil
 	bs.listRequests()
 	return bs.past.requests

@@ -20,6 +20,9 @@ const (
 	// maxHeld is the number of held messages at which the trades are dropped if the bars are overdue.
 	// Otherwise the start stops waiting.
 	maxHeld = 1 << 19
+	// maxExtensions bounds the further loads for a silent feed, or else slow loads in a quiet market
+	// would never end.
+	maxExtensions = 2
 )
 
 // heldMessage is a message with the monotonic time from which it has been held.
@@ -36,6 +39,21 @@ type heldInput struct {
 	replaced int
 	wakeups  []heldMessage // announce what waits outside the mailbox
 	dropping bool          // trades and bars, which a second load has to supply
+
+	extensions int // further loads, because the feed was silent
+}
+
+// firstData returns when the first held trade was received or the first bar began, or else now.
+func (h *heldInput) firstData(now market.Timestamp) market.Timestamp {
+	for n := range h.data {
+		switch m := &h.data[n]; {
+		case m.kind == gotBar:
+			return min(m.quote.Event, now)
+		case makesBars(m.Message):
+			return min(m.quote.Recv, now)
+		}
+	}
+	return now
 }
 
 // add holds market data. As in the mailbox, only the latest quote or book of a stream is kept.
@@ -141,8 +159,10 @@ func (s *shell) pollBackfill() error {
 	switch {
 	case done && h.dropping:
 		h.dropping = false
-		s.warmup.cut = market.StampOf(s.now)
-		s.cfg.Backfill.Load(s.bars.askAgain(answers))
+		s.loadUntil(market.StampOf(s.now), answers)
+	case done && s.feedBeganLate():
+		h.extensions++
+		s.loadUntil(h.firstData(market.StampOf(s.now)), answers)
 	case done:
 		return s.endWait(answers)
 	case s.barsOverdue():
@@ -158,6 +178,21 @@ func (s *shell) pollBackfill() error {
 	}
 	s.self.After(nextWarmupKey{}, backfillPoll, Message{kind: gotWarmup})
 	return nil
+}
+
+// feedBeganLate reports whether the wait began with a whole bar of which the feed has supplied
+// nothing. A ban, for example, delays both the past bars and the feed.
+func (s *shell) feedBeganLate() bool {
+	w := &s.warmup
+	silence := time.Duration(w.held.firstData(market.StampOf(s.now)) - w.cut)
+	return s.exitsDuringBackfill() && w.held.extensions < maxExtensions &&
+		silence >= max(s.bars.builders[0].length, freshData)
+}
+
+// loadUntil takes the answers, and asks for the bars from the present cut to a later one.
+func (s *shell) loadUntil(cut market.Timestamp, answers []backfill.Series) {
+	s.warmup.cut = cut
+	s.cfg.Backfill.Load(s.bars.askAgain(answers, cut))
 }
 
 func (s *shell) endWait(answers []backfill.Series) error {

@@ -59,3 +59,27 @@ func TestOverdueBarsOutlastMoreTradesThanCanBeHeld(t *testing.T) {
 	r.wantOpens("51 52 53 54 56")
 	r.wantSuspensions()
 }
+
+// A ban delays both the past bars and the feed, so only the venue has the trades of the wait.
+func TestPastBarsCoverTheTimeUntilTheFeedBegins(t *testing.T) {
+	for name, feedFirst := range map[string]bool{"the load ends first": false, "the feed begins first": true} {
+		t.Run(name, func(t *testing.T) {
+			r := newRestartRig(t, time.Minute, false)
+			r.cfg.Backfill = overdueVenue{r}
+			r.trades = append(r.trades, r.tradeOf(-90, acme, 51))
+			r.slow = true
+			r.up(0)
+			r.trades = append(r.trades, r.tradeOf(10, acme, 52), r.tradeOf(70, acme, 53))
+			r.until(125)
+			r.slow = feedFirst
+			r.print(130, acme, 54)
+			r.slow = false
+			r.print(190, acme, 55)
+			r.until(241)
+			r.wantOpens("51 52 53 54 55")
+			r.wantSuspensions()
+			r.stop()
+			wantSame(t, r.runs[0].replay(t, r.fresh()))
+		})
+	}
+}
