@@ -124,6 +124,10 @@ func (h *Handover) begin() {
 			if unknown := a.Status().Unknown; h.yield && unknown > 0 && a.needsOperatorFence() {
 				return fmt.Sprintf("%d UNKNOWN orders may still reach the venue; stop this node and run `failshut account fence`", unknown)
 			}
+			if _, blocked := n.Risk.Owner(a.ID()); h.yield && blocked == risk.CodeOrphaned && a.needsOperatorFence() {
+				// The risk engine would refuse too, but only after the strategies had been stopped.
+				return fmt.Sprintf("it has not been reconciled on node %s, and its venue allows several sessions", h.From)
+			}
 			if h.abandons(a) {
 				return ""
 			}
