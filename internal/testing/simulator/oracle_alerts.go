@@ -69,11 +69,23 @@ func (j *judge) checkStopPages() {
 		})
 	}
 	at, failed = j.lasting(pageWithin, func(at time.Duration) bool {
-		return j.view(at).fires(alertUnprotected) && !lacksStop(at, false) && !lacksExit(at)
+		return j.view(at).fires(alertUnprotected) && !lacksStop(at, false) && !lacksExit(at) && !j.hidesSale(at)
 	})
 	if failed {
 		j.fail("false page", at, noSymbol, "%s fires, but stops cover every position", alertUnprotected)
 	}
+}
+
+// hidesSale reports whether an UNKNOWN sale has filled while the venue refuses all requests. The node
+// must then assume that it still has the position, whose stop it has cancelled for the sale.
+func (j *judge) hidesSale(at time.Duration) bool {
+	v := j.view(at)
+	filled := func(u unknownOrder) bool {
+		return u.Side == market.Sell && slices.ContainsFunc(j.Books[:], func(b book) bool {
+			return slices.ContainsFunc(b.Orders, func(o order) bool { return o.ID == u.ID && o.Stop == 0 && o.Filled > 0 })
+		})
+	}
+	return v.pages(slices.Concat(causeWords[RefusedKey], causeWords[Ban])...) && slices.ContainsFunc(v.Unknown, filled)
 }
 
 func (j *judge) checkExitPages() {

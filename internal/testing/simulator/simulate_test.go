@@ -11,6 +11,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/failshut/failshut/internal/testing/tier"
 )
 
 var (
@@ -68,6 +70,21 @@ func TestSimulate(t *testing.T) {
 	}
 	if idle := c.coverage.Idle(c.avoid); *long && idle != 0 {
 		t.Errorf("these never took effect: %s", idle)
+	}
+}
+
+func TestRareCombinationsOfFaults(t *testing.T) {
+	tier.Long(t)
+	for name, seed := range map[string]uint64{
+		"missing bars while a refused key prevents a yield": 1798773451244,
+		"a sale that fills just before a kill and a ban":    1798773451264,
+		"a redeploy during a ban":                           1798773451584,
+	} {
+		t.Run(name, func(t *testing.T) {
+			if violations := Run(t, Generate(seed, nil)).Judge(); len(violations) > 0 {
+				t.Errorf("%v; see make simulate SEED=%d", violations, seed)
+			}
+		})
 	}
 }
 
