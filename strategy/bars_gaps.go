@@ -97,6 +97,11 @@ func (bs *bars) askAgain(answers []backfill.Series, cut market.Timestamp) []back
 	return bs.past.requests
 }
 
+// lostIn reports whether a feed that is silent for so long can have left out a bar.
+func (bs *bars) lostIn(silence time.Duration) bool {
+	return silence >= max(bs.builders[0].length, freshData)
+}
+
 // hasNewSplit reports whether a split has followed the last commit.
 func (bs *bars) hasNewSplit() bool {
 	actions := bs.store.index.actions

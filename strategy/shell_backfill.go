@@ -185,8 +185,7 @@ func (s *shell) pollBackfill() error {
 func (s *shell) feedBeganLate() bool {
 	w := &s.warmup
 	silence := time.Duration(w.held.firstData(market.StampOf(s.now)) - w.cut)
-	return s.exitsDuringBackfill() && w.held.extensions < maxExtensions &&
-		silence >= max(s.bars.builders[0].length, freshData)
+	return s.exitsDuringBackfill() && w.held.extensions < maxExtensions && s.bars.lostIn(silence)
 }
 
 // loadUntil takes the answers, and asks for the bars from the present cut to a later one.
