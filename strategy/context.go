@@ -125,7 +125,7 @@ func (c *Context) Book(i market.Instrument) (feeds.BookView, error) {
 
 // Position returns the strategy's position in i, computed from its own executions only. Check
 // Position.Unknown before relying on it. While the strategy catches up after a restart, the exits of
-// missed bars count as done. The quantity omits the fraction of a lot that fees in coins have left.
+// earlier missed bars count as done. The quantity omits the fraction of a lot that fees in coins have left.
 //
 // During warm-up it returns the position that the strategy had at the time of the event. If that is no
 // longer known, the position is flat and Unknown. A running strategy that is behind sees the present

@@ -59,6 +59,10 @@ type missedTarget struct {
 	price    market.Price
 	relative bool // it follows from plain orders
 	call     targetCall
+
+	// An order takes time to fill, so the handlers of the instant at which it was asked for see the earlier position.
+	askedAt market.Timestamp // 0 if every handler sees it as filled
+	before  market.Qty
 }
 
 // repeats reports whether m asks for the same as w.
@@ -84,6 +88,7 @@ func (d *downtime) restate(a market.CorporateAction) {
 	}
 	if m, ok := d.targets[i]; ok {
 		m.qty, m.price = c.ToLot(a.Qty(m.qty)), a.LimitPrice(c, market.Sell, m.price)
+		m.askedAt = 0
 		d.targets[i] = m
 	}
 	maps.DeleteFunc(d.stops, func(_ Decision, s missedStop) bool { return s.intent.Instrument == i })
@@ -95,7 +100,7 @@ func (d *downtime) restate(a market.CorporateAction) {
 // setTarget keeps a target of warm-up, if it follows from a missed bar. A live one replaces it.
 func (d *downtime) setTarget(i market.Instrument, t missedTarget) {
 	if d.source == sourceMissed {
-		d.targets[i] = t
+		d.ask(i, t, d.at)
 	} else if d.startup.catchingUp() && !d.warming() {
 		d.dropTarget(i)
 	}
@@ -103,11 +108,18 @@ func (d *downtime) setTarget(i market.Instrument, t missedTarget) {
 
 func (d *downtime) dropTarget(i market.Instrument) { delete(d.targets, i) }
 
-// reduce lowers the missed target by an order, as far as that reduces the position.
-func (d *downtime) reduce(in *risk.Intent) {
+// ask sets the missed target in i, for an event of the given time.
+func (d *downtime) ask(i market.Instrument, t missedTarget, at market.Timestamp) {
+	t.askedAt = at
+	t.before = d.seen(i)
+	d.targets[i] = t
+}
+
+// reduce lowers the missed target by an order of the given time, as far as that reduces the position.
+func (d *downtime) reduce(in *risk.Intent, at market.Timestamp) {
 	from := d.position(in.Instrument)
 	if to := reducedBy(from, in.Side, in.Qty); to != from {
-		d.targets[in.Instrument] = missedTarget{qty: to, relative: true}
+		d.ask(in.Instrument, missedTarget{qty: to, relative: true}, at)
 	}
 }
 
@@ -119,7 +131,15 @@ func (d *downtime) held(i market.Instrument) market.Qty {
 	return d.blotter.position(i)
 }
 
-// position is held after the exits that earlier handlers have asked for.
+// seen is the position that the current handler reads: held after the exits of earlier instants.
+func (d *downtime) seen(i market.Instrument) market.Qty {
+	if m := d.targets[i]; d.ordersByTime() && m.askedAt != 0 && m.askedAt == d.at {
+		return m.before
+	}
+	return d.position(i)
+}
+
+// position is held after the exits that the handlers have asked for so far.
 func (d *downtime) position(i market.Instrument) market.Qty {
 	held := d.held(i)
 	for _, sale := range d.sales[i] {
@@ -164,7 +184,7 @@ func (d *downtime) takeOrder(e *effect) bool {
 	d.requests++
 	switch {
 	case isImmediate(e):
-		d.reduce(in)
+		d.reduce(in, d.at)
 	case e.amends() && amended != nil && d.blotter.protects(amended):
 		d.stops[e.amended()] = missedStop{*e, d.requests}
 		return true
@@ -204,7 +224,7 @@ func (d *downtime) blocks(e *effect) bool {
 		return true
 	}
 	_, open := d.cfg.Calendars[in.Instrument].Trading(d.now)
-	d.reduce(in)
+	d.reduce(in, d.at)
 	return !open || reducedBy(d.blotter.position(in.Instrument), in.Side, in.Qty) != 0
 }
 
@@ -218,7 +238,7 @@ func (d *downtime) apply() {
 	d.placeStops()
 }
 
-// fullPosition is position with the average price and the realised PnL.
+// fullPosition is seen with the average price and the realised PnL.
 func (d *downtime) fullPosition(i market.Instrument) Position {
 	p := d.blotter.fullPosition(i)
 	if past := d.past[i]; past != nil {
@@ -226,7 +246,7 @@ func (d *downtime) fullPosition(i market.Instrument) Position {
 		p = past.position(i)
 		p.Unknown = p.Unknown || unknown
 	}
-	p.Qty = d.position(i)
+	p.Qty = d.seen(i)
 	return p
 }
 
@@ -259,7 +279,7 @@ func (d *downtime) placeStops() {
 		}
 		switch mode := d.cfg.World.Gate(i).Mode; {
 		case in.Qty <= room && d.passed(in):
-			d.reduce(in)
+			d.reduce(in, 0)
 			d.exec.refuse(e, string(risk.CodeStopReached))
 		case in.Qty > room, mode != risk.Open && mode != risk.ReduceOnly:
 			d.exec.refuse(e, ReasonWarmingUp)

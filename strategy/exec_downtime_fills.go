@@ -65,6 +65,7 @@ func (d *downtime) pass(e *orders.Event) {
 		m.qty = d.follow(i, m, before, &c)
 	}
 	m.call.late = m.call.late || d.voids(&c, true)
+	m.askedAt = 0
 	d.targets[i] = m
 }
 

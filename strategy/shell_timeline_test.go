@@ -138,3 +138,39 @@ func TestMissedBarSeesAFillThatHadOvertakenIt(t *testing.T) {
 		})
 	}
 }
+
+// A running strategy and a backtest fill a sale after the bars that end with the one that caused it.
+func TestMissedExitIsNotSeenUntilALaterBar(t *testing.T) {
+	for name, exit := range map[string]func(*strategy.Context){
+		"target":    func(c *strategy.Context) { c.Target(acme, 0) },
+		"rebalance": func(c *strategy.Context) { c.Rebalance(nil) },
+		"two sales": func(c *strategy.Context) {
+			c.Sell(acme, 4*market.Unit)
+			c.Sell(acme, 6*market.Unit)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newRestartRig(t, time.Minute, true)
+			r.cfg.Backfill = r
+			r.hold(10)
+			r.up(0)
+			r.kill(1)
+			for n := range 3 {
+				r.print(5+60*n, acme, market.Price(51+n))
+				r.print(6+60*n, bolt, market.Price(61+n))
+			}
+			var seen []string
+			r.u.onBar = func(c *strategy.Context, b feeds.Bar) error {
+				if b.Open == 51e9 {
+					exit(c)
+				}
+				seen = append(seen, fmt.Sprint(b.Open, ": ", c.Position(acme).Qty))
+				return nil
+			}
+			r.up(185)
+			r.until(187)
+			same(t, seen, []string{"51: 10", "61: 10", "52: 0", "62: 0", "53: 0", "63: 0"})
+			r.wantOrders("sell 10")
+		})
+	}
+}

@@ -79,6 +79,7 @@ func TestRareCombinationsOfFaults(t *testing.T) {
 		"missing bars while a refused key prevents a yield": 1798773451244,
 		"a sale that fills just before a kill and a ban":    1798773451264,
 		"a redeploy during a ban":                           1798773451584,
+		"missed bars of two symbols that end together":      65669359,
 	} {
 		t.Run(name, func(t *testing.T) {
 			if violations := Run(t, Generate(seed, nil)).Judge(); len(violations) > 0 {
