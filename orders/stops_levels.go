@@ -167,21 +167,26 @@ type savedOrder struct {
 	deadline int64 // monotonic; 0 once it is answered
 	found    bool
 	cum      market.Qty
+	unfilled market.Qty
 }
 
 // deductFills takes the fills of their orders out of levels, and returns by how much more the positions in
 // net may have shrunk. An entry can hide the fill of a stop, so the venue is asked about the stop. If it has
-// forgotten the order, the entries count as filled. known is false while a reply is due.
+// forgotten the order, the orders on the other side count as filled, except what their own stops are known to
+// have left. known is false while a reply is due.
 func (st *stops) deductFills(levels []stoplevels.Level, net map[market.Instrument]market.Qty) (shrunk map[exitKey]market.Qty, known bool) {
 	shrunk, known = map[exitKey]market.Qty{}, true
 	for _, l := range levels {
 		shrunk[accountExitKey(l.Instrument, l.Side)] = sumQty(net[l.Instrument], -l.Net) * market.Qty(l.Side.Sign())
 	}
-	hidden := map[exitKey]market.Qty{}
+	hidden, unfilled := map[exitKey]market.Qty{}, map[exitKey]market.Qty{}
 	for n, l := range levels {
 		k, o := accountExitKey(l.Instrument, l.Side), st.machine.find(Ref{ID: l.Order})
 		switch q, asked := st.savedOrders[l.Order]; {
-		case l.Order == "", o != nil && !o.closed(), l.Adding == 0 && l.Net == net[l.Instrument]:
+		case l.Order == "":
+		case o != nil && !o.closed():
+			unfilled[k] += min(l.Qty, o.leaves())
+		case l.Adding == 0 && l.Net == net[l.Instrument]:
 		case !asked:
 			known = false
 			if st.host.requestStatus(New{ID: l.Order, Account: st.deps.Options.Account, Instrument: l.Instrument, Side: l.Side}) {
@@ -191,6 +196,7 @@ func (st *stops) deductFills(levels []stoplevels.Level, net map[market.Instrumen
 			filled := min(l.Qty, max(0, q.cum-l.Cum))
 			levels[n].Qty -= filled
 			shrunk[k] -= filled
+			unfilled[k] += min(levels[n].Qty, q.unfilled)
 		case st.now.Mono < q.deadline:
 			known = false
 		default:
@@ -198,7 +204,8 @@ func (st *stops) deductFills(levels []stoplevels.Level, net map[market.Instrumen
 		}
 	}
 	for k, qty := range shrunk {
-		shrunk[k] = max(0, sumQty(qty, hidden[k]))
+		added := max(0, hidden[k]-unfilled[accountExitKey(k.instrument, k.side.Opposite())])
+		shrunk[k] = max(0, sumQty(qty, added))
 	}
 	return shrunk, known
 }
@@ -210,7 +217,7 @@ func (st *stops) onSavedOrder(in Inbound) bool {
 	if !ok || st.savedOrders[a.id].deadline == 0 {
 		return false
 	}
-	st.savedOrders[a.id] = savedOrder{found: a.kind == found, cum: a.report.Cum}
+	st.savedOrders[a.id] = savedOrder{found: a.kind == found, cum: a.report.Cum, unfilled: max(0, a.report.Qty-a.report.Cum)}
 	return !st.machine.listing && !a.report.Status.reportedOpen()
 }
 

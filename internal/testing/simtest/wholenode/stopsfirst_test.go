@@ -185,6 +185,32 @@ func TestTakeoverWithoutCopyFindsStopFillThatAnEntryHides(t *testing.T) {
 	}
 }
 
+// The venue says nothing about one of two opposite stops. The other has not filled, so it hides no fill.
+func TestTakeoverWithoutCopyDoesNotTakeACancelledStopForAnEntry(t *testing.T) {
+	for nth := range uint64(2) {
+		r := newStopsRig(t, setup{standbys: 2, cancelOnDisconnect: true}, twoStocks)
+		r.outdateCopies()
+		r.place(bracketed, 100, strategy.StopLoss(dollars(97)))
+		r.place(plain, -60)
+		r.place(plain, 60, strategy.StopAt(dollars(103)))
+		r.run(2 * time.Second)
+		r.killOwner(func(r stopsRig) {
+			must(t, r.venue.Arm(r.stamp(), []sim.Fault{{ID: "f", Kind: sim.StatusNoAnswer, On: sim.FaultOn{Msg: "H"}, When: sim.FaultWhen{Nth: nth + 1}}}))
+		})
+		r.run(failoverWithin + 5*time.Second)
+		var stops []string
+		for _, o := range r.atVenue {
+			if o.Stop && o.Leaves > 0 {
+				stops = append(stops, fmt.Sprintf("%v %v@%v", o.Side, o.Leaves, o.Price))
+			}
+		}
+		slices.Sort(stops)
+		if want := []string{"buy 60@103", "sell 100@97"}; !slices.Equal(stops, want) || r.a1.rebuilt.IsZero() {
+			t.Errorf("without reply %d the stops are %v, want %v after a takeover without a copy", nth+1, stops, want)
+		}
+	}
+}
+
 // The owner dies just after the exchange has taken a change. The market then passes the previous level.
 func TestTakeoverWithoutCopyKeepsLastChangeOfStop(t *testing.T) {
 	var last strategy.Decision

@@ -83,6 +83,14 @@ func TestTakeoverWithoutCopyKeepsStopsAndFailsClosed(t *testing.T) {
 	}
 }
 
+// With this seed, a crash loses a stop, and a takeover without a copy interrupts the search for it.
+func TestTakeoverInterruptsTheSearchForALostStop(t *testing.T) {
+	tier.Long(t)
+	s := randomTakeovers(65669384, 6)
+	_, run := simulateWorld(t, s)
+	report(t, s, run.Check())
+}
+
 // With this seed, an entry fills in two parts while other strategies are short. The stop of the first part is
 // marked as a long sale, and a replace cannot change that.
 func TestStopIsEnlargedAsAShortSale(t *testing.T) {
