@@ -158,6 +158,9 @@ func (w *world) intervene() {
 	if w.now.Mono-w.blockedSince < int64(operatorDelay) || !w.lacksEvidence() {
 		return
 	}
+	if l.manager.Machine().Session() == "recovering" { // the resend may still report a fill that would be adjusted here
+		return
+	}
 	w.blockedSince = w.now.Mono
 	unknown := l.manager.Machine().InDoubt()
 	for _, of := range unknown {

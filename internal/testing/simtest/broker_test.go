@@ -56,3 +56,10 @@ func TestFillLostByJournalAndBrokerBlocksAccount(t *testing.T) {
 		}
 	}
 }
+
+// With this seed, a long resend ends with an order whose journal record a crash has lost.
+func TestOperatorWaitsForTheResend(t *testing.T) {
+	if r, err := simtest.AtBroker(65669454, simtest.Defect{}); err != nil || len(r.Findings) > 0 {
+		t.Errorf("error %v, findings %q", err, r.Findings)
+	}
+}
