@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"hash/fnv"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -452,7 +453,12 @@ func TestRandomRunsReplayWithoutDifference(t *testing.T) {
 		first, last = *replaySeed, *replaySeed
 	}
 	seen := map[string]bool{}
-	for seed := first; seed <= last; seed++ {
+	missing := func() []string {
+		kinds := strings.Fields("W X T I D ! Sq Sg Sc Sl Sv St Sp AC AB AF AM AA AQ AS AE")
+		return slices.DeleteFunc(kinds, func(kind string) bool { return seen[kind] || *replaySeed != 0 })
+	}
+	// The results of calls are not seeded, so a few runs can lack a rare frame.
+	for seed := first; seed <= last || seed <= last+50 && len(missing()) > 0; seed++ {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			w := newRandomWorld(t, seed)
 			w.wander(300, false)
@@ -474,9 +480,7 @@ func TestRandomRunsReplayWithoutDifference(t *testing.T) {
 			}
 		})
 	}
-	for kind := range strings.FieldsSeq("W X T I D ! Sq Sg Sc Sl Sv St Sp AC AB AF AM AA AQ AS AE") {
-		if !seen[kind] && *replaySeed == 0 {
-			t.Errorf("no run has a frame %s, so the test does not cover it", kind)
-		}
+	if kinds := missing(); len(kinds) > 0 {
+		t.Errorf("no run has the frames %v, so the test does not cover them", kinds)
 	}
 }
