@@ -20,6 +20,7 @@ type exec struct {
 	spare    []effect // the previous effects buffer, for reuse
 	events   localEvents
 	usedKeys usedKeys
+	exitKeys exitKeys
 	// secondLegs holds the order that completes a split reversal, by the Decision of the first.
 	secondLegs map[Decision]effect
 	laterLegs  []effect // orders that wait for another to be accepted; see IfAccepted
@@ -112,6 +113,9 @@ func (x *exec) noteBar(b *feeds.Bar) {
 // loadWaited reads the stored orders that wait for the open.
 func (x *exec) loadWaited() { x.opening.load() }
 
+// loadExitKeys reads the stored keys of Once.
+func (x *exec) loadExitKeys(untold []Untold) { x.exitKeys.load(x.runState, untold) }
+
 // reviewWaited advances those orders. TimersDue is true if a session timer has yet to run.
 func (x *exec) reviewWaited(timersDue bool) error { return x.opening.review(timersDue) }
 
@@ -165,6 +169,7 @@ func (x *exec) applyEvent(e *orders.Event) (fill *Fill, ended, replaced bool) {
 		return nil, false, false
 	}
 	fill, ended = x.blotter.apply(e)
+	x.exitKeys.onOrder(e)
 	ended = x.trackKey(e) || ended
 	ended = x.blotter.trackAbandoned(e) || ended
 	if ended {
@@ -180,16 +185,23 @@ func (x *exec) applyEvent(e *orders.Event) (fill *Fill, ended, replaced bool) {
 		x.setbacks.onOrder(e, x.instant)
 	}
 	replaced = x.trackOrder(e, ended)
-	switch f := x.cfg.Events.Repeated; {
-	case e.Kind == orders.EventReopened:
+	switch e.Kind {
+	case orders.EventReopened:
 		x.goalOrderReopened(DecisionOf(e.Cause), e.Instrument)
-	case e.Kind == orders.EventRepeated && f != nil:
-		f(x.cfg.Name)
-	case e.Kind == orders.EventFill:
+	case orders.EventRepeated:
+		x.countRepeat()
+	case orders.EventFill:
 		x.noteFill(e)
 		x.yieldToExit(e)
+	default:
 	}
 	return fill, ended, replaced
+}
+
+func (x *exec) countRepeat() {
+	if f := x.cfg.Events.Repeated; f != nil {
+		f(x.cfg.Name)
+	}
 }
 
 // afterEvent sends the orders that follow from an event which the handlers have seen.
@@ -220,7 +232,7 @@ func (x *exec) afterEvent(e *orders.Event, ended, replaced bool) error {
 
 // working implements Context.Working.
 func (x *exec) working(i market.Instrument) []Working {
-	return x.opening.working(i, x.blotter.working(i))
+	return x.opening.working(i, x.downtime.working(i, x.blotter.working(i)))
 }
 
 func (x *exec) bracketsIn(i market.Instrument) []Bracket {

@@ -27,6 +27,7 @@ type downtime struct {
 	past         pastPositions
 	at           market.Timestamp // of the current handler's event
 	inOrderEvent bool
+	present      bool // see inPresent
 	sales        map[market.Instrument][]lateSale
 	targetOrders map[market.Instrument]Decision // caches storedOrder
 }
@@ -44,6 +45,7 @@ type downtimeHost interface {
 	storedOrder(i market.Instrument) Decision
 	sizeByWeight(i market.Instrument, weight float64, price market.Price) (sizedWeight, error)
 	mergeMissed(exits map[market.Instrument]missedTarget)
+	mergeKey(d Decision)
 }
 
 // missedStop is a protective stop or its replace.
@@ -63,6 +65,7 @@ type missedTarget struct {
 	// An order takes time to fill, so the handlers of the instant at which it was asked for see the earlier position.
 	askedAt market.Timestamp // 0 if every handler sees it as filled
 	before  market.Qty
+	order   Decision // the latest plain one
 }
 
 // repeats reports whether m asks for the same as w.
@@ -110,16 +113,20 @@ func (d *downtime) dropTarget(i market.Instrument) { delete(d.targets, i) }
 
 // ask sets the missed target in i, for an event of the given time.
 func (d *downtime) ask(i market.Instrument, t missedTarget, at market.Timestamp) {
-	t.askedAt = at
+	if !d.present {
+		t.askedAt = at
+	}
 	t.before = d.seen(i)
 	d.targets[i] = t
 }
 
 // reduce lowers the missed target by an order of the given time, as far as that reduces the position.
-func (d *downtime) reduce(in *risk.Intent, at market.Timestamp) {
+func (d *downtime) reduce(e *effect, at market.Timestamp) {
+	in := &e.intent
 	from := d.position(in.Instrument)
 	if to := reducedBy(from, in.Side, in.Qty); to != from {
-		d.ask(in.Instrument, missedTarget{qty: to, relative: true}, at)
+		d.ask(in.Instrument, missedTarget{qty: to, relative: true, order: e.decision}, at)
+		d.exec.mergeKey(e.decision)
 	}
 }
 
@@ -133,10 +140,27 @@ func (d *downtime) held(i market.Instrument) market.Qty {
 
 // seen is the position that the current handler reads: held after the exits of earlier instants.
 func (d *downtime) seen(i market.Instrument) market.Qty {
-	if m := d.targets[i]; d.ordersByTime() && m.askedAt != 0 && m.askedAt == d.at {
+	if m := d.targets[i]; d.isUnderWay(&m) {
 		return m.before
 	}
 	return d.position(i)
+}
+
+// isUnderWay reports whether the current handler sees m as an open order.
+func (d *downtime) isUnderWay(m *missedTarget) bool {
+	return m.askedAt != 0 && m.askedAt == d.at && !d.present && d.ordersByTime()
+}
+
+// working appends the exit in i that seen does not include yet, as one order.
+func (d *downtime) working(i market.Instrument, open []Working) []Working {
+	if len(d.targets) == 0 {
+		return open
+	}
+	m := d.targets[i]
+	if qty := magnitude(m.before) - magnitude(d.position(i)); d.isUnderWay(&m) && qty > 0 {
+		return append(open, Working{Decision: m.order, Instrument: i, Side: sideOf(-m.before), Qty: qty, Leaves: qty})
+	}
+	return open
 }
 
 // position is held after the exits that the handlers have asked for so far.
@@ -184,7 +208,7 @@ func (d *downtime) takeOrder(e *effect) bool {
 	d.requests++
 	switch {
 	case isImmediate(e):
-		d.reduce(in, d.at)
+		d.reduce(e, d.at)
 	case e.amends() && amended != nil && d.blotter.protects(amended):
 		d.stops[e.amended()] = missedStop{*e, d.requests}
 		return true
@@ -224,7 +248,7 @@ func (d *downtime) blocks(e *effect) bool {
 		return true
 	}
 	_, open := d.cfg.Calendars[in.Instrument].Trading(d.now)
-	d.reduce(in, d.at)
+	d.reduce(e, d.at)
 	return !open || reducedBy(d.blotter.position(in.Instrument), in.Side, in.Qty) != 0
 }
 
@@ -279,7 +303,7 @@ func (d *downtime) placeStops() {
 		}
 		switch mode := d.cfg.World.Gate(i).Mode; {
 		case in.Qty <= room && d.passed(in):
-			d.reduce(in, 0)
+			d.reduce(&e, 0)
 			d.exec.refuse(e, string(risk.CodeStopReached))
 		case in.Qty > room, mode != risk.Open && mode != risk.ReduceOnly:
 			d.exec.refuse(e, ReasonWarmingUp)

@@ -75,7 +75,11 @@ func (x *exec) inPresent(f func() error) error { return x.downtime.inPresent(f) 
 func (d *downtime) inPresent(f func() error) error {
 	past := d.past
 	d.past = nil
-	defer func() { d.past = past }()
+	d.present = true
+	defer func() {
+		d.past = past
+		d.present = false
+	}()
 	return f()
 }
 
@@ -239,6 +243,7 @@ func (d *downtime) withdrawSales(i market.Instrument) {
 	for _, sale := range d.sales[i] {
 		if w := d.blotter.live.Get(sale.decision); sale.plain && w != nil && !w.Closing && d.exits(i) {
 			d.exec.cancel(sale.decision)
+			d.exec.mergeKey(sale.decision)
 		}
 	}
 }

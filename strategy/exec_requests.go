@@ -52,6 +52,10 @@ func (x *exec) place(in *risk.Intent, o *placeOptions) Decision {
 			return e.decision
 		}
 		e.decision = once(o.once)
+		if x.repeatsExit(&e) {
+			x.countRepeat()
+			return e.decision
+		}
 	}
 	if x.boundsLateEntries() && !e.amends() {
 		x.noteRequest(in.Instrument, in.Side, !isImmediate(&e))
@@ -204,7 +208,7 @@ func (x *exec) submit(e *effect) error {
 	to := x.route(x.instrumentFor(e))
 	in := e.intent
 	x.complete(&in, e.decision, to.Account)
-	if x.startup.catchingUp() {
+	if repeated := x.spendKey(e); !repeated && x.startup.catchingUp() {
 		x.downtime.noteOrder(e, &in)
 	}
 	if x.commitsState() {
@@ -498,14 +502,19 @@ func (k *usedKeys) trails(e *orders.Event) bool {
 	return e.Kind != orders.EventFill
 }
 
+// neverArrived reports whether e shows that its journalled order has not reached the venue.
+func neverArrived(e *orders.Event) bool {
+	return e.Kind == orders.EventUnsent && !aboutRequest(e) ||
+		e.Kind == orders.EventRejected && (e.Reason == orders.ReasonAbsent || e.Reason == orders.ReasonOperator) && e.Cum == 0
+}
+
 // trackKey frees the key of an order that e shows never to have reached the venue, so that a handler
 // can use it again at once. It reports whether that ended the order.
 func (x *exec) trackKey(e *orders.Event) (ended bool) {
 	k, d := &x.usedKeys, DecisionOf(e.Cause)
 	switch {
 	case !x.reusesUnsentKeys(), e.Order == "":
-	case e.Kind == orders.EventUnsent && !aboutRequest(e),
-		e.Kind == orders.EventRejected && (e.Reason == orders.ReasonAbsent || e.Reason == orders.ReasonOperator) && e.Cum == 0:
+	case neverArrived(e):
 		if x.goalOf(e.Instrument, d) != nil { // its next order has a new key
 			return false
 		}

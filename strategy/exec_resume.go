@@ -109,6 +109,7 @@ func (x *exec) restore(missed []Untold) (refusals []Untold) {
 			Kind: orders.EventRefused, Reason: orders.ReasonUnsent, Cause: e.decision.cause, Of: w.Amends.Of,
 			StopPrice: w.StopPrice, Instrument: w.Instrument, Side: w.Side, Qty: w.Qty, Price: w.Price,
 		}})
+		x.exitKeys.onOrder(&refusals[len(refusals)-1].Event)
 	}
 	return refusals
 }
@@ -241,6 +242,7 @@ func (x *exec) redoExit(e *orders.Event) error {
 	if to == from || e.StopPrice != 0 || a != nil && a.order.cause == e.Cause {
 		return nil
 	}
+	x.mergeKey(DecisionOf(e.Cause))
 	x.shell.beginStep()
 	x.queue.beginBatch()
 	x.target(e.Instrument, to, &targetOptions{})

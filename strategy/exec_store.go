@@ -98,6 +98,7 @@ func (x *exec) save(changes []commit.Entry) []commit.Entry {
 	x.changes.targets = x.changes.targets[:0]
 	changes = x.opening.save(changes)
 	changes = x.late.unbalanced.save(changes)
+	changes = x.exitKeys.save(changes)
 	x.changes.unanswered = slices.DeleteFunc(x.changes.unanswered, func(e effect) bool {
 		if w := x.blotter.live.Get(e.amended()); e.amends() {
 			return w == nil || w.Replacing == 0

@@ -323,6 +323,7 @@ func (s *shell) begin(state State, snapshot []byte) error {
 		s.timers.load(snapshot != nil)
 		s.exec.loadWaited()
 		s.exec.loadLateness()
+		s.exec.loadExitKeys(state.Untold)
 	}
 	restored, err := s.restore(snapshot)
 	if err != nil {

@@ -174,3 +174,60 @@ func TestMissedExitIsNotSeenUntilALaterBar(t *testing.T) {
 		})
 	}
 }
+
+func TestMissedExitIsAnOpenOrderUntilALaterBar(t *testing.T) {
+	r := newRestartRig(t, time.Minute, true)
+	r.cfg.Backfill = r
+	r.hold(10)
+	r.up(0)
+	r.kill(1)
+	for n := range 3 {
+		r.print(5+60*n, acme, market.Price(51+n))
+		r.print(6+60*n, bolt, market.Price(61+n))
+	}
+	r.u.onBar = func(c *strategy.Context, _ feeds.Bar) error {
+		if c.Position(acme).Qty == 10*market.Unit && len(c.Working(acme)) == 0 {
+			c.Sell(acme, 5*market.Unit)
+		}
+		return nil
+	}
+	r.up(185)
+	r.until(187)
+	r.wantOrders("sell 5")
+}
+
+// gateWatcher keeps 10 shares at a bar of 51, and notes the position that OnGate sees.
+type gateWatcher struct{ seen *market.Qty }
+
+func (gateWatcher) OnBar(c *strategy.Context, b feeds.Bar) error {
+	if b.Open == 51e9 {
+		c.Target(acme, 10*market.Unit)
+	}
+	return nil
+}
+
+func (g gateWatcher) OnGate(c *strategy.Context, _ strategy.Gate) error {
+	*g.seen = c.Position(acme).Qty
+	return nil
+}
+
+func TestOnGateSeesThePresentAfterAMissedTarget(t *testing.T) {
+	user := gateWatcher{new(market.Qty)}
+	r := newRestartRig(t, time.Minute, false)
+	r.cfg.Backfill = r
+	r.feed = strategy.Inlet(r.to, 0, r.cfg.Contracts, strategy.NeedsOf(user))
+	r.hold(10)
+	r.start(user, r.state)
+	r.kill(1)
+	r.print(5, acme, 51)
+	r.print(65, acme, 52)
+	r.hold(0)
+	r.miss(missedFill(1, -10, r.stamp(70)))
+	r.until(125)
+	r.state.Stored = r.log.sorted()
+	r.start(user, r.state)
+	r.until(128)
+	if *user.seen != 0 {
+		t.Errorf("OnGate saw %v, want a flat position", *user.seen)
+	}
+}
