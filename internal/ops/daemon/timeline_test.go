@@ -318,6 +318,31 @@ func TestMissedExitReducesWhatWasHeldThenAndStillIs(t *testing.T) {
 	}
 }
 
+// Each bar above 102 asks for the same sale.
+func TestMissedBarsSellOnceUnderOneKey(t *testing.T) {
+	for name, first := range map[string]int{"spent before": 0, "spent by a missed bar": 1} {
+		t.Run(name, func(t *testing.T) {
+			withAbsentee(t, func(r *absentee) {
+				scaleOut := selling(3, strategy.Once("first profit"))
+				r.bar = func(c *strategy.Context, _ int, b feeds.Bar) {
+					if b.Close > 102*dollar {
+						scaleOut(c)
+					}
+				}
+				r.begin([]func(*strategy.Context){buying(10), selling(4, strategy.StopAt(90*dollar)), scaleOut}[:3-first]...)
+				for minute := 1; minute <= 3; minute++ {
+					r.print(minute, 30, 103)
+				}
+				r.at(4, 5)
+				r.resume("holds 7, gtc sell 4 stop 90")
+				r.print(6, 30, 103)
+				r.at(7, 10)
+				r.expect(stock(0), 0, "holds 7, gtc sell 4 stop 90")
+			})
+		})
+	}
+}
+
 func TestMissedTimerTakesItsPlaceBetweenBarsAndFills(t *testing.T) {
 	withAbsentee(t, func(r *absentee) {
 		r.onBar(0, func(c *strategy.Context) { c.After("exit", 90*time.Second) })
