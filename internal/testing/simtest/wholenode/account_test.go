@@ -27,6 +27,7 @@ type account struct {
 	// origins is recorded as orders pass the gate, so it does not depend on the journal.
 	origins   map[market.ClOrdID]harness.Origin
 	checkedAt map[market.ClOrdID]time.Time
+	arrived   map[market.ClOrdID]bool // at the exchange
 	lost      map[string][]harness.Period
 }
 
@@ -40,6 +41,7 @@ func newAccount(name market.Account, home *member) *account {
 	return &account{
 		name: name, tenures: []tenure{{home, opening}},
 		origins: map[market.ClOrdID]harness.Origin{}, checkedAt: map[market.ClOrdID]time.Time{}, lost: map[string][]harness.Period{},
+		arrived: map[market.ClOrdID]bool{},
 	}
 }
 

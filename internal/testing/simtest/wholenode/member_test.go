@@ -123,17 +123,19 @@ func (p *process) orderChanged(o node.OrderEvent) {
 	if o.Event.Kind == orders.EventFill {
 		p.reach(filled)
 	}
-	if e := o.Event; !p.dead && provesLoss(e) && e.Strategy != "" {
+	if e := o.Event; !p.dead && e.Strategy != "" && p.w.provesLoss(e) {
 		a := p.w.accountOf(e.Strategy)
 		a.lost[e.Strategy] = append(a.lost[e.Strategy], harness.Period{From: a.checkedAt[e.Order], To: p.w.now})
 	}
 }
 
-// provesLoss reports whether e ends an order that the venue has never reported. A takeover without a copy cannot
-// rule out that it arrived, and so ends it as cancelled.
-func provesLoss(e *orders.Event) bool {
-	unreported := e.Kind == orders.EventCancelled && e.Takeover && e.OrderID == ""
-	return e.Reason == orders.ReasonAbsent && (e.Kind == orders.EventRejected || unreported)
+// provesLoss reports whether e ends an order that has not reached the exchange. A takeover without a copy cannot
+// know that, and so ends it as cancelled.
+func (w *world) provesLoss(e *orders.Event) bool {
+	if e.Reason != orders.ReasonAbsent {
+		return false
+	}
+	return e.Kind == orders.EventRejected || e.Kind == orders.EventCancelled && e.Takeover && !w.accountOf(e.Strategy).arrived[e.Order]
 }
 
 func (p *process) checked(in risk.Intent, err error) {

@@ -227,6 +227,7 @@ func (w *world) observe(line sim.Line) {
 		q.Bid, q.Ask, q.Last = feeds.Level{Price: l.Bid, Qty: market.Unit}, feeds.Level{Price: l.Ask, Qty: market.Unit}, l.Last
 	case *sim.OrderLine:
 		if a := w.account(l.Account); a != nil {
+			a.arrived[l.Cl0] = true
 			w.trace("%s %s %s %s %v at %v, %v open: %s %s", l.Cl0, a.origins[l.Cl0].Strategy, l.Type, l.Side, l.Qty, l.Px, l.Leaves, l.Status, l.Why)
 		}
 	}
