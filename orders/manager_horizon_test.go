@@ -194,6 +194,22 @@ func TestLostOrderKnownToVenueIsAdoptedAndCancelled(t *testing.T) {
 	}
 }
 
+func TestAdjustmentWaitsForTheResendAfterAHorizonCrash(t *testing.T) {
+	b := aheadOf(t, 4)
+	b.place(1)
+	b.restart()
+	lost := orders.Adjustment{Key: "lost fill", Strategy: strategy, Qty: market.Unit, Price: dollar}
+	for _, next := range []orders.LinkEvent{orders.LinkLogon, orders.LinkReplayed} {
+		if s := b.adjust(lost); s.Refused != orders.Reason(risk.CodeReconciling) {
+			t.Errorf("before %v: %+v, want a refusal", next, s)
+		}
+		b.hear(orders.Link{Event: next})
+	}
+	if s := b.adjust(lost); s.Refused != "" || s.HeldAfter != market.Unit {
+		t.Errorf("after the resend: %+v, want a position of 1", s)
+	}
+}
+
 func TestAccountStaysClosedUntilReservedIDsAreResolved(t *testing.T) {
 	b := aheadOf(t, 4)
 	b.place(1)

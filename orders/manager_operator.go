@@ -197,6 +197,9 @@ func (m *Manager) adjustPosition(v AdjustPosition) {
 	if s.Refused == "" && !s.Repeated && !m.reconcile.mismatched(v.Instrument) && m.machine.repeatsManualExit(&record) {
 		s.Refused = ReasonKnown
 	}
+	if s.Refused == "" && !s.Repeated && m.awaitsUnrecordedFills() {
+		s.Refused = Reason(risk.CodeReconciling)
+	}
 	if s.Refused == "" && m.hasBacklog() {
 		s.Refused = ReasonJournal
 	}
@@ -216,6 +219,13 @@ func (m *Manager) adjustPosition(v AdjustPosition) {
 	}
 	s.HeldAfter, s.Unknown, s.Differences = m.machine.pos[v.Instrument], m.machine.Unknown(), m.machine.foreigns
 	m.replies = append(m.replies, pendingReply{s, v.Reply})
+}
+
+// awaitsUnrecordedFills reports whether the venue has yet to resend reports, which in horizon mode may be fills
+// of orders that the journal has lost. An adjustment for one would count twice.
+func (m *Manager) awaitsUnrecordedFills() bool {
+	resending := m.machine.session == sessionRecovering
+	return resending && m.deps.Block > 0 || m.machine.sought > 0 && (resending || m.machine.session == sessionDown)
 }
 
 // adjustItself journals and applies an adjustment of the Manager's own, and reports whether it could.

@@ -16,6 +16,7 @@ import (
 	"github.com/failshut/failshut/internal/util/mark"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
+	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy"
 )
 
@@ -69,6 +70,9 @@ func adjustmentRefused(r control.AdjustRequest, why orders.Reason) error {
 			"%s has open orders; cancel them with failshut trip --scope '%s/*/%s' before entering a split", r.Symbol, r.Account, r.Symbol)
 	case orders.ReasonSession:
 		return control.Precondition("TAKEOVER", "account %s is being taken over by this node; retry once it is reconciled with the venue", r.Account)
+	case orders.Reason(risk.CodeReconciling):
+		return control.Precondition("RECONCILING", "the venue has yet to resend its reports for account %s, and they may include "+
+			"this trade; retry once it has logged on and done so, if failshut positions still lacks the trade", r.Account)
 	case orders.ReasonJournal:
 		return control.Precondition("JOURNAL", "cannot record position adjustment %q: the journal is not writable", r.ID)
 	default:

@@ -158,7 +158,7 @@ func (w *world) intervene() {
 	if w.now.Mono-w.blockedSince < int64(operatorDelay) || !w.lacksEvidence() {
 		return
 	}
-	if l.manager.Machine().Session() == "recovering" { // the resend may still report a fill that would be adjusted here
+	if s := l.manager.Machine().Session(); s == "down" || s == "recovering" { // the node refuses adjustments before the resend
 		return
 	}
 	w.blockedSince = w.now.Mono
