@@ -120,12 +120,20 @@ func (d *downtime) ask(i market.Instrument, t missedTarget, at market.Timestamp)
 	d.targets[i] = t
 }
 
-// reduce lowers the missed target by an order of the given time, as far as that reduces the position.
-func (d *downtime) reduce(e *effect, at market.Timestamp) {
+// reduce lowers the missed target by an order of the given time, and reports whether that reduces the position.
+func (d *downtime) reduce(e *effect, at market.Timestamp) bool {
 	in := &e.intent
 	from := d.position(in.Instrument)
-	if to := reducedBy(from, in.Side, in.Qty); to != from {
+	to := reducedBy(from, in.Side, in.Qty)
+	if to != from {
 		d.ask(in.Instrument, missedTarget{qty: to, relative: true, order: e.decision}, at)
+	}
+	return to != from
+}
+
+// merge is reduce for an order that will not be sent.
+func (d *downtime) merge(e *effect, at market.Timestamp) {
+	if d.reduce(e, at) {
 		d.exec.mergeKey(e.decision)
 	}
 }
@@ -208,7 +216,7 @@ func (d *downtime) takeOrder(e *effect) bool {
 	d.requests++
 	switch {
 	case isImmediate(e):
-		d.reduce(e, d.at)
+		d.merge(e, d.at)
 	case e.amends() && amended != nil && d.blotter.protects(amended):
 		d.stops[e.amended()] = missedStop{*e, d.requests}
 		return true
@@ -248,8 +256,12 @@ func (d *downtime) blocks(e *effect) bool {
 		return true
 	}
 	_, open := d.cfg.Calendars[in.Instrument].Trading(d.now)
-	d.reduce(e, d.at)
-	return !open || reducedBy(d.blotter.position(in.Instrument), in.Side, in.Qty) != 0
+	if open && reducedBy(d.blotter.position(in.Instrument), in.Side, in.Qty) == 0 {
+		d.reduce(e, d.at)
+		return false
+	}
+	d.merge(e, d.at)
+	return true
 }
 
 // apply carries out what missed bars have asked for, except their targets. It precedes each handler of the
@@ -303,7 +315,7 @@ func (d *downtime) placeStops() {
 		}
 		switch mode := d.cfg.World.Gate(i).Mode; {
 		case in.Qty <= room && d.passed(in):
-			d.reduce(&e, 0)
+			d.merge(&e, 0)
 			d.exec.refuse(e, string(risk.CodeStopReached))
 		case in.Qty > room, mode != risk.Open && mode != risk.ReduceOnly:
 			d.exec.refuse(e, ReasonWarmingUp)

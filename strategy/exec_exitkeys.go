@@ -12,14 +12,11 @@ import (
 )
 
 const (
-	// exitKeyEntries is followed by an idempotency key. An earlier release keeps these entries unread.
-	exitKeyEntries = "once/"
-
 	maxExitKeys  = 1024
 	exitKeysLast = 7 * 24 * time.Hour // the default of orders.retain_ids
 )
 
-// exitKeys remembers the Once keys of the orders that have reduced a position.
+// exitKeys remembers the Once keys of stops, and of the other orders that reduce a position.
 //
 // The order manager normally drops a repeated key. But the exits of missed bars are merged into a target,
 // whose orders have keys of their own. The catch-up must therefore know which keys are spent, and later
@@ -34,25 +31,33 @@ type exitKeys struct {
 type exitKey struct {
 	decision Decision
 	at       market.Timestamp
-	merged   bool // into a target, so the order manager does not know it
+	state    keyState
 }
 
-// find returns the use of d, unless it has expired.
-func (k *exitKeys) find(d Decision, now time.Time) (exitKey, bool) {
-	key, ok := k.of[d]
-	return key, ok && now.Sub(key.at.Time()) < exitKeysLast
+// keyState says who knows that a key is spent. Its values are stored.
+type keyState uint8
+
+const (
+	keyFree   keyState = iota // its order was refused, or is taken not to have reached the venue
+	keySent                   // the order manager has its order
+	keyMerged                 // only the strategy knows it, because the exit became part of a target
+)
+
+// state returns that of d. An unknown or expired key is free.
+func (k *exitKeys) state(d Decision, now time.Time) keyState {
+	if key := k.of[d]; now.Sub(key.at.Time()) < exitKeysLast {
+		return key.state
+	}
+	return keyFree
 }
 
 // spend records an exit with the key d, if that is a key of Once.
-func (k *exitKeys) spend(run *runState, d Decision, merged bool) {
-	if d.cause[0] != ofOnce || !run.ordersByTime() {
-		return
-	}
-	if key, ok := k.find(d, run.now); ok && (key.merged || !merged) {
+func (k *exitKeys) spend(run *runState, d Decision, as keyState) {
+	if d.cause[0] != ofOnce || !run.ordersByTime() || k.state(d, run.now) >= as {
 		return
 	}
 	k.remove(d)
-	k.add(exitKey{d, market.StampOf(run.now), merged})
+	k.add(exitKey{d, market.StampOf(run.now), as})
 	k.changed = append(k.changed, d)
 	for len(k.byAge) > maxExitKeys {
 		k.remove(k.byAge[0])
@@ -76,21 +81,30 @@ func (k *exitKeys) remove(d Decision) {
 	}
 }
 
-// onOrder frees the key of an order that e shows never to have reached the venue.
+// onOrder frees the key of an order that e shows never to have reached the venue, until it appears after all.
 func (k *exitKeys) onOrder(e *orders.Event) {
 	if len(k.of) == 0 {
 		return
 	}
-	d := DecisionOf(e.Cause)
-	if refused := e.Kind == orders.EventRefused && !aboutRequest(e); (refused || neverArrived(e)) && !k.of[d].merged {
-		k.remove(d)
+	key, ok := k.of[DecisionOf(e.Cause)]
+	switch {
+	case !ok, key.state == keyMerged:
+		return
+	case e.Kind == orders.EventRefused && !aboutRequest(e), neverArrived(e):
+		key.state = keyFree
+	case key.state == keyFree && (e.Kind == orders.EventReopened || e.Kind == orders.EventFill):
+		key.state = keySent
+	default:
+		return
 	}
+	k.of[key.decision] = key
+	k.changed = append(k.changed, key.decision)
 }
 
 // load reads the stored keys, and applies the order events that no handler has seen.
 func (k *exitKeys) load(run *runState, untold []Untold) {
 	var keys []exitKey
-	for _, entry := range run.stored.Under(exitKeyEntries) {
+	for _, entry := range run.stored.Under(commit.ExitKeys) {
 		if key, ok := decodeEntry(run, entry, (*coder).exitKey); ok {
 			keys = append(keys, key)
 		}
@@ -108,7 +122,7 @@ func (k *exitKeys) load(run *runState, untold []Untold) {
 func (k *exitKeys) save(changes []commit.Entry) []commit.Entry {
 	slices.SortFunc(k.changed, compareDecisions)
 	for _, d := range slices.Compact(k.changed) {
-		entry := commit.Entry{Key: exitKeyEntries + hex.EncodeToString(d.cause[:])}
+		entry := commit.Entry{Key: commit.ExitKeys + hex.EncodeToString(d.cause[:])}
 		if key, ok := k.of[d]; ok {
 			entry = encodeEntry(entry.Key, &key, (*coder).exitKey)
 		}
@@ -121,22 +135,21 @@ func (k *exitKeys) save(changes []commit.Entry) []commit.Entry {
 func (c *coder) exitKey(key *exitKey) {
 	c.decision(&key.decision)
 	number(c, &key.at)
-	c.Bool(&key.merged)
+	number(c, &key.state)
 }
 
 // mergeKey notes that the order with the key d has become part of a target.
-func (x *exec) mergeKey(d Decision) { x.exitKeys.spend(x.runState, d, true) }
+func (x *exec) mergeKey(d Decision) { x.exitKeys.spend(x.runState, d, keyMerged) }
 
-// spendKey takes an order that is being submitted, and reports whether an earlier exit had its key.
-func (x *exec) spendKey(e *effect) (repeated bool) {
+// spendKey takes an order that the order manager has been given.
+func (x *exec) spendKey(e *effect) {
 	if e.decision.cause[0] != ofOnce || e.ofBracket {
-		return false
+		return
 	}
-	_, repeated = x.exitKeys.find(e.decision, x.now)
-	if in := &e.intent; isImmediate(e) && x.blotter.position(in.Instrument)*market.Qty(in.Side.Sign()) < 0 {
-		x.exitKeys.spend(x.runState, e.decision, false)
+	in := &e.intent
+	if in.Type == market.Stop || x.blotter.position(in.Instrument)*market.Qty(in.Side.Sign()) < 0 {
+		x.exitKeys.spend(x.runState, e.decision, keySent)
 	}
-	return repeated
 }
 
 // repeatsExit reports whether the key of e is spent, and the order manager would not drop the order.
@@ -145,9 +158,9 @@ func (x *exec) repeatsExit(e *effect) bool {
 		return false
 	}
 	d := e.decision
-	key, spent := x.exitKeys.find(d, x.now)
+	state := x.exitKeys.state(d, x.now)
 	if x.source == sourceMissed {
-		return spent || x.blotter.live.Get(d) != nil || x.opening.find(d) != nil
+		return state != keyFree || x.blotter.live.Get(d) != nil || x.opening.find(d) != nil
 	}
-	return spent && (key.merged || x.downtime.exits(e.intent.Instrument))
+	return state == keyMerged || state == keySent && x.downtime.exits(e.intent.Instrument)
 }

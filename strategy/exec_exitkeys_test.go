@@ -85,3 +85,62 @@ func (r *restartRig) lastOrderEvent(kind orders.EventKind) orders.Event {
 	}
 	return e
 }
+
+// The sale closes the position by itself, so it is sent as it is, and not with the missed exit.
+func TestRefusedSaleOfTheCatchUpFreesItsKey(t *testing.T) {
+	r := newRestartRig(t, time.Minute, true)
+	r.cfg.Backfill = r
+	r.hold(30)
+	r.u.onBar = func(c *strategy.Context, b feeds.Bar) error {
+		switch {
+		case b.Open == 51e9:
+			c.Sell(acme, 5*market.Unit)
+		case b.Open >= 53e9:
+			c.Sell(acme, 30*market.Unit, strategy.Once("out"))
+		}
+		return nil
+	}
+	r.up(0)
+	r.printBars(0)
+	r.kill(63)
+	r.printBars(1, 2, 3)
+	r.quoteAt(53)
+	r.up(243)
+	r.until(247)
+	refusal := r.lastOrderEvent(orders.EventRefused)
+	refusal.Order = ""
+	r.event(refusal)
+	r.printBars(4, 5)
+	r.wantOrders("sell 30", "sell 30")
+}
+
+func TestMissedBarsDoNotRepeatAStopThatHasFilled(t *testing.T) {
+	for name, absent := range map[string]bool{"at once": false, "after it was taken as absent": true} {
+		t.Run(name, func(t *testing.T) {
+			r := newRestartRig(t, time.Minute, true)
+			r.cfg.Backfill = r
+			r.hold(30)
+			r.u.onBar = func(c *strategy.Context, _ feeds.Bar) error {
+				c.Sell(acme, 5*market.Unit, strategy.StopAt(45e9), strategy.Once("partial stop"))
+				return nil
+			}
+			r.up(0)
+			r.printBars(0)
+			r.kill(63)
+			r.hold(25)
+			if absent {
+				rejection := r.lastOrderEvent(orders.EventRejected)
+				rejection.Reason = orders.ReasonAbsent
+				r.miss(rejection)
+			}
+			r.miss(r.lastOrderEvent(orders.EventFill))
+			r.print(65, acme, 44)
+			r.print(125, acme, 44)
+			r.until(304)
+			r.quoteAt(44)
+			r.up(305)
+			r.until(307)
+			r.wantOrders("sell 5")
+		})
+	}
+}

@@ -208,7 +208,7 @@ func (x *exec) submit(e *effect) error {
 	to := x.route(x.instrumentFor(e))
 	in := e.intent
 	x.complete(&in, e.decision, to.Account)
-	if repeated := x.spendKey(e); !repeated && x.startup.catchingUp() {
+	if x.startup.catchingUp() && x.exitKeys.state(e.decision, x.now) == keyFree { // a repeat sells nothing
 		x.downtime.noteOrder(e, &in)
 	}
 	if x.commitsState() {
@@ -243,10 +243,14 @@ func (x *exec) submit(e *effect) error {
 	if err != nil && added {
 		x.blotter.remove(e.decision)
 	}
-	if err == nil && len(x.cfg.Routing.Others) > 0 {
+	if err != nil {
+		return err
+	}
+	if len(x.cfg.Routing.Others) > 0 {
 		x.usedKeys.add(e, to.Account)
 	}
-	return err
+	x.spendKey(e)
+	return nil
 }
 
 // complete fills in the fields that the runtime sets, and caps the TTL at the account's.

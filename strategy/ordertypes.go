@@ -213,7 +213,7 @@ func TakeProfit(price market.Price) PlaceOption {
 // horizon mode. That mode sends orders before they are journalled, so a crash can lose keys.
 //
 // An order that is refused, unsent or closed as absent never reached the venue, so its key can be
-// used again.
+// used again. The exception is an exit of a missed bar, which the node carries out after the catch-up.
 func Once(key string) PlaceOption { return func(p *placeOptions) { p.once = key } }
 
 // Beside lets an order be sent even though [Context.Target], [Context.Rest] or a [Bracket] manages

@@ -208,10 +208,11 @@ func isTarget(e commit.Entry) bool {
 	return strings.HasPrefix(e.Key, commit.Targets) && e.Key != commit.Targets
 }
 
-// belongsToState reports whether e is deferred with the state. Waiting exits must survive a restart, and a
-// recovered state needs the bars that it has missed.
+// belongsToState reports whether e is deferred with the state. Waiting exits and their keys must survive a
+// restart, and a recovered state needs the bars that it has missed.
 func belongsToState(e commit.Entry) bool {
-	return e.Key == commit.BarCursor || !isTarget(e) && !strings.HasPrefix(e.Key, commit.Bars)
+	return e.Key == commit.BarCursor || !isTarget(e) && !strings.HasPrefix(e.Key, commit.Bars) &&
+		!strings.HasPrefix(e.Key, commit.ExitKeys)
 }
 
 // hasPosition reports whether the strategy holds anything that it could trade.

@@ -158,7 +158,7 @@ func (w *world) intervene() {
 	if w.now.Mono-w.blockedSince < int64(operatorDelay) || !w.lacksEvidence() {
 		return
 	}
-	if s := l.manager.Machine().Session(); s == "down" || s == "recovering" { // the node refuses adjustments before the resend
+	if s := l.manager.Machine().Session(); s == "down" || s == "recovering" { // the resend may still report a lost order
 		return
 	}
 	w.blockedSince = w.now.Mono

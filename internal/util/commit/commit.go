@@ -20,6 +20,8 @@ const (
 	Bars    = "bars/"
 	Node    = "node/" // the node's own entries
 
+	// ExitKeys is followed by the idempotency key of an exit. An earlier release keeps these entries unread.
+	ExitKeys = "once/"
 	// BarLogs is followed by a bar length and a slash.
 	BarLogs = Bars + "log/"
 	// BarCursor tells which of the stored bars State reflects.
