@@ -25,7 +25,7 @@ type storedTimer struct {
 	calendar         string
 	fired            market.Timestamp // the previous occurrence, or 0
 
-	reduces bool // it was overdue when a handler of past data set it
+	reduces bool // it was overdue when a handler of past data set it, or has outlasted the fields that it expects
 }
 
 func (c *coder) storedTimer(t *storedTimer) {
@@ -157,6 +157,11 @@ func (ts *timers) resume() {
 			ts.resumeTick(key, &old)
 		case ts.savesState:
 			ts.log.Warn("a timer was dropped in the restart, because the strategy's state was not restored",
+				"event", "timer", "key", key, "due", old.due.String())
+		case ts.ordersByTime() && ts.on.timer != nil && old.period == 0 && ts.isExposed(): // it may hold an exit or a stop
+			old.reduces = true
+			ts.resumeTick(key, &old)
+			ts.log.Info("a timer continues, but can only reduce positions, because the strategy has no saved state",
 				"event", "timer", "key", key, "due", old.due.String())
 		default:
 			ts.log.Warn("a timer was dropped in the restart, because the strategy has no saved state; embed strategy.Saved to keep it",

@@ -357,6 +357,33 @@ func TestMissedTimerTakesItsPlaceBetweenBarsAndFills(t *testing.T) {
 	})
 }
 
+// No bar sets the timer again. It is due at 1:23 or 3:03, and the strategy returns at 2:15.
+func TestTimerWithoutSavedStateStillReducesAfterARestart(t *testing.T) {
+	for name, c := range map[string]struct {
+		act  func(*strategy.Context)
+		want string
+	}{
+		"exit":  {targeting(0), "holds 0"},
+		"stop":  {selling(10, strategy.StopAt(95*dollar)), "holds 10, gtc sell 10 stop 95"},
+		"entry": {buying(5), "holds 10"},
+	} {
+		for _, delay := range []time.Duration{20 * time.Second, 2 * time.Minute} {
+			t.Run(fmt.Sprint(name, " after ", delay), func(t *testing.T) {
+				t.Parallel()
+				runAbsentee(t, "plain", []string{n1}, func(r *absentee) {
+					r.timer = c.act
+					r.begin(buying(10), func(c *strategy.Context) { c.After("later", delay) })
+					r.print(2, 15, 100)
+					r.Start(n1)
+					r.print(3, 0, 100)
+					r.at(3, 20)
+					r.expect(stock(0), 0, c.want)
+				})
+			})
+		}
+	}
+}
+
 func TestHandledBarsLeaveAPendingTimerAlone(t *testing.T) {
 	for name, set := range map[string]func(*strategy.Context){
 		"After": func(c *strategy.Context) { c.After("exit", 10*time.Minute) },

@@ -76,10 +76,11 @@ func TestSimulate(t *testing.T) {
 func TestRareCombinationsOfFaults(t *testing.T) {
 	tier.Long(t)
 	for name, seed := range map[string]uint64{
-		"missing bars while a refused key prevents a yield": 1798773451244,
-		"a sale that fills just before a kill and a ban":    1798773451264,
-		"a redeploy during a ban":                           1798773451584,
-		"missed bars of two symbols that end together":      65669359,
+		"missing bars while a refused key prevents a yield":               1798773451244,
+		"a sale that fills just before a kill and a ban":                  1798773451264,
+		"a redeploy during a ban":                                         1798773451584,
+		"missed bars of two symbols that end together":                    65669359,
+		"a crash between the cancel of a stop and the timer for the next": 1798783415725,
 	} {
 		t.Run(name, func(t *testing.T) {
 			if violations := Run(t, Generate(seed, nil)).Judge(); len(violations) > 0 {
