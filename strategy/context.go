@@ -178,11 +178,10 @@ func (c *Context) Gate(instruments ...market.Instrument) Gate {
 //
 // The timers of a strategy with saved state survive a restart; see Timer.Late. A pending one keeps
 // its time even if OnStart sets it again. A repeating timer that OnStart set must be set by every OnStart.
-// Without saved state, a timer of After or At survives only beside a position or an open order, and can
-// then only reduce positions.
 func (c *Context) After(key string, d time.Duration) {
 	if c.setsTimers() {
 		c.s.timers.after(key, d)
+		c.s.exec.noteTimer(c.s.timers.pending(key))
 	}
 }
 
@@ -200,6 +199,7 @@ func (c *Context) Every(key string, d time.Duration) {
 func (c *Context) At(key string, at time.Time) {
 	if c.setsTimers() {
 		c.s.timers.at(key, at)
+		c.s.exec.noteTimer(c.s.timers.pending(key))
 	}
 }
 

@@ -33,6 +33,7 @@ type exec struct {
 	late          lateness
 	opening       opening
 	rejectedStops rejectedStops
+	stopMoves     stopMoves
 	brackets      brackets
 	setbacks      setbacks
 	lifts         map[market.Instrument]liftPacing

@@ -99,6 +99,7 @@ func (x *exec) save(changes []commit.Entry) []commit.Entry {
 	changes = x.opening.save(changes)
 	changes = x.late.unbalanced.save(changes)
 	changes = x.exitKeys.save(changes)
+	changes = x.stopMoves.save(changes)
 	x.changes.unanswered = slices.DeleteFunc(x.changes.unanswered, func(e effect) bool {
 		if w := x.blotter.live.Get(e.amended()); e.amends() {
 			return w == nil || w.Replacing == 0

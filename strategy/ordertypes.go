@@ -65,6 +65,7 @@ func (c *Context) place(in risk.Intent, o *placeOptions) Decision {
 // At a closed market, both may leave a protective stop until the open; see docs/guides/orders.md.
 func (c *Context) Cancel(d Decision) {
 	if c.valid() && !c.s.exec.keepsStop(d) {
+		c.s.exec.noteCancel(d)
 		c.s.exec.cancelOrder(d)
 	}
 }
@@ -77,6 +78,7 @@ func (c *Context) Cancel(d Decision) {
 // brackets do.
 func (c *Context) CancelAll() {
 	if c.valid() && !c.s.exec.cancelAllButStops() {
+		c.s.exec.noteCancelAll()
 		c.s.exec.cancelAll()
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
-	"slices"
 	"time"
 
 	"github.com/failshut/failshut/actors"
@@ -122,13 +121,6 @@ func (s *runState) useClosingPrices(p closingPrices) { s.traded = p }
 
 // forgetStored drops the entries of earlier runs.
 func (s *runState) forgetStored() { s.stored = nil }
-
-// isExposed reports whether the strategy has a position or an open order.
-func (s *runState) isExposed() bool {
-	return slices.ContainsFunc(s.instruments, func(i market.Instrument) bool {
-		return s.blotter.position(i) != 0 || len(s.blotter.in(i)) > 0
-	})
-}
 
 // firstWarning reports whether this incarnation has not logged the named warning yet.
 func (s *runState) firstWarning(name string) bool {

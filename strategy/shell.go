@@ -324,6 +324,7 @@ func (s *shell) begin(state State, snapshot []byte) error {
 		s.exec.loadWaited()
 		s.exec.loadLateness()
 		s.exec.loadExitKeys(state.Untold)
+		s.exec.loadStopMoves()
 	}
 	restored, err := s.restore(snapshot)
 	if err != nil {

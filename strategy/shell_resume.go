@@ -151,6 +151,9 @@ func (s *shell) resume() error {
 	if !s.resumesTimersFirst() {
 		s.timers.resume()
 	}
+	if err := s.exec.undoStopMoves(s.timers.dropped); err != nil {
+		return err
+	}
 	err := s.resumeTargets()
 	s.forgetStored()
 	return err

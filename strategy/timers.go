@@ -95,9 +95,6 @@ func (ts *timers) onTick(t tick) error {
 	if ts.store.late[t.key] {
 		return ts.onLateTick(t)
 	}
-	if ts.ordersByTime() && ts.store.current[t.key].reduces {
-		defer ts.enterOrigin(ts.enterOrigin(fromExpired))
-	}
 	told := ts.advance(t)
 	if ts.on.timer == nil {
 		return nil

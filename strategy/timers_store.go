@@ -25,7 +25,7 @@ type storedTimer struct {
 	calendar         string
 	fired            market.Timestamp // the previous occurrence, or 0
 
-	reduces bool // it was overdue when a handler of past data set it, or has outlasted the fields that it expects
+	reduces bool // it was overdue when a handler of past data set it
 }
 
 func (c *coder) storedTimer(t *storedTimer) {
@@ -158,17 +158,20 @@ func (ts *timers) resume() {
 		case ts.savesState:
 			ts.log.Warn("a timer was dropped in the restart, because the strategy's state was not restored",
 				"event", "timer", "key", key, "due", old.due.String())
-		case ts.ordersByTime() && ts.on.timer != nil && old.period == 0 && ts.isExposed(): // it may hold an exit or a stop
-			old.reduces = true
-			ts.resumeTick(key, &old)
-			ts.log.Info("a timer continues, but can only reduce positions, because the strategy has no saved state",
-				"event", "timer", "key", key, "due", old.due.String())
 		default:
 			ts.log.Warn("a timer was dropped in the restart, because the strategy has no saved state; embed strategy.Saved to keep it",
 				"event", "timer", "key", key, "due", old.due.String())
 		}
 	}
 	ts.scheduleSessions()
+}
+
+// pending returns the setting of a timer. Its due time is 0 if there is none.
+func (ts *timers) pending(key string) dueTimer { return dueTimer{key, ts.store.current[key].due} }
+
+// dropped reports whether the earlier run had t pending, and this one has not taken it over. It follows resume.
+func (ts *timers) dropped(t dueTimer) bool {
+	return ts.store.inherited[t.key].due == t.due && !ts.store.changed[t.key]
 }
 
 func (ts *timers) resumeTick(key string, t *storedTimer) {

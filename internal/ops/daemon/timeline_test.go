@@ -357,30 +357,35 @@ func TestMissedTimerTakesItsPlaceBetweenBarsAndFills(t *testing.T) {
 	})
 }
 
-// No bar sets the timer again. It is due at 1:23 or 3:03, and the strategy returns at 2:15.
-func TestTimerWithoutSavedStateStillReducesAfterARestart(t *testing.T) {
+// The strategy cancels its stop at 1:05, and is down from 1:10 to 2:15.
+func TestStopReturnsIfARestartDropsTheTimerOfItsMove(t *testing.T) {
 	for name, c := range map[string]struct {
-		act  func(*strategy.Context)
-		want string
+		use   string
+		delay time.Duration // 0 sets no timer
+		price market.Price
+		want  string
 	}{
-		"exit":  {targeting(0), "holds 0"},
-		"stop":  {selling(10, strategy.StopAt(95*dollar)), "holds 10, gtc sell 10 stop 95"},
-		"entry": {buying(5), "holds 10"},
+		"without saved state":  {"plain", time.Minute, 100, "holds 10, gtc sell 10 stop 95"},
+		"passed by the market": {"plain", time.Minute, 94, "holds 0"},
+		"moved in time":        {"plain", time.Second, 100, "holds 10, gtc sell 10 stop 97"},
+		"only cancelled":       {"plain", 0, 100, "holds 10"},
+		"with saved state":     {"saved", time.Minute, 100, "holds 10, gtc sell 10 stop 97"},
 	} {
-		for _, delay := range []time.Duration{20 * time.Second, 2 * time.Minute} {
-			t.Run(fmt.Sprint(name, " after ", delay), func(t *testing.T) {
-				t.Parallel()
-				runAbsentee(t, "plain", []string{n1}, func(r *absentee) {
-					r.timer = c.act
-					r.begin(buying(10), func(c *strategy.Context) { c.After("later", delay) })
-					r.print(2, 15, 100)
-					r.Start(n1)
-					r.print(3, 0, 100)
-					r.at(3, 20)
-					r.expect(stock(0), 0, c.want)
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			runAbsentee(t, c.use, []string{n1}, func(r *absentee) {
+				r.timer = selling(10, strategy.StopAt(97*dollar))
+				r.begin(buying(10), selling(10, strategy.StopAt(95*dollar)), func(x *strategy.Context) {
+					x.CancelAll()
+					if c.delay > 0 {
+						x.After("move", c.delay)
+					}
 				})
+				r.print(2, 15, c.price)
+				r.resume(c.want)
+				r.expectHealthy()
 			})
-		}
+		})
 	}
 }
 
