@@ -99,6 +99,7 @@ func (x *exec) onAction(a market.CorporateAction, held orders.Entitlement) {
 	x.restateGoals(a, held)
 	x.brackets.restate(a)
 	x.opening.restate(a)
+	x.stopMoves.restate(x.runState, a)
 }
 
 // onBar takes a bar from the feed before the handlers see it.

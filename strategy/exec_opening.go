@@ -104,6 +104,14 @@ func (op *opening) waiting(d Decision) *openingOrder {
 	return nil
 }
 
+// waitsIn returns the instrument of the order d, if it has not been sent.
+func (op *opening) waitsIn(d Decision) (i market.Instrument, waits bool) {
+	if o := op.waiting(d); o != nil {
+		return o.intent.Instrument, true
+	}
+	return i, false
+}
+
 // noteBar must precede the handler call for b.
 func (op *opening) noteBar(b *feeds.Bar) {
 	if op.closedAt(b.Instrument, b.End) {

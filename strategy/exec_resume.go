@@ -17,6 +17,7 @@ import (
 func (x *exec) restateStored(a market.CorporateAction) {
 	x.downtime.restate(a)
 	x.opening.restate(a)
+	x.stopMoves.restate(x.runState, a)
 }
 
 func (x *exec) applyMissed() { x.downtime.apply() }

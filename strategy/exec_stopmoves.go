@@ -3,34 +3,51 @@ package strategy
 import (
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/failshut/failshut/internal/util/commit"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
 )
 
-// stopMoveKeys is followed by an instrument. An earlier release keeps these entries unread.
-const stopMoveKeys = "moves/"
+const (
+	// stopMoveKeys is followed by an instrument. An earlier release keeps these entries unread.
+	stopMoveKeys = "moves/"
+	// postponeFor is how long after a cancel its timer may be set again, and still count.
+	postponeFor = market.Timestamp(time.Minute)
+	// nearTimers is how many timers count before a cancel, and after it. A handler for many
+	// instruments may set one for each.
+	nearTimers = 4
+)
 
-// stopMoves keeps the protective stops that a handler has cancelled while it set a timer, in a strategy
-// without saved state.
+// stopMoves keeps the protective stops that a handler has cancelled while it set a timer, in a
+// strategy without saved state.
 //
-// The timer may be meant to place their successor, but a restart drops it: its handler would find empty
-// fields, and could trade on them. The cancelled stops are then placed again.
+// The timer may be meant to place their successor, but a restart drops it: its handler would find
+// empty fields, and could trade on them. The cancelled stops are then placed again. A move ends
+// when other orders cover its position, or none of its timers is pending.
 type stopMoves struct {
-	of      map[market.Instrument]stopMove
+	of      map[market.Instrument]*stopMove
 	changed map[market.Instrument]bool // since the last commit
 
-	call    uint64   // the handler call that the fields below describe
-	timer   dueTimer // the one that is due last
-	cancels []Working
+	call    uint64 // the handler call that the fields below describe
+	timers  []dueTimer
+	cancels []stopCancel
 }
 
-// stopMove is what one handler call has cancelled in an instrument.
+// stopCancel is the cancel of a protective stop in the current call.
+type stopCancel struct {
+	Working
+	covered market.Qty // by stops, before it
+	after   int        // the number of timers that the call had set
+}
+
+// stopMove is what has been cancelled in an instrument.
 type stopMove struct {
-	timer dueTimer
-	at    market.Timestamp
-	stops []Working
+	timers  []dueTimer
+	at      market.Timestamp // of the latest cancel
+	covered market.Qty       // by stops, before the cancels
+	stops   []Working        // never empty
 }
 
 // dueTimer identifies one setting of a timer.
@@ -39,66 +56,99 @@ type dueTimer struct {
 	due market.Timestamp
 }
 
-// watches reports whether the current handler can begin a move, and forgets what earlier calls have noted.
+// watches reports whether the current handler can begin a move. It forgets earlier calls.
 func (m *stopMoves) watches(run *runState) bool {
 	if run.savesState || !run.ordersByTime() || !run.trading() {
 		return false
 	}
 	if m.call != run.calls {
 		m.call = run.calls
-		m.timer = dueTimer{}
+		m.timers = m.timers[:0]
 		m.cancels = m.cancels[:0]
 	}
 	return true
 }
 
-// onCancel takes the cancel of a protective stop, which ends an earlier move in its instrument.
-func (m *stopMoves) onCancel(run *runState, w *Working) {
-	if slices.ContainsFunc(m.cancels, func(c Working) bool { return c.Decision == w.Decision }) {
-		return
+func (m *stopMoves) onCancel(run *runState, c stopCancel) {
+	for _, t := range m.timers[max(0, len(m.timers)-nearTimers):] {
+		m.join(run, &c, t)
 	}
-	m.cancels = append(m.cancels, *w)
-	m.update(run, w.Instrument)
+	c.after = len(m.timers)
+	m.cancels = append(m.cancels, c)
 }
 
 func (m *stopMoves) onTimer(run *runState, t dueTimer) {
-	if t.due > m.timer.due || t.key == m.timer.key {
-		m.timer = t
-		for n := range m.cancels {
-			m.update(run, m.cancels[n].Instrument)
+	for n := len(m.cancels) - 1; n >= 0 && len(m.timers)-m.cancels[n].after < nearTimers; n-- {
+		m.join(run, &m.cancels[n], t)
+	}
+	m.timers = append(m.timers, t)
+}
+
+// join adds a cancel and a timer of the current call to the move in their instrument.
+func (m *stopMoves) join(run *runState, c *stopCancel, t dueTimer) {
+	move := m.of[c.Instrument]
+	if move == nil {
+		move = &stopMove{}
+		m.of[c.Instrument] = move
+	}
+	move.at = market.StampOf(run.now)
+	move.covered = max(move.covered, c.covered)
+	move.stops = append(slices.DeleteFunc(move.stops, func(w Working) bool { return w.Decision == c.Decision }), c.Working)
+	move.timers = append(slices.DeleteFunc(move.timers, func(old dueTimer) bool { return old.key == t.key }), t)
+	m.changed[c.Instrument] = true
+	run.uncommitted.need(commitAfterOrders)
+}
+
+// review follows the timers of each move, and removes the moves that have ended.
+func (m *stopMoves) review(now market.Timestamp, pending func(key string) dueTimer, lacks func(*stopMove) market.Qty) {
+	for i, move := range m.of {
+		var timers []dueTimer
+		for _, t := range move.timers {
+			if p := pending(t.key); p == t || p.due != 0 && now-move.at < postponeFor {
+				timers = append(timers, p)
+			}
 		}
+		switch {
+		case len(timers) == 0, lacks(move) <= 0:
+			delete(m.of, i)
+		case slices.Equal(timers, move.timers):
+			continue
+		}
+		move.timers = timers
+		m.changed[i] = true
 	}
 }
 
-// update makes the current call's move the one in i.
-func (m *stopMoves) update(run *runState, i market.Instrument) {
-	if _, known := m.of[i]; !known && m.timer.due == 0 {
+// restate converts the move in the instrument of a corporate action.
+func (m *stopMoves) restate(run *runState, a market.CorporateAction) {
+	move := m.of[a.Instrument]
+	if move == nil {
 		return
 	}
-	delete(m.of, i)
-	if m.timer.due != 0 {
-		stops := slices.DeleteFunc(slices.Clone(m.cancels), func(w Working) bool { return w.Instrument != i })
-		m.of[i] = stopMove{m.timer, market.StampOf(run.now), stops}
+	c := run.contract(a.Instrument)
+	move.covered = c.ToLot(a.Qty(move.covered))
+	for n := range move.stops {
+		w := &move.stops[n]
+		w.Leaves, w.Price, w.StopPrice = a.Order(c, w.Side, w.Leaves, w.Price, w.StopPrice)
 	}
-	m.changed[i] = true
-	run.uncommitted.need(commitAfterOrders)
+	m.changed[a.Instrument] = true
 }
 
 // load reads the moves of an earlier run.
 func (m *stopMoves) load(run *runState) {
-	m.of = map[market.Instrument]stopMove{}
+	m.of = map[market.Instrument]*stopMove{}
 	m.changed = map[market.Instrument]bool{}
 	for _, entry := range run.stored.Under(stopMoveKeys) {
 		if move, ok := decodeEntry(run, entry, (*coder).stopMove); ok && len(move.stops) > 0 {
-			m.of[move.stops[0].Instrument] = move
+			m.of[move.stops[0].Instrument] = &move
 		}
 	}
 }
 
-// takeInterrupted removes the moves whose timers have been dropped, and returns them by instrument.
-func (m *stopMoves) takeInterrupted(dropped func(dueTimer) bool) (moves []stopMove) {
+// takeInterrupted removes the moves that have lost a timer, and returns them by instrument.
+func (m *stopMoves) takeInterrupted(dropped func(dueTimer) bool) (moves []*stopMove) {
 	for _, i := range slices.SortedFunc(maps.Keys(m.of), market.Instrument.Compare) {
-		if move := m.of[i]; dropped(move.timer) {
+		if move := m.of[i]; slices.ContainsFunc(move.timers, dropped) {
 			moves = append(moves, move)
 			delete(m.of, i)
 			m.changed[i] = true
@@ -114,8 +164,8 @@ func (m *stopMoves) save(changes []commit.Entry) []commit.Entry {
 	}
 	for _, i := range slices.SortedFunc(maps.Keys(m.changed), market.Instrument.Compare) {
 		entry := commit.Entry{Key: stopMoveKeys + i.String()}
-		if move, ok := m.of[i]; ok {
-			entry = encodeEntry(entry.Key, &move, (*coder).stopMove)
+		if move := m.of[i]; move != nil {
+			entry = encodeEntry(entry.Key, move, (*coder).stopMove)
 		}
 		changes = append(changes, entry)
 	}
@@ -123,28 +173,56 @@ func (m *stopMoves) save(changes []commit.Entry) []commit.Entry {
 	return changes
 }
 
+func (m *stopMoves) any() bool { return len(m.of) > 0 }
+
 func (c *coder) stopMove(move *stopMove) {
-	text(c, &move.timer.key)
-	number(c, &move.timer.due)
+	sequence(c, &move.timers, func(c *coder, t *dueTimer) {
+		text(c, &t.key)
+		number(c, &t.due)
+	})
 	number(c, &move.at)
+	number(c, &move.covered)
 	sequence(c, &move.stops, (*coder).working)
 }
 
 func (x *exec) loadStopMoves() { x.stopMoves.load(x.runState) }
 
+func (x *exec) hasStopMoves() bool { return x.stopMoves.any() }
+
+// reviewStopMoves precedes a commit.
+func (x *exec) reviewStopMoves(pending func(key string) dueTimer) {
+	x.stopMoves.review(market.StampOf(x.now), pending, x.lacksStop)
+}
+
 // noteCancel precedes the user's cancel of the order d.
 func (x *exec) noteCancel(d Decision) {
-	w := x.blotter.live.Get(d)
-	if w != nil && !w.Closing && x.blotter.protects(w) && !x.managed(d) && x.stopMoves.watches(x.runState) {
-		x.stopMoves.onCancel(x.runState, w)
+	if w := x.blotter.live.Get(d); w != nil && w.StopPrice != 0 {
+		x.noteCancelsIn(w.Instrument, d)
+	} else if i, waits := x.opening.waitsIn(d); waits {
+		x.noteCancelsIn(i, d)
 	}
 }
 
 // noteCancelAll precedes the user's CancelAll.
 func (x *exec) noteCancelAll() {
+	var noted market.Instrument
 	for w := range x.blotter.all() {
-		if w.StopPrice != 0 {
-			x.noteCancel(w.Decision)
+		if w.StopPrice != 0 && w.Instrument != noted {
+			noted = w.Instrument
+			x.noteCancelsIn(noted, Decision{})
+		}
+	}
+}
+
+// noteCancelsIn notes the cancel of d if it is a protective stop in i. A zero d stands for all.
+func (x *exec) noteCancelsIn(i market.Instrument, d Decision) {
+	if !x.stopMoves.watches(x.runState) {
+		return
+	}
+	for _, w := range x.working(i) {
+		if (d.Zero() || w.Decision == d) && !w.Closing && x.blotter.protects(&w) && !x.managed(w.Decision) {
+			stops, _ := x.openExits(i, w.Side)
+			x.stopMoves.onCancel(x.runState, stopCancel{Working: w, covered: stops})
 		}
 	}
 }
@@ -156,9 +234,31 @@ func (x *exec) noteTimer(t dueTimer) {
 	}
 }
 
-// undoStopMoves places the stops again whose timers the restart has dropped, as far as their positions lack one.
+// openExits returns the quantities of the stops and other orders on a side that are to stay open.
+func (x *exec) openExits(i market.Instrument, side market.Side) (stops, others market.Qty) {
+	for _, w := range x.working(i) {
+		switch {
+		case w.Side != side, w.Closing:
+		case w.StopPrice != 0:
+			stops += w.Leaves
+		default:
+			others += w.Leaves
+		}
+	}
+	return stops, others
+}
+
+// lacksStop returns how much of what the stops covered before the move has no exit now.
+func (x *exec) lacksStop(move *stopMove) market.Qty {
+	i, side := move.stops[0].Instrument, move.stops[0].Side
+	sign := market.Qty(-side.Sign())
+	stops, others := x.openExits(i, side)
+	return min(move.covered, x.blotter.position(i)*sign-others, x.downtime.position(i)*sign) - stops
+}
+
+// undoStopMoves places the stops again whose timers the restart has dropped.
 func (x *exec) undoStopMoves(dropped func(dueTimer) bool) error {
-	moves := x.stopMoves.takeInterrupted(dropped)
+	moves := slices.DeleteFunc(x.stopMoves.takeInterrupted(dropped), x.isOvertaken)
 	if len(moves) == 0 {
 		return nil
 	}
@@ -167,32 +267,34 @@ func (x *exec) undoStopMoves(dropped func(dueTimer) bool) error {
 	defer x.enterOrigin(x.enterOrigin(fromExpired))
 	return x.runStep(func() {
 		for _, move := range moves {
-			x.placeAgain(&move)
+			x.placeAgain(move)
 		}
 	})
 }
 
-func (x *exec) placeAgain(move *stopMove) {
-	i, side := move.stops[0].Instrument, move.stops[0].Side
+// isOvertaken reports whether the position of a move has been replaced, or an operator would have
+// cancelled its stops meanwhile.
+func (x *exec) isOvertaken(move *stopMove) bool {
+	i := move.stops[0].Instrument
 	if _, mine := x.places[i]; !mine || x.blotter.fullPosition(i).Opened > move.at {
-		return
+		return true
 	}
-	room := x.downtime.position(i) * market.Qty(-side.Sign())
-	for _, w := range x.working(i) {
-		if w.Side == side && !w.Closing {
-			room -= w.Leaves
-		}
-	}
-	for _, w := range move.stops {
+	return x.endedByOperator(i, move.at)
+}
+
+func (x *exec) placeAgain(move *stopMove) {
+	room := x.lacksStop(move)
+	for _, w := range slices.Backward(move.stops) {
 		qty := min(w.Leaves, room)
-		if qty <= 0 {
-			return
+		if qty <= 0 || w.StopPrice <= 0 {
+			continue
 		}
 		room -= qty
-		x.log.Warn("a cancelled stop is placed again, because the restart has dropped the timer that was set with its cancel",
-			"event", "stop", "instrument", i.String(), "qty", qty.String(), "stop", w.StopPrice.String(), "key", move.timer.key)
+		x.log.Warn("a cancelled stop is requested again, because the restart has dropped a timer that was set with its cancel",
+			"event", "stop", "instrument", w.Instrument.String(), "qty", qty.String(), "stop", w.StopPrice.String())
 		x.place(&risk.Intent{
-			Instrument: i, Side: side, Type: market.Stop, TIF: x.restingTIF(i, market.GTC), Qty: qty, Price: w.Price, StopPrice: w.StopPrice,
-		}, &placeOptions{})
+			Instrument: w.Instrument, Side: w.Side, Type: market.Stop, TIF: x.restingTIF(w.Instrument, market.GTC),
+			Qty: qty, Price: w.Price, StopPrice: w.StopPrice,
+		}, &placeOptions{beside: true})
 	}
 }

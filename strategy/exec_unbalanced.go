@@ -5,7 +5,6 @@ import (
 
 	"github.com/failshut/failshut/internal/util/commit"
 	"github.com/failshut/failshut/market"
-	"github.com/failshut/failshut/risk"
 )
 
 // unbalancedKey holds the shortfalls. Like an entry under openingKeys, an earlier release logs and deletes it.
@@ -73,14 +72,8 @@ func (u *unbalanced) load(run *runState) {
 	entry := commit.Entry{Key: unbalancedKey, Value: run.stored.Get(unbalancedKey)}
 	u.of, u.changed = decodeEntry(run, entry, (*coder).shortfalls)
 	maps.DeleteFunc(u.of, func(i market.Instrument, s shortfall) bool {
-		if _, mine := run.places[i]; !mine || s.reachedBy(run.blotter.position(i)) {
-			return true
-		}
-		mode := risk.Open
-		if f := run.cfg.Intervention; f != nil {
-			mode, _ = f(i, min(run.instantOf(s.since), run.instant-1))
-		}
-		return mode != risk.Open && mode != risk.ReduceOnly
+		_, mine := run.places[i]
+		return !mine || s.reachedBy(run.blotter.position(i)) || run.endedByOperator(i, s.since)
 	})
 	for _, i := range run.instruments {
 		if _, ok := u.of[i]; ok {

@@ -11,6 +11,7 @@ import (
 	"github.com/failshut/failshut/internal/util/commit"
 	"github.com/failshut/failshut/mailbox"
 	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/risk"
 )
 
 // runState is what the shell shares with its components: the settings, the current event, and the
@@ -121,6 +122,15 @@ func (s *runState) useClosingPrices(p closingPrices) { s.traded = p }
 
 // forgetStored drops the entries of earlier runs.
 func (s *runState) forgetStored() { s.stored = nil }
+
+// endedByOperator reports whether an intervention since the given time has ended all requests in i.
+func (s *runState) endedByOperator(i market.Instrument, since market.Timestamp) bool {
+	mode := risk.Open
+	if f := s.cfg.Intervention; f != nil {
+		mode, _ = f(i, min(s.instantOf(since), s.instant-1))
+	}
+	return mode != risk.Open && mode != risk.ReduceOnly
+}
 
 // firstWarning reports whether this incarnation has not logged the named warning yet.
 func (s *runState) firstWarning(name string) bool {

@@ -171,6 +171,9 @@ func (s *shell) resumeTargets() error {
 }
 
 func (s *shell) saveRequests(changes []commit.Entry) []commit.Entry {
+	if s.exec.hasStopMoves() {
+		s.exec.reviewStopMoves(s.timers.pending)
+	}
 	return s.timers.save(s.exec.save(changes))
 }
 

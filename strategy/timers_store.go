@@ -171,7 +171,7 @@ func (ts *timers) pending(key string) dueTimer { return dueTimer{key, ts.store.c
 
 // dropped reports whether the earlier run had t pending, and this one has not taken it over. It follows resume.
 func (ts *timers) dropped(t dueTimer) bool {
-	return ts.store.inherited[t.key].due == t.due && !ts.store.changed[t.key]
+	return ts.store.inherited[t.key].due == t.due && ts.pending(t.key) != t
 }
 
 func (ts *timers) resumeTick(key string, t *storedTimer) {

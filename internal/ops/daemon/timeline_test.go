@@ -389,6 +389,22 @@ func TestStopReturnsIfARestartDropsTheTimerOfItsMove(t *testing.T) {
 	}
 }
 
+// A move that has ended brings back no stop, although another timer of its handler is lost.
+func TestRestartRestoresNoStopThatWasCancelledAfterItsMove(t *testing.T) {
+	t.Parallel()
+	runAbsentee(t, "plain", []string{n1}, func(r *absentee) {
+		r.timer = selling(10, strategy.StopAt(97*dollar))
+		r.begin(buying(10), selling(10, strategy.StopAt(95*dollar)), func(c *strategy.Context) {
+			c.CancelAll()
+			c.After("move", time.Second)
+			c.After("other", time.Hour)
+		}, (*strategy.Context).CancelAll)
+		r.print(2, 15, 100)
+		r.resume("holds 10")
+		r.expectOrders(3)
+	})
+}
+
 func TestHandledBarsLeaveAPendingTimerAlone(t *testing.T) {
 	for name, set := range map[string]func(*strategy.Context){
 		"After": func(c *strategy.Context) { c.After("exit", 10*time.Minute) },

@@ -1,0 +1,43 @@
+package strategy_test
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/failshut/failshut/feeds"
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy"
+)
+
+func TestStopOfAnInterruptedMoveFollowsASplit(t *testing.T) {
+	r := newRestartRig(t, 24*time.Hour, false)
+	r.cfg.Backfill = r
+	r.hold(10)
+	stop := strategy.DecisionOf(risk.Cause{9})
+	r.state.Working = []strategy.Working{
+		{Order: "S", Decision: stop, Instrument: acme, Side: market.Sell, Qty: 10 * market.Unit, Leaves: 10 * market.Unit, StopPrice: 90e9},
+	}
+	r.u.onBar = func(c *strategy.Context, _ feeds.Bar) error {
+		if len(c.Working(acme)) > 0 {
+			c.Cancel(stop)
+			c.After("move", time.Hour)
+		}
+		return nil
+	}
+	r.up(0)
+	r.daily(0, 100)
+	r.kill(daySeconds + 5)
+	r.state.Working = nil
+	r.splitAtTheVenue()
+	r.daily(2, 51)
+	r.splits = append(r.splits, twoForOne)
+	r.hold(20)
+	r.up(3*daySeconds + 5)
+	var got []string
+	for _, in := range r.desk.placed {
+		got = append(got, fmt.Sprint(in.Side, " ", in.Qty, " ", in.StopPrice))
+	}
+	same(t, got, []string{"sell 20 45"})
+}
