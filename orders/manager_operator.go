@@ -221,8 +221,8 @@ func (m *Manager) adjustPosition(v AdjustPosition) {
 	m.replies = append(m.replies, pendingReply{s, v.Reply})
 }
 
-// awaitsUnrecordedFills reports whether the venue has yet to resend reports, which in horizon mode may be fills
-// of orders that the journal has lost. An adjustment for one would count twice.
+// awaitsUnrecordedFills reports whether the venue has yet to resend reports, which in horizon mode
+// may be fills of orders that the journal has lost. An adjustment for one would count twice.
 func (m *Manager) awaitsUnrecordedFills() bool {
 	resending := m.machine.session == sessionRecovering
 	return resending && m.deps.Block > 0 || m.machine.sought > 0 && (resending || m.machine.session == sessionDown)

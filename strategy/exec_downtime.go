@@ -27,7 +27,7 @@ type downtime struct {
 	past         pastPositions
 	at           market.Timestamp // of the current handler's event
 	inOrderEvent bool
-	present      bool // see inPresent
+	present      bool // the current handler reads the real positions; see inPresent
 	sales        map[market.Instrument][]lateSale
 	targetOrders map[market.Instrument]Decision // caches storedOrder
 }
@@ -62,7 +62,8 @@ type missedTarget struct {
 	relative bool // it follows from plain orders
 	call     targetCall
 
-	// An order takes time to fill, so the handlers of the instant at which it was asked for see the earlier position.
+	// An order takes time to fill, so the handlers of the instant at which it was requested see the
+	// earlier position.
 	askedAt market.Timestamp // 0 if every handler sees it as filled
 	before  market.Qty
 	order   Decision // the latest plain one
@@ -120,7 +121,8 @@ func (d *downtime) ask(i market.Instrument, t missedTarget, at market.Timestamp)
 	d.targets[i] = t
 }
 
-// reduce lowers the missed target by an order of the given time, and reports whether that reduces the position.
+// reduce lowers the missed target by an order of the given time, and reports whether that reduces
+// the position.
 func (d *downtime) reduce(e *effect, at market.Timestamp) bool {
 	in := &e.intent
 	from := d.position(in.Instrument)

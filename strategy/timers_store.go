@@ -169,7 +169,8 @@ func (ts *timers) resume() {
 // pending returns the setting of a timer. Its due time is 0 if there is none.
 func (ts *timers) pending(key string) dueTimer { return dueTimer{key, ts.store.current[key].due} }
 
-// dropped reports whether the earlier run had t pending, and this one has not taken it over. It follows resume.
+// dropped reports whether the earlier run had t pending, and this one has not taken it over.
+// Call it after resume.
 func (ts *timers) dropped(t dueTimer) bool {
 	return ts.store.inherited[t.key].due == t.due && ts.pending(t.key) != t
 }

@@ -129,8 +129,8 @@ func (p *process) orderChanged(o node.OrderEvent) {
 	}
 }
 
-// provesLoss reports whether e ends an order that has not reached the exchange. A takeover without a copy cannot
-// know that, and so ends it as cancelled.
+// provesLoss reports whether e ends an order that has not reached the exchange. A takeover without
+// a copy cannot know that, and so ends it as cancelled.
 func (w *world) provesLoss(e *orders.Event) bool {
 	if e.Reason != orders.ReasonAbsent {
 		return false

@@ -195,7 +195,8 @@ func TestTakeoverWithoutCopyDoesNotTakeACancelledStopForAnEntry(t *testing.T) {
 		r.place(plain, 60, strategy.StopAt(dollars(103)))
 		r.run(2 * time.Second)
 		r.killOwner(func(r stopsRig) {
-			must(t, r.venue.Arm(r.stamp(), []sim.Fault{{ID: "f", Kind: sim.StatusNoAnswer, On: sim.FaultOn{Msg: "H"}, When: sim.FaultWhen{Nth: nth + 1}}}))
+			silence := sim.Fault{ID: "f", Kind: sim.StatusNoAnswer, On: sim.FaultOn{Msg: "H"}, When: sim.FaultWhen{Nth: nth + 1}}
+			must(t, r.venue.Arm(r.stamp(), []sim.Fault{silence}))
 		})
 		r.run(failoverWithin + 5*time.Second)
 		var stops []string
