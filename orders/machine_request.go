@@ -80,7 +80,7 @@ func (m *Machine) handOver(id market.ClOrdID, record Input) {
 	case m.session != sessionOpen, q.kind == kindReplace && o.waits(): // a replace must not overtake its order
 		m.unsent(Unsent{ID: id, Reason: ReasonUnsent})
 		return
-	case o.ttl > 0 && q.kind == kindNew && m.now-o.Decided > int64(o.ttl), q.due > 0 && m.now > q.due:
+	case o.isStale(q, m.now):
 		m.flag(FlagStaleVeto, o, id)
 		m.unsent(Unsent{ID: id, Reason: ReasonStale})
 		return
@@ -95,6 +95,11 @@ func (m *Machine) handOver(id market.ClOrdID, record Input) {
 		out.Kind, s.order.StopPrice = OutReplace, q.stop
 	}
 	m.record(record)
+}
+
+// isStale reports whether q is too old to be sent at the monotonic time now.
+func (o *order) isStale(q *request, now int64) bool {
+	return o.ttl > 0 && q.kind == kindNew && now-o.Decided > int64(o.ttl) || q.due > 0 && now > q.due
 }
 
 // unsent ends a request that was definitely not sent.

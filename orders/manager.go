@@ -79,8 +79,6 @@ type pending struct {
 	id     market.ClOrdID
 	permit risk.Permit
 	since  int64
-
-	amendsStop bool
 }
 
 type timer struct {

@@ -199,7 +199,9 @@ func (m *Manager) appendIntent(w *pending, held, ahead bool) {
 	if ahead {
 		m.ahead = lsn
 		m.crash(CrashArmed)
-		m.handOver(w)
+		if !m.stops.holds(w) {
+			m.handOver(w)
+		}
 	}
 }
 
@@ -271,12 +273,12 @@ func (m *Manager) durable(lsn journal.LSN) {
 			continue
 		}
 		m.crash(CrashArmed)
-		if !w.amendsStop || !m.stops.holdsMove(*w) {
+		if !m.stops.holds(w) {
 			m.handOver(w)
 		}
 	}
 	m.pending = append(m.pending[:0], m.pending[n:]...)
-	m.stops.releaseMoves()
+	m.stops.releaseHeld()
 }
 
 func (m *Manager) handOver(w *pending) {

@@ -184,7 +184,7 @@ func (m *Manager) appendChange(permit risk.Permit, o *order, c Change) {
 		in := permit.Intent()
 		m.deps.Events.Intent(&in)
 	}
-	m.pending = append(m.pending, pending{lsn: lsn, id: c.ID, permit: permit, since: m.now.Mono, amendsStop: o.Type == market.Stop})
+	m.pending = append(m.pending, pending{lsn: lsn, id: c.ID, permit: permit, since: m.now.Mono})
 	m.step(c)
 	m.crash(CrashAppended)
 }

@@ -22,7 +22,7 @@ type stops struct {
 	due        bool // a stop has just ended
 
 	savedOrders   map[market.ClOrdID]savedOrder // see deductFills
-	moves         []heldMove                    // oldest first
+	held          []heldRequest                 // oldest first
 	levelsChanged bool                          // by the current message
 	levelsUnsaved bool                          // an urgent write is under way
 

@@ -16,48 +16,6 @@ import (
 // changesLevel lists the events that settle a cancel or a replace.
 var changesLevel = []EventKind{EventCancelled, EventReplaced, EventReplaceRejected, EventReplaceLost, EventUnsent}
 
-// heldMove is a replace of a stop that waits until the stop's new level is saved.
-type heldMove struct {
-	pending
-	order  *order
-	change uint64 // see stoplevels.Store.Latest
-}
-
-// holdsMove reports whether the replace w must wait, because a successor without a copy would otherwise
-// place the stop at its previous prices. The stop keeps working meanwhile.
-func (st *stops) holdsMove(w pending) bool {
-	o := st.machine.byID(w.id)
-	q := requestNamed(o, w.id)
-	if st.deps.StopLevels == nil || q == nil {
-		return false
-	}
-	moves := q.stop != o.stopPrice(false) || q.px != o.px
-	follows := slices.ContainsFunc(st.moves, func(h heldMove) bool { return h.order == o })
-	if !follows && (!moves || !st.deps.StopLevels.Needed()) {
-		return false
-	}
-	st.saveLevels(true)
-	st.moves = append(st.moves, heldMove{w, o, st.deps.StopLevels.Latest(o.Instrument)})
-	return true
-}
-
-// releaseMoves hands over the replaces whose levels are saved, and those that are too old to be sent.
-func (st *stops) releaseMoves() {
-	if st.levelsUnsaved {
-		st.saveLevels(false)
-	}
-	held := st.moves
-	st.moves = nil
-	for _, h := range held {
-		q := requestNamed(h.order, h.id)
-		if q != nil && st.now.Mono <= q.due && !st.deps.StopLevels.Saved(h.order.Instrument, h.change) {
-			st.moves = append(st.moves, h)
-		} else {
-			st.host.handOver(&h.pending)
-		}
-	}
-}
-
 // saveChangedLevels runs after each message. While a successor could lack a copy, a change of a stop does not
 // wait for a tick.
 func (st *stops) saveChangedLevels() {
@@ -73,10 +31,8 @@ func (st *stops) saveLevels(urgent bool) {
 		return
 	}
 	var levels []stoplevels.Level
-	open, exits := map[exitKey]market.Qty{}, map[idempotencyKey]*order{}
+	open, exits := st.openOrClosable(), map[idempotencyKey]*order{}
 	for _, o := range st.machine.sweep() {
-		k := accountExitKey(o.Instrument, o.Side)
-		open[k] = sumQty(open[k], o.worstCase())
 		if o.Parent != noCause || st.machine.isGuarded(o) {
 			exits[idempotencyKey{o.Strategy, cmp.Or(o.Parent, o.cause)}] = o
 		}
@@ -121,6 +77,28 @@ func (st *stops) saveLevels(urgent bool) {
 	st.levelsUnsaved = st.deps.StopLevels.Save(levels, urgent, st.now.Mono)
 }
 
+// openOrClosable returns how much the account can trade on each side before its levels are saved again.
+// Exits do not wait for that, so a strategy counts with its position if its open orders are smaller.
+func (st *stops) openOrClosable() map[exitKey]market.Qty {
+	own := map[exitKey]market.Qty{}
+	for _, o := range st.machine.sweep() {
+		own[o.exitKey()] = sumQty(own[o.exitKey()], o.worstCase())
+	}
+	for k, position := range st.positions {
+		for _, side := range []market.Side{market.Buy, market.Sell} {
+			if qty := opposing(position, side); qty > own[exitKey{k, side}] {
+				own[exitKey{k, side}] = qty
+			}
+		}
+	}
+	total := map[exitKey]market.Qty{}
+	for k, qty := range own {
+		account := accountExitKey(k.instrument, k.side)
+		total[account] = sumQty(total[account], qty)
+	}
+	return total
+}
+
 // guardSavedLevels guards the saved stops that the venue lacks, and reports whether it is done.
 // Every live order must be a stop. Unless the venue has verified the positions, a missing stop may have
 // filled, so its position is only reported as unprotected.
@@ -162,62 +140,79 @@ func (st *stops) guardSavedLevels(positions map[positionKey]market.Qty, verified
 	return true
 }
 
+// savedOrderAsks is how often the status of a saved order is requested within Deps.AnswerAfter.
+const savedOrderAsks = 3
+
 // savedOrder is the status request for the order of a saved level.
 type savedOrder struct {
-	deadline int64 // monotonic; 0 once it is answered
+	since    int64 // monotonic time of the first request
+	asks     int64
+	answered bool
 	found    bool
 	cum      market.Qty
-	unfilled market.Qty
 }
 
 // deductFills takes the fills of their orders out of levels, and returns by how much more the positions in
-// net may have shrunk. An entry can hide the fill of a stop, so the venue is asked about the stop. If it has
-// forgotten the order, the orders on the other side count as filled, except what their own stops are known to
-// have left. known is false while a reply is due.
+// net may have shrunk. An order on the other side can hide the fill of a stop, so the venue is asked about the
+// stop. Without its status, all of Level.Adding counts as filled. known is false while a reply is due.
 func (st *stops) deductFills(levels []stoplevels.Level, net map[market.Instrument]market.Qty) (shrunk map[exitKey]market.Qty, known bool) {
 	shrunk, known = map[exitKey]market.Qty{}, true
 	for _, l := range levels {
 		shrunk[accountExitKey(l.Instrument, l.Side)] = sumQty(net[l.Instrument], -l.Net) * market.Qty(l.Side.Sign())
 	}
-	hidden, unfilled := map[exitKey]market.Qty{}, map[exitKey]market.Qty{}
+	hidden := map[exitKey]market.Qty{}
 	for n, l := range levels {
 		k, o := accountExitKey(l.Instrument, l.Side), st.machine.find(Ref{ID: l.Order})
-		switch q, asked := st.savedOrders[l.Order]; {
-		case l.Order == "":
-		case o != nil && !o.closed():
-			unfilled[k] += min(l.Qty, o.leaves())
-		case l.Adding == 0 && l.Net == net[l.Instrument]:
-		case !asked:
-			known = false
-			if st.host.requestStatus(New{ID: l.Order, Account: st.deps.Options.Account, Instrument: l.Instrument, Side: l.Side}) {
-				st.savedOrders[l.Order] = savedOrder{deadline: st.now.Mono + int64(st.deps.AnswerAfter)}
-			}
+		switch q := st.savedOrders[l.Order]; {
+		case l.Order == "", o != nil && !o.closed(), l.Adding == 0 && l.Net == net[l.Instrument]:
 		case q.found:
 			filled := min(l.Qty, max(0, q.cum-l.Cum))
 			levels[n].Qty -= filled
 			shrunk[k] -= filled
-			unfilled[k] += min(levels[n].Qty, q.unfilled)
-		case st.now.Mono < q.deadline:
+		case st.awaitsSavedOrder(&l):
 			known = false
 		default:
 			hidden[k] = l.Adding
 		}
 	}
 	for k, qty := range shrunk {
-		added := max(0, hidden[k]-unfilled[accountExitKey(k.instrument, k.side.Opposite())])
-		shrunk[k] = max(0, sumQty(qty, added))
+		shrunk[k] = max(0, sumQty(qty, hidden[k]))
 	}
 	return shrunk, known
+}
+
+// awaitsSavedOrder requests the status of the order of l if that is due, and reports whether to wait for it.
+func (st *stops) awaitsSavedOrder(l *stoplevels.Level) bool {
+	q, limit := st.savedOrders[l.Order], int64(st.deps.AnswerAfter)
+	if q.asks == 0 {
+		q.since = st.now.Mono
+	}
+	waited := st.now.Mono - q.since
+	if q.answered || q.asks > 0 && waited >= limit {
+		return false
+	}
+	due := waited >= q.asks*limit/savedOrderAsks
+	if due && st.host.requestStatus(New{ID: l.Order, Account: st.deps.Options.Account, Instrument: l.Instrument, Side: l.Side}) {
+		q.asks++
+		st.savedOrders[l.Order] = q
+	}
+	return true
 }
 
 // onSavedOrder takes the reply to a request of deductFills. It reports whether the machine has no use for
 // in: the inherited positions include the fills of an order that has ended.
 func (st *stops) onSavedOrder(in Inbound) bool {
 	a, ok := in.(Answer)
-	if !ok || st.savedOrders[a.id].deadline == 0 {
+	if !ok {
 		return false
 	}
-	st.savedOrders[a.id] = savedOrder{found: a.kind == found, cum: a.report.Cum, unfilled: max(0, a.report.Qty-a.report.Cum)}
+	q := st.savedOrders[a.id]
+	switch {
+	case q.asks == 0, q.answered && (q.asks == 1 || st.machine.byID(a.id) != nil):
+		return false
+	case !q.answered:
+		st.savedOrders[a.id] = savedOrder{asks: q.asks, answered: true, found: a.kind == found, cum: a.report.Cum}
+	}
 	return !st.machine.listing && !a.report.Status.reportedOpen()
 }
 

@@ -59,7 +59,7 @@ func stopReport(n orders.New, t orders.ExecType, s orders.Status) orders.Report 
 	return r
 }
 
-func TestOnlyTheMoveOfAStopWaitsForTheRaftLog(t *testing.T) {
+func TestMoveOfAStopAndEntryWaitForTheRaftLog(t *testing.T) {
 	for _, needed := range []bool{true, false} {
 		b, stop := stopBench(t, func(p *orders.Deps) {
 			p.StopLevels = &stoplevels.Store{
@@ -70,8 +70,8 @@ func TestOnlyTheMoveOfAStopWaitsForTheRaftLog(t *testing.T) {
 		b.handle(orders.ReplaceOrder{ID: stop.ID, StopPrice: 44 * dollar})
 		b.place(3)
 		b.commit()
-		if waits := len(b.wire.replaced) == 0; waits != needed || len(b.wire.placed) != 3 {
-			t.Fatalf("levels needed %t: the replace waits: %t, and %d of 3 orders left", needed, waits, len(b.wire.placed))
+		if move, entry := len(b.wire.replaced) == 0, len(b.wire.placed) == 2; move != needed || entry != needed {
+			t.Fatalf("levels needed %t: the replace waits: %t; the entry waits: %t", needed, move, entry)
 		}
 		if !needed {
 			continue
@@ -82,6 +82,9 @@ func TestOnlyTheMoveOfAStopWaitsForTheRaftLog(t *testing.T) {
 		}
 		if b.handle(orders.CancelOrder{ID: stop.ID}); len(b.wire.cancelled) != 1 {
 			t.Errorf("%d cancels left, want 1", len(b.wire.cancelled))
+		}
+		if len(b.wire.placed) != 2 {
+			t.Errorf("the stale entry has left: %+v", b.wire.placed)
 		}
 	}
 }

@@ -37,7 +37,7 @@ type Level struct {
 	Limit      market.Price      `json:"limit,omitzero"`
 	ReduceOnly bool              `json:"reduce,omitzero"`
 	Net        market.Qty        `json:"net"`              // the account's position in the instrument
-	Adding     market.Qty        `json:"adding,omitzero"`  // of the account's open orders on the other side
+	Adding     market.Qty        `json:"adding,omitzero"`  // the most that the account can trade on the other side
 	Order      market.ClOrdID    `json:"id,omitzero"`      // its open order, if any
 	Cum        market.Qty        `json:"cum,omitzero"`     // of that order
 	LiftedAt   int64             `json:"lifted,omitzero"`  // when a flatten cancelled it, in Unix nanoseconds
@@ -118,6 +118,18 @@ func (s *Store) Save(levels []Level, urgent bool, now int64) (waiting bool) {
 }
 
 func (p *shard) waits() bool { return p.stored < p.urgent && !p.refused.Load() }
+
+// Lists reports whether a successor could load a level on that side of i, now or after a pending write.
+func (s *Store) Lists(i market.Instrument, side market.Side) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	p := &s.shards[shardOf(i)]
+	matches := func(l Level) bool { return l.Instrument == i && l.Side == side }
+	if listed := slices.ContainsFunc(p.levels, matches); listed || p.stored == p.latest {
+		return listed
+	}
+	return slices.ContainsFunc(decode(s.Records.Get(p.key).Value+p.sentText), matches)
+}
 
 // Latest returns the number of the last change that Save has made to the record with the levels of i.
 func (s *Store) Latest(i market.Instrument) uint64 {

@@ -185,8 +185,41 @@ func TestTakeoverWithoutCopyFindsStopFillThatAnEntryHides(t *testing.T) {
 	}
 }
 
-// The venue says nothing about one of two opposite stops. The other has not filled, so it hides no fill.
-func TestTakeoverWithoutCopyDoesNotTakeACancelledStopForAnEntry(t *testing.T) {
+// The owner has lost its quorum, so its successor could not know of the entry.
+func TestEntryThatTheRaftLogLacksHidesNoStopFill(t *testing.T) {
+	for name, text := range map[string]string{"journal": twoStocks, "horizon": inHorizonMode} {
+		t.Run(name, func(t *testing.T) {
+			r := newStopsRig(t, setup{standbys: 2, cancelOnDisconnect: true}, text)
+			r.outdateCopies()
+			r.enter()
+			r.place(bracketed, 20)
+			r.wantAfter(time.Second, "180 [100@97 60@95]")
+			r.inject(isolation.lasting(time.Hour), r.a1.owner())
+			r.place(bracketed, 100)
+			r.killOwner(fallTo96)
+			r.moveMarket(100)
+			r.wantAfter(failoverWithin+5*time.Second, "80 [60@95]")
+		})
+	}
+}
+
+// An exit does not wait for the Raft log. The stop of the other strategy has filled, so both are flat.
+func TestExitThatTheRaftLogLacksHidesNoStopFill(t *testing.T) {
+	r := newStopsRig(t, setup{standbys: 2, cancelOnDisconnect: true}, twoStocks)
+	r.outdateCopies()
+	r.place(bracketed, 100, strategy.StopLoss(dollars(97)))
+	r.place(plain, -100)
+	r.run(2 * time.Second)
+	r.inject(isolation.lasting(time.Hour), r.a1.owner())
+	r.place(plain, 100)
+	r.killOwner(fallTo96)
+	r.moveMarket(100)
+	r.run(failoverWithin + 5*time.Second)
+	r.wantAfter(time.Second, "0 []")
+}
+
+// The venue ignores the first request about one of two opposite stops.
+func TestTakeoverWithoutCopyRepeatsTheStatusRequestForAStop(t *testing.T) {
 	for nth := range uint64(2) {
 		r := newStopsRig(t, setup{standbys: 2, cancelOnDisconnect: true}, twoStocks)
 		r.outdateCopies()
