@@ -42,6 +42,14 @@ func (m *Machine) refusesAdjustment(v *adjusted) Reason {
 	return ""
 }
 
+// mayRepeatUnknownFill reports whether v could be a fill that the venue has yet to report for an
+// UNKNOWN order.
+func (m *Machine) mayRepeatUnknownFill(v *adjusted) bool {
+	return slices.ContainsFunc(m.sweep(), func(o *order) bool {
+		return o.uncertain() && o.Instrument == v.Instrument && o.worstCase() > 0 && v.Qty*market.Qty(o.Side.Sign()) > 0
+	})
+}
+
 // fits reports whether the position and the strategy's turnover can take the trade.
 func (m *Machine) fits(v *adjusted) bool {
 	_, err := m.pos[v.Instrument].Add(v.Qty)

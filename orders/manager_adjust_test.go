@@ -78,3 +78,22 @@ func TestAdjustmentRefusals(t *testing.T) {
 		t.Errorf("a split with a live order: %+v", s)
 	}
 }
+
+func TestAdjustmentWaitsForTheResolutionOfAnUnknownOrderOnItsSide(t *testing.T) {
+	b := newBench(t)
+	b.place(1)
+	b.commit()
+	b.restart()
+	trade := orders.Adjustment{Key: "buy", Strategy: strategy, Qty: 10 * market.Unit, Price: 50 * dollar}
+	if s := b.adjust(trade); s.Refused != orders.ReasonUnknown || b.manager.Machine().Position(acme) != 0 {
+		t.Fatalf("a purchase beside an UNKNOWN one: %+v, want it refused", s)
+	}
+	if s := b.adjust(orders.Adjustment{Key: "sell", Strategy: strategy, Qty: -market.Unit, Price: 50 * dollar}); s.Refused != "" {
+		t.Fatalf("a sale beside an UNKNOWN purchase: %+v, want it applied", s)
+	}
+	outcome := orders.Resolve{Of: orders.Ref{ID: b.wire.placed[0].ID}, As: orders.EndingCancelled, By: "ann", Why: "asked the broker"}
+	b.handle(orders.ResolveOrder{Resolve: outcome})
+	if s := b.adjust(trade); s.Refused != "" || s.HeldAfter != 9*market.Unit {
+		t.Errorf("a purchase after the resolution: %+v, want a position of 9", s)
+	}
+}

@@ -150,6 +150,7 @@ type AdjustPosition struct {
 	// Reply is called once, when the journal record is on disk or the adjustment is refused. It
 	// must not block. HeldBefore and HeldAfter are the account's position in the instrument.
 	// ReasonKnown means that the venue has reported the trade, and its strategies have received it.
+	// ReasonUnknown means that the trade could be the fill of an UNKNOWN order; see [ResolveOrder].
 	Reply func(Signed)
 }
 
@@ -199,6 +200,9 @@ func (m *Manager) adjustPosition(v AdjustPosition) {
 	}
 	if s.Refused == "" && !s.Repeated && m.awaitsUnrecordedFills() {
 		s.Refused = Reason(risk.CodeReconciling)
+	}
+	if s.Refused == "" && !s.Repeated && m.machine.mayRepeatUnknownFill(&record) {
+		s.Refused = ReasonUnknown
 	}
 	if s.Refused == "" && m.hasBacklog() {
 		s.Refused = ReasonJournal

@@ -73,6 +73,10 @@ func adjustmentRefused(r control.AdjustRequest, why orders.Reason) error {
 	case orders.Reason(risk.CodeReconciling):
 		return control.Precondition("RECONCILING", "the venue has yet to resend its reports for account %s, and they may include "+
 			"this trade; retry once it has logged on and done so, if failshut positions still lacks the trade", r.Account)
+	case orders.ReasonUnknown:
+		return control.Precondition("UNKNOWN_ORDERS", "%s has an UNKNOWN order on that side, whose fill would count twice if it is this trade. "+
+			"List it with failshut orders --unknown, and record its outcome with failshut orders resolve; "+
+			"retry if failshut positions still lacks the trade", r.Symbol)
 	case orders.ReasonJournal:
 		return control.Precondition("JOURNAL", "cannot record position adjustment %q: the journal is not writable", r.ID)
 	default:
