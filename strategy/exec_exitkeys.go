@@ -152,13 +152,23 @@ func (x *exec) spendKey(e *effect) {
 	}
 }
 
+// keyState is exitKeys.state, but also knows the keys that the order manager had at the start. An
+// earlier release has stored none.
+func (x *exec) keyState(d Decision) keyState {
+	state := x.exitKeys.state(d, x.now)
+	if state == keyFree && d.cause[0] == ofOnce && x.ordersByTime() && x.usedKeys.recovered[d] != "" {
+		return keySent
+	}
+	return state
+}
+
 // repeatsExit reports whether the key of e is spent, and the order manager would not drop the order.
 func (x *exec) repeatsExit(e *effect) bool {
 	if !x.ordersByTime() {
 		return false
 	}
 	d := e.decision
-	state := x.exitKeys.state(d, x.now)
+	state := x.keyState(d)
 	if x.source == sourceMissed {
 		return state != keyFree || x.blotter.live.Get(d) != nil || x.opening.find(d) != nil
 	}

@@ -1,10 +1,13 @@
 package strategy_test
 
 import (
+	"maps"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/failshut/failshut/feeds"
+	"github.com/failshut/failshut/internal/util/commit"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/strategy"
@@ -143,4 +146,22 @@ func TestMissedBarsDoNotRepeatAStopThatHasFilled(t *testing.T) {
 			r.wantOrders("sell 5")
 		})
 	}
+}
+
+// A released node stores no keys, but the order manager has that of the sale.
+func TestMissedBarsKnowAKeyThatOnlyTheOrderManagerHas(t *testing.T) {
+	withAndWithoutState(t, time.Minute, func(t *testing.T, r *restartRig) {
+		r.scaleOut(50)
+		r.up(0)
+		r.printBars(0)
+		r.kill(63)
+		r.wantOrders("sell 5")
+		maps.DeleteFunc(r.log.entries, func(key string, _ []byte) bool { return strings.HasPrefix(key, commit.ExitKeys) })
+		r.hold(25)
+		r.state.Placed = map[strategy.Decision]market.Account{strategy.DecisionOf(r.desk.placed[0].Cause): r.desk.placed[0].Account}
+		r.printBars(1, 2)
+		r.up(305)
+		r.until(307)
+		r.wantOrders("sell 5")
+	})
 }

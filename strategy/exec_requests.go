@@ -208,7 +208,7 @@ func (x *exec) submit(e *effect) error {
 	to := x.route(x.instrumentFor(e))
 	in := e.intent
 	x.complete(&in, e.decision, to.Account)
-	if x.startup.catchingUp() && x.exitKeys.state(e.decision, x.now) == keyFree { // a repeat sells nothing
+	if x.startup.catchingUp() && x.keyState(e.decision) == keyFree { // a repeat sells nothing
 		x.downtime.noteOrder(e, &in)
 	}
 	if x.commitsState() {

@@ -176,6 +176,20 @@ func (x *exec) alert(a *goalState, t TargetStatus) {
 	}
 }
 
+// reportLostTimer reports the position in i as an unreached exit, unless it is being closed.
+func (x *exec) reportLostTimer(key string, i market.Instrument) {
+	a, held := x.goalsOf(i)[0], x.blotter.position(i)
+	if a != nil && a.target().active && a.target().qty == 0 && a.target().weight == 0 {
+		return
+	}
+	x.log.Warn("a timer that the restart has dropped is due, so the position may have missed its exit",
+		"event", "timer", "key", key, "instrument", i.String(), "position", held.String(), "reason", endedTimerLost)
+	x.publish(TargetStatus{Instrument: i, State: TargetUnreached, Remainder: -held, Reason: endedTimerLost, Since: x.now, Exit: true})
+	if a != nil && a.reports != nil && a.reports.shown.State != 0 {
+		x.publish(a.reports.shown) // it still waits
+	}
+}
+
 // reportUnreached passes the targets that are still under way, or that failed, to Events.Unreached.
 // It logs those under way if no later run resumes them.
 func (x *exec) reportUnreached() {

@@ -175,6 +175,16 @@ func (m *stopMoves) save(changes []commit.Entry) []commit.Entry {
 
 func (m *stopMoves) any() bool { return len(m.of) > 0 }
 
+// awaits reports whether t is a timer of a move.
+func (m *stopMoves) awaits(t dueTimer) bool {
+	for _, move := range m.of {
+		if slices.Contains(move.timers, t) {
+			return true
+		}
+	}
+	return false
+}
+
 func (c *coder) stopMove(move *stopMove) {
 	sequence(c, &move.timers, func(c *coder, t *dueTimer) {
 		text(c, &t.key)
@@ -188,6 +198,8 @@ func (c *coder) stopMove(move *stopMove) {
 func (x *exec) loadStopMoves() { x.stopMoves.load(x.runState) }
 
 func (x *exec) hasStopMoves() bool { return x.stopMoves.any() }
+
+func (x *exec) movesStop(t dueTimer) bool { return x.stopMoves.awaits(t) }
 
 // reviewStopMoves precedes a commit.
 func (x *exec) reviewStopMoves(pending func(key string) dueTimer) {

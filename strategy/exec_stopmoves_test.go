@@ -11,7 +11,8 @@ import (
 	"github.com/failshut/failshut/strategy"
 )
 
-func TestStopOfAnInterruptedMoveFollowsASplit(t *testing.T) {
+// interruptMove returns a rig whose run has ended between the cancel of a stop at 90 and its timer.
+func interruptMove(t *testing.T) *restartRig {
 	r := newRestartRig(t, 24*time.Hour, false)
 	r.cfg.Backfill = r
 	r.hold(10)
@@ -30,6 +31,22 @@ func TestStopOfAnInterruptedMoveFollowsASplit(t *testing.T) {
 	r.daily(0, 100)
 	r.kill(daySeconds + 5)
 	r.state.Working = nil
+	return r
+}
+
+func TestStopOfAnInterruptedMoveStaysCancelledAfterAKillSwitch(t *testing.T) {
+	for mode, want := range map[risk.Mode]int{risk.ReduceOnly: 1, risk.CancelOnly: 0} {
+		r := interruptMove(t)
+		r.cfg.Intervention = func(market.Instrument, int64) (risk.Mode, string) { return mode, "" }
+		r.up(daySeconds + 60)
+		if got := r.desk.placed; len(got) != want {
+			t.Errorf("after a kill switch with the mode %v the orders are %+v, want %d", mode, got, want)
+		}
+	}
+}
+
+func TestStopOfAnInterruptedMoveFollowsASplit(t *testing.T) {
+	r := interruptMove(t)
 	r.splitAtTheVenue()
 	r.daily(2, 51)
 	r.splits = append(r.splits, twoForOne)

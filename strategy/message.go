@@ -104,7 +104,8 @@ type State struct {
 	Brackets   []orders.Bracket
 	Untold     []Untold // events included here that no handler has processed yet, in order
 	Seq        uint64   // number of the last order event included
-	// Placed gives the account of each retained order. Only a strategy with several accounts needs it.
+	// Placed gives the account of each retained order. A strategy needs it if it has several
+	// accounts, or a position that missed bars could reduce.
 	Placed map[Decision]market.Account
 	// Stored is what earlier runs have written to Config.Commits.
 	Stored commit.Entries

@@ -63,8 +63,8 @@ func (s *shell) onOverdue() error {
 	}
 	s.planMissed(s.warmup.untold, nil, false)
 	s.restoreRequests()
-	s.timers.resume()
-	return inTurn(func() error { return s.deliverOrderEvents(never) }, s.resumeTargets, s.releaseRefusals)
+	s.timers.resume(s.exec.movesStop)
+	return inTurn(func() error { return s.deliverOrderEvents(never) }, s.undoStopMoves, s.resumeTargets, s.releaseRefusals)
 }
 
 // noteEvent keeps a fill that the handlers receive at the given time, because the bars have yet to see it.

@@ -49,7 +49,7 @@ func (s *shell) planCatchUp() {
 	}
 	s.planMissed(s.warmup.untold, s.bars.newActions(), false)
 	if s.resumesTimersFirst() {
-		s.timers.resume()
+		s.timers.resume(s.exec.movesStop)
 	}
 }
 
@@ -149,15 +149,17 @@ func (s *shell) deliverRest() error {
 
 func (s *shell) resume() error {
 	if !s.resumesTimersFirst() {
-		s.timers.resume()
+		s.timers.resume(s.exec.movesStop)
 	}
-	if err := s.exec.undoStopMoves(s.timers.dropped); err != nil {
+	if err := s.undoStopMoves(); err != nil {
 		return err
 	}
 	err := s.resumeTargets()
 	s.forgetStored()
 	return err
 }
+
+func (s *shell) undoStopMoves() error { return s.exec.undoStopMoves(s.timers.dropped) }
 
 // resumeTargets ends a catch-up, and allows commits.
 func (s *shell) resumeTargets() error {

@@ -19,10 +19,12 @@ type timers struct {
 	store    timerStore
 	early    earlyTimers
 	attempt  func(id string) bool // see commits.attempt
+
+	reportLost func(key string, i market.Instrument)
 }
 
-func newTimers(run *runState, deliver func(root, Timer) error, bars *bars, attempt func(string) bool) timers {
-	return timers{runState: run, deliver: deliver, bars: bars, attempt: attempt}
+func newTimers(run *runState, deliver func(root, Timer) error, bars *bars, attempt func(string) bool, lost func(string, market.Instrument)) timers {
+	return timers{runState: run, deliver: deliver, bars: bars, attempt: attempt, reportLost: lost}
 }
 
 type timerKey string
@@ -87,6 +89,10 @@ func (ts *timers) advance(t tick) Timer {
 
 // onTick calls OnTimer.
 func (ts *timers) onTick(t tick) error {
+	if _, lost := ts.store.lost[t.key]; lost {
+		ts.onLostDue(t.key)
+		return nil
+	}
 	if ts.awaitsReset() {
 		ts.store.late[t.key] = true
 		ts.self.After(timerKey(t.key), pollEvery, Message{kind: gotTimer, payload: t})

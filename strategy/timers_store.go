@@ -48,18 +48,19 @@ func (t *storedTimer) follows(r sessionRule) bool {
 type timerStore struct {
 	inherited map[string]storedTimer // at the last commit of an earlier run
 	current   map[string]storedTimer
-	changed   map[string]bool // since the last commit, or else since the start
-	late      map[string]bool // plain timers that were overdue at the start
-	firedLate map[string]bool // timers that have had a late call
-	restored  bool            // the strategy has the state that its timers expect
-	held      bool            // see awaitsReset
+	lost      map[string]storedTimer // see timers_lost.go
+	changed   map[string]bool        // since the last commit, or else since the start
+	late      map[string]bool        // plain timers that were overdue at the start
+	firedLate map[string]bool        // timers that have had a late call
+	restored  bool                   // the strategy has the state that its timers expect
+	held      bool                   // see awaitsReset
 }
 
 // load reads the stored timers, before OnStart.
 func (ts *timers) load(restored bool) {
 	held := ts.stored.Get(commit.Recovered) != nil
 	ts.store = timerStore{
-		inherited: map[string]storedTimer{}, current: map[string]storedTimer{},
+		inherited: map[string]storedTimer{}, current: map[string]storedTimer{}, lost: map[string]storedTimer{},
 		changed: map[string]bool{}, late: map[string]bool{}, firedLate: map[string]bool{}, restored: restored, held: held,
 	}
 	for _, e := range ts.stored.Under(commit.Timers) {
@@ -81,6 +82,7 @@ func (ts *timers) note(key string, t storedTimer) {
 		s.current[key] = t
 	}
 	delete(s.late, key)
+	delete(s.lost, key)
 	s.changed[key] = true
 	ts.uncommitted.need(commitSoon)
 }
@@ -130,7 +132,11 @@ func (ts *timers) save(changes []commit.Entry) []commit.Entry {
 	}
 	for _, key := range slices.Sorted(maps.Keys(ts.store.changed)) {
 		entry := commit.Entry{Key: commit.Timers + key}
-		if t, ok := ts.store.current[key]; ok && (ts.savesState || t.session || t.period == 0) {
+		t, ok := ts.store.lost[key]
+		if !ok {
+			t, ok = ts.store.current[key]
+		}
+		if ok && (ts.savesState || t.session || t.period == 0 || !t.fromStart && ts.ordersByTime()) {
 			entry = encodeEntry(entry.Key, &t, (*coder).storedTimer)
 		}
 		changes = append(changes, entry)
@@ -141,7 +147,7 @@ func (ts *timers) save(changes []commit.Entry) []commit.Entry {
 
 // resume sets the inherited timers. One that OnStart has set again keeps its stored time. A repeating
 // timer that OnStart no longer sets is dropped, because new code may have renamed it.
-func (ts *timers) resume() {
+func (ts *timers) resume(movesStop func(dueTimer) bool) {
 	s := &ts.store
 	for _, key := range slices.Sorted(maps.Keys(s.inherited)) {
 		old, now := s.inherited[key], s.current[key]
@@ -153,14 +159,15 @@ func (ts *timers) resume() {
 		case old.due == 0, old.fromStart && (old.session || old.period > 0):
 		case old.session:
 			ts.resumeSession(key, &old)
-		case s.restored, ts.startup.reducesOnly() && !ts.savesState: // the bars that would set it again are overdue
+		case s.restored:
 			ts.resumeTick(key, &old)
-		case ts.savesState:
-			ts.log.Warn("a timer was dropped in the restart, because the strategy's state was not restored",
-				"event", "timer", "key", key, "due", old.due.String())
-		default:
-			ts.log.Warn("a timer was dropped in the restart, because the strategy has no saved state; embed strategy.Saved to keep it",
-				"event", "timer", "key", key, "due", old.due.String())
+		case !ts.startup.reducesOnly() || ts.savesState:
+			ts.lose(key, &old)
+		case movesStop(dueTimer{key, old.due}): // the cancelled stop returns, so the bars must not set it again
+			s.firedLate[key] = true
+			ts.lose(key, &old)
+		default: // the bars that would set it again are overdue
+			ts.resumeTick(key, &old)
 		}
 	}
 	ts.scheduleSessions()

@@ -8,6 +8,7 @@ import (
 
 	"github.com/failshut/failshut/actors"
 	"github.com/failshut/failshut/internal/node/charts"
+	"github.com/failshut/failshut/internal/util/commit"
 	"github.com/failshut/failshut/internal/util/cyclemap"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
@@ -108,6 +109,7 @@ type recall struct {
 	charts   *charts.Store
 	replies  map[market.Account]recallReply // guarded by mu, like rounds
 	rounds   int
+	causes   bool // the replies are to list the idempotency keys
 
 	completed *atomic.Uint64 // recalls of the strategy's incarnation
 	before    uint64         // its value when this one began
@@ -125,7 +127,7 @@ type recallReply struct {
 func (r *recall) ask(accounts ...strategyAccount) (err error) {
 	for _, a := range accounts {
 		err = errors.Join(err, a.Tell(orders.Recall{
-			Strategy: r.backlog.name, Causes: len(r.accounts) > 1, Committed: r.run != nil, Answered: r.answered,
+			Strategy: r.backlog.name, Causes: r.causes, Committed: r.run != nil, Answered: r.answered,
 			Reply: func(reply orders.Recalled) {
 				_ = r.ask(r.collect(a.ID(), reply)...) // the strategy attaches again if this fails
 			},
@@ -139,6 +141,10 @@ func (r *recall) ask(accounts ...strategyAccount) (err error) {
 func (r *recall) collect(from market.Account, reply orders.Recalled) (outdated []strategyAccount) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if !r.causes && mayExitOnMissedBars(&reply) {
+		r.causes = true
+		return r.accounts
+	}
 	r.replies[from] = recallReply{reply, r.count}
 	if len(r.replies) < len(r.accounts) {
 		return nil
@@ -161,6 +167,14 @@ func (r *recall) collect(from market.Account, reply orders.Recalled) (outdated [
 		return nil
 	}
 	return outdated
+}
+
+// mayExitOnMissedBars reports whether the strategy has a position and stored bars. It then needs its
+// spent keys, because the order manager never sees the key of such an exit. They are not requested
+// otherwise, since that reads every retained order.
+func mayExitOnMissedBars(reply *orders.Recalled) bool {
+	holds := slices.ContainsFunc(reply.Positions, func(p orders.Position) bool { return p.Qty != 0 })
+	return holds && len(reply.Committed.Entries.Under(commit.Bars)) > 0
 }
 
 func (r *recall) state() strategy.State {

@@ -118,6 +118,7 @@ func (d *orderRouter) Attach(_ string, epoch uint64) error {
 	}
 	r := &recall{eventStream: &d.s.stream, run: d.run, accounts: d.s.accounts, replies: map[market.Account]recallReply{}}
 	r.charts = d.s.charts
+	r.causes = len(r.accounts) > 1
 	r.completed, r.before = d.recalls, d.recalls.Load()
 	return r.ask(r.accounts...)
 }

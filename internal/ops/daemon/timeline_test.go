@@ -343,6 +343,19 @@ func TestMissedBarsSellOnceUnderOneKey(t *testing.T) {
 	}
 }
 
+// The strategy stores only the keys of exits, and a released node stores none.
+func TestMissedBarsKnowTheKeysOfTheOrderManager(t *testing.T) {
+	withAbsentee(t, func(r *absentee) {
+		r.onBar(1, selling(3, strategy.Once("spent")))
+		r.begin(buying(10, strategy.Once("spent")))
+		for minute := 1; minute <= 3; minute++ {
+			r.print(minute, 30, 103)
+		}
+		r.at(4, 5)
+		r.resume("holds 10")
+	})
+}
+
 func TestMissedTimerTakesItsPlaceBetweenBarsAndFills(t *testing.T) {
 	withAbsentee(t, func(r *absentee) {
 		r.onBar(0, func(c *strategy.Context) { c.After("exit", 90*time.Second) })

@@ -72,6 +72,10 @@ var targetReasons = []Reason{
 		"set the target again if it is still wanted", lostState,
 	},
 	{
+		"timer_lost", "a restart dropped a timer of a strategy without saved state, and that may have been the position's exit",
+		"close the position if it should have ended; embed strategy.Saved to keep timers", unreachedTarget,
+	},
+	{
 		"strategy_failed", "the strategy crashed too often, or once with continuity: false",
 		"fix the crash, and check its position", strategyCrash,
 	},

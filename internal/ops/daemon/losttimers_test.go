@@ -1,0 +1,103 @@
+package daemon_test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/failshut/failshut/strategy"
+)
+
+// expectAlerting checks the targets that raise an alert.
+func (r *absentee) expectAlerting(want ...string) {
+	r.t.Helper()
+	var got []string
+	for _, x := range r.node().Admin.Status().Accounts[0].Targets.Unreached {
+		if x.Alert {
+			got = append(got, strings.Join([]string{x.Kind, string(x.Symbol), x.Remainder.String(), x.Reason}, " "))
+		}
+	}
+	if !slices.Equal(got, want) {
+		r.t.Fatalf("the alerting targets are %q, want %q", got, want)
+	}
+}
+
+func TestLostTimerPagesWhenItIsDue(t *testing.T) {
+	const page = "exit SAA -10 timer_lost"
+	after := func(c *strategy.Context) { c.After("exit", 4*time.Minute) }
+	every := func(c *strategy.Context) { c.Every("exit", 4*time.Minute) }
+	by := func(commands ...func(*strategy.Context)) func(*absentee) {
+		return func(r *absentee) {
+			for _, f := range commands {
+				r.do(f)
+				r.Pass(2 * time.Second)
+			}
+		}
+	}
+	for name, c := range map[string]struct {
+		use   string
+		set   func(*strategy.Context)
+		then  func(*absentee)
+		holds string
+		pages []string
+	}{
+		"after":            {"plain", after, by(), "holds 10", []string{page}},
+		"every":            {"plain", every, by(), "holds 10", []string{page}},
+		"second restart":   {"plain", after, func(r *absentee) { r.Kill(n1); r.resume("holds 10") }, "holds 10", []string{page}},
+		"set again":        {"plain", after, by(func(c *strategy.Context) { c.After("exit", time.Minute) }), "holds 0", nil},
+		"stopped":          {"plain", after, by(func(c *strategy.Context) { c.Stop("exit") }), "holds 10", nil},
+		"closed":           {"plain", after, by(selling(10)), "holds 0", nil},
+		"a later position": {"plain", after, by(selling(10), buying(5)), "holds 5", nil},
+		"saved state":      {"saved", after, by(), "holds 0", nil},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			runAbsentee(t, c.use, []string{n1}, func(r *absentee) {
+				r.timer = selling(10)
+				r.begin(buying(10), c.set)
+				r.print(2, 15, 100)
+				r.resume("holds 10")
+				c.then(r)
+				r.at(4, 55)
+				r.expectAlerting()
+				r.at(5, 10)
+				r.expect(stock(0), 0, c.holds)
+				r.expectAlerting(c.pages...)
+			})
+		})
+	}
+}
+
+// The handler has lost the stop's price with its fields.
+func TestStopOfAnInterruptedMoveReturnsWhileBarsAreOverdue(t *testing.T) {
+	t.Parallel()
+	runAbsentee(t, "plain", []string{n1}, func(r *absentee) {
+		r.timer = func(*strategy.Context) {}
+		r.begin(buying(10), selling(10, strategy.StopAt(95*dollar)), func(c *strategy.Context) {
+			c.CancelAll()
+			c.After("move", time.Minute)
+		})
+		r.failBars.Store(true)
+		r.print(2, 15, 100)
+		r.Start(n1)
+		r.Pass(50 * time.Second)
+		r.expect(stock(0), 0, "holds 10, gtc sell 10 stop 95")
+		r.failBars.Store(false)
+		r.Pass(2 * time.Minute)
+		r.expect(stock(0), 0, "holds 10, gtc sell 10 stop 95")
+		r.expectOrders(3)
+	})
+}
+
+func TestMoveOfAStopFollowsItsPostponedTimer(t *testing.T) {
+	t.Parallel()
+	runAbsentee(t, "plain", []string{n1}, func(r *absentee) {
+		r.begin(buying(10), selling(10, strategy.StopAt(95*dollar)), func(c *strategy.Context) {
+			c.CancelAll()
+			c.After("move", time.Minute)
+		}, func(c *strategy.Context) { c.After("move", 2*time.Minute) })
+		r.print(2, 15, 100)
+		r.resume("holds 10, gtc sell 10 stop 95")
+	})
+}
