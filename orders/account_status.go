@@ -109,12 +109,10 @@ func (s AccountStatus) sumIn(k risk.Scope) (sum Book) {
 	return sum
 }
 
-// waiting counts the orders that will be sent once their journal records are durable.
+// waiting counts the orders that will be sent once they are recorded.
 func (m *Manager) waiting() (n int) {
-	for _, w := range m.pending {
-		if o := m.machine.byID(w.id); o != nil && o.waits() {
-			n++
-		}
+	for range m.unsent {
+		n++
 	}
 	return n
 }

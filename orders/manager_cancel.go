@@ -57,8 +57,8 @@ func (m *Manager) tooEarly(w idempotencyKey) {
 func (m *Manager) cancelAll(v CancelAll) {
 	if v.OnlyUnsent {
 		m.cancelReason = v.Why
-		for _, w := range slices.Clone(m.pending) {
-			if o := m.machine.byID(w.id); o != nil && o.waits() && o.Type != market.Stop && v.Scope.holds(o.Strategy, o.Instrument) {
+		for _, o := range slices.Collect(m.unsent) {
+			if o.waits() && o.Type != market.Stop && v.Scope.holds(o.Strategy, o.Instrument) {
 				m.step(Withdraw{ID: m.nextID(), Of: Ref{ID: o.ID}})
 			}
 		}

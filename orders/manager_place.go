@@ -199,7 +199,9 @@ func (m *Manager) appendIntent(w *pending, held, ahead bool) {
 	if ahead {
 		m.ahead = lsn
 		m.crash(CrashArmed)
-		if !m.stops.holds(w) {
+		if m.stops.holds(w) {
+			m.blocks[0].lsn = max(m.blocks[0].lsn, lsn) // see nextReservedID
+		} else {
 			m.handOver(w)
 		}
 	}
@@ -234,6 +236,24 @@ func eventOf(k EventKind, o OrderState) Event {
 		Kind: k, Status: o.Status, Order: o.ID, OrderID: o.OrderID, Cause: o.Cause, Strategy: o.Strategy,
 		Instrument: o.Instrument, Side: o.Side, Qty: o.Total, Cum: o.Cum, Leaves: o.Leaves, Price: o.Limit,
 		StopPrice: o.Trigger, Reason: o.Reason,
+	}
+}
+
+// unsent yields the new orders that wait for the saved stops or for their journal records.
+func (m *Manager) unsent(yield func(*order) bool) {
+	visit := func(id market.ClOrdID) bool {
+		o := m.machine.byID(id)
+		return o == nil || !o.waits() || yield(o)
+	}
+	for _, id := range m.stops.heldIDs() {
+		if !visit(id) {
+			return
+		}
+	}
+	for n := range m.pending {
+		if !visit(m.pending[n].id) {
+			return
+		}
 	}
 }
 

@@ -23,6 +23,7 @@ type stops struct {
 
 	savedOrders   map[market.ClOrdID]savedOrder // see deductFills
 	held          []heldRequest                 // oldest first
+	hadLevels     bool                          // this manager has saved any
 	levelsChanged bool                          // by the current message
 	levelsUnsaved bool                          // an urgent write is under way
 

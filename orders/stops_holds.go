@@ -3,16 +3,19 @@ package orders
 import (
 	"slices"
 
+	"github.com/failshut/failshut/internal/util/stoplevels"
 	"github.com/failshut/failshut/market"
 )
 
-// While a successor could lack a copy, two kinds of request wait until the saved levels include them:
+// While a successor could lack a copy, these requests wait until the saved levels include them:
 //
 //   - The move of a stop. The successor would otherwise place the stop at its previous prices.
 //   - An entry on the other side of a stop. Its fill could hide that of the stop, which the
 //     successor would then place again.
+//   - A stop that takes the place of a saved one, while such an entry is open. The successor can
+//     then tell its fill only from its status, and needs its ID for that.
 //
-// The stop keeps working meanwhile. Exits and cancels never wait.
+// Other stops, immediate exits and cancels never wait.
 
 // heldRequest is a new order or a replace that waits for the saved levels.
 type heldRequest struct {
@@ -24,7 +27,7 @@ type heldRequest struct {
 // holds reports whether w must wait. releaseHeld then hands it over.
 func (st *stops) holds(w *pending) bool {
 	store := st.deps.StopLevels
-	if store == nil || len(st.held) == 0 && !store.Needed() {
+	if store == nil || !st.hadLevels && len(st.machine.stops) == 0 {
 		return false
 	}
 	o := st.machine.byID(w.id)
@@ -33,7 +36,7 @@ func (st *stops) holds(w *pending) bool {
 		return false
 	}
 	follows := slices.ContainsFunc(st.held, func(h heldRequest) bool { return h.order == o })
-	if !follows && !(store.Needed() && (movesStop(o, q) || st.couldHideFill(o, q))) {
+	if !follows && !(store.Needed() && st.outdatesLevels(o, q)) {
 		return false
 	}
 	st.saveLevels(true)
@@ -45,22 +48,33 @@ func (st *stops) holds(w *pending) bool {
 	return true
 }
 
-func movesStop(o *order, q *request) bool {
-	return o.Type == market.Stop && q.kind == kindReplace && (q.stop != o.stopPrice(false) || q.px != o.px)
+// outdatesLevels reports whether q is of a kind that waits.
+func (st *stops) outdatesLevels(o *order, q *request) bool {
+	isStop, store := o.Type == market.Stop, st.deps.StopLevels
+	reduces := o.worstCase() <= opposing(st.positions[o.exitKey().positionKey], o.Side)
+	switch {
+	case q.kind == kindReplace && isStop && (q.stop != o.stopPrice(false) || q.px != o.px):
+		return true
+	case q.kind == kindReplace && (q.qty <= o.qty || reduces && isStop), reduces && immediate(o.TIF):
+		return false
+	case reduces && isStop:
+		return store.Lists(o.Instrument, func(l stoplevels.Level) bool { return l.Adding > 0 && st.succeeds(o, &l) })
+	}
+	return store.Lists(o.Instrument, func(l stoplevels.Level) bool { return l.Side != o.Side })
 }
 
-// couldHideFill reports whether q adds to what the saved levels allow for on its side; see openOrClosable.
-func (st *stops) couldHideFill(o *order, q *request) bool {
-	if q.kind == kindReplace && q.qty <= o.qty || !st.deps.StopLevels.Lists(o.Instrument, o.Side.Opposite()) {
-		return false
+// succeeds reports whether the stop o may be in place of l, which names no order that stays open.
+func (st *stops) succeeds(o *order, l *stoplevels.Level) bool {
+	named := st.machine.byID(l.Order)
+	return l.Strategy == o.Strategy && l.Side == o.Side && (named == nil || named.closing || named.leaves() == 0 && !named.waits())
+}
+
+// heldIDs returns those of the requests that wait, oldest first.
+func (st *stops) heldIDs() (ids []market.ClOrdID) {
+	for n := range st.held {
+		ids = append(ids, st.held[n].id)
 	}
-	k, qty := o.exitKey(), o.worstCase()
-	for _, other := range st.machine.sweep() {
-		if other != o && other.exitKey() == k && o.Type != market.Stop && other.Type != market.Stop && !other.closing {
-			qty = sumQty(qty, other.worstCase())
-		}
-	}
-	return qty > opposing(st.positions[k.positionKey], k.side)
+	return ids
 }
 
 // releaseHeld hands over the requests whose levels are saved, and those that can no longer be sent.

@@ -74,27 +74,31 @@ func (st *stops) saveLevels(urgent bool) {
 			}, 0)
 		}
 	}
+	st.hadLevels = st.hadLevels || len(levels) > 0
 	st.levelsUnsaved = st.deps.StopLevels.Save(levels, urgent, st.now.Mono)
 }
 
 // openOrClosable returns how much the account can trade on each side before its levels are saved again.
-// Exits do not wait for that, so a strategy counts with its position if its open orders are smaller.
+// Stops and immediate exits do not wait for that, so they count with at least their strategy's position.
 func (st *stops) openOrClosable() map[exitKey]market.Qty {
-	own := map[exitKey]market.Qty{}
-	for _, o := range st.machine.sweep() {
-		own[o.exitKey()] = sumQty(own[o.exitKey()], o.worstCase())
-	}
-	for k, position := range st.positions {
-		for _, side := range []market.Side{market.Buy, market.Sell} {
-			if qty := opposing(position, side); qty > own[exitKey{k, side}] {
-				own[exitKey{k, side}] = qty
-			}
-		}
-	}
-	total := map[exitKey]market.Qty{}
-	for k, qty := range own {
+	total, exits := map[exitKey]market.Qty{}, map[exitKey]market.Qty{}
+	add := func(k exitKey, qty market.Qty) {
 		account := accountExitKey(k.instrument, k.side)
 		total[account] = sumQty(total[account], qty)
+	}
+	for _, o := range st.machine.sweep() {
+		k := o.exitKey()
+		add(k, o.worstCase())
+		if o.Type == market.Stop || immediate(o.TIF) {
+			exits[k] = sumQty(exits[k], o.worstCase())
+		}
+	}
+	for held, position := range st.positions {
+		for _, k := range [...]exitKey{{held, market.Buy}, {held, market.Sell}} {
+			if rest := opposing(position, k.side) - exits[k]; rest > 0 {
+				add(k, rest)
+			}
+		}
 	}
 	return total
 }
@@ -208,8 +212,9 @@ func (st *stops) onSavedOrder(in Inbound) bool {
 	}
 	q := st.savedOrders[a.id]
 	switch {
-	case q.asks == 0, q.answered && (q.asks == 1 || st.machine.byID(a.id) != nil):
+	case q.asks == 0, q.answered && (a.kind == garbled || st.machine.byID(a.id) != nil):
 		return false
+	case a.kind == garbled, a.kind == noAnswer && !a.notFound: // the request is repeated
 	case !q.answered:
 		st.savedOrders[a.id] = savedOrder{asks: q.asks, answered: true, found: a.kind == found, cum: a.report.Cum}
 	}

@@ -89,6 +89,20 @@ func TestMoveOfAStopAndEntryWaitForTheRaftLog(t *testing.T) {
 	}
 }
 
+func TestYieldWithdrawsAnEntryThatWaitsForTheRaftLog(t *testing.T) {
+	b, _ := stopBench(t, func(p *orders.Deps) {
+		p.StopLevels = &stoplevels.Store{
+			Records: records.NewMemory(), Needed: func() bool { return true }, Propose: func(records.Record, func(error)) {},
+		}
+	})
+	b.place(3)
+	b.commit()
+	b.handle(orders.CancelAll{OnlyUnsent: true})
+	if live := b.manager.Machine().Live(orders.Scope{}); len(live) != 1 || len(b.wire.placed) != 2 {
+		t.Errorf("the live orders are %v and %d have left, want only the stop, and not the entry", live, len(b.wire.placed))
+	}
+}
+
 func TestMoveAfterAStaleMoveNamesTheStopAtTheVenue(t *testing.T) {
 	var proposed []records.Record
 	log := records.NewMemory()

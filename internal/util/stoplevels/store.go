@@ -70,6 +70,9 @@ type shard struct {
 	sentText string
 	due      int64       // monotonic time of the earliest next write
 	refused  atomic.Bool // the cluster cannot store the record, so waiting would not help
+
+	earlier     []Level // of the record and of sentText; see Lists
+	earlierText string
 }
 
 func (s *Store) prefix() string { return fmt.Sprintf("%s%d/%s/", area, version, s.Account) }
@@ -119,16 +122,20 @@ func (s *Store) Save(levels []Level, urgent bool, now int64) (waiting bool) {
 
 func (p *shard) waits() bool { return p.stored < p.urgent && !p.refused.Load() }
 
-// Lists reports whether a successor could load a level on that side of i, now or after a pending write.
-func (s *Store) Lists(i market.Instrument, side market.Side) bool {
+// Lists reports whether a successor could load a level in i that matches, now or after a pending write.
+func (s *Store) Lists(i market.Instrument, matches func(Level) bool) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	p := &s.shards[shardOf(i)]
-	matches := func(l Level) bool { return l.Instrument == i && l.Side == side }
-	if listed := slices.ContainsFunc(p.levels, matches); listed || p.stored == p.latest {
+	wanted := func(l Level) bool { return l.Instrument == i && matches(l) }
+	if listed := slices.ContainsFunc(p.levels, wanted); listed || p.stored == p.latest {
 		return listed
 	}
-	return slices.ContainsFunc(decode(s.Records.Get(p.key).Value+p.sentText), matches)
+	if text := s.Records.Get(p.key).Value + p.sentText; text != p.earlierText {
+		p.earlierText = text
+		p.earlier = decode(text)
+	}
+	return slices.ContainsFunc(p.earlier, wanted)
 }
 
 // Latest returns the number of the last change that Save has made to the record with the levels of i.

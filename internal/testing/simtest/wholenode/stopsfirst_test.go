@@ -203,6 +203,40 @@ func TestEntryThatTheRaftLogLacksHidesNoStopFill(t *testing.T) {
 	}
 }
 
+// The bid is in the Raft log, but the stop that would take the place of the cancelled one is not.
+func TestStopThatTheRaftLogLacksFillsOnlyOnce(t *testing.T) {
+	r := newStopsRig(t, setup{standbys: 2, cancelOnDisconnect: true}, twoStocks)
+	r.outdateCopies()
+	r.place(plain, 60)
+	r.place(bracketed, 60, strategy.Limit(dollars(98)))
+	r.place(plain, -60, strategy.StopAt(dollars(97)))
+	r.wantAfter(2*time.Second, "60 [60@97]")
+	r.inject(isolation.lasting(time.Hour), r.a1.owner())
+	r.do(plain, func(_ *puppet, c *strategy.Context, i market.Instrument) {
+		c.CancelAll()
+		c.Sell(i, 60*market.Unit, strategy.StopAt(dollars(96.5)))
+	})
+	r.run(2 * step)
+	r.killOwner(fallTo96)
+	r.run(failoverWithin + 5*time.Second)
+	r.wantStoppedOut("60 []")
+}
+
+// The open bid may or may not have filled together with a stop.
+func TestStopWithoutAStatusThatAnEntryCouldHidePages(t *testing.T) {
+	r := newStopsRig(t, setup{standbys: 2, cancelOnDisconnect: true}, twoStocks)
+	r.outdateCopies()
+	r.place(plain, 100, strategy.Limit(dollars(98)))
+	r.enter()
+	r.killOwner(func(r stopsRig) {
+		must(t, r.venue.Arm(r.stamp(), []sim.Fault{{ID: "f", Kind: sim.StatusNoAnswer, On: sim.FaultOn{Msg: "H"}, When: sim.FaultWhen{Every: 1}}}))
+	})
+	r.wantAfter(failoverWithin+5*time.Second, "160 [60@95]")
+	if lost := r.node().AccountOf("A1").Status().Unprotected; len(lost) != 1 || lost[0].Strategy != bracketed {
+		t.Errorf("the unprotected positions are %+v, want that of %s", lost, bracketed)
+	}
+}
+
 // An exit does not wait for the Raft log. The stop of the other strategy has filled, so both are flat.
 func TestExitThatTheRaftLogLacksHidesNoStopFill(t *testing.T) {
 	r := newStopsRig(t, setup{standbys: 2, cancelOnDisconnect: true}, twoStocks)
@@ -218,9 +252,10 @@ func TestExitThatTheRaftLogLacksHidesNoStopFill(t *testing.T) {
 	r.wantAfter(time.Second, "0 []")
 }
 
-// The venue ignores the first request about one of two opposite stops.
+// The venue ignores or rejects the first request about one of two opposite stops.
 func TestTakeoverWithoutCopyRepeatsTheStatusRequestForAStop(t *testing.T) {
-	for nth := range uint64(2) {
+	for n := range uint64(4) {
+		nth, kind := n%2, []sim.FaultKind{sim.StatusNoAnswer, sim.BusinessFault}[n/2]
 		r := newStopsRig(t, setup{standbys: 2, cancelOnDisconnect: true}, twoStocks)
 		r.outdateCopies()
 		r.place(bracketed, 100, strategy.StopLoss(dollars(97)))
@@ -228,8 +263,8 @@ func TestTakeoverWithoutCopyRepeatsTheStatusRequestForAStop(t *testing.T) {
 		r.place(plain, 60, strategy.StopAt(dollars(103)))
 		r.run(2 * time.Second)
 		r.killOwner(func(r stopsRig) {
-			silence := sim.Fault{ID: "f", Kind: sim.StatusNoAnswer, On: sim.FaultOn{Msg: "H"}, When: sim.FaultWhen{Nth: nth + 1}}
-			must(t, r.venue.Arm(r.stamp(), []sim.Fault{silence}))
+			failure := sim.Fault{ID: "f", Kind: kind, On: sim.FaultOn{Msg: "H"}, When: sim.FaultWhen{Nth: nth + 1}}
+			must(t, r.venue.Arm(r.stamp(), []sim.Fault{failure}))
 		})
 		r.run(failoverWithin + 5*time.Second)
 		var stops []string
@@ -240,7 +275,7 @@ func TestTakeoverWithoutCopyRepeatsTheStatusRequestForAStop(t *testing.T) {
 		}
 		slices.Sort(stops)
 		if want := []string{"buy 60@103", "sell 100@97"}; !slices.Equal(stops, want) || r.a1.rebuilt.IsZero() {
-			t.Errorf("without reply %d the stops are %v, want %v after a takeover without a copy", nth+1, stops, want)
+			t.Errorf("with %s at request %d the stops are %v, want %v after a takeover without a copy", kind, nth+1, stops, want)
 		}
 	}
 }
