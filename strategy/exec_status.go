@@ -176,6 +176,12 @@ func (x *exec) alert(a *goalState, t TargetStatus) {
 	}
 }
 
+// isEntering reports whether an order or a target may open a position in i.
+func (x *exec) isEntering(i market.Instrument) bool {
+	a := x.goalsOf(i)[0]
+	return x.blotter.position(i) == 0 && (len(x.working(i)) > 0 || a != nil && a.target().active)
+}
+
 // reportLostTimer reports the position in i as an unreached exit, unless it is being closed.
 func (x *exec) reportLostTimer(key string, i market.Instrument) {
 	a, held := x.goalsOf(i)[0], x.blotter.position(i)

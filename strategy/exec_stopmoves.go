@@ -217,6 +217,12 @@ func (x *exec) noteCancel(d Decision) {
 
 // noteCancelAll precedes the user's CancelAll.
 func (x *exec) noteCancelAll() {
+	if x.opening.active() { // a stop may wait for the open
+		for _, i := range x.instruments {
+			x.noteCancelsIn(i, Decision{})
+		}
+		return
+	}
 	var noted market.Instrument
 	for w := range x.blotter.all() {
 		if w.StopPrice != 0 && w.Instrument != noted {

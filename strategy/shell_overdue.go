@@ -63,7 +63,7 @@ func (s *shell) onOverdue() error {
 	}
 	s.planMissed(s.warmup.untold, nil, false)
 	s.restoreRequests()
-	s.timers.resume(s.exec.movesStop)
+	s.timers.resume()
 	return inTurn(func() error { return s.deliverOrderEvents(never) }, s.undoStopMoves, s.resumeTargets, s.releaseRefusals)
 }
 

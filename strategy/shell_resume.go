@@ -49,7 +49,7 @@ func (s *shell) planCatchUp() {
 	}
 	s.planMissed(s.warmup.untold, s.bars.newActions(), false)
 	if s.resumesTimersFirst() {
-		s.timers.resume(s.exec.movesStop)
+		s.timers.resume()
 	}
 }
 
@@ -149,7 +149,7 @@ func (s *shell) deliverRest() error {
 
 func (s *shell) resume() error {
 	if !s.resumesTimersFirst() {
-		s.timers.resume(s.exec.movesStop)
+		s.timers.resume()
 	}
 	if err := s.undoStopMoves(); err != nil {
 		return err

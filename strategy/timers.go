@@ -19,12 +19,19 @@ type timers struct {
 	store    timerStore
 	early    earlyTimers
 	attempt  func(id string) bool // see commits.attempt
-
-	reportLost func(key string, i market.Instrument)
+	lost     lostTimers
+	exec     timersExec
 }
 
-func newTimers(run *runState, deliver func(root, Timer) error, bars *bars, attempt func(string) bool, lost func(string, market.Instrument)) timers {
-	return timers{runState: run, deliver: deliver, bars: bars, attempt: attempt, reportLost: lost}
+// timersExec is what timers needs of exec.
+type timersExec interface {
+	movesStop(t dueTimer) bool
+	isEntering(i market.Instrument) bool
+	reportLostTimer(key string, i market.Instrument)
+}
+
+func newTimers(run *runState, deliver func(root, Timer) error, bars *bars, attempt func(string) bool, exec timersExec) timers {
+	return timers{runState: run, deliver: deliver, bars: bars, attempt: attempt, exec: exec}
 }
 
 type timerKey string
@@ -53,7 +60,7 @@ func (ts *timers) every(key string, d time.Duration) {
 }
 
 func (ts *timers) stop(key string) {
-	if !ts.keepsStored(key) {
+	if !ts.keepsStored(key) && !(ts.repeating() && ts.lost.has(key)) {
 		ts.remove(key)
 	}
 }
@@ -89,7 +96,7 @@ func (ts *timers) advance(t tick) Timer {
 
 // onTick calls OnTimer.
 func (ts *timers) onTick(t tick) error {
-	if _, lost := ts.store.lost[t.key]; lost {
+	if ts.lost.has(t.key) {
 		ts.onLostDue(t.key)
 		return nil
 	}

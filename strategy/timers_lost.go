@@ -1,6 +1,7 @@
 package strategy
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -15,35 +16,111 @@ import (
 // pages for the positions that are left from before the restart.
 
 const (
+	// lostTimerKeys is followed by a timer's key. An earlier release keeps these entries unread.
+	lostTimerKeys = "lost/"
 	// endedTimerLost is the TargetStatus.Reason of that report.
 	endedTimerLost = "timer_lost"
 	// lostTimerWait is how long the strategy has, in an open market, to set a lost timer again.
 	lostTimerWait = 30 * time.Second
 )
 
-// lose drops the inherited timer with the given key.
-func (ts *timers) lose(key string, t *storedTimer) {
+// lostTimers holds the dropped timers that the strategy has neither set again nor stopped.
+type lostTimers struct {
+	of      map[string]*lostTimer
+	changed map[string]bool // since the last commit
+}
+
+type lostTimer struct {
+	due      market.Timestamp
+	since    market.Timestamp    // of the loss; 0 while the start may yet set it again
+	entering []market.Instrument // where an entry was under way then
+}
+
+// concerns reports whether t may have been the exit of p.
+func (t *lostTimer) concerns(i market.Instrument, p Position) bool {
+	return p.Qty != 0 && (p.Opened <= t.since || slices.Contains(t.entering, i))
+}
+
+func (l *lostTimers) has(key string) bool { return l.of[key] != nil }
+
+func (l *lostTimers) add(key string, due market.Timestamp) {
+	l.of[key] = &lostTimer{due: due}
+	l.changed[key] = true
+}
+
+func (l *lostTimers) remove(key string) {
+	if l.has(key) {
+		delete(l.of, key)
+		l.changed[key] = true
+	}
+}
+
+// load reads the timers that earlier runs have lost.
+func (l *lostTimers) load(run *runState) {
+	l.of = map[string]*lostTimer{}
+	l.changed = map[string]bool{}
+	for _, e := range run.stored.Under(lostTimerKeys) {
+		if t, ok := decodeEntry(run, e, (*coder).lostTimer); ok {
+			l.of[e.Key[len(lostTimerKeys):]] = &t
+		}
+	}
+}
+
+// save appends the entries that have changed.
+func (l *lostTimers) save(changes []commit.Entry) []commit.Entry {
+	if len(l.changed) == 0 {
+		return changes
+	}
+	for _, key := range slices.Sorted(maps.Keys(l.changed)) {
+		entry := commit.Entry{Key: lostTimerKeys + key}
+		if t := l.of[key]; t != nil {
+			entry = encodeEntry(entry.Key, t, (*coder).lostTimer)
+		}
+		changes = append(changes, entry)
+	}
+	clear(l.changed)
+	return changes
+}
+
+func (c *coder) lostTimer(t *lostTimer) {
+	number(c, &t.due)
+	number(c, &t.since)
+	sequence(c, &t.entering, (*coder).instrument)
+}
+
+// watchLost logs the timers that this start has dropped, and waits for each lost one to be due.
+func (ts *timers) watchLost() {
+	for _, key := range slices.Sorted(maps.Keys(ts.lost.of)) {
+		t := ts.lost.of[key]
+		if t.since == 0 {
+			ts.logDropped(key, t.due)
+			t.since = market.StampOf(ts.now)
+			t.entering = slices.DeleteFunc(slices.Clone(ts.instruments), func(i market.Instrument) bool { return !ts.exec.isEntering(i) })
+		}
+		if ts.ordersByTime() && ts.stored.Get(commit.Lost) == nil { // otherwise its suspension pages
+			ts.awaitLost(key, t.due.Time().Sub(ts.now))
+		} else {
+			ts.lost.remove(key)
+		}
+	}
+}
+
+func (ts *timers) logDropped(key string, due market.Timestamp) {
 	text := "a timer was dropped in the restart, because the strategy has no saved state; embed strategy.Saved to keep it"
 	if ts.savesState {
 		text = "a timer was dropped in the restart, because the strategy's state was not restored"
 	}
-	ts.log.Warn(text, "event", "timer", "key", key, "due", t.due.String())
-	if !ts.ordersByTime() || ts.stored.Get(commit.Lost) != nil { // its suspension pages
-		return
-	}
-	ts.note(key, storedTimer{})
-	ts.store.lost[key] = *t
-	ts.awaitLost(key, t.due.Time().Sub(ts.now))
+	ts.log.Warn(text, "event", "timer", "key", key, "due", due.String())
 }
 
 func (ts *timers) awaitLost(key string, d time.Duration) {
 	ts.self.After(timerKey(key), max(d, lostTimerWait), Message{kind: gotTimer, payload: tick{key: key}})
 }
 
-// onLostDue reports a lost timer that nothing has set again or stopped.
+// onLostDue reports a lost timer, once the strategy has had its time to set it again.
 func (ts *timers) onLostDue(key string) {
 	held := slices.DeleteFunc(slices.Clone(ts.instruments), func(i market.Instrument) bool {
-		return ts.blotter.position(i) == 0 || ts.blotter.fullPosition(i).Opened > ts.startTime()
+		return !ts.lost.of[key].concerns(i, ts.blotter.fullPosition(i))
 	})
 	if len(held) > 0 && !slices.ContainsFunc(held, ts.hasTradedForWait) {
 		ts.awaitLost(key, 0)
@@ -51,7 +128,7 @@ func (ts *timers) onLostDue(key string) {
 	}
 	ts.note(key, storedTimer{})
 	for _, i := range held {
-		ts.reportLost(key, i)
+		ts.exec.reportLostTimer(key, i)
 	}
 }
 

@@ -48,24 +48,29 @@ func (t *storedTimer) follows(r sessionRule) bool {
 type timerStore struct {
 	inherited map[string]storedTimer // at the last commit of an earlier run
 	current   map[string]storedTimer
-	lost      map[string]storedTimer // see timers_lost.go
-	changed   map[string]bool        // since the last commit, or else since the start
-	late      map[string]bool        // plain timers that were overdue at the start
-	firedLate map[string]bool        // timers that have had a late call
-	restored  bool                   // the strategy has the state that its timers expect
-	held      bool                   // see awaitsReset
+	changed   map[string]bool // since the last commit, or else since the start
+	late      map[string]bool // plain timers that were overdue at the start
+	firedLate map[string]bool // timers that have had a late call
+	restored  bool            // the strategy has the state that its timers expect
+	held      bool            // see awaitsReset
 }
 
 // load reads the stored timers, before OnStart.
 func (ts *timers) load(restored bool) {
 	held := ts.stored.Get(commit.Recovered) != nil
 	ts.store = timerStore{
-		inherited: map[string]storedTimer{}, current: map[string]storedTimer{}, lost: map[string]storedTimer{},
+		inherited: map[string]storedTimer{}, current: map[string]storedTimer{},
 		changed: map[string]bool{}, late: map[string]bool{}, firedLate: map[string]bool{}, restored: restored, held: held,
 	}
+	ts.lost.load(ts.runState)
 	for _, e := range ts.stored.Under(commit.Timers) {
-		if t, ok := decodeEntry(ts.runState, e, (*coder).storedTimer); ok {
-			ts.store.inherited[e.Key[len(commit.Timers):]] = t
+		t, ok := decodeEntry(ts.runState, e, (*coder).storedTimer)
+		switch key := e.Key[len(commit.Timers):]; {
+		case !ok:
+		case !ts.savesState && t.period > 0 && !t.session && !t.fromStart && ts.ordersByTime(): // stored only to be reported
+			ts.lost.add(key, t.due)
+		default:
+			ts.store.inherited[key] = t
 		}
 	}
 }
@@ -82,7 +87,7 @@ func (ts *timers) note(key string, t storedTimer) {
 		s.current[key] = t
 	}
 	delete(s.late, key)
-	delete(s.lost, key)
+	ts.lost.remove(key)
 	s.changed[key] = true
 	ts.uncommitted.need(commitSoon)
 }
@@ -109,7 +114,7 @@ func (ts *timers) at(key string, at time.Time) {
 // set only if it was still pending.
 func (ts *timers) setInPast(key string, due market.Timestamp) {
 	switch old := ts.store.inherited[key]; {
-	case ts.repeating() && ts.store.firedLate[key]:
+	case ts.repeating() && (ts.store.firedLate[key] || ts.lost.has(key)):
 	case ts.repeating() && old.due != 0 && !old.session:
 		ts.resumeTick(key, &old)
 	case ts.repeating() && ts.stored.Get(versionKey) != nil && due <= market.StampOf(ts.now):
@@ -127,16 +132,13 @@ func (ts *timers) noteSession(t *sessionTimer, fromStart bool, fired market.Time
 
 // save appends the timers that have changed since the last commit.
 func (ts *timers) save(changes []commit.Entry) []commit.Entry {
+	changes = ts.lost.save(changes)
 	if len(ts.store.changed) == 0 {
 		return changes
 	}
 	for _, key := range slices.Sorted(maps.Keys(ts.store.changed)) {
 		entry := commit.Entry{Key: commit.Timers + key}
-		t, ok := ts.store.lost[key]
-		if !ok {
-			t, ok = ts.store.current[key]
-		}
-		if ok && (ts.savesState || t.session || t.period == 0 || !t.fromStart && ts.ordersByTime()) {
+		if t, ok := ts.store.current[key]; ok && (ts.savesState || t.session || t.period == 0 || !t.fromStart && ts.ordersByTime()) {
 			entry = encodeEntry(entry.Key, &t, (*coder).storedTimer)
 		}
 		changes = append(changes, entry)
@@ -147,7 +149,7 @@ func (ts *timers) save(changes []commit.Entry) []commit.Entry {
 
 // resume sets the inherited timers. One that OnStart has set again keeps its stored time. A repeating
 // timer that OnStart no longer sets is dropped, because new code may have renamed it.
-func (ts *timers) resume(movesStop func(dueTimer) bool) {
+func (ts *timers) resume() {
 	s := &ts.store
 	for _, key := range slices.Sorted(maps.Keys(s.inherited)) {
 		old, now := s.inherited[key], s.current[key]
@@ -159,18 +161,20 @@ func (ts *timers) resume(movesStop func(dueTimer) bool) {
 		case old.due == 0, old.fromStart && (old.session || old.period > 0):
 		case old.session:
 			ts.resumeSession(key, &old)
-		case s.restored:
+		case s.restored, ts.continuesWithoutBars(key, &old):
 			ts.resumeTick(key, &old)
-		case !ts.startup.reducesOnly() || ts.savesState:
-			ts.lose(key, &old)
-		case movesStop(dueTimer{key, old.due}): // the cancelled stop returns, so the bars must not set it again
-			s.firedLate[key] = true
-			ts.lose(key, &old)
-		default: // the bars that would set it again are overdue
-			ts.resumeTick(key, &old)
+		default:
+			ts.lost.add(key, old.due)
 		}
 	}
+	ts.watchLost()
 	ts.scheduleSessions()
+}
+
+// continuesWithoutBars reports whether a timer resumes without saved state, because the bars that would set
+// it again are overdue. That of a stop's move does not: the cancelled stop returns instead.
+func (ts *timers) continuesWithoutBars(key string, t *storedTimer) bool {
+	return ts.startup.reducesOnly() && !ts.savesState && !ts.exec.movesStop(dueTimer{key, t.due})
 }
 
 // pending returns the setting of a timer. Its due time is 0 if there is none.

@@ -49,7 +49,12 @@ func TestLostTimerPagesWhenItIsDue(t *testing.T) {
 		"stopped":          {"plain", after, by(func(c *strategy.Context) { c.Stop("exit") }), "holds 10", nil},
 		"closed":           {"plain", after, by(selling(10)), "holds 0", nil},
 		"a later position": {"plain", after, by(selling(10), buying(5)), "holds 5", nil},
-		"saved state":      {"saved", after, by(), "holds 0", nil},
+		"a later position and restart": {"plain", after, func(r *absentee) {
+			by(selling(10), buying(5))(r)
+			r.Kill(n1)
+			r.resume("holds 5")
+		}, "holds 5", nil},
+		"saved state": {"saved", after, by(), "holds 0", nil},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -67,6 +72,21 @@ func TestLostTimerPagesWhenItIsDue(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestLostTimerPagesForAnEntryThatFillsAfterTheRestart(t *testing.T) {
+	t.Parallel()
+	runAbsentee(t, "plain", []string{n1}, func(r *absentee) {
+		r.begin(func(c *strategy.Context) {
+			c.Buy(stock(0), 10*share, strategy.Limit(98*dollar))
+			c.After("exit", 4*time.Minute)
+		})
+		r.print(2, 15, 100)
+		r.resume("holds 0, gtc buy 10 limit 98")
+		r.print(3, 15, 97)
+		r.at(5, 10)
+		r.expectAlerting("exit SAA -10 timer_lost")
+	})
 }
 
 // The handler has lost the stop's price with its fields.

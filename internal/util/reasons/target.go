@@ -72,7 +72,7 @@ var targetReasons = []Reason{
 		"set the target again if it is still wanted", lostState,
 	},
 	{
-		"timer_lost", "a restart dropped a timer of a strategy without saved state, and that may have been the position's exit",
+		"timer_lost", "a restart without saved state dropped a timer, which may have been the position's exit",
 		"close the position if it should have ended; embed strategy.Saved to keep timers", unreachedTarget,
 	},
 	{
