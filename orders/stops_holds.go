@@ -12,10 +12,10 @@ import (
 //   - The move of a stop. The successor would otherwise place the stop at its previous prices.
 //   - An entry on the other side of a stop. Its fill could hide that of the stop, which the
 //     successor would then place again.
-//   - A stop that takes the place of a saved one, while such an entry is open. The successor can
-//     then tell its fill only from its status, and needs its ID for that.
+//   - An order that takes the place of a saved stop or executes it, while such an entry is open.
+//     The successor can then tell its fill only from its status, and needs its ID for that.
 //
-// Other stops, immediate exits and cancels never wait.
+// Other stops, other immediate exits and cancels never wait.
 
 // heldRequest is a new order or a replace that waits for the saved levels.
 type heldRequest struct {
@@ -50,20 +50,36 @@ func (st *stops) holds(w *pending) bool {
 
 // outdatesLevels reports whether q is of a kind that waits.
 func (st *stops) outdatesLevels(o *order, q *request) bool {
-	isStop, store := o.Type == market.Stop, st.deps.StopLevels
-	reduces := o.worstCase() <= opposing(st.positions[o.exitKey().positionKey], o.Side)
+	isStop := o.Type == market.Stop
 	switch {
 	case q.kind == kindReplace && isStop && (q.stop != o.stopPrice(false) || q.px != o.px):
 		return true
-	case q.kind == kindReplace && (q.qty <= o.qty || reduces && isStop), reduces && immediate(o.TIF):
+	case q.kind == kindReplace && q.qty <= o.qty:
 		return false
-	case reduces && isStop:
-		return store.Lists(o.Instrument, func(l stoplevels.Level) bool { return l.Adding > 0 && st.succeeds(o, &l) })
 	}
-	return store.Lists(o.Instrument, func(l stoplevels.Level) bool { return l.Side != o.Side })
+	newStop, adds := q.kind == kindNew && (isStop || st.executesStop(o)), !st.countsAsClosable(o)
+	return (newStop || adds) && st.deps.StopLevels.Lists(o.Instrument, func(l stoplevels.Level) bool {
+		return adds && l.Side != o.Side || newStop && l.Adding > 0 && st.succeeds(o, &l)
+	})
 }
 
-// succeeds reports whether the stop o may be in place of l, which names no order that stays open.
+// countsAsClosable reports whether o is a stop or an immediate exit within its strategy's position, for which
+// the saved levels already allow; see openOrClosable.
+func (st *stops) countsAsClosable(o *order) bool {
+	k, qty := o.exitKey(), o.worstCase()
+	room := opposing(st.positions[k.positionKey], k.side)
+	if qty > room || !immediate(o.TIF) {
+		return qty <= room && o.Type == market.Stop
+	}
+	for _, other := range st.machine.sweep() {
+		if other != o && other.exitKey() == k && immediate(other.TIF) && !other.abandoned() {
+			qty = sumQty(qty, other.worstCase())
+		}
+	}
+	return qty <= room
+}
+
+// succeeds reports whether o may be in place of l, which names no order that stays open.
 func (st *stops) succeeds(o *order, l *stoplevels.Level) bool {
 	named := st.machine.byID(l.Order)
 	return l.Strategy == o.Strategy && l.Side == o.Side && (named == nil || named.closing || named.leaves() == 0 && !named.waits())

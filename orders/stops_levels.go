@@ -144,7 +144,7 @@ func (st *stops) guardSavedLevels(positions map[positionKey]market.Qty, verified
 	return true
 }
 
-// savedOrderAsks is how often the status of a saved order is requested within Deps.AnswerAfter.
+// savedOrderAsks is how often at most the status of a saved order is requested within Deps.AnswerAfter.
 const savedOrderAsks = 3
 
 // savedOrder is the status request for the order of a saved level.
@@ -211,10 +211,11 @@ func (st *stops) onSavedOrder(in Inbound) bool {
 		return false
 	}
 	q := st.savedOrders[a.id]
+	failed := a.kind == garbled || a.kind == noAnswer && !a.notFound
 	switch {
-	case q.asks == 0, q.answered && (a.kind == garbled || st.machine.byID(a.id) != nil):
+	case q.asks == 0, q.answered && a.kind == garbled, (q.answered || failed) && st.machine.byID(a.id) != nil:
 		return false
-	case a.kind == garbled, a.kind == noAnswer && !a.notFound: // the request is repeated
+	case failed: // the request is repeated
 	case !q.answered:
 		st.savedOrders[a.id] = savedOrder{asks: q.asks, answered: true, found: a.kind == found, cum: a.report.Cum}
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/risk/risktest"
 )
 
 // stopBench returns a bench whose strategy holds 10 with a stop at 45, and that stop.
@@ -86,6 +87,44 @@ func TestMoveOfAStopAndEntryWaitForTheRaftLog(t *testing.T) {
 		if len(b.wire.placed) != 2 {
 			t.Errorf("the stale entry has left: %+v", b.wire.placed)
 		}
+	}
+}
+
+// The bid could hide the fill of the new stop, which therefore waits until the Raft log has its ID.
+func TestStopThatLapsesWhileItWaitsForTheRaftLogIsRetried(t *testing.T) {
+	log, quorum := records.NewMemory(), true
+	b, stop := stopBench(t, func(p *orders.Deps) {
+		p.StopLevels = &stoplevels.Store{Records: log, Needed: func() bool { return true }, Propose: func(r records.Record, _ func(error)) {
+			if quorum {
+				_, _ = log.Set(t.Context(), r.Key, r.Value, r.Revision) // a write that fails is repeated
+			}
+		}}
+	})
+	pass := func(d time.Duration) {
+		for range d / (100 * time.Millisecond) {
+			b.risk.Pass(100 * time.Millisecond)
+			b.quotes[acme] = risktest.Live(50*dollar, b.risk.Now.Mono)
+			b.handle(orders.Tick{})
+			b.commit()
+		}
+	}
+	b.place(3)
+	pass(200 * time.Millisecond)
+	b.hear(stopReport(b.wire.placed[2], orders.ExecNew, orders.StatusNew))
+	quorum = false
+	b.handle(orders.CancelOrder{ID: stop.ID})
+	b.hear(stopReport(stop, orders.ExecCanceled, orders.StatusCanceled))
+	in := intent(4)
+	in.Side, in.Type, in.TIF, in.Price, in.StopPrice = market.Sell, market.Stop, market.GTC, 0, 46*dollar
+	b.handle(orders.Place{Intent: in})
+	pass(1500 * time.Millisecond)
+	if got := b.wire.placed[3:]; len(got) != 0 {
+		t.Fatalf("%+v left without a quorum", got)
+	}
+	quorum = true
+	pass(1500 * time.Millisecond)
+	if got := b.wire.placed[3:]; len(got) != 1 || got[0].StopPrice != 46*dollar {
+		t.Errorf("the further orders are %+v, want one stop at 46; the last event is %+v", got, b.last())
 	}
 }
 

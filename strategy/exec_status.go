@@ -2,6 +2,7 @@ package strategy
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	"github.com/failshut/failshut/market"
@@ -176,10 +177,16 @@ func (x *exec) alert(a *goalState, t TargetStatus) {
 	}
 }
 
-// isEntering reports whether an order or a target may open a position in i.
+// isEntering reports whether an order or a target may open a position in i, or reverse it.
 func (x *exec) isEntering(i market.Instrument) bool {
-	a := x.goalsOf(i)[0]
-	return x.blotter.position(i) == 0 && (len(x.working(i)) > 0 || a != nil && a.target().active)
+	held := x.blotter.position(i)
+	opens := func(qty market.Qty) bool { return qty != 0 && (held == 0 || sideOf(qty) != sideOf(held)) }
+	if a := x.goalsOf(i)[0]; a != nil && a.target().active {
+		if opens(a.target().qty) || opens(market.Qty(cmp.Compare(a.target().weight, 0))) {
+			return true
+		}
+	}
+	return slices.ContainsFunc(x.working(i), func(w Working) bool { return opens(held + w.Leaves*market.Qty(w.Side.Sign())) })
 }
 
 // reportLostTimer reports the position in i as an unreached exit, unless it is being closed.

@@ -16,8 +16,6 @@ import (
 // pages for the positions that are left from before the restart.
 
 const (
-	// lostTimerKeys is followed by a timer's key. An earlier release keeps these entries unread.
-	lostTimerKeys = "lost/"
 	// endedTimerLost is the TargetStatus.Reason of that report.
 	endedTimerLost = "timer_lost"
 	// lostTimerWait is how long the strategy has, in an open market, to set a lost timer again.
@@ -33,12 +31,13 @@ type lostTimers struct {
 type lostTimer struct {
 	due      market.Timestamp
 	since    market.Timestamp    // of the loss; 0 while the start may yet set it again
+	held     []market.Instrument // where the strategy had a position then
 	entering []market.Instrument // where an entry was under way then
 }
 
 // concerns reports whether t may have been the exit of p.
 func (t *lostTimer) concerns(i market.Instrument, p Position) bool {
-	return p.Qty != 0 && (p.Opened <= t.since || slices.Contains(t.entering, i))
+	return p.Qty != 0 && (p.Opened <= t.since && slices.Contains(t.held, i) || slices.Contains(t.entering, i))
 }
 
 func (l *lostTimers) has(key string) bool { return l.of[key] != nil }
@@ -59,9 +58,12 @@ func (l *lostTimers) remove(key string) {
 func (l *lostTimers) load(run *runState) {
 	l.of = map[string]*lostTimer{}
 	l.changed = map[string]bool{}
-	for _, e := range run.stored.Under(lostTimerKeys) {
+	for _, e := range run.stored.Under(commit.LostTimers) {
+		key := e.Key[len(commit.LostTimers):]
 		if t, ok := decodeEntry(run, e, (*coder).lostTimer); ok {
-			l.of[e.Key[len(lostTimerKeys):]] = &t
+			l.of[key] = &t
+		} else {
+			l.changed[key] = true
 		}
 	}
 }
@@ -72,7 +74,7 @@ func (l *lostTimers) save(changes []commit.Entry) []commit.Entry {
 		return changes
 	}
 	for _, key := range slices.Sorted(maps.Keys(l.changed)) {
-		entry := commit.Entry{Key: lostTimerKeys + key}
+		entry := commit.Entry{Key: commit.LostTimers + key}
 		if t := l.of[key]; t != nil {
 			entry = encodeEntry(entry.Key, t, (*coder).lostTimer)
 		}
@@ -85,6 +87,7 @@ func (l *lostTimers) save(changes []commit.Entry) []commit.Entry {
 func (c *coder) lostTimer(t *lostTimer) {
 	number(c, &t.due)
 	number(c, &t.since)
+	sequence(c, &t.held, (*coder).instrument)
 	sequence(c, &t.entering, (*coder).instrument)
 }
 
@@ -94,13 +97,24 @@ func (ts *timers) watchLost() {
 		t := ts.lost.of[key]
 		if t.since == 0 {
 			ts.logDropped(key, t.due)
-			t.since = market.StampOf(ts.now)
-			t.entering = slices.DeleteFunc(slices.Clone(ts.instruments), func(i market.Instrument) bool { return !ts.exec.isEntering(i) })
+			ts.noteExposure(t)
 		}
 		if ts.ordersByTime() && ts.stored.Get(commit.Lost) == nil { // otherwise its suspension pages
 			ts.awaitLost(key, t.due.Time().Sub(ts.now))
 		} else {
 			ts.lost.remove(key)
+		}
+	}
+}
+
+// noteExposure records the positions that t may have been meant for.
+func (ts *timers) noteExposure(t *lostTimer) {
+	t.since = market.StampOf(ts.now)
+	for _, i := range ts.instruments {
+		if ts.exec.isEntering(i) {
+			t.entering = append(t.entering, i)
+		} else if ts.blotter.position(i) != 0 {
+			t.held = append(t.held, i)
 		}
 	}
 }

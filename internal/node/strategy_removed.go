@@ -106,7 +106,7 @@ func newShellLog(run *runLog, user *emptyStrategy) shellLog {
 
 func isUsersEntry(e commit.Entry) bool {
 	return e.Key == commit.State || e.Key == commit.Behind ||
-		strings.HasPrefix(e.Key, commit.Timers) || strings.HasPrefix(e.Key, commit.Bars)
+		commit.IsTimer(e.Key) || strings.HasPrefix(e.Key, commit.Bars)
 }
 
 func (l shellLog) filter(changes []commit.Entry) []commit.Entry {

@@ -130,7 +130,7 @@ func setOf(entries []commit.Entry) set {
 // state stays, so that it is set aside.
 func (s set) forgetProgress() {
 	maps.DeleteFunc(s, func(key string, _ []byte) bool {
-		return key == commit.Targets || strings.HasPrefix(key, commit.Timers) || strings.HasPrefix(key, commit.Bars)
+		return key == commit.Targets || commit.IsTimer(key) || strings.HasPrefix(key, commit.Bars)
 	})
 }
 

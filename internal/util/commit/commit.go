@@ -22,6 +22,9 @@ const (
 
 	// ExitKeys is followed by the idempotency key of an exit. An earlier release keeps these entries unread.
 	ExitKeys = "once/"
+	// LostTimers is followed by the key of a timer that a restart has dropped. An earlier release keeps
+	// these entries unread.
+	LostTimers = "lost/"
 	// BarLogs is followed by a bar length and a slash.
 	BarLogs = Bars + "log/"
 	// BarCursor tells which of the stored bars State reflects.
@@ -31,6 +34,11 @@ const (
 	// Lost is never stored either. The node adds it if a suspended strategy runs without that state.
 	Lost = Node + "lost"
 )
+
+// IsTimer reports whether key is that of a pending or lost timer.
+func IsTimer(key string) bool {
+	return strings.HasPrefix(key, Timers) || strings.HasPrefix(key, LostTimers)
+}
 
 // BadBars begins the reason for a suspension if indicators lack bars or mix prices from both sides of a
 // split. It applies only on a live venue, and there also to a strategy without a position.
