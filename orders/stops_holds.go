@@ -36,7 +36,7 @@ func (st *stops) holds(w *pending) bool {
 		return false
 	}
 	follows := slices.ContainsFunc(st.held, func(h heldRequest) bool { return h.order == o })
-	if !follows && !(store.Needed() && st.outdatesLevels(o, q)) {
+	if !follows && (!store.Needed() || !st.outdatesLevels(o, q)) {
 		return false
 	}
 	st.saveLevels(true)
@@ -63,8 +63,8 @@ func (st *stops) outdatesLevels(o *order, q *request) bool {
 	})
 }
 
-// countsAsClosable reports whether o is a stop or an immediate exit within its strategy's position, for which
-// the saved levels already allow; see openOrClosable.
+// countsAsClosable reports whether o is a stop or an immediate exit within its strategy's position,
+// for which the saved levels already allow; see openOrClosable.
 func (st *stops) countsAsClosable(o *order) bool {
 	k, qty := o.exitKey(), o.worstCase()
 	room := opposing(st.positions[k.positionKey], k.side)

@@ -78,8 +78,9 @@ func (st *stops) saveLevels(urgent bool) {
 	st.levelsUnsaved = st.deps.StopLevels.Save(levels, urgent, st.now.Mono)
 }
 
-// openOrClosable returns how much the account can trade on each side before its levels are saved again.
-// Stops and immediate exits do not wait for that, so they count with at least their strategy's position.
+// openOrClosable returns how much the account can trade on each side before its levels are saved
+// again. Stops and immediate exits do not wait for that, so they count with at least their
+// strategy's position.
 func (st *stops) openOrClosable() map[exitKey]market.Qty {
 	total, exits := map[exitKey]market.Qty{}, map[exitKey]market.Qty{}
 	add := func(k exitKey, qty market.Qty) {
@@ -144,7 +145,8 @@ func (st *stops) guardSavedLevels(positions map[positionKey]market.Qty, verified
 	return true
 }
 
-// savedOrderAsks is how often at most the status of a saved order is requested within Deps.AnswerAfter.
+// savedOrderAsks is how often at most the status of a saved order is requested within
+// Deps.AnswerAfter.
 const savedOrderAsks = 3
 
 // savedOrder is the status request for the order of a saved level.
@@ -156,9 +158,10 @@ type savedOrder struct {
 	cum      market.Qty
 }
 
-// deductFills takes the fills of their orders out of levels, and returns by how much more the positions in
-// net may have shrunk. An order on the other side can hide the fill of a stop, so the venue is asked about the
-// stop. Without its status, all of Level.Adding counts as filled. known is false while a reply is due.
+// deductFills takes the fills of their orders out of levels, and returns by how much more the
+// positions in net may have shrunk. An order on the other side can hide the fill of a stop, so the
+// venue is asked about the stop. Without its status, all of Level.Adding counts as filled. known is
+// false while a reply is due.
 func (st *stops) deductFills(levels []stoplevels.Level, net map[market.Instrument]market.Qty) (shrunk map[exitKey]market.Qty, known bool) {
 	shrunk, known = map[exitKey]market.Qty{}, true
 	for _, l := range levels {
@@ -185,7 +188,8 @@ func (st *stops) deductFills(levels []stoplevels.Level, net map[market.Instrumen
 	return shrunk, known
 }
 
-// awaitsSavedOrder requests the status of the order of l if that is due, and reports whether to wait for it.
+// awaitsSavedOrder requests the status of the order of l if that is due, and reports whether to
+// wait for it.
 func (st *stops) awaitsSavedOrder(l *stoplevels.Level) bool {
 	q, limit := st.savedOrders[l.Order], int64(st.deps.AnswerAfter)
 	if q.asks == 0 {

@@ -197,7 +197,9 @@ func (x *exec) reportLostTimer(key string, i market.Instrument) {
 	}
 	x.log.Warn("a timer that the restart has dropped is due, so the position may have missed its exit",
 		"event", "timer", "key", key, "instrument", i.String(), "position", held.String(), "reason", endedTimerLost)
-	x.publish(TargetStatus{Instrument: i, State: TargetUnreached, Remainder: -held, Reason: endedTimerLost, Since: x.now, Exit: true})
+	t := TargetStatus{Instrument: i, State: TargetUnreached, Remainder: -held, Reason: endedTimerLost, Since: x.now, Exit: true, Unbalanced: true}
+	x.late.unbalanced.add(x.runState, &t)
+	x.publish(t)
 	if a != nil && a.reports != nil && a.reports.shown.State != 0 {
 		x.publish(a.reports.shown) // it still waits
 	}

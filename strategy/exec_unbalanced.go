@@ -10,11 +10,13 @@ import (
 // unbalancedKey holds the shortfalls. Like an entry under openingKeys, an earlier release logs and deletes it.
 const unbalancedKey = commit.Targets + "unbalanced"
 
-// shortfall is an entry that a late Rebalance has left out, while its exits went ahead.
+// shortfall is an entry that a late Rebalance has left out, while its exits went ahead, or a
+// position whose exit may have been lost with a timer.
 type shortfall struct {
 	qty       market.Qty // the position that was asked for
 	remainder market.Qty // 0 if the weight was never sized
 	since     market.Timestamp
+	lostTimer bool
 }
 
 // reachedBy reports whether other orders have made up for s.
@@ -36,7 +38,7 @@ func (u *unbalanced) add(run *runState, t *TargetStatus) {
 	if u.of == nil {
 		u.of = map[market.Instrument]shortfall{}
 	}
-	u.of[t.Instrument] = shortfall{t.Qty, t.Remainder, market.StampOf(t.Since)}
+	u.of[t.Instrument] = shortfall{t.Qty, t.Remainder, market.StampOf(t.Since), t.Reason == endedTimerLost}
 	u.changed = true
 	run.uncommitted.need(commitAfterOrders)
 }
@@ -60,9 +62,13 @@ func (u *unbalanced) onFill(run *runState, i market.Instrument) {
 
 func (u *unbalanced) publish(run *runState, i market.Instrument, state TargetState) {
 	if f, s := run.cfg.Events.Target, u.of[i]; f != nil {
+		reason := endedLate
+		if s.lostTimer {
+			reason = endedTimerLost
+		}
 		f(run.cfg.Name, TargetStatus{
-			Instrument: i, State: state, Qty: s.qty, Remainder: s.qty - run.blotter.position(i), Reason: endedLate,
-			Since: s.since.Time(), Hedge: true, Unbalanced: true,
+			Instrument: i, State: state, Qty: s.qty, Remainder: s.qty - run.blotter.position(i), Reason: reason,
+			Since: s.since.Time(), Exit: s.lostTimer, Hedge: !s.lostTimer, Unbalanced: true,
 		})
 	}
 }
@@ -99,5 +105,6 @@ func (c *coder) shortfalls(all *map[market.Instrument]shortfall) {
 		number(c, &s.qty)
 		number(c, &s.remainder)
 		number(c, &s.since)
+		c.Bool(&s.lostTimer)
 	})
 }

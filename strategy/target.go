@@ -222,7 +222,8 @@ type TargetStatus struct {
 	Deadline   time.Time  // zero if it has none at present
 	Exit       bool       // its next order reduces the position
 	Hedge      bool       // it was set in OnFill, or is a late purchase of a Rebalance whose sales go ahead
-	// Unbalanced marks such a purchase in a run that commits its state. It is reported as TargetUnreached,
-	// again at each start, and as TargetEnded once its position is reached or has another target.
+	// Unbalanced marks such a purchase in a run that commits its state, and a position whose exit
+	// may have been lost with a timer. It is reported as TargetUnreached, again at each start, and
+	// as TargetEnded once its position is reached or has another target.
 	Unbalanced bool `json:",omitzero" shape:"-"`
 }

@@ -60,7 +60,7 @@ func (ts *timers) every(key string, d time.Duration) {
 }
 
 func (ts *timers) stop(key string) {
-	if !ts.keepsStored(key) && !(ts.repeating() && ts.lost.has(key)) {
+	if !ts.keepsStored(key) && (!ts.repeating() || !ts.lost.has(key)) {
 		ts.remove(key)
 	}
 }

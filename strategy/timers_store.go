@@ -171,8 +171,9 @@ func (ts *timers) resume() {
 	ts.scheduleSessions()
 }
 
-// continuesWithoutBars reports whether a timer resumes without saved state, because the bars that would set
-// it again are overdue. That of a stop's move does not: the cancelled stop returns instead.
+// continuesWithoutBars reports whether a timer resumes without saved state, because the bars that
+// would set it again are overdue. That of a stop's move does not: the cancelled stop returns
+// instead.
 func (ts *timers) continuesWithoutBars(key string, t *storedTimer) bool {
 	return ts.startup.reducesOnly() && !ts.savesState && !ts.exec.movesStop(dueTimer{key, t.due})
 }

@@ -165,7 +165,7 @@ func (x leftover) describe(in *Account) string {
 	if !x.managed && slices.Contains(loadable, x.strategy) {
 		state += " until this node restarts"
 	}
-	return fmt.Sprintf("%s, which holds %s; %s; close it with `failshut flatten --scope %s --reason TEXT`, or %s",
+	return fmt.Sprintf("%s, which holds %s; %s; close it with `failshut flatten --scope %s --reason TEXT`, which stops the strategy, or %s",
 		cause, held, state, flatten.ScopeOf(a, x.strategy, x.Instrument), remedy)
 }
 

@@ -169,9 +169,9 @@ func (r *recall) collect(from market.Account, reply orders.Recalled) (outdated [
 	return outdated
 }
 
-// mayExitOnMissedBars reports whether the strategy has a position and stored bars. It then needs its
-// spent keys, because the order manager never sees the key of such an exit. They are not requested
-// otherwise, since that reads every retained order.
+// mayExitOnMissedBars reports whether the strategy has a position and stored bars. It then needs
+// its spent keys, because the order manager never sees the key of such an exit. They are not
+// requested otherwise, since that reads every retained order.
 func mayExitOnMissedBars(reply *orders.Recalled) bool {
 	holds := slices.ContainsFunc(reply.Positions, func(p orders.Position) bool { return p.Qty != 0 })
 	return holds && len(reply.Committed.Entries.Under(commit.Bars)) > 0

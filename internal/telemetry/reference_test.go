@@ -66,7 +66,7 @@ page in ~docs/operations~. After a problem's first minute, they change at most o
 | ~removed~ | position | 0 |
 | ~exit_rejected~, ~entry_rejected~ | position | time from the first rejection to the latest; 0 before the third |
 | ~exit_waiting~ | position | time for which the exit has been blocked in an open market |
-| ~exit_unreached~, ~hedge_unreached~, ~entry_unreached~ | position | time since the end, up to 15 minutes unless a late rebalance is still unbalanced |
+| ~exit_unreached~, ~hedge_unreached~, ~entry_unreached~ | position | time since the end, up to 15 minutes except for a late rebalance or a lost timer |
 | ~wrong_account~ | account | time since the node found the difference |
 | ~key_refused~, ~banned~, ~connection_limit~ | account or feed | time since the venue first said so |
 | ~session_lost~, ~feed_lost~ | account, feed | time without a connection |

@@ -75,8 +75,8 @@ func adjustmentRefused(r control.AdjustRequest, why orders.Reason) error {
 			"this trade; retry once it has logged on and done so, if failshut positions still lacks the trade", r.Account)
 	case orders.ReasonUnknown:
 		return control.Precondition("UNKNOWN_ORDERS", "%s has an UNKNOWN order on that side, whose fill would count twice if it is this trade. "+
-			"List it with failshut orders --unknown, and record its outcome with failshut orders resolve; "+
-			"retry if failshut positions still lacks the trade", r.Symbol)
+			"List it with failshut orders --unknown, and record its state with failshut orders resolve; "+
+			"retry if failshut positions still lacks the trade (see docs/operations/position-mismatch.md)", r.Symbol)
 	case orders.ReasonJournal:
 		return control.Precondition("JOURNAL", "cannot record position adjustment %q: the journal is not writable", r.ID)
 	default:

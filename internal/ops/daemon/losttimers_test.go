@@ -74,6 +74,36 @@ func TestLostTimerPagesWhenItIsDue(t *testing.T) {
 	}
 }
 
+func TestPageForALostTimerLastsUntilItsCauseEnds(t *testing.T) {
+	for name, end := range map[string]func(*absentee){
+		"sale":    func(r *absentee) { r.do(selling(10)) },
+		"flatten": func(r *absentee) { r.flatten() },
+		"stop and start": func(r *absentee) {
+			r.stopStrategy("absentee")
+			r.startStrategy("absentee")
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			runAbsentee(t, "plain", []string{n1}, func(r *absentee) {
+				r.begin(buying(10), func(c *strategy.Context) { c.After("exit", time.Minute) })
+				r.resume("holds 10")
+				r.at(18, 0)
+				r.Kill(n1)
+				r.resume("holds 10")
+				r.expectAlerting("exit SAA -10 timer_lost")
+				end(r)
+				r.Pass(5 * time.Second)
+				r.expectAlerting()
+				r.Kill(n1)
+				r.start()
+				r.Pass(time.Minute)
+				r.expectAlerting()
+			})
+		})
+	}
+}
+
 func TestLostTimerPagesForAnEntryThatFillsAfterTheRestart(t *testing.T) {
 	t.Parallel()
 	runAbsentee(t, "plain", []string{n1}, func(r *absentee) {

@@ -18,6 +18,7 @@ const (
 	exitWaits = 5 * time.Minute
 
 	alertOverloaded = "FailshutStrategyOverloaded"
+	alertExit       = "FailshutExitUnreached"
 	alertHedge      = "FailshutHedgeUnreached"
 
 	// alertStays is the kind of violation that more time can end.
@@ -176,7 +177,7 @@ func (j *judge) checkHealed() {
 		}
 	}
 	stale := slices.DeleteFunc(last.stale(), func(name string) bool {
-		return name == alertHedge && slices.ContainsFunc(j.symbols(), j.staysUnbalanced)
+		return name == alertHedge && slices.ContainsFunc(j.symbols(), j.staysUnbalanced) || name == alertExit && j.holdsAfterLostTimers()
 	})
 	if len(stale) > 0 && len(last.Unknown) == 0 {
 		j.fail(alertStays, j.End, noSymbol, "%s", strings.Join(stale, ", "))
@@ -186,6 +187,28 @@ func (j *judge) checkHealed() {
 			j.fail("retries go on", j.End, symbol, "%d orders failed in the last %v", n, dueWithin)
 		}
 	}
+}
+
+// holdsAfterLostTimers reports whether each page for an unreached exit is about a lost timer, and
+// still has its cause: a program whose handlers set timers has restarted without saved state, and
+// the venue has held the position ever since.
+func (j *judge) holdsAfterLostTimers() bool {
+	return !slices.ContainsFunc(j.view(j.End).Alerts, func(a slo.Alert) bool {
+		return a.Name == alertExit && !slices.ContainsFunc(j.Programs, func(p Program) bool {
+			setsTimers := slices.ContainsFunc(p.Rules, func(r Rule) bool { return r.On == OnHoldTimer || r.Do == MoveStopsLater })
+			return setsTimers && strings.Contains(a.Summary, "dropped a timer") && j.holdsSinceFreshStart(p, a.Labels["instrument"])
+		})
+	})
+}
+
+func (j *judge) holdsSinceFreshStart(p Program, instrument string) bool {
+	first := slices.IndexFunc(j.Starts, func(s start) bool { return s.Strategy == p.Name })
+	return slices.ContainsFunc(j.Starts[first+1:], func(s start) bool {
+		return s.Strategy == p.Name && !s.Restored && slices.ContainsFunc(p.Symbols, func(symbol int) bool {
+			b := &j.Books[symbol]
+			return strings.HasPrefix(instrument, string(b.Symbol)) && b.holds(j.End) && b.holdsFromBefore(s.At+dueWithin, j.End)
+		})
+	})
 }
 
 // staysUnbalanced reports whether the purchase of a Rebalance has lapsed as late, and no later target has

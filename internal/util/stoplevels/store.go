@@ -122,7 +122,8 @@ func (s *Store) Save(levels []Level, urgent bool, now int64) (waiting bool) {
 
 func (p *shard) waits() bool { return p.stored < p.urgent && !p.refused.Load() }
 
-// Lists reports whether a successor could load a level in i that matches, now or after a pending write.
+// Lists reports whether a successor could load a level in i that matches, now or after a pending
+// write.
 func (s *Store) Lists(i market.Instrument, matches func(Level) bool) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -237,7 +237,8 @@ func TestStopWithoutAStatusThatAnEntryCouldHidePages(t *testing.T) {
 	}
 }
 
-// An exit does not wait for the Raft log. The stop of the other strategy has filled, so both are flat.
+// An exit does not wait for the Raft log. The stop of the other strategy has filled, so both are
+// flat.
 func TestExitThatTheRaftLogLacksHidesNoStopFill(t *testing.T) {
 	r := newStopsRig(t, setup{standbys: 2, cancelOnDisconnect: true}, twoStocks)
 	r.outdateCopies()
