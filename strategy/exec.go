@@ -172,6 +172,7 @@ func (x *exec) applyEvent(e *orders.Event) (fill *Fill, ended, replaced bool) {
 	}
 	fill, ended = x.blotter.apply(e)
 	x.exitKeys.onOrder(e)
+	x.late.unbalanced.onPosition(x.runState, e.Instrument)
 	ended = x.trackKey(e) || ended
 	ended = x.blotter.trackAbandoned(e) || ended
 	if ended {

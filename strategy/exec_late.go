@@ -368,7 +368,6 @@ func (x *exec) noteFill(e *orders.Event) {
 		return
 	}
 	i := e.Instrument
-	x.late.unbalanced.onFill(x.runState, i)
 	fills := x.late.fills.Of(i)
 	target := x.goalsOf(i)[0]
 	ofTarget := target != nil && target.order.cause == e.Cause

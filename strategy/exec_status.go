@@ -179,7 +179,7 @@ func (x *exec) alert(a *goalState, t TargetStatus) {
 
 // isEntering reports whether an order or a target may open a position in i, or reverse it.
 func (x *exec) isEntering(i market.Instrument) bool {
-	held := x.blotter.position(i)
+	held := x.withoutDust(x.blotter.fullPosition(i)).Qty
 	opens := func(qty market.Qty) bool { return qty != 0 && (held == 0 || sideOf(qty) != sideOf(held)) }
 	if a := x.goalsOf(i)[0]; a != nil && a.target().active {
 		if opens(a.target().qty) || opens(market.Qty(cmp.Compare(a.target().weight, 0))) {
@@ -200,9 +200,6 @@ func (x *exec) reportLostTimer(key string, i market.Instrument) {
 	t := TargetStatus{Instrument: i, State: TargetUnreached, Remainder: -held, Reason: endedTimerLost, Since: x.now, Exit: true, Unbalanced: true}
 	x.late.unbalanced.add(x.runState, &t)
 	x.publish(t)
-	if a != nil && a.reports != nil && a.reports.shown.State != 0 {
-		x.publish(a.reports.shown) // it still waits
-	}
 }
 
 // reportUnreached passes the targets that are still under way, or that failed, to Events.Unreached.

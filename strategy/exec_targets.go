@@ -119,7 +119,7 @@ func (x *exec) target(i market.Instrument, qty market.Qty, o *targetOptions) {
 	}
 	g.met = false
 	if x.late.unbalanced.any() {
-		x.late.unbalanced.end(x.runState, i)
+		x.late.unbalanced.onTarget(x.runState, i)
 	}
 	a := g.goalSet[0]
 	if a == nil {

@@ -19,13 +19,17 @@ type shortfall struct {
 	lostTimer bool
 }
 
-// reachedBy reports whether other orders have made up for s.
-func (s shortfall) reachedBy(position market.Qty) bool {
+// reachedIn reports whether other orders have made up for s.
+func (s shortfall) reachedIn(run *runState, i market.Instrument) bool {
+	position := run.withoutDust(run.blotter.fullPosition(i)).Qty
+	if !s.lostTimer {
+		position = run.blotter.position(i)
+	}
 	return s.remainder > 0 && position >= s.qty || s.remainder < 0 && position <= s.qty
 }
 
-// unbalanced keeps and reports each shortfall until its position is reached or gets another target. It sends
-// no orders.
+// unbalanced keeps and reports each shortfall until its position is reached; see also onTarget. It
+// sends no orders.
 type unbalanced struct {
 	of      map[market.Instrument]shortfall
 	changed bool // since the last commit
@@ -53,9 +57,16 @@ func (u *unbalanced) end(run *runState, i market.Instrument) {
 	}
 }
 
-// onFill follows a change of the position in i.
-func (u *unbalanced) onFill(run *runState, i market.Instrument) {
-	if u.any() && u.of[i].reachedBy(run.blotter.position(i)) {
+// onTarget follows a target in i. That takes the place of a purchase, but may not close a position.
+func (u *unbalanced) onTarget(run *runState, i market.Instrument) {
+	if !u.of[i].lostTimer {
+		u.end(run, i)
+	}
+}
+
+// onPosition follows a possible change of the position in i.
+func (u *unbalanced) onPosition(run *runState, i market.Instrument) {
+	if s, ok := u.of[i]; ok && s.reachedIn(run, i) {
 		u.end(run, i)
 	}
 }
@@ -79,7 +90,7 @@ func (u *unbalanced) load(run *runState) {
 	u.of, u.changed = decodeEntry(run, entry, (*coder).shortfalls)
 	maps.DeleteFunc(u.of, func(i market.Instrument, s shortfall) bool {
 		_, mine := run.places[i]
-		return !mine || s.reachedBy(run.blotter.position(i)) || run.endedByOperator(i, s.since)
+		return !mine || s.reachedIn(run, i) || run.endedByOperator(i, s.since)
 	})
 	for _, i := range run.instruments {
 		if _, ok := u.of[i]; ok {

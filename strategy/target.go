@@ -224,6 +224,6 @@ type TargetStatus struct {
 	Hedge      bool       // it was set in OnFill, or is a late purchase of a Rebalance whose sales go ahead
 	// Unbalanced marks such a purchase in a run that commits its state, and a position whose exit
 	// may have been lost with a timer. It is reported as TargetUnreached, again at each start, and
-	// as TargetEnded once its position is reached or has another target.
+	// as TargetEnded once its position is reached. Another target also ends it for a purchase.
 	Unbalanced bool `json:",omitzero" shape:"-"`
 }

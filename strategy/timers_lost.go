@@ -113,7 +113,7 @@ func (ts *timers) noteExposure(t *lostTimer) {
 	for _, i := range ts.instruments {
 		if ts.exec.isEntering(i) {
 			t.entering = append(t.entering, i)
-		} else if ts.blotter.position(i) != 0 {
+		} else if ts.withoutDust(ts.blotter.fullPosition(i)).Qty != 0 {
 			t.held = append(t.held, i)
 		}
 	}
@@ -134,7 +134,7 @@ func (ts *timers) awaitLost(key string, d time.Duration) {
 // onLostDue reports a lost timer, once the strategy has had its time to set it again.
 func (ts *timers) onLostDue(key string) {
 	held := slices.DeleteFunc(slices.Clone(ts.instruments), func(i market.Instrument) bool {
-		return !ts.lost.of[key].concerns(i, ts.blotter.fullPosition(i))
+		return !ts.lost.of[key].concerns(i, ts.withoutDust(ts.blotter.fullPosition(i)))
 	})
 	if len(held) > 0 && !slices.ContainsFunc(held, ts.hasTradedForWait) {
 		ts.awaitLost(key, 0)

@@ -245,6 +245,9 @@ func (t *Tracker) update(r *run, s strategy.TargetStatus) {
 	case s.Unbalanced:
 		delete(t.unreached[r.keyOf(s)], s.Instrument)
 		r.unbalanced[s.Instrument] = x
+		if s.Exit { // of a lost timer, beside which a target may wait
+			return
+		}
 	case s.State == strategy.TargetUnreached:
 		t.unreached[r.keyOf(s)][s.Instrument] = x
 	case s.Reason == "closed", s.State == strategy.TargetEnded && s.Remainder == 0:

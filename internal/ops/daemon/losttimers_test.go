@@ -91,6 +91,8 @@ func TestPageForALostTimerLastsUntilItsCauseEnds(t *testing.T) {
 				r.at(18, 0)
 				r.Kill(n1)
 				r.resume("holds 10")
+				r.do(func(c *strategy.Context) { c.Target(stock(0), 10*share) })
+				r.Pass(time.Second)
 				r.expectAlerting("exit SAA -10 timer_lost")
 				end(r)
 				r.Pass(5 * time.Second)

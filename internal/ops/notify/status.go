@@ -160,9 +160,9 @@ var gateCodes = map[string]string{
 
 // advice returns the next step and the runbook for an incident that s leads.
 func (s symptom) advice(group []symptom) (next, runbook string) {
-	if s.Name == sessionDown && strings.Contains(s.Summary, "MsgSeqNum too low") { // the node does not log on by itself then
+	if s.Name == sessionDown && strings.Contains(s.Summary, "MsgSeqNum too low") {
 		directory, _ := path.Split(s.Runbook)
-		return "confirm the sequence numbers with the venue, then run `failshut session reset`", directory + "sequence-reset.md"
+		return "if this persists, confirm the sequence numbers with the venue, then run `failshut session reset`", directory + "sequence-reset.md"
 	}
 	if s.Name != trip {
 		return reasons.Of(reasons.Gate, gateCodes[s.Name]).Action, s.Runbook
