@@ -117,7 +117,11 @@ func (w *standing) called(s *situation) {
 		w.anchor = touch{}
 	}
 	if v := &w.verdict; v.price != 0 {
+		atCall := w.anchor
 		w.anchor = touch{bid: v.price - s.touch.halfSpread(), ask: v.price + s.touch.halfSpread()}
+		if w.within.time == 0 && atCall.ask != 0 { // a late event only narrows the default bound
+			w.anchor = touch{bid: max(w.anchor.bid, atCall.bid), ask: min(w.anchor.ask, atCall.ask)}
+		}
 	}
 	if w.within.time != 0 {
 		w.started -= market.Timestamp(w.verdict.age)

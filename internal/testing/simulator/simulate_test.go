@@ -81,6 +81,8 @@ func TestRareCombinationsOfFaults(t *testing.T) {
 		"a redeploy during a ban":                                         1798773451584,
 		"missed bars of two symbols that end together":                    65669359,
 		"a crash between the cancel of a stop and the timer for the next": 1798783415725,
+		"a late bar's entry that waits, after the price has fallen":       1798793255048,
+		"a slow strategy that starts during a long ban":                   1798793255199,
 	} {
 		t.Run(name, func(t *testing.T) {
 			if violations := Run(t, Generate(seed, nil)).Judge(); len(violations) > 0 {
