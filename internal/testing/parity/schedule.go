@@ -116,6 +116,9 @@ func (r *Run) drawTrouble(k int, ended, starts time.Time) (events []Event) {
 		switch e.Kind {
 		case QuietQuote:
 			e.Symbol, e.at, e.Lasts = r.Contracts[n].Instrument.Symbol(), edge.Add(-r.beats(4)), between(5, 10)
+			if r.gapSplitsCash(n, k) && e.at.Add(e.Lasts).After(starts) {
+				continue
+			}
 		case WideQuote:
 			e.Symbol, e.at, e.Price = r.Contracts[n].Instrument.Symbol(), edge.Add(-r.beats(2)), r.bars[n][k-1].close
 			if edge.After(ended) {
@@ -132,6 +135,21 @@ func (r *Run) drawTrouble(k int, ended, starts time.Time) (events []Event) {
 		events = append(events, e)
 	}
 	return events
+}
+
+// gapSplitsCash reports whether a gap in symbol n at the start of bar k decides how purchases by
+// weight share the cash. The backtest knows all opens at once. A node without the first quote of n
+// cannot agree with it, because it does not delay the other purchases for that quote.
+func (r *Run) gapSplitsCash(n, k int) bool {
+	buys := func(want []expected) bool { return want[k].weighted != 0 && want[k].qty > want[k-1].qty }
+	purchases := 0
+	for _, want := range r.want {
+		if buys(want) {
+			purchases++
+		}
+	}
+	previous, open := r.bars[n][k-1].close, r.bars[n][k].open
+	return buys(r.want[n]) && purchases > 1 && max(open-previous, previous-open) > previous/10_000*weightBps
 }
 
 // addFailure adds a failure to the trouble of every third bar: just after bar k-1, while its targets

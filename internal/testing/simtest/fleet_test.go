@@ -40,6 +40,13 @@ func TestAccountReopensAfterLongResend(t *testing.T) {
 	}
 }
 
+// The exchange ends a connection just before it breaks. The node must still learn of that.
+func TestAccountReopensAfterTwoEndsOfOneConnection(t *testing.T) {
+	if r, err := simtest.Fleet(simtest.FleetConfig{Seed: 186752065, Steps: 5000}); err != nil || len(r.Findings) > 0 {
+		t.Errorf("the run returned %v and found %q", err, r.Findings)
+	}
+}
+
 // TestSeveralNodes has three whole nodes share their limits under everything that can go wrong between them. It fails where a run breaks a
 // promise, and where all runs together have not shown what they are for.
 func TestSeveralNodes(t *testing.T) {

@@ -1,6 +1,8 @@
 package simtest
 
 import (
+	"slices"
+
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/venues/sim"
 )
@@ -27,6 +29,7 @@ var _ sim.Port = (*wire)(nil)
 type packet struct {
 	read func()
 	asks *sim.Request // set only for orders and replaces
+	ends bool         // it tells the node that the connection has ended
 }
 
 // Logon implements sim.Port.
@@ -37,8 +40,8 @@ func (w *wire) Logon(s sim.Session) error {
 		if _, in := r.Body.(sim.Welcome); in && w.taken != nil {
 			w.taken()
 		}
-		if !w.cut && conn == w.conn {
-			w.in = append(w.in, packet{read: func() { send(r) }})
+		if _, ends := r.Body.(sim.Cut); !w.cut && conn == w.conn {
+			w.in = append(w.in, packet{read: func() { send(r) }, ends: ends})
 		}
 	}
 	w.write(func() { _ = w.venue.Logon(s) }) // errors are reported by Venue.Err
@@ -120,7 +123,9 @@ func (w *wire) disconnect(read, heard int) {
 	for range read {
 		w.toVenue()
 	}
-	w.out, w.in = nil, w.in[:min(heard, len(w.in))]
+	heard = min(heard, len(w.in))
+	ends := slices.DeleteFunc(w.in[heard:], func(p packet) bool { return !p.ends }) // the venue may have hung up first
+	w.out, w.in = nil, append(w.in[:heard], ends...)
 	_ = w.venue.Logout(w.session, "wire") // the node reads this logout last
 	w.conn++
 }

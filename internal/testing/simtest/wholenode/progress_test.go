@@ -91,6 +91,7 @@ func (r *partialRun) beginFault() {
 		r.changeTarget()
 	}
 	r.pass(r.steps(20))
+	r.awaitCopy()
 	m := r.a1.owner()
 	m = []*member{m, m, m, m.next(), m.next().next(), cmp.Or(r.raft.leader, m.process).member}[r.pick(6)]
 	f := fault{partialKinds[r.pick(len(partialKinds))], slices.Index(r.members, m), r.now.Sub(opening) - warmup, forever}
@@ -110,6 +111,16 @@ func (r *partialRun) beginFault() {
 		r.inject(f, m)
 	}
 	r.since = r.now
+}
+
+// awaitCopy lets a standby rejoin. One brief fault of the owner can unlist both until their
+// streams are replaced, and a further fault would then leave no node with a current copy.
+func (r *partialRun) awaitCopy() {
+	for end := r.now.Add(7 * time.Second); r.now.Before(end); r.pass(step) {
+		if m := r.a1.owner(); m.dead || len(m.node.Risk.Standbys(r.a1.name, nil).InSync) > 0 {
+			return
+		}
+	}
 }
 
 func (r *partialRun) changeTarget() { r.setTarget((r.target + 1 + r.pick(99)) % 100) }
