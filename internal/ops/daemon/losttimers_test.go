@@ -13,7 +13,7 @@ import (
 func (r *absentee) expectAlerting(want ...string) {
 	r.t.Helper()
 	var got []string
-	for _, x := range r.node().Admin.Status().Accounts[0].Targets.Unreached {
+	for _, x := range r.Owner("A1").Admin.Status().Accounts[0].Targets.Unreached {
 		if x.Alert {
 			got = append(got, strings.Join([]string{x.Kind, string(x.Symbol), x.Remainder.String(), x.Reason}, " "))
 		}
@@ -104,6 +104,20 @@ func TestPageForALostTimerLastsUntilItsCauseEnds(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestLostTimerPagesOnTheNewOwner(t *testing.T) {
+	t.Parallel()
+	runAbsentee(t, "plain", []string{n1, "n2", "n3"}, func(r *absentee) {
+		r.begin(buying(10), selling(10, strategy.StopAt(95*dollar)), func(c *strategy.Context) {
+			c.After("exit", 3*time.Minute)
+		})
+		r.print(2, 15, 100)
+		r.resume("holds 10, gtc sell 10 stop 95")
+		r.at(5, 10)
+		r.expectAlerting("exit SAA -10 timer_lost")
+		r.expect(stock(0), 0, "holds 10, gtc sell 10 stop 95")
+	})
 }
 
 func TestLostTimerPagesForAnEntryThatFillsAfterTheRestart(t *testing.T) {
