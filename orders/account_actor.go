@@ -79,6 +79,7 @@ func sameCancel(m Message) any {
 // Starting sets the timers. Attaching the session is deferred because the mailbox is not open yet.
 func (o *managerActor) Starting(c *actors.Context[Message]) error {
 	o.manager.machine.opt.progress = c.Beat
+	o.manager.beforeReply = func() { o.publishAll(c) }
 	o.cancels.sent = &o.account.cancels
 	o.cancels.retry = func(strategy string) { _ = c.Self().Tell(Flush{strategy}) } // or else the next tick
 	o.cancels.endMessage()
@@ -174,8 +175,7 @@ func (o *managerActor) again(c *actors.Context[Message], why string) error {
 // Stopping publishes the final status and blotter.
 func (o *managerActor) Stopping(c *actors.Context[Message], _ actors.Reason) error {
 	o.manager.Close()
-	o.publish(c)
-	o.account.publishBlotter(uint64(c.Epoch()), o.manager)
+	o.publishAll(c)
 	return nil
 }
 
@@ -198,6 +198,12 @@ func (o *managerActor) attachCopy(c *actors.Context[Message]) {
 
 func (o *managerActor) publish(c *actors.Context[Message]) {
 	o.account.publish(uint64(c.Epoch()), o.manager)
+}
+
+// publishAll publishes the blotter as well as the status.
+func (o *managerActor) publishAll(c *actors.Context[Message]) {
+	o.publish(c)
+	o.account.publishBlotter(uint64(c.Epoch()), o.manager)
 }
 
 // readingFor returns the time at which to handle m. It reads the clocks again if m may issue or

@@ -431,3 +431,23 @@ func TestCancelsOfOneOrderDoNotFillTheirLane(t *testing.T) {
 		h.event(orders.EventCancelled, 2)
 	})
 }
+
+// An operator who lists the orders right after a correction must see it.
+func TestCorrectionIsPublishedBeforeItsReply(t *testing.T) {
+	onVirtualTime(t, func(h *house) {
+		h.open()
+		h.port.set(func(g *gate) { g.lose = sim.NewOrder })
+		h.place(1, strategy, 50*dollar)
+		id := h.event(orders.EventUnknown, 1).Order
+		h.until("the order is published", func() bool { return h.account.Blotter().Unknown == 1 && h.account.Status().Unknown == 1 })
+		unknown := make(chan [2]int, 1)
+		h.tell(orders.ResolveOrder{
+			Resolve: orders.Resolve{Of: orders.Ref{ID: id}, As: orders.EndingRejected, By: "operator", Why: "the venue has no such order"},
+			Reply:   func(orders.Signed) { unknown <- [2]int{h.account.Blotter().Unknown, h.account.Status().Unknown} },
+		})
+		h.until("the reply", func() bool { return len(unknown) == 1 })
+		if got := <-unknown; got != [2]int{} {
+			h.t.Errorf("at the reply, the blotter and the status count %v UNKNOWN orders, want none", got)
+		}
+	})
+}

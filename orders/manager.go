@@ -56,6 +56,7 @@ type Manager struct {
 	iocs          emulatedIOCs
 	paced         pacedExits
 	replies       []pendingReply // replies to operators that wait for a durable record
+	beforeReply   func()         // publishes the state that such a reply confirms; may be nil
 
 	// The venue session.
 	linkedAt     int64
@@ -260,7 +261,6 @@ func (m *Manager) Handle(now risk.Reading, msg Message) {
 	if m.machine.commits.newLoss {
 		m.commits.reportLosses()
 	}
-	m.flushReplies()
 	m.reconcile.bookManualExits()
 	if m.revealed {
 		m.revealed = false
@@ -268,6 +268,7 @@ func (m *Manager) Handle(now risk.Reading, msg Message) {
 	}
 	m.stops.reviewIfDue()
 	m.stops.saveChangedLevels()
+	m.flushReplies()
 	_, tick := msg.(Tick)
 	m.report(tick)
 	if m.deps.Awaits != nil {

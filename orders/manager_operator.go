@@ -114,6 +114,9 @@ func (m *Manager) flushReplies() {
 			return
 		}
 		m.replies = m.replies[1:]
+		if m.beforeReply != nil {
+			m.beforeReply()
+		}
 		if u.reply != nil {
 			u.reply(u.Signed)
 		}
