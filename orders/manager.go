@@ -19,6 +19,7 @@ type Manager struct {
 	stops      *stops
 	takeover   *takeover
 	commits    *commits
+	savedFills *savedFills
 	settlement *settlement
 	lost       *lostOrders
 
@@ -136,7 +137,8 @@ func newManager(p Deps, now risk.Reading) (*Manager, error) {
 	m.machine.watched = true
 	m.reconcile = newReconcile(&m.managerState, m)
 	m.lost = newLostOrders(&m.managerState, m, m.reconcile)
-	m.stops = newStops(&m.managerState, m, m.reconcile)
+	m.savedFills = newSavedFills(&m.managerState, m)
+	m.stops = newStops(&m.managerState, m, m.reconcile, m.savedFills)
 	m.takeover = newTakeover(&m.managerState, m, m.stops)
 	m.settlement = newSettlement(&m.managerState, m, m.stops)
 	m.commits = newCommits(&m.managerState, m)

@@ -41,7 +41,7 @@ func (m *Manager) received(in Inbound) {
 			return
 		}
 	}
-	if m.receivedPositions(in) || m.stops.onSavedOrder(in) {
+	if m.receivedPositions(in) || m.savedFills.onAnswer(in) {
 		count(m.nextIn, in)
 		return
 	}

@@ -15,17 +15,17 @@ type stops struct {
 	*managerState
 	host      stopsHost
 	reconcile mismatches
+	fills     *savedFills
 
 	attempts   map[idempotencyKey]*stopAttempts
 	discovered map[*order]market.Price // see noteDiscoveredStop
 	lost       []UnprotectedPosition
 	due        bool // a stop has just ended
 
-	savedOrders   map[market.ClOrdID]savedOrder // see deductFills
-	held          []heldRequest                 // oldest first
-	hadLevels     bool                          // this manager has saved any
-	levelsChanged bool                          // by the current message
-	levelsUnsaved bool                          // an urgent write is under way
+	held          []heldRequest // oldest first
+	hadLevels     bool          // this manager has saved any
+	levelsChanged bool          // by the current message
+	levelsUnsaved bool          // an urgent write is under way
 
 	usesStops map[string]bool // by strategy
 	fresh     []freshEntry
@@ -48,7 +48,6 @@ type stopsHost interface {
 	hasExit(k exitKey) bool
 	makeWayForStop(in risk.Intent) (wait bool)
 	placeStop(in risk.Intent)
-	requestStatus(n New) (tried bool)
 	handOver(w *pending)
 }
 
@@ -58,12 +57,11 @@ type mismatches interface {
 	reducesAtVenue(k exitKey, qty market.Qty) bool
 }
 
-func newStops(state *managerState, host stopsHost, reconcile mismatches) *stops {
+func newStops(state *managerState, host stopsHost, reconcile mismatches, fills *savedFills) *stops {
 	return &stops{
-		managerState: state, host: host, reconcile: reconcile,
+		managerState: state, host: host, reconcile: reconcile, fills: fills,
 		attempts:     map[idempotencyKey]*stopAttempts{},
 		discovered:   map[*order]market.Price{},
-		savedOrders:  map[market.ClOrdID]savedOrder{},
 		usesStops:    map[string]bool{},
 		bracketStops: map[idempotencyKey]*bracketStop{},
 		restated:     map[idempotencyKey]market.Qty{},
@@ -94,7 +92,7 @@ func (st *stops) onRestore() {
 // onLogon lets every stop be placed at once. Stops that a disconnect cancelled must not wait
 // longer with each reconnect, as if the venue objected to them.
 func (st *stops) onLogon() {
-	clear(st.savedOrders)
+	st.fills.onLogon()
 	for _, a := range st.attempts {
 		a.orders, a.notBefore = 0, 0
 	}

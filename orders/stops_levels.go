@@ -31,7 +31,7 @@ func (st *stops) saveLevels(urgent bool) {
 		return
 	}
 	var levels []stoplevels.Level
-	open, exits := st.openOrClosable(), map[idempotencyKey]*order{}
+	open, exits := st.openBySide(), map[idempotencyKey]*order{}
 	for _, o := range st.machine.sweep() {
 		if o.Parent != noCause || st.machine.isGuarded(o) {
 			exits[idempotencyKey{o.Strategy, cmp.Or(o.Parent, o.cause)}] = o
@@ -75,33 +75,31 @@ func (st *stops) saveLevels(urgent bool) {
 		}
 	}
 	st.hadLevels = st.hadLevels || len(levels) > 0
-	st.levelsUnsaved = st.deps.StopLevels.Save(levels, urgent, st.now.Mono)
+	st.levelsUnsaved = st.deps.StopLevels.Save(stoplevels.State{Levels: levels, Orders: st.ordersOpposite(levels)}, urgent, st.now.Mono)
 }
 
-// openOrClosable returns how much the account can trade on each side before its levels are saved
-// again. Stops and immediate exits do not wait for that, so they count with at least their
-// strategy's position.
-func (st *stops) openOrClosable() map[exitKey]market.Qty {
-	total, exits := map[exitKey]market.Qty{}, map[exitKey]market.Qty{}
-	add := func(k exitKey, qty market.Qty) {
-		account := accountExitKey(k.instrument, k.side)
-		total[account] = sumQty(total[account], qty)
-	}
+// openBySide returns the open quantity of the account's orders.
+func (st *stops) openBySide() map[exitKey]market.Qty {
+	total := map[exitKey]market.Qty{}
 	for _, o := range st.machine.sweep() {
-		k := o.exitKey()
-		add(k, o.worstCase())
-		if o.Type == market.Stop || immediate(o.TIF) {
-			exits[k] = sumQty(exits[k], o.worstCase())
-		}
-	}
-	for held, position := range st.positions {
-		for _, k := range [...]exitKey{{held, market.Buy}, {held, market.Sell}} {
-			if rest := opposing(position, k.side) - exits[k]; rest > 0 {
-				add(k, rest)
-			}
-		}
+		k := accountExitKey(o.Instrument, o.Side)
+		total[k] = sumQty(total[k], o.worstCase())
 	}
 	return total
+}
+
+// ordersOpposite returns the open orders on the other side of levels; see savedFills.
+func (st *stops) ordersOpposite(levels []stoplevels.Level) (list []stoplevels.Order) {
+	opposite := map[exitKey]bool{}
+	for _, l := range levels {
+		opposite[accountExitKey(l.Instrument, l.Side.Opposite())] = true
+	}
+	for _, o := range st.machine.sweep() {
+		if opposite[accountExitKey(o.Instrument, o.Side)] && o.inForce() != "" && o.worstCase() > 0 {
+			list = append(list, stoplevels.Order{ID: o.inForce(), Instrument: o.Instrument, Side: o.Side, Open: o.worstCase(), Cum: o.cum})
+		}
+	}
+	return list
 }
 
 // guardSavedLevels guards the saved stops that the venue lacks, and reports whether it is done.
@@ -115,8 +113,8 @@ func (st *stops) guardSavedLevels(positions map[positionKey]market.Qty, verified
 	for k, qty := range positions {
 		net[k.instrument] = sumQty(net[k.instrument], qty)
 	}
-	levels := st.deps.StopLevels.Load()
-	shrunk, known := st.deductFills(levels, net)
+	saved := st.deps.StopLevels.Load()
+	shrunk, known := st.fills.deduct(saved, net)
 	if !known {
 		return false
 	}
@@ -125,8 +123,9 @@ func (st *stops) guardSavedLevels(positions map[positionKey]market.Qty, verified
 			return false
 		}
 	}
-	for _, l := range missingLevels(levels, shrunk, st.machine.sweep(), positions) {
-		if l.Expires != 0 && l.Expires <= st.now.Wall {
+	for _, l := range missingLevels(saved.Levels, shrunk, st.machine.sweep(), positions) {
+		l.Qty = st.inLots(l.Instrument, l.Qty) // a fee in coins looks like a sale
+		if l.Qty == 0 || l.Expires != 0 && l.Expires <= st.now.Wall {
 			continue
 		}
 		s := guardedStop{day: st.machine.day, confirm: true, again: true, cancelled: !verified, New: New{
@@ -143,87 +142,6 @@ func (st *stops) guardSavedLevels(positions map[positionKey]market.Qty, verified
 		st.attemptsOf(key).inherited = true
 	}
 	return true
-}
-
-// savedOrderAsks is how often at most the status of a saved order is requested within
-// Deps.AnswerAfter.
-const savedOrderAsks = 3
-
-// savedOrder is the status request for the order of a saved level.
-type savedOrder struct {
-	since    int64 // monotonic time of the first request
-	asks     int64
-	answered bool
-	found    bool
-	cum      market.Qty
-}
-
-// deductFills takes the fills of their orders out of levels, and returns by how much more the
-// positions in net may have shrunk. An order on the other side can hide the fill of a stop, so the
-// venue is asked about the stop. Without its status, all of Level.Adding counts as filled. known is
-// false while a reply is due.
-func (st *stops) deductFills(levels []stoplevels.Level, net map[market.Instrument]market.Qty) (shrunk map[exitKey]market.Qty, known bool) {
-	shrunk, known = map[exitKey]market.Qty{}, true
-	for _, l := range levels {
-		shrunk[accountExitKey(l.Instrument, l.Side)] = sumQty(net[l.Instrument], -l.Net) * market.Qty(l.Side.Sign())
-	}
-	hidden := map[exitKey]market.Qty{}
-	for n, l := range levels {
-		k, o := accountExitKey(l.Instrument, l.Side), st.machine.find(Ref{ID: l.Order})
-		switch q := st.savedOrders[l.Order]; {
-		case l.Order == "", o != nil && !o.closed(), l.Adding == 0 && l.Net == net[l.Instrument]:
-		case q.found:
-			filled := min(l.Qty, max(0, q.cum-l.Cum))
-			levels[n].Qty -= filled
-			shrunk[k] -= filled
-		case st.awaitsSavedOrder(&l):
-			known = false
-		default:
-			hidden[k] = l.Adding
-		}
-	}
-	for k, qty := range shrunk {
-		shrunk[k] = max(0, sumQty(qty, hidden[k]))
-	}
-	return shrunk, known
-}
-
-// awaitsSavedOrder requests the status of the order of l if that is due, and reports whether to
-// wait for it.
-func (st *stops) awaitsSavedOrder(l *stoplevels.Level) bool {
-	q, limit := st.savedOrders[l.Order], int64(st.deps.AnswerAfter)
-	if q.asks == 0 {
-		q.since = st.now.Mono
-	}
-	waited := st.now.Mono - q.since
-	if q.answered || q.asks > 0 && waited >= limit {
-		return false
-	}
-	due := waited >= q.asks*limit/savedOrderAsks
-	if due && st.host.requestStatus(New{ID: l.Order, Account: st.deps.Options.Account, Instrument: l.Instrument, Side: l.Side}) {
-		q.asks++
-		st.savedOrders[l.Order] = q
-	}
-	return true
-}
-
-// onSavedOrder takes the reply to a request of deductFills. It reports whether the machine has no use for
-// in: the inherited positions include the fills of an order that has ended.
-func (st *stops) onSavedOrder(in Inbound) bool {
-	a, ok := in.(Answer)
-	if !ok {
-		return false
-	}
-	q := st.savedOrders[a.id]
-	failed := a.kind == garbled || a.kind == noAnswer && !a.notFound
-	switch {
-	case q.asks == 0, q.answered && a.kind == garbled, (q.answered || failed) && st.machine.byID(a.id) != nil:
-		return false
-	case failed: // the request is repeated
-	case !q.answered:
-		st.savedOrders[a.id] = savedOrder{asks: q.asks, answered: true, found: a.kind == found, cum: a.report.Cum}
-	}
-	return !st.machine.listing && !a.report.Status.reportedOpen()
 }
 
 // missingLevels returns the levels that are not among the live stops. The quantities in shrunk count as

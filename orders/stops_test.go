@@ -60,14 +60,50 @@ func stopReport(n orders.New, t orders.ExecType, s orders.Status) orders.Report 
 	return r
 }
 
+// raftLog takes the saved stops of a bench.
+type raftLog struct {
+	inSync  bool     // every standby is
+	down    bool     // there is no quorum
+	delayed []func() // the writes since then
+}
+
+func (l *raftLog) attach(t *testing.T) func(*orders.Deps) {
+	log := records.NewMemory()
+	return func(p *orders.Deps) {
+		p.StopLevels = &stoplevels.Store{Records: log, Needed: func() bool { return !l.inSync }, Propose: func(r records.Record, _ func(error)) {
+			write := func() { _, _ = log.Set(t.Context(), r.Key, r.Value, r.Revision) } // one that fails is repeated
+			if l.down {
+				l.delayed = append(l.delayed, write)
+			} else {
+				write()
+			}
+		}}
+	}
+}
+
+// savedStopBench is stopBench once the Raft log has the stop.
+func savedStopBench(t *testing.T) (*bench, orders.New, *raftLog) {
+	log := &raftLog{inSync: true}
+	b, stop := stopBench(t, log.attach(t))
+	b.tickFor(200 * time.Millisecond)
+	log.inSync = false
+	return b, stop, log
+}
+
+// tickFor lets d pass with live quotes.
+func (b *bench) tickFor(d time.Duration) {
+	for range d / (100 * time.Millisecond) {
+		b.risk.Pass(100 * time.Millisecond)
+		b.quotes[acme] = risktest.Live(50*dollar, b.risk.Now.Mono)
+		b.handle(orders.Tick{})
+		b.commit()
+	}
+}
+
 func TestMoveOfAStopAndEntryWaitForTheRaftLog(t *testing.T) {
 	for _, needed := range []bool{true, false} {
-		b, stop := stopBench(t, func(p *orders.Deps) {
-			p.StopLevels = &stoplevels.Store{
-				Records: records.NewMemory(), Needed: func() bool { return needed },
-				Propose: func(records.Record, func(error)) {}, // no quorum
-			}
-		})
+		b, stop, log := savedStopBench(t)
+		*log = raftLog{inSync: !needed, down: true}
 		b.handle(orders.ReplaceOrder{ID: stop.ID, StopPrice: 44 * dollar})
 		b.place(3)
 		b.commit()
@@ -90,50 +126,36 @@ func TestMoveOfAStopAndEntryWaitForTheRaftLog(t *testing.T) {
 	}
 }
 
-// The bid could hide the fill of the new stop, which therefore waits until the Raft log has its ID.
-func TestStopThatLapsesWhileItWaitsForTheRaftLogIsRetried(t *testing.T) {
-	log, quorum := records.NewMemory(), true
-	b, stop := stopBench(t, func(p *orders.Deps) {
-		p.StopLevels = &stoplevels.Store{Records: log, Needed: func() bool { return true }, Propose: func(r records.Record, _ func(error)) {
-			if quorum {
-				_, _ = log.Set(t.Context(), r.Key, r.Value, r.Revision) // a write that fails is repeated
-			}
-		}}
-	})
-	pass := func(d time.Duration) {
-		for range d / (100 * time.Millisecond) {
-			b.risk.Pass(100 * time.Millisecond)
-			b.quotes[acme] = risktest.Live(50*dollar, b.risk.Now.Mono)
-			b.handle(orders.Tick{})
-			b.commit()
+// A bid could hide the fill of a new stop. The stop waits only if the Raft log lacks the bid, and
+// is retried if it lapses meanwhile.
+func TestStopWaitsOnlyForABidThatTheRaftLogLacks(t *testing.T) {
+	for _, lacksBid := range []bool{true, false} {
+		b, stop, log := savedStopBench(t)
+		*log = raftLog{inSync: lacksBid, down: lacksBid}
+		b.place(3)
+		b.tickFor(200 * time.Millisecond)
+		b.hear(stopReport(b.wire.placed[2], orders.ExecNew, orders.StatusNew))
+		*log = raftLog{down: true}
+		b.handle(orders.CancelOrder{ID: stop.ID})
+		b.hear(stopReport(stop, orders.ExecCanceled, orders.StatusCanceled))
+		in := intent(4)
+		in.Side, in.Type, in.TIF, in.Price, in.StopPrice = market.Sell, market.Stop, market.GTC, 0, 46*dollar
+		b.handle(orders.Place{Intent: in})
+		b.tickFor(1500 * time.Millisecond)
+		if got := b.wire.placed[3:]; (len(got) == 0) != lacksBid {
+			t.Fatalf("the Raft log lacks the bid: %t; the orders that left without a quorum are %+v", lacksBid, got)
 		}
-	}
-	b.place(3)
-	pass(200 * time.Millisecond)
-	b.hear(stopReport(b.wire.placed[2], orders.ExecNew, orders.StatusNew))
-	quorum = false
-	b.handle(orders.CancelOrder{ID: stop.ID})
-	b.hear(stopReport(stop, orders.ExecCanceled, orders.StatusCanceled))
-	in := intent(4)
-	in.Side, in.Type, in.TIF, in.Price, in.StopPrice = market.Sell, market.Stop, market.GTC, 0, 46*dollar
-	b.handle(orders.Place{Intent: in})
-	pass(1500 * time.Millisecond)
-	if got := b.wire.placed[3:]; len(got) != 0 {
-		t.Fatalf("%+v left without a quorum", got)
-	}
-	quorum = true
-	pass(1500 * time.Millisecond)
-	if got := b.wire.placed[3:]; len(got) != 1 || got[0].StopPrice != 46*dollar {
-		t.Errorf("the further orders are %+v, want one stop at 46; the last event is %+v", got, b.last())
+		log.down = false
+		b.tickFor(1500 * time.Millisecond)
+		if got := b.wire.placed[3:]; len(got) != 1 || got[0].StopPrice != 46*dollar {
+			t.Errorf("the further orders are %+v, want one stop at 46; the last event is %+v", got, b.last())
+		}
 	}
 }
 
 func TestYieldWithdrawsAnEntryThatWaitsForTheRaftLog(t *testing.T) {
-	b, _ := stopBench(t, func(p *orders.Deps) {
-		p.StopLevels = &stoplevels.Store{
-			Records: records.NewMemory(), Needed: func() bool { return true }, Propose: func(records.Record, func(error)) {},
-		}
-	})
+	b, _, log := savedStopBench(t)
+	log.down = true
 	b.place(3)
 	b.commit()
 	b.handle(orders.CancelAll{OnlyUnsent: true})
@@ -143,23 +165,14 @@ func TestYieldWithdrawsAnEntryThatWaitsForTheRaftLog(t *testing.T) {
 }
 
 func TestMoveAfterAStaleMoveNamesTheStopAtTheVenue(t *testing.T) {
-	var proposed []records.Record
-	log := records.NewMemory()
-	b, stop := stopBench(t, func(p *orders.Deps) {
-		p.StopLevels = &stoplevels.Store{
-			Records: log, Needed: func() bool { return true },
-			Propose: func(r records.Record, _ func(error)) { proposed = append(proposed, r) },
-		}
-	})
+	b, stop, log := savedStopBench(t)
+	log.down = true
 	b.handle(orders.ReplaceOrder{ID: stop.ID, StopPrice: 44 * dollar, TTL: time.Millisecond})
 	b.handle(orders.ReplaceOrder{ID: stop.ID, StopPrice: 43 * dollar})
 	b.commit()
 	b.tickAfter(2 * time.Millisecond)
-	for i := 0; i < len(proposed); i++ {
-		r := proposed[i]
-		if _, err := log.Set(t.Context(), r.Key, r.Value, r.Revision); err != nil {
-			t.Fatal(err)
-		}
+	for i := 0; i < len(log.delayed); i++ {
+		log.delayed[i]()
 		b.tickAfter(time.Millisecond)
 	}
 	if got := b.wire.replaced; len(got) != 1 || got[0].Orig != stop.ID || got[0].StopPrice != 43*dollar {

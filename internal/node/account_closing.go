@@ -100,7 +100,7 @@ func (a *Account) stopLevels() *stoplevels.Store {
 		},
 		Wake: func() { a.Durable(0) },
 		Full: func() {
-			a.n.log.Warn("too many stops for the Raft log; a takeover without a current copy would not place all of them again",
+			a.n.log.Warn("too many stops and open orders for the Raft log; a takeover without a current copy might not place every stop again",
 				"event", "stop", "account", a.plan.Account)
 		},
 	}

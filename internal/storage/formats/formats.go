@@ -24,7 +24,7 @@ var Stored = map[string]int{
 	"risk_decision":      3,
 	"risk_snapshot":      7,
 	"slo_history":        1,
-	"stop_levels":        1,
+	"stop_levels":        2,
 	"strategy_entries":   1,
 	"strategy_frames":    3,
 	"strategy_names":     1,

@@ -86,7 +86,7 @@ func TestStoredVersionsMatchSource(t *testing.T) {
 		"risk/ledger_snapshot.go":              {"risk_snapshot", `const snapshotVersion += `},
 		"internal/node/snapshots/file.go":      {"strategy_snapshot", `"fshtsnp`},
 		"supervision/journal.go":               {"supervision_record", `recordVersion += `},
-		"internal/util/stoplevels/store.go":    {"stop_levels", `version += `},
+		"internal/util/stoplevels/format.go":   {"stop_levels", `version += `},
 		"risk/tripstore.go":                    {"trip_file", `Version != `},
 		"strategy/commits.go":                  {"strategy_entries", `entriesVersion += `},
 		"strategy/record_format.go":            {"strategy_frames", `recordingVersion += `},

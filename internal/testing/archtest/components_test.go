@@ -14,6 +14,7 @@ import (
 var components = []archtest.Component{
 	{Package: "orders", Type: "commits", Prefix: "commits", Owner: "Manager"},
 	{Package: "orders", Type: "reconcile", Prefix: "reconcile", Owner: "Manager"},
+	{Package: "orders", Type: "savedFills", Prefix: "savedfills", Owner: "Manager"},
 	{Package: "orders", Type: "stops", Prefix: "stops", Owner: "Manager"},
 	{Package: "orders", Type: "takeover", Prefix: "takeover", Owner: "Manager"},
 	{Package: "internal/node", Type: "hotState", Prefix: "account_hot", Owner: "replica"},

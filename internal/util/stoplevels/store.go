@@ -3,7 +3,6 @@
 package stoplevels
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"hash/crc32"
@@ -18,31 +17,10 @@ import (
 )
 
 const (
-	// A key is "stops/VERSION/ACCOUNT/SHARD". Its value has one Level a line, in JSON.
-	area    = "stops/"
-	version = 1
 	// shards is the number of records of an account. The levels of an instrument are in one of them.
 	shards     = 8
 	writeEvery = int64(500 * time.Millisecond) // for each shard, unless a change is urgent
 )
-
-// Level is a stop that a position should have, whether or not it is at the venue.
-type Level struct {
-	Strategy   string            `json:"by"`
-	Instrument market.Instrument `json:"in"`
-	Side       market.Side       `json:"side"`
-	TIF        market.TIF        `json:"tif"`
-	Qty        market.Qty        `json:"qty"`
-	Stop       market.Price      `json:"stop"`
-	Limit      market.Price      `json:"limit,omitzero"`
-	ReduceOnly bool              `json:"reduce,omitzero"`
-	Net        market.Qty        `json:"net"`              // the account's position in the instrument
-	Adding     market.Qty        `json:"adding,omitzero"`  // the most that the account can trade on the other side
-	Order      market.ClOrdID    `json:"id,omitzero"`      // its open order, if any
-	Cum        market.Qty        `json:"cum,omitzero"`     // of that order
-	LiftedAt   int64             `json:"lifted,omitzero"`  // when a flatten cancelled it, in Unix nanoseconds
-	Expires    int64             `json:"expires,omitzero"` // in Unix nanoseconds; 0 means never
-}
 
 // Store reads and writes the levels of one account. It is safe for concurrent use.
 type Store struct {
@@ -52,7 +30,7 @@ type Store struct {
 	Trusted func() bool                              // reports whether every possible owner keeps the records up to date
 	Needed  func() bool                              // reports whether a node without a current copy could take over
 	Wake    func()                                   // called when a write has ended; must not block
-	Full    func()                                   // called the first time that levels do not fit
+	Full    func()                                   // called the first time that a state does not fit
 
 	mu     sync.Mutex
 	shards [shards]shard
@@ -63,29 +41,39 @@ type Store struct {
 // shard numbers the changes of its levels from 1.
 type shard struct {
 	key                          string // of its record
-	levels                       []Level
+	state                        State
 	latest, urgent, sent, stored uint64 // numbers of changes
 
-	text     string // levels, encoded; empty until it is needed
+	// Since the last Save, no order has left without waiting; see Skip. required is the change that
+	// includes the orders before that.
+	complete bool
+	required uint64
+
+	text     string // state, encoded; empty until it is needed
 	sentText string
 	due      int64       // monotonic time of the earliest next write
 	refused  atomic.Bool // the cluster cannot store the record, so waiting would not help
 
-	earlier     []Level // of the record and of sentText; see Lists
-	earlierText string
+	earlier      []Level // of the record and of sentText; see Lists
+	earlierTexts [2]string
 }
 
-func (s *Store) prefix() string { return fmt.Sprintf("%s%d/%s/", area, version, s.Account) }
+func (s *Store) prefix() string { return layout + string(s.Account) + "/" }
 
 func shardOf(i market.Instrument) uint32 { return crc32.ChecksumIEEE([]byte(i.Symbol())) % shards }
 
-// Save proposes at most one record that differs from levels, or all of them if the change is urgent. The
-// caller repeats it periodically, with the monotonic time, and after Wake while waiting is true.
-func (s *Store) Save(levels []Level, urgent bool, now int64) (waiting bool) {
-	var parts [shards][]Level
-	for _, l := range levels {
-		n := shardOf(l.Instrument)
-		parts[n] = append(parts[n], l)
+// Save proposes at most one record that differs from state, or all of them if the change is urgent.
+// The caller repeats it periodically, with the monotonic time, and after Wake while waiting is
+// true.
+func (s *Store) Save(state State, urgent bool, now int64) (waiting bool) {
+	var parts [shards]State
+	for _, l := range state.Levels {
+		part := &parts[shardOf(l.Instrument)]
+		part.Levels = append(part.Levels, l)
+	}
+	for _, o := range state.Orders {
+		part := &parts[shardOf(o.Instrument)]
+		part.Orders = append(part.Orders, o)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -97,9 +85,13 @@ func (s *Store) Save(levels []Level, urgent bool, now int64) (waiting bool) {
 			p.key = fmt.Sprint(s.prefix(), n)
 		}
 		r := s.Records.Get(p.key)
-		if !slices.Equal(p.levels, parts[n]) {
-			p.levels, p.text = parts[n], ""
+		if !p.state.equal(parts[n]) {
+			p.state, p.text = parts[n], ""
 			p.latest++
+		}
+		if !p.complete {
+			p.complete = true
+			p.required = p.latest
 		}
 		if urgent {
 			p.urgent = p.latest
@@ -129,14 +121,30 @@ func (s *Store) Lists(i market.Instrument, matches func(Level) bool) bool {
 	defer s.mu.Unlock()
 	p := &s.shards[shardOf(i)]
 	wanted := func(l Level) bool { return l.Instrument == i && matches(l) }
-	if listed := slices.ContainsFunc(p.levels, wanted); listed || p.stored == p.latest {
+	if listed := slices.ContainsFunc(p.state.Levels, wanted); listed || p.stored == p.latest {
 		return listed
 	}
-	if text := s.Records.Get(p.key).Value + p.sentText; text != p.earlierText {
-		p.earlierText = text
-		p.earlier = decode(text)
+	if texts := [...]string{s.Records.Get(p.key).Value, p.sentText}; texts != p.earlierTexts {
+		p.earlierTexts = texts
+		p.earlier = append(decode(texts[0]).Levels, decode(texts[1]).Levels...)
 	}
 	return slices.ContainsFunc(p.earlier, wanted)
+}
+
+// Skip notes that an order in i leaves without waiting for the records.
+func (s *Store) Skip(i market.Instrument) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.shards[shardOf(i)].complete = false
+}
+
+// Lags reports whether the record with the levels of i may lack an order that has left after Skip,
+// or under an earlier owner.
+func (s *Store) Lags(i market.Instrument) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	p := &s.shards[shardOf(i)]
+	return !p.complete || p.stored < p.required
 }
 
 // Latest returns the number of the last change that Save has made to the record with the levels of i.
@@ -154,10 +162,10 @@ func (s *Store) Saved(i market.Instrument, change uint64) bool {
 	return p.stored >= change || p.refused.Load()
 }
 
-// write replaces r with the levels of p, and reports whether they differed.
+// write replaces r with the state of p, and reports whether they differed.
 func (s *Store) write(p *shard, r records.Record, now int64) bool {
 	if p.text == "" {
-		p.text = encode(p.levels)
+		p.text = encode(p.state)
 	}
 	p.sent, p.sentText = p.latest, p.text
 	if r.Value != p.text {
@@ -192,34 +200,15 @@ func (s *Store) fit(key, text string) string {
 	return text
 }
 
-// Load returns the saved levels, or nil if they cannot be trusted.
-func (s *Store) Load() (levels []Level) {
+// Load returns the saved state, which is empty if it cannot be trusted.
+func (s *Store) Load() (state State) {
 	if !s.Trusted() {
-		return nil
+		return state
 	}
 	for _, r := range s.Records.List(s.prefix()) {
-		levels = append(levels, decode(r.Value)...)
+		part := decode(r.Value)
+		state.Levels = append(state.Levels, part.Levels...)
+		state.Orders = append(state.Orders, part.Orders...)
 	}
-	return levels
-}
-
-func encode(levels []Level) string {
-	var text strings.Builder
-	for _, l := range levels {
-		_ = json.NewEncoder(&text).Encode(l) // an invalid level writes nothing
-	}
-	return text.String()
-}
-
-// decode skips invalid lines.
-func decode(text string) (levels []Level) {
-	for line := range strings.Lines(text) {
-		var l Level
-		err := json.Unmarshal([]byte(line), &l)
-		rests := l.TIF == market.GTC || l.TIF == market.Day
-		if err == nil && rests && l.Strategy != "" && l.Instrument.Valid() && l.Side.Valid() && l.Qty > 0 && l.Stop != 0 {
-			levels = append(levels, l)
-		}
-	}
-	return levels
+	return state
 }

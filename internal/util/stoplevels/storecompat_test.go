@@ -2,7 +2,6 @@ package stoplevels
 
 import (
 	"os"
-	"slices"
 	"strings"
 	"testing"
 
@@ -24,7 +23,7 @@ func TestReleasedLevelsLoad(t *testing.T) {
 		Strategy: "keeper1", Instrument: market.MustListed("SIM", "BOLT"), Side: market.Sell, TIF: market.GTC,
 		Qty: 3 * market.Unit, Stop: 30e9, ReduceOnly: true, Net: 3 * market.Unit, Order: "2000001000000004",
 	}}
-	if got := s.Load(); !slices.Equal(got, want) {
+	if got := s.Load(); !got.equal(State{Levels: want}) {
 		t.Errorf("levels = %+v, want %+v", got, want)
 	}
 }

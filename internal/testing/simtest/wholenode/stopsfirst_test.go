@@ -237,8 +237,8 @@ func TestStopWithoutAStatusThatAnEntryCouldHidePages(t *testing.T) {
 	}
 }
 
-// An exit does not wait for the Raft log. The stop of the other strategy has filled, so both are
-// flat.
+// The exit of the short position could hide the fill of the other strategy's stop, so it is not
+// sent without a quorum. The stop sells once.
 func TestExitThatTheRaftLogLacksHidesNoStopFill(t *testing.T) {
 	r := newStopsRig(t, setup{standbys: 2, cancelOnDisconnect: true}, twoStocks)
 	r.outdateCopies()
@@ -250,7 +250,11 @@ func TestExitThatTheRaftLogLacksHidesNoStopFill(t *testing.T) {
 	r.killOwner(fallTo96)
 	r.moveMarket(100)
 	r.run(failoverWithin + 5*time.Second)
-	r.wantAfter(time.Second, "0 []")
+	r.moveMarket(94)
+	r.run(time.Second)
+	if got := r.volume(); got != 300*market.Unit || r.a1.rebuilt.IsZero() {
+		t.Errorf("%v shares were traded, want 300 after a takeover without a copy: two entries and one stop", got)
+	}
 }
 
 // The venue ignores or rejects the first request about one of two opposite stops.

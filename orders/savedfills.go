@@ -1,0 +1,151 @@
+package orders
+
+import (
+	"github.com/failshut/failshut/internal/util/stoplevels"
+	"github.com/failshut/failshut/market"
+)
+
+// savedFills finds out, in a takeover without a current copy, what has been traded since the
+// previous owner saved its stops. Take a long position, whose stops sell. The saved state names
+// every order that could buy, so their status gives what was bought. That, less the change of the
+// position, is what was sold, whether by a stop or by an exit that was never saved.
+//
+// An order without a status counts as filled. That can withhold a stop, but never repeats a sale.
+type savedFills struct {
+	*managerState
+	host    statusRequester
+	queries map[market.ClOrdID]statusQuery // since the last logon
+}
+
+// statusRequester is what savedFills needs of the Manager.
+type statusRequester interface {
+	requestStatus(n New) (tried bool)
+}
+
+// statusQuery is the status request for a saved order.
+type statusQuery struct {
+	state statusState
+	since int64 // monotonic time of the first request
+	asks  int64
+	cum   market.Qty // if state is statusFound
+}
+
+type statusState uint8
+
+const (
+	statusAwaited statusState = iota
+	statusFound               // the venue has reported the order
+	statusMissing             // the venue does not know the order, or has not answered in time
+)
+
+// statusAsks is how often at most the status of a saved order is requested within Deps.AnswerAfter.
+const statusAsks = 3
+
+func newSavedFills(state *managerState, host statusRequester) *savedFills {
+	return &savedFills{managerState: state, host: host, queries: map[market.ClOrdID]statusQuery{}}
+}
+
+func (f *savedFills) onLogon() { clear(f.queries) }
+
+// deduct takes the fills of their own orders out of the saved levels, and returns how much more
+// may have been traded on their side, given the positions in net. known is false while a reply is
+// due.
+func (f *savedFills) deduct(saved stoplevels.State, net map[market.Instrument]market.Qty) (shrunk map[exitKey]market.Qty, known bool) {
+	shrunk = map[exitKey]market.Qty{}
+	for _, l := range saved.Levels {
+		decrease := sumQty(net[l.Instrument], -l.Net) * market.Qty(l.Side.Sign())
+		shrunk[accountExitKey(l.Instrument, l.Side)] = sumQty(decrease, l.Adding)
+	}
+	known = true
+	missing := map[exitKey]bool{}
+	for n, l := range saved.Levels {
+		k := accountExitKey(l.Instrument, l.Side)
+		if f.live(l.Order) != nil {
+			continue
+		}
+		missing[k] = true
+		if l.Order == "" || l.Adding == 0 && l.Net == net[l.Instrument] {
+			continue
+		}
+		cum, state := f.status(l.Order, l.Instrument, l.Side)
+		known = known && state != statusAwaited
+		if state == statusFound {
+			filled := min(l.Qty, max(0, cum-l.Cum))
+			saved.Levels[n].Qty -= filled
+			shrunk[k] -= filled
+		}
+	}
+	for _, o := range saved.Orders {
+		k := accountExitKey(o.Instrument, o.Side.Opposite())
+		if !missing[k] {
+			continue
+		}
+		cum, state := f.status(o.ID, o.Instrument, o.Side)
+		known = known && state != statusAwaited
+		if state == statusFound {
+			shrunk[k] = sumQty(shrunk[k], max(0, cum-o.Cum)-o.Open)
+		}
+	}
+	for k, qty := range shrunk {
+		shrunk[k] = max(0, qty)
+	}
+	return shrunk, known
+}
+
+// live returns the order with that ID if it is still at the venue, or nil.
+func (f *savedFills) live(id market.ClOrdID) *order {
+	if o := f.machine.find(Ref{ID: id}); o != nil && !o.closed() {
+		return o
+	}
+	return nil
+}
+
+// status returns the filled quantity of a saved order, and requests it if that is due.
+func (f *savedFills) status(id market.ClOrdID, i market.Instrument, side market.Side) (cum market.Qty, state statusState) {
+	if o := f.live(id); o != nil {
+		return o.cum, statusFound
+	}
+	q := f.queries[id]
+	if q.state != statusAwaited {
+		if o := f.machine.find(Ref{ID: id}); o != nil { // it may have filled further since the reply
+			return max(q.cum, o.cum), q.state
+		}
+		return q.cum, q.state
+	}
+	if q.asks == 0 {
+		q.since = f.now.Mono
+	}
+	waited, limit := f.now.Mono-q.since, int64(f.deps.AnswerAfter)
+	if q.asks > 0 && waited >= limit {
+		return 0, statusMissing
+	}
+	due := waited >= q.asks*limit/statusAsks
+	if due && f.host.requestStatus(New{ID: id, Account: f.deps.Options.Account, Instrument: i, Side: side}) {
+		q.asks++
+		f.queries[id] = q
+	}
+	return 0, statusAwaited
+}
+
+// onAnswer takes the reply to a request of status. It reports whether the machine has no use for
+// in: the inherited positions include the fills of an order that has ended.
+func (f *savedFills) onAnswer(in Inbound) bool {
+	a, ok := in.(Answer)
+	if !ok {
+		return false
+	}
+	q := f.queries[a.id]
+	answered := q.state != statusAwaited
+	failed := a.kind == garbled || a.kind == noAnswer && !a.notFound
+	switch {
+	case q.asks == 0, answered && a.kind == garbled, (answered || failed) && f.machine.byID(a.id) != nil:
+		return false
+	case failed: // the request is repeated
+	case answered:
+	case a.kind == found:
+		f.queries[a.id] = statusQuery{state: statusFound, asks: q.asks, cum: a.report.Cum}
+	default:
+		f.queries[a.id] = statusQuery{state: statusMissing, asks: q.asks}
+	}
+	return !f.machine.listing && !a.report.Status.reportedOpen()
+}
