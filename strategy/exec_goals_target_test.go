@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/failshut/failshut/market"
 )
@@ -313,4 +314,25 @@ func TestTargetRules(t *testing.T) {
 			t.Fatalf("move %+v after the end, want the new want sent", m)
 		}
 	})
+}
+
+// Only the reason late pages for the purchase of a Rebalance whose sales have gone ahead.
+func TestPurchaseOfALateRebalanceEndsAsLateBeyondItsBound(t *testing.T) {
+	for _, c := range []struct {
+		call targetCall
+		want string
+	}{
+		{targetCall{switches: true, mark: 100}, endedLate},
+		{targetCall{switches: true}, heldPrice},
+		{targetCall{mark: 100}, heldPrice},
+		{targetCall{switches: true, mark: 100, within: bounds{50, time.Minute}}, heldPrice},
+	} {
+		var w targetGoal
+		var s situation
+		w.targetCall, w.started = c.call, 1
+		s.now, s.wall = int64(time.Hour), market.Timestamp(time.Hour)
+		if got := w.endReason(true, heldPrice, &s); got != c.want {
+			t.Errorf("%+v ends as %q, want %q", c.call, got, c.want)
+		}
+	}
 }

@@ -211,6 +211,8 @@ func (w *targetGoal) endReason(entry bool, waits string, s *situation) string {
 	case w.noEntry == s.ban && w.progress == sentNothing && s.now == w.requested: // the gate refuses it, and records why
 	case w.noEntry != "":
 		return w.noEntry
+	case w.overdue(s) && waits == heldPrice && w.switches && w.mark != 0 && w.within.time == 0:
+		return endedLate // a late Rebalance has sold, so this must page
 	case w.overdue(s):
 		return cmp.Or(waits, heldUnfilled)
 	}

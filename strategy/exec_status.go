@@ -114,7 +114,8 @@ func (x *exec) lapse(a *goalState, reason string) {
 	}
 	if a.key.side == 0 && !chosen {
 		t := x.statusOf(a, TargetUnreached, reason)
-		t.Unbalanced = a.target().switches && reason == endedLate && !t.Exit && x.commitsState()
+		lasts := x.commitsState() && !x.late.unbalanced.awaitsExit(t.Instrument)
+		t.Unbalanced = a.target().switches && reason == endedLate && !t.Exit && lasts
 		x.alert(a, t)
 	}
 	if counts && !held {
@@ -189,10 +190,11 @@ func (x *exec) isEntering(i market.Instrument) bool {
 	return slices.ContainsFunc(x.working(i), func(w Working) bool { return opens(held + w.Leaves*market.Qty(w.Side.Sign())) })
 }
 
-// reportLostTimer reports the position in i as an unreached exit, unless it is being closed.
+// reportLostTimer reports the position in i as an unreached exit, unless a target is closing it
+// at the market.
 func (x *exec) reportLostTimer(key string, i market.Instrument) {
 	a, held := x.goalsOf(i)[0], x.blotter.position(i)
-	if a != nil && a.target().active && a.target().qty == 0 && a.target().weight == 0 {
+	if a != nil && a.target().active && a.target().qty == 0 && a.target().weight == 0 && a.target().price == 0 {
 		return
 	}
 	x.log.Warn("a timer that the restart has dropped is due, so the position may have missed its exit",

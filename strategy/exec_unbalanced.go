@@ -37,6 +37,9 @@ type unbalanced struct {
 
 func (u *unbalanced) any() bool { return len(u.of) > 0 }
 
+// awaitsExit reports whether the shortfall in i is that of a lost timer, which no other replaces.
+func (u *unbalanced) awaitsExit(i market.Instrument) bool { return u.of[i].lostTimer }
+
 // add takes a status with Unbalanced, which the caller publishes.
 func (u *unbalanced) add(run *runState, t *TargetStatus) {
 	if u.of == nil {
@@ -59,7 +62,7 @@ func (u *unbalanced) end(run *runState, i market.Instrument) {
 
 // onTarget follows a target in i. That takes the place of a purchase, but may not close a position.
 func (u *unbalanced) onTarget(run *runState, i market.Instrument) {
-	if !u.of[i].lostTimer {
+	if !u.awaitsExit(i) {
 		u.end(run, i)
 	}
 }

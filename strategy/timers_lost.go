@@ -54,6 +54,14 @@ func (l *lostTimers) remove(key string) {
 	}
 }
 
+// reported takes i out of the instruments that the timer concerns.
+func (l *lostTimers) reported(key string, i market.Instrument) {
+	t, same := l.of[key], func(other market.Instrument) bool { return other == i }
+	t.held = slices.DeleteFunc(t.held, same)
+	t.entering = slices.DeleteFunc(t.entering, same)
+	l.changed[key] = true
+}
+
 // load reads the timers that earlier runs have lost.
 func (l *lostTimers) load(run *runState) {
 	l.of = map[string]*lostTimer{}
@@ -131,18 +139,24 @@ func (ts *timers) awaitLost(key string, d time.Duration) {
 	ts.self.After(timerKey(key), max(d, lostTimerWait), Message{kind: gotTimer, payload: tick{key: key}})
 }
 
-// onLostDue reports a lost timer, once the strategy has had its time to set it again.
+// onLostDue reports a lost timer for each position, once the strategy has had its time to set it
+// again. It keeps the timer while an entry from before the restart is under way.
 func (ts *timers) onLostDue(key string) {
-	held := slices.DeleteFunc(slices.Clone(ts.instruments), func(i market.Instrument) bool {
-		return !ts.lost.of[key].concerns(i, ts.withoutDust(ts.blotter.fullPosition(i)))
-	})
-	if len(held) > 0 && !slices.ContainsFunc(held, ts.hasTradedForWait) {
-		ts.awaitLost(key, 0)
-		return
+	t, waits := ts.lost.of[key], false
+	for _, i := range ts.instruments {
+		held := t.concerns(i, ts.withoutDust(ts.blotter.fullPosition(i)))
+		switch {
+		case held && ts.hasTradedForWait(i):
+			ts.lost.reported(key, i)
+			ts.exec.reportLostTimer(key, i)
+		case held, slices.Contains(t.entering, i) && ts.exec.isEntering(i):
+			waits = true
+		}
 	}
-	ts.note(key, storedTimer{})
-	for _, i := range held {
-		ts.exec.reportLostTimer(key, i)
+	if waits {
+		ts.awaitLost(key, 0)
+	} else {
+		ts.note(key, storedTimer{})
 	}
 }
 

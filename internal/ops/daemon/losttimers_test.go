@@ -121,17 +121,52 @@ func TestLostTimerPagesOnTheNewOwner(t *testing.T) {
 }
 
 func TestLostTimerPagesForAnEntryThatFillsAfterTheRestart(t *testing.T) {
+	for name, minute := range map[string]int{"before it is due": 3, "after it is due": 7} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			runAbsentee(t, "plain", []string{n1}, func(r *absentee) {
+				r.begin(func(c *strategy.Context) {
+					c.Buy(stock(0), 10*share, strategy.Limit(98*dollar))
+					c.After("exit", 4*time.Minute)
+				})
+				r.print(2, 15, 100)
+				r.resume("holds 0, gtc buy 10 limit 98")
+				r.print(minute, 15, 97)
+				r.at(minute+2, 10)
+				r.expectAlerting("exit SAA -10 timer_lost")
+			})
+		})
+	}
+}
+
+func TestLostTimerPagesBesideATakeProfit(t *testing.T) {
 	t.Parallel()
 	runAbsentee(t, "plain", []string{n1}, func(r *absentee) {
-		r.begin(func(c *strategy.Context) {
-			c.Buy(stock(0), 10*share, strategy.Limit(98*dollar))
+		r.begin(buying(10), func(c *strategy.Context) {
+			c.Target(stock(0), 0, strategy.At(102*dollar))
 			c.After("exit", 4*time.Minute)
 		})
 		r.print(2, 15, 100)
-		r.resume("holds 0, gtc buy 10 limit 98")
-		r.print(3, 15, 97)
+		r.resume("holds 10, day sell 10 limit 102")
 		r.at(5, 10)
 		r.expectAlerting("exit SAA -10 timer_lost")
+	})
+}
+
+func TestLostTimerThatIsDueAtNightPagesAfterTheOpen(t *testing.T) {
+	withNight(t, alone, func(r *overnight) {
+		r.begin()
+		r.hold(false)
+		r.do(func(c *strategy.Context) { c.After("exit", time.Minute) })
+		r.dusk(func(*strategy.Context) {})
+		r.Kill(n1)
+		r.start()
+		r.dawn(100*dollar, "holds 10")
+		r.wantTargets()
+		r.Pass(45 * time.Second)
+		r.wantTargets("unreached exit -10 timer_lost")
+		r.target(stock(0), 0)
+		r.wantTargets()
 	})
 }
 
