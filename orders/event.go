@@ -74,6 +74,7 @@ const (
 	ReasonUnsent      Reason = "unsent"
 	ReasonStale       Reason = "stale"
 	ReasonOperator    Reason = "operator"
+	ReasonRaftLog     Reason = "raft_log"
 )
 
 // Reasons why a request was refused.

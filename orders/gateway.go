@@ -90,6 +90,7 @@ type Question struct {
 	Instrument market.Instrument
 	Side       market.Side
 	Short      bool // the order is a short sale
+	StatusOnly bool // a takeover inherits the order's earlier fills with the position, so they must not be delivered
 }
 
 // Scope selects the orders to cancel. An empty field matches everything, so the zero Scope is the

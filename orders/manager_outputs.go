@@ -284,10 +284,13 @@ func (m *Manager) requestPositions() (tried bool, err error) {
 	return true, m.deps.Gateway.Ask(Question{Positions: true, Account: m.deps.Options.Account})
 }
 
-// requestStatus is like requestPositions for an order that the machine may not know.
+// requestStatus is like requestPositions for an earlier owner's order, which the machine may not
+// know.
 func (m *Manager) requestStatus(n New) (tried bool) {
 	if tried = m.questions.take(m.now.Mono); tried {
-		m.sendQuestion((&Output{send: send{order: n}}).Question())
+		q := (&Output{send: send{order: n}}).Question()
+		q.StatusOnly = true
+		m.sendQuestion(q)
 	}
 	return tried
 }

@@ -316,6 +316,8 @@ func (m *Manager) handOver(w *pending) {
 	m.handing = risk.Permit{}
 }
 
+func (m *Manager) endUnsent(id market.ClOrdID, why Reason) { m.step(Unsent{ID: id, Reason: why}) }
+
 func (m *Manager) sendNew(n *New) {
 	n.Price = m.affordableLimit(n)
 	m.crash(CrashHanding)

@@ -60,7 +60,7 @@ func (f *savedFills) deduct(saved stoplevels.State, net map[market.Instrument]ma
 	missing := map[exitKey]bool{}
 	for n, l := range saved.Levels {
 		k := accountExitKey(l.Instrument, l.Side)
-		if f.live(l.Order) != nil {
+		if o := f.machine.find(Ref{ID: l.Order}); o != nil && !o.closed() {
 			continue
 		}
 		missing[k] = true
@@ -92,24 +92,19 @@ func (f *savedFills) deduct(saved stoplevels.State, net map[market.Instrument]ma
 	return shrunk, known
 }
 
-// live returns the order with that ID if it is still at the venue, or nil.
-func (f *savedFills) live(id market.ClOrdID) *order {
-	if o := f.machine.find(Ref{ID: id}); o != nil && !o.closed() {
-		return o
-	}
-	return nil
+// venueHasEnded reports whether the venue has reported the end of the closed order o, as after the
+// takeover's own cancel. An outdated copy can also end an order as unsent that was sent later.
+func (f *savedFills) venueHasEnded(o *order) bool {
+	return o.oid != "" && o.status() != StatusRejected && !o.writtenOff() && !f.machine.vanished(o)
 }
 
 // status returns the filled quantity of a saved order, and requests it if that is due.
 func (f *savedFills) status(id market.ClOrdID, i market.Instrument, side market.Side) (cum market.Qty, state statusState) {
-	if o := f.live(id); o != nil {
+	o, q := f.machine.find(Ref{ID: id}), f.queries[id]
+	switch {
+	case o != nil && (!o.closed() || f.venueHasEnded(o)):
 		return o.cum, statusFound
-	}
-	q := f.queries[id]
-	if q.state != statusAwaited {
-		if o := f.machine.find(Ref{ID: id}); o != nil { // it may have filled further since the reply
-			return max(q.cum, o.cum), q.state
-		}
+	case q.state != statusAwaited:
 		return q.cum, q.state
 	}
 	if q.asks == 0 {
@@ -134,7 +129,11 @@ func (f *savedFills) onAnswer(in Inbound) bool {
 	if !ok {
 		return false
 	}
-	q := f.queries[a.id]
+	id := a.id
+	if f.queries[id].asks == 0 { // a FIX venue may name the order by its last cancel or replace
+		id = a.report.Orig
+	}
+	q := f.queries[id]
 	answered := q.state != statusAwaited
 	failed := a.kind == garbled || a.kind == noAnswer && !a.notFound
 	switch {
@@ -143,9 +142,9 @@ func (f *savedFills) onAnswer(in Inbound) bool {
 	case failed: // the request is repeated
 	case answered:
 	case a.kind == found:
-		f.queries[a.id] = statusQuery{state: statusFound, asks: q.asks, cum: a.report.Cum}
+		f.queries[id] = statusQuery{state: statusFound, asks: q.asks, cum: a.report.Cum}
 	default:
-		f.queries[a.id] = statusQuery{state: statusMissing, asks: q.asks}
+		f.queries[id] = statusQuery{state: statusMissing, asks: q.asks}
 	}
 	return !f.machine.listing && !a.report.Status.reportedOpen()
 }

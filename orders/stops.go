@@ -49,6 +49,7 @@ type stopsHost interface {
 	makeWayForStop(in risk.Intent) (wait bool)
 	placeStop(in risk.Intent)
 	handOver(w *pending)
+	endUnsent(id market.ClOrdID, why Reason)
 }
 
 // mismatches is what stops needs of reconcile.
@@ -70,6 +71,9 @@ func newStops(state *managerState, host stopsHost, reconcile mismatches, fills *
 
 // start takes over the stops that the previous Manager left.
 func (st *stops) start() {
+	if st.deps.StopLevels != nil {
+		st.deps.StopLevels.Restart()
+	}
 	st.inherit(Scope{})
 	st.findUnprotected()
 }

@@ -80,10 +80,13 @@ func (st *stops) releaseHeld() {
 	st.held = nil
 	for _, h := range held {
 		q := requestNamed(h.order, h.id)
-		sendable := q != nil && q.ev == journalled && !h.order.isStale(q, st.now.Mono) && h.permit.Test(st.now) == nil
-		if sendable && !st.deps.StopLevels.Saved(h.order.Instrument, h.change) {
+		waits := q != nil && q.ev == journalled && h.permit.Test(st.now) == nil && !st.deps.StopLevels.Saved(h.order.Instrument, h.change)
+		switch {
+		case waits && !h.order.isStale(q, st.now.Mono):
 			st.held = append(st.held, h)
-		} else {
+		case waits && q.kind == kindNew:
+			st.host.endUnsent(h.id, ReasonRaftLog)
+		default:
 			st.host.handOver(&h.pending)
 		}
 	}

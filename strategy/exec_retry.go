@@ -162,7 +162,7 @@ func isTransient(reason string) bool {
 	}
 	switch orders.Reason(reason) {
 	case orders.ReasonJournal, orders.ReasonGateway, orders.ReasonPermit, orders.ReasonCancelled, orders.ReasonStale, orders.ReasonWashTrade,
-		orders.ReasonReversal, orders.ReasonUnverified, orders.ReasonUnassignedStop:
+		orders.ReasonReversal, orders.ReasonUnverified, orders.ReasonUnassignedStop, orders.ReasonRaftLog:
 		return true
 	default:
 		return refusalEnd(reason) == endDelayed

@@ -246,7 +246,8 @@ func (l *line) Ask(q orders.Question) error {
 			c.wake()
 		default:
 			t := l.tracker.find(q.ID, q.OrderID, l.s.clock.mono())
-			t.instrument, t.side, t.own = q.Instrument, q.Side, true
+			t.instrument, t.side = q.Instrument, q.Side
+			t.own = t.own || !q.StatusOnly
 			if !c.query(t) {
 				return errFull
 			}

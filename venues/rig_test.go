@@ -52,6 +52,7 @@ type rig struct {
 	fenced   atomic.Bool
 	offline  bool // do not reconnect
 	takeover uint64
+	edit     func(*orders.Deps) // may be nil
 	causes   byte
 	ttl      time.Duration
 	events   []orders.Event
@@ -121,6 +122,9 @@ func (r *rig) start() {
 		Listener: func(e orders.Event) { r.events = append(r.events, e) },
 		Trip:     func(m risk.Mode, _ string) { r.trips = append(r.trips, m) },
 		Events:   orders.Events{Flag: func(f orders.Flag, _ orders.Event) { r.flags = append(r.flags, f) }},
+	}
+	if r.edit != nil {
+		r.edit(&deps)
 	}
 	r.must(r.session.Configure(&deps))
 	r.manager, err = orders.Open(deps, r.risk.Now)

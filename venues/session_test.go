@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/failshut/failshut/internal/util/records"
+	"github.com/failshut/failshut/internal/util/stoplevels"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
@@ -233,6 +235,45 @@ func TestTakeoverInheritsOnlyBalanceAboveBaseline(t *testing.T) {
 		r.run(3 * time.Second)
 		if !r.manager.Status().Heir {
 			r.t.Fatal("the takeover completed without a baseline")
+		}
+	})
+}
+
+// The takeover requests the status of a bid that filled before it, while fills cannot be listed.
+func TestFillOfASavedOrderIsInheritedOnce(t *testing.T) {
+	withRig(t, func(r *rig) {
+		const bid = "2000001000000007"
+		r.takeover, r.cfg.Baseline = 1, map[string]market.Qty{"BTC": 3 * one}
+		r.cfg.Price = func(market.Instrument) (market.Price, bool) { return price, true }
+		r.venue.silent = true
+		r.venue.accept(orders.New{ID: bid, Instrument: btc, Side: market.Buy, Qty: one, Price: price})
+		r.venue.execute(0, one, 0, "")
+		<-time.After(time.Second)
+
+		store := &stoplevels.Store{Records: records.NewMemory(), Needed: func() bool { return false }}
+		store.Propose = func(v records.Record, _ func(error)) {
+			_, _ = store.Records.Set(t.Context(), v.Key, v.Value, v.Revision)
+		}
+		store.Trusted = func() bool { // called just before the request
+			r.venue.with(func() { r.venue.fail[venues.OpFills] = errors.New("unavailable") })
+			return true
+		}
+		store.Save(stoplevels.State{
+			Levels: []stoplevels.Level{{Strategy: "s", Instrument: btc, Side: market.Sell, TIF: market.GTC, Qty: one, Stop: price / 2, Adding: one}},
+			Orders: []stoplevels.Order{{ID: bid, Instrument: btc, Side: market.Buy, Open: one}},
+		}, true, 1)
+		r.edit = func(d *orders.Deps) {
+			d.StopLevels = store
+			d.ModeOf = func(string, market.Instrument, risk.Reading) risk.Mode { return risk.Open }
+		}
+	}, func(r *rig) {
+		r.run(3 * time.Second)
+		r.wantCalls(venues.OpOrder, 1)
+		r.venue.with(func() { clear(r.venue.fail) })
+		r.run(30 * time.Second)
+		r.wantPosition(one, orders.PositionsVerified)
+		if len(r.trips) > 0 {
+			r.t.Errorf("trips = %v, want none", r.trips)
 		}
 	})
 }

@@ -105,6 +105,7 @@ var orderReasons = []Reason{
 	{"business", "the venue refused the kind of message", "check the venue's dialect in the node file", refusedOrder},
 	{"unsent", "the request never left the node", "send it again", refusedOrder},
 	{"stale", "the request expired before it could be sent", "send it again, or raise its TTL", refusedOrder},
+	{"raft_log", "the order expired while it waited for the Raft log", "send it again; check the voters and standbys", refusedOrder},
 	{"operator", "an operator ended the order", askOperator, refusedOrder},
 	{"no_order", "the order to cancel or replace did not exist", checkWorking, refusedOrder},
 	{"duplicate_id", "the order ID had been used", reportIt, refusedOrder},

@@ -131,6 +131,16 @@ func (s *Store) Lists(i market.Instrument, matches func(Level) bool) bool {
 	return slices.ContainsFunc(p.earlier, wanted)
 }
 
+// Restart forgets what the records are known to hold, because another owner may have traded.
+func (s *Store) Restart() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for n := range s.shards {
+		s.shards[n].latest++
+		s.shards[n].complete = false
+	}
+}
+
 // Skip notes that an order in i leaves without waiting for the records.
 func (s *Store) Skip(i market.Instrument) {
 	s.mu.Lock()
@@ -139,7 +149,7 @@ func (s *Store) Skip(i market.Instrument) {
 }
 
 // Lags reports whether the record with the levels of i may lack an order that has left after Skip,
-// or under an earlier owner.
+// or before Restart.
 func (s *Store) Lags(i market.Instrument) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -71,6 +71,11 @@ func TestRecordLagsUntilItHasTheOrdersThatDidNotWait(t *testing.T) {
 	state.Orders = nil
 	s.Save(state, false, 2*writeEvery)
 	check("after an order has ended", false)
+	s.Restart()
+	check("after a change of owner", true)
+	s.Save(state, true, 3*writeEvery)
+	s.Save(state, false, 3*writeEvery)
+	check("after the new owner's write", false)
 }
 
 func TestStoreKeepsTheLatestLevelsThatFit(t *testing.T) {
