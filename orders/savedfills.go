@@ -92,20 +92,25 @@ func (f *savedFills) deduct(saved stoplevels.State, net map[market.Instrument]ma
 	return shrunk, known
 }
 
-// venueHasEnded reports whether the venue has reported the end of the closed order o, as after the
-// takeover's own cancel. An outdated copy can also end an order as unsent that was sent later.
-func (f *savedFills) venueHasEnded(o *order) bool {
-	return o.oid != "" && o.status() != StatusRejected && !o.writtenOff() && !f.machine.vanished(o)
+// endedAtVenue reports whether the venue has reported a cancel or expiry of o, which gives its
+// final quantity. Other ends prove less: an outdated copy can end an order as unsent that was sent
+// later, and an order that is known only from a fill looks filled.
+func endedAtVenue(o *order) bool {
+	return o.oid != "" && o.ended() && o.status() != StatusRejected && !o.writtenOff()
 }
 
 // status returns the filled quantity of a saved order, and requests it if that is due.
 func (f *savedFills) status(id market.ClOrdID, i market.Instrument, side market.Side) (cum market.Qty, state statusState) {
 	o, q := f.machine.find(Ref{ID: id}), f.queries[id]
+	cum = q.cum
+	if o != nil {
+		cum = max(cum, o.cum, o.greatest)
+	}
 	switch {
-	case o != nil && (!o.closed() || f.venueHasEnded(o)):
-		return o.cum, statusFound
+	case o != nil && (!o.closed() || endedAtVenue(o)):
+		return cum, statusFound
 	case q.state != statusAwaited:
-		return q.cum, q.state
+		return cum, q.state
 	}
 	if q.asks == 0 {
 		q.since = f.now.Mono

@@ -12,6 +12,18 @@ type willingVenue struct{}
 
 func (willingVenue) requestStatus(New) bool { return true }
 
+// The new owner has seen only the report of the cancel, and not the fills that it counts.
+func TestCancelReportOfABidGivesItsFills(t *testing.T) {
+	m, acme := NewMachine(Options{SessionOpen: true}), market.MustListed("SIM", "ACME")
+	m.Step(0, Report{
+		ID: "bid", OrderID: "V1", ExecID: "E1", Type: ExecCanceled, Status: StatusCanceled, Instrument: acme, Side: market.Buy, Qty: 60, Cum: 40,
+	})
+	f := newSavedFills(&managerState{machine: m}, willingVenue{})
+	if cum, state := f.status("bid", acme, market.Buy); cum != 40 || state != statusFound {
+		t.Errorf("status = %d in state %d, want 40, found", cum, state)
+	}
+}
+
 // A stop for 100 is missing, a bid for 60 was open, and the position is unchanged.
 func TestWhatABidHasBoughtWasAlsoSold(t *testing.T) {
 	bid := stoplevels.Order{ID: "bid", Side: market.Buy, Open: 60, Cum: 5}

@@ -190,11 +190,12 @@ func (x *exec) isEntering(i market.Instrument) bool {
 	return slices.ContainsFunc(x.working(i), func(w Working) bool { return opens(held + w.Leaves*market.Qty(w.Side.Sign())) })
 }
 
-// reportLostTimer reports the position in i as an unreached exit, unless a target is closing it
-// at the market.
+// reportLostTimer reports the position in i as an unreached exit, unless that is done already
+// or a target is closing it at the market.
 func (x *exec) reportLostTimer(key string, i market.Instrument) {
 	a, held := x.goalsOf(i)[0], x.blotter.position(i)
-	if a != nil && a.target().active && a.target().qty == 0 && a.target().weight == 0 && a.target().price == 0 {
+	closing := a != nil && a.target().active && a.target().qty == 0 && a.target().weight == 0 && a.target().price == 0
+	if closing || x.late.unbalanced.awaitsExit(i) {
 		return
 	}
 	x.log.Warn("a timer that the restart has dropped is due, so the position may have missed its exit",

@@ -140,17 +140,20 @@ func (ts *timers) awaitLost(key string, d time.Duration) {
 }
 
 // onLostDue reports a lost timer for each position, once the strategy has had its time to set it
-// again. It keeps the timer while an entry from before the restart is under way.
+// again. It keeps the timer while an entry has been under way since the restart.
 func (ts *timers) onLostDue(key string) {
 	t, waits := ts.lost.of[key], false
 	for _, i := range ts.instruments {
 		held := t.concerns(i, ts.withoutDust(ts.blotter.fullPosition(i)))
-		switch {
-		case held && ts.hasTradedForWait(i):
-			ts.lost.reported(key, i)
+		due := held && ts.hasTradedForWait(i)
+		if due {
 			ts.exec.reportLostTimer(key, i)
-		case held, slices.Contains(t.entering, i) && ts.exec.isEntering(i):
+		}
+		switch {
+		case held && !due, slices.Contains(t.entering, i) && ts.exec.isEntering(i):
 			waits = true
+		case due:
+			ts.lost.reported(key, i)
 		}
 	}
 	if waits {

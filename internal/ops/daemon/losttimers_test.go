@@ -139,6 +139,27 @@ func TestLostTimerPagesForAnEntryThatFillsAfterTheRestart(t *testing.T) {
 	}
 }
 
+func TestLostTimerPagesOnceWhileAnEntryFillsInParts(t *testing.T) {
+	t.Parallel()
+	runAbsentee(t, "plain", []string{n1}, func(r *absentee) {
+		r.begin(func(c *strategy.Context) {
+			c.Buy(stock(0), 10*share, strategy.Limit(98*dollar))
+			c.Buy(stock(0), 5*share, strategy.Limit(96*dollar))
+			c.After("exit", 4*time.Minute)
+		})
+		r.print(2, 15, 100)
+		r.resume("holds 0, gtc buy 10 limit 98, gtc buy 5 limit 96")
+		r.print(3, 15, 97)
+		r.at(5, 10)
+		r.expectAlerting("exit SAA -10 timer_lost")
+		r.print(6, 15, 95)
+		r.at(8, 10)
+		if n := r.Log.Count("may have missed its exit"); n != 1 {
+			t.Errorf("the lost timer was logged %d times, want once", n)
+		}
+	})
+}
+
 func TestLostTimerPagesBesideATakeProfit(t *testing.T) {
 	t.Parallel()
 	runAbsentee(t, "plain", []string{n1}, func(r *absentee) {
