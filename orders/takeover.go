@@ -280,7 +280,7 @@ func (t *takeover) resetReason(wanted map[positionKey]market.Qty, verified bool)
 	if t.deps.Options.NoMassStatus {
 		why += "; the venue cannot list its open orders"
 	}
-	return why + "; see docs/operations/node-down.md"
+	return why + "; see docs/operations/takeover.md"
 }
 
 // lots returns the wanted positions minus the journal's, without IDs. priced is false if a price is 0.
