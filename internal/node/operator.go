@@ -54,14 +54,15 @@ func (n *Node) tripLogged(l risk.Latch) {
 	}
 }
 
-// saveInterventions copies new interventions to the cluster's records.
-func (n *Node) saveInterventions(now risk.Reading) {
+// saveRecords copies new interventions, and outages of past bars, to the cluster's records.
+func (n *Node) saveRecords(now risk.Reading) {
 	if n.env.Snapshots == "" && len(n.replicas) == 0 { // nothing outlives the process
 		return
 	}
 	for _, r := range n.Interventions.Unsaved(n.Risk.Records(), now.Mono) {
 		n.Risk.ProposeRecord(r, nil)
 	}
+	n.strategies.saveWarmupNotes(now.Mono)
 }
 
 // interventionsOf returns strategy.Config.Intervention for a run that starts now. Only the targets of earlier

@@ -26,7 +26,7 @@ func (n *Node) riskEvents() risk.Events {
 		Ruled: n.refusalHook(), Mode: n.modeChanged,
 		Looked: func(now risk.Reading) {
 			n.strategies.publishGates(now)
-			n.saveInterventions(now)
+			n.saveRecords(now)
 			n.observeActivity(now)
 		},
 		Duty:     n.ownershipChanged,

@@ -30,6 +30,8 @@ type strategies struct {
 	shared *strategyEnv
 	all    []*hostedStrategy // in the order of the plan
 	byID   map[string]*hostedStrategy
+
+	notesDue int64 // monotonic time; see saveWarmupNotes
 }
 
 // strategyEnv is what all strategies of a node share.

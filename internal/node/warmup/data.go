@@ -106,7 +106,7 @@ func (d *Data) Stale(b *nodeplan.Bars) (text string) {
 	return text
 }
 
-// Outage describes the past bars that the strategy waits for, if they are overdue.
+// Outage describes the past bars that the strategy waits for, if they are failing or overdue.
 func (d *Data) Outage() (o Outage, ok bool) {
 	if l := d.latestLoader(); l != nil {
 		return l.outage()

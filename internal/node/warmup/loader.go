@@ -93,15 +93,23 @@ func (l *Loader) loading() bool {
 	return l.current.unfinished()
 }
 
-// outage describes the load if it is overdue.
+// loaded reports whether the load of this run has finished.
+func (l *Loader) loaded() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.current != nil && !l.current.unfinished()
+}
+
+// outage describes the load if it is overdue, or a request is being retried.
 func (l *Loader) outage() (o Outage, ok bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	job := l.current
-	if !job.overdue(l.now()) {
+	overdue := job.overdue(l.now())
+	if !overdue && (!job.unfinished() || len(job.failures.since) == 0) {
 		return o, false
 	}
-	o = Outage{Since: job.began.Time(), Cause: job.failures.cause()}
+	o = Outage{Since: job.began.Time(), Cause: job.failures.cause(), Overdue: overdue}
 	for n, r := range job.requests {
 		if !job.answered[n] {
 			o.Instruments = append(o.Instruments, r.Instrument)
@@ -232,7 +240,7 @@ func (l *Loader) finish(job *load, n int, s backfill.Series, flaw string) {
 
 // warning describes a load that is unfinished or incomplete, or returns "".
 func (l *Loader) warning() string {
-	if o, ok := l.outage(); ok {
+	if o, _ := l.outage(); o.Overdue {
 		return o.String()
 	}
 	l.mu.Lock()

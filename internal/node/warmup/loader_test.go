@@ -266,7 +266,7 @@ func TestLoadOutlastsAnOutage(t *testing.T) {
 					t.Errorf("sent %d requests a minute, want at most a quarter of the limit", perMinute)
 				}
 				r.expect(l, 62*time.Second, barsSinceMonday, "")
-				if _, overdue := r.data.Outage(); overdue || l.warning() != "" {
+				if _, failing := r.data.Outage(); failing || l.warning() != "" {
 					t.Errorf("the warning %q remains", l.warning())
 				}
 			})

@@ -15,11 +15,12 @@ const (
 	loadingLimit = 5 * time.Minute
 )
 
-// Outage describes a load of past bars that is overdue.
+// Outage describes a load of past bars that is failing or overdue.
 type Outage struct {
 	Since       time.Time           // when the strategy began to wait
 	Instruments []market.Instrument // that still lack bars
 	Cause       string              // safe to print
+	Overdue     bool
 }
 
 // String returns one sentence for operators.
@@ -33,8 +34,11 @@ func (o Outage) String() string {
 	if more := len(o.Instruments) - most; more > 0 {
 		list += fmt.Sprintf(" and %d more", more)
 	}
-	return fmt.Sprintf("the past bars of %s have not loaded since %s, so it can only reduce positions: %s",
-		list, o.Since.UTC().Format(time.RFC3339), o.Cause)
+	effect := "so it waits for them"
+	if o.Overdue {
+		effect = "so it can only reduce positions"
+	}
+	return fmt.Sprintf("the past bars of %s have not loaded since %s, %s: %s", list, o.Since.UTC().Format(time.RFC3339), effect, o.Cause)
 }
 
 // failures tracks the requests of a load that are being retried. The zero value has none.
@@ -70,7 +74,7 @@ func (f *failures) lasting(now time.Time) bool {
 	return f.expired
 }
 
-// cause explains an overdue load.
+// cause explains a failing or overdue load.
 func (f *failures) cause() string {
 	if len(f.since) == 0 && !f.expired {
 		return fmt.Sprintf("the download has taken more than %v", loadingLimit)

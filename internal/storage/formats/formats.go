@@ -36,6 +36,7 @@ var Stored = map[string]int{
 	"trade_history":      1,
 	"trip_file":          1,
 	"venue_state":        1,
+	"warmup_note":        1,
 }
 
 // Schemas holds the version of each JSON output. Renaming or changing a field requires a new one.

@@ -87,6 +87,7 @@ func TestStoredVersionsMatchSource(t *testing.T) {
 		"internal/node/snapshots/file.go":      {"strategy_snapshot", `"fshtsnp`},
 		"supervision/journal.go":               {"supervision_record", `recordVersion += `},
 		"internal/util/stoplevels/format.go":   {"stop_levels", `version += `},
+		"internal/node/warmup/notes.go":        {"warmup_note", `noteVersion += `},
 		"risk/tripstore.go":                    {"trip_file", `Version != `},
 		"strategy/commits.go":                  {"strategy_entries", `entriesVersion += `},
 		"strategy/record_format.go":            {"strategy_frames", `recordingVersion += `},
