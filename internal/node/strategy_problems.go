@@ -24,8 +24,8 @@ func (ss *strategies) warmupProblems() (out []telemetry.Problem) {
 	return out
 }
 
-// saveWarmupNotes keeps the cluster's notes of failing loads up to date, at most once a second. Only
-// one goroutine may call it at a time.
+// saveWarmupNotes keeps the cluster's notes of failing loads up to date, at most once a second.
+// Only one goroutine may call it at a time.
 func (ss *strategies) saveWarmupNotes(now int64) {
 	if now < ss.notesDue {
 		return
