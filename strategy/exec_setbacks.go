@@ -36,8 +36,9 @@ type setback struct {
 	text   string // the venue's words about its latest order, or empty if it accepted that
 
 	// Monotonic times.
-	failedAt int64
-	liftedAt int64 // since when a stop has been away, or 0
+	failedAt    int64
+	liftedAt    int64 // since when a stop has been away, less the time that this node held it back; or 0
+	stopEndedAt int64 // when the latest attempt to restore it failed
 }
 
 const (
@@ -109,6 +110,8 @@ func (s *setbacks) onOrder(e *orders.Event, now int64) {
 		delete(s.of, setbackKey{e.Instrument, e.Side.Opposite()})
 	case e.Kind == orders.EventAccepted && e.StopPrice != 0:
 		s.stopReturned(k, now)
+	case (e.Kind == orders.EventUnsent || e.Kind == orders.EventRejected) && e.StopPrice != 0 && s.of[k] != nil:
+		s.of[k].stopFailed(e.Kind == orders.EventUnsent, now)
 	case e.Kind == orders.EventAccepted && s.of[k] != nil:
 		s.of[k].text = ""
 	}
@@ -127,6 +130,15 @@ func (s *setbacks) failed(k setbackKey, reason string, liftedAt, now int64) {
 	b.liftedAt = cmp.Or(b.liftedAt, liftedAt)
 	b.Failures = max(b.Failures, liftFailures)
 	b.Fail(now, stoprule.MaxDelay)
+}
+
+// stopFailed takes a failed attempt to restore the stop. As in liftedSince, the wait for one that
+// never left does not count.
+func (b *setback) stopFailed(unsent bool, now int64) {
+	if unsent && b.liftedAt != 0 {
+		b.liftedAt += now - max(b.failedAt, b.stopEndedAt)
+	}
+	b.stopEndedAt = now
 }
 
 // stopReturned takes the acceptance of the order that was lifted.

@@ -45,6 +45,9 @@ func TestPartialFailures(t *testing.T) {
 	t.Logf("%d changes of owner; the longest wait was %v", changes, longest)
 }
 
+// The disk holds back the exit, and then the stop that was lifted for it, several times.
+func TestExitFollowsTheEndOfASlowDisk(t *testing.T) { playPartial(t, 81665044) }
+
 // playPartial runs rounds of faults. In the last, the price reaches the stop or the take-profit.
 func playPartial(t *testing.T, seed uint64) *partialRun {
 	pick := rand.New(rand.NewPCG(seed, 5)).IntN
