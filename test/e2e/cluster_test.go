@@ -158,6 +158,12 @@ func (c *trio) leader() string {
 // trades waits until an account has another execution.
 func (c *trio) trades(account string) {
 	c.t.Helper()
+	c.tradesWhile(account, func() {})
+}
+
+// tradesWhile is trades, and calls poll while it waits.
+func (c *trio) tradesWhile(account string, poll func()) {
+	c.t.Helper()
 	file, err := os.Open(c.path("data/venue/ledger.jsonl"))
 	if err != nil {
 		c.t.Fatal(err)
@@ -181,6 +187,7 @@ func (c *trio) trades(account string) {
 		return false
 	}
 	for end := time.Now().Add(waitLimit); !traded(); nextPoll() {
+		poll()
 		if time.Now().After(end) {
 			for id, p := range c.nodes {
 				c.t.Logf("%s:\n%s\n%s", id, run("gate", "--addr", "unix:"+filepath.Join(c.dir, "data", id, "admin.sock")).stdout, strings.Join(tail(p.seen.String(), 30), "\n"))

@@ -53,10 +53,19 @@ func TestRollingUpgradeKeepsTradingAndPositions(t *testing.T) {
 	if withSaver {
 		saved = c.leaveTargetWaiting()
 	}
-	allTrade := func() {
-		for _, account := range []string{"A1", "A2", "A3"} {
-			c.trades(account)
+	// The release ran cross3 without the state that n1 had saved, so the last upgrade suspends it
+	// if it has a position. It may close that position before the test looks for a trade.
+	upgraded := false
+	resetCross := func() {
+		if withState && upgraded && strings.Contains(c.command("n3", "gate").stdout, "has run without saving") {
+			c.ask("n3", "failshut.reset/1", "reset", "--scope", "A3/cross3/*", "--reason", "it works from its position")
+			t.Log("cross3 was suspended, and has been reset")
 		}
+	}
+	allTrade := func() {
+		c.trades("A1")
+		c.trades("A2")
+		c.tradesWhile("A3", resetCross)
 		if withState {
 			c.stepFrom(steps)
 			steps++
@@ -77,6 +86,7 @@ func TestRollingUpgradeKeepsTradingAndPositions(t *testing.T) {
 			t.Errorf("%s exited with status %d:\n%s", step.id, status, c.nodes[step.id].seen.String())
 		}
 		c.run(step.id).until(t, "admin: ")
+		upgraded = step.id == "n3"
 		allTrade()
 		if step.id == "n1" && step.signal == syscall.SIGTERM {
 			if !withPortfolio {
@@ -100,11 +110,7 @@ func TestRollingUpgradeKeepsTradingAndPositions(t *testing.T) {
 		}
 		t.Logf("%s runs this build after %v, and every account trades", step.id, step.signal)
 	}
-	// The release ran cross3 without the state that n1 had saved, so it is suspended if it had a position.
-	if got := c.command("n3", "gate"); withState && strings.Contains(got.stdout, "has run without saving") {
-		c.ask("n3", "failshut.reset/1", "reset", "--scope", "A3/cross3/*", "--reason", "it works from its position")
-		t.Log("cross3 was suspended, and has been reset")
-	}
+	resetCross()
 	for _, to := range []string{"n2", "n1"} {
 		c.awaitOwner("A1", "is replicated", ownedAccount.replicated)
 		c.move("A1", to)
