@@ -147,6 +147,9 @@ func (j *judge) feasible(d decision, priced, by time.Duration) bool {
 	if d.Profit > 0 && d.Ask >= d.Profit { // the quote lags behind the trade, so the bracket is invalid
 		return false
 	}
+	if j.exposure(d.At-time.Nanosecond) > roomForEntry { // a sale of the same instant may fill after the call
+		return false
+	}
 	for at := d.At; at <= by; at += time.Second {
 		if j.exposure(at) > roomForEntry || j.awaitsOperator(d.Symbol, at, market.Buy, market.Sell) {
 			return false

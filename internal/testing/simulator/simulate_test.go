@@ -84,6 +84,7 @@ func TestRareCombinationsOfFaults(t *testing.T) {
 		"a late bar's entry that waits, after the price has fallen":       1798793255048,
 		"a slow strategy that starts during a long ban":                   1798793255199,
 		"a rolling change while past bars are missing":                    1798801723776,
+		"a purchase at the limit just before a sale":                      1798807374024,
 	} {
 		t.Run(name, func(t *testing.T) {
 			if violations := Run(t, Generate(seed, nil)).Judge(); len(violations) > 0 {
