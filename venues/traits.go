@@ -81,6 +81,10 @@ type Traits struct {
 	// AcceptWithin is the time from an order's timestamp after which the venue no longer passes it to
 	// its matching engine, or 0 if there is no such time.
 	AcceptWithin time.Duration
+	// UniqueIDs is true if the venue accepts a client order ID only once, and still refuses it after
+	// its order has been filled or has ended. An order that the venue does not find is then sent again
+	// under its own ID. Conn.Place must give Unknown for the refusal of a used ID.
+	UniqueIDs bool
 
 	Timeout   time.Duration // deadline of a request; default 10 s
 	PollEvery time.Duration // interval between calls of Conn.Fills; default 10 s

@@ -2,7 +2,8 @@
 // use REST, and order events arrive on the trade_updates WebSocket stream.
 //
 // Alpaca allows any number of sessions and puts no deadline on a request. A takeover therefore
-// needs the operator fence, and an order that Alpaca does not know stays UNKNOWN.
+// needs the operator fence, and "not found" does not prove that an order will never arrive. Alpaca
+// accepts each client order ID once, so such an order is sent again under its own ID.
 package alpaca
 
 import (
@@ -51,6 +52,9 @@ type Options struct {
 	// NativeIOC sends IOC orders as such, which Alpaca enables for an account on request. By default
 	// they are sent as day orders, and cancelled once they are not marketable.
 	NativeIOC bool `yaml:"native_ioc"`
+	// NoResend turns off the resending of lost orders, which relies on Alpaca accepting each client
+	// order ID only once. A lost order then stays UNKNOWN until it appears or is resolved.
+	NoResend bool `yaml:"no_resend"`
 }
 
 // Validate returns an error that names each invalid option.
@@ -106,6 +110,7 @@ func (o *Options) Traits() venues.Traits {
 		CloseCutoff:       closeCutoff,
 		CancelByOrderID:   true,
 		AbsentAfter:       o.AbsentAfter,
+		UniqueIDs:         !o.NoResend,
 		PollEvery:         15 * time.Second,
 		// The limit is per minute, so short bursts of orders and cancels fit. Status requests may go on.
 		Rate: venues.Rate{Orders: perMinute / 20, Cancels: perMinute / 5, Questions: max(1, perMinute/200)},
