@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -147,16 +148,28 @@ func (x *Exchange) validate(r OrderRequest) error {
 		return fmt.Errorf("%w %v, want a multiple of %v", ErrQuantity, r.Qty, l.Contract.Lot)
 	case !l.InBand(r, x.reference(l)):
 		return fmt.Errorf("%w: %v", ErrPriceBand, r.Price)
-	}
-	for _, h := range x.orders {
-		if o := h.latest(); o.OrigClientID == r.ClientID && (x.cfg.UniqueIDs || o.Status.Open()) {
-			return fmt.Errorf("%w %q", ErrDuplicate, r.ClientID)
-		}
+	case x.isDuplicate(r.ClientID):
+		return fmt.Errorf("%w %q", ErrDuplicate, r.ClientID)
 	}
 	if r.Qty > 0 && r.Qty <= l.Contract.MaxQty {
 		return x.checkFunds(r)
 	}
 	return nil // the engine rejects the quantity
+}
+
+// IsDuplicate reports whether the exchange would now reject a client order ID with ErrDuplicate. A
+// mock that has rules of its own can call it to apply them only to other orders.
+func (x *Exchange) IsDuplicate(clientID string) bool {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	return x.isDuplicate(clientID)
+}
+
+func (x *Exchange) isDuplicate(clientID string) bool {
+	return slices.ContainsFunc(x.orders, func(h *history[Order]) bool {
+		o := h.latest()
+		return o.OrigClientID == clientID && (x.cfg.UniqueIDs || o.Status.Open())
+	})
 }
 
 // Cancel cancels an open order and returns its final state. If newID is not empty, it becomes the

@@ -5,7 +5,11 @@
 // It applies Alpaca's account rules. Fractional orders must be day orders and cannot open a short
 // position. Opposite orders are refused if they could trade with each other or the account is flat.
 // One order cannot reverse a position, and a buy stop becomes a stop-limit order. For a status 500,
-// inject [venuetest.FailBefore] or [venuetest.FailAfter] at the Exchange.
+// inject [venuetest.FailBefore] or [venuetest.FailAfter] at the Exchange. [Mock.HoldOrder] delays an
+// order in transit.
+//
+// With [ExchangeConfig], a client order ID is accepted only once. Clear its UniqueIDs for a venue
+// that accepts an ID again after its order has been filled or has ended.
 package alpacatest
 
 import (
@@ -47,6 +51,7 @@ type Mock struct {
 	accountID        string
 	tradingBlocked   bool
 	inactive         map[market.Symbol]bool
+	holds            []*heldOrder // those that wait for a request, oldest first
 
 	hours             calendar
 	nextClose, opened time.Time                      // closes of the sessions that advance last saw and last opened

@@ -69,6 +69,18 @@ func (m *Mock) place(r *http.Request) (int, any, error) {
 	if err := q.validate(); err != nil {
 		return 0, nil, err
 	}
+	if err := m.hold(q); err != nil {
+		return 0, nil, err
+	}
+	o, err := m.enter(q, m.x.Place)
+	if err != nil {
+		return 0, nil, err
+	}
+	return http.StatusOK, m.pendingOrder(o), nil
+}
+
+// enter applies the trading hours and the account rules to a valid order, and passes it to place.
+func (m *Mock) enter(q orderRequest, place func(venuetest.OrderRequest) (venuetest.Order, error)) (venuetest.Order, error) {
 	request := venuetest.OrderRequest{
 		ClientID: q.ClientID, Symbol: market.Symbol(q.Symbol), Side: q.Side, Type: orderTypes[q.Type], TIF: q.TIF,
 		Qty: q.Qty, Price: q.Limit, StopPrice: q.Stop,
@@ -79,14 +91,10 @@ func (m *Mock) place(r *http.Request) (int, any, error) {
 	m.placing <- struct{}{}
 	defer func() { <-m.placing }()
 	if err := m.admit(request); err != nil {
-		return 0, nil, err
+		return venuetest.Order{}, err
 	}
 	m.convertBuyStop(&request)
-	o, err := m.x.Place(request)
-	if err != nil {
-		return 0, nil, err
-	}
-	return http.StatusOK, m.pendingOrder(o), nil
+	return place(request)
 }
 
 // pendingOrder shows an order as it was before it was routed, which is when Alpaca answers.

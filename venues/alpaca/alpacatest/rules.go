@@ -46,6 +46,8 @@ func (m *Mock) admit(q venuetest.OrderRequest) error {
 		return unprocessable("asset " + string(q.Symbol) + " is not active")
 	case (q.TIF == market.IOC || q.TIF == market.FOK) && (m.noIOC || q.Type == market.Stop):
 		return unprocessable("time in force " + q.TIF.String() + " is not available for this order")
+	case m.x.IsDuplicate(q.ClientID):
+		return nil // the exchange rejects it
 	}
 	state := m.x.State()
 	var closable market.Qty // the position that q reduces; negative if q adds to it
@@ -57,8 +59,6 @@ func (m *Mock) admit(q venuetest.OrderRequest) error {
 	free := closable
 	for _, o := range state.Orders {
 		switch {
-		case o.OrigClientID == q.ClientID:
-			return nil // the exchange rejects the duplicate
 		case o.Symbol != q.Symbol || !o.Status.Open():
 		case o.Side == q.Side:
 			free -= o.Leaves()
