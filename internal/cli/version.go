@@ -19,7 +19,7 @@ import (
 
 // release is the Failshut release of this source. Between releases it is the next one, with the
 // suffix "-dev". See CONTRIBUTING.md#releases.
-const release = "0.5.0-dev"
+const release = "0.6.0-dev"
 
 // archiveCommit is replaced with the commit's hash by `git archive`, as .gitattributes requests.
 const archiveCommit = "$Format:%H$"
