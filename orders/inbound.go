@@ -4,8 +4,8 @@ import "github.com/failshut/failshut/market"
 
 // Inbound is a message from a venue session to the Manager: [Report], [CancelReject],
 // [BusinessReject], [SessionReject], [Answer], [MassEnd], [MassCancelAck], [PositionReport],
-// [PositionsUnavailable], [Missed], [Link], [Unsent], [Fill], [Cursor] or [StatusUnsupported]. It
-// must not be modified after delivery.
+// [PositionsUnavailable], [Missed], [Link], [Unsent], [Fill], [Cursor], [Resent] or
+// [StatusUnsupported]. It must not be modified after delivery.
 type Inbound interface {
 	Input
 	inbound()

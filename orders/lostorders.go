@@ -1,12 +1,12 @@
 package orders
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 	"time"
 
 	"github.com/failshut/failshut/internal/retry"
+	"github.com/failshut/failshut/internal/util/stoprule"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
 )
@@ -14,18 +14,20 @@ import (
 // lostOrders decides what a lost order blocks: one that the venue has never reported, and repeatedly
 // does not find. Its request may still arrive, so it stays UNKNOWN until it appears, its deadline passes
 // or an operator resolves it. Meanwhile it blocks entries, but only those exits that it could make
-// unsafe.
+// unsafe. Where the venue allows that, resends makes it appear.
 //
-// A lost order is abandoned if it is in the way of a position's exits and they are safe beside it. It is
-// then cancelled as soon as it appears, and its strategy stops waiting for it. That is always safe for an
-// entry. An exit that arrives after its replacement would reverse the position, so it is abandoned only if
-// its strategy owns the whole holding, and the venue would refuse the reversal or the limits allow it.
+// Otherwise a lost order is abandoned if it is in the way of a position's exits and they are safe beside
+// it. It is then cancelled as soon as it appears, and its strategy stops waiting for it. That is always safe
+// for an entry. An exit that arrives after its replacement would reverse the position, so it is abandoned
+// only if its strategy owns the whole holding, and the venue would refuse the reversal.
 //
 // Only the cancel is journalled. After a restart, the venue's answers lead to the same states again.
 type lostOrders struct {
 	*managerState
 	host      lostHost
 	reconcile mismatches
+	stops     stopWants
+	resends   resender
 	searches  map[*order]*search
 }
 
@@ -38,9 +40,18 @@ type lostHost interface {
 	retryCancel(o *order)
 }
 
+// stopWants is what lostOrders needs of stops.
+type stopWants interface{ wantsStop(k exitKey) bool }
+
+// resender is what lostOrders needs of resends.
+type resender interface {
+	onNotFound(o *order)
+	pursues(o *order) bool
+}
+
 // search is the progress of looking for one order. Times are monotonic.
 type search struct {
-	lostAt int64 // an answer of "not found" from then on makes the order lost
+	lostAt int64 // an answer of "not found" from then on makes the order lost; afterwards, when it did
 	state  searchState
 }
 
@@ -61,7 +72,7 @@ const (
 	notLost        lostState = iota
 	lostWaiting              // exits on its side must leave room for it; opposite orders ignore it
 	lostEntry                // abandoned, and reserved like any order
-	lostSuperseded           // abandoned, and reserved beside its replacement
+	lostSuperseded           // it was lostRefusable, and is reserved again beside its replacement
 	lostRefusable            // abandoned, and not reserved: the venue would refuse to let it add exposure
 )
 
@@ -93,21 +104,25 @@ func (o *order) describeLoss(h *risk.Held) {
 	}
 }
 
-func newLostOrders(state *managerState, host lostHost, reconcile mismatches) *lostOrders {
-	return &lostOrders{managerState: state, host: host, reconcile: reconcile, searches: map[*order]*search{}}
+func newLostOrders(state *managerState, host lostHost, reconcile mismatches, stops stopWants, resends resender) *lostOrders {
+	return &lostOrders{managerState: state, host: host, reconcile: reconcile, stops: stops, resends: resends, searches: map[*order]*search{}}
 }
 
 // onNotFound takes a NotFound answer, which the machine has applied.
 func (l *lostOrders) onNotFound(id market.ClOrdID) {
 	o := l.machine.ids.Get(id)
-	if o == nil || !o.unconfirmed() || o.isLost() || !l.guards() {
+	if o == nil || !o.unconfirmed() || !l.guards() {
 		return
 	}
 	switch s := l.searches[o]; {
 	case s == nil:
 		l.searches[o] = &search{lostAt: l.now.Mono + int64(l.searchTime(o))}
-	case l.now.Mono >= s.lostAt:
+	case !o.isLost() && l.now.Mono >= s.lostAt:
+		s.lostAt = l.now.Mono
 		l.enter(o, lostWaiting)
+	}
+	if o.isLost() {
+		l.resends.onNotFound(o)
 	}
 }
 
@@ -162,6 +177,9 @@ func (l *lostOrders) review() (abandoned bool) {
 
 // reviewFound takes an order that has appeared at the venue after all.
 func (l *lostOrders) reviewFound(o *order, s *search) {
+	if o.lostAs != notLost && o.uncertain() { // only a status ends the doubts of a restart
+		l.host.step(Ask{Of: Ref{ID: o.ID, OrderID: o.oid}})
+	}
 	l.enter(o, notLost)
 	switch {
 	case s.state < searchAbandoned:
@@ -174,7 +192,7 @@ func (l *lostOrders) reviewFound(o *order, s *search) {
 // reviewLost brings the state of the lost order o up to date, and reports whether it has just been abandoned.
 func (l *lostOrders) reviewLost(o *order, s *search) (abandoned bool) {
 	if l.machine.Accepts() && !l.machine.takingOver {
-		l.enter(o, l.nextState(o))
+		l.enter(o, l.nextState(o, s))
 	}
 	if !o.abandoned() {
 		return false
@@ -194,18 +212,24 @@ func (l *lostOrders) reviewLost(o *order, s *search) (abandoned bool) {
 }
 
 // nextState returns the state that the lost order o should have. An abandoned order stays so.
-func (l *lostOrders) nextState(o *order) lostState {
+func (l *lostOrders) nextState(o *order, s *search) lostState {
 	replaced := o.lostAs >= lostSuperseded
 	exit := replaced || o.ReduceOnly || l.reducible(o.exitKey()) > 0
 	switch {
-	case l.venueRefusesShort(o):
+	case l.venueRefusesShort(o) && !l.resends.pursues(o):
 		return lostRefusable
-	case replaced, exit && l.gateAdmitsBoth(o):
+	case replaced:
 		return lostSuperseded
-	case o.lostAs == lostEntry, !exit && l.opposesExits(o):
+	case o.lostAs == lostEntry, !exit && l.opposesExits(o) && (!l.resends.pursues(o) || l.delaysStop(o, s)):
 		return lostEntry
 	}
 	return lostWaiting
+}
+
+// delaysStop reports whether the lost entry o has had its time to be sent again, while its position waits
+// for a stop.
+func (l *lostOrders) delaysStop(o *order, s *search) bool {
+	return l.now.Mono-s.lostAt >= int64(stoprule.EntryGrace) && l.stops.wantsStop(exitKey{o.positionKey(), o.Side.Opposite()})
 }
 
 // venueRefusesShort reports whether the venue would let the sale o sell only what its strategy holds.
@@ -227,25 +251,6 @@ func (l *lostOrders) ownsHolding(o *order) bool {
 	return !slices.ContainsFunc(l.machine.sweep(), func(other *order) bool {
 		return other.Instrument == o.Instrument && other.Side != o.Side && other.Strategy != o.Strategy
 	})
-}
-
-// replacementChecker is a Gate that can reserve an exit beside its replacement, like *risk.Gate.
-type replacementChecker interface {
-	AdmitsReplacement(id market.ClOrdID) bool
-}
-
-func (g *fencedGate) AdmitsReplacement(id market.ClOrdID) bool {
-	checker, checks := g.gate.(replacementChecker)
-	if !checks || g.enter() != nil {
-		return false
-	}
-	defer g.mu.Unlock()
-	return checker.AdmitsReplacement(id)
-}
-
-func (l *lostOrders) gateAdmitsBoth(o *order) bool {
-	g, checks := l.deps.Gate.(replacementChecker)
-	return checks && l.ownsHolding(o) && g.AdmitsReplacement(o.ID)
 }
 
 // opposesExits reports whether some strategy has a position whose exits are on the other side of o.
@@ -310,14 +315,4 @@ func (l *lostOrders) describe(s *AccountStatus) {
 		}
 	}
 	slices.Sort(s.Abandoned)
-}
-
-// lostExitAdvice says why the unconfirmed order o leaves its position unprotected, and what ends that.
-func lostExitAdvice(o *order) string {
-	what := "exit"
-	if o.Type == market.Stop {
-		what = "stop"
-	}
-	return fmt.Sprintf("its %s order %s is UNKNOWN, and could reverse the position if it arrived after another; "+
-		"once the venue confirms that it has no such order, run: failshut orders resolve %[2]s --as rejected --reason TEXT", what, o.ID)
 }

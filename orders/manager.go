@@ -22,6 +22,7 @@ type Manager struct {
 	savedFills *savedFills
 	settlement *settlement
 	lost       *lostOrders
+	resends    *resends
 
 	// The current step.
 	todo         []Input // inputs that it has produced
@@ -34,6 +35,7 @@ type Manager struct {
 	inheriting   bool             // the fills being emitted are not new trading activity
 	freed        bool             // a reservation changed, so a waiting order may now fit
 	revealed     bool             // an order may now need to be cancelled
+	second       string           // OrderID of a second order under one client order ID
 
 	// The journal.
 	buf        []byte
@@ -136,9 +138,10 @@ func newManager(p Deps, now risk.Reading) (*Manager, error) {
 	m.machine = NewMachine(p.Options)
 	m.machine.watched = true
 	m.reconcile = newReconcile(&m.managerState, m)
-	m.lost = newLostOrders(&m.managerState, m, m.reconcile)
 	m.savedFills = newSavedFills(&m.managerState, m)
 	m.stops = newStops(&m.managerState, m, m.reconcile, m.savedFills)
+	m.resends = newResends(&m.managerState, m, m.stops)
+	m.lost = newLostOrders(&m.managerState, m, m.reconcile, m.stops, m.resends)
 	m.takeover = newTakeover(&m.managerState, m, m.stops)
 	m.settlement = newSettlement(&m.managerState, m, m.stops)
 	m.commits = newCommits(&m.managerState, m)
@@ -340,6 +343,7 @@ func (m *Manager) tick() {
 	m.takeover.finish()
 	m.takeover.reviewUnassignedStops()
 	m.stops.onTick()
+	m.resends.onTick()
 	m.durable(m.deps.Log.Watermark()) // in case a Durable message was dropped
 	n := 0
 	for n < len(m.timers) && m.timers[n].due <= m.now.Mono {

@@ -71,6 +71,12 @@ func (m *Manager) cancelAll(v CancelAll) {
 	live := m.machine.Live(v.Scope)
 	all := len(live)
 	live = m.stops.onCancelAll(v, live)
+	if v.KeepStops && v.Why != "trip" {
+		live = slices.DeleteFunc(live, func(of Ref) bool {
+			o := m.machine.find(of)
+			return o != nil && m.resends.outlastsFailure(o)
+		})
+	}
 	if ended {
 		live = slices.DeleteFunc(live, func(of Ref) bool {
 			o := m.machine.find(of)
@@ -141,9 +147,15 @@ func (m *Manager) enforceCancels() {
 	}
 	account := m.deps.Options.Account
 	for _, o := range m.machine.needCancel(func(o *order) bool {
-		return within(&o.New, account, closed) || !keep[o] && within(&o.New, account, exceptStops) ||
-			!keep[o] && within(&o.New, account, withdrawn) && !m.commits.outlivesRun(&o.New) ||
-			!keep[o] && m.reconcile.mismatched(o.Instrument) && (!immediate(o.TIF) || !m.reconcile.reducesBoth(o, o.leaves()))
+		switch {
+		case within(&o.New, account, closed):
+			return true
+		case keep[o], m.resends.outlastsFailure(o):
+			return false
+		}
+		return within(&o.New, account, exceptStops) ||
+			within(&o.New, account, withdrawn) && !m.commits.outlivesRun(&o.New) ||
+			m.reconcile.mismatched(o.Instrument) && (!immediate(o.TIF) || !m.reconcile.reducesBoth(o, o.leaves()))
 	}) {
 		if m.cancelDue(o) {
 			m.retryCancel(o)

@@ -210,11 +210,11 @@ func (m *Manager) makeWay(in *risk.Intent) (why Reason, wait bool) {
 
 // openOrders returns the orders that the rules compare in with: those that are open in its instrument,
 // and opposite ones that wait to be placed before it. The venue does not have a lost order, so that counts
-// only on the side of in, and only until it is abandoned.
+// only on the side of in, and only until it is abandoned or in sends it again.
 func (m *Manager) openOrders(in *risk.Intent) (open []openOrder) {
 	for _, o := range m.machine.sweep() {
 		qty, _ := o.held()
-		if qty == 0 || o.Instrument != in.Instrument || o.abandoned() || o.isLost() && o.Side != in.Side {
+		if qty == 0 || o.Instrument != in.Instrument || o.abandoned() || o.isLost() && (o.Side != in.Side || o.ID == in.ID) {
 			continue
 		}
 		v := openOrderOf(&o.New)

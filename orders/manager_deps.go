@@ -164,13 +164,18 @@ type Deps struct {
 	// sale of more than the account holds. It is false if that is unknown. It must not block.
 	NoShorting func() bool
 
+	// UniqueIDs states that the venue accepts each client order ID once, and that Gateway answers a
+	// renewed permit with [Resent]. A lost order that is still wanted is then sent again under its own ID.
+	UniqueIDs bool
+
 	// ListQuietFrom is the number of working orders from which one mass status request checks the
 	// silent ones, instead of a request for each. 0 means never.
 	ListQuietFrom int
 
 	// Trip, if not nil, must activate the account's kill switch in the given mode, without blocking.
-	// It is called for an order that this node did not place, and for one that appears after it was
-	// closed as absent or resolved by an operator. It is not called during a takeover.
+	// It is called for an order that this node did not place, for one that appears after it was closed
+	// as absent or resolved by an operator, and for a second order under one ID. Only the last applies
+	// during a takeover.
 	Trip func(mode risk.Mode, why string)
 
 	// Crash is a test hook, called at each crash injection point (CrashChecked and so on). A test

@@ -15,6 +15,10 @@ func (m *Manager) received(in Inbound) {
 		m.step(in)
 		return
 	}
+	if v, own := in.(Resent); own {
+		m.resends.onResent(v)
+		return
+	}
 	m.crash(CrashHeard)
 	m.heard = m.heard || fromVenue(in)
 	// The journal's codec and the hook need a value.
@@ -281,7 +285,7 @@ func (m *Manager) tripOnIntrusion(r *Report) {
 	if m.deps.Trip == nil && m.deps.Events.Unrecorded == nil || m.machine.takingOver || m.partial != nil { // unknown orders are expected then
 		return
 	}
-	if r == nil || r.Status == StatusRejected {
+	if r == nil || r.Status == StatusRejected || m.second != "" { // detach has reported that one
 		return
 	}
 	o, open := m.machine.named(r), r.Status.reportedOpen()
@@ -296,6 +300,9 @@ func (m *Manager) tripOnIntrusion(r *Report) {
 	if o != nil {
 		if o.writtenOff() && (open || r.Cum > o.cum) {
 			trip(risk.Closed, "appeared at the venue after it was closed as absent or resolved")
+		}
+		if o.lostState() == lostSuperseded {
+			trip(risk.Closed, "appeared at the venue after it was replaced, and can reverse the position")
 		}
 		return
 	}
@@ -316,7 +323,13 @@ func (m *Manager) tripOnIntrusion(r *Report) {
 // onReceived applies a message of the venue session, and retries the orders that it may have made room for.
 func (m *Manager) onReceived(in Inbound) {
 	m.freed = false
+	if m.deps.UniqueIDs {
+		in = m.separateSecondOrder(byValue(in))
+	}
 	m.received(in)
+	if m.second != "" {
+		m.cancelSecondOrder()
+	}
 	if m.freed && len(m.deferred) > 0 {
 		m.retryDeferred()
 	}

@@ -52,7 +52,11 @@ type pendingReply struct {
 }
 
 func (m *Manager) resolveOrder(v ResolveOrder) {
-	if why := m.machine.RefusesResolve(&v.Resolve); why != "" {
+	why := m.machine.RefusesResolve(&v.Resolve)
+	if why == "" && m.resends.sending(m.machine.find(v.Of)) {
+		why = ReasonResending
+	}
+	if why != "" {
 		m.answerSigned(v.Reply, Signed{Refused: why, ID: v.Of.ID})
 		return
 	}

@@ -106,6 +106,9 @@ func (m *Manager) tryPlace(v *deferredOrder) {
 	m.decide(&in, t, "")
 	m.crash(CrashChecked)
 	m.appendIntent(&w, v.Held, ahead)
+	if m.deps.UniqueIDs {
+		m.resends.onPlaced(&in, &w.permit)
+	}
 	if (in.Exemption != nil || v.restores) && in.Type != market.Stop {
 		// Its scope may be CLOSED, or its strategy down, so delay the cancel until it could execute.
 		wait := in.TTL + m.deps.AnswerAfter

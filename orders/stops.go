@@ -50,6 +50,7 @@ type stopsHost interface {
 	placeStop(in risk.Intent)
 	handOver(w *pending)
 	endUnsent(id market.ClOrdID, why Reason)
+	describeResend(o *order) string
 }
 
 // mismatches is what stops needs of reconcile.

@@ -258,24 +258,6 @@ func (st *stops) wantedStops() map[exitKey]wantedStop {
 	return wanted
 }
 
-// wantLostExits adds the exits that are lost and cannot be replaced, and names the newest unconfirmed
-// order of each position as the cause.
-func (st *stops) wantLostExits(wanted map[exitKey]wantedStop) {
-	lost := map[exitKey]market.Qty{}
-	for _, o := range st.machine.sweep() {
-		k := o.exitKey()
-		w, hasStop := wanted[k]
-		if o.lostState() == lostWaiting {
-			lost[k] = sumQty(lost[k], o.worstCase())
-		} else if !hasStop || !o.unconfirmed() || o.abandoned() {
-			continue
-		}
-		w.qty = max(w.qty, lost[k])
-		w.why = lostExitAdvice(o)
-		wanted[k] = w
-	}
-}
-
 // wantEveryStop adds the positions whose stops may have been in lost records. The stops that were
 // discovered at the venue belong to no strategy, so they cover any position.
 func (st *stops) wantEveryStop(wanted map[exitKey]wantedStop, covered map[exitKey]market.Qty) {

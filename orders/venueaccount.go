@@ -21,10 +21,12 @@ func venueAccountIn(nextIn map[string]uint64) (identity string) {
 	return identity
 }
 
-func isProgress(cursor string) bool { return !strings.HasPrefix(cursor, venueAccountCursor) }
+func isProgress(cursor string) bool {
+	return !strings.HasPrefix(cursor, venueAccountCursor) && cursor != reusedIDCursor
+}
 
 // clearProgress removes the cursors of the sessions. A takeover continues the same account, so the
-// identity stays.
+// identity and a reuse of IDs stay.
 func clearProgress(nextIn map[string]uint64) {
 	maps.DeleteFunc(nextIn, func(name string, _ uint64) bool { return isProgress(name) })
 }

@@ -77,6 +77,7 @@ func (g *Gate) foreign(h Held) int32 {
 	}
 	s := &g.slots[n]
 	s.leaf, s.side, s.short, s.parent = l, h.Side, h.Short, h.Parent
+	s.limits = unchecked
 	s.ticket.Store(s.ticket.Load() | 1)
 	g.opened(s)
 	return n

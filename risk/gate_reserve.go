@@ -41,12 +41,16 @@ type slot struct {
 	cum     market.Qty   // executed quantity
 	price   market.Price // valuation price; never decreases
 	cost    market.Notional
+	limits  uint64 // version of the limits that admitted it, or unchecked
 
 	superseded bool // see Held.Superseded
 
 	prev, next               *slot // the other live orders of its instrument
 	prevSibling, nextSibling *slot // those of its parent
 }
+
+// unchecked is the slot.limits of an order that did not pass through Check.
+const unchecked = ^uint64(0)
 
 // opened counts s as a live order.
 func (g *Gate) opened(s *slot) {
@@ -177,6 +181,7 @@ func (g *Gate) reserve(p *Permit, in *Intent, hash uint32, after *flow, by *side
 	p.ticket = s.ticket.Load()
 	s.leaf, s.side, s.limit, s.leaves, s.price, s.cost = l, in.Side, in.Price, in.Qty, at, p.charge
 	s.short, s.parent = in.Short, in.Parent
+	s.limits = p.limits
 	s.stop = in.Type != market.Limit
 	if !s.stop {
 		l.line.touch.widen(s.side, s.limit)

@@ -22,6 +22,9 @@ func (s *slot) supersede(is bool) {
 // AdmitsReplacement reports whether the live order id may be superseded; see [Held.Superseded]. The
 // gate must be OPEN, and every exposure limit must hold if other orders close the whole position and
 // the order then executes as well. It reserves nothing.
+//
+// Deprecated: Room under the limits is no reason to let two exits fill. The order manager does not
+// call it.
 func (g *Gate) AdmitsReplacement(id market.ClOrdID) bool {
 	v := g.view.Load()
 	n, known := g.slotOf(id)

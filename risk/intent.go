@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/internal/util/attribution"
+	"github.com/failshut/failshut/internal/util/entrybound"
 	"github.com/failshut/failshut/market"
 )
 
@@ -69,6 +70,9 @@ type Intent struct {
 	// Attribution is journalled with a new order, for reports. The runtime sets it, and the gate
 	// ignores it.
 	Attribution attribution.Order
+	// Bounds limits the resends of an entry whose request is lost. The runtime sets it, and the gate
+	// ignores it.
+	Bounds entrybound.Bounds
 }
 
 // Amends identifies the live order that a cancel/replace request ([Intent]) modifies. The request's
@@ -119,8 +123,8 @@ type Held struct {
 	Parent     Cause        // the parent of a child order; zero if none
 	Done       market.Qty   // executed quantity; Restore counts it toward Parent
 
-	// Superseded marks an absent exit that another order may replace. It counts toward the exposure limits,
-	// but not in the checks for reduce-only orders and of its Parent. See [Gate.AdmitsReplacement].
+	// Superseded marks an absent exit that another order has replaced. It counts toward the exposure limits,
+	// but not in the checks for reduce-only orders and of its Parent.
 	Superseded bool
 }
 

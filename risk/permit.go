@@ -7,9 +7,9 @@ import (
 )
 
 // Permit is proof that one order has passed the pre-trade checks and may be sent. Only [Gate.Check]
-// creates a valid one, and it can be used once, even if copied. It becomes invalid if the node's
-// right to trade expires, the Raft term or any limit changes, or the trading mode no longer allows
-// the order.
+// and [Gate.Renew] create a valid one, and it can be used once, even if copied. It becomes invalid
+// if the node's right to trade expires, the Raft term or any limit changes, or the trading mode no
+// longer allows the order.
 type Permit struct {
 	gate    *Gate
 	intent  Intent
@@ -20,6 +20,7 @@ type Permit struct {
 	asked   market.OrderType // the order type before market orders were converted
 	lowers  bool             // a replace that only lowers the order's risk
 	reduces bool             // the side's live orders, including this one, could only reduce the position
+	renewed bool             // the order has been sent before
 	turns   uint64           // published.turns at the check
 	term    uint64
 	inc     uint64
@@ -34,6 +35,10 @@ func (p Permit) Intent() Intent { return p.intent }
 // Reduces reports whether the order, together with the other live orders of its strategy and side,
 // could only reduce the position when it was checked.
 func (p Permit) Reduces() bool { return p.reduces }
+
+// Renewed reports whether the permit is from [Gate.Renew], so that the order may have been sent before.
+// It is runtime plumbing.
+func (p Permit) Renewed() bool { return p.renewed }
 
 // AllowsMarket reports whether the order may be sent as a market order if the venue would reject its
 // limit price. That holds for a market or Marketable order that can only reduce the position, where

@@ -135,6 +135,10 @@ func (x *exec) admitLate(e *effect) bool {
 	switch {
 	case !v.reducesOnly():
 		x.noteAdmitted(e, v.at)
+		if v.may == mayEnterNear && v.price != 0 && in.Type == market.Market {
+			in.Bounds.Price = beyond(v.price, in.Side, entryBps)
+			e.bounded = true
+		}
 		return true
 	case x.blotter.live.Get(e.decision) != nil: // the order manager reports a repeat
 		return true

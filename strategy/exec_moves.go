@@ -2,6 +2,7 @@ package strategy
 
 import (
 	"slices"
+	"time"
 
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/market"
@@ -242,10 +243,22 @@ func (x *exec) sendLeg(a *goalState, m move) {
 			x.boundEntry(a.target(), in, m.worst)
 		}
 	}
+	if a.key.side == 0 && !m.reduce && !x.onHistory() {
+		in.Bounds.Age = x.timeLeft(a.target(), i)
+		e.bounded = true
+	}
 	if x.fillsAtNextOpen() {
 		in.DecidedWall = a.pace.since // the wait for a turn must not make it miss the open
 	}
 	x.request(&e)
+}
+
+// timeLeft returns how long the entry of the target w is still wanted, if its order is lost.
+func (x *exec) timeLeft(w *targetGoal, i market.Instrument) time.Duration {
+	if !w.stands {
+		return x.cfg.TTL
+	}
+	return max(1, time.Duration(w.deadline(x.cfg.Calendars[i])-market.StampOf(x.now)))
 }
 
 // boundEntry keeps the marketable order in within the price worst, unless that is 0.

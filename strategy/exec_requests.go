@@ -8,6 +8,7 @@ import (
 
 	"github.com/failshut/failshut/actors"
 	"github.com/failshut/failshut/internal/util/attribution"
+	"github.com/failshut/failshut/internal/util/entrybound"
 	"github.com/failshut/failshut/mailbox"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
@@ -23,6 +24,7 @@ type effect struct {
 	beside     bool
 	ofBracket  bool
 	attributed bool
+	bounded    bool       // the runtime has set intent.Bounds
 	waited     bool       // for the open
 	goal       *goalState // the goal that requested it; nil for Place
 
@@ -385,6 +387,8 @@ func (x *exec) fieldRefusal(e *effect, waits bool) string {
 		return ReasonBadIntent + ":TTL"
 	case !e.attributed && in.Attribution != (attribution.Order{}):
 		return "RESERVED:Attribution"
+	case !e.bounded && in.Bounds != (entrybound.Bounds{}):
+		return "RESERVED:Bounds"
 	}
 	if reason := cmp.Or(x.reservedRefusal(&e.intent), x.routeRefusal(e)); reason != "" {
 		return reason

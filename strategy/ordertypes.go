@@ -20,9 +20,8 @@ import (
 // Other fields are refused with a reason that names them:
 //
 //   - RESERVED:ID, RESERVED:Cause, RESERVED:TakeProfit, RESERVED:LiftStops, RESERVED:Trim,
-//     RESERVED:Repeat, RESERVED:Paced, RESERVED:Exemption, RESERVED:Attribution and RESERVED:Amends,
-//     which the runtime sets. Account and
-//     Strategy must be empty or the strategy's own.
+//     RESERVED:Repeat, RESERVED:Paced, RESERVED:Exemption, RESERVED:Attribution, RESERVED:Bounds and
+//     RESERVED:Amends, which the runtime sets. Account and Strategy must be empty or the strategy's own.
 //   - BAD_INTENT:Whole without a Parent, BAD_INTENT:Short on a buy, BAD_INTENT:TTL if it is
 //     negative, BAD_INTENT:StopPrice if a stop order lacks it, and BAD_INTENT:PostOnly on an order
 //     that cannot rest.

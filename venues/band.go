@@ -160,8 +160,7 @@ func (c *connection) fitBand(j *placeJob) bool {
 	}
 	if j.tracked.queued {
 		c.s.log.Warn("order not sent", "order", n.ID, "err", err)
-		j.tracked.queued = false
-		c.hand(orders.Unsent{ID: n.ID, Reason: reasonPriceBand})
+		c.dropOrder(j.tracked, reasonPriceBand, err)
 	}
 	return false
 }

@@ -24,7 +24,7 @@ type Conn interface {
 	// Instruments returns the venue's terms for Env.Contracts. It omits unknown symbols.
 	Instruments(ctx context.Context) ([]Listing, error)
 
-	// Place sends a new order at once, and at most once. If the protocol has a request timestamp,
+	// Place sends a new order at once, in a single request. If the protocol has a request timestamp,
 	// it must be stamp, the venue time at which the order's permit was spent.
 	Place(ctx context.Context, order orders.New, stamp market.Timestamp) Outcome
 	// Cancel cancels the order with the client order ID c.Orig or the venue's ID c.OrderID. One of

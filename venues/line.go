@@ -178,7 +178,13 @@ func (l *line) Place(p risk.Permit, n orders.New) error {
 			return errFull
 		}
 		t := l.tracker.find(n.ID, "", l.s.clock.mono())
+		if p.Renewed() {
+			if err := l.refusesResend(t); err != nil {
+				return err
+			}
+		}
 		t.instrument, t.side, t.qty, t.own, t.queued = n.Instrument, n.Side, n.Qty, true, true
+		t.resend = p.Renewed()
 		c.places = append(c.places, placeJob{permit: p, order: n, tracked: t, queuedAt: t.touched})
 		return nil
 	})
@@ -194,14 +200,16 @@ func (l *line) Replace(_ risk.Permit, r orders.Replace) error {
 	return fmt.Errorf("replace %s: %w", r.ID, errors.ErrUnsupported)
 }
 
-// Cancel implements orders.Gateway. An order that is still queued is withdrawn instead.
+// Cancel implements orders.Gateway. An order that is still queued is withdrawn instead, unless it
+// has been sent before.
 func (l *line) Cancel(v orders.Cancel) error {
 	return l.enqueue(func(c *connection) error {
 		t := l.tracker.find(v.Orig, v.OrderID, l.s.clock.mono())
-		if t.queued {
+		if t.queued && !t.resend {
 			t.queued = false
 			return orders.ErrWithdrawn
 		}
+		c.withdrawResend(t)
 		job := cancelJob{cancel: v, tracked: t}
 		if i := slices.IndexFunc(c.cancels, func(j cancelJob) bool { return j.tracked == t }); i >= 0 {
 			replaced := c.cancels[i].cancel.ID

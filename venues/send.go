@@ -81,6 +81,9 @@ func (c *connection) place(j placeJob) {
 		}
 		return
 	}
+	if j.permit.Renewed() {
+		c.s.log.Info("sending a lost order again", "order", j.order.ID)
+	}
 	// The call outlives the connection, because its answer may still settle the order.
 	ctx, cancel := context.WithTimeout(c.s.ctx, c.s.traits.Timeout)
 	defer cancel()
@@ -95,8 +98,10 @@ func (c *connection) place(j placeJob) {
 	t.inFlight = false
 	c.noteBand(n.Instrument, out.Err)
 	c.noteTerms(n.Instrument, out.Err)
-	state := Order{Instrument: n.Instrument, Side: n.Side, Status: orders.StatusNew, Qty: n.Qty, Price: n.Price}
+	state := acknowledgement(&n)
 	switch {
+	case j.permit.Renewed():
+		c.resent(j, out)
 	case t.orderID != "": // the stream has shown the order, whatever the answer says
 	case out.Result == Taken && out.Order.OrderID != "":
 		c.acknowledge(c.tracker.find(n.ID, out.Order.OrderID, c.s.clock.mono()), state)
@@ -119,6 +124,11 @@ func (c *connection) place(j placeJob) {
 	}
 }
 
+// acknowledgement returns the state of the order n once the venue has accepted it.
+func acknowledgement(n *orders.New) Order {
+	return Order{Instrument: n.Instrument, Side: n.Side, Status: orders.StatusNew, Qty: n.Qty, Price: n.Price}
+}
+
 // authorize waits for the rate limits, makes the last checks and spends the permit. After an error
 // the order has been reported as unsent.
 func (c *connection) authorize(j placeJob) (market.Timestamp, error) {
@@ -137,6 +147,8 @@ func (c *connection) authorize(j placeJob) (market.Timestamp, error) {
 		return 0, orders.ErrWithdrawn
 	case c.ended():
 		err = errDown
+	case t.resend && t.orderID != "":
+		err = errAppeared
 	case errors.Is(err, context.DeadlineExceeded):
 		err = fmt.Errorf("it was queued for %v", (c.s.clock.mono() - j.queuedAt).Round(time.Millisecond))
 	case err != nil:
@@ -150,7 +162,7 @@ func (c *connection) authorize(j placeJob) (market.Timestamp, error) {
 		}
 	}
 	if err != nil {
-		c.dropOrder(j)
+		c.dropOrder(t, orders.ReasonUnsent, err)
 		return 0, err
 	}
 	t.queued, t.inFlight, t.stamp, t.sentAt = false, true, stamp, c.s.clock.mono()
@@ -163,16 +175,21 @@ func (c *connection) dropOrders() {
 	places := c.places
 	c.places = nil
 	for _, j := range places {
-		c.dropOrder(j)
+		c.dropOrder(j.tracked, orders.ReasonUnsent, errDown)
 	}
 }
 
-// dropOrder reports a queued order as unsent, unless it was withdrawn. The caller holds mu.
-func (c *connection) dropOrder(j placeJob) {
-	if j.tracked.queued {
-		j.tracked.queued = false
-		c.hand(orders.Unsent{ID: j.order.ID, Reason: orders.ReasonUnsent})
+// dropOrder reports the queued request for t as unsent, unless it was withdrawn. The caller holds mu.
+func (c *connection) dropOrder(t *tracked, reason orders.Reason, cause error) {
+	if !t.queued {
+		return
 	}
+	t.queued = false
+	if t.resend {
+		c.hand(orders.Resent{ID: t.id, Text: text(cause)})
+		return
+	}
+	c.hand(orders.Unsent{ID: t.id, Reason: reason})
 }
 
 // outcome calls f. A panic gives Unknown.

@@ -140,6 +140,7 @@ func (s *Session) Configure(d *orders.Deps) error {
 	d.PositionsWait = (1 + listTimeouts) * s.traits.Timeout // the holdings, and the fills that they include
 	d.ListQuietFrom = s.traits.listFrom()
 	d.NoShorting = s.noShorting
+	d.UniqueIDs = s.traits.UniqueIDs
 	d.Admit = s.admit
 	d.MayAsk = s.mayAsk
 	if s.traits.EmulateIOC || s.traits.FractionalDayOnly {

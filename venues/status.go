@@ -86,6 +86,7 @@ func (c *connection) answer(t *tracked, q orders.Question, meaning absence) {
 		if c.lists > 0 { // the order manager would count the answer as part of the list
 			return false
 		}
+		meaning = min(meaning, c.absenceOf(t)) // it may have been sent again since
 		switch {
 		case err == nil && q.OrderID != "" && o.OrderID != q.OrderID: // the question was about a successor
 			c.deliverStatus(c.tracker.find(o.ID, o.OrderID, c.s.clock.mono()), o)
@@ -95,7 +96,7 @@ func (c *connection) answer(t *tracked, q orders.Question, meaning absence) {
 			c.deliverStatus(t, *t.final)
 		case t.ended():
 			c.deliverStatus(t, Order{Instrument: t.instrument, Side: t.side, Status: orders.StatusFilled, Qty: t.qty})
-		case absent && t.orderID == q.OrderID: // otherwise the order has appeared meanwhile
+		case absent && meaning == absenceFinal && t.orderID == q.OrderID: // otherwise the order has appeared meanwhile
 			c.hand(orders.Absent(q.ID).About(q.ID, q.OrderID))
 		case errors.Is(err, ErrNotFound) && meaning != absenceExpected && t.orderID == "":
 			c.hand(orders.NotFound(q.ID).About(q.ID, q.OrderID))

@@ -41,6 +41,7 @@ type tracked struct {
 	own      bool // the order manager knows the order
 	named    bool // the venue was asked for its client order ID
 	queued   bool // waiting to be sent
+	resend   bool // the queued request is not the order's first
 	inFlight bool // Conn.Place has not returned
 	acked    bool // the order manager has been told that the venue has it
 

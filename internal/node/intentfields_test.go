@@ -53,6 +53,7 @@ var intentCases = []struct {
 	{"Repeat", func(in *risk.Intent) { in.Repeat = true }, "refused RESERVED:Repeat"},
 	{"Paced", func(in *risk.Intent) { in.Paced = true }, "refused RESERVED:Paced"},
 	{"Attribution", func(in *risk.Intent) { in.Attribution.Bid = in.Price }, "refused RESERVED:Attribution"},
+	{"Bounds", func(in *risk.Intent) { in.Bounds.Price = in.Price }, "refused RESERVED:Bounds"},
 	{"Trim", func(in *risk.Intent) { in.Trim = true }, "refused RESERVED:Trim"},
 	{"Amends", func(in *risk.Intent) { in.Amends.Order = "1" }, "refused no_order"},
 	{"Amends", func(in *risk.Intent) { in.Amends = risk.Amends{Order: "1", Done: 1} }, "refused RESERVED:Amends"},

@@ -58,6 +58,10 @@ func (svc *Service) Resolve(ctx context.Context, r control.ResolveRequest) (api.
 	if s.Refused == orders.ReasonKnown {
 		return api.Resolution{}, control.Precondition("KNOWN", "order %s is %s; only an UNKNOWN order can be resolved", r.ID, row.Status)
 	}
+	if s.Refused == orders.ReasonResending {
+		return api.Resolution{}, control.Precondition("RESENDING", "order %s is being sent again under its own ID; wait for the "+
+			"venue's answer, or first end the resends with: failshut orders cancel %[1]s", r.ID)
+	}
 	if s.Refused == orders.ReasonInvalid {
 		return api.Resolution{}, control.Precondition("CONTRADICTED", "order %s cannot be resolved as %s: its "+
 			"quantity is %s, of which %s has executed", r.ID, words(v), row.Total, row.Cum)

@@ -1,0 +1,138 @@
+package orders
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/risk"
+)
+
+// This file decides whether a lost order is still wanted.
+//
+//   - An exit is wanted while the position covers it beside the other live orders, until it is cancelled.
+//   - A stop counts as cancelled only once its position wants no stop. A cancel that moves it, or lifts it
+//     for an exit, cannot complete before the venue has the order, and the successor waits for that.
+//   - An entry is wanted until it is cancelled, leaves its age or price bounds, or its position shrinks.
+
+// The bounds of an entry for which the strategy runtime sets none.
+const (
+	immediateEntryAge = 30 * time.Second // outlasts a request that times out
+	restingEntryAge   = 5 * time.Minute
+	entryPriceBps     = 50 // from the quote, if the entry has no limit of its own
+)
+
+// entryBounds is what limits the resends of an entry.
+type entryBounds struct {
+	until    int64        // monotonic
+	worst    market.Price // 0 if the order's own prices are its only bound
+	unpriced bool         // it needs a worst price, and had no quote
+	position market.Qty   // its strategy's, when it was placed
+}
+
+// wantedLevels is what resends needs of stops.
+type wantedLevels interface {
+	wantedLevel(o *order) (level market.Price, exemption *risk.Exemption)
+}
+
+// boundsOf returns the bounds of the entry in, which has just been placed.
+func (r *resends) boundsOf(in *risk.Intent) entryBounds {
+	age := in.Bounds.Age
+	switch {
+	case in.TTL < r.deps.TTL: // its strategy has asked for that
+		age = in.TTL
+	case age != 0:
+	case immediate(in.TIF):
+		age = immediateEntryAge
+	default:
+		age = restingEntryAge
+	}
+	b := entryBounds{until: in.Decided + int64(age), worst: cmp.Or(in.Bounds.Price, in.Price), position: r.positions[exitKeyOf(in).positionKey]}
+	if b.worst == 0 && in.Type == market.Market {
+		quote := r.quoteFor(in.Instrument, in.Side)
+		by, _ := quote.Bps(entryPriceBps, false) // a fraction cannot overflow
+		b.worst = quote + by*market.Price(in.Side.Sign())
+		b.unpriced = quote == 0
+	}
+	return b
+}
+
+// quoteFor returns the price that an order on side would trade against, or 0.
+func (r *resends) quoteFor(i market.Instrument, side market.Side) market.Price {
+	if r.deps.Quote == nil {
+		return 0
+	}
+	switch bid, ask, ok := r.deps.Quote(i); {
+	case !ok:
+		return 0
+	case side == market.Buy:
+		return ask
+	default:
+		return bid
+	}
+}
+
+// wanted returns the request that sends o again, or why o is not wanted now.
+func (r *resends) wanted(o *order) (in risk.Intent, why string) {
+	in = risk.Intent{
+		ID: o.ID, Cause: o.cause, Account: r.deps.Options.Account, Strategy: o.Strategy, Instrument: o.Instrument, Side: o.Side,
+		Type: o.Type, TIF: o.TIF, Qty: o.Qty, Price: o.Price, StopPrice: o.StopPrice, Short: o.Short, Parent: o.Parent, PostOnly: o.PostOnly,
+	}
+	level, exemption := r.stops.wantedLevel(o)
+	bounds, entry := r.entries[o]
+	switch {
+	case o.abandoned():
+		return in, "it has been abandoned"
+	case o.closing && (level == 0 || o.Type != market.Stop):
+		return in, "it has been cancelled"
+	case o.doubts&doubtNewDay != 0 && !immediate(o.TIF):
+		return in, "its trading day has ended"
+	case r.fits(o):
+		in.ReduceOnly, in.Exemption = true, exemption
+		return in, ""
+	case !entry || o.closing:
+		return in, "the position does not cover it beside the other open orders"
+	}
+	return in, r.breaks(o, bounds)
+}
+
+// fits reports whether o can only reduce its position, together with the other orders that may execute.
+func (r *resends) fits(o *order) bool {
+	var sum market.Qty
+	for _, other := range r.machine.live { // callers may be ranging over it
+		if other.exitKey() == o.exitKey() && !other.closed() && !other.abandoned() {
+			sum = sumQty(sum, other.worstCase())
+		}
+	}
+	return sum <= r.reducible(o.exitKey())
+}
+
+// breaks returns the bound that the entry o has left, or "".
+func (r *resends) breaks(o *order, b entryBounds) string {
+	within := func(p market.Price) bool { return p != 0 && crosses(o.Side, b.worst, p) }
+	now := r.positions[o.positionKey()]
+	switch {
+	case r.now.Mono > b.until:
+		return "it is too old"
+	case b.position > 0 && now < b.position, b.position < 0 && now > b.position, opposing(now, o.Side) > opposing(b.position, o.Side):
+		return "its position has changed"
+	case b.unpriced, b.worst != 0 && !within(o.Price) && !within(r.quoteFor(o.Instrument, o.Side)):
+		return "the market is beyond its price bound"
+	}
+	return ""
+}
+
+// executes reports whether the stop o, which the market has passed, is to close its position. It is not if
+// its level has since been moved away from the market.
+func (r *resends) executes(o *order) bool {
+	level, _ := r.stops.wantedLevel(o)
+	return r.fits(o) && (level == 0 || crosses(o.Side, o.StopPrice, level))
+}
+
+// outlastsFailure reports whether a closing after a failure must not cancel o yet, because it is an exit
+// that may be lost. A cancel would end its resends, and needs the venue to have the order anyway. The
+// closing cancels it once the venue has reported it.
+func (r *resends) outlastsFailure(o *order) bool {
+	unreported := o.oid == "" && o.first() != nil && !o.waits()
+	return unreported && !o.closing && r.enabled() && !r.machine.takingOver && r.fits(o)
+}
