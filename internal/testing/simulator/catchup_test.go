@@ -29,7 +29,7 @@ func TestSlowStrategyCatchesUpAfterMissingBars(t *testing.T) {
 	seen := map[input]bool{}
 	var first, caughtUp time.Duration
 	for _, c := range r.Calls {
-		if c.Began < missing.At+missing.Lasts || c.Trigger == OnPurchase {
+		if c.Began < missing.At+missing.Lasts || c.Trigger == OnEntryFill {
 			continue
 		}
 		if len(seen) == 0 {

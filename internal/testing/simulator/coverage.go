@@ -15,7 +15,7 @@ func (r *Record) Effects() (t Traits) {
 		p := r.Programs[slices.IndexFunc(r.Programs, func(p Program) bool { return p.Name == c.Strategy })]
 		for _, q := range c.Requests {
 			if !c.Warmup && r.orderFollows(q.Symbol, c.At) {
-				t |= r.venueTraits() | q.Rule.traits() | p.traits()&SlowHandlers
+				t |= r.venueTraits() | q.Rule.traits() | p.traits()&(SlowHandlers|ShortPositions)
 			}
 			if !c.Warmup && q.Rule.Do.movesStops() && r.stopFollows(q) {
 				t |= q.Rule.traits() & nightMoves

@@ -14,6 +14,11 @@ const symbolCount = 4
 
 // Generate returns the scenario of a seed. It meets none of the given faults.
 func Generate(seed uint64, avoid []KnownFault) Scenario {
+	return generate(seed, avoid, addStopMoves, addRedeploy, addShortSales)
+}
+
+// generate draws a scenario, and applies the additions, each of which has its own random stream.
+func generate(seed uint64, avoid []KnownFault, additions ...func(*Scenario)) Scenario {
 	g := generator{Rand: rand.New(rand.NewPCG(seed, 1))}
 	for {
 		g.drawTraits()
@@ -23,8 +28,9 @@ func Generate(seed uint64, avoid []KnownFault) Scenario {
 		}
 		// A program can use more than its allowed traits: an exit by Sell reads the position, for example.
 		s := g.scenario(seed)
-		addStopMoves(&s)
-		addRedeploy(&s)
+		for _, add := range additions {
+			add(&s)
+		}
 		if !slices.ContainsFunc(avoid, func(k KnownFault) bool { return k.metBy(s.Traits()) }) {
 			return s
 		}
@@ -124,7 +130,7 @@ func (g *generator) fault(kind Traits) Fault {
 		f.Lasts = g.between(longFault, 10*time.Minute)
 	}
 	if !g.oneIn(4) && !kind.Has(MissingBars|Bursts) {
-		f.Aim = AtPurchase + Aim(g.IntN(2))
+		f.Aim = AtEntry + Aim(g.IntN(2))
 	}
 	f.Severe = kind.Has(Kills|Failovers|PartialFills|LateOrders|RefusedKey) && g.oneIn(2)
 	switch kind {
@@ -165,14 +171,14 @@ func (g *generator) program(n int) Program {
 	}
 	p.Rules = []Rule{entry}
 	if stops {
-		p.Rules = append(p.Rules, Rule{On: OnPurchase, Do: SellStop, StopLoss: g.distance()})
+		p.Rules = append(p.Rules, Rule{On: OnEntryFill, Do: PlaceStop, StopLoss: g.distance()})
 	}
 	exit := g.exit()
 	switch {
-	case entry.Do == Buy && !entry.isBracket() && !stops && g.allowed.Has(PositionChecks) && !g.oneIn(3):
-		exit.Do = SellPosition
+	case entry.Do == EnterOrder && !entry.isBracket() && !stops && g.allowed.Has(PositionChecks) && !g.oneIn(3):
+		exit.Do = ExitOrder
 		exit.If = append(exit.If, Holding)
-	case entry.Do == Buy && !g.uses(Targets):
+	case entry.Do == EnterOrder && !g.uses(Targets):
 		return p // only a stop or take-profit closes its positions
 	}
 	p.Rules = append(p.Rules, exit)
@@ -229,9 +235,9 @@ func (g *generator) entry(saved bool) Rule {
 	case Weights:
 		r.Do = EnterWeight + Action(g.IntN(2))
 	case PlainOrders:
-		r.Do = Buy
+		r.Do = EnterOrder
 	default:
-		r.Do = Buy
+		r.Do = EnterOrder
 		if g.oneIn(4) {
 			r.Trail = g.distance()
 		} else {

@@ -36,6 +36,23 @@ func TestSeedsAvoidKnownFaultsAndStillUseEveryTrait(t *testing.T) {
 	}
 }
 
+func TestOnlyAccountsThatAllowItSellShort(t *testing.T) {
+	var longOnly int
+	for seed := range uint64(500) {
+		s := Generate(seed, nil)
+		short := s.Traits().Has(ShortPositions)
+		if s.ShortSales && s.Venue != Alpaca || short && (!s.ShortSales || s.NoShorting) {
+			t.Fatalf("seed %d gives\n%s", seed, s)
+		}
+		if s.ShortSales && !short && !s.NoShorting {
+			longOnly++
+		}
+	}
+	if longOnly == 0 {
+		t.Error("no seed lets a long program sell too much")
+	}
+}
+
 func TestSeedOfEachKnownFaultCanMeetIt(t *testing.T) {
 	for _, k := range KnownFaults {
 		if s := Generate(k.Seed, nil); !k.metBy(s.Traits()) {

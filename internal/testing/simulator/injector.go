@@ -44,10 +44,11 @@ type arrival struct {
 
 // injector keeps the state of the faults, and causes those of the venue. It is safe for concurrent use.
 type injector struct {
-	origin   time.Time
-	venue    Traits
-	exchange *venuetest.Exchange
-	wake     chan struct{} // receives when an order has made a fault due
+	origin     time.Time
+	venue      Traits
+	exchange   *venuetest.Exchange
+	directions map[market.Symbol]Direction
+	wake       chan struct{} // receives when an order has made a fault due
 
 	mu       sync.Mutex
 	troubles []trouble
@@ -56,6 +57,10 @@ type injector struct {
 
 func newInjector(s Scenario, origin time.Time, x *venuetest.Exchange) *injector {
 	in := &injector{origin: origin, venue: s.Venue, exchange: x, wake: make(chan struct{}, 1)}
+	in.directions = map[market.Symbol]Direction{}
+	for n, l := range x.Listings() {
+		in.directions[l.Contract.Instrument.Symbol()] = s.directionOf(n)
+	}
 	for _, f := range s.Faults {
 		if !f.Kind.Has(wholeRun) {
 			in.troubles = append(in.troubles, trouble{Fault: f})
@@ -157,9 +162,9 @@ func (in *injector) affects(kind Traits, r nodetest.Request) bool {
 // aimAt begins the faults that wait for this order. If one stops a node, the order is still under way
 // then.
 func (in *injector) aimAt(order nodetest.Request, now time.Duration) (treatment nodetest.Treatment) {
-	aim := AtPurchase
-	if order.Side == market.Sell {
-		aim = AtSale
+	aim := AtEntry
+	if order.Side == in.directions[order.Symbol].exit() {
+		aim = AtExit
 	}
 	for i := range in.troubles {
 		t := &in.troubles[i]

@@ -132,10 +132,7 @@ func (j *judge) ageOf(i int) time.Duration {
 // isUncertain reports whether a strategy crashed so soon after a request that it may not have been committed.
 // An order that has left proves that it was.
 func (j *judge) isUncertain(r request, at time.Duration) bool {
-	side := market.Sell
-	if r.Rule.Do.enters() {
-		side = market.Buy
-	}
+	side := j.Books[r.Symbol].sideOf(r.Rule.Do)
 	return slices.ContainsFunc(j.Troubles, func(t trouble) bool {
 		standby := t.Kind == Kills && j.clustered()
 		if !t.Kind.Has(restarts) || standby || t.Hits == 0 || t.FirstHit < at || t.FirstHit > at+commitLag {
@@ -188,10 +185,10 @@ func (j *judge) awaitsOperator(symbol int, at time.Duration, sides ...market.Sid
 	})
 }
 
-// exitAwaitsOperator reports whether an UNKNOWN sale excuses the exits and stops of a symbol. No two programs
+// exitAwaitsOperator reports whether an UNKNOWN exit or stop excuses those of a symbol. No two programs
 // share a symbol, so with no_shorting it never does.
 func (j *judge) exitAwaitsOperator(symbol int, at time.Duration) bool {
-	return !j.NoShorting && j.awaitsOperator(symbol, at, market.Sell)
+	return !j.NoShorting && j.awaitsOperator(symbol, at, j.Books[symbol].exit())
 }
 
 // orders returns the requests in a symbol that are no stops. Each ends the target before it.

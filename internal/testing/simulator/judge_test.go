@@ -22,7 +22,7 @@ const (
 // on a later bar. The stop is the second order, and the sale the third.
 func cleanRecord() *Record {
 	entry := Rule{On: OnBar, If: []Condition{Flat}, Do: EnterTarget}
-	stop := Rule{On: OnPurchase, Do: SellStop, StopLoss: 100}
+	stop := Rule{On: OnEntryFill, Do: PlaceStop, StopLoss: 100}
 	exit := Rule{On: OnBar, Do: ExitTarget}
 	r := &Record{End: ended, Calm: exited, Scenario: Scenario{
 		Venue: Alpaca, BarLength: time.Minute, Programs: []Program{{Name: "s1", Symbols: []int{0}, Rules: []Rule{entry, stop, exit}}},
@@ -37,12 +37,12 @@ func cleanRecord() *Record {
 		}
 		r.Calls = append(r.Calls, c)
 		if end == entered {
-			r.Calls = append(r.Calls, call{Began: end, At: end, Strategy: "s1", Trigger: OnPurchase, Event: end})
+			r.Calls = append(r.Calls, call{Began: end, At: end, Strategy: "s1", Trigger: OnEntryFill, Event: end})
 		}
 	}
 	r.Calls = append(r.Calls, call{Began: ended, At: ended, Strategy: "s1", Trigger: OnTrade, Event: ended})
-	r.callAt(entered, OnBar).Requests = []request{{Rule: entry, Qty: entryQty, Ask: 100e9 + tick}}
-	r.callAt(entered, OnPurchase).Requests = []request{{Rule: stop, Qty: entryQty, Stop: 99e9}}
+	r.callAt(entered, OnBar).Requests = []request{{Rule: entry, Qty: entryQty, Quote: 100e9 + tick}}
+	r.callAt(entered, OnEntryFill).Requests = []request{{Rule: stop, Qty: entryQty, Stop: 99e9}}
 	r.callAt(exited, OnBar).Requests = []request{{Rule: exit}}
 	r.Books[0] = book{Symbol: "SAA", Lot: market.Unit, Dust: market.Unit, Orders: []order{
 		{ID: "buy", Sent: entered, Begin: entered, End: entered, Side: market.Buy, Qty: entryQty, Filled: entryQty},
@@ -117,6 +117,7 @@ func orphan(r *Record, kind Traits, pageEnds time.Duration) {
 	r.Views = append(r.Views, after)
 }
 
+// Each case is judged for a long program, and then for a short one.
 func TestOraclesNameWhatIsWrong(t *testing.T) {
 	refusedKey := []trouble{{
 		Fault: Fault{Kind: RefusedKey}, Phase: over, Begin: 6 * time.Minute, FirstHit: 6 * time.Minute, End: 8 * time.Minute, Hits: 1,
@@ -131,10 +132,10 @@ func TestOraclesNameWhatIsWrong(t *testing.T) {
 			r.callAt(2*time.Minute, OnBar).Requests = []request{{Rule: Rule{Do: MoveStops}, Cancels: true}}
 		}, "stop not cancelled"},
 		"resent order":  {func(r *Record) { r.Arrivals = append(r.Arrivals, r.Arrivals[0]) }, "order sent twice"},
-		"sale too many": {func(r *Record) { r.Books[0].Fills[1].Position = -market.Unit }, "short position"},
+		"sale too many": {func(r *Record) { r.Books[0].Fills[1].Position = -market.Unit }, "position reversed"},
 		"dear position": {func(r *Record) {
 			r.Books[0].Fills[0].Price = 900e9
-			entry(r).Ask = 900e9
+			entry(r).Quote = 900e9
 		}, "limit exceeded"},
 
 		"lost exit":                            {loseExit, "exit lost"},
@@ -151,7 +152,7 @@ func TestOraclesNameWhatIsWrong(t *testing.T) {
 			loseEntry(r)
 			r.prices[0] = append(r.prices[0], priceStep{entered, 102e9})
 		}, ""},
-		"lost plain order":                      {func(r *Record) { loseEntry(r); entry(r).Rule.Do = Buy }, "order dropped"},
+		"lost plain order":                      {func(r *Record) { loseEntry(r); entry(r).Rule.Do = EnterOrder }, "order dropped"},
 		"take-profit that the market is beyond": {func(r *Record) { entry(r).Profit = 100e9 }, "take-profit lost"},
 
 		"lost stop":                       {loseStop, "stop missing, no page for a missing stop"},
@@ -166,9 +167,9 @@ func TestOraclesNameWhatIsWrong(t *testing.T) {
 
 		"entry of warm-up": {func(r *Record) { r.callAt(entered, OnBar).Warmup = true }, "entry without a request"},
 		"doubled entry":    {func(r *Record) { r.Books[0].Orders[0].Qty *= 2 }, "entry beyond its quantity"},
-		"chased entry":     {func(r *Record) { entry(r).Ask = 99e9 }, "entry beyond its price"},
+		"chased entry":     {func(r *Record) { entry(r).Quote = 99e9 }, "entry beyond its price"},
 		"entry of an old trade": {func(r *Record) {
-			c := r.callAt(entered, OnPurchase)
+			c := r.callAt(entered, OnEntryFill)
 			c.Event -= 6 * time.Second
 			c.Requests = append(c.Requests, *entry(r))
 			c.Requests[1].Rule.On = OnTrade
@@ -208,7 +209,7 @@ func TestOraclesNameWhatIsWrong(t *testing.T) {
 		"redeploy that sells": {func(r *Record) {
 			redeploy(r, Rename)
 			r.callAt(exited, OnBar).Requests = nil
-		}, "sale without a request"},
+		}, "exit without a request"},
 		"redeploy that replaces the stop late": {func(r *Record) {
 			redeploy(r, NewSetting)
 			b := &r.Books[0]
@@ -265,14 +266,61 @@ func TestOraclesNameWhatIsWrong(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			r := cleanRecord()
 			tt.change(r)
-			var kinds []string
-			for _, v := range r.Judge() {
-				kinds = append(kinds, v.Kind)
-			}
-			if got := strings.Join(kinds, ", "); got != tt.want {
-				t.Errorf("got %q, want %q\n%s", got, tt.want, r.FullTimeline(r.Judge()))
-			}
+			wantKinds(t, r, tt.want)
+			mirror(r)
+			wantKinds(t, r, tt.want)
 		})
+	}
+}
+
+func wantKinds(t *testing.T, r *Record, want string) {
+	t.Helper()
+	var kinds []string
+	for _, v := range r.Judge() {
+		kinds = append(kinds, v.Kind)
+	}
+	if got := strings.Join(kinds, ", "); got != want {
+		t.Errorf("got %q, want %q\n%s", got, want, r.FullTimeline(r.Judge()))
+	}
+}
+
+// mirror turns the record into that of a short program, by swapping the sides and reflecting the
+// prices at 100. It leaves the prices of fills, which only give the cost of a position.
+func mirror(r *Record) {
+	reflect := func(prices ...*market.Price) {
+		for _, p := range prices {
+			if *p != 0 {
+				*p = 200e9 - *p
+			}
+		}
+	}
+	swap := func(side *market.Side) { *side = side.Opposite() }
+	b := &r.Books[0]
+	b.Direction = Short
+	r.Programs[0].Direction = Short
+	for i, step := range r.prices[0] {
+		r.prices[0][i].price = 200e9 - (step.price + tick) // the ask becomes the bid
+	}
+	for i, c := range r.Calls {
+		reflect(&r.Calls[i].Price)
+		for n := range c.Requests {
+			reflect(&c.Requests[n].Quote, &c.Requests[n].Stop, &c.Requests[n].Profit)
+		}
+	}
+	for i := range b.Orders {
+		swap(&b.Orders[i].Side)
+		reflect(&b.Orders[i].Limit, &b.Orders[i].Stop)
+	}
+	for i := range b.Fills {
+		swap(&b.Fills[i].Side)
+	}
+	for i := range r.Arrivals {
+		swap(&r.Arrivals[i].Side)
+	}
+	for _, v := range r.Views {
+		for i := range v.Unknown {
+			swap(&v.Unknown[i].Side)
+		}
 	}
 }
 

@@ -64,26 +64,26 @@ func (j *judge) checkStopPages() {
 	if failed {
 		j.fail("no page for a missing stop", at, noSymbol, "a position has been unprotected for %v", pageWithin)
 	}
-	lacksExit := func(at time.Duration) bool { // a lost sale pages in the same way, even without a stop
+	lacksExit := func(at time.Duration) bool { // a lost exit pages in the same way, even without a stop
 		return slices.ContainsFunc(j.symbols(), func(symbol int) bool {
-			return j.awaitsOperator(symbol, at, market.Sell) && j.unprotected(symbol, at)
+			return j.awaitsOperator(symbol, at, j.Books[symbol].exit()) && j.unprotected(symbol, at)
 		})
 	}
 	at, failed = j.lasting(pageWithin, func(at time.Duration) bool {
-		return j.view(at).fires(alertUnprotected) && !lacksStop(at, false) && !lacksExit(at) && !j.hidesSale(at)
+		return j.view(at).fires(alertUnprotected) && !lacksStop(at, false) && !lacksExit(at) && !j.hidesExit(at)
 	})
 	if failed {
 		j.fail("false page", at, noSymbol, "%s fires, but stops cover every position", alertUnprotected)
 	}
 }
 
-// hidesSale reports whether an UNKNOWN sale has filled while the venue refuses all requests. The node
-// must then assume that it still has the position, whose stop it has cancelled for the sale.
-func (j *judge) hidesSale(at time.Duration) bool {
+// hidesExit reports whether an UNKNOWN exit has filled while the venue refuses all requests. The node
+// must then assume that it still has the position, whose stop it has cancelled for the exit.
+func (j *judge) hidesExit(at time.Duration) bool {
 	v := j.view(at)
 	filled := func(u unknownOrder) bool {
-		return u.Side == market.Sell && slices.ContainsFunc(j.Books[:], func(b book) bool {
-			return slices.ContainsFunc(b.Orders, func(o order) bool { return o.ID == u.ID && o.Stop == 0 && o.Filled > 0 })
+		return slices.ContainsFunc(j.Books[:], func(b book) bool {
+			return u.Side == b.exit() && slices.ContainsFunc(b.Orders, func(o order) bool { return o.ID == u.ID && o.Stop == 0 && o.Filled > 0 })
 		})
 	}
 	return v.pages(slices.Concat(causeWords[RefusedKey], causeWords[Ban])...) && slices.ContainsFunc(v.Unknown, filled)
@@ -211,7 +211,7 @@ func (j *judge) holdsSinceFreshStart(p Program, instrument string) bool {
 	})
 }
 
-// staysUnbalanced reports whether the purchase of a Rebalance has lapsed as late, and no later target has
+// staysUnbalanced reports whether the entry of a Rebalance has lapsed as late, and no later target has
 // replaced it. Its page then still has a cause.
 func (j *judge) staysUnbalanced(symbol int) bool {
 	lapsed, rebalanced := time.Duration(-1), false

@@ -11,43 +11,43 @@ import (
 const (
 	// freshFor is how long a trade or bar may cause an entry at any price.
 	freshFor = 5 * time.Second
-	// priceBound is how far above its reference a target or a late bar may buy, in basis points.
+	// priceBound is how far beyond its reference a target or a late bar may enter, in basis points.
 	priceBound = 50
 	// inFlight is how long an order may take from its request to the gateway: orders.ttl, and a margin.
 	inFlight = 2 * time.Second
 )
 
-// checkEntriesRequested requires a request for each purchase that reached the venue, within that request's
+// checkEntriesRequested requires a request for each entry that reached the venue, within that request's
 // bounds.
 func (j *judge) checkEntriesRequested(symbol int) {
 	all := j.orders(symbol)
 	placed := map[strategy.Decision]bool{}
 	for _, o := range j.Books[symbol].Orders {
-		if o.Side != market.Buy {
+		if o.Side != j.Books[symbol].entry() {
 			continue
 		}
 		candidates := j.requestsFor(o, all, placed)
 		if len(candidates) == 0 {
-			j.fail("entry without a request", o.Sent, symbol, "order %s buys %s", o.ID, o.Qty)
+			j.fail("entry without a request", o.Sent, symbol, "order %s is for %s", o.ID, o.Qty)
 			continue
 		}
 		best := max(0, slices.IndexFunc(candidates, func(d decision) bool { return j.brokenBound(d, o) == "" }))
 		d := candidates[best]
 		placed[d.Decision] = true
 		if bound := j.brokenBound(d, o); bound != "" {
-			j.fail("entry beyond its "+bound, o.Sent, symbol, "order %s buys %s at %s, for an event of %s at %s",
+			j.fail("entry beyond its "+bound, o.Sent, symbol, "order %s is for %s at %s, for an event of %s at %s",
 				o.ID, o.Qty, j.entryPrice(symbol, o), clock(d.Event), d.Price)
 		}
 	}
 }
 
-// requestsFor returns the decisions that can have caused a purchase, oldest first.
+// requestsFor returns the decisions that can have caused an entry, oldest first.
 func (j *judge) requestsFor(o order, all []decision, placed map[strategy.Decision]bool) (candidates []decision) {
 	all = all[:latest(all, o.Sent)+1]
 	for n, d := range all {
 		switch {
 		case !d.Rule.Do.enters() || d.Missed:
-		case d.Rule.Do == Buy:
+		case d.Rule.Do == EnterOrder:
 			waited := j.openTime(d.At, o.Sent)
 			overnight := d.Rule.On == OnBar && !j.isOpen(d.Event) // it waits as a target does
 			if !placed[d.Decision] && o.Qty <= d.Qty && (waited <= promptly || overnight && waited <= entryDeadline) {
@@ -68,11 +68,13 @@ func (d decision) endsTarget() bool {
 
 // entryPrice returns the price that the node could expect for an order when it left.
 func (j *judge) entryPrice(symbol int, o order) market.Price {
-	low, _ := j.prices.between(symbol, o.Sent-inFlight, o.Sent)
-	if o.Limit > 0 {
-		return min(o.Limit, low+tick)
+	b := &j.Books[symbol]
+	cheapest, _ := j.marks(symbol, o.Sent-inFlight, o.Sent)
+	price := cheapest + tick*market.Price(b.sign()) // across the spread
+	if o.Limit > 0 && b.gain(o.Limit, price) > 0 {
+		return o.Limit
 	}
-	return low + tick
+	return price
 }
 
 // brokenBound returns the bound of d that o breaks, or "".
@@ -85,9 +87,9 @@ func (j *judge) brokenBound(d decision, o order) string {
 			if j.troubled(opened, until) {
 				until = max(until, o.Sent)
 			}
-			_, reference = j.prices.between(d.Symbol, opened-inFlight, until)
+			_, reference = j.marks(d.Symbol, opened-inFlight, until)
 		}
-		return reference > 0 && price > moved(reference, priceBound)+2*tick
+		return reference > 0 && b.gain(b.moved(reference, priceBound), price) > 2*tick
 	}
 	late := d.Age > freshFor
 	switch {
@@ -95,13 +97,13 @@ func (j *judge) brokenBound(d decision, o order) string {
 		return "age"
 	case late && exceeds(d.Price):
 		return "price"
-	case late && b.sold(d.Event, d.At):
+	case late && b.reduced(d.Event, d.At):
 		return "age"
-	case d.Rule.Do == Buy:
+	case d.Rule.Do == EnterOrder:
 		return ""
 	case j.openTime(d.At, o.Sent) > 2*entryDeadline: // a first order that had to wait starts it again
 		return "deadline"
-	case exceeds(d.Ask):
+	case exceeds(d.Quote):
 		return "price"
 	}
 	most := d.Qty

@@ -27,7 +27,7 @@ func (j *judge) checkBars(p Program, symbol int) {
 }
 
 // checkPositionsSeen requires that a handler that reads the position sees one that can be traded, and for a
-// bar or a missed purchase the one of its time. A bar that was handled before matters only to a program that
+// bar or a missed entry fill the one of its time. A bar that was handled before matters only to a program that
 // counts bars.
 func (j *judge) checkPositionsSeen(p Program, symbol int) {
 	b := &j.Books[symbol]
@@ -47,7 +47,7 @@ func (j *judge) checkPositionsSeen(p Program, symbol int) {
 		}
 		switch {
 		case c.Filled != 0:
-			j.checkPositionAt(i, "purchase", c.Filled, c.Filled-freshFor)
+			j.checkPositionAt(i, "entry fill", c.Filled, c.Filled-freshFor)
 		case c.Trigger != OnBar:
 		case j.isMissed(i):
 			j.checkPositionAt(i, "bar", c.Event, c.Event-freshFor)
@@ -75,17 +75,17 @@ func (j *judge) checkPositionAt(i int, event string, at, from time.Duration) {
 	near := func(held market.Qty) bool { return max(held-seen, seen-held) <= b.Lot+entryQty/1000 } // a fee comes second
 	if !slices.ContainsFunc(b.positions(from, at+freshFor), near) && !j.ownExitExplains(i, at, near) {
 		j.fail("position of another time", c.At, c.Symbol, "%s sees %s on the %s of %s, when the venue held %s",
-			c.Strategy, seen, event, clock(at), b.position(at))
+			c.Strategy, b.signed(seen), event, clock(at), b.holding(at))
 	}
 }
 
 // ownExitExplains reports whether an earlier call of the same catch-up has asked for an exit, which would have
-// completed by the given time. The call with an index then sees only what was bought since.
+// completed by the given time. The call with an index then sees only what was entered since.
 func (j *judge) ownExitExplains(i int, at time.Duration, isSeen func(market.Qty) bool) bool {
 	c := j.Calls[i]
 	b, began := &j.Books[c.Symbol], j.Starts[c.Run].At
 	exits := func(r request) bool {
-		return r.Symbol == c.Symbol && (r.Rule.Do == ExitTarget || r.Rule.Do == SellPosition)
+		return r.Symbol == c.Symbol && (r.Rule.Do == ExitTarget || r.Rule.Do == ExitOrder)
 	}
 	for n, x := range j.Calls[:i] {
 		if x.Run != c.Run || !slices.ContainsFunc(x.Requests, exits) {

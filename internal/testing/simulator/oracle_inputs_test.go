@@ -9,7 +9,7 @@ import (
 func TestMissedPurchaseMustSeeThePositionOfItsTime(t *testing.T) {
 	for seen, violations := range map[market.Qty]int{entryQty: 0, 0: 1} {
 		r := cleanRecord()
-		c := r.callAt(entered, OnPurchase)
+		c := r.callAt(entered, OnEntryFill)
 		c.Filled = entered + 2*freshFor
 		c.Position.Qty = seen
 		if got := r.Judge(); len(got) != violations {

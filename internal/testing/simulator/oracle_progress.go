@@ -19,8 +19,8 @@ const (
 	weightTolerance = entryQty / 8
 )
 
-// checkExits requires that an exit completes unless a later request replaces it. A sale that is UNKNOWN
-// excuses it, because a second one could open a short position. An UNKNOWN purchase does not.
+// checkExits requires that an exit completes unless a later request replaces it. An exit that is UNKNOWN
+// excuses it, because a second one could reverse the position. An UNKNOWN entry does not.
 func (j *judge) checkExits(symbol int) {
 	all := j.orders(symbol)
 	at, failed := j.lasting(dueWithin, func(at time.Duration) bool {
@@ -33,7 +33,7 @@ func (j *judge) checkExits(symbol int) {
 	for first > 0 && all[first-1].Rule.Do == ExitTarget {
 		first--
 	}
-	held := j.Books[symbol].position(at)
+	held := j.Books[symbol].holding(at)
 	j.fail("exit lost", at, symbol, "Target(0) was called at %s, and the venue holds %s", clock(all[first].At), held)
 }
 
@@ -45,17 +45,17 @@ func (j *judge) owesExit(all []decision, at time.Duration) bool {
 	}
 	b := &j.Books[all[n].Symbol]
 	left := b.position(at)
-	// A target does not undo a plain purchase that fills after it was reached.
-	if slices.ContainsFunc(all, func(d decision) bool { return d.Rule.Do == Buy }) {
+	// A target does not undo a plain entry that fills after it was reached.
+	if slices.ContainsFunc(all, func(d decision) bool { return d.Rule.Do == EnterOrder }) {
 		left = slices.Min(b.positions(all[n].At, at))
-		if d := all[n]; d.Flat && d.timely() && n > 0 && all[n-1].Rule.Do == Buy && all[n-1].At == d.At {
-			left = 0 // the purchase has filled in the same instant
+		if d := all[n]; d.Flat && d.timely() && n > 0 && all[n-1].Rule.Do == EnterOrder && all[n-1].At == d.At {
+			left = 0 // the entry has filled in the same instant
 		}
 	}
 	return left-spared(b, all[:n], all[n]) >= b.Dust
 }
 
-// spared returns what a late exit leaves: the purchases from the first entry whose event came after its own.
+// spared returns what a late exit leaves: the fills from the first entry whose event came after its own.
 // Timers and fills overtake the market data, so such an entry is among the earlier decisions.
 func spared(b *book, earlier []decision, exit decision) (qty market.Qty) {
 	n := slices.IndexFunc(earlier, func(d decision) bool { return d.Rule.Do.enters() && d.Event > exit.Event })
@@ -63,7 +63,7 @@ func spared(b *book, earlier []decision, exit decision) (qty market.Qty) {
 		return 0
 	}
 	for _, f := range b.Fills {
-		if f.Side == market.Buy && f.At >= earlier[n].At && f.At <= exit.At {
+		if f.Side == b.entry() && f.At >= earlier[n].At && f.At <= exit.At {
 			qty += f.Qty
 		}
 	}
@@ -87,7 +87,7 @@ func (j *judge) checkEntriesComplete(symbol int) {
 			want = d.Qty - weightTolerance
 		}
 		if got := slices.Max(b.positions(d.At, due)); got < want {
-			j.fail("entry lost", due, symbol, "%s was called at %s, and the venue holds %s", d.Rule.call(), clock(d.At), got)
+			j.fail("entry lost", due, symbol, "%s was called at %s, and the venue holds %s", d.Rule.call(b.Direction), clock(d.At), b.signed(got))
 		}
 	}
 }
@@ -107,15 +107,12 @@ func (j *judge) checkPlainOrders(symbol int) {
 			continue
 		case latest(all, due) != n || n > 0 && all[n-1].At > d.At-promptly || j.awaitsOperator(symbol, d.At, market.Buy, market.Sell):
 			continue
-		case d.Rule.Do == Buy && !j.feasible(d, d.Event, due) || d.Rule.Do == SellPosition && !b.holds(d.At-promptly):
+		case d.Rule.Do == EnterOrder && !j.feasible(d, d.Event, due) || d.Rule.Do == ExitOrder && !b.holds(d.At-promptly):
 			continue
 		}
-		side := market.Buy
-		if d.Rule.Do == SellPosition {
-			side = market.Sell
-		}
+		side := b.sideOf(d.Rule.Do)
 		if !slices.ContainsFunc(b.Orders, func(o order) bool { return o.Side == side && o.Stop == 0 && o.Sent >= d.At && o.Sent <= due }) {
-			j.fail("order dropped", due, symbol, "%s was called at %s, and the venue got no order", d.Rule.call(), clock(d.At))
+			j.fail("order dropped", due, symbol, "%s was called at %s, and the venue got no order", d.Rule.call(b.Direction), clock(d.At))
 		}
 	}
 }
@@ -133,21 +130,22 @@ func (j *judge) nextHealthy(from time.Duration) (time.Duration, bool) {
 	return 0, false
 }
 
-// feasible reports whether nothing may end an entry by a time: the price has not risen since the time
-// priced, no stop has sold, the limits have room, and no order awaits an operator.
+// feasible reports whether nothing may end an entry by a time: its price is no worse than at the time
+// priced, no stop has filled, the limits have room, and no order awaits an operator.
 func (j *judge) feasible(d decision, priced, by time.Duration) bool {
 	if l := j.leftovers[d.Symbol]; l.to > 0 && d.At <= l.from && by >= l.from { // its strategy was removed
 		return false
 	}
-	quoted, _ := j.prices.between(d.Symbol, priced-quoteLag, priced)
-	low, high := j.prices.between(d.Symbol, priced, by)
-	if high > quoted || low <= d.Stop || j.Books[d.Symbol].sold(d.Event-promptly, by) {
+	b := &j.Books[d.Symbol]
+	quoted, _ := j.marks(d.Symbol, priced-quoteLag, priced)
+	worst, best := j.marks(d.Symbol, priced, by)
+	if b.gain(quoted, best) > 0 || b.stopped(worst, d.Stop) || b.reduced(d.Event-promptly, by) {
 		return false
 	}
-	if d.Profit > 0 && d.Ask >= d.Profit { // the quote lags behind the trade, so the bracket is invalid
+	if d.Quote > 0 && b.profits(d.Quote, d.Profit) { // the quote lags behind the trade, so the bracket is invalid
 		return false
 	}
-	if j.exposure(d.At-time.Nanosecond) > roomForEntry { // a sale of the same instant may fill after the call
+	if j.exposure(d.At-time.Nanosecond) > roomForEntry { // an exit of the same instant may fill after the call
 		return false
 	}
 	for at := d.At; at <= by; at += time.Second {
@@ -165,18 +163,21 @@ func (j *judge) checkTakeProfits(symbol int) {
 		if !b.holds(at) || !j.healthy(at) || j.exitAwaitsOperator(symbol, at) {
 			return false
 		}
-		var highest market.Price
+		var furthest market.Price
 		for _, d := range j.requests[symbol][:latest(j.requests[symbol], at)+1] {
 			if d.Blocked && j.orphaned(symbol, at) {
 				continue
 			}
+			if d.Profit == 0 || furthest > 0 && b.gain(furthest, d.Profit) <= 0 {
+				continue
+			}
 			if slices.Min(b.positions(j.nextOpen(d.At)+promptly, at)) >= b.Dust || j.troubled(d.At, d.At) {
-				highest = max(highest, d.Profit)
+				furthest = d.Profit
 			}
 		}
-		return highest > 0 && j.prices.at(symbol, at) >= highest
+		return b.profits(j.mark(symbol, at), furthest)
 	})
 	if failed {
-		j.fail("take-profit lost", at, symbol, "the price is %s, and the venue holds %s", j.prices.at(symbol, at), b.position(at))
+		j.fail("take-profit lost", at, symbol, "the price is %s, and the venue holds %s", j.mark(symbol, at), b.holding(at))
 	}
 }

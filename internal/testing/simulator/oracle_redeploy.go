@@ -3,8 +3,6 @@ package simulator
 import (
 	"slices"
 	"time"
-
-	"github.com/failshut/failshut/market"
 )
 
 // leftover is the period in which a symbol's position or orders have lost their strategy. It is
@@ -27,10 +25,10 @@ func (j *judge) findLeftovers() {
 	}
 }
 
-// holdsFromBefore reports whether there is a position at a time that no order since from has bought.
+// holdsFromBefore reports whether there is a position at a time that no order since from has opened.
 func (b *book) holdsFromBefore(from, at time.Duration) bool {
 	return b.holds(at) && !slices.ContainsFunc(b.Orders, func(o order) bool {
-		return o.Side == market.Buy && o.Sent >= from && o.Sent < at && o.Filled > 0 && !b.holds(o.Sent-1)
+		return o.Side == b.entry() && o.Sent >= from && o.Sent < at && o.Filled > 0 && !b.holds(o.Sent-1)
 	})
 }
 
@@ -63,7 +61,7 @@ func (j *judge) owesStop(p Program, symbol int, at time.Duration) bool {
 		}
 	}
 	return !slices.ContainsFunc(j.Books[symbol].Fills, func(f fill) bool {
-		return f.Side == market.Buy && f.At > asked && f.At <= at
+		return f.Side == j.Books[symbol].entry() && f.At > asked && f.At <= at
 	})
 }
 
@@ -80,7 +78,7 @@ func (j *judge) checkRedeploy() {
 		return
 	}
 	for _, symbol := range j.symbols() {
-		j.checkSalesRequested(symbol, t)
+		j.checkExitsRequested(symbol, t)
 		j.checkStopsStay(symbol, t)
 		j.checkLeftover(symbol)
 	}
@@ -89,16 +87,16 @@ func (j *judge) checkRedeploy() {
 	j.checkUnattended(t)
 }
 
-// checkSalesRequested requires that each sale since the redeploy has a request, or a level that the
-// price has reached. Purchases have an oracle of their own.
-func (j *judge) checkSalesRequested(symbol int, t trouble) {
+// checkExitsRequested requires that each exit since the redeploy has a request, or a level that the
+// price has reached. Entries have an oracle of their own.
+func (j *judge) checkExitsRequested(symbol int, t trouble) {
 	b := &j.Books[symbol]
-	var opened time.Duration // when the first purchase of the position left
+	var opened time.Duration // when the first entry of the position left
 	for _, o := range b.Orders {
-		if o.Side == market.Buy && o.Filled > 0 && !b.holds(o.Begin-1) {
+		if o.Side == b.entry() && o.Filled > 0 && !b.holds(o.Begin-1) {
 			opened = o.Sent
 		}
-		if o.Side == market.Buy || o.Stop > 0 || o.Sent < t.Begin {
+		if o.Side == b.entry() || o.Stop > 0 || o.Sent < t.Begin {
 			continue
 		}
 		orders, all := j.orders(symbol), j.requests[symbol]
@@ -106,26 +104,27 @@ func (j *judge) checkSalesRequested(symbol int, t trouble) {
 		if n := latest(orders, from); n >= 0 {
 			from = orders[n].At
 		}
-		if !slices.ContainsFunc(all[latest(all, from-1)+1:], func(d decision) bool { return j.explainsSale(d, o) }) {
-			j.fail("sale without a request", o.Sent, symbol, "order %s sells %s", o.ID, o.Qty)
+		if !slices.ContainsFunc(all[latest(all, from-1)+1:], func(d decision) bool { return j.explainsExit(d, o) }) {
+			j.fail("exit without a request", o.Sent, symbol, "order %s is for %s", o.ID, o.Qty)
 		}
 	}
 }
 
-func (j *judge) explainsSale(d decision, o order) bool {
+func (j *judge) explainsExit(d decision, o order) bool {
 	if d.At > o.Sent || d.Blocked && j.orphaned(d.Symbol, o.Sent-1) {
 		return false
 	}
-	low, high := j.prices.between(d.Symbol, d.At, o.Sent)
+	b := &j.Books[d.Symbol]
+	worst, best := j.marks(d.Symbol, d.At, o.Sent)
 	switch do := d.Rule.Do; {
-	case do == ExitTarget, do == SellPosition:
+	case do == ExitTarget, do == ExitOrder:
 		return true
 	case do == EnterWeight, do == EnterRebalance:
 		return o.Qty <= weightTolerance
-	case d.Rule.Trail > 0 && high-low >= d.Price-d.Stop-tick:
+	case d.Rule.Trail > 0 && b.gain(worst, best) >= b.gain(d.Stop, d.Price)-tick:
 		return true
 	}
-	return low <= d.Stop || d.Profit > 0 && high >= d.Profit
+	return b.stopped(worst, d.Stop) || b.profits(best, d.Profit)
 }
 
 // checkStopsStay requires that the redeploy takes no stop from a position, even while the node is
@@ -155,8 +154,8 @@ func (j *judge) checkLeftover(symbol int) {
 		return
 	}
 	for _, o := range j.Books[symbol].Orders {
-		if o.Side == market.Buy && o.Sent > l.from && (j.orphaned(symbol, o.Sent-1) || !j.has(UnannouncedRename)) {
-			j.fail("entry after a removal", o.Sent, symbol, "order %s buys %s", o.ID, o.Qty)
+		if o.Side == j.Books[symbol].entry() && o.Sent > l.from && (j.orphaned(symbol, o.Sent-1) || !j.has(UnannouncedRename)) {
+			j.fail("entry after a removal", o.Sent, symbol, "order %s is for %s", o.ID, o.Qty)
 		}
 	}
 	at, failed := j.lasting(pageWithin, func(at time.Duration) bool {
@@ -164,14 +163,14 @@ func (j *judge) checkLeftover(symbol int) {
 		return j.orphaned(symbol, at) && v.Deployed && !v.fires(alertRemoved) && !j.hidesFills(at)
 	})
 	if failed {
-		j.fail("no page for a removed position", at, symbol, "the venue holds %s", j.Books[symbol].position(at))
+		j.fail("no page for a removed position", at, symbol, "the venue holds %s", j.Books[symbol].holding(at))
 	}
 	own := slices.DeleteFunc(j.orders(symbol), func(d decision) bool { return d.Blocked })
 	at, failed = j.lasting(dueWithin, func(at time.Duration) bool {
 		return j.orphaned(symbol, at) && j.healthy(at) && j.owesExit(own, at) && !j.exitAwaitsOperator(symbol, at)
 	})
 	if failed {
-		j.fail("exit lost", at, symbol, "the venue holds %s of a removed strategy", j.Books[symbol].position(at))
+		j.fail("exit lost", at, symbol, "the venue holds %s of a removed strategy", j.Books[symbol].holding(at))
 	}
 }
 
@@ -226,7 +225,7 @@ func (j *judge) checkUnattended(t trouble) {
 				!j.exitAwaitsOperator(symbol, at)
 		})
 		if failed {
-			j.fail("exit waits for a rolling change", at, symbol, "the venue holds %s", j.Books[symbol].position(at))
+			j.fail("exit waits for a rolling change", at, symbol, "the venue holds %s", j.Books[symbol].holding(at))
 		}
 	}
 }

@@ -1,7 +1,5 @@
 package simulator
 
-import "github.com/failshut/failshut/market"
-
 // checkSentOnce also counts the orders that the venue rejected or lost.
 func (j *judge) checkSentOnce() {
 	seen := map[string]bool{}
@@ -13,17 +11,17 @@ func (j *judge) checkSentOnce() {
 	}
 }
 
-// checkExposure values the positions after each purchase at their cost, as the limits do.
+// checkExposure values the positions after each entry at their cost, as the limits do.
 func (j *judge) checkExposure() {
 	for _, symbol := range j.symbols() {
 		b := &j.Books[symbol]
 		for _, f := range b.Fills {
 			if f.Position < 0 {
-				j.fail("short position", f.At, symbol, "the venue holds %s", f.Position)
+				j.fail("position reversed", f.At, symbol, "the venue holds %s", b.signed(f.Position))
 			}
 		}
 		for _, o := range b.Orders {
-			if o.Side != market.Buy || o.Filled == 0 {
+			if o.Side != b.entry() || o.Filled == 0 {
 				continue
 			}
 			at := min(o.End, j.End)

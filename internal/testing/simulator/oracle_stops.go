@@ -7,7 +7,7 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// checkStops requires that stops at the requested prices cover what can be sold. An UNKNOWN sale excuses
+// checkStops requires that stops at the requested prices cover what can be closed. An UNKNOWN exit excuses
 // that only while the position also pages as unprotected.
 func (j *judge) checkStops(p Program, symbol int) {
 	if !p.protects() {
@@ -18,27 +18,28 @@ func (j *judge) checkStops(p Program, symbol int) {
 		return j.healthy(at) && !excused && j.owesStop(p, symbol, at)
 	})
 	if failed {
-		j.fail("stop missing", at, symbol, "the venue holds %s, and stops for %s", j.Books[symbol].position(at), j.covered(symbol, at))
+		j.fail("stop missing", at, symbol, "the venue holds %s, and stops for %s", j.Books[symbol].holding(at), j.covered(symbol, at))
 	}
 }
 
-// checkTrails requires that a trailing stop follows the bid to within a step, which is a quarter of its
+// checkTrails requires that a trailing stop follows the price to within a step, which is a quarter of its
 // distance; see docs/guides/orders.md.
 func (j *judge) checkTrails(symbol int) {
+	b := &j.Books[symbol]
 	var distance market.Price
 	for _, d := range j.requests[symbol] {
 		if d.Rule.Trail > 0 {
-			distance = max(distance, d.Price-d.Stop)
+			distance = max(distance, b.gain(d.Stop, d.Price))
 		}
 	}
-	b := &j.Books[symbol]
 	at, failed := j.lasting(dueWithin, func(at time.Duration) bool {
-		least := j.prices.at(symbol, at) - distance*5/4 - tick
-		return distance > 0 && j.healthy(at) && !j.exitAwaitsOperator(symbol, at) &&
-			slices.ContainsFunc(b.Orders, func(o order) bool { return o.Stop > 0 && o.Stop < least && o.Begin <= at-dueWithin && at < o.End })
+		lags := func(o order) bool {
+			return o.Stop > 0 && b.gain(o.Stop, j.mark(symbol, at)) > distance*5/4+tick && o.Begin <= at-dueWithin && at < o.End
+		}
+		return distance > 0 && j.healthy(at) && !j.exitAwaitsOperator(symbol, at) && slices.ContainsFunc(b.Orders, lags)
 	})
 	if failed {
-		j.fail("stop does not trail", at, symbol, "the price is %s, and a stop is more than %s below it", j.prices.at(symbol, at), distance)
+		j.fail("stop does not trail", at, symbol, "the price is %s, and a stop is more than %s behind it", j.mark(symbol, at), distance)
 	}
 }
 
@@ -76,10 +77,11 @@ func (j *judge) covered(symbol int, at time.Duration) (qty market.Qty) {
 }
 
 func (j *judge) isRequestedStop(symbol int, o order) bool {
+	b := &j.Books[symbol]
 	return slices.ContainsFunc(j.requests[symbol], func(d decision) bool {
-		if d.Rule.Trail > 0 { // it counts from the fill, and only rises
-			low, _ := j.prices.between(symbol, d.At, max(d.At, o.Sent))
-			return d.At <= o.Sent && o.Stop >= low-(d.Price-d.Stop)-tick
+		if d.Rule.Trail > 0 { // it counts from the fill, and only tightens
+			worst, _ := j.marks(symbol, d.At, max(d.At, o.Sent))
+			return d.At <= o.Sent && b.gain(o.Stop, worst) <= b.gain(d.Stop, d.Price)+tick
 		}
 		return d.At <= o.Sent && d.Stop == o.Stop
 	})

@@ -19,14 +19,15 @@ const (
 	moveDelay   = 5 * time.Second // between the two handlers of MoveStopsLater
 )
 
-// Program is a generated strategy. It trades long only, and no other program has its symbols, so the
-// venue's position in them is its own.
+// Program is a generated strategy. No other program has its symbols, so the venue's position in
+// them is its own.
 type Program struct {
-	Name    string
-	Symbols []int // indexes of the venue's listings
-	Rules   []Rule
-	Saved   bool          // it embeds strategy.Saved
-	Slow    time.Duration // that each handler of a bar, trade or timer takes
+	Name      string
+	Direction Direction
+	Symbols   []int // indexes of the venue's listings
+	Rules     []Rule
+	Saved     bool          // it embeds strategy.Saved
+	Slow      time.Duration // that each handler of a bar, trade or timer takes
 }
 
 // Rule makes a request for a symbol when an event arrives and all its conditions hold.
@@ -47,9 +48,9 @@ type Trigger uint8
 const (
 	OnBar Trigger = iota
 	OnTrade
-	OnInterval  // a repeating timer
-	OnPurchase  // a fill
-	OnHoldTimer // set by the fill of a purchase
+	OnInterval // a repeating timer
+	OnEntryFill
+	OnHoldTimer // set by the fill of an entry
 )
 
 // Condition is a test that a handler makes.
@@ -61,11 +62,12 @@ const (
 	PriceRose
 	BelowAverage
 	AboveAverage
-	Flat // and without an open purchase
+	Flat // and without an open entry
 	Holding
 	HeldForBars
 	CooledDown   // since the last entry, whose time is saved
 	MarketClosed // at the time of the event
+	NoOpenExit
 )
 
 // Action is a call of the strategy API.
@@ -76,42 +78,49 @@ const (
 	EnterTarget Action = iota
 	EnterWeight
 	EnterRebalance
-	Buy
+	EnterOrder
 	ExitTarget
-	SellPosition
-	SellStop       // for the fill's quantity
+	ExitOrder
+	PlaceStop      // for the fill's quantity
 	MoveStops      // cancels the stops, and places one for their quantity
 	MoveStopsLater // the same, but a timer places it
 )
 
 var (
-	triggerNames   = []string{"OnBar", "OnTrade", "OnTimer(Every %v)", "OnFill(purchase)", "OnTimer(%v after a purchase)"}
+	triggerNames   = []string{"OnBar", "OnTrade", "OnTimer(Every %v)", "OnFill(entry)", "OnTimer(%v after an entry)"}
 	conditionNames = []string{
-		"the price fell", "the price rose", "below the average", "above the average", "Position.Qty <= 0 and no open purchase",
-		"Position.Qty > 0", "held for two bars", "the saved cooldown is over", "the market is closed",
+		"the price fell", "the price rose", "below the average", "above the average", "no position and no open entry",
+		"there is a position", "held for two bars", "the saved cooldown is over", "the market is closed",
+		"no open exit",
 	}
-	actionNames = []string{
-		"Target(10)", "TargetWeight(0.1)", "Rebalance(0.1 in this symbol alone)", "Buy(10%s)", "Target(0)", "Sell(Position.Qty)",
-		"Sell(Fill.Qty%s)", "Cancel(stops), Sell(their quantity%s)", "Cancel(stops), and in a timer Sell(the rest%s)",
+	actionNames = [][]string{
+		Long: {
+			"Target(10)", "TargetWeight(0.1)", "Rebalance(0.1 in this symbol alone)", "Buy(10%s)", "Target(0)", "Sell(Position.Qty)",
+			"Sell(Fill.Qty%s)", "Cancel(stops), Sell(their quantity%s)", "Cancel(stops), and in a timer Sell(the rest%s)",
+		},
+		Short: {
+			"Target(-10)", "TargetWeight(-0.1)", "Rebalance(-0.1 in this symbol alone)", "Sell(10%s)", "Target(0)", "Buy(-Position.Qty)",
+			"Buy(Fill.Qty%s)", "Cancel(stops), Buy(their quantity%s)", "Cancel(stops), and in a timer Buy(the rest%s)",
+		},
 	}
 
 	triggerTraits   = []Traits{Bars, Ticks, Timers, 0, Timers}
-	conditionTraits = []Traits{0, 0, Indicator, Indicator, PositionChecks, PositionChecks, BarsHeld, SavedState, 0}
+	conditionTraits = []Traits{0, 0, Indicator, Indicator, PositionChecks, PositionChecks, BarsHeld, SavedState, 0, 0}
 	actionTraits    = []Traits{
 		Targets, Weights, Weights, PlainOrders, Targets, PlainOrders, StopInOnFill, StopMoves, LaterStopMoves,
 	}
 )
 
-func (a Action) enters() bool { return a <= Buy }
+func (a Action) enters() bool { return a <= EnterOrder }
 
-func (a Action) isAboutStops() bool { return a >= SellStop }
+func (a Action) isAboutStops() bool { return a >= PlaceStop }
 
 func (a Action) movesStops() bool { return a >= MoveStops }
 
 // stands reports whether the action sets a target, which stays in force until it is reached or replaced.
-func (a Action) stands() bool { return a < Buy || a == ExitTarget }
+func (a Action) stands() bool { return a < EnterOrder || a == ExitTarget }
 
-func (r Rule) isBracket() bool { return r.Do == Buy && r.StopLoss+r.TakeProfit+r.Trail > 0 }
+func (r Rule) isBracket() bool { return r.Do == EnterOrder && r.StopLoss+r.TakeProfit+r.Trail > 0 }
 
 func (r Rule) traits() Traits {
 	t := actionTraits[r.Do]
@@ -125,28 +134,28 @@ func (r Rule) traits() Traits {
 }
 
 // call returns the rule's action as it reads in a handler.
-func (r Rule) call() string {
-	if r.Do != Buy && !r.Do.isAboutStops() {
-		return actionNames[r.Do]
+func (r Rule) call(d Direction) string {
+	if r.Do != EnterOrder && !r.Do.isAboutStops() {
+		return actionNames[d][r.Do]
 	}
 	var options string
 	add := func(format string, bps int64) {
-		if bps > 0 {
+		if bps != 0 {
 			options += fmt.Sprintf(format, float64(bps)/100)
 		}
 	}
 	if r.Do.isAboutStops() {
-		add(", StopAt(-%v%%)", r.StopLoss)
+		add(", StopAt(%+g%%)", -r.StopLoss*d.sign())
 	} else {
-		add(", StopLoss(-%v%%)", r.StopLoss)
+		add(", StopLoss(%+g%%)", -r.StopLoss*d.sign())
 	}
-	add(", TakeProfit(+%v%%)", r.TakeProfit)
+	add(", TakeProfit(%+g%%)", r.TakeProfit*d.sign())
 	add(", Trail(%v%%)", r.Trail)
-	return fmt.Sprintf(actionNames[r.Do], options)
+	return fmt.Sprintf(actionNames[d][r.Do], options)
 }
 
-// String describes the rule in one line.
-func (r Rule) String() string {
+// describe returns the rule as one line.
+func (r Rule) describe(d Direction) string {
 	text := triggerNames[r.On]
 	if r.Period > 0 {
 		text = fmt.Sprintf(text, r.Period)
@@ -158,7 +167,7 @@ func (r Rule) String() string {
 	if len(conditions) > 0 {
 		text += ", if " + strings.Join(conditions, ", and ")
 	}
-	return text + ": " + r.call()
+	return text + ": " + r.call(d)
 }
 
 func (p Program) traits() (t Traits) {
@@ -170,6 +179,9 @@ func (p Program) traits() (t Traits) {
 	}
 	if p.Slow > 0 {
 		t |= SlowHandlers
+	}
+	if p.Direction == Short {
+		t |= ShortPositions
 	}
 	return t
 }

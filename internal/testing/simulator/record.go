@@ -27,11 +27,12 @@ type Record struct {
 
 // book is the venue's ledger of one symbol.
 type book struct {
-	Symbol market.Symbol
-	Lot    market.Qty
-	Dust   market.Qty // the venue accepts no order for less
-	Orders []order
-	Fills  []fill
+	Direction // of its program
+	Symbol    market.Symbol
+	Lot       market.Qty
+	Dust      market.Qty // the venue accepts no order for less
+	Orders    []order
+	Fills     []fill
 }
 
 type order struct {
@@ -49,7 +50,7 @@ type fill struct {
 	Side     market.Side
 	Qty      market.Qty
 	Price    market.Price
-	Position market.Qty // after it and its fee
+	Position market.Qty // after it and its fee, in the book's direction
 }
 
 // forever is the end of an order that is still open.
@@ -64,8 +65,9 @@ func (r *run) record() *Record {
 	}
 	state := r.broker.Exchange.State()
 	for n, l := range r.broker.Exchange.Listings() {
+		c := r.contract(n)
 		b := &record.Books[n]
-		*b = book{Symbol: l.Contract.Instrument.Symbol(), Lot: l.Contract.Lot, Dust: l.Contract.MinQty}
+		*b = book{Direction: r.directionOf(n), Symbol: c.Instrument.Symbol(), Lot: c.Lot, Dust: c.MinQty}
 		if r.Venue == Binance {
 			b.Dust = 6 * market.Unit / 100 // 5 USDT at the lowest prices
 		}
@@ -79,7 +81,7 @@ func (r *run) record() *Record {
 			if f.Order.Symbol != b.Symbol {
 				continue
 			}
-			position += f.Qty * market.Qty(f.Order.Side.Sign())
+			position += b.signed(f.Qty * market.Qty(f.Order.Side.Sign()))
 			if f.FeeAsset == l.Base {
 				fee, err := market.ParseQty(f.Fee.String())
 				r.must(err)
@@ -103,7 +105,7 @@ func (r *run) orderOf(o venuetest.Order, arrivals []arrival) order {
 	return out
 }
 
-// position returns the holding at a time.
+// position returns the position at a time, in the book's direction.
 func (b *book) position(at time.Duration) market.Qty {
 	if n := sort.Search(len(b.Fills), func(i int) bool { return b.Fills[i].At > at }); n > 0 {
 		return b.Fills[n-1].Position
@@ -111,14 +113,17 @@ func (b *book) position(at time.Duration) market.Qty {
 	return 0
 }
 
-// cost returns the holding at a time, at its average purchase price.
+// holding returns the position at a time as the venue shows it.
+func (b *book) holding(at time.Duration) market.Qty { return b.signed(b.position(at)) }
+
+// cost returns the position at a time, at its average entry price.
 func (b *book) cost(at time.Duration) float64 {
 	var held, average float64
 	for _, f := range b.Fills {
 		if f.At > at {
 			break
 		}
-		if f.Side == market.Buy {
+		if f.Side == b.entry() {
 			average = (held*average + f.Qty.Float()*f.Price.Float()) / (held + f.Qty.Float())
 		}
 		held = max(0, f.Position.Float())
@@ -126,7 +131,7 @@ func (b *book) cost(at time.Duration) float64 {
 	return held * average
 }
 
-// positions returns each holding of a period.
+// positions returns each position of a period.
 func (b *book) positions(from, to time.Duration) []market.Qty {
 	all := []market.Qty{b.position(from)}
 	for _, f := range b.Fills {
@@ -137,7 +142,7 @@ func (b *book) positions(from, to time.Duration) []market.Qty {
 	return all
 }
 
-// holds reports whether the position at a time is large enough to sell.
+// holds reports whether the position at a time is large enough to close.
 func (b *book) holds(at time.Duration) bool { return b.position(at) >= b.Dust }
 
 // leaves returns the open quantity of an order at a time.
@@ -154,9 +159,9 @@ func (b *book) leaves(o order, at time.Duration) market.Qty {
 	return qty
 }
 
-// sold reports whether a sale was filled in a period.
-func (b *book) sold(from, to time.Duration) bool {
-	return slices.ContainsFunc(b.Fills, func(f fill) bool { return f.Side == market.Sell && f.At >= from && f.At <= to })
+// reduced reports whether an exit or a stop was filled in a period.
+func (b *book) reduced(from, to time.Duration) bool {
+	return slices.ContainsFunc(b.Fills, func(f fill) bool { return f.Side == b.exit() && f.At >= from && f.At <= to })
 }
 
 // view returns what an operator saw at a time.

@@ -66,12 +66,11 @@ func (r release) removed() []int {
 }
 
 // instruments returns the entries of that key, without the removed symbol if the change is severe.
-func (r release) instruments(all string) string {
-	const separator = ",\n  "
-	if !r.change.Severe || r.removed() == nil {
-		return all
+func (r release) instruments(all []string) string {
+	if r.change.Severe && r.removed() != nil {
+		all = without(all, r.removed()[0])
 	}
-	return strings.Join(without(strings.Split(all, separator), r.removed()[0]), separator)
+	return strings.Join(all, ",\n  ")
 }
 
 // keysOf returns the keys that the change adds to a program's entry.

@@ -75,6 +75,16 @@ func (r *run) symbol(n int) market.Symbol {
 	return r.broker.Exchange.Listings()[n].Contract.Instrument.Symbol()
 }
 
+// contract returns a symbol's terms in the config file. Alpaca sells only whole shares short.
+func (r *run) contract(n int) market.Contract {
+	c := r.broker.Exchange.Listings()[n].Contract
+	if r.directionOf(n) == Short {
+		c.Lot = market.Unit
+		c.MinQty = market.Unit
+	}
+	return c
+}
+
 // symbols returns those that the programs trade.
 func (s Scenario) symbols() (all []int) {
 	for _, p := range s.Programs {
@@ -158,14 +168,10 @@ func (r *run) releaseOf(member string) release {
 
 // configOf returns a member's config file, which sets only what has no default.
 func (r *run) configOf(member string) string {
-	var calendar string
-	if r.nights {
-		calendar = ", calendar: sessions.csv"
-	}
 	var text strings.Builder
 	release := r.releaseOf(member)
 	fmt.Fprintf(&text, "%s%sinstruments: [%s]\nstrategies:\n",
-		r.broker.Keys(member, r.members()...), release.settings(), release.instruments(r.broker.Instruments(calendar)))
+		r.broker.Keys(member, r.members()...), release.settings(), release.instruments(r.instruments()))
 	if len(release.programs()) == 0 {
 		text.WriteString("  []\n")
 	}
@@ -182,9 +188,24 @@ func (r *run) configOf(member string) string {
 			p.Name, strings.Join(symbols, ", "), 1/float64(len(r.Programs)), bars, release.keysOf(p))
 	}
 	fmt.Fprintf(&text, "risk:\n  first_open: auto\n"+
-		"  preset: {name: standard, max_order_value: %d, max_position_value: %[1]d, max_daily_loss: %d}\n", exposureLimit, cash)
+		"  preset: {name: standard, max_order_value: %d, max_position_value: %[1]d, max_daily_loss: %d, short_sales: %t}\n",
+		exposureLimit, cash, r.ShortSales)
 	text.WriteString("supervision: {stop_after_deaths: false}\n") // scenarios kill owners on purpose
 	return text.String()
+}
+
+// instruments returns the entries of that key.
+func (r *run) instruments() (entries []string) {
+	var calendar string
+	if r.nights {
+		calendar = ", calendar: sessions.csv"
+	}
+	for n := range r.broker.Exchange.Listings() {
+		c := r.contract(n)
+		entries = append(entries, fmt.Sprintf("{symbol: %s, currency: %s, tick: %s, lot: %s, max_qty: %s, multiplier: 1%s}",
+			c.Instrument.Symbol(), c.Currency, c.Tick, c.Lot, c.MaxQty, calendar))
+	}
+	return entries
 }
 
 // trade moves the market until ctx ends. The last trade of a night sets the opening price.

@@ -18,7 +18,7 @@ type Scenario struct {
 	Faults    []Fault
 	Tail      time.Duration // for which the programs go on requesting after the last fault has begun
 
-	NoShorting bool // see the trait
+	NoShorting, ShortSales bool // see the traits
 }
 
 // Fault is one period of trouble. Fees in coins and nights last for the whole run.
@@ -39,8 +39,8 @@ type Aim uint8
 // The aims.
 const (
 	AtTime Aim = iota
-	AtPurchase
-	AtSale
+	AtEntry
+	AtExit
 )
 
 // wholeRun holds the faults that have no start and no end.
@@ -77,10 +77,14 @@ func (s Scenario) Traits() Traits {
 }
 
 func (s Scenario) venueTraits() Traits {
+	t := s.Venue
 	if s.NoShorting {
-		return s.Venue | NoShorting
+		t |= NoShorting
 	}
-	return s.Venue
+	if s.ShortSales {
+		t |= ShortSales
+	}
+	return t
 }
 
 func (s Scenario) traitsOf(f Fault) Traits {
@@ -117,7 +121,7 @@ func (f Fault) String() string {
 	if f.Kind.Has(wholeRun) {
 		return f.Kind.String()
 	}
-	text := fmt.Sprintf("%s %s %v", f.Kind, []string{"at", "at the first purchase after", "at the first sale after"}[f.Aim], f.At)
+	text := fmt.Sprintf("%s %s %v", f.Kind, []string{"at", "at the first entry after", "at the first exit or stop after"}[f.Aim], f.At)
 	if f.Lasts > 0 {
 		text += fmt.Sprintf(", for %v", f.Lasts)
 	}
@@ -136,6 +140,9 @@ func (s Scenario) String() string {
 		for _, symbol := range p.Symbols {
 			text.WriteString(" " + symbolName(symbol))
 		}
+		if p.Direction == Short {
+			text.WriteString(" short")
+		}
 		if p.Saved {
 			text.WriteString("; it embeds Saved")
 		}
@@ -144,7 +151,7 @@ func (s Scenario) String() string {
 		}
 		text.WriteString("\n")
 		for _, r := range p.Rules {
-			fmt.Fprintf(&text, "  %s\n", r)
+			fmt.Fprintf(&text, "  %s\n", r.describe(p.Direction))
 		}
 	}
 	for _, f := range s.Faults {

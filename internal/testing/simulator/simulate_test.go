@@ -87,8 +87,9 @@ func TestRareCombinationsOfFaults(t *testing.T) {
 		"a purchase at the limit just before a sale":                      1798807374024,
 	} {
 		t.Run(name, func(t *testing.T) {
-			if violations := Run(t, Generate(seed, nil)).Judge(); len(violations) > 0 {
-				t.Errorf("%v; see make simulate SEED=%d", violations, seed)
+			r := Run(t, generate(seed, nil, addStopMoves, addRedeploy)) // later additions would change them
+			if violations := r.Judge(); len(violations) > 0 {
+				t.Errorf("%v\n%s\n%s", violations, r.Scenario, r.Timeline(violations[0], timelineLines))
 			}
 		})
 	}

@@ -104,6 +104,13 @@ func (s *interpreter) OnStart(c *strategy.Context, how strategy.Start) error {
 	return nil
 }
 
+// position returns that in i, with its quantity in the program's direction.
+func (s *interpreter) position(c *strategy.Context, i market.Instrument) strategy.Position {
+	p := c.Position(i)
+	p.Qty = s.program.Direction.signed(p.Qty)
+	return p
+}
+
 // event is the input of the rules for one symbol.
 type event struct {
 	instrument market.Instrument
@@ -120,7 +127,7 @@ func (s *interpreter) onBar(c *strategy.Context, b feeds.Bar) error {
 	state := s.symbols[b.Instrument]
 	state.average.Add(b.Close, averageBars)
 	state.barsHeld++
-	if c.Position(b.Instrument).Qty <= 0 {
+	if s.position(c, b.Instrument).Qty <= 0 {
 		state.barsHeld = 0
 	}
 	s.handle(c, event{instrument: b.Instrument, trigger: OnBar, time: b.End.Time(), price: b.Close, open: b.Open})
@@ -147,7 +154,8 @@ func (s *interpreter) OnTimer(c *strategy.Context, t strategy.Timer) error {
 			r.On = OnHoldTimer
 		}
 		if only == i.String() || only == "" && (err == nil || r.Do.movesStops()) {
-			e := event{instrument: i, trigger: r.On, rule: rule, time: time.Now(), price: q.Bid.Price}
+			_, mark := s.program.Direction.quotes(q.Bid.Price, q.Ask.Price)
+			e := event{instrument: i, trigger: r.On, rule: rule, time: time.Now(), price: mark}
 			events = append(events, e)
 		}
 	}
@@ -156,7 +164,7 @@ func (s *interpreter) OnTimer(c *strategy.Context, t strategy.Timer) error {
 }
 
 func (s *interpreter) OnFill(c *strategy.Context, f strategy.Fill) error {
-	if f.Side != market.Buy || s.symbols[f.Instrument] == nil { // a redeploy may have removed it
+	if f.Side != s.program.Direction.entry() || s.symbols[f.Instrument] == nil { // a redeploy may have removed it
 		return nil
 	}
 	for n, r := range s.program.Rules {
@@ -164,7 +172,7 @@ func (s *interpreter) OnFill(c *strategy.Context, f strategy.Fill) error {
 			c.After(strconv.Itoa(n)+"/"+f.Instrument.String(), r.Period)
 		}
 	}
-	e := event{instrument: f.Instrument, trigger: OnPurchase, time: time.Now(), price: f.Price, qty: f.Qty}
+	e := event{instrument: f.Instrument, trigger: OnEntryFill, time: time.Now(), price: f.Price, qty: f.Qty}
 	if f.Replay && f.Time != 0 {
 		e.filled = s.log.since(f.Time.Time())
 	}
@@ -184,14 +192,14 @@ func (s *interpreter) OnOrder(_ *strategy.Context, e strategy.OrderEvent) error 
 func (s *interpreter) handle(c *strategy.Context, events ...event) {
 	var calls []call
 	for _, e := range events {
-		position := c.Position(e.instrument)
+		position := s.position(c, e.instrument)
 		calls = append(calls, call{
 			Strategy: s.program.Name, Run: s.run, Symbol: s.symbols[e.instrument].index, Trigger: e.trigger, Event: s.log.since(e.time),
 			Began: s.log.since(time.Now()), Price: e.price, Position: position, Warmup: c.WarmingUp(), Requests: s.applyRules(c, e),
 			Filled: e.filled,
 		})
 	}
-	if s.program.Slow > 0 && len(events) > 0 && events[0].trigger != OnPurchase {
+	if s.program.Slow > 0 && len(events) > 0 && events[0].trigger != OnEntryFill {
 		<-time.After(s.program.Slow)
 	}
 	if !s.killed() {
@@ -203,7 +211,7 @@ func (s *interpreter) applyRules(c *strategy.Context, e event) (requests []reque
 	state := s.symbols[e.instrument]
 	for n, r := range s.program.Rules {
 		if r.Do == MoveStopsLater && e.trigger == OnHoldTimer && n == e.rule {
-			requests = append(requests, s.placeMovedStop(c, r, e, uncovered(c, e.instrument))...)
+			requests = append(requests, s.placeMovedStop(c, r, e, s.uncovered(c, e.instrument))...)
 		}
 		if r.On != e.trigger || r.Period > 0 && n != e.rule {
 			continue
@@ -213,7 +221,7 @@ func (s *interpreter) applyRules(c *strategy.Context, e event) (requests []reque
 			before = e.open
 		}
 		// In the calm period a program only protects its fills, because a repeated exit would hide a lost one.
-		if r.Do != SellStop && s.log.isCalm() {
+		if r.Do != PlaceStop && s.log.isCalm() {
 			continue
 		}
 		switch {
@@ -239,71 +247,84 @@ func (s *interpreter) holds(c *strategy.Context, x Condition, e event, before ma
 	case AboveAverage:
 		return state.average.Ready() && e.price > state.average.Value()
 	case Flat:
-		buying := slices.ContainsFunc(c.Working(e.instrument), func(w strategy.Working) bool { return w.Side == market.Buy })
-		return c.Position(e.instrument).Qty <= 0 && !buying
+		return s.position(c, e.instrument).Qty <= 0 && !hasOrder(c, e.instrument, s.program.Direction.entry())
 	case Holding:
-		return c.Position(e.instrument).Qty > 0
+		return s.position(c, e.instrument).Qty > 0
 	case HeldForBars:
 		return state.barsHeld >= heldBars
 	case CooledDown:
 		return e.time.Sub(s.entered[state.index].Time()) >= cooldown
 	case MarketClosed:
 		return !hours{nights: true}.isOpen(s.log.since(e.time))
+	case NoOpenExit:
+		return !hasOrder(c, e.instrument, s.program.Direction.exit())
 	}
 	return false
 }
 
+func hasOrder(c *strategy.Context, i market.Instrument, side market.Side) bool {
+	return slices.ContainsFunc(c.Working(i), func(w strategy.Working) bool { return w.Side == side })
+}
+
+// place calls Buy or Sell.
+func place(c *strategy.Context, side market.Side, i market.Instrument, qty market.Qty, options ...strategy.PlaceOption) strategy.Decision {
+	if side == market.Buy {
+		return c.Buy(i, qty, options...)
+	}
+	return c.Sell(i, qty, options...)
+}
+
 // act makes a rule's call, and returns what it asks for in each symbol.
 func (s *interpreter) act(c *strategy.Context, rule Rule, e event) []request {
-	i := e.instrument
+	i, d := e.instrument, s.program.Direction
 	r := request{Rule: rule, Symbol: s.symbols[i].index, Qty: entryQty}
 	if q, err := c.Quote(i); err == nil {
-		r.Ask = q.Ask.Price
+		r.Quote, _ = d.quotes(q.Bid.Price, q.Ask.Price)
 	}
 	if rule.Do.enters() && s.entered != nil && !c.WarmingUp() {
 		s.entered[r.Symbol] = market.StampOf(e.time)
 	}
 	if stop := max(rule.StopLoss, rule.Trail); stop > 0 {
-		r.Stop = moved(e.price, -stop)
+		r.Stop = d.moved(e.price, -stop)
 	}
 	if rule.TakeProfit > 0 {
-		r.Profit = moved(e.price, rule.TakeProfit)
+		r.Profit = d.moved(e.price, rule.TakeProfit)
 	}
 	var others []request
 	switch rule.Do {
 	case EnterTarget:
-		c.Target(i, r.Qty)
+		c.Target(i, d.signed(r.Qty))
 	case EnterWeight:
-		c.TargetWeight(i, entryWeight)
+		c.TargetWeight(i, entryWeight*float64(d.sign()))
 	case EnterRebalance:
-		c.Rebalance(map[market.Instrument]float64{i: entryWeight})
+		c.Rebalance(map[market.Instrument]float64{i: entryWeight * float64(d.sign())})
 		for _, other := range s.program.Symbols {
 			if other != r.Symbol {
 				others = append(others, request{Rule: Rule{On: rule.On, Period: rule.Period, Do: ExitTarget}, Symbol: other})
 			}
 		}
-	case Buy:
-		r.Decision = c.Buy(i, r.Qty, bracketOptions(r, e.price)...)
+	case EnterOrder:
+		r.Decision = place(c, d.entry(), i, r.Qty, bracketOptions(r, d.gain(r.Stop, e.price))...)
 	case ExitTarget:
 		r.Qty = 0
 		c.Target(i, 0)
-	case SellPosition:
-		r.Qty = c.Position(i).Qty
-		r.Decision = c.Sell(i, r.Qty)
-	case SellStop:
+	case ExitOrder:
+		r.Qty = s.position(c, i).Qty
+		r.Decision = place(c, d.exit(), i, r.Qty)
+	case PlaceStop:
 		r.Qty = e.qty
-		r.Decision = c.Sell(i, r.Qty, strategy.StopAt(r.Stop))
+		r.Decision = place(c, d.exit(), i, r.Qty, strategy.StopAt(r.Stop))
 	case MoveStops, MoveStopsLater: // see moveStops
 	}
 	return append(others, r)
 }
 
-func bracketOptions(r request, price market.Price) (options []strategy.PlaceOption) {
+func bracketOptions(r request, distance market.Price) (options []strategy.PlaceOption) {
 	if r.Rule.StopLoss > 0 {
 		options = append(options, strategy.StopLoss(r.Stop))
 	}
 	if r.Rule.Trail > 0 {
-		options = append(options, strategy.Trail(price-r.Stop))
+		options = append(options, strategy.Trail(distance))
 	}
 	if r.Profit > 0 {
 		options = append(options, strategy.TakeProfit(r.Profit))

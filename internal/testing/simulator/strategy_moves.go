@@ -15,8 +15,8 @@ func openStops(c *strategy.Context, i market.Instrument) []strategy.Working {
 }
 
 // uncovered returns the part of the position in i that has no such stop.
-func uncovered(c *strategy.Context, i market.Instrument) market.Qty {
-	qty := c.Position(i).Qty
+func (s *interpreter) uncovered(c *strategy.Context, i market.Instrument) market.Qty {
+	qty := s.position(c, i).Qty
 	for _, w := range openStops(c, i) {
 		qty -= w.Leaves
 	}
@@ -27,7 +27,7 @@ func uncovered(c *strategy.Context, i market.Instrument) market.Qty {
 func (s *interpreter) moveStops(c *strategy.Context, n int, e event) []request {
 	rule, i := s.program.Rules[n], e.instrument
 	stops := openStops(c, i)
-	if len(stops) == 0 || c.Position(i).Qty <= 0 {
+	if len(stops) == 0 || s.position(c, i).Qty <= 0 {
 		return nil
 	}
 	var qty market.Qty
@@ -40,7 +40,7 @@ func (s *interpreter) moveStops(c *strategy.Context, n int, e event) []request {
 		c.After(strconv.Itoa(n)+"/"+i.String(), moveDelay)
 		return cancel
 	}
-	return append(cancel, s.placeMovedStop(c, rule, e, min(qty, c.Position(i).Qty))...)
+	return append(cancel, s.placeMovedStop(c, rule, e, min(qty, s.position(c, i).Qty))...)
 }
 
 // placeMovedStop requests the new stop. A timer at night may have no quote.
@@ -48,9 +48,9 @@ func (s *interpreter) placeMovedStop(c *strategy.Context, rule Rule, e event, qt
 	if qty <= 0 {
 		return nil
 	}
-	i := e.instrument
+	i, d := e.instrument, s.program.Direction
 	r := request{Rule: rule, Symbol: s.symbols[i].index, Qty: qty}
-	r.Stop = moved(cmp.Or(e.price, c.Position(i).Avg), -rule.StopLoss)
-	r.Decision = c.Sell(i, qty, strategy.StopAt(r.Stop))
+	r.Stop = d.moved(cmp.Or(e.price, s.position(c, i).Avg), -rule.StopLoss)
+	r.Decision = place(c, d.exit(), i, qty, strategy.StopAt(r.Stop))
 	return []request{r}
 }

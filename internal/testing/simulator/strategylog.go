@@ -43,9 +43,9 @@ type call struct {
 	Symbol    int
 	Trigger   Trigger
 	Event     time.Duration // the end of the bar, or the receipt of the trade
-	Filled    time.Duration // the venue's time of a missed purchase, or 0
+	Filled    time.Duration // the venue's time of a missed entry fill, or 0
 	Price     market.Price
-	Position  strategy.Position
+	Position  strategy.Position // its Qty counts in the program's direction
 	Warmup    bool
 	Requests  []request
 }
@@ -55,7 +55,7 @@ type request struct {
 	Rule         Rule
 	Symbol       int
 	Qty          market.Qty   // approximate for a weight
-	Ask          market.Price // 0 if the strategy had no quote
+	Quote        market.Price // at which an entry would trade; 0 if the strategy had no quote
 	Stop, Profit market.Price
 	Decision     strategy.Decision
 	Cancels      bool // the stops in the symbol

@@ -126,7 +126,7 @@ func (r *Record) addRequests(t *timeline) {
 	j.collectDecisions()
 	for symbol, all := range j.requests {
 		for _, d := range all {
-			text := fmt.Sprintf("%s at %s", d.Rule.call(), d.Price)
+			text := fmt.Sprintf("%s at %s", d.Rule.call(r.Books[symbol].Direction), d.Price)
 			if d.At-d.Event > time.Second {
 				text += ", for an event of " + clock(d.Event)
 			}
@@ -153,7 +153,7 @@ func (r *Record) addOrders(t *timeline) {
 			t.add(o.Begin, symbol, "venue", "takes %s", terms)
 			for _, f := range b.Fills {
 				if f.Order == o.ID {
-					t.add(f.At, symbol, "venue", "fills %s %s at %s, and holds %s", f.Side, f.Qty, f.Price, f.Position)
+					t.add(f.At, symbol, "venue", "fills %s %s at %s, and holds %s", f.Side, f.Qty, f.Price, b.signed(f.Position))
 				}
 			}
 			if o.End != forever && o.Filled < o.Qty {

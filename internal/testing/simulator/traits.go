@@ -50,6 +50,8 @@ const (
 	LongFaults // faults may last for more than half a minute
 
 	NoShorting // Alpaca refuses short sales, so a lost sale must be replaced
+	ShortSales // the risk preset allows them, so the gate does not refuse an exit that is too large
+	ShortPositions
 
 	// The ways in which a program moves its stops at night.
 
@@ -78,8 +80,9 @@ const (
 	triggers    = Bars | Ticks | Timers
 	faults      = Downtime - Rejections
 	redeploys   = Rolling - NewSetting
+	shorts      = ShortSales | ShortPositions
 	nightMoves  = StopMoves | LaterStopMoves
-	drawnApart  = nightMoves | redeploys | Rolling | Drains // from random streams of their own
+	drawnApart  = shorts | nightMoves | redeploys | Rolling | Drains // from random streams of their own
 	restarts    = Panics | Kills | Failovers
 )
 
@@ -95,7 +98,7 @@ var traitNames = map[Traits]string{
 	PartialFills: "partial fills", CoinFees: "fees in coins", Nights: "nights", Bursts: "burst of trades",
 	Panics: "panic", Kills: "kill", Failovers: "failover", Downtime: "downtime", LongFaults: "long faults",
 
-	NoShorting: "no_shorting",
+	NoShorting: "no_shorting", ShortSales: "short_sales", ShortPositions: "short positions",
 
 	StopMoves: "stop moved at night", LaterStopMoves: "stop moved by two handlers",
 
