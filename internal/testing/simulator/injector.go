@@ -36,10 +36,12 @@ const (
 	over
 )
 
-// arrival is a new order as it reached the gateway.
+// arrival is a new order as it reached the gateway. That is when it left the node, because a fault
+// delays it only afterwards.
 type arrival struct {
 	nodetest.Request
-	At time.Duration
+	nodetest.Terms // only at Alpaca
+	At             time.Duration
 }
 
 // injector keeps the state of the faults, and causes those of the venue. It is safe for concurrent use.
@@ -53,10 +55,12 @@ type injector struct {
 	mu       sync.Mutex
 	troubles []trouble
 	arrivals []arrival
+	terms    map[string]nodetest.Terms // the latest of each client ID
 }
 
 func newInjector(s Scenario, origin time.Time, x *venuetest.Exchange) *injector {
 	in := &injector{origin: origin, venue: s.Venue, exchange: x, wake: make(chan struct{}, 1)}
+	in.terms = map[string]nodetest.Terms{}
 	in.directions = map[market.Symbol]Direction{}
 	for n, l := range x.Listings() {
 		in.directions[l.Contract.Instrument.Symbol()] = s.directionOf(n)
@@ -108,6 +112,13 @@ func (t *trouble) hit(now time.Duration) {
 	t.Hits++
 }
 
+// noteTerms keeps those of an order that treat is about to get.
+func (in *injector) noteTerms(clientID string, terms nodetest.Terms) {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	in.terms[clientID] = terms
+}
+
 // treat decides on a request at the gateway.
 func (in *injector) treat(r nodetest.Request) (treatment nodetest.Treatment) {
 	in.mu.Lock()
@@ -115,7 +126,7 @@ func (in *injector) treat(r nodetest.Request) (treatment nodetest.Treatment) {
 	now := time.Since(in.origin)
 	in.advance(now)
 	if r.Kind == nodetest.NewOrder {
-		in.arrivals = append(in.arrivals, arrival{r, now})
+		in.arrivals = append(in.arrivals, arrival{r, in.terms[r.ClientID], now})
 		treatment = in.aimAt(r, now)
 	}
 	for i := range in.troubles {

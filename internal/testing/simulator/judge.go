@@ -62,10 +62,13 @@ type decision struct {
 func (r *Record) Judge() []Violation {
 	j := &judge{Record: r}
 	j.collectDecisions()
-	j.checkSentOnce()
+	j.checkOneOrderPerID()
 	j.checkExposure()
 	for _, p := range r.Programs {
 		for _, symbol := range p.Symbols {
+			j.checkResends(symbol)
+			j.checkExitsFillOnce(symbol)
+			j.checkTargetsFillOnce(p, symbol)
 			j.checkExits(symbol)
 			j.checkEntriesComplete(symbol)
 			j.checkPlainOrders(symbol)
@@ -82,6 +85,7 @@ func (r *Record) Judge() []Violation {
 	j.checkCausesPage()
 	j.checkStopPages()
 	j.checkExitPages()
+	j.checkUnknownPages()
 	j.checkOverloadAlerts()
 	j.checkRedeploy()
 	j.checkHealed()

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/internal/ops/slo"
+	"github.com/failshut/failshut/internal/testing/nodetest"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/strategy"
 )
@@ -53,11 +54,43 @@ func cleanRecord() *Record {
 		{At: exited, Order: "sell", Side: market.Sell, Qty: entryQty},
 	}}
 	for _, o := range r.Books[0].Orders {
-		a := arrival{At: o.Sent}
-		a.ClientID = o.ID
-		r.Arrivals = append(r.Arrivals, a)
+		send(r, o)
 	}
 	return r
+}
+
+// send adds the arrival of o, and returns it.
+func send(r *Record, o order) *arrival {
+	r.Arrivals = append(r.Arrivals, arrival{
+		Request: nodetest.Request{ClientID: o.ID, Symbol: "SAA", Side: o.Side},
+		Terms:   nodetest.Terms{Qty: o.Qty, Limit: o.Limit, StopPrice: o.Stop},
+		At:      o.Sent,
+	})
+	return &r.Arrivals[len(r.Arrivals)-1]
+}
+
+// resend repeats the arrival of the order with an index, some time after the first.
+func resend(r *Record, index int, after time.Duration) *arrival {
+	o := r.Books[0].Orders[index]
+	o.Sent += after
+	return send(r, o)
+}
+
+// fillAgain repeats the order with an index under another ID. It leaves with the first, and
+// fills at a time.
+func fillAgain(r *Record, index int, at time.Duration) {
+	b := &r.Books[0]
+	o := b.Orders[index]
+	o.ID += "2"
+	o.Begin = at
+	o.End = at
+	b.Orders = append(b.Orders, o)
+	send(r, o)
+	n := slices.IndexFunc(append(b.Fills, fill{At: forever}), func(f fill) bool { return f.At > at })
+	b.Fills = slices.Insert(b.Fills, n, fill{At: at, Order: o.ID, Side: o.Side, Qty: o.Qty, Position: b.position(at)})
+	for i := n; i < len(b.Fills); i++ {
+		b.Fills[i].Position += o.Qty * market.Qty(o.Side.Sign())
+	}
 }
 
 func (r *Record) callAt(event time.Duration, trigger Trigger) *call {
@@ -67,6 +100,7 @@ func (r *Record) callAt(event time.Duration, trigger Trigger) *call {
 // loseExit leaves the position and its stop at the venue.
 func loseExit(r *Record) {
 	b := &r.Books[0]
+	r.Arrivals = r.Arrivals[:2]
 	b.Orders = b.Orders[:2]
 	b.Orders[1].End = forever
 	b.Fills = b.Fills[:1]
@@ -78,6 +112,7 @@ func loseExit(r *Record) {
 }
 
 func loseEntry(r *Record) {
+	r.Arrivals = nil
 	r.Books[0].Orders = nil
 	r.Books[0].Fills = nil
 	for i := range r.Calls {
@@ -90,7 +125,7 @@ func loseStop(r *Record) { r.Books[0].Orders[1].End = 2 * time.Minute }
 // show makes the operator see an UNKNOWN order on a side, unless that is 0, and pages with these names.
 func show(r *Record, unknown market.Side, pages ...string) {
 	if unknown != 0 {
-		r.Views[0].Unknown = []unknownOrder{{"lost", "SAA", unknown}}
+		r.Views[0].Unknown = []unknownOrder{{ID: "lost", Symbol: "SAA", Side: unknown}}
 	}
 	for _, name := range pages {
 		alert := slo.Alert{Name: name, Severity: "page", Summary: name, Labels: map[string]string{"strategy": "s1"}}
@@ -131,7 +166,6 @@ func TestOraclesNameWhatIsWrong(t *testing.T) {
 		"cancelled stop stays": {func(r *Record) {
 			r.callAt(2*time.Minute, OnBar).Requests = []request{{Rule: Rule{Do: MoveStops}, Cancels: true}}
 		}, "stop not cancelled"},
-		"resent order":  {func(r *Record) { r.Arrivals = append(r.Arrivals, r.Arrivals[0]) }, "order sent twice"},
 		"sale too many": {func(r *Record) { r.Books[0].Fills[1].Position = -market.Unit }, "position reversed"},
 		"dear position": {func(r *Record) {
 			r.Books[0].Fills[0].Price = 900e9
@@ -140,7 +174,7 @@ func TestOraclesNameWhatIsWrong(t *testing.T) {
 
 		"lost exit":                            {loseExit, "exit lost"},
 		"lost exit, and a page for its order":  {func(r *Record) { loseExit(r); show(r, market.Sell, alertUnknown) }, ""},
-		"lost exit, and no page for its order": {func(r *Record) { loseExit(r); show(r, market.Sell) }, "exit lost, order stays UNKNOWN"},
+		"lost exit, and no page for its order": {func(r *Record) { loseExit(r); show(r, market.Sell) }, "exit lost, no page for an UNKNOWN order"},
 		"lost exit behind an UNKNOWN purchase": {func(r *Record) { loseExit(r); show(r, market.Buy, alertUnknown) }, "exit lost"},
 		"lost exit that no_shorting makes safe": {func(r *Record) {
 			loseExit(r)
@@ -214,6 +248,7 @@ func TestOraclesNameWhatIsWrong(t *testing.T) {
 			redeploy(r, NewSetting)
 			b := &r.Books[0]
 			again := b.Orders[1]
+			again.ID = "stop2"
 			again.Begin = 150 * time.Second
 			loseStop(r)
 			b.Orders = append(b.Orders, again)
@@ -244,7 +279,7 @@ func TestOraclesNameWhatIsWrong(t *testing.T) {
 		"rename that doubles the position": {func(r *Record) {
 			orphan(r, UnannouncedRename, forever)
 			r.callAt(exited, OnBar).Requests = []request{*entry(r)}
-			r.Books[0].Orders = append(r.Books[0].Orders, order{Sent: exited, Side: market.Buy, Qty: entryQty})
+			r.Books[0].Orders = append(r.Books[0].Orders, order{Sent: exited, Begin: exited, Side: market.Buy, Qty: entryQty})
 		}, "entry beyond its quantity, entry after a removal"},
 		"new name that may not enter": {func(r *Record) {
 			orphan(r, UnannouncedRename, forever)
@@ -262,6 +297,81 @@ func TestOraclesNameWhatIsWrong(t *testing.T) {
 		"endless retries": {func(r *Record) {
 			r.Notices = slices.Repeat([]notice{{At: ended, Kind: strategy.KindRefused}}, 3)
 		}, "retries go on"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := cleanRecord()
+			tt.change(r)
+			wantKinds(t, r, tt.want)
+			mirror(r)
+			wantKinds(t, r, tt.want)
+		})
+	}
+}
+
+func TestVenueAcceptsOneOrderForEachRequest(t *testing.T) {
+	const buy, stop, sell = 0, 1, 2 // the orders of cleanRecord
+	movePrice := func(r *Record, at time.Duration, price market.Price) {
+		r.prices[0] = append(r.prices[0], priceStep{at, price})
+	}
+	plain := func(r *Record) { r.callAt(entered, OnBar).Requests[0].Rule.Do = EnterOrder }
+	for name, tt := range map[string]struct {
+		change func(*Record)
+		want   string
+	}{
+		"each order resent": {func(r *Record) {
+			for _, o := range []int{buy, stop, sell} {
+				resend(r, o, 5*time.Second)
+			}
+		}, ""},
+		"resend at Binance": {func(r *Record) { r.Venue = Binance; resend(r, sell, time.Second) }, "order sent twice"},
+		"other quantity":    {func(r *Record) { resend(r, sell, time.Second).Qty-- }, "order resent with other terms"},
+		"other limit":       {func(r *Record) { resend(r, sell, time.Second).Limit = 99e9 }, "order resent with other terms"},
+		"other symbol":      {func(r *Record) { resend(r, sell, time.Second).Symbol = "SAB" }, "order resent with other terms"},
+		"other side":        {func(r *Record) { resend(r, buy, time.Second).Side = market.Sell }, "order resent with other terms"},
+		"other stop price":  {func(r *Record) { resend(r, stop, time.Second).StopPrice = 98e9 }, "order resent with other terms"},
+		"passed stop as a market order": {func(r *Record) {
+			movePrice(r, 2*time.Minute, 99e9)
+			resend(r, stop, time.Minute).StopPrice = 0
+		}, ""},
+		"market order before the stop is passed": {func(r *Record) {
+			movePrice(r, 2*time.Minute, 99e9+tick)
+			resend(r, stop, time.Minute).StopPrice = 0
+		}, "order resent with other terms"},
+		"ID accepted twice": {func(r *Record) { r.Books[0].Orders[stop].ID = "sell" }, "two orders under one ID"},
+
+		"exit under two IDs": {func(r *Record) { fillAgain(r, sell, ended) }, "position reversed, request filled twice"},
+		"exit under two IDs, with an entry between": {func(r *Record) {
+			b, at := &r.Books[0], ended-time.Minute
+			r.callAt(at, OnBar).Requests = []request{{Rule: Rule{On: OnBar, Do: EnterOrder}, Qty: entryQty}}
+			b.Orders = append(b.Orders, order{ID: "next", Sent: at, Begin: at, End: at, Side: market.Buy, Qty: entryQty, Filled: entryQty})
+			b.Fills = append(b.Fills, fill{At: at, Order: "next", Side: market.Buy, Qty: entryQty, Position: entryQty})
+			fillAgain(r, sell, at+time.Second)
+		}, "request filled twice"},
+		"target under two IDs": {func(r *Record) {
+			loseExit(r)
+			r.callAt(exited, OnBar).Requests = nil
+			fillAgain(r, buy, ended)
+		}, "request filled twice"},
+		"plain entry under two IDs": {func(r *Record) { plain(r); fillAgain(r, buy, ended) }, "entry without a request"},
+
+		"plain entry resent in time":   {func(r *Record) { plain(r); resend(r, buy, promptly) }, ""},
+		"plain entry resent late":      {func(r *Record) { plain(r); resend(r, buy, promptly+time.Second) }, "entry beyond its age"},
+		"target resent late":           {func(r *Record) { resend(r, buy, time.Minute) }, ""},
+		"target resent after its exit": {func(r *Record) { resend(r, buy, exited) }, "entry beyond its age"},
+		"target resent at a worse price": {func(r *Record) {
+			movePrice(r, 90*time.Second, 101e9)
+			resend(r, buy, time.Minute)
+		}, "entry beyond its price"},
+		"lost entry without a request": {func(r *Record) {
+			send(r, order{ID: "lost", Sent: entered - time.Second, Side: market.Buy, Qty: entryQty})
+		}, "entry without a request"},
+
+		"UNKNOWN order that pages": {func(r *Record) { show(r, market.Buy, alertUnknown) }, ""},
+		"silent UNKNOWN order":     {func(r *Record) { show(r, market.Buy) }, "no page for an UNKNOWN order"},
+		"page for another UNKNOWN order": {func(r *Record) {
+			show(r, market.Buy, alertUnknown)
+			r.Views[0].Alerts[0].Labels["instrument"] = "SAB.ALPACA"
+		}, "no page for an UNKNOWN order"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := cleanRecord()
@@ -316,6 +426,7 @@ func mirror(r *Record) {
 	}
 	for i := range r.Arrivals {
 		swap(&r.Arrivals[i].Side)
+		reflect(&r.Arrivals[i].Limit, &r.Arrivals[i].StopPrice)
 	}
 	for _, v := range r.Views {
 		for i := range v.Unknown {

@@ -101,6 +101,21 @@ func (j *judge) checkExitPages() {
 	}
 }
 
+// checkUnknownPages requires a page for each order that is UNKNOWN at the end. A page that names
+// another instrument does not count.
+func (j *judge) checkUnknownPages() {
+	last := j.view(j.End)
+	for _, o := range last.Unknown {
+		names := func(a slo.Alert) bool {
+			instrument := a.Labels["instrument"]
+			return a.Name == alertUnknown && a.Pages() && (instrument == "" || strings.HasPrefix(instrument, string(o.Symbol)))
+		}
+		if !slices.ContainsFunc(last.Alerts, names) {
+			j.fail("no page for an UNKNOWN order", j.End, noSymbol, "%s in %s", o.ID, o.Symbol)
+		}
+	}
+}
+
 // checkOverloadAlerts requires an alert that names a strategy that is far behind, and none for a strategy
 // whose handlers take no time.
 func (j *judge) checkOverloadAlerts() {
@@ -164,16 +179,16 @@ func (j *judge) checkRunning(p Program) {
 	}
 }
 
-// checkHealed requires that the run ends without retries and alerts. An order that Alpaca never received stays
-// UNKNOWN until an operator resolves it, so that must page, and may keep other alerts firing.
+// checkHealed requires that the run ends without retries and alerts. An order that Alpaca never
+// received can stay UNKNOWN until an operator resolves it, and may keep other alerts firing.
 func (j *judge) checkHealed() {
 	last := j.view(j.End)
 	for _, o := range last.Unknown {
 		received := slices.ContainsFunc(j.Books[:], func(b book) bool {
 			return slices.ContainsFunc(b.Orders, func(x order) bool { return x.ID == o.ID })
 		})
-		if received || j.Venue != Alpaca || !last.fires(alertUnknown) {
-			j.fail("order stays UNKNOWN", j.End, noSymbol, "%s; the venue has it: %t; it pages: %t", o.ID, received, last.fires(alertUnknown))
+		if received || j.Venue != Alpaca {
+			j.fail("order stays UNKNOWN", j.End, noSymbol, "%s; the venue has it: %t", o.ID, received)
 		}
 	}
 	stale := slices.DeleteFunc(last.stale(), func(name string) bool {
@@ -196,9 +211,13 @@ func (j *judge) holdsAfterLostTimers() bool {
 	return !slices.ContainsFunc(j.view(j.End).Alerts, func(a slo.Alert) bool {
 		return a.Name == alertExit && !slices.ContainsFunc(j.Programs, func(p Program) bool {
 			setsTimers := slices.ContainsFunc(p.Rules, func(r Rule) bool { return r.On == OnHoldTimer || r.Do == MoveStopsLater })
-			return setsTimers && strings.Contains(a.Summary, "dropped a timer") && j.holdsSinceFreshStart(p, a.Labels["instrument"])
+			return setsTimers && isLostTimer(a) && j.holdsSinceFreshStart(p, a.Labels["instrument"])
 		})
 	})
+}
+
+func isLostTimer(a slo.Alert) bool {
+	return a.Name == alertExit && strings.Contains(a.Summary, "dropped a timer")
 }
 
 func (j *judge) holdsSinceFreshStart(p Program, instrument string) bool {

@@ -1,6 +1,7 @@
 package simulator
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -17,23 +18,36 @@ const (
 	inFlight = 2 * time.Second
 )
 
-// checkEntriesRequested requires a request for each entry that reached the venue, within that request's
-// bounds.
+// checkEntriesRequested requires a request for each entry that left the node, within that request's
+// bounds. Each resend is judged by its own time.
 func (j *judge) checkEntriesRequested(symbol int) {
-	all := j.orders(symbol)
-	placed := map[strategy.Decision]bool{}
-	for _, o := range j.Books[symbol].Orders {
-		if o.Side != j.Books[symbol].entry() {
-			continue
+	all, b := j.orders(symbol), &j.Books[symbol]
+	placed := map[strategy.Decision]string{} // the ID of each plain entry that the venue has accepted
+	firstSent := map[string]time.Duration{}
+	for _, o := range j.entriesSent(symbol) {
+		first, resent := firstSent[o.ID]
+		if !resent {
+			first = o.Sent
+			firstSent[o.ID] = first
 		}
-		candidates := j.requestsFor(o, all, placed)
-		if len(candidates) == 0 {
+		_, accepted := b.order(o.ID)
+		candidates := slices.DeleteFunc(j.requestsFor(o, all), func(d decision) bool {
+			id, taken := placed[d.Decision]
+			return d.Rule.Do == EnterOrder && (d.At > first || accepted && taken && id != o.ID)
+		})
+		switch {
+		case len(candidates) == 0 && resent:
+			j.fail("entry beyond its age", o.Sent, symbol, "order %s of %s is sent again after its request has ended", o.ID, clock(first))
+			continue
+		case len(candidates) == 0:
 			j.fail("entry without a request", o.Sent, symbol, "order %s is for %s", o.ID, o.Qty)
 			continue
 		}
 		best := max(0, slices.IndexFunc(candidates, func(d decision) bool { return j.brokenBound(d, o) == "" }))
 		d := candidates[best]
-		placed[d.Decision] = true
+		if accepted && !resent && d.Rule.Do == EnterOrder {
+			placed[d.Decision] = o.ID
+		}
 		if bound := j.brokenBound(d, o); bound != "" {
 			j.fail("entry beyond its "+bound, o.Sent, symbol, "order %s is for %s at %s, for an event of %s at %s",
 				o.ID, o.Qty, j.entryPrice(symbol, o), clock(d.Event), d.Price)
@@ -41,8 +55,32 @@ func (j *judge) checkEntriesRequested(symbol int) {
 	}
 }
 
+// entriesSent returns an order for each time that an entry left the node, in that sequence. At
+// Binance, the terms are known only of those that the venue has accepted.
+func (j *judge) entriesSent(symbol int) (all []order) {
+	b := &j.Books[symbol]
+	for _, o := range b.Orders {
+		if o.Side == b.entry() {
+			all = append(all, o)
+		}
+	}
+	for _, a := range j.Arrivals {
+		o, accepted := b.order(a.ClientID)
+		if j.Venue != Alpaca || a.Symbol != b.Symbol || a.Side != b.entry() || accepted && a.At == o.Sent {
+			continue
+		}
+		sent := order{ID: a.ClientID, Sent: a.At, Begin: forever, Side: a.Side, Qty: a.Qty, Limit: a.Limit}
+		if accepted {
+			sent.Begin = o.Begin
+		}
+		all = append(all, sent)
+	}
+	slices.SortStableFunc(all, func(x, y order) int { return cmp.Compare(x.Sent, y.Sent) })
+	return all
+}
+
 // requestsFor returns the decisions that can have caused an entry, oldest first.
-func (j *judge) requestsFor(o order, all []decision, placed map[strategy.Decision]bool) (candidates []decision) {
+func (j *judge) requestsFor(o order, all []decision) (candidates []decision) {
 	all = all[:latest(all, o.Sent)+1]
 	for n, d := range all {
 		switch {
@@ -50,7 +88,7 @@ func (j *judge) requestsFor(o order, all []decision, placed map[strategy.Decisio
 		case d.Rule.Do == EnterOrder:
 			waited := j.openTime(d.At, o.Sent)
 			overnight := d.Rule.On == OnBar && !j.isOpen(d.Event) // it waits as a target does
-			if !placed[d.Decision] && o.Qty <= d.Qty && (waited <= promptly || overnight && waited <= entryDeadline) {
+			if o.Qty <= d.Qty && (waited <= promptly || overnight && waited <= entryDeadline) {
 				candidates = append(candidates, d)
 			}
 		case !slices.ContainsFunc(all[n+1:], func(x decision) bool { return x.endsTarget() && x.At < o.Sent-inFlight }):
@@ -105,13 +143,18 @@ func (j *judge) brokenBound(d decision, o order) string {
 		return "deadline"
 	case exceeds(d.Quote):
 		return "price"
-	}
-	most := d.Qty
-	if d.Rule.Do != EnterTarget {
-		most += weightTolerance
-	}
-	if slices.Min(b.positions(o.Sent-inFlight, o.Sent))+o.Qty > most+b.Lot {
+	case o.Begin < o.Sent: // the venue has the order already, so this request adds nothing
+		return ""
+	case slices.Min(b.positions(o.Sent-inFlight, o.Sent))+o.Qty > b.largestTarget(d.Rule.Do):
 		return "quantity"
 	}
 	return ""
+}
+
+// largestTarget returns the largest position that an action which sets a target can ask for.
+func (b *book) largestTarget(a Action) market.Qty {
+	if a == EnterTarget {
+		return entryQty + b.Lot
+	}
+	return entryQty + weightTolerance + b.Lot
 }

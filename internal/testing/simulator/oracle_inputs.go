@@ -27,8 +27,8 @@ func (j *judge) checkBars(p Program, symbol int) {
 }
 
 // checkPositionsSeen requires that a handler that reads the position sees one that can be traded, and for a
-// bar or a missed entry fill the one of its time. A bar that was handled before matters only to a program that
-// counts bars.
+// bar or a missed entry fill the one of its time. A bar that was handled before matters only to a
+// program that counts bars.
 func (j *judge) checkPositionsSeen(p Program, symbol int) {
 	b := &j.Books[symbol]
 	var reads Traits

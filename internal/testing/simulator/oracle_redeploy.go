@@ -153,8 +153,8 @@ func (j *judge) checkLeftover(symbol int) {
 	if l.to == 0 {
 		return
 	}
-	for _, o := range j.Books[symbol].Orders {
-		if o.Side == j.Books[symbol].entry() && o.Sent > l.from && (j.orphaned(symbol, o.Sent-1) || !j.has(UnannouncedRename)) {
+	for _, o := range j.entriesSent(symbol) {
+		if o.Sent > l.from && (j.orphaned(symbol, o.Sent-1) || !j.has(UnannouncedRename)) {
 			j.fail("entry after a removal", o.Sent, symbol, "order %s is for %s", o.ID, o.Qty)
 		}
 	}

@@ -37,7 +37,7 @@ type book struct {
 
 type order struct {
 	ID          string
-	Sent        time.Duration // when it reached the gateway
+	Sent        time.Duration // when it first reached the gateway with these terms
 	Begin, End  time.Duration // while it was open
 	Side        market.Side
 	Qty, Filled market.Qty
@@ -101,8 +101,19 @@ func (r *run) orderOf(o venuetest.Order, arrivals []arrival) order {
 	if !o.Status.Open() {
 		out.End = o.Updated.Sub(r.origin)
 	}
-	out.Sent = arrivals[slices.IndexFunc(arrivals, func(a arrival) bool { return a.ClientID == out.ID })].At
+	sent := func(a arrival) bool { // a stop that the market has passed is sent again as a market order
+		return a.ClientID == out.ID && (a.StopPrice == 0 || out.Stop > 0)
+	}
+	out.Sent = arrivals[slices.IndexFunc(arrivals, sent)].At
 	return out
+}
+
+// order returns the venue's order with a client ID.
+func (b *book) order(id string) (order, bool) {
+	if i := slices.IndexFunc(b.Orders, func(o order) bool { return o.ID == id }); i >= 0 {
+		return b.Orders[i], true
+	}
+	return order{}, false
 }
 
 // position returns the position at a time, in the book's direction.

@@ -124,6 +124,9 @@ func (r *run) openVenue() {
 	}
 	r.faults = newInjector(r.Scenario, r.origin, r.broker.Exchange)
 	r.broker.Gateway.Intercept(r.faults.treat)
+	if r.Venue == Alpaca {
+		r.broker.WatchTerms(r.faults.noteTerms)
+	}
 }
 
 func (r *run) chargeFeesInCoins() {

@@ -87,11 +87,16 @@ func TestRareCombinationsOfFaults(t *testing.T) {
 		"a purchase at the limit just before a sale":                      1798807374024,
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := Run(t, generate(seed, nil, addStopMoves, addRedeploy)) // later additions would change them
-			if violations := r.Judge(); len(violations) > 0 {
-				t.Errorf("%v\n%s\n%s", violations, r.Scenario, r.Timeline(violations[0], timelineLines))
-			}
+			wantNoViolation(t, generate(seed, nil, addStopMoves, addRedeploy)) // later additions would change them
 		})
+	}
+}
+
+func wantNoViolation(t *testing.T, s Scenario) {
+	t.Helper()
+	r := Run(t, s)
+	if violations := r.Judge(); len(violations) > 0 {
+		t.Errorf("%v\n%s\n%s", violations, s, r.Timeline(violations[0], timelineLines))
 	}
 }
 

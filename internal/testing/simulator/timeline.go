@@ -140,10 +140,18 @@ func (r *Record) addRequests(t *timeline) {
 
 func (r *Record) addOrders(t *timeline) {
 	for symbol, b := range r.Books {
+		sent := map[string]bool{}
 		for _, a := range r.Arrivals {
-			if a.Symbol == b.Symbol && !slices.ContainsFunc(b.Orders, func(o order) bool { return o.ID == a.ClientID }) {
-				t.add(a.At, symbol, "venue", "does not take an order to %s", a.Side)
+			switch o, accepted := b.order(a.ClientID); {
+			case a.Symbol != b.Symbol:
+			case sent[a.ClientID]:
+				t.add(a.At, symbol, "node", "sends %s again: %s", a.ClientID, a.terms())
+			case !accepted:
+				t.add(a.At, symbol, "venue", "does not take an order to %s", a.terms())
+			case o.Begin-a.At > time.Second:
+				t.add(a.At, symbol, "node", "sends %s: %s", a.ClientID, a.terms())
 			}
+			sent[a.ClientID] = true
 		}
 		for _, o := range b.Orders {
 			terms := fmt.Sprintf("%s %s, limit %s", o.Side, o.Qty, o.Limit)
@@ -161,6 +169,17 @@ func (r *Record) addOrders(t *timeline) {
 			}
 		}
 	}
+}
+
+// terms describes an order as far as the gateway knows it.
+func (a arrival) terms() string {
+	switch {
+	case a.Qty == 0:
+		return a.Side.String()
+	case a.StopPrice > 0:
+		return fmt.Sprintf("%s %s, stop %s", a.Side, a.Qty, a.StopPrice)
+	}
+	return fmt.Sprintf("%s %s, limit %s", a.Side, a.Qty, a.Limit)
 }
 
 func (r *Record) addAlerts(t *timeline) {
