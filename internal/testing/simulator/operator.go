@@ -17,6 +17,7 @@ const (
 	alertUnprotected = "FailshutUnprotectedPosition"
 	alertOutOfSync   = "FailshutStandbyOutOfSync"
 	alertRemoved     = "FailshutRemovedPosition"
+	alertTripped     = "FailshutTripped"
 	alertBudget      = "FailshutBudgetBurn" // a prefix
 )
 
@@ -34,6 +35,7 @@ type unknownOrder struct {
 	ID     string
 	Symbol market.Symbol
 	Side   market.Side
+	Stop   bool
 }
 
 func look(c *nodetest.Cluster, deployed map[string]bool, now time.Duration) view {
@@ -52,7 +54,7 @@ func look(c *nodetest.Cluster, deployed map[string]bool, now time.Duration) view
 	if a := owner.AccountOf(account); a.Status().Unknown > 0 {
 		for o := range a.Blotter().Orders() {
 			if o.Status == orders.StatusUnknown {
-				v.Unknown = append(v.Unknown, unknownOrder{string(o.ID), o.Instrument.Symbol(), o.Side})
+				v.Unknown = append(v.Unknown, unknownOrder{string(o.ID), o.Instrument.Symbol(), o.Side, o.StopPrice != 0})
 			}
 		}
 	}

@@ -40,6 +40,7 @@ type campaign struct {
 	mu       sync.Mutex
 	handed   uint64
 	coverage Coverage
+	needs    NeedsReport
 	failures []string
 }
 
@@ -62,9 +63,10 @@ func TestSimulate(t *testing.T) {
 	workers.Wait()
 
 	if c.handed == 1 {
+		t.Log(&c.needs)
 		return
 	}
-	t.Logf("seeds %d to %d took %v\n%s", *firstSeed, *firstSeed+c.handed-1, time.Since(c.began).Round(time.Second), &c.coverage)
+	t.Logf("seeds %d to %d took %v\n%s\n%s", *firstSeed, *firstSeed+c.handed-1, time.Since(c.began).Round(time.Second), &c.coverage, &c.needs)
 	for _, line := range c.failures {
 		t.Error(line)
 	}
@@ -115,6 +117,7 @@ func (c *campaign) count(r *Record, violations []Violation) int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.coverage.Add(r)
+	c.needs.Add(r)
 	if len(violations) > 0 {
 		c.failures = append(c.failures, fmt.Sprintf("seed %d: %s", r.Seed, violations[0]))
 	}
