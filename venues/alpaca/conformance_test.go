@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"testing"
 
+	"github.com/failshut/failshut/internal/testing/tier"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/venues"
 	"github.com/failshut/failshut/venues/alpaca"
@@ -11,7 +12,14 @@ import (
 	"github.com/failshut/failshut/venues/venuetest"
 )
 
-func TestConformance(t *testing.T) {
+func TestConformance(t *testing.T) { runKit(t, alpaca.Options{}) }
+
+func TestConformanceWithoutResends(t *testing.T) {
+	tier.Long(t)
+	runKit(t, alpaca.Options{NoResend: true})
+}
+
+func runKit(t *testing.T, options alpaca.Options) {
 	setKey(t)
 	exchange := alpacatest.ExchangeConfig()
 	fractional := exchange.Listings[0]
@@ -25,7 +33,10 @@ func TestConformance(t *testing.T) {
 			mock.SetIOC(false)
 			return mock
 		},
-		Driver:   func(baseURL string) venues.Driver { return &alpaca.Options{RESTURL: baseURL} },
+		Driver: func(baseURL string) venues.Driver {
+			options.RESTURL = baseURL
+			return new(options)
+		},
 		PageSize: 100, OrderPageSize: 500, NoFillFees: true, Stops: true,
 	})
 }

@@ -56,7 +56,7 @@ func cases() []testCase {
 		{"OrderHeldUntilWrittenOff", heldUntilWrittenOff},
 		{"OrderHeldUntilAfterTakeover", heldUntilAfterTakeover},
 		{"LogonIsFenceOnlyIfExclusive", logonAsFence},
-	}, exitCases(), ruleCases(), standbyCases(), crashCases())
+	}, exitCases(), ruleCases(), resendCases(), standbyCases(), crashCases())
 }
 
 func placeFillCancel(r *rig) {
@@ -155,10 +155,11 @@ func connectionLostBeforeAnswer(r *rig) {
 	r.tradesAgain()
 }
 
-// neverApplied fails an order before the exchange applies it. The node cannot know that, so it may
-// write the order off only after Traits.AbsentAfter.
+// neverApplied fails an order and its resends before the exchange applies them. The node cannot know
+// that, so it may write the order off only after Traits.AbsentAfter.
 func neverApplied(f Fault) func(*rig) {
 	return func(r *rig) {
+		r.x.failResends()
 		r.x.Inject(OpPlace, f)
 		key := r.take(r.a)
 		closed := func() bool { return r.order(key).Closed }
@@ -171,9 +172,19 @@ func neverApplied(f Fault) func(*rig) {
 		if r.runUntil(r.traits.AbsentAfter-2*tickEvery, closed) {
 			r.t.Errorf("the order was closed before Traits.AbsentAfter had passed\n%s", r.describe())
 		}
-		r.wait("the order is closed as absent", closed)
+		r.waitWrittenOff(key)
 		r.tradesAgain()
 	}
+}
+
+// waitWrittenOff waits until the node closes an order as absent.
+func (r *rig) waitWrittenOff(key risk.Cause) {
+	r.t.Helper()
+	closed := func() bool { return r.order(key).Closed }
+	if r.traits.UniqueIDs { // Traits.AbsentAfter counts from the last resend
+		r.runUntil(patience, closed)
+	}
+	r.wait("the order is closed as absent", closed)
 }
 
 func cancelFails(r *rig) {

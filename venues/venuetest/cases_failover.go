@@ -6,7 +6,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/venues"
 )
@@ -49,10 +48,12 @@ func crashPlacing(point int, f Fault) func(*rig) {
 		in := r.marketable(r.intent(r.a, r.a.unit))
 		r.crashThen(point, func() { r.node.handle(orders.Place{Intent: in, Held: point == orders.CrashHeld}) })
 		if r.order(in.Cause).Status == orders.StatusUnknown && len(r.x.State().Orders) == 0 && r.traits.AbsentAfter == 0 {
-			if r.runUntil(30*time.Second, func() bool { return r.order(in.Cause).Closed }) {
-				r.t.Errorf("the order did not stay UNKNOWN, although Traits.AbsentAfter is 0\n%s", r.describe())
+			if !r.runUntil(30*time.Second, func() bool { return r.order(in.Cause).Closed }) {
+				return
 			}
-			return
+			if len(r.x.State().Orders) == 0 { // otherwise it was resent
+				r.t.Fatalf("the order did not stay UNKNOWN, although Traits.AbsentAfter is 0\n%s", r.describe())
+			}
 		}
 		r.waitAgreed()
 		r.submit(in) // a restarted strategy repeats its decision
@@ -121,10 +122,11 @@ func heldUntilWrittenOff(r *rig) {
 	if r.traits.AbsentAfter == 0 {
 		r.t.Skip("Traits.AbsentAfter is 0: the node never writes an order off")
 	}
+	r.x.failResends()
 	writeOff := func() {
 		r.x.Inject(OpPlace, HoldRequest)
 		key := r.send(r.intent(r.a, r.a.unit))
-		r.wait("the order is closed as absent", func() bool { return r.order(key).Closed })
+		r.waitWrittenOff(key)
 		r.waitOpen()
 	}
 	if !r.line.NoDeadline {
@@ -209,12 +211,9 @@ func logonAsFence(r *rig) {
 		return
 	}
 	defer second.close()
-	in := r.intent(r.a, r.a.unit)
 	id, err := orders.MakeID("10", 9, 1)
 	r.check(err)
-	old.Place(old.ctx, orders.New{
-		ID: id, Account: Account, Instrument: in.Instrument, Side: in.Side, Type: in.Type, TIF: in.TIF, Qty: in.Qty, Price: in.Price,
-	}, market.StampOf(r.x.Now()))
+	r.placeOn(old, id, r.intent(r.a, r.a.unit))
 	if len(r.x.State().Orders) > 0 && r.traits.Fence == venues.FenceSession {
 		r.t.Error("Traits.Fence is FenceSession, but an old connection placed an order after a second logon")
 	}

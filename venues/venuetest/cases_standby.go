@@ -125,6 +125,7 @@ func takeoverFromCopy(r *rig) {
 // arrivesAfterCopy delivers the old owner's last order after the standby has failed to find it.
 func arrivesAfterCopy(r *rig) {
 	r.addStandby()
+	r.x.failResends()
 	r.x.Inject(OpPlace, HoldRequest)
 	key := r.take(r.a)
 	r.node.kill()

@@ -56,7 +56,8 @@ type Config struct {
 
 	SelfTrade sim.SelfTrade // default: cancel the resting order
 	// UniqueIDs rejects every client order ID that was used before. By default only the ID of an
-	// open order is rejected, so an order that is resent after a fill trades again.
+	// open order is rejected, so an order that is resent after a fill trades again. Set it
+	// for an adapter that declares [venues.Traits.UniqueIDs].
 	UniqueIDs bool
 }
 

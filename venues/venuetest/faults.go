@@ -71,6 +71,7 @@ type faults struct {
 	eventFaults    [Deposited + 1][]EventFault
 	held           []func()
 	delayNext      bool // see delayInEngine
+	resendsFail    bool // see failResends
 	inEngine       []OrderRequest
 	delayed        []Event
 	lag, offset    time.Duration
@@ -111,6 +112,20 @@ func (x *Exchange) releaseLate() {
 	x.ignoreDeadline = true
 	x.mu.Unlock()
 	x.Release()
+}
+
+// failResends makes Place return ErrInternal, without an effect, for each ID that it has received before.
+func (x *Exchange) failResends() {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.resendsFail = true
+}
+
+// allowUsedIDs clears Config.UniqueIDs.
+func (x *Exchange) allowUsedIDs() {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.cfg.UniqueIDs = false
 }
 
 // delayInEngine makes the next order pass the check of its deadline and then wait, without an answer, until

@@ -15,7 +15,7 @@ import (
 func (r *rig) judge() {
 	r.t.Helper()
 	r.pass(12 * time.Second)
-	r.checkSentOnce()
+	r.checkAtMostOnce()
 	if r.diverged {
 		return
 	}
@@ -33,22 +33,41 @@ func (r *rig) judge() {
 	}
 }
 
-// checkSentOnce fails the test if the driver sent an order again, even if the exchange rejected the
-// copy or the driver gave it another ID.
-func (r *rig) checkSentOnce() {
+// checkAtMostOnce fails the test if the exchange accepted an order twice, or received one under an ID that
+// the node did not issue. Without Traits.UniqueIDs it also fails it if an order was sent again, even if the
+// exchange rejected the copy.
+func (r *rig) checkAtMostOnce() {
 	r.t.Helper()
-	seen := map[string]bool{}
+	sent := map[string]OrderRequest{}
 	for _, o := range r.x.Received() {
-		if _, _, _, ours := orders.ParseID(market.ClOrdID(o.ClientID)); seen[o.ClientID] || !ours {
+		first, again := sent[o.ClientID]
+		switch _, _, _, ours := orders.ParseID(market.ClOrdID(o.ClientID)); {
+		case !ours, again && !r.traits.UniqueIDs:
 			r.t.Errorf("order %q was resent, or sent under an ID that the node did not issue", o.ClientID)
+		case !again:
+			sent[o.ClientID] = o
+		case !isResendOf(o, first):
+			r.t.Errorf("order %q was resent with other terms: %+v, then %+v", o.ClientID, first, o)
 		}
-		seen[o.ClientID] = true
+	}
+	if r.idsReused {
+		return
 	}
 	truth, err := r.x.Ledger()
 	r.check(err)
 	for _, f := range ledger.CheckDuplicates(truth) {
 		r.t.Error(f)
 	}
+}
+
+// isResendOf reports whether o has the terms of first, or is the market order for a stop that the
+// market has passed.
+func isResendOf(o, first OrderRequest) bool {
+	if first.Type == market.Stop && o.Type == market.Market {
+		return o.Symbol == first.Symbol && o.Side == first.Side && o.Qty == first.Qty
+	}
+	o.Deadline, o.Queued = first.Deadline, first.Queued // these depend on the time of the request
+	return o == first
 }
 
 // differences lists where the node's orders, fills and positions differ from the exchange's.

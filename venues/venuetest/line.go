@@ -12,7 +12,7 @@ import (
 // Line is an adapter that implements [orders.Line] itself, as a [venues.LineDriver] does, and its
 // protocol mock. Run calls its functions for several cases at once.
 type Line struct {
-	// Traits describes the venue. Run reads Fence, TIFs, Balances and AbsentAfter.
+	// Traits describes the venue. Run reads Fence, TIFs, Balances, AbsentAfter and UniqueIDs.
 	Traits venues.Traits
 	// Mock serves the venue's protocol on l, in front of x, until ctx ends.
 	Mock func(ctx context.Context, x *Exchange, l net.Listener)

@@ -99,6 +99,9 @@ func (r *rig) boot(m *machine) *node {
 			}
 		},
 	}
+	if r.tracksLost {
+		deps.ModeOf = n.modeOf
+	}
 	r.check(n.session.Configure(&deps))
 	n.canTrip, n.options = deps.Trip != nil, deps.Options
 	var err error
@@ -210,6 +213,11 @@ func (n *node) trip(mode risk.Mode, why string) {
 }
 
 func (n *node) mode() (risk.Mode, []risk.Reason) { return n.risk.Desk.Mode(Account, n.risk.Now) }
+
+func (n *node) modeOf(strategy string, i market.Instrument, now risk.Reading) risk.Mode {
+	mode, _ := n.risk.Desk.ModeOf(Account, strategy, i, now)
+	return mode
+}
 
 func (n *node) closedScopes(risk.Reading) []risk.Scope {
 	if mode, _ := n.mode(); mode == risk.Closed {

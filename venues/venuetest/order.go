@@ -94,8 +94,12 @@ func (r Ref) matches(o Order) bool {
 // [ErrNoAnswer]. With the fault SlowAnswer, Place blocks for a second.
 func (x *Exchange) Place(r OrderRequest) (Order, error) {
 	x.mu.Lock()
+	fails := x.resendsFail && slices.ContainsFunc(x.received, func(o OrderRequest) bool { return o.ClientID == r.ClientID })
 	x.received = append(x.received, r)
 	x.mu.Unlock()
+	if fails {
+		return Order{}, ErrInternal
+	}
 	return serve(x, OpPlace, func() (Order, error) {
 		if x.delayNext && x.validate(r) == nil {
 			x.delayNext, x.inEngine = false, append(x.inEngine, r)

@@ -155,6 +155,8 @@ func fail(w http.ResponseWriter, r *http.Request, x *venuetest.Exchange, err err
 		status = http.StatusTeapot
 	case errors.Is(err, venuetest.ErrUnknownOrder):
 		status = http.StatusNotFound
+	case errors.Is(err, venuetest.ErrDuplicate):
+		status = http.StatusConflict
 	case errors.Is(err, venuetest.ErrDeadline):
 		status = http.StatusRequestTimeout
 	}

@@ -59,6 +59,11 @@ type rig struct {
 	// diverged is set once the account has changed outside the node. The node must then stop
 	// trading, and its positions need not match the exchange's.
 	diverged bool
+	// tracksLost gives the next node Deps.ModeOf, without which the order manager resends no order. It
+	// also makes the manager restore stops, so the cases without resends leave it off.
+	tracksLost bool
+	// idsReused is set once a case has made the exchange break Traits.UniqueIDs.
+	idsReused bool
 }
 
 func newRig(t testing.TB, v Venue) *rig {
@@ -76,6 +81,7 @@ func newRig(t testing.TB, v Venue) *rig {
 	default:
 		t.Fatal("venuetest: Venue needs either Mock and Driver, or a Line with Mock and Start")
 	}
+	r.tracksLost = r.traits.UniqueIDs
 	return r
 }
 
@@ -201,7 +207,7 @@ func (r *rig) pass(d time.Duration) { r.runUntil(d, func() bool { return false }
 func (r *rig) wait(what string, done func() bool) {
 	r.t.Helper()
 	if !r.runUntil(patience, done) {
-		r.checkSentOnce() // the likeliest cause
+		r.checkAtMostOnce() // the likeliest cause
 		r.t.Fatalf("timed out waiting until %s\n%s", what, r.describe())
 	}
 }
@@ -333,7 +339,7 @@ func (r *rig) waitStatus(key risk.Cause, want ...orders.Status) {
 func (r *rig) waitAgreed() {
 	r.t.Helper()
 	if !r.runUntil(patience, func() bool { return r.isOpen() && len(r.differences()) == 0 }) {
-		r.checkSentOnce()
+		r.checkAtMostOnce()
 		r.t.Fatalf("the node did not recover: %q\n%s", r.differences(), r.describe())
 	}
 	r.waitOpen()

@@ -34,8 +34,8 @@ type Venue struct {
 
 // Run checks that an adapter keeps Failshut's guarantees when its venue misbehaves. Each case is a
 // subtest, which trades through the real order manager and pre-trade checks on virtual time, injects
-// a fault, and compares the node with the exchange's ledger: no order was sent twice, every fill was
-// counted once, and no limit was exceeded.
+// a fault, and compares the node with the exchange's ledger: no order was accepted twice, every fill
+// was counted once, and no limit was exceeded. Without Traits.UniqueIDs, no order may be sent twice.
 //
 // A case is skipped, with the reason, only if v or the driver's Traits rule it out.
 func Run(t *testing.T, v Venue) {

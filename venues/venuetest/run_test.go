@@ -7,6 +7,7 @@ import (
 	"io"
 	"runtime"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -28,6 +29,57 @@ func reference() venuetest.Venue {
 func TestReferenceDriverPassesTheKit(t *testing.T) {
 	tier.Long(t)
 	venuetest.Run(t, reference())
+}
+
+func declareUniqueIDs(t *venues.Traits) { t.UniqueIDs = true }
+
+// withUniqueIDs returns the reference venue with a driver that declares UniqueIDs.
+func withUniqueIDs(atExchange bool, wrap func(*conn) venues.Conn) venuetest.Venue {
+	v := reference()
+	v.Exchange.UniqueIDs = atExchange
+	v.Driver = func(url string) venues.Driver { return flawed{driver{url}, declareUniqueIDs, wrap} }
+	return v
+}
+
+// Unlike Alpaca's, this venue also has deadlines and an AbsentAfter.
+func TestReferenceDriverWithUniqueIDsPassesTheKit(t *testing.T) {
+	tier.Long(t)
+	venuetest.Run(t, withUniqueIDs(true, nil))
+}
+
+func TestFalseClaimOfUniqueIDsFailsTheKit(t *testing.T) {
+	freesIDs := withUniqueIDs(false, nil)
+	for _, test := range []struct {
+		flaw       string
+		venue      venuetest.Venue
+		name, want string
+	}{
+		{"frees IDs", freesIDs, "UsedIDStaysRefused", "accepted the ID of a filled order again"},
+		{"frees IDs", freesIDs, "UsedIDStaysRefused", "accepted the ID of a cancelled order again"},
+		{"frees IDs", freesIDs, "LostExitArrivesBeforeResends", "applied again"},
+		{"frees IDs", freesIDs, "LostExitArrivesAfterResends", "applied again"},
+		{"refuses duplicates", withUniqueIDs(true, func(c *conn) venues.Conn { return optimistic{c} }), "UsedIDStaysRefused", "returned refused"},
+		{"retries", withUniqueIDs(true, func(c *conn) venues.Conn { return resending{conn: c} }), "PlaceSendsOneRequest", "want no retries"},
+		{"retries under a new ID", withUniqueIDs(true, func(c *conn) venues.Conn { return resending{c, "b"} }), "UnrecognizedAnswer", "did not issue"},
+		{"changes the price", withUniqueIDs(true, func(c *conn) venues.Conn { return &repricing{conn: c} }), "LostEntryIsResent", "other terms"},
+	} {
+		t.Run(test.flaw+"/"+test.name, func(t *testing.T) {
+			if got := failuresOf(t, test.venue, test.name); !strings.Contains(got, test.want) {
+				t.Errorf("the kit reported %q, want a failure with %q", got, test.want)
+			}
+		})
+	}
+}
+
+// repricing raises the price of each request by one more than that of the last.
+type repricing struct {
+	*conn
+	calls atomic.Int64
+}
+
+func (c *repricing) Place(ctx context.Context, n orders.New, stamp market.Timestamp) venues.Outcome {
+	n.Price += market.Price(c.calls.Add(1) * 1e9)
+	return c.conn.Place(ctx, n, stamp)
 }
 
 // flawed is the reference driver with changed traits or a wrapped connection.
@@ -121,6 +173,7 @@ func TestFlawedDriversFailTheKit(t *testing.T) {
 		{"resends", resend, "AnswerLost", "was resent"},
 		{"resends", resend, "ServerErrorAfterAcceptance", "applied again"},
 		{"resends", resend, "ServerErrorBeforeAcceptance", "was resent"},
+		{"resends", resend, "NoResendWithoutUniqueIDs", "was resent"},
 		{"resends under a new ID", flawed{wrap: func(c *conn) venues.Conn { return resending{c, "b"} }}, "UnrecognizedAnswer", "was resent"},
 		{"takes errors for rejections", optimist, "ServerErrorAfterAcceptance", "want UNKNOWN"},
 		{"takes errors for rejections", optimist, "PositionLimit", "worst long"},
