@@ -22,9 +22,10 @@ const (
 	secondRelease = "testdata/bd57678/"
 	thirdRelease  = "testdata/1ef51a0c/"
 	fourthRelease = "testdata/027794f9/"
+	fifthRelease  = "testdata/26824195/"
 )
 
-var releases = []string{firstRelease, secondRelease, thirdRelease, fourthRelease}
+var releases = []string{firstRelease, secondRelease, thirdRelease, fourthRelease, fifthRelease}
 
 // loudKeeper reports the snapshot that it starts from.
 type loudKeeper struct{ keeper.Keeper }
@@ -203,6 +204,7 @@ func TestReleasedBackupRestores(t *testing.T) {
 	testReleasedBackup(t, secondRelease)
 	testReleasedBackup(t, thirdRelease)
 	testReleasedBackup(t, fourthRelease)
+	testReleasedBackup(t, fifthRelease)
 }
 
 func testReleasedBackup(t *testing.T, release string) {
@@ -231,6 +233,9 @@ func testReleasedBackup(t *testing.T, release string) {
 			})
 			r.expect(r.admin("audit", "--action", "restore"), 0, "disk lost")
 			r.await("the journal is read", func() bool { return strings.Contains(r.admin("positions").stdout, `"keeper1"`) })
+			if release == fifthRelease {
+				r.expectBackupHistory()
+			}
 			if soak.Enabled() { // catching up with the exchange's 1,500 later orders is slow
 				r.awaitReconciled()
 				r.judge()
@@ -252,6 +257,7 @@ func TestReleasedStrategyRunsReplay(t *testing.T) {
 	for release, names := range map[string][]string{
 		thirdRelease:  {"drifter1", "cross1"},
 		fourthRelease: {"drifter1", "cross1", "saver1"},
+		fifthRelease:  {"drifter1", "cross1", "saver1"},
 	} {
 		t.Run(filepath.Base(release), func(t *testing.T) {
 			r := unpackRelease(t, release, "recorded.tar.gz")

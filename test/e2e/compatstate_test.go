@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -13,8 +14,8 @@ import (
 	"github.com/failshut/failshut/testdata/027794f9/saver"
 )
 
-// waitingExit is how the JSON of a status lists the target of saver1 during the halt.
-const waitingExit = `"waiting":[{"strategy":"saver1","symbol":"CORE","kind":"exit","target":"2"`
+// waitingExit matches how the JSON of a status lists the target of saver1 during the halt.
+var waitingExit = regexp.MustCompile(`"waiting":\[[^]]*\{"strategy":"saver1","symbol":"CORE","kind":"exit","target":"2"`)
 
 // saverReport returns the reply to `strategy send`, or the zero Report if the command failed.
 func saverReport(t *testing.T, got ran) saver.Report {
@@ -40,7 +41,12 @@ func expectSaverContinues(t *testing.T, before, now saver.Report) {
 
 func setCorePhase(t *testing.T, control, phase string) {
 	t.Helper()
-	body := fmt.Sprintf(`{"phase": %q, "symbols": ["CORE"]}`, phase)
+	setPhase(t, control, "CORE", phase)
+}
+
+func setPhase(t *testing.T, control, symbol, phase string) {
+	t.Helper()
+	body := fmt.Sprintf(`{"phase": %q, "symbols": [%q]}`, phase, symbol)
 	if status, answer := (&square{door: control}).order(t, http.MethodPost, "/api/v1/phases", body); status != http.StatusOK {
 		t.Fatalf("set the phase %s: %d %s", phase, status, answer)
 	}
@@ -72,7 +78,7 @@ func TestReleasedStateBarsAndTargetContinue(t *testing.T) {
 	// The kill came after the report, so a few later ticks can be stored.
 	first := r.awaitSaver("runs", func(saver.Report) bool { return true })
 	expectSaverContinues(t, released, r.awaitSaver("has its timer", func(now saver.Report) bool { return now.Ticks > first.Ticks+1 }))
-	r.await("the target is waiting", func() bool { return strings.Contains(r.admin("status").stdout, waitingExit) })
+	r.await("the target is waiting", func() bool { return waitingExit.MatchString(r.admin("status").stdout) })
 	_, control, _ := strings.Cut(r.venue.seen.String(), "control: ")
 	setCorePhase(t, strings.Fields(control)[0], "continuous")
 	r.awaitSaver("reaches its target", func(now saver.Report) bool { return now.Shares == 2 })

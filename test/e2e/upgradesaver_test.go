@@ -1,10 +1,6 @@
 package e2e_test
 
-import (
-	"strings"
-
-	"github.com/failshut/failshut/testdata/027794f9/saver"
-)
+import "github.com/failshut/failshut/testdata/027794f9/saver"
 
 // saverChanges returns the changes that give A1 the strategy saver1 in a symbol of its own, CORE.
 // They replace the stepper's change to the entitlements.
@@ -48,7 +44,7 @@ func (c *trio) awaitSaver(before saver.Report) saver.Report {
 	expectSaverContinues(c.t, before, now)
 	c.await("the target is waiting", func() (bool, any) {
 		got := c.command("n1", "account", "list")
-		return strings.Contains(got.stdout, waitingExit), got
+		return waitingExit.MatchString(got.stdout), got
 	})
 	return now
 }
