@@ -238,7 +238,7 @@ func (c *trio) end() {
 	findings := ledger.CheckDuplicates(truth)
 	for a, held := range holds {
 		findings = append(findings,
-			ledger.CheckLimits(truth, a, map[market.Symbol]ledger.Limits{"ACME": limits, "BOLT": limits, "CORE": limits, portfolio.Symbol: swing})...)
+			ledger.CheckLimits(truth, a, map[market.Symbol]ledger.Limits{"ACME": limits, "BOLT": limits, "CORE": limits, "DUNE": limits, portfolio.Symbol: swing})...)
 		findings = append(findings, ledger.CheckPositions(truth, a, held)...)
 	}
 	for _, f := range findings {

@@ -21,6 +21,7 @@ import (
 	"github.com/failshut/failshut/strategy/cross"
 	"github.com/failshut/failshut/strategy/quoter"
 	"github.com/failshut/failshut/testdata/027794f9/saver"
+	"github.com/failshut/failshut/testdata/26824195/opener"
 )
 
 // The nodes keep the release's config files and data directories. One old node is killed instead of
@@ -44,11 +45,24 @@ func TestRollingUpgradeKeepsTradingAndPositions(t *testing.T) {
 	}
 	// Earlier releases store no timers, bars or targets.
 	withSaver := withState && filepath.Base(release) != "1ef51a0c"
-	if withSaver {
+	// Earlier releases have no trade history, manifests, renames or orders that wait for the open.
+	withOpener := withSaver && filepath.Base(release) != "027794f9"
+	var closes time.Time
+	if withOpener {
+		var added []string
+		added, closes = openerChanges(t)
+		change = append(added, change...)
+	} else if withSaver {
 		change = append(saverChanges(), change...)
 	}
 	c := openTrioOf(t, release, change...)
 	c.release, c.kind = "", "upgraded"
+	var history string
+	if withOpener {
+		c.leaveOrderWaiting(closes)
+		c.expectPlanToContinue()
+		history = c.awaitHistory("", 4)
+	}
 	var saved saver.Report
 	if withSaver {
 		saved = c.leaveTargetWaiting()
@@ -72,6 +86,10 @@ func TestRollingUpgradeKeepsTradingAndPositions(t *testing.T) {
 		}
 		if withSaver {
 			saved = c.awaitSaver(saved)
+		}
+		if withOpener {
+			c.awaitWaitingOrder()
+			c.awaitHistory(history, 4)
 		}
 	}
 	allTrade()
@@ -118,6 +136,10 @@ func TestRollingUpgradeKeepsTradingAndPositions(t *testing.T) {
 	allTrade()
 	if withSaver {
 		c.finishWaitingTarget()
+	}
+	if withOpener {
+		c.finishWaitingOrder()
+		c.awaitHistory(history, 1)
 	}
 	c.expectFailoverToLoseNothing(withPortfolio)
 	c.ask("n1", "failshut.trip/1", "trip", "--reason", "compare positions", "--wait", "10s")
@@ -208,7 +230,7 @@ func dormantPortfolio() []string {
 // upgradedMain runs the product with an sma that trades the portfolio.
 func upgradedMain() {
 	failshut.Main(failshut.Strategy("cross", cross.New), failshut.Strategy("quoter", quoter.New), failshut.Strategy("stepper", stepper.New),
-		failshut.Strategy("saver", saver.New),
+		failshut.Strategy("saver", saver.New), failshut.Strategy("opener", opener.New),
 		failshut.Strategy("sma", func() *awakened { return &awakened{Fast: 10, Slow: 30, Qty: market.Unit} }))
 }
 
