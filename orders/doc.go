@@ -7,7 +7,7 @@
 //
 // # Guarantees
 //
-//   - An order is sent at most once, and is UNKNOWN while its outcome is uncertain.
+//   - An order takes effect at most once, and is UNKNOWN while its outcome is uncertain.
 //   - Every execution counts exactly once.
 //   - A cancel needs no journal, risk permit or cluster leader.
 //   - The exposure reported to the risk gate is never less than the worst case.

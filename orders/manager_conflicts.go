@@ -210,11 +210,16 @@ func (m *Manager) makeWay(in *risk.Intent) (why Reason, wait bool) {
 
 // openOrders returns the orders that the rules compare in with: those that are open in its instrument,
 // and opposite ones that wait to be placed before it. The venue does not have a lost order, so that counts
-// only on the side of in, and only until it is abandoned or in sends it again.
+// only on the side of in, and only until it is abandoned. A resend is older than every order that waits.
 func (m *Manager) openOrders(in *risk.Intent) (open []openOrder) {
+	resend := false
 	for _, o := range m.machine.sweep() {
+		if o.isLost() && o.ID == in.ID {
+			resend = true
+			continue
+		}
 		qty, _ := o.held()
-		if qty == 0 || o.Instrument != in.Instrument || o.abandoned() || o.isLost() && (o.Side != in.Side || o.ID == in.ID) {
+		if qty == 0 || o.Instrument != in.Instrument || o.abandoned() || o.isLost() && o.Side != in.Side {
 			continue
 		}
 		v := openOrderOf(&o.New)
@@ -222,6 +227,9 @@ func (m *Manager) openOrders(in *risk.Intent) (open []openOrder) {
 		v.ending = (v.ending || o.closing) && !o.isLost()
 		v.live = o
 		open = append(open, v)
+	}
+	if resend {
+		return open
 	}
 	for i := range m.deferred {
 		if w := &m.deferred[i]; w.blocked && w.Intent.Instrument == in.Instrument && w.Intent.Side != in.Side {

@@ -166,6 +166,7 @@ type Deps struct {
 
 	// UniqueIDs states that the venue accepts each client order ID once, and that Gateway answers a
 	// renewed permit with [Resent]. A lost order that is still wanted is then sent again under its own ID.
+	// It needs ModeOf.
 	UniqueIDs bool
 
 	// ListQuietFrom is the number of working orders from which one mass status request checks the

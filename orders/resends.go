@@ -37,8 +37,8 @@ var resendBackoff = resilience.Backoff{Base: time.Second, Cap: stoprule.MaxDelay
 // resends sends lost orders again under their own IDs, at a venue that accepts each ID once. The venue
 // then admits at most one of the requests, so the order needs no second reservation and no record.
 //
-// An attempt has three steps. Once its backoff has passed and nothing is in its way, it takes a turn from
-// the retry budget and requests the order's status. If the answer is "not found", the order is checked
+// An attempt has three steps. Once its backoff has passed, it takes a turn from the retry budget and, when
+// nothing is in its way, requests the order's status. If the answer is "not found", the order is checked
 // again and sent. The session then reports the outcome as Resent. No step changes the order's state: only
 // the venue's acceptance or report does.
 //
@@ -124,7 +124,7 @@ func (r *resends) onNotFound(o *order) {
 		return
 	}
 	permit, ok := r.permit(o, a)
-	if !ok || !r.takeTurn(a) {
+	if !ok {
 		return
 	}
 	a.phase = resendSending
@@ -164,7 +164,7 @@ func (r *resends) onTick() {
 	})
 	for _, o := range due {
 		a := r.attempts[o]
-		if _, ok := r.permit(o, a); ok && r.takeTurn(a) {
+		if _, ok := r.permit(o, a); ok {
 			r.delay(a) // in case the status request fails
 			r.host.step(Ask{Of: Ref{ID: o.ID}})
 		}
@@ -187,10 +187,10 @@ func (r *resends) end(o *order, a *resendAttempts) {
 	}
 }
 
-// permit returns the permit for a resend, or records why there is none.
+// permit returns the permit for a resend that has its turn, or records why there is none.
 func (r *resends) permit(o *order, a *resendAttempts) (_ risk.Permit, ok bool) {
 	in, why := r.wanted(o)
-	if why != "" || !r.enabled() {
+	if why != "" || !r.enabled() || !r.takeTurn(a) {
 		return risk.Permit{}, false
 	}
 	p, err := r.host.permitResend(o, in)
@@ -238,7 +238,7 @@ func (r *resends) pursues(o *order) bool {
 // describe says, for an operator, whether the unconfirmed order o is being sent again. It returns "" at
 // a venue without resends.
 func (r *resends) describe(o *order) string {
-	if !r.deps.UniqueIDs {
+	if !r.deps.UniqueIDs || !r.guards() {
 		return ""
 	}
 	_, why := r.wanted(o)

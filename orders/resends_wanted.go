@@ -90,6 +90,8 @@ func (r *resends) wanted(o *order) (in risk.Intent, why string) {
 	case r.fits(o):
 		in.ReduceOnly, in.Exemption = true, exemption
 		return in, ""
+	case !entry && r.reducible(o.exitKey()) == 0:
+		return in, "it closes no position"
 	case !entry || o.closing:
 		return in, "the position does not cover it beside the other open orders"
 	}

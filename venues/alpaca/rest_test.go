@@ -37,6 +37,8 @@ func TestPlaceSendsOnceAndRefusesOnlyByList(t *testing.T) {
 		{422, `{"code":42210000,"message":"asset is not tradable"}`, venues.Refused},
 		{429, `{"message":"too many requests."}`, venues.Refused},
 		{422, `{"code":40010001,"message":"client_order_id must be unique"}`, venues.Unknown},
+		{422, `{"code":42210000,"message":"client_order_id must be unique"}`, venues.Unknown},
+		{409, `{"code":40910000,"message":"client_order_id must be unique"}`, venues.Unknown},
 		{403, `<html>Forbidden</html>`, venues.Unknown},
 		{400, `{"code":40010000,"message":"bad request"}`, venues.Unknown},
 		{404, `{"code":40410000,"message":"not found"}`, venues.Unknown},

@@ -34,13 +34,16 @@ type lossyGateway struct {
 	hit       []string
 }
 
-// withLosses runs test on a started node at Alpaca, with alerts and two stocks.
+// noResend is the edit that turns Alpaca's resends off.
+var noResend = []string{"kind: alpaca, options: {", "kind: alpaca, options: {no_resend: true, "}
+
+// withLosses runs test on a started node at Alpaca, with alerts and two stocks, and without resends.
 func withLosses(t *testing.T, noShorting bool, test func(*trader, *lossyGateway), edits ...string) {
 	withStocks(t, 2, func(r *trader) {
 		g := startLossy(r, noShorting)
 		test(r, g)
 		g.expectSentOnce(r)
-	}, edits...)
+	}, slices.Concat(edits, noResend)...)
 }
 
 func startLossy(r *trader, noShorting bool) *lossyGateway {
@@ -296,23 +299,33 @@ func TestLateStopCannotOpenAShortOrHitALaterPosition(t *testing.T) {
 	})
 }
 
-// A short position has room for both purchases, so its stop is replaced without any setting at the venue.
-func TestLostStopIsReplacedIfTheGateAdmitsBothAndIsCancelledOnSight(t *testing.T) {
-	const protectedShort = "holds -10, gtc buy 10 stop 104.55" // Alpaca adds a limit 2.5% above the stop
+// The limits have room for both purchases, but the late one would reverse the position.
+func TestLostStopOfAShortPositionIsNotReplaced(t *testing.T) {
 	withLosses(t, false, func(r *trader, g *lossyGateway) {
 		g.delay(market.Buy)
 		r.do(func(c *strategy.Context) { c.Sell(stock(0), tenShares, strategy.StopLoss(102*dollar)) })
-		r.expect(stock(0), 30*time.Second, protectedShort)
+		r.Until("a page", 50*time.Second, r.pagesUnprotected)
+		r.setTarget(stock(0), 0)
+		if sent, _ := g.orders(); len(sent) != 2 {
+			r.t.Errorf("sent %v, want the entry and the lost stop", sent)
+		}
+		r.expect(stock(0), time.Minute, "holds 0")
+		r.expectToStay(stock(0), time.Minute, "holds 0")
+		r.expectHealthy()
+	}, shortSales...)
+}
+
+func TestReplacedStopThatAppearsOnceShortSalesAreAllowedTripsTheAccount(t *testing.T) {
+	withLosses(t, true, func(r *trader, g *lossyGateway) {
+		g.treat(1, market.Sell, nodetest.Treatment{Delay: 3 * time.Minute})
+		protectedEntries["bracket"](r)
+		r.expect(stock(0), 30*time.Second, protectedTen)
 		r.setTarget(stock(0), 0)
 		r.expect(stock(0), 5*time.Second, "holds 0")
-		g.failCancels(nodetest.Reject)
-		r.expect(stock(0), time.Minute, "holds 0, gtc buy 10 stop 104.55")
-		r.Pass(20 * time.Second)
-		g.failCancels(nodetest.NoFailure)
-		r.expect(stock(0), 10*time.Second, "holds 0")
-		r.Pass(5 * time.Second)
-		r.expectHealthy()
-	}, "max_daily_loss: 100}", "max_daily_loss: 100, short_sales: true}")
+		r.Alpaca.SetNoShorting(false)
+		r.Until("a page", 4*time.Minute, func() bool { return r.firing("FailshutTripped") })
+		r.expect(stock(0), 5*time.Second, "holds 0")
+	})
 }
 
 func TestLostStopIsNotReplacedBesideAnotherStrategysShares(t *testing.T) {
@@ -329,7 +342,7 @@ func TestLostStopIsNotReplacedBesideAnotherStrategysShares(t *testing.T) {
 
 		other.Do(r.Cluster, func(c *strategy.Context) { c.Target(stock(0), 0) })
 		r.expect(stock(0), replacedWithin, protectedTen)
-	}, "{use: manual}", "{use: manual}, {use: other}")
+	}, append([]string{"{use: manual}", "{use: manual}, {use: other}"}, noResend...)...)
 }
 
 func TestReplacementOfALostStopSurvivesARestart(t *testing.T) {
@@ -376,7 +389,7 @@ func TestLostStopIsReplacedByTheNextOwner(t *testing.T) {
 			Members: members,
 			Venues:  []nodetest.Venue{b},
 			File: func(id string) string {
-				return b.Keys(id, members...) + strings.Replace(traderKeys, "INSTRUMENTS", b.Instruments(""), 1)
+				return strings.NewReplacer(noResend...).Replace(b.Keys(id, members...)) + strings.Replace(traderKeys, "INSTRUMENTS", b.Instruments(""), 1)
 			},
 			Defs: func(*nodetest.Process) []strategy.Def { return []strategy.Def{manual.Def()} },
 		})

@@ -19,7 +19,18 @@ func Stock(n int) market.Instrument { return market.MustListed("ALPACA", symbolO
 // 0.1, and are quoted once a second. Alpaca allows a login one market data connection, so each of the
 // given number of members gets its own.
 func NewAlpaca(t *testing.T, stocks, members int) *Broker {
+	return newAlpaca(t, alpacatest.ExchangeConfig(), stocks, members)
+}
+
+// NewAlpacaReusingIDs is NewAlpaca with one stock and one member, at a venue that accepts a client order
+// ID again once its order has ended.
+func NewAlpacaReusingIDs(t *testing.T) *Broker {
 	cfg := alpacatest.ExchangeConfig()
+	cfg.UniqueIDs = false
+	return newAlpaca(t, cfg, 1, 1)
+}
+
+func newAlpaca(t *testing.T, cfg venuetest.Config, stocks, members int) *Broker {
 	listing := cfg.Listings[0]
 	listing.Contract.Lot = market.Unit / 10
 	listing.Contract.MinQty = market.Unit / 10
