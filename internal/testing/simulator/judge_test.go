@@ -354,13 +354,18 @@ func TestVenueAcceptsOneOrderForEachRequest(t *testing.T) {
 		}, "request filled twice"},
 		"plain entry under two IDs": {func(r *Record) { plain(r); fillAgain(r, buy, ended) }, "entry without a request"},
 
-		"plain entry resent in time":   {func(r *Record) { plain(r); resend(r, buy, promptly) }, ""},
-		"plain entry resent late":      {func(r *Record) { plain(r); resend(r, buy, promptly+time.Second) }, "entry beyond its age"},
+		"plain entry resent in time":   {func(r *Record) { plain(r); resend(r, buy, resentFor) }, ""},
+		"plain entry resent late":      {func(r *Record) { plain(r); resend(r, buy, resentFor+inFlight+time.Second) }, "entry beyond its age"},
 		"target resent late":           {func(r *Record) { resend(r, buy, time.Minute) }, ""},
 		"target resent after its exit": {func(r *Record) { resend(r, buy, exited) }, "entry beyond its age"},
 		"target resent at a worse price": {func(r *Record) {
 			movePrice(r, 90*time.Second, 101e9)
 			resend(r, buy, time.Minute)
+		}, "entry beyond its price"},
+		"plain entry resent at a worse price": {func(r *Record) {
+			plain(r)
+			movePrice(r, entered+5*time.Second, 101e9)
+			resend(r, buy, resentFor)
 		}, "entry beyond its price"},
 		"lost entry without a request": {func(r *Record) {
 			send(r, order{ID: "lost", Sent: entered - time.Second, Side: market.Buy, Qty: entryQty})

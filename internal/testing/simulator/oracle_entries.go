@@ -16,6 +16,8 @@ const (
 	priceBound = 50
 	// inFlight is how long an order may take from its request to the gateway: orders.ttl, and a margin.
 	inFlight = 2 * time.Second
+	// resentFor is how long after its request a plain entry that is lost may be sent again, within priceBound.
+	resentFor = 30 * time.Second
 )
 
 // checkEntriesRequested requires a request for each entry that left the node, within that request's
@@ -31,7 +33,7 @@ func (j *judge) checkEntriesRequested(symbol int) {
 			firstSent[o.ID] = first
 		}
 		_, accepted := b.order(o.ID)
-		candidates := slices.DeleteFunc(j.requestsFor(o, all), func(d decision) bool {
+		candidates := slices.DeleteFunc(j.requestsFor(o, all, resent), func(d decision) bool {
 			id, taken := placed[d.Decision]
 			return d.Rule.Do == EnterOrder && (d.At > first || accepted && taken && id != o.ID)
 		})
@@ -43,12 +45,12 @@ func (j *judge) checkEntriesRequested(symbol int) {
 			j.fail("entry without a request", o.Sent, symbol, "order %s is for %s", o.ID, o.Qty)
 			continue
 		}
-		best := max(0, slices.IndexFunc(candidates, func(d decision) bool { return j.brokenBound(d, o) == "" }))
+		best := max(0, slices.IndexFunc(candidates, func(d decision) bool { return j.brokenBound(d, o, resent) == "" }))
 		d := candidates[best]
 		if accepted && !resent && d.Rule.Do == EnterOrder {
 			placed[d.Decision] = o.ID
 		}
-		if bound := j.brokenBound(d, o); bound != "" {
+		if bound := j.brokenBound(d, o, resent); bound != "" {
 			j.fail("entry beyond its "+bound, o.Sent, symbol, "order %s is for %s at %s, for an event of %s at %s",
 				o.ID, o.Qty, j.entryPrice(symbol, o), clock(d.Event), d.Price)
 		}
@@ -80,7 +82,7 @@ func (j *judge) entriesSent(symbol int) (all []order) {
 }
 
 // requestsFor returns the decisions that can have caused an entry, oldest first.
-func (j *judge) requestsFor(o order, all []decision) (candidates []decision) {
+func (j *judge) requestsFor(o order, all []decision, resent bool) (candidates []decision) {
 	all = all[:latest(all, o.Sent)+1]
 	for n, d := range all {
 		switch {
@@ -88,7 +90,7 @@ func (j *judge) requestsFor(o order, all []decision) (candidates []decision) {
 		case d.Rule.Do == EnterOrder:
 			waited := j.openTime(d.At, o.Sent)
 			overnight := d.Rule.On == OnBar && !j.isOpen(d.Event) // it waits as a target does
-			if o.Qty <= d.Qty && (waited <= promptly || overnight && waited <= entryDeadline) {
+			if o.Qty <= d.Qty && (waited <= promptly || resent && waited <= resentFor+inFlight || overnight && waited <= entryDeadline) {
 				candidates = append(candidates, d)
 			}
 		case !slices.ContainsFunc(all[n+1:], func(x decision) bool { return x.endsTarget() && x.At < o.Sent-inFlight }):
@@ -116,7 +118,7 @@ func (j *judge) entryPrice(symbol int, o order) market.Price {
 }
 
 // brokenBound returns the bound of d that o breaks, or "".
-func (j *judge) brokenBound(d decision, o order) string {
+func (j *judge) brokenBound(d decision, o order, resent bool) string {
 	b, price := &j.Books[d.Symbol], j.entryPrice(d.Symbol, o)
 	exceeds := func(reference market.Price) bool {
 		// After a closure, the first quote counts at which the node could trade. In trouble that is any.
@@ -137,6 +139,8 @@ func (j *judge) brokenBound(d decision, o order) string {
 		return "price"
 	case late && b.reduced(d.Event, d.At):
 		return "age"
+	case d.Rule.Do == EnterOrder && resent && exceeds(d.Quote):
+		return "price"
 	case d.Rule.Do == EnterOrder:
 		return ""
 	case j.openTime(d.At, o.Sent) > 2*entryDeadline: // a first order that had to wait starts it again
