@@ -185,9 +185,9 @@ func (c *driverCheck) checkShorting(ctx context.Context) {
 	case err != nil:
 		c.add("short sales", Warning, "read the account's no_shorting setting: %v", err)
 	case forbidden:
-		c.add("short sales", OK, "the venue refuses them, so a node can replace a stop or exit that is lost")
+		c.add("short sales", OK, "the venue refuses them, so a node can replace a lost stop or exit that it cannot resend")
 	default:
-		c.add("short sales", Warning, "the venue may allow them, so a stop or exit that is lost may need an operator; "+
+		c.add("short sales", Warning, "the venue may allow them, so a lost stop or exit that cannot be resent needs an operator; "+
 			"unless a strategy sells short, set no_shorting in the account's configuration at the venue")
 	}
 }

@@ -141,6 +141,7 @@ var orderReasons = []Reason{
 		"invalid", "a quantity, price or TTL is negative, or the fields do not fit together",
 		"correct the request", refusedOrder,
 	},
+	{"resending", "the order was being sent again, so it could not be resolved", "wait, or cancel it first", refusedOrder},
 	{"known", "the order was not UNKNOWN, so it could not be resolved", "see failshut orders", refusedOrder},
 	{"working_orders", "a split was entered while orders were open", "cancel them first", refusedOrder},
 	{"positions_unverified", "the positions were not confirmed after a takeover", askOperator, takeover},
