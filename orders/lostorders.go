@@ -11,17 +11,19 @@ import (
 	"github.com/failshut/failshut/risk"
 )
 
-// lostOrders decides what a lost order blocks: one that the venue has never reported, and repeatedly
-// does not find. Its request may still arrive, so it stays UNKNOWN until it appears, its deadline passes
-// or an operator resolves it. Meanwhile it blocks entries, but only those exits that it could make
-// unsafe. Where the venue allows that, resends makes it appear.
+// lostOrders decides what a lost order blocks: one that the venue has never reported, and
+// repeatedly does not find. Its request may still arrive, so it stays UNKNOWN until it appears, its
+// deadline passes or an operator resolves it. Meanwhile it blocks entries, but only those exits
+// that it could make unsafe. Where the venue allows that, resends makes it appear.
 //
-// Otherwise a lost order is abandoned if it is in the way of a position's exits and they are safe beside
-// it. It is then cancelled as soon as it appears, and its strategy stops waiting for it. That is always safe
-// for an entry. An exit that arrives after its replacement would reverse the position, so it is abandoned
-// only if its strategy owns the whole holding, and the venue would refuse the reversal.
+// Otherwise a lost order is abandoned if it is in the way of a position's exits and they are safe
+// beside it. It is then cancelled as soon as it appears, and its strategy stops waiting for it.
+// That is always safe for an entry. An exit that arrives after its replacement would reverse the
+// position, so it is abandoned only if its strategy owns the whole holding, and the venue would
+// refuse the reversal.
 //
-// Only the cancel is journalled. After a restart, the venue's answers lead to the same states again.
+// Only the cancel is journalled. After a restart, the venue's answers lead to the same states
+// again.
 type lostOrders struct {
 	*managerState
 	host      lostHost
@@ -126,8 +128,8 @@ func (l *lostOrders) onNotFound(id market.ClOrdID) {
 	}
 }
 
-// searchTime returns how long the venue must keep denying o. It grows with the orders that the position has
-// lost already, because each replacement may be lost too and then needs an operator.
+// searchTime returns how long the venue must keep denying o. It grows with the orders that the
+// position has lost already, because each replacement may be lost too and then needs an operator.
 func (l *lostOrders) searchTime(o *order) time.Duration {
 	failures := 1
 	for other := range l.searches {
@@ -138,8 +140,8 @@ func (l *lostOrders) searchTime(o *order) time.Duration {
 	return max(l.machine.opt.AbsentSpacing, retry.Delay(failures, retry.Max))
 }
 
-// onRecall tells a starting strategy about its abandoned orders again. It leaves out the earlier orders
-// of a guarded stop, which the strategy knows as one order.
+// onRecall tells a starting strategy about its abandoned orders again. It leaves out the earlier
+// orders of a guarded stop, which the strategy knows as one order.
 func (l *lostOrders) onRecall(strategy string, r *Recalled) {
 	for o, s := range l.searches {
 		if s.state == searchReported && o.Strategy == strategy {
@@ -189,7 +191,8 @@ func (l *lostOrders) reviewFound(o *order, s *search) {
 	}
 }
 
-// reviewLost brings the state of the lost order o up to date, and reports whether it has just been abandoned.
+// reviewLost brings the state of the lost order o up to date, and reports whether it has just been
+// abandoned.
 func (l *lostOrders) reviewLost(o *order, s *search) (abandoned bool) {
 	if l.machine.Accepts() && !l.machine.takingOver {
 		l.enter(o, l.nextState(o, s))
@@ -226,19 +229,21 @@ func (l *lostOrders) nextState(o *order, s *search) lostState {
 	return lostWaiting
 }
 
-// delaysStop reports whether the lost entry o has had its time to be sent again, while its position waits
-// for a stop.
+// delaysStop reports whether the lost entry o has had its time to be sent again, while its position
+// waits for a stop.
 func (l *lostOrders) delaysStop(o *order, s *search) bool {
 	return l.now.Mono-s.lostAt >= int64(stoprule.EntryGrace) && l.stops.wantsStop(exitKey{o.positionKey(), o.Side.Opposite()})
 }
 
-// venueRefusesShort reports whether the venue would let the sale o sell only what its strategy holds.
+// venueRefusesShort reports whether the venue would let the sale o sell only what its strategy
+// holds.
 func (l *lostOrders) venueRefusesShort(o *order) bool {
 	return o.Side == market.Sell && l.deps.NoShorting != nil && l.deps.NoShorting() && l.ownsHolding(o)
 }
 
-// ownsHolding reports whether the account's position is that of the strategy of o alone, and stays so.
-// Otherwise o could close another strategy's position, and its reservation could block that one's exits.
+// ownsHolding reports whether the account's position is that of the strategy of o alone, and stays
+// so. Otherwise o could close another strategy's position, and its reservation could block that
+// one's exits.
 func (l *lostOrders) ownsHolding(o *order) bool {
 	if l.reconcile.mismatched(o.Instrument) || l.lacksRecords() {
 		return false
@@ -288,8 +293,8 @@ func (s *managerState) markExit(in *risk.Intent) {
 	in.ReduceOnly = sum <= s.reducible(k)
 }
 
-// blocks reports whether a lost exit keeps in from being placed. One that has been replaced blocks every
-// entry, whatever Options.BlockUnknown says, because it could close the new position.
+// blocks reports whether a lost exit keeps in from being placed. One that has been replaced blocks
+// every entry, whatever Options.BlockUnknown says, because it could close the new position.
 func (l *lostOrders) blocks(in *risk.Intent) bool {
 	if len(l.searches) == 0 {
 		return false

@@ -14,7 +14,11 @@ const earlyCancels = 1024
 
 // cancelOrder cancels one order, regardless of the state of the journal or the gate.
 func (m *Manager) cancelOrder(v CancelOrder) {
-	if m.keepsUnverifiedStop(v) || m.stops.onCancel(v) {
+	if m.keepsUnverifiedStop(v) {
+		return
+	}
+	m.resends.onCancel(v)
+	if m.stops.onCancel(v) {
 		return
 	}
 	of := Ref{ID: v.ID, OrderID: v.OrderID}
@@ -71,16 +75,16 @@ func (m *Manager) cancelAll(v CancelAll) {
 	live := m.machine.Live(v.Scope)
 	all := len(live)
 	live = m.stops.onCancelAll(v, live)
-	if v.KeepStops && v.Why != "trip" {
-		live = slices.DeleteFunc(live, func(of Ref) bool {
-			o := m.machine.find(of)
-			return o != nil && m.resends.outlastsFailure(o)
-		})
-	}
 	if ended {
 		live = slices.DeleteFunc(live, func(of Ref) bool {
 			o := m.machine.find(of)
 			return o != nil && m.commits.outlivesRun(&o.New) && (v.Why != "gave_up" || o.leaves() <= m.reducible(o.exitKey()))
+		})
+	}
+	if v.KeepStops && v.Why != "trip" {
+		live = slices.DeleteFunc(live, func(of Ref) bool {
+			o := m.machine.find(of)
+			return o != nil && m.resends.spares(o)
 		})
 	}
 	m.cancelReason = v.Why
@@ -147,15 +151,10 @@ func (m *Manager) enforceCancels() {
 	}
 	account := m.deps.Options.Account
 	for _, o := range m.machine.needCancel(func(o *order) bool {
-		switch {
-		case within(&o.New, account, closed):
-			return true
-		case keep[o], m.resends.outlastsFailure(o):
-			return false
-		}
-		return within(&o.New, account, exceptStops) ||
+		failed := within(&o.New, account, exceptStops) ||
 			within(&o.New, account, withdrawn) && !m.commits.outlivesRun(&o.New) ||
 			m.reconcile.mismatched(o.Instrument) && (!immediate(o.TIF) || !m.reconcile.reducesBoth(o, o.leaves()))
+		return within(&o.New, account, closed) || failed && !keep[o] && !m.resends.spares(o)
 	}) {
 		if m.cancelDue(o) {
 			m.retryCancel(o)

@@ -22,7 +22,8 @@ func (g *fencedGate) Renew(in risk.Intent, now risk.Reading) (risk.Permit, error
 	return gate.Renew(in, now)
 }
 
-// permitResend runs the checks of a new order that can have changed since the lost order o passed them.
+// permitResend runs the checks of a new order that can have changed since the lost order o passed
+// them.
 func (m *Manager) permitResend(o *order, in risk.Intent) (risk.Permit, error) {
 	gate, renews := m.deps.Gate.(renewer)
 	if !renews {

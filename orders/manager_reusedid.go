@@ -6,11 +6,12 @@ import (
 	"github.com/failshut/failshut/risk"
 )
 
-// Resends rely on the venue to accept each client order ID once. If it shows a second order under an ID,
-// that order is journalled without the ID. The machine then books it like any order that was placed
-// elsewhere, and so does a release that knows nothing of resends.
+// Resends rely on the venue to accept each client order ID once. If it shows a second order under
+// an ID, that order is journalled without the ID. The machine then books it like any order that was
+// placed elsewhere, and so does a release that knows nothing of resends.
 
-// reusedIDCursor names the journalled cursor that marks the venue as having done so. It ends all resends.
+// reusedIDCursor names the journalled cursor that marks the venue as having done so. It ends all
+// resends.
 const reusedIDCursor = "ids/reused"
 
 // separateSecondOrder returns in without its client order ID if it is about such a second order.
@@ -32,8 +33,8 @@ func (m *Manager) separateSecondOrder(in Inbound) Inbound {
 	return in
 }
 
-// detach removes the client order ID of another order from r, and reports whether r had one. For an order
-// that is new to the machine, it first stops the account.
+// detach removes the client order ID of another order from r, and reports whether r had one. For an
+// order that is new to the machine, it first stops the account.
 func (m *Manager) detach(r *Report) bool {
 	id := &r.ID
 	if r.Orig != "" { // r.ID is that of a cancel

@@ -2,8 +2,6 @@ package orders
 
 import (
 	"cmp"
-	"errors"
-	"maps"
 	"slices"
 	"time"
 
@@ -14,8 +12,8 @@ import (
 )
 
 // Resent reports that a venue session has finished with an order whose permit was renewed. It takes
-// the place of [Unsent] and of a rejection, which would end the order although its first request may
-// still arrive. It is not journalled. It is runtime plumbing.
+// the place of [Unsent] and of a rejection, which would end the order although its first request
+// may still arrive. It is not journalled. It is runtime plumbing.
 type Resent struct {
 	ID      market.ClOrdID
 	Refused bool   // the venue rejected this request
@@ -25,25 +23,28 @@ type Resent struct {
 func (Resent) inbound() {}
 func (Resent) input()   {}
 
-// ReasonResending refuses the resolution of an order while a request for it is on its way to the venue.
+// ReasonResending refuses the resolution of an order while a request for it is on its way to the
+// venue.
 const ReasonResending Reason = "resending"
 
 // maxResendTime ends the wait for a Resent, which is lost if the session cannot deliver it.
 const maxResendTime = time.Minute
 
-// resendBackoff spaces the attempts for one order. It has no jitter, because the budget spreads them.
+// resendBackoff spaces the attempts for one order. It has no jitter, because the budget spreads
+// them.
 var resendBackoff = resilience.Backoff{Base: time.Second, Cap: stoprule.MaxDelay, Jitter: resilience.NoJitter, First: resilience.Now}
 
-// resends sends lost orders again under their own IDs, at a venue that accepts each ID once. The venue
-// then admits at most one of the requests, so the order needs no second reservation and no record.
+// resends sends lost orders again under their own IDs, at a venue that accepts each ID once. The
+// venue then admits at most one of the requests, so the order needs no second reservation and no
+// record.
 //
-// An attempt has three steps. Once its backoff has passed, it takes a turn from the retry budget and, when
-// nothing is in its way, requests the order's status. If the answer is "not found", the order is checked
-// again and sent. The session then reports the outcome as Resent. No step changes the order's state: only
-// the venue's acceptance or report does.
+// An attempt has three steps. Once its backoff has passed, it takes a turn from the retry budget
+// and, when nothing is in its way, requests the order's status. If the answer is "not found", the
+// order is checked again and sent. The session then reports the outcome as Resent. No step changes
+// the order's state: only the venue's acceptance or report does.
 //
-// resends_wanted.go decides which orders are still wanted. Nothing here is journalled, so an exit is
-// resent by whichever manager finds it lost.
+// resends_wanted.go decides which orders are still wanted. Nothing here is journalled, so an exit
+// is resent by whichever manager finds it lost.
 type resends struct {
 	*managerState
 	host  resendHost
@@ -51,12 +52,13 @@ type resends struct {
 
 	budget   *resilience.Budget
 	attempts map[*order]*resendAttempts
-	entries  map[*order]entryBounds // of the entries that this manager has sent, until the venue reports them
+	notes    map[*order]*orderNotes // until the venue reports the order
 }
 
 // resendHost is what resends needs of the Manager.
 type resendHost interface {
 	step(in Input)
+	cancelFor(o *order, why string)
 	permitResend(o *order, in risk.Intent) (risk.Permit, error)
 	sendAgain(p risk.Permit, o *order) error
 }
@@ -65,10 +67,20 @@ type resendHost interface {
 type resendAttempts struct {
 	phase   resendPhase
 	count   int
-	due     int64  // of the next attempt; while sending, the end of the wait for the outcome
-	refused bool   // the venue rejected the last request
+	due     int64 // of the next attempt; while sending, the end of the wait for the outcome
+	result  resendResult
 	outcome string // why the last attempt failed
 }
+
+// resendResult is how the last attempt ended.
+type resendResult uint8
+
+const (
+	resendPending    resendResult = iota // there was none, or it met a temporary refusal
+	resendUnanswered                     // its request may yet arrive
+	resendRefused                        // by the venue
+	resendBlocked                        // by this node, for a reason that may last
+)
 
 type resendPhase uint8
 
@@ -82,7 +94,7 @@ func newResends(state *managerState, host resendHost, stops wantedLevels) *resen
 	budget, _ := resilience.NewBudget(resilience.DefaultBudget()) // the default is valid
 	return &resends{
 		managerState: state, host: host, stops: stops, budget: budget,
-		attempts: map[*order]*resendAttempts{}, entries: map[*order]entryBounds{},
+		attempts: map[*order]*resendAttempts{}, notes: map[*order]*orderNotes{},
 	}
 }
 
@@ -102,15 +114,19 @@ func (r *resends) attemptsOf(o *order) *resendAttempts {
 	return a
 }
 
-// onPlaced takes a new order that has been journalled. asked is its intent before the gate priced it.
+// onPlaced takes a new order that has been journalled. asked is its intent before the gate priced
+// it.
 func (r *resends) onPlaced(asked *risk.Intent, p *risk.Permit) {
 	o := r.machine.ids.Get(asked.ID)
 	if o == nil || !r.enabled() {
 		return
 	}
 	r.budget.Deposit(r.instant())
-	if !p.Reduces() {
-		r.entries[o] = r.boundsOf(asked)
+	switch {
+	case flattens(asked):
+		r.notesOf(o).exemption = asked.Exemption
+	case !p.Reduces():
+		r.notesOf(o).entry = new(r.boundsOf(asked))
 	}
 }
 
@@ -128,6 +144,7 @@ func (r *resends) onNotFound(o *order) {
 		return
 	}
 	a.phase = resendSending
+	a.result = resendPending
 	a.due = r.now.Mono + int64(maxResendTime)
 	if err := r.host.sendAgain(permit, o); err != nil {
 		r.onResent(Resent{ID: o.ID, Text: err.Error()})
@@ -138,7 +155,10 @@ func (r *resends) onNotFound(o *order) {
 func (r *resends) onResent(v Resent) {
 	if a := r.attempts[r.machine.ids.Get(v.ID)]; a != nil && a.phase == resendSending {
 		a.phase = resendIdle
-		a.refused = v.Refused
+		a.result = resendUnanswered
+		if v.Refused {
+			a.result = resendRefused
+		}
 		a.outcome = cutText(v.Text)
 		r.delay(a)
 	}
@@ -146,7 +166,7 @@ func (r *resends) onResent(v Resent) {
 
 // onTick starts the attempts that are due. Exits go first, and then whichever has waited longest.
 func (r *resends) onTick() {
-	maps.DeleteFunc(r.entries, func(o *order, _ entryBounds) bool { return o.oid != "" || o.closed() })
+	r.forgetReported()
 	var due []*order
 	for o, a := range r.attempts {
 		switch {
@@ -178,8 +198,8 @@ func (r *resends) rank(o *order) int {
 	return 1
 }
 
-// end forgets an order that is no longer lost. If the venue has it, its turn passes to another order, so
-// that many lost orders are sent quickly once the trouble has ended.
+// end forgets an order that is no longer lost. If the venue has it, its turn passes to another
+// order, so that many lost orders are sent quickly once the trouble has ended.
 func (r *resends) end(o *order, a *resendAttempts) {
 	delete(r.attempts, o)
 	if a.count > 0 && o.oid != "" {
@@ -194,14 +214,24 @@ func (r *resends) permit(o *order, a *resendAttempts) (_ risk.Permit, ok bool) {
 		return risk.Permit{}, false
 	}
 	p, err := r.host.permitResend(o, in)
-	if no, _ := errors.AsType[risk.Refusal](err); no.Code == risk.CodeStopReached && r.executes(o) {
+	if isStopReached(err) && r.executes(o, in) {
 		in.Type, in.TIF, in.StopPrice = market.Market, market.Day, 0
 		p, err = r.host.permitResend(o, in)
 	}
 	if err != nil {
-		a.outcome = string(refusalOf(err))
+		why := refusalOf(err)
+		a.outcome = string(why)
+		if !slices.Contains(temporaryRefusals, why) && why != ReasonPermit && why != ReasonJournal {
+			a.result = resendBlocked
+		} else if a.result == resendUnanswered {
+			a.result = resendPending
+		}
 	}
 	return p, err == nil
+}
+
+func isStopReached(err error) bool {
+	return err != nil && refusalOf(err) == Reason(risk.CodeStopReached)
 }
 
 // takeTurn reports whether a has a turn, which it takes from the budget if necessary.
@@ -218,25 +248,29 @@ func (r *resends) delay(a *resendAttempts) {
 	a.due = int64(at)
 }
 
-// sending reports whether a request for o is on its way.
+// sending reports whether a request for o is on its way, or the next will follow one that had no
+// answer. An operator's check at the venue would be out of date at once.
 func (r *resends) sending(o *order) bool {
 	a := r.attempts[o]
-	return a != nil && a.phase == resendSending && o.unconfirmed()
+	return a != nil && o.unconfirmed() && (a.phase == resendSending || a.result == resendUnanswered && r.pursues(o))
 }
 
-// pursues reports whether a resend may yet settle the lost order o: it is wanted, and the venue has not
-// rejected its last request.
+// pursues reports whether to wait for a resend to settle the lost order o. It must be wanted, and
+// the venue must not have rejected it. One that this node blocks, as at a closed market, must not
+// keep a stop away.
 func (r *resends) pursues(o *order) bool {
 	if !r.enabled() {
 		return false
 	}
+	if _, why := r.wanted(o); why != "" {
+		return false
+	}
 	a := r.attempts[o]
-	_, why := r.wanted(o)
-	return why == "" && (a == nil || !a.refused)
+	return a == nil || a.result != resendRefused && (a.result != resendBlocked || !r.stops.wantsStop(o.exitKey()))
 }
 
-// describe says, for an operator, whether the unconfirmed order o is being sent again. It returns "" at
-// a venue without resends.
+// describe says, for an operator, whether the unconfirmed order o is being sent again. It returns
+// "" at a venue without resends.
 func (r *resends) describe(o *order) string {
 	if !r.deps.UniqueIDs || !r.guards() {
 		return ""
@@ -249,7 +283,7 @@ func (r *resends) describe(o *order) string {
 	case why != "":
 		return "it is not sent again, because " + why
 	case a != nil && a.outcome != "":
-		return "it is being sent again under its own ID (last attempt: " + a.outcome + ")"
+		return "it is being sent again under its own ID (last attempt: " + a.outcome + "), so resolve it only if that ends"
 	}
-	return "it is being sent again under its own ID"
+	return "it is being sent again under its own ID, so resolve it only if that ends"
 }

@@ -10,10 +10,13 @@ import (
 
 // This file decides whether a lost order is still wanted.
 //
-//   - An exit is wanted while the position covers it beside the other live orders, until it is cancelled.
-//   - A stop counts as cancelled only once its position wants no stop. A cancel that moves it, or lifts it
-//     for an exit, cannot complete before the venue has the order, and the successor waits for that.
-//   - An entry is wanted until it is cancelled, leaves its age or price bounds, or its position shrinks.
+//   - An exit is wanted while the position covers it beside the other live orders, until it is
+//     cancelled.
+//   - A stop counts as cancelled only once its position wants no stop. A cancel that moves it, or
+//     lifts it for an exit, cannot complete before the venue has the order, and the successor waits
+//     for that.
+//   - An entry is wanted until it is cancelled, leaves its age or price bounds, or its position
+//     shrinks.
 
 // The bounds of an entry for which the strategy runtime sets none.
 const (
@@ -32,6 +35,7 @@ type entryBounds struct {
 
 // wantedLevels is what resends needs of stops.
 type wantedLevels interface {
+	stopWants
 	wantedLevel(o *order) (level market.Price, exemption *risk.Exemption)
 }
 
@@ -79,26 +83,30 @@ func (r *resends) wanted(o *order) (in risk.Intent, why string) {
 		Type: o.Type, TIF: o.TIF, Qty: o.Qty, Price: o.Price, StopPrice: o.StopPrice, Short: o.Short, Parent: o.Parent, PostOnly: o.PostOnly,
 	}
 	level, exemption := r.stops.wantedLevel(o)
-	bounds, entry := r.entries[o]
+	var notes orderNotes
+	if n := r.notes[o]; n != nil {
+		notes = *n
+	}
 	switch {
 	case o.abandoned():
 		return in, "it has been abandoned"
-	case o.closing && (level == 0 || o.Type != market.Stop):
+	case notes.withdrawn, o.closing && (level == 0 || o.Type != market.Stop):
 		return in, "it has been cancelled"
 	case o.doubts&doubtNewDay != 0 && !immediate(o.TIF):
 		return in, "its trading day has ended"
 	case r.fits(o):
-		in.ReduceOnly, in.Exemption = true, exemption
+		in.ReduceOnly, in.Exemption = true, cmp.Or(exemption, notes.exemption)
 		return in, ""
-	case !entry && r.reducible(o.exitKey()) == 0:
+	case notes.entry == nil && r.reducible(o.exitKey()) == 0:
 		return in, "it closes no position"
-	case !entry || o.closing:
+	case notes.entry == nil || o.closing:
 		return in, "the position does not cover it beside the other open orders"
 	}
-	return in, r.breaks(o, bounds)
+	return in, r.breaks(o, notes.entry)
 }
 
-// fits reports whether o can only reduce its position, together with the other orders that may execute.
+// fits reports whether o can only reduce its position, together with the other orders that may
+// execute.
 func (r *resends) fits(o *order) bool {
 	var sum market.Qty
 	for _, other := range r.machine.live { // callers may be ranging over it
@@ -110,7 +118,7 @@ func (r *resends) fits(o *order) bool {
 }
 
 // breaks returns the bound that the entry o has left, or "".
-func (r *resends) breaks(o *order, b entryBounds) string {
+func (r *resends) breaks(o *order, b *entryBounds) string {
 	within := func(p market.Price) bool { return p != 0 && crosses(o.Side, b.worst, p) }
 	now := r.positions[o.positionKey()]
 	switch {
@@ -124,17 +132,15 @@ func (r *resends) breaks(o *order, b entryBounds) string {
 	return ""
 }
 
-// executes reports whether the stop o, which the market has passed, is to close its position. It is not if
-// its level has since been moved away from the market.
-func (r *resends) executes(o *order) bool {
+// executes reports whether the stop o, which the market has passed, is to close its position. If
+// its level has since been moved away, the market must have passed that too. in is the request for
+// o.
+func (r *resends) executes(o *order, in risk.Intent) bool {
 	level, _ := r.stops.wantedLevel(o)
-	return r.fits(o) && (level == 0 || crosses(o.Side, o.StopPrice, level))
-}
-
-// outlastsFailure reports whether a closing after a failure must not cancel o yet, because it is an exit
-// that may be lost. A cancel would end its resends, and needs the venue to have the order anyway. The
-// closing cancels it once the venue has reported it.
-func (r *resends) outlastsFailure(o *order) bool {
-	unreported := o.oid == "" && o.first() != nil && !o.waits()
-	return unreported && !o.closing && r.enabled() && !r.machine.takingOver && r.fits(o)
+	if !in.ReduceOnly || level == 0 || crosses(o.Side, o.StopPrice, level) {
+		return in.ReduceOnly
+	}
+	in.StopPrice = level
+	_, err := r.host.permitResend(o, in) // the permit is not used
+	return isStopReached(err)
 }

@@ -10,9 +10,9 @@ import (
 
 // This file holds what stops knows about lost orders.
 
-// wantedLevel returns the stop price that is now wanted in place of the order o, and the exemption with
-// which o passes the kill switches. The level is that of its bracket, of its guarded stop, or of a stop that
-// waits to succeed it. It is 0 if o stands for no stop, or if that has been removed.
+// wantedLevel returns the stop price that is now wanted in place of the order o, and the exemption
+// with which o passes the kill switches. The level is that of its bracket, of its guarded stop, or
+// of a stop that waits to succeed it. It is 0 if o stands for no stop, or if that has been removed.
 func (st *stops) wantedLevel(o *order) (market.Price, *risk.Exemption) {
 	if o.Type != market.Stop && !st.executesStop(o) && o.attribution.Cause != attribution.Stop {
 		return 0, nil
@@ -30,8 +30,8 @@ func (st *stops) wantedLevel(o *order) (market.Price, *risk.Exemption) {
 	return level, a.exemption
 }
 
-// successorOf returns the key and stop price of the guarded stop that o belongs to, or else of one that
-// waits to be placed for the same position.
+// successorOf returns the key and stop price of the guarded stop that o belongs to, or else of one
+// that waits to be placed for the same position.
 func (st *stops) successorOf(o *order) (idempotencyKey, market.Price) {
 	own := idempotencyKey{o.Strategy, o.cause}
 	if s, ok := st.machine.stops[own]; ok && !s.cancelled {
@@ -48,8 +48,8 @@ func (st *stops) successorOf(o *order) (idempotencyKey, market.Price) {
 // wantsStop reports whether a bracket or a guarded stop asks for a stop among the orders of k.
 func (st *stops) wantsStop(k exitKey) bool { return st.wantedStops()[k].qty > 0 }
 
-// wantLostExits adds the exits that are lost and have not been replaced, and names the newest unconfirmed
-// order of each position as the cause.
+// wantLostExits adds the exits that are lost and have not been replaced, and names the newest
+// unconfirmed order of each position as the cause.
 func (st *stops) wantLostExits(wanted map[exitKey]wantedStop) {
 	lost := map[exitKey]market.Qty{}
 	for _, o := range st.machine.sweep() {
@@ -66,8 +66,8 @@ func (st *stops) wantLostExits(wanted map[exitKey]wantedStop) {
 	}
 }
 
-// lostExitAdvice says why the unconfirmed order o leaves its position unprotected, and what ends that.
-// resend says whether o is being sent again, or is empty.
+// lostExitAdvice says why the unconfirmed order o leaves its position unprotected, and what ends
+// that. resend says whether o is being sent again, or is empty.
 func lostExitAdvice(o *order, resend string) string {
 	what := "exit"
 	if o.Type == market.Stop {

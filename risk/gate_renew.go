@@ -2,14 +2,14 @@ package risk
 
 import "github.com/failshut/failshut/market"
 
-// Renew returns a permit to send the live order in.ID again, on the exposure that is reserved for it.
-// Earlier permits for that order become invalid. It is runtime plumbing for a venue that accepts each
-// ID once, so that at most one of the requests can take effect.
+// Renew returns a permit to send the live order in.ID again, on the exposure that is reserved for
+// it. Earlier permits for that order become invalid. It is runtime plumbing for a venue that
+// accepts each ID once, so that at most one of the requests can take effect.
 //
 // The lease, the trading mode and the trading status must allow the order, as in [Gate.Check]. An
-// order that adds risk must also be inside the collar, under the limits that first admitted it. An exit
-// keeps its price wherever the market is, but a stop-market order that the market has passed is
-// refused with CodeStopReached. The caller may renew that order as a market order.
+// order that adds risk must also be inside the collar, under the limits that first admitted it. An
+// exit keeps its price wherever the market is, but a stop-market order that the market has passed
+// is refused with CodeStopReached. The caller may renew that order as a market order.
 func (g *Gate) Renew(in Intent, now Reading) (Permit, error) {
 	v, held := g.view.Load(), g.engine.permission.Load()
 	if v == nil || !held.valid(now) {

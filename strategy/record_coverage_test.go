@@ -33,6 +33,7 @@ var notCoded = map[string]string{
 	"Config.Interest": "follows from OnStart", "Config.Commits": "output", "Config.Backfill": "tapped",
 	"Intent.Decided": "timestamp", "Intent.Read": "timestamp", "Intent.DecidedWall": "timestamp",
 	"Intent.Attribution": "output",
+	"Intent.Bounds":      "follows from the order's target or event",
 	"Intent.Paced":       "follows from the order's target",
 	"Intent.ID":          "refused", "Intent.Exemption": "refused", "Intent.Strategy": "Config.Name",
 	"BookView.lender": "lent again", "BookView.loan": "lent again",

@@ -203,7 +203,7 @@ func (c *coder) untold(u *Untold) {
 	c.orderEvent(&u.Event)
 }
 
-// intent omits the timestamps and Paced, which are not part of the decision, and the fields that a
+// intent omits the timestamps, Paced and Bounds, which are not part of the decision, and the fields that a
 // strategy's requests never have.
 func (c *coder) intent(in *risk.Intent) {
 	c.cause(&in.Cause)

@@ -185,7 +185,7 @@ func (l *line) Place(p risk.Permit, n orders.New) error {
 		}
 		t.instrument, t.side, t.qty, t.own, t.queued = n.Instrument, n.Side, n.Qty, true, true
 		t.resend = p.Renewed()
-		c.places = append(c.places, placeJob{permit: p, order: n, tracked: t, queuedAt: t.touched})
+		c.places = append(c.places, placeJob{permit: p, order: n, tracked: t, queuedAt: t.touched, sentAt: t.sentAt, stamp: t.stamp})
 		return nil
 	})
 	if err != nil {

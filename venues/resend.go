@@ -7,9 +7,9 @@ import (
 	"github.com/failshut/failshut/orders"
 )
 
-// With Traits.UniqueIDs, the order manager sends a lost order again under a renewed permit. Such a request
-// passes every check of a first one. Its failure says nothing about the order, whose first request may
-// still arrive, so the Session never reports it as unsent or rejected.
+// With Traits.UniqueIDs, the order manager sends a lost order again under a renewed permit. Such a
+// request passes every check of a first one. Its failure says nothing about the order, whose first
+// request may still arrive, so the Session never reports it as unsent or rejected.
 
 var (
 	errNoResend  = errors.New("the venue may accept a client order ID twice")
@@ -36,6 +36,10 @@ func (c *connection) resent(j placeJob, out Outcome) {
 	t, n := j.tracked, &j.order
 	v := orders.Resent{ID: n.ID, Text: text(out.Err)}
 	_, limited := errors.AsType[*RateLimitError](out.Err)
+	if out.Result == Unsent || out.Result == Refused { // it cannot arrive, so it does not delay Traits.AbsentAfter
+		t.sentAt = j.sentAt
+		t.stamp = j.stamp
+	}
 	switch {
 	case out.Result == Taken && out.Order.OrderID != "":
 		// If the venue has taken the first request too, find returns a second order.

@@ -25,6 +25,10 @@ type placeJob struct {
 	order    orders.New
 	tracked  *tracked
 	queuedAt time.Duration
+
+	// Those of the order's previous request, for a resend.
+	sentAt time.Duration
+	stamp  market.Timestamp
 }
 
 // cancelJob is a cancel or, if tracked is nil, a mass cancel of cancel.Instrument.

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -416,7 +417,8 @@ func TestReplacedStopPagesThatEntriesWait(t *testing.T) {
 			ctx.Buy(stock(0), 10*share, strategy.Limit(10_020*cent), strategy.StopLoss(98*dollar))
 		})
 		c.Pass(time.Second)
-		c.heal()
+		var resent atomic.Bool
+		c.fails(nodetest.Treatment{Failure: nodetest.Reject}, func(r nodetest.Request) bool { return r.Side == market.Sell && !resent.Swap(true) })
 		c.expect(stock(0), replacedWithin, protectedTen)
 		title := "An order in SAA@ALPACA of strategy manual for account A1 on n1 has been UNKNOWN for more than five seconds"
 		c.says(c.expectPages(time.Minute, "firing page: "+title)[0], "entries in the symbol wait", "failshut orders resolve ")

@@ -293,6 +293,96 @@ func TestMovedStopFollowsItsLostPredecessor(t *testing.T) {
 	})
 }
 
+func TestLostStopClosesOnceTheMarketPassesItsLooserSuccessor(t *testing.T) {
+	forEachSide(t, func(r *resendRig) {
+		r.enter()
+		r.g.lose(always, r.side.Opposite())
+		old := r.placeStop(2)
+		r.Pass(5 * time.Second)
+		r.do(func(c *strategy.Context) { c.Cancel(old) })
+		r.placeStop(4)
+		r.moveBy(-5)
+		r.heal()
+		r.expect(stock(0), 15*time.Second, "holds 0")
+		r.expectToStay(stock(0), 20*time.Second, "holds 0")
+		r.expectNoOperator()
+	})
+}
+
+func TestLostOrderOfAFlattenIsResent(t *testing.T) {
+	forEachSide(t, func(r *resendRig) {
+		r.enterBracket()
+		r.expect(stock(0), 5*time.Second, r.protected(2))
+		r.g.lose(2, r.side.Opposite())
+		r.flatten()
+		r.expectToStay(stock(0), 20*time.Second, "holds 0")
+		if _, hit := r.g.orders(); len(hit) != 2 || hit[0] != hit[1] {
+			r.t.Errorf("the fault hit %v, want one order twice", hit)
+		}
+	})
+}
+
+func TestOperatorEndsTheResendsOfABracketsStopAndResolvesIt(t *testing.T) {
+	withResends(t, market.Buy, oneNode, func(r *resendRig) {
+		r.g.lose(always, market.Sell)
+		r.enterBracket()
+		r.Pass(20 * time.Second)
+		_, hit := r.g.orders()
+		resolve := func() error {
+			_, err := r.node().Admin.Resolve(r.t.Context(), control.ResolveRequest{ID: hit[0], As: "rejected", Reason: "test", By: "ann", Who: "ann"})
+			return err
+		}
+		if err := resolve(); err == nil || !strings.Contains(err.Error(), "failshut orders cancel "+hit[0]) {
+			r.t.Fatalf("resolve returned %v between two resends, want a refusal that names the cancel", err)
+		}
+		r.must(r.node().Tell("A1", orders.CancelOrder{ID: market.ClOrdID(hit[0])}))
+		r.expectNoResend(r.held())
+		r.must(resolve())
+		r.expect(stock(0), 40*time.Second, protectedTen)
+	})
+}
+
+func TestRestingExitThatAnElectionSparedIsCancelledOnceItAppears(t *testing.T) {
+	withResends(t, market.Buy, oneNode, func(r *resendRig) {
+		r.enter()
+		r.g.lose(always, market.Sell)
+		r.order(market.Sell, strategy.Limit(101*dollar))
+		r.awaitLoss()
+		r.must(r.node().Tell("A1", orders.CancelAll{Why: "closed", KeepStops: true}))
+		r.Pass(10 * time.Second)
+		r.heal()
+		r.Until("no UNKNOWN order", 10*time.Second, func() bool { return r.account().Unknown == 0 })
+		r.expect(stock(0), 2*time.Second, r.held())
+	})
+}
+
+func TestStopReturnsUnderNoShortingIfItsLostExitMustWaitForTheOpen(t *testing.T) {
+	withStocks(t, 1, func(r *trader) {
+		now := r.Exchange.Now()
+		r.SetHours(now.Add(-time.Minute), now.Add(2*time.Minute), time.Hour)
+		g := startLossy(r, true)
+		protectedEntries["bracket"](r)
+		r.Pass(now.Add(110 * time.Second).Sub(r.Exchange.Now()))
+		g.lose(always, market.Sell)
+		r.setTarget(stock(0), 0)
+		r.Pass(10 * time.Second)
+		g.lose(0, 0)
+		r.expect(stock(0), time.Minute, protectedTen)
+	})
+}
+
+func TestRefusedResendsDoNotDelayAbsentAfter(t *testing.T) {
+	withStocks(t, 1, func(r *trader) {
+		g := startLossy(r, false)
+		r.target(stock(0), tenShares)
+		g.lose(1, market.Sell)
+		r.do(func(c *strategy.Context) { c.Sell(stock(0), tenShares) })
+		r.Until("an UNKNOWN order", 5*time.Second, func() bool { return r.account().Unknown == 1 })
+		g.treat(always, market.Sell, nodetest.Treatment{Failure: nodetest.Reject})
+		r.Until("the end of the order", 2*time.Minute, func() bool { return r.account().Unknown == 0 })
+	}, "rest_url:", "absent_after: 1m, rest_url:")
+}
+
 func TestCancelledOrderIsNotResent(t *testing.T) {
 	cancels := map[string]func(r *resendRig, d strategy.Decision){
 		"strategy": func(r *resendRig, d strategy.Decision) { r.do(func(c *strategy.Context) { c.Cancel(d) }) },

@@ -258,7 +258,7 @@ func TestStatus500AtAlpacaBlocksOnlyItsInstrument(t *testing.T) {
 		if s := r.account(); len(sent) != 1 || s.Unknown != 1 {
 			r.t.Errorf("the venue received %+v and %d orders are UNKNOWN, want only the first and 1", sent, s.Unknown)
 		}
-	})
+	}, noResend...)
 }
 
 func TestSilentOrdersBecomeUnknownIfAlpacaListsNone(t *testing.T) {

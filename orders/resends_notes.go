@@ -1,0 +1,66 @@
+package orders
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/risk"
+)
+
+// orderNotes is what resends must know of an order beyond its records, in case it is lost.
+type orderNotes struct {
+	entry     *entryBounds    // nil unless this manager sent it as an entry
+	exemption *risk.Exemption // of a flatten's order
+	withdrawn bool            // an operator has cancelled it
+	spared    bool            // a closing has left it, and it is to be cancelled once the venue has it
+}
+
+func (r *resends) notesOf(o *order) *orderNotes {
+	n := r.notes[o]
+	if n == nil {
+		n = &orderNotes{}
+		r.notes[o] = n
+	}
+	return n
+}
+
+// onCancel takes a request to cancel one order. An operator names it by ID, which ends its resends
+// even if its position still wants a stop.
+func (r *resends) onCancel(v CancelOrder) {
+	if o := r.machine.ids.Get(v.ID); o != nil && !v.Lift && r.enabled() {
+		r.notesOf(o).withdrawn = true
+	}
+}
+
+// spares reports whether a closing after a failure must not cancel o yet, because it is an exit
+// that may be lost. A cancel would end its resends, and needs the venue to have the order anyway.
+func (r *resends) spares(o *order) bool {
+	unreported := o.oid == "" && o.first() != nil && !o.waits()
+	if !unreported || o.closing || !r.enabled() || r.machine.takingOver || !r.fits(o) {
+		return false
+	}
+	if !immediate(o.TIF) && o.Type != market.Stop { // the closing may be over by the time it rests
+		r.notesOf(o).spared = true
+	}
+	return true
+}
+
+// forgetReported drops the notes of the orders that can no longer be lost, and cancels those that
+// were spared.
+func (r *resends) forgetReported() {
+	var spared []*order
+	for o, n := range r.notes {
+		if o.oid == "" && !o.closed() {
+			continue
+		}
+		delete(r.notes, o)
+		if n.spared && !o.closed() && !o.closing {
+			spared = append(spared, o)
+		}
+	}
+	slices.SortFunc(spared, func(a, b *order) int { return cmp.Compare(a.serial, b.serial) })
+	for _, o := range spared {
+		r.host.cancelFor(o, "closed")
+	}
+}
