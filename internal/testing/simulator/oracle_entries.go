@@ -25,7 +25,7 @@ const (
 func (j *judge) checkEntriesRequested(symbol int) {
 	all, b := j.orders(symbol), &j.Books[symbol]
 	placed := map[strategy.Decision]string{} // the ID of each plain entry that the venue has accepted
-	firstSent := map[string]time.Duration{}
+	firstSent, causes := map[string]time.Duration{}, map[string]decision{}
 	for _, o := range j.entriesSent(symbol) {
 		first, resent := firstSent[o.ID]
 		if !resent {
@@ -45,8 +45,15 @@ func (j *judge) checkEntriesRequested(symbol int) {
 			j.fail("entry without a request", o.Sent, symbol, "order %s is for %s", o.ID, o.Qty)
 			continue
 		}
+		// Like an order that rests, it keeps the bounds of its own target when that is set again.
+		if own, ok := causes[o.ID]; ok && own.Rule.Do != EnterOrder {
+			candidates = append(candidates, own)
+		}
 		best := max(0, slices.IndexFunc(candidates, func(d decision) bool { return j.brokenBound(d, o, resent) == "" }))
 		d := candidates[best]
+		if !resent {
+			causes[o.ID] = d
+		}
 		if accepted && !resent && d.Rule.Do == EnterOrder {
 			placed[d.Decision] = o.ID
 		}
