@@ -50,6 +50,7 @@ type CancelOrder struct {
 
 	// Lift says that an order named by ID is cancelled so that its position can be closed. A protective
 	// stop is then placed again after a [RestoreStop] or a restart, unless a [DropStop] comes first.
+	// A lost exit is still sent again; see Deps.UniqueIDs.
 	Lift bool
 }
 

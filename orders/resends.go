@@ -91,7 +91,9 @@ const (
 )
 
 func newResends(state *managerState, host resendHost, stops wantedLevels) *resends {
-	budget, _ := resilience.NewBudget(resilience.DefaultBudget()) // the default is valid
+	cfg := resilience.DefaultBudget()
+	cfg.Reserve = 4000                     // four resends in ten seconds, so that one order never waits for the budget
+	budget, _ := resilience.NewBudget(cfg) // it is valid
 	return &resends{
 		managerState: state, host: host, stops: stops, budget: budget,
 		attempts: map[*order]*resendAttempts{}, notes: map[*order]*orderNotes{},

@@ -10,10 +10,11 @@ import (
 
 // orderNotes is what resends must know of an order beyond its records, in case it is lost.
 type orderNotes struct {
-	entry     *entryBounds    // nil unless this manager sent it as an entry
-	exemption *risk.Exemption // of a flatten's order
-	withdrawn bool            // an operator has cancelled it
-	spared    bool            // a closing has left it, and it is to be cancelled once the venue has it
+	entry     *entryBounds     // nil unless this manager sent it as an entry
+	exemption *risk.Exemption  // of a flatten's order
+	liftedAt  market.Timestamp // when a flatten last cancelled it, or 0
+	withdrawn bool             // an operator has cancelled it
+	spared    bool             // a closing has left it, and it is to be cancelled once the venue has it
 }
 
 func (r *resends) notesOf(o *order) *orderNotes {
@@ -26,11 +27,27 @@ func (r *resends) notesOf(o *order) *orderNotes {
 }
 
 // onCancel takes a request to cancel one order. An operator names it by ID, which ends its resends
-// even if its position still wants a stop.
+// even if its position still wants a stop. A flatten's cancel does the opposite: the flatten wants
+// the position closed, and can send nothing until the venue has this order.
 func (r *resends) onCancel(v CancelOrder) {
-	if o := r.machine.ids.Get(v.ID); o != nil && !v.Lift && r.enabled() {
-		r.notesOf(o).withdrawn = true
+	o := r.machine.ids.Get(v.ID)
+	if o == nil || !r.enabled() {
+		return
 	}
+	n := r.notesOf(o)
+	n.withdrawn = !v.Lift
+	if v.Lift {
+		n.liftedAt = market.Timestamp(r.now.Wall)
+	}
+}
+
+// exemptionOf returns the exemption with which o passes the kill switches of a flatten, or nil.
+func (r *resends) exemptionOf(o *order, n *orderNotes) *risk.Exemption {
+	if n.liftedAt == 0 || r.deps.ExemptStop == nil {
+		return n.exemption
+	}
+	x, _ := r.deps.ExemptStop(o.Strategy, o.Instrument, n.liftedAt, r.now) // the gate names the obstacle
+	return x
 }
 
 // spares reports whether a closing after a failure must not cancel o yet, because it is an exit

@@ -15,6 +15,7 @@ import (
 //   - A stop counts as cancelled only once its position wants no stop. A cancel that moves it, or
 //     lifts it for an exit, cannot complete before the venue has the order, and the successor waits
 //     for that.
+//   - A flatten's cancel ends no exit either, for the same reason.
 //   - An entry is wanted until it is cancelled, leaves its age or price bounds, or its position
 //     shrinks.
 
@@ -90,12 +91,12 @@ func (r *resends) wanted(o *order) (in risk.Intent, why string) {
 	switch {
 	case o.abandoned():
 		return in, "it has been abandoned"
-	case notes.withdrawn, o.closing && (level == 0 || o.Type != market.Stop):
+	case notes.withdrawn, o.closing && notes.liftedAt == 0 && (level == 0 || o.Type != market.Stop):
 		return in, "it has been cancelled"
 	case o.doubts&doubtNewDay != 0 && !immediate(o.TIF):
 		return in, "its trading day has ended"
 	case r.fits(o):
-		in.ReduceOnly, in.Exemption = true, cmp.Or(exemption, notes.exemption)
+		in.ReduceOnly, in.Exemption = true, cmp.Or(r.exemptionOf(o, &notes), exemption)
 		return in, ""
 	case notes.entry == nil && r.reducible(o.exitKey()) == 0:
 		return in, "it closes no position"

@@ -35,7 +35,7 @@ func (c *Closer) RestoreStops(a *Account) {
 		open[h.holding] = true
 		for _, r := range h.open {
 			if Owns(r.Cause) && a.EmulatesIOC { // it would keep the stop away
-				_ = a.Tell(orders.CancelOrder{ID: r.ID}) // otherwise the order manager ends it later
+				_ = a.Tell(orders.CancelOrder{ID: r.ID, Lift: true}) // otherwise the order manager ends it later
 			}
 		}
 	}

@@ -60,7 +60,7 @@ func (svc *Service) Resolve(ctx context.Context, r control.ResolveRequest) (api.
 	}
 	if s.Refused == orders.ReasonResending {
 		return api.Resolution{}, control.Precondition("RESENDING", "order %s is being sent again under its own ID; wait for the "+
-			"venue's answer, or first end the resends with: failshut orders cancel %[1]s", r.ID)
+			"venue's answer, or first end the resends with: failshut orders cancel %[1]s --reason TEXT", r.ID)
 	}
 	if s.Refused == orders.ReasonInvalid {
 		return api.Resolution{}, control.Precondition("CONTRADICTED", "order %s cannot be resolved as %s: its "+

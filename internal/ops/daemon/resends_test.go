@@ -322,6 +322,36 @@ func TestLostOrderOfAFlattenIsResent(t *testing.T) {
 	})
 }
 
+func TestFlattenClosesAPositionWhoseExitIsLost(t *testing.T) {
+	for name, lose := range lostExits {
+		t.Run(name, func(t *testing.T) {
+			forEachSide(t, func(r *resendRig) {
+				lose(r, func() { r.g.lose(always, r.side.Opposite()) })
+				r.Pass(5 * time.Second)
+				time.AfterFunc(10*time.Second, r.heal)
+				r.flatten()
+				r.expectToStay(stock(0), 10*time.Second, "holds 0")
+			})
+		})
+	}
+}
+
+func TestLostOrderOutlastsItsFlatten(t *testing.T) {
+	forEachSide(t, func(r *resendRig) {
+		r.enterBracket()
+		r.expect(stock(0), 5*time.Second, r.protected(2))
+		r.g.lose(always, r.side.Opposite())
+		_, _, err := r.node().Admin.Flatten(r.t.Context(), control.FlattenRequest{
+			Operation: control.Operation{Reason: "test", Who: "ann"}, Scope: "*/*/*", WaitMS: 10_000,
+		})
+		r.must(err)
+		r.expectToStay(stock(0), 20*time.Second, r.held())
+		r.heal()
+		r.expect(stock(0), 10*time.Second, "holds 0")
+		r.expectToStay(stock(0), 10*time.Second, "holds 0")
+	})
+}
+
 func TestOperatorEndsTheResendsOfABracketsStopAndResolvesIt(t *testing.T) {
 	withResends(t, market.Buy, oneNode, func(r *resendRig) {
 		r.g.lose(always, market.Sell)
