@@ -5,8 +5,8 @@ var ofTheStops = []mutant{
 	{
 		id: "X60", what: "a failure cancels protective stops",
 		file: "orders/manager_cancel.go", judges: byStops,
-		old: `!keep[o] && within(&o.New, account, exceptStops)`,
-		new: `(!keep[o] || o.Type == market.Stop) && within(&o.New, account, exceptStops)`,
+		old: `failed && !keep[o] &&`,
+		new: `failed && (!keep[o] || o.Type == market.Stop && within(&o.New, account, exceptStops)) &&`,
 	},
 	{
 		id: "X61", what: "a stop that is larger than its position counts as protective",
