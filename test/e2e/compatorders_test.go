@@ -101,9 +101,9 @@ func TestReleasedAbandonedOrderIsNotSentAgain(t *testing.T) {
 	mock := alpacatest.New(x)
 	server := httptest.NewUnstartedServer(mock)
 	server.Config.BaseContext = func(net.Listener) context.Context { return t.Context() }
-	server.Start()
 	t.Cleanup(server.Close)
 	r := unpackRelease(t, fifthRelease, "lost.tar.gz", "127.0.0.1:7301", server.Listener.Addr().String())
+	server.Start() // only once the test runs in parallel, because a sequential one looks for leaked goroutines
 	entry, lost, replacement := r.restoreAlpaca(x)
 	r.runKeeper("gate: OPEN")
 

@@ -183,6 +183,7 @@ var lostExits = map[string]func(r *resendRig, start func()){
 }
 
 func TestLostExitClosesItsPositionOnce(t *testing.T) {
+	tier.Long(t)
 	const outage = 90 * time.Second
 	faults := map[string]nodetest.Treatment{
 		"late":       {Delay: outage},
@@ -208,9 +209,6 @@ func TestLostExitClosesItsPositionOnce(t *testing.T) {
 				for _, side := range []market.Side{market.Buy, market.Sell} {
 					t.Run(strings.Join([]string{exit, fault, event, side.String()}, "/"), func(t *testing.T) {
 						members := oneNode
-						if event != "running" {
-							tier.Long(t)
-						}
 						if event == "failover" {
 							members = []string{n1, "n2", "n3"}
 						}
@@ -323,6 +321,7 @@ func TestLostOrderOfAFlattenIsResent(t *testing.T) {
 }
 
 func TestFlattenClosesAPositionWhoseExitIsLost(t *testing.T) {
+	tier.Long(t)
 	for name, lose := range lostExits {
 		t.Run(name, func(t *testing.T) {
 			forEachSide(t, func(r *resendRig) {
@@ -414,6 +413,7 @@ func TestRefusedResendsDoNotDelayAbsentAfter(t *testing.T) {
 }
 
 func TestCancelledOrderIsNotResent(t *testing.T) {
+	tier.Long(t)
 	cancels := map[string]func(r *resendRig, d strategy.Decision){
 		"strategy": func(r *resendRig, d strategy.Decision) { r.do(func(c *strategy.Context) { c.Cancel(d) }) },
 		"operator": func(r *resendRig, _ strategy.Decision) {
@@ -441,6 +441,7 @@ func TestCancelledOrderIsNotResent(t *testing.T) {
 }
 
 func TestLostEntryCompletesAfterABriefFault(t *testing.T) {
+	tier.Long(t)
 	entries := map[string]func(*resendRig) (want string){
 		"plain order": func(r *resendRig) string { r.order(r.side); return r.held() },
 		"bracket":     func(r *resendRig) string { r.enterBracket(); return r.protected(2) },
@@ -466,6 +467,7 @@ func TestLostEntryCompletesAfterABriefFault(t *testing.T) {
 }
 
 func TestLostEntryIsNotResentBeyondItsBounds(t *testing.T) {
+	tier.Long(t)
 	for name, enter := range map[string]func(*resendRig){
 		"age of a plain order": func(r *resendRig) {
 			r.order(r.side)
@@ -501,6 +503,7 @@ func TestLostEntryIsNotResentBeyondItsBounds(t *testing.T) {
 }
 
 func TestTargetOutlastsMinutesOfLostEntries(t *testing.T) {
+	tier.Long(t)
 	forEachSide(t, func(r *resendRig) {
 		r.g.lose(always, r.side)
 		r.setTarget(stock(0), r.position())
@@ -625,6 +628,7 @@ func TestResentExitFillsSlowly(t *testing.T) {
 }
 
 func TestLostExitWaitsForTheOpen(t *testing.T) {
+	tier.Long(t)
 	forEachSide(t, func(r *resendRig) {
 		now := r.Exchange.Now()
 		r.SetHours(now.Add(-time.Minute), now.Add(2*time.Minute), 6*time.Minute)
