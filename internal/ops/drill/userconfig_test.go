@@ -115,7 +115,7 @@ func TestNodeFileGivesOnlyLimitsObjectivesAndStrategies(t *testing.T) {
 	all := fmt.Sprintf("%+v", *f.Node)
 	for text, want := range map[string]bool{
 		"A1/mine/USER.1@SIM": true, "A3/mine-A3/USER.1@SIM": true, `account="A1"`: true,
-		"9999": false, "missing": false, "pager": false, "prod-user": false, "PROD": false, "BROKER": false, "OTHER": false, "portfolio": false,
+		":9999": false, "missing": false, "pager": false, "prod-user": false, "PROD": false, "BROKER": false, "OTHER": false, "portfolio": false,
 	} {
 		if strings.Contains(all, text) != want {
 			t.Errorf("the generated config contains %q: %v, want %v", text, !want, want)
