@@ -25,10 +25,11 @@ const (
 
 // Reason is one row of the table. Meaning and Action are lower-case clauses without a full stop.
 type Reason struct {
-	Code    string `json:"code"`
-	Meaning string `json:"meaning"`
-	Action  string `json:"action"`
-	Runbook string `json:"runbook"` // a path from the root of the repository, perhaps with an anchor
+	Code    string  `json:"code"`
+	Exit    Outcome `json:"-"` // what follows if a request that reduces a position meets the code
+	Meaning string  `json:"meaning"`
+	Action  string  `json:"action"`
+	Runbook string  `json:"runbook"` // a path from the root of the repository, perhaps with an anchor
 }
 
 // Manual is the address at which the paths of runbooks are published.

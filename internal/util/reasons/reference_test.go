@@ -19,6 +19,9 @@ const referencePage = `# Reason codes
 
 The commands, the console and notifications explain a code with the text on this page.
 
+The column "An exit" says what follows when a request that reduces a position meets the code: it *waits* and is retried,
+it *pages*, or it *ends* because a fill, the strategy or an operator has ended it.
+
 ## Gates, accounts and feeds
 
 ~failshut gate~ and ~failshut status~ show these while they restrict trading, or keep an account or a feed from its
@@ -42,11 +45,11 @@ func TestReferenceIsCurrent(t *testing.T) {
 	var tables []any
 	for _, rows := range table {
 		var b strings.Builder
-		b.WriteString("|Code|Meaning|Action|Runbook|\n|---|---|---|---|\n")
+		b.WriteString("|Code|Meaning|Action|An exit|Runbook|\n|---|---|---|---|---|\n")
 		for _, r := range rows {
 			title, _, _ := strings.Cut(strings.TrimPrefix(readRunbook(t, r), "# "), "\n")
 			link := "../" + strings.TrimPrefix(r.Runbook, "docs/")
-			fmt.Fprintf(&b, "|`%s`|%s|%s|[%s](%s)|\n", r.Code, r.Meaning, r.Action, title, link)
+			fmt.Fprintf(&b, "|`%s`|%s|%s|%s|[%s](%s)|\n", r.Code, r.Meaning, r.Action, r.Exit, title, link)
 		}
 		tables = append(tables, b.String())
 	}

@@ -3,96 +3,117 @@ package reasons
 // targetReasons address both operators and authors: they appear in alerts and in backtests.
 var targetReasons = []Reason{
 	// Why a target waits. An entry that waits past its deadline ends with the same reason.
-	{"working", "its order is open", "allow more time with strategy.Within if it ends unfilled", unreachedTarget},
+	{"working", Waits, "its order is open", "allow more time with strategy.Within if it ends unfilled", unreachedTarget},
 	{
-		"queued", "it waits behind other targets",
+		"queued", Waits, "it waits behind other targets",
 		"set fewer targets at once, or raise the limits of the node file", unreachedTarget,
 	},
 	{
-		"answers", "the venue has not answered the earlier orders",
+		"answers", Waits, "the venue has not answered the earlier orders",
 		"check the venue session in failshut status", unreachedTarget,
 	},
-	{"sales", "the sales that pay for the purchase have not ended", "see why those targets wait", unreachedTarget},
-	{"cash", "the strategy's cash is unknown", "wait until c.Cash succeeds", unreachedTarget},
 	{
-		"closed", "the market is closed",
+		"sales", Waits, "the sales that pay for the purchase have not ended",
+		"see why those targets wait", unreachedTarget,
+	},
+	{"cash", Waits, "the strategy's cash is unknown", "wait until c.Cash succeeds", unreachedTarget},
+	{
+		"closed", Waits, "the market is closed",
 		"wait for the open, which an entry does only if its instrument has a calendar", unreachedTarget,
 	},
-	{"auction", "the symbol is in an auction", "wait for continuous trading", unreachedTarget},
-	{"halted", "trading in the symbol is halted", "wait for the end of the halt", unreachedTarget},
-	{"book", "there is no price to trade against", "check the symbol's feed or data", connectivity},
-	{"quiet", "the quote is too old to trade on", "check the feed, or raise risk.controls.price.max_age", connectivity},
-	{"price", "the market is beyond the entry's price bound", "widen it with strategy.Within", unreachedTarget},
-	{"WARMING_UP", "the strategy's past bars are overdue", "see why in failshut status", connectivity},
-	{"gate", "the gate does not allow its order", "see failshut gate", unreachedTarget},
+	{"auction", Waits, "the symbol is in an auction", "wait for continuous trading", unreachedTarget},
+	{"halted", Waits, "trading in the symbol is halted", "wait for the end of the halt", unreachedTarget},
+	{"book", Waits, "there is no price to trade against", "check the symbol's feed or data", connectivity},
 	{
-		"unknown", "an order in the symbol is UNKNOWN and could change the position",
+		"quiet", Waits, "the quote is too old to trade on",
+		"check the feed, or raise risk.controls.price.max_age", connectivity,
+	},
+	{"price", Waits, "the market is beyond the entry's price bound", "widen it with strategy.Within", unreachedTarget},
+	{"WARMING_UP", Waits, "the strategy's past bars are overdue", "see why in failshut status", connectivity},
+	{"gate", Waits, "the gate does not allow its order", "see failshut gate", unreachedTarget},
+	{
+		"unknown", Waits, "an order in the symbol is UNKNOWN and could change the position",
 		"if it stays so while the venue answers, list it with failshut orders --unknown, and resolve it", accountStuck,
 	},
-	{"mixed", "another order of the strategy is open on that side", "cancel it first", unreachedTarget},
+	{"mixed", Waits, "another order of the strategy is open on that side", "cancel it first", unreachedTarget},
 	{
-		"closing", "an order in the way is being cancelled",
+		"closing", Waits, "an order in the way is being cancelled",
 		"check the venue session in failshut status if it lasts", unreachedTarget,
 	},
 	{
-		"unfilled", "its orders ended before they had filled",
+		"unfilled", Waits, "its orders ended before they had filled",
 		"trade less, or allow more with strategy.Within", unreachedTarget,
 	},
-	{"rejected", "the venue rejected its orders", "remove the cause that the venue's text gives", unreachedTarget},
 	{
-		"restarting", "the strategy is down, and its next run continues the target",
+		"rejected", Waits, "the venue rejected its orders",
+		"remove the cause that the venue's text gives", unreachedTarget,
+	},
+	{
+		"restarting", Waits, "the strategy is down, and its next run continues the target",
 		"see failshut tree --unhealthy if it lasts", strategyCrash,
 	},
 
 	// Why a target has ended.
 	{
-		"TRIPPED", "a kill switch ended it, and a reset does not restore it",
+		"TRIPPED", Pages, "a kill switch ended it, and a reset does not restore it",
 		"set the target again after the reset", killSwitch,
 	},
-	{"exited", "a stop or take-profit filled while it waited", "repeat the target to enter again", unreachedTarget},
-	{"order", "the strategy placed a single order in the symbol", "set the target again afterwards", unreachedTarget},
-	{"cancelled", "the strategy cancelled it", "nothing to change", unreachedTarget},
-	{"expired", "its resting order expired", "set the target again", unreachedTarget},
 	{
-		"repeated", "its order had been placed before a restart, and another could double it",
+		"exited", Ends, "a stop or take-profit filled while it waited",
+		"repeat the target to enter again", unreachedTarget,
+	},
+	{
+		"order", Ends, "the strategy placed a single order in the symbol",
+		"set the target again afterwards", unreachedTarget,
+	},
+	{"cancelled", Ends, "the strategy cancelled it", "nothing to change", unreachedTarget},
+	{"expired", Ends, "its resting order expired", "set the target again", unreachedTarget},
+	{
+		"repeated", Pages, "its order had been placed before a restart, and another could double it",
 		"compare the position with the target", unreachedTarget,
 	},
-	{"timeout", "it was not repeated within its time to live", "repeat it", unreachedTarget},
-	{"operator", "an operator cancelled its order", "set the target again if it is still wanted", unreachedTarget},
+	{"timeout", Pages, "it was not repeated within its time to live", "repeat it", unreachedTarget},
+	{"operator", Ends, "an operator cancelled its order", "set the target again if it is still wanted", unreachedTarget},
 	{
-		"adjusted", "the position was changed from outside the strategy",
+		"adjusted", Pages, "the position was changed from outside the strategy",
 		"set the target again if it is still wanted", unreachedTarget,
 	},
 	{
-		"unrecorded_order", "a crash in horizon mode lost the record of an order, which may be this target's",
+		"unrecorded_order", Pages, "a crash in horizon mode lost the record of an order, which may be this target's",
 		"compare the position with the target", unreachedTarget,
 	},
 	{
-		"strategy_changed", "the entry was requested with other parameters, or from lost state",
+		"strategy_changed", Pages, "the entry was requested with other parameters, or from lost state",
 		"set the target again if it is still wanted", lostState,
 	},
 	{
-		"timer_lost", "a restart without saved state dropped a timer, which may have been the position's exit",
+		"timer_lost", Pages, "a restart without saved state dropped a timer, which may have been the position's exit",
 		"close the position if it should have ended; embed strategy.Saved to keep timers", unreachedTarget,
 	},
 	{
-		"strategy_failed", "the strategy crashed too often, or once with continuity: false",
+		"strategy_failed", Pages, "the strategy crashed too often, or once with continuity: false",
 		"fix the crash, and check its position", strategyCrash,
 	},
 	{
-		"strategy_stopped", "the strategy was stopped, or restarted with continuity: false",
+		"strategy_stopped", Pages, "the strategy was stopped, or restarted with continuity: false",
 		"check its position", unreachedTarget,
 	},
 	{
-		"account_moved", "the account moved to another node, and the strategy has continuity: false",
+		"account_moved", Pages, "the account moved to another node, and the strategy has continuity: false",
 		"check its position", unreachedTarget,
 	},
 
 	// Why an order from a session's last bar, which is listed as a target, was not sent at the open.
 	{
-		"gap", "the market opened at or beyond the entry's stop-loss or take-profit",
+		"gap", Pages, "the market opened at or beyond the entry's stop-loss or take-profit",
 		"place a new order if the strategy should still enter", unreachedTarget,
 	},
-	{"flat", "the exit found no position left, usually because a stop had filled", "nothing to change", unreachedTarget},
-	{"replaced", "a later order on the same side, or a target, took its place", "nothing to change", unreachedTarget},
+	{
+		"flat", Ends, "the exit found no position left, usually because a stop had filled",
+		"nothing to change", unreachedTarget,
+	},
+	{
+		"replaced", Ends, "a later order on the same side, or a target, took its place",
+		"nothing to change", unreachedTarget,
+	},
 }
