@@ -133,3 +133,9 @@ func (s *runState) keepsForeignBrackets() bool { return s.rules.atLeast(3) }
 // readsClockPerHandler reports whether each handler call has its own time. Otherwise it has that of
 // its message.
 func (s *runState) readsClockPerHandler() bool { return s.rules.atLeast(3) }
+
+// Rules since recordings of version 4, the last that gets switches. A later recording replays under the
+// rules of the release that reads it.
+
+// keepsExits reports whether a request that reduces a position is sent, waits or pages.
+func (s *runState) keepsExits() bool { return s.rules.atLeast(4) }

@@ -20,7 +20,7 @@ import (
 
 // recordingVersion is the version of the frames. Any change to an existing frame, or to a rule
 // that a replay repeats, needs a new one.
-const recordingVersion = 3
+const recordingVersion = 4
 
 // The first byte of a frame. A recording is a frameConfig, any number of frameWarmup, and then
 // events. An event begins with frameMessage or frameStop, and ends with frameDone or frameFailed.

@@ -26,7 +26,7 @@ var Stored = map[string]int{
 	"slo_history":        1,
 	"stop_levels":        2,
 	"strategy_entries":   1,
-	"strategy_frames":    3,
+	"strategy_frames":    4,
 	"strategy_names":     1,
 	"strategy_params":    2,
 	"strategy_run":       1,
