@@ -49,6 +49,7 @@ type targetCall struct {
 	within   bounds
 	verdict  verdict
 	mark     market.Price // with Within, what it counts from if the quote lacks a side; else a late bar's close
+	stop     market.Price // of Protect, or 0
 	weight   float64      // not 0 until the weight has been sized
 	unsized  string       // why it has not
 	sizedAt  market.Price // the price from which a weight was sized

@@ -29,7 +29,7 @@ func (x *exec) targetWeight(i market.Instrument, weight float64, o targetOptions
 func (x *exec) rebalance(weights map[market.Instrument]float64, o targetOptions) {
 	holds := func(i market.Instrument) bool { return x.blotter.position(i) != 0 }
 	o.switches = x.boundsLateEntries() && (x.late.unbalanced.any() || slices.ContainsFunc(x.instruments, holds))
-	if (x.source == sourceMissed || x.startup.catchingUp()) && !o.rests {
+	if (x.source == sourceMissed || x.startup.catchingUp()) && !o.rests && o.stop == 0 {
 		for _, i := range x.instruments {
 			x.noteMissed(i, missedTarget{weight: weights[i], call: x.missedCall(i, &o)})
 		}
@@ -39,8 +39,12 @@ func (x *exec) rebalance(weights map[market.Instrument]float64, o targetOptions)
 	if !x.mayWeigh(market.Instrument{}, &o) {
 		return
 	}
-	if rests {
-		x.refuseWeights(market.Instrument{}, ReasonBadIntent+":At", errors.New("one price cannot apply to all instruments; use TargetWeight"))
+	if rests || o.stop != 0 {
+		reason := reasonBadProtect
+		if rests {
+			reason = ReasonBadIntent + ":At"
+		}
+		x.refuseWeights(market.Instrument{}, reason, errors.New("one price cannot apply to all instruments; use TargetWeight"))
 		return
 	}
 	targets := make(map[market.Instrument]sizedWeight, len(weights))

@@ -40,7 +40,8 @@ import (
 // Their orders leave as fast as the account's rate and count limits allow, sales first.
 //
 // Without [At], a reduction first cancels the strategy's stop orders that would exceed the new
-// position, whether or not they belong to a [Bracket]. They are placed again for what remains.
+// position, whether or not they belong to a [Bracket]. They are placed again for what remains. [Protect]
+// gives the position a stop.
 //
 // See docs/guides/targets.md for all rules, and for those of `continuity: false`.
 func (c *Context) Target(i market.Instrument, qty market.Qty, options ...TargetOption) {
@@ -89,6 +90,32 @@ type targetOptions struct {
 func At(price market.Price) TargetOption {
 	return func(t *targetOptions) { t.price, t.rests = price, true }
 }
+
+// Protect gives the position of a target a stop-loss at price: a sell stop if the target is long, and a
+// buy stop if it is short. A target of 0 ignores the option. The price is rounded to the tick, toward the
+// market.
+//
+// The stop waits at the venue, and follows the position through partial fills, additions and reductions.
+// It covers whatever no [Bracket] or other stop covers. Repeating the call with another price moves it, at
+// most once a second; a price that the market has passed closes the position. A later target without
+// the option leaves the stop as it is. It ends when the position is flat or reversed, and with
+// [Context.CancelAll] or a [Context.Cancel] of its order, which is in [Context.Working].
+//
+// An order that adds risk is refused with BAD_INTENT:Protect if the price is not positive, or if the
+// market or the limit of [At] has reached it. It is refused with MIXED_BUILDS while an earlier release
+// could take over the account. Neither holds up the part of a target that reduces a position.
+func Protect(price market.Price) TargetOption {
+	if price <= 0 {
+		price = invalidLevel
+	}
+	return func(t *targetOptions) { t.stop = price }
+}
+
+const (
+	reasonBadProtect = ReasonBadIntent + ":Protect"
+	// invalidLevel stands for a price of Protect that is not positive.
+	invalidLevel market.Price = -1
+)
 
 // The largest arguments of Within.
 const (
@@ -162,7 +189,7 @@ func (c *Context) TargetWeight(i market.Instrument, weight float64, options ...T
 
 // Rebalance calls [Context.TargetWeight] for each of the strategy's instruments, in configuration
 // order, with a weight of 0 for those that are not in weights. If any weight is refused, the whole
-// call is, and nothing trades. [At] is refused with BAD_INTENT:At.
+// call is, and nothing trades. [At] and [Protect] are refused with BAD_INTENT:At and BAD_INTENT:Protect.
 func (c *Context) Rebalance(weights map[market.Instrument]float64, options ...TargetOption) {
 	switch o := &c.s.warmup.overdue; {
 	case !c.valid(), c.s.exec.ignoresEvent():
