@@ -7,7 +7,7 @@ import (
 )
 
 // caseRules is the version of the rules that the gate applies. See Case.Rules.
-const caseRules = 6
+const caseRules = 7
 
 // Case is the audit record of an order that a pre-trade check refused. It holds all inputs of the
 // check, so that the reference implementation in package risk/plain can repeat it and get the same
@@ -28,7 +28,7 @@ type Case struct {
 	// a stop order needs a limit price inside the collar around the market price. Before version 4,
 	// a protective stop is checked like any other stop outside trading hours and in a wide market.
 	// From version 5, unknown orders do not hold back a reduce-only order. From version 6, a
-	// protective stop needs no current quote.
+	// protective stop needs no current quote. From version 7, the order size limits do not apply to it.
 	Rules int `json:"rules,omitempty"`
 
 	Order  CaseOrder  `json:"order"`

@@ -296,10 +296,10 @@ func (g *Gate) price(l *leaf, r *rule, in *Intent, now Reading) (market.Price, e
 	if err != nil {
 		return 0, err
 	}
-	if in.Qty > r.maxQty {
+	if in.Qty > r.maxQty && !g.exemptFromSize(l, in) {
 		return 0, Refusal{Code: CodeOrderQty, Scope: l.scope(leafScope), Value: in.Qty.String(), Limit: r.maxQty.String()}
 	}
-	if r.soft && in.Qty > r.softQty && !in.Confirm {
+	if r.soft && in.Qty > r.softQty && !in.Confirm && !g.exemptFromSize(l, in) {
 		return 0, Refusal{Code: CodeSoftQty, Scope: l.scope(leafScope), Value: in.Qty.String(), Limit: r.softQty.String()}
 	}
 	low, top, ok := r.collar(ref)
@@ -337,7 +337,7 @@ func (g *Gate) capacity(v *view, r *rule, p *Permit, in *Intent, mode Mode, at m
 	if err != nil {
 		return Refusal{Code: CodeOverflow, Scope: l.scope(leafScope), Value: in.Qty.String()}
 	}
-	if cost.Cmp(r.maxNotional) > 0 {
+	if cost.Cmp(r.maxNotional) > 0 && !g.exemptFromSize(l, in) {
 		return Refusal{Code: CodeOrderNotional, Scope: l.scope(leafScope), Value: cost.String(), Limit: r.maxNotional.String()}
 	}
 	hash := g.ids.hash(in.ID)

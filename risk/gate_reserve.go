@@ -325,7 +325,7 @@ func (g *Gate) amend(v *view, r *rule, p *Permit, in *Intent, mode Mode, at mark
 	if err != nil {
 		return Refusal{Code: CodeOverflow, Scope: l.scope(leafScope), Value: in.Qty.String()}
 	}
-	if whole.Cmp(r.maxNotional) > 0 {
+	if whole.Cmp(r.maxNotional) > 0 && !g.exemptFromSize(l, in) {
 		return Refusal{Code: CodeOrderNotional, Scope: l.scope(leafScope), Value: whole.String(), Limit: r.maxNotional.String()}
 	}
 	left, after := max(s.leaves, in.Qty-in.Amends.Done), *l.side(in.Side)

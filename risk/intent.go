@@ -59,10 +59,10 @@ type Intent struct {
 	// end. The strategy runtime sets it, and the gate ignores it.
 	Repeat bool
 	// Paced marks an exit that the node times, so that it cannot repeat quickly: a target's
-	// reduction, an exit or protective stop that has waited for the open, or a protective stop of a
-	// late event. Its rejections do not count towards max_repeat_rejects, whose kill switch would
-	// block exits and stops. On a replace, it lets such a stop grow at a venue without replace. The
-	// strategy runtime sets it, and the gate ignores it.
+	// reduction, or an exit that has waited for the open. Its rejections do not count towards
+	// max_repeat_rejects, whose kill switch would block exits and stops. On a protective stop or its
+	// replace, it makes the order manager close the quantity if the market has passed the stop price.
+	// The strategy runtime sets it, and the gate ignores it.
 	Paced bool
 	// Exemption is set on an operator's order that closes a position. It has an effect only on a new
 	// order with ReduceOnly set.

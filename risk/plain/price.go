@@ -35,6 +35,9 @@ func (j *evaluation) needsNoQuote() bool {
 // waitsForOpen reports whether the order is a protective stop outside trading hours.
 func (j *evaluation) waitsForOpen() bool { return j.Quote.Stops && j.is(market.Stop) && j.exits() }
 
+// anySize reports whether the order is a protective stop, which the order size limits do not bind.
+func (j *evaluation) anySize() bool { return j.Rules >= 7 && j.is(market.Stop) && j.exits() }
+
 // exits reports whether the order and the other live orders of its side can only reduce the
 // position. An exit needs no price for other positions and is not bound by the collar window.
 func (j *evaluation) exits() bool {
@@ -83,6 +86,7 @@ func (j *evaluation) reference() number {
 func (j *evaluation) collar() risk.Refusal {
 	size := j.Size
 	switch {
+	case j.anySize():
 	case j.order.Qty > size.MaxQty:
 		return j.in(leafScope, risk.CodeOrderQty)
 	case size.SoftQty != nil && j.order.Qty > *size.SoftQty && !j.order.Confirm:

@@ -41,7 +41,7 @@ func (j *evaluation) size() risk.Refusal {
 	switch {
 	case !cost.fits128():
 		return j.in(leafScope, risk.CodeOverflow)
-	case cost.above(money(j.Size.MaxNotional)):
+	case cost.above(money(j.Size.MaxNotional)) && !j.anySize():
 		return j.in(leafScope, risk.CodeOrderNotional)
 	case j.Seen:
 		return no(risk.CodeDuplicateID)
