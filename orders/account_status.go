@@ -29,6 +29,7 @@ type AccountStatus struct {
 
 	PositionCheck PositionCheck
 	Unprotected   []UnprotectedPosition // sorted by strategy, then instrument
+	PassedStops   []PassedStop          // of the last five minutes; runtime plumbing
 
 	// Unsettled lists the UNKNOWN orders that a cancel has not settled; see Options.NoOrderStatus.
 	Unsettled []market.ClOrdID
@@ -56,7 +57,7 @@ func (m *Manager) Status() AccountStatus {
 	s := AccountStatus{
 		Account: m.deps.Options.Account, Session: m.machine.Session(), ListWhole: m.machine.listWhole, ListShort: m.listShort, Listed: m.listed, Heir: m.machine.takingOver, Unknown: m.machine.Unknown(),
 		Waiting: m.waiting(), Journal: m.deps.Log.State(), Partial: m.partial, At: m.now, Positions: m.machine.Positions(),
-		Differing: m.machine.Differing(), Unprotected: m.stops.unprotected(),
+		Differing: m.machine.Differing(), Unprotected: m.stops.unprotected(), PassedStops: m.stops.passed.recent(m.now.Wall),
 	}
 	m.reconcile.describe(&s)
 	m.settlement.describe(&s)

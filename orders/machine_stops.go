@@ -49,6 +49,10 @@ func (m *Machine) current(s guardedStop) (guardedStop, *order) {
 	if o == nil || o.abandoned() {
 		return s, nil
 	}
+	if s.moves() {
+		s.Qty = max(0, s.Qty-o.cum)
+		return s, o
+	}
 	s.Qty = max(0, o.qty-o.cum) + s.trimmed(o)
 	if o.Type == market.Stop {
 		s.Price, s.StopPrice = o.px, o.stopPrice(false)
@@ -56,7 +60,8 @@ func (m *Machine) current(s guardedStop) (guardedStop, *order) {
 	return s, o
 }
 
-// trimmed returns the quantity that a position mismatch kept out of o, the latest order of the stored s.
+// trimmed returns the quantity that was kept out of o, the latest order of the stored s: by a position
+// mismatch, by an entry that had not filled, or by the size limits of a closing order.
 func (s *guardedStop) trimmed(o *order) market.Qty {
 	if o.qty != o.Qty { // its strategy has chosen another quantity since
 		return 0

@@ -57,7 +57,7 @@ func (m *Manager) tryPlace(v *deferredOrder) {
 	}
 	t := m.timingOf(v)
 	why := m.refusesPlace(&v.Place, &in)
-	if why == "" && !v.restores {
+	if why == "" && (!v.restores || m.stops.isNew(idempotencyKey{in.Strategy, in.Cause})) {
 		why = m.takeover.refusesOrder(&in)
 	}
 	if why == "" {

@@ -38,11 +38,15 @@ func (m *Manager) replace(v ReplaceOrder) {
 			return
 		}
 	}
-	if m.growsStop(&v) {
-		return
+	key := idempotencyKey{v.Strategy, v.Of}
+	if o != nil {
+		key = idempotencyKey{o.Strategy, o.cause}
 	}
 	if o != nil && c.Qty > o.cum {
 		c.Qty = o.cum + m.trimForFees(o.exitKey(), c.Qty-o.cum, o)
+	}
+	if (m.machine.opt.NoReplace || m.stops.isBetweenOrders(key)) && m.moveStop(&v, key, &c) {
+		return
 	}
 	if why := m.refusesReplace(v, o, &c); why != "" {
 		if o == nil {
@@ -70,6 +74,7 @@ func (m *Manager) replace(v ReplaceOrder) {
 	case err == nil:
 		m.crash(CrashChecked)
 		m.appendChange(permit, o, c)
+	case v.closesPassedStop(err) && m.guards() && m.moveStop(&v, key, &c):
 	case lacksShortMark(err) && o.ReduceOnly && m.machine.inBracket(o): // its strategy sends a new order instead
 		m.refuseChange(o, &c, ReasonUnsupported)
 	default:
@@ -77,13 +82,94 @@ func (m *Manager) replace(v ReplaceOrder) {
 	}
 }
 
-// growsStop reports whether v enlarges or moves a guarded stop for an entry that has waited for the
-// open, at a venue without replace. The stop is then cancelled and placed again under its key.
-func (m *Manager) growsStop(v *ReplaceOrder) bool {
-	if v.intent == nil || !v.intent.Paced || !m.machine.opt.NoReplace || v.uncommitted {
+// closesPassedStop reports whether the gate has refused v only because the market has passed its stop
+// price, and the stop's quantity is then to be closed.
+func (v *ReplaceOrder) closesPassedStop(err error) bool {
+	return isStopReached(err) && v.intent != nil && v.intent.Paced
+}
+
+// moveStop carries out or refuses the replace of a protective stop without a replace at the venue;
+// see stops.move. It returns false if key names no such stop.
+func (m *Manager) moveStop(v *ReplaceOrder, key idempotencyKey, c *Change) bool {
+	s, o, ok := m.stops.movable(key)
+	if !ok {
 		return false
 	}
-	return m.stops.grow(idempotencyKey{v.Strategy, v.Of}, v)
+	rest := cmp.Or(c.Qty, s.Qty)
+	if o != nil && c.Qty != 0 {
+		rest -= o.cum
+	}
+	if min(rest, s.Qty) > m.stops.protectable(s.exitKey()) { // it is meant to open a position
+		return false
+	}
+	why := m.refusesMove(v, &s, rest)
+	if why == "" && o != nil && o.leaves() > 0 && !o.closing && !o.uncertain() && !o.abandoned() {
+		why = m.checkMove(v, &s, o, c)
+	}
+	switch {
+	case why == "":
+		m.stops.move(key, c)
+	case o == nil:
+		m.refuseMissing(v, c.ID, why)
+	default:
+		m.refuseChange(o, c, why)
+	}
+	return true
+}
+
+// refusesMove returns why the stop s cannot have the terms of v and the open quantity rest, or "".
+func (m *Manager) refusesMove(v *ReplaceOrder, s *guardedStop, rest market.Qty) Reason {
+	k, stop := s.exitKey(), cmp.Or(v.StopPrice, s.StopPrice)
+	contract, changed := m.deps.exitContract(s.Instrument)
+	switch {
+	case v.Alive != nil && v.Alive() != nil && !m.commits.has(s.Strategy):
+		return ReasonFenced
+	case v.Qty < 0 || v.Price < 0 || v.StopPrice < 0 || v.TTL < 0:
+		return ReasonInvalid
+	case !s.keepsKind(v):
+		return ReasonUnsupported
+	case rest <= 0:
+		return ReasonBelowCum
+	case !m.machine.Accepts():
+		return ReasonSession
+	case m.deps.Log.State() != journal.OK || m.hasBacklog() || v.uncommitted:
+		return ReasonJournal
+	case !m.stops.mayReduce(k.positionKey):
+		return Reason(risk.CodeShut)
+	case m.reconcile.mismatched(s.Instrument):
+		return Reason(risk.CodeBreak)
+	case !changed && contract.Tick > 0 && (stop%contract.Tick != 0 || v.Price%contract.Tick != 0):
+		return Reason(risk.CodeTick)
+	case !changed && m.inLots(s.Instrument, rest) != rest:
+		return Reason(risk.CodeLot)
+	case m.tradableQty(s.Instrument, rest, cmp.Or(v.Price, s.Price, stop)) == 0:
+		return ReasonSmallStop
+	case m.deps.Rules.MaxStopQty != nil && s.Price == 0 && rest > cmp.Or(m.deps.Rules.MaxStopQty(s.Instrument), rest):
+		return ReasonLargeStop
+	}
+	return m.takeover.refusesOrder(new(s.intent(noCause, 0)))
+}
+
+// checkMove returns why the gate would refuse a replace of the open order o with the new prices of its
+// stop s, or "". It reserves nothing.
+func (m *Manager) checkMove(v *ReplaceOrder, s *guardedStop, o *order, c *Change) Reason {
+	if c.Price == 0 && c.StopPrice == 0 {
+		return ""
+	}
+	prices := Change{ID: c.ID, Cause: c.Cause, Price: c.Price, StopPrice: cmp.Or(c.StopPrice, s.StopPrice)}
+	in := m.amendment(*v, o, &prices)
+	in.Price = 0
+	if o.Price != 0 {
+		in.Price = cmp.Or(c.Price, s.Price)
+	}
+	switch _, err := m.deps.Gate.Check(in, m.now); {
+	case err == nil:
+		m.deps.Gate.Veto(c.ID)
+		m.deps.Gate.Hold(o.heldNow())
+	case !v.closesPassedStop(err):
+		return refusalOf(err)
+	}
+	return ""
 }
 
 // lacksShortMark reports whether the gate refused a replace only because the order is marked as a long
@@ -137,7 +223,7 @@ func (m *Manager) refusesReplace(v ReplaceOrder, o *order, c *Change) Reason {
 }
 
 // keepsKind reports whether a replace changes nothing but the order's quantity and existing prices.
-func (o *order) keepsKind(v *ReplaceOrder) bool {
+func (o *New) keepsKind(v *ReplaceOrder) bool {
 	if o.Type == market.Market || v.StopPrice != 0 && o.Type != market.Stop || v.Price != 0 && o.Price == 0 && o.Type == market.Stop {
 		return false
 	}

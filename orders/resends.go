@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/failshut/failshut/internal/util/reasons"
 	"github.com/failshut/failshut/internal/util/stoprule"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/resilience"
@@ -223,13 +224,19 @@ func (r *resends) permit(o *order, a *resendAttempts) (_ risk.Permit, ok bool) {
 	if err != nil {
 		why := refusalOf(err)
 		a.outcome = string(why)
-		if !slices.Contains(temporaryRefusals, why) && why != ReasonPermit && why != ReasonJournal {
+		if blocksResend(why) {
 			a.result = resendBlocked
 		} else if a.result == resendUnanswered {
 			a.result = resendPending
 		}
 	}
 	return p, err == nil
+}
+
+// blocksResend reports whether a refused resend should give way to a stop. Its cause must last, or be
+// one that does not hold back a stop, such as a closed market.
+func blocksResend(why Reason) bool {
+	return reasons.OfExit(string(why)) != reasons.Waits || why == Reason(risk.CodePhase) || why == Reason(risk.CodeSelfTrade)
 }
 
 func isStopReached(err error) bool {

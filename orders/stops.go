@@ -20,6 +20,7 @@ type stops struct {
 	attempts   map[idempotencyKey]*stopAttempts
 	discovered map[*order]market.Price // see noteDiscoveredStop
 	lost       []UnprotectedPosition
+	passed     passedStops
 	due        bool // a stop has just ended
 
 	held          []heldRequest // oldest first

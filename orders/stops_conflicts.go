@@ -24,10 +24,16 @@ func (st *stops) displacesInherited(in *risk.Intent) bool {
 	k := exitKeyOf(in)
 	for key, s := range st.machine.stops {
 		if st.isInherited(key) && s.exitKey() == k {
-			return st.mayReduce(k.positionKey) && (st.deps.Tradable == nil || st.deps.Tradable(in.Strategy, in.Instrument, st.now))
+			return st.mayLift(k.positionKey)
 		}
 	}
 	return false
+}
+
+// mayLift reports whether a stop of the position k may be cancelled now, because the gate and the venue
+// session would let another order follow it.
+func (st *stops) mayLift(k positionKey) bool {
+	return st.mayReduce(k) && (st.deps.Tradable == nil || st.deps.Tradable(k.strategy, k.instrument, st.now))
 }
 
 // mayReduce reports whether the trading mode allows an order that reduces a position.
@@ -36,15 +42,19 @@ func (st *stops) mayReduce(k positionKey) bool {
 	return mode == risk.Open || mode == risk.ReduceOnly
 }
 
-// reversalRefusals are those of an order that could reverse a position together with other orders.
-var reversalRefusals = []risk.Code{risk.CodeNoLocate, risk.CodeReduceOnly, risk.CodeShortLimit, risk.CodeLongLimit}
+// reversalRefusals are those of a stop that could reverse a position together with other orders. The
+// size limits apply to no other stop.
+var reversalRefusals = []risk.Code{
+	risk.CodeNoLocate, risk.CodeReduceOnly, risk.CodeShortLimit, risk.CodeLongLimit,
+	risk.CodeOrderQty, risk.CodeSoftQty, risk.CodeOrderNotional,
+}
 
 // stopRefusal returns why, or ReasonClosing if in is a protective stop that was refused only because
 // of orders that are being cancelled or are inherited. It cancels the latter, and in then waits as a
 // guarded stop.
 func (st *stops) stopRefusal(in *risk.Intent, why Reason) Reason {
 	n := newOf(in)
-	if !slices.Contains(reversalRefusals, risk.Code(why)) || !st.guards() || !guardable(&n, in.Cause) {
+	if !slices.Contains(reversalRefusals, risk.Code(why)) || !st.restoresStops() || !guardable(&n, in.Cause) {
 		return why
 	}
 	k, displaces := n.exitKey(), !st.isInherited(idempotencyKey{in.Strategy, in.Cause})

@@ -1,9 +1,7 @@
 package orders
 
 import (
-	"cmp"
-	"slices"
-
+	"github.com/failshut/failshut/internal/util/reasons"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
 )
@@ -38,8 +36,9 @@ func (st *stops) guard(in *risk.Intent) {
 	if s, ok := st.machine.stops[key]; ok {
 		s, last := st.machine.current(s)
 		s.again, s.ID, s.confirm = s.again || last != nil && last.w != wRejected, in.ID, true
+		s.setMoves(false)
 		if !st.reconcile.mismatched(in.Instrument) { // otherwise the rest is placed when the mismatch ends
-			s.Qty = in.Qty
+			s.Qty = max(in.Qty, st.attemptsOf(key).wanted)
 		}
 		_ = st.setStop(key, s) // the order's own record fails too
 	} else if k := n.exitKey(); st.guards() && guardable(&n, in.Cause) && (st.reducible(k) > 0 || st.liveOrders().entries[k] > 0) {
@@ -57,59 +56,60 @@ func (st *stops) addStop(key idempotencyKey, n New, confirm bool) error {
 	return st.setStop(key, guardedStop{New: n, day: st.machine.day, confirm: confirm})
 }
 
-// grow raises the quantity of a guarded stop or sets its prices, and reports whether there is one.
-// Its order follows as far as the position allows; see mayGrow.
-func (st *stops) grow(key idempotencyKey, to *ReplaceOrder) bool {
-	s, ok := st.machine.stops[key]
-	if !ok || s.cancelled || !st.guards() {
-		return false
-	}
-	if to.StopPrice != 0 {
-		s, _ = st.machine.current(s)
-		s.StopPrice = to.StopPrice
-		s.Price = cmp.Or(to.Price, s.Price)
-		s.ID = "" // cancelRevivedStops cancels the order, which is no longer the stop's
-		s.again = true
-	}
-	s.Qty = max(s.Qty, to.Qty)
-	_ = st.setStop(key, s) // a failed journal refuses the next order
-	s, _ = st.machine.current(s)
-	st.host.emitUnrecorded(eventOf(EventReplaced, waitingState(key, s)))
-	st.due = true
-	return true
-}
-
-// temporaryRefusals are those that end with the failure, or the other order, that causes them. The
-// strategy runtime has its own list for a bracket's exits, which includes refusals that never reach
-// the Manager, such as a full mailbox.
-var temporaryRefusals = []Reason{
-	ReasonSession, ReasonUnknown, Reason(risk.CodeShut), Reason(risk.CodeNoPermission), Reason(risk.CodeStalePrice),
-	Reason(risk.CodeUnknownOrders), Reason(risk.CodeNoCapacity), Reason(risk.CodeRate), ReasonClosing, Reason(risk.CodeBreak),
-}
-
-// handledRefusals are those that restoreStop responds to with another order or a cancel.
-var handledRefusals = []Reason{Reason(risk.CodeStopReached), Reason(risk.CodeReduceOnly), ReasonReversal}
-
-// guardRefused keeps a protective stop that was refused for a temporary reason, to place it later.
-// Otherwise a fill during an election, or a stop that is moved during one, would leave the position
-// without a stop. A stop that has waited for the open, or whose event is late, is also kept if the market
-// has passed it meanwhile, and then closes its position.
+// guardRefused keeps a new protective stop that was refused, to place it later. Otherwise a fill during
+// an election, or a stop that is moved during one, would leave the position without a stop.
 func (st *stops) guardRefused(in *risk.Intent, why Reason) {
-	keeps := slices.Contains(temporaryRefusals, why) || in.Paced && why == Reason(risk.CodeStopReached)
-	if in.Type != market.Stop || in.Amends != (risk.Amends{}) || !st.guards() || !keeps {
+	if in.Type != market.Stop || in.Qty <= 0 || in.Amends != (risk.Amends{}) || !st.keepsRefused(in, why) {
 		return
 	}
 	key, n := idempotencyKey{in.Strategy, in.Cause}, newOf(in)
-	if _, known := st.machine.stops[key]; known || !guardable(&n, in.Cause) || in.Qty > st.uncovered(n.exitKey()) {
+	if _, known := st.machine.stops[key]; known || !guardable(&n, in.Cause) {
 		return
 	}
 	if within(&n, st.deps.Options.Account, st.closedNow()) { // it would be cancelled at once
 		return
 	}
+	if !st.claim(n.exitKey(), in.Qty) {
+		return
+	}
 	n.ID = ""
+	n.PostOnly = false
 	if st.addStop(key, n, in.Confirm) != nil {
 		st.machine.setStop(stopSet{key: key})
 	}
+}
+
+// keepsRefused reports whether the protective stop in outlasts a refusal.
+func (st *stops) keepsRefused(in *risk.Intent, why Reason) bool {
+	switch {
+	case !st.guards(): // a backtest has no failures, but a stop can follow a cancel
+		return st.restoresStops() && why == ReasonClosing
+	case why == ReasonFenced: // the next run may have decided otherwise
+		return false
+	case why == Reason(risk.CodeStopReached): // it would close the position
+		return in.Paced
+	}
+	return reasons.OfExit(string(why)) != reasons.Ends
+}
+
+// claim reports whether the position of k has qty without a stop. It ends as many of the waiting stops
+// that their strategy saw fail as that takes.
+func (st *stops) claim(k exitKey, qty market.Qty) bool {
+	room := st.uncovered(k)
+	var superseded []idempotencyKey
+	for _, key := range st.stopKeys() {
+		if s, waits := st.awaitsOrder(key); room < qty && waits && s.exitKey() == k && st.attemptsOf(key).reported != "" {
+			room += s.Qty
+			superseded = append(superseded, key)
+		}
+	}
+	if room < qty {
+		return false
+	}
+	for _, key := range superseded {
+		st.endStop(key, false)
+	}
+	return true
 }
 
 // uncovered returns how much of a position has neither an open nor a waiting stop.
@@ -133,8 +133,15 @@ func (st *stops) awaitsOrder(key idempotencyKey) (guardedStop, bool) {
 	return s, o == nil || o.closed() && s.Qty > 0
 }
 
+// isNew reports whether key names a guarded stop that has never passed the gate.
+func (st *stops) isNew(key idempotencyKey) bool {
+	s, guarded := st.machine.stops[key]
+	return guarded && s.ID == ""
+}
+
 // waitingState describes a guarded stop that is to be placed as an open order.
 func waitingState(key idempotencyKey, s guardedStop) OrderState {
+	s.setMoves(false)
 	return OrderState{New: s.New, Cause: key.cause, Status: StatusCreated, Total: s.Qty, Leaves: s.Qty, Limit: s.Price, Trigger: s.StopPrice}
 }
 
@@ -177,12 +184,7 @@ func (st *stops) retain(e *Event) {
 		return
 	}
 	if e.Kind == EventRefused && e.Order == "" {
-		st.attemptsOf(key).refused, st.due = e.Reason, st.attemptsOf(key).refusals.tries == 0
-		e.Retained = s.ID != "" || slices.Contains(temporaryRefusals, e.Reason) || slices.Contains(handledRefusals, e.Reason)
-		if !e.Retained {
-			s.cancelled = true
-			_ = st.setStop(key, s)
-		}
+		st.retainRefusal(key, s, e)
 		return
 	}
 	st.reopenReported(key, e)
@@ -193,7 +195,7 @@ func (st *stops) retain(e *Event) {
 		if !e.Retained {
 			st.attemptsOf(key).inherited = true // the latest order may now be too large
 		}
-	case o == nil || !o.idle() && s.Qty > 0:
+	case o == nil || !o.idle() && !o.closed() && s.Qty > 0:
 	case st.endsGuard(key, s, o), st.reportsRejection(key, &s, o, e):
 	default:
 		e.Leaves, st.due = s.Qty, true
@@ -207,6 +209,29 @@ func (st *stops) retain(e *Event) {
 			e.Retained = e.Request == "" || e.Request == e.Order
 		default:
 		}
+	}
+}
+
+// retainRefusal takes the refusal e of an order for the guarded stop s. If the stop has never been
+// placed, the first lasting refusal reaches its strategy, like the rejection in reportsRejection.
+func (st *stops) retainRefusal(key idempotencyKey, s guardedStop, e *Event) {
+	a, outcome := st.attemptsOf(key), reasons.OfExit(string(e.Reason))
+	a.refused = e.Reason
+	st.due = st.due || a.refusals.tries == 0
+	switch {
+	case outcome == reasons.Ends:
+		e.Retained = a.reported != ""
+		_ = st.setStop(key, guardedStop{})
+	case outcome == reasons.Waits, e.Reason == Reason(risk.CodeStopReached), s.ID != "", a.reported != "":
+		e.Retained = true
+	case !st.guards(): // in a backtest, the next order would fare no better
+		s.cancelled = true
+		_ = st.setStop(key, s)
+	default:
+		a.reported = e.Request
+		a.inherited = true
+		e.Status = StatusRejected // by these two, the strategy runtime knows that a cancel can still end it
+		e.StopPrice = s.StopPrice
 	}
 }
 

@@ -52,7 +52,7 @@ func (st *stops) saveLevels(urgent bool) {
 	}
 	for _, key := range st.stopKeys() {
 		s, o := st.machine.current(st.machine.stops[key])
-		if o != nil && o.Type == market.Stop {
+		if o != nil && o.Type == market.Stop && !s.moves() {
 			_, s.Price = o.terms()
 			s.StopPrice = o.stopPrice(true)
 		}

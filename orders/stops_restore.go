@@ -24,7 +24,8 @@ type stopAttempts struct {
 	orders    int   // in quick succession
 	notBefore int64 // monotonic
 	turn      stopTurn
-	reported  market.ClOrdID // the order whose rejection ended the stop for its strategy, until one is accepted
+	reported  market.ClOrdID // the order whose rejection or refusal ended the stop for its strategy, until one is accepted
+	wanted    market.Qty     // what the stop keeps if its next order is smaller; may be 0
 	last      *order         // the latest order, if the stop is a bracket's
 	lifted    bool           // a flatten is closing its position
 
@@ -117,7 +118,7 @@ func (st *stops) reviewStops(first market.Instrument) {
 			if st.mayRestore(key, &s, a, k.instrument == first) {
 				st.restoreStop(s.intent(key.cause, 0), a, o, withEntries)
 			}
-			if !st.machine.stops[key].cancelled {
+			if after, guarded := st.machine.stops[key]; guarded && !after.cancelled {
 				live.covered[k] += s.Qty
 			}
 		case live.entries[k] == 0 && st.machine.listWhole:
@@ -159,6 +160,9 @@ func (st *stops) reviewOpenStop(key idempotencyKey, o *order, live *liveOrders, 
 		room = sumQty(room, live.entries[k])
 	}
 	switch qty, _ := o.held(); {
+	case st.mayMove(key, o, live):
+		st.onDisplaced(o)
+		st.host.retryCancel(o)
 	case st.mayGrow(key, o, live):
 		st.host.retryCancel(o)
 	case !st.attemptsOf(key).inherited:
@@ -173,15 +177,14 @@ func (st *stops) reviewOpenStop(key idempotencyKey, o *order, live *liveOrders, 
 	return 0
 }
 
-// mayGrow reports whether the order o of a guarded stop was trimmed for a mismatch that has ended, and
+// mayGrow reports whether the order o of a guarded stop was trimmed for a cause that has ended, and
 // a larger one could follow it now.
 func (st *stops) mayGrow(key idempotencyKey, o *order, live *liveOrders) bool {
 	s, k := st.machine.stops[key], o.exitKey()
 	if s.trimmed(o) == 0 || st.reconcile.mismatched(k.instrument) || st.inLots(k.instrument, st.reducible(k)-live.covered[k]) == 0 {
 		return false
 	}
-	return st.host.cancelDue(o) && st.mayReduce(k.positionKey) &&
-		(st.deps.Tradable == nil || st.deps.Tradable(k.strategy, k.instrument, st.now))
+	return st.host.cancelDue(o) && st.mayLift(k.positionKey)
 }
 
 // mayRenew reports whether the stop o may be cancelled now, because another order could follow it.
@@ -208,6 +211,7 @@ func (st *stops) mayRestore(key idempotencyKey, s *guardedStop, a *stopAttempts,
 	case !st.passesGate(key, s, a):
 		a.refused = Reason(risk.CodeShut)
 	case st.awaitsCancel(s.exitKey(), a):
+		st.due = true // a backtest has no ticks between its prices
 	default:
 		return !st.delaysStop(s, a) && st.now.Mono >= a.notBefore && (urgent || st.now.Mono >= a.refusals.due)
 	}
@@ -224,8 +228,8 @@ func (s *guardedStop) intent(cause risk.Cause, whole market.Qty) risk.Intent {
 }
 
 // restoreStop places the stop in, if possible for the quantity withEntries, which includes what open
-// entry orders may add. If the market has passed its price meanwhile, it closes in.Qty at the market,
-// as the stop would have. last is the stop's previous order, or nil.
+// entry orders may add. If the market has passed its price meanwhile, it begins to close in.Qty at the
+// market, as the stop would have. last is the stop's previous order, or nil.
 func (st *stops) restoreStop(in risk.Intent, a *stopAttempts, last *order, withEntries market.Qty) {
 	try := func(in risk.Intent) {
 		a.refused = ""
@@ -234,6 +238,10 @@ func (st *stops) restoreStop(in risk.Intent, a *stopAttempts, last *order, withE
 	k := exitKeyOf(&in)
 	if a.exemption != nil {
 		in.Exemption, in.ReduceOnly = a.exemption, true
+	}
+	a.wanted = 0
+	if withEntries > in.Qty { // a smaller order grows as the entries fill
+		a.wanted = withEntries
 	}
 	larger := withEntries > in.Qty && !in.ReduceOnly
 	if whole := in; larger {
@@ -250,8 +258,12 @@ func (st *stops) restoreStop(in risk.Intent, a *stopAttempts, last *order, withE
 		}
 	}
 	if a.refused == Reason(risk.CodeStopReached) {
-		in.Type, in.TIF, in.StopPrice, in.ReduceOnly = market.Market, market.IOC, 0, true
-		try(in)
+		passed := PassedStop{in.Strategy, in.Instrument, in.StopPrice, st.now.Wall}
+		a.wanted = withEntries
+		in = st.closingOrder(in)
+		if try(in); a.refused == "" {
+			st.passed.add(passed)
+		}
 	}
 	if a.refused == Reason(risk.CodeReduceOnly) || a.refused == ReasonReversal {
 		st.makeRoom(k)
