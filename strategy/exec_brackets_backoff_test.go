@@ -11,7 +11,9 @@ import (
 func TestStopWithExpiredPermitIsRetriedAtOnce(t *testing.T) {
 	const now = int64(time.Hour)
 	end := func(reason orders.Reason) func(*exitGoal) {
-		return func(g *exitGoal) { g.ended(endOf(&orders.Event{Kind: orders.EventUnsent, Reason: reason}), now, false) }
+		return func(g *exitGoal) {
+			g.ended(endOf(&orders.Event{Kind: orders.EventUnsent, Reason: reason}, refusalEnd), now, false)
+		}
 	}
 	replace := func(outcome orders.EventKind) func(*exitGoal) {
 		return func(g *exitGoal) { g.replaceEnded(outcome, now, false) }

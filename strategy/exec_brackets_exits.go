@@ -73,6 +73,7 @@ type exitView struct {
 	now        int64
 	exitAfter  int64        // see setbacks; it does not delay an exit at the stop-loss
 	want       market.Qty   // quantity to protect, as far as a new order can
+	slack      market.Qty   // how much smaller than want an order may stay
 	most       market.Qty   // largest quantity of an order that may stay
 	last       market.Price // of the last trade
 	terms      ExitTerms
@@ -182,7 +183,7 @@ func (g *exitGoal) review(v *exitView, atStop, atProfit bool) exitStep {
 		return exitWait
 	case atProfit && stop != 0 && v.now >= max(g.closing.Until, v.exitAfter), atStop && moved:
 		return exitCancel
-	case g.stopped || (!moved || v.mayLag) && !v.staleLevel && o.Leaves >= v.want || v.now < g.resting.Until:
+	case g.stopped || (!moved || v.mayLag) && !v.staleLevel && o.Leaves >= v.want-v.slack || v.now < g.resting.Until:
 		return exitWait
 	case g.resend || !v.canReplace || (stop == 0) != (o.StopPrice == 0):
 		return exitCancel

@@ -7,6 +7,7 @@ import (
 
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/internal/util/mark"
+	"github.com/failshut/failshut/internal/util/reasons"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
@@ -74,7 +75,7 @@ func (bs *brackets) track(e *orders.Event, ended bool) {
 		b.stopped = b.stopped || e.Kind == orders.EventFill && e.StopPrice != 0
 		switch {
 		case b.order == d && (ended || bs.losesStop(b, e)):
-			bs.exitEnded(b, endOf(e))
+			bs.exitEnded(b, endOf(e, bs.classifyRefusal))
 			if e.Status == orders.StatusRejected && bs.retriesRejections() {
 				bs.exitRejected(b, e)
 			}
@@ -114,7 +115,7 @@ func (bs *brackets) followExit(k setbackKey) {
 // refused takes the local refusal of the request d, which may be an exit order.
 func (bs *brackets) refused(i market.Instrument, d Decision, reason string) {
 	if b := bs.withExit(i, d); b != nil {
-		bs.exitEnded(b, refusalEnd(reason))
+		bs.exitEnded(b, bs.classifyRefusal(reason))
 		bs.review(i)
 	}
 }
@@ -134,7 +135,7 @@ func (b *bracket) noteFailedCancel(e *orders.Event, now int64) {
 }
 
 // endOf classifies the event that ended an exit order.
-func endOf(e *orders.Event) exitEnd {
+func endOf(e *orders.Event, classifyRefusal func(reason string) exitEnd) exitEnd {
 	switch {
 	case e.Cum > 0:
 		return endFilled
@@ -143,18 +144,26 @@ func endOf(e *orders.Event) exitEnd {
 	case e.Kind == orders.EventUnsent:
 		return endDelayed
 	case e.Kind == orders.EventRefused:
-		return refusalEnd(string(e.Reason))
+		return classifyRefusal(string(e.Reason))
 	case e.Status == orders.StatusRejected:
 		return endRefused
 	}
 	return endLost
 }
 
-// refusalEnd classifies the reason why an exit order was refused before it reached the venue.
-//
-// A bracket retries after every refusal, so this list only selects the short backoff. The order
-// manager's temporaryRefusals decides whether a refused stop is kept at all. That list therefore
-// includes lasting causes such as BREAK, but none that arise before its mailbox, such as FULL.
+// classifyRefusal classifies the reason why an exit order was refused before it reached the venue. A
+// bracket retries after every refusal, so this only selects the backoff.
+func (bs *brackets) classifyRefusal(reason string) exitEnd {
+	switch {
+	case !bs.keepsExits():
+		return refusalEnd(reason)
+	case reasons.OfExit(reason) == reasons.Waits:
+		return endDelayed
+	}
+	return endRefused
+}
+
+// refusalEnd is classifyRefusal for recordings before version 4. Its list must not change.
 func refusalEnd(reason string) exitEnd {
 	switch reason {
 	case string(risk.CodeRate), string(risk.CodeDuplicateOrder), string(risk.CodeShut), string(risk.CodeNoPermission),
@@ -290,6 +299,9 @@ func (bs *brackets) exitView(b *bracket, held, claimed market.Qty, terms ExitTer
 		v.want = max(0, min(v.want, terms.Closable-target-others-claimed))
 	}
 	v.want = bs.tradableExit(b, &v, size)
+	if part := bs.restingQty(b, v.want); part < v.want { // the limit changes with the price, which must not move the order
+		v.slack = v.want - part/2
+	}
 	if v.order == nil {
 		crowded := v.most == 0 && others > 0 && min(b.open(), room) > 0
 		if crowded && !b.crowded {
@@ -347,6 +359,7 @@ func (bs *brackets) executeExit(b *bracket, step exitStep, v *exitView) {
 	case exitRest, exitAmend:
 		in.Type, in.TIF, in.Confirm = market.Limit, bs.restingTIF(b.instrument, market.GTC), true // the entry has passed the soft size limit
 		in.StopPrice, in.Price = b.restingPrices()
+		in.Qty = bs.restingQty(b, v.want)
 		if in.StopPrice != 0 {
 			in.Type = market.Stop
 			if v.onBars {
@@ -360,13 +373,22 @@ func (bs *brackets) executeExit(b *bracket, step exitStep, v *exitView) {
 	bs.sent++
 	d := once(fmt.Sprint("exit ", bs.cfg.Incarnation, bs.self.Epoch(), bs.sent, b.entry))
 	if step == exitAmend {
-		in.Amends.Of, in.Qty = b.order.cause, v.order.Qty-v.order.Leaves+v.want
+		in.Amends.Of, in.Qty = b.order.cause, v.order.Qty-v.order.Leaves+in.Qty
 	} else {
 		b.order, b.immediate = d, in.TIF == market.IOC
 		b.sentAt = bs.instant
 		b.children = append(b.children, orders.Child{Cause: d.cause})
 	}
 	bs.exec.requestExit(in, d)
+}
+
+// restingQty returns how much of want the resting order of b may have. A stop is exempt from the size
+// limits, but a take-profit is not.
+func (bs *brackets) restingQty(b *bracket, want market.Qty) market.Qty {
+	if b.levels.StopLoss != 0 || want == 0 || !bs.keepsExits() {
+		return want
+	}
+	return bs.sizingOf(b.instrument, want).first(want)
 }
 
 // priceExit makes in an immediate order like those of Target, within the size limit.

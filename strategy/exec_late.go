@@ -187,9 +187,22 @@ func (x *exec) noteAdmitted(e *effect, at int64) {
 	}
 }
 
-// isLateStop reports whether e is a new protective stop that would have been at the venue by now, if its
-// event had been handled in time. If the market has passed it, the order manager closes its position.
+// closesIfPassed reports whether e places or moves a plain stop whose quantity the order manager is to
+// close if the market has passed it. The order manager decides whether the stop is protective. A stop from
+// a stale event or from lost state could close a newer position.
+func (x *exec) closesIfPassed(e *effect) bool {
+	if !e.isPlainStop() || e.intent.StopPrice == 0 || !x.boundsLateEntries() {
+		return false
+	}
+	return !x.shields(x.instrumentFor(e)) && !x.stateLost()
+}
+
+// isLateStop is closesIfPassed for any recording. Before version 4, that held only for a new stop which
+// would have been at the venue by now, if its event had been handled in time.
 func (x *exec) isLateStop(e *effect) bool {
+	if x.keepsExits() {
+		return x.closesIfPassed(e)
+	}
 	in := &e.intent
 	if in.Type != market.Stop || !e.isPlainStop() || e.amends() || !x.boundsLateEntries() {
 		return false

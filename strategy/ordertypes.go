@@ -96,6 +96,10 @@ type Terms struct {
 // The venue's answer is an OrderEvent for d of kind "replaced" or "replace_rejected". A refusal
 // carries the Decision that Replace returns, and leaves the order as it was. The reason is NOT_MINE
 // if the order has ended, and MIXED if Target, Rest or a bracket manages the order.
+//
+// Replace moves a protective stop at every venue. If the venue has no such request, "replaced" means
+// that the node has stored the terms. It cancels the order as soon as another can follow, and then places
+// one for no more than the position. If the market has passed the new price, it closes that quantity.
 func (c *Context) Replace(d Decision, to Terms) Decision {
 	if !c.valid() {
 		return Decision{}
