@@ -396,7 +396,7 @@ func TestMissedOpenFiresLateAndTrades(t *testing.T) {
 	same(t, r.log.calls, []string{"buy 1 ACME at 0"})
 }
 
-func TestLostExitOfAtCloseBecomesTarget(t *testing.T) {
+func TestLostExitsOfAtCloseAreSent(t *testing.T) {
 	r := newCommitted(t, timed(func(c *strategy.Context) { c.AtClose("t", -9*time.Minute) }, func(c *strategy.Context) {
 		c.Sell(acme, market.Unit)
 		c.Sell(acme, 2*market.Unit)
@@ -408,7 +408,7 @@ func TestLostExitOfAtCloseBecomesTarget(t *testing.T) {
 	r.resume(6, r.fill(0, market.Unit, market.Unit), r.closed(0, market.Unit))
 	r.pass(time.Minute)
 	r.wantHeard("fired")
-	same(t, r.log.calls[4:], []string{"sell 5 ACME at 0"})
+	same(t, r.log.calls[4:], []string{"sell 2 ACME at 0", "sell 3 ACME at 0"})
 }
 
 func TestOnStartDoesNotRepeatRestoredTimers(t *testing.T) {

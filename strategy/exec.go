@@ -32,6 +32,8 @@ type exec struct {
 
 	late          lateness
 	opening       opening
+	exits         sentExits
+	missed        missedExits
 	rejectedStops rejectedStops
 	stopMoves     stopMoves
 	brackets      brackets
@@ -62,6 +64,7 @@ func newExec(run *runState, shell execHost, equity *equity) *exec {
 	x.queue = newTargetQueue(run, x, &x.budget)
 	x.downtime = newDowntime(run, x)
 	x.opening = newOpening(run, x, &x.events)
+	x.missed = missedExits{runState: run, underWay: x.exitsUnderWay}
 	return x
 }
 
@@ -99,6 +102,7 @@ func (x *exec) onAction(a market.CorporateAction, held orders.Entitlement) {
 	x.restateGoals(a, held)
 	x.brackets.restate(a)
 	x.opening.restate(a)
+	x.missed.restate(a)
 	x.stopMoves.restate(x.runState, a)
 }
 
@@ -112,14 +116,22 @@ func (x *exec) noteBar(b *feeds.Bar) {
 	}
 }
 
-// loadWaited reads the stored orders that wait for the open.
-func (x *exec) loadWaited() { x.opening.load() }
+// loadWaited reads the stored orders that wait, and the missed exits.
+func (x *exec) loadWaited() {
+	x.opening.load()
+	x.missed.load()
+}
 
 // loadExitKeys reads the stored keys of Once.
 func (x *exec) loadExitKeys(untold []Untold) { x.exitKeys.load(x.runState, untold) }
 
 // reviewWaited advances those orders. TimersDue is true if a session timer has yet to run.
-func (x *exec) reviewWaited(timersDue bool) error { return x.opening.review(timersDue) }
+func (x *exec) reviewWaited(timersDue bool) error {
+	if !x.startup.beforeCatchUp() || x.startup.runsWithoutBars() {
+		x.missed.review()
+	}
+	return x.opening.review(timersDue)
+}
 
 // onRefusal takes a refusal by the order manager, which is throttled like a local one.
 func (x *exec) onRefusal(e OrderEvent) {
@@ -145,14 +157,23 @@ func (x *exec) onOrder(e *orders.Event, n uint64) error {
 	return err
 }
 
-// trackWaited passes an event that the blotter includes to the orders that wait for the open, and reports
-// whether to hide it from the handlers. While past bars load, that happens with the missed events.
+// trackWaited passes an event that the blotter includes to the plain exits and the waiting orders, and
+// reports whether to hide it from the handlers. While past bars load, that happens with the missed events.
 func (x *exec) trackWaited(e *orders.Event) (hidden bool) {
-	if !x.opening.active() || x.startup.holdsHandlers() {
+	if x.startup.holdsHandlers() {
+		return false
+	}
+	if x.trackExit(e) {
+		return true
+	}
+	if x.missed.any() {
+		x.missed.settle(e.Instrument)
+	}
+	if !x.opening.active() {
 		return false
 	}
 	if e.Kind == orders.EventFill {
-		x.opening.onFill(e, x.isExit(e), x.isAdjustment(e))
+		x.opening.onFill(e, x.downtime.held(e.Instrument), x.isExit(e), x.isAdjustment(e))
 	}
 	return x.opening.track(e)
 }

@@ -129,6 +129,7 @@ func (x *exec) cancel(d Decision) {
 // markClosing records that the strategy is cancelling w. A Target does not repeat such an order.
 func (x *exec) markClosing(w *Working) {
 	w.Closing = true
+	x.exits.take(w.Decision)
 	if a := x.goalOf(w.Instrument, w.Decision); a != nil {
 		a.lifts = false
 	}

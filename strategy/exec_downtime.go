@@ -140,6 +140,9 @@ func (d *downtime) merge(e *effect, at market.Timestamp) {
 	}
 }
 
+// addExit is merge for an exit that has waited since before the current event.
+func (d *downtime) addExit(e *effect) { d.merge(e, d.at) }
+
 // held returns the position in i at the point that the catch-up has reached.
 func (d *downtime) held(i market.Instrument) market.Qty {
 	if p := d.past[i]; p != nil {

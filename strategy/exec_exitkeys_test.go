@@ -112,6 +112,7 @@ func TestRefusedSaleOfTheCatchUpFreesItsKey(t *testing.T) {
 	r.until(247)
 	refusal := r.lastOrderEvent(orders.EventRefused)
 	refusal.Order = ""
+	refusal.Reason = orders.ReasonUnsupported // it does not wait
 	r.event(refusal)
 	r.printBars(4, 5)
 	r.wantOrders("sell 30", "sell 30")

@@ -10,15 +10,17 @@ import (
 	"github.com/failshut/failshut/risk"
 )
 
-// opening owns the plain orders and brackets that wait for the open.
+// opening owns the plain orders and brackets that wait until they can be sent, usually for the open.
 //
-// An order joins it if it comes from a session's last bar, or takes the place of one that did. Reviews
-// send it when its market trades, under the Decision that the strategy was given, so the order manager
-// places it at most once. It stays here until it has ended: a refusal that may pass puts it back to
-// waiting, and the handlers see only that it is held.
+// An order joins it if it comes from a session's last bar, if it is an exit that met a refusal that may
+// pass, or if it follows such an order on the same side. Reviews send it when its market trades, under
+// the Decision that the strategy was given, so the order manager places it at most once. It stays here
+// until it has ended: a refusal that may pass puts it back to waiting, and the handlers see only that
+// it is held.
 //
-// This file takes the strategy's requests and the order events. exec_opening_review.go sends the
-// orders, and exec_opening_stops.go and exec_opening_cancels.go protect the position meanwhile.
+// This file takes the strategy's requests and the order events, and exec_opening_exits.go has the rules
+// for exits. exec_opening_review.go sends the orders, and exec_opening_stops.go and
+// exec_opening_cancels.go protect the position meanwhile.
 type opening struct {
 	*runState
 	exec   openingHost
@@ -129,6 +131,9 @@ func (op *opening) ofLastBar() bool { return op.lastBarEnd != 0 && op.lastBar ==
 
 // takes reports whether the request e has to wait.
 func (op *opening) takes(e *effect) bool {
+	if e.exit > 0 && op.exitAwaitsOpen(e) {
+		return true
+	}
 	ofLastBar := op.ofLastBar()
 	if len(op.of) == 0 && !ofLastBar || e.goal != nil || e.waited || !op.trading() {
 		return false
@@ -150,9 +155,8 @@ func (op *opening) takes(e *effect) bool {
 	if in.Type == market.Stop && op.closingPart(e) == in.Qty { // it waits for the entry that it protects
 		return op.entering(in) > 0 && in.Qty > op.uncovered(in)
 	}
-	return ofLastBar && op.closedAt(in.Instrument, op.lastBarEnd) || slices.ContainsFunc(op.in(in.Instrument), func(o *openingOrder) bool {
-		return o.state == orderWaits && o.intent.Side == in.Side && !o.guards()
-	})
+	return ofLastBar && op.closedAt(in.Instrument, op.lastBarEnd) ||
+		slices.ContainsFunc(op.in(in.Instrument), func(o *openingOrder) bool { return op.queuesBehind(e, o) })
 }
 
 // reducible returns the position that an order like in reduces. It is negative if in adds to it.
@@ -229,16 +233,20 @@ func (op *opening) add(e *effect) {
 	}
 	i := e.intent.Instrument
 	o := &openingOrder{effect: *e, closes: op.closingPart(e), since: market.StampOf(op.now), requested: op.instant, call: op.calls}
-	if op.find(e.decision) != nil { // by its key of Once
+	if op.find(e.decision) != nil || op.repeatsAttempt(e) { // the former by its key of Once
 		op.notify(o, KindRepeated, "")
 		return
 	}
-	if !o.guards() || !op.fitsBesideWaiting(&e.intent) {
-		op.replace(i, e.intent.Side, o.guards())
+	if o.guards() {
+		if !op.fitsBesideWaiting(&e.intent) {
+			op.replace(i, e.intent.Side, true)
+		}
+		op.insert(o)
+	} else {
+		op.succeed(o)
 	}
 	op.added = op.addedNow() + 1
 	op.call = op.calls
-	op.insert(o)
 	if op.closedAt(i, o.since) {
 		op.hold(o, heldClosed)
 	}
@@ -304,7 +312,7 @@ func (op *opening) replace(i market.Instrument, side market.Side, guards bool) {
 // yieldToOrder withdraws the orders that e replaces. A repeat of one of them, by its key of Once, does not.
 func (op *opening) yieldToOrder(e *effect) {
 	if in := &e.intent; op.active() && !e.waited && op.findIn(in.Instrument, e.decision) == nil {
-		op.replace(in.Instrument, in.Side, false)
+		op.yieldTo(e, op.calls)
 	}
 }
 
@@ -476,7 +484,7 @@ func (op *opening) refused(e *effect, reason string) bool {
 
 // postpone reports whether o waits again after an attempt that has failed.
 func (op *opening) postpone(o *openingOrder, kind orders.EventKind, reason string) bool {
-	if !o.mayRetry(kind, reason, op.selling()) {
+	if !o.mayRetry(kind, reason, op.isTransient(reason), op.selling()) {
 		return false
 	}
 	o.postpone(reason, op.instant)
@@ -497,9 +505,9 @@ func (op *opening) releaseLegs(first Decision) {
 	}
 }
 
-// onFill ends the orders that the fill e has overtaken, as it would end a target. Exit is true if e belongs
-// to a stop or a take-profit.
-func (op *opening) onFill(e *orders.Event, exit, adjustment bool) {
+// onFill ends the orders that the fill e has overtaken, as it would end a target. Position is the one that
+// e has left, and exit is true if e belongs to a stop or a take-profit.
+func (op *opening) onFill(e *orders.Event, position market.Qty, exit, adjustment bool) {
 	for _, o := range op.in(e.Instrument) {
 		switch {
 		case adjustment:
@@ -508,6 +516,7 @@ func (op *opening) onFill(e *orders.Event, exit, adjustment bool) {
 			o.noEntry = cmp.Or(o.noEntry, heldExited)
 		}
 		if o.pending() {
+			op.capExit(o, position)
 			op.noteChange(e.Instrument)
 		}
 	}

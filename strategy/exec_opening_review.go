@@ -232,8 +232,8 @@ func (op *opening) viewQueue(o *openingOrder, v *openingView) {
 			} else { // a resting order may never fill completely
 				v.closable += w.Leaves
 			}
-		case !opposite && !o.guards() && w != nil && w.StopPrice == 0:
-			v.closable -= w.Leaves
+		case !opposite && !o.guards():
+			v.closable -= op.takenBy(other, o)
 		}
 	}
 	if v.closable < o.closes {
@@ -242,7 +242,7 @@ func (op *opening) viewQueue(o *openingOrder, v *openingView) {
 }
 
 // viewBlotter adds what follows from the open orders. O waits for those that are about to change the
-// position: one that is being cancelled, and for a while a stop that the market has passed.
+// position: one that is being cancelled, and for a while a stop that is about to fill.
 func (op *opening) viewBlotter(o *openingOrder, v *openingView) {
 	for _, open := range op.blotter.in(o.intent.Instrument) {
 		w := &open.Working
@@ -253,7 +253,7 @@ func (op *opening) viewBlotter(o *openingOrder, v *openingView) {
 		case w.Unknown:
 		case w.Closing:
 			v.obstacle = heldClosing
-		case protects && v.mid != 0 && atOrPast(w.Side, v.mid, w.StopPrice) && op.now.Before(o.deadline(v.calendar)):
+		case protects && op.isAboutToFill(w, v.mid) && op.now.Before(o.deadline(v.calendar)):
 			v.obstacle = cmp.Or(v.obstacle, heldWorking)
 		}
 		switch {
@@ -264,6 +264,14 @@ func (op *opening) viewBlotter(o *openingOrder, v *openingView) {
 			v.reserved += w.Leaves
 		}
 	}
+}
+
+// isAboutToFill reports whether the market has passed the stop w, and not its limit.
+func (op *opening) isAboutToFill(w *Working, mid market.Price) bool {
+	if mid == 0 || !atOrPast(w.Side, mid, w.StopPrice) {
+		return false
+	}
+	return !op.keepsExits() || w.Price == 0 || atOrPast(w.Side, w.Price, op.tradablePrice(w.Instrument, w.Side))
 }
 
 // selling reports whether an immediate exit is under way in a market that is open. Entries may need its
@@ -338,7 +346,7 @@ func (op *opening) alert(o *openingOrder, reason, text string, left market.Qty) 
 	op.of[t.Instrument].shown = TargetStatus{}
 	op.publish(t)
 	if op.logsUnreached() {
-		op.log.Warn("an order that waited for the open ended before it had filled", "event", "target", "instrument", t.Instrument.String(),
+		op.log.Warn("a waiting order ended before it had filled", "event", "target", "instrument", t.Instrument.String(),
 			"side", o.intent.Side.String(), "remainder", left.String(), "reason", reason, "exit", t.Exit)
 	}
 }

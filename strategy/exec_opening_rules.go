@@ -18,7 +18,7 @@ import (
 const (
 	endedGap      = "gap"      // the market has opened beyond its stop-loss or take-profit
 	endedFlat     = "flat"     // no position is left for it to reduce
-	endedReplaced = "replaced" // by a later handler's order or target
+	endedReplaced = "replaced" // by a later handler's target, or by its order if that is a repeat or this an entry
 )
 
 // openingState is the progress of an openingOrder.
@@ -257,9 +257,10 @@ func (o *openingOrder) bound(in *risk.Intent, v *openingView) {
 }
 
 // mayRetry reports whether o waits again after an event of the given kind. That needs proof that it never
-// reached the venue. Selling is true while sales that may make room for it are under way.
-func (o *openingOrder) mayRetry(kind orders.EventKind, reason string, selling bool) bool {
-	passes := isTransient(reason) || selling && o.closes == 0 && isExposure(reason)
+// reached the venue. Transient is true if waiting can resolve the reason, and selling while sales that may
+// make room for o are under way.
+func (o *openingOrder) mayRetry(kind orders.EventKind, reason string, transient, selling bool) bool {
+	passes := transient || selling && o.closes == 0 && isExposure(reason)
 	return o.final == "" && (kind == orders.EventUnsent || kind == orders.EventRefused && passes)
 }
 

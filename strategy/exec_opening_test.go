@@ -84,7 +84,7 @@ func TestWaitingOrderIsRetriedOnlyIfItNeverLeft(t *testing.T) {
 		{orders.EventRefused, risk.CodeLot, true, false},
 		{orders.EventRejected, risk.CodeRate, true, false},
 	} {
-		if got := o.mayRetry(c.kind, string(c.reason), c.selling); got != c.want {
+		if got := o.mayRetry(c.kind, string(c.reason), (&runState{}).isTransient(string(c.reason)), c.selling); got != c.want {
 			t.Errorf("%+v: got %t", c, got)
 		}
 	}

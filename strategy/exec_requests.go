@@ -26,6 +26,8 @@ type effect struct {
 	attributed bool
 	bounded    bool       // the runtime has set intent.Bounds
 	waited     bool       // for the open
+	oneAttempt bool       // the strategy has chosen IOC or FOK
+	exit       market.Qty // the part of a plain order that reduces the position; see exitPart
 	goal       *goalState // the goal that requested it; nil for Place
 
 	exits     orders.Exits // levels of a bracket's entry
@@ -45,6 +47,8 @@ func (e *effect) amended() Decision { return DecisionOf(e.intent.Amends.Of) }
 // place implements Context.Place.
 func (x *exec) place(in *risk.Intent, o *placeOptions) Decision {
 	e := effect{intent: *in, decision: x.decision(), beside: o.beside, exits: o.exits, after: o.after, badOption: o.bad}
+	tif := cmp.Or(o.tif, in.TIF)
+	e.oneAttempt = tif == market.IOC || tif == market.FOK
 	o.apply(&e.intent)
 	x.identify(&e.intent.Amends)
 	x.warnIfUnscaled(in.Instrument, in.Qty)
@@ -71,7 +75,9 @@ func (x *exec) request(e *effect) {
 	if x.startup.catchingUp() && !x.carryOrder(e) {
 		return
 	}
+	e.exit = x.exitPart(e)
 	waits := x.opening.takes(e)
+	floods := len(x.effects)+x.opening.addedNow() >= maxEffects || waits && !x.opening.hasRoom(e.intent.Instrument)
 	switch missing, badField := missingField(e), x.fieldRefusal(e, waits); {
 	case x.warming():
 		if x.source != sourceMissed || !x.noteMissedOrder(e) {
@@ -81,12 +87,8 @@ func (x *exec) request(e *effect) {
 		x.refuse(*e, ReasonStopping)
 	case !x.startup.ready():
 		x.refuse(*e, ReasonNotReady)
-	case len(x.effects)+x.opening.addedNow() >= maxEffects:
-		if x.firstWarning(ReasonFlood) {
-			x.log.Warn("order refused: one handler call may place at most 64 orders; use Target or Rebalance, which queue theirs, "+
-				"or spread the orders over timers", "reason", ReasonFlood)
-		}
-		x.refuse(*e, ReasonFlood)
+	case floods && e.exit == 0:
+		x.refuseFlood(e)
 	case missing != "":
 		if x.firstWarning(missing) {
 			x.log.Warn("order refused: a field is missing or invalid", "reason", ReasonBadIntent, "field", missing)
@@ -100,8 +102,11 @@ func (x *exec) request(e *effect) {
 		x.refuse(*e, endedLate)
 	case e.goal == nil && x.interferes(e), x.startup.catchingUp() && x.downtime.blocks(e):
 		x.refuse(*e, ReasonMixed)
+	case floods: // an exit then waits, so it has to pass the checks above
+		x.finishTarget(e)
+		x.refuseFlood(e)
 	case waits:
-		x.supersede(e)
+		x.finishTarget(e)
 		x.opening.add(e)
 	case !e.after.Zero():
 		x.awaitFirstLeg(*e)
@@ -110,17 +115,34 @@ func (x *exec) request(e *effect) {
 	default:
 		x.supersede(e)
 		e.intent.Paced = e.intent.Paced || x.isLateStop(e)
+		x.followExit(e)
 		x.buffer(e)
 	}
+}
+
+func (x *exec) refuseFlood(e *effect) {
+	if x.firstWarning(ReasonFlood) {
+		x.log.Warn("order refused: one handler call may place at most 64 orders; use Target or Rebalance, which queue theirs, "+
+			"or spread the orders over timers", "reason", ReasonFlood)
+	}
+	x.refuse(*e, ReasonFlood)
 }
 
 // supersede ends what the order e takes the place of, unless it is a stop: the target in its instrument,
 // and the orders on its side that have waited for the open.
 func (x *exec) supersede(e *effect) {
-	if in := &e.intent; e.goal == nil && !e.amends() && in.Type != market.Stop {
-		x.finish(in.Instrument, endedByOrder)
+	if x.finishTarget(e) {
 		x.opening.yieldToOrder(e)
 	}
+}
+
+// finishTarget is the first part of supersede, and reports whether e is such an order.
+func (x *exec) finishTarget(e *effect) bool {
+	plain := e.goal == nil && !e.amends() && e.intent.Type != market.Stop
+	if plain {
+		x.finish(e.intent.Instrument, endedByOrder)
+	}
+	return plain
 }
 
 // buffer keeps a valid request for the next flush.
@@ -273,6 +295,10 @@ func (x *exec) refuse(e effect, reason string) {
 		return
 	}
 	if e.waited && x.opening.refused(&e, reason) {
+		return
+	}
+	if e.exit > 0 && !e.waited && x.refuseExit(&e, reason) {
+		x.brackets.refused(e.intent.Instrument, e.decision, reason)
 		return
 	}
 	x.countRefusal(e.intent.Instrument, reason)
@@ -439,7 +465,7 @@ func (x *exec) warnIfDropped(e *orders.Event) {
 		return
 	}
 	if _, open := x.cfg.Calendars[e.Instrument].Trading(x.now); !open && x.firstWarning("closed "+x.now.Format(time.DateOnly)) {
-		x.log.Warn("an order was not sent while the market is closed; only targets and the orders of a session's last bar wait for the open",
+		x.log.Warn("an order was not sent while the market is closed; only exits, targets and the orders of a session's last bar wait for the open",
 			"instrument", e.Instrument.String(), "reason", e.Reason)
 	}
 }

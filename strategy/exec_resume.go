@@ -17,6 +17,7 @@ import (
 func (x *exec) restateStored(a market.CorporateAction) {
 	x.downtime.restate(a)
 	x.opening.restate(a)
+	x.missed.restate(a)
 	x.stopMoves.restate(x.runState, a)
 }
 
@@ -38,11 +39,17 @@ func (x *exec) noteMissed(i market.Instrument, t missedTarget) {
 }
 
 // noteMissedOrder takes an order of a missed bar, and reports whether it is kept. One that becomes a missed
-// exit replaces the orders that still wait for the open.
+// exit takes over the orders that still wait, because it is sent as a target.
 func (x *exec) noteMissedOrder(e *effect) (kept bool) {
 	kept = x.downtime.takeOrder(e)
 	if i := e.intent.Instrument; isImmediate(e) && x.downtime.exits(i) && e.intent.Side != sideOf(x.downtime.held(i)) {
-		x.opening.yieldToOrder(e)
+		for _, s := range x.opening.takeExits(e) {
+			if isImmediate(&s.effect) {
+				x.downtime.addExit(&s.effect)
+			} else {
+				x.missExit(&s, endedReplaced, "")
+			}
+		}
 	}
 	return kept
 }
@@ -76,7 +83,7 @@ func (x *exec) restore(missed []Untold) (refusals []Untold) {
 	x.opening.reconcile(known)
 	x.downtime.placeStops()
 	for _, entry := range x.stored.Under(commit.Targets) {
-		if entry.Key == requestsKey || entry.Key == unbalancedKey || strings.HasPrefix(entry.Key, openingKeys) {
+		if entry.Key == requestsKey || entry.Key == unbalancedKey || entry.Key == missedExitsKey || strings.HasPrefix(entry.Key, openingKeys) {
 			continue
 		}
 		name := entry.Key[len(commit.Targets):]
@@ -94,6 +101,9 @@ func (x *exec) restore(missed []Untold) (refusals []Untold) {
 		if x.opening.waiting(e.decision) != nil {
 			delete(x.secondLegs, e.decision)
 			continue
+		}
+		if known[e.decision.cause] || x.blotter.live.Get(e.decision) != nil || x.usedKeys.recovered[e.decision] == "" {
+			x.followStored(e)
 		}
 		if known[e.decision.cause] || x.blotter.live.Get(e.decision) != nil || e.amends() && !lacksReplace(x.blotter.live.Get(e.amended()), w, byInstrument[w.Instrument]) {
 			continue
@@ -224,6 +234,7 @@ func (x *exec) resumeTargets() error {
 	x.enterOrigin(was)
 	err := x.shell.endStep()
 	x.opening.resume()
+	x.missed.schedule()
 	for _, i := range x.instruments {
 		if a := x.goalsOf(i)[0]; a != nil && a.target().active && err == nil {
 			x.review(a, firstReview)

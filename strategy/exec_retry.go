@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/internal/retry"
+	"github.com/failshut/failshut/internal/util/reasons"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
@@ -27,15 +28,16 @@ const (
 
 // orderEnd is how the order of a target ended.
 type orderEnd struct {
-	kind     orders.EventKind
-	status   orders.Status
-	reason   string
-	qty, cum market.Qty
-	entry    bool
-	weighted bool // it was a purchase or a short sale by weight
-	lifted   bool // a stop order made way for it
-	aged     bool // it was priced before it waited for the cancel of that stop
-	resold   bool // a sale has ended since it was sent, but not at the same open
+	kind      orders.EventKind
+	status    orders.Status
+	transient bool // waiting can resolve its reason
+	reason    string
+	qty, cum  market.Qty
+	entry     bool
+	weighted  bool // it was a purchase or a short sale by weight
+	lifted    bool // a stop order made way for it
+	aged      bool // it was priced before it waited for the cancel of that stop
+	resold    bool // a sale has ended since it was sent, but not at the same open
 }
 
 // conclude takes the end or refusal of the order. The next call of next acts on it. It reports whether
@@ -89,7 +91,7 @@ func (w *targetGoal) planRetry(e *orderEnd, s *situation) (final string) {
 		w.awaitsSales, w.salesEnded, w.started = !e.resold, s.salesEnded, 0
 	case unfunded:
 		return ReasonCash
-	case refused && !isTransient(e.reason):
+	case refused && !e.transient:
 		return e.reason
 	case refused, e.kind == orders.EventUnsent, e.reason == string(orders.ReasonAbsent):
 		w.delayUnsent(cmp.Or(e.reason, string(orders.ReasonUnsent)), s)
@@ -151,9 +153,17 @@ func (w *targetGoal) backOff(reason string, failures int, limit time.Duration, s
 	w.failure, w.held, w.liftBy, w.eager, w.offHours = reason, reason, 0, s.history, false
 }
 
-// isTransient reports whether waiting can resolve the refusal of a target's order. The list is longer
-// than that of refusalEnd, which selects only the refusals after which a stop is retried quickly.
-func isTransient(reason string) bool {
+// isTransient reports whether waiting can resolve the refusal of a target's order, or of one that has
+// waited. A cancel that the strategy meant for such an order has already ended it.
+func (s *runState) isTransient(reason string) bool {
+	if !s.keepsExits() {
+		return wasTransient(reason)
+	}
+	return reasons.OfExit(reason) == reasons.Waits || reason == string(orders.ReasonCancelled)
+}
+
+// wasTransient is isTransient for a recording before version 4. The list must not change.
+func wasTransient(reason string) bool {
 	switch risk.Code(reason) {
 	case risk.CodePermitExpired, risk.CodePhase, risk.CodeCollar, risk.CodeOrderToTrade, risk.CodeReduceOnly, risk.CodeOpenOrders,
 		risk.CodeLiveValue, risk.CodeBreak, ReasonFlood, ReasonFenced:
@@ -196,7 +206,8 @@ func (x *exec) concludeOrder(a *goalState, e *orders.Event) {
 	lifted := a.lifts || s.exitSide == e.Side
 	isSetback := w.conclude(orderEnd{
 		kind: e.Kind, status: e.Status, reason: string(e.Reason), qty: e.Qty, cum: e.Cum, entry: entry, weighted: entry && a.pace.weighted,
-		aged: a.lifts, lifted: lifted, resold: w.salesEnded != s.salesEnded && (!x.queue.saleJustEnded() || e.Kind == orders.EventRefused),
+		transient: x.isTransient(string(e.Reason)),
+		aged:      a.lifts, lifted: lifted, resold: w.salesEnded != s.salesEnded && (!x.queue.saleJustEnded() || e.Kind == orders.EventRefused),
 	}, &s)
 	if w.outcome == outcomeMissed {
 		x.queue.rejoin(a)

@@ -84,7 +84,7 @@ func (x *exec) noteOrder(e *effect) {
 	x.uncommitted.need(commitBeforeOrders)
 	if e.goal != nil {
 		e.goal.placedAt = market.StampOf(x.now)
-	} else if x.savesState || x.read == 0 || x.root.ofBar() {
+	} else if x.savesState || x.read == 0 || x.root.ofBar() || e.exit > 0 {
 		x.changes.unanswered = append(x.changes.unanswered, *e)
 	}
 }
@@ -97,6 +97,7 @@ func (x *exec) save(changes []commit.Entry) []commit.Entry {
 	}
 	x.changes.targets = x.changes.targets[:0]
 	changes = x.opening.save(changes)
+	changes = x.missed.save(changes)
 	changes = x.late.unbalanced.save(changes)
 	changes = x.exitKeys.save(changes)
 	changes = x.stopMoves.save(changes)
@@ -105,7 +106,7 @@ func (x *exec) save(changes []commit.Entry) []commit.Entry {
 			return w == nil || w.Replacing == 0
 		}
 		w := x.blotter.live.Get(e.decision)
-		return w == nil || w.Order != ""
+		return w == nil || w.Order != "" && x.exits.find(e.decision) == nil // an exit can still end unsent
 	})
 	unanswered := x.changes.unanswered
 	if x.savesState {

@@ -139,3 +139,7 @@ func (s *runState) readsClockPerHandler() bool { return s.rules.atLeast(3) }
 
 // keepsExits reports whether a request that reduces a position is sent, waits or pages.
 func (s *runState) keepsExits() bool { return s.rules.atLeast(4) }
+
+// followsExits reports whether that includes plain orders. On history files they get one attempt, and
+// the result lists their refusals.
+func (s *runState) followsExits() bool { return s.keepsExits() && !s.onHistory() }

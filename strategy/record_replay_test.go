@@ -288,7 +288,7 @@ func TestTruncatedRecordingReplaysUpToItsEnd(t *testing.T) {
 			t.Errorf("%d frames: %d differences, stopped by %v, error %v, want only the source's error", n, r.Differences, r.Stopped, err)
 		}
 	}
-	newer := [][]byte{{all[0][0], 2 * 4}} // version 4 as a signed varint
+	newer := [][]byte{{all[0][0], 2 * 5}} // version 5 as a signed varint
 	if _, err := replay.Run(&frames{newer, io.EOF}, optionsFor(&trader{})); !errors.Is(err, replay.ErrVersion) {
 		t.Errorf("Run() of a newer version: error = %v, want ErrVersion", err)
 	}

@@ -115,7 +115,7 @@ var orderReasons = []Reason{
 	// The order manager.
 	{"venue", Pages, "the venue refused or ended the order", "see its text in the log", refusedOrder},
 	{"unsolicited", Pages, "the venue cancelled the order without a request", "send it again", refusedOrder},
-	{"absent", Waits, "the venue did not know the order, so it was taken to be lost", "send it again", refusedOrder},
+	{"absent", Pages, "the venue did not know the order, so it was taken to be lost", "send it again", refusedOrder},
 	{"found", Pages, "an order that was thought lost had ended at the venue", checkWorking, refusedOrder},
 	{
 		"business", Pages, "the venue refused the kind of message",
@@ -270,7 +270,7 @@ var orderReasons = []Reason{
 		"use another, or a timer instead of an order at the close", refusedOrder,
 	},
 	{
-		"late", Pages, "its event was too old to add risk, or a later fill has changed the position",
+		"late", Ends, "its event was too old to add risk, or a later fill has changed the position",
 		"make the handlers faster, or give a target more time with Within", refusedOrder,
 	},
 

@@ -1,0 +1,253 @@
+package strategy
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/failshut/failshut/internal/util/reasons"
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/orders"
+	"github.com/failshut/failshut/risk"
+)
+
+// This file keeps a plain market or limit order that reduces a position from being dropped. Such an
+// exit is followed until the venue has it. If it is not sent, reasons.OfExit decides what follows: it
+// joins the orders that wait (opening), or it pages unless something takes its place (missedExits).
+
+// sentExit is a plain exit on its way to the venue.
+type sentExit struct {
+	effect
+	requested int64  // monotonic time
+	call      uint64 // the handler call; 0 in an earlier run
+}
+
+// sentExits holds the immediate exits that have not ended, and the resting ones that the venue has
+// not accepted. There are few, so a list is faster than a map, and needs no allocation for each.
+type sentExits struct {
+	all []sentExit
+}
+
+func (s *sentExits) add(x sentExit) { s.all = append(s.all, x) }
+
+// find returns the exit d, or nil. The pointer is valid until the next change.
+func (s *sentExits) find(d Decision) *sentExit {
+	for n := range s.all {
+		if s.all[n].decision == d {
+			return &s.all[n]
+		}
+	}
+	return nil
+}
+
+// take removes and returns the exit d.
+func (s *sentExits) take(d Decision) (x sentExit, ok bool) {
+	for n := range s.all {
+		if s.all[n].decision == d {
+			x = s.all[n]
+			s.all = slices.Delete(s.all, n, n+1)
+			return x, true
+		}
+	}
+	return x, false
+}
+
+// ahead returns what the exits on the side of e will take of the position before e can.
+func (s *sentExits) ahead(e *effect) (sum market.Qty) {
+	for n := range s.all {
+		x := &s.all[n].effect
+		sameSide := x.intent.Instrument == e.intent.Instrument && x.intent.Side == e.intent.Side
+		if sameSide && (isImmediate(x) || !isImmediate(e)) {
+			sum += x.exit
+		}
+	}
+	return sum
+}
+
+// exitPart returns how much of the request e reduces the position, if e is a plain market or limit
+// order. Resting orders leave an immediate one all of the position, because they may never fill.
+func (x *exec) exitPart(e *effect) market.Qty {
+	in := &e.intent
+	if e.goal != nil || in.Type == market.Stop || !in.Side.Valid() {
+		return 0
+	}
+	room := x.opening.reducible(in)
+	if room <= 0 || !x.followsExits() || x.warming() || e.amends() {
+		return 0
+	}
+	if x.blotter.live.Get(e.decision) != nil || x.exits.find(e.decision) != nil { // a repeated key
+		return 0
+	}
+	if in.Side == market.Sell { // the order manager trims a sale for fees
+		room += x.feesIn(in.Instrument).sinceSale
+	}
+	room -= x.exits.ahead(e)
+	if !isImmediate(e) {
+		room -= x.restingExits(in.Instrument, in.Side)
+	}
+	return max(0, min(in.Qty, room))
+}
+
+// restingExits returns the open quantity of the orders on one side of i that are to stay. It leaves
+// out stops, and the exits that the venue may yet refuse.
+func (x *exec) restingExits(i market.Instrument, side market.Side) (sum market.Qty) {
+	for _, w := range x.blotter.in(i) {
+		if w.Side == side && w.StopPrice == 0 && !w.Closing && x.exits.find(w.Decision) == nil {
+			sum += w.Leaves
+		}
+	}
+	return sum
+}
+
+// followExit takes a request that is about to be submitted.
+func (x *exec) followExit(e *effect) {
+	if e.exit > 0 {
+		x.exits.add(sentExit{effect: *e, requested: x.instant, call: x.calls})
+	}
+}
+
+// followStored takes a request of an earlier run. The missed events tell what has become of it.
+func (x *exec) followStored(e effect) {
+	in := &e.intent
+	if !x.followsExits() || in.Type == market.Stop || !in.Type.Valid() || e.amends() {
+		return
+	}
+	e.exit = min(in.Qty, x.opening.reducible(in))
+	// In horizon mode, an order that the journal lacks may have been sent.
+	e.oneAttempt = x.cfg.Horizon || in.TIF == market.FOK || in.TIF == market.IOC && in.Type == market.Limit
+	if e.exit > 0 && x.opening.findIn(in.Instrument, e.decision) == nil {
+		x.exits.add(sentExit{effect: e, requested: x.instant - 1})
+	}
+}
+
+// refuseExit takes the shell's own refusal of the exit e, and reports whether it waits.
+func (x *exec) refuseExit(e *effect, reason string) (waits bool) {
+	s, ok := x.exits.take(e.decision) // it has all of a reversal that was split
+	if !ok {
+		s = sentExit{effect: *e, requested: x.instant, call: x.calls}
+	}
+	return x.exitUnsent(&s, reason, reasons.OfExit(reason))
+}
+
+// trackExit takes an order event that the blotter includes. It returns true if the handlers must not
+// see it, because its order now waits.
+func (x *exec) trackExit(e *orders.Event) (hidden bool) {
+	d := DecisionOf(e.Cause)
+	s := x.exits.find(d)
+	switch {
+	case s == nil && e.Kind == orders.EventCancelled:
+		x.restingExitCancelled(e)
+	case s == nil, aboutRequest(e) && e.Kind != orders.EventClosed, endsReplace(e):
+	case e.Kind == orders.EventRefused, e.Kind == orders.EventUnsent:
+		unsent, _ := x.exits.take(d)
+		reason := cmp.Or(string(e.Reason), string(orders.ReasonUnsent))
+		follows := reasons.OfExit(reason)
+		if follows == reasons.Pages && unsent.intent.Qty > unsent.exit { // the cause may lie in its entry
+			follows = reasons.Waits
+		}
+		return x.exitUnsent(&unsent, reason, follows)
+	case e.Kind == orders.EventRejected:
+		if reasons.OfExit(string(e.Reason)) != reasons.Ends {
+			x.missExit(s, heldRejected, e.Text)
+		}
+		x.exits.take(d)
+	case e.Kind == orders.EventClosed:
+		if s.exit = min(s.exit, e.Qty-e.Cum); s.intent.Type == market.Market {
+			x.missExit(s, heldUnfilled, "")
+		}
+		x.exits.take(d)
+	case e.Kind == orders.EventRepeated, e.Kind == orders.EventAbandoned, isAccepted(e) && !isImmediate(&s.effect):
+		x.exits.take(d)
+	case e.Kind == orders.EventFill:
+		s.exit = max(0, s.exit-e.LastQty)
+	}
+	return false
+}
+
+// exitUnsent makes an exit that never left the node wait or page, and reports whether it waits.
+func (x *exec) exitUnsent(s *sentExit, reason string, follows reasons.Outcome) (waits bool) {
+	in := &s.intent
+	s.exit = min(s.exit, in.Qty)
+	switch ban := x.banSince(in.Instrument, s.requested); {
+	case follows == reasons.Ends:
+	case follows == reasons.Waits && x.hasTarget(in.Instrument): // a later one, which states the whole position
+	case follows == reasons.Waits && ban == "" && x.mayWait(&s.effect):
+		x.refuseLegsAfter(s.decision) // they could trade long after their event
+		x.opening.adopt(s, reason)
+		return true
+	default:
+		x.missExit(s, reason, "")
+	}
+	return false
+}
+
+func (x *exec) hasTarget(i market.Instrument) bool {
+	a := x.goalsOf(i)[0]
+	return a != nil && a.target().active
+}
+
+// mayWait reports whether the exit e may get another attempt.
+func (x *exec) mayWait(e *effect) bool {
+	return x.ordersAwaitOpen() && !e.oneAttempt && e.after.Zero() && x.opening.hasRoom(e.intent.Instrument)
+}
+
+// banSince returns the kill switch or the operator's cancel that ends the exits in i which were
+// requested at the given time, or "".
+func (s *runState) banSince(i market.Instrument, requested int64) string {
+	mode, ban := risk.Open, ""
+	if s.cfg.Intervention != nil {
+		mode, ban = s.cfg.Intervention(i, requested)
+	} else if gate := s.cfg.World.Gate(i); gate.Why == risk.CodeTripped {
+		mode, ban = gate.Mode, string(gate.Why)
+	}
+	if mode == risk.Open || mode == risk.ReduceOnly {
+		return ""
+	}
+	return ban
+}
+
+// restingExitCancelled takes the cancel of an order that the venue had accepted. It is a missed exit
+// if the strategy did not ask for it, and nothing places the order again.
+func (x *exec) restingExitCancelled(e *orders.Event) {
+	d := DecisionOf(e.Cause)
+	s := sentExit{requested: x.instant - int64(missedExitDelay)}
+	s.intent = risk.Intent{Instrument: e.Instrument, Side: e.Side, Type: market.Limit, TIF: market.GTC}
+	s.exit = min(e.Qty-e.Cum, x.opening.reducible(&s.intent))
+	if s.exit <= 0 || e.StopPrice != 0 || !x.followsExits() || x.managed(d) {
+		return
+	}
+	asked := e.Reason != orders.ReasonUnsolicited // all that is known of an earlier run's order
+	if w := x.blotter.live.Get(d); w != nil {
+		asked = w.Closing
+	}
+	if o := x.opening.findIn(e.Instrument, d); !asked && (o == nil || !isImmediate(&o.effect)) {
+		x.missExit(&s, string(orders.ReasonUnsolicited), "")
+	}
+}
+
+// missExit notes that the exit s has ended without its trade, unless an operator has ended it.
+func (x *exec) missExit(s *sentExit, reason, text string) {
+	in := &s.intent
+	reason = cmp.Or(x.banSince(in.Instrument, s.requested), reason)
+	if s.exit <= 0 || reason == string(orders.ReasonOperator) {
+		return
+	}
+	m := missedExit{side: in.Side, immediate: isImmediate(&s.effect), reason: reason, text: text}
+	m.keep = max(0, x.opening.reducible(in)-s.exit)
+	if !m.immediate {
+		m.keep = max(0, m.keep-x.exitsUnderWay(in.Instrument, &m))
+	}
+	x.missed.add(in.Instrument, m)
+}
+
+// exitsUnderWay returns the quantity that other exits in i will trade in the place of m. A resting
+// order is no substitute for an immediate one.
+func (x *exec) exitsUnderWay(i market.Instrument, m *missedExit) market.Qty {
+	sum := x.opening.exiting(i, m.side, !m.immediate)
+	if !m.immediate {
+		sum += x.restingExits(i, m.side)
+	}
+	if a := x.goalsOf(i)[0]; x.hasTarget(i) && (a.target().price == 0 || !m.immediate) {
+		sum = max(sum, x.need(a)*market.Qty(m.side.Sign()))
+	}
+	return sum
+}

@@ -1,0 +1,170 @@
+package strategy
+
+import (
+	"slices"
+
+	"github.com/failshut/failshut/market"
+)
+
+// This file holds the rules for the exits among the waiting orders. An exit waits as a quantity. A
+// repeat takes its place, and any other exit adds to it. Together they never trade more than the
+// position, nor a position that was opened after their call.
+
+// maxWaiting is the number of orders that can wait in one instrument.
+const maxWaiting = 256
+
+func (op *opening) hasRoom(i market.Instrument) bool {
+	return !op.keepsExits() || len(op.in(i)) < maxWaiting
+}
+
+// isExit reports whether o is a market or limit order that reduces the position.
+func (o *openingOrder) isExit() bool { return o.closes > 0 && o.intent.Type != market.Stop }
+
+// isUnderWay reports whether o is an immediate exit whose attempt has no outcome yet.
+func (o *openingOrder) isUnderWay() bool {
+	return o.state == orderSent && o.isExit() && isImmediate(&o.effect)
+}
+
+// repeats reports whether two requests in one instrument ask for the same.
+func repeats(a, b *effect) bool {
+	x, y := &a.intent, &b.intent
+	return x.Side == y.Side && x.Type == y.Type && x.Qty == y.Qty && x.Price == y.Price
+}
+
+// exitAwaitsOpen reports whether e is a market exit that follows from a session's last bar, such as one
+// from a call or a signal. Later in the night it is tried first, like the order of a target.
+func (op *opening) exitAwaitsOpen(e *effect) bool {
+	in := &e.intent
+	cal := op.cfg.Calendars[in.Instrument]
+	if cal == nil || e.exit != in.Qty || in.Type != market.Market || e.oneAttempt || !e.after.Zero() {
+		return false
+	}
+	if !op.ordersAwaitOpen() || !op.trading() || !op.closedAt(in.Instrument, market.StampOf(op.now)) {
+		return false
+	}
+	_, inBreak := cal.At(op.now)
+	return inBreak || op.now.Sub(cal.Previous(op.now).Close) <= closingGrace
+}
+
+// queuesBehind reports whether the request e has to wait because of o, so that the two cannot trade the
+// same quantity twice.
+func (op *opening) queuesBehind(e *effect, o *openingOrder) bool {
+	switch {
+	case o.intent.Side != e.intent.Side || o.guards():
+		return false
+	case !op.keepsExits() || !o.isExit():
+		return o.state == orderWaits
+	case e.oneAttempt && !op.closedAt(e.intent.Instrument, market.StampOf(op.now)):
+		return false
+	}
+	return o.state == orderWaits || o.isUnderWay()
+}
+
+// repeatsAttempt reports whether e repeats an exit of an earlier handler that may be filling.
+func (op *opening) repeatsAttempt(e *effect) bool {
+	return op.keepsExits() && slices.ContainsFunc(op.in(e.intent.Instrument), func(o *openingOrder) bool {
+		return o.call != op.calls && o.isUnderWay() && repeats(&o.effect, e)
+	})
+}
+
+// adopt makes an exit wait that was not sent for the given reason. An entry gets one attempt, so that
+// part of a reversal ends.
+func (op *opening) adopt(s *sentExit, reason string) {
+	o := &openingOrder{effect: s.effect, closes: s.exit, since: op.wallOf(s.requested), requested: s.requested, call: s.call}
+	if o.opens() > 0 {
+		o.noEntry = reason
+	}
+	o.postpone(reason, op.instant)
+	op.succeed(o)
+	op.hold(o, o.refusal)
+	op.noteChange(o.intent.Instrument)
+}
+
+// succeed inserts o in the place of the orders that it replaces. A repeat continues their wait, so
+// that a strategy which retries on every tick neither hastens the attempts nor postpones the page.
+func (op *opening) succeed(o *openingOrder) {
+	held := ""
+	for _, old := range op.in(o.intent.Instrument) {
+		if op.keepsExits() && old.call != o.call && old.state == orderWaits && old.isExit() && repeats(&old.effect, &o.effect) {
+			o.backoff = old.backoff
+			o.refusal = old.refusal
+			held = old.held
+		}
+	}
+	op.insert(o)
+	op.yieldTo(&o.effect, o.call)
+	if held != "" {
+		op.hold(o, held)
+	}
+}
+
+// yieldTo withdraws what the order e of the given handler call replaces on its side: the entries of
+// other calls, and the exits that it repeats.
+func (op *opening) yieldTo(e *effect, call uint64) {
+	for _, o := range op.in(e.intent.Instrument) {
+		switch {
+		case o.call == call, o.intent.Side != e.intent.Side, o.guards():
+		case !op.keepsExits(), !o.isExit(), repeats(&o.effect, e):
+			op.withdraw(o, endedReplaced)
+		case o.opens() > 0 && o.noEntry == "":
+			o.noEntry = endedReplaced
+			op.noteChange(o.intent.Instrument)
+		}
+	}
+}
+
+// capExit cuts the waiting exit o to the position that a fill has left.
+func (op *opening) capExit(o *openingOrder, position market.Qty) {
+	in := &o.intent
+	room := op.contract(in.Instrument).ToLot(max(0, position*market.Qty(-in.Side.Sign())))
+	switch {
+	case !op.keepsExits() || o.state != orderWaits || !o.isExit() || room >= o.closes:
+	case room == 0 && o.opens() == 0:
+		op.end(o, endedFlat)
+	default:
+		in.Qty -= o.closes - room
+		o.closes = room
+	}
+}
+
+// takenBy returns how much of the position the order other, which has waited on the same side, leaves
+// out of the exit o. Immediate exits come first, because a resting one may never fill.
+func (op *opening) takenBy(other, o *openingOrder) market.Qty {
+	w := op.blotter.live.Get(other.decision)
+	switch {
+	case op.keepsExits() && isImmediate(&o.effect) && !isImmediate(&other.effect):
+	case w != nil && w.StopPrice == 0:
+		return w.Leaves
+	case op.keepsExits() && other.state == orderWaits && isImmediate(&other.effect) && !isImmediate(&o.effect):
+		return other.closes
+	}
+	return 0
+}
+
+// exiting returns the quantity of the immediate exits on one side of i that wait or have waited, and
+// optionally that of the resting ones that still wait.
+func (op *opening) exiting(i market.Instrument, side market.Side, resting bool) (sum market.Qty) {
+	for _, o := range op.in(i) {
+		if o.intent.Side == side && o.isExit() && (isImmediate(&o.effect) || resting && o.state == orderWaits) {
+			sum += o.closes
+		}
+	}
+	return sum
+}
+
+// takeExits withdraws the waiting orders on the side of e, and returns the exits that e does not repeat.
+func (op *opening) takeExits(e *effect) (exits []sentExit) {
+	if op.findIn(e.intent.Instrument, e.decision) != nil {
+		return nil
+	}
+	for _, o := range op.in(e.intent.Instrument) {
+		if op.keepsExits() && o.state == orderWaits && o.isExit() && o.intent.Side == e.intent.Side && !repeats(&o.effect, e) {
+			s := sentExit{effect: o.effect, requested: o.requested}
+			s.exit = o.closes
+			s.intent.Qty = o.closes
+			exits = append(exits, s)
+		}
+	}
+	op.replace(e.intent.Instrument, e.intent.Side, false)
+	return exits
+}
