@@ -58,6 +58,7 @@ type Manager struct {
 	cancelRetries map[market.ClOrdID]cancelRetry
 	iocs          emulatedIOCs
 	paced         pacedExits
+	claims        claims
 	replies       []pendingReply // replies to operators that wait for a durable record
 	beforeReply   func()         // publishes the state that such a reply confirms; may be nil
 

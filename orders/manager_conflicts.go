@@ -113,9 +113,9 @@ func (m *Manager) brokenRule(in *risk.Intent, n *openOrder, open []openOrder) Re
 	return ""
 }
 
-// An order that breaks a rule only because of orders that can give way waits for them to end. Two
-// kinds of order give way: a strategy's own protective stops, to an order with Intent.LiftStops, and
-// orders that add risk, to an exit or a protective stop of any strategy.
+// An order that breaks a rule only because of orders that can give way waits for them to end. Three
+// kinds of order give way: a strategy's own protective stops, to an order with Intent.LiftStops; orders
+// that add risk, to an exit or a protective stop of any strategy; and those of displaceLimits.
 
 const (
 	// maxExitWait is how long an exit waits. Any other order waits for at most its TTL.
@@ -126,14 +126,48 @@ const (
 	maxBlocked = 256
 )
 
-// admit applies the venue's rules to a new order. If it returns false, the order has been refused or
-// is waiting.
+// admit checks a new order against the account's other orders. If it returns false, the order has been
+// refused or is waiting.
 func (m *Manager) admit(w *deferredOrder, in *risk.Intent) bool {
-	if m.lost.blocks(in) {
+	switch {
+	case m.lost.blocks(in):
 		m.decide(in, m.timingOf(w), ReasonUnknown)
+		return false
+	case w.exit && !m.reduces(in): // an order that it waited for has filled
+		m.decide(in, m.timingOf(w), Reason(risk.CodeReduceOnly))
+		return false
+	case m.holdEntry(w, in):
 		return false
 	}
 	m.limitIOCsFor(in)
+	if !m.admitLift(w, in) || !m.admitByRules(w, in) {
+		return false
+	}
+	if !m.claims.empty() && in.Type != market.Stop {
+		m.claims.onAdmitted(exitKeyOf(in))
+	}
+	return true
+}
+
+// admitLift clears the way of an exit that lifts stops before the gate has seen it, so that the stops
+// stay for as long as other orders block it.
+func (m *Manager) admitLift(w *deferredOrder, in *risk.Intent) bool {
+	if !in.LiftStops || !m.reduces(in) {
+		return true
+	}
+	switch m.clearWay(in, in.Price) {
+	case wayClear:
+		return true
+	case wayClearing:
+		m.awaitWay(w, in, Reason(risk.CodeSelfTrade))
+	case wayBlocked:
+		m.decide(in, m.timingOf(w), Reason(risk.CodeSelfTrade))
+	}
+	return false
+}
+
+// admitByRules is admit for the venue's rules.
+func (m *Manager) admitByRules(w *deferredOrder, in *risk.Intent) bool {
 	rules := &m.deps.Rules
 	if !in.LiftStops && !rules.NoWashTrades && !rules.NoReversal && (rules.MaxStops == nil || m.stops.stopsNeeded(in) == 0) {
 		return true
@@ -157,6 +191,7 @@ func (m *Manager) admit(w *deferredOrder, in *risk.Intent) bool {
 		why = ReasonClosing // it waits as a guarded stop, which a crash does not lose
 	case wait && !w.restores && m.now.Mono < deadline && len(m.deferred) < maxBlocked:
 		w.Intent, w.blocked = *in, true
+		w.exit = m.reduces(in)
 		m.deferred = append(m.deferred, *w)
 		return false
 	case !w.restores && m.isBarredEntry(in):
@@ -196,14 +231,13 @@ func (m *Manager) makeWay(in *risk.Intent) (why Reason, wait bool) {
 		}
 		return true
 	})
+	staying, limits := m.displaceLimits(in, staying)
 	if lasting := m.brokenRule(in, &n, staying); lasting != "" {
 		return lasting, false
 	}
-	for _, o := range due {
+	for _, o := range append(due, limits...) {
 		m.stops.onDisplaced(o)
-		if m.cancelDue(o) {
-			m.retryCancel(o)
-		}
+		m.cancelToMakeWay(o, "closed")
 	}
 	return why, true
 }
@@ -258,7 +292,8 @@ func (m *Manager) makeWayForStop(in risk.Intent) (wait bool) {
 }
 
 // SelfTrade is the self-trade prevention policy. Under every policy, the pre-trade checks refuse a
-// new order while that order could execute against a resting order of the account.
+// new order while that order could execute against a resting order of the account. An order that
+// reduces a position always cancels the strategies' entries in its way, and waits for them to end.
 type SelfTrade uint8
 
 // The self-trade prevention policies. The zero value is CancelNew.
@@ -271,16 +306,10 @@ const (
 // cancelCrossing cancels the live orders, of any strategy, that the new order could execute
 // against.
 func (m *Manager) cancelCrossing(in *risk.Intent, at market.Price) {
-	var met []Ref
-	for _, o := range m.machine.sweep() {
-		left, limit := o.held()
-		if left > 0 && !o.closing && o.Instrument == in.Instrument && o.Side != in.Side && o.Type != market.Stop && crosses(in.Side, at, limit) {
-			met = append(met, Ref{ID: o.ID, OrderID: o.oid})
+	for _, o := range m.crossedBy(in, at) {
+		if !o.closing {
+			m.cancelFor(o, "self_trade")
 		}
-	}
-	m.cancelReason = "self_trade"
-	for _, of := range met {
-		m.step(Withdraw{ID: m.nextID(), Of: of})
 	}
 }
 
@@ -306,30 +335,29 @@ type deferredOrder struct {
 	since    int64 // monotonic time of the first attempt
 	restores bool  // it places a guarded stop again, so it repeats a key and does not wait
 	blocked  bool  // it waits for other orders; see admit
-	crossing bool  // it is a stop-loss exit that waits for the cancels of the orders that it would match
+	crossing bool  // it waits as described in manager_crossing.go
+	exit     bool  // it reduced a position when it began to wait, so it must not open one
 }
 
-// maxCrossingWait is how long a stop-loss exit waits for those cancels.
-const maxCrossingWait = time.Second
-
-// deferOrder queues an order that the gate refused for a temporary reason: no capacity, or a
-// self-trade with orders being cancelled. It reports whether the order was queued.
+// deferOrder takes an order that the gate has refused. It queues the order if the cause is temporary: no
+// capacity, or other orders that are ending. It returns false if the caller has to refuse the order.
 func (m *Manager) deferOrder(w deferredOrder, in risk.Intent, no error) bool {
 	room := !w.restores && len(m.deferred) < m.deps.ShortQueue && m.now.Mono-w.since < int64(m.deps.ShortWait)
-	policy := m.deps.SelfTrade
-	forStop := w.restores || in.Parent != noCause && in.ReduceOnly && in.Marketable // a stop is exempt
+	code, policy := risk.Code(refusalOf(no)), m.deps.SelfTrade
 	w.crossing = false
 	switch {
 	case errors.Is(no, risk.ErrNoCapacity):
-	case refusalOf(no) == Reason(risk.CodeSelfTrade) && (policy != CancelNew || forStop):
-		if room || policy == CancelBoth || forStop {
-			r, _ := errors.AsType[risk.Refusal](no)
-			at, _ := market.ParsePrice(r.Value) // for a market order, this is the collar price
-			m.cancelCrossing(&in, at)
+	case code == risk.CodeSelfTrade && m.reduces(&in) && !in.PostOnly:
+		return m.uncross(w, in, no)
+	case lacksRoom(code) && !w.restores && m.reduces(&in) && m.makeRoomFor(&in):
+		m.awaitWay(&w, &in, ReasonClosing)
+		return true
+	case code == risk.CodeSelfTrade && policy != CancelNew:
+		if room || policy == CancelBoth {
+			limit, _ := selfTradePrices(no)
+			m.cancelCrossing(&in, limit)
 		}
-		// If such an exit were refused, the other strategy could quote again before each new attempt.
-		w.crossing = forStop && !w.restores && len(m.deferred) < maxBlocked && m.now.Mono-w.since < int64(maxCrossingWait)
-		room = w.crossing || room && policy == CancelOld
+		room = room && policy == CancelOld
 	default:
 		return false
 	}
