@@ -13,6 +13,26 @@ import (
 // This file keeps a plain market or limit order that reduces a position from being dropped. Such an
 // exit is followed until the venue has it. If it is not sent, reasons.OfExit decides what follows: it
 // joins the orders that wait (opening), or it pages unless something takes its place (missedExits).
+// The same holds for a protective stop that the shell refuses. The order manager keeps any other.
+
+// exitKind says when a plain exit trades. Its values are stored.
+type exitKind uint8
+
+const (
+	immediateExit exitKind = iota
+	restingExit
+	stopExit
+)
+
+func kindOf(e *effect) exitKind {
+	switch {
+	case e.intent.Type == market.Stop:
+		return stopExit
+	case isImmediate(e):
+		return immediateExit
+	}
+	return restingExit
+}
 
 // sentExit is a plain exit on its way to the venue.
 type sentExit struct {
@@ -63,11 +83,11 @@ func (s *sentExits) ahead(e *effect) (sum market.Qty) {
 	return sum
 }
 
-// exitPart returns how much of the request e reduces the position, if e is a plain market or limit
-// order. Resting orders leave an immediate one all of the position, because they may never fill.
+// exitPart returns how much of the request e reduces the position, if e is a plain order.
+// Resting orders leave an immediate one all of the position, because they may never fill.
 func (x *exec) exitPart(e *effect) market.Qty {
 	in := &e.intent
-	if e.goal != nil || in.Type == market.Stop || !in.Side.Valid() {
+	if e.goal != nil || !in.Side.Valid() {
 		return 0
 	}
 	room := x.opening.reducible(in)
@@ -80,9 +100,15 @@ func (x *exec) exitPart(e *effect) market.Qty {
 	if in.Side == market.Sell { // the order manager trims a sale for fees
 		room += x.feesIn(in.Instrument).sinceSale
 	}
-	room -= x.exits.ahead(e)
-	if !isImmediate(e) {
-		room -= x.restingExits(in.Instrument, in.Side)
+	switch kindOf(e) {
+	case stopExit:
+		if in.Qty > room { // it does not only protect
+			return 0
+		}
+	case restingExit:
+		room -= x.exits.ahead(e) + x.restingExits(in.Instrument, in.Side)
+	case immediateExit:
+		room -= x.exits.ahead(e)
 	}
 	return max(0, min(in.Qty, room))
 }
@@ -100,7 +126,7 @@ func (x *exec) restingExits(i market.Instrument, side market.Side) (sum market.Q
 
 // followExit takes a request that is about to be submitted.
 func (x *exec) followExit(e *effect) {
-	if e.exit > 0 {
+	if e.exit > 0 && e.intent.Type != market.Stop {
 		x.exits.add(sentExit{effect: *e, requested: x.instant, call: x.calls})
 	}
 }
@@ -169,7 +195,8 @@ func (x *exec) exitUnsent(s *sentExit, reason string, follows reasons.Outcome) (
 	s.exit = min(s.exit, in.Qty)
 	switch ban := x.banSince(in.Instrument, s.requested); {
 	case follows == reasons.Ends:
-	case follows == reasons.Waits && x.hasTarget(in.Instrument): // a later one, which states the whole position
+	case follows == reasons.Waits && in.Type != market.Stop && x.hasTarget(in.Instrument):
+		// The order has ended any earlier target, and a later one states the whole position.
 	case follows == reasons.Waits && ban == "" && x.mayWait(&s.effect):
 		x.refuseLegsAfter(s.decision) // they could trade long after their event
 		x.opening.adopt(s, reason)
@@ -231,23 +258,29 @@ func (x *exec) missExit(s *sentExit, reason, text string) {
 	if s.exit <= 0 || reason == string(orders.ReasonOperator) {
 		return
 	}
-	m := missedExit{side: in.Side, immediate: isImmediate(&s.effect), reason: reason, text: text}
-	m.keep = max(0, x.opening.reducible(in)-s.exit)
-	if !m.immediate {
-		m.keep = max(0, m.keep-x.exitsUnderWay(in.Instrument, &m))
+	k := missedKey{in.Instrument, kindOf(&s.effect)}
+	m := missedExit{side: in.Side, keep: x.opening.reducible(in) - s.exit, reason: reason, text: text}
+	if k.kind != immediateExit { // it was meant for what the others leave
+		m.keep -= x.exitsUnderWay(k, in.Side)
 	}
-	x.missed.add(in.Instrument, m)
+	m.keep = max(0, m.keep)
+	x.missed.add(k, m)
 }
 
-// exitsUnderWay returns the quantity that other exits in i will trade in the place of m. A resting
-// order is no substitute for an immediate one.
-func (x *exec) exitsUnderWay(i market.Instrument, m *missedExit) market.Qty {
-	sum := x.opening.exiting(i, m.side, !m.immediate)
-	if !m.immediate {
-		sum += x.restingExits(i, m.side)
+// exitsUnderWay returns the quantity of the other exits that can take the place of a missed one. An
+// immediate exit can take that of any other, but a resting order and a stop only of their own kind.
+func (x *exec) exitsUnderWay(k missedKey, side market.Side) market.Qty {
+	i := k.instrument
+	sum := x.opening.exiting(i, side, k.kind)
+	switch k.kind {
+	case restingExit:
+		sum += x.restingExits(i, side)
+	case stopExit:
+		sum += x.opening.openStops(&risk.Intent{Instrument: i, Side: side})
+	default:
 	}
-	if a := x.goalsOf(i)[0]; x.hasTarget(i) && (a.target().price == 0 || !m.immediate) {
-		sum = max(sum, x.need(a)*market.Qty(m.side.Sign()))
+	if a := x.goalsOf(i)[0]; x.hasTarget(i) && (a.target().price == 0 || k.kind == restingExit) {
+		sum = max(sum, x.need(a)*market.Qty(side.Sign()))
 	}
 	return sum
 }

@@ -1,7 +1,9 @@
 package strategy
 
 import (
+	"cmp"
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/failshut/failshut/internal/util/commit"
@@ -16,23 +18,31 @@ const (
 	missedExitsKey = commit.Targets + "missed exits"
 )
 
-// missedExit is what the plain exits of one instrument have failed to trade.
+type missedKey struct {
+	instrument market.Instrument
+	kind       exitKind
+}
+
+func compareMissedKeys(a, b missedKey) int {
+	return cmp.Or(a.instrument.Compare(b.instrument), cmp.Compare(a.kind, b.kind))
+}
+
+// missedExit is what the plain exits of one instrument and kind have failed to trade.
 type missedExit struct {
-	side      market.Side
-	keep      market.Qty // of the position, which they would have left
-	immediate bool
-	since     market.Timestamp
-	reason    string
-	text      string // the venue's own words; not stored
+	side   market.Side
+	keep   market.Qty // of the position, which they would have left
+	since  market.Timestamp
+	reason string
+	text   string // the venue's own words; not stored
 }
 
 // missedExits reports a missed exit as unreached, which pages, if its position is still held after
 // missedExitDelay and no other exit covers it. It sends no orders.
 type missedExits struct {
 	*runState
-	underWay func(market.Instrument, *missedExit) market.Qty
+	underWay func(missedKey, market.Side) market.Qty
 
-	of      map[market.Instrument]missedExit
+	of      map[missedKey]missedExit
 	changed bool // since the last commit
 }
 
@@ -41,27 +51,26 @@ type missedExitTimer struct{}
 func (ms *missedExits) any() bool { return len(ms.of) > 0 }
 
 // add notes m. A retry that fails too does not postpone the page.
-func (ms *missedExits) add(i market.Instrument, m missedExit) {
+func (ms *missedExits) add(k missedKey, m missedExit) {
 	m.since = market.StampOf(ms.now)
-	old, known := ms.of[i]
+	old, known := ms.of[k]
 	if known && old.side == m.side {
 		m.since = old.since
 		m.keep = min(m.keep, old.keep)
-		m.immediate = m.immediate || old.immediate
 	}
 	if known && m == old {
 		return
 	}
 	if ms.of == nil {
-		ms.of = map[market.Instrument]missedExit{}
+		ms.of = map[missedKey]missedExit{}
 	}
-	ms.of[i] = m
+	ms.of[k] = m
 	ms.noteChange()
 	ms.schedule()
 }
 
-func (ms *missedExits) remove(i market.Instrument) {
-	delete(ms.of, i)
+func (ms *missedExits) remove(k missedKey) {
+	delete(ms.of, k)
 	ms.noteChange()
 }
 
@@ -73,15 +82,17 @@ func (ms *missedExits) noteChange() {
 }
 
 // left returns what neither fills nor other exits have made up for.
-func (ms *missedExits) left(i market.Instrument, m *missedExit) market.Qty {
-	return ms.blotter.position(i)*market.Qty(-m.side.Sign()) - m.keep - ms.underWay(i, m)
+func (ms *missedExits) left(k missedKey, m *missedExit) market.Qty {
+	return ms.blotter.position(k.instrument)*market.Qty(-m.side.Sign()) - m.keep - ms.underWay(k, m.side)
 }
 
-// settle forgets the missed exit in i if fills or other exits have made up for it.
+// settle forgets the missed exits in i that have been made up for.
 func (ms *missedExits) settle(i market.Instrument) {
-	m, ok := ms.of[i]
-	if ok && ms.left(i, &m) < max(1, ms.contract(i).Lot) {
-		ms.remove(i)
+	for kind := range stopExit + 1 {
+		k := missedKey{i, kind}
+		if m, ok := ms.of[k]; ok && ms.left(k, &m) < max(1, ms.contract(i).Lot) {
+			ms.remove(k)
+		}
 	}
 }
 
@@ -102,36 +113,39 @@ func (ms *missedExits) review() {
 	if !ms.any() {
 		return
 	}
-	for _, i := range ms.instruments {
-		ms.settle(i)
-		if m, ok := ms.of[i]; ok && ms.now.Sub(m.since.Time()) >= missedExitDelay {
-			ms.report(i, &m)
-			ms.remove(i)
+	for _, k := range slices.SortedFunc(maps.Keys(ms.of), compareMissedKeys) {
+		ms.settle(k.instrument)
+		if m, ok := ms.of[k]; ok && ms.now.Sub(m.since.Time()) >= missedExitDelay {
+			ms.report(k, &m)
+			ms.remove(k)
 		}
 	}
 	ms.schedule()
 }
 
-func (ms *missedExits) report(i market.Instrument, m *missedExit) {
-	sign, left := market.Qty(m.side.Sign()), ms.left(i, m)
+func (ms *missedExits) report(k missedKey, m *missedExit) {
+	i, left := k.instrument, ms.left(k, m)
+	remainder := left * market.Qty(m.side.Sign())
 	if f := ms.cfg.Events.Target; f != nil {
 		f(ms.cfg.Name, TargetStatus{
-			Instrument: i, State: TargetUnreached, Qty: ms.blotter.position(i) + sign*left, Remainder: sign * left,
+			Instrument: i, State: TargetUnreached, Qty: ms.blotter.position(i) + remainder, Remainder: remainder,
 			Reason: m.reason, Text: m.text, Since: m.since.Time(), Exit: true,
 		})
 	}
 	if ms.logsUnreached() {
 		ms.log.Warn("an exit ended without its trade, and nothing has taken its place", "event", "target",
-			"instrument", i.String(), "side", m.side.String(), "remainder", left.String(), "reason", m.reason)
+			"instrument", i.String(), "side", m.side.String(), "remainder", left.String(), "stop", k.kind == stopExit, "reason", m.reason)
 	}
 }
 
-// restate converts the missed exit in the instrument of a corporate action.
+// restate converts the missed exits in the instrument of a corporate action.
 func (ms *missedExits) restate(a market.CorporateAction) {
-	if m, ok := ms.of[a.Instrument]; ok {
-		m.keep = a.Qty(m.keep)
-		ms.of[a.Instrument] = m
-		ms.noteChange()
+	for k, m := range ms.of {
+		if k.instrument == a.Instrument {
+			m.keep = a.Qty(m.keep)
+			ms.of[k] = m
+			ms.noteChange()
+		}
 	}
 }
 
@@ -139,8 +153,8 @@ func (ms *missedExits) restate(a market.CorporateAction) {
 func (ms *missedExits) load() {
 	entry := commit.Entry{Key: missedExitsKey, Value: ms.stored.Get(missedExitsKey)}
 	ms.of, ms.changed = decodeEntry(ms.runState, entry, (*coder).missedExits)
-	maps.DeleteFunc(ms.of, func(i market.Instrument, _ missedExit) bool {
-		_, mine := ms.places[i]
+	maps.DeleteFunc(ms.of, func(k missedKey, _ missedExit) bool {
+		_, mine := ms.places[k.instrument]
 		return !mine
 	})
 }
@@ -157,11 +171,14 @@ func (ms *missedExits) save(changes []commit.Entry) []commit.Entry {
 	return append(changes, encodeEntry(missedExitsKey, &ms.of, (*coder).missedExits))
 }
 
-func (c *coder) missedExits(all *map[market.Instrument]missedExit) {
-	table(c, all, market.Instrument.Compare, (*coder).instrument, func(c *coder, m *missedExit) {
+func (c *coder) missedExits(all *map[missedKey]missedExit) {
+	key := func(c *coder, k *missedKey) {
+		c.instrument(&k.instrument)
+		number(c, &k.kind)
+	}
+	table(c, all, compareMissedKeys, key, func(c *coder, m *missedExit) {
 		number(c, &m.side)
 		number(c, &m.keep)
-		c.Bool(&m.immediate)
 		number(c, &m.since)
 		text(c, &m.reason)
 	})

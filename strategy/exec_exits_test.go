@@ -176,20 +176,31 @@ func TestRefusedExitIsHeldAndSentUnderItsOwnKey(t *testing.T) {
 	})
 }
 
-func TestExitWaitsForRoomInTheMailbox(t *testing.T) {
-	r := newRig(t, nil)
-	u := &trader{gate: func(c *strategy.Context, _ strategy.Gate) error {
-		c.Sell(acme, 10*market.Unit)
-		return nil
-	}}
-	r.desk.err = mailbox.ErrFull
-	r.start(u, strategy.State{Positions: []strategy.Position{{Instrument: acme, Qty: 10 * market.Unit, Avg: 50e9}}})
-	r.pass(time.Second)
-	r.desk.err = nil
-	r.pass(3 * time.Second)
-	if len(r.desk.placed) != 1 || r.desk.placed[0].Qty != 10*market.Unit {
-		t.Errorf("sent %+v after %q, want the sale", r.desk.placed, u.heard)
+func TestExitAndStopWaitForRoomInTheMailbox(t *testing.T) {
+	for _, options := range [][]strategy.PlaceOption{nil, {strategy.StopAt(48e9)}} {
+		r := newRig(t, nil)
+		u := &trader{gate: func(c *strategy.Context, _ strategy.Gate) error {
+			c.Sell(acme, 10*market.Unit, options...)
+			return nil
+		}}
+		r.desk.err = mailbox.ErrFull
+		r.start(u, strategy.State{Positions: []strategy.Position{{Instrument: acme, Qty: 10 * market.Unit, Avg: 50e9}}})
+		r.pass(time.Second)
+		r.desk.err = nil
+		r.pass(3 * time.Second)
+		if sent := r.desk.placed; len(sent) != 1 || sent[0].Qty != 10*market.Unit || (sent[0].Type == market.Stop) != (options != nil) {
+			t.Errorf("sent %+v after %q, want the sale", sent, u.heard)
+		}
 	}
+}
+
+func TestStopThatTheShellRefusesPagesUnlessAnotherFollows(t *testing.T) {
+	eachSign(t, func(r *exitRig) {
+		r.trade(-10, strategy.StopAt(r.level(-2)), strategy.PostOnly())
+		r.trade(-4, strategy.StopAt(r.level(-2)))
+		r.pass(31 * time.Second)
+		same(r.t, r.pages, []string{"6 BAD_INTENT:PostOnly"})
+	})
 }
 
 func TestWaitingExitsAddUpButRepeatsDoNot(t *testing.T) {

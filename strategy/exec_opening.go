@@ -237,14 +237,7 @@ func (op *opening) add(e *effect) {
 		op.notify(o, KindRepeated, "")
 		return
 	}
-	if o.guards() {
-		if !op.fitsBesideWaiting(&e.intent) {
-			op.replace(i, e.intent.Side, true)
-		}
-		op.insert(o)
-	} else {
-		op.succeed(o)
-	}
+	op.succeed(o)
 	op.added = op.addedNow() + 1
 	op.call = op.calls
 	if op.closedAt(i, o.since) {

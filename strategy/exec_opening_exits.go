@@ -83,6 +83,13 @@ func (op *opening) adopt(s *sentExit, reason string) {
 // succeed inserts o in the place of the orders that it replaces. A repeat continues their wait, so
 // that a strategy which retries on every tick neither hastens the attempts nor postpones the page.
 func (op *opening) succeed(o *openingOrder) {
+	if in := &o.intent; o.guards() {
+		if !op.fitsBesideWaiting(in) {
+			op.replace(in.Instrument, in.Side, true)
+		}
+		op.insert(o)
+		return
+	}
 	held := ""
 	for _, old := range op.in(o.intent.Instrument) {
 		if op.keepsExits() && old.call != o.call && old.state == orderWaits && old.isExit() && repeats(&old.effect, &o.effect) {
@@ -141,11 +148,12 @@ func (op *opening) takenBy(other, o *openingOrder) market.Qty {
 	return 0
 }
 
-// exiting returns the quantity of the immediate exits on one side of i that wait or have waited, and
-// optionally that of the resting ones that still wait.
-func (op *opening) exiting(i market.Instrument, side market.Side, resting bool) (sum market.Qty) {
+// exiting returns the quantity of the immediate exits on one side of i that wait or have waited, and of
+// the exits of the given kind that still wait.
+func (op *opening) exiting(i market.Instrument, side market.Side, kind exitKind) (sum market.Qty) {
 	for _, o := range op.in(i) {
-		if o.intent.Side == side && o.isExit() && (isImmediate(&o.effect) || resting && o.state == orderWaits) {
+		k := kindOf(&o.effect)
+		if o.intent.Side == side && (k == immediateExit || k == kind && o.state == orderWaits) {
 			sum += o.closes
 		}
 	}

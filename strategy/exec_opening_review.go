@@ -150,8 +150,9 @@ func (op *opening) send(o *openingOrder, v *openingView) {
 	// Many exits leave at the same moment. Their rejections must not set a kill switch, which would
 	// keep the lifted stops from returning.
 	e.intent.Paced = protects || e.intent.ReduceOnly
-	if protects { // the order manager keeps it
+	if protects { // the order manager keeps it, or else it is adopted again
 		op.remove(o)
+		e.exit = e.intent.Qty
 	}
 	op.exec.sendNow(&e)
 }

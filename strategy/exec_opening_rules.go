@@ -226,6 +226,7 @@ func (o *openingOrder) obstacle(v *openingView) string {
 func (o *openingOrder) attempt() effect {
 	e := o.effect
 	e.waited = true
+	e.exit = 0 // closes takes its place
 	e.intent.Decided, e.intent.Read, e.intent.DecidedWall = 0, 0, 0
 	return e
 }

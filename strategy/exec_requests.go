@@ -297,7 +297,7 @@ func (x *exec) refuse(e effect, reason string) {
 	if e.waited && x.opening.refused(&e, reason) {
 		return
 	}
-	if e.exit > 0 && !e.waited && x.refuseExit(&e, reason) {
+	if e.exit > 0 && x.followsExits() && x.refuseExit(&e, reason) {
 		x.brackets.refused(e.intent.Instrument, e.decision, reason)
 		return
 	}

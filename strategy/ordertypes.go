@@ -32,9 +32,11 @@ import (
 //
 // An order from the last bar of a session waits for the open, as in a backtest, unless it is a stop
 // that protects the position. It is reported as [KindHeld], is listed by [Context.Working], and survives
-// a restart. A later handler's order on the same side takes its place, and a target ends it. An entry
-// has the bounds of a [Context.Target], and an exit is capped at the position. An order that ends
-// before it was sent is reported as [KindLapsed]. See docs/guides/orders.md for all rules.
+// a restart. So does an exit that is refused for a cause that passes, unless it has an explicit IOC or
+// FOK. A target ends a waiting order. A later handler's order on the same side takes the place of an
+// entry, and of an exit that it repeats; other exits add up. An entry has the bounds of a
+// [Context.Target], and an exit is capped at the position. An order that ends before it was sent is
+// reported as [KindLapsed]. See docs/guides/orders.md for all rules.
 func (c *Context) Place(in risk.Intent, options ...PlaceOption) Decision {
 	o := applyOptions(options)
 	return c.place(in, &o)

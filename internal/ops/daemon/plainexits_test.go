@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/feeds"
+	"github.com/failshut/failshut/internal/testing/nodetest"
 	"github.com/failshut/failshut/internal/testing/tier"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/strategy"
@@ -160,15 +161,32 @@ func TestPlainExitThatCannotWaitPages(t *testing.T) {
 	}
 }
 
-func TestExitThatWaitsForLongPages(t *testing.T) {
+func TestReversalThatTheVenueForbidsStillCloses(t *testing.T) {
+	tier.Long(t)
+	withStocks(t, 1, func(r *trader) {
+		other := nodetest.NewManual()
+		r.defs = []strategy.Def{other.Named("other")}
+		r.start()
+		r.target(stock(0), 10*share)
+		other.Do(r.Cluster, func(c *strategy.Context) { c.Buy(stock(0), 4*share) })
+		r.expect(stock(0), soon, "holds 14")
+		r.do(func(c *strategy.Context) { c.Sell(stock(0), 20*share) })
+		r.expect(stock(0), soon, "holds 4")
+		r.expectToStay(stock(0), 40*time.Second, "holds 4")
+		if r.Log.Count("OPPOSITE_POSITION") == 0 {
+			r.t.Error("the order manager has not refused the reversal")
+		}
+	}, append([]string{"[{use: manual}]", "[{use: manual}, {use: other}]"}, shortSales...)...)
+}
+
+func TestExitThatKeepsBeingRefusedPagesAndWaits(t *testing.T) {
 	tier.Long(t)
 	withOnCall(t, 1, oneNode, func(c *onCall) {
 		c.start()
 		c.holdTen(stock(0))
 		c.do(func(x *strategy.Context) { x.Sell(stock(0), 10*share, strategy.Limit(115*dollar)) })
-		c.expectPages(4 * time.Minute)
-		title := "page: An exit in SAA@ALPACA of strategy manual for account A1 on n1 has waited for five minutes"
-		c.says(c.expectPages(2*time.Minute, "firing "+title)[0], "COLLAR")
+		title := "page: All orders of strategy manual for account A1 on n1 are refused"
+		c.says(c.expectPages(time.Minute, "firing "+title)[0], "COLLAR")
 		c.must(c.Move("SAA", 108*dollar))
 		c.expect(stock(0), soon, "holds 10, gtc sell 10 limit 115")
 	})

@@ -20,7 +20,8 @@ const referencePage = `# Reason codes
 The commands, the console and notifications explain a code with the text on this page.
 
 The column "An exit" says what follows when a request that reduces a position meets the code: it *waits* and is retried,
-it *pages*, or it *ends* because a fill, the strategy or an operator has ended it.
+it *pages*, or it *ends* because a fill, the strategy or an operator has ended it. See
+[What happens to an exit](../guides/orders.md#what-happens-to-an-exit).
 
 ## Gates, accounts and feeds
 

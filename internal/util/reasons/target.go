@@ -103,7 +103,7 @@ var targetReasons = []Reason{
 		"check its position", unreachedTarget,
 	},
 
-	// Why an order from a session's last bar, which is listed as a target, was not sent at the open.
+	// Why a waiting order, which is listed as a target, was not sent.
 	{
 		"gap", Pages, "the market opened at or beyond the entry's stop-loss or take-profit",
 		"place a new order if the strategy should still enter", unreachedTarget,
