@@ -18,8 +18,8 @@ import (
 	"github.com/failshut/failshut/market/calendar"
 )
 
-// recordingVersion is the version of the frames. Any change to an existing frame, or to a rule
-// that a replay repeats, needs a new one.
+// recordingVersion is the version of the frames. Any change to an existing frame needs a new one.
+// Up to version 4, so did a change to a rule that a replay repeats; see modes.go.
 const recordingVersion = 4
 
 // The first byte of a frame. A recording is a frameConfig, any number of frameWarmup, and then

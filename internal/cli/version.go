@@ -17,9 +17,7 @@ import (
 	"github.com/failshut/failshut/risk"
 )
 
-// release is the Failshut release of this source. Between releases it is the next one, with the
-// suffix "-dev". See CONTRIBUTING.md#releases.
-const release = "0.6.0-dev"
+const release = formats.Release
 
 // archiveCommit is replaced with the commit's hash by `git archive`, as .gitattributes requests.
 const archiveCommit = "$Format:%H$"

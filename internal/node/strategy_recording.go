@@ -10,6 +10,7 @@ import (
 	"github.com/failshut/failshut/internal/config"
 	"github.com/failshut/failshut/internal/config/nodeplan"
 	"github.com/failshut/failshut/internal/journal"
+	"github.com/failshut/failshut/internal/storage/formats"
 	"github.com/failshut/failshut/internal/storage/runlog"
 	"github.com/failshut/failshut/internal/telemetry"
 	"github.com/failshut/failshut/strategy"
@@ -69,6 +70,7 @@ func (r *recorder) begin(cfg *strategy.Config, p *nodeplan.StrategyPlan, user an
 	if r != nil {
 		cfg.Recorder = r.store.Begin(runlog.Header{
 			Strategy: p.Name, Use: p.Use, Params: config.MergeParams(user, p.Params), Node: r.node, Epoch: epoch, Start: r.sys.Now().UTC(),
+			Release: formats.Release,
 		})
 	}
 }

@@ -91,7 +91,8 @@ func repeatAll(ctx context.Context, players []player, replays int) error {
 type player struct {
 	Options
 	run                  Run
-	sameCode, sameParams bool // as in the live run; set by play
+	sameCode, sameParams bool   // as in the live run; set by play
+	release              string // that wrote the recording, or ""; likewise
 
 	result  replay.Result // of the first replay, or of the first that departs from the recording
 	verdict Verdict
@@ -104,6 +105,7 @@ func (p *player) play(ctx context.Context) (result replay.Result, err error) {
 	openErr := p.run.read(func(r *runlog.Reader) {
 		code, _ := runlog.Executable() // after an error it matches no recording
 		p.sameCode = code == r.Header.Code
+		p.release = r.Header.Release
 		src := &source{cancelled: ctx.Err, reader: r}
 		var freshErr error
 		result, err = replay.Run(src, replay.Options{

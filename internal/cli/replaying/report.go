@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/internal/replay"
+	"github.com/failshut/failshut/internal/storage/formats"
 	"github.com/failshut/failshut/internal/storage/runlog"
 	"github.com/failshut/failshut/internal/util/safetext"
 )
@@ -106,6 +107,11 @@ func (r *Report) add(p *player) {
 		Run: p.run, Verdict: verdict, Replays: p.replays, Events: result.Events, Decisions: result.Decisions,
 		Recorded: result.Recorded, Differences: result.Differences,
 		SameCode: p.sameCode, SameParams: p.sameParams, Ended: optional(result.Ended), Notes: append([]string{}, result.Notes...),
+	}
+	if p.release != "" && p.release != formats.Release {
+		run.Notes = append(run.Notes, fmt.Sprintf(
+			"release %q wrote the recording, but it is replayed under the rules of %s, so the runtime may decide differently",
+			p.release, formats.Release))
 	}
 	switch e := result.Unfinished; {
 	case errors.Is(result.Stopped, runlog.ErrUnfinished):

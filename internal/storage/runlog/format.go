@@ -61,6 +61,8 @@ type Header struct {
 	Epoch    uint64    `json:"epoch"`
 	Start    time.Time `json:"start"`
 	Code     string    `json:"code"` // identifies the executable
+	// Release is the one that wrote the run. It is empty up to 0.5.0, whose rules a replay still follows.
+	Release string `json:"release,omitempty"`
 }
 
 // appendPreamble appends the start of a file, and returns the checksum that its first block
