@@ -20,6 +20,7 @@ type ProblemKind string
 // The problems of a position.
 const (
 	Unprotected    ProblemKind = "unprotected"
+	StopPassed     ProblemKind = "stop_passed"
 	UnknownOrder   ProblemKind = "unknown_order"
 	Mismatch       ProblemKind = "mismatch"
 	ExitRejected   ProblemKind = "exit_rejected"

@@ -61,7 +61,8 @@ func (x *accountProblems) find() []Problem {
 			lost[i].Text = ""
 		}
 	}
-	return slices.Concat(lost, rejected, x.unknownOrders(denial >= 0), x.mismatches(), x.closedGate(), x.refusedOrders())
+	return slices.Concat(lost, rejected, x.passedStops(), x.unknownOrders(denial >= 0), x.mismatches(), x.closedGate(),
+		x.refusedOrders())
 }
 
 // topic returns the topic of a position. A venue can report any symbol, so the problems in those that
@@ -79,6 +80,17 @@ func (x *accountProblems) unprotected() (out []Problem) {
 			Topic: x.topic(Unprotected, u.Strategy, u.Instrument),
 			Age:   time.Duration(max(0, x.node.Now().Wall-u.Since)),
 			Cause: u.Why,
+		})
+	}
+	return out
+}
+
+func (x *accountProblems) passedStops() (out []Problem) {
+	for _, s := range x.status.PassedStops {
+		out = append(out, Problem{
+			Topic: x.topic(StopPassed, s.Strategy, s.Instrument),
+			Age:   time.Duration(max(0, x.node.Now().Wall-s.At)),
+			Cause: "its price was " + s.StopPrice.String() + ", so the node closes its quantity at the market",
 		})
 	}
 	return out

@@ -61,6 +61,7 @@ page in ~docs/operations~. After a problem's first minute, they change at most o
 | ~kind~ | Of | Value |
 |---|---|---|
 | ~unprotected~ | position | time without a stop-loss |
+| ~stop_passed~ | position | time since the node closed it for a stop that the market had passed, up to five minutes |
 | ~unknown_order~ | position | age of its oldest UNKNOWN order |
 | ~mismatch~ | instrument, or account for orders | 0 |
 | ~removed~ | position | 0 |

@@ -55,7 +55,8 @@ func (m *Monitor) trackRefusals(a market.Account, e *orders.Event) {
 			run.count.Store(0)
 		}
 	case orders.EventRefused:
-		if e.Order == "" && e.Instrument.Valid() { // otherwise a cancel or replace was refused
+		// Otherwise a cancel or replace was refused, or a stop that has the alerts of its position.
+		if e.Order == "" && e.Instrument.Valid() && !e.Retained {
 			m.refused(of, e.Instrument, string(e.Reason), "")
 		}
 	case orders.EventRejected:

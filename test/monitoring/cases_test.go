@@ -80,6 +80,7 @@ const (
 	strategyDown    = `problem_age_seconds{kind="strategy_down",account="A1",strategy="s"}`
 	warmup          = `problem_age_seconds{kind="warmup",account="A1",strategy="s"}`
 	removed         = `problem_age_seconds{kind="removed",account="A1",strategy="s",instrument="ACME@SIM"}`
+	stopPassed      = `problem_age_seconds{kind="stop_passed",account="A1",strategy="s",instrument="ACME@SIM"}`
 	exitRejected    = `problem_age_seconds{kind="exit_rejected",account="A1",strategy="s",instrument="ACME@SIM"}`
 	entryRejected   = `problem_age_seconds{kind="entry_rejected",account="A1",strategy="s",instrument="ACME@SIM"}`
 
@@ -135,6 +136,7 @@ var alertCases = map[string]struct {
 	"FailshutExitWaiting":                {`targets_waiting_oldest_seconds{kind="exit"}`, 301, scrapeEvery, false, ""},
 	"FailshutExitRejected":               {exitRejected, 11, scrapeEvery, false, ""},
 	"FailshutEntryRejected":              {entryRejected, 11, scrapeEvery, false, ""},
+	"FailshutStopPassed":                 {stopPassed, 1, scrapeEvery, true, ""},
 	"FailshutRemovedPosition":            {removed, 1, scrapeEvery, true, ""},
 	"FailshutWrongAccount":               {wrongAccount, 1, scrapeEvery, true, ""},
 	"FailshutKeyRefused":                 {keyRefused, 1, scrapeEvery, true, ""},

@@ -188,6 +188,12 @@ var defaultAlerts = []rule{
 		runbook: "unprotected-position.md",
 	},
 	{
+		name: "FailshutStopPassed", severity: ticket, scope: OfAccount,
+		when:    problem{kind: telemetry.StopPassed},
+		summary: "The market had passed a stop {in ?instrument} {of strategy ?strategy} for account {account} on {node}",
+		runbook: "passed-stop.md",
+	},
+	{
 		// The delay lets the orders of a flat strategy be cancelled.
 		name: "FailshutRemovedPosition", severity: page, hold: outageHold, scope: OfStrategy,
 		when:    problem{kind: telemetry.Removed},
