@@ -77,6 +77,7 @@ type situation struct {
 	exitSide   market.Side // side of the exits of the instrument's brackets, or 0
 	exits      market.Qty  // open quantity of their orders
 	mayLift    bool        // an order could follow the cancel of those orders
+	staying    market.Qty  // of the plain stop orders that no order could follow
 	unpriced   bool        // see Routing.Unpriced
 	rechecks   bool        // a remainder that was reported may have become tradable
 	mayReverse bool        // one marketable order may reverse the position
@@ -244,7 +245,7 @@ func (w *targetGoal) advance(need market.Qty, s *situation) move {
 	switch lifts := exits && s.exits > max(0, w.qty*market.Qty(-m.side.Sign())); {
 	case s.taken(m.side), exits && w.price != 0:
 		return w.pause(heldMixed, s)
-	case lifts && !s.mayLift:
+	case lifts && !s.mayLift, m.reduce && w.price == 0 && s.staying > magnitude(s.position)-m.qty:
 		return w.pause(heldBook, s)
 	case s.queued: // a bracket keeps its stop meanwhile
 		return w.pause(heldQueued, s)

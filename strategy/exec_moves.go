@@ -57,6 +57,7 @@ func (x *exec) situation(a *goalState) (now situation) {
 	}
 	if a.key.side == 0 && !a.hasOrder() {
 		now.doubt = x.doubtIn(a.key.instrument)
+		now.staying = x.stayingStops(a, now.position)
 		now.size = x.sizingOf(a.key.instrument, now.position)
 		now.canExit = known && !x.hasGap(a.key.instrument) && pricesExit(q, now.position)
 		now.unpriced, now.queued = x.fillsAtNextRow(), x.queue.awaitsTurn(a, hasBrackets)

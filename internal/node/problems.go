@@ -12,7 +12,7 @@ import (
 
 // problems returns the problems that do not show in the status of an account's order manager.
 func (n *Node) problems() []telemetry.Problem {
-	out := n.Targets.Problems()
+	out := n.nameObstacles(n.Targets.Problems())
 	add := func(t telemetry.Topic, c condition.Condition, otherwise telemetry.ProblemKind) {
 		if c.IsZero() {
 			return
