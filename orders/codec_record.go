@@ -23,10 +23,11 @@ const (
 )
 
 // Record versions. Version 2 adds the tags from tagMissed on, version 3 those from tagChangeStop on
-// and the flags in the order type, version 4 those from tagStop on, and version 5 those from
-// tagDated on. Older tags have the same layout in all versions.
+// and the flags in the order type, version 4 those from tagStop on, version 5 those from
+// tagDated on, and version 6 tagProtection. Older tags have the same layout in all versions.
 const (
-	recordVersion       = 5
+	recordVersion       = 6
+	datedRecordVersion  = 5
 	plainRecordVersion  = 4 // written for every other tag, so that older standbys can read it
 	oldestRecordVersion = 1
 )
@@ -83,6 +84,7 @@ const (
 	tagCommit
 	tagDated // a time and whether the fee is an estimate, followed by the tag and fields of a Report
 	tagCreateAttributed
+	tagProtection
 )
 
 // coder reads or writes one record body. Sharing the code keeps both directions consistent.
@@ -123,6 +125,9 @@ func timeOf(in Input) market.Timestamp {
 // versionOf returns the lowest record version that can represent in.
 func versionOf(in Input) uint8 {
 	if valueIn[Create](in).attribution.Cause != attribution.Unknown || timeOf(in) != 0 {
+		return datedRecordVersion
+	}
+	if _, is := in.(protectionSet); is {
 		return recordVersion
 	}
 	return plainRecordVersion
@@ -198,6 +203,8 @@ func kindOf(in Input) (journal.Kind, tag) {
 		return KindVerdict, tagStop
 	case stopCancelSet:
 		return KindVerdict, tagStopCancel
+	case protectionSet:
+		return KindVerdict, tagProtection
 	case copyPart:
 		return KindVerdict, tagCopy
 	case commitPart:
@@ -392,6 +399,8 @@ func (c *coder) other(t tag, in Input) Input {
 		return with(c, in, func(v *stopSet) { c.key(&v.key); c.stop(&v.stop) })
 	case tagStopCancel:
 		return with(c, in, func(v *stopCancelSet) { c.key(&v.key); c.stopCancel(&v.stopCancel) })
+	case tagProtection:
+		return with(c, in, func(v *protectionSet) { c.exitKey(&v.key); c.protection(&v.protection) })
 	case tagCopy:
 		return with(c, in, func(v *copyPart) { number64(c, &v.offset); code(c, &v.data); c.bool(&v.last) })
 	case tagMismatches:

@@ -15,11 +15,12 @@ import (
 )
 
 // stateVersion is the version of an account's state in a checkpoint.
-// Versions 5 to 10 each append fields to the version before, which is still read.
+// Versions 5 to 11 each append fields to the version before, which is still read.
 const (
-	stateVersion        = 10
-	undatedStateVersion = 9 // written for a state without times of executions or attributions
-	plainStateVersion   = 8 // written for a state without commits either
+	stateVersion        = 11
+	datedStateVersion   = 10 // written for an account that has never journalled a protection
+	undatedStateVersion = 9  // written for a state without times of executions or attributions either
+	plainStateVersion   = 8  // written for a state without commits either
 	oldestStateVersion  = 4
 )
 
@@ -84,13 +85,17 @@ func (p *accountState) encode(buf []byte) []byte {
 	s.sinceVersion6(p.m)
 	s.sinceVersion7(p.m)
 	s.sinceVersion8(p.m)
-	if !p.m.commits.empty() || p.m.dated {
+	if !p.m.commits.empty() || p.m.dated || p.m.hasProtections {
 		s.Buf[0] = undatedStateVersion
 		s.commitStore(&p.m.commits)
 	}
-	if p.m.dated {
-		s.Buf[0] = stateVersion
+	if p.m.dated || p.m.hasProtections {
+		s.Buf[0] = datedStateVersion
 		s.sinceVersion10(p.m)
+	}
+	if p.m.hasProtections {
+		s.Buf[0] = stateVersion
+		s.sinceVersion11(p.m)
 	}
 	digest := p.m.Digest()
 	b := append(s.Buf, digest[:]...)
@@ -146,6 +151,10 @@ func (p *accountState) read(version byte, b []byte) error {
 	if version >= 10 {
 		p.m.dated = true
 		s.sinceVersion10(p.m)
+	}
+	if version >= 11 {
+		p.m.hasProtections = true
+		s.sinceVersion11(p.m)
 	}
 	if s.Err == nil && len(s.Buf) != 0 {
 		s.Err = errState
@@ -332,6 +341,11 @@ func (s *stateCoder) sinceVersion10(m *Machine) {
 		number64(&s.coder, &m.carried[key].opened)
 	}
 	s.eventTimes(&m.commits)
+}
+
+func (s *stateCoder) sinceVersion11(m *Machine) {
+	s.bool(&m.dated)
+	table(s, m.protections, exitKey.compare, s.exitKey, s.protection)
 }
 
 // page reads or writes a page. Reading also validates it and adds its keys to m's index, and

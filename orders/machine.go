@@ -127,6 +127,7 @@ type Machine struct {
 	brackets    map[idempotencyKey]Exits // by the key of the entry order
 	stops       map[idempotencyKey]guardedStop
 	stopCancels map[idempotencyKey]stopCancel
+	protections map[exitKey]protection
 	mismatches  mismatchesFound // not yet cleared by a position report
 	reset       bool            // Missed came during this logon's replay: the numbers restarted by configuration
 
@@ -136,6 +137,8 @@ type Machine struct {
 
 	commits commitStore
 	dated   bool // a report has had a time, so the state needs the stored formats that have times
+
+	hasProtections bool // the journal has had such a record, so the state needs the format that has them
 
 	copied   bool   // the state is another node's, and no order manager of this node has started since
 	incoming []byte // the parts so far of a copy that will replace the state
@@ -157,6 +160,7 @@ func NewMachine(opt Options) *Machine {
 		adjustments: map[string]Adjustment{}, brackets: map[idempotencyKey]Exits{}, stops: map[idempotencyKey]guardedStop{},
 		commits:       newCommitStore(),
 		stopCancels:   map[idempotencyKey]stopCancel{},
+		protections:   map[exitKey]protection{},
 		takeoverFills: map[market.Instrument]market.Qty{}, hadStop: map[positionKey]bool{},
 	}
 	if opt.SessionOpen {
@@ -281,6 +285,9 @@ func (m *Machine) local(in Input) {
 		m.setStop(v)
 	case stopCancelSet:
 		m.setStopCancel(v)
+	case protectionSet:
+		m.hasProtections = true
+		m.setProtection(v.key, v.protection)
 	case cancelSent:
 		m.foldCancel(v)
 	}

@@ -100,6 +100,7 @@ func (m *Machine) split(a Adjustment) {
 		*m.carriedOf(key) = s
 	}
 	m.pos[a.Instrument] = total
+	m.splitProtections(a)
 	for key, s := range m.stops {
 		if s.Instrument == a.Instrument { // its terms are in old units
 			s.cancelled = true

@@ -55,6 +55,7 @@ func (m *Machine) takeOverOnce() {
 		clear(m.brackets)
 		clear(m.stops)
 		clear(m.stopCancels)
+		clear(m.protections)
 		clear(m.hadStop)
 		clear(m.takeoverFills)
 	}

@@ -196,6 +196,8 @@ func (m *Manager) admitByRules(w *deferredOrder, in *risk.Intent) bool {
 		return false
 	case !w.restores && m.isBarredEntry(in):
 		why = Reason(risk.CodeReduceOnly) // cancelling the orders in its way would not help
+	case why == ReasonReversal:
+		why = m.stops.stopRefusal(in, why)
 	}
 	m.decide(in, m.timingOf(w), why)
 	return false

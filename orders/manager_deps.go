@@ -92,6 +92,9 @@ type Deps struct {
 	// of an execution or the attribution of an order. Both are then dropped. It is runtime plumbing
 	// and must not block.
 	OlderMembers func() bool
+	// OlderOwners is like OlderMembers for the records of an order's Intent.Protect, and of a position that
+	// is owed a stop. Such an order is then refused, and such a position is kept in memory only.
+	OlderOwners func() bool
 	// MayCancel, if not nil, reports whether a cancel of the order may be sent now. The empty ID stands for a
 	// mass cancel. The Manager retries a cancel that it forbids. It must not block.
 	MayCancel func(market.ClOrdID) bool

@@ -154,6 +154,9 @@ const NoStrategy = "-"
 // position change made without an order.
 type AdjustPosition struct {
 	Adjustment
+	// Stop, if not 0, is the price of a stop for the part of the strategy's position that has none after the
+	// adjustment. Qty and Price may then be 0. ReasonSmallStop means that there is no such part.
+	Stop market.Price
 	// Reply is called once, when the journal record is on disk or the adjustment is refused. It
 	// must not block. HeldBefore and HeldAfter are the account's position in the instrument.
 	// ReasonKnown means that the venue has reported the trade, and its strategies have received it.
@@ -192,32 +195,28 @@ func (a Adjustment) valid() bool {
 
 func (m *Manager) adjustPosition(v AdjustPosition) {
 	before := m.machine.pos[v.Instrument]
-	s := Signed{HeldBefore: before, HeldAfter: before, Repeated: v.valid() && m.machine.adjustments[v.Key] == v.terms()}
+	s := Signed{HeldBefore: before, HeldAfter: before}
 	record := adjusted{Adjustment: v.Adjustment, id: m.nextID(), owner: v.Strategy}
 	if v.Strategy == NoStrategy {
 		record.owner = ""
 	} else if v.Strategy == "" && m.deps.Heir != nil {
 		record.owner = m.deps.Heir(v.Instrument)
 	}
-	if !s.Repeated {
-		s.Refused = m.machine.refusesAdjustment(&record)
+	adjusts := v.Stop == 0 || v.Qty != 0 || v.isSplit()
+	applies := adjusts && (!v.valid() || m.machine.adjustments[v.Key] != v.terms())
+	var by market.Qty
+	if applies {
+		s.Refused = m.refusesAdjustment(&record)
+		by = v.Qty
 	}
-	if s.Refused == "" && !s.Repeated && !m.reconcile.mismatched(v.Instrument) && m.machine.repeatsManualExit(&record) {
-		s.Refused = ReasonKnown
-	}
-	if s.Refused == "" && !s.Repeated && m.awaitsUnrecordedFills() {
-		s.Refused = Reason(risk.CodeReconciling)
-	}
-	if s.Refused == "" && !s.Repeated && m.machine.mayRepeatUnknownFill(&record) {
-		s.Refused = ReasonUnknown
-	}
+	k, stop, why := m.stopOfAdjustment(&record, by, v.Stop)
+	s.Refused = cmp.Or(s.Refused, why)
+	s.Repeated = !applies && stop.qty == 0
 	if s.Refused == "" && m.hasBacklog() {
 		s.Refused = ReasonJournal
 	}
-	if s.Refused == "" { // a retry is journalled too, so its reply waits until the original is durable
-		var err error
-		s.LSN, err = m.append(record)
-		if err != nil {
+	if s.Refused == "" && adjusts { // a retry is journalled too, so its reply waits until the original is durable
+		if _, err := m.append(record); err != nil {
 			s.Refused = ReasonJournal
 		}
 	}
@@ -225,11 +224,53 @@ func (m *Manager) adjustPosition(v AdjustPosition) {
 		m.answerSigned(v.Reply, s)
 		return
 	}
-	if !s.Repeated {
+	s.LSN = m.lastRecord()
+	if applies {
 		m.applyAdjustment(record)
+		m.stops.oweStop(positionKey{record.owner, v.Instrument}, by, owedForAdjustment)
+	}
+	if stop.qty > 0 {
+		if m.stops.addPositionStop(k, operatorStopKey(&record).cause, stop) != nil {
+			s.Refused = ReasonJournal
+		}
+		s.LSN = m.lastRecord()
 	}
 	s.HeldAfter, s.Unknown, s.Differences = m.machine.pos[v.Instrument], m.machine.Unknown(), m.machine.foreigns
 	m.replies = append(m.replies, pendingReply{s, v.Reply})
+}
+
+// refusesAdjustment returns why an operator's new adjustment is refused, or "".
+func (m *Manager) refusesAdjustment(v *adjusted) Reason {
+	if why := m.machine.refusesAdjustment(v); why != "" {
+		return why
+	}
+	switch {
+	case !m.reconcile.mismatched(v.Instrument) && m.machine.repeatsManualExit(v):
+		return ReasonKnown
+	case m.awaitsUnrecordedFills():
+		return Reason(risk.CodeReconciling)
+	case m.machine.mayRepeatUnknownFill(v):
+		return ReasonUnknown
+	}
+	return ""
+}
+
+// stopOfAdjustment returns the stop at price that is to follow v, which has yet to change its position by
+// the signed quantity by. Its quantity is 0 if there is no price, or if the request is a retry.
+func (m *Manager) stopOfAdjustment(v *adjusted, by market.Qty, price market.Price) (exitKey, stopTerms, Reason) {
+	if price == 0 {
+		return exitKey{}, stopTerms{}, ""
+	}
+	k, t, why := m.stops.operatorStop(positionKey{v.owner, v.Instrument}, by, price)
+	switch placed := m.stops.operatorStopPrice(v); {
+	case v.isSplit() || v.Key == "":
+		return k, stopTerms{}, ReasonInvalid
+	case placed == price, placed == t.price && placed != 0:
+		return k, stopTerms{}, ""
+	case placed != 0:
+		return k, stopTerms{}, ReasonDuplicate
+	}
+	return k, t, why
 }
 
 // awaitsUnrecordedFills reports whether the venue has yet to resend reports, which in horizon mode
@@ -315,6 +356,7 @@ func (m *Manager) applyAction(v ApplyAction) {
 		m.payDividend(a, e)
 	}
 	m.restateOrders(a, v.Contract)
+	levels := m.stops.levelsIn(a.Instrument) // a split ends them
 	if g, ok := m.deps.Gate.(splitter); ok {
 		g.Split(a.Instrument, 1, 1) // discards the old prices; no loss figure mixes old and new units
 	}
@@ -328,6 +370,7 @@ func (m *Manager) applyAction(v ApplyAction) {
 			e.Fraction = e.After - v.Contract.ToLot(e.After)
 		}
 	}
+	m.stops.restateLevels(levels, a, v.Contract)
 	v.Reply(held, nil)
 	for _, e := range held {
 		if e.Fraction != 0 {

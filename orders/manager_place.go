@@ -14,6 +14,12 @@ import (
 // place assigns an ID to an order, validates it, runs the risk check and journals it. The order is
 // sent when its record is durable, or immediately in horizon mode.
 func (m *Manager) place(v *Place) {
+	if movesLevel(&v.Intent) {
+		if v.Alive == nil || v.Alive() == nil || m.commits.has(v.Intent.Strategy) {
+			m.stops.moveLevel(&v.Intent)
+		}
+		return
+	}
 	if v.Intent.Amends != (risk.Amends{}) {
 		m.replace(replaceOf(v))
 		return
@@ -153,7 +159,7 @@ func (m *Manager) refusesPlace(v *Place, in *risk.Intent) Reason {
 	if m.reusesKeyInUpgrade(in) {
 		return reasonMixedBuilds
 	}
-	if why := m.refusesStopOf(in); why != "" {
+	if why := cmp.Or(m.stops.refusesLevel(in), m.refusesStopOf(in)); why != "" {
 		return why
 	}
 	if m.deps.Log.State() != journal.OK || m.hasBacklog() || v.uncommitted {
@@ -171,6 +177,7 @@ func (m *Manager) appendIntent(w *pending, held, ahead bool) {
 	}
 	in := w.permit.Intent()
 	m.stops.guard(&in)
+	m.stops.setEntryLevel(&in)
 	c := &m.creating
 	c.New, c.Cause, c.TTL, c.Held = newOf(&in), in.Cause, in.TTL, held
 	c.attribution = m.attribute(&in)
@@ -412,12 +419,16 @@ func (m *Manager) roundExit(in *risk.Intent) Reason {
 	return ""
 }
 
-// refusesStopOf returns why the bracket with the entry in could not have its stop, or "".
+// refusesStopOf returns why the entry in could not have the stop of its bracket or level, or "".
 func (m *Manager) refusesStopOf(in *risk.Intent) Reason {
-	if len(m.machine.brackets) == 0 || m.deps.Rules.MinValue == nil && !m.deps.Rules.NoStopMarket {
+	if len(m.machine.brackets) == 0 && in.Protect == 0 || m.deps.Rules.MinValue == nil && !m.deps.Rules.NoStopMarket {
 		return ""
 	}
 	stop, qty := m.machine.brackets[idempotencyKey{in.Strategy, in.Cause}].StopLoss, in.Qty
+	if in.Protect != 0 { // that stop is for the whole position
+		stop = in.Protect
+		qty = sumQty(qty, m.positions[levelKey(in).positionKey]*market.Qty(in.Side.Sign()))
+	}
 	if stop == 0 {
 		return ""
 	}

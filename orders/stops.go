@@ -28,6 +28,9 @@ type stops struct {
 	levelsChanged bool          // by the current message
 	levelsUnsaved bool          // an urgent write is under way
 
+	records   protectionRecords
+	following map[exitKey]*following // by level
+
 	usesStops map[string]bool // by strategy
 	fresh     []freshEntry
 
@@ -65,6 +68,8 @@ func newStops(state *managerState, host stopsHost, reconcile mismatches, fills *
 		managerState: state, host: host, reconcile: reconcile, fills: fills,
 		attempts:     map[idempotencyKey]*stopAttempts{},
 		discovered:   map[*order]market.Price{},
+		records:      protectionRecords{state, host, map[exitKey]bool{}},
+		following:    map[exitKey]*following{},
 		usesStops:    map[string]bool{},
 		bracketStops: map[idempotencyKey]*bracketStop{},
 		restated:     map[idempotencyKey]market.Qty{},
@@ -77,6 +82,7 @@ func (st *stops) start() {
 		st.deps.StopLevels.Restart()
 	}
 	st.inherit(Scope{})
+	st.reviewOwed()
 	st.findUnprotected()
 }
 
@@ -110,6 +116,7 @@ func (st *stops) onLogon() {
 func (st *stops) onTick() {
 	st.guardLiveStops()
 	st.review()
+	st.records.saveAll()
 	st.saveLevels(false)
 }
 
@@ -121,6 +128,8 @@ func (st *stops) reviewIfDue() {
 }
 
 func (st *stops) review() {
+	st.reviewOwed()
+	st.followLevels()
 	st.reviewStops(market.Instrument{})
 	st.reviewBracketStops(market.Instrument{})
 	st.findUnprotected()
@@ -151,10 +160,14 @@ func (st *stops) onEvent(e *Event) {
 	if e.StopPrice != 0 && !e.Retained && slices.Contains(changesLevel, e.Kind) {
 		st.levelsChanged = true
 	}
+	if len(st.machine.protections) > 0 && e.Kind == EventClosed {
+		st.due = true // it may have been the entry of a level, or have covered its position
+	}
 }
 
 // onExecution takes an execution that has changed a position by the signed quantity by. o may be nil.
 func (st *stops) onExecution(e *Event, o *order, by market.Qty) {
+	st.trackOwed(e, by)
 	if o != nil && len(st.machine.brackets) > 0 {
 		st.bracketMoved(o, by)
 	}
@@ -177,11 +190,13 @@ func (st *stops) onCancel(v CancelOrder) (waited bool) {
 	}
 	switch o := st.machine.find(Ref{ID: v.ID, OrderID: v.OrderID}); {
 	case o == nil:
+		st.endLevelOf(idempotencyKey{v.Strategy, v.Cause})
 		return st.endStop(idempotencyKey{v.Strategy, v.Cause}, false)
 	case v.Lift:
 		st.liftStop(o)
 		return false
 	default:
+		st.endLevelOf(idempotencyKey{o.Strategy, o.cause})
 		return st.dropStop(o)
 	}
 }
@@ -189,7 +204,9 @@ func (st *stops) onCancel(v CancelOrder) (waited bool) {
 // onCancelAll ends or keeps the stops in the scope of v, and returns which of its live orders to cancel.
 func (st *stops) onCancelAll(v CancelAll, live []Ref) []Ref {
 	if !v.KeepStops {
-		st.endStops(v.Scope.Strategy == "" || v.Why == "trip", func(n *New) bool { return v.Scope.holds(n.Strategy, n.Instrument) })
+		lost := v.Scope.Strategy == "" || v.Why == "trip"
+		st.endLevels(func(k exitKey, _ protection) bool { return !lost && v.Scope.holds(k.strategy, k.instrument) })
+		st.endStops(lost, func(n *New) bool { return v.Scope.holds(n.Strategy, n.Instrument) })
 		return live
 	}
 	if v.Scope.Strategy != "" {

@@ -181,6 +181,9 @@ func (st *stops) setExits(v SetExits) {
 
 func (st *stops) storeExits(set exitsSet) {
 	if st.machine.brackets[set.entry] != set.Exits {
+		if set.StopLoss == 0 && st.brackets[set.entry].qty != 0 {
+			st.reviewOwed() // the strategy may have seen new terms first
+		}
 		st.host.record(set) // a journal that fails also refuses the entry
 		st.levelsChanged = true
 	}

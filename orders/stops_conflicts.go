@@ -45,7 +45,7 @@ func (st *stops) mayReduce(k positionKey) bool {
 // reversalRefusals are those of a stop that could reverse a position together with other orders. The
 // size limits apply to no other stop.
 var reversalRefusals = []risk.Code{
-	risk.CodeNoLocate, risk.CodeReduceOnly, risk.CodeShortLimit, risk.CodeLongLimit,
+	risk.CodeNoLocate, risk.CodeReduceOnly, risk.CodeShortLimit, risk.CodeLongLimit, risk.Code(ReasonReversal),
 	risk.CodeOrderQty, risk.CodeSoftQty, risk.CodeOrderNotional,
 }
 
@@ -211,9 +211,9 @@ func (st *stops) onlyReduces(in *risk.Intent) bool {
 	return sum <= st.reducible(k)
 }
 
-// stopsNeeded returns how many stop orders in leads to: itself, and that of its bracket.
+// stopsNeeded returns how many stop orders in leads to: itself, and that of its bracket or level.
 func (st *stops) stopsNeeded(in *risk.Intent) (n int) {
-	if in.Type == market.Stop {
+	if in.Type == market.Stop || st.needsLevelStop(in) {
 		n++
 	}
 	if len(st.machine.brackets) > 0 && st.machine.brackets[idempotencyKey{in.Strategy, in.Cause}].StopLoss != 0 {
@@ -225,7 +225,7 @@ func (st *stops) stopsNeeded(in *risk.Intent) (n int) {
 // dependOn reports whether the stops would be wrong after a crash that loses the record of in. A stop would
 // be cancelled, a bracket's entry would get none, and that of a closed position would be placed again.
 func (st *stops) dependOn(in *risk.Intent) bool {
-	return st.stopsNeeded(in) > 0 || in.Parent != noCause || st.usesStops[in.Strategy] && st.reducible(exitKeyOf(in)) > 0
+	return st.stopsNeeded(in) > 0 || in.Protect != 0 || in.Parent != noCause || st.usesStops[in.Strategy] && st.reducible(exitKeyOf(in)) > 0
 }
 
 // exceedsStops reports whether in would leave some stop order without room at the venue.

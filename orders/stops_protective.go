@@ -146,8 +146,9 @@ func (st *stops) openStops() (out []risk.OpenStop) {
 }
 
 // UnprotectedPosition is a position that had a stop-loss and has none at the venue now, or whose exit is
-// lost and cannot be replaced. Any other position whose strategy cancelled the stop, or never placed one, is
-// listed only under Deps.LacksRecords.
+// lost and cannot be replaced. So is what a bust or an adjustment has added to the position of a strategy
+// that uses stops. Any other position whose strategy cancelled the stop, or never placed one, is listed only
+// under Deps.LacksRecords.
 type UnprotectedPosition struct {
 	Strategy   string
 	Instrument market.Instrument
@@ -164,10 +165,11 @@ func (st *stops) findUnprotected() {
 	st.forgetEndedBrackets()
 	before, inDoubt := st.lost, st.lacksRecords()
 	st.lost = nil
-	if len(st.brackets)+len(st.machine.stops)+st.machine.unknowns == 0 && !inDoubt || st.discards() {
+	if len(st.brackets)+len(st.machine.stops)+len(st.machine.protections)+st.machine.unknowns == 0 && !inDoubt || st.discards() {
 		return
 	}
 	wanted, covered := st.wantedStops(), st.coveredAtVenue()
+	st.wantProtections(wanted)
 	if inDoubt {
 		st.wantEveryStop(wanted, covered)
 	}
@@ -178,6 +180,7 @@ func (st *stops) findUnprotected() {
 	}
 	for k, w := range wanted {
 		qty := st.tradableQty(k.instrument, min(w.qty, st.reducible(k))-covered[k], w.price)
+		qty = max(qty, st.owedBeyond(k, covered[k]))
 		if qty == 0 {
 			continue
 		}
@@ -231,10 +234,7 @@ func (st *stops) wantedStops() map[exitKey]wantedStop {
 		if level == 0 {
 			continue
 		}
-		k := exitKey{positionKey{key.strategy, b.instrument}, market.Sell}
-		if b.qty < 0 {
-			k.side = market.Buy
-		}
+		k := b.exitKey(key.strategy)
 		w := wanted[k]
 		w.add(opposing(b.qty, k.side), level)
 		w.why = "its bracket's stop order is not at the venue"
@@ -271,10 +271,7 @@ func (st *stops) wantEveryStop(wanted map[exitKey]wantedStop, covered map[exitKe
 		discovered[k], covered[k] = sumQty(discovered[k], o.leaves()), covered[k]-o.leaves()
 	}
 	for _, position := range slices.SortedFunc(maps.Keys(st.positions), positionKey.compare) {
-		k := exitKey{position, market.Sell}
-		if st.positions[position] < 0 {
-			k.side = market.Buy
-		}
+		k := exitKeyFor(position, st.positions[position])
 		held, account := st.reducible(k), exitKey{positionKey{instrument: k.instrument}, k.side}
 		share := min(discovered[account], max(0, held-covered[k]))
 		discovered[account] -= share

@@ -141,7 +141,7 @@ func (e *Engine) Standbys(name market.Account, members []string) (s Standbys) {
 	}
 	if l.mayExtend(members) {
 		others := slices.Concat(e.others(d))
-		s.Continues = l.allRead(others, announcedVersion)
+		s.Continues = l.allRead(others, fillTimesVersion)
 		s.Live = slices.DeleteFunc(others, func(node string) bool { return !l.isLive(node) })
 	}
 	return s

@@ -63,7 +63,11 @@ func (e *Engine) Upgraded(nodes []string) bool { return e.othersRead(nodes, comm
 
 // ReadFillTimes reports whether each of the other nodes last registered with a release that reads order
 // records with the time of an execution. It is runtime plumbing.
-func (e *Engine) ReadFillTimes(nodes []string) bool { return e.othersRead(nodes, announcedVersion) }
+func (e *Engine) ReadFillTimes(nodes []string) bool { return e.othersRead(nodes, fillTimesVersion) }
+
+// ReadProtections is like ReadFillTimes for order records with the protection of a position. It is runtime
+// plumbing.
+func (e *Engine) ReadProtections(nodes []string) bool { return e.othersRead(nodes, announcedVersion) }
 
 func (e *Engine) othersRead(nodes []string, version uint64) bool {
 	e.machine.mu.RLock()

@@ -90,7 +90,7 @@ func (h *Holder) inLine(l *ledger, d Duty) []string {
 	if older(commitsVersion) {
 		return nodes
 	}
-	legacy := older(announcedVersion)
+	legacy := older(fillTimesVersion)
 	rank := func(node string) int {
 		r, _ := fitness.Read(l.records, node, accounts...)
 		if legacy {

@@ -46,6 +46,10 @@ type Intent struct {
 	// stop order. Only the paper trading venue uses the price, to simulate exits within a bar,
 	// where a strategy cannot react.
 	TakeProfit market.Price
+	// Protect is the price of the stop that follows the position which this order enters. A request with
+	// it and no Qty is not an order: it moves that stop, whose side is Side. The strategy runtime sets it,
+	// and the gate ignores it.
+	Protect market.Price
 	// LiftStops lets the order manager cancel the strategy's protective stop orders that are in the
 	// way of this order. They are placed again afterwards. The strategy runtime sets it, and the gate
 	// ignores it.

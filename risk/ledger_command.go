@@ -22,9 +22,13 @@ const standbyVersion = 6
 // journal.
 const commitsVersion = 7
 
+// fillTimesVersion adds no command. A node of this version reads order records with the time of an
+// execution, and replication messages with positions.
+const fillTimesVersion = 8
+
 // announcedVersion is what this build registers with. It adds no command. A node of this version reads
-// order records with the time of an execution, and replication messages with positions.
-const announcedVersion = 8
+// order records with the protection of a position.
+const announcedVersion = 9
 
 // baseCommandVersion is the command version that all compatible builds can read.
 const baseCommandVersion = 3

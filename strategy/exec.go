@@ -37,6 +37,7 @@ type exec struct {
 	rejectedStops rejectedStops
 	stopMoves     stopMoves
 	brackets      brackets
+	levels        levelMoves
 	setbacks      setbacks
 	lifts         map[market.Instrument]liftPacing
 
@@ -76,7 +77,10 @@ func (x *exec) resume(state *State) {
 }
 
 // discard drops the buffered requests.
-func (x *exec) discard() { x.effects = x.effects[:0] }
+func (x *exec) discard() {
+	x.effects = x.effects[:0]
+	x.levels.discard()
+}
 
 // takeEvents removes and returns the events that wait for OnOrder.
 func (x *exec) takeEvents() []OrderEvent { return x.events.take() }

@@ -90,6 +90,7 @@ type exitView struct {
 	onBars     bool // the venue watches the take-profit
 	staleLevel bool // the order carries an earlier take-profit
 	mayLag     bool // the stop order may stay behind a trailing level until its next step
+	outdated   bool // the venue's new terms allow only a smaller order than the open one
 }
 
 type exitStep uint8
@@ -183,6 +184,8 @@ func (g *exitGoal) review(v *exitView, atStop, atProfit bool) exitStep {
 		return exitWait
 	case atProfit && stop != 0 && v.now >= max(g.closing.Until, v.exitAfter), atStop && moved:
 		return exitCancel
+	case v.outdated:
+		return exitWait
 	case g.stopped || (!moved || v.mayLag) && !v.staleLevel && o.Leaves >= v.want-v.slack || v.now < g.resting.Until:
 		return exitWait
 	case g.resend || !v.canReplace || (stop == 0) != (o.StopPrice == 0):

@@ -293,12 +293,14 @@ func (bs *brackets) exitView(b *bracket, held, claimed market.Qty, terms ExitTer
 	}
 	size := bs.exitSizing(i, terms)
 	// An order that the venue has accepted may stay, whatever its value and the venue's new terms.
-	v.most = bs.exitSizing(i, ExitTerms{}).round(min(bs.claim(b, held, size), room-others-claimed))
+	covers := min(bs.claim(b, held, size), room-others-claimed)
+	v.most = bs.exitSizing(i, ExitTerms{}).round(covers)
 	v.want = max(0, min(v.most, room-others-doubtful-claimed))
 	if terms.Limited {
 		v.want = max(0, min(v.want, terms.Closable-target-others-claimed))
 	}
 	v.want = bs.tradableExit(b, &v, size)
+	bs.keepAccepted(&v, covers, size)
 	if part := bs.restingQty(b, v.want); part < v.want { // the limit changes with the price, which must not move the order
 		v.slack = v.want - part/2
 	}

@@ -11,7 +11,8 @@ import (
 //
 // A bracket counts its entry after fees in coins. An exit is sent only if the venue would accept it at
 // its own price. A rest that no exit could close at either level ends the bracket. One that is too
-// small only at today's price stays, keeps its stop order, and is reviewed with each price.
+// small only at today's price stays, keeps its stop order, and is reviewed with each price. The order
+// manager reports what new terms leave without a stop.
 
 // exitSizing returns the lower bounds of an exit in i.
 func (bs *brackets) exitSizing(i market.Instrument, terms ExitTerms) sizing {
@@ -80,6 +81,17 @@ func (bs *brackets) claim(b *bracket, held market.Qty, size sizing) market.Qty {
 		return open
 	}
 	return up
+}
+
+// keepAccepted lets the open order of v stay as it is if it fits covers, the quantity that the bracket
+// may close, although new terms would make its successor smaller. Terms bind only new orders.
+func (bs *brackets) keepAccepted(v *exitView, covers market.Qty, size sizing) {
+	o := v.order
+	if o == nil || o.Leaves > covers || size.round(o.Qty) == o.Qty || v.want >= o.Leaves || !bs.keepsExits() {
+		return
+	}
+	v.most = max(v.most, o.Leaves)
+	v.outdated = true
 }
 
 // tradableExit returns the part of v.want that the exit which the market calls for can have.

@@ -1,6 +1,7 @@
 package strategy
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
@@ -71,7 +72,7 @@ type missedTarget struct {
 
 // repeats reports whether m asks for the same as w.
 func (m *missedTarget) repeats(w *targetGoal) bool {
-	return m.qty == w.qty && m.price == w.price && m.weight == 0 && w.weight == 0
+	return m.qty == w.qty && m.price == w.price && m.weight == 0 && w.weight == 0 && m.call.stop == w.stop
 }
 
 func newDowntime(run *runState, exec downtimeHost) downtime {
@@ -92,6 +93,7 @@ func (d *downtime) restate(a market.CorporateAction) {
 	}
 	if m, ok := d.targets[i]; ok {
 		m.qty, m.price = c.ToLot(a.Qty(m.qty)), a.LimitPrice(c, market.Sell, m.price)
+		m.call.stop = a.LimitPrice(c, sideOf(cmp.Or(m.qty, market.Qty(cmp.Compare(m.weight, 0)))), m.call.stop)
 		m.askedAt = 0
 		d.targets[i] = m
 	}

@@ -350,6 +350,7 @@ func (w *targetGoal) restate(a market.CorporateAction, c market.Contract, held m
 	if w.within.time == 0 {
 		w.mark = a.Price(w.mark)
 	}
+	w.stop = a.LimitPrice(c, sideOf(w.qty), w.stop)
 	if a.IsSplit() {
 		w.qty, w.left = c.ToLot(a.Qty(w.qty)), 0
 	}

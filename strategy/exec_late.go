@@ -331,6 +331,7 @@ func (x *exec) dateCall(i market.Instrument, call *targetCall) {
 // can let it enter.
 func (x *exec) missedCall(i market.Instrument, o *targetOptions) (call targetCall) {
 	call.switches = o.switches
+	call.stop = o.stop
 	if !o.bounded || x.source != sourceMissed || !x.boundsLateEntries() {
 		return call
 	}

@@ -244,7 +244,11 @@ func (x *exec) sendLeg(a *goalState, m move) {
 			x.boundEntry(a.target(), in, m.worst)
 		}
 	}
-	if a.key.side == 0 && !m.reduce && !x.onHistory() {
+	if a.key.side == 0 && !x.protectEntry(in, a.target().stop) {
+		x.refuse(e, reasonBadProtect)
+		return
+	}
+	if a.key.side == 0 && !in.ReduceOnly && !x.onHistory() {
 		in.Bounds.Age = x.timeLeft(a.target(), i)
 		e.bounded = true
 	}

@@ -202,6 +202,7 @@ func (x *exec) flush() {
 		x.effects = append(x.effects, others...)
 	}
 	x.submitAll()
+	x.sendLevels()
 	for x.brackets.hasDue() && x.startup.ready() {
 		x.brackets.advanceDue()
 		x.submitAll()
@@ -415,6 +416,8 @@ func (x *exec) fieldRefusal(e *effect, waits bool) string {
 		return "RESERVED:Attribution"
 	case !e.bounded && in.Bounds != (entrybound.Bounds{}):
 		return "RESERVED:Bounds"
+	case e.goal == nil && in.Protect != 0:
+		return "RESERVED:Protect"
 	}
 	if reason := cmp.Or(x.reservedRefusal(&e.intent), x.routeRefusal(e)); reason != "" {
 		return reason

@@ -24,6 +24,7 @@ type execChanges struct {
 type wish struct {
 	qty    market.Qty
 	price  market.Price
+	stop   market.Price
 	weight float64
 	active bool
 }
@@ -57,7 +58,7 @@ func (x *exec) noteChange(a *goalState) {
 	}
 	var now wish
 	if w := a.target(); w.outlastsRun() {
-		now = wish{w.qty, w.price, w.weight, true}
+		now = wish{w.qty, w.price, w.stop, w.weight, true}
 	}
 	switch {
 	case now != a.wish:
@@ -160,9 +161,11 @@ func (c *coder) storedTarget(t *storedTarget) {
 	case ordered:
 		t.progress = sentReduction
 	}
-	for _, reason := range [...]*string{&t.unsized, &t.final, &t.noEntry} {
+	noEntry := joinLevel(t.stop, t.noEntry)
+	for _, reason := range [...]*string{&t.unsized, &t.final, &noEntry} {
 		text(c, reason)
 	}
+	t.stop, t.noEntry = splitLevel(noEntry)
 	weight := math.Float64bits(t.weight)
 	number(c, &weight)
 	t.weight = math.Float64frombits(weight)

@@ -110,6 +110,9 @@ func (x *exec) target(i market.Instrument, qty market.Qty, o *targetOptions) {
 		qty = x.downtime.carryTarget(i, qty)
 	}
 	x.opening.yieldToTarget(i)
+	if o.stop != 0 {
+		x.protect(i, qty, o)
+	}
 	g, price := x.goalSets.Of(i), o.price
 	if g.met && g.metQty == qty && price == 0 && o.weight == 0 {
 		if panics {
@@ -257,6 +260,7 @@ func (x *exec) advanceGoals(i market.Instrument) error {
 // trackOrder passes an order event, which the blotter has applied, to the goals and brackets. It
 // reports whether the event is the outcome of a replace.
 func (x *exec) trackOrder(e *orders.Event, ended bool) bool {
+	x.trackPositionStop(e, ended)
 	if !endsReplace(e) {
 		x.brackets.track(e, ended)
 		return false
@@ -428,6 +432,7 @@ func (x *exec) refuseTarget(in risk.Intent, reason string, cause error) {
 func (x *exec) restateGoals(a market.CorporateAction, held orders.Entitlement) {
 	i := a.Instrument
 	c, goals := x.contract(i), x.goalsOf(i)
+	x.levels.forget(i)
 	completes := false // the target's order is for all that the target lacks
 	if g := goals[0]; g != nil && g.hasOrder() {
 		o := x.workingOf(g)

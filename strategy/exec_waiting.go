@@ -223,6 +223,9 @@ func (x *exec) finish(i market.Instrument, reason string) {
 	if x.startup.catchingUp() && reason != endedCancelled { // a running strategy would have had its missed exit by now
 		x.downtime.dropTarget(i)
 	}
+	if reason == endedCancelled {
+		x.levels.withdraw(i)
+	}
 	a := x.goalsOf(i)[0]
 	if a == nil {
 		return

@@ -243,6 +243,9 @@ func (p *replayer) decisionText(body string, exact bool) (line string) {
 }
 
 func intentText(in *risk.Intent) string {
+	if in.Protect != 0 && in.Qty == 0 {
+		return fmt.Sprint("protect ", in.Instrument, " with a ", in.Side, " stop at ", in.Protect)
+	}
 	line := fmt.Sprint(in.Side, " ", in.Qty, " ", in.Instrument, " ", in.Type)
 	if in.Amends != (risk.Amends{}) {
 		line = strings.TrimSpace("replace "+string(in.Amends.Order)) + " with " + line
@@ -255,6 +258,7 @@ func intentText(in *risk.Intent) string {
 		{in.StopPrice != 0, "stop " + in.StopPrice.String()},
 		{true, in.TIF.String()},
 		{in.TakeProfit != 0, "take-profit " + in.TakeProfit.String()},
+		{in.Protect != 0, "protected at " + in.Protect.String()},
 		{in.PostOnly, "post-only"},
 		{in.ReduceOnly, "reduce-only"},
 		{in.Short, "short"},

@@ -222,6 +222,9 @@ func (c *coder) intent(in *risk.Intent) {
 	if c.version.atLeast(2) {
 		c.Bool(&in.Repeat)
 	}
+	if c.version.atLeast(4) {
+		number(c, &in.Protect)
+	}
 	number(c, &in.TTL)
 	c.cause(&in.Parent)
 	number(c, &in.Whole)

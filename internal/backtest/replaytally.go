@@ -176,10 +176,11 @@ func (t *tally) order(e *orders.Event) {
 	case e.Kind == orders.EventRestated:
 		t.amended(key, e)
 	case e.Kind == orders.EventAccepted && t.settle(key):
-		a.Orders++
-		a.Open++
-		*t.open.Of(key) = OpenOrder{e.Instrument, e.Strategy, e.Order, e.Side, e.Leaves, e.Price, e.StopPrice, t.now()}
+		t.accepted(key, e)
 		t.legEnded(key, e.Side, "")
+	case e.Kind == orders.EventAccepted && e.StopPrice != 0 && t.open.Get(key).Order == "": // the order manager's own
+		a.Intents++
+		t.accepted(key, e)
 	case e.Kind == orders.EventClosed && t.open.Delete(key):
 		a.Open--
 		if e.Cum == 0 {
@@ -200,9 +201,15 @@ func (t *tally) order(e *orders.Event) {
 	case notSent && !ofCancel && t.settle(key):
 		a.Refused[string(e.Reason)]++
 		t.legEnded(key, e.Side, string(e.Reason))
-	case notSent:
+	case notSent && (ofCancel || !e.Retained): // the order manager repeats a stop that has to wait
 		a.CancelsRefused++
 	}
+}
+
+func (t *tally) accepted(key intentKey, e *orders.Event) {
+	t.summary.Orders++
+	t.summary.Open++
+	*t.open.Of(key) = OpenOrder{e.Instrument, e.Strategy, e.Order, e.Side, e.Leaves, e.Price, e.StopPrice, t.now()}
 }
 
 // amended updates the terms of an open order.

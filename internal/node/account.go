@@ -70,6 +70,7 @@ func newAccount(n *Node, p nodeplan.AccountPlan) (*Account, error) {
 			Tradable: a.tradable, Running: running, LacksRecords: a.LacksRecords, MayCancel: a.MayCancel, MixedBuilds: a.mixedBuilds,
 			Withdrawn: a.withdrawn, Commits: a.keepManifest(), StopLevels: a.stopLevels(), DecisionQuote: a.quote,
 			OlderMembers: func() bool { return !n.Risk.ReadFillTimes(n.Risk.FailoverOrder(p.Account)) },
+			OlderOwners:  func() bool { return !n.Risk.ReadProtections(n.Risk.FailoverOrder(p.Account)) },
 			TTL:          o.TTL, AnswerAfter: o.AnswerAfter, QuietAfter: o.QuietAfter,
 			RetainIDs: o.RetainIDs, Calendar: v.Calendar, FeesOf: v.FeesOf, Contract: n.Catalogue().Contract,
 			CancelOnDisconnect: v.CancelOnDisconnect, Block: reservedIDs(o), ShortQueue: n.plan.NearLimit.Queue, ShortWait: n.plan.NearLimit.Wait,

@@ -28,7 +28,8 @@ func (a *Account) onOrderEvent(e *orders.Event) {
 	if f := n.hooks.Order; f != nil {
 		f(OrderEvent{a.plan.Account, e})
 	}
-	if e.Retained && e.Kind == orders.EventClosed {
+	requested := e.Status == orders.StatusCanceled && e.Reason == orders.ReasonNone // to move it, or to make way
+	if e.Retained && e.Kind == orders.EventClosed && !requested {
 		n.log.Warn("a protective stop has ended; it is placed again if its position stays open", "event", "stop", "account", a.plan.Account, "order", e.Order, "code", string(e.Reason))
 	}
 	if Flattens(e.Cause) {

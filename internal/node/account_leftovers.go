@@ -194,3 +194,11 @@ func (a *Account) HasLeftover(strategy string, i market.Instrument) bool {
 		return x.strategy == strategy && (!i.Valid() || x.Instrument == i)
 	})
 }
+
+// isRetired reports whether i has left the config file, and no account on this node holds it.
+func (n *Node) isRetired(i market.Instrument) bool {
+	holds := func(a *Account) bool {
+		return slices.ContainsFunc(a.leftovers.all(), func(x leftover) bool { return x.Instrument == i })
+	}
+	return slices.Contains(n.plan.Retained.Instruments, i) && !slices.ContainsFunc(n.all, holds)
+}

@@ -49,6 +49,7 @@ var intentCases = []struct {
 	{"PostOnly", func(in *risk.Intent) { in.PostOnly = true }, "refused BAD_INTENT:PostOnly"},
 	{"PostOnly", func(in *risk.Intent) { in.PostOnly, in.TIF = true, market.Day }, "rejected venue"},
 	{"TakeProfit", func(in *risk.Intent) { in.TakeProfit = in.Price }, "refused RESERVED:TakeProfit"},
+	{"Protect", func(in *risk.Intent) { in.Protect = in.Price / 2 }, "refused RESERVED:Protect"},
 	{"LiftStops", func(in *risk.Intent) { in.LiftStops = true }, "refused RESERVED:LiftStops"},
 	{"Repeat", func(in *risk.Intent) { in.Repeat = true }, "refused RESERVED:Repeat"},
 	{"Paced", func(in *risk.Intent) { in.Paced = true }, "refused RESERVED:Paced"},

@@ -47,6 +47,7 @@ type Node struct {
 	Status    func(market.Account) orders.AccountStatus
 	Blotter   func(market.Account) *orders.Blotter      // may return nil
 	Problems  func() []Problem                          // of targets, strategies and access to the venues
+	Retired   func(market.Instrument) bool              // it needs no order book any more; may be nil
 	Resumed   func(strategy string) bool                // it has reported the targets that it continues
 	Standbys  func(market.Account) []replication.Status // may be nil
 	Journal   func() *journal.Log                       // returns nil while the journal is closed

@@ -122,6 +122,9 @@ func (c stateCollector) collectFeed(out gauges, f *feedMonitor) {
 	out.flag(venueOpen, !f.closed.Load(), string(f.venue))
 	out.set(gapsOpen, float64(f.openGaps.Load()), string(f.venue))
 	for i, instrument := range f.instruments {
+		if c.node.Retired != nil && c.node.Retired(instrument) {
+			continue
+		}
 		q, _ := c.node.Board.Read(instrument)
 		if q.State != feeds.Live {
 			q.Mono = f.books[i].current.Load()

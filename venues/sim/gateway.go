@@ -52,9 +52,10 @@ type GatewayConfig struct {
 type Gateway struct {
 	cfg GatewayConfig
 
-	mu    sync.Mutex // guards out and reset; held during Port calls to keep requests in order
+	mu    sync.Mutex // guards the next three; held during Port calls to keep requests in order
 	out   uint64
 	reset bool
+	links bracketLinks
 
 	link          atomic.Uint64 // identifies the current logon; odd while connected
 	in            atomic.Uint64
@@ -165,10 +166,9 @@ func (g *Gateway) Place(p risk.Permit, n orders.New) error {
 		return fmt.Errorf("order %s: %w", n.ID, err)
 	}
 	in := p.Intent()
-	bracket := in.Cause
-	if waits := in.TIF == market.GTC || in.TIF == market.Day; waits && in.ReduceOnly && in.Parent != (risk.Cause{}) { // an exit of its parent
-		bracket = in.Parent
-	}
+	g.mu.Lock()
+	bracket := g.links.of(&in)
+	g.mu.Unlock()
 	return g.submit(Request{
 		Kind: NewOrder, Sent: in.DecidedWall, ClOrdID: n.ID, Symbol: n.Instrument.Symbol(), Side: n.Side,
 		Type: n.Type, TIF: n.TIF, Qty: n.Qty, Price: n.Price, StopPx: n.StopPrice, PostOnly: n.PostOnly,

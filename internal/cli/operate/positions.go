@@ -65,9 +65,10 @@ func positionsAdjustCommand(env *command.Env) *cobra.Command {
 	var r control.AdjustRequest
 	cmd := &cobra.Command{
 		Use:   "adjust --account A --symbol S --id ID --reason TEXT",
-		Short: "Record opening holdings, a manual trade or a stock split",
+		Short: "Record opening holdings, a manual trade or a stock split, or give a position a stop",
 		Example: "  failshut positions adjust --account A1 --symbol ACME --qty -5 --price 99.50 --id T5512 --reason 'sold by phone'\n" +
-			"  failshut positions adjust --account A1 --symbol ACME --split 2:1 --price 100 --id CA-77 --reason 'two-for-one split'",
+			"  failshut positions adjust --account A1 --symbol ACME --split 2:1 --price 100 --id CA-77 --reason 'two-for-one split'\n" +
+			"  failshut positions adjust --account A1 --symbol ACME --strategy trend --stop 95 --id T5513 --reason 'exit was busted'",
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if r.Account == "" || r.Symbol == "" || r.ID == "" {
@@ -86,6 +87,7 @@ func positionsAdjustCommand(env *command.Env) *cobra.Command {
 	flags.StringVar(&r.Qty, "qty", "", "change of the position: positive for a buy, negative for a sale")
 	flags.StringVar(&r.Price, "price", "", "price per unit; with --split, the last price before the split")
 	flags.StringVar(&r.Mark, "mark", "", "price from which loss limits measure this adjustment's PnL, so that earlier gains and losses do not count (default: the worse of --price and the market price)")
+	flags.StringVar(&r.Stop, "stop", "", "place a stop at this price for the part of the strategy's position that has none; needs no --qty")
 	flags.StringVar(&r.Split, "split", "", "stock split ratio as NEW:OLD, such as 2:1")
 	flags.BoolVar(&r.EndBrackets, "end-brackets", false, "with --split, first end the symbol's brackets, which a split does not convert; the position stays, without their exits")
 	return cmd

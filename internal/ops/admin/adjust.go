@@ -37,13 +37,17 @@ func (svc *Service) AdjustPosition(ctx context.Context, r control.AdjustRequest)
 	if err != nil {
 		return api.Adjustment{}, err
 	}
+	stop, err := svc.parseStop(a.Instrument, r)
+	if err != nil {
+		return api.Adjustment{}, err
+	}
 	if r.Split != "" {
 		if err := svc.requireNoBrackets(ctx, acc, a.Instrument, r); err != nil {
 			return api.Adjustment{}, err
 		}
 	}
 	s, err := svc.submit(ctx, acc, func(reply func(orders.Signed)) orders.Message {
-		return orders.AdjustPosition{Adjustment: a, Reply: reply}
+		return orders.AdjustPosition{Adjustment: a, Stop: stop, Reply: reply}
 	})
 	if err != nil {
 		return api.Adjustment{}, err
@@ -54,7 +58,7 @@ func (svc *Service) AdjustPosition(ctx context.Context, r control.AdjustRequest)
 	return api.Adjustment{
 		Schema: "failshut.positions.adjust/1", ID: r.ID, Account: acc.ID(), Symbol: a.Instrument.Symbol(),
 		Before: s.HeldBefore, After: s.HeldAfter, Repeated: s.Repeated, By: a.By,
-		LSN: strconv.FormatUint(uint64(s.LSN), 10),
+		Stop: stop, LSN: strconv.FormatUint(uint64(s.LSN), 10),
 	}, nil
 }
 
@@ -77,6 +81,14 @@ func adjustmentRefused(r control.AdjustRequest, why orders.Reason) error {
 		return control.Precondition("UNKNOWN_ORDERS", "%s has an UNKNOWN order on that side, whose fill would count twice if it is this trade. "+
 			"List it with failshut orders --unknown, and record its state with failshut orders resolve; "+
 			"retry if failshut positions still lacks the trade (see docs/operations/position-mismatch.md)", r.Symbol)
+	case orders.ReasonSmallStop:
+		return control.Precondition("NOTHING_TO_PROTECT", "the strategy has no position in %s that lacks a stop and is large enough for an order; "+
+			"see failshut positions and failshut orders", r.Symbol)
+	case orders.Reason(risk.CodeStopReached):
+		return control.Precondition("STOP_REACHED", "the market of %s has already reached the stop at %s; "+
+			"give a price on the losing side, or close the position with failshut flatten", r.Symbol, r.Stop)
+	case orders.Reason(risk.CodeShut):
+		return control.Precondition("SHUT", "a kill switch would cancel the stop for %s at once; see failshut gate, and reset it first", r.Symbol)
 	case orders.ReasonJournal:
 		return control.Precondition("JOURNAL", "cannot record position adjustment %q: the journal is not writable", r.ID)
 	default:
@@ -111,6 +123,9 @@ func (svc *Service) parseAdjustment(a *node.Account, r control.AdjustRequest) (o
 		!slices.ContainsFunc(a.Blotter().Positions, holds):
 		return out, notFound("strategy %q may not trade account %s; see risk.controls.entitlements", r.Strategy, r.Account)
 	}
+	if r.Stop != "" && r.Qty+r.Price+r.Mark == "" {
+		return out, nil
+	}
 	if out.Qty, err = market.ParseQty(strings.TrimPrefix(r.Qty, "+")); err != nil || out.Qty == 0 {
 		return out, badValue("qty is %q; give the change of the position, such as 10 or -2.5", r.Qty)
 	}
@@ -127,9 +142,27 @@ func (svc *Service) parseAdjustment(a *node.Account, r control.AdjustRequest) (o
 	return out, nil
 }
 
+// parseStop returns the price of the stop that r asks for, or 0.
+func (svc *Service) parseStop(i market.Instrument, r control.AdjustRequest) (market.Price, error) {
+	if r.Stop == "" {
+		return 0, nil
+	}
+	c, listed := svc.n.Catalogue().Contract(i)
+	stop, err := market.ParsePrice(r.Stop)
+	switch {
+	case r.Strategy == orders.NoStrategy:
+		return 0, badValue("a stop needs a strategy; move the position to one first")
+	case !listed:
+		return 0, notFound("symbol %q is not configured, so it cannot have a stop", r.Symbol)
+	case err != nil || stop <= 0 || stop%c.Tick != 0:
+		return 0, badValue("stop is %q; give a price above 0 that is a multiple of the tick, %s", r.Stop, c.Tick)
+	}
+	return stop, nil
+}
+
 func parseSplit(r control.AdjustRequest) (newShares, oldShares int64, err error) {
-	if r.Qty+r.Mark+r.Strategy != "" {
-		return 0, 0, badValue("a stock split cannot be combined with qty, mark or strategy")
+	if r.Qty+r.Mark+r.Strategy+r.Stop != "" {
+		return 0, 0, badValue("a stock split cannot be combined with qty, mark, strategy or stop")
 	}
 	n, o, _ := strings.Cut(r.Split, ":")
 	newShares, newErr := strconv.ParseInt(n, 10, 32)

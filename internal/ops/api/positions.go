@@ -60,6 +60,7 @@ type Adjustment struct {
 	Symbol   market.Symbol  `json:"symbol"`
 	Before   market.Qty     `json:"before"`
 	After    market.Qty     `json:"after"`
+	Stop     market.Price   `json:"stop,omitzero"` // of the stop that was requested
 	Repeated bool           `json:"repeated"`
 	By       string         `json:"by"`
 	LSN      string         `json:"lsn"`

@@ -122,6 +122,7 @@ func ordersQuery(words url.Values) (q OrdersQuery, err error) {
 }
 
 // AdjustRequest changes a position without an order. It has either Qty and Price, or Split.
+// Stop goes with Qty and Price, or alone.
 type AdjustRequest struct {
 	ID       string `json:"id"` // the operator's reference; an account applies each ID once
 	Account  string `json:"account"`
@@ -133,6 +134,9 @@ type AdjustRequest struct {
 	Split    string `json:"split"` // NEW:OLD
 	Reason   string `json:"reason"`
 	By       string `json:"by"`
+
+	// Stop is the price of a stop for the part of the strategy's position that has none.
+	Stop string `json:"stop,omitempty"`
 
 	// EndBrackets ends the symbol's brackets before a split, which is otherwise refused.
 	EndBrackets bool `json:"end_brackets,omitempty"`

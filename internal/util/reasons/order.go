@@ -205,8 +205,8 @@ var orderReasons = []Reason{
 		"raise the quantity", refusedOrder,
 	},
 	{
-		"MIXED_BUILDS", Pages, "a bracket reused its key while an older release was in the cluster",
-		"use a new key, or finish the upgrade", refusedOrder,
+		"MIXED_BUILDS", Pages, "a bracket reused its key, or an entry had Protect, while an older release was in the cluster",
+		"finish the upgrade, or give the bracket a new key", refusedOrder,
 	},
 	{"FLATTEN", Waits, "a flatten had lifted the stop", "wait for the flatten to end", refusedOrder},
 
@@ -246,6 +246,10 @@ var orderReasons = []Reason{
 	},
 	{"BAD_INTENT:Trail", Pages, "the distance is below one tick, or not below the price", "change it", refusedOrder},
 	{"BAD_INTENT:Weight", Pages, "a weight is NaN, infinite or too large", "check its calculation", refusedOrder},
+	{
+		"BAD_INTENT:Protect", Pages, "the price of Protect is not positive or has been reached, or was given to Rebalance",
+		"choose a price on the losing side of the market", refusedOrder,
+	},
 	{"BAD_INTENT:At", Pages, "Rebalance takes no At option", "use TargetWeight for each instrument", refusedOrder},
 	{
 		"UNKNOWN_EQUITY", Pages, "a weight was given while the equity was unknown",

@@ -1,4 +1,4 @@
-// Package stoprule holds the timing on which strategies and the order manager must agree.
+// Package stoprule holds the timing and the keys on which strategies and the order manager must agree.
 package stoprule
 
 import "time"

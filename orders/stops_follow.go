@@ -1,0 +1,272 @@
+package orders
+
+import (
+	"cmp"
+	"maps"
+	"time"
+
+	"github.com/failshut/failshut/internal/util/stoprule"
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/risk"
+)
+
+// This file keeps the stop of a level (strategy.Protect) in line with its position.
+//
+// The stop is an ordinary guarded stop, for the part of the position that no bracket or other stop
+// covers. It always counts as inherited, so the rules for those make it give way to its strategy's
+// orders and shrink with the position. What is left to do here is to add it, enlarge it and move it.
+
+// moveEvery is the least time between two moves of a level's stop. Each leaves the position without
+// a stop for a round trip, and uses the rate limits.
+const moveEvery = int64(time.Second)
+
+// stopTerms are the quantity and price of a level's stop.
+type stopTerms struct {
+	qty   market.Qty
+	price market.Price
+}
+
+// following is the progress of a level's stop. It is not journalled.
+type following struct {
+	// requested is the zero value once other terms are wanted. The order may differ from them, because
+	// the venue rounds it, and must not be moved for ever.
+	requested stopTerms
+	notBefore int64 // monotonic time of the next move
+}
+
+// movesLevel reports whether in only moves the level of a position, and is no order.
+func movesLevel(in *risk.Intent) bool { return in.Protect != 0 && in.Qty == 0 }
+
+// levelKey returns the key of the stop for the entry in.
+func levelKey(in *risk.Intent) exitKey {
+	return exitKey{positionKey{in.Strategy, in.Instrument}, in.Side.Opposite()}
+}
+
+// refusesLevel returns why the entry in cannot have its level, or "". An owner that lost the level
+// would leave the entry's fill without a stop.
+func (st *stops) refusesLevel(in *risk.Intent) Reason {
+	switch {
+	case in.Protect == 0:
+		return ""
+	case in.Protect < 0:
+		return ReasonInvalid
+	case !st.restoresStops():
+		return ReasonUnsupportedStop
+	case st.records.holdsBack():
+		return reasonMixedBuilds
+	}
+	return ""
+}
+
+// needsLevelStop reports whether the entry in leads to one more stop order.
+func (st *stops) needsLevelStop(in *risk.Intent) bool {
+	if in.Protect == 0 {
+		return false
+	}
+	k := levelKey(in)
+	_, exists := st.machine.stops[idempotencyKey{k.strategy, st.machine.protections[k].stop}]
+	return !exists
+}
+
+// setEntryLevel journals the level of an entry that is about to be journalled itself, if it has one.
+func (st *stops) setEntryLevel(in *risk.Intent) {
+	if in.Protect != 0 {
+		k := levelKey(in)
+		p := st.machine.protections[k]
+		p.entry = in.Cause
+		st.setLevel(k, p, in.Protect)
+	}
+}
+
+// moveLevel sets the level of a position that is held, or whose entry is open. It works beside older
+// releases too, because they keep the stop.
+func (st *stops) moveLevel(in *risk.Intent) {
+	k := exitKeyOf(in)
+	if p := st.machine.protections[k]; in.Protect > 0 && st.restoresStops() && st.needsLevel(k, p) {
+		st.setLevel(k, p, in.Protect)
+	}
+}
+
+func (st *stops) setLevel(k exitKey, p protection, price market.Price) {
+	p.level = price
+	st.records.set(k, p)
+	st.usesStops[k.strategy] = true
+	st.due = true
+}
+
+// needsLevel reports whether the position of k is held, or the entry of p may still fill.
+func (st *stops) needsLevel(k exitKey, p protection) bool {
+	if st.withoutDust(k.instrument, st.holding(k)) > 0 {
+		return true
+	}
+	if p.entry == noCause {
+		return false
+	}
+	entry := st.machine.byCause(idempotencyKey{k.strategy, p.entry})
+	return entry != nil && !entry.closed()
+}
+
+// endLevels ends the levels that match. The caller ends their stops.
+func (st *stops) endLevels(match func(exitKey, protection) bool) {
+	for _, k := range st.records.keys() {
+		if p := st.machine.protections[k]; p.level != 0 && match(k, p) {
+			st.records.set(k, p.withoutLevel())
+			delete(st.following, k)
+		}
+	}
+}
+
+// endLevelOf ends the level whose stop has the given key, if there is one.
+func (st *stops) endLevelOf(key idempotencyKey) {
+	if len(st.machine.protections) > 0 && key.cause != noCause {
+		st.endLevels(func(k exitKey, p protection) bool { return k.strategy == key.strategy && p.stop == key.cause })
+	}
+}
+
+// followLevels takes the next step for each level. reviewStops then sends the orders.
+func (st *stops) followLevels() {
+	if len(st.machine.protections) == 0 || !st.restoresStops() || st.machine.takingOver {
+		return
+	}
+	st.endLevels(func(k exitKey, p protection) bool { return !st.needsLevel(k, p) })
+	standing, live := st.standingStops(), st.liveOrders()
+	for _, k := range st.records.keys() {
+		if st.machine.protections[k].level != 0 {
+			st.followLevel(k, standing[k], &live)
+		}
+	}
+}
+
+// followLevel adds, enlarges or moves the stop of k. standing is its entry in standingStops.
+func (st *stops) followLevel(k exitKey, standing market.Qty, live *liveOrders) {
+	if st.following[k] == nil {
+		st.following[k] = &following{}
+	}
+	if standing > 0 {
+		st.adoptInherited(k)
+	}
+	f, p := st.following[k], st.machine.protections[k]
+	key := idempotencyKey{k.strategy, p.stop}
+	s, exists := st.machine.stops[key]
+	s, o := st.machine.current(s)
+	var own, ownOpen market.Qty
+	if exists && !s.cancelled {
+		own = s.Qty
+		st.attemptsOf(key).inherited = true
+	}
+	if o != nil && !o.closed() && !o.closing {
+		ownOpen, _ = o.held()
+	}
+	want := st.levelTerms(k, st.reducible(k)-max(standing-own, live.covered[k]-ownOpen), p.level)
+	if want != f.requested {
+		f.requested = stopTerms{}
+	}
+	paced := st.now.Mono < f.notBefore
+	switch {
+	case want.qty == 0, exists && !s.cancelled && want == f.requested:
+		return
+	case !exists || s.cancelled:
+		// After a kill switch or a shutdown has cancelled it, the stop returns when trading does.
+		if paced || exists && (!st.guards() || !st.mayReduce(k.positionKey)) || st.isClosed(k) {
+			return
+		}
+		p.stop = stoprule.PositionKey(string(st.nextID()))
+		st.records.set(k, p)
+		_ = st.addPositionStop(k, p.stop, want) // a failed journal refuses its order
+	case want.qty <= own && want.price == s.StopPrice:
+		f.requested = want
+		return
+	case paced && (want.qty <= own || live.entries[k] > 0), !st.mayFollow(o, want):
+		return
+	default:
+		to := Change{Qty: want.qty, StopPrice: want.price}
+		if o != nil {
+			to.Qty += o.cum
+		}
+		if !st.move(key, &to) {
+			return
+		}
+	}
+	f.requested = want
+	if !st.discards() { // a backtest has no ticks between its prices
+		f.notBefore = st.now.Mono + moveEvery
+	}
+}
+
+// levelTerms returns the largest stop for qty that the venue accepts. Its quantity may be 0.
+func (st *stops) levelTerms(k exitKey, qty market.Qty, level market.Price) stopTerms {
+	c, _ := st.deps.exitContract(k.instrument)
+	if onTick, err := c.ToTick(level, k.side == market.Sell); err == nil {
+		level = onTick
+	}
+	qty = min(qty, cmp.Or(c.MaxQty, qty))
+	if most := st.deps.Rules.MaxStopQty; most != nil {
+		qty = min(qty, cmp.Or(most(k.instrument), qty))
+	}
+	return stopTerms{st.tradableQty(k.instrument, qty, level), level}
+}
+
+// mayFollow reports whether a level's stop, whose latest order o may be nil, can have other terms now.
+// An order that has triggered runs its course, and new terms of the venue never shrink one.
+func (st *stops) mayFollow(o *order, to stopTerms) bool {
+	if o == nil || o.closed() {
+		return true
+	}
+	shrinks := to.qty < o.leaves() && o.leaves() <= st.reducible(o.exitKey()) && st.outdated(o, o.stopPrice(false))
+	return o.cum == 0 && !shrinks
+}
+
+func (st *stops) isClosed(k exitKey) bool {
+	return within(&New{Strategy: k.strategy, Instrument: k.instrument}, st.deps.Options.Account, st.closedNow())
+}
+
+// addPositionStop guards a stop that no order of its strategy has asked for.
+func (st *stops) addPositionStop(k exitKey, cause risk.Cause, t stopTerms) error {
+	key := idempotencyKey{k.strategy, cause}
+	st.attemptsOf(key).inherited = true
+	st.due = true
+	return st.addStop(key, New{
+		ID:      st.nextID(), // no order has it; it lets the stop pass a kill switch that keeps stops
+		Account: st.deps.Options.Account, Strategy: k.strategy, Instrument: k.instrument, Side: k.side, Type: market.Stop,
+		TIF: st.stopTIF(), Qty: t.qty, StopPrice: t.price, ReduceOnly: true, Decided: st.now.Mono,
+	}, true)
+}
+
+// adoptInherited makes the largest inherited stop of k that of its new level. The stop may be an
+// operator's, or that of a level which a takeover has lost. The level would otherwise never move it.
+func (st *stops) adoptInherited(k exitKey) {
+	p := st.machine.protections[k]
+	if p.stop != noCause {
+		return
+	}
+	var largest market.Qty
+	for _, key := range st.stopKeys() {
+		s := st.machine.stops[key]
+		if s.exitKey() == k && st.isInherited(key) && !s.cancelled && s.Price == 0 && s.Qty > largest {
+			p.stop, largest = key.cause, s.Qty
+		}
+	}
+	st.records.set(k, p)
+}
+
+// levelsIn returns the protections in i.
+func (st *stops) levelsIn(i market.Instrument) map[exitKey]protection {
+	levels := maps.Clone(st.machine.protections)
+	maps.DeleteFunc(levels, func(k exitKey, p protection) bool { return k.instrument != i || p.level == 0 })
+	return levels
+}
+
+// restateLevels converts the levels from before a corporate action in a backtest, and their stops,
+// whose orders have been restated.
+func (st *stops) restateLevels(levels map[exitKey]protection, a market.CorporateAction, c market.Contract) {
+	for k, p := range levels {
+		p.level = a.LimitPrice(c, k.side.Opposite(), p.level)
+		st.machine.setProtection(k, p)
+		key := idempotencyKey{k.strategy, p.stop}
+		if s, exists := st.machine.stops[key]; exists {
+			s.Qty, _, s.StopPrice = a.Order(c, k.side, s.Qty, 0, s.StopPrice)
+			s.cancelled = false
+			st.machine.setStop(stopSet{key, s})
+		}
+	}
+}

@@ -1,0 +1,207 @@
+package orders
+
+import (
+	"cmp"
+	"fmt"
+
+	"github.com/failshut/failshut/internal/util/stoprule"
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/risk"
+)
+
+// A position is owed a stop if a bust or an adjustment has enlarged it, or if the venue's new terms
+// no longer allow the stop that it has. No level is guessed. What lacks a stop at the venue is
+// reported as unprotected, until stops cover the owed quantity or the position has been reduced by it.
+
+// recentPages is how many pages of packed orders are searched for a strategy's stops, about 65,000
+// orders. The search delays the account's other messages.
+const recentPages = 512
+
+// hasUsedStops reports whether a strategy has a stop, or had one for a fill that can still be busted.
+// It follows from the retained orders, so it needs no record.
+func (st *stops) hasUsedStops(strategy string) bool {
+	if st.usesStops[strategy] {
+		return true
+	}
+	for k := range st.wantedStops() {
+		if k.strategy == strategy {
+			return true
+		}
+	}
+	pages := st.machine.archive.pages
+	for o := range st.machine.each(func(p *page) bool { return p.number+recentPages > pages[len(pages)-1].number }) {
+		if o.Strategy == strategy && o.Type == market.Stop {
+			return true
+		}
+	}
+	return false
+}
+
+// trackOwed takes an execution that has changed a position by the signed quantity by, before the
+// brackets do.
+func (st *stops) trackOwed(e *Event, by market.Qty) {
+	position := positionKey{e.Strategy, e.Instrument}
+	if len(st.machine.protections) > 0 {
+		st.due = true
+		reduced := exitKeyFor(position, -by)
+		p := st.machine.protections[reduced]
+		owed := p.owed - opposing(by, reduced.side.Opposite())
+		if p.owed > 0 && st.paysInCoins(position) {
+			owed = st.withoutDust(e.Instrument, owed)
+		}
+		st.records.set(reduced, p.withOwed(owed, p.owedFor))
+	}
+	if e.Kind == EventCorrected || e.LastQty < 0 {
+		st.oweStop(position, by, owedForBust)
+	}
+}
+
+// oweStop takes a change of a position by the signed quantity by, which no order has asked for.
+func (st *stops) oweStop(position positionKey, by market.Qty, cause owedCause) {
+	k := exitKeyFor(position, by)
+	added := min(opposing(by, k.side), st.holding(k))
+	if added == 0 || k.strategy == "" || !st.guards() || st.machine.takingOver || !st.hasUsedStops(k.strategy) {
+		return
+	}
+	p := st.machine.protections[k]
+	if p.owedFor == owedForTerms {
+		cause = owedForTerms
+	}
+	owed := sumQty(max(p.owed, st.standingStops()[k]), added)
+	st.records.set(k, p.withOwed(min(owed, st.holding(k)), cause))
+	st.due = true
+}
+
+// outdated reports whether the venue's terms no longer allow a stop at price for the quantity of o,
+// which it once accepted.
+func (st *stops) outdated(o *order, price market.Price) bool {
+	return o != nil && (o.cum > 0 || o.w != wSent && o.w != wRejected && !o.waits()) && st.tradableQty(o.Instrument, o.Qty, price) != o.Qty
+}
+
+// outdatedStops returns the positions with a bracket or a guarded stop that is outdated. The rest of
+// a partial fill can be too small for an order as well, but that is dust.
+func (st *stops) outdatedStops() (found map[exitKey]bool) {
+	add := func(k exitKey) {
+		if found == nil {
+			found = map[exitKey]bool{}
+		}
+		found[k] = true
+	}
+	for key, b := range st.brackets {
+		if level := st.machine.brackets[key].StopLoss; level != 0 && b.qty != 0 && st.outdated(st.machine.byCause(key), level) {
+			add(b.exitKey(key.strategy))
+		}
+	}
+	for _, s := range st.machine.stops {
+		if s, o := st.machine.current(s); !s.cancelled && st.outdated(o, max(s.Price, s.StopPrice)) {
+			add(s.exitKey())
+		}
+	}
+	return found
+}
+
+// reviewOwed notes the stops that new terms may end, and ends the debts that have been met. It must
+// run before such a stop or its bracket is dropped as too small.
+func (st *stops) reviewOwed() {
+	if !st.guards() || st.machine.takingOver {
+		return
+	}
+	outdated := st.outdatedStops()
+	if len(outdated)+len(st.machine.protections) == 0 {
+		return
+	}
+	standing, covered := st.standingStops(), st.coveredAtVenue()
+	for k := range outdated {
+		p, qty := st.machine.protections[k], min(standing[k], st.holding(k))
+		isDust := st.paysInCoins(k.positionKey) && covered[k] == 0 && st.withoutDust(k.instrument, qty) == 0
+		if !isDust {
+			st.records.set(k, p.withOwed(max(p.owed, qty), owedForTerms))
+		}
+	}
+	for _, k := range st.records.keys() {
+		if p := st.machine.protections[k]; p.owed > 0 && !outdated[k] && st.owedBeyond(k, standing[k]) == 0 {
+			st.records.set(k, p.withOwed(0, 0))
+		}
+	}
+}
+
+// owedBeyond returns how much of the owed quantity of k stops for covered leave out.
+func (st *stops) owedBeyond(k exitKey, covered market.Qty) market.Qty {
+	p := st.machine.protections[k]
+	lacking := max(0, min(p.owed, st.reducible(k))-covered)
+	if lacking > 0 && (p.owedFor != owedForTerms || covered > 0 && st.paysInCoins(k.positionKey)) {
+		return st.withoutDust(k.instrument, lacking)
+	}
+	return lacking
+}
+
+// paysInCoins reports whether fees may have left less than a lot in a position.
+func (s *managerState) paysInCoins(k positionKey) bool {
+	return s.deps.Rules.CashOnly || s.coinFees[k] > 0
+}
+
+// owedAdvice says why the position of k lacks a stop, and what ends that.
+func (st *stops) owedAdvice(k exitKey, cause owedCause) string {
+	what := "a bust or a correction"
+	switch cause {
+	case owedForTerms:
+		return "the instrument's lot or minimum order size no longer allows a stop for it; " +
+			"correct the config file, or close it at the broker and record the trade with failshut positions adjust"
+	case owedForAdjustment:
+		what = "an adjustment"
+	case owedForBust:
+	}
+	return fmt.Sprintf("%s has enlarged it; to place a stop, run: failshut positions adjust --account %s --strategy %s --symbol %s "+
+		"--stop PRICE --id ID --reason TEXT", what, st.deps.Options.Account, k.strategy, k.instrument.Symbol())
+}
+
+// operatorStopKey returns the key of the stop that comes with the adjustment v.
+func operatorStopKey(v *adjusted) idempotencyKey {
+	return idempotencyKey{v.owner, stoprule.PositionKey("adjustment " + v.Key)}
+}
+
+// operatorStopPrice returns the price of the stop that has come with the adjustment v, or 0.
+func (st *stops) operatorStopPrice(v *adjusted) market.Price {
+	if s, guarded := st.machine.stops[operatorStopKey(v)]; guarded {
+		return s.StopPrice
+	}
+	if o := st.machine.byCause(operatorStopKey(v)); o != nil {
+		return cmp.Or(o.StopPrice, -1) // a stop that the market had passed went as a market order
+	}
+	return 0
+}
+
+// operatorStop returns the stop at price for the part of a position that has none after a change by
+// the signed quantity by, or why there can be none.
+func (st *stops) operatorStop(position positionKey, by market.Qty, price market.Price) (exitKey, stopTerms, Reason) {
+	after := sumQty(st.positions[position], by)
+	k := exitKeyFor(position, after)
+	t := st.levelTerms(k, opposing(after, k.side)-st.standingStops()[k], price)
+	switch {
+	case price <= 0 || k.strategy == "":
+		return k, t, ReasonInvalid
+	case st.machine.takingOver:
+		return k, t, ReasonSession
+	case !st.guards() || st.deps.Rules.NoStopMarket:
+		return k, t, ReasonUnsupportedStop
+	case t.qty == 0:
+		return k, t, ReasonSmallStop
+	case st.isClosed(k):
+		return k, t, Reason(risk.CodeShut)
+	case st.hasPassed(k, t.price): // a mistyped price must not close the position
+		return k, t, Reason(risk.CodeStopReached)
+	}
+	return k, t, ""
+}
+
+// hasPassed reports whether the market is known to have reached a stop of k.
+func (st *stops) hasPassed(k exitKey, price market.Price) bool {
+	if st.deps.DecisionQuote == nil {
+		return false
+	}
+	bid, ask, _ := st.deps.DecisionQuote(k.instrument) // the last quote of a closed market counts too
+	if k.side == market.Sell {
+		return bid != 0 && bid <= price
+	}
+	return ask != 0 && ask >= price
+}

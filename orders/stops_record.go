@@ -1,0 +1,115 @@
+package orders
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"github.com/failshut/failshut/market"
+)
+
+// protectionRecords writes the protections of an account. While a possible owner could not read
+// their records, it changes them in memory only, and journals them once that has ended.
+type protectionRecords struct {
+	*managerState
+	host    stopsHost
+	unsaved map[exitKey]bool
+}
+
+// holdsBack reports whether a member of the cluster could not read the records.
+func (r *protectionRecords) holdsBack() bool {
+	return !r.machine.hasProtections && r.deps.OlderOwners != nil && r.deps.OlderOwners()
+}
+
+// set changes a protection. It does not step the machine, so it may run while a step's outputs are
+// carried out.
+func (r *protectionRecords) set(k exitKey, p protection) {
+	if r.machine.protections[k] != p && r.partial == nil { // a damaged journal may have a later one
+		r.machine.setProtection(k, p)
+		r.save(k)
+	}
+}
+
+func (r *protectionRecords) save(k exitKey) {
+	r.unsaved[k] = true
+	if r.holdsBack() {
+		return
+	}
+	if _, err := r.host.append(protectionSet{k, r.machine.protections[k]}); err == nil {
+		r.machine.hasProtections = true
+		delete(r.unsaved, k)
+	}
+}
+
+// saveAll journals the changes that had to wait.
+func (r *protectionRecords) saveAll() {
+	if len(r.unsaved) == 0 || r.holdsBack() {
+		return
+	}
+	for _, k := range slices.SortedFunc(maps.Keys(r.unsaved), exitKey.compare) {
+		r.save(k)
+	}
+}
+
+// keys returns the positions that have a protection, sorted.
+func (r *protectionRecords) keys() []exitKey {
+	return slices.SortedFunc(maps.Keys(r.machine.protections), exitKey.compare)
+}
+
+// holding returns the position that the orders of k reduce, whatever the venue may hold.
+func (s *managerState) holding(k exitKey) market.Qty {
+	return opposing(s.positions[k.positionKey], k.side)
+}
+
+// withoutDust rounds qty down to the lot. Unlike inLots, it keeps a quantity below the minimum.
+func (s *managerState) withoutDust(i market.Instrument, qty market.Qty) market.Qty {
+	if c, _ := s.deps.exitContract(i); c.Lot > 0 {
+		qty -= qty % c.Lot
+	}
+	return max(0, qty)
+}
+
+// standingStops returns the quantities for which a bracket or a guarded stop keeps a stop order.
+func (st *stops) standingStops() map[exitKey]market.Qty {
+	standing := map[exitKey]market.Qty{}
+	for key, b := range st.brackets {
+		if k := b.exitKey(key.strategy); st.machine.brackets[key].StopLoss != 0 {
+			standing[k] = sumQty(standing[k], opposing(b.qty, k.side))
+		}
+	}
+	for _, s := range st.machine.stops {
+		if !s.cancelled {
+			s, _ = st.machine.current(s)
+			standing[s.exitKey()] = sumQty(standing[s.exitKey()], s.Qty)
+		}
+	}
+	return standing
+}
+
+// exitKey returns the key of the exits of a strategy's bracket.
+func (b bracketPosition) exitKey(strategy string) exitKey {
+	return exitKeyFor(positionKey{strategy, b.instrument}, b.qty)
+}
+
+// exitKeyFor returns the key of the orders that reduce a signed position.
+func exitKeyFor(k positionKey, position market.Qty) exitKey {
+	if position < 0 {
+		return exitKey{k, market.Buy}
+	}
+	return exitKey{k, market.Sell}
+}
+
+// wantProtections adds the positions that have a level, or are owed a stop.
+func (st *stops) wantProtections(wanted map[exitKey]wantedStop) {
+	for k, p := range st.machine.protections {
+		w := wanted[k]
+		if p.level != 0 {
+			w.add(max(0, st.holding(k)-w.qty), p.level)
+			w.why = cmp.Or(w.why, "its stop order is waiting to be placed or enlarged")
+		}
+		if p.owed > w.qty || p.owedFor == owedForTerms {
+			w.why = st.owedAdvice(k, p.owedFor)
+		}
+		wanted[k] = w
+	}
+}

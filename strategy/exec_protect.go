@@ -1,0 +1,191 @@
+package strategy
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/failshut/failshut/internal/util/stoprule"
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/orders"
+	"github.com/failshut/failshut/risk"
+)
+
+// This file passes the levels of Protect to the order manager, which owns their stops. Each entry of
+// a target carries its level, so that no fill can precede it. A request without a quantity moves the
+// level of a position that is held.
+
+// levelMoves holds the requests that move levels. The zero value is empty.
+type levelMoves struct {
+	pending []risk.Intent                      // of the current handler call
+	latest  map[market.Instrument]market.Price // pending or sent, and so not worth repeating
+}
+
+func (m *levelMoves) add(in risk.Intent) {
+	if m.latest == nil {
+		m.latest = map[market.Instrument]market.Price{}
+	}
+	m.pending = append(m.pending, in)
+	m.latest[in.Instrument] = in.Protect
+}
+
+// forget follows anything that may have ended the level in i, so that the next call sets it again.
+func (m *levelMoves) forget(i market.Instrument) { delete(m.latest, i) }
+
+// withdraw also drops the pending moves in i.
+func (m *levelMoves) withdraw(i market.Instrument) {
+	m.forget(i)
+	m.pending = slices.DeleteFunc(m.pending, func(in risk.Intent) bool { return in.Instrument == i })
+}
+
+func (m *levelMoves) take() (pending []risk.Intent) {
+	pending, m.pending = m.pending, nil
+	return pending
+}
+
+func (m *levelMoves) discard() {
+	for _, in := range m.take() {
+		m.forget(in.Instrument)
+	}
+}
+
+// protect takes the level of a call of Target, and moves the stop if that side is held or being entered.
+func (x *exec) protect(i market.Instrument, qty market.Qty, o *targetOptions) {
+	sign := cmp.Or(cmp.Compare(o.weight, 0), cmp.Compare(qty, 0))
+	side, held := sideOf(market.Qty(-sign)), x.blotter.position(i)*market.Qty(sign)
+	a := x.goalsOf(i)[0]
+	entering := a != nil && a.hasOrder() && a.target().stop != 0 && x.has(a, side.Opposite())
+	if sign == 0 || held <= 0 && !entering || !x.trading() {
+		return
+	}
+	in := risk.Intent{Instrument: i, Side: side, Type: market.Stop, Protect: x.levelOnTick(i, side, o.stop)}
+	if x.opening.keepPositionStop(i) || slices.ContainsFunc(x.blotter.in(i), isClosingStop) {
+		x.levels.forget(i)
+	}
+	if in.Protect == x.levels.latest[i] {
+		return
+	}
+	if reason := x.moveRefusal(&in, held > 0, o); reason != "" {
+		x.refuse(effect{intent: in, decision: x.decision()}, reason)
+		return
+	}
+	x.uncommitted.need(commitBeforeOrders)
+	x.levels.add(in)
+}
+
+func isClosingStop(w *openOrder) bool { return w.Closing && w.StopPrice != 0 }
+
+// keepPositionStop takes back the cancel of a level's stop that waits for the open, and reports whether
+// there was one. That cancel would end the level which is now set again.
+func (op *opening) keepPositionStop(i market.Instrument) (kept bool) {
+	if op.of[i] != nil {
+		op.dropCancels(i, func(c heldCancel, _ *Working) bool {
+			ofLevel := stoprule.IsPositionKey(c.stop.cause)
+			kept = kept || ofLevel
+			return ofLevel
+		})
+	}
+	return kept
+}
+
+// levelOnTick rounds the level of a stop on side so that it is no looser, or returns invalidLevel.
+func (x *exec) levelOnTick(i market.Instrument, side market.Side, level market.Price) market.Price {
+	price, err := x.contract(i).ToTick(level, side == market.Sell)
+	if level <= 0 || err != nil || price <= 0 {
+		return invalidLevel
+	}
+	return price
+}
+
+// moveRefusal returns why the current handler may not move a level as in asks, or "". A level that the
+// market has passed closes the position, so it must come from current state and a timely event.
+func (x *exec) moveRefusal(in *risk.Intent, held bool, o *targetOptions) string {
+	i := in.Instrument
+	passed := x.downtime.passed(&risk.Intent{Instrument: i, Side: in.Side, StopPrice: in.Protect})
+	loosens := func(w *openOrder) bool {
+		return w.Side == in.Side && x.blotter.protects(&w.Working) && !atOrPast(w.Side, w.StopPrice, in.Protect)
+	}
+	switch {
+	case in.Protect == invalidLevel, passed && !held:
+		return reasonBadProtect
+	case x.shields(i):
+		return endedLate
+	case x.stateLost() && (passed || slices.ContainsFunc(x.blotter.in(i), loosens)):
+		return reasonStateLost
+	case passed && (o.late || !x.cfg.targetsStand()):
+		return string(risk.CodeStopReached)
+	}
+	return ""
+}
+
+// sendLevels submits the pending moves. They follow the orders, which may lift the stop anyway.
+func (x *exec) sendLevels() {
+	for _, in := range x.levels.take() {
+		to := x.route(in.Instrument)
+		request := in
+		request.Amends.Of = stoprule.PositionKey("") // it creates no order
+		x.complete(&request, Decision{}, to.Account)
+		if err := to.Desk.Place(request); err != nil {
+			x.levels.forget(in.Instrument)
+			x.refuse(effect{intent: in, decision: x.decision()}, reasonOf(err))
+		}
+	}
+}
+
+// protectEntry gives the level of a target to its order in, unless that only reduces the position. It
+// reports false if the stop would trigger as soon as the order has filled: a repeated target would buy
+// back what its stop has sold, again and again. A reversal is then cut to the part that closes.
+func (x *exec) protectEntry(in *risk.Intent, level market.Price) bool {
+	i, side := in.Instrument, in.Side.Opposite()
+	closes := x.blotter.position(i) * market.Qty(side.Sign())
+	if level == 0 || in.Qty <= closes {
+		return true
+	}
+	level = x.levelOnTick(i, side, level)
+	reached := func(price market.Price) bool { return price != 0 && atOrPast(side, price, level) }
+	if level != invalidLevel && !reached(x.tradablePrice(i, side)) && !reached(in.Price) {
+		in.Protect = level
+		return true
+	}
+	if closes = x.sizingOf(i, closes).round(closes); closes > 0 {
+		in.Qty = closes
+		in.ReduceOnly = true
+	}
+	return closes > 0
+}
+
+// trackPositionStop takes an order event that the blotter has applied, and lists a stop that the order
+// manager has placed for a position.
+func (x *exec) trackPositionStop(e *orders.Event, ended bool) {
+	if len(x.levels.latest) > 0 && (ended || e.LastQty != 0) {
+		x.levels.forget(e.Instrument)
+	}
+	if (e.Kind == orders.EventAccepted || e.Kind == orders.EventReplaced) && e.Leaves > 0 && stoprule.IsPositionKey(e.Cause) {
+		x.blotter.add(Working{
+			Order: e.Order, Decision: DecisionOf(e.Cause), Instrument: e.Instrument, Side: e.Side, Qty: e.Qty, Leaves: e.Leaves,
+			Price: e.Price, StopPrice: e.StopPrice,
+		})
+	}
+}
+
+// A stored target keeps its level in the text that says why it may not enter, as "MIXED_BUILDS:level:text".
+// An earlier release thus resumes the target's exit, but not an entry that it could not protect.
+const storedLevelPrefix = "MIXED_BUILDS:"
+
+func joinLevel(level market.Price, noEntry string) string {
+	if level == 0 {
+		return noEntry
+	}
+	return storedLevelPrefix + strconv.FormatInt(int64(level), 10) + ":" + noEntry
+}
+
+func splitLevel(stored string) (level market.Price, noEntry string) {
+	rest, joined := strings.CutPrefix(stored, storedLevelPrefix)
+	digits, noEntry, _ := strings.Cut(rest, ":")
+	n, err := strconv.ParseInt(digits, 10, 64)
+	if !joined || err != nil {
+		return 0, stored
+	}
+	return market.Price(n), noEntry
+}

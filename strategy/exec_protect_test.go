@@ -1,0 +1,21 @@
+package strategy
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestStoredTargetKeepsItsLevelFromAnEarlierRelease(t *testing.T) {
+	for _, noEntry := range []string{"", endedLate, "MIXED_BUILDS"} {
+		var stored storedTarget
+		stored.stop, stored.noEntry = 97e9, noEntry
+		entry := encodeEntry("", &stored, (*coder).storedTarget)
+		got, ok := decodeEntry(&runState{}, entry, (*coder).storedTarget)
+		if !ok || got.stop != stored.stop || got.noEntry != noEntry {
+			t.Errorf("got the level %s and %q, want 97 and %q", got.stop, got.noEntry, noEntry)
+		}
+		if !strings.Contains(string(entry.Value), storedLevelPrefix) { // which bars an earlier release from entering
+			t.Errorf("the entry %q gives no reason against entering", entry.Value)
+		}
+	}
+}
