@@ -171,6 +171,9 @@ func (x *exec) trackWaited(e *orders.Event) (hidden bool) {
 		return true
 	}
 	if x.missed.any() {
+		if e.Kind == orders.EventFill {
+			x.missed.onFill(e)
+		}
 		x.missed.settle(e.Instrument)
 	}
 	if !x.opening.active() {

@@ -159,6 +159,7 @@ func (x *exec) cancelAll() {
 	x.opening.cancelAll()
 	if x.source == sourceMissed {
 		x.downtime.takeCancelAll()
+		x.missed.forgetResting()
 	}
 	if x.cancelUnspared() || x.cancelUnshielded() {
 		x.cancelRejected(x.mayEndRejected)

@@ -142,6 +142,16 @@ func (d *downtime) merge(e *effect, at market.Timestamp) {
 	}
 }
 
+// plainExit returns the latest plain order of the missed target in i, if that follows from such orders.
+func (d *downtime) plainExit(i market.Instrument) (e effect, ok bool) {
+	m := d.targets[i]
+	if !m.relative || !d.exits(i) {
+		return e, false
+	}
+	e.intent = risk.Intent{Instrument: i, Side: sideOf(-d.held(i)), Type: market.Market, Qty: magnitude(m.before - m.qty)}
+	return e, true
+}
+
 // addExit is merge for an exit that has waited since before the current event.
 func (d *downtime) addExit(e *effect) { d.merge(e, d.at) }
 

@@ -91,10 +91,16 @@ func (x *exec) exitPart(e *effect) market.Qty {
 		return 0
 	}
 	room := x.opening.reducible(in)
-	if room <= 0 || !x.followsExits() || x.warming() || e.amends() {
+	if room <= 0 || !x.followsExits() || e.amends() {
 		return 0
 	}
-	if x.blotter.live.Get(e.decision) != nil || x.exits.find(e.decision) != nil { // a repeated key
+	if x.warming() {
+		if x.source != sourceMissed || isImmediate(e) { // the latter becomes a target; see downtime
+			return 0
+		}
+		room = min(room, x.downtime.position(in.Instrument)*market.Qty(-in.Side.Sign()))
+	}
+	if x.blotter.live.Get(e.decision) != nil || x.exits.find(e.decision) != nil || x.isSpent(e) { // a repeated key
 		return 0
 	}
 	if in.Side == market.Sell { // the order manager trims a sale for fees
@@ -111,6 +117,26 @@ func (x *exec) exitPart(e *effect) market.Qty {
 		room -= x.exits.ahead(e)
 	}
 	return max(0, min(in.Qty, room))
+}
+
+// isSpent reports whether the order manager will answer e as a repeat. It then replaces nothing.
+func (x *exec) isSpent(e *effect) bool {
+	return e.decision.cause[0] == ofOnce && x.keepsExits() && x.keyState(e.decision) != keyFree
+}
+
+// exitObstacle returns what the waiting exit e has to wait for among the strategy's own orders, or "".
+// They could take the same quantity, and the two would then reverse the position.
+func (x *exec) exitObstacle(e *effect) string {
+	in := &e.intent
+	immediate := effect{intent: risk.Intent{Instrument: in.Instrument, Side: in.Side, Type: market.Market}}
+	switch {
+	case !x.keepsExits():
+	case x.exits.ahead(&immediate) > 0:
+		return heldWorking
+	case !e.beside && x.goalHasOrder(in.Instrument, in.Side):
+		return heldMixed
+	}
+	return ""
 }
 
 // restingExits returns the open quantity of the orders on one side of i that are to stay. It leaves
@@ -132,12 +158,18 @@ func (x *exec) followExit(e *effect) {
 }
 
 // followStored takes a request of an earlier run. The missed events tell what has become of it.
-func (x *exec) followStored(e effect) {
+func (x *exec) followStored(e effect, missed []*orders.Event) {
 	in := &e.intent
 	if !x.followsExits() || in.Type == market.Stop || !in.Type.Valid() || e.amends() {
 		return
 	}
-	e.exit = min(in.Qty, x.opening.reducible(in))
+	held := x.opening.reducible(in)
+	for _, m := range missed {
+		if m.Kind == orders.EventFill && m.Cause == e.decision.cause { // the position includes it
+			held += m.LastQty
+		}
+	}
+	e.exit = min(in.Qty, held)
 	// In horizon mode, an order that the journal lacks may have been sent.
 	e.oneAttempt = x.cfg.Horizon || in.TIF == market.FOK || in.TIF == market.IOC && in.Type == market.Limit
 	if e.exit > 0 && x.opening.findIn(in.Instrument, e.decision) == nil {
@@ -167,7 +199,8 @@ func (x *exec) trackExit(e *orders.Event) (hidden bool) {
 		unsent, _ := x.exits.take(d)
 		reason := cmp.Or(string(e.Reason), string(orders.ReasonUnsent))
 		follows := reasons.OfExit(reason)
-		if follows == reasons.Pages && unsent.intent.Qty > unsent.exit { // the cause may lie in its entry
+		reverses := unsent.intent.Qty > unsent.exit // so the cause may lie in its entry
+		if x.isTransient(reason) || follows == reasons.Pages && reverses {
 			follows = reasons.Waits
 		}
 		return x.exitUnsent(&unsent, reason, follows)
@@ -194,12 +227,15 @@ func (x *exec) exitUnsent(s *sentExit, reason string, follows reasons.Outcome) (
 	in := &s.intent
 	s.exit = min(s.exit, in.Qty)
 	switch ban := x.banSince(in.Instrument, s.requested); {
-	case follows == reasons.Ends:
+	case follows == reasons.Ends, x.opening.reducible(in) <= 0:
 	case follows == reasons.Waits && in.Type != market.Stop && x.hasTarget(in.Instrument):
 		// The order has ended any earlier target, and a later one states the whole position.
 	case follows == reasons.Waits && ban == "" && x.mayWait(&s.effect):
 		x.refuseLegsAfter(s.decision) // they could trade long after their event
 		x.opening.adopt(s, reason)
+		if in.Type == market.Stop { // the position is unprotected meanwhile
+			x.missExit(s, reason, "")
+		}
 		return true
 	default:
 		x.missExit(s, reason, "")
@@ -230,6 +266,18 @@ func (s *runState) banSince(i market.Instrument, requested int64) string {
 		return ""
 	}
 	return ban
+}
+
+// foldExits adds the waiting exits on the side of e to the missed exit that includes e. That is sent as
+// a target, which would end them.
+func (x *exec) foldExits(e *effect) {
+	for _, s := range x.opening.takeExits(e) {
+		if isImmediate(&s.effect) {
+			x.downtime.addExit(&s.effect)
+		} else {
+			x.missExit(&s, endedReplaced, "")
+		}
+	}
 }
 
 // restingExitCancelled takes the cancel of an order that the venue had accepted. It is a missed exit
@@ -271,7 +319,7 @@ func (x *exec) missExit(s *sentExit, reason, text string) {
 // immediate exit can take that of any other, but a resting order and a stop only of their own kind.
 func (x *exec) exitsUnderWay(k missedKey, side market.Side) market.Qty {
 	i := k.instrument
-	sum := x.opening.exiting(i, side, k.kind)
+	sum := x.opening.exiting(i, side, k.kind == restingExit)
 	switch k.kind {
 	case restingExit:
 		sum += x.restingExits(i, side)

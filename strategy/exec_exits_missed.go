@@ -8,6 +8,7 @@ import (
 
 	"github.com/failshut/failshut/internal/util/commit"
 	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/orders"
 )
 
 const (
@@ -91,6 +92,27 @@ func (ms *missedExits) settle(i market.Instrument) {
 	for kind := range stopExit + 1 {
 		k := missedKey{i, kind}
 		if m, ok := ms.of[k]; ok && ms.left(k, &m) < max(1, ms.contract(i).Lot) {
+			ms.remove(k)
+		}
+	}
+}
+
+// onFill leaves what the fill e has added to a position out of the missed orders. A stop is for all of it.
+func (ms *missedExits) onFill(e *orders.Event) {
+	for kind := range stopExit {
+		k := missedKey{e.Instrument, kind}
+		if m, ok := ms.of[k]; ok && m.side != e.Side {
+			m.keep += e.LastQty
+			ms.of[k] = m
+			ms.noteChange()
+		}
+	}
+}
+
+// forgetResting takes a missed bar's CancelAll, which would have ended the resting orders.
+func (ms *missedExits) forgetResting() {
+	for k := range ms.of {
+		if k.kind == restingExit {
 			ms.remove(k)
 		}
 	}

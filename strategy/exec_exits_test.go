@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/internal/util/reasons"
 	"github.com/failshut/failshut/mailbox"
 	"github.com/failshut/failshut/market"
@@ -138,7 +139,7 @@ func TestEachRefusalMakesEachExitWaitOrPage(t *testing.T) {
 				switch {
 				case kind == "take-profit": // its level outlasts every refusal
 					ok = retried && !paged
-				case row.Exit == reasons.Waits:
+				case row.Exit == reasons.Waits, row.Code == "cancelled": // by the node, since the strategy has not
 					ok = retried && !paged
 				case row.Exit == reasons.Pages:
 					ok = !retried && slices.Equal(r.pages, []string{"10 " + row.Code})
@@ -272,8 +273,60 @@ func TestWaitingExitSparesALaterPosition(t *testing.T) {
 		r.filled(1)
 		same(r.t, r.unblock(), nil)
 		r.pass(time.Minute)
-		r.wantEvents("held 10 SHUT", "lapsed 10 flat")
+		r.wantEvents("held 10 SHUT", "refused 10 flat")
 		same(r.t, r.pages, nil)
+	})
+}
+
+func TestExitThatLosesTheRaceWithAStopDoesNotWait(t *testing.T) {
+	eachSign(t, func(r *exitRig) {
+		r.trade(-10, strategy.StopAt(r.level(-2)))
+		r.trade(-10, strategy.ReduceOnly())
+		r.filled(0)
+		r.block()
+		r.event(r.refusal(1, risk.CodeReduceOnly))
+		r.trade(10)
+		r.filled(2)
+		same(r.t, r.unblock(), nil)
+		r.pass(time.Minute)
+		same(r.t, r.pages, nil)
+	})
+}
+
+func TestWaitingExitDoesNotTradeBesideAnotherOrderForItsQuantity(t *testing.T) {
+	for name, request := range map[string]func(*exitRig){
+		"IOC": func(r *exitRig) { r.trade(-10, strategy.Limit(r.level(0)), strategy.TimeInForce(market.IOC)) },
+		"Rest": func(r *exitRig) {
+			side := r.desk.placed[0].Side
+			r.do(func(c *strategy.Context) { c.Rest(acme, side, r.level(1), 10*market.Unit) })
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			eachSign(t, func(r *exitRig) {
+				r.wait(10)
+				r.board.mode = risk.Open
+				request(r)
+				same(r.t, r.unblock(), nil)
+				r.filled(1)
+				same(r.t, r.unblock(), nil)
+			})
+		})
+	}
+}
+
+func TestSpentKeyDoesNotDisplaceAWaitingExit(t *testing.T) {
+	eachSign(t, func(r *exitRig) {
+		r.trade(-5, strategy.Once("first"))
+		r.filled(0)
+		r.wait(5, strategy.Once("second"))
+		r.trade(-5, strategy.Once("first"))
+		repeated := r.of(0, orders.EventRepeated)
+		repeated.Leaves = 0
+		r.event(repeated)
+		same(r.t, r.unblock(), []string{"market 5"})
+		if got, want := r.desk.placed[r.last()].Cause, r.desk.placed[1].Cause; got != want {
+			r.t.Errorf("sent the key %x, want %x", got, want)
+		}
 	})
 }
 
@@ -362,6 +415,18 @@ func TestExitThatEndsAtTheVenuePagesUnlessSomethingReplacesIt(t *testing.T) {
 			rest(r, 10)
 			reject(r)
 		}, []string{"10 rejected"}},
+		"filled in part during a crash": {func(r *exitRig) {
+			r.trade(-10)
+			r.crash(time.Second)
+			r.resume(4*r.sign, r.fill(0, 6*market.Unit, 6*market.Unit), r.closed(0, 6*market.Unit))
+		}, []string{"4 unfilled"}},
+		"placed again after an addition": {func(r *exitRig) {
+			rest(r, 10)
+			r.endLast(orders.EventCancelled, orders.ReasonUnsolicited)
+			r.trade(10)
+			r.filled(r.last())
+			rest(r, 10)
+		}, nil},
 		"before a crash": {func(r *exitRig) {
 			reject(r)
 			r.crash(time.Second)
@@ -435,7 +500,7 @@ func TestKillSwitchEndsAnExitWithAPage(t *testing.T) {
 		r.pass(31 * time.Second)
 		r.ban = ""
 		same(r.t, r.unblock(), nil)
-		r.wantEvents("held 4 SHUT", "lapsed 4 TRIPPED", "refused 6 SHUT")
+		r.wantEvents("held 4 SHUT", "refused 4 TRIPPED", "refused 6 SHUT")
 		same(r.t, r.pages, []string{"4 TRIPPED", "6 TRIPPED"})
 	})
 }
@@ -471,4 +536,46 @@ func TestExitOutlastsACrashAtEachStep(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestMissedBarAddsToAnExitThatTheCrashKeptFromTheJournal(t *testing.T) {
+	withAndWithoutState(t, time.Minute, func(t *testing.T, r *restartRig) {
+		r.cfg.Backfill = r
+		r.hold(30)
+		r.u.onBar = func(c *strategy.Context, b feeds.Bar) error {
+			if qty := map[market.Price]market.Qty{50e9: 12, 51e9: 8}[b.Open]; qty > 0 {
+				c.Sell(acme, qty*market.Unit)
+			}
+			return nil
+		}
+		r.up(0)
+		r.printBars(0)
+		r.kill(63)
+		r.printBars(1, 2)
+		r.up(305)
+		r.until(307)
+		r.wantOrders("sell 12", "sell 20")
+	})
+}
+
+func TestLimitExitOfAMissedBarPages(t *testing.T) {
+	r := newRestartRig(t, time.Minute, true)
+	var pages []string
+	r.cfg.Events.Target = func(_ string, s strategy.TargetStatus) { pages = append(pages, fmt.Sprint(s.Remainder, " ", s.Reason)) }
+	r.cfg.Backfill = r
+	r.hold(30)
+	r.u.onBar = func(c *strategy.Context, b feeds.Bar) error {
+		if b.Open == 51e9 {
+			c.Sell(acme, 30*market.Unit, strategy.Limit(55e9))
+		}
+		return nil
+	}
+	r.up(0)
+	r.printBars(0)
+	r.kill(63)
+	r.printBars(1, 2)
+	r.up(305)
+	r.until(340)
+	r.wantOrders()
+	same(t, pages, []string{"-30 WARMING_UP"})
 }

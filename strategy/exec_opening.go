@@ -50,6 +50,7 @@ type openingHost interface {
 	cancel(d Decision)
 	cancelOrder(d Decision)
 	isBracketExit(w *Working) bool
+	exitObstacle(e *effect) string
 	mayLiftStops(i market.Instrument, side market.Side) bool
 }
 
@@ -483,6 +484,7 @@ func (op *opening) postpone(o *openingOrder, kind orders.EventKind, reason strin
 	o.postpone(reason, op.instant)
 	op.hold(o, o.refusal)
 	op.noteChange(o.intent.Instrument)
+	op.capExit(o, op.blotter.position(o.intent.Instrument))
 	return true
 }
 

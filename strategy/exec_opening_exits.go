@@ -25,6 +25,15 @@ func (o *openingOrder) isUnderWay() bool {
 	return o.state == orderSent && o.isExit() && isImmediate(&o.effect)
 }
 
+// endKind returns the kind of the event that reports the end of the waiting order o. An exit from
+// trading hours ends like any order that the node does not send, which is what its strategy expects.
+func (op *opening) endKind(o *openingOrder) string {
+	if op.keepsExits() && o.isExit() && !op.closedAt(o.intent.Instrument, o.since) {
+		return KindRefused
+	}
+	return KindLapsed
+}
+
 // repeats reports whether two requests in one instrument ask for the same.
 func repeats(a, b *effect) bool {
 	x, y := &a.intent, &b.intent
@@ -78,6 +87,7 @@ func (op *opening) adopt(s *sentExit, reason string) {
 	op.succeed(o)
 	op.hold(o, o.refusal)
 	op.noteChange(o.intent.Instrument)
+	op.capExit(o, op.blotter.position(o.intent.Instrument))
 }
 
 // succeed inserts o in the place of the orders that it replaces. A repeat continues their wait, so
@@ -148,12 +158,12 @@ func (op *opening) takenBy(other, o *openingOrder) market.Qty {
 	return 0
 }
 
-// exiting returns the quantity of the immediate exits on one side of i that wait or have waited, and of
-// the exits of the given kind that still wait.
-func (op *opening) exiting(i market.Instrument, side market.Side, kind exitKind) (sum market.Qty) {
+// exiting returns the quantity of the immediate exits on one side of i that wait or have waited, and
+// optionally that of the resting ones that still wait.
+func (op *opening) exiting(i market.Instrument, side market.Side, resting bool) (sum market.Qty) {
 	for _, o := range op.in(i) {
 		k := kindOf(&o.effect)
-		if o.intent.Side == side && (k == immediateExit || k == kind && o.state == orderWaits) {
+		if o.intent.Side == side && (k == immediateExit || resting && k == restingExit && o.state == orderWaits) {
 			sum += o.closes
 		}
 	}

@@ -201,6 +201,9 @@ func (op *opening) view(o *openingOrder, state string, q *feeds.Quote) openingVi
 	}
 	op.viewQueue(o, &v)
 	op.viewBlotter(o, &v)
+	if o.isExit() {
+		v.obstacle = cmp.Or(v.obstacle, op.exec.exitObstacle(&o.effect))
+	}
 	switch {
 	case op.warming(), op.startup.reducesOnly() && o.opens() > 0:
 		v.obstacle = ReasonWarmingUp
@@ -296,7 +299,7 @@ func (op *opening) notify(o *openingOrder, kind, reason string) {
 	e := OrderEvent{
 		Kind: kind, Decision: o.decision, Instrument: in.Instrument, Side: in.Side, Qty: in.Qty, Price: in.Price, Reason: reason, Count: 1,
 	}
-	if kind != KindLapsed {
+	if kind != KindLapsed && kind != KindRefused {
 		e.Leaves = in.Qty
 	}
 	op.events.add(e)
@@ -325,7 +328,7 @@ func (op *opening) end(o *openingOrder, reason string) {
 
 // lapse reports such an end to the strategy, and to operators unless nothing is lost.
 func (op *opening) lapse(o *openingOrder, reason string) {
-	op.notify(o, KindLapsed, reason)
+	op.notify(o, op.endKind(o), reason)
 	if reason == endedCancelled || reason == endedReplaced || reason == endedFlat || o.guards() && op.reducible(&o.intent) <= 0 {
 		return
 	}

@@ -76,7 +76,7 @@ func (x *exec) request(e *effect) {
 		return
 	}
 	e.exit = x.exitPart(e)
-	waits := x.opening.takes(e)
+	waits := x.opening.takes(e) && !x.isSpent(e)
 	floods := len(x.effects)+x.opening.addedNow() >= maxEffects || waits && !x.opening.hasRoom(e.intent.Instrument)
 	switch missing, badField := missingField(e), x.fieldRefusal(e, waits); {
 	case x.warming():
@@ -138,7 +138,7 @@ func (x *exec) supersede(e *effect) {
 
 // finishTarget is the first part of supersede, and reports whether e is such an order.
 func (x *exec) finishTarget(e *effect) bool {
-	plain := e.goal == nil && !e.amends() && e.intent.Type != market.Stop
+	plain := e.goal == nil && !e.amends() && e.intent.Type != market.Stop && !x.isSpent(e)
 	if plain {
 		x.finish(e.intent.Instrument, endedByOrder)
 	}

@@ -43,13 +43,7 @@ func (x *exec) noteMissed(i market.Instrument, t missedTarget) {
 func (x *exec) noteMissedOrder(e *effect) (kept bool) {
 	kept = x.downtime.takeOrder(e)
 	if i := e.intent.Instrument; isImmediate(e) && x.downtime.exits(i) && e.intent.Side != sideOf(x.downtime.held(i)) {
-		for _, s := range x.opening.takeExits(e) {
-			if isImmediate(&s.effect) {
-				x.downtime.addExit(&s.effect)
-			} else {
-				x.missExit(&s, endedReplaced, "")
-			}
-		}
+		x.foldExits(e)
 	}
 	return kept
 }
@@ -103,7 +97,7 @@ func (x *exec) restore(missed []Untold) (refusals []Untold) {
 			continue
 		}
 		if known[e.decision.cause] || x.blotter.live.Get(e.decision) != nil || x.usedKeys.recovered[e.decision] == "" {
-			x.followStored(e)
+			x.followStored(e, byInstrument[w.Instrument])
 		}
 		if known[e.decision.cause] || x.blotter.live.Get(e.decision) != nil || e.amends() && !lacksReplace(x.blotter.live.Get(e.amended()), w, byInstrument[w.Instrument]) {
 			continue
@@ -216,6 +210,11 @@ func (x *exec) onMissed(e *orders.Event, n uint64) error {
 func (x *exec) resumeTargets() error {
 	x.beginRuntimeEvent("resume")
 	x.leaveMarketData()
+	for _, i := range x.instruments {
+		if e, ok := x.downtime.plainExit(i); ok && x.keepsExits() { // an exit may have begun to wait since
+			x.foldExits(&e)
+		}
+	}
 	missed := x.downtime.finish()
 	was := x.enterOrigin(fromExpired)
 	x.shell.beginStep()
