@@ -1,6 +1,8 @@
 package orders
 
 import (
+	"maps"
+
 	"github.com/failshut/failshut/internal/util/stoplevels"
 	"github.com/failshut/failshut/market"
 )
@@ -11,6 +13,7 @@ import (
 // position, is what was sold, whether by a stop or by an exit that was never saved.
 //
 // An order without a status counts as filled. That can withhold a stop, but never repeats a sale.
+// The report of the unprotected position then says so; see noteWithheld.
 type savedFills struct {
 	*managerState
 	host    statusRequester
@@ -90,6 +93,21 @@ func (f *savedFills) deduct(saved stoplevels.State, net map[market.Instrument]ma
 		shrunk[k] = max(0, qty)
 	}
 	return shrunk, known
+}
+
+// withoutAssumed returns the result of deduct as it would be if no order without a status had filled.
+func (f *savedFills) withoutAssumed(saved stoplevels.State, shrunk map[exitKey]market.Qty) map[exitKey]market.Qty {
+	proven := maps.Clone(shrunk)
+	for _, o := range saved.Orders {
+		k := accountExitKey(o.Instrument, o.Side.Opposite())
+		if f.queries[o.ID].asks == 0 { // the journal has its status, or no stop depends on it
+			continue
+		}
+		if cum, state := f.status(o.ID, o.Instrument, o.Side); state != statusFound {
+			proven[k] = max(0, proven[k]+max(0, cum-o.Cum)-o.Open)
+		}
+	}
+	return proven
 }
 
 // endedAtVenue reports whether the venue has reported a cancel or expiry of o, which gives its

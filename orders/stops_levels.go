@@ -123,7 +123,8 @@ func (st *stops) guardSavedLevels(positions map[positionKey]market.Qty, verified
 			return false
 		}
 	}
-	for _, l := range missingLevels(saved.Levels, shrunk, st.machine.sweep(), positions) {
+	missing := missingLevels(slices.Clone(saved.Levels), shrunk, st.machine.sweep(), positions)
+	for _, l := range missing {
 		l.Qty = st.inLots(l.Instrument, l.Qty) // a fee in coins looks like a sale
 		if l.Qty == 0 || l.Expires != 0 && l.Expires <= st.now.Wall {
 			continue
@@ -141,7 +142,7 @@ func (st *stops) guardSavedLevels(positions map[positionKey]market.Qty, verified
 		st.setStopCancel(key, stopCancel{liftedAt: market.Timestamp(l.LiftedAt)})
 		st.attemptsOf(key).inherited = true
 	}
-	return true
+	return st.noteWithheld(saved, missing, shrunk, positions)
 }
 
 // missingLevels returns the levels that are not among the live stops. The quantities in shrunk count as

@@ -173,6 +173,7 @@ func (st *stops) findUnprotected() {
 	if inDoubt {
 		st.wantEveryStop(wanted, covered)
 	}
+	st.explainWithheld(wanted)
 	st.wantLostExits(wanted)
 	cutOff := st.deps.CancelOnDisconnect && st.machine.session == sessionDown
 	if cutOff {

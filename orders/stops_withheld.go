@@ -1,0 +1,57 @@
+package orders
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"slices"
+
+	"github.com/failshut/failshut/internal/util/stoplevels"
+	"github.com/failshut/failshut/market"
+)
+
+// A takeover withholds a saved stop if an order without a status could hide its fill; see savedFills.
+// Only the venue's statement can tell. The stop is journalled as one that is not placed again, so its
+// position is reported with its price until it has a stop.
+
+// withheldStopPrefix begins the idempotency key of such a stop; see bracketStopPrefix.
+const withheldStopPrefix = "\xF1WTH"
+
+// noteWithheld journals the saved levels that would be placed, or be larger, if no order without a status
+// had filled. placed and shrunk are the result and the argument of missingLevels.
+func (st *stops) noteWithheld(saved stoplevels.State, placed []stoplevels.Level, shrunk map[exitKey]market.Qty, positions map[positionKey]market.Qty) bool {
+	for _, l := range missingLevels(slices.Clone(saved.Levels), st.fills.withoutAssumed(saved, shrunk), st.machine.sweep(), positions) {
+		inFull := slices.ContainsFunc(placed, func(p stoplevels.Level) bool {
+			p.Qty = min(p.Qty, l.Qty)
+			return p == l
+		})
+		if inFull || l.Expires != 0 && l.Expires <= st.now.Wall {
+			continue
+		}
+		s := guardedStop{day: st.machine.day, cancelled: true, New: New{
+			ID: st.nextID(), Account: st.deps.Options.Account, Strategy: l.Strategy, Instrument: l.Instrument, Side: l.Side,
+			Type: market.Stop, TIF: l.TIF, Qty: l.Qty, Price: l.Limit, StopPrice: l.Stop,
+		}}
+		key, sum := idempotencyKey{strategy: l.Strategy}, sha256.Sum256([]byte(s.ID))
+		copy(key.cause[copy(key.cause[:], withheldStopPrefix):], sum[:])
+		if st.setStop(key, s) != nil {
+			return false
+		}
+	}
+	return true
+}
+
+// explainWithheld sets the reason of each position whose stop was withheld.
+func (st *stops) explainWithheld(wanted map[exitKey]wantedStop) {
+	for _, key := range st.stopKeys() {
+		if string(key.cause[:len(withheldStopPrefix)]) != withheldStopPrefix {
+			continue
+		}
+		s := st.machine.stops[key]
+		w := wanted[s.exitKey()]
+		w.why = fmt.Sprintf("its stop at %s was not placed again after the takeover, because the venue gave no status for an opposite "+
+			"order whose fill would hide the stop's; if the venue's statement shows that the stop has not filled, run "+
+			"`failshut positions adjust --account %s --symbol %s --strategy %s --stop %[1]s --id ID --reason TEXT`",
+			s.StopPrice, s.Account, s.Instrument.Symbol(), s.Strategy)
+		wanted[s.exitKey()] = w
+	}
+}
