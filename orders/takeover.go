@@ -89,7 +89,11 @@ func (t *takeover) start() {
 		}
 	}
 	if t.machine.repeatsTakeover() && t.partial == nil {
+		brackets := t.backupBrackets()
 		t.host.recordAnyway(takeoverOnce{})
+		for _, set := range brackets {
+			t.host.recordAnyway(set)
+		}
 	}
 	if t.machine.takingOver {
 		t.noteTakeover(t.machine.takeover)
@@ -197,6 +201,7 @@ func (t *takeover) finish() {
 	if _, priced := t.lots(wanted, venue); !priced && !late || !t.assignStops(wanted) || !t.stops.guardSavedLevels(wanted, q.complete) {
 		return
 	}
+	t.settleBrackets()
 	if lots, _ := t.lots(wanted, venue); t.host.bookLots(lots) { // assigned stops have taken their fills along
 		t.request = takeoverRequest{}
 		t.host.tookOver(venue)

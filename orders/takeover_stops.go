@@ -122,7 +122,7 @@ func (t *takeover) assignStops(positions map[positionKey]market.Qty) bool {
 		return false
 	}
 	for _, o := range stops {
-		if !t.machine.takingOver && owners[o] == "" {
+		if !t.machine.takingOver && owners[o] == "" || t.staysInBracket(o, owners[o], positions) {
 			continue
 		}
 		if _, ok := t.host.giveStop(o, owners[o]); !ok {
