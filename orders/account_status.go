@@ -50,6 +50,7 @@ type Book struct {
 	Instrument market.Instrument
 	Live       int
 	Stops      int // how many of Live are protective stops
+	Exits      int // how many of Live are resting exits that stay with them now; see Deps.KeepsExits
 }
 
 // Status returns a snapshot of the account.
@@ -67,7 +68,7 @@ func (m *Manager) Status() AccountStatus {
 		s.UnassignedStops = append(s.UnassignedStops, o.ID)
 	}
 	at := map[Book]int{} // index into s.Books; keys have Live == 0
-	stops := m.stops.protective()
+	stops, exits := m.stops.protective(), m.keptExits()
 	for _, o := range m.machine.sweep() {
 		if o.phantom {
 			s.Reserved++
@@ -85,6 +86,8 @@ func (m *Manager) Status() AccountStatus {
 		s.Books[n].Live++
 		if stops[o] {
 			s.Books[n].Stops++
+		} else if exits[o] {
+			s.Books[n].Exits++
 		}
 	}
 	return s
@@ -97,6 +100,12 @@ func (s AccountStatus) LiveIn(k risk.Scope) int { return s.sumIn(k).Live }
 // StopsIn returns how many of the orders that [AccountStatus.LiveIn] counts are protective stops.
 func (s AccountStatus) StopsIn(k risk.Scope) int { return s.sumIn(k).Stops }
 
+// KeptIn is like [AccountStatus.StopsIn], but also counts the resting exits that stay with the stops.
+func (s AccountStatus) KeptIn(k risk.Scope) int {
+	sum := s.sumIn(k)
+	return sum.Stops + sum.Exits
+}
+
 func (s AccountStatus) sumIn(k risk.Scope) (sum Book) {
 	for _, b := range s.Books {
 		of := risk.Scope{Account: string(s.Account), Strategy: b.Strategy, Instrument: b.Instrument.String()}
@@ -104,7 +113,9 @@ func (s AccountStatus) sumIn(k risk.Scope) (sum Book) {
 			of.Strategy = k.Strategy
 		}
 		if k.Covers(of) {
-			sum.Live, sum.Stops = sum.Live+b.Live, sum.Stops+b.Stops
+			sum.Live += b.Live
+			sum.Stops += b.Stops
+			sum.Exits += b.Exits
 		}
 	}
 	return sum

@@ -39,6 +39,11 @@ func (m *Machine) describeHoldings(nextIn map[string]uint64) holdings.Account {
 		s.Positions = append(s.Positions, p)
 		byName[key.strategy] = s
 	}
+	for strategy, open := range m.describeOrders(positions) {
+		s := byName[strategy]
+		s.Orders = open
+		byName[strategy] = s
+	}
 	out := holdings.Account{Account: m.opt.Account, VenueAccount: venueAccountIn(nextIn)}
 	for _, name := range slices.Sorted(maps.Keys(byName)) {
 		s := byName[name]
@@ -76,6 +81,32 @@ func (m *Machine) openPositions() map[positionKey]holdings.Position {
 		}
 	}
 	m.countBrackets(out)
+	return out
+}
+
+// describeOrders returns the open orders by strategy.
+func (m *Machine) describeOrders(positions map[positionKey]holdings.Position) map[string][]holdings.Order {
+	closable := func(k exitKey) market.Qty { return opposing(positions[k.positionKey].Qty, k.side) }
+	exits, stops := m.restingExits(closable), map[exitKey]market.Qty{}
+	out := map[string][]holdings.Order{}
+	for _, o := range m.live {
+		if o.closed() || o.phantom || o.closing || o.leaves() == 0 {
+			continue
+		}
+		k := o.exitKey()
+		d := holdings.Order{
+			Instrument: o.Instrument, Side: o.Side, Qty: o.leaves(), Limit: o.px,
+			Reduces: o.leaves() <= closable(k), OfBracket: o.Parent != noCause, Stays: exits[o],
+		}
+		if o.Type == market.Stop {
+			d.Stop = o.stopPrice(false)
+			d.Stays = sumQty(stops[k], d.Qty) <= closable(k)
+		}
+		if o.Type == market.Stop && d.Stays {
+			stops[k] += d.Qty
+		}
+		out[o.Strategy] = append(out[o.Strategy], d)
+	}
 	return out
 }
 

@@ -75,6 +75,10 @@ func (m *Manager) cancelAll(v CancelAll) {
 	live := m.machine.Live(v.Scope)
 	all := len(live)
 	live = m.stops.onCancelAll(v, live)
+	if v.KeepStops && v.Why != "move" { // a new owner without a copy could not tell whose fill an exit gets
+		exits := m.keptExits()
+		live = slices.DeleteFunc(live, func(of Ref) bool { return exits[m.machine.find(of)] })
+	}
 	if ended {
 		live = slices.DeleteFunc(live, func(of Ref) bool {
 			o := m.machine.find(of)
@@ -145,14 +149,16 @@ func (m *Manager) enforceCancels() {
 		return
 	}
 	closed, exceptStops, withdrawn := m.closedNow(), m.closedExceptStops(), m.commits.withdrawn()
-	var keep map[*order]bool
+	var keep, exits map[*order]bool
 	if len(exceptStops)+len(withdrawn) > 0 || m.reconcile.hasMismatch() {
 		keep = m.stops.keptStops()
+		exits = m.keptExits()
 	}
 	account := m.deps.Options.Account
 	for _, o := range m.machine.needCancel(func(o *order) bool {
-		failed := within(&o.New, account, exceptStops) ||
-			within(&o.New, account, withdrawn) && !m.commits.outlivesRun(&o.New) ||
+		unattended := within(&o.New, account, exceptStops) ||
+			within(&o.New, account, withdrawn) && !m.commits.outlivesRun(&o.New) && !m.keepsImmediateExit(o)
+		failed := unattended && !exits[o] ||
 			m.reconcile.mismatched(o.Instrument) && (!immediate(o.TIF) || !m.reconcile.reducesBoth(o, o.leaves()))
 		return within(&o.New, account, closed) || failed && !keep[o] && !m.resends.spares(o)
 	}) {

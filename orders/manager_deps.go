@@ -65,6 +65,9 @@ type Deps struct {
 	// Withdrawn is like ClosedExceptStops, for the scopes of strategies that are down. The immediate
 	// orders of a strategy in Commits stay too.
 	Withdrawn func(now risk.Reading) []risk.Scope
+	// KeepsExits, if not nil, reports whether a position's resting limit orders now stay wherever its
+	// protective stops do, as far as they and the stops together fit it. It must not block.
+	KeepsExits func(strategy string, i market.Instrument) bool
 	// Commits has a queue for each strategy whose state and unhandled events the journal keeps. Those of
 	// other strategies become outdated. It is runtime plumbing.
 	Commits []*commit.Queue

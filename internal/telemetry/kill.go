@@ -86,7 +86,7 @@ func (k *killMonitor) advance(t *kill) (finished bool) {
 			s := k.node.Status(a)
 			left := s.LiveIn(scope)
 			if t.latch.KeepsStops(k.node.KeepStops) {
-				left -= s.StopsIn(scope)
+				left -= s.KeptIn(scope)
 			}
 			affected, drained = true, drained && s.At.Mono > t.at.Mono && left == 0
 		}

@@ -17,6 +17,19 @@ type Position struct {
 	Bracketed market.Qty `json:"bracketed"`
 }
 
+// Order is an open order.
+type Order struct {
+	Instrument market.Instrument `json:"instrument"`
+	Side       market.Side       `json:"side"`
+	Qty        market.Qty        `json:"qty"`            // still open
+	Limit      market.Price      `json:"limit,omitzero"` // 0 if it has none
+	Stop       market.Price      `json:"stop,omitzero"`  // 0 unless it is a stop order
+	Reduces    bool              `json:"reduces"`        // it is no larger than the position that it closes
+	OfBracket  bool              `json:"of_bracket"`     // it is a bracket's exit, which a start places again
+	// Stays means that a shutdown which keeps stops leaves it at the venue.
+	Stays bool `json:"-"`
+}
+
 // Strategy is what an account's journal holds under one name.
 type Strategy struct {
 	Name      string     `json:"name"`
@@ -27,6 +40,10 @@ type Strategy struct {
 	Loss    uint8             `json:"loss"` // a commit.Loss
 	// Missed means that the account's last order manager did not maintain Entries.
 	Missed bool `json:"-"`
+	// Orders lists its open orders, oldest first.
+	Orders []Order `json:"-"`
+	// Cancels lists those that the shutdown of a running node will cancel.
+	Cancels []Order `json:"cancels,omitempty"`
 }
 
 // Account is what the journal holds for an account.
