@@ -133,6 +133,9 @@ type Config struct {
 	Removed int
 	// Backfill loads past bars from the venue. It may be nil.
 	Backfill backfill.Source
+	// StandIn marks a run that continues the exits of a strategy which is down. Its commits are discarded,
+	// and its idempotency keys differ from the strategy's. It is runtime plumbing.
+	StandIn bool
 }
 
 // Events holds optional hooks for metrics and logging. Each receives the strategy's name. Hooks may

@@ -92,6 +92,7 @@ const (
 	ofSignal
 	ofResult
 	ofMessage
+	ofStandIn // any event of a stand-in; see standInKey
 )
 
 // root is the prefix of a Decision that identifies the triggering event.

@@ -63,6 +63,10 @@ func (x *exec) missedPosition(i market.Instrument) Position {
 func (x *exec) restore(missed []Untold) (refusals []Untold) {
 	byInstrument, known := map[market.Instrument][]*orders.Event{}, map[risk.Cause]bool{}
 	r, _ := decodeEntry(x.runState, commit.Entry{Key: requestsKey, Value: x.stored.Get(requestsKey)}, (*coder).storedRequests)
+	if x.cfg.StandIn { // they are entries, or depend on one
+		r.laterLegs = nil
+		r.secondLegs = nil
+	}
 	x.laterLegs, x.secondLegs, x.lastExits = r.laterLegs, r.secondLegs, map[market.Instrument]uint64{}
 	for n := range missed {
 		e := &missed[n].Event
@@ -130,6 +134,7 @@ func lacksReplace(w *Working, replace *risk.Intent, missed []*orders.Event) bool
 func (x *exec) restoreTarget(i market.Instrument, t *storedTarget, missed []*orders.Event) {
 	w := &t.targetGoal
 	w.active, w.stands, w.requested = true, true, min(x.instantOf(t.requestedAt), x.instant-1)
+	x.adoptStandInOrder(i, t)
 	end := t.apply(missed)
 	split := x.downtime.revise(i, t)
 	if !split && t.position != x.blotter.position(i) {
@@ -167,7 +172,7 @@ func (t *storedTarget) apply(missed []*orders.Event) (end *orders.Event) {
 		switch e.Kind {
 		case orders.EventFill, orders.EventBusted, orders.EventCorrected:
 			reduces := t.position != 0 && e.Side != sideOf(t.position)
-			if e.Kind == orders.EventFill && reduces && !own && e.Cause != (risk.Cause{}) {
+			if e.Kind == orders.EventFill && reduces && !own && e.Cause != (risk.Cause{}) && !sentByStandIn(e.Cause) {
 				t.exited = e.Side
 			}
 			t.position += e.LastQty * market.Qty(e.Side.Sign())
@@ -232,6 +237,7 @@ func (x *exec) resumeTargets() error {
 	}
 	x.enterOrigin(was)
 	err := x.shell.endStep()
+	x.adoptSentOrders(nil) // the missed events may have included an attempt that failed
 	x.opening.resume()
 	x.missed.schedule()
 	for _, i := range x.instruments {

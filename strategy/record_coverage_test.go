@@ -32,6 +32,7 @@ var notCoded = map[string]string{
 	"Config.Events": "output", "Config.Ear": "output", "Config.Recorder": "output", "Config.Show": "its retries are messages",
 	"Config.Interest": "follows from OnStart", "Config.Commits": "output", "Config.Backfill": "tapped",
 	"Intent.Decided": "timestamp", "Intent.Read": "timestamp", "Intent.DecidedWall": "timestamp",
+	"Config.StandIn":     "such a run is not recorded",
 	"Intent.Attribution": "output",
 	"Intent.Bounds":      "follows from the order's target or event",
 	"Intent.Paced":       "follows from the order's target",

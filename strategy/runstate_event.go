@@ -76,6 +76,9 @@ func (s *runState) leaveMarketData() { s.read = 0 }
 func (s *runState) decision() Decision {
 	d := s.root.nth(s.ordinal)
 	s.ordinal++
+	if s.cfg.StandIn {
+		return standInKey(d, s.cfg.Incarnation, uint64(s.self.Epoch()))
+	}
 	return d
 }
 

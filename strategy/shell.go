@@ -322,6 +322,7 @@ func (s *shell) begin(state State, snapshot []byte) error {
 		s.bars.load(s.why == WhyCrash)
 		s.timers.load(snapshot != nil)
 		s.exec.loadWaited()
+		s.exec.adoptSentOrders(state.Untold)
 		s.exec.loadLateness()
 		s.exec.loadExitKeys(state.Untold)
 		s.exec.loadStopMoves()
