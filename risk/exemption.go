@@ -29,7 +29,12 @@ func issuingGate(x *Exemption, a market.Account) *Gate {
 // Exempt returns an [Exemption] from the kill switches that are active now. It leaves out those set
 // by a restore, and those that the engine set for any cause but a loss or repetition limit. It is
 // safe for concurrent use.
-func (e *Engine) Exempt() *Exemption { return (&Exemption{engine: e}).With(e.Latches()...) }
+func (e *Engine) Exempt() *Exemption { return e.ExemptFrom(e.Latches()...) }
+
+// ExemptFrom is like [Engine.Exempt], for only the given kill switches. It is runtime plumbing.
+func (e *Engine) ExemptFrom(latches ...Latch) *Exemption {
+	return (&Exemption{engine: e}).With(latches...)
+}
 
 // With returns a copy of x that also covers the given kill switches, with the same exceptions as
 // [Engine.Exempt].

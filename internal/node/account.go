@@ -47,6 +47,7 @@ type Account struct {
 	configured atomic.Pointer[configuredCapital] // for the latest blotter; may be nil
 
 	unstarted atomic.Bool // it was elsewhere when the shutdown began, so its actors will not run here
+	unopened  keepReason  // its gate has admitted no orders since this process got the account
 }
 
 func newAccount(n *Node, p nodeplan.AccountPlan) (*Account, error) {
@@ -56,6 +57,7 @@ func newAccount(n *Node, p nodeplan.AccountPlan) (*Account, error) {
 	}
 	v := n.plan.VenueOf(p.Account)
 	a := &Account{n: n, plan: p, venue: v, queues: n.commitQueues(p.Account)}
+	a.unopened.begin()
 	a.connector = newConnector(a)
 	o, events := n.plan.Orders, n.Monitor.OrderEvents(p.Account, a.events())
 	events.Positions, events.Adjusted, events.BracketStop = a.positionsChecked, a.adjusted, a.bracketStopPlaced
@@ -68,7 +70,8 @@ func newAccount(n *Node, p nodeplan.AccountPlan) (*Account, error) {
 			Options: n.optionsOf(p.Account), Gate: gate, SharedListener: a.onOrderEvent, Risk: n.tellRisk, Events: events,
 			Closed: a.closed, ClosedExceptStops: a.closedExceptStops, ModeOf: a.modeOf, ExemptStop: a.exemptStop,
 			Tradable: a.tradable, Running: running, LacksRecords: a.LacksRecords, MayCancel: a.MayCancel, MixedBuilds: a.mixedBuilds,
-			Withdrawn: a.withdrawn, Commits: a.keepManifest(), StopLevels: a.stopLevels(), DecisionQuote: a.quote,
+			Withdrawn: a.withdrawn, KeepsExits: a.keepsExits,
+			Commits: a.keepManifest(), StopLevels: a.stopLevels(), DecisionQuote: a.quote,
 			OlderMembers: func() bool { return !n.Risk.ReadFillTimes(n.Risk.FailoverOrder(p.Account)) },
 			OlderOwners:  func() bool { return !n.Risk.ReadProtections(n.Risk.FailoverOrder(p.Account)) },
 			TTL:          o.TTL, AnswerAfter: o.AnswerAfter, QuietAfter: o.QuietAfter,

@@ -54,6 +54,9 @@ func (n *Node) ownershipChanged(a market.Account, granted bool) {
 		message = "this node now owns the account"
 	}
 	n.log.Warn(message, "event", "duty", "account", a, "granted", granted)
+	if account := n.AccountOf(a); account != nil && !granted {
+		account.unopened.begin()
+	}
 	n.refreshRosters()
 }
 

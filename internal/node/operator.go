@@ -48,7 +48,7 @@ func (n *Node) Changed() <-chan struct{} { return n.changes.next() }
 
 // tripLogged remembers a kill switch of the Raft log.
 func (n *Node) tripLogged(l risk.Latch) {
-	n.Interventions.Logged(l)
+	n.Interventions.Logged(asIntervention(l))
 	if strings.HasPrefix(l.ID, RepairLatch) {
 		n.Interventions.Repaired(l)
 	}
@@ -75,6 +75,10 @@ func (n *Node) interventionsOf(p *nodeplan.StrategyPlan) func(market.Instrument,
 			from = risk.Reading{Wall: began.Wall + since - began.Mono, Mono: began.Mono}
 		}
 		scope := risk.Scope{Account: string(n.plan.AccountFor(p, i)), Strategy: p.Name, Instrument: i.String()}
-		return n.Interventions.Since(n.Risk.Records(), from, scope, n.Risk.Latches())
+		active := n.Risk.Latches()
+		for k := range active {
+			active[k] = asIntervention(active[k])
+		}
+		return n.Interventions.Since(n.Risk.Records(), from, scope, active)
 	}
 }

@@ -26,6 +26,7 @@ func (n *Node) riskEvents() risk.Events {
 		Ruled: n.refusalHook(), Mode: n.modeChanged,
 		Looked: func(now risk.Reading) {
 			n.strategies.publishGates(now)
+			n.strategies.reviewStandIns(now.Mono)
 			n.saveRecords(now)
 			n.observeActivity(now)
 		},
@@ -82,6 +83,9 @@ func (n *Node) modeChanged(k risk.Scope, from, to risk.Mode, why risk.Code) {
 	if a == nil {
 		return
 	}
+	if to == risk.Open || to == risk.ReduceOnly {
+		a.unopened.end(n.Now().Mono)
+	}
 	if to == risk.Closed && a.granted() && !a.fitness.keepsOrders(why) {
 		_ = a.Tell(orders.CancelAll{Why: "closed", KeepStops: true}) // an order manager that is down checks at its next logon
 	}
@@ -92,7 +96,7 @@ func (n *Node) modeChanged(k risk.Scope, from, to risk.Mode, why risk.Code) {
 // the venue reports later.
 func (n *Node) onTrip(l risk.Latch) {
 	if !n.Risk.Tentative(l) || !n.Risk.MayHaveSuccessor(market.Account(l.Scope.Account), n.Now()) {
-		n.Interventions.Tripped(l, n.Now().Mono) // this ends targets on every node
+		n.Interventions.Tripped(asIntervention(l), n.Now().Mono) // this ends targets on every node
 	}
 	n.unconfirmed.LoadOrStore(l.ID, n.Now())
 	if p := n.peers.Load(); p != nil {

@@ -75,9 +75,9 @@ func (n *Node) cancelAll(context.Context) error {
 	return errors.Join(errs...)
 }
 
-// confirm waits until the venue has reported every order closed, other than the stops that are
-// kept. It does not wait for an account that has lost its session. Its error lists the accounts
-// that still have orders.
+// confirm waits until the venue has reported every order closed, other than the stops and the
+// resting exits that are kept. It does not wait for an account that has lost its session. Its error
+// lists the accounts that still have orders.
 func (n *Node) confirm(ctx context.Context) error {
 	since := n.Now().Mono
 	err := n.until(ctx, func() bool {
@@ -112,7 +112,7 @@ func (n *Node) open(since int64) []string {
 		}
 		s := a.Status()
 		if n.shutdownKeepsStops() {
-			s.Live -= s.StopsIn(risk.Firm)
+			s.Live -= s.KeptIn(risk.Firm)
 		}
 		if s.At.Mono < since || s.Live > 0 || s.Reserved > 0 || s.Waiting > 0 {
 			out = append(out, string(a.plan.Account))

@@ -144,9 +144,10 @@ func (n *Node) Holdings(ctx context.Context) (redeploy.Holdings, error) {
 			}
 		}
 	}, n.optionsOf, log.Watermark())
-	for i := range held { // a drain moves an account that has standbys with its stops
-		a := n.AccountOf(held[i].Account)
-		held[i].CancelsStops = a != nil && a.replica == nil && !n.shutdownKeepsStops()
+	for i := range held { // a drain moves an account that has standbys with its orders
+		if a := n.AccountOf(held[i].Account); a != nil && a.replica == nil {
+			held[i].ShutDown(n.shutdownKeepsStops(), a.venue.CancelOnDisconnect)
+		}
 	}
 	return redeploy.Holdings{
 		Schema: redeploy.HoldingsSchema, Node: n.plan.Node, Accounts: held, Overrides: n.env.Overrides.All(),

@@ -31,7 +31,10 @@ type strategies struct {
 	all    []*hostedStrategy // in the order of the plan
 	byID   map[string]*hostedStrategy
 
-	notesDue int64 // monotonic time; see saveWarmupNotes
+	byStandIn map[string]*hostedStrategy // by the name of its stand-in
+
+	notesDue    int64 // monotonic time; see saveWarmupNotes
+	standInsDue int64 // monotonic time; see reviewStandIns
 }
 
 // strategyEnv is what all strategies of a node share.
@@ -75,6 +78,9 @@ type strategyAccount interface {
 	queueOf(name string) *commit.Queue
 	mayRun() bool
 	HasLeftover(strategy string, i market.Instrument) bool
+	LacksRecords() bool
+	holdsPosition(strategy string) bool
+	exemptStop(strategy string, i market.Instrument, liftedAt market.Timestamp, now risk.Reading) (*risk.Exemption, error)
 	route(name string, router strategy.OrderRouter, alive func() error) strategy.Route
 	refused(name, code string, count uint64)
 }
@@ -95,6 +101,7 @@ type hostedStrategy struct {
 	commits      *commitWriter // nil if it does not commit
 	exit         exitPolicy
 	runs         runTracker
+	standIn      standIn
 	gates        gateCache
 	load         overload.Tracker
 	interest     strategy.Interest
@@ -115,7 +122,7 @@ type hostedStrategy struct {
 }
 
 func newStrategies(shared *strategyEnv, accountOf func(market.Account) *Account) (_ *strategies, err error) {
-	ss := &strategies{shared: shared, byID: map[string]*hostedStrategy{}}
+	ss := &strategies{shared: shared, byID: map[string]*hostedStrategy{}, byStandIn: map[string]*hostedStrategy{}}
 	for _, p := range hostedPlans(shared.plan) {
 		s := &hostedStrategy{strategyEnv: shared, spec: p, name: p.Name, id: p.ID(), actor: StrategyActor(p.ID())}
 		s.books = strategy.NewBooks(p.Contracts)
@@ -135,6 +142,9 @@ func newStrategies(shared *strategyEnv, accountOf func(market.Account) *Account)
 		}
 		ss.all = append(ss.all, s)
 		ss.byID[s.id] = s
+	}
+	if !shared.env.Backtest {
+		ss.nameStandIns()
 	}
 	return ss, nil
 }
@@ -166,11 +176,14 @@ func (ss *strategies) in(a market.Account, name string) *hostedStrategy {
 	return nil
 }
 
-// idsIn returns the IDs of an account's strategies and shells.
+// idsIn returns the names that an account's strategies, shells and stand-ins have in the tree.
 func (ss *strategies) idsIn(a market.Account) (ids []string) {
 	for _, s := range ss.all {
 		if s.spec.Trades(a) {
 			ids = append(ids, s.id)
+		}
+		if s.spec.Trades(a) && s.standIn.name != "" {
+			ids = append(ids, s.standIn.name)
 		}
 	}
 	return ids
@@ -180,6 +193,9 @@ func (ss *strategies) idsIn(a market.Account) (ids []string) {
 // or a change of parameters it returns false once and requests another refresh, so that the roster
 // replaces them.
 func (ss *strategies) wanted(id string) bool {
+	if s := ss.byStandIn[id]; s != nil {
+		return s.standInWanted()
+	}
 	s := ss.byID[id]
 	should := s.shouldRun()
 	s.runs.expect(should)
@@ -197,9 +213,17 @@ func (ss *strategies) wanted(id string) bool {
 	return should && !slices.ContainsFunc(s.accounts, func(a strategyAccount) bool { return !a.mayRun() })
 }
 
+// persists reports whether the roster must never give up on a child.
+func (ss *strategies) persists(id string) bool { return ss.byStandIn[id] != nil || ss.lastHung(id) }
+
+// granted reports whether all accounts of the strategy are this node's.
+func (s *hostedStrategy) granted() bool {
+	return !slices.ContainsFunc(s.accounts, func(a strategyAccount) bool { return !a.granted() })
+}
+
 // movedAway reports whether the strategy's accounts are leaving this node, or have left.
 func (s *hostedStrategy) movedAway() bool {
-	return s.leaving.Load() || slices.ContainsFunc(s.accounts, func(a strategyAccount) bool { return !a.granted() })
+	return s.leaving.Load() || !s.granted()
 }
 
 // restart stops the strategy's actor so that its supervisor restarts it.

@@ -24,7 +24,7 @@ const strategyChild = "strategy"
 func StrategyActor(name string) actors.Name { return ActorPath(StrategiesPath, name, strategyChild) }
 
 // children returns one supervisor per strategy, so that a failing strategy does not affect
-// the others.
+// the others, and the strategies' stand-ins.
 func (ss *strategies) children() []supervision.Child {
 	sup := ss.shared.plan.Supervision
 	g := sup.Groups.Strategy
@@ -45,6 +45,9 @@ func (ss *strategies) children() []supervision.Child {
 		out = append(out, supervision.SubTree(s.id, supervision.Spec{
 			Strategy: supervision.OneForOne, Intensity: g.Intensity, Period: g.Period, Children: members,
 		}))
+		if s.standIn.name != "" {
+			out = append(out, s.standInChild())
+		}
 	}
 	return out
 }
@@ -69,6 +72,7 @@ func (s *hostedStrategy) start(ctx context.Context, b *supervision.StartContext,
 	s.quarantineEvents()
 	why := s.exit.begin(strategy.PolicyOf(user))
 	s.exit.follow(b.Fence().Check, s.now().Mono)
+	s.retireStandIn()
 	var ready atomic.Bool
 	alive := func() error {
 		err := b.Fence().Check()
@@ -101,6 +105,7 @@ func (s *hostedStrategy) start(ctx context.Context, b *supervision.StartContext,
 	s.endRun(b.Epoch(), targets.Failed) // if the previous one has reported no exit
 	accountOf := func(i market.Instrument) market.Account { return s.plan.AccountFor(&p, i) }
 	cfg.Events.Target = s.targets.Begin(s.id, s.name, b.Epoch(), p.Accounts(), accountOf)
+	cfg.Events.LacksBars(s.name, "") // a run that hung has not called Ended
 	cfg.Calls = s.callHost(endpoint)
 	cfg.Calendars = p.Calendars
 	cfg.NoContinuity = p.NoContinuity
@@ -132,6 +137,7 @@ func (s *hostedStrategy) start(ctx context.Context, b *supervision.StartContext,
 			_ = show() // a channel that is down sends all books when it recovers
 		}
 		s.exit.up()
+		s.standIn.ran.end(s.now().Mono)
 		s.runs.started()
 		ready.Store(true)
 		return b.Ready(supervision.Evidence(evidence))
@@ -171,7 +177,6 @@ func (s *hostedStrategy) events() strategy.Events {
 			lacksBars(name, text)
 		}
 	}
-	e.LacksBars(s.name, "") // a run that hung has not called Ended
 	ended := e.Ended
 	e.Ended = func(name, why string) {
 		s.noteEnding()

@@ -106,15 +106,19 @@ func (w *commitWriter) indexOf(id market.Account) int {
 // wake makes an order manager take its batches now. If this fails, its next tick does.
 func (w *commitWriter) wake(account int) { _ = w.accounts[account].Tell(w.flush) }
 
-// resume accepts commits that build on stored. It returns the value of handledKey.
-func (w *commitWriter) resume(stored commit.Entries) (handled []uint64) {
+// handledIn returns the value of handledKey.
+func handledIn(stored commit.Entries) (handled []uint64) {
 	for b := stored.Get(handledKey); len(b) >= 8; b = b[8:] {
 		handled = append(handled, binary.LittleEndian.Uint64(b))
 	}
+	return handled
+}
+
+// resume accepts commits again, once a run has loaded what they build on.
+func (w *commitWriter) resume() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.current = true
-	return handled
 }
 
 // push queues one batch for each account, and reports whether it could. With atomically, the others
@@ -349,22 +353,28 @@ func (s *hostedStrategy) membersReadCopies() bool {
 // Suspend implements commit.Log, and does nothing.
 func (*runLog) Suspend(string, bool) {}
 
-// complete adds the entries and the unhandled events to state, and reports whether to send it.
+// storedIn returns the events and the entries in the replies of the strategy's accounts.
+func (s *hostedStrategy) storedIn(replies map[market.Account]recallReply) (events []accountEvents, parts []entries.Part) {
+	for _, a := range s.accounts {
+		reply := replies[a.ID()].Recalled
+		events = append(events, accountEvents{a.ID(), reply.Committed})
+		parts = append(parts, s.partOf(a, reply))
+	}
+	return events, parts
+}
+
+// complete implements stateSource.
 func (r *runLog) complete(state *strategy.State, replies map[market.Account]recallReply) bool {
 	if !errors.Is(r.alive(), actors.ErrNotReady) {
 		return false // a late reply may precede the run's commits
 	}
 	s := r.s
-	stored, parts := make([]accountEvents, len(s.accounts)), make([]entries.Part, len(s.accounts))
-	for i, a := range s.accounts {
-		reply := replies[a.ID()].Recalled
-		stored[i] = accountEvents{a.ID(), reply.Committed}
-		parts[i] = s.partOf(a, reply)
-	}
+	stored, parts := s.storedIn(replies)
 	gathered, lost := entries.Gather(parts)
 	state.Stored = gathered
 	r.recalled.Store(entries.NewRouter(parts, gathered, s.membersReadCopies))
-	s.backlog.reload(stored, s.commits.resume(state.Stored))
+	s.commits.resume()
+	s.backlog.reload(stored, handledIn(state.Stored))
 	state.Untold = s.backlog.upTo(state.Seq)
 	all := slices.Clone(state.Untold)
 	if r.review != nil && !r.review(state, lost) {

@@ -22,6 +22,9 @@ func (ss *strategies) orderEvent(from market.Account, e *orders.Event) {
 		if e.Order != "" && e.Kind != orders.EventUnknown && e.Kind != orders.EventResolved {
 			s.orderEvents.Add(1)
 		}
+		if s.tellStandIn(from, e) {
+			return
+		}
 		if err := s.stream.send(from, e); err != nil && errors.Is(err, actors.ErrFull) {
 			s.lostEvent(err)
 		}
@@ -40,7 +43,12 @@ func (s *hostedStrategy) lostEvent(err error) {
 
 // outdate tells a strategy that its orders or positions have changed without its knowledge.
 func (ss *strategies) outdate(from market.Account, name string) {
-	if s := ss.in(from, name); s != nil && errors.Is(s.stream.missed(from), actors.ErrFull) {
+	s := ss.in(from, name)
+	if s == nil {
+		return
+	}
+	s.retireStandIn()
+	if errors.Is(s.stream.missed(from), actors.ErrFull) {
 		s.restart()
 	}
 }
@@ -104,7 +112,7 @@ const maxRecallRounds = 16
 // therefore includes exactly the events up to one number.
 type recall struct {
 	*eventStream
-	run      *runLog // may be nil
+	run      stateSource // nil if the strategy does not commit
 	accounts []strategyAccount
 	charts   *charts.Store
 	replies  map[market.Account]recallReply // guarded by mu, like rounds
@@ -113,6 +121,20 @@ type recall struct {
 
 	completed *atomic.Uint64 // recalls of the strategy's incarnation
 	before    uint64         // its value when this one began
+}
+
+// stateSource adds what a strategy has stored to the State of a run.
+type stateSource interface {
+	// complete adds the entries and the unhandled events to state, and reports whether to send it.
+	complete(state *strategy.State, replies map[market.Account]recallReply) bool
+}
+
+// newRecall returns a recall for the run that reads stream. completed counts that run's recalls.
+func (s *hostedStrategy) newRecall(stream *eventStream, completed *atomic.Uint64) *recall {
+	return &recall{
+		eventStream: stream, accounts: s.accounts, charts: s.charts, replies: map[market.Account]recallReply{},
+		causes: len(s.accounts) > 1, completed: completed, before: completed.Load(),
+	}
 }
 
 // answered reports whether another recall has completed since r began. A strategy repeats its request
@@ -237,6 +259,7 @@ func (ss *strategies) split(a market.Account, v orders.Adjustment, tree *supervi
 			continue
 		}
 		s.stream.keepAction(market.CorporateAction{Instrument: v.Instrument, NewShares: v.NewShares, OldShares: v.OldShares})
+		s.retireStandIn()
 		// A requested restart is not a failure and does not count towards the restart intensity.
 		sup := string(ActorPath(StrategiesPath, s.id))
 		tree.TerminateChild(sup, strategyChild, func(answer supervision.Answer) {

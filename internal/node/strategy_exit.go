@@ -35,20 +35,25 @@ type exitPolicy struct {
 // for it after it has loaded its orders, it must start again.
 const startGrace = time.Second
 
-// isRunning reports whether a strategy manages its brackets. The order manager calls it.
+// isRunning reports whether a strategy or its stand-in manages its brackets. The order manager calls it.
 func (ss *strategies) isRunning(a market.Account, name string) bool {
 	s := ss.in(a, name)
 	if s == nil {
 		return false
 	}
+	if s.standInManages() {
+		return true
+	}
 	f := &s.exit
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.fence == nil {
-		return false
-	}
-	err := f.fence()
-	return err == nil || errors.Is(err, actors.ErrNotReady) && s.now().Mono-f.begunAt < int64(startGrace)
+	return f.fence != nil && manages(f.fence, s.now().Mono-f.begunAt)
+}
+
+// manages reports whether the run with this fence is ready, or has only just begun.
+func manages(fence func() error, age int64) bool {
+	err := fence()
+	return err == nil || errors.Is(err, actors.ErrNotReady) && age < int64(startGrace)
 }
 
 // begin records the policy of a starting incarnation and returns its start reason. A predecessor
@@ -237,9 +242,11 @@ func (s *hostedStrategy) endRun(epoch uint64, reason string) {
 	}
 }
 
-// giveUpTargets ends the waiting targets of a strategy whose supervisor has exited, unless it will return.
+// giveUpTargets ends the waiting targets of a strategy whose supervisor has exited, unless it will
+// return or its stand-in continues them.
 func (s *hostedStrategy) giveUpTargets() {
 	switch {
+	case s.mayHaveStandIn():
 	case len(stopsOf(s.risk, s.name)) > 0:
 		s.targets.End(s.id, math.MaxUint64, targets.Stopped)
 	case s.targets.Crashed(s.id):

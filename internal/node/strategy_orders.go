@@ -6,7 +6,6 @@ import (
 
 	"github.com/failshut/failshut/actors"
 	"github.com/failshut/failshut/internal/util/slab"
-	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy"
@@ -116,10 +115,10 @@ func (d *orderRouter) Attach(_ string, epoch uint64) error {
 	if err := d.s.exportState(); err != nil {
 		return err
 	}
-	r := &recall{eventStream: &d.s.stream, run: d.run, accounts: d.s.accounts, replies: map[market.Account]recallReply{}}
-	r.charts = d.s.charts
-	r.causes = len(r.accounts) > 1
-	r.completed, r.before = d.recalls, d.recalls.Load()
+	r := d.s.newRecall(&d.s.stream, d.recalls)
+	if d.run != nil {
+		r.run = d.run
+	}
 	return r.ask(r.accounts...)
 }
 

@@ -49,9 +49,10 @@ func (ss *strategies) pauseForShutdown(accounts []market.Account, wait time.Dura
 func (ss *strategies) pause(accounts []market.Account, wait time.Duration, running func(*hostedStrategy) bool) *Pause {
 	p := &Pause{running: running, deadline: ss.shared.now().Mono + int64(wait)}
 	for _, s := range ss.all {
-		if s.commits != nil && slices.ContainsFunc(accounts, s.spec.Trades) && running(s) {
+		if s.commits != nil && slices.ContainsFunc(accounts, s.spec.Trades) && (running(s) || s.standIn.listed.Load()) {
 			p.strategies = append(p.strategies, s)
 			s.pauses.Add(1)
+			s.retireStandIn()
 		}
 	}
 	return p

@@ -51,7 +51,11 @@ func (s *hostedStrategy) dormant() bool {
 
 // runsExits reports whether this process manages a strategy's leftover in an instrument.
 func (ss *strategies) runsExits(name string, a market.Account, i market.Instrument) bool {
-	return ss.hasLoaded(name, a, i) && len(stopsOf(ss.shared.risk, name)) == 0
+	if !ss.hasLoaded(name, a, i) {
+		return false
+	}
+	_, byOperator := ss.in(a, name).stoppedBy()
+	return !byOperator
 }
 
 // hasLoaded reports whether a strategy or its shell has an instrument of an account. That is fixed

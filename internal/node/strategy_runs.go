@@ -2,7 +2,6 @@ package node
 
 import (
 	"fmt"
-	"slices"
 	"sync"
 	"time"
 
@@ -85,8 +84,7 @@ func (t *runTracker) failed(cause string, now int64) {
 // shouldRun reports whether the strategy's accounts are this node's, and it is neither stopped nor
 // dormant.
 func (s *hostedStrategy) shouldRun() bool {
-	away := slices.ContainsFunc(s.accounts, func(a strategyAccount) bool { return !a.granted() })
-	return !away && !s.dormant() && len(stopsOf(s.risk, s.name)) == 0
+	return s.granted() && !s.dormant() && len(stopsOf(s.risk, s.name)) == 0
 }
 
 // whyDown returns why and since when a strategy that should run does not, or "".

@@ -100,7 +100,7 @@ func (n *Node) seen(start supervision.StartFunc) supervision.StartFunc {
 // all if wanted is nil.
 func (n *Node) group(name string, in config.Intensity, b config.Backoff, children func() []supervision.Child, wanted func(child string) bool) supervision.Child {
 	n.grouped[name] = children()
-	persist := func(child string) bool { return name == StrategiesPath && n.strategies.lastHung(child) }
+	persist := func(child string) bool { return name == StrategiesPath && n.strategies.persists(child) }
 	members := supervision.NewRoster(supervision.RosterOptions{Backoff: BackoffOf(b), Persist: persist, Children: func() []supervision.Child {
 		all := children()
 		n.setRecorders(all)

@@ -93,7 +93,7 @@ func (n *Node) tripComplete(l risk.Latch, at risk.Reading) bool {
 }
 
 // liveIn counts the orders in a trip's scope that may still execute, except for the protective stops
-// that a CLOSED trip keeps.
+// and the exits that a CLOSED trip keeps.
 func (n *Node) liveIn(l risk.Latch) (live int) {
 	for _, a := range n.OwnedAccounts() {
 		live += n.liveUnder(l, new(a.Status()))
@@ -103,7 +103,7 @@ func (n *Node) liveIn(l risk.Latch) (live int) {
 
 func (n *Node) liveUnder(l risk.Latch, s *orders.AccountStatus) int {
 	if l.Mode == risk.Closed && n.KeepsStops(l) {
-		return s.LiveIn(l.Scope) - s.StopsIn(l.Scope)
+		return s.LiveIn(l.Scope) - s.KeptIn(l.Scope)
 	}
 	return s.LiveIn(l.Scope)
 }

@@ -15,12 +15,24 @@ import (
 // ByCrash is Latch.By for the stop of a strategy that has crashed a node. It is stored and must not change.
 const ByCrash = "crash recovery"
 
+// isCrashStop reports whether l is the node's own stop of a strategy.
+func isCrashStop(l risk.Latch) bool { return l.By == ByCrash && isStop(l) }
+
+// asIntervention returns l as it applies to waiting requests. The node's own stop of a strategy ends
+// only their entries.
+func asIntervention(l risk.Latch) risk.Latch {
+	if isCrashStop(l) {
+		l.Mode = risk.ReduceOnly
+	}
+	return l
+}
+
 // CrashRunbook is the page that describes the steps after a fatal error.
 const CrashRunbook = "docs/operations/crash.md"
 
-// StopAfterCrash stops a strategy on every node, and keeps its protective stops. It does not depend on
-// ownership, because the next owner runs the same code. After an error the strategy is stopped, but that may
-// not survive a restart.
+// StopAfterCrash stops a strategy on every node, and keeps its protective stops and its exits. It does not
+// depend on ownership, because the next owner runs the same code. After an error the strategy is stopped, but
+// that may not survive a restart.
 func StopAfterCrash(engine *risk.Engine, s *nodeplan.StrategyPlan, cause string, now risk.Reading) (err error) {
 	for _, a := range s.Accounts() {
 		k := risk.Scope{Account: string(a), Strategy: s.Name, Instrument: risk.All}
@@ -65,7 +77,7 @@ func stopAfterDeaths(n *Node, a market.Account, counted []deaths.Process) {
 // crashStopAt returns when a strategy of the account was last stopped because of a crash, or 0.
 func crashStopAt(engine *risk.Engine, a market.Account) (at int64) {
 	for _, l := range engine.Latches() {
-		if l.By == ByCrash && isStop(l) && l.Scope.Account == string(a) {
+		if isCrashStop(l) && l.Scope.Account == string(a) {
 			at = max(at, int64(l.At))
 		}
 	}
@@ -78,7 +90,7 @@ func crashWarnings(latches []risk.Latch) (out []string) {
 	for _, l := range latches {
 		name, cause := l.Scope.Strategy, strings.TrimPrefix(l.Reason, StopPrefix)
 		switch {
-		case l.By != ByCrash || !isStop(l) || seen[name]:
+		case !isCrashStop(l) || seen[name]:
 			continue
 		case StoppedAfterDeaths(l):
 			out = append(out, fmt.Sprintf("strategy %s is stopped because %s; see %s", name, cause, CrashRunbook))

@@ -142,17 +142,26 @@ func (a configCheckOutput) view() any {
 		Node string `json:"node"`
 		redeploy.Row
 	}
+	type cancelRow struct {
+		Node string `json:"node"`
+		redeploy.Cancel
+	}
 	var plan []planRow
+	var cancels []cancelRow
 	for _, report := range a.Plans {
 		for _, r := range report.Strategies {
 			plan = append(plan, planRow{report.Node, r})
 		}
+		for _, c := range report.Cancels {
+			cancels = append(cancels, cancelRow{report.Node, c})
+		}
 	}
 	return struct {
 		configCheckOutput
-		Files []row     `json:"files"`
-		Plans []planRow `json:"plans,omitzero"`
-	}{a, rows, plan}
+		Files   []row       `json:"files"`
+		Plans   []planRow   `json:"plans,omitzero"`
+		Cancels []cancelRow `json:"cancels,omitzero"`
+	}{a, rows, plan, cancels}
 }
 
 // addRisk adds the file's missing limits, and the hashes used to compare risk settings across

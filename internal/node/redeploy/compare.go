@@ -48,8 +48,9 @@ type Outcome struct {
 	Dropped []market.Instrument // held, but no longer in its list; it may only reduce them
 	Blocked []market.Instrument // a removed strategy holds them, so this newer one may not enter them
 
-	CancelsStops bool  // see Held
-	WrongAccount error // the file leads to another account at the venue, so nothing is sent
+	Cancels      []holdings.Order // see holdings.Strategy
+	CancelsStops bool             // see Held
+	WrongAccount error            // the file leads to another account at the venue, so nothing is sent
 	// Uncopied says that its accounts change, while only another one has its entries for this one.
 	Uncopied bool
 
@@ -88,6 +89,7 @@ func Compare(held []Held, d Deployment) Plan {
 		wrong := venueaccount.Parse(h.VenueAccount).Check(d.Venues[h.Account])
 		for n := range outcomes {
 			outcomes[n].CancelsStops = h.CancelsStops
+			outcomes[n].Cancels = h.strategy(outcomes[n].Strategy).Cancels
 			outcomes[n].WrongAccount = wrong
 			outcomes[n].Uncopied = h.lacksCopies(outcomes[n].Strategy, d.Accounts[h.Account])
 		}

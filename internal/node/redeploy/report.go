@@ -27,11 +27,13 @@ type Report struct {
 	Strategies []Row    `json:"strategies"`
 	Risks      []string `json:"risks"`
 	Unknown    string   `json:"unknown"` // why nothing was compared, or ""
+
+	Cancels []Cancel `json:"cancels,omitempty"` // what the shutdown before the start would cancel
 }
 
 // Report describes p, which applies to a node.
 func (p Plan) Report(node string) Report {
-	return Report{Node: node, Strategies: p.Rows(), Risks: append([]string{}, p.Risks()...)}
+	return Report{Node: node, Strategies: p.Rows(), Risks: append([]string{}, p.Risks()...), Cancels: p.Cancels()}
 }
 
 // Unknown returns the Report of a comparison that has failed.

@@ -48,6 +48,9 @@ func (o *Outcome) risks() (out []string) {
 		add("has no stop for %s after the shutdown, unless it places one again; set `orders.keep_stops: true` for "+
 			"later restarts", shorten(ended))
 	}
+	if exits := o.cancelledExits(); len(exits) > 0 {
+		add("would lose its resting exits in the shutdown (%s), unless it places them again; %s", shorten(exits), o.exitsRemedy())
+	}
 	if o.Uncopied && len(o.Positions) > 0 {
 		add("could lose its state and waiting exits in account %s, because not every standby has run this release; "+
 			"upgrade and start all of them first", o.Account)

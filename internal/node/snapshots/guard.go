@@ -20,6 +20,9 @@ import (
 // Runbook is the page that describes how a suspended strategy continues.
 const Runbook = "docs/operations/lost-state.md"
 
+// Unrecorded is the reason that ends a stored target which may have traded without a record.
+const Unrecorded = "unrecorded_order"
+
 // reviewWait bounds the wait for a snapshot file, and for the cancels that would leave a strategy flat.
 const reviewWait = 5 * time.Second
 
@@ -281,7 +284,7 @@ func (g *Guard) Restriction(requested market.Timestamp) (risk.Mode, string) {
 	defer g.mu.Unlock()
 	switch {
 	case requested < g.verdict.ended:
-		return risk.Closed, "unrecorded_order"
+		return risk.Closed, Unrecorded
 	case requested < g.verdict.changed:
 		return risk.ReduceOnly, "strategy_changed"
 	}

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"encoding/binary"
 	"errors"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -167,6 +168,16 @@ func judge(id Identity, stored commit.Entries, f Facts, local localState) verdic
 	}
 	v.state = nil
 	return v
+}
+
+// JudgeTargets reports whether a run without the strategy's state may continue the stored targets and
+// waiting orders. Those from before voidUntil may have traded.
+func JudgeTargets(stored commit.Entries, f Facts) (usable bool, voidUntil market.Timestamp) {
+	v := judge(Identity{}, stored, f, localState{})
+	if f.Loss&commit.LostOrder != 0 {
+		v.ended = math.MaxInt64
+	}
+	return !v.dropsAll, v.ended
 }
 
 // acceptsBars returns errBarLength if the state has counted bars of another length. If the stamp

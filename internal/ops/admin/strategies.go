@@ -90,7 +90,7 @@ func (svc *Service) StopStrategy(ctx context.Context, r control.StopRequest) (ap
 		return api.StrategyChange{}, false, err
 	}
 	var since risk.Reading // a repeat starts no new reconciliation
-	was := len(svc.n.Stops(r.Target)) > 0
+	was := slices.ContainsFunc(svc.n.Stops(r.Target), func(l risk.Latch) bool { return l.By != node.ByCrash })
 	if !was {
 		since = svc.n.Now()
 	}
@@ -123,7 +123,8 @@ func (svc *Service) confirmStop(ctx context.Context, strategy string, since risk
 	return nodes
 }
 
-// stop latches each account of a strategy in which it is not stopped yet.
+// stop latches each account of a strategy in which no operator has stopped it yet. After the node's own
+// stop, that ends the strategy's exits, and keeps its stop orders.
 func (svc *Service) stop(strategy string, o control.Operation, stops risk.StopPolicy) (warnings []string, err error) {
 	accounts := svc.accountsOf(strategy)
 	if len(accounts) == 0 {
@@ -132,9 +133,12 @@ func (svc *Service) stop(strategy string, o control.Operation, stops risk.StopPo
 	mu, _ := svc.stopping.LoadOrStore(strategy, new(sync.Mutex))
 	mu.(*sync.Mutex).Lock()
 	defer mu.(*sync.Mutex).Unlock()
+	if slices.ContainsFunc(svc.n.Stops(strategy), func(l risk.Latch) bool { return l.By == node.ByCrash }) {
+		stops = risk.StopsKept
+	}
 	for _, a := range accounts {
 		k := risk.Scope{Account: string(a), Strategy: strategy, Instrument: risk.All}
-		if slices.ContainsFunc(svc.n.Stops(strategy), func(l risk.Latch) bool { return l.Scope == k }) {
+		if slices.ContainsFunc(svc.n.Stops(strategy), func(l risk.Latch) bool { return l.Scope == k && l.By != node.ByCrash }) {
 			continue
 		}
 		request := risk.TripRequest{Scope: k, Mode: risk.Closed, By: trippedBy(o.Who, o.By), Reason: node.StopPrefix + o.Reason, Stops: stops}
