@@ -113,9 +113,18 @@ func (x *exec) has(a *goalState, side market.Side) bool {
 		return a.pace.phase == queued && sideOf(x.need(a)) == side
 	}
 	if w := x.blotter.live.Get(a.order); w != nil {
-		return w.Side == side
+		return w.Side == side && !x.isCompletedBy(a, w)
 	}
 	return slices.ContainsFunc(x.effects, func(e effect) bool { return e.goal == a && e.intent.Side == side })
+}
+
+// isCompletedBy reports whether the last fill of its order w has reached the target a. OnFill runs before
+// the event that closes w.
+func (x *exec) isCompletedBy(a *goalState, w *Working) bool {
+	if w.Leaves != 0 || a.key.side != 0 || a.target().weight != 0 || !x.keepsExits() {
+		return false
+	}
+	return magnitude(x.need(a)) < max(1, x.contract(w.Instrument).Lot)
 }
 
 // execute performs the action that a goal has chosen.

@@ -173,7 +173,7 @@ func (t *storedTarget) apply(missed []*orders.Event) (end *orders.Event) {
 		case orders.EventFill, orders.EventBusted, orders.EventCorrected:
 			reduces := t.position != 0 && e.Side != sideOf(t.position)
 			if e.Kind == orders.EventFill && reduces && !own && e.Cause != (risk.Cause{}) && !sentByStandIn(e.Cause) {
-				t.exited = e.Side
+				t.noteExit(e.Side, t.position)
 			}
 			t.position += e.LastQty * market.Qty(e.Side.Sign())
 		case orders.EventClosed, orders.EventRefused, orders.EventUnsent:

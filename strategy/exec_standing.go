@@ -77,6 +77,8 @@ type standing struct {
 	progress progress
 	reopens  bool // the market has closed since its last order
 
+	overtaken bool // it was reducing the position when an exit filled
+
 	final   string // why it sends no further order
 	refused bool   // final is the outcome of an order, which has been counted as such
 	noEntry string // why it may only reduce the position
@@ -129,10 +131,17 @@ func (w *standing) called(s *situation) {
 	}
 	w.final = ""
 	w.refused = false
+	w.overtaken = false
 	w.noEntry = ""
 	if w.late {
 		w.noEntry = endedLate
 	}
+}
+
+// noteExit takes the fill of a stop or a take-profit on side, before which the position was held.
+func (w *targetGoal) noteExit(side market.Side, held market.Qty) {
+	w.exited = side
+	w.overtaken = w.overtaken || w.weight == 0 && (w.qty == held || sideOf(w.qty-held) == side)
 }
 
 // deadline returns when the entry ends, or 0 if its time is not running.

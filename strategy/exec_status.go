@@ -71,16 +71,29 @@ func (x *exec) reportWaiting(a *goalState) {
 	}
 }
 
-// waitingReason returns why the active target a waits. While the venue keeps rejecting its orders, that
+// waitingReason returns why the active target a waits. While its orders keep failing, the latest failure
 // stays the reason through the steps of each attempt.
 func (x *exec) waitingReason(a *goalState) string {
 	w := a.target()
 	attempting := w.held == "" || w.held == heldQueued || w.held == heldClosing || w.held == w.failure
 	b := x.setbacks.current(setbackKey{a.key.instrument, sideOf(x.need(a))}, x.instant)
-	if attempting && b != nil && b.text != "" {
+	switch {
+	case !attempting:
+	case b != nil && b.text != "":
 		return heldRejected
+	case w.failures > 0 && w.failure != "" && !x.hasPlacedOrder(a):
+		return w.failure
 	}
 	return cmp.Or(w.held, heldWorking)
+}
+
+// hasPlacedOrder reports whether a has an order that the order manager has placed.
+func (x *exec) hasPlacedOrder(a *goalState) bool {
+	if !a.hasOrder() {
+		return false
+	}
+	o := x.orderOf(a)
+	return o != nil && o.Order != ""
 }
 
 // reportEnd publishes that the target a no longer waits.
@@ -95,6 +108,9 @@ func (x *exec) reportEnd(a *goalState) {
 func (x *exec) lapse(a *goalState, reason string) {
 	e := OrderEvent{Kind: KindLapsed, Instrument: a.key.instrument, Reason: reason, Count: 1}
 	chosen := reason == endedCancelled || reason == endedExpired || reason == endedRepeated
+	if reason == heldExited && a.target().overtaken && x.keepsExits() { // the stop has closed what it was to close
+		chosen = true
+	}
 	counts, held := !chosen, reason != heldExited
 	if a.stands() {
 		w, need := a.target(), x.need(a)

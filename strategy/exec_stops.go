@@ -89,7 +89,7 @@ func (x *exec) yieldToExit(e *orders.Event) {
 		x.review(a, 0)
 	}
 	// An open order can still overshoot the target, so the rule applies again when that has ended.
-	w.exited = e.Side
+	w.noteExit(e.Side, x.blotter.position(e.Instrument)-e.LastQty*market.Qty(e.Side.Sign()))
 	if !a.hasOrder() && w.weight == 0 && w.undoesExit(x.need(a)) {
 		x.execute(a, w.yield())
 	}

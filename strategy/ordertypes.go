@@ -64,11 +64,17 @@ func (c *Context) place(in risk.Intent, o *placeOptions) Decision {
 // warm-up, Cancel leaves the same stop orders as [Context.CancelAll]. While the strategy is suspended for
 // lost state, both cancel a protective stop only once an exit or a tighter stop takes its place.
 // At a closed market, both may leave a protective stop until the open; see docs/guides/orders.md.
+// Cancelling the zero Decision does nothing.
 func (c *Context) Cancel(d Decision) {
-	if c.valid() && !c.s.exec.keepsStop(d) {
+	if c.valid() && !c.s.namesNoOrder(d) && !c.s.exec.keepsStop(d) {
 		c.s.exec.noteCancel(d)
 		c.s.exec.cancelOrder(d)
 	}
+}
+
+// namesNoOrder reports whether d is the zero Decision of a field that has never held an order.
+func (s *runState) namesNoOrder(d Decision) bool {
+	return d.Zero() && s.keepsExits() && s.blotter.live.Get(d) == nil
 }
 
 // CancelAll immediately requests cancellation of all the strategy's open orders, and withdraws any
