@@ -30,6 +30,8 @@ type exec struct {
 	budget   cashBudget
 	waiting  waitingTargets
 
+	firstOrders firstOrders
+
 	late          lateness
 	opening       opening
 	exits         sentExits

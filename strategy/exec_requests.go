@@ -195,6 +195,7 @@ func (x *exec) goalHasOrder(i market.Instrument, side market.Side) bool {
 func (x *exec) flush() {
 	x.queue.endCall()
 	x.opening.endCall()
+	x.sendFirstOrders()
 	if x.brackets.hasLost() && len(x.effects) > 0 {
 		others := x.effects
 		x.effects = nil
@@ -264,7 +265,7 @@ func (x *exec) submit(e *effect) error {
 	})
 	in.Repeat = !added && x.reusesUnsentKeys()
 	x.shell.submitting(in.Cause)
-	err := to.Desk.Place(in)
+	err := x.placeWhenPriced(to.Desk, e, &in)
 	if err != nil && added {
 		x.blotter.remove(e.decision)
 	}

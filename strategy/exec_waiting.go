@@ -157,6 +157,9 @@ func (x *exec) reviewInterval() time.Duration {
 
 // reviewTargets advances and reports the waiting targets, if that is due.
 func (x *exec) reviewTargets() error {
+	if err := x.reviewFirstOrders(); err != nil { // their timer has the same message
+		return err
+	}
 	t := &x.waiting
 	due := t.due
 	t.due = 0

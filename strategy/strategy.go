@@ -226,7 +226,7 @@ type Stop struct{ Why string }
 
 // StartHandler is called first on every start and restart. OnStart may cancel orders and set
 // timers, but new orders are refused with NOT_READY. Place initial orders in OnGate, which is
-// called next.
+// called next, once it reports OPEN.
 type StartHandler interface {
 	OnStart(c *Context, s Start) error
 }
@@ -276,6 +276,9 @@ type TimerHandler interface {
 
 // GateHandler receives changes to the strategy's trading mode. It is also called once after OnStart
 // with the overall mode; use Context.Gate to check individual instruments at that point.
+//
+// Trading can open before an instrument has a price. An order from OnGate that adds risk then waits for
+// one, for up to five minutes of open market. It is in [Context.Working] meanwhile, and can be cancelled.
 type GateHandler interface {
 	OnGate(c *Context, g Gate) error
 }

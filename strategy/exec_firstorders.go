@@ -1,0 +1,119 @@
+package strategy
+
+import (
+	"time"
+
+	"github.com/failshut/failshut/feeds"
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/risk"
+)
+
+// firstOrders holds the entries that OnGate has placed before their instruments had a price. The gate
+// would refuse them, and OnGate is not called again when the price arrives.
+//
+// Such an order is in the blotter, like any that the order manager has yet to answer. Working therefore
+// lists it, a cancel overtakes it, and a restart reports it as refused. The zero value is empty.
+type firstOrders struct {
+	all []firstOrder // oldest first
+}
+
+type firstOrder struct {
+	effect // with the completed intent
+	since  time.Time
+}
+
+// maxFirstOrders bounds firstOrders. Further orders go to the gate at once.
+const maxFirstOrders = 1024
+
+type firstOrdersKey struct{}
+
+// take keeps the order e with the intent in if it has to wait, and reports whether it has.
+func (f *firstOrders) take(s *runState, e *effect, in *risk.Intent) bool {
+	if s.root[0] != ofGate || !s.keepsExits() || e.goal != nil || e.ofBracket || in.Repeat || len(f.all) == maxFirstOrders {
+		return false
+	}
+	i := in.Instrument
+	if _, mine := s.places[i]; !mine || in.Qty <= s.blotter.position(i)*market.Qty(-in.Side.Sign()) {
+		return false
+	}
+	if q, _ := s.currentQuote(i); hasPrice(&q) || s.cfg.World.Gate(i).Mode != risk.Open {
+		return false
+	}
+	o := firstOrder{effect: *e, since: s.now}
+	o.intent = *in
+	f.all = append(f.all, o)
+	f.poll(s)
+	return true
+}
+
+func hasPrice(q *feeds.Quote) bool {
+	return q.State == feeds.Live && (q.Bid.Qty > 0 && q.Ask.Qty > 0 || q.Last != 0)
+}
+
+func (f *firstOrders) any() bool { return len(f.all) > 0 }
+
+// poll sets the timer for the next review. A strategy need not receive the market data.
+func (f *firstOrders) poll(s *runState) {
+	d := max(firstReview, s.now.Sub(f.all[0].since)/4)
+	if !s.onHistory() {
+		d = min(d, reviewEvery)
+	}
+	s.self.After(firstOrdersKey{}, d, Message{kind: gotGoalTimer, payload: goalKey{}})
+}
+
+// takeDue removes and returns the orders that wait no longer. The order manager refuses those that have
+// been cancelled, and the gate those that are overdue.
+func (f *firstOrders) takeDue(s *runState) (due []firstOrder) {
+	waiting := f.all[:0]
+	for _, o := range f.all {
+		i, w := o.intent.Instrument, s.blotter.live.Get(o.decision)
+		q, _ := s.currentQuote(i)
+		overdue := !s.onHistory() && !s.now.Before(afterOpenTime(s.cfg.Calendars[i], o.since, entryTime))
+		switch {
+		case w == nil:
+		case w.Closing, overdue, hasPrice(&q) && q.Status.Continuous():
+			due = append(due, o)
+		default:
+			waiting = append(waiting, o)
+		}
+	}
+	f.all = waiting
+	return due
+}
+
+// placeWhenPriced passes a new order to the order manager, unless it has to wait for a first price.
+func (x *exec) placeWhenPriced(to OrderRouter, e *effect, in *risk.Intent) error {
+	if x.firstOrders.take(x.runState, e, in) {
+		return nil
+	}
+	return to.Place(*in)
+}
+
+// sendFirstOrders submits the orders from OnGate that wait no longer.
+func (x *exec) sendFirstOrders() {
+	if !x.firstOrders.any() || !x.trading() {
+		return
+	}
+	for _, o := range x.firstOrders.takeDue(x.runState) {
+		in := o.intent
+		in.Decided = x.instant
+		in.Read = x.instant
+		in.DecidedWall = market.StampOf(x.now)
+		if err := x.route(in.Instrument).Desk.Place(in); err != nil {
+			x.blotter.remove(o.decision)
+			x.refuse(o.effect, reasonOf(err))
+		}
+	}
+}
+
+// reviewFirstOrders is sendFirstOrders for the timer.
+func (x *exec) reviewFirstOrders() error {
+	if !x.firstOrders.any() {
+		return nil
+	}
+	err := x.settle()
+	if x.firstOrders.any() {
+		x.firstOrders.poll(x.runState)
+	}
+	return err
+}
