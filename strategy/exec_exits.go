@@ -292,7 +292,7 @@ func (x *exec) restingExitCancelled(e *orders.Event) {
 	}
 	asked := e.Reason != orders.ReasonUnsolicited // all that is known of an earlier run's order
 	if w := x.blotter.live.Get(d); w != nil {
-		asked = w.Closing
+		asked = w.Closing || x.hasMarketTarget(e.Instrument, e.Side) // which cancels what no longer fits
 	}
 	if o := x.opening.findIn(e.Instrument, d); !asked && (o == nil || !isImmediate(&o.effect)) {
 		x.missExit(&s, string(orders.ReasonUnsolicited), "")

@@ -118,6 +118,12 @@ func (x *exec) has(a *goalState, side market.Side) bool {
 	return slices.ContainsFunc(x.effects, func(e effect) bool { return e.goal == a && e.intent.Side == side })
 }
 
+// hasMarketTarget reports whether a target without a price has yet to trade on side.
+func (x *exec) hasMarketTarget(i market.Instrument, side market.Side) bool {
+	a := x.goalsOf(i)[0]
+	return x.hasTarget(i) && a.target().price == 0 && x.need(a)*market.Qty(side.Sign()) > 0
+}
+
 // isCompletedBy reports whether the last fill of its order w has reached the target a. OnFill runs before
 // the event that closes w.
 func (x *exec) isCompletedBy(a *goalState, w *Working) bool {

@@ -249,6 +249,8 @@ func TestTargetCancelsTheTakeProfitsThatNoLongerFit(t *testing.T) {
 		n.wants(n.holds(10) + n.exit(4, 200) + n.exit(6, 400))
 		n.do(func(c *strategy.Context) { c.Target(stock(0), n.sign*5*share) })
 		n.wants(n.holds(5) + n.exit(4, 200))
+		n.Pass(time.Minute)
+		n.wantTargets() // the cancelled order is no missed exit
 		n.do(func(c *strategy.Context) { c.Target(stock(0), 0) })
 		n.wants("holds 0")
 		n.wantsNoRefusal()
