@@ -100,7 +100,7 @@ func TestOnlyProtectiveStopsPassOutsideTradingHours(t *testing.T) {
 		"before the open":            {market.StatusPreOpen, sell, "5", "98", "0", false, "499.8"},
 		"limit at the stop's collar": {closed, sell, "5", "100", "98", false, "510"},
 		"limit beyond it":            {closed, sell, "5", "100", "97.99", false, "COLLAR"},
-		"too valuable":               {closed, sell, "5", "9800", "0", false, "ORDER_NOTIONAL"},
+		"too valuable":               {closed, sell, "5", "9800", "0", false, "LIVE_VALUE"},
 		"more than the position":     {closed, sell, "6", "98", "0", false, "PHASE"},
 		"an entry":                   {closed, market.Buy, "5", "110", "0", false, "PHASE"},
 		"halted":                     {market.StatusHalted, sell, "5", "98", "0", false, "PHASE"},
