@@ -440,11 +440,17 @@ func (t *testRun) verify() error {
 	return nil
 }
 
-// once reports decisions that the venue accepted twice and orders that bypassed the gate.
+// once reports decisions that the venue accepted twice and orders that bypassed the gate. A stop keeps
+// its decision when it is moved or placed again, so it may follow an order that has ended unfilled.
 func (t *testRun) once(l *ledger.Ledger) {
 	taken := map[risk.Cause]market.ClOrdID{}
-	for _, q := range ledger.Of[*sim.RecvLine](l) {
-		if q.Msg != "D" || (q.Fate != sim.FateApplied && q.Fate != sim.FateAppliedDuplicate) {
+	endedStops := map[market.ClOrdID]bool{}
+	for _, line := range l.Lines {
+		if o, ok := line.(*sim.OrderLine); ok {
+			endedStops[o.Cl0] = o.Type == market.Stop && !o.Status.Open() && o.Cum < o.Qty
+		}
+		q, ok := line.(*sim.RecvLine)
+		if !ok || q.Msg != "D" || (q.Fate != sim.FateApplied && q.Fate != sim.FateAppliedDuplicate) {
 			continue
 		}
 		cause, known := t.names[q.Cl]
@@ -452,7 +458,7 @@ func (t *testRun) once(l *ledger.Ledger) {
 			t.find("the venue accepted order %s, which did not pass the risk checks", q.Cl)
 			continue
 		}
-		if before, twice := taken[cause]; twice {
+		if before, twice := taken[cause]; twice && !endedStops[before] {
 			t.find("the venue accepted order request %x twice: as %s and as %s", cause[:], before, q.Cl)
 		}
 		taken[cause] = q.Cl
