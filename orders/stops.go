@@ -257,6 +257,13 @@ func (st *stops) onRecall(strategy string, r *Recalled) {
 			r.Stops++
 		}
 	}
+	// The end of an order that is moved or lifted never reaches the strategy, which would wait for it.
+	for n := range r.Orders {
+		o := &r.Orders[n]
+		if s, guarded := st.machine.stops[idempotencyKey{strategy, o.Cause}]; guarded && !s.cancelled {
+			o.Closing = false
+		}
+	}
 	for _, key := range st.stopKeys() {
 		if s, waits := st.awaitsOrder(key); waits && key.strategy == strategy {
 			r.Orders, r.Stops = append(r.Orders, waitingState(key, s)), r.Stops+1

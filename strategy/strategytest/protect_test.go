@@ -21,13 +21,13 @@ func (*protector) OnBar(c *strategy.Context, b feeds.Bar) error {
 	return nil
 }
 
-func protectorWorld(t *testing.T) *strategytest.W {
+func protectorWorld(t *testing.T, more ...string) *strategytest.W {
 	def := strategy.Define("protector", func() *protector { return &protector{} })
 	w := strategytest.New(t, backtest.TestRunner{}, def, strategytest.Setup{Bars: time.Second})
-	w.Feed(strategytest.Lines(
+	w.Feed(strategytest.Lines(append([]string{
 		"bar ACME 101 101 101 101 500", "bar ACME 101 101 101 101 500", "bar ACME 101 102 101 102 500", "bar ACME 102 102 102 102 500",
 		"bar ACME 102 102 102 102 500", "bar ACME 102 102 102 102 500",
-	))
+	}, more...)...))
 	return w
 }
 
@@ -40,4 +40,11 @@ func TestProtectLeavesOneStopForThePosition(t *testing.T) {
 func TestProtectSurvivesACrashAtEveryMessage(t *testing.T) {
 	tier.Long(t)
 	protectorWorld(t).CrashEach(strategytest.Crashes{Compare: true})
+}
+
+// A strategy that restarts while its stop is being moved must not wait for the end of the old order.
+func TestExitFollowsACrashWhileAStopMoves(t *testing.T) {
+	tier.Long(t)
+	w := protectorWorld(t, "bar ACME 102 102 100 100 500", "bar ACME 100 100 100 100 500", "bar ACME 100 100 100 100 500")
+	w.CrashEach(strategytest.Crashes{Compare: true})
 }
