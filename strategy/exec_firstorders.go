@@ -81,9 +81,13 @@ func (f *firstOrders) takeDue(s *runState) (due []firstOrder) {
 	return due
 }
 
+// ungatedRouter is an OrderRouter that needs no price, because it has no gate. That of
+// strategytest.Handle shows the requests of the first OnGate at once.
+type ungatedRouter interface{ Ungated() }
+
 // placeWhenPriced passes a new order to the order manager, unless it has to wait for a first price.
 func (x *exec) placeWhenPriced(to OrderRouter, e *effect, in *risk.Intent) error {
-	if x.firstOrders.take(x.runState, e, in) {
+	if _, ungated := to.(ungatedRouter); !ungated && x.firstOrders.take(x.runState, e, in) {
 		return nil
 	}
 	return to.Place(*in)

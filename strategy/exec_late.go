@@ -197,9 +197,9 @@ func (x *exec) closesIfPassed(e *effect) bool {
 	return !x.shields(x.instrumentFor(e)) && !x.stateLost()
 }
 
-// isLateStop is closesIfPassed for any recording. Before version 4, that held only for a new stop which
+// keepsPassedStop is closesIfPassed for any recording. Before version 4, that held only for a new stop which
 // would have been at the venue by now, if its event had been handled in time.
-func (x *exec) isLateStop(e *effect) bool {
+func (x *exec) keepsPassedStop(e *effect) bool {
 	if x.keepsExits() {
 		return x.closesIfPassed(e)
 	}

@@ -114,7 +114,7 @@ func (x *exec) request(e *effect) {
 		x.opening.amend(e)
 	default:
 		x.supersede(e)
-		e.intent.Paced = e.intent.Paced || x.isLateStop(e)
+		e.intent.Paced = e.intent.Paced || x.keepsPassedStop(e)
 		x.followExit(e)
 		x.buffer(e)
 	}

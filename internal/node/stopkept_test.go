@@ -232,7 +232,7 @@ func TestRequotesDoNotStarveExitOfBracketWithoutItsStrategy(t *testing.T) {
 	r.do(r.s1, r.s1.onCancel)
 	r.wantWorking(plainStop, bracketStop, "buy 1 at 89")
 	r.venueCancels(bracketStop)
-	r.wantWorking(plainStop, "sell 3 at 76.5")
+	r.wantWorking(plainStop, "buy 1 at 89", "sell 3 at 89.01")
 }
 
 // The journal has lost a stop of ours, and an operator accepts it. It stays while it fits the position.

@@ -24,7 +24,7 @@ type Effects struct {
 	Cancelled []strategy.Decision
 	Swept     int      // number of CancelAll calls
 	Refused   []string // reasons for requests refused before reaching the order manager
-	Held      []string // reasons why a Target or Rest was blocked
+	Held      []string // reasons why a Target, a Rest or an exit had to wait
 	Err       error    // set once a handler fails, which stops the strategy and discards that handler's orders
 
 	Published []strategy.Signal
@@ -283,6 +283,9 @@ func (h *Handler) collect(d time.Duration) Effects {
 
 // fakeNode implements strategy.OrderRouter and strategy.World for a Handler.
 type fakeNode struct{ h *Handler }
+
+// Ungated tells the strategy's runtime that an order needs no price here.
+func (fakeNode) Ungated() {}
 
 func (a fakeNode) Place(in risk.Intent) error {
 	a.h.now.Placed = append(a.h.now.Placed, in)

@@ -117,3 +117,18 @@ func TestHandleRejectsUndeliverableEvents(t *testing.T) {
 		})
 	}
 }
+
+type bidsAtOnce struct{}
+
+func (*bidsAtOnce) OnQuote(*strategy.Context, feeds.Quote) error { return nil }
+
+func (*bidsAtOnce) OnGate(c *strategy.Context, _ strategy.Gate) error {
+	c.Buy(c.Instruments()[0], market.Unit, strategy.Limit(market.Price(99*market.Unit)))
+	return nil
+}
+
+func TestHandleShowsTheOrdersOfTheFirstOnGateWithoutAQuote(t *testing.T) {
+	if e := strategytest.Handle(t, &bidsAtOnce{}).Tell(); len(e.Placed) != 1 {
+		t.Errorf("the first effects are %+v, want the bid", e)
+	}
+}

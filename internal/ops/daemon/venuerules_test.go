@@ -195,7 +195,8 @@ func TestReversalsAtAlpaca(t *testing.T) {
 		r.refuses("a", "REVERSAL", func(c *strategy.Context) { c.Rest(i, market.Sell, 101*dollar, share) })
 		r.as("a", func(c *strategy.Context) { c.CancelAll(); c.Sell(i, 2*share) })
 		r.expect(i, soon, "holds -2")
-		r.refuses("a", "REVERSAL", func(c *strategy.Context) { c.Buy(i, 3*share, strategy.Limit(99*dollar)) })
+		r.as("a", func(c *strategy.Context) { c.Buy(i, 3*share, strategy.Limit(99*dollar)) })
+		r.expect(i, soon, "holds -2, gtc buy 2 limit 99") // the venue allows only the part that closes
 		r.as("a", aimAt(i, 3))
 		r.expect(i, soon, "holds 3")
 		r.Pass(time.Second)
