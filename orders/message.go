@@ -61,7 +61,8 @@ type CancelAll struct {
 	Why   string
 	// KeepStops leaves protective stops at the venue; see [Deps.ClosedExceptStops]. If there are any,
 	// no mass cancel is sent. If Why is "strategy", the request is like [Deps.Withdrawn]. With
-	// "gave_up", only those immediate orders stay that reduce a position.
+	// "gave_up", only those immediate orders stay that reduce a position. Unless Why is "move", the
+	// exits of [Deps.KeepsExits] stay too.
 	KeepStops bool
 	// OnlyUnsent withdraws just the orders, other than stops, that wait for the disk or a standby.
 	OnlyUnsent bool

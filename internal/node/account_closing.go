@@ -13,7 +13,7 @@ import (
 )
 
 // A failure cancels every order but the protective stops. Only a decision can cancel those too: an
-// operator's kill switch, a loss limit or a requested shutdown.
+// operator's kill switch, a loss limit or a requested shutdown. See keepsExits for the resting exits.
 
 // closed returns the scopes in which all orders must be cancelled.
 func (a *Account) closed(risk.Reading) []risk.Scope {

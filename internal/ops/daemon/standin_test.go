@@ -257,6 +257,21 @@ func TestCrashStopKeepsRestingExitsAndCancelsEntries(t *testing.T) {
 	})
 }
 
+func TestStandInFollowsItsAccountToAnotherNode(t *testing.T) {
+	withDowntime(t, threeMembers, func(d *downtime) {
+		d.enterBracket()
+		d.stopAfterCrash()
+		request := control.MoveRequest{Account: "A1", To: "n2", Reason: "test"}
+		if _, done, err := d.node().Admin.Move(d.t.Context(), request); !done || err != nil {
+			d.t.Fatalf("the move is done: %t, error %v", done, err)
+		}
+		d.Pass(5 * time.Second)
+		d.expect(stock(0), 0, longBracket)
+		d.moveTo(10_450*cent, "holds 0")
+		d.expectReceived(3)
+	})
+}
+
 // waitingExits sell 3 of 10, so the position does not limit a second sale.
 var waitingExits = map[string]func(*strategy.Context){
 	"target":       func(c *strategy.Context) { c.Target(stock(0), 7*share) },
