@@ -170,7 +170,7 @@ var ofReplication = []mutant{
 	{
 		id: "R27", what: "an older release gets messages with positions",
 		file: "risk/engine_failover.go", judges: byModel,
-		old: `l.allRead(others, announcedVersion)`,
+		old: `l.allRead(others, fillTimesVersion)`,
 		new: `true`,
 	},
 	{
