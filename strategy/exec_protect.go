@@ -182,9 +182,12 @@ func joinLevel(level market.Price, noEntry string) string {
 
 func splitLevel(stored string) (level market.Price, noEntry string) {
 	rest, joined := strings.CutPrefix(stored, storedLevelPrefix)
+	if !joined {
+		return 0, stored
+	}
 	digits, noEntry, _ := strings.Cut(rest, ":")
 	n, err := strconv.ParseInt(digits, 10, 64)
-	if !joined || err != nil {
+	if err != nil {
 		return 0, stored
 	}
 	return market.Price(n), noEntry
