@@ -18,7 +18,7 @@ func (r *Record) Effects() (t Traits) {
 				t |= r.venueTraits() | q.Rule.traits() | p.traits()&(SlowHandlers|ShortPositions)
 			}
 			if !c.Warmup && q.Rule.Do.movesStops() && r.stopFollows(q) {
-				t |= q.Rule.traits() & nightMoves
+				t |= q.Rule.traits() & (nightMoves | DayStopMoves | StopReplaces)
 			}
 			if !c.Warmup && !r.isOpen(c.At) {
 				t |= Nights

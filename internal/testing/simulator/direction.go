@@ -2,7 +2,6 @@ package simulator
 
 import (
 	"math/rand/v2"
-	"slices"
 	"time"
 
 	"github.com/failshut/failshut/market"
@@ -71,12 +70,10 @@ func (d Direction) profits(price, takeProfit market.Price) bool {
 	return takeProfit > 0 && d.gain(takeProfit, price) >= 0
 }
 
-// directionOf returns that of the program that trades a symbol.
+// directionOf returns that of the programs that trade the listing of a symbol.
 func (s Scenario) directionOf(symbol int) Direction {
-	for _, p := range s.Programs {
-		if slices.Contains(p.Symbols, symbol) {
-			return p.Direction
-		}
+	if sharers := s.sharers(symbol); len(sharers) > 0 {
+		return s.programOf(sharers[0]).Direction
 	}
 	return Long
 }

@@ -42,6 +42,7 @@ func (v Violation) String() string {
 type judge struct {
 	*Record
 	requests  [symbolCount][]decision
+	removals  [symbolCount][]removal
 	leftovers [symbolCount]leftover
 	found     []Violation
 }
@@ -49,6 +50,7 @@ type judge struct {
 // decision is a request that the node must consider, with the call that made it.
 type decision struct {
 	request
+	Call      int // its index
 	At, Event time.Duration
 	Age       time.Duration // of the event, when the handler was called; see ageOf
 	Price     market.Price  // of the event
@@ -69,12 +71,13 @@ func (r *Record) Judge() []Violation {
 			j.checkResends(symbol)
 			j.checkExitsFillOnce(symbol)
 			j.checkTargetsFillOnce(p, symbol)
-			j.checkExits(symbol)
+			j.checkProtection(symbol)
+			j.checkReductions(symbol)
 			j.checkEntriesComplete(symbol)
 			j.checkPlainOrders(symbol)
-			j.checkStops(p, symbol)
 			j.checkTrails(symbol)
 			j.checkStopMoves(symbol)
+			j.checkStopReplaces(symbol)
 			j.checkTakeProfits(symbol)
 			j.checkEntriesRequested(symbol)
 			j.checkBars(p, symbol)
@@ -83,8 +86,7 @@ func (r *Record) Judge() []Violation {
 		j.checkRunning(p)
 	}
 	j.checkCausesPage()
-	j.checkStopPages()
-	j.checkExitPages()
+	j.checkStopPagesAreTrue()
 	j.checkUnknownPages()
 	j.checkOverloadAlerts()
 	j.checkRedeploy()
@@ -106,14 +108,20 @@ func (j *judge) fail(kind string, at time.Duration, symbol int, format string, a
 // collectDecisions drops the requests of warm-up, which have no effect.
 func (j *judge) collectDecisions() {
 	j.findLeftovers()
+	for _, r := range j.Removals {
+		j.removals[r.Symbol] = append(j.removals[r.Symbol], r)
+	}
 	for i, c := range j.Calls {
 		if len(c.Requests) == 0 || c.Warmup && !j.isMissed(i) {
 			continue
 		}
 		for _, r := range c.Requests {
+			if c.Warmup && r.Cancels && (r.Rule.Do == CancelAndExit || r.Rule.Do == MoveStopsNow) {
+				j.removals[r.Symbol] = append(j.removals[r.Symbol], removal{c.At, r.Symbol, i, r.Rule.Do == CancelAndExit})
+			}
 			blocked := j.inherits(c, r.Symbol, c.At)
 			j.requests[r.Symbol] = append(j.requests[r.Symbol], decision{
-				request: r, At: c.At, Event: c.Event, Age: j.ageOf(i), Price: c.Price, Missed: c.Warmup,
+				request: r, Call: i, At: c.At, Event: c.Event, Age: j.ageOf(i), Price: c.Price, Missed: c.Warmup,
 				Uncertain: blocked || j.isUncertain(r, c.At), Blocked: blocked,
 				Flat: c.Symbol == r.Symbol && c.Position.Qty == 0,
 			})
@@ -143,7 +151,7 @@ func (j *judge) isUncertain(r request, at time.Duration) bool {
 			return false
 		}
 		return !slices.ContainsFunc(j.Arrivals, func(a arrival) bool {
-			return a.Symbol == j.Books[r.Symbol].Symbol && a.Side == side && a.At >= at && a.At <= t.FirstHit
+			return j.Books[r.Symbol].has(a.Symbol, a.ClientID) && a.Side == side && a.At >= at && a.At <= t.FirstHit
 		})
 	})
 }
@@ -183,16 +191,23 @@ func (j *judge) lasting(d time.Duration, wrong func(at time.Duration) bool) (tim
 
 // awaitsOperator reports whether an order on one of the sides is UNKNOWN at a time, and pages.
 func (j *judge) awaitsOperator(symbol int, at time.Duration, sides ...market.Side) bool {
-	v := j.view(at)
-	return v.fires(alertUnknown) && slices.ContainsFunc(v.Unknown, func(o unknownOrder) bool {
-		return o.Symbol == j.Books[symbol].Symbol && slices.Contains(sides, o.Side)
+	return j.paged(symbol, at, alertUnknown) && slices.ContainsFunc(j.view(at).Unknown, func(o unknownOrder) bool {
+		return j.Books[symbol].has(o.Symbol, o.ID) && slices.Contains(sides, o.Side)
 	})
 }
 
-// exitAwaitsOperator reports whether an UNKNOWN exit or stop excuses those of a symbol. No two programs
-// share a symbol, so with no_shorting it never does.
+// listingAwaitsOperator reports whether any order in the listing of a symbol is UNKNOWN, and pages.
+// That blocks the entries of all programs.
+func (j *judge) listingAwaitsOperator(symbol int, at time.Duration) bool {
+	return slices.ContainsFunc(j.sharers(symbol), func(sharer int) bool {
+		return j.awaitsOperator(sharer, at, market.Buy, market.Sell)
+	})
+}
+
+// exitAwaitsOperator reports whether an UNKNOWN exit or stop excuses those of a symbol. With no_shorting
+// it does so only if a late sale could take another program's shares.
 func (j *judge) exitAwaitsOperator(symbol int, at time.Duration) bool {
-	return !j.NoShorting && j.awaitsOperator(symbol, at, j.Books[symbol].exit())
+	return (!j.NoShorting || len(j.sharers(symbol)) > 1) && j.awaitsOperator(symbol, at, j.Books[symbol].exit())
 }
 
 // orders returns the requests in a symbol that are no stops. Each ends the target before it.

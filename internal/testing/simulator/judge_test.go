@@ -128,7 +128,7 @@ func show(r *Record, unknown market.Side, pages ...string) {
 		r.Views[0].Unknown = []unknownOrder{{ID: "lost", Symbol: "SAA", Side: unknown}}
 	}
 	for _, name := range pages {
-		alert := slo.Alert{Name: name, Severity: "page", Summary: name, Labels: map[string]string{"strategy": "s1"}}
+		alert := slo.Alert{Name: name, Severity: "page", Summary: name, Labels: map[string]string{"strategy": "s1", "instrument": "SAA@ALPACA"}}
 		r.Views[0].Alerts = append(r.Views[0].Alerts, alert)
 	}
 }
@@ -191,7 +191,7 @@ func TestOraclesNameWhatIsWrong(t *testing.T) {
 
 		"lost stop":                       {loseStop, "stop missing, no page for a missing stop"},
 		"stop at another price":           {func(r *Record) { r.Books[0].Orders[1].Stop = 98e9 }, "stop missing, no page for a missing stop"},
-		"lost stop that pages as UNKNOWN": {func(r *Record) { loseStop(r); show(r, market.Sell, alertUnknown) }, "stop missing"},
+		"lost stop that pages as UNKNOWN": {func(r *Record) { loseStop(r); show(r, market.Sell, alertUnknown) }, "stop missing, no page for a missing stop"},
 
 		"stop that does not trail": {func(r *Record) {
 			entry(r).Rule.Trail = 100
@@ -375,7 +375,7 @@ func TestVenueAcceptsOneOrderForEachRequest(t *testing.T) {
 		"silent UNKNOWN order":     {func(r *Record) { show(r, market.Buy) }, "no page for an UNKNOWN order"},
 		"page for another UNKNOWN order": {func(r *Record) {
 			show(r, market.Buy, alertUnknown)
-			r.Views[0].Alerts[0].Labels["instrument"] = "SAB.ALPACA"
+			r.Views[0].Alerts[0].Labels["instrument"] = "SAB@ALPACA"
 		}, "no page for an UNKNOWN order"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -419,7 +419,7 @@ func mirror(r *Record) {
 	for i, c := range r.Calls {
 		reflect(&r.Calls[i].Price)
 		for n := range c.Requests {
-			reflect(&c.Requests[n].Quote, &c.Requests[n].Stop, &c.Requests[n].Profit)
+			reflect(&c.Requests[n].Quote, &c.Requests[n].Stop, &c.Requests[n].Profit, &c.Requests[n].Limit)
 		}
 	}
 	for i := range b.Orders {

@@ -41,7 +41,7 @@ func (j *judge) needsIn(p Program, symbol int) (reasons []string) {
 	b := &j.Books[symbol]
 	for _, o := range j.view(j.End).Unknown {
 		switch {
-		case o.Symbol != b.Symbol:
+		case !b.has(o.Symbol, o.ID):
 		case o.Stop:
 			reasons = append(reasons, "UNKNOWN order", "UNKNOWN stop")
 		case o.Side == b.exit():
@@ -56,7 +56,8 @@ func (j *judge) needsIn(p Program, symbol int) (reasons []string) {
 	if p.protects() && j.unprotected(symbol, j.End) {
 		reasons = append(reasons, needsStop)
 	}
-	if j.owesExit(j.orders(symbol), j.End) && !j.orphaned(symbol, j.End) {
+	all := j.orders(symbol)
+	if _, owed := j.owedOrder(all, j.End); owed || j.owesTarget(all, j.End) && !j.orphaned(symbol, j.End) {
 		reasons = append(reasons, "incomplete exit")
 	}
 	return reasons

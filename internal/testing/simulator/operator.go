@@ -65,14 +65,18 @@ func (v view) fires(name string) bool {
 	return slices.ContainsFunc(v.Alerts, func(a slo.Alert) bool { return a.Name == name })
 }
 
-// pages reports whether a page has one of the words in its summary. Without words, any page counts but
-// that of an error budget, which names no cause, and that of a removed position, which lasts.
+// pages reports whether a page has one of the words in its summary. That of an error budget names
+// no cause, and does not count.
 func (v view) pages(words ...string) bool {
 	return slices.ContainsFunc(v.Alerts, func(a slo.Alert) bool {
 		named := slices.ContainsFunc(words, func(w string) bool { return strings.Contains(strings.ToLower(a.Summary), w) })
-		counts := a.Name != alertRemoved && !strings.HasPrefix(a.Name, alertBudget)
-		return a.Pages() && counts && (named || len(words) == 0)
+		return a.Pages() && named && a.Name != alertRemoved && !strings.HasPrefix(a.Name, alertBudget)
 	})
+}
+
+// pagesDenial reports whether a page says that the venue refuses all requests.
+func (v view) pagesDenial() bool {
+	return v.pages(slices.Concat(causeWords[RefusedKey], causeWords[Ban])...)
 }
 
 // stale returns the alerts that have no cause once all trouble has stopped. An error budget describes past

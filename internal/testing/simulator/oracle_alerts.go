@@ -7,15 +7,12 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/internal/ops/slo"
-	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/strategy"
 )
 
 const (
 	// pageWithin is how long a fault may last before it pages.
 	pageWithin = time.Minute
-	// exitWaits is how long an exit may wait in addition; see docs/operations/unreached-target.md.
-	exitWaits = 5 * time.Minute
 
 	alertOverloaded = "FailshutStrategyOverloaded"
 	alertExit       = "FailshutExitUnreached"
@@ -44,59 +41,6 @@ func (j *judge) checkCausesPage() {
 		})
 		if failed {
 			j.fail("no page for "+t.Kind.String(), at, noSymbol, "it has had an effect since %s", clock(t.FirstHit))
-		}
-	}
-}
-
-// checkStopPages requires a page while a stop is missing, and none while it is not. The node cannot know of
-// a position while its order is UNKNOWN or the venue refuses all requests, so those pages count too.
-func (j *judge) checkStopPages() {
-	lacksStop := func(at time.Duration, owed bool) bool {
-		return slices.ContainsFunc(j.Programs, func(p Program) bool {
-			return p.protects() && slices.ContainsFunc(p.Symbols, func(symbol int) bool {
-				return j.unprotected(symbol, at) && (!owed || j.owesStop(p, symbol, at))
-			})
-		})
-	}
-	at, failed := j.lasting(pageWithin, func(at time.Duration) bool {
-		return j.watched(at) && !j.view(at).fires(alertUnprotected) && !j.hidesFills(at) && lacksStop(at, true)
-	})
-	if failed {
-		j.fail("no page for a missing stop", at, noSymbol, "a position has been unprotected for %v", pageWithin)
-	}
-	lacksExit := func(at time.Duration) bool { // a lost exit pages in the same way, even without a stop
-		return slices.ContainsFunc(j.symbols(), func(symbol int) bool {
-			return j.awaitsOperator(symbol, at, j.Books[symbol].exit()) && j.unprotected(symbol, at)
-		})
-	}
-	at, failed = j.lasting(pageWithin, func(at time.Duration) bool {
-		return j.view(at).fires(alertUnprotected) && !lacksStop(at, false) && !lacksExit(at) && !j.hidesExit(at)
-	})
-	if failed {
-		j.fail("false page", at, noSymbol, "%s fires, but stops cover every position", alertUnprotected)
-	}
-}
-
-// hidesExit reports whether an UNKNOWN exit has filled while the venue refuses all requests. The node
-// must then assume that it still has the position, whose stop it has cancelled for the exit.
-func (j *judge) hidesExit(at time.Duration) bool {
-	v := j.view(at)
-	filled := func(u unknownOrder) bool {
-		return slices.ContainsFunc(j.Books[:], func(b book) bool {
-			return u.Side == b.exit() && slices.ContainsFunc(b.Orders, func(o order) bool { return o.ID == u.ID && o.Stop == 0 && o.Filled > 0 })
-		})
-	}
-	return v.pages(slices.Concat(causeWords[RefusedKey], causeWords[Ban])...) && slices.ContainsFunc(v.Unknown, filled)
-}
-
-func (j *judge) checkExitPages() {
-	for _, symbol := range j.symbols() {
-		all := j.orders(symbol)
-		at, failed := j.lasting(exitWaits+pageWithin, func(at time.Duration) bool {
-			return j.watched(at) && !j.view(at).pages() && j.owesExit(all, at)
-		})
-		if failed {
-			j.fail("no page for a waiting exit", at, symbol, "it has waited for %v", exitWaits+pageWithin)
 		}
 	}
 }
@@ -191,6 +135,7 @@ func (j *judge) checkHealed() {
 			j.fail("order stays UNKNOWN", j.End, noSymbol, "%s; the venue has it: %t", o.ID, received)
 		}
 	}
+	last.Alerts = slices.DeleteFunc(slices.Clone(last.Alerts), j.hasLastingCause)
 	stale := slices.DeleteFunc(last.stale(), func(name string) bool {
 		return name == alertHedge && slices.ContainsFunc(j.symbols(), j.staysUnbalanced) || name == alertExit && j.holdsAfterLostTimers()
 	})
@@ -198,10 +143,25 @@ func (j *judge) checkHealed() {
 		j.fail(alertStays, j.End, noSymbol, "%s", strings.Join(stale, ", "))
 	}
 	for _, symbol := range j.symbols() {
-		if n := j.attemptsSince(symbol, j.End-dueWithin); n > 2 && !j.awaitsOperator(symbol, j.End, market.Buy, market.Sell) {
+		if n := j.attemptsSince(symbol, j.End-dueWithin); n > 2 && !j.listingAwaitsOperator(symbol, j.End) {
 			j.fail("retries go on", j.End, symbol, "%d orders failed in the last %v", n, dueWithin)
 		}
 	}
+}
+
+// hasLastingCause reports whether a is a page for a position whose trouble needs an operator: a plain
+// exit has ended or exceeds the order limit, or the venue has no room for a stop.
+func (j *judge) hasLastingCause(a slo.Alert) bool {
+	return slices.ContainsFunc(j.symbols(), func(symbol int) bool {
+		if !j.names(a, symbol) {
+			return false
+		}
+		if a.Name == alertUnprotected {
+			return j.owesStop(symbol, j.End) && j.hasMostStops(symbol, j.End)
+		}
+		_, owed := j.owedOrder(j.orders(symbol), j.End)
+		return owed && (a.Name == alertExit || j.OrderLimit > 0)
+	})
 }
 
 // holdsAfterLostTimers reports whether each page for an unreached exit is about a lost timer, and
@@ -209,7 +169,7 @@ func (j *judge) checkHealed() {
 // the venue has held the position ever since.
 func (j *judge) holdsAfterLostTimers() bool {
 	return !slices.ContainsFunc(j.view(j.End).Alerts, func(a slo.Alert) bool {
-		return a.Name == alertExit && !slices.ContainsFunc(j.Programs, func(p Program) bool {
+		return a.Name == alertExit && !j.hasLastingCause(a) && !slices.ContainsFunc(j.Programs, func(p Program) bool {
 			setsTimers := slices.ContainsFunc(p.Rules, func(r Rule) bool { return r.On == OnHoldTimer || r.Do == MoveStopsLater })
 			return setsTimers && isLostTimer(a) && j.holdsSinceFreshStart(p, a.Labels["instrument"])
 		})
@@ -245,7 +205,7 @@ func (j *judge) staysUnbalanced(symbol int) bool {
 			case r.Symbol != symbol:
 			case c.Began <= lapsed:
 				rebalanced = rebalanced || do == EnterRebalance
-			case !c.Warmup && (do == EnterTarget || do == EnterWeight || do == EnterRebalance || do == ExitTarget):
+			case !c.Warmup && do.stands():
 				return false
 			}
 		}
@@ -264,10 +224,10 @@ func (j *judge) attemptsSince(symbol int, from time.Duration) (n int) {
 		}
 	}
 	for _, a := range j.Arrivals {
-		if a.Symbol != b.Symbol || a.At < from {
+		if !b.has(a.Symbol, a.ClientID) || a.At < from {
 			continue
 		}
-		if !slices.ContainsFunc(b.Orders, func(o order) bool { return o.ID == a.ClientID && (o.Filled > 0 || o.Stop > 0) }) {
+		if o, _ := b.order(a.ClientID); o.Filled == 0 && o.Stop == 0 && o.End != forever {
 			n++
 		}
 	}

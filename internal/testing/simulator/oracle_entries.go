@@ -75,7 +75,7 @@ func (j *judge) entriesSent(symbol int) (all []order) {
 	}
 	for _, a := range j.Arrivals {
 		o, accepted := b.order(a.ClientID)
-		if j.Venue != Alpaca || a.Symbol != b.Symbol || a.Side != b.entry() || accepted && a.At == o.Sent {
+		if j.Venue != Alpaca || !b.has(a.Symbol, a.ClientID) || a.Side != b.entry() || accepted && a.At == o.Sent {
 			continue
 		}
 		sent := order{ID: a.ClientID, Sent: a.At, Begin: forever, Side: a.Side, Qty: a.Qty, Limit: a.Limit}
@@ -97,7 +97,9 @@ func (j *judge) requestsFor(o order, all []decision, resent bool) (candidates []
 		case d.Rule.Do == EnterOrder:
 			waited := j.openTime(d.At, o.Sent)
 			overnight := d.Rule.On == OnBar && !j.isOpen(d.Event) // it waits as a target does
-			if o.Qty <= d.Qty && (waited <= promptly || resent && waited <= resentFor+inFlight || overnight && waited <= entryDeadline) {
+			longer := overnight || resent && d.Limit > 0
+			if o.Qty <= d.Qty && (d.Limit == 0 || o.Limit == d.Limit) &&
+				(waited <= promptly || resent && waited <= resentFor+inFlight || longer && waited <= entryDeadline) {
 				candidates = append(candidates, d)
 			}
 		case !slices.ContainsFunc(all[n+1:], func(x decision) bool { return x.endsTarget() && x.At < o.Sent-inFlight }):
@@ -108,9 +110,9 @@ func (j *judge) requestsFor(o order, all []decision, resent bool) (candidates []
 }
 
 // endsTarget reports whether d is sure to replace the target before it. A late entry may be refused, and then
-// leaves that target as it is.
+// leaves that target as it is. So may a resting exit, which a fill of that target causes.
 func (d decision) endsTarget() bool {
-	return !d.Uncertain && !d.Missed && (d.Age <= freshFor || !d.Rule.Do.enters())
+	return !d.Uncertain && !d.Missed && d.Rule.Do != ExitAtLimit && (d.Age <= freshFor || !d.Rule.Do.enters())
 }
 
 // entryPrice returns the price that the node could expect for an order when it left.

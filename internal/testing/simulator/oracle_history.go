@@ -82,7 +82,7 @@ func (j *judge) checkHistoryOf(symbol int) {
 	b := &j.Books[symbol]
 	left, estimated := slices.Clone(b.Fills), map[string]bool{}
 	for _, f := range j.History.Fills {
-		if f.Instrument.Symbol() != b.Symbol {
+		if f.Instrument.Symbol() != b.Symbol || b.Neighbours != nil && !j.programOf(symbol).isNamed(f.Strategy) {
 			continue
 		}
 		estimated[string(f.Order)] = estimated[string(f.Order)] || f.Estimated()

@@ -85,7 +85,10 @@ func (j *judge) ownExitExplains(i int, at time.Duration, isSeen func(market.Qty)
 	c := j.Calls[i]
 	b, began := &j.Books[c.Symbol], j.Starts[c.Run].At
 	exits := func(r request) bool {
-		return r.Symbol == c.Symbol && (r.Rule.Do == ExitTarget || r.Rule.Do == ExitOrder)
+		return r.Symbol == c.Symbol && r.Rule.Do.exits() && r.Rule.Do != ExitAtLimit
+	}
+	trimmed := func(r request) bool {
+		return r.Rule.Do == TrimTarget && isSeen(trimQty) || r.Rule.Do == TrimOrder && isSeen(b.position(at)-trimQty)
 	}
 	for n, x := range j.Calls[:i] {
 		if x.Run != c.Run || !slices.ContainsFunc(x.Requests, exits) {
@@ -93,7 +96,8 @@ func (j *judge) ownExitExplains(i int, at time.Duration, isSeen func(market.Qty)
 		}
 		missedBar := x.Event < at && j.isMissed(n)
 		missedTimer := x.Trigger != OnBar && x.Trigger != OnTrade && at <= began
-		if (missedBar || missedTimer) && (c.Position.Qty == 0 || isSeen(b.position(at)-x.Position.Qty)) {
+		closed := c.Position.Qty == 0 || isSeen(b.position(at)-x.Position.Qty)
+		if (missedBar || missedTimer) && (closed || slices.ContainsFunc(x.Requests, trimmed)) {
 			return true
 		}
 	}

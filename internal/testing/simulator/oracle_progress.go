@@ -19,57 +19,6 @@ const (
 	weightTolerance = entryQty / 8
 )
 
-// checkExits requires that an exit completes unless a later request replaces it. An exit that is UNKNOWN
-// excuses it, because a second one could reverse the position. An UNKNOWN entry does not.
-func (j *judge) checkExits(symbol int) {
-	all := j.orders(symbol)
-	at, failed := j.lasting(dueWithin, func(at time.Duration) bool {
-		return j.healthy(at) && j.owesExit(all, at) && !j.exitAwaitsOperator(symbol, at)
-	})
-	if !failed {
-		return
-	}
-	first := latest(all, at)
-	for first > 0 && all[first-1].Rule.Do == ExitTarget {
-		first--
-	}
-	held := j.Books[symbol].holding(at)
-	j.fail("exit lost", at, symbol, "Target(0) was called at %s, and the venue holds %s", clock(all[first].At), held)
-}
-
-// owesExit reports whether the last of a symbol's orders at a time is an exit that has not completed.
-func (j *judge) owesExit(all []decision, at time.Duration) bool {
-	n := latest(all, at)
-	if n < 0 || all[n].Rule.Do != ExitTarget || all[n].Uncertain {
-		return false
-	}
-	b := &j.Books[all[n].Symbol]
-	left := b.position(at)
-	// A target does not undo a plain entry that fills after it was reached.
-	if slices.ContainsFunc(all, func(d decision) bool { return d.Rule.Do == EnterOrder }) {
-		left = slices.Min(b.positions(all[n].At, at))
-		if d := all[n]; d.Flat && d.timely() && n > 0 && all[n-1].Rule.Do == EnterOrder && all[n-1].At == d.At {
-			left = 0 // the entry has filled in the same instant
-		}
-	}
-	return left-spared(b, all[:n], all[n]) >= b.Dust
-}
-
-// spared returns what a late exit leaves: the fills from the first entry whose event came after its own.
-// Timers and fills overtake the market data, so such an entry is among the earlier decisions.
-func spared(b *book, earlier []decision, exit decision) (qty market.Qty) {
-	n := slices.IndexFunc(earlier, func(d decision) bool { return d.Rule.Do.enters() && d.Event > exit.Event })
-	if exit.Age <= freshFor || n < 0 {
-		return 0
-	}
-	for _, f := range b.Fills {
-		if f.Side == b.entry() && f.At >= earlier[n].At && f.At <= exit.At {
-			qty += f.Qty
-		}
-	}
-	return qty
-}
-
 // checkEntriesComplete requires that a target is reached if it was still feasible once the node was healthy.
 func (j *judge) checkEntriesComplete(symbol int) {
 	all, b := j.orders(symbol), &j.Books[symbol]
@@ -92,8 +41,9 @@ func (j *judge) checkEntriesComplete(symbol int) {
 	}
 }
 
-// checkPlainOrders requires that a healthy node sends a plain order, which is never retried. One from the
-// last bar of a session waits for the open, as in a backtest.
+// checkPlainOrders requires that a healthy node sends a plain order at once. One from the last bar of
+// a session waits for the open, as in a backtest. An exit that may exceed the order limit, or that a
+// stop overtakes, is left to checkReductions.
 func (j *judge) checkPlainOrders(symbol int) {
 	all, b := j.orders(symbol), &j.Books[symbol]
 	for n, d := range all {
@@ -105,9 +55,11 @@ func (j *judge) checkPlainOrders(symbol int) {
 			continue
 		case due > j.End || !j.isOpen(due) || !overnight && !j.isOpen(d.At-tradeEvery) || j.troubled(d.At, due):
 			continue
-		case latest(all, due) != n || n > 0 && all[n-1].At > d.At-promptly || j.awaitsOperator(symbol, d.At, market.Buy, market.Sell):
+		case latest(all, due) != n || n > 0 && all[n-1].At > d.At-promptly || j.listingAwaitsOperator(symbol, d.At):
 			continue
-		case d.Rule.Do == EnterOrder && !j.feasible(d, d.Event, due) || d.Rule.Do == ExitOrder && !b.holds(d.At-promptly):
+		case d.Rule.Do == EnterOrder && !j.feasible(d, d.Event, due):
+			continue
+		case d.Rule.Do.exits() && (j.OrderLimit > 0 || !b.holds(d.At-promptly) || j.overtaken(symbol, d.Event, due)):
 			continue
 		}
 		side := b.sideOf(d.Rule.Do)
@@ -115,6 +67,15 @@ func (j *judge) checkPlainOrders(symbol int) {
 			j.fail("order dropped", due, symbol, "%s was called at %s, and the venue got no order", d.Rule.call(b.Direction), clock(d.At))
 		}
 	}
+}
+
+// overtaken reports whether a stop, or an exit from before a period, has filled in that period.
+func (j *judge) overtaken(symbol int, from, to time.Duration) bool {
+	b := &j.Books[symbol]
+	return slices.ContainsFunc(b.Fills, func(f fill) bool {
+		o, _ := b.order(f.Order)
+		return f.Side == b.exit() && f.At >= from && f.At <= to && (o.Stop > 0 || o.Begin < from)
+	})
 }
 
 // timely reports whether a decision was committed, and made while its event could still cause an entry.
@@ -131,9 +92,12 @@ func (j *judge) nextHealthy(from time.Duration) (time.Duration, bool) {
 }
 
 // feasible reports whether nothing may end an entry by a time: its price is no worse than at the time
-// priced, no stop has filled, the limits have room, and no order awaits an operator.
+// priced, no stop has filled, the limits have room, no order awaits an operator, and none is opposite.
 func (j *judge) feasible(d decision, priced, by time.Duration) bool {
 	if l := j.leftovers[d.Symbol]; l.to > 0 && d.At <= l.from && by >= l.from { // its strategy was removed
+		return false
+	}
+	if j.OrderLimit > 0 || j.isCancelled(d, by) {
 		return false
 	}
 	b := &j.Books[d.Symbol]
@@ -149,11 +113,23 @@ func (j *judge) feasible(d decision, priced, by time.Duration) bool {
 		return false
 	}
 	for at := d.At; at <= by; at += time.Second {
-		if j.exposure(at) > roomForEntry || j.awaitsOperator(d.Symbol, at, market.Buy, market.Sell) {
+		if j.exposure(at) > roomForEntry || j.listingAwaitsOperator(d.Symbol, at) {
 			return false
 		}
 	}
-	return true
+	return !j.isOpposed(d, by)
+}
+
+// isOpposed reports whether the venue has an order on the other side between an entry's request and a
+// time, beside which it may refuse the entry. A program's own stop makes way for a marketable one.
+func (j *judge) isOpposed(d decision, by time.Duration) bool {
+	return slices.ContainsFunc(j.sharers(d.Symbol), func(sharer int) bool {
+		b := &j.Books[sharer]
+		return slices.ContainsFunc(b.Orders, func(o order) bool {
+			counts := sharer != d.Symbol || d.Limit > 0 || o.Stop == 0 && o.End > o.Begin+promptly
+			return counts && o.Side == b.exit() && o.Begin <= by && o.End >= d.At
+		})
+	})
 }
 
 // checkTakeProfits requires a flat position while the price is beyond the take-profit of every bracket.
@@ -165,13 +141,13 @@ func (j *judge) checkTakeProfits(symbol int) {
 		}
 		var furthest market.Price
 		for _, d := range j.requests[symbol][:latest(j.requests[symbol], at)+1] {
-			if d.Blocked && j.orphaned(symbol, at) {
+			if d.Blocked && j.orphaned(symbol, at) || j.isCancelled(d, at) {
 				continue
 			}
 			if d.Profit == 0 || furthest > 0 && b.gain(furthest, d.Profit) <= 0 {
 				continue
 			}
-			if slices.Min(b.positions(j.nextOpen(d.At)+promptly, at)) >= b.Dust || j.troubled(d.At, d.At) {
+			if slices.Min(b.positions(j.nextOpen(d.At)+promptly, at)) >= b.Dust || j.troubled(d.At, d.At) || d.Limit > 0 {
 				furthest = d.Profit
 			}
 		}

@@ -44,14 +44,9 @@ func (j *judge) inherits(c call, symbol int, at time.Duration) bool {
 	return j.Starts[c.Run].Deployed && j.leftovers[symbol].to > 0 && at < j.leftovers[symbol].to+promptly
 }
 
-// owesStop is unprotected, unless the program was removed before it could ask for the stop.
-func (j *judge) owesStop(p Program, symbol int, at time.Duration) bool {
-	if !j.unprotected(symbol, at) {
-		return false
-	}
-	if !p.traits().Has(StopInOnFill) || !j.orphaned(symbol, at) {
-		return true
-	}
+// askedForStops reports whether a program has requested a stop since its last entry fill by a time. One
+// that a redeploy has removed may not have.
+func (j *judge) askedForStops(symbol int, at time.Duration) bool {
 	var asked time.Duration
 	for _, d := range j.requests[symbol] {
 		if d.Cancels && !d.Blocked {
@@ -117,7 +112,7 @@ func (j *judge) explainsExit(d decision, o order) bool {
 	b := &j.Books[d.Symbol]
 	worst, best := j.marks(d.Symbol, d.At, o.Sent)
 	switch do := d.Rule.Do; {
-	case do == ExitTarget, do == ExitOrder:
+	case do.exits():
 		return true
 	case do == EnterWeight, do == EnterRebalance:
 		return o.Qty <= weightTolerance
@@ -137,7 +132,7 @@ func (j *judge) checkStopsStay(symbol int, t trouble) {
 			continue
 		}
 		withdrawn := slices.ContainsFunc(j.requests[symbol], func(d decision) bool {
-			return (d.Cancels || d.Rule.Do == ExitTarget) && !d.Blocked && d.At >= o.Sent-promptly && d.At <= o.End
+			return (d.Cancels || d.Rule.Do.exits()) && !d.Blocked && d.At >= o.Sent-promptly && d.At <= o.End
 		})
 		unchanged := len(b.positions(o.End-1, due)) == 1
 		if !withdrawn && unchanged && j.unprotected(symbol, o.End) && j.unprotected(symbol, due) {
@@ -160,24 +155,18 @@ func (j *judge) checkLeftover(symbol int) {
 	}
 	at, failed := j.lasting(pageWithin, func(at time.Duration) bool {
 		v := j.view(at)
-		return j.orphaned(symbol, at) && v.Deployed && !v.fires(alertRemoved) && !j.hidesFills(at)
+		return j.orphaned(symbol, at) && v.Deployed && !v.fires(alertRemoved) && !j.hidesFills(symbol, at)
 	})
 	if failed {
 		j.fail("no page for a removed position", at, symbol, "the venue holds %s", j.Books[symbol].holding(at))
 	}
 	own := slices.DeleteFunc(j.orders(symbol), func(d decision) bool { return d.Blocked })
 	at, failed = j.lasting(dueWithin, func(at time.Duration) bool {
-		return j.orphaned(symbol, at) && j.healthy(at) && j.owesExit(own, at) && !j.exitAwaitsOperator(symbol, at)
+		return j.orphaned(symbol, at) && j.healthy(at) && j.owesTarget(own, at) && !j.exitAwaitsOperator(symbol, at)
 	})
 	if failed {
 		j.fail("exit lost", at, symbol, "the venue holds %s of a removed strategy", j.Books[symbol].holding(at))
 	}
-}
-
-// hidesFills reports whether a page says that the node may not know the venue's position.
-func (j *judge) hidesFills(at time.Duration) bool {
-	v := j.view(at)
-	return v.fires(alertUnknown) || v.pages(slices.Concat(causeWords[RefusedKey], causeWords[Ban])...)
 }
 
 func (j *judge) checkLeftoverPageEnds() {
@@ -221,7 +210,7 @@ func (j *judge) checkUnattended(t trouble) {
 	for _, symbol := range j.symbols() {
 		all := j.orders(symbol)
 		at, failed := j.lasting(pageWithin+t.Lasts, func(at time.Duration) bool {
-			return j.touches(t, at, at) && !j.otherTrouble(at, at) && j.isOpen(at) && j.owesExit(all, at) &&
+			return j.touches(t, at, at) && !j.otherTrouble(at, at) && j.isOpen(at) && j.owesTarget(all, at) &&
 				!j.exitAwaitsOperator(symbol, at)
 		})
 		if failed {

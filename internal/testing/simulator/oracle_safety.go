@@ -20,7 +20,7 @@ func (j *judge) checkOneOrderPerID() {
 func (j *judge) checkResends(symbol int) {
 	for n, a := range j.Arrivals {
 		i := slices.IndexFunc(j.Arrivals[:n], func(x arrival) bool { return x.ClientID == a.ClientID })
-		if i < 0 || j.Arrivals[i].Symbol != j.Books[symbol].Symbol {
+		if i < 0 || !j.Books[symbol].has(j.Arrivals[i].Symbol, a.ClientID) {
 			continue
 		}
 		switch first := j.Arrivals[i]; {
@@ -75,7 +75,8 @@ func (j *judge) checkTargetsFillOnce(p Program, symbol int) {
 	}
 }
 
-// checkExposure values the positions after each entry at their cost, as the limits do.
+// checkExposure values the positions after each entry at their cost, as the limits do. It also
+// requires that the order limit binds every entry.
 func (j *judge) checkExposure() {
 	for _, symbol := range j.symbols() {
 		b := &j.Books[symbol]
@@ -87,6 +88,9 @@ func (j *judge) checkExposure() {
 		for _, o := range b.Orders {
 			if o.Side != b.entry() || o.Filled == 0 {
 				continue
+			}
+			if value := o.Qty.Float() * j.entryPrice(symbol, o).Float(); j.OrderLimit > 0 && value > float64(j.OrderLimit) {
+				j.fail("limit exceeded", o.Begin, symbol, "order %s is worth %.0f, and the limit is %d", o.ID, value, j.OrderLimit)
 			}
 			at := min(o.End, j.End)
 			var total float64

@@ -7,21 +7,6 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// checkStops requires that stops at the requested prices cover what can be closed. An UNKNOWN exit excuses
-// that only while the position also pages as unprotected.
-func (j *judge) checkStops(p Program, symbol int) {
-	if !p.protects() {
-		return
-	}
-	at, failed := j.lasting(dueWithin, func(at time.Duration) bool {
-		excused := j.exitAwaitsOperator(symbol, at) && j.view(at).fires(alertUnprotected)
-		return j.healthy(at) && !excused && j.owesStop(p, symbol, at)
-	})
-	if failed {
-		j.fail("stop missing", at, symbol, "the venue holds %s, and stops for %s", j.Books[symbol].holding(at), j.covered(symbol, at))
-	}
-}
-
 // checkTrails requires that a trailing stop follows the price to within a step, which is a quarter of its
 // distance; see docs/guides/orders.md.
 func (j *judge) checkTrails(symbol int) {
@@ -60,29 +45,22 @@ func (j *judge) checkStopMoves(symbol int) {
 	}
 }
 
-func (j *judge) unprotected(symbol int, at time.Duration) bool {
-	b := &j.Books[symbol]
-	return b.holds(at) && b.position(at)-j.covered(symbol, at) >= b.Dust
-}
-
-// covered returns the quantity of the stops that the venue has at a time, and that the program asked for.
-func (j *judge) covered(symbol int, at time.Duration) (qty market.Qty) {
-	b := &j.Books[symbol]
-	for _, o := range b.Orders {
-		if leaves := b.leaves(o, at); leaves > 0 && o.Stop > 0 && j.isRequestedStop(symbol, o) {
-			qty += leaves
+// checkStopReplaces requires that a healthy node moves the stops at the venue to the level of a Replace,
+// unless a later request has changed it. In trouble a refusal may leave the old stop.
+func (j *judge) checkStopReplaces(symbol int) {
+	all := j.requests[symbol]
+	for n, d := range all {
+		due := d.At + promptly
+		if d.Rule.Do != ReplaceStops || !d.timely() || due > j.End || j.troubled(d.At, due) || j.listingAwaitsOperator(symbol, due) ||
+			!j.isOpen(d.Event-tradeEvery) || !j.isOpen(due) {
+			continue
+		}
+		stays := func(o order) bool {
+			requested := slices.ContainsFunc(all[n:latest(all, due)+1], func(x decision) bool { return x.Stop == o.Stop })
+			return o.Stop > 0 && !requested && o.Begin < d.Event && due < o.End
+		}
+		if slices.ContainsFunc(j.Books[symbol].Orders, stays) {
+			j.fail("stop not moved", due, symbol, "the venue has a stop that was moved to %s at %s", d.Stop, clock(d.At))
 		}
 	}
-	return qty
-}
-
-func (j *judge) isRequestedStop(symbol int, o order) bool {
-	b := &j.Books[symbol]
-	return slices.ContainsFunc(j.requests[symbol], func(d decision) bool {
-		if d.Rule.Trail > 0 { // it counts from the fill, and only tightens
-			worst, _ := j.marks(symbol, d.At, max(d.At, o.Sent))
-			return d.At <= o.Sent && b.gain(o.Stop, worst) <= b.gain(d.Stop, d.Price)+tick
-		}
-		return d.At <= o.Sent && d.Stop == o.Stop
-	})
 }

@@ -12,19 +12,20 @@ import (
 // What all programs have in common.
 const (
 	entryQty    = 10 * market.Unit
-	entryWeight = 0.1 // of an equity of about 10,000, at a price of about 100
+	trimQty     = 4 * market.Unit // what TrimOrder sells, and what TrimTarget keeps
+	entryWeight = 0.1             // of an equity of about 10,000, at a price of about 100
 	averageBars = 5
 	heldBars    = 2
 	cooldown    = 50 * time.Second
 	moveDelay   = 5 * time.Second // between the two handlers of MoveStopsLater
 )
 
-// Program is a generated strategy. No other program has its symbols, so the venue's position in
-// them is its own.
+// Program is a generated strategy. No other program has its symbols, but two symbols can have one
+// listing; see Sharing.
 type Program struct {
 	Name      string
 	Direction Direction
-	Symbols   []int // indexes of the venue's listings
+	Symbols   []int // indexes of the books
 	Rules     []Rule
 	Saved     bool          // it embeds strategy.Saved
 	Slow      time.Duration // that each handler of a bar, trade or timer takes
@@ -37,8 +38,11 @@ type Rule struct {
 	If     []Condition
 	Do     Action
 
-	// These are distances from the event's price, in basis points; 0 for none.
-	StopLoss, TakeProfit, Trail int64
+	// These are distances from the event's price, in basis points; 0 for none. A negative StopLoss
+	// is beyond the market. With a Limit, the levels of a bracket count from that.
+	StopLoss, TakeProfit, Trail, Limit int64
+
+	ReduceOnly bool
 }
 
 // Trigger is a kind of event.
@@ -68,6 +72,8 @@ const (
 	CooledDown   // since the last entry, whose time is saved
 	MarketClosed // at the time of the event
 	NoOpenExit
+	NoOpenEntry
+	HoldingMost // more than twice trimQty
 )
 
 // Action is a call of the strategy API.
@@ -81,9 +87,15 @@ const (
 	EnterOrder
 	ExitTarget
 	ExitOrder
+	TrimTarget
+	TrimOrder
+	CancelAndExit
+	ExitAtLimit    // for the fill's quantity
 	PlaceStop      // for the fill's quantity
 	MoveStops      // cancels the stops, and places one for their quantity
 	MoveStopsLater // the same, but a timer places it
+	MoveStopsNow   // MoveStops for any time of day; see removal
+	ReplaceStops
 )
 
 var (
@@ -91,23 +103,28 @@ var (
 	conditionNames = []string{
 		"the price fell", "the price rose", "below the average", "above the average", "no position and no open entry",
 		"there is a position", "held for two bars", "the saved cooldown is over", "the market is closed",
-		"no open exit",
+		"no open exit", "no open entry", "most of the position is left",
 	}
 	actionNames = [][]string{
 		Long: {
 			"Target(10)", "TargetWeight(0.1)", "Rebalance(0.1 in this symbol alone)", "Buy(10%s)", "Target(0)", "Sell(Position.Qty)",
+			"Target(4)", "Sell(4)", "CancelAll, Sell(Position.Qty%s)", "Sell(Fill.Qty%s)",
 			"Sell(Fill.Qty%s)", "Cancel(stops), Sell(their quantity%s)", "Cancel(stops), and in a timer Sell(the rest%s)",
+			"Cancel(stops), Sell(their quantity%s)", "Replace(each stop%s)",
 		},
 		Short: {
 			"Target(-10)", "TargetWeight(-0.1)", "Rebalance(-0.1 in this symbol alone)", "Sell(10%s)", "Target(0)", "Buy(-Position.Qty)",
+			"Target(-4)", "Buy(4)", "CancelAll, Buy(-Position.Qty%s)", "Buy(Fill.Qty%s)",
 			"Buy(Fill.Qty%s)", "Cancel(stops), Buy(their quantity%s)", "Cancel(stops), and in a timer Buy(the rest%s)",
+			"Cancel(stops), Buy(their quantity%s)", "Replace(each stop%s)",
 		},
 	}
 
 	triggerTraits   = []Traits{Bars, Ticks, Timers, 0, Timers}
-	conditionTraits = []Traits{0, 0, Indicator, Indicator, PositionChecks, PositionChecks, BarsHeld, SavedState, 0, 0}
+	conditionTraits = []Traits{0, 0, Indicator, Indicator, PositionChecks, PositionChecks, BarsHeld, SavedState, 0, 0, 0, PositionChecks}
 	actionTraits    = []Traits{
-		Targets, Weights, Weights, PlainOrders, Targets, PlainOrders, StopInOnFill, StopMoves, LaterStopMoves,
+		Targets, Weights, Weights, PlainOrders, Targets, PlainOrders, PartialExits, PartialExits, CancelAllExits,
+		RestingExits, StopInOnFill, StopMoves, LaterStopMoves, DayStopMoves, StopReplaces,
 	}
 )
 
@@ -118,7 +135,12 @@ func (a Action) isAboutStops() bool { return a >= PlaceStop }
 func (a Action) movesStops() bool { return a >= MoveStops }
 
 // stands reports whether the action sets a target, which stays in force until it is reached or replaced.
-func (a Action) stands() bool { return a < EnterOrder || a == ExitTarget }
+func (a Action) stands() bool { return a < EnterOrder || a.isExitTarget() }
+
+func (a Action) isExitTarget() bool { return a == ExitTarget || a == TrimTarget }
+
+// exits reports whether the action reduces the position, other than by a stop.
+func (a Action) exits() bool { return !a.enters() && !a.isAboutStops() }
 
 func (r Rule) isBracket() bool { return r.Do == EnterOrder && r.StopLoss+r.TakeProfit+r.Trail > 0 }
 
@@ -126,6 +148,12 @@ func (r Rule) traits() Traits {
 	t := actionTraits[r.Do]
 	if r.isBracket() {
 		t = Brackets
+	}
+	if r.Do == EnterOrder && r.Limit > 0 {
+		t |= RestingEntries
+	}
+	if r.StopLoss < 0 {
+		t |= PassedStops
 	}
 	for _, c := range r.If {
 		t |= conditionTraits[c]
@@ -135,7 +163,7 @@ func (r Rule) traits() Traits {
 
 // call returns the rule's action as it reads in a handler.
 func (r Rule) call(d Direction) string {
-	if r.Do != EnterOrder && !r.Do.isAboutStops() {
+	if !strings.Contains(actionNames[d][r.Do], "%s") {
 		return actionNames[d][r.Do]
 	}
 	var options string
@@ -144,6 +172,11 @@ func (r Rule) call(d Direction) string {
 			options += fmt.Sprintf(format, float64(bps)/100)
 		}
 	}
+	if r.Do.enters() {
+		add(", Limit(%+g%%)", -r.Limit*d.sign())
+	} else {
+		add(", Limit(%+g%%)", r.Limit*d.sign())
+	}
 	if r.Do.isAboutStops() {
 		add(", StopAt(%+g%%)", -r.StopLoss*d.sign())
 	} else {
@@ -151,6 +184,9 @@ func (r Rule) call(d Direction) string {
 	}
 	add(", TakeProfit(%+g%%)", r.TakeProfit*d.sign())
 	add(", Trail(%v%%)", r.Trail)
+	if r.ReduceOnly {
+		options += ", ReduceOnly"
+	}
 	return fmt.Sprintf(actionNames[d][r.Do], options)
 }
 

@@ -25,7 +25,7 @@ type Record struct {
 	NodeLog   string // for people only
 }
 
-// book is the venue's ledger of one symbol.
+// book is the venue's ledger of one program's orders in one listing.
 type book struct {
 	Direction // of its program
 	Symbol    market.Symbol
@@ -33,6 +33,8 @@ type book struct {
 	Dust      market.Qty // the venue accepts no order for less
 	Orders    []order
 	Fills     []fill
+
+	Neighbours map[string]bool // the client IDs of another program in the listing
 }
 
 type order struct {
@@ -64,21 +66,23 @@ func (r *run) record() *Record {
 		History: r.history(),
 	}
 	state := r.broker.Exchange.State()
-	for n, l := range r.broker.Exchange.Listings() {
-		c := r.contract(n)
+	listings := r.broker.Exchange.Listings()
+	for n := range listings {
+		l, c := listings[r.listing(n)], r.contract(r.listing(n))
 		b := &record.Books[n]
 		*b = book{Direction: r.directionOf(n), Symbol: c.Instrument.Symbol(), Lot: c.Lot, Dust: c.MinQty}
+		b.Neighbours = r.neighbourOrders(n, record.Arrivals)
 		if r.Venue == Binance {
 			b.Dust = 6 * market.Unit / 100 // 5 USDT at the lowest prices
 		}
 		for _, o := range state.Orders {
-			if o.Symbol == b.Symbol {
+			if b.has(o.Symbol, o.OrigClientID) {
 				b.Orders = append(b.Orders, r.orderOf(o, record.Arrivals))
 			}
 		}
 		var position market.Qty
 		for _, f := range state.Fills {
-			if f.Order.Symbol != b.Symbol {
+			if !b.has(f.Order.Symbol, f.Order.OrigClientID) {
 				continue
 			}
 			position += b.signed(f.Qty * market.Qty(f.Order.Side.Sign()))
@@ -170,9 +174,34 @@ func (b *book) leaves(o order, at time.Duration) market.Qty {
 	return qty
 }
 
+// open returns the open quantity at a time of the orders that count.
+func (b *book) open(at time.Duration, counts func(order) bool) (qty market.Qty) {
+	for _, o := range b.Orders {
+		if leaves := b.leaves(o, at); leaves > 0 && counts(o) {
+			qty += leaves
+		}
+	}
+	return qty
+}
+
+// filled returns the quantity of one side's fills in a period.
+func (b *book) filled(side market.Side, from, to time.Duration) (qty market.Qty) {
+	for _, f := range b.Fills {
+		if f.Side == side && f.At >= from && f.At <= to {
+			qty += f.Qty
+		}
+	}
+	return qty
+}
+
+// wasFlat reports whether the position was too small to close at some time of a period.
+func (b *book) wasFlat(from, to time.Duration) bool {
+	return slices.Min(b.positions(from, to)) < b.Dust
+}
+
 // reduced reports whether an exit or a stop was filled in a period.
 func (b *book) reduced(from, to time.Duration) bool {
-	return slices.ContainsFunc(b.Fills, func(f fill) bool { return f.Side == b.exit() && f.At >= from && f.At <= to })
+	return b.filled(b.exit(), from, to) > 0
 }
 
 // view returns what an operator saw at a time.

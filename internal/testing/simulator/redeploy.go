@@ -8,6 +8,9 @@ import (
 	"time"
 )
 
+// renameSuffix ends the new name of a program.
+const renameSuffix = "-v2"
+
 // addRedeploy gives one scenario in three a redeploy, which changes its first program or a setting.
 // It has its own random stream, so that the other seeds keep their scenarios.
 func addRedeploy(s *Scenario) {
@@ -68,7 +71,7 @@ func (r release) removed() []int {
 // instruments returns the entries of that key, without the removed symbol if the change is severe.
 func (r release) instruments(all []string) string {
 	if r.change.Severe && r.removed() != nil {
-		all = without(all, r.removed()[0])
+		all = without(all, r.listing(r.removed()[0]))
 	}
 	return strings.Join(all, ",\n  ")
 }
@@ -80,9 +83,9 @@ func (r release) keysOf(p Program) string {
 	case kind.Has(NewParameter):
 		return ", params: {unused: 1}, keep_state: true"
 	case kind.Has(Rename):
-		return fmt.Sprintf(", name: %s-v2, renamed_from: %[1]s", p.Name)
+		return fmt.Sprintf(", name: %s%s, renamed_from: %[1]s", p.Name, renameSuffix)
 	case kind.Has(UnannouncedRename):
-		return fmt.Sprintf(", name: %s-v2", p.Name)
+		return ", name: " + p.Name + renameSuffix
 	}
 	return ""
 }

@@ -1,6 +1,7 @@
 package simulator
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -43,6 +44,8 @@ type run struct {
 	outages outages
 	views   []view
 	calm    time.Duration // when the programs stopped requesting; 0 before
+
+	strategyOf map[string]string // by client ID; see noteStrategies
 }
 
 // Run plays a scenario until it has been calm for long enough, and returns what happened. It ends the test
@@ -51,6 +54,8 @@ func Run(t *testing.T, s Scenario) (record *Record) {
 	synctest.Test(t, func(t *testing.T) {
 		<-time.After(time.Hour) // room for the past bars within the day
 		r := &run{Scenario: s, hours: hours{s.has(Nights)}, t: t, origin: time.Now(), prices: newPrices(s.Seed)}
+		r.prices[s.Sharing.Guest] = r.prices[s.Sharing.Host]
+		r.strategyOf = map[string]string{}
 		r.openVenue()
 		r.startNodes()
 		ctx, stop := context.WithCancel(t.Context())
@@ -72,10 +77,10 @@ func (r *run) must(err error) {
 func (r *run) now() time.Duration { return time.Since(r.origin) }
 
 func (r *run) symbol(n int) market.Symbol {
-	return r.broker.Exchange.Listings()[n].Contract.Instrument.Symbol()
+	return r.broker.Exchange.Listings()[r.listing(n)].Contract.Instrument.Symbol()
 }
 
-// contract returns a symbol's terms in the config file. Alpaca sells only whole shares short.
+// contract returns a listing's terms in the config file. Alpaca sells only whole shares short.
 func (r *run) contract(n int) market.Contract {
 	c := r.broker.Exchange.Listings()[n].Contract
 	if r.directionOf(n) == Short {
@@ -114,7 +119,7 @@ func (r *run) openVenue() {
 	if r.Traits().Has(nightMoves) {
 		r.broker.Alpaca.DelayCancels()
 	}
-	for _, n := range r.symbols() {
+	for _, n := range r.listings() {
 		for at := -2*pastBars*r.BarLength + tradeOffset; at < 0; at += r.BarLength / 3 {
 			if r.isOpen(at) {
 				r.broker.AddPastTrade(r.symbol(n), r.origin.Add(at), r.prices.at(n, at), 100)
@@ -191,8 +196,8 @@ func (r *run) configOf(member string) string {
 			p.Name, strings.Join(symbols, ", "), 1/float64(len(r.Programs)), bars, release.keysOf(p))
 	}
 	fmt.Fprintf(&text, "risk:\n  first_open: auto\n"+
-		"  preset: {name: standard, max_order_value: %d, max_position_value: %[1]d, max_daily_loss: %d, short_sales: %t}\n",
-		exposureLimit, cash, r.ShortSales)
+		"  preset: {name: standard, max_order_value: %d, max_position_value: %d, max_daily_loss: %d, short_sales: %t}\n",
+		cmp.Or(r.OrderLimit, exposureLimit), exposureLimit, cash, r.ShortSales)
 	text.WriteString("supervision: {stop_after_deaths: false}\n") // scenarios kill owners on purpose
 	return text.String()
 }
@@ -219,7 +224,7 @@ func (r *run) trade(ctx context.Context) {
 			return
 		case <-time.After(at - r.now()):
 		}
-		for _, n := range r.symbols() {
+		for _, n := range r.listings() {
 			if !r.isOpen(at) && !r.isOpen(at+tradeEvery) {
 				break
 			}
@@ -292,5 +297,6 @@ func (r *run) step() {
 	}
 	synctest.Wait()
 	r.must(r.outages.step(r.t.Context(), r.now()))
+	r.noteStrategies()
 	r.views = append(r.views, look(r.cluster, r.outages.rollout.deployed, r.now()))
 }

@@ -19,6 +19,8 @@ type Scenario struct {
 	Tail      time.Duration // for which the programs go on requesting after the last fault has begun
 
 	NoShorting, ShortSales bool // see the traits
+	OrderLimit             int  // max_order_value, if that is to bind; otherwise 0
+	Sharing                Sharing
 }
 
 // Fault is one period of trouble. Fees in coins and nights last for the whole run.
@@ -84,6 +86,12 @@ func (s Scenario) venueTraits() Traits {
 	if s.ShortSales {
 		t |= ShortSales
 	}
+	if s.OrderLimit > 0 {
+		t |= TightOrderLimit
+	}
+	if s.shares() {
+		t |= SharedSymbol
+	}
 	return t
 }
 
@@ -139,6 +147,9 @@ func (s Scenario) String() string {
 		fmt.Fprintf(&text, "strategy %s trades", p.Name)
 		for _, symbol := range p.Symbols {
 			text.WriteString(" " + symbolName(symbol))
+			if listing := s.listing(symbol); listing != symbol {
+				fmt.Fprintf(&text, " (its position in %s)", symbolName(listing))
+			}
 		}
 		if p.Direction == Short {
 			text.WriteString(" short")

@@ -41,6 +41,14 @@ func (s Scenario) smaller() (all []Scenario) {
 	for i := range s.Faults {
 		withFaults(without(s.Faults, i))
 	}
+	if c := s; s.OrderLimit > 0 {
+		c.OrderLimit = 0
+		all = append(all, c)
+	}
+	if c := s; s.shares() {
+		c.Sharing = Sharing{}
+		all = append(all, c)
+	}
 	for i := range s.Programs {
 		if len(s.Programs) > 1 {
 			withPrograms(without(s.Programs, i))

@@ -258,6 +258,10 @@ func (s *interpreter) holds(c *strategy.Context, x Condition, e event, before ma
 		return !hours{nights: true}.isOpen(s.log.since(e.time))
 	case NoOpenExit:
 		return !hasOrder(c, e.instrument, s.program.Direction.exit())
+	case NoOpenEntry:
+		return !hasOrder(c, e.instrument, s.program.Direction.entry())
+	case HoldingMost:
+		return s.position(c, e.instrument).Qty > 2*trimQty
 	}
 	return false
 }
@@ -284,12 +288,7 @@ func (s *interpreter) act(c *strategy.Context, rule Rule, e event) []request {
 	if rule.Do.enters() && s.entered != nil && !c.WarmingUp() {
 		s.entered[r.Symbol] = market.StampOf(e.time)
 	}
-	if stop := max(rule.StopLoss, rule.Trail); stop > 0 {
-		r.Stop = d.moved(e.price, -stop)
-	}
-	if rule.TakeProfit > 0 {
-		r.Profit = d.moved(e.price, rule.TakeProfit)
-	}
+	r.setPrices(d, e.price)
 	var others []request
 	switch rule.Do {
 	case EnterTarget:
@@ -304,22 +303,67 @@ func (s *interpreter) act(c *strategy.Context, rule Rule, e event) []request {
 			}
 		}
 	case EnterOrder:
-		r.Decision = place(c, d.entry(), i, r.Qty, bracketOptions(r, d.gain(r.Stop, e.price))...)
-	case ExitTarget:
-		r.Qty = 0
-		c.Target(i, 0)
-	case ExitOrder:
-		r.Qty = s.position(c, i).Qty
-		r.Decision = place(c, d.exit(), i, r.Qty)
-	case PlaceStop:
-		r.Qty = e.qty
-		r.Decision = place(c, d.exit(), i, r.Qty, strategy.StopAt(r.Stop))
-	case MoveStops, MoveStopsLater: // see moveStops
+		r.Decision = place(c, d.entry(), i, r.Qty, r.options(d.gain(r.Stop, e.price))...)
+	default:
+		s.reduce(c, &r, e)
 	}
 	return append(others, r)
 }
 
-func bracketOptions(r request, distance market.Price) (options []strategy.PlaceOption) {
+// reduce makes the call of an exit or a new stop, and completes r.
+func (s *interpreter) reduce(c *strategy.Context, r *request, e event) {
+	i, d := e.instrument, s.program.Direction
+	switch r.Rule.Do {
+	case ExitTarget:
+		r.Qty = 0
+	case TrimTarget, TrimOrder:
+		r.Qty = trimQty
+	case PlaceStop, ExitAtLimit:
+		r.Qty = e.qty
+	default:
+		r.Qty = s.position(c, i).Qty
+	}
+	if r.Rule.Do == CancelAndExit {
+		s.noteRemoval(c, i, true)
+		c.CancelAll()
+		r.Cancels = true
+	}
+	switch {
+	case r.Rule.Do.stands():
+		c.Target(i, d.signed(r.Qty))
+	case r.Rule.Do == PlaceStop:
+		r.Decision = place(c, d.exit(), i, r.Qty, strategy.StopAt(r.Stop))
+	default:
+		r.Decision = place(c, d.exit(), i, r.Qty, r.options(0)...)
+	}
+}
+
+// setPrices computes those of the rule from the price of its event.
+func (r *request) setPrices(d Direction, price market.Price) {
+	switch {
+	case r.Rule.Limit == 0:
+	case r.Rule.Do.enters():
+		r.Limit = d.moved(price, -r.Rule.Limit)
+		price = r.Limit
+	default:
+		r.Limit = d.moved(price, r.Rule.Limit)
+	}
+	if stop := max(r.Rule.StopLoss, r.Rule.Trail); stop > 0 {
+		r.Stop = d.moved(price, -stop)
+	}
+	if r.Rule.TakeProfit > 0 {
+		r.Profit = d.moved(price, r.Rule.TakeProfit)
+	}
+}
+
+// options returns those of an order that is no stop. distance is that of a trailing stop.
+func (r request) options(distance market.Price) (options []strategy.PlaceOption) {
+	if r.Limit > 0 {
+		options = append(options, strategy.Limit(r.Limit))
+	}
+	if r.Rule.ReduceOnly {
+		options = append(options, strategy.ReduceOnly())
+	}
 	if r.Rule.StopLoss > 0 {
 		options = append(options, strategy.StopLoss(r.Stop))
 	}

@@ -23,12 +23,22 @@ func (s *interpreter) uncovered(c *strategy.Context, i market.Instrument) market
 	return qty
 }
 
-// moveStops applies rule n, which cancels the stops of a position and requests another.
+// moveStops applies rule n, which replaces the stops of a position, or cancels them and requests another.
 func (s *interpreter) moveStops(c *strategy.Context, n int, e event) []request {
 	rule, i := s.program.Rules[n], e.instrument
 	stops := openStops(c, i)
 	if len(stops) == 0 || s.position(c, i).Qty <= 0 {
 		return nil
+	}
+	if rule.Do == ReplaceStops {
+		r := s.movedStop(c, rule, e)
+		for _, w := range stops {
+			c.Replace(w.Decision, strategy.Terms{StopPrice: r.Stop})
+		}
+		return []request{r}
+	}
+	if rule.Do == MoveStopsNow {
+		s.noteRemoval(c, i, false)
 	}
 	var qty market.Qty
 	for _, w := range stops {
@@ -43,14 +53,26 @@ func (s *interpreter) moveStops(c *strategy.Context, n int, e event) []request {
 	return append(cancel, s.placeMovedStop(c, rule, e, min(qty, s.position(c, i).Qty))...)
 }
 
-// placeMovedStop requests the new stop. A timer at night may have no quote.
+// placeMovedStop requests the new stop.
 func (s *interpreter) placeMovedStop(c *strategy.Context, rule Rule, e event, qty market.Qty) []request {
 	if qty <= 0 {
 		return nil
 	}
-	i, d := e.instrument, s.program.Direction
-	r := request{Rule: rule, Symbol: s.symbols[i].index, Qty: qty}
-	r.Stop = d.moved(cmp.Or(e.price, s.position(c, i).Avg), -rule.StopLoss)
-	r.Decision = place(c, d.exit(), i, qty, strategy.StopAt(r.Stop))
+	r := s.movedStop(c, rule, e)
+	r.Qty = qty
+	r.Decision = place(c, s.program.Direction.exit(), e.instrument, qty, strategy.StopAt(r.Stop))
 	return []request{r}
+}
+
+// movedStop returns a request with the new level, and no quantity. A timer at night may have no quote.
+func (s *interpreter) movedStop(c *strategy.Context, rule Rule, e event) request {
+	price := cmp.Or(e.price, s.position(c, e.instrument).Avg)
+	return request{Rule: rule, Symbol: s.symbols[e.instrument].index, Stop: s.program.Direction.moved(price, -rule.StopLoss)}
+}
+
+// noteRemoval logs one, unless it can have no effect. The judge adds those of missed bars.
+func (s *interpreter) noteRemoval(c *strategy.Context, i market.Instrument, all bool) {
+	if !s.killed() && !c.WarmingUp() {
+		s.log.removed(s.symbols[i].index, all)
+	}
 }

@@ -23,9 +23,10 @@ type strategyLog struct {
 
 // strategyEntries are the contents of a strategyLog, each in the order of their times.
 type strategyEntries struct {
-	Starts  []start
-	Calls   []call
-	Notices []notice
+	Starts   []start
+	Calls    []call
+	Notices  []notice
+	Removals []removal
 }
 
 type start struct {
@@ -57,8 +58,19 @@ type request struct {
 	Qty          market.Qty   // approximate for a weight
 	Quote        market.Price // at which an entry would trade; 0 if the strategy had no quote
 	Stop, Profit market.Price
+	Limit        market.Price
 	Decision     strategy.Decision
 	Cancels      bool // the stops in the symbol
+}
+
+// removal is a call by which a program gives up its stops in a symbol. It takes effect at once, so it
+// is logged even if its handler never returns. The cancels of a move at night are none, because the
+// node keeps the old stop until the new one can follow.
+type removal struct {
+	At     time.Duration
+	Symbol int
+	Call   int  // its handler's call has this index or a later one, and earlier handlers have lower ones
+	All    bool // CancelAll, which also ends the exits
 }
 
 // notice is an order event.
@@ -115,8 +127,15 @@ func (l *strategyLog) notified(symbol int, e strategy.OrderEvent) {
 	l.entries.Notices = append(l.entries.Notices, notice{l.since(time.Now()), symbol, e.Kind, e.Reason})
 }
 
+func (l *strategyLog) removed(symbol int, all bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.entries.Removals = append(l.entries.Removals, removal{l.since(time.Now()), symbol, len(l.entries.Calls), all})
+}
+
 func (l *strategyLog) contents() strategyEntries {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return strategyEntries{slices.Clone(l.entries.Starts), slices.Clone(l.entries.Calls), slices.Clone(l.entries.Notices)}
+	e := l.entries
+	return strategyEntries{slices.Clone(e.Starts), slices.Clone(e.Calls), slices.Clone(e.Notices), slices.Clone(e.Removals)}
 }

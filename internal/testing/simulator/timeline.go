@@ -21,8 +21,8 @@ func clock(at time.Duration) string {
 
 // timeline collects the lines of a report.
 type timeline struct {
-	symbol int // whose lines it keeps, or noSymbol for all
-	lines  []timelineLine
+	symbols []int // whose lines it keeps, or nil for all
+	lines   []timelineLine
 }
 
 type timelineLine struct {
@@ -36,12 +36,12 @@ func (t *timeline) add(at time.Duration, symbol int, source, format string, args
 	if symbol != noSymbol {
 		name = symbolName(symbol)
 	}
-	if symbol == noSymbol || t.symbol == noSymbol || symbol == t.symbol {
+	if symbol == noSymbol || t.symbols == nil || slices.Contains(t.symbols, symbol) {
 		t.lines = append(t.lines, timelineLine{at: at, text: fmt.Sprintf("%-8s %-3s %s", source, name, fmt.Sprintf(format, args...))})
 	}
 }
 
-// Timeline returns the last lines of what led to a violation, with those of its symbol only. A line that
+// Timeline returns the last lines of what led to a violation, with those of its listing only. A line that
 // repeats one of the three before it is counted there.
 func (r *Record) Timeline(v Violation, most int) string {
 	var shown []timelineLine
@@ -78,7 +78,10 @@ func formatLines(lines []timelineLine) string {
 
 // lines returns what happened to a symbol, or to all, in order.
 func (r *Record) lines(symbol int, violations []Violation) []timelineLine {
-	t := &timeline{symbol: symbol}
+	t := &timeline{}
+	if symbol != noSymbol {
+		t.symbols = r.sharers(symbol)
+	}
 	r.addFaults(t)
 	r.addRequests(t)
 	r.addOrders(t)
@@ -143,7 +146,7 @@ func (r *Record) addOrders(t *timeline) {
 		sent := map[string]bool{}
 		for _, a := range r.Arrivals {
 			switch o, accepted := b.order(a.ClientID); {
-			case a.Symbol != b.Symbol:
+			case !b.has(a.Symbol, a.ClientID):
 			case sent[a.ClientID]:
 				t.add(a.At, symbol, "node", "sends %s again: %s", a.ClientID, a.terms())
 			case !accepted:
@@ -182,17 +185,27 @@ func (a arrival) terms() string {
 	return fmt.Sprintf("%s %s, limit %s", a.Side, a.Qty, a.Limit)
 }
 
+// subjectOf returns the name of an alert, and the position that it is about.
+func subjectOf(a slo.Alert) string {
+	return strings.TrimSpace(a.Name + " " + a.Labels["strategy"] + " " + a.Labels["instrument"])
+}
+
+// has reports whether an alert with the subject of a fires.
+func (v view) has(a slo.Alert) bool {
+	return slices.ContainsFunc(v.Alerts, func(x slo.Alert) bool { return subjectOf(x) == subjectOf(a) })
+}
+
 func (r *Record) addAlerts(t *timeline) {
 	var before view
 	for _, v := range r.Views {
-		for _, a := range slo.Distinct(v.Alerts) {
-			if !before.fires(a.Name) {
+		for _, a := range v.Alerts {
+			if !before.has(a) {
 				t.add(v.At, noSymbol, a.Severity, "%s: %s", a.Name, a.Summary)
 			}
 		}
-		for _, a := range slo.Distinct(before.Alerts) {
-			if !v.fires(a.Name) {
-				t.add(v.At, noSymbol, "resolved", "%s", a.Name)
+		for _, a := range before.Alerts {
+			if !v.has(a) {
+				t.add(v.At, noSymbol, "resolved", "%s", subjectOf(a))
 			}
 		}
 		before = v

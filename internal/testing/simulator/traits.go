@@ -70,6 +70,18 @@ const (
 	Rolling // through three members
 	Drains  // before each stop
 
+	// More ways to exit, and what stands in their way.
+
+	RestingEntries
+	RestingExits
+	CancelAllExits // CancelAll, and then a market order
+	PartialExits
+	DayStopMoves // one handler cancels the stops and places another, at any time of day
+	StopReplaces
+	PassedStops // a move puts a stop beyond the market
+	TightOrderLimit
+	SharedSymbol
+
 	allTraits Traits = 1<<iota - 1
 )
 
@@ -82,7 +94,8 @@ const (
 	redeploys   = Rolling - NewSetting
 	shorts      = ShortSales | ShortPositions
 	nightMoves  = StopMoves | LaterStopMoves
-	drawnApart  = shorts | nightMoves | redeploys | Rolling | Drains // from random streams of their own
+	obstacles   = allTraits &^ (RestingEntries - 1)
+	drawnApart  = shorts | nightMoves | redeploys | Rolling | Drains | obstacles // from random streams of their own
 	restarts    = Panics | Kills | Failovers
 )
 
@@ -105,6 +118,10 @@ var traitNames = map[Traits]string{
 	NewSetting: "new setting", NewParameter: "new parameter", NewStateField: "new state field", Rename: "rename",
 	UnannouncedRename: "unannounced rename", RemovedStrategy: "removed strategy", RemovedSymbol: "removed symbol",
 	Rolling: "rolling change", Drains: "drains",
+
+	RestingEntries: "resting entries", RestingExits: "resting exits", CancelAllExits: "exit after CancelAll",
+	PartialExits: "partial exits", DayStopMoves: "stop moved by Cancel", StopReplaces: "stop moved by Replace",
+	PassedStops: "passed stops", TightOrderLimit: "tight order limit", SharedSymbol: "shared symbol",
 }
 
 // Has reports whether t contains any of other.

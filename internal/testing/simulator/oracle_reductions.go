@@ -1,0 +1,128 @@
+package simulator
+
+import (
+	"slices"
+	"time"
+
+	"github.com/failshut/failshut/market"
+)
+
+const (
+	// exitWaits is how long an exit may wait before it pages; see docs/operations/unreached-target.md.
+	exitWaits = 5 * time.Minute
+	// droppedAfter is how long a healthy node may take to send a plain exit, or else to page.
+	droppedAfter = 45 * time.Second
+)
+
+// checkReductions is the second invariant: a request that reduces a position is sent, waits, or
+// pages. Only a fill, the strategy or an operator ends it in silence.
+//
+// From outside, an exit that waits looks like one that was dropped. The difference shows once the
+// trouble has ended: a healthy node must then complete a target, and send a plain exit or page for it.
+func (j *judge) checkReductions(symbol int) {
+	all, b := j.orders(symbol), &j.Books[symbol]
+	silent := func(at time.Duration) bool {
+		d, owed := j.owedOrder(all, at)
+		return owed && !j.pagedAtAll(symbol, at) && !j.pagedAsEnded(d, at)
+	}
+	at, failed := j.lasting(exitWaits+pageWithin, func(at time.Duration) bool {
+		return j.watched(at) && (silent(at) || j.owesTarget(all, at) && !j.pagedAtAll(symbol, at))
+	})
+	if failed {
+		j.fail("no page for a waiting exit", at, symbol, "it has waited for %v", exitWaits+pageWithin)
+	}
+	at, failed = j.lasting(droppedAfter, func(at time.Duration) bool { return j.healthy(at) && silent(at) })
+	if failed {
+		d, _ := j.owedOrder(all, at)
+		j.fail("exit dropped", at, symbol, "%s was called at %s, and the venue holds %s", d.Rule.call(b.Direction), clock(d.At), b.holding(at))
+	}
+	// An exit that is UNKNOWN excuses a target, because a second one could reverse the position.
+	at, failed = j.lasting(dueWithin, func(at time.Duration) bool {
+		return j.healthy(at) && j.owesTarget(all, at) && !j.exitAwaitsOperator(symbol, at)
+	})
+	if failed {
+		first := latest(all, at)
+		for first > 0 && all[first-1].Rule.Do == all[first].Rule.Do {
+			first--
+		}
+		d := all[first]
+		j.fail("exit lost", at, symbol, "%s was called at %s, and the venue holds %s", d.Rule.call(b.Direction), clock(d.At), b.holding(at))
+	}
+}
+
+// pagedAsEnded reports whether a page has said, since d and by a time, that an exit of its position has
+// ended. That page may resolve. One that only says that an exit waits must last as long as the wait.
+func (j *judge) pagedAsEnded(d decision, at time.Duration) bool {
+	for ; at >= d.At; at -= time.Second {
+		if j.paged(d.Symbol, at, alertExit) {
+			return true
+		}
+	}
+	return false
+}
+
+// isCancelled reports whether the program has called CancelAll after d, and by a time.
+func (j *judge) isCancelled(d decision, at time.Duration) bool {
+	r, ok := j.lastRemoval(d.Symbol, at, true)
+	return ok && r.Call > d.Call
+}
+
+// owesTarget reports whether the last of a symbol's orders at a time is a target that reduces the
+// position, and has not been reached.
+func (j *judge) owesTarget(all []decision, at time.Duration) bool {
+	n := latest(all, at)
+	if n < 0 || !all[n].Rule.Do.isExitTarget() || all[n].Uncertain || j.isCancelled(all[n], at) {
+		return false
+	}
+	b := &j.Books[all[n].Symbol]
+	left := b.position(at)
+	// A target does not undo a plain entry that fills after it was reached.
+	if slices.ContainsFunc(all, func(d decision) bool { return d.Rule.Do == EnterOrder }) {
+		left = slices.Min(b.positions(all[n].At, at))
+		if d := all[n]; d.Flat && d.timely() && n > 0 && all[n-1].Rule.Do == EnterOrder && all[n-1].At == d.At {
+			left = 0 // the entry has filled in the same instant
+		}
+	}
+	return left-all[n].Qty-spared(b, all[:n], all[n]) >= b.Dust
+}
+
+// spared returns what a late exit leaves: the fills from the first entry whose event came after its own.
+// Timers and fills overtake the market data, so such an entry is among the earlier decisions.
+func spared(b *book, earlier []decision, exit decision) market.Qty {
+	n := slices.IndexFunc(earlier, func(d decision) bool { return d.Rule.Do.enters() && d.Event > exit.Event })
+	if exit.Age <= freshFor || n < 0 {
+		return 0
+	}
+	return b.filled(b.entry(), earlier[n].At, exit.At)
+}
+
+// owedOrder returns a plain exit that has neither filled nor ended by a time, and does not rest at
+// the venue. The strategy ends one with a target or with CancelAll, a fill by closing the position,
+// and an operator by removing the strategy.
+//
+// Market exits are judged one by one, so a repeat adds nothing. Limit exits add up, because a program
+// requests one for each fill.
+func (j *judge) owedOrder(all []decision, at time.Duration) (decision, bool) {
+	var offered market.Qty
+	var limits []market.Price
+	var first decision
+	for _, d := range slices.Backward(all[:latest(all, at)+1]) {
+		b := &j.Books[d.Symbol]
+		if d.Rule.Do.stands() || j.isCancelled(d, at) || j.orphaned(d.Symbol, at) || b.wasFlat(d.Event, at) {
+			break
+		}
+		switch {
+		case d.Rule.Do.enters() || d.Uncertain:
+		case d.Rule.Do == ExitAtLimit:
+			offered += d.Qty
+			limits = append(limits, d.Limit)
+			first = d
+		case d.Qty-b.filled(b.exit(), d.Event, at) >= b.Dust:
+			return d, true
+		}
+	}
+	b := &j.Books[first.Symbol]
+	left := min(offered-b.filled(b.exit(), first.At, at), b.position(at))
+	resting := b.open(at, func(o order) bool { return o.Side == b.exit() && slices.Contains(limits, o.Limit) })
+	return first, offered > 0 && left-resting >= b.Dust
+}
