@@ -214,12 +214,16 @@ func (j *judge) staysUnbalanced(symbol int) bool {
 }
 
 // attemptsSince counts the orders that the node refused or that the venue rejected or left
-// unfilled. A new name's entry is rightly refused while the old name's position is open.
+// unfilled. A new name's entry is rightly refused while the old name's position is open, and
+// any entry beside another program's stop or exit.
 func (j *judge) attemptsSince(symbol int, from time.Duration) (n int) {
 	b := &j.Books[symbol]
 	for _, x := range j.Notices {
 		blocked := x.Reason == "REDUCE_ONLY" && j.has(UnannouncedRename) && x.At < j.leftovers[symbol].to+promptly
-		if x.Symbol == symbol && x.At >= from && !blocked && (x.Kind == strategy.KindRefused || x.Kind == "unsent") {
+		if x.Symbol != symbol || x.At < from || blocked || x.Kind != strategy.KindRefused && x.Kind != "unsent" {
+			continue
+		}
+		if x.Side != b.entry() || !j.isOpposed(decision{request: request{Symbol: symbol}, At: x.At}, x.At) {
 			n++
 		}
 	}

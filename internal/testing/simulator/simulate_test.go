@@ -94,12 +94,13 @@ func TestRareCombinationsOfFaults(t *testing.T) {
 	}
 }
 
-func wantNoViolation(t *testing.T, s Scenario) {
+func wantNoViolation(t *testing.T, s Scenario) *Record {
 	t.Helper()
 	r := Run(t, s)
 	if violations := r.Judge(); len(violations) > 0 {
 		t.Errorf("%v\n%s\n%s", violations, s, r.Timeline(violations[0], timelineLines))
 	}
+	return r
 }
 
 func (c *campaign) next() (seed uint64, ok bool) {

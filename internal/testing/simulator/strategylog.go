@@ -77,6 +77,7 @@ type removal struct {
 type notice struct {
 	At           time.Duration
 	Symbol       int
+	Side         market.Side
 	Kind, Reason string
 }
 
@@ -124,7 +125,7 @@ func (l *strategyLog) handled(calls []call) {
 func (l *strategyLog) notified(symbol int, e strategy.OrderEvent) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.entries.Notices = append(l.entries.Notices, notice{l.since(time.Now()), symbol, e.Kind, e.Reason})
+	l.entries.Notices = append(l.entries.Notices, notice{l.since(time.Now()), symbol, e.Side, e.Kind, e.Reason})
 }
 
 func (l *strategyLog) removed(symbol int, all bool) {
