@@ -166,3 +166,21 @@ func (g *generator) share(s *Scenario) {
 		guest.enterOnlyWhenFlat()
 	}
 }
+
+// addProtectedTargets gives half of the programs with a fixed target the option Protect, in place of
+// their plain stops. It has its own random stream.
+func addProtectedTargets(s *Scenario) {
+	g := generator{Rand: rand.New(rand.NewPCG(s.Seed, 5<<32))}
+	for n := range s.Programs {
+		p := &s.Programs[n]
+		if p.Rules[0].Do != EnterTarget || p.find(ExitAtLimit, TrimOrder) != nil || g.oneIn(2) {
+			continue
+		}
+		p.Rules = slices.DeleteFunc(p.Rules, func(r Rule) bool { return r.Do.isAboutStops() })
+		entry := &p.Rules[0]
+		entry.StopLoss = g.distance()
+		if p.find(CancelAndExit) == nil && g.oneIn(2) { // repeats then move the stop, and undo a partial exit
+			entry.If = slices.DeleteFunc(entry.If, func(c Condition) bool { return c == Flat })
+		}
+	}
+}

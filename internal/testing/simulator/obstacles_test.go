@@ -11,11 +11,12 @@ import (
 func TestExitsPassTheirObstacles(t *testing.T) {
 	tier.Long(t)
 	var (
-		buy    = Rule{On: OnTrade, If: []Condition{PriceFell, Flat}, Do: EnterOrder}
-		stop   = Rule{On: OnEntryFill, Do: PlaceStop, StopLoss: 200}
-		offer  = Rule{On: OnEntryFill, Do: ExitAtLimit, Limit: 500}
-		farBid = Rule{On: OnTrade, If: []Condition{Flat}, Do: EnterOrder, Limit: farLimit}
-		trail  = Rule{On: OnTrade, If: []Condition{PriceFell, Flat}, Do: EnterOrder, Trail: 100}
+		buy     = Rule{On: OnTrade, If: []Condition{PriceFell, Flat}, Do: EnterOrder}
+		stop    = Rule{On: OnEntryFill, Do: PlaceStop, StopLoss: 200}
+		offer   = Rule{On: OnEntryFill, Do: ExitAtLimit, Limit: 500}
+		farBid  = Rule{On: OnTrade, If: []Condition{Flat}, Do: EnterOrder, Limit: farLimit}
+		protect = Rule{On: OnTrade, If: []Condition{PriceFell}, Do: EnterTarget, StopLoss: 200}
+		trail   = Rule{On: OnTrade, If: []Condition{PriceFell, Flat}, Do: EnterOrder, Trail: 100}
 	)
 	every := func(do Action, stopLoss int64) Rule {
 		return Rule{On: OnInterval, Period: 25 * time.Second, If: []Condition{Holding}, Do: do, StopLoss: stopLoss}
@@ -30,6 +31,7 @@ func TestExitsPassTheirObstacles(t *testing.T) {
 		"CancelAll of a stop, then a sale":    {Scenario{Venue: Binance}, []Rule{buy, stop, every(CancelAndExit, 0)}, nil},
 		"sale beside another strategy's bid":  {Scenario{Venue: Binance}, []Rule{buy, every(ExitOrder, 0)}, []Rule{farBid}},
 		"target beside its own offer":         {Scenario{Venue: Alpaca, ShortSales: true}, []Rule{buy, offer, every(ExitTarget, 0)}, nil},
+		"protected target with partial exits": {Scenario{Venue: Alpaca}, []Rule{protect, every(TrimTarget, 0)}, nil},
 		"offer through a redeploy": {
 			Scenario{Venue: Alpaca, Faults: []Fault{{Kind: NewSetting, At: 3 * time.Minute, Lasts: 5 * time.Second}}},
 			[]Rule{buy, offer}, nil,

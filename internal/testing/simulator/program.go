@@ -107,13 +107,13 @@ var (
 	}
 	actionNames = [][]string{
 		Long: {
-			"Target(10)", "TargetWeight(0.1)", "Rebalance(0.1 in this symbol alone)", "Buy(10%s)", "Target(0)", "Sell(Position.Qty)",
+			"Target(10%s)", "TargetWeight(0.1)", "Rebalance(0.1 in this symbol alone)", "Buy(10%s)", "Target(0)", "Sell(Position.Qty)",
 			"Target(4)", "Sell(4)", "CancelAll, Sell(Position.Qty%s)", "Sell(Fill.Qty%s)",
 			"Sell(Fill.Qty%s)", "Cancel(stops), Sell(their quantity%s)", "Cancel(stops), and in a timer Sell(the rest%s)",
 			"Cancel(stops), Sell(their quantity%s)", "Replace(each stop%s)",
 		},
 		Short: {
-			"Target(-10)", "TargetWeight(-0.1)", "Rebalance(-0.1 in this symbol alone)", "Sell(10%s)", "Target(0)", "Buy(-Position.Qty)",
+			"Target(-10%s)", "TargetWeight(-0.1)", "Rebalance(-0.1 in this symbol alone)", "Sell(10%s)", "Target(0)", "Buy(-Position.Qty)",
 			"Target(-4)", "Buy(4)", "CancelAll, Buy(-Position.Qty%s)", "Buy(Fill.Qty%s)",
 			"Buy(Fill.Qty%s)", "Cancel(stops), Buy(their quantity%s)", "Cancel(stops), and in a timer Buy(the rest%s)",
 			"Cancel(stops), Buy(their quantity%s)", "Replace(each stop%s)",
@@ -144,6 +144,8 @@ func (a Action) exits() bool { return !a.enters() && !a.isAboutStops() }
 
 func (r Rule) isBracket() bool { return r.Do == EnterOrder && r.StopLoss+r.TakeProfit+r.Trail > 0 }
 
+func (r Rule) isProtectedTarget() bool { return r.Do == EnterTarget && r.StopLoss > 0 }
+
 func (r Rule) traits() Traits {
 	t := actionTraits[r.Do]
 	if r.isBracket() {
@@ -151,6 +153,9 @@ func (r Rule) traits() Traits {
 	}
 	if r.Do == EnterOrder && r.Limit > 0 {
 		t |= RestingEntries
+	}
+	if r.isProtectedTarget() {
+		t |= ProtectedTargets
 	}
 	if r.StopLoss < 0 {
 		t |= PassedStops
@@ -177,9 +182,12 @@ func (r Rule) call(d Direction) string {
 	} else {
 		add(", Limit(%+g%%)", r.Limit*d.sign())
 	}
-	if r.Do.isAboutStops() {
+	switch {
+	case r.Do.isAboutStops():
 		add(", StopAt(%+g%%)", -r.StopLoss*d.sign())
-	} else {
+	case r.isProtectedTarget():
+		add(", Protect(%+g%%)", -r.StopLoss*d.sign())
+	default:
 		add(", StopLoss(%+g%%)", -r.StopLoss*d.sign())
 	}
 	add(", TakeProfit(%+g%%)", r.TakeProfit*d.sign())

@@ -292,7 +292,11 @@ func (s *interpreter) act(c *strategy.Context, rule Rule, e event) []request {
 	var others []request
 	switch rule.Do {
 	case EnterTarget:
-		c.Target(i, d.signed(r.Qty))
+		var options []strategy.TargetOption
+		if rule.isProtectedTarget() {
+			options = append(options, strategy.Protect(r.Stop))
+		}
+		c.Target(i, d.signed(r.Qty), options...)
 	case EnterWeight:
 		c.TargetWeight(i, entryWeight*float64(d.sign()))
 	case EnterRebalance:

@@ -81,6 +81,7 @@ const (
 	PassedStops // a move puts a stop beyond the market
 	TightOrderLimit
 	SharedSymbol
+	ProtectedTargets
 
 	allTraits Traits = 1<<iota - 1
 )
@@ -122,6 +123,7 @@ var traitNames = map[Traits]string{
 	RestingEntries: "resting entries", RestingExits: "resting exits", CancelAllExits: "exit after CancelAll",
 	PartialExits: "partial exits", DayStopMoves: "stop moved by Cancel", StopReplaces: "stop moved by Replace",
 	PassedStops: "passed stops", TightOrderLimit: "tight order limit", SharedSymbol: "shared symbol",
+	ProtectedTargets: "Protect",
 }
 
 // Has reports whether t contains any of other.
