@@ -656,6 +656,21 @@ groups:
     annotations:
       summary: "A position{{ with $labels.instrument }} in {{ . }}{{ end }}{{ with $labels.strategy }} of strategy {{ . }}{{ end }} for account {{ $labels.account }} on {{ $labels.instance }} is unprotected{{ with printf `failshut_problem_age_seconds{kind='unprotected',job=%q,instance=%q,account=%q,strategy=%q,instrument=%q}` $labels.job $labels.instance $labels.account $labels.strategy $labels.instrument | query }}{{ with first . | label `detail` }}: {{ reReplaceAll `[<>]` `_` . }}{{ end }}{{ end }}"
       runbook_url: "https://github.com/failshut/failshut/blob/main/docs/operations/{{ with printf `failshut_problem_age_seconds{kind='unprotected',job=%q,instance=%q,account=%q,strategy=%q,instrument=%q}` $labels.job $labels.instance $labels.account $labels.strategy $labels.instrument | query }}{{ or (first . | label `runbook`) `unprotected-position.md` }}{{ else }}unprotected-position.md{{ end }}"
+  - alert: FailshutStopPassed
+    expr: |
+      max without (kind, detail, runbook) (failshut_problem_age_seconds{job="failshut",kind="stop_passed"})
+      or (max without (alertname, alertstate, severity) (ALERTS{job="failshut",alertname="FailshutStopPassed",alertstate="firing"})
+        and on (instance) (up{job="failshut"} == 0 and max_over_time(up{job="failshut"}[15m]) == 1
+        or time() - failshut_observed_timestamp_seconds{job="failshut",account=""} < 30)
+        or max without (alertname, alertstate, severity) (ALERTS{job="failshut",alertname="FailshutStopPassed",alertstate="firing"})
+        and on (job, account) failshut_observed_timestamp_seconds{job="failshut",account!="",strategy=""}
+        or max without (alertname, alertstate, severity) (ALERTS{job="failshut",alertname="FailshutStopPassed",account!="",alertstate="firing"})
+        and on (instance) up{job="failshut"} == 0)
+        unless on (job, account) time() - (failshut_observed_timestamp_seconds{job="failshut",account!="",strategy=""} > 0) >= 30
+    labels: {severity: ticket}
+    annotations:
+      summary: "The market had passed a stop{{ with $labels.instrument }} in {{ . }}{{ end }}{{ with $labels.strategy }} of strategy {{ . }}{{ end }} for account {{ $labels.account }} on {{ $labels.instance }}{{ with printf `failshut_problem_age_seconds{kind='stop_passed',job=%q,instance=%q,account=%q,strategy=%q,instrument=%q}` $labels.job $labels.instance $labels.account $labels.strategy $labels.instrument | query }}{{ with first . | label `detail` }}: {{ reReplaceAll `[<>]` `_` . }}{{ end }}{{ end }}"
+      runbook_url: "https://github.com/failshut/failshut/blob/main/docs/operations/{{ with printf `failshut_problem_age_seconds{kind='stop_passed',job=%q,instance=%q,account=%q,strategy=%q,instrument=%q}` $labels.job $labels.instance $labels.account $labels.strategy $labels.instrument | query }}{{ or (first . | label `runbook`) `passed-stop.md` }}{{ else }}passed-stop.md{{ end }}"
   - alert: FailshutRemovedPosition
     expr: |
       max without (kind, detail, runbook) (failshut_problem_age_seconds{job="failshut",kind="removed"})

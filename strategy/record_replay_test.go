@@ -378,7 +378,7 @@ func TestRecordingOfEachVersionReplays(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	for version := 1; version <= 3; version++ {
+	for version := 1; version <= 4; version++ {
 		r := (&recording{frames: splitFrames(goldenRun(t, version))}).replay(t, &wanderer{plain: true})
 		if wantSame(t, r); r.Decisions < 30 || r.Ended == "" {
 			t.Errorf("%d decisions, end %q, want a whole run with at least 30", r.Decisions, r.Ended)
