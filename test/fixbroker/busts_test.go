@@ -77,6 +77,8 @@ func TestBustedExitPagesUntilThePositionHasAStop(t *testing.T) {
 			})
 			s.stop()
 			s.start() // which must not forget that the strategy had a stop
+			// A strategy that starts after the bust inherits the revived stop, which is then placed again.
+			s.do(func(*strategy.Context) {})
 
 			var exit *fix44test.Order
 			var execID int
