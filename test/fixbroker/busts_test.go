@@ -77,14 +77,28 @@ func TestBustedExitPagesUntilThePositionHasAStop(t *testing.T) {
 			})
 			s.stop()
 			s.start() // which must not forget that the strategy had a stop
-			// A strategy that starts after the bust inherits the revived stop, which is then placed again.
-			s.do(func(*strategy.Context) {})
 
 			var exit *fix44test.Order
 			var execID int
 			s.orders.Do(func() { exit, execID = last, s.orders.ExecID })
 			s.bust(exit, execID)
 			s.awaitPosition("ACME", tt.held)
+			// The bust revives a level's stop until the broker says that it has ended. If a tick falls in
+			// between, the stop is guarded again and placed at its old price.
+			var placedAgain bool
+			s.until("a page, or the level's stop", func() bool {
+				s.orders.Do(func() {
+					all := s.orders.Working()
+					placedAgain = len(all) == 1 && all[0].Qty == 10 && all[0].StopPrice == "102" && all[0].Side == exit.Side
+				})
+				lost := s.Node().Account("A1").Unprotected
+				return placedAgain || len(lost) == 1 && strings.Contains(lost[0].Why, "--stop PRICE") && s.Node().Account("A1").Live == 0
+			})
+			if placedAgain {
+				t.Log("the stop was placed again")
+				s.awaitUnprotected(0)
+				return
+			}
 			s.awaitUnprotected(tt.held)
 			s.stop()
 			s.start()
