@@ -42,6 +42,10 @@ func (m *Manager) replace(v ReplaceOrder) {
 	if o != nil {
 		key = idempotencyKey{o.Strategy, o.cause}
 	}
+	if m.stops.isLevelStop(key) {
+		m.refuseReplace(&v, o, &c, reasonMixed)
+		return
+	}
 	if o != nil && c.Qty > o.cum {
 		c.Qty = o.cum + m.trimForFees(o.exitKey(), c.Qty-o.cum, o)
 	}
@@ -49,11 +53,7 @@ func (m *Manager) replace(v ReplaceOrder) {
 		return
 	}
 	if why := m.refusesReplace(v, o, &c); why != "" {
-		if o == nil {
-			m.refuseMissing(&v, c.ID, why)
-		} else {
-			m.refuseChange(o, &c, why)
-		}
+		m.refuseReplace(&v, o, &c, why)
 		return
 	}
 	in := m.amendment(v, o, &c)
@@ -82,6 +82,18 @@ func (m *Manager) replace(v ReplaceOrder) {
 	}
 }
 
+// reasonMixed refuses the replace of an order whose terms the runtime sets.
+const reasonMixed Reason = "MIXED"
+
+// refuseReplace refuses the change c of the order o, which may be nil.
+func (m *Manager) refuseReplace(v *ReplaceOrder, o *order, c *Change, why Reason) {
+	if o == nil {
+		m.refuseMissing(v, c.ID, why)
+	} else {
+		m.refuseChange(o, c, why)
+	}
+}
+
 // closesPassedStop reports whether the gate has refused v only because the market has passed its stop
 // price, and the stop's quantity is then to be closed.
 func (v *ReplaceOrder) closesPassedStop(err error) bool {
@@ -106,13 +118,10 @@ func (m *Manager) moveStop(v *ReplaceOrder, key idempotencyKey, c *Change) bool 
 	if why == "" && o != nil && o.leaves() > 0 && !o.closing && !o.uncertain() && !o.abandoned() {
 		why = m.checkMove(v, &s, o, c)
 	}
-	switch {
-	case why == "":
+	if why == "" {
 		m.stops.move(key, c)
-	case o == nil:
-		m.refuseMissing(v, c.ID, why)
-	default:
-		m.refuseChange(o, c, why)
+	} else {
+		m.refuseReplace(v, o, c, why)
 	}
 	return true
 }
@@ -138,6 +147,8 @@ func (m *Manager) refusesMove(v *ReplaceOrder, s *guardedStop, rest market.Qty) 
 		return Reason(risk.CodeShut)
 	case m.reconcile.mismatched(s.Instrument):
 		return Reason(risk.CodeBreak)
+	case v.StopPrice != 0 && v.intent != nil && !v.intent.Paced && m.stops.hasPassed(k, stop):
+		return Reason(risk.CodeStopReached) // checkMove cannot ask the gate between two orders
 	case !changed && contract.Tick > 0 && (stop%contract.Tick != 0 || v.Price%contract.Tick != 0):
 		return Reason(risk.CodeTick)
 	case !changed && m.inLots(s.Instrument, rest) != rest:

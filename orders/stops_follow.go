@@ -81,9 +81,56 @@ func (st *stops) setEntryLevel(in *risk.Intent) {
 // moveLevel sets the level of a position that is held, or whose entry is open. It works beside older
 // releases too, because they keep the stop.
 func (st *stops) moveLevel(in *risk.Intent) {
+	if in.Protect == stoprule.EndLevel {
+		st.dropLevels(func(k exitKey, _ protection) bool { return k.positionKey == positionKey{in.Strategy, in.Instrument} })
+		return
+	}
 	k := exitKeyOf(in)
-	if p := st.machine.protections[k]; in.Protect > 0 && st.restoresStops() && st.needsLevel(k, p) {
+	p := st.machine.protections[k]
+	if !st.needsLevel(k, p) { // the entry may have had no level, or lost it to a cancel
+		p.entry = st.openEntry(k)
+	}
+	if in.Protect > 0 && st.restoresStops() && st.needsLevel(k, p) {
 		st.setLevel(k, p, in.Protect)
+	}
+}
+
+// openEntry returns the key of an open order that would enter the position of k, or noCause.
+func (st *stops) openEntry(k exitKey) (entry risk.Cause) {
+	for _, o := range st.machine.sweep() {
+		if o.exitKey().positionKey == k.positionKey && o.Side != k.side && o.Type != market.Stop && !o.closed() {
+			entry = o.cause
+		}
+	}
+	return entry
+}
+
+// isLevelStop reports whether key names the stop of a level, which only a new level may move.
+func (st *stops) isLevelStop(key idempotencyKey) bool {
+	for k, p := range st.machine.protections {
+		if p.level != 0 && k.strategy == key.strategy && p.stop == key.cause && p.stop != noCause {
+			return true
+		}
+	}
+	return false
+}
+
+// dropLevels ends the levels that match, and their stops. An open entry would otherwise keep such a
+// stop, which could then close a later position.
+func (st *stops) dropLevels(match func(exitKey, protection) bool) {
+	for _, k := range st.records.keys() {
+		p := st.machine.protections[k]
+		if p.level == 0 || !match(k, p) {
+			continue
+		}
+		key := idempotencyKey{k.strategy, p.stop}
+		s, guarded := st.machine.stops[key]
+		_, o := st.machine.current(s)
+		st.endLevels(func(other exitKey, _ protection) bool { return other == k })
+		st.endStop(key, false)
+		if guarded && o != nil && o.Type == market.Stop && o.leaves() > 0 && !o.closed() && !o.closing {
+			st.host.retryCancel(o)
+		}
 	}
 }
 
@@ -128,7 +175,7 @@ func (st *stops) followLevels() {
 	if len(st.machine.protections) == 0 || !st.restoresStops() || st.machine.takingOver {
 		return
 	}
-	st.endLevels(func(k exitKey, p protection) bool { return !st.needsLevel(k, p) })
+	st.dropLevels(func(k exitKey, p protection) bool { return !st.needsLevel(k, p) })
 	standing, live := st.standingStops(), st.liveOrders()
 	for _, k := range st.records.keys() {
 		if st.machine.protections[k].level != 0 {

@@ -38,6 +38,17 @@ func (st *stops) closingOrder(in risk.Intent) risk.Intent {
 	return in
 }
 
+// exceedsSizeLimit reports whether a stop for qty has passed the gate only because it protects. It must
+// then shrink with its position, or it could become an entry above the limit.
+func (st *stops) exceedsSizeLimit(k exitKey, qty market.Qty) bool {
+	limiter, limits := st.deps.Gate.(sizeLimiter)
+	if !limits {
+		return false
+	}
+	most, known := limiter.OrderSizeLimit(k.strategy, k.instrument)
+	return known && qty > most
+}
+
 // exitSizes returns the lower bounds of an exit in i.
 func (st *stops) exitSizes(i market.Instrument) ordersize.Terms {
 	c, _ := st.deps.exitContract(i)

@@ -121,7 +121,7 @@ func (st *stops) reviewStops(first market.Instrument) {
 			if after, guarded := st.machine.stops[key]; guarded && !after.cancelled {
 				live.covered[k] += s.Qty
 			}
-		case live.entries[k] == 0 && st.machine.listWhole:
+		case (live.entries[k] == 0 || held == 0 && a.reported != "") && st.machine.listWhole:
 			st.endStop(key, false)
 		}
 	}
@@ -165,7 +165,7 @@ func (st *stops) reviewOpenStop(key idempotencyKey, o *order, live *liveOrders, 
 		st.host.retryCancel(o)
 	case st.mayGrow(key, o, live):
 		st.host.retryCancel(o)
-	case !st.attemptsOf(key).inherited:
+	case !st.attemptsOf(key).inherited && (qty <= room || !st.exceedsSizeLimit(k, qty)):
 		if st.reducible(k) == 0 && live.entries[k] == 0 {
 			st.endStop(key, false)
 		}

@@ -35,6 +35,7 @@ type exec struct {
 	late          lateness
 	opening       opening
 	exits         sentExits
+	earlier       earlierCancels
 	missed        missedExits
 	rejectedStops rejectedStops
 	stopMoves     stopMoves
@@ -72,7 +73,8 @@ func newExec(run *runState, shell execHost, equity *equity) *exec {
 }
 
 // resume takes over what earlier runs have left.
-func (x *exec) resume(state *State) {
+func (x *exec) resume(state *State, crashed bool) {
+	x.earlier = newEarlierCancels(state.Working, x.on.stop != nil && !crashed)
 	x.usedKeys.recovered = state.Placed
 	x.brackets.restore(state.Brackets)
 	x.lost = loadLostState(state.Stored)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/failshut/failshut/internal/util/stoprule"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
@@ -123,6 +124,8 @@ func (x *exec) cancel(d Decision) {
 	if err := x.route(w.Instrument).Desk.Cancel(x.cfg.Name, d.cause); err != nil {
 		w.Closing = false
 		x.log.Error("failed to submit cancel request", "err", err, "order", w.Order)
+	} else if stoprule.IsPositionKey(d.cause) {
+		x.endLevel(w.Instrument)
 	}
 }
 
@@ -174,6 +177,9 @@ func (x *exec) cancelAll() {
 		x.rejectedStops = nil // the message ends them
 		if err := x.cfg.Desk.CancelAll(x.cfg.Name); err != nil {
 			x.log.Error("failed to submit cancel-all request", "err", err)
+		}
+		for _, i := range x.instruments {
+			x.endLevel(i)
 		}
 	}
 	for w := range x.blotter.all() {

@@ -15,6 +15,9 @@ import (
 // joins the orders that wait (opening), or it pages unless something takes its place (missedExits).
 // The same holds for a protective stop that the shell refuses. The order manager keeps any other.
 
+// endedWithdrawn is the reason of a resting exit that the node or the venue has cancelled.
+const endedWithdrawn = "withdrawn"
+
 // exitKind says when a plain exit trades. Its values are stored.
 type exitKind uint8
 
@@ -183,7 +186,12 @@ func (x *exec) refuseExit(e *effect, reason string) (waits bool) {
 	if !ok {
 		s = sentExit{effect: *e, requested: x.instant, call: x.calls}
 	}
-	return x.exitUnsent(&s, reason, reasons.OfExit(reason))
+	follows := reasons.OfExit(reason)
+	in := &e.intent
+	if a := x.goalsOf(in.Instrument)[0]; reason == ReasonMixed && in.Type == market.Stop && a != nil && x.has(a, in.Side) {
+		follows = reasons.Waits // for what the target's order leaves
+	}
+	return x.exitUnsent(&s, reason, follows)
 }
 
 // trackExit takes an order event that the blotter includes. It returns true if the handlers must not
@@ -287,17 +295,38 @@ func (x *exec) restingExitCancelled(e *orders.Event) {
 	s := sentExit{requested: x.instant - int64(missedExitDelay)}
 	s.intent = risk.Intent{Instrument: e.Instrument, Side: e.Side, Type: market.Limit, TIF: market.GTC}
 	s.exit = min(e.Qty-e.Cum, x.opening.reducible(&s.intent))
-	if s.exit <= 0 || e.StopPrice != 0 || !x.followsExits() || x.managed(d) {
+	if s.exit <= 0 || e.StopPrice != 0 || !x.followsExits() || x.managed(d) || x.brackets.placed(e) {
 		return
 	}
-	asked := e.Reason != orders.ReasonUnsolicited // all that is known of an earlier run's order
-	if w := x.blotter.live.Get(d); w != nil {
+	var asked bool
+	if w := x.blotter.live.Get(d); w == nil || x.earlier.includes(d) {
+		asked = x.earlier.byOnStop && e.Reason != orders.ReasonUnsolicited
+	} else {
 		asked = w.Closing || x.hasMarketTarget(e.Instrument, e.Side) // which cancels what no longer fits
 	}
 	if o := x.opening.findIn(e.Instrument, d); !asked && (o == nil || !isImmediate(&o.effect)) {
-		x.missExit(&s, string(orders.ReasonUnsolicited), "")
+		x.missExit(&s, endedWithdrawn, "")
 	}
 }
+
+// earlierCancels describes the cancels from before this run. No event says who asked for one, so they
+// count as the node's, unless OnStop may have sent them.
+type earlierCancels struct {
+	pending  []Decision // at the start
+	byOnStop bool
+}
+
+func newEarlierCancels(open []Working, byOnStop bool) earlierCancels {
+	c := earlierCancels{byOnStop: byOnStop}
+	for _, w := range open {
+		if w.Closing {
+			c.pending = append(c.pending, w.Decision)
+		}
+	}
+	return c
+}
+
+func (c *earlierCancels) includes(d Decision) bool { return slices.Contains(c.pending, d) }
 
 // missExit notes that the exit s has ended without its trade, unless an operator has ended it.
 func (x *exec) missExit(s *sentExit, reason, text string) {

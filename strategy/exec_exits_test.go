@@ -204,6 +204,19 @@ func TestStopThatTheShellRefusesPagesUnlessAnotherFollows(t *testing.T) {
 	})
 }
 
+func TestStopWaitsForWhatTheOrderOfATargetLeaves(t *testing.T) {
+	eachSign(t, func(r *exitRig) {
+		r.do(func(c *strategy.Context) { c.Target(acme, 4*r.sign*market.Unit) })
+		r.trade(-10, strategy.StopAt(r.level(-2)))
+		same(r.t, r.unblock(), nil)
+		r.filled(0)
+		r.pass(time.Minute)
+		if sent := r.desk.placed; len(sent) != 2 || sent[1].Type != market.Stop || sent[1].Qty != 4*market.Unit || len(r.pages) > 0 {
+			r.t.Errorf("sent %+v with pages %q, want a stop for 4 after the target's order", sent, r.pages)
+		}
+	})
+}
+
 func TestWaitingExitsAddUpButRepeatsDoNot(t *testing.T) {
 	for name, c := range map[string]struct {
 		sizes []market.Qty
@@ -436,7 +449,12 @@ func TestExitThatEndsAtTheVenuePagesUnlessSomethingReplacesIt(t *testing.T) {
 			rest(r, 4)
 			rest(r, 6)
 			r.endLast(orders.EventCancelled, orders.ReasonUnsolicited)
-		}, []string{"6 unsolicited"}},
+		}, []string{"6 withdrawn"}},
+		"cancelled after a crash": {func(r *exitRig) {
+			rest(r, 10)
+			r.crash(time.Second)
+			r.resume(10*r.sign, r.of(0, orders.EventCancelled), r.closed(0, 0))
+		}, []string{"10 withdrawn"}},
 		"cancelled and placed again": {func(r *exitRig) {
 			rest(r, 10)
 			r.endLast(orders.EventCancelled, orders.ReasonUnsolicited)

@@ -99,7 +99,7 @@ func (op *opening) successors(w *Working) []*openingOrder {
 func (op *opening) sendCancels(i market.Instrument, state string) {
 	op.dropCancels(i, func(c heldCancel, w *Working) bool {
 		next := op.successors(w)
-		due := market.StampOf(op.now) >= c.due
+		due := market.StampOf(op.now) >= c.due && !op.cfg.StandIn // no handler could place a successor
 		if len(next) > 0 {
 			due = state == "" && op.exec.mayLiftStops(i, w.Side)
 		}

@@ -201,6 +201,7 @@ func (op *opening) view(o *openingOrder, state string, q *feeds.Quote) openingVi
 	}
 	op.viewQueue(o, &v)
 	op.viewBlotter(o, &v)
+	v.awaitsFill = v.awaitsFill || op.awaitsTarget(o)
 	if o.isExit() {
 		v.obstacle = cmp.Or(v.obstacle, op.exec.exitObstacle(&o.effect))
 	}

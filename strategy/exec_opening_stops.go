@@ -166,7 +166,7 @@ func (op *opening) cover(o *openingOrder) {
 	if !op.commitsState() || o.state != orderWaits || !o.guards() || o.decision.part() != 0 {
 		return
 	}
-	if op.hasOldStop(&o.intent) || !o.after.Zero() || o.final != "" || op.instant < o.backoff.Until {
+	if op.hasOldStop(&o.intent) || op.awaitsTarget(o) || !o.after.Zero() || o.final != "" || op.instant < o.backoff.Until {
 		return
 	}
 	qty := op.coverable(o, 0)
@@ -179,6 +179,11 @@ func (op *opening) cover(o *openingOrder) {
 	o.state = orderGrows
 	op.noteChange(e.intent.Instrument)
 	op.exec.buffer(&e)
+}
+
+// awaitsTarget reports whether the stop o waits for the order of a target on its side to end.
+func (op *opening) awaitsTarget(o *openingOrder) bool {
+	return o.refusal == ReasonMixed && o.guards() && op.exec.exitObstacle(&o.effect) == heldMixed
 }
 
 // coverable returns the quantity that the stop o can have now, of which placed is open already.

@@ -20,14 +20,17 @@ import (
 type levelMoves struct {
 	pending []risk.Intent                      // of the current handler call
 	latest  map[market.Instrument]market.Price // pending or sent, and so not worth repeating
+	moved   map[market.Instrument]bool
 }
 
 func (m *levelMoves) add(in risk.Intent) {
 	if m.latest == nil {
 		m.latest = map[market.Instrument]market.Price{}
+		m.moved = map[market.Instrument]bool{}
 	}
 	m.pending = append(m.pending, in)
 	m.latest[in.Instrument] = in.Protect
+	m.moved[in.Instrument] = true
 }
 
 // forget follows anything that may have ended the level in i, so that the next call sets it again.
@@ -37,6 +40,13 @@ func (m *levelMoves) forget(i market.Instrument) { delete(m.latest, i) }
 func (m *levelMoves) withdraw(i market.Instrument) {
 	m.forget(i)
 	m.pending = slices.DeleteFunc(m.pending, func(in risk.Intent) bool { return in.Instrument == i })
+}
+
+// takeMoved reports whether a move in i has been requested since the last call.
+func (m *levelMoves) takeMoved(i market.Instrument) bool {
+	moved := m.moved[i]
+	delete(m.moved, i)
+	return moved
 }
 
 func (m *levelMoves) take() (pending []risk.Intent) {
@@ -55,7 +65,7 @@ func (x *exec) protect(i market.Instrument, qty market.Qty, o *targetOptions) {
 	sign := cmp.Or(cmp.Compare(o.weight, 0), cmp.Compare(qty, 0))
 	side, held := sideOf(market.Qty(-sign)), x.blotter.position(i)*market.Qty(sign)
 	a := x.goalsOf(i)[0]
-	entering := a != nil && a.hasOrder() && a.target().stop != 0 && x.has(a, side.Opposite())
+	entering := a != nil && a.hasOrder() && x.has(a, side.Opposite())
 	if sign == 0 || held <= 0 && !entering || !x.trading() {
 		return
 	}
@@ -122,14 +132,25 @@ func (x *exec) moveRefusal(in *risk.Intent, held bool, o *targetOptions) string 
 // sendLevels submits the pending moves. They follow the orders, which may lift the stop anyway.
 func (x *exec) sendLevels() {
 	for _, in := range x.levels.take() {
-		to := x.route(in.Instrument)
-		request := in
-		request.Amends.Of = stoprule.PositionKey("") // it creates no order
-		x.complete(&request, Decision{}, to.Account)
-		if err := to.Desk.Place(request); err != nil {
+		if err := x.sendLevel(in); err != nil {
 			x.levels.forget(in.Instrument)
 			x.refuse(effect{intent: in, decision: x.decision()}, reasonOf(err))
 		}
+	}
+}
+
+func (x *exec) sendLevel(in risk.Intent) error {
+	to := x.route(in.Instrument)
+	in.Amends.Of = stoprule.PositionKey("") // it creates no order
+	x.complete(&in, Decision{}, to.Account)
+	return to.Desk.Place(in)
+}
+
+// endLevel follows a cancel that ends the level in i. The cancel can overtake a move, which would set
+// the level again. This request cannot, and it precedes the orders of the current handler.
+func (x *exec) endLevel(i market.Instrument) {
+	if x.levels.takeMoved(i) {
+		_ = x.sendLevel(risk.Intent{Instrument: i, Type: market.Stop, Protect: stoprule.EndLevel}) // at worst a stop stays
 	}
 }
 

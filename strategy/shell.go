@@ -306,7 +306,7 @@ func (s *shell) begin(state State, snapshot []byte) error {
 	if s.showsPastPositions() {
 		s.blotter.keepPast(&s.runState, &state)
 	}
-	s.exec.resume(&state)
+	s.exec.resume(&state, s.why == WhyCrash)
 	if s.ordersByTime() {
 		s.warmup.executions = state.Executions
 	}

@@ -247,6 +247,7 @@ func (s *hostedStrategy) endRun(epoch uint64, reason string) {
 func (s *hostedStrategy) giveUpTargets() {
 	switch {
 	case s.mayHaveStandIn():
+		s.standIn.expected.Store(true)
 	case len(stopsOf(s.risk, s.name)) > 0:
 		s.targets.End(s.id, math.MaxUint64, targets.Stopped)
 	case s.targets.Crashed(s.id):

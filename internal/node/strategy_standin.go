@@ -37,11 +37,12 @@ type standIn struct {
 
 	// mu is held while the run sends a request. None can therefore follow retire, and the next recall
 	// of the strategy includes them all.
-	mu      sync.Mutex
-	run     atomic.Pointer[standInRun] // nil if there is none, or it is retired
-	retired atomic.Bool                // the roster has yet to stop the actor
-	listed  atomic.Bool                // the roster's latest children include it
-	ran     keepReason                 // since the strategy was last ready
+	mu       sync.Mutex
+	run      atomic.Pointer[standInRun] // nil if there is none, or it is retired
+	retired  atomic.Bool                // the roster has yet to stop the actor
+	listed   atomic.Bool                // the roster's latest children include it
+	expected atomic.Bool                // the waiting targets of a strategy that was given up on were left to it
+	ran      keepReason                 // since the strategy was last ready
 }
 
 // nameStandIns gives each strategy's stand-in a name that no other child has.
@@ -114,8 +115,20 @@ func (ss *strategies) reviewStandIns(now int64) {
 		return
 	}
 	ss.standInsDue = now + int64(standInPoll)
+	for _, s := range ss.all {
+		if s.standIn.expected.Load() && (s.exit.alive() || !s.mayHaveStandIn()) {
+			s.endExpectation()
+		}
+	}
 	if slices.ContainsFunc(ss.all, func(s *hostedStrategy) bool { return s.needsStandIn() != s.standIn.listed.Load() }) {
 		ss.shared.host.refreshRosters()
+	}
+}
+
+// endExpectation gives up the targets that were left to a stand-in, unless the strategy has returned.
+func (s *hostedStrategy) endExpectation() {
+	if s.standIn.expected.Swap(false) && !s.exit.alive() {
+		s.giveUpTargets()
 	}
 }
 

@@ -186,6 +186,7 @@ type standInDesk struct {
 func (d *standInDesk) Place(in risk.Intent) error {
 	s := d.r.s
 	in.ReduceOnly = in.ReduceOnly || in.Amends == risk.Amends{}
+	in.Marketable = in.Marketable || in.Type == market.Market // so that the resting exits make way
 	in.Exemption = s.crashExemption(d.a)
 	if f := s.hooks.Intent; f != nil {
 		f(in)

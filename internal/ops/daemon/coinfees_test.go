@@ -200,7 +200,7 @@ func TestPositionQtySellsAndEndsFlat(t *testing.T) {
 func TestSaleIsTrimmedOnlyForFees(t *testing.T) {
 	withCoinFees(t, func(p *coinPayer) {
 		p.buy(10 * share)
-		p.hold(func(c *strategy.Context) { c.Sell(coin(0), 10*share+milli) })
+		p.hold(func(c *strategy.Context) { c.Sell(coin(0), 10*share+milli, strategy.TimeInForce(market.IOC)) })
 		p.expect(coin(0), 0, "holds 9.99")
 		if p.Log.Count("kind=refused") != 1 {
 			t.Error("a sale of more than was bought was not refused")

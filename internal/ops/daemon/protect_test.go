@@ -428,3 +428,65 @@ func TestRaisedMinimumAtTheVenueLeavesAStopThroughARestart(t *testing.T) {
 		c.awaitUnprotected("lot or minimum order size")
 	})
 }
+
+func TestProtectAppliesToAnEntryThatIsAlreadyOpen(t *testing.T) {
+	tier.Long(t)
+	withStocks(t, 1, func(r *trader) {
+		i := stock(0)
+		r.start()
+		r.do(func(c *strategy.Context) { c.Target(i, 10*share, strategy.At(99*dollar)) })
+		r.Pass(soon)
+		r.do(func(c *strategy.Context) { c.Target(i, 10*share, strategy.At(99*dollar), strategy.Protect(95*dollar)) })
+		r.must(r.Move(i.Symbol(), 98*dollar))
+		r.settles(i, withStop(10, 95))
+	})
+}
+
+func TestStopOfAnEndedLevelSparesALaterPosition(t *testing.T) {
+	tier.Long(t)
+	withCoins(t, 1, func(r *trader) {
+		i := coin(0)
+		r.start()
+		r.holdProtected(i, 10, 97)
+		r.do(func(c *strategy.Context) { c.Buy(i, 5*share, strategy.Limit(95*dollar)) })
+		r.do(func(c *strategy.Context) { c.Target(i, 0) })
+		r.settles(i, "holds 0, gtc buy 5 limit 95")
+		r.must(r.Move(i.Symbol(), 94*dollar))
+		r.expect(i, soon, "holds 5")
+		r.expectToStay(i, 10*time.Second, "holds 5")
+	})
+}
+
+func TestOnlyProtectMovesItsStop(t *testing.T) {
+	tier.Long(t)
+	withStocks(t, 1, func(r *trader) {
+		i := stock(0)
+		r.start()
+		r.holdProtected(i, 10, 97)
+		r.do(func(c *strategy.Context) { c.Replace(c.Working(i)[0].Decision, strategy.Terms{StopPrice: 99 * dollar}) })
+		r.expectToStay(i, soon, withStop(10, 97))
+		if r.Log.Count("reason=MIXED") == 0 {
+			r.t.Error("the strategy was not told that its replace is refused")
+		}
+	})
+}
+
+func TestCancelEndsALevelThatHasJustBeenMoved(t *testing.T) {
+	tier.Long(t)
+	withStocks(t, 1, func(r *trader) {
+		i := stock(0)
+		r.start()
+		r.holdProtected(i, 10, 97)
+		r.do(protectAt(i, 10, 98))
+		r.do(func(c *strategy.Context) {
+			c.CancelAll()
+			protectAt(i, 12, 96)(c)
+		})
+		r.settles(i, withStop(12, 96))
+		r.do(func(c *strategy.Context) {
+			protectAt(i, 12, 95)(c)
+			c.CancelAll()
+		})
+		r.settles(i, "holds 12")
+	})
+}

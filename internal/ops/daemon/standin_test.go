@@ -468,3 +468,47 @@ func TestRestoredBracketDoesNotCloseALaterPosition(t *testing.T) {
 		d.expect(stock(0), 0, later)
 	})
 }
+
+func TestStandInKeepsAStopWhoseCancelWaitsForTheOpen(t *testing.T) {
+	withDowntime(t, oneNode, func(d *downtime) {
+		d.storeExit(func(c *strategy.Context) { c.Sell(stock(0), 10*share, strategy.StopAt(98*dollar)) })
+		d.do(func(c *strategy.Context) { c.CancelAll() })
+		d.giveUp()
+		d.dawn(100*dollar, protected(10*share))
+	})
+}
+
+func TestRestingExitMakesWayForTheMarketExitOfAStandIn(t *testing.T) {
+	withDowntime(t, oneNode, func(d *downtime) {
+		d.trade("holds 10", func(c *strategy.Context) { c.Buy(stock(0), 10*share) })
+		d.trade("holds 10, gtc sell 10 limit 104", func(c *strategy.Context) { c.Sell(stock(0), 10*share, strategy.Limit(104*dollar)) })
+		d.quieten(stock(0))
+		d.do(sellTen)
+		d.stopAfterCrash()
+		d.expect(stock(0), time.Minute, "holds 0")
+	})
+}
+
+func TestRestingExitThatACrashCancelsIsReported(t *testing.T) {
+	withDowntime(t, oneNode, func(d *downtime) {
+		d.trade("holds 10", func(c *strategy.Context) { c.Buy(stock(0), 10*share) })
+		d.trade("holds 10, gtc sell 10 limit 104", func(c *strategy.Context) { c.Sell(stock(0), 10*share, strategy.Limit(104*dollar)) })
+		d.failStarts()
+		d.Pass(35 * time.Second)
+		d.expect(stock(0), 0, "holds 10")
+		d.wantTargets("unreached exit -10 withdrawn")
+	})
+}
+
+func TestWaitingExitEndsIfItsStandInNeverStarts(t *testing.T) {
+	withDowntime(t, oneNode, func(d *downtime) {
+		d.storeExit(sellTen)
+		d.crashes.Store(true)
+		d.Until("the node to give up", time.Minute, func() bool { return d.Log.Count("will not be restarted") > 0 })
+		d.stopStrategy("overnight")
+		d.Pass(15 * time.Second)
+		if list := d.node().Targets.List("A1"); len(list.Waiting) > 0 {
+			t.Errorf("waiting: %+v, want none", list.Waiting)
+		}
+	})
+}

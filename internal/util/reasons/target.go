@@ -75,6 +75,10 @@ var targetReasons = []Reason{
 	{"timeout", Pages, "it was not repeated within its time to live", "repeat it", unreachedTarget},
 	{"operator", Ends, "an operator cancelled its order", "set the target again if it is still wanted", unreachedTarget},
 	{
+		"withdrawn", Pages, "the venue, a failure or a shutdown cancelled a resting exit, and nothing replaced it",
+		"place it again, or close the position", unreachedTarget,
+	},
+	{
 		"adjusted", Pages, "the position was changed from outside the strategy",
 		"set the target again if it is still wanted", unreachedTarget,
 	},

@@ -15,3 +15,6 @@ func PositionKey(unique string) (key [24]byte) {
 
 // IsPositionKey reports whether key is a result of PositionKey.
 func IsPositionKey(key [24]byte) bool { return string(key[:len(positionPrefix)]) == positionPrefix }
+
+// EndLevel is the value of risk.Intent.Protect in a request that ends the levels of a position.
+const EndLevel = -2
