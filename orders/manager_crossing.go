@@ -247,7 +247,7 @@ func (m *Manager) displaceLimits(in *risk.Intent, open []openOrder) (staying []o
 	if excess <= 0 || !in.ReduceOnly || !in.Marketable || !m.reduces(in) {
 		return open, nil
 	}
-	if !m.restoresStops() || !m.stops.mayLift(k.positionKey) { // in could not follow the cancels
+	if !m.restoresStops() || in.Exemption == nil && !m.stops.mayLift(k.positionKey) { // in could not follow the cancels
 		return open, nil
 	}
 	slices.SortStableFunc(open, func(a, b openOrder) int { return cmp.Compare(a.limit, b.limit) * int(in.Side.Sign()) })

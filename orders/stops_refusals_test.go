@@ -194,3 +194,33 @@ func TestReplaceToAPassedPriceClosesThePositionAtAVenueWithReplace(t *testing.T)
 		t.Errorf("sent %+v and the replaces %+v, want one order that closes the position", got, b.wire.replaced)
 	}
 }
+
+// smallOrderGate reports an order size limit of four shares.
+type smallOrderGate struct{ orders.Gate }
+
+func (smallOrderGate) OrderSizeLimit(string, market.Instrument) (market.Qty, bool) {
+	return 4 * market.Unit, true
+}
+
+func TestStopAboveTheSizeLimitShrinksWithItsPosition(t *testing.T) {
+	b, stop := stopBench(t, func(p *orders.Deps) { p.Gate = smallOrderGate{p.Gate} })
+	b.tickFor(time.Second)
+	if len(b.wire.cancelled) > 0 {
+		t.Fatalf("cancelled %+v, want the stop to stay while it fits", b.wire.cancelled)
+	}
+	sale := intent(3)
+	sale.Side = market.Sell
+	sale.Qty = 3 * market.Unit
+	b.handle(orders.Place{Intent: sale})
+	b.commit()
+	b.hear(fill(b.wire.placed[2], "E2", sale.Qty, sale.Qty))
+	b.tickFor(time.Second)
+	if len(b.wire.cancelled) == 0 {
+		t.Fatal("the stop for 10 has stayed beside a position of 7")
+	}
+	b.hear(stopReport(stop, orders.ExecCanceled, orders.StatusCanceled))
+	b.tickFor(time.Second)
+	if got := b.wire.placed[3:]; len(got) != 1 || got[0].Type != market.Stop || got[0].Qty != 7*market.Unit {
+		t.Errorf("sent %+v, want a stop for 7", got)
+	}
+}

@@ -165,7 +165,7 @@ func (st *stops) reviewOpenStop(key idempotencyKey, o *order, live *liveOrders, 
 		st.host.retryCancel(o)
 	case st.mayGrow(key, o, live):
 		st.host.retryCancel(o)
-	case !st.attemptsOf(key).inherited && (qty <= room || !st.exceedsSizeLimit(k, qty)):
+	case !st.attemptsOf(key).inherited && (qty <= sumQty(st.reducible(k), live.entries[k]) || !st.exceedsSizeLimit(k, qty)):
 		if st.reducible(k) == 0 && live.entries[k] == 0 {
 			st.endStop(key, false)
 		}

@@ -106,18 +106,18 @@ func (x *exec) exitPart(e *effect) market.Qty {
 	if x.blotter.live.Get(e.decision) != nil || x.exits.find(e.decision) != nil || x.isSpent(e) { // a repeated key
 		return 0
 	}
-	if in.Side == market.Sell { // the order manager trims a sale for fees
+	kind := kindOf(e)
+	if kind != stopExit {
+		room -= x.exits.ahead(e)
+	}
+	if kind == restingExit {
+		room -= x.restingExits(in.Instrument, in.Side)
+	}
+	if in.Side == market.Sell && room > 0 { // the order manager trims a sale for fees
 		room += x.feesIn(in.Instrument).sinceSale
 	}
-	switch kindOf(e) {
-	case stopExit:
-		if in.Qty > room { // it does not only protect
-			return 0
-		}
-	case restingExit:
-		room -= x.exits.ahead(e) + x.restingExits(in.Instrument, in.Side)
-	case immediateExit:
-		room -= x.exits.ahead(e)
+	if kind == stopExit && in.Qty > room { // it does not only protect
+		return 0
 	}
 	return max(0, min(in.Qty, room))
 }
@@ -200,7 +200,8 @@ func (x *exec) trackExit(e *orders.Event) (hidden bool) {
 	d := DecisionOf(e.Cause)
 	s := x.exits.find(d)
 	switch {
-	case s == nil && e.Kind == orders.EventCancelled:
+	case e.Kind == orders.EventCancelled && (s == nil || !isImmediate(&s.effect)):
+		x.exits.take(d)
 		x.restingExitCancelled(e)
 	case s == nil, aboutRequest(e) && e.Kind != orders.EventClosed, endsReplace(e):
 	case e.Kind == orders.EventRefused, e.Kind == orders.EventUnsent:
@@ -213,7 +214,9 @@ func (x *exec) trackExit(e *orders.Event) (hidden bool) {
 		}
 		return x.exitUnsent(&unsent, reason, follows)
 	case e.Kind == orders.EventRejected:
-		if reasons.OfExit(string(e.Reason)) != reasons.Ends {
+		if e.Reason == orders.ReasonAbsent {
+			x.missExit(s, string(e.Reason), "")
+		} else if reasons.OfExit(string(e.Reason)) != reasons.Ends {
 			x.missExit(s, heldRejected, e.Text)
 		}
 		x.exits.take(d)
@@ -235,10 +238,10 @@ func (x *exec) exitUnsent(s *sentExit, reason string, follows reasons.Outcome) (
 	in := &s.intent
 	s.exit = min(s.exit, in.Qty)
 	switch ban := x.banSince(in.Instrument, s.requested); {
-	case follows == reasons.Ends, x.opening.reducible(in) <= 0:
+	case follows == reasons.Ends, x.isDust(in, x.opening.reducible(in)):
 	case follows == reasons.Waits && in.Type != market.Stop && x.hasTarget(in.Instrument):
 		// The order has ended any earlier target, and a later one states the whole position.
-	case follows == reasons.Waits && ban == "" && x.mayWait(&s.effect):
+	case follows == reasons.Waits && ban == "" && x.mayWait(&s.effect) && !x.isDust(in, s.exit):
 		x.refuseLegsAfter(s.decision) // they could trade long after their event
 		x.opening.adopt(s, reason)
 		if in.Type == market.Stop { // the position is unprotected meanwhile
@@ -249,6 +252,13 @@ func (x *exec) exitUnsent(s *sentExit, reason string, follows reasons.Outcome) (
 		x.missExit(s, reason, "")
 	}
 	return false
+}
+
+// isDust reports whether qty is too little for an order like in, so that no wait can help.
+func (s *runState) isDust(in *risk.Intent, qty market.Qty) bool {
+	i := in.Instrument
+	price := cmp.Or(in.Price, in.StopPrice, s.tradablePrice(i, in.Side))
+	return qty <= 0 || s.sizingOf(i, s.blotter.position(i)).at(price).round(qty) == 0
 }
 
 func (x *exec) hasTarget(i market.Instrument) bool {

@@ -51,6 +51,15 @@ type missedExitTimer struct{}
 
 func (ms *missedExits) any() bool { return len(ms.of) > 0 }
 
+// delay returns how long a missed exit may be replaced. A stand-in has no handler for that, and each
+// start of its strategy ends it.
+func (ms *missedExits) delay() time.Duration {
+	if ms.cfg.StandIn {
+		return firstReview
+	}
+	return missedExitDelay
+}
+
 // add notes m. A retry that fails too does not postpone the page.
 func (ms *missedExits) add(k missedKey, m missedExit) {
 	m.since = market.StampOf(ms.now)
@@ -123,9 +132,9 @@ func (ms *missedExits) schedule() {
 	if !ms.any() {
 		return
 	}
-	wait := missedExitDelay
+	wait := ms.delay()
 	for _, m := range ms.of {
-		wait = min(wait, m.since.Time().Add(missedExitDelay).Sub(ms.now))
+		wait = min(wait, m.since.Time().Add(ms.delay()).Sub(ms.now))
 	}
 	ms.self.After(missedExitTimer{}, max(wait, firstReview), Message{kind: gotBarTimer})
 }
@@ -137,7 +146,7 @@ func (ms *missedExits) review() {
 	}
 	for _, k := range slices.SortedFunc(maps.Keys(ms.of), compareMissedKeys) {
 		ms.settle(k.instrument)
-		if m, ok := ms.of[k]; ok && ms.now.Sub(m.since.Time()) >= missedExitDelay {
+		if m, ok := ms.of[k]; ok && ms.now.Sub(m.since.Time()) >= ms.delay() {
 			ms.report(k, &m)
 			ms.remove(k)
 		}

@@ -217,6 +217,28 @@ func TestStopWaitsForWhatTheOrderOfATargetLeaves(t *testing.T) {
 	})
 }
 
+func TestExitBelowTheMinimumValueDoesNotWait(t *testing.T) {
+	for name, c := range map[string]struct {
+		least market.Qty // in shares at 50
+		pages []string
+	}{"a part": {5, []string{"2 gateway"}}, "the position is dust too": {20, nil}} {
+		t.Run(name, func(t *testing.T) {
+			least, err := market.Worth(50e9, c.least*market.Unit, market.One, false)
+			if err != nil {
+				t.Fatal(err)
+			}
+			r := newExitRig(t, 1, func(cfg *strategy.Config) {
+				cfg.MinOrderValue = func(market.Instrument) market.Notional { return least }
+			})
+			r.trade(-2)
+			r.refuseLast(risk.Code(orders.ReasonGateway))
+			same(t, r.unblock(), nil)
+			r.pass(time.Minute)
+			same(t, r.pages, c.pages)
+		})
+	}
+}
+
 func TestWaitingExitsAddUpButRepeatsDoNot(t *testing.T) {
 	for name, c := range map[string]struct {
 		sizes []market.Qty

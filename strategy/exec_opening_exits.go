@@ -136,7 +136,7 @@ func (op *opening) capExit(o *openingOrder, position market.Qty) {
 	room := op.contract(in.Instrument).ToLot(max(0, position*market.Qty(-in.Side.Sign())))
 	switch {
 	case !op.keepsExits() || o.state != orderWaits || !o.isExit() || room >= o.closes:
-	case room == 0 && o.opens() == 0:
+	case o.opens() == 0 && op.isDust(in, room):
 		op.end(o, endedFlat)
 	default:
 		in.Qty -= o.closes - room

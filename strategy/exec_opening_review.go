@@ -202,6 +202,9 @@ func (op *opening) view(o *openingOrder, state string, q *feeds.Quote) openingVi
 	op.viewQueue(o, &v)
 	op.viewBlotter(o, &v)
 	v.awaitsFill = v.awaitsFill || op.awaitsTarget(o)
+	if o.isExit() && op.keepsExits() && v.closable < o.closes && op.isDust(in, v.closable) {
+		v.closable = 0
+	}
 	if o.isExit() {
 		v.obstacle = cmp.Or(v.obstacle, op.exec.exitObstacle(&o.effect))
 	}

@@ -97,7 +97,7 @@ func TestReplaySummaryAccountsForEveryIntent(t *testing.T) {
 			c.Place(in, strategy.Once("entry"))
 			in.Type, in.StopPrice = market.Stop, in.Price // the venue rejects an IOC stop
 			c.Place(in)
-			c.Cancel(strategy.Decision{})
+			c.Cancel(strategy.DecisionOf(risk.Cause{1})) // no such order
 			return nil
 		}},
 	}.Run(t)

@@ -206,7 +206,9 @@ func TestTakeoverAtBrokerThatDropsLowLogons(t *testing.T) {
 func TestUnverifiedPositionIsNotSoldAgain(t *testing.T) {
 	s, _ := takeOver(t, func(b *fix44test.Broker) { b.NoPositions = true; b.Fill(b.Working()[0]) })
 	s.awaitShares(10, 0)
-	s.do(func(c *strategy.Context) { c.Sell(acme, 10*market.Unit, strategy.Limit(99_900_000_000)) })
+	s.do(func(c *strategy.Context) {
+		c.Sell(acme, 10*market.Unit, strategy.Limit(99_900_000_000), strategy.TimeInForce(market.IOC))
+	})
 	s.until("the end of the order", func() (none bool) {
 		s.do(func(c *strategy.Context) { none = len(c.Working(acme)) == 0 })
 		return none
