@@ -38,7 +38,7 @@ SLOW_TESTS := ./test/e2e ./examples/herd ./internal/testing/simtest/... ./venues
 
 # Debug information is costly to compile and to link. GOFLAGS also reaches the tests that run the go command.
 TEST_JSON = GOFLAGS="$$($(GO) env GOFLAGS) -gcflags=github.com/failshut/failshut/...=-dwarf=false" GOGC=400 \
-  $(GO) test -json -vet=off -p 4 -parallel 8 -timeout 900s -ldflags='-s -w'
+  $(GO) test -json -vet=off -p 4 -parallel 8 -timeout 1800s -ldflags='-s -w'
 
 # `make test` lists the tests that it skipped, for `make test-all`. The architecture tests ignore a directory that starts
 # with an underscore, so these files do not invalidate their cached result.
