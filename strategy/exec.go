@@ -149,6 +149,9 @@ func (x *exec) onRefusal(e OrderEvent) {
 
 // onOrder applies order event n, has the shell call the handlers, and then advances the goals.
 func (x *exec) onOrder(e *orders.Event, n uint64) error {
+	if e.Kind == orders.EventRefused {
+		x.stopRefused(e)
+	}
 	fill, ended, replaced := x.applyEvent(e)
 	if x.trackWaited(e) {
 		delete(x.secondLegs, DecisionOf(e.Cause))

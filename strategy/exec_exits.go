@@ -233,6 +233,23 @@ func (x *exec) trackExit(e *orders.Event) (hidden bool) {
 	return false
 }
 
+// stopRefused takes a refusal by the order manager, before the blotter does. The manager keeps a refused
+// plain stop, unless it exceeds the position, or is one that must not close a position that has passed it.
+func (x *exec) stopRefused(e *orders.Event) {
+	w := x.blotter.live.Get(DecisionOf(e.Cause))
+	if w == nil || w.StopPrice == 0 || w.Closing || aboutRequest(e) || !x.followsExits() || x.managed(w.Decision) {
+		return
+	}
+	s := sentExit{requested: x.instant}
+	s.intent = risk.Intent{Instrument: w.Instrument, Side: w.Side, Type: market.Stop}
+	held := x.opening.reducible(&s.intent)
+	s.exit = min(w.Leaves, held)
+	dropped := w.Leaves > held || e.Reason == orders.Reason(risk.CodeStopReached)
+	if dropped && reasons.OfExit(string(e.Reason)) != reasons.Ends {
+		x.missExit(&s, string(e.Reason), "")
+	}
+}
+
 // exitUnsent makes an exit that never left the node wait or page, and reports whether it waits.
 func (x *exec) exitUnsent(s *sentExit, reason string, follows reasons.Outcome) (waits bool) {
 	in := &s.intent

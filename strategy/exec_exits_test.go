@@ -239,6 +239,31 @@ func TestExitBelowTheMinimumValueDoesNotWait(t *testing.T) {
 	}
 }
 
+func TestStopThatTheOrderManagerDropsPagesUnlessAnotherCoversIt(t *testing.T) {
+	for name, c := range map[string]struct {
+		covered bool
+		shares  market.Qty
+		code    risk.Code
+		want    []string
+	}{
+		"passed":    {false, 10, risk.CodeStopReached, []string{"10 STOP_REACHED"}},
+		"too large": {false, 12, risk.CodeNoLocate, []string{"10 NO_LOCATE"}},
+		"covered":   {true, 12, risk.CodeNoLocate, nil},
+	} {
+		t.Run(name, func(t *testing.T) {
+			eachSign(t, func(r *exitRig) {
+				if c.covered {
+					r.trade(-10, strategy.StopAt(r.level(-3)))
+				}
+				r.trade(-c.shares, strategy.StopAt(r.level(-2)))
+				r.refuseLast(c.code)
+				r.pass(31 * time.Second)
+				same(r.t, r.pages, c.want)
+			})
+		})
+	}
+}
+
 func TestWaitingExitsAddUpButRepeatsDoNot(t *testing.T) {
 	for name, c := range map[string]struct {
 		sizes []market.Qty

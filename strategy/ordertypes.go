@@ -205,7 +205,8 @@ func TimeInForce(tif market.TIF) PlaceOption { return func(p *placeOptions) { p.
 func PostOnly() PlaceOption { return func(p *placeOptions) { p.post = true } }
 
 // ReduceOnly makes the pre-trade checks refuse the order unless it can only reduce the position.
-// The check also counts the strategy's other open orders on the same side.
+// The check also counts the strategy's other open orders on the same side. The part of a refused order
+// that does reduce the position is sent by itself, unless the order has an explicit IOC or FOK.
 func ReduceOnly() PlaceOption { return func(p *placeOptions) { p.reduce = true } }
 
 // StopLoss makes the order the entry of a [Bracket] with a stop-loss at price. The filled quantity
@@ -241,8 +242,8 @@ const ReasonFirstLeg = "FIRST_LEG"
 // leg that is more likely to be refused first, such as a short sale.
 //
 // An accepted order need not fill, and this order must still pass its own checks. It is not in
-// [Context.Working] while it waits, and is lost if the strategy exits meanwhile. If first waits for the
-// open, this order waits with it, under the same rules.
+// [Context.Working] while it waits. If first waits for the open, this order waits with it, under the same
+// rules.
 func IfAccepted(first Decision) PlaceOption {
 	return func(p *placeOptions) {
 		p.after = first

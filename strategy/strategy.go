@@ -5,8 +5,9 @@
 //     [OrderHandler] for results, [StartHandler] and [TimerHandler]. Each receives a [Context].
 //   - Targets: [Context.Target] trades toward a position, and [Context.Rest] maintains a resting
 //     order. [Context.TargetWeight] and [Context.Rebalance] size targets as shares of the equity.
-//   - Single orders: [Context.Buy], [Context.Sell] and [Context.Cancel], with options such as
-//     [Limit]. [StopLoss], [Trail] and [TakeProfit] make an order the entry of a [Bracket].
+//     [Protect] gives a target's position a stop.
+//   - Single orders: [Context.Buy], [Context.Sell], [Context.Replace] and [Context.Cancel], with options
+//     such as [Limit]. [StopLoss], [Trail] and [TakeProfit] make an order the entry of a [Bracket].
 //   - State: [Context.Position], [Context.Working], [Context.Quote] and [Context.Equity]. [Per] holds
 //     the strategy's own state for each instrument, and [Saved] what has to survive a restart.
 //   - Timers: [Context.After], [Context.Every], [Context.At], [Context.AtOpen] and [Context.AtClose].
@@ -172,7 +173,7 @@ type OrderEvent struct {
 
 // Values of OrderEvent.Kind for requests that produced no order.
 const (
-	KindHeld     = "held"     // a Target or Rest is blocked, or an order waits for the open; see Reason
+	KindHeld     = "held"     // a Target or Rest is blocked, or an order waits; see Reason
 	KindLapsed   = "lapsed"   // a Target or such an order ended unreached, or a blocked Rest expired
 	KindRepeated = "repeated" // the Decision is a duplicate; the original order is unaffected
 	KindRefused  = "refused"

@@ -105,7 +105,7 @@ type Dialect struct {
 	// Whether a filled order can be replaced.
 	ReplaceFilled bool `yaml:"replace_filled"`
 	// Set if the venue does not accept OrderCancelReplaceRequest. Rest and brackets then cancel and
-	// resend their orders, and Replace is refused.
+	// resend their orders, and Replace is refused except for a protective stop.
 	NoReplace bool `yaml:"no_replace" opt:""`
 	// Set if the venue has no stop-market orders. They are then refused, and so is an entry with a
 	// stop-loss.

@@ -21,7 +21,8 @@ The commands, the console and notifications explain a code with the text on this
 
 The column "An exit" says what follows when a request that reduces a position meets the code: it *waits* and is retried,
 it *pages*, or it *ends* because a fill, the strategy or an operator has ended it. See
-[What happens to an exit](../guides/orders.md#what-happens-to-an-exit).
+[What happens to an exit](../guides/orders.md#what-happens-to-an-exit). Advice to send an order again is not for an exit
+that waits.
 
 ## Gates, accounts and feeds
 

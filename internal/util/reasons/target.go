@@ -69,7 +69,7 @@ var targetReasons = []Reason{
 	{"cancelled", Ends, "the strategy cancelled it", "nothing to change", unreachedTarget},
 	{"expired", Ends, "its resting order expired", "set the target again", unreachedTarget},
 	{
-		"repeated", Pages, "its order had been placed before a restart, and another could double it",
+		"repeated", Ends, "its order had been placed before a restart, and another could double it",
 		"compare the position with the target", unreachedTarget,
 	},
 	{"timeout", Pages, "it was not repeated within its time to live", "repeat it", unreachedTarget},
