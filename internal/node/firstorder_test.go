@@ -23,7 +23,7 @@ func (b *eagerBuyer) OnStart(*strategy.Context, strategy.Start) error {
 }
 
 func (*eagerBuyer) OnGate(c *strategy.Context, _ strategy.Gate) error {
-	c.Buy(c.Instruments()[0], market.Unit)
+	c.Buy(market.MustListed("SIM", "OTHER"), market.Unit) // one for its own instrument would wait for a price
 	return nil
 }
 
@@ -67,7 +67,7 @@ func TestFirstOrderIsNotFencedWhileSupervisorIsBusy(t *testing.T) {
 	env.Before = append(env.Before, other)
 	n, err := node.New(plan, env, node.Hooks{
 		Order: func(e node.OrderEvent) {
-			if e.Event.Kind == orders.EventRefused { // there is no price
+			if e.Event.Kind == orders.EventRefused { // the strategy may not trade the instrument
 				reasons <- e.Event.Reason
 			}
 		},
