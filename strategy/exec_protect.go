@@ -101,8 +101,9 @@ func (op *opening) keepPositionStop(i market.Instrument) (kept bool) {
 
 // levelOnTick rounds the level of a stop on side so that it is no looser, or returns invalidLevel.
 func (x *exec) levelOnTick(i market.Instrument, side market.Side, level market.Price) market.Price {
-	price, err := x.contract(i).ToTick(level, side == market.Sell)
-	if level <= 0 || err != nil || price <= 0 {
+	c := x.contract(i)
+	price, err := c.ToTick(level, side == market.Sell)
+	if level < max(1, c.Tick) || err != nil || price <= 0 { // a bare 95 is 0.000000095
 		return invalidLevel
 	}
 	return price

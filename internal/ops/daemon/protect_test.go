@@ -150,6 +150,7 @@ func TestProtectAtAPassedLevelClosesThePosition(t *testing.T) {
 		r.start()
 		r.holdProtected(stock(0), 10, 97)
 		r.refuses("manual", "BAD_INTENT:Protect", protectAt(stock(0), 10, 0))
+		r.refuses("manual", "BAD_INTENT:Protect", func(c *strategy.Context) { c.Target(stock(0), 10*share, strategy.Protect(95)) })
 		r.do(protectAt(stock(0), 10, 101))
 		r.settles(stock(0), "holds 0")
 		r.expectHealthy()
