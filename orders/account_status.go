@@ -58,7 +58,7 @@ func (m *Manager) Status() AccountStatus {
 	s := AccountStatus{
 		Account: m.deps.Options.Account, Session: m.machine.Session(), ListWhole: m.machine.listWhole, ListShort: m.listShort, Listed: m.listed, Heir: m.machine.takingOver, Unknown: m.machine.Unknown(),
 		Waiting: m.waiting(), Journal: m.deps.Log.State(), Partial: m.partial, At: m.now, Positions: m.machine.Positions(),
-		Differing: m.machine.Differing(), Unprotected: m.stops.unprotected(), PassedStops: m.stops.passed.recent(m.now.Wall),
+		Differing: m.machine.Differing(), Unprotected: m.stops.unprotected(), PassedStops: m.stops.recentlyPassed(),
 	}
 	m.reconcile.describe(&s)
 	m.settlement.describe(&s)

@@ -103,3 +103,5 @@ func (p *passedStops) recent(now int64) (out []PassedStop) {
 	}
 	return out
 }
+
+func (st *stops) recentlyPassed() []PassedStop { return st.passed.recent(st.now.Wall) }

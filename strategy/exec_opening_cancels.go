@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/failshut/failshut/internal/util/stoprule"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
 )
@@ -131,6 +132,19 @@ func (op *opening) keepOldStops(o *openingOrder) {
 	for _, d := range kept {
 		op.exec.cancelOrder(d)
 	}
+}
+
+// keepPositionStop takes back the cancel of a level's stop that waits for the open, and reports whether
+// there was one. That cancel would end the level which is now set again.
+func (op *opening) keepPositionStop(i market.Instrument) (kept bool) {
+	if op.of[i] != nil {
+		op.dropCancels(i, func(c heldCancel, _ *Working) bool {
+			ofLevel := stoprule.IsPositionKey(c.stop.cause)
+			kept = kept || ofLevel
+			return ofLevel
+		})
+	}
+	return kept
 }
 
 // dropCancels removes the cancels in i for which done is true, and those of orders that are ending.

@@ -86,19 +86,6 @@ func (x *exec) protect(i market.Instrument, qty market.Qty, o *targetOptions) {
 
 func isClosingStop(w *openOrder) bool { return w.Closing && w.StopPrice != 0 }
 
-// keepPositionStop takes back the cancel of a level's stop that waits for the open, and reports whether
-// there was one. That cancel would end the level which is now set again.
-func (op *opening) keepPositionStop(i market.Instrument) (kept bool) {
-	if op.of[i] != nil {
-		op.dropCancels(i, func(c heldCancel, _ *Working) bool {
-			ofLevel := stoprule.IsPositionKey(c.stop.cause)
-			kept = kept || ofLevel
-			return ofLevel
-		})
-	}
-	return kept
-}
-
 // levelOnTick rounds the level of a stop on side so that it is no looser, or returns invalidLevel.
 func (x *exec) levelOnTick(i market.Instrument, side market.Side, level market.Price) market.Price {
 	c := x.contract(i)

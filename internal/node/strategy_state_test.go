@@ -429,8 +429,8 @@ func TestWaitingTargetResumesUnlessIntervened(t *testing.T) {
 			r.Kill("n3")
 			r.broken.Store(true)
 			r.crash()
-			r.until("the alert", func() bool { return len(r.owner().Targets.List("A1").Unreached) > 0 })
-		}, "holds 3, exit ended strategy_failed"},
+			r.until("the stand-in", func() bool { return r.Log.Count("event=stand_in") > 0 })
+		}, "holds 0"},
 		"stop while down": {0, func(r *stateRig) {
 			r.broken.Store(true)
 			r.crash()

@@ -59,10 +59,10 @@ func TestReleasedOrderWaitsForTheOpen(t *testing.T) {
 	r.kill(r.node)
 
 	runUntil(time.Now().Add(-time.Minute), "the sale has filled", saleFilled)
-	got := selectFields(t, []byte(r.admin("orders", "--limit", "1").stdout), "orders", []string{"side", "qty", "cum"})
-	if want := "sell 3 3 \n"; got != want {
-		t.Errorf("the last order is %q, want %q", got, want)
-	}
+	r.await("the last order is a filled sale of 3", func() bool { // the list can follow the strategy's fill
+		last := selectFields(t, []byte(r.admin("orders", "--limit", "1").stdout), "orders", []string{"side", "qty", "cum"})
+		return last == "sell 3 3 \n"
+	})
 	r.judge()
 }
 
