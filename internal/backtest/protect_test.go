@@ -40,11 +40,13 @@ func TestProtectOnBars(t *testing.T) {
 			calls{{10, 95}, {15, 95}}, []string{calm, calm, "100,101,94,100"}, "2 buy 10 at 100, 3 buy 5 at 100, 4 sell 15 at 95",
 		},
 		"stop in the bar of an addition": {
-			calls{{10, 95}, {15, 95}}, []string{calm, "100,101,94,100", calm},
+			calls{{10, 95}, {15, 95}},
+			[]string{calm, "100,101,94,100", calm},
 			"2 buy 10 at 100, 3 buy 5 at 100, 3 sell 10 at 95, 3 sell 5 at 95",
 		},
 		"move after the bar of an addition": {
-			calls{{10, 95}, {15, 95}, {15, 103}}, []string{calm, "100,105,96,104", "104,105,102,104"},
+			calls{{10, 95}, {15, 95}, {15, 103}},
+			[]string{calm, "100,105,96,104", "104,105,102,104"},
 			"2 buy 10 at 100, 3 buy 5 at 100, 4 sell 15 at 103",
 		},
 		"reduction": {
@@ -55,7 +57,8 @@ func TestProtectOnBars(t *testing.T) {
 		},
 		"reversal with a passed stop": {calls{{10, 95}, {-10, 99}}, []string{calm, calm, calm}, "2 buy 10 at 100, 3 sell 10 at 100"},
 		"no entry below the stop": {
-			calls{{10, 95}, {10, 95}, {10, 95}, {10, 95}}, []string{calm, "100,100,94,94", "94,95,93,94", "94,95,93,94"},
+			calls{{10, 95}, {10, 95}, {10, 95}, {10, 95}},
+			[]string{calm, "100,100,94,94", "94,95,93,94", "94,95,93,94"},
 			"2 buy 10 at 100, 3 sell 10 at 95",
 		},
 		"exit": {calls{{10, 95}, {0, 95}}, []string{calm, calm, "90,91,89,90"}, "2 buy 10 at 100, 3 sell 10 at 100"},

@@ -47,7 +47,7 @@ func (s *faultyStrategy) OnTimer(c *strategy.Context, t strategy.Timer) error {
 
 func (s *faultyStrategy) OnFill(_ *strategy.Context, f strategy.Fill) error {
 	if f.Instrument == stock(0) {
-		s.d.seen.Add(int64(f.Qty) * int64(f.Side.Sign()))
+		s.d.seen.Add(int64(f.Qty) * f.Side.Sign())
 	}
 	return nil
 }

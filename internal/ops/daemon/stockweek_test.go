@@ -149,7 +149,9 @@ func TestAlpacaSessionSendsOnlyProtectiveStopsAtNight(t *testing.T) {
 		r.ShowQuote(stock(1).Symbol(), 9990*cent, 10_010*cent)
 		r.Pass(2 * time.Second)
 		r.do(func(c *strategy.Context) { c.Buy(stock(1), share, strategy.StopAt(101*dollar)) })
-		r.do(func(c *strategy.Context) { c.Sell(stock(0), share, strategy.Limit(101*dollar), strategy.TimeInForce(market.IOC)) })
+		r.do(func(c *strategy.Context) {
+			c.Sell(stock(0), share, strategy.Limit(101*dollar), strategy.TimeInForce(market.IOC))
+		})
 		for n := range market.Price(100) { // more than a minute's rate limit
 			r.do(func(c *strategy.Context) {
 				c.Buy(stock(1), share, strategy.Limit(100*dollar-n*cent))

@@ -154,9 +154,9 @@ func (g *generator) addDayMoves(p *Program) {
 func (g *generator) share(s *Scenario) {
 	host, guest := &s.Programs[0], &s.Programs[1]
 	s.Sharing = Sharing{Host: host.Symbols[len(host.Symbols)-1], Guest: guest.Symbols[0]}
-	switch {
-	case host.Direction == guest.Direction:
-	case host.Direction == Short:
+	switch host.Direction {
+	case guest.Direction:
+	case Short:
 		guest.turnShort()
 	default:
 		host.turnShort()

@@ -34,7 +34,8 @@ func TestExitsPassTheirObstacles(t *testing.T) {
 		"protected target with partial exits": {Scenario{Venue: Alpaca}, []Rule{protect, every(TrimTarget, 0)}, nil},
 		"offer through a redeploy": {
 			Scenario{Venue: Alpaca, Faults: []Fault{{Kind: NewSetting, At: 3 * time.Minute, Lasts: 5 * time.Second}}},
-			[]Rule{buy, offer}, nil,
+			[]Rule{buy, offer},
+			nil,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

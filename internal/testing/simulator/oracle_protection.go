@@ -56,7 +56,7 @@ func (j *judge) givenStops(symbol int, at time.Duration) market.Qty {
 	}
 	var requested market.Qty
 	for _, d := range j.requests[symbol] {
-		if d.Call >= removed.Call && d.At <= at && d.Stop > 0 && !d.Uncertain && !(d.Missed && d.Rule.Do.enters()) {
+		if d.Call >= removed.Call && d.At <= at && d.Stop > 0 && !d.Uncertain && (!d.Missed || !d.Rule.Do.enters()) {
 			requested += d.Qty
 		}
 	}
