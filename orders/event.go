@@ -116,8 +116,8 @@ type Event struct {
 	Cum        market.Qty
 	Leaves     market.Qty
 	Price      market.Price
-	StopPrice  market.Price
-	Of         risk.Cause // for a replace that was refused, unsent or repeated: the Cause of its order
+	StopPrice  market.Price // also in the fill of a market order that takes the place of a plain stop
+	Of         risk.Cause   // for a replace that was refused, unsent or repeated: the Cause of its order
 	Reason     Reason
 	Text       string     // the venue's own words about a rejection; may hold any characters
 	Exec       string     // ExecID of the fill or correction; for a bust, of the busted execution

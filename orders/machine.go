@@ -366,6 +366,9 @@ func (m *Machine) describeIn(e *Event, k EventKind, o *order) {
 		e.Instrument, e.Side, e.Paper = o.Instrument, o.Side, o.paper
 		e.Qty, e.Cum, e.Leaves, e.Price = o.qty, o.cum, o.leaves(), o.px
 		e.Status, e.StopPrice = o.status(), o.stopPrice(false)
+		if k == EventFill && o.Type != market.Stop && len(m.stops) > 0 { // it may close a stop that the market had passed
+			e.StopPrice = m.stops[idempotencyKey{o.Strategy, o.cause}].StopPrice
+		}
 	}
 }
 

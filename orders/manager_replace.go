@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/failshut/failshut/internal/journal"
+	"github.com/failshut/failshut/internal/util/stoprule"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
 )
@@ -181,6 +182,19 @@ func (m *Manager) checkMove(v *ReplaceOrder, s *guardedStop, o *order, c *Change
 		return refusalOf(err)
 	}
 	return ""
+}
+
+// refusesStopPrice is checkMove for the open order o of a level's stop. A price that the market has
+// passed is not refused, because it closes the position.
+func (m *Manager) refusesStopPrice(o *order, price market.Price) Reason {
+	v := ReplaceOrder{StopPrice: price, Confirm: true, intent: &risk.Intent{Paced: true}}
+	return m.checkMove(&v, &guardedStop{}, o, &Change{ID: m.nextID(), StopPrice: price})
+}
+
+// refuseStopPrice emits such a refusal as that of a replace, under a key of its own.
+func (m *Manager) refuseStopPrice(o *order, why Reason) {
+	id := m.nextID()
+	m.refuseChange(o, &Change{ID: id, Cause: stoprule.PositionKey(string(id))}, why)
 }
 
 // lacksShortMark reports whether the gate refused a replace only because the order is marked as a long

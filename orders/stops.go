@@ -52,6 +52,8 @@ type stopsHost interface {
 	hasExit(k exitKey) bool
 	makeWayForStop(in risk.Intent) (wait bool)
 	placeStop(in risk.Intent)
+	refusesStopPrice(o *order, price market.Price) Reason
+	refuseStopPrice(o *order, why Reason)
 	handOver(w *pending)
 	endUnsent(id market.ClOrdID, why Reason)
 	describeResend(o *order) string

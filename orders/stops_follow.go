@@ -32,6 +32,7 @@ type following struct {
 	// the venue rounds it, and must not be moved for ever.
 	requested stopTerms
 	notBefore int64 // monotonic time of the next move
+	repricing repricing
 }
 
 // movesLevel reports whether in only moves the level of a position, and is no order.
@@ -204,7 +205,13 @@ func (st *stops) followLevel(k exitKey, standing market.Qty, live *liveOrders) {
 	if o != nil && !o.closed() && !o.closing {
 		ownOpen, _ = o.held()
 	}
-	want := st.levelTerms(k, st.reducible(k)-max(standing-own, live.covered[k]-ownOpen), p.level)
+	qty := st.reducible(k) - max(standing-own, live.covered[k]-ownOpen)
+	want := st.levelTerms(k, qty, p.level)
+	if own > 0 && want.price != s.StopPrice {
+		if kept := st.levelTerms(k, qty, s.StopPrice); kept.qty > 0 && !st.mayReprice(k, o, want) {
+			want = kept
+		}
+	}
 	if want != f.requested {
 		f.requested = stopTerms{}
 	}

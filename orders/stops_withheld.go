@@ -18,8 +18,11 @@ const withheldStopPrefix = "\xF1WTH"
 
 // noteWithheld journals the saved levels that would be placed, or be larger, if no order without a status
 // had filled. placed and shrunk are the result and the argument of missingLevels.
-func (st *stops) noteWithheld(saved stoplevels.State, placed []stoplevels.Level, shrunk map[exitKey]market.Qty, positions map[positionKey]market.Qty) bool {
-	for _, l := range missingLevels(slices.Clone(saved.Levels), st.fills.withoutAssumed(saved, shrunk), st.machine.sweep(), positions) {
+func (st *stops) noteWithheld(
+	saved stoplevels.State, placed []stoplevels.Level, shrunk map[exitKey]market.Qty, positions map[positionKey]market.Qty,
+) bool {
+	certain := st.fills.withoutAssumed(saved, shrunk)
+	for _, l := range missingLevels(slices.Clone(saved.Levels), certain, st.machine.sweep(), positions) {
 		inFull := slices.ContainsFunc(placed, func(p stoplevels.Level) bool {
 			p.Qty = min(p.Qty, l.Qty)
 			return p == l

@@ -32,17 +32,18 @@ type exec struct {
 
 	firstOrders firstOrders
 
-	late          lateness
-	opening       opening
-	exits         sentExits
-	earlier       earlierCancels
-	missed        missedExits
-	rejectedStops rejectedStops
-	stopMoves     stopMoves
-	brackets      brackets
-	levels        levelMoves
-	setbacks      setbacks
-	lifts         map[market.Instrument]liftPacing
+	late           lateness
+	cancelledStops cancelledStops
+	opening        opening
+	exits          sentExits
+	earlier        earlierCancels
+	missed         missedExits
+	rejectedStops  rejectedStops
+	stopMoves      stopMoves
+	brackets       brackets
+	levels         levelMoves
+	setbacks       setbacks
+	lifts          map[market.Instrument]liftPacing
 
 	changes  execChanges
 	downtime downtime
@@ -111,6 +112,7 @@ func (x *exec) onAction(a market.CorporateAction, held orders.Entitlement) {
 	x.brackets.restate(a)
 	x.opening.restate(a)
 	x.missed.restate(a)
+	x.cancelledStops.restate(a)
 	x.stopMoves.restate(x.runState, a)
 }
 
@@ -230,6 +232,7 @@ func (x *exec) applyEvent(e *orders.Event) (fill *Fill, ended, replaced bool) {
 		x.countRepeat()
 	case orders.EventFill:
 		x.noteFill(e)
+		x.cancelledStops.onFill(x.blotter, e.Instrument)
 		x.yieldToExit(e)
 	default:
 	}

@@ -132,6 +132,7 @@ func (x *exec) cancel(d Decision) {
 // markClosing records that the strategy is cancelling w. A Target does not repeat such an order.
 func (x *exec) markClosing(w *Working) {
 	w.Closing = true
+	x.cancelledStops.note(x.blotter, w)
 	x.exits.take(w.Decision)
 	if a := x.goalOf(w.Instrument, w.Decision); a != nil {
 		a.lifts = false

@@ -358,9 +358,13 @@ func (c *earlierCancels) includes(d Decision) bool { return slices.Contains(c.pe
 // missExit notes that the exit s has ended without its trade, unless an operator has ended it.
 func (x *exec) missExit(s *sentExit, reason, text string) {
 	in := &s.intent
-	reason = cmp.Or(x.banSince(in.Instrument, s.requested), reason)
+	ban := x.banSince(in.Instrument, s.requested)
+	reason = cmp.Or(ban, reason)
 	if s.exit <= 0 || reason == string(orders.ReasonOperator) {
 		return
+	}
+	if ban == "" {
+		x.returnStop(in, s.exit)
 	}
 	k := missedKey{in.Instrument, kindOf(&s.effect)}
 	m := missedExit{side: in.Side, keep: x.opening.reducible(in) - s.exit, reason: reason, text: text}

@@ -51,6 +51,7 @@ type openingHost interface {
 	cancelOrder(d Decision)
 	isBracketExit(w *Working) bool
 	exitObstacle(e *effect) string
+	returnStop(in *risk.Intent, left market.Qty)
 	mayLiftStops(i market.Instrument, side market.Side) bool
 }
 
@@ -459,8 +460,7 @@ func (op *opening) track(e *orders.Event) (hidden bool) {
 	if e.Kind == orders.EventRepeated || o.state == orderWaits {
 		op.remove(o)
 	} else if unsent || e.Kind == orders.EventClosed {
-		op.remove(o)
-		op.alert(o, o.shortfall(e), o.rejection, e.Qty-e.Cum)
+		op.conclude(o, o.shortfall(e), e.Qty-e.Cum)
 	}
 	return false
 }
@@ -471,9 +471,18 @@ func (op *opening) refused(e *effect, reason string) bool {
 	if o == nil || op.postpone(o, orders.EventRefused, reason) {
 		return o != nil
 	}
-	op.remove(o)
-	op.alert(o, reason, "", e.intent.Qty)
+	op.conclude(o, reason, e.intent.Qty)
 	return false
+}
+
+// conclude removes an order after its last attempt. Reason says why that has left a quantity untraded,
+// or is "" if nothing is lost.
+func (op *opening) conclude(o *openingOrder, reason string, left market.Qty) {
+	op.remove(o)
+	op.alert(o, reason, o.rejection, left)
+	if reason != "" && reason != string(orders.ReasonOperator) && o.final == "" && o.isExit() {
+		op.exec.returnStop(&o.intent, left)
+	}
 }
 
 // postpone reports whether o waits again after an attempt that has failed.

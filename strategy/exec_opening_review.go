@@ -379,7 +379,7 @@ func (op *opening) show(i market.Instrument, q *openingQueue) {
 	if o == nil {
 		if t := q.shown; t.State != 0 {
 			q.shown = TargetStatus{}
-			op.publish(TargetStatus{Instrument: i, State: TargetEnded, Qty: op.blotter.position(i), Since: t.Since, Exit: t.Exit})
+			op.publish(endOfStatus(t, op.blotter.position(i)))
 		}
 		return
 	}
@@ -395,6 +395,17 @@ func (op *opening) show(i market.Instrument, q *openingQueue) {
 		q.shown = t
 		op.publish(t)
 	}
+}
+
+// endOfStatus returns the status that follows t once no order waits. It keeps what has not been traded,
+// so that an exit which is cancelled and requested again continues its wait, and still pages.
+func endOfStatus(t TargetStatus, position market.Qty) TargetStatus {
+	end := TargetStatus{Instrument: t.Instrument, State: TargetEnded, Qty: position, Since: t.Since, Exit: t.Exit}
+	if left := t.Qty - position; t.Exit && sideOf(left) == sideOf(t.Remainder) {
+		end.Qty = t.Qty
+		end.Remainder = left
+	}
+	return end
 }
 
 func (op *opening) statusOf(o *openingOrder, state TargetState, reason string, left market.Qty) TargetStatus {

@@ -192,6 +192,34 @@ func TestExitThatKeepsBeingRefusedPagesAndWaits(t *testing.T) {
 	})
 }
 
+func TestExitThatIsCancelledAndRequestedAgainStillPages(t *testing.T) {
+	tier.Long(t)
+	for name, exit := range map[string]func(*strategy.Context){
+		"order":  sellTen,
+		"target": func(c *strategy.Context) { c.Target(stock(0), 0) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			withOnCall(t, 1, oneNode, func(c *onCall) {
+				c.start()
+				c.holdTen(stock(0))
+				c.PauseQuotes("SAA", 7*time.Minute)
+				c.Pass(10 * time.Second)
+				for range 13 {
+					c.do(func(x *strategy.Context) {
+						x.CancelAll()
+						exit(x)
+					})
+					c.Pass(30 * time.Second)
+				}
+				if !c.firing("FailshutExitWaiting") {
+					c.t.Error("no page after more than six minutes")
+				}
+				c.expect(stock(0), time.Minute, "holds 0")
+			})
+		})
+	}
+}
+
 func TestLaterOrderDoesNotEraseAWaitingExit(t *testing.T) {
 	tier.Long(t)
 	for name, c := range map[string]struct {

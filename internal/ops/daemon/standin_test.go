@@ -512,3 +512,14 @@ func TestWaitingExitEndsIfItsStandInNeverStarts(t *testing.T) {
 		}
 	})
 }
+
+func TestRestoredBracketWithoutItsStopIsReportedBeforeTheReset(t *testing.T) {
+	withDowntime(t, oneNode, func(d *downtime) {
+		d.enterBracket()
+		d.restore(func() { d.trade("holds 10", (*strategy.Context).CancelAll) })
+		d.expect(stock(0), 0, "holds 10")
+		if lost := d.account().Unprotected; len(lost) != 1 {
+			d.t.Errorf("unprotected positions: %+v, want the restored one", lost)
+		}
+	})
+}

@@ -347,3 +347,70 @@ func TestExitBehindAStopPagesWithTheObstacle(t *testing.T) {
 		})
 	}
 }
+
+func TestStopMoveSurvivesAFailover(t *testing.T) {
+	tier.Long(t)
+	for _, side := range []market.Side{market.Buy, market.Sell} {
+		t.Run(side.String(), func(t *testing.T) {
+			withResends(t, side, []string{n1, "n2", "n3"}, func(r *resendRig) {
+				i := stock(0)
+				r.enter()
+				r.placeStop(3)
+				r.settles(i, r.protected(3))
+				r.replaceStop(i, strategy.Terms{StopPrice: r.level(-2)})
+				r.settles(i, r.protected(2))
+
+				r.delayCancels(time.Second)
+				r.replaceStop(i, strategy.Terms{StopPrice: r.level(-1)})
+				r.Pass(200 * time.Millisecond)
+				owner := r.Owner("A1").ID
+				r.Kill(owner)
+				r.Pass(time.Minute)
+				r.must(r.Fence("A1", owner))
+				r.expect(i, time.Minute, r.protected(1))
+				r.expectToStay(i, 20*time.Second, r.protected(1))
+			})
+		})
+	}
+}
+
+func TestWaitingTargetDoesNotBuyBackWhatAPassedStopHasClosed(t *testing.T) {
+	tier.Long(t)
+	for name, protect := range map[string]func(*resendRig, *strategy.Context){
+		"plain stop": func(r *resendRig, c *strategy.Context) { r.exitShares(c, 10, strategy.StopAt(r.level(-2))) },
+		"level": func(r *resendRig, c *strategy.Context) {
+			c.Target(stock(0), r.position(), strategy.Protect(r.level(-2)))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			forEachSide(t, func(r *resendRig) {
+				r.enter()
+				r.do(func(c *strategy.Context) { protect(r, c) })
+				r.settles(stock(0), r.protected(2))
+				r.Network(n1).SetOffline(true)
+				r.Pass(time.Second)
+				r.cancelAtVenue()
+				r.do(func(c *strategy.Context) { c.Target(stock(0), r.position()*4/10) })
+				r.moveBy(-3)
+				r.Network(n1).SetOffline(false)
+				r.expect(stock(0), time.Minute, "holds 0")
+				r.expectToStay(stock(0), 40*time.Second, "holds 0")
+			})
+		})
+	}
+}
+
+func TestStopThatTheOpenHasPassedClosesItsEntry(t *testing.T) {
+	tier.Long(t)
+	withNight(t, alone, func(r *overnight) {
+		r.onOrder = func(c *strategy.Context, e strategy.OrderEvent) {
+			if e.Kind == "fill" && e.Side == market.Buy {
+				sellStop(c, 10, 99)
+			}
+		}
+		r.begin()
+		r.dusk(func(c *strategy.Context) { c.Target(stock(0), 10*share) })
+		r.dawn(98*dollar, "holds 0")
+		r.expectSent(2)
+	})
+}

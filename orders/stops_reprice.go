@@ -1,0 +1,40 @@
+package orders
+
+import "github.com/failshut/failshut/market"
+
+// A stop is lifted only for a successor that can be sent. The stop of a level therefore keeps its
+// price until the gate and the venue's terms allow the level's, and goes on following the position.
+
+// repricing is the latest refusal of a level's price.
+type repricing struct {
+	refused market.Price // or 0
+	retryAt int64        // monotonic
+}
+
+// mayReprice reports whether the stop of k, whose latest order o may be nil, can have the terms to now.
+// The strategy is told of the first refusal of each price.
+func (st *stops) mayReprice(k exitKey, o *order, to stopTerms) bool {
+	f := st.following[k]
+	wasRefused := f.repricing.refused == to.price
+	switch {
+	case o == nil || o.closed() || o.closing || o.uncertain(): // there is no order for the gate to compare with
+		return !wasRefused && to.qty > 0
+	case st.now.Mono < f.notBefore, wasRefused && st.now.Mono < f.repricing.retryAt:
+		return false
+	case !st.discards() && !st.mayLift(k.positionKey), to.qty > 0 && !st.mayFollow(o, to):
+		return false
+	}
+	why := ReasonSmallStop
+	if to.qty > 0 {
+		why = st.host.refusesStopPrice(o, to.price)
+	}
+	if why == "" {
+		f.repricing = repricing{}
+		return true
+	}
+	if !wasRefused {
+		st.host.refuseStopPrice(o, why)
+	}
+	f.repricing = repricing{refused: to.price, retryAt: st.now.Mono + moveEvery}
+	return false
+}

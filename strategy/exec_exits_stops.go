@@ -1,0 +1,71 @@
+package strategy
+
+import (
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/risk"
+)
+
+// A strategy often cancels its stop in order to close the position, as a reversal with a bracket must.
+// If that market order then ends without its trade, the position would have neither. The stop therefore
+// returns, as the level of the position (see Protect). It can close no more than the order asked for.
+
+// cancelledStop is the protective stop of a position that was cancelled last.
+type cancelledStop struct {
+	side  market.Side
+	price market.Price
+}
+
+// cancelledStops holds one for each position, until that is closed. It is not stored: after a restart
+// the missed exit only pages. The zero value is empty.
+type cancelledStops struct {
+	of map[market.Instrument]cancelledStop
+}
+
+// note takes an order that is being cancelled.
+func (c *cancelledStops) note(b *blotter, w *Working) {
+	if !b.protects(w) {
+		return
+	}
+	if c.of == nil {
+		c.of = map[market.Instrument]cancelledStop{}
+	}
+	c.of[w.Instrument] = cancelledStop{w.Side, w.StopPrice}
+}
+
+// onFill takes a fill in i that the blotter includes.
+func (c *cancelledStops) onFill(b *blotter, i market.Instrument) {
+	if s, ok := c.of[i]; ok && b.position(i)*market.Qty(-s.side.Sign()) <= 0 {
+		delete(c.of, i)
+	}
+}
+
+// restate converts the stop in the instrument of a corporate action.
+func (c *cancelledStops) restate(a market.CorporateAction) {
+	if s, ok := c.of[a.Instrument]; ok {
+		c.of[a.Instrument] = cancelledStop{s.side, a.Price(s.price)}
+	}
+}
+
+// last returns the price of the stop that an order like in would take the place of.
+func (c *cancelledStops) last(in *risk.Intent) (_ market.Price, ok bool) {
+	s, ok := c.of[in.Instrument]
+	return s.price, ok && s.side == in.Side
+}
+
+// returnStop takes an exit like in that has ended with the quantity left untraded, for another cause
+// than an operator or a kill switch.
+func (x *exec) returnStop(in *risk.Intent, left market.Qty) {
+	i := in.Instrument
+	price, cancelled := x.cancelledStops.last(in)
+	if !cancelled || in.Type != market.Market {
+		return
+	}
+	if !x.followsExits() || !x.ordersAwaitOpen() || !x.trading() || x.shields(i) {
+		return
+	}
+	closesAll := x.isDust(in, x.opening.reducible(in)-left)
+	if !closesAll || x.opening.openStops(in) > 0 || x.brackets.hasExits(i, in.Side) {
+		return
+	}
+	x.levels.add(risk.Intent{Instrument: i, Side: in.Side, Type: market.Stop, Protect: price})
+}

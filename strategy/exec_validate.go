@@ -1,0 +1,112 @@
+package strategy
+
+import (
+	"cmp"
+
+	"github.com/failshut/failshut/internal/util/attribution"
+	"github.com/failshut/failshut/internal/util/entrybound"
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/risk"
+)
+
+// This file validates the fields of a request.
+
+// missingField returns the name of a field that a request needs and lacks, or "".
+func missingField(e *effect) string {
+	in := &e.intent
+	switch {
+	case in.Qty < 0:
+		return "Qty"
+	case e.amends() && in.Qty == 0 && in.Price == 0 && in.StopPrice == 0:
+		return "Qty, Price or StopPrice"
+	case e.amends(): // the order supplies the rest
+		return ""
+	case !in.Instrument.Valid():
+		return "Instrument"
+	case !in.Side.Valid():
+		return "Side"
+	case !in.Type.Valid():
+		return "Type"
+	case !in.TIF.Valid():
+		return "TIF"
+	case in.Qty == 0:
+		return "Qty"
+	}
+	return ""
+}
+
+// fieldRefusal returns the reason for refusing a request with a field that would otherwise be
+// ignored or overwritten, or "" if there is none. Waits is true if it is to wait for the open.
+func (x *exec) fieldRefusal(e *effect, waits bool) string {
+	switch in := &e.intent; {
+	case e.badOption != "":
+		return ReasonBadIntent + ":" + e.badOption
+	case in.PostOnly && !e.amends() && (in.Type != market.Limit || in.TIF != market.Day && in.TIF != market.GTC):
+		return ReasonBadIntent + ":PostOnly"
+	case in.Type == market.Stop && in.StopPrice == 0 && !e.amends():
+		return ReasonBadIntent + ":StopPrice"
+	case in.Whole != 0 && in.Parent == (risk.Cause{}):
+		return ReasonBadIntent + ":Whole"
+	case in.Short && in.Side != market.Sell:
+		return ReasonBadIntent + ":Short"
+	case in.TTL < 0:
+		return ReasonBadIntent + ":TTL"
+	case !e.attributed && in.Attribution != (attribution.Order{}):
+		return "RESERVED:Attribution"
+	case !e.bounded && in.Bounds != (entrybound.Bounds{}):
+		return "RESERVED:Bounds"
+	case e.goal == nil && in.Protect != 0:
+		return "RESERVED:Protect"
+	}
+	if reason := cmp.Or(x.reservedRefusal(&e.intent), x.routeRefusal(e)); reason != "" {
+		return reason
+	}
+	if waits {
+		return x.opening.exitsRefusal(e)
+	}
+	return x.brackets.exitsRefusal(e)
+}
+
+// reservedRefusal is fieldRefusal for the fields that the runtime sets.
+func (x *exec) reservedRefusal(in *risk.Intent) string {
+	switch {
+	case in.ID != "":
+		return "RESERVED:ID"
+	case !isZero(&in.Cause):
+		return "RESERVED:Cause"
+	case in.Account != "" && in.Account != x.route(in.Instrument).Account:
+		return "RESERVED:Account"
+	case in.Strategy != "" && in.Strategy != x.cfg.Name:
+		return "RESERVED:Strategy"
+	case in.Exemption != nil:
+		return "RESERVED:Exemption"
+	case in.TakeProfit != 0:
+		return "RESERVED:TakeProfit"
+	case in.LiftStops:
+		return "RESERVED:LiftStops"
+	case in.Repeat:
+		return "RESERVED:Repeat"
+	case in.Paced:
+		return "RESERVED:Paced"
+	case in.Trim:
+		return "RESERVED:Trim"
+	case in.Amends.Done != 0 || in.Amends.Least != 0 || in.Amends.Price != 0:
+		return "RESERVED:Amends"
+	}
+	return ""
+}
+
+// routeRefusal returns the reason why a new order cannot go to its venue, or "".
+func (x *exec) routeRefusal(e *effect) string {
+	if e.amends() {
+		return ""
+	}
+	r := x.route(e.intent.Instrument)
+	if !r.accepts(e.intent.TIF) {
+		return "UNSUPPORTED:TIF"
+	}
+	if at := x.usedKeys.account(e.decision); at != "" && at != r.Account {
+		return "REPEATED:" + string(at)
+	}
+	return ""
+}
