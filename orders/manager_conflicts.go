@@ -91,7 +91,9 @@ func (m *Manager) brokenRule(in *risk.Intent, n *openOrder, open []openOrder) Re
 		case o.side != n.side:
 			opposite, washes = true, washes || n.washes(o)
 		case o.strategy == n.strategy:
-			own, all, ownStop = sumQty(own, o.qty), sumQty(all, o.qty), ownStop || o.stop
+			own = sumQty(own, o.qty)
+			all = sumQty(all, o.qty)
+			ownStop = ownStop || o.stop || o.live != nil && m.stops.executesStop(o.live)
 		default:
 			all = sumQty(all, o.qty)
 		}

@@ -80,13 +80,17 @@ func (st *stops) setEntryLevel(in *risk.Intent) {
 }
 
 // moveLevel sets the level of a position that is held, or whose entry is open. It works beside older
-// releases too, because they keep the stop.
+// releases too, because they keep the stop. With ReduceOnly, it asks for one stop and sets no level.
 func (st *stops) moveLevel(in *risk.Intent) {
 	if in.Protect == stoprule.EndLevel {
 		st.dropLevels(func(k exitKey, _ protection) bool { return k.positionKey == positionKey{in.Strategy, in.Instrument} })
 		return
 	}
 	k := exitKeyOf(in)
+	if in.ReduceOnly {
+		st.returnStop(k, in.Protect)
+		return
+	}
 	p := st.machine.protections[k]
 	if !st.needsLevel(k, p) { // the entry may have had no level, or lost it to a cancel
 		p.entry = st.openEntry(k)
@@ -207,8 +211,8 @@ func (st *stops) followLevel(k exitKey, standing market.Qty, live *liveOrders) {
 	}
 	qty := st.reducible(k) - max(standing-own, live.covered[k]-ownOpen)
 	want := st.levelTerms(k, qty, p.level)
-	if own > 0 && want.price != s.StopPrice {
-		if kept := st.levelTerms(k, qty, s.StopPrice); kept.qty > 0 && !st.mayReprice(k, o, want) {
+	if own > 0 && want.price != s.StopPrice && want.price != f.requested.price {
+		if kept := st.levelTerms(k, qty, s.StopPrice); kept.qty > 0 && !st.mayReprice(key, k, o, want) {
 			want = kept
 		}
 	}
@@ -284,6 +288,13 @@ func (st *stops) addPositionStop(k exitKey, cause risk.Cause, t stopTerms) error
 		Account: st.deps.Options.Account, Strategy: k.strategy, Instrument: k.instrument, Side: k.side, Type: market.Stop,
 		TIF: st.stopTIF(), Qty: t.qty, StopPrice: t.price, ReduceOnly: true, Decided: st.now.Mono,
 	}, true)
+}
+
+// returnStop places a stop that a strategy has cancelled for an exit which then failed.
+func (st *stops) returnStop(k exitKey, price market.Price) {
+	if t := st.levelTerms(k, st.uncovered(k), price); t.qty > 0 && st.guards() && !st.isClosed(k) {
+		_ = st.addPositionStop(k, stoprule.PositionKey(string(st.nextID())), t) // a failed journal refuses its order
+	}
 }
 
 // adoptInherited makes the largest inherited stop of k that of its new level. The stop may be an

@@ -11,14 +11,17 @@ type repricing struct {
 	retryAt int64        // monotonic
 }
 
-// mayReprice reports whether the stop of k, whose latest order o may be nil, can have the terms to now.
-// The strategy is told of the first refusal of each price.
-func (st *stops) mayReprice(k exitKey, o *order, to stopTerms) bool {
+// mayReprice reports whether the stop of k can have the terms to now. It has the given key, and its
+// latest order o may be nil. The strategy is told of the first refusal of each price.
+func (st *stops) mayReprice(key idempotencyKey, k exitKey, o *order, to stopTerms) bool {
 	f := st.following[k]
 	wasRefused := f.repricing.refused == to.price
 	switch {
-	case o == nil || o.closed() || o.closing || o.uncertain(): // there is no order for the gate to compare with
-		return !wasRefused && to.qty > 0
+	case o == nil || o.Type != market.Stop || o.closed() || o.closing || o.uncertain():
+		// The gate checks a price only as the change of an open order, so the stop returns first. That
+		// cannot help a stop which fails at its old price too, and a backtest has no tick for the move.
+		fails := o == nil || o.w == wRejected || st.attemptsOf(key).refused != ""
+		return (fails || st.discards()) && !wasRefused && to.qty > 0
 	case st.now.Mono < f.notBefore, wasRefused && st.now.Mono < f.repricing.retryAt:
 		return false
 	case !st.discards() && !st.mayLift(k.positionKey), to.qty > 0 && !st.mayFollow(o, to):

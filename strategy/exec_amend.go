@@ -94,6 +94,9 @@ func (x *exec) replaceEnded(i market.Instrument, d Decision, outcome orders.Even
 
 // cancelOrder implements Context.Cancel.
 func (x *exec) cancelOrder(d Decision) {
+	if w := x.blotter.live.Get(d); w != nil {
+		x.cancelledStops.note(x.runState, w)
+	}
 	if x.opening.cancel(d) || x.source == sourceMissed && x.downtime.takeCancel(d) {
 		return
 	}
@@ -132,7 +135,6 @@ func (x *exec) cancel(d Decision) {
 // markClosing records that the strategy is cancelling w. A Target does not repeat such an order.
 func (x *exec) markClosing(w *Working) {
 	w.Closing = true
-	x.cancelledStops.note(x.blotter, w)
 	x.exits.take(w.Decision)
 	if a := x.goalOf(w.Instrument, w.Decision); a != nil {
 		a.lifts = false
@@ -185,6 +187,7 @@ func (x *exec) cancelAll() {
 	}
 	for w := range x.blotter.all() {
 		d := w.Decision
+		x.cancelledStops.note(x.runState, w)
 		if singly && x.opening.defersCancel(d) {
 			continue
 		}

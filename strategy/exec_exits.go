@@ -375,6 +375,25 @@ func (x *exec) missExit(s *sentExit, reason, text string) {
 	x.missed.add(k, m)
 }
 
+// missTarget takes a call for a target of qty that is refused as a whole. It is a missed exit if it
+// would have reduced the position.
+func (x *exec) missTarget(i market.Instrument, qty market.Qty, o *targetOptions, reason string) {
+	held := x.blotter.position(i)
+	if held == 0 || !x.followsExits() {
+		return
+	}
+	s := sentExit{requested: x.instant}
+	s.intent = risk.Intent{Instrument: i, Side: sideOf(-held), Type: market.Market}
+	if o.rests {
+		s.intent.Type = market.Limit
+	}
+	if sideOf(qty) != sideOf(held) {
+		qty = 0
+	}
+	s.exit = magnitude(held) - magnitude(qty)
+	x.missExit(&s, reason, "")
+}
+
 // exitsUnderWay returns the quantity of the other exits that can take the place of a missed one. An
 // immediate exit can take that of any other, but a resting order and a stop only of their own kind.
 func (x *exec) exitsUnderWay(k missedKey, side market.Side) market.Qty {

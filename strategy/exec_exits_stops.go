@@ -7,9 +7,10 @@ import (
 
 // A strategy often cancels its stop in order to close the position, as a reversal with a bracket must.
 // If that market order then ends without its trade, the position would have neither. The stop therefore
-// returns, as the level of the position (see Protect). It can close no more than the order asked for.
+// returns, for no more than that order asked to close. The order manager places it, and treats it as
+// inherited: it gives way to the strategy's next exit or stop.
 
-// cancelledStop is the protective stop of a position that was cancelled last.
+// cancelledStop is the protective stop of a position that its strategy has cancelled last.
 type cancelledStop struct {
 	side  market.Side
 	price market.Price
@@ -21,9 +22,9 @@ type cancelledStops struct {
 	of map[market.Instrument]cancelledStop
 }
 
-// note takes an order that is being cancelled.
-func (c *cancelledStops) note(b *blotter, w *Working) {
-	if !b.protects(w) {
+// note takes an order that a handler cancels.
+func (c *cancelledStops) note(run *runState, w *Working) {
+	if !run.trading() || !run.blotter.protects(w) {
 		return
 	}
 	if c.of == nil {
@@ -67,5 +68,5 @@ func (x *exec) returnStop(in *risk.Intent, left market.Qty) {
 	if !closesAll || x.opening.openStops(in) > 0 || x.brackets.hasExits(i, in.Side) {
 		return
 	}
-	x.levels.add(risk.Intent{Instrument: i, Side: in.Side, Type: market.Stop, Protect: price})
+	x.levels.addStop(risk.Intent{Instrument: i, Side: in.Side, Type: market.Stop, Protect: price})
 }

@@ -33,6 +33,12 @@ func (m *levelMoves) add(in risk.Intent) {
 	m.moved[in.Instrument] = true
 }
 
+// addStop requests one stop for the position at in.Protect, which leaves no level.
+func (m *levelMoves) addStop(in risk.Intent) {
+	in.ReduceOnly = true
+	m.pending = append(m.pending, in)
+}
+
 // forget follows anything that may have ended the level in i, so that the next call sets it again.
 func (m *levelMoves) forget(i market.Instrument) { delete(m.latest, i) }
 

@@ -16,14 +16,20 @@ import (
 
 func (x *exec) targetWeight(i market.Instrument, weight float64, o targetOptions) {
 	x.noteMissed(i, missedTarget{weight: weight, price: o.price, call: x.missedCall(i, &o)})
-	if !x.mayWeigh(i, &o) {
+	if x.warming() {
 		return
 	}
-	if z, err := x.sizeByWeight(i, weight, o.price); err != nil {
-		x.refuseWeights(i, z.reason, err)
-	} else {
-		x.targetByWeight(i, z, o)
+	var z sizedWeight
+	var err error
+	if z.reason, err = x.weighingRefusal(&o); err == nil {
+		z, err = x.sizeByWeight(i, weight, o.price)
 	}
+	if err != nil {
+		x.refuseWeights(i, z.reason, err)
+		x.missWeight(i, weight, &o, z.reason)
+		return
+	}
+	x.targetByWeight(i, z, o)
 }
 
 func (x *exec) rebalance(weights map[market.Instrument]float64, o targetOptions) {
@@ -34,9 +40,19 @@ func (x *exec) rebalance(weights map[market.Instrument]float64, o targetOptions)
 			x.noteMissed(i, missedTarget{weight: weights[i], call: x.missedCall(i, &o)})
 		}
 	}
+	if x.warming() {
+		return
+	}
+	refuse := func(cause market.Instrument, reason string, err error) {
+		x.refuseWeights(cause, reason, err)
+		for _, i := range x.instruments {
+			x.missWeight(i, weights[i], &o, reason)
+		}
+	}
 	rests := o.rests
 	o.rests = false
-	if !x.mayWeigh(market.Instrument{}, &o) {
+	if reason, err := x.weighingRefusal(&o); err != nil {
+		refuse(market.Instrument{}, reason, err)
 		return
 	}
 	if rests || o.stop != 0 {
@@ -44,14 +60,14 @@ func (x *exec) rebalance(weights map[market.Instrument]float64, o targetOptions)
 		if rests {
 			reason = ReasonBadIntent + ":At"
 		}
-		x.refuseWeights(market.Instrument{}, reason, errors.New("one price cannot apply to all instruments; use TargetWeight"))
+		refuse(market.Instrument{}, reason, errors.New("one price cannot apply to all instruments; use TargetWeight"))
 		return
 	}
 	targets := make(map[market.Instrument]sizedWeight, len(weights))
 	for _, i := range slices.SortedFunc(maps.Keys(weights), market.Instrument.Compare) {
 		z, err := x.sizeByWeight(i, weights[i], 0)
 		if err != nil {
-			x.refuseWeights(i, z.reason, err)
+			refuse(i, z.reason, err)
 			return
 		}
 		targets[i] = z
@@ -61,20 +77,15 @@ func (x *exec) rebalance(weights map[market.Instrument]float64, o targetOptions)
 	}
 }
 
-// mayWeigh reports whether the handler can set targets, and refuses the call if it should not try.
-func (x *exec) mayWeigh(i market.Instrument, o *targetOptions) bool {
-	switch reason, err := o.check(&x.cfg); {
-	case x.warming():
+// weighingRefusal returns an error if the handler cannot set targets with these options.
+func (x *exec) weighingRefusal(o *targetOptions) (reason string, err error) {
+	switch {
 	case x.stopping:
-		x.refuseWeights(i, ReasonStopping, errors.New("OnStop cannot place orders"))
+		return ReasonStopping, errors.New("OnStop cannot place orders")
 	case !x.startup.ready():
-		x.refuseWeights(i, ReasonNotReady, errors.New("OnStart cannot place orders"))
-	case err != nil:
-		x.refuseWeights(i, reason, err)
-	default:
-		return true
+		return ReasonNotReady, errors.New("OnStart cannot place orders")
 	}
-	return false
+	return o.check(&x.cfg)
 }
 
 func (x *exec) refuseWeights(i market.Instrument, reason string, cause error) {
@@ -82,6 +93,21 @@ func (x *exec) refuseWeights(i market.Instrument, reason string, cause error) {
 		x.log.Warn("target weights refused", "reason", reason, "err", cause)
 	}
 	x.refuse(effect{intent: risk.Intent{Instrument: i}, decision: x.decision()}, reason)
+}
+
+// missWeight is missTarget for a weight. One that cannot be sized counts only if its sign closes the
+// position.
+func (x *exec) missWeight(i market.Instrument, weight float64, o *targetOptions, reason string) {
+	held := x.blotter.position(i)
+	switch {
+	case held == 0 || !x.followsExits():
+	case weight*float64(held) <= 0:
+		x.missTarget(i, 0, o, reason)
+	case x.trading():
+		if z, err := x.sizeByWeight(i, weight, 0); err == nil && z.waits == 0 {
+			x.missTarget(i, z.qty, o, reason)
+		}
+	}
 }
 
 // sizedWeight is the position for a weight.

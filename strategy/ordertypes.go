@@ -36,7 +36,8 @@ import (
 // FOK. A target ends a waiting order. A later handler's order on the same side takes the place of an
 // entry, and of an exit that it repeats; other exits add up. An entry has the bounds of a
 // [Context.Target], and an exit is capped at the position. An order that ends before it was sent is
-// reported as [KindLapsed]. See docs/guides/orders.md for all rules.
+// reported as [KindLapsed], or as [KindRefused] if it is an exit from trading hours. See
+// docs/guides/orders.md for all rules.
 func (c *Context) Place(in risk.Intent, options ...PlaceOption) Decision {
 	o := applyOptions(options)
 	return c.place(in, &o)
@@ -58,8 +59,8 @@ func (c *Context) place(in risk.Intent, o *placeOptions) Decision {
 
 // Cancel requests cancellation of the order identified by d. The request is sent immediately, even
 // if the order manager's mailbox is full or trading is closed. An order placed earlier in the same
-// handler has not been sent yet; it is withdrawn and reported as refused, with reason "cancelled". One
-// that waits for the open is reported as lapsed, with the same reason.
+// handler has not been sent yet; it is withdrawn and reported as refused, with reason "cancelled". So is
+// a waiting exit from trading hours. Any other waiting order is reported as lapsed, with that reason.
 // Cancelling the exit order of a [Bracket] ends the bracket. In OnStart, in OnStop and during
 // warm-up, Cancel leaves the same stop orders as [Context.CancelAll]. While the strategy is suspended for
 // lost state, both cancel a protective stop only once an exit or a tighter stop takes its place.

@@ -350,8 +350,8 @@ type BarsHandler interface {
 // instrument's quotes and trades. The current status may be repeated after a gap or a restart.
 //
 // The pre-trade checks refuse orders that the status does not allow, with reason PHASE. Such a
-// refusal ends a [Context.Rest] request. A [Context.Target] waits, except that a halt ends the part of
-// it that adds risk. Working orders stay open.
+// refusal ends a [Context.Rest] request. A plain exit waits. So does a [Context.Target], except that a
+// halt ends the part of it that adds risk. Working orders stay open.
 type TradingStatusHandler interface {
 	OnTradingStatus(c *Context, e feeds.StatusChange) error
 }

@@ -58,6 +58,7 @@ func (c *Context) Target(i market.Instrument, qty market.Qty, options ...TargetO
 		o = applyOptions(options)
 		if reason, err := o.check(&c.s.cfg); err != nil {
 			c.s.exec.refuseTarget(risk.Intent{Instrument: i, Qty: qty}, reason, err)
+			c.s.exec.missTarget(i, qty, &o, reason)
 			return
 		}
 	}

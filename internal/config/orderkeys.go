@@ -10,8 +10,9 @@ type Orders struct {
 	Mode string `yaml:"mode" one:"journal|horizon"`
 	// Number of order IDs reserved at a time in `horizon` mode.
 	Block int `yaml:"block" opt:"" min:"1" max:"65536"`
-	// An order still unsent after this long is dropped, unless it sets its own deadline. The time
-	// counts from the start of its handler, without the time for which it waits for other handlers.
+	// An order still unsent after this long is refused, unless it sets a shorter deadline. An exit then
+	// waits. The time counts from the start of its handler, without the time for which it waits for
+	// other handlers.
 	TTL time.Duration `yaml:"ttl" opt:"" above:"0s"`
 	// An order becomes UNKNOWN if the venue does not answer a request within this time.
 	AnswerAfter time.Duration `yaml:"answer_after" opt:"" above:"0s"`

@@ -17,7 +17,7 @@ import (
 type Preset struct {
 	// Name of the set of rules.
 	Name string `yaml:"name" one:"standard"`
-	// Maximum worst-case value of one order.
+	// Maximum worst-case value of one order. Protective stops are exempt.
 	OrderValue market.Notional `yaml:"max_order_value" above:"0"`
 	// Maximum value of all positions, long plus short, if all open orders fill.
 	PositionValue market.Notional `yaml:"max_position_value" above:"0"`

@@ -262,11 +262,11 @@ type LimitRow struct {
 	DrawdownReduce *market.Notional `yaml:"drawdown_reduce" opt:"" min:"0"`
 	// Like `daily_loss_close`, measured from the day's peak PnL.
 	DrawdownClose *market.Notional `yaml:"drawdown_close" opt:"" min:"0"`
-	// Maximum quantity of one order.
+	// Maximum quantity of one order. Protective stops are exempt.
 	MaxOrderQty *market.Qty `yaml:"max_order_qty" opt:"" min:"0"`
 	// Quantity above which an order needs explicit confirmation. It is unlimited if no row sets it.
 	SoftOrderQty *market.Qty `yaml:"soft_order_qty" opt:"" min:"0"`
-	// Maximum worst-case value of one order.
+	// Maximum worst-case value of one order. Protective stops are exempt.
 	MaxOrderNotional *market.Notional `yaml:"max_order_notional" opt:"" min:"0"`
 	// Price collar: maximum distance of an order's price from the reference price.
 	CollarBps *Count `yaml:"collar_bps" opt:""`

@@ -1,6 +1,7 @@
 package daemon_test
 
 import (
+	"math"
 	"testing"
 	"time"
 
@@ -156,6 +157,38 @@ func TestPlainExitThatCannotWaitPages(t *testing.T) {
 				c.heal()
 				c.do(sellTen)
 				c.expect(stock(0), soon, "holds 0")
+			})
+		})
+	}
+}
+
+func TestRefusedTargetCallPagesIfItWouldHaveReduced(t *testing.T) {
+	tier.Long(t)
+	held, other := stock(0), stock(1)
+	badBounds := strategy.Within(-1, time.Minute)
+	rebalance := func(weight float64) func(*strategy.Context) {
+		return func(c *strategy.Context) { c.Rebalance(map[market.Instrument]float64{held: weight, other: math.NaN()}) }
+	}
+	for name, tt := range map[string]struct {
+		call  func(*strategy.Context)
+		pages bool
+	}{
+		"a smaller target":  {func(c *strategy.Context) { c.Target(held, 4*share, badBounds) }, true},
+		"a larger target":   {func(c *strategy.Context) { c.Target(held, 14*share, badBounds) }, false},
+		"a weight of 0":     {func(c *strategy.Context) { c.TargetWeight(held, 0, badBounds) }, true},
+		"a rebalance to 0":  {rebalance(0), true},
+		"an invalid weight": {rebalance(math.NaN()), false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withOnCall(t, 2, oneNode, func(c *onCall) {
+				c.start()
+				c.holdTen(held)
+				c.do(tt.call)
+				c.Pass(time.Minute)
+				c.expect(held, 0, "holds 10")
+				if got := c.firing("FailshutExitUnreached"); got != tt.pages {
+					c.t.Errorf("the page fires: %v, want %v", got, tt.pages)
+				}
 			})
 		})
 	}

@@ -106,6 +106,16 @@ func TestFailedExitBringsBackNoOutdatedStop(t *testing.T) {
 			r.target(i, 0)
 			r.target(i, 10*share)
 		}, "holds 10"},
+		"of a bracket that has taken its profit": {func(r *trader, i market.Instrument) {
+			r.target(i, 0)
+			r.target(i, 10*share)
+			r.do(func(c *strategy.Context) {
+				c.Buy(i, 5*share, strategy.StopLoss(98*dollar), strategy.TakeProfit(101*dollar))
+			})
+			r.Pass(soon)
+			r.moveTo(102 * dollar)
+			r.settles(i, "holds 10")
+		}, "holds 10"},
 		"before a new level": {func(r *trader, i market.Instrument) { r.holdProtected(i, 10, 99) }, withStop(10, 99)},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -146,6 +156,16 @@ func TestProtectKeepsItsStopIfTheNewPriceIsRefused(t *testing.T) {
 			r.holdProtected(i, -12, 102)
 		}, shortSales...)
 	})
+	t.Run("while the stop makes way", func(t *testing.T) {
+		withStocks(t, 1, func(r *trader) {
+			i := stock(0)
+			r.start()
+			r.holdProtected(i, -10, 103)
+			r.do(protectAt(i, -5, 1_000_000))
+			r.settles(i, withStop(-5, 103))
+			expectOneRefusal(r, i, "LIVE_VALUE")
+		}, shortSales...)
+	})
 	t.Run("by the venue's minimum", func(t *testing.T) {
 		withCoins(t, 1, func(r *trader) {
 			i := coin(0)
@@ -158,5 +178,24 @@ func TestProtectKeepsItsStopIfTheNewPriceIsRefused(t *testing.T) {
 			expectOneRefusal(r, i, "STOP_TOO_SMALL")
 			r.holdProtected(i, 12, 98)
 		})
+	})
+}
+
+func TestReturnedStopEndsWithTheStrategysOwn(t *testing.T) {
+	atBothBrokers(t, func(r *trader, i market.Instrument) {
+		r.buyWithPlainStop(i, 10*share)
+		r.rejectFor(time.Second)
+		r.do(func(c *strategy.Context) {
+			c.CancelAll()
+			c.Sell(i, 10*share)
+		})
+		r.Pass(2 * time.Second)
+		r.settles(i, "holds 10, gtc sell 10 stop 97.03")
+		var own strategy.Decision
+		r.do(func(c *strategy.Context) { own = c.Sell(i, 10*share, strategy.StopAt(95*dollar)) })
+		r.settles(i, withStop(10, 95))
+		r.do(func(c *strategy.Context) { c.Cancel(own) })
+		r.settles(i, "holds 10")
+		r.expectAllProtected()
 	})
 }

@@ -59,7 +59,7 @@ var orderReasons = []Reason{
 	},
 	{
 		"STOP_REACHED", Pages, "the market had already reached the stop price",
-		"send a market order instead", refusedOrder,
+		"check the position, because the node closes that of a protective stop; otherwise send a market order", refusedOrder,
 	},
 	{"DUPLICATE_ID", Pages, "the order ID had been used", reportIt, refusedOrder},
 	{"DUPLICATE_ORDER", Waits, "equal orders exceeded max_duplicates", "use Target, or raise that limit", refusedOrder},
@@ -154,6 +154,10 @@ var orderReasons = []Reason{
 	{
 		"gateway", Waits, "the venue's adapter did not send the request: it broke a rule of the venue, or the session had ended",
 		"see the warning in the log, or send it again", refusedOrder,
+	},
+	{
+		"price_band", Waits, "no price within the venue's price band would have executed",
+		"send it again once the band has followed the market", refusedOrder,
 	},
 	{"permit", Waits, "the order's risk approval had expired", "send it again", refusedOrder},
 	{

@@ -117,7 +117,7 @@ var targetReasons = []Reason{
 		"nothing to change", unreachedTarget,
 	},
 	{
-		"replaced", Ends, "a later order on the same side, or a target, took its place",
+		"replaced", Ends, "a target or a repeat took its place; an entry yields to any later order on its side",
 		"nothing to change", unreachedTarget,
 	},
 }
