@@ -32,6 +32,11 @@ func TestExitsPassTheirObstacles(t *testing.T) {
 		"sale beside another strategy's bid":  {Scenario{Venue: Binance}, []Rule{buy, every(ExitOrder, 0)}, []Rule{farBid}},
 		"target beside its own offer":         {Scenario{Venue: Alpaca, ShortSales: true}, []Rule{buy, offer, every(ExitTarget, 0)}, nil},
 		"protected target with partial exits": {Scenario{Venue: Alpaca}, []Rule{protect, every(TrimTarget, 0)}, nil},
+		"offer through a panic": {
+			Scenario{Venue: Alpaca, Faults: []Fault{{Kind: Panics, At: 3 * time.Minute}}},
+			[]Rule{buy, offer},
+			nil,
+		},
 		"offer through a redeploy": {
 			Scenario{Venue: Alpaca, Faults: []Fault{{Kind: NewSetting, At: 3 * time.Minute, Lasts: 5 * time.Second}}},
 			[]Rule{buy, offer},

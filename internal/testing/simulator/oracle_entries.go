@@ -93,7 +93,7 @@ func (j *judge) requestsFor(o order, all []decision, resent bool) (candidates []
 	all = all[:latest(all, o.Sent)+1]
 	for n, d := range all {
 		switch {
-		case !d.Rule.Do.enters() || d.Missed:
+		case !d.Rule.Do.enters() && !j.refillsOwnExit(all[:n], d, o) || d.Missed:
 		case d.Rule.Do == EnterOrder:
 			waited := j.openTime(d.At, o.Sent)
 			overnight := d.Rule.On == OnBar && !j.isOpen(d.Event) // it waits as a target does
@@ -107,6 +107,18 @@ func (j *judge) requestsFor(o order, all []decision, resent bool) (candidates []
 		}
 	}
 	return candidates
+}
+
+// refillsOwnExit reports whether the entry o restores the trimmed position that d asks for, after a
+// plain exit whose fill the handler of d had not seen. A target states the whole position, so it yields
+// only to a stop or a take-profit.
+func (j *judge) refillsOwnExit(earlier []decision, d decision, o order) bool {
+	if d.Rule.Do != TrimTarget || len(earlier) == 0 {
+		return false
+	}
+	exit, b := earlier[len(earlier)-1], &j.Books[d.Symbol]
+	closesAll := exit.Rule.Do == ExitOrder || exit.Rule.Do == CancelAndExit
+	return closesAll && b.position(o.Sent-1)+o.Qty <= d.Qty+b.Lot
 }
 
 // endsTarget reports whether d is sure to replace the target before it. A late entry may be refused, and then
