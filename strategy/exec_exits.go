@@ -177,6 +177,7 @@ func (x *exec) followStored(e effect, missed []*orders.Event) {
 	e.oneAttempt = x.cfg.Horizon || in.TIF == market.FOK || in.TIF == market.IOC && in.Type == market.Limit
 	if e.exit > 0 && x.opening.findIn(in.Instrument, e.decision) == nil {
 		x.exits.add(sentExit{effect: e, requested: x.instant - 1})
+		x.changes.unanswered = append(x.changes.unanswered, e) // the outcome may come only in a later run
 	}
 }
 

@@ -107,7 +107,7 @@ func (x *exec) save(changes []commit.Entry) []commit.Entry {
 			return w == nil || w.Replacing == 0
 		}
 		w := x.blotter.live.Get(e.decision)
-		return w == nil || w.Order != "" && x.exits.find(e.decision) == nil // an exit can still end unsent
+		return (w == nil || w.Order != "") && x.exits.find(e.decision) == nil // an exit can still end without its trade
 	})
 	unanswered := x.changes.unanswered
 	if x.savesState {

@@ -2,6 +2,7 @@ package daemon_test
 
 import (
 	"math"
+	"strconv"
 	"testing"
 	"time"
 
@@ -157,6 +158,29 @@ func TestPlainExitThatCannotWaitPages(t *testing.T) {
 				c.heal()
 				c.do(sellTen)
 				c.expect(stock(0), soon, "holds 0")
+			})
+		})
+	}
+}
+
+func TestLostExitPagesAfterAnyNumberOfRestarts(t *testing.T) {
+	tier.Long(t)
+	open := func(t *testing.T) *nodetest.Broker { return nodetest.NewBinance(t, 1) }
+	for restarts := range 4 {
+		t.Run(strconv.Itoa(restarts), func(t *testing.T) {
+			withOnCallAt(t, open, oneNode, func(c *onCall) {
+				c.start()
+				c.holdTen(coin(0))
+				c.fails(nodetest.Treatment{Failure: nodetest.FailBefore}, newOrders)
+				c.do(func(x *strategy.Context) { x.Sell(coin(0), 10*share) })
+				for range restarts {
+					c.Pass(3 * time.Second)
+					c.Kill(n1)
+					c.Start(n1)
+					c.Pass(10 * time.Second)
+				}
+				c.Until("the page", 3*time.Minute, func() bool { return c.firing("FailshutExitUnreached") })
+				c.expect(coin(0), 0, "holds 10")
 			})
 		})
 	}
