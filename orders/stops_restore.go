@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/internal/util/attribution"
+	"github.com/failshut/failshut/internal/util/stoprule"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
 )
@@ -99,7 +100,7 @@ func (st *stops) reviewStops(first market.Instrument) {
 	for _, key := range st.inheritedLast(st.stopKeys()) {
 		s, o := st.machine.current(st.machine.stops[key])
 		k := s.exitKey()
-		held := st.inLots(k.instrument, st.reducible(k))
+		held, entries := st.inLots(k.instrument, st.reducible(k)), st.entriesUnder(key, k, &live)
 		switch a := st.attemptsOf(key); {
 		case s.cancelled:
 			if held == 0 || live.covered[k] >= min(held, s.Qty) && !closed(&s.New) {
@@ -113,7 +114,7 @@ func (st *stops) reviewStops(first market.Instrument) {
 			st.endStop(key, false)
 		case st.tradableQty(k.instrument, held-live.covered[k], cmp.Or(s.Price, s.StopPrice)) > 0:
 			free := held - live.covered[k]
-			withEntries := min(s.Qty, st.inLots(k.instrument, sumQty(free, live.entries[k])))
+			withEntries := min(s.Qty, st.inLots(k.instrument, sumQty(free, entries)))
 			s.Qty = min(s.Qty, st.inLots(k.instrument, free))
 			if st.mayRestore(key, &s, a, k.instrument == first) {
 				st.restoreStop(s.intent(key.cause, 0), a, o, withEntries)
@@ -121,10 +122,19 @@ func (st *stops) reviewStops(first market.Instrument) {
 			if after, guarded := st.machine.stops[key]; guarded && !after.cancelled {
 				live.covered[k] += s.Qty
 			}
-		case (live.entries[k] == 0 || held == 0 && a.reported != "") && st.machine.listWhole:
+		case (entries == 0 || held == 0 && a.reported != "") && st.machine.listWhole:
 			st.endStop(key, false)
 		}
 	}
+}
+
+// entriesUnder returns the open entries of k that the stop with the given key may wait for. A stop that
+// an operator has asked for, or that has returned, is only for what was held then.
+func (st *stops) entriesUnder(key idempotencyKey, k exitKey, live *liveOrders) market.Qty {
+	if stoprule.IsPositionKey(key.cause) && !st.isLevelStop(key) {
+		return 0
+	}
+	return live.entries[k]
 }
 
 // inheritedLast orders keys so that the stops which their strategies know of claim a position first.
@@ -157,7 +167,7 @@ func (st *stops) reviewOpenStop(key idempotencyKey, o *order, live *liveOrders, 
 	k := o.exitKey()
 	room := st.reducible(k) - live.accepted[k]
 	if live.accepted[k] == 0 {
-		room = sumQty(room, live.entries[k])
+		room = sumQty(room, st.entriesUnder(key, k, live))
 	}
 	switch qty, _ := o.held(); {
 	case st.mayMove(key, o, live):

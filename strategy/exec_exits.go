@@ -40,17 +40,23 @@ func kindOf(e *effect) exitKind {
 // sentExit is a plain exit on its way to the venue.
 type sentExit struct {
 	effect
-	requested int64  // monotonic time
-	call      uint64 // the handler call; 0 in an earlier run
+	since     market.Timestamp // when the strategy requested it; set only in sentExits
+	requested int64            // the same, in monotonic time
+	call      uint64           // the handler call; 0 in an earlier run
 }
 
 // sentExits holds the immediate exits that have not ended, and the resting ones that the venue has
 // not accepted. There are few, so a list is faster than a map, and needs no allocation for each.
 type sentExits struct {
-	all []sentExit
+	all    []sentExit
+	stored bool // the last commit has any
 }
 
-func (s *sentExits) add(x sentExit) { s.all = append(s.all, x) }
+// add takes the place of an earlier request with the same key.
+func (s *sentExits) add(x sentExit) {
+	s.take(x.decision)
+	s.all = append(s.all, x)
+}
 
 // find returns the exit d, or nil. The pointer is valid until the next change.
 func (s *sentExits) find(d Decision) *sentExit {
@@ -156,28 +162,7 @@ func (x *exec) restingExits(i market.Instrument, side market.Side) (sum market.Q
 // followExit takes a request that is about to be submitted.
 func (x *exec) followExit(e *effect) {
 	if e.exit > 0 && e.intent.Type != market.Stop {
-		x.exits.add(sentExit{effect: *e, requested: x.instant, call: x.calls})
-	}
-}
-
-// followStored takes a request of an earlier run. The missed events tell what has become of it.
-func (x *exec) followStored(e effect, missed []*orders.Event) {
-	in := &e.intent
-	if !x.followsExits() || in.Type == market.Stop || !in.Type.Valid() || e.amends() {
-		return
-	}
-	held := x.opening.reducible(in)
-	for _, m := range missed {
-		if m.Kind == orders.EventFill && m.Cause == e.decision.cause { // the position includes it
-			held += m.LastQty
-		}
-	}
-	e.exit = min(in.Qty, held)
-	// In horizon mode, an order that the journal lacks may have been sent.
-	e.oneAttempt = x.cfg.Horizon || in.TIF == market.FOK || in.TIF == market.IOC && in.Type == market.Limit
-	if e.exit > 0 && x.opening.findIn(in.Instrument, e.decision) == nil {
-		x.exits.add(sentExit{effect: e, requested: x.instant - 1})
-		x.changes.unanswered = append(x.changes.unanswered, e) // the outcome may come only in a later run
+		x.exits.add(sentExit{effect: *e, since: market.StampOf(x.now), requested: x.instant, call: x.calls})
 	}
 }
 

@@ -68,5 +68,8 @@ func (x *exec) returnStop(in *risk.Intent, left market.Qty) {
 	if !closesAll || x.opening.openStops(in) > 0 || x.brackets.hasExits(i, in.Side) {
 		return
 	}
+	if x.opening.keepStops(i, in.Side) {
+		return
+	}
 	x.levels.addStop(risk.Intent{Instrument: i, Side: in.Side, Type: market.Stop, Protect: price})
 }

@@ -603,6 +603,36 @@ func TestExitOutlastsACrashAtEachStep(t *testing.T) {
 	}
 }
 
+func TestKillSwitchDuringTheDowntimeEndsAnExitOnItsWay(t *testing.T) {
+	eachSign(t, func(r *exitRig) {
+		r.trade(-6)
+		r.crash(time.Second)
+		tripped := r.sys.Mono() // and reset before the start
+		r.cfg.Intervention = func(_ market.Instrument, since int64) (risk.Mode, string) {
+			if since < tripped {
+				return risk.Closed, "TRIPPED"
+			}
+			return risk.Open, ""
+		}
+		r.pass(time.Second)
+		r.resume(10 * r.sign)
+		r.pass(time.Minute)
+		if sent := r.desk.placed; len(sent) != 1 {
+			r.t.Errorf("sent %+v, want no second attempt", sent)
+		}
+		same(r.t, r.pages, []string{"6 TRIPPED"})
+	})
+}
+
+func TestExitOfIfAcceptedPagesAfterARestart(t *testing.T) {
+	r := newExitRig(t, 1, nil)
+	r.do(func(c *strategy.Context) { c.Sell(acme, 10*market.Unit, strategy.IfAccepted(c.Place(buy(bolt)))) })
+	r.crash(time.Second)
+	r.resume(10, r.closed(0, 0))
+	r.pass(time.Minute)
+	same(t, r.pages, []string{"10 " + strategy.ReasonFirstLeg})
+}
+
 func TestMissedBarAddsToAnExitThatTheCrashKeptFromTheJournal(t *testing.T) {
 	withAndWithoutState(t, time.Minute, func(t *testing.T, r *restartRig) {
 		r.cfg.Backfill = r

@@ -147,6 +147,18 @@ func (op *opening) keepPositionStop(i market.Instrument) (kept bool) {
 	return kept
 }
 
+// keepStops takes back the cancels on one side of i that wait for the open and for no successor, and
+// reports whether any stop there is still open.
+func (op *opening) keepStops(i market.Instrument, side market.Side) (open bool) {
+	if op.of[i] != nil {
+		op.dropCancels(i, func(_ heldCancel, w *Working) bool {
+			open = open || w.Side == side
+			return w.Side == side && len(op.successors(w)) == 0
+		})
+	}
+	return open
+}
+
 // dropCancels removes the cancels in i for which done is true, and those of orders that are ending.
 func (op *opening) dropCancels(i market.Instrument, done func(heldCancel, *Working) bool) {
 	q := op.of[i]

@@ -68,6 +68,7 @@ func (x *exec) restore(missed []Untold) (refusals []Untold) {
 		r.secondLegs = nil
 	}
 	x.laterLegs, x.secondLegs, x.lastExits = r.laterLegs, r.secondLegs, map[market.Instrument]uint64{}
+	x.restoreLegExits()
 	for n := range missed {
 		e := &missed[n].Event
 		byInstrument[e.Instrument], known[e.Cause] = append(byInstrument[e.Instrument], e), true
@@ -81,7 +82,7 @@ func (x *exec) restore(missed []Untold) (refusals []Untold) {
 	x.opening.reconcile(known)
 	x.downtime.placeStops()
 	for _, entry := range x.stored.Under(commit.Targets) {
-		if entry.Key == requestsKey || entry.Key == unbalancedKey || entry.Key == missedExitsKey || strings.HasPrefix(entry.Key, openingKeys) {
+		if !holdsTarget(entry.Key) {
 			continue
 		}
 		name := entry.Key[len(commit.Targets):]
@@ -94,6 +95,7 @@ func (x *exec) restore(missed []Untold) (refusals []Untold) {
 		}
 	}
 	x.budget.restore(r.creditPlan)
+	exitTimes := x.exits.load(x.runState)
 	for _, e := range r.unanswered {
 		w := &e.intent
 		if x.opening.waiting(e.decision) != nil {
@@ -101,7 +103,7 @@ func (x *exec) restore(missed []Untold) (refusals []Untold) {
 			continue
 		}
 		if known[e.decision.cause] || x.blotter.live.Get(e.decision) != nil || x.usedKeys.recovered[e.decision] == "" {
-			x.followStored(e, byInstrument[w.Instrument])
+			x.followStored(e, exitTimes[e.decision], byInstrument[w.Instrument])
 		}
 		if known[e.decision.cause] || x.blotter.live.Get(e.decision) != nil || e.amends() && !lacksReplace(x.blotter.live.Get(e.amended()), w, byInstrument[w.Instrument]) {
 			continue
@@ -121,6 +123,15 @@ func (x *exec) restore(missed []Untold) (refusals []Untold) {
 		x.exitKeys.onOrder(&refusals[len(refusals)-1].Event)
 	}
 	return refusals
+}
+
+// holdsTarget reports whether a key under commit.Targets is that of a storedTarget.
+func holdsTarget(key string) bool {
+	switch key {
+	case requestsKey, unbalancedKey, sentExitsKey, missedExitsKey:
+		return false
+	}
+	return !strings.HasPrefix(key, openingKeys)
 }
 
 // lacksReplace reports whether the order w, which may be nil, has not had a replace.

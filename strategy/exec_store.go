@@ -20,6 +20,14 @@ type execChanges struct {
 	unanswered []effect     // the strategy's own requests that have had no event
 }
 
+// addUnanswered adds e. An exit takes the place of an earlier attempt with the same key.
+func (c *execChanges) addUnanswered(e *effect) {
+	if e.exit > 0 {
+		c.unanswered = slices.DeleteFunc(c.unanswered, func(old effect) bool { return old.decision == e.decision })
+	}
+	c.unanswered = append(c.unanswered, *e)
+}
+
 // wish is the part of a target whose change is committed at once. It is zero once the target has ended.
 type wish struct {
 	qty    market.Qty
@@ -86,7 +94,7 @@ func (x *exec) noteOrder(e *effect) {
 	if e.goal != nil {
 		e.goal.placedAt = market.StampOf(x.now)
 	} else if x.savesState || x.read == 0 || x.root.ofBar() || e.exit > 0 {
-		x.changes.unanswered = append(x.changes.unanswered, *e)
+		x.changes.addUnanswered(e)
 	}
 }
 
@@ -98,6 +106,7 @@ func (x *exec) save(changes []commit.Entry) []commit.Entry {
 	}
 	x.changes.targets = x.changes.targets[:0]
 	changes = x.opening.save(changes)
+	changes = x.exits.save(changes)
 	changes = x.missed.save(changes)
 	changes = x.late.unbalanced.save(changes)
 	changes = x.exitKeys.save(changes)

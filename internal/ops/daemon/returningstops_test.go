@@ -199,3 +199,38 @@ func TestReturnedStopEndsWithTheStrategysOwn(t *testing.T) {
 		r.expectAllProtected()
 	})
 }
+
+func TestReturnedStopSparesALaterPosition(t *testing.T) {
+	tier.Long(t)
+	withCoins(t, 1, func(r *trader) {
+		i := coin(0)
+		r.start()
+		r.buyWithPlainStop(i, 10*share)
+		r.rejectFor(time.Second)
+		r.do(func(c *strategy.Context) {
+			c.CancelAll()
+			c.Sell(i, 10*share)
+		})
+		r.Pass(2 * time.Second)
+		r.settles(i, "holds 10, gtc sell 10 stop 97.03")
+		r.do(func(c *strategy.Context) { c.Buy(i, 5*share, strategy.Limit(95*dollar)) })
+		r.do(func(c *strategy.Context) { c.Sell(i, 10*share) })
+		r.settles(i, "holds 0, gtc buy 5 limit 95")
+		r.must(r.Move(i.Symbol(), 94*dollar))
+		r.expect(i, soon, "holds 5")
+		r.expectToStay(i, 10*time.Second, "holds 5")
+	})
+}
+
+func TestStopStaysIfItsExitFailsBeforeTheOpen(t *testing.T) {
+	tier.Long(t)
+	withNight(t, alone, func(r *overnight) {
+		r.begin()
+		r.hold(true)
+		r.dusk(func(c *strategy.Context) {
+			c.CancelAll()
+			c.Target(stock(0), 0, strategy.Within(-1, time.Minute))
+		})
+		r.dawn(100*dollar, protected(10*share))
+	})
+}

@@ -1,0 +1,77 @@
+package strategy
+
+import (
+	"github.com/failshut/failshut/internal/util/commit"
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/orders"
+)
+
+// This file lets a later run follow the plain exits on their way to the venue. The requests themselves
+// are among storedRequests.
+
+// sentExitsKey holds the time of each such request, which storedRequests has no field for. Like an entry
+// under openingKeys, an earlier release logs and deletes it.
+const sentExitsKey = commit.Targets + "sent exits"
+
+// save appends the entry, unless it stays empty.
+func (s *sentExits) save(changes []commit.Entry) []commit.Entry {
+	wasStored := s.stored
+	s.stored = len(s.all) > 0
+	switch {
+	case s.stored:
+		times := make(map[Decision]market.Timestamp, len(s.all))
+		for n := range s.all {
+			times[s.all[n].decision] = s.all[n].since
+		}
+		return append(changes, encodeEntry(sentExitsKey, &times, (*coder).exitTimes))
+	case wasStored:
+		return append(changes, commit.Entry{Key: sentExitsKey})
+	}
+	return changes
+}
+
+// load returns the times that an earlier run has stored.
+func (s *sentExits) load(run *runState) (times map[Decision]market.Timestamp) {
+	entry := commit.Entry{Key: sentExitsKey, Value: run.stored.Get(sentExitsKey)}
+	times, s.stored = decodeEntry(run, entry, (*coder).exitTimes)
+	return times
+}
+
+func (c *coder) exitTimes(times *map[Decision]market.Timestamp) {
+	table(c, times, compareDecisions, (*coder).decision, func(c *coder, at *market.Timestamp) { number(c, at) })
+}
+
+// followStored takes a request that an earlier run has made at the time since, which is 0 if that is
+// unknown. The missed events tell what has become of it.
+func (x *exec) followStored(e effect, since market.Timestamp, missed []*orders.Event) {
+	in := &e.intent
+	if !x.followsExits() || in.Type == market.Stop || !in.Type.Valid() || e.amends() {
+		return
+	}
+	held := x.opening.reducible(in)
+	for _, m := range missed {
+		if m.Kind == orders.EventFill && m.Cause == e.decision.cause { // the position includes it
+			held += m.LastQty
+		}
+	}
+	e.exit = min(in.Qty, held)
+	// In horizon mode, an order that the journal lacks may have been sent.
+	e.oneAttempt = x.cfg.Horizon || in.TIF == market.FOK || in.TIF == market.IOC && in.Type == market.Limit
+	if e.exit <= 0 || x.opening.findIn(in.Instrument, e.decision) != nil {
+		return
+	}
+	if since == 0 {
+		since = market.StampOf(x.now)
+	}
+	x.exits.add(sentExit{effect: e, since: since, requested: min(x.instantOf(since), x.instant-1)})
+	x.changes.addUnanswered(&e) // the outcome may come only in a later run
+}
+
+// restoreLegExits marks the stored orders of IfAccepted that reduce a position, so that they still page.
+func (x *exec) restoreLegExits() {
+	for n := range x.laterLegs {
+		if e := &x.laterLegs[n]; x.followsExits() && !e.amends() {
+			e.exit = max(0, min(e.intent.Qty, x.opening.reducible(&e.intent)))
+		}
+	}
+}
