@@ -175,6 +175,7 @@ func (st *stops) findUnprotected() {
 	}
 	st.explainWithheld(wanted)
 	st.wantLostExits(wanted)
+	st.awaitAcceptance(before, covered)
 	cutOff := st.deps.CancelOnDisconnect && st.machine.session == sessionDown
 	if cutOff {
 		clear(covered)
@@ -202,13 +203,36 @@ func (st *stops) findUnprotected() {
 func (st *stops) coveredAtVenue() map[exitKey]market.Qty {
 	covered := map[exitKey]market.Qty{}
 	for _, o := range st.machine.sweep() {
-		_, guarded := st.machine.stops[idempotencyKey{o.Strategy, o.cause}]
-		exit := guarded || o.Parent != noCause && o.TIF == market.IOC
-		if qty, _ := o.held(); !o.unconfirmed() && (o.Type == market.Stop || exit && !o.closing) {
+		if qty := st.coveredBy(o); qty > 0 {
 			covered[o.exitKey()] = sumQty(covered[o.exitKey()], qty)
 		}
 	}
 	return covered
+}
+
+// coveredBy returns the part of o in coveredAtVenue.
+func (st *stops) coveredBy(o *order) market.Qty {
+	_, guarded := st.machine.stops[idempotencyKey{o.Strategy, o.cause}]
+	exit := guarded || o.Parent != noCause && o.TIF == market.IOC
+	if qty, _ := o.held(); !o.unconfirmed() && (o.Type == market.Stop || exit && !o.closing) {
+		return qty
+	}
+	return 0
+}
+
+// awaitAcceptance takes the orders without an answer out of covered, for the positions that are listed
+// as unprotected. Otherwise each attempt would end the listing, and a slow venue that rejects them all
+// would never page.
+func (st *stops) awaitAcceptance(listed []UnprotectedPosition, covered map[exitKey]market.Qty) {
+	if len(listed) == 0 {
+		return
+	}
+	for _, o := range st.machine.sweep() {
+		position := UnprotectedPosition{Strategy: o.Strategy, Instrument: o.Instrument}
+		if _, found := slices.BinarySearchFunc(listed, position, UnprotectedPosition.compare); found && o.w == wSent {
+			covered[o.exitKey()] -= st.coveredBy(o)
+		}
+	}
 }
 
 func (u UnprotectedPosition) compare(other UnprotectedPosition) int {

@@ -306,6 +306,31 @@ func TestOutageThatRejectsEveryStopClosesNothing(t *testing.T) {
 	})
 }
 
+func TestStopsThatASlowVenueRejectsPage(t *testing.T) {
+	tier.Long(t)
+	withOnCall(t, 1, oneNode, func(c *onCall) {
+		i := stock(0)
+		c.start()
+		c.buyWithPlainStop(i, 10*share)
+		c.fails(nodetest.Treatment{Failure: nodetest.Reject, Delay: 1500 * time.Millisecond}, newOrders)
+		c.cancelAtVenue()
+		c.Until("the listing", 5*time.Second, func() bool { return len(c.account().Unprotected) == 1 })
+		for range 100 {
+			if len(c.account().Unprotected) != 1 {
+				c.t.Fatal("an attempt has ended the listing")
+			}
+			c.Pass(200 * time.Millisecond)
+		}
+		if !c.pagesUnprotected() {
+			c.t.Error("no page")
+		}
+		c.heal()
+		c.expect(i, time.Minute, "holds 10, gtc sell 10 stop 97.03")
+		c.Pass(time.Second)
+		c.expectAllProtected()
+	})
+}
+
 func TestStopWithALastingRefusalPagesUntilItIsCancelled(t *testing.T) {
 	tier.Long(t)
 	withOnCall(t, 1, oneNode, func(c *onCall) {

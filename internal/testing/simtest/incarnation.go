@@ -23,7 +23,8 @@ type incarnation struct {
 	wire    *wire
 	inbox   []orders.Message
 	held    []market.ClOrdID
-	doing   orders.Message // the message being handled
+	cancels []market.ClOrdID // that have reached the gateway
+	doing   orders.Message   // the message being handled
 
 	making *checkpointing // nil unless a checkpoint is in progress
 
@@ -92,6 +93,7 @@ func (g *link) Cancel(c orders.Cancel) error {
 	if o, ok := g.l.manager.Machine().Order(orders.Ref{ID: c.Orig, OrderID: c.OrderID}); ok {
 		g.l.victim = o.ID
 	}
+	g.l.cancels = append(g.l.cancels, c.ID)
 	return g.Gateway.Cancel(c)
 }
 
@@ -200,6 +202,21 @@ func replaceInDoubt(o orders.OrderState) bool {
 func (l *incarnation) isPending(id market.ClOrdID) bool {
 	o, _ := l.manager.Machine().Order(orders.Ref{ID: id})
 	return slices.ContainsFunc(o.Pending, func(p orders.PendingRequest) bool { return p.ID == id })
+}
+
+// crashedBeforeCancel reports whether the crash came between the decision to cancel and the request. A
+// report can cause one, as for an exit that waits. Its record follows the request, so the journal lacks it.
+func (l *incarnation) crashedBeforeCancel() bool {
+	if l.crashedAt != orders.CrashStepped && l.crashedAt != orders.CrashPosted {
+		return false
+	}
+	unsent := func(p orders.PendingRequest) bool { return p.Kind == 'C' && !slices.Contains(l.cancels, p.ID) }
+	for o := range l.manager.Machine().Orders() {
+		if slices.ContainsFunc(o.Pending, unsent) {
+			return true
+		}
+	}
+	return false
 }
 
 // deliver queues a venue message for the order manager.

@@ -132,8 +132,9 @@ func (r *run) crashAt(p Point, least int) error {
 func (r *run) crash(p Point) error {
 	l := r.node
 	fate := p.disk[r.rng.IntN(len(p.disk))]
+	r.exact = fate == diskWhole && p.hook != orders.CrashEvidence && p.hook != orders.CrashCancelled && !l.crashedBeforeCancel()
 	l.manager.Machine().Step(r.now.Mono, orders.Crash{}) // recovery applies the same transition, so the digests are comparable
-	r.before, r.exact = l.manager.Machine().Digest(), fate == diskWhole && p.hook != orders.CrashEvidence && p.hook != orders.CrashCancelled
+	r.before = l.manager.Machine().Digest()
 	r.lose(l, fate)
 	if err := r.keepReplica(l.risk); err != nil {
 		return err
