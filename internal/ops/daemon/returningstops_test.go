@@ -34,6 +34,7 @@ func TestStopReturnsIfTheExitThatItWasCancelledForFails(t *testing.T) {
 				r.do(r.reverse)
 				r.Pass(3 * time.Second)
 				r.expect(stock(0), 15*time.Second, r.protected(2))
+				r.Pass(time.Second) // the position is listed as unprotected until the tick after the acceptance
 				r.expectNoOperator()
 
 				r.do(func(c *strategy.Context) { r.exitShares(c, 10) }) // the strategy does not know of the stop
