@@ -192,6 +192,7 @@ func (st *stops) findUnprotected() {
 		}
 		if n, found := slices.BinarySearchFunc(before, u, UnprotectedPosition.compare); found {
 			u.Since = before[n].Since
+			u.Why = cmp.Or(u.Why, before[n].Why) // an attempt that awaits its answer has no cause of its own
 		}
 		st.lost = append(st.lost, u)
 	}

@@ -12,7 +12,7 @@ type repricing struct {
 }
 
 // mayReprice reports whether the stop of k can have the terms to now. It has the given key, and its
-// latest order o may be nil. The strategy is told of the first refusal of each price.
+// latest order o may be nil. The first refusal of each price emits EventRefused.
 func (st *stops) mayReprice(key idempotencyKey, k exitKey, o *order, to stopTerms) bool {
 	f := st.following[k]
 	wasRefused := f.repricing.refused == to.price

@@ -49,7 +49,7 @@ type sentExit struct {
 // not accepted. There are few, so a list is faster than a map, and needs no allocation for each.
 type sentExits struct {
 	all    []sentExit
-	stored bool // the last commit has any
+	stored bool // the entry under sentExitsKey exists, so save must delete it once all is empty
 }
 
 // add takes the place of an earlier request with the same key.

@@ -316,8 +316,8 @@ func TestStopsThatASlowVenueRejectsPage(t *testing.T) {
 		c.cancelAtVenue()
 		c.Until("the listing", 5*time.Second, func() bool { return len(c.account().Unprotected) == 1 })
 		for range 100 {
-			if len(c.account().Unprotected) != 1 {
-				c.t.Fatal("an attempt has ended the listing")
+			if lost := c.account().Unprotected; len(lost) != 1 || lost[0].Why == "" {
+				c.t.Fatalf("unprotected positions: %+v, want one with its cause during each attempt", lost)
 			}
 			c.Pass(200 * time.Millisecond)
 		}
@@ -328,6 +328,25 @@ func TestStopsThatASlowVenueRejectsPage(t *testing.T) {
 		c.expect(i, time.Minute, "holds 10, gtc sell 10 stop 97.03")
 		c.Pass(time.Second)
 		c.expectAllProtected()
+	})
+}
+
+// Binance rejects a stop-limit whose stop price the market has passed; see "Trigger order price rules"
+// in its REST API.
+func TestPassedStopLimitAtBinancePagesUntilItCanBePlaced(t *testing.T) {
+	tier.Long(t)
+	open := func(t *testing.T) *nodetest.Broker { return nodetest.NewBinance(t, 1) }
+	withOnCallAt(t, open, oneNode, func(c *onCall) {
+		i := coin(0)
+		c.start()
+		c.holdTen(i)
+		c.do(func(x *strategy.Context) { x.Sell(i, 10*share, strategy.StopAt(101*dollar), strategy.Limit(99*dollar)) })
+		c.Until("the page", time.Minute, c.pagesUnprotected)
+		c.expect(i, 0, "holds 10")
+		c.must(c.Move(i.Symbol(), 102*dollar))
+		c.Until("the stop", time.Minute, func() bool { return len(c.account().Unprotected) == 0 })
+		c.must(c.Move(i.Symbol(), 100*dollar))
+		c.expect(i, soon, "holds 0")
 	})
 }
 
