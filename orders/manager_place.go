@@ -177,7 +177,7 @@ func (m *Manager) refusesPlace(v *Place, in *risk.Intent) Reason {
 	if m.reusesKeyInUpgrade(in) {
 		return reasonMixedBuilds
 	}
-	if why := cmp.Or(m.stops.refusesLevel(in), m.refusesStopOf(in), m.stops.refusesEntry(in)); why != "" {
+	if why := cmp.Or(m.stops.refusesLevel(in), m.stops.refusesEntry(in), m.refusesStopOf(in)); why != "" {
 		return why
 	}
 	if m.deps.Log.State() != journal.OK || m.hasBacklog() || v.uncommitted {

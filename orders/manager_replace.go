@@ -116,7 +116,7 @@ func (m *Manager) moveStop(v *ReplaceOrder, key idempotencyKey, c *Change) bool 
 	if min(rest, s.Qty) > m.stops.protectable(s.exitKey()) { // it is meant to open a position
 		return false
 	}
-	why := m.refusesMove(v, &s, o, rest)
+	why := m.refusesMove(v, &s, rest)
 	if why == "" && o != nil && o.leaves() > 0 && !o.closing && !o.uncertain() && !o.abandoned() {
 		why = m.checkMove(v, &s, o, c)
 	}
@@ -129,8 +129,7 @@ func (m *Manager) moveStop(v *ReplaceOrder, key idempotencyKey, c *Change) bool 
 }
 
 // refusesMove returns why the stop s cannot have the terms of v and the open quantity rest, or "".
-// Its latest order o may be nil.
-func (m *Manager) refusesMove(v *ReplaceOrder, s *guardedStop, o *order, rest market.Qty) Reason {
+func (m *Manager) refusesMove(v *ReplaceOrder, s *guardedStop, rest market.Qty) Reason {
 	k, stop := s.exitKey(), cmp.Or(v.StopPrice, s.StopPrice)
 	t := m.deps.termsOf(s.Instrument)
 	switch {
@@ -157,7 +156,7 @@ func (m *Manager) refusesMove(v *ReplaceOrder, s *guardedStop, o *order, rest ma
 	case !t.Changed && t.Tradable(rest, 0) != rest:
 		return Reason(risk.CodeLot)
 	}
-	return cmp.Or(m.unfitMove(k, o, rest, stop, cmp.Or(v.Price, s.Price)), m.takeover.refusesOrder(new(s.intent(noCause, 0))))
+	return cmp.Or(m.unfitStop(k, rest, stop, cmp.Or(v.Price, s.Price)), m.takeover.refusesOrder(new(s.intent(noCause, 0))))
 }
 
 // checkMove returns why the gate would refuse a replace of the open order o with the new prices of its

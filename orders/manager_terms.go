@@ -11,9 +11,6 @@ import (
 // reasonNoShort refuses a short sale that the venue does not allow at present.
 const reasonNoShort Reason = "NO_SHORT"
 
-// reasonPriceBand refuses the move of a stop to a price that the venue's band may exclude.
-const reasonPriceBand Reason = "price_band"
-
 // hasTerms reports whether the venue's terms can be narrower than the contracts.
 func (r *VenueRules) hasTerms() bool {
 	return r.Terms != nil || r.ChangedTerms != nil || r.MinValue != nil || r.MaxStopQty != nil || r.NoStopMarket
@@ -159,36 +156,28 @@ func (m *Manager) fitChange(o *order, c *Change) {
 	c.StopPrice = prices.StopPrice
 }
 
-// unfitStop returns why a protective stop of k could not be placed now, or "". limit may be 0.
-func (s *managerState) unfitStop(k exitKey, qty market.Qty, stop, limit market.Price) Reason {
-	t := s.deps.termsOf(k.instrument)
-	switch t.FitStop(ordersize.Order{Side: k.side, TIF: s.stopTIF(), Qty: qty, Price: limit, StopPrice: stop}).Rule {
-	case ordersize.RuleKind:
-		return ReasonUnsupportedStop
-	case ordersize.RuleLarge:
-		return ReasonLargeStop
-	case ordersize.RuleSmall:
-		return ReasonSmallStop
-	default:
-		return ""
+// stopOrder returns a protective stop of k at the present quote. limit may be 0.
+func (s *managerState) stopOrder(k exitKey, qty market.Qty, stop, limit market.Price) ordersize.Order {
+	return ordersize.Order{
+		Side: k.side, TIF: s.stopTIF(), Qty: qty, Price: limit, StopPrice: stop, Quote: s.closingQuote(k.instrument, k.side),
 	}
 }
 
-// unfitMove is unfitStop for the successor of the order o, which may be nil. An open order is not given
-// up for prices that the venue's band may exclude.
-func (s *managerState) unfitMove(k exitKey, o *order, qty market.Qty, stop, limit market.Price) Reason {
-	if why := s.unfitStop(k, qty, stop, limit); why != "" || o == nil || o.closed() {
-		return why
-	}
+// unfitStop returns why that stop could not be placed now, or "".
+func (s *managerState) unfitStop(k exitKey, qty market.Qty, stop, limit market.Price) Reason {
 	t := s.deps.termsOf(k.instrument)
-	band := t.StopBand
-	if limit != 0 { // the limit cannot be moved past the stop price
-		band = t.Band
+	return Reason(t.FitStop(s.stopOrder(k, qty, stop, limit)).StopReason())
+}
+
+// lacksSuccessor reports whether the stop order o, which may be nil, has to stay because one with the
+// given terms could not follow it. An order that exceeds its position never stays.
+func (s *managerState) lacksSuccessor(o *order, qty market.Qty, stop, limit market.Price) bool {
+	if o == nil || o.closed() {
+		return false
 	}
-	if stop != o.stopPrice(false) && band.MayExcludeStop(k.side, stop, s.closingQuote(k.instrument, k.side)) {
-		return reasonPriceBand
-	}
-	return ""
+	k := o.exitKey()
+	held := s.reducible(k)
+	return o.leaves() <= held && s.unfitStop(k, min(qty, held), stop, limit) != ""
 }
 
 // stopTIF returns the longest time in force that the venue offers.
@@ -211,9 +200,13 @@ func (m *Manager) refusesStopOf(in *risk.Intent) Reason {
 	if net := m.inLots(in.Instrument, qty-qty/spotFeePart); m.deps.Rules.CashOnly && in.Side == market.Buy && net > 0 {
 		qty = net
 	}
-	why := m.unfitStop(k, qty, stop, 0)
+	t, next := m.deps.termsOf(in.Instrument), m.stopOrder(k, qty, stop, 0)
+	if in.Price != 0 && !crosses(in.Side, in.Price, next.Quote) { // it fills only once the market is there
+		next.Quote = in.Price
+	}
+	why := Reason(t.FitStop(next).StopReason())
 	others := m.machine.pos[in.Instrument] - m.positions[k.positionKey]
-	switch t := m.deps.termsOf(in.Instrument); {
+	switch {
 	case why == ReasonUnsupportedStop:
 	case m.deps.Rules.CashOnly && t.Tradable(-others, 0) > 0: // the gate would take the stop for a short sale
 		return ReasonOpposite

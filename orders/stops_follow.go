@@ -233,7 +233,7 @@ func (st *stops) followLevel(k exitKey, standing market.Qty, live *liveOrders) {
 	case want.qty <= own && want.price == s.StopPrice:
 		f.requested = want
 		return
-	case paced && (want.qty <= own || live.entries[k] > 0), !st.mayFollow(o, want):
+	case paced && (want.qty <= own || live.entries[k] > 0), !st.mayFollow(o, want), st.lacksSuccessor(o, want.qty, want.price, 0):
 		return
 	default:
 		to := Change{Qty: want.qty, StopPrice: want.price}
@@ -266,7 +266,7 @@ func (st *stops) mayFollow(o *order, to stopTerms) bool {
 		return true
 	}
 	shrinks := to.qty < o.leaves() && o.leaves() <= st.reducible(o.exitKey()) && st.outdated(o, o.stopPrice(false))
-	return o.cum == 0 && !shrinks && st.unfitStop(o.exitKey(), to.qty, to.price, 0) != ReasonUnsupportedStop
+	return o.cum == 0 && !shrinks
 }
 
 func (st *stops) isClosed(k exitKey) bool {

@@ -104,5 +104,5 @@ func (st *stops) mayMove(key idempotencyKey, o *order, live *liveOrders) bool {
 	limits := [...]market.Price{s.Price, t.Ticks.Round(k.side, s.Price, t.Tick)}
 	differs := !slices.Contains(stops[:], o.stopPrice(false)) || s.Price != 0 && !slices.Contains(limits[:], o.px) || s.Qty < o.leaves()
 	return (grows || differs) && !st.reconcile.mismatched(k.instrument) && st.host.cancelDue(o) &&
-		(st.discards() || st.mayLift(k.positionKey))
+		(st.discards() || st.mayLift(k.positionKey)) && !st.lacksSuccessor(o, s.Qty, s.StopPrice, s.Price)
 }

@@ -33,7 +33,7 @@ func (st *stops) mayReprice(key idempotencyKey, k exitKey, o *order, to stopTerm
 	}
 	why := ReasonSmallStop
 	if to.qty > 0 {
-		why = cmp.Or(st.unfitMove(k, o, to.qty, to.price, 0), st.host.refusesStopPrice(o, to.price))
+		why = cmp.Or(st.unfitStop(k, to.qty, to.price, 0), st.host.refusesStopPrice(o, to.price))
 	}
 	if why == "" {
 		f.repricing = repricing{}

@@ -194,7 +194,7 @@ func (st *stops) mayGrow(key idempotencyKey, o *order, live *liveOrders) bool {
 	if s.trimmed(o) == 0 || st.reconcile.mismatched(k.instrument) || st.inLots(k.instrument, st.reducible(k)-live.covered[k]) == 0 {
 		return false
 	}
-	return st.host.cancelDue(o) && st.mayLift(k.positionKey)
+	return st.host.cancelDue(o) && st.mayLift(k.positionKey) && !st.lacksSuccessor(o, s.Qty, s.StopPrice, s.Price)
 }
 
 // mayRenew reports whether the stop o may be cancelled now, because another order could follow it.

@@ -244,8 +244,10 @@ type ExitTerms struct {
 	ShortLot market.Qty       // the same for a short position
 	NoShort  bool             // the venue accepts no short sale
 	MaxValue market.Notional  // of an order; 0 means no limit
-	NoStop   bool             // the venue accepts no new stop-market order
-	StopBand ordersize.Band   // no stop order is moved to a price outside it
+
+	Lacks          ordersize.Lacking // kinds of order that the venue no longer offers
+	Band           ordersize.Band
+	BandBindsStops bool
 }
 
 func (t ExitTerms) allowsLift() bool { return !t.Blocked && (!t.Limited || t.Closable > 0) }
@@ -256,13 +258,18 @@ func (t ExitTerms) narrow(z sizing) sizing {
 	return z
 }
 
-// takesStop reports whether the venue would accept a new stop for qty, which fits z, at level.
-func (t ExitTerms) takesStop(qty market.Qty, level market.Price, z sizing) bool {
-	if t.NoStop || t.MaxValue.IsZero() {
-		return !t.NoStop
+// forStops returns the terms that decide whether a stop order could be placed again. They have no
+// minimum, because a quantity that is too small for any order needs no stop.
+func (t ExitTerms) forStops(multiplier market.Factor) ordersize.Terms {
+	return ordersize.Terms{
+		Sizes: ordersize.Sizes{Multiplier: multiplier}, MaxValue: t.MaxValue, Lacks: t.Lacks,
+		Band: t.Band, BandBindsStops: t.BandBindsStops,
 	}
-	terms := ordersize.Terms{Sizes: z.terms(), MaxValue: t.MaxValue}
-	return terms.WithinMaxValue(qty, level) == qty
+}
+
+// restrictsStops reports whether those terms can refuse a stop.
+func (t ExitTerms) restrictsStops() bool {
+	return !t.MaxValue.IsZero() || t.Lacks != (ordersize.Lacking{}) || t.Band != (ordersize.Band{})
 }
 
 // sentAs reports whether price is what the order manager makes of wanted, for an order on side. It can

@@ -68,7 +68,7 @@ type bracket struct {
 	trail      trailState
 
 	restReported bool     // see reportRest
-	keptInBand   Decision // the order that leavesBand has reported
+	keptOrder    Decision // the one that lacksSuccessor has reported
 }
 
 // open returns the quantity that the entry has filled, less fees in coins and the fills of exits.
@@ -105,8 +105,8 @@ func (bs *brackets) setLevels(entry Decision, stopLoss, takeProfit market.Price)
 	if stopLoss != 0 {
 		levels.Trail = b.levels.Trail
 	}
-	if bad == "" && bs.loosensOutOfBand(b, levels.StopLoss) {
-		bad = heldBand
+	if bad == "" {
+		bad = bs.refusesLooserStop(b, levels.StopLoss)
 	}
 	switch {
 	case bad != "":

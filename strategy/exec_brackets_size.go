@@ -87,43 +87,14 @@ func (bs *brackets) claim(b *bracket, held market.Qty, size sizing) market.Qty {
 // may close, although new terms would make its successor smaller, or refuse it. Terms bind only new orders.
 func (bs *brackets) keepAccepted(b *bracket, v *exitView, covers market.Qty, size sizing) {
 	o := v.order
-	if level := b.levels.StopLoss; o != nil && o.StopPrice != 0 && level != 0 {
-		v.outdated = !v.terms.takesStop(v.want, level, size) || bs.leavesBand(b, v)
+	if o != nil && o.StopPrice != 0 && b.levels.StopLoss != 0 {
+		v.outdated = bs.lacksSuccessor(b, v)
 	}
 	if o == nil || o.Leaves > covers || size.round(o.Qty) == o.Qty || v.want >= o.Leaves || !bs.keepsExits() {
 		return
 	}
 	v.most = max(v.most, o.Leaves)
 	v.outdated = true
-}
-
-// heldBand is the reason of a stop order that stays behind its level because of ExitTerms.StopBand.
-const heldBand = "price_band"
-
-// loosensOutOfBand reports whether level is further from the market than the open stop order of b, and
-// may be outside the venue's band. Every later order of b would have that price.
-func (bs *brackets) loosensOutOfBand(b *bracket, level market.Price) bool {
-	o := bs.blotter.live.Get(b.order)
-	if o == nil || o.StopPrice == 0 || level == 0 || atOrPast(b.side, o.StopPrice, level) || !bs.keepsExits() || bs.onHistory() {
-		return false
-	}
-	return bs.exitTerms(b.instrument).StopBand.MayExcludeStop(b.side, level, b.marked)
-}
-
-// leavesBand reports whether the stop order of b would be given up only for a price that the venue's
-// band may exclude. It reports that to the strategy once for each order.
-func (bs *brackets) leavesBand(b *bracket, v *exitView) bool {
-	level, o := b.levels.StopLoss, v.order
-	if o.Leaves < v.want || !v.terms.StopBand.MayExcludeStop(b.side, level, v.mark) || v.terms.sentAs(b.side, level, o.StopPrice, true) {
-		return false
-	}
-	if b.keptInBand != b.order {
-		b.keptInBand = b.order
-		bs.events.addHeld(b.instrument, heldBand)
-		bs.log.Warn("a stop order keeps its price, because the venue may reject the new one",
-			"instrument", b.instrument.String(), "stop", o.StopPrice, "stop_loss", level, "reason", heldBand)
-	}
-	return true
 }
 
 // tradableExit returns the part of v.want that the exit which the market calls for can have.

@@ -144,8 +144,8 @@ func (x *exec) exitObstacle(e *effect) string {
 		return heldWorking
 	case !e.beside && x.goalHasOrder(in.Instrument, in.Side):
 		return heldMixed
-	case x.needsLastStop(e):
-		return heldLastStop
+	default:
+		return x.refusesLift(e)
 	}
 	return ""
 }

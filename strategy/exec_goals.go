@@ -74,15 +74,15 @@ type situation struct {
 	canExit    bool // the book has a usable price on the side that closes the position
 	size       sizing
 	doubt      doubt
-	exitSide   market.Side // side of the exits of the instrument's brackets, or 0
-	exits      market.Qty  // open quantity of their orders
-	mayLift    bool        // an order could follow the cancel of those orders
-	staying    market.Qty  // of the plain stop orders that no order could follow
-	lastStops  market.Qty  // see exec.lastStops
-	unpriced   bool        // see Routing.Unpriced
-	rechecks   bool        // a remainder that was reported may have become tradable
-	mayReverse bool        // one marketable order may reverse the position
-	queued     bool        // the next order has to wait for a turn in the queue
+	exitSide   market.Side  // side of the exits of the instrument's brackets, or 0
+	exits      market.Qty   // open quantity of their orders
+	mayLift    bool         // an order could follow the cancel of those orders
+	staying    market.Qty   // of the plain stop orders that no order could follow
+	stops      *liftedStops // may be nil
+	unpriced   bool         // see Routing.Unpriced
+	rechecks   bool         // a remainder that was reported may have become tradable
+	mayReverse bool         // one marketable order may reverse the position
+	queued     bool         // the next order has to wait for a turn in the queue
 
 	conditions
 }
@@ -249,8 +249,8 @@ func (w *targetGoal) advance(need market.Qty, s *situation) move {
 		return w.pause(heldMixed, s)
 	case lifts && !s.mayLift, m.reduce && w.price == 0 && s.staying > rest:
 		return w.pause(heldBook, s)
-	case m.reduce && w.price == 0 && s.lastStops > rest && s.size.round(rest) > 0:
-		return w.pause(heldLastStop, s)
+	case m.reduce && w.price == 0 && s.stops.refuses(rest) != "" && s.size.round(rest) > 0:
+		return w.pause(s.stops.refuses(rest), s)
 	case s.queued: // a bracket keeps its stop meanwhile
 		return w.pause(heldQueued, s)
 	case lifts:

@@ -100,8 +100,8 @@ func (x *exec) request(e *effect) {
 		x.refuse(*e, endedLate)
 	case e.goal == nil && x.interferes(e), x.startup.catchingUp() && x.downtime.blocks(e):
 		x.refuse(*e, ReasonMixed)
-	case e.exit > 0 && x.needsLastStop(e):
-		x.refuse(*e, heldLastStop)
+	case e.exit > 0 && x.refusesLift(e) != "":
+		x.refuse(*e, x.refusesLift(e))
 	case floods: // an exit then waits, so it has to pass the checks above
 		x.finishTarget(e)
 		x.refuseFlood(e)

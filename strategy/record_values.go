@@ -414,13 +414,17 @@ func (c *coder) exitTerms(t *ExitTerms) {
 	number(c, &t.LongLot)
 	number(c, &t.ShortLot)
 	c.Bool(&t.NoShort)
-	c.Bool(&t.NoStop)
+	c.Bool(&t.Lacks.Market)
+	c.Bool(&t.Lacks.StopMarket)
+	c.Bool(&t.Lacks.StopLimit)
+	c.Bool(&t.Lacks.PostOnly)
 	c.notional(&t.MaxValue)
 	c.ticks(&t.Ticks)
-	number(c, &t.StopBand.BuyLow)
-	number(c, &t.StopBand.BuyHigh)
-	number(c, &t.StopBand.SellLow)
-	number(c, &t.StopBand.SellHigh)
+	number(c, &t.Band.BuyLow)
+	number(c, &t.Band.BuyHigh)
+	number(c, &t.Band.SellLow)
+	number(c, &t.Band.SellHigh)
+	c.Bool(&t.BandBindsStops)
 }
 
 func (c *coder) ticks(table **ordersize.Ticks) {

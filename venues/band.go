@@ -114,15 +114,6 @@ func (l *line) noteBand(i market.Instrument, err error) {
 	}
 }
 
-// noteStopBand takes the venue's answer to n, which may show whether its band binds stop prices.
-func (s *Session) noteStopBand(n *orders.New, out *Outcome) {
-	if n.Type != market.Stop || n.Price != 0 {
-		return
-	}
-	terms, _ := s.Terms(n.Instrument)
-	s.learnt.noteStop(terms.Band.ExcludesStop(n.Side, n.StopPrice, s.price(n.Instrument)), out)
-}
-
 func (l *line) referenceOf(i market.Instrument) *reference {
 	if l.references[i] == nil {
 		l.references[i] = &reference{}

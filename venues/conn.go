@@ -127,6 +127,8 @@ type Listing struct {
 	MaxStopQty  market.Qty      // largest stop order without a limit price; 0 means MaxQty
 	MaxNotional market.Notional // largest price × quantity of an order; 0 means no limit
 
+	BandBindsStops bool // Band also bounds the stop price of an order without a limit
+
 	// Forbidden says why the account may not trade the instrument at all, or is empty.
 	Forbidden string
 	// NoShort is true if the venue rejects a short sale, because of the instrument or of the account.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/failshut/failshut/internal/util/ordersize"
 	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/orders"
 )
 
 // learntFor is how long a refusal narrows an instrument's terms. At a stock exchange that covers the
@@ -19,9 +20,7 @@ const learntFor = 12 * time.Hour
 type learntTerms struct {
 	all atomic.Pointer[map[market.Instrument]learnt] // the map is replaced, never modified
 
-	// stopsPassBand is true if the venue has accepted the latest stop-market order outside a band.
-	// No listing says whether a band binds stop prices, so until then it is assumed to.
-	stopsPassBand atomic.Bool
+	bandBindsStops atomic.Bool // the venue has rejected a stop-market order because of a band
 }
 
 // learnt holds the monotonic times until which a rule applies, or 0.
@@ -49,21 +48,16 @@ func (t *learntTerms) note(i market.Instrument, err error, now time.Duration) {
 	}
 }
 
-// noteStop takes the venue's answer to a stop-market order, which may have been outside its band.
-func (t *learntTerms) noteStop(outside bool, out *Outcome) {
-	switch {
-	case errors.Is(out.Err, ErrPriceBand):
-		t.stopsPassBand.Store(false)
-	case outside && out.Result == Taken:
-		t.stopsPassBand.Store(true)
+// noteStop takes the venue's answer to n, which may be a stop-market order.
+func (t *learntTerms) noteStop(n *orders.New, err error) {
+	if n.Type == market.Stop && n.Price == 0 && errors.Is(err, ErrPriceBand) {
+		t.bandBindsStops.Store(true)
 	}
 }
 
 // narrow adds the rules that apply to i now to terms.
 func (t *learntTerms) narrow(terms *ordersize.Terms, i market.Instrument, now func() time.Duration) {
-	if !t.stopsPassBand.Load() {
-		terms.StopBand = terms.Band
-	}
+	terms.BandBindsStops = terms.BandBindsStops || t.bandBindsStops.Load()
 	all := t.all.Load()
 	if all == nil {
 		return

@@ -18,6 +18,7 @@ func (t Traits) Terms(l Listing) ordersize.Terms {
 	out.MaxStops = l.MaxStops
 	out.MaxStopQty = l.MaxStopQty
 	out.Band = ordersize.Band(l.Band)
+	out.BandBindsStops = l.BandBindsStops
 	out.DayOnly = l.DayOnly
 	out.NoFractions = l.NoFractions
 	out.Lacks = ordersize.Lacking{Market: l.NoMarket, StopMarket: l.NoStopMarket, StopLimit: l.NoStopLimit, PostOnly: l.NoPostOnly}

@@ -96,7 +96,7 @@ func (c *connection) place(j placeJob) {
 	if out.Result != Taken {
 		c.s.log.Warn("order not accepted", "order", j.order.ID, "result", out.Result.String(), "err", out.Err)
 	}
-	c.s.noteStopBand(&j.order, &out)
+	c.s.learnt.noteStop(&j.order, out.Err)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	defer c.changed.Broadcast()

@@ -113,8 +113,10 @@ func exitTermsOf(n *Node, p *nodeplan.StrategyPlan) func(market.Instrument) stra
 
 // exitTermsFrom returns the part of a venue's terms that the strategy runtime needs.
 func exitTermsFrom(terms *ordersize.Terms) strategy.ExitTerms {
-	t := strategy.ExitTerms{Ticks: terms.Ticks, NoShort: !terms.SellsShort(), NoStop: terms.Lacks.StopMarket, MaxValue: terms.MaxValue}
-	t.StopBand = terms.StopBand
+	t := strategy.ExitTerms{
+		Ticks: terms.Ticks, NoShort: !terms.SellsShort(), MaxValue: terms.MaxValue,
+		Lacks: terms.Lacks, Band: terms.Band, BandBindsStops: terms.BandBindsStops,
+	}
 	if lot := terms.LotOf(market.Buy); lot != terms.Lot {
 		t.LongLot = lot
 	}

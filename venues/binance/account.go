@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strconv"
 
+	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/venues"
 )
@@ -59,14 +60,19 @@ func (c *conn) TestOrder(ctx context.Context, l venues.Listing) error {
 	if err != nil || price <= 0 {
 		return fmt.Errorf("binance: order.test: %s has no price", l.Instrument.Symbol())
 	}
-	qty := max(l.MinQty, l.Lot)
-	for qty <= l.MaxQty/2 && l.CheckValue(orders.New{Price: price, Qty: qty}) != nil {
-		qty *= 2
-	}
 	p := params{
 		"symbol": string(l.Instrument.Symbol()), "side": "BUY", "type": "LIMIT", "timeInForce": "IOC",
-		"price": price.String(), "quantity": qty.String(),
+		"price": price.String(), "quantity": smallQty(&l, price).String(),
 	}
 	_, err = c.call(ctx, "order.test", c.stamped(p, c.env.Now()))
 	return err
+}
+
+// smallQty returns a quantity that is just large enough for an order at price.
+func smallQty(l *venues.Listing, price market.Price) market.Qty {
+	qty := max(l.MinQty, l.Lot)
+	for qty > 0 && qty <= l.MaxQty/2 && l.CheckValue(orders.New{Price: price, Qty: qty}) != nil {
+		qty *= 2
+	}
+	return qty
 }

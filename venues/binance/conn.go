@@ -49,6 +49,7 @@ type conn struct {
 	permissions    atomic.Pointer[[]string] // of the account, as last read
 	selfTradeModes sync.Map                 // symbolTerms.selfTradeMode by market.Instrument
 	assetLimits    assetLimits
+	bandBindsStops atomic.Pointer[bool] // nil until Binance has answered
 }
 
 var (

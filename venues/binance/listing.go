@@ -38,6 +38,7 @@ func (c *conn) Instruments(ctx context.Context) ([]venues.Listing, error) {
 		c.selfTradeModes.Store(s.Instrument, s.selfTradeMode)
 		listings = append(listings, s.Listing)
 	}
+	c.markStopBand(ctx, listings)
 	return listings, nil
 }
 

@@ -85,7 +85,8 @@ func TestEachRuleIsListedAndRejects(t *testing.T) {
 		},
 		{
 			text: "PERCENT_PRICE", symbol: symbol{BandBindsStops: true}, cause: venues.ErrPriceBand,
-			order: func(n *orders.New) { n.Type, n.Price, n.StopPrice = market.Stop, 0, px("250001") },
+			order:  func(n *orders.New) { n.Type, n.Price, n.StopPrice = market.Stop, 0, px("250001") },
+			listed: func(l *venues.Listing) { l.BandBindsStops = true },
 		},
 	} {
 		t.Run(c.text, func(t *testing.T) {

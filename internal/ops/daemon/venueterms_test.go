@@ -134,8 +134,8 @@ func TestStopOutsideTheBandBlocksEntriesAndClosesAtItsLevel(t *testing.T) {
 	tier.Long(t)
 	withCoins(t, 1, func(r *trader) {
 		i := coin(0)
-		r.Binance.SetSymbol(i.Symbol(), binancetest.SymbolRules{BandBindsStops: true})
 		r.start()
+		r.Binance.SetSymbol(i.Symbol(), binancetest.SymbolRules{BandBindsStops: true})
 		enter := func(c *strategy.Context) { c.Buy(i, share, strategy.StopLoss(15*dollar)) } // the band ends at a fifth
 		r.do(enter)
 		r.Pass(30 * time.Second)

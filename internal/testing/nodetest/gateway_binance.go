@@ -133,6 +133,9 @@ func (s *binanceSession) relayRequests(ctx context.Context) {
 		var q Request
 		switch strings.TrimPrefix(f.Method, "v3/") {
 		case "order.place", "order.test":
+			if f.Params.Type == "STOP_LOSS" && f.Params.NewClientOrderID == "" { // the logon's test of the band
+				break
+			}
 			q = binanceOrder(f.Params.NewClientOrderID, f.Params.Symbol, f.Params.Side)
 			s.orders.Store(string(f.ID), Rejection{ClientID: q.ClientID, Stop: f.Params.Type == "STOP_LOSS"})
 		case "order.cancel", "openOrders.cancelAll":

@@ -75,7 +75,28 @@ func (g *generator) addRestriction(s *Scenario, rule Traits) {
 	if x.Kind == MaxNotional { // less than one entry, or less than two
 		x.MaxValue = []int64{600, 1500}[g.IntN(2)]
 	}
+	if x.Kind == BandBindsStops && x.From == 0 {
+		g.leaveStopsBehind(&s.Programs[0])
+	}
 	s.Restrictions = append(s.Restrictions, x)
+}
+
+// insideBand is the distance of a stop that a binding band admits until the price rises a little.
+const insideBand = 125
+
+// leaveStopsBehind gives p such stops, and a partial exit for which they would have to make way.
+func (g *generator) leaveStopsBehind(p *Program) {
+	if !p.protects() {
+		return
+	}
+	for n := range p.Rules {
+		if r := &p.Rules[n]; r.StopLoss > 0 {
+			r.StopLoss = insideBand
+		}
+	}
+	for p.find(ExitAtLimit) == nil && !p.traits().Has(PartialExits) {
+		g.addPartialExit(p)
+	}
 }
 
 // sellShort turns the first program short.

@@ -85,7 +85,7 @@ func (j *judge) forbids(x Restriction, d decision) bool {
 	case NoStopLoss:
 		return d.Stop > 0
 	case BandBindsStops:
-		return false
+		return d.Stop > 0 && j.nearsBand(d.Symbol, d.Stop, d.At, d.At+promptly)
 	case MaxNotional:
 		return j.exceeds(x, d.Symbol, d.Qty, d.At)
 	case NotPermitted, NearDailyLimit, AtDailyLimit:
@@ -133,13 +133,13 @@ func (j *judge) blocksStop(x Restriction, symbol int, at time.Duration) bool {
 // exitPrevented reports whether a restriction keeps the position of a time from being closed.
 func (j *judge) exitPrevented(symbol int, at time.Duration) bool {
 	return slices.ContainsFunc(j.restrictionsOf(symbol), func(x Restriction) bool {
-		return x.lingers(at) && j.blocksExit(x, symbol, at) || x.Kind == NoStopLoss && j.assumes(x, at, at) && j.needsLastStop(symbol, at)
+		return x.lingers(at) && j.blocksExit(x, symbol, at) || j.assumes(x, at, at) && j.needsLastStop(x, symbol, at)
 	})
 }
 
 // needsLastStop reports whether the latest order at a time is a partial exit that an open stop would have
-// to make way for.
-func (j *judge) needsLastStop(symbol int, at time.Duration) bool {
+// to make way for, although x would not let it return.
+func (j *judge) needsLastStop(x Restriction, symbol int, at time.Duration) bool {
 	all, b := j.orders(symbol), &j.Books[symbol]
 	n := latest(all, at)
 	if n < 0 || !all[n].Rule.Do.exits() {
@@ -149,14 +149,19 @@ func (j *judge) needsLastStop(symbol int, at time.Duration) bool {
 	if !all[n].Rule.Do.isExitTarget() {
 		rest = b.position(at) - all[n].Qty
 	}
-	return rest >= b.Dust && b.open(at, func(o order) bool { return o.Stop > 0 }) > rest
+	last := func(o order) bool {
+		return o.Stop > 0 && (x.Kind == NoStopLoss || x.Kind == MaxNotional && j.exceeds(x, symbol, min(o.Qty, rest), at) ||
+			x.Kind == BandBindsStops && j.nearsBand(symbol, o.Stop, at, at))
+	}
+	return rest >= b.Dust && b.open(at, func(o order) bool { return o.Stop > 0 }) > rest && b.open(at, last) > 0
 }
 
 // nearsBand reports whether a stop price lies outside the band, or in its outer fifth, at some time of
-// a period. The node cannot know that the venue would accept it.
+// a period in which the node may assume that the band binds stops.
 func (j *judge) nearsBand(symbol int, stop market.Price, from, to time.Duration) bool {
 	_, highest := j.marks(symbol, from-quoteLag, to)
-	return j.restricts(BandBindsStops) && 1-stop.Float()/highest.Float() > 0.8*(1-float64(lowestSale)/float64(market.One))
+	binds := slices.ContainsFunc(j.Restrictions, func(x Restriction) bool { return x.Kind == BandBindsStops && j.assumes(x, from, to) })
+	return binds && 1-stop.Float()/highest.Float() > 0.8*(1-float64(lowestSale)/float64(market.One))
 }
 
 // stopPrevented reports whether a restriction keeps the position of a time from getting its stop.
@@ -233,7 +238,7 @@ func (j *judge) checkEntriesHaveTheirCover(symbol int) {
 }
 
 // checkStopsKept requires that the node cancels no stop while it knows that the venue would take
-// neither another stop nor the exit. Only the strategy may.
+// no stop for what remains of the position. Only the strategy may.
 func (j *judge) checkStopsKept(symbol int) {
 	b := &j.Books[symbol]
 	for _, o := range b.Orders {
@@ -242,13 +247,21 @@ func (j *judge) checkStopsKept(symbol int) {
 			continue
 		}
 		known := slices.ContainsFunc(j.restrictionsOf(symbol), func(x Restriction) bool {
-			return x.Kind.isOneOf(NoStopLoss, NotPermitted, AtDailyLimit) && j.knows(x, o.End) && x.inForce(due)
+			unused := x.Kind.isOneOf(NotPermitted, AtDailyLimit) && len(b.positions(o.End-1, due)) == 1
+			lastOfItsKind := x.Kind.isOneOf(NoStopLoss, BandBindsStops) && j.blocksStop(x, symbol, due) && !j.wasFlat(symbol, o.End, due)
+			return (unused || lastOfItsKind) && j.knows(x, o.End) && x.inForce(due)
 		})
 		removed, ok := j.lastRemoval(symbol, o.End, false)
-		if known && (!ok || removed.At < o.Sent) && len(b.positions(o.End-1, due)) == 1 && j.owesStop(symbol, due) {
+		if known && (!ok || removed.At < o.Sent) && j.owesStop(symbol, due) {
 			j.fail("stop given up", o.End, symbol, "order %s has ended, and nothing could follow it", o.ID)
 		}
 	}
+}
+
+// wasFlat reports whether the position was closed at some time of a period.
+func (j *judge) wasFlat(symbol int, from, to time.Duration) bool {
+	b := &j.Books[symbol]
+	return slices.Min(b.positions(from, to)) < b.Dust
 }
 
 // checkDailyLimitPages requires a page of its own while the account has no orders left.

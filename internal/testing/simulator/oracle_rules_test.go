@@ -51,6 +51,13 @@ func TestRestrictionExcusesOnlyWhatItPrevents(t *testing.T) {
 		"stop that was never tried": {func(r *Record) { pagedStop(r); restrict(r, BandBindsStops, 0) }, "stop missing"},
 		"stop within the reserve":   {func(r *Record) { pagedStop(r); restrict(r, NearDailyLimit, lost) }, "stop missing"},
 		"stop cancelled in vain":    {func(r *Record) { pagedStop(r); restrict(r, NoStopLoss, 0) }, "stop given up"},
+		"successor outside the band": {func(r *Record) {
+			pagedStop(r)
+			restrict(r, BandBindsStops, 0)
+			for at := lost; at < exited; at += 5 * time.Second {
+				refuse(r, order{Side: r.Books[0].entry().Opposite(), Sent: at, Stop: 90e9}, "Filter failure: PERCENT_PRICE")
+			}
+		}, "stop given up"},
 
 		"prevented exit in silence": {heldExit, "no page for a waiting exit"},
 		"prevented exit that pages": {func(r *Record) { heldExit(r); pageFor(r, "FailshutExitWaiting", "s1", "SAA", ended, forever) }, ""},
@@ -162,9 +169,13 @@ func TestProgramsMeetTheVenuesRules(t *testing.T) {
 		"stops at one dollar":        {Scenario{Venue: Alpaca, Level: AtDollar}, brackets, true, false},
 		"stops in an unlisted rule":  {Scenario{Venue: Alpaca, Restrictions: always(HiddenHardToBorrow)}, brackets, true, true},
 		"brackets without STOP_LOSS": {Scenario{Venue: Binance, Restrictions: always(NoStopLoss)}, brackets, false, false},
-		"stops beyond the band":      {Scenario{Venue: Binance, Restrictions: always(BandBindsStops)}, brackets, true, true},
-		"long-short":                 {Scenario{Venue: Alpaca, ShortSales: true}, longShort, true, false},
-		"long-short without shorts":  {Scenario{Venue: Alpaca, ShortSales: true, Restrictions: always(NotShortable)}, longShort, false, false},
+		"stops beyond the band":      {Scenario{Venue: Binance, Restrictions: always(BandBindsStops)}, brackets, false, false},
+		"a band that begins to bind": {
+			Scenario{Venue: Binance, Restrictions: []Restriction{{Kind: BandBindsStops, From: 20 * time.Second, Until: forever}}},
+			brackets, true, true,
+		},
+		"long-short":                {Scenario{Venue: Alpaca, ShortSales: true}, longShort, true, false},
+		"long-short without shorts": {Scenario{Venue: Alpaca, ShortSales: true, Restrictions: always(NotShortable)}, longShort, false, false},
 		"short weight in fractions": {
 			Scenario{Venue: Alpaca, ShortSales: true, FractionalShorts: true},
 			Program{Symbols: []int{0}, Direction: Short, Rules: []Rule{weight, exit}},

@@ -69,7 +69,7 @@ var restrictionKinds = []struct {
 	FractionsDisabled:   {name: "no fractions", trait: NoFractions, account: true, rejection: "fractional trading is disabled"},
 
 	NoStopLoss:     {name: "no STOP_LOSS orders", trait: StopRules, rejection: "Stop loss orders are not supported"},
-	BandBindsStops: {name: "the band binds stops", trait: StopRules, hidden: true, rejection: "PERCENT_PRICE"},
+	BandBindsStops: {name: "the band binds stops", trait: StopRules, account: true, rejection: "PERCENT_PRICE"},
 	MaxNotional:    {name: "maximum notional", trait: SymbolRules, rejection: "NOTIONAL"},
 	NotPermitted:   {name: "not permitted", trait: SymbolRules, polled: true, rejection: "not permitted"},
 	NearDailyLimit: {name: "orders near the daily limit", trait: DailyLimit, account: true, polled: true, rejection: "per 1 DAY"},

@@ -74,27 +74,15 @@ func (t *Terms) IntoBand(o Order, ref, mid market.Price) (_ market.Price, ok boo
 	return price, true
 }
 
-// stopEdge returns the edge of b that a protective stop on side lies towards, and the margin for the
-// difference between mid and the venue's reference price. ok is false if there is no such edge.
-func (b Band) stopEdge(side market.Side, mid market.Price) (edge, margin market.Price, ok bool) {
+// excludesStop reports whether a stop price is too far from mid for b, or nearly so, because the venue's
+// reference price differs from mid. It returns false if mid is 0.
+func (b Band) excludesStop(side market.Side, stop, mid market.Price) bool {
 	if mid <= 0 || b == (Band{}) {
-		return 0, 0, false
+		return false
 	}
 	low, high := b.bounds(side, mid)
 	if side == market.Sell {
-		return low, (mid - low) / marginPart, low > 0
+		return low > 0 && stop < low+(mid-low)/marginPart
 	}
-	return high, (high - mid) / marginPart, high < math.MaxInt64
-}
-
-// MayExcludeStop reports whether a stop price is too far from mid for b, or nearly so. mid may be 0.
-func (b Band) MayExcludeStop(side market.Side, stop, mid market.Price) bool {
-	edge, margin, ok := b.stopEdge(side, mid)
-	return ok && market.Price(side.Sign())*(stop-edge) > -margin
-}
-
-// ExcludesStop reports whether a stop price is clearly too far from mid for b. mid may be 0.
-func (b Band) ExcludesStop(side market.Side, stop, mid market.Price) bool {
-	edge, margin, ok := b.stopEdge(side, mid)
-	return ok && market.Price(side.Sign())*(stop-edge) > margin
+	return high < math.MaxInt64 && stop > high-(high-mid)/marginPart
 }

@@ -38,27 +38,28 @@ func TestIntoBandMovesOnlyPricesThatStillExecute(t *testing.T) {
 	}
 }
 
-func TestStopNearTheEdgeIsNeitherInsideNorOutside(t *testing.T) {
+func TestStopFitsOnlyWellInsideABandThatBindsIt(t *testing.T) {
 	const unit = market.Price(market.One)
 	band := ordersize.Band{BuyLow: market.One / 2, BuyHigh: 2 * market.One, SellLow: market.One / 2, SellHigh: 2 * market.One}
 	for _, c := range []struct {
-		side         market.Side
-		stop         market.Price
-		may, clearly bool
+		side               market.Side
+		stop, limit, quote market.Price
+		binds              bool
+		want               string
 	}{
-		{market.Sell, 300, false, false}, // the market has passed it
-		{market.Sell, 55, false, false},
-		{market.Sell, 54, true, false},
-		{market.Sell, 45, true, false},
-		{market.Sell, 44, true, true},
-		{market.Buy, 190, false, false},
-		{market.Buy, 191, true, false},
-		{market.Buy, 211, true, true},
+		{market.Sell, 300, 0, 100, true, ""}, // the market has passed it
+		{market.Sell, 55, 0, 100, true, ""},
+		{market.Sell, 54, 0, 100, true, "STOP_TOO_FAR"},
+		{market.Sell, 54, 0, 0, true, ""},
+		{market.Sell, 10, 0, 100, false, ""},
+		{market.Sell, 10, 9, 100, false, "STOP_TOO_FAR"},
+		{market.Buy, 190, 0, 100, true, ""},
+		{market.Buy, 191, 0, 100, true, "STOP_TOO_FAR"},
 	} {
-		stop := c.stop * unit
-		may, clearly := band.MayExcludeStop(c.side, stop, 100*unit), band.ExcludesStop(c.side, stop, 100*unit)
-		if may != c.may || clearly != c.clearly || band.MayExcludeStop(c.side, stop, 0) || (ordersize.Band{}).MayExcludeStop(c.side, stop, 100*unit) {
-			t.Errorf("%s stop at %s: may be excluded %t, is excluded %t", c.side, stop, may, clearly)
+		terms := ordersize.Terms{Band: band, BandBindsStops: c.binds}
+		stop := ordersize.Order{Side: c.side, Qty: market.Unit, StopPrice: c.stop * unit, Price: c.limit * unit, Quote: c.quote * unit}
+		if got := terms.FitStop(stop).StopReason(); got != c.want {
+			t.Errorf("%+v: got %q", c, got)
 		}
 	}
 }

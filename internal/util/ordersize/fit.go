@@ -35,6 +35,7 @@ const (
 	RuleLarge                 // above a maximum
 	RuleLot                   // a fraction where the venue requires a whole number
 	RuleShort                 // nothing can be sold short
+	RuleBand                  // a stop price outside the band, or near its edge
 )
 
 // Refusal says why an order does not fit. The zero value means that it fits.
@@ -99,8 +100,27 @@ func (t *Terms) FitStop(o Order) Refusal {
 		return refuse(RuleLarge, "its value is above the venue's maximum")
 	case t.Tradable(o.Qty, price) == 0:
 		return refuse(RuleSmall, "its quantity %s is below the venue's minimum at %s", o.Qty, price)
+	case (t.BandBindsStops || o.Price != 0) && t.Band.excludesStop(o.Side, o.StopPrice, o.Quote):
+		// A limit is always bound, and cannot be moved past its stop price.
+		return refuse(RuleBand, "its price %s is too far from %s for the venue's price band", o.StopPrice, o.Quote)
 	}
 	return Refusal{}
+}
+
+// StopReason returns the reason code for a result of FitStop, or "" if the stop fits.
+func (r Refusal) StopReason() string {
+	switch r.Rule {
+	case RuleKind:
+		return "STOP_UNSUPPORTED"
+	case RuleLarge:
+		return "STOP_TOO_LARGE"
+	case RuleSmall:
+		return "STOP_TOO_SMALL"
+	case RuleBand:
+		return "STOP_TOO_FAR"
+	default:
+		return ""
+	}
 }
 
 // FitShort returns why an order could not take the account qty further below zero, if it could not.

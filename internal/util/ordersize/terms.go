@@ -26,8 +26,8 @@ type Terms struct {
 	Tick  market.Price // of the contract
 	Ticks *Ticks       // of the venue
 	Band  Band
-	// StopBand is Band while that may bind stop prices too. No stop is moved to a price outside it.
-	StopBand Band
+	// BandBindsStops is true if the venue has shown that Band binds stop prices too.
+	BandBindsStops bool
 
 	// Changed is true if the configured contract no longer fits the venue's. Tick, Lot, MinQty and MaxQty
 	// then fit both, and exits are rounded to them.

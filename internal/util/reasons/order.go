@@ -156,7 +156,7 @@ var orderReasons = []Reason{
 		"see the warning in the log, or send it again", refusedOrder,
 	},
 	{
-		"price_band", Waits, "no price within the venue's price band would have executed, or a stop would have moved outside it",
+		"price_band", Waits, "no price within the venue's price band would have executed",
 		"send it again once the band has followed the market", refusedOrder,
 	},
 	{"permit", Waits, "the order's risk approval had expired", "send it again", refusedOrder},
@@ -198,7 +198,11 @@ var orderReasons = []Reason{
 	},
 	{
 		"STOP_TOO_LARGE", Pages, "its stop order would be above the venue's maximum quantity or value",
-		"split the entry", refusedOrder,
+		"split the entry; for an exit, close more of the position", refusedOrder,
+	},
+	{
+		"STOP_TOO_FAR", Pages, "its stop order would be outside the venue's price band",
+		"move the stop closer to the market; for an exit, do that first or close the whole position", refusedOrder,
 	},
 	{
 		"STOP_UNSUPPORTED", Pages, "the venue has no stop-market orders in the instrument",

@@ -67,6 +67,7 @@ var sources = []struct {
 	{Gate, "internal/util/activity/activity.go", `^NoOwner$`, ""},
 	{Order, "orders/*.go", `^[Rr]eason[A-Z]`, ""},
 	{Order, "strategy/*.go", `^[Rr]eason[A-Z]`, `^[A-Z_]+:\w+$`},
+	{Order, "internal/util/ordersize/fit.go", "", `^STOP_`},
 	{Order, "venues/*.go", `^[Rr]eason[A-Z]`, ""},
 	{Order, "venues/sim/*.go", `^Reason[A-Z]`, ""},
 	{Order, "venues/sim/admission.go", "", `.`},
