@@ -201,7 +201,10 @@ func (m *Manager) refusesStopOf(in *risk.Intent) Reason {
 		qty = net
 	}
 	t, next := m.deps.termsOf(in.Instrument), m.stopOrder(k, qty, stop, 0)
-	if in.Price != 0 && !crosses(in.Side, in.Price, next.Quote) { // it fills only once the market is there
+	switch { // an entry that rests fills only once the market is at its price
+	case in.StopPrice != 0:
+		next.Quote = in.StopPrice
+	case !crosses(in.Side, in.Price, next.Quote):
 		next.Quote = in.Price
 	}
 	why := Reason(t.FitStop(next).StopReason())

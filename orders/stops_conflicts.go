@@ -74,6 +74,9 @@ func (st *stops) stopRefusal(in *risk.Intent, why Reason) Reason {
 	if !ending || in.Qty > room {
 		return why
 	}
+	if unfit := st.unfitStop(k, in.Qty, in.StopPrice, in.Price); unfit != "" && len(inherited) > 0 {
+		return unfit
+	}
 	for _, o := range inherited {
 		st.host.retryCancel(o)
 	}

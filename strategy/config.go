@@ -248,6 +248,7 @@ type ExitTerms struct {
 	Lacks          ordersize.Lacking // kinds of order that the venue no longer offers
 	Band           ordersize.Band
 	BandBindsStops bool
+	MaxStopQty     market.Qty // of a stop-market order; 0 means no limit
 }
 
 func (t ExitTerms) allowsLift() bool { return !t.Blocked && (!t.Limited || t.Closable > 0) }
@@ -259,17 +260,17 @@ func (t ExitTerms) narrow(z sizing) sizing {
 }
 
 // forStops returns the terms that decide whether a stop order could be placed again. They have no
-// minimum, because a quantity that is too small for any order needs no stop.
+// minimum, because no exit should wait for the stop of so small a rest.
 func (t ExitTerms) forStops(multiplier market.Factor) ordersize.Terms {
 	return ordersize.Terms{
 		Sizes: ordersize.Sizes{Multiplier: multiplier}, MaxValue: t.MaxValue, Lacks: t.Lacks,
-		Band: t.Band, BandBindsStops: t.BandBindsStops,
+		Band: t.Band, BandBindsStops: t.BandBindsStops, MaxStopQty: t.MaxStopQty,
 	}
 }
 
 // restrictsStops reports whether those terms can refuse a stop.
 func (t ExitTerms) restrictsStops() bool {
-	return !t.MaxValue.IsZero() || t.Lacks != (ordersize.Lacking{}) || t.Band != (ordersize.Band{})
+	return !t.MaxValue.IsZero() || t.MaxStopQty > 0 || t.Lacks != (ordersize.Lacking{}) || t.Band != (ordersize.Band{})
 }
 
 // sentAs reports whether price is what the order manager makes of wanted, for an order on side. It can

@@ -79,11 +79,11 @@ func (x *exec) refusesLift(e *effect) string {
 // lacksSuccessor reports whether the venue would reject a new stop order for b. If one is due, it
 // reports that to the strategy, once for each open order.
 func (bs *brackets) lacksSuccessor(b *bracket, v *exitView) bool {
-	if v.want == 0 || !v.terms.restrictsStops() {
+	if v.want == 0 || v.order.Closing || v.order.Leaves == 0 || !v.terms.restrictsStops() {
 		return false
 	}
 	terms := v.terms.forStops(bs.contract(b.instrument).Multiplier)
-	next := ordersize.Order{Side: b.side, Qty: v.want, StopPrice: b.levels.StopLoss, Quote: v.mark}
+	next := ordersize.Order{Side: b.side, Qty: v.want, StopPrice: b.levels.StopLoss, Quote: cmp.Or(v.mark, b.marked)}
 	why := terms.FitStop(next).StopReason()
 	due := v.order.Leaves < v.want || !v.terms.sentAs(b.side, next.StopPrice, v.order.StopPrice, true)
 	if why != "" && due && b.keptOrder != b.order {

@@ -425,6 +425,7 @@ func (c *coder) exitTerms(t *ExitTerms) {
 	number(c, &t.Band.SellLow)
 	number(c, &t.Band.SellHigh)
 	c.Bool(&t.BandBindsStops)
+	number(c, &t.MaxStopQty)
 }
 
 func (c *coder) ticks(table **ordersize.Ticks) {

@@ -115,7 +115,7 @@ func exitTermsOf(n *Node, p *nodeplan.StrategyPlan) func(market.Instrument) stra
 func exitTermsFrom(terms *ordersize.Terms) strategy.ExitTerms {
 	t := strategy.ExitTerms{
 		Ticks: terms.Ticks, NoShort: !terms.SellsShort(), MaxValue: terms.MaxValue,
-		Lacks: terms.Lacks, Band: terms.Band, BandBindsStops: terms.BandBindsStops,
+		Lacks: terms.Lacks, Band: terms.Band, BandBindsStops: terms.BandBindsStops, MaxStopQty: terms.MaxStopQty,
 	}
 	if lot := terms.LotOf(market.Buy); lot != terms.Lot {
 		t.LongLot = lot

@@ -77,11 +77,11 @@ func TestEachRuleIsListedAndRejects(t *testing.T) {
 		},
 		{
 			text: "EXCHANGE_MAX_NUM_ORDERS", account: account{MaxOrders: 2},
-			listed: func(l *venues.Listing) { l.MaxStops = 2 },
+			listed: withoutRoomForStops,
 		},
 		{
 			text: "EXCHANGE_MAX_NUM_ALGO_ORDERS", account: account{MaxStops: 2}, order: asStop,
-			listed: func(l *venues.Listing) { l.MaxStops = 2 },
+			listed: withoutRoomForStops,
 		},
 		{
 			text: "PERCENT_PRICE", symbol: symbol{BandBindsStops: true}, cause: venues.ErrPriceBand,
@@ -207,4 +207,10 @@ func TestDailyCountFallsWithFillsAndEndsAtMidnight(t *testing.T) {
 		<-time.After(24 * time.Hour)
 		wantEqual(t, []int{f.rules.UnfilledOrders()}, 0)
 	})
+}
+
+// withoutRoomForStops describes an account at its limit of two, where the test of the band gets no answer.
+func withoutRoomForStops(l *venues.Listing) {
+	l.MaxStops = 2
+	l.BandBindsStops = true
 }

@@ -12,40 +12,55 @@ import (
 
 // Binance does not document whether its percent filters bind the stop price of a STOP_LOSS order, and a
 // stop that is cancelled to find out may be lost. A connection therefore asks with order.test, which
-// applies the filters and places nothing. One symbol answers for all.
+// places nothing, and which users report to apply these filters. One symbol answers for all.
 
 const (
-	stopBandTimeout = 2 * time.Second // the logon waits for the answer
+	stopBandTimeout = 2 * time.Second // trading waits for the answer
+	stopBandSymbols = 3               // to try, because another filter may reject the test order first
 	belowBandBps    = 9000            // the price of the test order, as a part of the band's lowest price
 )
 
-// markStopBand sets BandBindsStops in the listings. Without an answer it leaves them, and the next
-// reading asks again.
+// markStopBand sets BandBindsStops in the listings. Without an answer the band counts as binding, so
+// that stops stay, and the next reading asks again.
 func (c *conn) markStopBand(ctx context.Context, listings []venues.Listing) {
-	n := slices.IndexFunc(listings, func(l venues.Listing) bool {
-		return l.Band.SellLow > 0 && !l.NoStopMarket && !l.Halted && l.Forbidden == ""
-	})
-	if n < 0 {
+	if c.socket == nil { // it can only cancel
 		return
 	}
-	binds := c.bandBindsStops.Load()
-	if binds == nil {
-		err := c.testStopBelowBand(ctx, &listings[n])
-		if err != nil && !errors.Is(err, venues.ErrPriceBand) {
-			c.env.Log.Warn("cannot test whether the price band binds stops", "instrument", listings[n].Instrument, "err", err)
-			return
+	testable := slices.DeleteFunc(slices.Clone(listings), func(l venues.Listing) bool {
+		return l.Band.SellLow == 0 || l.NoStopMarket || l.Halted || l.Forbidden != ""
+	})
+	if len(testable) > 0 && c.bandBindsStops.Load() == nil {
+		if err := c.readStopBand(ctx, testable[:min(len(testable), stopBandSymbols)]); err != nil {
+			c.env.Log.Warn("cannot test whether the price band binds stops; assuming that it does", "err", err)
 		}
-		binds = new(err != nil)
-		c.bandBindsStops.Store(binds)
+	}
+	binds := len(testable) > 0
+	if answer := c.bandBindsStops.Load(); answer != nil {
+		binds = *answer
 	}
 	for i := range listings {
-		listings[i].BandBindsStops = *binds
+		listings[i].BandBindsStops = binds
 	}
 }
 
-func (c *conn) testStopBelowBand(ctx context.Context, l *venues.Listing) error {
+// readStopBand stores the first answer that one of the listings gives, or returns the last error.
+func (c *conn) readStopBand(ctx context.Context, listings []venues.Listing) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, stopBandTimeout)
 	defer cancel()
+	for i := range listings {
+		err = c.testStopBelowBand(ctx, &listings[i])
+		if err == nil || errors.Is(err, venues.ErrPriceBand) {
+			c.bandBindsStops.Store(new(err != nil))
+			return nil
+		}
+		if ctx.Err() != nil {
+			break
+		}
+	}
+	return err
+}
+
+func (c *conn) testStopBelowBand(ctx context.Context, l *venues.Listing) error {
 	if err := c.env.Limiter.Wait(ctx, venues.OpReferencePrice); err != nil {
 		return err
 	}

@@ -207,7 +207,7 @@ func (r *run) limitOutsideBand(ctx context.Context) (string, error) {
 	return fmt.Sprintf("refused: %v", out.Err), nil
 }
 
-// stopOutsideBand finds out whether the band binds stop prices. Either answer passes.
+// stopOutsideBand finds out whether the band binds stop prices. If it does, the listing must say so.
 func (r *run) stopOutsideBand(ctx context.Context) (string, error) {
 	bps, err := belowBand(r.listing.Band.SellLow)
 	if err != nil {
@@ -219,6 +219,8 @@ func (r *run) stopOutsideBand(ctx context.Context) (string, error) {
 	}
 	o, out := r.send(ctx, n)
 	switch {
+	case errors.Is(out.Err, venues.ErrPriceBand) && n.Price == 0 && !r.listing.BandBindsStops:
+		return "", fmt.Errorf("the adapter reports that the band does not bind stop prices, but %w", unexpected(out))
 	case out.Result == venues.Refused && errors.Is(out.Err, venues.ErrPriceBand):
 		return fmt.Sprintf("refused, so keep stops inside the band: %v", out.Err), nil
 	case o == nil || out.Result != venues.Taken:

@@ -206,3 +206,14 @@ func TestStopOutsideTheBandIsNotLiftedToGrow(t *testing.T) {
 		c.expect(i, 6*time.Minute, "holds 11, gtc sell 11 stop 98")
 	})
 }
+
+func TestInheritedStopDoesNotMakeWayForOneOutsideTheBand(t *testing.T) {
+	tier.Long(t)
+	withStopOutsideTheBand(t, "plain", oneNode, func(c *onCall, i market.Instrument) {
+		c.do(func(ctx *strategy.Context) { ctx.Sell(i, 10*share, strategy.StopAt(90*dollar)) })
+		c.expectLogged("STOP_TOO_FAR")
+		c.expectToStay(i, time.Minute, bothStops)
+		c.do(func(ctx *strategy.Context) { ctx.Sell(i, 10*share, strategy.StopAt(100*dollar)) })
+		c.settles(i, "holds 12, gtc sell 2 stop 101, gtc sell 10 stop 100")
+	})
+}

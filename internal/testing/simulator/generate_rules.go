@@ -76,7 +76,7 @@ func (g *generator) addRestriction(s *Scenario, rule Traits) {
 		x.MaxValue = []int64{600, 1500}[g.IntN(2)]
 	}
 	if x.Kind == BandBindsStops && x.From == 0 {
-		g.leaveStopsBehind(&s.Programs[0])
+		s.Programs[0].leaveStopsBehind()
 	}
 	s.Restrictions = append(s.Restrictions, x)
 }
@@ -84,8 +84,8 @@ func (g *generator) addRestriction(s *Scenario, rule Traits) {
 // insideBand is the distance of a stop that a binding band admits until the price rises a little.
 const insideBand = 125
 
-// leaveStopsBehind gives p such stops, and a partial exit for which they would have to make way.
-func (g *generator) leaveStopsBehind(p *Program) {
+// leaveStopsBehind gives p such stops, and a partial exit after each rise.
+func (p *Program) leaveStopsBehind() {
 	if !p.protects() {
 		return
 	}
@@ -94,9 +94,9 @@ func (g *generator) leaveStopsBehind(p *Program) {
 			r.StopLoss = insideBand
 		}
 	}
-	for p.find(ExitAtLimit) == nil && !p.traits().Has(PartialExits) {
-		g.addPartialExit(p)
-	}
+	p.enterOnlyWhenFlat()
+	p.Rules = slices.DeleteFunc(p.Rules, func(r Rule) bool { return r.Do == TrimTarget })
+	p.Rules = append(p.Rules, Rule{On: OnTrade, If: []Condition{PriceRose, HoldingMost}, Do: TrimTarget})
 }
 
 // sellShort turns the first program short.

@@ -140,7 +140,8 @@ func (j *judge) exitPrevented(symbol int, at time.Duration) bool {
 // needsLastStop reports whether the latest order at a time is a partial exit that an open stop would have
 // to make way for, although x would not let it return.
 func (j *judge) needsLastStop(x Restriction, symbol int, at time.Duration) bool {
-	all, b := j.orders(symbol), &j.Books[symbol]
+	b := &j.Books[symbol]
+	all := slices.DeleteFunc(j.orders(symbol), func(d decision) bool { return d.Blocked })
 	n := latest(all, at)
 	if n < 0 || !all[n].Rule.Do.exits() {
 		return false

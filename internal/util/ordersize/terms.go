@@ -26,7 +26,7 @@ type Terms struct {
 	Tick  market.Price // of the contract
 	Ticks *Ticks       // of the venue
 	Band  Band
-	// BandBindsStops is true if the venue has shown that Band binds stop prices too.
+	// BandBindsStops is true if Band binds stop prices too.
 	BandBindsStops bool
 
 	// Changed is true if the configured contract no longer fits the venue's. Tick, Lot, MinQty and MaxQty
