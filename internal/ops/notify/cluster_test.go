@@ -152,6 +152,18 @@ func TestOutageAndAllItsConsequencesAreOneIncident(t *testing.T) {
 	c.expect(30*time.Second, "firing page: "+burnFast+" on n1 []") // the outage has left its short window
 }
 
+// The correction of a config file moves the account, whose new owner then has to log on.
+func TestLogonDoesNotMakeAnOutageOfAGateThatClosedEarlier(t *testing.T) {
+	c := newCluster(t)
+	c.fire("n2", gateClosed)
+	c.expect(4 * time.Second)
+	c.fire("n2", gateClosed, sessionDown)
+	c.alerts["n2"][1].Pending = true
+	c.expect(5*time.Second, "firing page: "+gateClosed+" on n2 [A2]")
+	c.fire("n2", gateClosed, sessionDown)
+	c.expect(10*time.Second, "firing page: Outage at venue SIM [A2]")
+}
+
 func TestWhatOutlastsOrJoinsAnOutageIsAnnounced(t *testing.T) {
 	c := newCluster(t)
 	c.fire("n2", sessionDown, gateClosed)

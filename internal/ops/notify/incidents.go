@@ -82,9 +82,13 @@ func (g *grouper) step(s *state, in situation) (out []message) {
 		outageEnded = in.now
 	}
 	possible, groups := possibleCauses(g.withoutOldLosses(s, subjects)), map[string][]finding{}
+	lasting := withoutBriefLogouts(possible, all, s.Open)
 	for _, f := range all {
 		if echo := f.echo(); echo == 0 || in.now.Sub(outageEnded) >= echo {
 			key := attributeInGroup(f.subject, possible, in.changes)
+			if f.Name == gateClosed && !f.Pending {
+				key = attribute(f.subject, lasting)
+			}
 			groups[key] = append(groups[key], f)
 		}
 	}
@@ -97,6 +101,16 @@ func (g *grouper) step(s *state, in situation) (out []message) {
 		}
 	}
 	return append(out, g.announcePositions(s, positions, in)...)
+}
+
+// withoutBriefLogouts returns the possible causes of a firing gateClosed. That alert waits as long as
+// sessionDown, so a session whose alert is still pending, as during a move, has ended after the gate closed.
+func withoutBriefLogouts(possible []subject, all []finding, open []incident) []subject {
+	return slices.DeleteFunc(slices.Clone(possible), func(c subject) bool {
+		return c.Name == sessionDown &&
+			!slices.ContainsFunc(all, func(f finding) bool { return f.subject == c && !f.Pending }) &&
+			!slices.ContainsFunc(open, func(i incident) bool { return i.Key == c.key() })
+	})
 }
 
 // attributeInGroup is attribute, except that a yield also belongs to the cause that any account of
