@@ -80,6 +80,10 @@ func register(env *command.Env, x Extensions) (err error) {
 }
 
 func run(env *command.Env, x Extensions, args []string) int {
+	if isRunCommand(env, args) {
+		env.Unchecked = x.Strategies
+		x.Strategies = nil
+	}
 	if err := extend(env, x); err != nil {
 		_, _ = fmt.Fprintf(env.Stderr, "failshut: %v\n", err)
 		return command.ExitFailure
@@ -97,6 +101,17 @@ func run(env *command.Env, x Extensions, args []string) int {
 		return command.ExitOK
 	}
 	return env.Fail(err, command.StoppedBy(ctx, err), wantsJSON(args))
+}
+
+// isRunCommand reports whether args select `failshut run`.
+func isRunCommand(env *command.Env, args []string) bool {
+	if !slices.Contains(args, "run") {
+		return false
+	}
+	probe := &command.Env{Assets: env.Assets}
+	_ = extend(probe, Extensions{}) // the built-in adapters are valid
+	cmd, _, err := rootCommand(probe).Find(args)
+	return err == nil && cmd.CommandPath() == "failshut run"
 }
 
 // wantsJSON reports whether the unparsed arguments ask for JSON output. It works even if flag

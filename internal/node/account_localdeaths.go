@@ -1,6 +1,7 @@
 package node
 
 import (
+	"encoding/json"
 	"errors"
 	"io"
 	"io/fs"
@@ -15,7 +16,14 @@ const (
 	// running process, which a restored node would count as dead.
 	localDeathsFile    = "deaths.json"
 	maxLocalDeathsSize = 1 << 16 // bytes
+	localDeathsVersion = 1
 )
+
+// storedDeaths is the content of localDeathsFile.
+type storedDeaths struct {
+	Version int `json:"version"`
+	deaths.Record
+}
 
 // localDeaths is the deaths.Record of a node without peers. All accounts of such a node share every
 // death, so it has one record. That is in a file, which the node can read before it starts anything.
@@ -37,7 +45,10 @@ func loadLocalDeaths(disk journal.FS, dir string, self deaths.Process, now int64
 	}
 	defer func() { _ = f.Close() }()
 	text, _ := io.ReadAll(io.NewSectionReader(f, 0, maxLocalDeathsSize))
-	stored := deaths.Decode(string(text))
+	var stored storedDeaths
+	if json.Unmarshal(text, &stored) != nil || stored.Version != localDeathsVersion {
+		return d
+	}
 	d.record.Deaths = stored.Deaths
 	if stored.Runner != (deaths.Process{}) {
 		d.record.Deaths = append(d.record.Deaths, deaths.Death{Process: stored.Runner, At: now})
@@ -81,6 +92,7 @@ func (d *localDeaths) store(r deaths.Record) error {
 	if err != nil {
 		return err
 	}
-	_, err = f.WriteAt([]byte(r.Encode()), 0)
+	text, _ := json.Marshal(storedDeaths{localDeathsVersion, r}) // the type always encodes
+	_, err = f.WriteAt(text, 0)
 	return errors.Join(err, f.Close())
 }

@@ -59,6 +59,9 @@ func (s *hostedStrategy) start(ctx context.Context, b *supervision.StartContext,
 		return err
 	}
 	user, err := p.Fresh()
+	if isUnconstructed(user) {
+		err = errUnconstructed
+	}
 	if err != nil {
 		return fmt.Errorf("strategy %s: %w", s.name, err)
 	}

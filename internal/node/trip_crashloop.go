@@ -27,6 +27,7 @@ func (n *Node) containCrashLoop() {
 	if d == nil {
 		return
 	}
+	n.stopUnconstructed()
 	var suspects []*hostedStrategy
 	var explainedAt int64
 	for _, a := range n.all {

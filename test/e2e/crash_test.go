@@ -27,7 +27,7 @@ var crashSites = flag.String("crash.sites", "handler", "where the strategy overf
 func poisonedMain() {
 	debug.SetMaxStack(1 << 20) // the trace of a deep stack takes a second of CPU time
 	failshut.Main(failshut.Strategy("poisoned", func() *poisoned { return &poisoned{} }), failshut.Strategy("quoter", quoter.New),
-		failshut.Strategy("quitter", func() *quitter { return &quitter{} }))
+		failshut.Strategy("quitter", func() *quitter { return &quitter{} }), failshut.Strategy("fragile", newFragile))
 }
 
 // poisoned holds a share with a stop, and overflows its stack where File says. Without a File, it keeps trading.

@@ -4,7 +4,9 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -21,6 +23,17 @@ import (
 type quitter struct {
 	File  string
 	Short bool
+}
+
+// newFragile returns a quitter, or ends the process in the way that the variable CONSTRUCTOR names.
+func newFragile() *quitter {
+	switch os.Getenv("CONSTRUCTOR") {
+	case "exit":
+		os.Exit(3)
+	case "panic":
+		panic("no model file")
+	}
+	return &quitter{}
 }
 
 func (s *quitter) OnStart(c *strategy.Context, _ strategy.Start) error {
@@ -63,7 +76,7 @@ instruments:
   - {symbol: ACME, currency: USD, tick: 0.01, lot: 1, multiplier: 1}
   - {symbol: BOLT, currency: USD, tick: 0.01, lot: 1, multiplier: 1}
 strategies:
-  - {name: bad, use: quitter, instruments: [ACME], params: {file: %[3]q}}
+  - {name: bad, use: fragile, instruments: [ACME], params: {file: %[3]q}}
   - {name: good, use: quitter, instruments: [BOLT], params: {short: true}}
 notify: [{name: pager, format: json, severity: page, url: %[4]q}]
 risk:
@@ -75,6 +88,7 @@ risk:
 type quitterRun struct {
 	*adapterRun
 	pages <-chan notification
+	env   []string // further variables of the node
 }
 
 const bothBrackets = "ACME 1, BOLT -1, open [buy 1 stop 52 sell 1 stop 97]"
@@ -84,7 +98,7 @@ func newQuitterRun(t *testing.T) quitterRun {
 	tier.Long(t)
 	t.Parallel()
 	url, _, pages := receiverSecret(t)
-	r := quitterRun{&adapterRun{duel: newDuel(t)}, pages}
+	r := quitterRun{adapterRun: &adapterRun{duel: newDuel(t)}, pages: pages}
 	var err error
 	r.x, err = venuetest.NewExchange(alpacatest.ExchangeConfig())
 	r.check(err)
@@ -104,7 +118,9 @@ func newQuitterRun(t *testing.T) quitterRun {
 func (r quitterRun) put(name, text string) { r.check(os.WriteFile(r.path(name), []byte(text), 0o600)) }
 
 func (r quitterRun) run(file string) *process {
-	r.node = start(r.t, "poisoned", "run", "--config", r.path(file))
+	cmd := child(r.t, "poisoned", "run", "--config", r.path(file))
+	cmd.Env = append(cmd.Environ(), r.env...)
+	r.node = startCommand(r.t, cmd)
 	return r.node
 }
 
@@ -190,4 +206,26 @@ func TestThirdDeathWithATraceStopsOnlyItsStrategy(t *testing.T) {
 	r.expectExit(r.run("n1.yaml"), -1) // SIGABRT
 	r.refuseStarts()
 	r.expectContained("A strategy crashed node n1", 1)
+}
+
+func TestUnitRestartsANodeUntilItSkipsAFatalConstructor(t *testing.T) {
+	r := newQuitterRun(t)
+	setting := func(key string) string {
+		return regexp.MustCompile(`(?m)^` + key + `=(.*)`).FindStringSubmatch(readText(t, "deploy/systemd/failshut.service"))[1]
+	}
+	final, err := strconv.Atoi(setting("RestartPreventExitStatus"))
+	r.check(err)
+	r.env = []string{setting("Environment"), "CONSTRUCTOR="}
+	running := r.node
+	r.put("refused.yaml", "unknown: 1\n")
+	r.expectExit(r.run("refused.yaml"), final)
+	r.expectExit(r.run("n1.yaml"), final) // the directory is locked
+	r.kill(running)
+
+	r.env[1] = "CONSTRUCTOR=panic"
+	r.expectExit(r.run("n1.yaml"), 2)
+	r.env[1] = "CONSTRUCTOR=exit"
+	r.expectExit(r.run("n1.yaml"), 3)
+	r.expectExit(r.run("n1.yaml"), 3)
+	r.expectContained("Node n1 keeps dying", 1)
 }

@@ -31,6 +31,7 @@ type Env struct {
 	Stdout, Stderr io.Writer
 	Assets         Assets
 	Defs           strategy.Defs
+	Unchecked      []strategy.Def // in place of Defs for the run command, which calls their constructors itself
 	Registry       *registry.Registry
 	Formats        *history.Registry
 	OwnsProcess    bool         // the process exits when the command returns

@@ -27,7 +27,9 @@ func runCommand(env *command.Env) *cobra.Command {
 		Short:   "Run a trading node",
 		Example: "  failshut run --config node.yaml",
 		Args:    cobra.NoArgs,
-		RunE:    func(cmd *cobra.Command, _ []string) error { return runNode(cmd.Context(), env, f) },
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return withRefusedStatus(func() error { return runNode(cmd.Context(), env, f) })
+		},
 	}
 	cmd.Flags().StringVar(&f.file, "config", "", "node config file (required)")
 	cmd.Flags().StringVar(&f.venue, "venue", "", "config file of a simulated exchange to run in this process for a venue of kind sim (default: a built-in exchange with the node's instruments)")
@@ -37,6 +39,9 @@ func runCommand(env *command.Env) *cobra.Command {
 
 func runNode(ctx context.Context, env *command.Env, f runFlags) error {
 	env.Server = true
+	if err := collectStrategies(env, f); err != nil {
+		return err
+	}
 	file, err := env.LoadConfig("config", f.file, config.KindNode)
 	if err != nil {
 		return err

@@ -12,6 +12,7 @@ import (
 	"github.com/failshut/failshut/internal/node"
 	"github.com/failshut/failshut/internal/testing/nodetest"
 	"github.com/failshut/failshut/internal/testing/tier"
+	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy"
 	"github.com/failshut/failshut/supervision"
 )
@@ -221,5 +222,25 @@ func TestStatusOfAClusterLeadsWithItsCrashLoop(t *testing.T) {
 		c.expectStopped("manual", "seller")
 		c.expectStatus("The owners of account A1 keep dying", "Strategies manual, seller are stopped")
 		c.takeProfits()
+	})
+}
+
+func TestStrategyWithoutItsConstructorKeepsItsExitsAndState(t *testing.T) {
+	tier.Long(t)
+	withRollout(t, false, oneNode, func(r *rollout) {
+		edits := append(sized(2, true), "stop_after_deaths: false", "stop_after_deaths: true")
+		fixed := r.Defs
+		r.Defs = func(*nodetest.Process) []strategy.Def {
+			return []strategy.Def{node.Unconstructed("once"), r.manual.Def()}
+		}
+		r.deploy(edits, n1)
+		r.expectIn(r.summary(n1), "the constructor of once ends the process")
+		r.takeProfit()
+		(&trader{Cluster: r.Cluster, t: r.t}).startStrategy("s") // too early
+		r.Pass(time.Minute)
+		r.Defs = fixed
+		r.deploy(edits, n1)
+		r.expectMode(risk.Open)
+		r.expectNoSecondEntry()
 	})
 }

@@ -94,6 +94,8 @@ func TestStoredVersionsMatchSource(t *testing.T) {
 		"strategy/record_format.go":            {"strategy_frames", `recordingVersion += `},
 		"risk/ledger_command.go":               {}, // reported as command_version
 
+		"internal/node/account_localdeaths.go":   {"deaths", `localDeathsVersion += `},
+		"internal/ops/crashlog/constructors.go":  {"constructor_calls", `constructorsVersion += `},
 		"internal/config/overrides/overrides.go": {"strategy_params", `fileVersion += `},
 	}
 	constant, found := regexp.MustCompile(`(?m)^(const |\t)\w*[vV]ersion += \d`), map[string]string{}
