@@ -82,6 +82,16 @@ func (f *File) Fingerprint(known Strategies) (map[string]string, error) {
 	return out, nil
 }
 
+// MayBeCompared reports whether a change of a key, in the form of Change.Key, can change a Fingerprint.
+func MayBeCompared(key string) bool {
+	within := func(section string) bool { return strings.HasPrefix(key, section) }
+	if name, found := strings.CutPrefix(key, "orders."); found {
+		return slices.Contains(sharedOrderKeys, name)
+	}
+	return slices.ContainsFunc([]string{"risk", "instruments", "venues", "strategies"}, within) &&
+		!slices.ContainsFunc(localRiskKeys, within)
+}
+
 func strategiesKey(a market.Account) string { return fmt.Sprintf("strategies[account=%s]", a) }
 
 // FenceKey returns the fingerprint's key for the fence of an account that has standbys.

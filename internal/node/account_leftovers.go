@@ -181,6 +181,7 @@ func (n *Node) reviewLeftovers(now, due time.Time) time.Time {
 	if now.Before(due) {
 		return due
 	}
+	n.verifyNewAccounts()
 	for _, a := range n.all {
 		if a.manifest != nil {
 			a.leftovers.review()

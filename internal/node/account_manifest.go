@@ -22,7 +22,7 @@ func (a *Account) keepManifest() []*commit.Queue {
 	a.leftovers.a = a
 	a.n.AddWarnings(a.leftovers.warnings)
 	d := redeploy.Describe(a.n.plan)
-	a.leftBehind = leftBehind{a: a, assumed: d.MayLeaveBehind(a.ID(), a.n.plan.Retained.Earlier[a.ID()])}
+	a.leftBehind = leftBehind{a: a, deployment: d, assumed: d.MayLeaveBehind(a.ID(), a.n.plan.Retained.Earlier[a.ID()])}
 	a.n.AddWarnings(a.leftBehind.warnings)
 	a.manifest = redeploy.NewKeeper(redeploy.KeeperConfig{Deployment: d, Compared: a.leftovers.apply, Others: a.leftBehind.ofOthers})
 	a.activity = activitylog.NewKeeper()

@@ -78,6 +78,7 @@ func (p *standbyPlanner) compare(accounts []market.Account) (redeploy.Plan, erro
 		p.deployment.Identities = identities
 		p.overrides = now
 	}
+	p.deployment.Others = p.n.othersThan(p.deployment, accounts...)
 	return redeploy.Compare(held, p.deployment), nil
 }
 
@@ -100,6 +101,7 @@ func (p *standbyPlanner) publish() {
 				continue
 			}
 			p.n.AccountOf(a).leftovers.outlook.update(p.n.strategies, a, plan)
+			p.n.strategies.notePlan(plan, (*failovers).planAtStart)
 			w.state.write(p.n, now, stateOutlookKey(self, a), p.n.stateOutlookValue(self, stateOutlookOf(plan)))
 		}
 		w.inSync = inSync
@@ -124,6 +126,7 @@ func (p *standbyPlanner) serve(ctx context.Context, _ string, request []byte) []
 		cancel()
 		plan, err = p.compare(accounts)
 	}
+	p.n.strategies.notePlan(plan, (*failovers).planShown)
 	report := plan.Report(p.n.plan.Node)
 	if err != nil {
 		report = redeploy.Unknown(p.n.plan.Node, err)
@@ -170,6 +173,6 @@ func (n *Node) Holdings(ctx context.Context) (redeploy.Holdings, error) {
 	return redeploy.Holdings{
 		Schema: redeploy.HoldingsSchema, Node: n.plan.Node, Accounts: held, Overrides: n.env.Overrides.All(),
 		Names: n.plan.Retained.Renamed(), Contracts: n.plan.Contracts, Vote: n.VoteState(),
-		Settings: n.plan.Settings,
+		Settings: n.plan.Settings, Usage: n.usageRecords(),
 	}, err
 }

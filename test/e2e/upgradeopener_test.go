@@ -70,10 +70,11 @@ func (c *trio) finishWaitingOrder() {
 }
 
 // expectPlanToContinue checks the files of the release's running nodes with this build, as an operator
-// does before an upgrade. The plan depends on the manifest that the release wrote.
+// does before an upgrade. The plan depends on the manifest that the release wrote, which has
+// recorded no settings.
 func (c *trio) expectPlanToContinue() {
 	c.t.Helper()
-	const want = `"strategy":"opener2","change":"continued","positions":"4 DUNE","stops":"none","state":"kept","trading":"unrestricted"`
+	const want = `"strategy":"opener2","change":"continued","positions":"4 DUNE","stops":"none","state":"kept","trading":"not judged"`
 	for _, id := range []string{"n1", "n2"} { // the owner of A1, and its standby
 		c.await("the plan of "+id+" continues opener2", func() (bool, any) {
 			p := c.start("config", "check", c.path(id+".yaml"), "--output", "json")

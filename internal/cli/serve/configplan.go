@@ -43,7 +43,7 @@ func (p *planFlags) selected(members []*config.File) []*config.File {
 // traded, or if a start would reject the file, which then has that error.
 func (p *planFlags) plan(ctx context.Context, env *command.Env, f *config.File) (redeploy.Report, bool) {
 	held, err := p.read(ctx, env, f)
-	if err == nil && len(held.Accounts) == 0 && held.Vote == nil {
+	if err == nil && len(held.Accounts) == 0 && held.Vote == nil && held.Settings == nil {
 		return redeploy.Report{}, false
 	}
 	var plan redeploy.Plan
@@ -63,7 +63,7 @@ func (p *planFlags) plan(ctx context.Context, env *command.Env, f *config.File) 
 	}
 	report := plan.Report(f.Node.Node.ID)
 	report.Risks = append(report.Risks, ofVote...)
-	return report, len(held.Accounts)+len(ofVote) > 0
+	return report, len(held.Accounts)+len(report.Risks) > 0 || plan.VoteUnknown
 }
 
 func (p *planFlags) read(ctx context.Context, env *command.Env, f *config.File) (redeploy.Holdings, error) {

@@ -50,6 +50,11 @@ type Outcome struct {
 	Blocked []market.Instrument // it has gained them, and may not enter them yet; see blockGained
 	Barred  []market.Instrument // held and listed, but no entitlement allows an order
 
+	// NewlyBlocked has those of Blocked that this deploy adds, and that may wait for a position.
+	NewlyBlocked []market.Instrument
+	// OthersUnknown says that the accounts of other nodes may have left anything behind.
+	OthersUnknown bool
+
 	// Losing has the instruments that the file takes from it, held or not, until the manifest records that.
 	Losing []market.Instrument
 
@@ -85,6 +90,9 @@ type Plan struct {
 
 	changes     []config.Change // see CompareKeys
 	keysUnknown bool
+
+	// VoteUnknown says that the node has peers, and that their vote on its settings cannot be forecast.
+	VoteUnknown bool
 }
 
 // Compare returns what a start of d does with what the accounts hold. It is a pure function.
@@ -120,11 +128,15 @@ func Compare(held []Held, d Deployment) Plan {
 	return p
 }
 
-// WithNewAccounts adds an empty entry to held for each account of d that it lacks, unless the node has
-// never traded.
-func WithNewAccounts(held []Held, d Deployment) []Held {
+// WithNewAccounts returns the accounts of node, and an empty entry for each one of d that it lacks, unless
+// the node has never traded and is no running member.
+func WithNewAccounts(node Holdings, d Deployment) []Held {
+	held := node.Accounts
+	if len(held) == 0 && node.Vote == nil {
+		return nil
+	}
 	for _, a := range slices.Sorted(maps.Keys(d.Accounts)) {
-		if len(held) > 0 && !slices.ContainsFunc(held, func(h Held) bool { return h.Account == a }) {
+		if !slices.ContainsFunc(held, func(h Held) bool { return h.Account == a }) {
 			held = append(slices.Clip(held), Held{Account: a})
 		}
 	}

@@ -188,3 +188,29 @@ func TestFlatStrategyIsLosingAnInstrumentUntilItsAccountHasTheNewFile(t *testing
 		}
 	}
 }
+
+func TestNewAccountWaitsOnceTheRaftLogArrives(t *testing.T) {
+	others := Others{Stale: true}
+	k := NewKeeper(KeeperConfig{Deployment: fileWith("u:A"), Others: func() Others { return others }})
+	k.Queue.Holdings(holdings.Account{Account: "A1"})
+	if !k.Unverified() {
+		t.Fatal("the account asks for no second comparison")
+	}
+	others = Others{LeftBehind: []market.Instrument{acme}}
+	manifest := holdings.Strategy{Name: owner, Entries: map[string][]byte{manifestKey: k.Queue.Head().Changes[0].Value}}
+	k.Queue.Holdings(holdings.Account{Account: "A1", Strategies: []holdings.Strategy{manifest}})
+	if got := k.Plan().Rows()[0].Trading; got != "no entries in ACME" || k.Unverified() {
+		t.Errorf("got %q, unverified: %t; want the wait", got, k.Unverified())
+	}
+}
+
+func TestUsageThatDoesNotFitIsUnknownOnlyToAnotherFile(t *testing.T) {
+	owners := Deployment{assigned: map[market.Account]assignment{"A1": {"s": {acme, bolt}}}}
+	record := owners.UsageRecord("A1", nil, 40)
+	var same, other Others
+	same.AddUsage(owners, "A1", record)
+	other.AddUsage(Deployment{}, "A1", record)
+	if same.Unknown || !other.Unknown {
+		t.Errorf("%s gives %+v with the owner's file, and %+v with another", record, same, other)
+	}
+}

@@ -21,6 +21,10 @@ type Deployment struct {
 	// Entitled is not compared if it is nil.
 	Entitled []risk.Entitlement
 	Others   Others
+
+	assigned   map[market.Account]assignment // for every account of the cluster
+	hasStandby map[market.Account]bool
+	first      *Held // see comparison
 }
 
 // Describe returns the deployment of a node, without Identities.
@@ -28,7 +32,11 @@ func Describe(p *nodeplan.Plan) Deployment {
 	d := Deployment{Accounts: map[market.Account]*Manifest{}, Elsewhere: map[market.Account]bool{}}
 	d.Venues = map[market.Account]venueaccount.Identity{}
 	d.Entitled = p.Entitled
-	for a := range p.Placement {
+	d.assigned = map[market.Account]assignment{}
+	d.hasStandby = map[market.Account]bool{}
+	for a, nodes := range p.Placement {
+		d.assigned[a] = assignmentOf(p, a)
+		d.hasStandby[a] = len(nodes) > 1
 		d.Elsewhere[a] = !p.Owns(a)
 	}
 	for _, a := range p.Accounts {
@@ -36,6 +44,20 @@ func Describe(p *nodeplan.Plan) Deployment {
 		d.Venues[a.Account] = p.VenueAccount(a.Account)
 	}
 	return d
+}
+
+// assignmentOf returns what the file gives to the strategies of an account, at any venue.
+func assignmentOf(p *nodeplan.Plan, a market.Account) assignment {
+	all := assignment{}
+	for _, s := range slices.Concat(p.Strategies, p.Remote) {
+		if !s.Trades(a) {
+			continue
+		}
+		for _, c := range s.Contracts {
+			all[s.Name] = append(all[s.Name], c.Instrument)
+		}
+	}
+	return all
 }
 
 // barred returns the value of o.Barred. A start adds the entitlements for what is left behind.

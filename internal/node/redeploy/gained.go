@@ -1,6 +1,7 @@
 package redeploy
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
@@ -19,32 +20,45 @@ func (o *Outcome) LeftBehind() []market.Instrument {
 	return o.Dropped
 }
 
-// Others describes the accounts that a comparison does not include.
-type Others struct {
-	LeftBehind []market.Instrument
-	Unknown    bool // they may have left anything behind
-}
-
-// blockGained sets Outcome.Blocked.
+// blockGained sets Outcome.Blocked and Outcome.NewlyBlocked.
 func (p *Plan) blockGained(held []Held, d Deployment) {
 	left := setOf(d.Others.LeftBehind)
 	for n := range p.Strategies {
 		maps.Copy(left, setOf(p.Strategies[n].LeftBehind()))
 	}
-	if len(left) == 0 && !d.Others.Unknown {
-		return
-	}
 	for n := range p.Strategies {
 		o := &p.Strategies[n]
-		h := &held[slices.IndexFunc(held, func(h Held) bool { return h.Account == o.Account })]
+		h := cmp.Or(d.first, &held[slices.IndexFunc(held, func(h Held) bool { return h.Account == o.Account })])
+		losing := p.losingBeside(o.Account, d)
+		o.OthersUnknown = d.Others.Unknown || d.Others.Stale && h.Manifest != nil
+		if len(left)+len(losing) == 0 && !o.OthersUnknown {
+			continue
+		}
 		s, _ := d.Accounts[o.Account].Strategy(o.Strategy)
-		unknown := d.Others.Unknown && h.Manifest != nil // a new cluster has nothing to wait for
+		old, _ := h.Manifest.Strategy(o.Strategy)
+		had := setOf(old.Instruments)
 		for _, i := range h.gained(s) {
-			if left[i] || unknown {
+			mayBeHeld := left[i] || o.OthersUnknown
+			if mayBeHeld || losing[i] {
 				o.Blocked = append(o.Blocked, i)
+			}
+			if mayBeHeld && !had[i] {
+				o.NewlyBlocked = append(o.NewlyBlocked, i)
 			}
 		}
 	}
+}
+
+// losingBeside returns what the file takes from the strategies of the accounts other than a, while
+// an owner with the old file may still run them.
+func (p *Plan) losingBeside(a market.Account, d Deployment) map[market.Instrument]bool {
+	losing := setOf(d.Others.Losing)
+	for n := range p.Strategies {
+		if o := &p.Strategies[n]; o.Account != a && d.hasStandby[o.Account] {
+			maps.Copy(losing, setOf(o.Losing))
+		}
+	}
+	return losing
 }
 
 // gained returns the instruments of s that it has not been free to enter in the account.
@@ -67,20 +81,13 @@ func (h *Held) gained(s Strategy) []market.Instrument {
 
 // MayLeaveBehind returns the instruments that the strategies of an account have lost, whether or not
 // they hold them. earlier has their instruments from the account's manifest.
-func (d Deployment) MayLeaveBehind(a market.Account, earlier map[string][]market.Instrument) (out []market.Instrument) {
-	for name, had := range earlier {
+func (d Deployment) MayLeaveBehind(a market.Account, earlier map[string][]market.Instrument) []market.Instrument {
+	next := assignment{}
+	for name := range earlier {
 		s, _ := d.Accounts[a].Strategy(name)
-		if slices.Equal(had, s.Instruments) {
-			continue
-		}
-		has := setOf(s.Instruments)
-		for _, i := range had {
-			if !has[i] {
-				out = append(out, i)
-			}
-		}
+		next[name] = s.Instruments
 	}
-	return out
+	return assignment(earlier).without(next)
 }
 
 func setOf(instruments []market.Instrument) map[market.Instrument]bool {

@@ -35,6 +35,10 @@ type comparison struct {
 	held Held
 	plan Plan
 	next []byte // the encoded manifest that follows from it
+	// first is what a new account held when it opened, or nil. The gains of its strategies count from
+	// then, until the journal has a manifest and a comparison has had current Others.
+	first *Held
+	stale bool // see Others
 }
 
 // Refresh is the message that makes an order manager call its Keeper with the current positions.
@@ -53,10 +57,16 @@ func (k *Keeper) compare(a holdings.Account) {
 	if k.cfg.Others != nil {
 		d.Others = k.cfg.Others()
 	}
+	if last := k.last.Load(); last != nil && (last.stale || h.Manifest == nil) {
+		d.first = last.first
+	}
+	if d.first == nil && h.Manifest == nil {
+		d.first = &h
+	}
 	p := Compare([]Held{h}, d)
 	stored, _ := json.Marshal(h.Manifest)
 	next, err := json.Marshal(nextManifest(h, d, p))
-	if before := k.last.Swap(&comparison{h, p, next}); before != nil && !bytes.Equal(before.next, next) {
+	if before := k.last.Swap(&comparison{h, p, next, d.first, d.Others.Stale}); before != nil && !bytes.Equal(before.next, next) {
 		k.Queue.Clear(nil) // the waiting manifest is outdated
 	}
 	if err == nil && !bytes.Equal(next, stored) && k.Queue.Len() == 0 {
@@ -65,6 +75,15 @@ func (k *Keeper) compare(a holdings.Account) {
 	if k.cfg.Compared != nil {
 		k.cfg.Compared(p)
 	}
+}
+
+// Unverified reports whether a new account needs a Refresh once Others is current. k may be nil.
+func (k *Keeper) Unverified() bool {
+	if k == nil {
+		return false
+	}
+	last := k.last.Load()
+	return last != nil && last.first != nil && last.stale
 }
 
 // Held returns what the account held at the latest comparison, or false before the first. k may be

@@ -88,6 +88,7 @@ func Retain(f *config.File, defs strategy.Defs, e Earlier) (*config.File, *nodep
 		// removed.
 		p.Fingerprint = own.Fingerprint
 		p.Lists = own.Lists
+		p.Remote = own.Remote
 		for i := range p.Strategies {
 			p.Strategies[i].Contracts = own.Strategies[i].Contracts
 		}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/failshut/failshut/internal/config"
 	"github.com/failshut/failshut/market"
 )
 
@@ -18,8 +19,13 @@ func (p Plan) Risks() (out []string) {
 			}
 		}
 	}
+	if p.VoteUnknown && slices.ContainsFunc(p.changes, mayBeVotedOn) {
+		out = append(out, "the changed settings could pause or move an account; check them while the node is running")
+	}
 	return out
 }
+
+func mayBeVotedOn(c config.Change) bool { return config.MayBeCompared(c.Key) }
 
 func (o *Outcome) risks() (out []string) {
 	if o.WrongAccount != nil {
@@ -43,6 +49,15 @@ func (o *Outcome) risks() (out []string) {
 	case len(o.Dropped) > 0:
 		add("no longer lists %s, which it holds in account %s and could only reduce; keep that in the file until it "+
 			"is flat", list(o.Dropped), o.Account)
+	}
+	switch gained := list(o.NewlyBlocked); {
+	case gained == "":
+	case o.OthersUnknown:
+		add("gains %s in account %s, and may have to wait, because this node cannot tell what the accounts of other "+
+			"nodes hold; check while it is running, and deploy to those nodes first", gained, o.Account)
+	default:
+		add("could not enter %s in account %s while a strategy that loses it may hold a position; close that "+
+			"position, and deploy to its account's nodes first", gained, o.Account)
 	}
 	if len(o.Barred) > 0 {
 		add("holds %s in account %s, and could not exit; keep both in `risk.controls.entitlements`", list(o.Barred), o.Account)
@@ -75,7 +90,12 @@ func (o *Outcome) risks() (out []string) {
 // Notes returns a line for each effect of the deployment that restricts nothing, and is not in its tables.
 func (p Plan) Notes() (out []string) {
 	if p.keysUnknown {
-		out = append(out, "the changed keys are unknown, because the latest start has not recorded its settings")
+		out = append(out, "the plan cannot judge changed keys, because the latest start has not recorded its settings; "+
+			"upgrade with an unchanged file first")
+	}
+	if p.VoteUnknown {
+		out = append(out, "the plan cannot judge the cluster's vote on the settings, because the node is stopped, "+
+			"is still starting or runs an older release")
 	}
 	for i := range p.Strategies {
 		o := &p.Strategies[i]
@@ -94,7 +114,8 @@ func (p Plan) Notes() (out []string) {
 	return out
 }
 
-// notJudged stands for the stops and the trading of an Outcome with Unjudged keys.
+// notJudged stands for the stops and the trading of an Outcome with Unjudged keys, or with a position
+// while the changed keys are unknown.
 const notJudged = "not judged"
 
 // name returns the name that operators use.
@@ -116,7 +137,8 @@ func (p Plan) Rows() []Row {
 	rows := []Row{}
 	for i := range p.Strategies {
 		o := &p.Strategies[i]
-		row := Row{o.Account, o.name(), o.Change, o.positionText(), o.stopText(), o.State, o.tradingText()}
+		judged := len(o.Unjudged) == 0 && (!p.keysUnknown || len(o.Positions) == 0)
+		row := Row{o.Account, o.name(), o.Change, o.positionText(), o.stopText(judged), o.State, o.tradingText(judged)}
 		rows = append(rows, row)
 	}
 	return rows
@@ -156,7 +178,7 @@ func (o *Outcome) stops() (kept, again, ended []string) {
 	return kept, again, ended
 }
 
-func (o *Outcome) stopText() string {
+func (o *Outcome) stopText(judged bool) string {
 	var texts []string
 	add := func(what string, parts []string) {
 		if len(parts) > 0 {
@@ -164,7 +186,7 @@ func (o *Outcome) stopText() string {
 		}
 	}
 	kept, again, ended := o.stops()
-	if len(o.Unjudged)+len(o.Barred) > 0 {
+	if !judged || len(o.Barred) > 0 {
 		add(notJudged, slices.Concat(kept, again))
 	} else {
 		add("kept", kept)
@@ -174,7 +196,7 @@ func (o *Outcome) stopText() string {
 	return cmp.Or(strings.Join(texts, "; "), "none")
 }
 
-func (o *Outcome) tradingText() string {
+func (o *Outcome) tradingText(judged bool) string {
 	switch {
 	case o.WrongAccount != nil:
 		return "blocked"
@@ -188,7 +210,7 @@ func (o *Outcome) tradingText() string {
 		return "suspended"
 	case len(o.Dropped)+len(o.Blocked) > 0:
 		return "no entries in " + list(slices.Concat(o.Dropped, o.Blocked))
-	case len(o.Unjudged) > 0:
+	case !judged:
 		return notJudged
 	}
 	return "unrestricted"

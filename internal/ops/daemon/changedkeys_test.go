@@ -32,3 +32,14 @@ func TestPlanDoesNotVouchForAChangeThatItCannotJudge(t *testing.T) {
 		}
 	})
 }
+
+func TestPlanWithoutRecordedSettingsJudgesNoPosition(t *testing.T) {
+	withStocks(t, 1, func(r *trader) {
+		r.enterDip()
+		r.Stop(n1)
+		r.expectPlan("dipper continued; 10 SAA; stops not judged for 10 SAA; state kept; not judged") // and no risk
+		r.start()
+		r.expectPlan(dipKept)
+		r.expectOrders(dipBracket, 2)
+	})
+}

@@ -73,7 +73,9 @@ func PlanStart(f *config.File, defs strategy.Defs, h redeploy.Holdings) (redeplo
 	if err != nil {
 		return redeploy.Plan{}, err
 	}
-	p := redeploy.Compare(redeploy.WithNewAccounts(h.Accounts, d), d)
+	d.Others = d.OthersOf(h)
+	p := redeploy.Compare(redeploy.WithNewAccounts(h, d), d)
+	p.VoteUnknown = len(plan.Others) > 0 && h.Vote == nil
 	p.CompareKeys(h.Settings, config.SettingsOf(f, plan.Retained.Aliases))
 	return p, nil
 }

@@ -11,8 +11,8 @@ import (
 )
 
 // PlanVote returns a line for each restriction that the cluster's vote on the settings would cause
-// if the node restarted with f. It returns none unless h is from a running member. f must have
-// passed Check.
+// if the node restarted with f. It returns none unless h is from a running member; the plan of
+// PlanStart then says that the vote is unknown. f must have passed Check.
 func PlanVote(f *config.File, defs strategy.Defs, h redeploy.Holdings) ([]string, error) {
 	if h.Vote == nil {
 		return nil, nil

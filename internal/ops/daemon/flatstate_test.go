@@ -100,3 +100,41 @@ func TestDrainToAnEarlierBuildStartsAFlatStrategyAfresh(t *testing.T) {
 		r.expectTripPage(false)
 	})
 }
+
+func TestYieldStartsAFlatStrategyAfreshOnlyIfAPlanSaidSo(t *testing.T) {
+	for _, plan := range []string{"config check", "drain", "none"} {
+		t.Run(plan, func(t *testing.T) {
+			withThreeVoters(t, func(r *rollout) {
+				r.move(r.a, 97*dollar)
+				r.expectNoSecondEntry()
+				edits := sized(2, plan != "config check")
+				r.step(n1, edits)
+				if plan != "config check" { // the state becomes unusable for n1 after its start
+					first := r.Defs
+					r.Defs = func(*nodetest.Process) []strategy.Def {
+						return []strategy.Def{strategy.Define("once", func() *laterBuyer { return &laterBuyer{step: 1} }), r.manual.Def()}
+					}
+					r.step("n3", sized(0, true))
+					r.Defs = first
+					r.drainOwner()
+					r.Pass(15 * time.Second)
+				}
+				if plan == "drain" {
+					r.drainRisks("n2")
+				}
+				r.step("n2", edits)
+				r.Pass(time.Minute)
+				if c := r.owner().Risk.OwnerChange("A1"); !c.ForConfig() || c.To != n1 {
+					r.t.Fatalf("the latest change is %+v, want a yield to n1", c)
+				}
+				r.expectTripPage(plan == "none")
+				if plan == "none" {
+					r.expectNoSecondEntry()
+					r.expectOrders(2)
+				} else {
+					r.expect(r.a, withBracket)
+				}
+			})
+		})
+	}
+}

@@ -76,7 +76,9 @@ func (r *trader) startPlan() string {
 	var err error
 	if p := r.node(); p != nil {
 		held, err = p.Holdings(r.t.Context())
+		r.settings = held.Settings
 	} else {
+		held.Settings = r.settings
 		held.Accounts, err = redeploy.Read(journals.ReplayDir(r.Disk(n1), "journal"), nil)
 	}
 	r.must(err)
@@ -236,6 +238,8 @@ func TestPlanOfARename(t *testing.T) {
 		r.text = strings.Replace(r.text, "{use: dipper", "{name: dip2, use: dipper", 1)
 		r.expectPlan("dip2 added; flat; stops none; state none; no entries in SAA\n" +
 			"dipper removed; 10 SAA; stops kept for 10 SAA; state not compared; exits only\n" +
+			"strategy dip2 could not enter SAA in account A1 while a strategy that loses it may hold a position; " +
+			"close that position, and deploy to its account's nodes first\n" +
 			"strategy dipper holds 10 SAA in account A1, for which the file no longer has it, so only its stops and " +
 			"exits would run; to rename it, set `renamed_from: dipper`, or else close its positions first")
 		r.text = strings.Replace(r.text, "name: dip2", "name: dip2, renamed_from: dipper", 1)

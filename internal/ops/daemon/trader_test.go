@@ -44,6 +44,8 @@ type trader struct {
 	text   string         // the node file
 	defs   []strategy.Def // strategies besides manual
 	manual nodetest.Manual
+
+	settings config.Settings // stands for the file in a stopped node's data directory
 }
 
 // withStocks runs test at Alpaca, with the given number of instruments and pairs of old and new text

@@ -11,6 +11,7 @@ import (
 
 	"github.com/failshut/failshut/cluster"
 	"github.com/failshut/failshut/internal/cli/command"
+	"github.com/failshut/failshut/internal/node/redeploy"
 	"github.com/failshut/failshut/internal/ops/control"
 	"github.com/failshut/failshut/internal/ops/daemon"
 	"github.com/failshut/failshut/internal/testing/tier"
@@ -190,6 +191,12 @@ func TestConfigCheckNamesThePauseOfAVote(t *testing.T) {
 		r.expectIn(r.summary("n1"), "node n3 cannot trade: its configuration differs in instruments from that of n1, n2")
 		r.Pass(2 * time.Minute)
 		r.expectIn(r.summary("n3"), "incident The risk gate of account A1 on n3 is not open: the node's config differs")
+		r.Stop("n3")
+		r.Start("n3")
+		r.Pass(2 * time.Minute)
+		if got := r.summary("n3"); strings.Contains(got, "Outage") {
+			t.Errorf("the status blames the venue: %s", got)
+		}
 		r.step("n1", terms(600))
 		r.awaitOpen()
 		r.takeProfit()
@@ -296,6 +303,26 @@ func TestStatusNamesTheSlowDiskThatTheQuorumNeeds(t *testing.T) {
 		r.Pass(3 * time.Second)
 		r.expectIn(r.summary("n1"), "0 of 1 accounts trading slow disk the disk of node n2 is slow", "2 of 3 voters up")
 		r.awaitOpen()
+		r.takeProfit()
+	})
+}
+
+func TestConfigCheckOfAStoppedMemberDoesNotJudgeTheVote(t *testing.T) {
+	withThreeVoters(t, func(r *rollout) {
+		running, err := r.Process("n2").Admin.Holdings(r.t.Context())
+		r.must(err)
+		r.Stop("n2")
+		for _, edits := range [][]string{sized(2, true), nil} {
+			r.edits["n2"] = edits
+			file, defs := r.ReadFile(r.File("n2"), r.Defs(nil))
+			plan, err := daemon.PlanStart(file, defs, redeploy.Holdings{Accounts: running.Accounts, Settings: running.Settings})
+			r.must(err)
+			r.expectIn(strings.Join(plan.Notes(), "\n"), "cannot judge the cluster's vote")
+			if report := plan.Report("n2"); report.Safe() != (edits == nil) {
+				t.Errorf("the edits %q have the risks %q", edits, report.Risks)
+			}
+		}
+		r.Start("n2")
 		r.takeProfit()
 	})
 }

@@ -197,8 +197,13 @@ type Change struct {
 // WhySeparated is Change.Why for a move that the cluster makes after crashes. It is stored.
 const WhySeparated = "its owners kept dying together with those of another account"
 
-// Deliberate reports whether an operator has caused c, by a move or by a deploy.
-func (c *Change) Deliberate() bool { return c.Kind == Moved && !strings.HasPrefix(c.Why, WhySeparated) }
+// ForConfig reports whether the owner has yielded only because its configuration differed.
+func (c *Change) ForConfig() bool { return c.Kind == Moved && strings.HasPrefix(c.Why, c.From+" had ") }
+
+// ByOperator reports whether an operator has asked for c, by a move or a drain.
+func (c *Change) ByOperator() bool {
+	return c.Kind == Moved && !c.ForConfig() && !strings.HasPrefix(c.Why, WhySeparated)
+}
 
 // ChangeKey returns the key of the record that keeps an account's latest Change beyond log compaction.
 func ChangeKey(account string) string { return "owner/" + account }
