@@ -214,3 +214,19 @@ func TestUsageThatDoesNotFitIsUnknownOnlyToAnotherFile(t *testing.T) {
 		t.Errorf("%s gives %+v with the owner's file, and %+v with another", record, same, other)
 	}
 }
+
+func TestWaitOutlastsACrashBeforeTheFirstManifest(t *testing.T) {
+	k := NewKeeper(KeeperConfig{Deployment: fileWith("u:A"), Others: func() Others { return Others{LeftBehind: []market.Instrument{acme}} }})
+	k.Queue.Holdings(holdings.Account{Account: "A1", Strategies: []holdings.Strategy{{Name: "u"}}})
+	if got := k.Plan().Rows()[0].Trading; got != "no entries in ACME" {
+		t.Errorf("got %q, want the wait", got)
+	}
+}
+
+func TestPlanCannotJudgeAnAccountThatReportsNothing(t *testing.T) {
+	d := Deployment{Elsewhere: map[market.Account]bool{"A2": true}}
+	silent, added := Holdings{Usage: map[market.Account]string{"A2": ""}}, Holdings{Usage: map[market.Account]string{}}
+	if !d.OthersOf(silent).Unknown || d.OthersOf(added).Unknown {
+		t.Errorf("got %+v for an owner with an older release, and %+v for a new account", d.OthersOf(silent), d.OthersOf(added))
+	}
+}

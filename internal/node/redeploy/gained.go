@@ -64,10 +64,9 @@ func (p *Plan) losingBeside(a market.Account, d Deployment) map[market.Instrumen
 // gained returns the instruments of s that it has not been free to enter in the account.
 func (h *Held) gained(s Strategy) []market.Instrument {
 	if h.Manifest == nil {
-		if h.strategy(s.Name).Name != "" { // it has run under a release without manifests
-			return nil
-		}
-		return s.Instruments
+		// A crash can precede the first manifest, so only a position shows that s has been free to enter.
+		held := setOf((&Outcome{Positions: h.tradable(s.Name)}).instruments())
+		return slices.DeleteFunc(slices.Clone(s.Instruments), func(i market.Instrument) bool { return held[i] })
 	}
 	old, _ := h.Manifest.Strategy(s.Name)
 	had, waiting := setOf(slices.Concat(old.Instruments, old.Dropped)), setOf(old.Blocked)

@@ -85,8 +85,10 @@ func (d Deployment) OthersOf(h Holdings) (o Others) {
 	for a, elsewhere := range d.Elsewhere {
 		copied := !elsewhere && slices.ContainsFunc(h.Accounts, func(x Held) bool { return x.Account == a })
 		if !copied {
+			record, exists := h.Usage[a]
 			o.Stale = o.Stale || elsewhere && h.Usage == nil
-			o.AddUsage(d, a, h.Usage[a])
+			o.Unknown = o.Unknown || elsewhere && exists && record == ""
+			o.AddUsage(d, a, record)
 		}
 	}
 	return o

@@ -53,8 +53,8 @@ func (o *Outcome) risks() (out []string) {
 	switch gained := list(o.NewlyBlocked); {
 	case gained == "":
 	case o.OthersUnknown:
-		add("gains %s in account %s, and may have to wait, because this node cannot tell what the accounts of other "+
-			"nodes hold; check while it is running, and deploy to those nodes first", gained, o.Account)
+		add("gains %s in account %s, and could wait or repeat a position, because this node cannot tell what other "+
+			"nodes hold; check while all of them run this release, and deploy to the others first", gained, o.Account)
 	default:
 		add("could not enter %s in account %s while a strategy that loses it may hold a position; close that "+
 			"position, and deploy to its account's nodes first", gained, o.Account)
