@@ -19,8 +19,14 @@ var baseNodeFile []byte
 // appends, and an empty value deletes.
 func NodeFile(t testing.TB, overrides ...string) []byte {
 	t.Helper()
+	return Override(t, baseNodeFile, overrides...)
+}
+
+// Override returns a YAML document with overrides as for NodeFile.
+func Override(t testing.TB, text []byte, overrides ...string) []byte {
+	t.Helper()
 	var doc any
-	if err := yaml.Unmarshal(baseNodeFile, &doc); err != nil {
+	if err := yaml.Unmarshal(text, &doc); err != nil {
 		t.Fatal(err)
 	}
 	for _, o := range overrides {

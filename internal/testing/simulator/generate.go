@@ -14,7 +14,7 @@ const symbolCount = 4
 
 // Generate returns the scenario of a seed. It meets none of the given faults.
 func Generate(seed uint64, avoid []KnownFault) Scenario {
-	return generate(seed, avoid, addStopMoves, addRedeploy, addShortSales, addExitObstacles, addProtectedTargets, addVenueRules)
+	return generate(seed, avoid, addStopMoves, addRedeploy, addShortSales, addExitObstacles, addProtectedTargets, addVenueRules, addDeploy)
 }
 
 // generate draws a scenario, and applies the additions, each of which has its own random stream.

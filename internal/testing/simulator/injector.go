@@ -220,6 +220,14 @@ func (in *injector) current() []trouble {
 	return slices.Clone(in.troubles)
 }
 
+// add appends a fault, and returns its index.
+func (in *injector) add(t trouble) int {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	in.troubles = append(in.troubles, t)
+	return len(in.troubles) - 1
+}
+
 // update changes the state of the fault with an index.
 func (in *injector) update(i int, change func(t *trouble, now time.Duration)) {
 	in.mu.Lock()

@@ -44,6 +44,7 @@ type judge struct {
 	requests  [symbolCount][]decision
 	removals  [symbolCount][]removal
 	leftovers [symbolCount]leftover
+	byPlan    bool // a redeploy excuses only the pauses of its plans
 	found     []Violation
 }
 
@@ -96,6 +97,7 @@ func (r *Record) Judge() []Violation {
 	j.checkRedeploy()
 	j.checkHealed()
 	j.checkHistory()
+	j.checkPlans()
 	slices.SortStableFunc(j.found, func(a, b Violation) int { return cmp.Compare(a.At, b.At) })
 	return j.found
 }
@@ -174,6 +176,9 @@ func (j *judge) troubled(from, to time.Duration) bool {
 }
 
 func (j *judge) touches(t trouble, from, to time.Duration) bool {
+	if j.byPlan && t.Kind.Has(redeploys) && !j.pausePlanned(from, to) {
+		return false
+	}
 	return t.Phase != waiting && t.Begin <= to && from < t.End+j.backlogOf(t.Fault)+recovery
 }
 

@@ -133,8 +133,8 @@ func show(r *Record, unknown market.Side, pages ...string) {
 	}
 }
 
-// redeploy adds one that takes from 2:00 to 2:30, while the position is open.
-func redeploy(r *Record, kind Traits) {
+// withRedeploy adds one that takes from 2:00 to 2:30, while the position is open.
+func withRedeploy(r *Record, kind Traits) {
 	f := Fault{Kind: kind, Lasts: time.Second}
 	r.Faults = []Fault{f}
 	r.Troubles = []trouble{{Fault: f, Phase: over, Begin: 2 * time.Minute, End: 150 * time.Second, Hits: 1}}
@@ -143,7 +143,7 @@ func redeploy(r *Record, kind Traits) {
 
 // orphan removes the strategy, and pages for its position until a time. The exit was not requested.
 func orphan(r *Record, kind Traits, pageEnds time.Duration) {
-	redeploy(r, kind)
+	withRedeploy(r, kind)
 	loseExit(r)
 	r.callAt(exited, OnBar).Requests = nil
 	after := r.Views[1]
@@ -239,13 +239,13 @@ func TestOraclesNameWhatIsWrong(t *testing.T) {
 			show(r, 0, alertHedge)
 		}, "alert stays"},
 
-		"clean redeploy": {func(r *Record) { redeploy(r, NewSetting|Rolling) }, ""},
+		"clean redeploy": {func(r *Record) { withRedeploy(r, NewSetting|Rolling) }, ""},
 		"redeploy that sells": {func(r *Record) {
-			redeploy(r, Rename)
+			withRedeploy(r, Rename)
 			r.callAt(exited, OnBar).Requests = nil
 		}, "exit without a request"},
 		"redeploy that replaces the stop late": {func(r *Record) {
-			redeploy(r, NewSetting)
+			withRedeploy(r, NewSetting)
 			b := &r.Books[0]
 			again := b.Orders[1]
 			again.ID = "stop2"
@@ -254,16 +254,16 @@ func TestOraclesNameWhatIsWrong(t *testing.T) {
 			b.Orders = append(b.Orders, again)
 		}, "stop lost in a redeploy"},
 		"redeploy that loses the state": {func(r *Record) {
-			redeploy(r, NewStateField)
+			withRedeploy(r, NewStateField)
 			r.Programs[0].Saved = true
 			r.Starts = append(r.Starts, start{At: 150 * time.Second, Strategy: "s1", Deployed: true})
 		}, "state lost"},
 		"rolling change that stalls": {func(r *Record) {
-			redeploy(r, NewSetting|Rolling)
+			withRedeploy(r, NewSetting|Rolling)
 			r.Troubles[0].Stalled = 140 * time.Second
 		}, "rolling change stalls"},
 		"rolling change that holds up an exit": {func(r *Record) {
-			redeploy(r, NewSetting|Rolling)
+			withRedeploy(r, NewSetting|Rolling)
 			loseExit(r)
 			r.Troubles[0].End = ended
 		}, "exit waits for a rolling change"},

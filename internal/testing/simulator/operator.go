@@ -1,6 +1,7 @@
 package simulator
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -9,6 +10,7 @@ import (
 	"github.com/failshut/failshut/internal/testing/nodetest"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
+	"github.com/failshut/failshut/risk"
 )
 
 // The alerts that the oracles know by name.
@@ -27,8 +29,9 @@ const (
 // view is what an operator sees from one moment until the next view.
 type view struct {
 	At       time.Duration
-	Owned    bool // a running node has the account
-	Deployed bool // and runs the new release
+	Owned    bool   // a running node has the account
+	Deployed bool   // and has restarted in the redeploy
+	Paused   string // why its gate is not open, or ""
 	AllUp    bool
 	Alerts   []slo.Alert
 	Unknown  []unknownOrder
@@ -41,7 +44,7 @@ type unknownOrder struct {
 	Stop   bool
 }
 
-func look(c *nodetest.Cluster, deployed map[string]bool, now time.Duration) view {
+func look(c *nodetest.Cluster, stages map[string]stage, now time.Duration) view {
 	running := c.Running()
 	v := view{At: now, AllUp: len(running) == len(c.Members)}
 	for _, p := range running {
@@ -53,7 +56,10 @@ func look(c *nodetest.Cluster, deployed map[string]bool, now time.Duration) view
 		return v
 	}
 	v.Owned = true
-	v.Deployed = deployed[owner.ID]
+	v.Deployed = stages[owner.ID] != original
+	if mode, why := owner.Risk.Mode(account, owner.Now()); mode != risk.Open {
+		v.Paused = fmt.Sprint(mode, " ", why)
+	}
 	if a := owner.AccountOf(account); a.Status().Unknown > 0 {
 		for o := range a.Blotter().Orders() {
 			if o.Status == orders.StatusUnknown {

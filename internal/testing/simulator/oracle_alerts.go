@@ -222,7 +222,7 @@ func (j *judge) staysUnbalanced(symbol int) bool {
 func (j *judge) attemptsSince(symbol int, from time.Duration) (n int) {
 	b := &j.Books[symbol]
 	for _, x := range j.Notices {
-		blocked := x.Reason == "REDUCE_ONLY" && j.has(UnannouncedRename) && x.At < j.leftovers[symbol].to+promptly
+		blocked := x.Reason == "REDUCE_ONLY" && j.hasHeir() && x.At < j.leftovers[symbol].to+promptly
 		blocked = blocked || x.Reason == "RATE" && x.Side == b.entry() && j.endsAtDailyLimit()
 		if x.Symbol != symbol || x.At < from || blocked || x.Kind != strategy.KindRefused && x.Kind != "unsent" {
 			continue

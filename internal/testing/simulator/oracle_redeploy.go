@@ -13,7 +13,7 @@ type leftover struct{ from, to time.Duration }
 func (j *judge) findLeftovers() {
 	t, _ := j.redeploy()
 	from := j.deployedAt()
-	for _, symbol := range (release{j.Scenario, t.Fault}).removed() {
+	for _, symbol := range (release{Scenario: j.Scenario, change: t.Fault}).removed() {
 		l := leftover{from, from}
 		for at := from; at <= j.End+time.Second; at += time.Second {
 			open := func(o order) bool { return o.Sent < from && o.End > at }
@@ -153,7 +153,7 @@ func (j *judge) checkLeftover(symbol int) {
 		return
 	}
 	for _, o := range j.entriesSent(symbol) {
-		if o.Sent > l.from && (j.orphaned(symbol, o.Sent-1) || !j.has(UnannouncedRename)) {
+		if o.Sent > l.from && (j.orphaned(symbol, o.Sent-1) || !j.hasHeir()) {
 			j.fail("entry after a removal", o.Sent, symbol, "order %s is for %s", o.ID, o.Qty)
 		}
 	}
@@ -196,7 +196,7 @@ func (j *judge) checkStateKept(t trouble) {
 			entered := func(symbol int) bool {
 				return slices.ContainsFunc(j.Books[symbol].Orders, func(o order) bool { return o.Sent < s.At })
 			}
-			if s.Strategy == p.Name && s.Deployed && !s.Restored && slices.ContainsFunc(p.Symbols, entered) {
+			if s.Strategy == p.Name && s.Deployed && !s.Heir && !s.Restored && slices.ContainsFunc(p.Symbols, entered) {
 				j.fail("state lost", s.At, p.Symbols[0], "%s starts without it", p.Name)
 			}
 		}

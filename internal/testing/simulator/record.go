@@ -18,6 +18,7 @@ type Record struct {
 	prices     prices
 	Calm, End  time.Duration // the programs stopped requesting, and the run ended
 	Troubles   []trouble
+	Steps      []plannedStep // of the redeploy
 	Arrivals   []arrival
 	Rejections []rejection
 	Views      []view
@@ -64,11 +65,11 @@ func (r *run) record() *Record {
 	record := &Record{
 		Scenario: r.Scenario, hours: r.hours, strategyEntries: r.log.contents(), prices: r.prices, Calm: r.calm, End: r.now(),
 		Troubles: r.faults.current(), Arrivals: r.faults.arrived(), Views: r.views, NodeLog: r.cluster.Log.String(),
-		Rejections: r.faults.rejected(), History: r.history(),
+		Rejections: r.faults.rejected(), History: r.history(), Steps: r.outages.rollout.taken,
 	}
 	state := r.broker.Exchange.State()
 	listings := r.broker.Exchange.Listings()
-	for n := range listings {
+	for n := range min(len(listings), symbolCount) {
 		l, c := listings[r.listing(n)], r.contract(r.listing(n))
 		b := &record.Books[n]
 		*b = book{Direction: r.directionOf(n), Symbol: c.Instrument.Symbol(), Lot: c.Lot, Dust: c.MinQty}

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/failshut/failshut/strategy"
 )
 
 // renameSuffix ends the new name of a program.
@@ -38,10 +40,79 @@ func addRedeploy(s *Scenario) {
 	s.Faults = append(s.Faults, f)
 }
 
+// stage identifies a release within a rollout.
+type stage uint8
+
+const (
+	original stage = iota
+	mistaken       // the intended one with a wrong value
+	intended
+	reverted // the original one again
+)
+
+var stageNames = []string{"original", "mistaken", "intended", "reverted"}
+
 // release is the binary and the config file of a process.
 type release struct {
 	Scenario
-	change Fault // zero before the redeploy
+	stage  stage
+	change Fault // zero before the redeploy, and after a rollback
+}
+
+func (s Scenario) releaseAt(at stage) release {
+	r := release{Scenario: s, stage: at}
+	if at == mistaken || at == intended {
+		r.change = s.Faults[slices.IndexFunc(s.Faults, func(f Fault) bool { return f.Kind.Has(redeploys) })]
+	}
+	return r
+}
+
+// hasHeir reports whether a new name trades the symbols that the redeploy takes from the first program.
+func (s Scenario) hasHeir() bool { return s.has(UnannouncedRename) || s.Deploy.HandsOver }
+
+// mayReturn reports whether the original release may get the account back from a later one.
+func (s Scenario) mayReturn() bool { return s.Deploy.Course != Straight || s.Deploy.Kill.Kind != 0 }
+
+// interpreters returns one for each strategy of the file that runs a program.
+func (r release) interpreters() (all []interpreter) {
+	for _, p := range r.programs() {
+		all = append(all, interpreter{program: &p})
+	}
+	if heir := r.Programs[0]; r.Deploy.HandsOver && r.removed() != nil {
+		heir.Symbols = r.removed()
+		all = append(all, interpreter{program: &heir, heir: true})
+	}
+	return all
+}
+
+// defs returns the strategies of the binary.
+func (r release) defs(log *strategyLog, killed func() bool) []strategy.Def {
+	defs := defineBystanders(log, killed)
+	for _, in := range r.interpreters() {
+		in.level = r.Level
+		in.deployed = r.stage != original
+		in.setsField = !r.mayReturn()
+		in.log = log
+		in.killed = killed
+		defs = append(defs, define(in, r.change.Kind))
+	}
+	return defs
+}
+
+// changes returns the overrides of the file. The members vote on each value that can be wrong.
+func (r release) changes() (overrides []string) {
+	for _, e := range r.edits() {
+		if r.change.Kind != 0 && !e.harmful {
+			overrides = append(overrides, e.overrides()...)
+		}
+	}
+	switch {
+	case r.stage != mistaken:
+		return overrides
+	case r.has(NewParameter):
+		return append(overrides, "strategies[0].params.unused=2")
+	}
+	return append(overrides, "orders.position_check=25s")
 }
 
 // programs returns those of the file.
@@ -82,6 +153,8 @@ func (r release) keysOf(p Program) string {
 	case p.Name != r.Programs[0].Name:
 	case kind.Has(NewParameter):
 		return ", params: {unused: 1}, keep_state: true"
+	case r.has(NewParameter) && r.Deploy.Course == RolledBack:
+		return ", keep_state: true"
 	case kind.Has(Rename):
 		return fmt.Sprintf(", name: %s%s, renamed_from: %[1]s", p.Name, renameSuffix)
 	case kind.Has(UnannouncedRename):

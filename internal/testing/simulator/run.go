@@ -1,13 +1,11 @@
 package simulator
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -102,7 +100,7 @@ func (s Scenario) symbols() (all []int) {
 }
 
 func (r *run) newBroker() *nodetest.Broker {
-	switch listings := slices.Max(r.symbols()) + 1; {
+	switch listings := r.listingCount(); {
 	case r.Level != AtHundred:
 		return nodetest.NewAlpacaAtOneDollar(r.t, listings, len(r.members()))
 	case r.Venue == Alpaca:
@@ -159,80 +157,36 @@ func (r *run) chargeFeesInCoins() {
 	r.broker.Exchange.SetFees(market.Fees{Maker: rate, Taker: rate}, venuetest.FeeInReceived)
 }
 
-func (r *run) startNodes() {
+// newCluster prepares the members and their files.
+func (r *run) newCluster() {
 	r.log = &strategyLog{origin: r.origin}
 	r.cluster = nodetest.New(r.t, nodetest.Setup{
-		Members: r.members(), Venues: []nodetest.Venue{r.broker}, Alerts: true, File: r.configOf,
-		Defs: func(p *nodetest.Process) (defs []strategy.Def) {
-			release := r.releaseOf(p.ID)
-			for _, program := range release.programs() {
-				defs = append(defs, define(&program, r.Level, release.change.Kind, r.log, p.Killed))
-			}
-			return defs
+		Members: r.members(), Venues: []nodetest.Venue{r.broker}, Alerts: true,
+		File: func(member string) string {
+			release := r.releaseOf(member)
+			return r.configOf(member, release, release.changes())
 		},
+		Defs: func(p *nodetest.Process) []strategy.Def { return r.releaseOf(p.ID).defs(r.log, p.Killed) },
 	})
 	if r.nights {
 		opens := r.origin.Add(marketBegins)
 		text := shortdays.Calendar(opens, opens.Add(sessionLength), dayLength, int((marketEnds-marketBegins)/dayLength))
 		r.must(os.WriteFile(filepath.Join(r.cluster.Folder, "sessions.csv"), []byte(text), 0o600))
 	}
-	r.outages = outages{cluster: r.cluster, faults: r.faults, log: r.log, fences: r.Venue == Alpaca}
-	members := r.members()
-	first := int(r.Seed) % len(members)
-	r.outages.rollout = rollout{pending: slices.Concat(members[first:], members[:first]), deployed: map[string]bool{}}
-	for _, id := range members {
-		r.cluster.Start(id)
-	}
+	bars := fmt.Appendf(nil, warmupBars, r.symbol(r.Programs[0].Symbols[0]))
+	r.must(os.WriteFile(filepath.Join(r.cluster.Folder, warmupFile), bars, 0o600))
 }
 
 // releaseOf returns what a member runs at its next start.
-func (r *run) releaseOf(member string) release {
-	if !r.outages.rollout.deployed[member] {
-		return release{Scenario: r.Scenario}
-	}
-	return release{r.Scenario, r.Faults[slices.IndexFunc(r.Faults, func(f Fault) bool { return f.Kind.Has(redeploys) })]}
-}
+func (r *run) releaseOf(member string) release { return r.releaseAt(r.outages.rollout.stages[member]) }
 
-// configOf returns a member's config file, which sets only what has no default.
-func (r *run) configOf(member string) string {
-	var text strings.Builder
-	release := r.releaseOf(member)
-	fmt.Fprintf(&text, "%s%sinstruments: [%s]\nstrategies:\n",
-		r.broker.Keys(member, r.members()...), release.settings(), release.instruments(r.instruments()))
-	if len(release.programs()) == 0 {
-		text.WriteString("  []\n")
+func (r *run) startNodes() {
+	r.newCluster()
+	r.outages = outages{cluster: r.cluster, faults: r.faults, log: r.log, fences: r.Venue == Alpaca}
+	r.outages.rollout = rollout{Deploy: r.Deploy, planner: r, pending: r.steps(), stages: map[string]stage{}}
+	for _, id := range r.members() {
+		r.cluster.Start(id)
 	}
-	for _, p := range release.programs() {
-		var symbols []string
-		for _, n := range p.Symbols {
-			symbols = append(symbols, string(r.symbol(n)))
-		}
-		var bars string
-		if p.traits().Has(Bars) {
-			bars = fmt.Sprint(", bars: ", r.BarLength)
-		}
-		fmt.Fprintf(&text, "  - {use: %s, instruments: [%s], allocation: %v%s%s}\n",
-			p.Name, strings.Join(symbols, ", "), 1/float64(len(r.Programs)), bars, release.keysOf(p))
-	}
-	fmt.Fprintf(&text, "risk:\n  first_open: auto\n"+
-		"  preset: {name: standard, max_order_value: %d, max_position_value: %d, max_daily_loss: %d, short_sales: %t}\n",
-		cmp.Or(r.OrderLimit, exposureLimit), exposureLimit, cash, r.ShortSales)
-	text.WriteString("supervision: {stop_after_deaths: false}\n") // scenarios kill owners on purpose
-	return text.String()
-}
-
-// instruments returns the entries of that key.
-func (r *run) instruments() (entries []string) {
-	var calendar string
-	if r.nights {
-		calendar = ", calendar: sessions.csv"
-	}
-	for n := range r.broker.Exchange.Listings() {
-		c := r.contract(n)
-		entries = append(entries, fmt.Sprintf("{symbol: %s, currency: %s, tick: %s, lot: %s, max_qty: %s, multiplier: 1%s}",
-			c.Instrument.Symbol(), c.Currency, c.Tick, c.Lot, c.MaxQty, calendar))
-	}
-	return entries
 }
 
 // trade moves the market until ctx ends. The last trade of a night sets the opening price.
@@ -334,5 +288,5 @@ func (r *run) step() {
 	synctest.Wait()
 	r.must(r.outages.step(r.t.Context(), r.now()))
 	r.noteStrategies()
-	r.views = append(r.views, look(r.cluster, r.outages.rollout.deployed, r.now()))
+	r.views = append(r.views, look(r.cluster, r.outages.rollout.stages, r.now()))
 }

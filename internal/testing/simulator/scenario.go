@@ -25,6 +25,8 @@ type Scenario struct {
 	Restrictions     []Restriction
 	Level            Level
 	FractionalShorts bool // see the trait
+
+	Deploy Deploy // applies only with a redeploy among the Faults
 }
 
 // Fault is one period of trouble. Fees in coins and nights last for the whole run.
@@ -184,6 +186,7 @@ func (s Scenario) String() string {
 	for _, f := range s.Faults {
 		fmt.Fprintf(&text, "fault: %s\n", f)
 	}
+	text.WriteString(s.describeDeploy())
 	for _, x := range s.Restrictions {
 		fmt.Fprintf(&text, "rule: %s\n", x)
 	}

@@ -41,6 +41,11 @@ func (s Scenario) smaller() (all []Scenario) {
 	for i := range s.Faults {
 		withFaults(without(s.Faults, i))
 	}
+	for _, d := range s.Deploy.smaller() {
+		c := s
+		c.Deploy = d
+		all = append(all, c)
+	}
 	for i := range s.Restrictions {
 		c := s
 		c.Restrictions = without(s.Restrictions, i)

@@ -21,6 +21,7 @@ var (
 	long      = flag.Bool("long", false, "stop after 30 minutes, and fail if a feature or fault never took effect")
 	known     = flag.Bool("known", false, "also generate the combinations that meet known faults")
 	with      = flag.String("with", "", "skip the seeds that have none of these traits, as in \"rename, drains\"")
+	deploys   = flag.Bool("deploys", false, "run and count only the seeds that have a deploy")
 	shrinks   = flag.Int("shrink", 3, "number of failures to shrink")
 	traces    = flag.String("traces", "", "directory for the whole timeline and node log of each failure")
 	traceAll  = flag.Bool("trace", false, "also save those of the seeds that pass")
@@ -28,6 +29,7 @@ var (
 
 const (
 	longRun       = 30 * time.Minute
+	allKeysWithin = 300 // seeds with deploys
 	shrinkTries   = 50
 	timelineLines = 40
 )
@@ -39,6 +41,8 @@ type campaign struct {
 
 	mu       sync.Mutex
 	handed   uint64
+	skipped  uint64 // for lack of a deploy
+	keys     keyCoverage
 	coverage Coverage
 	needs    NeedsReport
 	failures []string
@@ -66,9 +70,12 @@ func TestSimulate(t *testing.T) {
 		t.Log(&c.needs)
 		return
 	}
-	t.Logf("seeds %d to %d took %v\n%s\n%s", *firstSeed, *firstSeed+c.handed-1, time.Since(c.began).Round(time.Second), &c.coverage, &c.needs)
+	t.Logf("seeds %d to %d took %v\n%s\n%s\n%s", *firstSeed, c.last(), time.Since(c.began).Round(time.Second), &c.coverage, &c.keys, &c.needs)
 	for _, line := range c.failures {
 		t.Error(line)
+	}
+	if missed := c.keys.missed(); *deploys && c.coverage.Runs >= allKeysWithin && len(missed) > 0 {
+		t.Errorf("these keys were never changed: %s", missed)
 	}
 	if idle := c.coverage.Idle(c.avoid); *long && idle != 0 {
 		t.Errorf("these never took effect: %s", idle)
@@ -110,14 +117,21 @@ func (c *campaign) next() (seed uint64, ok bool) {
 		return 0, false
 	}
 	c.handed++
-	return *firstSeed + c.handed - 1, true
+	for *deploys && !Generate(c.last(), c.avoid).has(redeploys) {
+		c.skipped++
+	}
+	return c.last(), true
 }
+
+// last returns the latest seed that was handed out.
+func (c *campaign) last() uint64 { return *firstSeed + c.handed + c.skipped - 1 }
 
 // count adds a run's result, and returns the number of failures so far.
 func (c *campaign) count(r *Record, violations []Violation) int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.coverage.Add(r)
+	c.keys.add(r)
 	c.needs.Add(r)
 	if len(violations) > 0 {
 		c.failures = append(c.failures, fmt.Sprintf("seed %d: %s", r.Seed, violations[0]))

@@ -16,11 +16,13 @@ import (
 type interpreter struct {
 	Unused int // a parameter for a redeploy to change
 
-	program  *Program
-	level    Level
-	deployed bool // it belongs to the new release
-	log      *strategyLog
-	killed   func() bool // its process
+	program   *Program
+	level     Level
+	deployed  bool // it belongs to the new release
+	heir      bool // see start
+	setsField bool // of widerState, which the old release then cannot read
+	log       *strategyLog
+	killed    func() bool // its process
 
 	run     int // counts the starts of the strategy
 	symbols map[market.Instrument]*symbolState
@@ -60,7 +62,9 @@ func (s *savedStrategy[T]) OnStart(c *strategy.Context, start strategy.Start) er
 		s.entered = &state.Entered
 	case *widerState:
 		s.entered = &state.Entered
-		state.Starts++
+		if s.setsField {
+			state.Starts++
+		}
 	}
 	return s.interpreter.OnStart(c, start)
 }
@@ -68,30 +72,44 @@ func (s *savedStrategy[T]) OnStart(c *strategy.Context, start strategy.Start) er
 func (s *plainBarStrategy) OnBar(c *strategy.Context, b feeds.Bar) error    { return s.onBar(c, b) }
 func (s *savedBarStrategy[T]) OnBar(c *strategy.Context, b feeds.Bar) error { return s.onBar(c, b) }
 
-// define returns the strategy that runs p in one process. change is that of its release.
-func define(p *Program, level Level, change Traits, log *strategyLog, killed func() bool) strategy.Def {
-	in := interpreter{program: p, level: level, deployed: change != 0, log: log, killed: killed}
+// define returns the strategy that runs the program of in. change is that of its release.
+func define(in interpreter, change Traits) strategy.Def {
+	p := in.program
 	switch bars := p.traits().Has(Bars); {
 	case p.Saved && change.Has(NewStateField):
 		return defineSaved(savedStrategy[widerState]{interpreter: in}, bars)
 	case p.Saved:
 		return defineSaved(savedStrategy[savedState]{interpreter: in}, bars)
 	case bars:
-		return strategy.Define(p.Name, func() *plainBarStrategy { return &plainBarStrategy{plainStrategy{in}} })
+		return strategy.Define(in.name(), func() *plainBarStrategy { return &plainBarStrategy{plainStrategy{in}} })
 	}
-	return strategy.Define(p.Name, func() *plainStrategy { return &plainStrategy{in} })
+	return strategy.Define(in.name(), func() *plainStrategy { return &plainStrategy{in} })
 }
 
 func defineSaved[T any](s savedStrategy[T], bars bool) strategy.Def {
 	if bars {
-		return strategy.Define(s.program.Name, func() *savedBarStrategy[T] { return &savedBarStrategy[T]{s} })
+		return strategy.Define(s.name(), func() *savedBarStrategy[T] { return &savedBarStrategy[T]{s} })
 	}
-	return strategy.Define(s.program.Name, func() *savedStrategy[T] { return new(s) })
+	return strategy.Define(s.name(), func() *savedStrategy[T] { return new(s) })
+}
+
+// name returns that under which the binary has the strategy.
+func (s *interpreter) name() string {
+	if s.heir {
+		return s.program.Name + renameSuffix
+	}
+	return s.program.Name
 }
 
 func (s *interpreter) OnStart(c *strategy.Context, how strategy.Start) error {
 	if !s.killed() {
-		s.run = s.log.started(start{Strategy: s.program.Name, Deployed: s.deployed, Restored: how.Restored})
+		begun := start{Strategy: s.program.Name, Deployed: s.deployed, Restored: how.Restored, Heir: s.heir}
+		if s.entered != nil {
+			for n, at := range s.entered {
+				begun.Entered[n] = s.log.since(at.Time())
+			}
+		}
+		s.run = s.log.started(begun)
 	}
 	s.symbols = map[market.Instrument]*symbolState{}
 	for n, i := range c.Instruments() {

@@ -34,6 +34,9 @@ type start struct {
 	Strategy string
 	Deployed bool // in the new release
 	Restored bool // with saved state
+	Heir     bool // it is the strategy that gains a symbol of the program
+
+	Entered [symbolCount]time.Duration // the times in its saved state
 }
 
 // call is one call of a handler, for one symbol.

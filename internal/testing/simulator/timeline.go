@@ -110,6 +110,9 @@ func (r *Record) addFaults(t *timeline) {
 			t.add(x.Begin, noSymbol, "fault", "%s, until %s", x.Kind, clock(x.End))
 		}
 	}
+	for _, s := range r.Steps {
+		t.add(s.At, noSymbol, "deploy", "%s", s)
+	}
 	if at := r.deployedAt(); at != forever {
 		t.add(at, noSymbol, "fault", "the new release has the account")
 	}

@@ -105,6 +105,7 @@ const (
 	triggers    = Bars | Ticks | Timers
 	faults      = Downtime - Rejections
 	redeploys   = Rolling - NewSetting
+	removals    = UnannouncedRename | RemovedStrategy | RemovedSymbol
 	shorts      = ShortSales | ShortPositions
 	nightMoves  = StopMoves | LaterStopMoves
 	obstacles   = HardToBorrow - RestingEntries
