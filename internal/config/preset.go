@@ -25,7 +25,7 @@ type Preset struct {
 	DailyLoss market.Notional `yaml:"max_daily_loss" above:"0"`
 	// Declares that every instrument can be borrowed, which allows short sales at the venues that
 	// support them.
-	ShortSales bool `yaml:"short_sales" opt:""`
+	ShortSales bool `yaml:"short_sales" opt:"" change:"unjudged"`
 }
 
 // applyPreset sets the derived values that the fallbacks do not.

@@ -11,6 +11,9 @@ import (
 // This file names the keys that a deploy changes. The files of a cluster's nodes can differ for good, as
 // in their addresses, so a node's file is compared only with its own last one.
 
+// journalGroup is a key whose change concerns flat strategies too, because the journal rejects it.
+const journalGroup = "journal.group"
+
 // CompareKeys adds the changes from old, which is nil if it is unknown, to next. The plan no longer
 // vouches for a position that a change of class unjudged concerns.
 func (p *Plan) CompareKeys(old, next config.Settings) {
@@ -19,7 +22,7 @@ func (p *Plan) CompareKeys(old, next config.Settings) {
 	for n := range p.Strategies {
 		o := &p.Strategies[n]
 		for _, c := range p.changes {
-			if c.Class == config.ClassUnjudged && o.isConcernedBy(c) {
+			if c.Class == config.ClassUnjudged && o.isConcernedBy(c) || c.Key == journalGroup {
 				o.Unjudged = append(o.Unjudged, c.Key)
 			}
 		}
@@ -53,6 +56,9 @@ func (p Plan) KeyChanges() (out []KeyChange) {
 }
 
 func (o *Outcome) unjudgedRisk() string {
+	if slices.Contains(o.Unjudged, journalGroup) {
+		return "would not run, because the node cannot open its journal with another `journal.group`; restore that key"
+	}
 	return fmt.Sprintf("holds %s in account %s, and the plan cannot judge what the change of %s does to that; deploy it "+
 		"when the strategy is flat, or check its stops and exits afterwards", o.positionText(), o.Account, shorten(o.Unjudged))
 }
