@@ -19,7 +19,7 @@ func (r *run) configOf(member string, release release, changes []string) string 
 	if !r.clustered() { // the default, which an override may add to
 		overrides = append(overrides, "venues[0].accounts=[{account: A1}]")
 	}
-	words := r.placeholders(member)
+	words := r.placeholders()
 	for _, c := range changes {
 		overrides = append(overrides, words.Replace(c))
 	}
@@ -28,7 +28,7 @@ func (r *run) configOf(member string, release release, changes []string) string 
 
 // placeholders fills in the overrides of an edit. <idle> is the index of the bystander. <other> and
 // <spare> are those of two instruments that no program trades, and only the latter may be removed.
-func (r *run) placeholders(member string) *strings.Replacer {
+func (r *run) placeholders() *strings.Replacer {
 	var symbols, strategies []string
 	for _, l := range r.broker.Exchange.Listings() {
 		symbols = append(symbols, string(l.Contract.Instrument.Symbol()))
@@ -48,7 +48,6 @@ func (r *run) placeholders(member string) *strings.Replacer {
 		"<idle>", fmt.Sprint(len(r.Programs)), "<spare>", fmt.Sprint(spare), "<other>", fmt.Sprint(other),
 		"<other symbol>", symbols[other], "<symbols>", strings.Join(symbols, ", "), "<strategies>", strings.Join(strategies, ", "),
 		"<venue>", string(r.contract(0).Instrument.Venue()), "<currency>", r.contract(0).Currency,
-		"<member>", strings.TrimPrefix(member, "n"),
 		// These two move a weight by much less than weightTolerance.
 		"<cash>", fmt.Sprint((cash+50)*len(r.Programs)), "<allocation>", fmt.Sprint(0.99/float64(len(r.Programs))),
 	)

@@ -15,6 +15,7 @@ type edit struct {
 	set   string
 	keys  string              // paths of config.Keys or their sections, beside those of set
 	needs func(Scenario) bool // nil if any scenario can have it
+	rare  bool                // few scenarios can, so it does not wait for its turn
 	// harmful says that the value would harm a position in the first symbol. The strict check must refuse
 	// it, and it is never deployed.
 	harmful bool

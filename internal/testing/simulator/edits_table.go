@@ -25,7 +25,7 @@ var edits = []edit{
 	{keys: "supervision.phases.cancel_all supervision.watchdogs.journal supervision.watchdogs.cluster", excuse: obsolete, inert: true},
 	{keys: "risk.preset.name risk.controls.observe", excuse: "has only one valid value", inert: true},
 
-	{set: `journal.group="<member>A"`},
+	{set: `journal.group="ZZ"`, harmful: true},
 	{set: "journal.floor=512MiB"},
 	{set: "journal.keep=1m; journal.max_size=512MiB"},
 	{set: "journal.queue=4096; journal.batch={records: 2, bytes: 64KiB}"},
@@ -70,7 +70,7 @@ var edits = []edit{
 	{set: "risk.preset.max_order_value=1; risk.preset.max_position_value=1; risk.preset.max_daily_loss=1"},
 	{set: `risk.limits=[{scope: "+/+/+", max_order_qty: 0}]`},
 	{set: "risk.first_open=operator"},
-	{set: "risk.preset.short_sales=false", keys: "risk.controls.short_sale", needs: mayStopShortSales},
+	{set: "risk.preset.short_sales=false", keys: "risk.controls.short_sale", needs: mayStopShortSales, rare: true},
 	{set: "risk.permission={ttl: 600ms, renew: 150ms, cancel_after: 6s}"},
 	{set: "risk.opening={collect: 400ms, orphan_after: 4s, adopt_after: 4s, stuck_after: 15s}"},
 	{set: "risk.escrow={urgent: 10ms, ask_min_bps: 5000, ask_max_bps: 9000, return_after: 10s}"},

@@ -46,9 +46,8 @@ func addDeploy(s *Scenario) {
 		}
 		g.addEarlyRedeploy(s)
 	}
-	f, first := &s.Faults[len(s.Faults)-1], s.Programs[0]
-	// A new strategy has no allocation left for weights.
-	if f.Kind.Has(removals) && len(first.Symbols) > 1 && !first.traits().Has(Weights) && g.oneIn(2) {
+	f := &s.Faults[len(s.Faults)-1]
+	if f.Kind.Has(removals) && s.Programs[0].maySplit() && (s.Deploy.Early || g.oneIn(2)) {
 		f.Kind = f.Kind&^removals | RemovedSymbol
 		f.Severe = false
 		s.Deploy.HandsOver = true
@@ -58,6 +57,9 @@ func addDeploy(s *Scenario) {
 	}
 	g.drawEdits(s)
 }
+
+// maySplit reports whether a new strategy can take one of p's symbols. It gets no allocation for weights.
+func (p Program) maySplit() bool { return len(p.Symbols) > 1 && !p.traits().Has(Weights) }
 
 // addEarlyRedeploy adds one that no other fault excuses, so that all of its plan can be judged.
 func (g *generator) addEarlyRedeploy(s *Scenario) {
@@ -71,6 +73,9 @@ func (g *generator) addEarlyRedeploy(s *Scenario) {
 	g.allowed = NewSetting | Rename
 	if s.Programs[0].Saved {
 		g.allowed = NewParameter | NewStateField
+	}
+	if s.Programs[0].maySplit() {
+		g.allowed |= RemovedSymbol
 	}
 	f := Fault{Kind: g.oneOf(redeploys), At: g.between(30*time.Second, time.Minute), Lasts: g.between(time.Second, 30*time.Second)}
 	if s.has(Failovers) || g.oneIn(3) {
@@ -109,9 +114,9 @@ var editPools = sync.OnceValue(func() map[bool][]edit {
 // warns fails the strict check for all, so those have every third seed to themselves.
 func (g *generator) drawEdits(s *Scenario) {
 	pool, stride := editPools()[s.Seed%3 == 0], 3+g.Uint64N(3)
-	for i := s.Seed / 3 % stride; i < uint64(len(pool)); i += stride {
-		if pool[i].fits(*s) {
-			s.Deploy.Edits = append(s.Deploy.Edits, pool[i].set)
+	for i, e := range pool {
+		if turn := uint64(i)%stride == s.Seed/3%stride; (turn || e.rare) && e.fits(*s) {
+			s.Deploy.Edits = append(s.Deploy.Edits, e.set)
 		}
 	}
 }
