@@ -3,6 +3,7 @@ package redeploy
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/failshut/failshut/internal/config"
 	"github.com/failshut/failshut/internal/util/holdings"
@@ -32,6 +33,9 @@ func (p *Plan) CompareKeys(old, next config.Settings) {
 func (o *Outcome) isConcernedBy(c config.Change) bool {
 	if !allows(c.Strategy, o.Strategy) || !allows(c.Account, o.Account) {
 		return false
+	}
+	if strings.HasSuffix(c.Key, "].currency") { // a second currency makes the whole account's equity unknown
+		c.Instrument = ""
 	}
 	return slices.ContainsFunc(o.Positions, func(x holdings.Position) bool {
 		return allows(c.Instrument, x.Instrument.String()) && allows(c.Venue, x.Instrument.Venue())
