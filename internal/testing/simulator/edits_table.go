@@ -56,7 +56,7 @@ var edits = []edit{
 	{set: "instruments[<other>].lot=2"},
 	{set: "instruments[<other>].multiplier=2"},
 	{set: "instruments[<other>].calendar=24/7", needs: alwaysOpen},
-	{set: "instruments[<other>].currency=EUR; risk.controls.currency={base: <currency>, rates: [{currency: EUR, rate: 1.1}]}"},
+	{set: "instruments[<other>].currency=EUR; risk.controls.currency={base: <currency>, rates: [{currency: EUR, rate: 1.1}]}", needs: ignoresEquity},
 	{set: "instruments[0].min_qty=0.002", needs: atBinance},
 	{set: "instruments[0].max_qty=5000"},
 	{set: "instruments[0].min_value=0.01"},
@@ -98,7 +98,9 @@ var edits = []edit{
 
 	{set: "venues[0].name=OTHER; feeds[0].venue=OTHER", keys: "venues instruments[].venue", harmful: true},
 	{set: "venues[0].live=true", needs: atAlpaca},
-	{set: "venues[0].options.recv_window=4s", needs: atBinance},
+	{set: "venues[0].options.poll_every=8s", needs: atBinance},
+	// Members with different values stop the account by design.
+	{set: "venues[0].options.recv_window=4s", needs: func(s Scenario) bool { return atBinance(s) && !s.clustered() }},
 	{set: "venues[0].accounts[0].account=A2", keys: "venues[].accounts strategies[].account", harmful: true},
 	{set: "venues[0].accounts[0].home=n2; venues[0].accounts[0].standby=[n3, n1]", needs: Scenario.clustered},
 	{set: "venues[0].accounts[0].opening_balances=[{asset: BNB, qty: 0}]", needs: atBinance},
@@ -159,6 +161,9 @@ func keepsNames(s Scenario) bool { return !s.has(removals | Rename) }
 func restartsOnce(s Scenario) bool { return s.Deploy.Course == Straight }
 
 func mayStopShortSales(s Scenario) bool { return s.ShortSales && !s.Traits().Has(ShortPositions) }
+
+// ignoresEquity reports whether no program needs it. It is unknown in an account with two currencies.
+func ignoresEquity(s Scenario) bool { return !s.Traits().Has(Weights) }
 
 // losesState reports whether the first program has a state, and lacks keep_state.
 func losesState(s Scenario) bool { return s.Programs[0].Saved && !s.has(NewParameter) }

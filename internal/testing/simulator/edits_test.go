@@ -6,6 +6,7 @@ import (
 	"testing/synctest"
 
 	"github.com/failshut/failshut/internal/config"
+	"github.com/failshut/failshut/internal/testing/tier"
 )
 
 // deployScenarios returns the first n that have a deploy, from a seed on.
@@ -62,7 +63,7 @@ func TestEachEditIsValidAndChangesItsKeys(t *testing.T) {
 		s := all[slices.IndexFunc(all, e.fits)]
 		s.Deploy.Edits = []string{e.set}
 		t.Run(e.covers()[0].Path, func(t *testing.T) {
-			changed := keysChangedBy(t, s, e)
+			changed := keysChangedBy(t, s, original, e.overrides())
 			for _, k := range e.covers() {
 				if !changed[k.Path] && !changed[lists[k.Path]] {
 					t.Errorf("%s does not change %s", e.set, k.Path)
@@ -72,18 +73,26 @@ func TestEachEditIsValidAndChangesItsKeys(t *testing.T) {
 	}
 }
 
-func keysChangedBy(t *testing.T, s Scenario, e edit) map[string]bool {
+func TestEditsOfASeedAreValidTogether(t *testing.T) {
+	tier.Long(t)
+	for _, s := range deployScenarios(1, allKeysWithin) {
+		keysChangedBy(t, s, mistaken, s.releaseAt(mistaken).changes())
+	}
+}
+
+// keysChangedBy ends the test if the overrides make the file of a release invalid.
+func keysChangedBy(t *testing.T, s Scenario, at stage, overrides []string) map[string]bool {
 	changed := map[string]bool{}
 	synctest.Test(t, func(t *testing.T) {
 		r := &run{Scenario: s, t: t}
 		r.broker = r.newBroker()
 		r.newCluster()
 		settings := func(overrides []string) config.Settings {
-			old := s.releaseAt(original)
-			file, _ := r.cluster.ReadFile(r.configOf("n1", old, overrides), old.defs(r.log, nil))
+			release := s.releaseAt(at)
+			file, _ := r.cluster.ReadFile(r.configOf("n1", release, overrides), release.defs(r.log, nil))
 			return config.SettingsOf(file, nil)
 		}
-		for _, c := range settings(e.overrides()).ChangesFrom(settings(nil)) {
+		for _, c := range settings(overrides).ChangesFrom(settings(nil)) {
 			changed[pathOf(c.Key)] = true
 		}
 	})
