@@ -18,7 +18,7 @@ func (j *judge) checkPlans() {
 	for n, s := range j.Steps {
 		until := s.Started + recovery
 		if n+1 < len(j.Steps) {
-			until = j.Steps[n+1].At
+			until = j.Steps[n+1].At - j.Steps[n+1].Failed
 		}
 		for _, symbol := range j.symbols() {
 			j.checkCancelsPlanned(s, symbol, until)
@@ -195,11 +195,11 @@ func (j *judge) checkGateOpen() {
 }
 
 // pausePlanned reports whether the plans allow a pause in a period. A single node pauses while it is
-// down, and a cluster while the account moves. A step with a warning excuses the rest of the deploy.
+// down, and a cluster during each drain. A step with a warning excuses the rest of the deploy.
 func (j *judge) pausePlanned(from, to time.Duration) bool {
 	return slices.ContainsFunc(j.Steps, func(s plannedStep) bool {
 		switch {
-		case to < s.At:
+		case to < s.At-s.Failed:
 			return false
 		case !j.promises(s):
 			return true

@@ -59,6 +59,9 @@ func TestPlanOracle(t *testing.T) {
 			r.Views[1].Paused = "reduce only"
 		}
 	}
+	drainsFail := func(r *Record) {
+		r.Steps = append(r.Steps, plannedStep{At: restarted + time.Minute, Failed: 55 * time.Second, Started: restarted + time.Minute})
+	}
 	lateStop := func(r *Record) { r.Books[0].Orders[2].Begin += 50 * time.Second }
 	harmful := func(r *Record) {
 		r.Deploy.Edits = []string{"instruments[0].min_qty=200"}
@@ -83,6 +86,7 @@ func TestPlanOracle(t *testing.T) {
 		"state discarded as named":   {changes{fresh, discards}, ""},
 		"logon":                      {changes{pause(5 * time.Second)}, ""},
 		"pause":                      {changes{pause(20 * time.Second)}, "pause not in the plan"},
+		"pause during failed drains": {changes{pause(20 * time.Second), drainsFail}, ""},
 		"pause after a warning":      {changes{pause(20 * time.Second), warn}, ""},
 		"stop restored late":         {changes{cancel, place, names("sell 10 SAA stop 99"), lateStop}, "stop lost in a redeploy, pause not in the plan"},
 		"harmful value that passes":  {changes{harmful}, "harmful change passes"},

@@ -15,13 +15,15 @@ import (
 type plannedStep struct {
 	step
 	At, Started time.Duration
+	Failed      time.Duration     // for how long before At its drains had failed
+	Forced      bool              // the member was stopped although the cluster was not ready
 	Plans       []redeploy.Report // that of `config check`, and then those of `node drain`
 	Refused     map[string]bool   // whether `config check --strict` fails, for each harmful edit
 }
 
 // passes reports whether the strict checks did.
 func (s plannedStep) passes() bool {
-	return !slices.ContainsFunc(s.Plans, func(p redeploy.Report) bool { return !p.Safe() })
+	return !s.Forced && !slices.ContainsFunc(s.Plans, func(p redeploy.Report) bool { return !p.Safe() })
 }
 
 // says reports whether a plan has a row that matches.

@@ -1,6 +1,7 @@
 package simulator
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -62,6 +63,7 @@ type rollout struct {
 	pending []step
 	taken   []plannedStep
 	stages  map[string]stage // of each member's next start
+	tried   time.Duration    // when the first drain since the last step began, or 0
 	since   time.Duration    // of the last step, or of the last time that another fault excused a wait
 	next    time.Duration    // the earliest time of the next step
 }
@@ -120,6 +122,7 @@ func (o *outages) tryStep(ctx context.Context, i int, kind Traits, ready bool, n
 		r.pending = r.pending[1:]
 		return
 	}
+	r.tried = cmp.Or(r.tried, s.At)
 	if ready && kind.Has(Drains) {
 		request := control.DrainRequest{Reason: "redeploy", By: "ann", KeepStandby: true}
 		_, drained, err := o.cluster.Process(s.Member).Admin.Drain(ctx, request)
@@ -129,6 +132,9 @@ func (o *outages) tryStep(ctx context.Context, i int, kind Traits, ready bool, n
 		r.next = now + settleFor
 		return
 	}
+	s.Failed = s.At - r.tried
+	s.Forced = !ready
+	r.tried = 0
 	o.down = s.Member
 	o.faults.update(i, func(t *trouble, at time.Duration) {
 		t.hit(at)
