@@ -79,7 +79,7 @@ func (e edit) fits(s Scenario) bool {
 	return e.set != "" && (!indexed || keepsLists(s)) && (e.needs == nil || e.needs(s))
 }
 
-// warns reports whether the deploy of e fails the strict check while a program holds a position.
+// warns reports whether the deploy of e would fail the strict check while a program holds a position.
 func (e edit) warns() bool {
 	return !e.harmful && slices.ContainsFunc(e.covers(), func(k config.Key) bool {
 		return k.Class == config.ClassUnjudged && (!e.usesBystander() || !strings.Contains(k.Path, "[]"))

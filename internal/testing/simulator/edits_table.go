@@ -55,8 +55,9 @@ var edits = []edit{
 	{set: "instruments[<other>].tick=0.05"},
 	{set: "instruments[<other>].lot=2"},
 	{set: "instruments[<other>].multiplier=2"},
-	{set: "instruments[<other>].calendar=24/7", needs: alwaysOpen},
-	{set: "instruments[<other>].currency=EUR; risk.controls.currency={base: <currency>, rates: [{currency: EUR, rate: 1.1}]}", needs: ignoresEquity},
+	{set: "instruments[<other>].calendar=24/7", keys: "risk.controls.loss", needs: alwaysOpen},
+	{set: "instruments[<other>].currency=EUR; " +
+		"risk.controls.currency={base: <currency>, rates: [{currency: EUR, rate: 1.1}]}", needs: ignoresEquity},
 	{set: "instruments[0].min_qty=0.002", needs: atBinance},
 	{set: "instruments[0].max_qty=5000"},
 	{set: "instruments[0].min_value=0.01"},
@@ -83,7 +84,8 @@ var edits = []edit{
 	{set: entitle + "traders: [], instruments: []}]", needs: keepsNames, harmful: true},
 	{set: "risk.controls.restricted=[<other symbol>]"},
 	{set: "risk.controls.restricted=[<symbols>]", harmful: true},
-	{set: "risk.controls.phases={pre_open: [stop], auction: [stop], continuous: [stop, market, limit], halt: [stop], closed: [stop]}", needs: alwaysOpen},
+	{set: "risk.controls.phases={pre_open: [stop], auction: [stop], continuous: [stop, market, limit], " +
+		"halt: [stop], closed: [stop]}", needs: alwaysOpen},
 	{set: "risk.controls.phases.continuous=[limit]", harmful: true},
 	{set: "risk.controls.price={reference: last, max_age: 5s}", needs: alwaysOpen},
 	{set: "risk.controls.market_orders=deny", harmful: true},
