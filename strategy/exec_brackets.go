@@ -50,7 +50,7 @@ func newBrackets(run *runState, exec bracketHost, events *localEvents, setbacks 
 // bracket links an exitGoal to its orders.
 type bracket struct {
 	exitGoal
-	sentAt     int64 // monotonic time of its latest order
+	sentAt     int64 // monotonic time of its latest order or cancel
 	entry      Decision
 	instrument market.Instrument
 	filled     market.Qty     // by the entry

@@ -207,6 +207,7 @@ func (bs *brackets) advance(i market.Instrument, urgent bool) {
 	poll := false
 	quotes, anyData := bs.receivesData(i)
 	terms := bs.exitTerms(i)
+	terms.Blocked = terms.Blocked || bs.holdsOrderEvents()
 	if (!quotes || terms.Limited || terms.Blocked) && !bs.onHistory() && len(bs.of[i]) > 0 {
 		wake = bs.instant + int64(quotePollEvery)
 	}
@@ -357,6 +358,7 @@ func (bs *brackets) executeExit(b *bracket, step exitStep, v *exitView) {
 		return
 	case exitCancel:
 		b.cancelling = true
+		b.sentAt = bs.instant
 		bs.exec.cancel(b.order)
 		return
 	case exitRest, exitAmend:

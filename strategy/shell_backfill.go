@@ -154,6 +154,10 @@ func (s *shell) gatherBars() error {
 }
 
 func (s *shell) pollBackfill() error {
+	if s.exec.brackets.delaysReplay() {
+		s.self.After(nextWarmupKey{}, backfillPoll, Message{kind: gotWarmup})
+		return nil
+	}
 	answers, done := s.cfg.Backfill.Result()
 	h := &s.warmup.held
 	switch {

@@ -136,6 +136,11 @@ func (st *startup) reducesOnly() bool {
 // beforeCatchUp reports whether past data is still loading or being replayed.
 func (st *startup) beforeCatchUp() bool { return phaseLoading <= st.phase && st.phase <= phaseWarming }
 
+// replaysPast reports whether past data is being replayed.
+func (st *startup) replaysPast() bool {
+	return st.phase == phaseWarmingLate || st.phase == phaseWarming
+}
+
 // catchingUp reports whether the events of the downtime are being delivered.
 func (st *startup) catchingUp() bool {
 	return st.phase == phaseCatchingUp || st.phase == phaseCatchingUpEarly

@@ -36,7 +36,7 @@ type Orders struct {
 	// Leave protective stops at the venue after an operator's kill switch, a closing loss limit or a
 	// clean shutdown, and place them again if the venue ends them under such a kill switch. A failure
 	// always leaves them. A shutdown then also leaves the resting exits that fit beside them.
-	KeepStops bool `yaml:"keep_stops" opt:"" change:"orders"`
+	KeepStops bool `yaml:"keep_stops" opt:"" change:"unjudged"`
 }
 
 // BaseCap is an exponential backoff with full jitter.

@@ -354,6 +354,11 @@ func (h *Handover) leavesUnanswered(a *Account) bool {
 	return (h.copied || h.yield) && !a.needsOperatorFence() && (!a.connected() || h.yield && h.n.Now().Mono-h.closed >= int64(maxPauseWait/2))
 }
 
+// UnknownOrdersBlockMove reports whether a move would pause the account to wait for UNKNOWN orders.
+func (a *Account) UnknownOrdersBlockMove() bool {
+	return a.Status().Unknown > 0 && (a.needsOperatorFence() || a.connected())
+}
+
 func (a *Account) needsOperatorFence() bool {
 	return slices.ContainsFunc(a.n.plan.Risk.Duties, func(d risk.Duty) bool { return d.Account == a.ID() && d.OperatorFence })
 }

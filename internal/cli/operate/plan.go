@@ -103,7 +103,7 @@ func showDrainPlan(ctx context.Context, env *command.Env, f clientFlags, strict 
 	}
 	if strict && !safe {
 		return apiError(command.ExitPrecondition, "RESTRICTS",
-			"nothing was moved: this step would restrict a strategy or an account, or that is unknown")
+			"nothing was moved: the plan has warnings, and --strict is set")
 	}
 	return nil
 }

@@ -103,7 +103,7 @@ func configCheck(ctx context.Context, env *command.Env, names []string, plans *p
 		return command.ExitAfterOutput(command.ExitConfig, fmt.Sprintf("%d of %d files have errors", bad, len(names)))
 	}
 	if plans.strict && slices.ContainsFunc(a.Plans, func(r redeploy.Report) bool { return !r.Safe() }) {
-		return command.ExitAfterOutput(command.ExitPrecondition, "a start would restrict a strategy, or that is unknown")
+		return command.ExitAfterOutput(command.ExitPrecondition, "the plan has warnings, and --strict is set")
 	}
 	return nil
 }

@@ -99,7 +99,7 @@ func TestDroppedInstrumentKeepsItsContractWhileHeld(t *testing.T) {
 
 func TestStartWithoutManifestAddsNoRestriction(t *testing.T) {
 	a := holding(t)
-	a.start(fileWith("v2:A"), "v2 added: unrestricted; s unmanaged: ends", "nothing would manage that")
+	a.start(fileWith("v2:A"), "v2 added: unrestricted; s unmanaged: ends", "nothing would manage the position")
 	a.start(fileWith("v2:A"), "v2 continued: unrestricted; s unmanaged: ends", "")
 }
 

@@ -38,7 +38,7 @@ func (o *Outcome) risks() (out []string) {
 	switch held := o.positionText(); {
 	case o.Ongoing || len(o.Positions) == 0:
 	case o.Change == Unmanaged:
-		add("holds %s in account %s, and nothing would manage that; keep the strategy and its account in the file "+
+		add("holds %s in account %s, and nothing would manage the position; keep the strategy and its account in the file "+
 			"until it is flat", held, o.Account)
 	case o.Change == Removed && len(o.Listed) > 0:
 		add("holds %s in account %s, for which the file no longer has it, so only its stops and exits would run there; "+
@@ -47,7 +47,7 @@ func (o *Outcome) risks() (out []string) {
 		add("holds %s in account %s, for which the file no longer has it, so only its stops and exits would run; "+
 			"to rename it, set `renamed_from: %s`, or else close its positions first", held, o.Account, o.name())
 	case len(o.Dropped) > 0:
-		add("no longer lists %s, which it holds in account %s and could only reduce; keep that in the file until it "+
+		add("no longer lists %s, which it holds in account %s and could only reduce; keep it in the file until it "+
 			"is flat", list(o.Dropped), o.Account)
 	}
 	switch gained := list(o.NewlyBlocked); {

@@ -39,7 +39,14 @@ func (svc *Service) DrainPlan(ctx context.Context) (redeploy.Successors, error) 
 			all.Plans = append(all.Plans, redeploy.Unknown(to, errors.New("it is not in sync")))
 			continue
 		}
-		all.Plans = append(all.Plans, svc.n.PlanOn(ctx, to, moves[to]))
+		plan := svc.n.PlanOn(ctx, to, moves[to])
+		for _, a := range moves[to] {
+			if svc.n.AccountOf(a).UnknownOrdersBlockMove() {
+				plan.Risks = append(plan.Risks, fmt.Sprintf("account %s could pause without moving, because it has UNKNOWN "+
+					"orders; wait for the venue's answer, or resolve them", a))
+			}
+		}
+		all.Plans = append(all.Plans, plan)
 	}
 	all.Plans = append(all.Plans, svc.plansAfterVote(ctx)...)
 	return all, nil

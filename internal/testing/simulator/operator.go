@@ -16,6 +16,7 @@ import (
 // The alerts that the oracles know by name.
 const (
 	alertUnknown       = "FailshutUnknownOrder"
+	alertStopPassed    = "FailshutStopPassed"
 	alertUnprotected   = "FailshutUnprotectedPosition"
 	alertOutOfSync     = "FailshutStandbyOutOfSync"
 	alertRemoved       = "FailshutRemovedPosition"

@@ -37,12 +37,19 @@ func (j *judge) checkCausesPage() {
 			continue
 		}
 		at, failed := j.lasting(pageWithin, func(at time.Duration) bool {
-			return at >= t.FirstHit && at < t.End && j.watched(at) && !j.view(at).pages(words...)
+			// A node that logs on while its key is refused cannot see a ban behind that.
+			hidden := t.Kind == Ban && j.view(at).pages(causeWords[RefusedKey]...) && j.startsBetween(t.FirstHit, at)
+			return at >= t.FirstHit && at < t.End && j.watched(at) && !hidden && !j.view(at).pages(words...)
 		})
 		if failed {
 			j.fail("no page for "+t.Kind.String(), at, noSymbol, "it has had an effect since %s", clock(t.FirstHit))
 		}
 	}
+}
+
+// startsBetween reports whether the strategies start in a period, as they do in a new process.
+func (j *judge) startsBetween(from, to time.Duration) bool {
+	return slices.ContainsFunc(j.Starts, func(s start) bool { return s.At > from && s.At <= to })
 }
 
 // checkUnknownPages requires a page for each order that is UNKNOWN at the end. A page that names

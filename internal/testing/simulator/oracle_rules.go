@@ -292,7 +292,7 @@ func (j *judge) reportsRestriction(a slo.Alert) bool {
 		return true
 	}
 	return slices.ContainsFunc(j.symbols(), func(symbol int) bool {
-		named := j.names(a, symbol) || a.Name == alertRefused && j.programOf(symbol).isNamed(a.Labels["strategy"])
+		named := j.names(a, symbol) || (a.Name == alertRefused || a.Name == alertStopPassed) && j.programOf(symbol).isNamed(a.Labels["strategy"])
 		if !named || !j.Books[symbol].holds(j.End) {
 			return false
 		}
