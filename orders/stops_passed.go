@@ -27,12 +27,13 @@ func (g *fencedGate) OrderSizeLimit(strategy string, i market.Instrument) (most 
 // closingOrder returns the first of the market orders that take the place of the stop in.
 func (st *stops) closingOrder(in risk.Intent) risk.Intent {
 	t := st.deps.termsOf(in.Instrument)
-	most := t.WithinMaxValue(in.Qty, max(in.StopPrice, st.closingQuote(in.Instrument, in.Side)))
+	most := in.Qty
 	if limiter, limits := st.deps.Gate.(sizeLimiter); limits {
 		if limit, known := limiter.OrderSizeLimit(in.Strategy, in.Instrument); known {
 			most = min(most, limit)
 		}
 	}
+	most = t.ExitPart(most, max(in.StopPrice, st.closingQuote(in.Instrument, in.Side)))
 	if most < in.Qty {
 		in.Qty = firstPart(t.Sizes, in.Qty, most, in.StopPrice)
 	}

@@ -14,6 +14,9 @@ import (
 const (
 	// missedExitDelay is the time that a strategy has to replace an exit that ended without its trade.
 	missedExitDelay = 30 * time.Second
+	// pageDelivery is how long a reported exit stays stored. If the node dies before its page has left,
+	// the next run reports it again.
+	pageDelivery = 30 * time.Second
 	// missedExitsKey holds those exits. Like an entry under openingKeys, an earlier release logs and
 	// deletes it.
 	missedExitsKey = commit.Targets + "missed exits"
@@ -35,6 +38,8 @@ type missedExit struct {
 	since  market.Timestamp
 	reason string
 	text   string // the venue's own words; not stored
+
+	reported market.Timestamp // by this run, or 0; not stored
 }
 
 // missedExits reports a missed exit as unreached, which pages, if its position is still held after
@@ -64,7 +69,7 @@ func (ms *missedExits) delay() time.Duration {
 func (ms *missedExits) add(k missedKey, m missedExit) {
 	m.since = market.StampOf(ms.now)
 	old, known := ms.of[k]
-	if known && old.side == m.side {
+	if known && old.side == m.side && old.reported == 0 {
 		m.since = old.since
 		m.keep = min(m.keep, old.keep)
 	}
@@ -77,6 +82,23 @@ func (ms *missedExits) add(k missedKey, m missedExit) {
 	ms.of[k] = m
 	ms.noteChange()
 	ms.schedule()
+}
+
+// keepReported stores t, which has just been reported as unreached, for pageDelivery if it is an exit.
+func (x *exec) keepReported(t *TargetStatus) {
+	k, side := missedKey{t.Instrument, immediateExit}, sideOf(t.Remainder)
+	if _, known := x.missed.of[k]; !known && t.Exit && t.Remainder != 0 && x.commitsState() && x.keepsExits() {
+		keep := max(0, t.Qty*market.Qty(-side.Sign()))
+		x.missed.add(k, missedExit{side: side, keep: keep, reason: t.Reason, reported: market.StampOf(x.now)})
+	}
+}
+
+// due returns when m is to be reported or, after that, forgotten.
+func (ms *missedExits) due(m *missedExit) time.Time {
+	if m.reported != 0 {
+		return m.reported.Time().Add(pageDelivery)
+	}
+	return m.since.Time().Add(ms.delay())
 }
 
 func (ms *missedExits) remove(k missedKey) {
@@ -132,9 +154,9 @@ func (ms *missedExits) schedule() {
 	if !ms.any() {
 		return
 	}
-	wait := ms.delay()
+	wait := max(missedExitDelay, pageDelivery)
 	for _, m := range ms.of {
-		wait = min(wait, m.since.Time().Add(ms.delay()).Sub(ms.now))
+		wait = min(wait, ms.due(&m).Sub(ms.now))
 	}
 	ms.self.After(missedExitTimer{}, max(wait, firstReview), Message{kind: gotBarTimer})
 }
@@ -146,9 +168,14 @@ func (ms *missedExits) review() {
 	}
 	for _, k := range slices.SortedFunc(maps.Keys(ms.of), compareMissedKeys) {
 		ms.settle(k.instrument)
-		if m, ok := ms.of[k]; ok && ms.now.Sub(m.since.Time()) >= ms.delay() {
-			ms.report(k, &m)
+		switch m, ok := ms.of[k]; {
+		case !ok || ms.now.Before(ms.due(&m)):
+		case m.reported != 0:
 			ms.remove(k)
+		default:
+			ms.report(k, &m)
+			m.reported = market.StampOf(ms.now)
+			ms.of[k] = m
 		}
 	}
 	ms.schedule()

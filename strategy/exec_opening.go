@@ -50,6 +50,7 @@ type openingHost interface {
 	cancel(d Decision)
 	cancelOrder(d Decision)
 	isBracketExit(w *Working) bool
+	keepReported(t *TargetStatus)
 	exitObstacle(e *effect) string
 	returnStop(in *risk.Intent, left market.Qty)
 	mayLiftStops(i market.Instrument, side market.Side) bool

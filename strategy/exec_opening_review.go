@@ -356,6 +356,7 @@ func (op *opening) alert(o *openingOrder, reason, text string, left market.Qty) 
 	t.Text = text
 	op.of[t.Instrument].shown = TargetStatus{}
 	op.publish(t)
+	op.exec.keepReported(&t)
 	if op.logsUnreached() {
 		op.log.Warn("a waiting order ended before it had filled", "event", "target", "instrument", t.Instrument.String(),
 			"side", o.intent.Side.String(), "remainder", left.String(), "reason", reason, "exit", t.Exit)

@@ -184,6 +184,7 @@ func (x *exec) alert(a *goalState, t TargetStatus) {
 		return
 	}
 	*r = targetReports{ended: t, endedAt: x.instant}
+	x.keepReported(&t)
 	if !x.logsUnreached() {
 		return
 	}

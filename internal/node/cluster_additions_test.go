@@ -192,7 +192,7 @@ func TestAdditionTradesOnlyOnceMostVotersHaveIt(t *testing.T) {
 
 		w.restart("n3")
 		w.untilStops("ACME 1", "ACME 2", "ACME 3", "BOLT 1", "CRUX 1")
-		const lacks = "the config file of node n2 lacks CRUX@SIM, strategy s2"
+		const lacks = "the config file of node n2 lacks CRUX@SIM in account A1, strategy s2"
 		wantContains(t, w.node("n1").warningText(), "the config file of node n2 lacks CRUX@SIM, account A3, strategy s2")
 		_, _, err := w.node("n1").Move(t.Context(), control.MoveRequest{Account: "A1", To: "n2"})
 		wantContains(t, fmt.Sprint(err), lacks)

@@ -167,8 +167,10 @@ func describeItems(items []listItem) string {
 			names["account "+k.Account] = true
 		case has[risk.Scope{Account: k.Account, Strategy: k.Strategy, Instrument: risk.All}]:
 			names["strategy "+k.Strategy] = true
-		default:
+		case has[risk.Scope{Account: risk.All, Strategy: risk.All, Instrument: k.Instrument}]:
 			names[k.Instrument] = true
+		default:
+			names[k.Instrument+" in account "+k.Account] = true
 		}
 	}
 	sorted := slices.Sorted(maps.Keys(names))

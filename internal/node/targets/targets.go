@@ -85,8 +85,9 @@ type run struct {
 	epoch     uint64
 	accountOf func(market.Instrument) market.Account
 	targets   records
-	resumed   bool   // it has reported the targets that it continues
-	pausedBy  string // why the run has ended, if the next one continues its targets
+	began     time.Time // the first of the runs that have continued each other on this node
+	resumed   bool      // it has reported the targets that it continues
+	pausedBy  string    // why the run has ended, if the next one continues its targets
 
 	// unbalanced holds the unreached targets that alert until the strategy reports their end.
 	unbalanced records
@@ -128,11 +129,12 @@ func NewTracker(now func() time.Time, log *slog.Logger, next func(string, strate
 func (t *Tracker) Begin(
 	id, name string, epoch uint64, accounts []market.Account, accountOf func(market.Instrument) market.Account,
 ) func(string, strategy.TargetStatus) {
-	r := &run{name: name, epoch: epoch, accountOf: accountOf, targets: records{}, unbalanced: records{}}
+	r := &run{name: name, epoch: epoch, began: t.now(), accountOf: accountOf, targets: records{}, unbalanced: records{}}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if paused := t.runs[id]; paused != nil {
 		r.targets = paused.targets
+		r.began = paused.began
 		r.unbalanced = paused.unbalanced
 	}
 	t.runs[id] = r
@@ -250,7 +252,11 @@ func (t *Tracker) update(r *run, s strategy.TargetStatus) {
 		}
 	case s.State == strategy.TargetUnreached:
 		t.unreached[r.keyOf(s)][s.Instrument] = x
-	case s.Reason == "closed", s.State == strategy.TargetEnded && s.Remainder == 0:
+	case s.State == strategy.TargetWaiting && s.Exit && !r.resumed && old.State == 0 && s.Since.Before(r.began):
+		// It has waited through the start. That alone must not page, because the market may be closed.
+		x.blocked = min(x.at.Sub(r.began), overdueAfter-clearAfter)
+	case s.Reason == "closed" && old.Reason != restarting, // a run shows a stored order as closed until its first review
+		s.State == strategy.TargetEnded && s.Remainder == 0:
 	case s.Exit == old.Exit:
 		x.blocked = old.blockedFor(x.at)
 	}

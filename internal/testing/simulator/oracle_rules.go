@@ -249,7 +249,7 @@ func (j *judge) checkStopsKept(symbol int) {
 		}
 		known := slices.ContainsFunc(j.restrictionsOf(symbol), func(x Restriction) bool {
 			unused := x.Kind.isOneOf(NotPermitted, AtDailyLimit) && len(b.positions(o.End-1, due)) == 1
-			lastOfItsKind := x.Kind.isOneOf(NoStopLoss, BandBindsStops) && j.blocksStop(x, symbol, due) && !j.wasFlat(symbol, o.End, due)
+			lastOfItsKind := x.Kind.isOneOf(NoStopLoss, BandBindsStops) && j.blocksStop(x, symbol, due) && !b.wasFlat(o.End, due)
 			return (unused || lastOfItsKind) && j.knows(x, o.End) && x.inForce(due)
 		})
 		removed, ok := j.lastRemoval(symbol, o.End, false)
@@ -257,12 +257,6 @@ func (j *judge) checkStopsKept(symbol int) {
 			j.fail("stop given up", o.End, symbol, "order %s has ended, and nothing could follow it", o.ID)
 		}
 	}
-}
-
-// wasFlat reports whether the position was closed at some time of a period.
-func (j *judge) wasFlat(symbol int, from, to time.Duration) bool {
-	b := &j.Books[symbol]
-	return slices.Min(b.positions(from, to)) < b.Dust
 }
 
 // checkDailyLimitPages requires a page of its own while the account has no orders left.

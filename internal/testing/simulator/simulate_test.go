@@ -101,6 +101,21 @@ func TestRareCombinationsOfFaults(t *testing.T) {
 	}
 }
 
+func TestRareCombinationsWithADeploy(t *testing.T) {
+	tier.Long(t)
+	for name, seed := range map[string]uint64{
+		"a trailing step during a slow warm-up":         860000355,
+		"a failover just as a missed exit pages":        863000094,
+		"an exit that waits through crashes and a move": 863000076,
+		"a split exit in an account without fractions":  863000139,
+	} {
+		t.Run(name, func(t *testing.T) {
+			wantNoViolation(t, generate(seed, nil,
+				addStopMoves, addRedeploy, addShortSales, addExitObstacles, addProtectedTargets, addVenueRules, addDeploy))
+		})
+	}
+}
+
 func wantNoViolation(t *testing.T, s Scenario) *Record {
 	t.Helper()
 	r := Run(t, s)

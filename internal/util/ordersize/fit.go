@@ -165,8 +165,21 @@ func (t *Terms) exitQty(o *Order) market.Qty {
 	if t.Changed {
 		qty = t.Tradable(min(qty, cmp.Or(t.MaxQty, qty)), 0)
 	}
-	if most := t.WithinMaxValue(qty, cmp.Or(o.Price, o.Quote)); most < qty && o.Splits {
+	if most := t.ExitPart(qty, cmp.Or(o.Price, o.Quote)); most < qty && o.Splits {
 		return t.Tradable(most, 0)
+	}
+	return qty
+}
+
+// ExitPart returns the largest part of qty that one of several exits can have at price, which may be 0.
+// In an account without fractions, a fraction comes last, so that its rejection holds nothing else back.
+func (t *Terms) ExitPart(qty market.Qty, price market.Price) market.Qty {
+	qty = t.WithinMaxValue(qty, price)
+	if !t.NoFractions {
+		return qty
+	}
+	if whole := qty - qty%t.LotOf(market.Buy); t.Tradable(whole, price) > 0 {
+		return whole
 	}
 	return qty
 }

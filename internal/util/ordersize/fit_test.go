@@ -156,3 +156,13 @@ func TestFittedOrdersAreOnTheIncrementAndStayAsTheyAre(t *testing.T) {
 		}
 	}
 }
+
+func TestExitIsSplitIntoWholeSharesWithoutFractions(t *testing.T) {
+	terms := ordersize.Terms{Sizes: ordersize.Sizes{Lot: share / 10}, NoFractions: true}
+	for qty, want := range map[market.Qty]market.Qty{98 * share / 10: 9 * share, 10 * share: 10 * share, share / 2: share / 2} {
+		got, refusal := terms.Fit(ordersize.Order{Side: market.Sell, Type: market.Market, Qty: qty, Exit: true, Splits: true})
+		if got.Qty != want || refusal.Rule != 0 {
+			t.Errorf("an exit of %s begins with %s (%v), want %s", qty, got.Qty, refusal.Err(), want)
+		}
+	}
+}
