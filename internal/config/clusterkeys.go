@@ -47,12 +47,12 @@ type Peer struct {
 // Raft sets Raft timeouts and log compaction.
 type Raft struct {
 	// How long a follower waits without contact from the leader before starting an election.
-	Heartbeat time.Duration `yaml:"heartbeat" opt:"" above:"0s"`
+	Heartbeat time.Duration `yaml:"heartbeat" opt:"" above:"0s" change:"unjudged"`
 	// How long a candidate waits before starting another election. It must be at least `heartbeat`.
-	Election time.Duration `yaml:"election" opt:"" above:"0s"`
+	Election time.Duration `yaml:"election" opt:"" above:"0s" change:"unjudged"`
 	// How long a leader may lack contact with a quorum before stepping down. It must not exceed
 	// `heartbeat`.
-	Lease time.Duration `yaml:"lease" opt:"" above:"0s"`
+	Lease time.Duration `yaml:"lease" opt:"" above:"0s" change:"unjudged"`
 	// How long an idle leader waits before sending its commit index to followers.
 	Commit time.Duration `yaml:"commit" opt:"" above:"0s"`
 	// Interval between checks of whether a snapshot is due.

@@ -12,8 +12,15 @@ import (
 // This file names the keys that a deploy changes. The files of a cluster's nodes can differ for good, as
 // in their addresses, so a node's file is compared only with its own last one.
 
-// journalGroup is a key whose change concerns flat strategies too, because the journal rejects it.
-const journalGroup = "journal.group"
+// startFailures says why a node does not start after the change of a key that binds it to its data
+// directory. Such a change concerns flat strategies too.
+var startFailures = map[string]string{
+	"journal.group":    "the node cannot open its journal with another `journal.group`; restore that key",
+	"node.id":          "the data directory belongs to another `node.id`; restore that key",
+	"node.data":        "another `node.data` lacks the node's journal, unless you move the directory there",
+	"cluster.name":     "the data directory belongs to another `cluster.name`; restore that key",
+	"cluster.restores": "the data directory has another `cluster.restores`; change it only to restore the cluster",
+}
 
 // CompareKeys adds the changes from old, which is nil if it is unknown, to next. The plan no longer
 // vouches for a position that a change of class unjudged concerns.
@@ -23,7 +30,7 @@ func (p *Plan) CompareKeys(old, next config.Settings) {
 	for n := range p.Strategies {
 		o := &p.Strategies[n]
 		for _, c := range p.changes {
-			if c.Class == config.ClassUnjudged && o.isConcernedBy(c) || c.Key == journalGroup {
+			if c.Class == config.ClassUnjudged && o.isConcernedBy(c) || startFailures[c.Key] != "" {
 				o.Unjudged = append(o.Unjudged, c.Key)
 			}
 		}
@@ -59,9 +66,21 @@ func (p Plan) KeyChanges() (out []KeyChange) {
 	return out
 }
 
+// startRisks returns the startFailures of a node whose plan has no strategy to report them for.
+func (p Plan) startRisks() (out []string) {
+	for _, c := range p.changes {
+		if why, fails := startFailures[c.Key]; fails && len(p.Strategies) == 0 {
+			out = append(out, "the start would fail, because "+why)
+		}
+	}
+	return out
+}
+
 func (o *Outcome) unjudgedRisk() string {
-	if slices.Contains(o.Unjudged, journalGroup) {
-		return "would not run, because the node cannot open its journal with another `journal.group`; restore that key"
+	for _, key := range o.Unjudged {
+		if why, fails := startFailures[key]; fails {
+			return "would not run, because " + why
+		}
 	}
 	return fmt.Sprintf("holds %s in account %s, and the plan cannot judge what the change of %s does to that; deploy it "+
 		"when the strategy is flat, or check its stops and exits afterwards", o.positionText(), o.Account, shorten(o.Unjudged))

@@ -30,3 +30,13 @@ func TestPlanWarnsOfAnotherJournalGroupWhileFlat(t *testing.T) {
 		t.Errorf("risks are %q, want one that says that the start fails", risks)
 	}
 }
+
+func TestPlanWithoutStrategiesWarnsOfAFailingStart(t *testing.T) {
+	for key := range startFailures {
+		var p Plan
+		p.CompareKeys(config.Settings{key: {"": "old"}}, config.Settings{key: {"": "new"}})
+		if risks := p.Risks(); len(risks) != 1 || !strings.Contains(risks[0], key) {
+			t.Errorf("risks are %q, want one that names %s", risks, key)
+		}
+	}
+}

@@ -11,7 +11,8 @@ import (
 )
 
 // Risks returns a line for each restriction that the deployment adds, with its remedy.
-func (p Plan) Risks() (out []string) {
+func (p Plan) Risks() []string {
+	out := p.startRisks()
 	for i := range p.Strategies {
 		for _, risk := range p.Strategies[i].risks() {
 			if !slices.Contains(out, risk) { // some concern several strategies or accounts
