@@ -3,9 +3,11 @@ package serve
 import (
 	"context"
 	"errors"
+	"fmt"
 
 	"github.com/spf13/cobra"
 
+	"github.com/failshut/failshut/cluster"
 	"github.com/failshut/failshut/internal/cli/command"
 	"github.com/failshut/failshut/internal/cli/operate"
 	"github.com/failshut/failshut/internal/config"
@@ -70,7 +72,13 @@ func (p *planFlags) read(ctx context.Context, env *command.Env, f *config.File) 
 	ctx, cancel := context.WithTimeout(ctx, env.Timeout)
 	defer cancel()
 	if !p.remote.Selected() {
-		return daemon.ReadHoldings(ctx, f, command.DataDir(p.data, f.Name, f))
+		dir := command.DataDir(p.data, f.Name, f)
+		// The file may have changed node.data, while the node holds positions in the old directory.
+		if p.strict && p.data == "" && !cluster.HasIdentity(dir) {
+			return redeploy.Holdings{}, fmt.Errorf("%s is not the data directory of a node; correct `node.data`, "+
+				"or select the node with --node, --data or --addr", dir)
+		}
+		return daemon.ReadHoldings(ctx, f, dir)
 	}
 	body, err := p.remote.Get(ctx, env, f.Node.Node.ID, daemon.HoldingsPath)
 	if err != nil {
