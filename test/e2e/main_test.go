@@ -54,6 +54,8 @@ func TestMain(m *testing.M) {
 		failshut.Main(failshut.Strategy("rotation", rotation.New))
 	case "holder":
 		failshut.Main(failshut.Strategy("holder", func() *holder { return &holder{} }))
+	case "guarded":
+		guardedApp().Main()
 	case "keeper":
 		failshut.Main(failshut.Strategy("cross", cross.New), failshut.Strategy("quoter", quoter.New),
 			failshut.Strategy("keeper", func() *loudKeeper { return &loudKeeper{} }), failshut.Strategy("drifter", drifter.New),

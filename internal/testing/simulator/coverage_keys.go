@@ -98,8 +98,9 @@ func (c *keyCoverage) String() string {
 	missed := c.missed()
 	list("missed by these seeds", len(missed), strings.Join(missed, " "))
 	list("only refused by the strict check", len(refused), strings.Join(refused, " "))
+	fmt.Fprintf(&text, "%d more need real processes, and are tested in test/e2e/deploykeys_test.go:\n", len(ExcusedKeys()))
 	for _, e := range edits {
-		if e.excuse != "" && !e.inert {
+		if e.needsProcesses() {
 			list(e.excuse, len(e.covers()), e.keys)
 		}
 	}

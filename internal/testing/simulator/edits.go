@@ -68,6 +68,21 @@ func (e edit) covers() (keys []config.Key) {
 	return keys
 }
 
+// ExcusedKeys returns the paths of the keys that can affect trading, and that no run can change.
+// The tests with real processes must cover them.
+func ExcusedKeys() (paths []string) {
+	for _, e := range edits {
+		if e.needsProcesses() {
+			for _, k := range e.covers() {
+				paths = append(paths, k.Path)
+			}
+		}
+	}
+	return paths
+}
+
+func (e edit) needsProcesses() bool { return e.excuse != "" && !e.inert }
+
 // usesBystander reports whether e changes a strategy or an instrument that holds nothing.
 func (e edit) usesBystander() bool {
 	return strings.Contains(e.set, "<idle>") || strings.Contains(e.set, "<other") || strings.Contains(e.set, "<spare>")
