@@ -85,11 +85,11 @@ func (ms *missedExits) add(k missedKey, m missedExit) {
 }
 
 // keepReported stores t, which has just been reported as unreached, for pageDelivery if it is an exit.
-func (x *exec) keepReported(t *TargetStatus) {
+func (ms *missedExits) keepReported(t *TargetStatus) {
 	k, side := missedKey{t.Instrument, immediateExit}, sideOf(t.Remainder)
-	if _, known := x.missed.of[k]; !known && t.Exit && t.Remainder != 0 && x.commitsState() && x.keepsExits() {
+	if _, known := ms.of[k]; !known && t.Exit && t.Remainder != 0 && ms.commitsState() && ms.keepsExits() {
 		keep := max(0, t.Qty*market.Qty(-side.Sign()))
-		x.missed.add(k, missedExit{side: side, keep: keep, reason: t.Reason, reported: market.StampOf(x.now)})
+		ms.add(k, missedExit{side: side, keep: keep, reason: t.Reason, reported: market.StampOf(ms.now)})
 	}
 }
 

@@ -195,6 +195,8 @@ func (x *exec) alert(a *goalState, t TargetStatus) {
 	}
 }
 
+func (x *exec) keepReported(t *TargetStatus) { x.missed.keepReported(t) }
+
 // isEntering reports whether an order or a target may open a position in i, or reverse it.
 func (x *exec) isEntering(i market.Instrument) bool {
 	held := x.withoutDust(x.blotter.fullPosition(i)).Qty

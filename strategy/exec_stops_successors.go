@@ -8,7 +8,7 @@ import (
 )
 
 // A stop order is cancelled only if the stop that has to follow it fits the venue's terms. This file
-// applies that rule to partial exits and to brackets. The order manager applies it to its own changes.
+// applies that rule to partial exits. The order manager applies it to its own changes.
 
 // liftedStops are the protective stops of a position, which all make way for an exit that they leave
 // no room for.
@@ -74,34 +74,4 @@ func (x *exec) refusesLift(e *effect) string {
 		return ""
 	}
 	return stops.refuses(rest)
-}
-
-// lacksSuccessor reports whether the venue would reject a new stop order for b. If one is due, it
-// reports that to the strategy, once for each open order.
-func (bs *brackets) lacksSuccessor(b *bracket, v *exitView) bool {
-	if v.want == 0 || v.order.Closing || v.order.Leaves == 0 || !v.terms.restrictsStops() {
-		return false
-	}
-	terms := v.terms.forStops(bs.contract(b.instrument).Multiplier)
-	next := ordersize.Order{Side: b.side, Qty: v.want, StopPrice: b.levels.StopLoss, Quote: cmp.Or(v.mark, b.marked)}
-	why := terms.FitStop(next).StopReason()
-	due := v.order.Leaves < v.want || !v.terms.sentAs(b.side, next.StopPrice, v.order.StopPrice, true)
-	if why != "" && due && b.keptOrder != b.order {
-		b.keptOrder = b.order
-		bs.events.addHeld(b.instrument, why)
-		bs.log.Warn("a stop order stays unchanged, because the venue would reject its successor",
-			"instrument", b.instrument.String(), "stop", v.order.StopPrice, "stop_loss", next.StopPrice, "reason", why)
-	}
-	return why != ""
-}
-
-// refusesLooserStop returns why the open stop order of b cannot move away from the market to level, or "".
-// A tighter level is never refused, because the bracket itself closes the position there.
-func (bs *brackets) refusesLooserStop(b *bracket, level market.Price) string {
-	o := bs.blotter.live.Get(b.order)
-	if o == nil || o.StopPrice == 0 || o.Leaves == 0 || level == 0 || atOrPast(b.side, o.StopPrice, level) || !bs.keepsExits() || bs.onHistory() {
-		return ""
-	}
-	terms := bs.exitTerms(b.instrument).forStops(bs.contract(b.instrument).Multiplier)
-	return terms.FitStop(ordersize.Order{Side: b.side, Qty: o.Leaves, StopPrice: level, Quote: b.marked}).StopReason()
 }

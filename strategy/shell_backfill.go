@@ -154,7 +154,7 @@ func (s *shell) gatherBars() error {
 }
 
 func (s *shell) pollBackfill() error {
-	if s.exec.brackets.delaysReplay() {
+	if s.exec.delaysReplay() {
 		s.self.After(nextWarmupKey{}, backfillPoll, Message{kind: gotWarmup})
 		return nil
 	}

@@ -101,6 +101,9 @@ func (y *yielder) update(now, elapsed time.Duration, group []market.Account) {
 	case theirs.Barred:
 		y.stays(own, fmt.Sprintf("node %s has yielded it recently; `failshut account move` overrides that", to))
 	case now >= t.retryAt && (t.settled || unreachable || own.Disk || own.Paused || lasting):
+		if !open { // missing prices would make a rollout at night look like a failure
+			own.Feeds = nil
+		}
 		y.attempt = &yieldAttempt{to: to, why: own.With(fitness.Report{Yielding: true}), deadline: now + HandoverWait}
 	}
 }

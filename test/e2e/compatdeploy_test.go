@@ -30,13 +30,13 @@ func TestReleasedManifestGivesThePlan(t *testing.T) {
 	t.Parallel()
 	t.Run("same strategies", func(t *testing.T) {
 		unpackRelease(t, fifthRelease, "state.tar.gz", withoutRename...).expectPlan(
-			"n1 A1 keeper1 continued 3 BOLT kept for 3 BOLT kept unrestricted",
+			"n1 A1 keeper1 continued 3 BOLT not judged for 3 BOLT kept not judged",
 			"n1 A1 keeper2 continued flat none kept unrestricted",
-			"n1 A1 saver2 continued 5 CORE none kept unrestricted")
+			"n1 A1 saver2 continued 5 CORE none kept not judged")
 	})
 	t.Run("a strategy and a symbol removed", func(t *testing.T) {
 		unpackRelease(t, fifthRelease, "state.tar.gz", "keeper1", "keeper3", "instruments: [CORE]", "instruments: [ACME]").expectPlan(
-			"n1 A1 keeper1 removed 3 BOLT kept for 3 BOLT not compared exits only",
+			"n1 A1 keeper1 removed 3 BOLT not judged for 3 BOLT not compared exits only",
 			"n1 A1 keeper3 added flat none none no entries in BOLT",
 			"n1 A1 saver2 continued 5 CORE none kept no entries in CORE")
 	})

@@ -41,8 +41,8 @@ func TestStrictChecksHoldForKeysThatNeedRealProcesses(t *testing.T) {
 
 	// Without an address, the check looks for the node in the new directory.
 	c.edit("n1.yaml", "next.yaml", "node.data=./data/other")
-	if _, got := c.plan("next.yaml"); got.code != command.ExitPrecondition {
-		t.Errorf("a data directory without a node: %v, want exit status 6", got)
+	if _, got := c.plan("next.yaml"); got.code != 0 || !strings.Contains(got.stderr, "nothing was compared") {
+		t.Errorf("a data directory without a node: %v, want a note", got)
 	}
 
 	for _, id := range guardedNodes {

@@ -3,11 +3,9 @@ package serve
 import (
 	"context"
 	"errors"
-	"fmt"
 
 	"github.com/spf13/cobra"
 
-	"github.com/failshut/failshut/cluster"
 	"github.com/failshut/failshut/internal/cli/command"
 	"github.com/failshut/failshut/internal/cli/operate"
 	"github.com/failshut/failshut/internal/config"
@@ -46,6 +44,10 @@ func (p *planFlags) selected(members []*config.File) []*config.File {
 func (p *planFlags) plan(ctx context.Context, env *command.Env, f *config.File) (redeploy.Report, bool) {
 	held, err := p.read(ctx, env, f)
 	if err == nil && len(held.Accounts) == 0 && held.Vote == nil && held.Settings == nil {
+		if p.strict { // a first start and a changed node.data look alike
+			env.Progressf("note: nothing was compared, because node %s has never run in this data directory; "+
+				"if `node.data` has changed, name the old directory with --data", f.Node.Node.ID)
+		}
 		return redeploy.Report{}, false
 	}
 	var plan redeploy.Plan
@@ -72,13 +74,7 @@ func (p *planFlags) read(ctx context.Context, env *command.Env, f *config.File) 
 	ctx, cancel := context.WithTimeout(ctx, env.Timeout)
 	defer cancel()
 	if !p.remote.Selected() {
-		dir := command.DataDir(p.data, f.Name, f)
-		// The file may have changed node.data, while the node holds positions in the old directory.
-		if p.strict && p.data == "" && !cluster.HasIdentity(dir) {
-			return redeploy.Holdings{}, fmt.Errorf("%s is not the data directory of a node; correct `node.data`, "+
-				"or select the node with --node, --data or --addr", dir)
-		}
-		return daemon.ReadHoldings(ctx, f, dir)
+		return daemon.ReadHoldings(ctx, f, command.DataDir(p.data, f.Name, f))
 	}
 	body, err := p.remote.Get(ctx, env, f.Node.Node.ID, daemon.HoldingsPath)
 	if err != nil {

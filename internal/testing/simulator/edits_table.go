@@ -127,7 +127,7 @@ var edits = []edit{
 	{set: "strategies[<idle>].use=idle" + renameSuffix, needs: movesOnPurpose},
 	{set: "strategies[<idle>].bars=2m", needs: movesOnPurpose},
 	{set: "strategies[<idle>].bar_prices=mid", needs: movesOnPurpose},
-	{set: "strategies[<idle>].continuity=false", needs: movesOnPurpose},
+	{set: "strategies[<idle>].continuity=false", needs: mayDropPastBars},
 	{set: "strategies[<idle>].warmup=[" + warmupFile + "]; strategies[<idle>].warmup_bad_rows=skip; " +
 		"strategies[<idle>].warmup_price_basis=raw; strategies[<idle>].warmup_dividend_basis=raw"},
 
@@ -175,3 +175,6 @@ func losesState(s Scenario) bool { return s.Programs[0].Saved && !s.has(NewParam
 func movesOnPurpose(s Scenario) bool {
 	return !s.clustered() || s.has(Drains) && s.Deploy.Kill.Kind == 0
 }
+
+// mayDropPastBars reports whether the idle strategy may stop loading them. That would end their fault early.
+func mayDropPastBars(s Scenario) bool { return movesOnPurpose(s) && !s.has(MissingBars) }

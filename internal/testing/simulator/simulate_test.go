@@ -107,6 +107,7 @@ func TestRareCombinationsWithADeploy(t *testing.T) {
 		"a trailing step during a slow warm-up":         860000355,
 		"a failover just as a missed exit pages":        863000094,
 		"an exit that waits through crashes and a move": 863000076,
+		"a yield to the new settings at night":          863000182,
 		"a split exit in an account without fractions":  863000139,
 	} {
 		t.Run(name, func(t *testing.T) {
