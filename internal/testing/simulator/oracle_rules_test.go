@@ -55,7 +55,7 @@ func TestRestrictionExcusesOnlyWhatItPrevents(t *testing.T) {
 			pagedStop(r)
 			restrict(r, BandBindsStops, 0)
 			for at := lost; at < exited; at += 5 * time.Second {
-				refuse(r, order{Side: r.Books[0].entry().Opposite(), Sent: at, Stop: 90e9}, "Filter failure: PERCENT_PRICE")
+				refuse(r, order{Sent: at, Stop: 90e9}, "Filter failure: PERCENT_PRICE")
 			}
 		}, "stop given up"},
 
