@@ -18,6 +18,9 @@ import (
 // phasePollEvery is how often a shutdown phase checks its condition.
 const phasePollEvery = 5 * time.Millisecond
 
+// ShuttingDown reports whether a shutdown has begun.
+func (n *Node) ShuttingDown() bool { return n.Stopper.stopping() }
+
 // phases returns the shutdown steps that run while the venue sessions are still up.
 func (n *Node) phases() []supervision.Phase {
 	p := n.plan.Supervision.Phases

@@ -77,7 +77,7 @@ func heartbeatObstacle(id string, h PeerHealth, p *nodeplan.Plan) string {
 	case h.Mode == nil:
 		return fmt.Sprintf("node %s does not respond", id)
 	case h.FreeBytes == nil:
-		return fmt.Sprintf("node %s reports no free disk space; check its journal with failshut status", id)
+		return fmt.Sprintf("node %s does not report its free disk space; check its journal with failshut status", id)
 	case *h.FreeBytes < enough:
 		return fmt.Sprintf("node %s has %d MiB of free disk space, and needs %d MiB", id, *h.FreeBytes>>20, enough>>20)
 	case p.Disk.Slow > 0 && time.Duration(*h.DiskWriteAgeMS)*time.Millisecond >= p.Disk.Slow:

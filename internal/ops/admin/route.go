@@ -117,6 +117,9 @@ func (svc *Service) call(ctx context.Context, to, service string, request []byte
 		return response, nil
 	case errors.Is(err, link.ErrNoCalls):
 		return nil, control.Precondition(codeTooOld, "node %s runs an older release, which serves no forwarded requests; ask it directly with --addr", to)
+	case errors.Is(err, link.ErrNotSent) && svc.n.ShuttingDown():
+		p.Message = fmt.Sprintf("node %s is unreachable from %s, which is shutting down; ask another node", to, svc.self())
+		return nil, p
 	case errors.Is(err, link.ErrNotSent):
 		p.Message = fmt.Sprintf("node %s is unreachable (%s)", to, strings.TrimPrefix(err.Error(), link.ErrNotSent.Error()+": "))
 		return nil, p
