@@ -20,8 +20,8 @@ func TestMoveRejectsTargetWithFullOrStalledDisk(t *testing.T) {
 	for want, h := range map[string]node.PeerHealth{
 		"":                         health(1088, 399),
 		"node n2 does not respond": {},
-		"node n2 has 1087 MiB of free disk space, and needs 1088 MiB":                health(1087, 0),
-		"a disk write on node n2 has been pending for 400 ms":                        health(5000, 400),
+		"node n2 has 1087 MiB of free disk space, and needs 1088 MiB":                         health(1087, 0),
+		"a disk write on node n2 has been pending for 400 ms":                                 health(5000, 400),
 		"node n2 does not report its free disk space; check its journal with failshut status": {Mode: &mode},
 	} {
 		if got := node.HeartbeatObstacle("n2", h, &p); got != want {
