@@ -12,13 +12,19 @@ import (
 // symbolCount is the number of a venue's listings: two for each program.
 const symbolCount = 4
 
-// Generate returns the scenario of a seed. It meets none of the given faults.
-func Generate(seed uint64, avoid []KnownFault) Scenario {
-	return generate(seed, avoid, addStopMoves, addRedeploy, addShortSales, addExitObstacles, addProtectedTargets, addVenueRules, addDeploy)
+// additions extend a scenario in this order. Each has its own random stream.
+var additions = []func(*Scenario){
+	addStopMoves,
+	addRedeploy,
+	addShortSales,
+	addExitObstacles,
+	addProtectedTargets,
+	addVenueRules,
+	addDeploy,
 }
 
-// generate draws a scenario, and applies the additions, each of which has its own random stream.
-func generate(seed uint64, avoid []KnownFault, additions ...func(*Scenario)) Scenario {
+// Generate returns the scenario of a seed. It meets none of the given faults.
+func Generate(seed uint64, avoid []KnownFault) Scenario {
 	g := generator{Rand: rand.New(rand.NewPCG(seed, 1))}
 	for {
 		g.drawTraits()

@@ -18,12 +18,13 @@ import (
 var (
 	firstSeed = flag.Uint64("seed", 1, "first seed")
 	seeds     = flag.Uint64("seeds", 4, "number of seeds")
+	fromFile  = flag.String("scenario", "", "run the scenario in this file instead of seeds")
 	long      = flag.Bool("long", false, "stop after 30 minutes, and fail if a feature or fault never took effect")
 	known     = flag.Bool("known", false, "also generate the combinations that meet known faults")
 	with      = flag.String("with", "", "skip the seeds that have none of these traits, as in \"rename, drains\"")
 	deploys   = flag.Bool("deploys", false, "run and count only the seeds that have a deploy")
 	shrinks   = flag.Int("shrink", 3, "number of failures to shrink")
-	traces    = flag.String("traces", "", "directory for the whole timeline and node log of each failure")
+	traces    = flag.String("traces", "", "directory for the scenario, timeline and node log of each failure")
 	traceAll  = flag.Bool("trace", false, "also save those of the seeds that pass")
 )
 
@@ -56,6 +57,11 @@ func TestSimulate(t *testing.T) {
 	if *known {
 		c.avoid = nil
 	}
+	if *fromFile != "" {
+		c.play(t, mustReadScenario(t, *fromFile), nameOfFile(*fromFile))
+		t.Log(&c.needs)
+		return
+	}
 	var workers sync.WaitGroup
 	for range runtime.GOMAXPROCS(0) {
 		workers.Go(func() {
@@ -82,45 +88,43 @@ func TestSimulate(t *testing.T) {
 	}
 }
 
-func TestRareCombinationsOfFaults(t *testing.T) {
+func TestPinnedScenarios(t *testing.T) {
 	tier.Long(t)
-	for name, seed := range map[string]uint64{
-		"missing bars while a refused key prevents a yield":               1798773451244,
-		"a sale that fills just before a kill and a ban":                  1798773451264,
-		"a redeploy during a ban":                                         1798773451584,
-		"missed bars of two symbols that end together":                    65669359,
-		"a crash between the cancel of a stop and the timer for the next": 1798783415725,
-		"a late bar's entry that waits, after the price has fallen":       1798793255048,
-		"a slow strategy that starts during a long ban":                   1798793255199,
-		"a rolling change while past bars are missing":                    1798801723776,
-		"a purchase at the limit just before a sale":                      1798807374024,
-	} {
-		t.Run(name, func(t *testing.T) {
-			wantNoViolation(t, generate(seed, nil, addStopMoves, addRedeploy)) // later additions would change them
-		})
+	for name, s := range pinnedScenarios(t) {
+		t.Run(name, func(t *testing.T) { wantNoViolation(t, s) })
 	}
 }
 
-func TestRareCombinationsWithADeploy(t *testing.T) {
-	tier.Long(t)
-	for name, seed := range map[string]uint64{
-		"a trailing step during a slow warm-up":         860000355,
-		"a failover just as a missed exit pages":        863000094,
-		"an exit that waits through crashes and a move": 863000076,
-		"a yield to the new settings at night":          863000182,
-		"a split exit in an account without fractions":  863000139,
-	} {
-		t.Run(name, func(t *testing.T) {
-			wantNoViolation(t, generate(seed, nil,
-				addStopMoves, addRedeploy, addShortSales, addExitObstacles, addProtectedTargets, addVenueRules, addDeploy))
-		})
+// pinnedScenarios returns those of testdata/pinned, by the names of their files.
+func pinnedScenarios(t *testing.T) map[string]Scenario {
+	t.Helper()
+	paths, err := filepath.Glob("testdata/pinned/*")
+	if err != nil || len(paths) == 0 {
+		t.Fatalf("found no pinned scenario: %v", err)
 	}
+	all := map[string]Scenario{}
+	for _, path := range paths {
+		all[nameOfFile(path)] = mustReadScenario(t, path)
+	}
+	return all
+}
+
+func nameOfFile(path string) string { return strings.TrimSuffix(filepath.Base(path), ".json") }
+
+func mustReadScenario(t *testing.T, path string) Scenario {
+	t.Helper()
+	s, err := ReadScenario(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return s
 }
 
 func wantNoViolation(t *testing.T, s Scenario) *Record {
 	t.Helper()
 	r := Run(t, s)
 	if violations := r.Judge(); len(violations) > 0 {
+		save(t, r, violations, filepath.Base(t.Name()))
 		t.Errorf("%v\n%s\n%s", violations, s, r.Timeline(violations[0], timelineLines))
 	}
 	return r
@@ -161,11 +165,19 @@ func (c *campaign) try(t *testing.T, seed uint64) {
 	if *with != "" && !slices.ContainsFunc(slices.Collect(s.Traits().All()), wanted) {
 		return
 	}
+	c.play(t, s, fmt.Sprint("seed-", seed))
+	if t.Failed() {
+		t.Logf("Repeat it with: make simulate SEED=%d KNOWN=%t", seed, *known)
+	}
+}
+
+// play runs and judges a scenario. It saves a failure under name, and shrinks it.
+func (c *campaign) play(t *testing.T, s Scenario, name string) {
 	record := Run(t, s)
 	violations := record.Judge()
 	failures := c.count(record, violations)
 	if len(violations) > 0 || *traceAll {
-		save(t, record, violations, "")
+		save(t, record, violations, name)
 	}
 	if len(violations) == 0 {
 		return
@@ -178,7 +190,7 @@ func (c *campaign) try(t *testing.T, seed uint64) {
 	if failures <= *shrinks {
 		title = "The smallest scenario that still fails in the first way"
 		record, v = smallest(t, record, v)
-		save(t, record, []Violation{v}, "-smallest")
+		save(t, record, []Violation{v}, name+"-smallest")
 	}
 	fmt.Fprintf(&text, "\n%s:\n%s", title, record.Scenario)
 	fmt.Fprintf(&text, "\nIts timeline, in minutes and seconds:\n%s\n", record.Timeline(v, timelineLines))
@@ -187,7 +199,7 @@ func (c *campaign) try(t *testing.T, seed uint64) {
 			fmt.Fprintf(&text, "It can meet a known fault: %s.\n", k.Behaviour)
 		}
 	}
-	t.Errorf("seed %d fails:\n%sRepeat it with: make simulate SEED=%[1]d KNOWN=%[3]t", seed, &text, *known)
+	t.Errorf("seed %d fails:\n%s", s.Seed, &text)
 }
 
 // smallest returns the smallest run with a violation of the same kind.
@@ -206,17 +218,20 @@ func smallest(t *testing.T, record *Record, v Violation) (*Record, Violation) {
 }
 
 // save writes all of a run, because another with the same seed may order its goroutines differently.
-func save(t *testing.T, r *Record, violations []Violation, suffix string) {
+func save(t *testing.T, r *Record, violations []Violation, name string) {
 	if *traces == "" {
 		return
 	}
-	name := filepath.Join(*traces, fmt.Sprintf("seed-%d%s.txt", r.Seed, suffix))
+	path := filepath.Join(*traces, name)
 	text := fmt.Sprintf("%s\n%s\nThe nodes' log, in which the run begins at 01:00:00:\n%s", r.Scenario, r.FullTimeline(violations), r.NodeLog)
 	if err := os.MkdirAll(*traces, 0o750); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
+	if err := os.WriteFile(path+".txt", []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	t.Log("the whole run is in", name)
+	if err := os.WriteFile(path+".json", r.Encode(), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	t.Logf("the whole run is in %s.txt, and its scenario in %[1]s.json", path)
 }
