@@ -33,6 +33,7 @@ type exec struct {
 	firstOrders firstOrders
 
 	late           lateness
+	pairs          pairs
 	cancelledStops cancelledStops
 	opening        opening
 	exits          sentExits
@@ -68,7 +69,8 @@ func newExec(run *runState, shell execHost, equity *equity) *exec {
 	x.budget = newCashBudget(run, x, equity)
 	x.queue = newTargetQueue(run, x, &x.budget)
 	x.downtime = newDowntime(run, x)
-	x.opening = newOpening(run, x, &x.events)
+	x.pairs = newPairs(run, x)
+	x.opening = newOpening(run, x, &x.events, &x.pairs)
 	x.missed = missedExits{runState: run, underWay: x.exitsUnderWay}
 	return x
 }
@@ -85,6 +87,7 @@ func (x *exec) resume(state *State, crashed bool) {
 func (x *exec) discard() {
 	x.effects = x.effects[:0]
 	x.levels.discard()
+	x.pairs.discard()
 }
 
 // takeEvents removes and returns the events that wait for OnOrder.
@@ -112,6 +115,7 @@ func (x *exec) onAction(a market.CorporateAction, held orders.Entitlement) {
 	x.brackets.restate(a)
 	x.opening.restate(a)
 	x.missed.restate(a)
+	x.pairs.restate(a)
 	x.cancelledStops.restate(a)
 	x.stopMoves.restate(x.runState, a)
 }
@@ -126,10 +130,11 @@ func (x *exec) noteBar(b *feeds.Bar) {
 	}
 }
 
-// loadWaited reads the stored orders that wait, and the missed exits.
+// loadWaited reads the stored orders that wait, the missed exits and the pairs.
 func (x *exec) loadWaited() {
 	x.opening.load()
 	x.missed.load()
+	x.pairs.load()
 }
 
 // loadExitKeys reads the stored keys of Once.
@@ -140,6 +145,8 @@ func (x *exec) reviewWaited(timersDue bool) error {
 	if !x.startup.beforeCatchUp() || x.startup.runsWithoutBars() {
 		x.missed.review()
 	}
+	x.pairs.judge()
+	x.pairs.review()
 	return x.opening.review(timersDue)
 }
 
@@ -185,13 +192,14 @@ func (x *exec) trackWaited(e *orders.Event) (hidden bool) {
 		}
 		x.missed.settle(e.Instrument)
 	}
-	if !x.opening.active() {
-		return false
-	}
-	if e.Kind == orders.EventFill {
+	if x.opening.active() && e.Kind == orders.EventFill {
 		x.opening.onFill(e, x.downtime.held(e.Instrument), x.isExit(e), x.isAdjustment(e))
 	}
-	return x.opening.track(e)
+	if x.opening.active() && x.opening.track(e) {
+		return true
+	}
+	x.pairs.onOrder(e)
+	return false
 }
 
 // skipEvent lets the next commit acknowledge an order event that no handler sees.

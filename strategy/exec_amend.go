@@ -136,6 +136,9 @@ func (x *exec) cancel(d Decision) {
 func (x *exec) markClosing(w *Working) {
 	w.Closing = true
 	x.exits.take(w.Decision)
+	if !w.Decision.Zero() {
+		x.pairs.noteEnd(w.Instrument, w.Decision, endedCancelled, "")
+	}
 	if a := x.goalOf(w.Instrument, w.Decision); a != nil {
 		a.lifts = false
 	}

@@ -334,6 +334,7 @@ func (x *exec) missedCall(i market.Instrument, o *targetOptions) (call targetCal
 	call.stop = o.stop
 	call.hedge = o.hedge
 	call.noShort = o.noShort
+	call.missedBy = x.calls
 	if !o.bounded || x.source != sourceMissed || !x.boundsLateEntries() {
 		return call
 	}
@@ -402,17 +403,21 @@ func (x *exec) noteFill(e *orders.Event) {
 }
 
 // reportLate reports the part of a request that was cut, while the rest goes ahead.
-func (x *exec) reportLate(e OrderEvent) {
+func (x *exec) reportLate(e OrderEvent) { x.reportEntryCut(e, endedLate) }
+
+// reportEntryCut is reportLate for any reason.
+func (x *exec) reportEntryCut(e OrderEvent, reason string) {
 	e.Kind = KindLapsed
-	e.Reason = endedLate
+	e.Reason = reason
 	x.events.addRefusal(e)
-	x.countLate(e.Instrument)
-	x.recordLapse(e.Instrument, e.Side, e.Qty, endedLate)
+	x.countRefusal(e.Instrument, reason)
+	x.recordLapse(e.Instrument, e.Side, e.Qty, reason)
 }
 
 // countLate counts and logs one late entry. It is no part of a flood: it burdens no other strategy, and the
 // strategy has to run on to make its exits.
 func (x *exec) countLate(i market.Instrument) {
+	x.pairs.noteLate(i)
 	if f := x.cfg.Events.Refused; f != nil {
 		f(x.cfg.Name, endedLate, 1)
 	}

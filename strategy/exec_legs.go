@@ -74,13 +74,16 @@ func (x *exec) splitReversal(e *effect) {
 		return
 	}
 	second := *e
-	second.intent.Qty, second.decision = in.Qty-held, once("reversal "+e.decision.String())
+	second.intent.Qty, second.decision = in.Qty-held, reversalKey(e.decision)
 	if x.secondLegs == nil {
 		x.secondLegs = map[Decision]effect{}
 	}
 	x.secondLegs[e.decision] = second
 	in.Qty, in.ReduceOnly, in.Short, e.exits = held, true, false, orders.Exits{}
 }
+
+// reversalKey returns the Decision of the second part of the reversal d.
+func reversalKey(d Decision) Decision { return once("reversal " + d.String()) }
 
 // continueReversal sends the second part of a split reversal, if e ends the first with a complete
 // fill.

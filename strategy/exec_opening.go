@@ -25,6 +25,7 @@ type opening struct {
 	*runState
 	exec   openingHost
 	events *localEvents
+	pairs  *pairs
 
 	of      map[market.Instrument]*openingQueue
 	changed map[market.Instrument]bool // since the last commit
@@ -64,9 +65,9 @@ type openingQueue struct {
 	shown    TargetStatus // zero unless it is shown as waiting
 }
 
-func newOpening(run *runState, exec openingHost, events *localEvents) opening {
+func newOpening(run *runState, exec openingHost, events *localEvents, pairs *pairs) opening {
 	return opening{
-		runState: run, exec: exec, events: events,
+		runState: run, exec: exec, events: events, pairs: pairs,
 		of: map[market.Instrument]*openingQueue{}, changed: map[market.Instrument]bool{},
 	}
 }

@@ -133,7 +133,11 @@ func (op *opening) execute(o *openingOrder, v *openingView) {
 		o.intent.Qty, o.exits = o.closes, orders.Exits{}
 		op.noteChange(o.intent.Instrument)
 	case openingSend:
-		op.send(o, v)
+		if op.awaitsPair(o) {
+			op.holdEntry(o, v)
+		} else {
+			op.send(o, v)
+		}
 	}
 }
 
@@ -336,6 +340,7 @@ func (op *opening) end(o *openingOrder, reason string) {
 // lapse reports such an end to the strategy, and to operators unless nothing is lost.
 func (op *opening) lapse(o *openingOrder, reason string) {
 	op.notify(o, op.endKind(o), reason)
+	op.pairs.noteEnd(o.intent.Instrument, o.decision, reason, "")
 	if reason == endedCancelled || reason == endedReplaced || reason == endedFlat || o.guards() && op.reducible(&o.intent) <= 0 {
 		return
 	}

@@ -63,6 +63,7 @@ func (x *exec) place(in *risk.Intent, o *placeOptions) Decision {
 	}
 	if x.boundsLateEntries() && !e.amends() {
 		x.noteRequest(in.Instrument, in.Side, !isImmediate(&e))
+		x.noteOrderLeg(&e)
 	}
 	x.request(&e)
 	return e.decision
@@ -193,6 +194,7 @@ func (x *exec) goalHasOrder(i market.Instrument, side market.Side) bool {
 // flush submits the stop orders that brackets have lost, the buffered requests, and then the orders
 // of the brackets that are due for a review.
 func (x *exec) flush() {
+	x.pairs.endCall()
 	x.queue.endCall()
 	x.opening.endCall()
 	x.sendFirstOrders()
@@ -304,6 +306,7 @@ func (x *exec) refuse(e effect, reason string) {
 		return
 	}
 	x.countRefusal(e.intent.Instrument, reason)
+	x.pairs.noteEnd(e.intent.Instrument, e.decision, reason, "")
 	if reason == endedLate && e.goal == nil {
 		x.recordLapse(e.intent.Instrument, e.intent.Side, e.intent.Qty, reason)
 	}

@@ -18,6 +18,7 @@ func (x *exec) restateStored(a market.CorporateAction) {
 	x.downtime.restate(a)
 	x.opening.restate(a)
 	x.missed.restate(a)
+	x.pairs.restate(a)
 	x.stopMoves.restate(x.runState, a)
 }
 
@@ -128,7 +129,7 @@ func (x *exec) restore(missed []Untold) (refusals []Untold) {
 // holdsTarget reports whether a key under commit.Targets is that of a storedTarget.
 func holdsTarget(key string) bool {
 	switch key {
-	case requestsKey, unbalancedKey, sentExitsKey, missedExitsKey:
+	case requestsKey, unbalancedKey, sentExitsKey, missedExitsKey, pairsKey:
 		return false
 	}
 	return !strings.HasPrefix(key, openingKeys)
@@ -247,10 +248,12 @@ func (x *exec) resumeTargets() error {
 		}
 	}
 	x.enterOrigin(was)
+	x.pairs.addMissed()
 	err := x.shell.endStep()
 	x.adoptSentOrders(nil) // the missed events may have included an attempt that failed
 	x.opening.resume()
 	x.missed.schedule()
+	x.pairs.resume()
 	for _, i := range x.instruments {
 		if a := x.goalsOf(i)[0]; a != nil && a.target().active && err == nil {
 			x.review(a, firstReview)

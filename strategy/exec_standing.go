@@ -49,6 +49,7 @@ type targetCall struct {
 	renews   bool // the order of an earlier call was ending
 	within   bounds
 	verdict  verdict
+	missedBy uint64       // the handler call, if it was for a missed bar
 	mark     market.Price // with Within, what it counts from if the quote lacks a side; else a late bar's close
 	stop     market.Price // of Protect, or 0
 	weight   float64      // not 0 until the weight has been sized
@@ -111,6 +112,7 @@ type conditions struct {
 	setbacks          [market.Sell + 1]*setback // by side; nil if there is none
 	saleClosedAt      int64                     // when a sale was last seen to wait for a closed market
 	exitsOnly         bool                      // past bars are overdue
+	pair              pairPhase                 // of the pair that its entry belongs to
 }
 
 // called starts the bounds of the entry again, because a repeated call is a new request.
@@ -275,11 +277,13 @@ func (w *targetGoal) obstacle(m *move, s *situation) (_ move, blocked bool) {
 	case s.now < w.resume && (!w.eager || w.sentAt == s.touch):
 		w.held = w.failure
 		return move{kind: backOff}, true
-	case entry && s.holdReason == "" && w.outrun(s.touch):
+	case entry && s.holdReason == "" && s.pair == unpaired && w.outrun(s.touch):
 		w.noEntry = endedLate
 		return w.abandon(endedLate, s), true
 	case entry && w.price == 0 && s.holdReason == "" && !w.bound(m, s):
 		return w.pause(heldPrice, s), true
+	case entry && s.holdReason == "" && s.pair == pairWaits:
+		return w.pause(heldPair, s), true
 	}
 	return move{}, false
 }

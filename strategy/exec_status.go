@@ -29,17 +29,22 @@ func (x *exec) statusOf(a *goalState, state TargetState, reason string) TargetSt
 		a.reports = &targetReports{}
 	}
 	held, need := x.positionOf(a), x.need(a)
-	var text string
-	if b := x.setbacks.current(setbackKey{a.key.instrument, sideOf(need)}, x.instant); b != nil && reason == heldRejected {
-		text = b.text
-	}
 	return TargetStatus{
-		Text:       text,
+		Text:       x.rejectionText(a, reason),
 		Instrument: a.key.instrument, State: state, Qty: w.qty, Remainder: need, Weight: w.weight, Reason: reason,
 		Hedge: x.endsUnhedged(a) || w.switches && reason == endedLate,
 		Since: cmp.Or(w.since, market.StampOf(x.now)).Time(),
 		Exit:  magnitude(held) >= max(1, x.contract(a.key.instrument).Lot) && (w.weight != 0 || sideOf(need) != sideOf(held)),
 	}
+}
+
+// rejectionText returns the venue's own words, if the reason of the target a is a rejection.
+func (x *exec) rejectionText(a *goalState, reason string) string {
+	b := x.setbacks.current(setbackKey{a.key.instrument, sideOf(x.need(a))}, x.instant)
+	if b == nil || reason != heldRejected {
+		return ""
+	}
+	return b.text
 }
 
 func (x *exec) publish(t TargetStatus) {
@@ -119,6 +124,7 @@ func (x *exec) lapse(a *goalState, reason string) {
 			return
 		}
 		e.Side, e.Qty = sideOf(need), magnitude(need)
+		x.pairs.noteEnd(e.Instrument, Decision{}, reason, x.rejectionText(a, reason))
 		counts, held = counts && !w.refused, reason == w.held && reason != w.failure
 	}
 	x.events.add(e)
@@ -161,6 +167,7 @@ func (x *exec) reportMiss(a *goalState, e *orders.Event) {
 // reportCut reports that the cash does not cover the signed quantity cut of a target by weight. Fees
 // and gaps often cost a little, so only the loss of a tenth of the position alerts.
 func (x *exec) reportCut(a *goalState, cut market.Qty) {
+	x.pairs.noteEnd(a.key.instrument, Decision{}, ReasonCash, "")
 	x.events.addRefusal(OrderEvent{Kind: KindRemainder, Instrument: a.key.instrument, Side: sideOf(cut), Qty: magnitude(cut), Reason: ReasonCash})
 	if magnitude(cut) > magnitude(a.target().qty)/10 {
 		t := x.statusOf(a, TargetUnreached, ReasonCash)

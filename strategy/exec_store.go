@@ -108,6 +108,7 @@ func (x *exec) save(changes []commit.Entry) []commit.Entry {
 	changes = x.opening.save(changes)
 	changes = x.exits.save(changes)
 	changes = x.missed.save(changes)
+	changes = x.pairs.save(changes)
 	changes = x.late.unbalanced.save(changes)
 	changes = x.exitKeys.save(changes)
 	changes = x.stopMoves.save(changes)

@@ -139,12 +139,16 @@ func (x *exec) target(i market.Instrument, qty market.Qty, o *targetOptions) {
 	}
 	if x.boundsLateEntries() {
 		x.dateCall(i, &o.targetCall)
+		x.noteTargetLeg(i, qty, o)
 		var applies bool
 		if qty, applies = x.admitTarget(a, qty, o); !applies {
 			return
 		}
 	}
 	repeated := w.matches(qty, price)
+	if !repeated || w.weight != o.weight {
+		x.retargetLegs(i, qty, o)
+	}
 	w.exited = 0
 	x.queue.admit(a, repeated, len(x.effects) >= maxEffects)
 	if x.retriesEntry(a, qty) {
@@ -429,6 +433,8 @@ func (x *exec) refuseTarget(in risk.Intent, reason string, cause error) {
 	if x.firstWarning("target " + reason) {
 		x.log.Warn("target refused", "reason", reason, "err", cause)
 	}
+	x.noteTargetLeg(in.Instrument, in.Qty, &targetOptions{})
+	x.pairs.noteEnd(in.Instrument, Decision{}, reason, "")
 	x.refuse(effect{intent: in, decision: x.decision()}, reason)
 }
 

@@ -143,3 +143,8 @@ func (s *runState) keepsExits() bool { return s.rules.atLeast(4) }
 // followsExits reports whether that includes plain orders. On history files they get one attempt, and
 // the result lists their refusals.
 func (s *runState) followsExits() bool { return s.keepsExits() && !s.onHistory() }
+
+// judgesPairs reports whether the long and short entries of a handler call share one verdict.
+func (s *runState) judgesPairs() bool {
+	return s.rules.atLeast(4) && s.boundsLateEntries() && !s.cfg.StandIn
+}

@@ -257,4 +257,7 @@ type TargetStatus struct {
 	// exit may have been lost with a timer. It is reported as TargetUnreached, again at each start,
 	// and as TargetEnded once its position is reached. Another target also ends it for a purchase.
 	Unbalanced bool `json:",omitzero" shape:"-"`
+	// Unhedged names the instruments that are held without this entry, if one handler call has
+	// requested both as a long and a short. Hedge is then set, and the entry may still be under way.
+	Unhedged string `json:",omitzero" shape:"-"`
 }

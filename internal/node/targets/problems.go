@@ -19,6 +19,9 @@ func (t *Tracker) Problems() (out []telemetry.Problem) {
 		p := telemetry.Coded(topic, reasons.Target, x.Reason)
 		p.Age = age
 		p.Text = x.Text
+		if x.Unhedged != "" {
+			p.Cause = "the strategy holds " + x.Unhedged + " without it; " + p.Cause
+		}
 		out = append(out, p)
 	}
 	t.mu.Lock()

@@ -241,6 +241,10 @@ func (t *Tracker) End(id string, epoch uint64, reason string) {
 func (t *Tracker) update(r *run, s strategy.TargetStatus) {
 	old, x := r.targets[s.Instrument], record{TargetStatus: s, at: t.now(), epoch: r.epoch}
 	switch {
+	case s.Unhedged != "": // it replaces the entry's ticket, and a target may wait beside it
+		delete(t.unreached[groupKey{r.name, r.accountOf(s.Instrument), Entry}], s.Instrument)
+		t.unreached[r.keyOf(s)][s.Instrument] = x
+		return
 	case s.Unbalanced && s.State == strategy.TargetEnded:
 		delete(r.unbalanced, s.Instrument)
 		return

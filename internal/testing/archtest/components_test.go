@@ -32,6 +32,7 @@ var components = []archtest.Component{
 	{Package: "strategy", Type: "brackets", Prefix: "exec_brackets", Owner: "exec"},
 	{Package: "strategy", Type: "downtime", Prefix: "exec_downtime", Owner: "exec"},
 	{Package: "strategy", Type: "opening", Prefix: "exec_opening", Owner: "exec"},
+	{Package: "strategy", Type: "pairs", Prefix: "exec_pairs", Owner: "exec"},
 	{Package: "strategy", Type: "localEvents", Prefix: "exec_events", Owner: "exec"},
 	{Package: "strategy", Type: "targetQueue", Prefix: "exec_queue", Owner: "exec"},
 	{Package: "strategy", Type: "cashBudget", Prefix: "exec_budget", Owner: "exec"},

@@ -95,6 +95,10 @@ var targetReasons = []Reason{
 		"close the position if it should have ended; embed strategy.Saved to keep timers", unreachedTarget,
 	},
 	{
+		"pair", Ends, "its handler call opens a long and a short, and the other side cannot trade",
+		"see the reason of the other leg", unreachedTarget,
+	},
+	{
 		"strategy_failed", Pages, "the strategy crashed too often, or once with continuity: false",
 		"fix the crash, and check its position", strategyCrash,
 	},
