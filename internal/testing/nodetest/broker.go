@@ -2,9 +2,7 @@ package nodetest
 
 import (
 	"cmp"
-	"context"
 	"fmt"
-	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -15,7 +13,6 @@ import (
 
 	"github.com/failshut/failshut/internal/config/nodeplan"
 	"github.com/failshut/failshut/internal/node"
-	"github.com/failshut/failshut/internal/ops/daemon"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/venues/alpaca/alpacatest"
 	"github.com/failshut/failshut/venues/binance/binancetest"
@@ -37,6 +34,7 @@ type Broker struct {
 	keys     string                           // folder
 	entries  string                           // the config keys venues and feeds, with placeholders
 	serve    func(member string) http.Handler // called once for each member
+	servers  *Servers
 	networks map[string]*venuetest.Network
 }
 
@@ -53,12 +51,7 @@ func newBroker(t *testing.T, cfg venuetest.Config) *Broker {
 	var err error
 	b.Exchange, err = venuetest.NewExchange(cfg)
 	b.must(err)
-	t.Cleanup(func() {
-		for _, n := range b.networks {
-			b.must(n.Close())
-		}
-		<-time.After(time.Minute) // lets the timers of closing connections expire
-	})
+	b.servers = NewServers(t)
 	return b
 }
 
@@ -89,10 +82,7 @@ func (b *Broker) writeKey(name, secret string) string {
 // Network returns the network through which a member reaches the venue.
 func (b *Broker) Network(member string) *venuetest.Network {
 	if b.networks[member] == nil {
-		network := venuetest.NewNetwork()
-		server := &http.Server{Handler: b.serve(member), BaseContext: func(net.Listener) context.Context { return b.t.Context() }}
-		go func() { _ = server.Serve(network) }() // it returns when the network is closed
-		b.networks[member] = network
+		b.networks[member] = b.servers.listen(b.serve(member))
 	}
 	return b.networks[member]
 }
@@ -166,11 +156,9 @@ func (b *Broker) Holding(i market.Instrument) string {
 func (b *Broker) dial(member string) node.DialFunc { return b.Network(member).Dial }
 
 func (b *Broker) connect(p *Process, plan *nodeplan.Plan, env *node.Env) error {
-	feeds, err := daemon.ConnectFeeds(p.alive, plan, env, p.cluster.Folder)
-	if err != nil {
+	if err := b.servers.connect(p, plan, env); err != nil {
 		return err
 	}
-	p.files = append(p.files, feeds)
 	if b.NoPastBars {
 		clear(env.PastBars)
 	}

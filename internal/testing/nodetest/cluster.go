@@ -3,23 +3,27 @@
 // A [Cluster] has one or more members. Each has a disk in memory, which survives its processes. The
 // members share a model of [Raft], and trade at each [Venue] of their [Setup]. A [Broker] is the real
 // Alpaca or Binance adapter on its mock, and an [Exchange] is the simulated exchange. [Manual] is a
-// strategy that runs a test's commands.
+// strategy that runs a test's commands. [Stepped] runs a single member on the test's goroutine.
 //
 // Call the methods of a Cluster from the test's goroutine only.
 package nodetest
 
 import (
 	"cmp"
+	"log/slog"
 	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/failshut/failshut/actors"
+	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/internal/config/nodeplan"
 	"github.com/failshut/failshut/internal/node"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/strategy"
 	"github.com/failshut/failshut/supervision"
+	"github.com/failshut/failshut/venues"
 )
 
 // Setup describes a cluster. Its functions are called at each start of a process, so a test can deploy
@@ -33,6 +37,10 @@ type Setup struct {
 	File func(member string) string
 	Defs func(p *Process) []strategy.Def // returns the strategies of the binary
 
+	// VenueAdapters and FeedAdapters are registered beside the built-in ones.
+	VenueAdapters []venues.Adapter
+	FeedAdapters  []feeds.Adapter
+
 	// Poll is the time between two checks of Until. The default is 100 ms.
 	Poll time.Duration
 	// Metrics gives each process metrics. Only with Alerts or Attach does a node sample the time-based ones.
@@ -41,6 +49,10 @@ type Setup struct {
 	Alerts bool
 	// Configure, if not nil, may change the plan and the environment before the node is built.
 	Configure func(p *Process, plan *nodeplan.Plan, env *node.Env)
+	// Logger, if not nil, returns the logger of a process, whose lines then bypass Cluster.Log.
+	Logger func(p *Process) *slog.Logger
+	// Hooks, if not nil, may change the node's hooks. With metrics, some of them are already set.
+	Hooks func(p *Process, hooks *node.Hooks)
 	// Attach, if not nil, is called before the node starts, and returns further control children.
 	Attach func(p *Process) []supervision.Child
 }
@@ -64,8 +76,9 @@ type Cluster struct {
 	Log    Log // of all processes
 
 	t       *testing.T
-	runs    uint64        // processes started
-	reloads chan *Process // those that have begun to shut down for a new start
+	runtime func() (actors.Clock, actors.Dispatch) // of the next process
+	runs    uint64                                 // processes started
+	reloads chan *Process                          // those that have begun to shut down for a new start
 
 	mu      sync.Mutex
 	members map[string]*member
@@ -73,12 +86,8 @@ type Cluster struct {
 
 // New returns a cluster whose members have not started. t must belong to a synctest bubble.
 func New(t *testing.T, s Setup) *Cluster {
-	if len(s.Members) == 0 {
-		s.Members = []string{"n1"}
-	}
-	c := &Cluster{Setup: s, Folder: t.TempDir(), t: t, members: map[string]*member{}}
-	c.Raft = newRaft(s.Members)
-	c.reloads = make(chan *Process, 64)
+	c := newCluster(t, s)
+	c.runtime = func() (actors.Clock, actors.Dispatch) { return actors.Real(), actors.Shared(workers) }
 	t.Cleanup(func() {
 		if t.Failed() {
 			t.Log(c.Log.Tail(8000))
@@ -88,6 +97,16 @@ func New(t *testing.T, s Setup) *Cluster {
 		}
 		<-time.After(time.Minute) // lets the timers of closing connections expire
 	})
+	return c
+}
+
+func newCluster(t *testing.T, s Setup) *Cluster {
+	if len(s.Members) == 0 {
+		s.Members = []string{"n1"}
+	}
+	c := &Cluster{Setup: s, Folder: t.TempDir(), t: t, members: map[string]*member{}}
+	c.Raft = newRaft(s.Members)
+	c.reloads = make(chan *Process, 64)
 	return c
 }
 

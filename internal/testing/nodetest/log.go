@@ -18,6 +18,13 @@ func (l *Log) Write(b []byte) (int, error) {
 	return l.text.Write(b)
 }
 
+// Reset discards all lines.
+func (l *Log) Reset() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.text.Reset()
+}
+
 // Count returns how often text occurs.
 func (l *Log) Count(text string) int {
 	l.mu.Lock()

@@ -87,6 +87,13 @@ func (c *Cluster) awaitExit(p *Process) int {
 	m := c.member(p.ID)
 	c.Raft.leave(p)
 	c.setProcess(m, nil)
+	c.release(p)
+	m.disk = m.disk.Clone(1) // without the lock
+	return result.Code
+}
+
+// release stops the actors of a process and closes its files.
+func (c *Cluster) release(p *Process) {
 	p.end()
 	errs := []error{p.System().Stop(context.WithoutCancel(c.t.Context())), p.Close()}
 	for _, f := range p.files {
@@ -95,8 +102,6 @@ func (c *Cluster) awaitExit(p *Process) int {
 	if err := errors.Join(errs...); err != nil {
 		c.t.Errorf("stop %s: %v", p.ID, err)
 	}
-	m.disk = m.disk.Clone(1) // without the lock
-	return result.Code
 }
 
 // Isolate cuts a member off from Raft, the other members and the venues, or connects it again.

@@ -29,7 +29,7 @@ const workers = 2
 
 // Process is one run of a member.
 type Process struct {
-	*node.Node // nil in Setup.Defs and Setup.Configure
+	*node.Node // nil in all functions of Setup but Attach
 
 	ID     string
 	Admin  *admin.Service
@@ -52,7 +52,7 @@ func (c *Cluster) ReadFile(text string, strategies []strategy.Def) (*config.File
 	c.t.Helper()
 	defs, err := strategy.Collect(strategies...)
 	c.must(err)
-	adapters, err := registry.New(builtin.Venues(), builtin.Feeds())
+	adapters, err := registry.New(append(builtin.Venues(), c.VenueAdapters...), append(builtin.Feeds(), c.FeedAdapters...))
 	c.must(err)
 	file := config.ReadWith(filepath.Join(c.Folder, "node.yaml"), []byte(text), defs, adapters)
 	c.must(file.Err())
@@ -92,6 +92,9 @@ func (c *Cluster) Start(id string) *Process {
 	if c.Alerts {
 		env.RiskLog = risklog.Options{Dir: filepath.Join(m.dir, "decisions"), Size: 1 << 20, Files: 2}
 	}
+	if c.Hooks != nil {
+		c.Hooks(p, &hooks)
+	}
 	p.Node, err = node.New(plan, env, hooks)
 	c.must(err)
 	p.Admin = admin.New(p.Node, serveMetrics(p.Node))
@@ -114,7 +117,11 @@ func (c *Cluster) envOf(p *Process, m *member) node.Env {
 	if len(c.Members) > 1 {
 		log = log.With("member", p.ID)
 	}
-	sys, err := actors.New(node.SystemConfig(p.ID, actors.Real(), actors.Shared(workers), c.runs, log))
+	if c.Logger != nil {
+		log = c.Logger(p)
+	}
+	clock, dispatch := c.runtime()
+	sys, err := actors.New(node.SystemConfig(p.ID, clock, dispatch, c.runs, log))
 	c.must(err)
 	env := node.Env{
 		System: sys, Disk: m.disk, Dir: "journal", Snapshots: "snapshots", Trips: tripStore{m.trips, p}, Nonce: c.runs, Log: log,
@@ -147,7 +154,7 @@ func (c *Cluster) attachControl(p *Process) {
 		children = append(children, c.Attach(p)...)
 	}
 	if len(children) > 0 {
-		p.AttachAdmin(idleChild("api", func() {}), nil, children...)
+		p.AttachAdmin(Idle("api"), nil, children...)
 	}
 }
 
@@ -160,6 +167,9 @@ func (p *Process) scrape() (series.Snapshot, error) {
 	snapshot, err := p.Metrics().Snapshot()
 	return append(snapshot, led), err
 }
+
+// Idle returns a child that waits until it is stopped.
+func Idle(name string) supervision.Child { return idleChild(name, func() {}) }
 
 // idleChild returns a child that calls start, and then waits until it is stopped.
 func idleChild(name string, start func()) supervision.Child {
