@@ -53,20 +53,14 @@ func newFundsRig(t *testing.T, cash int64, overrides ...string) fundsRig {
 	t.Helper()
 	r := fundsRig{stoppedVenueRig(t), map[string]string{}}
 	r.setCash(cash)
-	r.boot(overrides...)
+	r.restart(overrides...)
 	return r
-}
-
-func (r fundsRig) boot(overrides ...string) {
-	r.t.Helper()
-	r.start(strategy.Define("script", func() *equityWatcher { return &equityWatcher{seen: &r.funds} }), overrides...)
-	r.run(4)
 }
 
 func (r fundsRig) restart(overrides ...string) {
 	r.t.Helper()
-	r.disk = r.disk.Clone(1)
-	r.boot(overrides...)
+	r.start(strategy.Define("script", func() *equityWatcher { return &equityWatcher{seen: &r.funds} }), overrides...)
+	r.run(4)
 }
 
 func (r fundsRig) setCash(dollars int64) { r.cash, _ = market.NotionalOf(dollars, 0) }

@@ -57,11 +57,15 @@ func (d *lineDriver) Dialer(env venues.Env) (func(orders.SessionCallbacks) (orde
 	}, []supervision.Child{transport}, nil
 }
 
-// adaptersOf returns the built-in adapters and the kind "line", which trades on r.
+// lineAdapter returns the kind "line", which trades on r.
+func lineAdapter(r *venueRig) venues.Adapter {
+	return venues.Adapter{Name: "line", New: func() venues.Options { return &lineDriver{r: r} }}
+}
+
+// adaptersOf returns the built-in adapters and lineAdapter.
 func adaptersOf(t *testing.T, r *venueRig) *registry.Registry {
 	t.Helper()
-	line := venues.Adapter{Name: "line", New: func() venues.Options { return &lineDriver{r: r} }}
-	all, err := registry.New(append(builtin.Venues(), line), builtin.Feeds())
+	all, err := registry.New(append(builtin.Venues(), lineAdapter(r)), builtin.Feeds())
 	mustSucceed(t, err)
 	return all
 }

@@ -55,7 +55,7 @@ func TestRollOutOfRiskControls(t *testing.T) {
 	}
 	change(1)
 	onlyReducing(1, "n1, n3")
-	if log := nodes[1].logText(); strings.Contains(log, "to=OPEN") {
+	if log := nodes[1].log.String(); strings.Contains(log, "to=OPEN") {
 		t.Errorf("n2 opened with different controls:\n%s", log)
 	}
 	change(2)
@@ -86,7 +86,7 @@ func TestDifferingStandbyIsPassedOver(t *testing.T) {
 	})
 	nodes[0].stop()
 	nodes[2].until("the takeover by n3", nodes[2].ownsA1)
-	if log := nodes[1].logText(); strings.Contains(log, "granted=true") {
+	if log := nodes[1].log.String(); strings.Contains(log, "granted=true") {
 		t.Errorf("n2 took the account over:\n%s", log)
 	}
 }
@@ -105,7 +105,7 @@ func TestDifferingLeaderDoesNotOpenOtherNodes(t *testing.T) {
 			"risk.opening={collect: 1m, orphan_after: 1m, adopt_after: 1m, stuck_after: 300ms}")...))
 	}
 	nodes[2].untilLogged("scope=A1/*/* code=NEEDS_OPERATOR")
-	if log := nodes[0].logText(); strings.Contains(log, "to=OPEN") {
+	if log := nodes[0].log.String(); strings.Contains(log, "to=OPEN") {
 		t.Errorf("n1 opened without an operator:\n%s", log)
 	}
 }

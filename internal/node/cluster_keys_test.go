@@ -21,6 +21,7 @@ import (
 	"github.com/failshut/failshut/internal/ops/daemon"
 	"github.com/failshut/failshut/internal/wire/certs"
 	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/supervision"
 )
 
 // countingPeer is the far end of a link. It counts what it receives and never confirms a trip.
@@ -134,15 +135,15 @@ func (c pipeConn) Write(b []byte) (int, error) {
 	return c.Conn.Write(b)
 }
 
-// raftMember starts a node with real Raft in a synctest bubble. A single node needs no wire.
-func raftMember(t *testing.T, dir string, wire cluster.Wire, set ...string) *member {
+// realRaft returns a node.Env.Cluster for a synctest bubble. A single node needs no wire.
+func realRaft(t *testing.T, dir string, wire cluster.Wire, set []string) func(*node.Node) supervision.Child {
 	f, _ := memberFile(t, set...)
 	raft, err := daemon.MembershipOf(f, dir, "")
 	mustSucceed(t, err)
 	raft.Tuning.Segment = 1 << 20
 	mustSucceed(t, cluster.Found(raft.Config))
 	raft.Port, raft.Wire = "", wire
-	return virtualMember(t, node.RaftCluster(raft), set...)
+	return node.RaftCluster(raft)
 }
 
 // Raft draws each timeout between its setting and twice that.
@@ -153,15 +154,15 @@ func TestRaftTimingKeys(t *testing.T) {
 		for _, addr := range virtualAddrs {
 			network.incoming[addr] = make(chan net.Conn)
 		}
-		var nodes []*member
-		for i, set := range threeVoters(virtualAddrs...) {
+		sets := virtualVoters(
+			"cluster.raft={heartbeat: 2s, election: 6s, lease: 1500ms, commit: 1s}",
+			"risk.permission={ttl: 3s, renew: 1s, cancel_after: 5s}",
+			"risk.escrow={urgent: 1s, ask_min_bps: 100, ask_max_bps: 2500, return_after: 5s}")
+		nodes := virtualMembers(t, func(i int, env *node.Env) {
 			ctx, cancel := context.WithCancel(context.WithoutCancel(t.Context()))
-			nodes = append(nodes, raftMember(t, t.TempDir(), pipeWire{network, virtualAddrs[i], ctx.Done(), cancel}, append(set,
-				"cluster.raft={heartbeat: 2s, election: 6s, lease: 1500ms, commit: 1s}",
-				"risk.permission={ttl: 3s, renew: 1s, cancel_after: 5s}",
-				"risk.escrow={urgent: 1s, ask_min_bps: 100, ask_max_bps: 2500, return_after: 5s}")...))
-		}
-		leads := func(m *member) bool { return strings.Contains(m.logText(), "leads=true") }
+			env.Cluster = realRaft(t, t.TempDir(), pipeWire{network, virtualAddrs[i], ctx.Done(), cancel}, sets[i])
+		}, sets...)
+		leads := func(m *member) bool { return strings.Contains(m.log.String(), "leads=true") }
 		wantSeconds(t, "heartbeat: a leader", nodes[0].until("a leader", func() bool { return slices.ContainsFunc(nodes, leads) }), 2, 20)
 		leader := nodes[slices.IndexFunc(nodes, leads)]
 		<-time.After(time.Second)
@@ -190,12 +191,14 @@ func TestRaftSnapshotKeys(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			dir := t.TempDir()
-			m := raftMember(t, dir, nil,
-				"cluster.raft={snapshot_interval: 200ms, snapshot_entries: 1, trailing: 1, snapshots_kept: 2}", "cluster.raft."+c.set)
+			set := []string{
+				"cluster.raft={snapshot_interval: 200ms, snapshot_entries: 1, trailing: 1, snapshots_kept: 2}", "cluster.raft." + c.set,
+			}
+			m := virtualMembers(t, func(_ int, env *node.Env) { env.Cluster = realRaft(t, dir, nil, set) }, set)[0]
 			<-time.After(2 * time.Second)
 			m.stop()
 			kept, _ := filepath.Glob(dir + "/raft/snapshots/*")
-			if compacted := strings.Contains(m.logText(), "compacting logs"); len(kept) != c.snapshots || compacted != c.compacted {
+			if compacted := strings.Contains(m.log.String(), "compacting logs"); len(kept) != c.snapshots || compacted != c.compacted {
 				t.Errorf("%d snapshots, log compacted: %t; want %+v", len(kept), compacted, c)
 			}
 		})

@@ -6,21 +6,19 @@ import (
 	"log/slog"
 	"net/http"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
-	"github.com/failshut/failshut/actors"
 	"github.com/failshut/failshut/internal/config"
 	"github.com/failshut/failshut/internal/config/nodeplan"
-	"github.com/failshut/failshut/internal/journal"
 	"github.com/failshut/failshut/internal/node"
 	"github.com/failshut/failshut/internal/ops/admin"
 	"github.com/failshut/failshut/internal/ops/api"
 	"github.com/failshut/failshut/internal/ops/daemon"
 	"github.com/failshut/failshut/internal/telemetry"
+	"github.com/failshut/failshut/internal/testing/nodetest"
 	"github.com/failshut/failshut/internal/testing/ports"
 	"github.com/failshut/failshut/internal/testing/scenario"
 	"github.com/failshut/failshut/market"
@@ -34,28 +32,33 @@ import (
 type member struct {
 	*node.Node
 	t    *testing.T
-	stop func() // safe to call twice
+	log  nodetest.Log
+	raft *nodetest.Raft // nil in a daemon
+	stop func()         // safe to call twice
 
 	tripDelay atomic.Int64 // how long setting a latch blocks, in nanoseconds
 	bootDelay atomic.Int64 // likewise for the next reading of the boot clock
 	suspended atomic.Int64 // how far the boot clock is ahead
 
 	mu        sync.Mutex
-	log       strings.Builder
 	decisions []supervision.Decision
 }
 
-// memberFile is the scenario node file with the strategy cross and the given overrides.
-func memberFile(t *testing.T, set ...string) (*config.File, strategy.Defs) {
-	t.Helper()
-	defs, err := strategy.Collect(shipped())
-	mustSucceed(t, err)
-	f := config.Read("node.yaml", scenario.NodeFile(t, append([]string{
+// memberText is the scenario node file with the strategy cross and the given overrides.
+func memberText(t *testing.T, set []string) []byte {
+	return scenario.NodeFile(t, append([]string{
 		"venues[0].kind=sim", "admin.listen=127.0.0.1:0", "journal.segment=1MiB",
 		"strategies[0].use=cross", "strategies[0].instruments=[ACME]", `strategies[0].params={qty: "1"}`,
 		"supervision.journal={size: 64KiB, files: 4}",
 		"watchdog.disk={slow: 1m, dead: 2m, no_grants: 1MiB, no_grants_bps: 0, shut: 1MiB, ballast: 0B}",
-	}, set...)...), defs)
+	}, set...)...)
+}
+
+func memberFile(t *testing.T, set ...string) (*config.File, strategy.Defs) {
+	t.Helper()
+	defs, err := strategy.Collect(shipped())
+	mustSucceed(t, err)
+	f := config.Read("node.yaml", memberText(t, set), defs)
 	mustSucceed(t, f.Err())
 	return f, defs
 }
@@ -85,43 +88,45 @@ var virtualAddrs = []string{"127.0.0.1:1", "127.0.0.1:2", "127.0.0.1:3"}
 
 func reservedAddr(t *testing.T) string { return fmt.Sprintf("127.0.0.1:%d", ports.Reserve(t)) }
 
-// virtualMember starts a node in a synctest bubble, with a paper venue and no feed.
-func virtualMember(t *testing.T, cluster func(*node.Node) supervision.Child, set ...string) *member {
+// virtualMembers starts n1, n2 and so on in a synctest bubble, one for each list of overrides. They
+// have no feed, and share only Raft, which n1 leads. change, if not nil, gets each one's index.
+func virtualMembers(t *testing.T, change func(int, *node.Env), sets ...[]string) (all []*member) {
 	t.Helper()
-	m := &member{t: t}
-	plan, err := nodeplan.FromFile(memberFile(t, set...))
-	mustSucceed(t, err)
-	sys, err := actors.New(node.SystemConfig("node", actors.Real(), actors.Shared(4), 1, m.logger()))
-	mustSucceed(t, err)
-	venue := sim.DefaultConfig()
-	venue.Venue, venue.Sessions = plan.Venues[0].Venue, append(venue.Sessions, sim.DefaultSession("A1"))
-	for _, c := range plan.Contracts {
-		venue.Listings = append(venue.Listings, sim.Listing{Contract: c})
+	var m *member // the one that is starting
+	c := nodetest.New(t, nodetest.Setup{
+		Members: []string{"n1", "n2", "n3"}[:len(sets)],
+		Venues:  []nodetest.Venue{nodetest.NewExchange(t, "SIM", []market.Symbol{"ACME", "BOLT"}, sim.DefaultSession("A1"))},
+		File:    func(string) string { return string(memberText(t, sets[len(all)])) },
+		Defs:    func(*nodetest.Process) []strategy.Def { return []strategy.Def{shipped()} },
+		Hooks:   func(_ *nodetest.Process, h *node.Hooks) { *h = m.hooks() },
+		Logger:  func(*nodetest.Process) *slog.Logger { return m.logger() },
+		Configure: func(_ *nodetest.Process, _ *nodeplan.Plan, env *node.Env) {
+			env.Feeds = nil
+			env.Network = nil
+			env.Boot = m.bootClock
+			env.Control = []supervision.Child{nodetest.Idle("idle")}
+			if change != nil {
+				change(len(all), env)
+			}
+		},
+	})
+	for _, id := range c.Members {
+		m = &member{t: t, raft: c.Raft}
+		m.Node = c.Start(id).Node
+		m.stopWith(func() { c.Stop(id) })
+		all = append(all, m)
 	}
-	exchange, _, err := sim.NewPaperExchange(venue, sim.PaperLatency, sim.Outlets{})
-	mustSucceed(t, err)
-	disk := journal.NewMemFS(1)
-	first, err := journal.SeedEpoch(disk, "journal", 0)
-	mustSucceed(t, err)
-	m.Node, err = node.New(plan, node.Env{
-		System: sys, Disk: disk, Dir: "journal", Trips: &risk.MemTrips{}, Nonce: 1, Log: m.logger(),
-		Boot: m.bootClock, Cluster: cluster, FirstEpoch: first,
-		Ports:  map[market.Venue]sim.Port{venue.Venue: sim.NewEntrance(actors.Follow[sim.ExchangeMessage](sys, "exchange"))},
-		Before: []supervision.Child{exchange.Child("exchange")}, Control: []supervision.Child{idleChild(func() {})},
-	}, m.hooks())
-	mustSucceed(t, err)
-	mustSucceed(t, m.Start(t.Context()))
-	m.stopWith(func(ctx context.Context, _ supervision.Result) error { return sys.Stop(ctx) })
-	return m
+	return all
 }
 
-// idleChild calls started and then waits to be stopped.
-func idleChild(started func()) supervision.Child {
-	return supervision.DefaultChild("idle", func(_ context.Context, b *supervision.StartContext) error {
-		started()
-		b.Run(func(ctx context.Context, _ actors.Outside) error { <-ctx.Done(); return nil })
-		return nil
-	})
+func virtualMember(t *testing.T, set ...string) *member { return virtualMembers(t, nil, set)[0] }
+
+// virtualVoters returns the overrides of three voters without sockets, each followed by set.
+func virtualVoters(set ...string) (sets [][]string) {
+	for _, voter := range threeVoters(virtualAddrs...) {
+		sets = append(sets, append(voter, set...))
+	}
+	return sets
 }
 
 // daemonMember founds a data directory below folder and starts a daemon on it, in real time.
@@ -161,21 +166,20 @@ func reopenMember(t *testing.T, folder string, set ...string) (*member, error) {
 		return nil, err
 	}
 	m.Node = d.Node()
-	m.stopWith(func(ctx context.Context, r supervision.Result) error {
-		_, err := d.Close(ctx, r)
-		return err
+	m.stopWith(func() {
+		if _, err := d.Close(context.WithoutCancel(t.Context()), <-d.Ended()); err != nil {
+			t.Error(err)
+		}
 	})
 	return m, nil
 }
 
-func (m *member) stopWith(closeAll func(context.Context, supervision.Result) error) {
+func (m *member) stopWith(awaitExit func()) {
 	m.stop = sync.OnceFunc(func() {
 		m.Tree().Release()
 		m.Shutdown()
 		m.Tree().SkipPhases()
-		if err := closeAll(context.WithoutCancel(m.t.Context()), <-m.Tree().Done()); err != nil {
-			m.t.Error(err)
-		}
+		awaitExit()
 	})
 	m.t.Cleanup(m.stop)
 }
@@ -196,19 +200,7 @@ func (m *member) bootClock() int64 {
 }
 
 func (m *member) logger() *slog.Logger {
-	return slog.New(slog.NewTextHandler(m, &slog.HandlerOptions{Level: slog.LevelDebug}))
-}
-
-func (m *member) Write(line []byte) (int, error) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return m.log.Write(line)
-}
-
-func (m *member) logText() string {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return m.log.String()
+	return slog.New(slog.NewTextHandler(&m.log, &slog.HandlerOptions{Level: slog.LevelDebug}))
 }
 
 // decided returns the decisions of one kind about a path.
@@ -226,8 +218,7 @@ func (m *member) until(what string, ok func() bool) time.Duration {
 	begin := time.Now()
 	for !ok() {
 		if time.Since(begin) > waitLimit {
-			log := m.logText()
-			m.t.Fatalf("timed out waiting for %s; %s; log:\n%s", what, m.WhyNotUp(), log[max(0, len(log)-2000):])
+			m.t.Fatalf("timed out waiting for %s; %s; log:\n%s", what, m.WhyNotUp(), m.log.Tail(2000))
 		}
 		<-time.After(10 * time.Millisecond)
 	}
@@ -236,7 +227,7 @@ func (m *member) until(what string, ok func() bool) time.Duration {
 
 func (m *member) untilLogged(text string) time.Duration {
 	m.t.Helper()
-	return m.until(text, func() bool { return strings.Contains(m.logText(), text) })
+	return m.until(text, func() bool { return m.log.Count(text) > 0 })
 }
 
 func (m *member) untilGate(mode risk.Mode, why risk.Code) time.Duration {

@@ -1,69 +1,26 @@
 package node_test
 
 import (
-	"context"
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
-	"github.com/failshut/failshut/internal/node"
 	"github.com/failshut/failshut/internal/testing/scenario"
 	"github.com/failshut/failshut/internal/testing/soak"
 	"github.com/failshut/failshut/risk"
-	"github.com/failshut/failshut/supervision"
 )
-
-// memoryRaft is a replicated log without a network. The first node to join leads.
-type memoryRaft struct {
-	mu        sync.Mutex
-	nodes     []*node.Node
-	entries   [][]byte
-	elections atomic.Uint64
-	noQuorum  atomic.Bool
-}
-
-func (r *memoryRaft) join(n *node.Node) supervision.Child {
-	return idleChild(sync.OnceFunc(func() {
-		r.mu.Lock()
-		defer r.mu.Unlock()
-		for i, cmd := range r.entries {
-			n.Risk.Machine().Apply(uint64(i+1), 1, cmd)
-		}
-		r.nodes = append(r.nodes, n)
-		n.SetReplicatedLog(r)
-		n.SetLeader(1, len(r.nodes) == 1)
-	}))
-}
-
-func (r *memoryRaft) Propose(_ context.Context, cmd []byte) (uint64, error) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.noQuorum.Load() {
-		return 0, risk.ErrNotAppended
-	}
-	r.entries = append(r.entries, cmd)
-	for _, n := range r.nodes {
-		n.Risk.Machine().Apply(uint64(len(r.entries)), r.Term(), cmd)
-	}
-	return uint64(len(r.entries)), nil
-}
-
-func (r *memoryRaft) Term() uint64 { return 1 + r.elections.Load() }
 
 func TestPermissionKeys(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var raft memoryRaft
-		m := virtualMember(t, raft.join, "risk.permission={ttl: 3s, renew: 1s, cancel_after: 8s}")
+		m := virtualMember(t, "risk.permission={ttl: 3s, renew: 1s, cancel_after: 8s}")
 		m.untilGate(risk.Open, "")
 		left := func() int64 { return m.Risk.Gatez(m.Now(), "").Permission.LeftMS }
 		m.until("a lease that is about to be renewed", func() bool { return left() < 2100 })
 		m.until("the renewal", func() bool { return left() > 2900 })
-		raft.noQuorum.Store(true)
+		m.raft.Depose(time.Hour)
 		wantSeconds(t, "CANCEL_ONLY", m.untilGate(risk.CancelOnly, risk.CodeNoPermission), 2.9, 3.1)
 		wantSeconds(t, "CLOSED", m.untilGate(risk.Closed, risk.CodeNoPermission), 7.9, 8.1)
 	})
@@ -71,11 +28,11 @@ func TestPermissionKeys(t *testing.T) {
 
 func TestDelayBetweenClockReadingsIsNoClockJump(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := virtualMember(t, new(memoryRaft).join)
+		m := virtualMember(t)
 		m.untilGate(risk.Open, "")
 		m.bootDelay.Store(int64(80 * time.Millisecond))
 		<-time.After(time.Second)
-		if strings.Contains(m.logText(), string(risk.CodeClockJump)) {
+		if strings.Contains(m.log.String(), string(risk.CodeClockJump)) {
 			t.Error("a descheduled holder was reported as a clock jump")
 		}
 		m.suspended.Store(int64(80 * time.Millisecond))
@@ -85,17 +42,16 @@ func TestDelayBetweenClockReadingsIsNoClockJump(t *testing.T) {
 
 func TestOpeningPolicyKeys(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := virtualMember(t, new(memoryRaft).join, "risk.first_open=operator",
+		m := virtualMember(t, "risk.first_open=operator",
 			"risk.opening={collect: 300ms, orphan_after: 3s, adopt_after: 5s, stuck_after: 2s}")
 		wantSeconds(t, "the warning", m.untilLogged("trading is taking longer than expected to start or resume"), 2, 2.3)
 		m.untilGate(risk.CancelOnly, risk.CodeNeedsOperator)
 	})
 	for policy, want := range map[string]bool{"auto": true, "operator": false} {
 		synctest.Test(t, func(t *testing.T) {
-			var raft memoryRaft
-			m := virtualMember(t, raft.join, "risk.reopen="+policy)
+			m := virtualMember(t, "risk.reopen="+policy)
 			<-time.After(time.Second)
-			raft.elections.Add(1)
+			m.raft.Elect("n1")
 			<-time.After(2 * time.Second)
 			if m.Up() != want {
 				t.Errorf("reopen: %s: open after an election = %t, want %t", policy, m.Up(), want)
@@ -111,17 +67,15 @@ func TestTakeoverKeys(t *testing.T) {
 		seconds       float64 // orphan_after, or collect after an election, plus adopt_after
 	}{{1, 2, 0, 6 + 1}, {2, 0, 1, 2 + 1}} {
 		synctest.Test(t, func(t *testing.T) {
-			var raft memoryRaft
-			var nodes []*member
-			for _, set := range threeVoters(virtualAddrs...) {
-				nodes = append(nodes, virtualMember(t, raft.join, append(set,
-					fmt.Sprintf("venues[0].accounts[0].home=n%d", c.home+1),
-					fmt.Sprintf("venues[0].accounts[0].standby=[n%d]", c.standby+1),
-					"risk.opening={collect: 2s, orphan_after: 6s, adopt_after: 1s, stuck_after: 10s}")...))
-			}
+			nodes := virtualMembers(t, nil, virtualVoters(
+				fmt.Sprintf("venues[0].accounts[0].home=n%d", c.home+1),
+				fmt.Sprintf("venues[0].accounts[0].standby=[n%d]", c.standby+1),
+				"risk.opening={collect: 2s, orphan_after: 6s, adopt_after: 1s, stuck_after: 10s}")...)
 			nodes[c.home].untilGate(risk.Open, "")
 			nodes[c.home].stop()
-			raft.elections.Add(c.elections)
+			for range c.elections {
+				nodes[0].raft.Elect("n1")
+			}
 			standby := nodes[c.standby]
 			wantSeconds(t, "the takeover", standby.until("the takeover", standby.ownsA1), c.seconds-0.2, c.seconds+0.3)
 		})
@@ -185,7 +139,7 @@ func largeNode(strategies int) []string {
 func TestLargeNodeOpensAndIdlesCheaply(t *testing.T) {
 	strategies := soak.N(10, 100)
 	synctest.Test(t, func(t *testing.T) {
-		m := virtualMember(t, new(memoryRaft).join, largeNode(strategies)...)
+		m := virtualMember(t, largeNode(strategies)...)
 		m.until("the opening", m.Up)
 		if got := testing.AllocsPerRun(1, func() { <-time.After(time.Second) }); int(got) > 5*200*strategies {
 			t.Errorf("ten lease renewals allocate %v times, want fewer than five for each pair", got)

@@ -69,7 +69,7 @@ func reservesIDs(records int) func(*venueRig) bool {
 	return func(r *venueRig) bool {
 		r.buy("ACME", 1, 2, 3)
 		n := 0
-		for record, err := range journal.Read(r.disk, "journal", 0) {
+		for record, err := range journal.Read(r.member.Disk(), "journal", 0) {
 			if r.must(err); record.Kind == orders.KindReserve {
 				n++
 			}

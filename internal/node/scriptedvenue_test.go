@@ -1,12 +1,9 @@
 package node_test
 
 import (
-	"context"
-	"log/slog"
 	"maps"
 	"slices"
 	"strconv"
-	"strings"
 	"testing"
 	"time"
 
@@ -14,16 +11,16 @@ import (
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/internal/config"
 	"github.com/failshut/failshut/internal/config/nodeplan"
-	"github.com/failshut/failshut/internal/journal"
 	"github.com/failshut/failshut/internal/node"
-	"github.com/failshut/failshut/internal/telemetry"
 	"github.com/failshut/failshut/internal/telemetry/tracing"
+	"github.com/failshut/failshut/internal/testing/nodetest"
 	"github.com/failshut/failshut/internal/testing/scenario"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy"
 	"github.com/failshut/failshut/supervision"
+	"github.com/failshut/failshut/venues"
 	"github.com/failshut/failshut/venues/sim"
 )
 
@@ -43,6 +40,13 @@ type scriptedVenue struct {
 	noPositions   bool // position requests are rejected
 
 	cash market.Notional // reported with the positions unless it is zero
+}
+
+func newScriptedVenue() scriptedVenue {
+	return scriptedVenue{
+		holds: map[market.Symbol]market.Qty{"ACME": 0}, received: map[sim.RequestKind]int{},
+		sessions: map[sim.SessionID]func(sim.Reply){}, seq: map[sim.SessionID]uint64{},
+	}
 }
 
 func (v *scriptedVenue) Logon(s sim.Session) error {
@@ -169,17 +173,19 @@ func (h *hookedTrips) Write(name string, body []byte) error {
 	return h.MemTrips.Write(name, body)
 }
 
-// venueRig is a whole node, built from a node file, that trades on a scriptedVenue in virtual time.
+// venueRig is a nodetest.Stepped member that trades on a scriptedVenue.
 type venueRig struct {
 	scriptedVenue
+	member  *nodetest.Stepped
 	t       *testing.T
+	def     strategy.Def
+	file    []byte
 	node    *node.Node
 	sys     *actors.System
-	disk    *journal.MemFS
 	trips   hookedTrips
 	page    *feeds.Page
 	mid     market.Price // of both symbols
-	log     strings.Builder
+	log     *nodetest.Log
 	refused []string
 	seen    strategy.Position
 	placed  byte
@@ -188,9 +194,9 @@ type venueRig struct {
 	tracer    *tracing.Tracer
 	decisions supervision.Journal
 	events    strategy.Events
-	monitor   *telemetry.Metrics // may be nil
 
 	restored map[market.Account]uint64 // see node.Env.Restored
+	fileOnly bool                      // the plan does not retain the removed strategies that the journal names
 }
 
 const rigDollar = market.Price(market.Unit)
@@ -204,51 +210,55 @@ func newVenueRig(t *testing.T, overrides ...string) *venueRig {
 }
 
 func stoppedVenueRig(t *testing.T) *venueRig {
-	return &venueRig{t: t, disk: journal.NewMemFS(1), mid: 100 * rigDollar, scriptedVenue: scriptedVenue{
-		holds: map[market.Symbol]market.Qty{"ACME": 0}, received: map[sim.RequestKind]int{},
-		sessions: map[sim.SessionID]func(sim.Reply){}, seq: map[sim.SessionID]uint64{},
-	}}
+	r := &venueRig{t: t, mid: 100 * rigDollar, scriptedVenue: newScriptedVenue()}
+	r.member = nodetest.NewStepped(t, nodetest.Setup{
+		VenueAdapters: []venues.Adapter{lineAdapter(r)}, Metrics: true, Configure: r.configure, Hooks: r.hook,
+		File: func(string) string { return string(r.file) },
+		Defs: func(*nodetest.Process) []strategy.Def { return []strategy.Def{r.def} },
+	})
+	r.log = r.member.Log()
+	return r
 }
 
-// start starts a node on the rig's disk.
-func (r *venueRig) start(def strategy.Def, overrides ...string) {
-	t := r.t
-	t.Helper()
-	r.starts++
-	defs, err := strategy.Collect(def)
-	r.must(err)
-	file := config.ReadWith("node.yaml", scenario.NodeFile(t, overrides...), defs, adaptersOf(t, r))
-	r.must(file.Err())
-	plan, err := nodeplan.FromFile(file, defs)
-	r.must(err)
-	plan.Journal.Segment, plan.Disk = config.MiB, config.DiskWatch{}
-	log, start := slog.New(slog.NewTextHandler(&r.log, nil)), time.Date(2026, 1, 5, 15, 10*(r.starts-1), 0, 0, time.UTC)
-	r.sys, err = actors.New(node.SystemConfig("test", actors.Virtual(start), actors.Deterministic(), 1, log))
-	r.must(err)
-	ports := map[market.Venue]sim.Port{}
-	if v := plan.Venues[0]; v.Driver == nil {
-		ports[v.Venue] = &r.scriptedVenue
+func (r *venueRig) configure(_ *nodetest.Process, plan *nodeplan.Plan, env *node.Env) {
+	if r.fileOnly {
+		defs, err := strategy.Collect(r.def)
+		r.must(err)
+		written, err := nodeplan.FromFile(config.Read("node.yaml", r.file, defs), defs)
+		r.must(err)
+		written.Disk = plan.Disk
+		*plan = *written
 	}
-	r.node, err = node.New(plan, node.Env{
-		System: r.sys, Disk: r.disk, Dir: "journal", Trips: &r.trips, Nonce: uint64(r.starts), Log: log,
-		Cluster: node.MemoryCluster, Ports: ports, Restored: r.restored, Decisions: r.decisions,
-		Feeds: func(*node.Node, node.Subscribers) ([]supervision.Child, error) { return nil, nil },
-	}, node.Hooks{Metrics: r.monitor, Tracer: r.tracer, Strategy: r.events, Order: func(o node.OrderEvent) {
+	plan.Supervision.StopAfterDeaths = true // the product's default
+	if v := plan.Venues[0]; v.Driver == nil {
+		env.Ports = map[market.Venue]sim.Port{v.Venue: &r.scriptedVenue}
+	}
+	env.Trips = &r.trips
+	env.Restored = r.restored
+	env.Decisions = r.decisions
+	r.sys = env.System
+}
+
+func (r *venueRig) hook(_ *nodetest.Process, h *node.Hooks) {
+	h.Tracer = r.tracer
+	h.Strategy = r.events
+	h.Order = func(o node.OrderEvent) {
 		if o.Event.Kind == orders.EventRefused || o.Event.Kind == orders.EventUnsent {
 			r.refused = append(r.refused, string(o.Event.Reason))
 		}
-	}})
-	r.must(err)
+	}
+}
+
+// start kills the node, if there is one, and starts another. The starts are ten minutes apart.
+func (r *venueRig) start(def strategy.Def, overrides ...string) {
+	r.t.Helper()
+	clear(r.sessions)
+	r.def = def
+	r.file = scenario.NodeFile(r.t, overrides...)
+	r.node = r.member.Start(time.Date(2026, 1, 5, 15, 10*r.starts, 0, 0, time.UTC)).Node
+	r.starts++
 	r.page = r.node.Board.Page(nil)
 	r.page.State(feeds.StateChange{State: feeds.Live})
-	sys := r.sys
-	t.Cleanup(func() {
-		if t.Failed() && sys == r.sys {
-			t.Logf("refused %q, log:\n%s", r.refused, &r.log)
-		}
-		r.must(sys.Stop(context.WithoutCancel(t.Context())))
-	})
-	r.must(r.node.Start(t.Context()))
 }
 
 func (r *venueRig) must(err error) {
@@ -300,4 +310,4 @@ func (r *venueRig) mode() risk.Mode {
 	return mode
 }
 
-func (r *venueRig) logged(text string) bool { return strings.Contains(r.log.String(), text) }
+func (r *venueRig) logged(text string) bool { return r.log.Count(text) > 0 }

@@ -134,9 +134,17 @@ func TestBracketWithoutItsStrategy(t *testing.T) {
 		r.wantWorking(plainStop)
 		r.wantUnprotected("s2 3")
 	})
-	t.Run("is reported once it is no longer configured", func(t *testing.T) {
+	t.Run("is placed again if the plan retains the removed strategy", func(t *testing.T) {
 		r := newStopRig(t)
 		r.set = []string{r.set[0], r.set[2]}
+		r.restart()
+		r.venueCancels(bracketStop)
+		r.first(bracketStop)
+		r.wantUnprotected()
+	})
+	t.Run("is reported once it is no longer configured", func(t *testing.T) {
+		r := newStopRig(t)
+		r.forgetS2()
 		r.restart()
 		r.venueCancels(bracketStop)
 		r.wantUnprotected("s2 3")

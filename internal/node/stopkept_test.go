@@ -73,7 +73,7 @@ func TestStopsReturnAfterCrashDuringFlatten(t *testing.T) {
 	for name, c := range map[string]struct{ before, last func(*stopRig) }{
 		"open account":        {nothing, nothing},
 		"earlier kill switch": {func(r *stopRig) { r.trip(risk.CancelOnly, nil) }, nothing},
-		"strategy removed":    {nothing, func(r *stopRig) { r.set = []string{r.set[0], r.set[2]} }},
+		"strategy removed":    {nothing, (*stopRig).forgetS2},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

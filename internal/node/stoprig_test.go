@@ -10,7 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/failshut/failshut/internal/node"
 	"github.com/failshut/failshut/internal/ops/admin"
 	"github.com/failshut/failshut/internal/ops/api"
 	"github.com/failshut/failshut/internal/ops/control"
@@ -79,10 +78,9 @@ func (p *puppet) OnOrder(c *strategy.Context, e strategy.OrderEvent) error {
 // s2 holds 3 in a bracket with a stop at 91. s2 also bids for 2 at 99.
 type stopRig struct {
 	*venueRig
-	set     []string
-	metrics http.Handler
-	s1, s2  *puppetState
-	stop    strategy.Decision // of s1
+	set    []string
+	s1, s2 *puppetState
+	stop   strategy.Decision // of s1
 }
 
 const (
@@ -118,18 +116,17 @@ func sellStop(c *strategy.Context, i market.Instrument, shares market.Qty, dolla
 
 func (r *stopRig) boot() {
 	of := func(name string) *puppetState { return map[string]*puppetState{"s1": r.s1, "s2": r.s2}[name] }
-	handler, hooks := node.NewMetrics()
-	r.monitor = hooks.Metrics
 	r.start(strategy.Define("script", func() *puppet { return &puppet{of: of} }), r.set...)
-	r.metrics = handler(r.node)
 	r.run(3)
 }
 
 // restart starts a new node on a copy of the disk, as after kill -9.
-func (r *stopRig) restart() {
-	r.disk = r.disk.Clone(1)
-	clear(r.sessions)
-	r.boot()
+func (r *stopRig) restart() { r.boot() }
+
+// forgetS2 makes the next start use a plan that knows nothing of s2.
+func (r *stopRig) forgetS2() {
+	r.set = []string{r.set[0], r.set[2]}
+	r.fileOnly = true
 }
 
 func (r *stopRig) do(s *puppetState, step puppetStep) {
@@ -222,7 +219,7 @@ func (r *stopRig) wantUnprotected(want ...string) {
 		got = append(got, fmt.Sprint(u.Strategy, " ", u.Qty))
 	}
 	scrape := httptest.NewRecorder()
-	r.metrics.ServeHTTP(scrape, httptest.NewRequest(http.MethodGet, "/metrics", nil))
+	r.node.Metrics().Handler().ServeHTTP(scrape, httptest.NewRequest(http.MethodGet, "/metrics", nil))
 	if line := fmt.Sprintf(`failshut_positions_unprotected{account="A1"} %d`, len(want)); !strings.Contains(scrape.Body.String(), line) {
 		r.t.Errorf("the metrics lack %s", line)
 	}

@@ -39,8 +39,6 @@ func TestSplitThatAStrategyMissedSurvivesAKill(t *testing.T) {
 	r.fill()
 	r.run(1)
 	restart := func(def strategy.Def) {
-		r.disk = r.disk.Clone(1)
-		clear(r.sessions)
 		r.start(def)
 		r.run(15)
 	}

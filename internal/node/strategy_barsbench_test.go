@@ -75,7 +75,7 @@ instruments:
 		must(err)
 		n, err := node.New(plan, node.Env{
 			System: sys, Disk: disk, Dir: "journal", Trips: &risk.MemTrips{}, Nonce: 1, Log: log, Cluster: node.MemoryCluster,
-			Ports: map[market.Venue]sim.Port{"SIM": &stoppedVenueRig(nil).scriptedVenue},
+			Ports: map[market.Venue]sim.Port{"SIM": new(newScriptedVenue())},
 			Feeds: func(*node.Node, node.Subscribers) ([]supervision.Child, error) { return nil, nil },
 		}, node.Hooks{})
 		must(err)

@@ -44,8 +44,7 @@ type diaryRig struct {
 }
 
 func (r *diaryRig) boot() {
-	r.disk, r.diary = r.disk.Clone(1), ""
-	clear(r.sessions)
+	r.diary = ""
 	r.start(strategy.Define("script", func() *diarist {
 		r.user = &diarist{puppet: puppet{of: func(string) *puppetState { return r.s1 }}, shown: &r.diary}
 		return r.user

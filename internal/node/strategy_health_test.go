@@ -37,7 +37,7 @@ func TestStatusWarnsOfFailingCallsAndCrashingChildren(t *testing.T) {
 			t.Errorf("warnings = %q, want %q", got, warning)
 		}
 		w := httptest.NewRecorder()
-		r.metrics.ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/metrics", nil))
+		r.node.Metrics().Handler().ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/metrics", nil))
 		_, rest, _ := strings.Cut(w.Body.String(), `calls_failed_in_a_row{call="call",strategy="s1"} `)
 		if got, _, _ := strings.Cut(rest, "\n"); got != gauge {
 			t.Errorf("the gauge is %q, want %q", got, gauge)

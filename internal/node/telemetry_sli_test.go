@@ -90,12 +90,7 @@ func TestMetricsShowTradingOutageTripAndLeak(t *testing.T) {
 
 func TestMetricsShowElectionAndTakeover(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var raft memoryRaft
-		var nodes []*member
-		for _, set := range threeVoters(virtualAddrs...) {
-			nodes = append(nodes, virtualMember(t, raft.join, append(set,
-				"venues[0].accounts[0].home=n2", "venues[0].accounts[0].standby=[n3]")...))
-		}
+		nodes := virtualMembers(t, nil, virtualVoters("venues[0].accounts[0].home=n2", "venues[0].accounts[0].standby=[n3]")...)
 		value := func(m *member, name string) float64 {
 			synctest.Wait()
 			m.Monitor.Sample() // these nodes have no admin actors to do it
@@ -113,7 +108,7 @@ func TestMetricsShowElectionAndTakeover(t *testing.T) {
 		home.untilGate(risk.Open, "")
 		want(home, "term_open_seconds_count", 0)
 
-		raft.elections.Add(1)
+		home.raft.Elect("n1")
 		home.until("the new term", func() bool { return home.Risk.Status().Term == 2 })
 		home.untilGate(risk.Open, "")
 		want(home, "term_open_seconds_count", 1)

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/actors"
+	"github.com/failshut/failshut/internal/journal"
 	"github.com/failshut/failshut/internal/node"
 	"github.com/failshut/failshut/internal/ops/admin"
 	"github.com/failshut/failshut/internal/testing/tier"
@@ -41,7 +42,7 @@ func supervised(t *testing.T, child, keys string, test func(*testing.T, *member)
 			return
 		}
 		synctest.Test(t, func(t *testing.T) {
-			m := virtualMember(t, new(memoryRaft).join, set...)
+			m := virtualMember(t, set...)
 			m.untilRunning("venues/A1")
 			m.until("the opening", m.Up)
 			test(t, m)
@@ -192,12 +193,13 @@ func TestShutdownBeforeOrderManagerStarts(t *testing.T) {
 	t.Parallel()
 	for _, firstRun := range []bool{true, false} {
 		synctest.Test(t, func(t *testing.T) {
-			m := virtualMember(t, func(n *node.Node) supervision.Child {
-				name, err := n.System().Begin(actors.StartOptions{Name: "venues/A1/orders"}) // makes its start fail
+			m := virtualMembers(t, func(_ int, env *node.Env) {
+				name, err := env.System.Begin(actors.StartOptions{Name: "venues/A1/orders"}) // makes its start fail
 				mustSucceed(t, err)
 				t.Cleanup(func() { name.End(false) })
-				return new(memoryRaft).join(n)
-			})
+				env.FirstEpoch, err = journal.SeedEpoch(env.Disk, env.Dir, 0)
+				mustSucceed(t, err)
+			}, nil)[0]
 			synctest.Wait()
 			if !firstRun {
 				first := m.JournalEpoch()
