@@ -1,4 +1,4 @@
-package daemon
+package daemon_test
 
 import (
 	"fmt"
@@ -31,7 +31,7 @@ func TestStrategyReadsBinanceFeedsThroughFaults(t *testing.T) {
 		sources += fmt.Sprintf("  - {venue: %s, format: %s, options: %s}\n", i.Venue(), format, binancefeed.Options(markets[n].server))
 		instruments += fmt.Sprintf("{symbol: %s, venue: %s}, ", i.Symbol(), i.Venue())
 	}
-	r := newRig(t, "venues:\n", venues, "feeds:\n", sources, "instruments: [", instruments,
+	r := newRealDaemon(t, "venues:\n", venues, "feeds:\n", sources, "instruments: [", instruments,
 		"risk:\n", "risk:\n  controls: {currency: {base: USDT, rates: [{currency: USD, rate: 1}]}}\n")
 	r.must(r.open())
 	r.expect("start")

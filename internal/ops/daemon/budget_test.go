@@ -1,8 +1,7 @@
-package daemon
+package daemon_test
 
 import (
 	"fmt"
-	"path/filepath"
 	"strings"
 	"testing"
 )
@@ -27,7 +26,7 @@ func TestCheckWarnsOfLimitsThatTheConfigWillReach(t *testing.T) {
 		"alpaca paid plan":  {venue: alpaca, feed: strings.Replace(iex, "iex", "sip", 1), venues: 1, symbols: 100},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := newRig(t)
+			r := newRealDaemon(t)
 			r.alpacaKey()
 			if c.feed == "" {
 				c.feed = "format: steady"
@@ -42,10 +41,7 @@ func TestCheckWarnsOfLimitsThatTheConfigWillReach(t *testing.T) {
 			}
 			r.text = fmt.Sprintf("node: {data: data}\nvenues:%s\nfeeds:%s\ninstruments:%s\norders: {%s}\nstrategies: [{use: remote}]\n"+
 				"risk: {preset: {name: standard, max_order_value: 5000, max_position_value: 10000, max_daily_loss: 500}}\n", venues, feeds, instruments, c.orders)
-			file, defs := r.load()
-			r.must(file.Err())
-			Check(t.Context(), file, defs, filepath.Join(r.folder, "data"))
-			r.must(file.Err())
+			file, _ := r.check()
 			if got := file.Warnings.Text(""); !strings.Contains(got, c.want) || c.want == "" && len(file.Warnings) > 0 {
 				t.Errorf("warnings %q, want %q", got, c.want)
 			}

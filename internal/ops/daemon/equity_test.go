@@ -5,7 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/failshut/failshut/internal/ops/daemon"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/strategy"
 )
@@ -15,7 +14,7 @@ func TestEquityAtAlpacaFollowsDepositsAndRestarts(t *testing.T) {
 		want := func(want string) {
 			t.Helper()
 			var got string
-			if r.do(func(c *strategy.Context) { got = daemon.FundsOf(c) }); !strings.Contains(got, want) {
+			if r.do(func(c *strategy.Context) { got = fundsOf(c) }); !strings.Contains(got, want) {
 				t.Fatalf("equity and cash are %q, want %q", got, want)
 			}
 		}

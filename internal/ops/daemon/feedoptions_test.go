@@ -1,4 +1,4 @@
-package daemon
+package daemon_test
 
 import (
 	"context"
@@ -16,7 +16,7 @@ import (
 )
 
 // openWithFeed starts a node whose only feed has the given format and options, and reads from h.
-func (r *rig) openWithFeed(format, options string, h http.Handler) {
+func (r *realDaemon) openWithFeed(format, options string, h http.Handler) {
 	addr := r.serve("request", h)
 	if format == "alpaca" {
 		options += ", " + r.alpacaKey()
@@ -24,7 +24,7 @@ func (r *rig) openWithFeed(format, options string, h http.Handler) {
 	r.openOnPaper(format, fmt.Sprintf(`stream_url: "ws://%s", rest_url: "http://%[1]s", %s`, addr, options))
 }
 
-func (r *rig) openOnPaper(format, options string) {
+func (r *realDaemon) openOnPaper(format, options string) {
 	r.text = fmt.Sprintf(`node: {data: data}
 venues: [{name: X, kind: paper}]
 feeds: [{format: %s, options: {%s}}]
@@ -59,12 +59,12 @@ func silentVenue(format string, pings *atomic.Int64) http.HandlerFunc {
 func TestFeedTiming(t *testing.T) {
 	for _, format := range []string{"binance-spot", "alpaca"} {
 		t.Run(format+"/ping", func(t *testing.T) {
-			r, pings := newRig(t), new(atomic.Int64)
+			r, pings := newRealDaemon(t), new(atomic.Int64)
 			r.openWithFeed(format, "timing: {ping: 2ms, timeout: 1m}", silentVenue(format, pings))
 			r.until("30 pings", func() bool { return pings.Load() >= 30 })
 		})
 		t.Run(format+"/timeout and reconnect", func(t *testing.T) {
-			r := newRig(t)
+			r := newRealDaemon(t)
 			r.openWithFeed(format, "timing: {timeout: 2ms, reconnect: 1ms, reconnect_max: 8ms}",
 				http.HandlerFunc(func(_ http.ResponseWriter, q *http.Request) {
 					if r.logged("no minimum order values") > 0 { // the node tries to load them before it starts
@@ -84,13 +84,13 @@ func TestFeedTiming(t *testing.T) {
 }
 
 func TestBinanceFeedReconnectsAfterSilence(t *testing.T) {
-	r := newRig(t)
+	r := newRealDaemon(t)
 	r.openWithFeed("binance-spot", "silence: 20ms, timing: {reconnect: 1ms}", silentVenue("binance-spot", new(atomic.Int64)))
 	r.until("two reconnects", func() bool { return r.logged("no data for 20ms") >= 2 })
 }
 
 func TestBinanceFeedDepthLimitsSnapshots(t *testing.T) {
-	r, prices := newRig(t), binancefeed.Synthetic(1)
+	r, prices := newRealDaemon(t), binancefeed.Synthetic(1)
 	venue := prices.Venue()
 	answer := venue.HTTP
 	venue.HTTP = func(w http.ResponseWriter, q *http.Request) {

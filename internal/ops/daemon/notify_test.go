@@ -1,4 +1,4 @@
-package daemon
+package daemon_test
 
 import (
 	"fmt"
@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
@@ -18,7 +19,7 @@ import (
 
 // One receiver never answers and another is gone. Neither may delay the others or the shutdown.
 func TestKillSwitchIsNotified(t *testing.T) {
-	r := newRig(t)
+	r := newRealDaemon(t)
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
 		body, _ := io.ReadAll(q.Body)
 		_ = r.record(q.URL.Path, q.Header.Get("Authorization"), strings.Contains(string(body), "fat finger"), strings.Contains(string(body), `"chat_id":-42`))
@@ -68,7 +69,7 @@ func TestKillSwitchIsNotified(t *testing.T) {
 	r.stop()
 	r.expect("gave up")
 	if r.logged("SECRET")+r.logged("abandon") > 0 || r.logged("cannot deliver a notification") == 0 {
-		t.Errorf("want the failure in the log, but no secret or abandoned child:\n%s", &r.log)
+		t.Errorf("want the failure in the log, but no secret or abandoned child:\n%s", r.log)
 	}
 
 	r.text = withoutReceivers
@@ -80,20 +81,23 @@ func TestKillSwitchIsNotified(t *testing.T) {
 }
 
 func TestRefusedOrdersAreCountedForTheirAlert(t *testing.T) {
-	r := newRig(t)
-	r.start()
-	await := func(want float64) {
-		t.Helper()
-		r.until(fmt.Sprint(want, " refusals in a row"), func() bool {
-			snap, err := r.node.Metrics().Snapshot()
-			r.must(err)
-			return snap.Sum("failshut_strategy_refused_in_a_row", "account", "E1") == want
-		})
-	}
-	for i := range 5 {
-		r.do(func(c *strategy.Context) { c.Buy(east, market.Qty(100+i)*market.Unit, strategy.Limit(9980*cent)) }) // above max_order_value
-	}
-	await(5)
-	r.do(func(c *strategy.Context) { c.Buy(east, market.Unit, strategy.Limit(9980*cent)) })
-	await(0)
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		r := newAdapterNode(t)
+		r.start()
+		await := func(want float64) {
+			t.Helper()
+			r.until(fmt.Sprint(want, " refusals in a row"), func() bool {
+				snap, err := r.node.Metrics().Snapshot()
+				r.must(err)
+				return snap.Sum("failshut_strategy_refused_in_a_row", "account", "E1") == want
+			})
+		}
+		for i := range 5 {
+			r.do(func(c *strategy.Context) { c.Buy(east, market.Qty(100+i)*market.Unit, strategy.Limit(9980*cent)) }) // above max_order_value
+		}
+		await(5)
+		r.do(func(c *strategy.Context) { c.Buy(east, market.Unit, strategy.Limit(9980*cent)) })
+		await(0)
+	})
 }

@@ -1,9 +1,8 @@
-package daemon
+package daemon_test
 
 import (
 	"context"
 	"fmt"
-	"log/slog"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -14,14 +13,12 @@ import (
 	"github.com/failshut/failshut/examples/protoactor/follower"
 	"github.com/failshut/failshut/internal/config"
 	"github.com/failshut/failshut/internal/config/builtin"
-	"github.com/failshut/failshut/internal/config/nodeplan"
 	"github.com/failshut/failshut/internal/config/registry"
-	"github.com/failshut/failshut/internal/node"
 	"github.com/failshut/failshut/internal/ops/audit"
+	"github.com/failshut/failshut/internal/ops/daemon"
 	"github.com/failshut/failshut/internal/ops/pki"
 	"github.com/failshut/failshut/internal/testing/ports"
 	"github.com/failshut/failshut/internal/testing/tier"
-	"github.com/failshut/failshut/internal/testing/timeouts"
 	"github.com/failshut/failshut/strategy"
 )
 
@@ -29,20 +26,16 @@ const protoactorExample = "../../../examples/protoactor"
 
 // programRig runs nodes of the protoactor example, and its program as a separate process.
 type programRig struct {
-	rig
+	*realDaemon
 	addr string // protoactor.listen
 	ca   pki.Dir
 }
 
 func newProgramRig(t *testing.T) *programRig {
-	t.Parallel()
-	r := &programRig{rig: rig{t: t}, addr: fmt.Sprint("127.0.0.1:", ports.Reserve(t))}
+	r := &programRig{realDaemon: emptyDaemon(t), addr: fmt.Sprint("127.0.0.1:", ports.Reserve(t))}
 	text, err := os.ReadFile(protoactorExample + "/node.yaml")
 	r.must(err)
 	r.text = strings.Replace(string(text), "127.0.0.1:7401", r.addr, 1)
-	r.folder, err = os.MkdirTemp("", "pid") //nolint:usetesting // short enough for a socket path
-	r.must(err)
-	t.Cleanup(func() { _ = os.RemoveAll(r.folder) })
 	r.ca = pki.Dir(filepath.Join(r.folder, "certs"))
 	r.must(r.ca.Create("desk", time.Now()))
 	_, err = r.ca.IssueNode("n1", nil, time.Now())
@@ -60,25 +53,19 @@ func (r *programRig) read(text, member string) (*config.File, strategy.Defs) {
 	return config.ReadMember(filepath.Join(r.folder, "node.yaml"), []byte(text), member, defs, adapters), defs
 }
 
-func (r *programRig) startNode(text, member string) *Daemon {
+func (r *programRig) startNode(text, member string) *daemon.Daemon {
 	file, defs := r.read(text, member)
 	r.must(file.Err())
 	dir, ctx := filepath.Join(r.folder, "data"+member), context.WithoutCancel(r.t.Context())
-	Check(ctx, file, defs, dir)
+	daemon.Check(ctx, file, defs, dir)
 	r.must(file.Err())
-	r.must(InitCluster(file, dir, r.folder, false, time.Now()))
-	venue, err := BuiltinExchange(file)
+	r.must(daemon.InitCluster(file, dir, r.folder, false, time.Now()))
+	venue, err := daemon.BuiltinExchange(file)
 	r.must(err)
-	metrics, hooks := node.NewMetrics()
-	d, err := Open(ctx, Config{
-		File: file, Venue: venue, Defs: defs, Dir: dir, Folder: r.folder,
-		Log: slog.New(slog.NewTextHandler(&r.rig, nil)), Metrics: metrics, Hooks: hooks,
-		Progress: func(format string, args ...any) { _ = r.record(fmt.Sprintf(format, args...)) },
-		Change: func(p *nodeplan.Plan) {
-			timeouts.Lift(p)
-			p.Journal.Segment, p.Journal.Floor = config.MiB, 64*config.MiB
-		},
-	})
+	cfg := r.config(file, defs, dir)
+	cfg.Venue = venue
+	cfg.Progress = func(format string, args ...any) { _ = r.record(fmt.Sprintf(format, args...)) }
+	d, err := daemon.Open(ctx, cfg)
 	r.must(err)
 	r.t.Cleanup(func() {
 		d.Shutdown()
@@ -93,9 +80,7 @@ func (r *programRig) buy() {
 	r.expect("protoactor: " + r.addr)
 	out, err := exec.CommandContext(r.t.Context(), "go", "run", protoactorExample+"/program", "-node", r.addr, "-certs", string(r.ca)).CombinedOutput()
 	if err != nil || !strings.Contains(string(out), "the strategy holds 5 shares") {
-		r.mu.Lock()
-		defer r.mu.Unlock()
-		r.t.Fatalf("the program ended with %v:\n%s\n%s", err, out, &r.log)
+		r.t.Fatalf("the program ended with %v:\n%s\n%s", err, out, r.log)
 	}
 }
 
@@ -104,7 +89,7 @@ func TestProtoactorExampleTrades(t *testing.T) {
 	r := newProgramRig(t)
 	d := r.startNode(r.text, "")
 	r.buy()
-	page, err := d.audit.Read(t.Context(), audit.Query{})
+	page, err := d.AuditLog().Read(t.Context(), audit.Query{})
 	if text := string(audit.Value(page)); err != nil || !strings.Contains(text, `"action":"program.connect","outcome":"applied","who":"program:model"`) {
 		t.Errorf("audit log is %s, %v; want the program's connection", text, err)
 	}
@@ -136,7 +121,7 @@ func TestInvalidProtoactorKeysAreRejected(t *testing.T) {
 	} {
 		file, defs := r.read(text, "")
 		if file.Err() == nil {
-			Check(t.Context(), file, defs, filepath.Join(r.folder, "data"))
+			daemon.Check(t.Context(), file, defs, filepath.Join(r.folder, "data"))
 		}
 		if err := file.Err(); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("error is %v, want %q", err, want)

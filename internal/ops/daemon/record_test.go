@@ -1,4 +1,4 @@
-package daemon
+package daemon_test
 
 import (
 	"bytes"
@@ -18,7 +18,7 @@ import (
 	"github.com/failshut/failshut/feeds/capture"
 	"github.com/failshut/failshut/feeds/feedtest"
 	"github.com/failshut/failshut/feeds/judge"
-	"github.com/failshut/failshut/internal/journal"
+	wal "github.com/failshut/failshut/internal/journal"
 	"github.com/failshut/failshut/internal/testing/binancefeed"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/strategy"
@@ -26,18 +26,18 @@ import (
 
 // recordDisk is the OS file system, with faults in one directory.
 type recordDisk struct {
-	journal.FS
+	wal.FS
 	dir          string
 	hang         sync.RWMutex // writes wait while it is locked
 	full, broken atomic.Bool
 }
 
 type recordFile struct {
-	journal.File
+	wal.File
 	disk *recordDisk
 }
 
-func (d *recordDisk) Create(name string) (journal.File, error) {
+func (d *recordDisk) Create(name string) (wal.File, error) {
 	f, err := d.FS.Create(name)
 	if err != nil || filepath.Base(filepath.Dir(name)) != d.dir {
 		return f, err
@@ -63,7 +63,7 @@ func (f recordFile) WriteAt(b []byte, at int64) (int, error) {
 
 // recordRig is a node that trades on paper and records its Binance feed.
 type recordRig struct {
-	*rig
+	*realDaemon
 	faults *recordDisk
 	server *feedtest.Server
 	frames [][]byte // not sent yet
@@ -71,7 +71,7 @@ type recordRig struct {
 
 func newRecordRig(t *testing.T, record string) *recordRig {
 	prices := binancefeed.Synthetic(2000)
-	r := &recordRig{rig: newRig(t), faults: &recordDisk{FS: journal.OS(), dir: "rec"}, server: feedtest.NewServer(t, prices.Venue()), frames: prices.Frames}
+	r := &recordRig{realDaemon: newRealDaemon(t), faults: &recordDisk{FS: wal.OS(), dir: "rec"}, server: feedtest.NewServer(t, prices.Venue()), frames: prices.Frames}
 	r.disk, r.text = r.faults, fmt.Sprintf(`node: {data: data}
 venues: [{name: EAST, kind: paper}]
 feeds: [{format: binance-spot, options: %s, snapshots: {per_second: 100, burst: 10}, record: %s}]
@@ -260,7 +260,7 @@ func TestRecordingPausesWhileDiskIsFull(t *testing.T) {
 }
 
 func TestFeedThatCannotBeRecordedWarnsAndRuns(t *testing.T) {
-	r := newRig(t, "format: steady", "format: steady, record: {dir: rec}", "format: listing", "format: listing, record: {dir: $FAILSHUT_UNSET/rec}",
+	r := newRealDaemon(t, "format: steady", "format: steady, record: {dir: rec}", "format: listing", "format: listing, record: {dir: $FAILSHUT_UNSET/rec}",
 		"venues:\n", "venues:\n  - {name: SIM, kind: fix, accounts: []}\n",
 		"instruments: [", `  - {venue: SIM, lines: [{name: a, group: "127.0.0.1:1", interface: lo}], request: "127.0.0.1:1", record: {dir: rec}}`+"\ninstruments: [")
 	file, _ := r.load()

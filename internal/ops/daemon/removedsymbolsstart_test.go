@@ -1,4 +1,4 @@
-package daemon
+package daemon_test
 
 import (
 	"os"
@@ -10,7 +10,7 @@ import (
 )
 
 func TestNodeStartsWithARemovedSymbol(t *testing.T) {
-	r := newRig(t, "{symbol: BTCUSDT, venue: WEST}", "{symbol: BTCUSDT, venue: WEST}, {symbol: GONEUSDT, venue: WEST}")
+	r := newRealDaemon(t, "{symbol: BTCUSDT, venue: WEST}", "{symbol: BTCUSDT, venue: WEST}, {symbol: GONEUSDT, venue: WEST}")
 	r.start()
 	got, restricted := strings.Join(r.node.Warnings(), "\n"), r.node.Plan().Risk.Controls.Restricted
 	if !strings.Contains(got, "venue WEST does not list GONEUSDT") || len(restricted) != 1 {
@@ -19,11 +19,11 @@ func TestNodeStartsWithARemovedSymbol(t *testing.T) {
 }
 
 func TestRemovedSymbolKeepsItsLoadedTerms(t *testing.T) {
-	r := newRig(t, "{symbol: BTCUSDT, venue: WEST}", "{symbol: BTCUSDT, venue: WEST}, {symbol: ETHUSDT, venue: WEST}")
+	r := newRealDaemon(t, "{symbol: BTCUSDT, venue: WEST}", "{symbol: BTCUSDT, venue: WEST}, {symbol: ETHUSDT, venue: WEST}")
 	r.start()
 	before, _ := r.node.Catalogue().Contract(market.MustListed("WEST", "ETHUSDT"))
 	r.stop()
-	name, rename := filepath.Join(r.folder, "data", termsFile), strings.NewReplacer("ETHUSDT", "GONEUSDT")
+	name, rename := filepath.Join(r.folder, "data", "instruments.json"), strings.NewReplacer("ETHUSDT", "GONEUSDT")
 	saved, err := os.ReadFile(name)
 	r.must(err)
 	r.must(os.WriteFile(name, []byte(rename.Replace(string(saved))), 0o600))

@@ -1,4 +1,4 @@
-package daemon
+package daemon_test
 
 import (
 	"fmt"
@@ -13,7 +13,7 @@ import (
 // The peer stops answering at the first signal. The node must give up after the configured time,
 // which the error names.
 func TestSignalTimeoutKey(t *testing.T) {
-	r := newRig(t)
+	r := newRealDaemon(t)
 	addr := fmt.Sprint("127.0.0.1:", ports.Reserve(t))
 	file, _ := r.load()
 	peer, err := remoting.Start(remoting.Config{

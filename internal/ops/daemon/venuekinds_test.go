@@ -1,7 +1,6 @@
-package daemon
+package daemon_test
 
 import (
-	"path/filepath"
 	"testing"
 
 	"github.com/failshut/failshut/market"
@@ -9,22 +8,19 @@ import (
 )
 
 func TestCheckAcceptsSimulatedVenuesWithoutAddresses(t *testing.T) {
-	r := newRig(t)
+	r := newRealDaemon(t)
 	for _, venue := range []string{"venues: [{name: X, kind: sim}]", "venues: [{name: X, kind: paper}]\nfeeds: [{format: steady}]"} {
 		r.text = "node: {data: data}\n" + venue + `
 instruments: [{symbol: ACME, currency: USD, tick: 0.01, lot: 1, multiplier: 1}]
 strategies: [{use: remote}]
 risk: {preset: {name: standard, max_order_value: 5000, max_position_value: 10000, max_daily_loss: 500}}
 `
-		file, defs := r.load()
-		r.must(file.Err())
-		Check(t.Context(), file, defs, filepath.Join(r.folder, "data"))
-		r.must(file.Err())
+		r.check()
 	}
 }
 
 func TestPaperVenueHasItsFeedsMinimumValue(t *testing.T) {
-	r := newRig(t,
+	r := newRealDaemon(t,
 		"kind: binance-spot, accounts: [{account: W1}], options: {WEST_OPTIONS, recv_window: 1m}", "kind: paper, accounts: [{account: W1}]",
 		"bid: 99.8", "bid: 99.8, min_value: 50")
 	r.start()
