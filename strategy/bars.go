@@ -71,11 +71,13 @@ type bars struct {
 	saved  []savedBars // from the snapshot, until OnStart has chosen the lengths
 
 	store    *barStore // nil without Config.Commits
-	past     *pastBars // nil without it, and once the start has caught up
+	past     *pastBars // nil without it, and outside a start or a refill
 	imported bool      // the snapshot had a history
 	handled  handledBars
 	progress dataProgress
 	counts   barCounts
+
+	loadedUntil market.Timestamp // the start has asked the venue for the bars up to this time
 }
 
 // barHost is what bars needs of the shell. A pointer to the bar would move it to the heap.
@@ -126,6 +128,9 @@ func (bs *bars) newBuilder(length time.Duration) *barBuilder {
 	}
 	grids := map[clock]*barGrid{}
 	b := &barBuilder{length: length, merge: length, slots: make([]barSlot, len(bs.cfg.Contracts)+1)}
+	if bs.commitsState() {
+		b.tails = make([]seriesTail, len(b.slots))
+	}
 	for n, c := range bs.cfg.Contracts {
 		key := clock{calendar: bs.cfg.Calendars[c.Instrument]}
 		if zone := bs.cfg.Series[c.Instrument].Zone; key.calendar == nil && zone != time.UTC {
@@ -224,6 +229,7 @@ func (bs *bars) addBar(place uint16, b *feeds.Bar) error {
 	}
 	// Other bars with its end may still be queued.
 	bs.progress.advance(b.Start)
+	bs.noteData(place, b.End)
 	waits := bs.all || len(bs.builders) > 1 // for the other bars that end with b
 	if !waits && !bs.merges(bs.own, place, b) {
 		if !bs.own.supersede(place, b) {
@@ -317,6 +323,7 @@ func (bs *bars) addTrade(m *Message) error {
 	if err := bs.closeDue(at, false); err != nil {
 		return err
 	}
+	bs.noteData(m.place, at)
 	bs.useClosingPrices(bs.own)
 	for _, x := range bs.builders {
 		if slot := x.addTrade(m.place, &t, at); slot != nil {
@@ -410,6 +417,9 @@ func (bs *bars) deliverBar(x *barBuilder, place uint16, b *feeds.Bar) error {
 	case bs.store == nil || !bs.wanted():
 	case bs.past != nil:
 		x.past[place].file = append(x.past[place].file, bs.past.supplied(pastOf(b)))
+		return nil
+	case bs.outages.affects(place):
+		bs.withhold(x, place, b)
 		return nil
 	default:
 		bs.advance(x, place, b)

@@ -28,8 +28,9 @@ type barBuilder struct {
 	repeats uint32 // earlier calls of OnBars for stepEnd
 	history barHistory
 
-	log  barLog
-	past []pastSeries // by 1-based contract index, while bars.past is set
+	log   barLog
+	past  []pastSeries // by 1-based contract index, while bars.past is set
+	tails []seriesTail // by the same index; nil without Config.Commits
 }
 
 // barSlot is the bar under construction for one instrument, or else its last bar.

@@ -18,7 +18,7 @@ import (
 func (bs *bars) listRequests() {
 	p, count := bs.past, max(bs.depth, DefaultHistory)
 	ask := func(x *barBuilder, place uint16, after market.Timestamp) {
-		p.requests = append(p.requests, backfill.Request{Instrument: bs.instrumentOf(place), Length: x.length, After: after, Count: count})
+		p.requests = append(p.requests, bs.request(x, place, after))
 	}
 	for _, r := range bs.store.index.retries {
 		if x := bs.builderOf(r.length); x != nil && uint(r.id) < uint(len(p.placeOf)) && bs.store.ids[p.placeOf[r.id]] != 0 {
@@ -38,9 +38,17 @@ func (bs *bars) listRequests() {
 	}
 }
 
+func (bs *bars) request(x *barBuilder, place uint16, after market.Timestamp) backfill.Request {
+	count := max(bs.depth, DefaultHistory)
+	return backfill.Request{Instrument: bs.instrumentOf(place), Length: x.length, After: after, Count: count}
+}
+
 // takeBackfill merges the answers to the requests.
 func (bs *bars) takeBackfill(answers []backfill.Series) {
 	p := bs.past
+	if !bs.startup.refilling() {
+		bs.loadedUntil = p.cut
+	}
 	for n, r := range p.requests {
 		x, place := bs.builderOf(r.Length), uint16(bs.places[r.Instrument]+1)
 		s, answer := &x.past[place], backfill.Series{Failure: "the venue did not answer in time"}
@@ -145,6 +153,7 @@ func (bs *bars) takeStale(held []heldMessage) (err error) {
 	bs.findNextBar()
 	for n := 0; n < len(held) && err == nil; n++ {
 		switch m := &held[n].Message; {
+		case makesBars(*m) && m.quote.Recv < p.cut && p.cut > p.started && bs.refillsBars(): // the venue has supplied it
 		case m.kind == gotMid, m.kind == gotTrade && !bs.cfg.MidBars:
 			err = bs.addTrade(m)
 		case m.kind == gotBar:
@@ -186,7 +195,9 @@ func (bs *bars) isGrave(s *pastSeries, grid *barGrid, others market.Timestamp) b
 func (bs *bars) reportGaps() {
 	var grave, slight []string
 	index, latest := &bs.store.index, map[*barGrid]market.Timestamp{}
-	index.retries = nil
+	if !bs.startup.refilling() { // only a start repeats those requests
+		index.retries = nil
+	}
 	for x, place := range bs.allSeries {
 		grid := x.slots[place].grid
 		latest[grid] = max(latest[grid], x.past[place].covered)
@@ -205,6 +216,7 @@ func (bs *bars) reportGaps() {
 			s.problem = gap() + "; supply it in a warm-up file, or set the instrument's calendar if the market was closed, and restart the strategy"
 		case grid.lacksBar(s.covered, bs.past.cut):
 			slight = append(slight, gap())
+		case bs.startup.refilling():
 		case x.log.floor != 0 && len(s.bars) < max(bs.store.cursor.depth, DefaultHistory):
 			slight = append(slight, fmt.Sprintf("%s has only %d bars, because those until %s did not fit into the journal", i, len(s.bars), x.log.floor))
 		}

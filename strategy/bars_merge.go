@@ -328,6 +328,10 @@ func (bs *bars) storeMerged() {
 	if e := st.indexEntry(); !bytes.Equal(e.Value, bs.stored.Get(barIndexKey)) && (bs.wanted() || len(st.index.actions) > 0) {
 		changes = append(changes, e)
 	}
+	if bs.startup.refilling() { // the entry of the open bars still shows the gap, and the log what has filled it
+		bs.put(changes)
+		return
+	}
 	open := openBars{at: p.cut, since: p.open.since, onBars: p.open.onBars}
 	for x, place := range bs.allSeries {
 		s := &x.past[place]

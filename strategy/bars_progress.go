@@ -24,3 +24,8 @@ func (p *dataProgress) markerHandled() {
 	p.advance(p.marker)
 	p.marker = 0
 }
+
+// handledUntil returns that time, or the present if the clock has gone back.
+func (bs *bars) handledUntil() market.Timestamp {
+	return min(bs.progress.until, market.StampOf(bs.now))
+}

@@ -23,6 +23,8 @@ type pastSeries struct {
 	failure string           // why the venue has not supplied all
 	retries bool             // the next start asks the venue again, for the bars that follow after
 	after   market.Timestamp
+
+	keepsSlot bool // a refill leaves the bar under construction in its builder
 }
 
 // knownBar is a bar of a pastSeries.
@@ -31,6 +33,7 @@ type knownBar struct {
 	order    int64 // of delivery, among bars that end together
 	supplied bool  // by a file or the venue
 	stored   bool
+	hasClose bool       // the feed has supplied its last trade, although it may lack earlier ones
 	slot     *slotState // not nil if its source ended before it did
 }
 
@@ -100,7 +103,10 @@ func (s *pastSeries) merge(bars []knownBar, corrects bool) {
 				if own.slot != nil && b.slot != nil {
 					own.slot.overlap = barOverlap{min(b.slot.overlap.until, own.end), min(b.slot.overlap.volume, b.volume-own.volume)}
 				}
-				own.open, own.close, own.volume = b.open, b.close, b.volume
+				own.open, own.volume = b.open, b.volume
+				if !own.hasClose {
+					own.close = b.close
+				}
 			}
 			own.supplied, own.stored = own.supplied || own.stored, false
 		}

@@ -161,7 +161,7 @@ func (bs *bars) storeDue(due, known market.Timestamp) {
 	for _, x := range bs.builders {
 		slices.Sort(x.open)
 		for _, place := range x.open {
-			if x.slots[place].closes(due, known) {
+			if x.slots[place].closes(due, known) && !bs.outages.affects(place) {
 				x.log.add(loggedBar{pastBar: x.peek(place, bs.health), id: bs.store.ids[place]})
 			}
 		}
@@ -176,6 +176,7 @@ func (bs *bars) advance(x *barBuilder, place uint16, b *feeds.Bar) {
 		bs.put(nil)
 	}
 	x.log.handled++
+	x.tails[place].delivered = pastOf(b)
 	bs.moveCursor()
 }
 
@@ -233,9 +234,11 @@ func (bs *bars) storeOpen(changes ...commit.Entry) {
 	if !bs.storing() {
 		return
 	}
-	all := openBars{at: min(bs.progress.until, market.StampOf(bs.now)), since: bs.health[0].since, onBars: bs.onBars}
+	until := min(bs.handledUntil(), bs.outages.earliest())
+	all := openBars{at: until, since: bs.health[0].since, onBars: bs.onBars}
 	for n, x := range bs.builders {
 		all.lengths = append(all.lengths, x.length)
+		all.bars = bs.appendInterrupted(all.bars, n)
 		for _, place := range x.open {
 			if slot := &x.slots[place]; slot.isOpen {
 				all.bars = append(all.bars, openBar{bs.store.ids[place], n, x.peek(place, bs.health), slot.slotState})

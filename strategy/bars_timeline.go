@@ -79,6 +79,9 @@ func (bs *bars) plan() (begins market.Timestamp) {
 	for x, place := range bs.allSeries {
 		s, builder := &x.past[place], uint8(slices.Index(bs.builders, x))
 		for n, b := range s.bars[:len(s.bars)-int(bit(s.isOpen(p.cut)))] {
+			if b.end <= s.handledTo && bs.startup.refilling() {
+				continue
+			}
 			if !p.open.onBars && s.tracked { // built bars close in the order of their instruments
 				b.order = 0
 			}
@@ -112,6 +115,9 @@ func (a pastItem) together(b pastItem) bool { return a.at == b.at && a.builder =
 
 // hasDataBefore reports whether the start delivers prices that a has to convert.
 func (bs *bars) hasDataBefore(a *storedAction) bool {
+	if bs.startup.refilling() {
+		return false
+	}
 	if events := bs.cfg.Warmup; !bs.wanted() {
 		return len(events) > 0 && knownAt(events[len(events)-1]) <= a.at
 	}
@@ -220,6 +226,10 @@ func (bs *bars) deliverPast() (err error) {
 	}
 	b := known.bar(bs.instrumentOf(at.place))
 	x.ring(at.place).add(known.pastBar, cmp.Or(bs.depth, maxHistory)) // the first live bar can still start a history
+	x.tails[at.place].delivered = known.pastBar
+	if bs.startup.refilling() {
+		bs.counts.count(x, at.place)
+	}
 	p.isNew = at.at > x.past[at.place].handledTo
 	if all != asHistory {
 		bs.addToStep(x, at.place, &b)
@@ -233,6 +243,9 @@ func (bs *bars) deliverPast() (err error) {
 	}
 	if err == nil && (len(p.items) == 0 || !at.together(p.items[0])) {
 		if bs.admit(p.stepMode, barID{0, x.length, b.End}) {
+			if p.stepMode >= asMissed && bs.refillsBars() && x.hadStep(b.End) {
+				x.repeats = uint32(at.place) << 16 // or else both calls would have the same Decisions
+			}
 			err = bs.deliverStep(x)
 		}
 		x.step, p.stepMode = x.step[:0], asHistory
@@ -334,7 +347,7 @@ func (bs *bars) deliverLatest() error {
 // resumeSlot gives a builder the last bar of an instrument.
 func (bs *bars) resumeSlot(x *barBuilder, place uint16) {
 	s, slot, p := &x.past[place], &x.slots[place], bs.past
-	if len(s.bars) == 0 {
+	if len(s.bars) == 0 || s.keepsSlot {
 		return
 	}
 	last := s.last()

@@ -212,6 +212,9 @@ func (x *exec) endTargets() {
 	if x.stopping && x.commitsState() { // a clean restart must not drop a waiting exit
 		return
 	}
+	if x.inMissedRefill() { // mergeMissed ends those that are no exits
+		return
+	}
 	for _, i := range x.instruments {
 		x.finish(i, endedCancelled)
 	}
@@ -234,11 +237,11 @@ func (x *exec) cancelUnspared() bool {
 	if x.source == sourcePastSignal || x.repeating() {
 		return true
 	}
-	if x.trading() || !slices.ContainsFunc(slices.Collect(x.blotter.all()), x.spares) {
+	if x.trading() || !slices.ContainsFunc(slices.Collect(x.blotter.all()), x.sparesFromAll) {
 		return false
 	}
 	for w := range x.blotter.all() {
-		if !x.spares(w) {
+		if !x.sparesFromAll(w) {
 			x.cancel(w.Decision)
 		}
 	}

@@ -129,6 +129,9 @@ func (d *downtime) ofTarget(c *positionChange) bool {
 	return order.cause == c.event.Cause
 }
 
+// setTargetOrder makes order count as that of the stored target in i.
+func (d *downtime) setTargetOrder(i market.Instrument, order Decision) { d.targetOrders[i] = order }
+
 // follow returns what the change c, which found the position held, makes of an earlier target.
 func (d *downtime) follow(i market.Instrument, m missedTarget, held market.Qty, c *positionChange) market.Qty {
 	if c.event == nil {

@@ -349,7 +349,9 @@ func (op *opening) cancelAll() {
 	}
 	for _, i := range op.instruments {
 		for _, o := range op.in(i) {
-			op.withdraw(o, endedCancelled)
+			if !op.inMissedRefill() || !o.isExit() {
+				op.withdraw(o, endedCancelled)
+			}
 		}
 	}
 }

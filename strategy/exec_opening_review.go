@@ -216,7 +216,7 @@ func (op *opening) view(o *openingOrder, state string, q *feeds.Quote) openingVi
 		v.obstacle = cmp.Or(v.obstacle, op.exec.exitObstacle(&o.effect))
 	}
 	switch {
-	case op.warming(), op.startup.reducesOnly() && o.opens() > 0:
+	case op.warming(), (op.startup.reducesOnly() || op.lacksBars(i)) && o.opens() > 0:
 		v.obstacle = ReasonWarmingUp
 	case gate.Mode != risk.Open && (gate.Mode != risk.ReduceOnly || o.opens() > 0):
 		v.obstacle = heldGate

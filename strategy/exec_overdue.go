@@ -42,6 +42,8 @@ func (x *exec) mergeMissed(exits map[market.Instrument]missedTarget) {
 		a := x.goalsOf(i)[0]
 		if exit, ok := exits[i]; ok {
 			x.downtime.keepExit(i, exit)
+		} else if x.keepsTarget(i) {
+			x.downtime.dropTarget(i)
 		} else if a != nil && a.target().active && x.downtime.replaces(i, a.target()) {
 			x.finish(i, endedCancelled)
 		}

@@ -95,7 +95,7 @@ func (x *exec) request(e *effect) {
 		x.refuse(*e, ReasonBadIntent)
 	case badField != "":
 		x.refuse(*e, badField)
-	case x.startup.reducesOnly() && x.addsRisk(e):
+	case x.barsOverdueIn(x.instrumentFor(e)) && x.addsRisk(e):
 		x.refuse(*e, ReasonWarmingUp)
 	case !x.admitLate(e):
 		x.refuse(*e, endedLate)

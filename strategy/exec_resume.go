@@ -34,7 +34,9 @@ func (x *exec) storedOrder(i market.Instrument) Decision {
 // noteMissed takes a target of the start.
 func (x *exec) noteMissed(i market.Instrument, t missedTarget) {
 	x.downtime.setTarget(i, t)
-	if x.source == sourceMissed {
+	if x.keepsWaitingExit(i) {
+		x.downtime.dropTarget(i)
+	} else if x.source == sourceMissed {
 		x.opening.yieldToTarget(i)
 	}
 }

@@ -111,7 +111,7 @@ type conditions struct {
 	retriesRejections bool                      // see runState
 	setbacks          [market.Sell + 1]*setback // by side; nil if there is none
 	saleClosedAt      int64                     // when a sale was last seen to wait for a closed market
-	exitsOnly         bool                      // past bars are overdue
+	exitsOnly         bool                      // the strategy waits for past bars
 	pair              pairPhase                 // of the pair that its entry belongs to
 }
 

@@ -246,7 +246,7 @@ func (x *exec) hasGoals() bool { return x.goalSets.Len() > 0 || x.brackets.activ
 // advanceGoals re-evaluates the goals and brackets of i, which new data or an order event may have
 // unblocked.
 func (x *exec) advanceGoals(i market.Instrument) error {
-	if !x.hasGoals() {
+	if !x.hasGoals() || x.inMissedRefill() { // whose orders would be refused
 		return nil
 	}
 	if g := x.goalSets.Get(i); g != nil && !g.met {

@@ -64,7 +64,7 @@ func (x *exec) readConditions(a *goalState, s *situation, q *feeds.Quote, g *Gat
 	s.conditions = conditions{
 		wall: market.StampOf(x.now), calendar: x.cfg.Calendars[i], history: x.onHistory(), allowed: risk.Open,
 		selling: x.queue.selling(a), salesEnded: x.queue.endedSales(), saleClosedAt: x.waiting.saleClosedAt,
-		exitsOnly: x.startup.reducesOnly(), pair: x.pairs.phaseOf(i, Decision{}),
+		exitsOnly: x.barsOverdueIn(i) || x.lacksBars(i) && !w.hedge, pair: x.pairs.phaseOf(i, Decision{}),
 	}
 	s.retriesRejections = x.retriesRejections()
 	for _, side := range [...]market.Side{market.Buy, market.Sell} {

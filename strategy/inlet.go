@@ -73,6 +73,7 @@ type inlet struct {
 	used  []bool // by place: a message was sent
 	seq   uint64
 	out   Message   // the message being sent
+	down  bool      // the feed as a whole is not live
 	part  *feedPart // nil if the feed carries all contracts
 }
 
@@ -126,6 +127,9 @@ func (i *inlet) Trade(t feeds.Trade) {
 
 // State forwards a feed state change.
 func (i *inlet) State(c feeds.StateChange) {
+	if !c.Instrument.Valid() {
+		i.down = c.State != feeds.Live
+	}
 	if i.part != nil {
 		i.part.split(c, i.state)
 	} else {
@@ -153,7 +157,7 @@ func (i *inlet) state(c feeds.StateChange) {
 	}
 	live := c.State == feeds.Live
 	i.barrier(at.place, live)
-	_ = i.send(Message{kind: gotState, place: at.place, payload: c})
+	_ = i.send(Message{kind: gotState, place: at.place, live: !i.down, payload: c})
 	if at.place != 0 {
 		return
 	}

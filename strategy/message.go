@@ -53,7 +53,7 @@ type Message struct {
 	kind    messageKind
 	feed    uint8
 	place   uint16      // 1-based contract index; 0 means the whole channel
-	live    bool        // for barriers: the data that follows is complete; for bars: not Partial
+	live    bool        // barriers: the data that follows is complete; bars: not Partial; states: the feed is live
 	book    bool        // belongs to the stream of book notifications
 	outages uint16      // for quotes: how often the book has stopped being live
 	quote   feeds.Quote // also holds a trade or a bar; see tradeMessage

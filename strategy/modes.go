@@ -140,6 +140,11 @@ func (s *runState) readsClockPerHandler() bool { return s.rules.atLeast(3) }
 // keepsExits reports whether a request that reduces a position is sent, waits or pages.
 func (s *runState) keepsExits() bool { return s.rules.atLeast(4) }
 
+// refillsBars reports whether the bars of a feed outage are loaded from the venue.
+func (s *runState) refillsBars() bool {
+	return s.rules.atLeast(4) && s.commitsState() && s.cfg.Backfill != nil
+}
+
 // followsExits reports whether that includes plain orders. On history files they get one attempt, and
 // the result lists their refusals.
 func (s *runState) followsExits() bool { return s.keepsExits() && !s.onHistory() }

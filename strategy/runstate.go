@@ -57,6 +57,7 @@ type runState struct {
 
 	// Orders, positions and market data.
 	blotter *blotter
+	outages outages
 	gapped  map[mailbox.Key]bool // streams with an unrepaired gap
 	onBars  bool                 // the feed delivers bars, so the venue trades on them too
 	traded  closingPrices        // nil until there is a trade

@@ -41,6 +41,22 @@ type heldInput struct {
 	dropping bool          // trades and bars, which a second load has to supply
 
 	extensions int // further loads, because the feed was silent
+
+	lost     map[uint8]market.Timestamp // since when each feed that is down has been
+	returned market.Timestamp           // the end of the latest outage that was not brief
+}
+
+// trackFeed takes a change of a feed's state.
+func (h *heldInput) trackFeed(m *Message, now market.Timestamp) {
+	switch since, down := h.lost[m.feed]; {
+	case !m.live && !down:
+		h.lost[m.feed] = now
+	case m.live && down:
+		delete(h.lost, m.feed)
+		if now-since > briefGap {
+			h.returned = now
+		}
+	}
 }
 
 // firstData returns when the first held trade was received or the first bar began, or else now.
@@ -150,6 +166,7 @@ func (s *shell) gatherBars() error {
 	}
 	s.cfg.Backfill.Load(requests)
 	s.warmup.held.latest = map[mailbox.Key]int{}
+	s.warmup.held.lost = map[uint8]market.Timestamp{}
 	return s.pollBackfill()
 }
 
@@ -167,6 +184,8 @@ func (s *shell) pollBackfill() error {
 	case done && s.feedBeganLate():
 		h.extensions++
 		s.loadUntil(h.firstData(market.StampOf(s.now)), answers)
+	case done && s.feedWasLost():
+		s.loadUntil(h.returned, answers)
 	case done:
 		return s.endWait(answers)
 	case s.barsOverdue():
@@ -191,6 +210,9 @@ func (s *shell) feedBeganLate() bool {
 	silence := time.Duration(w.held.firstData(market.StampOf(s.now)) - w.cut)
 	return s.exitsDuringBackfill() && w.held.extensions < maxExtensions && s.bars.lostIn(silence)
 }
+
+// feedWasLost reports whether a feed has returned from an outage since the load began.
+func (s *shell) feedWasLost() bool { return s.refillsBars() && s.warmup.held.returned > s.warmup.cut }
 
 // loadUntil takes the answers, and asks for the bars from the present cut to a later one.
 func (s *shell) loadUntil(cut market.Timestamp, answers []backfill.Series) {
@@ -218,7 +240,7 @@ func (s *shell) replayMerged(answers []backfill.Series) error {
 	if late {
 		s.bars.noteOverdue()
 	}
-	if until := s.bars.staleUntil(); until > w.cut {
+	if until := s.bars.staleUntil(); until > w.cut || w.held.returned != 0 && s.refillsBars() {
 		w.cut = until
 		w.held.splitAt(until)
 	}
@@ -260,7 +282,10 @@ func (s *shell) hold(m *Message) (held bool, err error) {
 	case gotTrade, gotMid, gotQuote, gotBar:
 		w.held.add(m, s.instant)
 		err = s.retryGoals(m)
-	case gotState, gotStatus, gotBook, gotGap, gotBarrier:
+	case gotState:
+		w.held.trackFeed(m, market.StampOf(s.now))
+		w.held.add(m, s.instant)
+	case gotStatus, gotBook, gotGap, gotBarrier:
 		w.held.add(m, s.instant)
 	case gotSignals, gotArrivals, gotCallDue, gotRefusalsDue:
 		w.held.wakeups = append(w.held.wakeups, heldMessage{*m, s.instant})

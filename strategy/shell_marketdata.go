@@ -1,6 +1,7 @@
 package strategy
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"time"
@@ -108,6 +109,7 @@ func (s *shell) onState(m Message) error {
 	if err := s.bars.onFeedState(m.place, &e); err != nil {
 		return err
 	}
+	s.bars.trackFeed(m.place, m.live, cmp.Or(e.Recv, market.StampOf(s.now)))
 	h := s.on.feedState
 	if h == nil {
 		return nil
@@ -204,6 +206,9 @@ func (s *shell) onBarClose() error {
 		return err
 	}
 	if err := s.bars.onDeadline(); err != nil {
+		return err
+	}
+	if err := s.pollRefill(); err != nil {
 		return err
 	}
 	return s.reviewOpening()

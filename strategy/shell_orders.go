@@ -22,6 +22,7 @@ func (s *shell) onSequenced(m *Message) error {
 		return s.onAction(m.payload.(restatement))
 	}
 	e := m.payload.(*orders.Event)
+	s.noteLiveFill(e, m.seq)
 	return s.deliverTracked(m.seq, func() error { return s.exec.onOrder(e, m.seq) })
 }
 

@@ -2,7 +2,7 @@ package strategy
 
 import "github.com/failshut/failshut/market"
 
-// startPhase is how far a run has started. Phases only advance, and a run may skip some.
+// startPhase is how far a run has started. A run may skip some phases, and repeats only the last two.
 type startPhase uint8
 
 const (
@@ -21,6 +21,7 @@ const (
 
 	phaseWarming    // past data is replayed
 	phaseCatchingUp // the events of the downtime are delivered, and stored requests resume
+	phaseRefilling  // the same for the bars of a feed outage; see shell_refill.go
 	phaseLive
 )
 
@@ -143,5 +144,14 @@ func (st *startup) replaysPast() bool {
 
 // catchingUp reports whether the events of the downtime are being delivered.
 func (st *startup) catchingUp() bool {
-	return st.phase == phaseCatchingUp || st.phase == phaseCatchingUpEarly
+	return st.phase == phaseCatchingUp || st.phase == phaseCatchingUpEarly || st.refilling()
 }
+
+// isLive reports whether the run has caught up.
+func (st *startup) isLive() bool { return st.phase == phaseLive }
+
+// beginRefill takes a live run into another catch-up.
+func (st *startup) beginRefill() { st.phase = phaseRefilling }
+
+// refilling reports whether the bars of a feed outage are being delivered.
+func (st *startup) refilling() bool { return st.phase == phaseRefilling }

@@ -44,6 +44,9 @@ type tick struct {
 }
 
 func (ts *timers) after(key string, d time.Duration) {
+	if !ts.claim(key) {
+		return
+	}
 	if ts.source.replayed() && ts.store.current != nil {
 		ts.setInPast(key, ts.startup.replayTime()+market.Timestamp(max(d, 0)))
 		return
@@ -52,6 +55,9 @@ func (ts *timers) after(key string, d time.Duration) {
 }
 
 func (ts *timers) every(key string, d time.Duration) {
+	if !ts.claim(key) {
+		return
+	}
 	if ts.keepsStored(key) {
 		ts.setInPast(key, 0)
 		return
@@ -60,7 +66,7 @@ func (ts *timers) every(key string, d time.Duration) {
 }
 
 func (ts *timers) stop(key string) {
-	if !ts.keepsStored(key) && (!ts.repeating() || !ts.lost.has(key)) {
+	if ts.claim(key) && !ts.keepsStored(key) && (!ts.repeating() || !ts.lost.has(key)) {
 		ts.remove(key)
 	}
 }
@@ -217,7 +223,7 @@ func (ts *timers) setSession(r sessionRule, of []market.Instrument) {
 	case !ts.startup.inOnStart():
 		from++ // or else a timer that sets itself would never stop firing
 	}
-	if !ts.source.replayed() && (ts.startup.inOnStart() || ts.startup.catchingUp()) {
+	if !ts.source.replayed() && (ts.startup.inOnStart() || ts.startup.catchingUp() && !ts.startup.refilling()) {
 		from = ts.resumeFrom(r, from)
 	}
 	ts.addSession(r, from)

@@ -48,18 +48,19 @@ func (t *storedTimer) follows(r sessionRule) bool {
 type timerStore struct {
 	inherited map[string]storedTimer // at the last commit of an earlier run
 	current   map[string]storedTimer
-	changed   map[string]bool // since the last commit, or else since the start
-	late      map[string]bool // plain timers that were overdue at the start
-	firedLate map[string]bool // timers that have had a late call
-	restored  bool            // the strategy has the state that its timers expect
-	held      bool            // see awaitsReset
+	setAt     map[string]market.Timestamp // when a live handler has set a pending timer
+	changed   map[string]bool             // since the last commit, or else since the start
+	late      map[string]bool             // plain timers that were overdue at the start
+	firedLate map[string]bool             // timers that have had a late call
+	restored  bool                        // the strategy has the state that its timers expect
+	held      bool                        // see awaitsReset
 }
 
 // load reads the stored timers, before OnStart.
 func (ts *timers) load(restored bool) {
 	held := ts.stored.Get(commit.Recovered) != nil
 	ts.store = timerStore{
-		inherited: map[string]storedTimer{}, current: map[string]storedTimer{},
+		inherited: map[string]storedTimer{}, current: map[string]storedTimer{}, setAt: map[string]market.Timestamp{},
 		changed: map[string]bool{}, late: map[string]bool{}, firedLate: map[string]bool{}, restored: restored, held: held,
 	}
 	ts.lost.load(ts.runState)
@@ -83,6 +84,7 @@ func (ts *timers) note(key string, t storedTimer) {
 	}
 	if t == (storedTimer{}) {
 		delete(s.current, key)
+		delete(s.setAt, key)
 	} else {
 		s.current[key] = t
 	}
@@ -94,6 +96,9 @@ func (ts *timers) note(key string, t storedTimer) {
 
 // at implements Context.At. OnStart cannot repeat a call that the restored state reflects.
 func (ts *timers) at(key string, at time.Time) {
+	if !ts.claim(key) {
+		return
+	}
 	s, done := &ts.store, storedTimer{at: market.StampOf(at)}
 	if old, ok := s.inherited[key]; ok && ts.startup.inOnStart() && s.restored && old == done {
 		ts.note(key, done)

@@ -1,4 +1,4 @@
-// Package backfill defines how a starting strategy gets the past bars that it lacks.
+// Package backfill defines how a strategy gets the past bars that it lacks at a start or after a feed outage.
 package backfill
 
 import (

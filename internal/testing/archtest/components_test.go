@@ -26,6 +26,7 @@ var components = []archtest.Component{
 	{Package: "strategy", Type: "commits", Prefix: "commits", Owner: "shell"},
 	{Package: "strategy", Type: "equity", Prefix: "equity", Owner: "shell"},
 	{Package: "strategy", Type: "exec", Prefix: "exec", Owner: "shell"},
+	{Package: "strategy", Type: "outages", Prefix: "outages", Owner: "runState"},
 	{Package: "strategy", Type: "signals", Prefix: "signals", Owner: "shell"},
 	{Package: "strategy", Type: "startup", Prefix: "startup", Owner: "runState"},
 	{Package: "strategy", Type: "timers", Prefix: "timers", Owner: "shell"},

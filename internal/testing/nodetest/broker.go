@@ -36,6 +36,7 @@ type Broker struct {
 	serve    func(member string) http.Handler // called once for each member
 	servers  *Servers
 	networks map[string]*venuetest.Network
+	streams  streamSwitch
 }
 
 // Prices controls the market data of a Broker. See the methods of alpacatest.Mock.
@@ -153,7 +154,7 @@ func (b *Broker) Holding(i market.Instrument) string {
 	return text
 }
 
-func (b *Broker) dial(member string) node.DialFunc { return b.Network(member).Dial }
+func (b *Broker) dial(member string) node.DialFunc { return b.streams.wrap(b.Network(member).Dial) }
 
 func (b *Broker) connect(p *Process, plan *nodeplan.Plan, env *node.Env) error {
 	if err := b.servers.connect(p, plan, env); err != nil {

@@ -1,0 +1,204 @@
+package strategy
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/failshut/failshut/feeds"
+	"github.com/failshut/failshut/internal/backfill"
+	"github.com/failshut/failshut/market"
+)
+
+// This file withholds the bars of an instrument from the loss of its feed on, and merges them with
+// the venue's as a start merges the stored ones; see shell_refill.go.
+
+// seriesTail is the end of a running strategy's series of one instrument and length.
+type seriesTail struct {
+	delivered pastBar    // the latest, or zero
+	withheld  []knownBar // closed since, oldest first
+}
+
+// maxWithheld bounds seriesTail.withheld. The venue has to supply the bars that are dropped.
+const maxWithheld = 1024
+
+// refills reports whether the run loads the bars of a feed outage.
+func (bs *bars) refills() bool { return bs.refillsBars() && bs.wanted() && !bs.startup.early() }
+
+// trackFeed notes whether the feed of an instrument, or of all for place 0, is live at the given time.
+func (bs *bars) trackFeed(place uint16, live bool, at market.Timestamp) {
+	if !bs.refills() {
+		return
+	}
+	first, last := int(place), int(place)
+	if place == 0 {
+		last = len(bs.instruments)
+	} else if last > len(bs.instruments) { // it has been removed
+		return
+	}
+	var heard market.Timestamp // a feed notices a dead connection only after some time
+	for n := first; n <= last; n++ {
+		heard = max(heard, bs.own.slots[n].tradedAt)
+	}
+	from := max(min(cmp.Or(heard, at), at), at-maxUndetected, bs.loadedUntil)
+	for n := first; n <= last; n++ {
+		switch {
+		case bs.store.ids[n] == 0:
+		case !live:
+			bs.outages.begin(uint16(n), from)
+		case bs.past != nil || at <= bs.loadedUntil:
+			bs.outages.forget(uint16(n))
+		default:
+			bs.noteData(uint16(n), at)
+		}
+	}
+}
+
+// noteData notes that the feed of an instrument works at the given time, whatever state it reports.
+func (bs *bars) noteData(place uint16, at market.Timestamp) {
+	if bs.outages.any() && bs.outages.feedReturned(place, min(at, market.StampOf(bs.now))) {
+		bs.scheduleRefill()
+	}
+}
+
+type refillKey struct{}
+
+// scheduleRefill sets the timer for the next poll, which waits behind the market data.
+func (bs *bars) scheduleRefill() {
+	if bs.outages.needsPoll() {
+		bs.self.After(refillKey{}, refillPoll, Message{kind: gotBarTimer})
+	}
+}
+
+// withhold keeps a bar that has just closed.
+func (bs *bars) withhold(x *barBuilder, place uint16, b *feeds.Bar) {
+	tail := &x.tails[place]
+	if len(tail.withheld) == maxWithheld {
+		tail.withheld = nil
+		bs.outages.widen(place)
+	}
+	tail.withheld = append(tail.withheld, knownBar{pastBar: pastOf(b), hasClose: bs.tradedSinceReturn(x, place)})
+}
+
+// tradedSinceReturn reports whether the last price in a slot is from after the instrument's outage.
+func (bs *bars) tradedSinceReturn(x *barBuilder, place uint16) bool {
+	gap, _ := bs.outages.inLoad(place)
+	return gap.returned != 0 && x.slots[place].tradedAt >= gap.returned
+}
+
+// appendInterrupted appends the first withheld bar of each instrument for storeOpen. After a brief
+// outage, the next run would not ask the venue for it.
+func (bs *bars) appendInterrupted(open []openBar, length int) []openBar {
+	if !bs.outages.any() {
+		return open
+	}
+	for place, tail := range bs.builders[length].tails {
+		if len(tail.withheld) > 0 {
+			b := tail.withheld[0].pastBar
+			state := slotState{interval: barInterval{start: b.start, end: b.end}, due: b.end}
+			open = append(open, openBar{bs.store.ids[place], length, b, state})
+		}
+	}
+	return open
+}
+
+// deliveredSeries returns a series with the last delivered bar, which has all data until covered.
+func (bs *bars) deliveredSeries(x *barBuilder, place uint16, covered market.Timestamp) pastSeries {
+	last := x.tails[place].delivered
+	handled := max(last.end, bs.store.cursor.liveFrom-1)
+	s := pastSeries{tracked: true, handledTo: handled, steppedTo: handled, covered: max(covered, last.end)}
+	if last.end != 0 {
+		s.bars = []knownBar{{pastBar: last, stored: true}}
+	}
+	return s
+}
+
+// beginLoad lists what to ask the venue for. It returns nil unless the feed of an instrument has returned.
+func (bs *bars) beginLoad() *outageLoad {
+	load := bs.outages.beginLoad(bs.handledUntil())
+	if load == nil {
+		return nil
+	}
+	for x, place := range bs.allSeries {
+		if gap, ok := bs.outages.inLoad(place); ok && x.slots[place].grid.lacksData(gap.from, gap.returned) {
+			s := bs.deliveredSeries(x, place, gap.from)
+			load.requests = append(load.requests, bs.request(x, place, s.completeUntil()))
+		}
+	}
+	return load
+}
+
+// withholdsLoaded reports whether an instrument of the current load has a withheld bar.
+func (bs *bars) withholdsLoaded() bool {
+	for x, place := range bs.allSeries {
+		if _, ok := bs.outages.inLoad(place); ok && len(x.tails[place].withheld) > 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// isSettled reports whether every bar that has ended has been delivered or withheld.
+func (bs *bars) isSettled() bool { return bs.next > bs.handledUntil() }
+
+// planRefill merges the answers to the current load with the bars of the feed, ends the load, and
+// plans the timeline. It returns the end of the first bar, or never.
+//
+// If the feed has failed again meanwhile, the timeline ends at the load's cut. Abandoning the load
+// instead would let a feed that keeps failing withhold all bars.
+func (bs *bars) planRefill(answers []backfill.Series) (first market.Timestamp) {
+	load, final := bs.outages.currentLoad(), bs.outages.loadSuffices()
+	until := load.cut
+	if final {
+		until = bs.handledUntil()
+	}
+	p := &pastBars{cut: load.cut, requests: load.requests}
+	p.open = openBars{at: until, since: bs.health[0].since, onBars: bs.onBars}
+	bs.past = p
+	bs.store.cursor.actions = len(bs.store.index.actions)
+	for _, x := range bs.builders {
+		x.past = make([]pastSeries, len(x.slots))
+	}
+	for x, place := range bs.allSeries {
+		x.past[place] = bs.takeSeries(x, place, until, final)
+	}
+	bs.takeBackfill(answers)
+	bs.reportGaps()
+	bs.outages.endLoad()
+	p.cut = until
+	bs.plan()
+	if len(p.items) == 0 {
+		return never
+	}
+	return p.items[0].at
+}
+
+// takeSeries moves the withheld bars that end by until into a series, and the open one too if final.
+func (bs *bars) takeSeries(x *barBuilder, place uint16, until market.Timestamp, final bool) pastSeries {
+	gap, loaded := bs.outages.inLoad(place)
+	if !loaded {
+		s := bs.deliveredSeries(x, place, until)
+		s.keepsSlot = true
+		return s
+	}
+	s, tail, slot := bs.deliveredSeries(x, place, gap.from), &x.tails[place], &x.slots[place]
+	s.keepsSlot = !final
+	n := slices.IndexFunc(tail.withheld, func(b knownBar) bool { return !final && b.end > until })
+	if n < 0 {
+		n = len(tail.withheld)
+	}
+	s.bars = append(s.bars, tail.withheld[:n]...)
+	tail.withheld = append([]knownBar(nil), tail.withheld[n:]...)
+	if final && slot.isOpen {
+		open := knownBar{pastBar: x.peek(place, bs.health), slot: new(slot.slotState)}
+		open.hasClose = bs.tradedSinceReturn(x, place)
+		s.bars = append(s.bars, open)
+		slot.isOpen = false
+	}
+	return s
+}
+
+// hadStep reports whether OnBars may have had other instruments' bars of x with this end, because
+// their feed was working.
+func (x *barBuilder) hadStep(end market.Timestamp) bool {
+	return slices.ContainsFunc(x.past, func(s pastSeries) bool { return s.steppedTo >= end })
+}
