@@ -88,6 +88,7 @@ func (f *Feed) Step(now int64, in feeds.Input) []feeds.Output {
 	case feeds.LineDown:
 		f.lineDown()
 	case feeds.LineUp:
+		f.books.Stamp(in.Recv, now) // or else the outage would seem to end at the last frame before it
 		f.lineUp()
 	case feeds.End:
 		f.finish()
