@@ -44,8 +44,8 @@ func (bs *bars) trackFeed(place uint16, live bool, at market.Timestamp) {
 		switch {
 		case bs.store.ids[n] == 0:
 		case !live:
-			bs.outages.begin(uint16(n), from)
-		case bs.past != nil || at <= bs.loadedUntil:
+			bs.outages.begin(uint16(n), from, at)
+		case bs.past != nil:
 			bs.outages.forget(uint16(n))
 		default:
 			bs.noteData(uint16(n), at)
@@ -55,7 +55,7 @@ func (bs *bars) trackFeed(place uint16, live bool, at market.Timestamp) {
 
 // noteData notes that the feed of an instrument works at the given time, whatever state it reports.
 func (bs *bars) noteData(place uint16, at market.Timestamp) {
-	if bs.outages.any() && bs.outages.feedReturned(place, min(at, market.StampOf(bs.now))) {
+	if bs.outages.any() && bs.outages.feedReturned(place, at, market.StampOf(bs.now)) {
 		bs.scheduleRefill()
 	}
 }

@@ -22,6 +22,7 @@ type outages struct {
 // outage is the gap in one instrument's data.
 type outage struct {
 	from     market.Timestamp // later data may be missing
+	reported market.Timestamp // the time of the latest state other than live
 	returned market.Timestamp // when the feed did; 0 while it is down
 	loading  bool             // the current load includes the instrument
 	widened  bool             // more data was lost after that load began
@@ -56,14 +57,15 @@ func (o *outages) isOverdue(place uint16) bool { return o.overdue && o.affects(p
 
 func (o *outages) setOverdue(overdue bool) { o.overdue = overdue }
 
-// begin notes that an instrument's feed is down, and has supplied nothing after from.
-func (o *outages) begin(place uint16, from market.Timestamp) {
+// begin notes that an instrument's feed is down at the given time, and has supplied nothing after from.
+func (o *outages) begin(place uint16, from, at market.Timestamp) {
 	if o.of == nil {
 		o.of = map[uint16]*outage{}
 	}
 	if o.of[place] == nil {
 		o.of[place] = &outage{from: from}
 	}
+	o.of[place].reported = at
 	o.of[place].returned = 0
 	o.widen(place)
 }
@@ -72,11 +74,14 @@ func (o *outages) begin(place uint16, from market.Timestamp) {
 func (o *outages) widen(place uint16) { o.of[place].widened = true }
 
 // feedReturned notes that an instrument has data, and reports whether its feed was down until now.
-func (o *outages) feedReturned(place uint16, at market.Timestamp) bool {
+func (o *outages) feedReturned(place uint16, at, now market.Timestamp) bool {
 	if !o.affects(place) || o.of[place].returned != 0 {
 		return false
 	}
-	o.of[place].returned = at
+	if at <= o.of[place].reported { // the feed dates its states by its last data
+		at = now
+	}
+	o.of[place].returned = min(at, now)
 	return true
 }
 

@@ -55,7 +55,7 @@ func TestMissedBarsCloseAShortAndOpenNothing(t *testing.T) {
 		r.bars[2] = r.buy
 		r.begin(func(c *strategy.Context) {
 			c.Target(r.i, -ten, strategy.Protect(105*dollar))
-		}, "holds -10, gtc buy 10 stop 105")
+		}, "holds -10, gtc buy 10 stop 107.62") // Alpaca adds a limit to the stop
 		r.outage(r.SetFeedDown, 101, 102, 103)
 		r.expect(4, 55, "holds 0")
 	})
@@ -173,11 +173,10 @@ func TestMissedBarWithdrawsNoLaterExit(t *testing.T) {
 					c.Target(r.i, ten)
 				}
 				r.begin(r.buy, "holds 10")
-				r.failOrders.Store(true)
+				r.PauseQuotes(r.i.Symbol(), 4*time.Minute) // the exit waits for one
 				r.outage(r.SetFeedDown, 101, 102, 103)
 				r.expect(4, 45, "holds 10")
 				r.expectBars("1: 101 holding 10", "2: 102 holding 10", "3: 103 holding 10")
-				r.failOrders.Store(false)
 				r.expect(6, 0, "holds 0")
 			})
 		})

@@ -50,7 +50,6 @@ type rig struct {
 	i, other   market.Instrument
 	begins     time.Time // minute 0
 	failBars   atomic.Bool
-	failOrders atomic.Bool
 	recordings *journal.MemFS
 	bystander  nodetest.Manual
 	seen       atomic.Pointer[[]string] // the strategy's own list of its bars
@@ -157,8 +156,6 @@ risk:
 	r.Gateway.Intercept(func(q nodetest.Request) (t nodetest.Treatment) {
 		if q.Kind == nodetest.PastBars && r.failBars.Load() {
 			t.Failure = nodetest.FailBefore
-		} else if q.Kind == nodetest.NewOrder && r.failOrders.Load() {
-			t.Failure = nodetest.Reject
 		}
 		return t
 	})
