@@ -75,6 +75,11 @@ func TestPositionHasItsStopOrPages(t *testing.T) {
 	}
 	replace := func(r *Record) { ask(r, lost, request{Rule: Rule{On: OnBar, Do: ReplaceStops}, Stop: 98e9}) }
 	successor := func(r *Record, qty market.Qty) { rest(r, order{ID: "next", Qty: qty, Stop: 98e9}, lost, exited) }
+	exitAt := func(r *Record, limit market.Price) {
+		inTrouble(r)
+		ask(r, lost, request{Rule: Rule{On: OnBar, Do: ExitAtLimit}, Qty: entryQty, Limit: limit})
+		rest(r, order{ID: "exit", Qty: entryQty, Limit: limit}, lost, exited)
+	}
 	denial := func(r *Record) {
 		inTrouble(r)
 		pageFor(r, "The venue refuses the key", "", "", lost, exited)
@@ -91,11 +96,12 @@ func TestPositionHasItsStopOrPages(t *testing.T) {
 		"page for the account, and a handler sees the position": {denial, silent},
 		"page for the account, and no handler runs": {func(r *Record) {
 			denial(r)
+			r.callAt(exited, OnBar).Trigger = OnInterval
 			r.Calls = slices.DeleteFunc(r.Calls, func(c call) bool { return c.Trigger == OnBar && c.At >= lost })
 		}, ""},
 
-		"being closed": {func(r *Record) { inTrouble(r); rest(r, order{ID: "exit", Qty: entryQty, Limit: 99e9}, lost, exited) }, ""},
-		"only offered": {func(r *Record) { inTrouble(r); rest(r, order{ID: "exit", Qty: entryQty, Limit: 101e9}, lost, exited) }, silent},
+		"being closed": {func(r *Record) { exitAt(r, 99e9) }, ""},
+		"only offered": {func(r *Record) { exitAt(r, 101e9) }, silent},
 
 		"removed by the strategy":  {func(r *Record) { loseStop(r); remove(r, lost, true) }, ""},
 		"moved":                    {func(r *Record) { move(r); successor(r, entryQty) }, ""},

@@ -81,11 +81,13 @@ func (r *Record) Judge() []Violation {
 			j.checkStopReplaces(symbol)
 			j.checkTakeProfits(symbol)
 			j.checkEntriesRequested(symbol)
+			j.checkExitsRequested(symbol)
 			j.checkRejections(symbol)
 			j.checkEntriesHaveTheirCover(symbol)
 			j.checkStopsKept(symbol)
 			j.checkBars(p, symbol)
 			j.checkPositionsSeen(p, symbol)
+			j.checkOwed(p, symbol)
 		}
 		j.checkRunning(p)
 	}

@@ -73,7 +73,6 @@ func (j *judge) checkRedeploy() {
 		return
 	}
 	for _, symbol := range j.symbols() {
-		j.checkExitsRequested(symbol, t)
 		j.checkStopsStay(symbol, t)
 		j.checkLeftover(symbol)
 	}
@@ -82,16 +81,16 @@ func (j *judge) checkRedeploy() {
 	j.checkUnattended(t)
 }
 
-// checkExitsRequested requires that each exit since the redeploy has a request, or a level that the
-// price has reached. Entries have an oracle of their own.
-func (j *judge) checkExitsRequested(symbol int, t trouble) {
+// checkExitsRequested requires that each exit has a request, or a level that the price has
+// reached. Entries have an oracle of their own.
+func (j *judge) checkExitsRequested(symbol int) {
 	b := &j.Books[symbol]
 	var opened time.Duration // when the first entry of the position left
 	for _, o := range b.Orders {
 		if o.Side == b.entry() && o.Filled > 0 && !b.holds(o.Begin-1) {
 			opened = o.Sent
 		}
-		if o.Side == b.entry() || o.Stop > 0 || o.Sent < t.Begin {
+		if o.Side == b.entry() || o.Stop > 0 {
 			continue
 		}
 		orders, all := j.orders(symbol), j.requests[symbol]

@@ -27,6 +27,9 @@ type interpreter struct {
 	run     int // counts the starts of the strategy
 	symbols map[market.Instrument]*symbolState
 	entered *[symbolCount]market.Timestamp // in the saved state
+	traded  *[symbolCount]market.Qty       // likewise
+
+	unlogged deliveries // of the current handler
 }
 
 // symbolState is what a program keeps in plain fields, and loses in a restart.
@@ -37,11 +40,15 @@ type symbolState struct {
 	barsHeld int
 }
 
-type savedState struct{ Entered [symbolCount]market.Timestamp }
+type savedState struct {
+	Entered [symbolCount]market.Timestamp
+	Traded  [symbolCount]market.Qty // the sum of the fills on both sides
+}
 
 // widerState is savedState after a redeploy has added a field.
 type widerState struct {
 	Entered [symbolCount]market.Timestamp
+	Traded  [symbolCount]market.Qty
 	Starts  int `json:",omitzero"`
 }
 
@@ -60,8 +67,10 @@ func (s *savedStrategy[T]) OnStart(c *strategy.Context, start strategy.Start) er
 	switch state := any(&s.State).(type) {
 	case *savedState:
 		s.entered = &state.Entered
+		s.traded = &state.Traded
 	case *widerState:
 		s.entered = &state.Entered
+		s.traded = &state.Traded
 		if s.setsField {
 			state.Starts++
 		}
@@ -105,6 +114,7 @@ func (s *interpreter) OnStart(c *strategy.Context, how strategy.Start) error {
 	if !s.killed() {
 		begun := start{Strategy: s.program.Name, Deployed: s.deployed, Restored: how.Restored, Heir: s.heir}
 		if s.entered != nil {
+			begun.Traded = *s.traded
 			for n, at := range s.entered {
 				begun.Entered[n] = s.log.since(at.Time())
 			}
@@ -118,8 +128,10 @@ func (s *interpreter) OnStart(c *strategy.Context, how strategy.Start) error {
 	for n, r := range s.program.Rules {
 		if r.On == OnInterval {
 			c.Every(strconv.Itoa(n), r.Period)
+			s.noteInterval(c, n)
 		}
 	}
+	s.logDeliveries()
 	return nil
 }
 
@@ -170,6 +182,7 @@ func (s *interpreter) OnTimer(c *strategy.Context, t strategy.Timer) error {
 	if err != nil {
 		return err
 	}
+	s.noteFiring(c, rule, only)
 	var events []event
 	for _, i := range c.Instruments() {
 		q, err := c.Quote(i)
@@ -188,12 +201,17 @@ func (s *interpreter) OnTimer(c *strategy.Context, t strategy.Timer) error {
 }
 
 func (s *interpreter) OnFill(c *strategy.Context, f strategy.Fill) error {
-	if s.symbols[f.Instrument] == nil || f.Side != s.direction(f.Instrument).entry() { // a redeploy may have removed it
+	if s.symbols[f.Instrument] == nil || f.IsFee() { // a redeploy may have removed the symbol
+		return nil
+	}
+	s.noteFill(f)
+	if f.Side != s.direction(f.Instrument).entry() {
+		s.logDeliveries()
 		return nil
 	}
 	for n, r := range s.program.Rules {
 		if r.On == OnHoldTimer {
-			c.After(strconv.Itoa(n)+"/"+f.Instrument.String(), r.Period)
+			s.setTimer(c, n, f.Instrument, r.Period)
 		}
 	}
 	e := event{instrument: f.Instrument, trigger: OnEntryFill, time: time.Now(), price: f.Price, qty: f.Qty}
@@ -229,6 +247,7 @@ func (s *interpreter) handle(c *strategy.Context, events ...event) {
 	if !s.killed() {
 		s.log.handled(calls)
 	}
+	s.logDeliveries()
 }
 
 func (s *interpreter) applyRules(c *strategy.Context, e event) (requests []request) {

@@ -3,7 +3,6 @@ package simulator
 import (
 	"cmp"
 	"slices"
-	"strconv"
 
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/strategy"
@@ -47,7 +46,7 @@ func (s *interpreter) moveStops(c *strategy.Context, n int, e event) []request {
 	}
 	cancel := []request{{Rule: rule, Symbol: s.symbols[i].index, Cancels: true}}
 	if rule.Do == MoveStopsLater {
-		c.After(strconv.Itoa(n)+"/"+i.String(), moveDelay)
+		s.setTimer(c, n, i, moveDelay)
 		return cancel
 	}
 	return append(cancel, s.placeMovedStop(c, rule, e, min(qty, s.position(c, i).Qty))...)

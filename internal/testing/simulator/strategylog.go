@@ -18,6 +18,7 @@ type strategyLog struct {
 
 	mu      sync.Mutex
 	entries strategyEntries
+	inputs  deliveries
 	panic   func() // if set, the next handler of a settled run calls it and panics
 }
 
@@ -27,6 +28,8 @@ type strategyEntries struct {
 	Calls    []call
 	Notices  []notice
 	Removals []removal
+
+	Deliveries *deliveries // nil only in a record that a test has made up
 }
 
 type start struct {
@@ -37,6 +40,7 @@ type start struct {
 	Heir     bool // it is the strategy that gains a symbol of the program
 
 	Entered [symbolCount]time.Duration // the times in its saved state
+	Traded  [symbolCount]market.Qty    // the sums there
 }
 
 // call is one call of a handler, for one symbol.
@@ -126,6 +130,12 @@ func (l *strategyLog) handled(calls []call) {
 	}
 }
 
+func (l *strategyLog) delivered(handler deliveries) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.inputs.add(handler, l.since(time.Now()))
+}
+
 func (l *strategyLog) notified(symbol int, e strategy.OrderEvent) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -142,5 +152,8 @@ func (l *strategyLog) contents() strategyEntries {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	e := l.entries
-	return strategyEntries{slices.Clone(e.Starts), slices.Clone(e.Calls), slices.Clone(e.Notices), slices.Clone(e.Removals)}
+	return strategyEntries{
+		slices.Clone(e.Starts), slices.Clone(e.Calls), slices.Clone(e.Notices), slices.Clone(e.Removals),
+		&deliveries{slices.Clone(l.inputs.Fills), slices.Clone(l.inputs.Timers)},
+	}
 }

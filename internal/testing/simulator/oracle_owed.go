@@ -1,0 +1,161 @@
+package simulator
+
+import (
+	"slices"
+	"time"
+
+	"github.com/failshut/failshut/market"
+)
+
+// The other oracles derive what is owed from the handlers' requests. A handler that never gets a
+// fill, a timer or its state makes no request, so the oracles in this file judge those inputs.
+
+// checkOwed applies them to one symbol of a program.
+func (j *judge) checkOwed(p Program, symbol int) {
+	if j.Deliveries == nil {
+		return
+	}
+	j.checkFillsDelivered(symbol)
+	j.checkTimersFire(p, symbol)
+	if p.Saved {
+		j.checkSavedState(p, symbol)
+	}
+}
+
+// mayBeUndone reports whether a strategy crashed so soon after a handler's return that the next
+// run may continue from before that call.
+func (j *judge) mayBeUndone(returned time.Duration) bool {
+	return slices.ContainsFunc(j.Troubles, func(t trouble) bool {
+		return t.Kind.Has(restarts) && t.Hits > 0 && returned <= t.FirstHit && t.FirstHit <= returned+commitLag
+	})
+}
+
+// removedAt returns when the redeploy takes a symbol from its strategy, or forever.
+func (j *judge) removedAt(symbol int) time.Duration {
+	if l := j.leftovers[symbol]; l.to > 0 {
+		return l.from
+	}
+	return forever
+}
+
+// deadlineOf returns by when a handler must have had an input that is due at a time. It is forever
+// if the run ends first, or if the symbol loses its strategy meanwhile.
+func (j *judge) deadlineOf(symbol int, due time.Duration) time.Duration {
+	for at := due; at+promptly <= min(j.End, j.removedAt(symbol)); at += time.Second {
+		if j.isOpen(at) && j.isOpen(at+promptly) && !j.troubled(at, at+promptly) {
+			return at + promptly
+		}
+	}
+	return forever
+}
+
+// checkFillsDelivered requires that OnFill gets the filled quantity of each order exactly once. It
+// compares sums, because a node may infer one fill from the status of an order that has several.
+func (j *judge) checkFillsDelivered(symbol int) {
+	delivered := j.deliveredFills(symbol)
+	filled := map[string]market.Qty{}
+	for _, f := range j.Books[symbol].Fills {
+		filled[f.Order] += f.Qty
+		deadline := j.deadlineOf(symbol, f.At)
+		var got market.Qty
+		for _, d := range delivered {
+			if d.Order == f.Order && d.At <= deadline {
+				got += d.Qty
+			}
+		}
+		if deadline != forever && got < filled[f.Order] {
+			j.fail("fill not delivered", deadline, symbol, "OnFill got %s of the %s that order %s had filled at %s",
+				got, filled[f.Order], f.Order, clock(f.At))
+		}
+	}
+	committed := map[string]market.Qty{}
+	for _, d := range delivered {
+		got := committed[d.Order] + d.Qty
+		if got > filled[d.Order] {
+			j.fail("fill delivered twice", d.At, symbol, "OnFill got %s, and order %s has filled %s",
+				got, d.Order, filled[d.Order])
+		}
+		if !j.mayBeUndone(d.At) {
+			committed[d.Order] = got
+		}
+	}
+}
+
+func (j *judge) deliveredFills(symbol int) []deliveredFill {
+	return slices.DeleteFunc(slices.Clone(j.Deliveries.Fills), func(d deliveredFill) bool { return d.Symbol != symbol })
+}
+
+// checkSavedState requires that each start has the time of the last entry, and that the state ends
+// with the sum of the venue's fills. No crash excuses that sum: the state and the progress through
+// the fills must return to the same point.
+func (j *judge) checkSavedState(p Program, symbol int) {
+	var last deliveredFill
+	if all := j.deliveredFills(symbol); len(all) > 0 {
+		last = all[len(all)-1]
+	}
+	traded := last.Traded
+	for _, s := range j.Starts {
+		if s.Strategy != p.Name || s.Heir || s.At >= j.removedAt(symbol) {
+			continue
+		}
+		if j.forgetsEntry(Program{Symbols: []int{symbol}}, s) {
+			j.fail("state lost", s.At, symbol, "%s starts without its last entry", p.Name)
+		}
+		if s.At > last.At {
+			traded = s.Traded[symbol]
+		}
+	}
+	var owed, filled market.Qty
+	for _, f := range j.Books[symbol].Fills {
+		filled += f.Qty
+		if j.deadlineOf(symbol, f.At) != forever {
+			owed += f.Qty
+		}
+	}
+	if j.removedAt(symbol) == forever && (traded < owed || traded > filled) {
+		j.fail("state differs from the fills", j.End, symbol, "%s has counted %s, and the venue has filled %s",
+			p.Name, traded, filled)
+	}
+}
+
+// checkTimersFire requires that a timer fires once for each setting, unless another replaces that.
+func (j *judge) checkTimersFire(p Program, symbol int) {
+	for rule := range p.Rules {
+		events := slices.DeleteFunc(slices.Clone(j.Deliveries.Timers), func(e timerEvent) bool {
+			return e.Symbol != symbol || e.Rule != rule
+		})
+		events = append(events, timerEvent{At: forever})
+		for n, e := range events[:len(events)-1] {
+			switch {
+			case !e.fires():
+				j.checkTimerKept(p, e, events[n+1].At)
+			case n == 0 || !j.mayFireAfter(events[n-1], e):
+				j.fail("timer not due", e.At, symbol, "that of rule %d of %s fires", rule+1, p.Name)
+			}
+		}
+	}
+}
+
+// mayFireAfter reports whether a timer may fire after its previous event. In trouble, that event
+// may have been late, which shortens the wait.
+func (j *judge) mayFireAfter(previous, firing timerEvent) bool {
+	if previous.fires() {
+		return previous.Run != firing.Run && j.mayBeUndone(previous.At)
+	}
+	return firing.At-previous.At >= previous.After/2 || j.troubled(previous.At, firing.At)
+}
+
+// checkTimerKept judges a setting. next is when the timer fires or is set again.
+func (j *judge) checkTimerKept(p Program, set timerEvent, next time.Duration) {
+	deadline := j.deadlineOf(set.Symbol, set.At+set.After)
+	if next <= deadline || set.Warmup || j.mayBeUndone(set.At) {
+		return
+	}
+	restarted := slices.ContainsFunc(j.Starts[set.Run+1:], func(s start) bool {
+		return s.Strategy == p.Name && s.At <= deadline
+	})
+	if p.Saved || !restarted {
+		j.fail("timer lost", deadline, set.Symbol, "%s set that of rule %d at %s, for %v",
+			p.Name, set.Rule+1, clock(set.At), set.After)
+	}
+}
