@@ -160,6 +160,10 @@ simulate: ## Run generated strategies through generated faults on whole nodes (u
 	  -seeds $(or $(SEEDS),$(if $(SEED),1,1000)) $(if $(SEED)$(SEEDS),,-long) -known=$(or $(KNOWN),false) \
 	  -traces $(abspath bin/simulate) $(ARGS) | grep --line-buffered -vE '^(=== |    --- )'
 
+.PHONY: simulate-mutants
+simulate-mutants: ## Check that the simulator catches planted faults, and show the seed or scenario that caught each (ONLY=nostate,dump selects faults; SEEDS=100)
+	GOGC=400 $(GO) run ./internal/testing/mutants -simulate -only "$(ONLY)" -seeds "$(or $(SEEDS),100)"
+
 # The whole-node run skips two tests that have their own targets and seed counts: continuity and partial-failures.
 .PHONY: prove
 prove: ## Check that risk limits hold and failovers keep every order, by model checking and cluster simulation (STATES=500000 states to explore, VIRTUAL=1h of simulated time, SEEDS=500 whole-node runs)

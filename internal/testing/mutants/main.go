@@ -1,6 +1,8 @@
 // Command mutants runs mutation tests on risk, orders and cluster. It injects known defects one at
 // a time with go test -overlay, leaving the sources untouched, and requires a test to detect each.
 // It writes a report to bin/mutants.md.
+//
+// With -simulate, it plants faults in whole nodes instead, and requires the simulator to catch each.
 package main
 
 import (
@@ -20,9 +22,16 @@ const pageName = "bin/mutants.md"
 
 func main() {
 	only := flag.String("only", "", "test only these comma-separated mutant IDs, and write no report")
+	simulated := flag.Bool("simulate", false, "test the simulator with planted faults")
+	seeds := flag.Int("seeds", 100, "with -simulate, the number of seeds within which a fault must be caught")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
-	err := run(ctx, os.Stdout, *only)
+	var err error
+	if *simulated {
+		err = simulate(ctx, os.Stdout, *only, *seeds)
+	} else {
+		err = run(ctx, os.Stdout, *only)
+	}
 	stop()
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "mutants:", err)

@@ -12,13 +12,17 @@ import (
 
 // mutant is a defect, injected by replacing text in one file.
 type mutant struct {
-	id     string   // a letter followed by a number
+	id     string   // a letter followed by a number, or the name of a planted fault
 	what   string   // one-sentence description of the defect
 	file   string   // path relative to the module root
 	old    string   // text to replace; must occur exactly once
 	new    string   // replacement; must compile
 	judges []string // tests to run in order, as package or package:regexp
 	hangs  bool     // a test timeout counts as detection
+
+	// These apply only to planted faults.
+	pinned string  // the pinned scenario to try first
+	mask   *mutant // turns off another check of the product, which would hide the fault
 }
 
 // in returns the source with the defect in it.
