@@ -100,7 +100,7 @@ func (cs *commits) load() (snapshot []byte) {
 		if !strings.HasPrefix(e.Key, commit.Bars) && !strings.HasPrefix(e.Key, commit.Node) {
 			cs.written[e.Key] = e.Value
 		}
-		if strings.HasPrefix(e.Key, commit.Targets) || strings.HasPrefix(e.Key, commit.Timers) {
+		if strings.HasPrefix(e.Key, commit.Targets) || commit.IsTimer(e.Key) {
 			cs.stale[e.Key] = true
 		}
 	}

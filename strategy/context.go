@@ -176,8 +176,9 @@ func (c *Context) Gate(instruments ...market.Instrument) Gate {
 
 // After schedules one OnTimer call after d. It replaces any pending timer with the same key.
 //
-// The timers of a strategy with saved state survive a restart; see Timer.Late. A pending one keeps
-// its time even if OnStart sets it again. A repeating timer that OnStart set must be set by every OnStart.
+// Timers survive a restart; see Timer.Late. With saved state, a pending one keeps its time even if
+// OnStart sets it again. Without, it can only reduce positions until another handler sets it again.
+// A repeating timer that OnStart set must be set by every OnStart.
 func (c *Context) After(key string, d time.Duration) {
 	if c.setsTimers() {
 		c.s.timers.after(key, d)

@@ -2,7 +2,6 @@ package strategy
 
 import (
 	"cmp"
-	"slices"
 	"time"
 
 	"github.com/failshut/failshut/market"
@@ -203,33 +202,6 @@ func (x *exec) alert(a *goalState, t TargetStatus) {
 }
 
 func (x *exec) keepReported(t *TargetStatus) { x.missed.keepReported(t) }
-
-// isEntering reports whether an order or a target may open a position in i, or reverse it.
-func (x *exec) isEntering(i market.Instrument) bool {
-	held := x.withoutDust(x.blotter.fullPosition(i)).Qty
-	opens := func(qty market.Qty) bool { return qty != 0 && (held == 0 || sideOf(qty) != sideOf(held)) }
-	if a := x.goalsOf(i)[0]; a != nil && a.target().active {
-		if opens(a.target().qty) || opens(market.Qty(cmp.Compare(a.target().weight, 0))) {
-			return true
-		}
-	}
-	return slices.ContainsFunc(x.working(i), func(w Working) bool { return opens(held + w.Leaves*market.Qty(w.Side.Sign())) })
-}
-
-// reportLostTimer reports the position in i as an unreached exit, unless that is done already
-// or a target is closing it at the market.
-func (x *exec) reportLostTimer(key string, i market.Instrument) {
-	a, held := x.goalsOf(i)[0], x.blotter.position(i)
-	closing := a != nil && a.target().active && a.target().qty == 0 && a.target().weight == 0 && a.target().price == 0
-	if closing || x.late.unbalanced.awaitsExit(i) {
-		return
-	}
-	x.log.Warn("a timer that the restart has dropped is due, so the position may have missed its exit",
-		"event", "timer", "key", key, "instrument", i.String(), "position", held.String(), "reason", endedTimerLost)
-	t := TargetStatus{Instrument: i, State: TargetUnreached, Remainder: -held, Reason: endedTimerLost, Since: x.now, Exit: true, Unbalanced: true}
-	x.late.unbalanced.add(x.runState, &t)
-	x.publish(t)
-}
 
 // reportUnreached passes the targets that are still under way, or that failed, to Events.Unreached.
 // It logs those under way if no later run resumes them.

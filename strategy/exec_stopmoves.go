@@ -23,8 +23,8 @@ const (
 // stopMoves keeps the protective stops that a handler has cancelled while it set a timer, in a
 // strategy without saved state.
 //
-// The timer may be meant to place their successor, but a restart drops it: its handler would find
-// empty fields, and could trade on them. The cancelled stops are then placed again. A move ends
+// The timer may be meant to place their successor, but after a restart its handler finds empty
+// fields. If it leaves the position uncovered, the cancelled stops are placed again. A move ends
 // when other orders cover its position, or none of its timers is pending.
 type stopMoves struct {
 	of      map[market.Instrument]*stopMove
@@ -274,7 +274,7 @@ func (x *exec) lacksStop(move *stopMove) market.Qty {
 	return min(move.covered, x.blotter.position(i)*sign-others, x.downtime.position(i)*sign) - stops
 }
 
-// undoStopMoves places the stops again whose timers the restart has dropped.
+// undoStopMoves places the stops again whose timers have ended after a restart without covering the position.
 func (x *exec) undoStopMoves(dropped func(dueTimer) bool) error {
 	moves := slices.DeleteFunc(x.stopMoves.takeInterrupted(dropped), x.isOvertaken)
 	if len(moves) == 0 {
@@ -308,7 +308,7 @@ func (x *exec) placeAgain(move *stopMove) {
 			continue
 		}
 		room -= qty
-		x.log.Warn("a cancelled stop is requested again, because the restart has dropped a timer that was set with its cancel",
+		x.log.Warn("a cancelled stop is requested again, because its timer has placed no other after the restart",
 			"event", "stop", "instrument", w.Instrument.String(), "qty", qty.String(), "stop", w.StopPrice.String())
 		x.place(&risk.Intent{
 			Instrument: w.Instrument, Side: w.Side, Type: market.Stop, TIF: x.restingTIF(w.Instrument, market.GTC),

@@ -10,6 +10,9 @@ import (
 // unbalancedKey holds the shortfalls. Like an entry under openingKeys, an earlier release logs and deletes it.
 const unbalancedKey = commit.Targets + "unbalanced"
 
+// endedTimerLost is the reason of a shortfall that only an earlier release adds. Its page outlasts an upgrade.
+const endedTimerLost = "timer_lost"
+
 // shortfall is an entry that a late Rebalance has left out, while its exits went ahead, or a
 // position whose exit may have been lost with a timer.
 type shortfall struct {
@@ -45,7 +48,7 @@ func (u *unbalanced) add(run *runState, t *TargetStatus) {
 	if u.of == nil {
 		u.of = map[market.Instrument]shortfall{}
 	}
-	u.of[t.Instrument] = shortfall{t.Qty, t.Remainder, market.StampOf(t.Since), t.Reason == endedTimerLost}
+	u.of[t.Instrument] = shortfall{qty: t.Qty, remainder: t.Remainder, since: market.StampOf(t.Since)}
 	u.changed = true
 	run.uncommitted.need(commitAfterOrders)
 }

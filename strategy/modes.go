@@ -140,6 +140,9 @@ func (s *runState) readsClockPerHandler() bool { return s.rules.atLeast(3) }
 // keepsExits reports whether a request that reduces a position is sent, waits or pages.
 func (s *runState) keepsExits() bool { return s.rules.atLeast(4) }
 
+// keepsTimers reports whether the plain timers of a strategy without saved state outlast a restart.
+func (s *runState) keepsTimers() bool { return s.rules.atLeast(4) }
+
 // refillsBars reports whether the bars of a feed outage are loaded from the venue.
 func (s *runState) refillsBars() bool {
 	return s.rules.atLeast(4) && s.commitsState() && s.cfg.Backfill != nil

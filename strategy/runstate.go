@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/failshut/failshut/actors"
@@ -95,6 +96,13 @@ func (s *runState) configuredPlaces() map[market.Instrument]int {
 // isRemoved reports whether i is among Config.Removed.
 func (s *runState) isRemoved(i market.Instrument) bool {
 	return s.cfg.Removed > 0 && s.places[i] >= len(s.configured())
+}
+
+// exposed reports whether the strategy has a position or an open order.
+func (s *runState) exposed() bool {
+	return slices.ContainsFunc(s.instruments, func(i market.Instrument) bool {
+		return s.blotter.position(i) != 0 || len(s.blotter.in(i)) > 0
+	})
 }
 
 // clock returns the current monotonic time. Timers need it because s.instant is stale after a slow

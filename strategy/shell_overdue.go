@@ -2,7 +2,6 @@ package strategy
 
 import (
 	"cmp"
-	"slices"
 
 	"github.com/failshut/failshut/internal/backfill"
 	"github.com/failshut/failshut/market"
@@ -49,10 +48,7 @@ func (s *shell) onOverdue() error {
 		return nil
 	}
 	s.startup.advance(phaseOverdue)
-	exposed := slices.ContainsFunc(s.instruments, func(i market.Instrument) bool {
-		return s.blotter.position(i) != 0 || len(s.blotter.in(i)) > 0
-	})
-	if !exposed || s.bars.hasNewSplit() { // only the bars can place a split, which the stored state predates
+	if !s.exposed() || s.bars.hasNewSplit() { // only the bars can place a split, which the stored state predates
 		return nil
 	}
 	s.log.Warn("past bars are overdue; until they have loaded, order events and timers can reduce positions", "event", "warmup")

@@ -52,11 +52,13 @@ func (s *shell) planCatchUp() {
 	s.planMissed(s.warmup.untold, s.bars.newActions(), false)
 	if s.resumesTimersFirst() {
 		s.timers.resume()
+	} else {
+		s.timers.resumeOrphans()
 	}
 }
 
-// resumesTimersFirst reports whether the stored timers are set before the replay. Without saved state, the
-// replay sets them again.
+// resumesTimersFirst reports whether all stored timers are set before the replay. Without saved state, the
+// replay sets the session timers again.
 func (s *shell) resumesTimersFirst() bool { return s.ordersByTime() && s.startup.hasState() }
 
 // beginCatchUp restores the stored requests, unless that has been done. The replay calls it if an order event

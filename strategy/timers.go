@@ -19,15 +19,15 @@ type timers struct {
 	store    timerStore
 	early    earlyTimers
 	attempt  func(id string) bool // see commits.attempt
-	lost     lostTimers
+	orphans  orphanTimers
+	ended    endedTimers
 	exec     timersExec
 }
 
 // timersExec is what timers needs of exec.
 type timersExec interface {
 	movesStop(t dueTimer) bool
-	isEntering(i market.Instrument) bool
-	reportLostTimer(key string, i market.Instrument)
+	undoStopMoves(dropped func(dueTimer) bool) error
 }
 
 func newTimers(run *runState, deliver func(root, Timer) error, bars *bars, attempt func(string) bool, exec timersExec) timers {
@@ -43,8 +43,17 @@ type tick struct {
 	period time.Duration
 }
 
+// admitsSet precedes a handler's After, At or Every, and reports whether that has an effect.
+func (ts *timers) admitsSet(key string) bool {
+	if ts.revives(key) || !ts.claim(key) {
+		return false
+	}
+	ts.orphans.onSet(key)
+	return true
+}
+
 func (ts *timers) after(key string, d time.Duration) {
-	if !ts.claim(key) {
+	if !ts.admitsSet(key) {
 		return
 	}
 	if ts.source.replayed() && ts.store.current != nil {
@@ -55,7 +64,7 @@ func (ts *timers) after(key string, d time.Duration) {
 }
 
 func (ts *timers) every(key string, d time.Duration) {
-	if !ts.claim(key) {
+	if !ts.admitsSet(key) {
 		return
 	}
 	if ts.keepsStored(key) {
@@ -66,7 +75,7 @@ func (ts *timers) every(key string, d time.Duration) {
 }
 
 func (ts *timers) stop(key string) {
-	if ts.claim(key) && !ts.keepsStored(key) && (!ts.repeating() || !ts.lost.has(key)) {
+	if ts.claim(key) && !ts.keepsStored(key) && (!ts.repeating() || !ts.store.lost[key]) {
 		ts.remove(key)
 	}
 }
@@ -74,6 +83,7 @@ func (ts *timers) stop(key string) {
 func (ts *timers) remove(key string) {
 	ts.self.Cancel(timerKey(key))
 	ts.sessions.remove(key)
+	delete(ts.orphans.keys, key)
 	ts.note(key, storedTimer{at: ts.store.current[key].at})
 }
 
@@ -102,8 +112,7 @@ func (ts *timers) advance(t tick) Timer {
 
 // onTick calls OnTimer.
 func (ts *timers) onTick(t tick) error {
-	if ts.lost.has(t.key) {
-		ts.onLostDue(t.key)
+	if ts.store.lost[t.key] {
 		return nil
 	}
 	if ts.awaitsReset() {
@@ -114,11 +123,12 @@ func (ts *timers) onTick(t tick) error {
 	if ts.store.late[t.key] {
 		return ts.onLateTick(t)
 	}
+	setting := ts.pending(t.key)
 	told := ts.advance(t)
 	if ts.on.timer == nil {
 		return nil
 	}
-	return ts.deliver(ts.moment(ofTimer, t.key, t.due), told)
+	return ts.deliverTick(ts.moment(ofTimer, t.key, t.due), told, setting)
 }
 
 // timerClock reads the clock for the timer with the given key. Its result is recorded, unlike that

@@ -107,7 +107,7 @@ func (ts *timers) fireLate(t tick) error {
 	if ts.on.timer == nil || !ts.admitsLate(&timer, stored.due) {
 		return nil
 	}
-	return ts.deliver(ts.moment(ofTimer, t.key, ts.instant), timer)
+	return ts.deliverTick(ts.moment(ofTimer, t.key, ts.instant), timer, dueTimer{t.key, stored.due})
 }
 
 // keepsStored reports whether the handler must leave the timer with the given key as it is. It has a bar

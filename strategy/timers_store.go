@@ -52,6 +52,7 @@ type timerStore struct {
 	changed   map[string]bool             // since the last commit, or else since the start
 	late      map[string]bool             // plain timers that were overdue at the start
 	firedLate map[string]bool             // timers that have had a late call
+	lost      map[string]bool             // dropped in the restart; see keepsTimers
 	restored  bool                        // the strategy has the state that its timers expect
 	held      bool                        // see awaitsReset
 }
@@ -61,15 +62,19 @@ func (ts *timers) load(restored bool) {
 	held := ts.stored.Get(commit.Recovered) != nil
 	ts.store = timerStore{
 		inherited: map[string]storedTimer{}, current: map[string]storedTimer{}, setAt: map[string]market.Timestamp{},
-		changed: map[string]bool{}, late: map[string]bool{}, firedLate: map[string]bool{}, restored: restored, held: held,
+		changed: map[string]bool{}, late: map[string]bool{}, firedLate: map[string]bool{}, lost: map[string]bool{},
+		restored: restored, held: held,
 	}
-	ts.lost.load(ts.runState)
+	ts.loadLost()
 	for _, e := range ts.stored.Under(commit.Timers) {
 		t, ok := decodeEntry(ts.runState, e, (*coder).storedTimer)
 		switch key := e.Key[len(commit.Timers):]; {
 		case !ok:
-		case !ts.savesState && t.period > 0 && !t.session && !t.fromStart && ts.ordersByTime(): // stored only to be reported
-			ts.lost.add(key, t.due)
+		case t == endedMark && ts.marksEnded():
+			ts.ended = append(ts.ended, key)
+			ts.store.changed[key] = true // or else the first commit would delete it
+		case !ts.keepsTimers() && !ts.savesState && t.period > 0 && !t.session && !t.fromStart && ts.ordersByTime():
+			ts.store.lost[key] = true
 		default:
 			ts.store.inherited[key] = t
 		}
@@ -89,14 +94,14 @@ func (ts *timers) note(key string, t storedTimer) {
 		s.current[key] = t
 	}
 	delete(s.late, key)
-	ts.lost.remove(key)
+	delete(s.lost, key)
 	s.changed[key] = true
 	ts.uncommitted.need(commitSoon)
 }
 
 // at implements Context.At. OnStart cannot repeat a call that the restored state reflects.
 func (ts *timers) at(key string, at time.Time) {
-	if !ts.claim(key) {
+	if !ts.admitsSet(key) {
 		return
 	}
 	s, done := &ts.store, storedTimer{at: market.StampOf(at)}
@@ -119,7 +124,7 @@ func (ts *timers) at(key string, at time.Time) {
 // set only if it was still pending.
 func (ts *timers) setInPast(key string, due market.Timestamp) {
 	switch old := ts.store.inherited[key]; {
-	case ts.repeating() && (ts.store.firedLate[key] || ts.lost.has(key)):
+	case ts.repeating() && (ts.store.firedLate[key] || ts.store.lost[key]):
 	case ts.repeating() && old.due != 0 && !old.session:
 		ts.resumeTick(key, &old)
 	case ts.repeating() && ts.stored.Get(versionKey) != nil && due <= market.StampOf(ts.now):
@@ -137,13 +142,18 @@ func (ts *timers) noteSession(t *sessionTimer, fromStart bool, fired market.Time
 
 // save appends the timers that have changed since the last commit.
 func (ts *timers) save(changes []commit.Entry) []commit.Entry {
-	changes = ts.lost.save(changes)
 	if len(ts.store.changed) == 0 {
 		return changes
 	}
 	for _, key := range slices.Sorted(maps.Keys(ts.store.changed)) {
+		t, ok := ts.store.current[key]
+		if !ok && ts.marksEnded() {
+			changes = ts.ended.add(key, changes)
+			continue
+		}
+		ts.ended.remove(key)
 		entry := commit.Entry{Key: commit.Timers + key}
-		if t, ok := ts.store.current[key]; ok && (ts.savesState || t.session || t.period == 0 || !t.fromStart && ts.ordersByTime()) {
+		if ok && (ts.savesState || t.session || t.period == 0 || !t.fromStart && ts.ordersByTime()) {
 			entry = encodeEntry(entry.Key, &t, (*coder).storedTimer)
 		}
 		changes = append(changes, entry)
@@ -155,6 +165,7 @@ func (ts *timers) save(changes []commit.Entry) []commit.Entry {
 // resume sets the inherited timers. One that OnStart has set again keeps its stored time. A repeating
 // timer that OnStart no longer sets is dropped, because new code may have renamed it.
 func (ts *timers) resume() {
+	ts.resumeOrphans()
 	s := &ts.store
 	for _, key := range slices.Sorted(maps.Keys(s.inherited)) {
 		old, now := s.inherited[key], s.current[key]
@@ -169,16 +180,16 @@ func (ts *timers) resume() {
 		case s.restored, ts.continuesWithoutBars(key, &old):
 			ts.resumeTick(key, &old)
 		default:
-			ts.lost.add(key, old.due)
+			s.lost[key] = true
+			ts.log.Warn("a timer was dropped in the restart, because the strategy's state was not restored",
+				"event", "timer", "key", key, "due", old.due.String())
 		}
 	}
-	ts.watchLost()
 	ts.scheduleSessions()
 }
 
-// continuesWithoutBars reports whether a timer resumes without saved state, because the bars that
-// would set it again are overdue. That of a stop's move does not: the cancelled stop returns
-// instead.
+// continuesWithoutBars reports whether a timer of an older recording resumes without saved state,
+// because the bars that would set it again are overdue.
 func (ts *timers) continuesWithoutBars(key string, t *storedTimer) bool {
 	return ts.startup.reducesOnly() && !ts.savesState && !ts.exec.movesStop(dueTimer{key, t.due})
 }

@@ -76,6 +76,9 @@ func (s *overnightStrategy) OnTimer(c *strategy.Context, t strategy.Timer) error
 	if t.Key == "open" && s.r.atOpen != nil && t.Session.Open.Equal(s.r.opens) {
 		s.r.atOpen(c)
 	}
+	if t.Key == "exit" {
+		c.Sell(stock(0), c.Position(stock(0)).Qty)
+	}
 	if t.Key == "command" && len(s.r.manual) > 0 {
 		(<-s.r.manual)(c)
 	}

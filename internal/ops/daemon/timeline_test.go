@@ -371,14 +371,14 @@ func TestMissedTimerTakesItsPlaceBetweenBarsAndFills(t *testing.T) {
 }
 
 // The strategy cancels its stop at 1:05, and is down from 1:10 to 2:15.
-func TestStopReturnsIfARestartDropsTheTimerOfItsMove(t *testing.T) {
+func TestTimerCompletesTheMoveOfAStopAfterARestart(t *testing.T) {
 	for name, c := range map[string]struct {
 		use   string
 		delay time.Duration // 0 sets no timer
 		price market.Price
 		want  string
 	}{
-		"without saved state":  {"plain", time.Minute, 100, "holds 10, gtc sell 10 stop 95"},
+		"without saved state":  {"plain", time.Minute, 100, "holds 10, gtc sell 10 stop 97"},
 		"passed by the market": {"plain", time.Minute, 94, "holds 0"},
 		"moved in time":        {"plain", time.Second, 100, "holds 10, gtc sell 10 stop 97"},
 		"only cancelled":       {"plain", 0, 100, "holds 10"},
@@ -402,7 +402,7 @@ func TestStopReturnsIfARestartDropsTheTimerOfItsMove(t *testing.T) {
 	}
 }
 
-// A move that has ended brings back no stop, although another timer of its handler is lost.
+// A move that has ended brings back no stop, although another timer of its handler is pending.
 func TestRestartRestoresNoStopThatWasCancelledAfterItsMove(t *testing.T) {
 	t.Parallel()
 	runAbsentee(t, "plain", []string{n1}, func(r *absentee) {

@@ -22,8 +22,7 @@ const (
 
 	// ExitKeys is followed by the idempotency key of an exit. An earlier release keeps these entries unread.
 	ExitKeys = "once/"
-	// LostTimers is followed by the key of a timer that a restart has dropped. An earlier release
-	// keeps these entries unread.
+	// LostTimers is followed by the key of a timer that an earlier release has dropped in a restart.
 	LostTimers = "lost/"
 	// BarLogs is followed by a bar length and a slash.
 	BarLogs = Bars + "log/"

@@ -91,7 +91,7 @@ var targetReasons = []Reason{
 		"set the target again if it is still wanted", lostState,
 	},
 	{
-		"timer_lost", Pages, "a restart without saved state dropped a timer, which may have been the position's exit",
+		"timer_lost", Pages, "an earlier release dropped a timer in a restart, which may have been the position's exit",
 		"close the position if it should have ended; embed strategy.Saved to keep timers", unreachedTarget,
 	},
 	{

@@ -1,0 +1,42 @@
+package strategy
+
+import (
+	"slices"
+
+	"github.com/failshut/failshut/internal/util/commit"
+)
+
+// This file keeps the replay of bars from reviving a timer that has fired or was stopped. The absence
+// of a stored timer cannot tell that, because new code may set one that no run has had.
+
+// maxEndedTimers bounds endedTimers, because a strategy may never use a key twice.
+const maxEndedTimers = 1024
+
+// endedMark is the stored form of such a timer. An earlier release ignores and deletes it.
+var endedMark = storedTimer{fired: 1}
+
+// endedTimers holds their keys, in the order in which they were added.
+type endedTimers []string
+
+// add returns changes with the entry for key, and the deletion of the oldest if there are too many.
+func (e *endedTimers) add(key string, changes []commit.Entry) []commit.Entry {
+	if !slices.Contains(*e, key) {
+		*e = append(*e, key)
+	}
+	changes = append(changes, encodeEntry(commit.Timers+key, new(endedMark), (*coder).storedTimer))
+	if len(*e) > maxEndedTimers {
+		changes = append(changes, commit.Entry{Key: commit.Timers + (*e)[0]})
+		*e = (*e)[1:]
+	}
+	return changes
+}
+
+func (e *endedTimers) remove(key string) {
+	*e = slices.DeleteFunc(*e, func(other string) bool { return other == key })
+}
+
+// marksEnded reports whether the next run's replay can set timers.
+func (ts *timers) marksEnded() bool { return ts.keepsTimers() && !ts.savesState && ts.bars.wanted() }
+
+// revives reports whether the handler has past data, and sets a timer that has ended since.
+func (ts *timers) revives(key string) bool { return ts.repeating() && slices.Contains(ts.ended, key) }

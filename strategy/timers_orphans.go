@@ -1,0 +1,105 @@
+package strategy
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/failshut/failshut/internal/util/commit"
+	"github.com/failshut/failshut/market"
+)
+
+// This file resumes the plain timers of a run that has no saved state: orphans.
+//
+// Such a timer may be an exit, so it fires. But its handler finds empty fields, and could repeat a
+// purchase whose count it has lost. So it can only reduce positions, like the timers that it sets,
+// until another handler sets it again. The replay of bars does that along with rebuilding the fields.
+
+// orphanTimers holds their keys. The zero value has none.
+type orphanTimers struct {
+	keys   map[string]bool
+	firing bool // the handler of one is running
+}
+
+func (o *orphanTimers) add(key string) {
+	if o.keys == nil {
+		o.keys = map[string]bool{}
+	}
+	o.keys[key] = true
+}
+
+// onSet follows a handler's After, At or Every.
+func (o *orphanTimers) onSet(key string) {
+	if o.firing {
+		o.add(key)
+	} else {
+		delete(o.keys, key)
+	}
+}
+
+// resumeOrphans sets the inherited timers that OnStart has left alone. It precedes the replay, so an
+// overdue one fires at its place among the missed bars.
+//
+// If a strategy has lost its saved state, they end with it, provided that it is flat or its suspension pages.
+func (ts *timers) resumeOrphans() {
+	s := &ts.store
+	if s.restored || !ts.keepsTimers() || ts.savesState && (ts.stored.Get(commit.Lost) != nil || !ts.exposed()) {
+		return
+	}
+	for _, key := range slices.Sorted(maps.Keys(s.inherited)) {
+		old := s.inherited[key]
+		if !s.changed[key] && old.due != 0 && !old.session && (!old.fromStart || old.period == 0) {
+			ts.resumeTick(key, &old)
+			ts.orphans.add(key)
+		}
+	}
+}
+
+// deliverTick calls OnTimer for a plain timer that was set as t.
+func (ts *timers) deliverTick(r root, timer Timer, t dueTimer) error {
+	if !ts.orphans.keys[t.key] {
+		return ts.deliver(r, timer)
+	}
+	if ts.firstWarning("orphan timer") {
+		ts.log.Warn("a timer from before the restart fires without the strategy's fields, and can only reduce positions; "+
+			"embed strategy.Saved to keep them", "event", "timer", "key", t.key)
+	}
+	if ts.pending(t.key).due == 0 {
+		delete(ts.orphans.keys, t.key)
+	}
+	was := ts.origin
+	if !ts.startup.runsWithoutBars() { // no entry passes then, and the replay may yet set the timer
+		ts.enterOrigin(fromExpired)
+	}
+	ts.orphans.firing = true
+	err := ts.deliver(r, timer)
+	ts.orphans.firing = false
+	ts.enterOrigin(was)
+	if err != nil || ts.startup.catchingUp() { // whose end reviews all moves
+		return err
+	}
+	return ts.exec.undoStopMoves(func(moved dueTimer) bool { return moved == t })
+}
+
+// loadLost inherits the timers that an earlier release has dropped, and stored only to report them.
+func (ts *timers) loadLost() {
+	for _, e := range ts.stored.Under(commit.LostTimers) {
+		due, ok := decodeEntry(ts.runState, e, (*coder).lostTimer)
+		switch key := e.Key[len(commit.LostTimers):]; {
+		case !ok:
+		case ts.keepsTimers():
+			ts.store.inherited[key] = storedTimer{due: due}
+			ts.orphans.add(key)
+		default:
+			ts.store.lost[key] = true
+		}
+	}
+}
+
+func (c *coder) lostTimer(due *market.Timestamp) {
+	var since market.Timestamp
+	var held, entering []market.Instrument
+	number(c, due)
+	number(c, &since)
+	sequence(c, &held, (*coder).instrument)
+	sequence(c, &entering, (*coder).instrument)
+}
