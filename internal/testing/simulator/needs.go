@@ -74,8 +74,6 @@ func needOf(a slo.Alert) string {
 		return "kill switch"
 	case a.Name == alertRemoved:
 		return "position without a strategy"
-	case isLostTimer(a):
-		return "lost timer"
 	}
 	return ""
 }

@@ -19,10 +19,7 @@ func TestReportSaysWhichRunsNeedAnOperator(t *testing.T) {
 			show(r, market.Sell, alertUnknown, alertUnprotected)
 			r.Views[0].Unknown[0].Stop = true
 		},
-		5: func(r *Record) {
-			show(r, 0, alertExit)
-			r.Views[0].Alerts[0].Summary = "The restart of s1 dropped a timer"
-		},
+		5: func(r *Record) { show(r, 0, alertExit) },
 		6: func(r *Record) { fillAgain(r, 2, ended) },
 		7: func(r *Record) { orphan(r, RemovedStrategy, forever) },
 		8: func(r *Record) { r.Venue = Binance; show(r, 0, alertTripped) },
@@ -34,12 +31,12 @@ func TestReportSaysWhichRunsNeedAnOperator(t *testing.T) {
 		report.Add(r)
 	}
 	want := `7 of 8 Alpaca runs ended in need of an operator
+  FailshutExitUnreached: 1, seeds [5]
   UNKNOWN entry: 2, seeds [1 2]
   UNKNOWN exit: 1, seeds [3]
   UNKNOWN order: 4, seeds [1 2 3 4]
   UNKNOWN stop: 1, seeds [4]
   incomplete exit: 2, seeds [3 4]
-  lost timer: 1, seeds [5]
   position without a strategy: 1, seeds [7]
   reversed position: 1, seeds [6]
   unprotected position: 1, seeds [4]

@@ -146,7 +146,7 @@ func (j *judge) checkHealed() {
 		return j.hasLastingCause(a) || j.reportsRestriction(a)
 	})
 	stale := slices.DeleteFunc(last.stale(), func(name string) bool {
-		return name == alertHedge && slices.ContainsFunc(j.symbols(), j.staysUnbalanced) || name == alertExit && j.holdsAfterLostTimers()
+		return name == alertHedge && slices.ContainsFunc(j.symbols(), j.staysUnbalanced)
 	})
 	if len(stale) > 0 && len(last.Unknown) == 0 {
 		j.fail(alertStays, j.End, noSymbol, "%s", strings.Join(stale, ", "))
@@ -171,32 +171,6 @@ func (j *judge) hasLastingCause(a slo.Alert) bool {
 		}
 		_, owed := j.owedOrder(j.orders(symbol), j.End)
 		return owed && (a.Name == alertExit || j.OrderLimit > 0)
-	})
-}
-
-// holdsAfterLostTimers reports whether each page for an unreached exit is about a lost timer, and
-// still has its cause: a program whose handlers set timers has restarted without saved state, and
-// the venue has held the position ever since.
-func (j *judge) holdsAfterLostTimers() bool {
-	return !slices.ContainsFunc(j.view(j.End).Alerts, func(a slo.Alert) bool {
-		return a.Name == alertExit && !j.hasLastingCause(a) && !slices.ContainsFunc(j.Programs, func(p Program) bool {
-			setsTimers := slices.ContainsFunc(p.Rules, func(r Rule) bool { return r.On == OnHoldTimer || r.Do == MoveStopsLater })
-			return setsTimers && isLostTimer(a) && j.holdsSinceFreshStart(p, a.Labels["instrument"])
-		})
-	})
-}
-
-func isLostTimer(a slo.Alert) bool {
-	return a.Name == alertExit && strings.Contains(a.Summary, "dropped a timer")
-}
-
-func (j *judge) holdsSinceFreshStart(p Program, instrument string) bool {
-	first := slices.IndexFunc(j.Starts, func(s start) bool { return s.Strategy == p.Name })
-	return slices.ContainsFunc(j.Starts[first+1:], func(s start) bool {
-		return s.Strategy == p.Name && !s.Restored && slices.ContainsFunc(p.Symbols, func(symbol int) bool {
-			b := &j.Books[symbol]
-			return strings.HasPrefix(instrument, string(b.Symbol)) && b.holds(j.End) && b.holdsFromBefore(s.At+dueWithin, j.End)
-		})
 	})
 }
 
