@@ -15,6 +15,7 @@ import (
 func interruptMove(t *testing.T) *restartRig {
 	r := newRestartRig(t, 24*time.Hour, false)
 	r.cfg.Backfill = r
+	r.wrap = func(u *watcher) any { return statelessTimerCounter{u, new(int)} }
 	r.hold(10)
 	stop := strategy.DecisionOf(risk.Cause{9})
 	r.state.Working = []strategy.Working{
@@ -39,6 +40,7 @@ func TestStopOfAnInterruptedMoveStaysCancelledAfterAKillSwitch(t *testing.T) {
 		r := interruptMove(t)
 		r.cfg.Intervention = func(market.Instrument, int64) (risk.Mode, string) { return mode, "" }
 		r.up(daySeconds + 60)
+		r.until(daySeconds + hourSeconds)
 		if got := r.desk.placed; len(got) != want {
 			t.Errorf("after a kill switch with the mode %v the orders are %+v, want %d", mode, got, want)
 		}
