@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/feeds"
+	"github.com/failshut/failshut/internal/backfill"
 	"github.com/failshut/failshut/internal/testing/tier"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/market/calendar"
@@ -216,4 +217,38 @@ func TestDailyBarOfAnOutageTradesAtTheOpenUnlessThatHasPassed(t *testing.T) {
 			t.Errorf("the bars are %v, want a complete one that closes at 51", bars)
 		}
 	}
+}
+
+func TestFeedThatFailsDuringEachLoadOfAStartHoldsNoTimer(t *testing.T) {
+	r := newRestartRig(t, time.Minute, false)
+	source, calls := &steppedSource{restartRig: r}, 0
+	r.wrap = func(u *watcher) any { return statelessTimerCounter{u, &calls} }
+	r.u.onBar = func(c *strategy.Context, _ feeds.Bar) error {
+		c.After("exit", time.Minute)
+		return nil
+	}
+	r.hold(10)
+	r.up(0)
+	r.print(10, acme, 50)
+	r.kill(65)
+	r.cfg.Backfill = source
+	r.up(100)
+	for second := 101; second < 150; second += 10 {
+		r.feedIs(second, feeds.Down)
+		r.feedIs(second+8, feeds.Live)
+		r.slow = false
+	}
+	if calls != 1 {
+		t.Errorf("the timer has fired %d times, want once", calls)
+	}
+}
+
+// steppedSource finishes each load only when the test clears slow, and is never overdue.
+type steppedSource struct{ *restartRig }
+
+func (s *steppedSource) Overdue() bool { return false }
+
+func (s *steppedSource) Load(requests []backfill.Request) {
+	s.restartRig.Load(requests)
+	s.slow = true
 }

@@ -41,6 +41,7 @@ type heldInput struct {
 	dropping bool          // trades and bars, which a second load has to supply
 
 	extensions int // further loads, because the feed was silent
+	reloads    int // further loads, because it was down
 
 	lost     map[uint8]market.Timestamp // since when each feed that is down has been
 	returned market.Timestamp           // the end of the latest outage that was not brief
@@ -185,6 +186,7 @@ func (s *shell) pollBackfill() error {
 		h.extensions++
 		s.loadUntil(h.firstData(market.StampOf(s.now)), answers)
 	case done && s.feedWasLost():
+		h.reloads++
 		s.loadUntil(h.returned, answers)
 	case done:
 		return s.endWait(answers)

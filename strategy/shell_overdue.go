@@ -36,9 +36,10 @@ type overdueWait struct {
 	fills []Untold                           // since the last commit of the earlier run
 }
 
+// barsOverdue also counts a feed that fails during each load, because no single load is late then.
 func (s *shell) barsOverdue() bool {
 	m, ok := s.cfg.Backfill.(backfill.Monitor)
-	return ok && s.exitsDuringBackfill() && m.Overdue()
+	return ok && s.exitsDuringBackfill() && (m.Overdue() || s.warmup.held.reloads > maxExtensions)
 }
 
 // onOverdue begins the first part of the catch-up, once there is something to reduce.
