@@ -295,6 +295,9 @@ func (x *async) deliver(r root, h arrivalHandler, a *arrival) error {
 		defer x.enterOrigin(x.enterOrigin(fromExpired))
 	}
 	x.dateEvent(&r, queuedEvent, at)
+	if a.kind != ofOutside {
+		x.delayDerived(&r)
+	}
 	return x.shell.deliverArrival(r, h, a)
 }
 

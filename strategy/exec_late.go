@@ -45,9 +45,13 @@ type verdict struct {
 	may    permission
 	at     int64 // monotonic time of the event
 	age    time.Duration
-	price  market.Price // that bounds an entry in place of the current quote, or 0
-	newer  market.Qty   // of the position; it was added after the event, which cannot reduce it
+	delay  time.Duration // of its feed, before that time
+	price  market.Price  // that bounds an entry in place of the current quote, or 0
+	newer  market.Qty    // of the position; it was added after the event, which cannot reduce it
 }
+
+// entryAge returns the age that bounds an entry.
+func (v *verdict) entryAge() time.Duration { return v.age + v.delay }
 
 // reducesOnly reports whether the event may not add risk.
 func (v *verdict) reducesOnly() bool { return v.judged && v.may <= mayReduce }
@@ -56,15 +60,15 @@ func (v *verdict) reducesOnly() bool { return v.judged && v.may <= mayReduce }
 // true if the catch-up has a later fill for it.
 func (x *exec) judge(i market.Instrument, within time.Duration, voided bool) verdict {
 	kind, at, age := x.eventTime()
-	v := verdict{judged: true, at: at, age: age}
-	f := eventFacts{source: x.source, kind: kind, age: age, bounded: within != 0, voided: voided}
+	v := verdict{judged: true, at: at, age: age, delay: x.feedDelay()}
+	f := eventFacts{source: x.source, kind: kind, age: v.entryAge(), bounded: within != 0, voided: voided}
 	f.expired = x.origin == fromExpired
 	f.voided = f.voided || at < x.startup.readySince() && x.late.flattened[i]
-	if age > freshFor || x.source == sourceMissed {
+	if f.age > freshFor || x.source == sourceMissed {
 		x.readPast(i, &f, &v)
 	}
 	if within != 0 {
-		f.overdue = !x.now.Before(afterOpenTime(x.cfg.Calendars[i], x.now.Add(-age), within))
+		f.overdue = !x.now.Before(afterOpenTime(x.cfg.Calendars[i], x.now.Add(-f.age), within))
 	}
 	v.may = permit(f)
 	return v
@@ -76,7 +80,7 @@ func (x *exec) readPast(i market.Instrument, f *eventFacts, v *verdict) {
 	if !mine || f.kind != queuedEvent && f.kind != barEvent {
 		return
 	}
-	if fills := x.late.fills.Get(i); fills != nil && !x.inTimeline() {
+	if fills := x.late.fills.Get(i); fills != nil && !x.inTimeline() && v.age > freshFor {
 		// An event from before the start of this process has a negative time.
 		f.voided = f.voided || fills.last != 0 && fills.last > v.at
 		v.newer = min(fills.addedSince(v.at), magnitude(x.blotter.position(i)))
@@ -97,6 +101,8 @@ func (x *exec) readPast(i market.Instrument, f *eventFacts, v *verdict) {
 	case f.bounded:
 		v.price = last
 	case !open: // the first quote of the next session bounds the entry
+	case v.delay > freshFor: // the quote is as old, so it cannot show that the price is near
+		f.expired = true
 	case cal != nil && !opened.Before(end.Time()) && x.opening.closedAt(i, market.StampOf(opened)-1):
 		v.price = next
 	default:
@@ -146,6 +152,9 @@ func (x *exec) admitLate(e *effect) bool {
 		return !x.replaceAddsRisk(e, i)
 	}
 	allowed := x.reducingPart(e, v.newer)
+	if v.delay > 0 && v.age <= freshFor {
+		allowed = max(allowed, e.exit)
+	}
 	if allowed == 0 {
 		return false
 	}
@@ -353,8 +362,8 @@ func (x *exec) admitTarget(a *goalState, qty market.Qty, o *targetOptions) (_ ma
 	side := sideOf(qty - held)
 	reduced := func(to market.Qty) market.Qty { return reducedBy(held, sideOf(to-held), magnitude(to-held)) }
 	enters := reduced(qty) != qty || o.weight != 0
-	if w.active && w.final == "" && v.age > freshFor {
-		switch newer := w.verdict.judged && w.verdict.at > v.at; {
+	if w.active && w.final == "" && v.entryAge() > freshFor {
+		switch newer := v.age > freshFor && w.verdict.judged && w.verdict.at > v.at; {
 		case enters && v.reducesOnly() && w.matches(qty, o.price) && w.weight == o.weight:
 			return qty, false // the earlier call stands
 		case newer && magnitude(reduced(qty)) >= magnitude(reduced(w.qty)):
@@ -428,7 +437,8 @@ func (x *exec) countLate(i market.Instrument) {
 	}
 	_, _, age := x.eventTime()
 	x.log.Warn("a request came too late to add risk; this is logged at most once a minute", "event", "late",
-		"instrument", i.String(), "age", age.Round(time.Millisecond), "requests", l.unlogged, "reason", endedLate)
+		"instrument", i.String(), "age", age.Round(time.Millisecond), "feed_delay", x.feedDelay().Round(time.Millisecond),
+		"requests", l.unlogged, "reason", endedLate)
 	l.quietUntil = x.instant + lateLogEvery
 	l.unlogged = 0
 }

@@ -130,7 +130,7 @@ func (w *standing) called(s *situation) {
 		}
 	}
 	if w.within.time != 0 {
-		w.started -= market.Timestamp(w.verdict.age)
+		w.started -= market.Timestamp(w.verdict.entryAge())
 	}
 	w.final = ""
 	w.refused = false

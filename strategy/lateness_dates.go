@@ -16,6 +16,8 @@ type eventDate struct {
 	kind eventKind
 	at   int64 // monotonic
 
+	delay eventDelay
+
 	// Of a trade.
 	place uint16 // 1-based contract index, or 0
 	price market.Price
@@ -28,9 +30,10 @@ type eventDate struct {
 // basket stands for the bars that end together. They share one age, or else a slow handler would let only
 // the first instruments of a portfolio enter.
 type basket struct {
-	end market.Timestamp
-	at  int64         // the same, in monotonic time
-	age time.Duration // at the first handler call
+	end   market.Timestamp
+	at    int64         // the same, in monotonic time
+	age   time.Duration // at the first handler call
+	delay time.Duration // of the feeds, at that call
 }
 
 // dateEvent sets the monotonic time of the event r.
@@ -67,9 +70,11 @@ func (s *runState) dateBars(x *barBuilder, end market.Timestamp) {
 	d := &s.date
 	if d.basket.end != end {
 		d.basket = basket{end: end, at: s.instantOf(end), age: time.Duration(market.StampOf(s.now) - end)}
+		d.basket.delay = s.readDelay(slowestFeed, s.instant, 0)
 	}
 	d.builder = x
 	s.dateEvent(&s.root, barEvent, d.basket.at)
+	s.delayEvent(&s.root, d.basket.delay)
 }
 
 // dateTimer dates the call of OnTimer r. A repeating timer that has skipped ticks stands for the latest.

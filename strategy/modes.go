@@ -156,3 +156,6 @@ func (s *runState) followsExits() bool { return s.keepsExits() && !s.onHistory()
 func (s *runState) judgesPairs() bool {
 	return s.rules.atLeast(4) && s.boundsLateEntries() && !s.cfg.StandIn
 }
+
+// countsFeedDelay reports whether the age that bounds an entry includes the delay of the feed.
+func (s *runState) countsFeedDelay() bool { return s.rules.atLeast(4) && s.boundsLateEntries() }

@@ -3,6 +3,7 @@ package strategy
 import (
 	"errors"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/failshut/failshut/feeds"
@@ -54,6 +55,9 @@ type tapped struct {
 	cfg      Config
 	lastFee  map[market.Instrument]feeRead // in a replay
 	requests []backfill.Request
+
+	delaysAt int64 // the instant of the latest message that has read a delay
+	delays   int   // its reads
 }
 
 // Quote implements World.
@@ -84,6 +88,27 @@ func (x *tapped) Gate(i market.Instrument) (g Gate) {
 		x.t.end()
 	}
 	return g
+}
+
+// FeedDelay implements delayedWorld. Each tick reads it, so only a delay other than 0 is recorded,
+// under the number of the read.
+func (x *tapped) FeedDelay(feed int, mono int64, event market.Timestamp) (delay time.Duration) {
+	if at := x.s.messageInstant(); at != x.delaysAt {
+		x.delaysAt = at
+		x.delays = 0
+	}
+	x.delays++
+	if w, ok := x.cfg.World.(delayedWorld); ok {
+		delay = w.FeedDelay(feed, mono, event)
+	}
+	if delay == 0 && !x.s.replaying {
+		return 0
+	}
+	if c := x.t.answer(answerKey{of: answerDelay, name: strconv.Itoa(x.delays)}); c != nil {
+		number(c, &delay)
+		x.t.end()
+	}
+	return delay
 }
 
 func (x *tapped) sizeLimit(i market.Instrument) (most market.Qty, ok bool) {

@@ -53,6 +53,7 @@ const (
 	answerClock    = 'C'
 	answerCallTime = 'T'
 	answerBook     = 'B'
+	answerDelay    = 'D'
 	answerFee      = 'F'
 	answerSnapshot = 'M'
 	answerActions  = 'A'

@@ -60,6 +60,7 @@ func (s *shell) onTrade(m *Message) error {
 	}
 	s.root.setTrade(s.cfg.Incarnation, m)
 	s.dateTrade(t.Mono, m.place, t.Price)
+	s.delayTick(m.feed, t.Mono, t.Event)
 	return s.handleData(t.Instrument, func(c *Context) error { return h.OnTrade(c, t) })
 }
 
@@ -97,6 +98,7 @@ func (s *shell) onQuote(m *Message) error {
 	}
 	s.root.setQuote(s.cfg.Incarnation, m)
 	s.dateState(q.Mono)
+	s.delayTick(m.feed, q.Mono, q.Event)
 	return s.handleData(q.Instrument, func(c *Context) error {
 		s.noteQuote(q.Instrument, q)
 		return h.OnQuote(c, *q)
@@ -294,6 +296,7 @@ func (s *shell) onBook(m Message) error {
 	s.recordPos(&m, v.Pos)
 	s.root.setData(s.cfg.Incarnation, m.feed, 'B', 0, r.version, m.place-1)
 	s.dateState(v.Mono)
+	s.delayTick(m.feed, v.Mono, v.Event)
 	return s.handleData(i, func(c *Context) error { return h.OnBook(c, v) })
 }
 

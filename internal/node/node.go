@@ -88,6 +88,8 @@ type Env struct {
 	PastBars warmup.Feeds
 	// FeedConditions has an entry for each live feed.
 	FeedConditions FeedConditions
+	// FeedDelays has one too.
+	FeedDelays FeedDelays
 	// RetryFeed asks the live feeds to end their quarantine. It is nil in backtests.
 	RetryFeed func() error
 	// Reload, if set, lets the node shut down by itself to get a new plan. It is called as that
@@ -161,6 +163,7 @@ type Hooks struct {
 type Node struct {
 	Interventions  interventions.History
 	FeedConditions FeedConditions // read-only
+	feedDelays     FeedDelays     // read-only
 
 	plan       *nodeplan.Plan
 	env        Env
@@ -238,6 +241,7 @@ func New(p *nodeplan.Plan, w Env, h Hooks) (*Node, error) {
 		n.log = slog.New(slog.DiscardHandler)
 	}
 	n.FeedConditions = w.FeedConditions
+	n.feedDelays = w.FeedDelays
 	n.Stopper = newStopper(n.log, n.Tree)
 	n.riskLog, err = risklog.New(w.System, n.riskLogOptions())
 	if err != nil {

@@ -41,7 +41,7 @@ func (n *Node) problems() []telemetry.Problem {
 		add(telemetry.Topic{Feed: f.Name, Venue: f.Venue}, n.FeedConditions.Of(f.Name), telemetry.FeedLost)
 	}
 	return slices.Concat(out, n.strategies.warmupProblems(), n.strategies.overloadProblems(),
-		n.strategies.downProblems(), n.leftoverProblems())
+		n.strategies.downProblems(), n.leftoverProblems(), n.delayProblems())
 }
 
 // leftoverProblems returns a problem for each leftover of the accounts on this node.

@@ -98,7 +98,7 @@ func (s *hostedStrategy) start(ctx context.Context, b *supervision.StartContext,
 	}
 	cfg := strategy.Config{
 		Name: s.name, Account: p.Account, Contracts: p.Contracts, TTL: s.plan.Orders.TTL,
-		Desk: routes[0].Desk, Routing: s.routingOf(routes), World: marketView{s}, Events: s.events(),
+		Desk: routes[0].Desk, Routing: s.routingOf(routes), World: s.liveView(), Events: s.events(),
 		Params: paramsOf(&p, user), Seed: s.env.Seed, Interest: &s.interest, Books: s.books, Meters: s.meters, Show: s.bookRequester(),
 		Horizon: s.plan.Orders.Mode == modeHorizon, MaxQuoteAge: s.plan.Risk.Controls.MaxAge, Signals: endpoint,
 

@@ -42,6 +42,7 @@ const (
 	EntriesPaused   ProblemKind = "entries_paused"
 	SessionLost     ProblemKind = "session_lost"
 	FeedLost        ProblemKind = "feed_lost"
+	FeedDelayed     ProblemKind = "feed_delayed"
 	GateClosed      ProblemKind = "gate_closed"
 	OrdersRefused   ProblemKind = "orders_refused"
 	Warmup          ProblemKind = "warmup"

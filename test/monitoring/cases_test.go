@@ -40,6 +40,7 @@ var healthy = values{
 	unopened: 0, `account_taken_over`: 0,
 	keyRefused: absent, banned: absent, connectionLimit: absent, warmup: 0, overloaded: absent, exitRejected: 10, entryRejected: 10,
 	strategyDown: absent, wrongAccount: absent, removed: absent, ordersPaused: absent, entriesPaused: absent,
+	feedDelayed: absent,
 
 	`gate_seconds_total{mode="OPEN"}`: 15, `gate_seconds_total{mode="CLOSED"}`: 0,
 	`feed_seconds_total{state="fresh"}`: 15, `feed_seconds_total{state="stale"}`: 0,
@@ -77,6 +78,7 @@ const (
 	banned          = `problem_age_seconds{kind="banned",account="A1",venue="SIM"}`
 	connectionLimit = `problem_age_seconds{kind="connection_limit",feed="main",venue="SIM"}`
 	ordersPaused    = `problem_age_seconds{kind="orders_paused",account="A1",venue="SIM"}`
+	feedDelayed     = `problem_age_seconds{kind="feed_delayed",feed="sim",venue="SIM"}`
 	entriesPaused   = `problem_age_seconds{kind="entries_paused",account="A1",venue="SIM"}`
 	overloaded      = `problem_age_seconds{kind="overloaded",account="A1",strategy="s"}`
 	strategyDown    = `problem_age_seconds{kind="strategy_down",account="A1",strategy="s"}`
@@ -145,6 +147,7 @@ var alertCases = map[string]struct {
 	"FailshutBanned":                     {banned, 1, scrapeEvery, true, ""},
 	"FailshutConnectionLimit":            {connectionLimit, 1, scrapeEvery, true, ""},
 	"FailshutOrdersPaused":               {ordersPaused, 1, scrapeEvery, true, ""},
+	"FailshutFeedDelayed":                {feedDelayed, 8, scrapeEvery, true, ""},
 	"FailshutEntriesPaused":              {entriesPaused, 1, scrapeEvery, true, ""},
 	"FailshutWarmupFailing":              {warmup, 30, scrapeEvery, true, ""},
 	"FailshutStrategyOverloaded":         {overloaded, 1, scrapeEvery, true, ""},

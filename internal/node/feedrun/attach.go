@@ -9,6 +9,7 @@ import (
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/internal/config/nodeplan"
 	"github.com/failshut/failshut/internal/node"
+	"github.com/failshut/failshut/internal/node/feeddelay"
 	"github.com/failshut/failshut/internal/node/warmup"
 	"github.com/failshut/failshut/internal/util/condition"
 	"github.com/failshut/failshut/market"
@@ -24,8 +25,11 @@ func (all Sources) Attach(plan *nodeplan.Plan, env *node.Env, wire func(*Source)
 	plan.Feeds, env.PastBars = nil, warmup.Feeds{}
 	conditions := node.FeedConditions{}
 	env.FeedConditions = conditions
+	delays := node.FeedDelays{}
+	env.FeedDelays = delays
 	for _, s := range all {
 		conditions[s.plan.Name] = new(condition.Current)
+		delays[s.plan.Name] = new(feeddelay.Meter)
 		plan.Feeds = append(plan.Feeds, s.plan)
 		if reader, ok := s.driver.(feeds.BarReader); ok {
 			env.PastBars.Add(reader, s.Env)
@@ -41,6 +45,7 @@ func (all Sources) Attach(plan *nodeplan.Plan, env *node.Env, wire func(*Source)
 			}
 			w := wire(s)
 			w.Board, w.Seed, w.Events = n.Board, sys.Rand(), n.Monitor.FeedEvents(s.Env.Venue)
+			w.Subscribers = append(w.Subscribers, s.subscription(delays[s.plan.Name]))
 			w.Subscribers = slices.Concat(w.Subscribers, s.Watchers, strategies)
 			w.Connection = reportTo(conditions[s.plan.Name], sys)
 			child, err := s.Child(w)
@@ -73,6 +78,17 @@ func (all Sources) Attach(plan *nodeplan.Plan, env *node.Env, wire func(*Source)
 			return len(all) == 1 || slices.ContainsFunc(contracts[id], carried)
 		})
 	}
+}
+
+// subscription subscribes m to the symbols of s. An ITCH feed also carries all others.
+func (s *Source) subscription(m *feeddelay.Meter) feeds.Subscriber {
+	sub := feeds.Subscriber{Name: "delay/", Kinds: feeds.AllKinds, Sink: m}
+	for _, symbol := range s.Env.Symbols {
+		if i, err := market.Listed(s.Env.Venue, symbol); err == nil { // the feed rejects any other
+			sub.Instruments = append(sub.Instruments, i)
+		}
+	}
+	return sub
 }
 
 // reportTo returns a value for feeds.Hooks.Connection that keeps c up to date.

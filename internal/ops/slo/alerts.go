@@ -128,6 +128,12 @@ var defaultAlerts = []rule{
 		summary: "No market data for {instrument} on {node} for 12 hours, so the venue may be open unnoticed", runbook: "connectivity.md",
 	},
 	{
+		// Exits and take-profits follow the same old prices, so it pages.
+		name: "FailshutFeedDelayed", severity: page, hold: outageHold,
+		when:    problem{kind: telemetry.FeedDelayed},
+		summary: "The delay of feed {feed} on {node} blocks entries", runbook: "connectivity.md",
+	},
+	{
 		name: "FailshutWrongAccount", severity: page, hold: outageHold, scope: OfAccount,
 		when:    problem{kind: telemetry.WrongAccount},
 		summary: "Account {account} on {node} sends no orders, exits or cancels", runbook: "venue-access.md",

@@ -291,7 +291,7 @@ var orderReasons = []Reason{
 	},
 	{
 		"late", Ends, "its event was too old to add risk, or a later fill has changed the position",
-		"make the handlers faster, or give a target more time with Within", refusedOrder,
+		"make the handlers or the feed faster, or give a target more time with Within", refusedOrder,
 	},
 
 	// The leading words of the paper venue's rejects.
