@@ -76,6 +76,12 @@ func (x *exec) noteTargetLeg(i market.Instrument, qty market.Qty, o *targetOptio
 	}
 }
 
+// noteRefusedLeg takes a target or a weight that is invalid.
+func (x *exec) noteRefusedLeg(i market.Instrument, qty market.Qty, weight float64, reason string) {
+	x.noteTargetLeg(i, qty, &targetOptions{targetCall: targetCall{weight: weight}})
+	x.pairs.noteEnd(i, Decision{}, reason, "")
+}
+
 // retargetLegs takes a target that replaces the one in i.
 func (x *exec) retargetLegs(i market.Instrument, qty market.Qty, o *targetOptions) {
 	if x.mayPair(i) {
@@ -113,7 +119,7 @@ func (x *exec) viewTargetLeg(l *pairLeg) legView {
 		return endedLeg(l.reason)
 	}
 	w := *a.target() // a copy, on which the rules can be tried
-	if l.to == 0 && w.weight == 0 {
+	if l.to == 0 && w.weight == 0 && (w.active || l.reason == "") {
 		l.to = l.onSide(w.qty)
 		l.settled = l.isAdjustment()
 	}

@@ -433,8 +433,7 @@ func (x *exec) refuseTarget(in risk.Intent, reason string, cause error) {
 	if x.firstWarning("target " + reason) {
 		x.log.Warn("target refused", "reason", reason, "err", cause)
 	}
-	x.noteTargetLeg(in.Instrument, in.Qty, &targetOptions{})
-	x.pairs.noteEnd(in.Instrument, Decision{}, reason, "")
+	x.noteRefusedLeg(in.Instrument, in.Qty, 0, reason)
 	x.refuse(effect{intent: in, decision: x.decision()}, reason)
 }
 

@@ -25,6 +25,7 @@ func (x *exec) targetWeight(i market.Instrument, weight float64, o targetOptions
 		z, err = x.sizeByWeight(i, weight, o.price)
 	}
 	if err != nil {
+		x.noteRefusedLeg(i, 0, weight, z.reason)
 		x.refuseWeights(i, z.reason, err)
 		x.missWeight(i, weight, &o, z.reason)
 		return

@@ -247,6 +247,12 @@ func TestLegThatIsLeftAlonePages(t *testing.T) {
 				ctx.Target(stock(1), -60*share) // above max_order_value
 			})
 		},
+		"invalid weight": func(c *onCall) {
+			c.do(func(ctx *strategy.Context) {
+				ctx.Target(stock(0), 10*share)
+				ctx.TargetWeight(stock(1), -1e300)
+			})
+		},
 		"crash before the page": func(c *onCall) {
 			c.do(pairOfOrders(10))
 			c.expect(stock(0), time.Second, "holds 10")
