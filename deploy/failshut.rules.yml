@@ -481,6 +481,18 @@ groups:
     annotations:
       summary: "No market data for {{ $labels.instrument }} on {{ $labels.instance }} for 12 hours, so the venue may be open unnoticed"
       runbook_url: "https://github.com/failshut/failshut/blob/main/docs/operations/connectivity.md"
+  - alert: FailshutFeedDelayed
+    expr: |
+      max without (kind, detail, runbook) (failshut_problem_age_seconds{job="failshut",kind="feed_delayed"})
+      or (max without (alertname, alertstate, severity) (ALERTS{job="failshut",alertname="FailshutFeedDelayed",alertstate="firing"})
+        and on (instance) (up{job="failshut"} == 0 and max_over_time(up{job="failshut"}[15m]) == 1
+        or time() - failshut_observed_timestamp_seconds{job="failshut",account=""} < 30))
+        unless on (job, account) time() - (failshut_observed_timestamp_seconds{job="failshut",account!="",strategy=""} > 0) >= 30
+    for: 10s
+    labels: {severity: page}
+    annotations:
+      summary: "The delay of feed {{ $labels.feed }} on {{ $labels.instance }} blocks entries{{ with printf `failshut_problem_age_seconds{kind='feed_delayed',job=%q,instance=%q,account=%q,strategy=%q,instrument=%q}` $labels.job $labels.instance $labels.account $labels.strategy $labels.instrument | query }}{{ with first . | label `detail` }}: {{ reReplaceAll `[<>]` `_` . }}{{ end }}{{ end }}"
+      runbook_url: "https://github.com/failshut/failshut/blob/main/docs/operations/{{ with printf `failshut_problem_age_seconds{kind='feed_delayed',job=%q,instance=%q,account=%q,strategy=%q,instrument=%q}` $labels.job $labels.instance $labels.account $labels.strategy $labels.instrument | query }}{{ or (first . | label `runbook`) `connectivity.md` }}{{ else }}connectivity.md{{ end }}"
   - alert: FailshutWrongAccount
     expr: |
       max without (kind, detail, runbook) (failshut_problem_age_seconds{job="failshut",kind="wrong_account"})
