@@ -122,7 +122,7 @@ func (j *judge) checkSavedState(p Program, symbol int) {
 func (j *judge) checkTimersFire(p Program, symbol int) {
 	for rule := range p.Rules {
 		events := slices.DeleteFunc(slices.Clone(j.Deliveries.Timers), func(e timerEvent) bool {
-			return e.Symbol != symbol || e.Rule != rule
+			return e.Symbol != symbol || e.Rule != rule || j.repeatsSetting(e)
 		})
 		events = append(events, timerEvent{At: forever})
 		for n, e := range events[:len(events)-1] {
@@ -134,6 +134,15 @@ func (j *judge) checkTimersFire(p Program, symbol int) {
 			}
 		}
 	}
+}
+
+// repeatsSetting reports whether e is from the replay of a bar for which an earlier run has set the
+// timer. It must then have no effect.
+func (j *judge) repeatsSetting(e timerEvent) bool {
+	return e.Warmup && slices.ContainsFunc(j.Deliveries.Timers, func(x timerEvent) bool {
+		same := x.Symbol == e.Symbol && x.Rule == e.Rule && x.Event == e.Event
+		return same && x.Run < e.Run && !x.Warmup && !j.mayBeUndone(x.At)
+	})
 }
 
 // mayFireAfter reports whether a timer may fire after its previous event. In trouble, that event
@@ -148,13 +157,7 @@ func (j *judge) mayFireAfter(previous, firing timerEvent) bool {
 // checkTimerKept judges a setting. next is when the timer fires or is set again.
 func (j *judge) checkTimerKept(p Program, set timerEvent, next time.Duration) {
 	deadline := j.deadlineOf(set.Symbol, set.At+set.After)
-	if next <= deadline || set.Warmup || j.mayBeUndone(set.At) {
-		return
-	}
-	restarted := slices.ContainsFunc(j.Starts[set.Run+1:], func(s start) bool {
-		return s.Strategy == p.Name && s.At <= deadline
-	})
-	if p.Saved || !restarted {
+	if next > deadline && !set.Warmup && !j.mayBeUndone(set.At) {
 		j.fail("timer lost", deadline, set.Symbol, "%s set that of rule %d at %s, for %v",
 			p.Name, set.Rule+1, clock(set.At), set.After)
 	}

@@ -16,7 +16,7 @@ func deliveredRecord() *Record {
 			{At: entered, Order: "buy", Qty: entryQty, Traded: entryQty},
 			{At: exited, Order: "sell", Qty: entryQty, Traded: 2 * entryQty},
 		},
-		Timers: []timerEvent{{At: entered, After: exited - entered}, {At: exited}},
+		Timers: []timerEvent{{At: entered, After: exited - entered, Event: entered}, {At: exited}},
 	}
 	return r
 }
@@ -83,7 +83,12 @@ func TestHandlersGetWhatTheyAreOwed(t *testing.T) {
 			r.Programs[0].Saved = false
 			crashAt(r, holding)
 			loseTimer(r)
-		}, ""},
+		}, "timer lost"},
+		"timer that a replayed bar sets again": {func(r *Record) {
+			again := timerEvent{At: crashAt(r, exited+2*commitLag).At, Run: 1, After: moveDelay, Event: entered, Warmup: true}
+			r.Deliveries.Timers = append(r.Deliveries.Timers, again)
+			repeatTimer(r)
+		}, "timer not due"},
 		"timer that outlasts the run": {func(r *Record) { loseTimer(r); r.Deliveries.Timers[0].After = ended }, ""},
 		"replaced timer": {func(r *Record) {
 			r.Deliveries.Timers = slices.Insert(r.Deliveries.Timers, 0, timerEvent{After: holding})

@@ -209,12 +209,12 @@ func (s *interpreter) OnFill(c *strategy.Context, f strategy.Fill) error {
 		s.logDeliveries()
 		return nil
 	}
+	e := event{instrument: f.Instrument, trigger: OnEntryFill, time: time.Now(), price: f.Price, qty: f.Qty}
 	for n, r := range s.program.Rules {
 		if r.On == OnHoldTimer {
-			s.setTimer(c, n, f.Instrument, r.Period)
+			s.setTimer(c, n, e, r.Period)
 		}
 	}
-	e := event{instrument: f.Instrument, trigger: OnEntryFill, time: time.Now(), price: f.Price, qty: f.Qty}
 	if f.Replay && f.Time != 0 {
 		e.filled = s.log.since(f.Time.Time())
 	}

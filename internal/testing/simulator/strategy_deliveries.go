@@ -31,6 +31,7 @@ type timerEvent struct {
 	Symbol int
 	Rule   int
 	After  time.Duration // 0 if it fires
+	Event  time.Duration // for which a handler sets it; 0 if it repeats
 	Warmup bool          // an earlier run may have set it for the same event
 }
 
@@ -58,10 +59,10 @@ func (s *interpreter) noteFill(f strategy.Fill) {
 	s.unlogged.Fills = append(s.unlogged.Fills, d)
 }
 
-// setTimer sets the timer of a rule in i, in place of a pending one.
-func (s *interpreter) setTimer(c *strategy.Context, rule int, i market.Instrument, after time.Duration) {
-	c.After(strconv.Itoa(rule)+"/"+i.String(), after)
-	s.noteTimer(i, timerEvent{Rule: rule, After: after, Warmup: c.WarmingUp()})
+// setTimer sets the timer of a rule for e, in place of a pending one.
+func (s *interpreter) setTimer(c *strategy.Context, rule int, e event, after time.Duration) {
+	c.After(strconv.Itoa(rule)+"/"+e.instrument.String(), after)
+	s.noteTimer(e.instrument, timerEvent{Rule: rule, After: after, Event: s.log.since(e.time), Warmup: c.WarmingUp()})
 }
 
 // noteInterval notes that the repeating timer of a rule begins a period.

@@ -46,7 +46,7 @@ func (s *interpreter) moveStops(c *strategy.Context, n int, e event) []request {
 	}
 	cancel := []request{{Rule: rule, Symbol: s.symbols[i].index, Cancels: true}}
 	if rule.Do == MoveStopsLater {
-		s.setTimer(c, n, i, moveDelay)
+		s.setTimer(c, n, e, moveDelay)
 		return cancel
 	}
 	return append(cancel, s.placeMovedStop(c, rule, e, min(qty, s.position(c, i).Qty))...)
