@@ -83,6 +83,7 @@ type situation struct {
 	rechecks   bool         // a remainder that was reported may have become tradable
 	mayReverse bool         // one marketable order may reverse the position
 	queued     bool         // the next order has to wait for a turn in the queue
+	entering   bool         // see entryUnderWay
 
 	conditions
 }
@@ -145,7 +146,7 @@ func (w *targetGoal) set(qty market.Qty, price market.Price, s situation) move {
 		again = false
 	}
 	reported := same && w.left != 0 && s.position == qty-w.left && (!s.rechecks || !w.restIsTradable(&s))
-	if reported && w.weight == 0 || again && (s.position != qty || w.weight != 0 && w.outcome.short()) {
+	if reported && w.weight == 0 && !s.entering || again && (s.position != qty || w.weight != 0 && w.outcome.short()) {
 		return move{kind: absorb}
 	}
 	w.begin(qty, price, &s)
@@ -199,6 +200,9 @@ func (w *targetGoal) step(s *situation) move {
 	need, err := w.qty.Sub(s.position)
 	if err != nil {
 		return w.expire("overflow")
+	}
+	if w.awaitsEntry(need, s) {
+		return w.pause(heldWorking, s)
 	}
 	if need == 0 {
 		return w.reach()

@@ -69,6 +69,7 @@ func (x *exec) situation(a *goalState) (now situation) {
 		now.doubt = x.doubtIn(a.key.instrument)
 		now.staying = x.stayingStops(a, now.position)
 		if a.stands() {
+			now.entering = x.entryUnderWay(a.key.instrument)
 			now.stops = x.stopsToLift(a.key.instrument)
 		}
 		now.size = x.sizingOf(a.key.instrument, now.position)

@@ -141,6 +141,7 @@ func (x *exec) supersede(e *effect) {
 func (x *exec) finishTarget(e *effect) bool {
 	plain := e.goal == nil && !e.amends() && e.intent.Type != market.Stop && !x.isSpent(e)
 	if plain {
+		x.clearMet(e.intent.Instrument)
 		x.finish(e.intent.Instrument, endedByOrder)
 	}
 	return plain

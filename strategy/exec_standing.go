@@ -25,7 +25,7 @@ const (
 	heldHalted    = "halted"
 	heldQuiet     = "quiet"    // the quote is too old to trade on
 	heldPrice     = "price"    // the market is beyond the entry's bound
-	heldWorking   = "working"  // its order is open
+	heldWorking   = "working"  // its order, or an earlier entry, is open
 	heldUnfilled  = "unfilled" // its order ended before it had filled
 	heldRejected  = "rejected"
 	endedLate     = "late"

@@ -114,6 +114,9 @@ func (x *exec) target(i market.Instrument, qty market.Qty, o *targetOptions) {
 		qty = x.onLotOfSide(i, qty)
 	}
 	x.opening.yieldToTarget(i)
+	if len(x.effects) > 0 && o.weight == 0 {
+		x.withdrawEntries(i, qty)
+	}
 	if o.stop != 0 {
 		x.protect(i, qty, o)
 	}
@@ -133,7 +136,7 @@ func (x *exec) target(i market.Instrument, qty market.Qty, o *targetOptions) {
 		a = x.addGoal(g, goalKey{instrument: i}, &targetGoal{})
 	}
 	w := a.target()
-	if !a.hasOrder() && o.weight == 0 && w.reached(qty, price, x.positionOf(a)) {
+	if !a.hasOrder() && o.weight == 0 && w.reached(qty, price, x.positionOf(a)) && !x.entryUnderWay(i) {
 		g.met, g.metQty = price == 0 && g.goalSet == goalSet{a}, qty
 		return
 	}
@@ -369,7 +372,7 @@ func (x *exec) goalOrderEnded(d Decision, e *orders.Event) error {
 	}
 	if a.stands() {
 		w := a.target()
-		if x.plain() && w.weight == 0 && w.qty == x.blotter.position(e.Instrument) {
+		if x.plain() && w.weight == 0 && w.qty == x.blotter.position(e.Instrument) && !x.entryUnderWay(e.Instrument) {
 			w.reach() // whatever the market does
 			x.reportEnd(a)
 			return nil

@@ -118,7 +118,7 @@ func (x *exec) follow(a *goalState, m *move) {
 	case !w.active:
 		x.reportEnd(a)
 	case m.kind == hold && m.reason != heldQueued:
-		if m.reason != heldClosing {
+		if m.reason != heldClosing && m.reason != heldWorking {
 			x.queue.enlist(a)
 		}
 		x.waiting.changed = x.instant

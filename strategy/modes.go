@@ -148,6 +148,13 @@ func (s *runState) refillsBars() bool {
 	return s.rules.atLeast(4) && s.commitsState() && s.cfg.Backfill != nil
 }
 
+// targetsOverruleEntries reports whether a target withdraws its handler call's earlier market entries.
+func (s *runState) targetsOverruleEntries() bool { return s.keepsExits() && s.cfg.targetsStand() }
+
+// targetsAwaitEntries reports whether a target stands until the entries that are under way have ended.
+// On history files they end before the next price reaches a handler.
+func (s *runState) targetsAwaitEntries() bool { return s.keepsExits() && s.waitsOutOutages() }
+
 // followsExits reports whether that includes plain orders. On history files they get one attempt, and
 // the result lists their refusals.
 func (s *runState) followsExits() bool { return s.keepsExits() && !s.onHistory() }

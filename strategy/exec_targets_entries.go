@@ -1,0 +1,49 @@
+package strategy
+
+import (
+	"slices"
+
+	"github.com/failshut/failshut/market"
+)
+
+// A target counts the position, not the open orders. After Buy(10), a Target(0) would therefore be
+// reached at once, and the purchase would fill just afterwards. This file keeps that exit.
+
+// withdrawEntries takes back the market orders with which the current handler call would enlarge the
+// position in i, if its later target of qty asks for no such addition.
+func (x *exec) withdrawEntries(i market.Instrument, qty market.Qty) {
+	overruled := func(e *effect) bool {
+		if e.goal != nil || e.intent.Instrument != i || e.intent.Type != market.Market {
+			return false
+		}
+		sign := market.Qty(e.intent.Side.Sign())
+		held := x.blotter.position(i) * sign
+		return held >= 0 && qty*sign <= held
+	}
+	for n := range x.effects {
+		if overruled(&x.effects[n]) && x.targetsOverruleEntries() {
+			x.withdraw(func(e effect) bool { return overruled(&e) })
+			return
+		}
+	}
+}
+
+// entryUnderWay reports whether a plain order is about to enlarge the position in i. An order that
+// rests away from the market does not count.
+func (x *exec) entryUnderWay(i market.Instrument) bool {
+	return x.targetsAwaitEntries() && slices.ContainsFunc(x.blotter.in(i), func(w *openOrder) bool {
+		adds := x.blotter.position(i)*market.Qty(w.Side.Sign()) >= 0
+		if !adds || w.Leaves == 0 || w.StopPrice != 0 || x.goalOf(i, w.Decision) != nil {
+			return false
+		}
+		q, _ := x.cfg.World.Quote(i)
+		touch := touchOf(&q, w.Side)
+		return w.Price == 0 || touch == 0 || atOrPast(w.Side, w.Price, touch)
+	})
+}
+
+// awaitsEntry reports whether only such an order keeps the target from being reached. A late target
+// does not wait, because the entry may follow from a newer event.
+func (w *targetGoal) awaitsEntry(need market.Qty, s *situation) bool {
+	return s.entering && w.final == "" && w.verdict.age <= freshFor && s.size.round(magnitude(need)) == 0
+}
