@@ -42,7 +42,7 @@ type AccountConfig struct {
 	// listeners have missed events and must reload their state with Recall. Opened must not block.
 	Opened func(epoch uint64)
 	// AskAgain is the backoff between rounds of order status requests. Redial is the backoff
-	// between logon attempts.
+	// between logon attempts. A position or an open order lowers its cap to a third.
 	AskAgain, Redial Backoff
 	// RedialSpread replaces Redial.Base, if it is larger, as the upper bound of the random delay
 	// before the first logon attempt after a lost session.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -323,17 +324,31 @@ func (l *link) dial(c *actors.Context[linkMessage]) {
 // scheduleLogon schedules the next logon with backoff.
 func (l *link) scheduleLogon(c *actors.Context[linkMessage]) {
 	b := l.account.cfg.Redial
+	exposed := l.account.isExposed()
+	if exposed { // a stop or an exit may be waiting
+		b.Cap = b.schedule().Cap / 3
+	}
 	if l.attempt == 0 {
 		b.Base = max(b.Base, l.account.cfg.RedialSpread)
 	}
 	wait := max(leastDial, b.jitter(l.attempt, c.System().Rand()))
 	if least := l.account.cfg.LeastRedial; least != nil && !l.deadline.IsZero() { // it has dialed
-		wait = max(wait, least())
+		floor := least()
+		if exposed {
+			floor = min(floor, b.Cap)
+		}
+		wait = max(wait, floor)
 	}
 	c.Log().Debug("venue reconnect scheduled", "attempt", l.attempt, "delay", wait)
 	l.attempt++
 	l.due, l.deadline = c.Now().Add(wait), time.Time{}
 	c.After("dial", wait, linkMessage{})
+}
+
+// isExposed reports whether the account has a position or an open order.
+func (a *Account) isExposed() bool {
+	s := a.Status()
+	return s.Live > 0 || slices.ContainsFunc(s.Positions, func(p Position) bool { return p.Qty != 0 })
 }
 
 func (l *link) drop(why string) { _ = l.line.Disconnect(why) } // it may be disconnected already
