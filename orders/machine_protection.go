@@ -27,6 +27,7 @@ const (
 	owedForBust owedCause = iota + 1
 	owedForAdjustment
 	owedForTerms
+	owedForStoppedStrategy
 )
 
 // protectionSet is the journal record of a protection. A zero one removes it.

@@ -3,15 +3,17 @@ package orders
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	"github.com/failshut/failshut/internal/util/stoprule"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
 )
 
-// A position is owed a stop if a bust or an adjustment has enlarged it, or if the venue's new terms
-// no longer allow the stop that it has. No level is guessed. What lacks a stop at the venue is
-// reported as unprotected, until stops cover the owed quantity or the position has been reduced by it.
+// A position is owed a stop if a bust, an adjustment or a stopped strategy's fill has enlarged it, or
+// if the venue's new terms no longer allow the stop that it has. No level is guessed. What lacks a stop
+// at the venue is reported as unprotected, until stops cover the owed quantity or the position has
+// been reduced by it.
 
 // recentPages is how many pages of packed orders are searched for a strategy's stops, about 65,000
 // orders. The search delays the account's other messages.
@@ -53,10 +55,19 @@ func (st *stops) trackOwed(e *Event, by market.Qty) {
 	}
 	if e.Kind == EventCorrected || e.LastQty < 0 {
 		st.oweStop(position, by, owedForBust)
+	} else if st.usesStops[e.Strategy] && st.isStopped(e.Strategy) {
+		st.oweStop(position, by, owedForStoppedStrategy)
 	}
 }
 
-// oweStop takes a change of a position by the signed quantity by, which no order has asked for.
+// isStopped reports whether a strategy has a kill switch of its own that keeps stops. It then cannot
+// place the stop for a fill.
+func (st *stops) isStopped(strategy string) bool {
+	own := risk.Scope{Account: string(st.deps.Options.Account), Strategy: strategy, Instrument: risk.All}
+	return st.guards() && st.deps.ClosedExceptStops != nil && slices.Contains(st.deps.ClosedExceptStops(st.now), own)
+}
+
+// oweStop takes a change of a position by the signed quantity by, which its strategy does not protect.
 func (st *stops) oweStop(position positionKey, by market.Qty, cause owedCause) {
 	k := exitKeyFor(position, by)
 	added := min(opposing(by, k.side), st.holding(k))
@@ -149,6 +160,8 @@ func (st *stops) owedAdvice(k exitKey, cause owedCause) string {
 			"correct the config file, or close it at the broker and record the trade with failshut positions adjust"
 	case owedForAdjustment:
 		what = "an adjustment"
+	case owedForStoppedStrategy:
+		what = "a fill after its strategy was stopped"
 	case owedForBust:
 	}
 	return fmt.Sprintf("%s has enlarged it; to place a stop, run: failshut positions adjust --account %s --strategy %s --symbol %s "+

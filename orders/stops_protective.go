@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
@@ -177,6 +178,7 @@ func (st *stops) findUnprotected() {
 	st.explainWithheld(wanted)
 	st.wantLostExits(wanted)
 	st.awaitAcceptance(before, covered)
+	st.discountStalled(wanted, covered)
 	cutOff := st.deps.CancelOnDisconnect && st.machine.session == sessionDown
 	if cutOff {
 		clear(covered)
@@ -234,8 +236,30 @@ func (st *stops) awaitAcceptance(listed []UnprotectedPosition, covered map[exitK
 	}
 	for _, o := range st.machine.sweep() {
 		position := UnprotectedPosition{Strategy: o.Strategy, Instrument: o.Instrument}
-		if _, found := slices.BinarySearchFunc(listed, position, UnprotectedPosition.compare); found && o.w == wSent {
+		if _, found := slices.BinarySearchFunc(listed, position, UnprotectedPosition.compare); found && o.w == wSent && !st.isStalled(o) {
 			covered[o.exitKey()] -= st.coveredBy(o)
+		}
+	}
+}
+
+// stalledAfter is how long an order that waits for its journal record counts as being sent.
+const stalledAfter = time.Second
+
+func (st *stops) isStalled(o *order) bool {
+	return o.waits() && st.now.Mono-o.heard > int64(stalledAfter)
+}
+
+// discountStalled takes the orders out of covered that a slow disk keeps from the venue.
+func (st *stops) discountStalled(wanted map[exitKey]wantedStop, covered map[exitKey]market.Qty) {
+	for _, o := range st.machine.sweep() {
+		if !st.isStalled(o) {
+			continue
+		}
+		k := o.exitKey()
+		if w, ok := wanted[k]; ok && st.coveredBy(o) > 0 {
+			covered[k] -= st.coveredBy(o)
+			w.why = "its stop order is waiting for a journal write"
+			wanted[k] = w
 		}
 	}
 }
