@@ -185,12 +185,18 @@ func (t *Tracker) Crashed(id string) bool {
 	return t.runs[id] != nil && t.runs[id].pausedBy == Failed
 }
 
-// Resumed forgets the targets of earlier runs that this one has not reported again.
+// Resumed ends the targets of earlier runs that this one has not reported again. One that it reports
+// within clearAfter keeps the time that it has waited.
 func (t *Tracker) Resumed(id string, epoch uint64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if r := t.runs[id]; r != nil && r.epoch == epoch && r.pausedBy == "" {
-		maps.DeleteFunc(r.targets, func(_ market.Instrument, x record) bool { return x.Reason == restarting })
+		for _, x := range r.targets {
+			if x.State == strategy.TargetWaiting && x.Reason == restarting {
+				x.State = strategy.TargetEnded
+				t.update(r, x.TargetStatus)
+			}
+		}
 		maps.DeleteFunc(r.unbalanced, func(_ market.Instrument, x record) bool { return x.epoch != epoch })
 		r.resumed = true
 	}
