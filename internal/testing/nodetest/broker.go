@@ -37,6 +37,7 @@ type Broker struct {
 	servers  *Servers
 	networks map[string]*venuetest.Network
 	streams  streamSwitch
+	outages  [MarketData + 1]serviceOutage
 }
 
 // Prices controls the market data of a Broker. See the methods of alpacatest.Mock.
@@ -83,7 +84,7 @@ func (b *Broker) writeKey(name, secret string) string {
 // Network returns the network through which a member reaches the venue.
 func (b *Broker) Network(member string) *venuetest.Network {
 	if b.networks[member] == nil {
-		b.networks[member] = b.servers.listen(b.serve(member))
+		b.networks[member] = b.servers.listen(b.withOutages(b.serve(member)))
 	}
 	return b.networks[member]
 }

@@ -84,6 +84,13 @@ func (b *Broker) SetHours(opens, closes time.Time, period time.Duration) {
 	}
 }
 
+// SendStatus sends each member a trading status of Alpaca. See [alpacatest.Mock.SendStatus].
+func (b *Broker) SendStatus(symbol market.Symbol, code string) {
+	for _, m := range b.Prices.(alpacaLogins) {
+		m.SendStatus(symbol, code)
+	}
+}
+
 // alpacaLogins shows the same market to each login. The first has the account.
 type alpacaLogins []*alpacatest.Mock
 

@@ -47,6 +47,8 @@ type Setup struct {
 	Metrics bool
 	// Alerts gives each process metrics, and evaluates the default alerts on them.
 	Alerts bool
+	// DiskWatchdog keeps the thresholds for slow writes, whose polling costs CPU time.
+	DiskWatchdog bool
 	// Configure, if not nil, may change the plan and the environment before the node is built.
 	Configure func(p *Process, plan *nodeplan.Plan, env *node.Env)
 	// Logger, if not nil, returns the logger of a process, whose lines then bypass Cluster.Log.

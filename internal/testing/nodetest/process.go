@@ -42,6 +42,8 @@ type Process struct {
 	files    []io.Closer // closed after the node has stopped
 	killed   atomic.Bool
 	isolated atomic.Bool
+
+	diskResumes atomic.Int64 // Unix nanoseconds; see StallDisk
 }
 
 // Killed reports whether the process has been killed. Its goroutines run a little longer, without effect.
@@ -71,7 +73,10 @@ func (c *Cluster) Start(id string) *Process {
 	plan, err := daemon.LoadPlan(p.alive, file, defs, &env, c.Folder)
 	c.must(err)
 	plan.Journal.Segment = config.MiB // the disk is in memory
-	plan.Disk = config.DiskWatch{}
+	plan.Disk = config.DiskWatch{Slow: plan.Disk.Slow, Dead: plan.Disk.Dead}
+	if !c.DiskWatchdog {
+		plan.Disk = config.DiskWatch{}
+	}
 	if len(c.Members) == 1 && !strings.Contains(text, "stop_after_deaths") {
 		plan.Supervision.StopAfterDeaths = false // see Setup.File
 	}
@@ -124,7 +129,8 @@ func (c *Cluster) envOf(p *Process, m *member) node.Env {
 	sys, err := actors.New(node.SystemConfig(p.ID, clock, dispatch, c.runs, log))
 	c.must(err)
 	env := node.Env{
-		System: sys, Disk: m.disk, Dir: "journal", Snapshots: "snapshots", Trips: tripStore{m.trips, p}, Nonce: c.runs, Log: log,
+		System: sys, Disk: processDisk{m.disk, p}, Dir: journalDir, Snapshots: "snapshots", Trips: tripStore{m.trips, p},
+		Nonce: c.runs, Log: log,
 		Cluster: c.Raft.child(p), Reload: func() { c.reloads <- p }, History: "history", Names: daemon.OpenNames(m.dir),
 	}
 	env.VenueState, err = m.venueState()

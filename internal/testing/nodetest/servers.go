@@ -38,9 +38,13 @@ func NewServers(t *testing.T) *Servers {
 // Serve serves h at a new address, which it returns. No process may be running.
 func (s *Servers) Serve(h http.Handler) string { return s.listen(h).Addr().String() }
 
+// connKey is the context key of a request's net.Conn.
+type connKey struct{}
+
 func (s *Servers) listen(h http.Handler) *venuetest.Network {
 	network := venuetest.NewNetwork()
 	server := &http.Server{Handler: h, BaseContext: func(net.Listener) context.Context { return s.t.Context() }}
+	server.ConnContext = func(ctx context.Context, c net.Conn) context.Context { return context.WithValue(ctx, connKey{}, c) }
 	go func() { _ = server.Serve(network) }() // it returns when the network is closed
 	s.networks[network.Addr().String()] = network
 	return network
