@@ -51,6 +51,10 @@ func (r *Record) stopFollows(q request) bool {
 }
 
 func (r *Record) tookEffect(x trouble) bool {
+	if x.Incident != NoIncident { // it must have met a position, and a loss limit must have been exceeded
+		held := slices.ContainsFunc(r.Books[:], func(b book) bool { return slices.Max(b.positions(x.Begin-1, x.End)) > 0 })
+		return x.Hits > 0 && x.Err == nil && held && (x.Incident != LossLimit || r.view(x.End-1).Paused != "")
+	}
 	if x.Kind.Has(redeploys) { // it must have met a position
 		return r.view(r.End).Deployed && slices.ContainsFunc(r.Programs[0].Symbols, func(symbol int) bool {
 			return r.Books[symbol].holds(r.deployedAt())
@@ -76,6 +80,7 @@ func (r *Record) tookEffect(x trouble) bool {
 type Coverage struct {
 	Runs                int
 	generated, effected map[Traits]int
+	incidents           [incidentCount]struct{ generated, effected int }
 }
 
 // Add counts a run.
@@ -85,6 +90,12 @@ func (c *Coverage) Add(r *Record) {
 		c.effected = map[Traits]int{}
 	}
 	c.Runs++
+	for _, t := range r.Troubles {
+		c.incidents[t.Incident].generated++
+		if r.tookEffect(t) {
+			c.incidents[t.Incident].effected++
+		}
+	}
 	for t := range r.Traits().All() {
 		c.generated[t]++
 	}
@@ -96,8 +107,18 @@ func (c *Coverage) Add(r *Record) {
 // Idle returns the traits that never took effect, although no known fault excludes them by themselves.
 func (c *Coverage) Idle(known []KnownFault) (idle Traits) {
 	for t := range allTraits.All() {
-		if c.effected[t] == 0 && !slices.ContainsFunc(known, func(k KnownFault) bool { return k.metBy(t) }) {
+		if c.effected[t] == 0 && !slices.ContainsFunc(known, func(k KnownFault) bool { return k.Incident == NoIncident && k.metBy(t) }) {
 			idle |= t
+		}
+	}
+	return idle
+}
+
+// IdleIncidents returns those that never took effect.
+func (c *Coverage) IdleIncidents() (idle []Incident) {
+	for x := NoIncident + 1; x < incidentCount; x++ {
+		if c.incidents[x].effected == 0 {
+			idle = append(idle, x)
 		}
 	}
 	return idle
@@ -110,6 +131,9 @@ func (c *Coverage) String() string {
 	_, _ = fmt.Fprintf(w, "of %d seeds\tgenerated\ttook effect\n", c.Runs) // a strings.Builder cannot fail
 	for t := range allTraits.All() {
 		_, _ = fmt.Fprintf(w, "%s\t%d\t%d\n", t, c.generated[t], c.effected[t])
+	}
+	for x := NoIncident + 1; x < incidentCount; x++ {
+		_, _ = fmt.Fprintf(w, "%s\t%d\t%d\n", x, c.incidents[x].generated, c.incidents[x].effected)
 	}
 	_ = w.Flush()
 	return text.String()

@@ -21,6 +21,7 @@ var additions = []func(*Scenario){
 	addProtectedTargets,
 	addVenueRules,
 	addDeploy,
+	addIncidents,
 }
 
 // Generate returns the scenario of a seed. It meets none of the given faults.
@@ -37,7 +38,12 @@ func Generate(seed uint64, avoid []KnownFault) Scenario {
 		for _, add := range additions {
 			add(&s)
 		}
-		if !slices.ContainsFunc(avoid, func(k KnownFault) bool { return k.metBy(s.Traits()) }) {
+		for _, k := range avoid {
+			if k.Incident != NoIncident && k.metIn(s) {
+				s.Faults = slices.DeleteFunc(s.Faults, func(f Fault) bool { return f.Incident == k.Incident })
+			}
+		}
+		if !slices.ContainsFunc(avoid, func(k KnownFault) bool { return k.metIn(s) }) {
 			return s
 		}
 	}
@@ -85,7 +91,7 @@ func (g *generator) drawTraits() {
 // exclude breaks each known combination at a random place, so that all its parts still occur apart.
 func (g *generator) exclude(known []KnownFault) {
 	for _, k := range known {
-		if k.metBy(g.allowed) {
+		if k.Incident == NoIncident && k.metBy(g.allowed) {
 			needs := slices.DeleteFunc(slices.Clone(k.Needs), func(t Traits) bool { return t.Has(venues) })
 			g.allowed &^= needs[g.IntN(len(needs))]
 		}

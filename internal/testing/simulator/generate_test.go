@@ -16,7 +16,7 @@ func TestSeedsAvoidKnownFaultsAndStillUseEveryTrait(t *testing.T) {
 			t.Fatalf("seed %d gives\n%s\nand then\n%s", seed, s, again)
 		}
 		for _, k := range KnownFaults {
-			if k.metBy(s.Traits()) {
+			if k.metIn(s) {
 				t.Fatalf("seed %d can meet %q:\n%s", seed, k.Behaviour, s)
 			}
 		}
@@ -55,7 +55,7 @@ func TestOnlyAccountsThatAllowItSellShort(t *testing.T) {
 
 func TestSeedOfEachKnownFaultCanMeetIt(t *testing.T) {
 	for _, k := range KnownFaults {
-		if s := Generate(k.Seed, nil); !k.metBy(s.Traits()) {
+		if s := Generate(k.Seed, nil); !k.metIn(s) {
 			t.Errorf("seed %d cannot meet %q:\n%s", k.Seed, k.Behaviour, s)
 		}
 	}

@@ -25,13 +25,18 @@ type trouble struct {
 	FirstHit   time.Duration
 	Hits       int           // requests or processes that it affected
 	Stalled    time.Duration // when a rolling change gave up waiting for the cluster, or 0
+
+	// These describe a command.
+	Answered time.Duration
+	Err      error
+	Order    string // the client ID that it has cancelled
 }
 
 type phase uint8
 
 const (
 	waiting phase = iota
-	due           // a fault of a process, which the run has yet to cause
+	due           // an incident or a fault of a process, which the run has yet to cause
 	active
 	over
 )
@@ -88,7 +93,7 @@ func (in *injector) advance(now time.Duration) {
 		switch {
 		case t.Phase == waiting && (now >= t.At && t.Aim == AtTime || now >= t.At+aimFor):
 			in.begin(t, now)
-		case t.Phase == active && now >= t.End && !t.Kind.Has(restarts|redeploys):
+		case t.Phase == active && now >= t.End && !t.Kind.Has(restarts|redeploys) && t.Incident == NoIncident:
 			t.Phase = over
 			if t.Kind == PartialFills {
 				in.exchange.SetSlowFills(0, 0)
@@ -102,7 +107,11 @@ func (in *injector) begin(t *trouble, now time.Duration) {
 	t.Begin = now
 	t.End = now + t.Lasts
 	switch {
-	case t.Kind.Has(restarts | redeploys):
+	case t.Incident == Halt:
+		t.Phase = due
+		t.Begin = t.At
+		t.End = t.At + t.Lasts
+	case t.Kind.Has(restarts | redeploys), t.Incident != NoIncident:
 		t.Phase = due
 	case t.Kind == Ban:
 		in.exchange.Ban(t.Lasts)
@@ -146,6 +155,9 @@ func (in *injector) treat(r nodetest.Request) (treatment nodetest.Treatment) {
 	}
 	for i := range in.troubles {
 		t := &in.troubles[i]
+		if t.Incident == Halt && t.Phase == active && r.Kind == nodetest.NewOrder && !r.Stop { // the mock would fill it
+			treatment.Failure = nodetest.Reject
+		}
 		if t.Phase != active || !in.affects(t.Kind, r) || treatment.Failure != nodetest.NoFailure {
 			continue
 		}
@@ -198,7 +210,7 @@ func (in *injector) aimAt(order nodetest.Request, now time.Duration) (treatment 
 			continue
 		}
 		in.begin(t, now)
-		if t.Kind.Has(Kills | Failovers | redeploys) {
+		if t.Kind.Has(Kills|Failovers|redeploys) || t.Incident != NoIncident {
 			treatment.Delay = 20 * time.Millisecond
 		}
 		if t.Kind == Kills && t.Severe {

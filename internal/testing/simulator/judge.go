@@ -13,9 +13,9 @@ const (
 	// startup is how long the first logon and warm-up may take.
 	startup = 20 * time.Second
 	// recovery is how long a fault may have effects after its end: the longest backoff is a minute, and
-	// Binance takes 40 seconds to prove that an order was lost.
+	// Binance takes 40 seconds to prove that an order was lost. Stops and exits get less; see unhindered.
 	recovery = 90 * time.Second
-	// dueWithin is how long a healthy node may take to complete an exit or to place a stop.
+	// dueWithin is how long a healthy node may take to complete an exit or to move a stop.
 	dueWithin = 30 * time.Second
 	// promptly is how long a healthy node may take to send an order for a new request.
 	promptly = 10 * time.Second
@@ -55,7 +55,6 @@ type decision struct {
 	At, Event time.Duration
 	Age       time.Duration // of the event, when the handler was called; see ageOf
 	Price     market.Price  // of the event
-	Flat      bool          // its handler saw no position
 	Missed    bool          // it is from a bar of the downtime, so only an exit counts
 	Uncertain bool          // a crash followed so soon that it may not have been committed, or it is Blocked
 	Blocked   bool          // a new name made it while the old name's position was open
@@ -96,6 +95,7 @@ func (r *Record) Judge() []Violation {
 	j.checkStopPagesAreTrue()
 	j.checkUnknownPages()
 	j.checkOverloadAlerts()
+	j.checkCommands()
 	j.checkRedeploy()
 	j.checkHealed()
 	j.checkHistory()
@@ -131,7 +131,6 @@ func (j *judge) collectDecisions() {
 			j.requests[r.Symbol] = append(j.requests[r.Symbol], decision{
 				request: r, Call: i, At: c.At, Event: c.Event, Age: j.ageOf(i), Price: c.Price, Missed: c.Warmup,
 				Uncertain: blocked || j.isUncertain(r, c.At), Blocked: blocked,
-				Flat: c.Symbol == r.Symbol && c.Position.Qty == 0,
 			})
 		}
 	}

@@ -376,7 +376,7 @@ func TestVenueAcceptsOneOrderForEachRequest(t *testing.T) {
 		"page for another UNKNOWN order": {func(r *Record) {
 			show(r, market.Buy, alertUnknown)
 			r.Views[0].Alerts[0].Labels["instrument"] = "SAB@ALPACA"
-		}, "no page for an UNKNOWN order"},
+		}, "no page for an UNKNOWN order, alert stays"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := cleanRecord()

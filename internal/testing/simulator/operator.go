@@ -24,6 +24,7 @@ const (
 	alertOrdersPaused  = "FailshutOrdersPaused"
 	alertEntriesPaused = "FailshutEntriesPaused"
 	alertRefused       = "FailshutOrdersRefused"
+	alertSessionDown   = "FailshutSessionDown"
 	alertBudget        = "FailshutBudgetBurn" // a prefix
 )
 
@@ -84,9 +85,9 @@ func (v view) pages(words ...string) bool {
 	})
 }
 
-// pagesDenial reports whether a page says that the venue refuses all requests.
+// pagesDenial reports whether a page says that the venue refuses all requests, or cannot be reached.
 func (v view) pagesDenial() bool {
-	return v.pages(slices.Concat(causeWords[RefusedKey], causeWords[Ban])...)
+	return v.fires(alertSessionDown) || v.pages(slices.Concat(causeWords[RefusedKey], causeWords[Ban])...)
 }
 
 // stale returns the alerts that have no cause once all trouble has stopped. An error budget describes past

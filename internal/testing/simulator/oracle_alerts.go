@@ -25,6 +25,11 @@ const (
 // causeWords holds the words, one of which a page must use to name a fault.
 var causeWords = map[Traits][]string{RefusedKey: {"key"}, Ban: {"ban", "rate limit"}, MissingBars: {"bars"}}
 
+// incidentWords is causeWords for incidents.
+var incidentWords = map[Incident][]string{
+	LostConnection: {"session"}, LostFeed: {"feed", "book"}, RaftStall: {"quorum", "leader"}, KillSwitch: {"kill switch"},
+}
+
 // watched reports whether a node can page for the account at a time.
 func (j *judge) watched(at time.Duration) bool { return j.isOpen(at) && j.view(at).Owned }
 
@@ -32,8 +37,8 @@ func (j *judge) watched(at time.Duration) bool { return j.isOpen(at) && j.view(a
 // faults must page through what they do to stops and exits.
 func (j *judge) checkCausesPage() {
 	for _, t := range j.Troubles {
-		words := causeWords[t.Kind]
-		if words == nil || t.Hits == 0 {
+		words := slices.Concat(causeWords[t.Kind], incidentWords[t.Incident])
+		if len(words) == 0 || t.Hits == 0 || t.Err != nil {
 			continue
 		}
 		at, failed := j.lasting(pageWithin, func(at time.Duration) bool {
@@ -42,7 +47,7 @@ func (j *judge) checkCausesPage() {
 			return at >= t.FirstHit && at < t.End && j.watched(at) && !hidden && !j.view(at).pages(words...)
 		})
 		if failed {
-			j.fail("no page for "+t.Kind.String(), at, noSymbol, "it has had an effect since %s", clock(t.FirstHit))
+			j.fail("no page for "+t.name(), at, noSymbol, "it has had an effect since %s", clock(t.FirstHit))
 		}
 	}
 }
@@ -131,7 +136,7 @@ func (j *judge) checkRunning(p Program) {
 }
 
 // checkHealed requires that the run ends without retries and alerts. An order that Alpaca never
-// received can stay UNKNOWN until an operator resolves it, and may keep other alerts firing.
+// received can stay UNKNOWN until an operator resolves it.
 func (j *judge) checkHealed() {
 	last := j.view(j.End)
 	for _, o := range last.Unknown {
@@ -142,13 +147,7 @@ func (j *judge) checkHealed() {
 			j.fail("order stays UNKNOWN", j.End, noSymbol, "%s; the venue has it: %t", o.ID, received)
 		}
 	}
-	last.Alerts = slices.DeleteFunc(slices.Clone(last.Alerts), func(a slo.Alert) bool {
-		return j.hasLastingCause(a) || j.reportsRestriction(a)
-	})
-	stale := slices.DeleteFunc(last.stale(), func(name string) bool {
-		return name == alertHedge && slices.ContainsFunc(j.symbols(), j.staysUnbalanced)
-	})
-	if len(stale) > 0 && len(last.Unknown) == 0 {
+	if stale := j.uncaused(last); len(stale) > 0 {
 		j.fail(alertStays, j.End, noSymbol, "%s", strings.Join(stale, ", "))
 	}
 	for _, symbol := range j.symbols() {
@@ -159,18 +158,30 @@ func (j *judge) checkHealed() {
 	}
 }
 
+// uncaused returns the alerts of a view that have no cause at the end of the run.
+func (j *judge) uncaused(last view) []string {
+	last.Alerts = slices.DeleteFunc(slices.Clone(last.Alerts), func(a slo.Alert) bool {
+		return j.hasLastingCause(a) || j.reportsRestriction(a) || j.reportsUnknown(a)
+	})
+	return slices.DeleteFunc(last.stale(), func(name string) bool {
+		return name == alertHedge && slices.ContainsFunc(j.symbols(), j.staysUnbalanced)
+	})
+}
+
 // hasLastingCause reports whether a is a page for a position whose trouble needs an operator: a plain
-// exit has ended or exceeds the order limit, or the venue has no room for a stop.
+// exit has ended or exceeds the order limit, the venue has no room for a stop, or an operator has
+// cancelled it.
 func (j *judge) hasLastingCause(a slo.Alert) bool {
 	return slices.ContainsFunc(j.symbols(), func(symbol int) bool {
 		if !j.names(a, symbol) {
 			return false
 		}
 		if a.Name == alertUnprotected {
-			return j.owesStop(symbol, j.End) && j.hasMostStops(symbol, j.End)
+			return j.owesStop(symbol, j.End) && j.hasMostStops(symbol, j.End) ||
+				j.unprotected(symbol, j.End) && j.stopCancelledByOperator(symbol, j.End) > 0
 		}
 		_, owed := j.owedOrder(j.orders(symbol), j.End)
-		return owed && (a.Name == alertExit || j.OrderLimit > 0)
+		return owed && (a.Name == alertExit || j.OrderLimit > 0 && slices.Contains(exitAlerts, a.Name))
 	})
 }
 

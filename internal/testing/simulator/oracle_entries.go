@@ -69,7 +69,7 @@ func (j *judge) checkEntriesRequested(symbol int) {
 func (j *judge) entriesSent(symbol int) (all []order) {
 	b := &j.Books[symbol]
 	for _, o := range b.Orders {
-		if o.Side == b.entry() {
+		if o.Side == b.entry() && !o.Adjusted {
 			all = append(all, o)
 		}
 	}

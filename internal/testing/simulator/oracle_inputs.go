@@ -19,6 +19,9 @@ func (j *judge) checkBars(p Program, symbol int) {
 		end := c.Event
 		for n := 1; n < averageBars && !c.Warmup; n++ {
 			end = j.previousBar(end, j.BarLength)
+			if j.isEmptyBar(end) {
+				continue
+			}
 			if run, ok := seen[end]; !ok || run != c.Run {
 				j.fail("bars missing", c.At, symbol, "%s may trade on the bar of %s without that of %s", p.Name, clock(c.Event), clock(end))
 			}

@@ -20,9 +20,24 @@ func (j *judge) paged(symbol int, at time.Duration, name string) bool {
 	return slices.ContainsFunc(j.view(at).Alerts, func(a slo.Alert) bool { return a.Name == name && j.names(a, symbol) })
 }
 
-// pagedAtAll is paged for any name but that of a removed position, which lasts whatever the exits do.
-func (j *judge) pagedAtAll(symbol int, at time.Duration) bool {
-	return slices.ContainsFunc(j.view(at).Alerts, func(a slo.Alert) bool { return a.Name != alertRemoved && j.names(a, symbol) })
+// exitAlerts are the pages that say that an exit is incomplete.
+var exitAlerts = []string{alertExit, "FailshutExitWaiting", "FailshutExitRejected"}
+
+// exitPages reports whether a page names the exit of the position in a symbol at a time.
+func (j *judge) exitPages(symbol int, at time.Duration) bool {
+	return j.awaitsOperator(symbol, at, j.Books[symbol].exit()) ||
+		slices.ContainsFunc(exitAlerts, func(name string) bool { return j.paged(symbol, at, name) })
+}
+
+// reportsUnknown reports whether a is the page for an order that is UNKNOWN at the end, or for the stop
+// or exit that such an order blocks.
+func (j *judge) reportsUnknown(a slo.Alert) bool {
+	return slices.ContainsFunc(j.symbols(), func(symbol int) bool {
+		if a.Name == alertUnprotected || slices.Contains(exitAlerts, a.Name) {
+			return j.names(a, symbol) && j.awaitsOperator(symbol, j.End, j.Books[symbol].exit())
+		}
+		return a.Name == alertUnknown && j.names(a, symbol) && j.listingAwaitsOperator(symbol, j.End)
+	})
 }
 
 // hidesFills reports whether a page says that the node may not know the position in a symbol: an

@@ -99,7 +99,7 @@ func (j *judge) feasible(d decision, priced, by time.Duration) bool {
 	if l := j.leftovers[d.Symbol]; l.to > 0 && d.At <= l.from && by >= l.from { // its strategy was removed
 		return false
 	}
-	if j.OrderLimit > 0 || j.isCancelled(d, by) || j.forbidsEntry(d, by) {
+	if j.OrderLimit > 0 || j.isCancelled(d, by) || j.endedByOperator(d, by) || j.forbidsEntry(d, by) {
 		return false
 	}
 	b := &j.Books[d.Symbol]
@@ -139,7 +139,7 @@ func (j *judge) isOpposed(d decision, by time.Duration) bool {
 func (j *judge) checkTakeProfits(symbol int) {
 	b := &j.Books[symbol]
 	owed := func(at time.Duration) bool {
-		if !b.holds(at) || !j.healthy(at) || j.exitAwaitsOperator(symbol, at) {
+		if !b.holds(at) || !j.unhindered(symbol, at) || j.exitAwaitsOperator(symbol, at) {
 			return false
 		}
 		var furthest market.Price
@@ -156,9 +156,9 @@ func (j *judge) checkTakeProfits(symbol int) {
 		}
 		return b.profits(j.mark(symbol, at), furthest)
 	}
-	at, failed := j.lasting(dueWithin, func(at time.Duration) bool { return owed(at) && !j.exitPrevented(symbol, at) })
+	at, failed := j.exitOverdue(symbol, owed)
 	if !failed {
-		at, failed = j.lasting(exitWaits+pageWithin, func(at time.Duration) bool { return owed(at) && !j.pagedAtAll(symbol, at) })
+		at, failed = j.lasting(exitWaits+pageWithin, func(at time.Duration) bool { return owed(at) && !j.exitPages(symbol, at) })
 	}
 	if failed {
 		j.fail("take-profit lost", at, symbol, "the price is %s, and the venue holds %s", j.mark(symbol, at), b.holding(at))

@@ -31,6 +31,12 @@ func (j *judge) checkProtection(symbol int) {
 		impossible := j.exitAwaitsOperator(symbol, at) || j.hasMostStops(symbol, at) || j.stopPrevented(symbol, at)
 		return !impossible || !j.paged(symbol, at, alertUnprotected)
 	})
+	if !failed { // a page may take longer than this
+		at, failed = j.lasting(stopWithin, func(at time.Duration) bool {
+			return j.unhindered(symbol, at) && j.owesStop(symbol, at) &&
+				!j.exitAwaitsOperator(symbol, at) && !j.hasMostStops(symbol, at) && !j.stopForbidden(symbol, at)
+		})
+	}
 	if failed {
 		j.fail("stop missing", at, symbol, "the venue holds %s, and stops for %s", b.holding(at), j.covered(symbol, at))
 	}
@@ -39,7 +45,8 @@ func (j *judge) checkProtection(symbol int) {
 // owesStop reports whether units that were given a stop have none at a time, and are not being closed.
 func (j *judge) owesStop(symbol int, at time.Duration) bool {
 	b := &j.Books[symbol]
-	return j.unprotected(symbol, at) && j.givenStops(symbol, at)-j.covered(symbol, at)-j.closing(symbol, at) >= b.Dust
+	return j.unprotected(symbol, at) &&
+		j.givenStops(symbol, at)-j.stopCancelledByOperator(symbol, at)-j.covered(symbol, at)-j.closing(symbol, at) >= b.Dust
 }
 
 // givenStops returns how much of the position at a time its program wants to have a stop. That is all
@@ -48,6 +55,9 @@ func (j *judge) owesStop(symbol int, at time.Duration) bool {
 func (j *judge) givenStops(symbol int, at time.Duration) market.Qty {
 	p, held := j.programOf(symbol), j.Books[symbol].position(at)
 	if !p.protects() || p.traits().Has(StopInOnFill) && j.orphaned(symbol, at) && !j.askedForStops(symbol, at) {
+		return 0
+	}
+	if j.stoppedBeforeFirstStop(symbol, at) {
 		return 0
 	}
 	removed, ok := j.lastRemoval(symbol, at, false)
@@ -96,6 +106,9 @@ func (j *judge) closing(symbol int, at time.Duration) market.Qty {
 
 func (j *judge) isRequestedStop(symbol int, o order) bool {
 	b := &j.Books[symbol]
+	if o.Adjusted {
+		o.Stop += tick
+	}
 	return slices.ContainsFunc(j.requests[symbol], func(d decision) bool {
 		if d.Rule.Trail > 0 { // it counts from the fill, and only tightens
 			worst, _ := j.marks(symbol, d.At, max(d.At, o.Sent))
@@ -144,12 +157,12 @@ func (j *judge) checkStopPagesAreTrue() {
 	}
 }
 
-// hidesExit reports whether an UNKNOWN exit has filled while the venue refuses all requests. The node
-// must then assume that it still has the position, whose stop it has cancelled for the exit.
+// hidesExit reports whether an UNKNOWN exit has filled, or an UNKNOWN stop has arrived, while the venue
+// answers no request. The node must then assume that it has the position without a stop.
 func (j *judge) hidesExit(symbol int, at time.Duration) bool {
 	v, b := j.view(at), &j.Books[symbol]
 	return v.pagesDenial() && slices.ContainsFunc(v.Unknown, func(u unknownOrder) bool {
 		o, _ := b.order(u.ID)
-		return u.Side == b.exit() && o.Stop == 0 && o.Filled > 0
+		return u.Side == b.exit() && (o.Stop > 0 || o.Filled > 0)
 	})
 }

@@ -93,6 +93,9 @@ func (j *judge) checkExitsRequested(symbol int) {
 		if o.Side == b.entry() || o.Stop > 0 {
 			continue
 		}
+		if j.flattens(o.Sent) {
+			continue
+		}
 		orders, all := j.orders(symbol), j.requests[symbol]
 		from := opened - promptly
 		if n := latest(orders, from); n >= 0 {
@@ -164,10 +167,7 @@ func (j *judge) checkLeftover(symbol int) {
 		j.fail("no page for a removed position", at, symbol, "the venue holds %s", j.Books[symbol].holding(at))
 	}
 	own := slices.DeleteFunc(j.orders(symbol), func(d decision) bool { return d.Blocked })
-	at, failed = j.lasting(dueWithin, func(at time.Duration) bool {
-		return j.orphaned(symbol, at) && j.healthy(at) && j.owesTarget(own, at) && !j.exitAwaitsOperator(symbol, at) &&
-			!j.exitPrevented(symbol, at)
-	})
+	at, failed = j.exitOverdue(symbol, func(at time.Duration) bool { return j.orphaned(symbol, at) && j.owesTarget(own, at) })
 	if failed {
 		j.fail("exit lost", at, symbol, "the venue holds %s of a removed strategy", j.Books[symbol].holding(at))
 	}

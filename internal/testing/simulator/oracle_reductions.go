@@ -7,40 +7,35 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-const (
-	// exitWaits is how long an exit may wait before it pages; see docs/operations/unreached-target.md.
-	exitWaits = 5 * time.Minute
-	// droppedAfter is how long a healthy node may take to send a plain exit, or else to page.
-	droppedAfter = 45 * time.Second
-)
+// exitWaits is how long an exit may wait before it pages; see docs/operations/unreached-target.md.
+const exitWaits = 5 * time.Minute
 
 // checkReductions is the second invariant: a request that reduces a position is sent, waits, or
 // pages. Only a fill, the strategy or an operator ends it in silence.
 //
 // From outside, an exit that waits looks like one that was dropped. The difference shows once the
-// trouble has ended: a healthy node must then complete a target, and send a plain exit or page for it.
+// trouble has ended: the node must then complete a target, and send a plain exit or page that it has ended.
 // An exit that a restriction prevents waits, and must page as any other that waits.
 func (j *judge) checkReductions(symbol int) {
 	all, b := j.orders(symbol), &j.Books[symbol]
-	silent := func(at time.Duration) bool {
+	open := func(at time.Duration) bool {
 		d, owed := j.owedOrder(all, at)
-		return owed && !j.pagedAtAll(symbol, at) && !j.pagedAsEnded(d, at)
+		return owed && !j.pagedAsEnded(d, at)
 	}
 	at, failed := j.lasting(exitWaits+pageWithin, func(at time.Duration) bool {
-		return j.watched(at) && (silent(at) || j.owesTarget(all, at) && !j.pagedAtAll(symbol, at))
+		return j.watched(at) && (open(at) || j.owesTarget(all, at)) && !j.exitPages(symbol, at)
 	})
 	if failed {
 		j.fail("no page for a waiting exit", at, symbol, "it has waited for %v", exitWaits+pageWithin)
 	}
-	at, failed = j.lasting(droppedAfter, func(at time.Duration) bool { return j.healthy(at) && silent(at) && !j.exitPrevented(symbol, at) })
+	at, failed = j.lasting(exitWithin, func(at time.Duration) bool {
+		return j.unhindered(symbol, at) && open(at) && !j.awaitsOperator(symbol, at, b.exit()) && !j.exitForbidden(symbol, at)
+	})
 	if failed {
 		d, _ := j.owedOrder(all, at)
 		j.fail("exit dropped", at, symbol, "%s was called at %s, and the venue holds %s", d.Rule.call(b.Direction), clock(d.At), b.holding(at))
 	}
-	// An exit that is UNKNOWN excuses a target, because a second one could reverse the position.
-	at, failed = j.lasting(dueWithin, func(at time.Duration) bool {
-		return j.healthy(at) && j.owesTarget(all, at) && !j.exitAwaitsOperator(symbol, at) && !j.exitPrevented(symbol, at)
-	})
+	at, failed = j.exitOverdue(symbol, func(at time.Duration) bool { return j.owesTarget(all, at) })
 	if failed {
 		first := latest(all, at)
 		for first > 0 && all[first-1].Rule.Do == all[first].Rule.Do {
@@ -72,17 +67,15 @@ func (j *judge) isCancelled(d decision, at time.Duration) bool {
 // position, and has not been reached.
 func (j *judge) owesTarget(all []decision, at time.Duration) bool {
 	n := latest(all, at)
-	if n < 0 || !all[n].Rule.Do.isExitTarget() || all[n].Uncertain || j.isCancelled(all[n], at) {
+	if n < 0 || !all[n].Rule.Do.isExitTarget() || all[n].Uncertain || j.isCancelled(all[n], at) || j.endedByOperator(all[n], at) {
 		return false
 	}
 	b := &j.Books[all[n].Symbol]
 	left := b.position(at)
-	// A target does not undo a plain entry that fills after it was reached.
-	if slices.ContainsFunc(all, func(d decision) bool { return d.Rule.Do == EnterOrder }) {
+	// Once reached, a target leaves an entry that rests, and a late target leaves any that is open.
+	outlasts := func(d decision) bool { return d.Rule.Do == EnterOrder && (d.Limit > 0 || !all[n].timely()) }
+	if slices.ContainsFunc(all[:n], outlasts) {
 		left = slices.Min(b.positions(all[n].At, at))
-		if d := all[n]; d.Flat && d.timely() && n > 0 && all[n-1].Rule.Do == EnterOrder && all[n-1].At == d.At {
-			left = 0 // the entry has filled in the same instant
-		}
 	}
 	return left-all[n].Qty-spared(b, all[:n], all[n]) >= b.Dust
 }
@@ -99,7 +92,7 @@ func spared(b *book, earlier []decision, exit decision) market.Qty {
 
 // owedOrder returns a plain exit that has neither filled nor ended by a time, and does not rest at
 // the venue. The strategy ends one with a target or with CancelAll, a fill by closing the position,
-// and an operator by removing the strategy.
+// and an operator by a command or by removing the strategy.
 //
 // Market exits are judged one by one, so a repeat adds nothing. Limit exits add up, because a program
 // requests one for each fill.
@@ -113,7 +106,7 @@ func (j *judge) owedOrder(all []decision, at time.Duration) (decision, bool) {
 			break
 		}
 		switch {
-		case d.Rule.Do.enters() || d.Uncertain:
+		case d.Rule.Do.enters() || d.Uncertain || j.endedByOperator(d, at):
 		case d.Rule.Do == ExitAtLimit:
 			offered += d.Qty
 			limits = append(limits, d.Limit)

@@ -46,7 +46,7 @@ func (o *outages) step(ctx context.Context, now time.Duration) error {
 			o.end(i)
 		case i == rolling:
 			o.redeploy(ctx, i, all, now)
-		case t.Phase == due && rolling < 0 && !t.Kind.Has(redeploys):
+		case t.Phase == due && rolling < 0 && t.Kind.Has(Kills|Failovers):
 			o.kill(i, t, now)
 		case t.Phase == active && t.Kind.Has(Kills|Failovers):
 			if err := o.recover(i, t, now); err != nil {

@@ -46,6 +46,7 @@ type order struct {
 	Side        market.Side
 	Qty, Filled market.Qty
 	Limit, Stop market.Price
+	Adjusted    bool // the venue has placed it for a dividend, a tick below the node's order
 }
 
 type fill struct {
@@ -110,7 +111,12 @@ func (r *run) orderOf(o venuetest.Order, arrivals []arrival) order {
 	sent := func(a arrival) bool { // a stop that the market has passed is sent again as a market order
 		return a.ClientID == out.ID && (a.StopPrice == 0 || out.Stop > 0)
 	}
-	out.Sent = arrivals[slices.IndexFunc(arrivals, sent)].At
+	out.Sent = out.Begin
+	if i := slices.IndexFunc(arrivals, sent); i >= 0 {
+		out.Sent = arrivals[i].At
+	} else {
+		out.Adjusted = true
+	}
 	return out
 }
 

@@ -52,7 +52,7 @@ type run struct {
 func Run(t *testing.T, s Scenario) (record *Record) {
 	synctest.Test(t, func(t *testing.T) {
 		<-time.After(time.Hour) // room for the past bars within the day
-		r := &run{Scenario: s, hours: hours{s.has(Nights)}, t: t, origin: time.Now(), prices: newPrices(s.Seed, s.Level)}
+		r := &run{Scenario: s, hours: hours{s.has(Nights)}, t: t, origin: time.Now(), prices: s.drawPrices()}
 		r.prices[s.Sharing.Guest] = r.prices[s.Sharing.Host]
 		r.strategyOf = map[string]string{}
 		r.openVenue()
@@ -161,7 +161,7 @@ func (r *run) chargeFeesInCoins() {
 func (r *run) newCluster() {
 	r.log = &strategyLog{origin: r.origin}
 	r.cluster = nodetest.New(r.t, nodetest.Setup{
-		Members: r.members(), Venues: []nodetest.Venue{r.broker}, Alerts: true,
+		Members: r.members(), Venues: []nodetest.Venue{r.broker}, Alerts: true, DiskWatchdog: r.hasIncident(DiskStall),
 		File: func(member string) string {
 			release := r.releaseOf(member)
 			return r.configOf(member, release, release.changes())
@@ -198,7 +198,7 @@ func (r *run) trade(ctx context.Context) {
 		case <-time.After(at - r.now()):
 		}
 		for _, n := range r.listings() {
-			if !r.isOpen(at) && !r.isOpen(at+tradeEvery) {
+			if !r.isOpen(at) && !r.isOpen(at+tradeEvery) || r.halted(at) {
 				break
 			}
 			if err := r.broker.Move(r.symbol(n), r.prices.at(n, at)); err != nil {
@@ -261,7 +261,9 @@ func (r *run) playCalm() *Record {
 	if found := record.Judge(); len(found) != 1 || found[0].Kind != alertStays {
 		return record
 	}
-	for len(r.views[len(r.views)-1].stale()) > 0 && r.now() < r.lastEvent(healed)+mostCalm {
+	j := &judge{Record: record}
+	j.collectDecisions()
+	for len(j.uncaused(r.views[len(r.views)-1])) > 0 && r.now() < r.lastEvent(healed)+mostCalm {
 		r.step()
 	}
 	return r.record()
@@ -287,6 +289,7 @@ func (r *run) step() {
 	}
 	synctest.Wait()
 	r.must(r.outages.step(r.t.Context(), r.now()))
+	r.stepIncidents()
 	r.noteStrategies()
 	r.views = append(r.views, look(r.cluster, r.outages.rollout.stages, r.now()))
 }

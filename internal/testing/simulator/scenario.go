@@ -31,13 +31,15 @@ type Scenario struct {
 
 // Fault is one period of trouble. Fees in coins and nights last for the whole run.
 type Fault struct {
-	Kind  Traits        // one fault, which for a redeploy may have Rolling and Drains
-	At    time.Duration // after the first start
-	Lasts time.Duration // for a kill, failover or redeploy, until the node starts again
-	Aim   Aim
+	Kind     Traits        // one fault, which for a redeploy may have Rolling and Drains
+	Incident Incident      // in place of a Kind
+	At       time.Duration // after the first start
+	Lasts    time.Duration // for a kill, failover or redeploy, until the node starts again
+	Aim      Aim
 	// Severe selects the worse of two forms: a killed node's last order is lost, a failed owner never
 	// returns, partial fills are also slow, late orders arrive only when the fault ends, Binance also
-	// revokes the session of a refused key, or a removed symbol also leaves the file's instruments.
+	// revokes the session of a refused key, a removed symbol also leaves the file's instruments, or a
+	// lost connection includes the feed.
 	Severe bool
 }
 
@@ -139,12 +141,14 @@ func (s Scenario) backlogOf(f Fault) (longest time.Duration) {
 	return longest
 }
 
+func (f Fault) name() string { return f.Kind.String() + f.Incident.String() }
+
 // String describes the fault in one line.
 func (f Fault) String() string {
 	if f.Kind.Has(wholeRun) {
 		return f.Kind.String()
 	}
-	text := fmt.Sprintf("%s %s %v", f.Kind, []string{"at", "at the first entry after", "at the first exit or stop after"}[f.Aim], f.At)
+	text := fmt.Sprintf("%s %s %v", f.name(), []string{"at", "at the first entry after", "at the first exit or stop after"}[f.Aim], f.At)
 	if f.Lasts > 0 {
 		text += fmt.Sprintf(", for %v", f.Lasts)
 	}

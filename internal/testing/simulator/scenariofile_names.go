@@ -20,6 +20,7 @@ type notation struct {
 var notations = map[reflect.Type]notation{
 	reflect.TypeFor[time.Duration](): {format: formatDuration, parse: parseDuration},
 	reflect.TypeFor[Traits]():        {format: func(t any) string { return fmt.Sprint(t) }, parse: parseTraits},
+	reflect.TypeFor[Incident]():      {format: func(x any) string { return fmt.Sprint(x) }, parse: byName(incidentNames()).parse},
 	reflect.TypeFor[Aim](): byName(map[Aim]string{
 		AtTime: "AtTime", AtEntry: "AtEntry", AtExit: "AtExit",
 	}),

@@ -21,7 +21,8 @@ var (
 	fromFile  = flag.String("scenario", "", "run the scenario in this file instead of seeds")
 	long      = flag.Bool("long", false, "stop after 30 minutes, and fail if a feature or fault never took effect")
 	known     = flag.Bool("known", false, "also generate the combinations that meet known faults")
-	with      = flag.String("with", "", "skip the seeds that have none of these traits, as in \"rename, drains\"")
+	with      = flag.String("with", "", "skip the seeds that have none of these traits or incidents, as in \"rename, drains\"")
+	single    = flag.Bool("single", false, "skip the seeds that have three nodes")
 	deploys   = flag.Bool("deploys", false, "run and count only the seeds that have a deploy")
 	shrinks   = flag.Int("shrink", 3, "number of failures to shrink")
 	traces    = flag.String("traces", "", "directory for the scenario, timeline and node log of each failure")
@@ -82,6 +83,9 @@ func TestSimulate(t *testing.T) {
 	}
 	if missed := c.keys.missed(); *deploys && c.coverage.Runs >= allKeysWithin && len(missed) > 0 {
 		t.Errorf("these keys were never changed: %s", missed)
+	}
+	if idle := c.coverage.IdleIncidents(); *long && len(idle) > 0 {
+		t.Errorf("these never took effect: %q", idle)
 	}
 	if idle := c.coverage.Idle(c.avoid); *long && idle != 0 {
 		t.Errorf("these never took effect: %s", idle)
@@ -161,14 +165,23 @@ func (c *campaign) count(r *Record, violations []Violation) int {
 
 func (c *campaign) try(t *testing.T, seed uint64) {
 	s := Generate(seed, c.avoid)
-	wanted := func(one Traits) bool { return slices.Contains(strings.Split(*with, ", "), one.String()) }
-	if *with != "" && !slices.ContainsFunc(slices.Collect(s.Traits().All()), wanted) {
+	if !isWanted(s) {
 		return
 	}
 	c.play(t, s, fmt.Sprint("seed-", seed))
 	if t.Failed() {
 		t.Logf("Repeat it with: make simulate SEED=%d KNOWN=%t", seed, *known)
 	}
+}
+
+// isWanted applies the flags -with and -single.
+func isWanted(s Scenario) bool {
+	names := strings.Split(s.Traits().String(), ", ")
+	for _, f := range s.Faults {
+		names = append(names, f.name())
+	}
+	named := slices.ContainsFunc(strings.Split(*with, ", "), func(name string) bool { return slices.Contains(names, name) })
+	return (*with == "" || named) && (!*single || !s.clustered())
 }
 
 // play runs and judges a scenario. It saves a failure under name, and shrinks it.
@@ -195,7 +208,7 @@ func (c *campaign) play(t *testing.T, s Scenario, name string) {
 	fmt.Fprintf(&text, "\n%s:\n%s", title, record.Scenario)
 	fmt.Fprintf(&text, "\nIts timeline, in minutes and seconds:\n%s\n", record.Timeline(v, timelineLines))
 	for _, k := range KnownFaults {
-		if k.metBy(record.Traits()) {
+		if k.metIn(record.Scenario) {
 			fmt.Fprintf(&text, "It can meet a known fault: %s.\n", k.Behaviour)
 		}
 	}

@@ -102,12 +102,15 @@ func (r *Record) addFaults(t *timeline) {
 	for _, x := range r.Troubles {
 		switch {
 		case x.Kind.Has(restarts|redeploys) && x.Hits == 0:
+		case x.Incident != NoIncident && x.Hits == 0:
+		case x.Err != nil:
+			t.add(x.Begin, noSymbol, "fault", "%s, until %s: %v", x.name(), clock(x.End), x.Err)
 		case x.Kind == Panics:
 			t.add(x.FirstHit, noSymbol, "fault", "a handler panics")
 		case x.Kind.Has(restarts):
 			t.add(x.FirstHit, noSymbol, "fault", "%s, until %s", x.Kind, clock(x.End))
 		default:
-			t.add(x.Begin, noSymbol, "fault", "%s, until %s", x.Kind, clock(x.End))
+			t.add(x.Begin, noSymbol, "fault", "%s, until %s", x.name(), clock(x.End))
 		}
 	}
 	for _, s := range r.Steps {

@@ -1,0 +1,168 @@
+package simulator
+
+import (
+	"math/rand/v2"
+	"slices"
+	"time"
+)
+
+// Incident is a fault that the run causes by one action, and perhaps ends by another. Unlike a
+// trait, it does not shape the programs.
+type Incident uint8
+
+// The incidents.
+const (
+	NoIncident Incident = iota
+	LostConnection
+	LostFeed
+	CancelledStop
+	Halt
+	DiskStall
+	RaftStall
+	Dividend
+
+	// An operator's commands.
+
+	LossLimit
+	ReduceOnlySwitch
+	KillSwitch
+	Flatten
+	CancelOrders
+	StopStrategy
+	SetParams
+	MoveAccount
+
+	incidentCount
+)
+
+// incidentKind is what the generator and the oracles know of an Incident.
+type incidentKind struct {
+	name     string
+	needs    func(Scenario) bool // nil if any scenario can have it
+	instant  bool                // it has no length
+	harmless bool                // it excuses no delay of a stop or an exit
+	suspends bool                // it ends the requests in its scope, and refuses new ones while it lasts
+	routes   []string            // of the admin API, below /api/v1
+}
+
+var incidentKinds = [incidentCount]incidentKind{
+	LostConnection: {name: "lost connection"},
+	LostFeed:       {name: "lost feed"},
+	CancelledStop:  {name: "stop cancelled by the venue", needs: Scenario.hasStops, instant: true, harmless: true},
+	Halt:           {name: "halt", needs: func(s Scenario) bool { return s.Venue == Alpaca }},
+	DiskStall:      {name: "disk stall"},
+	RaftStall:      {name: "Raft stall"},
+	Dividend:       {name: "dividend", needs: Scenario.hasAdjustableStops, instant: true, harmless: true},
+
+	LossLimit:        {name: "loss limit", harmless: true, routes: []string{"limits", "resets"}},
+	ReduceOnlySwitch: {name: "reduce-only switch", harmless: true, routes: []string{"trips", "resets"}},
+	KillSwitch:       {name: "kill switch", suspends: true, routes: []string{"trips", "resets"}},
+	Flatten:          {name: "flatten", needs: Scenario.keepsNames, suspends: true, routes: []string{"flatten"}},
+	CancelOrders: {
+		name: "orders cancel", needs: Scenario.hasStops, instant: true, harmless: true, routes: []string{"orders/{id}/cancel"},
+	},
+	StopStrategy: {
+		name: "strategy stop", needs: Scenario.keepsNames, suspends: true,
+		routes: []string{"strategies/{id}/stop", "strategies/{id}/start"},
+	},
+	SetParams:   {name: "strategy set", needs: Scenario.keepsNames, instant: true, routes: []string{"strategies/{id}/params"}},
+	MoveAccount: {name: "account move", needs: Scenario.hasFreeStandby, instant: true, routes: []string{"accounts/move"}},
+}
+
+// String returns the incident's name.
+func (x Incident) String() string { return incidentKinds[x].name }
+
+func (x Incident) isCommand() bool { return incidentKinds[x].routes != nil }
+
+func incidentNames() map[Incident]string {
+	names := map[Incident]string{}
+	for x := NoIncident + 1; x < incidentCount; x++ {
+		names[x] = x.String()
+	}
+	return names
+}
+
+func (s Scenario) hasStops() bool { return s.Programs[0].protects() }
+
+// hasAdjustableStops excludes a shared symbol, because the ledger has no strategy for the venue's own order.
+func (s Scenario) hasAdjustableStops() bool {
+	return s.Venue == Alpaca && s.hasStops() && s.Programs[0].Direction == Long && !s.shares()
+}
+
+func (s Scenario) keepsNames() bool { return !s.has(removals | Rename | NewParameter) }
+
+func (s Scenario) hasFreeStandby() bool { return s.clustered() && !s.has(redeploys) }
+
+func (s Scenario) hasIncident(x Incident) bool {
+	return slices.ContainsFunc(s.Faults, func(f Fault) bool { return f.Incident == x })
+}
+
+func (s Scenario) hasCommand() bool {
+	return slices.ContainsFunc(s.Faults, func(f Fault) bool { return f.Incident.isCommand() })
+}
+
+// longestIncident is enough for every backoff to reach its limit, and for a page.
+const longestIncident = 150 * time.Second
+
+// addIncidents gives two scenarios in five a command, and as many another incident. They begin while
+// the programs request anyway, so they seldom lengthen a run. It has its own random stream.
+func addIncidents(s *Scenario) {
+	g := generator{Rand: rand.New(rand.NewPCG(s.Seed, 32<<32))}
+	first, last := 30*time.Second, leastActive
+	if s.Deploy.Early {
+		first = earlyBy
+	}
+	for _, f := range s.Faults {
+		last = max(last, f.At)
+	}
+	for _, command := range []bool{false, true} {
+		var choices []Incident
+		for x := NoIncident + 1; x < incidentCount; x++ {
+			if needs := incidentKinds[x].needs; x.isCommand() == command && (needs == nil || needs(*s)) {
+				choices = append(choices, x)
+			}
+		}
+		if g.IntN(5) < 2 {
+			s.Faults = append(s.Faults, g.incident(choices[g.IntN(len(choices))], g.between(first, last)))
+		}
+	}
+}
+
+func (g *generator) incident(x Incident, at time.Duration) Fault {
+	f := Fault{Incident: x, At: at, Severe: x == LostConnection && g.oneIn(2)}
+	if !incidentKinds[x].instant {
+		f.Lasts = g.between(4*time.Second, longestIncident)
+	}
+	if x != Halt { // its time must be known when the prices are drawn
+		f.Aim = Aim(g.IntN(3))
+	}
+	return f
+}
+
+// halted reports whether all symbols are halted at a time.
+func (s Scenario) halted(at time.Duration) bool {
+	return slices.ContainsFunc(s.Faults, func(f Fault) bool { return f.Incident == Halt && at >= f.At && at < f.At+f.Lasts })
+}
+
+// drawPrices returns those of the seed. A change during a halt waits for the first trade after it.
+func (s Scenario) drawPrices() prices {
+	all := newPrices(s.Seed, s.Level)
+	for _, steps := range all {
+		for n := range steps {
+			for s.halted(steps[n].from) {
+				steps[n].from += tradeEvery
+			}
+		}
+	}
+	return all
+}
+
+// isEmptyBar reports whether a halt prevents every trade of the bar that ends at a time.
+func (s Scenario) isEmptyBar(end time.Duration) bool {
+	for at := end - s.BarLength + tradeOffset; at < end; at += time.Second {
+		if (at-tradeOffset)%tradeEvery == 0 && !s.halted(at) {
+			return false
+		}
+	}
+	return true
+}
