@@ -3,6 +3,8 @@ package simulator
 import (
 	"slices"
 	"time"
+
+	"github.com/failshut/failshut/market"
 )
 
 // These count from the end of a fault, and of any pause that the venue has imposed.
@@ -38,6 +40,21 @@ func (j *judge) exitOverdue(symbol int, owed func(at time.Duration) bool) (time.
 	return j.lasting(exitWithin, func(at time.Duration) bool {
 		return j.unhindered(symbol, at) && possible(at) && !j.exitForbidden(symbol, at)
 	})
+}
+
+// replaysBeforeStop reports whether a program that places its stops in OnFill has yet to get its last
+// entry fill, because one of its own handlers is busy with an earlier event.
+func (j *judge) replaysBeforeStop(symbol int, at time.Duration) bool {
+	p := j.programOf(symbol)
+	busy := func(c call) bool { return c.Strategy == p.Name && c.Warmup && c.Began <= at && at < c.At }
+	var requested market.Qty
+	for _, d := range j.requests[symbol] {
+		if d.Rule.Do == PlaceStop && d.At <= at {
+			requested += d.Qty
+		}
+	}
+	b := &j.Books[symbol]
+	return p.traits().Has(StopInOnFill) && requested < b.filled(b.entry(), 0, at) && slices.ContainsFunc(j.Calls, busy)
 }
 
 // binds reports whether x is in force at a time, or the node has yet to poll for its end.

@@ -33,7 +33,7 @@ func (j *judge) checkProtection(symbol int) {
 	})
 	if !failed { // a page may take longer than this
 		at, failed = j.lasting(stopWithin, func(at time.Duration) bool {
-			return j.unhindered(symbol, at) && j.owesStop(symbol, at) &&
+			return j.unhindered(symbol, at) && j.owesStop(symbol, at) && !j.replaysBeforeStop(symbol, at) &&
 				!j.exitAwaitsOperator(symbol, at) && !j.hasMostStops(symbol, at) && !j.stopForbidden(symbol, at)
 		})
 	}
