@@ -131,3 +131,14 @@ func (j *judge) stoppedBeforeFirstStop(symbol int, at time.Duration) bool {
 func (j *judge) flattens(at time.Duration) bool {
 	return slices.ContainsFunc(j.Troubles, func(t trouble) bool { return t.Incident == Flatten && at >= t.Begin && at <= t.Answered })
 }
+
+// ownFills returns the venue's fills without those of flatten, which no handler gets: the strategy
+// reads its new position at its start. An exit of its own may leave in the same instant.
+func (j *judge) ownFills(symbol int) []fill {
+	b, delivered := &j.Books[symbol], j.deliveredFills(symbol)
+	return slices.DeleteFunc(slices.Clone(b.Fills), func(f fill) bool {
+		o, _ := b.order(f.Order)
+		own := slices.ContainsFunc(delivered, func(d deliveredFill) bool { return d.Order == f.Order })
+		return !own && o.Side == b.exit() && o.Stop == 0 && j.flattens(o.Sent)
+	})
+}

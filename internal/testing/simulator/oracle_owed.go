@@ -54,7 +54,7 @@ func (j *judge) deadlineOf(symbol int, due time.Duration) time.Duration {
 func (j *judge) checkFillsDelivered(symbol int) {
 	delivered := j.deliveredFills(symbol)
 	filled := map[string]market.Qty{}
-	for _, f := range j.Books[symbol].Fills {
+	for _, f := range j.ownFills(symbol) {
 		filled[f.Order] += f.Qty
 		deadline := j.deadlineOf(symbol, f.At)
 		var got market.Qty
@@ -106,7 +106,7 @@ func (j *judge) checkSavedState(p Program, symbol int) {
 		}
 	}
 	var owed, filled market.Qty
-	for _, f := range j.Books[symbol].Fills {
+	for _, f := range j.ownFills(symbol) {
 		filled += f.Qty
 		if j.deadlineOf(symbol, f.At) != forever {
 			owed += f.Qty
