@@ -83,8 +83,8 @@ func (a *Account) events() orders.Events {
 // opened starts the account's replication. After a restart of the order manager it also reloads the
 // strategies, because its previous incarnation may have journaled events that it never delivered.
 func (a *Account) opened(epoch uint64) {
-	a.reported.Store(nil)   // it was derived from the executions of the previous order manager
-	a.n.verifyNewAccounts() // the Raft log may have arrived while the order manager could receive nothing
+	a.reported.Store(nil) // it was derived from the executions of the previous order manager
+	a.n.verifyAccounts()  // the Raft log may have arrived while the order manager could receive nothing
 	if a.replica != nil {
 		a.replica.start()
 	}

@@ -1,12 +1,10 @@
 package node
 
 import (
-	"fmt"
 	"slices"
 	"time"
 
 	"github.com/failshut/failshut/internal/node/redeploy"
-	"github.com/failshut/failshut/internal/util/records"
 	"github.com/failshut/failshut/market"
 )
 
@@ -43,46 +41,20 @@ func (l *leftBehind) publish() {
 		return
 	}
 	if f != l.encoded {
-		share := records.MaxArea/max(1, len(n.plan.Placement)) - records.MaxKey
-		l.record = l.deployment.UsageRecord(l.a.ID(), f.left, min(share, records.MaxValue))
+		l.record = l.deployment.UsageRecord(l.a.ID(), f.left, usageView{n}.recordLimit())
 		l.encoded = f
 	}
 	l.writer.write(n, time.Duration(n.sys.Mono()), redeploy.UsageKey(l.a.ID()), l.record)
 }
 
 // ofOthers implements redeploy.KeeperConfig.Others.
-func (l *leftBehind) ofOthers() redeploy.Others { return l.a.n.othersThan(l.deployment, l.a.ID()) }
-
-// othersThan describes all accounts but the compared ones. d is this node's deployment.
-func (n *Node) othersThan(d redeploy.Deployment, compared ...market.Account) (all redeploy.Others) {
-	for name := range n.plan.Placement {
-		switch other := n.AccountOf(name); {
-		case slices.Contains(compared, name):
-		case other != nil && other.manifest != nil:
-			other.leftBehind.addTo(&all)
-		case !n.plan.Alone:
-			all.Stale = all.Stale || !n.Risk.Records().Current() // first, because the replica may be catching up
-			all.AddUsage(d, name, n.Risk.Records().Get(redeploy.UsageKey(name)).Value)
-		}
-	}
-	return all
+func (l *leftBehind) ofOthers() redeploy.Others {
+	return usageView{l.a.n}.othersThan(l.deployment, l.a.ID())
 }
 
-// usageRecords returns the value of redeploy.Holdings.Usage.
-func (n *Node) usageRecords() map[market.Account]string {
-	if len(n.plan.Others) == 0 || !n.Risk.Records().Current() {
-		return nil
-	}
-	all := map[market.Account]string{}
-	for name := range n.plan.Placement {
-		all[name] = n.Risk.Records().Get(redeploy.UsageKey(name)).Value
-	}
-	return all
-}
-
-// verifyNewAccounts compares again each new account that has opened before the Raft log arrived. It
+// verifyAccounts compares again each account that has opened before the Raft log arrived. It
 // does not block.
-func (n *Node) verifyNewAccounts() {
+func (n *Node) verifyAccounts() {
 	for _, a := range n.all {
 		if a.manifest.Unverified() {
 			_ = a.Tell(redeploy.Refresh) // the next review repeats it
@@ -101,8 +73,7 @@ func (l *leftBehind) waiting() []redeploy.Outcome {
 
 func (l *leftBehind) warnings() (out []string) {
 	for _, o := range l.waiting() {
-		out = append(out, fmt.Sprintf("strategy %s may not enter %s in account %s until every strategy that loses it in "+
-			"a deploy is flat, and its account runs with the new config file", o.Strategy, o.BlockedText(), o.Account))
+		out = append(out, o.WaitText())
 	}
 	return out
 }

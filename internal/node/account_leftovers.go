@@ -181,7 +181,8 @@ func (n *Node) reviewLeftovers(now, due time.Time) time.Time {
 	if now.Before(due) {
 		return due
 	}
-	n.verifyNewAccounts()
+	n.verifyAccounts()
+	usageView{n}.publishRemoved()
 	for _, a := range n.all {
 		if a.manifest != nil {
 			a.leftovers.review()

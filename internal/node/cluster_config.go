@@ -23,7 +23,7 @@ func (n *Node) checkConfig(builds map[string]string) (differing map[string][]str
 	}
 	before, c := n.configWarnings(), configcheck.Compare(n.plan, members, builds, agreed)
 	n.configCheck.Store(c)
-	n.verifyNewAccounts() // no gate opens before the first check, which follows the registration
+	n.verifyAccounts() // no gate opens before the first check, which follows the registration
 	for _, w := range c.Warnings {
 		if !slices.Contains(before, w) {
 			n.log.Warn("could not confirm that all nodes have the same configuration", "event", "config", "problem", w)

@@ -78,7 +78,7 @@ func (p *standbyPlanner) compare(accounts []market.Account) (redeploy.Plan, erro
 		p.deployment.Identities = identities
 		p.overrides = now
 	}
-	p.deployment.Others = p.n.othersThan(p.deployment, accounts...)
+	p.deployment.Others = usageView{p.n}.othersThan(p.deployment, accounts...)
 	return redeploy.Compare(held, p.deployment), nil
 }
 
@@ -173,6 +173,6 @@ func (n *Node) Holdings(ctx context.Context) (redeploy.Holdings, error) {
 	return redeploy.Holdings{
 		Schema: redeploy.HoldingsSchema, Node: n.plan.Node, Accounts: held, Overrides: n.env.Overrides.All(),
 		Names: n.plan.Retained.Renamed(), Contracts: n.plan.Contracts, Vote: n.VoteState(),
-		Settings: n.plan.Settings, Usage: n.usageRecords(),
+		Settings: n.plan.Settings, Usage: usageView{n}.records(),
 	}, err
 }

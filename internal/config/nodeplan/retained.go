@@ -17,6 +17,8 @@ type Retained struct {
 	Instruments []market.Instrument          // in Plan.Contracts, but not in the file
 	// Earlier has the instruments of each strategy in the manifests at the start, retained or not.
 	Earlier map[market.Account]map[string][]market.Instrument
+	// Accounts has what the journal holds in each account that the file no longer has.
+	Accounts map[market.Account][]market.Instrument
 }
 
 // Considered reports whether the start knew that a strategy may hold an instrument in an account.

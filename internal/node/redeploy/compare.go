@@ -54,6 +54,8 @@ type Outcome struct {
 	NewlyBlocked []market.Instrument
 	// OthersUnknown says that the accounts of other nodes may have left anything behind.
 	OthersUnknown bool
+	// Awaits has the accounts that the file no longer has, and that may hold one of Blocked.
+	Awaits []market.Account
 
 	// Losing has the instruments that the file takes from it, held or not, until the manifest records that.
 	Losing []market.Instrument

@@ -22,23 +22,26 @@ func (o *Outcome) LeftBehind() []market.Instrument {
 
 // blockGained sets Outcome.Blocked and Outcome.NewlyBlocked.
 func (p *Plan) blockGained(held []Held, d Deployment) {
-	left := setOf(d.Others.LeftBehind)
+	left := map[market.Instrument]bool{}
 	for n := range p.Strategies {
 		maps.Copy(left, setOf(p.Strategies[n].LeftBehind()))
 	}
 	for n := range p.Strategies {
 		o := &p.Strategies[n]
 		h := cmp.Or(d.first, &held[slices.IndexFunc(held, func(h Held) bool { return h.Account == o.Account })])
-		losing := p.losingBeside(o.Account, d)
-		o.OthersUnknown = d.Others.Unknown || d.Others.Stale && h.Manifest != nil
-		if len(left)+len(losing) == 0 && !o.OthersUnknown {
+		others := d.Others.withRemoved(h.Manifest)
+		losing, elsewhere := p.losingBeside(o.Account, d, others), setOf(others.LeftBehind)
+		// An account that has traded without a manifest is being upgraded, and must not pause for that.
+		o.OthersUnknown = others.Unknown || others.Stale && h.Manifest != nil ||
+			others.Silent && (h.Manifest != nil || len(h.Strategies) == 0)
+		if len(left)+len(elsewhere)+len(losing) == 0 && !o.OthersUnknown {
 			continue
 		}
 		s, _ := d.Accounts[o.Account].Strategy(o.Strategy)
 		old, _ := h.Manifest.Strategy(o.Strategy)
 		had := setOf(old.Instruments)
 		for _, i := range h.gained(s) {
-			mayBeHeld := left[i] || o.OthersUnknown
+			mayBeHeld := left[i] || elsewhere[i] || o.OthersUnknown
 			if mayBeHeld || losing[i] {
 				o.Blocked = append(o.Blocked, i)
 			}
@@ -46,13 +49,14 @@ func (p *Plan) blockGained(held []Held, d Deployment) {
 				o.NewlyBlocked = append(o.NewlyBlocked, i)
 			}
 		}
+		o.Awaits = d.Others.removedWith(o.Blocked, h.Manifest)
 	}
 }
 
 // losingBeside returns what the file takes from the strategies of the accounts other than a, while
 // an owner with the old file may still run them.
-func (p *Plan) losingBeside(a market.Account, d Deployment) map[market.Instrument]bool {
-	losing := setOf(d.Others.Losing)
+func (p *Plan) losingBeside(a market.Account, d Deployment, others Others) map[market.Instrument]bool {
+	losing := setOf(others.Losing)
 	for n := range p.Strategies {
 		if o := &p.Strategies[n]; o.Account != a && d.hasStandby[o.Account] {
 			maps.Copy(losing, setOf(o.Losing))

@@ -38,7 +38,7 @@ type comparison struct {
 	// first is what a new account held when it opened, or nil. The gains of its strategies count from
 	// then, until the journal has a manifest and a comparison has had current Others.
 	first *Held
-	stale bool // see Others
+	stale bool // see Others.provisional
 }
 
 // Refresh is the message that makes an order manager call its Keeper with the current positions.
@@ -66,7 +66,7 @@ func (k *Keeper) compare(a holdings.Account) {
 	p := Compare([]Held{h}, d)
 	stored, _ := json.Marshal(h.Manifest)
 	next, err := json.Marshal(nextManifest(h, d, p))
-	if before := k.last.Swap(&comparison{h, p, next, d.first, d.Others.Stale}); before != nil && !bytes.Equal(before.next, next) {
+	if before := k.last.Swap(&comparison{h, p, next, d.first, d.Others.provisional()}); before != nil && !bytes.Equal(before.next, next) {
 		k.Queue.Clear(nil) // the waiting manifest is outdated
 	}
 	if err == nil && !bytes.Equal(next, stored) && k.Queue.Len() == 0 {
@@ -77,13 +77,13 @@ func (k *Keeper) compare(a holdings.Account) {
 	}
 }
 
-// Unverified reports whether a new account needs a Refresh once Others is current. k may be nil.
+// Unverified reports whether the account needs a Refresh once Others is current. k may be nil.
 func (k *Keeper) Unverified() bool {
 	if k == nil {
 		return false
 	}
 	last := k.last.Load()
-	return last != nil && last.first != nil && last.stale
+	return last != nil && last.stale
 }
 
 // Held returns what the account held at the latest comparison, or false before the first. k may be

@@ -17,7 +17,14 @@ type Others struct {
 	// Stale says that the other fields may be outdated. An account without a manifest does not wait for
 	// that, because every new cluster would.
 	Stale bool
+	// Silent says that a node with an older release keeps one of them from reporting what it holds.
+	Silent bool
+	// Removed describes each account that the file no longer has.
+	Removed map[market.Account]Others
 }
+
+// provisional reports whether a comparison with o must be repeated.
+func (o Others) provisional() bool { return o.Stale && !o.Silent }
 
 // assignment has the instruments of each strategy of one account.
 type assignment map[string][]market.Instrument
@@ -91,5 +98,6 @@ func (d Deployment) OthersOf(h Holdings) (o Others) {
 			o.AddUsage(d, a, record)
 		}
 	}
+	o.Removed = d.removedIn(h)
 	return o
 }

@@ -27,6 +27,8 @@ type Earlier struct {
 	// Holds reports whether any strategy has a position or an order in an instrument. It is called
 	// only if the file differs from a manifest.
 	Holds func(market.Instrument) bool
+	// Accounts, if not nil, returns what each account holds. It is called only if the file lacks one.
+	Accounts func() []Held
 }
 
 // Holds is Earlier.Holds for accounts that have been read.
@@ -107,7 +109,24 @@ func Retain(f *config.File, defs strategy.Defs, e Earlier) (*config.File, *nodep
 			retainStrategy(p, a.Account, s, contracts)
 		}
 	}
+	p.Retained.Accounts = e.removedAccounts(p)
 	return full, p, nil
+}
+
+// removedAccounts returns the value of nodeplan.Retained.Accounts.
+func (e Earlier) removedAccounts(p *nodeplan.Plan) map[market.Account][]market.Instrument {
+	removed := map[market.Account][]market.Instrument{}
+	for a := range e.Manifests {
+		if _, inFile := p.Placement[a]; inFile || p.Owns(a) || e.Accounts == nil {
+			continue
+		}
+		for _, h := range e.Accounts() {
+			if h.Account == a {
+				removed[a] = h.Instruments()
+			}
+		}
+	}
+	return removed
 }
 
 func contractsOf(p *nodeplan.Plan) map[market.Instrument]market.Contract {

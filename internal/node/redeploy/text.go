@@ -236,3 +236,16 @@ func shorten(parts []string) string {
 	}
 	return strings.Join(parts, ", ")
 }
+
+// WaitText says why the strategy may not enter o.Blocked, and what ends that.
+func (o *Outcome) WaitText() string {
+	until := "every strategy that loses it in a deploy is flat, and its account runs with the new config file"
+	switch {
+	case len(o.Awaits) > 0:
+		until = fmt.Sprintf("the removed account %s is known to be flat; put that account back and close its position, "+
+			"or if it is closed, start once without the strategy's new instruments", o.Awaits[0])
+	case o.OthersUnknown:
+		until = "the other accounts have reported their positions, for which all nodes must run this release"
+	}
+	return fmt.Sprintf("strategy %s may not enter %s in account %s until %s", o.Strategy, o.BlockedText(), o.Account, until)
+}

@@ -24,10 +24,17 @@ func readEarlier(disk journal.FS, dir string, log *slog.Logger) redeploy.Earlier
 		log.Warn("cannot read which strategies and instruments ran before", "event", "deploy", "err", err)
 	}
 	read := sync.OnceValues(func() ([]redeploy.Held, error) { return redeploy.Read(journal.ReplayDir(disk, dir), nil) })
-	return redeploy.Earlier{Manifests: manifests, Holds: func(i market.Instrument) bool {
-		held, err := read()
-		return err != nil || redeploy.Holds(held, i)
-	}}
+	return redeploy.Earlier{
+		Manifests: manifests,
+		Holds: func(i market.Instrument) bool {
+			held, err := read()
+			return err != nil || redeploy.Holds(held, i)
+		},
+		Accounts: func() []redeploy.Held {
+			held, _ := read() // no account opens on a damaged journal
+			return held
+		},
+	}
 }
 
 // namesFile has the value of redeploy.Earlier.Names. It exists only once a strategy has been
