@@ -2,7 +2,9 @@ package nodetest
 
 import (
 	"cmp"
+	"context"
 	"fmt"
+	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -155,7 +157,16 @@ func (b *Broker) Holding(i market.Instrument) string {
 	return text
 }
 
-func (b *Broker) dial(member string) node.DialFunc { return b.streams.wrap(b.Network(member).Dial) }
+func (b *Broker) dial(member string, others node.DialFunc) node.DialFunc {
+	own := b.Network(member)
+	dial := b.streams.wrap(own.Dial)
+	return func(ctx context.Context, network, address string) (net.Conn, error) {
+		if others != nil && address != own.Addr().String() {
+			return others(ctx, network, address)
+		}
+		return dial(ctx, network, address)
+	}
+}
 
 func (b *Broker) connect(p *Process, plan *nodeplan.Plan, env *node.Env) error {
 	if err := b.servers.connect(p, plan, env); err != nil {

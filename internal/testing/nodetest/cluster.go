@@ -61,8 +61,8 @@ type Setup struct {
 
 // Venue is where a cluster trades.
 type Venue interface {
-	// dial returns the dialer of a member's adapters, or nil if they do not dial.
-	dial(member string) node.DialFunc
+	// dial adds the venue to the dialer of a member's adapters. others is nil until a venue needs one.
+	dial(member string, others node.DialFunc) node.DialFunc
 	// connect gives a starting process its order entry and market data.
 	connect(p *Process, plan *nodeplan.Plan, env *node.Env) error
 	// setReachable cuts a member's connections, or lets it connect again.

@@ -163,7 +163,7 @@ func (x *Exchange) RefusedLogons() int {
 	return x.refused
 }
 
-func (*Exchange) dial(string) node.DialFunc { return nil }
+func (*Exchange) dial(_ string, others node.DialFunc) node.DialFunc { return others }
 
 func (x *Exchange) connect(p *Process, plan *nodeplan.Plan, env *node.Env) error {
 	if env.Ports == nil {

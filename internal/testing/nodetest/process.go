@@ -139,9 +139,7 @@ func (c *Cluster) envOf(p *Process, m *member) node.Env {
 		env.Network = memberLink{p}
 	}
 	for _, v := range c.Venues {
-		if dial := v.dial(p.ID); dial != nil {
-			env.Dial = dial
-		}
+		env.Dial = v.dial(p.ID, env.Dial)
 	}
 	return env
 }

@@ -50,10 +50,13 @@ func (s *Servers) listen(h http.Handler) *venuetest.Network {
 	return network
 }
 
-func (s *Servers) dial(string) node.DialFunc {
+func (s *Servers) dial(_ string, others node.DialFunc) node.DialFunc {
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
 		if n := s.networks[address]; n != nil {
 			return n.Dial(ctx, network, address)
+		}
+		if others != nil {
+			return others(ctx, network, address)
 		}
 		return nil, fmt.Errorf("dial %s: the test has no server at this address", address)
 	}
