@@ -240,6 +240,19 @@ func (bs *brackets) advance(i market.Instrument, urgent bool) {
 	}
 }
 
+// makeWay cancels the orders of the brackets in i that no longer fit beside the other open orders, and
+// reports whether there are any. Their successors follow in later reviews.
+func (bs *brackets) makeWay(i market.Instrument) (crowded bool) {
+	for _, b := range bs.of[i] {
+		v := bs.exitView(b, bs.blotter.position(i)*market.Qty(-b.side.Sign()), 0, bs.exitTerms(i))
+		if v.order != nil && v.order.Leaves > v.most {
+			bs.executeExit(b, b.next(&v), &v)
+			crowded = true
+		}
+	}
+	return crowded
+}
+
 // receivesData reports whether the quotes of i, and whether any of its data, reach the strategy.
 func (bs *brackets) receivesData(i market.Instrument) (quotes, anyData bool) {
 	if bs.isRemoved(i) {

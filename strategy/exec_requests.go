@@ -267,6 +267,10 @@ func (x *exec) submit(e *effect) error {
 		Decision: e.decision, Instrument: in.Instrument, Side: in.Side, Qty: in.Qty, Leaves: in.Qty, Price: in.Price, StopPrice: in.StopPrice,
 	})
 	in.Repeat = !added && x.reusesUnsentKeys()
+	if added && x.exitsBesideBrackets(e) && x.brackets.makeWay(in.Instrument) {
+		in.LiftStops = true // so the order manager waits for those cancels
+		in.ReduceOnly = true
+	}
 	x.shell.submitting(in.Cause)
 	err := x.placeWhenPriced(to.Desk, e, &in)
 	if err != nil && added {

@@ -38,6 +38,13 @@ func (x *exec) liftsStops(e *effect) bool {
 	return marketable && x.route(i).NoWashTrades && x.cfg.World.Gate(i).Mode == risk.Open && x.takeLift(i, held, e.decision)
 }
 
+// exitsBesideBrackets reports whether e is a plain exit to which brackets give way, as they do to a target.
+func (x *exec) exitsBesideBrackets(e *effect) bool {
+	in := &e.intent
+	return e.beside && x.keepsExits() && kindOf(e) == immediateExit && in.Qty <= x.opening.reducible(in) &&
+		x.mayLiftStops(in.Instrument, in.Side)
+}
+
 // liftPacing spaces the lifts for additions that do not fill, so that a strategy which repeats a
 // failing order does not keep its position without a stop.
 type liftPacing struct {
