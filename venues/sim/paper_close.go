@@ -29,6 +29,21 @@ func (c *paperCore) sessionsOf(sym int) *calendar.Calendar {
 	return c.cfg.Calendars[c.symbols[sym].c.Instrument]
 }
 
+// closedSinceQuote reports whether a history file's last quote is from trading hours that have ended.
+// An order that traded with it would avoid the gap to the next price.
+func (c *paperCore) closedSinceQuote(sym int) bool {
+	d := c.books[sym]
+	if !c.history || d.kind != bookData || len(c.cfg.Calendars) == 0 {
+		return false
+	}
+	sessions := c.sessionsOf(sym)
+	if _, open := sessions.Trading(c.now.Time()); open {
+		return false
+	}
+	_, wasOpen := sessions.Trading(d.seen.Time())
+	return wasOpen
+}
+
 // awaitClose keeps o until the next close: that of the session, or without a calendar that of the
 // daily bar.
 func (c *paperCore) awaitClose(d *recordedBook, o *order) {

@@ -87,6 +87,8 @@ func (c *paperCore) enter(o *order) {
 		c.triggerOnQuotes(d)
 	case d.halted && o.immediate():
 		c.drop(o, "not trading")
+	case c.closedSinceQuote(o.sym):
+		d.parked = append(d.parked, o)
 	case d.matches():
 		c.match(d, o)
 	case o.post && d.kind == barData, d.kind == tradeData && o.mayRest() && !through(o.side, d.last, o.px):
