@@ -21,6 +21,8 @@ type Order struct {
 	ClOrdID, OrderID, Symbol, Side, Price, Status string
 	StopPrice, TIF                                string
 	Qty, Cum                                      int
+
+	filledAt string
 }
 
 func (o *Order) working() bool {
@@ -305,6 +307,12 @@ func (b *Broker) Announce(o *Order, execType, status string) {
 // Fill executes o in full at its limit price, or else at its stop price.
 func (b *Broker) Fill(o *Order) {
 	o.Price = cmp.Or(o.Price, o.StopPrice)
+	b.FillAt(o, o.Price)
+}
+
+// FillAt executes o in full at a price.
+func (b *Broker) FillAt(o *Order, price string) {
+	o.filledAt = price
 	o.Status, o.Cum = "2", o.Qty
 	filled := ticket{o.Symbol, o.Qty}
 	if o.Side != "1" {
@@ -312,7 +320,7 @@ func (b *Broker) Fill(o *Order) {
 	}
 	b.Positions[o.Symbol] += filled.qty
 	b.tickets = append(b.tickets, filled)
-	b.report(o, "F", fmt.Sprintf("32=%d|31=%s|", o.Qty, o.Price))
+	b.report(o, "F", fmt.Sprintf("32=%d|31=%s|", o.Qty, price))
 	if b.Calculated {
 		b.Announce(o, "B", "B")
 	}
@@ -331,7 +339,7 @@ func (b *Broker) report(o *Order, execType, more string) {
 		more += "99=" + o.StopPrice + "|"
 	}
 	if o.Cum > 0 {
-		average = o.Price
+		average = cmp.Or(o.filledAt, o.Price)
 	}
 	b.Send("8", fmt.Sprintf("37=%s|11=%s|17=%d|150=%s|39=%s|55=%s|54=%s|38=%d|44=%s|14=%d|151=%d|6=%s|%s",
 		o.OrderID, o.ClOrdID, execID, execType, o.Status, o.Symbol, o.Side, o.Qty, o.Price, o.Cum, leaves, average, more))

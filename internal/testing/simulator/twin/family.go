@@ -1,0 +1,48 @@
+package twin
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/failshut/failshut/strategy"
+)
+
+// family is a style of trading. The seed chooses what its handlers do at each bar.
+type family struct {
+	start, bar, quote, trade, gate handler
+
+	fill  func(turn, strategy.Fill)
+	timer func(t turn, name string)
+
+	patient    bool // it enters only with the targets of a bar's handler
+	repeats    bool // trouble can cost it an input or a resting order, which the next bar makes up for
+	subscribes bool // it needs the publisher
+}
+
+// handler may be nil.
+type handler func(turn)
+
+func (h handler) call(t turn) {
+	if h != nil {
+		h(t)
+	}
+}
+
+var families = map[string]family{
+	"reversal":  {bar: reverseByTarget, patient: true},
+	"flip":      {bar: reverseByBracket},
+	"bracket":   {bar: manageBracket},
+	"pyramid":   {bar: buildPyramid, fill: protectPyramid},
+	"pair":      {bar: pairByTargets, patient: true},
+	"spread":    {bar: pairByOrders},
+	"rebalance": {bar: rebalance, patient: true},
+	"grid":      {bar: layGrid, fill: offerFill, repeats: true},
+	"maker":     {bar: centreQuotes, quote: quoteOnTick, gate: quoteOnGate, repeats: true},
+	"passive":   {bar: targetAtLimit, repeats: true},
+	"timed":     {start: setSessionTimers, bar: enterForSomeTime, fill: setHoldTimer, timer: exitOnTimer, patient: true},
+	"watcher":   {bar: enterAndWatch, trade: exitOnTrade, patient: true},
+	"relay":     {start: openRelays, bar: relay, repeats: true},
+	"follower":  {start: subscribe, repeats: true, subscribes: true},
+}
+
+func familyNames() []string { return slices.Sorted(maps.Keys(families)) }

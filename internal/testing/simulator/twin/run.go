@@ -1,0 +1,165 @@
+package twin
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/failshut/failshut/internal/ops/slo"
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/strategy"
+)
+
+// Rig is the running nodes and their venue.
+type Rig interface {
+	// RunUntil lets the nodes run.
+	RunUntil(time.Time)
+	// Trade moves the market of a symbol. At night it sets the opening price.
+	Trade(symbol int, price market.Price)
+	// Begin starts trouble, and returns the function that ends it.
+	Begin(kind Kind, lasts time.Duration) (end func())
+	// Holding returns the venue's own view of a symbol.
+	Holding(symbol int) Holding
+	// Pages returns the alerts that page now.
+	Pages() []slo.Alert
+}
+
+// Run is a scenario with the result of its backtest.
+type Run struct {
+	Scenario
+
+	t         *testing.T
+	clock     Clock
+	folder    string
+	want, got *record
+	met       []Kind // the troubles that began while the venue held something
+	handedOver []int // the symbols whose exit an operator must make, and which are no longer compared
+}
+
+// New runs the backtest of a scenario.
+func New(t *testing.T, s Scenario, clock Clock) *Run {
+	r := &Run{Scenario: s, t: t, clock: clock, folder: t.TempDir(), want: newRecord(), got: newRecord()}
+	r.backtest()
+	return r
+}
+
+func (r *Run) must(err error) {
+	r.t.Helper()
+	if err != nil {
+		r.t.Fatal(err)
+	}
+}
+
+// Defs returns the strategies of a live process. killed reports whether that has been killed.
+func (r *Run) Defs(killed func() bool) []strategy.Def { return r.defs(r.got, killed) }
+
+type event struct {
+	at Beats
+	do func()
+}
+
+// Play runs the scenario on rig, and returns the first difference from the backtest.
+func (r *Run) Play(rig Rig) (err error) {
+	events := slices.Concat(r.marketEvents(rig), r.troubleEvents(rig))
+	for bar := range r.Bars {
+		events = append(events, event{r.start(bar) + comparedAt, func() { err = r.compare(rig, bar) }})
+	}
+	slices.SortStableFunc(events, func(a, b event) int { return cmp.Compare(a.at, b.at) })
+	for _, e := range events {
+		rig.RunUntil(r.clock.time(e.at))
+		paged := r.readPages(rig, e.at)
+		if e.do(); paged != nil || err != nil {
+			return cmp.Or(paged, err)
+		}
+	}
+	return nil
+}
+
+// readPages returns an error for a page before any trouble. It notes the exits that the venue has rejected.
+func (r *Run) readPages(rig Rig, now Beats) error {
+	rejects := slices.ContainsFunc(r.Troubles, func(t Trouble) bool { return (t.Kind == Ban || t.Kind == Rejections) && t.meets(now, now) })
+	for _, a := range rig.Pages() {
+		if !r.disturbed(0, now) {
+			return fmt.Errorf("%s pages at %v without trouble: %s", a.Name, now, a.Summary)
+		}
+		for n := range r.symbols() {
+			p := r.Programs[n/legs]
+			names := strings.HasPrefix(a.Labels["instrument"], string(r.Symbol(n))+"@") && a.Labels["strategy"] == p.Family
+			if rejects && names && a.Name == "FailshutExitUnreached" && r.got.hasPlainOrders(n) && !slices.Contains(r.handedOver, n) {
+				r.handedOver = append(r.handedOver, n)
+			}
+		}
+	}
+	return nil
+}
+
+func (r *Run) marketEvents(rig Rig) (events []event) {
+	var last Beats
+	for _, t := range r.trades() {
+		do := func() {
+			for n, price := range t.prices {
+				rig.Trade(n, price)
+			}
+		}
+		if t.at-last > night {
+			events = append(events, event{t.at - tradeEvery, do})
+		}
+		events = append(events, event{t.at, do})
+		last = t.at
+	}
+	return events
+}
+
+func (r *Run) troubleEvents(rig Rig) (events []event) {
+	for _, t := range r.Troubles {
+		var end func()
+		begin := func() {
+			for n := range r.symbols() {
+				if !rig.Holding(n).matches(Holding{}) {
+					r.met = append(r.met, t.Kind)
+					break
+				}
+			}
+			end = rig.Begin(t.Kind, r.clock.duration(t.Lasts))
+		}
+		events = append(events, event{t.At, begin}, event{t.At + t.Lasts, func() { end() }})
+	}
+	return events
+}
+
+// compare checks the holdings near the end of a bar, and the state at the end of the bar before.
+func (r *Run) compare(rig Rig, bar int) error {
+	now := r.start(bar) + comparedAt
+	for n := range r.symbols() {
+		got := rig.Holding(n)
+		r.got.setHolding(cell{bar, n}, got)
+		r.got.addLine(line{now, n, got.String()})
+		if slices.ContainsFunc(r.handedOver, func(other int) bool { return other/legs == n/legs }) {
+			continue // its position may decide the orders in the other symbol too
+		}
+		since := now
+		if families[r.Programs[n/legs].Family].repeats {
+			since = r.end(bar - 1)
+		}
+		if want, _ := r.want.at(cell{bar, n}); !r.disturbed(since, now) && !got.matches(want) {
+			return r.difference(n, now, fmt.Sprintf("the venue %s, but the backtest %s", got, want))
+		}
+		_, wantState := r.want.at(cell{bar - 1, n})
+		if _, state := r.got.at(cell{bar - 1, n}); !r.frozen(bar) && state != wantState {
+			return r.difference(n, now, fmt.Sprintf("the state is %q, but the backtest's is %q", state, wantState))
+		}
+	}
+	return nil
+}
+
+func (r *Run) difference(symbol int, at Beats, what string) error {
+	from := r.end(r.ended(at)) - 2
+	for r.disturbed(from, from+barLength) {
+		from -= barLength
+	}
+	return fmt.Errorf("%s in %s at %v: %s\nThe backtest:\n%sLive, with the troubles %v:\n%s", r.Programs[symbol/legs].Family,
+		r.Symbol(symbol), at, what, r.want.timeline(symbol, from, at), r.Troubles, r.got.timeline(symbol, from, at))
+}

@@ -1,0 +1,152 @@
+package fixbroker_test
+
+import (
+	"flag"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/failshut/failshut/internal/node"
+	"github.com/failshut/failshut/internal/ops/slo"
+	"github.com/failshut/failshut/internal/testing/simulator/twin"
+	"github.com/failshut/failshut/internal/wire/fix44/fix44test"
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/supervision"
+)
+
+var (
+	twinSeed  = flag.Uint64("twin.seed", 1, "first seed of TestTwin")
+	twinSeeds = flag.Uint64("twin.seeds", 0, "number of seeds of TestTwin")
+)
+
+const twinBeat = 200 * time.Millisecond
+
+// TestTwin has seeds only in `make simulate-fix`. Each takes three minutes of real time.
+func TestTwin(t *testing.T) {
+	for seed := *twinSeed; seed < *twinSeed+*twinSeeds; seed++ {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			const mapping = "      symbols: [{symbol: ACME, broker: ACME.N}]\n"
+			r := &twinRig{rig: newRig(t, mapping, "", mapping, ""), bids: map[string]market.Price{}, arrived: map[*fix44test.Order]arrival{}}
+			r.run = twin.New(t, twin.GenerateFIX(seed), twin.ClockAfter(time.Now().Add(15*time.Second), twinBeat))
+			r.text, _, _ = strings.Cut(r.text, "instruments:")
+			r.text += r.run.Keys()
+			r.defs = r.run.Defs(func() bool { return false })
+			r.prices.Do(func() { r.prices.Snapshot = "268=0|" })
+			r.orders.Do(func() { r.orders.Rests = func(*fix44test.Order) bool { return true } })
+			r.open()
+			if err := r.run.Play(r); err != nil {
+				t.Errorf("%s%v", r.run.Scenario, err)
+			}
+		})
+	}
+}
+
+// twinRig is a rig as a twin.Rig. Its broker fills whole orders at the quote.
+type twinRig struct {
+	*rig
+	run     *twin.Run
+	bids    map[string]market.Price
+	arrived map[*fix44test.Order]arrival
+	delay   time.Duration // of each order's first match
+	offline bool
+	quotes  int
+}
+
+type arrival struct {
+	due   time.Time
+	rests bool
+}
+
+func (r *twinRig) RunUntil(at time.Time) {
+	for time.Now().Before(at) {
+		r.orders.Do(r.match)
+		if r.offline {
+			r.orders.Do(r.orders.Disconnect)
+		}
+		<-time.After(min(20*time.Millisecond, time.Until(at)))
+	}
+}
+
+func (r *twinRig) Trade(n int, price market.Price) {
+	symbol := string(r.run.Symbol(n))
+	r.bids[symbol] = price
+	r.quotes++
+	r.orders.Do(r.match)
+	r.prices.Do(func() {
+		r.prices.Send("W", fmt.Sprintf("55=%s|268=2|269=0|270=%s|271=%d|269=1|270=%s|271=1000|", symbol, price, 1000+r.quotes, price+twin.Tick))
+		r.prices.Send("X", fmt.Sprintf("268=1|279=0|269=2|55=%s|270=%s|271=100|", symbol, price))
+	})
+}
+
+func termsOf(o *fix44test.Order) twin.Order {
+	terms := twin.Order{Side: market.Sell, Leaves: market.Qty(o.Qty-o.Cum) * market.Unit}
+	if o.Side == "1" {
+		terms.Side = market.Buy
+	}
+	terms.Limit, _ = market.ParsePrice(o.Price) // 0 if there is none
+	terms.Level, _ = market.ParsePrice(o.StopPrice)
+	return terms
+}
+
+func (r *twinRig) match() {
+	const immediateOrCancel, cancelled = "3", "4"
+	for _, o := range r.orders.Working() {
+		if _, seen := r.arrived[o]; !seen {
+			r.arrived[o] = arrival{due: time.Now().Add(r.delay)}
+		}
+		terms, touch := termsOf(o), r.bids[o.Symbol]
+		if terms.Side == market.Buy {
+			touch += twin.Tick
+		}
+		sign := market.Price(terms.Side.Sign())
+		switch a := r.arrived[o]; {
+		case time.Now().Before(a.due), terms.Level != 0 && (touch-terms.Level)*sign < 0:
+		case terms.Limit == 0 || (terms.Limit-touch)*sign >= 0:
+			price := touch
+			if a.rests {
+				price = terms.Limit
+			}
+			r.orders.FillAt(o, price.String())
+		case o.TIF == immediateOrCancel:
+			r.orders.Announce(o, cancelled, cancelled)
+		default:
+			r.arrived[o] = arrival{rests: true}
+		}
+	}
+}
+
+func (r *twinRig) Begin(kind twin.Kind, _ time.Duration) (end func()) {
+	switch kind {
+	case twin.SlowFills:
+		r.delay = twinBeat
+	case twin.Disconnect:
+		r.offline = true
+	case twin.Panic:
+		for _, s := range r.Node().Plan().Strategies {
+			r.must(r.Node().Tree().Inject(string(node.StrategyActor(s.Name)), supervision.Panic))
+		}
+	default:
+		r.t.Fatalf("cannot cause %s", kind)
+	}
+	return func() {
+		r.delay = 0
+		r.offline = false
+	}
+}
+
+// Pages returns none, because those of a node in real time depend on the machine's load.
+func (*twinRig) Pages() []slo.Alert { return nil }
+
+func (r *twinRig) Holding(n int) (h twin.Holding) {
+	symbol := string(r.run.Symbol(n))
+	r.orders.Do(func() {
+		h.Qty = market.Qty(r.orders.Positions[symbol]) * market.Unit
+		for _, o := range r.orders.Working() {
+			if o.Symbol == symbol {
+				h.Add(termsOf(o))
+			}
+		}
+	})
+	return h
+}
