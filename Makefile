@@ -160,6 +160,17 @@ simulate: ## Run generated strategies through generated faults on whole nodes (u
 	  -seeds $(or $(SEEDS),$(if $(SEED),1,1000)) $(if $(SEED)$(SEEDS),,-long) -known=$(or $(KNOWN),false) \
 	  -traces $(abspath bin/simulate) $(ARGS) | grep --line-buffered -vE '^(=== |    --- )'
 
+.PHONY: simulate-twin
+simulate-twin: ## Compare generated strategies on whole nodes with their backtests (300 new seeds; SEEDS=n runs n; SEED=n repeats one)
+	set -o pipefail; GOGC=400 $(GO) test -vet=off -count=1 -timeout 0 -v ./internal/testing/simulator/twin ./internal/testing/simulator \
+	  -run '^TestTwin$$|^TestBarPrograms' -args -seed $(or $(SEED),$$(($$(date +%s) * 1000))) -seeds $(or $(SEEDS),$(if $(SEED),1,300)) \
+	  -traces $(abspath bin/simulate) | grep -vE '^(=== | +--- PASS)'
+
+.PHONY: simulate-fix
+simulate-fix: ## The same at a FIX broker, in real time (8 new seeds)
+	$(GO) test -vet=off -count=1 -timeout 0 -parallel 8 ./test/fixbroker -run '^TestTwin$$' \
+	  -args -twin.seed $(or $(SEED),$$(($$(date +%s) * 1000))) -twin.seeds $(or $(SEEDS),$(if $(SEED),1,8))
+
 .PHONY: simulate-mutants
 simulate-mutants: ## Check that the simulator catches planted faults, and show the seed or scenario that caught each (ONLY=nostate,dump selects faults; SEEDS=100)
 	GOGC=400 $(GO) run ./internal/testing/mutants -simulate -only "$(ONLY)" -seeds "$(or $(SEEDS),100)"

@@ -71,7 +71,7 @@ func relay(t turn) {
 	}
 }
 
-// follow trades for a decision. A lost one is not repeated, so the program is flat around trouble.
+// follow trades for a decision. Trouble can lose one, so all that it may meet ask for a flat position.
 func (p *player) follow(c *strategy.Context, d decision, through ...string) error {
 	t := p.turn(c, d.Leg)
 	t.bar = d.Bar

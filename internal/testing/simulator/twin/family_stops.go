@@ -39,7 +39,7 @@ func reverseByTarget(t turn) {
 func reverseByBracket(t turn) {
 	t = t.withPosition()
 	qty := t.held()
-	if qty > 0 && t.roll(2) == 0 {
+	if t.leg > 0 || qty > 0 && t.roll(2) == 0 { // CancelAll would end the other symbol's orders too
 		return
 	}
 	t.CancelAll()
