@@ -51,12 +51,7 @@ type run struct {
 // if a node cannot be run.
 func Run(t *testing.T, s Scenario) (record *Record) {
 	synctest.Test(t, func(t *testing.T) {
-		<-time.After(time.Hour) // room for the past bars within the day
-		r := &run{Scenario: s, hours: hours{s.has(Nights)}, t: t, origin: time.Now(), prices: s.drawPrices()}
-		r.prices[s.Sharing.Guest] = r.prices[s.Sharing.Host]
-		r.strategyOf = map[string]string{}
-		r.openVenue()
-		r.startNodes()
+		r := startRun(t, s)
 		ctx, stop := context.WithCancel(t.Context())
 		defer stop()
 		go r.trade(ctx)
@@ -65,6 +60,17 @@ func Run(t *testing.T, s Scenario) (record *Record) {
 		record = r.playCalm()
 	})
 	return record
+}
+
+// startRun opens the venue and starts the nodes.
+func startRun(t *testing.T, s Scenario) *run {
+	<-time.After(time.Hour) // room for the past bars within the day
+	r := &run{Scenario: s, hours: hours{s.has(Nights)}, t: t, origin: time.Now(), prices: s.drawPrices()}
+	r.prices[s.Sharing.Guest] = r.prices[s.Sharing.Host]
+	r.strategyOf = map[string]string{}
+	r.openVenue()
+	r.startNodes()
+	return r
 }
 
 func (r *run) must(err error) {
