@@ -29,8 +29,10 @@ const (
 type Meter struct {
 	// Only the feed uses these.
 	base      baseline
-	recent    [3]int64         // differences of the latest messages, newest first
+	recent    window
+	hasBooks  bool             // with venue times
 	event     market.Timestamp // of the latest message
+	latest    int64            // its difference
 	wall      int64            // its wall time less its monotonic time
 	snapshot  int64            // monotonic time at which a book last became live
 	bookTimes map[market.Instrument]market.Timestamp
@@ -41,6 +43,8 @@ type Meter struct {
 
 	// Of the latest book update whose delay blocked entries. Only some books of a feed may be behind.
 	bookAt, bookDelay atomic.Int64
+
+	trades lateTrades
 }
 
 // Quote implements feeds.Sink.
@@ -53,10 +57,11 @@ func (m *Meter) Depth(d feeds.Depth) {
 	}
 }
 
-// Trade implements feeds.Sink. A trade can be reported late, so an earlier time is no clock jump.
+// Trade implements feeds.Sink. A trade can be reported late, so an earlier time is no clock jump,
+// and raises the delay of the whole feed only if that has no books.
 func (m *Meter) Trade(t feeds.Trade) {
 	if m.counts(t.Event, t.Recv, t.Mono) {
-		m.add(t.Event, t.Recv, t.Mono)
+		m.trades.add(t.Mono, m.add(t.Event, t.Recv, t.Mono, !m.hasBooks))
 	}
 }
 
@@ -76,13 +81,14 @@ func (m *Meter) counts(event, recv market.Timestamp, mono int64) bool {
 }
 
 func (m *Meter) book(i market.Instrument, event, recv market.Timestamp, mono int64) {
+	m.hasBooks = m.hasBooks || event > 0
 	if !m.counts(event, recv, mono) {
 		return
 	}
 	if int64(m.bookTimes[i]-event) > jump { // no delay makes a book's times run backwards
 		m.reset()
 	}
-	if delay := m.add(event, recv, mono); delay > blocksAbove {
+	if delay := m.add(event, recv, mono, true); delay > blocksAbove {
 		m.bookDelay.Store(delay)
 		m.bookAt.Store(mono)
 	}
@@ -93,12 +99,25 @@ func (m *Meter) book(i market.Instrument, event, recv market.Timestamp, mono int
 }
 
 // add takes a message and returns its delay. Messages with the same venue time count as one.
-func (m *Meter) add(event, recv market.Timestamp, mono int64) (delay int64) {
+// Raises is true if the message may raise the delay of the whole feed.
+func (m *Meter) add(event, recv market.Timestamp, mono int64, raises bool) (delay int64) {
 	if event != m.event {
 		m.sample(mono, mono-int64(event), int64(recv)-mono)
 		m.event = event
 	}
-	delay = m.base.delay(m.recent[0])
+	switch {
+	case raises:
+		m.recent.push(event, m.latest)
+	case mono-m.delayedAt.Load() > currentFor: // a late trade must not renew a delay that has expired
+		m.recent.lower(m.base.value)
+	default:
+		m.recent.lower(m.latest)
+	}
+	current := aboveJitter(m.base.delay(m.recent.least()))
+	if current != m.current.Load() { // a store costs far more
+		m.current.Store(current)
+	}
+	delay = m.base.delay(m.latest)
 	if delay > jitter {
 		m.usual.Store(m.base.value)
 		m.delayedAt.Store(mono)
@@ -107,20 +126,16 @@ func (m *Meter) add(event, recv market.Timestamp, mono int64) (delay int64) {
 }
 
 func (m *Meter) sample(mono, difference, wall int64) {
-	confirmed := max(difference, m.recent[0]) // one wrong timestamp must not lower the baseline
+	confirmed := max(difference, m.latest) // one wrong timestamp must not lower the baseline
 	if m.base.clock == clockUnseen || abs(wall-m.wall) > jump || m.base.value-confirmed > jump {
 		m.reset()
 		m.base.start(mono, difference, difference+wall)
-		m.recent = [...]int64{difference, difference, difference}
+		m.recent.fill(difference)
 	} else {
 		m.base.add(mono, confirmed)
-		m.recent = [...]int64{difference, m.recent[0], m.recent[1]}
 	}
 	m.wall = wall
-	current := aboveJitter(m.base.delay(min(m.recent[0], m.recent[1], m.recent[2])))
-	if current != m.current.Load() { // a store costs far more
-		m.current.Store(current)
-	}
+	m.latest = difference
 }
 
 func (m *Meter) reset() {
@@ -130,6 +145,7 @@ func (m *Meter) reset() {
 	m.delayedAt.Store(0)
 	m.current.Store(0)
 	m.bookDelay.Store(0)
+	m.trades.reset()
 }
 
 func aboveJitter(delay int64) int64 {
@@ -157,11 +173,14 @@ func (m *Meter) Delay(mono int64, event market.Timestamp) time.Duration {
 
 // Blocking returns the delay that blocks entries at the monotonic time now, or 0.
 func (m *Meter) Blocking(now int64) time.Duration {
+	if m == nil {
+		return 0
+	}
 	if delay := m.Delay(now, 0); int64(delay) > blocksAbove {
 		return delay
 	}
-	if m != nil && now-m.bookAt.Load() <= blocksAbove {
+	if now-m.bookAt.Load() <= blocksAbove {
 		return time.Duration(m.bookDelay.Load())
 	}
-	return 0
+	return time.Duration(m.trades.blocking(now))
 }

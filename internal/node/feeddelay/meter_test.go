@@ -152,3 +152,63 @@ func BenchmarkQuote(b *testing.B) {
 		l.quote(acme, 0)
 	}
 }
+
+// lateTrades sends n late trades, one in each interval, and no quote.
+func (l *line) lateTrades(n int, interval time.Duration) {
+	for range n {
+		l.stall(interval)
+		l.venue += market.Timestamp(interval)
+		l.trade(lag)
+	}
+}
+
+func TestFewLateTradesDelayOnlyFeedWithoutBooks(t *testing.T) {
+	for _, interval := range []time.Duration{time.Millisecond, 20 * time.Second} {
+		books, trades := newLine(0), newLine(0)
+		books.play(time.Minute, 1)
+		trades.trade(0)
+		for l, want := range map[*line]time.Duration{books: 0, trades: lag} {
+			l.lateTrades(3, interval)
+			expect(t, "a trade", l.trade(lag), lag)
+			expect(t, "feed", l.Delay(l.mono, 0), want)
+			expect(t, "alert", l.Blocking(l.mono), want)
+		}
+	}
+}
+
+func TestBookUpdateCountsBesideTradeOfSameTime(t *testing.T) {
+	l := newLine(0)
+	l.play(time.Minute, 1)
+	for range 3 {
+		l.lateTrades(1, 10*time.Second)
+		l.quote(acme, lag)
+	}
+	expect(t, "feed", l.Delay(l.mono, 0), lag)
+	expect(t, "a timely trade", l.trade(0), 0)
+	expect(t, "feed after it", l.Delay(l.mono, 0), 0)
+}
+
+func TestSustainedLateTradesAlert(t *testing.T) {
+	l := newLine(0)
+	l.play(time.Minute, 1)
+	l.lateTrades(100, time.Millisecond)
+	expect(t, "alert after a burst", l.Blocking(l.mono), 0)
+	for range 30 {
+		l.lateTrades(1, time.Second)
+		l.quote(acme, 0)
+	}
+	expect(t, "feed", l.Delay(l.mono, 0), 0)
+	expect(t, "alert", l.Blocking(l.mono), lag)
+	expect(t, "alert without further trades", l.Blocking(l.mono+int64(2*time.Minute)), 0)
+	l.trade(0)
+	expect(t, "alert after a timely trade", l.Blocking(l.mono), 0)
+}
+
+func TestLateTradeDoesNotRenewExpiredDelay(t *testing.T) {
+	l := newLine(0)
+	l.play(time.Minute, 1)
+	l.stall(lag)
+	l.play(time.Minute, 1)
+	l.lateTrades(1, 2*time.Minute)
+	expect(t, "feed", l.Delay(l.mono, 0), 0)
+}
