@@ -190,8 +190,14 @@ func (x *exec) cutBuffered(l *pairLeg, reason string) {
 			refused = append(refused, e)
 		}
 	}
-	for _, e := range x.takeLegs(func(e effect) bool { return e.decision == l.order }) {
-		if x.cutEntry(&e, reason) {
+	// An order that follows one from an earlier call may be its hedge, so it stays.
+	unsent := buffered
+	for _, e := range x.takeLegs(func(effect) bool { return true }) {
+		ofCall := e.decision == l.order || slices.ContainsFunc(unsent, func(o effect) bool { return o.decision == e.after })
+		if ofCall {
+			unsent = append(unsent, e)
+		}
+		if !ofCall || x.instrumentFor(&e) != l.instrument || x.cutEntry(&e, reason) {
 			x.laterLegs = append(x.laterLegs, e)
 		} else {
 			refused = append(refused, e)
