@@ -76,8 +76,9 @@ type arrival struct {
 	// data holds value and err in the codec's form if the run is recorded. For ofOutside it is the
 	// payload as received.
 	data   []byte
-	at     int64 // monotonic time at which it was queued; see also relay
-	warmup bool  // it comes from the handler of a warm-up event
+	at     int64         // monotonic time at which it was queued; see also relay
+	delay  time.Duration // see lateDelay
+	warmup bool          // it comes from the handler of a warm-up event
 	trace  actors.Trace
 	missed *missedCause // of its call
 	// extra belongs to the producer and its receiver. It is nil in a replay.
@@ -296,7 +297,7 @@ func (x *async) deliver(r root, h arrivalHandler, a *arrival) error {
 	}
 	x.dateEvent(&r, queuedEvent, at)
 	if a.kind != ofOutside {
-		x.delayDerived(&r)
+		x.delayDerived(&r, x.inheritDelay(a.delay))
 	}
 	return x.shell.deliverArrival(r, h, a)
 }

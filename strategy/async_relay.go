@@ -1,12 +1,17 @@
 package strategy
 
-import "github.com/failshut/failshut/strategy/internal/goroutine"
+import (
+	"time"
+
+	"github.com/failshut/failshut/strategy/internal/goroutine"
+)
 
 // relay dates the messages that a handler sends to the strategy's own inboxes, so that passing an old
 // event on does not make it new. Only the goroutine of that handler uses the other fields.
 type relay struct {
 	handler callerMark
-	at      int64 // monotonic time of a late event, or 0
+	at      int64         // monotonic time of a late event, or 0
+	delay   time.Duration // see lateDelay
 	warmup  bool
 }
 
@@ -20,10 +25,12 @@ func (x *async) beginRelay() {
 func (x *async) markRelay(r *relay) {
 	at, late := x.lateEventInstant()
 	warmup := x.warming() && x.source != sourceMissed && !x.startup.inOnStart()
-	if !late && !warmup {
+	delay := x.lateDelay()
+	if !late && !warmup && delay == 0 {
 		return
 	}
 	r.at = at
+	r.delay = delay
 	r.warmup = warmup
 	r.handler.id.Store(goroutine.ID())
 }
@@ -39,6 +46,7 @@ func (x *async) endRelay() {
 func (r *relay) date(a *arrival) {
 	if r.handler.matchesCaller() {
 		a.at = r.at
+		a.delay = r.delay
 		a.warmup = r.warmup
 	}
 }

@@ -80,10 +80,12 @@ func (x *exec) readPast(i market.Instrument, f *eventFacts, v *verdict) {
 	if !mine || f.kind != queuedEvent && f.kind != barEvent {
 		return
 	}
-	if fills := x.late.fills.Get(i); fills != nil && !x.inTimeline() && v.age > freshFor {
+	if fills := x.late.fills.Get(i); fills != nil && !x.inTimeline() {
 		// An event from before the start of this process has a negative time.
-		f.voided = f.voided || fills.last != 0 && fills.last > v.at
-		v.newer = min(fills.addedSince(v.at), magnitude(x.blotter.position(i)))
+		f.voided = f.voided || fills.last != 0 && fills.last > v.at-int64(v.delay)
+		if v.age > freshFor { // the delay never cuts an exit
+			v.newer = min(fills.addedSince(v.at), magnitude(x.blotter.position(i)))
+		}
 	}
 	d, place := &x.date, n+1
 	if f.kind == queuedEvent {
@@ -152,7 +154,7 @@ func (x *exec) admitLate(e *effect) bool {
 		return !x.replaceAddsRisk(e, i)
 	}
 	allowed := x.reducingPart(e, v.newer)
-	if v.delay > 0 && v.age <= freshFor {
+	if v.delay > 0 && v.newer == 0 {
 		allowed = max(allowed, e.exit)
 	}
 	if allowed == 0 {

@@ -161,6 +161,7 @@ func (ps *pairs) begin(legs []pairLeg) {
 		return
 	}
 	_, old := ps.lateEventInstant()
+	old = old || ps.lateDelay() > 0
 	view := ps.view(legs)
 	view.late = view.late || slices.ContainsFunc(legs, func(l pairLeg) bool { return l.reason == endedLate })
 	phase, end := view.firstVerdict(!old && legs[0].missedBy == 0)

@@ -37,8 +37,43 @@ func (s *runState) delayTick(feed uint8, mono int64, event market.Timestamp) {
 	s.delayEvent(&s.root, s.readDelay(int(feed), mono, event))
 }
 
-// delayDerived sets the delay of the event r, which may follow from any market data.
-func (s *runState) delayDerived(r *root) { s.delayEvent(r, s.readDelay(slowestFeed, s.instant, 0)) }
+// delayDerived sets the delay of the event r, which may follow from any market data, to at least
+// the one that it has inherited.
+func (s *runState) delayDerived(r *root, inherited time.Duration) {
+	s.delayEvent(r, max(inherited, s.readDelay(slowestFeed, s.instant, 0)))
+}
+
+// lateDelay returns the delay that the current event passes on to a signal or a message, which is 0
+// unless the event is both delayed and late. It includes the age, unless lateEventInstant passes that on.
+func (s *runState) lateDelay() time.Duration {
+	delay := s.feedDelay()
+	if delay == 0 {
+		return 0
+	}
+	switch _, _, age := s.eventTime(); {
+	case age > freshFor:
+		return delay
+	case age+delay > freshFor:
+		return age + delay
+	}
+	return 0
+}
+
+// inheritDelay records and returns the lateDelay that has come with a signal or a message. In a replay
+// it returns the recorded one.
+func (s *runState) inheritDelay(delay time.Duration) time.Duration {
+	if !s.countsFeedDelay() || s.source != sourceLive || delay == 0 && !s.replaying {
+		return 0
+	}
+	if s.tape == nil {
+		return delay
+	}
+	if c := s.tape.answer(answerKey{of: answerDelay, name: "inherited"}); c != nil {
+		number(c, &delay)
+		s.tape.end()
+	}
+	return delay
+}
 
 func (s *runState) delayEvent(r *root, by time.Duration) {
 	s.date.delay.by = by

@@ -284,12 +284,15 @@ func (x *tapped) Subscribe(topics []string) {
 }
 
 // Publish implements SignalRouter.
-func (x *tapped) Publish(topic, data string) { x.PublishAt(topic, data, time.Time{}) }
+func (x *tapped) Publish(topic, data string) { x.PublishAt(topic, data, time.Time{}, 0) }
+
+// CurrentDelay implements datedRouter. inheritDelay records the result.
+func (x *tapped) CurrentDelay() time.Duration { return currentDelay(x.cfg.Signals) }
 
 // PublishAt implements datedRouter.
-func (x *tapped) PublishAt(topic, data string, at time.Time) {
+func (x *tapped) PublishAt(topic, data string, at time.Time, delay time.Duration) {
 	if x.cfg.Signals != nil {
-		publishAt(x.cfg.Signals, topic, data, at)
+		publishAt(x.cfg.Signals, topic, data, at, delay)
 	}
 	noteOther(x.t, "signal", topic, data)
 }

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"go.uber.org/goleak"
@@ -217,11 +218,16 @@ func (r *rig) tell(m strategy.Message) {
 
 func (r *rig) settle() {
 	r.t.Helper()
-	actorstest.Settle(r.t, r.sys, 0)
+	r.pass(0)
 }
 
 func (r *rig) pass(d time.Duration) {
 	r.t.Helper()
+	if !r.sys.Deterministic() { // see inBubble
+		<-time.After(d)
+		synctest.Wait()
+		return
+	}
 	actorstest.Settle(r.t, r.sys, d)
 }
 

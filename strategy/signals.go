@@ -181,7 +181,8 @@ func (s *signals) hasTopic(topic string) bool { return slices.Contains(s.topics,
 type pendingSignal struct {
 	topic, data string
 	warmup      bool
-	at          time.Time // of a warm-up signal or a late event; otherwise zero
+	at          time.Time     // of a warm-up signal or a late event; otherwise zero
+	delay       time.Duration // see lateDelay
 }
 
 func (s *signals) subscribe(topics []string) {
@@ -213,7 +214,7 @@ func (s *signals) publish(topic, data string) {
 		if !warmup {
 			at = s.lateEventTime()
 		}
-		s.pending = append(s.pending, pendingSignal{topic, data, warmup, at})
+		s.pending = append(s.pending, pendingSignal{topic, data, warmup, at, s.lateDelay()})
 	}
 }
 
@@ -236,7 +237,7 @@ func (s *signals) flush() {
 			if s.read == 0 || s.root.ofBar() { // a restart would repeat the event
 				s.uncommitted.need(commitAfterOrders)
 			}
-			publishAt(s.cfg.Signals, p.topic, p.data, p.at)
+			publishAt(s.cfg.Signals, p.topic, p.data, p.at, p.delay)
 		case !s.startup.beforeCatchUp() || !s.hold(p):
 			s.publishWarmup(p)
 		}
@@ -281,15 +282,24 @@ type pastRouter interface {
 	IncludePast()
 }
 
-// datedRouter is a SignalRouter that can give a signal an earlier Time.
+// datedRouter is a SignalRouter that can give a signal an earlier Time, and the delay of a feed.
 type datedRouter interface {
-	PublishAt(topic, data string, at time.Time)
+	PublishAt(topic, data string, at time.Time, delay time.Duration)
+	// CurrentDelay returns the delay of the signal that is being handled.
+	CurrentDelay() time.Duration
+}
+
+func currentDelay(from SignalRouter) time.Duration {
+	if r, ok := from.(datedRouter); ok {
+		return r.CurrentDelay()
+	}
+	return 0
 }
 
 // publishAt sends a signal with the given Time, or with the current one if that is zero.
-func publishAt(to SignalRouter, topic, data string, at time.Time) {
-	if r, ok := to.(datedRouter); ok && !at.IsZero() {
-		r.PublishAt(topic, data, at)
+func publishAt(to SignalRouter, topic, data string, at time.Time, delay time.Duration) {
+	if r, ok := to.(datedRouter); ok {
+		r.PublishAt(topic, data, at, delay)
 	} else {
 		to.Publish(topic, data)
 	}

@@ -42,8 +42,9 @@ type Endpoint struct {
 
 	// Used only by the strategy's actor.
 	positions map[stream]position
-	hops      uint8        // of a signal published now
-	trace     actors.Trace // of the signal being handled
+	hops      uint8         // of a signal published now
+	trace     actors.Trace  // of the signal being handled
+	delay     time.Duration // of that signal
 	warned    bool
 }
 
@@ -84,26 +85,36 @@ func (e *Endpoint) Subscribe(topics []string) {
 }
 
 // Publish implements strategy.SignalRouter.
-func (e *Endpoint) Publish(topic, data string) { e.publish(topic, data, e.bus.cfg.Now(), false) }
+func (e *Endpoint) Publish(topic, data string) { e.PublishAt(topic, data, time.Time{}, 0) }
 
-// PublishAt is Publish for a signal that a late event has caused. at is the time of that event.
-func (e *Endpoint) PublishAt(topic, data string, at time.Time) { e.publish(topic, data, at, false) }
+// PublishAt is Publish for a signal that a late event has caused. at is the time of that event, or
+// zero for the current time, and delay is that of its feed.
+func (e *Endpoint) PublishAt(topic, data string, at time.Time, delay time.Duration) {
+	if at.IsZero() {
+		at = e.bus.cfg.Now()
+	}
+	e.publish(topic, data, at, delay, false)
+}
+
+// CurrentDelay returns the Delay of the signal that the strategy is handling. Only the strategy's
+// actor may call it.
+func (e *Endpoint) CurrentDelay() time.Duration { return e.delay }
 
 // PublishWarmup implements strategy.Config.PublishWarmup.
 func (e *Endpoint) PublishWarmup(topic, data string, at time.Time) {
 	if at, latest := e.warmupTime(topic, at); latest {
-		e.publish(topic, data, at, true)
+		e.publish(topic, data, at, 0, true)
 	}
 }
 
-func (e *Endpoint) publish(topic, data string, at time.Time, warmup bool) {
+func (e *Endpoint) publish(topic, data string, at time.Time, delay time.Duration, warmup bool) {
 	if errors.Is(e.alive(), actors.ErrFenced) { // a hung handler has returned after its strategy was restarted
 		return
 	}
 	b := e.bus
 	m := Message{
 		Signal: strategy.Signal{Topic: topic, Data: data, Strategy: e.name, Node: b.cfg.Node, Time: at.Round(0).UTC(), Warmup: warmup},
-		Run:    b.cfg.Run, Hops: e.hops,
+		Run:    b.cfg.Run, Hops: e.hops, Delay: delay,
 	}
 	switch {
 	case !b.number(&m):
@@ -178,6 +189,7 @@ func (e *Endpoint) Next(handle func(strategy.Signal) error) error {
 	e.metrics.Received(s.Missed, s.First)
 	trace, end := e.bus.cfg.Tracer.SignalReceived(m.Trace, e.name, &s)
 	e.hops, e.trace = min(m.Hops, maxHops)+1, trace
+	e.delay = m.Delay
 	err := handle(s)
 	e.hops, e.trace = 0, actors.Trace{}
 	end(err)
