@@ -10,7 +10,7 @@ import (
 // unbalancedKey holds the shortfalls. Like an entry under openingKeys, an earlier release logs and deletes it.
 const unbalancedKey = commit.Targets + "unbalanced"
 
-// endedTimerLost is the reason of a shortfall that only an earlier release adds. Its page outlasts an upgrade.
+// endedTimerLost is the reason of a shortfall that a timer may have left; see timers_lost.go.
 const endedTimerLost = "timer_lost"
 
 // shortfall is an entry that a late Rebalance has left out, while its exits went ahead, or a
@@ -48,7 +48,7 @@ func (u *unbalanced) add(run *runState, t *TargetStatus) {
 	if u.of == nil {
 		u.of = map[market.Instrument]shortfall{}
 	}
-	u.of[t.Instrument] = shortfall{qty: t.Qty, remainder: t.Remainder, since: market.StampOf(t.Since)}
+	u.of[t.Instrument] = shortfall{t.Qty, t.Remainder, market.StampOf(t.Since), t.Reason == endedTimerLost}
 	u.changed = true
 	run.uncommitted.need(commitAfterOrders)
 }

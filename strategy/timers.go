@@ -27,6 +27,9 @@ type timers struct {
 // timersExec is what timers needs of exec.
 type timersExec interface {
 	movesStop(t dueTimer) bool
+	exitPlans() []exitPlan
+	hasNewExit(was exitPlan) bool
+	reportLostTimer(key string, i market.Instrument)
 	undoStopMoves(dropped func(dueTimer) bool) error
 }
 

@@ -16,8 +16,10 @@ import (
 
 // orphanTimers holds their keys. The zero value has none.
 type orphanTimers struct {
-	keys   map[string]bool
-	firing bool // the handler of one is running
+	keys map[string]bool
+	call *orphanCall // nil unless the handler of one is running
+
+	openedBy map[market.Instrument]market.Timestamp // the latest Position.Opened that counts as before the restart
 }
 
 func (o *orphanTimers) add(key string) {
@@ -29,7 +31,8 @@ func (o *orphanTimers) add(key string) {
 
 // onSet follows a handler's After, At or Every.
 func (o *orphanTimers) onSet(key string) {
-	if o.firing {
+	if o.call != nil {
+		o.call.continues = true
 		o.add(key)
 	} else {
 		delete(o.keys, key)
@@ -42,6 +45,9 @@ func (o *orphanTimers) onSet(key string) {
 // If a strategy has lost its saved state, they end with it, provided that it is flat or its suspension pages.
 func (ts *timers) resumeOrphans() {
 	s := &ts.store
+	if len(s.inherited) > 0 {
+		ts.orphans.notePositions(ts.runState)
+	}
 	if s.restored || !ts.keepsTimers() || ts.savesState && (ts.stored.Get(commit.Lost) != nil || !ts.exposed()) {
 		return
 	}
@@ -63,19 +69,25 @@ func (ts *timers) deliverTick(r root, timer Timer, t dueTimer) error {
 		ts.log.Warn("a timer from before the restart fires without the strategy's fields, and can only reduce positions; "+
 			"embed strategy.Saved to keep them", "event", "timer", "key", t.key)
 	}
-	if ts.pending(t.key).due == 0 {
+	call := &orphanCall{continues: ts.pending(t.key).due != 0}
+	if !call.continues {
 		delete(ts.orphans.keys, t.key)
 	}
 	was := ts.origin
 	if !ts.startup.runsWithoutBars() { // no entry passes then, and the replay may yet set the timer
 		ts.enterOrigin(fromExpired)
 	}
-	ts.orphans.firing = true
+	before := ts.exec.exitPlans()
+	ts.orphans.call = call
 	err := ts.deliver(r, timer)
-	ts.orphans.firing = false
+	ts.orphans.call = nil
 	ts.enterOrigin(was)
-	if err != nil || ts.startup.catchingUp() { // whose end reviews all moves
+	if err != nil {
 		return err
+	}
+	ts.reportLost(t.key, call, before)
+	if ts.startup.catchingUp() { // whose end reviews all moves
+		return nil
 	}
 	return ts.exec.undoStopMoves(func(moved dueTimer) bool { return moved == t })
 }

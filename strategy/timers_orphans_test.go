@@ -89,3 +89,31 @@ func TestKeysOfEndedTimersAreBounded(t *testing.T) {
 		t.Errorf("%d keys are stored, want 1024", got)
 	}
 }
+
+func TestIdleTimerOfOneInstrumentLeavesAnotherToItsOwnTimer(t *testing.T) {
+	r := newRestartRig(t, time.Minute, false)
+	calls, pages := 0, 0
+	r.wrap = func(u *watcher) any { return statelessTimerCounter{u, &calls} }
+	r.cfg.Events.Target = func(_ string, s strategy.TargetStatus) {
+		if s.Reason == "timer_lost" {
+			pages++
+		}
+	}
+	r.u.onBar = func(c *strategy.Context, _ feeds.Bar) error {
+		c.After("exit/BOLT", 20*time.Second)
+		c.After("exit/ACME", 40*time.Second)
+		return nil
+	}
+	r.hold(10)
+	r.up(0)
+	r.print(10, acme, 50)
+	r.kill(65)
+	r.u.onBar = nil
+	r.up(70)
+	for n, second := range []int{90, 110} {
+		r.until(second)
+		if calls != n+1 || pages != n {
+			t.Errorf("second %d: %d calls and %d pages, want %d and %d", second, calls, pages, n+1, n)
+		}
+	}
+}

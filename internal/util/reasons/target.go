@@ -91,8 +91,8 @@ var targetReasons = []Reason{
 		"set the target again if it is still wanted", lostState,
 	},
 	{
-		"timer_lost", Pages, "an earlier release dropped a timer in a restart, which may have been the position's exit",
-		"close the position if it should have ended; embed strategy.Saved to keep timers", unreachedTarget,
+		"timer_lost", Pages, "a timer requested no exit after a restart had emptied the strategy's fields",
+		"close the position if it should have ended; embed strategy.Saved to keep the fields", unreachedTarget,
 	},
 	{
 		"pair", Ends, "its handler call opens a long and a short, and the other side cannot trade",

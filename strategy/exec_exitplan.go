@@ -1,0 +1,87 @@
+package strategy
+
+import (
+	"slices"
+
+	"github.com/failshut/failshut/market"
+)
+
+// This file compares the exits of a position before and after a timer's handler; see timers_lost.go.
+
+// exitPlan is what the strategy has requested to reduce or protect a position.
+type exitPlan struct {
+	instrument market.Instrument
+	left       market.Qty // the size of the position after its exits at the market
+	target     exitTarget // zero if there is none
+	orders     []Working
+	brackets   []Bracket
+}
+
+// exitTarget is an active target that may reduce a position.
+type exitTarget struct {
+	reduction market.Qty
+	weight    float64
+	price     market.Price
+}
+
+// exitPlans returns the plan of each position.
+func (x *exec) exitPlans() (all []exitPlan) {
+	for _, i := range x.instruments {
+		if x.blotter.position(i) != 0 {
+			all = append(all, x.exitPlan(i))
+		}
+	}
+	return all
+}
+
+func (x *exec) exitPlan(i market.Instrument) exitPlan {
+	held := x.withoutDust(x.blotter.fullPosition(i)).Qty
+	p := exitPlan{instrument: i, left: magnitude(held), brackets: x.bracketsIn(i)}
+	p.orders = slices.DeleteFunc(x.working(i), func(w Working) bool { return w.Closing || w.Side == sideOf(held) })
+	for _, w := range p.orders {
+		if w.Price == 0 && w.StopPrice == 0 {
+			p.left -= w.Leaves
+		}
+	}
+	p.left = min(p.left, magnitude(x.downtime.position(i)))
+	if a := x.goalsOf(i)[0]; a != nil && a.target().active && a.target().final == "" {
+		w := a.target()
+		left := reducedBy(held, sideOf(w.qty-held), magnitude(w.qty-held))
+		if left != held {
+			p.target = exitTarget{held - left, w.weight, w.price}
+		}
+		if w.weight == 0 && w.price == 0 {
+			p.left = min(p.left, magnitude(left))
+		}
+	}
+	return p
+}
+
+// hasNewExit reports whether an exit has been added or moved since was. A cancel does not count.
+func (x *exec) hasNewExit(was exitPlan) bool {
+	now := x.exitPlan(was.instrument)
+	isNew := func(w Working) bool { return !slices.Contains(was.orders, w) }
+	moved := func(b Bracket) bool {
+		same := func(old Bracket) bool { return old.StopLoss == b.StopLoss && old.TakeProfit == b.TakeProfit }
+		return b.StopLoss != 0 && !slices.ContainsFunc(was.brackets, same)
+	}
+	return now.left < was.left || now.target != was.target && now.target != exitTarget{} ||
+		slices.ContainsFunc(now.orders, isNew) || slices.ContainsFunc(now.brackets, moved)
+}
+
+// reportLostTimer reports the position in i as an unreached exit, unless that is done already or it
+// is being closed at the market.
+func (x *exec) reportLostTimer(key string, i market.Instrument) {
+	if x.exitPlan(i).left <= 0 || x.late.unbalanced.awaitsExit(i) {
+		return
+	}
+	held := x.blotter.position(i)
+	x.log.Warn("a timer from before the restart has requested no exit, so the position may have missed its exit",
+		"event", "timer", "key", key, "instrument", i.String(), "position", held.String(), "reason", endedTimerLost)
+	t := TargetStatus{
+		Instrument: i, State: TargetUnreached, Remainder: -held, Reason: endedTimerLost, Since: x.now,
+		Exit: true, Unbalanced: true,
+	}
+	x.late.unbalanced.add(x.runState, &t)
+	x.publish(t)
+}
