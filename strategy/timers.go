@@ -48,11 +48,11 @@ type tick struct {
 
 // admitsSet precedes a handler's After, At or Every, and reports whether that has an effect.
 func (ts *timers) admitsSet(key string) bool {
-	if ts.revives(key) || !ts.claim(key) {
+	if !ts.claim(key) {
 		return false
 	}
 	ts.orphans.onSet(key)
-	return true
+	return !ts.revives(key)
 }
 
 func (ts *timers) after(key string, d time.Duration) {
@@ -86,7 +86,9 @@ func (ts *timers) stop(key string) {
 func (ts *timers) remove(key string) {
 	ts.self.Cancel(timerKey(key))
 	ts.sessions.remove(key)
-	delete(ts.orphans.keys, key)
+	if !ts.repeating() { // a replayed Stop does not prevent the repeat of an early call
+		delete(ts.orphans.keys, key)
+	}
 	ts.note(key, storedTimer{at: ts.store.current[key].at})
 }
 

@@ -30,6 +30,9 @@ type earlyCall struct {
 func (ts *timers) keepEarly(r root, t Timer) {
 	calls := slices.DeleteFunc(ts.early.calls, func(c earlyCall) bool { return c.timer.Key == t.Key })
 	ts.early.calls = append(calls, earlyCall{r, t, ts.now, ts.origin, ts.store.current[t.Key]})
+	if ts.orphans.call != nil { // the repeat is an orphan too, unless the replay sets the timer
+		ts.orphans.add(t.Key)
+	}
 }
 
 // endEarly prepares the replay, which must neither revive a timer that has fired nor stop one that was
@@ -70,7 +73,7 @@ func (ts *timers) repeatEarly() error {
 			ts.enterOrigin(fromExpired)
 		}
 		c.timer.Late = true
-		if err := ts.deliver(c.root, c.timer); err != nil {
+		if err := ts.deliverTick(c.root, c.timer, dueTimer{key: c.timer.Key}); err != nil {
 			return err
 		}
 	}
