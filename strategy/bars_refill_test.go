@@ -252,3 +252,39 @@ func (s *steppedSource) Load(requests []backfill.Request) {
 	s.restartRig.Load(requests)
 	s.slow = true
 }
+
+// timerChain sets its exit timer from another timer.
+type timerChain struct{ statelessTimerCounter }
+
+func (u timerChain) OnTimer(c *strategy.Context, t strategy.Timer) error {
+	if t.Key == "exit" {
+		*u.calls++
+	} else {
+		c.After("exit", time.Minute)
+	}
+	return nil
+}
+
+func TestMissedBarKeepsALaterTimerFromBeforeTheOutageWasNoticed(t *testing.T) {
+	r := newRestartRig(t, time.Minute, false)
+	r.cfg.Backfill = r
+	calls, bars := 0, 0
+	r.wrap = func(u *watcher) any { return timerChain{statelessTimerCounter{u, &calls}} }
+	r.u.onBar = func(c *strategy.Context, _ feeds.Bar) error {
+		bars++
+		c.Stop("exit")
+		if bars == 1 {
+			c.After("enter", 65*time.Second)
+		}
+		return nil
+	}
+	r.up(0)
+	r.print(55, acme, 50)
+	r.printUnseen(70, acme, 51)
+	r.feedIs(130, feeds.Down)
+	r.feedIs(140, feeds.Live)
+	r.until(200)
+	if bars != 2 || calls != 1 {
+		t.Errorf("%d bars and %d exits, want 2 and 1", bars, calls)
+	}
+}

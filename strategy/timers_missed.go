@@ -123,7 +123,7 @@ func (ts *timers) claim(key string) bool {
 	if ts.startup.refilling() {
 		return ts.store.setAt[key] <= ts.startup.replayTime()
 	}
-	if ts.outages.any() && ts.startup.isLive() {
+	if ts.bars.refills() && ts.startup.isLive() { // a feed reports its outage only after some time
 		ts.store.setAt[key] = market.StampOf(ts.now)
 	}
 	return true
