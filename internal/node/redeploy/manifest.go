@@ -31,8 +31,9 @@ const (
 type Manifest struct {
 	Strategies []Strategy        `json:"strategies"`
 	Contracts  []market.Contract `json:"contracts"` // of the instruments that the strategies name
-	// Gone has the accounts that earlier deploys have removed, and for which no strategy waits.
-	Gone []market.Account `json:"gone,omitzero"`
+	// Gone has the accounts that earlier deploys have removed, and for which no gain waits any more.
+	Gone    []market.Account `json:"gone,omitzero"`
+	Awaited []market.Account `json:"awaited,omitzero"` // see Outcome.Awaits
 }
 
 // Strategy is a strategy of a Manifest.
@@ -114,7 +115,7 @@ func (h *Held) strategy(name string) holdings.Strategy {
 func nextManifest(h Held, d Deployment, p Plan) Manifest {
 	file := d.Accounts[h.Account]
 	next := Manifest{Strategies: slices.Clone(file.Strategies), Contracts: slices.Clone(file.Contracts)}
-	next.Gone = nextGone(h.Manifest, d, p)
+	next.noteRemovedAccounts(h.Manifest, d, p)
 	keep := func(instruments []market.Instrument) {
 		for _, i := range instruments {
 			_, listed := next.contract(i)

@@ -1,6 +1,7 @@
 package redeploy
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
@@ -8,8 +9,8 @@ import (
 )
 
 // An account that leaves the file leaves all its positions behind, and no node learns when they are
-// closed. So only the gains of that deploy wait for it. Once no strategy of another account waits,
-// that account's manifest lists the removed one as gone.
+// closed. An operator says so by one start without the gain that waits for them. The gaining account's
+// manifest then lists the removed one as gone. So it does if no position is known, and nothing waits.
 
 // Instruments returns those in which a strategy has an order, or a position that an order could close.
 func (h *Held) Instruments() (out []market.Instrument) {
@@ -82,13 +83,37 @@ func (o Others) removedWith(blocked []market.Instrument, m *Manifest) (out []mar
 	return out
 }
 
-// nextGone returns the value of Manifest.Gone after the comparison p.
-func nextGone(m *Manifest, d Deployment, p Plan) (out []market.Account) {
-	all := slices.Clone(m.gone())
-	waits := slices.ContainsFunc(p.Strategies, func(o Outcome) bool { return len(o.Blocked) > 0 })
-	if !waits && !d.Others.provisional() {
-		all = slices.AppendSeq(all, maps.Keys(d.Others.Removed))
+// noteRemovedAccounts sets m.Gone and m.Awaited after the comparison p. last may be nil.
+func (m *Manifest) noteRemovedAccounts(last *Manifest, d Deployment, p Plan) {
+	last = cmp.Or(last, &Manifest{})
+	gone, awaited, waits := slices.Clone(last.Gone), slices.Clone(last.Awaited), false
+	for n := range p.Strategies {
+		awaited = append(awaited, p.Strategies[n].Awaits...)
+		waits = waits || len(p.Strategies[n].Blocked) > 0
 	}
-	slices.Sort(all)
-	return append(out, slices.DeleteFunc(slices.Compact(all), d.has)...)
+	switch {
+	case waits:
+		m.Awaited = d.lacking(awaited)
+	case m.withdrawsGain(last):
+		gone = append(gone, awaited...)
+	}
+	for a, removed := range d.Others.Removed {
+		if !waits && !d.Others.provisional() && len(removed.LeftBehind) == 0 {
+			gone = append(gone, a)
+		}
+	}
+	m.Gone = d.lacking(gone)
+}
+
+// withdrawsGain reports whether m takes an instrument from a strategy that waited for it in last.
+func (m *Manifest) withdrawsGain(last *Manifest) bool {
+	return slices.ContainsFunc(last.Strategies, func(old Strategy) bool {
+		s, _ := m.Strategy(old.Name)
+		return slices.ContainsFunc(old.Blocked, func(i market.Instrument) bool { return !slices.Contains(s.Instruments, i) })
+	})
+}
+
+// lacking returns those of the accounts that the file does not have, sorted, or nil.
+func (d Deployment) lacking(accounts []market.Account) []market.Account {
+	return slices.Compact(slices.Sorted(slices.Values(slices.DeleteFunc(accounts, d.has))))
 }

@@ -16,10 +16,12 @@ func TestStrategyThatGainsAnInstrumentWaitsForARemovedAccount(t *testing.T) {
 	for name, c := range map[string]struct {
 		old, order string
 		flat       bool
+		later      bool // the gain follows in another deploy
 	}{
 		"same node":            {old: "home: n2", order: "n2 n1 n3 n2"},
 		"other node":           {old: "home: n1", order: "n2 n1 n3 n2"},
 		"other node first":     {old: "home: n1", order: "n1 n2 n3"},
+		"later deploy":         {old: "home: n1", order: "n1 n2 n3", later: true},
 		"standby":              {old: "home: n1, standby: [n2]", order: "n2 n1 n3"},
 		"flat on the same one": {old: "home: n2", order: "n2 n1 n3", flat: true},
 		"flat on another":      {old: "home: n1", order: "n2 n1 n3", flat: true},
@@ -44,6 +46,10 @@ func TestStrategyThatGainsAnInstrumentWaitsForARemovedAccount(t *testing.T) {
 				w.Until("the old position", 20*time.Second, func() bool { return x.Positions("A2")["BOLT"] == market.Unit })
 				w.Pass(5 * time.Second)
 				accounts = "{account: A1, home: n2}"
+				if c.later {
+					strategies = "u:A1:ACME"
+					deploy(c.order, 0)
+				}
 				strategies = "u:A1:ACME,BOLT"
 				if c.flat {
 					_, _, err := w.Owner("A2").Admin.Flatten(t.Context(), control.FlattenRequest{

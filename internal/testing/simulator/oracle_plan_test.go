@@ -88,8 +88,10 @@ func TestPlanOracle(t *testing.T) {
 		"pause":                      {changes{pause(20 * time.Second)}, "pause not in the plan"},
 		"pause during failed drains": {changes{pause(20 * time.Second), drainsFail}, ""},
 		"pause after a warning":      {changes{pause(20 * time.Second), warn}, ""},
-		"stop restored late":         {changes{cancel, place, names("sell 10 SAA stop 99"), lateStop}, "stop lost in a redeploy, stop missing"},
-		"harmful value that passes":  {changes{harmful}, "harmful change passes"},
+		"stop restored late": {
+			changes{cancel, place, names("sell 10 SAA stop 99"), lateStop}, "stop lost in a redeploy, stop missing",
+		},
+		"harmful value that passes": {changes{harmful}, "harmful change passes"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := plannedRecord()

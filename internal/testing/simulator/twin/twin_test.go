@@ -66,7 +66,8 @@ func TestPinnedScenarios(t *testing.T) {
 }
 
 func TestTwinSeesADifference(t *testing.T) {
-	s := Scenario{Seed: 1, Venue: Binance, Bars: 7, Programs: []Program{{Family: "reversal", Form: Saved}}, Troubles: []Trouble{{Kill, 170, 80}}}
+	s := Scenario{Seed: 1, Venue: Binance, Bars: 7, Programs: []Program{{Family: "reversal", Form: Saved}}}
+	s.Troubles = []Trouble{{Kill, 170, 80}}
 	for want, harm := range map[string]func(*nodes){
 		"the venue holds 0": func(w *nodes) { w.disturb(w.brokers[0], Rejections, 0) },
 		"the state is":      func(w *nodes) { w.brokers[0].NoPastBars = true },
