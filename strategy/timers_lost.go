@@ -10,13 +10,12 @@ import (
 
 // This file pages for an exit that an orphan may have lost with its fields; see timers_orphans.go.
 //
-// The node cannot tell what a timer was for. It pages if the last call of one requests no exit, or if
-// any call orders a quantity of zero.
+// The node cannot tell what a timer was for. It pages for each position that a call leaves without an
+// exit, unless the key shows that the timer belongs to another instrument.
 
 // orphanCall is what the running handler of an orphan has done.
 type orphanCall struct {
-	continues bool                // the timer repeats, or the handler has set one
-	empty     []market.Instrument // of its orders without a quantity
+	empty []market.Instrument // of its orders without a quantity
 }
 
 // onEmptyOrder follows a handler's Buy or Sell without a quantity.
@@ -50,14 +49,22 @@ func (o *orphanTimers) inherits(p Position) bool {
 
 // reportLost follows the call of the orphan with the given key. before has the exits that preceded it.
 func (ts *timers) reportLost(key string, call *orphanCall, before []exitPlan) {
-	idle := !call.continues && !slices.ContainsFunc(before, ts.exec.hasNewExit)
+	idle := !slices.ContainsFunc(before, ts.exec.hasNewExit)
 	for _, was := range before {
 		i := was.instrument
-		lost := idle && !ts.hasSibling(key, i) || slices.Contains(call.empty, i) && !ts.exec.hasNewExit(was)
+		forAnother := ts.hasSibling(key, i) || !idle && ts.namesAnother(key, i)
+		lost := !ts.exec.hasNewExit(was) && (!forAnother || slices.Contains(call.empty, i))
 		if lost && ts.orphans.inherits(ts.withoutDust(ts.blotter.fullPosition(i))) {
 			ts.exec.reportLostTimer(key, i)
 		}
 	}
+}
+
+// namesAnother reports whether key has the symbol of an instrument other than i.
+func (ts *timers) namesAnother(key string, i market.Instrument) bool {
+	return slices.ContainsFunc(ts.instruments, func(other market.Instrument) bool {
+		return other != i && strings.Contains(key, string(other.Symbol()))
+	})
 }
 
 // hasSibling reports whether key names another instrument, and the same timer is pending for i.

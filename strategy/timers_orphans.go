@@ -32,7 +32,6 @@ func (o *orphanTimers) add(key string) {
 // onSet follows a handler's After, At or Every.
 func (o *orphanTimers) onSet(key string) {
 	if o.call != nil {
-		o.call.continues = true
 		o.add(key)
 	} else {
 		delete(o.keys, key)
@@ -69,8 +68,8 @@ func (ts *timers) deliverTick(r root, timer Timer, t dueTimer) error {
 		ts.log.Warn("a timer from before the restart fires without the strategy's fields, and can only reduce positions; "+
 			"embed strategy.Saved to keep them", "event", "timer", "key", t.key)
 	}
-	call := &orphanCall{continues: ts.pending(t.key).due != 0}
-	if !call.continues {
+	call := &orphanCall{}
+	if ts.pending(t.key).due == 0 {
 		delete(ts.orphans.keys, t.key)
 	}
 	was := ts.origin

@@ -68,7 +68,7 @@ func TestTimerPagesAfterARestartOnlyIfItRequestsNoExit(t *testing.T) {
 		"nothing":     {(*rig).idle, "holds 10", []string{"-10"}},
 		"cancel":      {cancel, "holds 10", []string{"-10"}},
 		"empty retry": {retry, "holds 10", []string{"-10"}},
-		"poll":        {again, "holds 10", nil},
+		"poll":        {again, "holds 10", []string{"-10"}},
 		"sale":        {(*rig).sellTwo, "holds 8", nil},
 		"target":      {target, "holds 5", nil},
 		"stop":        {stop, protected, nil},
