@@ -54,10 +54,27 @@ func (c *trio) open(change []string) *trio {
 	c.t.Helper()
 	c.prepare(change)
 	c.launch()
-	for _, p := range c.nodes {
-		p.until(c.t, "gate: OPEN")
+	for id := range c.nodes {
+		c.awaitFirstOpen(id)
 	}
 	return c
+}
+
+// awaitFirstOpen waits for a node's gate. On a busy machine a standby can take the account of a node that
+// is slow to start, which then gets it back.
+func (c *trio) awaitFirstOpen(id string) {
+	c.t.Helper()
+	const open = "gate: OPEN"
+	p := c.nodes[id]
+	p.wait(c.t, open, func(string) (bool, <-chan struct{}) {
+		opened, more := p.seen.has(open)
+		lost, _ := p.seen.has("no longer owns the account")
+		return opened || lost, more
+	})
+	if opened, _ := p.seen.has(open); !opened {
+		c.move("A"+strings.TrimPrefix(id, "n"), id)
+	}
+	p.until(c.t, open)
 }
 
 // prepare writes the config files and makes the data directories.

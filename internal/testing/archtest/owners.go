@@ -16,7 +16,7 @@ var owners = []struct {
 	{"github.com/asynkron/protoactor-go", []string{
 		"actors/protoactor", "actors/remote", "strategy/protochild",
 		"strategy/protostrategy", "strategy/protosma", "internal/wire/remoting", "internal/wire/strategypid",
-		"examples/protoactor",
+		"examples/protoactor", "internal/testing/simulator/twin",
 	}, "only the bridges need protoactor"},
 	{"google.golang.org/grpc", []string{"actors/remote", "internal/wire/remoting", "internal/wire/strategypid", "examples/protoactor"}, "only protoactor's remoting protocol needs gRPC"},
 	{"github.com/hashicorp/raft", []string{"cluster"}, "package cluster wraps Raft"},
