@@ -84,9 +84,10 @@ func TestDifferingStandbyIsPassedOver(t *testing.T) {
 	nodes[0].until("a copy on n3", func() bool { // a differing standby with the only copy would come first
 		return slices.Contains(nodes[0].Risk.Standbys("A1", nil).InSync, "n3") || nodes[2].ownsA1()
 	})
+	earlier := len(nodes[1].log.String()) // n2 rightly takes over if both others stall
 	nodes[0].stop()
 	nodes[2].until("the takeover by n3", nodes[2].ownsA1)
-	if log := nodes[1].log.String(); strings.Contains(log, "granted=true") {
+	if log := nodes[1].log.String()[earlier:]; strings.Contains(log, "granted=true") {
 		t.Errorf("n2 took the account over:\n%s", log)
 	}
 }

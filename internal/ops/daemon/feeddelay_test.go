@@ -77,7 +77,7 @@ type slowFeed struct {
 
 func newSlowFeed(trader *trader, traded market.Instrument) *slowFeed {
 	r := &slowFeed{traded: traded, recordings: disk.NewMemFS(1)}
-	trader.Setup.Alerts = true
+	trader.Alerts = true
 	trader.Configure = func(_ *nodetest.Process, plan *nodeplan.Plan, env *node.Env) {
 		plan.Recording.Enabled = true
 		plan.Recording.MaxSize = 64 << 20

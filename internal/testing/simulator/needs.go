@@ -67,12 +67,12 @@ const needsStop = "unprotected position"
 
 // needOf returns the reason that an alert gives, or "" if it can end without an operator.
 func needOf(a slo.Alert) string {
-	switch {
-	case a.Name == alertUnprotected:
+	switch a.Name {
+	case alertUnprotected:
 		return needsStop
-	case a.Name == alertTripped:
+	case alertTripped:
 		return "kill switch"
-	case a.Name == alertRemoved:
+	case alertRemoved:
 		return "position without a strategy"
 	}
 	return ""

@@ -138,9 +138,11 @@ func (p *player) reportState(t turn) {
 		history = append(history, t.HistoryOf(t.i, p.longBars(), 2)...)
 		t.used("Context.HistoryOf")
 	}
+	var closes []market.Price
 	for _, b := range history {
-		text += fmt.Sprint(" ", b.Close)
+		closes = append(closes, b.Close)
 	}
+	text += fmt.Sprint(" ", closes)
 	if p.program.Form != Snapshot { // which gets no bar twice
 		text += fmt.Sprint(", average ", p.averages[t.leg].Value())
 	}

@@ -31,12 +31,12 @@ type Rig interface {
 type Run struct {
 	Scenario
 
-	t         *testing.T
-	clock     Clock
-	folder    string
-	want, got *record
-	met       []Kind // the troubles that began while the venue held something
-	handedOver []int // the symbols whose exit an operator must make, and which are no longer compared
+	t          *testing.T
+	clock      Clock
+	folder     string
+	want, got  *record
+	met        []Kind // the troubles that began while the venue held something
+	handedOver []int  // the symbols whose exit an operator must make, and which are no longer compared
 }
 
 // New runs the backtest of a scenario.
