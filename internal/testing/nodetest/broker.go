@@ -38,8 +38,7 @@ type Broker struct {
 	serve    func(member string) http.Handler // called once for each member
 	servers  *Servers
 	networks map[string]*venuetest.Network
-	streams  streamSwitch
-	outages  [MarketData + 1]serviceOutage
+	outages  map[Service]*serviceOutage
 }
 
 // Prices controls the market data of a Broker. See the methods of alpacatest.Mock.
@@ -52,6 +51,7 @@ type Prices interface {
 
 func newBroker(t *testing.T, cfg venuetest.Config) *Broker {
 	b := &Broker{t: t, keys: t.TempDir(), networks: map[string]*venuetest.Network{}, Gateway: &Gateway{}}
+	b.outages = map[Service]*serviceOutage{OrderEntry: {}, LiveData: {}, BarHistory: {}}
 	var err error
 	b.Exchange, err = venuetest.NewExchange(cfg)
 	b.must(err)
@@ -159,12 +159,11 @@ func (b *Broker) Holding(i market.Instrument) string {
 
 func (b *Broker) dial(member string, others node.DialFunc) node.DialFunc {
 	own := b.Network(member)
-	dial := b.streams.wrap(own.Dial)
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
 		if others != nil && address != own.Addr().String() {
 			return others(ctx, network, address)
 		}
-		return dial(ctx, network, address)
+		return own.Dial(ctx, network, address)
 	}
 }
 

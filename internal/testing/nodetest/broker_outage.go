@@ -8,28 +8,40 @@ import (
 	"time"
 )
 
-// Service is a part of a Broker's API that can fail on its own.
+// Service is a set of the parts of a Broker's API that can fail on their own.
 type Service uint8
 
 // The services.
 const (
-	OrderEntry Service = iota // with the account's queries and events
-	MarketData                // with past bars
+	OrderEntry Service = 1 << iota // with the account's queries and events
+	LiveData                       // the stream of quotes and trades, and its snapshots
+	BarHistory
 )
+
+// MarketData is both services of a feed.
+const MarketData = LiveData | BarHistory
 
 func serviceOf(r *http.Request) Service {
 	switch path := r.URL.Path; {
+	case path == "/v2/stocks/bars", path == "/api/v3/klines":
+		return BarHistory
 	case path == "/v2/iex", path == "/v2/sip", strings.HasPrefix(path, "/v2/stocks/"):
-	case path == "/api/v3/depth", path == "/api/v3/klines", r.URL.Query().Has("streams"):
-	default:
-		return OrderEntry
+		return LiveData
+	case path == "/api/v3/depth", r.URL.Query().Has("streams"):
+		return LiveData
 	}
-	return MarketData
+	return OrderEntry
 }
 
-// Disconnect closes every member's connections to a service, and for d closes each new one without a
+// Disconnect closes every member's connections to the services, and for d closes each new one without a
 // reply. A request that is under way still takes effect. It is safe for concurrent use.
-func (b *Broker) Disconnect(s Service, d time.Duration) { b.outages[s].begin(d) }
+func (b *Broker) Disconnect(services Service, d time.Duration) {
+	for s, outage := range b.outages {
+		if services&s != 0 {
+			outage.begin(d)
+		}
+	}
+}
 
 // serviceOutage has the connections on which a Service is answering. The zero value is up.
 type serviceOutage struct {
@@ -70,7 +82,7 @@ func (o *serviceOutage) release(c net.Conn) {
 // withOutages passes requests to next while their service is up.
 func (b *Broker) withOutages(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		outage, c := &b.outages[serviceOf(r)], r.Context().Value(connKey{}).(net.Conn)
+		outage, c := b.outages[serviceOf(r)], r.Context().Value(connKey{}).(net.Conn)
 		if !outage.admit(c) {
 			panic(http.ErrAbortHandler)
 		}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/feeds"
+	"github.com/failshut/failshut/internal/testing/nodetest"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/strategy"
 )
@@ -27,20 +28,19 @@ func (r *rig) afterPurchase(d time.Duration) {
 }
 
 // outage lasts from now to 4:02. The minutes 1 to 3 close at the given prices.
-func (r *rig) outage(setDown func(bool), closes ...market.Price) {
-	setDown(true)
+func (r *rig) outage(lost nodetest.Service, closes ...market.Price) {
+	r.Disconnect(lost, time.Until(r.begins.Add(4*time.Minute+2*time.Second)))
 	for n, price := range closes {
 		r.print(1+n, 30, price)
 	}
 	r.at(4, 2)
-	setDown(false)
 }
 
 func TestExitOfAMissedBarFollowsALossOfTheNetwork(t *testing.T) {
 	run(t, allSingle, func(r *rig) {
 		r.bars[2] = r.exit
 		r.begin(r.enter, protected)
-		r.outage(r.Network("n1").SetOffline, 101, 102, 103)
+		r.outage(nodetest.OrderEntry|nodetest.MarketData, 101, 102, 103)
 		r.expect(4, 55, "holds 0")
 		r.print(4, 56, 104)
 		r.at(5, 5)
@@ -56,7 +56,7 @@ func TestMissedBarsCloseAShortAndOpenNothing(t *testing.T) {
 		r.begin(func(c *strategy.Context) {
 			c.Target(r.i, -ten, strategy.Protect(105*dollar))
 		}, "holds -10, gtc buy 10 stop 107.62") // Alpaca adds a limit to the stop
-		r.outage(r.SetFeedDown, 101, 102, 103)
+		r.outage(nodetest.LiveData, 101, 102, 103)
 		r.expect(4, 55, "holds 0")
 	})
 }
@@ -65,7 +65,7 @@ func TestLatestMissedBarEnters(t *testing.T) {
 	run(t, bothVenues, func(r *rig) {
 		r.bars[3] = r.enter
 		r.begin(nil, "holds 0")
-		r.outage(r.SetFeedDown, 101, 102, 103)
+		r.outage(nodetest.LiveData, 101, 102, 103)
 		r.expect(4, 55, protected)
 	})
 }
@@ -74,7 +74,7 @@ func TestMissedBarMovesAStop(t *testing.T) {
 	run(t, bothVenues, func(r *rig) {
 		r.bars[2] = func(c *strategy.Context) { c.Target(r.i, ten, strategy.Protect(98*dollar)) }
 		r.begin(r.enter, protected)
-		r.outage(r.Network("n1").SetOffline, 101, 102, 103)
+		r.outage(nodetest.OrderEntry|nodetest.MarketData, 101, 102, 103)
 		r.expect(4, 55, "holds 10, gtc sell 10 stop 98")
 	})
 }
@@ -83,7 +83,7 @@ func TestMissedBarsSeeThePositionBeforeAStopFilled(t *testing.T) {
 	run(t, bothVenues, func(r *rig) {
 		r.bars[2] = r.sell
 		r.begin(r.enter, protected)
-		r.outage(r.SetFeedDown, 101, 102, 94)
+		r.outage(nodetest.LiveData, 101, 102, 94)
 		r.expect(4, 55, "holds 0")
 		r.expectBars("1: 101 holding 10", "2: 102 holding 10", "3: 94 holding 0")
 	})
@@ -124,7 +124,7 @@ func TestExitsDoNotWaitForMissedBars(t *testing.T) {
 			run(t, bothVenues, func(r *rig) {
 				begin(r)
 				r.failBars.Store(true)
-				r.outage(r.SetFeedDown, 101, 102, 103)
+				r.outage(nodetest.LiveData, 101, 102, 103)
 				r.print(4, 45, 105)
 				r.expect(4, 48, "holds 0")
 				r.expectBars()
@@ -140,7 +140,7 @@ func TestMissedBarsThatFailPageAndBlockEntries(t *testing.T) {
 		r.bars[4] = r.exit
 		r.begin(r.enter, protected)
 		r.failBars.Store(true)
-		r.outage(r.SetFeedDown, 101, 102, 103)
+		r.outage(nodetest.LiveData, 101, 102, 103)
 		r.print(4, 50, 104)
 		r.print(5, 50, 105)
 		r.expect(6, 5, protected)
@@ -174,7 +174,7 @@ func TestMissedBarWithdrawsNoLaterExit(t *testing.T) {
 				}
 				r.begin(r.buy, "holds 10")
 				r.PauseQuotes(r.i.Symbol(), 4*time.Minute) // the exit waits for one
-				r.outage(r.SetFeedDown, 101, 102, 103)
+				r.outage(nodetest.LiveData, 101, 102, 103)
 				r.expect(4, 45, "holds 10")
 				r.expectBars("1: 101 holding 10", "2: 102 holding 10", "3: 103 holding 10")
 				r.expect(6, 0, "holds 0")
@@ -193,7 +193,7 @@ func TestCrashAmongMissedBarsLosesAndRepeatsNone(t *testing.T) {
 			}
 		}
 		r.begin(r.enter, protected)
-		r.outage(r.SetFeedDown, 101, 102, 103)
+		r.outage(nodetest.LiveData, 101, 102, 103)
 		r.expect(4, 55, "holds 6, gtc sell 6 stop 95")
 		r.expectBars("1: 101 holding 10", "2: 102 holding 6", "3: 103 holding 6")
 	})
@@ -204,7 +204,7 @@ func TestNextRunLoadsTheBarsOfAnOutage(t *testing.T) {
 		r.bars[2] = r.exit
 		r.begin(r.enter, protected)
 		r.failBars.Store(true)
-		r.outage(r.SetFeedDown, 101, 102, 103)
+		r.outage(nodetest.LiveData, 101, 102, 103)
 		r.print(4, 50, 104)
 		r.at(5, 2)
 		r.Kill("n1")
@@ -221,7 +221,7 @@ func TestFeedWithoutPastBarsWithholdsNone(t *testing.T) {
 		r.NoPastBars = true
 		r.bars[4] = r.exit
 		r.begin(r.enter, protected)
-		r.outage(r.SetFeedDown, 101, 102, 103)
+		r.outage(nodetest.LiveData, 101, 102, 103)
 		r.expectBars("1: 100 holding 10")
 		r.print(4, 50, 104)
 		r.expect(5, 3, "holds 0")
