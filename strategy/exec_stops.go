@@ -123,6 +123,3 @@ func (x *exec) isExit(e *orders.Event) bool {
 	reduced := x.blotter.position(e.Instrument)*market.Qty(e.Side.Sign()) < e.LastQty
 	return e.StopPrice != 0 && reduced || x.brackets.placed(e)
 }
-
-// delaysReplay reports whether the replay of past data has to wait for a stop order.
-func (x *exec) delaysReplay() bool { return x.brackets.delaysReplay() }

@@ -176,7 +176,7 @@ func (s *shell) pollBackfill() error {
 		s.self.After(nextWarmupKey{}, backfillPoll, Message{kind: gotWarmup})
 		return nil
 	}
-	answers, done := s.cfg.Backfill.Result()
+	answers, done := s.warmup.bars.poll(s.cfg.Backfill, s.instant)
 	h := &s.warmup.held
 	switch {
 	case done && h.dropping:
@@ -188,6 +188,7 @@ func (s *shell) pollBackfill() error {
 	case done && s.feedWasLost():
 		h.reloads++
 		s.loadUntil(h.returned, answers)
+	case done && s.exec.exitsGoFirst(&s.warmup.bars):
 	case done:
 		return s.endWait(answers)
 	case s.barsOverdue():
@@ -219,10 +220,12 @@ func (s *shell) feedWasLost() bool { return s.refillsBars() && s.warmup.held.ret
 // loadUntil takes the answers, and asks for the bars from the present cut to a later one.
 func (s *shell) loadUntil(cut market.Timestamp, answers []backfill.Series) {
 	s.warmup.cut = cut
+	s.warmup.bars.clear()
 	s.cfg.Backfill.Load(s.bars.askAgain(answers, cut))
 }
 
 func (s *shell) endWait(answers []backfill.Series) error {
+	s.warmup.bars.clear()
 	if s.startup.reducesOnly() {
 		if err := s.endReducing(); err != nil {
 			return err

@@ -54,11 +54,16 @@ func (s *shell) pollLoad() error {
 	if s.awaitsMarket() || s.exec.delaysReplay() {
 		return nil
 	}
-	answers, done := s.cfg.Backfill.Result()
+	loaded := &s.warmup.bars
+	answers, done := loaded.poll(s.cfg.Backfill, s.instant)
 	if !done {
 		s.outages.setOverdue(s.barsOverdue())
 		return nil
 	}
+	if s.exec.exitsGoFirst(loaded) {
+		return nil
+	}
+	loaded.clear()
 	return s.refill(answers)
 }
 

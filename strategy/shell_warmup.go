@@ -28,6 +28,7 @@ type warmup struct {
 
 	cut     market.Timestamp // the start, with Config.Commits
 	held    heldInput
+	bars    loadedBars
 	overdue overdueWait
 	missed  missedEvents
 

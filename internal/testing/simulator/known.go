@@ -9,11 +9,7 @@ type KnownFault struct {
 }
 
 // KnownFaults lists the combinations that seeds avoid. Delete an entry when you fix its fault.
-var KnownFaults = []KnownFault{{
-	Behaviour: "a waiting exit is sent only after slow handlers have replayed the events of a long outage",
-	Needs:     []Traits{SlowHandlers, Bars, LongFaults, restarts | redeploys | MissingBars},
-	Seed:      863000076,
-}}
+var KnownFaults []KnownFault
 
 // metIn reports whether a scenario can meet the fault.
 func (k KnownFault) metIn(s Scenario) bool {

@@ -1,0 +1,76 @@
+package strategy
+
+import (
+	"slices"
+	"time"
+
+	"github.com/failshut/failshut/internal/backfill"
+	"github.com/failshut/failshut/market"
+)
+
+// Order events and retries wait while past data is replayed, which can take minutes with slow handlers.
+//
+// A bracket would not learn of the end of its order until then, and its position would have no stop. So
+// brackets cancel no stop during the replay, and the replay does not begin while one of them is between two
+// stops.
+//
+// Exits go first too. The outage that has withheld the past bars has often blocked an exit as well, and the
+// bars can load a moment before the gate opens or the quotes return.
+
+const (
+	// maxReplayDelay is how long the replay waits for the answer to one request of a bracket.
+	maxReplayDelay = int64(5 * time.Second)
+	// maxExitDelay is how long loaded bars wait for exits. The bars may cause other exits, so one that
+	// stays blocked must not withhold them.
+	maxExitDelay = int64(gateWait)
+)
+
+// loadedBars keeps the result of a load, which its source returns only once, while exits go first.
+// The zero value is empty.
+type loadedBars struct {
+	answers []backfill.Series
+	done    bool
+	since   int64 // monotonic
+}
+
+// poll returns the answers, and whether the load has ended.
+func (l *loadedBars) poll(source backfill.Source, now int64) (answers []backfill.Series, done bool) {
+	if !l.done {
+		l.answers, l.done = source.Result()
+		l.since = now
+	}
+	return l.answers, l.done
+}
+
+// clear prepares for the next load.
+func (l *loadedBars) clear() { *l = loadedBars{} }
+
+// exitsGoFirst reports whether the replay of l has to wait for an immediate exit in an open market.
+func (x *exec) exitsGoFirst(l *loadedBars) bool {
+	if !x.keepsExits() || x.startup.holdsHandlers() || x.instant-l.since >= maxExitDelay {
+		return false
+	}
+	return slices.ContainsFunc(x.instruments, func(i market.Instrument) bool {
+		held := x.blotter.position(i)
+		_, open := x.cfg.Calendars[i].Trading(x.now)
+		return held != 0 && open && x.exitsUnderWay(missedKey{i, immediateExit}, sideOf(-held)) > 0
+	})
+}
+
+// delaysReplay reports whether the replay of past data has to wait for a stop order.
+func (x *exec) delaysReplay() bool { return x.brackets.delaysReplay() }
+
+// holdsOrderEvents reports whether a live run is replaying past data.
+func (s *runState) holdsOrderEvents() bool {
+	return s.startup.replaysPast() && s.keepsExits() && !s.onHistory()
+}
+
+// delaysReplay reports whether a bracket needs an order event before it can place its stop again.
+func (bs *brackets) delaysReplay() bool {
+	for _, b := range bs.byEntry {
+		if !b.order.Zero() && (b.cancelling || b.immediate) && bs.instant-b.sentAt < maxReplayDelay {
+			return bs.keepsExits()
+		}
+	}
+	return false
+}
