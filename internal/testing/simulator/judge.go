@@ -53,7 +53,7 @@ type decision struct {
 	request
 	Call      int // its index
 	At, Event time.Duration
-	Age       time.Duration // of the event, when the handler was called; see ageOf
+	Age       time.Duration // of the event, when the handler was called
 	Price     market.Price  // of the event
 	Missed    bool          // it is from a bar of the downtime, so only an exit counts
 	Uncertain bool          // a crash followed so soon that it may not have been committed, or it is Blocked
@@ -129,23 +129,11 @@ func (j *judge) collectDecisions() {
 			}
 			blocked := j.inherits(c, r.Symbol, c.At)
 			j.requests[r.Symbol] = append(j.requests[r.Symbol], decision{
-				request: r, Call: i, At: c.At, Event: c.Event, Age: j.ageOf(i), Price: c.Price, Missed: c.Warmup,
+				request: r, Call: i, At: c.At, Event: c.Event, Age: c.Began - c.Event, Price: c.Price, Missed: c.Warmup,
 				Uncertain: blocked || j.isUncertain(r, c.At), Blocked: blocked,
 			})
 		}
 	}
-}
-
-// ageOf returns the age of the event of the call with an index. Bars that end together have the age
-// of the first.
-func (j *judge) ageOf(i int) time.Duration {
-	c := j.Calls[i]
-	if c.Trigger == OnBar {
-		c = j.Calls[slices.IndexFunc(j.Calls, func(x call) bool {
-			return x.Trigger == OnBar && x.Run == c.Run && x.Event == c.Event
-		})]
-	}
-	return c.Began - c.Event
 }
 
 // isUncertain reports whether a strategy crashed so soon after a request that it may not have been committed.

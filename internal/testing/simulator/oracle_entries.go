@@ -152,9 +152,13 @@ func (j *judge) brokenBound(d decision, o order, resent bool) string {
 		}
 		return reference > 0 && b.gain(b.moved(j.Level, reference, priceBound), price) > 2*j.Level.increment(price)
 	}
-	late := d.Age > freshFor
+	age := d.Age
+	if d.Rule.On == OnBar { // the handler of another symbol's bar may have run first
+		age -= j.programOf(d.Symbol).Slow
+	}
+	late := age > freshFor
 	switch {
-	case late && d.Rule.On == OnTrade, late && d.Rule.On == OnBar && j.openTime(d.Event, d.Event+d.Age) > j.BarLength:
+	case late && d.Rule.On == OnTrade, late && d.Rule.On == OnBar && j.openTime(d.Event, d.Event+age) > j.BarLength:
 		return "age"
 	case late && exceeds(d.Price):
 		return "price"

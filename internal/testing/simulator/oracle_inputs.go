@@ -29,17 +29,12 @@ func (j *judge) checkBars(p Program, symbol int) {
 	}
 }
 
-// checkPositionsSeen requires that a handler that reads the position sees one that can be traded, and for a
-// bar or a missed entry fill the one of its time. A bar that was handled before matters only to a
-// program that counts bars.
+// checkPositionsSeen requires that a handler that reads the position sees one that can be traded. For a
+// missed bar or entry fill, that is the position of its time. For a live bar, it is one that the venue
+// held between the bar's end and the call. A bar that was handled before matters only to a program
+// that counts bars.
 func (j *judge) checkPositionsSeen(p Program, symbol int) {
 	b := &j.Books[symbol]
-	var reads Traits
-	for _, r := range p.Rules {
-		if r.On == OnBar {
-			reads |= r.traits()
-		}
-	}
 	for i, c := range j.Calls {
 		seen := c.Position.Qty
 		if c.Symbol != symbol || c.Position.Unknown || j.inherits(c, symbol, cmp.Or(c.Filled, c.Event)) {
@@ -54,9 +49,9 @@ func (j *judge) checkPositionsSeen(p Program, symbol int) {
 		case c.Trigger != OnBar:
 		case j.isMissed(i):
 			j.checkPositionAt(i, "bar", c.Event, c.Event-freshFor)
-		case !c.Warmup && c.Began-c.Event > freshFor: // in a running strategy, fills overtake the bars that wait
-			j.checkPositionAt(i, "late bar", c.Began, j.lastCalm(c.Event-freshFor))
-		case reads.Has(BarsHeld), reads.Has(PositionChecks) && !c.Warmup:
+		case !c.Warmup:
+			j.checkPositionAt(i, "bar", c.Began, j.lastCalm(c.Event-freshFor))
+		case p.traits().Has(BarsHeld):
 			j.checkPositionAt(i, "bar", c.Event, j.lastCalm(c.Event-freshFor))
 		}
 	}
@@ -71,38 +66,25 @@ func (j *judge) lastCalm(at time.Duration) time.Duration {
 }
 
 // checkPositionAt requires that the call with an index sees a position that the venue held between from and
-// shortly after the time of its event.
+// shortly after at. It may see less if its catch-up has requested an exit, which has yet to be sent.
 func (j *judge) checkPositionAt(i int, event string, at, from time.Duration) {
 	c := j.Calls[i]
 	b, seen := &j.Books[c.Symbol], c.Position.Qty
 	near := func(held market.Qty) bool { return max(held-seen, seen-held) <= b.Lot+entryQty/1000 } // a fee comes second
-	if !slices.ContainsFunc(b.positions(from, at+freshFor), near) && !j.ownExitExplains(i, at, near) {
+	held := b.positions(from, at+freshFor)
+	reduced := seen >= 0 && seen < slices.Max(held) && j.followsMissedExit(i, at)
+	if !slices.ContainsFunc(held, near) && !reduced {
 		j.fail("position of another time", c.At, c.Symbol, "%s sees %s on the %s of %s, when the venue held %s",
 			c.Strategy, b.signed(seen), event, clock(at), b.holding(at))
 	}
 }
 
-// ownExitExplains reports whether an earlier call of the same catch-up has asked for an exit, which would have
-// completed by the given time. The call with an index then sees only what was entered since.
-func (j *judge) ownExitExplains(i int, at time.Duration, isSeen func(market.Qty) bool) bool {
+// followsMissedExit reports whether the run of the call with an index has already requested an exit in its
+// symbol, for a bar or a timer that it had missed by the given time.
+func (j *judge) followsMissedExit(i int, at time.Duration) bool {
 	c := j.Calls[i]
-	b, began := &j.Books[c.Symbol], j.Starts[c.Run].At
-	exits := func(r request) bool {
-		return r.Symbol == c.Symbol && r.Rule.Do.exits() && r.Rule.Do != ExitAtLimit
-	}
-	trimmed := func(r request) bool {
-		return r.Rule.Do == TrimTarget && isSeen(trimQty) || r.Rule.Do == TrimOrder && isSeen(b.position(at)-trimQty)
-	}
-	for n, x := range j.Calls[:i] {
-		if x.Run != c.Run || !slices.ContainsFunc(x.Requests, exits) {
-			continue
-		}
-		missedBar := x.Event < at && j.isMissed(n)
-		missedTimer := x.Trigger != OnBar && x.Trigger != OnTrade && at <= began
-		closed := c.Position.Qty == 0 || isSeen(b.position(at)-x.Position.Qty)
-		if (missedBar || missedTimer) && (closed || slices.ContainsFunc(x.Requests, trimmed)) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(j.requests[c.Symbol], func(d decision) bool {
+		missed := d.Missed && d.Event < at || at <= j.Starts[c.Run].At
+		return missed && d.Rule.Do.exits() && d.Call < i && j.Calls[d.Call].Run == c.Run
+	})
 }

@@ -77,14 +77,14 @@ func (j *judge) owesTarget(all []decision, at time.Duration) bool {
 	if slices.ContainsFunc(all[:n], outlasts) {
 		left = slices.Min(b.positions(all[n].At, at))
 	}
-	return left-all[n].Qty-spared(b, all[:n], all[n]) >= b.Dust
+	return left-all[n].Qty-b.enteredForLaterEvents(all[:n], all[n]) >= b.Dust
 }
 
-// spared returns what a late exit leaves: the fills from the first entry whose event came after its own.
-// Timers and fills overtake the market data, so such an entry is among the earlier decisions.
-func spared(b *book, earlier []decision, exit decision) market.Qty {
+// enteredForLaterEvents returns the units that an exit does not owe: those entered before its call,
+// for an event after its own. Timers and fills can overtake the market data.
+func (b *book) enteredForLaterEvents(earlier []decision, exit decision) market.Qty {
 	n := slices.IndexFunc(earlier, func(d decision) bool { return d.Rule.Do.enters() && d.Event > exit.Event })
-	if exit.Age <= freshFor || n < 0 {
+	if n < 0 {
 		return 0
 	}
 	return b.filled(b.entry(), earlier[n].At, exit.At)
