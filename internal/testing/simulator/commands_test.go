@@ -67,14 +67,19 @@ func TestEachCommandIsGeneratedOrExcused(t *testing.T) {
 	}
 }
 
-func TestSeedsUseEveryIncident(t *testing.T) {
-	unused := incidentNames()
-	for seed := range uint64(1000) {
-		for _, f := range Generate(seed, nil).Faults {
-			delete(unused, f.Incident)
+// A long run has about 400 seeds, and fails unless each incident takes effect in one.
+func TestEachIncidentComesInOneOfFortySeeds(t *testing.T) {
+	const seeds = 4000
+	var counts [incidentCount]int
+	for seed := range uint64(seeds) {
+		for _, f := range Generate(seed, KnownFaults).Faults {
+			counts[f.Incident]++
 		}
 	}
-	for x := range unused {
-		t.Errorf("no seed has incident %d, %s", x, x)
+	for x := NoIncident + 1; x < incidentCount; x++ {
+		t.Logf("%s: %d", x, counts[x])
+		if counts[x] < seeds/40 {
+			t.Errorf("%d of %d seeds have the incident %q; set its extra in incidentKinds", counts[x], seeds, x)
+		}
 	}
 }

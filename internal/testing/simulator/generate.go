@@ -22,6 +22,7 @@ var additions = []func(*Scenario){
 	addVenueRules,
 	addDeploy,
 	addIncidents,
+	addRareIncidents,
 }
 
 // Generate returns the scenario of a seed. It meets none of the given faults.

@@ -20,8 +20,9 @@ const (
 	DiskStall
 	RaftStall
 	Dividend
+	Takeover // without a copy
 
-	// An operator's commands.
+	// An operator's commands, which come last.
 
 	LossLimit
 	ReduceOnlySwitch
@@ -42,6 +43,7 @@ type incidentKind struct {
 	instant  bool                // it has no length
 	harmless bool                // it excuses no delay of a stop or an exit
 	suspends bool                // it ends the requests in its scope, and refuses new ones while it lasts
+	extra    int                 // if not 0, addRareIncidents gives it to one in this many of the scenarios that can have it
 	routes   []string            // of the admin API, below /api/v1
 }
 
@@ -52,7 +54,8 @@ var incidentKinds = [incidentCount]incidentKind{
 	Halt:           {name: "halt", needs: func(s Scenario) bool { return s.Venue == Alpaca }},
 	DiskStall:      {name: "disk stall"},
 	RaftStall:      {name: "Raft stall"},
-	Dividend:       {name: "dividend", needs: Scenario.hasAdjustableStops, instant: true, harmless: true},
+	Dividend:       {name: "dividend", needs: Scenario.hasAdjustableStops, instant: true, harmless: true, extra: 3},
+	Takeover:       {name: "takeover without a copy", needs: Scenario.mayLoseCopies, extra: 2},
 
 	LossLimit:        {name: "loss limit", harmless: true, routes: []string{"limits", "resets"}},
 	ReduceOnlySwitch: {name: "reduce-only switch", harmless: true, routes: []string{"trips", "resets"}},
@@ -65,14 +68,21 @@ var incidentKinds = [incidentCount]incidentKind{
 		name: "strategy stop", needs: Scenario.keepsNames, suspends: true,
 		routes: []string{"strategies/{id}/stop", "strategies/{id}/start"},
 	},
-	SetParams:   {name: "strategy set", needs: Scenario.keepsNames, instant: true, routes: []string{"strategies/{id}/params"}},
-	MoveAccount: {name: "account move", needs: Scenario.hasFreeStandby, instant: true, routes: []string{"accounts/move"}},
+	SetParams: {name: "strategy set", needs: Scenario.keepsNames, instant: true, routes: []string{"strategies/{id}/params"}},
+	MoveAccount: {
+		name: "account move", needs: Scenario.hasFreeStandby, instant: true, extra: 2, routes: []string{"accounts/move"},
+	},
 }
 
 // String returns the incident's name.
 func (x Incident) String() string { return incidentKinds[x].name }
 
-func (x Incident) isCommand() bool { return incidentKinds[x].routes != nil }
+func (x Incident) isCommand() bool { return x >= LossLimit }
+
+func (x Incident) fits(s Scenario) bool {
+	needs := incidentKinds[x].needs
+	return needs == nil || needs(s)
+}
 
 func incidentNames() map[Incident]string {
 	names := map[Incident]string{}
@@ -91,7 +101,7 @@ func (s Scenario) hasAdjustableStops() bool {
 
 func (s Scenario) keepsNames() bool { return !s.has(removals | Rename | NewParameter) }
 
-func (s Scenario) hasFreeStandby() bool { return s.clustered() && !s.has(redeploys) }
+func (s Scenario) hasFreeStandby() bool { return s.has(Failovers) && !s.has(redeploys) }
 
 func (s Scenario) hasIncident(x Incident) bool {
 	return slices.ContainsFunc(s.Faults, func(f Fault) bool { return f.Incident == x })
@@ -108,24 +118,41 @@ const longestIncident = 150 * time.Second
 // the programs request anyway, so they seldom lengthen a run. It has its own random stream.
 func addIncidents(s *Scenario) {
 	g := generator{Rand: rand.New(rand.NewPCG(s.Seed, 32<<32))}
-	first, last := 30*time.Second, leastActive
+	for _, command := range []bool{false, true} {
+		var choices []Incident
+		for x := NoIncident + 1; x < incidentCount; x++ {
+			if x.isCommand() == command && x != Takeover && x.fits(*s) {
+				choices = append(choices, x)
+			}
+		}
+		if g.IntN(5) < 2 {
+			s.Faults = append(s.Faults, g.incident(choices[g.IntN(len(choices))], g.between(s.incidentTimes())))
+		}
+	}
+}
+
+// addRareIncidents adds those that few scenarios can have, so that a long run sees each take effect. A
+// scenario still has at most one command. It has its own random stream.
+func addRareIncidents(s *Scenario) {
+	g := generator{Rand: rand.New(rand.NewPCG(s.Seed, 64<<32))}
+	for x := NoIncident + 1; x < incidentCount; x++ {
+		extra := incidentKinds[x].extra
+		if extra > 0 && g.oneIn(extra) && x.fits(*s) && !s.hasIncident(x) && (!x.isCommand() || !s.hasCommand()) {
+			s.Faults = append(s.Faults, g.incident(x, g.between(s.incidentTimes())))
+		}
+	}
+}
+
+// incidentTimes returns the period in which an incident may become due.
+func (s Scenario) incidentTimes() (first, last time.Duration) {
+	first, last = 30*time.Second, leastActive
 	if s.Deploy.Early {
 		first = earlyBy
 	}
 	for _, f := range s.Faults {
 		last = max(last, f.At)
 	}
-	for _, command := range []bool{false, true} {
-		var choices []Incident
-		for x := NoIncident + 1; x < incidentCount; x++ {
-			if needs := incidentKinds[x].needs; x.isCommand() == command && (needs == nil || needs(*s)) {
-				choices = append(choices, x)
-			}
-		}
-		if g.IntN(5) < 2 {
-			s.Faults = append(s.Faults, g.incident(choices[g.IntN(len(choices))], g.between(first, last)))
-		}
-	}
+	return first, last
 }
 
 func (g *generator) incident(x Incident, at time.Duration) Fault {

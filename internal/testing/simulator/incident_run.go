@@ -21,6 +21,8 @@ func (r *run) stepIncidents() {
 			continue
 		case t.Phase == due:
 			r.beginIncident(&t)
+		case t.Phase == active && t.Incident == Takeover:
+			r.recoverTakeover(&t)
 		case t.Phase == active && r.now() >= t.End:
 			r.endIncident(&t)
 		default:
@@ -67,7 +69,7 @@ func (r *run) endIncident(t *trouble) {
 // cause returns errNotYet, or the error of a command.
 func (r *run) cause(t *trouble) error {
 	owner := r.cluster.Owner(account)
-	if owner == nil && (t.Incident.isCommand() || t.Incident == DiskStall) {
+	if owner == nil && (t.Incident.isCommand() || t.Incident == DiskStall || t.Incident == Takeover) {
 		return errNotYet
 	}
 	switch t.Incident {
@@ -86,6 +88,8 @@ func (r *run) cause(t *trouble) error {
 		owner.StallDisk(t.Lasts)
 	case RaftStall:
 		r.cluster.Raft.Depose(t.Lasts)
+	case Takeover:
+		return r.killOwner(owner, t)
 	default:
 		return r.command(owner, t)
 	}

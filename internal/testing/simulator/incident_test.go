@@ -40,7 +40,7 @@ func TestIncidentsWithAnOrderUnderWay(t *testing.T) {
 				f.At *= 2
 			}
 			s := busyScenario(venue, f)
-			if needs := incidentKinds[x].needs; needs != nil && !needs(s) {
+			if !x.fits(s) {
 				continue
 			}
 			t.Run(fmt.Sprint(x, " at ", venue), func(t *testing.T) {

@@ -26,7 +26,9 @@ type trouble struct {
 	Hits       int           // requests or processes that it affected
 	Stalled    time.Duration // when a rolling change gave up waiting for the cluster, or 0
 
-	// These describe a command.
+	Assigned [symbolCount]market.Qty // the size of the adjustments to each program after a takeover
+
+	// These describe a command, or the recovery from a takeover.
 	Answered time.Duration
 	Err      error
 	Order    string // the client ID that it has cancelled

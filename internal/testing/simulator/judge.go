@@ -97,6 +97,7 @@ func (r *Record) Judge() []Violation {
 	j.checkOverloadAlerts()
 	j.checkCommands()
 	j.checkRedeploy()
+	j.checkTakeover()
 	j.checkHealed()
 	j.checkHistory()
 	j.checkPlans()
@@ -142,7 +143,7 @@ func (j *judge) isUncertain(r request, at time.Duration) bool {
 	side := j.Books[r.Symbol].sideOf(r.Rule.Do)
 	return slices.ContainsFunc(j.Troubles, func(t trouble) bool {
 		standby := t.Kind == Kills && j.clustered()
-		if !t.Kind.Has(restarts) || standby || t.Hits == 0 || t.FirstHit < at || t.FirstHit > at+commitLag {
+		if !t.crashes() || standby || t.Hits == 0 || t.FirstHit < at || t.FirstHit > at+commitLag {
 			return false
 		}
 		return !slices.ContainsFunc(j.Arrivals, func(a arrival) bool {

@@ -169,8 +169,8 @@ func (j *judge) uncaused(last view) []string {
 }
 
 // hasLastingCause reports whether a is a page for a position whose trouble needs an operator: a plain
-// exit has ended or exceeds the order limit, the venue has no room for a stop, or an operator has
-// cancelled it.
+// exit has ended or exceeds the order limit, the venue has no room for a stop, an operator has cancelled
+// it, or a takeover has lost it.
 func (j *judge) hasLastingCause(a slo.Alert) bool {
 	return slices.ContainsFunc(j.symbols(), func(symbol int) bool {
 		if !j.names(a, symbol) {
@@ -178,7 +178,7 @@ func (j *judge) hasLastingCause(a slo.Alert) bool {
 		}
 		if a.Name == alertUnprotected {
 			return j.owesStop(symbol, j.End) && j.hasMostStops(symbol, j.End) ||
-				j.unprotected(symbol, j.End) && j.stopCancelledByOperator(symbol, j.End) > 0
+				j.unprotected(symbol, j.End) && j.stopCancelledByOperator(symbol, j.End)+j.stopsLostInTakeover(symbol, j.End) > 0
 		}
 		_, owed := j.owedOrder(j.orders(symbol), j.End)
 		return owed && (a.Name == alertExit || j.OrderLimit > 0 && slices.Contains(exitAlerts, a.Name))

@@ -22,7 +22,10 @@ func (j *judge) unhindered(symbol int, at time.Duration) bool {
 	unknown := slices.ContainsFunc(j.view(at).Unknown, func(o unknownOrder) bool { return o.Symbol == j.Books[symbol].Symbol })
 	return j.isOpen(at) && !unknown && !slices.ContainsFunc(j.Troubles, func(t trouble) bool {
 		// A standby must wait until the venue would no longer accept the failed owner's orders.
-		fencing := t.Kind == Failovers && !j.view(at).Owned
+		fencing := t.killsOwner() && !j.view(at).Owned
+		if t.Incident == Takeover && slices.Max(t.Assigned[:]) == 0 { // stops and exits do not wait for the reset
+			t.End = t.Answered
+		}
 		return !incidentKinds[t.Incident].harmless && j.touches(t, at, at) && (at < t.End+j.backlogOf(t.Fault) || fencing)
 	})
 }

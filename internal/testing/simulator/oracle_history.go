@@ -45,14 +45,17 @@ func (r *run) history() (h tradeHistory) {
 	return h
 }
 
-// checkHistory allows no gap, because every failover has a copy and no disk fails.
+// checkHistory allows no gap but that of a takeover without a copy, after which the books are estimates.
 func (j *judge) checkHistory() {
 	h := j.History
 	if h.History == nil {
 		return
 	}
+	_, estimated := j.takeover()
 	for _, g := range h.Gaps {
-		j.fail("gap in the history", j.End, noSymbol, "from %s to %s: %s", g.From, g.To, g.Reason)
+		if !estimated || !isTakeoverGap(g) {
+			j.fail("gap in the history", j.End, noSymbol, "from %s to %s: %s", g.From, g.To, g.Reason)
+		}
 	}
 	for _, p := range h.Positions {
 		var got tradelog.Position
@@ -67,7 +70,7 @@ func (j *judge) checkHistory() {
 				fills++
 			}
 		}
-		if got.Inventory != p.Inventory || got.Fees != p.Fees || fills != p.Executions {
+		if !estimated && (got.Inventory != p.Inventory || got.Fees != p.Fees || fills != p.Executions) {
 			j.fail("history differs from the books", j.End, noSymbol,
 				"%d fills give %+v, but the node has %+v", fills, got, p)
 		}
@@ -99,7 +102,7 @@ func (j *judge) checkHistoryOf(symbol int) {
 		left = slices.Delete(left, i, i+1)
 	}
 	for _, v := range left {
-		if !estimated[v.Order] && !j.awaitsOperator(symbol, j.End, v.Side) {
+		if !estimated[v.Order] && !j.takenOver(v.At, j.End) && !j.awaitsOperator(symbol, j.End, v.Side) {
 			j.fail("history lacks a fill", v.At, symbol, "%s of %s at %s", v.Qty, v.Order, v.Price)
 		}
 	}

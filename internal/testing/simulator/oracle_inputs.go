@@ -44,6 +44,7 @@ func (j *judge) checkPositionsSeen(p Program, symbol int) {
 			j.fail("position not tradable", c.At, symbol, "%s sees %s, which is not flat and less than a lot", p.Name, seen)
 		}
 		switch {
+		case j.takenOver(cmp.Or(c.Filled, c.Event), c.At): // the earlier positions are lost, and a fill may have no strategy
 		case c.Filled != 0:
 			j.checkPositionAt(i, "entry fill", c.Filled, c.Filled-freshFor)
 		case c.Trigger != OnBar:

@@ -26,7 +26,7 @@ func (j *judge) checkOwed(p Program, symbol int) {
 // run may continue from before that call.
 func (j *judge) mayBeUndone(returned time.Duration) bool {
 	return slices.ContainsFunc(j.Troubles, func(t trouble) bool {
-		return t.Kind.Has(restarts) && t.Hits > 0 && returned <= t.FirstHit && t.FirstHit <= returned+commitLag
+		return t.crashes() && t.Hits > 0 && returned <= t.FirstHit && t.FirstHit <= returned+commitLag
 	})
 }
 
@@ -39,9 +39,12 @@ func (j *judge) removedAt(symbol int) time.Duration {
 }
 
 // deadlineOf returns by when a handler must have had an input that is due at a time. It is forever
-// if the run ends first, or if the symbol loses its strategy meanwhile.
+// if the run ends first, or if the symbol loses its strategy or its journal meanwhile.
 func (j *judge) deadlineOf(symbol int, due time.Duration) time.Duration {
 	for at := due; at+promptly <= min(j.End, j.removedAt(symbol)); at += time.Second {
+		if j.takenOver(due, at+promptly) {
+			break
+		}
 		if j.isOpen(at) && j.isOpen(at+promptly) && !j.troubled(at, at+promptly) {
 			return at + promptly
 		}
@@ -69,7 +72,12 @@ func (j *judge) checkFillsDelivered(symbol int) {
 		}
 	}
 	committed := map[string]market.Qty{}
+	takeover, _ := j.takeover()
 	for _, d := range delivered {
+		if _, traded := filled[d.Order]; !traded && takeover.Assigned[symbol] >= d.Qty { // an adjustment arrives as a fill
+			takeover.Assigned[symbol] -= d.Qty
+			filled[d.Order] = d.Qty
+		}
 		got := committed[d.Order] + d.Qty
 		if got > filled[d.Order] {
 			j.fail("fill delivered twice", d.At, symbol, "OnFill got %s, and order %s has filled %s",
@@ -108,7 +116,7 @@ func (j *judge) checkSavedState(p Program, symbol int) {
 	var owed, filled market.Qty
 	for _, f := range j.ownFills(symbol) {
 		filled += f.Qty
-		if j.deadlineOf(symbol, f.At) != forever {
+		if j.deadlineOf(symbol, f.At) != forever && !j.takenOver(f.At, j.End) {
 			owed += f.Qty
 		}
 	}
@@ -157,7 +165,7 @@ func (j *judge) mayFireAfter(previous, firing timerEvent) bool {
 // checkTimerKept judges a setting. next is when the timer fires or is set again.
 func (j *judge) checkTimerKept(p Program, set timerEvent, next time.Duration) {
 	deadline := j.deadlineOf(set.Symbol, set.At+set.After)
-	if next > deadline && !set.Warmup && !j.mayBeUndone(set.At) {
+	if next > deadline && !set.Warmup && !j.mayBeUndone(set.At) && !j.takenOver(set.At, deadline) {
 		j.fail("timer lost", deadline, set.Symbol, "%s set that of rule %d at %s, for %v",
 			p.Name, set.Rule+1, clock(set.At), set.After)
 	}

@@ -6,13 +6,15 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/internal/ops/slo"
+	"github.com/failshut/failshut/orders"
 )
 
 // names reports whether a is a page that names both the strategy and the listing of a symbol. No
-// other page excuses a missing stop or exit.
+// other page excuses a missing stop or exit. After a takeover, a position may have no strategy.
 func (j *judge) names(a slo.Alert, symbol int) bool {
 	listed, _, _ := strings.Cut(a.Labels["instrument"], "@")
-	return a.Pages() && listed == string(j.Books[symbol].Symbol) && j.programOf(symbol).isNamed(a.Labels["strategy"])
+	unassigned := a.Labels["strategy"] == orders.NoStrategy && j.hasIncident(Takeover)
+	return a.Pages() && listed == string(j.Books[symbol].Symbol) && (unassigned || j.programOf(symbol).isNamed(a.Labels["strategy"]))
 }
 
 // paged reports whether the page with a name fires for the position in a symbol at a time.

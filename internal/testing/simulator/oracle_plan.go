@@ -155,7 +155,7 @@ func (j *judge) checkStatePlanned(n int, until time.Duration) {
 func (j *judge) forgetsEntry(p Program, s start) bool {
 	return slices.ContainsFunc(p.Symbols, func(symbol int) bool {
 		return slices.ContainsFunc(j.requests[symbol], func(d decision) bool {
-			saved := d.Rule.Do.enters() && !d.Missed && !d.Uncertain && j.Calls[d.Call].Symbol == symbol
+			saved := d.Rule.Do.enters() && !d.Missed && !d.Uncertain && j.Calls[d.Call].Symbol == symbol && !j.takenOver(d.At, s.At)
 			return saved && d.At < s.At && d.Event > s.Entered[symbol] && j.orderFollows(symbol, d.At)
 		})
 	})

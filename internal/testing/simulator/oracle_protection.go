@@ -18,7 +18,8 @@ const mostStops = 5
 func (j *judge) checkProtection(symbol int) {
 	b := &j.Books[symbol]
 	at, failed := j.lasting(pageWithin, func(at time.Duration) bool {
-		return j.watched(at) && j.owesStop(symbol, at) && !j.paged(symbol, at, alertUnprotected) &&
+		missing := j.owesStop(symbol, at) || j.takenOver(at, at) && j.missingStops(symbol, at) >= b.Dust
+		return j.watched(at) && missing && !j.paged(symbol, at, alertUnprotected) &&
 			(j.isSeen(symbol, at) || !j.hidesFills(symbol, at))
 	})
 	if failed {
@@ -44,9 +45,16 @@ func (j *judge) checkProtection(symbol int) {
 
 // owesStop reports whether units that were given a stop have none at a time, and are not being closed.
 func (j *judge) owesStop(symbol int, at time.Duration) bool {
-	b := &j.Books[symbol]
-	return j.unprotected(symbol, at) &&
-		j.givenStops(symbol, at)-j.stopCancelledByOperator(symbol, at)-j.covered(symbol, at)-j.closing(symbol, at) >= b.Dust
+	missing, dust := j.missingStops(symbol, at), j.Books[symbol].Dust
+	return missing >= dust && missing-j.stopsLostInTakeover(symbol, at) >= dust
+}
+
+// missingStops returns the quantity of those units, including any whose stop no member can know.
+func (j *judge) missingStops(symbol int, at time.Duration) market.Qty {
+	if !j.unprotected(symbol, at) {
+		return 0
+	}
+	return j.givenStops(symbol, at) - j.stopCancelledByOperator(symbol, at) - j.covered(symbol, at) - j.closing(symbol, at)
 }
 
 // givenStops returns how much of the position at a time its program wants to have a stop. That is all
@@ -142,12 +150,12 @@ func (j *judge) isSeen(symbol int, at time.Duration) bool {
 }
 
 // checkStopPagesAreTrue requires that a page for an unprotected position names one. A lost exit pages
-// in the same way, even if its program has no stops.
+// in the same way, even if its program has no stops, as does any position until a takeover is reset.
 func (j *judge) checkStopPagesAreTrue() {
 	at, failed := j.lasting(pageWithin, func(at time.Duration) bool {
 		return slices.ContainsFunc(j.view(at).Alerts, func(a slo.Alert) bool {
 			return a.Name == alertUnprotected && !slices.ContainsFunc(j.symbols(), func(symbol int) bool {
-				needsStop := j.programOf(symbol).protects() || j.awaitsOperator(symbol, at, j.Books[symbol].exit())
+				needsStop := j.programOf(symbol).protects() || j.takenOver(at, at) || j.awaitsOperator(symbol, at, j.Books[symbol].exit())
 				return j.names(a, symbol) && (needsStop && j.unprotected(symbol, at) || j.hidesExit(symbol, at))
 			})
 		})

@@ -57,10 +57,11 @@ func (j *judge) pagedAsEnded(d decision, at time.Duration) bool {
 	return false
 }
 
-// isCancelled reports whether the program has called CancelAll after d, and by a time.
+// isCancelled reports whether the program has called CancelAll after d, and by a time. A takeover
+// without a copy has the same effect.
 func (j *judge) isCancelled(d decision, at time.Duration) bool {
 	r, ok := j.lastRemoval(d.Symbol, at, true)
-	return ok && r.Call > d.Call
+	return ok && r.Call > d.Call || j.endedByTakeover(d, at)
 }
 
 // owesTarget reports whether the last of a symbol's orders at a time is a target that reduces the

@@ -28,7 +28,7 @@ func (j *judge) nextReading(at time.Duration) time.Duration {
 		case t.Hits == 0 || t.FirstHit < at:
 		case t.Kind.Has(redeploys):
 			next = min(next, j.deployedAt())
-		case t.Kind == Failovers, t.Kind == Kills && !j.clustered():
+		case t.killsOwner(), t.Kind == Kills && !j.clustered():
 			next = min(next, t.FirstHit+time.Second)
 		}
 	}

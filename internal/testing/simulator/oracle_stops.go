@@ -35,7 +35,7 @@ func (j *judge) checkTrails(symbol int) {
 // checkStopMoves requires that the stops which a program has cancelled leave the venue.
 func (j *judge) checkStopMoves(symbol int) {
 	for _, d := range j.requests[symbol] {
-		if !d.Cancels || !d.timely() {
+		if !d.Cancels || !d.timely() || j.takenOver(d.At, j.End) && j.troubled(d.At, d.At+dueWithin) {
 			continue
 		}
 		at, failed := j.lasting(dueWithin, func(at time.Duration) bool {

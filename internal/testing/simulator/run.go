@@ -296,6 +296,7 @@ func (r *run) step() {
 	synctest.Wait()
 	r.must(r.outages.step(r.t.Context(), r.now()))
 	r.stepIncidents()
+	r.dropCopies()
 	r.noteStrategies()
 	r.views = append(r.views, look(r.cluster, r.outages.rollout.stages, r.now()))
 }

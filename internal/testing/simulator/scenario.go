@@ -65,7 +65,7 @@ func (s Scenario) has(kind Traits) bool {
 	return slices.ContainsFunc(s.Faults, func(f Fault) bool { return f.Kind.Has(kind) })
 }
 
-func (s Scenario) clustered() bool { return s.has(Failovers | Rolling) }
+func (s Scenario) clustered() bool { return s.has(Failovers|Rolling) || s.hasIncident(Takeover) }
 
 func (s Scenario) members() []string {
 	if s.clustered() {
@@ -140,6 +140,12 @@ func (s Scenario) backlogOf(f Fault) (longest time.Duration) {
 	}
 	return longest
 }
+
+// killsOwner reports whether a standby must take the account over.
+func (f Fault) killsOwner() bool { return f.Kind == Failovers || f.Incident == Takeover }
+
+// crashes reports whether f ends a process or a strategy without warning.
+func (f Fault) crashes() bool { return f.Kind.Has(restarts) || f.killsOwner() }
 
 func (f Fault) name() string { return f.Kind.String() + f.Incident.String() }
 
