@@ -9,8 +9,9 @@ import (
 )
 
 const (
-	syncEvery = time.Minute
-	slowSync  = time.Second // a reading that took longer replaces only an invalid estimate
+	syncEvery  = time.Minute
+	hoursRetry = 10 * time.Second // after a failed reading, while the market counts as closed
+	slowSync   = time.Second      // a reading that took longer replaces only an invalid estimate
 )
 
 // clock estimates the venue's time from its last reading and the monotonic clock, so that steps of

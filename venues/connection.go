@@ -331,12 +331,13 @@ func (c *connection) maintain() {
 	now := c.s.clock.mono()
 	polled, synced, listed, rechecked := now, now, now, now
 	settingsRead, counted := now, now
+	var syncErr error
 	for c.ctx.Err() == nil {
 		now = c.s.clock.mono()
-		if now-synced >= syncEvery || !c.s.clock.trusted() && now-synced >= retryFirst {
+		if now-synced >= c.syncInterval(syncErr) {
 			synced = now
-			_, err := c.syncClock()
-			c.warn("cannot refresh the clock offset", err)
+			_, syncErr = c.syncClock()
+			c.warn("cannot refresh the clock offset", syncErr)
 		}
 		var lists int
 		var positions, soon, refused bool
@@ -376,6 +377,17 @@ func (c *connection) maintain() {
 		}
 		pause(c.ctx, min(retryFirst, c.s.traits.PollEvery), c.wakeup)
 	}
+}
+
+// syncInterval returns the time between a reading of the venue's clock that returned err, and the next.
+func (c *connection) syncInterval(err error) time.Duration {
+	switch {
+	case !c.s.clock.trusted():
+		return retryFirst
+	case err != nil && c.closed() != nil: // the hours come with the clock, and expired ones would hold back exits
+		return hoursRetry
+	}
+	return syncEvery
 }
 
 // warn logs err, unless it is nil or only follows from the end of the connection or the

@@ -25,10 +25,7 @@ func (s *Session) ExitObstacle(i market.Instrument) error {
 	if err != nil {
 		return err
 	}
-	if hours, ok := c.venue.(MarketHours); ok {
-		return c.protect(func() error { return hours.Closed(s.clock.now()) })
-	}
-	return nil
+	return c.closed()
 }
 
 // RetryObstacle returns an error while the strategy's exit in i, which the venue has rejected, waits

@@ -58,8 +58,16 @@ func (c *connection) restriction(j *placeJob) error {
 	if c.streamErr != nil && !exit {
 		return c.streamErr
 	}
+	if exit && j.order.Type == market.Stop {
+		return nil
+	}
+	return c.closed()
+}
+
+// closed returns an error unless the venue's market is known to be open.
+func (c *connection) closed() error {
 	hours, ok := c.venue.(MarketHours)
-	if !ok || exit && j.order.Type == market.Stop {
+	if !ok {
 		return nil
 	}
 	return c.protect(func() error { return hours.Closed(c.s.clock.now()) })
