@@ -35,6 +35,7 @@ func (s *shell) handleRoot(call func(c *Context) error) error {
 	}
 	err := s.settle()
 	if s.commitsState() && err == nil && s.root.ofBars() {
+		s.timers.afterBar()
 		return s.commits.afterBar()
 	}
 	return err

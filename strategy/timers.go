@@ -21,12 +21,14 @@ type timers struct {
 	attempt  func(id string) bool // see commits.attempt
 	orphans  orphanTimers
 	ended    endedTimers
+	changes  timerChanges
 	exec     timersExec
 }
 
 // timersExec is what timers needs of exec.
 type timersExec interface {
 	movesStop(t dueTimer) bool
+	callAddsRisk() bool
 	exitPlans() []exitPlan
 	hasNewExit(was exitPlan) bool
 	reportLostTimer(key string, i market.Instrument)
@@ -78,7 +80,8 @@ func (ts *timers) every(key string, d time.Duration) {
 }
 
 func (ts *timers) stop(key string) {
-	if ts.claim(key) && !ts.keepsStored(key) && (!ts.repeating() || !ts.store.lost[key]) {
+	changes := ts.pending(key).due != 0 // or else it must not keep a late bar from setting the timer
+	if (!changes || ts.claim(key)) && !ts.keepsStored(key) && (!ts.repeating() || !ts.store.lost[key]) {
 		ts.remove(key)
 	}
 }
@@ -111,6 +114,7 @@ func (ts *timers) advance(t tick) Timer {
 		ts.set(tick{t.key, t.due + int64(told.Missed+1)*int64(t.period), t.period})
 	} else {
 		ts.note(t.key, storedTimer{at: ts.store.current[t.key].at})
+		ts.noteFired(t)
 	}
 	return told
 }
@@ -225,7 +229,8 @@ func (ts *timers) setSession(r sessionRule, of []market.Instrument) {
 			ts.fail("session timer %q: %s and %s have different calendars; pass one instrument to AtOpen or AtClose", r.key, of[0], i)
 		}
 	}
-	if ts.fault != nil || slices.ContainsFunc(ts.sessions, func(t sessionTimer) bool { return t.sessionRule == r }) {
+	isSet := func(t sessionTimer) bool { return t.sessionRule == r }
+	if ts.fault != nil || !ts.claim(r.key) || slices.ContainsFunc(ts.sessions, isSet) {
 		return
 	}
 	if r.calendar == nil && ts.startup.inOnStart() {

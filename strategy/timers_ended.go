@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/failshut/failshut/internal/util/commit"
+	"github.com/failshut/failshut/market"
 )
 
 // This file keeps the replay of bars from reviving a timer that has fired or was stopped. The absence
@@ -12,18 +13,22 @@ import (
 // maxEndedTimers bounds endedTimers, because a strategy may never use a key twice.
 const maxEndedTimers = 1024
 
-// endedMark is the stored form of such a timer. An earlier release ignores and deletes it.
-var endedMark = storedTimer{fired: 1}
+// endedEarlier is the end time of a timer that has ended before every bar that is yet to be handled.
+const endedEarlier market.Timestamp = 1
+
+// isEnded reports whether t is the stored form of such a timer, which has only its end time in fired. An
+// earlier release ignores and deletes it.
+func (t *storedTimer) isEnded() bool { return t.fired != 0 && *t == storedTimer{fired: t.fired} }
 
 // endedTimers holds their keys, in the order in which they were added.
 type endedTimers []string
 
 // add returns changes with the entry for key, and the deletion of the oldest if there are too many.
-func (e *endedTimers) add(key string, changes []commit.Entry) []commit.Entry {
+func (e *endedTimers) add(key string, at market.Timestamp, changes []commit.Entry) []commit.Entry {
 	if !slices.Contains(*e, key) {
 		*e = append(*e, key)
 	}
-	changes = append(changes, encodeEntry(commit.Timers+key, new(endedMark), (*coder).storedTimer))
+	changes = append(changes, encodeEntry(commit.Timers+key, &storedTimer{fired: max(at, endedEarlier)}, (*coder).storedTimer))
 	if len(*e) > maxEndedTimers {
 		changes = append(changes, commit.Entry{Key: commit.Timers + (*e)[0]})
 		*e = (*e)[1:]

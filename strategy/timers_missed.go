@@ -116,15 +116,3 @@ func (ts *timers) keepsStored(key string) bool {
 	old := ts.store.inherited[key]
 	return ts.ordersByTime() && ts.repeating() && old.due != 0 && !old.session
 }
-
-// claim precedes a handler's change of a timer, and reports whether to make it. In a refill, a timer
-// that was set after the bar at hand stays as it is.
-func (ts *timers) claim(key string) bool {
-	if ts.startup.refilling() {
-		return ts.store.setAt[key] <= ts.startup.replayTime()
-	}
-	if ts.bars.refills() && ts.startup.isLive() { // a feed reports its outage only after some time
-		ts.store.setAt[key] = market.StampOf(ts.now)
-	}
-	return true
-}

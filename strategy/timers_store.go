@@ -48,20 +48,19 @@ func (t *storedTimer) follows(r sessionRule) bool {
 type timerStore struct {
 	inherited map[string]storedTimer // at the last commit of an earlier run
 	current   map[string]storedTimer
-	setAt     map[string]market.Timestamp // when a live handler has set a pending timer
-	changed   map[string]bool             // since the last commit, or else since the start
-	late      map[string]bool             // plain timers that were overdue at the start
-	firedLate map[string]bool             // timers that have had a late call
-	lost      map[string]bool             // dropped in the restart; see keepsTimers
-	restored  bool                        // the strategy has the state that its timers expect
-	held      bool                        // see awaitsReset
+	changed   map[string]bool // since the last commit, or else since the start
+	late      map[string]bool // plain timers that were overdue at the start
+	firedLate map[string]bool // timers that have had a late call
+	lost      map[string]bool // dropped in the restart; see keepsTimers
+	restored  bool            // the strategy has the state that its timers expect
+	held      bool            // see awaitsReset
 }
 
 // load reads the stored timers, before OnStart.
 func (ts *timers) load(restored bool) {
 	held := ts.stored.Get(commit.Recovered) != nil
 	ts.store = timerStore{
-		inherited: map[string]storedTimer{}, current: map[string]storedTimer{}, setAt: map[string]market.Timestamp{},
+		inherited: map[string]storedTimer{}, current: map[string]storedTimer{},
 		changed: map[string]bool{}, late: map[string]bool{}, firedLate: map[string]bool{}, lost: map[string]bool{},
 		restored: restored, held: held,
 	}
@@ -70,8 +69,11 @@ func (ts *timers) load(restored bool) {
 		t, ok := decodeEntry(ts.runState, e, (*coder).storedTimer)
 		switch key := e.Key[len(commit.Timers):]; {
 		case !ok:
-		case t == endedMark && ts.marksEnded():
+		case t.isEnded() && ts.keepsTimers() && ts.bars.wanted():
 			ts.ended = append(ts.ended, key)
+			if t.fired != endedEarlier {
+				ts.changes.note(key, t.fired)
+			}
 			ts.store.changed[key] = true // or else the first commit would delete it
 		case !ts.keepsTimers() && !ts.savesState && t.period > 0 && !t.session && !t.fromStart && ts.ordersByTime():
 			ts.store.lost[key] = true
@@ -89,7 +91,6 @@ func (ts *timers) note(key string, t storedTimer) {
 	}
 	if t == (storedTimer{}) {
 		delete(s.current, key)
-		delete(s.setAt, key)
 	} else {
 		s.current[key] = t
 	}
@@ -147,8 +148,8 @@ func (ts *timers) save(changes []commit.Entry) []commit.Entry {
 	}
 	for _, key := range slices.Sorted(maps.Keys(ts.store.changed)) {
 		t, ok := ts.store.current[key]
-		if !ok && ts.marksEnded() {
-			changes = ts.ended.add(key, changes)
+		if at := ts.endTime(key); !ok && (at != 0 || ts.marksEnded()) {
+			changes = ts.ended.add(key, at, changes)
 			continue
 		}
 		ts.ended.remove(key)

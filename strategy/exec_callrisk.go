@@ -1,0 +1,50 @@
+package strategy
+
+import (
+	"slices"
+
+	"github.com/failshut/failshut/market"
+)
+
+// callAddsRisk reports whether the handler call that has just ended may have requested an entry, or
+// cancelled the last stop of a position. It also counts an earlier one of those that is still waiting.
+func (x *exec) callAddsRisk() bool {
+	enters := func(d Decision) bool {
+		w := x.blotter.live.Get(d)
+		_, reverses := x.secondLegs[d]
+		return reverses || w != nil && x.enlarges(w.Instrument, w.Leaves*market.Qty(w.Side.Sign()))
+	}
+	return slices.ContainsFunc(x.asked, enters) || slices.ContainsFunc(x.instruments, x.awaitsEntryIn) ||
+		slices.ContainsFunc(x.instruments, x.cancelsLastStop)
+}
+
+// enlarges reports whether a signed change of the position in i does more than reduce it.
+func (x *exec) enlarges(i market.Instrument, by market.Qty) bool {
+	held := x.blotter.position(i)
+	return reducedBy(held, sideOf(by), magnitude(by)) != held+by
+}
+
+// awaitsEntryIn reports whether a target, or an order that waits for the open, is to add risk in i.
+func (x *exec) awaitsEntryIn(i market.Instrument) bool {
+	held := x.blotter.position(i)
+	if m := x.downtime.targets[i]; m.call.verdict.judged && !m.call.verdict.reducesOnly() { // by Within
+		return m.weight != 0 || x.enlarges(i, m.qty-held)
+	}
+	if a := x.goalsOf(i)[0]; a != nil {
+		w := a.target()
+		if w.active && w.final == "" && w.noEntry == "" && (w.weight != 0 || x.enlarges(i, w.qty-held)) {
+			return true
+		}
+	}
+	return slices.ContainsFunc(x.opening.in(i), func(o *openingOrder) bool { return o.opens() > 0 && o.noEntry == "" })
+}
+
+func (x *exec) cancelsLastStop(i market.Instrument) bool {
+	return slices.ContainsFunc(x.working(i), func(w Working) bool {
+		if !w.Closing || w.StopPrice == 0 || x.managed(w.Decision) {
+			return false
+		}
+		stops, _ := x.openExits(i, w.Side)
+		return stops == 0
+	})
+}

@@ -1,0 +1,104 @@
+package strategy
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/failshut/failshut/market"
+)
+
+// This file keeps a late bar from undoing what has happened to a timer since.
+//
+// While bars are withheld or overdue, timers fire and other handlers set and stop them. In time order the
+// bar would have come first, so it changes no such timer. Otherwise a timer could fire twice, and repeat a
+// partial exit. But a bar that adds risk does set an ended timer again, because that may be its exit.
+
+// timerChanges has the time at which each timer was last set, stopped or due. The zero value has none.
+type timerChanges struct {
+	at      map[string]market.Timestamp
+	kept    int      // the size of that map when it was last pruned
+	revived []string // ended timers that the current bar has changed, although they have overtaken it
+}
+
+// minPruned is the number of changes below which none is pruned.
+const minPruned = 1024
+
+func (c *timerChanges) note(key string, at market.Timestamp) {
+	if c.at == nil {
+		c.at = map[string]market.Timestamp{}
+	}
+	c.at[key] = max(c.at[key], at)
+}
+
+// prune drops the changes before oldest, once their number has doubled.
+func (c *timerChanges) prune(oldest func() market.Timestamp) {
+	if len(c.at) >= max(minPruned, 2*c.kept) {
+		from := oldest()
+		maps.DeleteFunc(c.at, func(_ string, at market.Timestamp) bool { return at < from })
+		c.kept = len(c.at)
+	}
+}
+
+// noteChange records a change that a bar may yet precede. A feed reports its outage only after some time,
+// so that is any change of a live run.
+func (ts *timers) noteChange(key string, at market.Timestamp) {
+	if !ts.bars.refills() {
+		return
+	}
+	ts.changes.note(key, at)
+	if ts.startup.isLive() {
+		ts.changes.prune(func() market.Timestamp { return min(ts.outages.earliest(), market.StampOf(ts.now)-maxUndetected) })
+	}
+}
+
+// noteFired takes a timer that has ended with its call. A catch-up with bars makes its calls in time order.
+func (ts *timers) noteFired(t tick) {
+	if ts.startup.isLive() || ts.startup.runsWithoutBars() {
+		ts.noteChange(t.key, ts.wallOf(t.due))
+	}
+}
+
+// claim precedes a handler's change of a timer, and reports whether to make it.
+func (ts *timers) claim(key string) bool {
+	c := &ts.changes
+	if ts.startup.isLive() || ts.startup.runsWithoutBars() && !ts.startup.catchingUp() {
+		ts.noteChange(key, market.StampOf(ts.now))
+		return true
+	}
+	late := ts.startup.refilling() || ts.root.ofBars() && !ts.repeating()
+	switch {
+	case !late, c.at[key] <= ts.startup.replayTime(), slices.Contains(c.revived, key):
+	case ts.pending(key).due != 0:
+		return false
+	case ts.root.ofBars():
+		c.revived = append(c.revived, key)
+	default: // the handler of a timer that a bar has set
+		delete(c.at, key)
+	}
+	return true
+}
+
+// afterBar follows the handler of a bar. Only then is it known whether that has added risk.
+func (ts *timers) afterBar() {
+	c := &ts.changes
+	if len(c.revived) == 0 {
+		return
+	}
+	keep := ts.exec.callAddsRisk()
+	for _, key := range c.revived {
+		if keep {
+			delete(c.at, key)
+		} else {
+			ts.remove(key)
+		}
+	}
+	c.revived = nil
+}
+
+// endTime returns when a timer has ended if the next run may get earlier bars, and otherwise 0.
+func (ts *timers) endTime(key string) market.Timestamp {
+	if ts.outages.any() || ts.startup.reducesOnly() {
+		return ts.changes.at[key]
+	}
+	return 0
+}
