@@ -139,7 +139,7 @@ func (c *Context) Sell(i market.Instrument, qty market.Qty, options ...PlaceOpti
 
 func (c *Context) trade(i market.Instrument, side market.Side, qty market.Qty, options []PlaceOption) Decision {
 	if qty == 0 && c.valid() {
-		c.s.timers.onEmptyOrder(i)
+		c.s.timers.onEmptyOrder(i, side)
 	}
 	in, o := risk.Intent{Instrument: i, Side: side, Type: market.Market, Qty: qty}, applyOptions(options)
 	if o.price != 0 || o.stop != 0 {

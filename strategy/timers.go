@@ -13,16 +13,17 @@ import (
 // timers owns the timers that a strategy has set. Those of sessions are ordered with its bars.
 type timers struct {
 	*runState
-	deliver  func(root, Timer) error
-	bars     *bars
-	sessions sessionTimers
-	store    timerStore
-	early    earlyTimers
-	attempt  func(id string) bool // see commits.attempt
-	orphans  orphanTimers
-	ended    endedTimers
-	changes  timerChanges
-	exec     timersExec
+	deliver   func(root, Timer) error
+	bars      *bars
+	sessions  sessionTimers
+	store     timerStore
+	early     earlyTimers
+	attempt   func(id string) bool // see commits.attempt
+	orphans   orphanTimers
+	ended     endedTimers
+	changes   timerChanges
+	lostExits lostExits
+	exec      timersExec
 }
 
 // timersExec is what timers needs of exec.
@@ -403,7 +404,7 @@ func (ts *timers) fireSession(t sessionTimer, missed int) error {
 			return nil
 		}
 	}
-	return ts.deliver(momentRoot(0, ofTimer, t.key, int64(t.due)), told)
+	return ts.deliverWatched(momentRoot(0, ofTimer, t.key, int64(t.due)), told)
 }
 
 // sessionIsDue reports whether a session timer is due and has not run, as when it waits for the gate.

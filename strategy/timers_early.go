@@ -30,7 +30,7 @@ type earlyCall struct {
 func (ts *timers) keepEarly(r root, t Timer) {
 	calls := slices.DeleteFunc(ts.early.calls, func(c earlyCall) bool { return c.timer.Key == t.Key })
 	ts.early.calls = append(calls, earlyCall{r, t, ts.now, ts.origin, ts.store.current[t.Key]})
-	if ts.orphans.call != nil { // the repeat is an orphan too, unless the replay sets the timer
+	if ts.orphans.running { // the repeat is an orphan too, unless the replay sets the timer
 		ts.orphans.add(t.Key)
 	}
 }

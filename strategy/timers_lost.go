@@ -1,6 +1,7 @@
 package strategy
 
 import (
+	"maps"
 	"slices"
 	"strings"
 
@@ -8,53 +9,101 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// This file pages for an exit that an orphan may have lost with its fields; see timers_orphans.go.
+// This file pages for an exit that a timer may have lost with the strategy's fields.
 //
-// The node cannot tell what a timer was for. It pages for each position that a call leaves without an
-// exit, unless the key shows that the timer belongs to another instrument.
+// The node cannot tell what a timer was for, so it goes by evidence. An exit without a quantity always
+// pages. A suspect call pages for each position that it leaves without an exit, unless the key shows that
+// the timer belongs to another instrument. Every call of an orphan is suspect; see timers_orphans.go. So is
+// the first call of a former orphan while a quantity is empty, because bars rebuild nothing that OnFill set.
 
-// orphanCall is what the running handler of an orphan has done.
-type orphanCall struct {
-	empty []market.Instrument // of its orders without a quantity
+// lostExits watches the timer calls for the positions from before a restart.
+type lostExits struct {
+	openedBy map[market.Instrument]market.Timestamp // the latest Position.Opened that counts as before the restart
+	adopted  map[string]bool                        // the orphans of the start that have had no call with bars
+
+	watching bool         // the handler of a timer is running
+	empty    []emptyOrder // of that handler
+}
+
+// emptyOrder is an order without a quantity.
+type emptyOrder struct {
+	instrument market.Instrument
+	side       market.Side
 }
 
 // onEmptyOrder follows a handler's Buy or Sell without a quantity.
-func (ts *timers) onEmptyOrder(i market.Instrument) {
-	if call := ts.orphans.call; call != nil {
-		call.empty = append(call.empty, i)
+func (ts *timers) onEmptyOrder(i market.Instrument, side market.Side) {
+	if l := &ts.lostExits; l.watching {
+		l.empty = append(l.empty, emptyOrder{i, side})
 	}
 }
 
 // notePositions records the positions and the open entries of the restart. Only its first call does.
-func (o *orphanTimers) notePositions(run *runState) {
-	if o.openedBy != nil {
+func (l *lostExits) notePositions(run *runState) {
+	if l.openedBy != nil {
 		return
 	}
-	o.openedBy = map[market.Instrument]market.Timestamp{}
+	l.openedBy = map[market.Instrument]market.Timestamp{}
+	l.adopted = map[string]bool{}
 	for _, i := range run.instruments {
 		if p := run.withoutDust(run.blotter.fullPosition(i)); p.Qty != 0 {
-			o.openedBy[i] = max(p.Opened, market.StampOf(run.now)) // the venue's clock may be ahead
+			l.openedBy[i] = max(p.Opened, market.StampOf(run.now)) // the venue's clock may be ahead
 		} else if len(run.blotter.in(i)) > 0 || run.stored.Get(commit.Targets+i.String()) != nil ||
 			run.stored.Get(openingKeys+i.String()) != nil {
-			o.openedBy[i] = never
+			l.openedBy[i] = never
 		}
 	}
 }
 
-// inherits reports whether p is a position from before the restart.
-func (o *orphanTimers) inherits(p Position) bool {
-	by, ok := o.openedBy[p.Instrument]
+// inherits reports whether the position in i is from before the restart.
+func (l *lostExits) inherits(run *runState, i market.Instrument) bool {
+	by, ok := l.openedBy[i]
+	p := run.withoutDust(run.blotter.fullPosition(i))
 	return ok && p.Qty != 0 && p.Opened <= by
 }
 
-// reportLost follows the call of the orphan with the given key. before has the exits that preceded it.
-func (ts *timers) reportLost(key string, call *orphanCall, before []exitPlan) {
+// inheritsAny reports whether there is or may be such a position. It forgets those that have been closed.
+func (l *lostExits) inheritsAny(run *runState) bool {
+	maps.DeleteFunc(l.openedBy, func(i market.Instrument, by market.Timestamp) bool {
+		return by != never && run.blotter.position(i) == 0 && len(run.blotter.in(i)) == 0
+	})
+	return len(l.openedBy) > 0
+}
+
+// deliverWatched calls OnTimer, and reports the exits that the call has lost.
+func (ts *timers) deliverWatched(r root, timer Timer) error {
+	l, orphan := &ts.lostExits, ts.orphans.running
+	// Without bars, a call that finds its fields empty is repeated.
+	rebuilt := !ts.store.restored && ts.keepsTimers() && ts.trading() && !ts.startup.runsWithoutBars()
+	if !orphan && !rebuilt || !l.inheritsAny(ts.runState) {
+		return ts.deliver(r, timer)
+	}
+	suspect := orphan || l.adopted[timer.Key] && ts.on.fill != nil && hasEmptyQty(ts.user)
+	if rebuilt {
+		delete(l.adopted, timer.Key)
+	}
+	before := ts.exec.exitPlans()
+	l.watching = true
+	err := ts.deliver(r, timer)
+	l.watching = false
+	if err == nil && (suspect || len(l.empty) > 0) {
+		ts.reportLost(timer.Key, suspect, before)
+	}
+	l.empty = nil
+	return err
+}
+
+// reportLost follows the call of the timer with the given key. before has the exits that preceded it.
+func (ts *timers) reportLost(key string, suspect bool, before []exitPlan) {
+	l := &ts.lostExits
 	idle := !slices.ContainsFunc(before, ts.exec.hasNewExit)
 	for _, was := range before {
 		i := was.instrument
+		lost := slices.ContainsFunc(l.empty, func(o emptyOrder) bool {
+			return o.instrument == i && (suspect || o.side != sideOf(ts.blotter.position(i)))
+		})
 		forAnother := ts.hasSibling(key, i) || !idle && ts.namesAnother(key, i)
-		lost := !ts.exec.hasNewExit(was) && (!forAnother || slices.Contains(call.empty, i))
-		if lost && ts.orphans.inherits(ts.withoutDust(ts.blotter.fullPosition(i))) {
+		if (lost || suspect && !forAnother) && !ts.exec.hasNewExit(was) && l.inherits(ts.runState, i) {
 			ts.exec.reportLostTimer(key, i)
 		}
 	}

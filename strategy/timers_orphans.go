@@ -16,10 +16,8 @@ import (
 
 // orphanTimers holds their keys. The zero value has none.
 type orphanTimers struct {
-	keys map[string]bool
-	call *orphanCall // nil unless the handler of one is running
-
-	openedBy map[market.Instrument]market.Timestamp // the latest Position.Opened that counts as before the restart
+	keys    map[string]bool
+	running bool // the handler of one is
 }
 
 func (o *orphanTimers) add(key string) {
@@ -31,7 +29,7 @@ func (o *orphanTimers) add(key string) {
 
 // onSet follows a handler's After, At or Every.
 func (o *orphanTimers) onSet(key string) {
-	if o.call != nil {
+	if o.running {
 		o.add(key)
 	} else {
 		delete(o.keys, key)
@@ -44,8 +42,8 @@ func (o *orphanTimers) onSet(key string) {
 // If a strategy has lost its saved state, they end with it, provided that it is flat or its suspension pages.
 func (ts *timers) resumeOrphans() {
 	s := &ts.store
-	if len(s.inherited) > 0 {
-		ts.orphans.notePositions(ts.runState)
+	if len(s.inherited) > 0 || ts.stored.Get(versionKey) != nil {
+		ts.lostExits.notePositions(ts.runState)
 	}
 	if s.restored || !ts.keepsTimers() || ts.savesState && (ts.stored.Get(commit.Lost) != nil || !ts.exposed()) {
 		return
@@ -55,6 +53,7 @@ func (ts *timers) resumeOrphans() {
 		if !s.changed[key] && old.due != 0 && !old.session && (!old.fromStart || old.period == 0) {
 			ts.resumeTick(key, &old)
 			ts.orphans.add(key)
+			ts.lostExits.adopted[key] = true
 		}
 	}
 }
@@ -62,13 +61,12 @@ func (ts *timers) resumeOrphans() {
 // deliverTick calls OnTimer for a plain timer that was set as t.
 func (ts *timers) deliverTick(r root, timer Timer, t dueTimer) error {
 	if !ts.orphans.keys[t.key] {
-		return ts.deliver(r, timer)
+		return ts.deliverWatched(r, timer)
 	}
 	if ts.firstWarning("orphan timer") {
 		ts.log.Warn("a timer from before the restart fires without the strategy's fields, and can only reduce positions; "+
 			"embed strategy.Saved to keep them", "event", "timer", "key", t.key)
 	}
-	call := &orphanCall{}
 	if ts.pending(t.key).due == 0 {
 		delete(ts.orphans.keys, t.key)
 	}
@@ -76,17 +74,12 @@ func (ts *timers) deliverTick(r root, timer Timer, t dueTimer) error {
 	if !ts.startup.runsWithoutBars() { // no entry passes then, and the replay may yet set the timer
 		ts.enterOrigin(fromExpired)
 	}
-	before := ts.exec.exitPlans()
-	ts.orphans.call = call
-	err := ts.deliver(r, timer)
-	ts.orphans.call = nil
+	ts.orphans.running = true
+	err := ts.deliverWatched(r, timer)
+	ts.orphans.running = false
 	ts.enterOrigin(was)
-	if err != nil {
+	if err != nil || ts.startup.catchingUp() { // whose end reviews all moves
 		return err
-	}
-	ts.reportLost(t.key, call, before)
-	if ts.startup.catchingUp() { // whose end reviews all moves
-		return nil
 	}
 	return ts.exec.undoStopMoves(func(moved dueTimer) bool { return moved == t })
 }
