@@ -27,6 +27,27 @@ func (o *orphanTimers) add(key string) {
 	o.keys[key] = true
 }
 
+// orphanMark in the fired field of a pending plain timer marks an orphan. The state that a later run
+// restores may have been saved since, and then lacks the timer's fields too. An earlier release ignores it.
+const orphanMark market.Timestamp = 1
+
+// stored returns the stored form of the timer t.
+func (o *orphanTimers) stored(key string, t storedTimer) storedTimer {
+	if o.keys[key] && !t.session && t.due != 0 {
+		t.fired = orphanMark
+	}
+	return t
+}
+
+// load is the inverse of stored.
+func (o *orphanTimers) load(key string, t storedTimer) storedTimer {
+	if t.fired == orphanMark && !t.session && t.due != 0 {
+		t.fired = 0
+		o.add(key)
+	}
+	return t
+}
+
 // onSet follows a handler's After, At or Every.
 func (o *orphanTimers) onSet(key string) {
 	if o.running {

@@ -23,7 +23,7 @@ type storedTimer struct {
 
 	session, atClose bool
 	calendar         string
-	fired            market.Timestamp // the previous occurrence, or 0
+	fired            market.Timestamp // the previous occurrence, or 0; see also orphanMark and isEnded
 
 	reduces bool // it was overdue when a handler of past data set it
 }
@@ -78,7 +78,7 @@ func (ts *timers) load(restored bool) {
 		case !ts.keepsTimers() && !ts.savesState && t.period > 0 && !t.session && !t.fromStart && ts.ordersByTime():
 			ts.store.lost[key] = true
 		default:
-			ts.store.inherited[key] = t
+			ts.store.inherited[key] = ts.orphans.load(key, t)
 		}
 	}
 }
@@ -155,7 +155,7 @@ func (ts *timers) save(changes []commit.Entry) []commit.Entry {
 		ts.ended.remove(key)
 		entry := commit.Entry{Key: commit.Timers + key}
 		if ok && (ts.savesState || t.session || t.period == 0 || !t.fromStart && ts.ordersByTime()) {
-			entry = encodeEntry(entry.Key, &t, (*coder).storedTimer)
+			entry = encodeEntry(entry.Key, new(ts.orphans.stored(key, t)), (*coder).storedTimer)
 		}
 		changes = append(changes, entry)
 	}
