@@ -48,7 +48,7 @@ type Message struct {
 	After uint64 // for a Warmup signal: the Seq of the last other signal on its topic
 	Hops  uint8  // number of signals that led to this one
 	Trace actors.Trace
-	Delay time.Duration // of the market data that caused it; not sent to other nodes
+	Delay time.Duration // of the market data that caused it
 }
 
 // Bus connects the strategies of one node. It outlives their restarts and is safe for concurrent

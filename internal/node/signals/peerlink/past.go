@@ -100,12 +100,18 @@ type peer struct {
 	connected atomic.Bool       // the link has opened since exchange.serve last ran
 	due       atomic.Bool       // the retained signals are to be sent
 	backlog   []signals.Message // those that exchange.serve has not sent yet
+
+	delayed     remote.Ref[signals.Message]
+	lastDelayed atomic.Pointer[signalID] // the latest current signal that has arrived with a Delay
 }
 
 // forward sends a signal of this node. Events.Dropped counts a loss, and the subscriber sees the
 // gap.
 func (p *peer) forward(m signals.Message) {
-	if m.Retained || m.Warmup {
+	if m.Delay > 0 {
+		_ = p.delayed.TellTraced(m.Trace, m)
+	}
+	if isPast(&m) {
 		_ = p.past.TellTraced(m.Trace, frame{frameSignal, m})
 	} else {
 		_ = p.current.TellTraced(m.Trace, m)

@@ -129,12 +129,24 @@ func (x *exchange) expose() (err error) {
 		if p.past, err = remote.NewRef(x.node, p.name, pastTarget, pastCodec); err != nil {
 			return err
 		}
+		if p.delayed, err = remote.NewRef(x.node, p.name, delayedTarget, delayedCodec); err != nil {
+			return err
+		}
 	}
-	if _, err := remote.Expose(x.node, target, codec, func(trace actors.Trace, d remote.Delivery[signals.Message]) error {
-		d.Message.Node, d.Message.Trace = d.From, trace
-		x.bus.Deliver(d.Message)
+	receive := func(trace actors.Trace, d remote.Delivery[signals.Message]) error {
+		d.Message.Trace = trace
+		if isPast(&d.Message) {
+			x.receive(x.peers[d.From], frame{frameSignal, d.Message})
+		} else {
+			x.receiveCurrent(x.peers[d.From], d.Message)
+		}
 		return nil
-	}); err != nil {
+	}
+	// This name comes first, or else only the copy without the delay might be accepted.
+	if _, err := remote.Expose(x.node, delayedTarget, delayedCodec, receive); err != nil {
+		return err
+	}
+	if _, err := remote.Expose(x.node, target, codec, receive); err != nil {
 		return err
 	}
 	_, err = remote.Expose(x.node, pastTarget, pastCodec, func(trace actors.Trace, d remote.Delivery[frame]) error {
