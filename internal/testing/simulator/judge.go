@@ -143,12 +143,23 @@ func (j *judge) isUncertain(r request, at time.Duration) bool {
 	side := j.Books[r.Symbol].sideOf(r.Rule.Do)
 	return slices.ContainsFunc(j.Troubles, func(t trouble) bool {
 		standby := t.Kind == Kills && j.clustered()
-		if !t.crashes() || standby || t.Hits == 0 || t.FirstHit < at || t.FirstHit > at+commitLag {
+		if standby || !j.undoes(t, at) {
 			return false
 		}
 		return !slices.ContainsFunc(j.Arrivals, func(a arrival) bool {
 			return j.Books[r.Symbol].has(a.Symbol, a.ClientID) && a.Side == side && a.At >= at && a.At <= t.FirstHit
 		})
+	})
+}
+
+// undoes reports whether t is a crash that may precede the commit of a handler that returned at a time.
+// A stalled disk completes no commit.
+func (j *judge) undoes(t trouble, returned time.Duration) bool {
+	if !t.crashes() || t.Hits == 0 || t.FirstHit < returned {
+		return false
+	}
+	return t.FirstHit <= returned+commitLag || slices.ContainsFunc(j.Troubles, func(stall trouble) bool {
+		return stall.Incident == DiskStall && stall.Phase != waiting && stall.Begin <= returned+commitLag && t.FirstHit <= stall.End
 	})
 }
 

@@ -45,11 +45,18 @@ func (j *judge) exitOverdue(symbol int, owed func(at time.Duration) bool) (time.
 	})
 }
 
+// replays reports whether a handler of a symbol's program is busy with a past event at a time.
+func (j *judge) replays(symbol int, at time.Duration) bool {
+	p := j.programOf(symbol)
+	return p.Slow > 0 && slices.ContainsFunc(j.Calls, func(c call) bool {
+		return c.Strategy == p.Name && c.Warmup && c.Began <= at && at < c.At
+	})
+}
+
 // replaysBeforeStop reports whether a program that places its stops in OnFill has yet to get its last
 // entry fill, because one of its own handlers is busy with an earlier event.
 func (j *judge) replaysBeforeStop(symbol int, at time.Duration) bool {
 	p := j.programOf(symbol)
-	busy := func(c call) bool { return c.Strategy == p.Name && c.Warmup && c.Began <= at && at < c.At }
 	var requested market.Qty
 	for _, d := range j.requests[symbol] {
 		if d.Rule.Do == PlaceStop && d.At <= at {
@@ -57,7 +64,7 @@ func (j *judge) replaysBeforeStop(symbol int, at time.Duration) bool {
 		}
 	}
 	b := &j.Books[symbol]
-	return p.traits().Has(StopInOnFill) && requested < b.filled(b.entry(), 0, at) && slices.ContainsFunc(j.Calls, busy)
+	return p.traits().Has(StopInOnFill) && requested < b.filled(b.entry(), 0, at) && j.replays(symbol, at)
 }
 
 // binds reports whether x is in force at a time, or the node has yet to poll for its end.

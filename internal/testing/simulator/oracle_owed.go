@@ -25,9 +25,7 @@ func (j *judge) checkOwed(p Program, symbol int) {
 // mayBeUndone reports whether a strategy crashed so soon after a handler's return that the next
 // run may continue from before that call.
 func (j *judge) mayBeUndone(returned time.Duration) bool {
-	return slices.ContainsFunc(j.Troubles, func(t trouble) bool {
-		return t.crashes() && t.Hits > 0 && returned <= t.FirstHit && t.FirstHit <= returned+commitLag
-	})
+	return slices.ContainsFunc(j.Troubles, func(t trouble) bool { return j.undoes(t, returned) })
 }
 
 // removedAt returns when the redeploy takes a symbol from its strategy, or forever.
@@ -45,7 +43,7 @@ func (j *judge) deadlineOf(symbol int, due time.Duration) time.Duration {
 		if j.takenOver(due, at+promptly) {
 			break
 		}
-		if j.isOpen(at) && j.isOpen(at+promptly) && !j.troubled(at, at+promptly) {
+		if j.isOpen(at) && j.isOpen(at+promptly) && !j.troubled(at, at+promptly) && !j.replays(symbol, at) {
 			return at + promptly
 		}
 	}
@@ -137,7 +135,7 @@ func (j *judge) checkTimersFire(p Program, symbol int) {
 			switch {
 			case !e.fires():
 				j.checkTimerKept(p, e, events[n+1].At)
-			case n == 0 || !j.mayFireAfter(events[n-1], e):
+			case n == 0 || !j.mayFireAfter(events[n-1], e) && !makesUpForDelay(p.Rules[rule], events[:n], e):
 				j.fail("timer not due", e.At, symbol, "that of rule %d of %s fires", rule+1, p.Name)
 			}
 		}
@@ -151,6 +149,27 @@ func (j *judge) repeatsSetting(e timerEvent) bool {
 		same := x.Symbol == e.Symbol && x.Rule == e.Rule && x.Event == e.Event
 		return same && x.Run < e.Run && !x.Warmup && !j.mayBeUndone(x.At)
 	})
+}
+
+// makesUpForDelay reports whether a repeating timer fires early only because its last firings were late.
+// It has then fired no more often than its period allows since one of its latest settings.
+func makesUpForDelay(r Rule, earlier []timerEvent, firing timerEvent) bool {
+	const lookBack = 3
+	if r.On != OnInterval {
+		return false
+	}
+	firings := 1
+	for _, e := range slices.Backward(earlier) {
+		switch {
+		case e.Run != firing.Run || firings > lookBack:
+			return false
+		case e.fires():
+			firings++
+		case firing.At-e.At >= time.Duration(firings)*r.Period-r.Period/2:
+			return true
+		}
+	}
+	return false
 }
 
 // mayFireAfter reports whether a timer may fire after its previous event. In trouble, that event

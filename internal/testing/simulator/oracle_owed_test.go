@@ -118,3 +118,26 @@ func TestHandlersGetWhatTheyAreOwed(t *testing.T) {
 		})
 	}
 }
+
+func TestRepeatingTimerMayOnlyMakeUpForADelay(t *testing.T) {
+	rule := Rule{On: OnInterval, Period: 10 * time.Second}
+	for name, tt := range map[string]struct {
+		seconds []int
+		want    bool
+	}{
+		"after a late firing":    {[]int{19, 20}, true},
+		"after two late firings": {[]int{19, 28, 30}, true},
+		"twice in a period":      {[]int{10, 20, 21}, false},
+		"twice after a late one": {[]int{19, 20, 21}, false},
+	} {
+		events := []timerEvent{{After: rule.Period}}
+		for _, n := range tt.seconds {
+			at := time.Duration(n) * time.Second
+			events = append(events, timerEvent{At: at}, timerEvent{At: at, After: rule.Period})
+		}
+		last := len(events) - 2
+		if got := makesUpForDelay(rule, events[:last], events[last]); got != tt.want {
+			t.Errorf("%s: got %t, want %t", name, got, tt.want)
+		}
+	}
+}
