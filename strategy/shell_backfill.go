@@ -23,6 +23,8 @@ const (
 	// maxExtensions bounds the further loads for a silent feed, or else slow loads in a quiet market
 	// would never end.
 	maxExtensions = 2
+	// maxBatchTime ends a batch of held data early, because order events and timers wait for its end.
+	maxBatchTime = int64(100 * time.Millisecond)
 )
 
 // heldMessage is a message with the monotonic time from which it has been held.
@@ -310,7 +312,8 @@ func (s *shell) releaseHeld() error {
 	h := &s.warmup.held
 	for n := 0; len(h.data) > 0; n++ {
 		s.publishHeld()
-		if (n == warmupBatch || s.stopEndsBatch(n)) && s.tellSelf(Message{kind: gotWarmupOver}) == nil {
+		slow := s.keepsExits() && s.message.spent >= maxBatchTime
+		if (n == warmupBatch || n > 0 && slow || s.stopEndsBatch(n)) && s.tellSelf(Message{kind: gotWarmupOver}) == nil {
 			return nil
 		}
 		m := &h.data[0].Message

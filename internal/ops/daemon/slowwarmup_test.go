@@ -24,7 +24,8 @@ type runCounter struct {
 	bars *atomic.Int32
 }
 
-func (s *runCounter) OnStart(_ *strategy.Context, start strategy.Start) error {
+func (s *runCounter) OnStart(c *strategy.Context, start strategy.Start) error {
+	c.Every("tick", s.w.period)
 	s.bars = &s.w.later
 	if start.Epoch == 1 {
 		s.bars = &s.w.first
@@ -44,6 +45,11 @@ func (s *runCounter) OnTrade(*strategy.Context, feeds.Trade) error {
 	return nil
 }
 
+func (s *runCounter) OnTimer(*strategy.Context, strategy.Timer) error {
+	s.w.ticks.Add(1)
+	return nil
+}
+
 func (s *runCounter) OnStop(*strategy.Context, strategy.Stop) error {
 	s.w.stops.Add(1)
 	return nil
@@ -55,7 +61,9 @@ type slowWarmup struct {
 	*nodetest.Broker
 	t                           *testing.T
 	recordings                  string
+	period                      time.Duration // of a timer, or 0
 	first, later, trades, stops atomic.Int32
+	ticks                       atomic.Int32
 }
 
 func (w *slowWarmup) def() strategy.Def {
@@ -119,7 +127,7 @@ func (w *slowWarmup) expectSameReplay(wantRuns int) {
 	if err != nil {
 		w.t.Fatal(err)
 	}
-	again := &slowWarmup{}
+	again := &slowWarmup{period: w.period}
 	defs, err := strategy.Collect(again.def())
 	if err != nil {
 		w.t.Fatal(err)
@@ -176,6 +184,21 @@ func TestStopInterruptsHeldData(t *testing.T) {
 	withSlowWarmup(t, func(w *slowWarmup) {
 		w.holdTrades(4 * time.Second)
 		w.stopAfter(&w.trades)
+	})
+}
+
+func TestTimersRunBetweenSlowHandlersOfHeldData(t *testing.T) {
+	withSlowWarmup(t, func(w *slowWarmup) {
+		w.period = time.Second
+		w.holdTrades(4 * time.Second)
+		w.Until("the third trade", 3*time.Minute, func() bool { return w.trades.Load() >= 3 })
+		before := w.ticks.Load()
+		w.Until("the 23rd trade", time.Minute, func() bool { return w.trades.Load() >= 23 })
+		if got := w.ticks.Load() - before; got < 5 {
+			w.t.Errorf("the timer has fired %d times during 20 trades of a second each, want at least 5", got)
+		}
+		w.Stop(n1)
+		w.expectSameReplay(1)
 	})
 }
 
