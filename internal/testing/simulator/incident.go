@@ -54,7 +54,7 @@ var incidentKinds = [incidentCount]incidentKind{
 	Halt:           {name: "halt", needs: func(s Scenario) bool { return s.Venue == Alpaca }},
 	DiskStall:      {name: "disk stall"},
 	RaftStall:      {name: "Raft stall"},
-	Dividend:       {name: "dividend", needs: Scenario.hasAdjustableStops, instant: true, harmless: true, extra: 3},
+	Dividend:       {name: "dividend", needs: Scenario.hasAdjustableStops, instant: true, harmless: true, extra: 2},
 	Takeover:       {name: "takeover without a copy", needs: Scenario.mayLoseCopies, extra: 2},
 
 	LossLimit:        {name: "loss limit", harmless: true, routes: []string{"limits", "resets"}},
@@ -95,8 +95,10 @@ func incidentNames() map[Incident]string {
 func (s Scenario) hasStops() bool { return s.Programs[0].protects() }
 
 // hasAdjustableStops excludes a shared symbol, because the ledger has no strategy for the venue's own order.
+// It also excludes weights, because the stop for a fraction is not GTC.
 func (s Scenario) hasAdjustableStops() bool {
-	return s.Venue == Alpaca && s.hasStops() && s.Programs[0].Direction == Long && !s.shares()
+	p := s.Programs[0]
+	return s.Venue == Alpaca && s.hasStops() && p.Direction == Long && !p.traits().Has(Weights) && !s.shares()
 }
 
 func (s Scenario) keepsNames() bool { return !s.has(removals | Rename | NewParameter) }
@@ -138,7 +140,11 @@ func addRareIncidents(s *Scenario) {
 	for x := NoIncident + 1; x < incidentCount; x++ {
 		extra := incidentKinds[x].extra
 		if extra > 0 && g.oneIn(extra) && x.fits(*s) && !s.hasIncident(x) && (!x.isCommand() || !s.hasCommand()) {
-			s.Faults = append(s.Faults, g.incident(x, g.between(s.incidentTimes())))
+			f := g.incident(x, g.between(s.incidentTimes()))
+			if incidentKinds[x].instant { // it then waits for a position, which an order under way may not have
+				f.Aim = AtTime
+			}
+			s.Faults = append(s.Faults, f)
 		}
 	}
 }
