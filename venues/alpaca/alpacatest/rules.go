@@ -114,16 +114,22 @@ func (m *Mock) convertBuyStop(q *venuetest.OrderRequest) {
 // amount per share. Each order ends as replaced, and a successor with new IDs names it in its field
 // replaces. Positions, cash and the market's price do not change.
 func (m *Mock) PayDividend(symbol market.Symbol, amount market.Price) error {
-	return m.adjustOrders(symbol, amount, 1)
+	return m.adjustOrders(symbol, amount, 1, 1)
 }
 
 // SplitOrders is like [Mock.PayDividend] for a forward split into n shares: it multiplies the orders'
-// quantities by n and divides their prices.
+// quantities by n and divides their prices. [Mock.Split] also converts the position and the market.
 func (m *Mock) SplitOrders(symbol market.Symbol, n int64) error {
-	return m.adjustOrders(symbol, 0, max(1, n))
+	return m.adjustOrders(symbol, 0, max(1, n), 1)
 }
 
-func (m *Mock) adjustOrders(symbol market.Symbol, amount market.Price, shares int64) error {
+func (m *Mock) adjustOrders(symbol market.Symbol, amount market.Price, newShares, oldShares int64) error {
+	l, _ := m.x.Listing(symbol) // an unknown symbol has no orders
+	split := market.CorporateAction{NewShares: newShares, OldShares: oldShares}
+	adjust := func(price market.Price) market.Price {
+		price = split.Price(max(0, price-amount))
+		return price - price%tickAt(l, price)
+	}
 	m.advance()
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -136,8 +142,8 @@ func (m *Mock) adjustOrders(symbol market.Symbol, amount market.Price, shares in
 			return errors.New("alpacatest: an injected fault prevented the replacement of an order")
 		}
 		q := o.OrderRequest
-		q.ClientID, q.Qty = uuid(clientIDs, o.Serial), o.Leaves()*market.Qty(shares)
-		q.Price, q.StopPrice = max(0, q.Price-amount)/market.Price(shares), max(0, q.StopPrice-amount)/market.Price(shares)
+		q.ClientID, q.Qty = uuid(clientIDs, o.Serial), l.Contract.ToLot(split.Qty(o.Leaves()))
+		q.Price, q.StopPrice = adjust(q.Price), adjust(q.StopPrice)
 		next, err := m.x.PlaceManual(q)
 		if err != nil {
 			return fmt.Errorf("alpacatest: adjust order %s to %s: %w", o.ClientID, cmp.Or(q.StopPrice, q.Price), err)
