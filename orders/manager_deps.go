@@ -75,6 +75,9 @@ type Deps struct {
 	// The Manager then places a protective stop again when the venue ends it or a failure delays it,
 	// unless it belongs to a bracket. See [Event.Retained].
 	ModeOf func(strategy string, i market.Instrument, now risk.Reading) risk.Mode
+	// Tripped, if not nil, reports whether a kill switch forbids the orders that reduce a position. While
+	// another cause does, the move of a protective stop waits instead of being refused. It must not block.
+	Tripped func(strategy string, i market.Instrument) bool
 	// ExemptStop, if not nil, returns the exemption with which such a stop passes the active kill switches,
 	// or why it must wait; see [risk.Engine.ExemptStop]. It must not block.
 	ExemptStop func(strategy string, i market.Instrument, liftedAt market.Timestamp, now risk.Reading) (*risk.Exemption, error)

@@ -50,7 +50,7 @@ func (m *Manager) replace(v ReplaceOrder) {
 	if o != nil && c.Qty > o.cum {
 		c.Qty = o.cum + m.trimForFees(o.exitKey(), c.Qty-o.cum, o)
 	}
-	if (m.machine.opt.NoReplace || m.stops.isBetweenOrders(key)) && m.moveStop(&v, key, &c) {
+	if (m.machine.opt.NoReplace || m.stops.isBetweenOrders(key) || m.stops.moveWaits(key)) && m.moveStop(&v, key, &c) {
 		return
 	}
 	if why := m.refusesReplace(v, o, &c); why != "" {
@@ -116,8 +116,9 @@ func (m *Manager) moveStop(v *ReplaceOrder, key idempotencyKey, c *Change) bool 
 	if min(rest, s.Qty) > m.stops.protectable(s.exitKey()) { // it is meant to open a position
 		return false
 	}
-	why := m.refusesMove(v, &s, rest)
-	if why == "" && o != nil && o.leaves() > 0 && !o.closing && !o.uncertain() && !o.abandoned() {
+	waits := m.stops.moveWaits(key)
+	why := m.refusesMove(v, &s, rest, waits)
+	if why == "" && !waits && o != nil && o.leaves() > 0 && !o.closing && !o.uncertain() && !o.abandoned() {
 		why = m.checkMove(v, &s, o, c)
 	}
 	if why == "" {
@@ -129,7 +130,8 @@ func (m *Manager) moveStop(v *ReplaceOrder, key idempotencyKey, c *Change) bool 
 }
 
 // refusesMove returns why the stop s cannot have the terms of v and the open quantity rest, or "".
-func (m *Manager) refusesMove(v *ReplaceOrder, s *guardedStop, rest market.Qty) Reason {
+// waits is the result of stops.moveWaits.
+func (m *Manager) refusesMove(v *ReplaceOrder, s *guardedStop, rest market.Qty, waits bool) Reason {
 	k, stop := s.exitKey(), cmp.Or(v.StopPrice, s.StopPrice)
 	t := m.deps.termsOf(s.Instrument)
 	switch {
@@ -141,11 +143,11 @@ func (m *Manager) refusesMove(v *ReplaceOrder, s *guardedStop, rest market.Qty) 
 		return ReasonUnsupported
 	case rest <= 0:
 		return ReasonBelowCum
-	case !m.machine.Accepts():
+	case !waits && !m.machine.Accepts():
 		return ReasonSession
 	case m.deps.Log.State() != journal.OK || m.hasBacklog() || v.uncommitted:
 		return ReasonJournal
-	case !m.stops.mayReduce(k.positionKey):
+	case !waits && !m.stops.mayReduce(k.positionKey):
 		return Reason(risk.CodeShut)
 	case m.reconcile.mismatched(s.Instrument):
 		return Reason(risk.CodeBreak)

@@ -51,6 +51,21 @@ func (st *stops) isBetweenOrders(key idempotencyKey) bool {
 	return ok && (s.moves() || o == nil || o.closing || o.closed())
 }
 
+// moveWaits reports whether key names a movable stop that an outage keeps from moving now. Such a move is
+// journalled without the gate's check, which is unavailable. That excludes a stop with a limit: if the
+// gate refused the limit later, the old order would be gone.
+func (st *stops) moveWaits(key idempotencyKey) bool {
+	s, guarded := st.machine.stops[key]
+	if !guarded || !st.guards() || st.deps.Tripped == nil || st.machine.takingOver {
+		return false
+	}
+	if st.machine.Accepts() && st.mayReduce(s.exitKey().positionKey) || st.deps.Tripped(s.Strategy, s.Instrument) {
+		return false
+	}
+	s, o, ok := st.movable(key)
+	return ok && (s.Price == 0 || o != nil && o.Type == market.Stop && o.Price == 0) // the venue may have added one
+}
+
 // protectable returns the largest stop that the position of k, with its open entries, has use for.
 func (st *stops) protectable(k exitKey) market.Qty {
 	return sumQty(st.reducible(k), st.liveOrders().entries[k])

@@ -158,6 +158,52 @@ func TestMovedStopStaysUntilItsSuccessorCanBeSent(t *testing.T) {
 	}
 }
 
+func TestMoveOfAStopWaitsForAnOutageButNotForAKillSwitch(t *testing.T) {
+	for name, c := range map[string]struct{ noReplace, disconnected, tripped bool }{
+		"closed gate":              {noReplace: true},
+		"closed gate, and replace": {},
+		"lost session":             {noReplace: true, disconnected: true},
+		"kill switch":              {noReplace: true, tripped: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			mode := risk.Open
+			b, stop := stopBench(t, func(p *orders.Deps) {
+				p.Options.NoReplace = c.noReplace
+				p.ModeOf = func(string, market.Instrument, risk.Reading) risk.Mode { return mode }
+				p.Tripped = func(string, market.Instrument) bool { return c.tripped }
+			})
+			mode = risk.CancelOnly
+			if c.disconnected {
+				b.hear(orders.Link{Event: orders.LinkLogout})
+			}
+			b.handle(moveTo(3, 47*dollar))
+			b.tickFor(time.Second)
+			if len(b.wire.cancelled)+len(b.wire.replaced) > 0 {
+				t.Fatalf("cancelled %+v and replaced %+v during the outage", b.wire.cancelled, b.wire.replaced)
+			}
+			mode = risk.Open
+			if c.disconnected {
+				b.logOn(stopReport(stop, orders.ExecStatus, orders.StatusNew))
+			}
+			b.tickFor(time.Second)
+			if c.tripped {
+				if len(b.wire.cancelled) > 0 || b.delivered(orders.EventRefused) != 1 {
+					t.Errorf("cancelled %+v with the events %+v, want only a refusal", b.wire.cancelled, b.events)
+				}
+				return
+			}
+			if len(b.wire.cancelled) != 1 {
+				t.Fatalf("cancelled %+v with the events %+v, want one cancel", b.wire.cancelled, b.events)
+			}
+			b.hear(stopReport(stop, orders.ExecCanceled, orders.StatusCanceled))
+			b.commit()
+			if got := b.wire.placed[2:]; len(got) != 1 || got[0].StopPrice != 47*dollar {
+				t.Errorf("sent %+v, want one stop at 47", got)
+			}
+		})
+	}
+}
+
 // Another ten shares have no stop, so the position alone would not limit the successor.
 func TestFillsOfAMovedStopReduceItsSuccessor(t *testing.T) {
 	for filled, want := range map[market.Qty][]market.Qty{4 * market.Unit: {6 * market.Unit}, 10 * market.Unit: nil} {

@@ -72,6 +72,14 @@ func (a *Account) modeOf(strategy string, i market.Instrument, now risk.Reading)
 	return mode
 }
 
+// tripped reports whether a kill switch forbids the exits of a position.
+func (a *Account) tripped(strategy string, i market.Instrument) bool {
+	position := risk.Scope{Account: string(a.plan.Account), Strategy: strategy, Instrument: i.String()}
+	return slices.ContainsFunc(a.n.Risk.Latches(), func(l risk.Latch) bool {
+		return l.Mode != risk.ReduceOnly && l.Scope.Covers(position)
+	})
+}
+
 func (a *Account) exemptStop(strategy string, i market.Instrument, liftedAt market.Timestamp, now risk.Reading) (*risk.Exemption, error) {
 	return a.n.Risk.ExemptStop(a.plan.Account, strategy, i, a.n.plan.Orders.KeepStops, liftedAt, now)
 }
