@@ -71,7 +71,8 @@ func adjustmentRefused(r control.AdjustRequest, why orders.Reason) error {
 			"To enter another change of that size, wait for the position mismatch or enter it in two parts", r.Qty, r.Symbol)
 	case orders.ReasonWorkingOrders:
 		return control.Precondition("WORKING_ORDERS",
-			"%s has open orders; cancel them with failshut trip --scope '%s/*/%s' before entering a split", r.Symbol, r.Account, r.Symbol)
+			"%s has open orders; cancel them with failshut trip --scope '%s/*/%s' --keep-stops=false before entering a split",
+			r.Symbol, r.Account, r.Symbol)
 	case orders.ReasonSession:
 		return control.Precondition("TAKEOVER", "account %s is being taken over by this node; retry once it is reconciled with the venue", r.Account)
 	case orders.Reason(risk.CodeReconciling):
