@@ -91,6 +91,14 @@ func (b *Broker) SendStatus(symbol market.Symbol, code string) {
 	}
 }
 
+// Split makes a stock split at Alpaca. See [alpacatest.Mock.Split].
+func (b *Broker) Split(symbol market.Symbol, newShares, oldShares int64) (err error) {
+	for _, m := range b.Prices.(alpacaLogins) {
+		err = errors.Join(err, m.Split(symbol, newShares, oldShares))
+	}
+	return err
+}
+
 // alpacaLogins shows the same market to each login. The first has the account.
 type alpacaLogins []*alpacatest.Mock
 

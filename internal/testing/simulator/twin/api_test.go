@@ -37,7 +37,6 @@ var excused = map[string]string{
 	"Context.TradingStatus": notInFiles,
 	"OnTradingStatus":       notInFiles,
 	"OnFeedState":           notInFiles,
-	"OnCorporateAction":     "an operator enters a live split, and a backtest reads it from its files",
 	"OnStop":                "it can only cancel, and a backtest never restarts",
 
 	"Accept":             noSender,

@@ -42,13 +42,22 @@ func (r *Run) backtest() {
 
 	cash, _ := market.NotionalOf(Cash, 0)
 	result, err := backtest.Run(r.t.Context(), backtest.Config{
-		Source:   backtest.Source{Files: r.dataFiles()},
+		Source:   backtest.Source{Files: r.dataFiles(), Actions: r.actionFiles()},
 		Settings: backtest.Settings{Defs: defs, Config: file, Latency: sim.PaperLatency, Cash: cash},
 	})
 	r.must(err)
 	if len(result.Failures)+len(result.Trips) > 0 {
 		r.t.Fatalf("the backtest has the failures %v and the kill switches %v", result.Failures, result.Trips)
 	}
+}
+
+// actionFiles writes the split, if there is one. Each session has a date of its own.
+func (r *Run) actionFiles() []string {
+	if !r.hasSplit() {
+		return nil
+	}
+	date := r.clock.Origin.AddDate(0, 0, r.Split.Bar/r.PerDay).Format(time.DateOnly)
+	return []string{r.write("actions.csv", fmt.Sprintf("ex_date,symbol,split\n%s,%s,%s\n", date, r.Symbol(r.Split.Symbol), r.Split.ratio()))}
 }
 
 // dataFiles writes the quotes and the trades. They go on for another bar, so that the last one is compared.

@@ -44,6 +44,12 @@ func (c *coverage) add(r *Run) {
 		c.note("family: "+p.Family, traded)
 		c.note("form: "+string(p.Form), traded)
 	}
+	if r.hasSplit() {
+		c.note("split: "+r.Split.ratio(), r.beforeSplit.Qty != 0)
+		c.note("split: of a short position", r.beforeSplit.Qty < 0)
+		c.note("split: with an open stop", slices.ContainsFunc(r.beforeSplit.orders, func(o Order) bool { return o.Level != 0 }))
+		c.note("split: with a resting order", slices.ContainsFunc(r.beforeSplit.orders, func(o Order) bool { return o.Level == 0 }))
+	}
 	if len(r.handedOver) > 0 {
 		c.note("seeds that needed an operator", true)
 	}

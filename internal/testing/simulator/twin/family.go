@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/strategy"
 )
 
@@ -13,9 +14,11 @@ type family struct {
 
 	fill  func(turn, strategy.Fill)
 	timer func(t turn, name string)
+	split func(t turn, stop market.Price) // after one that has met a stop
 
 	patient    bool // it enters only with the targets of a bar's handler
 	repeats    bool // trouble can cost it an input or a resting order, which the next bar makes up for
+	rests      bool // it keeps limit orders at the venue
 	subscribes bool // it needs the publisher
 }
 
@@ -29,16 +32,16 @@ func (h handler) call(t turn) {
 }
 
 var families = map[string]family{
-	"reversal":  {bar: reverseByTarget, patient: true},
-	"flip":      {bar: reverseByBracket},
-	"bracket":   {bar: manageBracket},
-	"pyramid":   {bar: buildPyramid, fill: protectPyramid},
+	"reversal":  {bar: reverseByTarget, split: protectAgain, patient: true},
+	"flip":      {bar: reverseByBracket, split: stopAgain},
+	"bracket":   {bar: manageBracket, split: closeAfterSplit},
+	"pyramid":   {bar: buildPyramid, fill: protectPyramid, split: stopAgain},
 	"pair":      {bar: pairByTargets, patient: true},
 	"spread":    {bar: pairByOrders},
 	"rebalance": {bar: rebalance, patient: true},
-	"grid":      {bar: layGrid, fill: offerFill, repeats: true},
-	"maker":     {bar: centreQuotes, quote: quoteOnTick, gate: quoteOnGate, repeats: true},
-	"passive":   {bar: targetAtLimit, repeats: true},
+	"grid":      {bar: layGrid, fill: offerFill, repeats: true, rests: true},
+	"maker":     {bar: centreQuotes, quote: quoteOnTick, gate: quoteOnGate, repeats: true, rests: true},
+	"passive":   {bar: targetAtLimit, repeats: true, rests: true},
 	"timed":     {start: setSessionTimers, bar: enterForSomeTime, fill: setHoldTimer, timer: exitOnTimer, patient: true},
 	"watcher":   {bar: enterAndWatch, trade: exitOnTrade, patient: true},
 	"relay":     {start: openRelays, bar: relay, repeats: true},

@@ -76,6 +76,9 @@ func (p *player) follow(c *strategy.Context, d decision, through ...string) erro
 	t := p.turn(c, d.Leg)
 	t.bar = d.Bar
 	t.did(through...)
+	if !p.run.mayDecide(t.bar) {
+		return nil
+	}
 	want := whole
 	if t.roll(3) == 0 || p.run.frozen(t.bar+1) {
 		want = 0

@@ -68,10 +68,10 @@ func requote(t turn) {
 	}
 	// A quote that the market has passed has filled, but that report may follow this event.
 	moved := (q.Bid.Price - t.Level) * market.Price(t.side.Sign())
-	if moved >= -step {
+	if moved >= -t.step() {
 		rest(t.i, t.side, t.away(t.Level, -1.5), entry)
 	}
-	if moved <= step {
+	if moved <= t.step() {
 		rest(t.i, t.side.Opposite(), t.away(t.Level, 1.5), t.held())
 	}
 	t.used(name, "Context.Quote")

@@ -17,7 +17,7 @@ func (t turn) withPosition() turn {
 // reverseByTarget is a stop-and-reverse program whose stop belongs to the position.
 func reverseByTarget(t turn) {
 	t = t.withPosition()
-	qty := t.held()
+	qty := t.kept()
 	switch choice := t.roll(5); {
 	case t.mayEnter() && (qty == 0 || choice < 2):
 		if choice%2 == 0 {
@@ -31,6 +31,7 @@ func reverseByTarget(t turn) {
 	case choice == 3:
 		qty = max(0, qty-part)
 	}
+	t.Want = qty
 	t.target(qty, strategy.Protect(t.away(t.price, -2.5-float64(t.roll(2)))))
 	t.did("Protect")
 }
@@ -59,19 +60,23 @@ func manageBracket(t turn) {
 	brackets := t.Brackets(t.i)
 	t.used("Context.Brackets")
 	switch choice := t.roll(6); {
-	case t.held() == 0 && !t.mayEnter():
+	case t.kept() == 0 && !t.mayEnter():
 	case t.held() == 0 && choice < 2:
-		t.enter(whole, strategy.Trail(7*step/2))
+		t.Want = whole
+		t.enter(whole, strategy.Trail(7*t.step()/2))
 		t.did("Trail")
 	case t.held() == 0:
+		t.Want = whole
 		t.enter(whole, strategy.StopLoss(stop), strategy.TakeProfit(profit))
 		t.did("StopLoss", "TakeProfit")
 	case choice < 2 && len(brackets) > 0:
 		t.SetExits(brackets[0].Entry, stop, profit)
 		t.did("Context.SetExits")
-	case choice == 2:
-		t.target(max(0, t.held()-part))
+	case choice == 2, choice == 3 && t.kept() < t.held(): // an order like one that waits would be a retry
+		t.Want = max(0, t.kept()-part)
+		t.target(t.Want)
 	case choice == 3:
+		t.Want = max(0, t.held()-part)
 		t.exit(min(part, t.held()), strategy.Beside())
 		t.did("Beside")
 	}
@@ -82,14 +87,17 @@ func buildPyramid(t turn) {
 	t.Level = t.away(t.price, -3.5-float64(t.roll(2)))
 	switch choice := t.roll(5); {
 	case t.mayEnter() && t.held() < 3*part && (choice < 3 || t.held() == 0):
+		t.Want = t.held() + part
 		t.enter(part, strategy.Once(fmt.Sprint(t.symbol(), "/", t.bar)))
 		t.did("Once")
-	case t.held() == 0:
+	case t.kept() == 0:
 	case choice == 0:
+		t.Want = 0
 		t.cancel(t.side.Opposite())
 		t.exit(t.held())
 	case choice == 3:
-		t.target(t.held() - part)
+		t.Want = max(0, t.kept()-part)
+		t.target(t.Want)
 	default:
 		moveStop(t)
 	}

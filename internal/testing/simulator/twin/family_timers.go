@@ -87,7 +87,7 @@ func enterAndWatch(t turn) {
 
 // exitOnTrade exits once the market has left the entry price behind.
 func exitOnTrade(t turn) {
-	if t.Due && t.held() > 0 && max(t.price-t.Level, t.Level-t.price) > 2*step {
+	if t.Due && t.held() > 0 && max(t.price-t.Level, t.Level-t.price) > 2*t.step() {
 		t.did("OnTrade")
 		exitOnce(t)
 	}

@@ -6,6 +6,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"github.com/failshut/failshut/feeds"
+	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/strategy"
 	"github.com/failshut/failshut/strategy/protostrategy"
 )
@@ -94,6 +95,8 @@ func (a *actorPlayer) Receive(ctx actor.Context) {
 		err = a.p.OnOrder(c, m)
 	case strategy.Gate:
 		err = a.p.OnGate(c, m)
+	case market.CorporateAction:
+		err = a.p.OnCorporateAction(c, m)
 	case strategy.Signal:
 		err = a.p.OnSignal(c, m)
 	}

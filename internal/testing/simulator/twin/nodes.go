@@ -110,12 +110,18 @@ func (w *nodes) Trade(symbol int, price market.Price) {
 }
 
 func (w *nodes) Holding(symbol int) (h Holding) {
-	for _, o := range w.brokerOf(symbol).Exchange.State().Orders {
-		if o.Symbol != w.run.Symbol(symbol) {
-			continue
+	x := w.brokerOf(symbol).Exchange
+	state := x.State()
+	listing, _ := x.Listing(w.run.Symbol(symbol))
+	for _, b := range state.Balances {
+		if b.Asset == listing.Base {
+			qty, err := market.ParseQty(b.Total.String())
+			w.must(err)
+			h.Qty = qty
 		}
-		h.Qty += o.Cum * market.Qty(o.Side.Sign())
-		if o.Status.Open() {
+	}
+	for _, o := range state.Orders {
+		if o.Symbol == w.run.Symbol(symbol) && o.Status.Open() {
 			h.Add(Order{Side: o.Side, Leaves: o.Leaves(), Limit: o.Price, Level: o.StopPrice})
 		}
 	}

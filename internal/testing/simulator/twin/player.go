@@ -38,6 +38,7 @@ type state struct {
 // inputs sums up what the handlers have got for one symbol.
 type inputs struct {
 	Bars, LongBars, Timers int
+	Splits                 int
 	Digest                 uint32     // of the bars' prices, in order
 	Filled                 market.Qty // signed
 }
@@ -47,6 +48,8 @@ type plan struct {
 	Want  market.Qty
 	Level market.Price
 	Due   bool
+
+	StopAtSplit market.Price // the stop's price, until the program has resumed
 }
 
 // Keys of timers have the form NAME/LEG/BAR.
@@ -117,7 +120,10 @@ func (p *player) OnBars(c *strategy.Context, bars []feeds.Bar) error {
 		t.price = b.Close
 		c.At(t.key(countTimer)+strconv.Itoa(t.bar), t.timerTime())
 		t.used("OnBars", "Context.At")
-		if !t.mayGapPastStop() {
+		if t.awaitsSplit() {
+			t.StopAtSplit = t.stopLevel()
+		}
+		if p.run.mayDecide(t.bar) && !t.mayGapPastStop() {
 			p.family.bar.call(t)
 		}
 	}
@@ -199,7 +205,10 @@ func (p *player) OnQuote(c *strategy.Context, q feeds.Quote) error {
 func (p *player) OnTrade(c *strategy.Context, trade feeds.Trade) error {
 	t := p.turnOf(c, trade.Instrument)
 	t.price = trade.Price
-	p.family.trade.call(t)
+	if !t.awaitsSplit() {
+		t.resumeAfterSplit()
+		p.family.trade.call(t)
+	}
 	return nil
 }
 

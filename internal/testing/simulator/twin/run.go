@@ -37,6 +37,8 @@ type Run struct {
 	want, got  *record
 	met        []Kind // the troubles that began while the venue held something
 	handedOver []int  // the symbols whose exit an operator must make, and which are no longer compared
+
+	beforeSplit Holding // at the venue
 }
 
 // New runs the backtest of a scenario.
@@ -58,21 +60,23 @@ func (r *Run) Defs(killed func() bool) []strategy.Def { return r.defs(r.got, kil
 
 type event struct {
 	at Beats
-	do func()
+	do func() error
 }
 
 // Play runs the scenario on rig, and returns the first difference from the backtest.
-func (r *Run) Play(rig Rig) (err error) {
+func (r *Run) Play(rig Rig) error {
 	events := slices.Concat(r.marketEvents(rig), r.troubleEvents(rig))
+	if w, ok := rig.(*nodes); ok {
+		events = append(events, w.splitEvents()...)
+	}
 	for bar := range r.Bars {
-		events = append(events, event{r.start(bar) + comparedAt, func() { err = r.compare(rig, bar) }})
+		events = append(events, event{r.start(bar) + comparedAt, func() error { return r.compare(rig, bar) }})
 	}
 	slices.SortStableFunc(events, func(a, b event) int { return cmp.Compare(a.at, b.at) })
 	for _, e := range events {
 		rig.RunUntil(r.clock.time(e.at))
-		paged := r.readPages(rig, e.at)
-		if e.do(); paged != nil || err != nil {
-			return cmp.Or(paged, err)
+		if err := cmp.Or(r.readPages(rig, e.at), e.do()); err != nil {
+			return err
 		}
 	}
 	return nil
@@ -99,10 +103,11 @@ func (r *Run) readPages(rig Rig, now Beats) error {
 func (r *Run) marketEvents(rig Rig) (events []event) {
 	var last Beats
 	for _, t := range r.trades() {
-		do := func() {
+		do := func() error {
 			for n, price := range t.prices {
 				rig.Trade(n, price)
 			}
+			return nil
 		}
 		if t.at-last > night {
 			events = append(events, event{t.at - tradeEvery, do})
@@ -116,7 +121,7 @@ func (r *Run) marketEvents(rig Rig) (events []event) {
 func (r *Run) troubleEvents(rig Rig) (events []event) {
 	for _, t := range r.Troubles {
 		var end func()
-		begin := func() {
+		begin := func() error {
 			for n := range r.symbols() {
 				if !rig.Holding(n).matches(Holding{}) {
 					r.met = append(r.met, t.Kind)
@@ -124,8 +129,13 @@ func (r *Run) troubleEvents(rig Rig) (events []event) {
 				}
 			}
 			end = rig.Begin(t.Kind, r.clock.duration(t.Lasts))
+			return nil
 		}
-		events = append(events, event{t.At, begin}, event{t.At + t.Lasts, func() { end() }})
+		finish := func() error {
+			end()
+			return nil
+		}
+		events = append(events, event{t.At, begin}, event{t.At + t.Lasts, finish})
 	}
 	return events
 }

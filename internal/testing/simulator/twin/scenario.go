@@ -18,6 +18,7 @@ type Scenario struct {
 	Accounts bool `json:",omitzero"` // each program's second symbol is in a second account
 	Programs []Program
 	Troubles []Trouble `json:",omitzero"`
+	Split    Split     `json:",omitzero"`
 }
 
 // Venue selects the adapter and its mock.
@@ -92,6 +93,7 @@ func Generate(seed uint64) Scenario {
 	}
 	s.drawPrograms(rng)
 	s.drawTroubles(rng, kinds)
+	s.drawSplit()
 	return s
 }
 

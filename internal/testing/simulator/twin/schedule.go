@@ -76,7 +76,7 @@ func (t Trouble) meets(from, to Beats) bool {
 
 // disturbed reports whether a live node may be behind at some time in a period.
 func (s Scenario) disturbed(from, to Beats) bool {
-	return slices.ContainsFunc(s.Troubles, func(t Trouble) bool { return t.meets(from, to) })
+	return slices.ContainsFunc(s.interruptions(), func(t Trouble) bool { return t.meets(from, to) })
 }
 
 // frozen reports whether a bar keeps the last close, because the decisions before it may be delayed.
@@ -87,7 +87,7 @@ func (s Scenario) frozen(bar int) bool {
 // mayEnter reports whether a program adds risk from the end of a bar to the end of the next. A patient
 // one enters only with targets, which wait for brief trouble.
 func (s Scenario) mayEnter(bar int, patient bool) bool {
-	return !slices.ContainsFunc(s.Troubles, func(t Trouble) bool {
+	return !slices.ContainsFunc(s.interruptions(), func(t Trouble) bool {
 		return t.meets(s.end(bar), s.end(bar+1)+1) && (!patient || t.Lasts > brief)
 	})
 }
@@ -101,16 +101,22 @@ type trade struct {
 // trades returns the market data of both runs.
 func (s Scenario) trades() (all []trade) {
 	prices := slices.Repeat([]market.Price{FirstPrice}, s.symbols())
+	steps := slices.Repeat([]market.Price{step}, s.symbols())
 	move := func(bar int, most int) {
 		if s.frozen(bar) {
 			return
 		}
 		prices = slices.Clone(prices)
 		for n := range prices {
-			prices[n] += market.Price(s.random(bar, n, -most).IntN(2*most+1)-most) * step
+			prices[n] += market.Price(s.random(bar, n, -most).IntN(2*most+1)-most) * steps[n]
 		}
 	}
 	for bar := range s.Bars {
+		if n := s.Split.Symbol; s.precedesSplit(bar - 1) {
+			prices = slices.Clone(prices)
+			prices[n] = s.Split.price(prices[n])
+			steps[n] = s.Split.price(step)
+		}
 		if s.start(bar) > s.end(bar-1) {
 			move(bar, 1)
 		}

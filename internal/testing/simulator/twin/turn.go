@@ -59,9 +59,13 @@ func (t turn) signed(qty market.Qty) market.Qty { return qty * market.Qty(t.side
 // held returns the position in the turn's direction.
 func (t turn) held() market.Qty { return t.signed(t.Position(t.i).Qty) }
 
+// kept returns what is held once the exits that the program has requested have filled. In an outage they
+// may still wait at the next bar. The family must keep Want at the last quantity that it asked for.
+func (t turn) kept() market.Qty { return min(t.held(), t.Want) }
+
 // away returns a price that is some steps in favour of the position. Levels are n + 0.5 steps away.
 func (t turn) away(from market.Price, steps float64) market.Price {
-	return from + market.Price(steps*float64(step))*market.Price(t.side.Sign())
+	return from + market.Price(steps*float64(t.step()))*market.Price(t.side.Sign())
 }
 
 // order calls Buy or Sell.
@@ -116,7 +120,7 @@ func (t turn) cancel(side market.Side) {
 // can move or cancel that stop in time.
 func (t turn) mayGapPastStop() bool {
 	return t.p.run.start(t.bar+1) > t.p.run.end(t.bar) && !t.p.run.frozen(t.bar+1) &&
-		slices.ContainsFunc(t.Working(t.i), func(w strategy.Working) bool { return max(w.StopPrice-t.price, t.price-w.StopPrice) < step })
+		slices.ContainsFunc(t.Working(t.i), func(w strategy.Working) bool { return max(w.StopPrice-t.price, t.price-w.StopPrice) < t.step() })
 }
 
 func (t turn) key(timer string) string { return fmt.Sprint(timer, "/", t.leg, "/") }
