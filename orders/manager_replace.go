@@ -120,6 +120,9 @@ func (m *Manager) moveStop(v *ReplaceOrder, key idempotencyKey, c *Change) bool 
 	why := m.refusesMove(v, &s, rest, waits)
 	if why == "" && !waits && o != nil && o.leaves() > 0 && !o.closing && !o.uncertain() && !o.abandoned() {
 		why = m.checkMove(v, &s, o, c)
+		if why == Reason(risk.CodeRate) && !hasOwnLimit(&s, o) { // the successor waits for its turn
+			why = ""
+		}
 	}
 	if why == "" {
 		m.stops.move(key, c)

@@ -63,7 +63,12 @@ func (st *stops) moveWaits(key idempotencyKey) bool {
 		return false
 	}
 	s, o, ok := st.movable(key)
-	return ok && (s.Price == 0 || o != nil && o.Type == market.Stop && o.Price == 0) // the venue may have added one
+	return ok && !hasOwnLimit(&s, o)
+}
+
+// hasOwnLimit reports whether s has a limit that the venue did not add to its order o, which may be nil.
+func hasOwnLimit(s *guardedStop, o *order) bool {
+	return s.Price != 0 && (o == nil || o.Type != market.Stop || o.Price != 0)
 }
 
 // protectable returns the largest stop that the position of k, with its open entries, has use for.

@@ -204,6 +204,30 @@ func TestMoveOfAStopWaitsForAnOutageButNotForAKillSwitch(t *testing.T) {
 	}
 }
 
+// busyGate has no room in its rate limit for a replace.
+type busyGate struct{ orders.Gate }
+
+func (g busyGate) Check(in risk.Intent, now risk.Reading) (risk.Permit, error) {
+	if in.Amends.Order != "" {
+		return risk.Permit{}, risk.Refusal{Code: risk.CodeRate}
+	}
+	return g.Gate.Check(in, now)
+}
+
+func TestMoveOfAStopOutlastsARateLimit(t *testing.T) {
+	b, stop := stopBench(t, withoutReplace, func(p *orders.Deps) { p.Gate = busyGate{p.Gate} })
+	b.handle(moveTo(3, 47*dollar))
+	b.tickFor(time.Second)
+	if len(b.wire.cancelled) == 0 {
+		t.Fatalf("no cancel with the events %+v", b.events)
+	}
+	b.hear(stopReport(stop, orders.ExecCanceled, orders.StatusCanceled))
+	b.commit()
+	if got := b.wire.placed[2:]; len(got) != 1 || got[0].StopPrice != 47*dollar {
+		t.Errorf("sent %+v, want one stop at 47", got)
+	}
+}
+
 // Another ten shares have no stop, so the position alone would not limit the successor.
 func TestFillsOfAMovedStopReduceItsSuccessor(t *testing.T) {
 	for filled, want := range map[market.Qty][]market.Qty{4 * market.Unit: {6 * market.Unit}, 10 * market.Unit: nil} {
