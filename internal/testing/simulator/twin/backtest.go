@@ -23,6 +23,9 @@ var backtestKinds = map[Venue]string{
 	FIX: "paper",
 }
 
+// backtestRate is never reached. A live node sends a stop later that the rate refuses, but a backtest does not.
+const backtestRate = "rate: {orders: 1000, cancels: 1000, questions: 1, reserve_bps: 2000}"
+
 const backtestFeed = `format: binance-spot, options: {stream_url: "ws://127.0.0.1:1", rest_url: "http://127.0.0.1:1"}`
 
 // backtest fills r.want.
@@ -33,7 +36,7 @@ func (r *Run) backtest() {
 	r.must(err)
 	var venues, feeds strings.Builder
 	for n, name := range r.venues() {
-		fmt.Fprintf(&venues, "  - {name: %s, accounts: [{account: A%d}], kind: %s}\n", name, n+1, backtestKinds[r.Venue])
+		fmt.Fprintf(&venues, "  - {name: %s, accounts: [{account: A%d}], %s, kind: %s}\n", name, n+1, backtestRate, backtestKinds[r.Venue])
 		fmt.Fprintf(&feeds, "  - {name: feed%d, venue: %s, %s}\n", n, name, backtestFeed)
 	}
 	text := fmt.Sprintf("node: {data: data}\nvenues:\n%sfeeds:\n%s%s", &venues, &feeds, r.Keys())
