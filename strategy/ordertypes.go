@@ -54,6 +54,7 @@ func (c *Context) place(in risk.Intent, o *placeOptions) Decision {
 			return x.refuseLost(whole)
 		}
 	}
+	c.s.timers.onRequest()
 	return c.s.place(&in, o)
 }
 

@@ -115,7 +115,6 @@ func (ts *timers) advance(t tick) Timer {
 		ts.set(tick{t.key, t.due + int64(told.Missed+1)*int64(t.period), t.period})
 	} else {
 		ts.note(t.key, storedTimer{at: ts.store.current[t.key].at})
-		ts.noteFired(t)
 	}
 	return told
 }

@@ -12,9 +12,13 @@ import (
 // maxQtyDepth bounds that search, because a type may contain itself.
 const maxQtyDepth = 8
 
+// perStorage is the package of the types in which Per keeps its values.
+var perStorage = reflect.TypeFor[Per[int]]().Field(0).Type.PkgPath()
+
 // hasEmptyQty reports whether a plain field of the strategy holds quantities, and all of them are 0. It
-// searches maps, slices, Per and the structs of the strategy's own package, but not behind a pointer field
-// or a lock.
+// searches slices, Per and the structs of the strategy's own package, but not behind a pointer field or a
+// lock. Of the user's maps it reads only the length: iterating one that another goroutine writes would end
+// the process.
 func hasEmptyQty(user any) bool {
 	v := reflect.Indirect(reflect.ValueOf(user))
 	if v.Kind() != reflect.Struct {
@@ -33,12 +37,12 @@ func (s qtySearch) in(t reflect.Type, values []reflect.Value, depth int) bool {
 		return !slices.ContainsFunc(values, func(v reflect.Value) bool { return v.Int() != 0 })
 	case depth > maxQtyDepth:
 		return false
+	case kind == reflect.Map && pointee(t.Elem()).PkgPath() != perStorage:
+		filled := slices.ContainsFunc(values, func(v reflect.Value) bool { return v.Len() > 0 })
+		return !filled && s.in(pointee(t.Elem()), nil, depth+1)
 	case kind == reflect.Map, kind == reflect.Slice, kind == reflect.Array:
-		element := t.Elem()
-		if element.Kind() == reflect.Pointer {
-			element = element.Elem()
-		}
-		return s.in(element, elementsOf(values), depth+1)
+		element := pointee(t.Elem())
+		return s.in(element, nil, depth+1) && s.in(element, elementsOf(values), depth+1)
 	case kind == reflect.Struct:
 		return s.enters(t) && s.inFields(t, values, depth)
 	}
@@ -49,12 +53,12 @@ func (s qtySearch) in(t reflect.Type, values []reflect.Value, depth int) bool {
 func (s qtySearch) enters(t reflect.Type) bool {
 	per := reflect.TypeFor[Per[int]]()
 	isPer := t.PkgPath() == per.PkgPath() && t.NumField() == 1 && t.Field(0).Name == per.Field(0).Name
-	return isPer || slices.Contains([]string{"", s.pkg, per.Field(0).Type.PkgPath()}, t.PkgPath())
+	return isPer || slices.Contains([]string{"", s.pkg, perStorage}, t.PkgPath())
 }
 
 func (s qtySearch) inFields(t reflect.Type, structs []reflect.Value, depth int) bool {
 	fields := reflect.VisibleFields(t)
-	if slices.ContainsFunc(fields, func(f reflect.StructField) bool { return f.Type.PkgPath() == "sync" }) {
+	if slices.ContainsFunc(fields, func(f reflect.StructField) bool { return pointee(f.Type).PkgPath() == "sync" }) {
 		return false
 	}
 	return slices.ContainsFunc(fields, func(f reflect.StructField) bool {
@@ -68,6 +72,14 @@ func (s qtySearch) inFields(t reflect.Type, structs []reflect.Value, depth int) 
 		}
 		return s.in(f.Type, values, depth+1)
 	})
+}
+
+// pointee returns the type that t points to, or else t.
+func pointee(t reflect.Type) reflect.Type {
+	if t.Kind() == reflect.Pointer {
+		return t.Elem()
+	}
+	return t
 }
 
 // elementsOf returns the elements of maps, slices or arrays, or what they point to.

@@ -1,6 +1,7 @@
 package strategy_test
 
 import (
+	"sync"
 	"testing"
 	"time"
 
@@ -41,6 +42,19 @@ type sizeKeeper struct {
 	sizes  map[market.Instrument]market.Qty
 }
 
+// mapKeeper keeps the quantities of its fills in a map, which lockedKeeper shares with other goroutines.
+type (
+	mapKeeper struct {
+		timerWatcher
+		filled map[market.Instrument]market.Qty
+	}
+	lockedKeeper struct {
+		timerWatcher
+		mu     *sync.Mutex
+		filled map[market.Instrument]market.Qty
+	}
+)
+
 // countLostTimers returns the number of pages for lost timers.
 func (r *restartRig) countLostTimers() *int {
 	pages := new(int)
@@ -76,6 +90,12 @@ func TestTimerThatABarSetsAgainPagesOnlyIfItsQuantityIsLost(t *testing.T) {
 			u.lots.Of(acme).size = market.Unit
 			return u
 		}, 1, 0},
+		"empty map": {func(w *watcher, _ direction) any {
+			return &mapKeeper{timerWatcher{w, idle}, map[market.Instrument]market.Qty{}}
+		}, 1, 0},
+		"map behind a lock": {func(w *watcher, _ direction) any {
+			return &lockedKeeper{timerWatcher{w, idle}, new(sync.Mutex), map[market.Instrument]market.Qty{}}
+		}, 0, 0},
 		"quantity out of sight": {func(w *watcher, d direction) any {
 			return timerWatcher{w, func(c *context, _ strategy.Timer) { d.order(c, d.exit, 0) }}
 		}, 1, 0},

@@ -81,6 +81,7 @@ func (ts *timers) resumeOrphans() {
 
 // deliverTick calls OnTimer for a plain timer that was set as t.
 func (ts *timers) deliverTick(r root, timer Timer, t dueTimer) error {
+	defer ts.noteFired(t, ts.changes.requests)
 	if !ts.orphans.keys[t.key] {
 		return ts.deliverWatched(r, timer)
 	}

@@ -11,13 +11,16 @@ import (
 //
 // While bars are withheld or overdue, timers fire and other handlers set and stop them. In time order the
 // bar would have come first, so it changes no such timer. Otherwise a timer could fire twice, and repeat a
-// partial exit. But a bar that adds risk does set an ended timer again, because that may be its exit.
+// partial exit. But a bar that adds risk does set an ended timer again, because that may be its exit. And a
+// call that has requested nothing is no change, because it may have lacked what that bar sets.
 
 // timerChanges has the time at which each timer was last set, stopped or due. The zero value has none.
 type timerChanges struct {
 	at      map[string]market.Timestamp
 	kept    int      // the size of that map when it was last pruned
 	revived []string // ended timers that the current bar has changed, although they have overtaken it
+
+	requests uint64 // counts the handlers' orders and targets
 }
 
 // minPruned is the number of changes below which none is pruned.
@@ -51,10 +54,15 @@ func (ts *timers) noteChange(key string, at market.Timestamp) {
 	}
 }
 
-// noteFired takes a timer that has ended with its call. A catch-up with bars makes its calls in time order.
-func (ts *timers) noteFired(t tick) {
-	if ts.startup.isLive() || ts.startup.runsWithoutBars() {
-		ts.noteChange(t.key, ts.wallOf(t.due))
+// onRequest follows a handler's order or target, which may trade again if its call is repeated.
+func (ts *timers) onRequest() { ts.changes.requests++ }
+
+// noteFired follows the call of t, before which the count of requests was before. A catch-up with bars makes
+// its calls in time order.
+func (ts *timers) noteFired(t dueTimer, before uint64) {
+	ended := ts.pending(t.key).due == 0
+	if ended && ts.changes.requests != before && (ts.startup.isLive() || ts.startup.runsWithoutBars()) {
+		ts.noteChange(t.key, t.due)
 	}
 }
 

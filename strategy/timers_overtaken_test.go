@@ -111,6 +111,29 @@ func TestTimerThatFiresInAnOutageIsNotSetAgainByAnEarlierBar(t *testing.T) {
 	}
 }
 
+func TestTimerThatRequestsNothingInAnOutageIsSetAgainByAnEarlierBar(t *testing.T) {
+	longAndShort(t, "", func(t *testing.T, d direction) {
+		r := newTimeoutRig(t, d, false)
+		wantsExit := false
+		r.kill(11)
+		r.handleTimers(func(c *strategy.Context, _ strategy.Timer) {
+			if wantsExit {
+				d.order(c, d.exit, 5)
+			}
+		})
+		r.up(12)
+		r.u.onBar = func(c *strategy.Context, b feeds.Bar) error {
+			wantsExit = b.End == r.stamp(120)
+			c.After("check", 65*time.Second)
+			return nil
+		}
+		r.loseFeed()
+		r.feedIs(130, feeds.Live)
+		r.until(400)
+		r.wantOrders(d.exitOf(5))
+	})
+}
+
 func TestTimerThatFiresWhileBarsAreOverdueIsNotSetAgainByAnEarlierBar(t *testing.T) {
 	longAndShort(t, "", func(t *testing.T, d direction) {
 		r := newTimeoutRig(t, d, true)
