@@ -118,16 +118,18 @@ func (m *Manager) moveStop(v *ReplaceOrder, key idempotencyKey, c *Change) bool 
 	}
 	waits := m.stops.moveWaits(key)
 	why := m.refusesMove(v, &s, rest, waits)
+	checked := false
 	if why == "" && !waits && o != nil && o.leaves() > 0 && !o.closing && !o.uncertain() && !o.abandoned() {
 		why = m.checkMove(v, &s, o, c)
-		if why == Reason(risk.CodeRate) && !hasOwnLimit(&s, o) { // the successor waits for its turn
+		checked = why == "" && c.StopPrice != 0
+		if why == Reason(risk.CodeRate) && !hasOwnLimit(&s, o) { // the move waits for its turn
 			why = ""
 		}
 	}
-	if why == "" {
-		m.stops.move(key, c)
-	} else {
+	if why != "" {
 		m.refuseReplace(v, o, c, why)
+	} else if m.stops.move(key, c) && checked {
+		m.stops.noteAllowed(key)
 	}
 	return true
 }

@@ -52,14 +52,17 @@ func (st *stops) isBetweenOrders(key idempotencyKey) bool {
 }
 
 // moveWaits reports whether key names a movable stop that an outage keeps from moving now. Such a move is
-// journalled without the gate's check, which is unavailable. That excludes a stop with a limit: if the
-// gate refused the limit later, the old order would be gone.
+// journalled, and the gate checks its price later; see passesMove. That excludes a stop with a limit, and an
+// account that a release may take over, which would lose the move.
 func (st *stops) moveWaits(key idempotencyKey) bool {
 	s, guarded := st.machine.stops[key]
 	if !guarded || !st.guards() || st.deps.Tripped == nil || st.machine.takingOver {
 		return false
 	}
 	if st.machine.Accepts() && st.mayReduce(s.exitKey().positionKey) || st.deps.Tripped(s.Strategy, s.Instrument) {
+		return false
+	}
+	if older := st.deps.OlderOwners; older != nil && older() {
 		return false
 	}
 	s, o, ok := st.movable(key)
@@ -124,5 +127,27 @@ func (st *stops) mayMove(key idempotencyKey, o *order, live *liveOrders) bool {
 	limits := [...]market.Price{s.Price, t.Ticks.Round(k.side, s.Price, t.Tick)}
 	differs := !slices.Contains(stops[:], o.stopPrice(false)) || s.Price != 0 && !slices.Contains(limits[:], o.px) || s.Qty < o.leaves()
 	return (grows || differs) && !st.reconcile.mismatched(k.instrument) && st.host.cancelDue(o) &&
-		(st.discards() || st.mayLift(k.positionKey)) && !st.lacksSuccessor(o, s.Qty, s.StopPrice, s.Price)
+		(st.discards() || st.mayLift(k.positionKey)) && !st.lacksSuccessor(o, s.Qty, s.StopPrice, s.Price) &&
+		st.passesMove(key, &s, o)
+}
+
+// passesMove reports whether the gate has allowed the price of s, which replaces that of the open order o. It
+// asks only if the gate has not done so when the move was requested, because each check counts as an order.
+func (st *stops) passesMove(key idempotencyKey, s *guardedStop, o *order) bool {
+	a := st.attemptsOf(key)
+	switch {
+	case a.allowed == s.StopPrice, st.discards(), hasOwnLimit(s, o):
+		return true
+	case a.repricing.refused == s.StopPrice && st.now.Mono < a.repricing.retryAt:
+		return false
+	case !st.reviewPrice(&a.repricing, o, s.StopPrice, st.host.refusesStopPrice(o, s.StopPrice)):
+		return false
+	}
+	a.allowed = s.StopPrice
+	return true
+}
+
+// noteAllowed records that the move of a stop to its present price needs no further check by the gate.
+func (st *stops) noteAllowed(key idempotencyKey) {
+	st.attemptsOf(key).allowed = st.machine.stops[key].StopPrice
 }

@@ -159,11 +159,12 @@ func TestMovedStopStaysUntilItsSuccessorCanBeSent(t *testing.T) {
 }
 
 func TestMoveOfAStopWaitsForAnOutageButNotForAKillSwitch(t *testing.T) {
-	for name, c := range map[string]struct{ noReplace, disconnected, tripped bool }{
+	for name, c := range map[string]struct{ noReplace, disconnected, tripped, older bool }{
 		"closed gate":              {noReplace: true},
 		"closed gate, and replace": {},
 		"lost session":             {noReplace: true, disconnected: true},
 		"kill switch":              {noReplace: true, tripped: true},
+		"beside a release":         {noReplace: true, older: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			mode := risk.Open
@@ -171,6 +172,7 @@ func TestMoveOfAStopWaitsForAnOutageButNotForAKillSwitch(t *testing.T) {
 				p.Options.NoReplace = c.noReplace
 				p.ModeOf = func(string, market.Instrument, risk.Reading) risk.Mode { return mode }
 				p.Tripped = func(string, market.Instrument) bool { return c.tripped }
+				p.OlderOwners = func() bool { return c.older }
 			})
 			mode = risk.CancelOnly
 			if c.disconnected {
@@ -186,7 +188,7 @@ func TestMoveOfAStopWaitsForAnOutageButNotForAKillSwitch(t *testing.T) {
 				b.logOn(stopReport(stop, orders.ExecStatus, orders.StatusNew))
 			}
 			b.tickFor(time.Second)
-			if c.tripped {
+			if c.tripped || c.older {
 				if len(b.wire.cancelled) > 0 || b.delivered(orders.EventRefused) != 1 {
 					t.Errorf("cancelled %+v with the events %+v, want only a refusal", b.wire.cancelled, b.events)
 				}
@@ -204,20 +206,29 @@ func TestMoveOfAStopWaitsForAnOutageButNotForAKillSwitch(t *testing.T) {
 	}
 }
 
-// busyGate has no room in its rate limit for a replace.
-type busyGate struct{ orders.Gate }
+// busyGate refuses each replace while code is set.
+type busyGate struct {
+	orders.Gate
+	code *risk.Code
+}
 
 func (g busyGate) Check(in risk.Intent, now risk.Reading) (risk.Permit, error) {
-	if in.Amends.Order != "" {
-		return risk.Permit{}, risk.Refusal{Code: risk.CodeRate}
+	if in.Amends.Order != "" && *g.code != "" {
+		return risk.Permit{}, risk.Refusal{Code: *g.code}
 	}
 	return g.Gate.Check(in, now)
 }
 
 func TestMoveOfAStopOutlastsARateLimit(t *testing.T) {
-	b, stop := stopBench(t, withoutReplace, func(p *orders.Deps) { p.Gate = busyGate{p.Gate} })
+	code := risk.CodeRate
+	b, stop := stopBench(t, withoutReplace, func(p *orders.Deps) { p.Gate = busyGate{p.Gate, &code} })
 	b.handle(moveTo(3, 47*dollar))
-	b.tickFor(time.Second)
+	b.tickFor(5 * time.Second)
+	if len(b.wire.cancelled) > 0 {
+		t.Fatalf("cancelled %+v, although its successor would be refused", b.wire.cancelled)
+	}
+	code = ""
+	b.tickFor(1500 * time.Millisecond)
 	if len(b.wire.cancelled) == 0 {
 		t.Fatalf("no cancel with the events %+v", b.events)
 	}
@@ -225,6 +236,23 @@ func TestMoveOfAStopOutlastsARateLimit(t *testing.T) {
 	b.commit()
 	if got := b.wire.placed[2:]; len(got) != 1 || got[0].StopPrice != 47*dollar {
 		t.Errorf("sent %+v, want one stop at 47", got)
+	}
+}
+
+func TestStopStaysIfTheGateRefusesItsMoveAfterAnOutage(t *testing.T) {
+	mode, code := risk.Open, risk.CodeCollar
+	b, _ := stopBench(t, withoutReplace, func(p *orders.Deps) {
+		p.Gate = busyGate{p.Gate, &code}
+		p.ModeOf = func(string, market.Instrument, risk.Reading) risk.Mode { return mode }
+		p.Tripped = func(string, market.Instrument) bool { return false }
+	})
+	mode = risk.CancelOnly
+	b.handle(moveTo(3, 47*dollar))
+	b.tickFor(time.Second)
+	mode = risk.Open
+	b.tickFor(5 * time.Second)
+	if len(b.wire.cancelled) > 0 || b.delivered(orders.EventRefused) != 1 {
+		t.Errorf("cancelled %+v with the events %+v, want the old stop and one refusal", b.wire.cancelled, b.events)
 	}
 }
 

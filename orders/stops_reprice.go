@@ -9,7 +9,7 @@ import (
 // A stop is lifted only for a successor that can be sent. The stop of a level therefore keeps its
 // price until the gate and the venue's terms allow the level's, and goes on following the position.
 
-// repricing is the latest refusal of a level's price.
+// repricing is the latest refusal of a stop's new price.
 type repricing struct {
 	refused market.Price // or 0
 	retryAt int64        // monotonic
@@ -35,13 +35,18 @@ func (st *stops) mayReprice(key idempotencyKey, k exitKey, o *order, to stopTerm
 	if to.qty > 0 {
 		why = cmp.Or(st.unfitStop(k, to.qty, to.price, 0), st.host.refusesStopPrice(o, to.price))
 	}
+	return st.reviewPrice(&f.repricing, o, to.price, why)
+}
+
+// reviewPrice records in r the result of checking a new price for o, and reports whether that has passed.
+func (st *stops) reviewPrice(r *repricing, o *order, price market.Price, why Reason) bool {
 	if why == "" {
-		f.repricing = repricing{}
+		*r = repricing{}
 		return true
 	}
-	if !wasRefused {
+	if r.refused != price {
 		st.host.refuseStopPrice(o, why)
 	}
-	f.repricing = repricing{refused: to.price, retryAt: st.now.Mono + moveEvery}
+	*r = repricing{refused: price, retryAt: st.now.Mono + moveEvery}
 	return false
 }

@@ -30,6 +30,9 @@ type stopAttempts struct {
 	last      *order         // the latest order, if the stop is a bracket's
 	lifted    bool           // a flatten is closing its position
 
+	allowed   market.Price // the price of a move that has passed the gate
+	repricing repricing
+
 	exemption *risk.Exemption // for the next attempt; see passesGate
 	shut      error           // why there is none; may be nil
 }
