@@ -45,6 +45,7 @@ func (m *Machine) describeHoldings(nextIn map[string]uint64) holdings.Account {
 		byName[strategy] = s
 	}
 	out := holdings.Account{Account: m.opt.Account, VenueAccount: venueAccountIn(nextIn), OpeningFees: openingFeesIn(nextIn)}
+	out.HasTraded = len(m.holdingsWith(m.totals().holdings, noPage)) > 0
 	for _, name := range slices.Sorted(maps.Keys(byName)) {
 		s := byName[name]
 		s.Name = name

@@ -24,7 +24,9 @@ func (a *Account) keepManifest() []*commit.Queue {
 	d := redeploy.Describe(a.n.plan)
 	a.leftBehind = leftBehind{a: a, deployment: d, assumed: d.MayLeaveBehind(a.ID(), a.n.plan.Retained.Earlier[a.ID()])}
 	a.n.AddWarnings(a.leftBehind.warnings)
-	a.manifest = redeploy.NewKeeper(redeploy.KeeperConfig{Deployment: d, Compared: a.leftovers.apply, Others: a.leftBehind.ofOthers})
+	a.manifest = redeploy.NewKeeper(redeploy.KeeperConfig{
+		Deployment: d, Compared: a.leftovers.apply, Others: a.leftBehind.ofOthers, TakenOver: a.TakenOverWithoutCopy,
+	})
 	a.activity = activitylog.NewKeeper()
 	return append(slices.Clone(a.queues), a.manifest.Queue, a.activity.Queue)
 }

@@ -230,3 +230,22 @@ func TestPlanCannotJudgeAnAccountThatReportsNothing(t *testing.T) {
 		t.Errorf("got %+v for an owner with an older release, and %+v for a new account", d.OthersOf(silent), d.OthersOf(added))
 	}
 }
+
+// A release before 0.5.0 records no manifest, so each instrument of a flat strategy looks like a gain.
+func TestOnlyANewAccountWaitsForAnOwnerThatRunsARelease(t *testing.T) {
+	for name, c := range map[string]struct{ traded, takenOver, waits bool }{
+		"new":                       {waits: true},
+		"flat after trading":        {traded: true},
+		"taken over without a copy": {takenOver: true},
+	} {
+		k := NewKeeper(KeeperConfig{
+			Deployment: fileWith("u:A"),
+			Others:     func() Others { return Others{Stale: true, Silent: true} },
+			TakenOver:  func() bool { return c.takenOver },
+		})
+		k.Queue.Holdings(holdings.Account{Account: "A1", HasTraded: c.traded})
+		if blocked := k.Plan().Strategies[0].Blocked; (len(blocked) > 0) != c.waits {
+			t.Errorf("%s: the strategy waits in %v, want a wait: %t", name, blocked, c.waits)
+		}
+	}
+}

@@ -32,8 +32,7 @@ func (p *Plan) blockGained(held []Held, d Deployment) {
 		others := d.Others.withRemoved(h.Manifest)
 		losing, elsewhere := p.losingBeside(o.Account, d, others), setOf(others.LeftBehind)
 		// An account that has traded without a manifest is being upgraded, and must not pause for that.
-		o.OthersUnknown = others.Unknown || others.Stale && h.Manifest != nil ||
-			others.Silent && (h.Manifest != nil || len(h.Strategies) == 0)
+		o.OthersUnknown = others.Unknown || others.Stale && h.Manifest != nil || others.Silent && !h.predatesManifests()
 		if len(left)+len(elsewhere)+len(losing) == 0 && !o.OthersUnknown {
 			continue
 		}

@@ -18,6 +18,9 @@ type KeeperConfig struct {
 	Compared func(Plan)
 	// Others, if not nil, returns Deployment.Others for each comparison. It must not block.
 	Others func() Others
+	// TakenOver, if not nil, reports whether the account has come from another node without its journal.
+	// It must not block.
+	TakenOver func() bool
 }
 
 // Keeper compares an account with the node's deployment, and journals the next manifest. It does
@@ -53,6 +56,7 @@ func NewKeeper(cfg KeeperConfig) *Keeper {
 
 func (k *Keeper) compare(a holdings.Account) {
 	h := HeldIn(a)
+	h.HasTraded = h.HasTraded || k.cfg.TakenOver != nil && k.cfg.TakenOver()
 	d := k.cfg.Deployment
 	if k.cfg.Others != nil {
 		d.Others = k.cfg.Others()

@@ -81,6 +81,8 @@ type Held struct {
 	VenueAccount string `json:"venue_account"`
 	// OpeningFees is as in holdings.Account. It is not sent to other nodes.
 	OpeningFees map[market.Instrument]market.Qty `json:"-"`
+	// HasTraded says that the account is known not to be new. It is not sent to other nodes.
+	HasTraded bool `json:"-"`
 	// CancelsStops says that the node is running, and that its shutdown will cancel the account's
 	// stops.
 	CancelsStops bool `json:"cancels_stops"`
@@ -88,7 +90,7 @@ type Held struct {
 
 // HeldIn decodes the manifest of an account. One that cannot be decoded counts as missing.
 func HeldIn(a holdings.Account) Held {
-	h := Held{Account: a.Account, VenueAccount: a.VenueAccount, OpeningFees: a.OpeningFees}
+	h := Held{Account: a.Account, VenueAccount: a.VenueAccount, OpeningFees: a.OpeningFees, HasTraded: a.HasTraded}
 	for _, s := range a.Strategies {
 		if s.Name == activity.Owner {
 			continue
@@ -101,6 +103,11 @@ func HeldIn(a holdings.Account) Held {
 		}
 	}
 	return h
+}
+
+// predatesManifests reports whether the account has run without recording a manifest.
+func (h *Held) predatesManifests() bool {
+	return h.Manifest == nil && (h.HasTraded || len(h.Strategies) > 0)
 }
 
 // strategy returns what is held under a name, or the zero value.

@@ -56,6 +56,8 @@ type Account struct {
 	VenueAccount string `json:"venue_account,omitempty"` // see venueaccount.Parse; empty if unknown
 	// OpeningFees holds the fees that the opening balances have paid.
 	OpeningFees map[market.Instrument]market.Qty `json:"-"`
+	// HasTraded means that the journal has had an execution. A flat account may have no Strategies.
+	HasTraded bool `json:"-"`
 }
 
 // Of returns the accounts of an *orders.Checkpoint or an *orders.Replayed. Package orders sets it
