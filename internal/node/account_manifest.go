@@ -25,7 +25,8 @@ func (a *Account) keepManifest() []*commit.Queue {
 	a.leftBehind = leftBehind{a: a, deployment: d, assumed: d.MayLeaveBehind(a.ID(), a.n.plan.Retained.Earlier[a.ID()])}
 	a.n.AddWarnings(a.leftBehind.warnings)
 	a.manifest = redeploy.NewKeeper(redeploy.KeeperConfig{
-		Deployment: d, Compared: a.leftovers.apply, Others: a.leftBehind.ofOthers, TakenOver: a.TakenOverWithoutCopy,
+		Deployment: d, Compared: a.leftovers.apply, Others: a.leftBehind.ofOthers,
+		TakenOver: func() bool { return a.takeover() != 0 },
 	})
 	a.activity = activitylog.NewKeeper()
 	return append(slices.Clone(a.queues), a.manifest.Queue, a.activity.Queue)

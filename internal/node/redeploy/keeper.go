@@ -18,7 +18,7 @@ type KeeperConfig struct {
 	Compared func(Plan)
 	// Others, if not nil, returns Deployment.Others for each comparison. It must not block.
 	Others func() Others
-	// TakenOver, if not nil, reports whether the account has come from another node without its journal.
+	// TakenOver, if not nil, reports whether the account has been restored, or taken over without a copy.
 	// It must not block.
 	TakenOver func() bool
 }
