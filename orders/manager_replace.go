@@ -156,8 +156,10 @@ func (m *Manager) refusesMove(v *ReplaceOrder, s *guardedStop, rest market.Qty, 
 		return Reason(risk.CodeShut)
 	case m.reconcile.mismatched(s.Instrument):
 		return Reason(risk.CodeBreak)
-	case v.StopPrice != 0 && v.intent != nil && !v.intent.Paced && m.stops.hasPassed(k, stop):
-		return Reason(risk.CodeStopReached) // checkMove cannot ask the gate between two orders
+	case v.StopPrice != 0 && v.intent != nil && !v.intent.Paced && m.guards() && m.stops.hasPassed(k, stop):
+		// checkMove cannot ask the gate between two orders. A backtest leaves this to its gate, which lets
+		// such a stop trigger at the next price of a history file.
+		return Reason(risk.CodeStopReached)
 	case !t.Changed && t.Tick > 0 && (stop%t.Tick != 0 || v.Price%t.Tick != 0):
 		return Reason(risk.CodeTick)
 	case !t.Changed && t.Tradable(rest, 0) != rest:

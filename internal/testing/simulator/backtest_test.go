@@ -18,39 +18,49 @@ import (
 
 const comparedBars = 12
 
-// barPrograms returns the scenario without trouble, and with only the programs that trade on bars.
-func barPrograms(s Scenario) Scenario {
-	calm := Scenario{Seed: s.Seed, Venue: s.Venue, BarLength: s.BarLength, ShortSales: s.ShortSales}
+// barPrograms returns a scenario without trouble for each program that trades on bars. Each runs alone,
+// because live strategies race for the last room within the account's limits.
+func barPrograms(s Scenario) (all []Scenario) {
 	for _, p := range s.Programs {
 		p.Slow = 0
 		if t := p.traits(); t.Has(Bars) && !t.Has(Ticks|Timers) {
-			calm.Programs = append(calm.Programs, p)
+			all = append(all, Scenario{
+				Seed: s.Seed, Venue: s.Venue, BarLength: s.BarLength, ShortSales: s.ShortSales, Programs: []Program{p},
+			})
 		}
 	}
-	return calm
+	return all
 }
 
 func TestBarProgramsReachThePositionsOfTheirBacktests(t *testing.T) {
 	ran := false
 	for seed := *firstSeed; seed < *firstSeed+*seeds || !ran; seed++ {
-		s := barPrograms(Generate(seed, nil))
-		if len(s.Programs) == 0 {
-			continue
+		for _, s := range barPrograms(Generate(seed, nil)) {
+			ran = true
+			t.Run(fmt.Sprint("seed=", seed, "/", s.Programs[0].Name), func(t *testing.T) { compareWithBacktest(t, s) })
 		}
-		ran = true
-		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
-			t.Parallel()
-			synctest.Test(t, func(t *testing.T) {
-				r := startRun(t, s)
-				ctx, stop := context.WithCancel(t.Context())
-				defer stop()
-				go r.trade(ctx)
-				r.cluster.Pass(comparedBars * s.BarLength)
-				r.log.beginCalm()
-				expectSamePositions(t, r.record(), r.backtest())
-			})
-		})
 	}
+}
+
+func TestStopMovedBeyondTheMarketClosesThePositionInABacktestToo(t *testing.T) {
+	for name, direction := range map[string]Direction{"long": Long, "short": Short} {
+		s := mustReadScenario(t, "testdata/stop-moved-beyond-the-market-on-bars.json")
+		s.Programs[0].Direction = direction
+		t.Run(name, func(t *testing.T) { compareWithBacktest(t, s) })
+	}
+}
+
+func compareWithBacktest(t *testing.T, s Scenario) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		r := startRun(t, s)
+		ctx, stop := context.WithCancel(t.Context())
+		defer stop()
+		go r.trade(ctx)
+		r.cluster.Pass(comparedBars * s.BarLength)
+		r.log.beginCalm()
+		expectSamePositions(t, r.record(), r.backtest())
+	})
 }
 
 // expectSamePositions compares the positions between two trades, near the end of each bar.
