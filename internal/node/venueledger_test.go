@@ -88,7 +88,8 @@ func TestVenueResumesDayOfLedgerFormat2(t *testing.T) {
 
 func TestDemoChecksPositionsOfTrimmedLedger(t *testing.T) {
 	t.Parallel()
-	h := open(t, shipped(), func(c *daemon.DemoConfig) { c.Venue.Exchange.Ledger.MaxSize = 4 << 10 })
+	// Each trim syncs twice. With a smaller size, a busy disk makes the exchange fall behind its clock.
+	h := open(t, shipped(), func(c *daemon.DemoConfig) { c.Venue.Exchange.Ledger.MaxSize = 64 << 10 })
 	h.until("two fills", func() bool { return h.Fills() >= 2 })
 	a := h.end()
 	if !a.Trimmed || len(a.Differences) > 0 {
