@@ -136,7 +136,7 @@ func (j *judge) flattens(at time.Duration) bool {
 // reads its new position at its start. An exit of its own may leave in the same instant.
 func (j *judge) ownFills(symbol int) []fill {
 	b, delivered := &j.Books[symbol], j.deliveredFills(symbol)
-	return slices.DeleteFunc(slices.Clone(b.Fills), func(f fill) bool {
+	return slices.DeleteFunc(b.reportedFills(), func(f fill) bool {
 		o, _ := b.order(f.Order)
 		own := slices.ContainsFunc(delivered, func(d deliveredFill) bool { return d.Order == f.Order })
 		return !own && o.Side == b.exit() && o.Stop == 0 && j.flattens(o.Sent)

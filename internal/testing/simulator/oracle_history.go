@@ -83,7 +83,7 @@ func (j *judge) checkHistory() {
 // checkHistoryOf matches each fill of the history with one of the venue's ledger.
 func (j *judge) checkHistoryOf(symbol int) {
 	b := &j.Books[symbol]
-	left, estimated := slices.Clone(b.Fills), map[string]bool{}
+	left, estimated := b.reportedFills(), map[string]bool{}
 	for _, f := range j.History.Fills {
 		if f.Instrument.Symbol() != b.Symbol || b.Neighbours != nil && !j.programOf(symbol).isNamed(f.Strategy) {
 			continue

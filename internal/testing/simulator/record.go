@@ -128,6 +128,30 @@ func (b *book) order(id string) (order, bool) {
 	return order{}, false
 }
 
+// nodeID returns the ID under which the node reports the venue's order with a client ID. For an adjusted
+// order it is that of its predecessor. The venue replaces the orders of one instant in their sequence.
+func (b *book) nodeID(id string) string {
+	o, _ := b.order(id)
+	if !o.Adjusted {
+		return id
+	}
+	ended := slices.DeleteFunc(slices.Clone(b.Orders), func(x order) bool { return x.End != o.Begin || x.Stop == 0 })
+	placed := slices.DeleteFunc(slices.Clone(b.Orders), func(x order) bool { return x.Begin != o.Begin || !x.Adjusted })
+	if n := slices.Index(placed, o); n < len(ended) {
+		return ended[n].ID
+	}
+	return id
+}
+
+// reportedFills returns the fills under the IDs of nodeID.
+func (b *book) reportedFills() []fill {
+	all := slices.Clone(b.Fills)
+	for n := range all {
+		all[n].Order = b.nodeID(all[n].Order)
+	}
+	return all
+}
+
 // position returns the position at a time, in the book's direction.
 func (b *book) position(at time.Duration) market.Qty {
 	if n := sort.Search(len(b.Fills), func(i int) bool { return b.Fills[i].At > at }); n > 0 {

@@ -1,6 +1,7 @@
 package simulator
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -20,11 +21,17 @@ func ReadScenario(path string) (Scenario, error) {
 	if err != nil {
 		return s, err
 	}
+	data = bytes.TrimPrefix(data, []byte("\ufeff"))
 	if err := decode(data, reflect.ValueOf(&s).Elem()); err != nil {
 		return s, fmt.Errorf("read %s: %w", path, err)
 	}
 	if !s.Venue.Has(venues) || s.BarLength <= 0 || len(s.Programs) == 0 {
 		return s, fmt.Errorf("read %s: a scenario needs Venue, BarLength and Programs", path)
+	}
+	for _, p := range s.Programs {
+		if p.Direction == Short && !s.ShortSales {
+			return s, fmt.Errorf(`read %s: program %s is short; set "ShortSales": true`, path, p.Name)
+		}
 	}
 	return s, nil
 }

@@ -45,3 +45,18 @@ func TestScenarioFileRejectsBadInput(t *testing.T) {
 		}
 	}
 }
+
+func TestScenarioFileMayComeFromWindows(t *testing.T) {
+	want := Generate(1, nil)
+	text := "\ufeff" + strings.ReplaceAll(string(want.Encode()), "\n", "\r\n")
+	if got, err := readScenarioText(t, []byte(text)); err != nil || !reflect.DeepEqual(got, want) {
+		t.Errorf("got\n%s\nwith error %v, want\n%s", got, err, want)
+	}
+}
+
+func TestScenarioFileRejectsAShortProgramWithoutShortSales(t *testing.T) {
+	const text = `{"Venue": "Alpaca", "BarLength": "1m", "Programs": [{"Name": "s1", "Direction": "Short"}]}`
+	if _, err := readScenarioText(t, []byte(text)); err == nil || !strings.Contains(err.Error(), `s1 is short; set "ShortSales"`) {
+		t.Errorf("got error %v", err)
+	}
+}
