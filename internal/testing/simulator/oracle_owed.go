@@ -127,17 +127,23 @@ func (j *judge) checkSavedState(p Program, symbol int) {
 // checkTimersFire requires that a timer fires once for each setting, unless another replaces that.
 func (j *judge) checkTimersFire(p Program, symbol int) {
 	for rule := range p.Rules {
-		events := slices.DeleteFunc(slices.Clone(j.Deliveries.Timers), func(e timerEvent) bool {
-			return e.Symbol != symbol || e.Rule != rule || j.repeatsSetting(e)
-		})
-		events = append(events, timerEvent{At: forever})
-		for n, e := range events[:len(events)-1] {
-			switch {
-			case !e.fires():
-				j.checkTimerKept(p, e, events[n+1].At)
-			case n == 0 || !j.mayFireAfter(events[n-1], e) && !makesUpForDelay(p.Rules[rule], events[:n], e):
-				j.fail("timer not due", e.At, symbol, "that of rule %d of %s fires", rule+1, p.Name)
-			}
+		j.checkTimerFires(p, symbol, rule, false)
+		j.checkTimerFires(p, symbol, rule, true)
+	}
+}
+
+// checkTimerFires judges the plain or the repeating timer of a rule.
+func (j *judge) checkTimerFires(p Program, symbol, rule int, repeats bool) {
+	events := slices.DeleteFunc(slices.Clone(j.Deliveries.Timers), func(e timerEvent) bool {
+		return e.Symbol != symbol || e.Rule != rule || e.Repeats != repeats || j.repeatsSetting(e)
+	})
+	events = append(events, timerEvent{At: forever})
+	for n, e := range events[:len(events)-1] {
+		switch {
+		case !e.fires():
+			j.checkTimerKept(p, e, events[n+1].At)
+		case n == 0 || !j.mayFireAfter(events[n-1], e) && !makesUpForDelay(p.Rules[rule].Period, events[:n], e):
+			j.fail("timer not due", e.At, symbol, "that of rule %d of %s fires", rule+1, p.Name)
 		}
 	}
 }
@@ -153,9 +159,9 @@ func (j *judge) repeatsSetting(e timerEvent) bool {
 
 // makesUpForDelay reports whether a repeating timer fires early only because its last firings were late.
 // It has then fired no more often than its period allows since one of its latest settings.
-func makesUpForDelay(r Rule, earlier []timerEvent, firing timerEvent) bool {
+func makesUpForDelay(period time.Duration, earlier []timerEvent, firing timerEvent) bool {
 	const lookBack = 3
-	if r.On != OnInterval {
+	if !firing.Repeats {
 		return false
 	}
 	firings := 1
@@ -165,7 +171,7 @@ func makesUpForDelay(r Rule, earlier []timerEvent, firing timerEvent) bool {
 			return false
 		case e.fires():
 			firings++
-		case firing.At-e.At >= time.Duration(firings)*r.Period-r.Period/2:
+		case firing.At-e.At >= time.Duration(firings)*period-period/2:
 			return true
 		}
 	}

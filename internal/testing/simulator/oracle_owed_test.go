@@ -120,7 +120,7 @@ func TestHandlersGetWhatTheyAreOwed(t *testing.T) {
 }
 
 func TestRepeatingTimerMayOnlyMakeUpForADelay(t *testing.T) {
-	rule := Rule{On: OnInterval, Period: 10 * time.Second}
+	const period = 10 * time.Second
 	for name, tt := range map[string]struct {
 		seconds []int
 		want    bool
@@ -130,13 +130,13 @@ func TestRepeatingTimerMayOnlyMakeUpForADelay(t *testing.T) {
 		"twice in a period":      {[]int{10, 20, 21}, false},
 		"twice after a late one": {[]int{19, 20, 21}, false},
 	} {
-		events := []timerEvent{{After: rule.Period}}
+		events := []timerEvent{{After: period}}
 		for _, n := range tt.seconds {
 			at := time.Duration(n) * time.Second
-			events = append(events, timerEvent{At: at}, timerEvent{At: at, After: rule.Period})
+			events = append(events, timerEvent{At: at, Repeats: true}, timerEvent{At: at, After: period})
 		}
 		last := len(events) - 2
-		if got := makesUpForDelay(rule, events[:last], events[last]); got != tt.want {
+		if got := makesUpForDelay(period, events[:last], events[last]); got != tt.want {
 			t.Errorf("%s: got %t, want %t", name, got, tt.want)
 		}
 	}

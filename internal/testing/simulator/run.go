@@ -263,16 +263,19 @@ func (r *run) playCalm() *Record {
 	for r.openTime(healed+recovery, r.now()) < 2*dueWithin {
 		r.step()
 	}
-	record := r.record()
-	if found := record.Judge(); len(found) != 1 || found[0].Kind != alertStays {
-		return record
-	}
-	j := &judge{Record: record}
-	j.collectDecisions()
-	for len(j.uncaused(r.views[len(r.views)-1])) > 0 && r.now() < r.lastEvent(healed)+mostCalm {
+	for { // a page can lose its cause during the wait, as when a stop closes the position
+		record := r.record()
+		found := record.Judge()
+		if len(found) != 1 || found[0].Kind != alertStays || r.now() >= r.lastEvent(healed)+mostCalm {
+			return record
+		}
+		j := &judge{Record: record}
+		j.collectDecisions()
 		r.step()
+		for len(j.uncaused(r.views[len(r.views)-1])) > 0 && r.now() < r.lastEvent(healed)+mostCalm {
+			r.step()
+		}
 	}
-	return r.record()
 }
 
 // lastEvent returns when the last thing happened that an alert may report. An entry that a fault has

@@ -33,6 +33,8 @@ type timerEvent struct {
 	After  time.Duration // 0 if it fires
 	Event  time.Duration // for which a handler sets it; 0 if it repeats
 	Warmup bool          // an earlier run may have set it for the same event
+
+	Repeats bool // a rule with a repeating timer can set a plain one too
 }
 
 func (e timerEvent) fires() bool { return e.After == 0 }
@@ -68,7 +70,7 @@ func (s *interpreter) setTimer(c *strategy.Context, rule int, e event, after tim
 // noteInterval notes that the repeating timer of a rule begins a period.
 func (s *interpreter) noteInterval(c *strategy.Context, rule int) {
 	for _, i := range c.Instruments() {
-		s.noteTimer(i, timerEvent{Rule: rule, After: s.program.Rules[rule].Period})
+		s.noteTimer(i, timerEvent{Rule: rule, After: s.program.Rules[rule].Period, Repeats: true})
 	}
 }
 
@@ -76,7 +78,7 @@ func (s *interpreter) noteInterval(c *strategy.Context, rule int) {
 func (s *interpreter) noteFiring(c *strategy.Context, rule int, only string) {
 	for _, i := range c.Instruments() {
 		if only == "" || only == i.String() {
-			s.noteTimer(i, timerEvent{Rule: rule})
+			s.noteTimer(i, timerEvent{Rule: rule, Repeats: only == ""})
 		}
 	}
 	if only == "" {
