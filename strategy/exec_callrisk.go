@@ -27,7 +27,7 @@ func (x *exec) enlarges(i market.Instrument, by market.Qty) bool {
 // awaitsEntryIn reports whether a target, or an order that waits for the open, is to add risk in i.
 func (x *exec) awaitsEntryIn(i market.Instrument) bool {
 	held := x.blotter.position(i)
-	if m := x.downtime.targets[i]; m.call.verdict.judged && !m.call.verdict.reducesOnly() { // by Within
+	if m := x.downtime.target(i); m.call.verdict.judged && !m.call.verdict.reducesOnly() { // by Within
 		return m.weight != 0 || x.enlarges(i, m.qty-held)
 	}
 	if a := x.goalsOf(i)[0]; a != nil {

@@ -112,6 +112,9 @@ func (d *downtime) setTarget(i market.Instrument, t missedTarget) {
 	}
 }
 
+// target returns the missed target in i, or the zero value.
+func (d *downtime) target(i market.Instrument) missedTarget { return d.targets[i] }
+
 func (d *downtime) dropTarget(i market.Instrument) { delete(d.targets, i) }
 
 // ask sets the missed target in i, for an event of the given time.

@@ -2,7 +2,6 @@ package strategy
 
 import (
 	"slices"
-	"time"
 
 	"github.com/failshut/failshut/internal/backfill"
 	"github.com/failshut/failshut/market"
@@ -17,13 +16,9 @@ import (
 // Exits go first too. The outage that has withheld the past bars has often blocked an exit as well, and the
 // bars can load a moment before the gate opens or the quotes return.
 
-const (
-	// maxReplayDelay is how long the replay waits for the answer to one request of a bracket.
-	maxReplayDelay = int64(5 * time.Second)
-	// maxExitDelay is how long loaded bars wait for exits. The bars may cause other exits, so one that
-	// stays blocked must not withhold them.
-	maxExitDelay = int64(gateWait)
-)
+// maxExitDelay is how long loaded bars wait for exits. The bars may cause other exits, so one that
+// stays blocked must not withhold them.
+const maxExitDelay = int64(gateWait)
 
 // loadedBars keeps the result of a load, which its source returns only once, while exits go first.
 // The zero value is empty.
@@ -63,14 +58,4 @@ func (x *exec) delaysReplay() bool { return x.brackets.delaysReplay() }
 // holdsOrderEvents reports whether a live run is replaying past data.
 func (s *runState) holdsOrderEvents() bool {
 	return s.startup.replaysPast() && s.keepsExits() && !s.onHistory()
-}
-
-// delaysReplay reports whether a bracket needs an order event before it can place its stop again.
-func (bs *brackets) delaysReplay() bool {
-	for _, b := range bs.byEntry {
-		if !b.order.Zero() && (b.cancelling || b.immediate) && bs.instant-b.sentAt < maxReplayDelay {
-			return bs.keepsExits()
-		}
-	}
-	return false
 }

@@ -1,0 +1,18 @@
+package strategy
+
+import "time"
+
+// This file keeps a replay from beginning while a bracket is between two stops; see exec_replay.go.
+
+// maxReplayDelay is how long the replay waits for the answer to one request of a bracket.
+const maxReplayDelay = int64(5 * time.Second)
+
+// delaysReplay reports whether a bracket needs an order event before it can place its stop again.
+func (bs *brackets) delaysReplay() bool {
+	for _, b := range bs.byEntry {
+		if !b.order.Zero() && (b.cancelling || b.immediate) && bs.instant-b.sentAt < maxReplayDelay {
+			return bs.keepsExits()
+		}
+	}
+	return false
+}
