@@ -48,6 +48,8 @@ func TestFitRoundsToTheIncrementAtThePrice(t *testing.T) {
 		"sell stop that has passed":   {market.Sell, "stop", 10037, 10010, 10100},
 		"buy stop":                    {market.Buy, "stop", 10537, 10300, 10500},
 		"buy stop next to the ask":    {market.Buy, "stop", 10337, 10300, 10400},
+		"buy stop inside the spread":  {market.Buy, "stop", 10151, 10200, 10200},
+		"sell stop inside the spread": {market.Sell, "stop", 10149, 10100, 10100},
 	} {
 		o := ordersize.Order{Side: c.side, Type: market.Limit, Qty: share, Price: c.price * pip, Quote: c.quote * pip}
 		o.Marketable = c.kind == "marketable"
