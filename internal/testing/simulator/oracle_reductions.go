@@ -28,7 +28,8 @@ func (j *judge) checkReductions(symbol int) {
 	if failed {
 		j.fail("no page for a waiting exit", at, symbol, "it has waited for %v", exitWaits+pageWithin)
 	}
-	at, failed = j.lasting(exitWithin, func(at time.Duration) bool {
+	// The page may come exactly at the deadline, and lasting counts from the step before the request.
+	at, failed = j.lasting(exitWithin+time.Second, func(at time.Duration) bool {
 		return j.unhindered(symbol, at) && open(at) && !j.awaitsOperator(symbol, at, b.exit()) && !j.exitForbidden(symbol, at)
 	})
 	if failed {
