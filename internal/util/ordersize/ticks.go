@@ -49,8 +49,10 @@ func (t *Ticks) Marketable(side market.Side, limit, quote, tick market.Price) ma
 }
 
 // Stop returns a stop price on the increment of At. It rounds like Round, unless the market, which the
-// order would meet at quote, would then have reached the stop. A stop inside the spread can also become the
-// quote itself, because the far side of the spread counts as reached although the stop may not be. quote may be 0.
+// order would meet at quote, would then have reached the stop. quote may be 0.
+//
+// A stop within one increment of quote, on the side of the spread, becomes quote. Rounded the other
+// way, it would count as reached even if the middle of the spread has not passed it.
 func (t *Ticks) Stop(side market.Side, stop, quote, tick market.Price) market.Price {
 	waits := func(price market.Price) bool { return market.Price(side.Sign())*(price-quote) > 0 }
 	rounded := t.Round(side, stop, tick)

@@ -23,7 +23,8 @@ var backtestKinds = map[Venue]string{
 	FIX: "paper",
 }
 
-// backtestRate is never reached. A live node sends a stop later that the rate refuses, but a backtest does not.
+// backtestRate is too high to be reached. If the rate limit refuses a stop, a live node retries
+// it, but a backtest does not.
 const backtestRate = "rate: {orders: 1000, cancels: 1000, questions: 1, reserve_bps: 2000}"
 
 const backtestFeed = `format: binance-spot, options: {stream_url: "ws://127.0.0.1:1", rest_url: "http://127.0.0.1:1"}`
