@@ -14,7 +14,8 @@ import (
 // The node cannot tell what a timer was for, so it goes by evidence. An exit without a quantity always
 // pages. A suspect call pages for each position that it leaves without an exit, unless the key shows that
 // the timer belongs to another instrument. Every call of an orphan is suspect; see timers_orphans.go. So is
-// the first call of a former orphan while a quantity is empty, because bars rebuild nothing that OnFill set.
+// the first call of a former orphan if the strategy handles order events, because bars rebuild nothing that
+// those have set.
 
 // lostExits watches the timer calls for the positions from before a restart.
 type lostExits struct {
@@ -78,7 +79,7 @@ func (ts *timers) deliverWatched(r root, timer Timer) error {
 	if !orphan && !rebuilt || !l.inheritsAny(ts.runState) {
 		return ts.deliver(r, timer)
 	}
-	suspect := orphan || l.adopted[timer.Key] && ts.on.fill != nil && hasEmptyQty(ts.user)
+	suspect := orphan || l.adopted[timer.Key] && (ts.on.fill != nil || ts.on.order != nil)
 	if rebuilt {
 		delete(l.adopted, timer.Key)
 	}

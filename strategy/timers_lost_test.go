@@ -1,7 +1,6 @@
 package strategy_test
 
 import (
-	"sync"
 	"testing"
 	"time"
 
@@ -16,10 +15,12 @@ type fillKeeper struct {
 	onTimer func(*fillKeeper, *strategy.Context)
 
 	filled market.Qty // in shares
+	holds  bool
 }
 
 func (u *fillKeeper) OnFill(_ *strategy.Context, f strategy.Fill) error {
 	u.filled += f.Qty / market.Unit
+	u.holds = true
 	return nil
 }
 
@@ -28,32 +29,11 @@ func (u *fillKeeper) OnTimer(c *strategy.Context, _ strategy.Timer) error {
 	return nil
 }
 
-// lotKeeper keeps that quantity for each instrument, beside one that does not come from a fill.
-type lotKeeper struct {
-	timerWatcher
-	lots strategy.Per[struct{ size, filled market.Qty }]
-}
+// barKeeper handles no order events, so the replay of bars rebuilds all its fields.
+type barKeeper struct{ w *watcher }
 
-// sizeKeeper has no quantity that a restart empties, and a parameter that is left at 0.
-type sizeKeeper struct {
-	timerWatcher
-	MaxQty market.Qty
-	size   market.Qty
-	sizes  map[market.Instrument]market.Qty
-}
-
-// mapKeeper keeps the quantities of its fills in a map, which lockedKeeper shares with other goroutines.
-type (
-	mapKeeper struct {
-		timerWatcher
-		filled map[market.Instrument]market.Qty
-	}
-	lockedKeeper struct {
-		timerWatcher
-		mu     *sync.Mutex
-		filled map[market.Instrument]market.Qty
-	}
-)
+func (u barKeeper) OnBar(c *strategy.Context, b feeds.Bar) error    { return u.w.OnBar(c, b) }
+func (u barKeeper) OnTimer(*strategy.Context, strategy.Timer) error { return nil }
 
 // countLostTimers returns the number of pages for lost timers.
 func (r *restartRig) countLostTimers() *int {
@@ -66,9 +46,8 @@ func (r *restartRig) countLostTimers() *int {
 	return pages
 }
 
-func TestTimerThatABarSetsAgainPagesOnlyIfItsQuantityIsLost(t *testing.T) {
+func TestTimerThatABarSetsAgainPagesIfItsFieldsMayBeLost(t *testing.T) {
 	type context = strategy.Context
-	idle := func(*context, strategy.Timer) {}
 	keeper := func(f func(*fillKeeper, *context, direction)) func(*watcher, direction) any {
 		return func(w *watcher, d direction) any {
 			return &fillKeeper{watcher: w, onTimer: func(u *fillKeeper, c *context) { f(u, c, d) }}
@@ -80,32 +59,12 @@ func TestTimerThatABarSetsAgainPagesOnlyIfItsQuantityIsLost(t *testing.T) {
 	}{
 		"empty order": {keeper(func(u *fillKeeper, c *context, d direction) { d.order(c, d.exit, u.filled) }), 1, 0},
 		"guarded order": {keeper(func(u *fillKeeper, c *context, d direction) {
-			if u.filled != 0 {
-				d.order(c, d.exit, u.filled)
+			if u.holds {
+				d.order(c, d.exit, 10)
 			}
 		}), 1, 0},
 		"exit of the position": {keeper(func(_ *fillKeeper, c *context, _ direction) { c.Target(acme, 0) }), 0, 1},
-		"quantity for each instrument": {func(w *watcher, _ direction) any {
-			u := &lotKeeper{timerWatcher: timerWatcher{w, idle}}
-			u.lots.Of(acme).size = market.Unit
-			return u
-		}, 1, 0},
-		"empty map": {func(w *watcher, _ direction) any {
-			return &mapKeeper{timerWatcher{w, idle}, map[market.Instrument]market.Qty{}}
-		}, 1, 0},
-		"map behind a lock": {func(w *watcher, _ direction) any {
-			return &lockedKeeper{timerWatcher{w, idle}, new(sync.Mutex), map[market.Instrument]market.Qty{}}
-		}, 0, 0},
-		"quantity out of sight": {func(w *watcher, d direction) any {
-			return timerWatcher{w, func(c *context, _ strategy.Timer) { d.order(c, d.exit, 0) }}
-		}, 1, 0},
-		"empty addition": {func(w *watcher, d direction) any {
-			return timerWatcher{w, func(c *context, _ strategy.Timer) { d.order(c, d.enter, 0) }}
-		}, 0, 0},
-		"idle": {func(w *watcher, _ direction) any { return timerWatcher{w, idle} }, 0, 0},
-		"idle beside sizes": {func(w *watcher, _ direction) any {
-			return &sizeKeeper{timerWatcher: timerWatcher{w, idle}, size: 1, sizes: map[market.Instrument]market.Qty{acme: 1}}
-		}, 0, 0},
+		"no order handlers":    {func(w *watcher, _ direction) any { return barKeeper{w} }, 0, 0},
 	} {
 		for when, restart := range map[string]int{"on time": 70, "overdue": 110} {
 			longAndShort(t, name+" "+when, func(t *testing.T, d direction) {
