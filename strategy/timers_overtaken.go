@@ -102,11 +102,3 @@ func (ts *timers) afterBar() {
 	}
 	c.revived = nil
 }
-
-// endTime returns when a timer has ended if the next run may get earlier bars, and otherwise 0.
-func (ts *timers) endTime(key string) market.Timestamp {
-	if ts.outages.any() || ts.startup.reducesOnly() {
-		return ts.changes.at[key]
-	}
-	return 0
-}

@@ -111,6 +111,22 @@ func TestTimerThatFiresInAnOutageIsNotSetAgainByAnEarlierBar(t *testing.T) {
 	}
 }
 
+func TestTimerFiresOnceIfARestartPrecedesTheReportOfAnOutage(t *testing.T) {
+	for _, saves := range []bool{false, true} {
+		longAndShort(t, fmt.Sprint("saves=", saves), func(t *testing.T, d direction) {
+			r := newTimeoutRig(t, d, saves)
+			r.printUnseen(70, acme, 50)
+			r.until(126)
+			r.filled(0)
+			r.hold(25 * d.sign)
+			r.kill(130)
+			r.up(140)
+			r.until(400)
+			r.wantOrders(d.exitOf(5))
+		})
+	}
+}
+
 func TestTimerThatRequestsNothingInAnOutageIsSetAgainByAnEarlierBar(t *testing.T) {
 	longAndShort(t, "", func(t *testing.T, d direction) {
 		r := newTimeoutRig(t, d, false)

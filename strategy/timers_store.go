@@ -148,7 +148,7 @@ func (ts *timers) save(changes []commit.Entry) []commit.Entry {
 	}
 	for _, key := range slices.Sorted(maps.Keys(ts.store.changed)) {
 		t, ok := ts.store.current[key]
-		if at := ts.endTime(key); !ok && (at != 0 || ts.marksEnded()) {
+		if at := ts.changes.at[key]; !ok && (at != 0 || ts.marksEnded()) {
 			changes = ts.ended.add(key, at, changes)
 			continue
 		}
