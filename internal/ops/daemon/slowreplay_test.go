@@ -112,3 +112,34 @@ func TestBlockedExitDoesNotWithholdPastBars(t *testing.T) {
 		})
 	}
 }
+
+func TestStoredExitPagesWhileItWaitsForASlowReplay(t *testing.T) {
+	tier.Long(t)
+	i := stock(0)
+	for _, shares := range []market.Qty{10, -10} {
+		t.Run(fmt.Sprint(int(shares)), func(t *testing.T) {
+			withBarsOutage(t, 1, func(r *outageTrader) {
+				r.text = strings.Replace(r.text, "name: standard,", "name: standard, short_sales: true,", 1)
+				r.Alerts = true
+				r.trader.start()
+				r.command(func(c *strategy.Context) { c.Target(i, shares*share) })
+				r.trade(1, time.Minute)
+				r.SendStatus(i.Symbol(), "H")
+				r.Pass(time.Second)
+				r.command(func(c *strategy.Context) { c.Target(i, 0) })
+				r.Kill(n1)
+				r.SendStatus(i.Symbol(), "T")
+				r.bars = func(*strategy.Context) { <-time.After(4 * time.Second) }
+				r.trader.start()
+				r.trade(1, time.Minute)
+				r.Pass(12 * time.Second)
+				r.expectHoldings(0, fmt.Sprint(int(shares)))
+				if !r.firing("FailshutStrategyOverloaded") {
+					t.Errorf("nothing pages, and the load is %+v", r.node().StrategyLoad("sma"))
+				}
+				r.trade(1, time.Minute)
+				r.expectToStay(i, time.Minute, "holds 0")
+			})
+		})
+	}
+}
