@@ -1,11 +1,18 @@
 package main
 
 import (
+	"context"
 	"errors"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/failshut/failshut/internal/ops/control"
+	"github.com/failshut/failshut/internal/ops/harness"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/venues/sim"
 	"github.com/failshut/failshut/venues/sim/ledger"
@@ -87,6 +94,56 @@ func TestGateTimingStartsFromLastReportedState(t *testing.T) {
 	}
 	if _, shut := g.closedAt(at(6000)); shut {
 		t.Error("it is open, and said to be shut")
+	}
+}
+
+// TestFaultWaitsForEveryProbe covers an account whose probe buys late. A loss limit would keep that
+// probe flat, and the account would have no order to send after the fault.
+func TestFaultWaitsForEveryProbe(t *testing.T) {
+	const flatPolls = 10
+	for name, lossLimit := range map[string]bool{"plain": false, "after a loss limit": true} {
+		t.Run(name, func(t *testing.T) {
+			var polls atomic.Int64
+			requireShare := func(step string) {
+				if polls.Load() <= flatPolls {
+					t.Errorf("%s while the probe of A3 is flat", step)
+				}
+			}
+			c := &cluster{}
+			for i := 1; i <= 3; i++ {
+				mux := http.NewServeMux()
+				mux.HandleFunc("GET /api/v1/positions", func(w http.ResponseWriter, _ *http.Request) {
+					qty := 1
+					if i == 3 && polls.Add(1) <= flatPolls {
+						qty = 0
+					}
+					_, _ = fmt.Fprintf(w, `{"positions": [{"qty": "2"}, {"strategy": "portfolio-stop-A%d", "qty": "3"},
+						{"strategy": "portfolio-probe-A%[1]d", "qty": "%d"}]}`, i, qty)
+				})
+				mux.HandleFunc("POST /api/v1/limits", func(w http.ResponseWriter, _ *http.Request) {
+					requireShare("the loss limit is lowered")
+					_, _ = fmt.Fprint(w, "{}")
+				})
+				server := httptest.NewServer(mux)
+				t.Cleanup(server.Close)
+				client, err := control.Dial(server.URL, "")
+				if err != nil {
+					t.Fatal(err)
+				}
+				n := &node{Process: &harness.Process{}, Admin: &harness.Admin{ID: fmt.Sprint("n", i), Client: client}}
+				n.gate.note(change{at: time.Now().Add(time.Hour), open: true, mode: "REDUCE_ONLY"})
+				c.nodes = append(c.nodes, n)
+			}
+			begun := errors.New("the fault has begun")
+			f := fault{lossLimit: lossLimit, to: allNodes}
+			f.inject = func(context.Context, *cluster, []*node) (func(context.Context) (int, error), error) {
+				requireShare("the fault begins")
+				return nil, begun
+			}
+			if err := f.apply(t.Context(), c, &trial{}); !errors.Is(err, begun) {
+				t.Errorf("apply returns %v, want %v", err, begun)
+			}
+		})
 	}
 }
 

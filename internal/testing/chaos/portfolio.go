@@ -45,6 +45,36 @@ func twoStandbys(_ context.Context, c *cluster) error {
 	return c.rewrite("standby: [n2]", "standby: [n2, n3]", "standby: [n3]", "standby: [n3, n1]", "standby: [n1]", "standby: [n1, n2]")
 }
 
+// waitProbes waits until the probe of every account holds its share. Only then does an account always
+// have an order to send, which the reopening check requires. The gate rightly refuses a flat probe's
+// buy in REDUCE_ONLY, and as a self-trade while the account has a resting sell order.
+func (c *cluster) waitProbes(ctx context.Context) error {
+	for _, account := range slices.Sorted(maps.Values(homes)) {
+		probe := portfolio.Probe(account)
+		err := harness.Until(ctx, probe+" to hold a position", func() (bool, error) { return c.isLong(ctx, probe) })
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// isLong reports whether a strategy has a long position, on whichever node owns its account.
+func (c *cluster) isLong(ctx context.Context, strategy string) (bool, error) {
+	for _, n := range c.nodes {
+		var held api.Positions
+		if err := n.Get(ctx, "/api/v1/positions", &held); err != nil {
+			return false, err
+		}
+		for _, p := range held.Positions {
+			if p.Strategy != nil && *p.Strategy == strategy && p.Qty > 0 {
+				return true, nil
+			}
+		}
+	}
+	return false, nil
+}
+
 // reachLossLimit lowers the drawdown limit until it has turned every account REDUCE_ONLY. From then
 // on, that mode counts as open.
 func reachLossLimit(ctx context.Context, c *cluster) error {

@@ -85,6 +85,9 @@ func (f fault) configure(ctx context.Context, c *cluster) error {
 
 // apply injects the fault, ends it and waits until trading resumes.
 func (f fault) apply(ctx context.Context, c *cluster, t *trial) error {
+	if err := c.waitProbes(ctx); err != nil {
+		return err
+	}
 	if f.lossLimit {
 		if err := reachLossLimit(ctx, c); err != nil {
 			return err

@@ -164,7 +164,7 @@ func (c *checker) checkTotals(a *account) {
 // checkReopening finds the pauses between an account's orders that no fault explains.
 func (c *checker) checkReopening(a *account) {
 	previous, end := c.Start, a.whileWhole(c.End)
-	probe := a.position(harness.Holding{Strategy: Names(a.name)[0], Symbol: Symbol})
+	probe := a.position(harness.Holding{Strategy: Probe(a.name), Symbol: Symbol})
 	if probe.qty == 0 && !a.reduced.IsZero() && a.reduced.Before(end) {
 		end = a.reduced // the probe has nothing to offer in REDUCE_ONLY
 	}

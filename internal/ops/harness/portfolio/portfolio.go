@@ -84,6 +84,9 @@ func Names(account market.Account) (names []string) {
 	return names
 }
 
+// Probe returns the name of the account's strategy that keeps sending orders once it holds a share.
+func Probe(account market.Account) string { return Names(account)[0] }
+
 // Strategies returns the YAML entries of a node's strategies list. They read the feed named sim.
 func Strategies(accounts ...market.Account) (rows []string) {
 	for _, a := range accounts {
