@@ -93,6 +93,7 @@ func (r *Record) Judge() []Violation {
 	j.checkCausesPage()
 	j.checkDailyLimitPages()
 	j.checkStopPagesAreTrue()
+	j.checkTimerPagesAreTrue()
 	j.checkUnknownPages()
 	j.checkOverloadAlerts()
 	j.checkCommands()

@@ -169,8 +169,8 @@ func (j *judge) uncaused(last view) []string {
 }
 
 // hasLastingCause reports whether a is a page for a position whose trouble needs an operator: a plain
-// exit has ended or exceeds the order limit, the venue has no room for a stop, an operator has cancelled
-// it, or a takeover has lost it.
+// exit has ended or exceeds the order limit, a timer may have lost it, the venue has no room for a stop,
+// an operator has cancelled that, or a takeover has lost it.
 func (j *judge) hasLastingCause(a slo.Alert) bool {
 	return slices.ContainsFunc(j.symbols(), func(symbol int) bool {
 		if !j.names(a, symbol) {
@@ -180,31 +180,12 @@ func (j *judge) hasLastingCause(a slo.Alert) bool {
 			return j.owesStop(symbol, j.End) && j.hasMostStops(symbol, j.End) ||
 				j.unprotected(symbol, j.End) && j.stopCancelledByOperator(symbol, j.End)+j.stopsLostInTakeover(symbol, j.End) > 0
 		}
-		if a.Name == alertExit && j.keptTimerFiresInCalm(symbol) {
+		if a.Name == alertExit && j.awaitsLostTimer(symbol) {
 			return true
 		}
 		_, owed := j.owedOrder(j.orders(symbol), j.End)
 		return owed && (a.Name == alertExit || j.OrderLimit > 0 && slices.Contains(exitAlerts, a.Name))
 	})
-}
-
-// keptTimerFiresInCalm reports whether a position is left because its timer, which a program without saved
-// state had set before a restart, fired when the programs no longer requested anything.
-func (j *judge) keptTimerFiresInCalm(symbol int) bool {
-	if j.Deliveries == nil || j.programOf(symbol).Saved || !j.Books[symbol].holds(j.End) {
-		return false
-	}
-	setIn := map[int]int{} // the run of each rule's latest setting
-	for _, e := range j.Deliveries.Timers {
-		switch {
-		case e.Symbol != symbol || e.Repeats:
-		case !e.fires():
-			setIn[e.Rule] = e.Run
-		case e.At >= j.Calm && setIn[e.Rule] != e.Run:
-			return true
-		}
-	}
-	return false
 }
 
 // staysUnbalanced reports whether the entry of a Rebalance has lapsed as late, and no later target has
