@@ -72,6 +72,7 @@ func relay(t turn) {
 }
 
 // follow trades for a decision. Trouble can lose one, so all that it may meet ask for a flat position.
+// So does the next, or only one of the two runs might open its position anew.
 func (p *player) follow(c *strategy.Context, d decision, through ...string) error {
 	t := p.turn(c, d.Leg)
 	t.bar = d.Bar
@@ -80,7 +81,7 @@ func (p *player) follow(c *strategy.Context, d decision, through ...string) erro
 		return nil
 	}
 	want := whole
-	if t.roll(3) == 0 || p.run.frozen(t.bar+1) {
+	if t.roll(3) == 0 || p.run.mayDelayDecisions(t.bar) || p.run.mayDelayDecisions(t.bar-1) {
 		want = 0
 	}
 	switch _, pending := t.open(t.side.Opposite()); {

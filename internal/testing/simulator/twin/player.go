@@ -137,8 +137,10 @@ func (p *player) reportState(t turn) {
 	}
 	position := t.Position(t.i)
 	_, open := t.Calendar(t.i).Trading(p.run.clock.time(p.run.end(t.bar)))
-	text := fmt.Sprintf("%+v, position %s at %s, lot %s, open %t, history",
-		p.state.Inputs[t.leg], position.Qty, position.Avg, t.Contract(t.i).Lot, open)
+	in := p.state.Inputs[t.leg]
+	held := fmt.Sprintf("fills of %s, position %s at %s", in.Filled, position.Qty, position.Avg)
+	text := fmt.Sprintf("%d bars, %d long bars, digest %d, %d timers, %d splits, lot %s, open %t, history",
+		in.Bars, in.LongBars, in.Digest, in.Timers, in.Splits, t.Contract(t.i).Lot, open)
 	history := t.History(t.i, 4)
 	if p.run.PerDay != 1 {
 		history = append(history, t.HistoryOf(t.i, p.longBars(), 2)...)
@@ -153,7 +155,7 @@ func (p *player) reportState(t turn) {
 		text += fmt.Sprint(", average ", p.averages[t.leg].Value())
 	}
 	t.used("Context.WarmingUp", "Context.Position", "Context.History", "Context.Now", "Context.Calendar", "Context.Contract")
-	p.record.setState(cell{t.bar, t.symbol()}, text)
+	p.record.setState(cell{t.bar, t.symbol()}, seenState{events: text, position: held})
 }
 
 func (p *player) OnTimer(c *strategy.Context, timer strategy.Timer) error {

@@ -13,9 +13,15 @@ type cell struct{ bar, symbol int }
 type record struct {
 	mu       sync.Mutex
 	holdings map[cell]Holding
-	states   map[cell]string          // as the handler saw it at the end of the bar
+	states   map[cell]seenState
 	calls    map[cell]map[string]bool // of the API, since the end of the bar before
 	lines    []line
+}
+
+// seenState is what a handler saw at the end of a bar, before it decided.
+type seenState struct {
+	events   string // what follows from bars and timers
+	position string // what follows from fills
 }
 
 type line struct {
@@ -25,7 +31,7 @@ type line struct {
 }
 
 func newRecord() *record {
-	return &record{holdings: map[cell]Holding{}, states: map[cell]string{}, calls: map[cell]map[string]bool{}}
+	return &record{holdings: map[cell]Holding{}, states: map[cell]seenState{}, calls: map[cell]map[string]bool{}}
 }
 
 func (r *record) setHolding(c cell, h Holding) {
@@ -34,13 +40,13 @@ func (r *record) setHolding(c cell, h Holding) {
 	r.holdings[c] = h
 }
 
-func (r *record) setState(c cell, state string) {
+func (r *record) setState(c cell, state seenState) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.states[c] = state
 }
 
-func (r *record) at(c cell) (h Holding, state string) {
+func (r *record) at(c cell) (h Holding, state seenState) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.holdings[c], r.states[c]

@@ -150,15 +150,20 @@ func (r *Run) compare(rig Rig, bar int) error {
 		if slices.ContainsFunc(r.handedOver, func(other int) bool { return other/legs == n/legs }) {
 			continue // its position may decide the orders in the other symbol too
 		}
+		repeats := families[r.Programs[n/legs].Family].repeats
 		since := now
-		if families[r.Programs[n/legs].Family].repeats {
+		if repeats {
 			since = r.end(bar - 1)
 		}
 		if want, _ := r.want.at(cell{bar, n}); !r.disturbed(since, now) && !got.matches(want) {
 			return r.difference(n, now, fmt.Sprintf("the venue %s, but the backtest %s", got, want))
 		}
 		_, wantState := r.want.at(cell{bar - 1, n})
-		if _, state := r.got.at(cell{bar - 1, n}); !r.frozen(bar) && state != wantState {
+		_, state := r.got.at(cell{bar - 1, n})
+		if repeats && r.mayDelayDecisions(bar-2) { // the handler saw its position before it could repeat them
+			state.position = wantState.position
+		}
+		if !r.frozen(bar) && state != wantState {
 			return r.difference(n, now, fmt.Sprintf("the state is %q, but the backtest's is %q", state, wantState))
 		}
 	}
@@ -167,7 +172,7 @@ func (r *Run) compare(rig Rig, bar int) error {
 
 func (r *Run) difference(symbol int, at Beats, what string) error {
 	from := r.end(r.ended(at)) - 2
-	for r.disturbed(from, from+barLength) {
+	for r.disturbed(from-barLength, from+barLength) { // a state follows from the bar before
 		from -= barLength
 	}
 	return fmt.Errorf("%s in %s at %v: %s\nThe backtest:\n%sLive, with the troubles %v:\n%s", r.Programs[symbol/legs].Family,

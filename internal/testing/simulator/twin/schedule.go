@@ -79,10 +79,13 @@ func (s Scenario) disturbed(from, to Beats) bool {
 	return slices.ContainsFunc(s.interruptions(), func(t Trouble) bool { return t.meets(from, to) })
 }
 
-// frozen reports whether a bar keeps the last close, because the decisions before it may be delayed.
-func (s Scenario) frozen(bar int) bool {
-	return bar == 0 || s.disturbed(s.end(bar-1), s.start(bar)+timersAt)
+// mayDelayDecisions reports whether trouble can delay or lose the decisions at the end of a bar.
+func (s Scenario) mayDelayDecisions(bar int) bool {
+	return s.disturbed(s.end(bar), s.start(bar+1)+timersAt)
 }
+
+// frozen reports whether a bar keeps the last close, because the decisions before it may be delayed.
+func (s Scenario) frozen(bar int) bool { return bar == 0 || s.mayDelayDecisions(bar-1) }
 
 // mayEnter reports whether a program adds risk from the end of a bar to the end of the next. A patient
 // one enters only with targets, which wait for brief trouble.
