@@ -249,7 +249,7 @@ var orderReasons = []Reason{
 	},
 	{
 		"WARMING_UP", Pages, "the strategy was still warming up, or its past bars were overdue",
-		"check c.WarmingUp first, or wait for the venue's past bars", refusedOrder,
+		"skip entries while c.WarmingUp is true, or wait for the venue's past bars", refusedOrder,
 	},
 	{"FIRST_LEG", Pages, "the order named in IfAccepted was not accepted", "see that order's reason", refusedOrder},
 	{
