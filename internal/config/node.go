@@ -229,10 +229,8 @@ type Strategy struct {
 	WarmupPriceBasis string `yaml:"warmup_price_basis" opt:"" one:"raw|split-adjusted|adjusted" change:"orders"`
 	// What the dividends in the warm-up files are adjusted for. By default they match the prices.
 	WarmupDividendBasis string `yaml:"warmup_dividend_basis" opt:"" one:"raw|split-adjusted" change:"orders"`
-	// Stores state, timers and bars across restarts, and [suspends](../operations/lost-state.md) a
-	// strategy that loses its state. Lets a [target](../guides/targets.md) stand until it is reached, and
-	// session timers wait for the gate. If false, state is saved once a minute, nothing is suspended, and
-	// a target gets one attempt and expires after `orders.ttl`.
+	// Stores state, timers and bars across restarts, and lets a target stand until it is reached. The
+	// value `false` is [deprecated](continuity.md), and still works.
 	Continuity bool `yaml:"continuity" change:"unjudged"`
 	// Keeps the [saved state](../operations/deploying.md#change-a-parameter) when `params` change, as
 	// `strategy set --keep-state` does. If false, such a change discards it.

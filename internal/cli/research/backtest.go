@@ -124,7 +124,7 @@ func backtestError(err error) error {
 	return command.RecordingError(err)
 }
 
-const noContinuityUsage = "give each target one attempt, as 'continuity: false' does in a node file"
+const noContinuityUsage = "deprecated: give each target one attempt, like 'continuity: false'"
 
 type backtestFlags struct {
 	recording command.RecordingFlags
