@@ -9,6 +9,7 @@ import (
 
 	"github.com/failshut/failshut/internal/config/nodeplan"
 	"github.com/failshut/failshut/internal/node"
+	"github.com/failshut/failshut/internal/node/hosting"
 	"github.com/failshut/failshut/internal/util/keytable"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
@@ -68,7 +69,7 @@ type tally struct {
 	fills          map[string]fillKind // by ExecID, unless zero; nil without an observer
 	legs           map[intentKey]*legs
 	lastInstrument market.Instrument // of last
-	crashes        node.CrashFilter
+	crashes        hosting.CrashFilter
 }
 
 func newTally(result *Result, strategies []nodeplan.StrategyPlan, now func() market.Timestamp) *tally {

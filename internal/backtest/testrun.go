@@ -16,6 +16,7 @@ import (
 	"github.com/failshut/failshut/internal/config/nodeplan"
 	"github.com/failshut/failshut/internal/journal"
 	"github.com/failshut/failshut/internal/node"
+	"github.com/failshut/failshut/internal/node/hosting"
 	"github.com/failshut/failshut/internal/node/papervenue"
 	"github.com/failshut/failshut/internal/pause"
 	"github.com/failshut/failshut/market"
@@ -82,7 +83,7 @@ type testProcess struct {
 	died    bool // a kill has been requested
 	dead    bool // killed: its events are ignored and nothing reaches the venue
 	aborted bool // a call could not be simulated
-	crashes node.CrashFilter
+	crashes hosting.CrashFilter
 
 	ready     bool                // the strategy is; its orders can overtake the message that tells the supervisor
 	committed map[risk.Cause]bool // orders of a ready strategy, which a later crash does not withdraw

@@ -128,7 +128,7 @@ func (f *File) read(d *decoder, src []byte, strategies Strategies) {
 // params decodes r over the defaults that into points to, then calls into's Validate method if it
 // has one. Every key is optional.
 func (d *decoder) params(r Raw, into any, path string) {
-	if _, unknown := into.(interface{ AcceptsAnyParams() }); unknown { // see node.Unconstructed
+	if _, unknown := into.(interface{ AcceptsAnyParams() }); unknown { // see hosting.Unconstructed
 		return
 	}
 	v := reflect.ValueOf(into).Elem()

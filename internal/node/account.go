@@ -12,6 +12,8 @@ import (
 	"github.com/failshut/failshut/internal/config/nodeplan"
 	"github.com/failshut/failshut/internal/journal"
 	"github.com/failshut/failshut/internal/node/activitylog"
+	"github.com/failshut/failshut/internal/node/childspec"
+	"github.com/failshut/failshut/internal/node/grace"
 	"github.com/failshut/failshut/internal/node/redeploy"
 	"github.com/failshut/failshut/internal/util/commit"
 	"github.com/failshut/failshut/internal/util/condition"
@@ -50,7 +52,7 @@ type Account struct {
 	configured atomic.Pointer[configuredCapital] // for the latest blotter; may be nil
 
 	unstarted atomic.Bool // it was elsewhere when the shutdown began, so its actors will not run here
-	unopened  keepReason  // its gate has admitted no orders since this process got the account
+	unopened  grace.Flag  // its gate has admitted no orders since this process got the account
 }
 
 func newAccount(n *Node, p nodeplan.AccountPlan) (*Account, error) {
@@ -60,14 +62,14 @@ func newAccount(n *Node, p nodeplan.AccountPlan) (*Account, error) {
 	}
 	v := n.plan.VenueOf(p.Account)
 	a := &Account{n: n, plan: p, venue: v, queues: n.commitQueues(p.Account)}
-	a.unopened.begin()
+	a.unopened.Set()
 	a.connector = newConnector(a)
 	o, events := n.plan.Orders, n.Monitor.OrderEvents(p.Account, a.events())
 	events.Positions, events.Adjusted, events.BracketStop = a.positionsChecked, a.adjusted, a.bracketStopPlaced
 	if p.Cash.IsZero() {
 		events.Balance = a.balanceReported
 	}
-	running := func(strategy string) bool { return n.strategies.isRunning(p.Account, strategy) }
+	running := func(strategy string) bool { return n.strategies.ManagesBrackets(p.Account, strategy) }
 	cfg := orders.AccountConfig{
 		Parts: n.hooks.Tracer.InstrumentOrders(orders.Deps{
 			Options: n.optionsOf(p.Account), Gate: gate, SharedListener: a.onOrderEvent, Risk: n.tellRisk, Events: events,
@@ -163,14 +165,14 @@ func (n *Node) accountChildren() []supervision.Child {
 		c.Sub.Intensity, c.Sub.Period = s.Groups.Account.Intensity, s.Groups.Account.Period
 		for i := range c.Sub.Children {
 			part := &c.Sub.Children[i]
-			part.Backoff = BackoffOf(s.Groups.Account.Backoff)
+			part.Backoff = childspec.Backoff(s.Groups.Account.Backoff)
 			switch part.Name {
 			case sessionChild, "copy":
-				*part = timed(*part, s.Shutdown.Session, s.Watchdogs.Session)
+				*part = childspec.WithTimeouts(*part, s.Shutdown.Session, s.Watchdogs.Session)
 			case "orders":
-				*part = timed(*part, s.Shutdown.Orders, s.Watchdogs.Orders)
+				*part = childspec.WithTimeouts(*part, s.Shutdown.Orders, s.Watchdogs.Orders)
 			case "reconciler":
-				*part = timed(*part, s.Shutdown.Reconciler, s.Watchdogs.Reconciler)
+				*part = childspec.WithTimeouts(*part, s.Shutdown.Reconciler, s.Watchdogs.Reconciler)
 			}
 		}
 		first, beforeDropCopy := a.connector.children()

@@ -45,7 +45,7 @@ func (a *Account) withdrawn(now risk.Reading) []risk.Scope {
 	if !a.granted() {
 		return nil
 	}
-	return a.n.strategies.withdrawn(a.plan.Account, now)
+	return a.n.strategies.ScopesToCancel(a.plan.Account, now)
 }
 
 // latchedClosed returns the scopes of the CLOSED latches that keep stops, or of those that do not.
@@ -117,7 +117,7 @@ func (a *Account) stopLevels() *stoplevels.Store {
 // bracketStopPlaced makes a strategy that is starting load its orders again.
 func (a *Account) bracketStopPlaced(strategy string) {
 	a.n.log.Warn("placed the stop of a bracket whose strategy is not running", "event", "stop", "account", a.plan.Account, "strategy", strategy)
-	a.n.strategies.outdate(a.ID(), strategy)
+	a.n.strategies.Invalidate(a.ID(), strategy)
 }
 
 // A venue that allows several sessions keeps a deposed owner logged on, and its successor adopts the open

@@ -175,7 +175,7 @@ func (w *deathWatch) advance(a *Account) {
 		t.phase = tenureRunning
 		return
 	}
-	runs := a.granted() && !n.Stopper.stopping() && len(n.strategies.suspects(a.ID())) > 0
+	runs := a.granted() && !n.Stopper.stopping() && len(n.strategies.Suspects(a.ID())) > 0
 	switch move := a.lastMove(); {
 	case !runs:
 		t.phase = tenureIdle

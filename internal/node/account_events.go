@@ -35,7 +35,7 @@ func (a *Account) onOrderEvent(e *orders.Event) {
 	if Flattens(e.Cause) {
 		a.flattenEvent(e)
 	} else {
-		n.strategies.orderEvent(a.plan.Account, e)
+		n.strategies.OrderEvent(a.plan.Account, e)
 	}
 	n.notifyChange()
 }
@@ -89,7 +89,7 @@ func (a *Account) opened(epoch uint64) {
 		a.replica.start()
 	}
 	if epoch > 1 {
-		a.n.strategies.outdateAll(a.ID())
+		a.n.strategies.InvalidateAll(a.ID())
 	}
 }
 
@@ -112,7 +112,7 @@ func (a *Account) adjusted(v orders.Adjustment) {
 			"strategy", v.Strategy, "qty", v.Qty.String(), "by", v.By, "why", v.Why)
 		return
 	}
-	a.n.strategies.split(a.ID(), v, a.n.Tree())
+	a.n.strategies.RestartForSplit(a.ID(), v, a.n.Tree())
 }
 
 // allRefusedAfter is the threshold of the alert FailshutOrdersRefused.

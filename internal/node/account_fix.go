@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 
 	"github.com/failshut/failshut/actors"
+	"github.com/failshut/failshut/internal/node/childspec"
 	"github.com/failshut/failshut/orders"
 	ordersfix "github.com/failshut/failshut/orders/fix"
 	"github.com/failshut/failshut/risk"
@@ -205,8 +206,8 @@ func (s *fixSession) config(log *slog.Logger) ordersfix.Config {
 func (s *fixSession) child() supervision.Child {
 	c := supervision.DefaultChild(s.name, s.start)
 	times := s.a.n.plan.Supervision
-	c.Backoff = BackoffOf(times.Groups.Account.Backoff)
-	return timed(c, times.Shutdown.Session, 0)
+	c.Backoff = childspec.Backoff(times.Groups.Account.Backoff)
+	return childspec.WithTimeouts(c, times.Shutdown.Session, 0)
 }
 
 // started returns the engine, or nil if s is nil or has never started.

@@ -59,13 +59,13 @@ func (l *leftovers) apply(p redeploy.Plan) {
 		for _, x := range o.Positions {
 			if isLeftover(&o, x.Instrument) {
 				exitsOnly[risk.Scope{Account: account, Strategy: o.Strategy, Instrument: x.Instrument.String()}] = true
-				managed := n.strategies.runsExits(o.Strategy, l.a.ID(), x.Instrument)
+				managed := n.strategies.RunsExits(o.Strategy, l.a.ID(), x.Instrument)
 				all = append(all, leftover{x, o.Strategy, o.Change == redeploy.Removed, managed})
 			}
 		}
 	}
 	n.Risk.AllowOnlyExits(l.a.ID(), exitsOnly)
-	l.outlook.update(n.strategies, l.a.ID(), p)
+	l.outlook.update(n, l.a.ID(), p)
 	if before := l.current.Swap(&all); before == nil && len(all) > 0 || before != nil && !slices.Equal(*before, all) {
 		n.refreshRosters()
 	}

@@ -33,7 +33,7 @@ func (l *outlook) get() deployFindings {
 }
 
 // update takes a comparison, which may include further accounts.
-func (l *outlook) update(ss *strategies, a market.Account, p redeploy.Plan) {
+func (l *outlook) update(n *Node, a market.Account, p redeploy.Plan) {
 	var f deployFindings
 	for i := range p.Strategies {
 		o := &p.Strategies[i]
@@ -44,11 +44,11 @@ func (l *outlook) update(ss *strategies, a market.Account, p redeploy.Plan) {
 		f.losing = append(f.losing, o.Losing...)
 		f.left = append(f.left, o.LeftBehind()...)
 		for _, x := range o.Positions {
-			if !isLeftover(o, x.Instrument) || ss.hasLoaded(o.Strategy, a, x.Instrument) {
+			if !isLeftover(o, x.Instrument) || n.strategies.HasInstrument(o.Strategy, a, x.Instrument) {
 				continue
 			}
 			f.lacks.Unmanaged = slices.Compact(append(f.lacks.Unmanaged, o.Strategy))
-			if !ss.considered(a, o.Strategy, x.Instrument) {
+			if !n.plan.Retained.Considered(a, o.Strategy, x.Instrument) {
 				f.loadable = slices.Compact(append(f.loadable, o.Strategy))
 			}
 		}

@@ -34,7 +34,7 @@ func (a *Account) Running() bool {
 		return found
 	}
 	runs := func(id string) bool { return has(StrategiesPath, id) }
-	return has(VenuesPath, string(a.plan.Account)) || slices.ContainsFunc(a.n.strategies.idsIn(a.plan.Account), runs)
+	return has(VenuesPath, string(a.plan.Account)) || slices.ContainsFunc(a.n.strategies.ChildNames(a.plan.Account), runs)
 }
 
 // OwnedAccounts returns the accounts that this node owns according to its local state.
@@ -55,7 +55,7 @@ func (n *Node) ownershipChanged(a market.Account, granted bool) {
 	}
 	n.log.Warn(message, "event", "duty", "account", a, "granted", granted)
 	if account := n.AccountOf(a); account != nil && !granted {
-		account.unopened.begin()
+		account.unopened.Set()
 	}
 	n.refreshRosters()
 }

@@ -394,7 +394,7 @@ func (a *Account) readFiles() (map[string][]byte, error) {
 		if s.Account == a.plan.Account {
 			files[snapshotPrefix+s.Name] = nil // removes the standby's snapshot if this build saves none
 		}
-		if k := n.strategies.snapshotFiles(s.Name, a.ID()); k != nil {
+		if k := n.strategies.SnapshotStore(s.Name, a.ID()); k != nil {
 			raw, errRead := k.ReadFile()
 			files[snapshotPrefix+s.Name] = raw
 			if !errors.Is(errRead, fs.ErrNotExist) {
@@ -408,7 +408,7 @@ func (a *Account) readFiles() (map[string][]byte, error) {
 // storeFile durably stores a file of the account's owner.
 func (a *Account) storeFile(name string, body []byte) error {
 	if strategy, is := strings.CutPrefix(name, snapshotPrefix); is {
-		if k := a.n.strategies.snapshotFiles(strategy, a.ID()); k != nil {
+		if k := a.n.strategies.SnapshotStore(strategy, a.ID()); k != nil {
 			return k.ReplaceFile(body)
 		}
 	}

@@ -2,9 +2,12 @@ package node
 
 import (
 	"slices"
+	"strings"
 	"sync/atomic"
 
 	"github.com/failshut/failshut/internal/config/nodeplan"
+	"github.com/failshut/failshut/internal/node/hosting"
+	"github.com/failshut/failshut/internal/node/snapshots"
 	"github.com/failshut/failshut/internal/util/commit"
 	"github.com/failshut/failshut/internal/util/ordersize"
 	"github.com/failshut/failshut/market"
@@ -26,6 +29,7 @@ func (n *Node) describeAccounts(cfg *strategy.Config, p *nodeplan.StrategyPlan, 
 		}
 		return market.Notional{}
 	}
+	cfg.Horizon = n.plan.Orders.Mode == modeHorizon
 	cfg.Intervention = n.interventionsOf(p)
 	cfg.Events.RecordLapse = n.lapseRecorder(p)
 }
@@ -57,7 +61,7 @@ func (a *Account) queueOf(name string) *commit.Queue {
 
 // opening prepares the strategies for a start of the order manager, and returns its Deps.Takeover.
 func (a *Account) opening() uint64 {
-	a.n.strategies.opening(a.ID(), commitOrigin{a.n.JournalEpoch(), a.lastMove()})
+	a.n.strategies.AccountOpening(a.ID(), hosting.JournalOrigin{Epoch: a.n.JournalEpoch(), Move: a.lastMove()})
 	return a.takeover()
 }
 
@@ -129,4 +133,63 @@ func exitTermsFrom(terms *ordersize.Terms) strategy.ExitTerms {
 		t.MinQty = terms.MinQty
 	}
 	return t
+}
+
+// commitQueues returns a queue for each strategy of an account that commits its state.
+func (n *Node) commitQueues(a market.Account) (queues []*commit.Queue) {
+	for i := range n.plan.Strategies {
+		if p := &n.plan.Strategies[i]; p.Trades(a) && !p.NoContinuity && !n.env.NoCommits {
+			queues = append(queues, &commit.Queue{Strategy: p.Name, Lost: func() { n.strategies.Invalidate(a, p.Name) }})
+		}
+	}
+	return queues
+}
+
+func (n *Node) stateFacts(p *nodeplan.StrategyPlan, loss commit.Loss) snapshots.Facts {
+	f := snapshots.Facts{Loss: loss, OrderedAfter: func(t int64) bool {
+		return slices.ContainsFunc(p.Accounts(), func(a market.Account) bool { return lastOrderAt(n.AccountOf(a).Blotter(), p.Name) > t })
+	}}
+	f.Tradable = func(i market.Instrument, qty market.Qty, price market.Price) bool {
+		return n.canClose(p, i, qty, price)
+	}
+	f.FromBackup = n.plan.Restores > 0
+	for _, a := range p.Accounts() {
+		rebuilt, _ := n.Risk.Granted(a)
+		f.FromBackup = f.FromBackup && n.env.Restored[a] > rebuilt
+		f.LacksRecords = f.LacksRecords || n.AccountOf(a).LacksRecords()
+		f.Repaired = max(f.Repaired, n.Interventions.LastRepair(n.Risk.Records(), a))
+		for _, l := range n.Risk.Latches() { // the log may not have them yet
+			if strings.HasPrefix(l.ID, RepairLatch) && l.Scope.Covers(risk.AccountScope(a)) {
+				f.Repaired = max(f.Repaired, l.At)
+			}
+		}
+	}
+	return f
+}
+
+// canClose reports whether the strategy's venue would accept an order for qty, at price or at the
+// market. The higher price counts, so that a fall does not hide a position.
+func (n *Node) canClose(p *nodeplan.StrategyPlan, i market.Instrument, qty market.Qty, price market.Price) bool {
+	contract, _ := n.Catalogue().Contract(i)
+	var minValue market.Notional
+	for _, name := range p.Accounts() {
+		if a := n.AccountOf(name); a.venue.Venue == i.Venue() {
+			minValue = a.MinOrderValue(i)
+		}
+	}
+	q, _ := n.Board.Read(i)
+	return ordersize.Of(contract, minValue).Tradable(qty, max(price, q.Ask.Price, q.Last)) > 0
+}
+
+// lastOrderAt returns the time of the strategy's latest order that the node cannot have placed for it, or 0.
+func lastOrderAt(b *orders.Blotter, strategy string) int64 {
+	if b == nil {
+		return 0
+	}
+	for o := range b.Orders() {
+		if o.Strategy == strategy && o.Trigger == 0 && o.Parent == (risk.Cause{}) && o.Cause != (risk.Cause{}) && !Flattens(o.Cause) {
+			return o.OpenedAt
+		}
+	}
+	return 0
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/failshut/failshut/actors"
 	"github.com/failshut/failshut/cluster"
 	"github.com/failshut/failshut/cluster/link"
+	"github.com/failshut/failshut/internal/node/childspec"
 	"github.com/failshut/failshut/internal/wire/certs"
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/supervision"
@@ -131,7 +132,7 @@ func (n *Node) clusterChild() supervision.Child {
 	c.Name = ClusterPath
 	// There is no watchdog, because the Raft loop sends no liveness signal. The cluster package
 	// detects a hung disk itself.
-	return timed(c, n.plan.Supervision.Shutdown.Cluster, 0)
+	return childspec.WithTimeouts(c, n.plan.Supervision.Shutdown.Cluster, 0)
 }
 
 // MemoryCluster is an Env.Cluster with a single-node in-memory log. The node is the leader from the

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/failshut/failshut/internal/node/hosting"
 	"github.com/failshut/failshut/internal/telemetry"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
@@ -97,7 +98,7 @@ func (n *Node) HasCurrentLog() bool {
 
 // KillSwitches returns the active latches, except those that stop a strategy.
 func (n *Node) KillSwitches() []risk.Latch {
-	return slices.DeleteFunc(slices.Clone(n.Risk.Latches()), isStop)
+	return slices.DeleteFunc(slices.Clone(n.Risk.Latches()), hosting.IsStop)
 }
 
 // Responds reports whether a member is this node, or has sent it a status heartbeat within the last

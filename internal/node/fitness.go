@@ -183,7 +183,7 @@ func (m *fitnessMonitor) measure(now time.Duration) (r fitness.Report) {
 // standby adds what it expects of them.
 func (m *fitnessMonitor) addAttempts(r fitness.Report, elapsed time.Duration) fitness.Report {
 	a, n := m.a, m.a.n
-	failing, pending := n.strategies.unstarted(a.ID()) // first, because the loss of the account resets them
+	failing, pending := n.strategies.Unstarted(a.ID()) // first, because the loss of the account resets them
 	if a.granted() {
 		r.Strategies = failing
 		r.Pending = pending

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/internal/journal/replication"
+	"github.com/failshut/failshut/internal/node/hosting"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
@@ -61,7 +62,7 @@ type Handover struct {
 	names    []market.Account // of all accounts that move
 	accounts []*Account       // the same, if this node owns them
 	move     *risk.Move
-	pause    *Pause
+	pause    *hosting.Pause
 	began    int64
 	copied   bool   // the new owner gets a copy of the accounts, and keeps their orders
 	undoes   bool   // its copies predate this node's takeover without one
@@ -351,7 +352,7 @@ func (h *Handover) abandons(a *Account) bool { return h.yield && a.fitness.canno
 
 // leavesUnanswered reports whether the new owner is to resolve the open requests, as after a failover.
 func (h *Handover) leavesUnanswered(a *Account) bool {
-	return (h.copied || h.yield) && !a.needsOperatorFence() && (!a.connected() || h.yield && h.n.Now().Mono-h.closed >= int64(maxPauseWait/2))
+	return (h.copied || h.yield) && !a.needsOperatorFence() && (!a.connected() || h.yield && h.n.Now().Mono-h.closed >= int64(hosting.MaxPauseWait/2))
 }
 
 // UnknownOrdersBlockMove reports whether a move would pause the account to wait for UNKNOWN orders.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/failshut/failshut/actors"
 	"github.com/failshut/failshut/internal/journal"
+	"github.com/failshut/failshut/internal/node/childspec"
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/supervision"
 )
@@ -22,7 +23,7 @@ const spaceCheckEvery = time.Second
 // running, with no watchdog: its exit would stop the venue sessions that are needed to cancel
 // orders.
 func (n *Node) journalChild() supervision.Child {
-	return timed(supervision.DefaultChild(JournalPath, n.startJournal), n.plan.Supervision.Shutdown.Journal, 0)
+	return childspec.WithTimeouts(supervision.DefaultChild(JournalPath, n.startJournal), n.plan.Supervision.Shutdown.Journal, 0)
 }
 
 func (n *Node) startJournal(_ context.Context, b *supervision.StartContext) error {

@@ -1,6 +1,6 @@
 // Package node builds a node's supervision tree from a plan. Live trading, the demo, backtests and
 // simulations all use this wiring. It connects the core packages and sets their start and stop
-// order; the trading rules live in those packages.
+// order; the trading rules live in those packages. Package hosting runs the node's strategies.
 package node
 
 import (
@@ -19,6 +19,8 @@ import (
 	"github.com/failshut/failshut/internal/config/overrides"
 	"github.com/failshut/failshut/internal/journal"
 	"github.com/failshut/failshut/internal/node/configcheck"
+	"github.com/failshut/failshut/internal/node/feeddelay"
+	"github.com/failshut/failshut/internal/node/hosting"
 	"github.com/failshut/failshut/internal/node/interventions"
 	"github.com/failshut/failshut/internal/node/risklog"
 	"github.com/failshut/failshut/internal/node/signals"
@@ -122,6 +124,15 @@ type Env struct {
 	Control []supervision.Child
 }
 
+// Subscribers returns the strategies' subscriptions to the feed with the given index.
+type Subscribers func(feed uint8) ([]feeds.Subscriber, error)
+
+// FeedDelays holds the meter of each live feed by the feed's name in the plan.
+type FeedDelays map[string]*feeddelay.Meter
+
+// Recordings is where a node records its strategies.
+type Recordings = hosting.Recordings
+
 // DialFunc opens a connection, like net.Dialer.DialContext.
 type DialFunc = func(ctx context.Context, network, address string) (net.Conn, error)
 
@@ -181,9 +192,8 @@ type Node struct {
 	riskLog    *risklog.Log // nil if disabled
 	catalogue  *market.Catalogue
 
-	strategies *strategies
+	strategies *hosting.Manager
 	deaths     *deathWatch
-	recorder   *recorder     // nil if disabled
 	history    *tradeHistory // nil if disabled
 
 	tree         atomic.Pointer[supervision.Tree]
@@ -248,7 +258,7 @@ func New(p *nodeplan.Plan, w Env, h Hooks) (*Node, error) {
 		return nil, err
 	}
 	n.Targets = targets.NewTracker(n.sys.Now, n.log, h.Strategy.Target)
-	n.Monitor, n.recorder = n.newMonitor(h.Metrics), newRecorder(p, w.Recordings, n.sys, n.log, h.Metrics)
+	n.Monitor = n.newMonitor(h.Metrics)
 	n.Signals = signals.New(signals.Config{
 		Node: p.Node, Run: w.Nonce, Queue: p.SignalQueue, Now: w.System.Now, Log: n.log, Metrics: h.Metrics, Tracer: h.Tracer,
 		Strategies: strategyNames(p),
@@ -275,10 +285,7 @@ func New(p *nodeplan.Plan, w Env, h Hooks) (*Node, error) {
 	}
 	n.deaths = newDeathWatch(n)
 	n.history = n.newTradeHistory()
-	n.strategies, err = newStrategies(&strategyEnv{
-		host: n, plan: p, env: &n.env, hooks: &n.hooks, sys: n.sys, now: n.readClocks, log: n.log, risk: n.Risk, monitor: n.Monitor,
-		targets: n.Targets, signals: n.Signals, recorder: n.recorder, meters: &n.meters, stopping: n.Stopper.stopping,
-	}, n.AccountOf)
+	n.strategies, err = n.newStrategyManager()
 	if err != nil {
 		return nil, err
 	}

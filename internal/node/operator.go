@@ -2,31 +2,20 @@ package node
 
 import (
 	"math"
-	"slices"
 	"strings"
 	"unicode"
 
 	"github.com/failshut/failshut/internal/config/nodeplan"
+	"github.com/failshut/failshut/internal/node/hosting"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
 )
 
-// StopPrefix starts the reason of a latch that stops a strategy. As a latch, a stop is saved and
-// reaches every node, so it outlasts restarts and failovers. It is stored and must not change.
-const StopPrefix = "strategy stopped: "
+// StopPrefix starts the reason of a latch that stops a strategy.
+const StopPrefix = hosting.StopPrefix
 
 // Stops returns the latches that keep a strategy from running.
-func (n *Node) Stops(strategy string) []risk.Latch { return stopsOf(n.Risk, strategy) }
-
-func stopsOf(engine *risk.Engine, strategy string) []risk.Latch {
-	return slices.DeleteFunc(engine.Latches(), func(l risk.Latch) bool { return l.Scope.Strategy != strategy || !isStop(l) })
-}
-
-func isStop(l risk.Latch) bool {
-	k := l.Scope
-	return k.Account != risk.All && k.Strategy != risk.All && k.Instrument == risk.All &&
-		l.Mode == risk.Closed && strings.HasPrefix(l.Reason, StopPrefix)
-}
+func (n *Node) Stops(strategy string) []risk.Latch { return hosting.StopLatches(n.Risk, strategy) }
 
 // TripReason returns the reason to store for an ordinary trip. It marks text that would otherwise
 // make the trip a stop.
@@ -62,7 +51,7 @@ func (n *Node) saveRecords(now risk.Reading) {
 	for _, r := range n.Interventions.Unsaved(n.Risk.Records(), now.Mono) {
 		n.Risk.ProposeRecord(r, nil)
 	}
-	n.strategies.saveWarmupNotes(now.Mono)
+	n.strategies.SaveWarmupNotes(now.Mono)
 }
 
 // interventionsOf returns strategy.Config.Intervention for a run that starts now. Only the targets of earlier

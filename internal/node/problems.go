@@ -40,8 +40,7 @@ func (n *Node) problems() []telemetry.Problem {
 	for _, f := range n.plan.Feeds {
 		add(telemetry.Topic{Feed: f.Name, Venue: f.Venue}, n.FeedConditions.Of(f.Name), telemetry.FeedLost)
 	}
-	return slices.Concat(out, n.strategies.warmupProblems(), n.strategies.overloadProblems(),
-		n.strategies.downProblems(), n.leftoverProblems(), n.delayProblems())
+	return slices.Concat(out, n.strategies.Problems(), n.leftoverProblems(), n.delayProblems())
 }
 
 // leftoverProblems returns a problem for each leftover of the accounts on this node.
@@ -61,4 +60,17 @@ var denials = map[condition.Code]telemetry.ProblemKind{
 	condition.KeyRefused:      telemetry.KeyRefused,
 	condition.Banned:          telemetry.Banned,
 	condition.ConnectionLimit: telemetry.ConnectionLimit,
+}
+
+// delayProblems returns a problem for each feed whose delay blocks entries.
+func (n *Node) delayProblems() (out []telemetry.Problem) {
+	for _, f := range n.plan.Feeds {
+		if delay := n.feedDelays[f.Name].Blocking(n.Now().Mono); delay > 0 {
+			out = append(out, telemetry.Problem{
+				Topic: telemetry.Topic{Kind: telemetry.FeedDelayed, Feed: f.Name, Venue: f.Venue},
+				Age:   delay, Cause: "its data is " + delay.Round(time.Second).String() + " behind",
+			})
+		}
+	}
+	return out
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/failshut/failshut/feeds"
+	"github.com/failshut/failshut/internal/node/childspec"
 	"github.com/failshut/failshut/internal/node/configcheck"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
@@ -21,8 +22,8 @@ func (n *Node) riskChild() supervision.Child {
 		Log: n.replicatedLog, Boot: n.env.Boot,
 		Build: configcheck.BuildText(n.plan), CheckConfig: n.checkConfig, Additions: n.riskAdditions, Members: n.MemberIDs,
 	})
-	holder := timed(supervision.DefaultChild(risk.HolderName, n.thenSessions(start)), s.Shutdown.Risk, s.Watchdogs.Risk)
-	holder.Class, holder.Backoff = supervision.RiskClass, BackoffOf(s.Groups.Risk.Backoff)
+	holder := childspec.WithTimeouts(supervision.DefaultChild(risk.HolderName, n.thenSessions(start)), s.Shutdown.Risk, s.Watchdogs.Risk)
+	holder.Class, holder.Backoff = supervision.RiskClass, childspec.Backoff(s.Groups.Risk.Backoff)
 	return supervision.SubTree(RiskPath, supervision.Spec{
 		Strategy: supervision.RestForOne, Intensity: s.Groups.Risk.Intensity, Period: s.Groups.Risk.Period,
 		Children: []supervision.Child{holder},

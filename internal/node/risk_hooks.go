@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/failshut/failshut/internal/node/hosting"
 	"github.com/failshut/failshut/internal/node/risklog"
 	"github.com/failshut/failshut/internal/telemetry/logging"
 	"github.com/failshut/failshut/market"
@@ -25,8 +26,8 @@ func (n *Node) riskEvents() risk.Events {
 		},
 		Ruled: n.refusalHook(), Mode: n.modeChanged,
 		Looked: func(now risk.Reading) {
-			n.strategies.publishGates(now)
-			n.strategies.reviewStandIns(now.Mono)
+			n.strategies.PublishGates(now)
+			n.strategies.ReviewStandIns(now.Mono)
 			n.saveRecords(now)
 			n.observeActivity(now)
 		},
@@ -39,7 +40,7 @@ func (n *Node) riskEvents() risk.Events {
 				f(l)
 			}
 			trips.Tripped(l)
-			if isStop(l) {
+			if hosting.IsStop(l) {
 				n.refreshRosters()
 			}
 		},
@@ -84,7 +85,7 @@ func (n *Node) modeChanged(k risk.Scope, from, to risk.Mode, why risk.Code) {
 		return
 	}
 	if to == risk.Open || to == risk.ReduceOnly {
-		a.unopened.end(n.Now().Mono)
+		a.unopened.Clear(n.Now().Mono)
 	}
 	if to == risk.Closed && a.granted() && !a.fitness.keepsOrders(why) {
 		_ = a.Tell(orders.CancelAll{Why: "closed", KeepStops: true}) // an order manager that is down checks at its next logon

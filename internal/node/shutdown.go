@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/actors"
+	"github.com/failshut/failshut/internal/node/hosting"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
@@ -47,9 +48,9 @@ func (n *Node) closeGates(ctx context.Context) error {
 				a.unstarted.Store(true)
 			}
 		}
-		pause := n.strategies.pauseForShutdown(accounts, min(maxPauseWait, n.plan.Supervision.Phases.Trip/2))
+		pause := n.strategies.PauseForShutdown(accounts, min(hosting.MaxPauseWait, n.plan.Supervision.Phases.Trip/2))
 		_ = n.until(ctx, pause.Settled) // the gates must close in any case
-		if n.shutdownKeepsStops() && pause.extend(n.plan.Supervision.Phases.Trip*2/5) {
+		if n.shutdownKeepsStops() && pause.Extend(n.plan.Supervision.Phases.Trip*2/5) {
 			_ = n.cancelAll(ctx) // a stop that has made way for a slow order can only return while the gate is open
 			_ = n.until(ctx, pause.Settled)
 		}

@@ -100,8 +100,8 @@ func (p *standbyPlanner) publish() {
 			if plan, err = p.compare(p.n.Risk.MovingTogether(a)); err != nil {
 				continue
 			}
-			p.n.AccountOf(a).leftovers.outlook.update(p.n.strategies, a, plan)
-			p.n.strategies.notePlan(plan, (*failovers).planAtStart)
+			p.n.AccountOf(a).leftovers.outlook.update(p.n, a, plan)
+			p.n.strategies.PlanCompared(plan)
 			w.state.write(p.n, now, stateOutlookKey(self, a), p.n.stateOutlookValue(self, stateOutlookOf(plan)))
 		}
 		w.inSync = inSync
@@ -126,7 +126,7 @@ func (p *standbyPlanner) serve(ctx context.Context, _ string, request []byte) []
 		cancel()
 		plan, err = p.compare(accounts)
 	}
-	p.n.strategies.notePlan(plan, (*failovers).planShown)
+	p.n.strategies.PlanShown(plan)
 	report := plan.Report(p.n.plan.Node)
 	if err != nil {
 		report = redeploy.Unknown(p.n.plan.Node, err)

@@ -14,6 +14,7 @@ import (
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/internal/config/overrides"
 	"github.com/failshut/failshut/internal/node"
+	"github.com/failshut/failshut/internal/node/hosting"
 	"github.com/failshut/failshut/internal/ops/control"
 	"github.com/failshut/failshut/internal/testing/nodetest"
 	"github.com/failshut/failshut/internal/testing/tier"
@@ -218,7 +219,7 @@ func TestStateReturnsIfParametersAreUndoneAndRepeatedAtOnce(t *testing.T) {
 		r.setProfit(3, false, "discarded")
 		r.want("holds 3, stop 3, suspended")
 		n, params := r.owner(), "{profit: 3}"
-		kept := []string{node.ParamsFingerprint(n.Plan().Strategies[0], ""), node.ParamsFingerprint(n.Plan().Strategies[0], params)}
+		kept := []string{hosting.ParamsFingerprint(n.Plan().Strategies[0], ""), hosting.ParamsFingerprint(n.Plan().Strategies[0], params)}
 		mustSucceed(r.t, n.Risk.Tell(risk.SetParams{
 			Strategy: "s1", Text: overrides.Join(params, kept), Revision: n.Risk.Params("s1", nil).Revision, Done: func(error) {},
 		}))

@@ -9,6 +9,7 @@ import (
 	"github.com/failshut/failshut/internal/config"
 	"github.com/failshut/failshut/internal/config/nodeplan"
 	"github.com/failshut/failshut/internal/journal/replication"
+	"github.com/failshut/failshut/internal/node/hosting"
 	"github.com/failshut/failshut/internal/telemetry"
 	"github.com/failshut/failshut/internal/telemetry/tracing"
 	"github.com/failshut/failshut/market"
@@ -52,7 +53,7 @@ func (n *Node) newMonitor(m *telemetry.Metrics) *telemetry.Monitor {
 	p := n.plan
 	of := telemetry.Node{
 		Build: nodeplan.Build(), MaxAge: p.Risk.Controls.MaxAge, Board: n.Board,
-		Now: n.Now, Journal: n.OpenedJournal, Stopping: n.Stopper.stopping, Confirmed: n.tripComplete, IsStop: isStop,
+		Now: n.Now, Journal: n.OpenedJournal, Stopping: n.Stopper.stopping, Confirmed: n.tripComplete, IsStop: hosting.IsStop,
 		KeepStops:  p.Orders.KeepStops,
 		Risk:       func() telemetry.RiskState { return n.Risk },
 		Status:     func(a market.Account) orders.AccountStatus { return n.AccountOf(a).Status() },
@@ -60,7 +61,7 @@ func (n *Node) newMonitor(m *telemetry.Metrics) *telemetry.Monitor {
 		Problems:   n.problems,
 		Resets:     func(a market.Account) bool { return n.AccountOf(a).venue.Traits.Resets },
 		Retired:    n.isRetired,
-		Resumed:    func(name string) bool { return n.strategies.hasResumed(name) },
+		Resumed:    func(name string) bool { return n.strategies.HasResumed(name) },
 		Standbys:   func(a market.Account) []replication.Status { return n.AccountOf(a).Standbys() },
 		Strategies: map[string][]market.Account{},
 		Load: func(name string) (time.Duration, uint64) {

@@ -12,6 +12,8 @@ import (
 
 	"github.com/failshut/failshut/actors"
 	"github.com/failshut/failshut/internal/config"
+	"github.com/failshut/failshut/internal/node/childspec"
+	"github.com/failshut/failshut/internal/node/hosting"
 	"github.com/failshut/failshut/internal/wire/certs"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/supervision"
@@ -25,7 +27,7 @@ const (
 	RiskPath       = "risk"
 	VenuesPath     = "venues"
 	FeedsPath      = "feeds"
-	StrategiesPath = "strategies"
+	StrategiesPath = hosting.Path
 )
 
 // The admin API and its siblings can fail for a passing cause, such as a port in use or too many
@@ -46,12 +48,12 @@ func (n *Node) spec() (supervision.Spec, error) {
 		Name: "root", Strategy: supervision.RestForOne, Intensity: s.Root.Intensity, Period: s.Root.Period,
 		Budget: supervision.Budget{Starts: s.Budget.Restarts, Within: s.Budget.Within},
 	}
-	root.Children = slices.Concat(n.env.Before, n.recorder.children())
+	root.Children = slices.Concat(n.env.Before, n.strategies.RecorderChildren())
 	if len(n.env.Control) > 0 {
 		for i, c := range n.env.Control {
 			c.Start = n.seen(c.Start)
 			c.Backoff = cmp.Or(c.Backoff, controlBackoff)
-			n.env.Control[i] = timed(c, s.Shutdown.Control, c.Watchdog)
+			n.env.Control[i] = childspec.WithTimeouts(c, s.Shutdown.Control, c.Watchdog)
 		}
 		control := supervision.SubTree(ControlPath, supervision.Spec{
 			Strategy: supervision.OneForOne, Intensity: controlIntensity, Period: time.Minute, Children: n.env.Control,
@@ -66,7 +68,7 @@ func (n *Node) spec() (supervision.Spec, error) {
 		n.riskChild(),
 		n.group(VenuesPath, s.Groups.Venues, s.Groups.Account.Backoff, n.accountChildren, mayRun),
 		n.group(FeedsPath, s.Groups.Feeds, s.Groups.Channel.Backoff, func() []supervision.Child { return channels }, nil),
-		n.group(StrategiesPath, s.Groups.Strategies, s.Groups.Strategy.Backoff, n.strategies.children, n.strategies.wanted),
+		n.group(StrategiesPath, s.Groups.Strategies, s.Groups.Strategy.Backoff, n.strategies.Children, n.strategies.Wanted),
 	)
 	n.setRecorders(root.Children)
 	return root, nil
@@ -100,8 +102,8 @@ func (n *Node) seen(start supervision.StartFunc) supervision.StartFunc {
 // all if wanted is nil.
 func (n *Node) group(name string, in config.Intensity, b config.Backoff, children func() []supervision.Child, wanted func(child string) bool) supervision.Child {
 	n.grouped[name] = children()
-	persist := func(child string) bool { return name == StrategiesPath && n.strategies.persists(child) }
-	members := supervision.NewRoster(supervision.RosterOptions{Backoff: BackoffOf(b), Persist: persist, Children: func() []supervision.Child {
+	persist := func(child string) bool { return name == StrategiesPath && n.strategies.Persists(child) }
+	members := supervision.NewRoster(supervision.RosterOptions{Backoff: childspec.Backoff(b), Persist: persist, Children: func() []supervision.Child {
 		all := children()
 		n.setRecorders(all)
 		return slices.DeleteFunc(all, func(c supervision.Child) bool { return wanted != nil && !wanted(c.Name) })
@@ -110,32 +112,18 @@ func (n *Node) group(name string, in config.Intensity, b config.Backoff, childre
 	roster := supervision.RosterChild(members)
 	// The roster needs a watchdog: if it hung, children that gave up would silently stay down.
 	s := n.plan.Supervision
-	roster = timed(roster, s.Shutdown.Control, s.Watchdogs.Control)
+	roster = childspec.WithTimeouts(roster, s.Shutdown.Control, s.Watchdogs.Control)
 	return supervision.SubTree(name, supervision.Spec{
 		Strategy: supervision.OneForOne, Intensity: in.Intensity, Period: in.Period,
 		Children: []supervision.Child{roster},
 	})
 }
 
-// BackoffOf converts a configured backoff to a supervision.Backoff.
-func BackoffOf(b config.Backoff) supervision.Backoff {
-	return supervision.Backoff{Base: b.Base, Cap: b.Cap, Reset: b.Reset}
-}
-
-// timed sets a child's watchdog and, if positive, its shutdown timeout.
-func timed(c supervision.Child, shutdown, watchdog time.Duration) supervision.Child {
-	if shutdown > 0 {
-		c.Shutdown = shutdown
-	}
-	c.Watchdog = watchdog
-	return c
-}
-
 func (n *Node) channels() ([]supervision.Child, error) {
 	if n.env.Feeds == nil {
 		return nil, nil
 	}
-	return n.env.Feeds(n, n.strategies.subscribers)
+	return n.env.Feeds(n, n.strategies.Subscribers)
 }
 
 // ActorPath joins child names into a path relative to the root.
@@ -157,7 +145,7 @@ func (n *Node) Check(f *config.File) {
 			f.Reject("venues", session.config(n.log).Validate())
 		}
 	}
-	n.strategies.checkWarmup(f)
+	n.strategies.CheckWarmup(f)
 	spec, err := n.spec()
 	if f.Reject("feeds", err) {
 		return
@@ -210,7 +198,7 @@ func (n *Node) observer() supervision.Child {
 				n.confirmTrips()
 				n.changes.notify()
 				n.Monitor.Sample()
-				n.strategies.sampleLoad()
+				n.strategies.SampleLoad()
 				reviewAt = n.reviewLeftovers(out.Now(), reviewAt)
 				warnAt = n.logCalendarWarnings(out.Now(), warnAt)
 			}

@@ -95,7 +95,7 @@ func (n *Node) treeEvents() supervision.Events {
 				f(d.String())
 			}
 			n.log.Debug("supervisor made a decision", "event", "tree", "line", d.String())
-			n.strategies.decided(d)
+			n.strategies.SupervisorDecided(d)
 		},
 		Ended: func(e supervision.End) {
 			if f := n.hooks.Ended; f != nil {
@@ -108,7 +108,7 @@ func (n *Node) treeEvents() supervision.Events {
 			if e.Reason != actors.ReasonHung {
 				n.crashes.panicked(e.Path, e.Stack)
 			}
-			n.strategies.ended(e)
+			n.strategies.ActorEnded(e)
 		},
 		Escalated: func(sup, child string) {
 			n.log.Error("supervisor exceeded its restart limit", "event", "escalate", "actor", sup, "child", child)
@@ -118,7 +118,7 @@ func (n *Node) treeEvents() supervision.Events {
 		},
 		Late: func(path string, epoch uint64) { n.crashes.late(supervision.Incarnation{Path: path, Epoch: epoch}) },
 		Zombie: func(path string, epoch uint64, cause supervision.Reason) {
-			n.strategies.abandoned(path, epoch, cause)
+			n.strategies.ActorAbandoned(path, epoch, cause)
 			n.crashes.abandoned(supervision.Incarnation{Path: path, Epoch: epoch}, cause, n.sys.Now())
 			n.log.Error("actor did not stop in time and was abandoned", "event", "abandon", "actor", path, "epoch", epoch, "code", cause)
 		},

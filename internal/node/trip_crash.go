@@ -7,21 +7,19 @@ import (
 	"strings"
 
 	"github.com/failshut/failshut/internal/config/nodeplan"
+	"github.com/failshut/failshut/internal/node/hosting"
 	"github.com/failshut/failshut/internal/util/deaths"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
 )
 
-// ByCrash is Latch.By for the stop of a strategy that has crashed a node. It is stored and must not change.
-const ByCrash = "crash recovery"
-
-// isCrashStop reports whether l is the node's own stop of a strategy.
-func isCrashStop(l risk.Latch) bool { return l.By == ByCrash && isStop(l) }
+// ByCrash is Latch.By for the stop of a strategy that has crashed a node.
+const ByCrash = hosting.ByCrash
 
 // asIntervention returns l as it applies to waiting requests. The node's own stop of a strategy ends
 // only their entries.
 func asIntervention(l risk.Latch) risk.Latch {
-	if isCrashStop(l) {
+	if hosting.IsCrashStop(l) {
 		l.Mode = risk.ReduceOnly
 	}
 	return l
@@ -36,7 +34,7 @@ const CrashRunbook = "docs/operations/crash.md"
 func StopAfterCrash(engine *risk.Engine, s *nodeplan.StrategyPlan, cause string, now risk.Reading) (err error) {
 	for _, a := range s.Accounts() {
 		k := risk.Scope{Account: string(a), Strategy: s.Name, Instrument: risk.All}
-		if !slices.ContainsFunc(stopsOf(engine, s.Name), func(l risk.Latch) bool { return l.Scope == k && l.By == ByCrash }) {
+		if !slices.ContainsFunc(hosting.StopLatches(engine, s.Name), func(l risk.Latch) bool { return l.Scope == k && l.By == ByCrash }) {
 			_, errTrip := engine.Trip(risk.TripRequest{Scope: k, By: ByCrash, Reason: StopPrefix + cause, Stops: risk.StopsKept}, now)
 			err = errors.Join(err, errTrip)
 		}
@@ -66,25 +64,25 @@ func stopAfterDeaths(n *Node, a market.Account, counted []deaths.Process) {
 	for _, p := range counted {
 		nodes = append(nodes, p.Node)
 	}
-	suspects := n.strategies.suspects(a)
+	suspects := n.strategies.Suspects(a)
 	for _, s := range suspects {
 		n.log.Error("stopping a strategy because the owners of its account keep dying",
-			"event", "crash", "account", a, "strategy", s.name, "died", nodes)
+			"event", "crash", "account", a, "strategy", s.Name, "died", nodes)
 	}
 	stopSuspects(n, suspects, fmt.Sprintf("%s%s keep dying (%s)", deathsCause, a, strings.Join(nodes, ", ")))
 }
 
 // stopSuspects gives all its stops one reason, which makes them one incident.
-func stopSuspects(n *Node, suspects []*hostedStrategy, why string) {
+func stopSuspects(n *Node, suspects []*nodeplan.StrategyPlan, why string) {
 	var names []string
 	for _, s := range suspects {
-		names = append(names, s.name)
+		names = append(names, s.Name)
 	}
 	cause := why + startAdvice + strings.Join(names, ", ")
 	for _, s := range suspects {
-		if err := StopAfterCrash(n.Risk, s.spec, cause, n.Now()); err != nil {
+		if err := StopAfterCrash(n.Risk, s, cause, n.Now()); err != nil {
 			n.log.Error("failed to save the strategy's stop to disk; it may not survive a restart",
-				"event", "trip", "strategy", s.name, "err", err)
+				"event", "trip", "strategy", s.Name, "err", err)
 		}
 	}
 }
@@ -92,7 +90,7 @@ func stopSuspects(n *Node, suspects []*hostedStrategy, why string) {
 // crashStopAt returns when a strategy of the account was last stopped because of a crash, or 0.
 func crashStopAt(engine *risk.Engine, a market.Account) (at int64) {
 	for _, l := range engine.Latches() {
-		if isCrashStop(l) && l.Scope.Account == string(a) {
+		if hosting.IsCrashStop(l) && l.Scope.Account == string(a) {
 			at = max(at, int64(l.At))
 		}
 	}
@@ -105,7 +103,7 @@ func crashWarnings(latches []risk.Latch) (out []string) {
 	for _, l := range latches {
 		name, cause := l.Scope.Strategy, strings.TrimPrefix(l.Reason, StopPrefix)
 		switch {
-		case !isCrashStop(l) || seen[name]:
+		case !hosting.IsCrashStop(l) || seen[name]:
 			continue
 		case StoppedAfterDeaths(l):
 			if text := deathsWarning(l, latches); !slices.Contains(out, text) {
@@ -124,7 +122,7 @@ func crashWarnings(latches []risk.Latch) (out []string) {
 func deathsWarning(stop risk.Latch, latches []risk.Latch) string {
 	var names []string
 	for _, l := range latches {
-		if isCrashStop(l) && l.Reason == stop.Reason && !slices.Contains(names, l.Scope.Strategy) {
+		if hosting.IsCrashStop(l) && l.Reason == stop.Reason && !slices.Contains(names, l.Scope.Strategy) {
 			names = append(names, l.Scope.Strategy)
 		}
 	}

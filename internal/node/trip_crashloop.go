@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/failshut/failshut/internal/config/nodeplan"
+	"github.com/failshut/failshut/internal/node/hosting"
 	"github.com/failshut/failshut/internal/util/deaths"
 )
 
@@ -28,11 +30,11 @@ func (n *Node) containCrashLoop() {
 		return
 	}
 	n.stopUnconstructed()
-	var suspects []*hostedStrategy
+	var suspects []*nodeplan.StrategyPlan
 	var explainedAt int64
 	for _, a := range n.all {
 		explainedAt = max(explainedAt, crashStopAt(n.Risk, a.ID()))
-		for _, s := range n.strategies.suspects(a.ID()) {
+		for _, s := range n.strategies.Suspects(a.ID()) {
 			if !slices.Contains(suspects, s) {
 				suspects = append(suspects, s)
 			}
@@ -63,5 +65,16 @@ func (n *Node) recordCleanEnd() {
 	}
 	if err := n.deaths.local.leave(); err != nil {
 		n.log.Warn("failed to record the shutdown; it may count as a death", "event", "stop", "err", err)
+	}
+}
+
+// stopUnconstructed stops the strategies that use hosting.Unconstructed.
+func (n *Node) stopUnconstructed() {
+	for _, p := range n.plan.Strategies {
+		if user, _ := p.Fresh(); hosting.IsUnconstructed(user) { // its start reports an error
+			why := fmt.Sprintf("%s (the constructor of %s ends the process)", crashLoopCause(n.plan.Node), p.Use)
+			n.log.Error("stopping a strategy because its constructor ends the process", "event", "crash", "strategy", p.Name)
+			stopSuspects(n, []*nodeplan.StrategyPlan{&p}, why)
+		}
 	}
 }

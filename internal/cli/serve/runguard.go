@@ -8,7 +8,7 @@ import (
 	"github.com/failshut/failshut/cluster"
 	"github.com/failshut/failshut/internal/cli/command"
 	"github.com/failshut/failshut/internal/config"
-	"github.com/failshut/failshut/internal/node"
+	"github.com/failshut/failshut/internal/node/hosting"
 	"github.com/failshut/failshut/internal/ops/crashlog"
 	"github.com/failshut/failshut/strategy"
 )
@@ -48,7 +48,7 @@ func collectStrategies(env *command.Env, f runFlags) (err error) {
 		calls := crashlog.WatchConstructors(dir)
 		for i, def := range defs {
 			if !calls.Try(def.Name(), func() { _ = def.Check() }) { // Collect reports the error
-				defs[i] = node.Unconstructed(def.Name())
+				defs[i] = hosting.Unconstructed(def.Name())
 			}
 		}
 		calls.Reset()

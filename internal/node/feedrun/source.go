@@ -15,6 +15,7 @@ import (
 	"github.com/failshut/failshut/internal/config/nodeplan"
 	"github.com/failshut/failshut/internal/journal"
 	"github.com/failshut/failshut/internal/node"
+	"github.com/failshut/failshut/internal/node/childspec"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/market/calendar"
 	"github.com/failshut/failshut/supervision"
@@ -77,7 +78,7 @@ func FromPlan(plan *nodeplan.Plan, f nodeplan.FeedPlan, d feeds.Driver, h Host) 
 	}
 	sup, group := plan.Supervision, plan.Supervision.Groups.Channel
 	s.plan, s.watch = f, feeds.Watch{
-		Intensity: group.Intensity, Period: group.Period, Backoff: node.BackoffOf(group.Backoff), Shutdown: sup.Shutdown.Feed, Watchdog: sup.Watchdogs.Feed,
+		Intensity: group.Intensity, Period: group.Period, Backoff: childspec.Backoff(group.Backoff), Shutdown: sup.Shutdown.Feed, Watchdog: sup.Watchdogs.Feed,
 	}
 	if f.Recorded() {
 		s.queue = newQueue(newArchive(plan, &f, h), h.Log.With("event", "record", "feed", f.Name))

@@ -9,7 +9,7 @@ import (
 
 	"github.com/failshut/failshut/internal/config/nodeplan"
 	"github.com/failshut/failshut/internal/config/overrides"
-	"github.com/failshut/failshut/internal/node"
+	"github.com/failshut/failshut/internal/node/hosting"
 	"github.com/failshut/failshut/internal/node/snapshots"
 	"github.com/failshut/failshut/internal/ops/api"
 	"github.com/failshut/failshut/internal/ops/control"
@@ -72,7 +72,7 @@ func nextOverrides(s nodeplan.StrategyPlan, stored string, r control.ParamsReque
 			return "", err
 		}
 	}
-	switch was, is := node.ParamsFingerprint(s, before), node.ParamsFingerprint(s, after); {
+	switch was, is := hosting.ParamsFingerprint(s, before), hosting.ParamsFingerprint(s, after); {
 	case was == is:
 	case !r.KeepState:
 		kept = nil

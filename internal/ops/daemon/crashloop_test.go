@@ -10,6 +10,7 @@ import (
 
 	"github.com/failshut/failshut/internal/cli/command"
 	"github.com/failshut/failshut/internal/node"
+	"github.com/failshut/failshut/internal/node/hosting"
 	"github.com/failshut/failshut/internal/testing/nodetest"
 	"github.com/failshut/failshut/internal/testing/tier"
 	"github.com/failshut/failshut/risk"
@@ -231,7 +232,7 @@ func TestStrategyWithoutItsConstructorKeepsItsExitsAndState(t *testing.T) {
 		edits := append(sized(2, true), "stop_after_deaths: false", "stop_after_deaths: true")
 		fixed := r.Defs
 		r.Defs = func(*nodetest.Process) []strategy.Def {
-			return []strategy.Def{node.Unconstructed("once"), r.manual.Def()}
+			return []strategy.Def{hosting.Unconstructed("once"), r.manual.Def()}
 		}
 		r.deploy(edits, n1)
 		r.expectIn(r.summary(n1), "the constructor of once ends the process")

@@ -30,7 +30,7 @@ var goroutineExceptions = map[string]string{
 	"venues/venuetest/rig.go":              "the mock's server runs until its case ends",
 	"strategy/async_work.go":               "a call's work blocks and may ignore its context; the number in flight is bounded",
 	"strategy/strategytest/ahead.go":       "test runs execute in parallel and finish before the test does",
-	"internal/node/strategy_recording.go":  "a write of the strategies' recordings can hang, and must not fail a shutdown",
+	"internal/node/hosting/recording.go":   "a write of the strategies' recordings can hang, and must not fail a shutdown",
 	"internal/node/journal_history.go":     "a write of the trade history can hang, and must not delay the journal's child",
 	"internal/node/feedrun/queue.go":       "a recorder's write can hang, and must neither restart the feed nor delay a shutdown",
 	"internal/node/warmup/loader.go":       "a download blocks, and must not trigger the strategy's watchdog; Run waits for all",

@@ -22,7 +22,7 @@ var ofTheStops = []mutant{
 	},
 	{
 		id: "X63", what: "a bracket's stop is not placed again while its strategy is down",
-		file: "internal/node/strategy_exit.go", judges: byStops,
+		file: "internal/node/hosting/exitpolicy.go", judges: byStops,
 		old: `err := fence()`,
 		new: `var err error`,
 	},

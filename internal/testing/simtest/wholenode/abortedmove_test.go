@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/internal/node"
+	"github.com/failshut/failshut/internal/node/hosting"
 	"github.com/failshut/failshut/internal/testing/tier"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/supervision"
@@ -19,7 +20,7 @@ func TestAbortedMoveKeepsRestingOrders(t *testing.T) {
 			s := newScript(t, 1, nil)
 			s.openPositions()
 			before := s.orders()
-			pause := func() *node.Pause { return s.node().PauseStrategies([]market.Account{s.a1.name}) }
+			pause := func() *hosting.Pause { return s.node().PauseStrategies([]market.Account{s.a1.name}) }
 			for turns := 0; turns < 90; turns += 3 {
 				p := pause()
 				if starting {
