@@ -13,12 +13,16 @@ import (
 	"github.com/failshut/failshut/internal/util/calls"
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy/internal/codec"
+	"github.com/failshut/failshut/strategy/internal/coding"
+	"github.com/failshut/failshut/strategy/internal/orderkey"
 )
 
 // async owns a strategy's calls, inboxes, outside messages and children, whose results and messages
 // share one queue. Only the strategy's actor uses it.
 type async struct {
-	*runState
+	run   *runState
+	cfg   *Config
+	self  *host
 	shell asyncHost
 
 	box       *inbox // nil until first used
@@ -37,7 +41,7 @@ type async struct {
 	barCalls    int            // calls by the handlers of bars that have no result yet
 	working     int            // calls in the groups' queues
 	warmupCalls []*pendingCall // made during warm-up, and not refused yet
-	caller      root           // the event that made the latest call
+	caller      orderkey.Root  // the event that made the latest call
 	callsMade   uint32         // calls made by that event
 
 	topics   map[string]reflect.Type // of outside messages
@@ -47,13 +51,13 @@ type async struct {
 // asyncHost is what async needs of the shell.
 type asyncHost interface {
 	recordArrival(a *arrival)
-	deliverArrival(r root, h arrivalHandler, a *arrival) error
+	deliverArrival(r orderkey.Root, h arrivalHandler, a *arrival) error
 	refuseCall(then arrivalHandler, why error) error
 	isLastMissedBar() bool
 }
 
-func newAsync(run *runState, shell asyncHost) async {
-	return async{runState: run, shell: shell, receivers: map[receiverKey]receiver{}}
+func newAsync(rs *runState, cfg *Config, self *host, shell asyncHost) async {
+	return async{run: rs, cfg: cfg, self: self, shell: shell, receivers: map[receiverKey]receiver{}}
 }
 
 // arrivalKind is the source of an arrival. Recordings store these values.
@@ -136,7 +140,7 @@ func (x *async) stop() { x.box.close() }
 // inbox returns the run's queue, which may then be given to other goroutines.
 func (x *async) inbox() *inbox {
 	if x.box == nil {
-		b := &inbox{to: x.self.Self(), run: x.self.Context(), recorded: x.tape != nil, clock: x.self.System().Mono}
+		b := &inbox{to: x.self.Self(), run: x.self.Context(), recorded: x.run.tape != nil, clock: x.self.System().Mono}
 		if !x.self.System().Deterministic() {
 			context.AfterFunc(b.run, b.close) // a hung strategy never reaches Stopping
 		}
@@ -260,7 +264,7 @@ func (x *async) takeArrival() error {
 	if a.kind == ofOutside {
 		return x.onDelivery(a)
 	}
-	defer x.enterSource(x.enterSource(x.source.orPast(a.warmup)))
+	defer x.run.enterSource(x.run.enterSource(x.run.source.orPast(a.warmup)))
 	return x.onArrival(a)
 }
 
@@ -283,21 +287,21 @@ func (x *async) onArrival(a *arrival) error {
 	}
 	// A message is never redelivered, so its key only has to be unique.
 	x.messages++
-	key := strconv.FormatUint(uint64(x.self.Epoch()), 10) + " " + strconv.FormatUint(x.messages, 10)
-	return x.deliver(momentRoot(x.cfg.Incarnation, ofMessage, key, x.instant), r.handle, a)
+	key := strconv.FormatUint(uint64(x.run.epoch), 10) + " " + strconv.FormatUint(x.messages, 10)
+	return x.deliver(orderkey.MomentRoot(x.run.cfg.Incarnation, orderkey.OfMessage, key, x.run.instant), r.handle, a)
 }
 
 // deliver calls the handler of a. Its age counts from its arrival, however long a call has taken,
 // unless a missed bar has made that call.
-func (x *async) deliver(r root, h arrivalHandler, a *arrival) error {
-	at := x.instant - x.waited(a)
+func (x *async) deliver(r orderkey.Root, h arrivalHandler, a *arrival) error {
+	at := x.run.instant - x.waited(a)
 	if a.missed != nil {
 		at = a.missed.at
-		defer x.enterOrigin(x.enterOrigin(fromExpired))
+		defer x.run.enterOrigin(x.run.enterOrigin(fromExpired))
 	}
-	x.dateEvent(&r, queuedEvent, at)
+	x.run.dateEvent(&r, queuedEvent, at)
 	if a.kind != ofOutside {
-		x.delayDerived(&r, x.inheritDelay(a.delay))
+		x.run.delayDerived(&r, x.run.inheritDelay(a.delay))
 	}
 	return x.shell.deliverArrival(r, h, a)
 }
@@ -305,18 +309,18 @@ func (x *async) deliver(r root, h arrivalHandler, a *arrival) error {
 // waited returns how long a has been queued. Like the time of a handler call, it is recorded unless it is
 // too short to matter.
 func (x *async) waited(a *arrival) (nanos int64) {
-	if !x.replaying {
-		nanos = x.instant - a.at
+	if !x.run.replaying {
+		nanos = x.run.instant - a.at
 		if nanos < clockStep {
 			return 0
 		}
 	}
-	if x.tape == nil {
+	if x.run.tape == nil {
 		return nanos
 	}
-	if c := x.tape.answer(answerKey{of: answerCallTime, name: "arrival"}); c != nil {
-		number(c, &nanos)
-		x.tape.end()
+	if c := x.run.tape.Answer(answerCallTime, "arrival"); c != nil {
+		coding.Number(c, &nanos)
+		x.run.tape.End()
 	}
 	return nanos
 }
@@ -340,14 +344,14 @@ func (x *async) subjectOf(kind messageKind) string {
 func (x *async) addReceiver(api string, kind arrivalKind, name string, r receiver) bool {
 	key := receiverKey{kind, name}
 	switch _, taken := x.receivers[key]; {
-	case !x.startup.inOnStart():
-		x.fail("%s called outside OnStart", api)
+	case !x.run.startup.inOnStart():
+		x.run.fail("%s called outside OnStart", api)
 	case !validName(name):
-		x.fail("%s: invalid name %.200q: want 1 to %d printable ASCII characters without spaces", api, name, maxTopicLength)
+		x.run.fail("%s: invalid name %.200q: want 1 to %d printable ASCII characters without spaces", api, name, maxTopicLength)
 	case taken:
-		x.fail("%s: %q already has a handler", api, name)
+		x.run.fail("%s: %q already has a handler", api, name)
 	case len(x.receivers) == maxReceivers:
-		x.fail("%s: more than %d handlers", api, maxReceivers)
+		x.run.fail("%s: more than %d handlers", api, maxReceivers)
 	default:
 		x.receivers[key] = r
 		return true
@@ -394,7 +398,7 @@ func Inbox[T any](c *Context, name string, handle func(c *Context, m T) error) A
 
 func (x *async) openInbox(name string, t reflect.Type, handle arrivalHandler) *inbox {
 	r := receiver{decode: func(a *arrival) error { return a.decodeAs(t) }, handle: handle}
-	if !x.addReceiver("Inbox", ofInbox, name, r) || x.replaying {
+	if !x.addReceiver("Inbox", ofInbox, name, r) || x.run.replaying {
 		return nil
 	}
 	return x.inbox()
@@ -445,9 +449,9 @@ func (x *async) replayArrivals(recorded []recordedArrival) error {
 		if !expected {
 			continue
 		}
-		was := x.enterSource(sourceLive.orPast(a.past))
+		was := x.run.enterSource(sourceLive.orPast(a.past))
 		err := x.onArrival(a.arrival)
-		x.enterSource(was)
+		x.run.enterSource(was)
 		if err != nil {
 			return err
 		}

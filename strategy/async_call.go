@@ -18,6 +18,7 @@ import (
 	"github.com/failshut/failshut/actors"
 	"github.com/failshut/failshut/internal/util/calls"
 	"github.com/failshut/failshut/resilience"
+	"github.com/failshut/failshut/strategy/internal/orderkey"
 )
 
 // Errors that the result handler of a [Call] can receive. A timeout is context.DeadlineExceeded.
@@ -139,7 +140,7 @@ type pendingCall struct {
 	id      uint64
 	result  reflect.Type
 	then    arrivalHandler
-	root    root // identifies the orders of then
+	root    orderkey.Root // identifies the orders of then
 	trace   actors.Trace
 	box     *inbox
 	sys     *actors.System
@@ -165,15 +166,15 @@ func (x *async) newCall(api, name string, result reflect.Type, then arrivalHandl
 		set(&p.callOptions)
 	}
 	if err := x.checkCall(api, p); err != nil {
-		x.fail("%s: %w", api, err)
+		x.run.fail("%s: %w", api, err)
 		return nil
 	}
 	p.missed = x.missedCause()
 	switch a := x.current; {
-	case x.stopping:
-		x.log.Warn("call not started: the strategy is stopping", "call", p.name)
+	case x.run.stopping:
+		x.run.log.Warn("call not started: the strategy is stopping", "call", p.name)
 		return nil
-	case x.warming() && !x.startup.inOnStart() && (a == nil || a.kind != ofCall) && p.missed == nil:
+	case x.run.warming() && !x.run.startup.inOnStart() && (a == nil || a.kind != ofCall) && p.missed == nil:
 		x.warmupCalls = append(x.warmupCalls, p)
 		return nil
 	case a != nil:
@@ -182,10 +183,10 @@ func (x *async) newCall(api, name string, result reflect.Type, then arrivalHandl
 	x.lastCall++
 	p.id, p.root = x.lastCall, x.resultRoot()
 	x.pending[p.id] = p
-	p.ofBar = x.root.ofBars()
+	p.ofBar = x.run.root.IsBars()
 	x.barCalls += int(bit(p.ofBar))
 	x.onCommit(func() {
-		if x.noteDecision("call", p.name, nil); x.replaying {
+		if x.self.noteDecision("call", p.name, nil); x.run.replaying {
 			return
 		}
 		if x.beginCall(p, api == "Call") {
@@ -232,13 +233,13 @@ func (x *async) checkCall(api string, p *pendingCall) (err error) {
 // resultRoot identifies the result of the next call by the current event and the call's index in
 // it. An event that is handled again after a crash therefore repeats no order of its calls'
 // results.
-func (x *async) resultRoot() root {
-	if x.caller != x.root {
-		x.caller, x.callsMade = x.root, 0
+func (x *async) resultRoot() orderkey.Root {
+	if x.caller != x.run.root {
+		x.caller, x.callsMade = x.run.root, 0
 	}
 	x.callsMade++
-	sum := sha256.Sum256(binary.BigEndian.AppendUint32(slices.Clone(x.root[:]), x.callsMade))
-	r := root{ofResult}
+	sum := sha256.Sum256(binary.BigEndian.AppendUint32(slices.Clone(x.run.root[:]), x.callsMade))
+	r := orderkey.Root{orderkey.OfResult}
 	copy(r[1:], sum[:])
 	return r
 }
@@ -264,13 +265,13 @@ func (p *pendingCall) timedOut() error {
 
 // scheduleCall arranges for onCallDue at the given time after the start of p.
 func (x *async) scheduleCall(p *pendingCall, after time.Duration) {
-	x.self.After(callKey(p.id), after-time.Duration(x.clock()-p.started), Message{kind: gotCallDue, seq: p.id})
+	x.self.After(callKey(p.id), after-time.Duration(x.run.clock()-p.started), Message{kind: gotCallDue, seq: p.id})
 }
 
 // onCallDue ends a call at its virtual delay or its deadline.
 func (x *async) onCallDue(m *Message) error {
 	switch p := x.pending[m.seq]; {
-	case p == nil || x.replaying:
+	case p == nil || x.run.replaying:
 	case p.resume != nil:
 		resume := p.resume
 		p.resume = nil
@@ -291,7 +292,7 @@ func (x *async) holdResult(a *arrival) bool {
 	if a.err != nil || !slices.Contains(g.queue, p) {
 		return false
 	}
-	blocked, left := g.oldest(p.site) != p, p.timeout-time.Duration(x.clock()-p.started)
+	blocked, left := g.oldest(p.site) != p, p.timeout-time.Duration(x.run.clock()-p.started)
 	switch {
 	case blocked && left > 0:
 		p.held, p.waited = a, true
@@ -341,7 +342,7 @@ func (x *async) onResult(a *arrival) error {
 	delete(x.pending, p.id)
 	a.missed = p.missed
 	x.barCalls -= int(bit(p.ofBar))
-	if !x.replaying {
+	if !x.run.replaying {
 		x.self.Cancel(callKey(p.id))
 		x.leaveGroup(p)
 		x.reportCall(p, a.err)
@@ -398,7 +399,7 @@ func (x *async) hasBarCalls() bool { return x.barCalls > 0 }
 // beginCall starts the deadline and the span of p, and reports it. It returns false if the run has
 // ended, as when a hung handler returns. hasWork is false for a request to a child.
 func (x *async) beginCall(p *pendingCall, hasWork bool) bool {
-	p.box, p.sys, p.started = x.inbox(), x.self.System(), x.clock()
+	p.box, p.sys, p.started = x.inbox(), x.self.System(), x.run.clock()
 	if p.box.run.Err() != nil {
 		return false
 	}
@@ -421,7 +422,7 @@ func (x *async) beginCall(p *pendingCall, hasWork bool) bool {
 		if p.sys.Deterministic() {
 			delay = &p.delay
 		}
-		host.Started(x.cfg.Name, p.name, delay)
+		host.Started(x.run.cfg.Name, p.name, delay)
 	}
 	return true
 }
@@ -441,7 +442,7 @@ func (x *async) reportCall(p *pendingCall, err error) {
 	}
 	h := &x.groups[p.name].health
 	if !p.sys.Deterministic() { // a backtest has a summary
-		h.log(x.log, x.instant, p.name, outcome, err)
+		h.log(x.run.log, x.run.instant, p.name, outcome, err)
 	}
 	h.failed++
 	if err == nil {
@@ -451,7 +452,7 @@ func (x *async) reportCall(p *pendingCall, err error) {
 		p.endSpan(outcome)
 	}
 	if f := x.callHost().Ended; f != nil {
-		f(calls.Report{Strategy: x.cfg.Name, Name: p.name, Outcome: outcome, Err: err, Took: p.took, FailedInARow: h.failed})
+		f(calls.Report{Strategy: x.run.cfg.Name, Name: p.name, Outcome: outcome, Err: err, Took: p.took, FailedInARow: h.failed})
 	}
 }
 

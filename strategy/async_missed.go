@@ -12,8 +12,8 @@ func (x *async) missedCause() *missedCause {
 	if x.current != nil {
 		return x.current.missed
 	}
-	kind, at, _ := x.eventTime()
-	if x.source != sourceMissed || kind != barEvent || !x.shell.isLastMissedBar() {
+	kind, at, _ := x.run.eventTime()
+	if x.run.source != sourceMissed || kind != barEvent || !x.shell.isLastMissedBar() {
 		return nil
 	}
 	return &missedCause{at}

@@ -49,7 +49,7 @@ type noReply struct{}
 // accept registers a topic. The id of its arrivals is their outside.Encoding.
 func (x *async) accept(api, topic string, t reflect.Type, handle func(*Context, any) (any, error)) {
 	if err := outside.CheckType(t); err != nil {
-		x.fail("%s: topic %.200q: %w", api, topic, err)
+		x.run.fail("%s: topic %.200q: %w", api, topic, err)
 		return
 	}
 	r := receiver{
@@ -59,7 +59,7 @@ func (x *async) accept(api, topic string, t reflect.Type, handle func(*Context, 
 		},
 		handle: func(c *Context, a *arrival) error {
 			result, err := handle(c, a.value)
-			if err == nil && x.fault == nil {
+			if err == nil && x.run.fault == nil {
 				if d, ok := a.extra.(*outside.Delivery); ok {
 					d.Returned()
 				}
@@ -84,15 +84,15 @@ func (x *async) answer(a *arrival, result any) {
 	var err error
 	if _, none := result.(noReply); !none {
 		reply, err = outside.Encode(result, a.encoding())
-		x.noteDecision("answer", a.name, reply.Payload)
+		x.self.noteDecision("answer", a.name, reply.Payload)
 	}
-	x.uncommitted.need(commitBeforeOrders)
+	x.run.uncommitted.need(commitBeforeOrders)
 	switch d, ok := a.extra.(*outside.Delivery); {
 	case !ok:
-	case !x.commitsState():
+	case !x.run.commitsState():
 		d.Finish(reply, err)
 	default:
-		x.uncommitted.addReply(func(unsaved error) {
+		x.run.uncommitted.addReply(func(unsaved error) {
 			if unsaved != nil {
 				reply, err = outside.Reply{}, fmt.Errorf("%w: %w", outside.ErrUnconfirmed, unsaved)
 			}
@@ -129,10 +129,10 @@ func (x *async) onDelivery(a *arrival) error {
 		return nil
 	}
 	handled := false
-	defer x.enterSource(x.enterSource(sourceLive.orPast(d.Past)))
+	defer x.run.enterSource(x.run.enterSource(sourceLive.orPast(d.Past)))
 	defer func() {
 		if !handled {
-			x.log.Warn("the strategy failed on an outside message", "event", "message", "topic", d.Topic, "sender", d.Sender)
+			x.run.log.Warn("the strategy failed on an outside message", "event", "message", "topic", d.Topic, "sender", d.Sender)
 		}
 	}()
 	err := x.onArrival(a)

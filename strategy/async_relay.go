@@ -17,15 +17,15 @@ type relay struct {
 
 // beginRelay precedes a handler call.
 func (x *async) beginRelay() {
-	if x.box != nil && x.boundsLateEntries() {
+	if x.box != nil && x.run.boundsLateEntries() {
 		x.markRelay(&x.box.relay)
 	}
 }
 
 func (x *async) markRelay(r *relay) {
-	at, late := x.lateEventInstant()
-	warmup := x.warming() && x.source != sourceMissed && !x.startup.inOnStart()
-	delay := x.lateDelay()
+	at, late := x.run.lateEventInstant()
+	warmup := x.run.warming() && x.run.source != sourceMissed && !x.run.startup.inOnStart()
+	delay := x.run.lateDelay()
 	if !late && !warmup && delay == 0 {
 		return
 	}

@@ -10,38 +10,14 @@ import (
 	"github.com/failshut/failshut/market/calendar"
 )
 
-// DefaultBarInterval is the length of bars built from trades or quotes if none is configured.
-const DefaultBarInterval = time.Minute
-
 // maxBarLengths is the number of bar lengths that one strategy can have.
 const maxBarLengths = 16
 
-// SubscribeBars adds bars of another length, for all the strategy's instruments. They are built from
-// the same data as the configured ones, and go to OnBar and OnBars, where [Context.BarLength] tells
-// them apart. Of bars that end together, the shorter ones come first. Subscribing to a length that
-// the strategy already has adds no bars.
-//
-// The strategy exits with an error if SubscribeBars is called outside OnStart, or if the data cannot
-// give such bars.
-func (c *Context) SubscribeBars(length time.Duration) {
-	if c.valid() {
-		c.s.bars.subscribe(length)
-	}
-}
-
-// BarLength returns the nominal length of the bars that OnBar or OnBars is handling. End minus Start
-// can differ from it, for example on a half day. In other handlers it returns the configured length.
-func (c *Context) BarLength() time.Duration {
-	if !c.valid() {
-		return 0
-	}
-	return c.s.bars.currentLength()
-}
-
 // bars owns a strategy's bars of all lengths, and their history.
 type bars struct {
-	*runState
-	shell barHost
+	run   *runState
+	cfg   barsConfig
+	shell barHandlers
 	one   bool // the strategy has OnBar
 	all   bool // it has OnBars
 
@@ -80,8 +56,8 @@ type bars struct {
 	loadedUntil market.Timestamp // the start has asked the venue for the bars up to this time
 }
 
-// barHost is what bars needs of the shell. A pointer to the bar would move it to the heap.
-type barHost interface {
+// barHandlers is what bars needs of the shell. A pointer to the bar would move it to the heap.
+type barHandlers interface {
 	callOnBar(b feeds.Bar) error
 	callOnBars(step []placedBar) error
 	onPastAction(a market.CorporateAction, isNew bool) error
@@ -92,24 +68,24 @@ type barHost interface {
 }
 
 // newBars returns bars of the configured length.
-func newBars(run *runState, shell barHost) bars {
-	bs := bars{runState: run, shell: shell, next: never, deadline: never}
-	bs.instruments = run.configured()
-	bs.places = run.configuredPlaces()
-	bs.one = bs.on.bar != nil
-	bs.all = bs.on.bars != nil
-	bs.health, bs.feedLengths = make(barHealth, len(bs.cfg.Contracts)+1), make([]time.Duration, len(bs.cfg.Contracts)+1)
+func newBars(rs *runState, cfg barsConfig, shell barHandlers) bars {
+	bs := bars{run: rs, cfg: cfg, shell: shell, next: never, deadline: never}
+	bs.instruments = rs.configured()
+	bs.places = rs.configuredPlaces()
+	bs.one = cfg.HasOnBar
+	bs.all = cfg.HasOnBars
+	bs.health, bs.feedLengths = make(barHealth, len(bs.run.cfg.Contracts)+1), make([]time.Duration, len(bs.run.cfg.Contracts)+1)
 	var shortest time.Duration
-	for n, c := range bs.cfg.Contracts {
+	for n, c := range bs.run.cfg.Contracts {
 		if length := bs.cfg.Series[c.Instrument].Length; length != 0 {
 			bs.feedLengths[n+1], bs.longest, shortest = length, max(bs.longest, length), min(cmp.Or(shortest, length), length)
 		}
 	}
-	bs.own = bs.newBuilder(cmp.Or(bs.cfg.BarInterval, DefaultBarInterval))
-	bs.own.length, bs.own.merge = cmp.Or(bs.cfg.BarInterval, shortest, DefaultBarInterval), bs.cfg.BarInterval
+	bs.own = bs.newBuilder(cmp.Or(bs.cfg.Interval, defaultBarInterval))
+	bs.own.length, bs.own.merge = cmp.Or(bs.cfg.Interval, shortest, defaultBarInterval), bs.cfg.Interval
 	bs.builders = []*barBuilder{bs.own}
 	if bs.all {
-		bs.depth = DefaultHistory
+		bs.depth = defaultHistory
 	}
 	return bs
 }
@@ -127,12 +103,12 @@ func (bs *bars) newBuilder(length time.Duration) *barBuilder {
 		zone     *time.Location
 	}
 	grids := map[clock]*barGrid{}
-	b := &barBuilder{length: length, merge: length, slots: make([]barSlot, len(bs.cfg.Contracts)+1)}
-	if bs.commitsState() {
+	b := &barBuilder{length: length, merge: length, slots: make([]barSlot, len(bs.run.cfg.Contracts)+1)}
+	if bs.run.commitsState() {
 		b.tails = make([]seriesTail, len(b.slots))
 	}
-	for n, c := range bs.cfg.Contracts {
-		key := clock{calendar: bs.cfg.Calendars[c.Instrument]}
+	for n, c := range bs.run.cfg.Contracts {
+		key := clock{calendar: bs.run.cfg.Calendars[c.Instrument]}
 		if zone := bs.cfg.Series[c.Instrument].Zone; key.calendar == nil && zone != time.UTC {
 			key.zone = zone
 		}
@@ -157,24 +133,24 @@ func (bs *bars) builderOf(length time.Duration) *barBuilder {
 
 func (bs *bars) subscribe(length time.Duration) {
 	switch {
-	case !bs.startup.inOnStart():
-		bs.fail("SubscribeBars(%v) called outside OnStart", length)
+	case !bs.run.startup.inOnStart():
+		bs.run.fail("SubscribeBars(%v) called outside OnStart", length)
 	case !bs.wanted():
-		bs.fail("SubscribeBars(%v): the strategy has no OnBar or OnBars handler", length)
+		bs.run.fail("SubscribeBars(%v): the strategy has no OnBar or OnBars handler", length)
 	case length < time.Millisecond || length > 366*time.Duration(day):
-		bs.fail("SubscribeBars(%v): want a length from 1ms to 366 days", length)
+		bs.run.fail("SubscribeBars(%v): want a length from 1ms to 366 days", length)
 	case bs.longest != 0 && length%bs.longest != 0:
-		bs.fail("SubscribeBars(%v): the data has bars of %v; use a multiple of that, or data with shorter bars", length, bs.longest)
+		bs.run.fail("SubscribeBars(%v): the data has bars of %v; use a multiple of that, or data with shorter bars", length, bs.longest)
 	case bs.builderOf(length) != nil:
 	case len(bs.builders) == maxBarLengths:
-		bs.fail("SubscribeBars(%v): a strategy can have at most %d bar lengths", length, maxBarLengths)
+		bs.run.fail("SubscribeBars(%v): a strategy can have at most %d bar lengths", length, maxBarLengths)
 	default:
 		b := bs.newBuilder(length)
 		b.id = uint8(len(bs.builders))
 		bs.builders = append(bs.builders, b)
 		slices.SortFunc(bs.builders, func(a, b *barBuilder) int { return cmp.Compare(a.length, b.length) })
 	}
-	bs.depth = max(bs.depth, DefaultHistory)
+	bs.depth = max(bs.depth, defaultHistory)
 }
 
 // checkLengths returns an error if the lengths that OnStart left do not fit the calendars or the
@@ -183,16 +159,16 @@ func (bs *bars) checkLengths() error {
 	for _, b := range bs.builders {
 		hasCalendar := func(slot barSlot) bool { return slot.grid != nil && slot.grid.calendar != nil }
 		if n := market.Timestamp(b.merge); n > day && n%day != 0 && slices.ContainsFunc(b.slots, hasCalendar) {
-			bs.fail("bars of %v do not fit a calendar; use whole days, or less than one", b.length)
+			bs.run.fail("bars of %v do not fit a calendar; use whole days, or less than one", b.length)
 		}
 	}
 	for _, long := range bs.cfg.LongWarmup {
 		if !slices.ContainsFunc(bs.builders, func(b *barBuilder) bool { return b.length%long.Length == 0 }) {
-			bs.fail("cannot make bars of %v from the files with bars of %v; remove those files, or call SubscribeBars for their length",
+			bs.run.fail("cannot make bars of %v from the files with bars of %v; remove those files, or call SubscribeBars for their length",
 				bs.own.length, long.Length)
 		}
 	}
-	return bs.fault
+	return bs.run.fault
 }
 
 // bypass reports whether addBar would only call OnBar, because the strategy has no other lengths,
@@ -216,7 +192,7 @@ func (bs *bars) expect(due, deadline market.Timestamp) {
 // afterFeedBars returns the time by which all bars that end at t have arrived. A feed of bars sends
 // them one by one at that instant.
 func (bs *bars) afterFeedBars(t market.Timestamp) market.Timestamp {
-	if bs.onBars || bs.longest != 0 {
+	if bs.run.onBars || bs.longest != 0 {
 		return t + 1
 	}
 	return t
@@ -266,13 +242,13 @@ func (bs *bars) hasMerged() bool {
 
 // merges reports whether the feed's bar b is part of a longer bar of x.
 func (bs *bars) merges(x *barBuilder, place uint16, b *feeds.Bar) bool {
-	return x.merges(b) && (bs.source.replayed() || bs.feedLengths[place] != x.merge)
+	return x.merges(b) && (bs.run.source.replayed() || bs.feedLengths[place] != x.merge)
 }
 
 // tooLong reports whether the feed's bar b is of no use to x, because it belongs to a longer series.
 func (bs *bars) tooLong(x *barBuilder, b *feeds.Bar) bool {
 	for _, long := range bs.cfg.LongWarmup {
-		if bs.source.replayed() && b.End <= long.Until {
+		if bs.run.source.replayed() && b.End <= long.Until {
 			return x.length%long.Length != 0
 		}
 	}
@@ -309,24 +285,23 @@ func (bs *bars) isLastFeedBar(end market.Timestamp) bool {
 		bs.arrivedEnd, bs.arrived = end, 0
 	}
 	bs.arrived++
-	return bs.arrived == cmp.Or(len(bs.subscribed), len(bs.instruments))
+	return bs.arrived == cmp.Or(len(bs.run.subscribed), len(bs.instruments))
 }
 
 // addTrade adds a trade or a mid price to its bars, after delivering the bars that ended before it.
-func (bs *bars) addTrade(m *Message) error {
-	t := m.trade()
-	if !bs.cfg.Interest.Wants(feeds.Trades, t.Instrument) || bs.store != nil && bs.hasMerged() {
+func (bs *bars) addTrade(place uint16, t *feeds.Trade) error {
+	if !bs.cfg.Wants(feeds.Trades, t.Instrument) || bs.store != nil && bs.hasMerged() {
 		return nil
 	}
-	at := cmp.Or(t.Recv, market.StampOf(bs.now))
+	at := cmp.Or(t.Recv, market.StampOf(bs.run.now))
 	bs.progress.advance(at)
 	if err := bs.closeDue(at, false); err != nil {
 		return err
 	}
-	bs.noteData(m.place, at)
-	bs.useClosingPrices(bs.own)
+	bs.noteData(place, at)
+	bs.run.useClosingPrices(bs.own)
 	for _, x := range bs.builders {
-		if slot := x.addTrade(m.place, &t, at); slot != nil {
+		if slot := x.addTrade(place, t, at); slot != nil {
 			bs.expect(slot.due, slot.due)
 		}
 	}
@@ -366,7 +341,7 @@ func (bs *bars) closeLength(x *barBuilder, due, known market.Timestamp) error {
 			continue
 		}
 		b := x.take(place, bs.health)
-		b.Mono = bs.instant
+		b.Mono = bs.run.instant
 		if err := bs.deliverBar(x, place, b); err != nil {
 			return err
 		}
@@ -395,11 +370,11 @@ func (bs *bars) findNextBar() {
 // leaveBar.
 func (bs *bars) enterBar(x *barBuilder, end market.Timestamp) (was source) {
 	bs.current = x
-	return bs.enterSource(bs.source.orPast(bs.cfg.WarmupUntil != 0 && end <= bs.cfg.WarmupUntil))
+	return bs.run.enterSource(bs.run.source.orPast(bs.cfg.WarmupUntil != 0 && end <= bs.cfg.WarmupUntil))
 }
 
 func (bs *bars) leaveBar(was source) {
-	bs.enterSource(was)
+	bs.run.enterSource(was)
 	bs.current = nil
 }
 
@@ -410,7 +385,7 @@ func (bs *bars) deliverBar(x *barBuilder, place uint16, b *feeds.Bar) error {
 			return err
 		}
 	}
-	if x == bs.own && bs.source.replayed() {
+	if x == bs.own && bs.run.source.replayed() {
 		bs.warmedTo[place] = b.End
 	}
 	switch {
@@ -418,14 +393,14 @@ func (bs *bars) deliverBar(x *barBuilder, place uint16, b *feeds.Bar) error {
 	case bs.past != nil:
 		x.past[place].file = append(x.past[place].file, bs.past.supplied(pastOf(b)))
 		return nil
-	case bs.outages.affects(place):
+	case bs.run.outages.affects(place):
 		bs.withhold(x, place, b)
 		return nil
 	default:
 		bs.advance(x, place, b)
 	}
 	bs.remember(x, place, b)
-	if bs.source.replayed() && bs.startup.hasState() { // the bar is only for the history
+	if bs.run.source.replayed() && bs.run.startup.hasState() { // the bar is only for the history
 		return nil
 	}
 	if bs.all {
@@ -435,7 +410,7 @@ func (bs *bars) deliverBar(x *barBuilder, place uint16, b *feeds.Bar) error {
 		}
 	}
 	defer bs.leaveBar(bs.enterBar(x, b.End))
-	bs.root.setBar(bs.cfg.Incarnation, x.id, place, b)
+	bs.run.root.SetBar(bs.run.cfg.Incarnation, x.id, place, b)
 	return bs.shell.callOnBar(*b)
 }
 
@@ -457,7 +432,7 @@ func (bs *bars) deliverStep(x *barBuilder) error {
 	}
 	slices.SortStableFunc(step, func(a, b placedBar) int { return cmp.Compare(a.place, b.place) })
 	defer bs.leaveBar(bs.enterBar(x, x.stepEnd))
-	bs.root.setData(bs.cfg.Incarnation, x.id, 'S', x.repeats, uint64(x.stepEnd), 0)
+	bs.run.root.SetData(bs.run.cfg.Incarnation, x.id, 'S', x.repeats, uint64(x.stepEnd), 0)
 	x.repeats++
 	return bs.shell.callOnBars(step)
 }
@@ -466,36 +441,32 @@ type barsKey struct{}
 
 // schedule sets the timer for the next deadline, once for each.
 func (bs *bars) schedule() {
-	if bs.scheduled == bs.deadline || bs.deadline == never || bs.source.replayed() {
+	if bs.scheduled == bs.deadline || bs.deadline == never || bs.run.source.replayed() {
 		return
 	}
 	bs.scheduled = bs.deadline
-	wait := bs.deadline.Time().Sub(bs.now)
-	if bs.onBars { // late bars that end together still arrive at one instant
+	wait := bs.deadline.Time().Sub(bs.run.now)
+	if bs.run.onBars { // late bars that end together still arrive at one instant
 		wait = max(wait, 1)
 	}
-	bs.self.After(barsKey{}, wait, Message{kind: gotBarTimer})
+	bs.run.scheduler.Wake(barsKey{}, wait, wakeReview, nil)
 }
 
-// onTimer queues the close behind the market data. Timers have a higher priority, so closing at
-// once would leave out trades that are still in the mailbox.
-func (bs *bars) onTimer() {
-	if bs.tellSelf(Message{kind: gotBarClose, book: true}) != nil {
-		bs.self.After(barsKey{}, resendDelay, Message{kind: gotBarTimer})
-		return
-	}
-	bs.progress.markerQueued(market.StampOf(bs.now))
-}
+// closeQueued notes that the call of onDeadline is queued behind the market data.
+func (bs *bars) closeQueued() { bs.progress.markerQueued(market.StampOf(bs.run.now)) }
+
+// retryClose sets the timer again, because that call could not be queued.
+func (bs *bars) retryClose(d time.Duration) { bs.run.scheduler.Wake(barsKey{}, d, wakeReview, nil) }
 
 // onDeadline delivers the bars whose deadline has passed, and sets the timer again.
 func (bs *bars) onDeadline() error {
 	bs.progress.markerHandled()
-	if market.StampOf(bs.now) >= bs.deadline { // or else a later interval has begun, or the clock was set back
+	if market.StampOf(bs.run.now) >= bs.deadline { // or else a later interval has begun, or the clock was set back
 		if err := bs.closeDue(bs.deadline, false); err != nil {
 			return err
 		}
 	}
-	if bs.storing() && bs.instant >= bs.store.openDue {
+	if bs.storing() && bs.run.instant >= bs.store.openDue {
 		bs.storeOpen()
 		bs.storeOpenIn(idleEvery)
 	}
@@ -506,7 +477,7 @@ func (bs *bars) onDeadline() error {
 
 // onFeedState delivers the bars that ended before e, and notes whether later ones may lack trades.
 func (bs *bars) onFeedState(place uint16, e *feeds.StateChange) error {
-	at := cmp.Or(e.Recv, market.StampOf(bs.now))
+	at := cmp.Or(e.Recv, market.StampOf(bs.run.now))
 	if err := bs.closeDue(at, false); err != nil {
 		return err
 	}
@@ -518,8 +489,8 @@ func (bs *bars) onFeedState(place uint16, e *feeds.StateChange) error {
 // onGap notes that the mailbox has dropped data.
 func (bs *bars) onGap(place uint16) {
 	if bs.wanted() {
-		bs.health.setState(place, feeds.Suspect, false, market.StampOf(bs.now))
-		bs.log.Warn("strategy mailbox overflowed; bars are partial or missing", "instrument", bs.instrumentOf(place))
+		bs.health.setState(place, feeds.Suspect, false, market.StampOf(bs.run.now))
+		bs.run.log.Warn("strategy mailbox overflowed; bars are partial or missing", "instrument", bs.run.instrumentOf(place))
 	}
 }
 

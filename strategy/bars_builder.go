@@ -1,7 +1,6 @@
 package strategy
 
 import (
-	"math"
 	"slices"
 	"time"
 
@@ -9,9 +8,6 @@ import (
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/market/calendar"
 )
-
-// never is later than any bar.
-const never = market.Timestamp(math.MaxInt64)
 
 // barBuilder builds the bars of one length from trades or from shorter bars. It reads no clock.
 type barBuilder struct {
@@ -121,9 +117,9 @@ func (x *barBuilder) addTrade(place uint16, t *feeds.Trade, at market.Timestamp)
 	return s
 }
 
-// closingPrice returns the last trade of the latest session, while the market is closed. It returns 0
+// ClosingPrice returns the last trade of the latest session, while the market is closed. It returns 0
 // unless that trade was shortly before the close.
-func (x *barBuilder) closingPrice(place int, now market.Timestamp) market.Price {
+func (x *barBuilder) ClosingPrice(place int, now market.Timestamp) market.Price {
 	s := &x.slots[place]
 	if s.grid.inSession(now) || s.grid.calendar.Previous(now.Time()).Close.Sub(s.tradedAt.Time()) > closingGrace {
 		return 0

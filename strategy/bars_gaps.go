@@ -3,6 +3,7 @@ package strategy
 import (
 	"cmp"
 	"fmt"
+	"iter"
 	"slices"
 	"time"
 
@@ -16,7 +17,7 @@ import (
 
 // listRequests finds the series that lack bars.
 func (bs *bars) listRequests() {
-	p, count := bs.past, max(bs.depth, DefaultHistory)
+	p, count := bs.past, max(bs.depth, defaultHistory)
 	ask := func(x *barBuilder, place uint16, after market.Timestamp) {
 		p.requests = append(p.requests, bs.request(x, place, after))
 	}
@@ -28,7 +29,7 @@ func (bs *bars) listRequests() {
 	p.repeats = len(p.requests)
 	for x, place := range bs.allSeries {
 		s, grid := &x.past[place], x.slots[place].grid
-		short := len(s.bars) < count && (!s.tracked || count > max(bs.store.cursor.depth, DefaultHistory))
+		short := len(s.bars) < count && (!s.tracked || count > max(bs.store.cursor.depth, defaultHistory))
 		switch {
 		case s.covered == 0, short && int((p.cut-s.covered)/grid.length) < count:
 			ask(x, place, 0)
@@ -39,14 +40,14 @@ func (bs *bars) listRequests() {
 }
 
 func (bs *bars) request(x *barBuilder, place uint16, after market.Timestamp) backfill.Request {
-	count := max(bs.depth, DefaultHistory)
-	return backfill.Request{Instrument: bs.instrumentOf(place), Length: x.length, After: after, Count: count}
+	count := max(bs.depth, defaultHistory)
+	return backfill.Request{Instrument: bs.run.instrumentOf(place), Length: x.length, After: after, Count: count}
 }
 
 // takeBackfill merges the answers to the requests.
 func (bs *bars) takeBackfill(answers []backfill.Series) {
 	p := bs.past
-	if !bs.startup.refilling() {
+	if !bs.run.startup.refilling() {
 		bs.loadedUntil = p.cut
 	}
 	for n, r := range p.requests {
@@ -113,7 +114,7 @@ func (bs *bars) lostIn(silence time.Duration) bool {
 // hasNewSplit reports whether a split has followed the last commit.
 func (bs *bars) hasNewSplit() bool {
 	actions := bs.store.index.actions
-	return bs.stored.Get(versionKey) != nil && slices.ContainsFunc(actions[min(bs.store.cursor.actions, len(actions)):], func(a storedAction) bool {
+	return bs.run.stored.Get(versionKey) != nil && slices.ContainsFunc(actions[min(bs.store.cursor.actions, len(actions)):], func(a storedAction) bool {
 		_, mine := bs.places[a.Instrument]
 		return mine && a.IsSplit()
 	})
@@ -131,16 +132,18 @@ func (bs *bars) staleUntil() market.Timestamp {
 	if bs.past.overdue {
 		age = min(age, freshData)
 	}
-	return max(bs.past.cut, market.StampOf(bs.now.Add(-age)))
+	return max(bs.past.cut, market.StampOf(bs.run.now.Add(-age)))
 }
 
 // takeStale adds the bars of the data that arrived before staleUntil, and moves the cut there.
-func (bs *bars) takeStale(held []heldMessage) (err error) {
+// held yields each event with its 1-based contract index: a trade or mid price, a bar, a change of the feed's
+// state, or nil where the mailbox has dropped data.
+func (bs *bars) takeStale(held iter.Seq2[uint16, feeds.Event]) (err error) {
 	p, until := bs.past, bs.staleUntil()
 	if until == p.cut {
 		return nil
 	}
-	defer bs.enterSource(bs.enterSource(sourceWarmup))
+	defer bs.run.enterSource(bs.run.enterSource(sourceWarmup))
 	p.collecting = true
 	defer func() { p.collecting = false }()
 	for x, place := range bs.allSeries {
@@ -151,19 +154,9 @@ func (bs *bars) takeStale(held []heldMessage) (err error) {
 	}
 	bs.dataBegins(p.cut)
 	bs.findNextBar()
-	for n := 0; n < len(held) && err == nil; n++ {
-		switch m := &held[n].Message; {
-		case makesBars(*m) && m.quote.Recv < p.cut && p.cut > p.started && bs.refillsBars(): // the venue has supplied it
-		case m.kind == gotMid, m.kind == gotTrade && !bs.cfg.MidBars:
-			err = bs.addTrade(m)
-		case m.kind == gotBar:
-			var b feeds.Bar
-			m.unpackBar(&b)
-			err = bs.collectEvent(m.place, b)
-		case m.kind == gotState:
-			err = bs.onFeedState(m.place, new(m.payload.(feeds.StateChange)))
-		case m.kind == gotGap && !m.book:
-			bs.onGap(m.place)
+	for place, e := range held {
+		if err = bs.collectStale(place, e); err != nil {
+			break
 		}
 	}
 	p.cut, err = until, cmp.Or(err, bs.endCollection(until))
@@ -195,7 +188,7 @@ func (bs *bars) isGrave(s *pastSeries, grid *barGrid, others market.Timestamp) b
 func (bs *bars) reportGaps() {
 	var grave, slight []string
 	index, latest := &bs.store.index, map[*barGrid]market.Timestamp{}
-	if !bs.startup.refilling() { // only a start repeats those requests
+	if !bs.run.startup.refilling() { // only a start repeats those requests
 		index.retries = nil
 	}
 	for x, place := range bs.allSeries {
@@ -203,7 +196,7 @@ func (bs *bars) reportGaps() {
 		latest[grid] = max(latest[grid], x.past[place].covered)
 	}
 	for x, place := range bs.allSeries {
-		s, grid, i := &x.past[place], x.slots[place].grid, bs.instrumentOf(place)
+		s, grid, i := &x.past[place], x.slots[place].grid, bs.run.instrumentOf(place)
 		if s.retries {
 			index.retries = append(index.retries, barID{bs.store.ids[place], x.length, s.after})
 		}
@@ -211,13 +204,13 @@ func (bs *bars) reportGaps() {
 			return fmt.Sprintf("%s has no data since %s (%s)", i, s.covered, cmp.Or(s.failure, "the feed has no past bars"))
 		}
 		switch {
-		case s.problem != "" || s.covered == 0 || bs.startup.early():
+		case s.problem != "" || s.covered == 0 || bs.run.startup.early():
 		case bs.isGrave(s, grid, latest[grid]):
 			s.problem = gap() + "; supply it in a warm-up file, or set the instrument's calendar if the market was closed, and restart the strategy"
 		case grid.lacksBar(s.covered, bs.past.cut):
 			slight = append(slight, gap())
-		case bs.startup.refilling():
-		case x.log.floor != 0 && len(s.bars) < max(bs.store.cursor.depth, DefaultHistory):
+		case bs.run.startup.refilling():
+		case x.log.floor != 0 && len(s.bars) < max(bs.store.cursor.depth, defaultHistory):
 			slight = append(slight, fmt.Sprintf("%s has only %d bars, because those until %s did not fit into the journal", i, len(s.bars), x.log.floor))
 		}
 		if s.problem != "" {
@@ -225,9 +218,30 @@ func (bs *bars) reportGaps() {
 		}
 	}
 	if all := slices.Concat(grave, slight); len(all) > 0 {
-		bs.log.Warn("past bars are missing or unusable", "event", "warmup", "series", len(all), "why", all[0])
+		bs.run.log.Warn("past bars are missing or unusable", "event", "warmup", "series", len(all), "why", all[0])
 	}
 	if len(grave) > 0 {
-		bs.cfg.Commits.Suspend(commit.BadBars+grave[0], false)
+		bs.run.cfg.Commits.Suspend(commit.BadBars+grave[0], false)
 	}
+}
+
+// collectStale adds one of those events.
+func (bs *bars) collectStale(place uint16, e feeds.Event) error {
+	p := bs.past
+	loaded := func(at market.Timestamp) bool { return at < p.cut && p.cut > p.started && bs.run.refillsBars() }
+	switch e := e.(type) {
+	case feeds.Trade:
+		if !loaded(e.Recv) {
+			return bs.addTrade(place, &e)
+		}
+	case feeds.Bar:
+		if !loaded(e.End) {
+			return bs.collectEvent(place, e)
+		}
+	case feeds.StateChange:
+		return bs.onFeedState(place, &e)
+	case nil:
+		bs.onGap(place)
+	}
+	return nil
 }

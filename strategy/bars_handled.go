@@ -49,19 +49,19 @@ func (bs *bars) nextHandled() market.Timestamp {
 	return bs.handled.items[0].at
 }
 
-// deliverHandled passes the handler calls for the next item to handle. The history grows with them.
-func (bs *bars) deliverHandled(handle func(call func(*Context) error) error) error {
+// deliverHandled calls onBar and onBars for the next item. The history grows with them.
+func (bs *bars) deliverHandled(onBar func(feeds.Bar) error, onBars func([]feeds.Bar) error) error {
 	h := &bs.handled
 	at := h.items[0]
 	h.items = h.items[1:]
-	bs.startup.replayAt(at.at)
+	bs.run.startup.replayAt(at.at)
 	x, known := bs.barAt(at)
 	if known == nil {
 		a := bs.store.index.actions[at.n].CorporateAction
 		bs.restate(a)
 		return bs.shell.deliverAction(a)
 	}
-	b := known.bar(bs.instrumentOf(at.place))
+	b := known.bar(bs.run.instrumentOf(at.place))
 	x.ring(at.place).add(known.pastBar, cmp.Or(bs.depth, maxHistory))
 	if bs.all && at.at <= x.past[at.place].steppedTo {
 		h.step = append(h.step, placedBar{at.place, b})
@@ -69,8 +69,8 @@ func (bs *bars) deliverHandled(handle func(call func(*Context) error) error) err
 	defer bs.leaveBar(bs.enterBar(x, b.End))
 	skipped := func(id int) bool { return slices.Contains(bs.store.index.skipped, barID{id, x.length, b.End}) }
 	if bs.one && !skipped(bs.store.ids[at.place]) {
-		bs.root.setBar(bs.cfg.Incarnation, x.id, at.place, &b)
-		if err := handle(func(c *Context) error { return bs.on.bar.OnBar(c, b) }); err != nil {
+		bs.run.root.SetBar(bs.run.cfg.Incarnation, x.id, at.place, &b)
+		if err := onBar(b); err != nil {
 			return err
 		}
 	}
@@ -81,8 +81,8 @@ func (bs *bars) deliverHandled(handle func(call func(*Context) error) error) err
 	if skipped(0) {
 		return nil
 	}
-	bs.root.setData(bs.cfg.Incarnation, x.id, 'S', 0, uint64(b.End), 0)
-	return handle(func(c *Context) error { return bs.on.bars.OnBars(c, step) })
+	bs.run.root.SetData(bs.run.cfg.Incarnation, x.id, 'S', 0, uint64(b.End), 0)
+	return onBars(step)
 }
 
 // takeStep returns the bars for OnBars, in the order of their instruments.

@@ -11,49 +11,8 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// DefaultHistory is the least number of bars that are kept for each instrument and length, if the
-// strategy has a history. See [Context.History].
-const DefaultHistory = 500
-
 // maxHistory is the largest number of bars that a strategy can ask for.
 const maxHistory = 1_000_000
-
-// History returns the last n bars of i that have the configured length, oldest first, or fewer if
-// there have not been that many. They include the bar that OnBar is handling and the bars of
-// warm-up, and survive a restart. The slice belongs to the strategy. Pos and
-// Mono are not set.
-//
-// After a restart the history grows again with the warm-up, so it is empty in OnStart. Only a strategy
-// with its own Restore, which gets no handled bars again, has the whole history there.
-//
-// A strategy has a history if it implements OnBars, calls [Context.SubscribeBars] or
-// [Context.KeepHistory], or calls History for its first bar. [DefaultHistory] bars are kept, or as
-// many as it has asked for. If it asks for bars that were not kept, it exits with an error.
-func (c *Context) History(i market.Instrument, n int) []feeds.Bar {
-	if !c.valid() {
-		return nil
-	}
-	c.s.warmup.overdue.noteHistory()
-	return c.s.bars.ownHistory(i, n)
-}
-
-// HistoryOf is like [Context.History] for a length that was passed to [Context.SubscribeBars]. While
-// a shorter bar is handled, it does not include a longer one that ends at the same time.
-func (c *Context) HistoryOf(i market.Instrument, length time.Duration, n int) []feeds.Bar {
-	if !c.valid() {
-		return nil
-	}
-	c.s.warmup.overdue.noteHistory()
-	return c.s.bars.historyOf(i, length, n)
-}
-
-// KeepHistory makes [Context.History] keep at least n bars for each instrument and length. The
-// strategy exits with an error if KeepHistory is called outside OnStart.
-func (c *Context) KeepHistory(n int) {
-	if c.valid() {
-		c.s.bars.keepHistory(n)
-	}
-}
 
 // barHistory holds the past bars of one length, by 1-based contract index.
 type barHistory []barRing
@@ -128,9 +87,9 @@ func (bs *bars) remember(x *barBuilder, place uint16, b *feeds.Bar) {
 func (bs *bars) mayKeep(n int) bool {
 	switch {
 	case !bs.wanted():
-		bs.fail("a history needs an OnBar or OnBars handler")
+		bs.run.fail("a history needs an OnBar or OnBars handler")
 	case n < 0 || n > maxHistory:
-		bs.fail("asked for a history of %d bars, want 0 to %d", n, maxHistory)
+		bs.run.fail("asked for a history of %d bars, want 0 to %d", n, maxHistory)
 	default:
 		return true
 	}
@@ -139,10 +98,10 @@ func (bs *bars) mayKeep(n int) bool {
 
 func (bs *bars) keepHistory(n int) {
 	switch {
-	case !bs.startup.inOnStart():
-		bs.fail("KeepHistory(%d) called outside OnStart", n)
+	case !bs.run.startup.inOnStart():
+		bs.run.fail("KeepHistory(%d) called outside OnStart", n)
 	case bs.mayKeep(n):
-		bs.depth = max(bs.depth, n, DefaultHistory)
+		bs.depth = max(bs.depth, n, defaultHistory)
 	}
 }
 
@@ -151,7 +110,7 @@ func (bs *bars) ownHistory(i market.Instrument, n int) []feeds.Bar { return bs.h
 func (bs *bars) historyOf(i market.Instrument, length time.Duration, n int) []feeds.Bar {
 	x := bs.builderOf(length)
 	if x == nil {
-		bs.fail("HistoryOf(%s, %v): the strategy has no bars of that length; call SubscribeBars in OnStart", i, length)
+		bs.run.fail("HistoryOf(%s, %v): the strategy has no bars of that length; call SubscribeBars in OnStart", i, length)
 		return nil
 	}
 	return bs.history(x, i, n)
@@ -160,30 +119,30 @@ func (bs *bars) historyOf(i market.Instrument, length time.Duration, n int) []fe
 func (bs *bars) history(x *barBuilder, i market.Instrument, n int) []feeds.Bar {
 	index, mine := bs.places[i]
 	if !mine {
-		bs.fail("History(%s): the strategy is not configured for it", i)
+		bs.run.fail("History(%s): the strategy is not configured for it", i)
 	}
 	if !mine || !bs.mayKeep(n) {
 		return nil
 	}
 	starts := bs.depth == 0
 	if starts && bs.unkept > 1 {
-		bs.fail("History(%s, %d): no bars were kept; call KeepHistory(%d) in OnStart", i, n, n)
+		bs.run.fail("History(%s, %d): no bars were kept; call KeepHistory(%d) in OnStart", i, n, n)
 		return nil
 	}
-	bs.depth = max(bs.depth, n, DefaultHistory)
+	bs.depth = max(bs.depth, n, defaultHistory)
 	if starts && bs.unkept == 1 {
 		x.ring(bs.first.place).add(pastOf(&bs.first.bar), bs.depth)
 	}
 	bs.adoptSavedBars()
-	if bs.startup.inOnStart() && bs.past != nil {
-		if !bs.startup.skipsHandledBars() { // or else an indicator that OnStart fills would get the bars twice
+	if bs.run.startup.inOnStart() && bs.past != nil {
+		if !bs.run.startup.skipsHandledBars() { // or else an indicator that OnStart fills would get the bars twice
 			return []feeds.Bar{}
 		}
 		bs.recallHistory(x, uint16(index+1))
 	}
 	r := x.ring(uint16(index + 1))
 	if n > len(r.bars) && r.dropped {
-		bs.fail("History(%s, %d): only %d bars were kept; call KeepHistory(%d) in OnStart", i, n, len(r.bars), n)
+		bs.run.fail("History(%s, %d): only %d bars were kept; call KeepHistory(%d) in OnStart", i, n, len(r.bars), n)
 		return nil
 	}
 	if n > len(r.bars) {
@@ -259,7 +218,7 @@ func (bs *bars) withHistory(state []byte) []byte {
 		case len(b) <= room:
 			return append(b, state...)
 		case most == 0:
-			bs.log.Warn("strategy snapshot has no room for the history", "event", "snapshot")
+			bs.run.log.Warn("strategy snapshot has no room for the history", "event", "snapshot")
 			return append([]byte{}, state...)
 		}
 		most = min(most-1, int(float64(most)*float64(room)/float64(len(b))))
@@ -299,7 +258,7 @@ func (bs *bars) restoreHistory(snapshot []byte) (state []byte, err error) {
 func (bs *bars) start() bool {
 	bs.adoptSavedBars()
 	bs.saved = nil
-	if bs.startup.hasState() && bs.depth == 0 {
+	if bs.run.startup.hasState() && bs.depth == 0 {
 		bs.unkept = 2 * min(len(bs.cfg.Warmup), 1) // the replay is skipped, so it is too late to start a history
 	} else if len(bs.cfg.Warmup) > 0 {
 		bs.warmedTo = make([]market.Timestamp, len(bs.instruments)+1)
@@ -327,7 +286,7 @@ func (bs *bars) adoptSavedBars() {
 		return true
 	})
 	if short > 0 {
-		bs.log.Warn("strategy snapshot had room only for the latest bars, so History returns fewer than before", "event", "snapshot", "series", short)
+		bs.run.log.Warn("strategy snapshot had room only for the latest bars, so History returns fewer than before", "event", "snapshot", "series", short)
 	}
 }
 

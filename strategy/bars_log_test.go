@@ -10,14 +10,17 @@ import (
 	"github.com/failshut/failshut/internal/testing/tier"
 	"github.com/failshut/failshut/internal/util/commit"
 	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/strategy/internal/coding"
 )
 
 // putLog keeps what is put, and counts the bytes of the values.
 type putLog struct {
-	noMemory
+	commit.Log
 	entries map[string][]byte
 	written int
 }
+
+func (*putLog) Suspend(string, bool) {}
 
 func (l *putLog) Put(changes []commit.Entry) {
 	for _, e := range changes {
@@ -36,9 +39,9 @@ func TestStoredBarsAreBoundedAndWrittenAtMostTwice(t *testing.T) {
 	} {
 		log := &putLog{entries: map[string][]byte{}}
 		minutes, days := &barBuilder{log: barLog{prefix: logPrefix(time.Minute)}}, &barBuilder{log: barLog{prefix: logPrefix(24 * time.Hour)}}
-		run := &runState{cfg: Config{Commits: log}, instruments: make([]market.Instrument, c.instruments), log: slog.New(slog.DiscardHandler)}
-		bs := bars{runState: run, own: minutes, builders: []*barBuilder{minutes, days}, store: &barStore{}}
-		bs.instruments = run.configured()
+		rs := &runState{cfg: runConfig{Commits: log}, instruments: make([]market.Instrument, c.instruments), log: slog.New(slog.DiscardHandler)}
+		bs := bars{run: rs, own: minutes, builders: []*barBuilder{minutes, days}, store: &barStore{}}
+		bs.instruments = rs.configured()
 		days.log.add(loggedBar{})
 		at := func(n int) loggedBar {
 			start := market.Timestamp(n/c.instruments) * 60e9
@@ -72,13 +75,13 @@ func FuzzStoredBars(f *testing.F) {
 	b := pastBar{1, 2, 3e9, 4e9, -5, 6, 7, true}
 	l.add(loggedBar{b, 1, true})
 	f.Add(l.chunks[0].data)
-	f.Add(encodeEntry("", &openBars{lengths: []time.Duration{1}, bars: []openBar{{pastBar: b}}}, (*coder).openBars).Value)
-	f.Add(encodeEntry("", &barIndex{actions: []storedAction{{}}, skipped: []barID{{}}}, (*coder).barIndex).Value)
+	f.Add(coding.EncodeEntry("", &openBars{lengths: []time.Duration{1}, bars: []openBar{{pastBar: b}}}, codeOpenBars).Value)
+	f.Add(coding.EncodeEntry("", &barIndex{actions: []storedAction{{}}, skipped: []barID{{}}}, codeBarIndex).Value)
 	f.Fuzz(func(t *testing.T, data []byte) {
-		run, e := &runState{cfg: Config{Commits: noMemory{}}}, commit.Entry{Value: data}
-		decodeEntry(run, e, (*coder).openBars)
-		decodeEntry(run, e, (*coder).barIndex)
-		decodeEntry(run, e, (*coder).barCursor)
+		e := commit.Entry{Value: data}
+		coding.DecodeEntry(&putLog{}, e, codeOpenBars)
+		coding.DecodeEntry(&putLog{}, e, codeBarIndex)
+		coding.DecodeEntry(&putLog{}, e, codeBarCursor)
 		all, _ := decodeChunk(nil, data, 9)
 		var l barLog
 		for _, b := range all {

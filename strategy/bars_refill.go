@@ -22,7 +22,7 @@ type seriesTail struct {
 const maxWithheld = 1024
 
 // refills reports whether the run loads the bars of a feed outage.
-func (bs *bars) refills() bool { return bs.refillsBars() && bs.wanted() && !bs.startup.early() }
+func (bs *bars) refills() bool { return bs.run.refillsBars() && bs.wanted() && !bs.run.startup.early() }
 
 // trackFeed notes whether the feed of an instrument, or of all for place 0, is live at the given time.
 func (bs *bars) trackFeed(place uint16, live bool, at market.Timestamp) {
@@ -44,9 +44,9 @@ func (bs *bars) trackFeed(place uint16, live bool, at market.Timestamp) {
 		switch {
 		case bs.store.ids[n] == 0:
 		case !live:
-			bs.outages.begin(uint16(n), from, at)
+			bs.run.outages.begin(uint16(n), from, at)
 		case bs.past != nil:
-			bs.outages.forget(uint16(n))
+			bs.run.outages.forget(uint16(n))
 		default:
 			bs.noteData(uint16(n), at)
 		}
@@ -55,7 +55,7 @@ func (bs *bars) trackFeed(place uint16, live bool, at market.Timestamp) {
 
 // noteData notes that the feed of an instrument works at the given time, whatever state it reports.
 func (bs *bars) noteData(place uint16, at market.Timestamp) {
-	if bs.outages.any() && bs.outages.feedReturned(place, at, market.StampOf(bs.now)) {
+	if bs.run.outages.any() && bs.run.outages.feedReturned(place, at, market.StampOf(bs.run.now)) {
 		bs.scheduleRefill()
 	}
 }
@@ -64,8 +64,8 @@ type refillKey struct{}
 
 // scheduleRefill sets the timer for the next poll, which waits behind the market data.
 func (bs *bars) scheduleRefill() {
-	if bs.outages.needsPoll() {
-		bs.self.After(refillKey{}, refillPoll, Message{kind: gotBarTimer})
+	if bs.run.outages.needsPoll() {
+		bs.run.scheduler.Wake(refillKey{}, refillPoll, wakeReview, nil)
 	}
 }
 
@@ -74,21 +74,21 @@ func (bs *bars) withhold(x *barBuilder, place uint16, b *feeds.Bar) {
 	tail := &x.tails[place]
 	if len(tail.withheld) == maxWithheld {
 		tail.withheld = nil
-		bs.outages.widen(place)
+		bs.run.outages.widen(place)
 	}
 	tail.withheld = append(tail.withheld, knownBar{pastBar: pastOf(b), hasClose: bs.tradedSinceReturn(x, place)})
 }
 
 // tradedSinceReturn reports whether the last price in a slot is from after the instrument's outage.
 func (bs *bars) tradedSinceReturn(x *barBuilder, place uint16) bool {
-	gap, _ := bs.outages.inLoad(place)
+	gap, _ := bs.run.outages.inLoad(place)
 	return gap.returned != 0 && x.slots[place].tradedAt >= gap.returned
 }
 
 // appendInterrupted appends the first withheld bar of each instrument for storeOpen. After a brief
 // outage, the next run would not ask the venue for it.
 func (bs *bars) appendInterrupted(open []openBar, length int) []openBar {
-	if !bs.outages.any() {
+	if !bs.run.outages.any() {
 		return open
 	}
 	for place, tail := range bs.builders[length].tails {
@@ -114,12 +114,12 @@ func (bs *bars) deliveredSeries(x *barBuilder, place uint16, covered market.Time
 
 // beginLoad lists what to ask the venue for. It returns nil unless the feed of an instrument has returned.
 func (bs *bars) beginLoad() *outageLoad {
-	load := bs.outages.beginLoad(bs.handledUntil())
+	load := bs.run.outages.beginLoad(bs.handledUntil())
 	if load == nil {
 		return nil
 	}
 	for x, place := range bs.allSeries {
-		if gap, ok := bs.outages.inLoad(place); ok && x.slots[place].grid.lacksData(gap.from, gap.returned) {
+		if gap, ok := bs.run.outages.inLoad(place); ok && x.slots[place].grid.lacksData(gap.from, gap.returned) {
 			s := bs.deliveredSeries(x, place, gap.from)
 			load.requests = append(load.requests, bs.request(x, place, s.completeUntil()))
 		}
@@ -130,7 +130,7 @@ func (bs *bars) beginLoad() *outageLoad {
 // withholdsLoaded reports whether an instrument of the current load has a withheld bar.
 func (bs *bars) withholdsLoaded() bool {
 	for x, place := range bs.allSeries {
-		if _, ok := bs.outages.inLoad(place); ok && len(x.tails[place].withheld) > 0 {
+		if _, ok := bs.run.outages.inLoad(place); ok && len(x.tails[place].withheld) > 0 {
 			return true
 		}
 	}
@@ -146,13 +146,13 @@ func (bs *bars) isSettled() bool { return bs.next > bs.handledUntil() }
 // If the feed has failed again meanwhile, the timeline ends at the load's cut. Abandoning the load
 // instead would let a feed that keeps failing withhold all bars.
 func (bs *bars) planRefill(answers []backfill.Series) (first market.Timestamp) {
-	load, final := bs.outages.currentLoad(), bs.outages.loadSuffices()
+	load, final := bs.run.outages.currentLoad(), bs.run.outages.loadSuffices()
 	until := load.cut
 	if final {
 		until = bs.handledUntil()
 	}
 	p := &pastBars{cut: load.cut, requests: load.requests}
-	p.open = openBars{at: until, since: bs.health[0].since, onBars: bs.onBars}
+	p.open = openBars{at: until, since: bs.health[0].since, onBars: bs.run.onBars}
 	bs.past = p
 	bs.store.cursor.actions = len(bs.store.index.actions)
 	for _, x := range bs.builders {
@@ -163,7 +163,7 @@ func (bs *bars) planRefill(answers []backfill.Series) (first market.Timestamp) {
 	}
 	bs.takeBackfill(answers)
 	bs.reportGaps()
-	bs.outages.endLoad()
+	bs.run.outages.endLoad()
 	p.cut = until
 	bs.plan()
 	if len(p.items) == 0 {
@@ -174,7 +174,7 @@ func (bs *bars) planRefill(answers []backfill.Series) (first market.Timestamp) {
 
 // takeSeries moves the withheld bars that end by until into a series, and the open one too if final.
 func (bs *bars) takeSeries(x *barBuilder, place uint16, until market.Timestamp, final bool) pastSeries {
-	gap, loaded := bs.outages.inLoad(place)
+	gap, loaded := bs.run.outages.inLoad(place)
 	if !loaded {
 		s := bs.deliveredSeries(x, place, until)
 		s.keepsSlot = true

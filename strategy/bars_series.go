@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"slices"
 	"sort"
-	"time"
 
 	"github.com/failshut/failshut/market"
 )
@@ -136,9 +135,6 @@ func (g *barGrid) opensAt(t market.Timestamp) market.Timestamp {
 	return max(t, g.sessionAfter(t).open)
 }
 
-// briefGap is the longest downtime that does not delay a start to complete the bars around it.
-const briefGap = market.Timestamp(5 * time.Second)
-
 // lacksData reports whether a gap is worth a request to the venue.
 func (g *barGrid) lacksData(from, until market.Timestamp) bool {
 	return until-g.opensAt(from) > briefGap || g.lacksBar(from, until)
@@ -180,3 +176,26 @@ func (s *pastSeries) isOpen(at market.Timestamp) bool {
 	slot := s.last().slot
 	return slot != nil && slot.due > at
 }
+
+// PricesAround returns an instrument's last price up to end, and its first one after that. Each is 0 if it
+// is unknown. Live data is handled in order, so only a start knows a later price.
+func (x *barBuilder) PricesAround(place int, end market.Timestamp) (last, next market.Price) {
+	if x.past == nil {
+		return x.slots[place].bar.Close, 0
+	}
+	for _, b := range slices.Backward(x.past[place].bars) {
+		if b.end <= end {
+			return b.close, next
+		}
+		next = b.open
+	}
+	return 0, next
+}
+
+// TradesUntil is barGrid.tradesUntil for an instrument.
+func (x *barBuilder) TradesUntil(place int, end market.Timestamp) market.Timestamp {
+	return x.slots[place].grid.tradesUntil(end)
+}
+
+// HasProblem reports whether the past bars of an instrument cannot be trusted.
+func (x *barBuilder) HasProblem(place int) bool { return x.past != nil && x.past[place].problem != "" }

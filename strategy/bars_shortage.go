@@ -64,12 +64,12 @@ func (bs *bars) beginCounting() {
 		c.delivered = append(c.delivered, make([]int, len(bs.instruments)+1))
 	}
 	for _, at := range bs.past.items {
-		if x, b := bs.barAt(at); b != nil && (!bs.startup.skipsHandledBars() || !bs.isHandled(at)) {
+		if x, b := bs.barAt(at); b != nil && (!bs.run.startup.skipsHandledBars() || !bs.isHandled(at)) {
 			c.delivered[x.id][at.place]++
 		}
 	}
-	if s := bs.shortestSeries(); s.have < s.need && bs.cfg.Backfill != nil && !bs.startup.skipsHandledBars() {
-		bs.log.Info("warm-up has "+s.String(), "event", "warmup")
+	if s := bs.shortestSeries(); s.have < s.need && bs.run.cfg.Backfills && !bs.run.startup.skipsHandledBars() {
+		bs.run.log.Info("warm-up has "+s.String(), "event", "warmup")
 	}
 }
 
@@ -83,11 +83,11 @@ func (c *barCounts) count(x *barBuilder, place uint16) {
 
 // shortestSeries compares the series with the fewest bars with what a start asks the venue for.
 func (bs *bars) shortestSeries() shortage {
-	s := shortage{have: math.MaxInt, need: max(bs.depth, DefaultHistory)}
+	s := shortage{have: math.MaxInt, need: max(bs.depth, defaultHistory)}
 	for x, place := range bs.allSeries {
 		if n := bs.counts.delivered[x.id][place]; n < s.have {
 			s.have = n
-			s.instrument = bs.instrumentOf(place)
+			s.instrument = bs.run.instrumentOf(place)
 		}
 	}
 	return s
@@ -114,7 +114,7 @@ func (bs *bars) reviewShortage() {
 
 // worstShortage returns the zero shortage if the strategy is not known to lack bars.
 func (bs *bars) worstShortage(shortest shortage) (worst shortage) {
-	user, finder := reflect.ValueOf(bs.user), &bs.counts.finder
+	user, finder := reflect.ValueOf(bs.cfg.User), &bs.counts.finder
 	known := false // the strategy has shown what it needs
 	finder.find(user, foundIndicator{}, 0, func(i foundIndicator) {
 		known = known || i.Need > 0
@@ -125,10 +125,10 @@ func (bs *bars) worstShortage(shortest shortage) (worst shortage) {
 	for x, place := range bs.allSeries {
 		if x.history != nil {
 			r := &x.history[place]
-			worst.note(shortage{len(r.bars), r.wanted, bs.instrumentOf(place), " for History"})
+			worst.note(shortage{len(r.bars), r.wanted, bs.run.instrumentOf(place), " for History"})
 		}
 	}
-	failed := bs.startup.rebuildState() == rebuildFailed
+	failed := bs.run.startup.rebuildState() == rebuildFailed
 	if !known && worst.need == 0 && (failed || shortest.have == 0 && finder.mayHold(user.Type())) {
 		worst.note(shortest)
 	}
@@ -150,12 +150,12 @@ func (bs *bars) reportShortage(s shortage) {
 	}
 	switch {
 	case s.need == 0:
-		bs.log.Info("the strategy has the bars that it needs", "event", "warmup")
+		bs.run.log.Info("the strategy has the bars that it needs", "event", "warmup")
 	case s.need != c.reported.need:
-		bs.log.Warn("the strategy has only "+text, "event", "warmup")
+		bs.run.log.Warn("the strategy has only "+text, "event", "warmup")
 	}
 	c.reported = s
-	if f := bs.cfg.Events.LacksBars; f != nil {
-		f(bs.cfg.Name, text)
+	if f := bs.cfg.LacksBars; f != nil {
+		f(bs.run.cfg.Name, text)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/internal/util/commit"
 	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/strategy/internal/coding"
 )
 
 // This file writes the bars of a running strategy to Config.Commits.
@@ -80,63 +81,63 @@ type openBar struct {
 	slotState
 }
 
-func (c *coder) barIndex(x *barIndex) {
-	sequence(c, &x.instruments, (*coder).instrument)
-	sequence(c, &x.actions, func(c *coder, a *storedAction) {
-		c.action(&a.CorporateAction)
-		number(c, &a.at)
+func codeBarIndex(c *coding.Coder, x *barIndex) {
+	coding.Sequence(c, &x.instruments, (*coding.Coder).Instrument)
+	coding.Sequence(c, &x.actions, func(c *coding.Coder, a *storedAction) {
+		c.Action(&a.CorporateAction)
+		coding.Number(c, &a.at)
 		c.Bool(&a.inferred)
 	})
 	for _, list := range [...]*[]barID{&x.suspects, &x.skipped, &x.retries} {
-		sequence(c, list, func(c *coder, b *barID) {
-			number(c, &b.id)
-			number(c, &b.length)
-			number(c, &b.end)
+		coding.Sequence(c, list, func(c *coding.Coder, b *barID) {
+			coding.Number(c, &b.id)
+			coding.Number(c, &b.length)
+			coding.Number(c, &b.end)
 		})
 	}
 }
 
-func (c *coder) barCursor(x *barCursor) {
-	number(c, &x.liveFrom)
-	number(c, &x.depth)
-	number(c, &x.actions)
-	table(c, &x.logs, cmp.Compare[time.Duration], number[time.Duration], func(c *coder, l *logCursor) {
-		number(c, &l.handled)
-		relative(c, &l.stepped, l.handled)
+func codeBarCursor(c *coding.Coder, x *barCursor) {
+	coding.Number(c, &x.liveFrom)
+	coding.Number(c, &x.depth)
+	coding.Number(c, &x.actions)
+	coding.Table(c, &x.logs, cmp.Compare[time.Duration], coding.Number[time.Duration], func(c *coding.Coder, l *logCursor) {
+		coding.Number(c, &l.handled)
+		coding.Relative(c, &l.stepped, l.handled)
 	})
 }
 
-func (c *coder) openBars(x *openBars) {
-	number(c, &x.at)
-	number(c, &x.since)
+func codeOpenBars(c *coding.Coder, x *openBars) {
+	coding.Number(c, &x.at)
+	coding.Number(c, &x.since)
 	c.Bool(&x.onBars)
-	sequence(c, &x.lengths, number[time.Duration])
+	coding.Sequence(c, &x.lengths, coding.Number[time.Duration])
 	var last pastBar
-	sequence(c, &x.bars, func(c *coder, b *openBar) {
-		number(c, &b.id)
-		if number(c, &b.length); b.id < 0 || b.length < 0 || b.length >= len(x.lengths) {
+	coding.Sequence(c, &x.bars, func(c *coding.Coder, b *openBar) {
+		coding.Number(c, &b.id)
+		if coding.Number(c, &b.length); b.id < 0 || b.length < 0 || b.length >= len(x.lengths) {
 			c.Failf("open bar of instrument %d and length %d", b.id, b.length)
 		}
-		relative(c, &b.start, last.start)
-		relative(c, &b.end, last.end)
-		number(c, &b.open)
+		coding.Relative(c, &b.start, last.start)
+		coding.Relative(c, &b.end, last.end)
+		coding.Number(c, &b.open)
 		for _, p := range [...]*market.Price{&b.high, &b.low, &b.close} {
-			relative(c, p, b.open)
+			coding.Relative(c, p, b.open)
 		}
-		number(c, &b.volume)
+		coding.Number(c, &b.volume)
 		c.Bool(&b.partial)
-		relative(c, &b.interval.start, b.start)
-		relative(c, &b.interval.end, b.end)
+		coding.Relative(c, &b.interval.start, b.start)
+		coding.Relative(c, &b.interval.end, b.end)
 		c.Bool(&b.interval.atClose)
-		relative(c, &b.due, b.end)
-		relative(c, &b.tradedAt, x.at)
+		coding.Relative(c, &b.due, b.end)
+		coding.Relative(c, &b.tradedAt, x.at)
 		c.Bool(&b.ofBars)
 		last = b.pastBar
 	})
 }
 
 func (st *barStore) indexEntry() commit.Entry {
-	return encodeEntry(barIndexKey, &st.index, (*coder).barIndex)
+	return coding.EncodeEntry(barIndexKey, &st.index, codeBarIndex)
 }
 
 // storing reports whether closed and open bars are written as they arise.
@@ -145,7 +146,7 @@ func (bs *bars) storing() bool { return bs.store != nil && bs.past == nil && bs.
 // save appends the changes of positions since the last commit, and the cursor if it has moved.
 func (bs *bars) save(changes []commit.Entry) []commit.Entry {
 	st := bs.store
-	changes = bs.blotter.past.save(changes, bs.wanted())
+	changes = bs.run.blotter.savePast(changes, bs.wanted())
 	if !st.moved && st.cursor.depth == bs.depth {
 		return changes
 	}
@@ -153,7 +154,7 @@ func (bs *bars) save(changes []commit.Entry) []commit.Entry {
 	for _, x := range bs.builders {
 		st.cursor.logs[x.length] = logCursor{x.log.handled, x.log.handled - int64(len(x.step))}
 	}
-	return append(changes, encodeEntry(barCursorKey, &st.cursor, (*coder).barCursor))
+	return append(changes, coding.EncodeEntry(barCursorKey, &st.cursor, codeBarCursor))
 }
 
 // storeDue stores the bars that closeLength is about to deliver, so that a panic in one handler loses none.
@@ -161,7 +162,7 @@ func (bs *bars) storeDue(due, known market.Timestamp) {
 	for _, x := range bs.builders {
 		slices.Sort(x.open)
 		for _, place := range x.open {
-			if x.slots[place].closes(due, known) && !bs.outages.affects(place) {
+			if x.slots[place].closes(due, known) && !bs.run.outages.affects(place) {
 				x.log.add(loggedBar{pastBar: x.peek(place, bs.health), id: bs.store.ids[place]})
 			}
 		}
@@ -182,7 +183,7 @@ func (bs *bars) advance(x *barBuilder, place uint16, b *feeds.Bar) {
 
 func (bs *bars) moveCursor() {
 	bs.store.moved = true
-	bs.uncommitted.need(commitSoon)
+	bs.run.uncommitted.need(commitSoon)
 }
 
 // put stores changes and the new bars, and drops the oldest. Those of the largest log go first, so that
@@ -210,7 +211,7 @@ func (bs *bars) put(changes []commit.Entry) {
 		changes = x.log.flush(changes)
 	}
 	if len(changes) > 0 {
-		bs.cfg.Commits.Put(changes)
+		bs.run.cfg.Commits.Put(changes)
 	}
 }
 
@@ -225,8 +226,8 @@ func (bs *bars) noteOpen() {
 }
 
 func (bs *bars) storeOpenIn(d time.Duration) {
-	bs.store.openDue = bs.instant + int64(d)
-	bs.self.After(openBarsTimer{}, d, Message{kind: gotBarTimer})
+	bs.store.openDue = bs.run.instant + int64(d)
+	bs.run.scheduler.Wake(openBarsTimer{}, d, wakeReview, nil)
 }
 
 // storeOpen writes the open bars, and the time up to which they have all data.
@@ -234,8 +235,8 @@ func (bs *bars) storeOpen(changes ...commit.Entry) {
 	if !bs.storing() {
 		return
 	}
-	until := min(bs.handledUntil(), bs.outages.earliest())
-	all := openBars{at: until, since: bs.health[0].since, onBars: bs.onBars}
+	until := min(bs.handledUntil(), bs.run.outages.earliest())
+	all := openBars{at: until, since: bs.health[0].since, onBars: bs.run.onBars}
 	for n, x := range bs.builders {
 		all.lengths = append(all.lengths, x.length)
 		all.bars = bs.appendInterrupted(all.bars, n)
@@ -245,16 +246,16 @@ func (bs *bars) storeOpen(changes ...commit.Entry) {
 			}
 		}
 	}
-	e := encodeEntry(openBarsKey, &all, (*coder).openBars)
+	e := coding.EncodeEntry(openBarsKey, &all, codeOpenBars)
 	bs.store.changed, bs.store.openSize = false, len(e.Value)
-	bs.cfg.Commits.Put(append(changes, e))
+	bs.run.cfg.Commits.Put(append(changes, e))
 }
 
 // storeAction records a corporate action that the running strategy has been told of.
 func (bs *bars) storeAction(a market.CorporateAction) {
-	st, now := bs.store, market.StampOf(bs.now)
+	st, now := bs.store, market.StampOf(bs.run.now)
 	st.index.actions, st.moved = append(st.index.actions, storedAction{CorporateAction: a, at: now}), true
-	bs.blotter.logPosition(a.Instrument, now)
+	bs.run.blotter.logPosition(a.Instrument, now)
 	if bs.wanted() {
 		bs.storeOpen(st.indexEntry())
 	} else {

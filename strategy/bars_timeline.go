@@ -79,7 +79,7 @@ func (bs *bars) plan() (begins market.Timestamp) {
 	for x, place := range bs.allSeries {
 		s, builder := &x.past[place], uint8(slices.Index(bs.builders, x))
 		for n, b := range s.bars[:len(s.bars)-int(bit(s.isOpen(p.cut)))] {
-			if b.end <= s.handledTo && bs.startup.refilling() {
+			if b.end <= s.handledTo && bs.run.startup.refilling() {
 				continue
 			}
 			if !p.open.onBars && s.tracked { // built bars close in the order of their instruments
@@ -115,7 +115,7 @@ func (a pastItem) together(b pastItem) bool { return a.at == b.at && a.builder =
 
 // hasDataBefore reports whether the start delivers prices that a has to convert.
 func (bs *bars) hasDataBefore(a *storedAction) bool {
-	if bs.startup.refilling() {
+	if bs.run.startup.refilling() {
 		return false
 	}
 	if events := bs.cfg.Warmup; !bs.wanted() {
@@ -134,11 +134,11 @@ func (bs *bars) modesOf(at pastItem, mayTrade bool) (one, all barMode) {
 	awaited := bs.past.overdue && at.at > bs.past.started // it would have been a live bar
 	mode := func(has bool, handledTo market.Timestamp) barMode {
 		switch handled := at.at <= handledTo; {
-		case !has, handled && bs.startup.hasState():
+		case !has, handled && bs.run.startup.hasState():
 			return asHistory
 		case handled, !awaited && (liveFrom == 0 || at.at < liveFrom || !s.tracked), at.at <= bs.cfg.WarmupUntil:
 			return asWarmup
-		case mayTrade && s.problem == "" && market.StampOf(bs.now) < x.slots[at.place].grid.tradesUntil(at.at):
+		case mayTrade && s.problem == "" && market.StampOf(bs.run.now) < x.slots[at.place].grid.tradesUntil(at.at):
 			return asLive
 		}
 		return asMissed
@@ -176,7 +176,7 @@ func (bs *bars) firstMissed() market.Timestamp {
 }
 
 // isLastPast reports whether the timeline is being delivered, and has no bar of x after end.
-func (bs *bars) isLastPast(x *barBuilder, end market.Timestamp) bool {
+func (bs *bars) isLastPast(x datedSeries, end market.Timestamp) bool {
 	if bs.past == nil {
 		return false
 	}
@@ -189,10 +189,11 @@ func (bs *bars) isLastPast(x *barBuilder, end market.Timestamp) bool {
 }
 
 // newActions returns the corporate actions on the timeline that have come after the last commit.
-func (bs *bars) newActions() (actions []storedAction) {
+func (bs *bars) newActions() (actions []datedAction) {
 	for _, at := range bs.past.items {
 		if at.builder == ofAction && int(at.n) >= bs.store.cursor.actions {
-			actions = append(actions, bs.store.index.actions[at.n])
+			a := bs.store.index.actions[at.n]
+			actions = append(actions, datedAction{a.CorporateAction, a.at})
 		}
 	}
 	return actions
@@ -216,18 +217,18 @@ func (bs *bars) deliverPast() (err error) {
 		}
 	}
 	p.items = p.items[1:]
-	bs.startup.replayAt(at.at)
-	defer bs.enterSource(bs.source)
+	bs.run.startup.replayAt(at.at)
+	defer bs.run.enterSource(bs.run.source)
 	x, known := bs.barAt(at)
 	if known == nil {
 		a := bs.store.index.actions[at.n].CorporateAction
 		bs.restate(a)
 		return bs.shell.onPastAction(a, isNewAction)
 	}
-	b := known.bar(bs.instrumentOf(at.place))
+	b := known.bar(bs.run.instrumentOf(at.place))
 	x.ring(at.place).add(known.pastBar, cmp.Or(bs.depth, maxHistory)) // the first live bar can still start a history
 	x.tails[at.place].delivered = known.pastBar
-	if bs.startup.refilling() {
+	if bs.run.startup.refilling() {
 		bs.counts.count(x, at.place)
 	}
 	p.isNew = at.at > x.past[at.place].handledTo
@@ -237,13 +238,13 @@ func (bs *bars) deliverPast() (err error) {
 	}
 	if bs.admit(one, barID{bs.store.ids[at.place], x.length, b.End}) {
 		was := bs.enterBar(x, b.End)
-		bs.root.setBar(bs.cfg.Incarnation, x.id, at.place, &b)
+		bs.run.root.SetBar(bs.run.cfg.Incarnation, x.id, at.place, &b)
 		err = bs.shell.callOnBar(b)
 		bs.leaveBar(was)
 	}
 	if err == nil && (len(p.items) == 0 || !at.together(p.items[0])) {
 		if bs.admit(p.stepMode, barID{0, x.length, b.End}) {
-			if p.stepMode >= asMissed && bs.refillsBars() && x.hadStep(b.End) {
+			if p.stepMode >= asMissed && bs.run.refillsBars() && x.hadStep(b.End) {
 				x.repeats = uint32(at.place) << 16 // or else both calls would have the same Decisions
 			}
 			err = bs.deliverStep(x)
@@ -263,7 +264,7 @@ func (bs *bars) admit(mode barMode, b barID) bool {
 	if mode == asHistory || slices.Contains(index.skipped, b) {
 		return false
 	}
-	bs.enterSource(mode.source())
+	bs.run.enterSource(mode.source())
 	bs.past.warming = barID{}
 	if mode == asLive {
 		bs.shell.applyMissed()
@@ -295,7 +296,7 @@ func (bs *bars) blameWarmup() {
 
 func (bs *bars) skip(b barID) {
 	index := &bs.store.index
-	bs.log.Error("a bar is skipped, because the strategy has crashed on it twice",
+	bs.run.log.Error("a bar is skipped, because the strategy has crashed on it twice",
 		"event", "warmup", "instrument", index.instruments[b.id].String(), "end", b.end.String())
 	index.skipped = append(index.skipped[max(0, len(index.skipped)+1-maxSkipped):], b)
 	bs.put([]commit.Entry{bs.store.indexEntry()})
@@ -314,7 +315,7 @@ func (bs *bars) endAttempts() {
 func (bs *bars) deliverLatest() error {
 	p, st := bs.past, bs.store
 	if p.open.onBars {
-		bs.noteBarFeed()
+		bs.run.noteBarFeed()
 	}
 	for x, place := range bs.allSeries {
 		bs.resumeSlot(x, place)
@@ -351,7 +352,7 @@ func (bs *bars) resumeSlot(x *barBuilder, place uint16) {
 		return
 	}
 	last := s.last()
-	slot.bar = last.bar(bs.instrumentOf(place))
+	slot.bar = last.bar(bs.run.instrumentOf(place))
 	done := last.end
 	switch {
 	case s.isOpen(p.cut):
@@ -363,7 +364,7 @@ func (bs *bars) resumeSlot(x *barBuilder, place uint16) {
 		}
 	case s.tracked && !p.open.onBars && (last.slot == nil || !last.partial):
 		slot.tradedAt = last.end
-		bs.useClosingPrices(bs.own)
+		bs.run.useClosingPrices(bs.own)
 	}
 	x.floor, bs.warmedTo[place] = max(x.floor, done), max(bs.warmedTo[place], done)
 }

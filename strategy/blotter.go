@@ -6,63 +6,76 @@ import (
 
 	"github.com/failshut/failshut/internal/util/cyclemap"
 	"github.com/failshut/failshut/internal/util/keytable"
-	"github.com/failshut/failshut/internal/util/slab"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
+	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/blotter"
+	"github.com/failshut/failshut/strategy/internal/coding"
+	"github.com/failshut/failshut/strategy/internal/orderkey"
 )
 
 // blotter tracks a strategy's open orders and positions from the order manager's events.
-type blotter struct {
+type orderBlotter struct {
 	held  map[market.Instrument]*holding
 	terms func(market.Instrument) market.Contract
-	live  keytable.Table[Decision, *Working]
+	live  keytable.Table[risk.Cause, *blotter.Working]
 	open  openOrders // the entries of live, by age and by instrument
 	// restored are orders of an earlier incarnation that no goal has adopted, oldest first.
-	restored []Decision
-	refused  map[Decision]bool // UNKNOWN orders whose cancel was rejected
+	restored []risk.Cause
+	refused  map[risk.Cause]bool // UNKNOWN orders whose cancel was rejected
 	// abandoned holds the orders in live that the order manager has abandoned. It may be nil.
-	abandoned map[Decision]market.ClOrdID
+	abandoned map[risk.Cause]market.ClOrdID
 	// changed holds the instruments that equity must value again. It is nil until equity is used.
 	changed map[market.Instrument]bool
 
-	past     *positionLog // nil unless warm-up shows past positions
-	fills    slab.Slab[Fill]
+	past     *positionLog      // nil unless warm-up shows past positions
 	recentOf market.Instrument // of the latest call of position
 	recent   *holding          // held[recentOf]
 }
 
+// recovered is what the order manager knows of a strategy at its start.
+type recovered struct {
+	positions  []blotter.Position // before the executions
+	stocks     []orders.Stock     // the same at full precision
+	executions []blotter.Execution
+	working    []blotter.Working
+}
+
 // newBlotter builds a blotter from s. The terms function returns the zero Contract for an instrument
 // that is no longer configured.
-func newBlotter(s State, terms func(market.Instrument) market.Contract) *blotter {
-	b := &blotter{
+func newBlotter(s recovered, terms func(market.Instrument) market.Contract) *orderBlotter {
+	b := &orderBlotter{
 		held: map[market.Instrument]*holding{}, terms: terms,
-		live: keytable.New[Decision, *Working](Decision.hash), refused: map[Decision]bool{},
+		live: keytable.New[risk.Cause, *blotter.Working](orderkey.Hash), refused: map[risk.Cause]bool{},
 	}
-	for _, p := range s.Positions {
+	for _, p := range s.positions {
 		a := b.of(p.Instrument)
 		a.opening, a.gained, a.fees = market.Opened(p.Avg, p.Qty), p.Realised, p.Fees
 		a.openingTime = p.Opened
 		a.recompute()
 	}
-	for _, s := range s.Stocks {
+	for _, s := range s.stocks {
 		a := b.of(s.Instrument)
 		a.opening, a.fees = s.Inventory, s.Fees
 		a.openingTime = s.Opened
 		a.recompute()
 	}
-	for _, e := range s.Executions {
+	for _, e := range s.executions {
 		b.of(e.Instrument).execute(e)
 		b.of(e.Instrument).charge(e.Fee)
 	}
-	for _, w := range s.Working {
+	for _, w := range s.working {
 		b.add(w)
 		b.restored = append(b.restored, w.Decision)
 	}
 	return b
 }
 
+// restore replaces the contents of b, which must not have been used, with s.
+func (b *orderBlotter) restore(s recovered) { *b = *newBlotter(s, b.terms) }
+
 // add records an order and reports whether it is new.
-func (b *blotter) add(w Working) bool {
+func (b *orderBlotter) add(w blotter.Working) bool {
 	if b.live.Get(w.Decision) != nil {
 		return false
 	}
@@ -72,7 +85,7 @@ func (b *blotter) add(w Working) bool {
 
 // in returns the open orders in i, oldest first. The slice is valid until an order is added or
 // removed.
-func (b *blotter) in(i market.Instrument) []*openOrder {
+func (b *orderBlotter) in(i market.Instrument) []*openOrder {
 	if list := b.open.byInstrument.Get(i); list != nil {
 		return *list
 	}
@@ -80,8 +93,8 @@ func (b *blotter) in(i market.Instrument) []*openOrder {
 }
 
 // all yields the open orders, oldest first. None may be removed meanwhile.
-func (b *blotter) all() iter.Seq[*Working] {
-	return func(yield func(*Working) bool) {
+func (b *orderBlotter) all() iter.Seq[*blotter.Working] {
+	return func(yield func(*blotter.Working) bool) {
 		for o := b.open.oldest; o != nil && yield(&o.Working); {
 			o = o.newer
 		}
@@ -89,7 +102,7 @@ func (b *blotter) all() iter.Seq[*Working] {
 }
 
 // remove deletes an order, invalidating any pointers to its entry.
-func (b *blotter) remove(d Decision) {
+func (b *orderBlotter) remove(d risk.Cause) {
 	if w := b.live.Get(d); w != nil {
 		b.open.remove(w)
 	}
@@ -98,7 +111,7 @@ func (b *blotter) remove(d Decision) {
 }
 
 // of returns the holding in i, for the caller to change.
-func (b *blotter) of(i market.Instrument) *holding {
+func (b *orderBlotter) of(i market.Instrument) *holding {
 	if b.changed != nil {
 		b.changed[i] = true
 	}
@@ -115,7 +128,7 @@ func (b *blotter) of(i market.Instrument) *holding {
 }
 
 // position returns just the signed quantity. It is cheap enough to call on every tick.
-func (b *blotter) position(i market.Instrument) market.Qty {
+func (b *orderBlotter) position(i market.Instrument) market.Qty {
 	if b.recent == nil || b.recentOf != i {
 		b.recent, b.recentOf = b.held[i], i
 		if b.recent == nil {
@@ -126,8 +139,8 @@ func (b *blotter) position(i market.Instrument) market.Qty {
 }
 
 // fullPosition returns the position in i with its average price and realised PnL.
-func (b *blotter) fullPosition(i market.Instrument) Position {
-	p := Position{Instrument: i}
+func (b *orderBlotter) fullPosition(i market.Instrument) blotter.Position {
+	p := blotter.Position{Instrument: i}
 	if a := b.held[i]; a != nil {
 		p = a.position(i)
 	}
@@ -136,19 +149,19 @@ func (b *blotter) fullPosition(i market.Instrument) Position {
 }
 
 // positions returns the non-zero positions, sorted by instrument.
-func (b *blotter) positions() []Position {
-	var out []Position
+func (b *orderBlotter) positions() []blotter.Position {
+	var out []blotter.Position
 	for i, a := range b.held {
 		if a.sum.Qty() != 0 || a.broken != nil {
 			out = append(out, b.fullPosition(i))
 		}
 	}
-	slices.SortFunc(out, func(x, y Position) int { return x.Instrument.Compare(y.Instrument) })
+	slices.SortFunc(out, func(x, y blotter.Position) int { return x.Instrument.Compare(y.Instrument) })
 	return out
 }
 
-func (b *blotter) working(i market.Instrument) []Working {
-	var out []Working
+func (b *orderBlotter) working(i market.Instrument) []blotter.Working {
+	var out []blotter.Working
 	for _, w := range b.in(i) {
 		out = append(out, w.Working)
 	}
@@ -156,20 +169,20 @@ func (b *blotter) working(i market.Instrument) []Working {
 }
 
 // uncertain reports whether the position has overflowed or an UNKNOWN order could still change it.
-func (b *blotter) uncertain(i market.Instrument) bool {
+func (b *orderBlotter) uncertain(i market.Instrument) bool {
 	if a := b.held[i]; a != nil && a.broken != nil {
 		return true
 	}
 	return slices.ContainsFunc(b.in(i), func(w *openOrder) bool { return w.Unknown })
 }
 
-// apply processes an order event. It returns the event's fill, if any, and whether the order ended.
-func (b *blotter) apply(e *orders.Event) (fill *Fill, ended bool) {
-	d := Decision{cause: e.Cause}
+// apply processes an order event. It reports whether the event was an execution, and whether the order ended.
+func (b *orderBlotter) apply(e *orders.Event) (fill, ended bool) {
+	d := e.Cause
 	fill = b.applyToPosition(e)
 	w := b.live.Get(d)
 	if endsReplace(e) && b.replaceEnded(e) {
-		return nil, false
+		return false, false
 	}
 	switch e.Kind {
 	case orders.EventClosed, orders.EventRefused, orders.EventUnsent:
@@ -188,7 +201,7 @@ func (b *blotter) apply(e *orders.Event) (fill *Fill, ended bool) {
 			return fill, true
 		}
 	case orders.EventReopened:
-		b.add(Working{Order: e.Order, Decision: d, Instrument: e.Instrument, Side: e.Side, Qty: e.Qty, Leaves: e.Leaves, Price: e.Price, StopPrice: e.StopPrice})
+		b.add(blotter.Working{Order: e.Order, Decision: d, Instrument: e.Instrument, Side: e.Side, Qty: e.Qty, Leaves: e.Leaves, Price: e.Price, StopPrice: e.StopPrice})
 		return fill, false
 	case orders.EventUnknown:
 		if w != nil {
@@ -214,23 +227,27 @@ func (b *blotter) apply(e *orders.Event) (fill *Fill, ended bool) {
 	return fill, false
 }
 
-// applyToPosition processes the part of e that changes a position, and returns its fill, if any.
-func (b *blotter) applyToPosition(e *orders.Event) *Fill {
-	fill := b.fill(e)
+// applyToPosition processes the part of e that changes a position, and reports whether e is a fill, a bust
+// or a correction.
+func (b *orderBlotter) applyToPosition(e *orders.Event) bool {
+	fill := changesPosition(e)
+	if fill {
+		b.fill(e)
+	}
 	if e.Kind == orders.EventRestated {
 		b.of(e.Instrument).restate(e.Order, e.Side, e.Cum, e.LastQty)
 	}
 	if e.Inventory != nil {
 		b.of(e.Instrument).adopt(*e.Inventory)
 	}
-	if fill != nil || e.Kind == orders.EventRestated {
+	if fill || e.Kind == orders.EventRestated {
 		b.logPosition(e.Instrument, e.Time)
 	}
 	return fill
 }
 
 // logPosition follows a change of the position in i. A time of 0 means the current time.
-func (b *blotter) logPosition(i market.Instrument, at market.Timestamp) {
+func (b *orderBlotter) logPosition(i market.Instrument, at market.Timestamp) {
 	if b.past.active() && b.held[i] != nil {
 		b.past.note(at, b.held[i].position(i), true)
 	}
@@ -244,48 +261,22 @@ func aboutRequest(e *orders.Event) bool {
 
 // fill applies a fill, bust or correction to the position. After an overflow, goals send no more
 // orders for the instrument.
-func (b *blotter) fill(e *orders.Event) *Fill {
-	f := b.fillOf(e)
-	if f == nil {
-		return nil
-	}
-	by := Execution{Order: e.Order, Exec: e.Exec, Instrument: e.Instrument, Qty: f.Qty * market.Qty(e.Side.Sign()), Price: e.LastPx}
+func (b *orderBlotter) fill(e *orders.Event) {
+	by := blotter.Execution{Order: e.Order, Exec: e.Exec, Instrument: e.Instrument, Qty: e.LastQty * market.Qty(e.Side.Sign()), Price: e.LastPx}
 	by.Time = e.Time
 	a := b.of(e.Instrument)
-	if f.Kind == Filled {
+	if e.Kind == orders.EventFill {
 		a.execute(by)
 		a.coinFees.due = e.FeeQty != 0
 	} else {
 		a.change(e.Ref, by)
 	}
 	a.charge(e.Fee)
-	return f
-}
-
-// fillOf returns the fill, bust or correction in e, or nil. A bust has a negative quantity.
-func (b *blotter) fillOf(e *orders.Event) *Fill {
-	var kind FillKind
-	switch e.Kind {
-	case orders.EventFill:
-		kind = Filled
-	case orders.EventBusted:
-		kind = Busted
-	case orders.EventCorrected:
-		kind = Corrected
-	default:
-		return nil
-	}
-	f := b.fills.Next()
-	*f = Fill{
-		Instrument: e.Instrument, Side: e.Side, Qty: e.LastQty, Price: e.LastPx, Fee: e.Fee, Exec: e.Exec, Order: e.Order,
-		Decision: DecisionOf(e.Cause), Kind: kind, Replay: e.Replay, Paper: e.Paper, Time: e.Time,
-	}
-	return f
 }
 
 // replaceEnded counts the outcome of a replace. It reports true if e says nothing else about the
 // order, because the replace was never sent.
-func (b *blotter) replaceEnded(e *orders.Event) (unsent bool) {
+func (b *orderBlotter) replaceEnded(e *orders.Event) (unsent bool) {
 	d, unsent, _ := replaceOutcome(e)
 	if w := b.live.Get(d); w != nil {
 		w.Replacing = max(0, w.Replacing-1)
@@ -294,19 +285,19 @@ func (b *blotter) replaceEnded(e *orders.Event) (unsent bool) {
 }
 
 // replaceOutcome reports whether e is the outcome of a replace, and of which order.
-func replaceOutcome(e *orders.Event) (order Decision, unsent, ok bool) {
-	if !isZero(&e.Of) {
-		return DecisionOf(e.Of), true, true
+func replaceOutcome(e *orders.Event) (order risk.Cause, unsent, ok bool) {
+	if !orderkey.IsZero(e.Of) {
+		return e.Of, true, true
 	}
-	return DecisionOf(e.Cause), false, endsReplace(e)
+	return e.Cause, false, endsReplace(e)
 }
 
 func endsReplace(e *orders.Event) bool {
-	return !isZero(&e.Of) || e.Kind == orders.EventReplaced || e.Kind == orders.EventReplaceRejected || e.Kind == orders.EventReplaceLost
+	return !orderkey.IsZero(e.Of) || e.Kind == orders.EventReplaced || e.Kind == orders.EventReplaceRejected || e.Kind == orders.EventReplaceLost
 }
 
 // protects reports whether w is a stop order that is no larger than the position that it closes.
-func (b *blotter) protects(w *Working) bool {
+func (b *orderBlotter) protects(w *blotter.Working) bool {
 	return w.StopPrice != 0 && w.Leaves <= b.position(w.Instrument)*market.Qty(-w.Side.Sign())
 }
 
@@ -319,12 +310,12 @@ type openOrders struct {
 }
 
 type openOrder struct {
-	Working
+	blotter.Working
 	older, newer *openOrder
 }
 
 // add stores a copy of w as the newest order, and returns the copy.
-func (x *openOrders) add(w *Working) *Working {
+func (x *openOrders) add(w *blotter.Working) *blotter.Working {
 	var o *openOrder
 	if n := len(x.spare); n > 0 {
 		o, x.spare = x.spare[n-1], x.spare[:n-1]
@@ -344,7 +335,7 @@ func (x *openOrders) add(w *Working) *Working {
 }
 
 // remove deletes and clears an entry that add returned.
-func (x *openOrders) remove(w *Working) {
+func (x *openOrders) remove(w *blotter.Working) {
 	list := x.byInstrument.Of(w.Instrument)
 	at := slices.IndexFunc(*list, func(o *openOrder) bool { return &o.Working == w })
 	o := (*list)[at]
@@ -364,15 +355,52 @@ func (x *openOrders) remove(w *Working) {
 }
 
 // claim marks the orders of an earlier run that match as managed by this one.
-func (b *blotter) claim(match func(Decision) bool) { b.restored = slices.DeleteFunc(b.restored, match) }
+func (b *orderBlotter) claim(match func(risk.Cause) bool) {
+	b.restored = slices.DeleteFunc(b.restored, match)
+}
 
 // release makes d available to the next claim.
-func (b *blotter) release(d Decision) { b.restored = append(b.restored, d) }
+func (b *orderBlotter) release(d risk.Cause) { b.restored = append(b.restored, d) }
 
 // trackChanges begins to record which holdings change, and marks them all as changed.
-func (b *blotter) trackChanges() {
+func (b *orderBlotter) trackChanges() {
 	b.changed = map[market.Instrument]bool{}
 	for i := range b.held {
 		b.changed[i] = true
 	}
+}
+
+// overflowed reports whether the position in i is unknown because of an overflow.
+func (b *orderBlotter) overflowed(i market.Instrument) bool {
+	a := b.held[i]
+	return a != nil && a.broken != nil
+}
+
+// coinFeesIn returns what the position in i has paid in its own units.
+func (b *orderBlotter) coinFeesIn(i market.Instrument) coinFees {
+	if a := b.held[i]; a != nil {
+		return a.coinFees
+	}
+	return coinFees{}
+}
+
+// order returns the open order with the given key, or nil. The pointer is valid until that order is removed.
+func (b *orderBlotter) order(key risk.Cause) *blotter.Working { return b.live.Get(key) }
+
+// split changes the position in i at unchanged cost.
+func (b *orderBlotter) split(i market.Instrument, change market.Qty) { b.of(i).split(change) }
+
+// codeWorking codes an order in a recording or a stored entry.
+func codeWorking(c *coding.Coder, w *blotter.Working) {
+	coding.Text(c, &w.Order)
+	c.Cause(&w.Decision)
+	c.Instrument(&w.Instrument)
+	coding.Number(c, &w.Side)
+	coding.Number(c, &w.Qty)
+	coding.Number(c, &w.Leaves)
+	coding.Number(c, &w.Price)
+	coding.Number(c, &w.StopPrice)
+	c.Bool(&w.Unknown)
+	c.Bool(&w.Closing)
+	coding.Number(c, &w.Replacing)
 }

@@ -11,15 +11,6 @@ import (
 	"github.com/failshut/failshut/internal/util/commit"
 )
 
-// urgency is when a change has to be committed.
-type urgency uint8
-
-const (
-	commitSoon         urgency = iota + 1 // within commitEvery
-	commitAfterOrders                     // at the end of the message, without delaying its orders
-	commitBeforeOrders                    // atomically with the message's orders
-)
-
 const (
 	commitEvery = time.Second
 	// maxUncommittedEvents keeps the node's backlog of order events from overflowing.
@@ -42,28 +33,11 @@ const (
 	attemptKey = "attempt" // a count of crashes, and the input that was last repeated
 )
 
-// uncommitted is what has happened since the last commit.
-type uncommitted struct {
-	due     urgency
-	handled bool // a handler has run, so the state may have changed
-	events  int
-	replies []func(error) // wait until the commit is durable
-}
-
-func (u *uncommitted) need(due urgency) { u.due = max(u.due, due) }
-
-// addEvent counts an order event that the next commit acknowledges.
-func (u *uncommitted) addEvent() {
-	u.events++
-	u.need(commitSoon)
-}
-
-// addReply makes reply wait for the next commit.
-func (u *uncommitted) addReply(reply func(error)) { u.replies = append(u.replies, reply) }
-
 // commits decides when the strategy's state is written to Config.Commits. It does nothing if that is nil.
 type commits struct {
-	*runState
+	run   *runState
+	self  *host
+	user  any
 	shell commitHost
 
 	written  map[string][]byte // the stored entries, except those of bars and of the node
@@ -89,14 +63,14 @@ type commitHost interface {
 	hasBarCalls() bool
 }
 
-func newCommits(run *runState, shell commitHost, crashed bool) commits {
-	return commits{runState: run, shell: shell, crashed: crashed}
+func newCommits(rs *runState, self *host, user any, shell commitHost, crashed bool) commits {
+	return commits{run: rs, self: self, user: user, shell: shell, crashed: crashed}
 }
 
 // load notes what earlier runs have stored, and returns their snapshot or nil.
 func (cs *commits) load() (snapshot []byte) {
 	cs.written, cs.stale = map[string][]byte{}, map[string]bool{}
-	for _, e := range cs.stored {
+	for _, e := range cs.run.stored {
 		if !strings.HasPrefix(e.Key, commit.Bars) && !strings.HasPrefix(e.Key, commit.Node) {
 			cs.written[e.Key] = e.Value
 		}
@@ -104,16 +78,16 @@ func (cs *commits) load() (snapshot []byte) {
 			cs.stale[e.Key] = true
 		}
 	}
-	if v := cs.stored.Get(versionKey); len(v) > 0 && v[0] != entriesVersion {
-		cs.cfg.Commits.Suspend("a later release has stored the state", false)
-		cs.forgetStored()
+	if v := cs.run.stored.Get(versionKey); len(v) > 0 && v[0] != entriesVersion {
+		cs.run.cfg.Commits.Suspend("a later release has stored the state", false)
+		cs.run.forgetStored()
 	}
-	if cs.stored.Get(callsKey) != nil {
-		cs.log.Warn("the restart has ended a call that a bar had made, so its result is not traded", "event", "call")
+	if cs.run.stored.Get(callsKey) != nil {
+		cs.run.log.Warn("the restart has ended a call that a bar had made, so its result is not traded", "event", "call")
 	}
-	cs.suspect = cs.stored.Get(attemptKey)
-	if _, restores := cs.user.(RestoreHandler); restores && len(cs.stored.Get(commit.State)) > 0 {
-		return append([]byte{}, cs.stored.Get(commit.State)[1:]...)
+	cs.suspect = cs.run.stored.Get(attemptKey)
+	if _, restores := cs.user.(RestoreHandler); restores && len(cs.run.stored.Get(commit.State)) > 0 {
+		return append([]byte{}, cs.run.stored.Get(commit.State)[1:]...)
 	}
 	return nil
 }
@@ -122,7 +96,7 @@ func (cs *commits) load() (snapshot []byte) {
 // positions already include all of them.
 func (cs *commits) start() {
 	cs.caughtUp = true
-	cs.uncommitted.need(commitBeforeOrders)
+	cs.run.uncommitted.need(commitBeforeOrders)
 }
 
 // attempt must precede the delivery of an input that an earlier run may have crashed on. It returns
@@ -130,7 +104,7 @@ func (cs *commits) start() {
 func (cs *commits) attempt(id string) bool {
 	var crashes byte
 	switch {
-	case !cs.commitsState():
+	case !cs.run.commitsState():
 		return true
 	case len(cs.suspect) > 0 && string(cs.suspect[1:]) == id:
 		crashes = cs.suspect[0]
@@ -138,8 +112,8 @@ func (cs *commits) attempt(id string) bool {
 		crashes = 1
 	}
 	cs.attempted, cs.written[attemptKey] = true, append([]byte{min(crashes, poisonAfter) + 1}, id...)
-	cs.cfg.Commits.Put([]commit.Entry{{Key: attemptKey, Value: cs.written[attemptKey]}})
-	cs.uncommitted.need(commitAfterOrders)
+	cs.run.cfg.Commits.Put([]commit.Entry{{Key: attemptKey, Value: cs.written[attemptKey]}})
+	cs.run.uncommitted.need(commitAfterOrders)
 	return crashes < poisonAfter
 }
 
@@ -147,44 +121,44 @@ func (cs *commits) attempt(id string) bool {
 func (cs *commits) onTimer() {
 	cs.armed = false
 	if cs.pending() {
-		cs.uncommitted.need(commitAfterOrders)
+		cs.run.uncommitted.need(commitAfterOrders)
 	}
 }
 
 func (cs *commits) pending() bool {
-	return cs.uncommitted.due != 0 || cs.uncommitted.handled && cs.savesState
+	return cs.run.uncommitted.due != 0 || cs.run.uncommitted.handled && cs.run.savesState
 }
 
 // afterBar asks for a commit, because a bar that is handled again may be too old to trade. It also keeps
 // the handlers of many bars that end together from delaying each other's orders.
 func (cs *commits) afterBar() error {
 	if cs.size <= smallState {
-		cs.uncommitted.need(commitAfterOrders)
+		cs.run.uncommitted.need(commitAfterOrders)
 	}
-	if !cs.root.ofBar() || time.Duration(cs.clock()-max(cs.messageInstant(), cs.lastAt)) < maxHold {
+	if !cs.run.root.IsBar() || time.Duration(cs.run.clock()-max(cs.run.messageInstant(), cs.lastAt)) < maxHold {
 		return nil
 	}
-	if cs.uncommitted.due == commitBeforeOrders {
+	if cs.run.uncommitted.due == commitBeforeOrders {
 		return cs.release()
 	}
 	if cs.caughtUp {
-		cs.cfg.Commits.Send() // the orders that need no commit
+		cs.run.cfg.Commits.Send() // the orders that need no commit
 	}
 	return nil
 }
 
 // release submits the held orders, with a commit if one is due.
 func (cs *commits) release() (err error) {
-	switch u := &cs.uncommitted; {
+	switch u := &cs.run.uncommitted; {
 	case !cs.caughtUp:
-		if !cs.startup.catchingUp() {
-			cs.cfg.Commits.Send() // only the exits of brackets
+		if !cs.run.startup.catchingUp() {
+			cs.run.cfg.Commits.Send() // only the exits of brackets
 		}
 		return nil
 	case u.due == commitBeforeOrders, u.events >= maxUncommittedEvents:
 		err = cs.write(false)
 	default:
-		cs.cfg.Commits.Send()
+		cs.run.cfg.Commits.Send()
 		if u.due == commitAfterOrders && cs.affordsState() && !cs.awaitsCalls() {
 			err = cs.write(false)
 		}
@@ -202,8 +176,8 @@ func (cs *commits) awaitsCalls() bool {
 	if !cs.shell.hasBarCalls() {
 		return false
 	}
-	cs.heldAt = cmp.Or(cs.heldAt, cs.instant)
-	return time.Duration(cs.instant-cs.heldAt) < defaultCallTimeout
+	cs.heldAt = cmp.Or(cs.heldAt, cs.run.instant)
+	return time.Duration(cs.run.instant-cs.heldAt) < defaultCallTimeout
 }
 
 // stop makes the commit of a clean stop.
@@ -220,14 +194,14 @@ func (cs *commits) stateCost() time.Duration {
 }
 
 func (cs *commits) affordsState() bool {
-	return cs.size <= smallState || time.Duration(cs.repayAt-cs.instant) < stateBurst/stateRate*time.Second
+	return cs.size <= smallState || time.Duration(cs.repayAt-cs.run.instant) < stateBurst/stateRate*time.Second
 }
 
 // write commits everything that has changed.
 func (cs *commits) write(final bool) error {
-	u := &cs.uncommitted
+	u := &cs.run.uncommitted
 	changes := make([]commit.Entry, 0, 4)
-	if u.handled && cs.savesState {
+	if u.handled && cs.run.savesState {
 		var err error
 		if changes, err = cs.saveState(changes, final || len(u.replies) > 0); err != nil {
 			return err
@@ -257,9 +231,9 @@ func (cs *commits) write(final bool) error {
 			}
 		}
 	}
-	cs.cfg.Commits.Commit(changes, done)
+	cs.run.cfg.Commits.Commit(changes, done)
 	cs.heldAt = 0
-	*u, cs.attempted, cs.lastAt = uncommitted{handled: behind}, false, cs.clock()
+	*u, cs.attempted, cs.lastAt = uncommitted{handled: behind}, false, cs.run.clock()
 	return nil
 }
 
@@ -272,15 +246,15 @@ func (cs *commits) saveState(changes []commit.Entry, force bool) ([]commit.Entry
 		}
 		cs.size = len(snapshot)
 		if old := cs.written[commit.State]; cs.size > smallState && (len(old) == 0 || !bytes.Equal(old[1:], snapshot)) {
-			cs.repayAt = min(max(cs.repayAt, cs.instant), cs.instant+int64(stateBurst/stateRate*time.Second)) + int64(cs.stateCost())
+			cs.repayAt = min(max(cs.repayAt, cs.run.instant), cs.run.instant+int64(stateBurst/stateRate*time.Second)) + int64(cs.stateCost())
 		}
 		if fits {
 			state := slices.Concat([]byte{entriesVersion}, snapshot)
 			return append(changes, commit.Entry{Key: commit.State, Value: state}, commit.Entry{Key: commit.Behind}), nil
 		}
 	}
-	if cs.firstWarning(commit.Behind) {
-		cs.log.Warn("the strategy's state is too large to save with each order, so a crash can suspend the strategy",
+	if cs.run.firstWarning(commit.Behind) {
+		cs.run.log.Warn("the strategy's state is too large to save with each order, so a crash can suspend the strategy",
 			"event", "snapshot", "bytes", cs.size, "want", smallState)
 	}
 	return append(changes, commit.Entry{Key: commit.Behind, Value: []byte{1}}), nil
@@ -312,34 +286,9 @@ func (cs *commits) isWritten(e commit.Entry) bool {
 	return false
 }
 
-// entryFrames is the version of recordings whose coding of values the stored entries share.
-const entryFrames = 2
-
-// encodeEntry returns the entry that holds v.
-func encodeEntry[T any](key string, v *T, code func(*coder, *T)) commit.Entry {
-	c := coder{version: entryFrames}
-	c.Buf = make([]byte, 0, 192)
-	code(&c, v)
-	return commit.Entry{Key: key, Value: c.Buf}
-}
-
-// decodeEntry returns the value of e. It suspends the strategy if e is damaged.
-func decodeEntry[T any](run *runState, e commit.Entry, code func(*coder, *T)) (v T, ok bool) {
-	if len(e.Value) == 0 {
-		return v, false
-	}
-	c := coder{version: entryFrames}
-	c.Buf, c.Reading = e.Value, true
-	if code(&c, &v); c.Err != nil || len(c.Buf) > 0 {
-		run.cfg.Commits.Suspend("the stored entry "+e.Key+" is damaged", false)
-		return *new(T), false
-	}
-	return v, true
-}
-
 // interrupt commits what is pending, and allows no further commit until start is called again.
 func (cs *commits) interrupt() error {
-	cs.uncommitted.need(commitBeforeOrders)
+	cs.run.uncommitted.need(commitBeforeOrders)
 	err := cs.release()
 	cs.caughtUp = false
 	return err

@@ -7,18 +7,19 @@ import (
 
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/coding"
 )
 
 func sampleEntries() [][]byte {
-	i, d := market.MustListed("SIM", "A"), Decision{risk.Cause{1}}
+	i, d := market.MustListed("SIM", "A"), risk.Cause{1}
 	leg := effect{intent: risk.Intent{Instrument: i, Side: market.Sell, Qty: 2, Price: 3}, after: d}
 	target := storedTarget{requestedAt: 4, position: 5, weighted: true}
 	target.qty, target.first, target.final, target.within = 6, 7, endedLate, bounds{8, 9}
 	requests := storedRequests{laterLegs: []effect{leg}}
 	return [][]byte{
-		encodeEntry("", &target, (*coder).storedTarget).Value,
-		encodeEntry("", &storedTimer{1, 2, true, 0, true, false, "XNYS", 3, true}, (*coder).storedTimer).Value,
-		encodeEntry("", &requests, (*coder).storedRequests).Value,
+		coding.EncodeEntry("", &target, codeStoredTarget).Value,
+		coding.EncodeEntry("", &storedTimer{1, 2, true, 0, true, false, "XNYS", 3, true}, codeStoredTimer).Value,
+		coding.EncodeEntry("", &requests, codeStoredRequests).Value,
 	}
 }
 
@@ -41,19 +42,18 @@ func FuzzEntries(f *testing.F) {
 		f.Add(b)
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
-		checkEntry(t, b, (*coder).storedTarget)
-		checkEntry(t, b, (*coder).storedTimer)
-		checkEntry(t, b, (*coder).storedRequests)
+		checkEntry(t, b, codeStoredTarget)
+		checkEntry(t, b, codeStoredTimer)
+		checkEntry(t, b, codeStoredRequests)
 	})
 }
 
-func checkEntry[T any](t *testing.T, b []byte, code func(*coder, *T)) {
-	run := &runState{cfg: Config{Commits: noMemory{}}}
-	entry := encodeEntry("", new(T), code)
+func checkEntry[T any](t *testing.T, b []byte, code func(*coding.Coder, *T)) {
+	entry := coding.EncodeEntry("", new(T), code)
 	entry.Value = b
-	if v, ok := decodeEntry(run, entry, code); ok {
-		entry = encodeEntry("", &v, code)
-		if again, ok := decodeEntry(run, entry, code); !ok || !bytes.Equal(encodeEntry("", &again, code).Value, entry.Value) {
+	if v, ok := coding.DecodeEntry(noMemory{}, entry, code); ok {
+		entry = coding.EncodeEntry("", &v, code)
+		if again, ok := coding.DecodeEntry(noMemory{}, entry, code); !ok || !bytes.Equal(coding.EncodeEntry("", &again, code).Value, entry.Value) {
 			t.Errorf("%+v changes when it is stored again", v)
 		}
 	}

@@ -1,7 +1,6 @@
 package strategy
 
 import (
-	"slices"
 	"time"
 
 	"github.com/failshut/failshut/feeds"
@@ -214,8 +213,6 @@ type Route struct {
 	StopPasses               func(market.Instrument) bool
 }
 
-func (r *Route) accepts(tif market.TIF) bool { return len(r.TIFs) == 0 || slices.Contains(r.TIFs, tif) }
-
 // Pacing tells a strategy's runtime how fast it may send the orders of queued targets, and what
 // they cost. With the zero value there are no limits and no fees.
 type Pacing struct {
@@ -249,35 +246,6 @@ type ExitTerms struct {
 	Band           ordersize.Band
 	BandBindsStops bool
 	MaxStopQty     market.Qty // of a stop-market order; 0 means no limit
-}
-
-func (t ExitTerms) allowsLift() bool { return !t.Blocked && (!t.Limited || t.Closable > 0) }
-
-// narrow returns z with the venue's lot and minimum.
-func (t ExitTerms) narrow(z sizing) sizing {
-	z.lot, z.least = max(z.lot, t.Lot), max(z.least, t.MinQty)
-	return z
-}
-
-// forStops returns the terms that decide whether a stop order could be placed again. They have no
-// minimum, because no exit should wait for the stop of so small a rest.
-func (t ExitTerms) forStops(multiplier market.Factor) ordersize.Terms {
-	return ordersize.Terms{
-		Sizes: ordersize.Sizes{Multiplier: multiplier}, MaxValue: t.MaxValue, Lacks: t.Lacks,
-		Band: t.Band, BandBindsStops: t.BandBindsStops, MaxStopQty: t.MaxStopQty,
-	}
-}
-
-// restrictsStops reports whether those terms can refuse a stop.
-func (t ExitTerms) restrictsStops() bool {
-	return !t.MaxValue.IsZero() || t.MaxStopQty > 0 || t.Lacks != (ordersize.Lacking{}) || t.Band != (ordersize.Band{})
-}
-
-// sentAs reports whether price is what the order manager makes of wanted, for an order on side. It can
-// round a stop price either way.
-func (t ExitTerms) sentAs(side market.Side, wanted, price market.Price, stop bool) bool {
-	return price == wanted || price == t.Ticks.Round(side, wanted, t.Tick) ||
-		stop && price == t.Ticks.Round(side.Opposite(), wanted, t.Tick)
 }
 
 // ActionLog gives a starting strategy the corporate actions that its state may lack: those that no

@@ -57,7 +57,7 @@ func (c *Context) Now() time.Time {
 	if !c.valid() {
 		return time.Time{}
 	}
-	return c.s.now
+	return c.s.run.now
 }
 
 // Instant is like Now, but returns nanoseconds on the runtime's monotonic clock.
@@ -65,21 +65,21 @@ func (c *Context) Instant() int64 {
 	if !c.valid() {
 		return 0
 	}
-	return c.s.instant
+	return c.s.run.instant
 }
 
 // Log returns a logger whose entries carry the strategy's name and its run number (epoch), which
 // increases with each restart.
-func (c *Context) Log() *slog.Logger { return c.s.log }
+func (c *Context) Log() *slog.Logger { return c.s.run.log }
 
 // Instruments returns the strategy's instruments in configuration order.
 func (c *Context) Instruments() []market.Instrument {
-	return append([]market.Instrument{}, c.s.configured()...)
+	return append([]market.Instrument{}, c.s.run.configured()...)
 }
 
 // Contract returns the tick size, lot size and other terms of i. It returns the zero Contract if
 // the strategy is not configured for i.
-func (c *Context) Contract(i market.Instrument) market.Contract { return c.s.contract(i) }
+func (c *Context) Contract(i market.Instrument) market.Contract { return c.s.run.contract(i) }
 
 // ErrKept is returned when a Context is used after its handler has returned or from another
 // goroutine.
@@ -103,11 +103,11 @@ func (c *Context) Quote(i market.Instrument) (feeds.Quote, error) {
 	if !c.valid() {
 		return feeds.Quote{}, ErrKept
 	}
-	q, ok := c.s.currentQuote(i)
+	q, ok := c.s.run.currentQuote(i)
 	if !ok {
 		return feeds.Quote{}, fmt.Errorf("%w: no feed has quoted %s", feeds.ErrNotLive, i)
 	}
-	if c.s.hasGap(i) {
+	if c.s.run.hasGap(i) {
 		return feeds.Quote{}, fmt.Errorf("%w: %s: %s", feeds.ErrNotLive, i, gapWhy)
 	}
 	return q, q.Tradable()
@@ -135,14 +135,14 @@ func (c *Context) Position(i market.Instrument) Position {
 		return Position{Instrument: i, Unknown: true}
 	}
 	s := c.s
-	s.reads.position = s.calls
-	switch past := s.source == sourceWarmup && s.showsPastPositions(); {
-	case past && s.origin != fromNewAction:
-		return s.withoutDust(s.blotter.past.before(i, s.startup.replayTime()))
-	case past, s.source == sourceMissed, s.startup.catchingUp():
-		return s.withoutDust(s.exec.missedPosition(i))
+	s.run.reads.position = s.run.calls
+	switch past := s.run.source == sourceWarmup && s.run.showsPastPositions(); {
+	case past && s.run.origin != fromNewAction:
+		return Position(s.run.withoutDust(s.run.blotter.positionBefore(i, s.run.startup.replayTime())))
+	case past, s.run.source == sourceMissed, s.run.startup.catchingUp():
+		return Position(s.run.withoutDust(s.exec.missedPosition(i)))
 	}
-	return s.withoutDust(s.blotter.fullPosition(i))
+	return Position(s.run.withoutDust(s.run.blotter.fullPosition(i)))
 }
 
 // Working returns the strategy's open orders in i, oldest first, including those in an unknown
@@ -151,8 +151,8 @@ func (c *Context) Working(i market.Instrument) []Working {
 	if !c.valid() {
 		return nil
 	}
-	c.s.reads.working = c.s.calls
-	return c.s.exec.working(i)
+	c.s.run.reads.working = c.s.run.calls
+	return convertAll(c.s.exec.working(i), workingOf)
 }
 
 // Gate returns the strategy's current trading mode, such as OPEN or REDUCE_ONLY, as set by the risk
@@ -217,7 +217,7 @@ func (c *Context) Stop(key string) {
 //
 // While a warm-up file is replayed, Now and Quote do not reflect its data. Use the fields
 // of the delivered event instead.
-func (c *Context) WarmingUp() bool { return c.valid() && c.s.warming() }
+func (c *Context) WarmingUp() bool { return c.valid() && c.s.run.warming() }
 
 // TradingStatus returns the current trading status of i. If the feed is not live the status is
 // unknown, and it returns StatusHalted with an error that wraps feeds.ErrNotLive.
@@ -225,7 +225,7 @@ func (c *Context) TradingStatus(i market.Instrument) (market.TradingStatus, erro
 	if !c.valid() {
 		return market.StatusHalted, ErrKept
 	}
-	q, ok := c.s.currentQuote(i)
+	q, ok := c.s.run.currentQuote(i)
 	if !ok || q.State != feeds.Live {
 		return market.StatusHalted, fmt.Errorf("%w: the trading status of %s is unknown", feeds.ErrNotLive, i)
 	}
@@ -274,7 +274,7 @@ func (c *Context) Rand() *rand.Rand {
 	}
 	s := c.s
 	if s.rand == nil {
-		sum := sha256.Sum256(fmt.Appendf(nil, "%d %q %d %d", s.cfg.Seed, s.cfg.Name, s.cfg.Incarnation, s.self.Epoch()))
+		sum := sha256.Sum256(fmt.Appendf(nil, "%d %q %d %d", s.cfg.Seed, s.cfg.Name, s.cfg.Incarnation, s.run.epoch))
 		s.rand = rand.New(rand.NewPCG(binary.BigEndian.Uint64(sum[:]), binary.BigEndian.Uint64(sum[8:])))
 	}
 	return s.rand

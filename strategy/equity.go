@@ -9,80 +9,16 @@ import (
 
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/signed"
 )
-
-// ErrUnknownEquity is wrapped by the errors of [Context.Equity] and [Context.Cash], which name the
-// cause.
-var ErrUnknownEquity = errors.New("equity is unknown")
-
-// Funds gives a strategy what it needs to compute its equity and cash. With the zero value, both are
-// unknown.
-type Funds struct {
-	// Capital is called for each request for the equity or the cash, and must not block.
-	Capital func() (Capital, error)
-	// Margins holds the amount that one contract ties up, for the instruments that are not paid for
-	// in full.
-	Margins map[market.Instrument]market.Notional
-	// Currencies converts PnL. With the zero value, all contracts must have one currency.
-	Currencies risk.Currencies
-	// CashOnly holds the venues that lend no money, so that weights cannot borrow there.
-	CashOnly map[market.Venue]bool
-	// MinPurchase holds the smallest value of a purchase, for the venues that exempt sales.
-	MinPurchase map[market.Venue]market.Notional
-}
-
-// Capital is a strategy's share of its accounts, without the results of its own executions.
-type Capital struct {
-	Cash     market.Notional
-	Holdings market.Notional // value of the holdings that belong to no strategy
-	Unpriced error           // why Holdings is unknown
-}
-
-// Equity returns the strategy's cash plus the value of its positions, after fees. It includes every
-// fill that [Context.Position] includes. Positions are valued at the middle of the quote, or on bars
-// at the closes of all bars that have ended.
-//
-// If the amount is unknown or out of date, or a position has no price, the error wraps
-// [ErrUnknownEquity] and names the cause. See docs/guides/equity.md for its sources.
-func (c *Context) Equity() (market.Notional, error) {
-	if !c.valid() {
-		return market.Notional{}, ErrKept
-	}
-	return c.s.equity.value(true)
-}
-
-// Cash is like [Context.Equity], but without the value of the positions. It is negative if money is
-// borrowed. It includes the proceeds of short sales, and is not reduced by open orders. A position in
-// an instrument with a margin takes only that margin from it, and adds its unrealised PnL.
-func (c *Context) Cash() (market.Notional, error) {
-	if !c.valid() {
-		return market.Notional{}, ErrKept
-	}
-	return c.s.equity.cash()
-}
-
-// Unrealised returns the unrealised PnL of the strategy's position in i, in the contract's currency
-// and before fees. It uses the same price as [Context.Equity], and returns an error if there is none.
-func (c *Context) Unrealised(i market.Instrument) (market.Notional, error) {
-	if !c.valid() {
-		return market.Notional{}, ErrKept
-	}
-	a := c.s.blotter.held[i]
-	if a == nil || a.sum.Qty() == 0 && a.broken == nil {
-		return market.Notional{}, nil
-	}
-	price, err := c.s.markOf(i)
-	if err = cmp.Or(a.broken, err); err != nil {
-		return market.Notional{}, err
-	}
-	return a.sum.Unrealised(price, a.factor)
-}
 
 // equity values a strategy's capital and executions. It does nothing until the first request. It
 // reads each price once for all bars that end together, and after a fill only that instrument's, so
 // that a request for each of thousands of symbols stays cheap.
 type equity struct {
-	*runState
+	cfg     equityConfig
+	blotter *orderBlotter
+
 	mixed error                             // the contracts have several currencies
 	parts map[market.Instrument]*valuedPart // nil until the first request
 	open  []*valuedPart                     // those with a position or an error, in a reproducible order
@@ -90,10 +26,35 @@ type equity struct {
 
 	equityErr, cashErr error
 
-	readAt int64  // when the prices were read
-	readIn uint64 // in which handler call
-	onBar  bool   // it handled a bar
+	read reading // of the prices
 }
+
+// equityConfig holds the inputs of a valuation. strategy.Funds documents the first three.
+type equityConfig struct {
+	capital    func() (capital, error)
+	margins    map[market.Instrument]market.Notional
+	currencies risk.Currencies
+
+	contracts []market.Contract
+	mark      func(market.Instrument) (market.Price, error)
+}
+
+// capital is a strategy's share of its accounts. It has the fields of strategy.Capital.
+type capital struct {
+	Cash     market.Notional
+	Holdings market.Notional
+	Unpriced error
+}
+
+// reading says when a request is made, and so whether prices can have moved since an earlier one.
+type reading struct {
+	message int64  // the monotonic time at which the current message began
+	call    uint64 // the number of the handler call
+	onBar   bool   // that call handles a bar
+}
+
+// errUnknownEquity is wrapped by every error of a valuation.
+var errUnknownEquity = errors.New("equity is unknown")
 
 type amounts struct{ equity, cash market.Notional }
 
@@ -105,12 +66,12 @@ type valuedPart struct {
 	listed             bool // in equity.open
 }
 
-func newEquity(run *runState) equity { return equity{runState: run} }
+func newEquity(cfg equityConfig, b *orderBlotter) equity { return equity{cfg: cfg, blotter: b} }
 
 // value returns the equity with or without the holdings that the strategy cannot sell. Short ones
 // always count, because the cash includes their proceeds.
-func (e *equity) value(holdings bool) (market.Notional, error) {
-	capital, err := e.capital()
+func (e *equity) value(now reading, holdings bool) (market.Notional, error) {
+	capital, err := e.capital(now)
 	if err != nil {
 		return market.Notional{}, unknownEquity(err)
 	}
@@ -120,8 +81,8 @@ func (e *equity) value(holdings bool) (market.Notional, error) {
 	return knownTotal(cmp.Or(capital.Unpriced, e.equityErr), capital.Cash, capital.Holdings, e.total.equity)
 }
 
-func (e *equity) cash() (market.Notional, error) {
-	capital, err := e.capital()
+func (e *equity) cash(now reading) (market.Notional, error) {
+	capital, err := e.capital(now)
 	if err != nil {
 		return market.Notional{}, unknownEquity(err)
 	}
@@ -129,22 +90,22 @@ func (e *equity) cash() (market.Notional, error) {
 }
 
 // capital returns the strategy's capital and brings the value of its executions up to date.
-func (e *equity) capital() (Capital, error) {
-	if e.cfg.Funds.Capital == nil {
-		return Capital{}, errors.New("the strategy has no capital")
+func (e *equity) capital(now reading) (capital, error) {
+	if e.cfg.capital == nil {
+		return capital{}, errors.New("the strategy has no capital")
 	}
-	capital, err := e.cfg.Funds.Capital()
+	share, err := e.cfg.capital()
 	if err != nil {
-		return Capital{}, err
+		return capital{}, err
 	}
 	if e.parts == nil {
 		e.start()
 	}
-	e.refresh()
-	return capital, e.mixed
+	e.refresh(now)
+	return share, e.mixed
 }
 
-func unknownEquity(cause error) error { return fmt.Errorf("%w: %w", ErrUnknownEquity, cause) }
+func unknownEquity(cause error) error { return fmt.Errorf("%w: %w", errUnknownEquity, cause) }
 
 // knownTotal returns the sum of amounts, unless there is a cause for it to be unknown.
 func knownTotal(cause error, amounts ...market.Notional) (sum market.Notional, err error) {
@@ -161,8 +122,8 @@ func knownTotal(cause error, amounts ...market.Notional) (sum market.Notional, e
 func (e *equity) start() {
 	e.parts = map[market.Instrument]*valuedPart{}
 	e.blotter.trackChanges()
-	for _, c := range e.cfg.Contracts {
-		if first := e.cfg.Contracts[0]; c.Currency != first.Currency && e.cfg.Funds.Currencies.Base == "" {
+	for _, c := range e.cfg.contracts {
+		if first := e.cfg.contracts[0]; c.Currency != first.Currency && e.cfg.currencies.Base == "" {
 			e.mixed = fmt.Errorf("%s is traded in %s and %s in %s, want one currency", first.Instrument, first.Currency, c.Instrument, c.Currency)
 			break
 		}
@@ -170,14 +131,13 @@ func (e *equity) start() {
 }
 
 // refresh applies the fills and prices since the last call.
-func (e *equity) refresh() {
+func (e *equity) refresh(now reading) {
 	changed := e.blotter.changed
-	onBar := e.onBars || e.root.ofBar()
-	moved := e.readAt != e.messageInstant() || e.readIn != e.calls && (!onBar || !e.onBar)
+	moved := e.read.message != now.message || e.read.call != now.call && (!now.onBar || !e.read.onBar)
 	if !moved && len(changed) == 0 {
 		return
 	}
-	e.readAt, e.readIn, e.onBar = e.messageInstant(), e.calls, onBar
+	e.read = now
 	failed := e.equityErr != nil
 	if moved {
 		e.open = slices.DeleteFunc(e.open, func(p *valuedPart) bool {
@@ -232,15 +192,15 @@ func (e *equity) amountsOf(i market.Instrument, a *holding) (out amounts, equity
 	out.equity = out.cash
 	if qty := a.sum.Qty(); qty != 0 {
 		var price market.Price
-		price, equityErr = e.markOf(i)
+		price, equityErr = e.cfg.mark(i)
 		if equityErr == nil {
 			out.equity = check(out.cash.Add(check(market.Worth(price, qty, a.factor, false))))
 		}
-		if margin, ok := e.cfg.Funds.Margins[i]; ok {
-			out.cash, cashErr = check(out.equity.Sub(check(margin.Share(magnitude(qty), market.Unit, true)))), equityErr
+		if margin, ok := e.cfg.margins[i]; ok {
+			out.cash, cashErr = check(out.equity.Sub(check(margin.Share(signed.Abs(qty), market.Unit, true)))), equityErr
 		}
 	}
-	if to, currency := e.cfg.Funds.Currencies, e.contract(i).Currency; to.Base != "" && currency != to.Base {
+	if to, currency := e.cfg.currencies, e.blotter.terms(i).Currency; to.Base != "" && currency != to.Base {
 		rate := market.Qty(to.Rates[currency])
 		out = amounts{check(out.equity.Share(rate, market.Unit, false)), check(out.cash.Share(rate, market.Unit, false))}
 	}
@@ -249,4 +209,17 @@ func (e *equity) amountsOf(i market.Instrument, a *holding) (out amounts, equity
 		return amounts{}, err, err
 	}
 	return out, equityErr, cashErr
+}
+
+// unrealised returns the unrealised PnL in i. It reads a price only for an open position.
+func (e *equity) unrealised(i market.Instrument) (market.Notional, error) {
+	a := e.blotter.held[i]
+	if a == nil || a.sum.Qty() == 0 && a.broken == nil {
+		return market.Notional{}, nil
+	}
+	price, err := e.cfg.mark(i)
+	if err = cmp.Or(a.broken, err); err != nil {
+		return market.Notional{}, err
+	}
+	return a.sum.Unrealised(price, a.factor)
 }

@@ -6,13 +6,17 @@ import (
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/blotter"
+	"github.com/failshut/failshut/strategy/internal/orderkey"
 )
 
 // exec turns a strategy's requests into orders. It owns the buffered requests, and the targets and
 // resting orders with their queue. It is the only caller of its brackets, and of the
 // orders that wait for the open.
 type exec struct {
-	*runState
+	run    *runState
+	report *reporter
+	cfg    *execConfig
 	shell  execHost
 	equity *equity
 
@@ -22,7 +26,7 @@ type exec struct {
 	usedKeys usedKeys
 	exitKeys exitKeys
 	// secondLegs holds the order that completes a split reversal, by the Decision of the first.
-	secondLegs map[Decision]effect
+	secondLegs map[risk.Cause]effect
 	laterLegs  []effect // orders that wait for another to be accepted; see IfAccepted
 
 	goalSets cyclemap.Map[market.Instrument, instrumentGoals]
@@ -57,30 +61,33 @@ type exec struct {
 type execHost interface {
 	beginStep()
 	endStep() error
-	handle(r root, call func(c *Context) error) error
-	deliverEvent(e *orders.Event, n uint64, fill *Fill) error
+	handleStep(r orderkey.Root, step func()) error
+	deliverEvent(e *orders.Event, n uint64, fill bool) error
 	settle() error
 	submitting(order risk.Cause)
 }
 
-func newExec(run *runState, shell execHost, equity *equity) *exec {
-	x := &exec{runState: run, shell: shell, equity: equity, events: newLocalEvents(run)}
-	x.brackets = newBrackets(run, x, &x.events, &x.setbacks)
-	x.budget = newCashBudget(run, x, equity)
-	x.queue = newTargetQueue(run, x, &x.budget)
-	x.downtime = newDowntime(run, x)
-	x.pairs = newPairs(run, x)
-	x.opening = newOpening(run, x, &x.events, &x.pairs)
-	x.missed = missedExits{runState: run, underWay: x.exitsUnderWay}
+func newExec(rs *runState, cfg *execConfig, shell execHost, equity *equity) *exec {
+	x := &exec{run: rs, cfg: cfg, shell: shell, equity: equity}
+	x.report = &reporter{run: rs, hooks: cfg.Events}
+	x.events = newLocalEvents(rs, x.report, cfg.HasOnOrder)
+	x.late.unbalanced.report = x.report
+	x.brackets = newBrackets(rs, cfg.ReceivesData, x, &x.events, &x.setbacks)
+	x.budget = newCashBudget(rs, cfg.Margins, cfg.Pacing.Fee, x, equity)
+	x.queue = newTargetQueue(rs, x.report, &cfg.Pacing, x, &x.budget)
+	x.downtime = newDowntime(rs, x)
+	x.pairs = newPairs(rs, x.report, x)
+	x.opening = newOpening(rs, x.report, cfg.Horizon, x, &x.events, &x.pairs)
+	x.missed = missedExits{run: rs, report: x.report, underWay: x.exitsUnderWay}
 	return x
 }
 
-// resume takes over what earlier runs have left.
-func (x *exec) resume(state *State, crashed bool) {
-	x.earlier = newEarlierCancels(state.Working, x.on.stop != nil && !crashed)
-	x.usedKeys.recovered = state.Placed
-	x.brackets.restore(state.Brackets)
-	x.lost = loadLostState(state.Stored)
+// resume takes over what earlier runs have left. placed has the account of each order that the journal retains.
+func (x *exec) resume(open []blotter.Working, placed map[risk.Cause]market.Account, brackets []orders.Bracket, crashed bool) {
+	x.earlier = newEarlierCancels(open, x.cfg.HasOnStop && !crashed)
+	x.usedKeys.recovered = placed
+	x.brackets.restore(brackets)
+	x.lost = loadLostState(x.run.stored)
 }
 
 // discard drops the buffered requests.
@@ -91,7 +98,7 @@ func (x *exec) discard() {
 }
 
 // takeEvents removes and returns the events that wait for OnOrder.
-func (x *exec) takeEvents() []OrderEvent { return x.events.take() }
+func (x *exec) takeEvents() []localEvent { return x.events.take() }
 
 func (x *exec) hasBrackets() bool { return x.brackets.active() }
 
@@ -109,7 +116,7 @@ func (x *exec) gateChanged() {
 func (x *exec) onAction(a market.CorporateAction, held orders.Entitlement) {
 	x.clearMet(a.Instrument)
 	if change := held.After - held.Before; change != 0 {
-		x.blotter.of(a.Instrument).split(change)
+		x.run.blotter.split(a.Instrument, change)
 	}
 	x.restateGoals(a, held)
 	x.brackets.restate(a)
@@ -117,7 +124,7 @@ func (x *exec) onAction(a market.CorporateAction, held orders.Entitlement) {
 	x.missed.restate(a)
 	x.pairs.restate(a)
 	x.cancelledStops.restate(a)
-	x.stopMoves.restate(x.runState, a)
+	x.stopMoves.restate(x.run, a)
 }
 
 // onBar takes a bar from the feed before the handlers see it.
@@ -125,7 +132,7 @@ func (x *exec) onBar(b *feeds.Bar) { x.brackets.trailBar(b) }
 
 // noteBar must precede each handler call for b.
 func (x *exec) noteBar(b *feeds.Bar) {
-	if x.ordersAwaitOpen() {
+	if x.run.ordersAwaitOpen() {
 		x.opening.noteBar(b)
 	}
 }
@@ -138,11 +145,11 @@ func (x *exec) loadWaited() {
 }
 
 // loadExitKeys reads the stored keys of Once.
-func (x *exec) loadExitKeys(untold []Untold) { x.exitKeys.load(x.runState, untold) }
+func (x *exec) loadExitKeys(untold []blotter.Untold) { x.exitKeys.load(x.run, untold) }
 
 // reviewWaited advances those orders. TimersDue is true if a session timer has yet to run.
 func (x *exec) reviewWaited(timersDue bool) error {
-	if !x.startup.beforeCatchUp() || x.startup.runsWithoutBars() {
+	if !x.run.startup.beforeCatchUp() || x.run.startup.runsWithoutBars() {
 		x.missed.review()
 	}
 	x.pairs.judge()
@@ -151,9 +158,12 @@ func (x *exec) reviewWaited(timersDue bool) error {
 }
 
 // onRefusal takes a refusal by the order manager, which is throttled like a local one.
-func (x *exec) onRefusal(e OrderEvent) {
-	x.flood.add(x.instant)
-	x.events.addRefusal(e)
+func (x *exec) onRefusal(e *orders.Event) {
+	x.run.flood.add(x.run.instant)
+	x.events.addRefusal(localEvent{
+		Kind: e.Kind.String(), Order: e.Order, Decision: e.Cause, Instrument: e.Instrument, Side: e.Side, Qty: e.Qty, Cum: e.Cum,
+		Leaves: e.Leaves, Price: e.Price, Reason: string(e.Reason), Count: 1, Replay: e.Replay, Paper: e.Paper,
+	})
 }
 
 // onOrder applies order event n, has the shell call the handlers, and then advances the goals.
@@ -163,7 +173,7 @@ func (x *exec) onOrder(e *orders.Event, n uint64) error {
 	}
 	fill, ended, replaced := x.applyEvent(e)
 	if x.trackWaited(e) {
-		delete(x.secondLegs, DecisionOf(e.Cause))
+		delete(x.secondLegs, e.Cause)
 		return x.skipEvent()
 	}
 	err := x.shell.deliverEvent(e, n, fill)
@@ -171,7 +181,7 @@ func (x *exec) onOrder(e *orders.Event, n uint64) error {
 		err = x.afterEvent(e, ended, replaced)
 	}
 	x.trackEvent(e)
-	if x.commitsState() {
+	if x.run.commitsState() {
 		x.noteChange(x.goalsOf(e.Instrument)[0])
 	}
 	return err
@@ -180,7 +190,7 @@ func (x *exec) onOrder(e *orders.Event, n uint64) error {
 // trackWaited passes an event that the blotter includes to the plain exits and the waiting orders, and
 // reports whether to hide it from the handlers. While past bars load, that happens with the missed events.
 func (x *exec) trackWaited(e *orders.Event) (hidden bool) {
-	if x.startup.holdsHandlers() {
+	if x.run.startup.holdsHandlers() {
 		return false
 	}
 	if x.trackExit(e) {
@@ -193,7 +203,7 @@ func (x *exec) trackWaited(e *orders.Event) (hidden bool) {
 		x.missed.settle(e.Instrument)
 	}
 	if x.opening.active() && e.Kind == orders.EventFill {
-		x.opening.onFill(e, x.downtime.held(e.Instrument), x.isExit(e), x.isAdjustment(e))
+		x.opening.onFill(e, x.downtime.held(e.Instrument), x.isExit(e), isAdjustment(x.run, e))
 	}
 	if x.opening.active() && x.opening.track(e) {
 		return true
@@ -204,43 +214,43 @@ func (x *exec) trackWaited(e *orders.Event) (hidden bool) {
 
 // skipEvent lets the next commit acknowledge an order event that no handler sees.
 func (x *exec) skipEvent() error {
-	x.uncommitted.addEvent()
-	return x.shell.handle(x.moment(ofWant, "open", x.instant), func(*Context) error { return nil })
+	x.run.uncommitted.addEvent()
+	return x.shell.handleStep(x.run.moment(orderkey.OfWant, "open", x.run.instant), func() {})
 }
 
-// applyEvent applies an order event before the handlers see it. It returns the event's fill, if any,
-// whether the order has ended, and whether the event is the outcome of a replace.
-func (x *exec) applyEvent(e *orders.Event) (fill *Fill, ended, replaced bool) {
+// applyEvent applies an order event before the handlers see it. It reports whether the event is an
+// execution, whether the order has ended, and whether the event is the outcome of a replace.
+func (x *exec) applyEvent(e *orders.Event) (fill, ended, replaced bool) {
 	x.clearMet(e.Instrument)
 	if x.usedKeys.trails(e) {
-		return nil, false, false
+		return false, false, false
 	}
-	fill, ended = x.blotter.apply(e)
+	fill, ended = x.run.blotter.apply(e)
 	x.exitKeys.onOrder(e)
-	x.late.unbalanced.onPosition(x.runState, e.Instrument)
+	x.late.unbalanced.onPosition(x.run, e.Instrument)
 	ended = x.trackKey(e) || ended
-	ended = x.blotter.trackAbandoned(e) || ended
+	ended = x.run.blotter.trackAbandoned(e) || ended
 	if ended {
-		x.endLift(e.Instrument, DecisionOf(e.Cause))
+		x.endLift(e.Instrument, e.Cause)
 	}
 	if e.StopPrice != 0 && (ended || e.Kind == orders.EventReopened) {
 		x.trackRejectedStop(e)
 	}
 	if ended && e.Kind == orders.EventRefused {
-		x.usedKeys.forget(DecisionOf(e.Cause))
+		x.usedKeys.forget(e.Cause)
 	}
-	if x.retriesRejections() {
-		x.setbacks.onOrder(e, x.instant)
+	if x.run.retriesRejections() {
+		x.setbacks.onOrder(e, x.run.instant)
 	}
 	replaced = x.trackOrder(e, ended)
 	switch e.Kind {
 	case orders.EventReopened:
-		x.goalOrderReopened(DecisionOf(e.Cause), e.Instrument)
+		x.goalOrderReopened(e.Cause, e.Instrument)
 	case orders.EventRepeated:
 		x.countRepeat()
 	case orders.EventFill:
 		x.noteFill(e)
-		x.cancelledStops.onFill(x.blotter, e.Instrument)
+		x.cancelledStops.onFill(x.run.blotter, e.Instrument)
 		x.yieldToExit(e)
 	default:
 	}
@@ -248,9 +258,7 @@ func (x *exec) applyEvent(e *orders.Event) (fill *Fill, ended, replaced bool) {
 }
 
 func (x *exec) countRepeat() {
-	if f := x.cfg.Events.Repeated; f != nil {
-		f(x.cfg.Name)
-	}
+	x.report.repeated()
 }
 
 // afterEvent sends the orders that follow from an event which the handlers have seen.
@@ -269,7 +277,7 @@ func (x *exec) afterEvent(e *orders.Event, ended, replaced bool) error {
 	if !ended {
 		return nil
 	}
-	d := DecisionOf(e.Cause)
+	d := e.Cause
 	if err := x.continueReversal(d, e); err != nil {
 		return err
 	}
@@ -280,16 +288,16 @@ func (x *exec) afterEvent(e *orders.Event, ended, replaced bool) error {
 }
 
 // working implements Context.Working.
-func (x *exec) working(i market.Instrument) []Working {
-	return x.opening.working(i, x.downtime.working(i, x.blotter.working(i)))
+func (x *exec) working(i market.Instrument) []blotter.Working {
+	return x.opening.working(i, x.downtime.working(i, x.run.blotter.working(i)))
 }
 
-func (x *exec) bracketsIn(i market.Instrument) []Bracket {
+func (x *exec) bracketsIn(i market.Instrument) []bracketView {
 	return x.opening.brackets(i, x.brackets.list(i))
 }
 
-func (x *exec) setExits(entry Decision, stopLoss, takeProfit market.Price) {
-	if x.warming() {
+func (x *exec) setExits(entry risk.Cause, stopLoss, takeProfit market.Price) {
+	if x.run.warming() {
 		x.downtime.setExits(entry, orders.Exits{StopLoss: stopLoss, TakeProfit: takeProfit})
 		return
 	}
@@ -298,13 +306,13 @@ func (x *exec) setExits(entry Decision, stopLoss, takeProfit market.Price) {
 		setLevels = x.opening.setLevels
 	}
 	if in, reason := setLevels(entry, stopLoss, takeProfit); reason != "" {
-		x.refuse(effect{intent: in, decision: x.decision()}, reason)
+		x.refuse(effect{intent: in, decision: x.run.decision()}, reason)
 	}
 }
 
 // requestExit buffers an order of a bracket. The checks of the user's requests do not apply to it.
-func (x *exec) requestExit(in risk.Intent, d Decision) {
-	in.Attribution = x.exitAttribution(&in)
+func (x *exec) requestExit(in risk.Intent, d risk.Cause) {
+	in.Attribution = exitAttribution(x.run, &in)
 	x.effects = append(x.effects, effect{intent: in, decision: d, ofBracket: true})
 }
 
@@ -323,7 +331,7 @@ func (x *exec) sendNow(e *effect) {
 	x.flush()
 }
 
-func (x *exec) isBracketExit(w *Working) bool { return x.brackets.manages(w) }
+func (x *exec) isBracketExit(w *blotter.Working) bool { return x.brackets.manages(w) }
 
 func (x *exec) targetIn(i market.Instrument) targetView {
 	a := x.goalsOf(i)[0]

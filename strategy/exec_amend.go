@@ -8,20 +8,22 @@ import (
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/blotter"
+	"github.com/failshut/failshut/strategy/internal/orderkey"
 )
 
 // replace implements Context.Replace.
-func (x *exec) replace(d Decision, to Terms) Decision {
-	e := effect{decision: x.decision(), intent: risk.Intent{Qty: to.Qty, Price: to.Price, StopPrice: to.StopPrice}}
-	e.intent.Amends.Of = d.cause
-	if w := x.blotter.live.Get(d); w != nil {
+func (x *exec) replace(d risk.Cause, to amendment) risk.Cause {
+	e := effect{decision: x.run.decision(), intent: risk.Intent{Qty: to.Qty, Price: to.Price, StopPrice: to.StopPrice}}
+	e.intent.Amends.Of = d
+	if w := x.run.blotter.order(d); w != nil {
 		e.intent.Instrument, e.intent.Side = w.Instrument, w.Side
 	} else if o := x.opening.waiting(d); o != nil {
 		e.intent.Instrument, e.intent.Side = o.intent.Instrument, o.intent.Side
 	} else if n := slices.IndexFunc(x.effects, func(e effect) bool { return e.decision == d && !e.amends() }); n >= 0 {
 		e.intent.Instrument, e.intent.Side = x.effects[n].intent.Instrument, x.effects[n].intent.Side
 	} else {
-		x.refuse(e, ReasonNotMine)
+		x.refuse(e, reasonNotMine)
 		return e.decision
 	}
 	x.request(&e)
@@ -35,16 +37,16 @@ func (x *exec) identify(a *risk.Amends) {
 		return
 	}
 	a.Of = risk.Cause{}
-	for w := range x.blotter.all() {
+	for w := range x.run.blotter.all() {
 		if w.Order == a.Order {
-			a.Of = w.Decision.cause
+			a.Of = w.Decision
 		}
 	}
 }
 
 // managed reports whether a goal or a bracket controls the terms of order d.
-func (x *exec) managed(d Decision) bool {
-	w := x.blotter.live.Get(d)
+func (x *exec) managed(d risk.Cause) bool {
+	w := x.run.blotter.order(d)
 	return w != nil && (x.goalOf(w.Instrument, d) != nil || x.brackets.manages(w))
 }
 
@@ -52,21 +54,21 @@ func (x *exec) managed(d Decision) bool {
 // sends another, whenever a replace is likely to be refused. A partly filled order is cancelled
 // because its total quantity would have to grow with every replace.
 func (x *exec) amendRest(a *goalState, m move) {
-	i, w := a.key.instrument, x.orderOf(a)
-	q, known := x.cfg.World.Quote(i)
+	i, w := a.key.instrument, orderOf(x.run, a)
+	q, known := x.run.cfg.Quotes.Quote(i)
 	a.withdrawOrder() // if the order ends first, the new terms still need an order
-	if !x.route(i).Replace || w.Order == "" || w.Leaves != w.Qty || x.holdReason(a, q, known, x.cfg.World.Gate(a.key.instrument).Mode) != "" || x.crossesOwn(w, m.price) {
+	if !x.run.route(i).Replace || w.Order == "" || w.Leaves != w.Qty || x.holdReason(a, q, known, x.run.cfg.Gate(a.key.instrument).Mode) != "" || x.crossesOwn(w, m.price) {
 		x.cancel(a.order)
 		return
 	}
 	a.beginAmend()
-	in := risk.Intent{Instrument: i, Side: w.Side, Qty: m.qty, Price: m.price, Amends: risk.Amends{Of: a.order.cause}}
-	x.request(&effect{intent: in, decision: x.decision(), goal: a})
+	in := risk.Intent{Instrument: i, Side: w.Side, Qty: m.qty, Price: m.price, Amends: risk.Amends{Of: a.order}}
+	x.request(&effect{intent: in, decision: x.run.decision(), goal: a})
 }
 
 // crossesOwn reports whether w, moved to price, could trade with another order of the strategy.
-func (x *exec) crossesOwn(w *Working, price market.Price) bool {
-	return slices.ContainsFunc(x.blotter.in(w.Instrument), func(o *openOrder) bool {
+func (x *exec) crossesOwn(w *blotter.Working, price market.Price) bool {
+	return slices.ContainsFunc(x.run.blotter.in(w.Instrument), func(o *openOrder) bool {
 		return o.Side != w.Side && o.StopPrice == 0 && atOrPast(w.Side, price, o.Price)
 	})
 }
@@ -77,13 +79,13 @@ func atOrPast(side market.Side, price, level market.Price) bool {
 }
 
 // replaceEnded passes the outcome of a replace of order d to the goal or bracket that requested it.
-func (x *exec) replaceEnded(i market.Instrument, d Decision, outcome orders.EventKind) {
+func (x *exec) replaceEnded(i market.Instrument, d risk.Cause, outcome orders.EventKind) {
 	x.brackets.replaceEnded(i, d, outcome)
 	a := x.goalOf(i, d)
 	if a == nil || !a.endAmend() {
 		return
 	}
-	switch w := x.orderOf(a); {
+	switch w := orderOf(x.run, a); {
 	case w == nil || w.Closing:
 	case outcome == orders.EventReplaced:
 		a.wantOrder()
@@ -93,15 +95,15 @@ func (x *exec) replaceEnded(i market.Instrument, d Decision, outcome orders.Even
 }
 
 // cancelOrder implements Context.Cancel.
-func (x *exec) cancelOrder(d Decision) {
-	if w := x.blotter.live.Get(d); w != nil {
-		x.cancelledStops.note(x.runState, w)
+func (x *exec) cancelOrder(d risk.Cause) {
+	if w := x.run.blotter.order(d); w != nil {
+		x.cancelledStops.note(x.run, w)
 	}
-	if x.opening.cancel(d) || x.source == sourceMissed && x.downtime.takeCancel(d) {
+	if x.opening.cancel(d) || x.run.source == sourceMissed && x.downtime.takeCancel(d) {
 		return
 	}
-	if w := x.blotter.live.Get(d); w != nil {
-		if x.spares(w) || x.trading() && x.brackets.endByExit(w) {
+	if w := x.run.blotter.order(d); w != nil {
+		if x.spares(w) || x.run.trading() && x.brackets.endByExit(w) {
 			return
 		}
 		if a := x.goalOf(w.Instrument, d); a != nil && a.stands() {
@@ -114,29 +116,29 @@ func (x *exec) cancelOrder(d Decision) {
 }
 
 // cancel requests cancellation of an order, or withdraws it if it is still buffered.
-func (x *exec) cancel(d Decision) {
+func (x *exec) cancel(d risk.Cause) {
 	if x.withdraw(func(e effect) bool { return e.decision == d }) {
 		return
 	}
-	w := x.blotter.live.Get(d)
+	w := x.run.blotter.order(d)
 	if w == nil {
-		x.refuse(effect{decision: d}, ReasonNotMine)
+		x.refuse(effect{decision: d}, reasonNotMine)
 		return
 	}
 	x.markClosing(w)
-	if err := x.route(w.Instrument).Desk.Cancel(x.cfg.Name, d.cause); err != nil {
+	if err := x.run.route(w.Instrument).Desk.Cancel(x.run.cfg.Name, d); err != nil {
 		w.Closing = false
-		x.log.Error("failed to submit cancel request", "err", err, "order", w.Order)
-	} else if stoprule.IsPositionKey(d.cause) {
+		x.run.log.Error("failed to submit cancel request", "err", err, "order", w.Order)
+	} else if stoprule.IsPositionKey(d) {
 		x.endLevel(w.Instrument)
 	}
 }
 
 // markClosing records that the strategy is cancelling w. A Target does not repeat such an order.
-func (x *exec) markClosing(w *Working) {
+func (x *exec) markClosing(w *blotter.Working) {
 	w.Closing = true
 	x.exits.take(w.Decision)
-	if !w.Decision.Zero() {
+	if !orderkey.IsZero(w.Decision) {
 		x.pairs.noteEnd(w.Instrument, w.Decision, endedCancelled, "")
 	}
 	if a := x.goalOf(w.Instrument, w.Decision); a != nil {
@@ -166,7 +168,7 @@ func (x *exec) withdraw(meant func(effect) bool) bool {
 // have to outlast the night, all are.
 func (x *exec) cancelAll() {
 	x.opening.cancelAll()
-	if x.source == sourceMissed {
+	if x.run.source == sourceMissed {
 		x.downtime.takeCancelAll()
 		x.missed.forgetResting()
 	}
@@ -176,21 +178,21 @@ func (x *exec) cancelAll() {
 	}
 	x.endTargets()
 	x.withdraw(func(effect) bool { return true })
-	singly := slices.ContainsFunc(slices.Collect(x.blotter.all()), x.opening.mustOutlastNight)
+	singly := slices.ContainsFunc(slices.Collect(x.run.blotter.all()), x.opening.mustOutlastNight)
 	if singly {
 		x.cancelRejected(x.mayEndRejected)
 	} else {
 		x.rejectedStops = nil // the message ends them
-		if err := x.cfg.Desk.CancelAll(x.cfg.Name); err != nil {
-			x.log.Error("failed to submit cancel-all request", "err", err)
+		if err := x.run.cfg.Route.Desk.CancelAll(x.run.cfg.Name); err != nil {
+			x.run.log.Error("failed to submit cancel-all request", "err", err)
 		}
-		for _, i := range x.instruments {
+		for _, i := range x.run.instruments {
 			x.endLevel(i)
 		}
 	}
-	for w := range x.blotter.all() {
+	for w := range x.run.blotter.all() {
 		d := w.Decision
-		x.cancelledStops.note(x.runState, w)
+		x.cancelledStops.note(x.run, w)
 		if singly && x.opening.defersCancel(d) {
 			continue
 		}
@@ -198,24 +200,24 @@ func (x *exec) cancelAll() {
 		if w.Order != "" && !singly {
 			continue
 		}
-		if err := x.route(w.Instrument).Desk.Cancel(x.cfg.Name, d.cause); err != nil {
-			x.log.Error("failed to submit cancel request", "err", err, "decision", d)
+		if err := x.run.route(w.Instrument).Desk.Cancel(x.run.cfg.Name, d); err != nil {
+			x.run.log.Error("failed to submit cancel request", "err", err, "decision", d)
 		}
 	}
-	if x.trading() {
+	if x.run.trading() {
 		x.brackets.endAll()
 	}
 }
 
 // endTargets is the part of a CancelAll that concerns targets.
 func (x *exec) endTargets() {
-	if x.stopping && x.commitsState() { // a clean restart must not drop a waiting exit
+	if x.run.stopping && x.run.commitsState() { // a clean restart must not drop a waiting exit
 		return
 	}
-	if x.inMissedRefill() { // mergeMissed ends those that are no exits
+	if inMissedRefill(x.run) { // mergeMissed ends those that are no exits
 		return
 	}
-	for _, i := range x.instruments {
+	for _, i := range x.run.instruments {
 		x.finish(i, endedCancelled)
 	}
 	x.queue.drop(endedCancelled, reducing)
@@ -224,23 +226,23 @@ func (x *exec) endTargets() {
 // spares reports whether a cancel from the current handler leaves w open. Without that, a restart
 // would remove stop orders, perhaps while the gate allows no new ones. A signal from the past
 // cancels nothing, nor does a bar that is repeated.
-func (x *exec) spares(w *Working) bool {
-	if (x.blotter.protects(w) || x.brackets.manages(w)) && x.shields(w.Instrument) {
+func (x *exec) spares(w *blotter.Working) bool {
+	if (x.run.blotter.protects(w) || x.brackets.manages(w)) && x.shields(w.Instrument) {
 		return true
 	}
-	return x.source == sourcePastSignal || x.repeating() || !x.trading() && x.blotter.protects(w) && (x.warming() || x.brackets.manages(w))
+	return x.run.source == sourcePastSignal || x.run.repeating() || !x.run.trading() && x.run.blotter.protects(w) && (x.run.warming() || x.brackets.manages(w))
 }
 
 // cancelUnspared cancels every order that is not spared, one by one. If none is spared, it does
 // nothing and returns false.
 func (x *exec) cancelUnspared() bool {
-	if x.source == sourcePastSignal || x.repeating() {
+	if x.run.source == sourcePastSignal || x.run.repeating() {
 		return true
 	}
-	if x.trading() || !slices.ContainsFunc(slices.Collect(x.blotter.all()), x.sparesFromAll) {
+	if x.run.trading() || !slices.ContainsFunc(slices.Collect(x.run.blotter.all()), x.sparesFromAll) {
 		return false
 	}
-	for w := range x.blotter.all() {
+	for w := range x.run.blotter.all() {
 		if !x.sparesFromAll(w) {
 			x.cancel(w.Decision)
 		}

@@ -9,17 +9,21 @@ import (
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/blotter"
+	"github.com/failshut/failshut/strategy/internal/orderkey"
+	"github.com/failshut/failshut/strategy/internal/run"
 )
 
 // brackets owns a strategy's brackets and decides on their exit orders.
 type brackets struct {
-	*runState
-	exec     bracketHost
-	events   *localEvents
-	setbacks *setbacks
+	run          *runState
+	receivesData dataFunc
+	exec         bracketHost
+	events       *localEvents
+	setbacks     *setbacks
 
 	of      map[market.Instrument][]*bracket // oldest first
-	byEntry map[Decision]*bracket
+	byEntry map[risk.Cause]*bracket
 	due     []market.Instrument // to review at the next flush
 	lost    []market.Instrument // in which a bracket may have lost its resting order
 	sent    uint64              // number of exit requests so far
@@ -29,35 +33,38 @@ type brackets struct {
 
 // bracketHost is what brackets needs of exec.
 type bracketHost interface {
-	requestExit(in risk.Intent, d Decision)
-	cancel(d Decision)
-	cancelOrDefer(d Decision)
+	requestExit(in risk.Intent, d risk.Cause)
+	cancel(d risk.Cause)
+	cancelOrDefer(d risk.Cause)
 	targetIn(i market.Instrument) targetView
 }
 
 // targetView describes the target for which the exits of an instrument make way.
 type targetView struct {
 	exists, hasOrder bool
-	order            Decision
+	order            risk.Cause
 	trades           bool // see targetGoal.heading
 	to               market.Qty
 }
 
-func newBrackets(run *runState, exec bracketHost, events *localEvents, setbacks *setbacks) brackets {
-	return brackets{runState: run, exec: exec, events: events, setbacks: setbacks}
+// dataFunc reports whether the quotes of i, and whether any of its data, reach the strategy.
+type dataFunc = func(i market.Instrument) (quotes, anyData bool)
+
+func newBrackets(rs *runState, receivesData dataFunc, exec bracketHost, events *localEvents, setbacks *setbacks) brackets {
+	return brackets{run: rs, receivesData: receivesData, exec: exec, events: events, setbacks: setbacks}
 }
 
 // bracket links an exitGoal to its orders.
 type bracket struct {
 	exitGoal
 	sentAt     int64 // monotonic time of its latest order or cancel
-	entry      Decision
+	entry      risk.Cause
 	instrument market.Instrument
 	filled     market.Qty     // by the entry
 	restated   market.Qty     // the part of filled that splits have added
 	fees       market.Qty     // that the venue has taken from filled
 	children   []orders.Child // exit orders that are open or have fills
-	order      Decision       // the open exit order, or zero
+	order      risk.Cause     // the open exit order, or zero
 	immediate  bool           // order is immediate-or-cancel
 	cancelling bool           // the bracket itself requested the cancel
 	carried    market.Price   // Intent.TakeProfit of order
@@ -67,8 +74,8 @@ type bracket struct {
 	crowded    bool           // it was reported that other orders leave no room for the exit
 	trail      trailState
 
-	restReported bool     // see reportRest
-	keptOrder    Decision // the one that lacksSuccessor has reported
+	restReported bool       // see reportRest
+	keptOrder    risk.Cause // the one that lacksSuccessor has reported
 }
 
 // open returns the quantity that the entry has filled, less fees in coins and the fills of exits.
@@ -84,10 +91,10 @@ func (b *bracket) child(cause risk.Cause) int {
 	return slices.IndexFunc(b.children, func(c orders.Child) bool { return c.Cause == cause })
 }
 
-func (bs *brackets) list(i market.Instrument) []Bracket {
-	var out []Bracket
+func (bs *brackets) list(i market.Instrument) []bracketView {
+	var out []bracketView
 	for _, b := range bs.of[i] {
-		out = append(out, Bracket{
+		out = append(out, bracketView{
 			Entry: b.entry, Instrument: i, Side: b.side.Opposite(), StopLoss: b.levels.StopLoss, TakeProfit: b.levels.TakeProfit,
 			Open: b.open(), Exit: b.order, Trail: b.levels.Trail,
 		})
@@ -96,12 +103,12 @@ func (bs *brackets) list(i market.Instrument) []Bracket {
 }
 
 // setLevels changes the levels of a bracket, or returns what is refused and why.
-func (bs *brackets) setLevels(entry Decision, stopLoss, takeProfit market.Price) (_ risk.Intent, reason string) {
+func (bs *brackets) setLevels(entry risk.Cause, stopLoss, takeProfit market.Price) (_ risk.Intent, reason string) {
 	b := bs.byEntry[entry]
 	if b == nil {
-		return risk.Intent{}, ReasonNotMine
+		return risk.Intent{}, reasonNotMine
 	}
-	levels, bad := exitLevels(bs.contract(b.instrument), b.side.Opposite(), 0, orders.Exits{StopLoss: stopLoss, TakeProfit: takeProfit})
+	levels, bad := exitLevels(bs.run.contract(b.instrument), b.side.Opposite(), 0, orders.Exits{StopLoss: stopLoss, TakeProfit: takeProfit})
 	if stopLoss != 0 {
 		levels.Trail = b.levels.Trail
 	}
@@ -112,12 +119,12 @@ func (bs *brackets) setLevels(entry Decision, stopLoss, takeProfit market.Price)
 	case bad != "":
 		return risk.Intent{Instrument: b.instrument, Side: b.side}, bad
 	case levels == orders.Exits{}:
-		bs.uncommitted.need(commitBeforeOrders)
+		bs.run.uncommitted.need(commitBeforeOrders)
 		bs.end(b)
 	case levels != b.levels:
-		bs.uncommitted.need(commitBeforeOrders)
+		bs.run.uncommitted.need(commitBeforeOrders)
 		b.levels, b.trail = levels, trailState{}
-		bs.saveExits(bs.route(b.instrument), entry, levels)
+		bs.saveExits(bs.run.route(b.instrument), entry, levels)
 		bs.review(b.instrument)
 	}
 	return risk.Intent{}, ""
@@ -132,9 +139,9 @@ func exitLevels(c market.Contract, side market.Side, entry market.Price, x order
 	above, below := cmp.Or(entry, profit), cmp.Or(entry, stop)
 	switch {
 	case x.StopLoss != 0 && (errStop != nil || stop <= 0 || above != 0 && atOrPast(side, stop, above)):
-		return x, ReasonBadIntent + ":StopLoss"
+		return x, reasonBadIntent + ":StopLoss"
 	case x.TakeProfit != 0 && (errProfit != nil || profit <= 0 || below != 0 && atOrPast(side, below, profit)):
-		return x, ReasonBadIntent + ":TakeProfit"
+		return x, reasonBadIntent + ":TakeProfit"
 	}
 	return orders.Exits{StopLoss: stop, TakeProfit: profit, Trail: x.Trail, FromFill: x.FromFill}, ""
 }
@@ -146,15 +153,15 @@ func (bs *brackets) exitsRefusal(e *effect) (reason string) {
 	}
 	in := &e.intent
 	if e.amends() {
-		return ReasonBadIntent + ":Amends"
+		return reasonBadIntent + ":Amends"
 	}
 	if e.exits.Trail != 0 && e.exits.StopLoss == 0 {
 		if reason = bs.startTrail(e); reason != "" {
 			return reason
 		}
 	}
-	entry := cmp.Or(in.StopPrice, in.Price, bs.tradablePrice(in.Instrument, in.Side))
-	e.exits, reason = exitLevels(bs.contract(in.Instrument), in.Side, entry, e.exits)
+	entry := cmp.Or(in.StopPrice, in.Price, bs.run.tradablePrice(in.Instrument, in.Side))
+	e.exits, reason = exitLevels(bs.run.contract(in.Instrument), in.Side, entry, e.exits)
 	return reason
 }
 
@@ -171,7 +178,7 @@ func (bs *brackets) hasLost() bool { return len(bs.lost) > 0 }
 
 func (bs *brackets) add(b *bracket) {
 	if bs.of == nil {
-		bs.of, bs.byEntry = map[market.Instrument][]*bracket{}, map[Decision]*bracket{}
+		bs.of, bs.byEntry = map[market.Instrument][]*bracket{}, map[risk.Cause]*bracket{}
 	}
 	bs.of[b.instrument], bs.byEntry[b.entry] = append(bs.of[b.instrument], b), b
 }
@@ -179,11 +186,11 @@ func (bs *brackets) add(b *bracket) {
 // open journals the levels of an entry that is about to be submitted. It does nothing if the
 // entry repeats one that is known.
 func (bs *brackets) open(e *effect) error {
-	if bs.byEntry[e.decision] != nil || bs.blotter.live.Get(e.decision) != nil {
+	if bs.byEntry[e.decision] != nil || bs.run.blotter.order(e.decision) != nil {
 		return nil
 	}
-	if save := bs.route(e.intent.Instrument).SetExits; save != nil {
-		if err := save(e.decision.cause, e.exits); err != nil {
+	if save := bs.run.route(e.intent.Instrument).SetExits; save != nil {
+		if err := save(e.decision, e.exits); err != nil {
 			return err
 		}
 	}
@@ -193,10 +200,10 @@ func (bs *brackets) open(e *effect) error {
 	return nil
 }
 
-func (bs *brackets) saveExits(at Route, entry Decision, to orders.Exits) {
+func (bs *brackets) saveExits(at run.Route, entry risk.Cause, to orders.Exits) {
 	if save := at.SetExits; save != nil {
-		if err := save(entry.cause, to); err != nil {
-			bs.log.Error("failed to journal a bracket's levels; a restart would restore the previous ones", "err", err, "decision", entry)
+		if err := save(entry, to); err != nil {
+			bs.run.log.Error("failed to journal a bracket's levels; a restart would restore the previous ones", "err", err, "decision", entry)
 		}
 	}
 }
@@ -205,22 +212,22 @@ func (bs *brackets) saveExits(at Route, entry Decision, to orders.Exits) {
 func (bs *brackets) end(b *bracket) {
 	delete(bs.byEntry, b.entry)
 	bs.of[b.instrument] = slices.DeleteFunc(bs.of[b.instrument], func(o *bracket) bool { return o == b })
-	bs.saveExits(bs.route(b.instrument), b.entry, orders.Exits{})
-	if w := bs.blotter.live.Get(b.order); w != nil && !w.Closing {
+	bs.saveExits(bs.run.route(b.instrument), b.entry, orders.Exits{})
+	if w := bs.run.blotter.order(b.order); w != nil && !w.Closing {
 		bs.exec.cancelOrDefer(b.order)
 	}
 	bs.review(b.instrument)
 }
 
 // endByEntry ends the bracket with the entry order d, if there is one.
-func (bs *brackets) endByEntry(d Decision) {
+func (bs *brackets) endByEntry(d risk.Cause) {
 	if b := bs.byEntry[d]; b != nil {
 		bs.end(b)
 	}
 }
 
 // endByExit ends the bracket whose open exit order is w, and reports whether there is one.
-func (bs *brackets) endByExit(w *Working) bool {
+func (bs *brackets) endByExit(w *blotter.Working) bool {
 	b := bs.withExit(w.Instrument, w.Decision)
 	if b != nil {
 		bs.end(b)
@@ -233,7 +240,7 @@ func (bs *brackets) endAll() {
 	if len(bs.byEntry) == 0 {
 		return
 	}
-	for _, i := range bs.instruments {
+	for _, i := range bs.run.instruments {
 		bs.endIn(i)
 	}
 }
@@ -249,20 +256,20 @@ func (bs *brackets) endIn(i market.Instrument) {
 // adopting their orders.
 func (bs *brackets) restore(all []orders.Bracket) {
 	for _, r := range all {
-		_, mine := bs.places[r.Instrument]
-		if !mine && r.Filled > 0 && bs.keepsForeignBrackets() {
+		_, mine := bs.run.places[r.Instrument]
+		if !mine && r.Filled > 0 && bs.run.keepsForeignBrackets() {
 			continue
 		}
 		if !mine { // the entry was never placed, or the configuration has changed
-			bs.saveExits(bs.route(market.Instrument{}), DecisionOf(r.Entry), orders.Exits{})
-			for _, to := range bs.cfg.Routing.Others {
-				bs.saveExits(to, DecisionOf(r.Entry), orders.Exits{})
+			bs.saveExits(bs.run.route(market.Instrument{}), r.Entry, orders.Exits{})
+			for _, to := range bs.run.cfg.Others {
+				bs.saveExits(to, r.Entry, orders.Exits{})
 			}
 			continue
 		}
 		b := &bracket{
 			exitGoal: exitGoal{side: r.Side.Opposite(), levels: r.Exits},
-			entry:    DecisionOf(r.Entry), instrument: r.Instrument, filled: r.Filled,
+			entry:    r.Entry, instrument: r.Instrument, filled: r.Filled,
 		}
 		for _, c := range r.Children {
 			if c.Cause == (risk.Cause{}) {
@@ -270,13 +277,13 @@ func (bs *brackets) restore(all []orders.Bracket) {
 				continue
 			}
 			b.children = append(b.children, c)
-			if d := DecisionOf(c.Cause); bs.blotter.live.Get(d) != nil {
-				b.order, b.cancelling = d, bs.blotter.live.Get(d).Closing && bs.onHistory() // otherwise it counts as lost
+			if d := c.Cause; bs.run.blotter.order(d) != nil {
+				b.order, b.cancelling = d, bs.run.blotter.order(d).Closing && bs.run.onHistory() // otherwise it counts as lost
 			}
 		}
-		bs.blotter.claim(func(d Decision) bool { return d == b.entry || b.child(d.cause) >= 0 })
+		bs.run.blotter.claim(func(d risk.Cause) bool { return d == b.entry || b.child(d) >= 0 })
 		bs.add(b)
-		if b.order.Zero() && b.open() > 0 {
+		if orderkey.IsZero(b.order) && b.open() > 0 {
 			bs.noteLostStop(b)
 		}
 		bs.wake(b.instrument, 0)
@@ -284,12 +291,12 @@ func (bs *brackets) restore(all []orders.Bracket) {
 }
 
 // withEntry returns the bracket of an entry, or nil.
-func (bs *brackets) withEntry(d Decision) *bracket { return bs.byEntry[d] }
+func (bs *brackets) withEntry(d risk.Cause) *bracket { return bs.byEntry[d] }
 
 // withExit returns the bracket whose open exit order is d, or nil.
-func (bs *brackets) withExit(i market.Instrument, d Decision) *bracket {
+func (bs *brackets) withExit(i market.Instrument, d risk.Cause) *bracket {
 	for _, b := range bs.of[i] {
-		if b.order == d && !d.Zero() {
+		if b.order == d && !orderkey.IsZero(d) {
 			return b
 		}
 	}
@@ -297,7 +304,9 @@ func (bs *brackets) withExit(i market.Instrument, d Decision) *bracket {
 }
 
 // manages reports whether w is the open exit order of a bracket.
-func (bs *brackets) manages(w *Working) bool { return bs.withExit(w.Instrument, w.Decision) != nil }
+func (bs *brackets) manages(w *blotter.Working) bool {
+	return bs.withExit(w.Instrument, w.Decision) != nil
+}
 
 // placed reports whether e is about an exit order of a bracket, open or not.
 func (bs *brackets) placed(e *orders.Event) bool {
@@ -312,7 +321,7 @@ func (bs *brackets) hasExits(i market.Instrument, side market.Side) bool {
 // workingExits returns the side and the open quantity of the exits in i, which must have a bracket.
 func (bs *brackets) workingExits(i market.Instrument) (side market.Side, sum market.Qty) {
 	for _, b := range bs.of[i] {
-		if w := bs.blotter.live.Get(b.order); w != nil {
+		if w := bs.run.blotter.order(b.order); w != nil {
 			sum += w.Leaves
 		}
 	}
@@ -322,7 +331,7 @@ func (bs *brackets) workingExits(i market.Instrument) (side market.Side, sum mar
 // restate converts the levels of brackets like the prices of their exit orders.
 func (bs *brackets) restate(a market.CorporateAction) {
 	i := a.Instrument
-	c, split := bs.contract(i), market.CorporateAction{NewShares: a.NewShares, OldShares: a.OldShares}
+	c, split := bs.run.contract(i), market.CorporateAction{NewShares: a.NewShares, OldShares: a.OldShares}
 	for _, b := range bs.of[i] {
 		if a.IsSplit() {
 			change := c.ToLot(a.Qty(b.open())) - b.open()
@@ -332,7 +341,7 @@ func (bs *brackets) restate(a market.CorporateAction) {
 		levels.StopLoss, levels.TakeProfit = a.LimitPrice(c, b.side.Opposite(), levels.StopLoss), a.LimitPrice(c, b.side, levels.TakeProfit)
 		levels.Trail = split.LimitPrice(c, market.Sell, levels.Trail)
 		b.carried, b.marked, b.lastTrade = a.LimitPrice(c, b.side, b.carried), 0, 0
-		bs.saveExits(bs.route(i), b.entry, *levels)
+		bs.saveExits(bs.run.route(i), b.entry, *levels)
 	}
 }
 
@@ -364,24 +373,24 @@ type trailState struct {
 // startTrail estimates the first stop-loss of a trailing bracket, and returns why it has none, or "".
 func (bs *brackets) startTrail(e *effect) string {
 	in := &e.intent
-	from := bs.tradablePrice(in.Instrument, in.Side)
+	from := bs.run.tradablePrice(in.Instrument, in.Side)
 	if in.StopPrice != 0 || in.Price != 0 && (from == 0 || !atOrPast(in.Side, in.Price, from)) {
 		from = cmp.Or(in.StopPrice, in.Price) // the order waits
 	}
 	if from == 0 {
 		return string(risk.CodeStalePrice)
 	}
-	e.exits.StopLoss = trailLevel(bs.contract(in.Instrument), in.Side.Opposite(), from, e.exits.Trail)
+	e.exits.StopLoss = trailLevel(bs.run.contract(in.Instrument), in.Side.Opposite(), from, e.exits.Trail)
 	if e.exits.StopLoss == 0 {
-		return ReasonBadIntent + ":Trail"
+		return reasonBadIntent + ":Trail"
 	}
-	e.exits.FromFill = bs.trailsFromFill()
+	e.exits.FromFill = bs.run.trailsFromFill()
 	return ""
 }
 
 // trailFromFill replaces the estimated stop-loss of b, whose entry has filled at price.
 func (bs *brackets) trailFromFill(b *bracket, price market.Price) {
-	b.levels.StopLoss = cmp.Or(trailLevel(bs.contract(b.instrument), b.side, price, b.levels.Trail), b.levels.StopLoss)
+	b.levels.StopLoss = cmp.Or(trailLevel(bs.run.contract(b.instrument), b.side, price, b.levels.Trail), b.levels.StopLoss)
 	b.levels.FromFill, b.marked = false, price
 	bs.saveTrail(b)
 }
@@ -403,10 +412,10 @@ func trailLevel(c market.Contract, side market.Side, price, distance market.Pric
 // the first stop order goes out unmoved, because the venue applies it to the bar that has just
 // closed.
 func (bs *brackets) tighten(b *bracket, price market.Price) bool {
-	if price == 0 || b.stopped || b.open() == 0 || bs.onHistory() && b.order.Zero() && b.resting.Failures == 0 {
+	if price == 0 || b.stopped || b.open() == 0 || bs.run.onHistory() && orderkey.IsZero(b.order) && b.resting.Failures == 0 {
 		return false
 	}
-	level := trailLevel(bs.contract(b.instrument), b.side, price, b.levels.Trail)
+	level := trailLevel(bs.run.contract(b.instrument), b.side, price, b.levels.Trail)
 	if level == 0 || atOrPast(b.side, level, b.levels.StopLoss) {
 		return false
 	}
@@ -417,7 +426,7 @@ func (bs *brackets) tighten(b *bracket, price market.Price) bool {
 // trailBar moves the trailing stops of an instrument after the close of one of the feed's bars.
 func (bs *brackets) trailBar(bar *feeds.Bar) {
 	for _, b := range bs.of[bar.Instrument] {
-		if b.levels.Trail != 0 && bs.fillsAtNextOpen() && bs.tighten(b, bar.Close) {
+		if b.levels.Trail != 0 && bs.run.fillsAtNextOpen() && bs.tighten(b, bar.Close) {
 			bs.saveTrail(b)
 			bs.wake(b.instrument, 0) // the strategy's own bar may end later
 		}
@@ -463,12 +472,12 @@ func (bs *brackets) noteTrailRequest(b *bracket) {
 	if b.trail.unsaved {
 		bs.saveTrail(b)
 	}
-	b.trail.sentAt, bs.trailedAt = bs.instant, bs.instant
+	b.trail.sentAt, bs.trailedAt = bs.run.instant, bs.run.instant
 }
 
 func (bs *brackets) saveTrail(b *bracket) {
-	b.trail.unsaved, b.trail.savedAt = false, bs.instant
-	bs.saveExits(bs.route(b.instrument), b.entry, b.levels)
+	b.trail.unsaved, b.trail.savedAt = false, bs.run.instant
+	bs.saveExits(bs.run.route(b.instrument), b.entry, b.levels)
 }
 
 // sooner returns the earlier of two times, of which 0 means never.

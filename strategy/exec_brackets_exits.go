@@ -7,6 +7,8 @@ import (
 	"github.com/failshut/failshut/internal/util/stoprule"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
+	"github.com/failshut/failshut/strategy/internal/blotter"
+	"github.com/failshut/failshut/strategy/internal/run"
 )
 
 // exitGoal is the pure state machine behind a Bracket, which documents its rules. It has at most
@@ -76,15 +78,15 @@ type exitView struct {
 	slack      market.Qty   // how much smaller than want an order may stay
 	most       market.Qty   // largest quantity of an order that may stay
 	last       market.Price // of the last trade
-	terms      ExitTerms
-	quiet      bool         // the market is open, but there is no price
-	tolerant   bool         // see runState.toleratesSlowStops
-	price      market.Price // best price that an exit can trade at; 0 if there is none
-	mark       market.Price // price that is compared with the stop-loss; unlike price, never a stub quote
-	order      *Working     // nil if there is none
-	immediate  bool         // order is immediate-or-cancel
-	urgent     bool         // the strategy is about to send other orders
-	stopPasses bool         // it is blocked, but a missing stop-loss may be placed or executed
+	terms      run.ExitTerms
+	quiet      bool             // the market is open, but there is no price
+	tolerant   bool             // see runState.toleratesSlowStops
+	price      market.Price     // best price that an exit can trade at; 0 if there is none
+	mark       market.Price     // price that is compared with the stop-loss; unlike price, never a stub quote
+	order      *blotter.Working // nil if there is none
+	immediate  bool             // order is immediate-or-cancel
+	urgent     bool             // the strategy is about to send other orders
+	stopPasses bool             // it is blocked, but a missing stop-loss may be placed or executed
 	canReplace bool
 	history    bool // see runState.onHistory
 	onBars     bool // the venue watches the take-profit
@@ -168,7 +170,7 @@ func (g *exitGoal) review(v *exitView, atStop, atProfit bool) exitStep {
 	o := v.order
 	stop, limit := g.restingPrices()
 	// A venue may give a stop order a limit.
-	moved := !v.terms.sentAs(g.side, stop, o.StopPrice, v.roundsEitherWay) || stop == 0 && !v.terms.sentAs(g.side, limit, o.Price, false)
+	moved := !v.terms.SentAs(g.side, stop, o.StopPrice, v.roundsEitherWay) || stop == 0 && !v.terms.SentAs(g.side, limit, o.Price, false)
 	grows := v.quiet && stop != 0 && o.Leaves < v.want && g.fillBy == 0
 	switch {
 	case o.Closing || v.immediate || o.Leaves == 0:

@@ -11,11 +11,9 @@ import (
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/orderkey"
+	"github.com/failshut/failshut/strategy/internal/run"
 )
-
-// pollEvery is how often brackets check an instrument whose market data the strategy does not
-// receive, or whose position is waiting for a price or the gate to get its stop order.
-const pollEvery = 100 * time.Millisecond
 
 // quotePollEvery is how often brackets check the quote of an instrument whose trades the strategy
 // receives, but not its quotes.
@@ -25,7 +23,7 @@ const quotePollEvery = time.Second
 type bracketsKey struct{ instrument market.Instrument }
 
 func (bs *brackets) wake(i market.Instrument, after time.Duration) {
-	bs.self.After(bracketsKey{i}, after, Message{kind: gotGoalTimer, payload: goalKey{instrument: i, brackets: true}})
+	bs.run.scheduler.Wake(bracketsKey{i}, after, wakeGoal, goalKey{instrument: i, brackets: true})
 }
 
 // review makes the next flush advance the brackets of i, and reports whether there are any.
@@ -52,7 +50,7 @@ func (bs *brackets) track(e *orders.Event, ended bool) {
 	if !bs.review(e.Instrument) {
 		return
 	}
-	d := DecisionOf(e.Cause)
+	d := e.Cause
 	if b := bs.byEntry[d]; b != nil {
 		if e.Order != "" && e.Kind != orders.EventRepeated { // a repeat's fills belong to a bracket that has ended
 			b.filled = e.Cum + b.restated
@@ -61,7 +59,7 @@ func (bs *brackets) track(e *orders.Event, ended bool) {
 		if b.levels.FromFill && e.Kind == orders.EventFill {
 			bs.trailFromFill(b, e.LastPx)
 		}
-		b.noteFailedCancel(e, bs.instant)
+		b.noteFailedCancel(e, bs.run.instant)
 		return
 	}
 	for _, b := range bs.of[e.Instrument] {
@@ -71,21 +69,21 @@ func (bs *brackets) track(e *orders.Event, ended bool) {
 		}
 		b.children[n].Cum = e.Cum
 		bs.noteFee(b, e)
-		b.noteFailedCancel(e, bs.instant)
+		b.noteFailedCancel(e, bs.run.instant)
 		b.stopped = b.stopped || e.Kind == orders.EventFill && e.StopPrice != 0
 		switch {
 		case b.order == d && (ended || bs.losesStop(b, e)):
 			bs.exitEnded(b, endOf(e, bs.classifyRefusal))
-			if e.Status == orders.StatusRejected && bs.retriesRejections() {
+			if e.Status == orders.StatusRejected && bs.run.retriesRejections() {
 				bs.exitRejected(b, e)
 			}
-		case e.Kind == orders.EventReopened && b.order.Zero():
+		case e.Kind == orders.EventReopened && orderkey.IsZero(b.order):
 			b.order, b.immediate = d, false
 		case e.Kind == orders.EventReopened:
 			bs.exec.cancel(d)
 		case e.Kind == orders.EventAccepted && b.order == d && !b.immediate:
 			b.resting, b.lost = backoff{}, false
-			bs.setbacks.stopReturned(b.setbackKey(), bs.instant) // it may be a resting take-profit
+			bs.setbacks.stopReturned(b.setbackKey(), bs.run.instant) // it may be a resting take-profit
 		}
 	}
 }
@@ -96,24 +94,24 @@ func (b *bracket) setbackKey() setbackKey { return setbackKey{b.instrument, b.si
 func (bs *brackets) exitRejected(b *bracket, e *orders.Event) {
 	k := b.setbackKey()
 	if !b.immediate {
-		b.resting.Until = max(b.resting.Until, bs.setbacks.stopWaitsUntil(k, bs.instant))
+		b.resting.Until = max(b.resting.Until, bs.setbacks.stopWaitsUntil(k, bs.run.instant))
 		return
 	}
-	bs.setbacks.failed(k, heldRejected, liftedSince(e, b.sentAt, bs.instant), bs.instant)
+	bs.setbacks.failed(k, heldRejected, liftedSince(e, b.sentAt, bs.run.instant), bs.run.instant)
 	bs.followExit(k)
 }
 
 // followExit gives the stops that have made way for a failed exit their turn.
 func (bs *brackets) followExit(k setbackKey) {
 	for _, b := range bs.of[k.instrument] {
-		if b.side == k.side && b.order.Zero() {
+		if b.side == k.side && orderkey.IsZero(b.order) {
 			b.resting.Until = 0
 		}
 	}
 }
 
 // refused takes the local refusal of the request d, which may be an exit order.
-func (bs *brackets) refused(i market.Instrument, d Decision, reason string) {
+func (bs *brackets) refused(i market.Instrument, d risk.Cause, reason string) {
 	if b := bs.withExit(i, d); b != nil {
 		bs.exitEnded(b, bs.classifyRefusal(reason))
 		bs.review(i)
@@ -121,9 +119,9 @@ func (bs *brackets) refused(i market.Instrument, d Decision, reason string) {
 }
 
 // replaceEnded takes the outcome of a replace of order d, which may be an exit order.
-func (bs *brackets) replaceEnded(i market.Instrument, d Decision, outcome orders.EventKind) {
+func (bs *brackets) replaceEnded(i market.Instrument, d risk.Cause, outcome orders.EventKind) {
 	if b := bs.withExit(i, d); b != nil {
-		b.replaceEnded(outcome, bs.instant, bs.onHistory())
+		b.replaceEnded(outcome, bs.run.instant, bs.run.onHistory())
 	}
 }
 
@@ -155,7 +153,7 @@ func endOf(e *orders.Event, classifyRefusal func(reason string) exitEnd) exitEnd
 // bracket retries after every refusal, so this only selects the backoff.
 func (bs *brackets) classifyRefusal(reason string) exitEnd {
 	switch {
-	case !bs.keepsExits():
+	case !bs.run.keepsExits():
 		return refusalEnd(reason)
 	case reasons.OfExit(reason) == reasons.Waits:
 		return endDelayed
@@ -168,7 +166,7 @@ func refusalEnd(reason string) exitEnd {
 	switch reason {
 	case string(risk.CodeRate), string(risk.CodeDuplicateOrder), string(risk.CodeShut), string(risk.CodeNoPermission),
 		string(risk.CodeStalePrice), string(risk.CodeUnknownOrders), string(risk.CodeNoCapacity), string(risk.CodeSelfTrade),
-		string(orders.ReasonSession), string(orders.ReasonUnknown), ReasonFull, ReasonSuspended:
+		string(orders.ReasonSession), string(orders.ReasonUnknown), reasonFull, reasonSuspended:
 		return endDelayed
 	}
 	return endRefused
@@ -178,7 +176,7 @@ func refusalEnd(reason string) exitEnd {
 func (bs *brackets) exitEnded(b *bracket, how exitEnd) {
 	switch {
 	case how == endFilled:
-	case b.immediate && (how == endDelayed || how == endLapsed) && !bs.onHistory():
+	case b.immediate && (how == endDelayed || how == endLapsed) && !bs.run.onHistory():
 		how = endPostponed
 	case b.immediate:
 		how = endMissed
@@ -187,8 +185,8 @@ func (bs *brackets) exitEnded(b *bracket, how exitEnd) {
 	case how == endLost:
 		bs.noteLostStop(b)
 	}
-	b.ended(how, bs.instant, bs.onHistory())
-	b.order, b.cancelling = Decision{}, false
+	b.ended(how, bs.run.instant, bs.run.onHistory())
+	b.order, b.cancelling = risk.Cause{}, false
 	if len(b.children) > pastOrders {
 		if n := slices.IndexFunc(b.children, func(c orders.Child) bool { return c.Cum == 0 }); n >= 0 {
 			b.children = slices.Delete(b.children, n, n+1)
@@ -199,21 +197,21 @@ func (bs *brackets) exitEnded(b *bracket, how exitEnd) {
 // advance takes the next step of each bracket in i. Older brackets have the first claim on
 // the position. Urgent is true if the strategy is about to send other orders.
 func (bs *brackets) advance(i market.Instrument, urgent bool) {
-	if bs.feesIn(i).due { // the position is about to shrink, and that event prompts another review
+	if bs.run.feesIn(i).due { // the position is about to shrink, and that event prompts another review
 		return
 	}
 	var claimed market.Qty // by older brackets, beyond their open orders
 	var wake int64
 	poll := false
 	quotes, anyData := bs.receivesData(i)
-	terms := bs.exitTerms(i)
-	terms.Blocked = terms.Blocked || bs.holdsOrderEvents()
-	if (!quotes || terms.Limited || terms.Blocked) && !bs.onHistory() && len(bs.of[i]) > 0 {
-		wake = bs.instant + int64(quotePollEvery)
+	terms := bs.run.exitTerms(i)
+	terms.Blocked = terms.Blocked || holdsOrderEvents(bs.run)
+	if (!quotes || terms.Limited || terms.Blocked) && !bs.run.onHistory() && len(bs.of[i]) > 0 {
+		wake = bs.run.instant + int64(quotePollEvery)
 	}
 	for n := 0; n < len(bs.of[i]); n++ {
 		b := bs.of[i][n]
-		held := bs.blotter.position(i) * market.Qty(-b.side.Sign())
+		held := bs.run.blotter.position(i) * market.Qty(-b.side.Sign())
 		if bs.endIfClosed(b, held, terms) {
 			n--
 			continue
@@ -224,19 +222,19 @@ func (bs *brackets) advance(i market.Instrument, urgent bool) {
 		if claimed += v.want; v.order != nil {
 			claimed -= min(v.want, v.order.Leaves)
 		}
-		waits := v.order == nil && v.want > 0 && (v.blocked || v.price == 0 || v.opposed) && !bs.fillsAtNextRow()
+		waits := v.order == nil && v.want > 0 && (v.blocked || v.price == 0 || v.opposed) && !bs.run.fillsAtNextRow()
 		// No event follows when the gate opens, and the price may have passed a level meanwhile.
-		waits = waits || v.blocked && v.price != 0 && bs.pollsBlockedBrackets()
+		waits = waits || v.blocked && v.price != 0 && bs.run.pollsBlockedBrackets()
 		poll = poll || !anyData || waits || b.fillBy != 0
-		wake = sooner(wake, b.retryAt(bs.instant, v.history))
-		if v.exitAfter > bs.instant {
+		wake = sooner(wake, b.retryAt(bs.run.instant, v.history))
+		if v.exitAfter > bs.run.instant {
 			wake = sooner(wake, v.exitAfter)
 		}
 	}
 	if poll {
 		bs.wake(i, pollEvery)
 	} else if wake != 0 {
-		bs.wake(i, time.Duration(wake-bs.instant))
+		bs.wake(i, time.Duration(wake-bs.run.instant))
 	}
 }
 
@@ -244,7 +242,7 @@ func (bs *brackets) advance(i market.Instrument, urgent bool) {
 // reports whether there are any. Their successors follow in later reviews.
 func (bs *brackets) makeWay(i market.Instrument) (crowded bool) {
 	for _, b := range bs.of[i] {
-		v := bs.exitView(b, bs.blotter.position(i)*market.Qty(-b.side.Sign()), 0, bs.exitTerms(i))
+		v := bs.exitView(b, bs.run.blotter.position(i)*market.Qty(-b.side.Sign()), 0, bs.run.exitTerms(i))
 		if v.order != nil && v.order.Leaves > v.most {
 			bs.executeExit(b, b.next(&v), &v)
 			crowded = true
@@ -253,49 +251,39 @@ func (bs *brackets) makeWay(i market.Instrument) (crowded bool) {
 	return crowded
 }
 
-// receivesData reports whether the quotes of i, and whether any of its data, reach the strategy.
-func (bs *brackets) receivesData(i market.Instrument) (quotes, anyData bool) {
-	if bs.isRemoved(i) {
-		return false, false
-	}
-	needs, wants := bs.on.needs(), bs.cfg.Interest.Wants
-	quotes = needs.Quotes && wants(feeds.Quotes, i) || needs.Depths && wants(feeds.Depths, i)
-	return quotes, quotes || (needs.Trades || needs.Bars) && wants(feeds.Trades, i)
-}
-
 // exitView collects the inputs for the next step of b. Held is the position that its exits reduce.
-func (bs *brackets) exitView(b *bracket, held, claimed market.Qty, terms ExitTerms) exitView {
+func (bs *brackets) exitView(b *bracket, held, claimed market.Qty, terms run.ExitTerms) exitView {
 	i := b.instrument
-	mode := bs.cfg.World.Gate(i).Mode
+	mode := bs.run.cfg.Gate(i).Mode
 	v := exitView{
-		now: bs.instant, price: bs.tradablePrice(i, b.side), order: bs.blotter.live.Get(b.order), immediate: b.immediate,
-		canReplace: bs.route(i).Replace, onBars: bs.fillsAtNextOpen(), history: bs.onHistory(), terms: terms, tolerant: bs.toleratesSlowStops(),
+		now: bs.run.instant, price: bs.run.tradablePrice(i, b.side), order: bs.run.blotter.order(b.order), immediate: b.immediate,
+		canReplace: bs.run.route(i).Replace, onBars: bs.run.fillsAtNextOpen(), history: bs.run.onHistory(), terms: terms, tolerant: bs.run.toleratesSlowStops(),
 	}
-	unknown := bs.blocksEveryExit(i) || v.order != nil && v.order.Unknown
+	unknown := bs.run.blocksEveryExit(i) || v.order != nil && v.order.Unknown
 	v.blocked = unknown || mode != risk.Open && mode != risk.ReduceOnly
 	v.mark = v.price
-	v.roundsEitherWay = bs.keepsExits()
+	v.roundsEitherWay = bs.run.keepsExits()
 	if !v.history {
-		passes := bs.route(i).StopPasses
+		passes := bs.run.route(i).StopPasses
 		v.stopPasses = v.blocked && v.order == nil && b.levels.StopLoss != 0 && passes != nil && !unknown && passes(i)
-		q, _ := bs.cfg.World.Quote(i)
+		q, _ := bs.run.cfg.Quotes.Quote(i)
 		v.mark, v.closed = bs.markPrice(b, &q, v.price != 0 && held > 0), q.Status == market.StatusClosed || q.Status == market.StatusPreOpen
 		v.quiet, v.last = v.price == 0 && q.Status.Continuous() && v.tolerant, q.Last
-		v.opposed = b.levels.StopLoss != 0 && bs.route(i).NoWashTrades &&
-			slices.ContainsFunc(bs.blotter.in(i), func(w *openOrder) bool {
-				return w.Side == b.side.Opposite() && !bs.blotter.isAbandoned(w.Decision)
+		v.opposed = b.levels.StopLoss != 0 && bs.run.route(i).NoWashTrades &&
+			slices.ContainsFunc(bs.run.blotter.in(i), func(w *openOrder) bool {
+				return w.Side == b.side.Opposite() && !bs.run.blotter.isAbandoned(w.Decision)
 			})
 	}
-	v.exitAfter = bs.setbacks.current(b.setbackKey(), bs.instant).until()
+	v.exitAfter = bs.setbacks.current(b.setbackKey(), bs.run.instant).until()
 	v.staleLevel = v.onBars && b.levels.StopLoss != 0 && b.carried != b.levels.TakeProfit
 	goal := bs.exec.targetIn(i)
 	var others, target, doubtful market.Qty // open quantity on the side of the exits
-	for _, w := range bs.blotter.in(i) {
+	for _, w := range bs.run.blotter.in(i) {
 		switch d := w.Decision; {
-		case w.Side != b.side || d == b.order || bs.blotter.isAbandoned(d):
+		case w.Side != b.side || d == b.order || bs.run.blotter.isAbandoned(d):
 		case goal.hasOrder && goal.order == d:
 			target += w.Leaves
-		case bs.inDoubt(&w.Working): // it limits a new order, but is no reason to cancel one
+		case bs.run.inDoubt(&w.Working): // it limits a new order, but is no reason to cancel one
 			doubtful += w.Leaves
 		default:
 			others += w.Leaves
@@ -303,13 +291,13 @@ func (bs *brackets) exitView(b *bracket, held, claimed market.Qty, terms ExitTer
 	}
 	room := held - target
 	// Without an order there is nothing to keep, and its cancel may be what has used up the rate limit.
-	if goal.exists && bs.gateAllowsExit(i, b.side) && (v.order == nil || terms.allowsLift()) && goal.trades {
+	if goal.exists && bs.run.gateAllowsExit(i, b.side) && (v.order == nil || terms.AllowsLift()) && goal.trades {
 		room = min(room, goal.to*market.Qty(-b.side.Sign()))
 	}
 	size := bs.exitSizing(i, terms)
 	// An order that the venue has accepted may stay, whatever its value and the venue's new terms.
 	covers := min(bs.claim(b, held, size), room-others-claimed)
-	v.most = bs.exitSizing(i, ExitTerms{}).round(covers)
+	v.most = bs.exitSizing(i, run.ExitTerms{}).round(covers)
 	v.want = max(0, min(v.most, room-others-doubtful-claimed))
 	if terms.Limited {
 		v.want = max(0, min(v.want, terms.Closable-target-others-claimed))
@@ -341,7 +329,7 @@ func (bs *brackets) markPrice(b *bracket, q *feeds.Quote, usable bool) market.Pr
 	case traded:
 		b.marked = q.Last
 	case b.marked == 0:
-		b.marked = bs.blotter.fullPosition(b.instrument).Avg
+		b.marked = bs.run.blotter.fullPosition(b.instrument).Avg
 	}
 	bid, ask := q.Bid.Price, q.Ask.Price
 	if q.Bid.Qty <= 0 {
@@ -358,24 +346,24 @@ func (bs *brackets) markPrice(b *bracket, q *feeds.Quote, usable bool) market.Pr
 // the entry, so the gate also holds them to the position and to the entry's filled quantity.
 func (bs *brackets) executeExit(b *bracket, step exitStep, v *exitView) {
 	exiting := step >= exitStop || b.open() < b.filled-b.fees
-	if w := bs.blotter.live.Get(b.entry); exiting && w != nil && !w.Closing && w.Leaves > 0 && v.now >= b.cancels.Until {
+	if w := bs.run.blotter.order(b.entry); exiting && w != nil && !w.Closing && w.Leaves > 0 && v.now >= b.cancels.Until {
 		bs.exec.cancel(b.entry)
 	}
 	if b.levels.Trail != 0 && step != exitWait {
 		bs.noteTrailRequest(b)
 	}
-	in := risk.Intent{Instrument: b.instrument, Side: b.side, Qty: v.want, ReduceOnly: true, Parent: b.entry.cause}
+	in := risk.Intent{Instrument: b.instrument, Side: b.side, Qty: v.want, ReduceOnly: true, Parent: b.entry}
 	in.Whole = b.filled + b.fees // the gate counts the fees as children
 	switch step {
 	case exitWait:
 		return
 	case exitCancel:
 		b.cancelling = true
-		b.sentAt = bs.instant
+		b.sentAt = bs.run.instant
 		bs.exec.cancel(b.order)
 		return
 	case exitRest, exitAmend:
-		in.Type, in.TIF, in.Confirm = market.Limit, bs.restingTIF(b.instrument, market.GTC), true // the entry has passed the soft size limit
+		in.Type, in.TIF, in.Confirm = market.Limit, bs.run.restingTIF(b.instrument, market.GTC), true // the entry has passed the soft size limit
 		in.StopPrice, in.Price = b.restingPrices()
 		in.Qty = bs.restingQty(b, v.want)
 		if in.StopPrice != 0 {
@@ -389,13 +377,13 @@ func (bs *brackets) executeExit(b *bracket, step exitStep, v *exitView) {
 		bs.priceExit(b, &in, step == exitProfit)
 	}
 	bs.sent++
-	d := once(fmt.Sprint("exit ", bs.cfg.Incarnation, bs.self.Epoch(), bs.sent, b.entry))
+	d := orderkey.Once(fmt.Sprint("exit ", bs.run.cfg.Incarnation, bs.run.epoch, bs.sent, b.entry))
 	if step == exitAmend {
-		in.Amends.Of, in.Qty = b.order.cause, v.order.Qty-v.order.Leaves+in.Qty
+		in.Amends.Of, in.Qty = b.order, v.order.Qty-v.order.Leaves+in.Qty
 	} else {
 		b.order, b.immediate = d, in.TIF == market.IOC
-		b.sentAt = bs.instant
-		b.children = append(b.children, orders.Child{Cause: d.cause})
+		b.sentAt = bs.run.instant
+		b.children = append(b.children, orders.Child{Cause: d})
 	}
 	bs.exec.requestExit(in, d)
 }
@@ -403,18 +391,18 @@ func (bs *brackets) executeExit(b *bracket, step exitStep, v *exitView) {
 // restingQty returns how much of want the resting order of b may have. A stop is exempt from the size
 // limits, but a take-profit is not.
 func (bs *brackets) restingQty(b *bracket, want market.Qty) market.Qty {
-	if b.levels.StopLoss != 0 || want == 0 || !bs.keepsExits() {
+	if b.levels.StopLoss != 0 || want == 0 || !bs.run.keepsExits() {
 		return want
 	}
-	return bs.sizingOf(b.instrument, want).first(want)
+	return bs.run.sizingOf(b.instrument, want).first(want)
 }
 
 // priceExit makes in an immediate order like those of Target, within the size limit.
 func (bs *brackets) priceExit(b *bracket, in *risk.Intent, profit bool) {
-	q, _ := bs.cfg.World.Quote(b.instrument)
+	q, _ := bs.run.cfg.Quotes.Quote(b.instrument)
 	in.Type, in.TIF, in.Marketable = market.Limit, market.IOC, !profit
-	in.Qty = bs.sizingOf(b.instrument, in.Qty).first(in.Qty)
-	in.Price, _ = bs.farTouch(b.instrument, q, b.side) // the gate refuses a price of 0
+	in.Qty = bs.run.sizingOf(b.instrument, in.Qty).first(in.Qty)
+	in.Price, _ = farTouch(bs.run, b.instrument, q, b.side) // the gate refuses a price of 0
 	if profit && atOrPast(b.side, in.Price, b.levels.TakeProfit) {
 		in.Price = b.levels.TakeProfit
 	}
@@ -424,12 +412,12 @@ func (bs *brackets) priceExit(b *bracket, in *risk.Intent, profit bool) {
 // has expired without a request. The strategy may react to e before the order is reported as closed.
 func (bs *brackets) losesStop(b *bracket, e *orders.Event) bool {
 	gone := e.Kind == orders.EventCancelled && e.Status == orders.StatusCanceled || e.Kind == orders.EventExpired && e.Status == orders.StatusExpired
-	return gone && !b.immediate && !b.cancelling && !bs.onHistory()
+	return gone && !b.immediate && !b.cancelling && !bs.run.onHistory()
 }
 
 // noteLostStop records that the resting order of b must be placed before any other order.
 func (bs *brackets) noteLostStop(b *bracket) {
-	if bs.onHistory() {
+	if bs.run.onHistory() {
 		return
 	}
 	b.lost = true

@@ -1,6 +1,10 @@
 package strategy
 
-import "time"
+import (
+	"time"
+
+	"github.com/failshut/failshut/strategy/internal/orderkey"
+)
 
 // This file keeps a replay from beginning while a bracket is between two stops; see exec_replay.go.
 
@@ -10,8 +14,8 @@ const maxReplayDelay = int64(5 * time.Second)
 // delaysReplay reports whether a bracket needs an order event before it can place its stop again.
 func (bs *brackets) delaysReplay() bool {
 	for _, b := range bs.byEntry {
-		if !b.order.Zero() && (b.cancelling || b.immediate) && bs.instant-b.sentAt < maxReplayDelay {
-			return bs.keepsExits()
+		if !orderkey.IsZero(b.order) && (b.cancelling || b.immediate) && bs.run.instant-b.sentAt < maxReplayDelay {
+			return bs.run.keepsExits()
 		}
 	}
 	return false

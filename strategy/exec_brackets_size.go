@@ -5,6 +5,8 @@ import (
 
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
+	"github.com/failshut/failshut/strategy/internal/orderkey"
+	"github.com/failshut/failshut/strategy/internal/run"
 )
 
 // This file decides how much of a bracket its exits can close.
@@ -15,38 +17,38 @@ import (
 // manager reports what new terms leave without a stop.
 
 // exitSizing returns the lower bounds of an exit in i.
-func (bs *brackets) exitSizing(i market.Instrument, terms ExitTerms) sizing {
-	c := bs.contract(i)
-	z := terms.narrow(sizing{lot: c.Lot, least: c.MinQty, multiplier: c.Multiplier})
-	if bs.netsFees() && bs.cfg.MinOrderValue != nil {
-		z.leastValue = bs.cfg.MinOrderValue(i)
+func (bs *brackets) exitSizing(i market.Instrument, terms run.ExitTerms) sizing {
+	c := bs.run.contract(i)
+	z := sizing{lot: c.Lot, least: c.MinQty, multiplier: c.Multiplier}.within(terms)
+	if bs.run.netsFees() && bs.run.cfg.MinOrderValue != nil {
+		z.leastValue = bs.run.cfg.MinOrderValue(i)
 	}
 	return z
 }
 
 // noteFee takes an event of one of the orders of b, whose fill may have cost a fee in coins.
 func (bs *brackets) noteFee(b *bracket, e *orders.Event) {
-	if b.side == market.Sell && bs.netsFees() {
+	if b.side == market.Sell && bs.run.netsFees() {
 		b.fees += e.FeeQty
 	}
 }
 
 // endIfClosed ends b if it has no open order and nothing that an exit could close, and reports whether
 // it has. held is the position that its exits reduce.
-func (bs *brackets) endIfClosed(b *bracket, held market.Qty, terms ExitTerms) bool {
-	if bs.blotter.live.Get(b.entry) != nil || !b.order.Zero() {
+func (bs *brackets) endIfClosed(b *bracket, held market.Qty, terms run.ExitTerms) bool {
+	if bs.run.blotter.order(b.entry) != nil || !orderkey.IsZero(b.order) {
 		return false
 	}
 	size := bs.exitSizing(b.instrument, terms)
 	rest := min(held, b.open())
 	switch {
-	case !bs.netsFees():
+	case !bs.run.netsFees():
 		if held >= max(1, size.lot) && b.open() > 0 {
 			return false
 		}
 	case size.at(max(b.levels.StopLoss, b.levels.TakeProfit)).round(rest) > 0:
 		return false
-	case rest >= bs.contract(b.instrument).Lot: // Position.Qty still shows it
+	case rest >= bs.run.contract(b.instrument).Lot: // Position.Qty still shows it
 		bs.reportRest(b, rest)
 	}
 	bs.end(b)
@@ -70,7 +72,7 @@ func (bs *brackets) claim(b *bracket, held market.Qty, size sizing) market.Qty {
 		return open
 	}
 	up := open - open%size.lot + size.lot
-	if w := bs.blotter.live.Get(b.order); w != nil && w.Leaves > open-size.lot {
+	if w := bs.run.blotter.order(b.order); w != nil && w.Leaves > open-size.lot {
 		return min(up, max(open, w.Leaves)) // no order is replaced for a fraction
 	}
 	outside := held
@@ -90,7 +92,7 @@ func (bs *brackets) keepAccepted(b *bracket, v *exitView, covers market.Qty, siz
 	if o != nil && o.StopPrice != 0 && b.levels.StopLoss != 0 {
 		v.outdated = bs.lacksSuccessor(b, v)
 	}
-	if o == nil || o.Leaves > covers || size.round(o.Qty) == o.Qty || v.want >= o.Leaves || !bs.keepsExits() {
+	if o == nil || o.Leaves > covers || size.round(o.Qty) == o.Qty || v.want >= o.Leaves || !bs.run.keepsExits() {
 		return
 	}
 	v.most = max(v.most, o.Leaves)
@@ -103,7 +105,7 @@ func (bs *brackets) tradableExit(b *bracket, v *exitView, size sizing) market.Qt
 		return size.round(v.want)
 	}
 	qty := size.at(bs.exitPrice(b, v)).round(v.want)
-	if qty == 0 && size.round(v.want) > 0 && bs.blotter.live.Get(b.entry) == nil && v.want == v.most {
+	if qty == 0 && size.round(v.want) > 0 && bs.run.blotter.order(b.entry) == nil && v.want == v.most {
 		bs.reportRest(b, v.want)
 	}
 	return qty
@@ -116,8 +118,8 @@ func (bs *brackets) exitPrice(b *bracket, v *exitView) market.Price {
 	switch {
 	case v.price == 0:
 	case b.stopped || stop != 0 && v.mark != 0 && atOrPast(b.side, v.mark, stop):
-		q, _ := bs.cfg.World.Quote(b.instrument)
-		price, _ := bs.farTouch(b.instrument, q, b.side)
+		q, _ := bs.run.cfg.Quotes.Quote(b.instrument)
+		price, _ := farTouch(bs.run, b.instrument, q, b.side)
 		return price
 	case profit != 0 && atOrPast(b.side.Opposite(), v.price, profit):
 		return profit

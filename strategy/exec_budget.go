@@ -9,10 +9,6 @@ import (
 	"github.com/failshut/failshut/orders"
 )
 
-// ReasonCash is the OrderEvent.Reason of a [KindRemainder] event that reports the part of a purchase
-// by weight that the cash did not cover.
-const ReasonCash = "CASH"
-
 // leverageBps is the share of the equity that targets must borrow to be taken for leverage. Less is
 // the result of rounding and of price changes. Leverage gets as much again for its costs.
 const leverageBps = 100
@@ -27,7 +23,9 @@ const leverageBps = 100
 // On bars, all orders fill at one open, so the paper venue bounds them; see risk.Intent.Trim and
 // shell.CashBudget.
 type cashBudget struct {
-	*runState
+	run     *runState
+	margins map[market.Instrument]market.Notional // see strategy.Funds
+	takerFee feeFunc // may be nil
 	exec    budgetHost
 	account *equity
 
@@ -57,8 +55,11 @@ type funds struct {
 	estimate market.Notional // its part of cashBudget.wanted
 }
 
-func newCashBudget(run *runState, exec budgetHost, account *equity) cashBudget {
-	return cashBudget{runState: run, exec: exec, account: account}
+// feeFunc returns the fee for taking qty at price.
+type feeFunc = func(c market.Contract, price market.Price, qty market.Qty) (market.Notional, error)
+
+func newCashBudget(rs *runState, margins map[market.Instrument]market.Notional, fee feeFunc, exec budgetHost, account *equity) cashBudget {
+	return cashBudget{run: rs, margins: margins, takerFee: fee, exec: exec, account: account}
 }
 
 func (b *cashBudget) save() creditPlan { return b.creditPlan }
@@ -67,13 +68,13 @@ func (b *cashBudget) restore(p creditPlan) { b.creditPlan = p }
 
 // sizingEquity returns the equity from which weights are sized. It reads it once for each handler call.
 func (b *cashBudget) sizingEquity() (market.Notional, error) {
-	if b.sizedIn != b.calls {
-		equity, err := b.account.value(!b.sizesByOwnEquity())
+	if b.sizedIn != b.run.calls {
+		equity, err := b.account.value(b.run.reading(), !b.run.sizesByOwnEquity())
 		if err != nil {
 			return market.Notional{}, err
 		}
 		b.equity = equity
-		b.sizedIn = b.calls
+		b.sizedIn = b.run.calls
 	}
 	return b.equity, nil
 }
@@ -117,7 +118,7 @@ func (b *cashBudget) spend(a *goalState, e *orders.Event) {
 }
 
 // paysInFull reports whether a position in i takes its whole value from the cash.
-func (b *cashBudget) paysInFull(i market.Instrument) bool { return b.cfg.Funds.Margins[i].IsZero() }
+func (b *cashBudget) paysInFull(i market.Instrument) bool { return b.margins[i].IsZero() }
 
 // plan computes the credit for the targets of the given batch and those under way, if it is out of date.
 func (b *cashBudget) plan(batch uint64) {
@@ -126,18 +127,18 @@ func (b *cashBudget) plan(batch uint64) {
 	}
 	b.credit = market.Notional{}
 	b.reestimate()
-	cash, err := b.account.cash()
+	cash, err := b.account.cash(b.run.reading())
 	b.unplanned = err != nil
 	if b.unplanned {
 		return
 	}
 	for _, i := range b.exec.goalInstruments() { // a replay must read the same quotes
 		a := b.exec.goalsOf(i)[0]
-		if a == nil || !b.inPlan(a, batch) || !b.paysInFull(i) || b.need(a) == 0 && a.target().weight == 0 {
+		if a == nil || !b.inPlan(a, batch) || !b.paysInFull(i) || needOf(b.run, a) == 0 && a.target().weight == 0 {
 			continue
 		}
 		cost, err := b.plannedCost(a)
-		if err != nil || b.cfg.Funds.CashOnly[i.Venue()] && cost.Sign() > 0 {
+		if err != nil || b.run.cfg.CashOnly[i.Venue()] && cost.Sign() > 0 {
 			return
 		}
 		cash, _ = cash.Minus(cost)
@@ -153,13 +154,13 @@ func (b *cashBudget) plan(batch uint64) {
 func (b *cashBudget) plannedCost(a *goalState) (cost market.Notional, err error) {
 	i, w := a.key.instrument, a.target()
 	price := w.sizedAt
-	if w.weight != 0 && b.positionOf(a) == 0 {
+	if w.weight != 0 && positionOf(b.run, a) == 0 {
 		return b.equity.MulBps(int64(w.weight*10_000), false)
 	}
 	if price == 0 {
-		price, err = b.markOf(i)
+		price, err = b.run.markOf(i)
 	}
-	cost, _ = b.valued(i).Worth(price, b.need(a), true)
+	cost, _ = b.run.valued(i).Worth(price, needOf(b.run, a), true)
 	return cost, err
 }
 
@@ -167,38 +168,30 @@ func (b *cashBudget) plannedCost(a *goalState) (cost market.Notional, err error)
 // the position that it left would be taken for leverage.
 func (b *cashBudget) inPlan(a *goalState, batch uint64) bool {
 	w := a.target()
-	return a.batch == batch || w.active || w.failed() && b.need(a) < 0
+	return a.batch == batch || w.active || w.failed() && needOf(b.run, a) < 0
 }
 
 // bounds reports whether the next order of a is bounded by the budget.
 func (b *cashBudget) bounds(a *goalState) bool {
-	return a.pace.weighted && a.pace.lane == buying && !b.fillsAtNextOpen() && b.paysInFull(a.key.instrument)
+	return a.pace.weighted && a.pace.lane == buying && !b.run.fillsAtNextOpen() && b.paysInFull(a.key.instrument)
 }
 
 // freeCash returns what the purchases that have no order may spend.
 func (b *cashBudget) freeCash() (market.Notional, error) {
-	free, err := b.account.cash()
+	free, err := b.account.cash(b.run.reading())
 	free, _ = free.Plus(b.credit)
 	free, _ = free.Minus(b.reserved)
 	return free, err
 }
 
-// CashBudget returns what purchases by weight may spend at the next open, before the proceeds of its
-// sales. It reports false if no queued target has an order, or the cash is unknown. A backtest on bars
-// calls it before each open, while no actor has work. The run must not be recorded.
-func (s *shell) CashBudget() (free market.Notional, ok bool) { return s.exec.budgetAtOpen() }
-
 func (x *exec) budgetAtOpen() (free market.Notional, ok bool) { return x.queue.budgetAtOpen() }
-
-// OwnPosition returns the strategy's position in i. A backtest calls it after CashBudget.
-func (s *shell) OwnPosition(i market.Instrument) market.Qty { return s.blotter.position(i) }
 
 // limitOf returns the limit price of the next purchase of a, or 0 if there is no quote.
 func (b *cashBudget) limitOf(a *goalState) market.Price {
 	i, price := a.key.instrument, a.target().price
 	if price == 0 {
-		quote, _ := b.cfg.World.Quote(i)
-		price, _ = b.farTouch(i, quote, market.Buy)
+		quote, _ := b.run.cfg.Quotes.Quote(i)
+		price, _ = farTouch(b.run, i, quote, market.Buy)
 	}
 	return price
 }
@@ -207,7 +200,7 @@ func (b *cashBudget) limitOf(a *goalState) market.Price {
 func (b *cashBudget) costOf(c market.Contract, price market.Price, qty market.Qty) (market.Notional, error) {
 	var fee market.Notional
 	cost, err := c.Worth(price, qty, true)
-	if f := b.cfg.Pacing.Fee; f != nil && err == nil && qty > 0 {
+	if f := b.takerFee; f != nil && err == nil && qty > 0 {
 		fee, err = f(c, price, qty)
 	}
 	cost, _ = cost.Plus(fee)
@@ -217,8 +210,8 @@ func (b *cashBudget) costOf(c market.Contract, price market.Price, qty market.Qt
 // estimatePurchases sums the costs of the purchases that have yet to send their orders.
 func (b *cashBudget) estimatePurchases() {
 	b.wanted = market.Notional{}
-	b.wantedUntil = b.instant + int64(time.Second)
-	for _, i := range b.instruments {
+	b.wantedUntil = b.run.instant + int64(time.Second)
+	for _, i := range b.run.instruments {
 		a := b.exec.goalsOf(i)[0]
 		if a == nil {
 			continue
@@ -234,7 +227,7 @@ func (b *cashBudget) estimatePurchases() {
 func (b *cashBudget) estimate(a *goalState) {
 	p := &a.pace.funds
 	if price := b.limitOf(a); price != 0 && a.target().weight == 0 {
-		p.estimate, _ = b.costOf(b.valued(a.key.instrument), price, b.need(a))
+		p.estimate, _ = b.costOf(b.run.valued(a.key.instrument), price, needOf(b.run, a))
 	} else {
 		p.estimate, _ = b.plannedCost(a)
 	}
@@ -244,8 +237,8 @@ func (b *cashBudget) estimate(a *goalState) {
 // share returns how much a may buy if all purchases shrink in proportion to fit the cash. It rounds to
 // the nearest lot, or else a fee would cost each of them a whole one.
 func (b *cashBudget) share(a *goalState) market.Qty {
-	p, need := &a.pace.funds, b.need(a)
-	if b.instant >= b.wantedUntil {
+	p, need := &a.pace.funds, needOf(b.run, a)
+	if b.run.instant >= b.wantedUntil {
 		b.estimatePurchases()
 	} else if p.estimate.IsZero() { // it had an order then
 		b.estimate(a)
@@ -257,7 +250,7 @@ func (b *cashBudget) share(a *goalState) market.Qty {
 	if free.Cmp(wanted) >= 0 || b.wanted.Sign() <= 0 {
 		return need
 	}
-	lot := b.contract(a.key.instrument).Lot
+	lot := b.run.contract(a.key.instrument).Lot
 	return market.Qty(math.Round(float64(need/lot)*max(0, free.Float()/wanted.Float()))) * lot
 }
 
@@ -269,12 +262,12 @@ func (b *cashBudget) affordable(a *goalState, share market.Qty) (need, most mark
 		return 0, 0, cost, err
 	}
 	i, price := a.key.instrument, b.limitOf(a) // without a price, the target is held
-	c, size := b.valued(i), b.sizingOf(i, 0).on(market.Buy).at(price)
+	c, size := b.run.valued(i), b.run.sizingOf(i, 0).on(market.Buy).at(price)
 	exceeds := func(qty market.Qty) bool {
 		cost, err = b.costOf(c, price, qty)
 		return err != nil || cost.Cmp(free) > 0
 	}
-	need = size.round(b.need(a))
+	need = size.round(needOf(b.run, a))
 	if most = size.round(share); exceeds(most) {
 		lots := sort.Search(int(most/c.Lot), func(n int) bool { return exceeds(market.Qty(n+1) * c.Lot) })
 		most = size.round(market.Qty(lots) * c.Lot)

@@ -4,29 +4,32 @@ import (
 	"slices"
 
 	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/blotter"
+	"github.com/failshut/failshut/strategy/internal/signed"
 )
 
 // callAddsRisk reports whether the handler call that has just ended may have requested an entry, or
 // cancelled the last stop of a position. It also counts an earlier one of those that is still waiting.
 func (x *exec) callAddsRisk() bool {
-	enters := func(d Decision) bool {
-		w := x.blotter.live.Get(d)
+	enters := func(d risk.Cause) bool {
+		w := x.run.blotter.order(d)
 		_, reverses := x.secondLegs[d]
 		return reverses || w != nil && x.enlarges(w.Instrument, w.Leaves*market.Qty(w.Side.Sign()))
 	}
-	return slices.ContainsFunc(x.asked, enters) || slices.ContainsFunc(x.instruments, x.awaitsEntryIn) ||
-		slices.ContainsFunc(x.instruments, x.cancelsLastStop)
+	return slices.ContainsFunc(x.run.asked, enters) || slices.ContainsFunc(x.run.instruments, x.awaitsEntryIn) ||
+		slices.ContainsFunc(x.run.instruments, x.cancelsLastStop)
 }
 
 // enlarges reports whether a signed change of the position in i does more than reduce it.
 func (x *exec) enlarges(i market.Instrument, by market.Qty) bool {
-	held := x.blotter.position(i)
-	return reducedBy(held, sideOf(by), magnitude(by)) != held+by
+	held := x.run.blotter.position(i)
+	return signed.ReducedBy(held, signed.Side(by), signed.Abs(by)) != held+by
 }
 
 // awaitsEntryIn reports whether a target, or an order that waits for the open, is to add risk in i.
 func (x *exec) awaitsEntryIn(i market.Instrument) bool {
-	held := x.blotter.position(i)
+	held := x.run.blotter.position(i)
 	if m := x.downtime.target(i); m.call.verdict.judged && !m.call.verdict.reducesOnly() { // by Within
 		return m.weight != 0 || x.enlarges(i, m.qty-held)
 	}
@@ -40,7 +43,7 @@ func (x *exec) awaitsEntryIn(i market.Instrument) bool {
 }
 
 func (x *exec) cancelsLastStop(i market.Instrument) bool {
-	return slices.ContainsFunc(x.working(i), func(w Working) bool {
+	return slices.ContainsFunc(x.working(i), func(w blotter.Working) bool {
 		if !w.Closing || w.StopPrice == 0 || x.managed(w.Decision) {
 			return false
 		}

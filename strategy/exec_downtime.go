@@ -8,19 +8,22 @@ import (
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/blotter"
+	"github.com/failshut/failshut/strategy/internal/orderkey"
+	"github.com/failshut/failshut/strategy/internal/signed"
 )
 
 // downtime collects what the handlers of missed bars ask for. The part that reduces risk is carried out
 // once the strategy has caught up.
 type downtime struct {
-	*runState
+	run  *runState
 	exec downtimeHost
 
 	actions   []market.CorporateAction // that the stored targets do not reflect
 	targets   map[market.Instrument]missedTarget
-	stops     map[Decision]missedStop   // by the new order, or by the one that is replaced
-	cancels   map[Decision]bool         // of protective stops
-	levels    map[Decision]orders.Exits // by the bracket's entry
+	stops     map[risk.Cause]missedStop   // by the new order, or by the one that is replaced
+	cancels   map[risk.Cause]bool         // of protective stops
+	levels    map[risk.Cause]orders.Exits // by the bracket's entry
 	requests  int
 	cancelled bool // a handler has called CancelAll
 
@@ -30,23 +33,23 @@ type downtime struct {
 	inOrderEvent bool
 	present      bool // the current handler reads the real positions; see inPresent
 	sales        map[market.Instrument][]lateSale
-	targetOrders map[market.Instrument]Decision // caches storedOrder
+	targetOrders map[market.Instrument]risk.Cause // caches storedOrder
 }
 
 // downtimeHost is what downtime needs of exec.
 type downtimeHost interface {
 	request(e *effect)
 	refuse(e effect, reason string)
-	cancel(d Decision)
-	cancelOrDefer(d Decision)
-	holdsCancel(i market.Instrument, d Decision) bool
+	cancel(d risk.Cause)
+	cancelOrDefer(d risk.Cause)
+	holdsCancel(i market.Instrument, d risk.Cause) bool
 	flush()
-	setExits(entry Decision, stopLoss, takeProfit market.Price)
-	bracketsIn(i market.Instrument) []Bracket
-	storedOrder(i market.Instrument) Decision
+	setExits(entry risk.Cause, stopLoss, takeProfit market.Price)
+	bracketsIn(i market.Instrument) []bracketView
+	storedOrder(i market.Instrument) risk.Cause
 	sizeByWeight(i market.Instrument, weight float64, price market.Price) (sizedWeight, error)
 	mergeMissed(exits map[market.Instrument]missedTarget)
-	mergeKey(d Decision)
+	mergeKey(d risk.Cause)
 }
 
 // missedStop is a protective stop or its replace.
@@ -67,7 +70,7 @@ type missedTarget struct {
 	// earlier position.
 	askedAt market.Timestamp // 0 if every handler sees it as filled
 	before  market.Qty
-	order   Decision // the latest plain one
+	order   risk.Cause // the latest plain one
 }
 
 // repeats reports whether m asks for the same as w.
@@ -75,17 +78,17 @@ func (m *missedTarget) repeats(w *targetGoal) bool {
 	return m.qty == w.qty && m.price == w.price && m.weight == 0 && w.weight == 0 && m.call.stop == w.stop
 }
 
-func newDowntime(run *runState, exec downtimeHost) downtime {
+func newDowntime(rs *runState, exec downtimeHost) downtime {
 	return downtime{
-		runState: run, exec: exec, targets: map[market.Instrument]missedTarget{},
-		stops: map[Decision]missedStop{}, cancels: map[Decision]bool{}, levels: map[Decision]orders.Exits{},
-		sales: map[market.Instrument][]lateSale{}, targetOrders: map[market.Instrument]Decision{},
+		run: rs, exec: exec, targets: map[market.Instrument]missedTarget{},
+		stops: map[risk.Cause]missedStop{}, cancels: map[risk.Cause]bool{}, levels: map[risk.Cause]orders.Exits{},
+		sales: map[market.Instrument][]lateSale{}, targetOrders: map[market.Instrument]risk.Cause{},
 	}
 }
 
 func (d *downtime) restate(a market.CorporateAction) {
-	i, c := a.Instrument, d.contract(a.Instrument)
-	if !d.ordersByTime() { // or else rewind has noted it
+	i, c := a.Instrument, d.run.contract(a.Instrument)
+	if !d.run.ordersByTime() { // or else rewind has noted it
 		d.actions = append(d.actions, a)
 	}
 	if a.IsSplit() {
@@ -93,11 +96,11 @@ func (d *downtime) restate(a market.CorporateAction) {
 	}
 	if m, ok := d.targets[i]; ok {
 		m.qty, m.price = c.ToLot(a.Qty(m.qty)), a.LimitPrice(c, market.Sell, m.price)
-		m.call.stop = a.LimitPrice(c, sideOf(cmp.Or(m.qty, market.Qty(cmp.Compare(m.weight, 0)))), m.call.stop)
+		m.call.stop = a.LimitPrice(c, signed.Side(cmp.Or(m.qty, market.Qty(cmp.Compare(m.weight, 0)))), m.call.stop)
 		m.askedAt = 0
 		d.targets[i] = m
 	}
-	maps.DeleteFunc(d.stops, func(_ Decision, s missedStop) bool { return s.intent.Instrument == i })
+	maps.DeleteFunc(d.stops, func(_ risk.Cause, s missedStop) bool { return s.intent.Instrument == i })
 	for _, b := range d.exec.bracketsIn(i) {
 		delete(d.levels, b.Entry)
 	}
@@ -105,9 +108,9 @@ func (d *downtime) restate(a market.CorporateAction) {
 
 // setTarget keeps a target of warm-up, if it follows from a missed bar. A live one replaces it.
 func (d *downtime) setTarget(i market.Instrument, t missedTarget) {
-	if d.source == sourceMissed {
+	if d.run.source == sourceMissed {
 		d.ask(i, t, d.at)
-	} else if d.startup.catchingUp() && !d.warming() {
+	} else if d.run.startup.catchingUp() && !d.run.warming() {
 		d.dropTarget(i)
 	}
 }
@@ -131,7 +134,7 @@ func (d *downtime) ask(i market.Instrument, t missedTarget, at market.Timestamp)
 func (d *downtime) reduce(e *effect, at market.Timestamp) bool {
 	in := &e.intent
 	from := d.position(in.Instrument)
-	to := reducedBy(from, in.Side, in.Qty)
+	to := signed.ReducedBy(from, in.Side, in.Qty)
 	if to != from {
 		d.ask(in.Instrument, missedTarget{qty: to, relative: true, order: e.decision}, at)
 	}
@@ -151,7 +154,7 @@ func (d *downtime) plainExit(i market.Instrument) (e effect, ok bool) {
 	if !m.relative || !d.exits(i) {
 		return e, false
 	}
-	e.intent = risk.Intent{Instrument: i, Side: sideOf(-d.held(i)), Type: market.Market, Qty: magnitude(m.before - m.qty)}
+	e.intent = risk.Intent{Instrument: i, Side: signed.Side(-d.held(i)), Type: market.Market, Qty: signed.Abs(m.before - m.qty)}
 	return e, true
 }
 
@@ -163,7 +166,7 @@ func (d *downtime) held(i market.Instrument) market.Qty {
 	if p := d.past[i]; p != nil {
 		return p.sum.Qty()
 	}
-	return d.blotter.position(i)
+	return d.run.blotter.position(i)
 }
 
 // seen is the position that the current handler reads: held after the exits of earlier instants.
@@ -176,17 +179,17 @@ func (d *downtime) seen(i market.Instrument) market.Qty {
 
 // isUnderWay reports whether the current handler sees m as an open order.
 func (d *downtime) isUnderWay(m *missedTarget) bool {
-	return m.askedAt != 0 && m.askedAt == d.at && !d.present && d.ordersByTime()
+	return m.askedAt != 0 && m.askedAt == d.at && !d.present && d.run.ordersByTime()
 }
 
 // working appends the exit in i that seen does not include yet, as one order.
-func (d *downtime) working(i market.Instrument, open []Working) []Working {
+func (d *downtime) working(i market.Instrument, open []blotter.Working) []blotter.Working {
 	if len(d.targets) == 0 {
 		return open
 	}
 	m := d.targets[i]
-	if qty := magnitude(m.before) - magnitude(d.position(i)); d.isUnderWay(&m) && qty > 0 {
-		return append(open, Working{Decision: m.order, Instrument: i, Side: sideOf(-m.before), Qty: qty, Leaves: qty})
+	if qty := signed.Abs(m.before) - signed.Abs(d.position(i)); d.isUnderWay(&m) && qty > 0 {
+		return append(open, blotter.Working{Decision: m.order, Instrument: i, Side: signed.Side(-m.before), Qty: qty, Leaves: qty})
 	}
 	return open
 }
@@ -196,26 +199,20 @@ func (d *downtime) position(i market.Instrument) market.Qty {
 	held := d.held(i)
 	for _, sale := range d.sales[i] {
 		if sale.at < d.at {
-			held = reducedBy(held, sale.side, sale.qty)
+			held = signed.ReducedBy(held, sale.side, sale.qty)
 		}
 	}
 	if !d.exits(i) || (d.targets[i].qty > held) == (held > 0) {
 		return held
 	}
-	return reducedBy(held, sideOf(-held), magnitude(d.targets[i].qty-held))
+	return signed.ReducedBy(held, signed.Side(-held), signed.Abs(d.targets[i].qty-held))
 }
 
 // setExits keeps the levels of a missed bar, unless they remove the stop-loss.
-func (d *downtime) setExits(entry Decision, to orders.Exits) {
-	if d.source == sourceMissed && to.StopLoss != 0 {
+func (d *downtime) setExits(entry risk.Cause, to orders.Exits) {
+	if d.run.source == sourceMissed && to.StopLoss != 0 {
 		d.levels[entry] = to
 	}
-}
-
-// reducedBy returns the position after an order that cannot add to it or reverse it.
-func reducedBy(position market.Qty, side market.Side, qty market.Qty) market.Qty {
-	sign := market.Qty(side.Sign())
-	return position + sign*max(0, min(qty, -sign*position))
 }
 
 // exits reports whether the missed target in i reduces the position.
@@ -231,16 +228,16 @@ func isImmediate(e *effect) bool {
 
 // takeOrder notes an order of a missed bar. It returns true if it keeps the order, to send it later.
 func (d *downtime) takeOrder(e *effect) bool {
-	in, amended := &e.intent, d.blotter.live.Get(e.amended())
-	net := in.Qty - d.feesIn(in.Instrument).sinceSale // the order manager trims a stop to that
+	in, amended := &e.intent, d.run.blotter.order(e.amended())
+	net := in.Qty - d.run.feesIn(in.Instrument).sinceSale // the order manager trims a stop to that
 	d.requests++
 	switch {
 	case isImmediate(e):
 		d.merge(e, d.at)
-	case e.amends() && amended != nil && d.blotter.protects(amended):
+	case e.amends() && amended != nil && d.run.blotter.protects(amended):
 		d.stops[e.amended()] = missedStop{*e, d.requests}
 		return true
-	case !e.amends() && d.blotter.protects(&Working{Instrument: in.Instrument, Side: in.Side, Leaves: net, StopPrice: in.StopPrice}):
+	case !e.amends() && d.run.blotter.protects(&blotter.Working{Instrument: in.Instrument, Side: in.Side, Leaves: net, StopPrice: in.StopPrice}):
 		d.stops[e.decision] = missedStop{*e, d.requests}
 		return true
 	}
@@ -248,10 +245,10 @@ func (d *downtime) takeOrder(e *effect) bool {
 }
 
 // takeCancel notes the cancel of a missed bar, and reports whether it is about a protective stop.
-func (d *downtime) takeCancel(order Decision) bool {
+func (d *downtime) takeCancel(order risk.Cause) bool {
 	_, kept := d.stops[order]
 	delete(d.stops, order)
-	if w := d.blotter.live.Get(order); w != nil && d.blotter.protects(w) {
+	if w := d.run.blotter.order(order); w != nil && d.run.blotter.protects(w) {
 		d.cancels[order] = true
 	}
 	return kept || d.cancels[order]
@@ -260,7 +257,7 @@ func (d *downtime) takeCancel(order Decision) bool {
 func (d *downtime) takeCancelAll() {
 	clear(d.stops)
 	d.cancelled = true
-	for w := range d.blotter.all() {
+	for w := range d.run.blotter.all() {
 		d.takeCancel(w.Decision)
 	}
 }
@@ -275,8 +272,8 @@ func (d *downtime) blocks(e *effect) bool {
 	if !isImmediate(e) {
 		return true
 	}
-	_, open := d.cfg.Calendars[in.Instrument].Trading(d.now)
-	if open && reducedBy(d.blotter.position(in.Instrument), in.Side, in.Qty) == 0 {
+	_, open := d.run.cfg.Calendars[in.Instrument].Trading(d.run.now)
+	if open && signed.ReducedBy(d.run.blotter.position(in.Instrument), in.Side, in.Qty) == 0 {
 		d.reduce(e, d.at)
 		return false
 	}
@@ -287,7 +284,7 @@ func (d *downtime) blocks(e *effect) bool {
 // apply carries out what missed bars have asked for, except their targets. It precedes each handler of the
 // catch-up that may trade.
 func (d *downtime) apply() {
-	if d.ordersByTime() && (len(d.targets) > 0 || d.cancelled) {
+	if d.run.ordersByTime() && (len(d.targets) > 0 || d.cancelled) {
 		d.exec.mergeMissed(nil)
 		d.cancelled = false
 	}
@@ -295,8 +292,8 @@ func (d *downtime) apply() {
 }
 
 // fullPosition is seen with the average price and the realised PnL.
-func (d *downtime) fullPosition(i market.Instrument) Position {
-	p := d.blotter.fullPosition(i)
+func (d *downtime) fullPosition(i market.Instrument) blotter.Position {
+	p := d.run.blotter.fullPosition(i)
 	if past := d.past[i]; past != nil {
 		unknown := p.Unknown
 		p = past.position(i)
@@ -312,15 +309,15 @@ func (d *downtime) placeStops() {
 	defer clear(d.stops)
 	defer clear(d.cancels)
 	defer clear(d.levels)
-	for _, entry := range slices.SortedFunc(maps.Keys(d.levels), compareDecisions) {
+	for _, entry := range slices.SortedFunc(maps.Keys(d.levels), orderkey.Compare) {
 		d.exec.setExits(entry, d.levels[entry].StopLoss, d.levels[entry].TakeProfit)
 	}
 	for _, s := range slices.SortedFunc(maps.Values(d.stops), func(a, b missedStop) int { return b.number - a.number }) {
 		e := s.effect
 		in := &e.intent
-		i, room := in.Instrument, d.blotter.position(in.Instrument)*market.Qty(-in.Side.Sign())
-		var old []Decision
-		for _, w := range d.blotter.in(i) {
+		i, room := in.Instrument, d.run.blotter.position(in.Instrument)*market.Qty(-in.Side.Sign())
+		var old []risk.Cause
+		for _, w := range d.run.blotter.in(i) {
 			switch {
 			case w.Closing || w.StopPrice == 0 || w.Side != in.Side:
 			case w.Decision == e.amended():
@@ -333,12 +330,12 @@ func (d *downtime) placeStops() {
 				room -= w.Leaves
 			}
 		}
-		switch mode := d.cfg.World.Gate(i).Mode; {
+		switch mode := d.run.cfg.Gate(i).Mode; {
 		case in.Qty <= room && d.passed(in):
 			d.merge(&e, 0)
 			d.exec.refuse(e, string(risk.CodeStopReached))
 		case in.Qty > room, mode != risk.Open && mode != risk.ReduceOnly:
-			d.exec.refuse(e, ReasonWarmingUp)
+			d.exec.refuse(e, reasonWarmingUp)
 		default:
 			for _, order := range old {
 				d.exec.cancelOrDefer(order)
@@ -350,7 +347,7 @@ func (d *downtime) placeStops() {
 }
 
 func (d *downtime) passed(stop *risk.Intent) bool {
-	price := d.tradablePrice(stop.Instrument, stop.Side)
+	price := d.run.tradablePrice(stop.Instrument, stop.Side)
 	return price != 0 && stop.StopPrice != 0 && atOrPast(stop.Side, price, stop.StopPrice)
 }
 
@@ -358,7 +355,7 @@ func (d *downtime) passed(stop *risk.Intent) bool {
 func (d *downtime) revise(i market.Instrument, t *storedTarget) (split bool) {
 	for _, action := range d.actions {
 		if action.Instrument == i {
-			t.restate(action, d.contract(i), t.position)
+			t.restate(action, d.run.contract(i), t.position)
 			split = split || action.IsSplit()
 		}
 	}
@@ -373,17 +370,17 @@ func (d *downtime) revise(i market.Instrument, t *storedTarget) (split bool) {
 
 // finish returns the missed targets, and forgets the rest.
 func (d *downtime) finish() map[market.Instrument]missedTarget {
-	for _, i := range d.instruments {
+	for _, i := range d.run.instruments {
 		d.withdrawSales(i)
 	}
 	targets := d.targets
-	*d = newDowntime(d.runState, d.exec)
+	*d = newDowntime(d.run, d.exec)
 	return targets
 }
 
 // keepExit makes a later exit the missed target in i, unless the missed bars have asked for a larger one.
 func (d *downtime) keepExit(i market.Instrument, exit missedTarget) {
-	if !d.exits(i) || magnitude(d.position(i)) >= magnitude(exit.qty) {
+	if !d.exits(i) || signed.Abs(d.position(i)) >= signed.Abs(exit.qty) {
 		d.targets[i] = exit
 	}
 }
@@ -401,8 +398,8 @@ func (d *downtime) replaces(i market.Instrument, w *targetGoal) bool {
 
 // addsLater reports whether the catch-up has yet to deliver a fill that is part of the present position in i.
 func (d *downtime) addsLater(i market.Instrument) bool {
-	held := d.blotter.position(i)
+	held := d.run.blotter.position(i)
 	return held != 0 && slices.ContainsFunc(d.past.laterIn(i), func(c positionChange) bool {
-		return c.event != nil && sideOf(c.qty) == sideOf(held)
+		return c.event != nil && signed.Side(c.qty) == signed.Side(held)
 	})
 }

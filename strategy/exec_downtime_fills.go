@@ -6,6 +6,7 @@ import (
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/signed"
 )
 
 // This file decides what later fills leave of the requests of a catch-up. An exit reduces only what was
@@ -16,17 +17,17 @@ type lateSale struct {
 	at       market.Timestamp // of its event
 	side     market.Side
 	qty      market.Qty
-	decision Decision
+	decision risk.Cause
 	plain    bool // it is not a target's
 }
 
 // rewind begins a timeline with the given order events and corporate actions.
-func (x *exec) rewind(events []missedEvent, actions []storedAction) {
-	isExit := func(e *orders.Event) bool { return x.brackets.placed(e) || x.isAdjustment(e) }
-	x.downtime.begin(rewindPositions(x.blotter, events, actions, isExit), actions)
+func (x *exec) rewind(events []missedEvent, actions []datedAction) {
+	isExit := func(e *orders.Event) bool { return x.brackets.placed(e) || isAdjustment(x.run, e) }
+	x.downtime.begin(rewindPositions(x.run.blotter, events, actions, isExit), actions)
 }
 
-func (d *downtime) begin(past pastPositions, actions []storedAction) {
+func (d *downtime) begin(past pastPositions, actions []datedAction) {
 	d.past = past
 	clear(d.sales)
 	for _, a := range actions {
@@ -90,10 +91,10 @@ func (d *downtime) inPast() bool { return len(d.past) > 0 }
 
 // fillFollows reports whether a later fill voids the entry of a target that the current handler sets in i.
 func (x *exec) fillFollows(i market.Instrument) bool {
-	if !x.startup.catchingUp() {
+	if !x.run.startup.catchingUp() {
 		return false
 	}
-	if !x.ordersByTime() {
+	if !x.run.ordersByTime() {
 		return x.lastExits[i] != 0
 	}
 	return x.downtime.voided(i, true)
@@ -126,18 +127,18 @@ func (d *downtime) ofTarget(c *positionChange) bool {
 		order = d.exec.storedOrder(i)
 		d.targetOrders[i] = order
 	}
-	return order.cause == c.event.Cause
+	return order == c.event.Cause
 }
 
 // setTargetOrder makes order count as that of the stored target in i.
-func (d *downtime) setTargetOrder(i market.Instrument, order Decision) { d.targetOrders[i] = order }
+func (d *downtime) setTargetOrder(i market.Instrument, order risk.Cause) { d.targetOrders[i] = order }
 
 // follow returns what the change c, which found the position held, makes of an earlier target.
 func (d *downtime) follow(i market.Instrument, m missedTarget, held market.Qty, c *positionChange) market.Qty {
 	if c.event == nil {
-		return d.contract(i).ToLot(c.split.Qty(m.qty))
+		return d.run.contract(i).ToLot(c.split.Qty(m.qty))
 	}
-	if d.ofTarget(c) && !m.relative && (held == 0 || sideOf(held) == sideOf(c.qty)) {
+	if d.ofTarget(c) && !m.relative && (held == 0 || signed.Side(held) == signed.Side(c.qty)) {
 		return m.qty
 	}
 	return targetAfter(m.qty, m.relative, held, held+c.qty)
@@ -165,7 +166,7 @@ func targetAfter(target market.Qty, relative bool, held, now market.Qty) market.
 // carryTarget returns what the later fills leave of a target of the current handler.
 func (d *downtime) carryTarget(i market.Instrument, qty market.Qty) market.Qty {
 	held := d.held(i)
-	if extends(qty, held) && extends(qty, d.blotter.position(i)) { // it is an entry, then and now
+	if signed.Extends(qty, held) && signed.Extends(qty, d.run.blotter.position(i)) { // it is an entry, then and now
 		return qty
 	}
 	for _, c := range d.past.laterIn(i) {
@@ -175,11 +176,6 @@ func (d *downtime) carryTarget(i market.Instrument, qty market.Qty) market.Qty {
 	return qty
 }
 
-// extends reports whether a target only adds to a position.
-func extends(target, held market.Qty) bool {
-	return held >= 0 && target > held || held <= 0 && target < held
-}
-
 func (x *exec) carryOrder(e *effect) bool { return x.downtime.carryOrder(e) }
 
 // carryOrder cuts a new plain order of the current handler to what the later fills leave of it, and reports
@@ -187,7 +183,7 @@ func (x *exec) carryOrder(e *effect) bool { return x.downtime.carryOrder(e) }
 func (d *downtime) carryOrder(e *effect) bool {
 	in := &e.intent
 	i := in.Instrument
-	if len(d.past.laterIn(i)) == 0 || d.warming() || e.goal != nil || e.amends() || in.Qty <= 0 || !in.Side.Valid() {
+	if len(d.past.laterIn(i)) == 0 || d.run.warming() || e.goal != nil || e.amends() || in.Qty <= 0 || !in.Side.Valid() {
 		return true
 	}
 	asked := *e
@@ -200,7 +196,7 @@ func (d *downtime) carryOrder(e *effect) bool {
 	case entry > 0 && in.Qty > 0:
 		rest := asked
 		rest.intent.Qty = entry
-		rest.decision = d.decision()
+		rest.decision = d.run.decision()
 		d.exec.refuse(rest, endedLate)
 	}
 	if in.Qty == 0 {
@@ -212,7 +208,7 @@ func (d *downtime) carryOrder(e *effect) bool {
 // carryExit returns how much of an exit's quantity was held throughout, and converts the prices of its order
 // for later splits.
 func (d *downtime) carryExit(in *risk.Intent, qty market.Qty) market.Qty {
-	contract, sign := d.contract(in.Instrument), market.Qty(-in.Side.Sign())
+	contract, sign := d.run.contract(in.Instrument), market.Qty(-in.Side.Sign())
 	held := d.held(in.Instrument) * sign
 	for _, c := range d.past.laterIn(in.Instrument) {
 		held += c.qty * sign
@@ -228,11 +224,11 @@ func (d *downtime) carryExit(in *risk.Intent, qty market.Qty) market.Qty {
 
 // noteOrder takes a request of the catch-up that is being submitted as in.
 func (d *downtime) noteOrder(e *effect, in *risk.Intent) {
-	if !d.ordersByTime() {
+	if !d.run.ordersByTime() {
 		return
 	}
-	held := d.blotter.position(in.Instrument)
-	reduces := held != 0 && sideOf(held) != in.Side
+	held := d.run.blotter.position(in.Instrument)
+	reduces := held != 0 && signed.Side(held) != in.Side
 	if reduces || d.inOrderEvent || e.amends() {
 		in.Decided = 0 // it is held until the catch-up ends, which must not make it stale
 	}
@@ -244,7 +240,7 @@ func (d *downtime) noteOrder(e *effect, in *risk.Intent) {
 // withdrawSales cancels the plain sales that a missed exit in i includes. Its target would not count them.
 func (d *downtime) withdrawSales(i market.Instrument) {
 	for _, sale := range d.sales[i] {
-		if w := d.blotter.live.Get(sale.decision); sale.plain && w != nil && !w.Closing && d.exits(i) {
+		if w := d.run.blotter.order(sale.decision); sale.plain && w != nil && !w.Closing && d.exits(i) {
 			d.exec.cancel(sale.decision)
 			d.exec.mergeKey(sale.decision)
 		}

@@ -9,6 +9,10 @@ import (
 	"github.com/failshut/failshut/internal/util/commit"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
+	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/blotter"
+	"github.com/failshut/failshut/strategy/internal/coding"
+	"github.com/failshut/failshut/strategy/internal/orderkey"
 )
 
 const (
@@ -22,14 +26,14 @@ const (
 // whose orders have keys of their own. The catch-up must therefore know which keys are spent, and later
 // handlers which ones it has spent.
 type exitKeys struct {
-	of      map[Decision]exitKey
-	byAge   []Decision // the keys of the map, oldest first
-	changed []Decision // since the last commit
+	of      map[risk.Cause]exitKey
+	byAge   []risk.Cause // the keys of the map, oldest first
+	changed []risk.Cause // since the last commit
 }
 
 // exitKey is the first use of a key.
 type exitKey struct {
-	decision Decision
+	decision risk.Cause
 	at       market.Timestamp
 	state    keyState
 }
@@ -44,7 +48,7 @@ const (
 )
 
 // state returns that of d. An unknown or expired key is free.
-func (k *exitKeys) state(d Decision, now time.Time) keyState {
+func (k *exitKeys) state(d risk.Cause, now time.Time) keyState {
 	if key := k.of[d]; now.Sub(key.at.Time()) < exitKeysLast {
 		return key.state
 	}
@@ -52,12 +56,12 @@ func (k *exitKeys) state(d Decision, now time.Time) keyState {
 }
 
 // spend records an exit with the key d, if that is a key of Once.
-func (k *exitKeys) spend(run *runState, d Decision, as keyState) {
-	if d.cause[0] != ofOnce || !run.ordersByTime() || k.state(d, run.now) >= as {
+func (k *exitKeys) spend(rs *runState, d risk.Cause, as keyState) {
+	if d[0] != orderkey.OfOnce || !rs.ordersByTime() || k.state(d, rs.now) >= as {
 		return
 	}
 	k.remove(d)
-	k.add(exitKey{d, market.StampOf(run.now), as})
+	k.add(exitKey{d, market.StampOf(rs.now), as})
 	k.changed = append(k.changed, d)
 	for len(k.byAge) > maxExitKeys {
 		k.remove(k.byAge[0])
@@ -66,13 +70,13 @@ func (k *exitKeys) spend(run *runState, d Decision, as keyState) {
 
 func (k *exitKeys) add(key exitKey) {
 	if k.of == nil {
-		k.of = map[Decision]exitKey{}
+		k.of = map[risk.Cause]exitKey{}
 	}
 	k.of[key.decision] = key
 	k.byAge = append(k.byAge, key.decision)
 }
 
-func (k *exitKeys) remove(d Decision) {
+func (k *exitKeys) remove(d risk.Cause) {
 	if _, ok := k.of[d]; ok {
 		delete(k.of, d)
 		n := slices.Index(k.byAge, d)
@@ -86,7 +90,7 @@ func (k *exitKeys) onOrder(e *orders.Event) {
 	if len(k.of) == 0 {
 		return
 	}
-	key, ok := k.of[DecisionOf(e.Cause)]
+	key, ok := k.of[e.Cause]
 	switch {
 	case !ok, key.state == keyMerged:
 		return
@@ -102,10 +106,10 @@ func (k *exitKeys) onOrder(e *orders.Event) {
 }
 
 // load reads the stored keys, and applies the order events that no handler has seen.
-func (k *exitKeys) load(run *runState, untold []Untold) {
+func (k *exitKeys) load(rs *runState, untold []blotter.Untold) {
 	var keys []exitKey
-	for _, entry := range run.stored.Under(commit.ExitKeys) {
-		if key, ok := decodeEntry(run, entry, (*coder).exitKey); ok {
+	for _, entry := range rs.stored.Under(commit.ExitKeys) {
+		if key, ok := coding.DecodeEntry(rs.cfg.Commits, entry, codeExitKey); ok {
 			keys = append(keys, key)
 		}
 	}
@@ -120,11 +124,11 @@ func (k *exitKeys) load(run *runState, untold []Untold) {
 
 // save appends the entries that have changed.
 func (k *exitKeys) save(changes []commit.Entry) []commit.Entry {
-	slices.SortFunc(k.changed, compareDecisions)
+	slices.SortFunc(k.changed, orderkey.Compare)
 	for _, d := range slices.Compact(k.changed) {
-		entry := commit.Entry{Key: commit.ExitKeys + hex.EncodeToString(d.cause[:])}
+		entry := commit.Entry{Key: commit.ExitKeys + hex.EncodeToString(d[:])}
 		if key, ok := k.of[d]; ok {
-			entry = encodeEntry(entry.Key, &key, (*coder).exitKey)
+			entry = coding.EncodeEntry(entry.Key, &key, codeExitKey)
 		}
 		changes = append(changes, entry)
 	}
@@ -132,31 +136,31 @@ func (k *exitKeys) save(changes []commit.Entry) []commit.Entry {
 	return changes
 }
 
-func (c *coder) exitKey(key *exitKey) {
-	c.decision(&key.decision)
-	number(c, &key.at)
-	number(c, &key.state)
+func codeExitKey(c *coding.Coder, key *exitKey) {
+	c.Cause(&key.decision)
+	coding.Number(c, &key.at)
+	coding.Number(c, &key.state)
 }
 
 // mergeKey notes that the order with the key d has become part of a target.
-func (x *exec) mergeKey(d Decision) { x.exitKeys.spend(x.runState, d, keyMerged) }
+func (x *exec) mergeKey(d risk.Cause) { x.exitKeys.spend(x.run, d, keyMerged) }
 
 // spendKey takes an order that the order manager has been given.
 func (x *exec) spendKey(e *effect) {
-	if e.decision.cause[0] != ofOnce || e.ofBracket {
+	if e.decision[0] != orderkey.OfOnce || e.ofBracket {
 		return
 	}
 	in := &e.intent
-	if in.Type == market.Stop || x.blotter.position(in.Instrument)*market.Qty(in.Side.Sign()) < 0 {
-		x.exitKeys.spend(x.runState, e.decision, keySent)
+	if in.Type == market.Stop || x.run.blotter.position(in.Instrument)*market.Qty(in.Side.Sign()) < 0 {
+		x.exitKeys.spend(x.run, e.decision, keySent)
 	}
 }
 
 // keyState is exitKeys.state, but also knows the keys that the order manager had at the start. An
 // earlier release has stored none.
-func (x *exec) keyState(d Decision) keyState {
-	state := x.exitKeys.state(d, x.now)
-	if state == keyFree && d.cause[0] == ofOnce && x.ordersByTime() && x.usedKeys.recovered[d] != "" {
+func (x *exec) keyState(d risk.Cause) keyState {
+	state := x.exitKeys.state(d, x.run.now)
+	if state == keyFree && d[0] == orderkey.OfOnce && x.run.ordersByTime() && x.usedKeys.recovered[d] != "" {
 		return keySent
 	}
 	return state
@@ -164,13 +168,13 @@ func (x *exec) keyState(d Decision) keyState {
 
 // repeatsExit reports whether the key of e is spent, and the order manager would not drop the order.
 func (x *exec) repeatsExit(e *effect) bool {
-	if !x.ordersByTime() {
+	if !x.run.ordersByTime() {
 		return false
 	}
 	d := e.decision
 	state := x.keyState(d)
-	if x.source == sourceMissed {
-		return state != keyFree || x.blotter.live.Get(d) != nil || x.opening.find(d) != nil
+	if x.run.source == sourceMissed {
+		return state != keyFree || x.run.blotter.order(d) != nil || x.opening.find(d) != nil
 	}
 	return state == keyMerged || state == keySent && x.downtime.exits(e.intent.Instrument)
 }

@@ -4,6 +4,8 @@ import (
 	"slices"
 
 	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/strategy/internal/blotter"
+	"github.com/failshut/failshut/strategy/internal/signed"
 )
 
 // This file compares the exits of a position before and after a timer's handler; see timers_lost.go.
@@ -13,8 +15,8 @@ type exitPlan struct {
 	instrument market.Instrument
 	left       market.Qty // the size of the position after its exits at the market
 	target     exitTarget // zero if there is none
-	orders     []Working
-	brackets   []Bracket
+	orders     []blotter.Working
+	brackets   []bracketView
 }
 
 // exitTarget is an active target that may reduce a position.
@@ -26,8 +28,8 @@ type exitTarget struct {
 
 // exitPlans returns the plan of each position.
 func (x *exec) exitPlans() (all []exitPlan) {
-	for _, i := range x.instruments {
-		if x.blotter.position(i) != 0 {
+	for _, i := range x.run.instruments {
+		if x.run.blotter.position(i) != 0 {
 			all = append(all, x.exitPlan(i))
 		}
 	}
@@ -35,23 +37,23 @@ func (x *exec) exitPlans() (all []exitPlan) {
 }
 
 func (x *exec) exitPlan(i market.Instrument) exitPlan {
-	held := x.withoutDust(x.blotter.fullPosition(i)).Qty
-	p := exitPlan{instrument: i, left: magnitude(held), brackets: x.bracketsIn(i)}
-	p.orders = slices.DeleteFunc(x.working(i), func(w Working) bool { return w.Closing || w.Side == sideOf(held) })
+	held := x.run.withoutDust(x.run.blotter.fullPosition(i)).Qty
+	p := exitPlan{instrument: i, left: signed.Abs(held), brackets: x.bracketsIn(i)}
+	p.orders = slices.DeleteFunc(x.working(i), func(w blotter.Working) bool { return w.Closing || w.Side == signed.Side(held) })
 	for _, w := range p.orders {
 		if w.Price == 0 && w.StopPrice == 0 {
 			p.left -= w.Leaves
 		}
 	}
-	p.left = min(p.left, magnitude(x.downtime.position(i)))
+	p.left = min(p.left, signed.Abs(x.downtime.position(i)))
 	if a := x.goalsOf(i)[0]; a != nil && a.target().active && a.target().final == "" {
 		w := a.target()
-		left := reducedBy(held, sideOf(w.qty-held), magnitude(w.qty-held))
+		left := signed.ReducedBy(held, signed.Side(w.qty-held), signed.Abs(w.qty-held))
 		if left != held {
 			p.target = exitTarget{held - left, w.weight, w.price}
 		}
 		if w.weight == 0 && w.price == 0 {
-			p.left = min(p.left, magnitude(left))
+			p.left = min(p.left, signed.Abs(left))
 		}
 	}
 	return p
@@ -60,9 +62,9 @@ func (x *exec) exitPlan(i market.Instrument) exitPlan {
 // hasNewExit reports whether an exit has been added or moved since was. A cancel does not count.
 func (x *exec) hasNewExit(was exitPlan) bool {
 	now := x.exitPlan(was.instrument)
-	isNew := func(w Working) bool { return !slices.Contains(was.orders, w) }
-	moved := func(b Bracket) bool {
-		same := func(old Bracket) bool { return old.StopLoss == b.StopLoss && old.TakeProfit == b.TakeProfit }
+	isNew := func(w blotter.Working) bool { return !slices.Contains(was.orders, w) }
+	moved := func(b bracketView) bool {
+		same := func(old bracketView) bool { return old.StopLoss == b.StopLoss && old.TakeProfit == b.TakeProfit }
 		return b.StopLoss != 0 && !slices.ContainsFunc(was.brackets, same)
 	}
 	return now.left < was.left || now.target != was.target && now.target != exitTarget{} ||
@@ -75,13 +77,13 @@ func (x *exec) reportLostTimer(key string, i market.Instrument) {
 	if x.exitPlan(i).left <= 0 || x.late.unbalanced.awaitsExit(i) {
 		return
 	}
-	held := x.blotter.position(i)
-	x.log.Warn("a timer from before the restart has requested no exit, so the position may have missed its exit",
+	held := x.run.blotter.position(i)
+	x.run.log.Warn("a timer from before the restart has requested no exit, so the position may have missed its exit",
 		"event", "timer", "key", key, "instrument", i.String(), "position", held.String(), "reason", endedTimerLost)
-	t := TargetStatus{
-		Instrument: i, State: TargetUnreached, Remainder: -held, Reason: endedTimerLost, Since: x.now,
+	t := targetStatus{
+		Instrument: i, State: targetUnreached, Remainder: -held, Reason: endedTimerLost, Since: x.run.now,
 		Exit: true, Unbalanced: true,
 	}
-	x.late.unbalanced.add(x.runState, &t)
+	x.late.unbalanced.add(x.run, &t)
 	x.publish(t)
 }

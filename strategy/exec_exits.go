@@ -8,6 +8,9 @@ import (
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/blotter"
+	"github.com/failshut/failshut/strategy/internal/orderkey"
+	"github.com/failshut/failshut/strategy/internal/signed"
 )
 
 // This file keeps a plain market or limit order that reduces a position from being dropped. Such an
@@ -59,7 +62,7 @@ func (s *sentExits) add(x sentExit) {
 }
 
 // find returns the exit d, or nil. The pointer is valid until the next change.
-func (s *sentExits) find(d Decision) *sentExit {
+func (s *sentExits) find(d risk.Cause) *sentExit {
 	for n := range s.all {
 		if s.all[n].decision == d {
 			return &s.all[n]
@@ -69,7 +72,7 @@ func (s *sentExits) find(d Decision) *sentExit {
 }
 
 // take removes and returns the exit d.
-func (s *sentExits) take(d Decision) (x sentExit, ok bool) {
+func (s *sentExits) take(d risk.Cause) (x sentExit, ok bool) {
 	for n := range s.all {
 		if s.all[n].decision == d {
 			x = s.all[n]
@@ -100,16 +103,16 @@ func (x *exec) exitPart(e *effect) market.Qty {
 		return 0
 	}
 	room := x.opening.reducible(in)
-	if room <= 0 || !x.followsExits() || e.amends() {
+	if room <= 0 || !x.run.followsExits() || e.amends() {
 		return 0
 	}
-	if x.warming() {
-		if x.source != sourceMissed || isImmediate(e) { // the latter becomes a target; see downtime
+	if x.run.warming() {
+		if x.run.source != sourceMissed || isImmediate(e) { // the latter becomes a target; see downtime
 			return 0
 		}
 		room = min(room, x.downtime.position(in.Instrument)*market.Qty(-in.Side.Sign()))
 	}
-	if x.blotter.live.Get(e.decision) != nil || x.exits.find(e.decision) != nil || x.isSpent(e) { // a repeated key
+	if x.run.blotter.order(e.decision) != nil || x.exits.find(e.decision) != nil || x.isSpent(e) { // a repeated key
 		return 0
 	}
 	kind := kindOf(e)
@@ -120,7 +123,7 @@ func (x *exec) exitPart(e *effect) market.Qty {
 		room -= x.restingExits(in.Instrument, in.Side)
 	}
 	if in.Side == market.Sell && room > 0 { // the order manager trims a sale for fees
-		room += x.feesIn(in.Instrument).sinceSale
+		room += x.run.feesIn(in.Instrument).sinceSale
 	}
 	if kind == stopExit && in.Qty > room { // it does not only protect
 		return 0
@@ -130,7 +133,7 @@ func (x *exec) exitPart(e *effect) market.Qty {
 
 // isSpent reports whether the order manager will answer e as a repeat. It then replaces nothing.
 func (x *exec) isSpent(e *effect) bool {
-	return e.decision.cause[0] == ofOnce && x.keepsExits() && x.keyState(e.decision) != keyFree
+	return e.decision[0] == orderkey.OfOnce && x.run.keepsExits() && x.keyState(e.decision) != keyFree
 }
 
 // exitObstacle returns what the waiting exit e has to wait for among the strategy's own orders, or "".
@@ -139,7 +142,7 @@ func (x *exec) exitObstacle(e *effect) string {
 	in := &e.intent
 	immediate := effect{intent: risk.Intent{Instrument: in.Instrument, Side: in.Side, Type: market.Market}}
 	switch {
-	case !x.keepsExits():
+	case !x.run.keepsExits():
 	case x.exits.ahead(&immediate) > 0:
 		return heldWorking
 	case !e.beside && x.goalHasOrder(in.Instrument, in.Side):
@@ -153,7 +156,7 @@ func (x *exec) exitObstacle(e *effect) string {
 // restingExits returns the open quantity of the orders on one side of i that are to stay. It leaves
 // out stops, and the exits that the venue may yet refuse.
 func (x *exec) restingExits(i market.Instrument, side market.Side) (sum market.Qty) {
-	for _, w := range x.blotter.in(i) {
+	for _, w := range x.run.blotter.in(i) {
 		if w.Side == side && w.StopPrice == 0 && !w.Closing && x.exits.find(w.Decision) == nil {
 			sum += w.Leaves
 		}
@@ -164,7 +167,7 @@ func (x *exec) restingExits(i market.Instrument, side market.Side) (sum market.Q
 // followExit takes a request that is about to be submitted.
 func (x *exec) followExit(e *effect) {
 	if e.exit > 0 && e.intent.Type != market.Stop {
-		x.exits.add(sentExit{effect: *e, since: market.StampOf(x.now), requested: x.instant, call: x.calls})
+		x.exits.add(sentExit{effect: *e, since: market.StampOf(x.run.now), requested: x.run.instant, call: x.run.calls})
 	}
 }
 
@@ -172,11 +175,11 @@ func (x *exec) followExit(e *effect) {
 func (x *exec) refuseExit(e *effect, reason string) (waits bool) {
 	s, ok := x.exits.take(e.decision) // it has all of a reversal that was split
 	if !ok {
-		s = sentExit{effect: *e, requested: x.instant, call: x.calls}
+		s = sentExit{effect: *e, requested: x.run.instant, call: x.run.calls}
 	}
 	follows := reasons.OfExit(reason)
 	in := &e.intent
-	if a := x.goalsOf(in.Instrument)[0]; reason == ReasonMixed && in.Type == market.Stop && a != nil && x.has(a, in.Side) {
+	if a := x.goalsOf(in.Instrument)[0]; reason == reasonMixed && in.Type == market.Stop && a != nil && x.has(a, in.Side) {
 		follows = reasons.Waits // for what the target's order leaves
 	}
 	return x.exitUnsent(&s, reason, follows)
@@ -185,7 +188,7 @@ func (x *exec) refuseExit(e *effect, reason string) (waits bool) {
 // trackExit takes an order event that the blotter includes. It returns true if the handlers must not
 // see it, because its order now waits.
 func (x *exec) trackExit(e *orders.Event) (hidden bool) {
-	d := DecisionOf(e.Cause)
+	d := e.Cause
 	s := x.exits.find(d)
 	withdrawn := e.Kind == orders.EventCancelled || e.Kind == orders.EventExpired && e.Reason == orders.ReasonUnsolicited
 	switch {
@@ -198,7 +201,7 @@ func (x *exec) trackExit(e *orders.Event) (hidden bool) {
 		reason := cmp.Or(string(e.Reason), string(orders.ReasonUnsent))
 		follows := reasons.OfExit(reason)
 		reverses := unsent.intent.Qty > unsent.exit // so the cause may lie in its entry
-		if x.isTransient(reason) || follows == reasons.Pages && reverses {
+		if isTransient(x.run, reason) || follows == reasons.Pages && reverses {
 			follows = reasons.Waits
 		}
 		return x.exitUnsent(&unsent, reason, follows)
@@ -225,11 +228,11 @@ func (x *exec) trackExit(e *orders.Event) (hidden bool) {
 // stopRefused takes a refusal by the order manager, before the blotter does. The manager keeps a refused
 // plain stop, unless it exceeds the position, or is one that must not close a position that has passed it.
 func (x *exec) stopRefused(e *orders.Event) {
-	w := x.blotter.live.Get(DecisionOf(e.Cause))
-	if w == nil || w.StopPrice == 0 || w.Closing || aboutRequest(e) || !x.followsExits() || x.managed(w.Decision) {
+	w := x.run.blotter.order(e.Cause)
+	if w == nil || w.StopPrice == 0 || w.Closing || aboutRequest(e) || !x.run.followsExits() || x.managed(w.Decision) {
 		return
 	}
-	s := sentExit{requested: x.instant}
+	s := sentExit{requested: x.run.instant}
 	s.intent = risk.Intent{Instrument: w.Instrument, Side: w.Side, Type: market.Stop}
 	held := x.opening.reducible(&s.intent)
 	s.exit = min(w.Leaves, held)
@@ -243,11 +246,11 @@ func (x *exec) stopRefused(e *orders.Event) {
 func (x *exec) exitUnsent(s *sentExit, reason string, follows reasons.Outcome) (waits bool) {
 	in := &s.intent
 	s.exit = min(s.exit, in.Qty)
-	switch ban := x.banSince(in.Instrument, s.requested); {
-	case follows == reasons.Ends, x.isDust(in, x.opening.reducible(in)):
+	switch ban := banSince(x.run, in.Instrument, s.requested); {
+	case follows == reasons.Ends, isDust(x.run, in, x.opening.reducible(in)):
 	case follows == reasons.Waits && in.Type != market.Stop && x.hasTarget(in.Instrument):
 		// The order has ended any earlier target, and a later one states the whole position.
-	case follows == reasons.Waits && ban == "" && x.mayWait(&s.effect) && !x.isDust(in, s.exit):
+	case follows == reasons.Waits && ban == "" && x.mayWait(&s.effect) && !isDust(x.run, in, s.exit):
 		x.refuseLegsAfter(s.decision) // they could trade long after their event
 		x.opening.adopt(s, reason)
 		if in.Type == market.Stop { // the position is unprotected meanwhile
@@ -261,7 +264,7 @@ func (x *exec) exitUnsent(s *sentExit, reason string, follows reasons.Outcome) (
 }
 
 // isDust reports whether qty is too little for an order like in, so that no wait can help.
-func (s *runState) isDust(in *risk.Intent, qty market.Qty) bool {
+func isDust(s *runState, in *risk.Intent, qty market.Qty) bool {
 	i := in.Instrument
 	price := cmp.Or(in.Price, in.StopPrice, s.tradablePrice(i, in.Side))
 	return qty <= 0 || s.sizingOf(i, s.blotter.position(i)).at(price).round(qty) == 0
@@ -274,16 +277,16 @@ func (x *exec) hasTarget(i market.Instrument) bool {
 
 // mayWait reports whether the exit e may get another attempt.
 func (x *exec) mayWait(e *effect) bool {
-	return x.ordersAwaitOpen() && !e.oneAttempt && e.after.Zero() && x.opening.hasRoom(e.intent.Instrument)
+	return x.run.ordersAwaitOpen() && !e.oneAttempt && orderkey.IsZero(e.after) && x.opening.hasRoom(e.intent.Instrument)
 }
 
 // banSince returns the kill switch or the operator's cancel that ends the exits in i which were
 // requested at the given time, or "".
-func (s *runState) banSince(i market.Instrument, requested int64) string {
+func banSince(s *runState, i market.Instrument, requested int64) string {
 	mode, ban := risk.Open, ""
 	if s.cfg.Intervention != nil {
 		mode, ban = s.cfg.Intervention(i, requested)
-	} else if gate := s.cfg.World.Gate(i); gate.Why == risk.CodeTripped {
+	} else if gate := s.cfg.Gate(i); gate.Why == risk.CodeTripped {
 		mode, ban = gate.Mode, string(gate.Why)
 	}
 	if mode == risk.Open || mode == risk.ReduceOnly {
@@ -307,15 +310,15 @@ func (x *exec) foldExits(e *effect) {
 // restingExitCancelled takes the cancel of an order that the venue had accepted. It is a missed exit
 // if the strategy did not ask for it, and nothing places the order again.
 func (x *exec) restingExitCancelled(e *orders.Event) {
-	d := DecisionOf(e.Cause)
-	s := sentExit{requested: x.instant - int64(missedExitDelay)}
+	d := e.Cause
+	s := sentExit{requested: x.run.instant - int64(missedExitDelay)}
 	s.intent = risk.Intent{Instrument: e.Instrument, Side: e.Side, Type: market.Limit, TIF: market.GTC}
 	s.exit = min(e.Qty-e.Cum, x.opening.reducible(&s.intent))
-	if s.exit <= 0 || e.StopPrice != 0 || !x.followsExits() || x.managed(d) || x.brackets.placed(e) {
+	if s.exit <= 0 || e.StopPrice != 0 || !x.run.followsExits() || x.managed(d) || x.brackets.placed(e) {
 		return
 	}
 	var asked bool
-	if w := x.blotter.live.Get(d); w == nil || x.earlier.includes(d) {
+	if w := x.run.blotter.order(d); w == nil || x.earlier.includes(d) {
 		asked = x.earlier.byOnStop && e.Reason != orders.ReasonUnsolicited
 	} else {
 		asked = w.Closing || x.hasMarketTarget(e.Instrument, e.Side) // which cancels what no longer fits
@@ -328,11 +331,11 @@ func (x *exec) restingExitCancelled(e *orders.Event) {
 // earlierCancels describes the cancels from before this run. No event says who asked for one, so they
 // count as the node's, unless OnStop may have sent them.
 type earlierCancels struct {
-	pending  []Decision // at the start
+	pending  []risk.Cause // at the start
 	byOnStop bool
 }
 
-func newEarlierCancels(open []Working, byOnStop bool) earlierCancels {
+func newEarlierCancels(open []blotter.Working, byOnStop bool) earlierCancels {
 	c := earlierCancels{byOnStop: byOnStop}
 	for _, w := range open {
 		if w.Closing {
@@ -342,12 +345,12 @@ func newEarlierCancels(open []Working, byOnStop bool) earlierCancels {
 	return c
 }
 
-func (c *earlierCancels) includes(d Decision) bool { return slices.Contains(c.pending, d) }
+func (c *earlierCancels) includes(d risk.Cause) bool { return slices.Contains(c.pending, d) }
 
 // missExit notes that the exit s has ended without its trade, unless an operator has ended it.
 func (x *exec) missExit(s *sentExit, reason, text string) {
 	in := &s.intent
-	ban := x.banSince(in.Instrument, s.requested)
+	ban := banSince(x.run, in.Instrument, s.requested)
 	reason = cmp.Or(ban, reason)
 	if s.exit <= 0 || reason == string(orders.ReasonOperator) {
 		return
@@ -367,19 +370,19 @@ func (x *exec) missExit(s *sentExit, reason, text string) {
 // missTarget takes a call for a target of qty that is refused as a whole. It is a missed exit if it
 // would have reduced the position.
 func (x *exec) missTarget(i market.Instrument, qty market.Qty, o *targetOptions, reason string) {
-	held := x.blotter.position(i)
-	if held == 0 || !x.followsExits() {
+	held := x.run.blotter.position(i)
+	if held == 0 || !x.run.followsExits() {
 		return
 	}
-	s := sentExit{requested: x.instant}
-	s.intent = risk.Intent{Instrument: i, Side: sideOf(-held), Type: market.Market}
+	s := sentExit{requested: x.run.instant}
+	s.intent = risk.Intent{Instrument: i, Side: signed.Side(-held), Type: market.Market}
 	if o.rests {
 		s.intent.Type = market.Limit
 	}
-	if sideOf(qty) != sideOf(held) {
+	if signed.Side(qty) != signed.Side(held) {
 		qty = 0
 	}
-	s.exit = magnitude(held) - magnitude(qty)
+	s.exit = signed.Abs(held) - signed.Abs(qty)
 	x.missExit(&s, reason, "")
 }
 
@@ -396,7 +399,7 @@ func (x *exec) exitsUnderWay(k missedKey, side market.Side) market.Qty {
 	default:
 	}
 	if a := x.goalsOf(i)[0]; x.hasTarget(i) && (a.target().price == 0 || k.kind == restingExit) {
-		sum = max(sum, x.need(a)*market.Qty(side.Sign()))
+		sum = max(sum, needOf(x.run, a)*market.Qty(side.Sign()))
 	}
 	return sum
 }

@@ -9,6 +9,8 @@ import (
 	"github.com/failshut/failshut/internal/util/commit"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
+	"github.com/failshut/failshut/strategy/internal/coding"
+	"github.com/failshut/failshut/strategy/internal/signed"
 )
 
 const (
@@ -45,7 +47,8 @@ type missedExit struct {
 // missedExits reports a missed exit as unreached, which pages, if its position is still held after
 // missedExitDelay and no other exit covers it. It sends no orders.
 type missedExits struct {
-	*runState
+	run      *runState
+	report   *reporter
 	underWay func(missedKey, market.Side) market.Qty
 
 	of      map[missedKey]missedExit
@@ -59,7 +62,7 @@ func (ms *missedExits) any() bool { return len(ms.of) > 0 }
 // delay returns how long a missed exit may be replaced. A stand-in has no handler for that, and each
 // start of its strategy ends it.
 func (ms *missedExits) delay() time.Duration {
-	if ms.cfg.StandIn {
+	if ms.run.cfg.StandIn {
 		return firstReview
 	}
 	return missedExitDelay
@@ -67,7 +70,7 @@ func (ms *missedExits) delay() time.Duration {
 
 // add notes m. A retry that fails too does not postpone the page.
 func (ms *missedExits) add(k missedKey, m missedExit) {
-	m.since = market.StampOf(ms.now)
+	m.since = market.StampOf(ms.run.now)
 	old, known := ms.of[k]
 	if known && old.side == m.side && old.reported == 0 {
 		m.since = old.since
@@ -85,11 +88,11 @@ func (ms *missedExits) add(k missedKey, m missedExit) {
 }
 
 // keepReported stores t, which has just been reported as unreached, for pageDelivery if it is an exit.
-func (ms *missedExits) keepReported(t *TargetStatus) {
-	k, side := missedKey{t.Instrument, immediateExit}, sideOf(t.Remainder)
-	if _, known := ms.of[k]; !known && t.Exit && t.Remainder != 0 && ms.commitsState() && ms.keepsExits() {
+func (ms *missedExits) keepReported(t *targetStatus) {
+	k, side := missedKey{t.Instrument, immediateExit}, signed.Side(t.Remainder)
+	if _, known := ms.of[k]; !known && t.Exit && t.Remainder != 0 && ms.run.commitsState() && ms.run.keepsExits() {
 		keep := max(0, t.Qty*market.Qty(-side.Sign()))
-		ms.add(k, missedExit{side: side, keep: keep, reason: t.Reason, reported: market.StampOf(ms.now)})
+		ms.add(k, missedExit{side: side, keep: keep, reason: t.Reason, reported: market.StampOf(ms.run.now)})
 	}
 }
 
@@ -107,22 +110,22 @@ func (ms *missedExits) remove(k missedKey) {
 }
 
 func (ms *missedExits) noteChange() {
-	if ms.commitsState() {
+	if ms.run.commitsState() {
 		ms.changed = true
-		ms.uncommitted.need(commitAfterOrders)
+		ms.run.uncommitted.need(commitAfterOrders)
 	}
 }
 
 // left returns what neither fills nor other exits have made up for.
 func (ms *missedExits) left(k missedKey, m *missedExit) market.Qty {
-	return ms.blotter.position(k.instrument)*market.Qty(-m.side.Sign()) - m.keep - ms.underWay(k, m.side)
+	return ms.run.blotter.position(k.instrument)*market.Qty(-m.side.Sign()) - m.keep - ms.underWay(k, m.side)
 }
 
 // settle forgets the missed exits in i that have been made up for.
 func (ms *missedExits) settle(i market.Instrument) {
 	for kind := range stopExit + 1 {
 		k := missedKey{i, kind}
-		if m, ok := ms.of[k]; ok && ms.left(k, &m) < max(1, ms.contract(i).Lot) {
+		if m, ok := ms.of[k]; ok && ms.left(k, &m) < max(1, ms.run.contract(i).Lot) {
 			ms.remove(k)
 		}
 	}
@@ -156,9 +159,9 @@ func (ms *missedExits) schedule() {
 	}
 	wait := max(missedExitDelay, pageDelivery)
 	for _, m := range ms.of {
-		wait = min(wait, ms.due(&m).Sub(ms.now))
+		wait = min(wait, ms.due(&m).Sub(ms.run.now))
 	}
-	ms.self.After(missedExitTimer{}, max(wait, firstReview), Message{kind: gotBarTimer})
+	ms.run.scheduler.Wake(missedExitTimer{}, max(wait, firstReview), wakeReview, nil)
 }
 
 // review reports the missed exits that are due.
@@ -169,29 +172,27 @@ func (ms *missedExits) review() {
 	for _, k := range slices.SortedFunc(maps.Keys(ms.of), compareMissedKeys) {
 		ms.settle(k.instrument)
 		switch m, ok := ms.of[k]; {
-		case !ok || ms.now.Before(ms.due(&m)):
+		case !ok || ms.run.now.Before(ms.due(&m)):
 		case m.reported != 0:
 			ms.remove(k)
 		default:
-			ms.report(k, &m)
-			m.reported = market.StampOf(ms.now)
+			ms.page(k, &m)
+			m.reported = market.StampOf(ms.run.now)
 			ms.of[k] = m
 		}
 	}
 	ms.schedule()
 }
 
-func (ms *missedExits) report(k missedKey, m *missedExit) {
+func (ms *missedExits) page(k missedKey, m *missedExit) {
 	i, left := k.instrument, ms.left(k, m)
 	remainder := left * market.Qty(m.side.Sign())
-	if f := ms.cfg.Events.Target; f != nil {
-		f(ms.cfg.Name, TargetStatus{
-			Instrument: i, State: TargetUnreached, Qty: ms.blotter.position(i) + remainder, Remainder: remainder,
-			Reason: m.reason, Text: m.text, Since: m.since.Time(), Exit: true,
-		})
-	}
-	if ms.logsUnreached() {
-		ms.log.Warn("an exit ended without its trade, and nothing has taken its place", "event", "target",
+	ms.report.status(targetStatus{
+		Instrument: i, State: targetUnreached, Qty: ms.run.blotter.position(i) + remainder, Remainder: remainder,
+		Reason: m.reason, Text: m.text, Since: m.since.Time(), Exit: true,
+	})
+	if ms.run.logsUnreached() {
+		ms.run.log.Warn("an exit ended without its trade, and nothing has taken its place", "event", "target",
 			"instrument", i.String(), "side", m.side.String(), "remainder", left.String(), "stop", k.kind == stopExit, "reason", m.reason)
 	}
 }
@@ -209,10 +210,10 @@ func (ms *missedExits) restate(a market.CorporateAction) {
 
 // load reads the missed exits of an earlier run.
 func (ms *missedExits) load() {
-	entry := commit.Entry{Key: missedExitsKey, Value: ms.stored.Get(missedExitsKey)}
-	ms.of, ms.changed = decodeEntry(ms.runState, entry, (*coder).missedExits)
+	entry := commit.Entry{Key: missedExitsKey, Value: ms.run.stored.Get(missedExitsKey)}
+	ms.of, ms.changed = coding.DecodeEntry(ms.run.cfg.Commits, entry, codeMissedExits)
 	maps.DeleteFunc(ms.of, func(k missedKey, _ missedExit) bool {
-		_, mine := ms.places[k.instrument]
+		_, mine := ms.run.places[k.instrument]
 		return !mine
 	})
 }
@@ -226,18 +227,18 @@ func (ms *missedExits) save(changes []commit.Entry) []commit.Entry {
 	if !ms.any() {
 		return append(changes, commit.Entry{Key: missedExitsKey})
 	}
-	return append(changes, encodeEntry(missedExitsKey, &ms.of, (*coder).missedExits))
+	return append(changes, coding.EncodeEntry(missedExitsKey, &ms.of, codeMissedExits))
 }
 
-func (c *coder) missedExits(all *map[missedKey]missedExit) {
-	key := func(c *coder, k *missedKey) {
-		c.instrument(&k.instrument)
-		number(c, &k.kind)
+func codeMissedExits(c *coding.Coder, all *map[missedKey]missedExit) {
+	key := func(c *coding.Coder, k *missedKey) {
+		c.Instrument(&k.instrument)
+		coding.Number(c, &k.kind)
 	}
-	table(c, all, compareMissedKeys, key, func(c *coder, m *missedExit) {
-		number(c, &m.side)
-		number(c, &m.keep)
-		number(c, &m.since)
-		text(c, &m.reason)
+	coding.Table(c, all, compareMissedKeys, key, func(c *coding.Coder, m *missedExit) {
+		coding.Number(c, &m.side)
+		coding.Number(c, &m.keep)
+		coding.Number(c, &m.since)
+		coding.Text(c, &m.reason)
 	})
 }

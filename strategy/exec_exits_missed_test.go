@@ -5,13 +5,14 @@ import (
 	"testing"
 
 	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/strategy/internal/coding"
 )
 
 func sampleMissedExits() []byte {
 	all := map[missedKey]missedExit{
 		{market.MustListed("SIM", "A"), stopExit}: {side: market.Sell, keep: 3, since: 4, reason: "a"},
 	}
-	return encodeEntry("", &all, (*coder).missedExits).Value
+	return coding.EncodeEntry("", &all, codeMissedExits).Value
 }
 
 func TestMissedExitsKeepTheirFormat(t *testing.T) {
@@ -23,5 +24,5 @@ func TestMissedExitsKeepTheirFormat(t *testing.T) {
 
 func FuzzMissedExits(f *testing.F) {
 	f.Add(sampleMissedExits())
-	f.Fuzz(func(t *testing.T, b []byte) { checkEntry(t, b, (*coder).missedExits) })
+	f.Fuzz(func(t *testing.T, b []byte) { checkEntry(t, b, codeMissedExits) })
 }

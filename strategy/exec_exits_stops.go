@@ -3,6 +3,7 @@ package strategy
 import (
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/blotter"
 )
 
 // A strategy often cancels its stop in order to close the position, as a reversal with a bracket must.
@@ -23,8 +24,8 @@ type cancelledStops struct {
 }
 
 // note takes an order that a handler cancels.
-func (c *cancelledStops) note(run *runState, w *Working) {
-	if !run.trading() || !run.blotter.protects(w) {
+func (c *cancelledStops) note(rs *runState, w *blotter.Working) {
+	if !rs.trading() || !rs.blotter.protects(w) {
 		return
 	}
 	if c.of == nil {
@@ -34,7 +35,7 @@ func (c *cancelledStops) note(run *runState, w *Working) {
 }
 
 // onFill takes a fill in i that the blotter includes.
-func (c *cancelledStops) onFill(b *blotter, i market.Instrument) {
+func (c *cancelledStops) onFill(b *orderBlotter, i market.Instrument) {
 	if s, ok := c.of[i]; ok && b.position(i)*market.Qty(-s.side.Sign()) <= 0 {
 		delete(c.of, i)
 	}
@@ -61,10 +62,10 @@ func (x *exec) returnStop(in *risk.Intent, left market.Qty) {
 	if !cancelled || in.Type != market.Market {
 		return
 	}
-	if !x.followsExits() || !x.ordersAwaitOpen() || !x.trading() || x.shields(i) {
+	if !x.run.followsExits() || !x.run.ordersAwaitOpen() || !x.run.trading() || x.shields(i) {
 		return
 	}
-	closesAll := x.isDust(in, x.opening.reducible(in)-left)
+	closesAll := isDust(x.run, in, x.opening.reducible(in)-left)
 	if !closesAll || x.opening.openStops(in) > 0 || x.brackets.hasExits(i, in.Side) {
 		return
 	}

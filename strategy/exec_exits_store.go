@@ -4,6 +4,9 @@ import (
 	"github.com/failshut/failshut/internal/util/commit"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
+	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/coding"
+	"github.com/failshut/failshut/strategy/internal/orderkey"
 )
 
 // This file lets a later run follow the plain exits on their way to the venue. The requests themselves
@@ -19,11 +22,11 @@ func (s *sentExits) save(changes []commit.Entry) []commit.Entry {
 	s.stored = len(s.all) > 0
 	switch {
 	case s.stored:
-		times := make(map[Decision]market.Timestamp, len(s.all))
+		times := make(map[risk.Cause]market.Timestamp, len(s.all))
 		for n := range s.all {
 			times[s.all[n].decision] = s.all[n].since
 		}
-		return append(changes, encodeEntry(sentExitsKey, &times, (*coder).exitTimes))
+		return append(changes, coding.EncodeEntry(sentExitsKey, &times, codeExitTimes))
 	case wasStored:
 		return append(changes, commit.Entry{Key: sentExitsKey})
 	}
@@ -31,26 +34,26 @@ func (s *sentExits) save(changes []commit.Entry) []commit.Entry {
 }
 
 // load returns the times that an earlier run has stored.
-func (s *sentExits) load(run *runState) (times map[Decision]market.Timestamp) {
-	entry := commit.Entry{Key: sentExitsKey, Value: run.stored.Get(sentExitsKey)}
-	times, s.stored = decodeEntry(run, entry, (*coder).exitTimes)
+func (s *sentExits) load(rs *runState) (times map[risk.Cause]market.Timestamp) {
+	entry := commit.Entry{Key: sentExitsKey, Value: rs.stored.Get(sentExitsKey)}
+	times, s.stored = coding.DecodeEntry(rs.cfg.Commits, entry, codeExitTimes)
 	return times
 }
 
-func (c *coder) exitTimes(times *map[Decision]market.Timestamp) {
-	table(c, times, compareDecisions, (*coder).decision, func(c *coder, at *market.Timestamp) { number(c, at) })
+func codeExitTimes(c *coding.Coder, times *map[risk.Cause]market.Timestamp) {
+	coding.Table(c, times, orderkey.Compare, (*coding.Coder).Cause, func(c *coding.Coder, at *market.Timestamp) { coding.Number(c, at) })
 }
 
 // followStored takes a request that an earlier run has made at the time since, which is 0 if that is
 // unknown. The missed events tell what has become of it.
 func (x *exec) followStored(e effect, since market.Timestamp, missed []*orders.Event) {
 	in := &e.intent
-	if !x.followsExits() || in.Type == market.Stop || !in.Type.Valid() || e.amends() {
+	if !x.run.followsExits() || in.Type == market.Stop || !in.Type.Valid() || e.amends() {
 		return
 	}
 	held := x.opening.reducible(in)
 	for _, m := range missed {
-		if m.Kind == orders.EventFill && m.Cause == e.decision.cause { // the position includes it
+		if m.Kind == orders.EventFill && m.Cause == e.decision { // the position includes it
 			held += m.LastQty
 		}
 	}
@@ -61,16 +64,16 @@ func (x *exec) followStored(e effect, since market.Timestamp, missed []*orders.E
 		return
 	}
 	if since == 0 {
-		since = market.StampOf(x.now)
+		since = market.StampOf(x.run.now)
 	}
-	x.exits.add(sentExit{effect: e, since: since, requested: min(x.instantOf(since), x.instant-1)})
+	x.exits.add(sentExit{effect: e, since: since, requested: min(x.run.instantOf(since), x.run.instant-1)})
 	x.changes.addUnanswered(&e) // the outcome may come only in a later run
 }
 
 // restoreLegExits marks the stored orders of IfAccepted that reduce a position, so that they still page.
 func (x *exec) restoreLegExits() {
 	for n := range x.laterLegs {
-		if e := &x.laterLegs[n]; x.followsExits() && !e.amends() {
+		if e := &x.laterLegs[n]; x.run.followsExits() && !e.amends() {
 			e.exit = max(0, min(e.intent.Qty, x.opening.reducible(&e.intent)))
 		}
 	}

@@ -6,6 +6,8 @@ import (
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/orderkey"
+	"github.com/failshut/failshut/strategy/internal/run"
 )
 
 // firstOrders holds the entries that OnGate has placed before their instruments had a price. The gate
@@ -29,14 +31,14 @@ type firstOrdersKey struct{}
 
 // take keeps the order e with the intent in if it has to wait, and reports whether it has.
 func (f *firstOrders) take(s *runState, e *effect, in *risk.Intent) bool {
-	if s.root[0] != ofGate || !s.keepsExits() || e.goal != nil || e.ofBracket || in.Repeat || len(f.all) == maxFirstOrders {
+	if s.root[0] != orderkey.OfGate || !s.keepsExits() || e.goal != nil || e.ofBracket || in.Repeat || len(f.all) == maxFirstOrders {
 		return false
 	}
 	i := in.Instrument
 	if _, mine := s.places[i]; !mine || in.Qty <= s.blotter.position(i)*market.Qty(-in.Side.Sign()) {
 		return false
 	}
-	if q, _ := s.currentQuote(i); hasPrice(&q) || s.cfg.World.Gate(i).Mode != risk.Open {
+	if q, _ := s.currentQuote(i); hasPrice(&q) || s.cfg.Gate(i).Mode != risk.Open {
 		return false
 	}
 	o := firstOrder{effect: *e, since: s.now}
@@ -58,7 +60,7 @@ func (f *firstOrders) poll(s *runState) {
 	if !s.onHistory() {
 		d = min(d, reviewEvery)
 	}
-	s.self.After(firstOrdersKey{}, d, Message{kind: gotGoalTimer, payload: goalKey{}})
+	s.scheduler.Wake(firstOrdersKey{}, d, wakeGoal, goalKey{})
 }
 
 // takeDue removes and returns the orders that wait no longer. The order manager refuses those that have
@@ -66,7 +68,7 @@ func (f *firstOrders) poll(s *runState) {
 func (f *firstOrders) takeDue(s *runState) (due []firstOrder) {
 	waiting := f.all[:0]
 	for _, o := range f.all {
-		i, w := o.intent.Instrument, s.blotter.live.Get(o.decision)
+		i, w := o.intent.Instrument, s.blotter.order(o.decision)
 		q, _ := s.currentQuote(i)
 		overdue := !s.onHistory() && !s.now.Before(afterOpenTime(s.cfg.Calendars[i], o.since, entryTime))
 		switch {
@@ -86,8 +88,8 @@ func (f *firstOrders) takeDue(s *runState) (due []firstOrder) {
 type ungatedRouter interface{ Ungated() }
 
 // placeWhenPriced passes a new order to the order manager, unless it has to wait for a first price.
-func (x *exec) placeWhenPriced(to OrderRouter, e *effect, in *risk.Intent) error {
-	if _, ungated := to.(ungatedRouter); !ungated && x.firstOrders.take(x.runState, e, in) {
+func (x *exec) placeWhenPriced(to run.OrderRouter, e *effect, in *risk.Intent) error {
+	if _, ungated := to.(ungatedRouter); !ungated && x.firstOrders.take(x.run, e, in) {
 		return nil
 	}
 	return to.Place(*in)
@@ -95,16 +97,16 @@ func (x *exec) placeWhenPriced(to OrderRouter, e *effect, in *risk.Intent) error
 
 // sendFirstOrders submits the orders from OnGate that wait no longer.
 func (x *exec) sendFirstOrders() {
-	if !x.firstOrders.any() || !x.trading() {
+	if !x.firstOrders.any() || !x.run.trading() {
 		return
 	}
-	for _, o := range x.firstOrders.takeDue(x.runState) {
+	for _, o := range x.firstOrders.takeDue(x.run) {
 		in := o.intent
-		in.Decided = x.instant
-		in.Read = x.instant
-		in.DecidedWall = market.StampOf(x.now)
-		if err := x.route(in.Instrument).Desk.Place(in); err != nil {
-			x.blotter.remove(o.decision)
+		in.Decided = x.run.instant
+		in.Read = x.run.instant
+		in.DecidedWall = market.StampOf(x.run.now)
+		if err := x.run.route(in.Instrument).Desk.Place(in); err != nil {
+			x.run.blotter.remove(o.decision)
 			x.refuse(o.effect, reasonOf(err))
 		}
 	}
@@ -117,7 +119,7 @@ func (x *exec) reviewFirstOrders() error {
 	}
 	err := x.settle()
 	if x.firstOrders.any() {
-		x.firstOrders.poll(x.runState)
+		x.firstOrders.poll(x.run)
 	}
 	return err
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/failshut/failshut/internal/retry"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
+	"github.com/failshut/failshut/strategy/internal/signed"
 )
 
 // This file holds the pure state machines of Target and Rest.
@@ -227,12 +228,12 @@ func (w *targetGoal) step(s *situation) move {
 
 // advance sends the next order, unless it is too small or must be held.
 func (w *targetGoal) advance(need market.Qty, s *situation) move {
-	s.size = s.size.on(sideOf(need))
+	s.size = s.size.on(signed.Side(need))
 	if !s.size.leastValue.IsZero() {
-		s.size = s.size.at(w.lowestLimit(sideOf(need), s.touch))
+		s.size = s.size.at(w.lowestLimit(signed.Side(need), s.touch))
 	}
 	m := w.leg(need, s)
-	if s.doubt.blocks(&m) {
+	if s.doubt.blocks(m.qty, m.reduce) {
 		s.holdReason = heldUnknown
 	}
 	if w.stands && m.qty > 0 {
@@ -247,7 +248,7 @@ func (w *targetGoal) advance(need market.Qty, s *situation) move {
 		return w.leave(need, m.side)
 	}
 	exits := s.exitSide == m.side
-	rest := magnitude(s.position) - m.qty
+	rest := signed.Abs(s.position) - m.qty
 	switch lifts := exits && s.exits > max(0, w.qty*market.Qty(-m.side.Sign())); {
 	case s.taken(m.side), exits && w.price != 0:
 		return w.pause(heldMixed, s)
@@ -293,7 +294,7 @@ func (w *targetGoal) review(need market.Qty, o working) move {
 		return move{kind: nothing}
 	}
 	elsewhere := w.price != o.price && (w.price != 0 || o.kept) // a resting order cannot serve as a marketable one
-	if need != 0 && !elsewhere && sideOf(need) == o.side && o.leaves <= magnitude(need) {
+	if need != 0 && !elsewhere && signed.Side(need) == o.side && o.leaves <= signed.Abs(need) {
 		return move{kind: nothing}
 	}
 	return move{kind: cancelIt}
@@ -302,11 +303,11 @@ func (w *targetGoal) review(need market.Qty, o working) move {
 // leg returns the next order. A reversal closes the position first, because the gate may allow that
 // when it would refuse new risk. A position too small to close by itself is reversed in one order.
 func (w *targetGoal) leg(need market.Qty, s *situation) move {
-	m := move{kind: send, side: sideOf(need), qty: s.size.round(magnitude(need)), price: w.price}
-	if s.mayReverse && w.price == 0 && w.within.time == 0 && w.noEntry == "" && m.qty > magnitude(s.position) && s.size.first(m.qty) == m.qty {
+	m := move{kind: send, side: signed.Side(need), qty: s.size.round(signed.Abs(need)), price: w.price}
+	if s.mayReverse && w.price == 0 && w.within.time == 0 && w.noEntry == "" && m.qty > signed.Abs(s.position) && s.size.first(m.qty) == m.qty {
 		return m
 	}
-	if closable := s.size.round(magnitude(s.position)); closable > 0 && m.side != sideOf(s.position) {
+	if closable := s.size.round(signed.Abs(s.position)); closable > 0 && m.side != signed.Side(s.position) {
 		m.qty, m.reduce = min(m.qty, closable), true
 	}
 	return m
@@ -326,7 +327,7 @@ func (w *targetGoal) end(filled bool, s situation) move {
 		w.active = false
 		return move{kind: nothing}
 	}
-	if s.unpriced || w.split && s.size.round(magnitude(s.position)) > 0 { // the TTL applies to each order
+	if s.unpriced || w.split && s.size.round(signed.Abs(s.position)) > 0 { // the TTL applies to each order
 		w.requested, w.retries = s.now, 0
 	}
 	return w.step(&s)
@@ -352,13 +353,13 @@ func (w *targetGoal) heading() (market.Qty, bool) {
 
 // restate converts the target for a corporate action, before which the position was held.
 func (w *targetGoal) restate(a market.CorporateAction, c market.Contract, held market.Qty) {
-	w.price = a.LimitPrice(c, sideOf(w.qty-held), w.price)
+	w.price = a.LimitPrice(c, signed.Side(w.qty-held), w.price)
 	w.anchor.bid, w.anchor.ask = a.Price(w.anchor.bid), a.Price(w.anchor.ask)
 	w.first, w.sizedAt = a.Price(w.first), a.Price(w.sizedAt)
 	if w.within.time == 0 {
 		w.mark = a.Price(w.mark)
 	}
-	w.stop = a.LimitPrice(c, sideOf(w.qty), w.stop)
+	w.stop = a.LimitPrice(c, signed.Side(w.qty), w.stop)
 	if a.IsSplit() {
 		w.qty, w.left = c.ToLot(a.Qty(w.qty)), 0
 	}
@@ -368,26 +369,13 @@ func (w *targetGoal) pending() (since int64, active bool) { return w.requested, 
 
 func (w *targetGoal) limit() market.Price { return w.price }
 
-func sideOf(q market.Qty) market.Side {
-	if q < 0 {
-		return market.Sell
-	}
-	return market.Buy
-}
-
-// magnitude returns the absolute value of q. Position limits keep q away from the minimum int64,
-// which would overflow.
-func magnitude(q market.Qty) market.Qty {
-	return max(q, -q)
-}
-
 // heldExited is why a target lapses when it would undo the fill of a stop or a take-profit.
 const heldExited = "exited"
 
 // undoesExit reports whether trading need would reverse an exit that filled after the target was
 // set.
 func (w *targetGoal) undoesExit(need market.Qty) bool {
-	return need != 0 && w.exited != 0 && sideOf(need) != w.exited
+	return need != 0 && w.exited != 0 && signed.Side(need) != w.exited
 }
 
 // restGoal is the pure state machine behind Context.Rest, which documents its rules. It manages one

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/strategy/internal/signed"
 )
 
 var targetSeed = flag.Uint64("target.seed", 1, "seed of the random walk of Target")
@@ -71,7 +72,7 @@ func (v *venue) judge(m move) {
 		v.breaks("sent %v", m.qty)
 	case v.position != 0 && after != 0 && (after > 0) != (v.position > 0):
 		v.breaks("one leg from %v through zero to %v", v.position, after)
-	case m.reduce && magnitude(after) > magnitude(v.position):
+	case m.reduce && signed.Abs(after) > signed.Abs(v.position):
 		v.breaks("marked reducing from %v to %v", v.position, after)
 	case between(v.asked, v.position, after):
 		v.breaks("sent beyond the want %v: from %v to %v", v.asked, v.position, after)
@@ -206,7 +207,7 @@ func TestEveryTargetMutantViolatesInvariants(t *testing.T) {
 		}}, "a second order"},
 		"one-leg flip": {mutant{does: func(w *targetGoal, m move, s situation) move {
 			if m.kind == send {
-				m.qty, m.reduce = magnitude(w.qty-s.position), false
+				m.qty, m.reduce = signed.Abs(w.qty-s.position), false
 			}
 			return m
 		}}, "through zero"},

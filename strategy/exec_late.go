@@ -9,6 +9,8 @@ import (
 	"github.com/failshut/failshut/internal/util/cyclemap"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
+	"github.com/failshut/failshut/strategy/internal/blotter"
+	"github.com/failshut/failshut/strategy/internal/signed"
 )
 
 // This file applies permit to orders, replaces, resting orders and targets, and reports the entries that
@@ -31,11 +33,11 @@ type lateness struct {
 // loadLateness precedes OnStart in a run with commits.
 func (x *exec) loadLateness() {
 	x.late.flattened = map[market.Instrument]bool{}
-	for _, e := range x.stored.Under(commit.Flattened) {
+	for _, e := range x.run.stored.Under(commit.Flattened) {
 		i, _ := market.ParseInstrument(e.Key[len(commit.Flattened):]) // the node has formatted it
 		x.late.flattened[i] = true
 	}
-	x.late.unbalanced.load(x.runState)
+	x.late.unbalanced.load(x.run)
 }
 
 // verdict is what the current event may do in one instrument. The zero value stands for a run that does not
@@ -59,16 +61,16 @@ func (v *verdict) reducesOnly() bool { return v.judged && v.may <= mayReduce }
 // judge returns the verdict for the current event in i. Within is the time of that option, or 0. Voided is
 // true if the catch-up has a later fill for it.
 func (x *exec) judge(i market.Instrument, within time.Duration, voided bool) verdict {
-	kind, at, age := x.eventTime()
-	v := verdict{judged: true, at: at, age: age, delay: x.feedDelay()}
-	f := eventFacts{source: x.source, kind: kind, age: v.entryAge(), bounded: within != 0, voided: voided}
-	f.expired = x.origin == fromExpired
-	f.voided = f.voided || at < x.startup.readySince() && x.late.flattened[i]
-	if f.age > freshFor || x.source == sourceMissed {
+	kind, at, age := x.run.eventTime()
+	v := verdict{judged: true, at: at, age: age, delay: x.run.feedDelay()}
+	f := eventFacts{source: x.run.source, kind: kind, age: v.entryAge(), bounded: within != 0, voided: voided}
+	f.expired = x.run.origin == fromExpired
+	f.voided = f.voided || at < x.run.startup.readySince() && x.late.flattened[i]
+	if f.age > freshFor || x.run.source == sourceMissed {
 		x.readPast(i, &f, &v)
 	}
 	if within != 0 {
-		f.overdue = !x.now.Before(afterOpenTime(x.cfg.Calendars[i], x.now.Add(-f.age), within))
+		f.overdue = !x.run.now.Before(afterOpenTime(x.run.cfg.Calendars[i], x.run.now.Add(-f.age), within))
 	}
 	v.may = permit(f)
 	return v
@@ -76,7 +78,7 @@ func (x *exec) judge(i market.Instrument, within time.Duration, voided bool) ver
 
 // readPast adds what has happened in i since a late event.
 func (x *exec) readPast(i market.Instrument, f *eventFacts, v *verdict) {
-	n, mine := x.places[i]
+	n, mine := x.run.places[i]
 	if !mine || f.kind != queuedEvent && f.kind != barEvent {
 		return
 	}
@@ -84,21 +86,21 @@ func (x *exec) readPast(i market.Instrument, f *eventFacts, v *verdict) {
 		// An event from before the start of this process has a negative time.
 		f.voided = f.voided || fills.last != 0 && fills.last > v.at-int64(v.delay)
 		if v.age > freshFor { // the delay never cuts an exit
-			v.newer = min(fills.addedSince(v.at), magnitude(x.blotter.position(i)))
+			v.newer = min(fills.addedSince(v.at), signed.Abs(x.run.blotter.position(i)))
 		}
 	}
-	d, place := &x.date, n+1
+	d, place := &x.run.date, n+1
 	if f.kind == queuedEvent {
 		if int(d.place) == place {
 			v.price = d.price
 		}
 		return
 	}
-	end, cal := d.basket.end, x.cfg.Calendars[i]
-	last, next := d.builder.pricesAround(place, end)
-	f.expired = end+market.Timestamp(f.age) >= d.builder.slots[place].grid.tradesUntil(end)
-	f.voided = f.voided || d.builder.past != nil && d.builder.past[place].problem != ""
-	opened, open := cal.Trading(x.now)
+	end, cal := d.basket.end, x.run.cfg.Calendars[i]
+	last, next := d.builder.PricesAround(place, end)
+	f.expired = end+market.Timestamp(f.age) >= d.builder.TradesUntil(place, end)
+	f.voided = f.voided || d.builder.HasProblem(place)
+	opened, open := cal.Trading(x.run.now)
 	switch {
 	case f.bounded:
 		v.price = last
@@ -115,7 +117,7 @@ func (x *exec) readPast(i market.Instrument, f *eventFacts, v *verdict) {
 
 // inTimeline reports whether the catch-up orders the current event among the fills; see
 // exec_downtime_fills.go.
-func (x *exec) inTimeline() bool { return x.startup.catchingUp() || x.source == sourceMissed }
+func (x *exec) inTimeline() bool { return x.run.startup.catchingUp() || x.run.source == sourceMissed }
 
 // judgeOrder is judge for an order that leaves at once, which settles mayEnterNear.
 func (x *exec) judgeOrder(i market.Instrument, voided bool) verdict {
@@ -123,7 +125,7 @@ func (x *exec) judgeOrder(i market.Instrument, voided bool) verdict {
 	if v.may != mayEnterNear || v.price == 0 {
 		return v
 	}
-	if q, _ := x.currentQuote(i); !tradable(&q) || !isNear(touch{bid: q.Bid.Price, ask: q.Ask.Price}, v.price) {
+	if q, _ := x.run.currentQuote(i); !tradable(&q) || !isNear(touch{bid: q.Bid.Price, ask: q.Ask.Price}, v.price) {
 		v.may = mayReduce
 	}
 	return v
@@ -131,8 +133,8 @@ func (x *exec) judgeOrder(i market.Instrument, voided bool) verdict {
 
 // admitLate cuts a plain order or a replace to what its event may do, and reports whether any of it is left.
 func (x *exec) admitLate(e *effect) bool {
-	if !x.boundsLateEntries() {
-		return x.origin != fromExpired || !x.refusesLateEntries() || !x.addsRisk(e)
+	if !x.run.boundsLateEntries() {
+		return x.run.origin != fromExpired || !x.run.refusesLateEntries() || !x.addsRisk(e)
 	}
 	if e.goal != nil { // it was judged when it was set
 		return true
@@ -148,7 +150,7 @@ func (x *exec) admitLate(e *effect) bool {
 			e.bounded = true
 		}
 		return true
-	case x.blotter.live.Get(e.decision) != nil: // the order manager reports a repeat
+	case x.run.blotter.order(e.decision) != nil: // the order manager reports a repeat
 		return true
 	case e.amends():
 		return !x.replaceAddsRisk(e, i)
@@ -161,11 +163,11 @@ func (x *exec) admitLate(e *effect) bool {
 		return false
 	}
 	if v.newer > 0 && isImmediate(e) && x.brackets.hasExits(i, in.Side) { // only a target can pass what shields keeps
-		x.target(i, reducedBy(x.blotter.position(i), in.Side, allowed), &targetOptions{})
+		x.target(i, signed.ReducedBy(x.run.blotter.position(i), in.Side, allowed), &targetOptions{})
 		return false
 	}
 	if allowed < in.Qty {
-		x.reportLate(OrderEvent{Decision: e.decision, Instrument: i, Side: in.Side, Qty: in.Qty - allowed, Price: in.Price})
+		x.reportLate(localEvent{Decision: e.decision, Instrument: i, Side: in.Side, Qty: in.Qty - allowed, Price: in.Price})
 		in.Qty = allowed
 		in.Short = false
 		e.exits = orders.Exits{}
@@ -177,24 +179,24 @@ func (x *exec) admitLate(e *effect) bool {
 // because a backlog has brought its event closer to an earlier order. "Buy if flat" would then buy twice.
 func (x *exec) outrunsFill(e *effect) bool {
 	in := &e.intent
-	if !x.reliesOnPosition() || !isImmediate(e) || !in.Side.Valid() {
+	if !x.run.reliesOnPosition() || !isImmediate(e) || !in.Side.Valid() {
 		return false
 	}
 	fills := x.late.fills.Get(in.Instrument)
-	kind, at, _ := x.eventTime()
+	kind, at, _ := x.run.eventTime()
 	if fills == nil || kind != queuedEvent && kind != barEvent {
 		return false
 	}
 	last := fills.admitted[in.Side]
-	haste := time.Duration((at - last.event) - (x.instant - last.handled))
-	return haste > maxHaste && x.blotter.live.Get(last.decision) != nil
+	haste := time.Duration((at - last.event) - (x.run.instant - last.handled))
+	return haste > maxHaste && x.run.blotter.order(last.decision) != nil
 }
 
 // noteAdmitted records an order for outrunsFill. at is the time of its event.
 func (x *exec) noteAdmitted(e *effect, at int64) {
 	in := &e.intent
-	if _, mine := x.places[in.Instrument]; mine && isImmediate(e) && in.Side.Valid() {
-		x.late.fills.Of(in.Instrument).admitted[in.Side] = admittedOrder{e.decision, at, x.instant}
+	if _, mine := x.run.places[in.Instrument]; mine && isImmediate(e) && in.Side.Valid() {
+		x.late.fills.Of(in.Instrument).admitted[in.Side] = admittedOrder{e.decision, at, x.run.instant}
 	}
 }
 
@@ -202,7 +204,7 @@ func (x *exec) noteAdmitted(e *effect, at int64) {
 // close if the market has passed it. The order manager decides whether the stop is protective. A stop from
 // a stale event or from lost state could close a newer position.
 func (x *exec) closesIfPassed(e *effect) bool {
-	if !e.isPlainStop() || e.intent.StopPrice == 0 || !x.boundsLateEntries() {
+	if !e.isPlainStop() || e.intent.StopPrice == 0 || !x.run.boundsLateEntries() {
 		return false
 	}
 	return !x.shields(x.instrumentFor(e)) && !x.stateLost()
@@ -211,20 +213,20 @@ func (x *exec) closesIfPassed(e *effect) bool {
 // keepsPassedStop is closesIfPassed for any recording. Before version 4, that held only for a new stop which
 // would have been at the venue by now, if its event had been handled in time.
 func (x *exec) keepsPassedStop(e *effect) bool {
-	if x.keepsExits() {
+	if x.run.keepsExits() {
 		return x.closesIfPassed(e)
 	}
 	in := &e.intent
-	if in.Type != market.Stop || !e.isPlainStop() || e.amends() || !x.boundsLateEntries() {
+	if in.Type != market.Stop || !e.isPlainStop() || e.amends() || !x.run.boundsLateEntries() {
 		return false
 	}
 	i := in.Instrument
-	_, late := x.lateEventInstant()
-	if fills := x.late.fills.Get(i); x.origin == fromFill && fills != nil && fills.last != 0 {
-		late = time.Duration(x.instant-fills.last) > freshFor
+	_, late := x.run.lateEventInstant()
+	if fills := x.late.fills.Get(i); x.run.origin == fromFill && fills != nil && fills.last != 0 {
+		late = time.Duration(x.run.instant-fills.last) > freshFor
 	}
 	protects := x.opening.reducible(in) > 0
-	return (late || x.startup.catchingUp()) && protects && !x.shields(i) && !x.stateLost()
+	return (late || x.run.startup.catchingUp()) && protects && !x.shields(i) && !x.stateLost()
 }
 
 // reducingPart returns the quantity of e that reduces the position, less newer. A stop may protect all of the
@@ -245,7 +247,7 @@ func (x *exec) reducingPart(e *effect, newer market.Qty) market.Qty {
 			count(o.intent.Side, o.intent.Qty, true)
 		}
 	}
-	for _, w := range x.blotter.in(in.Instrument) {
+	for _, w := range x.run.blotter.in(in.Instrument) {
 		if w.StopPrice == 0 && !w.Closing && !w.Unknown {
 			count(w.Side, w.Leaves, w.Price == 0)
 		}
@@ -258,34 +260,34 @@ func (x *exec) reducingPart(e *effect, newer market.Qty) market.Qty {
 	if isStop && newer > 0 { // see shields
 		room -= x.opening.openStops(in)
 	}
-	if room > 0 && in.Qty <= room+x.feesIn(in.Instrument).sinceSale { // the order manager trims that
+	if room > 0 && in.Qty <= room+x.run.feesIn(in.Instrument).sinceSale { // the order manager trims that
 		return in.Qty
 	}
-	return x.contract(in.Instrument).ToLot(max(0, room))
+	return x.run.contract(in.Instrument).ToLot(max(0, room))
 }
 
 // shields reports whether the current handler must leave the stops and brackets in i, because they protect a
 // later fill that its exit cannot close.
 func (x *exec) shields(i market.Instrument) bool {
-	if !x.boundsLateEntries() || !x.trading() {
+	if !x.run.boundsLateEntries() || !x.run.trading() {
 		return false
 	}
-	return x.judge(i, 0, false).newer > 0 || x.startup.catchingUp() && x.downtime.addsLater(i)
+	return x.judge(i, 0, false).newer > 0 || x.run.startup.catchingUp() && x.downtime.addsLater(i)
 }
 
 // cancelUnshielded is CancelAll for a late event. If nothing is shielded, it does nothing and returns false.
 func (x *exec) cancelUnshielded() bool {
-	if _, _, age := x.eventTime(); age <= freshFor && !x.startup.catchingUp() || !slices.ContainsFunc(x.instruments, x.shields) {
+	if _, _, age := x.run.eventTime(); age <= freshFor && !x.run.startup.catchingUp() || !slices.ContainsFunc(x.run.instruments, x.shields) {
 		return false
 	}
 	x.endTargets()
 	x.withdraw(func(effect) bool { return true })
-	for w := range x.blotter.all() {
+	for w := range x.run.blotter.all() {
 		if !x.spares(w) {
 			x.cancelOrDefer(w.Decision)
 		}
 	}
-	for _, i := range x.instruments {
+	for _, i := range x.run.instruments {
 		if !x.shields(i) {
 			x.brackets.endIn(i)
 		}
@@ -296,14 +298,14 @@ func (x *exec) cancelUnshielded() bool {
 // replaceAddsRisk reports whether the replace e makes an entry larger or more likely to fill.
 func (x *exec) replaceAddsRisk(e *effect, i market.Instrument) bool {
 	open := x.working(i)
-	n := slices.IndexFunc(open, func(w Working) bool { return w.Decision == e.amended() })
+	n := slices.IndexFunc(open, func(w blotter.Working) bool { return w.Decision == e.amended() })
 	if n < 0 { // the handler has just placed it, or it has ended
 		return e.intent.Qty != 0
 	}
 	w, to := &open[n], &e.intent
 	qty := cmp.Or(to.Qty, w.Qty)
-	room := x.blotter.position(i) * market.Qty(-w.Side.Sign())
-	if room > 0 && qty-(w.Qty-w.Leaves) <= room+x.feesIn(i).sinceSale {
+	room := x.run.blotter.position(i) * market.Qty(-w.Side.Sign())
+	if room > 0 && qty-(w.Qty-w.Leaves) <= room+x.run.feesIn(i).sinceSale {
 		return false
 	}
 	chases := to.Price != 0 && !atOrPast(w.Side, w.Price, to.Price)
@@ -314,7 +316,7 @@ func (x *exec) replaceAddsRisk(e *effect, i market.Instrument) bool {
 // admitRest returns the quantity that Rest may ask for. Without its entry, an order that the strategy wants
 // to move is cancelled, because it is older still.
 func (x *exec) admitRest(i market.Instrument, r *restGoal, price market.Price, qty market.Qty) market.Qty {
-	if !x.boundsLateEntries() || qty <= 0 || r.matches(price, qty) {
+	if !x.run.boundsLateEntries() || qty <= 0 || r.matches(price, qty) {
 		return qty
 	}
 	v := x.judgeOrder(i, x.fillFollows(i))
@@ -322,18 +324,18 @@ func (x *exec) admitRest(i market.Instrument, r *restGoal, price market.Price, q
 	if !v.reducesOnly() {
 		return qty
 	}
-	room := x.blotter.position(i)*market.Qty(-r.side.Sign()) - v.newer
+	room := x.run.blotter.position(i)*market.Qty(-r.side.Sign()) - v.newer
 	if qty <= room {
 		return qty
 	}
-	allowed := x.contract(i).ToLot(max(0, room))
-	x.reportLate(OrderEvent{Instrument: i, Side: r.side, Qty: qty - allowed, Price: price})
+	allowed := x.run.contract(i).ToLot(max(0, room))
+	x.reportLate(localEvent{Instrument: i, Side: r.side, Qty: qty - allowed, Price: price})
 	return allowed
 }
 
 // dateCall adds the verdict to the options of a target, unless they are those of a missed bar and have one.
 func (x *exec) dateCall(i market.Instrument, call *targetCall) {
-	if x.boundsLateEntries() && !call.verdict.judged {
+	if x.run.boundsLateEntries() && !call.verdict.judged {
 		call.verdict = x.judge(i, call.within.time, x.fillFollows(i))
 	}
 }
@@ -345,11 +347,11 @@ func (x *exec) missedCall(i market.Instrument, o *targetOptions) (call targetCal
 	call.stop = o.stop
 	call.hedge = o.hedge
 	call.noShort = o.noShort
-	call.missedBy = x.calls
-	if !o.bounded || x.source != sourceMissed || !x.boundsLateEntries() {
+	call.missedBy = x.run.calls
+	if !o.bounded || x.run.source != sourceMissed || !x.run.boundsLateEntries() {
 		return call
 	}
-	if _, err := o.check(&x.cfg); err == nil {
+	if _, err := o.check(x.run.targetsStand()); err == nil {
 		call.within = o.within
 		x.dateCall(i, &call)
 	}
@@ -360,24 +362,26 @@ func (x *exec) missedCall(i market.Instrument, o *targetOptions) (call targetCal
 // target itself ends an entry that the verdict does not allow.
 func (x *exec) admitTarget(a *goalState, qty market.Qty, o *targetOptions) (_ market.Qty, applies bool) {
 	i, w, v := a.key.instrument, a.target(), &o.verdict
-	held := x.positionOf(a)
-	side := sideOf(qty - held)
-	reduced := func(to market.Qty) market.Qty { return reducedBy(held, sideOf(to-held), magnitude(to-held)) }
+	held := positionOf(x.run, a)
+	side := signed.Side(qty - held)
+	reduced := func(to market.Qty) market.Qty {
+		return signed.ReducedBy(held, signed.Side(to-held), signed.Abs(to-held))
+	}
 	enters := reduced(qty) != qty || o.weight != 0
 	if w.active && w.final == "" && v.entryAge() > freshFor {
 		switch newer := v.age > freshFor && w.verdict.judged && w.verdict.at > v.at; {
 		case enters && v.reducesOnly() && w.matches(qty, o.price) && w.weight == o.weight:
 			return qty, false // the earlier call stands
-		case newer && magnitude(reduced(qty)) >= magnitude(reduced(w.qty)):
+		case newer && signed.Abs(reduced(qty)) >= signed.Abs(reduced(w.qty)):
 			if enters && qty != w.qty {
-				x.reportLate(OrderEvent{Instrument: i, Side: side, Qty: magnitude(qty - reduced(qty))})
+				x.reportLate(localEvent{Instrument: i, Side: side, Qty: signed.Abs(qty - reduced(qty))})
 			}
 			return qty, false
 		}
 	}
-	if magnitude(reduced(qty)) < v.newer {
-		kept := v.newer * market.Qty(sideOf(held).Sign())
-		x.reportLate(OrderEvent{Instrument: i, Side: side, Qty: magnitude(qty - kept)})
+	if signed.Abs(reduced(qty)) < v.newer {
+		kept := v.newer * market.Qty(signed.Side(held).Sign())
+		x.reportLate(localEvent{Instrument: i, Side: side, Qty: signed.Abs(qty - kept)})
 		return kept, kept != held
 	}
 	if qty != held {
@@ -388,59 +392,72 @@ func (x *exec) admitTarget(a *goalState, qty market.Qty, o *targetOptions) (_ ma
 
 // noteRequest records an order or a target of the current event, to date its fills.
 func (x *exec) noteRequest(i market.Instrument, side market.Side, rests bool) {
-	if _, mine := x.places[i]; mine && side.Valid() && x.trading() {
-		_, at, _ := x.eventTime()
-		x.late.fills.Of(i).noteRequest(side, lastRequest{event: at, handled: x.instant, rests: rests})
+	if _, mine := x.run.places[i]; mine && side.Valid() && x.run.trading() {
+		_, at, _ := x.run.eventTime()
+		x.late.fills.Of(i).noteRequest(side, lastRequest{event: at, handled: x.run.instant, rests: rests})
 	}
 }
 
 // noteFill records the fill e, which the blotter has applied.
 func (x *exec) noteFill(e *orders.Event) {
-	if !x.boundsLateEntries() || !e.Side.Valid() {
+	if !x.run.boundsLateEntries() || !e.Side.Valid() {
 		return
 	}
 	i := e.Instrument
 	fills := x.late.fills.Of(i)
 	target := x.goalsOf(i)[0]
-	ofTarget := target != nil && target.order.cause == e.Cause
+	ofTarget := target != nil && target.order == e.Cause
 	if fills.requests[e.Side] == (lastRequest{}) && !ofTarget && (e.Price != 0 || e.StopPrice != 0) {
-		fills.noteRequest(e.Side, lastRequest{event: x.instant, handled: x.instant, rests: true}) // of an earlier run
+		fills.noteRequest(e.Side, lastRequest{event: x.run.instant, handled: x.run.instant, rests: true}) // of an earlier run
 	}
-	at := x.instant
+	at := x.run.instant
 	if e.Time != 0 { // the report may have waited, for a connection or a slow handler
-		at = min(at, x.instantOf(e.Time))
+		at = min(at, x.run.instantOf(e.Time))
 	}
-	fills.noteFill(e.Side, e.LastQty, x.blotter.position(i), at)
+	fills.noteFill(e.Side, e.LastQty, x.run.blotter.position(i), at)
 }
 
 // reportLate reports the part of a request that was cut, while the rest goes ahead.
-func (x *exec) reportLate(e OrderEvent) { x.reportEntryCut(e, endedLate) }
+func (x *exec) reportLate(e localEvent) { x.reportEntryCut(e, endedLate) }
 
 // reportEntryCut is reportLate for any reason.
-func (x *exec) reportEntryCut(e OrderEvent, reason string) {
-	e.Kind = KindLapsed
+func (x *exec) reportEntryCut(e localEvent, reason string) {
+	e.Kind = kindLapsed
 	e.Reason = reason
 	x.events.addRefusal(e)
 	x.countRefusal(e.Instrument, reason)
-	x.recordLapse(e.Instrument, e.Side, e.Qty, reason)
+	x.report.recordLapse(e.Instrument, e.Side, e.Qty, reason)
 }
 
 // countLate counts and logs one late entry. It is no part of a flood: it burdens no other strategy, and the
 // strategy has to run on to make its exits.
 func (x *exec) countLate(i market.Instrument) {
 	x.pairs.noteLate(i)
-	if f := x.cfg.Events.Refused; f != nil {
-		f(x.cfg.Name, endedLate, 1)
-	}
+	x.report.refused(endedLate)
 	l := &x.late
 	l.unlogged++
-	if l.quietUntil != 0 && x.instant < l.quietUntil {
+	if l.quietUntil != 0 && x.run.instant < l.quietUntil {
 		return
 	}
-	_, _, age := x.eventTime()
-	x.log.Warn("a request came too late to add risk; this is logged at most once a minute", "event", "late",
-		"instrument", i.String(), "age", age.Round(time.Millisecond), "feed_delay", x.feedDelay().Round(time.Millisecond),
+	_, _, age := x.run.eventTime()
+	x.run.log.Warn("a request came too late to add risk; this is logged at most once a minute", "event", "late",
+		"instrument", i.String(), "age", age.Round(time.Millisecond), "feed_delay", x.run.feedDelay().Round(time.Millisecond),
 		"requests", l.unlogged, "reason", endedLate)
-	l.quietUntil = x.instant + lateLogEvery
+	l.quietUntil = x.run.instant + lateLogEvery
 	l.unlogged = 0
+}
+
+// isNear reports whether the middle of quote is within entryBps of reference. A better price counts as far
+// too, because the strategy has not seen the move.
+func isNear(quote touch, reference market.Price) bool {
+	price := quote.bid + quote.halfSpread()
+	return beyond(reference, market.Sell, entryBps) <= price && price <= beyond(reference, market.Buy, entryBps)
+}
+
+// halfSpread is 0 unless t has both sides.
+func (t touch) halfSpread() market.Price {
+	if t.bid == 0 || t.ask == 0 {
+		return 0
+	}
+	return max(0, t.ask-t.bid) / 2
 }

@@ -1,10 +1,13 @@
 package strategy
 
 import (
+	"encoding/hex"
 	"slices"
 
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
+	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/orderkey"
 )
 
 // awaitFirstLeg keeps e until the order that it follows has an outcome.
@@ -13,7 +16,7 @@ func (x *exec) awaitFirstLeg(e effect) {
 	if slices.ContainsFunc(x.effects, first) || slices.ContainsFunc(x.laterLegs, first) {
 		x.laterLegs = append(x.laterLegs, e)
 	} else {
-		x.refuse(e, ReasonFirstLeg)
+		x.refuse(e, reasonFirstLeg)
 	}
 }
 
@@ -30,9 +33,9 @@ func (x *exec) takeLegs(meant func(effect) bool) (legs []effect) {
 }
 
 // refuseLegsAfter refuses the orders that wait for first.
-func (x *exec) refuseLegsAfter(first Decision) {
+func (x *exec) refuseLegsAfter(first risk.Cause) {
 	for _, e := range x.takeLegs(func(e effect) bool { return e.after == first }) {
-		x.refuse(e, ReasonFirstLeg)
+		x.refuse(e, reasonFirstLeg)
 	}
 }
 
@@ -44,7 +47,7 @@ func isAccepted(e *orders.Event) bool {
 
 // continueLegs sends or refuses the orders that wait for the order of e, if e decides its outcome.
 func (x *exec) continueLegs(e *orders.Event, ended bool) error {
-	first := DecisionOf(e.Cause)
+	first := e.Cause
 	accepted := isAccepted(e)
 	if !accepted && !ended {
 		return nil
@@ -55,7 +58,7 @@ func (x *exec) continueLegs(e *orders.Event, ended bool) error {
 	legs := x.takeLegs(func(e effect) bool { return e.after == first })
 	x.shell.beginStep()
 	for _, leg := range legs {
-		leg.after = Decision{}
+		leg.after = risk.Cause{}
 		x.request(&leg)
 	}
 	return x.shell.endStep()
@@ -66,28 +69,30 @@ func (x *exec) continueLegs(e *orders.Event, ended bool) error {
 // again after a crash repeats neither part.
 func (x *exec) splitReversal(e *effect) {
 	in := &e.intent
-	if e.goal != nil || e.amends() || in.TIF != market.IOC || in.Type == market.Stop || in.ReduceOnly || !x.route(in.Instrument).NoReversal {
+	if e.goal != nil || e.amends() || in.TIF != market.IOC || in.Type == market.Stop || in.ReduceOnly || !x.run.route(in.Instrument).NoReversal {
 		return
 	}
-	held := x.blotter.position(in.Instrument) * market.Qty(-in.Side.Sign())
-	if held <= 0 || in.Qty <= held || x.blotter.live.Get(e.decision) != nil {
+	held := x.run.blotter.position(in.Instrument) * market.Qty(-in.Side.Sign())
+	if held <= 0 || in.Qty <= held || x.run.blotter.order(e.decision) != nil {
 		return
 	}
 	second := *e
 	second.intent.Qty, second.decision = in.Qty-held, reversalKey(e.decision)
 	if x.secondLegs == nil {
-		x.secondLegs = map[Decision]effect{}
+		x.secondLegs = map[risk.Cause]effect{}
 	}
 	x.secondLegs[e.decision] = second
 	in.Qty, in.ReduceOnly, in.Short, e.exits = held, true, false, orders.Exits{}
 }
 
 // reversalKey returns the Decision of the second part of the reversal d.
-func reversalKey(d Decision) Decision { return once("reversal " + d.String()) }
+func reversalKey(d risk.Cause) risk.Cause {
+	return orderkey.Once("reversal " + hex.EncodeToString(d[:]))
+}
 
 // continueReversal sends the second part of a split reversal, if e ends the first with a complete
 // fill.
-func (x *exec) continueReversal(d Decision, e *orders.Event) error {
+func (x *exec) continueReversal(d risk.Cause, e *orders.Event) error {
 	if len(x.secondLegs) == 0 {
 		return nil
 	}

@@ -6,6 +6,9 @@ import (
 	"github.com/failshut/failshut/internal/util/commit"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/blotter"
+	"github.com/failshut/failshut/strategy/internal/orderkey"
+	"github.com/failshut/failshut/strategy/internal/signed"
 )
 
 // This file limits a strategy that is suspended because it has lost its state. The gate already refuses
@@ -18,7 +21,7 @@ const reasonStateLost = "STATE_LOST"
 // lostState lasts from the start of such a run until its gate opens.
 type lostState struct {
 	active  bool
-	cancels []Decision // of protective stops that nothing replaces yet
+	cancels []risk.Cause // of protective stops that nothing replaces yet
 }
 
 func loadLostState(stored commit.Entries) lostState {
@@ -33,7 +36,7 @@ func (x *exec) stateLost() bool {
 
 // reviewLostState ends the rules if the suspension has been reset.
 func (x *exec) reviewLostState() {
-	if x.lost.active && x.cfg.World.Gate(market.Instrument{}).Mode == risk.Open {
+	if x.lost.active && x.run.cfg.Gate(market.Instrument{}).Mode == risk.Open {
 		x.lost = lostState{}
 	}
 }
@@ -44,7 +47,7 @@ func (x *exec) ignoresEvent() bool {
 	if !x.lost.active {
 		return false
 	}
-	missed := x.source == sourceMissed || x.origin == fromExpired || x.startup.catchingUp() && x.root[0] != ofGate
+	missed := x.run.source == sourceMissed || x.run.origin == fromExpired || x.run.startup.catchingUp() && x.run.root[0] != orderkey.OfGate
 	return missed && x.stateLost()
 }
 
@@ -54,8 +57,8 @@ func (x *exec) vetOrder(in *risk.Intent) bool {
 	e := effect{intent: *in}
 	x.identify(&e.intent.Amends)
 	switch {
-	case x.warming(): // refused anyway, but a missed bar's order would be kept for later
-		return x.source != sourceMissed
+	case x.run.warming(): // refused anyway, but a missed bar's order would be kept for later
+		return x.run.source != sourceMissed
 	case e.amends():
 		return !x.loosens(&e)
 	case in.Type != market.Stop && x.ignoresEvent():
@@ -66,25 +69,25 @@ func (x *exec) vetOrder(in *risk.Intent) bool {
 }
 
 // vetReplace is vetOrder for Context.Replace. It returns the Decision of a refusal, or false.
-func (x *exec) vetReplace(d Decision, to Terms) (refusal Decision, refused bool) {
+func (x *exec) vetReplace(d risk.Cause, to amendment) (refusal risk.Cause, refused bool) {
 	if !x.stateLost() {
-		return Decision{}, false
+		return risk.Cause{}, false
 	}
-	w := x.blotter.live.Get(d)
+	w := x.run.blotter.order(d)
 	if w == nil {
-		return Decision{}, false
+		return risk.Cause{}, false
 	}
 	in := risk.Intent{Instrument: w.Instrument, Side: w.Side, Qty: to.Qty, Price: to.Price, StopPrice: to.StopPrice}
-	in.Amends.Of = d.cause
+	in.Amends.Of = d
 	if x.vetOrder(&in) {
-		return Decision{}, false
+		return risk.Cause{}, false
 	}
 	return x.refuseLost(in), true
 }
 
 // refuseLost reports a request that the rules do not allow.
-func (x *exec) refuseLost(in risk.Intent) Decision {
-	e := effect{intent: in, decision: x.decision()}
+func (x *exec) refuseLost(in risk.Intent) risk.Cause {
+	e := effect{intent: in, decision: x.run.decision()}
 	e.intent.Amends = risk.Amends{} // it has not reached its order
 	x.refuse(e, reasonStateLost)
 	return e.decision
@@ -92,20 +95,20 @@ func (x *exec) refuseLost(in risk.Intent) Decision {
 
 // loosens reports whether the replace e makes a protective stop smaller or moves it away from the market.
 func (x *exec) loosens(e *effect) bool {
-	w, to := x.blotter.live.Get(e.amended()), &e.intent
-	if w == nil || !x.blotter.protects(w) {
+	w, to := x.run.blotter.order(e.amended()), &e.intent
+	if w == nil || !x.run.blotter.protects(w) {
 		return false
 	}
 	return to.Qty != 0 && to.Qty < w.Qty || to.StopPrice != 0 && !atOrPast(w.Side, w.StopPrice, to.StopPrice)
 }
 
 // vetExits reports whether a handler may give the bracket of entry this stop-loss, and refuses it if not.
-func (x *exec) vetExits(entry Decision, stopLoss market.Price) bool {
+func (x *exec) vetExits(entry risk.Cause, stopLoss market.Price) bool {
 	b := x.brackets.withEntry(entry)
 	if b == nil || !x.stateLost() {
 		return true
 	}
-	if x.warming() {
+	if x.run.warming() {
 		return false
 	}
 	if now := b.levels.StopLoss; now != 0 && (stopLoss == 0 || !atOrPast(b.side, now, stopLoss)) {
@@ -116,19 +119,19 @@ func (x *exec) vetExits(entry Decision, stopLoss market.Price) bool {
 }
 
 // keepsStop reports whether a handler's cancel of d has to wait for an order that takes its place.
-func (x *exec) keepsStop(d Decision) bool {
-	if !x.stateLost() || x.warming() {
+func (x *exec) keepsStop(d risk.Cause) bool {
+	if !x.stateLost() || x.run.warming() {
 		return false
 	}
-	w := x.blotter.live.Get(d)
-	if w == nil || !x.blotter.protects(w) || slices.ContainsFunc(x.effects, func(e effect) bool { return x.replacesStop(&e, w) }) {
+	w := x.run.blotter.order(d)
+	if w == nil || !x.run.blotter.protects(w) || slices.ContainsFunc(x.effects, func(e effect) bool { return x.replacesStop(&e, w) }) {
 		return false
 	}
 	if !slices.Contains(x.lost.cancels, d) {
 		x.lost.cancels = append(x.lost.cancels, d)
 	}
-	if x.firstWarning(reasonStateLost) {
-		x.log.Warn("the strategy has lost its state, so a stop is cancelled only for an exit or a tighter stop",
+	if x.run.firstWarning(reasonStateLost) {
+		x.run.log.Warn("the strategy has lost its state, so a stop is cancelled only for an exit or a tighter stop",
 			"instrument", w.Instrument.String(), "reason", reasonStateLost)
 	}
 	return true
@@ -136,13 +139,13 @@ func (x *exec) keepsStop(d Decision) bool {
 
 // cancelAllButStops is cancelAll under the rules. It does nothing and returns false if they keep no stop.
 func (x *exec) cancelAllButStops() bool {
-	if !x.stateLost() || x.warming() || !slices.ContainsFunc(slices.Collect(x.blotter.all()), x.blotter.protects) {
+	if !x.stateLost() || x.run.warming() || !slices.ContainsFunc(slices.Collect(x.run.blotter.all()), x.run.blotter.protects) {
 		return false
 	}
 	x.opening.cancelAll()
 	x.endTargets()
 	x.withdraw(func(effect) bool { return true })
-	for _, w := range slices.Collect(x.blotter.all()) {
+	for _, w := range slices.Collect(x.run.blotter.all()) {
 		if !x.keepsStop(w.Decision) && !x.spares(w) {
 			x.cancel(w.Decision)
 		}
@@ -152,8 +155,8 @@ func (x *exec) cancelAllButStops() bool {
 
 // releaseCancels sends the waiting cancels of the stops that the new order e replaces.
 func (x *exec) releaseCancels(e *effect) {
-	x.lost.cancels = slices.DeleteFunc(x.lost.cancels, func(d Decision) bool {
-		w := x.blotter.live.Get(d)
+	x.lost.cancels = slices.DeleteFunc(x.lost.cancels, func(d risk.Cause) bool {
+		w := x.run.blotter.order(d)
 		if w == nil || !x.replacesStop(e, w) {
 			return w == nil
 		}
@@ -165,13 +168,13 @@ func (x *exec) releaseCancels(e *effect) {
 
 // replacesStop reports whether e covers as much of the position as the stop w, and is an immediate
 // exit, or a stop that is at least as tight and that the market has not passed.
-func (x *exec) replacesStop(e *effect, w *Working) bool {
+func (x *exec) replacesStop(e *effect, w *blotter.Working) bool {
 	in := &e.intent
-	if in.Instrument != w.Instrument || in.Side != w.Side || e.amends() || !x.trading() {
+	if in.Instrument != w.Instrument || in.Side != w.Side || e.amends() || !x.run.trading() {
 		return false
 	}
-	net := in.Qty - x.feesIn(in.Instrument).sinceSale // the order manager trims an order to that
-	if in.Qty < w.Leaves || net > magnitude(x.blotter.position(in.Instrument)) {
+	net := in.Qty - x.run.feesIn(in.Instrument).sinceSale // the order manager trims an order to that
+	if in.Qty < w.Leaves || net > signed.Abs(x.run.blotter.position(in.Instrument)) {
 		return false
 	}
 	if in.Type != market.Stop {
@@ -182,8 +185,8 @@ func (x *exec) replacesStop(e *effect, w *Working) bool {
 
 // crowdsKeptStop reports whether the new stop in has room only without a stop whose cancel waits.
 func (x *exec) crowdsKeptStop(in *risk.Intent) bool {
-	room, kept := magnitude(x.blotter.position(in.Instrument)), false
-	for _, w := range x.blotter.in(in.Instrument) {
+	room, kept := signed.Abs(x.run.blotter.position(in.Instrument)), false
+	for _, w := range x.run.blotter.in(in.Instrument) {
 		if w.Side == in.Side && !w.Closing {
 			room -= w.Leaves
 			kept = kept || slices.Contains(x.lost.cancels, w.Decision)

@@ -9,15 +9,17 @@ import (
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/blotter"
+	"github.com/failshut/failshut/strategy/internal/signed"
 )
 
 // This file collects the inputs of the state machines of Target and Rest, and carries out their moves.
 
 // orderOf returns the goal's order. The cached pointer must be checked because the blotter reuses
 // the entries of ended orders.
-func (s *runState) orderOf(a *goalState) *Working {
+func orderOf(s *runState, a *goalState) *blotter.Working {
 	if a.cached == nil || a.cached.Decision != a.order {
-		a.cached = s.blotter.live.Get(a.order)
+		a.cached = s.blotter.order(a.order)
 	}
 	return a.cached
 }
@@ -25,7 +27,7 @@ func (s *runState) orderOf(a *goalState) *Working {
 // workingOf describes the goal's order. An order that is not in the blotter yet is reported as
 // closing, which makes the goal wait.
 func (x *exec) workingOf(a *goalState) working {
-	w := x.orderOf(a)
+	w := orderOf(x.run, a)
 	if w == nil {
 		return working{closing: true, present: true}
 	}
@@ -40,19 +42,19 @@ func (x *exec) workingOf(a *goalState) working {
 }
 
 // sentAs reports whether the limit of w is wanted, on the venue's increment, and is to stay.
-func (x *exec) sentAs(w *Working, wanted market.Price) bool {
-	return !w.Closing && w.Replacing == 0 && x.keepsExits() && x.exitTerms(w.Instrument).sentAs(w.Side, wanted, w.Price, false)
+func (x *exec) sentAs(w *blotter.Working, wanted market.Price) bool {
+	return !w.Closing && w.Replacing == 0 && x.run.keepsExits() && x.run.exitTerms(w.Instrument).SentAs(w.Side, wanted, w.Price, false)
 }
 
 // situation collects the inputs for the goal's next step.
 func (x *exec) situation(a *goalState) (now situation) {
-	now.now, now.ttl, now.position = x.instant, int64(x.cfg.TTL), x.blotter.position(a.key.instrument)
+	now.now, now.ttl, now.position = x.run.instant, int64(x.cfg.TTL), x.run.blotter.position(a.key.instrument)
 	if a.hasOrder() {
 		now.order = x.workingOf(a)
 	}
-	q, known := x.cfg.World.Quote(a.key.instrument)
-	x.noteQuote(a.key.instrument, &q)
-	gate := x.cfg.World.Gate(a.key.instrument)
+	q, known := x.run.cfg.Quotes.Quote(a.key.instrument)
+	x.run.noteQuote(a.key.instrument, &q)
+	gate := x.run.cfg.Gate(a.key.instrument)
 	mode := gate.Mode
 	if a.stands() {
 		x.readConditions(a, &now, &q, &gate)
@@ -66,16 +68,16 @@ func (x *exec) situation(a *goalState) (now situation) {
 		now.mayLift = x.mayLiftStops(i, now.exitSide)
 	}
 	if a.key.side == 0 && !a.hasOrder() {
-		now.doubt = x.doubtIn(a.key.instrument)
+		now.doubt = x.run.doubtIn(a.key.instrument)
 		now.staying = x.stayingStops(a, now.position)
 		if a.stands() {
 			now.entering = x.entryUnderWay(a.key.instrument)
 			now.stops = x.stopsToLift(a.key.instrument)
 		}
-		now.size = x.sizingOf(a.key.instrument, now.position)
-		now.canExit = known && !x.hasGap(a.key.instrument) && pricesExit(q, now.position)
-		now.unpriced, now.queued = x.fillsAtNextRow(), x.queue.awaitsTurn(a, hasBrackets)
-		now.rechecks = x.netsFees()
+		now.size = x.run.sizingOf(a.key.instrument, now.position)
+		now.canExit = known && !x.run.hasGap(a.key.instrument) && pricesExit(q, now.position)
+		now.unpriced, now.queued = x.run.fillsAtNextRow(), x.queue.awaitsTurn(a, hasBrackets)
+		now.rechecks = x.run.netsFees()
 		now.mayReverse = now.unpriced && now.position != 0 && mode == risk.Open
 	}
 	return now
@@ -85,13 +87,13 @@ func (x *exec) situation(a *goalState) (now situation) {
 func (x *exec) holdReason(a *goalState, q feeds.Quote, known bool, mode risk.Mode) string {
 	i := a.key.instrument
 	switch {
-	case x.unknownHolds(a.key):
+	case unknownHolds(x.run, a.key):
 		return heldUnknown
 	case mode != risk.Open && mode != risk.ReduceOnly:
 		return heldGate
 	case x.closing(a):
 		return heldClosing
-	case !known || x.hasGap(i) || !tradable(&q):
+	case !known || x.run.hasGap(i) || !tradable(&q):
 		return heldBook
 	}
 	return ""
@@ -101,9 +103,9 @@ func (x *exec) holdReason(a *goalState, q feeds.Quote, known bool, mode risk.Mod
 // waits for either side, because a late fill changes the position. Rest waits only for its own
 // side.
 func (x *exec) closing(a *goalState) bool {
-	for _, w := range x.blotter.in(a.key.instrument) {
+	for _, w := range x.run.blotter.in(a.key.instrument) {
 		own := a.hasOrder() && a.order == w.Decision
-		if w.Closing && !own && !x.inDoubt(&w.Working) && (a.key.side == 0 || a.key.side == w.Side) {
+		if w.Closing && !own && !x.run.inDoubt(&w.Working) && (a.key.side == 0 || a.key.side == w.Side) {
 			return true
 		}
 	}
@@ -124,9 +126,9 @@ func (x *exec) otherGoalHasOrder(a *goalState, side market.Side) bool {
 // has reports whether the goal has a working or pending order on side.
 func (x *exec) has(a *goalState, side market.Side) bool {
 	if !a.hasOrder() {
-		return a.pace.phase == queued && sideOf(x.need(a)) == side
+		return a.pace.phase == queued && signed.Side(needOf(x.run, a)) == side
 	}
-	if w := x.blotter.live.Get(a.order); w != nil {
+	if w := x.run.blotter.order(a.order); w != nil {
 		return w.Side == side && !x.isCompletedBy(a, w)
 	}
 	return slices.ContainsFunc(x.effects, func(e effect) bool { return e.goal == a && e.intent.Side == side })
@@ -135,16 +137,16 @@ func (x *exec) has(a *goalState, side market.Side) bool {
 // hasMarketTarget reports whether a target without a price has yet to trade on side.
 func (x *exec) hasMarketTarget(i market.Instrument, side market.Side) bool {
 	a := x.goalsOf(i)[0]
-	return x.hasTarget(i) && a.target().price == 0 && x.need(a)*market.Qty(side.Sign()) > 0
+	return x.hasTarget(i) && a.target().price == 0 && needOf(x.run, a)*market.Qty(side.Sign()) > 0
 }
 
 // isCompletedBy reports whether the last fill of its order w has reached the target a. OnFill runs before
 // the event that closes w.
-func (x *exec) isCompletedBy(a *goalState, w *Working) bool {
-	if w.Leaves != 0 || a.key.side != 0 || a.target().weight != 0 || !x.keepsExits() {
+func (x *exec) isCompletedBy(a *goalState, w *blotter.Working) bool {
+	if w.Leaves != 0 || a.key.side != 0 || a.target().weight != 0 || !x.run.keepsExits() {
 		return false
 	}
-	return magnitude(x.need(a)) < max(1, x.contract(w.Instrument).Lot)
+	return signed.Abs(needOf(x.run, a)) < max(1, x.run.contract(w.Instrument).Lot)
 }
 
 // execute performs the action that a goal has chosen.
@@ -166,19 +168,17 @@ func (x *exec) execute(a *goalState, m move) {
 			break
 		}
 		if !a.stands() {
-			x.self.After(a.key, x.cfg.TTL+1, Message{kind: gotGoalTimer, payload: a.key})
+			x.run.scheduler.Wake(a.key, x.cfg.TTL+1, wakeGoal, a.key)
 		}
 		x.events.addHeld(i, m.reason)
-		x.countHeld(m.reason)
+		x.report.held(m.reason)
 	case lapse:
 		x.lapse(a, m.reason)
 	case remainder:
 		x.events.addRemainder(i, m.side, m.qty)
 		x.parkRemainder(a)
 	case absorb:
-		if f := x.cfg.Events.Absorbed; f != nil {
-			f(x.cfg.Name)
-		}
+		x.report.absorbed()
 	case nothing, backOff:
 	}
 	if a.stands() {
@@ -193,7 +193,7 @@ func (x *exec) track(a *goalState) {
 	if a != nil {
 		x.queue.track(a)
 	}
-	if x.commitsState() {
+	if x.run.commitsState() {
 		x.noteChange(a)
 	}
 }
@@ -236,7 +236,7 @@ func (x *exec) drop(a *goalState, reason string) {
 	w := a.target()
 	w.held = reason
 	w.failure = ""
-	x.lapse(a, w.abandon(reason, &situation{now: x.instant}).reason)
+	x.lapse(a, w.abandon(reason, &situation{now: x.run.instant}).reason)
 	x.reportEnd(a)
 	x.track(a)
 }
@@ -249,7 +249,7 @@ func (x *exec) drainQueue() error { return x.queue.drain() }
 // sendLeg requests a goal's order: a day limit order at the goal's price, or a marketable IOC limit
 // order for a Target without a price.
 func (x *exec) sendLeg(a *goalState, m move) {
-	d := x.decision()
+	d := x.run.decision()
 	kind := orderPlain
 	if m.price != 0 && a.stands() {
 		kind = orderResting
@@ -259,13 +259,13 @@ func (x *exec) sendLeg(a *goalState, m move) {
 	var e effect // a composite literal would be copied
 	e.decision, e.goal = d, a
 	in := &e.intent
-	in.Instrument, in.Side, in.Type, in.TIF = i, m.side, market.Limit, x.restingTIF(i, market.Day)
+	in.Instrument, in.Side, in.Type, in.TIF = i, m.side, market.Limit, x.run.restingTIF(i, market.Day)
 	in.Qty, in.Price, in.ReduceOnly, in.PostOnly = m.qty, m.price, m.reduce, a.postOnly
 	if m.price == 0 && a.key.side == 0 {
-		q, _ := x.cfg.World.Quote(i)
-		price, err := x.farTouch(i, q, m.side)
+		q, _ := x.run.cfg.Quotes.Quote(i)
+		price, err := farTouch(x.run, i, q, m.side)
 		if err != nil {
-			x.refuse(e, ReasonBadIntent)
+			x.refuse(e, reasonBadIntent)
 			return
 		}
 		in.TIF, in.Price, in.Marketable = market.IOC, price, true
@@ -277,11 +277,11 @@ func (x *exec) sendLeg(a *goalState, m move) {
 		x.refuse(e, reasonBadProtect)
 		return
 	}
-	if a.key.side == 0 && !in.ReduceOnly && !x.onHistory() {
+	if a.key.side == 0 && !in.ReduceOnly && !x.run.onHistory() {
 		in.Bounds.Age = x.timeLeft(a.target(), i)
 		e.bounded = true
 	}
-	if x.fillsAtNextOpen() {
+	if x.run.fillsAtNextOpen() {
 		in.DecidedWall = a.pace.since // the wait for a turn must not make it miss the open
 	}
 	x.request(&e)
@@ -292,21 +292,21 @@ func (x *exec) timeLeft(w *targetGoal, i market.Instrument) time.Duration {
 	if !w.stands {
 		return x.cfg.TTL
 	}
-	return max(1, time.Duration(w.deadline(x.cfg.Calendars[i])-market.StampOf(x.now)))
+	return max(1, time.Duration(w.deadline(x.run.cfg.Calendars[i])-market.StampOf(x.run.now)))
 }
 
 // boundEntry keeps the marketable order in within the price worst, unless that is 0. If no tick lies
 // between worst and quote, the default bound gives way to the next tick, and that of Within holds.
 func (x *exec) boundEntry(w *targetGoal, in *risk.Intent, worst, quote market.Price) {
-	if worst != 0 && (x.onHistory() || atOrPast(in.Side, in.Price, worst)) {
-		c := x.contract(in.Instrument)
+	if worst != 0 && (x.run.onHistory() || atOrPast(in.Side, in.Price, worst)) {
+		c := x.run.contract(in.Instrument)
 		in.Price, _ = c.ToTick(worst, in.Side == market.Sell) // the gate refuses a price of 0
-		in.Marketable = !x.onHistory()                        // there, the venue would ignore its limit
-		if in.Marketable && w.within.time == 0 && !c.OnTick(quote) && x.keepsExits() {
+		in.Marketable = !x.run.onHistory()                    // there, the venue would ignore its limit
+		if in.Marketable && w.within.time == 0 && !c.OnTick(quote) && x.run.keepsExits() {
 			in.Price = ordersize.MarketableOn(c, in.Side, worst, quote)
 		}
 	}
-	if w.first == 0 || !w.partial && x.boundsByFirstFill() {
+	if w.first == 0 || !w.partial && x.run.boundsByFirstFill() {
 		w.first = in.Price
 	}
 }
@@ -321,7 +321,7 @@ func touchOf(q *feeds.Quote, side market.Side) market.Price {
 
 // farTouch returns a marketable limit price: farTouchBps past the best opposite price, rounded back
 // to the tick. If the quote is finer than the tick, that could miss it, and the price is rounded outwards.
-func (s *runState) farTouch(i market.Instrument, q feeds.Quote, side market.Side) (market.Price, error) {
+func farTouch(s *runState, i market.Instrument, q feeds.Quote, side market.Side) (market.Price, error) {
 	touch, sign := touchOf(&q, side), market.Price(side.Sign())
 	beyond, err := touch.Bps(farTouchBps, false)
 	if err != nil {

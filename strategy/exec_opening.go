@@ -8,6 +8,8 @@ import (
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/blotter"
+	"github.com/failshut/failshut/strategy/internal/orderkey"
 )
 
 // opening owns the plain orders and brackets that wait until they can be sent, usually for the open.
@@ -22,16 +24,18 @@ import (
 // for exits. exec_opening_review.go sends the orders, and exec_opening_stops.go and
 // exec_opening_cancels.go protect the position meanwhile.
 type opening struct {
-	*runState
-	exec   openingHost
-	events *localEvents
-	pairs  *pairs
+	run     *runState
+	report  *reporter
+	horizon bool // a restart of the process can lose keys
+	exec    openingHost
+	events  *localEvents
+	pairs   *pairs
 
 	of      map[market.Instrument]*openingQueue
 	changed map[market.Instrument]bool // since the last commit
 	due     int64                      // of the next review, or 0
 
-	lastBar    root // the latest handler call for a session's last bar
+	lastBar    orderkey.Root // the latest handler call for a session's last bar
 	lastBarEnd market.Timestamp
 	call       uint64 // the latest handler call that added orders
 	added      int    // their number
@@ -48,10 +52,10 @@ type openingHost interface {
 	buffer(e *effect)
 	bufferedStops(i market.Instrument, side market.Side) market.Qty // a pointer would move each order to the heap
 	takeBufferedStops(in []market.Instrument) []effect
-	cancel(d Decision)
-	cancelOrder(d Decision)
-	isBracketExit(w *Working) bool
-	keepReported(t *TargetStatus)
+	cancel(d risk.Cause)
+	cancelOrder(d risk.Cause)
+	isBracketExit(w *blotter.Working) bool
+	keepReported(t *targetStatus)
 	exitObstacle(e *effect) string
 	returnStop(in *risk.Intent, left market.Qty)
 	mayLiftStops(i market.Instrument, side market.Side) bool
@@ -62,12 +66,12 @@ type openingQueue struct {
 	orders   []*openingOrder // oldest first
 	cancels  []heldCancel
 	tradable int64        // when a review first found that the market trades, or 0
-	shown    TargetStatus // zero unless it is shown as waiting
+	shown    targetStatus // zero unless it is shown as waiting
 }
 
-func newOpening(run *runState, exec openingHost, events *localEvents, pairs *pairs) opening {
+func newOpening(rs *runState, report *reporter, horizon bool, exec openingHost, events *localEvents, pairs *pairs) opening {
 	return opening{
-		runState: run, exec: exec, events: events, pairs: pairs,
+		run: rs, report: report, horizon: horizon, exec: exec, events: events, pairs: pairs,
 		of: map[market.Instrument]*openingQueue{}, changed: map[market.Instrument]bool{},
 	}
 }
@@ -83,7 +87,7 @@ func (op *opening) in(i market.Instrument) []*openingOrder {
 }
 
 // findIn returns the order d in i, or nil.
-func (op *opening) findIn(i market.Instrument, d Decision) *openingOrder {
+func (op *opening) findIn(i market.Instrument, d risk.Cause) *openingOrder {
 	for _, o := range op.in(i) {
 		if o.decision == d {
 			return o
@@ -93,7 +97,7 @@ func (op *opening) findIn(i market.Instrument, d Decision) *openingOrder {
 }
 
 // find is findIn for any instrument.
-func (op *opening) find(d Decision) *openingOrder {
+func (op *opening) find(d risk.Cause) *openingOrder {
 	for i := range op.of {
 		if o := op.findIn(i, d); o != nil {
 			return o
@@ -103,7 +107,7 @@ func (op *opening) find(d Decision) *openingOrder {
 }
 
 // waiting returns the order d if it has not been sent, or nil.
-func (op *opening) waiting(d Decision) *openingOrder {
+func (op *opening) waiting(d risk.Cause) *openingOrder {
 	if o := op.find(d); o != nil && o.state == orderWaits {
 		return o
 	}
@@ -111,7 +115,7 @@ func (op *opening) waiting(d Decision) *openingOrder {
 }
 
 // waitsIn returns the instrument of the order d, if it has not been sent.
-func (op *opening) waitsIn(d Decision) (i market.Instrument, waits bool) {
+func (op *opening) waitsIn(d risk.Cause) (i market.Instrument, waits bool) {
 	if o := op.waiting(d); o != nil {
 		return o.intent.Instrument, true
 	}
@@ -121,17 +125,17 @@ func (op *opening) waitsIn(d Decision) (i market.Instrument, waits bool) {
 // noteBar must precede the handler call for b.
 func (op *opening) noteBar(b *feeds.Bar) {
 	if op.closedAt(b.Instrument, b.End) {
-		op.lastBar, op.lastBarEnd = op.root, b.End
+		op.lastBar, op.lastBarEnd = op.run.root, b.End
 	}
 }
 
 func (op *opening) closedAt(i market.Instrument, at market.Timestamp) bool {
-	_, open := op.cfg.Calendars[i].Trading(at.Time())
+	_, open := op.run.cfg.Calendars[i].Trading(at.Time())
 	return !open
 }
 
 // ofLastBar reports whether the current event is a session's last bar.
-func (op *opening) ofLastBar() bool { return op.lastBarEnd != 0 && op.lastBar == op.root }
+func (op *opening) ofLastBar() bool { return op.lastBarEnd != 0 && op.lastBar == op.run.root }
 
 // takes reports whether the request e has to wait.
 func (op *opening) takes(e *effect) bool {
@@ -139,19 +143,19 @@ func (op *opening) takes(e *effect) bool {
 		return true
 	}
 	ofLastBar := op.ofLastBar()
-	if len(op.of) == 0 && !ofLastBar || e.goal != nil || e.waited || !op.trading() {
+	if len(op.of) == 0 && !ofLastBar || e.goal != nil || e.waited || !op.run.trading() {
 		return false
 	}
 	if e.amends() {
 		return op.takesReplace(e)
 	}
 	in := &e.intent
-	if _, mine := op.places[in.Instrument]; !mine || op.blotter.live.Get(e.decision) != nil {
+	if _, mine := op.run.places[in.Instrument]; !mine || op.run.blotter.order(e.decision) != nil {
 		return false
 	}
-	if !e.after.Zero() {
+	if !orderkey.IsZero(e.after) {
 		first := op.waiting(e.after)
-		return first != nil && first.call == op.calls
+		return first != nil && first.call == op.run.calls
 	}
 	if in.Type == market.Stop && op.hasOldStop(in) {
 		return true
@@ -165,7 +169,7 @@ func (op *opening) takes(e *effect) bool {
 
 // reducible returns the position that an order like in reduces. It is negative if in adds to it.
 func (op *opening) reducible(in *risk.Intent) market.Qty {
-	return op.blotter.position(in.Instrument) * market.Qty(-in.Side.Sign())
+	return op.run.blotter.position(in.Instrument) * market.Qty(-in.Side.Sign())
 }
 
 // entering returns the waiting quantity that the stop order in could protect.
@@ -180,7 +184,7 @@ func (op *opening) entering(in *risk.Intent) (sum market.Qty) {
 
 // openStops returns the quantity of the stop orders on the side of in that are to stay.
 func (op *opening) openStops(in *risk.Intent) (sum market.Qty) {
-	for _, w := range op.blotter.in(in.Instrument) {
+	for _, w := range op.run.blotter.in(in.Instrument) {
 		if w.Side == in.Side && w.StopPrice != 0 && !w.Closing && !op.holdsCancel(w.Instrument, w.Decision) {
 			sum += w.Leaves
 		}
@@ -193,7 +197,7 @@ func (op *opening) closingPart(e *effect) market.Qty {
 	in := &e.intent
 	room := op.reducible(in)
 	if in.Side == market.Sell && room > 0 { // a sale of what was bought opens nothing
-		room += op.feesIn(in.Instrument).sinceSale
+		room += op.run.feesIn(in.Instrument).sinceSale
 	}
 	switch {
 	case in.ReduceOnly:
@@ -202,7 +206,7 @@ func (op *opening) closingPart(e *effect) market.Qty {
 		room += op.entering(in)
 	default:
 		for _, o := range op.in(in.Instrument) {
-			if o.call == op.calls && o.decision != e.decision && o.intent.Side == in.Side && !o.guards() {
+			if o.call == op.run.calls && o.decision != e.decision && o.intent.Side == in.Side && !o.guards() {
 				room -= o.closes
 			}
 		}
@@ -214,16 +218,16 @@ func (op *opening) closingPart(e *effect) market.Qty {
 func (op *opening) exitsRefusal(e *effect) (reason string) {
 	in := &e.intent
 	price := cmp.Or(in.StopPrice, in.Price)
-	if price == 0 && op.traded != nil {
-		price = op.traded.closingPrice(op.places[in.Instrument]+1, market.StampOf(op.now))
+	if price == 0 && op.run.traded != nil {
+		price = op.run.traded.ClosingPrice(op.run.places[in.Instrument]+1, market.StampOf(op.run.now))
 	}
-	e.exits, reason = exitLevels(op.contract(in.Instrument), in.Side, price, e.exits)
+	e.exits, reason = exitLevels(op.run.contract(in.Instrument), in.Side, price, e.exits)
 	return reason
 }
 
 // addedNow returns the number of orders that the current handler call has added.
 func (op *opening) addedNow() int {
-	if op.call != op.calls {
+	if op.call != op.run.calls {
 		return 0
 	}
 	return op.added
@@ -236,14 +240,14 @@ func (op *opening) add(e *effect) {
 		return
 	}
 	i := e.intent.Instrument
-	o := &openingOrder{effect: *e, closes: op.closingPart(e), since: market.StampOf(op.now), requested: op.instant, call: op.calls}
+	o := &openingOrder{effect: *e, closes: op.closingPart(e), since: market.StampOf(op.run.now), requested: op.run.instant, call: op.run.calls}
 	if op.find(e.decision) != nil || op.repeatsAttempt(e) { // the former by its key of Once
-		op.notify(o, KindRepeated, "")
+		op.notify(o, kindRepeated, "")
 		return
 	}
 	op.succeed(o)
 	op.added = op.addedNow() + 1
-	op.call = op.calls
+	op.call = op.run.calls
 	if op.closedAt(i, o.since) {
 		op.hold(o, heldClosed)
 	}
@@ -273,9 +277,9 @@ func (op *opening) remove(o *openingOrder) {
 
 // noteChange has the orders in i committed and reviewed.
 func (op *opening) noteChange(i market.Instrument) {
-	if op.commitsState() {
+	if op.run.commitsState() {
 		op.changed[i] = true
-		op.uncommitted.need(commitAfterOrders)
+		op.run.uncommitted.need(commitAfterOrders)
 	}
 	op.wake(0)
 }
@@ -286,7 +290,7 @@ func (op *opening) withdraw(o *openingOrder, reason string) {
 	switch {
 	case o.state == orderWaits:
 		op.end(o, reason)
-		if o.guards() && !op.trading() {
+		if o.guards() && !op.run.trading() {
 			op.keepOldStops(o)
 		}
 	case o.state == orderGrows:
@@ -300,7 +304,7 @@ func (op *opening) withdraw(o *openingOrder, reason string) {
 // replace withdraws the orders of earlier handlers on one side: their protective stops, or all others.
 func (op *opening) replace(i market.Instrument, side market.Side, guards bool) {
 	for _, o := range op.in(i) {
-		if o.call != op.calls && o.intent.Side == side && o.guards() == guards {
+		if o.call != op.run.calls && o.intent.Side == side && o.guards() == guards {
 			op.withdraw(o, endedReplaced)
 		}
 	}
@@ -309,7 +313,7 @@ func (op *opening) replace(i market.Instrument, side market.Side, guards bool) {
 // yieldToOrder withdraws the orders that e replaces. A repeat of one of them, by its key of Once, does not.
 func (op *opening) yieldToOrder(e *effect) {
 	if in := &e.intent; op.active() && !e.waited && op.findIn(in.Instrument, e.decision) == nil {
-		op.yieldTo(e, op.calls)
+		op.yieldTo(e, op.run.calls)
 	}
 }
 
@@ -324,22 +328,22 @@ func (op *opening) yieldToTarget(i market.Instrument) {
 
 // mayChange reports whether the current handler may change the orders. Warm-up repeats what an earlier
 // run has done, and OnStart and OnStop must not lose them in a restart.
-func (op *opening) mayChange() bool { return op.trading() || op.source == sourceMissed }
+func (op *opening) mayChange() bool { return op.run.trading() || op.run.source == sourceMissed }
 
 // cancel implements Context.Cancel, and reports whether that has dealt with d.
-func (op *opening) cancel(d Decision) bool {
+func (op *opening) cancel(d risk.Cause) bool {
 	o := op.find(d)
 	waits := o != nil && o.state == orderWaits
-	if op.warming() && op.source != sourceMissed {
+	if op.run.warming() && op.run.source != sourceMissed {
 		return waits
 	}
 	if o != nil {
 		op.withdraw(o, endedCancelled)
 	}
-	if !op.commitsState() {
+	if !op.run.commitsState() {
 		return waits
 	}
-	onlyParts := op.cancelParts(d) && op.blotter.live.Get(d) == nil
+	onlyParts := op.cancelParts(d) && op.run.blotter.order(d) == nil
 	return waits || onlyParts || op.plainStop(d) != nil && op.defersCancel(d)
 }
 
@@ -347,9 +351,9 @@ func (op *opening) cancelAll() {
 	if len(op.of) == 0 || !op.mayChange() {
 		return
 	}
-	for _, i := range op.instruments {
+	for _, i := range op.run.instruments {
 		for _, o := range op.in(i) {
-			if !op.inMissedRefill() || !o.isExit() {
+			if !inMissedRefill(op.run) || !o.isExit() {
 				op.withdraw(o, endedCancelled)
 			}
 		}
@@ -374,16 +378,16 @@ func (op *opening) amend(e *effect) {
 }
 
 // hasBracket reports whether entry is a waiting order with exits.
-func (op *opening) hasBracket(entry Decision) bool {
+func (op *opening) hasBracket(entry risk.Cause) bool {
 	o := op.waiting(entry)
 	return o != nil && o.exits != orders.Exits{}
 }
 
 // setLevels is brackets.setLevels for such an order.
-func (op *opening) setLevels(entry Decision, stopLoss, takeProfit market.Price) (_ risk.Intent, reason string) {
+func (op *opening) setLevels(entry risk.Cause, stopLoss, takeProfit market.Price) (_ risk.Intent, reason string) {
 	o := op.waiting(entry)
 	in := &o.intent
-	levels, bad := exitLevels(op.contract(in.Instrument), in.Side, 0, orders.Exits{StopLoss: stopLoss, TakeProfit: takeProfit})
+	levels, bad := exitLevels(op.run.contract(in.Instrument), in.Side, 0, orders.Exits{StopLoss: stopLoss, TakeProfit: takeProfit})
 	if stopLoss != 0 {
 		levels.Trail = o.exits.Trail
 	}
@@ -395,7 +399,7 @@ func (op *opening) setLevels(entry Decision, stopLoss, takeProfit market.Price) 
 }
 
 // working appends the waiting orders in i to those of the blotter.
-func (op *opening) working(i market.Instrument, open []Working) []Working {
+func (op *opening) working(i market.Instrument, open []blotter.Working) []blotter.Working {
 	if len(op.of) == 0 {
 		return open
 	}
@@ -404,7 +408,7 @@ func (op *opening) working(i market.Instrument, open []Working) []Working {
 	}
 	for _, o := range op.in(i) {
 		if in := &o.intent; o.state == orderWaits {
-			open = append(open, Working{
+			open = append(open, blotter.Working{
 				Decision: o.decision, Instrument: i, Side: in.Side, Qty: in.Qty, Leaves: in.Qty, Price: in.Price, StopPrice: in.StopPrice,
 			})
 		}
@@ -413,11 +417,11 @@ func (op *opening) working(i market.Instrument, open []Working) []Working {
 }
 
 // brackets appends the waiting brackets in i to the open ones.
-func (op *opening) brackets(i market.Instrument, open []Bracket) []Bracket {
+func (op *opening) brackets(i market.Instrument, open []bracketView) []bracketView {
 	for _, o := range op.in(i) {
-		listed := slices.ContainsFunc(open, func(b Bracket) bool { return b.Entry == o.decision })
+		listed := slices.ContainsFunc(open, func(b bracketView) bool { return b.Entry == o.decision })
 		if x := o.exits; o.state == orderWaits && x != (orders.Exits{}) && !listed {
-			open = append(open, Bracket{
+			open = append(open, bracketView{
 				Entry: o.decision, Instrument: i, Side: o.intent.Side, StopLoss: x.StopLoss, TakeProfit: x.TakeProfit, Trail: x.Trail,
 			})
 		}
@@ -427,7 +431,7 @@ func (op *opening) brackets(i market.Instrument, open []Bracket) []Bracket {
 
 func (op *opening) restate(a market.CorporateAction) {
 	for _, o := range op.in(a.Instrument) {
-		o.restate(a, op.contract(a.Instrument))
+		o.restate(a, op.run.contract(a.Instrument))
 		op.noteChange(a.Instrument)
 	}
 }
@@ -435,7 +439,7 @@ func (op *opening) restate(a market.CorporateAction) {
 // track takes an order event. It returns true if the handlers must not see it, because it ends an attempt
 // of an order that waits again.
 func (op *opening) track(e *orders.Event) (hidden bool) {
-	o := op.findIn(e.Instrument, DecisionOf(e.Cause))
+	o := op.findIn(e.Instrument, e.Cause)
 	if o != nil && o.state == orderGrows {
 		op.trackGrowth(o, e)
 		return false
@@ -491,22 +495,22 @@ func (op *opening) conclude(o *openingOrder, reason string, left market.Qty) {
 
 // postpone reports whether o waits again after an attempt that has failed.
 func (op *opening) postpone(o *openingOrder, kind orders.EventKind, reason string) bool {
-	if !o.mayRetry(kind, reason, op.isTransient(reason), op.selling()) {
+	if !o.mayRetry(kind, reason, isTransient(op.run, reason), op.selling()) {
 		return false
 	}
-	o.postpone(reason, op.instant)
+	o.postpone(reason, op.run.instant)
 	op.hold(o, o.refusal)
 	op.noteChange(o.intent.Instrument)
-	op.capExit(o, op.blotter.position(o.intent.Instrument))
+	op.capExit(o, op.run.blotter.position(o.intent.Instrument))
 	return true
 }
 
 // releaseLegs takes the acceptance of the order first.
-func (op *opening) releaseLegs(first Decision) {
+func (op *opening) releaseLegs(first risk.Cause) {
 	for i, q := range op.of {
 		for _, o := range q.orders {
 			if o.after == first {
-				o.after = Decision{}
+				o.after = risk.Cause{}
 				op.noteChange(i)
 			}
 		}

@@ -7,6 +7,8 @@ import (
 	"github.com/failshut/failshut/internal/util/stoprule"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/blotter"
+	"github.com/failshut/failshut/strategy/internal/orderkey"
 )
 
 // This file holds back the cancel of a protective stop at a closed market. A venue may leave that
@@ -24,7 +26,7 @@ const (
 
 // heldCancel is the cancel of a stop that has not been sent.
 type heldCancel struct {
-	stop Decision
+	stop risk.Cause
 	due  market.Timestamp // unless a successor waits
 }
 
@@ -34,14 +36,14 @@ func cancelTime(now, open time.Time) time.Time {
 }
 
 // mustOutlastNight reports whether w is a protective stop at a closed market.
-func (op *opening) mustOutlastNight(w *Working) bool {
-	return w.StopPrice != 0 && !w.Closing && op.commitsState() && op.ordersAwaitOpen() && op.trading() &&
-		op.blotter.protects(w) && op.closedAt(w.Instrument, market.StampOf(op.now))
+func (op *opening) mustOutlastNight(w *blotter.Working) bool {
+	return w.StopPrice != 0 && !w.Closing && op.run.commitsState() && op.run.ordersAwaitOpen() && op.run.trading() &&
+		op.run.blotter.protects(w) && op.closedAt(w.Instrument, market.StampOf(op.run.now))
 }
 
 // defersCancel holds back the cancel of d if that is such a stop, and reports whether it is.
-func (op *opening) defersCancel(d Decision) bool {
-	w := op.blotter.live.Get(d)
+func (op *opening) defersCancel(d risk.Cause) bool {
+	w := op.run.blotter.order(d)
 	if w == nil || !op.mustOutlastNight(w) {
 		return false
 	}
@@ -49,9 +51,9 @@ func (op *opening) defersCancel(d Decision) bool {
 	if op.holdsCancel(i, d) {
 		return true
 	}
-	due := op.now // a venue that takes a second stop needs no time for a later handler
-	if op.route(i).NoReversal {
-		due = cancelTime(op.now, afterOpenTime(op.cfg.Calendars[i], op.now, 0))
+	due := op.run.now // a venue that takes a second stop needs no time for a later handler
+	if op.run.route(i).NoReversal {
+		due = cancelTime(op.run.now, afterOpenTime(op.run.cfg.Calendars[i], op.run.now, 0))
 	}
 	q := op.queue(i)
 	q.cancels = append(q.cancels, heldCancel{d, market.StampOf(due)})
@@ -61,23 +63,25 @@ func (op *opening) defersCancel(d Decision) bool {
 }
 
 // cancelOrDefer is cancel for an order that may be such a stop.
-func (x *exec) cancelOrDefer(d Decision) {
+func (x *exec) cancelOrDefer(d risk.Cause) {
 	if !x.opening.defersCancel(d) {
 		x.cancel(d)
 	}
 }
 
 // holdsCancel reports whether the cancel of the order d in i is held back.
-func (op *opening) holdsCancel(i market.Instrument, d Decision) bool {
+func (op *opening) holdsCancel(i market.Instrument, d risk.Cause) bool {
 	q := op.of[i]
 	return q != nil && slices.ContainsFunc(q.cancels, func(c heldCancel) bool { return c.stop == d })
 }
 
-func (x *exec) holdsCancel(i market.Instrument, d Decision) bool { return x.opening.holdsCancel(i, d) }
+func (x *exec) holdsCancel(i market.Instrument, d risk.Cause) bool {
+	return x.opening.holdsCancel(i, d)
+}
 
 // hasOldStop reports whether there is such an order on the side of in.
 func (op *opening) hasOldStop(in *risk.Intent) bool {
-	return slices.ContainsFunc(op.blotter.in(in.Instrument), func(w *openOrder) bool {
+	return slices.ContainsFunc(op.run.blotter.in(in.Instrument), func(w *openOrder) bool {
 		return w.Side == in.Side && !w.Closing && op.holdsCancel(w.Instrument, w.Decision)
 	})
 }
@@ -86,11 +90,11 @@ func (op *opening) hasOldStop(in *risk.Intent) bool {
 // matter: the old stop may sell what o would have kept, but that loss is bounded, and the loss of a
 // position without a stop is not.
 func (o *openingOrder) maySucceed() bool {
-	return o.state == orderWaits && o.guards() && o.after.Zero()
+	return o.state == orderWaits && o.guards() && orderkey.IsZero(o.after)
 }
 
 // successors returns the waiting stops that can take the place of w.
-func (op *opening) successors(w *Working) []*openingOrder {
+func (op *opening) successors(w *blotter.Working) []*openingOrder {
 	return slices.DeleteFunc(slices.Clone(op.in(w.Instrument)), func(o *openingOrder) bool {
 		return !o.maySucceed() || o.intent.Side != w.Side
 	})
@@ -98,9 +102,9 @@ func (op *opening) successors(w *Working) []*openingOrder {
 
 // sendCancels sends the cancels in i that are due. State is the result of marketState.
 func (op *opening) sendCancels(i market.Instrument, state string) {
-	op.dropCancels(i, func(c heldCancel, w *Working) bool {
+	op.dropCancels(i, func(c heldCancel, w *blotter.Working) bool {
 		next := op.successors(w)
-		due := market.StampOf(op.now) >= c.due && !op.cfg.StandIn // no handler could place a successor
+		due := market.StampOf(op.run.now) >= c.due && !op.run.cfg.StandIn // no handler could place a successor
 		if len(next) > 0 {
 			due = state == "" && op.exec.mayLiftStops(i, w.Side)
 		}
@@ -111,8 +115,8 @@ func (op *opening) sendCancels(i market.Instrument, state string) {
 		// An earlier kill switch or adjustment must not end what alone protects the position now.
 		for _, o := range next {
 			o.final = ""
-			o.since = market.StampOf(op.now)
-			o.requested = op.instant
+			o.since = market.StampOf(op.run.now)
+			o.requested = op.run.instant
 		}
 		return w.Closing
 	})
@@ -121,10 +125,10 @@ func (op *opening) sendCancels(i market.Instrument, state string) {
 // keepOldStops takes the end of the waiting stop o outside live trading, which must leave the old
 // stops. A missed bar cancels them only for another; OnStart and OnStop never do.
 func (op *opening) keepOldStops(o *openingOrder) {
-	var kept []Decision
-	op.dropCancels(o.intent.Instrument, func(c heldCancel, w *Working) bool {
+	var kept []risk.Cause
+	op.dropCancels(o.intent.Instrument, func(c heldCancel, w *blotter.Working) bool {
 		keeps := w.Side == o.intent.Side && len(op.successors(w)) == 0
-		if keeps && op.source == sourceMissed {
+		if keeps && op.run.source == sourceMissed {
 			kept = append(kept, c.stop)
 		}
 		return keeps
@@ -138,8 +142,8 @@ func (op *opening) keepOldStops(o *openingOrder) {
 // there was one. That cancel would end the level which is now set again.
 func (op *opening) keepPositionStop(i market.Instrument) (kept bool) {
 	if op.of[i] != nil {
-		op.dropCancels(i, func(c heldCancel, _ *Working) bool {
-			ofLevel := stoprule.IsPositionKey(c.stop.cause)
+		op.dropCancels(i, func(c heldCancel, _ *blotter.Working) bool {
+			ofLevel := stoprule.IsPositionKey(c.stop)
 			kept = kept || ofLevel
 			return ofLevel
 		})
@@ -151,7 +155,7 @@ func (op *opening) keepPositionStop(i market.Instrument) (kept bool) {
 // reports whether any stop there is still open.
 func (op *opening) keepStops(i market.Instrument, side market.Side) (open bool) {
 	if op.of[i] != nil {
-		op.dropCancels(i, func(_ heldCancel, w *Working) bool {
+		op.dropCancels(i, func(_ heldCancel, w *blotter.Working) bool {
 			open = open || w.Side == side
 			return w.Side == side && len(op.successors(w)) == 0
 		})
@@ -160,11 +164,11 @@ func (op *opening) keepStops(i market.Instrument, side market.Side) (open bool) 
 }
 
 // dropCancels removes the cancels in i for which done is true, and those of orders that are ending.
-func (op *opening) dropCancels(i market.Instrument, done func(heldCancel, *Working) bool) {
+func (op *opening) dropCancels(i market.Instrument, done func(heldCancel, *blotter.Working) bool) {
 	q := op.of[i]
 	before := len(q.cancels)
 	q.cancels = slices.DeleteFunc(slices.Clone(q.cancels), func(c heldCancel) bool {
-		w := op.blotter.live.Get(c.stop)
+		w := op.run.blotter.order(c.stop)
 		return w == nil || w.Closing || done(c, w)
 	})
 	if len(q.cancels) < before {

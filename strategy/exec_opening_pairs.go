@@ -6,20 +6,21 @@ import (
 
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
+	"github.com/failshut/failshut/risk"
 )
 
 // This file applies the verdict of a pair to its orders that wait for the open.
 
 // viewLeg returns the state of the entry d in i, and false unless that order waits.
-func (op *opening) viewLeg(i market.Instrument, d Decision) (_ legView, waits bool) {
+func (op *opening) viewLeg(i market.Instrument, d risk.Cause) (_ legView, waits bool) {
 	o := op.findIn(i, d)
 	if o == nil || o.state != orderWaits {
 		return legView{}, false
 	}
-	quote, _ := op.cfg.World.Quote(i)
+	quote, _ := op.run.cfg.Quotes.Quote(i)
 	v := op.view(o, op.marketState(i, &quote), &quote)
 	trial := *o
-	trial.after = Decision{} // that order may be the other leg
+	trial.after = risk.Cause{} // that order may be the other leg
 	switch step := trial.next(&v); {
 	case step.action == openingSend:
 		return legView{state: legReady}, true
@@ -33,7 +34,7 @@ func (op *opening) viewLeg(i market.Instrument, d Decision) (_ legView, waits bo
 }
 
 // endLeg ends the entry of the order d in i, and those that its handler call has placed beside it.
-func (op *opening) endLeg(i market.Instrument, d Decision, reason string) {
+func (op *opening) endLeg(i market.Instrument, d risk.Cause, reason string) {
 	leg := cmp.Or(op.findIn(i, reversalKey(d)), op.findIn(i, d))
 	if leg == nil {
 		return

@@ -10,6 +10,9 @@ import (
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/blotter"
+	"github.com/failshut/failshut/strategy/internal/orderkey"
+	"github.com/failshut/failshut/strategy/internal/signed"
 )
 
 // This file sends the orders that wait for the open, and reports their status. Like targets, they poll.
@@ -23,9 +26,9 @@ type openingKey struct{}
 // wake makes sure that the orders are reviewed within d. It uses the message that closes bars, which waits
 // behind the market data and delivers the session timers first.
 func (op *opening) wake(d time.Duration) {
-	if due := max(1, op.instant+int64(d)); len(op.of) > 0 && (op.due == 0 || due < op.due) {
+	if due := max(1, op.run.instant+int64(d)); len(op.of) > 0 && (op.due == 0 || due < op.due) {
 		op.due = due
-		op.self.After(openingKey{}, d, Message{kind: gotBarTimer})
+		op.run.scheduler.Wake(openingKey{}, d, wakeReview, nil)
 	}
 }
 
@@ -33,17 +36,17 @@ func (op *opening) wake(d time.Duration) {
 func (op *opening) review(timersDue bool) error {
 	due := op.due
 	op.due = 0
-	if due > op.instant { // the message is for a bar, or the actor's clock is behind
-		op.wake(time.Duration(due - op.instant))
+	if due > op.run.instant { // the message is for a bar, or the actor's clock is behind
+		op.wake(time.Duration(due - op.run.instant))
 		return nil
 	}
-	if due == 0 || op.startup.beforeCatchUp() && !op.startup.runsWithoutBars() {
+	if due == 0 || op.run.startup.beforeCatchUp() && !op.run.startup.runsWithoutBars() {
 		return nil
 	}
-	op.beginRuntimeEvent("open")
-	op.leaveMarketData()
+	op.run.beginRuntimeEvent("open")
+	op.run.leaveMarketData()
 	selling, next := op.selling(), time.Duration(math.MaxInt64)
-	for _, i := range op.instruments {
+	for _, i := range op.run.instruments {
 		q := op.of[i]
 		if q == nil {
 			continue
@@ -66,32 +69,32 @@ func (op *opening) review(timersDue bool) error {
 
 // nextReview returns how long the waiting orders in i can go without a review.
 func (op *opening) nextReview(i market.Instrument, q *openingQueue) time.Duration {
-	if night := afterOpenTime(op.cfg.Calendars[i], op.now, 0).Sub(op.now); night > 0 {
+	if night := afterOpenTime(op.run.cfg.Calendars[i], op.run.now, 0).Sub(op.run.now); night > 0 {
 		for _, c := range q.cancels {
-			if wait := c.due.Time().Sub(op.now); wait > 0 {
+			if wait := c.due.Time().Sub(op.run.now); wait > 0 {
 				night = min(night, wait)
 			}
 		}
 		return min(night, nightReview)
 	}
-	if q.tradable != 0 && time.Duration(op.instant-q.tradable) < firstReview {
+	if q.tradable != 0 && time.Duration(op.run.instant-q.tradable) < firstReview {
 		return firstReview
 	}
-	return max(firstReview, min(reviewEvery, cmp.Or(op.cfg.MaxQuoteAge/2, reviewEvery)))
+	return max(firstReview, min(reviewEvery, cmp.Or(op.run.cfg.MaxQuoteAge/2, reviewEvery)))
 }
 
 // advance takes the next step of each waiting order in i.
 func (op *opening) advance(i market.Instrument, q *openingQueue, timersDue, selling bool) {
-	quote, _ := op.cfg.World.Quote(i)
+	quote, _ := op.run.cfg.Quotes.Quote(i)
 	state := op.marketState(i, &quote)
 	switch state {
 	case "":
-		q.tradable = cmp.Or(q.tradable, op.instant)
+		q.tradable = cmp.Or(q.tradable, op.run.instant)
 	case heldClosed:
 		q.tradable = 0
 	}
 	// The handlers see the first quote and the session timers before that, and may replace the orders.
-	trading := time.Duration(op.instant - q.tradable)
+	trading := time.Duration(op.run.instant - q.tradable)
 	handlersFirst := timersDue || trading < firstReview
 	op.sendCancels(i, state)
 	for _, o := range q.orders {
@@ -163,12 +166,12 @@ func (op *opening) send(o *openingOrder, v *openingView) {
 
 // marketState returns what in the market keeps the orders in i from trading, or "".
 func (op *opening) marketState(i market.Instrument, q *feeds.Quote) string {
-	opened, open := op.cfg.Calendars[i].Trading(op.now)
-	age, sinceOpen := time.Duration(op.instant-q.Mono), op.now.Sub(opened)
-	switch limit := op.cfg.MaxQuoteAge; {
+	opened, open := op.run.cfg.Calendars[i].Trading(op.run.now)
+	age, sinceOpen := time.Duration(op.run.instant-q.Mono), op.run.now.Sub(opened)
+	switch limit := op.run.cfg.MaxQuoteAge; {
 	case !open:
 		return heldClosed
-	case q.State != feeds.Live || op.hasGap(i):
+	case q.State != feeds.Live || op.run.hasGap(i):
 		return heldBook
 	case q.Status == market.StatusClosed, q.Status == market.StatusPreOpen:
 		return heldClosed
@@ -185,42 +188,42 @@ func (op *opening) marketState(i market.Instrument, q *feeds.Quote) string {
 // view collects the inputs for the next step of o. State is the result of marketState.
 func (op *opening) view(o *openingOrder, state string, q *feeds.Quote) openingView {
 	in := &o.intent
-	i, gate := in.Instrument, op.cfg.World.Gate(in.Instrument)
+	i, gate := in.Instrument, op.run.cfg.Gate(in.Instrument)
 	v := openingView{
-		now: op.instant, wall: market.StampOf(op.now), calendar: op.cfg.Calendars[i], contract: op.contract(i),
-		allowed: risk.Open, market: state, position: max(0, op.reducible(in)), firstLeg: !o.after.Zero() && op.find(o.after) != nil,
+		now: op.run.instant, wall: market.StampOf(op.run.now), calendar: op.run.cfg.Calendars[i], contract: op.run.contract(i),
+		allowed: risk.Open, market: state, position: max(0, op.reducible(in)), firstLeg: !orderkey.IsZero(o.after) && op.find(o.after) != nil,
 	}
-	if op.cfg.Intervention != nil {
-		v.allowed, v.ban = op.cfg.Intervention(i, o.requested)
+	if op.run.cfg.Intervention != nil {
+		v.allowed, v.ban = op.run.cfg.Intervention(i, o.requested)
 	} else if gate.Why == risk.CodeTripped {
 		v.allowed, v.ban = gate.Mode, string(gate.Why)
 	}
 	if state == "" {
-		v.price = op.tradablePrice(i, in.Side)
+		v.price = op.run.tradablePrice(i, in.Side)
 		if v.price == 0 || o.opens() > 0 && !tradable(q) {
 			v.market, v.price = heldBook, 0
 		} else if mid, ok := midOf(q); ok {
 			v.mid = mid.Price
 		}
 	}
-	if v.market == "" && o.opens() > 0 && op.keepsExits() {
+	if v.market == "" && o.opens() > 0 && op.run.keepsExits() {
 		v.mark = entryMark(q, in.Side)
 	}
 	op.viewQueue(o, &v)
 	op.viewBlotter(o, &v)
 	v.awaitsFill = v.awaitsFill || op.awaitsTarget(o)
-	if o.isExit() && op.keepsExits() && v.closable < o.closes && op.isDust(in, v.closable) {
+	if o.isExit() && op.run.keepsExits() && v.closable < o.closes && isDust(op.run, in, v.closable) {
 		v.closable = 0
 	}
 	if o.isExit() {
 		v.obstacle = cmp.Or(v.obstacle, op.exec.exitObstacle(&o.effect))
 	}
 	switch {
-	case op.warming(), (op.startup.reducesOnly() || op.lacksBars(i)) && o.opens() > 0:
-		v.obstacle = ReasonWarmingUp
+	case op.run.warming(), (op.run.startup.reducesOnly() || op.run.lacksBars(i)) && o.opens() > 0:
+		v.obstacle = reasonWarmingUp
 	case gate.Mode != risk.Open && (gate.Mode != risk.ReduceOnly || o.opens() > 0):
 		v.obstacle = heldGate
-	case op.unknownBlocks(i, in.Side), o.opens() > 0 && op.blotter.uncertain(i):
+	case op.run.unknownBlocks(i, in.Side), o.opens() > 0 && op.run.blotter.uncertain(i):
 		v.obstacle = heldUnknown
 	case v.obstacle == "" && o.request(&v).intent.LiftStops && !op.exec.mayLiftStops(i, in.Side):
 		v.obstacle = heldBook
@@ -236,7 +239,7 @@ func (op *opening) viewQueue(o *openingOrder, v *openingView) {
 		v.closable = op.uncovered(in)
 	}
 	for _, other := range op.in(in.Instrument) {
-		w, opposite := op.blotter.live.Get(other.decision), other.intent.Side != in.Side
+		w, opposite := op.run.blotter.order(other.decision), other.intent.Side != in.Side
 		switch {
 		case opposite && other.guards() && in.Type != market.Stop:
 			v.stops = append(v.stops, other.intent.StopPrice)
@@ -252,23 +255,23 @@ func (op *opening) viewQueue(o *openingOrder, v *openingView) {
 		}
 	}
 	if v.closable < o.closes {
-		v.closable = op.sizingOf(in.Instrument, op.blotter.position(in.Instrument)).round(max(0, v.closable))
+		v.closable = op.run.sizingOf(in.Instrument, op.run.blotter.position(in.Instrument)).round(max(0, v.closable))
 	}
 }
 
 // viewBlotter adds what follows from the open orders. O waits for those that are about to change the
 // position: one that is being cancelled, and for a while a stop that is about to fill.
 func (op *opening) viewBlotter(o *openingOrder, v *openingView) {
-	for _, open := range op.blotter.in(o.intent.Instrument) {
+	for _, open := range op.run.blotter.in(o.intent.Instrument) {
 		w := &open.Working
-		protects := op.blotter.protects(w)
+		protects := op.run.blotter.protects(w)
 		switch {
-		case op.blotter.isAbandoned(w.Decision):
+		case op.run.blotter.isAbandoned(w.Decision):
 			continue
 		case w.Unknown:
 		case w.Closing:
 			v.obstacle = heldClosing
-		case protects && op.isAboutToFill(w, v.mid) && op.now.Before(o.deadline(v.calendar)):
+		case protects && op.isAboutToFill(w, v.mid) && op.run.now.Before(o.deadline(v.calendar)):
 			v.obstacle = cmp.Or(v.obstacle, heldWorking)
 		}
 		switch {
@@ -282,19 +285,19 @@ func (op *opening) viewBlotter(o *openingOrder, v *openingView) {
 }
 
 // isAboutToFill reports whether the market has passed the stop w, and not its limit.
-func (op *opening) isAboutToFill(w *Working, mid market.Price) bool {
+func (op *opening) isAboutToFill(w *blotter.Working, mid market.Price) bool {
 	if mid == 0 || !atOrPast(w.Side, mid, w.StopPrice) {
 		return false
 	}
-	return !op.keepsExits() || w.Price == 0 || atOrPast(w.Side, w.Price, op.tradablePrice(w.Instrument, w.Side))
+	return !op.run.keepsExits() || w.Price == 0 || atOrPast(w.Side, w.Price, op.run.tradablePrice(w.Instrument, w.Side))
 }
 
 // selling reports whether an immediate exit is under way in a market that is open. Entries may need its
 // proceeds, or its room within the limits.
 func (op *opening) selling() bool {
 	for i, q := range op.of {
-		exits := slices.ContainsFunc(q.orders, func(o *openingOrder) bool { return o.closes > 0 && o.after.Zero() && isImmediate(&o.effect) })
-		if exits && !op.closedAt(i, market.StampOf(op.now)) {
+		exits := slices.ContainsFunc(q.orders, func(o *openingOrder) bool { return o.closes > 0 && orderkey.IsZero(o.after) && isImmediate(&o.effect) })
+		if exits && !op.closedAt(i, market.StampOf(op.run.now)) {
 			return true
 		}
 	}
@@ -303,14 +306,14 @@ func (op *opening) selling() bool {
 
 // notify queues an event about o for OnOrder.
 func (op *opening) notify(o *openingOrder, kind, reason string) {
-	if o.decision.part() == restPart && kind != orders.EventReplaced.String() { // the first order has the events
+	if partOf(o.decision) == restPart && kind != orders.EventReplaced.String() { // the first order has the events
 		return
 	}
 	in := &o.intent
-	e := OrderEvent{
+	e := localEvent{
 		Kind: kind, Decision: o.decision, Instrument: in.Instrument, Side: in.Side, Qty: in.Qty, Price: in.Price, Reason: reason, Count: 1,
 	}
-	if kind != KindLapsed && kind != KindRefused {
+	if kind != kindLapsed && kind != kindRefused {
 		e.Leaves = in.Qty
 	}
 	op.events.add(e)
@@ -322,10 +325,8 @@ func (op *opening) hold(o *openingOrder, reason string) {
 		return
 	}
 	o.held = reason
-	op.notify(o, KindHeld, reason)
-	if f := op.cfg.Events.Held; f != nil {
-		f(op.cfg.Name, reason)
-	}
+	op.notify(o, kindHeld, reason)
+	op.report.held(reason)
 }
 
 // end removes a waiting order that will not be sent.
@@ -345,10 +346,8 @@ func (op *opening) lapse(o *openingOrder, reason string) {
 		return
 	}
 	op.alert(o, reason, "", o.intent.Qty)
-	op.recordLapse(o.intent.Instrument, o.intent.Side, o.intent.Qty, reason)
-	if f := op.cfg.Events.Lapsed; f != nil {
-		f(op.cfg.Name)
-	}
+	op.report.recordLapse(o.intent.Instrument, o.intent.Side, o.intent.Qty, reason)
+	op.report.lapsed()
 }
 
 // alert logs and publishes that o has ended with the quantity left untraded, unless reason is "". Text is
@@ -357,13 +356,13 @@ func (op *opening) alert(o *openingOrder, reason, text string, left market.Qty) 
 	if reason == "" {
 		return
 	}
-	t := op.statusOf(o, TargetUnreached, reason, left)
+	t := op.statusOf(o, targetUnreached, reason, left)
 	t.Text = text
-	op.of[t.Instrument].shown = TargetStatus{}
+	op.of[t.Instrument].shown = targetStatus{}
 	op.publish(t)
 	op.exec.keepReported(&t)
-	if op.logsUnreached() {
-		op.log.Warn("a waiting order ended before it had filled", "event", "target", "instrument", t.Instrument.String(),
+	if op.run.logsUnreached() {
+		op.run.log.Warn("a waiting order ended before it had filled", "event", "target", "instrument", t.Instrument.String(),
 			"side", o.intent.Side.String(), "remainder", left.String(), "reason", reason, "exit", t.Exit)
 	}
 }
@@ -387,18 +386,18 @@ func (op *opening) show(i market.Instrument, q *openingQueue) {
 	o := op.subject(i)
 	if o == nil {
 		if t := q.shown; t.State != 0 {
-			q.shown = TargetStatus{}
-			op.publish(endOfStatus(t, op.blotter.position(i)))
+			q.shown = targetStatus{}
+			op.publish(endOfStatus(t, op.run.blotter.position(i)))
 		}
 		return
 	}
 	reason, left := cmp.Or(o.held, heldClosed), o.intent.Qty
-	if w := op.blotter.live.Get(o.decision); w != nil {
+	if w := op.run.blotter.order(o.decision); w != nil {
 		reason, left = heldWorking, w.Leaves
 	}
-	t := op.statusOf(o, TargetWaiting, reason, left)
+	t := op.statusOf(o, targetWaiting, reason, left)
 	if !t.Exit && o.state == orderWaits {
-		t.Deadline = o.deadline(op.cfg.Calendars[i])
+		t.Deadline = o.deadline(op.run.cfg.Calendars[i])
 	}
 	if t != q.shown {
 		q.shown = t
@@ -408,25 +407,23 @@ func (op *opening) show(i market.Instrument, q *openingQueue) {
 
 // endOfStatus returns the status that follows t once no order waits. It keeps what has not been traded,
 // so that an exit which is cancelled and requested again continues its wait, and still pages.
-func endOfStatus(t TargetStatus, position market.Qty) TargetStatus {
-	end := TargetStatus{Instrument: t.Instrument, State: TargetEnded, Qty: position, Since: t.Since, Exit: t.Exit}
-	if left := t.Qty - position; t.Exit && sideOf(left) == sideOf(t.Remainder) {
+func endOfStatus(t targetStatus, position market.Qty) targetStatus {
+	end := targetStatus{Instrument: t.Instrument, State: targetEnded, Qty: position, Since: t.Since, Exit: t.Exit}
+	if left := t.Qty - position; t.Exit && signed.Side(left) == signed.Side(t.Remainder) {
 		end.Qty = t.Qty
 		end.Remainder = left
 	}
 	return end
 }
 
-func (op *opening) statusOf(o *openingOrder, state TargetState, reason string, left market.Qty) TargetStatus {
+func (op *opening) statusOf(o *openingOrder, state targetProgress, reason string, left market.Qty) targetStatus {
 	i, remainder := o.intent.Instrument, left*market.Qty(o.intent.Side.Sign())
-	return TargetStatus{
-		Instrument: i, State: state, Qty: op.blotter.position(i) + remainder, Remainder: remainder, Reason: reason,
+	return targetStatus{
+		Instrument: i, State: state, Qty: op.run.blotter.position(i) + remainder, Remainder: remainder, Reason: reason,
 		Since: o.since.Time(), Exit: o.closes > 0,
 	}
 }
 
-func (op *opening) publish(t TargetStatus) {
-	if f := op.cfg.Events.Target; f != nil {
-		f(op.cfg.Name, t)
-	}
+func (op *opening) publish(t targetStatus) {
+	op.report.status(t)
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/failshut/failshut/market/calendar"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/orderkey"
 )
 
 // This file holds the pure rules for one order that waits for the open. docs/guides/orders.md
@@ -141,8 +142,8 @@ func (o *openingOrder) observe(v *openingView) {
 	default:
 		o.final = cmp.Or(o.final, v.ban)
 	}
-	if !o.after.Zero() && !v.firstLeg {
-		o.final = cmp.Or(o.final, ReasonFirstLeg)
+	if !orderkey.IsZero(o.after) && !v.firstLeg {
+		o.final = cmp.Or(o.final, reasonFirstLeg)
 	}
 	switch v.market {
 	case "":
@@ -238,7 +239,7 @@ func (o *openingOrder) tooFar(v *openingView) bool {
 // obstacle returns what o has to wait for, or "".
 func (o *openingOrder) obstacle(v *openingView) string {
 	switch {
-	case !o.after.Zero(), v.awaitsFill:
+	case !orderkey.IsZero(o.after), v.awaitsFill:
 		return cmp.Or(v.market, heldWorking)
 	case o.guards(): // a protective stop needs no market
 	case v.market != "":

@@ -1,19 +1,22 @@
 package strategy
 
-import "github.com/failshut/failshut/risk"
+import (
+	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/blotter"
+)
 
 // adoptSent marks the waiting orders as sent that are open, or have been journalled according to a
 // missed event. Their events then reach the handlers, and end them like those of any other attempt.
-func (op *opening) adoptSent(missed []Untold) {
+func (op *opening) adoptSent(missed []blotter.Untold) {
 	journalled := map[risk.Cause]bool{}
 	for n := range missed {
 		if e := &missed[n].Event; e.Order != "" {
 			journalled[e.Cause] = true
 		}
 	}
-	for _, i := range op.instruments {
+	for _, i := range op.run.instruments {
 		for _, o := range op.in(i) {
-			switch sent := journalled[o.decision.cause] || op.blotter.live.Get(o.decision) != nil; {
+			switch sent := journalled[o.decision] || op.run.blotter.order(o.decision) != nil; {
 			case !sent || o.state != orderWaits:
 			case o.guards(): // the order manager keeps it
 				op.remove(o)

@@ -7,6 +7,8 @@ import (
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/blotter"
+	"github.com/failshut/failshut/strategy/internal/orderkey"
 )
 
 // This file keeps a stop at the venue for what a strategy holds while its market is closed. A new
@@ -23,13 +25,10 @@ const (
 	entryPart                     // for the quantity that reverses the position
 )
 
-// partByte lies between the root and the index of a Decision, and is otherwise zero.
-const partByte = len(root{})
+func partOf(d risk.Cause) stopPart { return stopPart(d[orderkey.PartByte]) }
 
-func (d Decision) part() stopPart { return stopPart(d.cause[partByte]) }
-
-func (d Decision) withPart(p stopPart) Decision {
-	d.cause[partByte] = byte(p)
+func withPart(d risk.Cause, p stopPart) risk.Cause {
+	d[orderkey.PartByte] = byte(p)
 	return d
 }
 
@@ -69,9 +68,9 @@ func (op *opening) uncovered(in *risk.Intent) market.Qty {
 }
 
 // plainStop returns the open order d if it is a protective stop outside a bracket, or nil.
-func (op *opening) plainStop(d Decision) *Working {
-	w := op.blotter.live.Get(d)
-	if w == nil || w.Closing || !op.blotter.protects(w) || op.exec.isBracketExit(w) {
+func (op *opening) plainStop(d risk.Cause) *blotter.Working {
+	w := op.run.blotter.order(d)
+	if w == nil || w.Closing || !op.run.blotter.protects(w) || op.exec.isBracketExit(w) {
 		return nil
 	}
 	return w
@@ -100,7 +99,7 @@ func (op *opening) settleStops() {
 	}
 	for _, i := range changed {
 		for _, o := range op.in(i) {
-			if o.call == op.calls && o.pending() && o.intent.Type == market.Stop {
+			if o.call == op.run.calls && o.pending() && o.intent.Type == market.Stop {
 				o.closes = op.closingPart(&o.effect)
 				op.splitEntry(o)
 			}
@@ -116,7 +115,7 @@ func (op *opening) settleStops() {
 
 // unsettle has the stops in i reviewed at the end of the handler call.
 func (op *opening) unsettle(i market.Instrument) {
-	if op.commitsState() && !slices.Contains(op.unsettled, i) {
+	if op.run.commitsState() && !slices.Contains(op.unsettled, i) {
 		op.unsettled = append(op.unsettled, i)
 	}
 }
@@ -124,11 +123,11 @@ func (op *opening) unsettle(i market.Instrument) {
 // splitEntry makes a separate order of the quantity with which the stop o would reverse the
 // position.
 func (op *opening) splitEntry(o *openingOrder) {
-	if o.closes == 0 || o.opens() == 0 || op.reducible(&o.intent) <= 0 || !o.after.Zero() {
+	if o.closes == 0 || o.opens() == 0 || op.reducible(&o.intent) <= 0 || !orderkey.IsZero(o.after) {
 		return
 	}
 	entry := &openingOrder{effect: o.effect, since: o.since, requested: o.requested, held: o.held}
-	entry.decision = o.decision.withPart(entryPart)
+	entry.decision = withPart(o.decision, entryPart)
 	entry.intent.Qty = o.opens()
 	op.insert(entry)
 	o.intent.Qty = o.closes
@@ -148,12 +147,12 @@ func (op *opening) fitsBesideWaiting(in *risk.Intent) bool {
 
 // cancelParts cancels the orders that were split from the stop d, and reports whether there were
 // any.
-func (op *opening) cancelParts(d Decision) (found bool) {
-	if d.part() != 0 {
+func (op *opening) cancelParts(d risk.Cause) (found bool) {
+	if partOf(d) != 0 {
 		return false
 	}
 	for _, p := range [...]stopPart{restPart, entryPart} {
-		if part := d.withPart(p); op.blotter.live.Get(part) != nil || op.find(part) != nil {
+		if part := withPart(d, p); op.run.blotter.order(part) != nil || op.find(part) != nil {
 			op.exec.cancelOrder(part)
 			found = true
 		}
@@ -163,10 +162,10 @@ func (op *opening) cancelParts(d Decision) (found bool) {
 
 // cover places the waiting stop o for the part of the position that has none.
 func (op *opening) cover(o *openingOrder) {
-	if !op.commitsState() || o.state != orderWaits || !o.guards() || o.decision.part() != 0 {
+	if !op.run.commitsState() || o.state != orderWaits || !o.guards() || partOf(o.decision) != 0 {
 		return
 	}
-	if op.hasOldStop(&o.intent) || op.awaitsTarget(o) || !o.after.Zero() || o.final != "" || op.instant < o.backoff.Until {
+	if op.hasOldStop(&o.intent) || op.awaitsTarget(o) || !orderkey.IsZero(o.after) || o.final != "" || op.run.instant < o.backoff.Until {
 		return
 	}
 	qty := op.coverable(o, 0)
@@ -183,19 +182,19 @@ func (op *opening) cover(o *openingOrder) {
 
 // awaitsTarget reports whether the stop o waits for the order of a target on its side to end.
 func (op *opening) awaitsTarget(o *openingOrder) bool {
-	return o.refusal == ReasonMixed && o.guards() && op.exec.exitObstacle(&o.effect) == heldMixed
+	return o.refusal == reasonMixed && o.guards() && op.exec.exitObstacle(&o.effect) == heldMixed
 }
 
 // coverable returns the quantity that the stop o can have now, of which placed is open already.
 func (op *opening) coverable(o *openingOrder, placed market.Qty) market.Qty {
 	i := o.intent.Instrument
 	qty := min(o.closes, max(0, placed+op.uncovered(&o.intent)))
-	return op.sizingOf(i, op.blotter.position(i)).round(qty)
+	return op.run.sizingOf(i, op.run.blotter.position(i)).round(qty)
 }
 
 // grow takes the next step of a stop whose first part has been sent.
 func (op *opening) grow(o *openingOrder, v *openingView) {
-	w := op.blotter.live.Get(o.decision)
+	w := op.run.blotter.order(o.decision)
 	switch {
 	case w == nil:
 		op.continueAsRest(o, 0)
@@ -207,7 +206,7 @@ func (op *opening) grow(o *openingOrder, v *openingView) {
 		return
 	}
 	in := &o.intent
-	if in.StopPrice != w.StopPrice && !o.moved && !op.route(in.Instrument).Replace {
+	if in.StopPrice != w.StopPrice && !o.moved && !op.run.route(in.Instrument).Replace {
 		op.move(o, v)
 		return
 	}
@@ -219,7 +218,7 @@ func (op *opening) grow(o *openingOrder, v *openingView) {
 	switch qty := op.coverable(o, w.Leaves); {
 	case qty > w.Leaves:
 		o.growth = qty
-		op.requestTerms(o, Terms{Qty: filledOf(w) + qty})
+		op.requestTerms(o, amendment{Qty: filledOf(w) + qty})
 	case w.Leaves >= o.closes, !v.awaitsEntry:
 		op.remove(o)
 	}
@@ -230,18 +229,18 @@ func (op *opening) grow(o *openingOrder, v *openingView) {
 func (op *opening) move(o *openingOrder, v *openingView) {
 	if in := &o.intent; v.market == "" && op.exec.mayLiftStops(in.Instrument, in.Side) {
 		o.moved = true
-		op.requestTerms(o, Terms{Price: in.Price, StopPrice: in.StopPrice})
+		op.requestTerms(o, amendment{Price: in.Price, StopPrice: in.StopPrice})
 	}
 }
 
-func (op *opening) requestTerms(o *openingOrder, to Terms) {
-	op.exec.buffer(&effect{decision: op.decision(), waited: true, intent: risk.Intent{
+func (op *opening) requestTerms(o *openingOrder, to amendment) {
+	op.exec.buffer(&effect{decision: op.run.decision(), waited: true, intent: risk.Intent{
 		Instrument: o.intent.Instrument, Side: o.intent.Side, Qty: to.Qty, Price: to.Price, StopPrice: to.StopPrice,
-		Paced: true, Amends: risk.Amends{Of: o.decision.cause},
+		Paced: true, Amends: risk.Amends{Of: o.decision},
 	}})
 }
 
-func filledOf(w *Working) market.Qty { return max(0, w.Qty-w.Leaves) }
+func filledOf(w *blotter.Working) market.Qty { return max(0, w.Qty-w.Leaves) }
 
 // continueAsRest makes o a second stop order, for all but the quantity that the first still covers.
 func (op *opening) continueAsRest(o *openingOrder, covered market.Qty) {
@@ -249,7 +248,7 @@ func (op *opening) continueAsRest(o *openingOrder, covered market.Qty) {
 		op.remove(o)
 		return
 	}
-	o.decision = o.decision.withPart(restPart)
+	o.decision = withPart(o.decision, restPart)
 	o.state = orderWaits
 	o.closes -= covered
 	o.intent.Qty = o.closes
@@ -276,7 +275,7 @@ func (op *opening) trackGrowth(o *openingOrder, e *orders.Event) {
 // waiting entry.
 func (op *opening) takesReplace(e *effect) bool {
 	w := op.plainStop(e.amended())
-	if w == nil || e.intent.Qty == 0 || !op.commitsState() || op.holdsCancel(w.Instrument, w.Decision) {
+	if w == nil || e.intent.Qty == 0 || !op.run.commitsState() || op.holdsCancel(w.Instrument, w.Decision) {
 		return false
 	}
 	if o := op.findIn(w.Instrument, w.Decision); o != nil {
@@ -289,7 +288,7 @@ func (op *opening) takesReplace(e *effect) bool {
 // addReplace sends what it can of such a replace, and lets a larger quantity wait. At a venue
 // without replace, a new stop price waits with it.
 func (op *opening) addReplace(e *effect) {
-	w := op.blotter.live.Get(e.amended())
+	w := op.run.blotter.order(e.amended())
 	if o := op.findIn(w.Instrument, w.Decision); o != nil {
 		op.remove(o)
 	}
@@ -297,7 +296,7 @@ func (op *opening) addReplace(e *effect) {
 		op.exec.buffer(new(*e)) // a copy, so that e stays on the stack
 		return
 	}
-	o := &openingOrder{state: orderGrows, since: market.StampOf(op.now), requested: op.instant, call: op.calls}
+	o := &openingOrder{state: orderGrows, since: market.StampOf(op.run.now), requested: op.run.instant, call: op.run.calls}
 	o.decision = w.Decision
 	o.intent = risk.Intent{
 		Instrument: w.Instrument, Side: w.Side, Type: market.Stop, TIF: market.GTC, Qty: e.intent.Qty - filledOf(w),
@@ -308,7 +307,7 @@ func (op *opening) addReplace(e *effect) {
 	op.noteChange(w.Instrument)
 	op.unsettle(w.Instrument)
 
-	if to := &e.intent; to.StopPrice != 0 && (to.Price == 0 || w.Price != 0) && !op.route(w.Instrument).Replace {
+	if to := &e.intent; to.StopPrice != 0 && (to.Price == 0 || w.Price != 0) && !op.run.route(w.Instrument).Replace {
 		o.intent.StopPrice = to.StopPrice
 		o.intent.Price = cmp.Or(to.Price, w.Price)
 		op.notify(o, orders.EventReplaced.String(), "")
@@ -324,13 +323,13 @@ func (op *opening) addReplace(e *effect) {
 }
 
 // asRequested changes the open order w to what its strategy has asked for.
-func (op *opening) asRequested(w *Working) {
+func (op *opening) asRequested(w *blotter.Working) {
 	w.Closing = w.Closing || op.holdsCancel(w.Instrument, w.Decision)
 	for _, o := range op.in(w.Instrument) {
 		if o.state == orderGrows && o.decision == w.Decision {
 			w.Qty = filledOf(w) + o.intent.Qty
 			w.Leaves = o.intent.Qty
-			if !op.route(w.Instrument).Replace {
+			if !op.run.route(w.Instrument).Replace {
 				w.StopPrice = o.intent.StopPrice
 			}
 		}

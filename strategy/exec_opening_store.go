@@ -8,6 +8,7 @@ import (
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/coding"
 )
 
 // This file stores the orders that wait for the open, and resumes those of an earlier run.
@@ -23,20 +24,20 @@ type openingEntry struct {
 	cancels []heldCancel
 }
 
-// openingEntry leaves out the backoff, which begins again.
-func (c *coder) openingEntry(e *openingEntry) {
-	sequence(c, &e.orders, func(c *coder, o *openingOrder) {
-		c.leg(&o.effect)
-		number(c, &o.state)
-		number(c, &o.closes)
-		number(c, &o.since)
-		number(c, &o.anchor)
-		text(c, &o.final)
-		text(c, &o.noEntry)
+// codeOpeningEntry leaves out the backoff, which begins again.
+func codeOpeningEntry(c *coding.Coder, e *openingEntry) {
+	coding.Sequence(c, &e.orders, func(c *coding.Coder, o *openingOrder) {
+		codeLeg(c, &o.effect)
+		coding.Number(c, &o.state)
+		coding.Number(c, &o.closes)
+		coding.Number(c, &o.since)
+		coding.Number(c, &o.anchor)
+		coding.Text(c, &o.final)
+		coding.Text(c, &o.noEntry)
 	})
-	sequence(c, &e.cancels, func(c *coder, h *heldCancel) {
-		c.decision(&h.stop)
-		number(c, &h.due)
+	coding.Sequence(c, &e.cancels, func(c *coding.Coder, h *heldCancel) {
+		c.Cause(&h.stop)
+		coding.Number(c, &h.due)
 	})
 }
 
@@ -55,7 +56,7 @@ func (op *opening) save(changes []commit.Entry) []commit.Entry {
 		}
 		entry := commit.Entry{Key: openingKeys + i.String()}
 		if len(all.orders)+len(all.cancels) > 0 {
-			entry = encodeEntry(entry.Key, &all, (*coder).openingEntry)
+			entry = coding.EncodeEntry(entry.Key, &all, codeOpeningEntry)
 		}
 		changes = append(changes, entry)
 	}
@@ -65,9 +66,9 @@ func (op *opening) save(changes []commit.Entry) []commit.Entry {
 
 // load reads the stored orders before OnStart, so that every handler finds them in Context.Working.
 func (op *opening) load() {
-	for _, entry := range op.stored.Under(openingKeys) {
-		all, _ := decodeEntry(op.runState, entry, (*coder).openingEntry)
-		for _, i := range op.instruments {
+	for _, entry := range op.run.stored.Under(openingKeys) {
+		all, _ := coding.DecodeEntry(op.run.cfg.Commits, entry, codeOpeningEntry)
+		for _, i := range op.run.instruments {
 			if len(all.cancels) > 0 && entry.Key == openingKeys+i.String() {
 				op.queue(i).cancels = all.cancels
 				op.changed[i] = true
@@ -76,12 +77,12 @@ func (op *opening) load() {
 		for n := range all.orders {
 			o := &all.orders[n]
 			i := o.intent.Instrument
-			if _, mine := op.places[i]; !mine {
-				op.log.Warn("a waiting order is not resumed by this strategy, which no longer has its instrument",
+			if _, mine := op.run.places[i]; !mine {
+				op.run.log.Warn("a waiting order is not resumed by this strategy, which no longer has its instrument",
 					"event", "target", "instrument", i.String())
 				continue
 			}
-			o.requested, o.held = min(op.instantOf(o.since), op.instant-1), heldClosed
+			o.requested, o.held = min(op.run.instantOf(o.since), op.run.instant-1), heldClosed
 			op.insert(o)
 			op.changed[i] = true
 		}
@@ -91,11 +92,11 @@ func (op *opening) load() {
 // reconcile lets the orders wait again that were committed as sent, but are neither open nor have a missed
 // event. The journal then lacks them, so they never left. In horizon mode they may have, and are given up.
 func (op *opening) reconcile(missed map[risk.Cause]bool) {
-	for _, i := range op.instruments {
+	for _, i := range op.run.instruments {
 		for _, o := range op.in(i) {
 			switch {
-			case o.state != orderSent || missed[o.decision.cause] || op.blotter.live.Get(o.decision) != nil:
-			case op.cfg.Horizon:
+			case o.state != orderSent || missed[o.decision] || op.run.blotter.order(o.decision) != nil:
+			case op.horizon:
 				op.remove(o)
 				op.alert(o, string(orders.ReasonUnsent), "", o.intent.Qty)
 			default:
@@ -107,7 +108,7 @@ func (op *opening) reconcile(missed map[risk.Cause]bool) {
 
 // resume shows the orders, which the run's first commit expects, and begins to review them.
 func (op *opening) resume() {
-	for _, i := range op.instruments {
+	for _, i := range op.run.instruments {
 		if q := op.of[i]; q != nil {
 			op.show(i, q)
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/coding"
 )
 
 const openingCent = market.Price(10_000_000)
@@ -84,7 +85,7 @@ func TestWaitingOrderIsRetriedOnlyIfItNeverLeft(t *testing.T) {
 		{orders.EventRefused, risk.CodeLot, true, false},
 		{orders.EventRejected, risk.CodeRate, true, false},
 	} {
-		if got := o.mayRetry(c.kind, string(c.reason), (&runState{}).isTransient(string(c.reason)), c.selling); got != c.want {
+		if got := o.mayRetry(c.kind, string(c.reason), isTransient((&runState{}), string(c.reason)), c.selling); got != c.want {
 			t.Errorf("%+v: got %t", c, got)
 		}
 	}
@@ -104,7 +105,7 @@ func TestHeldCancelIsSentBeforeTheOpen(t *testing.T) {
 func sampleOpeningEntry() []byte {
 	o := openingOrder{state: orderSent, closes: 1, since: 4, anchor: 5, final: "a", noEntry: "b"}
 	o.intent = risk.Intent{Instrument: market.MustListed("SIM", "A"), Side: market.Sell, Qty: 2, Price: 3}
-	return encodeEntry("", &openingEntry{orders: []openingOrder{o}}, (*coder).openingEntry).Value
+	return coding.EncodeEntry("", &openingEntry{orders: []openingOrder{o}}, codeOpeningEntry).Value
 }
 
 func TestWaitingOrdersKeepTheirFormat(t *testing.T) {
@@ -125,5 +126,5 @@ func TestEarlierReleasesDropWaitingOrders(t *testing.T) {
 
 func FuzzWaitingOrders(f *testing.F) {
 	f.Add(sampleOpeningEntry())
-	f.Fuzz(func(t *testing.T, b []byte) { checkEntry(t, b, (*coder).openingEntry) })
+	f.Fuzz(func(t *testing.T, b []byte) { checkEntry(t, b, codeOpeningEntry) })
 }

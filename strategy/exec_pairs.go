@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/risk"
 )
 
 // maxPairs bounds the pairs that are under way. Beyond it, the oldest is no longer followed.
@@ -28,7 +29,8 @@ type pair struct {
 //
 // It sends no orders, and never touches the part of a request that reduces a position.
 type pairs struct {
-	*runState
+	run  *runState
+	report *reporter
 	exec pairsHost
 
 	entries []pairLeg // of the current handler call
@@ -45,7 +47,9 @@ type pairsHost interface {
 	endLeg(l *pairLeg, reason string)
 }
 
-func newPairs(run *runState, exec pairsHost) pairs { return pairs{runState: run, exec: exec} }
+func newPairs(rs *runState, report *reporter, exec pairsHost) pairs {
+return pairs{run: rs, report: report, exec: exec}
+}
 
 // addOrder adds the plain entry l, on top of the call's earlier ones.
 func (ps *pairs) addOrder(l pairLeg) {
@@ -88,7 +92,7 @@ func (ps *pairs) legsIn(i market.Instrument) iter.Seq2[*pair, *pairLeg] {
 }
 
 // phaseOf returns the phase of the latest pair that has the order d in i, or its target if d is zero.
-func (ps *pairs) phaseOf(i market.Instrument, d Decision) (phase pairPhase) {
+func (ps *pairs) phaseOf(i market.Instrument, d risk.Cause) (phase pairPhase) {
 	for p, l := range ps.legsIn(i) {
 		if l.has(d) {
 			phase = p.phase
@@ -121,7 +125,7 @@ func (ps *pairs) noteLate(i market.Instrument) {
 
 // noteEnd records why the order d in i has ended, or its target if d is zero. An order keeps its
 // first reason. Text is the venue's.
-func (ps *pairs) noteEnd(i market.Instrument, d Decision, reason, text string) {
+func (ps *pairs) noteEnd(i market.Instrument, d risk.Cause, reason, text string) {
 	for n := range ps.entries {
 		if l := &ps.entries[n]; l.instrument == i && l.order == d {
 			l.reason = cmp.Or(l.reason, reason)
@@ -160,8 +164,8 @@ func (ps *pairs) begin(legs []pairLeg) {
 	if p != nil && !slices.ContainsFunc(legs, func(l pairLeg) bool { return !l.repeats }) {
 		return
 	}
-	_, old := ps.lateEventInstant()
-	old = old || ps.lateDelay() > 0
+	_, old := ps.run.lateEventInstant()
+	old = old || ps.run.lateDelay() > 0
 	view := ps.view(legs)
 	view.late = view.late || slices.ContainsFunc(legs, func(l pairLeg) bool { return l.reason == endedLate })
 	phase, end := view.firstVerdict(!old && legs[0].missedBy == 0)
@@ -214,12 +218,12 @@ func (ps *pairs) view(legs []pairLeg) (sum pairView) {
 	return sum
 }
 
-func (ps *pairs) filled(l *pairLeg) float64 { return l.filled(ps.blotter.position(l.instrument)) }
+func (ps *pairs) filled(l *pairLeg) float64 { return l.filled(ps.run.blotter.position(l.instrument)) }
 
 // judge renews the verdicts of the pairs that have not started. It must precede each review of
 // waiting entries.
 func (ps *pairs) judge() {
-	if len(ps.all) == 0 || ps.startup.beforeCatchUp() {
+	if len(ps.all) == 0 || ps.run.startup.beforeCatchUp() {
 		return
 	}
 	for _, p := range ps.all {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
+	"github.com/failshut/failshut/strategy/internal/orderkey"
 )
 
 // This file reports the leg of a pair that is missing while the other side is held.
@@ -15,16 +16,16 @@ import (
 // aloneAfter is the time from a change of a leg to its review, in which OnOrder may repair the pair.
 const aloneAfter = 2 * time.Second
 
-// maxNamedLegs bounds the instruments in TargetStatus.Unhedged.
+// maxNamedLegs bounds the instruments in targetStatus.Unhedged.
 const maxNamedLegs = 8
 
 type pairsTimer struct{}
 
 // wake makes sure that the pairs are reviewed within d. Its message also reviews the waiting orders.
 func (ps *pairs) wake(d time.Duration) {
-	if due := max(1, ps.instant+int64(d)); len(ps.all) > 0 && (ps.due == 0 || due < ps.due) {
+	if due := max(1, ps.run.instant+int64(d)); len(ps.all) > 0 && (ps.due == 0 || due < ps.due) {
 		ps.due = due
-		ps.self.After(pairsTimer{}, d, Message{kind: gotBarTimer})
+		ps.run.scheduler.Wake(pairsTimer{}, d, wakeReview, nil)
 	}
 }
 
@@ -40,8 +41,8 @@ func (ps *pairs) onOrder(e *orders.Event) {
 		l.settled = ps.filled(l) >= 1-legTolerance // so that a later exit is no failure
 		ps.wake(aloneAfter)
 	}
-	switch d := DecisionOf(e.Cause); {
-	case d.Zero(), aboutRequest(e), endsReplace(e):
+	switch d := e.Cause; {
+	case orderkey.IsZero(d), aboutRequest(e), endsReplace(e):
 	case e.Kind == orders.EventRejected:
 		ps.noteEnd(e.Instrument, d, heldRejected, e.Text)
 	case e.Kind == orders.EventRepeated:
@@ -55,11 +56,11 @@ func (ps *pairs) onOrder(e *orders.Event) {
 func (ps *pairs) review() {
 	due := ps.due
 	ps.due = 0
-	if due > ps.instant { // the message is for a bar, or the actor's clock is behind
-		ps.wake(time.Duration(due - ps.instant))
+	if due > ps.run.instant { // the message is for a bar, or the actor's clock is behind
+		ps.wake(time.Duration(due - ps.run.instant))
 		return
 	}
-	if due == 0 || ps.startup.beforeCatchUp() { // resume sets the timer again
+	if due == 0 || ps.run.startup.beforeCatchUp() { // resume sets the timer again
 		return
 	}
 	for _, p := range ps.all {
@@ -79,7 +80,7 @@ func (ps *pairs) reviewPair(p *pair) (open bool) {
 		held[l.side] = max(held[l.side], ps.filled(l))
 	}
 	if max(held[market.Buy], held[market.Sell]) > 0 {
-		p.filledAt = cmp.Or(p.filledAt, market.StampOf(ps.now))
+		p.filledAt = cmp.Or(p.filledAt, market.StampOf(ps.run.now))
 	}
 	for n := range p.legs {
 		if l := &p.legs[n]; !l.settled && ps.reviewLeg(p, l, held[l.side.Opposite()]) {
@@ -109,26 +110,26 @@ func (ps *pairs) reviewLeg(p *pair, l *pairLeg, other float64) (open bool) {
 	case v.reason == heldQueued: // a large portfolio takes its time
 		ps.wake(entryTime)
 		return true
-	case ps.awaits(afterOpenTime(ps.cfg.Calendars[l.instrument], p.filledAt.Time(), entryTime)):
+	case ps.awaits(afterOpenTime(ps.run.cfg.Calendars[l.instrument], p.filledAt.Time(), entryTime)):
 		return true // but no longer, because a target that the strategy keeps repeating never ends
 	}
-	ps.report(p, l, cmp.Or(v.reason, heldUnfilled))
-	l.reported = market.StampOf(ps.now)
+	ps.page(p, l, cmp.Or(v.reason, heldUnfilled))
+	l.reported = market.StampOf(ps.run.now)
 	ps.wake(pageDelivery)
 	return true
 }
 
 // awaits reports whether t is in the future, and then schedules a review for it.
 func (ps *pairs) awaits(t time.Time) bool {
-	left := t.Sub(ps.now)
+	left := t.Sub(ps.run.now)
 	if left > 0 {
 		ps.wake(left)
 	}
 	return left > 0
 }
 
-// report publishes the missing leg l as an unreached hedge, which pages.
-func (ps *pairs) report(p *pair, l *pairLeg, reason string) {
+// page publishes the missing leg l as an unreached hedge, which pages.
+func (ps *pairs) page(p *pair, l *pairLeg, reason string) {
 	var names []string
 	for n := range p.legs {
 		o := &p.legs[n]
@@ -141,15 +142,13 @@ func (ps *pairs) report(p *pair, l *pairLeg, reason string) {
 		}
 	}
 	qty := l.onSide(max(l.from, l.to))
-	t := TargetStatus{
-		Instrument: l.instrument, State: TargetUnreached, Qty: qty, Remainder: qty - ps.blotter.position(l.instrument),
+	t := targetStatus{
+		Instrument: l.instrument, State: targetUnreached, Qty: qty, Remainder: qty - ps.run.blotter.position(l.instrument),
 		Reason: reason, Text: l.text, Since: p.filledAt.Time(), Hedge: true, Unhedged: strings.Join(names, ", "),
 	}
-	if f := ps.cfg.Events.Target; f != nil {
-		f(ps.cfg.Name, t)
-	}
-	if ps.logsUnreached() {
-		ps.log.Warn("one side of a pair has traded without the other", "event", "target", "held", t.Unhedged,
+	ps.report.status(t)
+	if ps.run.logsUnreached() {
+		ps.run.log.Warn("one side of a pair has traded without the other", "event", "target", "held", t.Unhedged,
 			"instrument", l.instrument.String(), "remainder", t.Remainder.String(), "reason", reason)
 	}
 }

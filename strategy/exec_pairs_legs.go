@@ -6,23 +6,25 @@ import (
 
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
+	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/signed"
 )
 
 // This file presents targets and plain orders to pairs as legs, and applies its verdicts to them.
 
 // mayPair reports whether an entry in i could be the leg of a pair.
 func (x *exec) mayPair(i market.Instrument) bool {
-	if len(x.instruments) < 2 || !x.judgesPairs() {
+	if len(x.run.instruments) < 2 || !x.run.judgesPairs() {
 		return false
 	}
-	_, mine := x.places[i]
+	_, mine := x.run.places[i]
 	return mine
 }
 
 // mayEnter reports whether e is a new plain order that could add risk.
 func (x *exec) mayEnter(e *effect) bool {
 	plain := e.goal == nil && !e.ofBracket && !e.amends()
-	return plain && !e.intent.ReduceOnly && x.blotter.live.Get(e.decision) == nil && !x.isSpent(e)
+	return plain && !e.intent.ReduceOnly && x.run.blotter.order(e.decision) == nil && !x.isSpent(e)
 }
 
 // noteOrderLeg takes a plain order before any rule has cut it. A stop may never trade, so it is no leg.
@@ -36,15 +38,15 @@ func (x *exec) noteOrderLeg(e *effect) {
 	if exit > 0 && x.opening.active() {
 		exit = min(exit, x.opening.closingPart(e))
 	}
-	if x.source == sourceMissed || x.hasLaterFills() {
+	if x.run.source == sourceMissed || x.hasLaterFills() {
 		exit = max(exit, -l.onSide(x.downtime.held(in.Instrument)))
 	}
-	if x.source == sourceMissed {
-		l.missedBy = x.calls
+	if x.run.source == sourceMissed {
+		l.missedBy = x.run.calls
 		l.reason = endedLate
 	}
-	if in.Qty > exit && (x.trading() || l.missedBy != 0) {
-		l.from = max(0, l.onSide(x.blotter.position(in.Instrument)))
+	if in.Qty > exit && (x.run.trading() || l.missedBy != 0) {
+		l.from = max(0, l.onSide(x.run.blotter.position(in.Instrument)))
 		l.to = l.from + in.Qty - exit
 		x.pairs.addOrder(l)
 	}
@@ -52,18 +54,18 @@ func (x *exec) noteOrderLeg(e *effect) {
 
 // targetLeg returns the leg for a target of qty, or of o.weight if that is not 0.
 func (x *exec) targetLeg(i market.Instrument, qty market.Qty, o *targetOptions) pairLeg {
-	l := pairLeg{instrument: i, side: sideOf(qty), to: magnitude(qty), rests: o.price != 0, missedBy: o.missedBy}
+	l := pairLeg{instrument: i, side: signed.Side(qty), to: signed.Abs(qty), rests: o.price != 0, missedBy: o.missedBy}
 	if o.weight != 0 {
-		l.side = sideOf(market.Qty(cmp.Compare(o.weight, 0)))
+		l.side = signed.Side(market.Qty(cmp.Compare(o.weight, 0)))
 		l.to = 0
 	}
-	l.from = max(0, l.onSide(x.blotter.position(i)))
+	l.from = max(0, l.onSide(x.run.blotter.position(i)))
 	return l
 }
 
 // noteTargetLeg takes a target before any rule has cut it.
 func (x *exec) noteTargetLeg(i market.Instrument, qty market.Qty, o *targetOptions) {
-	if !x.mayPair(i) || !x.trading() {
+	if !x.mayPair(i) || !x.run.trading() {
 		return
 	}
 	l := x.targetLeg(i, qty, o)
@@ -79,7 +81,7 @@ func (x *exec) noteTargetLeg(i market.Instrument, qty market.Qty, o *targetOptio
 // noteRefusedLeg takes a target or a weight that is invalid.
 func (x *exec) noteRefusedLeg(i market.Instrument, qty market.Qty, weight float64, reason string) {
 	x.noteTargetLeg(i, qty, &targetOptions{targetCall: targetCall{weight: weight}})
-	x.pairs.noteEnd(i, Decision{}, reason, "")
+	x.pairs.noteEnd(i, risk.Cause{}, reason, "")
 }
 
 // retargetLegs takes a target that replaces the one in i.
@@ -102,11 +104,11 @@ func (x *exec) viewLeg(l *pairLeg) legView {
 	if slices.ContainsFunc(x.effects, isLeg) || slices.ContainsFunc(x.laterLegs, isLeg) {
 		return legView{state: legReady, buffered: true}
 	}
-	for _, d := range [...]Decision{reversalKey(l.order), l.order} {
+	for _, d := range [...]risk.Cause{reversalKey(l.order), l.order} {
 		if v, waits := x.opening.viewLeg(l.instrument, d); waits {
 			return v
 		}
-		if x.blotter.live.Get(d) != nil {
+		if x.run.blotter.order(d) != nil {
 			return legView{state: legSent}
 		}
 	}
@@ -223,7 +225,7 @@ func (x *exec) cutEntry(e *effect, reason string) bool {
 	if keep == 0 || cut == 0 {
 		return cut == 0
 	}
-	x.reportEntryCut(OrderEvent{Decision: e.decision, Instrument: in.Instrument, Side: in.Side, Qty: cut, Price: in.Price}, reason)
+	x.reportEntryCut(localEvent{Decision: e.decision, Instrument: in.Instrument, Side: in.Side, Qty: cut, Price: in.Price}, reason)
 	in.Qty = keep
 	in.Short = false
 	e.exits = orders.Exits{}

@@ -4,6 +4,8 @@ import (
 	"slices"
 
 	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/orderkey"
 )
 
 // This file holds the pure rules for a pair: the entries of a handler call that opens both a long
@@ -19,7 +21,7 @@ const legTolerance = 0.1
 type pairLeg struct {
 	instrument market.Instrument
 	side       market.Side
-	order      Decision   // zero for a target
+	order      risk.Cause // zero for a target
 	from, to   market.Qty // to is 0 until a weight has been sized
 	rests      bool
 	settled    bool   // it has filled, been withdrawn or paged
@@ -32,11 +34,11 @@ type pairLeg struct {
 	repeats  bool             // its target was active already
 }
 
-func (l *pairLeg) isTarget() bool { return l.order.Zero() }
+func (l *pairLeg) isTarget() bool { return orderkey.IsZero(l.order) }
 
 // has reports whether d is an order of l, or zero and l a target.
-func (l *pairLeg) has(d Decision) bool {
-	return l.order == d || !l.isTarget() && d.cause[0] == ofOnce && reversalKey(l.order) == d
+func (l *pairLeg) has(d risk.Cause) bool {
+	return l.order == d || !l.isTarget() && d[0] == orderkey.OfOnce && reversalKey(l.order) == d
 }
 
 // onSide converts between a signed quantity and one that is positive on the side of l.

@@ -4,25 +4,26 @@ import (
 	"slices"
 
 	"github.com/failshut/failshut/internal/util/commit"
+	"github.com/failshut/failshut/strategy/internal/coding"
 )
 
 // pairsKey holds the pairs. Like an entry under openingKeys, an earlier release logs and deletes it.
 const pairsKey = commit.Targets + "open pairs"
 
 func (ps *pairs) noteChange() {
-	if ps.commitsState() {
+	if ps.run.commitsState() {
 		ps.changed = true
-		ps.uncommitted.need(commitSoon)
+		ps.run.uncommitted.need(commitSoon)
 	}
 }
 
 // load reads the pairs of an earlier run. Those that have not started wait for a new verdict.
 func (ps *pairs) load() {
-	if !ps.judgesPairs() {
+	if !ps.run.judgesPairs() {
 		return
 	}
-	entry := commit.Entry{Key: pairsKey, Value: ps.stored.Get(pairsKey)}
-	ps.all, ps.changed = decodeEntry(ps.runState, entry, (*coder).pairs)
+	entry := commit.Entry{Key: pairsKey, Value: ps.run.stored.Get(pairsKey)}
+	ps.all, ps.changed = coding.DecodeEntry(ps.run.cfg.Commits, entry, codePairs)
 	for _, p := range ps.all {
 		p.legs = slices.DeleteFunc(p.legs, func(l pairLeg) bool { return !l.side.Valid() })
 		if p.phase != pairStarted {
@@ -47,28 +48,28 @@ func (ps *pairs) save(changes []commit.Entry) []commit.Entry {
 	if len(ps.all) == 0 {
 		return append(changes, commit.Entry{Key: pairsKey})
 	}
-	return append(changes, encodeEntry(pairsKey, &ps.all, (*coder).pairs))
+	return append(changes, coding.EncodeEntry(pairsKey, &ps.all, codePairs))
 }
 
-func (c *coder) pairs(all *[]*pair) {
-	sequence(c, all, func(c *coder, at **pair) {
+func codePairs(c *coding.Coder, all *[]*pair) {
+	coding.Sequence(c, all, func(c *coding.Coder, at **pair) {
 		if c.Reading {
 			*at = &pair{}
 		}
 		p := *at
-		number(c, &p.phase)
-		number(c, &p.filledAt)
-		sequence(c, &p.legs, (*coder).pairLeg)
+		coding.Number(c, &p.phase)
+		coding.Number(c, &p.filledAt)
+		coding.Sequence(c, &p.legs, codePairLeg)
 	})
 }
 
-func (c *coder) pairLeg(l *pairLeg) {
-	c.instrument(&l.instrument)
-	number(c, &l.side)
-	c.decision(&l.order)
-	number(c, &l.from)
-	number(c, &l.to)
+func codePairLeg(c *coding.Coder, l *pairLeg) {
+	c.Instrument(&l.instrument)
+	coding.Number(c, &l.side)
+	c.Cause(&l.order)
+	coding.Number(c, &l.from)
+	coding.Number(c, &l.to)
 	c.Bool(&l.rests)
 	c.Bool(&l.settled)
-	text(c, &l.reason)
+	coding.Text(c, &l.reason)
 }

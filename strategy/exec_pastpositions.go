@@ -6,7 +6,15 @@ import (
 
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
+	"github.com/failshut/failshut/strategy/internal/blotter"
+	"github.com/failshut/failshut/strategy/internal/signed"
 )
+
+// datedAction is a corporate action and the time at which it took effect.
+type datedAction struct {
+	market.CorporateAction
+	at market.Timestamp
+}
 
 // pastPositions holds the positions at the point that a catch-up has reached, in the instruments where
 // they have changed since. The blotter always has the real ones.
@@ -35,7 +43,7 @@ func changesPosition(e *orders.Event) bool {
 
 // rewindPositions takes the given events, which are sorted, and the splits among the actions out of b's
 // positions. isExit reports whether a fill is an exit even if it leaves a position.
-func rewindPositions(b *blotter, events []missedEvent, actions []storedAction, isExit func(*orders.Event) bool) pastPositions {
+func rewindPositions(b *orderBlotter, events []missedEvent, actions []datedAction, isExit func(*orders.Event) bool) pastPositions {
 	changes := map[market.Instrument][]positionChange{}
 	for _, a := range actions {
 		if a.IsSplit() {
@@ -72,8 +80,8 @@ func (p *pastHolding) rewind() {
 			p.undo(c)
 		}
 		before := after - c.qty
-		reduces := before != 0 && sideOf(before) != sideOf(c.qty)
-		c.closes = c.closes || reduces && c.event != nil && (c.event.StopPrice != 0 || magnitude(c.qty) >= magnitude(before))
+		reduces := before != 0 && signed.Side(before) != signed.Side(c.qty)
+		c.closes = c.closes || reduces && c.event != nil && (c.event.StopPrice != 0 || signed.Abs(c.qty) >= signed.Abs(before))
 		after = before
 	}
 	p.recompute()
@@ -115,7 +123,7 @@ func (past pastPositions) pass(i market.Instrument, e *orders.Event) (c position
 	case e == nil:
 		p.split(c.qty)
 	default:
-		p.execute(Execution{Order: e.Order, Exec: e.Exec, Instrument: i, Qty: c.qty, Price: e.LastPx, Time: e.Time})
+		p.execute(blotter.Execution{Order: e.Order, Exec: e.Exec, Instrument: i, Qty: c.qty, Price: e.LastPx, Time: e.Time})
 		p.charge(e.Fee)
 	}
 	return c, before, true
@@ -127,4 +135,11 @@ func (past pastPositions) laterIn(i market.Instrument) []positionChange {
 		return p.later
 	}
 	return nil
+}
+
+// missedEvent is an order event that the blotter includes, with its place on the timeline.
+type missedEvent struct {
+	blotter.Untold
+	at     market.Timestamp
+	silent bool // no handler is to receive it
 }

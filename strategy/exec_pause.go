@@ -1,24 +1,27 @@
 package strategy
 
-import "github.com/failshut/failshut/market"
+import (
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/risk"
+)
 
 // roleOf implements shell.RoleOf.
-func (x *exec) roleOf(i market.Instrument, d Decision) (rest, exit bool) {
+func (x *exec) roleOf(i market.Instrument, d risk.Cause) (rest, exit bool) {
 	a := x.goalOf(i, d)
 	return a != nil && a.key.side != 0, x.brackets.withExit(i, d) != nil
 }
 
 // forgetRests ends each Rest without cancelling its order, which the next one adopts.
 func (x *exec) forgetRests() {
-	for _, i := range x.instruments {
+	for _, i := range x.run.instruments {
 		for side, a := range x.goalsOf(i) {
 			if a == nil || side == 0 {
 				continue
 			}
 			if a.hasOrder() {
-				x.blotter.release(a.order)
+				x.run.blotter.release(a.order)
 			}
-			x.self.Cancel(a.key)
+			x.run.scheduler.Cancel(a.key)
 			x.goalSets.Of(i).goalSet[side] = nil
 		}
 	}
@@ -27,7 +30,7 @@ func (x *exec) forgetRests() {
 // forgetQuotes drops the quote of each target's latest order, which a restart does not keep. On bars, an
 // order that was lost is then retried at once, and so still fills in the next bar.
 func (x *exec) forgetQuotes() {
-	for _, i := range x.instruments {
+	for _, i := range x.run.instruments {
 		if a := x.goalsOf(i)[0]; a != nil {
 			a.target().sentAt = touch{}
 		}

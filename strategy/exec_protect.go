@@ -10,6 +10,8 @@ import (
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/blotter"
+	"github.com/failshut/failshut/strategy/internal/signed"
 )
 
 // This file passes the levels of Protect to the order manager, which owns their stops. Each entry of
@@ -69,24 +71,24 @@ func (m *levelMoves) discard() {
 // protect takes the level of a call of Target, and moves the stop if that side is held or being entered.
 func (x *exec) protect(i market.Instrument, qty market.Qty, o *targetOptions) {
 	sign := cmp.Or(cmp.Compare(o.weight, 0), cmp.Compare(qty, 0))
-	side, held := sideOf(market.Qty(-sign)), x.blotter.position(i)*market.Qty(sign)
+	side, held := signed.Side(market.Qty(-sign)), x.run.blotter.position(i)*market.Qty(sign)
 	a := x.goalsOf(i)[0]
 	entering := a != nil && a.hasOrder() && x.has(a, side.Opposite())
-	if sign == 0 || held <= 0 && !entering || !x.trading() {
+	if sign == 0 || held <= 0 && !entering || !x.run.trading() {
 		return
 	}
 	in := risk.Intent{Instrument: i, Side: side, Type: market.Stop, Protect: x.levelOnTick(i, side, o.stop)}
-	if x.opening.keepPositionStop(i) || slices.ContainsFunc(x.blotter.in(i), isClosingStop) {
+	if x.opening.keepPositionStop(i) || slices.ContainsFunc(x.run.blotter.in(i), isClosingStop) {
 		x.levels.forget(i)
 	}
 	if in.Protect == x.levels.latest[i] {
 		return
 	}
 	if reason := x.moveRefusal(&in, held > 0, o); reason != "" {
-		x.refuse(effect{intent: in, decision: x.decision()}, reason)
+		x.refuse(effect{intent: in, decision: x.run.decision()}, reason)
 		return
 	}
-	x.uncommitted.need(commitBeforeOrders)
+	x.run.uncommitted.need(commitBeforeOrders)
 	x.levels.add(in)
 }
 
@@ -94,7 +96,7 @@ func isClosingStop(w *openOrder) bool { return w.Closing && w.StopPrice != 0 }
 
 // levelOnTick rounds the level of a stop on side so that it is no looser, or returns invalidLevel.
 func (x *exec) levelOnTick(i market.Instrument, side market.Side, level market.Price) market.Price {
-	c := x.contract(i)
+	c := x.run.contract(i)
 	price, err := c.ToTick(level, side == market.Sell)
 	if level < max(1, c.Tick) || err != nil || price <= 0 { // a bare 95 is 0.000000095
 		return invalidLevel
@@ -108,16 +110,16 @@ func (x *exec) moveRefusal(in *risk.Intent, held bool, o *targetOptions) string 
 	i := in.Instrument
 	passed := x.downtime.passed(&risk.Intent{Instrument: i, Side: in.Side, StopPrice: in.Protect})
 	loosens := func(w *openOrder) bool {
-		return w.Side == in.Side && x.blotter.protects(&w.Working) && !atOrPast(w.Side, w.StopPrice, in.Protect)
+		return w.Side == in.Side && x.run.blotter.protects(&w.Working) && !atOrPast(w.Side, w.StopPrice, in.Protect)
 	}
 	switch {
 	case in.Protect == invalidLevel, passed && !held:
 		return reasonBadProtect
 	case x.shields(i):
 		return endedLate
-	case x.stateLost() && (passed || slices.ContainsFunc(x.blotter.in(i), loosens)):
+	case x.stateLost() && (passed || slices.ContainsFunc(x.run.blotter.in(i), loosens)):
 		return reasonStateLost
-	case passed && (o.late || !x.cfg.targetsStand()):
+	case passed && (o.late || !x.run.targetsStand()):
 		return string(risk.CodeStopReached)
 	}
 	return ""
@@ -128,15 +130,15 @@ func (x *exec) sendLevels() {
 	for _, in := range x.levels.take() {
 		if err := x.sendLevel(in); err != nil {
 			x.levels.forget(in.Instrument)
-			x.refuse(effect{intent: in, decision: x.decision()}, reasonOf(err))
+			x.refuse(effect{intent: in, decision: x.run.decision()}, reasonOf(err))
 		}
 	}
 }
 
 func (x *exec) sendLevel(in risk.Intent) error {
-	to := x.route(in.Instrument)
+	to := x.run.route(in.Instrument)
 	in.Amends.Of = stoprule.PositionKey("") // it creates no order
-	x.complete(&in, Decision{}, to.Account)
+	x.complete(&in, risk.Cause{}, to.Account)
 	return to.Desk.Place(in)
 }
 
@@ -153,17 +155,17 @@ func (x *exec) endLevel(i market.Instrument) {
 // back what its stop has sold, again and again. A reversal is then cut to the part that closes.
 func (x *exec) protectEntry(in *risk.Intent, level market.Price) bool {
 	i, side := in.Instrument, in.Side.Opposite()
-	closes := x.blotter.position(i) * market.Qty(side.Sign())
+	closes := x.run.blotter.position(i) * market.Qty(side.Sign())
 	if level == 0 || in.Qty <= closes {
 		return true
 	}
 	level = x.levelOnTick(i, side, level)
 	reached := func(price market.Price) bool { return price != 0 && atOrPast(side, price, level) }
-	if level != invalidLevel && !reached(x.tradablePrice(i, side)) && !reached(in.Price) {
+	if level != invalidLevel && !reached(x.run.tradablePrice(i, side)) && !reached(in.Price) {
 		in.Protect = level
 		return true
 	}
-	if closes = x.sizingOf(i, closes).round(closes); closes > 0 {
+	if closes = x.run.sizingOf(i, closes).round(closes); closes > 0 {
 		in.Qty = closes
 		in.ReduceOnly = true
 	}
@@ -177,8 +179,8 @@ func (x *exec) trackPositionStop(e *orders.Event, ended bool) {
 		x.levels.forget(e.Instrument)
 	}
 	if (e.Kind == orders.EventAccepted || e.Kind == orders.EventReplaced) && e.Leaves > 0 && stoprule.IsPositionKey(e.Cause) {
-		x.blotter.add(Working{
-			Order: e.Order, Decision: DecisionOf(e.Cause), Instrument: e.Instrument, Side: e.Side, Qty: e.Qty, Leaves: e.Leaves,
+		x.run.blotter.add(blotter.Working{
+			Order: e.Order, Decision: e.Cause, Instrument: e.Instrument, Side: e.Side, Qty: e.Qty, Leaves: e.Leaves,
 			Price: e.Price, StopPrice: e.StopPrice,
 		})
 	}

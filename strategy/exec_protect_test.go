@@ -3,14 +3,16 @@ package strategy
 import (
 	"strings"
 	"testing"
+
+	"github.com/failshut/failshut/strategy/internal/coding"
 )
 
 func TestStoredTargetKeepsItsLevelFromAnEarlierRelease(t *testing.T) {
 	for _, noEntry := range []string{"", endedLate, "MIXED_BUILDS"} {
 		var stored storedTarget
 		stored.stop, stored.noEntry = 97e9, noEntry
-		entry := encodeEntry("", &stored, (*coder).storedTarget)
-		got, ok := decodeEntry(&runState{}, entry, (*coder).storedTarget)
+		entry := coding.EncodeEntry("", &stored, codeStoredTarget)
+		got, ok := coding.DecodeEntry(nil, entry, codeStoredTarget)
 		if !ok || got.stop != stored.stop || got.noEntry != noEntry {
 			t.Errorf("got the level %s and %q, want 97 and %q", got.stop, got.noEntry, noEntry)
 		}

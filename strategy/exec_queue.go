@@ -35,7 +35,9 @@ const heldQueued = "queued"
 // A target whose order is refused for a rate or a capacity returns to the end of its lane (requeue).
 // It leaves the queue when it has ended and has no order.
 type targetQueue struct {
-	*runState
+	run    *runState
+	report *reporter
+	limits *pacing
 	exec   queueHost
 	budget *cashBudget
 
@@ -83,8 +85,8 @@ type episode struct {
 	reported []string // reasons for waiting
 }
 
-func newTargetQueue(run *runState, exec queueHost, budget *cashBudget) targetQueue {
-	return targetQueue{runState: run, exec: exec, budget: budget}
+func newTargetQueue(rs *runState, report *reporter, limits *pacing, exec queueHost, budget *cashBudget) targetQueue {
+	return targetQueue{run: rs, report: report, limits: limits, exec: exec, budget: budget}
 }
 
 // size returns the number of paced targets.
@@ -100,7 +102,7 @@ func (q *targetQueue) inFlight() int { return q.inPhase[starting] + q.inPhase[fi
 // full is set, the handler call has no room for another order.
 func (q *targetQueue) admit(a *goalState, repeated, full bool) {
 	switch {
-	case repeated && a.hasOrder() && !q.batch, repeated && a.pace.paced(), !q.trading():
+	case repeated && a.hasOrder() && !q.batch, repeated && a.pace.paced(), !q.run.trading():
 	case q.batch:
 		q.join(a)
 	case slices.Contains(q.direct[:q.directs], a):
@@ -125,7 +127,7 @@ func (q *targetQueue) beginBatch() {
 	q.changed = true
 	q.awaits = ""
 	if !q.hasQueued() {
-		q.progress = q.instant
+		q.progress = q.run.instant
 	}
 	for _, a := range q.direct[:q.directs] {
 		q.join(a)
@@ -156,7 +158,7 @@ func (q *targetQueue) join(a *goalState) {
 	p.weighted = false
 	p.served = false
 	p.retries = 0
-	p.since = market.StampOf(q.now)
+	p.since = market.StampOf(q.run.now)
 }
 
 // enlist sends the next orders of a through the queue, so that targets which wake together or keep
@@ -170,7 +172,7 @@ func (q *targetQueue) enlist(a *goalState) {
 
 // rejoin is enlist for a target whose order has failed.
 func (q *targetQueue) rejoin(a *goalState) {
-	a.pace.since = market.StampOf(q.now) // the next order must not fill at an earlier open
+	a.pace.since = market.StampOf(q.run.now) // the next order must not fill at an earlier open
 	a.pace.served = false
 	q.enlist(a)
 }
@@ -198,7 +200,7 @@ func (q *targetQueue) awaitsTurn(a *goalState, hasBrackets bool) bool {
 
 // onOrder takes an order event in the instrument of the target a, which may be nil.
 func (q *targetQueue) onOrder(a *goalState, e *orders.Event) {
-	if a == nil || !a.pace.paced() || a.order.cause != e.Cause {
+	if a == nil || !a.pace.paced() || a.order != e.Cause {
 		return
 	}
 	switch {
@@ -219,15 +221,15 @@ func (q *targetQueue) requeue(a *goalState, reason string) bool {
 	if !p.paced() || !a.target().active || p.retries == maxRetries {
 		return false
 	}
-	if a.stands() && !q.large && !q.onHistory() { // its own backoff is enough
+	if a.stands() && !q.large && !q.run.onHistory() { // its own backoff is enough
 		return false
 	}
 	code, others := risk.Code(reason), q.inFlight() > 1
 	switch {
-	case code == risk.CodeRate, code == risk.CodeNoCapacity, reason == ReasonFull, code == risk.CodeOpenOrders && !others:
-		q.resume = q.instant + retryAfter
+	case code == risk.CodeRate, code == risk.CodeNoCapacity, reason == reasonFull, code == risk.CodeOpenOrders && !others:
+		q.resume = q.run.instant + retryAfter
 	case others && (code == risk.CodeOpenOrders || code == risk.CodeLiveValue),
-		isExposure(reason) && q.fillsAtNextOpen() && p.weighted && p.lane != reducing && q.inLane[reducing] > 0:
+		isExposure(reason) && q.run.fillsAtNextOpen() && p.weighted && p.lane != reducing && q.inLane[reducing] > 0:
 		q.awaits = reason
 	default:
 		return false
@@ -250,8 +252,8 @@ func (q *targetQueue) head() *goalState {
 
 // drain gives the queued targets their turns, as far as the limits allow.
 func (q *targetQueue) drain() error {
-	if q.turnsAt != q.instant {
-		q.turnsAt = q.instant
+	if q.turnsAt != q.run.instant {
+		q.turnsAt = q.run.instant
 		q.turns = 0
 	}
 	for a, first := q.head(), true; a != nil; a, first = q.head(), false {
@@ -264,7 +266,7 @@ func (q *targetQueue) drain() error {
 		}
 		if first { // so that the Decisions of a handler's own orders do not depend on the queue
 			q.beginEvent()
-			q.leaveMarketData()
+			q.run.leaveMarketData()
 		}
 		if err := q.giveTurn(a); err != nil {
 			return err
@@ -274,14 +276,14 @@ func (q *targetQueue) drain() error {
 }
 
 // beginEvent gives the next requests the Decisions of the queue.
-func (q *targetQueue) beginEvent() { q.beginRuntimeEvent(heldQueued) }
+func (q *targetQueue) beginEvent() { q.run.beginRuntimeEvent(heldQueued) }
 
 // giveTurn lets the queued target a take its next step.
 func (q *targetQueue) giveTurn(a *goalState) error {
 	p, w := &a.pace, a.target()
 	q.turns++
 	if p.retries == 0 {
-		q.progress = q.instant
+		q.progress = q.run.instant
 	}
 	if q.fund(a) {
 		p.access = hasTurn
@@ -291,7 +293,7 @@ func (q *targetQueue) giveTurn(a *goalState) error {
 	p.served = true
 	w.held = ""
 	if !w.stands { // its TTL starts at its turn
-		w.requested = q.instant
+		w.requested = q.run.instant
 	}
 	return q.exec.step(a, w.next)
 }
@@ -302,7 +304,7 @@ func (q *targetQueue) fund(a *goalState) bool {
 	if !q.budget.bounds(a) {
 		return true
 	}
-	w, share := a.target(), q.need(a)
+	w, share := a.target(), needOf(q.run, a)
 	if w.stands {
 		trial, now := *w, q.exec.situation(a)
 		now.queued = false
@@ -328,19 +330,19 @@ func (q *targetQueue) fund(a *goalState) bool {
 func (q *targetQueue) cut(a *goalState, need, most market.Qty) {
 	i := a.key.instrument
 	q.exec.reportCut(a, need-most)
-	a.target().qty = q.blotter.position(i) + most
-	q.countHeld(ReasonCash)
-	if q.firstWarning(ReasonCash) {
-		q.log.Warn("a purchase by weight was reduced to the available cash",
+	a.target().qty = q.run.blotter.position(i) + most
+	q.report.held(reasonCash)
+	if q.run.firstWarning(reasonCash) {
+		q.run.log.Warn("a purchase by weight was reduced to the available cash",
 			"instrument", i.String(), "wanted", need.String(), "qty", most.String())
 	}
 }
 
 // wakeWithin makes sure that a message arrives within d.
 func (q *targetQueue) wakeWithin(d time.Duration) {
-	if due := q.instant + int64(d); q.wake <= q.instant || q.wake > due {
+	if due := q.run.instant + int64(d); q.wake <= q.run.instant || q.wake > due {
 		q.wake = due
-		q.self.After(goalKey{}, d, Message{kind: gotGoalTimer, payload: goalKey{}})
+		q.run.scheduler.Wake(goalKey{}, d, wakeGoal, goalKey{})
 	}
 }
 
@@ -355,7 +357,7 @@ func (q *targetQueue) drop(reason string, from lane) (n int) {
 			a := next.Value.(*goalState)
 			next = next.Next()
 			w := a.target()
-			if from != reducing && w.within.time != 0 && market.StampOf(q.now) < w.deadline(q.cfg.Calendars[a.key.instrument]) {
+			if from != reducing && w.within.time != 0 && market.StampOf(q.run.now) < w.deadline(q.run.cfg.Calendars[a.key.instrument]) {
 				continue
 			}
 			n++

@@ -4,6 +4,7 @@ import (
 	"container/list"
 
 	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/strategy/internal/signed"
 )
 
 // This file keeps each target's place in the queue in line with the target and its order.
@@ -87,7 +88,7 @@ func (q *targetQueue) track(a *goalState) {
 		}
 	}
 	p.lane = lane
-	q.moved[lane] = q.instant
+	q.moved[lane] = q.run.instant
 	switch to {
 	case unpaced:
 		*p = pace{}
@@ -109,9 +110,9 @@ func (q *targetQueue) phaseOf(a *goalState) phase {
 		return doubtful
 	case !a.hasOrder() && a.pace.access != hasTurn:
 		return blocked
-	case !a.hasOrder() || q.orderOf(a) == nil || q.orderOf(a).Order == "":
+	case !a.hasOrder() || orderOf(q.run, a) == nil || orderOf(q.run, a).Order == "":
 		return starting
-	case w.price != 0 && !q.fillsAtNextOpen():
+	case w.price != 0 && !q.run.fillsAtNextOpen():
 		return resting
 	}
 	return filling
@@ -119,15 +120,15 @@ func (q *targetQueue) phaseOf(a *goalState) phase {
 
 func (q *targetQueue) awaitsUnknown(a *goalState) bool {
 	if !a.hasOrder() {
-		return a.target().held == heldUnknown && q.exitsBesideUnknown()
+		return a.target().held == heldUnknown && q.run.exitsBesideUnknown()
 	}
-	o := q.orderOf(a)
-	return o != nil && q.inDoubt(o)
+	o := orderOf(q.run, a)
+	return o != nil && q.run.inDoubt(o)
 }
 
 func (q *targetQueue) laneOf(a *goalState) lane {
-	switch held, side := q.blotter.position(a.key.instrument), sideOf(q.need(a)); {
-	case held != 0 && side != sideOf(held):
+	switch held, side := q.run.blotter.position(a.key.instrument), signed.Side(needOf(q.run, a)); {
+	case held != 0 && side != signed.Side(held):
 		return reducing
 	case side == market.Sell:
 		return shorting
@@ -142,7 +143,7 @@ func (q *targetQueue) leave(p *pace) {
 		q.waiting[p.lane].Remove(p.at)
 		p.at = nil
 	case filling: // the end of an order frees what a refused one lacked
-		q.progress = q.instant
+		q.progress = q.run.instant
 		q.awaits = ""
 	default:
 	}
@@ -152,7 +153,7 @@ func (q *targetQueue) leave(p *pace) {
 // enter puts p into a phase of its lane.
 func (q *targetQueue) enter(p *pace, to phase) {
 	if to == filling || to == resting { // the venue has accepted its order
-		q.progress = q.instant
+		q.progress = q.run.instant
 	}
 	p.phase = to
 	q.count(p, 1)
@@ -163,13 +164,13 @@ func (q *targetQueue) enter(p *pace, to phase) {
 func (q *targetQueue) enqueue(a *goalState, from phase) {
 	p, w := &a.pace, a.target()
 	if w.stands {
-		p.queuedAt = q.instant
+		p.queuedAt = q.run.instant
 		if from == blocked || from == doubtful {
-			p.since = market.StampOf(q.now) // its order must not fill at an earlier open
+			p.since = market.StampOf(q.run.now) // its order must not fill at an earlier open
 			q.changed = true
 		}
 		if !q.hasQueued() && p.retries == 0 {
-			q.progress = q.instant
+			q.progress = q.run.instant
 		}
 	}
 	// A target that has begun finishes before another begins, and a hedge follows one that has.
@@ -198,11 +199,11 @@ func (q *targetQueue) count(p *pace, n int) {
 // waited for it. On bars they must not miss the next open.
 func (q *targetQueue) endSale() {
 	q.salesEnded++
-	q.soldAt = q.instant
+	q.soldAt = q.run.instant
 	q.budget.reestimate()
 	switch {
 	case q.inPhase[blocked]+q.inPhase[doubtful] == 0:
-	case q.onHistory():
+	case q.run.onHistory():
 		q.exec.reviewAll(0)
 	default:
 		q.exec.reviewAll(firstReview)
@@ -219,4 +220,4 @@ func (q *targetQueue) selling(a *goalState) bool {
 func (q *targetQueue) endedSales() uint64 { return q.salesEnded }
 
 // saleJustEnded reports whether the latest sale ended at the current instant.
-func (q *targetQueue) saleJustEnded() bool { return q.soldAt == q.instant }
+func (q *targetQueue) saleJustEnded() bool { return q.soldAt == q.run.instant }

@@ -5,52 +5,54 @@ import (
 
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
+	"github.com/failshut/failshut/strategy/internal/blotter"
+	"github.com/failshut/failshut/strategy/internal/signed"
 )
 
 // This file keeps the missed bars of a refill from withdrawing an exit. Unlike at a start, a handler
 // may have requested it after those bars.
 
 // inMissedRefill reports whether the handler has a missed bar of a feed outage.
-func (s *runState) inMissedRefill() bool { return s.source == sourceMissed && s.startup.refilling() }
+func inMissedRefill(s *runState) bool { return s.source == sourceMissed && s.startup.refilling() }
 
 // keepsTarget reports whether a refill leaves the target in i alone: it reduces the position, and the
 // missed bars have asked for no exit that replaces it.
 func (x *exec) keepsTarget(i market.Instrument) bool {
-	if !x.startup.refilling() {
+	if !x.run.startup.refilling() {
 		return false
 	}
-	a, held := x.goalsOf(i)[0], x.blotter.position(i)
+	a, held := x.goalsOf(i)[0], x.run.blotter.position(i)
 	if a == nil {
 		return false
 	}
 	w := a.target()
-	left := reducedBy(held, sideOf(w.qty-held), magnitude(w.qty-held))
+	left := signed.ReducedBy(held, signed.Side(w.qty-held), signed.Abs(w.qty-held))
 	if !w.active || w.final != "" || left == held {
 		return false
 	}
-	return !x.downtime.exits(i) || w.price == 0 && w.weight == 0 && magnitude(left) <= magnitude(x.downtime.position(i))
+	return !x.downtime.exits(i) || w.price == 0 && w.weight == 0 && signed.Abs(left) <= signed.Abs(x.downtime.position(i))
 }
 
 // keepsWaitingExit reports whether the missed target in i would only withdraw a plain exit that waits.
 func (x *exec) keepsWaitingExit(i market.Instrument) bool {
-	return x.inMissedRefill() && !x.downtime.exits(i) && slices.ContainsFunc(x.opening.in(i), (*openingOrder).isExit)
+	return inMissedRefill(x.run) && !x.downtime.exits(i) && slices.ContainsFunc(x.opening.in(i), (*openingOrder).isExit)
 }
 
 // sparesFromAll is spares for CancelAll.
-func (x *exec) sparesFromAll(w *Working) bool {
-	held := x.blotter.position(w.Instrument)
-	return x.spares(w) || x.inMissedRefill() && held != 0 && w.Side != sideOf(held)
+func (x *exec) sparesFromAll(w *blotter.Working) bool {
+	held := x.run.blotter.position(w.Instrument)
+	return x.spares(w) || inMissedRefill(x.run) && held != 0 && w.Side != signed.Side(held)
 }
 
 // targetSetAt returns when the target was set whose order e is about, or 0.
 func (x *exec) targetSetAt(e *orders.Event) market.Timestamp {
-	if a := x.goalsOf(e.Instrument)[0]; a != nil && a.hasOrder() && a.order.cause == e.Cause {
-		return x.wallOf(a.target().requested)
+	if a := x.goalsOf(e.Instrument)[0]; a != nil && a.hasOrder() && a.order == e.Cause {
+		return x.run.wallOf(a.target().requested)
 	}
 	return 0
 }
 
 // noteTargetFill takes a fill of a target from before the missed bars, which their targets replace.
 func (x *exec) noteTargetFill(e *orders.Event) {
-	x.downtime.setTargetOrder(e.Instrument, DecisionOf(e.Cause))
+	x.downtime.setTargetOrder(e.Instrument, e.Cause)
 }

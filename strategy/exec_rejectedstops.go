@@ -5,6 +5,7 @@ import (
 
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
+	"github.com/failshut/failshut/risk"
 )
 
 // rejectedStops lists the plain stops that have left the blotter as rejected, and that the order
@@ -13,7 +14,7 @@ type rejectedStops []rejectedStop
 
 type rejectedStop struct {
 	instrument market.Instrument
-	decision   Decision
+	decision   risk.Cause
 }
 
 // maxRejectedStops bounds the list. The oldest go first: they have given way to later stops.
@@ -37,9 +38,9 @@ func (r *rejectedStops) take(match func(rejectedStop) bool) (taken []rejectedSto
 
 // trackRejectedStop takes the event e, which has ended a stop order or opened it again.
 func (x *exec) trackRejectedStop(e *orders.Event) {
-	s := rejectedStop{e.Instrument, DecisionOf(e.Cause)}
+	s := rejectedStop{e.Instrument, e.Cause}
 	x.rejectedStops.take(func(other rejectedStop) bool { return other == s })
-	if e.Status != orders.StatusRejected || !x.commitsState() || !x.ordersAwaitOpen() || x.brackets.placed(e) {
+	if e.Status != orders.StatusRejected || !x.run.commitsState() || !x.run.ordersAwaitOpen() || x.brackets.placed(e) {
 		return
 	}
 	x.rejectedStops.add(s)
@@ -52,9 +53,9 @@ func (x *exec) trackRejectedStop(e *orders.Event) {
 func (x *exec) cancelRejected(match func(rejectedStop) bool) bool {
 	taken := x.rejectedStops.take(match)
 	for _, s := range taken {
-		if err := x.route(s.instrument).Desk.Cancel(x.cfg.Name, s.decision.cause); err != nil {
+		if err := x.run.route(s.instrument).Desk.Cancel(x.run.cfg.Name, s.decision); err != nil {
 			x.rejectedStops.add(s)
-			x.log.Error("failed to submit cancel request", "err", err, "decision", s.decision)
+			x.run.log.Error("failed to submit cancel request", "err", err, "decision", s.decision)
 		}
 	}
 	return len(taken) > 0
@@ -62,5 +63,5 @@ func (x *exec) cancelRejected(match func(rejectedStop) bool) bool {
 
 // mayEndRejected reports whether the current handler may end s, by the rules for open stops.
 func (x *exec) mayEndRejected(s rejectedStop) bool {
-	return x.trading() && !x.repeating() && !x.stateLost() && !x.shields(s.instrument)
+	return x.run.trading() && !x.run.repeating() && !x.stateLost() && !x.shields(s.instrument)
 }

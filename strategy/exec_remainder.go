@@ -1,6 +1,10 @@
 package strategy
 
-import "time"
+import (
+	"time"
+
+	"github.com/failshut/failshut/strategy/internal/signed"
+)
 
 // This file takes a target up again whose remainder was worth too little for an order, once the price
 // has risen.
@@ -10,19 +14,19 @@ const recheckEvery = 30 * time.Second
 
 // restIsTradable reports whether an order can now have the remainder that the target has left.
 func (w *targetGoal) restIsTradable(s *situation) bool {
-	side := sideOf(w.left)
+	side := signed.Side(w.left)
 	price := w.lowestLimit(side, s.touch)
-	return !s.order.present && price > 0 && s.size.on(side).at(price).round(magnitude(w.left)) > 0
+	return !s.order.present && price > 0 && s.size.on(side).at(price).round(signed.Abs(w.left)) > 0
 }
 
 // parkRemainder keeps the target a under review if its remainder is a reduction that lacks only value.
 func (x *exec) parkRemainder(a *goalState) {
-	w, position := a.target(), x.positionOf(a)
-	if !w.stands || !x.netsFees() || x.onHistory() || position == 0 || sideOf(w.left) == sideOf(position) {
+	w, position := a.target(), positionOf(x.run, a)
+	if !w.stands || !x.run.netsFees() || x.run.onHistory() || position == 0 || signed.Side(w.left) == signed.Side(position) {
 		return
 	}
-	c, rest := x.contract(a.key.instrument), magnitude(w.left)
-	if rest <= magnitude(position) && c.ToLot(rest) >= max(1, c.MinQty) {
+	c, rest := x.run.contract(a.key.instrument), signed.Abs(w.left)
+	if rest <= signed.Abs(position) && c.ToLot(rest) >= max(1, c.MinQty) {
 		w.parked = true
 		x.review(a, recheckEvery)
 	}
@@ -31,7 +35,7 @@ func (x *exec) parkRemainder(a *goalState) {
 // recheck resumes the parked target a if its remainder can be traded. Any change of the position ends it.
 func (x *exec) recheck(a *goalState) {
 	w := a.target()
-	if w.left == 0 || x.need(a) != w.left {
+	if w.left == 0 || needOf(x.run, a) != w.left {
 		w.parked = false
 		x.track(a)
 	} else if s := x.situation(a); w.restIsTradable(&s) {

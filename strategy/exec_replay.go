@@ -5,6 +5,7 @@ import (
 
 	"github.com/failshut/failshut/internal/backfill"
 	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/strategy/internal/signed"
 )
 
 // Order events and retries wait while past data is replayed, which can take minutes with slow handlers.
@@ -42,13 +43,13 @@ func (l *loadedBars) clear() { *l = loadedBars{} }
 
 // exitsGoFirst reports whether the replay of l has to wait for an immediate exit in an open market.
 func (x *exec) exitsGoFirst(l *loadedBars) bool {
-	if !x.keepsExits() || x.startup.holdsHandlers() || x.instant-l.since >= maxExitDelay {
+	if !x.run.keepsExits() || x.run.startup.holdsHandlers() || x.run.instant-l.since >= maxExitDelay {
 		return false
 	}
-	return slices.ContainsFunc(x.instruments, func(i market.Instrument) bool {
-		held := x.blotter.position(i)
-		_, open := x.cfg.Calendars[i].Trading(x.now)
-		return held != 0 && open && x.exitsUnderWay(missedKey{i, immediateExit}, sideOf(-held)) > 0
+	return slices.ContainsFunc(x.run.instruments, func(i market.Instrument) bool {
+		held := x.run.blotter.position(i)
+		_, open := x.run.cfg.Calendars[i].Trading(x.run.now)
+		return held != 0 && open && x.exitsUnderWay(missedKey{i, immediateExit}, signed.Side(-held)) > 0
 	})
 }
 
@@ -56,6 +57,6 @@ func (x *exec) exitsGoFirst(l *loadedBars) bool {
 func (x *exec) delaysReplay() bool { return x.brackets.delaysReplay() }
 
 // holdsOrderEvents reports whether a live run is replaying past data.
-func (s *runState) holdsOrderEvents() bool {
+func holdsOrderEvents(s *runState) bool {
 	return s.startup.replaysPast() && s.keepsExits() && !s.onHistory()
 }

@@ -11,6 +11,8 @@ import (
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/blotter"
+	"github.com/failshut/failshut/strategy/internal/orderkey"
 )
 
 // maxEffects is the maximum number of orders that one handler call may request.
@@ -18,7 +20,7 @@ const maxEffects = 64
 
 type effect struct {
 	intent     risk.Intent
-	decision   Decision
+	decision   risk.Cause
 	beside     bool
 	ofBracket  bool
 	attributed bool
@@ -29,39 +31,39 @@ type effect struct {
 	goal       *goalState // the goal that requested it; nil for Place
 
 	exits     orders.Exits // levels of a bracket's entry
-	after     Decision     // the order that the venue must accept first, or zero
+	after     risk.Cause   // the order that the venue must accept first, or zero
 	badOption string       // a PlaceOption that has an invalid value
 }
 
 // amends reports whether e replaces an order.
 func (e *effect) amends() bool {
 	a := &e.intent.Amends
-	return a.Order != "" || a.Done != 0 || a.Least != 0 || a.Price != 0 || !isZero(&a.Of)
+	return a.Order != "" || a.Done != 0 || a.Least != 0 || a.Price != 0 || !orderkey.IsZero(a.Of)
 }
 
 // amended returns the order that e replaces, or the zero Decision.
-func (e *effect) amended() Decision { return DecisionOf(e.intent.Amends.Of) }
+func (e *effect) amended() risk.Cause { return e.intent.Amends.Of }
 
 // place implements Context.Place.
-func (x *exec) place(in *risk.Intent, o *placeOptions) Decision {
-	e := effect{intent: *in, decision: x.decision(), beside: o.beside, exits: o.exits, after: o.after, badOption: o.bad}
+func (x *exec) place(in *risk.Intent, o *placeOptions) risk.Cause {
+	e := effect{intent: *in, decision: x.run.decision(), beside: o.beside, exits: o.exits, after: o.after, badOption: o.bad}
 	tif := cmp.Or(o.tif, in.TIF)
 	e.oneAttempt = tif == market.IOC || tif == market.FOK
 	o.apply(&e.intent)
 	x.identify(&e.intent.Amends)
-	x.warnIfUnscaled(in.Instrument, in.Qty)
+	x.run.warnIfUnscaled(in.Instrument, in.Qty)
 	if o.once != "" {
 		if x.cfg.Horizon {
-			x.refuse(e, ReasonNoMemory)
+			x.refuse(e, reasonNoMemory)
 			return e.decision
 		}
-		e.decision = once(o.once)
+		e.decision = orderkey.Once(o.once)
 		if x.repeatsExit(&e) {
 			x.countRepeat()
 			return e.decision
 		}
 	}
-	if x.boundsLateEntries() && !e.amends() {
+	if x.run.boundsLateEntries() && !e.amends() {
 		x.noteRequest(in.Instrument, in.Side, !isImmediate(&e))
 		x.noteOrderLeg(&e)
 	}
@@ -71,36 +73,36 @@ func (x *exec) place(in *risk.Intent, o *placeOptions) Decision {
 
 // request validates an order request and buffers it until the handler returns.
 func (x *exec) request(e *effect) {
-	if x.startup.catchingUp() && !x.carryOrder(e) {
+	if x.run.startup.catchingUp() && !x.carryOrder(e) {
 		return
 	}
 	e.exit = x.exitPart(e)
 	waits := x.opening.takes(e) && !x.isSpent(e)
 	floods := len(x.effects)+x.opening.addedNow() >= maxEffects || waits && !x.opening.hasRoom(e.intent.Instrument)
 	switch missing, badField := missingField(e), x.fieldRefusal(e, waits); {
-	case x.warming():
-		if x.source != sourceMissed || !x.noteMissedOrder(e) {
-			x.refuse(*e, ReasonWarmingUp)
+	case x.run.warming():
+		if x.run.source != sourceMissed || !x.noteMissedOrder(e) {
+			x.refuse(*e, reasonWarmingUp)
 		}
-	case x.stopping:
-		x.refuse(*e, ReasonStopping)
-	case !x.startup.ready():
-		x.refuse(*e, ReasonNotReady)
+	case x.run.stopping:
+		x.refuse(*e, reasonStopping)
+	case !x.run.startup.ready():
+		x.refuse(*e, reasonNotReady)
 	case floods && e.exit == 0:
 		x.refuseFlood(e)
 	case missing != "":
-		if x.firstWarning(missing) {
-			x.log.Warn("order refused: a field is missing or invalid", "reason", ReasonBadIntent, "field", missing)
+		if x.run.firstWarning(missing) {
+			x.run.log.Warn("order refused: a field is missing or invalid", "reason", reasonBadIntent, "field", missing)
 		}
-		x.refuse(*e, ReasonBadIntent)
+		x.refuse(*e, reasonBadIntent)
 	case badField != "":
 		x.refuse(*e, badField)
-	case x.barsOverdueIn(x.instrumentFor(e)) && x.addsRisk(e):
-		x.refuse(*e, ReasonWarmingUp)
+	case x.run.barsOverdueIn(x.instrumentFor(e)) && x.addsRisk(e):
+		x.refuse(*e, reasonWarmingUp)
 	case !x.admitLate(e):
 		x.refuse(*e, endedLate)
-	case e.goal == nil && x.interferes(e), x.startup.catchingUp() && x.downtime.blocks(e):
-		x.refuse(*e, ReasonMixed)
+	case e.goal == nil && x.interferes(e), x.run.startup.catchingUp() && x.downtime.blocks(e):
+		x.refuse(*e, reasonMixed)
 	case e.exit > 0 && x.refusesLift(e) != "":
 		x.refuse(*e, x.refusesLift(e))
 	case floods: // an exit then waits, so it has to pass the checks above
@@ -109,7 +111,7 @@ func (x *exec) request(e *effect) {
 	case waits:
 		x.finishTarget(e)
 		x.opening.add(e)
-	case !e.after.Zero():
+	case !orderkey.IsZero(e.after):
 		x.awaitFirstLeg(*e)
 	case e.amends() && x.opening.waiting(e.amended()) != nil:
 		x.opening.amend(e)
@@ -122,11 +124,11 @@ func (x *exec) request(e *effect) {
 }
 
 func (x *exec) refuseFlood(e *effect) {
-	if x.firstWarning(ReasonFlood) {
-		x.log.Warn("order refused: one handler call may place at most 64 orders; use Target or Rebalance, which queue theirs, "+
-			"or spread the orders over timers", "reason", ReasonFlood)
+	if x.run.firstWarning(reasonFlood) {
+		x.run.log.Warn("order refused: one handler call may place at most 64 orders; use Target or Rebalance, which queue theirs, "+
+			"or spread the orders over timers", "reason", reasonFlood)
 	}
-	x.refuse(*e, ReasonFlood)
+	x.refuse(*e, reasonFlood)
 }
 
 // supersede ends what the order e takes the place of, unless it is a stop: the target in its instrument,
@@ -160,8 +162,8 @@ func (x *exec) buffer(e *effect) {
 // order to the position, because the handler may have counted on a refused addition.
 func (x *exec) addsRisk(e *effect) bool {
 	in := &e.intent
-	room := x.blotter.position(in.Instrument) * market.Qty(-in.Side.Sign())
-	switch w := x.blotter.live.Get(e.amended()); {
+	room := x.run.blotter.position(in.Instrument) * market.Qty(-in.Side.Sign())
+	switch w := x.run.blotter.order(e.amended()); {
 	case e.goal != nil && e.goal.key.side == 0:
 		return false
 	case e.amends():
@@ -207,7 +209,7 @@ func (x *exec) flush() {
 	}
 	x.submitAll()
 	x.sendLevels()
-	for x.brackets.hasDue() && x.startup.ready() {
+	for x.brackets.hasDue() && x.run.startup.ready() {
 		x.brackets.advanceDue()
 		x.submitAll()
 	}
@@ -226,28 +228,26 @@ func (x *exec) submitAll() {
 			x.refuse(effects[n], reasonOf(err))
 		}
 	}
-	if f := x.cfg.Events.Decided; f != nil {
-		f(x.cfg.Name, len(effects), time.Duration(x.clock()-x.instant))
-	}
+	x.report.decided(len(effects))
 	x.spare = effects[:0]
 }
 
 // submit passes one request to the order manager and records it in the blotter.
 func (x *exec) submit(e *effect) error {
-	to := x.route(x.instrumentFor(e))
+	to := x.run.route(x.instrumentFor(e))
 	in := e.intent
 	x.complete(&in, e.decision, to.Account)
-	if x.startup.catchingUp() && x.keyState(e.decision) == keyFree { // a repeat sells nothing
+	if x.run.startup.catchingUp() && x.keyState(e.decision) == keyFree { // a repeat sells nothing
 		x.downtime.noteOrder(e, &in)
 	}
-	if x.commitsState() {
+	if x.run.commitsState() {
 		x.noteOrder(e)
 	}
 	if e.amends() {
 		err := to.Desk.Place(in)
-		if w := x.blotter.live.Get(e.amended()); w != nil && err == nil {
+		if w := x.run.blotter.order(e.amended()); w != nil && err == nil {
 			w.Replacing++
-			x.noteSubmitted(w.Decision)
+			x.run.noteSubmitted(w.Decision)
 		}
 		return err
 	}
@@ -258,15 +258,15 @@ func (x *exec) submit(e *effect) error {
 	}
 	in.LiftStops = in.LiftStops || x.liftsStops(e)
 	if e.goal != nil {
-		e.goal.sentAt = x.instant
+		e.goal.sentAt = x.run.instant
 		e.goal.lifts, in.Trim = in.LiftStops, e.goal.pace.weighted && in.TIF == market.IOC && !in.ReduceOnly
 	}
-	in.Paced = in.Paced || in.ReduceOnly && e.goal != nil && e.goal.stands() && x.retriesRejections()
-	x.noteSubmitted(e.decision)
-	added := x.blotter.add(Working{
+	in.Paced = in.Paced || in.ReduceOnly && e.goal != nil && e.goal.stands() && x.run.retriesRejections()
+	x.run.noteSubmitted(e.decision)
+	added := x.run.blotter.add(blotter.Working{
 		Decision: e.decision, Instrument: in.Instrument, Side: in.Side, Qty: in.Qty, Leaves: in.Qty, Price: in.Price, StopPrice: in.StopPrice,
 	})
-	in.Repeat = !added && x.reusesUnsentKeys()
+	in.Repeat = !added && x.run.reusesUnsentKeys()
 	if added && x.exitsBesideBrackets(e) && x.brackets.makeWay(in.Instrument) {
 		in.LiftStops = true // so the order manager waits for those cancels
 		in.ReduceOnly = true
@@ -274,12 +274,12 @@ func (x *exec) submit(e *effect) error {
 	x.shell.submitting(in.Cause)
 	err := x.placeWhenPriced(to.Desk, e, &in)
 	if err != nil && added {
-		x.blotter.remove(e.decision)
+		x.run.blotter.remove(e.decision)
 	}
 	if err != nil {
 		return err
 	}
-	if len(x.cfg.Routing.Others) > 0 {
+	if len(x.run.cfg.Others) > 0 {
 		x.usedKeys.add(e, to.Account)
 	}
 	x.spendKey(e)
@@ -287,10 +287,10 @@ func (x *exec) submit(e *effect) error {
 }
 
 // complete fills in the fields that the runtime sets, and caps the TTL at the account's.
-func (x *exec) complete(in *risk.Intent, d Decision, account market.Account) {
-	in.Cause, in.Account, in.Strategy = d.cause, account, x.cfg.Name
-	in.Decided = min(cmp.Or(in.Decided, x.instant), x.instant) // a later time would extend the TTL
-	in.Read, in.DecidedWall = cmp.Or(in.Read, x.triggeredAt()), cmp.Or(in.DecidedWall, market.StampOf(x.now))
+func (x *exec) complete(in *risk.Intent, d risk.Cause, account market.Account) {
+	in.Cause, in.Account, in.Strategy = d, account, x.run.cfg.Name
+	in.Decided = min(cmp.Or(in.Decided, x.run.instant), x.run.instant) // a later time would extend the TTL
+	in.Read, in.DecidedWall = cmp.Or(in.Read, x.run.triggeredAt()), cmp.Or(in.DecidedWall, market.StampOf(x.run.now))
 	if in.TTL <= 0 || in.TTL > x.cfg.TTL {
 		in.TTL = x.cfg.TTL
 	}
@@ -299,21 +299,21 @@ func (x *exec) complete(in *risk.Intent, d Decision, account market.Account) {
 // refuse rejects a request locally.
 func (x *exec) refuse(e effect, reason string) {
 	delete(x.secondLegs, e.decision)
-	if x.startup.rebuilding() {
+	if x.run.startup.rebuilding() {
 		x.events.addRepeated(&e, reason)
 		return
 	}
 	if e.waited && x.opening.refused(&e, reason) {
 		return
 	}
-	if e.exit > 0 && x.followsExits() && x.refuseExit(&e, reason) {
+	if e.exit > 0 && x.run.followsExits() && x.refuseExit(&e, reason) {
 		x.brackets.refused(e.intent.Instrument, e.decision, reason)
 		return
 	}
 	x.countRefusal(e.intent.Instrument, reason)
 	x.pairs.noteEnd(e.intent.Instrument, e.decision, reason, "")
 	if reason == endedLate && e.goal == nil {
-		x.recordLapse(e.intent.Instrument, e.intent.Side, e.intent.Qty, reason)
+		x.report.recordLapse(e.intent.Instrument, e.intent.Side, e.intent.Qty, reason)
 	}
 	if a := e.goal; a != nil && a.order == e.decision {
 		withdrawn := a.releaseOrder()
@@ -327,25 +327,23 @@ func (x *exec) refuse(e effect, reason string) {
 		}
 	}
 	x.brackets.refused(e.intent.Instrument, e.decision, reason)
-	if e.amends() && reason != ReasonMixed {
+	if e.amends() && reason != reasonMixed {
 		x.replaceEnded(e.intent.Instrument, e.amended(), orders.EventRefused)
 	}
-	x.events.addRefusal(OrderEvent{
-		Kind: KindRefused, Decision: e.decision, Instrument: e.intent.Instrument, Side: e.intent.Side,
+	x.events.addRefusal(localEvent{
+		Kind: kindRefused, Decision: e.decision, Instrument: e.intent.Instrument, Side: e.intent.Side,
 		Qty: e.intent.Qty, Price: e.intent.Price, Reason: reason,
 	})
 	x.refuseLegsAfter(e.decision)
 }
 
 func (x *exec) countRefusal(i market.Instrument, reason string) {
-	if reason == endedLate && x.boundsLateEntries() {
+	if reason == endedLate && x.run.boundsLateEntries() {
 		x.countLate(i)
 		return
 	}
-	x.flood.add(x.instant)
-	if f := x.cfg.Events.Refused; f != nil {
-		f(x.cfg.Name, reason, 1)
-	}
+	x.run.flood.add(x.run.instant)
+	x.report.refused(reason)
 }
 
 // onRefusalsDue delivers throttled refusals.
@@ -353,9 +351,8 @@ func (x *exec) onRefusalsDue(key refusalKey) error {
 	if !x.events.throttles(key) {
 		return nil
 	}
-	return x.shell.handle(momentRoot(x.cfg.Incarnation, ofRefusals, key.reason+" "+key.instrument.String(), x.instant), func(*Context) error {
+	return x.shell.handleStep(orderkey.MomentRoot(x.run.cfg.Incarnation, orderkey.OfRefusals, key.reason+" "+key.instrument.String(), x.run.instant), func() {
 		x.events.release(key)
-		return nil
 	})
 }
 
@@ -363,18 +360,18 @@ func (x *exec) onRefusalsDue(key refusalKey) error {
 func reasonOf(err error) string {
 	switch {
 	case errors.Is(err, mailbox.ErrFull):
-		return ReasonFull
+		return reasonFull
 	case errors.Is(err, actors.ErrFenced):
-		return ReasonFenced
+		return reasonFenced
 	default:
-		return ReasonSuspended
+		return reasonSuspended
 	}
 }
 
 // instrumentFor returns the instrument of a request. A replace may leave it to the order.
 func (x *exec) instrumentFor(e *effect) market.Instrument {
 	if e.amends() {
-		if w := x.blotter.live.Get(e.amended()); w != nil {
+		if w := x.run.blotter.order(e.amended()); w != nil {
 			return w.Instrument
 		}
 	}
@@ -385,14 +382,14 @@ func (x *exec) instrumentFor(e *effect) market.Instrument {
 // kept a stop away, or was not sent while its market is closed.
 func (x *exec) warnIfDropped(e *orders.Event) {
 	if e.Kind == orders.EventCancelled && e.Reason == orders.ReasonWashTrade {
-		x.log.Warn("an order was cancelled because it did not fill in time, and the venue allows no stop beside it",
+		x.run.log.Warn("an order was cancelled because it did not fill in time, and the venue allows no stop beside it",
 			"instrument", e.Instrument.String(), "reason", e.Reason)
 	}
-	if e.Kind != orders.EventRefused && e.Kind != orders.EventUnsent || x.onHistory() || x.brackets.hasExits(e.Instrument, e.Side) {
+	if e.Kind != orders.EventRefused && e.Kind != orders.EventUnsent || x.run.onHistory() || x.brackets.hasExits(e.Instrument, e.Side) {
 		return
 	}
-	if _, open := x.cfg.Calendars[e.Instrument].Trading(x.now); !open && x.firstWarning("closed "+x.now.Format(time.DateOnly)) {
-		x.log.Warn("an order was not sent while the market is closed; only exits, targets and the orders of a session's last bar wait for the open",
+	if _, open := x.run.cfg.Calendars[e.Instrument].Trading(x.run.now); !open && x.run.firstWarning("closed "+x.run.now.Format(time.DateOnly)) {
+		x.run.log.Warn("an order was not sent while the market is closed; only exits, targets and the orders of a session's last bar wait for the open",
 			"instrument", e.Instrument.String(), "reason", e.Reason)
 	}
 }

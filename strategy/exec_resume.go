@@ -9,6 +9,10 @@ import (
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/blotter"
+	"github.com/failshut/failshut/strategy/internal/coding"
+	"github.com/failshut/failshut/strategy/internal/orderkey"
+	"github.com/failshut/failshut/strategy/internal/signed"
 )
 
 // This file resumes the targets and requests of an earlier run.
@@ -19,15 +23,15 @@ func (x *exec) restateStored(a market.CorporateAction) {
 	x.opening.restate(a)
 	x.missed.restate(a)
 	x.pairs.restate(a)
-	x.stopMoves.restate(x.runState, a)
+	x.stopMoves.restate(x.run, a)
 }
 
 func (x *exec) applyMissed() { x.downtime.apply() }
 
 // storedOrder returns the open order of the target that the last commit had in i, or zero.
-func (x *exec) storedOrder(i market.Instrument) Decision {
+func (x *exec) storedOrder(i market.Instrument) risk.Cause {
 	key := commit.Targets + i.String()
-	t, _ := decodeEntry(x.runState, commit.Entry{Key: key, Value: x.stored.Get(key)}, (*coder).storedTarget)
+	t, _ := coding.DecodeEntry(x.run.cfg.Commits, commit.Entry{Key: key, Value: x.run.stored.Get(key)}, codeStoredTarget)
 	return t.order
 }
 
@@ -36,7 +40,7 @@ func (x *exec) noteMissed(i market.Instrument, t missedTarget) {
 	x.downtime.setTarget(i, t)
 	if x.keepsWaitingExit(i) {
 		x.downtime.dropTarget(i)
-	} else if x.source == sourceMissed {
+	} else if x.run.source == sourceMissed {
 		x.opening.yieldToTarget(i)
 	}
 }
@@ -45,14 +49,14 @@ func (x *exec) noteMissed(i market.Instrument, t missedTarget) {
 // exit takes over the orders that still wait, because it is sent as a target.
 func (x *exec) noteMissedOrder(e *effect) (kept bool) {
 	kept = x.downtime.takeOrder(e)
-	if i := e.intent.Instrument; isImmediate(e) && x.downtime.exits(i) && e.intent.Side != sideOf(x.downtime.held(i)) {
+	if i := e.intent.Instrument; isImmediate(e) && x.downtime.exits(i) && e.intent.Side != signed.Side(x.downtime.held(i)) {
 		x.foldExits(e)
 	}
 	return kept
 }
 
 // missedPosition returns the position in i as a strategy that never stopped would see it.
-func (x *exec) missedPosition(i market.Instrument) Position {
+func (x *exec) missedPosition(i market.Instrument) blotter.Position {
 	p := x.downtime.fullPosition(i)
 	if p.Qty == 0 {
 		p.Avg = 0
@@ -63,10 +67,10 @@ func (x *exec) missedPosition(i market.Instrument) Position {
 
 // restore takes over the stored targets and requests, and applies the missed order events to the targets.
 // It returns a refusal for each committed order that the journal lacks, but places a protective stop.
-func (x *exec) restore(missed []Untold) (refusals []Untold) {
+func (x *exec) restore(missed []blotter.Untold) (refusals []blotter.Untold) {
 	byInstrument, known := map[market.Instrument][]*orders.Event{}, map[risk.Cause]bool{}
-	r, _ := decodeEntry(x.runState, commit.Entry{Key: requestsKey, Value: x.stored.Get(requestsKey)}, (*coder).storedRequests)
-	if x.cfg.StandIn { // they are entries, or depend on one
+	r, _ := coding.DecodeEntry(x.run.cfg.Commits, commit.Entry{Key: requestsKey, Value: x.run.stored.Get(requestsKey)}, codeStoredRequests)
+	if x.run.cfg.StandIn { // they are entries, or depend on one
 		r.laterLegs = nil
 		r.secondLegs = nil
 	}
@@ -76,51 +80,51 @@ func (x *exec) restore(missed []Untold) (refusals []Untold) {
 		e := &missed[n].Event
 		byInstrument[e.Instrument], known[e.Cause] = append(byInstrument[e.Instrument], e), true
 		if e.Kind == orders.EventClosed && e.Cum == 0 {
-			x.refuseLegsAfter(DecisionOf(e.Cause))
+			x.refuseLegsAfter(e.Cause)
 		}
-		if e.Kind == orders.EventFill && !x.ordersByTime() && x.isExit(e) {
+		if e.Kind == orders.EventFill && !x.run.ordersByTime() && x.isExit(e) {
 			x.lastExits[e.Instrument] = missed[n].N
 		}
 	}
 	x.opening.reconcile(known)
 	x.downtime.placeStops()
-	for _, entry := range x.stored.Under(commit.Targets) {
+	for _, entry := range x.run.stored.Under(commit.Targets) {
 		if !holdsTarget(entry.Key) {
 			continue
 		}
 		name := entry.Key[len(commit.Targets):]
 		i, _ := market.ParseInstrument(name) // the zero Instrument is not configured
-		if _, mine := x.places[i]; !mine {
-			x.log.Warn("a waiting target is not resumed by this strategy, which no longer has its instrument",
+		if _, mine := x.run.places[i]; !mine {
+			x.run.log.Warn("a waiting target is not resumed by this strategy, which no longer has its instrument",
 				"event", "target", "instrument", name)
-		} else if t, ok := decodeEntry(x.runState, entry, (*coder).storedTarget); ok {
+		} else if t, ok := coding.DecodeEntry(x.run.cfg.Commits, entry, codeStoredTarget); ok {
 			x.restoreTarget(i, &t, byInstrument[i])
 		}
 	}
 	x.budget.restore(r.creditPlan)
-	exitTimes := x.exits.load(x.runState)
+	exitTimes := x.exits.load(x.run)
 	for _, e := range r.unanswered {
 		w := &e.intent
 		if x.opening.waiting(e.decision) != nil {
 			delete(x.secondLegs, e.decision)
 			continue
 		}
-		if known[e.decision.cause] || x.blotter.live.Get(e.decision) != nil || x.usedKeys.recovered[e.decision] == "" {
+		if known[e.decision] || x.run.blotter.order(e.decision) != nil || x.usedKeys.recovered[e.decision] == "" {
 			x.followStored(e, exitTimes[e.decision], byInstrument[w.Instrument])
 		}
-		if known[e.decision.cause] || x.blotter.live.Get(e.decision) != nil || e.amends() && !lacksReplace(x.blotter.live.Get(e.amended()), w, byInstrument[w.Instrument]) {
+		if known[e.decision] || x.run.blotter.order(e.decision) != nil || e.amends() && !lacksReplace(x.run.blotter.order(e.amended()), w, byInstrument[w.Instrument]) {
 			continue
 		}
-		net := w.Qty - x.feesIn(w.Instrument).sinceSale // the order manager trims a stop for a fill's gross quantity
-		if !e.amends() && x.blotter.protects(&Working{Instrument: w.Instrument, Side: w.Side, Leaves: net, StopPrice: w.StopPrice}) {
+		net := w.Qty - x.run.feesIn(w.Instrument).sinceSale // the order manager trims a stop for a fill's gross quantity
+		if !e.amends() && x.run.blotter.protects(&blotter.Working{Instrument: w.Instrument, Side: w.Side, Leaves: net, StopPrice: w.StopPrice}) {
 			x.request(&e)
 			x.flush()
 			continue
 		}
-		x.log.Warn("an order was not sent before the restart, and is reported to the strategy as refused",
+		x.run.log.Warn("an order was not sent before the restart, and is reported to the strategy as refused",
 			"instrument", w.Instrument.String(), "side", w.Side.String(), "qty", w.Qty.String(), "reason", orders.ReasonUnsent)
-		refusals = append(refusals, Untold{Event: orders.Event{
-			Kind: orders.EventRefused, Reason: orders.ReasonUnsent, Cause: e.decision.cause, Of: w.Amends.Of,
+		refusals = append(refusals, blotter.Untold{Event: orders.Event{
+			Kind: orders.EventRefused, Reason: orders.ReasonUnsent, Cause: e.decision, Of: w.Amends.Of,
 			StopPrice: w.StopPrice, Instrument: w.Instrument, Side: w.Side, Qty: w.Qty, Price: w.Price,
 		}})
 		x.exitKeys.onOrder(&refusals[len(refusals)-1].Event)
@@ -138,23 +142,23 @@ func holdsTarget(key string) bool {
 }
 
 // lacksReplace reports whether the order w, which may be nil, has not had a replace.
-func lacksReplace(w *Working, replace *risk.Intent, missed []*orders.Event) bool {
+func lacksReplace(w *blotter.Working, replace *risk.Intent, missed []*orders.Event) bool {
 	return w != nil && w.Replacing == 0 && !slices.ContainsFunc(missed, func(e *orders.Event) bool {
 		order, _, ok := replaceOutcome(e)
-		return ok && order.cause == replace.Amends.Of
+		return ok && order == replace.Amends.Of
 	})
 }
 
 func (x *exec) restoreTarget(i market.Instrument, t *storedTarget, missed []*orders.Event) {
 	w := &t.targetGoal
-	w.active, w.stands, w.requested = true, true, min(x.instantOf(t.requestedAt), x.instant-1)
+	w.active, w.stands, w.requested = true, true, min(x.run.instantOf(t.requestedAt), x.run.instant-1)
 	x.adoptStandInOrder(i, t)
 	end := t.apply(missed)
 	split := x.downtime.revise(i, t)
-	if !split && t.position != x.blotter.position(i) {
+	if !split && t.position != x.run.blotter.position(i) {
 		w.final = cmp.Or(w.final, endedAdjusted)
 	}
-	if cal := x.cfg.Calendars[i]; t.rests && !t.cancelling && !w.renews && cal != nil && !x.now.Before(cal.Next(t.placedAt.Time()).Close) {
+	if cal := x.run.cfg.Calendars[i]; t.rests && !t.cancelling && !w.renews && cal != nil && !x.run.now.Before(cal.Next(t.placedAt.Time()).Close) {
 		w.final = cmp.Or(w.final, endedExpired)
 	}
 	a := &goalState{key: goalKey{instrument: i}, goal: w, order: t.order, placedAt: t.placedAt}
@@ -165,13 +169,13 @@ func (x *exec) restoreTarget(i market.Instrument, t *storedTarget, missed []*ord
 	g.goalSet[0], g.met = a, false
 	x.queue.restore(a, t.weighted)
 	switch {
-	case t.order.Zero(), x.blotter.isAbandoned(t.order):
-	case x.blotter.live.Get(t.order) != nil:
+	case orderkey.IsZero(t.order), x.run.blotter.isAbandoned(t.order):
+	case x.run.blotter.order(t.order) != nil:
 		a.wantOrder()
 		if t.cancelling {
 			a.withdrawOrder()
 		}
-		x.blotter.claim(func(d Decision) bool { return d == t.order })
+		x.run.blotter.claim(func(d risk.Cause) bool { return d == t.order })
 	case end != nil && !t.cancelling:
 		x.concludeOrder(a, end)
 		w.resume = 0
@@ -182,11 +186,11 @@ func (x *exec) restoreTarget(i market.Instrument, t *storedTarget, missed []*ord
 // apply takes the order events in the target's instrument, and returns the one that ended its order.
 func (t *storedTarget) apply(missed []*orders.Event) (end *orders.Event) {
 	for _, e := range missed {
-		own := e.Cause == t.order.cause && !t.order.Zero()
+		own := e.Cause == t.order && !orderkey.IsZero(t.order)
 		switch e.Kind {
 		case orders.EventFill, orders.EventBusted, orders.EventCorrected:
-			reduces := t.position != 0 && e.Side != sideOf(t.position)
-			if e.Kind == orders.EventFill && reduces && !own && e.Cause != (risk.Cause{}) && !sentByStandIn(e.Cause) {
+			reduces := t.position != 0 && e.Side != signed.Side(t.position)
+			if e.Kind == orders.EventFill && reduces && !own && e.Cause != (risk.Cause{}) && !orderkey.SentByStandIn(e.Cause) {
 				t.noteExit(e.Side, t.position)
 			}
 			t.position += e.LastQty * market.Qty(e.Side.Sign())
@@ -203,18 +207,18 @@ func (t *storedTarget) apply(missed []*orders.Event) (end *orders.Event) {
 // onMissed has the shell call the handlers for an event that the blotter already includes, and sends the
 // orders that waited for it.
 func (x *exec) onMissed(e *orders.Event, n uint64) error {
-	d := DecisionOf(e.Cause)
-	if x.startup.catchingUp() && e.Kind == orders.EventFill {
+	d := e.Cause
+	if x.run.startup.catchingUp() && e.Kind == orders.EventFill {
 		x.yieldToAdjustment(e)
 		if x.lastExits[e.Instrument] == n {
 			delete(x.lastExits, e.Instrument)
 		}
 	}
-	if x.startup.catchingUp() && x.trackWaited(e) {
+	if x.run.startup.catchingUp() && x.trackWaited(e) {
 		delete(x.secondLegs, d)
 		return x.skipEvent()
 	}
-	if err := x.shell.deliverEvent(e, n, x.blotter.fillOf(e)); err != nil || !x.startup.catchingUp() {
+	if err := x.shell.deliverEvent(e, n, changesPosition(e)); err != nil || !x.run.startup.catchingUp() {
 		return err
 	}
 	ended := (e.Kind == orders.EventClosed || e.Kind == orders.EventRefused || e.Kind == orders.EventUnsent) && !aboutRequest(e)
@@ -227,17 +231,17 @@ func (x *exec) onMissed(e *orders.Event, n uint64) error {
 // resumeTargets sets the targets of missed bars, unless a later handler has set another, and lets the
 // restored ones take their next step.
 func (x *exec) resumeTargets() error {
-	x.beginRuntimeEvent("resume")
-	x.leaveMarketData()
-	for _, i := range x.instruments {
-		if e, ok := x.downtime.plainExit(i); ok && x.keepsExits() { // an exit may have begun to wait since
+	x.run.beginRuntimeEvent("resume")
+	x.run.leaveMarketData()
+	for _, i := range x.run.instruments {
+		if e, ok := x.downtime.plainExit(i); ok && x.run.keepsExits() { // an exit may have begun to wait since
 			x.foldExits(&e)
 		}
 	}
 	missed := x.downtime.finish()
-	was := x.enterOrigin(fromExpired)
+	was := x.run.enterOrigin(fromExpired)
 	x.shell.beginStep()
-	for _, i := range x.instruments {
+	for _, i := range x.run.instruments {
 		m, ok := missed[i]
 		o := targetOptions{price: m.price, targetCall: m.call}
 		switch {
@@ -249,14 +253,14 @@ func (x *exec) resumeTargets() error {
 			x.target(i, m.qty, &o)
 		}
 	}
-	x.enterOrigin(was)
+	x.run.enterOrigin(was)
 	x.pairs.addMissed()
 	err := x.shell.endStep()
 	x.adoptSentOrders(nil) // the missed events may have included an attempt that failed
 	x.opening.resume()
 	x.missed.schedule()
 	x.pairs.resume()
-	for _, i := range x.instruments {
+	for _, i := range x.run.instruments {
 		if a := x.goalsOf(i)[0]; a != nil && a.target().active && err == nil {
 			x.review(a, firstReview)
 			err = x.advanceGoal(a)
@@ -267,15 +271,15 @@ func (x *exec) resumeTargets() error {
 
 // redoExit sets a target for the part of the lost order e that would have reduced the position.
 func (x *exec) redoExit(e *orders.Event) error {
-	from, a := x.blotter.position(e.Instrument), x.goalsOf(e.Instrument)[0]
+	from, a := x.run.blotter.position(e.Instrument), x.goalsOf(e.Instrument)[0]
 	if a != nil && a.target().active {
 		from = a.target().qty
 	}
-	to := reducedBy(from, e.Side, e.Qty)
-	if to == from || e.StopPrice != 0 || a != nil && a.order.cause == e.Cause {
+	to := signed.ReducedBy(from, e.Side, e.Qty)
+	if to == from || e.StopPrice != 0 || a != nil && a.order == e.Cause {
 		return nil
 	}
-	x.mergeKey(DecisionOf(e.Cause))
+	x.mergeKey(e.Cause)
 	x.shell.beginStep()
 	x.queue.beginBatch()
 	x.target(e.Instrument, to, &targetOptions{})

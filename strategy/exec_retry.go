@@ -10,6 +10,7 @@ import (
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/signed"
 )
 
 // This file decides what a standing target does when its order ends.
@@ -90,7 +91,7 @@ func (w *targetGoal) planRetry(e *orderEnd, s *situation) (final string) {
 	case (unfunded || e.weighted && refused && isExposure(e.reason)) && (s.selling || e.resold):
 		w.awaitsSales, w.salesEnded, w.started = !e.resold, s.salesEnded, 0
 	case unfunded:
-		return ReasonCash
+		return reasonCash
 	case refused && !e.transient:
 		return e.reason
 	case refused, e.kind == orders.EventUnsent, e.reason == string(orders.ReasonAbsent):
@@ -155,7 +156,7 @@ func (w *targetGoal) backOff(reason string, failures int, limit time.Duration, s
 
 // isTransient reports whether waiting can resolve the refusal of a target's order, or of one that has
 // waited. A cancel that the strategy meant for such an order has already ended it.
-func (s *runState) isTransient(reason string) bool {
+func isTransient(s *runState, reason string) bool {
 	if !s.keepsExits() {
 		return wasTransient(reason)
 	}
@@ -166,7 +167,7 @@ func (s *runState) isTransient(reason string) bool {
 func wasTransient(reason string) bool {
 	switch risk.Code(reason) {
 	case risk.CodePermitExpired, risk.CodePhase, risk.CodeCollar, risk.CodeOrderToTrade, risk.CodeReduceOnly, risk.CodeOpenOrders,
-		risk.CodeLiveValue, risk.CodeBreak, ReasonFlood, ReasonFenced:
+		risk.CodeLiveValue, risk.CodeBreak, reasonFlood, reasonFenced:
 		return true
 	default:
 	}
@@ -187,12 +188,12 @@ func isExposure(reason string) bool {
 
 // orderIsEnding reports whether the order of a has ended or is about to, as a day order is at the close.
 func (x *exec) orderIsEnding(a *goalState) bool {
-	o := x.orderOf(a)
+	o := orderOf(x.run, a)
 	if o == nil {
 		return !slices.ContainsFunc(x.effects, func(e effect) bool { return e.goal == a })
 	}
-	if cal := x.cfg.Calendars[a.key.instrument]; a.orderKind == orderResting && cal != nil && !x.onHistory() {
-		if x.now.Sub(cal.Previous(x.now).Close) < closingGrace {
+	if cal := x.run.cfg.Calendars[a.key.instrument]; a.orderKind == orderResting && cal != nil && !x.run.onHistory() {
+		if x.run.now.Sub(cal.Previous(x.run.now).Close) < closingGrace {
 			return true
 		}
 	}
@@ -202,11 +203,11 @@ func (x *exec) orderIsEnding(a *goalState) bool {
 // concludeOrder passes the end or refusal of its order to the standing target a.
 func (x *exec) concludeOrder(a *goalState, e *orders.Event) {
 	w, s := a.target(), x.situation(a)
-	entry := s.position == 0 || sideOf(s.position) == e.Side
+	entry := s.position == 0 || signed.Side(s.position) == e.Side
 	lifted := a.lifts || s.exitSide == e.Side
 	isSetback := w.conclude(orderEnd{
 		kind: e.Kind, status: e.Status, reason: string(e.Reason), qty: e.Qty, cum: e.Cum, entry: entry, weighted: entry && a.pace.weighted,
-		transient: x.isTransient(string(e.Reason)),
+		transient: isTransient(x.run, string(e.Reason)),
 		aged:      a.lifts, lifted: lifted, resold: w.salesEnded != s.salesEnded && (!x.queue.saleJustEnded() || e.Kind == orders.EventRefused),
 	}, &s)
 	if w.outcome == outcomeMissed {
@@ -217,23 +218,23 @@ func (x *exec) concludeOrder(a *goalState, e *orders.Event) {
 	}
 	k := setbackKey{a.key.instrument, e.Side}
 	if !lifted || entry {
-		x.setbacks.failed(k, w.failure, 0, x.instant)
+		x.setbacks.failed(k, w.failure, 0, x.run.instant)
 		return
 	}
-	x.setbacks.failed(k, w.failure, liftedSince(e, a.sentAt, x.instant), x.instant)
+	x.setbacks.failed(k, w.failure, liftedSince(e, a.sentAt, x.run.instant), x.run.instant)
 	x.brackets.followExit(k)
 }
 
 // retriesEntry reports whether a target of qty would repeat an entry that the venue has rejected. The
 // queue keeps such orders within max_repeat_rejects.
 func (x *exec) retriesEntry(a *goalState, qty market.Qty) bool {
-	if len(x.setbacks.of) == 0 || !x.trading() || !x.cfg.targetsStand() {
+	if len(x.setbacks.of) == 0 || !x.run.trading() || !x.run.targetsStand() {
 		return false
 	}
-	held := x.positionOf(a)
-	side := sideOf(qty - held)
-	b := x.setbacks.current(setbackKey{a.key.instrument, side}, x.instant)
-	return b != nil && b.Failures > 0 && (held == 0 || side == sideOf(held))
+	held := positionOf(x.run, a)
+	side := signed.Side(qty - held)
+	b := x.setbacks.current(setbackKey{a.key.instrument, side}, x.run.instant)
+	return b != nil && b.Failures > 0 && (held == 0 || side == signed.Side(held))
 }
 
 // refuseStanding takes the local refusal of the order e of a standing target. No order can be sent from

@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/strategy/internal/signed"
 )
 
 // This file applies a venue's rules about short positions to targets.
@@ -13,10 +14,10 @@ const reasonNoShort = "NO_SHORT"
 
 // onLotOfSide returns the position qty, rounded towards zero to what the venue can hold on that side.
 func (x *exec) onLotOfSide(i market.Instrument, qty market.Qty) market.Qty {
-	if qty%market.Unit == 0 || !x.keepsExits() {
+	if qty%market.Unit == 0 || !x.run.keepsExits() {
 		return qty
 	}
-	terms := x.exitTerms(i)
+	terms := x.run.exitTerms(i)
 	lot := terms.LongLot
 	if qty < 0 {
 		lot = terms.ShortLot
@@ -28,15 +29,15 @@ func (x *exec) onLotOfSide(i market.Instrument, qty market.Qty) market.Qty {
 // one of its short sales, none of them adds to a position. Otherwise its long and short legs hedge each
 // other.
 func (x *exec) pairLegs(call *targetCall, targetOf func(market.Instrument) sizedWeight) {
-	if !x.keepsExits() {
+	if !x.run.keepsExits() {
 		return
 	}
 	var long, short bool
-	for _, i := range x.instruments {
-		z, held := targetOf(i), x.blotter.position(i)
+	for _, i := range x.run.instruments {
+		z, held := targetOf(i), x.run.blotter.position(i)
 		long = long || z.qty > 0 || z.waits > 0
 		short = short || z.qty < 0 || z.waits < 0
-		if (z.qty < min(held, 0) || z.waits < 0 && held >= 0) && x.exitTerms(i).NoShort {
+		if (z.qty < min(held, 0) || z.waits < 0 && held >= 0) && x.run.exitTerms(i).NoShort {
 			call.noShort = true
 		}
 	}
@@ -47,8 +48,8 @@ func (x *exec) pairLegs(call *targetCall, targetOf func(market.Instrument) sized
 func (x *exec) keepToReductions(targets map[market.Instrument]sizedWeight) {
 	x.refuseWeights(market.Instrument{}, reasonNoShort, errors.New("the venue forbids one of its short sales, so it only reduces"))
 	for i, z := range targets {
-		held := x.blotter.position(i)
-		z.qty = reducedBy(held, sideOf(z.qty-held), magnitude(z.qty-held))
+		held := x.run.blotter.position(i)
+		z.qty = signed.ReducedBy(held, signed.Side(z.qty-held), signed.Abs(z.qty-held))
 		targets[i] = z
 	}
 }
@@ -57,5 +58,5 @@ func (x *exec) keepToReductions(targets map[market.Instrument]sizedWeight) {
 // a small adjustment, so that counts only from a tenth of its position.
 func (x *exec) endsUnhedged(a *goalState) bool {
 	w := a.target()
-	return w.hedge && (!a.pace.weighted || w.weight != 0 || magnitude(x.need(a)) > magnitude(w.qty)/10)
+	return w.hedge && (!a.pace.weighted || w.weight != 0 || signed.Abs(needOf(x.run, a)) > signed.Abs(w.qty)/10)
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/market/calendar"
 	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/signed"
 )
 
 // This file holds the rules by which a targetGoal stands until it is reached: what it waits for, and
@@ -148,7 +149,7 @@ func (w *standing) called(s *situation) {
 // noteExit takes the fill of a stop or a take-profit on side, before which the position was held.
 func (w *targetGoal) noteExit(side market.Side, held market.Qty) {
 	w.exited = side
-	w.overtaken = w.overtaken || w.weight == 0 && (w.qty == held || sideOf(w.qty-held) == side)
+	w.overtaken = w.overtaken || w.weight == 0 && (w.qty == held || signed.Side(w.qty-held) == side)
 }
 
 // deadline returns when the entry ends, or 0 if its time is not running.
@@ -198,7 +199,7 @@ func (w *targetGoal) observe(s *situation) {
 	}
 	switch {
 	case w.within.time != 0 && s.market == heldClosed && (w.anchor.bid == 0 || w.anchor.ask == 0): // a gap could not be measured
-		w.noEntry = ReasonUnknownPrice
+		w.noEntry = reasonUnknownPrice
 	case w.within.time != 0 || w.asksGate(s):
 	case s.market == heldHalted:
 		w.noEntry = heldHalted
@@ -243,7 +244,7 @@ func (w *targetGoal) watch(s *situation) move {
 	if w.price != 0 || o.closing || s.history || w.final == endedByOrder || s.now < w.resume {
 		return move{kind: nothing}
 	}
-	entry := s.position == 0 || sideOf(s.position) == o.side
+	entry := s.position == 0 || signed.Side(s.position) == o.side
 	w.final = w.endReason(entry, whyUnfilled(w.failure), s)
 	if w.final == "" && (w.exited == 0 || w.exited == o.side) {
 		return move{kind: nothing}
@@ -255,7 +256,7 @@ func (w *targetGoal) watch(s *situation) move {
 // obstacle returns the move of a target that cannot send the order m now.
 func (w *targetGoal) obstacle(m *move, s *situation) (_ move, blocked bool) {
 	w.observe(s)
-	entry := m.side == sideOf(s.position) || s.size.round(magnitude(s.position)) == 0
+	entry := m.side == signed.Side(s.position) || s.size.round(signed.Abs(s.position)) == 0
 	if why := w.endReason(entry, w.held, s); why != "" {
 		return w.abandon(why, s), true
 	}
@@ -270,7 +271,7 @@ func (w *targetGoal) obstacle(m *move, s *situation) (_ move, blocked bool) {
 	case s.holdReason == heldGate, s.holdReason == heldUnknown:
 		return w.pause(s.holdReason, s), true
 	case entry && s.exitsOnly:
-		return w.pause(ReasonWarmingUp, s), true
+		return w.pause(reasonWarmingUp, s), true
 	case s.now < s.setbacks[m.side].until():
 		w.awaitSetback(s.setbacks[m.side])
 		return move{kind: backOff}, true

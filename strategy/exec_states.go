@@ -2,6 +2,9 @@ package strategy
 
 import (
 	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/orderkey"
+	"github.com/failshut/failshut/strategy/internal/signed"
 )
 
 // This file names the states of a target, and has the methods that enter them.
@@ -79,7 +82,7 @@ func (w *targetGoal) reach() move {
 func (w *targetGoal) leave(rest market.Qty, side market.Side) move {
 	w.active = false
 	w.left = rest
-	return move{kind: remainder, side: side, qty: magnitude(rest)}
+	return move{kind: remainder, side: side, qty: signed.Abs(rest)}
 }
 
 // unpark makes a target active again that has left a remainder. It keeps the time of its call, so a kill
@@ -152,8 +155,8 @@ func (a *goalState) cancelling() bool {
 }
 
 // follow makes d the goal's working order.
-func (a *goalState) follow(d Decision, kind orderKind) {
-	if !a.order.Zero() {
+func (a *goalState) follow(d risk.Cause, kind orderKind) {
+	if !orderkey.IsZero(a.order) {
 		a.past = append(a.past, a.order)
 		a.past = a.past[max(0, len(a.past)-pastOrders):]
 	}

@@ -6,6 +6,8 @@ import (
 
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
+	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/signed"
 )
 
 const (
@@ -17,56 +19,48 @@ const (
 
 // targetReports is what operators have been told of an instrument's targets.
 type targetReports struct {
-	shown   TargetStatus // zero unless it is shown as waiting
-	ended   TargetStatus // the latest that was unreached
+	shown   targetStatus // zero unless it is shown as waiting
+	ended   targetStatus // the latest that was unreached
 	endedAt int64
 }
 
-func (x *exec) statusOf(a *goalState, state TargetState, reason string) TargetStatus {
+func (x *exec) statusOf(a *goalState, state targetProgress, reason string) targetStatus {
 	w := a.target()
 	if a.reports == nil {
 		a.reports = &targetReports{}
 	}
-	held, need := x.positionOf(a), x.need(a)
-	return TargetStatus{
+	held, need := positionOf(x.run, a), needOf(x.run, a)
+	return targetStatus{
 		Text:       x.rejectionText(a, reason),
 		Instrument: a.key.instrument, State: state, Qty: w.qty, Remainder: need, Weight: w.weight, Reason: reason,
 		Hedge: x.endsUnhedged(a) || w.switches && reason == endedLate,
-		Since: cmp.Or(w.since, market.StampOf(x.now)).Time(),
-		Exit:  magnitude(held) >= max(1, x.contract(a.key.instrument).Lot) && (w.weight != 0 || sideOf(need) != sideOf(held)),
+		Since: cmp.Or(w.since, market.StampOf(x.run.now)).Time(),
+		Exit:  signed.Abs(held) >= max(1, x.run.contract(a.key.instrument).Lot) && (w.weight != 0 || signed.Side(need) != signed.Side(held)),
 	}
 }
 
 // rejectionText returns the venue's own words, if the reason of the target a is a rejection.
 func (x *exec) rejectionText(a *goalState, reason string) string {
-	b := x.setbacks.current(setbackKey{a.key.instrument, sideOf(x.need(a))}, x.instant)
+	b := x.setbacks.current(setbackKey{a.key.instrument, signed.Side(needOf(x.run, a))}, x.run.instant)
 	if b == nil || reason != heldRejected {
 		return ""
 	}
 	return b.text
 }
 
-func (x *exec) publish(t TargetStatus) {
-	if f := x.cfg.Events.Target; f != nil {
-		f(x.cfg.Name, t)
-	}
-}
-
-func (s *runState) countHeld(reason string) {
-	if f := s.cfg.Events.Held; f != nil {
-		f(s.cfg.Name, reason)
-	}
+func (x *exec) publish(t targetStatus) {
+	x.report.status(t)
 }
 
 // reportWaiting publishes the status of the active target a if it has changed.
 func (x *exec) reportWaiting(a *goalState) {
 	w := a.target()
-	t := x.statusOf(a, TargetWaiting, x.waitingReason(a))
+	t := x.statusOf(a, targetWaiting, x.waitingReason(a))
 	shown := &a.reports.shown
-	if (a.hasOrder() || w.held == heldQueued) && shown.State == 0 && x.now.Sub(t.Since) < showAfter {
+	if (a.hasOrder() || w.held == heldQueued) && shown.State == 0 && x.run.now.Sub(t.Since) < showAfter {
 		return
 	}
-	if at := w.deadline(x.cfg.Calendars[t.Instrument]); at != 0 && !t.Exit {
+	if at := w.deadline(x.run.cfg.Calendars[t.Instrument]); at != 0 && !t.Exit {
 		t.Deadline = at.Time()
 	}
 	if t != *shown {
@@ -80,7 +74,7 @@ func (x *exec) reportWaiting(a *goalState) {
 func (x *exec) waitingReason(a *goalState) string {
 	w := a.target()
 	attempting := w.held == "" || w.held == heldQueued || w.held == heldClosing || w.held == w.failure
-	b := x.setbacks.current(setbackKey{a.key.instrument, sideOf(x.need(a))}, x.instant)
+	b := x.setbacks.current(setbackKey{a.key.instrument, signed.Side(needOf(x.run, a))}, x.run.instant)
 	switch {
 	case !attempting:
 	case b != nil && b.text != "":
@@ -96,92 +90,92 @@ func (x *exec) hasPlacedOrder(a *goalState) bool {
 	if !a.hasOrder() {
 		return false
 	}
-	o := x.orderOf(a)
+	o := orderOf(x.run, a)
 	return o != nil && o.Order != ""
 }
 
 // reportEnd publishes that the target a no longer waits.
 func (x *exec) reportEnd(a *goalState) {
 	if a.reports != nil && a.reports.shown.State != 0 {
-		a.reports.shown = TargetStatus{}
-		x.publish(x.statusOf(a, TargetEnded, ""))
+		a.reports.shown = targetStatus{}
+		x.publish(x.statusOf(a, targetEnded, ""))
 	}
 }
 
 // lapse reports that the goal a has ended unreached.
 func (x *exec) lapse(a *goalState, reason string) {
-	e := OrderEvent{Kind: KindLapsed, Instrument: a.key.instrument, Reason: reason, Count: 1}
+	e := localEvent{Kind: kindLapsed, Instrument: a.key.instrument, Reason: reason, Count: 1}
 	chosen := reason == endedCancelled || reason == endedExpired || reason == endedRepeated
-	if reason == heldExited && a.target().overtaken && x.keepsExits() { // the stop has closed what it was to close
+	if reason == heldExited && a.target().overtaken && x.run.keepsExits() { // the stop has closed what it was to close
 		chosen = true
 	}
 	counts, held := !chosen, reason != heldExited
 	if a.stands() {
-		w, need := a.target(), x.need(a)
-		if reason == ReasonCash {
+		w, need := a.target(), needOf(x.run, a)
+		if reason == reasonCash {
 			x.reportCut(a, need)
 			return
 		}
-		e.Side, e.Qty = sideOf(need), magnitude(need)
-		x.pairs.noteEnd(e.Instrument, Decision{}, reason, x.rejectionText(a, reason))
+		e.Side, e.Qty = signed.Side(need), signed.Abs(need)
+		x.pairs.noteEnd(e.Instrument, risk.Cause{}, reason, x.rejectionText(a, reason))
 		counts, held = counts && !w.refused, reason == w.held && reason != w.failure
 	}
 	x.events.add(e)
 	if !chosen {
 		x.recordGoalLapse(a, reason)
 	}
-	if reason == endedLate && x.boundsLateEntries() {
+	if reason == endedLate && x.run.boundsLateEntries() {
 		x.countLate(e.Instrument)
 	}
 	if a.key.side == 0 && !chosen {
-		t := x.statusOf(a, TargetUnreached, reason)
-		lasts := x.commitsState() && !x.late.unbalanced.awaitsExit(t.Instrument)
+		t := x.statusOf(a, targetUnreached, reason)
+		lasts := x.run.commitsState() && !x.late.unbalanced.awaitsExit(t.Instrument)
 		t.Unbalanced = a.target().switches && reason == endedLate && !t.Exit && lasts
 		x.alert(a, t)
 	}
 	if counts && !held {
-		x.countHeld(reason)
+		x.report.held(reason)
 	}
-	if f := x.cfg.Events.Lapsed; f != nil && counts {
-		f(x.cfg.Name)
+	if counts {
+		x.report.lapsed()
 	}
 }
 
 // reportMiss alerts operators if e has ended the one attempt of a target that does not stand. The strategy
 // has seen e itself.
 func (x *exec) reportMiss(a *goalState, e *orders.Event) {
-	if a.key.side != 0 || a.target().active || a.target().final != "" || x.need(a) == 0 {
+	if a.key.side != 0 || a.target().active || a.target().final != "" || needOf(x.run, a) == 0 {
 		return
 	}
 	switch {
 	case e.Kind == orders.EventRefused, e.Kind == orders.EventUnsent:
-		x.alert(a, x.statusOf(a, TargetUnreached, string(e.Reason)))
+		x.alert(a, x.statusOf(a, targetUnreached, string(e.Reason)))
 	case e.Status == orders.StatusRejected:
-		x.alert(a, x.statusOf(a, TargetUnreached, heldRejected))
-	case e.Kind == orders.EventClosed && a.target().price == 0 && (!a.pace.weighted || !x.onHistory()):
-		x.alert(a, x.statusOf(a, TargetUnreached, heldUnfilled))
+		x.alert(a, x.statusOf(a, targetUnreached, heldRejected))
+	case e.Kind == orders.EventClosed && a.target().price == 0 && (!a.pace.weighted || !x.run.onHistory()):
+		x.alert(a, x.statusOf(a, targetUnreached, heldUnfilled))
 	}
 }
 
 // reportCut reports that the cash does not cover the signed quantity cut of a target by weight. Fees
 // and gaps often cost a little, so only the loss of a tenth of the position alerts.
 func (x *exec) reportCut(a *goalState, cut market.Qty) {
-	x.pairs.noteEnd(a.key.instrument, Decision{}, ReasonCash, "")
-	x.events.addRefusal(OrderEvent{Kind: KindRemainder, Instrument: a.key.instrument, Side: sideOf(cut), Qty: magnitude(cut), Reason: ReasonCash})
-	if magnitude(cut) > magnitude(a.target().qty)/10 {
-		t := x.statusOf(a, TargetUnreached, ReasonCash)
+	x.pairs.noteEnd(a.key.instrument, risk.Cause{}, reasonCash, "")
+	x.events.addRefusal(localEvent{Kind: kindRemainder, Instrument: a.key.instrument, Side: signed.Side(cut), Qty: signed.Abs(cut), Reason: reasonCash})
+	if signed.Abs(cut) > signed.Abs(a.target().qty)/10 {
+		t := x.statusOf(a, targetUnreached, reasonCash)
 		t.Remainder = cut
 		x.alert(a, t)
 	}
 }
 
 // alert logs and publishes an unreached target. A strategy may repeat it on every tick.
-func (x *exec) alert(a *goalState, t TargetStatus) {
+func (x *exec) alert(a *goalState, t targetStatus) {
 	r := a.reports
 	same := r.ended.Reason == t.Reason && r.ended.Exit == t.Exit && r.ended.Hedge == t.Hedge
-	repeated := same && x.instant-r.endedAt < repeatAlertAfter
+	repeated := same && x.run.instant-r.endedAt < repeatAlertAfter
 	if t.Unbalanced { // its call has ended the previous report
-		x.late.unbalanced.add(x.runState, &t)
+		x.late.unbalanced.add(x.run, &t)
 	}
 	if t.Unbalanced || !repeated {
 		x.publish(t)
@@ -189,38 +183,38 @@ func (x *exec) alert(a *goalState, t TargetStatus) {
 	if repeated {
 		return
 	}
-	*r = targetReports{ended: t, endedAt: x.instant}
+	*r = targetReports{ended: t, endedAt: x.run.instant}
 	x.keepReported(&t)
-	if !x.logsUnreached() {
+	if !x.run.logsUnreached() {
 		return
 	}
-	x.log.Warn("a target ended before it was reached", "event", "target", "instrument", t.Instrument.String(), "target", t.Qty.String(),
+	x.run.log.Warn("a target ended before it was reached", "event", "target", "instrument", t.Instrument.String(), "target", t.Qty.String(),
 		"remainder", t.Remainder.String(), "reason", t.Reason, "exit", t.Exit, "hedge", t.Hedge)
-	if t.Reason == heldClosed && x.cfg.Calendars[t.Instrument] == nil && x.firstWarning(heldClosed) {
-		x.log.Warn("an entry waits overnight only if its instrument has a calendar; set instruments[].calendar", "instrument", t.Instrument.String())
+	if t.Reason == heldClosed && x.run.cfg.Calendars[t.Instrument] == nil && x.run.firstWarning(heldClosed) {
+		x.run.log.Warn("an entry waits overnight only if its instrument has a calendar; set instruments[].calendar", "instrument", t.Instrument.String())
 	}
 }
 
-func (x *exec) keepReported(t *TargetStatus) { x.missed.keepReported(t) }
+func (x *exec) keepReported(t *targetStatus) { x.missed.keepReported(t) }
 
 // reportUnreached passes the targets that are still under way, or that failed, to Events.Unreached.
 // It logs those under way if no later run resumes them.
 func (x *exec) reportUnreached() {
 	var dropped []market.Instrument
-	for _, i := range x.instruments {
+	for _, i := range x.run.instruments {
 		if a := x.goalsOf(i)[0]; a != nil {
-			w, position := a.target(), x.blotter.position(i)
+			w, position := a.target(), x.run.blotter.position(i)
 			short := w.qty != position || w.weight != 0
 			if short && w.active {
 				dropped = append(dropped, i)
 			}
-			if report := x.cfg.Events.Unreached; report != nil && short && (w.active || w.failed()) {
-				report(x.cfg.Name, i, w.qty, position)
+			if short && (w.active || w.failed()) {
+				x.report.unreached(i, w.qty, position)
 			}
 		}
 	}
-	if len(dropped) > 0 && !x.commitsState() && x.logsUnreached() {
-		x.log.Warn("the strategy exited before its targets were reached; they are dropped unless its next run sets them again",
+	if len(dropped) > 0 && !x.run.commitsState() && x.run.logsUnreached() {
+		x.run.log.Warn("the strategy exited before its targets were reached; they are dropped unless its next run sets them again",
 			"targets", len(dropped), "first", dropped[0].String())
 	}
 }

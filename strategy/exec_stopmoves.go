@@ -8,6 +8,9 @@ import (
 	"github.com/failshut/failshut/internal/util/commit"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/blotter"
+	"github.com/failshut/failshut/strategy/internal/coding"
+	"github.com/failshut/failshut/strategy/internal/orderkey"
 )
 
 const (
@@ -37,7 +40,7 @@ type stopMoves struct {
 
 // stopCancel is the cancel of a protective stop in the current call.
 type stopCancel struct {
-	Working
+	blotter.Working
 	covered market.Qty // by stops, before it
 	after   int        // the number of timers that the call had set
 }
@@ -45,9 +48,9 @@ type stopCancel struct {
 // stopMove is what has been cancelled in an instrument.
 type stopMove struct {
 	timers  []dueTimer
-	at      market.Timestamp // of the latest cancel
-	covered market.Qty       // by stops, before the cancels
-	stops   []Working        // never empty
+	at      market.Timestamp  // of the latest cancel
+	covered market.Qty        // by stops, before the cancels
+	stops   []blotter.Working // never empty
 }
 
 // dueTimer identifies one setting of a timer.
@@ -57,46 +60,46 @@ type dueTimer struct {
 }
 
 // watches reports whether the current handler can begin a move. It forgets earlier calls.
-func (m *stopMoves) watches(run *runState) bool {
-	if run.savesState || !run.ordersByTime() || !run.trading() {
+func (m *stopMoves) watches(rs *runState) bool {
+	if rs.savesState || !rs.ordersByTime() || !rs.trading() {
 		return false
 	}
-	if m.call != run.calls {
-		m.call = run.calls
+	if m.call != rs.calls {
+		m.call = rs.calls
 		m.timers = m.timers[:0]
 		m.cancels = m.cancels[:0]
 	}
 	return true
 }
 
-func (m *stopMoves) onCancel(run *runState, c stopCancel) {
+func (m *stopMoves) onCancel(rs *runState, c stopCancel) {
 	for _, t := range m.timers[max(0, len(m.timers)-nearTimers):] {
-		m.join(run, &c, t)
+		m.join(rs, &c, t)
 	}
 	c.after = len(m.timers)
 	m.cancels = append(m.cancels, c)
 }
 
-func (m *stopMoves) onTimer(run *runState, t dueTimer) {
+func (m *stopMoves) onTimer(rs *runState, t dueTimer) {
 	for n := len(m.cancels) - 1; n >= 0 && len(m.timers)-m.cancels[n].after < nearTimers; n-- {
-		m.join(run, &m.cancels[n], t)
+		m.join(rs, &m.cancels[n], t)
 	}
 	m.timers = append(m.timers, t)
 }
 
 // join adds a cancel and a timer of the current call to the move in their instrument.
-func (m *stopMoves) join(run *runState, c *stopCancel, t dueTimer) {
+func (m *stopMoves) join(rs *runState, c *stopCancel, t dueTimer) {
 	move := m.of[c.Instrument]
 	if move == nil {
 		move = &stopMove{}
 		m.of[c.Instrument] = move
 	}
-	move.at = market.StampOf(run.now)
+	move.at = market.StampOf(rs.now)
 	move.covered = max(move.covered, c.covered)
-	move.stops = append(slices.DeleteFunc(move.stops, func(w Working) bool { return w.Decision == c.Decision }), c.Working)
+	move.stops = append(slices.DeleteFunc(move.stops, func(w blotter.Working) bool { return w.Decision == c.Decision }), c.Working)
 	move.timers = append(slices.DeleteFunc(move.timers, func(old dueTimer) bool { return old.key == t.key }), t)
 	m.changed[c.Instrument] = true
-	run.uncommitted.need(commitAfterOrders)
+	rs.uncommitted.need(commitAfterOrders)
 }
 
 // review follows the timers of each move, and removes the moves that have ended.
@@ -120,12 +123,12 @@ func (m *stopMoves) review(now market.Timestamp, pending func(key string) dueTim
 }
 
 // restate converts the move in the instrument of a corporate action.
-func (m *stopMoves) restate(run *runState, a market.CorporateAction) {
+func (m *stopMoves) restate(rs *runState, a market.CorporateAction) {
 	move := m.of[a.Instrument]
 	if move == nil {
 		return
 	}
-	c := run.contract(a.Instrument)
+	c := rs.contract(a.Instrument)
 	move.covered = c.ToLot(a.Qty(move.covered))
 	for n := range move.stops {
 		w := &move.stops[n]
@@ -135,11 +138,11 @@ func (m *stopMoves) restate(run *runState, a market.CorporateAction) {
 }
 
 // load reads the moves of an earlier run.
-func (m *stopMoves) load(run *runState) {
+func (m *stopMoves) load(rs *runState) {
 	m.of = map[market.Instrument]*stopMove{}
 	m.changed = map[market.Instrument]bool{}
-	for _, entry := range run.stored.Under(stopMoveKeys) {
-		if move, ok := decodeEntry(run, entry, (*coder).stopMove); ok && len(move.stops) > 0 {
+	for _, entry := range rs.stored.Under(stopMoveKeys) {
+		if move, ok := coding.DecodeEntry(rs.cfg.Commits, entry, codeStopMove); ok && len(move.stops) > 0 {
 			m.of[move.stops[0].Instrument] = &move
 		}
 	}
@@ -165,7 +168,7 @@ func (m *stopMoves) save(changes []commit.Entry) []commit.Entry {
 	for _, i := range slices.SortedFunc(maps.Keys(m.changed), market.Instrument.Compare) {
 		entry := commit.Entry{Key: stopMoveKeys + i.String()}
 		if move := m.of[i]; move != nil {
-			entry = encodeEntry(entry.Key, move, (*coder).stopMove)
+			entry = coding.EncodeEntry(entry.Key, move, codeStopMove)
 		}
 		changes = append(changes, entry)
 	}
@@ -185,17 +188,17 @@ func (m *stopMoves) awaits(t dueTimer) bool {
 	return false
 }
 
-func (c *coder) stopMove(move *stopMove) {
-	sequence(c, &move.timers, func(c *coder, t *dueTimer) {
-		text(c, &t.key)
-		number(c, &t.due)
+func codeStopMove(c *coding.Coder, move *stopMove) {
+	coding.Sequence(c, &move.timers, func(c *coding.Coder, t *dueTimer) {
+		coding.Text(c, &t.key)
+		coding.Number(c, &t.due)
 	})
-	number(c, &move.at)
-	number(c, &move.covered)
-	sequence(c, &move.stops, (*coder).working)
+	coding.Number(c, &move.at)
+	coding.Number(c, &move.covered)
+	coding.Sequence(c, &move.stops, codeWorking)
 }
 
-func (x *exec) loadStopMoves() { x.stopMoves.load(x.runState) }
+func (x *exec) loadStopMoves() { x.stopMoves.load(x.run) }
 
 func (x *exec) hasStopMoves() bool { return x.stopMoves.any() }
 
@@ -203,12 +206,12 @@ func (x *exec) movesStop(t dueTimer) bool { return x.stopMoves.awaits(t) }
 
 // reviewStopMoves precedes a commit.
 func (x *exec) reviewStopMoves(pending func(key string) dueTimer) {
-	x.stopMoves.review(market.StampOf(x.now), pending, x.lacksStop)
+	x.stopMoves.review(market.StampOf(x.run.now), pending, x.lacksStop)
 }
 
 // noteCancel precedes the user's cancel of the order d.
-func (x *exec) noteCancel(d Decision) {
-	if w := x.blotter.live.Get(d); w != nil && w.StopPrice != 0 {
+func (x *exec) noteCancel(d risk.Cause) {
+	if w := x.run.blotter.order(d); w != nil && w.StopPrice != 0 {
 		x.noteCancelsIn(w.Instrument, d)
 	} else if i, waits := x.opening.waitsIn(d); waits {
 		x.noteCancelsIn(i, d)
@@ -218,37 +221,37 @@ func (x *exec) noteCancel(d Decision) {
 // noteCancelAll precedes the user's CancelAll.
 func (x *exec) noteCancelAll() {
 	if x.opening.active() { // a stop may wait for the open
-		for _, i := range x.instruments {
-			x.noteCancelsIn(i, Decision{})
+		for _, i := range x.run.instruments {
+			x.noteCancelsIn(i, risk.Cause{})
 		}
 		return
 	}
 	var noted market.Instrument
-	for w := range x.blotter.all() {
+	for w := range x.run.blotter.all() {
 		if w.StopPrice != 0 && w.Instrument != noted {
 			noted = w.Instrument
-			x.noteCancelsIn(noted, Decision{})
+			x.noteCancelsIn(noted, risk.Cause{})
 		}
 	}
 }
 
 // noteCancelsIn notes the cancel of d if it is a protective stop in i. A zero d stands for all.
-func (x *exec) noteCancelsIn(i market.Instrument, d Decision) {
-	if !x.stopMoves.watches(x.runState) {
+func (x *exec) noteCancelsIn(i market.Instrument, d risk.Cause) {
+	if !x.stopMoves.watches(x.run) {
 		return
 	}
 	for _, w := range x.working(i) {
-		if (d.Zero() || w.Decision == d) && !w.Closing && x.blotter.protects(&w) && !x.managed(w.Decision) {
+		if (orderkey.IsZero(d) || w.Decision == d) && !w.Closing && x.run.blotter.protects(&w) && !x.managed(w.Decision) {
 			stops, _ := x.openExits(i, w.Side)
-			x.stopMoves.onCancel(x.runState, stopCancel{Working: w, covered: stops})
+			x.stopMoves.onCancel(x.run, stopCancel{Working: w, covered: stops})
 		}
 	}
 }
 
 // noteTimer follows the user's After or At.
 func (x *exec) noteTimer(t dueTimer) {
-	if x.stopMoves.watches(x.runState) {
-		x.stopMoves.onTimer(x.runState, t)
+	if x.stopMoves.watches(x.run) {
+		x.stopMoves.onTimer(x.run, t)
 	}
 }
 
@@ -271,7 +274,7 @@ func (x *exec) lacksStop(move *stopMove) market.Qty {
 	i, side := move.stops[0].Instrument, move.stops[0].Side
 	sign := market.Qty(-side.Sign())
 	stops, others := x.openExits(i, side)
-	return min(move.covered, x.blotter.position(i)*sign-others, x.downtime.position(i)*sign) - stops
+	return min(move.covered, x.run.blotter.position(i)*sign-others, x.downtime.position(i)*sign) - stops
 }
 
 // undoStopMoves places the stops again whose timers have ended after a restart without covering the position.
@@ -280,9 +283,9 @@ func (x *exec) undoStopMoves(dropped func(dueTimer) bool) error {
 	if len(moves) == 0 {
 		return nil
 	}
-	x.beginRuntimeEvent("stop moves")
-	x.leaveMarketData()
-	defer x.enterOrigin(x.enterOrigin(fromExpired))
+	x.run.beginRuntimeEvent("stop moves")
+	x.run.leaveMarketData()
+	defer x.run.enterOrigin(x.run.enterOrigin(fromExpired))
 	return x.runStep(func() {
 		for _, move := range moves {
 			x.placeAgain(move)
@@ -294,10 +297,10 @@ func (x *exec) undoStopMoves(dropped func(dueTimer) bool) error {
 // cancelled its stops meanwhile.
 func (x *exec) isOvertaken(move *stopMove) bool {
 	i := move.stops[0].Instrument
-	if _, mine := x.places[i]; !mine || x.blotter.fullPosition(i).Opened > move.at {
+	if _, mine := x.run.places[i]; !mine || x.run.blotter.fullPosition(i).Opened > move.at {
 		return true
 	}
-	return x.endedByOperator(i, move.at)
+	return x.run.endedByOperator(i, move.at)
 }
 
 func (x *exec) placeAgain(move *stopMove) {
@@ -308,10 +311,10 @@ func (x *exec) placeAgain(move *stopMove) {
 			continue
 		}
 		room -= qty
-		x.log.Warn("a cancelled stop is requested again, because its timer has placed no other after the restart",
+		x.run.log.Warn("a cancelled stop is requested again, because its timer has placed no other after the restart",
 			"event", "stop", "instrument", w.Instrument.String(), "qty", qty.String(), "stop", w.StopPrice.String())
 		x.place(&risk.Intent{
-			Instrument: w.Instrument, Side: w.Side, Type: market.Stop, TIF: x.restingTIF(w.Instrument, market.GTC),
+			Instrument: w.Instrument, Side: w.Side, Type: market.Stop, TIF: x.run.restingTIF(w.Instrument, market.GTC),
 			Qty: qty, Price: w.Price, StopPrice: w.StopPrice,
 		}, &placeOptions{beside: true})
 	}

@@ -6,13 +6,14 @@ import (
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/signed"
 )
 
 // This file holds the rules for when a position may be without its stop order.
 
 // mayLiftStops reports whether an order on side could trade now, so that a stop order can make way.
 func (x *exec) mayLiftStops(i market.Instrument, side market.Side) bool {
-	return x.gateAllowsExit(i, side) && x.exitTerms(i).allowsLift()
+	return x.run.gateAllowsExit(i, side) && x.run.exitTerms(i).AllowsLift()
 }
 
 // liftsStops returns Intent.LiftStops for a new order. Only an order that can fill at once gets it:
@@ -20,13 +21,13 @@ func (x *exec) mayLiftStops(i market.Instrument, side market.Side) bool {
 // position, which a venue with NoWashTrades rejects while a stop order is open.
 func (x *exec) liftsStops(e *effect) bool {
 	in := &e.intent
-	i, held := in.Instrument, x.blotter.position(in.Instrument)
+	i, held := in.Instrument, x.run.blotter.position(in.Instrument)
 	if held == 0 || in.Type == market.Stop || in.Parent != (risk.Cause{}) {
 		return false
 	}
-	adds := sideOf(held) == in.Side
-	inTheWay := slices.ContainsFunc(x.blotter.in(i), func(w *openOrder) bool {
-		return x.blotter.protects(&w.Working) && (adds || !x.brackets.manages(&w.Working))
+	adds := signed.Side(held) == in.Side
+	inTheWay := slices.ContainsFunc(x.run.blotter.in(i), func(w *openOrder) bool {
+		return x.run.blotter.protects(&w.Working) && (adds || !x.brackets.manages(&w.Working))
 	})
 	switch {
 	case !inTheWay || !x.mayLiftStops(i, in.Side):
@@ -34,14 +35,14 @@ func (x *exec) liftsStops(e *effect) bool {
 	case !adds:
 		return e.goal != nil && in.Marketable
 	}
-	marketable := in.Type == market.Market || !in.PostOnly && atOrPast(in.Side, in.Price, x.tradablePrice(i, in.Side))
-	return marketable && x.route(i).NoWashTrades && x.cfg.World.Gate(i).Mode == risk.Open && x.takeLift(i, held, e.decision)
+	marketable := in.Type == market.Market || !in.PostOnly && atOrPast(in.Side, in.Price, x.run.tradablePrice(i, in.Side))
+	return marketable && x.run.route(i).NoWashTrades && x.run.cfg.Gate(i).Mode == risk.Open && x.takeLift(i, held, e.decision)
 }
 
 // exitsBesideBrackets reports whether e is a plain exit to which brackets give way, as they do to a target.
 func (x *exec) exitsBesideBrackets(e *effect) bool {
 	in := &e.intent
-	return e.beside && x.keepsExits() && kindOf(e) == immediateExit && in.Qty <= x.opening.reducible(in) &&
+	return e.beside && x.run.keepsExits() && kindOf(e) == immediateExit && in.Qty <= x.opening.reducible(in) &&
 		x.mayLiftStops(in.Instrument, in.Side)
 }
 
@@ -50,31 +51,31 @@ func (x *exec) exitsBesideBrackets(e *effect) bool {
 type liftPacing struct {
 	backoff
 	position market.Qty // at the last lift
-	order    Decision   // that it was for
+	order    risk.Cause // that it was for
 	at       int64      // its monotonic time
 }
 
 // endLift takes the end of an order, for which the stops in i may have been lifted.
-func (x *exec) endLift(i market.Instrument, order Decision) {
-	if p, ok := x.lifts[i]; ok && p.order == order && x.restsAfterLift() {
-		p.Until, p.order = max(p.Until, restAfter(p.at, x.instant, maxIdleDelay)), Decision{}
+func (x *exec) endLift(i market.Instrument, order risk.Cause) {
+	if p, ok := x.lifts[i]; ok && p.order == order && x.run.restsAfterLift() {
+		p.Until, p.order = max(p.Until, restAfter(p.at, x.run.instant, maxIdleDelay)), risk.Cause{}
 		x.lifts[i] = p
 	}
 }
 
 // takeLift reports whether the stop orders in i may be lifted now for an addition, and counts that.
-func (x *exec) takeLift(i market.Instrument, position market.Qty, order Decision) bool {
+func (x *exec) takeLift(i market.Instrument, position market.Qty, order risk.Cause) bool {
 	p := x.lifts[i]
-	if p.position != position || x.instant-p.Until > int64(maxIdleDelay) {
+	if p.position != position || x.run.instant-p.Until > int64(maxIdleDelay) {
 		p = liftPacing{position: position}
-	} else if x.instant < p.Until {
+	} else if x.run.instant < p.Until {
 		return false
 	}
 	if x.lifts == nil {
 		x.lifts = map[market.Instrument]liftPacing{}
 	}
-	p.Fail(x.instant, maxIdleDelay)
-	p.order, p.at = order, x.instant
+	p.Fail(x.run.instant, maxIdleDelay)
+	p.order, p.at = order, x.run.instant
 	x.lifts[i] = p
 	return true
 }
@@ -92,26 +93,26 @@ func (x *exec) yieldToExit(e *orders.Event) {
 	if !w.active || !x.isExit(e) {
 		return
 	}
-	if w.stands && a.hasOrder() && !x.onHistory() {
+	if w.stands && a.hasOrder() && !x.run.onHistory() {
 		x.review(a, 0)
 	}
 	// An open order can still overshoot the target, so the rule applies again when that has ended.
-	w.noteExit(e.Side, x.blotter.position(e.Instrument)-e.LastQty*market.Qty(e.Side.Sign()))
-	if !a.hasOrder() && w.weight == 0 && w.undoesExit(x.need(a)) {
+	w.noteExit(e.Side, x.run.blotter.position(e.Instrument)-e.LastQty*market.Qty(e.Side.Sign()))
+	if !a.hasOrder() && w.weight == 0 && w.undoesExit(needOf(x.run, a)) {
 		x.execute(a, w.yield())
 	}
 }
 
 // yieldToAdjustment ends a target if the fill e is an adjustment.
 func (x *exec) yieldToAdjustment(e *orders.Event) {
-	if x.isAdjustment(e) {
+	if isAdjustment(x.run, e) {
 		x.finish(e.Instrument, endedAdjusted)
 	}
 }
 
 // isAdjustment reports whether the fill e belongs to no order of the strategy, and is neither a fee
 // nor dust.
-func (s *runState) isAdjustment(e *orders.Event) bool {
+func isAdjustment(s *runState, e *orders.Event) bool {
 	if e.IsFee() && s.netsFees() {
 		return false
 	}
@@ -120,6 +121,6 @@ func (s *runState) isAdjustment(e *orders.Event) bool {
 
 // isExit reports whether the fill e, which the blotter has applied, is that of an exit.
 func (x *exec) isExit(e *orders.Event) bool {
-	reduced := x.blotter.position(e.Instrument)*market.Qty(e.Side.Sign()) < e.LastQty
+	reduced := x.run.blotter.position(e.Instrument)*market.Qty(e.Side.Sign()) < e.LastQty
 	return e.StopPrice != 0 && reduced || x.brackets.placed(e)
 }

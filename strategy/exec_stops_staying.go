@@ -1,21 +1,24 @@
 package strategy
 
-import "github.com/failshut/failshut/market"
+import (
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/strategy/internal/signed"
+)
 
 // stayingStops returns the quantity of the plain stops that cannot make way for an exit of the target a,
 // because the venue session could not send that exit after their cancel. A rejected exit is paced by
 // its setback instead.
 func (x *exec) stayingStops(a *goalState, position market.Qty) (sum market.Qty) {
-	if position == 0 || !x.keepsExits() || !a.stands() {
+	if position == 0 || !x.run.keepsExits() || !a.stands() {
 		return 0
 	}
 	i := a.key.instrument
-	for _, w := range x.blotter.in(i) {
-		if !w.Closing && x.blotter.protects(&w.Working) && !x.brackets.manages(&w.Working) {
+	for _, w := range x.run.blotter.in(i) {
+		if !w.Closing && x.run.blotter.protects(&w.Working) && !x.brackets.manages(&w.Working) {
 			sum += w.Leaves
 		}
 	}
-	if sum == 0 || x.setbacks.current(setbackKey{i, sideOf(-position)}, x.instant) != nil || !x.exitTerms(i).Blocked {
+	if sum == 0 || x.setbacks.current(setbackKey{i, signed.Side(-position)}, x.run.instant) != nil || !x.run.exitTerms(i).Blocked {
 		return 0
 	}
 	return sum

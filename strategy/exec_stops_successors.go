@@ -34,21 +34,21 @@ func (l *liftedStops) refuses(rest market.Qty) string {
 
 // stopsToLift returns the protective stops in i, or nil if the venue's terms cannot refuse one.
 func (x *exec) stopsToLift(i market.Instrument) (l *liftedStops) {
-	if x.onHistory() || !x.keepsExits() {
+	if x.run.onHistory() || !x.run.keepsExits() {
 		return nil
 	}
-	for _, w := range x.blotter.in(i) {
-		if w.Closing || w.Order == "" || w.Leaves == 0 || !x.blotter.protects(&w.Working) {
+	for _, w := range x.run.blotter.in(i) {
+		if w.Closing || w.Order == "" || w.Leaves == 0 || !x.run.blotter.protects(&w.Working) {
 			continue
 		}
 		if l == nil {
-			terms := x.exitTerms(i)
-			if !terms.restrictsStops() {
+			terms := x.run.exitTerms(i)
+			if !terms.RestrictsStops() {
 				return nil
 			}
-			l = &liftedStops{terms: terms.forStops(x.contract(i).Multiplier)}
+			l = &liftedStops{terms: terms.ForStops(x.run.contract(i).Multiplier)}
 		}
-		next := ordersize.Order{Side: w.Side, Qty: w.Leaves, Price: w.Price, StopPrice: w.StopPrice, Quote: x.tradablePrice(i, w.Side)}
+		next := ordersize.Order{Side: w.Side, Qty: w.Leaves, Price: w.Price, StopPrice: w.StopPrice, Quote: x.run.tradablePrice(i, w.Side)}
 		if b := x.brackets.withExit(i, w.Decision); b != nil {
 			next.StopPrice = cmp.Or(b.levels.StopLoss, w.StopPrice)
 		}
@@ -70,7 +70,7 @@ func (x *exec) refusesLift(e *effect) string {
 		return ""
 	}
 	rest := x.opening.reducible(in) - x.exits.ahead(e) - in.Qty
-	if x.isDust(in, rest) {
+	if isDust(x.run, in, rest) {
 		return ""
 	}
 	return stops.refuses(rest)

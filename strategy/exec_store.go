@@ -1,12 +1,14 @@
 package strategy
 
 import (
-	"bytes"
 	"math"
 	"slices"
 
 	"github.com/failshut/failshut/internal/util/commit"
 	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/coding"
+	"github.com/failshut/failshut/strategy/internal/orderkey"
 )
 
 // This file stores the standing targets, and the requests that the order journal may lack.
@@ -43,7 +45,7 @@ type storedTarget struct {
 	requestedAt market.Timestamp
 	placedAt    market.Timestamp // of order
 	position    market.Qty       // after the order events that the commit acknowledges
-	order       Decision         // its open order, or zero
+	order       risk.Cause       // its open order, or zero
 
 	rests, cancelling, weighted bool
 }
@@ -52,7 +54,7 @@ type storedTarget struct {
 type storedRequests struct {
 	unanswered []effect
 	laterLegs  []effect
-	secondLegs map[Decision]effect
+	secondLegs map[risk.Cause]effect
 	creditPlan
 }
 
@@ -70,11 +72,11 @@ func (x *exec) noteChange(a *goalState) {
 	}
 	switch {
 	case now != a.wish:
-		x.uncommitted.need(commitAfterOrders)
+		x.run.uncommitted.need(commitAfterOrders)
 	case !now.active:
 		return
 	}
-	x.uncommitted.need(commitSoon)
+	x.run.uncommitted.need(commitSoon)
 	if !a.changed {
 		x.changes.targets = append(x.changes.targets, a)
 	}
@@ -85,15 +87,15 @@ func (x *exec) noteChange(a *goalState) {
 // none, because a later run derives them again.
 func (x *exec) noteOrder(e *effect) {
 	if e.ofBracket || e.goal != nil && e.goal.key.side != 0 {
-		if x.root[0] == ofTimer { // which must not fire again
-			x.uncommitted.need(commitAfterOrders)
+		if x.run.root[0] == orderkey.OfTimer { // which must not fire again
+			x.run.uncommitted.need(commitAfterOrders)
 		}
 		return
 	}
-	x.uncommitted.need(commitBeforeOrders)
+	x.run.uncommitted.need(commitBeforeOrders)
 	if e.goal != nil {
-		e.goal.placedAt = market.StampOf(x.now)
-	} else if x.savesState || x.read == 0 || x.root.ofBar() || e.exit > 0 {
+		e.goal.placedAt = market.StampOf(x.run.now)
+	} else if x.run.savesState || x.run.read == 0 || x.run.root.IsBar() || e.exit > 0 {
 		x.changes.addUnanswered(e)
 	}
 }
@@ -113,21 +115,21 @@ func (x *exec) save(changes []commit.Entry) []commit.Entry {
 	changes = x.exitKeys.save(changes)
 	changes = x.stopMoves.save(changes)
 	x.changes.unanswered = slices.DeleteFunc(x.changes.unanswered, func(e effect) bool {
-		if w := x.blotter.live.Get(e.amended()); e.amends() {
+		if w := x.run.blotter.order(e.amended()); e.amends() {
 			return w == nil || w.Replacing == 0
 		}
-		w := x.blotter.live.Get(e.decision)
+		w := x.run.blotter.order(e.decision)
 		return (w == nil || w.Order != "") && x.exits.find(e.decision) == nil // an exit can still end without its trade
 	})
 	unanswered := x.changes.unanswered
-	if x.savesState {
+	if x.run.savesState {
 		unanswered = append(slices.Clip(unanswered), x.events.undelivered()...)
 	}
 	if len(unanswered)+len(x.laterLegs)+len(x.secondLegs)+x.queue.size() == 0 {
 		return append(changes, commit.Entry{Key: requestsKey})
 	}
 	r := storedRequests{unanswered, x.laterLegs, x.secondLegs, x.budget.save()}
-	return append(changes, encodeEntry(requestsKey, &r, (*coder).storedRequests))
+	return append(changes, coding.EncodeEntry(requestsKey, &r, codeStoredRequests))
 }
 
 func (x *exec) entryOf(a *goalState) commit.Entry {
@@ -137,27 +139,27 @@ func (x *exec) entryOf(a *goalState) commit.Entry {
 		return commit.Entry{Key: key}
 	}
 	if a.requested != w.requested || a.requestedAt == 0 { // the offset of the clocks varies, and would change the entry
-		a.requested, a.requestedAt = w.requested, x.wallOf(w.requested)
+		a.requested, a.requestedAt = w.requested, x.run.wallOf(w.requested)
 	}
-	t := storedTarget{targetGoal: *w, requestedAt: a.requestedAt, position: x.positionOf(a), weighted: a.pace.weighted}
+	t := storedTarget{targetGoal: *w, requestedAt: a.requestedAt, position: positionOf(x.run, a), weighted: a.pace.weighted}
 	if a.hasOrder() {
 		t.order = a.order
 		t.rests = a.orderKind == orderResting
 		t.cancelling = a.cancelling()
 		t.placedAt = a.placedAt
 	}
-	return encodeEntry(key, &t, (*coder).storedTarget)
+	return coding.EncodeEntry(key, &t, codeStoredTarget)
 }
 
-// storedTarget leaves out the backoff and the place in the queue, which begin again.
-func (c *coder) storedTarget(t *storedTarget) {
-	number(c, &t.qty)
-	number(c, &t.position)
+// codeStoredTarget leaves out the backoff and the place in the queue, which begin again.
+func codeStoredTarget(c *coding.Coder, t *storedTarget) {
+	coding.Number(c, &t.qty)
+	coding.Number(c, &t.position)
 	for _, p := range [...]*market.Price{&t.price, &t.mark, &t.sizedAt, &t.anchor.bid, &t.anchor.ask, &t.first} {
-		number(c, p)
+		coding.Number(c, p)
 	}
 	for _, at := range [...]*market.Timestamp{&t.requestedAt, &t.since, &t.started, &t.placedAt} {
-		number(c, at)
+		coding.Number(c, at)
 	}
 	ordered, entered := t.progress != sentNothing, t.progress == sentEntry
 	for _, flag := range [...]*bool{
@@ -173,34 +175,32 @@ func (c *coder) storedTarget(t *storedTarget) {
 	}
 	noEntry := joinLevel(t.stop, t.noEntry)
 	for _, reason := range [...]*string{&t.unsized, &t.final, &noEntry} {
-		text(c, reason)
+		coding.Text(c, reason)
 	}
 	t.stop, t.noEntry = splitLevel(noEntry)
 	weight := math.Float64bits(t.weight)
-	number(c, &weight)
+	coding.Number(c, &weight)
 	t.weight = math.Float64frombits(weight)
-	number(c, &t.within.bps)
-	number(c, &t.within.time)
-	number(c, &t.exited)
-	number(c, &t.rejects)
-	c.decision(&t.order)
+	coding.Number(c, &t.within.bps)
+	coding.Number(c, &t.within.time)
+	coding.Number(c, &t.exited)
+	coding.Number(c, &t.rejects)
+	c.Cause(&t.order)
 }
 
-func (c *coder) storedRequests(r *storedRequests) {
-	sequence(c, &r.unanswered, (*coder).leg)
-	sequence(c, &r.laterLegs, (*coder).leg)
-	table(c, &r.secondLegs, compareDecisions, (*coder).decision, (*coder).leg)
-	c.notional(&r.equity)
-	c.notional(&r.credit)
+func codeStoredRequests(c *coding.Coder, r *storedRequests) {
+	coding.Sequence(c, &r.unanswered, codeLeg)
+	coding.Sequence(c, &r.laterLegs, codeLeg)
+	coding.Table(c, &r.secondLegs, orderkey.Compare, (*coding.Coder).Cause, codeLeg)
+	c.Notional(&r.equity)
+	c.Notional(&r.credit)
 	c.Bool(&r.unplanned)
 }
 
-func (c *coder) leg(e *effect) {
-	c.intent(&e.intent)
-	c.decision(&e.decision)
-	c.decision(&e.after)
-	c.exits(&e.exits)
+func codeLeg(c *coding.Coder, e *effect) {
+	c.Intent(&e.intent)
+	c.Cause(&e.decision)
+	c.Cause(&e.after)
+	c.Exits(&e.exits)
 	c.Bool(&e.beside)
 }
-
-func compareDecisions(a, b Decision) int { return bytes.Compare(a.cause[:], b.cause[:]) }

@@ -7,6 +7,8 @@ import (
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/blotter"
+	"github.com/failshut/failshut/strategy/internal/orderkey"
 )
 
 // farTouchBps is how far past the best opposite price Target sets its limit, in basis points.
@@ -25,20 +27,20 @@ type goal interface {
 type goalState struct {
 	key        goalKey
 	goal       goal
-	held       *holding // cached blotter entry for the instrument
-	order      Decision // the latest one
+	held       *holding   // cached blotter entry for the instrument
+	order      risk.Cause // the latest one
 	orderState orderState
 	orderKind  orderKind
-	past       []Decision     // earlier orders, oldest first
-	lifts      bool           // order may have to wait for the cancel of a stop order
-	sentAt     int64          // monotonic time at which order was submitted
-	postOnly   bool           // of a Rest
-	cached     *Working       // cached blotter entry for order
-	pace       pace           // a target's place in the queue
-	batch      uint64         // the latest batch that set it
-	listed     bool           // in waitingTargets
-	reports    *targetReports // nil until there is one
-	decidedAt  seenQuote      // of a target; see attribute
+	past       []risk.Cause     // earlier orders, oldest first
+	lifts      bool             // order may have to wait for the cancel of a stop order
+	sentAt     int64            // monotonic time at which order was submitted
+	postOnly   bool             // of a Rest
+	cached     *blotter.Working // cached blotter entry for order
+	pace       pace             // a target's place in the queue
+	batch      uint64           // the latest batch that set it
+	listed     bool             // in waitingTargets
+	reports    *targetReports   // nil until there is one
+	decidedAt  seenQuote        // of a target; see attribute
 
 	// For commits.
 	wish        wish
@@ -100,14 +102,14 @@ func (x *exec) clearMet(i market.Instrument) {
 func (x *exec) checkMet(g *instrumentGoals) {
 	a := g.goalSet[0]
 	w := *a.target()
-	if g.goalSet != (goalSet{a}) || a.hasOrder() || w.outcome.tried() || w.failed() || !w.reached(g.metQty, 0, x.blotter.position(a.key.instrument)) {
+	if g.goalSet != (goalSet{a}) || a.hasOrder() || w.outcome.tried() || w.failed() || !w.reached(g.metQty, 0, x.run.blotter.position(a.key.instrument)) {
 		panic("strategy: the target in " + a.key.instrument.String() + " is wrongly marked as met")
 	}
 }
 
 // target sets a target position and takes the first step toward it.
 func (x *exec) target(i market.Instrument, qty market.Qty, o *targetOptions) {
-	if x.startup.catchingUp() && o.weight == 0 {
+	if x.run.startup.catchingUp() && o.weight == 0 {
 		qty = x.downtime.carryTarget(i, qty)
 	}
 	if qty < 0 { // a long one is refused instead, which spares repeated calls a lookup
@@ -129,18 +131,18 @@ func (x *exec) target(i market.Instrument, qty market.Qty, o *targetOptions) {
 	}
 	g.met = false
 	if x.late.unbalanced.any() {
-		x.late.unbalanced.onTarget(x.runState, i)
+		x.late.unbalanced.onTarget(x.run, i)
 	}
 	a := g.goalSet[0]
 	if a == nil {
 		a = x.addGoal(g, goalKey{instrument: i}, &targetGoal{})
 	}
 	w := a.target()
-	if !a.hasOrder() && o.weight == 0 && w.reached(qty, price, x.positionOf(a)) && !x.entryUnderWay(i) {
+	if !a.hasOrder() && o.weight == 0 && w.reached(qty, price, positionOf(x.run, a)) && !x.entryUnderWay(i) {
 		g.met, g.metQty = price == 0 && g.goalSet == goalSet{a}, qty
 		return
 	}
-	if x.boundsLateEntries() {
+	if x.run.boundsLateEntries() {
 		x.dateCall(i, &o.targetCall)
 		x.noteTargetLeg(i, qty, o)
 		var applies bool
@@ -157,7 +159,7 @@ func (x *exec) target(i market.Instrument, qty market.Qty, o *targetOptions) {
 	if x.retriesEntry(a, qty) {
 		x.queue.enlist(a)
 	}
-	w.targetCall, w.requested = x.completeCall(i, o.targetCall), x.instant
+	w.targetCall, w.requested = x.completeCall(i, o.targetCall), x.run.instant
 	if a.hasOrder() && w.stands && x.orderIsEnding(a) { // its outcome must not end this request
 		w.renews = true
 		if !repeated {
@@ -165,12 +167,12 @@ func (x *exec) target(i market.Instrument, qty market.Qty, o *targetOptions) {
 		}
 	}
 	if a.hasOrder() && repeated && !w.stands {
-		x.execute(a, w.renew(x.instant, x.blotter.position(i), x.workingOf(a)))
+		x.execute(a, w.renew(x.run.instant, x.run.blotter.position(i), x.workingOf(a)))
 		return
 	}
 	now := x.situation(a)
 	if !repeated {
-		a.decidedAt = x.quoteSeen(i)
+		a.decidedAt = x.run.quoteSeen(i)
 	}
 	x.execute(a, w.set(qty, price, now))
 }
@@ -178,10 +180,10 @@ func (x *exec) target(i market.Instrument, qty market.Qty, o *targetOptions) {
 // rest sets the desired resting order for a side and takes the first step toward it.
 func (x *exec) rest(i market.Instrument, side market.Side, price market.Price, qty market.Qty, postOnly bool) {
 	if !side.Valid() {
-		x.refuse(effect{intent: risk.Intent{Instrument: i, Side: side, Qty: qty, Price: price}, decision: x.decision()}, ReasonBadIntent)
+		x.refuse(effect{intent: risk.Intent{Instrument: i, Side: side, Qty: qty, Price: price}, decision: x.run.decision()}, reasonBadIntent)
 		return
 	}
-	x.warnIfUnscaled(i, qty)
+	x.run.warnIfUnscaled(i, qty)
 	g := x.goalSets.Of(i)
 	a := g.goalSet[side]
 	if a == nil {
@@ -196,7 +198,7 @@ func (x *exec) rest(i market.Instrument, side market.Side, price market.Price, q
 		}
 	}
 	if a.hasOrder() && r.matches(price, qty) {
-		x.execute(a, r.renew(x.instant, x.workingOf(a)))
+		x.execute(a, r.renew(x.run.instant, x.workingOf(a)))
 		return
 	}
 	x.execute(a, r.set(price, qty, x.situation(a)))
@@ -210,7 +212,7 @@ func (x *exec) addGoal(to *instrumentGoals, key goalKey, g goal) *goalState {
 }
 
 // positionOf returns the position in the goal's instrument.
-func (s *runState) positionOf(a *goalState) market.Qty {
+func positionOf(s *runState, a *goalState) market.Qty {
 	if a.held == nil {
 		a.held = s.blotter.held[a.key.instrument]
 		if a.held == nil {
@@ -220,8 +222,8 @@ func (s *runState) positionOf(a *goalState) market.Qty {
 	return a.held.sum.Qty()
 }
 
-// need returns the signed quantity that the target a still has to trade.
-func (s *runState) need(a *goalState) market.Qty {
+// needOf returns the signed quantity that the target a still has to trade.
+func needOf(s *runState, a *goalState) market.Qty {
 	need, _ := a.target().qty.Minus(s.blotter.position(a.key.instrument)) // an overflow ends the target
 	return need
 }
@@ -229,12 +231,12 @@ func (s *runState) need(a *goalState) market.Qty {
 // adopt assigns an order left working by an earlier incarnation to a new goal, so that the goal
 // does not place a second one. Any further matching orders are cancelled.
 func (x *exec) adopt(a *goalState) {
-	for _, w := range x.blotter.in(a.key.instrument) {
+	for _, w := range x.run.blotter.in(a.key.instrument) {
 		d := w.Decision
-		if w.Closing || w.StopPrice != 0 || (a.key.side != 0 && w.Side != a.key.side) || !slices.Contains(x.blotter.restored, d) {
+		if w.Closing || w.StopPrice != 0 || (a.key.side != 0 && w.Side != a.key.side) || !slices.Contains(x.run.blotter.restored, d) {
 			continue // the goal waits for a closing order to end
 		}
-		x.blotter.claim(func(o Decision) bool { return o == d })
+		x.run.blotter.claim(func(o risk.Cause) bool { return o == d })
 		if a.hasOrder() {
 			x.cancel(d)
 			continue
@@ -249,7 +251,7 @@ func (x *exec) hasGoals() bool { return x.goalSets.Len() > 0 || x.brackets.activ
 // advanceGoals re-evaluates the goals and brackets of i, which new data or an order event may have
 // unblocked.
 func (x *exec) advanceGoals(i market.Instrument) error {
-	if !x.hasGoals() || x.inMissedRefill() { // whose orders would be refused
+	if !x.hasGoals() || inMissedRefill(x.run) { // whose orders would be refused
 		return nil
 	}
 	if g := x.goalSets.Get(i); g != nil && !g.met {
@@ -289,7 +291,7 @@ func (x *exec) trackOrder(e *orders.Event, ended bool) bool {
 }
 
 // goalOf returns the goal whose open order is d, or nil.
-func (x *exec) goalOf(i market.Instrument, d Decision) *goalState {
+func (x *exec) goalOf(i market.Instrument, d risk.Cause) *goalState {
 	for _, a := range x.goalsOf(i) {
 		if a != nil && a.hasOrder() && a.order == d {
 			return a
@@ -320,7 +322,7 @@ func (x *exec) waits(a *goalState) bool {
 	if !ok || !a.hasOrder() || !x.plain() {
 		return false
 	}
-	need, fits := w.qty.Minus(x.blotter.position(a.key.instrument))
+	need, fits := w.qty.Minus(x.run.blotter.position(a.key.instrument))
 	return fits && w.review(need, x.workingOf(a)).kind == nothing
 }
 
@@ -331,11 +333,11 @@ func (x *exec) onGoalTimer(key goalKey) error {
 	if key.side.Valid() {
 		name += " " + key.side.String()
 	}
-	x.beginRuntimeEvent(name)
+	x.run.beginRuntimeEvent(name)
 	if key.brackets {
 		return x.advanceGoals(key.instrument)
 	}
-	if key == (goalKey{}) && x.reviewsTargets() {
+	if key == (goalKey{}) && x.run.reviewsTargets() {
 		x.queue.onTimer()
 		return x.reviewTargets()
 	}
@@ -347,7 +349,7 @@ func (x *exec) onGoalTimer(key goalKey) error {
 		return err
 	}
 	if since, active := a.goal.pending(); active && !a.hasOrder() && a.pace.phase != queued && !a.stands() {
-		x.self.After(key, time.Duration(since-x.instant)+x.cfg.TTL+1, Message{kind: gotGoalTimer, payload: key})
+		x.run.scheduler.Wake(key, time.Duration(since-x.run.instant)+x.cfg.TTL+1, wakeGoal, key)
 	}
 	return nil
 }
@@ -361,7 +363,7 @@ func (x *exec) step(a *goalState, next func(situation) move) error {
 }
 
 // goalOrderEnded handles the end of a goal's working order.
-func (x *exec) goalOrderEnded(d Decision, e *orders.Event) error {
+func (x *exec) goalOrderEnded(d risk.Cause, e *orders.Event) error {
 	a := x.goalOf(e.Instrument, d)
 	if a == nil {
 		x.warnIfDropped(e)
@@ -372,7 +374,7 @@ func (x *exec) goalOrderEnded(d Decision, e *orders.Event) error {
 	}
 	if a.stands() {
 		w := a.target()
-		if x.plain() && w.weight == 0 && w.qty == x.blotter.position(e.Instrument) && !x.entryUnderWay(e.Instrument) {
+		if x.plain() && w.weight == 0 && w.qty == x.run.blotter.position(e.Instrument) && !x.entryUnderWay(e.Instrument) {
 			w.reach() // whatever the market does
 			x.reportEnd(a)
 			return nil
@@ -386,19 +388,19 @@ func (x *exec) goalOrderEnded(d Decision, e *orders.Event) error {
 	if e.Kind == orders.EventRefused && x.requeue(a, string(e.Reason)) {
 		return nil
 	}
-	if w, ok := a.goal.(*targetGoal); ok && isThrottle(e.Reason) && w.throttled(x.instant) {
-		x.self.After(a.key, time.Duration(retryAfter), Message{kind: gotGoalTimer, payload: a.key})
+	if w, ok := a.goal.(*targetGoal); ok && isThrottle(e.Reason) && w.throttled(x.run.instant) {
+		x.run.scheduler.Wake(a.key, time.Duration(retryAfter), wakeGoal, a.key)
 		return nil
 	}
 	switch g := a.goal.(type) {
 	case *targetGoal:
-		g.lifted = a.lifts && e.Kind == orders.EventClosed && e.Status != orders.StatusRejected && !x.onHistory()
+		g.lifted = a.lifts && e.Kind == orders.EventClosed && e.Status != orders.StatusRejected && !x.run.onHistory()
 	case *restGoal:
-		g.noteRefusal(e.Reason, x.instant)
+		g.noteRefusal(e.Reason, x.run.instant)
 	}
 	filled := e.Kind == orders.EventClosed && e.Leaves == 0 && e.Cum >= e.Qty && e.Qty > 0
-	if w, ok := a.goal.(*targetGoal); ok && x.plain() && w.qty == x.blotter.position(e.Instrument) {
-		w.end(filled, situation{now: x.instant, position: w.qty}) // it is reached, whatever the market does
+	if w, ok := a.goal.(*targetGoal); ok && x.plain() && w.qty == x.run.blotter.position(e.Instrument) {
+		w.end(filled, situation{now: x.run.instant, position: w.qty}) // it is reached, whatever the market does
 		return nil
 	}
 	return x.step(a, func(now situation) move {
@@ -417,8 +419,8 @@ func isThrottle(reason orders.Reason) bool {
 
 // goalOrderReopened handles an order that was considered ended but is still open at the venue. If
 // the goal has since placed another order, the old one is cancelled.
-func (x *exec) goalOrderReopened(d Decision, i market.Instrument) {
-	if d.Zero() {
+func (x *exec) goalOrderReopened(d risk.Cause, i market.Instrument) {
+	if orderkey.IsZero(d) {
 		return
 	}
 	for _, a := range x.goalsOf(i) {
@@ -433,25 +435,25 @@ func (x *exec) goalOrderReopened(d Decision, i market.Instrument) {
 }
 
 func (x *exec) refuseTarget(in risk.Intent, reason string, cause error) {
-	if x.firstWarning("target " + reason) {
-		x.log.Warn("target refused", "reason", reason, "err", cause)
+	if x.run.firstWarning("target " + reason) {
+		x.run.log.Warn("target refused", "reason", reason, "err", cause)
 	}
 	x.noteRefusedLeg(in.Instrument, in.Qty, 0, reason)
-	x.refuse(effect{intent: in, decision: x.decision()}, reason)
+	x.refuse(effect{intent: in, decision: x.run.decision()}, reason)
 }
 
 // restateGoals converts the open orders in the action's instrument, and the goals that they serve.
 func (x *exec) restateGoals(a market.CorporateAction, held orders.Entitlement) {
 	i := a.Instrument
-	c, goals := x.contract(i), x.goalsOf(i)
+	c, goals := x.run.contract(i), x.goalsOf(i)
 	x.levels.forget(i)
 	completes := false // the target's order is for all that the target lacks
 	if g := goals[0]; g != nil && g.hasOrder() {
 		o := x.workingOf(g)
 		completes = held.Before+o.leaves*market.Qty(o.side.Sign()) == g.goal.(*targetGoal).qty
 	}
-	for _, old := range x.blotter.working(i) {
-		w := x.blotter.live.Get(old.Decision)
+	for _, old := range x.run.blotter.working(i) {
+		w := x.run.blotter.order(old.Decision)
 		if leaves, limit, stop := a.Order(c, w.Side, w.Leaves, w.Price, w.StopPrice); leaves > 0 {
 			w.Qty, w.Leaves, w.Price, w.StopPrice = w.Qty-w.Leaves+leaves, leaves, limit, stop
 		} else {
@@ -472,7 +474,7 @@ func (x *exec) restateGoals(a market.CorporateAction, held orders.Entitlement) {
 			if completes { // rounding both could leave a lot over
 				w.qty = held.After - held.Fraction + o.leaves*market.Qty(o.side.Sign())
 			}
-			if x.commitsState() {
+			if x.run.commitsState() {
 				x.noteChange(g)
 			}
 		case *restGoal:
@@ -482,4 +484,13 @@ func (x *exec) restateGoals(a market.CorporateAction, held orders.Entitlement) {
 			}
 		}
 	}
+}
+
+// unknownHolds reports whether an UNKNOWN order or position blocks every order of a goal. Only a target
+// has reduce-only orders.
+func unknownHolds(s *runState, goal goalKey) bool {
+	if goal.side != 0 {
+		return s.blotter.uncertain(goal.instrument)
+	}
+	return s.blocksEveryExit(goal.instrument)
 }

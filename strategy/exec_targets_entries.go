@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/strategy/internal/signed"
 )
 
 // A target counts the position, not the open orders. After Buy(10), a Target(0) would therefore be
@@ -17,11 +18,11 @@ func (x *exec) withdrawEntries(i market.Instrument, qty market.Qty) {
 			return false
 		}
 		sign := market.Qty(e.intent.Side.Sign())
-		held := x.blotter.position(i) * sign
+		held := x.run.blotter.position(i) * sign
 		return held >= 0 && qty*sign <= held
 	}
 	for n := range x.effects {
-		if overruled(&x.effects[n]) && x.targetsOverruleEntries() {
+		if overruled(&x.effects[n]) && x.run.targetsOverruleEntries() {
 			x.withdraw(func(e effect) bool { return overruled(&e) })
 			return
 		}
@@ -31,12 +32,12 @@ func (x *exec) withdrawEntries(i market.Instrument, qty market.Qty) {
 // entryUnderWay reports whether a plain order is about to enlarge the position in i. An order that
 // rests away from the market does not count.
 func (x *exec) entryUnderWay(i market.Instrument) bool {
-	return x.targetsAwaitEntries() && slices.ContainsFunc(x.blotter.in(i), func(w *openOrder) bool {
-		adds := x.blotter.position(i)*market.Qty(w.Side.Sign()) >= 0
+	return x.run.targetsAwaitEntries() && slices.ContainsFunc(x.run.blotter.in(i), func(w *openOrder) bool {
+		adds := x.run.blotter.position(i)*market.Qty(w.Side.Sign()) >= 0
 		if !adds || w.Leaves == 0 || w.StopPrice != 0 || x.goalOf(i, w.Decision) != nil {
 			return false
 		}
-		q, _ := x.cfg.World.Quote(i)
+		q, _ := x.run.cfg.Quotes.Quote(i)
 		touch := touchOf(&q, w.Side)
 		return w.Price == 0 || touch == 0 || atOrPast(w.Side, w.Price, touch)
 	})
@@ -45,5 +46,5 @@ func (x *exec) entryUnderWay(i market.Instrument) bool {
 // awaitsEntry reports whether only such an order keeps the target from being reached. A late target
 // does not wait, because the entry may follow from a newer event.
 func (w *targetGoal) awaitsEntry(need market.Qty, s *situation) bool {
-	return s.entering && w.final == "" && w.verdict.age <= freshFor && s.size.round(magnitude(need)) == 0
+	return s.entering && w.final == "" && w.verdict.age <= freshFor && s.size.round(signed.Abs(need)) == 0
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/failshut/failshut/internal/util/commit"
 	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/strategy/internal/coding"
 )
 
 // unbalancedKey holds the shortfalls. Like an entry under openingKeys, an earlier release logs and deletes it.
@@ -23,10 +24,10 @@ type shortfall struct {
 }
 
 // reachedIn reports whether other orders have made up for s.
-func (s shortfall) reachedIn(run *runState, i market.Instrument) bool {
-	position := run.withoutDust(run.blotter.fullPosition(i)).Qty
+func (s shortfall) reachedIn(rs *runState, i market.Instrument) bool {
+	position := rs.withoutDust(rs.blotter.fullPosition(i)).Qty
 	if !s.lostTimer {
-		position = run.blotter.position(i)
+		position = rs.blotter.position(i)
 	}
 	return s.remainder > 0 && position >= s.qty || s.remainder < 0 && position <= s.qty
 }
@@ -34,6 +35,7 @@ func (s shortfall) reachedIn(run *runState, i market.Instrument) bool {
 // unbalanced keeps and reports each shortfall until its position is reached; see also onTarget. It
 // sends no orders.
 type unbalanced struct {
+	report  *reporter
 	of      map[market.Instrument]shortfall
 	changed bool // since the last commit
 }
@@ -44,63 +46,62 @@ func (u *unbalanced) any() bool { return len(u.of) > 0 }
 func (u *unbalanced) awaitsExit(i market.Instrument) bool { return u.of[i].lostTimer }
 
 // add takes a status with Unbalanced, which the caller publishes.
-func (u *unbalanced) add(run *runState, t *TargetStatus) {
+func (u *unbalanced) add(rs *runState, t *targetStatus) {
 	if u.of == nil {
 		u.of = map[market.Instrument]shortfall{}
 	}
 	u.of[t.Instrument] = shortfall{t.Qty, t.Remainder, market.StampOf(t.Since), t.Reason == endedTimerLost}
 	u.changed = true
-	run.uncommitted.need(commitAfterOrders)
+	rs.uncommitted.need(commitAfterOrders)
 }
 
 // end removes the shortfall in i, if there is one.
-func (u *unbalanced) end(run *runState, i market.Instrument) {
+func (u *unbalanced) end(rs *runState, i market.Instrument) {
 	if _, ok := u.of[i]; ok {
-		u.publish(run, i, TargetEnded)
+		u.publish(rs, i, targetEnded)
 		delete(u.of, i)
 		u.changed = true
-		run.uncommitted.need(commitAfterOrders)
+		rs.uncommitted.need(commitAfterOrders)
 	}
 }
 
 // onTarget follows a target in i. That takes the place of a purchase, but may not close a position.
-func (u *unbalanced) onTarget(run *runState, i market.Instrument) {
+func (u *unbalanced) onTarget(rs *runState, i market.Instrument) {
 	if !u.awaitsExit(i) {
-		u.end(run, i)
+		u.end(rs, i)
 	}
 }
 
 // onPosition follows a possible change of the position in i.
-func (u *unbalanced) onPosition(run *runState, i market.Instrument) {
-	if s, ok := u.of[i]; ok && s.reachedIn(run, i) {
-		u.end(run, i)
+func (u *unbalanced) onPosition(rs *runState, i market.Instrument) {
+	if s, ok := u.of[i]; ok && s.reachedIn(rs, i) {
+		u.end(rs, i)
 	}
 }
 
-func (u *unbalanced) publish(run *runState, i market.Instrument, state TargetState) {
-	if f, s := run.cfg.Events.Target, u.of[i]; f != nil {
-		reason := endedLate
-		if s.lostTimer {
-			reason = endedTimerLost
-		}
-		f(run.cfg.Name, TargetStatus{
-			Instrument: i, State: state, Qty: s.qty, Remainder: s.qty - run.blotter.position(i), Reason: reason,
-			Since: s.since.Time(), Exit: s.lostTimer, Hedge: !s.lostTimer, Unbalanced: true,
-		})
+func (u *unbalanced) publish(rs *runState, i market.Instrument, state targetProgress) {
+	s := u.of[i]
+	reason := endedLate
+	if s.lostTimer {
+		reason = endedTimerLost
 	}
+	u.report.status(targetStatus{
+		Instrument: i, State: state, Qty: s.qty, Remainder: s.qty - rs.blotter.position(i), Reason: reason,
+		Since: s.since.Time(), Exit: s.lostTimer, Hedge: !s.lostTimer, Unbalanced: true,
+	})
 }
 
 // load reports the stored shortfalls again. What would have ended a waiting target meanwhile ends them too.
-func (u *unbalanced) load(run *runState) {
-	entry := commit.Entry{Key: unbalancedKey, Value: run.stored.Get(unbalancedKey)}
-	u.of, u.changed = decodeEntry(run, entry, (*coder).shortfalls)
+func (u *unbalanced) load(rs *runState) {
+	entry := commit.Entry{Key: unbalancedKey, Value: rs.stored.Get(unbalancedKey)}
+	u.of, u.changed = coding.DecodeEntry(rs.cfg.Commits, entry, codeShortfalls)
 	maps.DeleteFunc(u.of, func(i market.Instrument, s shortfall) bool {
-		_, mine := run.places[i]
-		return !mine || s.reachedIn(run, i) || run.endedByOperator(i, s.since)
+		_, mine := rs.places[i]
+		return !mine || s.reachedIn(rs, i) || rs.endedByOperator(i, s.since)
 	})
-	for _, i := range run.instruments {
+	for _, i := range rs.instruments {
 		if _, ok := u.of[i]; ok {
-			u.publish(run, i, TargetUnreached)
+			u.publish(rs, i, targetUnreached)
 		}
 	}
 }
@@ -114,14 +115,14 @@ func (u *unbalanced) save(changes []commit.Entry) []commit.Entry {
 	if !u.any() {
 		return append(changes, commit.Entry{Key: unbalancedKey})
 	}
-	return append(changes, encodeEntry(unbalancedKey, &u.of, (*coder).shortfalls))
+	return append(changes, coding.EncodeEntry(unbalancedKey, &u.of, codeShortfalls))
 }
 
-func (c *coder) shortfalls(all *map[market.Instrument]shortfall) {
-	table(c, all, market.Instrument.Compare, (*coder).instrument, func(c *coder, s *shortfall) {
-		number(c, &s.qty)
-		number(c, &s.remainder)
-		number(c, &s.since)
+func codeShortfalls(c *coding.Coder, all *map[market.Instrument]shortfall) {
+	coding.Table(c, all, market.Instrument.Compare, (*coding.Coder).Instrument, func(c *coding.Coder, s *shortfall) {
+		coding.Number(c, &s.qty)
+		coding.Number(c, &s.remainder)
+		coding.Number(c, &s.since)
 		c.Bool(&s.lostTimer)
 	})
 }

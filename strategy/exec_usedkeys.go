@@ -4,6 +4,7 @@ import (
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/orderkey"
 )
 
 // maxUsedKeys is the number of recent Once keys that a strategy with several accounts remembers at
@@ -14,13 +15,13 @@ const maxUsedKeys = 1 << 16
 // its own duplicates, so without it, an event that is handled again could place its order a second
 // time at another venue.
 type usedKeys struct {
-	recovered, older, recent map[Decision]market.Account
+	recovered, older, recent map[risk.Cause]market.Account
 
 	freed map[market.ClOrdID]bool // orders that have freed their keys, until they are reported as closed
 }
 
-func (k *usedKeys) account(d Decision) market.Account {
-	for _, keys := range [...]map[Decision]market.Account{k.recent, k.older, k.recovered} {
+func (k *usedKeys) account(d risk.Cause) market.Account {
+	for _, keys := range [...]map[risk.Cause]market.Account{k.recent, k.older, k.recovered} {
 		if len(keys) > 0 && keys[d] != "" {
 			return keys[d]
 		}
@@ -30,17 +31,17 @@ func (k *usedKeys) account(d Decision) market.Account {
 
 // add records the key of a submitted order. Only a key of Once can recur without a restart.
 func (k *usedKeys) add(e *effect, a market.Account) {
-	if e.decision.cause[0] != ofOnce || e.intent.Parent != (risk.Cause{}) {
+	if e.decision[0] != orderkey.OfOnce || e.intent.Parent != (risk.Cause{}) {
 		return
 	}
 	if k.recent == nil || len(k.recent) == maxUsedKeys {
-		k.older, k.recent = k.recent, map[Decision]market.Account{}
+		k.older, k.recent = k.recent, map[risk.Cause]market.Account{}
 	}
 	k.recent[e.decision] = a
 }
 
 // forget frees the key of a request that placed no order.
-func (k *usedKeys) forget(d Decision) {
+func (k *usedKeys) forget(d risk.Cause) {
 	delete(k.recent, d)
 	delete(k.older, d)
 }
@@ -66,9 +67,9 @@ func neverArrived(e *orders.Event) bool {
 // trackKey frees the key of an order that e shows never to have reached the venue, so that a handler
 // can use it again at once. It reports whether that ended the order.
 func (x *exec) trackKey(e *orders.Event) (ended bool) {
-	k, d := &x.usedKeys, DecisionOf(e.Cause)
+	k, d := &x.usedKeys, e.Cause
 	switch {
-	case !x.reusesUnsentKeys(), e.Order == "":
+	case !x.run.reusesUnsentKeys(), e.Order == "":
 	case neverArrived(e):
 		if x.goalOf(e.Instrument, d) != nil { // its next order has a new key
 			return false
@@ -78,13 +79,13 @@ func (x *exec) trackKey(e *orders.Event) (ended bool) {
 		if k.freed == nil {
 			k.freed = map[market.ClOrdID]bool{}
 		}
-		k.freed[e.Order], ended = true, x.blotter.live.Get(d) != nil
-		x.blotter.remove(d)
+		k.freed[e.Order], ended = true, x.run.blotter.order(d) != nil
+		x.run.blotter.remove(d)
 		delete(x.secondLegs, d)
 		x.refuseLegsAfter(d)
 		x.brackets.endByEntry(d)
-	case len(x.cfg.Routing.Others) > 0 && (e.Kind == orders.EventReopened || e.Kind == orders.EventFill) && k.account(d) == "":
-		k.add(&effect{decision: d}, x.route(e.Instrument).Account) // it was not absent after all
+	case len(x.run.cfg.Others) > 0 && (e.Kind == orders.EventReopened || e.Kind == orders.EventFill) && k.account(d) == "":
+		k.add(&effect{decision: d}, x.run.route(e.Instrument).Account) // it was not absent after all
 	}
 	return ended
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/failshut/failshut/internal/util/entrybound"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/orderkey"
 )
 
 // This file validates the fields of a request.
@@ -40,17 +41,17 @@ func missingField(e *effect) string {
 func (x *exec) fieldRefusal(e *effect, waits bool) string {
 	switch in := &e.intent; {
 	case e.badOption != "":
-		return ReasonBadIntent + ":" + e.badOption
+		return reasonBadIntent + ":" + e.badOption
 	case in.PostOnly && !e.amends() && (in.Type != market.Limit || in.TIF != market.Day && in.TIF != market.GTC):
-		return ReasonBadIntent + ":PostOnly"
+		return reasonBadIntent + ":PostOnly"
 	case in.Type == market.Stop && in.StopPrice == 0 && !e.amends():
-		return ReasonBadIntent + ":StopPrice"
+		return reasonBadIntent + ":StopPrice"
 	case in.Whole != 0 && in.Parent == (risk.Cause{}):
-		return ReasonBadIntent + ":Whole"
+		return reasonBadIntent + ":Whole"
 	case in.Short && in.Side != market.Sell:
-		return ReasonBadIntent + ":Short"
+		return reasonBadIntent + ":Short"
 	case in.TTL < 0:
-		return ReasonBadIntent + ":TTL"
+		return reasonBadIntent + ":TTL"
 	case !e.attributed && in.Attribution != (attribution.Order{}):
 		return "RESERVED:Attribution"
 	case !e.bounded && in.Bounds != (entrybound.Bounds{}):
@@ -72,11 +73,11 @@ func (x *exec) reservedRefusal(in *risk.Intent) string {
 	switch {
 	case in.ID != "":
 		return "RESERVED:ID"
-	case !isZero(&in.Cause):
+	case !orderkey.IsZero(in.Cause):
 		return "RESERVED:Cause"
-	case in.Account != "" && in.Account != x.route(in.Instrument).Account:
+	case in.Account != "" && in.Account != x.run.route(in.Instrument).Account:
 		return "RESERVED:Account"
-	case in.Strategy != "" && in.Strategy != x.cfg.Name:
+	case in.Strategy != "" && in.Strategy != x.run.cfg.Name:
 		return "RESERVED:Strategy"
 	case in.Exemption != nil:
 		return "RESERVED:Exemption"
@@ -101,8 +102,8 @@ func (x *exec) routeRefusal(e *effect) string {
 	if e.amends() {
 		return ""
 	}
-	r := x.route(e.intent.Instrument)
-	if !r.accepts(e.intent.TIF) {
+	r := x.run.route(e.intent.Instrument)
+	if !r.Accepts(e.intent.TIF) {
 		return "UNSUPPORTED:TIF"
 	}
 	if at := x.usedKeys.account(e.decision); at != "" && at != r.Account {

@@ -16,7 +16,7 @@ import (
 
 func (x *exec) targetWeight(i market.Instrument, weight float64, o targetOptions) {
 	x.noteMissed(i, missedTarget{weight: weight, price: o.price, call: x.missedCall(i, &o)})
-	if x.warming() {
+	if x.run.warming() {
 		return
 	}
 	var z sizedWeight
@@ -34,21 +34,21 @@ func (x *exec) targetWeight(i market.Instrument, weight float64, o targetOptions
 }
 
 func (x *exec) rebalance(weights map[market.Instrument]float64, o targetOptions) {
-	holds := func(i market.Instrument) bool { return x.blotter.position(i) != 0 }
-	o.switches = x.boundsLateEntries() && (x.late.unbalanced.any() || slices.ContainsFunc(x.instruments, holds))
-	if (x.source == sourceMissed || x.startup.catchingUp()) && !o.rests && o.stop == 0 {
+	holds := func(i market.Instrument) bool { return x.run.blotter.position(i) != 0 }
+	o.switches = x.run.boundsLateEntries() && (x.late.unbalanced.any() || slices.ContainsFunc(x.run.instruments, holds))
+	if (x.run.source == sourceMissed || x.run.startup.catchingUp()) && !o.rests && o.stop == 0 {
 		missed := o
 		x.pairLegs(&missed.targetCall, func(i market.Instrument) sizedWeight { return sizedWeight{waits: weights[i]} })
-		for _, i := range x.instruments {
+		for _, i := range x.run.instruments {
 			x.noteMissed(i, missedTarget{weight: weights[i], call: x.missedCall(i, &missed)})
 		}
 	}
-	if x.warming() {
+	if x.run.warming() {
 		return
 	}
 	refuse := func(cause market.Instrument, reason string, err error) {
 		x.refuseWeights(cause, reason, err)
-		for _, i := range x.instruments {
+		for _, i := range x.run.instruments {
 			x.missWeight(i, weights[i], &o, reason)
 		}
 	}
@@ -61,7 +61,7 @@ func (x *exec) rebalance(weights map[market.Instrument]float64, o targetOptions)
 	if rests || o.stop != 0 {
 		reason := reasonBadProtect
 		if rests {
-			reason = ReasonBadIntent + ":At"
+			reason = reasonBadIntent + ":At"
 		}
 		refuse(market.Instrument{}, reason, errors.New("one price cannot apply to all instruments; use TargetWeight"))
 		return
@@ -76,10 +76,10 @@ func (x *exec) rebalance(weights map[market.Instrument]float64, o targetOptions)
 		targets[i] = z
 	}
 	x.pairLegs(&o.targetCall, func(i market.Instrument) sizedWeight { return targets[i] })
-	if o.noShort && !x.cfg.targetsStand() {
+	if o.noShort && !x.run.targetsStand() {
 		x.keepToReductions(targets)
 	}
-	for _, i := range x.instruments {
+	for _, i := range x.run.instruments {
 		x.targetByWeight(i, targets[i], o)
 	}
 }
@@ -87,30 +87,30 @@ func (x *exec) rebalance(weights map[market.Instrument]float64, o targetOptions)
 // weighingRefusal returns an error if the handler cannot set targets with these options.
 func (x *exec) weighingRefusal(o *targetOptions) (reason string, err error) {
 	switch {
-	case x.stopping:
-		return ReasonStopping, errors.New("OnStop cannot place orders")
-	case !x.startup.ready():
-		return ReasonNotReady, errors.New("OnStart cannot place orders")
+	case x.run.stopping:
+		return reasonStopping, errors.New("OnStop cannot place orders")
+	case !x.run.startup.ready():
+		return reasonNotReady, errors.New("OnStart cannot place orders")
 	}
-	return o.check(&x.cfg)
+	return o.check(x.run.targetsStand())
 }
 
 func (x *exec) refuseWeights(i market.Instrument, reason string, cause error) {
-	if x.firstWarning("weights " + reason) {
-		x.log.Warn("target weights refused", "reason", reason, "err", cause)
+	if x.run.firstWarning("weights " + reason) {
+		x.run.log.Warn("target weights refused", "reason", reason, "err", cause)
 	}
-	x.refuse(effect{intent: risk.Intent{Instrument: i}, decision: x.decision()}, reason)
+	x.refuse(effect{intent: risk.Intent{Instrument: i}, decision: x.run.decision()}, reason)
 }
 
 // missWeight is missTarget for a weight. One that cannot be sized counts only if its sign closes the
 // position.
 func (x *exec) missWeight(i market.Instrument, weight float64, o *targetOptions, reason string) {
-	held := x.blotter.position(i)
+	held := x.run.blotter.position(i)
 	switch {
-	case held == 0 || !x.followsExits():
+	case held == 0 || !x.run.followsExits():
 	case weight*float64(held) <= 0:
 		x.missTarget(i, 0, o, reason)
-	case x.trading():
+	case x.run.trading():
 		if z, err := x.sizeByWeight(i, weight, 0); err == nil && z.waits == 0 {
 			x.missTarget(i, z.qty, o, reason)
 		}
@@ -128,19 +128,19 @@ type sizedWeight struct {
 // targetByWeight sets a target that goes through the queue.
 func (x *exec) targetByWeight(i market.Instrument, z sizedWeight, o targetOptions) {
 	x.opening.yieldToTarget(i)
-	held := x.blotter.position(i)
-	if z.qty == 0 && z.waits == 0 && x.goalsOf(i)[0] == nil && held == 0 && len(x.blotter.in(i)) == 0 {
-		x.late.unbalanced.end(x.runState, i)
+	held := x.run.blotter.position(i)
+	if z.qty == 0 && z.waits == 0 && x.goalsOf(i)[0] == nil && held == 0 && len(x.run.blotter.in(i)) == 0 {
+		x.late.unbalanced.end(x.run, i)
 		return
 	}
 	o.weight, o.unsized, o.sizedAt = z.waits, z.reason, z.price
 	switch {
-	case !x.cfg.targetsStand():
+	case !x.run.targetsStand():
 		o.sizedAt = 0
 	case z.waits != 0:
 		z.qty = held
-	case z.price == 0 && held != 0 && !x.fillsAtNextOpen():
-		o.sizedAt, _ = x.markOf(i) // without a price, the budget reads a later one
+	case z.price == 0 && held != 0 && !x.run.fillsAtNextOpen():
+		o.sizedAt, _ = x.run.markOf(i) // without a price, the budget reads a later one
 	}
 	x.queue.beginBatch()
 	x.target(i, z.qty, &o)
@@ -150,20 +150,20 @@ func (x *exec) targetByWeight(i market.Instrument, z sizedWeight, o targetOption
 // expectsEquity reports whether the equity is unknown because of an outage, rather than the
 // configuration.
 func (x *exec) expectsEquity() bool {
-	_, err := x.equity.cash()
-	return err == nil || x.budget.hasSized() || x.cfg.World.Gate(market.Instrument{}).Mode != risk.Open
+	_, err := x.equity.cash(x.run.reading())
+	return err == nil || x.budget.hasSized() || x.run.cfg.Gate(market.Instrument{}).Mode != risk.Open
 }
 
 // sizeWeights sizes the weights that have waited for a price or the equity.
 func (x *exec) sizeWeights() {
-	x.nextCall() // the equity of the last handler call is out of date
+	x.run.nextCall() // the equity of the last handler call is out of date
 	for _, a := range x.waiting.all {
 		w := a.target()
 		if !w.active || w.weight == 0 {
 			continue
 		}
 		z, err := x.sizeByWeight(a.key.instrument, w.weight, w.price)
-		if w.unsized == ReasonUnknownEquity && z.reason != ReasonUnknownEquity {
+		if w.unsized == reasonUnknownEquity && z.reason != reasonUnknownEquity {
 			x.budget.replan()
 		}
 		switch {
@@ -180,8 +180,8 @@ func (x *exec) sizeWeights() {
 // sizeByWeight returns the position for a weight, or the reason for refusing it. A price of 0 means
 // the current one.
 func (x *exec) sizeByWeight(i market.Instrument, weight float64, price market.Price) (_ sizedWeight, err error) {
-	const badWeight = ReasonBadIntent + ":Weight"
-	switch _, mine := x.places[i]; {
+	const badWeight = reasonBadIntent + ":Weight"
+	switch _, mine := x.run.places[i]; {
 	case !mine:
 		return sizedWeight{reason: string(risk.CodeUnknownInstrument)}, fmt.Errorf("%q is not one of the strategy's instruments", i)
 	case math.IsNaN(weight) || math.IsInf(weight, 0):
@@ -189,38 +189,36 @@ func (x *exec) sizeByWeight(i market.Instrument, weight float64, price market.Pr
 	case weight == 0:
 		return sizedWeight{}, nil
 	}
-	mayWait := x.waitsOutOutages()
+	mayWait := x.run.waitsOutOutages()
 	equity, err := x.budget.sizingEquity()
 	if err != nil && mayWait && x.expectsEquity() {
-		return sizedWeight{waits: weight, reason: ReasonUnknownEquity}, nil
+		return sizedWeight{waits: weight, reason: reasonUnknownEquity}, nil
 	}
 	if err != nil {
-		return sizedWeight{reason: ReasonUnknownEquity}, err
+		return sizedWeight{reason: reasonUnknownEquity}, err
 	}
 	if equity.Sign() <= 0 {
-		return sizedWeight{reason: ReasonNoEquity}, fmt.Errorf("the equity is %s", equity)
+		return sizedWeight{reason: reasonNoEquity}, fmt.Errorf("the equity is %s", equity)
 	}
 	if price == 0 {
-		if price, err = x.markOf(i); err != nil && mayWait {
-			return sizedWeight{waits: weight, reason: ReasonUnknownPrice}, nil
+		if price, err = x.run.markOf(i); err != nil && mayWait {
+			return sizedWeight{waits: weight, reason: reasonUnknownPrice}, nil
 		} else if err != nil {
-			return sizedWeight{reason: ReasonUnknownPrice}, err
+			return sizedWeight{reason: reasonUnknownPrice}, err
 		}
 	}
 	if price <= 0 {
-		return sizedWeight{reason: ReasonUnknownPrice}, fmt.Errorf("the price of %s is %s, want above 0", i, price)
+		return sizedWeight{reason: reasonUnknownPrice}, fmt.Errorf("the price of %s is %s, want above 0", i, price)
 	}
-	qty, fits := qtyWorth(weight, equity, price, x.valued(i))
+	qty, fits := qtyWorth(weight, equity, price, x.run.valued(i))
 	if !fits {
 		return sizedWeight{reason: badWeight}, fmt.Errorf("the weight of %s is %v, which is more than any quantity", i, weight)
 	}
 	qty = x.onLotOfSide(i, qty)
 	if qty == 0 {
-		if f := x.cfg.Events.Remainder; f != nil {
-			f(x.cfg.Name)
-		}
-		if x.firstWarning("weight below a lot") {
-			x.log.Warn("a target weight is worth less than one lot", "instrument", i.String(), "weight", weight, "equity", equity.String())
+		x.report.remainder()
+		if x.run.firstWarning("weight below a lot") {
+			x.run.log.Warn("a target weight is worth less than one lot", "instrument", i.String(), "weight", weight, "equity", equity.String())
 		}
 	}
 	return sizedWeight{qty: qty, price: price}, nil

@@ -231,15 +231,6 @@ func (i *inlet) Status(e feeds.StatusChange) {
 	}
 }
 
-// midOf returns the mid price of q as a trade without quantity, and false if q has none.
-func midOf(q *feeds.Quote) (feeds.Trade, bool) {
-	if q.State != feeds.Live || q.Bid.Qty <= 0 || q.Ask.Qty <= 0 || q.Bid.Price > q.Ask.Price {
-		return feeds.Trade{}, false
-	}
-	mid := q.Bid.Price + market.Price((uint64(q.Ask.Price)-uint64(q.Bid.Price))/2)
-	return feeds.Trade{Pos: q.Pos, Instrument: q.Instrument, State: q.State, Price: mid, Recv: q.Recv, Mono: q.Mono}, true
-}
-
 // NeedsOf returns the kinds of market data for which the given strategy instance has handlers.
 func NeedsOf(user any) Needs {
 	on := handlersOf(user)

@@ -1,10 +1,6 @@
 package strategy
 
-import (
-	"time"
-
-	"github.com/failshut/failshut/market"
-)
+import "time"
 
 // This file holds the pure rule for what an event may do when it is handled later than it happened.
 // docs/guides/late-events.md describes it, and exec_late.go applies it to each request.
@@ -32,7 +28,7 @@ type permission uint8
 const (
 	mayNothing permission = iota
 	mayReduce
-	mayEnterNear // the price of its event; see isNear
+	mayEnterNear // close to the price of its event
 	mayEnter
 )
 
@@ -66,19 +62,4 @@ func permit(f eventFacts) permission {
 		return mayEnterNear
 	}
 	return mayReduce
-}
-
-// isNear reports whether the middle of quote is within entryBps of reference. A better price counts as far
-// too, because the strategy has not seen the move.
-func isNear(quote touch, reference market.Price) bool {
-	price := quote.bid + quote.halfSpread()
-	return beyond(reference, market.Sell, entryBps) <= price && price <= beyond(reference, market.Buy, entryBps)
-}
-
-// halfSpread is 0 unless t has both sides.
-func (t touch) halfSpread() market.Price {
-	if t.bid == 0 || t.ask == 0 {
-		return 0
-	}
-	return max(0, t.ask-t.bid) / 2
 }

@@ -4,6 +4,8 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/strategy/internal/coding"
+	"github.com/failshut/failshut/strategy/internal/orderkey"
 )
 
 // This file reads how long an event was delayed before the node received it. That delay is an estimate,
@@ -21,12 +23,12 @@ const slowestFeed = -1
 
 // eventDelay is the delay of the event root.
 type eventDelay struct {
-	root root
+	root orderkey.Root
 	by   time.Duration
 }
 
 func (s *runState) readDelay(feed int, mono int64, event market.Timestamp) time.Duration {
-	if w, ok := s.cfg.World.(delayedWorld); ok && s.countsFeedDelay() && s.source == sourceLive {
+	if w, ok := s.cfg.Quotes.(delayedWorld); ok && s.countsFeedDelay() && s.source == sourceLive {
 		return w.FeedDelay(feed, mono, event)
 	}
 	return 0
@@ -39,7 +41,7 @@ func (s *runState) delayTick(feed uint8, mono int64, event market.Timestamp) {
 
 // delayDerived sets the delay of the event r, which may follow from any market data, to at least
 // the one that it has inherited.
-func (s *runState) delayDerived(r *root, inherited time.Duration) {
+func (s *runState) delayDerived(r *orderkey.Root, inherited time.Duration) {
 	s.delayEvent(r, max(inherited, s.readDelay(slowestFeed, s.instant, 0)))
 }
 
@@ -68,14 +70,14 @@ func (s *runState) inheritDelay(delay time.Duration) time.Duration {
 	if s.tape == nil {
 		return delay
 	}
-	if c := s.tape.answer(answerKey{of: answerDelay, name: "inherited"}); c != nil {
-		number(c, &delay)
-		s.tape.end()
+	if c := s.tape.Answer(answerDelay, "inherited"); c != nil {
+		coding.Number(c, &delay)
+		s.tape.End()
 	}
 	return delay
 }
 
-func (s *runState) delayEvent(r *root, by time.Duration) {
+func (s *runState) delayEvent(r *orderkey.Root, by time.Duration) {
 	s.date.delay.by = by
 	if by != 0 {
 		s.date.delay.root = *r

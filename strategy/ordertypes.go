@@ -51,11 +51,11 @@ func (c *Context) place(in risk.Intent, o *placeOptions) Decision {
 		whole := in
 		o.apply(&whole)
 		if !x.vetOrder(&whole) {
-			return x.refuseLost(whole)
+			return DecisionOf(x.refuseLost(whole))
 		}
 	}
 	c.s.timers.onRequest()
-	return c.s.place(&in, o)
+	return DecisionOf(c.s.place(&in, o))
 }
 
 // Cancel requests cancellation of the order identified by d. The request is sent immediately, even
@@ -68,15 +68,15 @@ func (c *Context) place(in risk.Intent, o *placeOptions) Decision {
 // At a closed market, both may leave a protective stop until the open; see docs/guides/orders.md.
 // Cancelling the zero Decision does nothing.
 func (c *Context) Cancel(d Decision) {
-	if c.valid() && !c.s.namesNoOrder(d) && !c.s.exec.keepsStop(d) {
-		c.s.exec.noteCancel(d)
-		c.s.exec.cancelOrder(d)
+	if c.valid() && !namesNoOrder(&c.s.run, d) && !c.s.exec.keepsStop(d.cause) {
+		c.s.exec.noteCancel(d.cause)
+		c.s.exec.cancelOrder(d.cause)
 	}
 }
 
 // namesNoOrder reports whether d is the zero Decision of a field that has never held an order.
-func (s *runState) namesNoOrder(d Decision) bool {
-	return d.Zero() && s.keepsExits() && s.blotter.live.Get(d) == nil
+func namesNoOrder(s *runState, d Decision) bool {
+	return d.Zero() && s.keepsExits() && s.blotter.order(d.cause) == nil
 }
 
 // CancelAll immediately requests cancellation of all the strategy's open orders, and withdraws any
@@ -114,10 +114,10 @@ func (c *Context) Replace(d Decision, to Terms) Decision {
 	if !c.valid() {
 		return Decision{}
 	}
-	if refusal, refused := c.s.exec.vetReplace(d, to); refused {
-		return refusal
+	if refusal, refused := c.s.exec.vetReplace(d.cause, amendment(to)); refused {
+		return DecisionOf(refusal)
 	}
-	return c.s.exec.replace(d, to)
+	return DecisionOf(c.s.exec.replace(d.cause, amendment(to)))
 }
 
 // Buy places an order to buy qty of i, as [Context.Place] does. It is a market order unless [Limit]
@@ -144,7 +144,7 @@ func (c *Context) trade(i market.Instrument, side market.Side, qty market.Qty, o
 	}
 	in, o := risk.Intent{Instrument: i, Side: side, Type: market.Market, Qty: qty}, applyOptions(options)
 	if o.price != 0 || o.stop != 0 {
-		in.TIF = c.s.restingTIF(i, market.GTC)
+		in.TIF = c.s.run.restingTIF(i, market.GTC)
 	}
 	return c.place(in, &o)
 }
@@ -159,7 +159,7 @@ type placeOptions struct {
 	tif          market.TIF
 	post, reduce bool
 	exits        orders.Exits
-	after        Decision
+	after risk.Cause
 	bad          string // the option that has an invalid value
 }
 
@@ -251,7 +251,7 @@ const ReasonFirstLeg = "FIRST_LEG"
 // rules.
 func IfAccepted(first Decision) PlaceOption {
 	return func(p *placeOptions) {
-		p.after = first
+		p.after = first.cause
 		if first.Zero() {
 			p.bad = "IfAccepted"
 		}
@@ -309,7 +309,7 @@ func (c *Context) Brackets(i market.Instrument) []Bracket {
 	if !c.valid() {
 		return nil
 	}
-	return c.s.exec.bracketsIn(i)
+	return convertAll(c.s.exec.bracketsIn(i), bracketOf)
 }
 
 // SetExits changes the stop-loss and take-profit levels of the [Bracket] with the given entry
@@ -317,8 +317,8 @@ func (c *Context) Brackets(i market.Instrument) []Bracket {
 // stop-loss goes on trailing from its new level. The change is committed with the handler's
 // orders. It is refused with NOT_MINE if there is no such bracket.
 func (c *Context) SetExits(entry Decision, stopLoss, takeProfit market.Price) {
-	if c.valid() && c.s.exec.vetExits(entry, stopLoss) {
-		c.s.exec.setExits(entry, stopLoss, takeProfit)
+	if c.valid() && c.s.exec.vetExits(entry.cause, stopLoss) {
+		c.s.exec.setExits(entry.cause, stopLoss, takeProfit)
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 
 	"github.com/failshut/failshut/internal/backfill"
 	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/strategy/internal/blotter"
 )
 
 // outages tracks the instruments whose bars a feed outage has interrupted, from the loss of the feed
@@ -36,7 +37,7 @@ type outageLoad struct {
 
 // liveFill is an execution that the handlers have had, possibly before the bars that precede it.
 type liveFill struct {
-	Untold
+	blotter.Untold
 	targetSet market.Timestamp // when its target was set, or 0 if its order has none
 }
 

@@ -7,19 +7,9 @@ import (
 	"github.com/failshut/failshut/internal/util/holdtime"
 	"github.com/failshut/failshut/internal/util/keytable"
 	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/strategy/internal/blotter"
+	"github.com/failshut/failshut/strategy/internal/signed"
 )
-
-// Execution is one of the strategy's fills, with any corrections applied. Qty is positive for a buy
-// and negative for a sell.
-type Execution struct {
-	Order      market.ClOrdID
-	Exec       string
-	Instrument market.Instrument
-	Qty        market.Qty
-	Price      market.Price
-	Fee        market.Notional
-	Time       market.Timestamp `json:",omitzero" shape:"-"` // see [Fill.Time]
-}
 
 // holding is a strategy's executions in one instrument and the resulting position.
 type holding struct {
@@ -54,7 +44,7 @@ func hashID[S ~string](id S) uint64 { return keytable.HashText(id) }
 const maxExecutions = 1 << 15
 
 // execute adds an execution.
-func (a *holding) execute(e Execution) {
+func (a *holding) execute(e blotter.Execution) {
 	if len(a.all) == maxExecutions {
 		a.merge(maxExecutions / 2)
 	}
@@ -93,7 +83,7 @@ func (a *holding) charge(fee market.Notional) {
 
 // change corrects or busts the execution ref and recomputes the position. If ref is not found, the
 // difference is applied as a new execution.
-func (a *holding) change(ref string, by Execution) {
+func (a *holding) change(ref string, by blotter.Execution) {
 	order, exec := hashID(by.Order), hashID(ref)
 	for i := range slices.Backward(a.all) {
 		e := &a.all[i]
@@ -137,8 +127,8 @@ func (a *holding) recompute() {
 }
 
 // position returns the current Position, marked Unknown after an overflow.
-func (a *holding) position(i market.Instrument) Position {
-	p := Position{Instrument: i, Qty: a.sum.Qty(), Fees: a.fees, Unknown: a.broken != nil}
+func (a *holding) position(i market.Instrument) blotter.Position {
+	p := blotter.Position{Instrument: i, Qty: a.sum.Qty(), Fees: a.fees, Unknown: a.broken != nil}
 	if p.Qty != 0 {
 		p.Opened = a.opened
 	}
@@ -171,7 +161,7 @@ func (a *holding) restate(id market.ClOrdID, side market.Side, cum, change marke
 	order, was, last := hashID(id), market.Qty(0), -1
 	for i := range a.all {
 		if e := &a.all[i]; e.order == order {
-			was, last = was+magnitude(e.Qty), i
+			was, last = was+signed.Abs(e.Qty), i
 		}
 	}
 	if change == 0 || cum < 0 {
@@ -195,13 +185,13 @@ func (a *holding) restate(id market.ClOrdID, side market.Side, cum, change marke
 		if e.Qty < 0 {
 			sign = -1
 		}
-		if q, fits := inProportion(int64(magnitude(e.Qty)), int64(cum), int64(was)); fits {
+		if q, fits := inProportion(int64(signed.Abs(e.Qty)), int64(cum), int64(was)); fits {
 			e.Qty = market.Qty(q) * sign
 		}
 		if p, fits := inProportion(int64(e.Price), int64(was), int64(cum)); fits {
 			e.Price = market.Price(p)
 		}
-		left -= magnitude(e.Qty)
+		left -= signed.Abs(e.Qty)
 	}
 	a.all[last].Qty += left * sign // the newest execution absorbs the rounding error
 	a.all = slices.DeleteFunc(a.all, func(e keptExecution) bool { return e.order == order && e.Qty == 0 })

@@ -10,6 +10,8 @@ import (
 
 	"github.com/failshut/failshut/internal/util/commit"
 	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/strategy/internal/blotter"
+	"github.com/failshut/failshut/strategy/internal/coding"
 )
 
 const positionLogKey = commit.Bars + "position/"
@@ -26,7 +28,10 @@ const (
 // A commit may lack the latest changes, and a stopped strategy logs none. Each start therefore completes
 // the log from the executions that the order manager still lists.
 type positionLog struct {
-	*runState
+	instruments []market.Instrument
+	mine        map[market.Instrument]bool // the same instruments
+	now         *time.Time                 // the time of the current event
+
 	changes map[market.Instrument][]loggedPosition // oldest first, at most one in each second
 	unsaved map[string]*loggedPosition             // by key; nil deletes the entry
 	loaded  []string                               // the keys that earlier runs have stored
@@ -37,17 +42,17 @@ type positionLog struct {
 // the first trade.
 type loggedPosition struct {
 	at market.Timestamp
-	Position
+	blotter.Position
 }
 
-func (c *coder) loggedPosition(p *loggedPosition) {
-	number(c, &p.at)
-	c.instrument(&p.Instrument)
-	number(c, &p.Qty)
-	number(c, &p.Avg)
-	c.notional(&p.Realised)
-	c.notional(&p.Fees)
-	relative(c, &p.Opened, p.at)
+func codeLoggedPosition(c *coding.Coder, p *loggedPosition) {
+	coding.Number(c, &p.at)
+	c.Instrument(&p.Instrument)
+	coding.Number(c, &p.Qty)
+	coding.Number(c, &p.Avg)
+	c.Notional(&p.Realised)
+	c.Notional(&p.Fees)
+	coding.Relative(c, &p.Opened, p.at)
 }
 
 func (p *loggedPosition) second() int64 { return int64(p.at) / int64(time.Second) }
@@ -56,22 +61,30 @@ func (p *loggedPosition) key() string {
 	return fmt.Sprintf("%s%s/%010d", positionLogKey, p.Instrument, p.second())
 }
 
-// keepPast makes b log its changes, and loads those of earlier runs. b must have been built from state.
-func (b *blotter) keepPast(run *runState, state *State) {
-	l := &positionLog{runState: run}
+// clockTolerance is how far in the future a stored change may lie.
+const clockTolerance = market.Timestamp(5 * time.Second)
+
+// keepPast makes b log its changes in the given instruments, and loads those of earlier runs from stored.
+// b must have been built from state. now points to the time of the current event.
+func (b *orderBlotter) keepPast(state *recovered, instruments []market.Instrument, stored commit.Entries, log commit.Log, now *time.Time) {
+	l := &positionLog{instruments: instruments, now: now}
+	l.mine = make(map[market.Instrument]bool, len(instruments))
+	for _, i := range instruments {
+		l.mine[i] = true
+	}
 	l.changes = map[market.Instrument][]loggedPosition{}
 	l.unsaved = map[string]*loggedPosition{}
-	l.load()
-	l.complete(state)
+	l.load(stored, log)
+	l.complete(state, b.terms)
 	b.past = l
 }
 
 // load reads the stored changes. It drops those that are from the future, because the clock has gone back.
-func (l *positionLog) load() {
-	for _, e := range l.stored.Under(positionLogKey) {
+func (l *positionLog) load(stored commit.Entries, log commit.Log) {
+	for _, e := range stored.Under(positionLogKey) {
 		l.loaded = append(l.loaded, e.Key)
-		p, ok := decodeEntry(l.runState, e, (*coder).loggedPosition)
-		if _, mine := l.places[p.Instrument]; ok && mine && p.at <= market.StampOf(l.now)+briefGap {
+		p, ok := coding.DecodeEntry(log, e, codeLoggedPosition)
+		if ok && l.mine[p.Instrument] && p.at <= market.StampOf(*l.now)+clockTolerance {
 			l.changes[p.Instrument] = append(l.changes[p.Instrument], p)
 		} else {
 			l.unsaved[e.Key] = nil
@@ -81,10 +94,10 @@ func (l *positionLog) load() {
 
 // complete adds the changes that follow the stored ones. An execution without a time takes effect with
 // the next one that has a time, or else now.
-func (l *positionLog) complete(state *State) {
-	replay := newBlotter(State{Positions: state.Positions, Stocks: state.Stocks}, l.contract)
+func (l *positionLog) complete(state *recovered, terms func(market.Instrument) market.Contract) {
+	replay := newBlotter(recovered{positions: state.positions, stocks: state.stocks}, terms)
 	begun := map[market.Instrument]bool{} // an execution has followed the stored changes
-	for _, e := range state.Executions {
+	for _, e := range state.executions {
 		i := e.Instrument
 		first := replay.held[i] == nil
 		a := replay.of(i)
@@ -116,16 +129,16 @@ func (l *positionLog) latest(i market.Instrument) market.Timestamp {
 
 // note logs that the position became p at the given time, or now if that is 0. whole is false if the log
 // may lack earlier changes.
-func (l *positionLog) note(at market.Timestamp, p Position, whole bool) {
+func (l *positionLog) note(at market.Timestamp, p blotter.Position, whole bool) {
 	i, all := p.Instrument, l.changes[p.Instrument]
 	p.Unknown = false
-	if _, mine := l.places[i]; !mine || len(all) > 0 && all[len(all)-1].Position == p {
+	if !l.mine[i] || len(all) > 0 && all[len(all)-1].Position == p {
 		return
 	}
 	if whole && len(all) == 0 {
-		l.add(loggedPosition{Position: Position{Instrument: i}})
+		l.add(loggedPosition{Position: blotter.Position{Instrument: i}})
 	}
-	l.add(loggedPosition{max(cmp.Or(at, market.StampOf(l.now)), l.latest(i)), p})
+	l.add(loggedPosition{max(cmp.Or(at, market.StampOf(*l.now)), l.latest(i)), p})
 }
 
 func (l *positionLog) add(p loggedPosition) {
@@ -143,11 +156,11 @@ func (l *positionLog) add(p loggedPosition) {
 
 // before returns the position in i just before t, so that a bar does not see the fill of its own order.
 // It is flat and Unknown if the log does not reach back that far.
-func (l *positionLog) before(i market.Instrument, t market.Timestamp) Position {
+func (l *positionLog) before(i market.Instrument, t market.Timestamp) blotter.Position {
 	all := l.changes[i]
 	n := sort.Search(len(all), func(n int) bool { return all[n].at >= t })
 	if n == 0 {
-		return Position{Instrument: i, Unknown: len(all) > 0} // no change means that it has never traded
+		return blotter.Position{Instrument: i, Unknown: len(all) > 0} // no change means that it has never traded
 	}
 	return all[n-1].Position
 }
@@ -170,10 +183,20 @@ func (l *positionLog) save(entries []commit.Entry, hasBars bool) []commit.Entry 
 	for _, key := range slices.Sorted(maps.Keys(l.unsaved)) {
 		e := commit.Entry{Key: key}
 		if p := l.unsaved[key]; p != nil {
-			e = encodeEntry(key, p, (*coder).loggedPosition)
+			e = coding.EncodeEntry(key, p, codeLoggedPosition)
 		}
 		entries = append(entries, e)
 	}
 	clear(l.unsaved)
 	return entries
+}
+
+// positionBefore is positionLog.before. It needs keepPast.
+func (b *orderBlotter) positionBefore(i market.Instrument, t market.Timestamp) blotter.Position {
+	return b.past.before(i, t)
+}
+
+// savePast is positionLog.save. It does nothing without keepPast.
+func (b *orderBlotter) savePast(entries []commit.Entry, hasBars bool) []commit.Entry {
+	return b.past.save(entries, hasBars)
 }

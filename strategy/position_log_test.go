@@ -8,38 +8,37 @@ import (
 	"github.com/failshut/failshut/internal/util/commit"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
+	"github.com/failshut/failshut/strategy/internal/blotter"
 )
 
 func atSecond(n int) market.Timestamp { return market.Timestamp(time.Duration(n) * time.Second) }
 
 // loggingBlotter returns the blotter of a run that starts at second 100.
-func loggingBlotter(state State) *blotter {
-	run := &runState{stored: state.Stored, now: atSecond(100).Time(), instruments: []market.Instrument{lotted}}
-	run.places = map[market.Instrument]int{lotted: 0}
-	run.cfg.Contracts = []market.Contract{{Instrument: lotted}}
-	b := newBlotter(state, run.contract)
-	b.keepPast(run, &state)
+func loggingBlotter(state recovered, stored commit.Entries) *orderBlotter {
+	b := newBlotter(state, noContract)
+	b.keepPast(&state, []market.Instrument{lotted}, stored, nil, new(atSecond(100).Time()))
 	return b
 }
 
 func TestPositionLogKnowsOnlyWhatItCanDate(t *testing.T) {
-	trade := func(n string, second int) Execution {
-		return Execution{Instrument: lotted, Qty: qty(n), Price: px("10"), Time: atSecond(second)}
+	trade := func(n string, second int) blotter.Execution {
+		return blotter.Execution{Instrument: lotted, Qty: qty(n), Price: px("10"), Time: atSecond(second)}
 	}
-	stored := commit.Entries(loggingBlotter(State{Executions: []Execution{trade("5", 10)}}).past.save(nil, true))
+	stored := commit.Entries(loggingBlotter(recovered{executions: []blotter.Execution{trade("5", 10)}}, nil).past.save(nil, true))
 	retired := []orders.Stock{{Instrument: lotted, Inventory: market.Opened(px("10"), qty("5")), Opened: atSecond(10)}}
 	for name, c := range map[string]struct {
-		state State
+		state recovered
+		stored commit.Entries
 		want  string // at seconds 10, 20, 40 and 101
 	}{
-		"never traded":      {State{}, "0 0 0 0 "},
-		"whole history":     {State{Executions: []Execution{trade("5", 10), trade("-2", 30)}}, "0 5 3 3 "},
-		"older release":     {State{Executions: []Execution{trade("5", 0)}}, "0? 0? 0? 5 "},
-		"retired":           {State{Stocks: retired, Executions: []Execution{trade("-2", 30)}}, "0? 0? 3 3 "},
-		"retired and saved": {State{Stocks: retired, Executions: []Execution{trade("-2", 30)}, Stored: stored}, "0 5 3 3 "},
-		"undated exit":      {State{Executions: []Execution{trade("5", 10), trade("-5", 0)}, Stored: stored}, "0 5 5 0 "},
+		"never traded":      {recovered{}, nil, "0 0 0 0 "},
+		"whole history":     {recovered{executions: []blotter.Execution{trade("5", 10), trade("-2", 30)}}, nil, "0 5 3 3 "},
+		"older release":     {recovered{executions: []blotter.Execution{trade("5", 0)}}, nil, "0? 0? 0? 5 "},
+		"retired":           {recovered{stocks: retired, executions: []blotter.Execution{trade("-2", 30)}}, nil, "0? 0? 3 3 "},
+		"retired and saved": {recovered{stocks: retired, executions: []blotter.Execution{trade("-2", 30)}}, stored, "0 5 3 3 "},
+		"undated exit":      {recovered{executions: []blotter.Execution{trade("5", 10), trade("-5", 0)}}, stored, "0 5 5 0 "},
 	} {
-		past, got := loggingBlotter(c.state).past, ""
+		past, got := loggingBlotter(c.state, c.stored).past, ""
 		for _, second := range []int{10, 20, 40, 101} {
 			p := past.before(lotted, atSecond(second))
 			got += fmt.Sprint(p.Qty, map[bool]string{true: "?"}[p.Unknown], " ")
@@ -51,7 +50,7 @@ func TestPositionLogKnowsOnlyWhatItCanDate(t *testing.T) {
 }
 
 func TestPositionLogDropsItsOldestChanges(t *testing.T) {
-	b := loggingBlotter(State{})
+	b := loggingBlotter(recovered{}, nil)
 	for n := 1; n <= maxPositionChanges+1; n++ {
 		b.apply(&orders.Event{Kind: orders.EventFill, Instrument: lotted, Side: market.Buy, LastQty: 1, LastPx: 1, Time: atSecond(n)})
 	}

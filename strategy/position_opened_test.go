@@ -6,6 +6,9 @@ import (
 
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
+	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/blotter"
+	"github.com/failshut/failshut/strategy/internal/signed"
 )
 
 func noContract(market.Instrument) market.Contract { return market.Contract{} }
@@ -24,29 +27,29 @@ func TestPositionIsOpenedByTheFillThatLeavesFlat(t *testing.T) {
 		"busted entry":             {{"10", 0, 1}, {"5", 0, 1}, {"10", 1, 2}},
 		"less than a lot is left":  {{"10", 0, 1}, {"-9.5", 0, 1}, {"10", 0, 3}},
 	} {
-		b := newBlotter(State{}, func(market.Instrument) market.Contract { return market.Contract{Lot: market.Unit} })
+		b := newBlotter(recovered{}, func(market.Instrument) market.Contract { return market.Contract{Lot: market.Unit} })
 		for n, s := range steps {
 			e := orders.Event{Kind: orders.EventFill, Instrument: lotted, Exec: fmt.Sprint(n + 1), LastPx: px("10")}
-			e.Side = sideOf(qty(s.qty))
-			e.LastQty = magnitude(qty(s.qty))
+			e.Side = signed.Side(qty(s.qty))
+			e.LastQty = signed.Abs(qty(s.qty))
 			e.Time = market.Timestamp(n + 1)
 			if s.bust != 0 {
 				e.Kind = orders.EventBusted
 				e.Ref = fmt.Sprint(s.bust)
 				e.LastQty = -e.LastQty
 			}
-			fill, _ := b.apply(&e)
-			if got := b.fullPosition(lotted).Opened; got != s.want || fill.Time != e.Time {
-				t.Errorf("%s, step %d: opened at %d, fill at %d; want %d and %d", name, n+1, got, fill.Time, s.want, e.Time)
+			b.apply(&e)
+			if got := b.fullPosition(lotted).Opened; got != s.want {
+				t.Errorf("%s, step %d: opened at %d, want %d", name, n+1, got, s.want)
 			}
 		}
 	}
 }
 
 func TestSplitKeepsTheOpeningTime(t *testing.T) {
-	b := newBlotter(State{
-		Stocks:     []orders.Stock{{Instrument: lotted, Inventory: market.Opened(px("10"), qty("4")), Opened: 3}},
-		Executions: []Execution{{Instrument: lotted, Qty: qty("-10"), Price: px("10"), Time: 7}},
+	b := newBlotter(recovered{
+		stocks:     []orders.Stock{{Instrument: lotted, Inventory: market.Opened(px("10"), qty("4")), Opened: 3}},
+		executions: []blotter.Execution{{Instrument: lotted, Qty: qty("-10"), Price: px("10"), Time: 7}},
 	}, noContract)
 	b.of(lotted).split(qty("-6"))
 	if p := b.fullPosition(lotted); p.Qty != qty("-12") || p.Opened != 7 {
@@ -70,7 +73,7 @@ func TestSavedPositionsAndFillsKeepTheirStateVersion(t *testing.T) {
 		Fee           market.Notional
 		Exec          string
 		Order         market.ClOrdID
-		Decision      Decision
+		Decision      risk.Cause
 		Kind          FillKind
 		Replay, Paper bool
 	}
@@ -79,7 +82,7 @@ func TestSavedPositionsAndFillsKeepTheirStateVersion(t *testing.T) {
 		Last *releasedFill
 	}]
 	var current Saved[struct {
-		Held Position
+		Held blotter.Position
 		Last *Fill
 	}]
 	old.State.Held = releasedPosition{Instrument: lotted, Qty: 5}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/failshut/failshut/internal/testing/soak"
 	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/strategy/internal/blotter"
 )
 
 var lotSeed = flag.Uint64("lot.seed", 1, "seed of the random executions of a position")
@@ -55,9 +56,9 @@ func TestPositionUsesAverageCost(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			a := holding{factor: must(market.ParseFactor(c.factor))}
 			for _, e := range c.does {
-				a.execute(Execution{Qty: qty(e.qty), Price: px(e.price)})
+				a.execute(blotter.Execution{Qty: qty(e.qty), Price: px(e.price)})
 			}
-			want := Position{Instrument: lotted, Qty: qty(c.qty), Avg: px(c.avg), Realised: money(c.realised)}
+			want := blotter.Position{Instrument: lotted, Qty: qty(c.qty), Avg: px(c.avg), Realised: money(c.realised)}
 			if got := a.position(lotted); got != want {
 				t.Errorf("position %+v, want %+v", got, want)
 			}
@@ -66,15 +67,15 @@ func TestPositionUsesAverageCost(t *testing.T) {
 }
 
 func TestPositionContinuesFromCarriedValue(t *testing.T) {
-	b := newBlotter(State{Positions: []Position{{Instrument: lotted, Qty: qty("2"), Avg: px("10"), Realised: money("7")}}}, noContract)
+	b := newBlotter(recovered{positions: []blotter.Position{{Instrument: lotted, Qty: qty("2"), Avg: px("10"), Realised: money("7")}}}, noContract)
 	a := b.of(lotted)
-	a.execute(Execution{Exec: "E1", Qty: qty("-1"), Price: px("12")})
-	want := Position{Instrument: lotted, Qty: qty("1"), Avg: px("10"), Realised: money("9")}
+	a.execute(blotter.Execution{Exec: "E1", Qty: qty("-1"), Price: px("12")})
+	want := blotter.Position{Instrument: lotted, Qty: qty("1"), Avg: px("10"), Realised: money("9")}
 	if got := a.position(lotted); got != want {
 		t.Errorf("position %+v, want %+v", got, want)
 	}
-	a.change("E1", Execution{Exec: "B1", Qty: qty("1"), Price: px("12")})
-	want = Position{Instrument: lotted, Qty: qty("2"), Avg: px("10"), Realised: money("7")}
+	a.change("E1", blotter.Execution{Exec: "B1", Qty: qty("1"), Price: px("12")})
+	want = blotter.Position{Instrument: lotted, Qty: qty("2"), Avg: px("10"), Realised: money("7")}
 	if got := a.position(lotted); got != want {
 		t.Errorf("after the bust position %+v, want %+v", got, want)
 	}
@@ -85,7 +86,7 @@ type exactLot struct{ qty, cost, gain *big.Rat }
 
 func rat(v int64) *big.Rat { return big.NewRat(v, 1e9) }
 
-func (x *exactLot) take(e Execution) {
+func (x *exactLot) take(e blotter.Execution) {
 	q, p := rat(int64(e.Qty)), rat(int64(e.Price))
 	if x.qty.Sign()*q.Sign() < 0 {
 		c := new(big.Rat).Set(q)
@@ -123,21 +124,21 @@ func TestPositionEqualsSumOfValidExecutions(t *testing.T) {
 	flats := 0
 	for n := range soak.N(200, 2000) {
 		a := holding{factor: market.One}
-		var stand []Execution
+		var stand []blotter.Execution
 		for k := range 1 + r.IntN(20) {
 			switch at := r.IntN(4); {
 			case at == 0 && len(stand) > 0:
 				e := stand[r.IntN(len(stand))]
-				a.change(e.Exec, Execution{Exec: "B", Qty: -e.Qty, Price: e.Price})
-				stand = slices.DeleteFunc(stand, func(x Execution) bool { return x == e })
+				a.change(e.Exec, blotter.Execution{Exec: "B", Qty: -e.Qty, Price: e.Price})
+				stand = slices.DeleteFunc(stand, func(x blotter.Execution) bool { return x == e })
 			case at == 1 && len(stand) > 0:
 				i := r.IntN(len(stand))
 				now := stand[i]
 				now.Qty, now.Price = now.Qty/2, now.Price+market.Price(r.Int64N(1e9))
-				a.change(now.Exec, Execution{Exec: "C", Qty: now.Qty - stand[i].Qty, Price: now.Price})
+				a.change(now.Exec, blotter.Execution{Exec: "C", Qty: now.Qty - stand[i].Qty, Price: now.Price})
 				stand[i] = now
 			default:
-				e := Execution{Exec: fmt.Sprint("E", k), Qty: market.Qty(r.Int64N(20e9) - 10e9), Price: market.Price(1 + r.Int64N(100e9))}
+				e := blotter.Execution{Exec: fmt.Sprint("E", k), Qty: market.Qty(r.Int64N(20e9) - 10e9), Price: market.Price(1 + r.Int64N(100e9))}
 				if r.IntN(4) == 0 {
 					e.Qty = -a.sum.Qty()
 				}
@@ -185,7 +186,7 @@ func TestPositionEqualsSumOfValidExecutions(t *testing.T) {
 }
 
 func TestOverflowMakesPositionUnknown(t *testing.T) {
-	for name, does := range map[string][]Execution{
+	for name, does := range map[string][]blotter.Execution{
 		"quantity":       {{Qty: math.MaxInt64, Price: 1}, {Qty: 1, Price: 1}},
 		"quantity below": {{Qty: math.MinInt64, Price: 1}, {Qty: -1, Price: 1}},
 		"gain": {
@@ -208,9 +209,9 @@ func TestOverflowMakesPositionUnknown(t *testing.T) {
 	}
 	t.Run("until what did not fit is busted", func(t *testing.T) {
 		a := holding{factor: market.One}
-		a.execute(Execution{Exec: "E1", Qty: math.MaxInt64, Price: 1})
-		a.execute(Execution{Exec: "E2", Qty: market.Unit, Price: 1})
-		a.change("E1", Execution{Exec: "B1", Qty: -math.MaxInt64, Price: 1})
+		a.execute(blotter.Execution{Exec: "E1", Qty: math.MaxInt64, Price: 1})
+		a.execute(blotter.Execution{Exec: "E2", Qty: market.Unit, Price: 1})
+		a.change("E1", blotter.Execution{Exec: "B1", Qty: -math.MaxInt64, Price: 1})
 		if p := a.position(lotted); p.Unknown || p.Qty != market.Unit || p.Avg != 1 {
 			t.Errorf("position %+v, want the other execution alone", p)
 		}
@@ -218,8 +219,8 @@ func TestOverflowMakesPositionUnknown(t *testing.T) {
 	t.Run("in money alone", func(t *testing.T) {
 		a := holding{factor: market.Factor(math.MaxInt64)}
 		for range 8 {
-			a.execute(Execution{Qty: 9e18, Price: 2e18})
-			a.execute(Execution{Qty: -9e18, Price: 3e18})
+			a.execute(blotter.Execution{Qty: 9e18, Price: 2e18})
+			a.execute(blotter.Execution{Qty: -9e18, Price: 3e18})
 		}
 		if p := a.position(lotted); p.Qty != 0 || !p.Unknown || !p.Realised.IsZero() {
 			t.Errorf("position %+v, want one that is flat and of unknown gain", p)

@@ -11,6 +11,7 @@ import (
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/coding"
 )
 
 // errNotRecorded is the result of a read that only the replayed code makes.
@@ -18,7 +19,9 @@ var errNotRecorded = errors.New("the recording does not have this value")
 
 // tap routes the connections of s.cfg through t. In a replay they are nil beforehand.
 func (s *shell) tap(t tape, has *connections) {
-	s.tape, s.self.tape = t, t
+	s.tape = t
+	s.self.tape = t
+	s.run.tape = componentTape{t}
 	cfg := &s.cfg
 	live := &tapped{s: s, t: t, cfg: *cfg}
 	cfg.World = live
@@ -40,6 +43,7 @@ func (s *shell) tap(t tape, has *connections) {
 	setIf[backfill.Source](has.backfill, &cfg.Backfill, live)
 	setIf[SignalRouter](has.signals, &cfg.Signals, live)
 	setIf(has.publishWarmup, &cfg.PublishWarmup, live.publishWarmup)
+	s.assemble()
 }
 
 func setIf[T any](condition bool, field *T, v T) {
@@ -68,7 +72,7 @@ func (x *tapped) Quote(i market.Instrument) (q feeds.Quote, ok bool) {
 	if r := x.s.recorder; r != nil {
 		r.queueQuote(i, &q, ok)
 	} else if c := x.t.state(stateKey{readQuote, i}); c != nil {
-		c.quote(&q)
+		codeQuote(c, &q)
 		c.Bool(&ok)
 		x.t.end()
 	}
@@ -84,7 +88,7 @@ func (x *tapped) Gate(i market.Instrument) (g Gate) {
 	if r := x.s.recorder; r != nil {
 		r.queueGate(i, &g)
 	} else if c := x.t.state(stateKey{readGate, i}); c != nil {
-		c.gate(&g)
+		codeGate(c, &g)
 		x.t.end()
 	}
 	return g
@@ -93,7 +97,7 @@ func (x *tapped) Gate(i market.Instrument) (g Gate) {
 // FeedDelay implements delayedWorld. Each tick reads it, so only a delay other than 0 is recorded,
 // under the number of the read.
 func (x *tapped) FeedDelay(feed int, mono int64, event market.Timestamp) (delay time.Duration) {
-	if at := x.s.messageInstant(); at != x.delaysAt {
+	if at := x.s.run.messageInstant(); at != x.delaysAt {
 		x.delaysAt = at
 		x.delays = 0
 	}
@@ -101,11 +105,11 @@ func (x *tapped) FeedDelay(feed int, mono int64, event market.Timestamp) (delay 
 	if w, ok := x.cfg.World.(delayedWorld); ok {
 		delay = w.FeedDelay(feed, mono, event)
 	}
-	if delay == 0 && !x.s.replaying {
+	if delay == 0 && !x.s.run.replaying {
 		return 0
 	}
 	if c := x.t.answer(answerKey{of: answerDelay, name: strconv.Itoa(x.delays)}); c != nil {
-		number(c, &delay)
+		coding.Number(c, &delay)
 		x.t.end()
 	}
 	return delay
@@ -116,7 +120,7 @@ func (x *tapped) sizeLimit(i market.Instrument) (most market.Qty, ok bool) {
 		most, ok = f(i)
 	}
 	if c := x.t.state(stateKey{readSizeLimit, i}); c != nil {
-		number(c, &most)
+		coding.Number(c, &most)
 		c.Bool(&ok)
 		x.t.end()
 	}
@@ -128,7 +132,7 @@ func (x *tapped) minValue(i market.Instrument) (least market.Notional) {
 		least = f(i)
 	}
 	if c := x.t.state(stateKey{readMinValue, i}); c != nil {
-		c.notional(&least)
+		c.Notional(&least)
 		x.t.end()
 	}
 	return least
@@ -140,8 +144,8 @@ func (x *tapped) intervention(i market.Instrument, since int64) (mode risk.Mode,
 		mode, reason = f(i, since)
 	}
 	if c := x.t.state(stateKey{readIntervention, i}); c != nil {
-		number(c, &mode)
-		text(c, &reason)
+		coding.Number(c, &mode)
+		coding.Text(c, &reason)
 		x.t.end()
 	}
 	return mode, reason
@@ -152,7 +156,7 @@ func (x *tapped) exitTerms(i market.Instrument) (t ExitTerms) {
 		t = f(i)
 	}
 	if c := x.t.state(stateKey{readExitTerms, i}); c != nil {
-		c.exitTerms(&t)
+		codeExitTerms(c, &t)
 		x.t.end()
 	}
 	return t
@@ -163,10 +167,10 @@ func (x *tapped) capital() (capital Capital, err error) {
 		capital, err = f()
 	}
 	if c := x.t.state(stateKey{of: readCapital}); c != nil {
-		c.capital(&capital)
-		c.error(&err)
+		codeCapital(c, &capital)
+		c.Error(&err)
 		x.t.end()
-	} else if x.s.replaying {
+	} else if x.s.run.replaying {
 		err = errNotRecorded
 	}
 	return capital, err
@@ -177,7 +181,7 @@ func (x *tapped) throttles(i market.Instrument, now int64) (t risk.Throttles, ok
 		t, ok = f(i, now)
 	}
 	if c := x.t.state(stateKey{readThrottles, i}); c != nil {
-		c.throttles(&t)
+		codeThrottles(c, &t)
 		c.Bool(&ok)
 		x.t.end()
 	}
@@ -199,12 +203,12 @@ func (x *tapped) fee(k market.Contract, price market.Price, qty market.Qty) (mar
 		r.fee, r.err = f(k, price, qty)
 	}
 	if c := x.t.answer(answerKey{of: answerFee, instrument: k.Instrument}); c != nil {
-		number(c, &r.qty)
-		c.notional(&r.fee)
-		c.error(&r.err)
+		coding.Number(c, &r.qty)
+		c.Notional(&r.fee)
+		c.Error(&r.err)
 		x.t.end()
 	}
-	if x.s.replaying {
+	if x.s.run.replaying {
 		if x.lastFee == nil {
 			x.lastFee = map[market.Instrument]feeRead{}
 		}
@@ -221,7 +225,7 @@ func (x *tapped) actions(all bool) (actions []market.CorporateAction, done func(
 		actions, done = x.cfg.Actions(all)
 	}
 	if c := x.t.answer(answerKey{of: answerActions}); c != nil {
-		sequence(c, &actions, (*coder).action)
+		coding.Sequence(c, &actions, (*coding.Coder).Action)
 		x.t.end()
 	}
 	return actions, done
@@ -245,12 +249,12 @@ func (x *tapped) Result() (series []backfill.Series, done bool) {
 		c.Bool(&done)
 		x.t.end()
 	}
-	if done && x.s.replaying {
+	if done && x.s.run.replaying {
 		series = make([]backfill.Series, len(x.requests))
 	}
 	for n, r := range x.requests[:len(series)] {
 		if c := x.t.answer(answerKey{answerSeries, r.Instrument, r.Length.String()}); c != nil {
-			c.series(&series[n])
+			codeSeries(c, &series[n])
 			x.t.end()
 		}
 	}
@@ -310,7 +314,7 @@ func (x *tapped) Queued() (n int) {
 		n = x.cfg.Signals.Queued()
 	}
 	if c := x.t.answer(answerKey{of: answerQueued}); c != nil {
-		number(c, &n)
+		coding.Number(c, &n)
 		x.t.end()
 	}
 	return min(n, maxQueuedSignals)
@@ -325,10 +329,10 @@ func (x *tapped) Next(handle func(Signal) error) error {
 		signal.Time = signal.Time.Round(0) // see recorder.receive
 		c := x.t.answer(answerKey{of: answerSignal})
 		if c != nil {
-			c.signal(&signal)
+			codeSignal(c, &signal)
 			x.t.end()
 		}
-		if x.s.replaying && (c == nil || !x.s.signals.hasTopic(signal.Topic)) {
+		if x.s.run.replaying && (c == nil || !x.s.signals.hasTopic(signal.Topic)) {
 			return nil
 		}
 		return handle(signal)
@@ -361,7 +365,7 @@ func (x *tappedRoute) Place(in risk.Intent) (err error) {
 		r.queueOrder(&in)
 		return nil
 	}
-	x.t.decision(decidePlace).intent(&in)
+	x.t.decision(decidePlace).Intent(&in)
 	return x.t.decided(err)
 }
 
@@ -370,7 +374,7 @@ func (x *tappedRoute) Cancel(strategy string, cause risk.Cause) (err error) {
 	if x.live.Desk != nil {
 		err = x.live.Desk.Cancel(strategy, cause)
 	}
-	x.t.decision(decideCancel).cause(&cause)
+	x.t.decision(decideCancel).Cause(&cause)
 	return x.t.decided(err)
 }
 
@@ -396,8 +400,8 @@ func (x *tappedRoute) setExits(entry risk.Cause, to orders.Exits) (err error) {
 		err = f(entry, to)
 	}
 	c := x.t.decision(decideExits)
-	c.cause(&entry)
-	c.exits(&to)
+	c.Cause(&entry)
+	c.Exits(&to)
 	return x.t.decided(err)
 }
 

@@ -19,6 +19,7 @@ import (
 	"github.com/failshut/failshut/market/calendar"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/coding"
 )
 
 // notCoded lists the fields that are not stored as plain data, and how a replay does without them.
@@ -59,7 +60,7 @@ func (f *filler) fill(v reflect.Value, path string) {
 	}
 	switch kind := v.Kind(); {
 	case v.Type() == reflect.TypeFor[error]():
-		v.Set(reflect.ValueOf(recordedError{"planted", 1}))
+		v.Set(reflect.ValueOf(coding.RecordedError{Text: "planted", Wraps: 1}))
 	case v.CanInt():
 		v.SetInt(f.n%100 + 1)
 	case v.CanUint():
@@ -101,36 +102,36 @@ func filled[T any](t *testing.T) (v T) {
 	return v
 }
 
-func roundTrip[T any](t *testing.T, want T, code func(*coder, *T)) {
+func roundTrip[T any](t *testing.T, want T, code func(*coding.Coder, *T)) {
 	t.Helper()
 	var got T
-	out := coder{instruments: make([]market.Instrument, 100)}
+	out := coding.Coder{Instruments: make([]market.Instrument, 100)}
 	in := out
 	code(&out, &want)
-	code(in.read(out.Buf), &got)
+	code(in.BeginReading(out.Buf), &got)
 	if err := errors.Join(out.Err, in.End(errNotRecorded)); err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("a %T is not recorded whole (%v):\n got %+v\nwant %+v", want, err, got, want)
 	}
 }
 
 func TestEveryFieldIsRecorded(t *testing.T) {
-	roundTrip(t, filled[Config](t), (*coder).config)
-	roundTrip(t, filled[risk.Intent](t), (*coder).intent)
-	roundTrip(t, filled[risk.Throttles](t), (*coder).throttles)
-	roundTrip(t, filled[orders.Exits](t), (*coder).exits)
-	roundTrip(t, filled[ExitTerms](t), (*coder).exitTerms)
-	roundTrip(t, filled[Signal](t), (*coder).signal)
-	roundTrip(t, filled[Capital](t), (*coder).capital)
-	roundTrip(t, filled[backfill.Series](t), (*coder).series)
+	roundTrip(t, filled[Config](t), codeConfig)
+	roundTrip(t, filled[risk.Intent](t), (*coding.Coder).Intent)
+	roundTrip(t, filled[risk.Throttles](t), codeThrottles)
+	roundTrip(t, filled[orders.Exits](t), (*coding.Coder).Exits)
+	roundTrip(t, filled[ExitTerms](t), codeExitTerms)
+	roundTrip(t, filled[Signal](t), codeSignal)
+	roundTrip(t, filled[Capital](t), codeCapital)
+	roundTrip(t, filled[backfill.Series](t), codeSeries)
 	book := filled[bookRead](t)
 	book.state = feeds.Live
-	roundTrip(t, book, (*coder).bookRead)
+	roundTrip(t, book, codeBookRead)
 	for _, e := range []feeds.Event{filled[feeds.Quote](t), filled[feeds.Trade](t), filled[feeds.Bar](t)} {
-		roundTrip(t, e, (*coder).pastEvent)
+		roundTrip(t, e, codePastEvent)
 	}
 	notCoded["Message.payload"] = "below"
 	defer delete(notCoded, "Message.payload")
-	message := func(c *coder, m *Message) { c.message(m) }
+	message := func(c *coding.Coder, m *Message) { codeMessage(c, m) }
 	m := filled[Message](t)
 	m.kind = gotQuote
 	roundTrip(t, m, message)

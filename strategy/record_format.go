@@ -2,20 +2,14 @@ package strategy
 
 import (
 	"cmp"
-	"context"
-	"encoding/binary"
-	"errors"
-	"maps"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/failshut/failshut/actors"
 	"github.com/failshut/failshut/feeds"
-	"github.com/failshut/failshut/internal/storage/binenc"
-	"github.com/failshut/failshut/mailbox"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/market/calendar"
+	"github.com/failshut/failshut/strategy/internal/coding"
 )
 
 // recordingVersion is the version of the frames. Any change to an existing frame needs a new one.
@@ -37,212 +31,6 @@ const (
 	frameDone     = '.'
 	frameFailed   = '!'
 )
-
-// coder writes or reads the values in a frame, so that one function describes both directions. It
-// does not modify what it writes.
-type coder struct {
-	binenc.Codec
-	instruments []market.Instrument
-	places      map[market.Instrument]int
-	version     version // of the frames
-}
-
-// write starts a frame.
-func (c *coder) write(frame byte) *coder {
-	c.Buf = append(c.Buf[:0], frame)
-	return c
-}
-
-// read starts to decode b.
-func (c *coder) read(b []byte) *coder {
-	c.Buf, c.Err, c.Reading = b, nil, true
-	return c
-}
-
-type integer interface {
-	~int | ~int8 | ~int32 | ~int64 | ~uint8 | ~uint16 | ~uint32 | ~uint64
-}
-
-// number codes any integer as a signed varint.
-func number[T integer](c *coder, v *T) {
-	if c.Reading {
-		*v = T(c.varint())
-	} else {
-		c.Buf = binary.AppendVarint(c.Buf, int64(*v))
-	}
-}
-
-func (c *coder) varint() (n int64) {
-	binenc.Int(&c.Codec, &n)
-	return n
-}
-
-// relative codes v as its distance from base.
-func relative[T ~int64](c *coder, v *T, base T) {
-	d := *v - base
-	if number(c, &d); c.Reading {
-		*v = base + d
-	}
-}
-
-func text[T ~string](c *coder, v *T) { binenc.String(&c.Codec, v) }
-
-// present codes whether an optional value follows.
-func (c *coder) present(is bool) bool {
-	c.Bool(&is)
-	return is && c.Err == nil
-}
-
-// bytes keeps nil apart from empty.
-func (c *coder) bytes(v *[]byte) {
-	if !c.present(*v != nil) {
-		return
-	}
-	if n := c.Len(len(*v)); c.Reading {
-		*v = make([]byte, n)
-	}
-	c.Fixed(*v)
-}
-
-func sequence[T any](c *coder, v *[]T, item func(*coder, *T)) {
-	for n := range c.Len(len(*v)) {
-		if c.Err != nil {
-			return
-		}
-		if c.Reading {
-			*v = append(*v, *new(T))
-		}
-		item(c, &(*v)[n])
-	}
-}
-
-func table[K comparable, V any](c *coder, v *map[K]V, order func(K, K) int, key func(*coder, *K), value func(*coder, *V)) {
-	keys := slices.SortedFunc(maps.Keys(*v), order)
-	sequence(c, &keys, func(c *coder, k *K) {
-		key(c, k)
-		x := (*v)[*k]
-		if value(c, &x); !c.Reading {
-			return
-		}
-		if *v == nil {
-			*v = map[K]V{}
-		}
-		(*v)[*k] = x
-	})
-}
-
-// instrument codes the 1-based index of a contract, 0 for no instrument, or -1 and a name.
-func (c *coder) instrument(i *market.Instrument) {
-	place := 0
-	if n, ok := c.places[*i]; ok {
-		place = n + 1
-	} else if i.Valid() {
-		place = -1
-	}
-	switch number(c, &place); {
-	case place == -1:
-		c.instrumentName(i)
-	case !c.Reading || place == 0:
-	case place < 0 || place > len(c.instruments):
-		c.Failf("instrument %d of %d", place, len(c.instruments))
-	default:
-		*i = c.instruments[place-1]
-	}
-}
-
-func (c *coder) instrumentName(i *market.Instrument) {
-	name := i.String()
-	if text(c, &name); c.Reading && c.Err == nil {
-		var err error
-		*i, err = market.ParseInstrument(name)
-		if err != nil {
-			c.Failf("%w", err)
-		}
-	}
-}
-
-func (c *coder) notional(v *market.Notional) {
-	hi, lo := v.Words()
-	number(c, &hi)
-	if number(c, &lo); c.Reading {
-		*v = market.NotionalFromWords(hi, lo)
-	}
-}
-
-// time omits the monotonic reading.
-func (c *coder) time(t *time.Time) {
-	if !c.present(!t.IsZero()) {
-		return
-	}
-	seconds, nanos := t.Unix(), t.Nanosecond()
-	number(c, &seconds)
-	number(c, &nanos)
-	at := time.Unix(seconds, int64(nanos))
-	if zone := c.zone(t.Location(), at); c.Reading {
-		*t = at.In(zone)
-	}
-}
-
-// zone codes a location. If the reader's location of that name has another offset at the given
-// time, as Local may, the result has the recorded offset throughout.
-func (c *coder) zone(loc *time.Location, at time.Time) *time.Location {
-	if loc == nil {
-		loc = time.UTC
-	}
-	name := loc.String()
-	_, offset := at.In(loc).Zone()
-	text(c, &name)
-	if number(c, &offset); !c.Reading {
-		return loc
-	}
-	if loc, err := time.LoadLocation(name); err == nil {
-		if _, here := at.In(loc).Zone(); here == offset {
-			return loc
-		}
-	}
-	return time.FixedZone(name, offset)
-}
-
-// sentinels are the errors that a recorded error still wraps. Their positions are stored.
-var sentinels = [...]error{
-	mailbox.ErrFull, actors.ErrFenced, actors.ErrNotReady, context.Canceled, context.DeadlineExceeded,
-	market.ErrOverflow, market.ErrInvalid, market.ErrPrecision,
-}
-
-// recordedError is an error that was read from a recording.
-type recordedError struct {
-	text  string
-	wraps uint64 // a bit for each of sentinels
-}
-
-func (e recordedError) Error() string { return e.text }
-
-func (e recordedError) Is(target error) bool {
-	n := slices.Index(sentinels[:], target)
-	return n >= 0 && e.wraps>>n&1 == 1
-}
-
-func (c *coder) error(err *error) {
-	if !c.present(*err != nil) {
-		if c.Reading {
-			*err = nil
-		}
-		return
-	}
-	var e recordedError
-	if !c.Reading {
-		e.text = (*err).Error()
-		for n, sentinel := range sentinels {
-			if errors.Is(*err, sentinel) {
-				e.wraps |= 1 << n
-			}
-		}
-	}
-	text(c, &e.text)
-	if number(c, &e.wraps); c.Reading {
-		*err = e
-	}
-}
 
 // runHeader is the content of frameConfig, after the version.
 type runHeader struct {
@@ -279,11 +67,11 @@ func connectionsOf(cfg *Config) connections {
 	return has
 }
 
-func (c *coder) header(h *runHeader) {
-	text(c, &h.why)
-	number(c, &h.epoch)
-	c.time(&h.started)
-	c.config(&h.cfg)
+func codeHeader(c *coding.Coder, h *runHeader) {
+	coding.Text(c, &h.why)
+	coding.Number(c, &h.epoch)
+	c.Time(&h.started)
+	codeConfig(c, &h.cfg)
 	has, needs := &h.has, &h.needs
 	for _, flag := range [...]*bool{
 		&has.books, &has.memory, &has.show, &has.sizeLimit, &has.minValue, &has.capital, &has.throttles, &has.fee, &has.actions,
@@ -291,13 +79,13 @@ func (c *coder) header(h *runHeader) {
 	} {
 		c.Bool(flag)
 	}
-	if c.version.atLeast(2) {
+	if c.Version.AtLeast(2) {
 		c.Bool(&has.intervention)
 		c.Bool(&has.exitTerms)
 		c.Bool(&has.commits)
 		c.Bool(&has.backfill)
 	}
-	sequence(c, &has.routes, func(c *coder, r *routeConnections) {
+	coding.Sequence(c, &has.routes, func(c *coding.Coder, r *routeConnections) {
 		c.Bool(&r.setExits)
 		c.Bool(&r.stopPasses)
 	})
@@ -306,77 +94,77 @@ func (c *coder) header(h *runHeader) {
 	}
 }
 
-// config codes the plain data of cfg except Warmup, and makes its contracts known to c.
-func (c *coder) config(cfg *Config) {
-	c.instruments, c.places = nil, nil
-	sequence(c, &cfg.Contracts, (*coder).contract)
-	c.places = make(map[market.Instrument]int, len(cfg.Contracts))
+// codeConfig codes the plain data of cfg except Warmup, and makes its contracts known to c.
+func codeConfig(c *coding.Coder, cfg *Config) {
+	c.Instruments, c.Places = nil, nil
+	coding.Sequence(c, &cfg.Contracts, codeContract)
+	c.Places = make(map[market.Instrument]int, len(cfg.Contracts))
 	for n, k := range cfg.Contracts {
-		c.instruments, c.places[k.Instrument] = append(c.instruments, k.Instrument), n
+		c.Instruments, c.Places[k.Instrument] = append(c.Instruments, k.Instrument), n
 	}
-	text(c, &cfg.Name)
-	text(c, &cfg.Account)
-	number(c, &cfg.Incarnation)
-	number(c, &cfg.TTL)
-	number(c, &cfg.Seed)
+	coding.Text(c, &cfg.Name)
+	coding.Text(c, &cfg.Account)
+	coding.Number(c, &cfg.Incarnation)
+	coding.Number(c, &cfg.TTL)
+	coding.Number(c, &cfg.Seed)
 	c.Bool(&cfg.Horizon)
-	number(c, &cfg.MaxQuoteAge)
-	sequence(c, &cfg.Params, func(c *coder, p *Param) {
-		text(c, &p.Name)
-		text(c, &p.Text)
-		text(c, &p.From)
+	coding.Number(c, &cfg.MaxQuoteAge)
+	coding.Sequence(c, &cfg.Params, func(c *coding.Coder, p *Param) {
+		coding.Text(c, &p.Name)
+		coding.Text(c, &p.Text)
+		coding.Text(c, &p.From)
 	})
-	c.routing(&cfg.Routing)
-	table(c, &cfg.Funds.Margins, market.Instrument.Compare, (*coder).instrument, (*coder).notional)
-	text(c, &cfg.Funds.Currencies.Base)
-	table(c, &cfg.Funds.Currencies.Rates, cmp.Compare[string], text[string], number[market.Factor])
-	number(c, &cfg.Pacing.RepeatWindow)
-	c.barConfig(cfg)
-	if !c.version.atLeast(2) {
+	codeRouting(c, &cfg.Routing)
+	coding.Table(c, &cfg.Funds.Margins, market.Instrument.Compare, (*coding.Coder).Instrument, (*coding.Coder).Notional)
+	coding.Text(c, &cfg.Funds.Currencies.Base)
+	coding.Table(c, &cfg.Funds.Currencies.Rates, cmp.Compare[string], coding.Text[string], coding.Number[market.Factor])
+	coding.Number(c, &cfg.Pacing.RepeatWindow)
+	codeBarConfig(c, cfg)
+	if !c.Version.AtLeast(2) {
 		cfg.NoContinuity = true
 		return
 	}
 	c.Bool(&cfg.NoContinuity)
-	table(c, &cfg.Funds.CashOnly, cmp.Compare[market.Venue], text[market.Venue], (*coder).Bool)
-	table(c, &cfg.Funds.MinPurchase, cmp.Compare[market.Venue], text[market.Venue], (*coder).notional)
-	if c.version.atLeast(3) {
-		number(c, &cfg.Removed)
+	coding.Table(c, &cfg.Funds.CashOnly, cmp.Compare[market.Venue], coding.Text[market.Venue], (*coding.Coder).Bool)
+	coding.Table(c, &cfg.Funds.MinPurchase, cmp.Compare[market.Venue], coding.Text[market.Venue], (*coding.Coder).Notional)
+	if c.Version.AtLeast(3) {
+		coding.Number(c, &cfg.Removed)
 	}
 }
 
-func (c *coder) barConfig(cfg *Config) {
-	number(c, &cfg.BarInterval)
+func codeBarConfig(c *coding.Coder, cfg *Config) {
+	coding.Number(c, &cfg.BarInterval)
 	c.Bool(&cfg.MidBars)
-	number(c, &cfg.WarmupUntil)
-	sequence(c, &cfg.LongWarmup, func(c *coder, l *LongBars) {
-		number(c, &l.Length)
-		number(c, &l.Until)
+	coding.Number(c, &cfg.WarmupUntil)
+	coding.Sequence(c, &cfg.LongWarmup, func(c *coding.Coder, l *LongBars) {
+		coding.Number(c, &l.Length)
+		coding.Number(c, &l.Until)
 	})
-	table(c, &cfg.Series, market.Instrument.Compare, (*coder).instrument, func(c *coder, s *BarSeries) {
-		if number(c, &s.Length); c.present(s.Zone != nil) {
-			s.Zone = c.zone(s.Zone, time.Unix(0, 0))
+	coding.Table(c, &cfg.Series, market.Instrument.Compare, (*coding.Coder).Instrument, func(c *coding.Coder, s *BarSeries) {
+		if coding.Number(c, &s.Length); c.Present(s.Zone != nil) {
+			s.Zone = c.Zone(s.Zone, time.Unix(0, 0))
 		}
 	})
 	var seen []*calendar.Calendar // instruments share them
-	table(c, &cfg.Calendars, market.Instrument.Compare, (*coder).instrument, func(c *coder, v **calendar.Calendar) {
+	coding.Table(c, &cfg.Calendars, market.Instrument.Compare, (*coding.Coder).Instrument, func(c *coding.Coder, v **calendar.Calendar) {
 		n := slices.Index(seen, *v)
-		if number(c, &n); n >= 0 && n < len(seen) {
+		if coding.Number(c, &n); n >= 0 && n < len(seen) {
 			*v = seen[n]
 			return
 		}
-		*v = c.calendar(*v)
+		*v = codeCalendar(c, *v)
 		seen = append(seen, *v)
 	})
 }
 
-// calendar codes a built-in calendar by its name, and any other by the text of its file.
-func (c *coder) calendar(v *calendar.Calendar) *calendar.Calendar {
-	if !c.present(v != nil) {
+// codeCalendar codes a built-in calendar by its name, and any other by the text of its file.
+func codeCalendar(c *coding.Coder, v *calendar.Calendar) *calendar.Calendar {
+	if !c.Present(v != nil) {
 		return nil
 	}
 	name, source := v.String(), v.Source()
-	text(c, &name)
-	if text(c, &source); !c.Reading {
+	coding.Text(c, &name)
+	if coding.Text(c, &source); !c.Reading {
 		return v
 	}
 	var err error
@@ -391,35 +179,35 @@ func (c *coder) calendar(v *calendar.Calendar) *calendar.Calendar {
 	return v
 }
 
-func (c *coder) contract(k *market.Contract) {
-	c.instrument(&k.Instrument)
-	text(c, &k.Currency)
-	number(c, &k.Tick)
-	number(c, &k.Lot)
-	number(c, &k.MinQty)
-	number(c, &k.MaxQty)
-	number(c, &k.Multiplier)
+func codeContract(c *coding.Coder, k *market.Contract) {
+	c.Instrument(&k.Instrument)
+	coding.Text(c, &k.Currency)
+	coding.Number(c, &k.Tick)
+	coding.Number(c, &k.Lot)
+	coding.Number(c, &k.MinQty)
+	coding.Number(c, &k.MaxQty)
+	coding.Number(c, &k.Multiplier)
 }
 
-func (c *coder) routing(r *Routing) {
+func codeRouting(c *coding.Coder, r *Routing) {
 	c.Bool(&r.Replace)
 	c.Bool(&r.Unpriced)
 	c.Bool(&r.NoWashTrades)
 	c.Bool(&r.NoReversal)
-	sequence(c, &r.TIFs, number[market.TIF])
-	sequence(c, &r.Others, func(c *coder, r *Route) {
-		text(c, &r.Venue)
-		text(c, &r.Account)
+	coding.Sequence(c, &r.TIFs, coding.Number[market.TIF])
+	coding.Sequence(c, &r.Others, func(c *coding.Coder, r *Route) {
+		coding.Text(c, &r.Venue)
+		coding.Text(c, &r.Account)
 		c.Bool(&r.Replace)
 		c.Bool(&r.NoWashTrades)
 		c.Bool(&r.NoReversal)
-		sequence(c, &r.TIFs, number[market.TIF])
+		coding.Sequence(c, &r.TIFs, coding.Number[market.TIF])
 	})
 }
 
-// pastEvent codes an event of Config.Warmup as the message that would carry it. The warm-up ignores
+// codePastEvent codes an event of Config.Warmup as the message that would carry it. The warm-up ignores
 // the content of other events.
-func (c *coder) pastEvent(e *feeds.Event) {
+func codePastEvent(c *coding.Coder, e *feeds.Event) {
 	var m Message
 	switch e := (*e).(type) {
 	case feeds.Quote:
@@ -429,7 +217,7 @@ func (c *coder) pastEvent(e *feeds.Event) {
 	case feeds.Bar:
 		m.packBar(0, &e)
 	}
-	if c.message(&m); !c.Reading {
+	if codeMessage(c, &m); !c.Reading {
 		return
 	}
 	switch m.kind {

@@ -12,6 +12,7 @@ import (
 	"github.com/failshut/failshut/internal/replay"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/coding"
 )
 
 // warmupPerFrame is the number of events of Config.Warmup in one frame.
@@ -26,8 +27,8 @@ type recorder struct {
 	has     connections
 	stopped bool // the writer has refused a frame
 
-	frame   coder
-	value   coder // the value of the current state read
+	frame   coding.Coder
+	value   coding.Coder // the value of the current state read
 	clock   eventClock
 	event   uint64 // counts the events
 	states  map[stateKey]*lastState
@@ -46,24 +47,24 @@ type lastState struct {
 // eventClock codes the times of an event as differences from those of the previous one.
 type eventClock struct{ instant, offset int64 }
 
-func (k *eventClock) code(c *coder, wall, instant *int64) {
-	relative(c, instant, k.instant)
+func (k *eventClock) code(c *coding.Coder, wall, instant *int64) {
+	coding.Relative(c, instant, k.instant)
 	offset := *wall - *instant
-	relative(c, &offset, k.offset)
+	coding.Relative(c, &offset, k.offset)
 	k.instant, k.offset, *wall = *instant, offset, *instant+offset
 }
 
 // startRecording writes the run's configuration and connects the recorder.
 func (s *shell) startRecording(now time.Time) {
 	r := &recorder{s: s, w: s.cfg.Recorder, has: connectionsOf(&s.cfg), states: map[stateKey]*lastState{}}
-	h := runHeader{cfg: s.cfg, why: s.why, epoch: uint64(s.self.Epoch()), started: now, has: r.has, needs: s.on.needs()}
+	h := runHeader{cfg: s.cfg, why: s.why, epoch: uint64(s.run.epoch), started: now, has: r.has, needs: s.on.needs()}
 	version := recordingVersion
-	number(r.frame.write(frameConfig), &version)
-	r.frame.header(&h)
+	coding.Number(r.frame.BeginFrame(frameConfig), &version)
+	codeHeader(&r.frame, &h)
 	r.append()
-	r.value.instruments, r.value.places = r.frame.instruments, r.frame.places
+	r.value.Instruments, r.value.Places = r.frame.Instruments, r.frame.Places
 	for events := range slices.Chunk(s.cfg.Warmup, warmupPerFrame) {
-		sequence(r.frame.write(frameWarmup), &events, (*coder).pastEvent)
+		coding.Sequence(r.frame.BeginFrame(frameWarmup), &events, codePastEvent)
 		r.append()
 	}
 	s.recorder = r
@@ -74,15 +75,15 @@ func (s *shell) startRecording(now time.Time) {
 func (r *recorder) append() { r.stopped = r.stopped || !r.w.Append(r.frame.Buf) }
 
 // begin starts the frame of an event.
-func (r *recorder) begin(frame byte, wall, instant int64) *coder {
+func (r *recorder) begin(frame byte, wall, instant int64) *coding.Coder {
 	r.event++
-	r.clock.code(r.frame.write(frame), &wall, &instant)
+	r.clock.code(r.frame.BeginFrame(frame), &wall, &instant)
 	return &r.frame
 }
 
 func (r *recorder) writeMessage(wall, instant int64, m *Message) {
 	c := r.begin(frameMessage, wall, instant)
-	if at := c.message(m); m.kind == gotQuote { // World.Quote usually returns the same
+	if at := codeMessage(c, m); m.kind == gotQuote { // World.Quote usually returns the same
 		last := r.last(stateKey{readQuote, m.quote.Instrument})
 		last.value = append(append(last.value[:0], c.Buf[at:]...), 1)
 	}
@@ -93,19 +94,19 @@ func (r *recorder) writeMessage(wall, instant int64, m *Message) {
 // strategy sees, because a replay cannot restore it, and differences of them would not repeat.
 func (r *recorder) receive(m *Message) (err error) {
 	s := r.s
-	s.now = s.now.Round(0)
+	s.run.now = s.run.now.Round(0)
 	if m.kind == gotGate {
 		g := m.payload.(Gate)
 		g.Since = g.Since.Round(0)
 		m.payload = g
 	}
-	if m.kind == gotRestored && s.startup.attached() { // a repeated reply is ignored, and may be large
+	if m.kind == gotRestored && s.run.startup.attached() { // a repeated reply is ignored, and may be large
 		m.payload = State{}
 	}
 	if m.payload == nil { // so the copy shares nothing with the shell
 		r.queueMessage(m)
 	} else if r.catchUp(); !r.stopped {
-		r.writeMessage(s.now.UnixNano(), s.instant, m)
+		r.writeMessage(s.run.now.UnixNano(), s.run.instant, m)
 	}
 	returned := false
 	defer func() {
@@ -130,7 +131,7 @@ func (r *recorder) survey(all bool) {
 	if !all {
 		return
 	}
-	for _, i := range r.s.instruments {
+	for _, i := range r.s.run.instruments {
 		cfg.World.Quote(i)
 		if r.has.sizeLimit {
 			cfg.OrderSizeLimit(i)
@@ -149,8 +150,8 @@ func (r *recorder) stop(why actors.Reason) error {
 	defer r.w.Close()
 	defer r.catchUp()
 	r.catchUp()
-	r.s.now = r.s.now.Round(0)
-	text(r.begin(frameStop, r.s.now.UnixNano(), r.s.instant), &why)
+	r.s.run.now = r.s.run.now.Round(0)
+	coding.Text(r.begin(frameStop, r.s.run.now.UnixNano(), r.s.run.instant), &why)
 	r.append()
 	returned := false
 	defer func() {
@@ -188,13 +189,13 @@ func panicText(p any) string {
 
 func (r *recorder) fail(why string) {
 	r.catchUp()
-	text(r.frame.write(frameFailed), &why)
+	coding.Text(r.frame.BeginFrame(frameFailed), &why)
 	r.append()
 }
 
 func (r *recorder) arrival(a *arrival) {
 	r.catchUp()
-	r.frame.write(frameArrival).arrival(&recordedArrival{a, r.s.source != sourceLive})
+	codeArrival(r.frame.BeginFrame(frameArrival), &recordedArrival{a, r.s.run.source != sourceLive})
 	r.append()
 }
 
@@ -203,12 +204,12 @@ type recordedArrival struct {
 	past bool // it is handled as warm-up data
 }
 
-func (c *coder) arrival(a *recordedArrival) {
+func codeArrival(c *coding.Coder, a *recordedArrival) {
 	c.Bool(&a.past)
-	number(c, &a.kind)
-	number(c, &a.id)
-	text(c, &a.name)
-	c.bytes(&a.data)
+	coding.Number(c, &a.kind)
+	coding.Number(c, &a.id)
+	coding.Text(c, &a.name)
+	c.Bytes(&a.data)
 }
 
 func (r *recorder) last(k stateKey) *lastState {
@@ -220,24 +221,24 @@ func (r *recorder) last(k stateKey) *lastState {
 	return last
 }
 
-func (r *recorder) state(k stateKey) *coder {
+func (r *recorder) state(k stateKey) *coding.Coder {
 	if r.catchUp(); r.stopped {
 		return nil
 	}
 	return r.beginState(k)
 }
 
-func (r *recorder) beginState(k stateKey) *coder {
+func (r *recorder) beginState(k stateKey) *coding.Coder {
 	r.key, r.reading, r.value.Buf = k, true, r.value.Buf[:0]
 	return &r.value
 }
 
-func (r *recorder) answer(k answerKey) *coder {
+func (r *recorder) answer(k answerKey) *coding.Coder {
 	if r.catchUp(); r.stopped {
 		return nil
 	}
 	r.reading = false
-	r.frame.write(frameAnswer).answerKey(&k)
+	codeAnswerKey(r.frame.BeginFrame(frameAnswer), &k)
 	return &r.frame
 }
 
@@ -253,9 +254,9 @@ func (r *recorder) end() {
 		last.event, last.reads = r.event, 0
 	}
 	if changed := !bytes.Equal(last.value, r.value.Buf); changed || last.reads == 0 {
-		c := r.frame.write(frameState)
-		c.stateKey(&r.key)
-		if number(c, &last.reads); changed {
+		c := r.frame.BeginFrame(frameState)
+		codeStateKey(c, &r.key)
+		if coding.Number(c, &last.reads); changed {
 			c.Buf, last.value = append(c.Buf, r.value.Buf...), append(last.value[:0], r.value.Buf...)
 		}
 		r.append()
@@ -263,13 +264,13 @@ func (r *recorder) end() {
 	last.reads++
 }
 
-func (r *recorder) decision(kind byte) *coder {
+func (r *recorder) decision(kind byte) *coding.Coder {
 	r.catchUp()
 	return r.beginDecision(kind)
 }
 
-func (r *recorder) beginDecision(kind byte) *coder {
-	c := r.frame.write(frameDecision)
+func (r *recorder) beginDecision(kind byte) *coding.Coder {
+	c := r.frame.BeginFrame(frameDecision)
 	c.Buf = append(c.Buf, 0, kind) // 0 stands for no error
 	return c
 }
@@ -278,7 +279,7 @@ func (r *recorder) beginDecision(kind byte) *coder {
 func (r *recorder) decided(err error) error {
 	if err != nil {
 		body := slices.Clone(r.frame.Buf[2:])
-		r.frame.write(frameDecision).error(&err)
+		r.frame.BeginFrame(frameDecision).Error(&err)
 		r.frame.Buf = append(r.frame.Buf, body...)
 	}
 	r.append()
@@ -289,7 +290,7 @@ func (r *recorder) schedule(_ any, d time.Duration, m Message) {
 	if simulated(m.kind) {
 		r.catchUp()
 		r.timer = m
-		r.frame.write(frameTimer).scheduled(d, &r.timer)
+		codeScheduled(r.frame.BeginFrame(frameTimer), d, &r.timer)
 		r.append()
 	}
 }
@@ -302,10 +303,10 @@ func simulated(k messageKind) bool {
 	return tagOf[k] != 0 && k != gotAttach && k != gotResend && k != gotSnapshot && k != gotNextSignal
 }
 
-// scheduled writes what identifies a scheduled message. A tick has its due time instead of d.
-func (c *coder) scheduled(d time.Duration, m *Message) {
-	if c.message(m); m.kind != gotTimer {
-		number(c, &d)
+// codeScheduled writes what identifies a scheduled message. A tick has its due time instead of d.
+func codeScheduled(c *coding.Coder, d time.Duration, m *Message) {
+	if codeMessage(c, m); m.kind != gotTimer {
+		coding.Number(c, &d)
 	}
 }
 
@@ -351,7 +352,7 @@ func (r *recorder) enqueue(kind byte) *queuedItem {
 
 func (r *recorder) queueMessage(m *Message) {
 	x := r.enqueue(frameMessage)
-	x.wall, x.instant, x.message = r.s.now.UnixNano(), r.s.instant, *m
+	x.wall, x.instant, x.message = r.s.run.now.UnixNano(), r.s.run.instant, *m
 	r.queue.mu.Unlock()
 }
 
@@ -408,17 +409,17 @@ func (r *recorder) encodeQueue() {
 			r.writeMessage(x.wall, x.instant, &x.message)
 		case readQuote:
 			c := r.beginState(stateKey{readQuote, x.instrument})
-			c.quote(&x.message.quote)
+			codeQuote(c, &x.message.quote)
 			c.Bool(&x.found)
 			r.end()
 		case readGate:
-			r.beginState(stateKey{readGate, x.instrument}).gate(&x.gate)
+			codeGate(r.beginState(stateKey{readGate, x.instrument}), &x.gate)
 			r.end()
 		case decidePlace:
-			r.beginDecision(decidePlace).intent(&x.intent)
+			r.beginDecision(decidePlace).Intent(&x.intent)
 			r.append()
 		case frameDone:
-			r.frame.write(frameDone)
+			r.frame.BeginFrame(frameDone)
 			r.append()
 		}
 	}

@@ -45,8 +45,8 @@ func quoteAndOrder(tb testing.TB, recorded bool) (*idleNode, func()) {
 		Event: market.StampOf(now), Recv: market.StampOf(now), Mono: 1e12,
 	}}
 	s := NewShell(Config{Contracts: []market.Contract{{Instrument: i}}, Desk: n, World: n, Recorder: n}, n, WhyFirst, nil).(*shell)
-	n.s, s.now, s.log = s, now, slog.Default()
-	s.startup.advance(phaseAnnouncing)
+	n.s, s.run.now, s.run.log = s, now, slog.Default()
+	s.run.startup.advance(phaseAnnouncing)
 	receive := s.receive
 	if recorded {
 		s.startRecording(now)

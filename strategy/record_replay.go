@@ -20,6 +20,7 @@ import (
 	"github.com/failshut/failshut/internal/replay"
 	"github.com/failshut/failshut/internal/util/commit"
 	"github.com/failshut/failshut/strategy/internal/codec"
+	"github.com/failshut/failshut/strategy/internal/coding"
 )
 
 func init() { replay.Register(runReplay) }
@@ -33,7 +34,7 @@ type replayer struct {
 	dead    bool           // the replayed strategy has failed, so only a stop can follow
 	stopped bool           // and it has been stopped
 
-	in, out coder
+	in, out coding.Coder
 	reads   replayedReads
 	timers  replayedTimers
 
@@ -54,11 +55,11 @@ func runReplay(src replay.Source, o replay.Options) (replay.Result, error) {
 	if err != nil {
 		return replay.Result{}, err
 	}
-	p.in, p.out = coder{instruments: events.coder.instruments, places: events.coder.places}, coder{places: events.coder.places}
-	v := events.coder.version
-	p.in.version = v
-	p.out.version = v
-	p.s.rules = v
+	p.in, p.out = coding.Coder{Instruments: events.coder.Instruments, Places: events.coder.Places}, coding.Coder{Places: events.coder.Places}
+	v := events.coder.Version
+	p.in.Version = v
+	p.out.Version = v
+	p.s.run.rules = v
 	for p.result.Stopped == nil {
 		e, err := events.next()
 		if err == nil && e.failure == panicText(nil) { // it would end the caller's goroutine
@@ -98,9 +99,11 @@ func newReplayer(h *runHeader, o replay.Options) (*replayer, error) {
 	setIf(h.has.show, &cfg.Show, func() error { return nil })
 	s := NewShell(cfg, user, h.why, func(string) error { return nil }).(*shell)
 	p := &replayer{s: s, options: o, digest: fnv.New64a(), orders: map[Decision]string{}}
-	s.replaying, s.self.epoch, s.log = true, actors.Epoch(h.epoch), slog.New(slog.DiscardHandler)
+	s.run.replaying = true
+	s.run.epoch = actors.Epoch(h.epoch)
+	s.run.log = slog.New(slog.DiscardHandler)
 	if o.Log != nil {
-		s.log = slog.New(replayLog{o.Log.Handler(), p})
+		s.run.log = slog.New(replayLog{o.Log.Handler(), p})
 	}
 	p.result.From, p.result.To, p.result.Notes = h.started, h.started, unrecordedNeeds(NeedsOf(user), h.needs)
 	s.tap(p, &h.has)
@@ -231,7 +234,7 @@ func (p *replayer) runOwnEvents(next *recordedEvent) {
 		if !ok {
 			return
 		}
-		at := min(max(t.due, p.s.instant+ownEventTime), next.instant)
+		at := min(max(t.due, p.s.run.instant+ownEventTime), next.instant)
 		if n == maxOwnEvents {
 			at = next.instant
 		}
@@ -270,9 +273,9 @@ func (p *replayer) schedule(key any, d time.Duration, m Message) {
 	}
 	ts := &p.timers
 	ts.count++
-	t := &replayedTimer{key: key, message: m, due: p.s.instant + int64(max(d, 0)), order: ts.count}
+	t := &replayedTimer{key: key, message: m, due: p.s.run.instant + int64(max(d, 0)), order: ts.count}
 	p.out.Buf = p.out.Buf[:0]
-	p.out.scheduled(d, &t.message)
+	codeScheduled(&p.out, d, &t.message)
 	if id := string(p.out.Buf); p.event.timers[id] > 0 {
 		p.event.timers[id]--
 	} else {
@@ -331,7 +334,7 @@ func (q *timerQueue) Pop() any {
 	return t
 }
 
-func (p *replayer) decision(kind byte) *coder {
+func (p *replayer) decision(kind byte) *coding.Coder {
 	p.out.Buf = append(p.out.Buf[:0], kind)
 	return &p.out
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/failshut/failshut/actors"
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/internal/replay"
+	"github.com/failshut/failshut/strategy/internal/coding"
 )
 
 // recordedEvent is one event with everything that was recorded while it was handled.
@@ -49,7 +50,7 @@ type recordedDecision struct {
 // eventReader groups the frames of a run into events.
 type eventReader struct {
 	src    replay.Source
-	coder  coder
+	coder  coding.Coder
 	clock  eventClock
 	zone   *time.Location
 	held   []byte // a frame that was read too early
@@ -57,7 +58,7 @@ type eventReader struct {
 	number int
 }
 
-func (r *eventReader) frame() (kind byte, c *coder, err error) {
+func (r *eventReader) frame() (kind byte, c *coding.Coder, err error) {
 	b := r.held
 	r.held = nil
 	if b == nil && r.err == nil {
@@ -69,7 +70,7 @@ func (r *eventReader) frame() (kind byte, c *coder, err error) {
 	if r.err != nil {
 		return 0, nil, r.err
 	}
-	return b[0], r.coder.read(b[1:]), nil
+	return b[0], r.coder.BeginReading(b[1:]), nil
 }
 
 // header reads the frames that precede the events.
@@ -80,15 +81,15 @@ func (r *eventReader) header() (h runHeader, err error) {
 	} else if err != nil {
 		return h, err
 	}
-	var v version
-	switch number(c, &v); {
+	var v coding.Version
+	switch coding.Number(c, &v); {
 	case kind != frameConfig || v < 1:
 		return h, fmt.Errorf("%w: the recording does not begin with a configuration", replay.ErrFrame)
 	case v > recordingVersion:
 		return h, fmt.Errorf("%w %d, want at most %d; use the release that wrote it", replay.ErrVersion, v, recordingVersion)
 	}
-	c.version = v
-	c.header(&h)
+	c.Version = v
+	codeHeader(c, &h)
 	r.zone = h.started.Location()
 	for err = c.End(replay.ErrFrame); err == nil; err = c.End(replay.ErrFrame) {
 		if kind, _, _ = r.frame(); kind != frameWarmup {
@@ -96,7 +97,7 @@ func (r *eventReader) header() (h runHeader, err error) {
 			break
 		}
 		part := h.cfg.Warmup[len(h.cfg.Warmup):]
-		sequence(c, &part, (*coder).pastEvent)
+		coding.Sequence(c, &part, codePastEvent)
 		h.cfg.Warmup = append(h.cfg.Warmup, part...)
 	}
 	return h, err
@@ -115,11 +116,11 @@ func (r *eventReader) next() (*recordedEvent, error) {
 	e.now = time.Unix(0, wall).In(r.zone)
 	switch kind {
 	case frameMessage:
-		if c.message(&e.message); e.message.kind == 0 {
+		if codeMessage(c, &e.message); e.message.kind == 0 {
 			e.message.kind = gotArrivals // see messageTags
 		}
 	case frameStop:
-		text(c, &e.reason)
+		coding.Text(c, &e.reason)
 	default:
 		c.Failf("frame %q is outside an event", kind)
 	}
@@ -139,20 +140,20 @@ func (r *eventReader) next() (*recordedEvent, error) {
 }
 
 // add decodes a frame within e.
-func (e *recordedEvent) add(kind byte, c *coder) {
+func (e *recordedEvent) add(kind byte, c *coding.Coder) {
 	switch kind {
 	case frameState:
 		var s recordedState
-		c.stateKey(&s.key)
-		number(c, &s.from)
-		s.value = c.rest()
+		codeStateKey(c, &s.key)
+		coding.Number(c, &s.from)
+		s.value = codeRest(c)
 		e.states = append(e.states, s)
 	case frameAnswer:
 		var k answerKey
-		if c.answerKey(&k); e.answers == nil {
+		if codeAnswerKey(c, &k); e.answers == nil {
 			e.answers = map[answerKey][][]byte{}
 		}
-		value := c.rest()
+		value := codeRest(c)
 		e.answers[k] = append(e.answers[k], value)
 		if k.of == answerSignal {
 			e.signal = value
@@ -161,21 +162,21 @@ func (e *recordedEvent) add(kind byte, c *coder) {
 		if e.timers == nil {
 			e.timers = map[string]int{}
 		}
-		e.timers[string(c.rest())]++
+		e.timers[string(codeRest(c))]++
 	case frameArrival:
 		a := recordedArrival{arrival: &arrival{}}
-		c.arrival(&a)
+		codeArrival(c, &a)
 		e.arrivals = append(e.arrivals, a)
 	case frameDecision:
 		var d recordedDecision
-		c.error(&d.err)
-		d.body = string(c.rest())
+		c.Error(&d.err)
+		d.body = string(codeRest(c))
 		if d.body == "" {
 			c.Failf("empty decision")
 		}
 		e.decisions = append(e.decisions, d)
 	case frameFailed:
-		text(c, &e.failure)
+		coding.Text(c, &e.failure)
 		e.complete = true
 	case frameDone:
 		e.complete = true
@@ -184,8 +185,8 @@ func (e *recordedEvent) add(kind byte, c *coder) {
 	}
 }
 
-// rest returns a copy of the unread bytes.
-func (c *coder) rest() []byte {
+// codeRest returns a copy of the unread bytes.
+func codeRest(c *coding.Coder) []byte {
 	b := slices.Clone(c.Buf)
 	c.Buf = nil
 	return b
@@ -235,14 +236,14 @@ func (p *replayer) beginReads(e *recordedEvent) {
 	p.out.Buf = p.out.Buf[:0]
 	switch m := &e.message; m.kind {
 	case gotQuote:
-		p.out.quote(&m.quote)
+		codeQuote(&p.out, &m.quote)
 		s := p.reads.of(stateKey{readQuote, m.quote.Instrument})
 		s.value, s.event = append(slices.Clone(p.out.Buf), 1), e.number
 	case gotGate:
 		g := m.payload.(Gate)
 		key := stateKey{readGate, g.Instrument}
 		p.reads.of(key)
-		p.out.gate(&g)
+		codeGate(&p.out, &g)
 		p.reads.gates[key] = knownState{value: slices.Clone(p.out.Buf), event: e.number}
 	case gotState:
 		p.invalidateBooks(m)
@@ -264,7 +265,7 @@ func (p *replayer) invalidateBooks(m *Message) {
 	if state == feeds.Live || p.s.cfg.Books == nil {
 		return
 	}
-	for n, i := range p.s.instruments {
+	for n, i := range p.s.run.instruments {
 		if m.place == 0 || int(m.place) == n+1 {
 			p.s.cfg.Books.shared(i).state = state
 		}
@@ -285,7 +286,7 @@ func (p *replayer) endReads(e *recordedEvent) {
 		}
 		for _, b := range left {
 			if shared := p.s.cfg.Books.shared(k.instrument); shared != nil {
-				shared.restore(p.in.read(b))
+				shared.restore(p.in.BeginReading(b))
 				p.end()
 			}
 		}
@@ -301,12 +302,12 @@ func (s *knownState) advance(read int) {
 	}
 }
 
-func (p *replayer) state(k stateKey) *coder {
+func (p *replayer) state(k stateKey) *coding.Coder {
 	s := p.reads.of(k)
 	if s.current == p.event {
 		s.advance(s.reads)
 		s.reads++
-		return p.in.read(s.value)
+		return p.in.BeginReading(s.value)
 	}
 	best := *s
 	if k.of == readGate {
@@ -323,10 +324,10 @@ func (p *replayer) state(k stateKey) *coder {
 	if p.guess(k, best.event); best.value == nil {
 		return nil
 	}
-	return p.in.read(best.value)
+	return p.in.BeginReading(best.value)
 }
 
-func (p *replayer) answer(k answerKey) *coder {
+func (p *replayer) answer(k answerKey) *coding.Coder {
 	left := p.event.answers[k]
 	if len(left) == 0 {
 		if k.of == answerBook || k.of == answerFee {
@@ -335,7 +336,7 @@ func (p *replayer) answer(k answerKey) *coder {
 		return nil
 	}
 	p.event.answers[k] = left[1:]
-	return p.in.read(left[0])
+	return p.in.BeginReading(left[0])
 }
 
 func (p *replayer) end() {

@@ -87,10 +87,10 @@ func (p *replayer) eventText(e *recordedEvent) string {
 		return arrivalText(e.arrivals[0].arrival)
 	case e.signal != nil && (m.kind == gotSignals || m.kind == gotNextSignal):
 		var x Signal
-		p.in.read(e.signal).signal(&x)
+		codeSignal(p.in.BeginReading(e.signal), &x)
 		return fmt.Sprintf("signal %s from %s: %s", x.Topic, x.Strategy, dataText(x.Data, false))
 	}
-	return cmp.Or(marketText(m, p.s.instrumentOf(m.place)), payloadText(m), runtimeTexts[m.kind], "runtime message")
+	return cmp.Or(marketText(m, p.s.run.instrumentOf(m.place)), payloadText(m), runtimeTexts[m.kind], "runtime message")
 }
 
 var runtimeTexts = map[messageKind]string{
@@ -196,24 +196,24 @@ func (p *replayer) rememberOrders(decisions []string) {
 			clear(p.orders)
 		}
 		var d Decision
-		p.in.read([]byte(body[1:])).decision(&d)
+		p.in.BeginReading([]byte(body[1:])).Cause(&d.cause)
 		p.orders[d] = body
 	}
 }
 
 // decisionText describes a decision in one line. If exact is set, it omits nothing, such as keys.
 func (p *replayer) decisionText(body string, exact bool) (line string) {
-	c := p.in.read([]byte(body[1:]))
+	c := p.in.BeginReading([]byte(body[1:]))
 	var key risk.Cause
 	switch body[0] {
 	case decidePlace:
 		var in risk.Intent
-		c.intent(&in)
+		c.Intent(&in)
 		if key, line = in.Cause, intentText(&in); exact {
 			line += fmt.Sprintf(", account %s, TTL %v, parent %x, whole %s, amends %v", in.Account, in.TTL, in.Parent, in.Whole, in.Amends)
 		}
 	case decideCancel:
-		c.cause(&key)
+		c.Cause(&key)
 		if line = "cancel an order"; p.orders[Decision{key}] != "" {
 			line = "cancel " + p.decisionText(p.orders[Decision{key}], false)
 		}
@@ -221,15 +221,15 @@ func (p *replayer) decisionText(body string, exact bool) (line string) {
 		return "cancel all orders"
 	case decideExits:
 		var x orders.Exits
-		c.cause(&key)
-		if c.exits(&x); x == (orders.Exits{}) {
+		c.Cause(&key)
+		if c.Exits(&x); x == (orders.Exits{}) {
 			line = "end a bracket"
 		} else {
 			line = fmt.Sprintf("set a bracket's stop-loss to %s, take-profit to %s and trail to %s", x.StopLoss, x.TakeProfit, x.Trail)
 		}
 	case decideOther:
 		var kind, name, data string
-		if c.other(&kind, &name, &data); data == "" {
+		if codeOther(c, &kind, &name, &data); data == "" {
 			return kind + " " + name
 		}
 		return kind + " " + name + ": " + dataText(data, exact)

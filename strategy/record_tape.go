@@ -6,6 +6,7 @@ import (
 	"github.com/failshut/failshut/actors"
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/strategy/internal/coding"
 )
 
 // tape is the recorder or the replayer of a run. The shell codes each value that it reads from
@@ -13,12 +14,12 @@ import (
 type tape interface {
 	// state and answer begin a read, which end completes. They return nil, and end is not called,
 	// if there is nothing to code.
-	state(k stateKey) *coder
-	answer(k answerKey) *coder
+	state(k stateKey) *coding.Coder
+	answer(k answerKey) *coding.Coder
 	end()
 	// decision begins a decision. decided completes it with the error of submitting it, and returns
 	// the error that the shell sees.
-	decision(kind byte) *coder
+	decision(kind byte) *coding.Coder
 	decided(err error) error
 	// schedule notes a message of the shell to itself. The key is nil if it is not a timer.
 	schedule(key any, d time.Duration, m Message)
@@ -50,10 +51,7 @@ const (
 	readStopPasses   = 'p'
 	readExitTerms    = 'x'
 
-	answerClock    = 'C'
-	answerCallTime = 'T'
 	answerBook     = 'B'
-	answerDelay    = 'D'
 	answerFee      = 'F'
 	answerSnapshot = 'M'
 	answerActions  = 'A'
@@ -71,15 +69,15 @@ const (
 	decideOther     = 'O'
 )
 
-func (c *coder) stateKey(k *stateKey) {
-	number(c, &k.of)
-	c.instrument(&k.instrument)
+func codeStateKey(c *coding.Coder, k *stateKey) {
+	coding.Number(c, &k.of)
+	c.Instrument(&k.instrument)
 }
 
-func (c *coder) answerKey(k *answerKey) {
-	number(c, &k.of)
-	c.instrument(&k.instrument)
-	text(c, &k.name)
+func codeAnswerKey(c *coding.Coder, k *answerKey) {
+	coding.Number(c, &k.of)
+	c.Instrument(&k.instrument)
+	coding.Text(c, &k.name)
 }
 
 type actorContext = actors.Context[Message]
@@ -88,8 +86,7 @@ type actorContext = actors.Context[Message]
 // work in it.
 type host struct {
 	*actorContext
-	tape  tape
-	epoch actors.Epoch // of the recorded run, in a replay
+	tape tape
 }
 
 // After is actors.Context.After.
@@ -111,33 +108,25 @@ func (h *host) Cancel(key any) {
 	}
 }
 
-// Epoch is actors.Context.Epoch.
-func (h *host) Epoch() actors.Epoch {
-	if h.actorContext == nil {
-		return h.epoch
-	}
-	return h.actorContext.Epoch()
-}
-
 // tellSelf queues m in the strategy's own mailbox.
-func (s *runState) tellSelf(m Message) (err error) {
-	if !s.replaying {
-		err = s.self.Self().Tell(m)
+func (h *host) tellSelf(m Message) (err error) {
+	if h.actorContext != nil {
+		err = h.Self().Tell(m)
 	}
-	if err = s.observed("tell", err); err == nil && s.tape != nil {
-		s.tape.schedule(nil, 0, m)
+	if err = h.observed("tell", err); err == nil && h.tape != nil {
+		h.tape.schedule(nil, 0, m)
 	}
 	return err
 }
 
 // observed returns err, the result of a call out of the shell, or in a replay the recorded one.
-func (s *runState) observed(name string, err error) error {
-	if s.tape == nil {
+func (h *host) observed(name string, err error) error {
+	if h.tape == nil {
 		return err
 	}
-	if c := s.tape.answer(answerKey{of: answerError, name: name}); c != nil {
-		c.error(&err)
-		s.tape.end()
+	if c := h.tape.answer(answerKey{of: answerError, name: name}); c != nil {
+		c.Error(&err)
+		h.tape.end()
 	}
 	return err
 }
@@ -148,7 +137,7 @@ func (s *shell) observedSnapshot(snapshot []byte, known bool) ([]byte, bool) {
 		return snapshot, known
 	}
 	if c := s.tape.answer(answerKey{of: answerSnapshot}); c != nil {
-		c.bytes(&snapshot)
+		c.Bytes(&snapshot)
 		c.Bool(&known)
 		s.tape.end()
 	}
@@ -160,21 +149,21 @@ func (s *shell) observedSnapshot(snapshot []byte, known bool) ([]byte, bool) {
 
 // noteDecision records or compares a decision that is not a request to the order manager, such as a
 // call or an answer. data must be the same whenever the decision is.
-func (s *runState) noteDecision(kind, name string, data []byte) {
-	if s.tape != nil {
-		noteOther(s.tape, kind, name, string(data))
+func (h *host) noteDecision(kind, name string, data []byte) {
+	if h.tape != nil {
+		noteOther(h.tape, kind, name, string(data))
 	}
 }
 
 func noteOther(t tape, kind, name, data string) {
-	t.decision(decideOther).other(&kind, &name, &data)
+	codeOther(t.decision(decideOther), &kind, &name, &data)
 	_ = t.decided(nil)
 }
 
-func (c *coder) other(kind, name, data *string) {
-	text(c, kind)
-	text(c, name)
-	text(c, data)
+func codeOther(c *coding.Coder, kind, name, data *string) {
+	coding.Text(c, kind)
+	coding.Text(c, name)
+	coding.Text(c, data)
 }
 
 // bookRead is what one read took from a sharedBook.
@@ -186,12 +175,12 @@ type bookRead struct {
 	changes []change
 }
 
-func (c *coder) bookRead(b *bookRead) {
-	if number(c, &b.state); b.state != feeds.Live {
+func codeBookRead(c *coding.Coder, b *bookRead) {
+	if coding.Number(c, &b.state); b.state != feeds.Live {
 		return
 	}
-	c.bookView(&b.view)
-	number(c, &b.version)
+	codeBookView(c, &b.view)
+	coding.Number(c, &b.version)
 	c.Bool(&b.whole)
 	var last market.Price
 	for n := range c.Len(len(b.changes)) {
@@ -199,9 +188,9 @@ func (c *coder) bookRead(b *bookRead) {
 			b.changes = append(b.changes, change{})
 		}
 		x := &b.changes[n]
-		number(c, &x.side)
-		relative(c, &x.price, last)
-		number(c, &x.qty)
+		coding.Number(c, &x.side)
+		coding.Relative(c, &x.price, last)
+		coding.Number(c, &x.qty)
 		last = x.price
 	}
 }
@@ -213,7 +202,7 @@ func (s *shell) readBook(i market.Instrument, r *bookReader) (feeds.BookView, er
 		return r.read(shared)
 	}
 	key := answerKey{of: answerBook, instrument: i}
-	if s.replaying {
+	if s.run.replaying {
 		if c := s.tape.answer(key); c != nil {
 			shared.restore(c)
 			s.tape.end()
@@ -226,7 +215,7 @@ func (s *shell) readBook(i market.Instrument, r *bookReader) (feeds.BookView, er
 		if r.copied && err == nil {
 			b.changes = levelsOf(r.lender.Book())
 		}
-		c.bookRead(&b)
+		codeBookRead(c, &b)
 		s.tape.end()
 	}
 	return v, err
@@ -244,9 +233,9 @@ func levelsOf(b *feeds.Book) (all []change) {
 }
 
 // restore applies a recorded read to s, in place of the feed.
-func (s *sharedBook) restore(c *coder) {
+func (s *sharedBook) restore(c *coding.Coder) {
 	var b bookRead
-	if c.bookRead(&b); c.Err != nil {
+	if codeBookRead(c, &b); c.Err != nil {
 		return
 	}
 	s.state = b.state
@@ -266,3 +255,21 @@ func (s *sharedBook) restore(c *coder) {
 		s.changes = append(s.changes, b.changes...)
 	}
 }
+
+// Wake implements scheduler.
+func (h *host) Wake(key any, d time.Duration, kind wakeup, payload any) {
+	h.After(key, d, Message{kind: wakeupKinds[kind], payload: payload})
+}
+
+var wakeupKinds = [...]messageKind{
+	wakeReview: gotBarTimer, wakeTimer: gotTimer, wakeGoal: gotGoalTimer, wakeRefusals: gotRefusalsDue,
+}
+
+// componentTape is the part of a tape that the components use.
+type componentTape struct{ tape tape }
+
+func (t componentTape) Answer(kind byte, name string) *coding.Coder {
+	return t.tape.answer(answerKey{of: kind, name: name})
+}
+
+func (t componentTape) End() { t.tape.end() }

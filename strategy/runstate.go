@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"math"
 	"slices"
 	"time"
 
@@ -13,22 +14,25 @@ import (
 	"github.com/failshut/failshut/mailbox"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/coding"
+	"github.com/failshut/failshut/strategy/internal/orderkey"
+	"github.com/failshut/failshut/strategy/internal/signed"
 )
 
 // runState is what the shell shares with its components: the settings, the current event, and the
 // strategy's orders and positions.
 type runState struct {
-	cfg         Config
-	user        any // has the parameters and the saved state
-	on          handlerSet
+	cfg         runConfig
 	log         *slog.Logger
 	places      map[market.Instrument]int // into cfg.Contracts
 	instruments []market.Instrument
 	subscribed  map[market.Instrument]feeds.Kinds // nil means everything that has a handler
-	self        host
-	tape        tape    // nil unless the run is recorded or replayed
-	replaying   bool    // the run repeats a recording, so nothing is started or sent
-	rules       version // of that recording; see modes.go
+	scheduler   scheduler
+	system      *actors.System // nil in a replay
+	epoch       actors.Epoch
+	tape        runTape        // nil unless the run is recorded or replayed
+	replaying   bool           // the run repeats a recording, so nothing is started or sent
+	rules       coding.Version // of that recording; see modes.go
 
 	savesState  bool // the strategy has Snapshot and Restore
 	uncommitted uncommitted
@@ -44,29 +48,41 @@ type runState struct {
 	// The current event.
 	now     time.Time // when the latest handler call began, or else the message
 	instant int64
-	message messageClock
+	spent   int64 // by which instant has advanced within the message
 	read    int64 // when the feed read the market data being handled; 0 for other events
-	root    root
+	root    orderkey.Root
 	ordinal uint16
 	source  source
 	date    eventDate
 	origin  origin
-	moments moments
+	moments orderkey.Moments
 	reads   handlerReads
-	asked   []Decision // orders submitted for it
-	fault   error      // API misuse by its handler
+	asked   []risk.Cause // orders submitted for it
+	fault   error        // API misuse by its handler
 
 	// Orders, positions and market data.
-	blotter *blotter
+	blotter *orderBlotter
 	outages outages
 	gapped  map[mailbox.Key]bool // streams with an unrepaired gap
 	onBars  bool                 // the feed delivers bars, so the venue trades on them too
 	traded  closingPrices        // nil until there is a trade
 }
 
+// newRunState returns the state of a run that has not attached yet. The caller sets cfg before its first use.
+func newRunState(contracts []market.Contract, savesState bool, timers scheduler) runState {
+	s := runState{savesState: savesState, scheduler: timers, gapped: map[mailbox.Key]bool{}}
+	s.places = make(map[market.Instrument]int, len(contracts))
+	s.instruments = make([]market.Instrument, len(contracts))
+	for n, c := range contracts {
+		s.places[c.Instrument] = n
+		s.instruments[n] = c.Instrument
+	}
+	return s
+}
+
 // closingPrices has the last trade of each instrument's latest session.
 type closingPrices interface {
-	closingPrice(place int, now market.Timestamp) market.Price
+	ClosingPrice(place int, now market.Timestamp) market.Price
 }
 
 // contract returns the contract for i, or the zero Contract if i is not configured.
@@ -111,7 +127,7 @@ func (s *runState) clock() int64 {
 	if s.replaying {
 		return s.instant
 	}
-	return s.self.System().Mono()
+	return s.system.Mono()
 }
 
 // wallOf converts a monotonic time, and instantOf is its inverse.
@@ -183,7 +199,7 @@ const unscaledBelow = market.Unit / 100_000
 
 // warnIfUnscaled explains a quantity such as 10, which is 0.00000001.
 func (s *runState) warnIfUnscaled(i market.Instrument, qty market.Qty) {
-	if size := magnitude(qty); size == 0 || size >= market.Unit/1000 || size >= unscaledBelow && size >= s.contract(i).Lot {
+	if size := signed.Abs(qty); size == 0 || size >= market.Unit/1000 || size >= unscaledBelow && size >= s.contract(i).Lot {
 		return
 	}
 	if s.firstWarning("unscaled") {
@@ -191,11 +207,6 @@ func (s *runState) warnIfUnscaled(i market.Instrument, qty market.Qty) {
 			"instrument", i.String(), "qty", qty.String(), "lot", s.contract(i).Lot.String())
 	}
 }
-
-// EndFlood is the exit reason of a strategy that was stopped because more than 10,000 of its
-// requests were refused within 10 seconds. Such a flood slows down the other strategies on its
-// account.
-const EndFlood actors.Reason = "flood"
 
 const (
 	floodLimit  = 10_000
@@ -227,3 +238,13 @@ func (f *flood) end() error {
 	}
 	return actors.ExitWith(EndFlood)
 }
+
+// never is later than any bar.
+const never = market.Timestamp(math.MaxInt64)
+
+// briefGap is the longest downtime that does not delay a start to complete the bars around it.
+const briefGap = market.Timestamp(5 * time.Second)
+
+// pollEvery is how often brackets check an instrument whose market data the strategy does not
+// receive, or whose position is waiting for a price or the gate to get its stop order.
+const pollEvery = 100 * time.Millisecond

@@ -1,5 +1,10 @@
 package strategy
 
+import (
+	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/orderkey"
+)
+
 // This file describes the event that is being handled. Components change it only through these methods.
 
 // source is where the current event comes from. Every source but sourceLive suppresses orders.
@@ -65,7 +70,7 @@ func (s *runState) enterOrigin(from origin) (was origin) {
 
 // beginRuntimeEvent gives the next requests the Decisions of a step that no handler has asked for.
 func (s *runState) beginRuntimeEvent(name string) {
-	s.root = s.moment(ofWant, name, s.instant)
+	s.root = s.moment(orderkey.OfWant, name, s.instant)
 	s.ordinal = 0
 }
 
@@ -73,17 +78,17 @@ func (s *runState) beginRuntimeEvent(name string) {
 func (s *runState) leaveMarketData() { s.read = 0 }
 
 // decision returns the Decision for the current event's next request.
-func (s *runState) decision() Decision {
-	d := s.root.nth(s.ordinal)
+func (s *runState) decision() risk.Cause {
+	d := s.root.Nth(s.ordinal)
 	s.ordinal++
 	if s.cfg.StandIn {
-		return standInKey(d, s.cfg.Incarnation, uint64(s.self.Epoch()))
+		return orderkey.ForStandIn(d, s.cfg.Incarnation, uint64(s.epoch))
 	}
 	return d
 }
 
 // noteSubmitted records an order of the current event.
-func (s *runState) noteSubmitted(d Decision) { s.asked = append(s.asked, d) }
+func (s *runState) noteSubmitted(d risk.Cause) { s.asked = append(s.asked, d) }
 
 // nextCall invalidates what was cached for the last handler call.
 func (s *runState) nextCall() { s.calls++ }
@@ -105,3 +110,17 @@ func (s *runState) triggeredAt() int64 {
 	}
 	return max(s.read, s.startup.readySince())
 }
+
+// moment returns the root of an event that has only a type, a name and a monotonic time.
+func (s *runState) moment(of byte, name string, due int64) orderkey.Root {
+	return s.moments.Next(s.instant, s.cfg.Incarnation, of, name, due)
+}
+
+// reading describes the current handler call to a valuation of the equity.
+func (s *runState) reading() reading {
+	return reading{message: s.messageInstant(), call: s.calls, onBar: s.onBars || s.root.IsBar()}
+}
+
+// messageInstant returns the monotonic time at which the current message began. Unlike s.instant, it
+// is the same for all of its handlers.
+func (s *runState) messageInstant() int64 { return s.instant - s.spent }

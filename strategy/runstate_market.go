@@ -8,11 +8,12 @@ import (
 	"github.com/failshut/failshut/internal/util/ordersize"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/run"
 )
 
 // currentQuote reads the quote of i, and makes it stale if it is older than MaxQuoteAge.
 func (s *runState) currentQuote(i market.Instrument) (feeds.Quote, bool) {
-	q, ok := s.cfg.World.Quote(i)
+	q, ok := s.cfg.Quotes.Quote(i)
 	if limit := int64(s.cfg.MaxQuoteAge); limit > 0 && q.State == feeds.Live && s.instant-q.Mono > limit {
 		q = feeds.Quote{Pos: q.Pos, Instrument: i, State: feeds.Stale, Mono: q.Mono}
 	}
@@ -26,8 +27,8 @@ func (s *runState) hasGap(i market.Instrument) bool {
 	if len(s.gapped) == 0 {
 		return false
 	}
-	for k := range s.gapped {
-		if place := placeOf(k); place == 0 || s.instruments[place-1] == i {
+	for k := range s.gapped { // the low bits of a key are the 1-based contract index
+		if place := uint16(k); place == 0 || s.instruments[place-1] == i {
 			return true
 		}
 	}
@@ -65,8 +66,8 @@ func tradable(q *feeds.Quote) bool {
 // valued returns the contract of i, with a multiplier that gives amounts in the equity's currency.
 func (s *runState) valued(i market.Instrument) market.Contract {
 	c := s.contract(i)
-	if s.cfg.Funds.Currencies.Base != "" {
-		c, _ = s.cfg.Funds.Currencies.Convert(c) // the risk engine has converted every contract
+	if s.cfg.Currencies.Base != "" {
+		c, _ = s.cfg.Currencies.Convert(c) // the risk engine has converted every contract
 	}
 	return c
 }
@@ -77,7 +78,7 @@ const stubSpread = 10
 // markOf returns the price at which i is valued: the middle of its quote. If one side is missing or
 // may be a stub quote, it is the last trade, bounded by the quote.
 func (s *runState) markOf(i market.Instrument) (market.Price, error) {
-	q, ok := s.cfg.World.Quote(i)
+	q, ok := s.cfg.Quotes.Quote(i)
 	if !s.keepsQuietPrices() {
 		q, ok = s.currentQuote(i)
 	}
@@ -90,7 +91,7 @@ func (s *runState) markOf(i market.Instrument) (market.Price, error) {
 		return mid.Price, nil
 	}
 	if n, mine := s.places[i]; mine && price == 0 && s.traded != nil && s.marksByTrades() {
-		price = s.traded.closingPrice(n+1, market.StampOf(s.now)) // a feed that reconnects at night has no prices
+		price = s.traded.ClosingPrice(n+1, market.StampOf(s.now)) // a feed that reconnects at night has no prices
 	}
 	if price == 0 { // a quote that is not live has no prices
 		return 0, fmt.Errorf("%s has no usable price (its market data is %s)", i, q.State)
@@ -109,22 +110,18 @@ func (s *runState) gateAllowsExit(i market.Instrument, side market.Side) bool {
 	if s.onHistory() {
 		return true
 	}
-	mode := s.cfg.World.Gate(i).Mode
+	mode := s.cfg.Gate(i).Mode
 	return (mode == risk.Open || mode == risk.ReduceOnly) && !s.unknownBlocks(i, side) && s.tradablePrice(i, side) != 0
 }
 
 // route returns the route of the orders in i.
-func (s *runState) route(i market.Instrument) Route {
-	r := &s.cfg.Routing
-	for n := range r.Others {
-		if r.Others[n].Venue == i.Venue() {
-			return r.Others[n]
+func (s *runState) route(i market.Instrument) run.Route {
+	for n := range s.cfg.Others {
+		if s.cfg.Others[n].Venue == i.Venue() {
+			return s.cfg.Others[n]
 		}
 	}
-	return Route{
-		Account: s.cfg.Account, Desk: s.cfg.Desk, Replace: r.Replace, SetExits: r.SetExits, TIFs: r.TIFs,
-		NoWashTrades: r.NoWashTrades, NoReversal: r.NoReversal, StopPasses: r.StopPasses,
-	}
+	return s.cfg.Route
 }
 
 // restingTIF returns usual, which is Day or GTC, or the other of the two if i's venue accepts only
@@ -132,16 +129,16 @@ func (s *runState) route(i market.Instrument) Route {
 func (s *runState) restingTIF(i market.Instrument, usual market.TIF) market.TIF {
 	r := s.route(i)
 	for _, tif := range [...]market.TIF{usual, market.Day, market.GTC} {
-		if r.accepts(tif) {
+		if r.Accepts(tif) {
 			return tif
 		}
 	}
 	return usual
 }
 
-func (s *runState) exitTerms(i market.Instrument) ExitTerms {
+func (s *runState) exitTerms(i market.Instrument) run.ExitTerms {
 	if s.cfg.ExitTerms == nil {
-		return ExitTerms{}
+		return run.ExitTerms{}
 	}
 	return s.cfg.ExitTerms(i)
 }
@@ -196,16 +193,23 @@ func (s *runState) sizingOf(i market.Instrument, position market.Qty) sizing {
 	if s.cfg.MinOrderValue != nil {
 		z.leastValue = s.cfg.MinOrderValue(i)
 	}
-	if least := s.cfg.Funds.MinPurchase; len(least) > 0 && position >= 0 {
+	if least := s.cfg.MinPurchase; len(least) > 0 && position >= 0 {
 		z.leastPurchase = least[i.Venue()]
 	}
 	if position != 0 {
-		z = s.exitTerms(i).narrow(z)
+		z = z.within(s.exitTerms(i))
 	}
 	if position != 0 && s.cfg.OrderSizeLimit != nil {
 		if most, ok := s.cfg.OrderSizeLimit(i); ok {
 			z.most = most
 		}
 	}
+	return z
+}
+
+// within returns z with the venue's lot and minimum.
+func (z sizing) within(t run.ExitTerms) sizing {
+	z.lot = max(z.lot, t.Lot)
+	z.least = max(z.least, t.MinQty)
 	return z
 }

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/strategy/internal/signed"
 )
 
 func TestTargetLeavesARestBelowTheMinimumValue(t *testing.T) {
@@ -26,7 +27,7 @@ func TestTargetLeavesARestBelowTheMinimumValue(t *testing.T) {
 			ttl: 1, position: market.Unit, touch: touch{bid: 50 * one, ask: 100 * one},
 			size: sizing{lot: 1, least: 1, leastValue: five, multiplier: market.One},
 		}
-		if m := new(targetGoal).set(market.Unit+c.need, c.price, now); m.kind != c.want || m.qty != magnitude(c.need) {
+		if m := new(targetGoal).set(market.Unit+c.need, c.price, now); m.kind != c.want || m.qty != signed.Abs(c.need) {
 			t.Errorf("%s: got %+v, want kind %d for the whole rest", c.name, m, c.want)
 		}
 	}

@@ -9,9 +9,10 @@ import (
 	"github.com/failshut/failshut/actors"
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/internal/util/cyclemap"
-	"github.com/failshut/failshut/mailbox"
 	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/strategy/internal/blotter"
 	"github.com/failshut/failshut/strategy/internal/goroutine"
+	"github.com/failshut/failshut/strategy/internal/orderkey"
 )
 
 // ErrMissed is the exit error of a strategy that missed an order event. The restart recovers the
@@ -21,7 +22,15 @@ var ErrMissed = errors.New("order events were missed")
 // shell is the actor that wraps a user's strategy. It passes each message to the component that owns
 // it, and calls the handlers.
 type shell struct {
-	runState
+	cfg  Config
+	user any // has the parameters and the saved state
+	on   handlerSet
+
+	self    host
+	tape    tape // nil unless the run is recorded or replayed
+	message messageClock
+
+	run     runState
 	exec    *exec
 	equity  equity
 	bars    bars
@@ -50,10 +59,10 @@ type shell struct {
 	readers       map[market.Instrument]*bookReader
 	lent          []market.Instrument // books that the current handler has views of
 
-	unacked     []pendingAck    // delivered but unacknowledged events, oldest first
-	waiting     []Untold        // redeliveries that arrived before the State
-	redelivered map[uint64]bool // numbers of the events already redelivered
-	rand        *rand.Rand      // created on first use
+	unacked     []pendingAck     // delivered but unacknowledged events, oldest first
+	waiting     []blotter.Untold // redeliveries that arrived before the State
+	redelivered map[uint64]bool  // numbers of the events already redelivered
+	rand        *rand.Rand       // created on first use
 }
 
 // NewShell returns an actor that runs one strategy instance until it stops or crashes. The user
@@ -65,42 +74,35 @@ type shell struct {
 // "flat" otherwise.
 func NewShell(cfg Config, user any, why Why, ready func(evidence string) error) actors.Actor[Message] {
 	s := &shell{why: why, ready: ready}
-	s.runState = runState{cfg: cfg, user: user, places: make(map[market.Instrument]int, len(cfg.Contracts)), gapped: map[mailbox.Key]bool{}}
+	s.cfg = cfg
+	s.user = user
 	s.on = handlersOf(user)
-	s.instruments = make([]market.Instrument, len(cfg.Contracts))
-	for n, c := range cfg.Contracts {
-		s.places[c.Instrument], s.instruments[n] = n, c.Instrument
+	if s.cfg.Interest == nil {
+		s.cfg.Interest = &Interest{}
 	}
-	run := &s.runState
-	s.equity = newEquity(run)
-	s.exec = newExec(run, s, &s.equity)
-	s.bars = newBars(run, s)
-	s.timers = newTimers(run, s.deliverTimer, &s.bars, s.commits.attempt, s.exec)
-	s.commits = newCommits(run, s, why == WhyCrash)
-	s.async = newAsync(run, s)
-	s.signals = newSignals(run, s.deliverSignal)
-	for i := range s.contexts {
-		s.contexts[i].s = s // set only once, because a leaked Context may read it concurrently
-	}
-	s.blotter = newBlotter(State{}, s.contract)
-	_, s.savesState = user.(interface {
+	_, savesState := user.(interface {
 		SnapshotHandler
 		RestoreHandler
 	})
-	if s.cfg.Interest == nil {
-		s.cfg.Interest = &Interest{}
+	s.run = newRunState(cfg.Contracts, savesState, &s.self)
+	s.assemble()
+	for i := range s.contexts {
+		s.contexts[i].s = s // set only once, because a leaked Context may read it concurrently
 	}
 	return s
 }
 
 // Starting schedules the request for the initial State.
 func (s *shell) Starting(c *actors.Context[Message]) error {
-	s.log, s.self.actorContext = c.Log(), c
+	s.self.actorContext = c
+	s.run.log = c.Log()
+	s.run.system = c.System()
+	s.run.epoch = c.Epoch()
 	if s.cfg.Recorder != nil {
 		s.startRecording(c.Now())
 	}
 	s.chooseClock()
-	s.startedAt = s.clock()
+	s.startedAt = s.run.clock()
 	s.trackLeaks(uint64(c.Epoch()))
 	c.After(attachKey{}, 0, Message{kind: gotAttach}) // deferred, because the mailbox accepts no events yet
 	return nil
@@ -118,7 +120,7 @@ type attachKey struct{}
 // strategy instead of crashing it.
 func (s *shell) attach(c *host) {
 	if err := s.cfg.Desk.Attach(s.cfg.Name, uint64(c.Epoch())); err != nil {
-		s.log.Debug("order manager unavailable; retrying", "account", s.cfg.Account, "err", err)
+		s.run.log.Debug("order manager unavailable; retrying", "account", s.cfg.Account, "err", err)
 		s.retryAttach()
 		return
 	}
@@ -128,7 +130,7 @@ func (s *shell) attach(c *host) {
 // retryAttach repeats a request that has no reply pending. The delay grows with the time since the start,
 // because a takeover starts the strategy only moments before its order manager and snapshot are ready.
 func (s *shell) retryAttach() {
-	delay := min(max(time.Duration(s.clock()-s.startedAt)/4, attachSoon), attachEvery)
+	delay := min(max(time.Duration(s.run.clock()-s.startedAt)/4, attachSoon), attachEvery)
 	s.self.After(attachKey{}, delay, Message{kind: gotAttach})
 }
 
@@ -148,14 +150,14 @@ func (s *shell) ReceiveInPlace(c *actors.Context[Message], m *Message) error {
 func (s *shell) receive(m *Message) error {
 	var err error
 	s.handling = true
-	if s.startup.attached() {
+	if s.run.startup.attached() {
 		if err = s.dispatch(m); err == nil && s.exec.hasQueued() {
 			err = s.exec.drainQueue()
 		}
 	} else {
 		err = s.beforeStart(*m)
 	}
-	if err == nil && s.commitsState() {
+	if err == nil && s.run.commitsState() {
 		err = s.commits.release()
 		s.bars.reviewShortage()
 	}
@@ -168,11 +170,11 @@ func (s *shell) receive(m *Message) error {
 
 // failedAt adds the kind of message and the time to err.
 func (s *shell) failedAt(kind messageKind, err error) error {
-	return fmt.Errorf("handle %s at %s: %w", s.async.subjectOf(kind), market.StampOf(s.now), err)
+	return fmt.Errorf("handle %s at %s: %w", s.async.subjectOf(kind), market.StampOf(s.run.now), err)
 }
 
 func (s *shell) dispatch(m *Message) error {
-	if s.startup.awaitsBars() {
+	if s.run.startup.awaitsBars() {
 		if held, err := s.hold(m); held {
 			return err
 		}
@@ -182,7 +184,7 @@ func (s *shell) dispatch(m *Message) error {
 			return err
 		}
 	}
-	if s.startup.early() {
+	if s.run.startup.early() {
 		if err := s.checkWarmupUntil(); err != nil {
 			return err
 		}
@@ -193,7 +195,7 @@ func (s *shell) dispatch(m *Message) error {
 	case gotMid:
 		return s.onMid(m)
 	case gotBarTimer:
-		s.bars.onTimer()
+		s.queueBarClose()
 	case gotBarClose:
 		return s.onBarClose()
 	case gotWarmup:
@@ -219,7 +221,7 @@ func (s *shell) dispatch(m *Message) error {
 	case gotActionDue:
 		return s.onActionDue(m.payload.(market.CorporateAction))
 	case gotAgain:
-		return s.redeliver([]Untold{m.payload.(Untold)})
+		return s.redeliver([]blotter.Untold{blotter.Untold(m.payload.(Untold))})
 	case gotMissed:
 		if m.seq > s.seq {
 			return fmt.Errorf("%w: the order manager sent events up to number %d, but the strategy received only up to %d", ErrMissed, m.seq, s.seq)
@@ -240,7 +242,7 @@ func (s *shell) dispatch(m *Message) error {
 	case gotNextSignal:
 		return s.signals.onNext()
 	case gotArrivals:
-		if s.replaying {
+		if s.run.replaying {
 			return s.async.replayArrivals(s.tape.(*replayer).event.arrivals)
 		}
 		return s.async.onArrivals()
@@ -268,11 +270,11 @@ func (s *shell) beforeStart(m Message) error {
 	case gotMissed:
 		s.minSeq = m.seq
 	case gotAgain:
-		s.waiting = append(s.waiting, m.payload.(Untold))
+		s.waiting = append(s.waiting, blotter.Untold(m.payload.(Untold)))
 	case gotRestored:
 		return s.tryStart(m.payload.(State))
 	case gotGap:
-		s.gapped[m.key()] = true // the feeds resend their state once the strategy is ready
+		s.run.gapped[m.key()] = true // the feeds resend their state once the strategy is ready
 	case gotBarrier:
 		s.onBarrier(m)
 	default: // too early, or covered by the State
@@ -301,30 +303,32 @@ func (s *shell) tryStart(state State) error {
 // begin restores the snapshot and calls OnStart. Warm-up, OnGate and the redelivery of unprocessed
 // order events follow.
 func (s *shell) begin(state State, snapshot []byte) error {
-	s.seq, s.stored = state.Seq, state.Stored
-	s.blotter = newBlotter(state, s.contract)
-	if s.showsPastPositions() {
-		s.blotter.keepPast(&s.runState, &state)
+	s.seq, s.run.stored = state.Seq, state.Stored
+	held := recoveredOf(&state)
+	untold := internalUntold(state.Untold)
+	s.run.blotter.restore(held)
+	if s.run.showsPastPositions() {
+		s.run.blotter.keepPast(&held, s.run.instruments, state.Stored, s.cfg.Commits, &s.run.now)
 	}
-	s.exec.resume(&state, s.why == WhyCrash)
-	if s.ordersByTime() {
-		s.warmup.executions = state.Executions
+	s.exec.resume(held.working, placedOf(&state), state.Brackets, s.why == WhyCrash)
+	if s.run.ordersByTime() {
+		s.warmup.executions = held.executions
 	}
-	s.startup.advance(phaseRestoring)
+	s.run.startup.advance(phaseRestoring)
 	if s.why == WhyFirst && !state.empty() {
 		s.why = WhyAdopted
 	}
 	if f := s.cfg.Events.Started; f != nil {
 		f(s.cfg.Name, s.why)
 	}
-	if s.commitsState() {
+	if s.run.commitsState() {
 		snapshot = s.commits.load()
 		s.bars.load(s.why == WhyCrash)
 		s.timers.load(snapshot != nil)
 		s.exec.loadWaited()
-		s.exec.adoptSentOrders(state.Untold)
+		s.exec.adoptSentOrders(untold)
 		s.exec.loadLateness()
-		s.exec.loadExitKeys(state.Untold)
+		s.exec.loadExitKeys(untold)
 		s.exec.loadStopMoves()
 	}
 	restored, err := s.restore(snapshot)
@@ -334,15 +338,16 @@ func (s *shell) begin(state State, snapshot []byte) error {
 	if restored {
 		s.planRebuild()
 	}
-	start := Start{Epoch: uint64(s.self.Epoch()), Why: s.why, Positions: s.openPositions(), Working: state.Working, Restored: restored}
-	s.startup.beginOnStart(restored, market.StampOf(s.now), s.cfg.WarmupUntil)
-	err = s.handle(startRoot(s.cfg.Incarnation, start.Epoch), func(c *Context) error {
+	start := Start{Epoch: uint64(s.run.epoch), Why: s.why, Working: state.Working, Restored: restored}
+	start.Positions = convertAll(s.run.openPositions(), func(p blotter.Position) Position { return Position(p) })
+	s.run.startup.beginOnStart(restored, market.StampOf(s.run.now), s.cfg.WarmupUntil)
+	err = s.handle(orderkey.StartRoot(s.cfg.Incarnation, start.Epoch), func(c *Context) error {
 		if h := s.on.start; h != nil {
 			return h.OnStart(c, start)
 		}
 		return nil
 	})
-	s.startup.advance(phaseAnnouncing)
+	s.run.startup.advance(phaseAnnouncing)
 	if err == nil {
 		err = s.bars.checkLengths()
 	}
@@ -357,15 +362,15 @@ func (s *shell) begin(state State, snapshot []byte) error {
 		evidence = "rehydrated"
 	}
 	if f := s.cfg.Events.Ready; f != nil {
-		f(s.cfg.Name, evidence, time.Duration(s.clock()-s.startedAt))
+		f(s.cfg.Name, evidence, time.Duration(s.run.clock()-s.startedAt))
 	}
-	if err := s.observed("ready", s.ready(evidence)); err != nil {
+	if err := s.self.observed("ready", s.ready(evidence)); err != nil {
 		return err
 	}
-	s.startup.beginLoading(s.instant)
+	s.run.startup.beginLoading(s.run.instant)
 	s.async.startChildren()
 	s.scheduleSnapshot()
-	return s.admitIfWarm(s.beginWarmup(append(state.Untold, s.waiting...)))
+	return s.admitIfWarm(s.beginWarmup(append(untold, s.waiting...)))
 }
 
 // Stopping calls OnStop and takes the final snapshot.
@@ -393,11 +398,11 @@ func (s *shell) stop(r actors.Reason) error {
 
 func (s *shell) deliverStop(r actors.Reason) error {
 	h := s.on.stop
-	if h == nil || !s.startup.attached() {
+	if h == nil || !s.run.startup.attached() {
 		return nil
 	}
-	s.stopping = true
-	s.root, s.ordinal = momentRoot(s.cfg.Incarnation, ofStop, "", s.instant), 0
+	s.run.stopping = true
+	s.run.root, s.run.ordinal = orderkey.MomentRoot(s.cfg.Incarnation, orderkey.OfStop, "", s.run.instant), 0
 	return s.call(func(c *Context) error { return h.OnStop(c, Stop{Why: string(r)}) })
 }
 
@@ -405,8 +410,13 @@ var _ actors.Stopper[Message] = (*shell)(nil)
 
 // admitIfWarm begins to admit outside messages if the warm-up step that returned err was the last.
 func (s *shell) admitIfWarm(err error) error {
-	if err == nil && !s.startup.beforeCatchUp() {
+	if err == nil && !s.run.startup.beforeCatchUp() {
 		s.cfg.Outside.Ready()
 	}
 	return err
 }
+
+// EndFlood is the exit reason of a strategy that was stopped because more than 10,000 of its
+// requests were refused within 10 seconds. Such a flood slows down the other strategies on its
+// account.
+const EndFlood actors.Reason = "flood"

@@ -10,6 +10,7 @@ import (
 	"github.com/failshut/failshut/mailbox"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
+	"github.com/failshut/failshut/strategy/internal/blotter"
 )
 
 // This file waits for the venue's past bars. Brackets are managed meanwhile, but no handler runs
@@ -142,24 +143,47 @@ func (s *shell) HeldSince() int64 { return s.warmup.heldSince.Load() }
 // publishHeld updates HeldSince.
 func (s *shell) publishHeld() { s.warmup.heldSince.Store(s.warmup.held.oldest()) }
 
+// staleBarData yields what the stale messages contribute to bars; see bars.takeStale.
+func (s *shell) staleBarData(yield func(uint16, feeds.Event) bool) {
+	for n := range s.warmup.held.stale {
+		var e feeds.Event
+		m := &s.warmup.held.stale[n].Message
+		switch {
+		case m.kind == gotMid, m.kind == gotTrade && !s.cfg.MidBars:
+			e = m.trade()
+		case m.kind == gotBar:
+			var b feeds.Bar
+			m.unpackBar(&b)
+			e = b
+		case m.kind == gotState:
+			e = m.payload.(feeds.StateChange)
+		case m.kind != gotGap || m.book:
+			continue
+		}
+		if !yield(m.place, e) {
+			return
+		}
+	}
+}
+
 // replayStale handles the next stale message like a missed bar.
 func (s *shell) replayStale() error {
 	h := &s.warmup.held
 	s.publishHeld()
 	m := &h.stale[0].Message
 	h.stale = h.stale[1:]
-	if s.stored.Get(barCursorKey) != nil {
+	if s.run.stored.Get(barCursorKey) != nil {
 		if err := s.catchUpTo(m.quote.Recv); err != nil {
 			return err
 		}
-		defer s.enterSource(s.enterSource(sourceMissed))
+		defer s.run.enterSource(s.run.enterSource(sourceMissed))
 	}
 	return s.dispatch(m)
 }
 
 // gatherBars is the rest of beginWarmup for a run with Config.Commits.
 func (s *shell) gatherBars() error {
-	s.warmup.cut = market.StampOf(s.now)
+	s.warmup.cut = market.StampOf(s.run.now)
 	requests, err := s.bars.gather()
 	switch {
 	case err != nil:
@@ -178,15 +202,15 @@ func (s *shell) pollBackfill() error {
 		s.self.After(nextWarmupKey{}, backfillPoll, Message{kind: gotWarmup})
 		return nil
 	}
-	answers, done := s.warmup.bars.poll(s.cfg.Backfill, s.instant)
+	answers, done := s.warmup.bars.poll(s.cfg.Backfill, s.run.instant)
 	h := &s.warmup.held
 	switch {
 	case done && h.dropping:
 		h.dropping = false
-		s.loadUntil(market.StampOf(s.now), answers)
+		s.loadUntil(market.StampOf(s.run.now), answers)
 	case done && s.feedBeganLate():
 		h.extensions++
-		s.loadUntil(h.firstData(market.StampOf(s.now)), answers)
+		s.loadUntil(h.firstData(market.StampOf(s.run.now)), answers)
 	case done && s.feedWasLost():
 		h.reloads++
 		s.loadUntil(h.returned, answers)
@@ -212,12 +236,14 @@ func (s *shell) pollBackfill() error {
 // nothing. A ban, for example, delays both the past bars and the feed.
 func (s *shell) feedBeganLate() bool {
 	w := &s.warmup
-	silence := time.Duration(w.held.firstData(market.StampOf(s.now)) - w.cut)
-	return s.exitsDuringBackfill() && w.held.extensions < maxExtensions && s.bars.lostIn(silence)
+	silence := time.Duration(w.held.firstData(market.StampOf(s.run.now)) - w.cut)
+	return s.run.exitsDuringBackfill() && w.held.extensions < maxExtensions && s.bars.lostIn(silence)
 }
 
 // feedWasLost reports whether a feed has returned from an outage since the load began.
-func (s *shell) feedWasLost() bool { return s.refillsBars() && s.warmup.held.returned > s.warmup.cut }
+func (s *shell) feedWasLost() bool {
+	return s.run.refillsBars() && s.warmup.held.returned > s.warmup.cut
+}
 
 // loadUntil takes the answers, and asks for the bars from the present cut to a later one.
 func (s *shell) loadUntil(cut market.Timestamp, answers []backfill.Series) {
@@ -228,7 +254,7 @@ func (s *shell) loadUntil(cut market.Timestamp, answers []backfill.Series) {
 
 func (s *shell) endWait(answers []backfill.Series) error {
 	s.warmup.bars.clear()
-	if s.startup.reducesOnly() {
+	if s.run.startup.reducesOnly() {
 		if err := s.endReducing(); err != nil {
 			return err
 		}
@@ -239,25 +265,25 @@ func (s *shell) endWait(answers []backfill.Series) error {
 // replayMerged begins the replay of the merged bars, with the trades and quotes of Config.Warmup.
 func (s *shell) replayMerged(answers []backfill.Series) error {
 	w := &s.warmup
-	late := s.startup.barsLate()
-	s.startup.beginWarming()
+	late := s.run.startup.barsLate()
+	s.run.startup.beginWarming()
 	s.publishHeld()
 	s.bars.takeBackfill(answers)
 	s.bars.reportGaps()
 	if late {
 		s.bars.noteOverdue()
 	}
-	if until := s.bars.staleUntil(); until > w.cut || w.held.returned != 0 && s.refillsBars() {
+	if until := s.bars.staleUntil(); until > w.cut || w.held.returned != 0 && s.run.refillsBars() {
 		w.cut = until
 		w.held.splitAt(until)
 	}
-	if err := s.bars.takeStale(w.held.stale); err != nil {
+	if err := s.bars.takeStale(s.staleBarData); err != nil {
 		return err
 	}
-	s.startup.replayAt(s.bars.plan())
-	if len(s.cfg.Warmup) > 0 && !s.startup.hasState() {
+	s.run.startup.replayAt(s.bars.plan())
+	if len(s.cfg.Warmup) > 0 && !s.run.startup.hasState() {
 		s.loadEvents()
-		s.startup.replayAt(min(s.startup.replayTime(), timeOf(w.events[0])))
+		s.run.startup.replayAt(min(s.run.startup.replayTime(), timeOf(w.events[0])))
 	}
 	w.loaded = true
 	s.timers.rewindSessions()
@@ -269,13 +295,13 @@ func (s *shell) replayMerged(answers []backfill.Series) error {
 // deliverEvent.
 func (s *shell) hold(m *Message) (held bool, err error) {
 	w := &s.warmup
-	if s.startup.reducesOnly() {
+	if s.run.startup.reducesOnly() {
 		switch m.kind {
 		case gotTimer, gotBarTimer, gotRefusalsDue, gotAgain:
 			return false, nil
 		case gotOrder:
 			if m.seq > s.seq {
-				w.overdue.noteEvent(Untold{m.seq, *m.payload.(*orders.Event)}, market.StampOf(s.now))
+				w.overdue.noteEvent(blotter.Untold{m.seq, *m.payload.(*orders.Event)}, market.StampOf(s.run.now))
 			}
 		case gotBarClose:
 			if err := s.timers.fireSessions(); err != nil {
@@ -287,19 +313,19 @@ func (s *shell) hold(m *Message) (held bool, err error) {
 	}
 	switch m.kind {
 	case gotTrade, gotMid, gotQuote, gotBar:
-		w.held.add(m, s.instant)
+		w.held.add(m, s.run.instant)
 		err = s.retryGoals(m)
 	case gotState:
-		w.held.trackFeed(m, market.StampOf(s.now))
-		w.held.add(m, s.instant)
+		w.held.trackFeed(m, market.StampOf(s.run.now))
+		w.held.add(m, s.run.instant)
 	case gotStatus, gotBook, gotGap, gotBarrier:
-		w.held.add(m, s.instant)
+		w.held.add(m, s.run.instant)
 	case gotSignals, gotArrivals, gotCallDue, gotRefusalsDue:
-		w.held.wakeups = append(w.held.wakeups, heldMessage{*m, s.instant})
+		w.held.wakeups = append(w.held.wakeups, heldMessage{*m, s.run.instant})
 	case gotTimer: // as a timer, so that it can still be replaced
 		s.self.After(timerKey(m.payload.(tick).key), backfillPoll, *m)
 	case gotAgain:
-		w.untold = append(w.untold, m.payload.(Untold))
+		w.untold = append(w.untold, blotter.Untold(m.payload.(Untold)))
 	case gotBarTimer, gotBarClose, gotWarmupOver: // the end of the replay sets the timers again
 	default:
 		return false, nil
@@ -312,8 +338,8 @@ func (s *shell) releaseHeld() error {
 	h := &s.warmup.held
 	for n := 0; len(h.data) > 0; n++ {
 		s.publishHeld()
-		slow := s.keepsExits() && s.message.spent >= maxBatchTime
-		if (n == warmupBatch || n > 0 && slow || s.stopEndsBatch(n)) && s.tellSelf(Message{kind: gotWarmupOver}) == nil {
+		slow := s.run.keepsExits() && s.run.spent >= maxBatchTime
+		if (n == warmupBatch || n > 0 && slow || s.stopEndsBatch(n)) && s.self.tellSelf(Message{kind: gotWarmupOver}) == nil {
 			return nil
 		}
 		m := &h.data[0].Message
@@ -323,7 +349,7 @@ func (s *shell) releaseHeld() error {
 		}
 	}
 	for _, m := range h.wakeups {
-		if err := s.tellSelf(m.Message); err != nil {
+		if err := s.self.tellSelf(m.Message); err != nil {
 			return err
 		}
 	}
@@ -342,8 +368,8 @@ func (s *shell) stopBars() {
 func (s *shell) onPastAction(a market.CorporateAction, isNew bool) error {
 	if isNew {
 		s.exec.restateStored(a)
-		defer s.enterOrigin(s.enterOrigin(fromNewAction))
-	} else if s.startup.hasState() {
+		defer s.run.enterOrigin(s.run.enterOrigin(fromNewAction))
+	} else if s.run.startup.hasState() {
 		return nil
 	}
 	return s.deliverAction(a)

@@ -3,6 +3,7 @@ package strategy
 import (
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy/internal/goroutine"
+	"github.com/failshut/failshut/strategy/internal/orderkey"
 )
 
 // contextRingSize is the number of handler calls after which a Context is reused.
@@ -11,9 +12,9 @@ const contextRingSize = 64
 // open returns the Context for the next handler call.
 func (s *shell) open() *Context {
 	s.beginCall()
-	c := &s.contexts[s.calls%contextRingSize]
-	s.calls++
-	s.uncommitted.handled = true
+	c := &s.contexts[s.run.calls%contextRingSize]
+	s.run.calls++
+	s.run.uncommitted.handled = true
 	if panics {
 		c = &Context{s: s}
 	}
@@ -22,19 +23,19 @@ func (s *shell) open() *Context {
 }
 
 // handle runs a handler for the event r and, if it succeeds, submits the orders it requested.
-func (s *shell) handle(r root, call func(c *Context) error) error {
-	s.root = r
+func (s *shell) handle(r orderkey.Root, call func(c *Context) error) error {
+	s.run.root = r
 	return s.handleRoot(call)
 }
 
 // handleRoot is handle for the event that s.root identifies.
 func (s *shell) handleRoot(call func(c *Context) error) error {
-	s.ordinal, s.asked = 0, s.asked[:0]
+	s.run.ordinal, s.run.asked = 0, s.run.asked[:0]
 	if err := s.call(call); err != nil {
 		return err
 	}
 	err := s.settle()
-	if s.commitsState() && err == nil && s.root.ofBars() {
+	if s.run.commitsState() && err == nil && s.run.root.IsBars() {
 		s.timers.afterBar()
 		return s.commits.afterBar()
 	}
@@ -45,7 +46,7 @@ func (s *shell) handleRoot(call func(c *Context) error) error {
 // more orders.
 func (s *shell) settle() error {
 	s.flush()
-	if s.startup.holdsHandlers() {
+	if s.run.startup.holdsHandlers() {
 		return nil
 	}
 	for range maxEffects {
@@ -56,10 +57,10 @@ func (s *shell) settle() error {
 		}
 		answers := s.exec.takeEvents()
 		if len(answers) == 0 {
-			return s.flood.end()
+			return s.run.flood.end()
 		}
 		for _, e := range answers {
-			if err := s.deliverOrder(e); err != nil {
+			if err := s.deliverOrder(orderEventOf(&e)); err != nil {
 				return err
 			}
 			s.flush()
@@ -86,7 +87,7 @@ func (s *shell) call(call func(c *Context) error) error {
 	if err := s.checkAbandoned(); err != nil {
 		return err
 	}
-	if s.snapshotIdle && !s.stopping {
+	if s.snapshotIdle && !s.run.stopping {
 		s.scheduleSnapshot()
 	}
 	c := s.open()
@@ -108,7 +109,7 @@ func (s *shell) beginStep() {
 	if s.snapshotIdle {
 		s.scheduleSnapshot()
 	}
-	s.calls++
+	s.run.calls++
 }
 
 // endStep submits those orders.
@@ -121,15 +122,15 @@ func (s *shell) endStep() error {
 
 // endCall discards the orders of a call that has failed or may not trade, and returns its error.
 func (s *shell) endCall(err error) error {
-	if s.warming() {
+	if s.run.warming() {
 		s.exec.discard()
-		s.flood = flood{} // refusals in warm-up burden no other strategy
+		s.run.flood = flood{} // refusals in warm-up burden no other strategy
 	}
-	if err == nil && s.fault != nil {
-		err = s.fault
+	if err == nil && s.run.fault != nil {
+		err = s.run.fault
 	}
 	if err == nil {
-		err = s.flood.end()
+		err = s.run.flood.end()
 	}
 	if err != nil {
 		s.exec.discard()
@@ -142,21 +143,23 @@ func (s *shell) deliverOrder(e OrderEvent) error {
 	if h == nil {
 		return nil
 	}
-	if e.Reason == endedLate && s.boundsLateEntries() { // a retry is no younger than the request
-		defer s.enterOrigin(s.enterOrigin(fromExpired))
+	if e.Reason == endedLate && s.run.boundsLateEntries() { // a retry is no younger than the request
+		defer s.run.enterOrigin(s.run.enterOrigin(fromExpired))
 	}
 	return s.call(func(c *Context) error { return h.OnOrder(c, e) })
 }
 
-func (s *shell) deliverTimer(r root, t Timer) error {
-	s.dateTimer(&r, &t)
-	if s.startup.runsWithoutBars() {
+func (s *shell) deliverTimer(r orderkey.Root, t timerCall) error {
+	if t.Missed == 0 || !t.Session.Close.IsZero() { // a repeating timer that has skipped ticks stands for the latest
+		s.run.dateEvent(&r, timerEvent, t.Due)
+	}
+	if s.run.startup.runsWithoutBars() {
 		return s.deliverEarlyTimer(r, t)
 	}
-	return s.handle(r, func(c *Context) error { return s.on.timer.OnTimer(c, t) })
+	return s.handle(r, func(c *Context) error { return s.on.timer.OnTimer(c, Timer(t)) })
 }
 
-func (s *shell) deliverSignal(r root, x Signal) error {
+func (s *shell) deliverSignal(r orderkey.Root, x Signal) error {
 	s.signals.dateSignal(&r, &x)
 	return s.handle(r, func(c *Context) error { return s.on.signal.OnSignal(c, x) })
 }
@@ -167,7 +170,7 @@ func (s *shell) recordArrival(a *arrival) {
 	}
 }
 
-func (s *shell) deliverArrival(r root, h arrivalHandler, a *arrival) error {
+func (s *shell) deliverArrival(r orderkey.Root, h arrivalHandler, a *arrival) error {
 	return s.handle(r, func(c *Context) error { return h(c, a) })
 }
 
@@ -182,11 +185,19 @@ func (s *shell) refuseCall(then arrivalHandler, why error) error {
 
 func (s *shell) onGate(g Gate) error {
 	h := s.on.gate
-	if h == nil || s.startup.beforeCatchUp() { // the end of the replay reports the current mode
+	if h == nil || s.run.startup.beforeCatchUp() { // the end of the replay reports the current mode
 		return nil
 	}
-	return s.handle(s.moment(ofGate, g.Mode.String()+" "+g.Scope.String(), s.instant), func(c *Context) error { return h.OnGate(c, g) })
+	return s.handle(s.run.moment(orderkey.OfGate, g.Mode.String()+" "+g.Scope.String(), s.run.instant), func(c *Context) error { return h.OnGate(c, g) })
 }
 
 // If Events.Goroutines is set, handlers run with pprof labels for the strategy's name and
 // incarnation. Goroutines inherit the labels, so a leak or a crash can be traced to its strategy.
+
+// handleStep is handle for a step of the runtime that counts as a handler call.
+func (s *shell) handleStep(r orderkey.Root, step func()) error {
+	return s.handle(r, func(*Context) error {
+		step()
+		return nil
+	})
+}

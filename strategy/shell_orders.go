@@ -6,7 +6,10 @@ import (
 
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
+	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/blotter"
 	"github.com/failshut/failshut/strategy/internal/goroutine"
+	"github.com/failshut/failshut/strategy/internal/orderkey"
 )
 
 // onSequenced checks the number of an order event or corporate action, and processes it exactly once.
@@ -26,43 +29,43 @@ func (s *shell) onSequenced(m *Message) error {
 	return s.deliverTracked(m.seq, func() error { return s.exec.onOrder(e, m.seq) })
 }
 
-// deliverEvent calls OnFill and OnOrder for event n.
-func (s *shell) deliverEvent(e *orders.Event, n uint64, fill *Fill) error {
-	r := reportRoot(s.cfg.Incarnation, e, n)
-	if !s.commitsState() {
+// deliverEvent calls OnOrder for event n, and before that OnFill if fill is set.
+func (s *shell) deliverEvent(e *orders.Event, n uint64, fill bool) error {
+	r := orderkey.ReportRoot(s.cfg.Incarnation, e, n)
+	if !s.run.commitsState() {
 		return s.callOnEvent(r, e, fill)
 	}
-	if s.startup.holdsHandlers() { // the handlers get it with the missed events
-		s.warmup.untold = append(s.warmup.untold, Untold{n, *e})
+	if s.run.startup.holdsHandlers() { // the handlers get it with the missed events
+		s.warmup.untold = append(s.warmup.untold, blotter.Untold{n, *e})
 		return s.handle(r, func(*Context) error { return nil })
 	}
 	if n == 0 { // see exec.restore
-		r = s.moment(ofRefusals, "unsent", s.instant)
+		r = s.run.moment(orderkey.OfRefusals, "unsent", s.run.instant)
 	}
-	s.uncommitted.addEvent()
-	if fill != nil {
-		s.uncommitted.need(commitAfterOrders)
+	s.run.uncommitted.addEvent()
+	if fill {
+		s.run.uncommitted.need(commitAfterOrders)
 	}
 	err := s.callOnEvent(r, e, fill)
-	if err == nil && len(s.asked) == 0 && s.timers.lostAtClose(e) {
+	if err == nil && len(s.run.asked) == 0 && s.timers.lostAtClose(e) {
 		return s.exec.redoExit(e)
 	}
 	return err
 }
 
-func (s *shell) callOnEvent(r root, e *orders.Event, fill *Fill) error {
+func (s *shell) callOnEvent(r orderkey.Root, e *orders.Event, fill bool) error {
 	return s.handle(r, func(c *Context) error {
-		if h := s.on.fill; h != nil && fill != nil {
-			if err := s.deliverFill(c, h, *fill); err != nil {
+		if h := s.on.fill; h != nil && fill {
+			if err := s.deliverFill(c, h, fillOf(e)); err != nil {
 				return err
 			}
 		}
 		if e.Kind == orders.EventRefused {
-			s.exec.onRefusal(orderEvent(e))
+			s.exec.onRefusal(e)
 			return nil
 		}
 		if h := s.on.order; h != nil {
-			if fill != nil {
+			if fill {
 				s.beginCall() // OnFill may have run
 			}
 			return h.OnOrder(c, orderEvent(e))
@@ -77,12 +80,12 @@ func (s *shell) deliverFill(c *Context, h FillHandler, f Fill) error {
 	c.close()
 	own := s.open()
 	defer func() {
-		s.origin = fromOther
+		s.run.origin = fromOther
 		s.releaseBooks()
 		own.close()
 		c.turn.Store(goroutine.ID())
 	}()
-	s.origin = fromFill
+	s.run.origin = fromFill
 	return h.OnFill(own, f)
 }
 
@@ -119,7 +122,7 @@ type Untold struct {
 // has responded to all of them, a crash causes redelivery, which Decision makes idempotent.
 type pendingAck struct {
 	n     uint64
-	asked []Decision
+	asked []risk.Cause
 }
 
 // maxPendingAcks limits the unacknowledged events. Beyond it, the oldest is acknowledged early.
@@ -127,7 +130,7 @@ const maxPendingAcks = 1024
 
 // deliverTracked delivers event n and reports its progress to the EventAcker.
 func (s *shell) deliverTracked(n uint64, tell func() error) error {
-	if s.cfg.Ear == nil || n == 0 || s.startup.holdsHandlers() {
+	if s.cfg.Ear == nil || n == 0 || s.run.startup.holdsHandlers() {
 		return tell()
 	}
 	s.cfg.Ear.Telling(n)
@@ -135,14 +138,14 @@ func (s *shell) deliverTracked(n uint64, tell func() error) error {
 		return err
 	}
 	s.cfg.Ear.Heard(n)
-	if s.commitsState() {
+	if s.run.commitsState() {
 		return nil
 	}
-	if len(s.unacked) == 0 && len(s.asked) == 0 {
+	if len(s.unacked) == 0 && len(s.run.asked) == 0 {
 		s.cfg.Ear.Told(n)
 		return nil
 	}
-	s.unacked = append(s.unacked, pendingAck{n, slices.Clone(s.asked)})
+	s.unacked = append(s.unacked, pendingAck{n, slices.Clone(s.run.asked)})
 	s.ackProcessed()
 	return nil
 }
@@ -160,14 +163,14 @@ func (s *shell) ackProcessed() {
 	s.unacked = slices.Delete(s.unacked, 0, done)
 }
 
-func (s *shell) unanswered(d Decision) bool {
-	w := s.blotter.live.Get(d)
+func (s *shell) unanswered(d risk.Cause) bool {
+	w := s.run.blotter.order(d)
 	return w != nil && (w.Order == "" || w.Replacing > 0)
 }
 
 // redeliver runs the handlers, once per event, for events that an earlier incarnation did not
 // finish. The blotter already includes them.
-func (s *shell) redeliver(all []Untold) error {
+func (s *shell) redeliver(all []blotter.Untold) error {
 	for _, u := range all {
 		if s.redelivered[u.N] && u.N != 0 {
 			continue
@@ -189,12 +192,12 @@ func (s *shell) redeliver(all []Untold) error {
 // Their reports follow, and change nothing more.
 func (s *shell) onAction(r restatement) error {
 	a := r.CorporateAction
-	if _, mine := s.places[a.Instrument]; !mine {
+	if _, mine := s.run.places[a.Instrument]; !mine {
 		return nil
 	}
 	s.exec.onAction(a, r.held)
 	s.bars.restate(a)
-	if r.held.Fraction != 0 && s.tellSelf(Message{kind: gotActionDue, payload: a}) == nil {
+	if r.held.Fraction != 0 && s.self.tellSelf(Message{kind: gotActionDue, payload: a}) == nil {
 		return nil // after the fill that closes the fraction
 	}
 	return s.onActionDue(a)
@@ -213,7 +216,7 @@ func (s *shell) deliverAction(a market.CorporateAction) error {
 		return nil
 	}
 	key := fmt.Sprint("action ", a.Instrument, a.NewShares, a.OldShares, a.Dividend)
-	return s.handle(s.moment(ofWant, key, s.instant), func(c *Context) error { return h.OnCorporateAction(c, a) })
+	return s.handle(s.run.moment(orderkey.OfWant, key, s.run.instant), func(c *Context) error { return h.OnCorporateAction(c, a) })
 }
 
 // replayActions brings the data of the snapshot or the warm-up files up to date.
@@ -221,13 +224,13 @@ func (s *shell) replayActions() error {
 	if s.cfg.Actions == nil {
 		return nil
 	}
-	actions, done := s.cfg.Actions(!s.startup.hasState() && len(s.cfg.Warmup) > 0)
+	actions, done := s.cfg.Actions(!s.run.startup.hasState() && len(s.cfg.Warmup) > 0)
 	if len(actions) == 0 {
 		return nil
 	}
-	defer s.enterSource(s.enterSource(sourcePast))
+	defer s.run.enterSource(s.run.enterSource(sourcePast))
 	for _, a := range actions {
-		if _, mine := s.places[a.Instrument]; !mine {
+		if _, mine := s.run.places[a.Instrument]; !mine {
 			continue
 		}
 		s.bars.restate(a)

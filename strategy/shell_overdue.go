@@ -6,6 +6,8 @@ import (
 	"github.com/failshut/failshut/internal/backfill"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/blotter"
+	"github.com/failshut/failshut/strategy/internal/orderkey"
 )
 
 // This file lets a strategy reduce its positions while its past bars are overdue.
@@ -33,30 +35,30 @@ type overdueWait struct {
 	readHistory bool // the timer's handler has, so its requests rest on missing bars
 
 	exits map[market.Instrument]missedTarget // set during the wait, and still under way at its end
-	fills []Untold                           // since the last commit of the earlier run
+	fills []blotter.Untold                   // since the last commit of the earlier run
 }
 
 // barsOverdue also counts a feed that fails during each load, because no single load is late then.
 func (s *shell) barsOverdue() bool {
 	m, ok := s.cfg.Backfill.(backfill.Monitor)
-	return ok && s.exitsDuringBackfill() && (m.Overdue() || s.warmup.held.reloads > maxExtensions)
+	return ok && s.run.exitsDuringBackfill() && (m.Overdue() || s.warmup.held.reloads > maxExtensions)
 }
 
 // onOverdue begins the first part of the catch-up, once there is something to reduce.
 func (s *shell) onOverdue() error {
 	o := &s.warmup.overdue
-	if s.startup.reducesOnly() {
+	if s.run.startup.reducesOnly() {
 		return nil
 	}
-	s.startup.advance(phaseOverdue)
-	if !s.exposed() || s.bars.hasNewSplit() { // only the bars can place a split, which the stored state predates
+	s.run.startup.advance(phaseOverdue)
+	if !s.run.exposed() || s.bars.hasNewSplit() { // only the bars can place a split, which the stored state predates
 		return nil
 	}
-	s.log.Warn("past bars are overdue; until they have loaded, order events and timers can reduce positions", "event", "warmup")
-	s.startup.advance(phaseCatchingUpEarly)
-	o.since = s.instant
+	s.run.log.Warn("past bars are overdue; until they have loaded, order events and timers can reduce positions", "event", "warmup")
+	s.run.startup.advance(phaseCatchingUpEarly)
+	o.since = s.run.instant
 	for _, u := range s.warmup.untold {
-		o.noteEvent(u, market.StampOf(s.now))
+		o.noteEvent(u, market.StampOf(s.run.now))
 	}
 	s.planMissed(s.warmup.untold, nil, false)
 	s.restoreRequests()
@@ -65,7 +67,7 @@ func (s *shell) onOverdue() error {
 }
 
 // noteEvent keeps a fill that the handlers receive at the given time, because the bars have yet to see it.
-func (o *overdueWait) noteEvent(u Untold, now market.Timestamp) {
+func (o *overdueWait) noteEvent(u blotter.Untold, now market.Timestamp) {
 	if changesPosition(&u.Event) {
 		u.Event.Time = cmp.Or(u.Event.Time, now)
 		o.fills = append(o.fills, u)
@@ -102,12 +104,12 @@ func (s *shell) finishCatchUp() error {
 	if err := inTurn(s.reportGate, s.deliverRest, s.resumeTargets); err != nil {
 		return err
 	}
-	s.forgetStored()
+	s.run.forgetStored()
 	return s.timers.repeatEarly()
 }
 
 // deliverEarlyTimer calls OnTimer without bars.
-func (s *shell) deliverEarlyTimer(r root, t Timer) error {
+func (s *shell) deliverEarlyTimer(r orderkey.Root, t timerCall) error {
 	o := &s.warmup.overdue
 	var outcome timerOutcome
 	err := s.handle(r, func(c *Context) error {
@@ -117,7 +119,7 @@ func (s *shell) deliverEarlyTimer(r root, t Timer) error {
 			o.outcome = noTimer
 			o.readHistory = false
 		}()
-		return s.on.timer.OnTimer(c, t)
+		return s.on.timer.OnTimer(c, Timer(t))
 	})
 	if outcome == timerIdle || outcome == timerWithheld {
 		s.timers.keepEarly(r, t)
@@ -151,7 +153,7 @@ func (o *overdueWait) limitTarget(held, qty market.Qty) (market.Qty, bool) {
 }
 
 // place is exec.place, and notes what a timer's handler orders without bars.
-func (s *shell) place(in *risk.Intent, options *placeOptions) Decision {
+func (s *shell) place(in *risk.Intent, options *placeOptions) risk.Cause {
 	o := &s.warmup.overdue
 	if !o.inTimer() {
 		return s.exec.place(in, options)

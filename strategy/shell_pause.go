@@ -17,8 +17,8 @@ import (
 // PauseStatus describes the run.
 func (s *shell) PauseStatus() pause.Status {
 	status := pause.Status{
-		Starting:  s.startup.inOnStart(),
-		Running:   s.startup.ready() && !s.startup.beforeCatchUp(),
+		Starting:  s.run.startup.inOnStart(),
+		Running:   s.run.startup.ready() && !s.run.startup.beforeCatchUp(),
 		StateTime: 2 * s.commits.stateCost(),
 	}
 	switch {
@@ -32,8 +32,9 @@ func (s *shell) PauseStatus() pause.Status {
 
 // WatchCommits calls committed before each commit, and put before each other write.
 func (s *shell) WatchCommits(committed, put func()) {
-	if s.commitsState() {
+	if s.run.commitsState() {
 		s.cfg.Commits = watchedLog{s.cfg.Commits, committed, put}
+		s.assemble()
 	}
 }
 
@@ -62,14 +63,14 @@ func (s *shell) OpenBars() any {
 
 // RewindBars removes the data since the copy was made from the bars that end after the given time.
 func (s *shell) RewindBars(open any, after market.Timestamp) {
-	if slots, ok := open.([][]barSlot); ok && s.startup.attached() {
+	if slots, ok := open.([][]barSlot); ok && s.run.startup.attached() {
 		s.bars.rewindOpen(slots, after)
 	}
 }
 
 // RoleOf reports whether an order belongs to a Rest, or is the exit of a bracket.
 func (s *shell) RoleOf(i market.Instrument, order risk.Cause) (rest, exit bool) {
-	return s.exec.roleOf(i, DecisionOf(order))
+	return s.exec.roleOf(i, order)
 }
 
 // Retain returns what remains of m if it arrives in a pause. Market data is lost, except that with

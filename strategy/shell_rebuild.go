@@ -6,6 +6,7 @@ import (
 	"reflect"
 	"sync/atomic"
 
+	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/internal/util/commit"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/strategy/internal/goroutine"
@@ -26,13 +27,13 @@ var errRebuildChangedState = errors.New("the replay of past bars has changed the
 func (s *shell) planRebuild() {
 	_, saved := s.user.(embedsSaved)
 	switch {
-	case !saved || !s.warmsBesideSaved() || !s.bars.wanted() || declaresRestore(reflect.TypeOf(s.user).Elem()):
+	case !saved || !s.run.warmsBesideSaved() || !s.bars.wanted() || declaresRestore(reflect.TypeOf(s.user).Elem()):
 	case s.failedRebuilds() >= maxFailedRebuilds:
-		s.startup.setRebuild(rebuildFailed)
-		s.log.Warn("past bars are not replayed, because that has crashed the strategy; fields outside State start empty",
+		s.run.startup.setRebuild(rebuildFailed)
+		s.run.log.Warn("past bars are not replayed, because that has crashed the strategy; fields outside State start empty",
 			"event", "warmup")
 	default:
-		s.startup.setRebuild(rebuildDue)
+		s.run.startup.setRebuild(rebuildDue)
 	}
 }
 
@@ -45,14 +46,14 @@ func (s *shell) failedRebuilds() int {
 	if s.why != WhyCrash {
 		return 0
 	}
-	return len(s.stored.Get(rebuildKey))
+	return len(s.run.stored.Get(rebuildKey))
 }
 
 // replayBatch delivers a batch of the data before the start, and reports whether there is more. The
 // rebuild precedes the first one.
 func (s *shell) replayBatch(start market.Timestamp) (more bool, err error) {
 	s.bars.beginCounting()
-	if s.startup.rebuildState() == rebuildDue {
+	if s.run.startup.rebuildState() == rebuildDue {
 		if err := s.rebuild(); err != nil {
 			return false, err
 		}
@@ -62,7 +63,7 @@ func (s *shell) replayBatch(start market.Timestamp) (more bool, err error) {
 
 // rebuild runs within one message, so that no real event meets the changed State.
 func (s *shell) rebuild() error {
-	defer s.startup.setRebuild(rebuildDone)
+	defer s.run.startup.setRebuild(rebuildDone)
 	defer s.bars.endHandled()
 	first, last := s.bars.beginHandled()
 	if first == never {
@@ -94,10 +95,10 @@ func (s *shell) rebuild() error {
 func (s *shell) repeatHandled(sessions []sessionTimer, undo undo) error {
 	s.flush()
 	defer s.exec.replaceEvents(s.exec.takeEvents()) // those about real orders wait for the real State
-	defer s.startup.replayAt(s.startup.replayTime())
-	defer s.enterSource(s.enterSource(sourceWarmup))
+	defer s.run.startup.replayAt(s.run.startup.replayTime())
+	defer s.run.enterSource(s.run.enterSource(sourceWarmup))
 	defer undo(false)
-	s.startup.setRebuild(rebuildRunning)
+	s.run.startup.setRebuild(rebuildRunning)
 	s.muteHandles(goroutine.ID())
 	defer s.muteHandles(0)
 	for {
@@ -107,7 +108,7 @@ func (s *shell) repeatHandled(sessions []sessionTimer, undo undo) error {
 			err = s.timers.repeatSession(&sessions[0])
 			sessions = sessions[1:]
 		case bar != never:
-			err = s.bars.deliverHandled(s.handleRoot)
+			err = s.bars.deliverHandled(s.repeatBar, s.repeatBars)
 		default:
 			return nil
 		}
@@ -115,6 +116,14 @@ func (s *shell) repeatHandled(sessions []sessionTimer, undo undo) error {
 			return err
 		}
 	}
+}
+
+func (s *shell) repeatBar(b feeds.Bar) error {
+	return s.handleRoot(func(c *Context) error { return s.on.bar.OnBar(c, b) })
+}
+
+func (s *shell) repeatBars(step []feeds.Bar) error {
+	return s.handleRoot(func(c *Context) error { return s.on.bars.OnBars(c, step) })
 }
 
 // muteHandles makes the effects that need no Context ignore a goroutine, or none for the ID 0.
@@ -134,4 +143,4 @@ func (m *callerMark) matchesCaller() bool {
 }
 
 // setsTimers reports whether the handler may change timers.
-func (c *Context) setsTimers() bool { return c.valid() && !c.s.startup.rebuilding() }
+func (c *Context) setsTimers() bool { return c.valid() && !c.s.run.startup.rebuilding() }

@@ -7,6 +7,7 @@ import (
 	"github.com/failshut/failshut/internal/backfill"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
+	"github.com/failshut/failshut/strategy/internal/blotter"
 )
 
 // This file delivers the bars that a running strategy has missed in a feed outage: a refill.
@@ -21,17 +22,17 @@ const refillPoll = 50 * time.Millisecond
 
 // pollRefill starts or finishes a load. It runs behind the market data.
 func (s *shell) pollRefill() error {
-	if !s.outages.any() || !s.startup.isLive() {
+	if !s.run.outages.any() || !s.run.startup.isLive() {
 		return nil
 	}
 	defer s.bars.scheduleRefill()
-	load := s.outages.currentLoad()
+	load := s.run.outages.currentLoad()
 	if load == nil {
 		if load = s.bars.beginLoad(); load == nil {
 			return nil
 		}
 		if len(load.requests) > 0 {
-			s.log.Info("the feed has returned; its bars wait until the missed ones have loaded", "event", "warmup")
+			s.run.log.Info("the feed has returned; its bars wait until the missed ones have loaded", "event", "warmup")
 			s.cfg.Backfill.Load(load.requests)
 			s.awaitsSince = 0
 		}
@@ -43,7 +44,7 @@ func (s *shell) pollRefill() error {
 	case s.bars.withholdsLoaded():
 		return s.refill(nil)
 	default:
-		s.outages.endLoad()
+		s.run.outages.endLoad()
 	}
 	return nil
 }
@@ -55,9 +56,9 @@ func (s *shell) pollLoad() error {
 		return nil
 	}
 	loaded := &s.warmup.bars
-	answers, done := loaded.poll(s.cfg.Backfill, s.instant)
+	answers, done := loaded.poll(s.cfg.Backfill, s.run.instant)
 	if !done {
-		s.outages.setOverdue(s.barsOverdue())
+		s.run.outages.setOverdue(s.barsOverdue())
 		return nil
 	}
 	if s.exec.exitsGoFirst(loaded) {
@@ -72,11 +73,11 @@ func (s *shell) refill(answers []backfill.Series) error {
 	if err := s.commits.interrupt(); err != nil {
 		return err
 	}
-	s.startup.beginRefill()
-	s.date = eventDate{} // another feed's bars with the same end were fresh
+	s.run.startup.beginRefill()
+	s.run.date = eventDate{} // another feed's bars with the same end were fresh
 	first := s.bars.planRefill(answers)
-	var fills []Untold
-	for _, f := range s.outages.fillsSince(first) {
+	var fills []blotter.Untold
+	for _, f := range s.run.outages.fillsSince(first) {
 		fills = append(fills, f.Untold)
 		if f.targetSet != 0 && f.targetSet < first {
 			s.exec.noteTargetFill(&f.Event)
@@ -93,7 +94,7 @@ func (s *shell) refill(answers []backfill.Series) error {
 
 // deliverMissedBars delivers the timeline up to the first bar that may still trade.
 func (s *shell) deliverMissedBars() error {
-	defer s.enterSource(s.enterSource(sourceWarmup))
+	defer s.run.enterSource(s.run.enterSource(sourceWarmup))
 	for s.bars.nextPast() != never {
 		if err := s.bars.deliverPast(); err != nil {
 			return err
@@ -105,8 +106,8 @@ func (s *shell) deliverMissedBars() error {
 // noteLiveFill keeps order event n for a refill, if it changes a position.
 func (s *shell) noteLiveFill(e *orders.Event, n uint64) {
 	if changesPosition(e) && s.bars.refills() {
-		f := liveFill{Untold{n, *e}, s.exec.targetSetAt(e)}
-		f.Event.Time = cmp.Or(e.Time, market.StampOf(s.now))
-		s.outages.noteFill(f)
+		f := liveFill{blotter.Untold{n, *e}, s.exec.targetSetAt(e)}
+		f.Event.Time = cmp.Or(e.Time, market.StampOf(s.run.now))
+		s.run.outages.noteFill(f)
 	}
 }

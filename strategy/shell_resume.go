@@ -21,23 +21,23 @@ const (
 
 // mayHaveMissed reports whether a start from state can have events to trade on.
 func (s *shell) mayHaveMissed(state *State) bool {
-	newProcess := s.why == WhyFirst && (s.savesState || !state.empty() || s.bars.wanted())
+	newProcess := s.why == WhyFirst && (s.run.savesState || !state.empty() || s.bars.wanted())
 	return state.Stored.Get(versionKey) != nil && (newProcess || len(state.Untold)+len(state.Working) > 0)
 }
 
 // awaitsMarket reports whether the start has to wait, because the orders that the strategy places for
 // missed events would be refused. Meanwhile the order manager keeps its stops in place.
 func (s *shell) awaitsMarket() bool {
-	s.awaitsSince = cmp.Or(s.awaitsSince, s.instant, 1)
-	waited := time.Duration(s.instant - s.awaitsSince)
+	s.awaitsSince = cmp.Or(s.awaitsSince, s.run.instant, 1)
+	waited := time.Duration(s.run.instant - s.awaitsSince)
 	g := s.cfg.World.Gate(market.Instrument{})
-	exitsPass := g.Mode == risk.ReduceOnly && g.Why == risk.CodeConfigDiffers && s.keepsExits()
+	exitsPass := g.Mode == risk.ReduceOnly && g.Why == risk.CodeConfigDiffers && s.run.keepsExits()
 	if g.Mode != risk.Open && !exitsPass {
 		return waited < gateWait && g.Why != risk.CodeTripped && g.Why != risk.CodeNeedsOperator
 	}
-	return waited < quoteWait && !s.onHistory() && slices.ContainsFunc(s.configured(), func(i market.Instrument) bool {
+	return waited < quoteWait && !s.run.onHistory() && slices.ContainsFunc(s.run.configured(), func(i market.Instrument) bool {
 		q, _ := s.cfg.World.Quote(i)
-		_, open := s.cfg.Calendars[i].Trading(s.now)
+		_, open := s.cfg.Calendars[i].Trading(s.run.now)
 		return open && q.State != feeds.Live
 	})
 }
@@ -45,7 +45,7 @@ func (s *shell) awaitsMarket() bool {
 // planCatchUp precedes the replay of the merged bars.
 func (s *shell) planCatchUp() {
 	defer func() { s.warmup.executions = nil }()
-	if s.startup.reducesOnly() {
+	if s.run.startup.reducesOnly() {
 		s.planMissed(s.warmup.overdue.fills, s.bars.newActions(), true)
 		return
 	}
@@ -59,15 +59,15 @@ func (s *shell) planCatchUp() {
 
 // resumesTimersFirst reports whether all stored timers are set before the replay. Without saved state, the
 // replay sets the session timers again.
-func (s *shell) resumesTimersFirst() bool { return s.ordersByTime() && s.startup.hasState() }
+func (s *shell) resumesTimersFirst() bool { return s.run.ordersByTime() && s.run.startup.hasState() }
 
 // beginCatchUp restores the stored requests, unless that has been done. The replay calls it if an order event
 // or a timer precedes a missed bar.
 func (s *shell) beginCatchUp() {
-	if s.startup.catchingUp() {
+	if s.run.startup.catchingUp() {
 		return
 	}
-	s.startup.advance(phaseCatchingUp)
+	s.run.startup.advance(phaseCatchingUp)
 	s.restoreRequests()
 }
 
@@ -80,7 +80,7 @@ func (s *shell) restoreRequests() {
 func (s *shell) deliverOrderEvents(before market.Timestamp) error {
 	w := &s.warmup
 	rest := w.missed.refusals
-	if !s.ordersByTime() {
+	if !s.run.ordersByTime() {
 		rest = append(w.untold, rest...)
 	}
 	w.untold = nil
@@ -98,18 +98,18 @@ func (s *shell) reportGate() error {
 
 // catchUp follows warm-up. It delivers what the strategy has missed, and resumes its targets and timers.
 func (s *shell) catchUp() error {
-	split, begun := s.startup.reducesOnly(), s.startup.catchingUp()
-	if s.commitsState() {
-		s.startup.advance(phaseCatchingUp)
+	split, begun := s.run.startup.reducesOnly(), s.run.startup.catchingUp()
+	if s.run.commitsState() {
+		s.run.startup.advance(phaseCatchingUp)
 	} else {
-		s.startup.advance(phaseLive)
+		s.run.startup.advance(phaseLive)
 	}
 	s.signals.releaseHeld()
 	s.scheduleWarmup()
 	switch {
 	case split:
 		return s.finishCatchUp()
-	case !s.commitsState():
+	case !s.run.commitsState():
 		return inTurn(s.reportGate, func() error { return s.deliverOrderEvents(never) })
 	case !begun:
 		s.restoreRequests()
@@ -124,7 +124,7 @@ func (s *shell) catchUp() error {
 		return s.reportGate()
 	}
 	return inTurn(
-		func() error { return gate(!s.startup.hasState()) },
+		func() error { return gate(!s.run.startup.hasState()) },
 		func() error { return s.deliverOrderEvents(s.bars.tradesFrom()) },
 		func() error { return gate(!s.exec.hasLaterFills()) },
 		s.deliverRest,
@@ -159,7 +159,7 @@ func (s *shell) resume() error {
 		return err
 	}
 	err := s.resumeTargets()
-	s.forgetStored()
+	s.run.forgetStored()
 	return err
 }
 
@@ -171,7 +171,7 @@ func (s *shell) resumeTargets() error {
 	if err == nil && s.exec.hasQueued() {
 		err = s.exec.drainQueue()
 	}
-	s.startup.endCatchUp()
+	s.run.startup.endCatchUp()
 	s.commits.start()
 	return err
 }
@@ -185,10 +185,12 @@ func (s *shell) saveRequests(changes []commit.Entry) []commit.Entry {
 
 func (s *shell) hasBarCalls() bool { return s.async.hasBarCalls() }
 
-func (s *shell) isLastMissedBar() bool { return s.bars.isLastPast(s.date.builder, s.date.basket.end) }
+func (s *shell) isLastMissedBar() bool {
+	return s.bars.isLastPast(s.run.date.builder, s.run.date.basket.end)
+}
 
 func (s *shell) saveBars(changes []commit.Entry) []commit.Entry {
-	if s.startup.reducesOnly() { // no bar has been handled
+	if s.run.startup.reducesOnly() { // no bar has been handled
 		return changes
 	}
 	return s.bars.save(changes)

@@ -58,7 +58,7 @@ type snapshotKey struct{}
 // usesSnapshots reports whether the strategy implements Restore and has a snapshot store.
 func (s *shell) usesSnapshots() bool {
 	_, has := s.user.(RestoreHandler)
-	return has && s.cfg.Memory != nil && !s.commitsState()
+	return has && s.cfg.Memory != nil && !s.run.commitsState()
 }
 
 // loadSnapshot returns the snapshot to start from. Known is false if the caller should retry later.
@@ -67,8 +67,8 @@ func (s *shell) loadSnapshot() (snapshot []byte, known bool) {
 		return nil, true
 	}
 	snapshot, known = s.cfg.Memory.Recall()
-	if !known && s.clock()-s.startedAt >= snapshotLoadTimeout {
-		s.log.Warn("strategy snapshot read timed out; starting without a snapshot", "event", "snapshot")
+	if !known && s.run.clock()-s.startedAt >= snapshotLoadTimeout {
+		s.run.log.Warn("strategy snapshot read timed out; starting without a snapshot", "event", "snapshot")
 		return nil, true
 	}
 	return snapshot, known
@@ -87,7 +87,7 @@ func (s *shell) restore(snapshot []byte) (bool, error) {
 		err = s.user.(RestoreHandler).Restore(state)
 	}
 	if err != nil {
-		if s.commitsState() {
+		if s.run.commitsState() {
 			s.cfg.Commits.Suspend("refused", true)
 		} else {
 			s.cfg.Memory.Refuse("refused")
@@ -101,7 +101,7 @@ func (s *shell) restore(snapshot []byte) (bool, error) {
 // encode its state and history at every bar.
 func (s *shell) savesAtCrash() bool {
 	_, saved := s.user.(embedsSaved)
-	return saved && s.usesSnapshots() && s.keepsStateThroughCrash()
+	return saved && s.usesSnapshots() && s.run.keepsStateThroughCrash()
 }
 
 func (s *shell) scheduleSnapshot() {
@@ -114,7 +114,7 @@ func (s *shell) scheduleSnapshot() {
 // onSnapshot takes a periodic snapshot. The next handler call schedules another, because only a
 // handler changes the state, and an idle timer would fire all through the nights of a backtest.
 func (s *shell) onSnapshot() error {
-	if s.commitsState() {
+	if s.run.commitsState() {
 		s.commits.onTimer()
 		return nil
 	}
@@ -123,8 +123,8 @@ func (s *shell) onSnapshot() error {
 }
 
 func (s *shell) saveSnapshot() error {
-	s.uncommitted.need(commitAfterOrders)
-	if !s.savesState || !s.usesSnapshots() || !s.startup.ready() || s.savesAtCrash() && !s.stopping {
+	s.run.uncommitted.need(commitAfterOrders)
+	if !s.run.savesState || !s.usesSnapshots() || !s.run.startup.ready() || s.savesAtCrash() && !s.run.stopping {
 		return nil
 	}
 	snapshot, fits, err := s.takeSnapshot()
@@ -139,7 +139,7 @@ var errStateTooLarge = errors.New("the strategy's state is too large to save")
 // takeSnapshot calls Snapshot, and reports whether the result can be saved.
 func (s *shell) takeSnapshot() (snapshot []byte, fits bool, err error) {
 	s.beat()
-	began := s.clock()
+	began := s.run.clock()
 	s.labels.apply()
 	defer s.labels.remove()
 	snapshot, err = s.user.(SnapshotHandler).Snapshot()
@@ -147,27 +147,27 @@ func (s *shell) takeSnapshot() (snapshot []byte, fits bool, err error) {
 	case err != nil:
 		return nil, false, fmt.Errorf("taking a snapshot of the strategy's state: %w", err)
 	case len(snapshot) > MaxSnapshot:
-		s.log.Error(errStateTooLarge.Error(), "event", "snapshot", "bytes", len(snapshot), "want", MaxSnapshot)
+		s.run.log.Error(errStateTooLarge.Error(), "event", "snapshot", "bytes", len(snapshot), "want", MaxSnapshot)
 		if f := s.cfg.Events.SnapshotSetAside; f != nil {
 			f(s.cfg.Name, "too long")
 		}
 		return snapshot, false, nil
 	}
 	if f := s.cfg.Events.Snapshot; f != nil {
-		f(s.cfg.Name, len(snapshot), time.Duration(s.clock()-began))
+		f(s.cfg.Name, len(snapshot), time.Duration(s.run.clock()-began))
 	}
 	return snapshot, true, nil
 }
 
 // lastSnapshot takes a final snapshot on a clean stop. After a crash the state may be inconsistent.
 func (s *shell) lastSnapshot(r actors.Reason) error {
-	if s.commitsState() && !r.Abnormal() && !s.handling {
+	if s.run.commitsState() && !r.Abnormal() && !s.handling {
 		return s.commits.stop()
 	}
-	if !s.usesSnapshots() || r.Abnormal() && !s.savesAtCrash() || !s.startup.attached() {
+	if !s.usesSnapshots() || r.Abnormal() && !s.savesAtCrash() || !s.run.startup.attached() {
 		return nil
 	}
 	defer s.cfg.Memory.Close()
-	s.stopping = true
+	s.run.stopping = true
 	return s.saveSnapshot()
 }

@@ -7,6 +7,8 @@ import (
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/blotter"
+	"github.com/failshut/failshut/strategy/internal/signed"
 )
 
 // This file merges what a strategy has missed by time. The bars lead: before each missed one, catchUpTo
@@ -15,24 +17,17 @@ import (
 // undated is the time of a fill without one. It follows every bar and timer.
 const undated = never - 1
 
-// missedEvent is an order event that the blotter includes, with its place on the timeline.
-type missedEvent struct {
-	Untold
-	at     market.Timestamp
-	silent bool // no handler is to receive it
-}
-
 // missedEvents is what a catch-up has yet to deliver of the order events.
 type missedEvents struct {
 	events   []missedEvent    // by time
 	reached  market.Timestamp // everything earlier has been delivered
-	refusals []Untold         // of committed orders that the journal lacks
+	refusals []blotter.Untold // of committed orders that the journal lacks
 }
 
 // dateEvents gives order events their times, and drops duplicates. Only executions have a time, so
 // any other event stays behind its predecessor in the journal. The events of one order keep their
 // sequence.
-func dateEvents(all []Untold, silent bool) []missedEvent {
+func dateEvents(all []blotter.Untold, silent bool) []missedEvent {
 	type order struct {
 		cause risk.Cause
 		id    market.ClOrdID
@@ -72,7 +67,7 @@ func dateEvents(all []Untold, silent bool) []missedEvent {
 
 // unreported returns the executions since the given time that are not among the events: those that an
 // earlier run has handled, and those of an operator's flatten. They too have changed the position.
-func (s *shell) unreported(events []Untold, since market.Timestamp) (silent []missedEvent) {
+func (s *shell) unreported(events []blotter.Untold, since market.Timestamp) (silent []missedEvent) {
 	type id struct {
 		order market.ClOrdID
 		exec  string
@@ -89,20 +84,20 @@ func (s *shell) unreported(events []Untold, since market.Timestamp) (silent []mi
 	latest := map[market.Instrument]market.Timestamp{} // one instrument's executions keep their sequence
 	for _, x := range s.warmup.executions {
 		i := x.Instrument
-		held := s.blotter.position(i) - toCome[i]
+		held := s.run.blotter.position(i) - toCome[i]
 		toCome[i] -= x.Qty
 		if reported[id{x.Order, x.Exec}] {
 			latest[i] = max(latest[i], x.Time)
 			continue
 		}
-		at := min(x.Time, max(latest[i], visibleFrom(&x, held, market.StampOf(s.now))))
+		at := min(x.Time, max(latest[i], visibleFrom(&x, held, market.StampOf(s.run.now))))
 		latest[i] = max(latest[i], at)
 		if at >= since {
 			e := orders.Event{
 				Kind: orders.EventFill, Order: x.Order, Exec: x.Exec, Instrument: x.Instrument,
-				Side: sideOf(x.Qty), LastQty: magnitude(x.Qty), LastPx: x.Price, Fee: x.Fee, Time: x.Time,
+				Side: signed.Side(x.Qty), LastQty: signed.Abs(x.Qty), LastPx: x.Price, Fee: x.Fee, Time: x.Time,
 			}
-			silent = append(silent, missedEvent{Untold{Event: e}, at, true})
+			silent = append(silent, missedEvent{blotter.Untold{Event: e}, at, true})
 		}
 	}
 	return silent
@@ -112,16 +107,16 @@ func (s *shell) unreported(events []Untold, since market.Timestamp) (silent []mi
 // found the position held. Fills overtake market data, so the earlier run would have shown it to a bar that
 // had just ended. That bar must still be able to sell what was bought. A reduction stays behind the events
 // that are no longer fresh, and voids their entries.
-func visibleFrom(x *Execution, held market.Qty, now market.Timestamp) market.Timestamp {
-	if extends(held+x.Qty, held) {
+func visibleFrom(x *blotter.Execution, held market.Qty, now market.Timestamp) market.Timestamp {
+	if signed.Extends(held+x.Qty, held) {
 		return x.Time - market.Timestamp(freshFor)
 	}
 	return min(x.Time, now-market.Timestamp(freshFor))
 }
 
 // planMissed puts order events on the timeline, and takes the positions back to before the first.
-func (s *shell) planMissed(all []Untold, actions []storedAction, silent bool) {
-	if !s.ordersByTime() {
+func (s *shell) planMissed(all []blotter.Untold, actions []datedAction, silent bool) {
+	if !s.run.ordersByTime() {
 		return
 	}
 	since := min(s.bars.firstMissed(), s.timers.firstStored())
@@ -134,13 +129,13 @@ func (s *shell) planMissed(all []Untold, actions []storedAction, silent bool) {
 // catchUpTo delivers the order events and timers that were missed before the given time.
 func (s *shell) catchUpTo(before market.Timestamp) error {
 	m := &s.warmup.missed
-	if !s.ordersByTime() || before <= m.reached {
+	if !s.run.ordersByTime() || before <= m.reached {
 		return nil
 	}
 	m.reached = before
-	defer s.enterSource(s.enterSource(sourceLive))
+	defer s.run.enterSource(s.run.enterSource(sourceLive))
 	var timers []missedTimer
-	if !s.startup.reducesOnly() || s.startup.catchingUp() { // see restoreSessions
+	if !s.run.startup.reducesOnly() || s.run.startup.catchingUp() { // see restoreSessions
 		timers = s.timers.missedBefore(before, s.warmup.cut)
 	}
 	for _, t := range timers {
@@ -169,7 +164,7 @@ func (s *shell) deliverMissedEvents(before market.Timestamp) error {
 		s.prepareLateCall(e.at)
 		s.exec.reach(e.at, true)
 		s.exec.passEvent(&e.Event)
-		if err := s.redeliver([]Untold{e.Untold}); err != nil {
+		if err := s.redeliver([]blotter.Untold{e.Untold}); err != nil {
 			return err
 		}
 	}

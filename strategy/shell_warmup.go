@@ -7,6 +7,7 @@ import (
 
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/strategy/internal/blotter"
 )
 
 // ReasonWarmingUp is the OrderEvent.Reason of an order that was placed during warm-up.
@@ -24,7 +25,7 @@ type warmup struct {
 	events []feeds.Event                // not replayed yet
 	places map[market.Instrument]uint16 // nil once the feed has supplied a price
 	loaded bool                         // the run has events to replay, or has had them
-	untold []Untold                     // order events to redeliver after the first OnGate
+	untold []blotter.Untold             // order events to redeliver after the first OnGate
 
 	cut     market.Timestamp // the start, with Config.Commits
 	held    heldInput
@@ -34,7 +35,7 @@ type warmup struct {
 
 	heldSince atomic.Int64 // see HeldSince
 
-	executions []Execution // of the State, until the catch-up has been planned
+	executions []blotter.Execution // of the State, until the catch-up has been planned
 }
 
 type (
@@ -44,21 +45,21 @@ type (
 
 // beginWarmup prepares the replay. A restored snapshot already reflects the past data, so the
 // strategy does not receive it again, and the replay only completes the history.
-func (s *shell) beginWarmup(untold []Untold) error {
+func (s *shell) beginWarmup(untold []blotter.Untold) error {
 	w := &s.warmup
 	w.untold = untold
-	if s.startup.early() {
-		s.self.After(warmupKey{}, s.cfg.WarmupUntil.Time().Sub(s.now), Message{kind: gotWarmupOver})
+	if s.run.startup.early() {
+		s.self.After(warmupKey{}, s.cfg.WarmupUntil.Time().Sub(s.run.now), Message{kind: gotWarmupOver})
 	}
-	if s.commitsState() {
+	if s.run.commitsState() {
 		return s.gatherBars()
 	}
-	s.startup.beginWarming()
+	s.run.startup.beginWarming()
 	w.loaded = s.bars.start()
 	if w.loaded {
 		s.loadEvents()
-		s.startup.replayAt(timeOf(w.events[0]))
-		s.bars.dataBegins(s.startup.replayTime())
+		s.run.startup.replayAt(timeOf(w.events[0]))
+		s.bars.dataBegins(s.run.startup.replayTime())
 		s.timers.rewindSessions()
 	}
 	return s.continueWarmup()
@@ -66,8 +67,8 @@ func (s *shell) beginWarmup(untold []Untold) error {
 
 func (s *shell) loadEvents() {
 	w := &s.warmup
-	w.events, w.places = s.cfg.Warmup, make(map[market.Instrument]uint16, len(s.instruments))
-	for n, i := range s.instruments {
+	w.events, w.places = s.cfg.Warmup, make(map[market.Instrument]uint16, len(s.run.instruments))
+	for n, i := range s.run.instruments {
 		w.places[i] = uint16(n + 1)
 	}
 }
@@ -75,11 +76,11 @@ func (s *shell) loadEvents() {
 // continueWarmup replays a batch of the events that are not in the future. Its message has the
 // highest priority, so timers, order events and market data wait until the replay has finished.
 func (s *shell) continueWarmup() error {
-	now := cmp.Or(s.warmup.cut, market.StampOf(s.now))
-	if s.startup.awaitsBars() {
+	now := cmp.Or(s.warmup.cut, market.StampOf(s.run.now))
+	if s.run.startup.awaitsBars() {
 		return s.pollBackfill()
 	}
-	if !s.startup.beforeCatchUp() { // finishWarmup has replayed the events that are due
+	if !s.run.startup.beforeCatchUp() { // finishWarmup has replayed the events that are due
 		s.scheduleWarmup()
 		return nil
 	}
@@ -91,7 +92,7 @@ func (s *shell) continueWarmup() error {
 		if !more {
 			break
 		}
-		if s.tellSelf(Message{kind: gotWarmup}) == nil {
+		if s.self.tellSelf(Message{kind: gotWarmup}) == nil {
 			return nil
 		}
 	}
@@ -110,14 +111,14 @@ func (s *shell) continueWarmup() error {
 // endPast follows the replay of the data before the start.
 func (s *shell) endPast(start market.Timestamp) error {
 	w := &s.warmup
-	if !s.commitsState() {
+	if !s.run.commitsState() {
 		if len(w.events) == 0 {
 			s.bars.dataBegins(start)
 		}
 		return s.replayActions()
 	}
 	s.bars.endAttempts()
-	if !s.startup.early() && (s.stored.Get(barCursorKey) != nil || s.cfg.Backfill != nil) { // the open bars are live ones
+	if !s.run.startup.early() && (s.run.stored.Get(barCursorKey) != nil || s.cfg.Backfill != nil) { // the open bars are live ones
 		w.events, w.places = nil, nil
 	}
 	return nil
@@ -127,23 +128,23 @@ func (s *shell) endPast(start market.Timestamp) error {
 // Strategies that start before their warm-up data therefore replay it in step.
 func (s *shell) scheduleWarmup() {
 	w := &s.warmup
-	if !s.startup.early() || len(w.events) == 0 || !precedes(w.events[0], s.cfg.WarmupUntil) {
+	if !s.run.startup.early() || len(w.events) == 0 || !precedes(w.events[0], s.cfg.WarmupUntil) {
 		return
 	}
 	due := knownAt(w.events[0])
 	if !precedes(w.events[0], due) {
 		due++
 	}
-	s.self.After(nextWarmupKey{}, due.Time().Sub(s.now), Message{kind: gotWarmup})
+	s.self.After(nextWarmupKey{}, due.Time().Sub(s.run.now), Message{kind: gotWarmup})
 }
 
 // finishWarmup replays the events between the strategy's start and m, and discards the rest if m
 // has a price. A backtest starts its node some time before the data begins.
 func (s *shell) finishWarmup(m *Message) error {
-	if s.source.replayed() { // see replayStale
+	if s.run.source.replayed() { // see replayStale
 		return nil
 	}
-	until, now := m.quote.Recv, market.StampOf(s.now)
+	until, now := m.quote.Recv, market.StampOf(s.run.now)
 	switch m.kind {
 	case gotBar:
 		var b feeds.Bar
@@ -156,7 +157,7 @@ func (s *shell) finishWarmup(m *Message) error {
 		_, err := s.replay(now, unbatched)
 		return err
 	case gotWarmup, gotWarmupOver, gotSignals: // a signal follows the data of its instant
-		if w := &s.warmup; s.startup.beforeCatchUp() || !s.startup.early() || len(w.events) == 0 || !precedes(w.events[0], now) {
+		if w := &s.warmup; s.run.startup.beforeCatchUp() || !s.run.startup.early() || len(w.events) == 0 || !precedes(w.events[0], now) {
 			return nil
 		}
 		_, err := s.replay(now, unbatched)
@@ -176,7 +177,7 @@ func (s *shell) replay(until market.Timestamp, limit int) (more bool, err error)
 	if !w.loaded {
 		return false, nil
 	}
-	defer s.enterSource(s.enterSource(sourceWarmup))
+	defer s.run.enterSource(s.run.enterSource(sourceWarmup))
 	for n := 0; ; n++ {
 		bar, event := s.bars.nextPast(), never
 		ofFile := len(w.events) > 0 && precedes(w.events[0], until)
@@ -188,7 +189,7 @@ func (s *shell) replay(until market.Timestamp, limit int) (more bool, err error)
 		if min(bar, event) == never {
 			break
 		}
-		batched := limit != unbatched && !s.startup.catchingUp() // nothing may interrupt a catch-up
+		batched := limit != unbatched && !s.run.startup.catchingUp() // nothing may interrupt a catch-up
 		if batched && (n >= limit || s.stopEndsBatch(n)) {
 			return true, nil
 		}
@@ -203,7 +204,7 @@ func (s *shell) replay(until market.Timestamp, limit int) (more bool, err error)
 		default:
 			e := w.events[0]
 			w.events = w.events[1:]
-			s.startup.replayAt(event)
+			s.run.startup.replayAt(event)
 			err = s.replayEvent(e)
 		}
 		if err != nil {
@@ -211,7 +212,7 @@ func (s *shell) replay(until market.Timestamp, limit int) (more bool, err error)
 		}
 	}
 	err = s.endReplay(until)
-	s.enterSource(sourcePast) // which lets the timers be set
+	s.run.enterSource(sourcePast) // which lets the timers be set
 	s.bars.schedule()
 	s.timers.scheduleSessions()
 	return false, err
@@ -220,7 +221,7 @@ func (s *shell) replay(until market.Timestamp, limit int) (more bool, err error)
 // endReplay delivers the bars that have ended by until, and the session timers that were due before
 // the strategy started.
 func (s *shell) endReplay(until market.Timestamp) error {
-	started := min(until, s.startTime())
+	started := min(until, s.run.startTime())
 	if err := s.timers.replaySessions(started); err != nil {
 		return err
 	}
@@ -248,10 +249,10 @@ func (s *shell) replayEvent(e feeds.Event) error {
 	case feeds.Trade:
 		switch place := s.warmup.places[e.Instrument]; {
 		case place == 0:
-		case !s.startup.hasState():
+		case !s.run.startup.hasState():
 			return s.onTrade(new(tradeMessage(gotTrade, place, &e)))
 		case !s.cfg.MidBars:
-			return s.bars.addTrade(new(tradeMessage(gotTrade, place, &e)))
+			return s.bars.addTrade(place, &e)
 		}
 	case feeds.Quote:
 		place := s.warmup.places[e.Instrument]
@@ -259,11 +260,11 @@ func (s *shell) replayEvent(e feeds.Event) error {
 			return nil
 		}
 		if mid, ok := midOf(&e); ok && s.bars.wanted() && s.cfg.MidBars {
-			if err := s.bars.addTrade(new(tradeMessage(gotMid, place, &mid))); err != nil {
+			if err := s.bars.addTrade(place, &mid); err != nil {
 				return err
 			}
 		}
-		if !s.startup.hasState() {
+		if !s.run.startup.hasState() {
 			return s.onQuote(&Message{kind: gotQuote, place: place, quote: e})
 		}
 	}
@@ -272,7 +273,7 @@ func (s *shell) replayEvent(e feeds.Event) error {
 
 // checkWarmupUntil ends the period before Config.WarmupUntil once the clock has reached it.
 func (s *shell) checkWarmupUntil() error {
-	if !s.startup.passWarmupUntil(market.StampOf(s.now)) {
+	if !s.run.startup.passWarmupUntil(market.StampOf(s.run.now)) {
 		return nil
 	}
 	return s.onGate(s.cfg.World.Gate(market.Instrument{}))

@@ -367,3 +367,20 @@ type TradingStatusHandler interface {
 type CorporateActionHandler interface {
 	OnCorporateAction(c *Context, a market.CorporateAction) error
 }
+
+// Execution is one of the strategy's fills, with any corrections applied. Qty is positive for a buy
+// and negative for a sell.
+type Execution struct {
+	Order      market.ClOrdID
+	Exec       string
+	Instrument market.Instrument
+	Qty        market.Qty
+	Price      market.Price
+	Fee        market.Notional
+	Time       market.Timestamp `json:",omitzero" shape:"-"` // see [Fill.Time]
+}
+
+// IsFee reports whether f is not a trade, but a fee that the venue has taken from the position, as
+// Binance does on a purchase without BNB. It follows the fill that caused it. Its Side is Sell, or Buy
+// for a rebate, and its Decision is zero. The value of the fee is in the Fee of that first fill.
+func (f Fill) IsFee() bool { return f.Decision.Zero() && isFeeExec(f.Exec) }

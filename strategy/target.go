@@ -49,7 +49,7 @@ func (c *Context) Target(i market.Instrument, qty market.Qty, options ...TargetO
 		return
 	}
 	c.s.timers.onRequest()
-	if c.s.warming() {
+	if c.s.run.warming() {
 		o := applyOptions(options)
 		c.s.exec.noteMissed(i, missedTarget{qty: qty, price: o.price, call: c.s.exec.missedCall(i, &o)})
 		return
@@ -57,7 +57,7 @@ func (c *Context) Target(i market.Instrument, qty market.Qty, options ...TargetO
 	var o targetOptions
 	if len(options) > 0 {
 		o = applyOptions(options)
-		if reason, err := o.check(&c.s.cfg); err != nil {
+		if reason, err := o.check(c.s.run.targetsStand()); err != nil {
 			c.s.exec.refuseTarget(risk.Intent{Instrument: i, Qty: qty}, reason, err)
 			c.s.exec.missTarget(i, qty, &o, reason)
 			return
@@ -65,14 +65,14 @@ func (c *Context) Target(i market.Instrument, qty market.Qty, options ...TargetO
 	}
 	if wait := &c.s.warmup.overdue; wait.inTimer() {
 		var allowed bool
-		if qty, allowed = wait.limitTarget(c.s.blotter.position(i), qty); !allowed {
+		if qty, allowed = wait.limitTarget(c.s.run.blotter.position(i), qty); !allowed {
 			return
 		}
 	}
-	if c.s.startup.catchingUp() {
+	if c.s.run.startup.catchingUp() {
 		c.s.exec.noteMissed(i, missedTarget{})
 	}
-	c.s.warnIfUnscaled(i, qty)
+	c.s.run.warnIfUnscaled(i, qty)
 	c.s.exec.target(i, qty, &o)
 }
 
@@ -140,14 +140,14 @@ func Within(bps int, d time.Duration) TargetOption {
 }
 
 // check returns the reason and the cause for refusing the options, if any.
-func (o *targetOptions) check(cfg *Config) (reason string, err error) {
+func (o *targetOptions) check(stands bool) (reason string, err error) {
 	switch b := o.within; {
 	case o.rests && !o.price.Valid(): // At(0) must not fall back to a marketable order
 		return ReasonBadIntent, errors.New("the price of At is 0")
 	case !o.bounded:
 	case o.rests:
 		err = errors.New("the options At and Within exclude each other")
-	case !cfg.targetsStand():
+	case !stands:
 		err = errors.New("the option Within needs `continuity: true`")
 	case b.bps < 0 || b.bps > maxWithinBps || b.time <= 0 || b.time > maxWithinTime:
 		err = fmt.Errorf("the bounds of Within are %d bps and %v, want 0 to %d bps and a positive time of at most 366 days", b.bps, b.time, maxWithinBps)
@@ -222,7 +222,7 @@ func (c *Context) RestPostOnly(i market.Instrument, side market.Side, price mark
 }
 
 func (c *Context) rest(i market.Instrument, side market.Side, price market.Price, qty market.Qty, postOnly bool) {
-	if c.valid() && !c.s.warming() && !c.s.exec.ignoresEvent() {
+	if c.valid() && !c.s.run.warming() && !c.s.exec.ignoresEvent() {
 		c.s.exec.rest(i, side, price, qty, postOnly)
 	}
 }

@@ -8,12 +8,16 @@ import (
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/market/calendar"
 	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/coding"
+	"github.com/failshut/failshut/strategy/internal/orderkey"
+	"github.com/failshut/failshut/strategy/internal/run"
 )
 
 // timers owns the timers that a strategy has set. Those of sessions are ordered with its bars.
 type timers struct {
-	*runState
-	deliver   func(root, Timer) error
+	run       *runState
+	cfg       timersConfig
+	deliver   func(orderkey.Root, timerCall) error
 	bars      *bars
 	sessions  sessionTimers
 	store     timerStore
@@ -26,6 +30,24 @@ type timers struct {
 	exec      timersExec
 }
 
+// timersConfig holds the settings of the timers.
+type timersConfig struct {
+	Horizon     bool             // a restart of the process loses what the strategy has decided
+	WarmupUntil market.Timestamp // earlier session timers belong to warm-up; may be 0
+
+	HasOnTimer    bool
+	HandlesOrders bool // the strategy has OnFill or OnOrder
+}
+
+// timerCall is the argument of OnTimer. It has the fields of strategy.Timer, which documents them.
+type timerCall struct {
+	Key     string
+	Due     int64
+	Missed  int
+	Session calendar.Session
+	Late    bool
+}
+
 // timersExec is what timers needs of exec.
 type timersExec interface {
 	movesStop(t dueTimer) bool
@@ -36,8 +58,8 @@ type timersExec interface {
 	undoStopMoves(dropped func(dueTimer) bool) error
 }
 
-func newTimers(run *runState, deliver func(root, Timer) error, bars *bars, attempt func(string) bool, exec timersExec) timers {
-	return timers{runState: run, deliver: deliver, bars: bars, attempt: attempt, exec: exec}
+func newTimers(rs *runState, cfg timersConfig, deliver func(orderkey.Root, timerCall) error, bars *bars, attempt func(string) bool, exec timersExec) timers {
+	return timers{run: rs, cfg: cfg, deliver: deliver, bars: bars, attempt: attempt, exec: exec}
 }
 
 type timerKey string
@@ -62,8 +84,8 @@ func (ts *timers) after(key string, d time.Duration) {
 	if !ts.admitsSet(key) {
 		return
 	}
-	if ts.source.replayed() && ts.store.current != nil {
-		ts.setInPast(key, ts.startup.replayTime()+market.Timestamp(max(d, 0)))
+	if ts.run.source.replayed() && ts.store.current != nil {
+		ts.setInPast(key, ts.run.startup.replayTime()+market.Timestamp(max(d, 0)))
 		return
 	}
 	ts.set(tick{key: key, due: ts.timerClock(key) + int64(max(d, 0))})
@@ -82,15 +104,15 @@ func (ts *timers) every(key string, d time.Duration) {
 
 func (ts *timers) stop(key string) {
 	changes := ts.pending(key).due != 0 // or else it must not keep a late bar from setting the timer
-	if (!changes || ts.claim(key)) && !ts.keepsStored(key) && (!ts.repeating() || !ts.store.lost[key]) {
+	if (!changes || ts.claim(key)) && !ts.keepsStored(key) && (!ts.run.repeating() || !ts.store.lost[key]) {
 		ts.remove(key)
 	}
 }
 
 func (ts *timers) remove(key string) {
-	ts.self.Cancel(timerKey(key))
+	ts.run.scheduler.Cancel(timerKey(key))
 	ts.sessions.remove(key)
-	if !ts.repeating() { // a replayed Stop does not prevent the repeat of an early call
+	if !ts.run.repeating() { // a replayed Stop does not prevent the repeat of an early call
 		delete(ts.orphans.keys, key)
 	}
 	ts.note(key, storedTimer{at: ts.store.current[key].at})
@@ -100,16 +122,16 @@ func (ts *timers) set(t tick) {
 	ts.sessions.remove(t.key)
 	if s := &ts.store; s.current != nil {
 		old := s.current[t.key]
-		fromStart := ts.startup.inOnStart() || old.fromStart && t.period > 0 && old.period == t.period
-		ts.note(t.key, storedTimer{due: ts.wallOf(t.due), period: t.period, fromStart: fromStart})
+		fromStart := ts.run.startup.inOnStart() || old.fromStart && t.period > 0 && old.period == t.period
+		ts.note(t.key, storedTimer{due: ts.run.wallOf(t.due), period: t.period, fromStart: fromStart})
 	}
-	ts.self.After(timerKey(t.key), time.Duration(t.due-ts.clock()), Message{kind: gotTimer, payload: t})
+	ts.run.scheduler.Wake(timerKey(t.key), time.Duration(t.due-ts.run.clock()), wakeTimer, t)
 }
 
 // advance schedules the tick after t before the handler runs, so that the handler can cancel it. It
 // keeps to the original schedule, so that late ticks cause no drift.
-func (ts *timers) advance(t tick) Timer {
-	told := Timer{Key: t.key, Due: t.due}
+func (ts *timers) advance(t tick) timerCall {
+	told := timerCall{Key: t.key, Due: t.due}
 	if t.period > 0 {
 		told.Missed = int(max(0, ts.timerClock(t.key)-t.due) / int64(t.period))
 		ts.set(tick{t.key, t.due + int64(told.Missed+1)*int64(t.period), t.period})
@@ -126,7 +148,7 @@ func (ts *timers) onTick(t tick) error {
 	}
 	if ts.awaitsReset() {
 		ts.store.late[t.key] = true
-		ts.self.After(timerKey(t.key), pollEvery, Message{kind: gotTimer, payload: t})
+		ts.run.scheduler.Wake(timerKey(t.key), pollEvery, wakeTimer, t)
 		return nil
 	}
 	if ts.store.late[t.key] {
@@ -134,22 +156,22 @@ func (ts *timers) onTick(t tick) error {
 	}
 	setting := ts.pending(t.key)
 	told := ts.advance(t)
-	if ts.on.timer == nil {
+	if !ts.cfg.HasOnTimer {
 		return nil
 	}
-	return ts.deliverTick(ts.moment(ofTimer, t.key, t.due), told, setting)
+	return ts.deliverTick(ts.run.moment(orderkey.OfTimer, t.key, t.due), told, setting)
 }
 
 // timerClock reads the clock for the timer with the given key. Its result is recorded, unlike that
 // of clock, which must not influence the strategy.
 func (ts *timers) timerClock(key string) int64 {
-	now := ts.clock()
-	if ts.tape == nil {
+	now := ts.run.clock()
+	if ts.run.tape == nil {
 		return now
 	}
-	if c := ts.tape.answer(answerKey{of: answerClock, name: key}); c != nil {
-		relative(c, &now, ts.instant)
-		ts.tape.end()
+	if c := ts.run.tape.Answer(answerClock, key); c != nil {
+		coding.Relative(c, &now, ts.run.instant)
+		ts.run.tape.End()
 	}
 	return now
 }
@@ -174,7 +196,7 @@ type sessionTimer struct {
 func (ts *timers) occurrence(r sessionRule, t time.Time) sessionTimer {
 	session := r.calendar.Next(t)
 	end := session.End()
-	if !ts.timersUseSessionEnd() {
+	if !ts.run.timersUseSessionEnd() {
 		end = session.Close
 	}
 	due := end.Add(r.offset)
@@ -213,37 +235,37 @@ func (ts sessionTimers) earliest(before market.Timestamp, skip func(*sessionTime
 
 func (ts *timers) setSession(r sessionRule, of []market.Instrument) {
 	if r.offset.Abs() >= time.Duration(day) {
-		ts.fail("session timer %q has an offset of %v, want less than a day", r.key, r.offset)
+		ts.run.fail("session timer %q has an offset of %v, want less than a day", r.key, r.offset)
 		return
 	}
 	if len(of) == 0 {
-		of = ts.configured()
+		of = ts.run.configured()
 	}
 	for n, i := range of {
-		switch _, mine := ts.places[i]; {
+		switch _, mine := ts.run.places[i]; {
 		case !mine:
-			ts.fail("session timer %q: the strategy is not configured for %s", r.key, i)
+			ts.run.fail("session timer %q: the strategy is not configured for %s", r.key, i)
 		case n == 0:
-			r.calendar = ts.cfg.Calendars[i]
-		case ts.cfg.Calendars[i].String() != r.calendar.String():
-			ts.fail("session timer %q: %s and %s have different calendars; pass one instrument to AtOpen or AtClose", r.key, of[0], i)
+			r.calendar = ts.run.cfg.Calendars[i]
+		case ts.run.cfg.Calendars[i].String() != r.calendar.String():
+			ts.run.fail("session timer %q: %s and %s have different calendars; pass one instrument to AtOpen or AtClose", r.key, of[0], i)
 		}
 	}
 	isSet := func(t sessionTimer) bool { return t.sessionRule == r }
-	if ts.fault != nil || !ts.claim(r.key) || slices.ContainsFunc(ts.sessions, isSet) {
+	if ts.run.fault != nil || !ts.claim(r.key) || slices.ContainsFunc(ts.sessions, isSet) {
 		return
 	}
-	if r.calendar == nil && ts.startup.inOnStart() {
-		ts.log.Warn("session timer has no calendar, so sessions open and close at midnight UTC; set --calendar or instruments[].calendar", "key", r.key)
+	if r.calendar == nil && ts.run.startup.inOnStart() {
+		ts.run.log.Warn("session timer has no calendar, so sessions open and close at midnight UTC; set --calendar or instruments[].calendar", "key", r.key)
 	}
-	from := market.StampOf(ts.now)
+	from := market.StampOf(ts.run.now)
 	switch {
-	case ts.source.replayed():
-		from = ts.startup.replayTime() + 1
-	case !ts.startup.inOnStart():
+	case ts.run.source.replayed():
+		from = ts.run.startup.replayTime() + 1
+	case !ts.run.startup.inOnStart():
 		from++ // or else a timer that sets itself would never stop firing
 	}
-	if !ts.source.replayed() && (ts.startup.inOnStart() || ts.startup.catchingUp() && !ts.startup.refilling()) {
+	if !ts.run.source.replayed() && (ts.run.startup.inOnStart() || ts.run.startup.catchingUp() && !ts.run.startup.refilling()) {
 		from = ts.resumeFrom(r, from)
 	}
 	ts.addSession(r, from)
@@ -253,7 +275,7 @@ func (ts *timers) addSession(r sessionRule, from market.Timestamp) {
 	ts.remove(r.key)
 	t := ts.firstOccurrence(r, from)
 	ts.sessions = append(ts.sessions, t)
-	ts.noteSession(&t, ts.startup.inOnStart(), ts.store.inherited[r.key].fired)
+	ts.noteSession(&t, ts.run.startup.inOnStart(), ts.store.inherited[r.key].fired)
 	ts.scheduleSessions()
 }
 
@@ -261,7 +283,7 @@ func (ts *timers) addSession(r sessionRule, from market.Timestamp) {
 // missed.
 func (ts *timers) firstOccurrence(r sessionRule, from market.Timestamp) sessionTimer {
 	t := ts.occurrence(r, (from - 1).Time().Add(-max(r.offset, 0)))
-	for t.due < from && (!ts.startup.inOnStart() || !ts.missedAtStart(&t)) {
+	for t.due < from && (!ts.run.startup.inOnStart() || !ts.missedAtStart(&t)) {
 		t = ts.following(&t)
 	}
 	return t
@@ -270,7 +292,7 @@ func (ts *timers) firstOccurrence(r sessionRule, from market.Timestamp) sessionT
 // missedAtStart reports whether t was due while the strategy was down. Without a stored timer, that is
 // assumed if it started between t and the close that t precedes.
 func (ts *timers) missedAtStart(t *sessionTimer) bool {
-	started := ts.startTime()
+	started := ts.run.startTime()
 	if old, ok := ts.store.inherited[t.key]; ok && old.follows(t.sessionRule) {
 		return old.due <= t.due && t.due <= started
 	}
@@ -285,26 +307,26 @@ const openingGrace = 2 * time.Second
 // only within its session, and for a kill switch only if it is a late call after a start.
 func (ts *timers) awaitsGate(t *sessionTimer) bool {
 	missed := ts.missedAtStart(t)
-	due := ts.timersAwaitGate() && t.due <= market.StampOf(ts.now) && !ts.now.Before(t.session.Open)
-	if !missed && !due || ts.onHistory() {
+	due := ts.run.timersAwaitGate() && t.due <= market.StampOf(ts.run.now) && !ts.run.now.Before(t.session.Open)
+	if !missed && !due || ts.run.onHistory() {
 		return false
 	}
-	if !ts.now.Before(t.end) { // after downtime, it can wait in the session of the start
-		if s := t.calendar.Next(ts.startTime().Time()); !missed || ts.now.Before(s.Open) || !ts.now.Before(s.End()) {
+	if !ts.run.now.Before(t.end) { // after downtime, it can wait in the session of the start
+		if s := t.calendar.Next(ts.run.startTime().Time()); !missed || ts.run.now.Before(s.Open) || !ts.run.now.Before(s.End()) {
 			return false
 		}
 	}
-	g := ts.cfg.World.Gate(market.Instrument{})
+	g := ts.run.cfg.Gate(market.Instrument{})
 	return (missed || g.Why != risk.CodeTripped) && ts.blocks(&g)
 }
 
 // blocks reports whether the strategy's mode g would refuse the orders of a timer.
-func (ts *timers) blocks(g *Gate) bool {
+func (ts *timers) blocks(g *run.Gate) bool {
 	trades := func(i market.Instrument) bool {
-		mode := ts.cfg.World.Gate(i).Mode
+		mode := ts.run.cfg.Gate(i).Mode
 		return mode == risk.Open || mode == risk.ReduceOnly
 	}
-	return g.Mode != risk.Open && (ts.now.Sub(g.Since) < openingGrace || !slices.ContainsFunc(ts.configured(), trades))
+	return g.Mode != risk.Open && (ts.run.now.Sub(g.Since) < openingGrace || !slices.ContainsFunc(ts.run.configured(), trades))
 }
 
 type sessionsKey struct{}
@@ -312,7 +334,7 @@ type sessionsKey struct{}
 // scheduleSessions sets the timer for the earliest one. Like the close of a bar, it waits behind
 // the market data.
 func (ts *timers) scheduleSessions() {
-	if len(ts.sessions) == 0 || ts.source.replayed() {
+	if len(ts.sessions) == 0 || ts.run.source.replayed() {
 		return
 	}
 	wait := time.Duration(math.MaxInt64)
@@ -320,15 +342,15 @@ func (ts *timers) scheduleSessions() {
 		if t := &ts.sessions[n]; ts.awaitsGate(t) {
 			wait = min(wait, pollEvery)
 		} else {
-			wait = min(wait, ts.bars.afterFeedBars(t.due).Time().Sub(ts.now))
+			wait = min(wait, ts.bars.afterFeedBars(t.due).Time().Sub(ts.run.now))
 		}
 	}
-	ts.self.After(sessionsKey{}, wait, Message{kind: gotBarTimer})
+	ts.run.scheduler.Wake(sessionsKey{}, wait, wakeReview, nil)
 }
 
 // fireSessions delivers the timers that are due.
 func (ts *timers) fireSessions() error {
-	now := market.StampOf(ts.now)
+	now := market.StampOf(ts.run.now)
 	for {
 		t := ts.sessions.earliest(never, ts.awaitsGate)
 		if t == nil || ts.bars.afterFeedBars(t.due) > now {
@@ -346,7 +368,7 @@ func (ts *timers) fireSessions() error {
 // rewindSessions moves the timers of OnStart back to the start of the warm-up data.
 func (ts *timers) rewindSessions() {
 	for n, t := range ts.sessions {
-		if past := ts.firstOccurrence(t.sessionRule, ts.startup.replayTime()); past.due < t.due && !ts.startup.hasState() {
+		if past := ts.firstOccurrence(t.sessionRule, ts.run.startup.replayTime()); past.due < t.due && !ts.run.startup.hasState() {
 			ts.sessions[n] = past
 		}
 	}
@@ -354,12 +376,12 @@ func (ts *timers) rewindSessions() {
 
 // replaySessions delivers the timers that are due before the given time as warm-up.
 func (ts *timers) replaySessions(before market.Timestamp) error {
-	for !ts.startup.hasState() {
+	for !ts.run.startup.hasState() {
 		t := ts.sessions.earliest(min(before, ts.replayLimit()), ts.missedAtStart)
 		if t == nil {
 			break
 		}
-		ts.startup.replayAt(max(ts.startup.replayTime(), t.due))
+		ts.run.startup.replayAt(max(ts.run.startup.replayTime(), t.due))
 		if err := ts.fireSession(*t, 0); err != nil {
 			return err
 		}
@@ -384,29 +406,29 @@ func (ts *timers) fireSession(t sessionTimer, missed int) error {
 	}
 	ts.sessions[n] = ts.following(&t)
 	ts.noteSession(&ts.sessions[n], ts.store.current[t.key].fromStart, t.due)
-	ts.uncommitted.need(commitAfterOrders)
-	if ts.on.timer == nil {
+	ts.run.uncommitted.need(commitAfterOrders)
+	if !ts.cfg.HasOnTimer {
 		return nil
 	}
 	until := ts.cfg.WarmupUntil
 	past := until != 0 && (t.due < until || t.due == until && t.atClose)
-	defer ts.enterSource(ts.enterSource(ts.source.orPast(past)))
+	defer ts.run.enterSource(ts.run.enterSource(ts.run.source.orPast(past)))
 	from := fromSessionTimer
-	if t.due < market.StampOf(t.end) && !ts.now.Before(t.end) && !ts.onHistory() {
+	if t.due < market.StampOf(t.end) && !ts.run.now.Before(t.end) && !ts.run.onHistory() {
 		from = fromExpired
 	}
-	defer ts.enterOrigin(ts.enterOrigin(from))
-	told := Timer{Key: t.key, Due: ts.instant + int64(t.due-market.StampOf(ts.now)), Missed: missed, Session: t.session}
-	if ts.store.current != nil && ts.source == sourceLive && ts.missedAtStart(&t) {
+	defer ts.run.enterOrigin(ts.run.enterOrigin(from))
+	told := timerCall{Key: t.key, Due: ts.run.instant + int64(t.due-market.StampOf(ts.run.now)), Missed: missed, Session: t.session}
+	if ts.store.current != nil && ts.run.source == sourceLive && ts.missedAtStart(&t) {
 		told.Late = true
 		if !ts.admitsLate(&told, t.due) {
 			return nil
 		}
 	}
-	return ts.deliverWatched(momentRoot(0, ofTimer, t.key, int64(t.due)), told)
+	return ts.deliverWatched(orderkey.MomentRoot(0, orderkey.OfTimer, t.key, int64(t.due)), told)
 }
 
 // sessionIsDue reports whether a session timer is due and has not run, as when it waits for the gate.
 func (ts *timers) sessionIsDue() bool {
-	return ts.sessions.earliest(market.StampOf(ts.now)+1, nil) != nil
+	return ts.sessions.earliest(market.StampOf(ts.run.now)+1, nil) != nil
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/strategy/internal/orderkey"
 )
 
 // This file repeats the timer calls that were made while past bars were overdue; see shell_overdue.go.
@@ -19,17 +20,17 @@ type earlyTimers struct {
 
 // earlyCall is a call of OnTimer that has to be repeated.
 type earlyCall struct {
-	root   root
-	timer  Timer
+	root   orderkey.Root
+	timer  timerCall
 	at     time.Time
 	origin origin
 	next   storedTimer // of its key, after the call
 }
 
 // keepEarly notes a call that has just been made.
-func (ts *timers) keepEarly(r root, t Timer) {
+func (ts *timers) keepEarly(r orderkey.Root, t timerCall) {
 	calls := slices.DeleteFunc(ts.early.calls, func(c earlyCall) bool { return c.timer.Key == t.Key })
-	ts.early.calls = append(calls, earlyCall{r, t, ts.now, ts.origin, ts.store.current[t.Key]})
+	ts.early.calls = append(calls, earlyCall{r, t, ts.run.now, ts.run.origin, ts.store.current[t.Key]})
 	if ts.orphans.running { // the repeat is an orphan too, unless the replay sets the timer
 		ts.orphans.add(t.Key)
 	}
@@ -66,11 +67,11 @@ func (ts *timers) restoreSessions() {
 func (ts *timers) repeatEarly() error {
 	calls := ts.early.calls
 	ts.early = earlyTimers{}
-	defer ts.enterOrigin(ts.origin)
+	defer ts.run.enterOrigin(ts.run.origin)
 	for _, c := range calls {
-		ts.enterOrigin(c.origin)
+		ts.run.enterOrigin(c.origin)
 		if ts.outlived(&c) {
-			ts.enterOrigin(fromExpired)
+			ts.run.enterOrigin(fromExpired)
 		}
 		c.timer.Late = true
 		if err := ts.deliverTick(c.root, c.timer, dueTimer{key: c.timer.Key}); err != nil {
@@ -83,7 +84,7 @@ func (ts *timers) repeatEarly() error {
 // outlived reports whether c is so old that it can only reduce positions.
 func (ts *timers) outlived(c *earlyCall) bool {
 	if session := c.timer.Session; !session.Close.IsZero() {
-		return c.at.Before(session.End()) && !ts.now.Before(session.End())
+		return c.at.Before(session.End()) && !ts.run.now.Before(session.End())
 	}
 	return ts.sessionPassedSince(c.at)
 }
@@ -91,8 +92,8 @@ func (ts *timers) outlived(c *earlyCall) bool {
 // replayLimit returns the time from which session timers do not belong to warm-up. One that falls due
 // during the wait for past bars is delivered after them, and can trade.
 func (ts *timers) replayLimit() market.Timestamp {
-	if ts.cfg.Backfill == nil || !ts.exitsDuringBackfill() || ts.startup.early() {
+	if !ts.run.cfg.Backfills || !ts.run.exitsDuringBackfill() || ts.run.startup.early() {
 		return never
 	}
-	return ts.startTime()
+	return ts.run.startTime()
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/failshut/failshut/internal/util/commit"
 	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/strategy/internal/coding"
 )
 
 // This file keeps the replay of bars from reviving a timer that has fired or was stopped. The absence
@@ -28,7 +29,7 @@ func (e *endedTimers) add(key string, at market.Timestamp, changes []commit.Entr
 	if !slices.Contains(*e, key) {
 		*e = append(*e, key)
 	}
-	changes = append(changes, encodeEntry(commit.Timers+key, &storedTimer{fired: max(at, endedEarlier)}, (*coder).storedTimer))
+	changes = append(changes, coding.EncodeEntry(commit.Timers+key, &storedTimer{fired: max(at, endedEarlier)}, codeStoredTimer))
 	if len(*e) > maxEndedTimers {
 		changes = append(changes, commit.Entry{Key: commit.Timers + (*e)[0]})
 		*e = (*e)[1:]
@@ -41,7 +42,11 @@ func (e *endedTimers) remove(key string) {
 }
 
 // marksEnded reports whether the next run's replay can set timers.
-func (ts *timers) marksEnded() bool { return ts.keepsTimers() && !ts.savesState && ts.bars.wanted() }
+func (ts *timers) marksEnded() bool {
+	return ts.run.keepsTimers() && !ts.run.savesState && ts.bars.wanted()
+}
 
 // revives reports whether the handler has past data, and sets a timer that has ended since.
-func (ts *timers) revives(key string) bool { return ts.repeating() && slices.Contains(ts.ended, key) }
+func (ts *timers) revives(key string) bool {
+	return ts.run.repeating() && slices.Contains(ts.ended, key)
+}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/strategy/internal/orderkey"
 )
 
 // This file repeats the session timers among handled bars, because their handlers may reset an indicator
@@ -13,13 +14,13 @@ import (
 // handledSessions returns the occurrences of the session timers since first that are over, earliest first.
 // A timer that no earlier run has stored gets those before last.
 func (ts *timers) handledSessions(first, last market.Timestamp) (all []sessionTimer) {
-	if ts.on.timer == nil {
+	if !ts.cfg.HasOnTimer {
 		return nil
 	}
 	for _, current := range ts.sessions {
 		until := last
 		if old := ts.store.inherited[current.key]; old.follows(current.sessionRule) {
-			until = min(old.due, ts.startTime())
+			until = min(old.due, ts.run.startTime())
 		}
 		for t := ts.firstOccurrence(current.sessionRule, first); t.due < until; t = ts.following(&t) {
 			all = append(all, t)
@@ -31,7 +32,7 @@ func (ts *timers) handledSessions(first, last market.Timestamp) (all []sessionTi
 
 // repeatSession calls OnTimer for one of them.
 func (ts *timers) repeatSession(t *sessionTimer) error {
-	ts.startup.replayAt(t.due)
-	timer := Timer{Key: t.key, Due: ts.instantOf(t.due), Session: t.session}
-	return ts.deliver(momentRoot(0, ofTimer, t.key, int64(t.due)), timer)
+	ts.run.startup.replayAt(t.due)
+	timer := timerCall{Key: t.key, Due: ts.run.instantOf(t.due), Session: t.session}
+	return ts.deliver(orderkey.MomentRoot(0, orderkey.OfTimer, t.key, int64(t.due)), timer)
 }

@@ -6,6 +6,8 @@ import (
 
 	"github.com/failshut/failshut/internal/util/commit"
 	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/strategy/internal/coding"
+	"github.com/failshut/failshut/strategy/internal/orderkey"
 )
 
 // This file resumes the plain timers of a run that has no saved state: orphans.
@@ -63,10 +65,10 @@ func (o *orphanTimers) onSet(key string) {
 // If a strategy has lost its saved state, they end with it, provided that it is flat or its suspension pages.
 func (ts *timers) resumeOrphans() {
 	s := &ts.store
-	if len(s.inherited) > 0 || ts.stored.Get(versionKey) != nil {
-		ts.lostExits.notePositions(ts.runState)
+	if len(s.inherited) > 0 || ts.run.stored.Get(versionKey) != nil {
+		ts.lostExits.notePositions(ts.run)
 	}
-	if s.restored || !ts.keepsTimers() || ts.savesState && (ts.stored.Get(commit.Lost) != nil || !ts.exposed()) {
+	if s.restored || !ts.run.keepsTimers() || ts.run.savesState && (ts.run.stored.Get(commit.Lost) != nil || !ts.run.exposed()) {
 		return
 	}
 	for _, key := range slices.Sorted(maps.Keys(s.inherited)) {
@@ -80,27 +82,27 @@ func (ts *timers) resumeOrphans() {
 }
 
 // deliverTick calls OnTimer for a plain timer that was set as t.
-func (ts *timers) deliverTick(r root, timer Timer, t dueTimer) error {
+func (ts *timers) deliverTick(r orderkey.Root, timer timerCall, t dueTimer) error {
 	defer ts.noteFired(t, ts.changes.requests)
 	if !ts.orphans.keys[t.key] {
 		return ts.deliverWatched(r, timer)
 	}
-	if ts.firstWarning("orphan timer") {
-		ts.log.Warn("a timer from before the restart fires without the strategy's fields, and can only reduce positions; "+
+	if ts.run.firstWarning("orphan timer") {
+		ts.run.log.Warn("a timer from before the restart fires without the strategy's fields, and can only reduce positions; "+
 			"embed strategy.Saved to keep them", "event", "timer", "key", t.key)
 	}
 	if ts.pending(t.key).due == 0 {
 		delete(ts.orphans.keys, t.key)
 	}
-	was := ts.origin
-	if !ts.startup.runsWithoutBars() { // no entry passes then, and the replay may yet set the timer
-		ts.enterOrigin(fromExpired)
+	was := ts.run.origin
+	if !ts.run.startup.runsWithoutBars() { // no entry passes then, and the replay may yet set the timer
+		ts.run.enterOrigin(fromExpired)
 	}
 	ts.orphans.running = true
 	err := ts.deliverWatched(r, timer)
 	ts.orphans.running = false
-	ts.enterOrigin(was)
-	if err != nil || ts.startup.catchingUp() { // whose end reviews all moves
+	ts.run.enterOrigin(was)
+	if err != nil || ts.run.startup.catchingUp() { // whose end reviews all moves
 		return err
 	}
 	return ts.exec.undoStopMoves(func(moved dueTimer) bool { return moved == t })
@@ -108,11 +110,11 @@ func (ts *timers) deliverTick(r root, timer Timer, t dueTimer) error {
 
 // loadLost inherits the timers that an earlier release has dropped, and stored only to report them.
 func (ts *timers) loadLost() {
-	for _, e := range ts.stored.Under(commit.LostTimers) {
-		due, ok := decodeEntry(ts.runState, e, (*coder).lostTimer)
+	for _, e := range ts.run.stored.Under(commit.LostTimers) {
+		due, ok := coding.DecodeEntry(ts.run.cfg.Commits, e, codeLostTimer)
 		switch key := e.Key[len(commit.LostTimers):]; {
 		case !ok:
-		case ts.keepsTimers():
+		case ts.run.keepsTimers():
 			ts.store.inherited[key] = storedTimer{due: due}
 			ts.orphans.add(key)
 		default:
@@ -121,11 +123,11 @@ func (ts *timers) loadLost() {
 	}
 }
 
-func (c *coder) lostTimer(due *market.Timestamp) {
+func codeLostTimer(c *coding.Coder, due *market.Timestamp) {
 	var since market.Timestamp
 	var held, entering []market.Instrument
-	number(c, due)
-	number(c, &since)
-	sequence(c, &held, (*coder).instrument)
-	sequence(c, &entering, (*coder).instrument)
+	coding.Number(c, due)
+	coding.Number(c, &since)
+	coding.Sequence(c, &held, (*coding.Coder).Instrument)
+	coding.Sequence(c, &entering, (*coding.Coder).Instrument)
 }

@@ -49,8 +49,10 @@ func (ts *timers) noteChange(key string, at market.Timestamp) {
 		return
 	}
 	ts.changes.note(key, at)
-	if ts.startup.isLive() {
-		ts.changes.prune(func() market.Timestamp { return min(ts.outages.earliest(), market.StampOf(ts.now)-maxUndetected) })
+	if ts.run.startup.isLive() {
+		ts.changes.prune(func() market.Timestamp {
+			return min(ts.run.outages.earliest(), market.StampOf(ts.run.now)-maxUndetected)
+		})
 	}
 }
 
@@ -61,7 +63,7 @@ func (ts *timers) onRequest() { ts.changes.requests++ }
 // its calls in time order.
 func (ts *timers) noteFired(t dueTimer, before uint64) {
 	ended := ts.pending(t.key).due == 0
-	if ended && ts.changes.requests != before && (ts.startup.isLive() || ts.startup.runsWithoutBars()) {
+	if ended && ts.changes.requests != before && (ts.run.startup.isLive() || ts.run.startup.runsWithoutBars()) {
 		ts.noteChange(t.key, t.due)
 	}
 }
@@ -69,16 +71,16 @@ func (ts *timers) noteFired(t dueTimer, before uint64) {
 // claim precedes a handler's change of a timer, and reports whether to make it.
 func (ts *timers) claim(key string) bool {
 	c := &ts.changes
-	if ts.startup.isLive() || ts.startup.runsWithoutBars() && !ts.startup.catchingUp() {
-		ts.noteChange(key, market.StampOf(ts.now))
+	if ts.run.startup.isLive() || ts.run.startup.runsWithoutBars() && !ts.run.startup.catchingUp() {
+		ts.noteChange(key, market.StampOf(ts.run.now))
 		return true
 	}
-	late := ts.startup.refilling() || ts.root.ofBars() && !ts.repeating()
+	late := ts.run.startup.refilling() || ts.run.root.IsBars() && !ts.run.repeating()
 	switch {
-	case !late, c.at[key] <= ts.startup.replayTime(), slices.Contains(c.revived, key):
+	case !late, c.at[key] <= ts.run.startup.replayTime(), slices.Contains(c.revived, key):
 	case ts.pending(key).due != 0:
 		return false
-	case ts.root.ofBars():
+	case ts.run.root.IsBars():
 		c.revived = append(c.revived, key)
 	default: // the handler of a timer that a bar has set
 		delete(c.at, key)

@@ -10,6 +10,8 @@ import (
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/coding"
+	"github.com/failshut/failshut/strategy/internal/orderkey"
 )
 
 // This file stores the timers, and resumes those of an earlier run.
@@ -28,15 +30,15 @@ type storedTimer struct {
 	reduces bool // it was overdue when a handler of past data set it
 }
 
-func (c *coder) storedTimer(t *storedTimer) {
-	number(c, &t.due)
-	number(c, &t.period)
+func codeStoredTimer(c *coding.Coder, t *storedTimer) {
+	coding.Number(c, &t.due)
+	coding.Number(c, &t.period)
 	c.Bool(&t.fromStart)
 	c.Bool(&t.session)
 	c.Bool(&t.atClose)
-	text(c, &t.calendar)
-	number(c, &t.fired)
-	number(c, &t.at)
+	coding.Text(c, &t.calendar)
+	coding.Number(c, &t.fired)
+	coding.Number(c, &t.at)
 	c.Bool(&t.reduces)
 }
 
@@ -58,24 +60,24 @@ type timerStore struct {
 
 // load reads the stored timers, before OnStart.
 func (ts *timers) load(restored bool) {
-	held := ts.stored.Get(commit.Recovered) != nil
+	held := ts.run.stored.Get(commit.Recovered) != nil
 	ts.store = timerStore{
 		inherited: map[string]storedTimer{}, current: map[string]storedTimer{},
 		changed: map[string]bool{}, late: map[string]bool{}, firedLate: map[string]bool{}, lost: map[string]bool{},
 		restored: restored, held: held,
 	}
 	ts.loadLost()
-	for _, e := range ts.stored.Under(commit.Timers) {
-		t, ok := decodeEntry(ts.runState, e, (*coder).storedTimer)
+	for _, e := range ts.run.stored.Under(commit.Timers) {
+		t, ok := coding.DecodeEntry(ts.run.cfg.Commits, e, codeStoredTimer)
 		switch key := e.Key[len(commit.Timers):]; {
 		case !ok:
-		case t.isEnded() && ts.keepsTimers() && ts.bars.wanted():
+		case t.isEnded() && ts.run.keepsTimers() && ts.bars.wanted():
 			ts.ended = append(ts.ended, key)
 			if t.fired != endedEarlier {
 				ts.changes.note(key, t.fired)
 			}
 			ts.store.changed[key] = true // or else the first commit would delete it
-		case !ts.keepsTimers() && !ts.savesState && t.period > 0 && !t.session && !t.fromStart && ts.ordersByTime():
+		case !ts.run.keepsTimers() && !ts.run.savesState && t.period > 0 && !t.session && !t.fromStart && ts.run.ordersByTime():
 			ts.store.lost[key] = true
 		default:
 			ts.store.inherited[key] = ts.orphans.load(key, t)
@@ -97,7 +99,7 @@ func (ts *timers) note(key string, t storedTimer) {
 	delete(s.late, key)
 	delete(s.lost, key)
 	s.changed[key] = true
-	ts.uncommitted.need(commitSoon)
+	ts.run.uncommitted.need(commitSoon)
 }
 
 // at implements Context.At. OnStart cannot repeat a call that the restored state reflects.
@@ -106,16 +108,16 @@ func (ts *timers) at(key string, at time.Time) {
 		return
 	}
 	s, done := &ts.store, storedTimer{at: market.StampOf(at)}
-	if old, ok := s.inherited[key]; ok && ts.startup.inOnStart() && s.restored && old == done {
+	if old, ok := s.inherited[key]; ok && ts.run.startup.inOnStart() && s.restored && old == done {
 		ts.note(key, done)
 		return
 	}
-	if ts.source.replayed() && s.current != nil {
+	if ts.run.source.replayed() && s.current != nil {
 		ts.setInPast(key, done.at)
 		return
 	}
-	ts.after(key, at.Sub(ts.now))
-	if t, ok := s.current[key]; ok && ts.startup.inOnStart() {
+	ts.after(key, at.Sub(ts.run.now))
+	if t, ok := s.current[key]; ok && ts.run.startup.inOnStart() {
 		t.at = done.at
 		s.current[key] = t
 	}
@@ -125,13 +127,13 @@ func (ts *timers) at(key string, at time.Time) {
 // set only if it was still pending.
 func (ts *timers) setInPast(key string, due market.Timestamp) {
 	switch old := ts.store.inherited[key]; {
-	case ts.repeating() && (ts.store.firedLate[key] || ts.store.lost[key]):
-	case ts.repeating() && old.due != 0 && !old.session:
+	case ts.run.repeating() && (ts.store.firedLate[key] || ts.store.lost[key]):
+	case ts.run.repeating() && old.due != 0 && !old.session:
 		ts.resumeTick(key, &old)
-	case ts.repeating() && ts.stored.Get(versionKey) != nil && due <= market.StampOf(ts.now):
+	case ts.run.repeating() && ts.run.stored.Get(versionKey) != nil && due <= market.StampOf(ts.run.now):
 		ts.stop(key)
 	default:
-		ts.resumeTick(key, &storedTimer{due: due, reduces: due <= market.StampOf(ts.now)})
+		ts.resumeTick(key, &storedTimer{due: due, reduces: due <= market.StampOf(ts.run.now)})
 	}
 }
 
@@ -154,8 +156,8 @@ func (ts *timers) save(changes []commit.Entry) []commit.Entry {
 		}
 		ts.ended.remove(key)
 		entry := commit.Entry{Key: commit.Timers + key}
-		if ok && (ts.savesState || t.session || t.period == 0 || !t.fromStart && ts.ordersByTime()) {
-			entry = encodeEntry(entry.Key, new(ts.orphans.stored(key, t)), (*coder).storedTimer)
+		if ok && (ts.run.savesState || t.session || t.period == 0 || !t.fromStart && ts.run.ordersByTime()) {
+			entry = coding.EncodeEntry(entry.Key, new(ts.orphans.stored(key, t)), codeStoredTimer)
 		}
 		changes = append(changes, entry)
 	}
@@ -182,7 +184,7 @@ func (ts *timers) resume() {
 			ts.resumeTick(key, &old)
 		default:
 			s.lost[key] = true
-			ts.log.Warn("a timer was dropped in the restart, because the strategy's state was not restored",
+			ts.run.log.Warn("a timer was dropped in the restart, because the strategy's state was not restored",
 				"event", "timer", "key", key, "due", old.due.String())
 		}
 	}
@@ -192,7 +194,7 @@ func (ts *timers) resume() {
 // continuesWithoutBars reports whether a timer of an older recording resumes without saved state,
 // because the bars that would set it again are overdue.
 func (ts *timers) continuesWithoutBars(key string, t *storedTimer) bool {
-	return ts.startup.reducesOnly() && !ts.savesState && !ts.exec.movesStop(dueTimer{key, t.due})
+	return ts.run.startup.reducesOnly() && !ts.run.savesState && !ts.exec.movesStop(dueTimer{key, t.due})
 }
 
 // pending returns the setting of a timer. Its due time is 0 if there is none.
@@ -205,17 +207,17 @@ func (ts *timers) dropped(t dueTimer) bool {
 }
 
 func (ts *timers) resumeTick(key string, t *storedTimer) {
-	ts.set(tick{key, ts.instantOf(t.due), t.period})
+	ts.set(tick{key, ts.run.instantOf(t.due), t.period})
 	ts.note(key, *t)
-	if t.due <= market.StampOf(ts.now) {
+	if t.due <= market.StampOf(ts.run.now) {
 		ts.store.late[key] = true
 	}
 }
 
 func (ts *timers) resumeSession(key string, t *storedTimer) {
-	for _, i := range ts.instruments {
-		if r := (sessionRule{key, t.period, t.atClose, ts.cfg.Calendars[i]}); t.follows(r) {
-			ts.addSession(r, ts.resumeFrom(r, market.StampOf(ts.now)))
+	for _, i := range ts.run.instruments {
+		if r := (sessionRule{key, t.period, t.atClose, ts.run.cfg.Calendars[i]}); t.follows(r) {
+			ts.addSession(r, ts.resumeFrom(r, market.StampOf(ts.run.now)))
 			return
 		}
 	}
@@ -235,7 +237,7 @@ func (ts *timers) resumeFrom(r sessionRule, now market.Timestamp) market.Timesta
 // awaitsReset reports whether plain timers wait for the end of a suspension. Otherwise a recovered job
 // would spend its steps on refused orders.
 func (ts *timers) awaitsReset() bool {
-	ts.store.held = ts.store.held && ts.cfg.World.Gate(market.Instrument{}).Mode != risk.Open
+	ts.store.held = ts.store.held && ts.run.cfg.Gate(market.Instrument{}).Mode != risk.Open
 	return ts.store.held
 }
 
@@ -248,11 +250,11 @@ func (ts *timers) onLateTick(t tick) error {
 		if ts.hasLateBefore(due) || ts.sessions.earliest(due, ts.awaitsGate) != nil {
 			wait = time.Millisecond
 		}
-	} else if t.period == 0 || time.Duration(ts.instant-ts.startup.readySince()) < t.period {
+	} else if t.period == 0 || time.Duration(ts.run.instant-ts.run.startup.readySince()) < t.period {
 		wait = pollEvery
 	}
 	if wait > 0 {
-		ts.self.After(timerKey(t.key), wait, Message{kind: gotTimer, payload: t})
+		ts.run.scheduler.Wake(timerKey(t.key), wait, wakeTimer, t)
 		return nil
 	}
 	return ts.fireLate(t)
@@ -260,15 +262,15 @@ func (ts *timers) onLateTick(t tick) error {
 
 // sessionPassedSince reports whether a whole session lies between at and now.
 func (ts *timers) sessionPassedSince(at time.Time) bool {
-	if len(ts.instruments) == 0 {
+	if len(ts.run.instruments) == 0 {
 		return false
 	}
-	cal := ts.cfg.Calendars[ts.instruments[0]]
+	cal := ts.run.cfg.Calendars[ts.run.instruments[0]]
 	session := cal.Next(at)
 	if session.Open.Before(at) {
 		session = cal.Next(session.Close)
 	}
-	return !ts.now.Before(session.Close)
+	return !ts.run.now.Before(session.Close)
 }
 
 func (ts *timers) hasLateBefore(due market.Timestamp) bool {
@@ -281,17 +283,17 @@ func (ts *timers) hasLateBefore(due market.Timestamp) bool {
 }
 
 // admitsLate logs a timer that was due before the start, and reports whether to deliver it.
-func (ts *timers) admitsLate(t *Timer, due market.Timestamp) bool {
-	if ts.store.firedLate[t.Key] && ts.startup.catchingUp() && !ts.bars.afterCrash() { // each missed bar may set it again
+func (ts *timers) admitsLate(t *timerCall, due market.Timestamp) bool {
+	if ts.store.firedLate[t.Key] && ts.run.startup.catchingUp() && !ts.bars.afterCrash() { // each missed bar may set it again
 		return true
 	}
 	ts.store.firedLate[t.Key] = true
-	log := ts.log.With("event", "timer", "key", t.Key, "due", due.String(), "missed", t.Missed)
+	log := ts.run.log.With("event", "timer", "key", t.Key, "due", due.String(), "missed", t.Missed)
 	switch {
 	case !ts.attempt("timer " + t.Key + " " + strconv.FormatInt(int64(due), 10)):
 		log.Error("a timer is skipped, because the strategy has crashed on it twice")
 		return false
-	case ts.origin == fromExpired:
+	case ts.run.origin == fromExpired:
 		log.Warn("a timer was due while the strategy was down, and is so late that it can only reduce positions")
 	default:
 		log.Info("a timer was due while the strategy was down")
@@ -307,7 +309,7 @@ func (ts *timers) lostAtClose(e *orders.Event) bool {
 		return false
 	}
 	for key, old := range ts.store.inherited {
-		if old.atClose && root(e.Cause[:]) == momentRoot(0, ofTimer, key, int64(old.fired)) {
+		if old.atClose && orderkey.Root(e.Cause[:]) == orderkey.MomentRoot(0, orderkey.OfTimer, key, int64(old.fired)) {
 			return true
 		}
 	}

@@ -72,7 +72,7 @@ func (f *indicatorFinder) find(v reflect.Value, at foundIndicator, depth int, vi
 	}
 	switch t := v.Type(); {
 	case isIndicator(t):
-		at.Fill = fillOf(v)
+		at.Fill = lookbackOf(v)
 		visit(at)
 	case isPer(t):
 		v.Addr().Interface().(anyPer).each(func(i market.Instrument, element reflect.Value) {

@@ -95,7 +95,7 @@ func checkpointEncoded(v reflect.Value) undo {
 	}
 	var retuned reflect.Value
 	return func(retune bool) {
-		if old, now := fillOf(was), fillOf(v); old.Need > 0 && now.Need > 0 && old.Periods != now.Periods {
+		if old, now := lookbackOf(was), lookbackOf(v); old.Need > 0 && now.Need > 0 && old.Periods != now.Periods {
 			retuned = shallowCopy(v)
 		}
 		if retune && retuned.IsValid() {
@@ -106,8 +106,8 @@ func checkpointEncoded(v reflect.Value) undo {
 	}
 }
 
-// fillOf returns the zero Fill unless the addressable v is an indicator.
-func fillOf(v reflect.Value) lookback.Fill { return lookback.Of(v.Addr().Interface()) }
+// lookbackOf returns the zero Fill unless the addressable v is an indicator.
+func lookbackOf(v reflect.Value) lookback.Fill { return lookback.Of(v.Addr().Interface()) }
 
 func shallowCopy(v reflect.Value) reflect.Value {
 	c := reflect.New(v.Type()).Elem()

@@ -1,4 +1,4 @@
-package strategy
+package orderkey
 
 import (
 	"bytes"
@@ -16,7 +16,7 @@ func TestReportRootKeepsItsEncoding(t *testing.T) {
 		e := orders.Event{Evidence: 1, Order: market.ClOrdID(id), Request: "R", Exec: id}
 		e.Cause[3] = 9
 		want := sha256.Sum256(fmt.Appendf(e.Cause[:], "%q %q %q", e.Order, e.Request, e.Exec))
-		if got := reportRoot(1, &e, 1); !bytes.Equal(got[10:], want[:11]) {
+		if got := ReportRoot(1, &e, 1); !bytes.Equal(got[10:], want[:11]) {
 			t.Errorf("ID %q: root is %x, want it to end with %x", id, got, want[:11])
 		}
 	}

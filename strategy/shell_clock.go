@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/actors"
+	"github.com/failshut/failshut/strategy/internal/coding"
 )
 
 // One message can call many handlers: the bars of all instruments, a batch of warm-up data, or OnFill
@@ -29,12 +30,11 @@ const (
 // messageClock is the progress of time within the current message.
 type messageClock struct {
 	kind  clockKind
-	calls int   // of the strategy's code
-	spent int64 // by which runState.instant has advanced
+	calls int // of the strategy's code
 }
 
 // chooseClock must precede the first message of a run in an actor.
-func (s *runState) chooseClock() {
+func (s *shell) chooseClock() {
 	if !s.self.System().Deterministic() {
 		s.message.kind = clockReal
 	}
@@ -42,33 +42,31 @@ func (s *runState) chooseClock() {
 
 // beginMessage sets the time of a message. It reads a real clock itself, because the actor's reading
 // may be as old as the previous message.
-func (s *runState) beginMessage(c *actorContext) {
+func (s *shell) beginMessage(c *actorContext) {
 	s.self.actorContext = c
-	s.read = 0
+	s.run.read = 0
 	if s.message.kind == clockVirtual {
-		s.now = c.Now()
-		s.instant = c.Instant()
+		s.run.now = c.Now()
+		s.run.instant = c.Instant()
 		return
 	}
-	s.now = c.Fresh()
-	s.instant = c.System().Instant(s.now)
+	s.run.now = c.Fresh()
+	s.run.instant = c.System().Instant(s.run.now)
+	s.run.spent = 0
 	s.message = messageClock{kind: clockReal}
 }
 
 // beginRecordedMessage is beginMessage for a replay.
-func (s *runState) beginRecordedMessage(now time.Time, instant int64) {
-	s.read = 0
-	s.now = now
-	s.instant = instant
+func (s *shell) beginRecordedMessage(now time.Time, instant int64) {
+	s.run.read = 0
+	s.run.now = now
+	s.run.instant = instant
+	s.run.spent = 0
 	s.message = messageClock{kind: clockRecorded}
 }
 
-// messageInstant returns the monotonic time at which the current message began. Unlike s.instant, it
-// is the same for all of its handlers.
-func (s *runState) messageInstant() int64 { return s.instant - s.message.spent }
-
 // beginCall must precede each call of the strategy's code that a replay repeats.
-func (s *runState) beginCall() {
+func (s *shell) beginCall() {
 	if s.message.kind != clockVirtual { // kept small so that it is inlined
 		s.advanceClock()
 	}
@@ -76,59 +74,59 @@ func (s *runState) beginCall() {
 
 // checkAbandoned returns an error if the run was abandoned since an earlier call for the same message.
 // One message can make many calls, as in a warm-up, and they must not go on beside the next run.
-func (s *runState) checkAbandoned() error {
+func (s *shell) checkAbandoned() error {
 	var err error
 	switch {
 	case s.message.calls == 0:
 		return nil
 	case s.message.kind == clockReal && errors.Is(s.self.Fence().Check(), actors.ErrFenced):
 		err = actors.ErrFenced
-	case !s.replaying:
+	case !s.run.replaying:
 		return nil
 	}
-	return s.observed("abandoned "+strconv.Itoa(s.message.calls), err)
+	return s.self.observed("abandoned "+strconv.Itoa(s.message.calls), err)
 }
 
 // stopEndsBatch reports whether a batch has to end after n events, because the run has been asked
 // to stop. The first event is always handled, so that a batch makes progress.
-func (s *runState) stopEndsBatch(n int) bool {
+func (s *shell) stopEndsBatch(n int) bool {
 	var err error
 	switch {
 	case n == 0:
 		return false
 	case s.message.kind == clockReal && s.self.Context().Err() != nil:
 		err = context.Canceled
-	case !s.replaying:
+	case !s.run.replaying:
 		return false
 	}
-	return s.observed(fmt.Sprintf("stop %d %d", s.message.calls, n), err) != nil
+	return s.self.observed(fmt.Sprintf("stop %d %d", s.message.calls, n), err) != nil
 }
 
 // beat restarts the watchdog's timeout.
-func (s *runState) beat() {
+func (s *shell) beat() {
 	if s.message.kind == clockReal {
 		s.self.Beat()
 	}
 }
 
-func (s *runState) advanceClock() {
+func (s *shell) advanceClock() {
 	s.beat()
 	m := &s.message
 	m.calls++
-	if m.calls == 1 || !s.readsClockPerHandler() { // the first call has the reading of its message
+	if m.calls == 1 || !s.run.readsClockPerHandler() { // the first call has the reading of its message
 		return
 	}
-	step := s.clock() - s.instant // 0 in a replay
+	step := s.run.clock() - s.run.instant // 0 in a replay
 	if m.kind == clockReal && step < clockStep {
 		return
 	}
 	if s.tape != nil {
 		if c := s.tape.answer(answerKey{of: answerCallTime, name: strconv.Itoa(m.calls)}); c != nil {
-			number(c, &step)
+			coding.Number(c, &step)
 			s.tape.end()
 		}
 	}
-	m.spent += step
-	s.instant += step
-	s.now = s.now.Add(time.Duration(step))
+	s.run.spent += step
+	s.run.instant += step
+	s.run.now = s.run.now.Add(time.Duration(step))
 }

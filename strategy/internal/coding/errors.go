@@ -1,0 +1,52 @@
+package coding
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/failshut/failshut/actors"
+	"github.com/failshut/failshut/mailbox"
+	"github.com/failshut/failshut/market"
+)
+
+// sentinels are the errors that a recorded error still wraps. Their positions are stored.
+var sentinels = [...]error{
+	mailbox.ErrFull, actors.ErrFenced, actors.ErrNotReady, context.Canceled, context.DeadlineExceeded,
+	market.ErrOverflow, market.ErrInvalid, market.ErrPrecision,
+}
+
+// RecordedError is an error that was read from a recording.
+type RecordedError struct {
+	Text  string
+	Wraps uint64 // a bit for each of sentinels
+}
+
+func (e RecordedError) Error() string { return e.Text }
+
+func (e RecordedError) Is(target error) bool {
+	n := slices.Index(sentinels[:], target)
+	return n >= 0 && e.Wraps>>n&1 == 1
+}
+
+func (c *Coder) Error(err *error) {
+	if !c.Present(*err != nil) {
+		if c.Reading {
+			*err = nil
+		}
+		return
+	}
+	var e RecordedError
+	if !c.Reading {
+		e.Text = (*err).Error()
+		for n, sentinel := range sentinels {
+			if errors.Is(*err, sentinel) {
+				e.Wraps |= 1 << n
+			}
+		}
+	}
+	Text(c, &e.Text)
+	if Number(c, &e.Wraps); c.Reading {
+		*err = e
+	}
+}

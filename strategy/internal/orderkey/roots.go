@@ -1,0 +1,224 @@
+package orderkey
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/binary"
+	"fmt"
+	"math/bits"
+	"strconv"
+
+	"github.com/failshut/failshut/feeds"
+	"github.com/failshut/failshut/internal/util/keytable"
+	"github.com/failshut/failshut/orders"
+	"github.com/failshut/failshut/risk"
+)
+
+// The first byte of a key is the type of the triggering event. These values are stored in the
+// journal.
+const (
+	ofData byte = iota + 1
+	ofReport
+	OfTimer
+	ofStart
+	OfOnce
+	ofState
+	ofTold
+	OfGate
+	OfStop
+	OfWant
+	OfRefusals
+	OfGap
+	OfSignal
+	OfResult
+	OfMessage
+	ofStandIn // any event of a stand-in; see ForStandIn
+)
+
+// Root is the prefix of a key that identifies the triggering event.
+type Root [21]byte
+
+// SetData identifies a market data event by journal epoch (incarnation), feed index and feed
+// position (epoch, seq). One packet can produce several events, so kind and the instrument's index
+// are included too. It writes in place, because copying bytes that were just written is slow.
+func (r *Root) SetData(incarnation uint32, feed uint8, kind byte, epoch uint32, seq uint64, place uint16) {
+	r[0] = ofData
+	binary.BigEndian.PutUint32(r[1:], incarnation)
+	r[5], r[6] = feed, kind
+	binary.BigEndian.PutUint32(r[7:], epoch)
+	binary.BigEndian.PutUint64(r[11:], seq)
+	binary.BigEndian.PutUint16(r[19:], place)
+}
+
+// SetTrade identifies a trade. Where trades share a position, a hash of position and trade ID
+// replaces the position, because both do not fit.
+func (r *Root) SetTrade(incarnation uint32, feed uint8, place uint16, pos feeds.Pos, id uint64, mid bool) {
+	r.SetData(incarnation, feed, 'T', pos.Epoch, pos.Seq, place-1)
+	if mid {
+		r[6] = 'M'
+	}
+	if id != 0 {
+		var text [20]byte
+		copy(text[:], r[7:19])
+		binary.BigEndian.PutUint64(text[12:], id)
+		sum := sha256.Sum256(text[:])
+		copy(r[7:19], sum[:])
+	}
+}
+
+// SetQuote identifies a quote. A book that recovers from silence is quoted again at its old
+// position, and that is a new event, so the count of outages goes into the high bits of the epoch.
+func (r *Root) SetQuote(incarnation uint32, feed uint8, place uint16, pos feeds.Pos, outages uint16) {
+	epoch := pos.Epoch ^ bits.Reverse32(uint32(outages))
+	r.SetData(incarnation, feed, 'Q', epoch, pos.Seq, place-1)
+}
+
+// SetBar identifies a bar by its end, because a built bar has no feed position of its own. The
+// position only separates rows of a file that have the same time. length is a barBuilder.id.
+func (r *Root) SetBar(incarnation uint32, length uint8, place uint16, b *feeds.Bar) {
+	r.SetData(incarnation, length, 'R', uint32(b.Seq), uint64(b.End), place-1)
+}
+
+// StateRoot identifies a feed state change. Several can occur at one feed position, so it hashes
+// the content and time as well.
+func StateRoot(incarnation uint32, feed uint8, e feeds.StateChange) Root {
+	var r Root
+	r[0] = ofState
+	binary.BigEndian.PutUint32(r[1:], incarnation)
+	r[5] = feed
+	text := fmt.Appendf(nil, "%d %d %s %d %t %s %d", e.Epoch, e.Seq, e.Instrument, e.State, e.Reset, e.Why, e.Mono)
+	sum := sha256.Sum256(text)
+	copy(r[6:], sum[:])
+	return r
+}
+
+// ReportRoot identifies an order event by its journal record, so that it has the same root when
+// redelivered after a crash. One record can produce several events, so the order, request and
+// execution IDs are included. An event without a record, such as a refusal, is identified by its
+// sequence number n and the journal epoch.
+func ReportRoot(incarnation uint32, e *orders.Event, n uint64) Root {
+	var r Root
+	if e.Evidence == 0 {
+		r[0] = ofTold
+		binary.BigEndian.PutUint64(r[1:], n)
+		binary.BigEndian.PutUint32(r[9:], incarnation)
+		return r
+	}
+	r[0] = ofReport
+	binary.BigEndian.PutUint64(r[1:], e.Evidence)
+	r[9] = byte(e.Kind)
+	text := append(make([]byte, 0, 160), e.Cause[:]...)
+	text = append(appendQuoted(text, string(e.Order)), ' ')
+	text = append(appendQuoted(text, string(e.Request)), ' ')
+	sum := sha256.Sum256(appendQuoted(text, e.Exec))
+	copy(r[10:], sum[:])
+	return r
+}
+
+// appendQuoted is strconv.AppendQuote, with a fast path for text that needs no escapes.
+func appendQuoted(b []byte, s string) []byte {
+	for i := range len(s) {
+		if c := s[i]; c < ' ' || c > '~' || c == '"' || c == '\\' {
+			return strconv.AppendQuote(b, s)
+		}
+	}
+	return append(append(append(b, '"'), s...), '"')
+}
+
+// Moments counts how often each root was used at one instant.
+type Moments struct {
+	instant int64
+	used    map[Root]uint32
+}
+
+// Next is MomentRoot for events that can recur before the clock moves, as a timer without delay
+// does in virtual time. Each recurrence at the monotonic time now gets its own root.
+func (m *Moments) Next(now int64, incarnation uint32, of byte, key string, due int64) Root {
+	if m.used == nil {
+		m.used = map[Root]uint32{}
+	}
+	if m.instant != now {
+		m.instant = now
+		clear(m.used)
+	}
+	r := MomentRoot(incarnation, of, key, due)
+	n := m.used[r]
+	m.used[r]++
+	binary.BigEndian.PutUint32(r[1:], binary.BigEndian.Uint32(r[1:])+n)
+	return r
+}
+
+// MomentRoot identifies an event by type, key and monotonic time. It includes the journal epoch
+// because the monotonic clock restarts with the process.
+func MomentRoot(incarnation uint32, of byte, key string, due int64) Root {
+	var r Root
+	r[0] = of
+	sum := sha256.Sum256([]byte(key))
+	copy(r[1:9], sum[:8])
+	binary.BigEndian.PutUint64(r[9:], uint64(due))
+	binary.BigEndian.PutUint32(r[17:], incarnation)
+	return r
+}
+
+// StartRoot identifies an OnStart call. It differs after every restart.
+func StartRoot(incarnation uint32, epoch uint64) Root {
+	var r Root
+	r[0] = ofStart
+	binary.BigEndian.PutUint32(r[1:], incarnation)
+	binary.BigEndian.PutUint64(r[5:], epoch)
+	return r
+}
+
+// Nth returns the key for the event's n-th request, counting from 0.
+func (r Root) Nth(n uint16) risk.Cause {
+	var d risk.Cause
+	copy(d[:], r[:])
+	binary.BigEndian.PutUint16(d[22:], n+1)
+	return d
+}
+
+// Once derives a key from the text given to Once.
+func Once(text string) risk.Cause {
+	var d risk.Cause
+	sum := sha256.Sum256([]byte(text))
+	d[0] = OfOnce
+	copy(d[1:17], sum[:16])
+	return d
+}
+
+// IsBar reports whether r identifies a bar.
+func (r *Root) IsBar() bool { return r[0] == ofData && r[6] == 'R' }
+
+// IsBarGroup reports whether r is a call of OnBars.
+func (r *Root) IsBarGroup() bool { return r[0] == ofData && r[6] == 'S' }
+
+// IsBars reports whether r identifies a bar, or the bars of OnBars.
+func (r *Root) IsBars() bool { return r[0] == ofData && (r[6] == 'R' || r[6] == 'S') }
+
+// IsZero is several times faster than comparing c with the zero value.
+func IsZero(c risk.Cause) bool {
+	return binary.NativeEndian.Uint64(c[:])|binary.NativeEndian.Uint64(c[8:])|binary.NativeEndian.Uint64(c[16:]) == 0
+}
+
+// Hash is the hash function for a keytable.Table of keys.
+func Hash(c risk.Cause) uint64 { return keytable.HashKey((*[24]byte)(&c)) }
+
+// Compare orders keys by their bytes.
+func Compare(a, b risk.Cause) int { return bytes.Compare(a[:], b[:]) }
+
+// ForStandIn returns the key that a stand-in uses in place of d. The strategy will derive d itself when
+// it gets the same event.
+func ForStandIn(d risk.Cause, incarnation uint32, epoch uint64) risk.Cause {
+	text := binary.BigEndian.AppendUint32(d[:], incarnation)
+	sum := sha256.Sum256(binary.BigEndian.AppendUint64(text, epoch))
+	var key risk.Cause
+	key[0] = ofStandIn
+	copy(key[1:17], sum[:])
+	return key
+}
+
+// SentByStandIn reports whether a stand-in has sent the order with this key for a target.
+func SentByStandIn(key risk.Cause) bool { return key[0] == ofStandIn }
+
+// PartByte lies between the root and the index of a Decision, and is otherwise zero.
+const PartByte = len(Root{})

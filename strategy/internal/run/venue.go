@@ -1,0 +1,94 @@
+package run
+
+import (
+	"slices"
+	"time"
+
+	"github.com/failshut/failshut/internal/util/ordersize"
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/orders"
+	"github.com/failshut/failshut/risk"
+)
+
+// Gate is a trading mode. It has the fields of strategy.Gate, which documents them.
+type Gate struct {
+	Scope      risk.Scope
+	Instrument market.Instrument
+	Mode       risk.Mode
+	Why        risk.Code
+	Since      time.Time
+}
+
+// OrderRouter sends requests to an account's order manager. Calls do not wait; an error means that
+// the request could not be queued.
+type OrderRouter interface {
+	Place(in risk.Intent) error
+	Cancel(strategy string, cause risk.Cause) error
+	CancelAll(strategy string) error
+}
+
+// Route is one account of a strategy, and what its venue supports. strategy.Routing documents the
+// fields.
+type Route struct {
+	Venue    market.Venue // zero for the first account
+	Account  market.Account
+	Desk     OrderRouter
+	Replace  bool
+	SetExits func(entry risk.Cause, to orders.Exits) error
+	TIFs     []market.TIF
+
+	NoWashTrades, NoReversal bool
+	StopPasses               func(market.Instrument) bool
+}
+
+// Accepts reports whether the venue has the time in force.
+func (r *Route) Accepts(tif market.TIF) bool { return len(r.TIFs) == 0 || slices.Contains(r.TIFs, tif) }
+
+// ExitTerms is what restricts the orders in an instrument at present, apart from the gate and the
+// contract. It has the fields of strategy.ExitTerms. The zero value restricts nothing.
+type ExitTerms struct {
+	// Tick, Lot and MinQty are set if the venue has changed the contract.
+	Tick        market.Price
+	Lot, MinQty market.Qty
+
+	Limited   bool       // the position differs from the venue's
+	Closable  market.Qty // the most that exits may close, if Limited
+	Blocked   bool       // no order could follow the cancel of a stop order
+	SlowFills bool       // a marketable order can wait at the venue
+
+	Ticks    *ordersize.Ticks // the order manager rounds prices to these
+	LongLot  market.Qty       // the increment of a long position, if it is not the lot
+	ShortLot market.Qty       // the same for a short position
+	NoShort  bool             // the venue accepts no short sale
+	MaxValue market.Notional  // of an order; 0 means no limit
+
+	Lacks          ordersize.Lacking // kinds of order that the venue no longer offers
+	Band           ordersize.Band
+	BandBindsStops bool
+	MaxStopQty     market.Qty // of a stop-market order; 0 means no limit
+}
+
+// AllowsLift reports whether a stop order may be cancelled for another exit.
+func (t ExitTerms) AllowsLift() bool { return !t.Blocked && (!t.Limited || t.Closable > 0) }
+
+// ForStops returns the terms that decide whether a stop order could be placed again. They have no
+// minimum, because no exit should wait for the stop of so small a rest.
+func (t ExitTerms) ForStops(multiplier market.Factor) ordersize.Terms {
+	return ordersize.Terms{
+		Sizes: ordersize.Sizes{Multiplier: multiplier}, MaxValue: t.MaxValue, Lacks: t.Lacks,
+		Band: t.Band, BandBindsStops: t.BandBindsStops, MaxStopQty: t.MaxStopQty,
+	}
+}
+
+// RestrictsStops reports whether those terms can refuse a stop.
+func (t ExitTerms) RestrictsStops() bool {
+	return !t.MaxValue.IsZero() || t.MaxStopQty > 0 || t.Lacks != (ordersize.Lacking{}) || t.Band != (ordersize.Band{})
+}
+
+// SentAs reports whether price is what the order manager makes of wanted, for an order on side. It can
+// round a stop price either way.
+func (t ExitTerms) SentAs(side market.Side, wanted, price market.Price, stop bool) bool {
+	return price == wanted || price == t.Ticks.Round(side, wanted, t.Tick) ||
+		stop && price == t.Ticks.Round(side.Opposite(), wanted, t.Tick)
+}
+

@@ -1,0 +1,48 @@
+package strategy
+
+import (
+	"time"
+
+	"github.com/failshut/failshut/feeds"
+	"github.com/failshut/failshut/internal/util/commit"
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/market/calendar"
+	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/run"
+)
+
+// runConfig holds the settings and the connections that several components need. strategy.Config documents
+// the fields of the same names.
+type runConfig struct {
+	Name         string
+	Incarnation  uint32
+	Contracts    []market.Contract
+	Removed      int
+	Calendars    map[market.Instrument]*calendar.Calendar
+	StandIn      bool
+	NoContinuity bool
+	Unpriced     bool
+	Backfills    bool       // past bars can be loaded from the venue
+	Commits      commit.Log // may be nil
+
+	// Market data and trading modes.
+	Quotes      quoteSource
+	MaxQuoteAge time.Duration
+	Gate        func(market.Instrument) run.Gate
+
+	// Accounts and venues. The functions may be nil.
+	Route          run.Route   // the first account
+	Others         []run.Route // accounts at other venues
+	Intervention   func(i market.Instrument, since int64) (risk.Mode, string)
+	ExitTerms      func(market.Instrument) run.ExitTerms
+	OrderSizeLimit func(market.Instrument) (market.Qty, bool)
+	MinOrderValue  func(market.Instrument) market.Notional
+	MinPurchase    map[market.Venue]market.Notional
+	CashOnly       map[market.Venue]bool
+	Currencies     risk.Currencies
+}
+
+// quoteSource has the latest quotes. If it is a delayedWorld too, entries are bounded by the feed's delay.
+type quoteSource interface {
+	Quote(i market.Instrument) (feeds.Quote, bool)
+}

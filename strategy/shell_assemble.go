@@ -1,0 +1,105 @@
+package strategy
+
+import (
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/strategy/internal/run"
+)
+
+// This file builds the components from Config.
+
+// assemble creates the components. Each copies what it needs of s.cfg, so a change of s.cfg must call it again.
+// That must precede the first message.
+func (s *shell) assemble() {
+	rs := &s.run
+	rs.cfg = runConfigOf(&s.cfg)
+	rs.blotter = newBlotter(recovered{}, rs.contract)
+	s.equity = newEquity(s.equityConfig(), rs.blotter)
+	s.exec = newExec(rs, s.execConfig(), s, &s.equity)
+	s.bars = newBars(rs, s.barsConfig(), s)
+	s.timers = newTimers(rs, s.timersConfig(), s.deliverTimer, &s.bars, s.commits.attempt, s.exec)
+	s.commits = newCommits(rs, &s.self, s.user, s, s.why == WhyCrash)
+	s.async = newAsync(rs, &s.cfg, &s.self, s)
+	s.signals = newSignals(rs, &s.cfg, &s.self, s.on.signal != nil, s.deliverSignal)
+}
+
+func runConfigOf(c *Config) runConfig {
+	r := &c.Routing
+	cfg := runConfig{
+		Name: c.Name, Incarnation: c.Incarnation, Contracts: c.Contracts, Removed: c.Removed, Calendars: c.Calendars,
+		StandIn: c.StandIn, NoContinuity: c.NoContinuity, Unpriced: r.Unpriced, Backfills: c.Backfill != nil,
+		Commits: c.Commits, Quotes: c.World, MaxQuoteAge: c.MaxQuoteAge,
+		Intervention: c.Intervention, OrderSizeLimit: c.OrderSizeLimit, MinOrderValue: c.MinOrderValue,
+		MinPurchase: c.Funds.MinPurchase, CashOnly: c.Funds.CashOnly, Currencies: c.Funds.Currencies,
+	}
+	cfg.Gate = func(i market.Instrument) run.Gate { return run.Gate(c.World.Gate(i)) }
+	if terms := c.ExitTerms; terms != nil {
+		cfg.ExitTerms = func(i market.Instrument) run.ExitTerms { return run.ExitTerms(terms(i)) }
+	}
+	cfg.Route = routeOf(&Route{
+		Account: c.Account, Desk: c.Desk, Replace: r.Replace, SetExits: r.SetExits, TIFs: r.TIFs,
+		NoWashTrades: r.NoWashTrades, NoReversal: r.NoReversal, StopPasses: r.StopPasses,
+	})
+	for n := range r.Others {
+		cfg.Others = append(cfg.Others, routeOf(&r.Others[n]))
+	}
+	return cfg
+}
+
+func routeOf(r *Route) run.Route {
+	return run.Route{
+		Venue: r.Venue, Account: r.Account, Desk: r.Desk, Replace: r.Replace, SetExits: r.SetExits, TIFs: r.TIFs,
+		NoWashTrades: r.NoWashTrades, NoReversal: r.NoReversal, StopPasses: r.StopPasses,
+	}
+}
+
+func (s *shell) equityConfig() equityConfig {
+	funds := &s.cfg.Funds
+	cfg := equityConfig{margins: funds.Margins, currencies: funds.Currencies, contracts: s.cfg.Contracts, mark: s.run.markOf}
+	if read := funds.Capital; read != nil {
+		cfg.capital = func() (capital, error) {
+			c, err := read()
+			return capital(c), err
+		}
+	}
+	return cfg
+}
+
+func (s *shell) execConfig() *execConfig {
+	c, e := &s.cfg, &s.cfg.Events
+	cfg := &execConfig{
+		TTL: c.TTL, Horizon: c.Horizon, Pacing: pacing(c.Pacing), Margins: c.Funds.Margins,
+		HasOnOrder: s.on.order != nil, HasOnStop: s.on.stop != nil, ReceivesData: s.receivesData,
+	}
+	cfg.Events = execEvents{
+		Decided: e.Decided, Refused: e.Refused, Held: e.Held, Lapsed: e.Lapsed, Remainder: e.Remainder,
+		Absorbed: e.Absorbed, Repeated: e.Repeated, Unreached: e.Unreached, RecordLapse: e.RecordLapse,
+	}
+	if f := e.Target; f != nil {
+		cfg.Events.Target = func(name string, t targetStatus) { f(name, targetStatusOf(&t)) }
+	}
+	return cfg
+}
+
+func (s *shell) barsConfig() barsConfig {
+	c := &s.cfg
+	cfg := barsConfig{
+		Interval: c.BarInterval, MidBars: c.MidBars, Warmup: c.Warmup, WarmupUntil: c.WarmupUntil, Actions: c.Actions,
+		Backfill: c.Backfill, Wants: c.Interest.Wants, LacksBars: c.Events.LacksBars,
+		HasOnBar: s.on.bar != nil, HasOnBars: s.on.bars != nil, User: s.user,
+	}
+	for _, long := range c.LongWarmup {
+		cfg.LongWarmup = append(cfg.LongWarmup, longBars(long))
+	}
+	cfg.Series = make(map[market.Instrument]barSeries, len(c.Series))
+	for i, series := range c.Series {
+		cfg.Series[i] = barSeries(series)
+	}
+	return cfg
+}
+
+func (s *shell) timersConfig() timersConfig {
+	return timersConfig{
+		Horizon: s.cfg.Horizon, WarmupUntil: s.cfg.WarmupUntil,
+		HasOnTimer: s.on.timer != nil, HandlesOrders: s.on.fill != nil || s.on.order != nil,
+	}
+}
