@@ -3,11 +3,12 @@ package strategy
 import (
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/blotter"
 )
 
 // ErrUnknownEquity is wrapped by the errors of [Context.Equity] and [Context.Cash], which name the
 // cause.
-var ErrUnknownEquity = errUnknownEquity
+var ErrUnknownEquity = blotter.ErrUnknownEquity
 
 // Funds gives a strategy what it needs to compute its equity and cash. With the zero value, both are
 // unknown.
@@ -42,7 +43,7 @@ func (c *Context) Equity() (market.Notional, error) {
 	if !c.valid() {
 		return market.Notional{}, ErrKept
 	}
-	return c.s.equity.value(c.s.run.reading(), true)
+	return c.s.equity.Value(c.s.run.Reading(), true)
 }
 
 // Cash is like [Context.Equity], but without the value of the positions. It is negative if money is
@@ -52,7 +53,7 @@ func (c *Context) Cash() (market.Notional, error) {
 	if !c.valid() {
 		return market.Notional{}, ErrKept
 	}
-	return c.s.equity.cash(c.s.run.reading())
+	return c.s.equity.Cash(c.s.run.Reading())
 }
 
 // Unrealised returns the unrealised PnL of the strategy's position in i, in the contract's currency
@@ -61,7 +62,7 @@ func (c *Context) Unrealised(i market.Instrument) (market.Notional, error) {
 	if !c.valid() {
 		return market.Notional{}, ErrKept
 	}
-	return c.s.equity.unrealised(i)
+	return c.s.equity.Unrealised(i)
 }
 
 // ReasonCash is the OrderEvent.Reason of a [KindRemainder] event that reports the part of a purchase
@@ -74,4 +75,4 @@ const ReasonCash = "CASH"
 func (s *shell) CashBudget() (free market.Notional, ok bool) { return s.exec.budgetAtOpen() }
 
 // OwnPosition returns the strategy's position in i. A backtest calls it after CashBudget.
-func (s *shell) OwnPosition(i market.Instrument) market.Qty { return s.run.blotter.position(i) }
+func (s *shell) OwnPosition(i market.Instrument) market.Qty { return s.run.Blotter.Position(i) }

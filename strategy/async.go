@@ -15,12 +15,13 @@ import (
 	"github.com/failshut/failshut/strategy/internal/codec"
 	"github.com/failshut/failshut/strategy/internal/coding"
 	"github.com/failshut/failshut/strategy/internal/orderkey"
+	"github.com/failshut/failshut/strategy/internal/run"
 )
 
 // async owns a strategy's calls, inboxes, outside messages and children, whose results and messages
 // share one queue. Only the strategy's actor uses it.
 type async struct {
-	run   *runState
+	run   *run.State
 	cfg   *Config
 	self  *host
 	shell asyncHost
@@ -56,7 +57,7 @@ type asyncHost interface {
 	isLastMissedBar() bool
 }
 
-func newAsync(rs *runState, cfg *Config, self *host, shell asyncHost) async {
+func newAsync(rs *run.State, cfg *Config, self *host, shell asyncHost) async {
 	return async{run: rs, cfg: cfg, self: self, shell: shell, receivers: map[receiverKey]receiver{}}
 }
 
@@ -81,7 +82,7 @@ type arrival struct {
 	// payload as received.
 	data   []byte
 	at     int64         // monotonic time at which it was queued; see also relay
-	delay  time.Duration // see lateDelay
+	delay  time.Duration // see LateDelay
 	warmup bool          // it comes from the handler of a warm-up event
 	trace  actors.Trace
 	missed *missedCause // of its call
@@ -140,7 +141,7 @@ func (x *async) stop() { x.box.close() }
 // inbox returns the run's queue, which may then be given to other goroutines.
 func (x *async) inbox() *inbox {
 	if x.box == nil {
-		b := &inbox{to: x.self.Self(), run: x.self.Context(), recorded: x.run.tape != nil, clock: x.self.System().Mono}
+		b := &inbox{to: x.self.Self(), run: x.self.Context(), recorded: x.run.Tape != nil, clock: x.self.System().Mono}
 		if !x.self.System().Deterministic() {
 			context.AfterFunc(b.run, b.close) // a hung strategy never reaches Stopping
 		}
@@ -264,7 +265,7 @@ func (x *async) takeArrival() error {
 	if a.kind == ofOutside {
 		return x.onDelivery(a)
 	}
-	defer x.run.enterSource(x.run.enterSource(x.run.source.orPast(a.warmup)))
+	defer x.run.EnterSource(x.run.EnterSource(x.run.Source.OrPast(a.warmup)))
 	return x.onArrival(a)
 }
 
@@ -287,21 +288,21 @@ func (x *async) onArrival(a *arrival) error {
 	}
 	// A message is never redelivered, so its key only has to be unique.
 	x.messages++
-	key := strconv.FormatUint(uint64(x.run.epoch), 10) + " " + strconv.FormatUint(x.messages, 10)
-	return x.deliver(orderkey.MomentRoot(x.run.cfg.Incarnation, orderkey.OfMessage, key, x.run.instant), r.handle, a)
+	key := strconv.FormatUint(uint64(x.run.Epoch), 10) + " " + strconv.FormatUint(x.messages, 10)
+	return x.deliver(orderkey.MomentRoot(x.run.Config.Incarnation, orderkey.OfMessage, key, x.run.Instant), r.handle, a)
 }
 
 // deliver calls the handler of a. Its age counts from its arrival, however long a call has taken,
 // unless a missed bar has made that call.
 func (x *async) deliver(r orderkey.Root, h arrivalHandler, a *arrival) error {
-	at := x.run.instant - x.waited(a)
+	at := x.run.Instant - x.waited(a)
 	if a.missed != nil {
 		at = a.missed.at
-		defer x.run.enterOrigin(x.run.enterOrigin(fromExpired))
+		defer x.run.EnterOrigin(x.run.EnterOrigin(run.FromExpired))
 	}
-	x.run.dateEvent(&r, queuedEvent, at)
+	x.run.DateEvent(&r, run.QueuedEvent, at)
 	if a.kind != ofOutside {
-		x.run.delayDerived(&r, x.run.inheritDelay(a.delay))
+		x.run.DelayDerived(&r, x.run.InheritDelay(a.delay))
 	}
 	return x.shell.deliverArrival(r, h, a)
 }
@@ -309,18 +310,18 @@ func (x *async) deliver(r orderkey.Root, h arrivalHandler, a *arrival) error {
 // waited returns how long a has been queued. Like the time of a handler call, it is recorded unless it is
 // too short to matter.
 func (x *async) waited(a *arrival) (nanos int64) {
-	if !x.run.replaying {
-		nanos = x.run.instant - a.at
+	if !x.run.Replaying {
+		nanos = x.run.Instant - a.at
 		if nanos < clockStep {
 			return 0
 		}
 	}
-	if x.run.tape == nil {
+	if x.run.Tape == nil {
 		return nanos
 	}
-	if c := x.run.tape.Answer(answerCallTime, "arrival"); c != nil {
+	if c := x.run.Tape.Answer(run.AnswerCallTime, "arrival"); c != nil {
 		coding.Number(c, &nanos)
-		x.run.tape.End()
+		x.run.Tape.End()
 	}
 	return nanos
 }
@@ -344,14 +345,14 @@ func (x *async) subjectOf(kind messageKind) string {
 func (x *async) addReceiver(api string, kind arrivalKind, name string, r receiver) bool {
 	key := receiverKey{kind, name}
 	switch _, taken := x.receivers[key]; {
-	case !x.run.startup.inOnStart():
-		x.run.fail("%s called outside OnStart", api)
+	case !x.run.Startup.InOnStart():
+		x.run.Fail("%s called outside OnStart", api)
 	case !validName(name):
-		x.run.fail("%s: invalid name %.200q: want 1 to %d printable ASCII characters without spaces", api, name, maxTopicLength)
+		x.run.Fail("%s: invalid name %.200q: want 1 to %d printable ASCII characters without spaces", api, name, maxTopicLength)
 	case taken:
-		x.run.fail("%s: %q already has a handler", api, name)
+		x.run.Fail("%s: %q already has a handler", api, name)
 	case len(x.receivers) == maxReceivers:
-		x.run.fail("%s: more than %d handlers", api, maxReceivers)
+		x.run.Fail("%s: more than %d handlers", api, maxReceivers)
 	default:
 		x.receivers[key] = r
 		return true
@@ -398,7 +399,7 @@ func Inbox[T any](c *Context, name string, handle func(c *Context, m T) error) A
 
 func (x *async) openInbox(name string, t reflect.Type, handle arrivalHandler) *inbox {
 	r := receiver{decode: func(a *arrival) error { return a.decodeAs(t) }, handle: handle}
-	if !x.addReceiver("Inbox", ofInbox, name, r) || x.run.replaying {
+	if !x.addReceiver("Inbox", ofInbox, name, r) || x.run.Replaying {
 		return nil
 	}
 	return x.inbox()
@@ -449,9 +450,9 @@ func (x *async) replayArrivals(recorded []recordedArrival) error {
 		if !expected {
 			continue
 		}
-		was := x.run.enterSource(sourceLive.orPast(a.past))
+		was := x.run.EnterSource(run.SourceLive.OrPast(a.past))
 		err := x.onArrival(a.arrival)
-		x.run.enterSource(was)
+		x.run.EnterSource(was)
 		if err != nil {
 			return err
 		}

@@ -166,15 +166,15 @@ func (x *async) newCall(api, name string, result reflect.Type, then arrivalHandl
 		set(&p.callOptions)
 	}
 	if err := x.checkCall(api, p); err != nil {
-		x.run.fail("%s: %w", api, err)
+		x.run.Fail("%s: %w", api, err)
 		return nil
 	}
 	p.missed = x.missedCause()
 	switch a := x.current; {
-	case x.run.stopping:
-		x.run.log.Warn("call not started: the strategy is stopping", "call", p.name)
+	case x.run.Stopping:
+		x.run.Log.Warn("call not started: the strategy is stopping", "call", p.name)
 		return nil
-	case x.run.warming() && !x.run.startup.inOnStart() && (a == nil || a.kind != ofCall) && p.missed == nil:
+	case x.run.Warming() && !x.run.Startup.InOnStart() && (a == nil || a.kind != ofCall) && p.missed == nil:
 		x.warmupCalls = append(x.warmupCalls, p)
 		return nil
 	case a != nil:
@@ -183,10 +183,10 @@ func (x *async) newCall(api, name string, result reflect.Type, then arrivalHandl
 	x.lastCall++
 	p.id, p.root = x.lastCall, x.resultRoot()
 	x.pending[p.id] = p
-	p.ofBar = x.run.root.IsBars()
+	p.ofBar = x.run.Root.IsBars()
 	x.barCalls += int(bit(p.ofBar))
 	x.onCommit(func() {
-		if x.self.noteDecision("call", p.name, nil); x.run.replaying {
+		if x.self.noteDecision("call", p.name, nil); x.run.Replaying {
 			return
 		}
 		if x.beginCall(p, api == "Call") {
@@ -234,11 +234,11 @@ func (x *async) checkCall(api string, p *pendingCall) (err error) {
 // it. An event that is handled again after a crash therefore repeats no order of its calls'
 // results.
 func (x *async) resultRoot() orderkey.Root {
-	if x.caller != x.run.root {
-		x.caller, x.callsMade = x.run.root, 0
+	if x.caller != x.run.Root {
+		x.caller, x.callsMade = x.run.Root, 0
 	}
 	x.callsMade++
-	sum := sha256.Sum256(binary.BigEndian.AppendUint32(slices.Clone(x.run.root[:]), x.callsMade))
+	sum := sha256.Sum256(binary.BigEndian.AppendUint32(slices.Clone(x.run.Root[:]), x.callsMade))
 	r := orderkey.Root{orderkey.OfResult}
 	copy(r[1:], sum[:])
 	return r
@@ -265,13 +265,13 @@ func (p *pendingCall) timedOut() error {
 
 // scheduleCall arranges for onCallDue at the given time after the start of p.
 func (x *async) scheduleCall(p *pendingCall, after time.Duration) {
-	x.self.After(callKey(p.id), after-time.Duration(x.run.clock()-p.started), Message{kind: gotCallDue, seq: p.id})
+	x.self.After(callKey(p.id), after-time.Duration(x.run.Clock()-p.started), Message{kind: gotCallDue, seq: p.id})
 }
 
 // onCallDue ends a call at its virtual delay or its deadline.
 func (x *async) onCallDue(m *Message) error {
 	switch p := x.pending[m.seq]; {
-	case p == nil || x.run.replaying:
+	case p == nil || x.run.Replaying:
 	case p.resume != nil:
 		resume := p.resume
 		p.resume = nil
@@ -292,7 +292,7 @@ func (x *async) holdResult(a *arrival) bool {
 	if a.err != nil || !slices.Contains(g.queue, p) {
 		return false
 	}
-	blocked, left := g.oldest(p.site) != p, p.timeout-time.Duration(x.run.clock()-p.started)
+	blocked, left := g.oldest(p.site) != p, p.timeout-time.Duration(x.run.Clock()-p.started)
 	switch {
 	case blocked && left > 0:
 		p.held, p.waited = a, true
@@ -342,7 +342,7 @@ func (x *async) onResult(a *arrival) error {
 	delete(x.pending, p.id)
 	a.missed = p.missed
 	x.barCalls -= int(bit(p.ofBar))
-	if !x.run.replaying {
+	if !x.run.Replaying {
 		x.self.Cancel(callKey(p.id))
 		x.leaveGroup(p)
 		x.reportCall(p, a.err)
@@ -399,7 +399,7 @@ func (x *async) hasBarCalls() bool { return x.barCalls > 0 }
 // beginCall starts the deadline and the span of p, and reports it. It returns false if the run has
 // ended, as when a hung handler returns. hasWork is false for a request to a child.
 func (x *async) beginCall(p *pendingCall, hasWork bool) bool {
-	p.box, p.sys, p.started = x.inbox(), x.self.System(), x.run.clock()
+	p.box, p.sys, p.started = x.inbox(), x.self.System(), x.run.Clock()
 	if p.box.run.Err() != nil {
 		return false
 	}
@@ -422,7 +422,7 @@ func (x *async) beginCall(p *pendingCall, hasWork bool) bool {
 		if p.sys.Deterministic() {
 			delay = &p.delay
 		}
-		host.Started(x.run.cfg.Name, p.name, delay)
+		host.Started(x.run.Config.Name, p.name, delay)
 	}
 	return true
 }
@@ -442,7 +442,7 @@ func (x *async) reportCall(p *pendingCall, err error) {
 	}
 	h := &x.groups[p.name].health
 	if !p.sys.Deterministic() { // a backtest has a summary
-		h.log(x.run.log, x.run.instant, p.name, outcome, err)
+		h.log(x.run.Log, x.run.Instant, p.name, outcome, err)
 	}
 	h.failed++
 	if err == nil {
@@ -452,7 +452,7 @@ func (x *async) reportCall(p *pendingCall, err error) {
 		p.endSpan(outcome)
 	}
 	if f := x.callHost().Ended; f != nil {
-		f(calls.Report{Strategy: x.run.cfg.Name, Name: p.name, Outcome: outcome, Err: err, Took: p.took, FailedInARow: h.failed})
+		f(calls.Report{Strategy: x.run.Config.Name, Name: p.name, Outcome: outcome, Err: err, Took: p.took, FailedInARow: h.failed})
 	}
 }
 

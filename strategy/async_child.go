@@ -128,12 +128,12 @@ func (c *Context) Supervise(r Restarts) {
 func (x *async) supervise(r Restarts) {
 	r = r.withDefaults()
 	switch err := r.validate("child"); {
-	case !x.run.startup.inOnStart():
-		x.run.fail("Supervise called outside OnStart")
+	case !x.run.Startup.InOnStart():
+		x.run.Fail("Supervise called outside OnStart")
 	case r.Strategy == supervision.SimpleOneForOne:
-		x.run.fail("Supervise: the strategy is %s, want one_for_one, one_for_all or rest_for_one", r.Strategy)
+		x.run.Fail("Supervise: the strategy is %s, want one_for_one, one_for_all or rest_for_one", r.Strategy)
 	case err != nil:
-		x.run.fail("Supervise: %w", err)
+		x.run.Fail("Supervise: %w", err)
 	default:
 		x.childGroup().restarts = r
 	}
@@ -154,8 +154,8 @@ const (
 
 // addChild declares a child. It returns nil, and fails the strategy, on misuse.
 func (x *async) addChild(name string, opts []ChildOption, define func(*child) supervision.Child) *child {
-	if !x.run.startup.inOnStart() {
-		x.run.fail("Spawn called outside OnStart")
+	if !x.run.Startup.InOnStart() {
+		x.run.Fail("Spawn called outside OnStart")
 		return nil
 	}
 	g := x.childGroup()
@@ -165,20 +165,20 @@ func (x *async) addChild(name string, opts []ChildOption, define func(*child) su
 		set(&ch.Options)
 	}
 	switch {
-	case x.cfg.Children == nil && !x.run.replaying:
-		x.run.fail("Spawn: the strategy has no supervisor; run it in a node or with package strategytest")
+	case x.cfg.Children == nil && !x.run.Replaying:
+		x.run.Fail("Spawn: the strategy has no supervisor; run it in a node or with package strategytest")
 	case g.restarts.validate(name) != nil:
-		x.run.fail("Spawn: invalid name %.200q: want 1 to 64 letters, digits, '_', '-' and '.'", name)
+		x.run.Fail("Spawn: invalid name %.200q: want 1 to 64 letters, digits, '_', '-' and '.'", name)
 	case g.has(name):
-		x.run.fail("Spawn: there is already a child named %q", name)
+		x.run.Fail("Spawn: there is already a child named %q", name)
 	case len(g.children) == maxChildren:
-		x.run.fail("Spawn: more than %d children", maxChildren)
+		x.run.Fail("Spawn: more than %d children", maxChildren)
 	case ch.Capacity < 1 || ch.Capacity > maxChildMailbox:
-		x.run.fail("Spawn: the MailboxSize of %s is %d, want 1 to %d", name, ch.Capacity, maxChildMailbox)
+		x.run.Fail("Spawn: the MailboxSize of %s is %d, want 1 to %d", name, ch.Capacity, maxChildMailbox)
 	case ch.Watchdog < time.Millisecond || ch.Watchdog > maxChildWatchdog:
-		x.run.fail("Spawn: the Watchdog of %s is %v, want 1ms to %v", name, ch.Watchdog, maxChildWatchdog)
+		x.run.Fail("Spawn: the Watchdog of %s is %v, want 1ms to %v", name, ch.Watchdog, maxChildWatchdog)
 	case len(ch.Forwards) > 0 && ch.Foreign == nil:
-		x.run.fail("Spawn: the option Forward applies only to protochild.Spawn")
+		x.run.Fail("Spawn: the option Forward applies only to protochild.Spawn")
 	default:
 		g.children = append(g.children, ch)
 		return ch
@@ -189,7 +189,7 @@ func (x *async) addChild(name string, opts []ChildOption, define func(*child) su
 // owns reports whether ch belongs to this run, and fails the strategy if not.
 func (x *async) owns(api string, ch *child) bool {
 	if ch == nil || ch.group != x.children {
-		x.run.fail("%s: the child was not spawned by this run of the strategy", api)
+		x.run.Fail("%s: the child was not spawned by this run of the strategy", api)
 		return false
 	}
 	return true
@@ -201,14 +201,14 @@ func (x *async) tellChild(ch *child, m any) {
 	}
 	l := &letter{message: m}
 	a := x.current
-	if x.run.stopping || x.run.warming() && !x.run.startup.inOnStart() && (a == nil || a.kind == ofOutside) {
+	if x.run.Stopping || x.run.Warming() && !x.run.Startup.InOnStart() && (a == nil || a.kind == ofOutside) {
 		return
 	}
 	if a != nil {
 		l.trace = a.trace
 	}
 	x.onCommit(func() {
-		if x.noteMessage("tell", ch, m); !x.run.replaying {
+		if x.noteMessage("tell", ch, m); !x.run.Replaying {
 			var end func(error)
 			l.trace, end = ch.span(l.trace, "child.tell")
 			end(nil)
@@ -220,7 +220,7 @@ func (x *async) tellChild(ch *child, m any) {
 // noteMessage records m as a decision. Call it after the handler's orders have left, because
 // encoding can be slow, and before m is sent, because the child may change it.
 func (x *async) noteMessage(kind string, ch *child, m any) {
-	if x.run.tape == nil {
+	if x.run.Tape == nil {
 		return
 	}
 	x.self.noteDecision(kind, ch.name, codec.Outline(m))
@@ -355,8 +355,8 @@ func (x *async) childGroup() *childGroup {
 		return x.children
 	}
 	x.children = &childGroup{
-		strategy: x.run.cfg.Name, host: x.cfg.Children, log: x.run.log, onLost: x.cfg.Events.ChildLost, restarts: Restarts{}.withDefaults(),
-		siblings: children.Siblings{Log: x.run.log}, labels: x.backgroundLabels(),
+		strategy: x.run.Config.Name, host: x.cfg.Children, log: x.run.Log, onLost: x.cfg.Events.ChildLost, restarts: Restarts{}.withDefaults(),
+		siblings: children.Siblings{Log: x.run.Log}, labels: x.backgroundLabels(),
 	}
 	x.receivers[receiverKey{ofInbox, childFailed}] = receiver{
 		decode: func(a *arrival) error { return a.decodeAs(reflect.TypeFor[string]()) },
@@ -372,7 +372,7 @@ func (g *childGroup) has(name string) bool {
 // startChildren starts the children that OnStart declared. The strategy must have reported that it
 // is ready, because its supervisor takes no requests before that.
 func (x *async) startChildren() {
-	if g := x.children; g != nil && len(g.children) > 0 && !x.run.replaying {
+	if g := x.children; g != nil && len(g.children) > 0 && !x.run.Replaying {
 		g.box = x.inbox()
 		g.host.Parent.Run(g.run)
 	}

@@ -1,5 +1,7 @@
 package strategy
 
+import "github.com/failshut/failshut/strategy/internal/run"
+
 // missedCause marks the calls of the latest missed bar, and those made in turn from their results.
 // They run although that bar counts as warm-up, because no later bar would ask for its exit. Their
 // results may do what the bar may: reduce what was held at its end.
@@ -12,8 +14,8 @@ func (x *async) missedCause() *missedCause {
 	if x.current != nil {
 		return x.current.missed
 	}
-	kind, at, _ := x.run.eventTime()
-	if x.run.source != sourceMissed || kind != barEvent || !x.shell.isLastMissedBar() {
+	kind, at, _ := x.run.EventTime()
+	if x.run.Source != run.SourceMissed || kind != run.BarEvent || !x.shell.isLastMissedBar() {
 		return nil
 	}
 	return &missedCause{at}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/failshut/failshut/actors"
 	"github.com/failshut/failshut/internal/util/outside"
+	"github.com/failshut/failshut/strategy/internal/run"
 )
 
 // Accept declares the handler for outside messages on a topic. They come from `failshut strategy
@@ -49,7 +50,7 @@ type noReply struct{}
 // accept registers a topic. The id of its arrivals is their outside.Encoding.
 func (x *async) accept(api, topic string, t reflect.Type, handle func(*Context, any) (any, error)) {
 	if err := outside.CheckType(t); err != nil {
-		x.run.fail("%s: topic %.200q: %w", api, topic, err)
+		x.run.Fail("%s: topic %.200q: %w", api, topic, err)
 		return
 	}
 	r := receiver{
@@ -59,7 +60,7 @@ func (x *async) accept(api, topic string, t reflect.Type, handle func(*Context, 
 		},
 		handle: func(c *Context, a *arrival) error {
 			result, err := handle(c, a.value)
-			if err == nil && x.run.fault == nil {
+			if err == nil && x.run.Fault == nil {
 				if d, ok := a.extra.(*outside.Delivery); ok {
 					d.Returned()
 				}
@@ -86,13 +87,13 @@ func (x *async) answer(a *arrival, result any) {
 		reply, err = outside.Encode(result, a.encoding())
 		x.self.noteDecision("answer", a.name, reply.Payload)
 	}
-	x.run.uncommitted.need(commitBeforeOrders)
+	x.run.Uncommitted.Need(run.CommitBeforeOrders)
 	switch d, ok := a.extra.(*outside.Delivery); {
 	case !ok:
-	case !x.run.commitsState():
+	case !x.run.CommitsState():
 		d.Finish(reply, err)
 	default:
-		x.run.uncommitted.addReply(func(unsaved error) {
+		x.run.Uncommitted.AddReply(func(unsaved error) {
 			if unsaved != nil {
 				reply, err = outside.Reply{}, fmt.Errorf("%w: %w", outside.ErrUnconfirmed, unsaved)
 			}
@@ -129,10 +130,10 @@ func (x *async) onDelivery(a *arrival) error {
 		return nil
 	}
 	handled := false
-	defer x.run.enterSource(x.run.enterSource(sourceLive.orPast(d.Past)))
+	defer x.run.EnterSource(x.run.EnterSource(run.SourceLive.OrPast(d.Past)))
 	defer func() {
 		if !handled {
-			x.run.log.Warn("the strategy failed on an outside message", "event", "message", "topic", d.Topic, "sender", d.Sender)
+			x.run.Log.Warn("the strategy failed on an outside message", "event", "message", "topic", d.Topic, "sender", d.Sender)
 		}
 	}()
 	err := x.onArrival(a)

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/strategy/internal/goroutine"
+	"github.com/failshut/failshut/strategy/internal/run"
 )
 
 // relay dates the messages that a handler sends to the strategy's own inboxes, so that passing an old
@@ -11,21 +12,21 @@ import (
 type relay struct {
 	handler callerMark
 	at      int64         // monotonic time of a late event, or 0
-	delay   time.Duration // see lateDelay
+	delay   time.Duration // see LateDelay
 	warmup  bool
 }
 
 // beginRelay precedes a handler call.
 func (x *async) beginRelay() {
-	if x.box != nil && x.run.boundsLateEntries() {
+	if x.box != nil && x.run.BoundsLateEntries() {
 		x.markRelay(&x.box.relay)
 	}
 }
 
 func (x *async) markRelay(r *relay) {
-	at, late := x.run.lateEventInstant()
-	warmup := x.run.warming() && x.run.source != sourceMissed && !x.run.startup.inOnStart()
-	delay := x.run.lateDelay()
+	at, late := x.run.LateEventInstant()
+	warmup := x.run.Warming() && x.run.Source != run.SourceMissed && !x.run.Startup.InOnStart()
+	delay := x.run.LateDelay()
 	if !late && !warmup && delay == 0 {
 		return
 	}

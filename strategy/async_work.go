@@ -54,7 +54,7 @@ func (x *async) startWork(p *pendingCall, work workFunc) {
 		work = guarded(x.groups[p.name].guard, work)
 	}
 	ctx, cancel := p.context()
-	spawnWork(ctx, x.run.log, x.backgroundLabels(), p.name, work, func(r calls.Result) {
+	spawnWork(ctx, x.run.Log, x.backgroundLabels(), p.name, work, func(r calls.Result) {
 		running.Release()
 		if errors.Is(ctx.Err(), context.DeadlineExceeded) { // whatever work made of it
 			r = calls.Result{Err: p.timedOut()}
@@ -80,10 +80,10 @@ func guarded(g *resilience.Guard, work workFunc) workFunc {
 // A deterministic run that does not report leaks keeps the labels of its caller, by which
 // strategytest finds the run's goroutines. A replay runs neither calls nor children.
 func (x *async) backgroundLabels() profileLabels {
-	if x.run.replaying || x.cfg.Events.Goroutines == nil && x.self.System().Deterministic() {
+	if x.run.Replaying || x.cfg.Events.Goroutines == nil && x.self.System().Deterministic() {
 		return profileLabels{}
 	}
-	return profileLabels{pprof.WithLabels(context.Background(), pprof.Labels("strategy", x.run.cfg.Name))}
+	return profileLabels{pprof.WithLabels(context.Background(), pprof.Labels("strategy", x.run.Config.Name))}
 }
 
 // spawnWork runs work on a new goroutine and calls done, however work ends.
@@ -122,7 +122,7 @@ func (x *async) simulateWork(p *pendingCall, work workFunc) {
 	if !host.Deferred {
 		if _, err := obtain(); err != nil {
 			if due = 0; host.Abort != nil {
-				host.Abort(fmt.Errorf("strategy %s at %s: %w", x.run.cfg.Name, market.StampOf(x.run.now), err))
+				host.Abort(fmt.Errorf("strategy %s at %s: %w", x.run.Config.Name, market.StampOf(x.run.Now), err))
 			}
 		}
 	}
@@ -169,12 +169,12 @@ func (x *async) awaitWork(p *pendingCall, work workFunc) (calls.Result, error) {
 		return r, err
 	}
 	if p.guard != nil {
-		work = x.groups[p.name].simulateGuard(resilience.Instant(x.run.clock()), work)
+		work = x.groups[p.name].simulateGuard(resilience.Instant(x.run.Clock()), work)
 	}
 	ctx, cancel := p.context()
 	defer cancel()
 	done := make(chan calls.Result, 1)
-	spawnWork(ctx, x.run.log, x.backgroundLabels(), p.name, work, func(r calls.Result) { done <- r })
+	spawnWork(ctx, x.run.Log, x.backgroundLabels(), p.name, work, func(r calls.Result) { done <- r })
 	var r calls.Result
 	select {
 	case r = <-done:

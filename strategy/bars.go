@@ -8,6 +8,7 @@ import (
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/market/calendar"
+	"github.com/failshut/failshut/strategy/internal/run"
 )
 
 // maxBarLengths is the number of bar lengths that one strategy can have.
@@ -15,13 +16,13 @@ const maxBarLengths = 16
 
 // bars owns a strategy's bars of all lengths, and their history.
 type bars struct {
-	run   *runState
+	run   *run.State
 	cfg   barsConfig
 	shell barHandlers
 	one   bool // the strategy has OnBar
 	all   bool // it has OnBars
 
-	// These hide the fields of runState, because a removed instrument has no bars.
+	// These hide the fields of State, because a removed instrument has no bars.
 	instruments []market.Instrument
 	places      map[market.Instrument]int
 
@@ -68,15 +69,15 @@ type barHandlers interface {
 }
 
 // newBars returns bars of the configured length.
-func newBars(rs *runState, cfg barsConfig, shell barHandlers) bars {
-	bs := bars{run: rs, cfg: cfg, shell: shell, next: never, deadline: never}
-	bs.instruments = rs.configured()
-	bs.places = rs.configuredPlaces()
+func newBars(rs *run.State, cfg barsConfig, shell barHandlers) bars {
+	bs := bars{run: rs, cfg: cfg, shell: shell, next: run.Never, deadline: run.Never}
+	bs.instruments = rs.Configured()
+	bs.places = rs.ConfiguredPlaces()
 	bs.one = cfg.HasOnBar
 	bs.all = cfg.HasOnBars
-	bs.health, bs.feedLengths = make(barHealth, len(bs.run.cfg.Contracts)+1), make([]time.Duration, len(bs.run.cfg.Contracts)+1)
+	bs.health, bs.feedLengths = make(barHealth, len(bs.run.Config.Contracts)+1), make([]time.Duration, len(bs.run.Config.Contracts)+1)
 	var shortest time.Duration
-	for n, c := range bs.run.cfg.Contracts {
+	for n, c := range bs.run.Config.Contracts {
 		if length := bs.cfg.Series[c.Instrument].Length; length != 0 {
 			bs.feedLengths[n+1], bs.longest, shortest = length, max(bs.longest, length), min(cmp.Or(shortest, length), length)
 		}
@@ -103,12 +104,12 @@ func (bs *bars) newBuilder(length time.Duration) *barBuilder {
 		zone     *time.Location
 	}
 	grids := map[clock]*barGrid{}
-	b := &barBuilder{length: length, merge: length, slots: make([]barSlot, len(bs.run.cfg.Contracts)+1)}
-	if bs.run.commitsState() {
+	b := &barBuilder{length: length, merge: length, slots: make([]barSlot, len(bs.run.Config.Contracts)+1)}
+	if bs.run.CommitsState() {
 		b.tails = make([]seriesTail, len(b.slots))
 	}
-	for n, c := range bs.run.cfg.Contracts {
-		key := clock{calendar: bs.run.cfg.Calendars[c.Instrument]}
+	for n, c := range bs.run.Config.Contracts {
+		key := clock{calendar: bs.run.Config.Calendars[c.Instrument]}
 		if zone := bs.cfg.Series[c.Instrument].Zone; key.calendar == nil && zone != time.UTC {
 			key.zone = zone
 		}
@@ -133,17 +134,17 @@ func (bs *bars) builderOf(length time.Duration) *barBuilder {
 
 func (bs *bars) subscribe(length time.Duration) {
 	switch {
-	case !bs.run.startup.inOnStart():
-		bs.run.fail("SubscribeBars(%v) called outside OnStart", length)
+	case !bs.run.Startup.InOnStart():
+		bs.run.Fail("SubscribeBars(%v) called outside OnStart", length)
 	case !bs.wanted():
-		bs.run.fail("SubscribeBars(%v): the strategy has no OnBar or OnBars handler", length)
+		bs.run.Fail("SubscribeBars(%v): the strategy has no OnBar or OnBars handler", length)
 	case length < time.Millisecond || length > 366*time.Duration(day):
-		bs.run.fail("SubscribeBars(%v): want a length from 1ms to 366 days", length)
+		bs.run.Fail("SubscribeBars(%v): want a length from 1ms to 366 days", length)
 	case bs.longest != 0 && length%bs.longest != 0:
-		bs.run.fail("SubscribeBars(%v): the data has bars of %v; use a multiple of that, or data with shorter bars", length, bs.longest)
+		bs.run.Fail("SubscribeBars(%v): the data has bars of %v; use a multiple of that, or data with shorter bars", length, bs.longest)
 	case bs.builderOf(length) != nil:
 	case len(bs.builders) == maxBarLengths:
-		bs.run.fail("SubscribeBars(%v): a strategy can have at most %d bar lengths", length, maxBarLengths)
+		bs.run.Fail("SubscribeBars(%v): a strategy can have at most %d bar lengths", length, maxBarLengths)
 	default:
 		b := bs.newBuilder(length)
 		b.id = uint8(len(bs.builders))
@@ -159,16 +160,16 @@ func (bs *bars) checkLengths() error {
 	for _, b := range bs.builders {
 		hasCalendar := func(slot barSlot) bool { return slot.grid != nil && slot.grid.calendar != nil }
 		if n := market.Timestamp(b.merge); n > day && n%day != 0 && slices.ContainsFunc(b.slots, hasCalendar) {
-			bs.run.fail("bars of %v do not fit a calendar; use whole days, or less than one", b.length)
+			bs.run.Fail("bars of %v do not fit a calendar; use whole days, or less than one", b.length)
 		}
 	}
 	for _, long := range bs.cfg.LongWarmup {
 		if !slices.ContainsFunc(bs.builders, func(b *barBuilder) bool { return b.length%long.Length == 0 }) {
-			bs.run.fail("cannot make bars of %v from the files with bars of %v; remove those files, or call SubscribeBars for their length",
+			bs.run.Fail("cannot make bars of %v from the files with bars of %v; remove those files, or call SubscribeBars for their length",
 				bs.own.length, long.Length)
 		}
 	}
-	return bs.run.fault
+	return bs.run.Fault
 }
 
 // bypass reports whether addBar would only call OnBar, because the strategy has no other lengths,
@@ -192,7 +193,7 @@ func (bs *bars) expect(due, deadline market.Timestamp) {
 // afterFeedBars returns the time by which all bars that end at t have arrived. A feed of bars sends
 // them one by one at that instant.
 func (bs *bars) afterFeedBars(t market.Timestamp) market.Timestamp {
-	if bs.run.onBars || bs.longest != 0 {
+	if bs.run.OnBars || bs.longest != 0 {
 		return t + 1
 	}
 	return t
@@ -242,13 +243,13 @@ func (bs *bars) hasMerged() bool {
 
 // merges reports whether the feed's bar b is part of a longer bar of x.
 func (bs *bars) merges(x *barBuilder, place uint16, b *feeds.Bar) bool {
-	return x.merges(b) && (bs.run.source.replayed() || bs.feedLengths[place] != x.merge)
+	return x.merges(b) && (bs.run.Source.Replayed() || bs.feedLengths[place] != x.merge)
 }
 
 // tooLong reports whether the feed's bar b is of no use to x, because it belongs to a longer series.
 func (bs *bars) tooLong(x *barBuilder, b *feeds.Bar) bool {
 	for _, long := range bs.cfg.LongWarmup {
-		if bs.run.source.replayed() && b.End <= long.Until {
+		if bs.run.Source.Replayed() && b.End <= long.Until {
 			return x.length%long.Length != 0
 		}
 	}
@@ -285,7 +286,7 @@ func (bs *bars) isLastFeedBar(end market.Timestamp) bool {
 		bs.arrivedEnd, bs.arrived = end, 0
 	}
 	bs.arrived++
-	return bs.arrived == cmp.Or(len(bs.run.subscribed), len(bs.instruments))
+	return bs.arrived == cmp.Or(len(bs.run.Subscribed), len(bs.instruments))
 }
 
 // addTrade adds a trade or a mid price to its bars, after delivering the bars that ended before it.
@@ -293,13 +294,13 @@ func (bs *bars) addTrade(place uint16, t *feeds.Trade) error {
 	if !bs.cfg.Wants(feeds.Trades, t.Instrument) || bs.store != nil && bs.hasMerged() {
 		return nil
 	}
-	at := cmp.Or(t.Recv, market.StampOf(bs.run.now))
+	at := cmp.Or(t.Recv, market.StampOf(bs.run.Now))
 	bs.progress.advance(at)
 	if err := bs.closeDue(at, false); err != nil {
 		return err
 	}
 	bs.noteData(place, at)
-	bs.run.useClosingPrices(bs.own)
+	bs.run.UseClosingPrices(bs.own)
 	for _, x := range bs.builders {
 		if slot := x.addTrade(place, t, at); slot != nil {
 			bs.expect(slot.due, slot.due)
@@ -341,7 +342,7 @@ func (bs *bars) closeLength(x *barBuilder, due, known market.Timestamp) error {
 			continue
 		}
 		b := x.take(place, bs.health)
-		b.Mono = bs.run.instant
+		b.Mono = bs.run.Instant
 		if err := bs.deliverBar(x, place, b); err != nil {
 			return err
 		}
@@ -354,7 +355,7 @@ func (bs *bars) closeLength(x *barBuilder, due, known market.Timestamp) error {
 
 // findNextBar finds what is due next.
 func (bs *bars) findNextBar() {
-	bs.next, bs.deadline = never, never
+	bs.next, bs.deadline = run.Never, run.Never
 	for _, x := range bs.builders {
 		x.prune()
 		for _, place := range x.open {
@@ -368,13 +369,13 @@ func (bs *bars) findNextBar() {
 
 // enterBar prepares a handler call for bars of x that end at the given time. Pass the result to
 // leaveBar.
-func (bs *bars) enterBar(x *barBuilder, end market.Timestamp) (was source) {
+func (bs *bars) enterBar(x *barBuilder, end market.Timestamp) (was run.Source) {
 	bs.current = x
-	return bs.run.enterSource(bs.run.source.orPast(bs.cfg.WarmupUntil != 0 && end <= bs.cfg.WarmupUntil))
+	return bs.run.EnterSource(bs.run.Source.OrPast(bs.cfg.WarmupUntil != 0 && end <= bs.cfg.WarmupUntil))
 }
 
-func (bs *bars) leaveBar(was source) {
-	bs.run.enterSource(was)
+func (bs *bars) leaveBar(was run.Source) {
+	bs.run.EnterSource(was)
 	bs.current = nil
 }
 
@@ -385,7 +386,7 @@ func (bs *bars) deliverBar(x *barBuilder, place uint16, b *feeds.Bar) error {
 			return err
 		}
 	}
-	if x == bs.own && bs.run.source.replayed() {
+	if x == bs.own && bs.run.Source.Replayed() {
 		bs.warmedTo[place] = b.End
 	}
 	switch {
@@ -393,14 +394,14 @@ func (bs *bars) deliverBar(x *barBuilder, place uint16, b *feeds.Bar) error {
 	case bs.past != nil:
 		x.past[place].file = append(x.past[place].file, bs.past.supplied(pastOf(b)))
 		return nil
-	case bs.run.outages.affects(place):
+	case bs.run.Outages.Affects(place):
 		bs.withhold(x, place, b)
 		return nil
 	default:
 		bs.advance(x, place, b)
 	}
 	bs.remember(x, place, b)
-	if bs.run.source.replayed() && bs.run.startup.hasState() { // the bar is only for the history
+	if bs.run.Source.Replayed() && bs.run.Startup.HasState() { // the bar is only for the history
 		return nil
 	}
 	if bs.all {
@@ -410,7 +411,7 @@ func (bs *bars) deliverBar(x *barBuilder, place uint16, b *feeds.Bar) error {
 		}
 	}
 	defer bs.leaveBar(bs.enterBar(x, b.End))
-	bs.run.root.SetBar(bs.run.cfg.Incarnation, x.id, place, b)
+	bs.run.Root.SetBar(bs.run.Config.Incarnation, x.id, place, b)
 	return bs.shell.callOnBar(*b)
 }
 
@@ -432,7 +433,7 @@ func (bs *bars) deliverStep(x *barBuilder) error {
 	}
 	slices.SortStableFunc(step, func(a, b placedBar) int { return cmp.Compare(a.place, b.place) })
 	defer bs.leaveBar(bs.enterBar(x, x.stepEnd))
-	bs.run.root.SetData(bs.run.cfg.Incarnation, x.id, 'S', x.repeats, uint64(x.stepEnd), 0)
+	bs.run.Root.SetData(bs.run.Config.Incarnation, x.id, 'S', x.repeats, uint64(x.stepEnd), 0)
 	x.repeats++
 	return bs.shell.callOnBars(step)
 }
@@ -441,32 +442,32 @@ type barsKey struct{}
 
 // schedule sets the timer for the next deadline, once for each.
 func (bs *bars) schedule() {
-	if bs.scheduled == bs.deadline || bs.deadline == never || bs.run.source.replayed() {
+	if bs.scheduled == bs.deadline || bs.deadline == run.Never || bs.run.Source.Replayed() {
 		return
 	}
 	bs.scheduled = bs.deadline
-	wait := bs.deadline.Time().Sub(bs.run.now)
-	if bs.run.onBars { // late bars that end together still arrive at one instant
+	wait := bs.deadline.Time().Sub(bs.run.Now)
+	if bs.run.OnBars { // late bars that end together still arrive at one instant
 		wait = max(wait, 1)
 	}
-	bs.run.scheduler.Wake(barsKey{}, wait, wakeReview, nil)
+	bs.run.Scheduler.Wake(barsKey{}, wait, run.WakeReview, nil)
 }
 
 // closeQueued notes that the call of onDeadline is queued behind the market data.
-func (bs *bars) closeQueued() { bs.progress.markerQueued(market.StampOf(bs.run.now)) }
+func (bs *bars) closeQueued() { bs.progress.markerQueued(market.StampOf(bs.run.Now)) }
 
 // retryClose sets the timer again, because that call could not be queued.
-func (bs *bars) retryClose(d time.Duration) { bs.run.scheduler.Wake(barsKey{}, d, wakeReview, nil) }
+func (bs *bars) retryClose(d time.Duration) { bs.run.Scheduler.Wake(barsKey{}, d, run.WakeReview, nil) }
 
 // onDeadline delivers the bars whose deadline has passed, and sets the timer again.
 func (bs *bars) onDeadline() error {
 	bs.progress.markerHandled()
-	if market.StampOf(bs.run.now) >= bs.deadline { // or else a later interval has begun, or the clock was set back
+	if market.StampOf(bs.run.Now) >= bs.deadline { // or else a later interval has begun, or the clock was set back
 		if err := bs.closeDue(bs.deadline, false); err != nil {
 			return err
 		}
 	}
-	if bs.storing() && bs.run.instant >= bs.store.openDue {
+	if bs.storing() && bs.run.Instant >= bs.store.openDue {
 		bs.storeOpen()
 		bs.storeOpenIn(idleEvery)
 	}
@@ -477,7 +478,7 @@ func (bs *bars) onDeadline() error {
 
 // onFeedState delivers the bars that ended before e, and notes whether later ones may lack trades.
 func (bs *bars) onFeedState(place uint16, e *feeds.StateChange) error {
-	at := cmp.Or(e.Recv, market.StampOf(bs.run.now))
+	at := cmp.Or(e.Recv, market.StampOf(bs.run.Now))
 	if err := bs.closeDue(at, false); err != nil {
 		return err
 	}
@@ -489,8 +490,8 @@ func (bs *bars) onFeedState(place uint16, e *feeds.StateChange) error {
 // onGap notes that the mailbox has dropped data.
 func (bs *bars) onGap(place uint16) {
 	if bs.wanted() {
-		bs.health.setState(place, feeds.Suspect, false, market.StampOf(bs.run.now))
-		bs.run.log.Warn("strategy mailbox overflowed; bars are partial or missing", "instrument", bs.run.instrumentOf(place))
+		bs.health.setState(place, feeds.Suspect, false, market.StampOf(bs.run.Now))
+		bs.run.Log.Warn("strategy mailbox overflowed; bars are partial or missing", "instrument", bs.run.InstrumentOf(place))
 	}
 }
 

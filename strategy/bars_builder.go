@@ -7,6 +7,7 @@ import (
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/market/calendar"
+	"github.com/failshut/failshut/strategy/internal/run"
 )
 
 // barBuilder builds the bars of one length from trades or from shorter bars. It reads no clock.
@@ -121,7 +122,7 @@ func (x *barBuilder) addTrade(place uint16, t *feeds.Trade, at market.Timestamp)
 // unless that trade was shortly before the close.
 func (x *barBuilder) ClosingPrice(place int, now market.Timestamp) market.Price {
 	s := &x.slots[place]
-	if s.grid.inSession(now) || s.grid.calendar.Previous(now.Time()).Close.Sub(s.tradedAt.Time()) > closingGrace {
+	if s.grid.inSession(now) || s.grid.calendar.Previous(now.Time()).Close.Sub(s.tradedAt.Time()) > run.ClosingGrace {
 		return 0
 	}
 	return s.bar.Close

@@ -11,6 +11,7 @@ import (
 	"github.com/failshut/failshut/internal/backfill"
 	"github.com/failshut/failshut/internal/util/commit"
 	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/strategy/internal/run"
 )
 
 // This file fills gaps from the venue, and reports those that remain.
@@ -41,13 +42,13 @@ func (bs *bars) listRequests() {
 
 func (bs *bars) request(x *barBuilder, place uint16, after market.Timestamp) backfill.Request {
 	count := max(bs.depth, defaultHistory)
-	return backfill.Request{Instrument: bs.run.instrumentOf(place), Length: x.length, After: after, Count: count}
+	return backfill.Request{Instrument: bs.run.InstrumentOf(place), Length: x.length, After: after, Count: count}
 }
 
 // takeBackfill merges the answers to the requests.
 func (bs *bars) takeBackfill(answers []backfill.Series) {
 	p := bs.past
-	if !bs.run.startup.refilling() {
+	if !bs.run.Startup.Refilling() {
 		bs.loadedUntil = p.cut
 	}
 	for n, r := range p.requests {
@@ -114,7 +115,7 @@ func (bs *bars) lostIn(silence time.Duration) bool {
 // hasNewSplit reports whether a split has followed the last commit.
 func (bs *bars) hasNewSplit() bool {
 	actions := bs.store.index.actions
-	return bs.run.stored.Get(versionKey) != nil && slices.ContainsFunc(actions[min(bs.store.cursor.actions, len(actions)):], func(a storedAction) bool {
+	return bs.run.Stored.Get(run.VersionKey) != nil && slices.ContainsFunc(actions[min(bs.store.cursor.actions, len(actions)):], func(a storedAction) bool {
 		_, mine := bs.places[a.Instrument]
 		return mine && a.IsSplit()
 	})
@@ -132,7 +133,7 @@ func (bs *bars) staleUntil() market.Timestamp {
 	if bs.past.overdue {
 		age = min(age, freshData)
 	}
-	return max(bs.past.cut, market.StampOf(bs.run.now.Add(-age)))
+	return max(bs.past.cut, market.StampOf(bs.run.Now.Add(-age)))
 }
 
 // takeStale adds the bars of the data that arrived before staleUntil, and moves the cut there.
@@ -143,7 +144,7 @@ func (bs *bars) takeStale(held iter.Seq2[uint16, feeds.Event]) (err error) {
 	if until == p.cut {
 		return nil
 	}
-	defer bs.run.enterSource(bs.run.enterSource(sourceWarmup))
+	defer bs.run.EnterSource(bs.run.EnterSource(run.SourceWarmup))
 	p.collecting = true
 	defer func() { p.collecting = false }()
 	for x, place := range bs.allSeries {
@@ -188,7 +189,7 @@ func (bs *bars) isGrave(s *pastSeries, grid *barGrid, others market.Timestamp) b
 func (bs *bars) reportGaps() {
 	var grave, slight []string
 	index, latest := &bs.store.index, map[*barGrid]market.Timestamp{}
-	if !bs.run.startup.refilling() { // only a start repeats those requests
+	if !bs.run.Startup.Refilling() { // only a start repeats those requests
 		index.retries = nil
 	}
 	for x, place := range bs.allSeries {
@@ -196,7 +197,7 @@ func (bs *bars) reportGaps() {
 		latest[grid] = max(latest[grid], x.past[place].covered)
 	}
 	for x, place := range bs.allSeries {
-		s, grid, i := &x.past[place], x.slots[place].grid, bs.run.instrumentOf(place)
+		s, grid, i := &x.past[place], x.slots[place].grid, bs.run.InstrumentOf(place)
 		if s.retries {
 			index.retries = append(index.retries, barID{bs.store.ids[place], x.length, s.after})
 		}
@@ -204,12 +205,12 @@ func (bs *bars) reportGaps() {
 			return fmt.Sprintf("%s has no data since %s (%s)", i, s.covered, cmp.Or(s.failure, "the feed has no past bars"))
 		}
 		switch {
-		case s.problem != "" || s.covered == 0 || bs.run.startup.early():
+		case s.problem != "" || s.covered == 0 || bs.run.Startup.Early():
 		case bs.isGrave(s, grid, latest[grid]):
 			s.problem = gap() + "; supply it in a warm-up file, or set the instrument's calendar if the market was closed, and restart the strategy"
 		case grid.lacksBar(s.covered, bs.past.cut):
 			slight = append(slight, gap())
-		case bs.run.startup.refilling():
+		case bs.run.Startup.Refilling():
 		case x.log.floor != 0 && len(s.bars) < max(bs.store.cursor.depth, defaultHistory):
 			slight = append(slight, fmt.Sprintf("%s has only %d bars, because those until %s did not fit into the journal", i, len(s.bars), x.log.floor))
 		}
@@ -218,17 +219,17 @@ func (bs *bars) reportGaps() {
 		}
 	}
 	if all := slices.Concat(grave, slight); len(all) > 0 {
-		bs.run.log.Warn("past bars are missing or unusable", "event", "warmup", "series", len(all), "why", all[0])
+		bs.run.Log.Warn("past bars are missing or unusable", "event", "warmup", "series", len(all), "why", all[0])
 	}
 	if len(grave) > 0 {
-		bs.run.cfg.Commits.Suspend(commit.BadBars+grave[0], false)
+		bs.run.Config.Commits.Suspend(commit.BadBars+grave[0], false)
 	}
 }
 
 // collectStale adds one of those events.
 func (bs *bars) collectStale(place uint16, e feeds.Event) error {
 	p := bs.past
-	loaded := func(at market.Timestamp) bool { return at < p.cut && p.cut > p.started && bs.run.refillsBars() }
+	loaded := func(at market.Timestamp) bool { return at < p.cut && p.cut > p.started && bs.run.RefillsBars() }
 	switch e := e.(type) {
 	case feeds.Trade:
 		if !loaded(e.Recv) {

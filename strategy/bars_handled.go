@@ -6,6 +6,7 @@ import (
 
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/strategy/internal/run"
 )
 
 // This file repeats the bars and corporate actions that the restored state reflects; see shell_rebuild.go.
@@ -27,7 +28,7 @@ func (bs *bars) isHandled(at pastItem) bool {
 // beginHandled selects the handled items. It returns the time at which their first bar begins, or never,
 // and the time of the last one.
 func (bs *bars) beginHandled() (first, last market.Timestamp) {
-	first = never
+	first = run.Never
 	for _, at := range bs.past.items {
 		if !bs.isHandled(at) {
 			continue
@@ -44,7 +45,7 @@ func (bs *bars) beginHandled() (first, last market.Timestamp) {
 // nextHandled returns the time of the next item, or never.
 func (bs *bars) nextHandled() market.Timestamp {
 	if len(bs.handled.items) == 0 {
-		return never
+		return run.Never
 	}
 	return bs.handled.items[0].at
 }
@@ -54,14 +55,14 @@ func (bs *bars) deliverHandled(onBar func(feeds.Bar) error, onBars func([]feeds.
 	h := &bs.handled
 	at := h.items[0]
 	h.items = h.items[1:]
-	bs.run.startup.replayAt(at.at)
+	bs.run.Startup.ReplayAt(at.at)
 	x, known := bs.barAt(at)
 	if known == nil {
 		a := bs.store.index.actions[at.n].CorporateAction
 		bs.restate(a)
 		return bs.shell.deliverAction(a)
 	}
-	b := known.bar(bs.run.instrumentOf(at.place))
+	b := known.bar(bs.run.InstrumentOf(at.place))
 	x.ring(at.place).add(known.pastBar, cmp.Or(bs.depth, maxHistory))
 	if bs.all && at.at <= x.past[at.place].steppedTo {
 		h.step = append(h.step, placedBar{at.place, b})
@@ -69,7 +70,7 @@ func (bs *bars) deliverHandled(onBar func(feeds.Bar) error, onBars func([]feeds.
 	defer bs.leaveBar(bs.enterBar(x, b.End))
 	skipped := func(id int) bool { return slices.Contains(bs.store.index.skipped, barID{id, x.length, b.End}) }
 	if bs.one && !skipped(bs.store.ids[at.place]) {
-		bs.run.root.SetBar(bs.run.cfg.Incarnation, x.id, at.place, &b)
+		bs.run.Root.SetBar(bs.run.Config.Incarnation, x.id, at.place, &b)
 		if err := onBar(b); err != nil {
 			return err
 		}
@@ -81,7 +82,7 @@ func (bs *bars) deliverHandled(onBar func(feeds.Bar) error, onBars func([]feeds.
 	if skipped(0) {
 		return nil
 	}
-	bs.run.root.SetData(bs.run.cfg.Incarnation, x.id, 'S', 0, uint64(b.End), 0)
+	bs.run.Root.SetData(bs.run.Config.Incarnation, x.id, 'S', 0, uint64(b.End), 0)
 	return onBars(step)
 }
 

@@ -87,9 +87,9 @@ func (bs *bars) remember(x *barBuilder, place uint16, b *feeds.Bar) {
 func (bs *bars) mayKeep(n int) bool {
 	switch {
 	case !bs.wanted():
-		bs.run.fail("a history needs an OnBar or OnBars handler")
+		bs.run.Fail("a history needs an OnBar or OnBars handler")
 	case n < 0 || n > maxHistory:
-		bs.run.fail("asked for a history of %d bars, want 0 to %d", n, maxHistory)
+		bs.run.Fail("asked for a history of %d bars, want 0 to %d", n, maxHistory)
 	default:
 		return true
 	}
@@ -98,8 +98,8 @@ func (bs *bars) mayKeep(n int) bool {
 
 func (bs *bars) keepHistory(n int) {
 	switch {
-	case !bs.run.startup.inOnStart():
-		bs.run.fail("KeepHistory(%d) called outside OnStart", n)
+	case !bs.run.Startup.InOnStart():
+		bs.run.Fail("KeepHistory(%d) called outside OnStart", n)
 	case bs.mayKeep(n):
 		bs.depth = max(bs.depth, n, defaultHistory)
 	}
@@ -110,7 +110,7 @@ func (bs *bars) ownHistory(i market.Instrument, n int) []feeds.Bar { return bs.h
 func (bs *bars) historyOf(i market.Instrument, length time.Duration, n int) []feeds.Bar {
 	x := bs.builderOf(length)
 	if x == nil {
-		bs.run.fail("HistoryOf(%s, %v): the strategy has no bars of that length; call SubscribeBars in OnStart", i, length)
+		bs.run.Fail("HistoryOf(%s, %v): the strategy has no bars of that length; call SubscribeBars in OnStart", i, length)
 		return nil
 	}
 	return bs.history(x, i, n)
@@ -119,14 +119,14 @@ func (bs *bars) historyOf(i market.Instrument, length time.Duration, n int) []fe
 func (bs *bars) history(x *barBuilder, i market.Instrument, n int) []feeds.Bar {
 	index, mine := bs.places[i]
 	if !mine {
-		bs.run.fail("History(%s): the strategy is not configured for it", i)
+		bs.run.Fail("History(%s): the strategy is not configured for it", i)
 	}
 	if !mine || !bs.mayKeep(n) {
 		return nil
 	}
 	starts := bs.depth == 0
 	if starts && bs.unkept > 1 {
-		bs.run.fail("History(%s, %d): no bars were kept; call KeepHistory(%d) in OnStart", i, n, n)
+		bs.run.Fail("History(%s, %d): no bars were kept; call KeepHistory(%d) in OnStart", i, n, n)
 		return nil
 	}
 	bs.depth = max(bs.depth, n, defaultHistory)
@@ -134,15 +134,15 @@ func (bs *bars) history(x *barBuilder, i market.Instrument, n int) []feeds.Bar {
 		x.ring(bs.first.place).add(pastOf(&bs.first.bar), bs.depth)
 	}
 	bs.adoptSavedBars()
-	if bs.run.startup.inOnStart() && bs.past != nil {
-		if !bs.run.startup.skipsHandledBars() { // or else an indicator that OnStart fills would get the bars twice
+	if bs.run.Startup.InOnStart() && bs.past != nil {
+		if !bs.run.Startup.SkipsHandledBars() { // or else an indicator that OnStart fills would get the bars twice
 			return []feeds.Bar{}
 		}
 		bs.recallHistory(x, uint16(index+1))
 	}
 	r := x.ring(uint16(index + 1))
 	if n > len(r.bars) && r.dropped {
-		bs.run.fail("History(%s, %d): only %d bars were kept; call KeepHistory(%d) in OnStart", i, n, len(r.bars), n)
+		bs.run.Fail("History(%s, %d): only %d bars were kept; call KeepHistory(%d) in OnStart", i, n, len(r.bars), n)
 		return nil
 	}
 	if n > len(r.bars) {
@@ -218,7 +218,7 @@ func (bs *bars) withHistory(state []byte) []byte {
 		case len(b) <= room:
 			return append(b, state...)
 		case most == 0:
-			bs.run.log.Warn("strategy snapshot has no room for the history", "event", "snapshot")
+			bs.run.Log.Warn("strategy snapshot has no room for the history", "event", "snapshot")
 			return append([]byte{}, state...)
 		}
 		most = min(most-1, int(float64(most)*float64(room)/float64(len(b))))
@@ -258,7 +258,7 @@ func (bs *bars) restoreHistory(snapshot []byte) (state []byte, err error) {
 func (bs *bars) start() bool {
 	bs.adoptSavedBars()
 	bs.saved = nil
-	if bs.run.startup.hasState() && bs.depth == 0 {
+	if bs.run.Startup.HasState() && bs.depth == 0 {
 		bs.unkept = 2 * min(len(bs.cfg.Warmup), 1) // the replay is skipped, so it is too late to start a history
 	} else if len(bs.cfg.Warmup) > 0 {
 		bs.warmedTo = make([]market.Timestamp, len(bs.instruments)+1)
@@ -286,7 +286,7 @@ func (bs *bars) adoptSavedBars() {
 		return true
 	})
 	if short > 0 {
-		bs.run.log.Warn("strategy snapshot had room only for the latest bars, so History returns fewer than before", "event", "snapshot", "series", short)
+		bs.run.Log.Warn("strategy snapshot had room only for the latest bars, so History returns fewer than before", "event", "snapshot", "series", short)
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/failshut/failshut/internal/util/commit"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/strategy/internal/coding"
+	"github.com/failshut/failshut/strategy/internal/run"
 )
 
 // putLog keeps what is put, and counts the bytes of the values.
@@ -39,9 +40,9 @@ func TestStoredBarsAreBoundedAndWrittenAtMostTwice(t *testing.T) {
 	} {
 		log := &putLog{entries: map[string][]byte{}}
 		minutes, days := &barBuilder{log: barLog{prefix: logPrefix(time.Minute)}}, &barBuilder{log: barLog{prefix: logPrefix(24 * time.Hour)}}
-		rs := &runState{cfg: runConfig{Commits: log}, instruments: make([]market.Instrument, c.instruments), log: slog.New(slog.DiscardHandler)}
+		rs := &run.State{Config: run.Config{Commits: log}, Instruments: make([]market.Instrument, c.instruments), Log: slog.New(slog.DiscardHandler)}
 		bs := bars{run: rs, own: minutes, builders: []*barBuilder{minutes, days}, store: &barStore{}}
-		bs.instruments = rs.configured()
+		bs.instruments = rs.Configured()
 		days.log.add(loggedBar{})
 		at := func(n int) loggedBar {
 			start := market.Timestamp(n/c.instruments) * 60e9

@@ -13,6 +13,7 @@ import (
 	"github.com/failshut/failshut/internal/util/commit"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/strategy/internal/coding"
+	"github.com/failshut/failshut/strategy/internal/run"
 )
 
 // This file merges the stored bars, the warm-up data and the venue's bars at a start.
@@ -36,14 +37,14 @@ type pastBars struct {
 
 // load reads the stored entries, except the logs. It precedes Restore.
 func (bs *bars) load(crashed bool) {
-	entry := func(key string) commit.Entry { return commit.Entry{Key: key, Value: bs.run.stored.Get(key)} }
-	st, p := &barStore{}, &pastBars{cut: market.StampOf(bs.run.now), crashed: crashed, order: math.MaxInt64 / 2}
+	entry := func(key string) commit.Entry { return commit.Entry{Key: key, Value: bs.run.Stored.Get(key)} }
+	st, p := &barStore{}, &pastBars{cut: market.StampOf(bs.run.Now), crashed: crashed, order: math.MaxInt64 / 2}
 	bs.store, bs.past, p.started = st, p, p.cut
-	st.index, _ = coding.DecodeEntry(bs.run.cfg.Commits, entry(barIndexKey), codeBarIndex)
-	st.cursor, _ = coding.DecodeEntry(bs.run.cfg.Commits, entry(barCursorKey), codeBarCursor)
-	p.open, _ = coding.DecodeEntry(bs.run.cfg.Commits, entry(openBarsKey), codeOpenBars)
-	if p.open.at > p.cut+briefGap {
-		bs.run.log.Warn("stored bars from the future are ignored; the clock has gone back", "event", "warmup", "stored", p.open.at.String())
+	st.index, _ = coding.DecodeEntry(bs.run.Config.Commits, entry(barIndexKey), codeBarIndex)
+	st.cursor, _ = coding.DecodeEntry(bs.run.Config.Commits, entry(barCursorKey), codeBarCursor)
+	p.open, _ = coding.DecodeEntry(bs.run.Config.Commits, entry(openBarsKey), codeOpenBars)
+	if p.open.at > p.cut+run.BriefGap {
+		bs.run.Log.Warn("stored bars from the future are ignored; the clock has gone back", "event", "warmup", "stored", p.open.at.String())
 		p.open = openBars{}
 	}
 	for _, i := range st.index.instruments {
@@ -59,12 +60,12 @@ func (bs *bars) loadSeries(x *barBuilder) {
 	}
 	p := bs.past
 	x.past, x.log = make([]pastSeries, len(x.slots)), barLog{prefix: logPrefix(x.length), logCursor: bs.store.cursor.logs[x.length]}
-	for _, key := range x.log.load(bs.run.stored, len(p.placeOf), func(n int64, b *loggedBar) {
-		if place := p.placeOf[b.id]; place != 0 && b.end <= p.cut+briefGap {
+	for _, key := range x.log.load(bs.run.Stored, len(p.placeOf), func(n int64, b *loggedBar) {
+		if place := p.placeOf[b.id]; place != 0 && b.end <= p.cut+run.BriefGap {
 			x.past[place].addStored(n, b, x.log.logCursor)
 		}
 	}) {
-		bs.run.cfg.Commits.Suspend(commit.BadBars+"the stored entry "+key+" is damaged", false)
+		bs.run.Config.Commits.Suspend(commit.BadBars+"the stored entry "+key+" is damaged", false)
 		p.garbage = append(p.garbage, commit.Entry{Key: key})
 	}
 	length := slices.Index(p.open.lengths, x.length)
@@ -102,7 +103,7 @@ func (bs *bars) recallHistory(x *barBuilder, place uint16) {
 			break
 		}
 		for n, a := range bs.store.index.actions {
-			if n < bs.store.cursor.actions && a.Instrument == bs.run.instrumentOf(place) && b.end <= a.at {
+			if n < bs.store.cursor.actions && a.Instrument == bs.run.InstrumentOf(place) && b.end <= a.at {
 				b.restate(a.CorporateAction)
 			}
 		}
@@ -127,7 +128,7 @@ func (bs *bars) assignIDs() {
 	has := func(i market.Instrument) bool { return bs.wanted() && bs.cfg.Wants(feeds.Trades, i) }
 	st.ids, st.index.instruments = make([]int, len(bs.instruments)+1), make([]market.Instrument, max(1, len(p.placeOf)))
 	for id, place := range p.placeOf {
-		if i := bs.run.instrumentOf(place); place != 0 && has(i) {
+		if i := bs.run.InstrumentOf(place); place != 0 && has(i) {
 			st.ids[place], st.index.instruments[id] = id, i
 		}
 	}
@@ -136,10 +137,10 @@ func (bs *bars) assignIDs() {
 			st.ids[n+1], st.index.instruments = len(st.index.instruments), append(st.index.instruments, i)
 		}
 	}
-	if bs.run.savesState && !bs.run.startup.hasState() {
+	if bs.run.SavesState && !bs.run.Startup.HasState() {
 		return // the lost state may return, and use other lengths
 	}
-	for _, e := range bs.run.stored.Under(barLogsKey) {
+	for _, e := range bs.run.Stored.Under(barLogsKey) {
 		if !bs.wanted() || !slices.ContainsFunc(bs.builders, func(x *barBuilder) bool { return strings.HasPrefix(e.Key, x.log.prefix) }) {
 			p.garbage = append(p.garbage, commit.Entry{Key: e.Key})
 		}
@@ -171,7 +172,7 @@ func (bs *bars) gather() ([]backfill.Request, error) {
 			bs.takeActions()
 		}
 	}
-	if bs.run.cfg.Backfills {
+	if bs.run.Config.Backfills {
 		bs.listRequests()
 	}
 	return bs.past.requests, nil
@@ -183,7 +184,7 @@ func (bs *bars) importHistory() {
 	for x, place := range bs.allSeries {
 		s := &x.past[place]
 		switch {
-		case !bs.run.startup.hasState():
+		case !bs.run.Startup.HasState():
 		case bs.imported && len(x.ring(place).bars) > 0:
 			var bars []knownBar
 			for r, n := x.ring(place), 0; n < len(r.bars); n++ {
@@ -214,7 +215,7 @@ func (bs *bars) collect() (ends []market.Timestamp, err error) {
 	if len(bs.cfg.Warmup) == 0 || !bs.wanted() {
 		return ends, nil
 	}
-	defer bs.run.enterSource(bs.run.enterSource(sourceWarmup))
+	defer bs.run.EnterSource(bs.run.EnterSource(run.SourceWarmup))
 	p.collecting = true
 	defer func() { p.collecting = false }()
 	bs.dataBegins(timeOf(bs.cfg.Warmup[0]))
@@ -255,7 +256,7 @@ func (bs *bars) collectEvent(place uint16, e feeds.Event) error {
 			return bs.addTrade(place, &e)
 		}
 	case feeds.Quote:
-		if mid, ok := midOf(&e); ok && bs.cfg.MidBars {
+		if mid, ok := run.MidOf(&e); ok && bs.cfg.MidBars {
 			return bs.addTrade(place, &mid)
 		}
 	}
@@ -264,7 +265,7 @@ func (bs *bars) collectEvent(place uint16, e feeds.Event) error {
 
 // supply merges the bars of a file or of the venue, which has all data from its first bar until the given time.
 func (bs *bars) supply(x *barBuilder, place uint16, bars []knownBar, until market.Timestamp, ofFile bool) {
-	s, i := &x.past[place], bs.run.instrumentOf(place)
+	s, i := &x.past[place], bs.run.InstrumentOf(place)
 	splits := bs.store.index.splitsOf(i)
 	corrects := ofFile && len(splits) == 0
 	adds := func(b knownBar) bool {
@@ -294,10 +295,10 @@ func (bs *bars) supply(x *barBuilder, place uint16, bars []knownBar, until marke
 // reconcile handles supplied bars whose prices differ from the known ones by ratio, and reports whether to
 // use them. It applies a split only if no position or order is left in the old units.
 func (bs *bars) reconcile(x *barBuilder, place uint16, bars []knownBar, ratio float64, corrects bool) bool {
-	s, i := &x.past[place], bs.run.instrumentOf(place)
+	s, i := &x.past[place], bs.run.InstrumentOf(place)
 	own, theirs := s.overlap(bars)
-	exposed := bs.run.blotter.position(i) != 0
-	for w := range bs.run.blotter.all() {
+	exposed := bs.run.Blotter.Position(i) != 0
+	for w := range bs.run.Blotter.All() {
 		exposed = exposed || w.Instrument == i
 	}
 	split, usual := usualSplit(i, ratio)
@@ -305,7 +306,7 @@ func (bs *bars) reconcile(x *barBuilder, place uint16, bars []knownBar, ratio fl
 	case usual && !exposed:
 		a, shortest := storedAction{CorporateAction: split, inferred: true}, &bs.builders[0].past[place]
 		a.at = cmp.Or(shortest.locate(&a, own.start, 0), shortest.covered, s.covered)
-		bs.run.log.Warn("past bars show a split that has not been entered; it is applied to the strategy, which has no position",
+		bs.run.Log.Warn("past bars show a split that has not been entered; it is applied to the strategy, which has no position",
 			"event", "warmup", "instrument", i.String(), "split", fmt.Sprint(split.NewShares, ":", split.OldShares))
 		bs.addAction(a)
 	case !usual && corrects && s.last().supplied: // the file has been replaced
@@ -326,10 +327,10 @@ func (bs *bars) storeMerged() {
 		}
 	}
 	changes := p.garbage
-	if e := st.indexEntry(); !bytes.Equal(e.Value, bs.run.stored.Get(barIndexKey)) && (bs.wanted() || len(st.index.actions) > 0) {
+	if e := st.indexEntry(); !bytes.Equal(e.Value, bs.run.Stored.Get(barIndexKey)) && (bs.wanted() || len(st.index.actions) > 0) {
 		changes = append(changes, e)
 	}
-	if bs.run.startup.refilling() { // the entry of the open bars still shows the gap, and the log what has filled it
+	if bs.run.Startup.Refilling() { // the entry of the open bars still shows the gap, and the log what has filled it
 		bs.put(changes)
 		return
 	}

@@ -17,7 +17,7 @@ func (bs *bars) copyOpen() (slots [][]barSlot) {
 // rewindOpen takes the open bars that are due after the given time back to a result of copyOpen, which may
 // be from another run on the same data.
 func (bs *bars) rewindOpen(slots [][]barSlot, after market.Timestamp) {
-	bs.health[0].since = market.StampOf(bs.run.now)
+	bs.health[0].since = market.StampOf(bs.run.Now)
 	for n, b := range bs.builders[:min(len(slots), len(bs.builders))] {
 		for place, old := range slots[n] {
 			switch slot := &b.slots[place]; {

@@ -27,5 +27,5 @@ func (p *dataProgress) markerHandled() {
 
 // handledUntil returns that time, or the present if the clock has gone back.
 func (bs *bars) handledUntil() market.Timestamp {
-	return min(bs.progress.until, market.StampOf(bs.run.now))
+	return min(bs.progress.until, market.StampOf(bs.run.Now))
 }

@@ -3,10 +3,12 @@ package strategy
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/internal/backfill"
 	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/strategy/internal/run"
 )
 
 // This file withholds the bars of an instrument from the loss of its feed on, and merges them with
@@ -22,7 +24,7 @@ type seriesTail struct {
 const maxWithheld = 1024
 
 // refills reports whether the run loads the bars of a feed outage.
-func (bs *bars) refills() bool { return bs.run.refillsBars() && bs.wanted() && !bs.run.startup.early() }
+func (bs *bars) refills() bool { return bs.run.RefillsBars() && bs.wanted() && !bs.run.Startup.Early() }
 
 // trackFeed notes whether the feed of an instrument, or of all for place 0, is live at the given time.
 func (bs *bars) trackFeed(place uint16, live bool, at market.Timestamp) {
@@ -39,14 +41,14 @@ func (bs *bars) trackFeed(place uint16, live bool, at market.Timestamp) {
 	for n := first; n <= last; n++ {
 		heard = max(heard, bs.own.slots[n].tradedAt)
 	}
-	from := max(min(cmp.Or(heard, at), at), at-maxUndetected, bs.loadedUntil)
+	from := max(min(cmp.Or(heard, at), at), at-run.MaxUndetected, bs.loadedUntil)
 	for n := first; n <= last; n++ {
 		switch {
 		case bs.store.ids[n] == 0:
 		case !live:
-			bs.run.outages.begin(uint16(n), from, at)
+			bs.run.Outages.Begin(uint16(n), from, at)
 		case bs.past != nil:
-			bs.run.outages.forget(uint16(n))
+			bs.run.Outages.Forget(uint16(n))
 		default:
 			bs.noteData(uint16(n), at)
 		}
@@ -55,7 +57,7 @@ func (bs *bars) trackFeed(place uint16, live bool, at market.Timestamp) {
 
 // noteData notes that the feed of an instrument works at the given time, whatever state it reports.
 func (bs *bars) noteData(place uint16, at market.Timestamp) {
-	if bs.run.outages.any() && bs.run.outages.feedReturned(place, at, market.StampOf(bs.run.now)) {
+	if bs.run.Outages.Any() && bs.run.Outages.FeedReturned(place, at, market.StampOf(bs.run.Now)) {
 		bs.scheduleRefill()
 	}
 }
@@ -64,8 +66,8 @@ type refillKey struct{}
 
 // scheduleRefill sets the timer for the next poll, which waits behind the market data.
 func (bs *bars) scheduleRefill() {
-	if bs.run.outages.needsPoll() {
-		bs.run.scheduler.Wake(refillKey{}, refillPoll, wakeReview, nil)
+	if bs.run.Outages.NeedsPoll() {
+		bs.run.Scheduler.Wake(refillKey{}, refillPoll, run.WakeReview, nil)
 	}
 }
 
@@ -74,21 +76,21 @@ func (bs *bars) withhold(x *barBuilder, place uint16, b *feeds.Bar) {
 	tail := &x.tails[place]
 	if len(tail.withheld) == maxWithheld {
 		tail.withheld = nil
-		bs.run.outages.widen(place)
+		bs.run.Outages.Widen(place)
 	}
 	tail.withheld = append(tail.withheld, knownBar{pastBar: pastOf(b), hasClose: bs.tradedSinceReturn(x, place)})
 }
 
 // tradedSinceReturn reports whether the last price in a slot is from after the instrument's outage.
 func (bs *bars) tradedSinceReturn(x *barBuilder, place uint16) bool {
-	gap, _ := bs.run.outages.inLoad(place)
-	return gap.returned != 0 && x.slots[place].tradedAt >= gap.returned
+	gap, _ := bs.run.Outages.InLoad(place)
+	return gap.Returned != 0 && x.slots[place].tradedAt >= gap.Returned
 }
 
 // appendInterrupted appends the first withheld bar of each instrument for storeOpen. After a brief
 // outage, the next run would not ask the venue for it.
 func (bs *bars) appendInterrupted(open []openBar, length int) []openBar {
-	if !bs.run.outages.any() {
+	if !bs.run.Outages.Any() {
 		return open
 	}
 	for place, tail := range bs.builders[length].tails {
@@ -113,15 +115,15 @@ func (bs *bars) deliveredSeries(x *barBuilder, place uint16, covered market.Time
 }
 
 // beginLoad lists what to ask the venue for. It returns nil unless the feed of an instrument has returned.
-func (bs *bars) beginLoad() *outageLoad {
-	load := bs.run.outages.beginLoad(bs.handledUntil())
+func (bs *bars) beginLoad() *run.OutageLoad {
+	load := bs.run.Outages.BeginLoad(bs.handledUntil())
 	if load == nil {
 		return nil
 	}
 	for x, place := range bs.allSeries {
-		if gap, ok := bs.run.outages.inLoad(place); ok && x.slots[place].grid.lacksData(gap.from, gap.returned) {
-			s := bs.deliveredSeries(x, place, gap.from)
-			load.requests = append(load.requests, bs.request(x, place, s.completeUntil()))
+		if gap, ok := bs.run.Outages.InLoad(place); ok && x.slots[place].grid.lacksData(gap.From, gap.Returned) {
+			s := bs.deliveredSeries(x, place, gap.From)
+			load.Requests = append(load.Requests, bs.request(x, place, s.completeUntil()))
 		}
 	}
 	return load
@@ -130,7 +132,7 @@ func (bs *bars) beginLoad() *outageLoad {
 // withholdsLoaded reports whether an instrument of the current load has a withheld bar.
 func (bs *bars) withholdsLoaded() bool {
 	for x, place := range bs.allSeries {
-		if _, ok := bs.run.outages.inLoad(place); ok && len(x.tails[place].withheld) > 0 {
+		if _, ok := bs.run.Outages.InLoad(place); ok && len(x.tails[place].withheld) > 0 {
 			return true
 		}
 	}
@@ -146,13 +148,13 @@ func (bs *bars) isSettled() bool { return bs.next > bs.handledUntil() }
 // If the feed has failed again meanwhile, the timeline ends at the load's cut. Abandoning the load
 // instead would let a feed that keeps failing withhold all bars.
 func (bs *bars) planRefill(answers []backfill.Series) (first market.Timestamp) {
-	load, final := bs.run.outages.currentLoad(), bs.run.outages.loadSuffices()
-	until := load.cut
+	load, final := bs.run.Outages.CurrentLoad(), bs.run.Outages.LoadSuffices()
+	until := load.Cut
 	if final {
 		until = bs.handledUntil()
 	}
-	p := &pastBars{cut: load.cut, requests: load.requests}
-	p.open = openBars{at: until, since: bs.health[0].since, onBars: bs.run.onBars}
+	p := &pastBars{cut: load.Cut, requests: load.Requests}
+	p.open = openBars{at: until, since: bs.health[0].since, onBars: bs.run.OnBars}
 	bs.past = p
 	bs.store.cursor.actions = len(bs.store.index.actions)
 	for _, x := range bs.builders {
@@ -163,24 +165,24 @@ func (bs *bars) planRefill(answers []backfill.Series) (first market.Timestamp) {
 	}
 	bs.takeBackfill(answers)
 	bs.reportGaps()
-	bs.run.outages.endLoad()
+	bs.run.Outages.EndLoad()
 	p.cut = until
 	bs.plan()
 	if len(p.items) == 0 {
-		return never
+		return run.Never
 	}
 	return p.items[0].at
 }
 
 // takeSeries moves the withheld bars that end by until into a series, and the open one too if final.
 func (bs *bars) takeSeries(x *barBuilder, place uint16, until market.Timestamp, final bool) pastSeries {
-	gap, loaded := bs.run.outages.inLoad(place)
+	gap, loaded := bs.run.Outages.InLoad(place)
 	if !loaded {
 		s := bs.deliveredSeries(x, place, until)
 		s.keepsSlot = true
 		return s
 	}
-	s, tail, slot := bs.deliveredSeries(x, place, gap.from), &x.tails[place], &x.slots[place]
+	s, tail, slot := bs.deliveredSeries(x, place, gap.From), &x.tails[place], &x.slots[place]
 	s.keepsSlot = !final
 	n := slices.IndexFunc(tail.withheld, func(b knownBar) bool { return !final && b.end > until })
 	if n < 0 {
@@ -202,3 +204,6 @@ func (bs *bars) takeSeries(x *barBuilder, place uint16, until market.Timestamp, 
 func (x *barBuilder) hadStep(end market.Timestamp) bool {
 	return slices.ContainsFunc(x.past, func(s pastSeries) bool { return s.steppedTo >= end })
 }
+
+// refillPoll is the time between two checks of a load. Feeds that return within it share one.
+const refillPoll = 50 * time.Millisecond

@@ -6,6 +6,7 @@ import (
 	"sort"
 
 	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/strategy/internal/run"
 )
 
 // pastSeries is what a start knows about the bars of one instrument and length.
@@ -137,7 +138,7 @@ func (g *barGrid) opensAt(t market.Timestamp) market.Timestamp {
 
 // lacksData reports whether a gap is worth a request to the venue.
 func (g *barGrid) lacksData(from, until market.Timestamp) bool {
-	return until-g.opensAt(from) > briefGap || g.lacksBar(from, until)
+	return until-g.opensAt(from) > run.BriefGap || g.lacksBar(from, until)
 }
 
 // lacksBar reports whether a gap contains a whole bar.

@@ -7,6 +7,7 @@ import (
 	"reflect"
 
 	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/strategy/internal/run"
 )
 
 // This file reports a strategy that has had too few bars to trade. What it needs shows in the periods of
@@ -64,12 +65,12 @@ func (bs *bars) beginCounting() {
 		c.delivered = append(c.delivered, make([]int, len(bs.instruments)+1))
 	}
 	for _, at := range bs.past.items {
-		if x, b := bs.barAt(at); b != nil && (!bs.run.startup.skipsHandledBars() || !bs.isHandled(at)) {
+		if x, b := bs.barAt(at); b != nil && (!bs.run.Startup.SkipsHandledBars() || !bs.isHandled(at)) {
 			c.delivered[x.id][at.place]++
 		}
 	}
-	if s := bs.shortestSeries(); s.have < s.need && bs.run.cfg.Backfills && !bs.run.startup.skipsHandledBars() {
-		bs.run.log.Info("warm-up has "+s.String(), "event", "warmup")
+	if s := bs.shortestSeries(); s.have < s.need && bs.run.Config.Backfills && !bs.run.Startup.SkipsHandledBars() {
+		bs.run.Log.Info("warm-up has "+s.String(), "event", "warmup")
 	}
 }
 
@@ -87,7 +88,7 @@ func (bs *bars) shortestSeries() shortage {
 	for x, place := range bs.allSeries {
 		if n := bs.counts.delivered[x.id][place]; n < s.have {
 			s.have = n
-			s.instrument = bs.run.instrumentOf(place)
+			s.instrument = bs.run.InstrumentOf(place)
 		}
 	}
 	return s
@@ -125,10 +126,10 @@ func (bs *bars) worstShortage(shortest shortage) (worst shortage) {
 	for x, place := range bs.allSeries {
 		if x.history != nil {
 			r := &x.history[place]
-			worst.note(shortage{len(r.bars), r.wanted, bs.run.instrumentOf(place), " for History"})
+			worst.note(shortage{len(r.bars), r.wanted, bs.run.InstrumentOf(place), " for History"})
 		}
 	}
-	failed := bs.run.startup.rebuildState() == rebuildFailed
+	failed := bs.run.Startup.RebuildState() == run.RebuildFailed
 	if !known && worst.need == 0 && (failed || shortest.have == 0 && finder.mayHold(user.Type())) {
 		worst.note(shortest)
 	}
@@ -150,12 +151,12 @@ func (bs *bars) reportShortage(s shortage) {
 	}
 	switch {
 	case s.need == 0:
-		bs.run.log.Info("the strategy has the bars that it needs", "event", "warmup")
+		bs.run.Log.Info("the strategy has the bars that it needs", "event", "warmup")
 	case s.need != c.reported.need:
-		bs.run.log.Warn("the strategy has only "+text, "event", "warmup")
+		bs.run.Log.Warn("the strategy has only "+text, "event", "warmup")
 	}
 	c.reported = s
 	if f := bs.cfg.LacksBars; f != nil {
-		f(bs.run.cfg.Name, text)
+		f(bs.run.Config.Name, text)
 	}
 }

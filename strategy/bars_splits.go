@@ -216,10 +216,10 @@ func (bs *bars) placeOf(a *storedAction) (at market.Timestamp, shown bool) {
 		previous = splits[len(splits)-1]
 	}
 	s := &bs.builders[0].past[n+1]
-	q, _ := bs.run.cfg.Quotes.Quote(a.Instrument)
+	q, _ := bs.run.Config.Quotes.Quote(a.Instrument)
 	at = s.locate(a, max(previous.at, min(s.last().end, s.covered)-splitWindow), q.Bid.Price)
 	switch first := bs.store.cursor.liveFrom == 0; {
-	case first && (bs.run.startup.hasState() || math.Abs(a.ratio()) < clearSplit):
+	case first && (bs.run.Startup.HasState() || math.Abs(a.ratio()) < clearSplit):
 		return 0, false
 	case first, at != 0:
 		return at, at != 0
@@ -238,8 +238,8 @@ func (bs *bars) addAction(a storedAction) {
 	for _, x := range bs.builders {
 		x.past[place].restateAround(&a, true)
 	}
-	if bs.run.startup.hasState() && bs.builders[0].past[place].handledTo > a.at {
-		bs.run.log.Warn("the strategy handled bars with the new prices before the split was entered; History is right, but saved indicators "+
+	if bs.run.Startup.HasState() && bs.builders[0].past[place].handledTo > a.at {
+		bs.run.Log.Warn("the strategy handled bars with the new prices before the split was entered; History is right, but saved indicators "+
 			"convert those bars too", "event", "warmup", "instrument", a.Instrument.String(), "since", a.at.String())
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/failshut/failshut/internal/util/commit"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/strategy/internal/coding"
+	"github.com/failshut/failshut/strategy/internal/run"
 )
 
 // This file writes the bars of a running strategy to Config.Commits.
@@ -146,7 +147,7 @@ func (bs *bars) storing() bool { return bs.store != nil && bs.past == nil && bs.
 // save appends the changes of positions since the last commit, and the cursor if it has moved.
 func (bs *bars) save(changes []commit.Entry) []commit.Entry {
 	st := bs.store
-	changes = bs.run.blotter.savePast(changes, bs.wanted())
+	changes = bs.run.Blotter.SavePast(changes, bs.wanted())
 	if !st.moved && st.cursor.depth == bs.depth {
 		return changes
 	}
@@ -162,7 +163,7 @@ func (bs *bars) storeDue(due, known market.Timestamp) {
 	for _, x := range bs.builders {
 		slices.Sort(x.open)
 		for _, place := range x.open {
-			if x.slots[place].closes(due, known) && !bs.run.outages.affects(place) {
+			if x.slots[place].closes(due, known) && !bs.run.Outages.Affects(place) {
 				x.log.add(loggedBar{pastBar: x.peek(place, bs.health), id: bs.store.ids[place]})
 			}
 		}
@@ -183,7 +184,7 @@ func (bs *bars) advance(x *barBuilder, place uint16, b *feeds.Bar) {
 
 func (bs *bars) moveCursor() {
 	bs.store.moved = true
-	bs.run.uncommitted.need(commitSoon)
+	bs.run.Uncommitted.Need(run.CommitSoon)
 }
 
 // put stores changes and the new bars, and drops the oldest. Those of the largest log go first, so that
@@ -211,7 +212,7 @@ func (bs *bars) put(changes []commit.Entry) {
 		changes = x.log.flush(changes)
 	}
 	if len(changes) > 0 {
-		bs.run.cfg.Commits.Put(changes)
+		bs.run.Config.Commits.Put(changes)
 	}
 }
 
@@ -226,8 +227,8 @@ func (bs *bars) noteOpen() {
 }
 
 func (bs *bars) storeOpenIn(d time.Duration) {
-	bs.store.openDue = bs.run.instant + int64(d)
-	bs.run.scheduler.Wake(openBarsTimer{}, d, wakeReview, nil)
+	bs.store.openDue = bs.run.Instant + int64(d)
+	bs.run.Scheduler.Wake(openBarsTimer{}, d, run.WakeReview, nil)
 }
 
 // storeOpen writes the open bars, and the time up to which they have all data.
@@ -235,8 +236,8 @@ func (bs *bars) storeOpen(changes ...commit.Entry) {
 	if !bs.storing() {
 		return
 	}
-	until := min(bs.handledUntil(), bs.run.outages.earliest())
-	all := openBars{at: until, since: bs.health[0].since, onBars: bs.run.onBars}
+	until := min(bs.handledUntil(), bs.run.Outages.Earliest())
+	all := openBars{at: until, since: bs.health[0].since, onBars: bs.run.OnBars}
 	for n, x := range bs.builders {
 		all.lengths = append(all.lengths, x.length)
 		all.bars = bs.appendInterrupted(all.bars, n)
@@ -248,14 +249,14 @@ func (bs *bars) storeOpen(changes ...commit.Entry) {
 	}
 	e := coding.EncodeEntry(openBarsKey, &all, codeOpenBars)
 	bs.store.changed, bs.store.openSize = false, len(e.Value)
-	bs.run.cfg.Commits.Put(append(changes, e))
+	bs.run.Config.Commits.Put(append(changes, e))
 }
 
 // storeAction records a corporate action that the running strategy has been told of.
 func (bs *bars) storeAction(a market.CorporateAction) {
-	st, now := bs.store, market.StampOf(bs.run.now)
+	st, now := bs.store, market.StampOf(bs.run.Now)
 	st.index.actions, st.moved = append(st.index.actions, storedAction{CorporateAction: a, at: now}), true
-	bs.run.blotter.logPosition(a.Instrument, now)
+	bs.run.Blotter.LogPosition(a.Instrument, now)
 	if bs.wanted() {
 		bs.storeOpen(st.indexEntry())
 	} else {

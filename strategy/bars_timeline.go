@@ -8,6 +8,8 @@ import (
 
 	"github.com/failshut/failshut/internal/util/commit"
 	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/strategy/internal/blotter"
+	"github.com/failshut/failshut/strategy/internal/run"
 )
 
 // This file delivers the merged bars and the corporate actions among them.
@@ -44,14 +46,14 @@ const (
 )
 
 // source returns the source of a handler call in this mode.
-func (m barMode) source() source {
+func (m barMode) source() run.Source {
 	switch m {
 	case asLive:
-		return sourceLive
+		return run.SourceLive
 	case asMissed:
-		return sourceMissed
+		return run.SourceMissed
 	default:
-		return sourceWarmup
+		return run.SourceWarmup
 	}
 }
 
@@ -79,7 +81,7 @@ func (bs *bars) plan() (begins market.Timestamp) {
 	for x, place := range bs.allSeries {
 		s, builder := &x.past[place], uint8(slices.Index(bs.builders, x))
 		for n, b := range s.bars[:len(s.bars)-int(bit(s.isOpen(p.cut)))] {
-			if b.end <= s.handledTo && bs.run.startup.refilling() {
+			if b.end <= s.handledTo && bs.run.Startup.Refilling() {
 				continue
 			}
 			if !p.open.onBars && s.tracked { // built bars close in the order of their instruments
@@ -115,7 +117,7 @@ func (a pastItem) together(b pastItem) bool { return a.at == b.at && a.builder =
 
 // hasDataBefore reports whether the start delivers prices that a has to convert.
 func (bs *bars) hasDataBefore(a *storedAction) bool {
-	if bs.run.startup.refilling() {
+	if bs.run.Startup.Refilling() {
 		return false
 	}
 	if events := bs.cfg.Warmup; !bs.wanted() {
@@ -134,11 +136,11 @@ func (bs *bars) modesOf(at pastItem, mayTrade bool) (one, all barMode) {
 	awaited := bs.past.overdue && at.at > bs.past.started // it would have been a live bar
 	mode := func(has bool, handledTo market.Timestamp) barMode {
 		switch handled := at.at <= handledTo; {
-		case !has, handled && bs.run.startup.hasState():
+		case !has, handled && bs.run.Startup.HasState():
 			return asHistory
 		case handled, !awaited && (liveFrom == 0 || at.at < liveFrom || !s.tracked), at.at <= bs.cfg.WarmupUntil:
 			return asWarmup
-		case mayTrade && s.problem == "" && market.StampOf(bs.run.now) < x.slots[at.place].grid.tradesUntil(at.at):
+		case mayTrade && s.problem == "" && market.StampOf(bs.run.Now) < x.slots[at.place].grid.tradesUntil(at.at):
 			return asLive
 		}
 		return asMissed
@@ -151,7 +153,7 @@ func (bs *bars) nextPast() market.Timestamp {
 	if p := bs.past; p != nil && len(p.items) > p.latest {
 		return p.items[0].at
 	}
-	return never
+	return run.Never
 }
 
 // tradesFrom returns the end of the first bar that may still trade, or never.
@@ -159,7 +161,7 @@ func (bs *bars) tradesFrom() market.Timestamp {
 	if p := bs.past; p.latest > 0 {
 		return p.items[len(p.items)-p.latest].at
 	}
-	return never
+	return run.Never
 }
 
 // firstMissed returns the end of the first missed bar, or never.
@@ -172,11 +174,11 @@ func (bs *bars) firstMissed() market.Timestamp {
 			return at.at
 		}
 	}
-	return never
+	return run.Never
 }
 
 // isLastPast reports whether the timeline is being delivered, and has no bar of x after end.
-func (bs *bars) isLastPast(x datedSeries, end market.Timestamp) bool {
+func (bs *bars) isLastPast(x run.DatedSeries, end market.Timestamp) bool {
 	if bs.past == nil {
 		return false
 	}
@@ -189,11 +191,11 @@ func (bs *bars) isLastPast(x datedSeries, end market.Timestamp) bool {
 }
 
 // newActions returns the corporate actions on the timeline that have come after the last commit.
-func (bs *bars) newActions() (actions []datedAction) {
+func (bs *bars) newActions() (actions []blotter.DatedAction) {
 	for _, at := range bs.past.items {
 		if at.builder == ofAction && int(at.n) >= bs.store.cursor.actions {
 			a := bs.store.index.actions[at.n]
-			actions = append(actions, datedAction{a.CorporateAction, a.at})
+			actions = append(actions, blotter.DatedAction{CorporateAction: a.CorporateAction, At: a.at})
 		}
 	}
 	return actions
@@ -217,18 +219,18 @@ func (bs *bars) deliverPast() (err error) {
 		}
 	}
 	p.items = p.items[1:]
-	bs.run.startup.replayAt(at.at)
-	defer bs.run.enterSource(bs.run.source)
+	bs.run.Startup.ReplayAt(at.at)
+	defer bs.run.EnterSource(bs.run.Source)
 	x, known := bs.barAt(at)
 	if known == nil {
 		a := bs.store.index.actions[at.n].CorporateAction
 		bs.restate(a)
 		return bs.shell.onPastAction(a, isNewAction)
 	}
-	b := known.bar(bs.run.instrumentOf(at.place))
+	b := known.bar(bs.run.InstrumentOf(at.place))
 	x.ring(at.place).add(known.pastBar, cmp.Or(bs.depth, maxHistory)) // the first live bar can still start a history
 	x.tails[at.place].delivered = known.pastBar
-	if bs.run.startup.refilling() {
+	if bs.run.Startup.Refilling() {
 		bs.counts.count(x, at.place)
 	}
 	p.isNew = at.at > x.past[at.place].handledTo
@@ -238,13 +240,13 @@ func (bs *bars) deliverPast() (err error) {
 	}
 	if bs.admit(one, barID{bs.store.ids[at.place], x.length, b.End}) {
 		was := bs.enterBar(x, b.End)
-		bs.run.root.SetBar(bs.run.cfg.Incarnation, x.id, at.place, &b)
+		bs.run.Root.SetBar(bs.run.Config.Incarnation, x.id, at.place, &b)
 		err = bs.shell.callOnBar(b)
 		bs.leaveBar(was)
 	}
 	if err == nil && (len(p.items) == 0 || !at.together(p.items[0])) {
 		if bs.admit(p.stepMode, barID{0, x.length, b.End}) {
-			if p.stepMode >= asMissed && bs.run.refillsBars() && x.hadStep(b.End) {
+			if p.stepMode >= asMissed && bs.run.RefillsBars() && x.hadStep(b.End) {
 				x.repeats = uint32(at.place) << 16 // or else both calls would have the same Decisions
 			}
 			err = bs.deliverStep(x)
@@ -264,7 +266,7 @@ func (bs *bars) admit(mode barMode, b barID) bool {
 	if mode == asHistory || slices.Contains(index.skipped, b) {
 		return false
 	}
-	bs.run.enterSource(mode.source())
+	bs.run.EnterSource(mode.source())
 	bs.past.warming = barID{}
 	if mode == asLive {
 		bs.shell.applyMissed()
@@ -296,7 +298,7 @@ func (bs *bars) blameWarmup() {
 
 func (bs *bars) skip(b barID) {
 	index := &bs.store.index
-	bs.run.log.Error("a bar is skipped, because the strategy has crashed on it twice",
+	bs.run.Log.Error("a bar is skipped, because the strategy has crashed on it twice",
 		"event", "warmup", "instrument", index.instruments[b.id].String(), "end", b.end.String())
 	index.skipped = append(index.skipped[max(0, len(index.skipped)+1-maxSkipped):], b)
 	bs.put([]commit.Entry{bs.store.indexEntry()})
@@ -315,7 +317,7 @@ func (bs *bars) endAttempts() {
 func (bs *bars) deliverLatest() error {
 	p, st := bs.past, bs.store
 	if p.open.onBars {
-		bs.run.noteBarFeed()
+		bs.run.NoteBarFeed()
 	}
 	for x, place := range bs.allSeries {
 		bs.resumeSlot(x, place)
@@ -331,7 +333,7 @@ func (bs *bars) deliverLatest() error {
 		x.past, x.log.handled = nil, x.log.count
 	}
 	bs.past, st.cursor.logs = nil, map[time.Duration]logCursor{}
-	st.cursor.liveFrom = min(cmp.Or(st.cursor.liveFrom, never), p.cut+1)
+	st.cursor.liveFrom = min(cmp.Or(st.cursor.liveFrom, run.Never), p.cut+1)
 	bs.moveCursor()
 	bs.progress.advance(p.cut)
 	if events := bs.cfg.Warmup; p.open.at != 0 || len(events) == 0 || precedes(events[len(events)-1], p.cut) {
@@ -352,7 +354,7 @@ func (bs *bars) resumeSlot(x *barBuilder, place uint16) {
 		return
 	}
 	last := s.last()
-	slot.bar = last.bar(bs.run.instrumentOf(place))
+	slot.bar = last.bar(bs.run.InstrumentOf(place))
 	done := last.end
 	switch {
 	case s.isOpen(p.cut):
@@ -364,7 +366,7 @@ func (bs *bars) resumeSlot(x *barBuilder, place uint16) {
 		}
 	case s.tracked && !p.open.onBars && (last.slot == nil || !last.partial):
 		slot.tradedAt = last.end
-		bs.run.useClosingPrices(bs.own)
+		bs.run.UseClosingPrices(bs.own)
 	}
 	x.floor, bs.warmedTo[place] = max(x.floor, done), max(bs.warmedTo[place], done)
 }

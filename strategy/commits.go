@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/internal/util/commit"
+	"github.com/failshut/failshut/strategy/internal/run"
 )
 
 const (
@@ -28,14 +29,13 @@ const (
 const entriesVersion = 1
 
 const (
-	versionKey = "version"
 	callsKey   = "calls"   // exists while a handled bar has a call without a result
 	attemptKey = "attempt" // a count of crashes, and the input that was last repeated
 )
 
 // commits decides when the strategy's state is written to Config.Commits. It does nothing if that is nil.
 type commits struct {
-	run   *runState
+	run   *run.State
 	self  *host
 	user  any
 	shell commitHost
@@ -63,14 +63,14 @@ type commitHost interface {
 	hasBarCalls() bool
 }
 
-func newCommits(rs *runState, self *host, user any, shell commitHost, crashed bool) commits {
+func newCommits(rs *run.State, self *host, user any, shell commitHost, crashed bool) commits {
 	return commits{run: rs, self: self, user: user, shell: shell, crashed: crashed}
 }
 
 // load notes what earlier runs have stored, and returns their snapshot or nil.
 func (cs *commits) load() (snapshot []byte) {
 	cs.written, cs.stale = map[string][]byte{}, map[string]bool{}
-	for _, e := range cs.run.stored {
+	for _, e := range cs.run.Stored {
 		if !strings.HasPrefix(e.Key, commit.Bars) && !strings.HasPrefix(e.Key, commit.Node) {
 			cs.written[e.Key] = e.Value
 		}
@@ -78,16 +78,16 @@ func (cs *commits) load() (snapshot []byte) {
 			cs.stale[e.Key] = true
 		}
 	}
-	if v := cs.run.stored.Get(versionKey); len(v) > 0 && v[0] != entriesVersion {
-		cs.run.cfg.Commits.Suspend("a later release has stored the state", false)
-		cs.run.forgetStored()
+	if v := cs.run.Stored.Get(run.VersionKey); len(v) > 0 && v[0] != entriesVersion {
+		cs.run.Config.Commits.Suspend("a later release has stored the state", false)
+		cs.run.ForgetStored()
 	}
-	if cs.run.stored.Get(callsKey) != nil {
-		cs.run.log.Warn("the restart has ended a call that a bar had made, so its result is not traded", "event", "call")
+	if cs.run.Stored.Get(callsKey) != nil {
+		cs.run.Log.Warn("the restart has ended a call that a bar had made, so its result is not traded", "event", "call")
 	}
-	cs.suspect = cs.run.stored.Get(attemptKey)
-	if _, restores := cs.user.(RestoreHandler); restores && len(cs.run.stored.Get(commit.State)) > 0 {
-		return append([]byte{}, cs.run.stored.Get(commit.State)[1:]...)
+	cs.suspect = cs.run.Stored.Get(attemptKey)
+	if _, restores := cs.user.(RestoreHandler); restores && len(cs.run.Stored.Get(commit.State)) > 0 {
+		return append([]byte{}, cs.run.Stored.Get(commit.State)[1:]...)
 	}
 	return nil
 }
@@ -96,7 +96,7 @@ func (cs *commits) load() (snapshot []byte) {
 // positions already include all of them.
 func (cs *commits) start() {
 	cs.caughtUp = true
-	cs.run.uncommitted.need(commitBeforeOrders)
+	cs.run.Uncommitted.Need(run.CommitBeforeOrders)
 }
 
 // attempt must precede the delivery of an input that an earlier run may have crashed on. It returns
@@ -104,7 +104,7 @@ func (cs *commits) start() {
 func (cs *commits) attempt(id string) bool {
 	var crashes byte
 	switch {
-	case !cs.run.commitsState():
+	case !cs.run.CommitsState():
 		return true
 	case len(cs.suspect) > 0 && string(cs.suspect[1:]) == id:
 		crashes = cs.suspect[0]
@@ -112,8 +112,8 @@ func (cs *commits) attempt(id string) bool {
 		crashes = 1
 	}
 	cs.attempted, cs.written[attemptKey] = true, append([]byte{min(crashes, poisonAfter) + 1}, id...)
-	cs.run.cfg.Commits.Put([]commit.Entry{{Key: attemptKey, Value: cs.written[attemptKey]}})
-	cs.run.uncommitted.need(commitAfterOrders)
+	cs.run.Config.Commits.Put([]commit.Entry{{Key: attemptKey, Value: cs.written[attemptKey]}})
+	cs.run.Uncommitted.Need(run.CommitAfterOrders)
 	return crashes < poisonAfter
 }
 
@@ -121,45 +121,45 @@ func (cs *commits) attempt(id string) bool {
 func (cs *commits) onTimer() {
 	cs.armed = false
 	if cs.pending() {
-		cs.run.uncommitted.need(commitAfterOrders)
+		cs.run.Uncommitted.Need(run.CommitAfterOrders)
 	}
 }
 
 func (cs *commits) pending() bool {
-	return cs.run.uncommitted.due != 0 || cs.run.uncommitted.handled && cs.run.savesState
+	return cs.run.Uncommitted.Due != 0 || cs.run.Uncommitted.Handled && cs.run.SavesState
 }
 
 // afterBar asks for a commit, because a bar that is handled again may be too old to trade. It also keeps
 // the handlers of many bars that end together from delaying each other's orders.
 func (cs *commits) afterBar() error {
 	if cs.size <= smallState {
-		cs.run.uncommitted.need(commitAfterOrders)
+		cs.run.Uncommitted.Need(run.CommitAfterOrders)
 	}
-	if !cs.run.root.IsBar() || time.Duration(cs.run.clock()-max(cs.run.messageInstant(), cs.lastAt)) < maxHold {
+	if !cs.run.Root.IsBar() || time.Duration(cs.run.Clock()-max(cs.run.MessageInstant(), cs.lastAt)) < maxHold {
 		return nil
 	}
-	if cs.run.uncommitted.due == commitBeforeOrders {
+	if cs.run.Uncommitted.Due == run.CommitBeforeOrders {
 		return cs.release()
 	}
 	if cs.caughtUp {
-		cs.run.cfg.Commits.Send() // the orders that need no commit
+		cs.run.Config.Commits.Send() // the orders that need no commit
 	}
 	return nil
 }
 
 // release submits the held orders, with a commit if one is due.
 func (cs *commits) release() (err error) {
-	switch u := &cs.run.uncommitted; {
+	switch u := &cs.run.Uncommitted; {
 	case !cs.caughtUp:
-		if !cs.run.startup.catchingUp() {
-			cs.run.cfg.Commits.Send() // only the exits of brackets
+		if !cs.run.Startup.CatchingUp() {
+			cs.run.Config.Commits.Send() // only the exits of brackets
 		}
 		return nil
-	case u.due == commitBeforeOrders, u.events >= maxUncommittedEvents:
+	case u.Due == run.CommitBeforeOrders, u.Events >= maxUncommittedEvents:
 		err = cs.write(false)
 	default:
-		cs.run.cfg.Commits.Send()
-		if u.due == commitAfterOrders && cs.affordsState() && !cs.awaitsCalls() {
+		cs.run.Config.Commits.Send()
+		if u.Due == run.CommitAfterOrders && cs.affordsState() && !cs.awaitsCalls() {
 			err = cs.write(false)
 		}
 	}
@@ -176,8 +176,8 @@ func (cs *commits) awaitsCalls() bool {
 	if !cs.shell.hasBarCalls() {
 		return false
 	}
-	cs.heldAt = cmp.Or(cs.heldAt, cs.run.instant)
-	return time.Duration(cs.run.instant-cs.heldAt) < defaultCallTimeout
+	cs.heldAt = cmp.Or(cs.heldAt, cs.run.Instant)
+	return time.Duration(cs.run.Instant-cs.heldAt) < defaultCallTimeout
 }
 
 // stop makes the commit of a clean stop.
@@ -194,16 +194,16 @@ func (cs *commits) stateCost() time.Duration {
 }
 
 func (cs *commits) affordsState() bool {
-	return cs.size <= smallState || time.Duration(cs.repayAt-cs.run.instant) < stateBurst/stateRate*time.Second
+	return cs.size <= smallState || time.Duration(cs.repayAt-cs.run.Instant) < stateBurst/stateRate*time.Second
 }
 
 // write commits everything that has changed.
 func (cs *commits) write(final bool) error {
-	u := &cs.run.uncommitted
+	u := &cs.run.Uncommitted
 	changes := make([]commit.Entry, 0, 4)
-	if u.handled && cs.run.savesState {
+	if u.Handled && cs.run.SavesState {
 		var err error
-		if changes, err = cs.saveState(changes, final || len(u.replies) > 0); err != nil {
+		if changes, err = cs.saveState(changes, final || len(u.Replies) > 0); err != nil {
 			return err
 		}
 	}
@@ -221,7 +221,7 @@ func (cs *commits) write(final bool) error {
 		changes = cs.shell.saveBars(changes)
 	}
 	var done func(error)
-	if replies := u.replies; len(replies) > 0 {
+	if replies := u.Replies; len(replies) > 0 {
 		done = func(err error) {
 			if behind {
 				err = errStateTooLarge
@@ -231,9 +231,9 @@ func (cs *commits) write(final bool) error {
 			}
 		}
 	}
-	cs.run.cfg.Commits.Commit(changes, done)
+	cs.run.Config.Commits.Commit(changes, done)
 	cs.heldAt = 0
-	*u, cs.attempted, cs.lastAt = uncommitted{handled: behind}, false, cs.run.clock()
+	*u, cs.attempted, cs.lastAt = run.Uncommitted{Handled: behind}, false, cs.run.Clock()
 	return nil
 }
 
@@ -246,15 +246,15 @@ func (cs *commits) saveState(changes []commit.Entry, force bool) ([]commit.Entry
 		}
 		cs.size = len(snapshot)
 		if old := cs.written[commit.State]; cs.size > smallState && (len(old) == 0 || !bytes.Equal(old[1:], snapshot)) {
-			cs.repayAt = min(max(cs.repayAt, cs.run.instant), cs.run.instant+int64(stateBurst/stateRate*time.Second)) + int64(cs.stateCost())
+			cs.repayAt = min(max(cs.repayAt, cs.run.Instant), cs.run.Instant+int64(stateBurst/stateRate*time.Second)) + int64(cs.stateCost())
 		}
 		if fits {
 			state := slices.Concat([]byte{entriesVersion}, snapshot)
 			return append(changes, commit.Entry{Key: commit.State, Value: state}, commit.Entry{Key: commit.Behind}), nil
 		}
 	}
-	if cs.run.firstWarning(commit.Behind) {
-		cs.run.log.Warn("the strategy's state is too large to save with each order, so a crash can suspend the strategy",
+	if cs.run.FirstWarning(commit.Behind) {
+		cs.run.Log.Warn("the strategy's state is too large to save with each order, so a crash can suspend the strategy",
 			"event", "snapshot", "bytes", cs.size, "want", smallState)
 	}
 	return append(changes, commit.Entry{Key: commit.Behind, Value: []byte{1}}), nil
@@ -270,7 +270,7 @@ func (cs *commits) completeFirst(changes []commit.Entry) []commit.Entry {
 		changes = append(changes, commit.Entry{Key: key})
 	}
 	cs.stale = nil
-	return append(changes, commit.Entry{Key: versionKey, Value: []byte{entriesVersion}})
+	return append(changes, commit.Entry{Key: run.VersionKey, Value: []byte{entriesVersion}})
 }
 
 // isWritten reports whether e changes nothing, and otherwise notes it as written.
@@ -288,7 +288,7 @@ func (cs *commits) isWritten(e commit.Entry) bool {
 
 // interrupt commits what is pending, and allows no further commit until start is called again.
 func (cs *commits) interrupt() error {
-	cs.run.uncommitted.need(commitBeforeOrders)
+	cs.run.Uncommitted.Need(run.CommitBeforeOrders)
 	err := cs.release()
 	cs.caughtUp = false
 	return err

@@ -15,6 +15,7 @@ import (
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/market/calendar"
 	"github.com/failshut/failshut/strategy/internal/goroutine"
+	"github.com/failshut/failshut/strategy/internal/run"
 )
 
 // Context gives a handler access to orders, positions, market data and timers.
@@ -57,7 +58,7 @@ func (c *Context) Now() time.Time {
 	if !c.valid() {
 		return time.Time{}
 	}
-	return c.s.run.now
+	return c.s.run.Now
 }
 
 // Instant is like Now, but returns nanoseconds on the runtime's monotonic clock.
@@ -65,21 +66,21 @@ func (c *Context) Instant() int64 {
 	if !c.valid() {
 		return 0
 	}
-	return c.s.run.instant
+	return c.s.run.Instant
 }
 
 // Log returns a logger whose entries carry the strategy's name and its run number (epoch), which
 // increases with each restart.
-func (c *Context) Log() *slog.Logger { return c.s.run.log }
+func (c *Context) Log() *slog.Logger { return c.s.run.Log }
 
 // Instruments returns the strategy's instruments in configuration order.
 func (c *Context) Instruments() []market.Instrument {
-	return append([]market.Instrument{}, c.s.run.configured()...)
+	return append([]market.Instrument{}, c.s.run.Configured()...)
 }
 
 // Contract returns the tick size, lot size and other terms of i. It returns the zero Contract if
 // the strategy is not configured for i.
-func (c *Context) Contract(i market.Instrument) market.Contract { return c.s.run.contract(i) }
+func (c *Context) Contract(i market.Instrument) market.Contract { return c.s.run.Contract(i) }
 
 // ErrKept is returned when a Context is used after its handler has returned or from another
 // goroutine.
@@ -103,11 +104,11 @@ func (c *Context) Quote(i market.Instrument) (feeds.Quote, error) {
 	if !c.valid() {
 		return feeds.Quote{}, ErrKept
 	}
-	q, ok := c.s.run.currentQuote(i)
+	q, ok := c.s.run.CurrentQuote(i)
 	if !ok {
 		return feeds.Quote{}, fmt.Errorf("%w: no feed has quoted %s", feeds.ErrNotLive, i)
 	}
-	if c.s.run.hasGap(i) {
+	if c.s.run.HasGap(i) {
 		return feeds.Quote{}, fmt.Errorf("%w: %s: %s", feeds.ErrNotLive, i, gapWhy)
 	}
 	return q, q.Tradable()
@@ -135,14 +136,14 @@ func (c *Context) Position(i market.Instrument) Position {
 		return Position{Instrument: i, Unknown: true}
 	}
 	s := c.s
-	s.run.reads.position = s.run.calls
-	switch past := s.run.source == sourceWarmup && s.run.showsPastPositions(); {
-	case past && s.run.origin != fromNewAction:
-		return Position(s.run.withoutDust(s.run.blotter.positionBefore(i, s.run.startup.replayTime())))
-	case past, s.run.source == sourceMissed, s.run.startup.catchingUp():
-		return Position(s.run.withoutDust(s.exec.missedPosition(i)))
+	s.run.Reads.Position = s.run.Calls
+	switch past := s.run.Source == run.SourceWarmup && s.run.ShowsPastPositions(); {
+	case past && s.run.Origin != run.FromNewAction:
+		return Position(s.run.WithoutDust(s.run.Blotter.PositionBefore(i, s.run.Startup.ReplayTime())))
+	case past, s.run.Source == run.SourceMissed, s.run.Startup.CatchingUp():
+		return Position(s.run.WithoutDust(s.exec.missedPosition(i)))
 	}
-	return Position(s.run.withoutDust(s.run.blotter.fullPosition(i)))
+	return Position(s.run.WithoutDust(s.run.Blotter.FullPosition(i)))
 }
 
 // Working returns the strategy's open orders in i, oldest first, including those in an unknown
@@ -151,7 +152,7 @@ func (c *Context) Working(i market.Instrument) []Working {
 	if !c.valid() {
 		return nil
 	}
-	c.s.run.reads.working = c.s.run.calls
+	c.s.run.Reads.Working = c.s.run.Calls
 	return convertAll(c.s.exec.working(i), workingOf)
 }
 
@@ -217,7 +218,7 @@ func (c *Context) Stop(key string) {
 //
 // While a warm-up file is replayed, Now and Quote do not reflect its data. Use the fields
 // of the delivered event instead.
-func (c *Context) WarmingUp() bool { return c.valid() && c.s.run.warming() }
+func (c *Context) WarmingUp() bool { return c.valid() && c.s.run.Warming() }
 
 // TradingStatus returns the current trading status of i. If the feed is not live the status is
 // unknown, and it returns StatusHalted with an error that wraps feeds.ErrNotLive.
@@ -225,7 +226,7 @@ func (c *Context) TradingStatus(i market.Instrument) (market.TradingStatus, erro
 	if !c.valid() {
 		return market.StatusHalted, ErrKept
 	}
-	q, ok := c.s.run.currentQuote(i)
+	q, ok := c.s.run.CurrentQuote(i)
 	if !ok || q.State != feeds.Live {
 		return market.StatusHalted, fmt.Errorf("%w: the trading status of %s is unknown", feeds.ErrNotLive, i)
 	}
@@ -274,7 +275,7 @@ func (c *Context) Rand() *rand.Rand {
 	}
 	s := c.s
 	if s.rand == nil {
-		sum := sha256.Sum256(fmt.Appendf(nil, "%d %q %d %d", s.cfg.Seed, s.cfg.Name, s.cfg.Incarnation, s.run.epoch))
+		sum := sha256.Sum256(fmt.Appendf(nil, "%d %q %d %d", s.cfg.Seed, s.cfg.Name, s.cfg.Incarnation, s.run.Epoch))
 		s.rand = rand.New(rand.NewPCG(binary.BigEndian.Uint64(sum[:]), binary.BigEndian.Uint64(sum[8:])))
 	}
 	return s.rand

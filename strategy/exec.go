@@ -8,17 +8,18 @@ import (
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy/internal/blotter"
 	"github.com/failshut/failshut/strategy/internal/orderkey"
+	"github.com/failshut/failshut/strategy/internal/run"
 )
 
 // exec turns a strategy's requests into orders. It owns the buffered requests, and the targets and
 // resting orders with their queue. It is the only caller of its brackets, and of the
 // orders that wait for the open.
 type exec struct {
-	run    *runState
+	run    *run.State
 	report *reporter
 	cfg    *execConfig
 	shell  execHost
-	equity *equity
+	equity *blotter.Equity
 
 	effects  []effect // requested by the current handler call
 	spare    []effect // the previous effects buffer, for reuse
@@ -67,7 +68,7 @@ type execHost interface {
 	submitting(order risk.Cause)
 }
 
-func newExec(rs *runState, cfg *execConfig, shell execHost, equity *equity) *exec {
+func newExec(rs *run.State, cfg *execConfig, shell execHost, equity *blotter.Equity) *exec {
 	x := &exec{run: rs, cfg: cfg, shell: shell, equity: equity}
 	x.report = &reporter{run: rs, hooks: cfg.Events}
 	x.events = newLocalEvents(rs, x.report, cfg.HasOnOrder)
@@ -87,7 +88,7 @@ func (x *exec) resume(open []blotter.Working, placed map[risk.Cause]market.Accou
 	x.earlier = newEarlierCancels(open, x.cfg.HasOnStop && !crashed)
 	x.usedKeys.recovered = placed
 	x.brackets.restore(brackets)
-	x.lost = loadLostState(x.run.stored)
+	x.lost = loadLostState(x.run.Stored)
 }
 
 // discard drops the buffered requests.
@@ -116,7 +117,7 @@ func (x *exec) gateChanged() {
 func (x *exec) onAction(a market.CorporateAction, held orders.Entitlement) {
 	x.clearMet(a.Instrument)
 	if change := held.After - held.Before; change != 0 {
-		x.run.blotter.split(a.Instrument, change)
+		x.run.Blotter.Split(a.Instrument, change)
 	}
 	x.restateGoals(a, held)
 	x.brackets.restate(a)
@@ -132,7 +133,7 @@ func (x *exec) onBar(b *feeds.Bar) { x.brackets.trailBar(b) }
 
 // noteBar must precede each handler call for b.
 func (x *exec) noteBar(b *feeds.Bar) {
-	if x.run.ordersAwaitOpen() {
+	if x.run.OrdersAwaitOpen() {
 		x.opening.noteBar(b)
 	}
 }
@@ -149,7 +150,7 @@ func (x *exec) loadExitKeys(untold []blotter.Untold) { x.exitKeys.load(x.run, un
 
 // reviewWaited advances those orders. TimersDue is true if a session timer has yet to run.
 func (x *exec) reviewWaited(timersDue bool) error {
-	if !x.run.startup.beforeCatchUp() || x.run.startup.runsWithoutBars() {
+	if !x.run.Startup.BeforeCatchUp() || x.run.Startup.RunsWithoutBars() {
 		x.missed.review()
 	}
 	x.pairs.judge()
@@ -159,7 +160,7 @@ func (x *exec) reviewWaited(timersDue bool) error {
 
 // onRefusal takes a refusal by the order manager, which is throttled like a local one.
 func (x *exec) onRefusal(e *orders.Event) {
-	x.run.flood.add(x.run.instant)
+	x.run.Flood.Add(x.run.Instant)
 	x.events.addRefusal(localEvent{
 		Kind: e.Kind.String(), Order: e.Order, Decision: e.Cause, Instrument: e.Instrument, Side: e.Side, Qty: e.Qty, Cum: e.Cum,
 		Leaves: e.Leaves, Price: e.Price, Reason: string(e.Reason), Count: 1, Replay: e.Replay, Paper: e.Paper,
@@ -181,7 +182,7 @@ func (x *exec) onOrder(e *orders.Event, n uint64) error {
 		err = x.afterEvent(e, ended, replaced)
 	}
 	x.trackEvent(e)
-	if x.run.commitsState() {
+	if x.run.CommitsState() {
 		x.noteChange(x.goalsOf(e.Instrument)[0])
 	}
 	return err
@@ -190,7 +191,7 @@ func (x *exec) onOrder(e *orders.Event, n uint64) error {
 // trackWaited passes an event that the blotter includes to the plain exits and the waiting orders, and
 // reports whether to hide it from the handlers. While past bars load, that happens with the missed events.
 func (x *exec) trackWaited(e *orders.Event) (hidden bool) {
-	if x.run.startup.holdsHandlers() {
+	if x.run.Startup.HoldsHandlers() {
 		return false
 	}
 	if x.trackExit(e) {
@@ -214,8 +215,8 @@ func (x *exec) trackWaited(e *orders.Event) (hidden bool) {
 
 // skipEvent lets the next commit acknowledge an order event that no handler sees.
 func (x *exec) skipEvent() error {
-	x.run.uncommitted.addEvent()
-	return x.shell.handleStep(x.run.moment(orderkey.OfWant, "open", x.run.instant), func() {})
+	x.run.Uncommitted.AddEvent()
+	return x.shell.handleStep(x.run.Moment(orderkey.OfWant, "open", x.run.Instant), func() {})
 }
 
 // applyEvent applies an order event before the handlers see it. It reports whether the event is an
@@ -225,11 +226,11 @@ func (x *exec) applyEvent(e *orders.Event) (fill, ended, replaced bool) {
 	if x.usedKeys.trails(e) {
 		return false, false, false
 	}
-	fill, ended = x.run.blotter.apply(e)
+	fill, ended = x.run.Blotter.Apply(e)
 	x.exitKeys.onOrder(e)
 	x.late.unbalanced.onPosition(x.run, e.Instrument)
 	ended = x.trackKey(e) || ended
-	ended = x.run.blotter.trackAbandoned(e) || ended
+	ended = x.run.Blotter.TrackAbandoned(e) || ended
 	if ended {
 		x.endLift(e.Instrument, e.Cause)
 	}
@@ -239,8 +240,8 @@ func (x *exec) applyEvent(e *orders.Event) (fill, ended, replaced bool) {
 	if ended && e.Kind == orders.EventRefused {
 		x.usedKeys.forget(e.Cause)
 	}
-	if x.run.retriesRejections() {
-		x.setbacks.onOrder(e, x.run.instant)
+	if x.run.RetriesRejections() {
+		x.setbacks.onOrder(e, x.run.Instant)
 	}
 	replaced = x.trackOrder(e, ended)
 	switch e.Kind {
@@ -250,7 +251,7 @@ func (x *exec) applyEvent(e *orders.Event) (fill, ended, replaced bool) {
 		x.countRepeat()
 	case orders.EventFill:
 		x.noteFill(e)
-		x.cancelledStops.onFill(x.run.blotter, e.Instrument)
+		x.cancelledStops.onFill(x.run.Blotter, e.Instrument)
 		x.yieldToExit(e)
 	default:
 	}
@@ -289,7 +290,7 @@ func (x *exec) afterEvent(e *orders.Event, ended, replaced bool) error {
 
 // working implements Context.Working.
 func (x *exec) working(i market.Instrument) []blotter.Working {
-	return x.opening.working(i, x.downtime.working(i, x.run.blotter.working(i)))
+	return x.opening.working(i, x.downtime.working(i, x.run.Blotter.WorkingIn(i)))
 }
 
 func (x *exec) bracketsIn(i market.Instrument) []bracketView {
@@ -297,7 +298,7 @@ func (x *exec) bracketsIn(i market.Instrument) []bracketView {
 }
 
 func (x *exec) setExits(entry risk.Cause, stopLoss, takeProfit market.Price) {
-	if x.run.warming() {
+	if x.run.Warming() {
 		x.downtime.setExits(entry, orders.Exits{StopLoss: stopLoss, TakeProfit: takeProfit})
 		return
 	}
@@ -306,7 +307,7 @@ func (x *exec) setExits(entry risk.Cause, stopLoss, takeProfit market.Price) {
 		setLevels = x.opening.setLevels
 	}
 	if in, reason := setLevels(entry, stopLoss, takeProfit); reason != "" {
-		x.refuse(effect{intent: in, decision: x.run.decision()}, reason)
+		x.refuse(effect{intent: in, decision: x.run.NextKey()}, reason)
 	}
 }
 

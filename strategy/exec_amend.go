@@ -10,13 +10,14 @@ import (
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy/internal/blotter"
 	"github.com/failshut/failshut/strategy/internal/orderkey"
+	"github.com/failshut/failshut/strategy/internal/run"
 )
 
 // replace implements Context.Replace.
 func (x *exec) replace(d risk.Cause, to amendment) risk.Cause {
-	e := effect{decision: x.run.decision(), intent: risk.Intent{Qty: to.Qty, Price: to.Price, StopPrice: to.StopPrice}}
+	e := effect{decision: x.run.NextKey(), intent: risk.Intent{Qty: to.Qty, Price: to.Price, StopPrice: to.StopPrice}}
 	e.intent.Amends.Of = d
-	if w := x.run.blotter.order(d); w != nil {
+	if w := x.run.Blotter.Order(d); w != nil {
 		e.intent.Instrument, e.intent.Side = w.Instrument, w.Side
 	} else if o := x.opening.waiting(d); o != nil {
 		e.intent.Instrument, e.intent.Side = o.intent.Instrument, o.intent.Side
@@ -37,7 +38,7 @@ func (x *exec) identify(a *risk.Amends) {
 		return
 	}
 	a.Of = risk.Cause{}
-	for w := range x.run.blotter.all() {
+	for w := range x.run.Blotter.All() {
 		if w.Order == a.Order {
 			a.Of = w.Decision
 		}
@@ -46,7 +47,7 @@ func (x *exec) identify(a *risk.Amends) {
 
 // managed reports whether a goal or a bracket controls the terms of order d.
 func (x *exec) managed(d risk.Cause) bool {
-	w := x.run.blotter.order(d)
+	w := x.run.Blotter.Order(d)
 	return w != nil && (x.goalOf(w.Instrument, d) != nil || x.brackets.manages(w))
 }
 
@@ -55,20 +56,20 @@ func (x *exec) managed(d risk.Cause) bool {
 // because its total quantity would have to grow with every replace.
 func (x *exec) amendRest(a *goalState, m move) {
 	i, w := a.key.instrument, orderOf(x.run, a)
-	q, known := x.run.cfg.Quotes.Quote(i)
+	q, known := x.run.Config.Quotes.Quote(i)
 	a.withdrawOrder() // if the order ends first, the new terms still need an order
-	if !x.run.route(i).Replace || w.Order == "" || w.Leaves != w.Qty || x.holdReason(a, q, known, x.run.cfg.Gate(a.key.instrument).Mode) != "" || x.crossesOwn(w, m.price) {
+	if !x.run.Route(i).Replace || w.Order == "" || w.Leaves != w.Qty || x.holdReason(a, q, known, x.run.Config.Gate(a.key.instrument).Mode) != "" || x.crossesOwn(w, m.price) {
 		x.cancel(a.order)
 		return
 	}
 	a.beginAmend()
 	in := risk.Intent{Instrument: i, Side: w.Side, Qty: m.qty, Price: m.price, Amends: risk.Amends{Of: a.order}}
-	x.request(&effect{intent: in, decision: x.run.decision(), goal: a})
+	x.request(&effect{intent: in, decision: x.run.NextKey(), goal: a})
 }
 
 // crossesOwn reports whether w, moved to price, could trade with another order of the strategy.
 func (x *exec) crossesOwn(w *blotter.Working, price market.Price) bool {
-	return slices.ContainsFunc(x.run.blotter.in(w.Instrument), func(o *openOrder) bool {
+	return slices.ContainsFunc(x.run.Blotter.In(w.Instrument), func(o *blotter.OpenOrder) bool {
 		return o.Side != w.Side && o.StopPrice == 0 && atOrPast(w.Side, price, o.Price)
 	})
 }
@@ -96,14 +97,14 @@ func (x *exec) replaceEnded(i market.Instrument, d risk.Cause, outcome orders.Ev
 
 // cancelOrder implements Context.Cancel.
 func (x *exec) cancelOrder(d risk.Cause) {
-	if w := x.run.blotter.order(d); w != nil {
+	if w := x.run.Blotter.Order(d); w != nil {
 		x.cancelledStops.note(x.run, w)
 	}
-	if x.opening.cancel(d) || x.run.source == sourceMissed && x.downtime.takeCancel(d) {
+	if x.opening.cancel(d) || x.run.Source == run.SourceMissed && x.downtime.takeCancel(d) {
 		return
 	}
-	if w := x.run.blotter.order(d); w != nil {
-		if x.spares(w) || x.run.trading() && x.brackets.endByExit(w) {
+	if w := x.run.Blotter.Order(d); w != nil {
+		if x.spares(w) || x.run.Trading() && x.brackets.endByExit(w) {
 			return
 		}
 		if a := x.goalOf(w.Instrument, d); a != nil && a.stands() {
@@ -120,15 +121,15 @@ func (x *exec) cancel(d risk.Cause) {
 	if x.withdraw(func(e effect) bool { return e.decision == d }) {
 		return
 	}
-	w := x.run.blotter.order(d)
+	w := x.run.Blotter.Order(d)
 	if w == nil {
 		x.refuse(effect{decision: d}, reasonNotMine)
 		return
 	}
 	x.markClosing(w)
-	if err := x.run.route(w.Instrument).Desk.Cancel(x.run.cfg.Name, d); err != nil {
+	if err := x.run.Route(w.Instrument).Desk.Cancel(x.run.Config.Name, d); err != nil {
 		w.Closing = false
-		x.run.log.Error("failed to submit cancel request", "err", err, "order", w.Order)
+		x.run.Log.Error("failed to submit cancel request", "err", err, "order", w.Order)
 	} else if stoprule.IsPositionKey(d) {
 		x.endLevel(w.Instrument)
 	}
@@ -168,7 +169,7 @@ func (x *exec) withdraw(meant func(effect) bool) bool {
 // have to outlast the night, all are.
 func (x *exec) cancelAll() {
 	x.opening.cancelAll()
-	if x.run.source == sourceMissed {
+	if x.run.Source == run.SourceMissed {
 		x.downtime.takeCancelAll()
 		x.missed.forgetResting()
 	}
@@ -178,19 +179,19 @@ func (x *exec) cancelAll() {
 	}
 	x.endTargets()
 	x.withdraw(func(effect) bool { return true })
-	singly := slices.ContainsFunc(slices.Collect(x.run.blotter.all()), x.opening.mustOutlastNight)
+	singly := slices.ContainsFunc(slices.Collect(x.run.Blotter.All()), x.opening.mustOutlastNight)
 	if singly {
 		x.cancelRejected(x.mayEndRejected)
 	} else {
 		x.rejectedStops = nil // the message ends them
-		if err := x.run.cfg.Route.Desk.CancelAll(x.run.cfg.Name); err != nil {
-			x.run.log.Error("failed to submit cancel-all request", "err", err)
+		if err := x.run.Config.Route.Desk.CancelAll(x.run.Config.Name); err != nil {
+			x.run.Log.Error("failed to submit cancel-all request", "err", err)
 		}
-		for _, i := range x.run.instruments {
+		for _, i := range x.run.Instruments {
 			x.endLevel(i)
 		}
 	}
-	for w := range x.run.blotter.all() {
+	for w := range x.run.Blotter.All() {
 		d := w.Decision
 		x.cancelledStops.note(x.run, w)
 		if singly && x.opening.defersCancel(d) {
@@ -200,24 +201,24 @@ func (x *exec) cancelAll() {
 		if w.Order != "" && !singly {
 			continue
 		}
-		if err := x.run.route(w.Instrument).Desk.Cancel(x.run.cfg.Name, d); err != nil {
-			x.run.log.Error("failed to submit cancel request", "err", err, "decision", d)
+		if err := x.run.Route(w.Instrument).Desk.Cancel(x.run.Config.Name, d); err != nil {
+			x.run.Log.Error("failed to submit cancel request", "err", err, "decision", d)
 		}
 	}
-	if x.run.trading() {
+	if x.run.Trading() {
 		x.brackets.endAll()
 	}
 }
 
 // endTargets is the part of a CancelAll that concerns targets.
 func (x *exec) endTargets() {
-	if x.run.stopping && x.run.commitsState() { // a clean restart must not drop a waiting exit
+	if x.run.Stopping && x.run.CommitsState() { // a clean restart must not drop a waiting exit
 		return
 	}
 	if inMissedRefill(x.run) { // mergeMissed ends those that are no exits
 		return
 	}
-	for _, i := range x.run.instruments {
+	for _, i := range x.run.Instruments {
 		x.finish(i, endedCancelled)
 	}
 	x.queue.drop(endedCancelled, reducing)
@@ -227,22 +228,22 @@ func (x *exec) endTargets() {
 // would remove stop orders, perhaps while the gate allows no new ones. A signal from the past
 // cancels nothing, nor does a bar that is repeated.
 func (x *exec) spares(w *blotter.Working) bool {
-	if (x.run.blotter.protects(w) || x.brackets.manages(w)) && x.shields(w.Instrument) {
+	if (x.run.Blotter.Protects(w) || x.brackets.manages(w)) && x.shields(w.Instrument) {
 		return true
 	}
-	return x.run.source == sourcePastSignal || x.run.repeating() || !x.run.trading() && x.run.blotter.protects(w) && (x.run.warming() || x.brackets.manages(w))
+	return x.run.Source == run.SourcePastSignal || x.run.Repeating() || !x.run.Trading() && x.run.Blotter.Protects(w) && (x.run.Warming() || x.brackets.manages(w))
 }
 
 // cancelUnspared cancels every order that is not spared, one by one. If none is spared, it does
 // nothing and returns false.
 func (x *exec) cancelUnspared() bool {
-	if x.run.source == sourcePastSignal || x.run.repeating() {
+	if x.run.Source == run.SourcePastSignal || x.run.Repeating() {
 		return true
 	}
-	if x.run.trading() || !slices.ContainsFunc(slices.Collect(x.run.blotter.all()), x.sparesFromAll) {
+	if x.run.Trading() || !slices.ContainsFunc(slices.Collect(x.run.Blotter.All()), x.sparesFromAll) {
 		return false
 	}
-	for w := range x.run.blotter.all() {
+	for w := range x.run.Blotter.All() {
 		if !x.sparesFromAll(w) {
 			x.cancel(w.Decision)
 		}

@@ -4,6 +4,7 @@ import (
 	"github.com/failshut/failshut/internal/util/attribution"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/run"
 	"github.com/failshut/failshut/strategy/internal/signed"
 )
 
@@ -17,30 +18,30 @@ func (x *exec) attribute(e *effect) {
 		return
 	}
 	e.attributed = true
-	q := x.run.quoteSeen(in.Instrument)
+	q := x.run.QuoteSeen(in.Instrument)
 	if a := e.goal; a != nil && a.key.side == 0 {
 		if !inThisSession(x.run, &a.decidedAt) {
 			a.decidedAt = q
 		}
 		q = a.decidedAt
 	}
-	in.Attribution = attribution.Order{Cause: attribution.Signal, Bid: q.bid, Ask: q.ask}
+	in.Attribution = attribution.Order{Cause: attribution.Signal, Bid: q.Bid, Ask: q.Ask}
 }
 
 // inThisSession reports whether q has prices, and the market has not opened since.
-func inThisSession(s *runState, q *seenQuote) bool {
-	if q.bid == 0 || q.instant == s.instant {
-		return q.bid != 0
+func inThisSession(s *run.State, q *run.SeenQuote) bool {
+	if q.Bid == 0 || q.Instant == s.Instant {
+		return q.Bid != 0
 	}
-	since, _ := s.cfg.Calendars[q.instrument].Trading(s.now)
-	return !s.wallOf(q.instant).Time().Before(since)
+	since, _ := s.Config.Calendars[q.Instrument].Trading(s.Now)
+	return !s.WallOf(q.Instant).Time().Before(since)
 }
 
 // exitAttribution returns the attribution of an order of a bracket. Only its stop-loss trades at
 // any price.
-func exitAttribution(s *runState, in *risk.Intent) attribution.Order {
-	q := s.quoteSeen(in.Instrument)
-	a := attribution.Order{Cause: attribution.TakeProfit, Bid: q.bid, Ask: q.ask}
+func exitAttribution(s *run.State, in *risk.Intent) attribution.Order {
+	q := s.QuoteSeen(in.Instrument)
+	a := attribution.Order{Cause: attribution.TakeProfit, Bid: q.Bid, Ask: q.Ask}
 	if in.Type == market.Stop || in.Marketable {
 		a.Cause = attribution.Stop
 	}

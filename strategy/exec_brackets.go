@@ -16,7 +16,7 @@ import (
 
 // brackets owns a strategy's brackets and decides on their exit orders.
 type brackets struct {
-	run          *runState
+	run          *run.State
 	receivesData dataFunc
 	exec         bracketHost
 	events       *localEvents
@@ -50,7 +50,7 @@ type targetView struct {
 // dataFunc reports whether the quotes of i, and whether any of its data, reach the strategy.
 type dataFunc = func(i market.Instrument) (quotes, anyData bool)
 
-func newBrackets(rs *runState, receivesData dataFunc, exec bracketHost, events *localEvents, setbacks *setbacks) brackets {
+func newBrackets(rs *run.State, receivesData dataFunc, exec bracketHost, events *localEvents, setbacks *setbacks) brackets {
 	return brackets{run: rs, receivesData: receivesData, exec: exec, events: events, setbacks: setbacks}
 }
 
@@ -108,7 +108,7 @@ func (bs *brackets) setLevels(entry risk.Cause, stopLoss, takeProfit market.Pric
 	if b == nil {
 		return risk.Intent{}, reasonNotMine
 	}
-	levels, bad := exitLevels(bs.run.contract(b.instrument), b.side.Opposite(), 0, orders.Exits{StopLoss: stopLoss, TakeProfit: takeProfit})
+	levels, bad := exitLevels(bs.run.Contract(b.instrument), b.side.Opposite(), 0, orders.Exits{StopLoss: stopLoss, TakeProfit: takeProfit})
 	if stopLoss != 0 {
 		levels.Trail = b.levels.Trail
 	}
@@ -119,12 +119,12 @@ func (bs *brackets) setLevels(entry risk.Cause, stopLoss, takeProfit market.Pric
 	case bad != "":
 		return risk.Intent{Instrument: b.instrument, Side: b.side}, bad
 	case levels == orders.Exits{}:
-		bs.run.uncommitted.need(commitBeforeOrders)
+		bs.run.Uncommitted.Need(run.CommitBeforeOrders)
 		bs.end(b)
 	case levels != b.levels:
-		bs.run.uncommitted.need(commitBeforeOrders)
+		bs.run.Uncommitted.Need(run.CommitBeforeOrders)
 		b.levels, b.trail = levels, trailState{}
-		bs.saveExits(bs.run.route(b.instrument), entry, levels)
+		bs.saveExits(bs.run.Route(b.instrument), entry, levels)
 		bs.review(b.instrument)
 	}
 	return risk.Intent{}, ""
@@ -160,8 +160,8 @@ func (bs *brackets) exitsRefusal(e *effect) (reason string) {
 			return reason
 		}
 	}
-	entry := cmp.Or(in.StopPrice, in.Price, bs.run.tradablePrice(in.Instrument, in.Side))
-	e.exits, reason = exitLevels(bs.run.contract(in.Instrument), in.Side, entry, e.exits)
+	entry := cmp.Or(in.StopPrice, in.Price, bs.run.TradablePrice(in.Instrument, in.Side))
+	e.exits, reason = exitLevels(bs.run.Contract(in.Instrument), in.Side, entry, e.exits)
 	return reason
 }
 
@@ -186,10 +186,10 @@ func (bs *brackets) add(b *bracket) {
 // open journals the levels of an entry that is about to be submitted. It does nothing if the
 // entry repeats one that is known.
 func (bs *brackets) open(e *effect) error {
-	if bs.byEntry[e.decision] != nil || bs.run.blotter.order(e.decision) != nil {
+	if bs.byEntry[e.decision] != nil || bs.run.Blotter.Order(e.decision) != nil {
 		return nil
 	}
-	if save := bs.run.route(e.intent.Instrument).SetExits; save != nil {
+	if save := bs.run.Route(e.intent.Instrument).SetExits; save != nil {
 		if err := save(e.decision, e.exits); err != nil {
 			return err
 		}
@@ -203,7 +203,7 @@ func (bs *brackets) open(e *effect) error {
 func (bs *brackets) saveExits(at run.Route, entry risk.Cause, to orders.Exits) {
 	if save := at.SetExits; save != nil {
 		if err := save(entry, to); err != nil {
-			bs.run.log.Error("failed to journal a bracket's levels; a restart would restore the previous ones", "err", err, "decision", entry)
+			bs.run.Log.Error("failed to journal a bracket's levels; a restart would restore the previous ones", "err", err, "decision", entry)
 		}
 	}
 }
@@ -212,8 +212,8 @@ func (bs *brackets) saveExits(at run.Route, entry risk.Cause, to orders.Exits) {
 func (bs *brackets) end(b *bracket) {
 	delete(bs.byEntry, b.entry)
 	bs.of[b.instrument] = slices.DeleteFunc(bs.of[b.instrument], func(o *bracket) bool { return o == b })
-	bs.saveExits(bs.run.route(b.instrument), b.entry, orders.Exits{})
-	if w := bs.run.blotter.order(b.order); w != nil && !w.Closing {
+	bs.saveExits(bs.run.Route(b.instrument), b.entry, orders.Exits{})
+	if w := bs.run.Blotter.Order(b.order); w != nil && !w.Closing {
 		bs.exec.cancelOrDefer(b.order)
 	}
 	bs.review(b.instrument)
@@ -240,7 +240,7 @@ func (bs *brackets) endAll() {
 	if len(bs.byEntry) == 0 {
 		return
 	}
-	for _, i := range bs.run.instruments {
+	for _, i := range bs.run.Instruments {
 		bs.endIn(i)
 	}
 }
@@ -256,13 +256,13 @@ func (bs *brackets) endIn(i market.Instrument) {
 // adopting their orders.
 func (bs *brackets) restore(all []orders.Bracket) {
 	for _, r := range all {
-		_, mine := bs.run.places[r.Instrument]
-		if !mine && r.Filled > 0 && bs.run.keepsForeignBrackets() {
+		_, mine := bs.run.Places[r.Instrument]
+		if !mine && r.Filled > 0 && bs.run.KeepsForeignBrackets() {
 			continue
 		}
 		if !mine { // the entry was never placed, or the configuration has changed
-			bs.saveExits(bs.run.route(market.Instrument{}), r.Entry, orders.Exits{})
-			for _, to := range bs.run.cfg.Others {
+			bs.saveExits(bs.run.Route(market.Instrument{}), r.Entry, orders.Exits{})
+			for _, to := range bs.run.Config.Others {
 				bs.saveExits(to, r.Entry, orders.Exits{})
 			}
 			continue
@@ -277,11 +277,11 @@ func (bs *brackets) restore(all []orders.Bracket) {
 				continue
 			}
 			b.children = append(b.children, c)
-			if d := c.Cause; bs.run.blotter.order(d) != nil {
-				b.order, b.cancelling = d, bs.run.blotter.order(d).Closing && bs.run.onHistory() // otherwise it counts as lost
+			if d := c.Cause; bs.run.Blotter.Order(d) != nil {
+				b.order, b.cancelling = d, bs.run.Blotter.Order(d).Closing && bs.run.OnHistory() // otherwise it counts as lost
 			}
 		}
-		bs.run.blotter.claim(func(d risk.Cause) bool { return d == b.entry || b.child(d) >= 0 })
+		bs.run.Blotter.Claim(func(d risk.Cause) bool { return d == b.entry || b.child(d) >= 0 })
 		bs.add(b)
 		if orderkey.IsZero(b.order) && b.open() > 0 {
 			bs.noteLostStop(b)
@@ -321,7 +321,7 @@ func (bs *brackets) hasExits(i market.Instrument, side market.Side) bool {
 // workingExits returns the side and the open quantity of the exits in i, which must have a bracket.
 func (bs *brackets) workingExits(i market.Instrument) (side market.Side, sum market.Qty) {
 	for _, b := range bs.of[i] {
-		if w := bs.run.blotter.order(b.order); w != nil {
+		if w := bs.run.Blotter.Order(b.order); w != nil {
 			sum += w.Leaves
 		}
 	}
@@ -331,7 +331,7 @@ func (bs *brackets) workingExits(i market.Instrument) (side market.Side, sum mar
 // restate converts the levels of brackets like the prices of their exit orders.
 func (bs *brackets) restate(a market.CorporateAction) {
 	i := a.Instrument
-	c, split := bs.run.contract(i), market.CorporateAction{NewShares: a.NewShares, OldShares: a.OldShares}
+	c, split := bs.run.Contract(i), market.CorporateAction{NewShares: a.NewShares, OldShares: a.OldShares}
 	for _, b := range bs.of[i] {
 		if a.IsSplit() {
 			change := c.ToLot(a.Qty(b.open())) - b.open()
@@ -341,7 +341,7 @@ func (bs *brackets) restate(a market.CorporateAction) {
 		levels.StopLoss, levels.TakeProfit = a.LimitPrice(c, b.side.Opposite(), levels.StopLoss), a.LimitPrice(c, b.side, levels.TakeProfit)
 		levels.Trail = split.LimitPrice(c, market.Sell, levels.Trail)
 		b.carried, b.marked, b.lastTrade = a.LimitPrice(c, b.side, b.carried), 0, 0
-		bs.saveExits(bs.run.route(i), b.entry, *levels)
+		bs.saveExits(bs.run.Route(i), b.entry, *levels)
 	}
 }
 
@@ -373,24 +373,24 @@ type trailState struct {
 // startTrail estimates the first stop-loss of a trailing bracket, and returns why it has none, or "".
 func (bs *brackets) startTrail(e *effect) string {
 	in := &e.intent
-	from := bs.run.tradablePrice(in.Instrument, in.Side)
+	from := bs.run.TradablePrice(in.Instrument, in.Side)
 	if in.StopPrice != 0 || in.Price != 0 && (from == 0 || !atOrPast(in.Side, in.Price, from)) {
 		from = cmp.Or(in.StopPrice, in.Price) // the order waits
 	}
 	if from == 0 {
 		return string(risk.CodeStalePrice)
 	}
-	e.exits.StopLoss = trailLevel(bs.run.contract(in.Instrument), in.Side.Opposite(), from, e.exits.Trail)
+	e.exits.StopLoss = trailLevel(bs.run.Contract(in.Instrument), in.Side.Opposite(), from, e.exits.Trail)
 	if e.exits.StopLoss == 0 {
 		return reasonBadIntent + ":Trail"
 	}
-	e.exits.FromFill = bs.run.trailsFromFill()
+	e.exits.FromFill = bs.run.TrailsFromFill()
 	return ""
 }
 
 // trailFromFill replaces the estimated stop-loss of b, whose entry has filled at price.
 func (bs *brackets) trailFromFill(b *bracket, price market.Price) {
-	b.levels.StopLoss = cmp.Or(trailLevel(bs.run.contract(b.instrument), b.side, price, b.levels.Trail), b.levels.StopLoss)
+	b.levels.StopLoss = cmp.Or(trailLevel(bs.run.Contract(b.instrument), b.side, price, b.levels.Trail), b.levels.StopLoss)
 	b.levels.FromFill, b.marked = false, price
 	bs.saveTrail(b)
 }
@@ -412,10 +412,10 @@ func trailLevel(c market.Contract, side market.Side, price, distance market.Pric
 // the first stop order goes out unmoved, because the venue applies it to the bar that has just
 // closed.
 func (bs *brackets) tighten(b *bracket, price market.Price) bool {
-	if price == 0 || b.stopped || b.open() == 0 || bs.run.onHistory() && orderkey.IsZero(b.order) && b.resting.Failures == 0 {
+	if price == 0 || b.stopped || b.open() == 0 || bs.run.OnHistory() && orderkey.IsZero(b.order) && b.resting.Failures == 0 {
 		return false
 	}
-	level := trailLevel(bs.run.contract(b.instrument), b.side, price, b.levels.Trail)
+	level := trailLevel(bs.run.Contract(b.instrument), b.side, price, b.levels.Trail)
 	if level == 0 || atOrPast(b.side, level, b.levels.StopLoss) {
 		return false
 	}
@@ -426,7 +426,7 @@ func (bs *brackets) tighten(b *bracket, price market.Price) bool {
 // trailBar moves the trailing stops of an instrument after the close of one of the feed's bars.
 func (bs *brackets) trailBar(bar *feeds.Bar) {
 	for _, b := range bs.of[bar.Instrument] {
-		if b.levels.Trail != 0 && bs.run.fillsAtNextOpen() && bs.tighten(b, bar.Close) {
+		if b.levels.Trail != 0 && bs.run.FillsAtNextOpen() && bs.tighten(b, bar.Close) {
 			bs.saveTrail(b)
 			bs.wake(b.instrument, 0) // the strategy's own bar may end later
 		}
@@ -472,12 +472,12 @@ func (bs *brackets) noteTrailRequest(b *bracket) {
 	if b.trail.unsaved {
 		bs.saveTrail(b)
 	}
-	b.trail.sentAt, bs.trailedAt = bs.run.instant, bs.run.instant
+	b.trail.sentAt, bs.trailedAt = bs.run.Instant, bs.run.Instant
 }
 
 func (bs *brackets) saveTrail(b *bracket) {
-	b.trail.unsaved, b.trail.savedAt = false, bs.run.instant
-	bs.saveExits(bs.run.route(b.instrument), b.entry, b.levels)
+	b.trail.unsaved, b.trail.savedAt = false, bs.run.Instant
+	bs.saveExits(bs.run.Route(b.instrument), b.entry, b.levels)
 }
 
 // sooner returns the earlier of two times, of which 0 means never.

@@ -80,7 +80,7 @@ type exitView struct {
 	last       market.Price // of the last trade
 	terms      run.ExitTerms
 	quiet      bool             // the market is open, but there is no price
-	tolerant   bool             // see runState.toleratesSlowStops
+	tolerant   bool             // see State.ToleratesSlowStops
 	price      market.Price     // best price that an exit can trade at; 0 if there is none
 	mark       market.Price     // price that is compared with the stop-loss; unlike price, never a stub quote
 	order      *blotter.Working // nil if there is none
@@ -88,7 +88,7 @@ type exitView struct {
 	urgent     bool             // the strategy is about to send other orders
 	stopPasses bool             // it is blocked, but a missing stop-loss may be placed or executed
 	canReplace bool
-	history    bool // see runState.onHistory
+	history    bool // see State.OnHistory
 	onBars     bool // the venue watches the take-profit
 	staleLevel bool // the order carries an earlier take-profit
 	mayLag     bool // the stop order may stay behind a trailing level until its next step

@@ -11,6 +11,7 @@ import (
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/blotter"
 	"github.com/failshut/failshut/strategy/internal/orderkey"
 	"github.com/failshut/failshut/strategy/internal/run"
 )
@@ -23,7 +24,7 @@ const quotePollEvery = time.Second
 type bracketsKey struct{ instrument market.Instrument }
 
 func (bs *brackets) wake(i market.Instrument, after time.Duration) {
-	bs.run.scheduler.Wake(bracketsKey{i}, after, wakeGoal, goalKey{instrument: i, brackets: true})
+	bs.run.Scheduler.Wake(bracketsKey{i}, after, run.WakeGoal, goalKey{instrument: i, brackets: true})
 }
 
 // review makes the next flush advance the brackets of i, and reports whether there are any.
@@ -59,7 +60,7 @@ func (bs *brackets) track(e *orders.Event, ended bool) {
 		if b.levels.FromFill && e.Kind == orders.EventFill {
 			bs.trailFromFill(b, e.LastPx)
 		}
-		b.noteFailedCancel(e, bs.run.instant)
+		b.noteFailedCancel(e, bs.run.Instant)
 		return
 	}
 	for _, b := range bs.of[e.Instrument] {
@@ -69,12 +70,12 @@ func (bs *brackets) track(e *orders.Event, ended bool) {
 		}
 		b.children[n].Cum = e.Cum
 		bs.noteFee(b, e)
-		b.noteFailedCancel(e, bs.run.instant)
+		b.noteFailedCancel(e, bs.run.Instant)
 		b.stopped = b.stopped || e.Kind == orders.EventFill && e.StopPrice != 0
 		switch {
 		case b.order == d && (ended || bs.losesStop(b, e)):
 			bs.exitEnded(b, endOf(e, bs.classifyRefusal))
-			if e.Status == orders.StatusRejected && bs.run.retriesRejections() {
+			if e.Status == orders.StatusRejected && bs.run.RetriesRejections() {
 				bs.exitRejected(b, e)
 			}
 		case e.Kind == orders.EventReopened && orderkey.IsZero(b.order):
@@ -83,7 +84,7 @@ func (bs *brackets) track(e *orders.Event, ended bool) {
 			bs.exec.cancel(d)
 		case e.Kind == orders.EventAccepted && b.order == d && !b.immediate:
 			b.resting, b.lost = backoff{}, false
-			bs.setbacks.stopReturned(b.setbackKey(), bs.run.instant) // it may be a resting take-profit
+			bs.setbacks.stopReturned(b.setbackKey(), bs.run.Instant) // it may be a resting take-profit
 		}
 	}
 }
@@ -94,10 +95,10 @@ func (b *bracket) setbackKey() setbackKey { return setbackKey{b.instrument, b.si
 func (bs *brackets) exitRejected(b *bracket, e *orders.Event) {
 	k := b.setbackKey()
 	if !b.immediate {
-		b.resting.Until = max(b.resting.Until, bs.setbacks.stopWaitsUntil(k, bs.run.instant))
+		b.resting.Until = max(b.resting.Until, bs.setbacks.stopWaitsUntil(k, bs.run.Instant))
 		return
 	}
-	bs.setbacks.failed(k, heldRejected, liftedSince(e, b.sentAt, bs.run.instant), bs.run.instant)
+	bs.setbacks.failed(k, heldRejected, liftedSince(e, b.sentAt, bs.run.Instant), bs.run.Instant)
 	bs.followExit(k)
 }
 
@@ -121,13 +122,13 @@ func (bs *brackets) refused(i market.Instrument, d risk.Cause, reason string) {
 // replaceEnded takes the outcome of a replace of order d, which may be an exit order.
 func (bs *brackets) replaceEnded(i market.Instrument, d risk.Cause, outcome orders.EventKind) {
 	if b := bs.withExit(i, d); b != nil {
-		b.replaceEnded(outcome, bs.run.instant, bs.run.onHistory())
+		b.replaceEnded(outcome, bs.run.Instant, bs.run.OnHistory())
 	}
 }
 
 // noteFailedCancel delays the next cancel if e reports that one has failed.
 func (b *bracket) noteFailedCancel(e *orders.Event, now int64) {
-	if e.Kind == orders.EventCancelRejected || (e.Kind == orders.EventRefused || e.Kind == orders.EventUnsent) && aboutRequest(e) {
+	if e.Kind == orders.EventCancelRejected || (e.Kind == orders.EventRefused || e.Kind == orders.EventUnsent) && blotter.AboutRequest(e) {
 		b.cancels.Fail(now, maxClosingDelay)
 	}
 }
@@ -153,7 +154,7 @@ func endOf(e *orders.Event, classifyRefusal func(reason string) exitEnd) exitEnd
 // bracket retries after every refusal, so this only selects the backoff.
 func (bs *brackets) classifyRefusal(reason string) exitEnd {
 	switch {
-	case !bs.run.keepsExits():
+	case !bs.run.KeepsExits():
 		return refusalEnd(reason)
 	case reasons.OfExit(reason) == reasons.Waits:
 		return endDelayed
@@ -176,7 +177,7 @@ func refusalEnd(reason string) exitEnd {
 func (bs *brackets) exitEnded(b *bracket, how exitEnd) {
 	switch {
 	case how == endFilled:
-	case b.immediate && (how == endDelayed || how == endLapsed) && !bs.run.onHistory():
+	case b.immediate && (how == endDelayed || how == endLapsed) && !bs.run.OnHistory():
 		how = endPostponed
 	case b.immediate:
 		how = endMissed
@@ -185,7 +186,7 @@ func (bs *brackets) exitEnded(b *bracket, how exitEnd) {
 	case how == endLost:
 		bs.noteLostStop(b)
 	}
-	b.ended(how, bs.run.instant, bs.run.onHistory())
+	b.ended(how, bs.run.Instant, bs.run.OnHistory())
 	b.order, b.cancelling = risk.Cause{}, false
 	if len(b.children) > pastOrders {
 		if n := slices.IndexFunc(b.children, func(c orders.Child) bool { return c.Cum == 0 }); n >= 0 {
@@ -197,21 +198,21 @@ func (bs *brackets) exitEnded(b *bracket, how exitEnd) {
 // advance takes the next step of each bracket in i. Older brackets have the first claim on
 // the position. Urgent is true if the strategy is about to send other orders.
 func (bs *brackets) advance(i market.Instrument, urgent bool) {
-	if bs.run.feesIn(i).due { // the position is about to shrink, and that event prompts another review
+	if bs.run.FeesIn(i).Due { // the position is about to shrink, and that event prompts another review
 		return
 	}
 	var claimed market.Qty // by older brackets, beyond their open orders
 	var wake int64
 	poll := false
 	quotes, anyData := bs.receivesData(i)
-	terms := bs.run.exitTerms(i)
+	terms := bs.run.ExitTerms(i)
 	terms.Blocked = terms.Blocked || holdsOrderEvents(bs.run)
-	if (!quotes || terms.Limited || terms.Blocked) && !bs.run.onHistory() && len(bs.of[i]) > 0 {
-		wake = bs.run.instant + int64(quotePollEvery)
+	if (!quotes || terms.Limited || terms.Blocked) && !bs.run.OnHistory() && len(bs.of[i]) > 0 {
+		wake = bs.run.Instant + int64(quotePollEvery)
 	}
 	for n := 0; n < len(bs.of[i]); n++ {
 		b := bs.of[i][n]
-		held := bs.run.blotter.position(i) * market.Qty(-b.side.Sign())
+		held := bs.run.Blotter.Position(i) * market.Qty(-b.side.Sign())
 		if bs.endIfClosed(b, held, terms) {
 			n--
 			continue
@@ -222,19 +223,19 @@ func (bs *brackets) advance(i market.Instrument, urgent bool) {
 		if claimed += v.want; v.order != nil {
 			claimed -= min(v.want, v.order.Leaves)
 		}
-		waits := v.order == nil && v.want > 0 && (v.blocked || v.price == 0 || v.opposed) && !bs.run.fillsAtNextRow()
+		waits := v.order == nil && v.want > 0 && (v.blocked || v.price == 0 || v.opposed) && !bs.run.FillsAtNextRow()
 		// No event follows when the gate opens, and the price may have passed a level meanwhile.
-		waits = waits || v.blocked && v.price != 0 && bs.run.pollsBlockedBrackets()
+		waits = waits || v.blocked && v.price != 0 && bs.run.PollsBlockedBrackets()
 		poll = poll || !anyData || waits || b.fillBy != 0
-		wake = sooner(wake, b.retryAt(bs.run.instant, v.history))
-		if v.exitAfter > bs.run.instant {
+		wake = sooner(wake, b.retryAt(bs.run.Instant, v.history))
+		if v.exitAfter > bs.run.Instant {
 			wake = sooner(wake, v.exitAfter)
 		}
 	}
 	if poll {
-		bs.wake(i, pollEvery)
+		bs.wake(i, run.PollEvery)
 	} else if wake != 0 {
-		bs.wake(i, time.Duration(wake-bs.run.instant))
+		bs.wake(i, time.Duration(wake-bs.run.Instant))
 	}
 }
 
@@ -242,7 +243,7 @@ func (bs *brackets) advance(i market.Instrument, urgent bool) {
 // reports whether there are any. Their successors follow in later reviews.
 func (bs *brackets) makeWay(i market.Instrument) (crowded bool) {
 	for _, b := range bs.of[i] {
-		v := bs.exitView(b, bs.run.blotter.position(i)*market.Qty(-b.side.Sign()), 0, bs.run.exitTerms(i))
+		v := bs.exitView(b, bs.run.Blotter.Position(i)*market.Qty(-b.side.Sign()), 0, bs.run.ExitTerms(i))
 		if v.order != nil && v.order.Leaves > v.most {
 			bs.executeExit(b, b.next(&v), &v)
 			crowded = true
@@ -254,36 +255,36 @@ func (bs *brackets) makeWay(i market.Instrument) (crowded bool) {
 // exitView collects the inputs for the next step of b. Held is the position that its exits reduce.
 func (bs *brackets) exitView(b *bracket, held, claimed market.Qty, terms run.ExitTerms) exitView {
 	i := b.instrument
-	mode := bs.run.cfg.Gate(i).Mode
+	mode := bs.run.Config.Gate(i).Mode
 	v := exitView{
-		now: bs.run.instant, price: bs.run.tradablePrice(i, b.side), order: bs.run.blotter.order(b.order), immediate: b.immediate,
-		canReplace: bs.run.route(i).Replace, onBars: bs.run.fillsAtNextOpen(), history: bs.run.onHistory(), terms: terms, tolerant: bs.run.toleratesSlowStops(),
+		now: bs.run.Instant, price: bs.run.TradablePrice(i, b.side), order: bs.run.Blotter.Order(b.order), immediate: b.immediate,
+		canReplace: bs.run.Route(i).Replace, onBars: bs.run.FillsAtNextOpen(), history: bs.run.OnHistory(), terms: terms, tolerant: bs.run.ToleratesSlowStops(),
 	}
-	unknown := bs.run.blocksEveryExit(i) || v.order != nil && v.order.Unknown
+	unknown := bs.run.BlocksEveryExit(i) || v.order != nil && v.order.Unknown
 	v.blocked = unknown || mode != risk.Open && mode != risk.ReduceOnly
 	v.mark = v.price
-	v.roundsEitherWay = bs.run.keepsExits()
+	v.roundsEitherWay = bs.run.KeepsExits()
 	if !v.history {
-		passes := bs.run.route(i).StopPasses
+		passes := bs.run.Route(i).StopPasses
 		v.stopPasses = v.blocked && v.order == nil && b.levels.StopLoss != 0 && passes != nil && !unknown && passes(i)
-		q, _ := bs.run.cfg.Quotes.Quote(i)
+		q, _ := bs.run.Config.Quotes.Quote(i)
 		v.mark, v.closed = bs.markPrice(b, &q, v.price != 0 && held > 0), q.Status == market.StatusClosed || q.Status == market.StatusPreOpen
 		v.quiet, v.last = v.price == 0 && q.Status.Continuous() && v.tolerant, q.Last
-		v.opposed = b.levels.StopLoss != 0 && bs.run.route(i).NoWashTrades &&
-			slices.ContainsFunc(bs.run.blotter.in(i), func(w *openOrder) bool {
-				return w.Side == b.side.Opposite() && !bs.run.blotter.isAbandoned(w.Decision)
+		v.opposed = b.levels.StopLoss != 0 && bs.run.Route(i).NoWashTrades &&
+			slices.ContainsFunc(bs.run.Blotter.In(i), func(w *blotter.OpenOrder) bool {
+				return w.Side == b.side.Opposite() && !bs.run.Blotter.IsAbandoned(w.Decision)
 			})
 	}
-	v.exitAfter = bs.setbacks.current(b.setbackKey(), bs.run.instant).until()
+	v.exitAfter = bs.setbacks.current(b.setbackKey(), bs.run.Instant).until()
 	v.staleLevel = v.onBars && b.levels.StopLoss != 0 && b.carried != b.levels.TakeProfit
 	goal := bs.exec.targetIn(i)
 	var others, target, doubtful market.Qty // open quantity on the side of the exits
-	for _, w := range bs.run.blotter.in(i) {
+	for _, w := range bs.run.Blotter.In(i) {
 		switch d := w.Decision; {
-		case w.Side != b.side || d == b.order || bs.run.blotter.isAbandoned(d):
+		case w.Side != b.side || d == b.order || bs.run.Blotter.IsAbandoned(d):
 		case goal.hasOrder && goal.order == d:
 			target += w.Leaves
-		case bs.run.inDoubt(&w.Working): // it limits a new order, but is no reason to cancel one
+		case bs.run.InDoubt(&w.Working): // it limits a new order, but is no reason to cancel one
 			doubtful += w.Leaves
 		default:
 			others += w.Leaves
@@ -291,13 +292,13 @@ func (bs *brackets) exitView(b *bracket, held, claimed market.Qty, terms run.Exi
 	}
 	room := held - target
 	// Without an order there is nothing to keep, and its cancel may be what has used up the rate limit.
-	if goal.exists && bs.run.gateAllowsExit(i, b.side) && (v.order == nil || terms.AllowsLift()) && goal.trades {
+	if goal.exists && bs.run.GateAllowsExit(i, b.side) && (v.order == nil || terms.AllowsLift()) && goal.trades {
 		room = min(room, goal.to*market.Qty(-b.side.Sign()))
 	}
 	size := bs.exitSizing(i, terms)
 	// An order that the venue has accepted may stay, whatever its value and the venue's new terms.
 	covers := min(bs.claim(b, held, size), room-others-claimed)
-	v.most = bs.exitSizing(i, run.ExitTerms{}).round(covers)
+	v.most = bs.exitSizing(i, run.ExitTerms{}).Round(covers)
 	v.want = max(0, min(v.most, room-others-doubtful-claimed))
 	if terms.Limited {
 		v.want = max(0, min(v.want, terms.Closable-target-others-claimed))
@@ -329,7 +330,7 @@ func (bs *brackets) markPrice(b *bracket, q *feeds.Quote, usable bool) market.Pr
 	case traded:
 		b.marked = q.Last
 	case b.marked == 0:
-		b.marked = bs.run.blotter.fullPosition(b.instrument).Avg
+		b.marked = bs.run.Blotter.FullPosition(b.instrument).Avg
 	}
 	bid, ask := q.Bid.Price, q.Ask.Price
 	if q.Bid.Qty <= 0 {
@@ -346,7 +347,7 @@ func (bs *brackets) markPrice(b *bracket, q *feeds.Quote, usable bool) market.Pr
 // the entry, so the gate also holds them to the position and to the entry's filled quantity.
 func (bs *brackets) executeExit(b *bracket, step exitStep, v *exitView) {
 	exiting := step >= exitStop || b.open() < b.filled-b.fees
-	if w := bs.run.blotter.order(b.entry); exiting && w != nil && !w.Closing && w.Leaves > 0 && v.now >= b.cancels.Until {
+	if w := bs.run.Blotter.Order(b.entry); exiting && w != nil && !w.Closing && w.Leaves > 0 && v.now >= b.cancels.Until {
 		bs.exec.cancel(b.entry)
 	}
 	if b.levels.Trail != 0 && step != exitWait {
@@ -359,11 +360,11 @@ func (bs *brackets) executeExit(b *bracket, step exitStep, v *exitView) {
 		return
 	case exitCancel:
 		b.cancelling = true
-		b.sentAt = bs.run.instant
+		b.sentAt = bs.run.Instant
 		bs.exec.cancel(b.order)
 		return
 	case exitRest, exitAmend:
-		in.Type, in.TIF, in.Confirm = market.Limit, bs.run.restingTIF(b.instrument, market.GTC), true // the entry has passed the soft size limit
+		in.Type, in.TIF, in.Confirm = market.Limit, bs.run.RestingTIF(b.instrument, market.GTC), true // the entry has passed the soft size limit
 		in.StopPrice, in.Price = b.restingPrices()
 		in.Qty = bs.restingQty(b, v.want)
 		if in.StopPrice != 0 {
@@ -377,12 +378,12 @@ func (bs *brackets) executeExit(b *bracket, step exitStep, v *exitView) {
 		bs.priceExit(b, &in, step == exitProfit)
 	}
 	bs.sent++
-	d := orderkey.Once(fmt.Sprint("exit ", bs.run.cfg.Incarnation, bs.run.epoch, bs.sent, b.entry))
+	d := orderkey.Once(fmt.Sprint("exit ", bs.run.Config.Incarnation, bs.run.Epoch, bs.sent, b.entry))
 	if step == exitAmend {
 		in.Amends.Of, in.Qty = b.order, v.order.Qty-v.order.Leaves+in.Qty
 	} else {
 		b.order, b.immediate = d, in.TIF == market.IOC
-		b.sentAt = bs.run.instant
+		b.sentAt = bs.run.Instant
 		b.children = append(b.children, orders.Child{Cause: d})
 	}
 	bs.exec.requestExit(in, d)
@@ -391,17 +392,17 @@ func (bs *brackets) executeExit(b *bracket, step exitStep, v *exitView) {
 // restingQty returns how much of want the resting order of b may have. A stop is exempt from the size
 // limits, but a take-profit is not.
 func (bs *brackets) restingQty(b *bracket, want market.Qty) market.Qty {
-	if b.levels.StopLoss != 0 || want == 0 || !bs.run.keepsExits() {
+	if b.levels.StopLoss != 0 || want == 0 || !bs.run.KeepsExits() {
 		return want
 	}
-	return bs.run.sizingOf(b.instrument, want).first(want)
+	return bs.run.SizingOf(b.instrument, want).First(want)
 }
 
 // priceExit makes in an immediate order like those of Target, within the size limit.
 func (bs *brackets) priceExit(b *bracket, in *risk.Intent, profit bool) {
-	q, _ := bs.run.cfg.Quotes.Quote(b.instrument)
+	q, _ := bs.run.Config.Quotes.Quote(b.instrument)
 	in.Type, in.TIF, in.Marketable = market.Limit, market.IOC, !profit
-	in.Qty = bs.run.sizingOf(b.instrument, in.Qty).first(in.Qty)
+	in.Qty = bs.run.SizingOf(b.instrument, in.Qty).First(in.Qty)
 	in.Price, _ = farTouch(bs.run, b.instrument, q, b.side) // the gate refuses a price of 0
 	if profit && atOrPast(b.side, in.Price, b.levels.TakeProfit) {
 		in.Price = b.levels.TakeProfit
@@ -412,12 +413,12 @@ func (bs *brackets) priceExit(b *bracket, in *risk.Intent, profit bool) {
 // has expired without a request. The strategy may react to e before the order is reported as closed.
 func (bs *brackets) losesStop(b *bracket, e *orders.Event) bool {
 	gone := e.Kind == orders.EventCancelled && e.Status == orders.StatusCanceled || e.Kind == orders.EventExpired && e.Status == orders.StatusExpired
-	return gone && !b.immediate && !b.cancelling && !bs.run.onHistory()
+	return gone && !b.immediate && !b.cancelling && !bs.run.OnHistory()
 }
 
 // noteLostStop records that the resting order of b must be placed before any other order.
 func (bs *brackets) noteLostStop(b *bracket) {
-	if bs.run.onHistory() {
+	if bs.run.OnHistory() {
 		return
 	}
 	b.lost = true

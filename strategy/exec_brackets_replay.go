@@ -14,8 +14,8 @@ const maxReplayDelay = int64(5 * time.Second)
 // delaysReplay reports whether a bracket needs an order event before it can place its stop again.
 func (bs *brackets) delaysReplay() bool {
 	for _, b := range bs.byEntry {
-		if !orderkey.IsZero(b.order) && (b.cancelling || b.immediate) && bs.run.instant-b.sentAt < maxReplayDelay {
-			return bs.run.keepsExits()
+		if !orderkey.IsZero(b.order) && (b.cancelling || b.immediate) && bs.run.Instant-b.sentAt < maxReplayDelay {
+			return bs.run.KeepsExits()
 		}
 	}
 	return false

@@ -17,18 +17,18 @@ import (
 // manager reports what new terms leave without a stop.
 
 // exitSizing returns the lower bounds of an exit in i.
-func (bs *brackets) exitSizing(i market.Instrument, terms run.ExitTerms) sizing {
-	c := bs.run.contract(i)
-	z := sizing{lot: c.Lot, least: c.MinQty, multiplier: c.Multiplier}.within(terms)
-	if bs.run.netsFees() && bs.run.cfg.MinOrderValue != nil {
-		z.leastValue = bs.run.cfg.MinOrderValue(i)
+func (bs *brackets) exitSizing(i market.Instrument, terms run.ExitTerms) run.Sizing {
+	c := bs.run.Contract(i)
+	z := run.Sizing{Lot: c.Lot, Least: c.MinQty, Multiplier: c.Multiplier}.Within(terms)
+	if bs.run.NetsFees() && bs.run.Config.MinOrderValue != nil {
+		z.LeastValue = bs.run.Config.MinOrderValue(i)
 	}
 	return z
 }
 
 // noteFee takes an event of one of the orders of b, whose fill may have cost a fee in coins.
 func (bs *brackets) noteFee(b *bracket, e *orders.Event) {
-	if b.side == market.Sell && bs.run.netsFees() {
+	if b.side == market.Sell && bs.run.NetsFees() {
 		b.fees += e.FeeQty
 	}
 }
@@ -36,19 +36,19 @@ func (bs *brackets) noteFee(b *bracket, e *orders.Event) {
 // endIfClosed ends b if it has no open order and nothing that an exit could close, and reports whether
 // it has. held is the position that its exits reduce.
 func (bs *brackets) endIfClosed(b *bracket, held market.Qty, terms run.ExitTerms) bool {
-	if bs.run.blotter.order(b.entry) != nil || !orderkey.IsZero(b.order) {
+	if bs.run.Blotter.Order(b.entry) != nil || !orderkey.IsZero(b.order) {
 		return false
 	}
 	size := bs.exitSizing(b.instrument, terms)
 	rest := min(held, b.open())
 	switch {
-	case !bs.run.netsFees():
-		if held >= max(1, size.lot) && b.open() > 0 {
+	case !bs.run.NetsFees():
+		if held >= max(1, size.Lot) && b.open() > 0 {
 			return false
 		}
-	case size.at(max(b.levels.StopLoss, b.levels.TakeProfit)).round(rest) > 0:
+	case size.At(max(b.levels.StopLoss, b.levels.TakeProfit)).Round(rest) > 0:
 		return false
-	case rest >= bs.run.contract(b.instrument).Lot: // Position.Qty still shows it
+	case rest >= bs.run.Contract(b.instrument).Lot: // Position.Qty still shows it
 		bs.reportRest(b, rest)
 	}
 	bs.end(b)
@@ -66,20 +66,20 @@ func (bs *brackets) reportRest(b *bracket, qty market.Qty) {
 // claim returns the quantity that the exits of b may close. Fees leave fractions of a lot, which would
 // add up to a position that is too small to sell. So the claim is rounded up, unless the strategy holds
 // enough outside its brackets to sell them with that.
-func (bs *brackets) claim(b *bracket, held market.Qty, size sizing) market.Qty {
+func (bs *brackets) claim(b *bracket, held market.Qty, size run.Sizing) market.Qty {
 	open := b.open()
-	if b.fees == 0 || size.lot <= 0 || open%size.lot == 0 {
+	if b.fees == 0 || size.Lot <= 0 || open%size.Lot == 0 {
 		return open
 	}
-	up := open - open%size.lot + size.lot
-	if w := bs.run.blotter.order(b.order); w != nil && w.Leaves > open-size.lot {
+	up := open - open%size.Lot + size.Lot
+	if w := bs.run.Blotter.Order(b.order); w != nil && w.Leaves > open-size.Lot {
 		return min(up, max(open, w.Leaves)) // no order is replaced for a fraction
 	}
 	outside := held
 	for _, other := range bs.of[b.instrument] {
 		outside -= other.open()
 	}
-	if size.at(b.levels.StopLoss).round(outside) > 0 {
+	if size.At(b.levels.StopLoss).Round(outside) > 0 {
 		return open
 	}
 	return up
@@ -87,12 +87,12 @@ func (bs *brackets) claim(b *bracket, held market.Qty, size sizing) market.Qty {
 
 // keepAccepted lets the open order of v stay as it is if it fits covers, the quantity that the bracket
 // may close, although new terms would make its successor smaller, or refuse it. Terms bind only new orders.
-func (bs *brackets) keepAccepted(b *bracket, v *exitView, covers market.Qty, size sizing) {
+func (bs *brackets) keepAccepted(b *bracket, v *exitView, covers market.Qty, size run.Sizing) {
 	o := v.order
 	if o != nil && o.StopPrice != 0 && b.levels.StopLoss != 0 {
 		v.outdated = bs.lacksSuccessor(b, v)
 	}
-	if o == nil || o.Leaves > covers || size.round(o.Qty) == o.Qty || v.want >= o.Leaves || !bs.run.keepsExits() {
+	if o == nil || o.Leaves > covers || size.Round(o.Qty) == o.Qty || v.want >= o.Leaves || !bs.run.KeepsExits() {
 		return
 	}
 	v.most = max(v.most, o.Leaves)
@@ -100,12 +100,12 @@ func (bs *brackets) keepAccepted(b *bracket, v *exitView, covers market.Qty, siz
 }
 
 // tradableExit returns the part of v.want that the exit which the market calls for can have.
-func (bs *brackets) tradableExit(b *bracket, v *exitView, size sizing) market.Qty {
-	if size.leastValue.IsZero() {
-		return size.round(v.want)
+func (bs *brackets) tradableExit(b *bracket, v *exitView, size run.Sizing) market.Qty {
+	if size.LeastValue.IsZero() {
+		return size.Round(v.want)
 	}
-	qty := size.at(bs.exitPrice(b, v)).round(v.want)
-	if qty == 0 && size.round(v.want) > 0 && bs.run.blotter.order(b.entry) == nil && v.want == v.most {
+	qty := size.At(bs.exitPrice(b, v)).Round(v.want)
+	if qty == 0 && size.Round(v.want) > 0 && bs.run.Blotter.Order(b.entry) == nil && v.want == v.most {
 		bs.reportRest(b, v.want)
 	}
 	return qty
@@ -118,7 +118,7 @@ func (bs *brackets) exitPrice(b *bracket, v *exitView) market.Price {
 	switch {
 	case v.price == 0:
 	case b.stopped || stop != 0 && v.mark != 0 && atOrPast(b.side, v.mark, stop):
-		q, _ := bs.run.cfg.Quotes.Quote(b.instrument)
+		q, _ := bs.run.Config.Quotes.Quote(b.instrument)
 		price, _ := farTouch(bs.run, b.instrument, q, b.side)
 		return price
 	case profit != 0 && atOrPast(b.side.Opposite(), v.price, profit):

@@ -15,14 +15,14 @@ func (bs *brackets) lacksSuccessor(b *bracket, v *exitView) bool {
 	if v.want == 0 || v.order.Closing || v.order.Leaves == 0 || !v.terms.RestrictsStops() {
 		return false
 	}
-	terms := v.terms.ForStops(bs.run.contract(b.instrument).Multiplier)
+	terms := v.terms.ForStops(bs.run.Contract(b.instrument).Multiplier)
 	next := ordersize.Order{Side: b.side, Qty: v.want, StopPrice: b.levels.StopLoss, Quote: cmp.Or(v.mark, b.marked)}
 	why := terms.FitStop(next).StopReason()
 	due := v.order.Leaves < v.want || !v.terms.SentAs(b.side, next.StopPrice, v.order.StopPrice, true)
 	if why != "" && due && b.keptOrder != b.order {
 		b.keptOrder = b.order
 		bs.events.addHeld(b.instrument, why)
-		bs.run.log.Warn("a stop order stays unchanged, because the venue would reject its successor",
+		bs.run.Log.Warn("a stop order stays unchanged, because the venue would reject its successor",
 			"instrument", b.instrument.String(), "stop", v.order.StopPrice, "stop_loss", next.StopPrice, "reason", why)
 	}
 	return why != ""
@@ -31,10 +31,10 @@ func (bs *brackets) lacksSuccessor(b *bracket, v *exitView) bool {
 // refusesLooserStop returns why the open stop order of b cannot move away from the market to level, or "".
 // A tighter level is never refused, because the bracket itself closes the position there.
 func (bs *brackets) refusesLooserStop(b *bracket, level market.Price) string {
-	o := bs.run.blotter.order(b.order)
-	if o == nil || o.StopPrice == 0 || o.Leaves == 0 || level == 0 || atOrPast(b.side, o.StopPrice, level) || !bs.run.keepsExits() || bs.run.onHistory() {
+	o := bs.run.Blotter.Order(b.order)
+	if o == nil || o.StopPrice == 0 || o.Leaves == 0 || level == 0 || atOrPast(b.side, o.StopPrice, level) || !bs.run.KeepsExits() || bs.run.OnHistory() {
 		return ""
 	}
-	terms := bs.run.exitTerms(b.instrument).ForStops(bs.run.contract(b.instrument).Multiplier)
+	terms := bs.run.ExitTerms(b.instrument).ForStops(bs.run.Contract(b.instrument).Multiplier)
 	return terms.FitStop(ordersize.Order{Side: b.side, Qty: o.Leaves, StopPrice: level, Quote: b.marked}).StopReason()
 }

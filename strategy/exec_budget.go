@@ -7,6 +7,8 @@ import (
 
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
+	"github.com/failshut/failshut/strategy/internal/blotter"
+	"github.com/failshut/failshut/strategy/internal/run"
 )
 
 // leverageBps is the share of the equity that targets must borrow to be taken for leverage. Less is
@@ -23,11 +25,11 @@ const leverageBps = 100
 // On bars, all orders fill at one open, so the paper venue bounds them; see risk.Intent.Trim and
 // shell.CashBudget.
 type cashBudget struct {
-	run     *runState
-	margins map[market.Instrument]market.Notional // see strategy.Funds
-	takerFee feeFunc // may be nil
-	exec    budgetHost
-	account *equity
+	run      *run.State
+	margins  map[market.Instrument]market.Notional // see strategy.Funds
+	takerFee feeFunc                               // may be nil
+	exec     budgetHost
+	account  *blotter.Equity
 
 	creditPlan
 	sizedIn     uint64          // number of the handler call that read equity
@@ -58,7 +60,7 @@ type funds struct {
 // feeFunc returns the fee for taking qty at price.
 type feeFunc = func(c market.Contract, price market.Price, qty market.Qty) (market.Notional, error)
 
-func newCashBudget(rs *runState, margins map[market.Instrument]market.Notional, fee feeFunc, exec budgetHost, account *equity) cashBudget {
+func newCashBudget(rs *run.State, margins map[market.Instrument]market.Notional, fee feeFunc, exec budgetHost, account *blotter.Equity) cashBudget {
 	return cashBudget{run: rs, margins: margins, takerFee: fee, exec: exec, account: account}
 }
 
@@ -68,13 +70,13 @@ func (b *cashBudget) restore(p creditPlan) { b.creditPlan = p }
 
 // sizingEquity returns the equity from which weights are sized. It reads it once for each handler call.
 func (b *cashBudget) sizingEquity() (market.Notional, error) {
-	if b.sizedIn != b.run.calls {
-		equity, err := b.account.value(b.run.reading(), !b.run.sizesByOwnEquity())
+	if b.sizedIn != b.run.Calls {
+		equity, err := b.account.Value(b.run.Reading(), !b.run.SizesByOwnEquity())
 		if err != nil {
 			return market.Notional{}, err
 		}
 		b.equity = equity
-		b.sizedIn = b.run.calls
+		b.sizedIn = b.run.Calls
 	}
 	return b.equity, nil
 }
@@ -127,7 +129,7 @@ func (b *cashBudget) plan(batch uint64) {
 	}
 	b.credit = market.Notional{}
 	b.reestimate()
-	cash, err := b.account.cash(b.run.reading())
+	cash, err := b.account.Cash(b.run.Reading())
 	b.unplanned = err != nil
 	if b.unplanned {
 		return
@@ -138,7 +140,7 @@ func (b *cashBudget) plan(batch uint64) {
 			continue
 		}
 		cost, err := b.plannedCost(a)
-		if err != nil || b.run.cfg.CashOnly[i.Venue()] && cost.Sign() > 0 {
+		if err != nil || b.run.Config.CashOnly[i.Venue()] && cost.Sign() > 0 {
 			return
 		}
 		cash, _ = cash.Minus(cost)
@@ -158,9 +160,9 @@ func (b *cashBudget) plannedCost(a *goalState) (cost market.Notional, err error)
 		return b.equity.MulBps(int64(w.weight*10_000), false)
 	}
 	if price == 0 {
-		price, err = b.run.markOf(i)
+		price, err = b.run.MarkOf(i)
 	}
-	cost, _ = b.run.valued(i).Worth(price, needOf(b.run, a), true)
+	cost, _ = b.run.Valued(i).Worth(price, needOf(b.run, a), true)
 	return cost, err
 }
 
@@ -173,12 +175,12 @@ func (b *cashBudget) inPlan(a *goalState, batch uint64) bool {
 
 // bounds reports whether the next order of a is bounded by the budget.
 func (b *cashBudget) bounds(a *goalState) bool {
-	return a.pace.weighted && a.pace.lane == buying && !b.run.fillsAtNextOpen() && b.paysInFull(a.key.instrument)
+	return a.pace.weighted && a.pace.lane == buying && !b.run.FillsAtNextOpen() && b.paysInFull(a.key.instrument)
 }
 
 // freeCash returns what the purchases that have no order may spend.
 func (b *cashBudget) freeCash() (market.Notional, error) {
-	free, err := b.account.cash(b.run.reading())
+	free, err := b.account.Cash(b.run.Reading())
 	free, _ = free.Plus(b.credit)
 	free, _ = free.Minus(b.reserved)
 	return free, err
@@ -190,7 +192,7 @@ func (x *exec) budgetAtOpen() (free market.Notional, ok bool) { return x.queue.b
 func (b *cashBudget) limitOf(a *goalState) market.Price {
 	i, price := a.key.instrument, a.target().price
 	if price == 0 {
-		quote, _ := b.run.cfg.Quotes.Quote(i)
+		quote, _ := b.run.Config.Quotes.Quote(i)
 		price, _ = farTouch(b.run, i, quote, market.Buy)
 	}
 	return price
@@ -210,8 +212,8 @@ func (b *cashBudget) costOf(c market.Contract, price market.Price, qty market.Qt
 // estimatePurchases sums the costs of the purchases that have yet to send their orders.
 func (b *cashBudget) estimatePurchases() {
 	b.wanted = market.Notional{}
-	b.wantedUntil = b.run.instant + int64(time.Second)
-	for _, i := range b.run.instruments {
+	b.wantedUntil = b.run.Instant + int64(time.Second)
+	for _, i := range b.run.Instruments {
 		a := b.exec.goalsOf(i)[0]
 		if a == nil {
 			continue
@@ -227,7 +229,7 @@ func (b *cashBudget) estimatePurchases() {
 func (b *cashBudget) estimate(a *goalState) {
 	p := &a.pace.funds
 	if price := b.limitOf(a); price != 0 && a.target().weight == 0 {
-		p.estimate, _ = b.costOf(b.run.valued(a.key.instrument), price, needOf(b.run, a))
+		p.estimate, _ = b.costOf(b.run.Valued(a.key.instrument), price, needOf(b.run, a))
 	} else {
 		p.estimate, _ = b.plannedCost(a)
 	}
@@ -238,7 +240,7 @@ func (b *cashBudget) estimate(a *goalState) {
 // the nearest lot, or else a fee would cost each of them a whole one.
 func (b *cashBudget) share(a *goalState) market.Qty {
 	p, need := &a.pace.funds, needOf(b.run, a)
-	if b.run.instant >= b.wantedUntil {
+	if b.run.Instant >= b.wantedUntil {
 		b.estimatePurchases()
 	} else if p.estimate.IsZero() { // it had an order then
 		b.estimate(a)
@@ -250,7 +252,7 @@ func (b *cashBudget) share(a *goalState) market.Qty {
 	if free.Cmp(wanted) >= 0 || b.wanted.Sign() <= 0 {
 		return need
 	}
-	lot := b.run.contract(a.key.instrument).Lot
+	lot := b.run.Contract(a.key.instrument).Lot
 	return market.Qty(math.Round(float64(need/lot)*max(0, free.Float()/wanted.Float()))) * lot
 }
 
@@ -262,15 +264,15 @@ func (b *cashBudget) affordable(a *goalState, share market.Qty) (need, most mark
 		return 0, 0, cost, err
 	}
 	i, price := a.key.instrument, b.limitOf(a) // without a price, the target is held
-	c, size := b.run.valued(i), b.run.sizingOf(i, 0).on(market.Buy).at(price)
+	c, size := b.run.Valued(i), b.run.SizingOf(i, 0).On(market.Buy).At(price)
 	exceeds := func(qty market.Qty) bool {
 		cost, err = b.costOf(c, price, qty)
 		return err != nil || cost.Cmp(free) > 0
 	}
-	need = size.round(needOf(b.run, a))
-	if most = size.round(share); exceeds(most) {
+	need = size.Round(needOf(b.run, a))
+	if most = size.Round(share); exceeds(most) {
 		lots := sort.Search(int(most/c.Lot), func(n int) bool { return exceeds(market.Qty(n+1) * c.Lot) })
-		most = size.round(market.Qty(lots) * c.Lot)
+		most = size.Round(market.Qty(lots) * c.Lot)
 		exceeds(most)
 	}
 	return need, most, cost, nil

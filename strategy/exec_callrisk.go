@@ -13,23 +13,23 @@ import (
 // cancelled the last stop of a position. It also counts an earlier one of those that is still waiting.
 func (x *exec) callAddsRisk() bool {
 	enters := func(d risk.Cause) bool {
-		w := x.run.blotter.order(d)
+		w := x.run.Blotter.Order(d)
 		_, reverses := x.secondLegs[d]
 		return reverses || w != nil && x.enlarges(w.Instrument, w.Leaves*market.Qty(w.Side.Sign()))
 	}
-	return slices.ContainsFunc(x.run.asked, enters) || slices.ContainsFunc(x.run.instruments, x.awaitsEntryIn) ||
-		slices.ContainsFunc(x.run.instruments, x.cancelsLastStop)
+	return slices.ContainsFunc(x.run.Submitted, enters) || slices.ContainsFunc(x.run.Instruments, x.awaitsEntryIn) ||
+		slices.ContainsFunc(x.run.Instruments, x.cancelsLastStop)
 }
 
 // enlarges reports whether a signed change of the position in i does more than reduce it.
 func (x *exec) enlarges(i market.Instrument, by market.Qty) bool {
-	held := x.run.blotter.position(i)
+	held := x.run.Blotter.Position(i)
 	return signed.ReducedBy(held, signed.Side(by), signed.Abs(by)) != held+by
 }
 
 // awaitsEntryIn reports whether a target, or an order that waits for the open, is to add risk in i.
 func (x *exec) awaitsEntryIn(i market.Instrument) bool {
-	held := x.run.blotter.position(i)
+	held := x.run.Blotter.Position(i)
 	if m := x.downtime.target(i); m.call.verdict.judged && !m.call.verdict.reducesOnly() { // by Within
 		return m.weight != 0 || x.enlarges(i, m.qty-held)
 	}

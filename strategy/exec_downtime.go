@@ -10,13 +10,14 @@ import (
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy/internal/blotter"
 	"github.com/failshut/failshut/strategy/internal/orderkey"
+	"github.com/failshut/failshut/strategy/internal/run"
 	"github.com/failshut/failshut/strategy/internal/signed"
 )
 
 // downtime collects what the handlers of missed bars ask for. The part that reduces risk is carried out
 // once the strategy has caught up.
 type downtime struct {
-	run  *runState
+	run  *run.State
 	exec downtimeHost
 
 	actions   []market.CorporateAction // that the stored targets do not reflect
@@ -28,7 +29,7 @@ type downtime struct {
 	cancelled bool // a handler has called CancelAll
 
 	// The timeline; see exec_downtime_fills.go.
-	past         pastPositions
+	past         blotter.PastPositions
 	at           market.Timestamp // of the current handler's event
 	inOrderEvent bool
 	present      bool // the current handler reads the real positions; see inPresent
@@ -78,7 +79,7 @@ func (m *missedTarget) repeats(w *targetGoal) bool {
 	return m.qty == w.qty && m.price == w.price && m.weight == 0 && w.weight == 0 && m.call.stop == w.stop
 }
 
-func newDowntime(rs *runState, exec downtimeHost) downtime {
+func newDowntime(rs *run.State, exec downtimeHost) downtime {
 	return downtime{
 		run: rs, exec: exec, targets: map[market.Instrument]missedTarget{},
 		stops: map[risk.Cause]missedStop{}, cancels: map[risk.Cause]bool{}, levels: map[risk.Cause]orders.Exits{},
@@ -87,12 +88,12 @@ func newDowntime(rs *runState, exec downtimeHost) downtime {
 }
 
 func (d *downtime) restate(a market.CorporateAction) {
-	i, c := a.Instrument, d.run.contract(a.Instrument)
-	if !d.run.ordersByTime() { // or else rewind has noted it
+	i, c := a.Instrument, d.run.Contract(a.Instrument)
+	if !d.run.OrdersByTime() { // or else rewind has noted it
 		d.actions = append(d.actions, a)
 	}
 	if a.IsSplit() {
-		d.past.pass(i, nil)
+		d.past.Pass(i, nil)
 	}
 	if m, ok := d.targets[i]; ok {
 		m.qty, m.price = c.ToLot(a.Qty(m.qty)), a.LimitPrice(c, market.Sell, m.price)
@@ -108,9 +109,9 @@ func (d *downtime) restate(a market.CorporateAction) {
 
 // setTarget keeps a target of warm-up, if it follows from a missed bar. A live one replaces it.
 func (d *downtime) setTarget(i market.Instrument, t missedTarget) {
-	if d.run.source == sourceMissed {
+	if d.run.Source == run.SourceMissed {
 		d.ask(i, t, d.at)
-	} else if d.run.startup.catchingUp() && !d.run.warming() {
+	} else if d.run.Startup.CatchingUp() && !d.run.Warming() {
 		d.dropTarget(i)
 	}
 }
@@ -164,9 +165,9 @@ func (d *downtime) addExit(e *effect) { d.merge(e, d.at) }
 // held returns the position in i at the point that the catch-up has reached.
 func (d *downtime) held(i market.Instrument) market.Qty {
 	if p := d.past[i]; p != nil {
-		return p.sum.Qty()
+		return p.Qty()
 	}
-	return d.run.blotter.position(i)
+	return d.run.Blotter.Position(i)
 }
 
 // seen is the position that the current handler reads: held after the exits of earlier instants.
@@ -179,7 +180,7 @@ func (d *downtime) seen(i market.Instrument) market.Qty {
 
 // isUnderWay reports whether the current handler sees m as an open order.
 func (d *downtime) isUnderWay(m *missedTarget) bool {
-	return m.askedAt != 0 && m.askedAt == d.at && !d.present && d.run.ordersByTime()
+	return m.askedAt != 0 && m.askedAt == d.at && !d.present && d.run.OrdersByTime()
 }
 
 // working appends the exit in i that seen does not include yet, as one order.
@@ -210,7 +211,7 @@ func (d *downtime) position(i market.Instrument) market.Qty {
 
 // setExits keeps the levels of a missed bar, unless they remove the stop-loss.
 func (d *downtime) setExits(entry risk.Cause, to orders.Exits) {
-	if d.run.source == sourceMissed && to.StopLoss != 0 {
+	if d.run.Source == run.SourceMissed && to.StopLoss != 0 {
 		d.levels[entry] = to
 	}
 }
@@ -228,16 +229,16 @@ func isImmediate(e *effect) bool {
 
 // takeOrder notes an order of a missed bar. It returns true if it keeps the order, to send it later.
 func (d *downtime) takeOrder(e *effect) bool {
-	in, amended := &e.intent, d.run.blotter.order(e.amended())
-	net := in.Qty - d.run.feesIn(in.Instrument).sinceSale // the order manager trims a stop to that
+	in, amended := &e.intent, d.run.Blotter.Order(e.amended())
+	net := in.Qty - d.run.FeesIn(in.Instrument).SinceSale // the order manager trims a stop to that
 	d.requests++
 	switch {
 	case isImmediate(e):
 		d.merge(e, d.at)
-	case e.amends() && amended != nil && d.run.blotter.protects(amended):
+	case e.amends() && amended != nil && d.run.Blotter.Protects(amended):
 		d.stops[e.amended()] = missedStop{*e, d.requests}
 		return true
-	case !e.amends() && d.run.blotter.protects(&blotter.Working{Instrument: in.Instrument, Side: in.Side, Leaves: net, StopPrice: in.StopPrice}):
+	case !e.amends() && d.run.Blotter.Protects(&blotter.Working{Instrument: in.Instrument, Side: in.Side, Leaves: net, StopPrice: in.StopPrice}):
 		d.stops[e.decision] = missedStop{*e, d.requests}
 		return true
 	}
@@ -248,7 +249,7 @@ func (d *downtime) takeOrder(e *effect) bool {
 func (d *downtime) takeCancel(order risk.Cause) bool {
 	_, kept := d.stops[order]
 	delete(d.stops, order)
-	if w := d.run.blotter.order(order); w != nil && d.run.blotter.protects(w) {
+	if w := d.run.Blotter.Order(order); w != nil && d.run.Blotter.Protects(w) {
 		d.cancels[order] = true
 	}
 	return kept || d.cancels[order]
@@ -257,7 +258,7 @@ func (d *downtime) takeCancel(order risk.Cause) bool {
 func (d *downtime) takeCancelAll() {
 	clear(d.stops)
 	d.cancelled = true
-	for w := range d.run.blotter.all() {
+	for w := range d.run.Blotter.All() {
 		d.takeCancel(w.Decision)
 	}
 }
@@ -272,8 +273,8 @@ func (d *downtime) blocks(e *effect) bool {
 	if !isImmediate(e) {
 		return true
 	}
-	_, open := d.run.cfg.Calendars[in.Instrument].Trading(d.run.now)
-	if open && signed.ReducedBy(d.run.blotter.position(in.Instrument), in.Side, in.Qty) == 0 {
+	_, open := d.run.Config.Calendars[in.Instrument].Trading(d.run.Now)
+	if open && signed.ReducedBy(d.run.Blotter.Position(in.Instrument), in.Side, in.Qty) == 0 {
 		d.reduce(e, d.at)
 		return false
 	}
@@ -284,7 +285,7 @@ func (d *downtime) blocks(e *effect) bool {
 // apply carries out what missed bars have asked for, except their targets. It precedes each handler of the
 // catch-up that may trade.
 func (d *downtime) apply() {
-	if d.run.ordersByTime() && (len(d.targets) > 0 || d.cancelled) {
+	if d.run.OrdersByTime() && (len(d.targets) > 0 || d.cancelled) {
 		d.exec.mergeMissed(nil)
 		d.cancelled = false
 	}
@@ -293,10 +294,10 @@ func (d *downtime) apply() {
 
 // fullPosition is seen with the average price and the realised PnL.
 func (d *downtime) fullPosition(i market.Instrument) blotter.Position {
-	p := d.run.blotter.fullPosition(i)
+	p := d.run.Blotter.FullPosition(i)
 	if past := d.past[i]; past != nil {
 		unknown := p.Unknown
-		p = past.position(i)
+		p = past.Position(i)
 		p.Unknown = p.Unknown || unknown
 	}
 	p.Qty = d.seen(i)
@@ -315,9 +316,9 @@ func (d *downtime) placeStops() {
 	for _, s := range slices.SortedFunc(maps.Values(d.stops), func(a, b missedStop) int { return b.number - a.number }) {
 		e := s.effect
 		in := &e.intent
-		i, room := in.Instrument, d.run.blotter.position(in.Instrument)*market.Qty(-in.Side.Sign())
+		i, room := in.Instrument, d.run.Blotter.Position(in.Instrument)*market.Qty(-in.Side.Sign())
 		var old []risk.Cause
-		for _, w := range d.run.blotter.in(i) {
+		for _, w := range d.run.Blotter.In(i) {
 			switch {
 			case w.Closing || w.StopPrice == 0 || w.Side != in.Side:
 			case w.Decision == e.amended():
@@ -330,7 +331,7 @@ func (d *downtime) placeStops() {
 				room -= w.Leaves
 			}
 		}
-		switch mode := d.run.cfg.Gate(i).Mode; {
+		switch mode := d.run.Config.Gate(i).Mode; {
 		case in.Qty <= room && d.passed(in):
 			d.merge(&e, 0)
 			d.exec.refuse(e, string(risk.CodeStopReached))
@@ -347,7 +348,7 @@ func (d *downtime) placeStops() {
 }
 
 func (d *downtime) passed(stop *risk.Intent) bool {
-	price := d.run.tradablePrice(stop.Instrument, stop.Side)
+	price := d.run.TradablePrice(stop.Instrument, stop.Side)
 	return price != 0 && stop.StopPrice != 0 && atOrPast(stop.Side, price, stop.StopPrice)
 }
 
@@ -355,7 +356,7 @@ func (d *downtime) passed(stop *risk.Intent) bool {
 func (d *downtime) revise(i market.Instrument, t *storedTarget) (split bool) {
 	for _, action := range d.actions {
 		if action.Instrument == i {
-			t.restate(action, d.run.contract(i), t.position)
+			t.restate(action, d.run.Contract(i), t.position)
 			split = split || action.IsSplit()
 		}
 	}
@@ -370,7 +371,7 @@ func (d *downtime) revise(i market.Instrument, t *storedTarget) (split bool) {
 
 // finish returns the missed targets, and forgets the rest.
 func (d *downtime) finish() map[market.Instrument]missedTarget {
-	for _, i := range d.run.instruments {
+	for _, i := range d.run.Instruments {
 		d.withdrawSales(i)
 	}
 	targets := d.targets
@@ -398,8 +399,8 @@ func (d *downtime) replaces(i market.Instrument, w *targetGoal) bool {
 
 // addsLater reports whether the catch-up has yet to deliver a fill that is part of the present position in i.
 func (d *downtime) addsLater(i market.Instrument) bool {
-	held := d.run.blotter.position(i)
-	return held != 0 && slices.ContainsFunc(d.past.laterIn(i), func(c positionChange) bool {
-		return c.event != nil && signed.Side(c.qty) == signed.Side(held)
+	held := d.run.Blotter.Position(i)
+	return held != 0 && slices.ContainsFunc(d.past.LaterIn(i), func(c blotter.PositionChange) bool {
+		return c.Event != nil && signed.Side(c.Qty) == signed.Side(held)
 	})
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/blotter"
 	"github.com/failshut/failshut/strategy/internal/signed"
 )
 
@@ -22,12 +23,12 @@ type lateSale struct {
 }
 
 // rewind begins a timeline with the given order events and corporate actions.
-func (x *exec) rewind(events []missedEvent, actions []datedAction) {
+func (x *exec) rewind(events []blotter.MissedEvent, actions []blotter.DatedAction) {
 	isExit := func(e *orders.Event) bool { return x.brackets.placed(e) || isAdjustment(x.run, e) }
-	x.downtime.begin(rewindPositions(x.run.blotter, events, actions, isExit), actions)
+	x.downtime.begin(blotter.RewindPositions(x.run.Blotter, events, actions, isExit), actions)
 }
 
-func (d *downtime) begin(past pastPositions, actions []datedAction) {
+func (d *downtime) begin(past blotter.PastPositions, actions []blotter.DatedAction) {
 	d.past = past
 	clear(d.sales)
 	for _, a := range actions {
@@ -52,7 +53,7 @@ func (x *exec) passEvent(e *orders.Event) {
 
 func (d *downtime) pass(e *orders.Event) {
 	i := e.Instrument
-	c, before, ok := d.past.pass(i, e)
+	c, before, ok := d.past.Pass(i, e)
 	m, missed := d.targets[i]
 	if !ok || !missed {
 		return
@@ -91,57 +92,57 @@ func (d *downtime) inPast() bool { return len(d.past) > 0 }
 
 // fillFollows reports whether a later fill voids the entry of a target that the current handler sets in i.
 func (x *exec) fillFollows(i market.Instrument) bool {
-	if !x.run.startup.catchingUp() {
+	if !x.run.Startup.CatchingUp() {
 		return false
 	}
-	if !x.run.ordersByTime() {
+	if !x.run.OrdersByTime() {
 		return x.lastExits[i] != 0
 	}
 	return x.downtime.voided(i, true)
 }
 
 func (d *downtime) voided(i market.Instrument, byTarget bool) bool {
-	return slices.ContainsFunc(d.past.laterIn(i), func(c positionChange) bool { return d.voids(&c, byTarget) })
+	return slices.ContainsFunc(d.past.LaterIn(i), func(c blotter.PositionChange) bool { return d.voids(&c, byTarget) })
 }
 
 // voids reports whether c voids an earlier entry. A target states the whole position, so the fills of the
 // one that it replaces do not. The handler of an order event may be hedging, so only an exit voids its entry.
-func (d *downtime) voids(c *positionChange, byTarget bool) bool {
+func (d *downtime) voids(c *blotter.PositionChange, byTarget bool) bool {
 	switch {
-	case c.isFee():
+	case c.IsFee():
 		return false
-	case c.closes, c.event == nil:
+	case c.Closes, c.Event == nil:
 		return true
 	}
 	return !d.inOrderEvent && (!byTarget || !d.ofTarget(c))
 }
 
 // ofTarget reports whether c is a fill of the order of a stored target.
-func (d *downtime) ofTarget(c *positionChange) bool {
-	if c.event == nil || c.event.Cause == (risk.Cause{}) {
+func (d *downtime) ofTarget(c *blotter.PositionChange) bool {
+	if c.Event == nil || c.Event.Cause == (risk.Cause{}) {
 		return false
 	}
-	i := c.event.Instrument
+	i := c.Event.Instrument
 	order, known := d.targetOrders[i]
 	if !known {
 		order = d.exec.storedOrder(i)
 		d.targetOrders[i] = order
 	}
-	return order == c.event.Cause
+	return order == c.Event.Cause
 }
 
 // setTargetOrder makes order count as that of the stored target in i.
 func (d *downtime) setTargetOrder(i market.Instrument, order risk.Cause) { d.targetOrders[i] = order }
 
 // follow returns what the change c, which found the position held, makes of an earlier target.
-func (d *downtime) follow(i market.Instrument, m missedTarget, held market.Qty, c *positionChange) market.Qty {
-	if c.event == nil {
-		return d.run.contract(i).ToLot(c.split.Qty(m.qty))
+func (d *downtime) follow(i market.Instrument, m missedTarget, held market.Qty, c *blotter.PositionChange) market.Qty {
+	if c.Event == nil {
+		return d.run.Contract(i).ToLot(c.Split.Qty(m.qty))
 	}
-	if d.ofTarget(c) && !m.relative && (held == 0 || signed.Side(held) == signed.Side(c.qty)) {
+	if d.ofTarget(c) && !m.relative && (held == 0 || signed.Side(held) == signed.Side(c.Qty)) {
 		return m.qty
 	}
-	return targetAfter(m.qty, m.relative, held, held+c.qty)
+	return targetAfter(m.qty, m.relative, held, held+c.Qty)
 }
 
 // targetAfter returns what becomes of a target when a later fill changes the position from held to now. Its
@@ -166,12 +167,12 @@ func targetAfter(target market.Qty, relative bool, held, now market.Qty) market.
 // carryTarget returns what the later fills leave of a target of the current handler.
 func (d *downtime) carryTarget(i market.Instrument, qty market.Qty) market.Qty {
 	held := d.held(i)
-	if signed.Extends(qty, held) && signed.Extends(qty, d.run.blotter.position(i)) { // it is an entry, then and now
+	if signed.Extends(qty, held) && signed.Extends(qty, d.run.Blotter.Position(i)) { // it is an entry, then and now
 		return qty
 	}
-	for _, c := range d.past.laterIn(i) {
+	for _, c := range d.past.LaterIn(i) {
 		qty = d.follow(i, missedTarget{qty: qty}, held, &c)
-		held += c.qty
+		held += c.Qty
 	}
 	return qty
 }
@@ -183,7 +184,7 @@ func (x *exec) carryOrder(e *effect) bool { return x.downtime.carryOrder(e) }
 func (d *downtime) carryOrder(e *effect) bool {
 	in := &e.intent
 	i := in.Instrument
-	if len(d.past.laterIn(i)) == 0 || d.run.warming() || e.goal != nil || e.amends() || in.Qty <= 0 || !in.Side.Valid() {
+	if len(d.past.LaterIn(i)) == 0 || d.run.Warming() || e.goal != nil || e.amends() || in.Qty <= 0 || !in.Side.Valid() {
 		return true
 	}
 	asked := *e
@@ -196,7 +197,7 @@ func (d *downtime) carryOrder(e *effect) bool {
 	case entry > 0 && in.Qty > 0:
 		rest := asked
 		rest.intent.Qty = entry
-		rest.decision = d.run.decision()
+		rest.decision = d.run.NextKey()
 		d.exec.refuse(rest, endedLate)
 	}
 	if in.Qty == 0 {
@@ -208,14 +209,14 @@ func (d *downtime) carryOrder(e *effect) bool {
 // carryExit returns how much of an exit's quantity was held throughout, and converts the prices of its order
 // for later splits.
 func (d *downtime) carryExit(in *risk.Intent, qty market.Qty) market.Qty {
-	contract, sign := d.run.contract(in.Instrument), market.Qty(-in.Side.Sign())
+	contract, sign := d.run.Contract(in.Instrument), market.Qty(-in.Side.Sign())
 	held := d.held(in.Instrument) * sign
-	for _, c := range d.past.laterIn(in.Instrument) {
-		held += c.qty * sign
+	for _, c := range d.past.LaterIn(in.Instrument) {
+		held += c.Qty * sign
 		switch {
-		case c.event == nil:
-			qty, in.Price, in.StopPrice = c.split.Order(contract, in.Side, qty, in.Price, in.StopPrice)
-		case held < qty && c.qty*sign < 0 && !c.isFee(): // the order manager trims for a fee
+		case c.Event == nil:
+			qty, in.Price, in.StopPrice = c.Split.Order(contract, in.Side, qty, in.Price, in.StopPrice)
+		case held < qty && c.Qty*sign < 0 && !c.IsFee(): // the order manager trims for a fee
 			qty = contract.ToLot(max(held, 0))
 		}
 	}
@@ -224,10 +225,10 @@ func (d *downtime) carryExit(in *risk.Intent, qty market.Qty) market.Qty {
 
 // noteOrder takes a request of the catch-up that is being submitted as in.
 func (d *downtime) noteOrder(e *effect, in *risk.Intent) {
-	if !d.run.ordersByTime() {
+	if !d.run.OrdersByTime() {
 		return
 	}
-	held := d.run.blotter.position(in.Instrument)
+	held := d.run.Blotter.Position(in.Instrument)
 	reduces := held != 0 && signed.Side(held) != in.Side
 	if reduces || d.inOrderEvent || e.amends() {
 		in.Decided = 0 // it is held until the catch-up ends, which must not make it stale
@@ -240,7 +241,7 @@ func (d *downtime) noteOrder(e *effect, in *risk.Intent) {
 // withdrawSales cancels the plain sales that a missed exit in i includes. Its target would not count them.
 func (d *downtime) withdrawSales(i market.Instrument) {
 	for _, sale := range d.sales[i] {
-		if w := d.run.blotter.order(sale.decision); sale.plain && w != nil && !w.Closing && d.exits(i) {
+		if w := d.run.Blotter.Order(sale.decision); sale.plain && w != nil && !w.Closing && d.exits(i) {
 			d.exec.cancel(sale.decision)
 			d.exec.mergeKey(sale.decision)
 		}

@@ -7,6 +7,7 @@ import (
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy/internal/orderkey"
+	"github.com/failshut/failshut/strategy/internal/run"
 )
 
 // refusalEvery is the minimum interval between refusal events for one reason and instrument. It
@@ -28,7 +29,7 @@ type refusal struct {
 
 // localEvents holds the order events that the runtime generates, until OnOrder receives them.
 type localEvents struct {
-	run      *runState
+	run      *run.State
 	report   *reporter
 	handled  bool // the strategy has OnOrder
 	queue    []localEvent
@@ -36,7 +37,7 @@ type localEvents struct {
 	delayed  map[refusalKey]*refusal // those with a timer
 }
 
-func newLocalEvents(rs *runState, report *reporter, handled bool) localEvents {
+func newLocalEvents(rs *run.State, report *reporter, handled bool) localEvents {
 	return localEvents{
 		run: rs, report: report, handled: handled,
 		refusals: map[refusalKey]*refusal{}, delayed: map[refusalKey]*refusal{},
@@ -62,19 +63,19 @@ func (l *localEvents) addRefusal(e localEvent) {
 	key := refusalKey{e.Instrument, e.Reason}
 	r := l.refusals[key]
 	if r == nil {
-		r = &refusal{reported: l.run.instant - refusalEvery}
+		r = &refusal{reported: l.run.Instant - refusalEvery}
 		l.refusals[key] = r
 	}
-	if r.kept == 1 && l.run.commitsState() && l.run.savesState && len(r.earlier) < maxEffects && r.last.Decision != e.Decision {
+	if r.kept == 1 && l.run.CommitsState() && l.run.SavesState && len(r.earlier) < maxEffects && r.last.Decision != e.Decision {
 		r.last.Count = 1
 		r.earlier, r.kept = append(r.earlier, r.last), 0
 	}
 	r.kept++
 	r.last = e
-	if wait := r.reported + refusalEvery - l.run.instant; wait > 0 && (!e.Replay || !l.run.startup.catchingUp()) {
+	if wait := r.reported + refusalEvery - l.run.Instant; wait > 0 && (!e.Replay || !l.run.Startup.CatchingUp()) {
 		if r.kept == 1 && len(r.earlier) == 0 {
 			l.delayed[key] = r
-			l.run.scheduler.Wake(key, time.Duration(wait), wakeRefusals, key)
+			l.run.Scheduler.Wake(key, time.Duration(wait), run.WakeRefusals, key)
 		}
 		return
 	}
@@ -105,7 +106,7 @@ func (l *localEvents) release(key refusalKey) {
 	e := r.last
 	e.Count = r.kept
 	l.queue = append(append(l.queue, r.earlier...), e)
-	r.reported, r.kept, r.earlier = l.run.instant, 0, nil
+	r.reported, r.kept, r.earlier = l.run.Instant, 0, nil
 	delete(l.delayed, key)
 }
 

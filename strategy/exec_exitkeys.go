@@ -13,6 +13,7 @@ import (
 	"github.com/failshut/failshut/strategy/internal/blotter"
 	"github.com/failshut/failshut/strategy/internal/coding"
 	"github.com/failshut/failshut/strategy/internal/orderkey"
+	"github.com/failshut/failshut/strategy/internal/run"
 )
 
 const (
@@ -56,12 +57,12 @@ func (k *exitKeys) state(d risk.Cause, now time.Time) keyState {
 }
 
 // spend records an exit with the key d, if that is a key of Once.
-func (k *exitKeys) spend(rs *runState, d risk.Cause, as keyState) {
-	if d[0] != orderkey.OfOnce || !rs.ordersByTime() || k.state(d, rs.now) >= as {
+func (k *exitKeys) spend(rs *run.State, d risk.Cause, as keyState) {
+	if d[0] != orderkey.OfOnce || !rs.OrdersByTime() || k.state(d, rs.Now) >= as {
 		return
 	}
 	k.remove(d)
-	k.add(exitKey{d, market.StampOf(rs.now), as})
+	k.add(exitKey{d, market.StampOf(rs.Now), as})
 	k.changed = append(k.changed, d)
 	for len(k.byAge) > maxExitKeys {
 		k.remove(k.byAge[0])
@@ -94,7 +95,7 @@ func (k *exitKeys) onOrder(e *orders.Event) {
 	switch {
 	case !ok, key.state == keyMerged:
 		return
-	case e.Kind == orders.EventRefused && !aboutRequest(e), neverArrived(e):
+	case e.Kind == orders.EventRefused && !blotter.AboutRequest(e), neverArrived(e):
 		key.state = keyFree
 	case key.state == keyFree && (e.Kind == orders.EventReopened || e.Kind == orders.EventFill):
 		key.state = keySent
@@ -106,10 +107,10 @@ func (k *exitKeys) onOrder(e *orders.Event) {
 }
 
 // load reads the stored keys, and applies the order events that no handler has seen.
-func (k *exitKeys) load(rs *runState, untold []blotter.Untold) {
+func (k *exitKeys) load(rs *run.State, untold []blotter.Untold) {
 	var keys []exitKey
-	for _, entry := range rs.stored.Under(commit.ExitKeys) {
-		if key, ok := coding.DecodeEntry(rs.cfg.Commits, entry, codeExitKey); ok {
+	for _, entry := range rs.Stored.Under(commit.ExitKeys) {
+		if key, ok := coding.DecodeEntry(rs.Config.Commits, entry, codeExitKey); ok {
 			keys = append(keys, key)
 		}
 	}
@@ -151,7 +152,7 @@ func (x *exec) spendKey(e *effect) {
 		return
 	}
 	in := &e.intent
-	if in.Type == market.Stop || x.run.blotter.position(in.Instrument)*market.Qty(in.Side.Sign()) < 0 {
+	if in.Type == market.Stop || x.run.Blotter.Position(in.Instrument)*market.Qty(in.Side.Sign()) < 0 {
 		x.exitKeys.spend(x.run, e.decision, keySent)
 	}
 }
@@ -159,8 +160,8 @@ func (x *exec) spendKey(e *effect) {
 // keyState is exitKeys.state, but also knows the keys that the order manager had at the start. An
 // earlier release has stored none.
 func (x *exec) keyState(d risk.Cause) keyState {
-	state := x.exitKeys.state(d, x.run.now)
-	if state == keyFree && d[0] == orderkey.OfOnce && x.run.ordersByTime() && x.usedKeys.recovered[d] != "" {
+	state := x.exitKeys.state(d, x.run.Now)
+	if state == keyFree && d[0] == orderkey.OfOnce && x.run.OrdersByTime() && x.usedKeys.recovered[d] != "" {
 		return keySent
 	}
 	return state
@@ -168,13 +169,13 @@ func (x *exec) keyState(d risk.Cause) keyState {
 
 // repeatsExit reports whether the key of e is spent, and the order manager would not drop the order.
 func (x *exec) repeatsExit(e *effect) bool {
-	if !x.run.ordersByTime() {
+	if !x.run.OrdersByTime() {
 		return false
 	}
 	d := e.decision
 	state := x.keyState(d)
-	if x.run.source == sourceMissed {
-		return state != keyFree || x.run.blotter.order(d) != nil || x.opening.find(d) != nil
+	if x.run.Source == run.SourceMissed {
+		return state != keyFree || x.run.Blotter.Order(d) != nil || x.opening.find(d) != nil
 	}
 	return state == keyMerged || state == keySent && x.downtime.exits(e.intent.Instrument)
 }

@@ -28,8 +28,8 @@ type exitTarget struct {
 
 // exitPlans returns the plan of each position.
 func (x *exec) exitPlans() (all []exitPlan) {
-	for _, i := range x.run.instruments {
-		if x.run.blotter.position(i) != 0 {
+	for _, i := range x.run.Instruments {
+		if x.run.Blotter.Position(i) != 0 {
 			all = append(all, x.exitPlan(i))
 		}
 	}
@@ -37,7 +37,7 @@ func (x *exec) exitPlans() (all []exitPlan) {
 }
 
 func (x *exec) exitPlan(i market.Instrument) exitPlan {
-	held := x.run.withoutDust(x.run.blotter.fullPosition(i)).Qty
+	held := x.run.WithoutDust(x.run.Blotter.FullPosition(i)).Qty
 	p := exitPlan{instrument: i, left: signed.Abs(held), brackets: x.bracketsIn(i)}
 	p.orders = slices.DeleteFunc(x.working(i), func(w blotter.Working) bool { return w.Closing || w.Side == signed.Side(held) })
 	for _, w := range p.orders {
@@ -77,11 +77,11 @@ func (x *exec) reportLostTimer(key string, i market.Instrument) {
 	if x.exitPlan(i).left <= 0 || x.late.unbalanced.awaitsExit(i) {
 		return
 	}
-	held := x.run.blotter.position(i)
-	x.run.log.Warn("a timer from before the restart has requested no exit, so the position may have missed its exit",
+	held := x.run.Blotter.Position(i)
+	x.run.Log.Warn("a timer from before the restart has requested no exit, so the position may have missed its exit",
 		"event", "timer", "key", key, "instrument", i.String(), "position", held.String(), "reason", endedTimerLost)
 	t := targetStatus{
-		Instrument: i, State: targetUnreached, Remainder: -held, Reason: endedTimerLost, Since: x.run.now,
+		Instrument: i, State: targetUnreached, Remainder: -held, Reason: endedTimerLost, Since: x.run.Now,
 		Exit: true, Unbalanced: true,
 	}
 	x.late.unbalanced.add(x.run, &t)

@@ -10,6 +10,7 @@ import (
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy/internal/blotter"
 	"github.com/failshut/failshut/strategy/internal/orderkey"
+	"github.com/failshut/failshut/strategy/internal/run"
 	"github.com/failshut/failshut/strategy/internal/signed"
 )
 
@@ -103,16 +104,16 @@ func (x *exec) exitPart(e *effect) market.Qty {
 		return 0
 	}
 	room := x.opening.reducible(in)
-	if room <= 0 || !x.run.followsExits() || e.amends() {
+	if room <= 0 || !x.run.FollowsExits() || e.amends() {
 		return 0
 	}
-	if x.run.warming() {
-		if x.run.source != sourceMissed || isImmediate(e) { // the latter becomes a target; see downtime
+	if x.run.Warming() {
+		if x.run.Source != run.SourceMissed || isImmediate(e) { // the latter becomes a target; see downtime
 			return 0
 		}
 		room = min(room, x.downtime.position(in.Instrument)*market.Qty(-in.Side.Sign()))
 	}
-	if x.run.blotter.order(e.decision) != nil || x.exits.find(e.decision) != nil || x.isSpent(e) { // a repeated key
+	if x.run.Blotter.Order(e.decision) != nil || x.exits.find(e.decision) != nil || x.isSpent(e) { // a repeated key
 		return 0
 	}
 	kind := kindOf(e)
@@ -123,7 +124,7 @@ func (x *exec) exitPart(e *effect) market.Qty {
 		room -= x.restingExits(in.Instrument, in.Side)
 	}
 	if in.Side == market.Sell && room > 0 { // the order manager trims a sale for fees
-		room += x.run.feesIn(in.Instrument).sinceSale
+		room += x.run.FeesIn(in.Instrument).SinceSale
 	}
 	if kind == stopExit && in.Qty > room { // it does not only protect
 		return 0
@@ -133,7 +134,7 @@ func (x *exec) exitPart(e *effect) market.Qty {
 
 // isSpent reports whether the order manager will answer e as a repeat. It then replaces nothing.
 func (x *exec) isSpent(e *effect) bool {
-	return e.decision[0] == orderkey.OfOnce && x.run.keepsExits() && x.keyState(e.decision) != keyFree
+	return e.decision[0] == orderkey.OfOnce && x.run.KeepsExits() && x.keyState(e.decision) != keyFree
 }
 
 // exitObstacle returns what the waiting exit e has to wait for among the strategy's own orders, or "".
@@ -142,7 +143,7 @@ func (x *exec) exitObstacle(e *effect) string {
 	in := &e.intent
 	immediate := effect{intent: risk.Intent{Instrument: in.Instrument, Side: in.Side, Type: market.Market}}
 	switch {
-	case !x.run.keepsExits():
+	case !x.run.KeepsExits():
 	case x.exits.ahead(&immediate) > 0:
 		return heldWorking
 	case !e.beside && x.goalHasOrder(in.Instrument, in.Side):
@@ -156,7 +157,7 @@ func (x *exec) exitObstacle(e *effect) string {
 // restingExits returns the open quantity of the orders on one side of i that are to stay. It leaves
 // out stops, and the exits that the venue may yet refuse.
 func (x *exec) restingExits(i market.Instrument, side market.Side) (sum market.Qty) {
-	for _, w := range x.run.blotter.in(i) {
+	for _, w := range x.run.Blotter.In(i) {
 		if w.Side == side && w.StopPrice == 0 && !w.Closing && x.exits.find(w.Decision) == nil {
 			sum += w.Leaves
 		}
@@ -167,7 +168,7 @@ func (x *exec) restingExits(i market.Instrument, side market.Side) (sum market.Q
 // followExit takes a request that is about to be submitted.
 func (x *exec) followExit(e *effect) {
 	if e.exit > 0 && e.intent.Type != market.Stop {
-		x.exits.add(sentExit{effect: *e, since: market.StampOf(x.run.now), requested: x.run.instant, call: x.run.calls})
+		x.exits.add(sentExit{effect: *e, since: market.StampOf(x.run.Now), requested: x.run.Instant, call: x.run.Calls})
 	}
 }
 
@@ -175,7 +176,7 @@ func (x *exec) followExit(e *effect) {
 func (x *exec) refuseExit(e *effect, reason string) (waits bool) {
 	s, ok := x.exits.take(e.decision) // it has all of a reversal that was split
 	if !ok {
-		s = sentExit{effect: *e, requested: x.run.instant, call: x.run.calls}
+		s = sentExit{effect: *e, requested: x.run.Instant, call: x.run.Calls}
 	}
 	follows := reasons.OfExit(reason)
 	in := &e.intent
@@ -195,7 +196,7 @@ func (x *exec) trackExit(e *orders.Event) (hidden bool) {
 	case withdrawn && (s == nil || !isImmediate(&s.effect)):
 		x.exits.take(d)
 		x.restingExitCancelled(e)
-	case s == nil, aboutRequest(e) && e.Kind != orders.EventClosed, endsReplace(e):
+	case s == nil, blotter.AboutRequest(e) && e.Kind != orders.EventClosed, blotter.EndsReplace(e):
 	case e.Kind == orders.EventRefused, e.Kind == orders.EventUnsent:
 		unsent, _ := x.exits.take(d)
 		reason := cmp.Or(string(e.Reason), string(orders.ReasonUnsent))
@@ -228,11 +229,11 @@ func (x *exec) trackExit(e *orders.Event) (hidden bool) {
 // stopRefused takes a refusal by the order manager, before the blotter does. The manager keeps a refused
 // plain stop, unless it exceeds the position, or is one that must not close a position that has passed it.
 func (x *exec) stopRefused(e *orders.Event) {
-	w := x.run.blotter.order(e.Cause)
-	if w == nil || w.StopPrice == 0 || w.Closing || aboutRequest(e) || !x.run.followsExits() || x.managed(w.Decision) {
+	w := x.run.Blotter.Order(e.Cause)
+	if w == nil || w.StopPrice == 0 || w.Closing || blotter.AboutRequest(e) || !x.run.FollowsExits() || x.managed(w.Decision) {
 		return
 	}
-	s := sentExit{requested: x.run.instant}
+	s := sentExit{requested: x.run.Instant}
 	s.intent = risk.Intent{Instrument: w.Instrument, Side: w.Side, Type: market.Stop}
 	held := x.opening.reducible(&s.intent)
 	s.exit = min(w.Leaves, held)
@@ -264,10 +265,10 @@ func (x *exec) exitUnsent(s *sentExit, reason string, follows reasons.Outcome) (
 }
 
 // isDust reports whether qty is too little for an order like in, so that no wait can help.
-func isDust(s *runState, in *risk.Intent, qty market.Qty) bool {
+func isDust(s *run.State, in *risk.Intent, qty market.Qty) bool {
 	i := in.Instrument
-	price := cmp.Or(in.Price, in.StopPrice, s.tradablePrice(i, in.Side))
-	return qty <= 0 || s.sizingOf(i, s.blotter.position(i)).at(price).round(qty) == 0
+	price := cmp.Or(in.Price, in.StopPrice, s.TradablePrice(i, in.Side))
+	return qty <= 0 || s.SizingOf(i, s.Blotter.Position(i)).At(price).Round(qty) == 0
 }
 
 func (x *exec) hasTarget(i market.Instrument) bool {
@@ -277,16 +278,16 @@ func (x *exec) hasTarget(i market.Instrument) bool {
 
 // mayWait reports whether the exit e may get another attempt.
 func (x *exec) mayWait(e *effect) bool {
-	return x.run.ordersAwaitOpen() && !e.oneAttempt && orderkey.IsZero(e.after) && x.opening.hasRoom(e.intent.Instrument)
+	return x.run.OrdersAwaitOpen() && !e.oneAttempt && orderkey.IsZero(e.after) && x.opening.hasRoom(e.intent.Instrument)
 }
 
 // banSince returns the kill switch or the operator's cancel that ends the exits in i which were
 // requested at the given time, or "".
-func banSince(s *runState, i market.Instrument, requested int64) string {
+func banSince(s *run.State, i market.Instrument, requested int64) string {
 	mode, ban := risk.Open, ""
-	if s.cfg.Intervention != nil {
-		mode, ban = s.cfg.Intervention(i, requested)
-	} else if gate := s.cfg.Gate(i); gate.Why == risk.CodeTripped {
+	if s.Config.Intervention != nil {
+		mode, ban = s.Config.Intervention(i, requested)
+	} else if gate := s.Config.Gate(i); gate.Why == risk.CodeTripped {
 		mode, ban = gate.Mode, string(gate.Why)
 	}
 	if mode == risk.Open || mode == risk.ReduceOnly {
@@ -311,14 +312,14 @@ func (x *exec) foldExits(e *effect) {
 // if the strategy did not ask for it, and nothing places the order again.
 func (x *exec) restingExitCancelled(e *orders.Event) {
 	d := e.Cause
-	s := sentExit{requested: x.run.instant - int64(missedExitDelay)}
+	s := sentExit{requested: x.run.Instant - int64(missedExitDelay)}
 	s.intent = risk.Intent{Instrument: e.Instrument, Side: e.Side, Type: market.Limit, TIF: market.GTC}
 	s.exit = min(e.Qty-e.Cum, x.opening.reducible(&s.intent))
-	if s.exit <= 0 || e.StopPrice != 0 || !x.run.followsExits() || x.managed(d) || x.brackets.placed(e) {
+	if s.exit <= 0 || e.StopPrice != 0 || !x.run.FollowsExits() || x.managed(d) || x.brackets.placed(e) {
 		return
 	}
 	var asked bool
-	if w := x.run.blotter.order(d); w == nil || x.earlier.includes(d) {
+	if w := x.run.Blotter.Order(d); w == nil || x.earlier.includes(d) {
 		asked = x.earlier.byOnStop && e.Reason != orders.ReasonUnsolicited
 	} else {
 		asked = w.Closing || x.hasMarketTarget(e.Instrument, e.Side) // which cancels what no longer fits
@@ -370,11 +371,11 @@ func (x *exec) missExit(s *sentExit, reason, text string) {
 // missTarget takes a call for a target of qty that is refused as a whole. It is a missed exit if it
 // would have reduced the position.
 func (x *exec) missTarget(i market.Instrument, qty market.Qty, o *targetOptions, reason string) {
-	held := x.run.blotter.position(i)
-	if held == 0 || !x.run.followsExits() {
+	held := x.run.Blotter.Position(i)
+	if held == 0 || !x.run.FollowsExits() {
 		return
 	}
-	s := sentExit{requested: x.run.instant}
+	s := sentExit{requested: x.run.Instant}
 	s.intent = risk.Intent{Instrument: i, Side: signed.Side(-held), Type: market.Market}
 	if o.rests {
 		s.intent.Type = market.Limit

@@ -10,6 +10,7 @@ import (
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/strategy/internal/coding"
+	"github.com/failshut/failshut/strategy/internal/run"
 	"github.com/failshut/failshut/strategy/internal/signed"
 )
 
@@ -19,7 +20,7 @@ const (
 	// pageDelivery is how long a reported exit stays stored. If the node dies before its page has left,
 	// the next run reports it again.
 	pageDelivery = 30 * time.Second
-	// missedExitsKey holds those exits. Like an entry under openingKeys, an earlier release logs and
+	// missedExitsKey holds those exits. Like an entry under OpeningKeys, an earlier release logs and
 	// deletes it.
 	missedExitsKey = commit.Targets + "missed exits"
 )
@@ -47,7 +48,7 @@ type missedExit struct {
 // missedExits reports a missed exit as unreached, which pages, if its position is still held after
 // missedExitDelay and no other exit covers it. It sends no orders.
 type missedExits struct {
-	run      *runState
+	run      *run.State
 	report   *reporter
 	underWay func(missedKey, market.Side) market.Qty
 
@@ -62,7 +63,7 @@ func (ms *missedExits) any() bool { return len(ms.of) > 0 }
 // delay returns how long a missed exit may be replaced. A stand-in has no handler for that, and each
 // start of its strategy ends it.
 func (ms *missedExits) delay() time.Duration {
-	if ms.run.cfg.StandIn {
+	if ms.run.Config.StandIn {
 		return firstReview
 	}
 	return missedExitDelay
@@ -70,7 +71,7 @@ func (ms *missedExits) delay() time.Duration {
 
 // add notes m. A retry that fails too does not postpone the page.
 func (ms *missedExits) add(k missedKey, m missedExit) {
-	m.since = market.StampOf(ms.run.now)
+	m.since = market.StampOf(ms.run.Now)
 	old, known := ms.of[k]
 	if known && old.side == m.side && old.reported == 0 {
 		m.since = old.since
@@ -90,9 +91,9 @@ func (ms *missedExits) add(k missedKey, m missedExit) {
 // keepReported stores t, which has just been reported as unreached, for pageDelivery if it is an exit.
 func (ms *missedExits) keepReported(t *targetStatus) {
 	k, side := missedKey{t.Instrument, immediateExit}, signed.Side(t.Remainder)
-	if _, known := ms.of[k]; !known && t.Exit && t.Remainder != 0 && ms.run.commitsState() && ms.run.keepsExits() {
+	if _, known := ms.of[k]; !known && t.Exit && t.Remainder != 0 && ms.run.CommitsState() && ms.run.KeepsExits() {
 		keep := max(0, t.Qty*market.Qty(-side.Sign()))
-		ms.add(k, missedExit{side: side, keep: keep, reason: t.Reason, reported: market.StampOf(ms.run.now)})
+		ms.add(k, missedExit{side: side, keep: keep, reason: t.Reason, reported: market.StampOf(ms.run.Now)})
 	}
 }
 
@@ -110,22 +111,22 @@ func (ms *missedExits) remove(k missedKey) {
 }
 
 func (ms *missedExits) noteChange() {
-	if ms.run.commitsState() {
+	if ms.run.CommitsState() {
 		ms.changed = true
-		ms.run.uncommitted.need(commitAfterOrders)
+		ms.run.Uncommitted.Need(run.CommitAfterOrders)
 	}
 }
 
 // left returns what neither fills nor other exits have made up for.
 func (ms *missedExits) left(k missedKey, m *missedExit) market.Qty {
-	return ms.run.blotter.position(k.instrument)*market.Qty(-m.side.Sign()) - m.keep - ms.underWay(k, m.side)
+	return ms.run.Blotter.Position(k.instrument)*market.Qty(-m.side.Sign()) - m.keep - ms.underWay(k, m.side)
 }
 
 // settle forgets the missed exits in i that have been made up for.
 func (ms *missedExits) settle(i market.Instrument) {
 	for kind := range stopExit + 1 {
 		k := missedKey{i, kind}
-		if m, ok := ms.of[k]; ok && ms.left(k, &m) < max(1, ms.run.contract(i).Lot) {
+		if m, ok := ms.of[k]; ok && ms.left(k, &m) < max(1, ms.run.Contract(i).Lot) {
 			ms.remove(k)
 		}
 	}
@@ -159,9 +160,9 @@ func (ms *missedExits) schedule() {
 	}
 	wait := max(missedExitDelay, pageDelivery)
 	for _, m := range ms.of {
-		wait = min(wait, ms.due(&m).Sub(ms.run.now))
+		wait = min(wait, ms.due(&m).Sub(ms.run.Now))
 	}
-	ms.run.scheduler.Wake(missedExitTimer{}, max(wait, firstReview), wakeReview, nil)
+	ms.run.Scheduler.Wake(missedExitTimer{}, max(wait, firstReview), run.WakeReview, nil)
 }
 
 // review reports the missed exits that are due.
@@ -172,12 +173,12 @@ func (ms *missedExits) review() {
 	for _, k := range slices.SortedFunc(maps.Keys(ms.of), compareMissedKeys) {
 		ms.settle(k.instrument)
 		switch m, ok := ms.of[k]; {
-		case !ok || ms.run.now.Before(ms.due(&m)):
+		case !ok || ms.run.Now.Before(ms.due(&m)):
 		case m.reported != 0:
 			ms.remove(k)
 		default:
 			ms.page(k, &m)
-			m.reported = market.StampOf(ms.run.now)
+			m.reported = market.StampOf(ms.run.Now)
 			ms.of[k] = m
 		}
 	}
@@ -188,11 +189,11 @@ func (ms *missedExits) page(k missedKey, m *missedExit) {
 	i, left := k.instrument, ms.left(k, m)
 	remainder := left * market.Qty(m.side.Sign())
 	ms.report.status(targetStatus{
-		Instrument: i, State: targetUnreached, Qty: ms.run.blotter.position(i) + remainder, Remainder: remainder,
+		Instrument: i, State: targetUnreached, Qty: ms.run.Blotter.Position(i) + remainder, Remainder: remainder,
 		Reason: m.reason, Text: m.text, Since: m.since.Time(), Exit: true,
 	})
-	if ms.run.logsUnreached() {
-		ms.run.log.Warn("an exit ended without its trade, and nothing has taken its place", "event", "target",
+	if ms.run.LogsUnreached() {
+		ms.run.Log.Warn("an exit ended without its trade, and nothing has taken its place", "event", "target",
 			"instrument", i.String(), "side", m.side.String(), "remainder", left.String(), "stop", k.kind == stopExit, "reason", m.reason)
 	}
 }
@@ -210,10 +211,10 @@ func (ms *missedExits) restate(a market.CorporateAction) {
 
 // load reads the missed exits of an earlier run.
 func (ms *missedExits) load() {
-	entry := commit.Entry{Key: missedExitsKey, Value: ms.run.stored.Get(missedExitsKey)}
-	ms.of, ms.changed = coding.DecodeEntry(ms.run.cfg.Commits, entry, codeMissedExits)
+	entry := commit.Entry{Key: missedExitsKey, Value: ms.run.Stored.Get(missedExitsKey)}
+	ms.of, ms.changed = coding.DecodeEntry(ms.run.Config.Commits, entry, codeMissedExits)
 	maps.DeleteFunc(ms.of, func(k missedKey, _ missedExit) bool {
-		_, mine := ms.run.places[k.instrument]
+		_, mine := ms.run.Places[k.instrument]
 		return !mine
 	})
 }

@@ -4,6 +4,7 @@ import (
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy/internal/blotter"
+	"github.com/failshut/failshut/strategy/internal/run"
 )
 
 // A strategy often cancels its stop in order to close the position, as a reversal with a bracket must.
@@ -24,8 +25,8 @@ type cancelledStops struct {
 }
 
 // note takes an order that a handler cancels.
-func (c *cancelledStops) note(rs *runState, w *blotter.Working) {
-	if !rs.trading() || !rs.blotter.protects(w) {
+func (c *cancelledStops) note(rs *run.State, w *blotter.Working) {
+	if !rs.Trading() || !rs.Blotter.Protects(w) {
 		return
 	}
 	if c.of == nil {
@@ -35,8 +36,8 @@ func (c *cancelledStops) note(rs *runState, w *blotter.Working) {
 }
 
 // onFill takes a fill in i that the blotter includes.
-func (c *cancelledStops) onFill(b *orderBlotter, i market.Instrument) {
-	if s, ok := c.of[i]; ok && b.position(i)*market.Qty(-s.side.Sign()) <= 0 {
+func (c *cancelledStops) onFill(b *blotter.Blotter, i market.Instrument) {
+	if s, ok := c.of[i]; ok && b.Position(i)*market.Qty(-s.side.Sign()) <= 0 {
 		delete(c.of, i)
 	}
 }
@@ -62,7 +63,7 @@ func (x *exec) returnStop(in *risk.Intent, left market.Qty) {
 	if !cancelled || in.Type != market.Market {
 		return
 	}
-	if !x.run.followsExits() || !x.run.ordersAwaitOpen() || !x.run.trading() || x.shields(i) {
+	if !x.run.FollowsExits() || !x.run.OrdersAwaitOpen() || !x.run.Trading() || x.shields(i) {
 		return
 	}
 	closesAll := isDust(x.run, in, x.opening.reducible(in)-left)

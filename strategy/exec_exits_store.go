@@ -7,13 +7,14 @@ import (
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy/internal/coding"
 	"github.com/failshut/failshut/strategy/internal/orderkey"
+	"github.com/failshut/failshut/strategy/internal/run"
 )
 
 // This file lets a later run follow the plain exits on their way to the venue. The requests themselves
 // are among storedRequests.
 
 // sentExitsKey holds the time of each such request, which storedRequests has no field for. Like an entry
-// under openingKeys, an earlier release logs and deletes it.
+// under OpeningKeys, an earlier release logs and deletes it.
 const sentExitsKey = commit.Targets + "sent exits"
 
 // save appends the entry, unless it stays empty.
@@ -34,9 +35,9 @@ func (s *sentExits) save(changes []commit.Entry) []commit.Entry {
 }
 
 // load returns the times that an earlier run has stored.
-func (s *sentExits) load(rs *runState) (times map[risk.Cause]market.Timestamp) {
-	entry := commit.Entry{Key: sentExitsKey, Value: rs.stored.Get(sentExitsKey)}
-	times, s.stored = coding.DecodeEntry(rs.cfg.Commits, entry, codeExitTimes)
+func (s *sentExits) load(rs *run.State) (times map[risk.Cause]market.Timestamp) {
+	entry := commit.Entry{Key: sentExitsKey, Value: rs.Stored.Get(sentExitsKey)}
+	times, s.stored = coding.DecodeEntry(rs.Config.Commits, entry, codeExitTimes)
 	return times
 }
 
@@ -48,7 +49,7 @@ func codeExitTimes(c *coding.Coder, times *map[risk.Cause]market.Timestamp) {
 // unknown. The missed events tell what has become of it.
 func (x *exec) followStored(e effect, since market.Timestamp, missed []*orders.Event) {
 	in := &e.intent
-	if !x.run.followsExits() || in.Type == market.Stop || !in.Type.Valid() || e.amends() {
+	if !x.run.FollowsExits() || in.Type == market.Stop || !in.Type.Valid() || e.amends() {
 		return
 	}
 	held := x.opening.reducible(in)
@@ -64,16 +65,16 @@ func (x *exec) followStored(e effect, since market.Timestamp, missed []*orders.E
 		return
 	}
 	if since == 0 {
-		since = market.StampOf(x.run.now)
+		since = market.StampOf(x.run.Now)
 	}
-	x.exits.add(sentExit{effect: e, since: since, requested: min(x.run.instantOf(since), x.run.instant-1)})
+	x.exits.add(sentExit{effect: e, since: since, requested: min(x.run.InstantOf(since), x.run.Instant-1)})
 	x.changes.addUnanswered(&e) // the outcome may come only in a later run
 }
 
 // restoreLegExits marks the stored orders of IfAccepted that reduce a position, so that they still page.
 func (x *exec) restoreLegExits() {
 	for n := range x.laterLegs {
-		if e := &x.laterLegs[n]; x.run.followsExits() && !e.amends() {
+		if e := &x.laterLegs[n]; x.run.FollowsExits() && !e.amends() {
 			e.exit = max(0, min(e.intent.Qty, x.opening.reducible(&e.intent)))
 		}
 	}

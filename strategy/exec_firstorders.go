@@ -30,18 +30,18 @@ const maxFirstOrders = 1024
 type firstOrdersKey struct{}
 
 // take keeps the order e with the intent in if it has to wait, and reports whether it has.
-func (f *firstOrders) take(s *runState, e *effect, in *risk.Intent) bool {
-	if s.root[0] != orderkey.OfGate || !s.keepsExits() || e.goal != nil || e.ofBracket || in.Repeat || len(f.all) == maxFirstOrders {
+func (f *firstOrders) take(s *run.State, e *effect, in *risk.Intent) bool {
+	if s.Root[0] != orderkey.OfGate || !s.KeepsExits() || e.goal != nil || e.ofBracket || in.Repeat || len(f.all) == maxFirstOrders {
 		return false
 	}
 	i := in.Instrument
-	if _, mine := s.places[i]; !mine || in.Qty <= s.blotter.position(i)*market.Qty(-in.Side.Sign()) {
+	if _, mine := s.Places[i]; !mine || in.Qty <= s.Blotter.Position(i)*market.Qty(-in.Side.Sign()) {
 		return false
 	}
-	if q, _ := s.currentQuote(i); hasPrice(&q) || s.cfg.Gate(i).Mode != risk.Open {
+	if q, _ := s.CurrentQuote(i); hasPrice(&q) || s.Config.Gate(i).Mode != risk.Open {
 		return false
 	}
-	o := firstOrder{effect: *e, since: s.now}
+	o := firstOrder{effect: *e, since: s.Now}
 	o.intent = *in
 	f.all = append(f.all, o)
 	f.poll(s)
@@ -55,22 +55,22 @@ func hasPrice(q *feeds.Quote) bool {
 func (f *firstOrders) any() bool { return len(f.all) > 0 }
 
 // poll sets the timer for the next review. A strategy need not receive the market data.
-func (f *firstOrders) poll(s *runState) {
-	d := max(firstReview, s.now.Sub(f.all[0].since)/4)
-	if !s.onHistory() {
+func (f *firstOrders) poll(s *run.State) {
+	d := max(firstReview, s.Now.Sub(f.all[0].since)/4)
+	if !s.OnHistory() {
 		d = min(d, reviewEvery)
 	}
-	s.scheduler.Wake(firstOrdersKey{}, d, wakeGoal, goalKey{})
+	s.Scheduler.Wake(firstOrdersKey{}, d, run.WakeGoal, goalKey{})
 }
 
 // takeDue removes and returns the orders that wait no longer. The order manager refuses those that have
 // been cancelled, and the gate those that are overdue.
-func (f *firstOrders) takeDue(s *runState) (due []firstOrder) {
+func (f *firstOrders) takeDue(s *run.State) (due []firstOrder) {
 	waiting := f.all[:0]
 	for _, o := range f.all {
-		i, w := o.intent.Instrument, s.blotter.order(o.decision)
-		q, _ := s.currentQuote(i)
-		overdue := !s.onHistory() && !s.now.Before(afterOpenTime(s.cfg.Calendars[i], o.since, entryTime))
+		i, w := o.intent.Instrument, s.Blotter.Order(o.decision)
+		q, _ := s.CurrentQuote(i)
+		overdue := !s.OnHistory() && !s.Now.Before(afterOpenTime(s.Config.Calendars[i], o.since, entryTime))
 		switch {
 		case w == nil:
 		case w.Closing, overdue, hasPrice(&q) && q.Status.Continuous():
@@ -97,16 +97,16 @@ func (x *exec) placeWhenPriced(to run.OrderRouter, e *effect, in *risk.Intent) e
 
 // sendFirstOrders submits the orders from OnGate that wait no longer.
 func (x *exec) sendFirstOrders() {
-	if !x.firstOrders.any() || !x.run.trading() {
+	if !x.firstOrders.any() || !x.run.Trading() {
 		return
 	}
 	for _, o := range x.firstOrders.takeDue(x.run) {
 		in := o.intent
-		in.Decided = x.run.instant
-		in.Read = x.run.instant
-		in.DecidedWall = market.StampOf(x.run.now)
-		if err := x.run.route(in.Instrument).Desk.Place(in); err != nil {
-			x.run.blotter.remove(o.decision)
+		in.Decided = x.run.Instant
+		in.Read = x.run.Instant
+		in.DecidedWall = market.StampOf(x.run.Now)
+		if err := x.run.Route(in.Instrument).Desk.Place(in); err != nil {
+			x.run.Blotter.Remove(o.decision)
 			x.refuse(o.effect, reasonOf(err))
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"github.com/failshut/failshut/internal/retry"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
+	"github.com/failshut/failshut/strategy/internal/run"
 	"github.com/failshut/failshut/strategy/internal/signed"
 )
 
@@ -73,8 +74,8 @@ type situation struct {
 	sold       bool       // another goal has a working order to sell
 	touch      touch
 	canExit    bool // the book has a usable price on the side that closes the position
-	size       sizing
-	doubt      doubt
+	size       run.Sizing
+	doubt      run.Doubt
 	exitSide   market.Side  // side of the exits of the instrument's brackets, or 0
 	exits      market.Qty   // open quantity of their orders
 	mayLift    bool         // an order could follow the cancel of those orders
@@ -143,7 +144,7 @@ func (w *targetGoal) set(qty market.Qty, price market.Price, s situation) move {
 		return w.step(&s)
 	}
 	again := w.outcome.tried() && same && s.now-w.ended < retryAfter && w.touch == s.touch
-	if w.noEntry == endedLate && w.verdict.may == mayEnter && !w.late { // only the age of the earlier call has failed
+	if w.noEntry == endedLate && w.verdict.may == run.MayEnter && !w.late { // only the age of the earlier call has failed
 		again = false
 	}
 	reported := same && w.left != 0 && s.position == qty-w.left && (!s.rechecks || !w.restIsTradable(&s))
@@ -228,12 +229,12 @@ func (w *targetGoal) step(s *situation) move {
 
 // advance sends the next order, unless it is too small or must be held.
 func (w *targetGoal) advance(need market.Qty, s *situation) move {
-	s.size = s.size.on(signed.Side(need))
-	if !s.size.leastValue.IsZero() {
-		s.size = s.size.at(w.lowestLimit(signed.Side(need), s.touch))
+	s.size = s.size.On(signed.Side(need))
+	if !s.size.LeastValue.IsZero() {
+		s.size = s.size.At(w.lowestLimit(signed.Side(need), s.touch))
 	}
 	m := w.leg(need, s)
-	if s.doubt.blocks(m.qty, m.reduce) {
+	if s.doubt.Blocks(m.qty, m.reduce) {
 		s.holdReason = heldUnknown
 	}
 	if w.stands && m.qty > 0 {
@@ -254,7 +255,7 @@ func (w *targetGoal) advance(need market.Qty, s *situation) move {
 		return w.pause(heldMixed, s)
 	case lifts && !s.mayLift, m.reduce && w.price == 0 && s.staying > rest:
 		return w.pause(heldBook, s)
-	case m.reduce && w.price == 0 && s.stops.refuses(rest) != "" && s.size.round(rest) > 0:
+	case m.reduce && w.price == 0 && s.stops.refuses(rest) != "" && s.size.Round(rest) > 0:
 		return w.pause(s.stops.refuses(rest), s)
 	case s.queued: // a bracket keeps its stop meanwhile
 		return w.pause(heldQueued, s)
@@ -266,7 +267,7 @@ func (w *targetGoal) advance(need market.Qty, s *situation) move {
 	}
 	whole := m.qty
 	if m.reduce {
-		m.qty = s.size.first(whole)
+		m.qty = s.size.First(whole)
 	}
 	w.held, w.split = "", m.reduce && (w.split || m.qty < whole)
 	if w.stands {
@@ -303,11 +304,11 @@ func (w *targetGoal) review(need market.Qty, o working) move {
 // leg returns the next order. A reversal closes the position first, because the gate may allow that
 // when it would refuse new risk. A position too small to close by itself is reversed in one order.
 func (w *targetGoal) leg(need market.Qty, s *situation) move {
-	m := move{kind: send, side: signed.Side(need), qty: s.size.round(signed.Abs(need)), price: w.price}
-	if s.mayReverse && w.price == 0 && w.within.time == 0 && w.noEntry == "" && m.qty > signed.Abs(s.position) && s.size.first(m.qty) == m.qty {
+	m := move{kind: send, side: signed.Side(need), qty: s.size.Round(signed.Abs(need)), price: w.price}
+	if s.mayReverse && w.price == 0 && w.within.time == 0 && w.noEntry == "" && m.qty > signed.Abs(s.position) && s.size.First(m.qty) == m.qty {
 		return m
 	}
-	if closable := s.size.round(signed.Abs(s.position)); closable > 0 && m.side != signed.Side(s.position) {
+	if closable := s.size.Round(signed.Abs(s.position)); closable > 0 && m.side != signed.Side(s.position) {
 		m.qty, m.reduce = min(m.qty, closable), true
 	}
 	return m
@@ -327,7 +328,7 @@ func (w *targetGoal) end(filled bool, s situation) move {
 		w.active = false
 		return move{kind: nothing}
 	}
-	if s.unpriced || w.split && s.size.round(signed.Abs(s.position)) > 0 { // the TTL applies to each order
+	if s.unpriced || w.split && s.size.Round(signed.Abs(s.position)) > 0 { // the TTL applies to each order
 		w.requested, w.retries = s.now, 0
 	}
 	return w.step(&s)

@@ -10,6 +10,7 @@ import (
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/strategy/internal/blotter"
+	"github.com/failshut/failshut/strategy/internal/run"
 	"github.com/failshut/failshut/strategy/internal/signed"
 )
 
@@ -33,7 +34,7 @@ type lateness struct {
 // loadLateness precedes OnStart in a run with commits.
 func (x *exec) loadLateness() {
 	x.late.flattened = map[market.Instrument]bool{}
-	for _, e := range x.run.stored.Under(commit.Flattened) {
+	for _, e := range x.run.Stored.Under(commit.Flattened) {
 		i, _ := market.ParseInstrument(e.Key[len(commit.Flattened):]) // the node has formatted it
 		x.late.flattened[i] = true
 	}
@@ -44,7 +45,7 @@ func (x *exec) loadLateness() {
 // judge events, and restricts nothing.
 type verdict struct {
 	judged bool
-	may    permission
+	may    run.Permission
 	at     int64 // monotonic time of the event
 	age    time.Duration
 	delay  time.Duration // of its feed, before that time
@@ -56,85 +57,87 @@ type verdict struct {
 func (v *verdict) entryAge() time.Duration { return v.age + v.delay }
 
 // reducesOnly reports whether the event may not add risk.
-func (v *verdict) reducesOnly() bool { return v.judged && v.may <= mayReduce }
+func (v *verdict) reducesOnly() bool { return v.judged && v.may <= run.MayReduce }
 
 // judge returns the verdict for the current event in i. Within is the time of that option, or 0. Voided is
 // true if the catch-up has a later fill for it.
 func (x *exec) judge(i market.Instrument, within time.Duration, voided bool) verdict {
-	kind, at, age := x.run.eventTime()
-	v := verdict{judged: true, at: at, age: age, delay: x.run.feedDelay()}
-	f := eventFacts{source: x.run.source, kind: kind, age: v.entryAge(), bounded: within != 0, voided: voided}
-	f.expired = x.run.origin == fromExpired
-	f.voided = f.voided || at < x.run.startup.readySince() && x.late.flattened[i]
-	if f.age > freshFor || x.run.source == sourceMissed {
+	kind, at, age := x.run.EventTime()
+	v := verdict{judged: true, at: at, age: age, delay: x.run.FeedDelay()}
+	f := run.EventFacts{Source: x.run.Source, Kind: kind, Age: v.entryAge(), Bounded: within != 0, Voided: voided}
+	f.Expired = x.run.Origin == run.FromExpired
+	f.Voided = f.Voided || at < x.run.Startup.ReadySince() && x.late.flattened[i]
+	if f.Age > run.FreshFor || x.run.Source == run.SourceMissed {
 		x.readPast(i, &f, &v)
 	}
 	if within != 0 {
-		f.overdue = !x.run.now.Before(afterOpenTime(x.run.cfg.Calendars[i], x.run.now.Add(-f.age), within))
+		f.Overdue = !x.run.Now.Before(afterOpenTime(x.run.Config.Calendars[i], x.run.Now.Add(-f.Age), within))
 	}
-	v.may = permit(f)
+	v.may = run.Permit(f)
 	return v
 }
 
 // readPast adds what has happened in i since a late event.
-func (x *exec) readPast(i market.Instrument, f *eventFacts, v *verdict) {
-	n, mine := x.run.places[i]
-	if !mine || f.kind != queuedEvent && f.kind != barEvent {
+func (x *exec) readPast(i market.Instrument, f *run.EventFacts, v *verdict) {
+	n, mine := x.run.Places[i]
+	if !mine || f.Kind != run.QueuedEvent && f.Kind != run.BarEvent {
 		return
 	}
 	if fills := x.late.fills.Get(i); fills != nil && !x.inTimeline() {
 		// An event from before the start of this process has a negative time.
-		f.voided = f.voided || fills.last != 0 && fills.last > v.at-int64(v.delay)
-		if v.age > freshFor { // the delay never cuts an exit
-			v.newer = min(fills.addedSince(v.at), signed.Abs(x.run.blotter.position(i)))
+		f.Voided = f.Voided || fills.last != 0 && fills.last > v.at-int64(v.delay)
+		if v.age > run.FreshFor { // the delay never cuts an exit
+			v.newer = min(fills.addedSince(v.at), signed.Abs(x.run.Blotter.Position(i)))
 		}
 	}
-	d, place := &x.run.date, n+1
-	if f.kind == queuedEvent {
-		if int(d.place) == place {
-			v.price = d.price
+	d, place := &x.run.Date, n+1
+	if f.Kind == run.QueuedEvent {
+		if int(d.Place) == place {
+			v.price = d.Price
 		}
 		return
 	}
-	end, cal := d.basket.end, x.run.cfg.Calendars[i]
-	last, next := d.builder.PricesAround(place, end)
-	f.expired = end+market.Timestamp(f.age) >= d.builder.TradesUntil(place, end)
-	f.voided = f.voided || d.builder.HasProblem(place)
-	opened, open := cal.Trading(x.run.now)
+	end, cal := d.Basket.End, x.run.Config.Calendars[i]
+	last, next := d.Builder.PricesAround(place, end)
+	f.Expired = end+market.Timestamp(f.Age) >= d.Builder.TradesUntil(place, end)
+	f.Voided = f.Voided || d.Builder.HasProblem(place)
+	opened, open := cal.Trading(x.run.Now)
 	switch {
-	case f.bounded:
+	case f.Bounded:
 		v.price = last
 	case !open: // the first quote of the next session bounds the entry
-	case v.delay > freshFor: // the quote is as old, so it cannot show that the price is near
-		f.expired = true
+	case v.delay > run.FreshFor: // the quote is as old, so it cannot show that the price is near
+		f.Expired = true
 	case cal != nil && !opened.Before(end.Time()) && x.opening.closedAt(i, market.StampOf(opened)-1):
 		v.price = next
 	default:
 		v.price = last
-		f.expired = f.expired || last == 0
+		f.Expired = f.Expired || last == 0
 	}
 }
 
 // inTimeline reports whether the catch-up orders the current event among the fills; see
 // exec_downtime_fills.go.
-func (x *exec) inTimeline() bool { return x.run.startup.catchingUp() || x.run.source == sourceMissed }
+func (x *exec) inTimeline() bool {
+	return x.run.Startup.CatchingUp() || x.run.Source == run.SourceMissed
+}
 
-// judgeOrder is judge for an order that leaves at once, which settles mayEnterNear.
+// judgeOrder is judge for an order that leaves at once, which settles MayEnterNear.
 func (x *exec) judgeOrder(i market.Instrument, voided bool) verdict {
 	v := x.judge(i, 0, voided)
-	if v.may != mayEnterNear || v.price == 0 {
+	if v.may != run.MayEnterNear || v.price == 0 {
 		return v
 	}
-	if q, _ := x.run.currentQuote(i); !tradable(&q) || !isNear(touch{bid: q.Bid.Price, ask: q.Ask.Price}, v.price) {
-		v.may = mayReduce
+	if q, _ := x.run.CurrentQuote(i); !run.Tradable(&q) || !isNear(touch{bid: q.Bid.Price, ask: q.Ask.Price}, v.price) {
+		v.may = run.MayReduce
 	}
 	return v
 }
 
 // admitLate cuts a plain order or a replace to what its event may do, and reports whether any of it is left.
 func (x *exec) admitLate(e *effect) bool {
-	if !x.run.boundsLateEntries() {
-		return x.run.origin != fromExpired || !x.run.refusesLateEntries() || !x.addsRisk(e)
+	if !x.run.BoundsLateEntries() {
+		return x.run.Origin != run.FromExpired || !x.run.RefusesLateEntries() || !x.addsRisk(e)
 	}
 	if e.goal != nil { // it was judged when it was set
 		return true
@@ -145,12 +148,12 @@ func (x *exec) admitLate(e *effect) bool {
 	switch {
 	case !v.reducesOnly():
 		x.noteAdmitted(e, v.at)
-		if v.may == mayEnterNear && v.price != 0 && in.Type == market.Market {
+		if v.may == run.MayEnterNear && v.price != 0 && in.Type == market.Market {
 			in.Bounds.Price = beyond(v.price, in.Side, entryBps)
 			e.bounded = true
 		}
 		return true
-	case x.run.blotter.order(e.decision) != nil: // the order manager reports a repeat
+	case x.run.Blotter.Order(e.decision) != nil: // the order manager reports a repeat
 		return true
 	case e.amends():
 		return !x.replaceAddsRisk(e, i)
@@ -163,7 +166,7 @@ func (x *exec) admitLate(e *effect) bool {
 		return false
 	}
 	if v.newer > 0 && isImmediate(e) && x.brackets.hasExits(i, in.Side) { // only a target can pass what shields keeps
-		x.target(i, signed.ReducedBy(x.run.blotter.position(i), in.Side, allowed), &targetOptions{})
+		x.target(i, signed.ReducedBy(x.run.Blotter.Position(i), in.Side, allowed), &targetOptions{})
 		return false
 	}
 	if allowed < in.Qty {
@@ -179,24 +182,24 @@ func (x *exec) admitLate(e *effect) bool {
 // because a backlog has brought its event closer to an earlier order. "Buy if flat" would then buy twice.
 func (x *exec) outrunsFill(e *effect) bool {
 	in := &e.intent
-	if !x.run.reliesOnPosition() || !isImmediate(e) || !in.Side.Valid() {
+	if !x.run.ReliesOnPosition() || !isImmediate(e) || !in.Side.Valid() {
 		return false
 	}
 	fills := x.late.fills.Get(in.Instrument)
-	kind, at, _ := x.run.eventTime()
-	if fills == nil || kind != queuedEvent && kind != barEvent {
+	kind, at, _ := x.run.EventTime()
+	if fills == nil || kind != run.QueuedEvent && kind != run.BarEvent {
 		return false
 	}
 	last := fills.admitted[in.Side]
-	haste := time.Duration((at - last.event) - (x.run.instant - last.handled))
-	return haste > maxHaste && x.run.blotter.order(last.decision) != nil
+	haste := time.Duration((at - last.event) - (x.run.Instant - last.handled))
+	return haste > run.MaxHaste && x.run.Blotter.Order(last.decision) != nil
 }
 
 // noteAdmitted records an order for outrunsFill. at is the time of its event.
 func (x *exec) noteAdmitted(e *effect, at int64) {
 	in := &e.intent
-	if _, mine := x.run.places[in.Instrument]; mine && isImmediate(e) && in.Side.Valid() {
-		x.late.fills.Of(in.Instrument).admitted[in.Side] = admittedOrder{e.decision, at, x.run.instant}
+	if _, mine := x.run.Places[in.Instrument]; mine && isImmediate(e) && in.Side.Valid() {
+		x.late.fills.Of(in.Instrument).admitted[in.Side] = admittedOrder{e.decision, at, x.run.Instant}
 	}
 }
 
@@ -204,7 +207,7 @@ func (x *exec) noteAdmitted(e *effect, at int64) {
 // close if the market has passed it. The order manager decides whether the stop is protective. A stop from
 // a stale event or from lost state could close a newer position.
 func (x *exec) closesIfPassed(e *effect) bool {
-	if !e.isPlainStop() || e.intent.StopPrice == 0 || !x.run.boundsLateEntries() {
+	if !e.isPlainStop() || e.intent.StopPrice == 0 || !x.run.BoundsLateEntries() {
 		return false
 	}
 	return !x.shields(x.instrumentFor(e)) && !x.stateLost()
@@ -213,20 +216,20 @@ func (x *exec) closesIfPassed(e *effect) bool {
 // keepsPassedStop is closesIfPassed for any recording. Before version 4, that held only for a new stop which
 // would have been at the venue by now, if its event had been handled in time.
 func (x *exec) keepsPassedStop(e *effect) bool {
-	if x.run.keepsExits() {
+	if x.run.KeepsExits() {
 		return x.closesIfPassed(e)
 	}
 	in := &e.intent
-	if in.Type != market.Stop || !e.isPlainStop() || e.amends() || !x.run.boundsLateEntries() {
+	if in.Type != market.Stop || !e.isPlainStop() || e.amends() || !x.run.BoundsLateEntries() {
 		return false
 	}
 	i := in.Instrument
-	_, late := x.run.lateEventInstant()
-	if fills := x.late.fills.Get(i); x.run.origin == fromFill && fills != nil && fills.last != 0 {
-		late = time.Duration(x.run.instant-fills.last) > freshFor
+	_, late := x.run.LateEventInstant()
+	if fills := x.late.fills.Get(i); x.run.Origin == run.FromFill && fills != nil && fills.last != 0 {
+		late = time.Duration(x.run.Instant-fills.last) > run.FreshFor
 	}
 	protects := x.opening.reducible(in) > 0
-	return (late || x.run.startup.catchingUp()) && protects && !x.shields(i) && !x.stateLost()
+	return (late || x.run.Startup.CatchingUp()) && protects && !x.shields(i) && !x.stateLost()
 }
 
 // reducingPart returns the quantity of e that reduces the position, less newer. A stop may protect all of the
@@ -247,7 +250,7 @@ func (x *exec) reducingPart(e *effect, newer market.Qty) market.Qty {
 			count(o.intent.Side, o.intent.Qty, true)
 		}
 	}
-	for _, w := range x.run.blotter.in(in.Instrument) {
+	for _, w := range x.run.Blotter.In(in.Instrument) {
 		if w.StopPrice == 0 && !w.Closing && !w.Unknown {
 			count(w.Side, w.Leaves, w.Price == 0)
 		}
@@ -260,34 +263,34 @@ func (x *exec) reducingPart(e *effect, newer market.Qty) market.Qty {
 	if isStop && newer > 0 { // see shields
 		room -= x.opening.openStops(in)
 	}
-	if room > 0 && in.Qty <= room+x.run.feesIn(in.Instrument).sinceSale { // the order manager trims that
+	if room > 0 && in.Qty <= room+x.run.FeesIn(in.Instrument).SinceSale { // the order manager trims that
 		return in.Qty
 	}
-	return x.run.contract(in.Instrument).ToLot(max(0, room))
+	return x.run.Contract(in.Instrument).ToLot(max(0, room))
 }
 
 // shields reports whether the current handler must leave the stops and brackets in i, because they protect a
 // later fill that its exit cannot close.
 func (x *exec) shields(i market.Instrument) bool {
-	if !x.run.boundsLateEntries() || !x.run.trading() {
+	if !x.run.BoundsLateEntries() || !x.run.Trading() {
 		return false
 	}
-	return x.judge(i, 0, false).newer > 0 || x.run.startup.catchingUp() && x.downtime.addsLater(i)
+	return x.judge(i, 0, false).newer > 0 || x.run.Startup.CatchingUp() && x.downtime.addsLater(i)
 }
 
 // cancelUnshielded is CancelAll for a late event. If nothing is shielded, it does nothing and returns false.
 func (x *exec) cancelUnshielded() bool {
-	if _, _, age := x.run.eventTime(); age <= freshFor && !x.run.startup.catchingUp() || !slices.ContainsFunc(x.run.instruments, x.shields) {
+	if _, _, age := x.run.EventTime(); age <= run.FreshFor && !x.run.Startup.CatchingUp() || !slices.ContainsFunc(x.run.Instruments, x.shields) {
 		return false
 	}
 	x.endTargets()
 	x.withdraw(func(effect) bool { return true })
-	for w := range x.run.blotter.all() {
+	for w := range x.run.Blotter.All() {
 		if !x.spares(w) {
 			x.cancelOrDefer(w.Decision)
 		}
 	}
-	for _, i := range x.run.instruments {
+	for _, i := range x.run.Instruments {
 		if !x.shields(i) {
 			x.brackets.endIn(i)
 		}
@@ -304,8 +307,8 @@ func (x *exec) replaceAddsRisk(e *effect, i market.Instrument) bool {
 	}
 	w, to := &open[n], &e.intent
 	qty := cmp.Or(to.Qty, w.Qty)
-	room := x.run.blotter.position(i) * market.Qty(-w.Side.Sign())
-	if room > 0 && qty-(w.Qty-w.Leaves) <= room+x.run.feesIn(i).sinceSale {
+	room := x.run.Blotter.Position(i) * market.Qty(-w.Side.Sign())
+	if room > 0 && qty-(w.Qty-w.Leaves) <= room+x.run.FeesIn(i).SinceSale {
 		return false
 	}
 	chases := to.Price != 0 && !atOrPast(w.Side, w.Price, to.Price)
@@ -316,7 +319,7 @@ func (x *exec) replaceAddsRisk(e *effect, i market.Instrument) bool {
 // admitRest returns the quantity that Rest may ask for. Without its entry, an order that the strategy wants
 // to move is cancelled, because it is older still.
 func (x *exec) admitRest(i market.Instrument, r *restGoal, price market.Price, qty market.Qty) market.Qty {
-	if !x.run.boundsLateEntries() || qty <= 0 || r.matches(price, qty) {
+	if !x.run.BoundsLateEntries() || qty <= 0 || r.matches(price, qty) {
 		return qty
 	}
 	v := x.judgeOrder(i, x.fillFollows(i))
@@ -324,18 +327,18 @@ func (x *exec) admitRest(i market.Instrument, r *restGoal, price market.Price, q
 	if !v.reducesOnly() {
 		return qty
 	}
-	room := x.run.blotter.position(i)*market.Qty(-r.side.Sign()) - v.newer
+	room := x.run.Blotter.Position(i)*market.Qty(-r.side.Sign()) - v.newer
 	if qty <= room {
 		return qty
 	}
-	allowed := x.run.contract(i).ToLot(max(0, room))
+	allowed := x.run.Contract(i).ToLot(max(0, room))
 	x.reportLate(localEvent{Instrument: i, Side: r.side, Qty: qty - allowed, Price: price})
 	return allowed
 }
 
 // dateCall adds the verdict to the options of a target, unless they are those of a missed bar and have one.
 func (x *exec) dateCall(i market.Instrument, call *targetCall) {
-	if x.run.boundsLateEntries() && !call.verdict.judged {
+	if x.run.BoundsLateEntries() && !call.verdict.judged {
 		call.verdict = x.judge(i, call.within.time, x.fillFollows(i))
 	}
 }
@@ -347,11 +350,11 @@ func (x *exec) missedCall(i market.Instrument, o *targetOptions) (call targetCal
 	call.stop = o.stop
 	call.hedge = o.hedge
 	call.noShort = o.noShort
-	call.missedBy = x.run.calls
-	if !o.bounded || x.run.source != sourceMissed || !x.run.boundsLateEntries() {
+	call.missedBy = x.run.Calls
+	if !o.bounded || x.run.Source != run.SourceMissed || !x.run.BoundsLateEntries() {
 		return call
 	}
-	if _, err := o.check(x.run.targetsStand()); err == nil {
+	if _, err := o.check(x.run.TargetsStand()); err == nil {
 		call.within = o.within
 		x.dateCall(i, &call)
 	}
@@ -368,8 +371,8 @@ func (x *exec) admitTarget(a *goalState, qty market.Qty, o *targetOptions) (_ ma
 		return signed.ReducedBy(held, signed.Side(to-held), signed.Abs(to-held))
 	}
 	enters := reduced(qty) != qty || o.weight != 0
-	if w.active && w.final == "" && v.entryAge() > freshFor {
-		switch newer := v.age > freshFor && w.verdict.judged && w.verdict.at > v.at; {
+	if w.active && w.final == "" && v.entryAge() > run.FreshFor {
+		switch newer := v.age > run.FreshFor && w.verdict.judged && w.verdict.at > v.at; {
 		case enters && v.reducesOnly() && w.matches(qty, o.price) && w.weight == o.weight:
 			return qty, false // the earlier call stands
 		case newer && signed.Abs(reduced(qty)) >= signed.Abs(reduced(w.qty)):
@@ -392,15 +395,15 @@ func (x *exec) admitTarget(a *goalState, qty market.Qty, o *targetOptions) (_ ma
 
 // noteRequest records an order or a target of the current event, to date its fills.
 func (x *exec) noteRequest(i market.Instrument, side market.Side, rests bool) {
-	if _, mine := x.run.places[i]; mine && side.Valid() && x.run.trading() {
-		_, at, _ := x.run.eventTime()
-		x.late.fills.Of(i).noteRequest(side, lastRequest{event: at, handled: x.run.instant, rests: rests})
+	if _, mine := x.run.Places[i]; mine && side.Valid() && x.run.Trading() {
+		_, at, _ := x.run.EventTime()
+		x.late.fills.Of(i).noteRequest(side, lastRequest{event: at, handled: x.run.Instant, rests: rests})
 	}
 }
 
 // noteFill records the fill e, which the blotter has applied.
 func (x *exec) noteFill(e *orders.Event) {
-	if !x.run.boundsLateEntries() || !e.Side.Valid() {
+	if !x.run.BoundsLateEntries() || !e.Side.Valid() {
 		return
 	}
 	i := e.Instrument
@@ -408,13 +411,13 @@ func (x *exec) noteFill(e *orders.Event) {
 	target := x.goalsOf(i)[0]
 	ofTarget := target != nil && target.order == e.Cause
 	if fills.requests[e.Side] == (lastRequest{}) && !ofTarget && (e.Price != 0 || e.StopPrice != 0) {
-		fills.noteRequest(e.Side, lastRequest{event: x.run.instant, handled: x.run.instant, rests: true}) // of an earlier run
+		fills.noteRequest(e.Side, lastRequest{event: x.run.Instant, handled: x.run.Instant, rests: true}) // of an earlier run
 	}
-	at := x.run.instant
+	at := x.run.Instant
 	if e.Time != 0 { // the report may have waited, for a connection or a slow handler
-		at = min(at, x.run.instantOf(e.Time))
+		at = min(at, x.run.InstantOf(e.Time))
 	}
-	fills.noteFill(e.Side, e.LastQty, x.run.blotter.position(i), at)
+	fills.noteFill(e.Side, e.LastQty, x.run.Blotter.Position(i), at)
 }
 
 // reportLate reports the part of a request that was cut, while the rest goes ahead.
@@ -436,14 +439,14 @@ func (x *exec) countLate(i market.Instrument) {
 	x.report.refused(endedLate)
 	l := &x.late
 	l.unlogged++
-	if l.quietUntil != 0 && x.run.instant < l.quietUntil {
+	if l.quietUntil != 0 && x.run.Instant < l.quietUntil {
 		return
 	}
-	_, _, age := x.run.eventTime()
-	x.run.log.Warn("a request came too late to add risk; this is logged at most once a minute", "event", "late",
-		"instrument", i.String(), "age", age.Round(time.Millisecond), "feed_delay", x.run.feedDelay().Round(time.Millisecond),
+	_, _, age := x.run.EventTime()
+	x.run.Log.Warn("a request came too late to add risk; this is logged at most once a minute", "event", "late",
+		"instrument", i.String(), "age", age.Round(time.Millisecond), "feed_delay", x.run.FeedDelay().Round(time.Millisecond),
 		"requests", l.unlogged, "reason", endedLate)
-	l.quietUntil = x.run.instant + lateLogEvery
+	l.quietUntil = x.run.Instant + lateLogEvery
 	l.unlogged = 0
 }
 

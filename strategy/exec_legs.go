@@ -69,11 +69,11 @@ func (x *exec) continueLegs(e *orders.Event, ended bool) error {
 // again after a crash repeats neither part.
 func (x *exec) splitReversal(e *effect) {
 	in := &e.intent
-	if e.goal != nil || e.amends() || in.TIF != market.IOC || in.Type == market.Stop || in.ReduceOnly || !x.run.route(in.Instrument).NoReversal {
+	if e.goal != nil || e.amends() || in.TIF != market.IOC || in.Type == market.Stop || in.ReduceOnly || !x.run.Route(in.Instrument).NoReversal {
 		return
 	}
-	held := x.run.blotter.position(in.Instrument) * market.Qty(-in.Side.Sign())
-	if held <= 0 || in.Qty <= held || x.run.blotter.order(e.decision) != nil {
+	held := x.run.Blotter.Position(in.Instrument) * market.Qty(-in.Side.Sign())
+	if held <= 0 || in.Qty <= held || x.run.Blotter.Order(e.decision) != nil {
 		return
 	}
 	second := *e

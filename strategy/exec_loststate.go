@@ -8,6 +8,7 @@ import (
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy/internal/blotter"
 	"github.com/failshut/failshut/strategy/internal/orderkey"
+	"github.com/failshut/failshut/strategy/internal/run"
 	"github.com/failshut/failshut/strategy/internal/signed"
 )
 
@@ -36,7 +37,7 @@ func (x *exec) stateLost() bool {
 
 // reviewLostState ends the rules if the suspension has been reset.
 func (x *exec) reviewLostState() {
-	if x.lost.active && x.run.cfg.Gate(market.Instrument{}).Mode == risk.Open {
+	if x.lost.active && x.run.Config.Gate(market.Instrument{}).Mode == risk.Open {
 		x.lost = lostState{}
 	}
 }
@@ -47,7 +48,7 @@ func (x *exec) ignoresEvent() bool {
 	if !x.lost.active {
 		return false
 	}
-	missed := x.run.source == sourceMissed || x.run.origin == fromExpired || x.run.startup.catchingUp() && x.run.root[0] != orderkey.OfGate
+	missed := x.run.Source == run.SourceMissed || x.run.Origin == run.FromExpired || x.run.Startup.CatchingUp() && x.run.Root[0] != orderkey.OfGate
 	return missed && x.stateLost()
 }
 
@@ -57,8 +58,8 @@ func (x *exec) vetOrder(in *risk.Intent) bool {
 	e := effect{intent: *in}
 	x.identify(&e.intent.Amends)
 	switch {
-	case x.run.warming(): // refused anyway, but a missed bar's order would be kept for later
-		return x.run.source != sourceMissed
+	case x.run.Warming(): // refused anyway, but a missed bar's order would be kept for later
+		return x.run.Source != run.SourceMissed
 	case e.amends():
 		return !x.loosens(&e)
 	case in.Type != market.Stop && x.ignoresEvent():
@@ -73,7 +74,7 @@ func (x *exec) vetReplace(d risk.Cause, to amendment) (refusal risk.Cause, refus
 	if !x.stateLost() {
 		return risk.Cause{}, false
 	}
-	w := x.run.blotter.order(d)
+	w := x.run.Blotter.Order(d)
 	if w == nil {
 		return risk.Cause{}, false
 	}
@@ -87,7 +88,7 @@ func (x *exec) vetReplace(d risk.Cause, to amendment) (refusal risk.Cause, refus
 
 // refuseLost reports a request that the rules do not allow.
 func (x *exec) refuseLost(in risk.Intent) risk.Cause {
-	e := effect{intent: in, decision: x.run.decision()}
+	e := effect{intent: in, decision: x.run.NextKey()}
 	e.intent.Amends = risk.Amends{} // it has not reached its order
 	x.refuse(e, reasonStateLost)
 	return e.decision
@@ -95,8 +96,8 @@ func (x *exec) refuseLost(in risk.Intent) risk.Cause {
 
 // loosens reports whether the replace e makes a protective stop smaller or moves it away from the market.
 func (x *exec) loosens(e *effect) bool {
-	w, to := x.run.blotter.order(e.amended()), &e.intent
-	if w == nil || !x.run.blotter.protects(w) {
+	w, to := x.run.Blotter.Order(e.amended()), &e.intent
+	if w == nil || !x.run.Blotter.Protects(w) {
 		return false
 	}
 	return to.Qty != 0 && to.Qty < w.Qty || to.StopPrice != 0 && !atOrPast(w.Side, w.StopPrice, to.StopPrice)
@@ -108,7 +109,7 @@ func (x *exec) vetExits(entry risk.Cause, stopLoss market.Price) bool {
 	if b == nil || !x.stateLost() {
 		return true
 	}
-	if x.run.warming() {
+	if x.run.Warming() {
 		return false
 	}
 	if now := b.levels.StopLoss; now != 0 && (stopLoss == 0 || !atOrPast(b.side, now, stopLoss)) {
@@ -120,18 +121,18 @@ func (x *exec) vetExits(entry risk.Cause, stopLoss market.Price) bool {
 
 // keepsStop reports whether a handler's cancel of d has to wait for an order that takes its place.
 func (x *exec) keepsStop(d risk.Cause) bool {
-	if !x.stateLost() || x.run.warming() {
+	if !x.stateLost() || x.run.Warming() {
 		return false
 	}
-	w := x.run.blotter.order(d)
-	if w == nil || !x.run.blotter.protects(w) || slices.ContainsFunc(x.effects, func(e effect) bool { return x.replacesStop(&e, w) }) {
+	w := x.run.Blotter.Order(d)
+	if w == nil || !x.run.Blotter.Protects(w) || slices.ContainsFunc(x.effects, func(e effect) bool { return x.replacesStop(&e, w) }) {
 		return false
 	}
 	if !slices.Contains(x.lost.cancels, d) {
 		x.lost.cancels = append(x.lost.cancels, d)
 	}
-	if x.run.firstWarning(reasonStateLost) {
-		x.run.log.Warn("the strategy has lost its state, so a stop is cancelled only for an exit or a tighter stop",
+	if x.run.FirstWarning(reasonStateLost) {
+		x.run.Log.Warn("the strategy has lost its state, so a stop is cancelled only for an exit or a tighter stop",
 			"instrument", w.Instrument.String(), "reason", reasonStateLost)
 	}
 	return true
@@ -139,13 +140,13 @@ func (x *exec) keepsStop(d risk.Cause) bool {
 
 // cancelAllButStops is cancelAll under the rules. It does nothing and returns false if they keep no stop.
 func (x *exec) cancelAllButStops() bool {
-	if !x.stateLost() || x.run.warming() || !slices.ContainsFunc(slices.Collect(x.run.blotter.all()), x.run.blotter.protects) {
+	if !x.stateLost() || x.run.Warming() || !slices.ContainsFunc(slices.Collect(x.run.Blotter.All()), x.run.Blotter.Protects) {
 		return false
 	}
 	x.opening.cancelAll()
 	x.endTargets()
 	x.withdraw(func(effect) bool { return true })
-	for _, w := range slices.Collect(x.run.blotter.all()) {
+	for _, w := range slices.Collect(x.run.Blotter.All()) {
 		if !x.keepsStop(w.Decision) && !x.spares(w) {
 			x.cancel(w.Decision)
 		}
@@ -156,7 +157,7 @@ func (x *exec) cancelAllButStops() bool {
 // releaseCancels sends the waiting cancels of the stops that the new order e replaces.
 func (x *exec) releaseCancels(e *effect) {
 	x.lost.cancels = slices.DeleteFunc(x.lost.cancels, func(d risk.Cause) bool {
-		w := x.run.blotter.order(d)
+		w := x.run.Blotter.Order(d)
 		if w == nil || !x.replacesStop(e, w) {
 			return w == nil
 		}
@@ -170,11 +171,11 @@ func (x *exec) releaseCancels(e *effect) {
 // exit, or a stop that is at least as tight and that the market has not passed.
 func (x *exec) replacesStop(e *effect, w *blotter.Working) bool {
 	in := &e.intent
-	if in.Instrument != w.Instrument || in.Side != w.Side || e.amends() || !x.run.trading() {
+	if in.Instrument != w.Instrument || in.Side != w.Side || e.amends() || !x.run.Trading() {
 		return false
 	}
-	net := in.Qty - x.run.feesIn(in.Instrument).sinceSale // the order manager trims an order to that
-	if in.Qty < w.Leaves || net > signed.Abs(x.run.blotter.position(in.Instrument)) {
+	net := in.Qty - x.run.FeesIn(in.Instrument).SinceSale // the order manager trims an order to that
+	if in.Qty < w.Leaves || net > signed.Abs(x.run.Blotter.Position(in.Instrument)) {
 		return false
 	}
 	if in.Type != market.Stop {
@@ -185,8 +186,8 @@ func (x *exec) replacesStop(e *effect, w *blotter.Working) bool {
 
 // crowdsKeptStop reports whether the new stop in has room only without a stop whose cancel waits.
 func (x *exec) crowdsKeptStop(in *risk.Intent) bool {
-	room, kept := signed.Abs(x.run.blotter.position(in.Instrument)), false
-	for _, w := range x.run.blotter.in(in.Instrument) {
+	room, kept := signed.Abs(x.run.Blotter.Position(in.Instrument)), false
+	for _, w := range x.run.Blotter.In(in.Instrument) {
 		if w.Side == in.Side && !w.Closing {
 			room -= w.Leaves
 			kept = kept || slices.Contains(x.lost.cancels, w.Decision)

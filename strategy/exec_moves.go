@@ -10,6 +10,7 @@ import (
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy/internal/blotter"
+	"github.com/failshut/failshut/strategy/internal/run"
 	"github.com/failshut/failshut/strategy/internal/signed"
 )
 
@@ -17,9 +18,9 @@ import (
 
 // orderOf returns the goal's order. The cached pointer must be checked because the blotter reuses
 // the entries of ended orders.
-func orderOf(s *runState, a *goalState) *blotter.Working {
+func orderOf(s *run.State, a *goalState) *blotter.Working {
 	if a.cached == nil || a.cached.Decision != a.order {
-		a.cached = s.blotter.order(a.order)
+		a.cached = s.Blotter.Order(a.order)
 	}
 	return a.cached
 }
@@ -43,18 +44,18 @@ func (x *exec) workingOf(a *goalState) working {
 
 // sentAs reports whether the limit of w is wanted, on the venue's increment, and is to stay.
 func (x *exec) sentAs(w *blotter.Working, wanted market.Price) bool {
-	return !w.Closing && w.Replacing == 0 && x.run.keepsExits() && x.run.exitTerms(w.Instrument).SentAs(w.Side, wanted, w.Price, false)
+	return !w.Closing && w.Replacing == 0 && x.run.KeepsExits() && x.run.ExitTerms(w.Instrument).SentAs(w.Side, wanted, w.Price, false)
 }
 
 // situation collects the inputs for the goal's next step.
 func (x *exec) situation(a *goalState) (now situation) {
-	now.now, now.ttl, now.position = x.run.instant, int64(x.cfg.TTL), x.run.blotter.position(a.key.instrument)
+	now.now, now.ttl, now.position = x.run.Instant, int64(x.cfg.TTL), x.run.Blotter.Position(a.key.instrument)
 	if a.hasOrder() {
 		now.order = x.workingOf(a)
 	}
-	q, known := x.run.cfg.Quotes.Quote(a.key.instrument)
-	x.run.noteQuote(a.key.instrument, &q)
-	gate := x.run.cfg.Gate(a.key.instrument)
+	q, known := x.run.Config.Quotes.Quote(a.key.instrument)
+	x.run.NoteQuote(a.key.instrument, &q)
+	gate := x.run.Config.Gate(a.key.instrument)
 	mode := gate.Mode
 	if a.stands() {
 		x.readConditions(a, &now, &q, &gate)
@@ -68,16 +69,16 @@ func (x *exec) situation(a *goalState) (now situation) {
 		now.mayLift = x.mayLiftStops(i, now.exitSide)
 	}
 	if a.key.side == 0 && !a.hasOrder() {
-		now.doubt = x.run.doubtIn(a.key.instrument)
+		now.doubt = x.run.DoubtIn(a.key.instrument)
 		now.staying = x.stayingStops(a, now.position)
 		if a.stands() {
 			now.entering = x.entryUnderWay(a.key.instrument)
 			now.stops = x.stopsToLift(a.key.instrument)
 		}
-		now.size = x.run.sizingOf(a.key.instrument, now.position)
-		now.canExit = known && !x.run.hasGap(a.key.instrument) && pricesExit(q, now.position)
-		now.unpriced, now.queued = x.run.fillsAtNextRow(), x.queue.awaitsTurn(a, hasBrackets)
-		now.rechecks = x.run.netsFees()
+		now.size = x.run.SizingOf(a.key.instrument, now.position)
+		now.canExit = known && !x.run.HasGap(a.key.instrument) && run.PricesExit(q, now.position)
+		now.unpriced, now.queued = x.run.FillsAtNextRow(), x.queue.awaitsTurn(a, hasBrackets)
+		now.rechecks = x.run.NetsFees()
 		now.mayReverse = now.unpriced && now.position != 0 && mode == risk.Open
 	}
 	return now
@@ -93,7 +94,7 @@ func (x *exec) holdReason(a *goalState, q feeds.Quote, known bool, mode risk.Mod
 		return heldGate
 	case x.closing(a):
 		return heldClosing
-	case !known || x.run.hasGap(i) || !tradable(&q):
+	case !known || x.run.HasGap(i) || !run.Tradable(&q):
 		return heldBook
 	}
 	return ""
@@ -103,9 +104,9 @@ func (x *exec) holdReason(a *goalState, q feeds.Quote, known bool, mode risk.Mod
 // waits for either side, because a late fill changes the position. Rest waits only for its own
 // side.
 func (x *exec) closing(a *goalState) bool {
-	for _, w := range x.run.blotter.in(a.key.instrument) {
+	for _, w := range x.run.Blotter.In(a.key.instrument) {
 		own := a.hasOrder() && a.order == w.Decision
-		if w.Closing && !own && !x.run.inDoubt(&w.Working) && (a.key.side == 0 || a.key.side == w.Side) {
+		if w.Closing && !own && !x.run.InDoubt(&w.Working) && (a.key.side == 0 || a.key.side == w.Side) {
 			return true
 		}
 	}
@@ -128,7 +129,7 @@ func (x *exec) has(a *goalState, side market.Side) bool {
 	if !a.hasOrder() {
 		return a.pace.phase == queued && signed.Side(needOf(x.run, a)) == side
 	}
-	if w := x.run.blotter.order(a.order); w != nil {
+	if w := x.run.Blotter.Order(a.order); w != nil {
 		return w.Side == side && !x.isCompletedBy(a, w)
 	}
 	return slices.ContainsFunc(x.effects, func(e effect) bool { return e.goal == a && e.intent.Side == side })
@@ -143,10 +144,10 @@ func (x *exec) hasMarketTarget(i market.Instrument, side market.Side) bool {
 // isCompletedBy reports whether the last fill of its order w has reached the target a. OnFill runs before
 // the event that closes w.
 func (x *exec) isCompletedBy(a *goalState, w *blotter.Working) bool {
-	if w.Leaves != 0 || a.key.side != 0 || a.target().weight != 0 || !x.run.keepsExits() {
+	if w.Leaves != 0 || a.key.side != 0 || a.target().weight != 0 || !x.run.KeepsExits() {
 		return false
 	}
-	return signed.Abs(needOf(x.run, a)) < max(1, x.run.contract(w.Instrument).Lot)
+	return signed.Abs(needOf(x.run, a)) < max(1, x.run.Contract(w.Instrument).Lot)
 }
 
 // execute performs the action that a goal has chosen.
@@ -168,7 +169,7 @@ func (x *exec) execute(a *goalState, m move) {
 			break
 		}
 		if !a.stands() {
-			x.run.scheduler.Wake(a.key, x.cfg.TTL+1, wakeGoal, a.key)
+			x.run.Scheduler.Wake(a.key, x.cfg.TTL+1, run.WakeGoal, a.key)
 		}
 		x.events.addHeld(i, m.reason)
 		x.report.held(m.reason)
@@ -193,7 +194,7 @@ func (x *exec) track(a *goalState) {
 	if a != nil {
 		x.queue.track(a)
 	}
-	if x.run.commitsState() {
+	if x.run.CommitsState() {
 		x.noteChange(a)
 	}
 }
@@ -236,7 +237,7 @@ func (x *exec) drop(a *goalState, reason string) {
 	w := a.target()
 	w.held = reason
 	w.failure = ""
-	x.lapse(a, w.abandon(reason, &situation{now: x.run.instant}).reason)
+	x.lapse(a, w.abandon(reason, &situation{now: x.run.Instant}).reason)
 	x.reportEnd(a)
 	x.track(a)
 }
@@ -249,7 +250,7 @@ func (x *exec) drainQueue() error { return x.queue.drain() }
 // sendLeg requests a goal's order: a day limit order at the goal's price, or a marketable IOC limit
 // order for a Target without a price.
 func (x *exec) sendLeg(a *goalState, m move) {
-	d := x.run.decision()
+	d := x.run.NextKey()
 	kind := orderPlain
 	if m.price != 0 && a.stands() {
 		kind = orderResting
@@ -259,10 +260,10 @@ func (x *exec) sendLeg(a *goalState, m move) {
 	var e effect // a composite literal would be copied
 	e.decision, e.goal = d, a
 	in := &e.intent
-	in.Instrument, in.Side, in.Type, in.TIF = i, m.side, market.Limit, x.run.restingTIF(i, market.Day)
+	in.Instrument, in.Side, in.Type, in.TIF = i, m.side, market.Limit, x.run.RestingTIF(i, market.Day)
 	in.Qty, in.Price, in.ReduceOnly, in.PostOnly = m.qty, m.price, m.reduce, a.postOnly
 	if m.price == 0 && a.key.side == 0 {
-		q, _ := x.run.cfg.Quotes.Quote(i)
+		q, _ := x.run.Config.Quotes.Quote(i)
 		price, err := farTouch(x.run, i, q, m.side)
 		if err != nil {
 			x.refuse(e, reasonBadIntent)
@@ -277,11 +278,11 @@ func (x *exec) sendLeg(a *goalState, m move) {
 		x.refuse(e, reasonBadProtect)
 		return
 	}
-	if a.key.side == 0 && !in.ReduceOnly && !x.run.onHistory() {
+	if a.key.side == 0 && !in.ReduceOnly && !x.run.OnHistory() {
 		in.Bounds.Age = x.timeLeft(a.target(), i)
 		e.bounded = true
 	}
-	if x.run.fillsAtNextOpen() {
+	if x.run.FillsAtNextOpen() {
 		in.DecidedWall = a.pace.since // the wait for a turn must not make it miss the open
 	}
 	x.request(&e)
@@ -292,21 +293,21 @@ func (x *exec) timeLeft(w *targetGoal, i market.Instrument) time.Duration {
 	if !w.stands {
 		return x.cfg.TTL
 	}
-	return max(1, time.Duration(w.deadline(x.run.cfg.Calendars[i])-market.StampOf(x.run.now)))
+	return max(1, time.Duration(w.deadline(x.run.Config.Calendars[i])-market.StampOf(x.run.Now)))
 }
 
 // boundEntry keeps the marketable order in within the price worst, unless that is 0. If no tick lies
 // between worst and quote, the default bound gives way to the next tick, and that of Within holds.
 func (x *exec) boundEntry(w *targetGoal, in *risk.Intent, worst, quote market.Price) {
-	if worst != 0 && (x.run.onHistory() || atOrPast(in.Side, in.Price, worst)) {
-		c := x.run.contract(in.Instrument)
+	if worst != 0 && (x.run.OnHistory() || atOrPast(in.Side, in.Price, worst)) {
+		c := x.run.Contract(in.Instrument)
 		in.Price, _ = c.ToTick(worst, in.Side == market.Sell) // the gate refuses a price of 0
-		in.Marketable = !x.run.onHistory()                    // there, the venue would ignore its limit
-		if in.Marketable && w.within.time == 0 && !c.OnTick(quote) && x.run.keepsExits() {
+		in.Marketable = !x.run.OnHistory()                    // there, the venue would ignore its limit
+		if in.Marketable && w.within.time == 0 && !c.OnTick(quote) && x.run.KeepsExits() {
 			in.Price = ordersize.MarketableOn(c, in.Side, worst, quote)
 		}
 	}
-	if w.first == 0 || !w.partial && x.run.boundsByFirstFill() {
+	if w.first == 0 || !w.partial && x.run.BoundsByFirstFill() {
 		w.first = in.Price
 	}
 }
@@ -321,7 +322,7 @@ func touchOf(q *feeds.Quote, side market.Side) market.Price {
 
 // farTouch returns a marketable limit price: farTouchBps past the best opposite price, rounded back
 // to the tick. If the quote is finer than the tick, that could miss it, and the price is rounded outwards.
-func farTouch(s *runState, i market.Instrument, q feeds.Quote, side market.Side) (market.Price, error) {
+func farTouch(s *run.State, i market.Instrument, q feeds.Quote, side market.Side) (market.Price, error) {
 	touch, sign := touchOf(&q, side), market.Price(side.Sign())
 	beyond, err := touch.Bps(farTouchBps, false)
 	if err != nil {
@@ -331,9 +332,9 @@ func farTouch(s *runState, i market.Instrument, q feeds.Quote, side market.Side)
 	if err != nil {
 		return 0, err
 	}
-	c := s.contract(i)
+	c := s.Contract(i)
 	limit, err := c.ToTick(p, side == market.Sell)
-	if err == nil && sign*(limit-touch) < 0 && s.keepsExits() {
+	if err == nil && sign*(limit-touch) < 0 && s.KeepsExits() {
 		return ordersize.MarketableOn(c, side, p, touch), nil
 	}
 	return limit, err

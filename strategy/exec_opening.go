@@ -10,6 +10,7 @@ import (
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy/internal/blotter"
 	"github.com/failshut/failshut/strategy/internal/orderkey"
+	"github.com/failshut/failshut/strategy/internal/run"
 )
 
 // opening owns the plain orders and brackets that wait until they can be sent, usually for the open.
@@ -24,7 +25,7 @@ import (
 // for exits. exec_opening_review.go sends the orders, and exec_opening_stops.go and
 // exec_opening_cancels.go protect the position meanwhile.
 type opening struct {
-	run     *runState
+	run     *run.State
 	report  *reporter
 	horizon bool // a restart of the process can lose keys
 	exec    openingHost
@@ -69,7 +70,7 @@ type openingQueue struct {
 	shown    targetStatus // zero unless it is shown as waiting
 }
 
-func newOpening(rs *runState, report *reporter, horizon bool, exec openingHost, events *localEvents, pairs *pairs) opening {
+func newOpening(rs *run.State, report *reporter, horizon bool, exec openingHost, events *localEvents, pairs *pairs) opening {
 	return opening{
 		run: rs, report: report, horizon: horizon, exec: exec, events: events, pairs: pairs,
 		of: map[market.Instrument]*openingQueue{}, changed: map[market.Instrument]bool{},
@@ -125,17 +126,17 @@ func (op *opening) waitsIn(d risk.Cause) (i market.Instrument, waits bool) {
 // noteBar must precede the handler call for b.
 func (op *opening) noteBar(b *feeds.Bar) {
 	if op.closedAt(b.Instrument, b.End) {
-		op.lastBar, op.lastBarEnd = op.run.root, b.End
+		op.lastBar, op.lastBarEnd = op.run.Root, b.End
 	}
 }
 
 func (op *opening) closedAt(i market.Instrument, at market.Timestamp) bool {
-	_, open := op.run.cfg.Calendars[i].Trading(at.Time())
+	_, open := op.run.Config.Calendars[i].Trading(at.Time())
 	return !open
 }
 
 // ofLastBar reports whether the current event is a session's last bar.
-func (op *opening) ofLastBar() bool { return op.lastBarEnd != 0 && op.lastBar == op.run.root }
+func (op *opening) ofLastBar() bool { return op.lastBarEnd != 0 && op.lastBar == op.run.Root }
 
 // takes reports whether the request e has to wait.
 func (op *opening) takes(e *effect) bool {
@@ -143,19 +144,19 @@ func (op *opening) takes(e *effect) bool {
 		return true
 	}
 	ofLastBar := op.ofLastBar()
-	if len(op.of) == 0 && !ofLastBar || e.goal != nil || e.waited || !op.run.trading() {
+	if len(op.of) == 0 && !ofLastBar || e.goal != nil || e.waited || !op.run.Trading() {
 		return false
 	}
 	if e.amends() {
 		return op.takesReplace(e)
 	}
 	in := &e.intent
-	if _, mine := op.run.places[in.Instrument]; !mine || op.run.blotter.order(e.decision) != nil {
+	if _, mine := op.run.Places[in.Instrument]; !mine || op.run.Blotter.Order(e.decision) != nil {
 		return false
 	}
 	if !orderkey.IsZero(e.after) {
 		first := op.waiting(e.after)
-		return first != nil && first.call == op.run.calls
+		return first != nil && first.call == op.run.Calls
 	}
 	if in.Type == market.Stop && op.hasOldStop(in) {
 		return true
@@ -169,7 +170,7 @@ func (op *opening) takes(e *effect) bool {
 
 // reducible returns the position that an order like in reduces. It is negative if in adds to it.
 func (op *opening) reducible(in *risk.Intent) market.Qty {
-	return op.run.blotter.position(in.Instrument) * market.Qty(-in.Side.Sign())
+	return op.run.Blotter.Position(in.Instrument) * market.Qty(-in.Side.Sign())
 }
 
 // entering returns the waiting quantity that the stop order in could protect.
@@ -184,7 +185,7 @@ func (op *opening) entering(in *risk.Intent) (sum market.Qty) {
 
 // openStops returns the quantity of the stop orders on the side of in that are to stay.
 func (op *opening) openStops(in *risk.Intent) (sum market.Qty) {
-	for _, w := range op.run.blotter.in(in.Instrument) {
+	for _, w := range op.run.Blotter.In(in.Instrument) {
 		if w.Side == in.Side && w.StopPrice != 0 && !w.Closing && !op.holdsCancel(w.Instrument, w.Decision) {
 			sum += w.Leaves
 		}
@@ -197,7 +198,7 @@ func (op *opening) closingPart(e *effect) market.Qty {
 	in := &e.intent
 	room := op.reducible(in)
 	if in.Side == market.Sell && room > 0 { // a sale of what was bought opens nothing
-		room += op.run.feesIn(in.Instrument).sinceSale
+		room += op.run.FeesIn(in.Instrument).SinceSale
 	}
 	switch {
 	case in.ReduceOnly:
@@ -206,7 +207,7 @@ func (op *opening) closingPart(e *effect) market.Qty {
 		room += op.entering(in)
 	default:
 		for _, o := range op.in(in.Instrument) {
-			if o.call == op.run.calls && o.decision != e.decision && o.intent.Side == in.Side && !o.guards() {
+			if o.call == op.run.Calls && o.decision != e.decision && o.intent.Side == in.Side && !o.guards() {
 				room -= o.closes
 			}
 		}
@@ -218,16 +219,16 @@ func (op *opening) closingPart(e *effect) market.Qty {
 func (op *opening) exitsRefusal(e *effect) (reason string) {
 	in := &e.intent
 	price := cmp.Or(in.StopPrice, in.Price)
-	if price == 0 && op.run.traded != nil {
-		price = op.run.traded.ClosingPrice(op.run.places[in.Instrument]+1, market.StampOf(op.run.now))
+	if price == 0 && op.run.Traded != nil {
+		price = op.run.Traded.ClosingPrice(op.run.Places[in.Instrument]+1, market.StampOf(op.run.Now))
 	}
-	e.exits, reason = exitLevels(op.run.contract(in.Instrument), in.Side, price, e.exits)
+	e.exits, reason = exitLevels(op.run.Contract(in.Instrument), in.Side, price, e.exits)
 	return reason
 }
 
 // addedNow returns the number of orders that the current handler call has added.
 func (op *opening) addedNow() int {
-	if op.call != op.run.calls {
+	if op.call != op.run.Calls {
 		return 0
 	}
 	return op.added
@@ -240,14 +241,14 @@ func (op *opening) add(e *effect) {
 		return
 	}
 	i := e.intent.Instrument
-	o := &openingOrder{effect: *e, closes: op.closingPart(e), since: market.StampOf(op.run.now), requested: op.run.instant, call: op.run.calls}
+	o := &openingOrder{effect: *e, closes: op.closingPart(e), since: market.StampOf(op.run.Now), requested: op.run.Instant, call: op.run.Calls}
 	if op.find(e.decision) != nil || op.repeatsAttempt(e) { // the former by its key of Once
 		op.notify(o, kindRepeated, "")
 		return
 	}
 	op.succeed(o)
 	op.added = op.addedNow() + 1
-	op.call = op.run.calls
+	op.call = op.run.Calls
 	if op.closedAt(i, o.since) {
 		op.hold(o, heldClosed)
 	}
@@ -277,9 +278,9 @@ func (op *opening) remove(o *openingOrder) {
 
 // noteChange has the orders in i committed and reviewed.
 func (op *opening) noteChange(i market.Instrument) {
-	if op.run.commitsState() {
+	if op.run.CommitsState() {
 		op.changed[i] = true
-		op.run.uncommitted.need(commitAfterOrders)
+		op.run.Uncommitted.Need(run.CommitAfterOrders)
 	}
 	op.wake(0)
 }
@@ -290,7 +291,7 @@ func (op *opening) withdraw(o *openingOrder, reason string) {
 	switch {
 	case o.state == orderWaits:
 		op.end(o, reason)
-		if o.guards() && !op.run.trading() {
+		if o.guards() && !op.run.Trading() {
 			op.keepOldStops(o)
 		}
 	case o.state == orderGrows:
@@ -304,7 +305,7 @@ func (op *opening) withdraw(o *openingOrder, reason string) {
 // replace withdraws the orders of earlier handlers on one side: their protective stops, or all others.
 func (op *opening) replace(i market.Instrument, side market.Side, guards bool) {
 	for _, o := range op.in(i) {
-		if o.call != op.run.calls && o.intent.Side == side && o.guards() == guards {
+		if o.call != op.run.Calls && o.intent.Side == side && o.guards() == guards {
 			op.withdraw(o, endedReplaced)
 		}
 	}
@@ -313,7 +314,7 @@ func (op *opening) replace(i market.Instrument, side market.Side, guards bool) {
 // yieldToOrder withdraws the orders that e replaces. A repeat of one of them, by its key of Once, does not.
 func (op *opening) yieldToOrder(e *effect) {
 	if in := &e.intent; op.active() && !e.waited && op.findIn(in.Instrument, e.decision) == nil {
-		op.yieldTo(e, op.run.calls)
+		op.yieldTo(e, op.run.Calls)
 	}
 }
 
@@ -328,22 +329,22 @@ func (op *opening) yieldToTarget(i market.Instrument) {
 
 // mayChange reports whether the current handler may change the orders. Warm-up repeats what an earlier
 // run has done, and OnStart and OnStop must not lose them in a restart.
-func (op *opening) mayChange() bool { return op.run.trading() || op.run.source == sourceMissed }
+func (op *opening) mayChange() bool { return op.run.Trading() || op.run.Source == run.SourceMissed }
 
 // cancel implements Context.Cancel, and reports whether that has dealt with d.
 func (op *opening) cancel(d risk.Cause) bool {
 	o := op.find(d)
 	waits := o != nil && o.state == orderWaits
-	if op.run.warming() && op.run.source != sourceMissed {
+	if op.run.Warming() && op.run.Source != run.SourceMissed {
 		return waits
 	}
 	if o != nil {
 		op.withdraw(o, endedCancelled)
 	}
-	if !op.run.commitsState() {
+	if !op.run.CommitsState() {
 		return waits
 	}
-	onlyParts := op.cancelParts(d) && op.run.blotter.order(d) == nil
+	onlyParts := op.cancelParts(d) && op.run.Blotter.Order(d) == nil
 	return waits || onlyParts || op.plainStop(d) != nil && op.defersCancel(d)
 }
 
@@ -351,7 +352,7 @@ func (op *opening) cancelAll() {
 	if len(op.of) == 0 || !op.mayChange() {
 		return
 	}
-	for _, i := range op.run.instruments {
+	for _, i := range op.run.Instruments {
 		for _, o := range op.in(i) {
 			if !inMissedRefill(op.run) || !o.isExit() {
 				op.withdraw(o, endedCancelled)
@@ -387,7 +388,7 @@ func (op *opening) hasBracket(entry risk.Cause) bool {
 func (op *opening) setLevels(entry risk.Cause, stopLoss, takeProfit market.Price) (_ risk.Intent, reason string) {
 	o := op.waiting(entry)
 	in := &o.intent
-	levels, bad := exitLevels(op.run.contract(in.Instrument), in.Side, 0, orders.Exits{StopLoss: stopLoss, TakeProfit: takeProfit})
+	levels, bad := exitLevels(op.run.Contract(in.Instrument), in.Side, 0, orders.Exits{StopLoss: stopLoss, TakeProfit: takeProfit})
 	if stopLoss != 0 {
 		levels.Trail = o.exits.Trail
 	}
@@ -431,7 +432,7 @@ func (op *opening) brackets(i market.Instrument, open []bracketView) []bracketVi
 
 func (op *opening) restate(a market.CorporateAction) {
 	for _, o := range op.in(a.Instrument) {
-		o.restate(a, op.run.contract(a.Instrument))
+		o.restate(a, op.run.Contract(a.Instrument))
 		op.noteChange(a.Instrument)
 	}
 }
@@ -447,7 +448,7 @@ func (op *opening) track(e *orders.Event) (hidden bool) {
 	if e.Kind == orders.EventClosed && e.StopPrice != 0 { // its successor need not wait any more
 		op.wake(0)
 	}
-	if o == nil || aboutRequest(e) || endsReplace(e) {
+	if o == nil || blotter.AboutRequest(e) || blotter.EndsReplace(e) {
 		return false
 	}
 	unsent := e.Kind == orders.EventRefused || e.Kind == orders.EventUnsent
@@ -498,10 +499,10 @@ func (op *opening) postpone(o *openingOrder, kind orders.EventKind, reason strin
 	if !o.mayRetry(kind, reason, isTransient(op.run, reason), op.selling()) {
 		return false
 	}
-	o.postpone(reason, op.run.instant)
+	o.postpone(reason, op.run.Instant)
 	op.hold(o, o.refusal)
 	op.noteChange(o.intent.Instrument)
-	op.capExit(o, op.run.blotter.position(o.intent.Instrument))
+	op.capExit(o, op.run.Blotter.Position(o.intent.Instrument))
 	return true
 }
 

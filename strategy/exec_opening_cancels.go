@@ -9,6 +9,7 @@ import (
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy/internal/blotter"
 	"github.com/failshut/failshut/strategy/internal/orderkey"
+	"github.com/failshut/failshut/strategy/internal/run"
 )
 
 // This file holds back the cancel of a protective stop at a closed market. A venue may leave that
@@ -37,13 +38,13 @@ func cancelTime(now, open time.Time) time.Time {
 
 // mustOutlastNight reports whether w is a protective stop at a closed market.
 func (op *opening) mustOutlastNight(w *blotter.Working) bool {
-	return w.StopPrice != 0 && !w.Closing && op.run.commitsState() && op.run.ordersAwaitOpen() && op.run.trading() &&
-		op.run.blotter.protects(w) && op.closedAt(w.Instrument, market.StampOf(op.run.now))
+	return w.StopPrice != 0 && !w.Closing && op.run.CommitsState() && op.run.OrdersAwaitOpen() && op.run.Trading() &&
+		op.run.Blotter.Protects(w) && op.closedAt(w.Instrument, market.StampOf(op.run.Now))
 }
 
 // defersCancel holds back the cancel of d if that is such a stop, and reports whether it is.
 func (op *opening) defersCancel(d risk.Cause) bool {
-	w := op.run.blotter.order(d)
+	w := op.run.Blotter.Order(d)
 	if w == nil || !op.mustOutlastNight(w) {
 		return false
 	}
@@ -51,9 +52,9 @@ func (op *opening) defersCancel(d risk.Cause) bool {
 	if op.holdsCancel(i, d) {
 		return true
 	}
-	due := op.run.now // a venue that takes a second stop needs no time for a later handler
-	if op.run.route(i).NoReversal {
-		due = cancelTime(op.run.now, afterOpenTime(op.run.cfg.Calendars[i], op.run.now, 0))
+	due := op.run.Now // a venue that takes a second stop needs no time for a later handler
+	if op.run.Route(i).NoReversal {
+		due = cancelTime(op.run.Now, afterOpenTime(op.run.Config.Calendars[i], op.run.Now, 0))
 	}
 	q := op.queue(i)
 	q.cancels = append(q.cancels, heldCancel{d, market.StampOf(due)})
@@ -81,7 +82,7 @@ func (x *exec) holdsCancel(i market.Instrument, d risk.Cause) bool {
 
 // hasOldStop reports whether there is such an order on the side of in.
 func (op *opening) hasOldStop(in *risk.Intent) bool {
-	return slices.ContainsFunc(op.run.blotter.in(in.Instrument), func(w *openOrder) bool {
+	return slices.ContainsFunc(op.run.Blotter.In(in.Instrument), func(w *blotter.OpenOrder) bool {
 		return w.Side == in.Side && !w.Closing && op.holdsCancel(w.Instrument, w.Decision)
 	})
 }
@@ -104,7 +105,7 @@ func (op *opening) successors(w *blotter.Working) []*openingOrder {
 func (op *opening) sendCancels(i market.Instrument, state string) {
 	op.dropCancels(i, func(c heldCancel, w *blotter.Working) bool {
 		next := op.successors(w)
-		due := market.StampOf(op.run.now) >= c.due && !op.run.cfg.StandIn // no handler could place a successor
+		due := market.StampOf(op.run.Now) >= c.due && !op.run.Config.StandIn // no handler could place a successor
 		if len(next) > 0 {
 			due = state == "" && op.exec.mayLiftStops(i, w.Side)
 		}
@@ -115,8 +116,8 @@ func (op *opening) sendCancels(i market.Instrument, state string) {
 		// An earlier kill switch or adjustment must not end what alone protects the position now.
 		for _, o := range next {
 			o.final = ""
-			o.since = market.StampOf(op.run.now)
-			o.requested = op.run.instant
+			o.since = market.StampOf(op.run.Now)
+			o.requested = op.run.Instant
 		}
 		return w.Closing
 	})
@@ -128,7 +129,7 @@ func (op *opening) keepOldStops(o *openingOrder) {
 	var kept []risk.Cause
 	op.dropCancels(o.intent.Instrument, func(c heldCancel, w *blotter.Working) bool {
 		keeps := w.Side == o.intent.Side && len(op.successors(w)) == 0
-		if keeps && op.run.source == sourceMissed {
+		if keeps && op.run.Source == run.SourceMissed {
 			kept = append(kept, c.stop)
 		}
 		return keeps
@@ -168,7 +169,7 @@ func (op *opening) dropCancels(i market.Instrument, done func(heldCancel, *blott
 	q := op.of[i]
 	before := len(q.cancels)
 	q.cancels = slices.DeleteFunc(slices.Clone(q.cancels), func(c heldCancel) bool {
-		w := op.run.blotter.order(c.stop)
+		w := op.run.Blotter.Order(c.stop)
 		return w == nil || w.Closing || done(c, w)
 	})
 	if len(q.cancels) < before {

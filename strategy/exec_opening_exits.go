@@ -5,6 +5,7 @@ import (
 
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/strategy/internal/orderkey"
+	"github.com/failshut/failshut/strategy/internal/run"
 )
 
 // This file holds the rules for the exits among the waiting orders. An exit waits as a quantity. A
@@ -15,7 +16,7 @@ import (
 const maxWaiting = 256
 
 func (op *opening) hasRoom(i market.Instrument) bool {
-	return !op.run.keepsExits() || len(op.in(i)) < maxWaiting
+	return !op.run.KeepsExits() || len(op.in(i)) < maxWaiting
 }
 
 // isExit reports whether o is a market or limit order that reduces the position.
@@ -29,7 +30,7 @@ func (o *openingOrder) isUnderWay() bool {
 // endKind returns the kind of the event that reports the end of the waiting order o. An exit from
 // trading hours ends like any order that the node does not send, which is what its strategy expects.
 func (op *opening) endKind(o *openingOrder) string {
-	if op.run.keepsExits() && o.isExit() && !op.closedAt(o.intent.Instrument, o.since) {
+	if op.run.KeepsExits() && o.isExit() && !op.closedAt(o.intent.Instrument, o.since) {
 		return kindRefused
 	}
 	return kindLapsed
@@ -45,15 +46,15 @@ func repeats(a, b *effect) bool {
 // from a call or a signal. Later in the night it is tried first, like the order of a target.
 func (op *opening) exitAwaitsOpen(e *effect) bool {
 	in := &e.intent
-	cal := op.run.cfg.Calendars[in.Instrument]
+	cal := op.run.Config.Calendars[in.Instrument]
 	if cal == nil || e.exit != in.Qty || in.Type != market.Market || e.oneAttempt || !orderkey.IsZero(e.after) {
 		return false
 	}
-	if !op.run.ordersAwaitOpen() || !op.run.trading() || !op.closedAt(in.Instrument, market.StampOf(op.run.now)) {
+	if !op.run.OrdersAwaitOpen() || !op.run.Trading() || !op.closedAt(in.Instrument, market.StampOf(op.run.Now)) {
 		return false
 	}
-	_, inBreak := cal.At(op.run.now)
-	return inBreak || op.run.now.Sub(cal.Previous(op.run.now).Close) <= closingGrace
+	_, inBreak := cal.At(op.run.Now)
+	return inBreak || op.run.Now.Sub(cal.Previous(op.run.Now).Close) <= run.ClosingGrace
 }
 
 // queuesBehind reports whether the request e has to wait because of o, so that the two cannot trade the
@@ -62,9 +63,9 @@ func (op *opening) queuesBehind(e *effect, o *openingOrder) bool {
 	switch {
 	case o.intent.Side != e.intent.Side || o.guards():
 		return false
-	case !op.run.keepsExits() || !o.isExit():
+	case !op.run.KeepsExits() || !o.isExit():
 		return o.state == orderWaits
-	case e.oneAttempt && !op.closedAt(e.intent.Instrument, market.StampOf(op.run.now)):
+	case e.oneAttempt && !op.closedAt(e.intent.Instrument, market.StampOf(op.run.Now)):
 		return false
 	}
 	return o.state == orderWaits || o.isUnderWay()
@@ -73,23 +74,23 @@ func (op *opening) queuesBehind(e *effect, o *openingOrder) bool {
 // repeatsAttempt reports whether e repeats an exit of an earlier handler that may be filling. One that
 // has been withdrawn does not count: if it fails, it neither waits again nor pages.
 func (op *opening) repeatsAttempt(e *effect) bool {
-	return op.run.keepsExits() && slices.ContainsFunc(op.in(e.intent.Instrument), func(o *openingOrder) bool {
-		return o.call != op.run.calls && o.isUnderWay() && o.final == "" && repeats(&o.effect, e)
+	return op.run.KeepsExits() && slices.ContainsFunc(op.in(e.intent.Instrument), func(o *openingOrder) bool {
+		return o.call != op.run.Calls && o.isUnderWay() && o.final == "" && repeats(&o.effect, e)
 	})
 }
 
 // adopt makes an exit wait that was not sent for the given reason. An entry gets one attempt, so that
 // part of a reversal ends.
 func (op *opening) adopt(s *sentExit, reason string) {
-	o := &openingOrder{effect: s.effect, closes: s.exit, since: op.run.wallOf(s.requested), requested: s.requested, call: s.call}
+	o := &openingOrder{effect: s.effect, closes: s.exit, since: op.run.WallOf(s.requested), requested: s.requested, call: s.call}
 	if o.opens() > 0 {
 		o.noEntry = reason
 	}
-	o.postpone(reason, op.run.instant)
+	o.postpone(reason, op.run.Instant)
 	op.succeed(o)
 	op.hold(o, o.refusal)
 	op.noteChange(o.intent.Instrument)
-	op.capExit(o, op.run.blotter.position(o.intent.Instrument))
+	op.capExit(o, op.run.Blotter.Position(o.intent.Instrument))
 }
 
 // succeed inserts o in the place of the orders that it replaces. A repeat continues their wait, so
@@ -104,7 +105,7 @@ func (op *opening) succeed(o *openingOrder) {
 	}
 	held := ""
 	for _, old := range op.in(o.intent.Instrument) {
-		if op.run.keepsExits() && old.call != o.call && old.state == orderWaits && old.isExit() && repeats(&old.effect, &o.effect) {
+		if op.run.KeepsExits() && old.call != o.call && old.state == orderWaits && old.isExit() && repeats(&old.effect, &o.effect) {
 			o.backoff = old.backoff
 			o.refusal = old.refusal
 			held = old.held
@@ -123,7 +124,7 @@ func (op *opening) yieldTo(e *effect, call uint64) {
 	for _, o := range op.in(e.intent.Instrument) {
 		switch {
 		case o.call == call, o.intent.Side != e.intent.Side, o.guards():
-		case !op.run.keepsExits(), !o.isExit(), repeats(&o.effect, e):
+		case !op.run.KeepsExits(), !o.isExit(), repeats(&o.effect, e):
 			op.withdraw(o, endedReplaced)
 		case o.opens() > 0 && o.noEntry == "":
 			o.noEntry = endedReplaced
@@ -135,9 +136,9 @@ func (op *opening) yieldTo(e *effect, call uint64) {
 // capExit cuts the waiting exit o to the position that a fill has left.
 func (op *opening) capExit(o *openingOrder, position market.Qty) {
 	in := &o.intent
-	room := op.run.contract(in.Instrument).ToLot(max(0, position*market.Qty(-in.Side.Sign())))
+	room := op.run.Contract(in.Instrument).ToLot(max(0, position*market.Qty(-in.Side.Sign())))
 	switch {
-	case !op.run.keepsExits() || o.state != orderWaits || !o.isExit() || room >= o.closes:
+	case !op.run.KeepsExits() || o.state != orderWaits || !o.isExit() || room >= o.closes:
 	case o.opens() == 0 && isDust(op.run, in, room):
 		op.end(o, endedFlat)
 	default:
@@ -149,12 +150,12 @@ func (op *opening) capExit(o *openingOrder, position market.Qty) {
 // takenBy returns how much of the position the order other, which has waited on the same side, leaves
 // out of the exit o. Immediate exits come first, because a resting one may never fill.
 func (op *opening) takenBy(other, o *openingOrder) market.Qty {
-	w := op.run.blotter.order(other.decision)
+	w := op.run.Blotter.Order(other.decision)
 	switch {
-	case op.run.keepsExits() && isImmediate(&o.effect) && !isImmediate(&other.effect):
+	case op.run.KeepsExits() && isImmediate(&o.effect) && !isImmediate(&other.effect):
 	case w != nil && w.StopPrice == 0:
 		return w.Leaves
-	case op.run.keepsExits() && other.state == orderWaits && isImmediate(&other.effect) && !isImmediate(&o.effect):
+	case op.run.KeepsExits() && other.state == orderWaits && isImmediate(&other.effect) && !isImmediate(&o.effect):
 		return other.closes
 	}
 	return 0
@@ -178,7 +179,7 @@ func (op *opening) takeExits(e *effect) (exits []sentExit) {
 		return nil
 	}
 	for _, o := range op.in(e.intent.Instrument) {
-		if op.run.keepsExits() && o.state == orderWaits && o.isExit() && o.intent.Side == e.intent.Side && !repeats(&o.effect, e) {
+		if op.run.KeepsExits() && o.state == orderWaits && o.isExit() && o.intent.Side == e.intent.Side && !repeats(&o.effect, e) {
 			s := sentExit{effect: o.effect, requested: o.requested}
 			s.exit = o.closes
 			s.intent.Qty = o.closes

@@ -17,7 +17,7 @@ func (op *opening) viewLeg(i market.Instrument, d risk.Cause) (_ legView, waits 
 	if o == nil || o.state != orderWaits {
 		return legView{}, false
 	}
-	quote, _ := op.run.cfg.Quotes.Quote(i)
+	quote, _ := op.run.Config.Quotes.Quote(i)
 	v := op.view(o, op.marketState(i, &quote), &quote)
 	trial := *o
 	trial.after = risk.Cause{} // that order may be the other leg

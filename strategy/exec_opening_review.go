@@ -12,6 +12,7 @@ import (
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy/internal/blotter"
 	"github.com/failshut/failshut/strategy/internal/orderkey"
+	"github.com/failshut/failshut/strategy/internal/run"
 	"github.com/failshut/failshut/strategy/internal/signed"
 )
 
@@ -26,9 +27,9 @@ type openingKey struct{}
 // wake makes sure that the orders are reviewed within d. It uses the message that closes bars, which waits
 // behind the market data and delivers the session timers first.
 func (op *opening) wake(d time.Duration) {
-	if due := max(1, op.run.instant+int64(d)); len(op.of) > 0 && (op.due == 0 || due < op.due) {
+	if due := max(1, op.run.Instant+int64(d)); len(op.of) > 0 && (op.due == 0 || due < op.due) {
 		op.due = due
-		op.run.scheduler.Wake(openingKey{}, d, wakeReview, nil)
+		op.run.Scheduler.Wake(openingKey{}, d, run.WakeReview, nil)
 	}
 }
 
@@ -36,17 +37,17 @@ func (op *opening) wake(d time.Duration) {
 func (op *opening) review(timersDue bool) error {
 	due := op.due
 	op.due = 0
-	if due > op.run.instant { // the message is for a bar, or the actor's clock is behind
-		op.wake(time.Duration(due - op.run.instant))
+	if due > op.run.Instant { // the message is for a bar, or the actor's clock is behind
+		op.wake(time.Duration(due - op.run.Instant))
 		return nil
 	}
-	if due == 0 || op.run.startup.beforeCatchUp() && !op.run.startup.runsWithoutBars() {
+	if due == 0 || op.run.Startup.BeforeCatchUp() && !op.run.Startup.RunsWithoutBars() {
 		return nil
 	}
-	op.run.beginRuntimeEvent("open")
-	op.run.leaveMarketData()
+	op.run.BeginRuntimeEvent("open")
+	op.run.LeaveMarketData()
 	selling, next := op.selling(), time.Duration(math.MaxInt64)
-	for _, i := range op.run.instruments {
+	for _, i := range op.run.Instruments {
 		q := op.of[i]
 		if q == nil {
 			continue
@@ -69,32 +70,32 @@ func (op *opening) review(timersDue bool) error {
 
 // nextReview returns how long the waiting orders in i can go without a review.
 func (op *opening) nextReview(i market.Instrument, q *openingQueue) time.Duration {
-	if night := afterOpenTime(op.run.cfg.Calendars[i], op.run.now, 0).Sub(op.run.now); night > 0 {
+	if night := afterOpenTime(op.run.Config.Calendars[i], op.run.Now, 0).Sub(op.run.Now); night > 0 {
 		for _, c := range q.cancels {
-			if wait := c.due.Time().Sub(op.run.now); wait > 0 {
+			if wait := c.due.Time().Sub(op.run.Now); wait > 0 {
 				night = min(night, wait)
 			}
 		}
 		return min(night, nightReview)
 	}
-	if q.tradable != 0 && time.Duration(op.run.instant-q.tradable) < firstReview {
+	if q.tradable != 0 && time.Duration(op.run.Instant-q.tradable) < firstReview {
 		return firstReview
 	}
-	return max(firstReview, min(reviewEvery, cmp.Or(op.run.cfg.MaxQuoteAge/2, reviewEvery)))
+	return max(firstReview, min(reviewEvery, cmp.Or(op.run.Config.MaxQuoteAge/2, reviewEvery)))
 }
 
 // advance takes the next step of each waiting order in i.
 func (op *opening) advance(i market.Instrument, q *openingQueue, timersDue, selling bool) {
-	quote, _ := op.run.cfg.Quotes.Quote(i)
+	quote, _ := op.run.Config.Quotes.Quote(i)
 	state := op.marketState(i, &quote)
 	switch state {
 	case "":
-		q.tradable = cmp.Or(q.tradable, op.run.instant)
+		q.tradable = cmp.Or(q.tradable, op.run.Instant)
 	case heldClosed:
 		q.tradable = 0
 	}
 	// The handlers see the first quote and the session timers before that, and may replace the orders.
-	trading := time.Duration(op.run.instant - q.tradable)
+	trading := time.Duration(op.run.Instant - q.tradable)
 	handlersFirst := timersDue || trading < firstReview
 	op.sendCancels(i, state)
 	for _, o := range q.orders {
@@ -166,12 +167,12 @@ func (op *opening) send(o *openingOrder, v *openingView) {
 
 // marketState returns what in the market keeps the orders in i from trading, or "".
 func (op *opening) marketState(i market.Instrument, q *feeds.Quote) string {
-	opened, open := op.run.cfg.Calendars[i].Trading(op.run.now)
-	age, sinceOpen := time.Duration(op.run.instant-q.Mono), op.run.now.Sub(opened)
-	switch limit := op.run.cfg.MaxQuoteAge; {
+	opened, open := op.run.Config.Calendars[i].Trading(op.run.Now)
+	age, sinceOpen := time.Duration(op.run.Instant-q.Mono), op.run.Now.Sub(opened)
+	switch limit := op.run.Config.MaxQuoteAge; {
 	case !open:
 		return heldClosed
-	case q.State != feeds.Live || op.run.hasGap(i):
+	case q.State != feeds.Live || op.run.HasGap(i):
 		return heldBook
 	case q.Status == market.StatusClosed, q.Status == market.StatusPreOpen:
 		return heldClosed
@@ -188,42 +189,42 @@ func (op *opening) marketState(i market.Instrument, q *feeds.Quote) string {
 // view collects the inputs for the next step of o. State is the result of marketState.
 func (op *opening) view(o *openingOrder, state string, q *feeds.Quote) openingView {
 	in := &o.intent
-	i, gate := in.Instrument, op.run.cfg.Gate(in.Instrument)
+	i, gate := in.Instrument, op.run.Config.Gate(in.Instrument)
 	v := openingView{
-		now: op.run.instant, wall: market.StampOf(op.run.now), calendar: op.run.cfg.Calendars[i], contract: op.run.contract(i),
+		now: op.run.Instant, wall: market.StampOf(op.run.Now), calendar: op.run.Config.Calendars[i], contract: op.run.Contract(i),
 		allowed: risk.Open, market: state, position: max(0, op.reducible(in)), firstLeg: !orderkey.IsZero(o.after) && op.find(o.after) != nil,
 	}
-	if op.run.cfg.Intervention != nil {
-		v.allowed, v.ban = op.run.cfg.Intervention(i, o.requested)
+	if op.run.Config.Intervention != nil {
+		v.allowed, v.ban = op.run.Config.Intervention(i, o.requested)
 	} else if gate.Why == risk.CodeTripped {
 		v.allowed, v.ban = gate.Mode, string(gate.Why)
 	}
 	if state == "" {
-		v.price = op.run.tradablePrice(i, in.Side)
-		if v.price == 0 || o.opens() > 0 && !tradable(q) {
+		v.price = op.run.TradablePrice(i, in.Side)
+		if v.price == 0 || o.opens() > 0 && !run.Tradable(q) {
 			v.market, v.price = heldBook, 0
-		} else if mid, ok := midOf(q); ok {
+		} else if mid, ok := run.MidOf(q); ok {
 			v.mid = mid.Price
 		}
 	}
-	if v.market == "" && o.opens() > 0 && op.run.keepsExits() {
+	if v.market == "" && o.opens() > 0 && op.run.KeepsExits() {
 		v.mark = entryMark(q, in.Side)
 	}
 	op.viewQueue(o, &v)
 	op.viewBlotter(o, &v)
 	v.awaitsFill = v.awaitsFill || op.awaitsTarget(o)
-	if o.isExit() && op.run.keepsExits() && v.closable < o.closes && isDust(op.run, in, v.closable) {
+	if o.isExit() && op.run.KeepsExits() && v.closable < o.closes && isDust(op.run, in, v.closable) {
 		v.closable = 0
 	}
 	if o.isExit() {
 		v.obstacle = cmp.Or(v.obstacle, op.exec.exitObstacle(&o.effect))
 	}
 	switch {
-	case op.run.warming(), (op.run.startup.reducesOnly() || op.run.lacksBars(i)) && o.opens() > 0:
+	case op.run.Warming(), (op.run.Startup.ReducesOnly() || op.run.LacksBars(i)) && o.opens() > 0:
 		v.obstacle = reasonWarmingUp
 	case gate.Mode != risk.Open && (gate.Mode != risk.ReduceOnly || o.opens() > 0):
 		v.obstacle = heldGate
-	case op.run.unknownBlocks(i, in.Side), o.opens() > 0 && op.run.blotter.uncertain(i):
+	case op.run.UnknownBlocks(i, in.Side), o.opens() > 0 && op.run.Blotter.Uncertain(i):
 		v.obstacle = heldUnknown
 	case v.obstacle == "" && o.request(&v).intent.LiftStops && !op.exec.mayLiftStops(i, in.Side):
 		v.obstacle = heldBook
@@ -239,7 +240,7 @@ func (op *opening) viewQueue(o *openingOrder, v *openingView) {
 		v.closable = op.uncovered(in)
 	}
 	for _, other := range op.in(in.Instrument) {
-		w, opposite := op.run.blotter.order(other.decision), other.intent.Side != in.Side
+		w, opposite := op.run.Blotter.Order(other.decision), other.intent.Side != in.Side
 		switch {
 		case opposite && other.guards() && in.Type != market.Stop:
 			v.stops = append(v.stops, other.intent.StopPrice)
@@ -255,23 +256,23 @@ func (op *opening) viewQueue(o *openingOrder, v *openingView) {
 		}
 	}
 	if v.closable < o.closes {
-		v.closable = op.run.sizingOf(in.Instrument, op.run.blotter.position(in.Instrument)).round(max(0, v.closable))
+		v.closable = op.run.SizingOf(in.Instrument, op.run.Blotter.Position(in.Instrument)).Round(max(0, v.closable))
 	}
 }
 
 // viewBlotter adds what follows from the open orders. O waits for those that are about to change the
 // position: one that is being cancelled, and for a while a stop that is about to fill.
 func (op *opening) viewBlotter(o *openingOrder, v *openingView) {
-	for _, open := range op.run.blotter.in(o.intent.Instrument) {
+	for _, open := range op.run.Blotter.In(o.intent.Instrument) {
 		w := &open.Working
-		protects := op.run.blotter.protects(w)
+		protects := op.run.Blotter.Protects(w)
 		switch {
-		case op.run.blotter.isAbandoned(w.Decision):
+		case op.run.Blotter.IsAbandoned(w.Decision):
 			continue
 		case w.Unknown:
 		case w.Closing:
 			v.obstacle = heldClosing
-		case protects && op.isAboutToFill(w, v.mid) && op.run.now.Before(o.deadline(v.calendar)):
+		case protects && op.isAboutToFill(w, v.mid) && op.run.Now.Before(o.deadline(v.calendar)):
 			v.obstacle = cmp.Or(v.obstacle, heldWorking)
 		}
 		switch {
@@ -289,7 +290,7 @@ func (op *opening) isAboutToFill(w *blotter.Working, mid market.Price) bool {
 	if mid == 0 || !atOrPast(w.Side, mid, w.StopPrice) {
 		return false
 	}
-	return !op.run.keepsExits() || w.Price == 0 || atOrPast(w.Side, w.Price, op.run.tradablePrice(w.Instrument, w.Side))
+	return !op.run.KeepsExits() || w.Price == 0 || atOrPast(w.Side, w.Price, op.run.TradablePrice(w.Instrument, w.Side))
 }
 
 // selling reports whether an immediate exit is under way in a market that is open. Entries may need its
@@ -297,7 +298,7 @@ func (op *opening) isAboutToFill(w *blotter.Working, mid market.Price) bool {
 func (op *opening) selling() bool {
 	for i, q := range op.of {
 		exits := slices.ContainsFunc(q.orders, func(o *openingOrder) bool { return o.closes > 0 && orderkey.IsZero(o.after) && isImmediate(&o.effect) })
-		if exits && !op.closedAt(i, market.StampOf(op.run.now)) {
+		if exits && !op.closedAt(i, market.StampOf(op.run.Now)) {
 			return true
 		}
 	}
@@ -361,8 +362,8 @@ func (op *opening) alert(o *openingOrder, reason, text string, left market.Qty) 
 	op.of[t.Instrument].shown = targetStatus{}
 	op.publish(t)
 	op.exec.keepReported(&t)
-	if op.run.logsUnreached() {
-		op.run.log.Warn("a waiting order ended before it had filled", "event", "target", "instrument", t.Instrument.String(),
+	if op.run.LogsUnreached() {
+		op.run.Log.Warn("a waiting order ended before it had filled", "event", "target", "instrument", t.Instrument.String(),
 			"side", o.intent.Side.String(), "remainder", left.String(), "reason", reason, "exit", t.Exit)
 	}
 }
@@ -387,17 +388,17 @@ func (op *opening) show(i market.Instrument, q *openingQueue) {
 	if o == nil {
 		if t := q.shown; t.State != 0 {
 			q.shown = targetStatus{}
-			op.publish(endOfStatus(t, op.run.blotter.position(i)))
+			op.publish(endOfStatus(t, op.run.Blotter.Position(i)))
 		}
 		return
 	}
 	reason, left := cmp.Or(o.held, heldClosed), o.intent.Qty
-	if w := op.run.blotter.order(o.decision); w != nil {
+	if w := op.run.Blotter.Order(o.decision); w != nil {
 		reason, left = heldWorking, w.Leaves
 	}
 	t := op.statusOf(o, targetWaiting, reason, left)
 	if !t.Exit && o.state == orderWaits {
-		t.Deadline = o.deadline(op.run.cfg.Calendars[i])
+		t.Deadline = o.deadline(op.run.Config.Calendars[i])
 	}
 	if t != q.shown {
 		q.shown = t
@@ -419,7 +420,7 @@ func endOfStatus(t targetStatus, position market.Qty) targetStatus {
 func (op *opening) statusOf(o *openingOrder, state targetProgress, reason string, left market.Qty) targetStatus {
 	i, remainder := o.intent.Instrument, left*market.Qty(o.intent.Side.Sign())
 	return targetStatus{
-		Instrument: i, State: state, Qty: op.run.blotter.position(i) + remainder, Remainder: remainder, Reason: reason,
+		Instrument: i, State: state, Qty: op.run.Blotter.Position(i) + remainder, Remainder: remainder, Reason: reason,
 		Since: o.since.Time(), Exit: o.closes > 0,
 	}
 }

@@ -14,9 +14,9 @@ func (op *opening) adoptSent(missed []blotter.Untold) {
 			journalled[e.Cause] = true
 		}
 	}
-	for _, i := range op.run.instruments {
+	for _, i := range op.run.Instruments {
 		for _, o := range op.in(i) {
-			switch sent := journalled[o.decision] || op.run.blotter.order(o.decision) != nil; {
+			switch sent := journalled[o.decision] || op.run.Blotter.Order(o.decision) != nil; {
 			case !sent || o.state != orderWaits:
 			case o.guards(): // the order manager keeps it
 				op.remove(o)

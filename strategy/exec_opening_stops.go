@@ -69,8 +69,8 @@ func (op *opening) uncovered(in *risk.Intent) market.Qty {
 
 // plainStop returns the open order d if it is a protective stop outside a bracket, or nil.
 func (op *opening) plainStop(d risk.Cause) *blotter.Working {
-	w := op.run.blotter.order(d)
-	if w == nil || w.Closing || !op.run.blotter.protects(w) || op.exec.isBracketExit(w) {
+	w := op.run.Blotter.Order(d)
+	if w == nil || w.Closing || !op.run.Blotter.Protects(w) || op.exec.isBracketExit(w) {
 		return nil
 	}
 	return w
@@ -99,7 +99,7 @@ func (op *opening) settleStops() {
 	}
 	for _, i := range changed {
 		for _, o := range op.in(i) {
-			if o.call == op.run.calls && o.pending() && o.intent.Type == market.Stop {
+			if o.call == op.run.Calls && o.pending() && o.intent.Type == market.Stop {
 				o.closes = op.closingPart(&o.effect)
 				op.splitEntry(o)
 			}
@@ -115,7 +115,7 @@ func (op *opening) settleStops() {
 
 // unsettle has the stops in i reviewed at the end of the handler call.
 func (op *opening) unsettle(i market.Instrument) {
-	if op.run.commitsState() && !slices.Contains(op.unsettled, i) {
+	if op.run.CommitsState() && !slices.Contains(op.unsettled, i) {
 		op.unsettled = append(op.unsettled, i)
 	}
 }
@@ -152,7 +152,7 @@ func (op *opening) cancelParts(d risk.Cause) (found bool) {
 		return false
 	}
 	for _, p := range [...]stopPart{restPart, entryPart} {
-		if part := withPart(d, p); op.run.blotter.order(part) != nil || op.find(part) != nil {
+		if part := withPart(d, p); op.run.Blotter.Order(part) != nil || op.find(part) != nil {
 			op.exec.cancelOrder(part)
 			found = true
 		}
@@ -162,10 +162,10 @@ func (op *opening) cancelParts(d risk.Cause) (found bool) {
 
 // cover places the waiting stop o for the part of the position that has none.
 func (op *opening) cover(o *openingOrder) {
-	if !op.run.commitsState() || o.state != orderWaits || !o.guards() || partOf(o.decision) != 0 {
+	if !op.run.CommitsState() || o.state != orderWaits || !o.guards() || partOf(o.decision) != 0 {
 		return
 	}
-	if op.hasOldStop(&o.intent) || op.awaitsTarget(o) || !orderkey.IsZero(o.after) || o.final != "" || op.run.instant < o.backoff.Until {
+	if op.hasOldStop(&o.intent) || op.awaitsTarget(o) || !orderkey.IsZero(o.after) || o.final != "" || op.run.Instant < o.backoff.Until {
 		return
 	}
 	qty := op.coverable(o, 0)
@@ -189,12 +189,12 @@ func (op *opening) awaitsTarget(o *openingOrder) bool {
 func (op *opening) coverable(o *openingOrder, placed market.Qty) market.Qty {
 	i := o.intent.Instrument
 	qty := min(o.closes, max(0, placed+op.uncovered(&o.intent)))
-	return op.run.sizingOf(i, op.run.blotter.position(i)).round(qty)
+	return op.run.SizingOf(i, op.run.Blotter.Position(i)).Round(qty)
 }
 
 // grow takes the next step of a stop whose first part has been sent.
 func (op *opening) grow(o *openingOrder, v *openingView) {
-	w := op.run.blotter.order(o.decision)
+	w := op.run.Blotter.Order(o.decision)
 	switch {
 	case w == nil:
 		op.continueAsRest(o, 0)
@@ -206,7 +206,7 @@ func (op *opening) grow(o *openingOrder, v *openingView) {
 		return
 	}
 	in := &o.intent
-	if in.StopPrice != w.StopPrice && !o.moved && !op.run.route(in.Instrument).Replace {
+	if in.StopPrice != w.StopPrice && !o.moved && !op.run.Route(in.Instrument).Replace {
 		op.move(o, v)
 		return
 	}
@@ -234,7 +234,7 @@ func (op *opening) move(o *openingOrder, v *openingView) {
 }
 
 func (op *opening) requestTerms(o *openingOrder, to amendment) {
-	op.exec.buffer(&effect{decision: op.run.decision(), waited: true, intent: risk.Intent{
+	op.exec.buffer(&effect{decision: op.run.NextKey(), waited: true, intent: risk.Intent{
 		Instrument: o.intent.Instrument, Side: o.intent.Side, Qty: to.Qty, Price: to.Price, StopPrice: to.StopPrice,
 		Paced: true, Amends: risk.Amends{Of: o.decision},
 	}})
@@ -275,7 +275,7 @@ func (op *opening) trackGrowth(o *openingOrder, e *orders.Event) {
 // waiting entry.
 func (op *opening) takesReplace(e *effect) bool {
 	w := op.plainStop(e.amended())
-	if w == nil || e.intent.Qty == 0 || !op.run.commitsState() || op.holdsCancel(w.Instrument, w.Decision) {
+	if w == nil || e.intent.Qty == 0 || !op.run.CommitsState() || op.holdsCancel(w.Instrument, w.Decision) {
 		return false
 	}
 	if o := op.findIn(w.Instrument, w.Decision); o != nil {
@@ -288,7 +288,7 @@ func (op *opening) takesReplace(e *effect) bool {
 // addReplace sends what it can of such a replace, and lets a larger quantity wait. At a venue
 // without replace, a new stop price waits with it.
 func (op *opening) addReplace(e *effect) {
-	w := op.run.blotter.order(e.amended())
+	w := op.run.Blotter.Order(e.amended())
 	if o := op.findIn(w.Instrument, w.Decision); o != nil {
 		op.remove(o)
 	}
@@ -296,7 +296,7 @@ func (op *opening) addReplace(e *effect) {
 		op.exec.buffer(new(*e)) // a copy, so that e stays on the stack
 		return
 	}
-	o := &openingOrder{state: orderGrows, since: market.StampOf(op.run.now), requested: op.run.instant, call: op.run.calls}
+	o := &openingOrder{state: orderGrows, since: market.StampOf(op.run.Now), requested: op.run.Instant, call: op.run.Calls}
 	o.decision = w.Decision
 	o.intent = risk.Intent{
 		Instrument: w.Instrument, Side: w.Side, Type: market.Stop, TIF: market.GTC, Qty: e.intent.Qty - filledOf(w),
@@ -307,7 +307,7 @@ func (op *opening) addReplace(e *effect) {
 	op.noteChange(w.Instrument)
 	op.unsettle(w.Instrument)
 
-	if to := &e.intent; to.StopPrice != 0 && (to.Price == 0 || w.Price != 0) && !op.run.route(w.Instrument).Replace {
+	if to := &e.intent; to.StopPrice != 0 && (to.Price == 0 || w.Price != 0) && !op.run.Route(w.Instrument).Replace {
 		o.intent.StopPrice = to.StopPrice
 		o.intent.Price = cmp.Or(to.Price, w.Price)
 		op.notify(o, orders.EventReplaced.String(), "")
@@ -329,7 +329,7 @@ func (op *opening) asRequested(w *blotter.Working) {
 		if o.state == orderGrows && o.decision == w.Decision {
 			w.Qty = filledOf(w) + o.intent.Qty
 			w.Leaves = o.intent.Qty
-			if !op.run.route(w.Instrument).Replace {
+			if !op.run.Route(w.Instrument).Replace {
 				w.StopPrice = o.intent.StopPrice
 			}
 		}

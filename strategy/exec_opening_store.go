@@ -9,14 +9,10 @@ import (
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy/internal/coding"
+	"github.com/failshut/failshut/strategy/internal/run"
 )
 
 // This file stores the orders that wait for the open, and resumes those of an earlier run.
-
-// openingKeys, followed by an instrument, is the key of its orders. A release without such orders takes the
-// entry for the target of an instrument that it lacks, so it logs and deletes it. The orders therefore cannot
-// return after that release has run the strategy. Another format needs another key.
-const openingKeys = commit.Targets + "orders in "
 
 // openingEntry is the stored form of an openingQueue.
 type openingEntry struct {
@@ -54,7 +50,7 @@ func (op *opening) save(changes []commit.Entry) []commit.Entry {
 		if q := op.of[i]; q != nil {
 			all.cancels = q.cancels
 		}
-		entry := commit.Entry{Key: openingKeys + i.String()}
+		entry := commit.Entry{Key: run.OpeningKeys + i.String()}
 		if len(all.orders)+len(all.cancels) > 0 {
 			entry = coding.EncodeEntry(entry.Key, &all, codeOpeningEntry)
 		}
@@ -66,10 +62,10 @@ func (op *opening) save(changes []commit.Entry) []commit.Entry {
 
 // load reads the stored orders before OnStart, so that every handler finds them in Context.Working.
 func (op *opening) load() {
-	for _, entry := range op.run.stored.Under(openingKeys) {
-		all, _ := coding.DecodeEntry(op.run.cfg.Commits, entry, codeOpeningEntry)
-		for _, i := range op.run.instruments {
-			if len(all.cancels) > 0 && entry.Key == openingKeys+i.String() {
+	for _, entry := range op.run.Stored.Under(run.OpeningKeys) {
+		all, _ := coding.DecodeEntry(op.run.Config.Commits, entry, codeOpeningEntry)
+		for _, i := range op.run.Instruments {
+			if len(all.cancels) > 0 && entry.Key == run.OpeningKeys+i.String() {
 				op.queue(i).cancels = all.cancels
 				op.changed[i] = true
 			}
@@ -77,12 +73,12 @@ func (op *opening) load() {
 		for n := range all.orders {
 			o := &all.orders[n]
 			i := o.intent.Instrument
-			if _, mine := op.run.places[i]; !mine {
-				op.run.log.Warn("a waiting order is not resumed by this strategy, which no longer has its instrument",
+			if _, mine := op.run.Places[i]; !mine {
+				op.run.Log.Warn("a waiting order is not resumed by this strategy, which no longer has its instrument",
 					"event", "target", "instrument", i.String())
 				continue
 			}
-			o.requested, o.held = min(op.run.instantOf(o.since), op.run.instant-1), heldClosed
+			o.requested, o.held = min(op.run.InstantOf(o.since), op.run.Instant-1), heldClosed
 			op.insert(o)
 			op.changed[i] = true
 		}
@@ -92,10 +88,10 @@ func (op *opening) load() {
 // reconcile lets the orders wait again that were committed as sent, but are neither open nor have a missed
 // event. The journal then lacks them, so they never left. In horizon mode they may have, and are given up.
 func (op *opening) reconcile(missed map[risk.Cause]bool) {
-	for _, i := range op.run.instruments {
+	for _, i := range op.run.Instruments {
 		for _, o := range op.in(i) {
 			switch {
-			case o.state != orderSent || missed[o.decision] || op.run.blotter.order(o.decision) != nil:
+			case o.state != orderSent || missed[o.decision] || op.run.Blotter.Order(o.decision) != nil:
 			case op.horizon:
 				op.remove(o)
 				op.alert(o, string(orders.ReasonUnsent), "", o.intent.Qty)
@@ -108,7 +104,7 @@ func (op *opening) reconcile(missed map[risk.Cause]bool) {
 
 // resume shows the orders, which the run's first commit expects, and begins to review them.
 func (op *opening) resume() {
-	for _, i := range op.run.instruments {
+	for _, i := range op.run.Instruments {
 		if q := op.of[i]; q != nil {
 			op.show(i, q)
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy/internal/coding"
+	"github.com/failshut/failshut/strategy/internal/run"
 )
 
 const openingCent = market.Price(10_000_000)
@@ -85,7 +86,7 @@ func TestWaitingOrderIsRetriedOnlyIfItNeverLeft(t *testing.T) {
 		{orders.EventRefused, risk.CodeLot, true, false},
 		{orders.EventRejected, risk.CodeRate, true, false},
 	} {
-		if got := o.mayRetry(c.kind, string(c.reason), isTransient((&runState{}), string(c.reason)), c.selling); got != c.want {
+		if got := o.mayRetry(c.kind, string(c.reason), isTransient((&run.State{}), string(c.reason)), c.selling); got != c.want {
 			t.Errorf("%+v: got %t", c, got)
 		}
 	}
@@ -118,7 +119,7 @@ func TestWaitingOrdersKeepTheirFormat(t *testing.T) {
 // Earlier releases delete every entry under commit.Targets that they do not resume, and decode only those
 // that are named for an instrument.
 func TestEarlierReleasesDropWaitingOrders(t *testing.T) {
-	name, isTarget := strings.CutPrefix(openingKeys+market.MustListed("SIM", "A").String(), commit.Targets)
+	name, isTarget := strings.CutPrefix(run.OpeningKeys+market.MustListed("SIM", "A").String(), commit.Targets)
 	if i, err := market.ParseInstrument(name); !isTarget || err == nil {
 		t.Errorf("the key %q is not deleted, or is read as a target in %s", name, i)
 	}

@@ -10,7 +10,7 @@ import (
 // placeEarly is place for a timer's handler that runs without bars. It reports whether the order was buffered.
 func (x *exec) placeEarly(in *risk.Intent, o *placeOptions, needsBars bool) (d risk.Cause, accepted bool) {
 	if needsBars {
-		e := effect{intent: *in, decision: x.run.decision()}
+		e := effect{intent: *in, decision: x.run.NextKey()}
 		x.refuse(e, reasonWarmingUp)
 		return e.decision, false
 	}
@@ -22,12 +22,12 @@ func (x *exec) placeEarly(in *risk.Intent, o *placeOptions, needsBars bool) (d r
 // exitsSince returns the reductions that were set since the given instant and are still under way.
 func (x *exec) exitsSince(instant int64) map[market.Instrument]missedTarget {
 	exits := map[market.Instrument]missedTarget{}
-	for _, i := range x.run.instruments {
+	for _, i := range x.run.Instruments {
 		a := x.goalsOf(i)[0]
 		if a == nil {
 			continue
 		}
-		w, held := a.target(), x.run.blotter.position(i)
+		w, held := a.target(), x.run.Blotter.Position(i)
 		if w.active && w.requested >= instant && w.weight == 0 && (held > w.qty && w.qty >= 0 || held < w.qty && w.qty <= 0) {
 			exits[i] = missedTarget{qty: w.qty, price: w.price}
 		}
@@ -38,7 +38,7 @@ func (x *exec) exitsSince(instant int64) map[market.Instrument]missedTarget {
 // mergeMissed applies the missed bars to the targets that have resumed before them. The given exits are
 // more recent than those bars.
 func (x *exec) mergeMissed(exits map[market.Instrument]missedTarget) {
-	for _, i := range x.run.instruments {
+	for _, i := range x.run.Instruments {
 		a := x.goalsOf(i)[0]
 		if exit, ok := exits[i]; ok {
 			x.downtime.keepExit(i, exit)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/run"
 )
 
 // maxPairs bounds the pairs that are under way. Beyond it, the oldest is no longer followed.
@@ -29,9 +30,9 @@ type pair struct {
 //
 // It sends no orders, and never touches the part of a request that reduces a position.
 type pairs struct {
-	run  *runState
+	run    *run.State
 	report *reporter
-	exec pairsHost
+	exec   pairsHost
 
 	entries []pairLeg // of the current handler call
 	missed  []pairLeg // plain entries of missed bars, until the targets of those bars are set
@@ -47,8 +48,8 @@ type pairsHost interface {
 	endLeg(l *pairLeg, reason string)
 }
 
-func newPairs(rs *runState, report *reporter, exec pairsHost) pairs {
-return pairs{run: rs, report: report, exec: exec}
+func newPairs(rs *run.State, report *reporter, exec pairsHost) pairs {
+	return pairs{run: rs, report: report, exec: exec}
 }
 
 // addOrder adds the plain entry l, on top of the call's earlier ones.
@@ -164,8 +165,8 @@ func (ps *pairs) begin(legs []pairLeg) {
 	if p != nil && !slices.ContainsFunc(legs, func(l pairLeg) bool { return !l.repeats }) {
 		return
 	}
-	_, old := ps.run.lateEventInstant()
-	old = old || ps.run.lateDelay() > 0
+	_, old := ps.run.LateEventInstant()
+	old = old || ps.run.LateDelay() > 0
 	view := ps.view(legs)
 	view.late = view.late || slices.ContainsFunc(legs, func(l pairLeg) bool { return l.reason == endedLate })
 	phase, end := view.firstVerdict(!old && legs[0].missedBy == 0)
@@ -218,12 +219,12 @@ func (ps *pairs) view(legs []pairLeg) (sum pairView) {
 	return sum
 }
 
-func (ps *pairs) filled(l *pairLeg) float64 { return l.filled(ps.run.blotter.position(l.instrument)) }
+func (ps *pairs) filled(l *pairLeg) float64 { return l.filled(ps.run.Blotter.Position(l.instrument)) }
 
 // judge renews the verdicts of the pairs that have not started. It must precede each review of
 // waiting entries.
 func (ps *pairs) judge() {
-	if len(ps.all) == 0 || ps.run.startup.beforeCatchUp() {
+	if len(ps.all) == 0 || ps.run.Startup.BeforeCatchUp() {
 		return
 	}
 	for _, p := range ps.all {

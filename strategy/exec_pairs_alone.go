@@ -8,7 +8,9 @@ import (
 
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
+	"github.com/failshut/failshut/strategy/internal/blotter"
 	"github.com/failshut/failshut/strategy/internal/orderkey"
+	"github.com/failshut/failshut/strategy/internal/run"
 )
 
 // This file reports the leg of a pair that is missing while the other side is held.
@@ -23,9 +25,9 @@ type pairsTimer struct{}
 
 // wake makes sure that the pairs are reviewed within d. Its message also reviews the waiting orders.
 func (ps *pairs) wake(d time.Duration) {
-	if due := max(1, ps.run.instant+int64(d)); len(ps.all) > 0 && (ps.due == 0 || due < ps.due) {
+	if due := max(1, ps.run.Instant+int64(d)); len(ps.all) > 0 && (ps.due == 0 || due < ps.due) {
 		ps.due = due
-		ps.run.scheduler.Wake(pairsTimer{}, d, wakeReview, nil)
+		ps.run.Scheduler.Wake(pairsTimer{}, d, run.WakeReview, nil)
 	}
 }
 
@@ -42,7 +44,7 @@ func (ps *pairs) onOrder(e *orders.Event) {
 		ps.wake(aloneAfter)
 	}
 	switch d := e.Cause; {
-	case orderkey.IsZero(d), aboutRequest(e), endsReplace(e):
+	case orderkey.IsZero(d), blotter.AboutRequest(e), blotter.EndsReplace(e):
 	case e.Kind == orders.EventRejected:
 		ps.noteEnd(e.Instrument, d, heldRejected, e.Text)
 	case e.Kind == orders.EventRepeated:
@@ -56,11 +58,11 @@ func (ps *pairs) onOrder(e *orders.Event) {
 func (ps *pairs) review() {
 	due := ps.due
 	ps.due = 0
-	if due > ps.run.instant { // the message is for a bar, or the actor's clock is behind
-		ps.wake(time.Duration(due - ps.run.instant))
+	if due > ps.run.Instant { // the message is for a bar, or the actor's clock is behind
+		ps.wake(time.Duration(due - ps.run.Instant))
 		return
 	}
-	if due == 0 || ps.run.startup.beforeCatchUp() { // resume sets the timer again
+	if due == 0 || ps.run.Startup.BeforeCatchUp() { // resume sets the timer again
 		return
 	}
 	for _, p := range ps.all {
@@ -80,7 +82,7 @@ func (ps *pairs) reviewPair(p *pair) (open bool) {
 		held[l.side] = max(held[l.side], ps.filled(l))
 	}
 	if max(held[market.Buy], held[market.Sell]) > 0 {
-		p.filledAt = cmp.Or(p.filledAt, market.StampOf(ps.run.now))
+		p.filledAt = cmp.Or(p.filledAt, market.StampOf(ps.run.Now))
 	}
 	for n := range p.legs {
 		if l := &p.legs[n]; !l.settled && ps.reviewLeg(p, l, held[l.side.Opposite()]) {
@@ -110,18 +112,18 @@ func (ps *pairs) reviewLeg(p *pair, l *pairLeg, other float64) (open bool) {
 	case v.reason == heldQueued: // a large portfolio takes its time
 		ps.wake(entryTime)
 		return true
-	case ps.awaits(afterOpenTime(ps.run.cfg.Calendars[l.instrument], p.filledAt.Time(), entryTime)):
+	case ps.awaits(afterOpenTime(ps.run.Config.Calendars[l.instrument], p.filledAt.Time(), entryTime)):
 		return true // but no longer, because a target that the strategy keeps repeating never ends
 	}
 	ps.page(p, l, cmp.Or(v.reason, heldUnfilled))
-	l.reported = market.StampOf(ps.run.now)
+	l.reported = market.StampOf(ps.run.Now)
 	ps.wake(pageDelivery)
 	return true
 }
 
 // awaits reports whether t is in the future, and then schedules a review for it.
 func (ps *pairs) awaits(t time.Time) bool {
-	left := t.Sub(ps.run.now)
+	left := t.Sub(ps.run.Now)
 	if left > 0 {
 		ps.wake(left)
 	}
@@ -143,12 +145,12 @@ func (ps *pairs) page(p *pair, l *pairLeg, reason string) {
 	}
 	qty := l.onSide(max(l.from, l.to))
 	t := targetStatus{
-		Instrument: l.instrument, State: targetUnreached, Qty: qty, Remainder: qty - ps.run.blotter.position(l.instrument),
+		Instrument: l.instrument, State: targetUnreached, Qty: qty, Remainder: qty - ps.run.Blotter.Position(l.instrument),
 		Reason: reason, Text: l.text, Since: p.filledAt.Time(), Hedge: true, Unhedged: strings.Join(names, ", "),
 	}
 	ps.report.status(t)
-	if ps.run.logsUnreached() {
-		ps.run.log.Warn("one side of a pair has traded without the other", "event", "target", "held", t.Unhedged,
+	if ps.run.LogsUnreached() {
+		ps.run.Log.Warn("one side of a pair has traded without the other", "event", "target", "held", t.Unhedged,
 			"instrument", l.instrument.String(), "remainder", t.Remainder.String(), "reason", reason)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/run"
 	"github.com/failshut/failshut/strategy/internal/signed"
 )
 
@@ -14,17 +15,17 @@ import (
 
 // mayPair reports whether an entry in i could be the leg of a pair.
 func (x *exec) mayPair(i market.Instrument) bool {
-	if len(x.run.instruments) < 2 || !x.run.judgesPairs() {
+	if len(x.run.Instruments) < 2 || !x.run.JudgesPairs() {
 		return false
 	}
-	_, mine := x.run.places[i]
+	_, mine := x.run.Places[i]
 	return mine
 }
 
 // mayEnter reports whether e is a new plain order that could add risk.
 func (x *exec) mayEnter(e *effect) bool {
 	plain := e.goal == nil && !e.ofBracket && !e.amends()
-	return plain && !e.intent.ReduceOnly && x.run.blotter.order(e.decision) == nil && !x.isSpent(e)
+	return plain && !e.intent.ReduceOnly && x.run.Blotter.Order(e.decision) == nil && !x.isSpent(e)
 }
 
 // noteOrderLeg takes a plain order before any rule has cut it. A stop may never trade, so it is no leg.
@@ -38,15 +39,15 @@ func (x *exec) noteOrderLeg(e *effect) {
 	if exit > 0 && x.opening.active() {
 		exit = min(exit, x.opening.closingPart(e))
 	}
-	if x.run.source == sourceMissed || x.hasLaterFills() {
+	if x.run.Source == run.SourceMissed || x.hasLaterFills() {
 		exit = max(exit, -l.onSide(x.downtime.held(in.Instrument)))
 	}
-	if x.run.source == sourceMissed {
-		l.missedBy = x.run.calls
+	if x.run.Source == run.SourceMissed {
+		l.missedBy = x.run.Calls
 		l.reason = endedLate
 	}
-	if in.Qty > exit && (x.run.trading() || l.missedBy != 0) {
-		l.from = max(0, l.onSide(x.run.blotter.position(in.Instrument)))
+	if in.Qty > exit && (x.run.Trading() || l.missedBy != 0) {
+		l.from = max(0, l.onSide(x.run.Blotter.Position(in.Instrument)))
 		l.to = l.from + in.Qty - exit
 		x.pairs.addOrder(l)
 	}
@@ -59,13 +60,13 @@ func (x *exec) targetLeg(i market.Instrument, qty market.Qty, o *targetOptions) 
 		l.side = signed.Side(market.Qty(cmp.Compare(o.weight, 0)))
 		l.to = 0
 	}
-	l.from = max(0, l.onSide(x.run.blotter.position(i)))
+	l.from = max(0, l.onSide(x.run.Blotter.Position(i)))
 	return l
 }
 
 // noteTargetLeg takes a target before any rule has cut it.
 func (x *exec) noteTargetLeg(i market.Instrument, qty market.Qty, o *targetOptions) {
-	if !x.mayPair(i) || !x.run.trading() {
+	if !x.mayPair(i) || !x.run.Trading() {
 		return
 	}
 	l := x.targetLeg(i, qty, o)
@@ -108,7 +109,7 @@ func (x *exec) viewLeg(l *pairLeg) legView {
 		if v, waits := x.opening.viewLeg(l.instrument, d); waits {
 			return v
 		}
-		if x.run.blotter.order(d) != nil {
+		if x.run.Blotter.Order(d) != nil {
 			return legView{state: legSent}
 		}
 	}

@@ -5,25 +5,26 @@ import (
 
 	"github.com/failshut/failshut/internal/util/commit"
 	"github.com/failshut/failshut/strategy/internal/coding"
+	"github.com/failshut/failshut/strategy/internal/run"
 )
 
-// pairsKey holds the pairs. Like an entry under openingKeys, an earlier release logs and deletes it.
+// pairsKey holds the pairs. Like an entry under OpeningKeys, an earlier release logs and deletes it.
 const pairsKey = commit.Targets + "open pairs"
 
 func (ps *pairs) noteChange() {
-	if ps.run.commitsState() {
+	if ps.run.CommitsState() {
 		ps.changed = true
-		ps.run.uncommitted.need(commitSoon)
+		ps.run.Uncommitted.Need(run.CommitSoon)
 	}
 }
 
 // load reads the pairs of an earlier run. Those that have not started wait for a new verdict.
 func (ps *pairs) load() {
-	if !ps.run.judgesPairs() {
+	if !ps.run.JudgesPairs() {
 		return
 	}
-	entry := commit.Entry{Key: pairsKey, Value: ps.run.stored.Get(pairsKey)}
-	ps.all, ps.changed = coding.DecodeEntry(ps.run.cfg.Commits, entry, codePairs)
+	entry := commit.Entry{Key: pairsKey, Value: ps.run.Stored.Get(pairsKey)}
+	ps.all, ps.changed = coding.DecodeEntry(ps.run.Config.Commits, entry, codePairs)
 	for _, p := range ps.all {
 		p.legs = slices.DeleteFunc(p.legs, func(l pairLeg) bool { return !l.side.Valid() })
 		if p.phase != pairStarted {

@@ -13,15 +13,15 @@ func (x *exec) roleOf(i market.Instrument, d risk.Cause) (rest, exit bool) {
 
 // forgetRests ends each Rest without cancelling its order, which the next one adopts.
 func (x *exec) forgetRests() {
-	for _, i := range x.run.instruments {
+	for _, i := range x.run.Instruments {
 		for side, a := range x.goalsOf(i) {
 			if a == nil || side == 0 {
 				continue
 			}
 			if a.hasOrder() {
-				x.run.blotter.release(a.order)
+				x.run.Blotter.Release(a.order)
 			}
-			x.run.scheduler.Cancel(a.key)
+			x.run.Scheduler.Cancel(a.key)
 			x.goalSets.Of(i).goalSet[side] = nil
 		}
 	}
@@ -30,7 +30,7 @@ func (x *exec) forgetRests() {
 // forgetQuotes drops the quote of each target's latest order, which a restart does not keep. On bars, an
 // order that was lost is then retried at once, and so still fills in the next bar.
 func (x *exec) forgetQuotes() {
-	for _, i := range x.run.instruments {
+	for _, i := range x.run.Instruments {
 		if a := x.goalsOf(i)[0]; a != nil {
 			a.target().sentAt = touch{}
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy/internal/blotter"
+	"github.com/failshut/failshut/strategy/internal/run"
 	"github.com/failshut/failshut/strategy/internal/signed"
 )
 
@@ -71,32 +72,32 @@ func (m *levelMoves) discard() {
 // protect takes the level of a call of Target, and moves the stop if that side is held or being entered.
 func (x *exec) protect(i market.Instrument, qty market.Qty, o *targetOptions) {
 	sign := cmp.Or(cmp.Compare(o.weight, 0), cmp.Compare(qty, 0))
-	side, held := signed.Side(market.Qty(-sign)), x.run.blotter.position(i)*market.Qty(sign)
+	side, held := signed.Side(market.Qty(-sign)), x.run.Blotter.Position(i)*market.Qty(sign)
 	a := x.goalsOf(i)[0]
 	entering := a != nil && a.hasOrder() && x.has(a, side.Opposite())
-	if sign == 0 || held <= 0 && !entering || !x.run.trading() {
+	if sign == 0 || held <= 0 && !entering || !x.run.Trading() {
 		return
 	}
 	in := risk.Intent{Instrument: i, Side: side, Type: market.Stop, Protect: x.levelOnTick(i, side, o.stop)}
-	if x.opening.keepPositionStop(i) || slices.ContainsFunc(x.run.blotter.in(i), isClosingStop) {
+	if x.opening.keepPositionStop(i) || slices.ContainsFunc(x.run.Blotter.In(i), isClosingStop) {
 		x.levels.forget(i)
 	}
 	if in.Protect == x.levels.latest[i] {
 		return
 	}
 	if reason := x.moveRefusal(&in, held > 0, o); reason != "" {
-		x.refuse(effect{intent: in, decision: x.run.decision()}, reason)
+		x.refuse(effect{intent: in, decision: x.run.NextKey()}, reason)
 		return
 	}
-	x.run.uncommitted.need(commitBeforeOrders)
+	x.run.Uncommitted.Need(run.CommitBeforeOrders)
 	x.levels.add(in)
 }
 
-func isClosingStop(w *openOrder) bool { return w.Closing && w.StopPrice != 0 }
+func isClosingStop(w *blotter.OpenOrder) bool { return w.Closing && w.StopPrice != 0 }
 
 // levelOnTick rounds the level of a stop on side so that it is no looser, or returns invalidLevel.
 func (x *exec) levelOnTick(i market.Instrument, side market.Side, level market.Price) market.Price {
-	c := x.run.contract(i)
+	c := x.run.Contract(i)
 	price, err := c.ToTick(level, side == market.Sell)
 	if level < max(1, c.Tick) || err != nil || price <= 0 { // a bare 95 is 0.000000095
 		return invalidLevel
@@ -109,17 +110,17 @@ func (x *exec) levelOnTick(i market.Instrument, side market.Side, level market.P
 func (x *exec) moveRefusal(in *risk.Intent, held bool, o *targetOptions) string {
 	i := in.Instrument
 	passed := x.downtime.passed(&risk.Intent{Instrument: i, Side: in.Side, StopPrice: in.Protect})
-	loosens := func(w *openOrder) bool {
-		return w.Side == in.Side && x.run.blotter.protects(&w.Working) && !atOrPast(w.Side, w.StopPrice, in.Protect)
+	loosens := func(w *blotter.OpenOrder) bool {
+		return w.Side == in.Side && x.run.Blotter.Protects(&w.Working) && !atOrPast(w.Side, w.StopPrice, in.Protect)
 	}
 	switch {
 	case in.Protect == invalidLevel, passed && !held:
 		return reasonBadProtect
 	case x.shields(i):
 		return endedLate
-	case x.stateLost() && (passed || slices.ContainsFunc(x.run.blotter.in(i), loosens)):
+	case x.stateLost() && (passed || slices.ContainsFunc(x.run.Blotter.In(i), loosens)):
 		return reasonStateLost
-	case passed && (o.late || !x.run.targetsStand()):
+	case passed && (o.late || !x.run.TargetsStand()):
 		return string(risk.CodeStopReached)
 	}
 	return ""
@@ -130,13 +131,13 @@ func (x *exec) sendLevels() {
 	for _, in := range x.levels.take() {
 		if err := x.sendLevel(in); err != nil {
 			x.levels.forget(in.Instrument)
-			x.refuse(effect{intent: in, decision: x.run.decision()}, reasonOf(err))
+			x.refuse(effect{intent: in, decision: x.run.NextKey()}, reasonOf(err))
 		}
 	}
 }
 
 func (x *exec) sendLevel(in risk.Intent) error {
-	to := x.run.route(in.Instrument)
+	to := x.run.Route(in.Instrument)
 	in.Amends.Of = stoprule.PositionKey("") // it creates no order
 	x.complete(&in, risk.Cause{}, to.Account)
 	return to.Desk.Place(in)
@@ -155,17 +156,17 @@ func (x *exec) endLevel(i market.Instrument) {
 // back what its stop has sold, again and again. A reversal is then cut to the part that closes.
 func (x *exec) protectEntry(in *risk.Intent, level market.Price) bool {
 	i, side := in.Instrument, in.Side.Opposite()
-	closes := x.run.blotter.position(i) * market.Qty(side.Sign())
+	closes := x.run.Blotter.Position(i) * market.Qty(side.Sign())
 	if level == 0 || in.Qty <= closes {
 		return true
 	}
 	level = x.levelOnTick(i, side, level)
 	reached := func(price market.Price) bool { return price != 0 && atOrPast(side, price, level) }
-	if level != invalidLevel && !reached(x.run.tradablePrice(i, side)) && !reached(in.Price) {
+	if level != invalidLevel && !reached(x.run.TradablePrice(i, side)) && !reached(in.Price) {
 		in.Protect = level
 		return true
 	}
-	if closes = x.run.sizingOf(i, closes).round(closes); closes > 0 {
+	if closes = x.run.SizingOf(i, closes).Round(closes); closes > 0 {
 		in.Qty = closes
 		in.ReduceOnly = true
 	}
@@ -179,7 +180,7 @@ func (x *exec) trackPositionStop(e *orders.Event, ended bool) {
 		x.levels.forget(e.Instrument)
 	}
 	if (e.Kind == orders.EventAccepted || e.Kind == orders.EventReplaced) && e.Leaves > 0 && stoprule.IsPositionKey(e.Cause) {
-		x.run.blotter.add(blotter.Working{
+		x.run.Blotter.Add(blotter.Working{
 			Order: e.Order, Decision: e.Cause, Instrument: e.Instrument, Side: e.Side, Qty: e.Qty, Leaves: e.Leaves,
 			Price: e.Price, StopPrice: e.StopPrice,
 		})

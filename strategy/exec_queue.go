@@ -8,6 +8,7 @@ import (
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/run"
 )
 
 // directTargets is the number of targets that one handler call can set without the queue. Their
@@ -35,7 +36,7 @@ const heldQueued = "queued"
 // A target whose order is refused for a rate or a capacity returns to the end of its lane (requeue).
 // It leaves the queue when it has ended and has no order.
 type targetQueue struct {
-	run    *runState
+	run    *run.State
 	report *reporter
 	limits *pacing
 	exec   queueHost
@@ -85,7 +86,7 @@ type episode struct {
 	reported []string // reasons for waiting
 }
 
-func newTargetQueue(rs *runState, report *reporter, limits *pacing, exec queueHost, budget *cashBudget) targetQueue {
+func newTargetQueue(rs *run.State, report *reporter, limits *pacing, exec queueHost, budget *cashBudget) targetQueue {
 	return targetQueue{run: rs, report: report, limits: limits, exec: exec, budget: budget}
 }
 
@@ -102,7 +103,7 @@ func (q *targetQueue) inFlight() int { return q.inPhase[starting] + q.inPhase[fi
 // full is set, the handler call has no room for another order.
 func (q *targetQueue) admit(a *goalState, repeated, full bool) {
 	switch {
-	case repeated && a.hasOrder() && !q.batch, repeated && a.pace.paced(), !q.run.trading():
+	case repeated && a.hasOrder() && !q.batch, repeated && a.pace.paced(), !q.run.Trading():
 	case q.batch:
 		q.join(a)
 	case slices.Contains(q.direct[:q.directs], a):
@@ -127,7 +128,7 @@ func (q *targetQueue) beginBatch() {
 	q.changed = true
 	q.awaits = ""
 	if !q.hasQueued() {
-		q.progress = q.run.instant
+		q.progress = q.run.Instant
 	}
 	for _, a := range q.direct[:q.directs] {
 		q.join(a)
@@ -158,7 +159,7 @@ func (q *targetQueue) join(a *goalState) {
 	p.weighted = false
 	p.served = false
 	p.retries = 0
-	p.since = market.StampOf(q.run.now)
+	p.since = market.StampOf(q.run.Now)
 }
 
 // enlist sends the next orders of a through the queue, so that targets which wake together or keep
@@ -172,7 +173,7 @@ func (q *targetQueue) enlist(a *goalState) {
 
 // rejoin is enlist for a target whose order has failed.
 func (q *targetQueue) rejoin(a *goalState) {
-	a.pace.since = market.StampOf(q.run.now) // the next order must not fill at an earlier open
+	a.pace.since = market.StampOf(q.run.Now) // the next order must not fill at an earlier open
 	a.pace.served = false
 	q.enlist(a)
 }
@@ -221,15 +222,15 @@ func (q *targetQueue) requeue(a *goalState, reason string) bool {
 	if !p.paced() || !a.target().active || p.retries == maxRetries {
 		return false
 	}
-	if a.stands() && !q.large && !q.run.onHistory() { // its own backoff is enough
+	if a.stands() && !q.large && !q.run.OnHistory() { // its own backoff is enough
 		return false
 	}
 	code, others := risk.Code(reason), q.inFlight() > 1
 	switch {
 	case code == risk.CodeRate, code == risk.CodeNoCapacity, reason == reasonFull, code == risk.CodeOpenOrders && !others:
-		q.resume = q.run.instant + retryAfter
+		q.resume = q.run.Instant + retryAfter
 	case others && (code == risk.CodeOpenOrders || code == risk.CodeLiveValue),
-		isExposure(reason) && q.run.fillsAtNextOpen() && p.weighted && p.lane != reducing && q.inLane[reducing] > 0:
+		isExposure(reason) && q.run.FillsAtNextOpen() && p.weighted && p.lane != reducing && q.inLane[reducing] > 0:
 		q.awaits = reason
 	default:
 		return false
@@ -252,8 +253,8 @@ func (q *targetQueue) head() *goalState {
 
 // drain gives the queued targets their turns, as far as the limits allow.
 func (q *targetQueue) drain() error {
-	if q.turnsAt != q.run.instant {
-		q.turnsAt = q.run.instant
+	if q.turnsAt != q.run.Instant {
+		q.turnsAt = q.run.Instant
 		q.turns = 0
 	}
 	for a, first := q.head(), true; a != nil; a, first = q.head(), false {
@@ -266,7 +267,7 @@ func (q *targetQueue) drain() error {
 		}
 		if first { // so that the Decisions of a handler's own orders do not depend on the queue
 			q.beginEvent()
-			q.run.leaveMarketData()
+			q.run.LeaveMarketData()
 		}
 		if err := q.giveTurn(a); err != nil {
 			return err
@@ -276,14 +277,14 @@ func (q *targetQueue) drain() error {
 }
 
 // beginEvent gives the next requests the Decisions of the queue.
-func (q *targetQueue) beginEvent() { q.run.beginRuntimeEvent(heldQueued) }
+func (q *targetQueue) beginEvent() { q.run.BeginRuntimeEvent(heldQueued) }
 
 // giveTurn lets the queued target a take its next step.
 func (q *targetQueue) giveTurn(a *goalState) error {
 	p, w := &a.pace, a.target()
 	q.turns++
 	if p.retries == 0 {
-		q.progress = q.run.instant
+		q.progress = q.run.Instant
 	}
 	if q.fund(a) {
 		p.access = hasTurn
@@ -293,7 +294,7 @@ func (q *targetQueue) giveTurn(a *goalState) error {
 	p.served = true
 	w.held = ""
 	if !w.stands { // its TTL starts at its turn
-		w.requested = q.run.instant
+		w.requested = q.run.Instant
 	}
 	return q.exec.step(a, w.next)
 }
@@ -330,19 +331,19 @@ func (q *targetQueue) fund(a *goalState) bool {
 func (q *targetQueue) cut(a *goalState, need, most market.Qty) {
 	i := a.key.instrument
 	q.exec.reportCut(a, need-most)
-	a.target().qty = q.run.blotter.position(i) + most
+	a.target().qty = q.run.Blotter.Position(i) + most
 	q.report.held(reasonCash)
-	if q.run.firstWarning(reasonCash) {
-		q.run.log.Warn("a purchase by weight was reduced to the available cash",
+	if q.run.FirstWarning(reasonCash) {
+		q.run.Log.Warn("a purchase by weight was reduced to the available cash",
 			"instrument", i.String(), "wanted", need.String(), "qty", most.String())
 	}
 }
 
 // wakeWithin makes sure that a message arrives within d.
 func (q *targetQueue) wakeWithin(d time.Duration) {
-	if due := q.run.instant + int64(d); q.wake <= q.run.instant || q.wake > due {
+	if due := q.run.Instant + int64(d); q.wake <= q.run.Instant || q.wake > due {
 		q.wake = due
-		q.run.scheduler.Wake(goalKey{}, d, wakeGoal, goalKey{})
+		q.run.Scheduler.Wake(goalKey{}, d, run.WakeGoal, goalKey{})
 	}
 }
 
@@ -357,7 +358,7 @@ func (q *targetQueue) drop(reason string, from lane) (n int) {
 			a := next.Value.(*goalState)
 			next = next.Next()
 			w := a.target()
-			if from != reducing && w.within.time != 0 && market.StampOf(q.run.now) < w.deadline(q.run.cfg.Calendars[a.key.instrument]) {
+			if from != reducing && w.within.time != 0 && market.StampOf(q.run.Now) < w.deadline(q.run.Config.Calendars[a.key.instrument]) {
 				continue
 			}
 			n++

@@ -38,27 +38,27 @@ const (
 // an order event can change that.
 func (q *targetQueue) obstacle(a *goalState) (why string, passes bool) {
 	switch {
-	case q.run.instant < q.resume:
+	case q.run.Instant < q.resume:
 		return q.refusal, true
 	case q.awaits != "" && q.inFlight() > 0:
 		return q.awaits, false
-	case q.inPhase[starting] >= maxUnanswered && !q.run.onHistory():
+	case q.inPhase[starting] >= maxUnanswered && !q.run.OnHistory():
 		return heldAnswers, false
 	}
 	if q.changed {
 		q.changed = false
-		q.fits = q.run.onHistory() && q.fitsUnpaced(a)
+		q.fits = q.run.OnHistory() && q.fitsUnpaced(a)
 	}
-	if !q.run.fillsAtNextOpen() {
+	if !q.run.FillsAtNextOpen() {
 		q.budget.plan(q.batches) // before the first sale, because one that fails must not turn into credit
 	}
-	if a.pace.weighted && !q.run.fillsAtNextOpen() {
+	if a.pace.weighted && !q.run.FillsAtNextOpen() {
 		if why := q.fundingObstacle(a); why != "" {
 			return why, why == heldCash
 		}
 	}
 	if t, ok := q.throttles(a); ok {
-		return q.throttled(&t, a.pace.lane == reducing && a.target().price == 0, q.run.onHistory())
+		return q.throttled(&t, a.pace.lane == reducing && a.target().price == 0, q.run.OnHistory())
 	}
 	return "", false
 }
@@ -84,7 +84,7 @@ func (q *targetQueue) fundingObstacle(a *goalState) string {
 
 // budgetAtOpen implements shell.CashBudget.
 func (q *targetQueue) budgetAtOpen() (free market.Notional, ok bool) {
-	if !q.run.fillsAtNextOpen() || q.inFlight() == 0 {
+	if !q.run.FillsAtNextOpen() || q.inFlight() == 0 {
 		return free, false
 	}
 	q.budget.plan(q.batches)
@@ -97,7 +97,7 @@ func (q *targetQueue) budgetAtOpen() (free market.Notional, ok bool) {
 func (q *targetQueue) awaitsLane(a *goalState, l lane) bool {
 	left, since := salesTimeout, q.moved[l]
 	switch {
-	case q.run.onHistory():
+	case q.run.OnHistory():
 		left = historySalesTimeout
 	case !a.stands() || l == buying:
 	case q.doubted[l] == q.inLane[l]: // that may take an operator, so no later purchase waits again
@@ -106,7 +106,7 @@ func (q *targetQueue) awaitsLane(a *goalState, l lane) bool {
 	default: // a sale that keeps retrying makes no progress
 		since = max(a.pace.queuedAt, q.soldAt)
 	}
-	left -= time.Duration(q.run.instant - since)
+	left -= time.Duration(q.run.Instant - since)
 	if left <= 0 || q.inLane[l] == 0 {
 		return false
 	}
@@ -117,13 +117,13 @@ func (q *targetQueue) awaitsLane(a *goalState, l lane) bool {
 // throttles returns the limits that pace a. In a small queue, those are only the limits that a retry
 // could trip, because the others merely refuse it.
 func (q *targetQueue) throttles(a *goalState) (risk.Throttles, bool) {
-	retries := a.target().progress != sentNothing || q.run.retriesRejections() && q.exec.retriesEntry(a, a.target().qty)
+	retries := a.target().progress != sentNothing || q.run.RetriesRejections() && q.exec.retriesEntry(a, a.target().qty)
 	if !q.large && !retries || q.limits.Throttles == nil {
 		return risk.Throttles{}, false
 	}
-	t, ok := q.limits.Throttles(a.key.instrument, q.run.instant)
+	t, ok := q.limits.Throttles(a.key.instrument, q.run.Instant)
 	none := risk.Throttle{Limit: math.MaxInt32}
-	if a.pace.lane == reducing && a.stands() && q.run.retriesRejections() { // see risk.Intent.Paced
+	if a.pace.lane == reducing && a.stands() && q.run.RetriesRejections() { // see risk.Intent.Paced
 		t.Rejects = none
 	}
 	if !q.large {
@@ -175,14 +175,14 @@ func exhausted(t risk.Throttle, more int64) bool { return t.Used+more >= t.Limit
 func (q *targetQueue) waitFor(why string, passes bool) error {
 	q.reportWait(why)
 	underway := q.inFlight()
-	awaitsRow := q.run.onHistory() && underway > 0 // which may be days away
+	awaitsRow := q.run.OnHistory() && underway > 0 // which may be days away
 	if awaitsRow {
-		q.progress = q.run.instant
+		q.progress = q.run.Instant
 	}
-	stalled := time.Duration(q.run.instant - q.progress)
+	stalled := time.Duration(q.run.Instant - q.progress)
 	timeout, poll := stallTimeout, queuePoll
 	from := reducing
-	if q.run.waitsOutOutages() { // reductions stay
+	if q.run.WaitsOutOutages() { // reductions stay
 		timeout = entryTime
 		poll = min(max(queuePoll, stalled/64), reviewEvery)
 		from = shorting
@@ -208,7 +208,7 @@ func (q *targetQueue) waitFor(why string, passes bool) error {
 	if n == 0 {
 		return nil
 	}
-	q.run.log.Warn("queued targets were dropped because they made no progress", "targets", n, "reason", why)
+	q.run.Log.Warn("queued targets were dropped because they made no progress", "targets", n, "reason", why)
 	q.report.held(why)
 	q.beginEvent()
 	return q.exec.settle()

@@ -88,7 +88,7 @@ func (q *targetQueue) track(a *goalState) {
 		}
 	}
 	p.lane = lane
-	q.moved[lane] = q.run.instant
+	q.moved[lane] = q.run.Instant
 	switch to {
 	case unpaced:
 		*p = pace{}
@@ -112,7 +112,7 @@ func (q *targetQueue) phaseOf(a *goalState) phase {
 		return blocked
 	case !a.hasOrder() || orderOf(q.run, a) == nil || orderOf(q.run, a).Order == "":
 		return starting
-	case w.price != 0 && !q.run.fillsAtNextOpen():
+	case w.price != 0 && !q.run.FillsAtNextOpen():
 		return resting
 	}
 	return filling
@@ -120,14 +120,14 @@ func (q *targetQueue) phaseOf(a *goalState) phase {
 
 func (q *targetQueue) awaitsUnknown(a *goalState) bool {
 	if !a.hasOrder() {
-		return a.target().held == heldUnknown && q.run.exitsBesideUnknown()
+		return a.target().held == heldUnknown && q.run.ExitsBesideUnknown()
 	}
 	o := orderOf(q.run, a)
-	return o != nil && q.run.inDoubt(o)
+	return o != nil && q.run.InDoubt(o)
 }
 
 func (q *targetQueue) laneOf(a *goalState) lane {
-	switch held, side := q.run.blotter.position(a.key.instrument), signed.Side(needOf(q.run, a)); {
+	switch held, side := q.run.Blotter.Position(a.key.instrument), signed.Side(needOf(q.run, a)); {
 	case held != 0 && side != signed.Side(held):
 		return reducing
 	case side == market.Sell:
@@ -143,7 +143,7 @@ func (q *targetQueue) leave(p *pace) {
 		q.waiting[p.lane].Remove(p.at)
 		p.at = nil
 	case filling: // the end of an order frees what a refused one lacked
-		q.progress = q.run.instant
+		q.progress = q.run.Instant
 		q.awaits = ""
 	default:
 	}
@@ -153,7 +153,7 @@ func (q *targetQueue) leave(p *pace) {
 // enter puts p into a phase of its lane.
 func (q *targetQueue) enter(p *pace, to phase) {
 	if to == filling || to == resting { // the venue has accepted its order
-		q.progress = q.run.instant
+		q.progress = q.run.Instant
 	}
 	p.phase = to
 	q.count(p, 1)
@@ -164,13 +164,13 @@ func (q *targetQueue) enter(p *pace, to phase) {
 func (q *targetQueue) enqueue(a *goalState, from phase) {
 	p, w := &a.pace, a.target()
 	if w.stands {
-		p.queuedAt = q.run.instant
+		p.queuedAt = q.run.Instant
 		if from == blocked || from == doubtful {
-			p.since = market.StampOf(q.run.now) // its order must not fill at an earlier open
+			p.since = market.StampOf(q.run.Now) // its order must not fill at an earlier open
 			q.changed = true
 		}
 		if !q.hasQueued() && p.retries == 0 {
-			q.progress = q.run.instant
+			q.progress = q.run.Instant
 		}
 	}
 	// A target that has begun finishes before another begins, and a hedge follows one that has.
@@ -199,11 +199,11 @@ func (q *targetQueue) count(p *pace, n int) {
 // waited for it. On bars they must not miss the next open.
 func (q *targetQueue) endSale() {
 	q.salesEnded++
-	q.soldAt = q.run.instant
+	q.soldAt = q.run.Instant
 	q.budget.reestimate()
 	switch {
 	case q.inPhase[blocked]+q.inPhase[doubtful] == 0:
-	case q.run.onHistory():
+	case q.run.OnHistory():
 		q.exec.reviewAll(0)
 	default:
 		q.exec.reviewAll(firstReview)
@@ -220,4 +220,4 @@ func (q *targetQueue) selling(a *goalState) bool {
 func (q *targetQueue) endedSales() uint64 { return q.salesEnded }
 
 // saleJustEnded reports whether the latest sale ended at the current instant.
-func (q *targetQueue) saleJustEnded() bool { return q.soldAt == q.run.instant }
+func (q *targetQueue) saleJustEnded() bool { return q.soldAt == q.run.Instant }

@@ -6,6 +6,7 @@ import (
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/strategy/internal/blotter"
+	"github.com/failshut/failshut/strategy/internal/run"
 	"github.com/failshut/failshut/strategy/internal/signed"
 )
 
@@ -13,15 +14,15 @@ import (
 // may have requested it after those bars.
 
 // inMissedRefill reports whether the handler has a missed bar of a feed outage.
-func inMissedRefill(s *runState) bool { return s.source == sourceMissed && s.startup.refilling() }
+func inMissedRefill(s *run.State) bool { return s.Source == run.SourceMissed && s.Startup.Refilling() }
 
 // keepsTarget reports whether a refill leaves the target in i alone: it reduces the position, and the
 // missed bars have asked for no exit that replaces it.
 func (x *exec) keepsTarget(i market.Instrument) bool {
-	if !x.run.startup.refilling() {
+	if !x.run.Startup.Refilling() {
 		return false
 	}
-	a, held := x.goalsOf(i)[0], x.run.blotter.position(i)
+	a, held := x.goalsOf(i)[0], x.run.Blotter.Position(i)
 	if a == nil {
 		return false
 	}
@@ -40,14 +41,14 @@ func (x *exec) keepsWaitingExit(i market.Instrument) bool {
 
 // sparesFromAll is spares for CancelAll.
 func (x *exec) sparesFromAll(w *blotter.Working) bool {
-	held := x.run.blotter.position(w.Instrument)
+	held := x.run.Blotter.Position(w.Instrument)
 	return x.spares(w) || inMissedRefill(x.run) && held != 0 && w.Side != signed.Side(held)
 }
 
 // targetSetAt returns when the target was set whose order e is about, or 0.
 func (x *exec) targetSetAt(e *orders.Event) market.Timestamp {
 	if a := x.goalsOf(e.Instrument)[0]; a != nil && a.hasOrder() && a.order == e.Cause {
-		return x.run.wallOf(a.target().requested)
+		return x.run.WallOf(a.target().requested)
 	}
 	return 0
 }

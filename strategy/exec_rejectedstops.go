@@ -40,7 +40,7 @@ func (r *rejectedStops) take(match func(rejectedStop) bool) (taken []rejectedSto
 func (x *exec) trackRejectedStop(e *orders.Event) {
 	s := rejectedStop{e.Instrument, e.Cause}
 	x.rejectedStops.take(func(other rejectedStop) bool { return other == s })
-	if e.Status != orders.StatusRejected || !x.run.commitsState() || !x.run.ordersAwaitOpen() || x.brackets.placed(e) {
+	if e.Status != orders.StatusRejected || !x.run.CommitsState() || !x.run.OrdersAwaitOpen() || x.brackets.placed(e) {
 		return
 	}
 	x.rejectedStops.add(s)
@@ -53,9 +53,9 @@ func (x *exec) trackRejectedStop(e *orders.Event) {
 func (x *exec) cancelRejected(match func(rejectedStop) bool) bool {
 	taken := x.rejectedStops.take(match)
 	for _, s := range taken {
-		if err := x.run.route(s.instrument).Desk.Cancel(x.run.cfg.Name, s.decision); err != nil {
+		if err := x.run.Route(s.instrument).Desk.Cancel(x.run.Config.Name, s.decision); err != nil {
 			x.rejectedStops.add(s)
-			x.run.log.Error("failed to submit cancel request", "err", err, "decision", s.decision)
+			x.run.Log.Error("failed to submit cancel request", "err", err, "decision", s.decision)
 		}
 	}
 	return len(taken) > 0
@@ -63,5 +63,5 @@ func (x *exec) cancelRejected(match func(rejectedStop) bool) bool {
 
 // mayEndRejected reports whether the current handler may end s, by the rules for open stops.
 func (x *exec) mayEndRejected(s rejectedStop) bool {
-	return x.run.trading() && !x.run.repeating() && !x.stateLost() && !x.shields(s.instrument)
+	return x.run.Trading() && !x.run.Repeating() && !x.stateLost() && !x.shields(s.instrument)
 }

@@ -16,16 +16,16 @@ const recheckEvery = 30 * time.Second
 func (w *targetGoal) restIsTradable(s *situation) bool {
 	side := signed.Side(w.left)
 	price := w.lowestLimit(side, s.touch)
-	return !s.order.present && price > 0 && s.size.on(side).at(price).round(signed.Abs(w.left)) > 0
+	return !s.order.present && price > 0 && s.size.On(side).At(price).Round(signed.Abs(w.left)) > 0
 }
 
 // parkRemainder keeps the target a under review if its remainder is a reduction that lacks only value.
 func (x *exec) parkRemainder(a *goalState) {
 	w, position := a.target(), positionOf(x.run, a)
-	if !w.stands || !x.run.netsFees() || x.run.onHistory() || position == 0 || signed.Side(w.left) == signed.Side(position) {
+	if !w.stands || !x.run.NetsFees() || x.run.OnHistory() || position == 0 || signed.Side(w.left) == signed.Side(position) {
 		return
 	}
-	c, rest := x.run.contract(a.key.instrument), signed.Abs(w.left)
+	c, rest := x.run.Contract(a.key.instrument), signed.Abs(w.left)
 	if rest <= signed.Abs(position) && c.ToLot(rest) >= max(1, c.MinQty) {
 		w.parked = true
 		x.review(a, recheckEvery)

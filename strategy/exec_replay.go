@@ -5,6 +5,7 @@ import (
 
 	"github.com/failshut/failshut/internal/backfill"
 	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/strategy/internal/run"
 	"github.com/failshut/failshut/strategy/internal/signed"
 )
 
@@ -43,12 +44,12 @@ func (l *loadedBars) clear() { *l = loadedBars{} }
 
 // exitsGoFirst reports whether the replay of l has to wait for an immediate exit in an open market.
 func (x *exec) exitsGoFirst(l *loadedBars) bool {
-	if !x.run.keepsExits() || x.run.startup.holdsHandlers() || x.run.instant-l.since >= maxExitDelay {
+	if !x.run.KeepsExits() || x.run.Startup.HoldsHandlers() || x.run.Instant-l.since >= maxExitDelay {
 		return false
 	}
-	return slices.ContainsFunc(x.run.instruments, func(i market.Instrument) bool {
-		held := x.run.blotter.position(i)
-		_, open := x.run.cfg.Calendars[i].Trading(x.run.now)
+	return slices.ContainsFunc(x.run.Instruments, func(i market.Instrument) bool {
+		held := x.run.Blotter.Position(i)
+		_, open := x.run.Config.Calendars[i].Trading(x.run.Now)
 		return held != 0 && open && x.exitsUnderWay(missedKey{i, immediateExit}, signed.Side(-held)) > 0
 	})
 }
@@ -57,6 +58,6 @@ func (x *exec) exitsGoFirst(l *loadedBars) bool {
 func (x *exec) delaysReplay() bool { return x.brackets.delaysReplay() }
 
 // holdsOrderEvents reports whether a live run is replaying past data.
-func holdsOrderEvents(s *runState) bool {
-	return s.startup.replaysPast() && s.keepsExits() && !s.onHistory()
+func holdsOrderEvents(s *run.State) bool {
+	return s.Startup.ReplaysPast() && s.KeepsExits() && !s.OnHistory()
 }

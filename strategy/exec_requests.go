@@ -13,6 +13,7 @@ import (
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy/internal/blotter"
 	"github.com/failshut/failshut/strategy/internal/orderkey"
+	"github.com/failshut/failshut/strategy/internal/run"
 )
 
 // maxEffects is the maximum number of orders that one handler call may request.
@@ -46,12 +47,12 @@ func (e *effect) amended() risk.Cause { return e.intent.Amends.Of }
 
 // place implements Context.Place.
 func (x *exec) place(in *risk.Intent, o *placeOptions) risk.Cause {
-	e := effect{intent: *in, decision: x.run.decision(), beside: o.beside, exits: o.exits, after: o.after, badOption: o.bad}
+	e := effect{intent: *in, decision: x.run.NextKey(), beside: o.beside, exits: o.exits, after: o.after, badOption: o.bad}
 	tif := cmp.Or(o.tif, in.TIF)
 	e.oneAttempt = tif == market.IOC || tif == market.FOK
 	o.apply(&e.intent)
 	x.identify(&e.intent.Amends)
-	x.run.warnIfUnscaled(in.Instrument, in.Qty)
+	x.run.WarnIfUnscaled(in.Instrument, in.Qty)
 	if o.once != "" {
 		if x.cfg.Horizon {
 			x.refuse(e, reasonNoMemory)
@@ -63,7 +64,7 @@ func (x *exec) place(in *risk.Intent, o *placeOptions) risk.Cause {
 			return e.decision
 		}
 	}
-	if x.run.boundsLateEntries() && !e.amends() {
+	if x.run.BoundsLateEntries() && !e.amends() {
 		x.noteRequest(in.Instrument, in.Side, !isImmediate(&e))
 		x.noteOrderLeg(&e)
 	}
@@ -73,35 +74,35 @@ func (x *exec) place(in *risk.Intent, o *placeOptions) risk.Cause {
 
 // request validates an order request and buffers it until the handler returns.
 func (x *exec) request(e *effect) {
-	if x.run.startup.catchingUp() && !x.carryOrder(e) {
+	if x.run.Startup.CatchingUp() && !x.carryOrder(e) {
 		return
 	}
 	e.exit = x.exitPart(e)
 	waits := x.opening.takes(e) && !x.isSpent(e)
 	floods := len(x.effects)+x.opening.addedNow() >= maxEffects || waits && !x.opening.hasRoom(e.intent.Instrument)
 	switch missing, badField := missingField(e), x.fieldRefusal(e, waits); {
-	case x.run.warming():
-		if x.run.source != sourceMissed || !x.noteMissedOrder(e) {
+	case x.run.Warming():
+		if x.run.Source != run.SourceMissed || !x.noteMissedOrder(e) {
 			x.refuse(*e, reasonWarmingUp)
 		}
-	case x.run.stopping:
+	case x.run.Stopping:
 		x.refuse(*e, reasonStopping)
-	case !x.run.startup.ready():
+	case !x.run.Startup.Ready():
 		x.refuse(*e, reasonNotReady)
 	case floods && e.exit == 0:
 		x.refuseFlood(e)
 	case missing != "":
-		if x.run.firstWarning(missing) {
-			x.run.log.Warn("order refused: a field is missing or invalid", "reason", reasonBadIntent, "field", missing)
+		if x.run.FirstWarning(missing) {
+			x.run.Log.Warn("order refused: a field is missing or invalid", "reason", reasonBadIntent, "field", missing)
 		}
 		x.refuse(*e, reasonBadIntent)
 	case badField != "":
 		x.refuse(*e, badField)
-	case x.run.barsOverdueIn(x.instrumentFor(e)) && x.addsRisk(e):
+	case x.run.BarsOverdueIn(x.instrumentFor(e)) && x.addsRisk(e):
 		x.refuse(*e, reasonWarmingUp)
 	case !x.admitLate(e):
 		x.refuse(*e, endedLate)
-	case e.goal == nil && x.interferes(e), x.run.startup.catchingUp() && x.downtime.blocks(e):
+	case e.goal == nil && x.interferes(e), x.run.Startup.CatchingUp() && x.downtime.blocks(e):
 		x.refuse(*e, reasonMixed)
 	case e.exit > 0 && x.refusesLift(e) != "":
 		x.refuse(*e, x.refusesLift(e))
@@ -124,8 +125,8 @@ func (x *exec) request(e *effect) {
 }
 
 func (x *exec) refuseFlood(e *effect) {
-	if x.run.firstWarning(reasonFlood) {
-		x.run.log.Warn("order refused: one handler call may place at most 64 orders; use Target or Rebalance, which queue theirs, "+
+	if x.run.FirstWarning(reasonFlood) {
+		x.run.Log.Warn("order refused: one handler call may place at most 64 orders; use Target or Rebalance, which queue theirs, "+
 			"or spread the orders over timers", "reason", reasonFlood)
 	}
 	x.refuse(*e, reasonFlood)
@@ -162,8 +163,8 @@ func (x *exec) buffer(e *effect) {
 // order to the position, because the handler may have counted on a refused addition.
 func (x *exec) addsRisk(e *effect) bool {
 	in := &e.intent
-	room := x.run.blotter.position(in.Instrument) * market.Qty(-in.Side.Sign())
-	switch w := x.run.blotter.order(e.amended()); {
+	room := x.run.Blotter.Position(in.Instrument) * market.Qty(-in.Side.Sign())
+	switch w := x.run.Blotter.Order(e.amended()); {
 	case e.goal != nil && e.goal.key.side == 0:
 		return false
 	case e.amends():
@@ -209,7 +210,7 @@ func (x *exec) flush() {
 	}
 	x.submitAll()
 	x.sendLevels()
-	for x.brackets.hasDue() && x.run.startup.ready() {
+	for x.brackets.hasDue() && x.run.Startup.Ready() {
 		x.brackets.advanceDue()
 		x.submitAll()
 	}
@@ -234,20 +235,20 @@ func (x *exec) submitAll() {
 
 // submit passes one request to the order manager and records it in the blotter.
 func (x *exec) submit(e *effect) error {
-	to := x.run.route(x.instrumentFor(e))
+	to := x.run.Route(x.instrumentFor(e))
 	in := e.intent
 	x.complete(&in, e.decision, to.Account)
-	if x.run.startup.catchingUp() && x.keyState(e.decision) == keyFree { // a repeat sells nothing
+	if x.run.Startup.CatchingUp() && x.keyState(e.decision) == keyFree { // a repeat sells nothing
 		x.downtime.noteOrder(e, &in)
 	}
-	if x.run.commitsState() {
+	if x.run.CommitsState() {
 		x.noteOrder(e)
 	}
 	if e.amends() {
 		err := to.Desk.Place(in)
-		if w := x.run.blotter.order(e.amended()); w != nil && err == nil {
+		if w := x.run.Blotter.Order(e.amended()); w != nil && err == nil {
 			w.Replacing++
-			x.run.noteSubmitted(w.Decision)
+			x.run.NoteSubmitted(w.Decision)
 		}
 		return err
 	}
@@ -258,15 +259,15 @@ func (x *exec) submit(e *effect) error {
 	}
 	in.LiftStops = in.LiftStops || x.liftsStops(e)
 	if e.goal != nil {
-		e.goal.sentAt = x.run.instant
+		e.goal.sentAt = x.run.Instant
 		e.goal.lifts, in.Trim = in.LiftStops, e.goal.pace.weighted && in.TIF == market.IOC && !in.ReduceOnly
 	}
-	in.Paced = in.Paced || in.ReduceOnly && e.goal != nil && e.goal.stands() && x.run.retriesRejections()
-	x.run.noteSubmitted(e.decision)
-	added := x.run.blotter.add(blotter.Working{
+	in.Paced = in.Paced || in.ReduceOnly && e.goal != nil && e.goal.stands() && x.run.RetriesRejections()
+	x.run.NoteSubmitted(e.decision)
+	added := x.run.Blotter.Add(blotter.Working{
 		Decision: e.decision, Instrument: in.Instrument, Side: in.Side, Qty: in.Qty, Leaves: in.Qty, Price: in.Price, StopPrice: in.StopPrice,
 	})
-	in.Repeat = !added && x.run.reusesUnsentKeys()
+	in.Repeat = !added && x.run.ReusesUnsentKeys()
 	if added && x.exitsBesideBrackets(e) && x.brackets.makeWay(in.Instrument) {
 		in.LiftStops = true // so the order manager waits for those cancels
 		in.ReduceOnly = true
@@ -274,12 +275,12 @@ func (x *exec) submit(e *effect) error {
 	x.shell.submitting(in.Cause)
 	err := x.placeWhenPriced(to.Desk, e, &in)
 	if err != nil && added {
-		x.run.blotter.remove(e.decision)
+		x.run.Blotter.Remove(e.decision)
 	}
 	if err != nil {
 		return err
 	}
-	if len(x.run.cfg.Others) > 0 {
+	if len(x.run.Config.Others) > 0 {
 		x.usedKeys.add(e, to.Account)
 	}
 	x.spendKey(e)
@@ -288,9 +289,9 @@ func (x *exec) submit(e *effect) error {
 
 // complete fills in the fields that the runtime sets, and caps the TTL at the account's.
 func (x *exec) complete(in *risk.Intent, d risk.Cause, account market.Account) {
-	in.Cause, in.Account, in.Strategy = d, account, x.run.cfg.Name
-	in.Decided = min(cmp.Or(in.Decided, x.run.instant), x.run.instant) // a later time would extend the TTL
-	in.Read, in.DecidedWall = cmp.Or(in.Read, x.run.triggeredAt()), cmp.Or(in.DecidedWall, market.StampOf(x.run.now))
+	in.Cause, in.Account, in.Strategy = d, account, x.run.Config.Name
+	in.Decided = min(cmp.Or(in.Decided, x.run.Instant), x.run.Instant) // a later time would extend the TTL
+	in.Read, in.DecidedWall = cmp.Or(in.Read, x.run.TriggeredAt()), cmp.Or(in.DecidedWall, market.StampOf(x.run.Now))
 	if in.TTL <= 0 || in.TTL > x.cfg.TTL {
 		in.TTL = x.cfg.TTL
 	}
@@ -299,14 +300,14 @@ func (x *exec) complete(in *risk.Intent, d risk.Cause, account market.Account) {
 // refuse rejects a request locally.
 func (x *exec) refuse(e effect, reason string) {
 	delete(x.secondLegs, e.decision)
-	if x.run.startup.rebuilding() {
+	if x.run.Startup.Rebuilding() {
 		x.events.addRepeated(&e, reason)
 		return
 	}
 	if e.waited && x.opening.refused(&e, reason) {
 		return
 	}
-	if e.exit > 0 && x.run.followsExits() && x.refuseExit(&e, reason) {
+	if e.exit > 0 && x.run.FollowsExits() && x.refuseExit(&e, reason) {
 		x.brackets.refused(e.intent.Instrument, e.decision, reason)
 		return
 	}
@@ -338,11 +339,11 @@ func (x *exec) refuse(e effect, reason string) {
 }
 
 func (x *exec) countRefusal(i market.Instrument, reason string) {
-	if reason == endedLate && x.run.boundsLateEntries() {
+	if reason == endedLate && x.run.BoundsLateEntries() {
 		x.countLate(i)
 		return
 	}
-	x.run.flood.add(x.run.instant)
+	x.run.Flood.Add(x.run.Instant)
 	x.report.refused(reason)
 }
 
@@ -351,7 +352,7 @@ func (x *exec) onRefusalsDue(key refusalKey) error {
 	if !x.events.throttles(key) {
 		return nil
 	}
-	return x.shell.handleStep(orderkey.MomentRoot(x.run.cfg.Incarnation, orderkey.OfRefusals, key.reason+" "+key.instrument.String(), x.run.instant), func() {
+	return x.shell.handleStep(orderkey.MomentRoot(x.run.Config.Incarnation, orderkey.OfRefusals, key.reason+" "+key.instrument.String(), x.run.Instant), func() {
 		x.events.release(key)
 	})
 }
@@ -371,7 +372,7 @@ func reasonOf(err error) string {
 // instrumentFor returns the instrument of a request. A replace may leave it to the order.
 func (x *exec) instrumentFor(e *effect) market.Instrument {
 	if e.amends() {
-		if w := x.run.blotter.order(e.amended()); w != nil {
+		if w := x.run.Blotter.Order(e.amended()); w != nil {
 			return w.Instrument
 		}
 	}
@@ -382,14 +383,14 @@ func (x *exec) instrumentFor(e *effect) market.Instrument {
 // kept a stop away, or was not sent while its market is closed.
 func (x *exec) warnIfDropped(e *orders.Event) {
 	if e.Kind == orders.EventCancelled && e.Reason == orders.ReasonWashTrade {
-		x.run.log.Warn("an order was cancelled because it did not fill in time, and the venue allows no stop beside it",
+		x.run.Log.Warn("an order was cancelled because it did not fill in time, and the venue allows no stop beside it",
 			"instrument", e.Instrument.String(), "reason", e.Reason)
 	}
-	if e.Kind != orders.EventRefused && e.Kind != orders.EventUnsent || x.run.onHistory() || x.brackets.hasExits(e.Instrument, e.Side) {
+	if e.Kind != orders.EventRefused && e.Kind != orders.EventUnsent || x.run.OnHistory() || x.brackets.hasExits(e.Instrument, e.Side) {
 		return
 	}
-	if _, open := x.run.cfg.Calendars[e.Instrument].Trading(x.run.now); !open && x.run.firstWarning("closed "+x.run.now.Format(time.DateOnly)) {
-		x.run.log.Warn("an order was not sent while the market is closed; only exits, targets and the orders of a session's last bar wait for the open",
+	if _, open := x.run.Config.Calendars[e.Instrument].Trading(x.run.Now); !open && x.run.FirstWarning("closed "+x.run.Now.Format(time.DateOnly)) {
+		x.run.Log.Warn("an order was not sent while the market is closed; only exits, targets and the orders of a session's last bar wait for the open",
 			"instrument", e.Instrument.String(), "reason", e.Reason)
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/failshut/failshut/strategy/internal/blotter"
 	"github.com/failshut/failshut/strategy/internal/coding"
 	"github.com/failshut/failshut/strategy/internal/orderkey"
+	"github.com/failshut/failshut/strategy/internal/run"
 	"github.com/failshut/failshut/strategy/internal/signed"
 )
 
@@ -31,7 +32,7 @@ func (x *exec) applyMissed() { x.downtime.apply() }
 // storedOrder returns the open order of the target that the last commit had in i, or zero.
 func (x *exec) storedOrder(i market.Instrument) risk.Cause {
 	key := commit.Targets + i.String()
-	t, _ := coding.DecodeEntry(x.run.cfg.Commits, commit.Entry{Key: key, Value: x.run.stored.Get(key)}, codeStoredTarget)
+	t, _ := coding.DecodeEntry(x.run.Config.Commits, commit.Entry{Key: key, Value: x.run.Stored.Get(key)}, codeStoredTarget)
 	return t.order
 }
 
@@ -40,7 +41,7 @@ func (x *exec) noteMissed(i market.Instrument, t missedTarget) {
 	x.downtime.setTarget(i, t)
 	if x.keepsWaitingExit(i) {
 		x.downtime.dropTarget(i)
-	} else if x.run.source == sourceMissed {
+	} else if x.run.Source == run.SourceMissed {
 		x.opening.yieldToTarget(i)
 	}
 }
@@ -69,8 +70,8 @@ func (x *exec) missedPosition(i market.Instrument) blotter.Position {
 // It returns a refusal for each committed order that the journal lacks, but places a protective stop.
 func (x *exec) restore(missed []blotter.Untold) (refusals []blotter.Untold) {
 	byInstrument, known := map[market.Instrument][]*orders.Event{}, map[risk.Cause]bool{}
-	r, _ := coding.DecodeEntry(x.run.cfg.Commits, commit.Entry{Key: requestsKey, Value: x.run.stored.Get(requestsKey)}, codeStoredRequests)
-	if x.run.cfg.StandIn { // they are entries, or depend on one
+	r, _ := coding.DecodeEntry(x.run.Config.Commits, commit.Entry{Key: requestsKey, Value: x.run.Stored.Get(requestsKey)}, codeStoredRequests)
+	if x.run.Config.StandIn { // they are entries, or depend on one
 		r.laterLegs = nil
 		r.secondLegs = nil
 	}
@@ -82,22 +83,22 @@ func (x *exec) restore(missed []blotter.Untold) (refusals []blotter.Untold) {
 		if e.Kind == orders.EventClosed && e.Cum == 0 {
 			x.refuseLegsAfter(e.Cause)
 		}
-		if e.Kind == orders.EventFill && !x.run.ordersByTime() && x.isExit(e) {
+		if e.Kind == orders.EventFill && !x.run.OrdersByTime() && x.isExit(e) {
 			x.lastExits[e.Instrument] = missed[n].N
 		}
 	}
 	x.opening.reconcile(known)
 	x.downtime.placeStops()
-	for _, entry := range x.run.stored.Under(commit.Targets) {
+	for _, entry := range x.run.Stored.Under(commit.Targets) {
 		if !holdsTarget(entry.Key) {
 			continue
 		}
 		name := entry.Key[len(commit.Targets):]
 		i, _ := market.ParseInstrument(name) // the zero Instrument is not configured
-		if _, mine := x.run.places[i]; !mine {
-			x.run.log.Warn("a waiting target is not resumed by this strategy, which no longer has its instrument",
+		if _, mine := x.run.Places[i]; !mine {
+			x.run.Log.Warn("a waiting target is not resumed by this strategy, which no longer has its instrument",
 				"event", "target", "instrument", name)
-		} else if t, ok := coding.DecodeEntry(x.run.cfg.Commits, entry, codeStoredTarget); ok {
+		} else if t, ok := coding.DecodeEntry(x.run.Config.Commits, entry, codeStoredTarget); ok {
 			x.restoreTarget(i, &t, byInstrument[i])
 		}
 	}
@@ -109,19 +110,19 @@ func (x *exec) restore(missed []blotter.Untold) (refusals []blotter.Untold) {
 			delete(x.secondLegs, e.decision)
 			continue
 		}
-		if known[e.decision] || x.run.blotter.order(e.decision) != nil || x.usedKeys.recovered[e.decision] == "" {
+		if known[e.decision] || x.run.Blotter.Order(e.decision) != nil || x.usedKeys.recovered[e.decision] == "" {
 			x.followStored(e, exitTimes[e.decision], byInstrument[w.Instrument])
 		}
-		if known[e.decision] || x.run.blotter.order(e.decision) != nil || e.amends() && !lacksReplace(x.run.blotter.order(e.amended()), w, byInstrument[w.Instrument]) {
+		if known[e.decision] || x.run.Blotter.Order(e.decision) != nil || e.amends() && !lacksReplace(x.run.Blotter.Order(e.amended()), w, byInstrument[w.Instrument]) {
 			continue
 		}
-		net := w.Qty - x.run.feesIn(w.Instrument).sinceSale // the order manager trims a stop for a fill's gross quantity
-		if !e.amends() && x.run.blotter.protects(&blotter.Working{Instrument: w.Instrument, Side: w.Side, Leaves: net, StopPrice: w.StopPrice}) {
+		net := w.Qty - x.run.FeesIn(w.Instrument).SinceSale // the order manager trims a stop for a fill's gross quantity
+		if !e.amends() && x.run.Blotter.Protects(&blotter.Working{Instrument: w.Instrument, Side: w.Side, Leaves: net, StopPrice: w.StopPrice}) {
 			x.request(&e)
 			x.flush()
 			continue
 		}
-		x.run.log.Warn("an order was not sent before the restart, and is reported to the strategy as refused",
+		x.run.Log.Warn("an order was not sent before the restart, and is reported to the strategy as refused",
 			"instrument", w.Instrument.String(), "side", w.Side.String(), "qty", w.Qty.String(), "reason", orders.ReasonUnsent)
 		refusals = append(refusals, blotter.Untold{Event: orders.Event{
 			Kind: orders.EventRefused, Reason: orders.ReasonUnsent, Cause: e.decision, Of: w.Amends.Of,
@@ -138,27 +139,27 @@ func holdsTarget(key string) bool {
 	case requestsKey, unbalancedKey, sentExitsKey, missedExitsKey, pairsKey:
 		return false
 	}
-	return !strings.HasPrefix(key, openingKeys)
+	return !strings.HasPrefix(key, run.OpeningKeys)
 }
 
 // lacksReplace reports whether the order w, which may be nil, has not had a replace.
 func lacksReplace(w *blotter.Working, replace *risk.Intent, missed []*orders.Event) bool {
 	return w != nil && w.Replacing == 0 && !slices.ContainsFunc(missed, func(e *orders.Event) bool {
-		order, _, ok := replaceOutcome(e)
+		order, _, ok := blotter.ReplaceOutcome(e)
 		return ok && order == replace.Amends.Of
 	})
 }
 
 func (x *exec) restoreTarget(i market.Instrument, t *storedTarget, missed []*orders.Event) {
 	w := &t.targetGoal
-	w.active, w.stands, w.requested = true, true, min(x.run.instantOf(t.requestedAt), x.run.instant-1)
+	w.active, w.stands, w.requested = true, true, min(x.run.InstantOf(t.requestedAt), x.run.Instant-1)
 	x.adoptStandInOrder(i, t)
 	end := t.apply(missed)
 	split := x.downtime.revise(i, t)
-	if !split && t.position != x.run.blotter.position(i) {
+	if !split && t.position != x.run.Blotter.Position(i) {
 		w.final = cmp.Or(w.final, endedAdjusted)
 	}
-	if cal := x.run.cfg.Calendars[i]; t.rests && !t.cancelling && !w.renews && cal != nil && !x.run.now.Before(cal.Next(t.placedAt.Time()).Close) {
+	if cal := x.run.Config.Calendars[i]; t.rests && !t.cancelling && !w.renews && cal != nil && !x.run.Now.Before(cal.Next(t.placedAt.Time()).Close) {
 		w.final = cmp.Or(w.final, endedExpired)
 	}
 	a := &goalState{key: goalKey{instrument: i}, goal: w, order: t.order, placedAt: t.placedAt}
@@ -169,13 +170,13 @@ func (x *exec) restoreTarget(i market.Instrument, t *storedTarget, missed []*ord
 	g.goalSet[0], g.met = a, false
 	x.queue.restore(a, t.weighted)
 	switch {
-	case orderkey.IsZero(t.order), x.run.blotter.isAbandoned(t.order):
-	case x.run.blotter.order(t.order) != nil:
+	case orderkey.IsZero(t.order), x.run.Blotter.IsAbandoned(t.order):
+	case x.run.Blotter.Order(t.order) != nil:
 		a.wantOrder()
 		if t.cancelling {
 			a.withdrawOrder()
 		}
-		x.run.blotter.claim(func(d risk.Cause) bool { return d == t.order })
+		x.run.Blotter.Claim(func(d risk.Cause) bool { return d == t.order })
 	case end != nil && !t.cancelling:
 		x.concludeOrder(a, end)
 		w.resume = 0
@@ -195,7 +196,7 @@ func (t *storedTarget) apply(missed []*orders.Event) (end *orders.Event) {
 			}
 			t.position += e.LastQty * market.Qty(e.Side.Sign())
 		case orders.EventClosed, orders.EventRefused, orders.EventUnsent:
-			if own && end == nil && !aboutRequest(e) {
+			if own && end == nil && !blotter.AboutRequest(e) {
 				end = e
 			}
 		default:
@@ -208,20 +209,20 @@ func (t *storedTarget) apply(missed []*orders.Event) (end *orders.Event) {
 // orders that waited for it.
 func (x *exec) onMissed(e *orders.Event, n uint64) error {
 	d := e.Cause
-	if x.run.startup.catchingUp() && e.Kind == orders.EventFill {
+	if x.run.Startup.CatchingUp() && e.Kind == orders.EventFill {
 		x.yieldToAdjustment(e)
 		if x.lastExits[e.Instrument] == n {
 			delete(x.lastExits, e.Instrument)
 		}
 	}
-	if x.run.startup.catchingUp() && x.trackWaited(e) {
+	if x.run.Startup.CatchingUp() && x.trackWaited(e) {
 		delete(x.secondLegs, d)
 		return x.skipEvent()
 	}
-	if err := x.shell.deliverEvent(e, n, changesPosition(e)); err != nil || !x.run.startup.catchingUp() {
+	if err := x.shell.deliverEvent(e, n, blotter.ChangesPosition(e)); err != nil || !x.run.Startup.CatchingUp() {
 		return err
 	}
-	ended := (e.Kind == orders.EventClosed || e.Kind == orders.EventRefused || e.Kind == orders.EventUnsent) && !aboutRequest(e)
+	ended := (e.Kind == orders.EventClosed || e.Kind == orders.EventRefused || e.Kind == orders.EventUnsent) && !blotter.AboutRequest(e)
 	if err := x.continueLegs(e, ended); err != nil || !ended {
 		return err
 	}
@@ -231,17 +232,17 @@ func (x *exec) onMissed(e *orders.Event, n uint64) error {
 // resumeTargets sets the targets of missed bars, unless a later handler has set another, and lets the
 // restored ones take their next step.
 func (x *exec) resumeTargets() error {
-	x.run.beginRuntimeEvent("resume")
-	x.run.leaveMarketData()
-	for _, i := range x.run.instruments {
-		if e, ok := x.downtime.plainExit(i); ok && x.run.keepsExits() { // an exit may have begun to wait since
+	x.run.BeginRuntimeEvent("resume")
+	x.run.LeaveMarketData()
+	for _, i := range x.run.Instruments {
+		if e, ok := x.downtime.plainExit(i); ok && x.run.KeepsExits() { // an exit may have begun to wait since
 			x.foldExits(&e)
 		}
 	}
 	missed := x.downtime.finish()
-	was := x.run.enterOrigin(fromExpired)
+	was := x.run.EnterOrigin(run.FromExpired)
 	x.shell.beginStep()
-	for _, i := range x.run.instruments {
+	for _, i := range x.run.Instruments {
 		m, ok := missed[i]
 		o := targetOptions{price: m.price, targetCall: m.call}
 		switch {
@@ -253,14 +254,14 @@ func (x *exec) resumeTargets() error {
 			x.target(i, m.qty, &o)
 		}
 	}
-	x.run.enterOrigin(was)
+	x.run.EnterOrigin(was)
 	x.pairs.addMissed()
 	err := x.shell.endStep()
 	x.adoptSentOrders(nil) // the missed events may have included an attempt that failed
 	x.opening.resume()
 	x.missed.schedule()
 	x.pairs.resume()
-	for _, i := range x.run.instruments {
+	for _, i := range x.run.Instruments {
 		if a := x.goalsOf(i)[0]; a != nil && a.target().active && err == nil {
 			x.review(a, firstReview)
 			err = x.advanceGoal(a)
@@ -271,7 +272,7 @@ func (x *exec) resumeTargets() error {
 
 // redoExit sets a target for the part of the lost order e that would have reduced the position.
 func (x *exec) redoExit(e *orders.Event) error {
-	from, a := x.run.blotter.position(e.Instrument), x.goalsOf(e.Instrument)[0]
+	from, a := x.run.Blotter.Position(e.Instrument), x.goalsOf(e.Instrument)[0]
 	if a != nil && a.target().active {
 		from = a.target().qty
 	}

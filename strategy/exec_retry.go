@@ -10,6 +10,7 @@ import (
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/run"
 	"github.com/failshut/failshut/strategy/internal/signed"
 )
 
@@ -156,8 +157,8 @@ func (w *targetGoal) backOff(reason string, failures int, limit time.Duration, s
 
 // isTransient reports whether waiting can resolve the refusal of a target's order, or of one that has
 // waited. A cancel that the strategy meant for such an order has already ended it.
-func isTransient(s *runState, reason string) bool {
-	if !s.keepsExits() {
+func isTransient(s *run.State, reason string) bool {
+	if !s.KeepsExits() {
 		return wasTransient(reason)
 	}
 	return reasons.OfExit(reason) == reasons.Waits || reason == string(orders.ReasonCancelled)
@@ -192,8 +193,8 @@ func (x *exec) orderIsEnding(a *goalState) bool {
 	if o == nil {
 		return !slices.ContainsFunc(x.effects, func(e effect) bool { return e.goal == a })
 	}
-	if cal := x.run.cfg.Calendars[a.key.instrument]; a.orderKind == orderResting && cal != nil && !x.run.onHistory() {
-		if x.run.now.Sub(cal.Previous(x.run.now).Close) < closingGrace {
+	if cal := x.run.Config.Calendars[a.key.instrument]; a.orderKind == orderResting && cal != nil && !x.run.OnHistory() {
+		if x.run.Now.Sub(cal.Previous(x.run.Now).Close) < run.ClosingGrace {
 			return true
 		}
 	}
@@ -218,22 +219,22 @@ func (x *exec) concludeOrder(a *goalState, e *orders.Event) {
 	}
 	k := setbackKey{a.key.instrument, e.Side}
 	if !lifted || entry {
-		x.setbacks.failed(k, w.failure, 0, x.run.instant)
+		x.setbacks.failed(k, w.failure, 0, x.run.Instant)
 		return
 	}
-	x.setbacks.failed(k, w.failure, liftedSince(e, a.sentAt, x.run.instant), x.run.instant)
+	x.setbacks.failed(k, w.failure, liftedSince(e, a.sentAt, x.run.Instant), x.run.Instant)
 	x.brackets.followExit(k)
 }
 
 // retriesEntry reports whether a target of qty would repeat an entry that the venue has rejected. The
 // queue keeps such orders within max_repeat_rejects.
 func (x *exec) retriesEntry(a *goalState, qty market.Qty) bool {
-	if len(x.setbacks.of) == 0 || !x.run.trading() || !x.run.targetsStand() {
+	if len(x.setbacks.of) == 0 || !x.run.Trading() || !x.run.TargetsStand() {
 		return false
 	}
 	held := positionOf(x.run, a)
 	side := signed.Side(qty - held)
-	b := x.setbacks.current(setbackKey{a.key.instrument, side}, x.run.instant)
+	b := x.setbacks.current(setbackKey{a.key.instrument, side}, x.run.Instant)
 	return b != nil && b.Failures > 0 && (held == 0 || side == signed.Side(held))
 }
 

@@ -14,10 +14,10 @@ const reasonNoShort = "NO_SHORT"
 
 // onLotOfSide returns the position qty, rounded towards zero to what the venue can hold on that side.
 func (x *exec) onLotOfSide(i market.Instrument, qty market.Qty) market.Qty {
-	if qty%market.Unit == 0 || !x.run.keepsExits() {
+	if qty%market.Unit == 0 || !x.run.KeepsExits() {
 		return qty
 	}
-	terms := x.run.exitTerms(i)
+	terms := x.run.ExitTerms(i)
 	lot := terms.LongLot
 	if qty < 0 {
 		lot = terms.ShortLot
@@ -29,15 +29,15 @@ func (x *exec) onLotOfSide(i market.Instrument, qty market.Qty) market.Qty {
 // one of its short sales, none of them adds to a position. Otherwise its long and short legs hedge each
 // other.
 func (x *exec) pairLegs(call *targetCall, targetOf func(market.Instrument) sizedWeight) {
-	if !x.run.keepsExits() {
+	if !x.run.KeepsExits() {
 		return
 	}
 	var long, short bool
-	for _, i := range x.run.instruments {
-		z, held := targetOf(i), x.run.blotter.position(i)
+	for _, i := range x.run.Instruments {
+		z, held := targetOf(i), x.run.Blotter.Position(i)
 		long = long || z.qty > 0 || z.waits > 0
 		short = short || z.qty < 0 || z.waits < 0
-		if (z.qty < min(held, 0) || z.waits < 0 && held >= 0) && x.run.exitTerms(i).NoShort {
+		if (z.qty < min(held, 0) || z.waits < 0 && held >= 0) && x.run.ExitTerms(i).NoShort {
 			call.noShort = true
 		}
 	}
@@ -48,7 +48,7 @@ func (x *exec) pairLegs(call *targetCall, targetOf func(market.Instrument) sized
 func (x *exec) keepToReductions(targets map[market.Instrument]sizedWeight) {
 	x.refuseWeights(market.Instrument{}, reasonNoShort, errors.New("the venue forbids one of its short sales, so it only reduces"))
 	for i, z := range targets {
-		held := x.run.blotter.position(i)
+		held := x.run.Blotter.Position(i)
 		z.qty = signed.ReducedBy(held, signed.Side(z.qty-held), signed.Abs(z.qty-held))
 		targets[i] = z
 	}

@@ -12,19 +12,19 @@ import (
 
 // adoptStandInOrder makes the open order of a stand-in in i, if there is one, that of the target t.
 func (x *exec) adoptStandInOrder(i market.Instrument, t *storedTarget) {
-	for _, w := range x.run.blotter.in(i) {
+	for _, w := range x.run.Blotter.In(i) {
 		if orderkey.SentByStandIn(w.Decision) && !w.Closing {
 			t.order = w.Decision
 			t.rests = t.price != 0
 			t.cancelling = false
-			t.placedAt = market.StampOf(x.run.now)
+			t.placedAt = market.StampOf(x.run.Now)
 		}
 	}
 }
 
 // adoptSentOrders marks the stored orders as sent that a stand-in has sent since the last commit.
 func (x *exec) adoptSentOrders(missed []blotter.Untold) {
-	if x.run.keepsExits() && x.opening.active() {
+	if x.run.KeepsExits() && x.opening.active() {
 		x.opening.adoptSent(missed)
 	}
 }

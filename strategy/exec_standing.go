@@ -102,14 +102,14 @@ type standing struct {
 type conditions struct {
 	wall              market.Timestamp
 	calendar          *calendar.Calendar
-	history           bool                      // see runState.onHistory
+	history           bool                      // see State.OnHistory
 	market            string                    // heldClosed, heldAuction, heldHalted, heldQuiet or ""
 	overnight         bool                      // the quote is from before the open; heartbeats can keep it current
 	allowed           risk.Mode                 // by the kill switches and operators since the latest call
 	ban               string                    // why that is not OPEN
 	selling           bool                      // the queue has sales that have not ended
 	salesEnded        uint64                    // changes when one of them ends
-	retriesRejections bool                      // see runState
+	retriesRejections bool                      // see State
 	setbacks          [market.Sell + 1]*setback // by side; nil if there is none
 	saleClosedAt      int64                     // when a sale was last seen to wait for a closed market
 	exitsOnly         bool                      // the strategy waits for past bars
@@ -256,7 +256,7 @@ func (w *targetGoal) watch(s *situation) move {
 // obstacle returns the move of a target that cannot send the order m now.
 func (w *targetGoal) obstacle(m *move, s *situation) (_ move, blocked bool) {
 	w.observe(s)
-	entry := m.side == signed.Side(s.position) || s.size.round(signed.Abs(s.position)) == 0
+	entry := m.side == signed.Side(s.position) || s.size.Round(signed.Abs(s.position)) == 0
 	if why := w.endReason(entry, w.held, s); why != "" {
 		return w.abandon(why, s), true
 	}

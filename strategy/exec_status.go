@@ -34,14 +34,14 @@ func (x *exec) statusOf(a *goalState, state targetProgress, reason string) targe
 		Text:       x.rejectionText(a, reason),
 		Instrument: a.key.instrument, State: state, Qty: w.qty, Remainder: need, Weight: w.weight, Reason: reason,
 		Hedge: x.endsUnhedged(a) || w.switches && reason == endedLate,
-		Since: cmp.Or(w.since, market.StampOf(x.run.now)).Time(),
-		Exit:  signed.Abs(held) >= max(1, x.run.contract(a.key.instrument).Lot) && (w.weight != 0 || signed.Side(need) != signed.Side(held)),
+		Since: cmp.Or(w.since, market.StampOf(x.run.Now)).Time(),
+		Exit:  signed.Abs(held) >= max(1, x.run.Contract(a.key.instrument).Lot) && (w.weight != 0 || signed.Side(need) != signed.Side(held)),
 	}
 }
 
 // rejectionText returns the venue's own words, if the reason of the target a is a rejection.
 func (x *exec) rejectionText(a *goalState, reason string) string {
-	b := x.setbacks.current(setbackKey{a.key.instrument, signed.Side(needOf(x.run, a))}, x.run.instant)
+	b := x.setbacks.current(setbackKey{a.key.instrument, signed.Side(needOf(x.run, a))}, x.run.Instant)
 	if b == nil || reason != heldRejected {
 		return ""
 	}
@@ -57,10 +57,10 @@ func (x *exec) reportWaiting(a *goalState) {
 	w := a.target()
 	t := x.statusOf(a, targetWaiting, x.waitingReason(a))
 	shown := &a.reports.shown
-	if (a.hasOrder() || w.held == heldQueued) && shown.State == 0 && x.run.now.Sub(t.Since) < showAfter {
+	if (a.hasOrder() || w.held == heldQueued) && shown.State == 0 && x.run.Now.Sub(t.Since) < showAfter {
 		return
 	}
-	if at := w.deadline(x.run.cfg.Calendars[t.Instrument]); at != 0 && !t.Exit {
+	if at := w.deadline(x.run.Config.Calendars[t.Instrument]); at != 0 && !t.Exit {
 		t.Deadline = at.Time()
 	}
 	if t != *shown {
@@ -74,7 +74,7 @@ func (x *exec) reportWaiting(a *goalState) {
 func (x *exec) waitingReason(a *goalState) string {
 	w := a.target()
 	attempting := w.held == "" || w.held == heldQueued || w.held == heldClosing || w.held == w.failure
-	b := x.setbacks.current(setbackKey{a.key.instrument, signed.Side(needOf(x.run, a))}, x.run.instant)
+	b := x.setbacks.current(setbackKey{a.key.instrument, signed.Side(needOf(x.run, a))}, x.run.Instant)
 	switch {
 	case !attempting:
 	case b != nil && b.text != "":
@@ -106,7 +106,7 @@ func (x *exec) reportEnd(a *goalState) {
 func (x *exec) lapse(a *goalState, reason string) {
 	e := localEvent{Kind: kindLapsed, Instrument: a.key.instrument, Reason: reason, Count: 1}
 	chosen := reason == endedCancelled || reason == endedExpired || reason == endedRepeated
-	if reason == heldExited && a.target().overtaken && x.run.keepsExits() { // the stop has closed what it was to close
+	if reason == heldExited && a.target().overtaken && x.run.KeepsExits() { // the stop has closed what it was to close
 		chosen = true
 	}
 	counts, held := !chosen, reason != heldExited
@@ -124,12 +124,12 @@ func (x *exec) lapse(a *goalState, reason string) {
 	if !chosen {
 		x.recordGoalLapse(a, reason)
 	}
-	if reason == endedLate && x.run.boundsLateEntries() {
+	if reason == endedLate && x.run.BoundsLateEntries() {
 		x.countLate(e.Instrument)
 	}
 	if a.key.side == 0 && !chosen {
 		t := x.statusOf(a, targetUnreached, reason)
-		lasts := x.run.commitsState() && !x.late.unbalanced.awaitsExit(t.Instrument)
+		lasts := x.run.CommitsState() && !x.late.unbalanced.awaitsExit(t.Instrument)
 		t.Unbalanced = a.target().switches && reason == endedLate && !t.Exit && lasts
 		x.alert(a, t)
 	}
@@ -152,7 +152,7 @@ func (x *exec) reportMiss(a *goalState, e *orders.Event) {
 		x.alert(a, x.statusOf(a, targetUnreached, string(e.Reason)))
 	case e.Status == orders.StatusRejected:
 		x.alert(a, x.statusOf(a, targetUnreached, heldRejected))
-	case e.Kind == orders.EventClosed && a.target().price == 0 && (!a.pace.weighted || !x.run.onHistory()):
+	case e.Kind == orders.EventClosed && a.target().price == 0 && (!a.pace.weighted || !x.run.OnHistory()):
 		x.alert(a, x.statusOf(a, targetUnreached, heldUnfilled))
 	}
 }
@@ -173,7 +173,7 @@ func (x *exec) reportCut(a *goalState, cut market.Qty) {
 func (x *exec) alert(a *goalState, t targetStatus) {
 	r := a.reports
 	same := r.ended.Reason == t.Reason && r.ended.Exit == t.Exit && r.ended.Hedge == t.Hedge
-	repeated := same && x.run.instant-r.endedAt < repeatAlertAfter
+	repeated := same && x.run.Instant-r.endedAt < repeatAlertAfter
 	if t.Unbalanced { // its call has ended the previous report
 		x.late.unbalanced.add(x.run, &t)
 	}
@@ -183,15 +183,15 @@ func (x *exec) alert(a *goalState, t targetStatus) {
 	if repeated {
 		return
 	}
-	*r = targetReports{ended: t, endedAt: x.run.instant}
+	*r = targetReports{ended: t, endedAt: x.run.Instant}
 	x.keepReported(&t)
-	if !x.run.logsUnreached() {
+	if !x.run.LogsUnreached() {
 		return
 	}
-	x.run.log.Warn("a target ended before it was reached", "event", "target", "instrument", t.Instrument.String(), "target", t.Qty.String(),
+	x.run.Log.Warn("a target ended before it was reached", "event", "target", "instrument", t.Instrument.String(), "target", t.Qty.String(),
 		"remainder", t.Remainder.String(), "reason", t.Reason, "exit", t.Exit, "hedge", t.Hedge)
-	if t.Reason == heldClosed && x.run.cfg.Calendars[t.Instrument] == nil && x.run.firstWarning(heldClosed) {
-		x.run.log.Warn("an entry waits overnight only if its instrument has a calendar; set instruments[].calendar", "instrument", t.Instrument.String())
+	if t.Reason == heldClosed && x.run.Config.Calendars[t.Instrument] == nil && x.run.FirstWarning(heldClosed) {
+		x.run.Log.Warn("an entry waits overnight only if its instrument has a calendar; set instruments[].calendar", "instrument", t.Instrument.String())
 	}
 }
 
@@ -201,9 +201,9 @@ func (x *exec) keepReported(t *targetStatus) { x.missed.keepReported(t) }
 // It logs those under way if no later run resumes them.
 func (x *exec) reportUnreached() {
 	var dropped []market.Instrument
-	for _, i := range x.run.instruments {
+	for _, i := range x.run.Instruments {
 		if a := x.goalsOf(i)[0]; a != nil {
-			w, position := a.target(), x.run.blotter.position(i)
+			w, position := a.target(), x.run.Blotter.Position(i)
 			short := w.qty != position || w.weight != 0
 			if short && w.active {
 				dropped = append(dropped, i)
@@ -213,8 +213,8 @@ func (x *exec) reportUnreached() {
 			}
 		}
 	}
-	if len(dropped) > 0 && !x.run.commitsState() && x.run.logsUnreached() {
-		x.run.log.Warn("the strategy exited before its targets were reached; they are dropped unless its next run sets them again",
+	if len(dropped) > 0 && !x.run.CommitsState() && x.run.LogsUnreached() {
+		x.run.Log.Warn("the strategy exited before its targets were reached; they are dropped unless its next run sets them again",
 			"targets", len(dropped), "first", dropped[0].String())
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/failshut/failshut/strategy/internal/blotter"
 	"github.com/failshut/failshut/strategy/internal/coding"
 	"github.com/failshut/failshut/strategy/internal/orderkey"
+	"github.com/failshut/failshut/strategy/internal/run"
 )
 
 const (
@@ -60,19 +61,19 @@ type dueTimer struct {
 }
 
 // watches reports whether the current handler can begin a move. It forgets earlier calls.
-func (m *stopMoves) watches(rs *runState) bool {
-	if rs.savesState || !rs.ordersByTime() || !rs.trading() {
+func (m *stopMoves) watches(rs *run.State) bool {
+	if rs.SavesState || !rs.OrdersByTime() || !rs.Trading() {
 		return false
 	}
-	if m.call != rs.calls {
-		m.call = rs.calls
+	if m.call != rs.Calls {
+		m.call = rs.Calls
 		m.timers = m.timers[:0]
 		m.cancels = m.cancels[:0]
 	}
 	return true
 }
 
-func (m *stopMoves) onCancel(rs *runState, c stopCancel) {
+func (m *stopMoves) onCancel(rs *run.State, c stopCancel) {
 	for _, t := range m.timers[max(0, len(m.timers)-nearTimers):] {
 		m.join(rs, &c, t)
 	}
@@ -80,7 +81,7 @@ func (m *stopMoves) onCancel(rs *runState, c stopCancel) {
 	m.cancels = append(m.cancels, c)
 }
 
-func (m *stopMoves) onTimer(rs *runState, t dueTimer) {
+func (m *stopMoves) onTimer(rs *run.State, t dueTimer) {
 	for n := len(m.cancels) - 1; n >= 0 && len(m.timers)-m.cancels[n].after < nearTimers; n-- {
 		m.join(rs, &m.cancels[n], t)
 	}
@@ -88,18 +89,18 @@ func (m *stopMoves) onTimer(rs *runState, t dueTimer) {
 }
 
 // join adds a cancel and a timer of the current call to the move in their instrument.
-func (m *stopMoves) join(rs *runState, c *stopCancel, t dueTimer) {
+func (m *stopMoves) join(rs *run.State, c *stopCancel, t dueTimer) {
 	move := m.of[c.Instrument]
 	if move == nil {
 		move = &stopMove{}
 		m.of[c.Instrument] = move
 	}
-	move.at = market.StampOf(rs.now)
+	move.at = market.StampOf(rs.Now)
 	move.covered = max(move.covered, c.covered)
 	move.stops = append(slices.DeleteFunc(move.stops, func(w blotter.Working) bool { return w.Decision == c.Decision }), c.Working)
 	move.timers = append(slices.DeleteFunc(move.timers, func(old dueTimer) bool { return old.key == t.key }), t)
 	m.changed[c.Instrument] = true
-	rs.uncommitted.need(commitAfterOrders)
+	rs.Uncommitted.Need(run.CommitAfterOrders)
 }
 
 // review follows the timers of each move, and removes the moves that have ended.
@@ -123,12 +124,12 @@ func (m *stopMoves) review(now market.Timestamp, pending func(key string) dueTim
 }
 
 // restate converts the move in the instrument of a corporate action.
-func (m *stopMoves) restate(rs *runState, a market.CorporateAction) {
+func (m *stopMoves) restate(rs *run.State, a market.CorporateAction) {
 	move := m.of[a.Instrument]
 	if move == nil {
 		return
 	}
-	c := rs.contract(a.Instrument)
+	c := rs.Contract(a.Instrument)
 	move.covered = c.ToLot(a.Qty(move.covered))
 	for n := range move.stops {
 		w := &move.stops[n]
@@ -138,11 +139,11 @@ func (m *stopMoves) restate(rs *runState, a market.CorporateAction) {
 }
 
 // load reads the moves of an earlier run.
-func (m *stopMoves) load(rs *runState) {
+func (m *stopMoves) load(rs *run.State) {
 	m.of = map[market.Instrument]*stopMove{}
 	m.changed = map[market.Instrument]bool{}
-	for _, entry := range rs.stored.Under(stopMoveKeys) {
-		if move, ok := coding.DecodeEntry(rs.cfg.Commits, entry, codeStopMove); ok && len(move.stops) > 0 {
+	for _, entry := range rs.Stored.Under(stopMoveKeys) {
+		if move, ok := coding.DecodeEntry(rs.Config.Commits, entry, codeStopMove); ok && len(move.stops) > 0 {
 			m.of[move.stops[0].Instrument] = &move
 		}
 	}
@@ -195,7 +196,7 @@ func codeStopMove(c *coding.Coder, move *stopMove) {
 	})
 	coding.Number(c, &move.at)
 	coding.Number(c, &move.covered)
-	coding.Sequence(c, &move.stops, codeWorking)
+	coding.Sequence(c, &move.stops, blotter.CodeWorking)
 }
 
 func (x *exec) loadStopMoves() { x.stopMoves.load(x.run) }
@@ -206,12 +207,12 @@ func (x *exec) movesStop(t dueTimer) bool { return x.stopMoves.awaits(t) }
 
 // reviewStopMoves precedes a commit.
 func (x *exec) reviewStopMoves(pending func(key string) dueTimer) {
-	x.stopMoves.review(market.StampOf(x.run.now), pending, x.lacksStop)
+	x.stopMoves.review(market.StampOf(x.run.Now), pending, x.lacksStop)
 }
 
 // noteCancel precedes the user's cancel of the order d.
 func (x *exec) noteCancel(d risk.Cause) {
-	if w := x.run.blotter.order(d); w != nil && w.StopPrice != 0 {
+	if w := x.run.Blotter.Order(d); w != nil && w.StopPrice != 0 {
 		x.noteCancelsIn(w.Instrument, d)
 	} else if i, waits := x.opening.waitsIn(d); waits {
 		x.noteCancelsIn(i, d)
@@ -221,13 +222,13 @@ func (x *exec) noteCancel(d risk.Cause) {
 // noteCancelAll precedes the user's CancelAll.
 func (x *exec) noteCancelAll() {
 	if x.opening.active() { // a stop may wait for the open
-		for _, i := range x.run.instruments {
+		for _, i := range x.run.Instruments {
 			x.noteCancelsIn(i, risk.Cause{})
 		}
 		return
 	}
 	var noted market.Instrument
-	for w := range x.run.blotter.all() {
+	for w := range x.run.Blotter.All() {
 		if w.StopPrice != 0 && w.Instrument != noted {
 			noted = w.Instrument
 			x.noteCancelsIn(noted, risk.Cause{})
@@ -241,7 +242,7 @@ func (x *exec) noteCancelsIn(i market.Instrument, d risk.Cause) {
 		return
 	}
 	for _, w := range x.working(i) {
-		if (orderkey.IsZero(d) || w.Decision == d) && !w.Closing && x.run.blotter.protects(&w) && !x.managed(w.Decision) {
+		if (orderkey.IsZero(d) || w.Decision == d) && !w.Closing && x.run.Blotter.Protects(&w) && !x.managed(w.Decision) {
 			stops, _ := x.openExits(i, w.Side)
 			x.stopMoves.onCancel(x.run, stopCancel{Working: w, covered: stops})
 		}
@@ -274,7 +275,7 @@ func (x *exec) lacksStop(move *stopMove) market.Qty {
 	i, side := move.stops[0].Instrument, move.stops[0].Side
 	sign := market.Qty(-side.Sign())
 	stops, others := x.openExits(i, side)
-	return min(move.covered, x.run.blotter.position(i)*sign-others, x.downtime.position(i)*sign) - stops
+	return min(move.covered, x.run.Blotter.Position(i)*sign-others, x.downtime.position(i)*sign) - stops
 }
 
 // undoStopMoves places the stops again whose timers have ended after a restart without covering the position.
@@ -283,9 +284,9 @@ func (x *exec) undoStopMoves(dropped func(dueTimer) bool) error {
 	if len(moves) == 0 {
 		return nil
 	}
-	x.run.beginRuntimeEvent("stop moves")
-	x.run.leaveMarketData()
-	defer x.run.enterOrigin(x.run.enterOrigin(fromExpired))
+	x.run.BeginRuntimeEvent("stop moves")
+	x.run.LeaveMarketData()
+	defer x.run.EnterOrigin(x.run.EnterOrigin(run.FromExpired))
 	return x.runStep(func() {
 		for _, move := range moves {
 			x.placeAgain(move)
@@ -297,10 +298,10 @@ func (x *exec) undoStopMoves(dropped func(dueTimer) bool) error {
 // cancelled its stops meanwhile.
 func (x *exec) isOvertaken(move *stopMove) bool {
 	i := move.stops[0].Instrument
-	if _, mine := x.run.places[i]; !mine || x.run.blotter.fullPosition(i).Opened > move.at {
+	if _, mine := x.run.Places[i]; !mine || x.run.Blotter.FullPosition(i).Opened > move.at {
 		return true
 	}
-	return x.run.endedByOperator(i, move.at)
+	return x.run.EndedByOperator(i, move.at)
 }
 
 func (x *exec) placeAgain(move *stopMove) {
@@ -311,10 +312,10 @@ func (x *exec) placeAgain(move *stopMove) {
 			continue
 		}
 		room -= qty
-		x.run.log.Warn("a cancelled stop is requested again, because its timer has placed no other after the restart",
+		x.run.Log.Warn("a cancelled stop is requested again, because its timer has placed no other after the restart",
 			"event", "stop", "instrument", w.Instrument.String(), "qty", qty.String(), "stop", w.StopPrice.String())
 		x.place(&risk.Intent{
-			Instrument: w.Instrument, Side: w.Side, Type: market.Stop, TIF: x.run.restingTIF(w.Instrument, market.GTC),
+			Instrument: w.Instrument, Side: w.Side, Type: market.Stop, TIF: x.run.RestingTIF(w.Instrument, market.GTC),
 			Qty: qty, Price: w.Price, StopPrice: w.StopPrice,
 		}, &placeOptions{beside: true})
 	}

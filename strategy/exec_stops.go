@@ -6,6 +6,8 @@ import (
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/blotter"
+	"github.com/failshut/failshut/strategy/internal/run"
 	"github.com/failshut/failshut/strategy/internal/signed"
 )
 
@@ -13,7 +15,7 @@ import (
 
 // mayLiftStops reports whether an order on side could trade now, so that a stop order can make way.
 func (x *exec) mayLiftStops(i market.Instrument, side market.Side) bool {
-	return x.run.gateAllowsExit(i, side) && x.run.exitTerms(i).AllowsLift()
+	return x.run.GateAllowsExit(i, side) && x.run.ExitTerms(i).AllowsLift()
 }
 
 // liftsStops returns Intent.LiftStops for a new order. Only an order that can fill at once gets it:
@@ -21,13 +23,13 @@ func (x *exec) mayLiftStops(i market.Instrument, side market.Side) bool {
 // position, which a venue with NoWashTrades rejects while a stop order is open.
 func (x *exec) liftsStops(e *effect) bool {
 	in := &e.intent
-	i, held := in.Instrument, x.run.blotter.position(in.Instrument)
+	i, held := in.Instrument, x.run.Blotter.Position(in.Instrument)
 	if held == 0 || in.Type == market.Stop || in.Parent != (risk.Cause{}) {
 		return false
 	}
 	adds := signed.Side(held) == in.Side
-	inTheWay := slices.ContainsFunc(x.run.blotter.in(i), func(w *openOrder) bool {
-		return x.run.blotter.protects(&w.Working) && (adds || !x.brackets.manages(&w.Working))
+	inTheWay := slices.ContainsFunc(x.run.Blotter.In(i), func(w *blotter.OpenOrder) bool {
+		return x.run.Blotter.Protects(&w.Working) && (adds || !x.brackets.manages(&w.Working))
 	})
 	switch {
 	case !inTheWay || !x.mayLiftStops(i, in.Side):
@@ -35,14 +37,14 @@ func (x *exec) liftsStops(e *effect) bool {
 	case !adds:
 		return e.goal != nil && in.Marketable
 	}
-	marketable := in.Type == market.Market || !in.PostOnly && atOrPast(in.Side, in.Price, x.run.tradablePrice(i, in.Side))
-	return marketable && x.run.route(i).NoWashTrades && x.run.cfg.Gate(i).Mode == risk.Open && x.takeLift(i, held, e.decision)
+	marketable := in.Type == market.Market || !in.PostOnly && atOrPast(in.Side, in.Price, x.run.TradablePrice(i, in.Side))
+	return marketable && x.run.Route(i).NoWashTrades && x.run.Config.Gate(i).Mode == risk.Open && x.takeLift(i, held, e.decision)
 }
 
 // exitsBesideBrackets reports whether e is a plain exit to which brackets give way, as they do to a target.
 func (x *exec) exitsBesideBrackets(e *effect) bool {
 	in := &e.intent
-	return e.beside && x.run.keepsExits() && kindOf(e) == immediateExit && in.Qty <= x.opening.reducible(in) &&
+	return e.beside && x.run.KeepsExits() && kindOf(e) == immediateExit && in.Qty <= x.opening.reducible(in) &&
 		x.mayLiftStops(in.Instrument, in.Side)
 }
 
@@ -57,8 +59,8 @@ type liftPacing struct {
 
 // endLift takes the end of an order, for which the stops in i may have been lifted.
 func (x *exec) endLift(i market.Instrument, order risk.Cause) {
-	if p, ok := x.lifts[i]; ok && p.order == order && x.run.restsAfterLift() {
-		p.Until, p.order = max(p.Until, restAfter(p.at, x.run.instant, maxIdleDelay)), risk.Cause{}
+	if p, ok := x.lifts[i]; ok && p.order == order && x.run.RestsAfterLift() {
+		p.Until, p.order = max(p.Until, restAfter(p.at, x.run.Instant, maxIdleDelay)), risk.Cause{}
 		x.lifts[i] = p
 	}
 }
@@ -66,16 +68,16 @@ func (x *exec) endLift(i market.Instrument, order risk.Cause) {
 // takeLift reports whether the stop orders in i may be lifted now for an addition, and counts that.
 func (x *exec) takeLift(i market.Instrument, position market.Qty, order risk.Cause) bool {
 	p := x.lifts[i]
-	if p.position != position || x.run.instant-p.Until > int64(maxIdleDelay) {
+	if p.position != position || x.run.Instant-p.Until > int64(maxIdleDelay) {
 		p = liftPacing{position: position}
-	} else if x.run.instant < p.Until {
+	} else if x.run.Instant < p.Until {
 		return false
 	}
 	if x.lifts == nil {
 		x.lifts = map[market.Instrument]liftPacing{}
 	}
-	p.Fail(x.run.instant, maxIdleDelay)
-	p.order, p.at = order, x.run.instant
+	p.Fail(x.run.Instant, maxIdleDelay)
+	p.order, p.at = order, x.run.Instant
 	x.lifts[i] = p
 	return true
 }
@@ -93,11 +95,11 @@ func (x *exec) yieldToExit(e *orders.Event) {
 	if !w.active || !x.isExit(e) {
 		return
 	}
-	if w.stands && a.hasOrder() && !x.run.onHistory() {
+	if w.stands && a.hasOrder() && !x.run.OnHistory() {
 		x.review(a, 0)
 	}
 	// An open order can still overshoot the target, so the rule applies again when that has ended.
-	w.noteExit(e.Side, x.run.blotter.position(e.Instrument)-e.LastQty*market.Qty(e.Side.Sign()))
+	w.noteExit(e.Side, x.run.Blotter.Position(e.Instrument)-e.LastQty*market.Qty(e.Side.Sign()))
 	if !a.hasOrder() && w.weight == 0 && w.undoesExit(needOf(x.run, a)) {
 		x.execute(a, w.yield())
 	}
@@ -112,15 +114,15 @@ func (x *exec) yieldToAdjustment(e *orders.Event) {
 
 // isAdjustment reports whether the fill e belongs to no order of the strategy, and is neither a fee
 // nor dust.
-func isAdjustment(s *runState, e *orders.Event) bool {
-	if e.IsFee() && s.netsFees() {
+func isAdjustment(s *run.State, e *orders.Event) bool {
+	if e.IsFee() && s.NetsFees() {
 		return false
 	}
-	return e.Cause == (risk.Cause{}) && e.LastQty >= s.contract(e.Instrument).Lot
+	return e.Cause == (risk.Cause{}) && e.LastQty >= s.Contract(e.Instrument).Lot
 }
 
 // isExit reports whether the fill e, which the blotter has applied, is that of an exit.
 func (x *exec) isExit(e *orders.Event) bool {
-	reduced := x.run.blotter.position(e.Instrument)*market.Qty(e.Side.Sign()) < e.LastQty
+	reduced := x.run.Blotter.Position(e.Instrument)*market.Qty(e.Side.Sign()) < e.LastQty
 	return e.StopPrice != 0 && reduced || x.brackets.placed(e)
 }

@@ -9,16 +9,16 @@ import (
 // because the venue session could not send that exit after their cancel. A rejected exit is paced by
 // its setback instead.
 func (x *exec) stayingStops(a *goalState, position market.Qty) (sum market.Qty) {
-	if position == 0 || !x.run.keepsExits() || !a.stands() {
+	if position == 0 || !x.run.KeepsExits() || !a.stands() {
 		return 0
 	}
 	i := a.key.instrument
-	for _, w := range x.run.blotter.in(i) {
-		if !w.Closing && x.run.blotter.protects(&w.Working) && !x.brackets.manages(&w.Working) {
+	for _, w := range x.run.Blotter.In(i) {
+		if !w.Closing && x.run.Blotter.Protects(&w.Working) && !x.brackets.manages(&w.Working) {
 			sum += w.Leaves
 		}
 	}
-	if sum == 0 || x.setbacks.current(setbackKey{i, signed.Side(-position)}, x.run.instant) != nil || !x.run.exitTerms(i).Blocked {
+	if sum == 0 || x.setbacks.current(setbackKey{i, signed.Side(-position)}, x.run.Instant) != nil || !x.run.ExitTerms(i).Blocked {
 		return 0
 	}
 	return sum

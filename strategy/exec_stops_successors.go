@@ -34,21 +34,21 @@ func (l *liftedStops) refuses(rest market.Qty) string {
 
 // stopsToLift returns the protective stops in i, or nil if the venue's terms cannot refuse one.
 func (x *exec) stopsToLift(i market.Instrument) (l *liftedStops) {
-	if x.run.onHistory() || !x.run.keepsExits() {
+	if x.run.OnHistory() || !x.run.KeepsExits() {
 		return nil
 	}
-	for _, w := range x.run.blotter.in(i) {
-		if w.Closing || w.Order == "" || w.Leaves == 0 || !x.run.blotter.protects(&w.Working) {
+	for _, w := range x.run.Blotter.In(i) {
+		if w.Closing || w.Order == "" || w.Leaves == 0 || !x.run.Blotter.Protects(&w.Working) {
 			continue
 		}
 		if l == nil {
-			terms := x.run.exitTerms(i)
+			terms := x.run.ExitTerms(i)
 			if !terms.RestrictsStops() {
 				return nil
 			}
-			l = &liftedStops{terms: terms.ForStops(x.run.contract(i).Multiplier)}
+			l = &liftedStops{terms: terms.ForStops(x.run.Contract(i).Multiplier)}
 		}
-		next := ordersize.Order{Side: w.Side, Qty: w.Leaves, Price: w.Price, StopPrice: w.StopPrice, Quote: x.run.tradablePrice(i, w.Side)}
+		next := ordersize.Order{Side: w.Side, Qty: w.Leaves, Price: w.Price, StopPrice: w.StopPrice, Quote: x.run.TradablePrice(i, w.Side)}
 		if b := x.brackets.withExit(i, w.Decision); b != nil {
 			next.StopPrice = cmp.Or(b.levels.StopLoss, w.StopPrice)
 		}

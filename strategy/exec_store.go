@@ -9,6 +9,7 @@ import (
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy/internal/coding"
 	"github.com/failshut/failshut/strategy/internal/orderkey"
+	"github.com/failshut/failshut/strategy/internal/run"
 )
 
 // This file stores the standing targets, and the requests that the order journal may lack.
@@ -72,11 +73,11 @@ func (x *exec) noteChange(a *goalState) {
 	}
 	switch {
 	case now != a.wish:
-		x.run.uncommitted.need(commitAfterOrders)
+		x.run.Uncommitted.Need(run.CommitAfterOrders)
 	case !now.active:
 		return
 	}
-	x.run.uncommitted.need(commitSoon)
+	x.run.Uncommitted.Need(run.CommitSoon)
 	if !a.changed {
 		x.changes.targets = append(x.changes.targets, a)
 	}
@@ -87,15 +88,15 @@ func (x *exec) noteChange(a *goalState) {
 // none, because a later run derives them again.
 func (x *exec) noteOrder(e *effect) {
 	if e.ofBracket || e.goal != nil && e.goal.key.side != 0 {
-		if x.run.root[0] == orderkey.OfTimer { // which must not fire again
-			x.run.uncommitted.need(commitAfterOrders)
+		if x.run.Root[0] == orderkey.OfTimer { // which must not fire again
+			x.run.Uncommitted.Need(run.CommitAfterOrders)
 		}
 		return
 	}
-	x.run.uncommitted.need(commitBeforeOrders)
+	x.run.Uncommitted.Need(run.CommitBeforeOrders)
 	if e.goal != nil {
-		e.goal.placedAt = market.StampOf(x.run.now)
-	} else if x.run.savesState || x.run.read == 0 || x.run.root.IsBar() || e.exit > 0 {
+		e.goal.placedAt = market.StampOf(x.run.Now)
+	} else if x.run.SavesState || x.run.Read == 0 || x.run.Root.IsBar() || e.exit > 0 {
 		x.changes.addUnanswered(e)
 	}
 }
@@ -115,14 +116,14 @@ func (x *exec) save(changes []commit.Entry) []commit.Entry {
 	changes = x.exitKeys.save(changes)
 	changes = x.stopMoves.save(changes)
 	x.changes.unanswered = slices.DeleteFunc(x.changes.unanswered, func(e effect) bool {
-		if w := x.run.blotter.order(e.amended()); e.amends() {
+		if w := x.run.Blotter.Order(e.amended()); e.amends() {
 			return w == nil || w.Replacing == 0
 		}
-		w := x.run.blotter.order(e.decision)
+		w := x.run.Blotter.Order(e.decision)
 		return (w == nil || w.Order != "") && x.exits.find(e.decision) == nil // an exit can still end without its trade
 	})
 	unanswered := x.changes.unanswered
-	if x.run.savesState {
+	if x.run.SavesState {
 		unanswered = append(slices.Clip(unanswered), x.events.undelivered()...)
 	}
 	if len(unanswered)+len(x.laterLegs)+len(x.secondLegs)+x.queue.size() == 0 {
@@ -139,7 +140,7 @@ func (x *exec) entryOf(a *goalState) commit.Entry {
 		return commit.Entry{Key: key}
 	}
 	if a.requested != w.requested || a.requestedAt == 0 { // the offset of the clocks varies, and would change the entry
-		a.requested, a.requestedAt = w.requested, x.run.wallOf(w.requested)
+		a.requested, a.requestedAt = w.requested, x.run.WallOf(w.requested)
 	}
 	t := storedTarget{targetGoal: *w, requestedAt: a.requestedAt, position: positionOf(x.run, a), weighted: a.pace.weighted}
 	if a.hasOrder() {

@@ -9,6 +9,7 @@ import (
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy/internal/blotter"
 	"github.com/failshut/failshut/strategy/internal/orderkey"
+	"github.com/failshut/failshut/strategy/internal/run"
 )
 
 // farTouchBps is how far past the best opposite price Target sets its limit, in basis points.
@@ -27,8 +28,8 @@ type goal interface {
 type goalState struct {
 	key        goalKey
 	goal       goal
-	held       *holding   // cached blotter entry for the instrument
-	order      risk.Cause // the latest one
+	held       *blotter.Holding // cached blotter entry for the instrument
+	order      risk.Cause       // the latest one
 	orderState orderState
 	orderKind  orderKind
 	past       []risk.Cause     // earlier orders, oldest first
@@ -40,7 +41,7 @@ type goalState struct {
 	batch      uint64           // the latest batch that set it
 	listed     bool             // in waitingTargets
 	reports    *targetReports   // nil until there is one
-	decidedAt  seenQuote        // of a target; see attribute
+	decidedAt  run.SeenQuote    // of a target; see attribute
 
 	// For commits.
 	wish        wish
@@ -102,14 +103,14 @@ func (x *exec) clearMet(i market.Instrument) {
 func (x *exec) checkMet(g *instrumentGoals) {
 	a := g.goalSet[0]
 	w := *a.target()
-	if g.goalSet != (goalSet{a}) || a.hasOrder() || w.outcome.tried() || w.failed() || !w.reached(g.metQty, 0, x.run.blotter.position(a.key.instrument)) {
+	if g.goalSet != (goalSet{a}) || a.hasOrder() || w.outcome.tried() || w.failed() || !w.reached(g.metQty, 0, x.run.Blotter.Position(a.key.instrument)) {
 		panic("strategy: the target in " + a.key.instrument.String() + " is wrongly marked as met")
 	}
 }
 
 // target sets a target position and takes the first step toward it.
 func (x *exec) target(i market.Instrument, qty market.Qty, o *targetOptions) {
-	if x.run.startup.catchingUp() && o.weight == 0 {
+	if x.run.Startup.CatchingUp() && o.weight == 0 {
 		qty = x.downtime.carryTarget(i, qty)
 	}
 	if qty < 0 { // a long one is refused instead, which spares repeated calls a lookup
@@ -142,7 +143,7 @@ func (x *exec) target(i market.Instrument, qty market.Qty, o *targetOptions) {
 		g.met, g.metQty = price == 0 && g.goalSet == goalSet{a}, qty
 		return
 	}
-	if x.run.boundsLateEntries() {
+	if x.run.BoundsLateEntries() {
 		x.dateCall(i, &o.targetCall)
 		x.noteTargetLeg(i, qty, o)
 		var applies bool
@@ -159,7 +160,7 @@ func (x *exec) target(i market.Instrument, qty market.Qty, o *targetOptions) {
 	if x.retriesEntry(a, qty) {
 		x.queue.enlist(a)
 	}
-	w.targetCall, w.requested = x.completeCall(i, o.targetCall), x.run.instant
+	w.targetCall, w.requested = x.completeCall(i, o.targetCall), x.run.Instant
 	if a.hasOrder() && w.stands && x.orderIsEnding(a) { // its outcome must not end this request
 		w.renews = true
 		if !repeated {
@@ -167,12 +168,12 @@ func (x *exec) target(i market.Instrument, qty market.Qty, o *targetOptions) {
 		}
 	}
 	if a.hasOrder() && repeated && !w.stands {
-		x.execute(a, w.renew(x.run.instant, x.run.blotter.position(i), x.workingOf(a)))
+		x.execute(a, w.renew(x.run.Instant, x.run.Blotter.Position(i), x.workingOf(a)))
 		return
 	}
 	now := x.situation(a)
 	if !repeated {
-		a.decidedAt = x.run.quoteSeen(i)
+		a.decidedAt = x.run.QuoteSeen(i)
 	}
 	x.execute(a, w.set(qty, price, now))
 }
@@ -180,10 +181,10 @@ func (x *exec) target(i market.Instrument, qty market.Qty, o *targetOptions) {
 // rest sets the desired resting order for a side and takes the first step toward it.
 func (x *exec) rest(i market.Instrument, side market.Side, price market.Price, qty market.Qty, postOnly bool) {
 	if !side.Valid() {
-		x.refuse(effect{intent: risk.Intent{Instrument: i, Side: side, Qty: qty, Price: price}, decision: x.run.decision()}, reasonBadIntent)
+		x.refuse(effect{intent: risk.Intent{Instrument: i, Side: side, Qty: qty, Price: price}, decision: x.run.NextKey()}, reasonBadIntent)
 		return
 	}
-	x.run.warnIfUnscaled(i, qty)
+	x.run.WarnIfUnscaled(i, qty)
 	g := x.goalSets.Of(i)
 	a := g.goalSet[side]
 	if a == nil {
@@ -198,7 +199,7 @@ func (x *exec) rest(i market.Instrument, side market.Side, price market.Price, q
 		}
 	}
 	if a.hasOrder() && r.matches(price, qty) {
-		x.execute(a, r.renew(x.run.instant, x.workingOf(a)))
+		x.execute(a, r.renew(x.run.Instant, x.workingOf(a)))
 		return
 	}
 	x.execute(a, r.set(price, qty, x.situation(a)))
@@ -212,31 +213,31 @@ func (x *exec) addGoal(to *instrumentGoals, key goalKey, g goal) *goalState {
 }
 
 // positionOf returns the position in the goal's instrument.
-func positionOf(s *runState, a *goalState) market.Qty {
+func positionOf(s *run.State, a *goalState) market.Qty {
 	if a.held == nil {
-		a.held = s.blotter.held[a.key.instrument]
+		a.held = s.Blotter.HoldingIn(a.key.instrument)
 		if a.held == nil {
 			return 0
 		}
 	}
-	return a.held.sum.Qty()
+	return a.held.Qty()
 }
 
 // needOf returns the signed quantity that the target a still has to trade.
-func needOf(s *runState, a *goalState) market.Qty {
-	need, _ := a.target().qty.Minus(s.blotter.position(a.key.instrument)) // an overflow ends the target
+func needOf(s *run.State, a *goalState) market.Qty {
+	need, _ := a.target().qty.Minus(s.Blotter.Position(a.key.instrument)) // an overflow ends the target
 	return need
 }
 
 // adopt assigns an order left working by an earlier incarnation to a new goal, so that the goal
 // does not place a second one. Any further matching orders are cancelled.
 func (x *exec) adopt(a *goalState) {
-	for _, w := range x.run.blotter.in(a.key.instrument) {
+	for _, w := range x.run.Blotter.In(a.key.instrument) {
 		d := w.Decision
-		if w.Closing || w.StopPrice != 0 || (a.key.side != 0 && w.Side != a.key.side) || !slices.Contains(x.run.blotter.restored, d) {
+		if w.Closing || w.StopPrice != 0 || (a.key.side != 0 && w.Side != a.key.side) || !x.run.Blotter.Unclaimed(d) {
 			continue // the goal waits for a closing order to end
 		}
-		x.run.blotter.claim(func(o risk.Cause) bool { return o == d })
+		x.run.Blotter.Claim(func(o risk.Cause) bool { return o == d })
 		if a.hasOrder() {
 			x.cancel(d)
 			continue
@@ -274,11 +275,11 @@ func (x *exec) advanceGoals(i market.Instrument) error {
 // reports whether the event is the outcome of a replace.
 func (x *exec) trackOrder(e *orders.Event, ended bool) bool {
 	x.trackPositionStop(e, ended)
-	if !endsReplace(e) {
+	if !blotter.EndsReplace(e) {
 		x.brackets.track(e, ended)
 		return false
 	}
-	order, unsent, _ := replaceOutcome(e)
+	order, unsent, _ := blotter.ReplaceOutcome(e)
 	outcome := e.Kind
 	if unsent && e.Reason == orders.ReasonUnsupported { // only a new order can have these terms
 		outcome = orders.EventReplaceRejected
@@ -322,7 +323,7 @@ func (x *exec) waits(a *goalState) bool {
 	if !ok || !a.hasOrder() || !x.plain() {
 		return false
 	}
-	need, fits := w.qty.Minus(x.run.blotter.position(a.key.instrument))
+	need, fits := w.qty.Minus(x.run.Blotter.Position(a.key.instrument))
 	return fits && w.review(need, x.workingOf(a)).kind == nothing
 }
 
@@ -333,11 +334,11 @@ func (x *exec) onGoalTimer(key goalKey) error {
 	if key.side.Valid() {
 		name += " " + key.side.String()
 	}
-	x.run.beginRuntimeEvent(name)
+	x.run.BeginRuntimeEvent(name)
 	if key.brackets {
 		return x.advanceGoals(key.instrument)
 	}
-	if key == (goalKey{}) && x.run.reviewsTargets() {
+	if key == (goalKey{}) && x.run.ReviewsTargets() {
 		x.queue.onTimer()
 		return x.reviewTargets()
 	}
@@ -349,7 +350,7 @@ func (x *exec) onGoalTimer(key goalKey) error {
 		return err
 	}
 	if since, active := a.goal.pending(); active && !a.hasOrder() && a.pace.phase != queued && !a.stands() {
-		x.run.scheduler.Wake(key, time.Duration(since-x.run.instant)+x.cfg.TTL+1, wakeGoal, key)
+		x.run.Scheduler.Wake(key, time.Duration(since-x.run.Instant)+x.cfg.TTL+1, run.WakeGoal, key)
 	}
 	return nil
 }
@@ -374,7 +375,7 @@ func (x *exec) goalOrderEnded(d risk.Cause, e *orders.Event) error {
 	}
 	if a.stands() {
 		w := a.target()
-		if x.plain() && w.weight == 0 && w.qty == x.run.blotter.position(e.Instrument) && !x.entryUnderWay(e.Instrument) {
+		if x.plain() && w.weight == 0 && w.qty == x.run.Blotter.Position(e.Instrument) && !x.entryUnderWay(e.Instrument) {
 			w.reach() // whatever the market does
 			x.reportEnd(a)
 			return nil
@@ -388,19 +389,19 @@ func (x *exec) goalOrderEnded(d risk.Cause, e *orders.Event) error {
 	if e.Kind == orders.EventRefused && x.requeue(a, string(e.Reason)) {
 		return nil
 	}
-	if w, ok := a.goal.(*targetGoal); ok && isThrottle(e.Reason) && w.throttled(x.run.instant) {
-		x.run.scheduler.Wake(a.key, time.Duration(retryAfter), wakeGoal, a.key)
+	if w, ok := a.goal.(*targetGoal); ok && isThrottle(e.Reason) && w.throttled(x.run.Instant) {
+		x.run.Scheduler.Wake(a.key, time.Duration(retryAfter), run.WakeGoal, a.key)
 		return nil
 	}
 	switch g := a.goal.(type) {
 	case *targetGoal:
-		g.lifted = a.lifts && e.Kind == orders.EventClosed && e.Status != orders.StatusRejected && !x.run.onHistory()
+		g.lifted = a.lifts && e.Kind == orders.EventClosed && e.Status != orders.StatusRejected && !x.run.OnHistory()
 	case *restGoal:
-		g.noteRefusal(e.Reason, x.run.instant)
+		g.noteRefusal(e.Reason, x.run.Instant)
 	}
 	filled := e.Kind == orders.EventClosed && e.Leaves == 0 && e.Cum >= e.Qty && e.Qty > 0
-	if w, ok := a.goal.(*targetGoal); ok && x.plain() && w.qty == x.run.blotter.position(e.Instrument) {
-		w.end(filled, situation{now: x.run.instant, position: w.qty}) // it is reached, whatever the market does
+	if w, ok := a.goal.(*targetGoal); ok && x.plain() && w.qty == x.run.Blotter.Position(e.Instrument) {
+		w.end(filled, situation{now: x.run.Instant, position: w.qty}) // it is reached, whatever the market does
 		return nil
 	}
 	return x.step(a, func(now situation) move {
@@ -435,25 +436,25 @@ func (x *exec) goalOrderReopened(d risk.Cause, i market.Instrument) {
 }
 
 func (x *exec) refuseTarget(in risk.Intent, reason string, cause error) {
-	if x.run.firstWarning("target " + reason) {
-		x.run.log.Warn("target refused", "reason", reason, "err", cause)
+	if x.run.FirstWarning("target " + reason) {
+		x.run.Log.Warn("target refused", "reason", reason, "err", cause)
 	}
 	x.noteRefusedLeg(in.Instrument, in.Qty, 0, reason)
-	x.refuse(effect{intent: in, decision: x.run.decision()}, reason)
+	x.refuse(effect{intent: in, decision: x.run.NextKey()}, reason)
 }
 
 // restateGoals converts the open orders in the action's instrument, and the goals that they serve.
 func (x *exec) restateGoals(a market.CorporateAction, held orders.Entitlement) {
 	i := a.Instrument
-	c, goals := x.run.contract(i), x.goalsOf(i)
+	c, goals := x.run.Contract(i), x.goalsOf(i)
 	x.levels.forget(i)
 	completes := false // the target's order is for all that the target lacks
 	if g := goals[0]; g != nil && g.hasOrder() {
 		o := x.workingOf(g)
 		completes = held.Before+o.leaves*market.Qty(o.side.Sign()) == g.goal.(*targetGoal).qty
 	}
-	for _, old := range x.run.blotter.working(i) {
-		w := x.run.blotter.order(old.Decision)
+	for _, old := range x.run.Blotter.WorkingIn(i) {
+		w := x.run.Blotter.Order(old.Decision)
 		if leaves, limit, stop := a.Order(c, w.Side, w.Leaves, w.Price, w.StopPrice); leaves > 0 {
 			w.Qty, w.Leaves, w.Price, w.StopPrice = w.Qty-w.Leaves+leaves, leaves, limit, stop
 		} else {
@@ -474,7 +475,7 @@ func (x *exec) restateGoals(a market.CorporateAction, held orders.Entitlement) {
 			if completes { // rounding both could leave a lot over
 				w.qty = held.After - held.Fraction + o.leaves*market.Qty(o.side.Sign())
 			}
-			if x.run.commitsState() {
+			if x.run.CommitsState() {
 				x.noteChange(g)
 			}
 		case *restGoal:
@@ -488,9 +489,9 @@ func (x *exec) restateGoals(a market.CorporateAction, held orders.Entitlement) {
 
 // unknownHolds reports whether an UNKNOWN order or position blocks every order of a goal. Only a target
 // has reduce-only orders.
-func unknownHolds(s *runState, goal goalKey) bool {
+func unknownHolds(s *run.State, goal goalKey) bool {
 	if goal.side != 0 {
-		return s.blotter.uncertain(goal.instrument)
+		return s.Blotter.Uncertain(goal.instrument)
 	}
-	return s.blocksEveryExit(goal.instrument)
+	return s.BlocksEveryExit(goal.instrument)
 }

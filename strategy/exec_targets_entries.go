@@ -4,6 +4,8 @@ import (
 	"slices"
 
 	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/strategy/internal/blotter"
+	"github.com/failshut/failshut/strategy/internal/run"
 	"github.com/failshut/failshut/strategy/internal/signed"
 )
 
@@ -18,11 +20,11 @@ func (x *exec) withdrawEntries(i market.Instrument, qty market.Qty) {
 			return false
 		}
 		sign := market.Qty(e.intent.Side.Sign())
-		held := x.run.blotter.position(i) * sign
+		held := x.run.Blotter.Position(i) * sign
 		return held >= 0 && qty*sign <= held
 	}
 	for n := range x.effects {
-		if overruled(&x.effects[n]) && x.run.targetsOverruleEntries() {
+		if overruled(&x.effects[n]) && x.run.TargetsOverruleEntries() {
 			x.withdraw(func(e effect) bool { return overruled(&e) })
 			return
 		}
@@ -32,12 +34,12 @@ func (x *exec) withdrawEntries(i market.Instrument, qty market.Qty) {
 // entryUnderWay reports whether a plain order is about to enlarge the position in i. An order that
 // rests away from the market does not count.
 func (x *exec) entryUnderWay(i market.Instrument) bool {
-	return x.run.targetsAwaitEntries() && slices.ContainsFunc(x.run.blotter.in(i), func(w *openOrder) bool {
-		adds := x.run.blotter.position(i)*market.Qty(w.Side.Sign()) >= 0
+	return x.run.TargetsAwaitEntries() && slices.ContainsFunc(x.run.Blotter.In(i), func(w *blotter.OpenOrder) bool {
+		adds := x.run.Blotter.Position(i)*market.Qty(w.Side.Sign()) >= 0
 		if !adds || w.Leaves == 0 || w.StopPrice != 0 || x.goalOf(i, w.Decision) != nil {
 			return false
 		}
-		q, _ := x.run.cfg.Quotes.Quote(i)
+		q, _ := x.run.Config.Quotes.Quote(i)
 		touch := touchOf(&q, w.Side)
 		return w.Price == 0 || touch == 0 || atOrPast(w.Side, w.Price, touch)
 	})
@@ -46,5 +48,5 @@ func (x *exec) entryUnderWay(i market.Instrument) bool {
 // awaitsEntry reports whether only such an order keeps the target from being reached. A late target
 // does not wait, because the entry may follow from a newer event.
 func (w *targetGoal) awaitsEntry(need market.Qty, s *situation) bool {
-	return s.entering && w.final == "" && w.verdict.age <= freshFor && s.size.round(signed.Abs(need)) == 0
+	return s.entering && w.final == "" && w.verdict.age <= run.FreshFor && s.size.Round(signed.Abs(need)) == 0
 }

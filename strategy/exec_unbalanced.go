@@ -6,9 +6,10 @@ import (
 	"github.com/failshut/failshut/internal/util/commit"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/strategy/internal/coding"
+	"github.com/failshut/failshut/strategy/internal/run"
 )
 
-// unbalancedKey holds the shortfalls. Like an entry under openingKeys, an earlier release logs and deletes it.
+// unbalancedKey holds the shortfalls. Like an entry under OpeningKeys, an earlier release logs and deletes it.
 const unbalancedKey = commit.Targets + "unbalanced"
 
 // endedTimerLost is the reason of a shortfall that a timer may have left; see timers_lost.go.
@@ -24,10 +25,10 @@ type shortfall struct {
 }
 
 // reachedIn reports whether other orders have made up for s.
-func (s shortfall) reachedIn(rs *runState, i market.Instrument) bool {
-	position := rs.withoutDust(rs.blotter.fullPosition(i)).Qty
+func (s shortfall) reachedIn(rs *run.State, i market.Instrument) bool {
+	position := rs.WithoutDust(rs.Blotter.FullPosition(i)).Qty
 	if !s.lostTimer {
-		position = rs.blotter.position(i)
+		position = rs.Blotter.Position(i)
 	}
 	return s.remainder > 0 && position >= s.qty || s.remainder < 0 && position <= s.qty
 }
@@ -46,60 +47,60 @@ func (u *unbalanced) any() bool { return len(u.of) > 0 }
 func (u *unbalanced) awaitsExit(i market.Instrument) bool { return u.of[i].lostTimer }
 
 // add takes a status with Unbalanced, which the caller publishes.
-func (u *unbalanced) add(rs *runState, t *targetStatus) {
+func (u *unbalanced) add(rs *run.State, t *targetStatus) {
 	if u.of == nil {
 		u.of = map[market.Instrument]shortfall{}
 	}
 	u.of[t.Instrument] = shortfall{t.Qty, t.Remainder, market.StampOf(t.Since), t.Reason == endedTimerLost}
 	u.changed = true
-	rs.uncommitted.need(commitAfterOrders)
+	rs.Uncommitted.Need(run.CommitAfterOrders)
 }
 
 // end removes the shortfall in i, if there is one.
-func (u *unbalanced) end(rs *runState, i market.Instrument) {
+func (u *unbalanced) end(rs *run.State, i market.Instrument) {
 	if _, ok := u.of[i]; ok {
 		u.publish(rs, i, targetEnded)
 		delete(u.of, i)
 		u.changed = true
-		rs.uncommitted.need(commitAfterOrders)
+		rs.Uncommitted.Need(run.CommitAfterOrders)
 	}
 }
 
 // onTarget follows a target in i. That takes the place of a purchase, but may not close a position.
-func (u *unbalanced) onTarget(rs *runState, i market.Instrument) {
+func (u *unbalanced) onTarget(rs *run.State, i market.Instrument) {
 	if !u.awaitsExit(i) {
 		u.end(rs, i)
 	}
 }
 
 // onPosition follows a possible change of the position in i.
-func (u *unbalanced) onPosition(rs *runState, i market.Instrument) {
+func (u *unbalanced) onPosition(rs *run.State, i market.Instrument) {
 	if s, ok := u.of[i]; ok && s.reachedIn(rs, i) {
 		u.end(rs, i)
 	}
 }
 
-func (u *unbalanced) publish(rs *runState, i market.Instrument, state targetProgress) {
+func (u *unbalanced) publish(rs *run.State, i market.Instrument, state targetProgress) {
 	s := u.of[i]
 	reason := endedLate
 	if s.lostTimer {
 		reason = endedTimerLost
 	}
 	u.report.status(targetStatus{
-		Instrument: i, State: state, Qty: s.qty, Remainder: s.qty - rs.blotter.position(i), Reason: reason,
+		Instrument: i, State: state, Qty: s.qty, Remainder: s.qty - rs.Blotter.Position(i), Reason: reason,
 		Since: s.since.Time(), Exit: s.lostTimer, Hedge: !s.lostTimer, Unbalanced: true,
 	})
 }
 
 // load reports the stored shortfalls again. What would have ended a waiting target meanwhile ends them too.
-func (u *unbalanced) load(rs *runState) {
-	entry := commit.Entry{Key: unbalancedKey, Value: rs.stored.Get(unbalancedKey)}
-	u.of, u.changed = coding.DecodeEntry(rs.cfg.Commits, entry, codeShortfalls)
+func (u *unbalanced) load(rs *run.State) {
+	entry := commit.Entry{Key: unbalancedKey, Value: rs.Stored.Get(unbalancedKey)}
+	u.of, u.changed = coding.DecodeEntry(rs.Config.Commits, entry, codeShortfalls)
 	maps.DeleteFunc(u.of, func(i market.Instrument, s shortfall) bool {
-		_, mine := rs.places[i]
-		return !mine || s.reachedIn(rs, i) || rs.endedByOperator(i, s.since)
+		_, mine := rs.Places[i]
+		return !mine || s.reachedIn(rs, i) || rs.EndedByOperator(i, s.since)
 	})
-	for _, i := range rs.instruments {
+	for _, i := range rs.Instruments {
 		if _, ok := u.of[i]; ok {
 			u.publish(rs, i, targetUnreached)
 		}

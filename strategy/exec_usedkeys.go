@@ -4,6 +4,7 @@ import (
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/blotter"
 	"github.com/failshut/failshut/strategy/internal/orderkey"
 )
 
@@ -60,7 +61,7 @@ func (k *usedKeys) trails(e *orders.Event) bool {
 
 // neverArrived reports whether e shows that its journalled order has not reached the venue.
 func neverArrived(e *orders.Event) bool {
-	return e.Kind == orders.EventUnsent && !aboutRequest(e) ||
+	return e.Kind == orders.EventUnsent && !blotter.AboutRequest(e) ||
 		e.Kind == orders.EventRejected && (e.Reason == orders.ReasonAbsent || e.Reason == orders.ReasonOperator) && e.Cum == 0
 }
 
@@ -69,7 +70,7 @@ func neverArrived(e *orders.Event) bool {
 func (x *exec) trackKey(e *orders.Event) (ended bool) {
 	k, d := &x.usedKeys, e.Cause
 	switch {
-	case !x.run.reusesUnsentKeys(), e.Order == "":
+	case !x.run.ReusesUnsentKeys(), e.Order == "":
 	case neverArrived(e):
 		if x.goalOf(e.Instrument, d) != nil { // its next order has a new key
 			return false
@@ -79,13 +80,13 @@ func (x *exec) trackKey(e *orders.Event) (ended bool) {
 		if k.freed == nil {
 			k.freed = map[market.ClOrdID]bool{}
 		}
-		k.freed[e.Order], ended = true, x.run.blotter.order(d) != nil
-		x.run.blotter.remove(d)
+		k.freed[e.Order], ended = true, x.run.Blotter.Order(d) != nil
+		x.run.Blotter.Remove(d)
 		delete(x.secondLegs, d)
 		x.refuseLegsAfter(d)
 		x.brackets.endByEntry(d)
-	case len(x.run.cfg.Others) > 0 && (e.Kind == orders.EventReopened || e.Kind == orders.EventFill) && k.account(d) == "":
-		k.add(&effect{decision: d}, x.run.route(e.Instrument).Account) // it was not absent after all
+	case len(x.run.Config.Others) > 0 && (e.Kind == orders.EventReopened || e.Kind == orders.EventFill) && k.account(d) == "":
+		k.add(&effect{decision: d}, x.run.Route(e.Instrument).Account) // it was not absent after all
 	}
 	return ended
 }

@@ -75,9 +75,9 @@ func (x *exec) reservedRefusal(in *risk.Intent) string {
 		return "RESERVED:ID"
 	case !orderkey.IsZero(in.Cause):
 		return "RESERVED:Cause"
-	case in.Account != "" && in.Account != x.run.route(in.Instrument).Account:
+	case in.Account != "" && in.Account != x.run.Route(in.Instrument).Account:
 		return "RESERVED:Account"
-	case in.Strategy != "" && in.Strategy != x.run.cfg.Name:
+	case in.Strategy != "" && in.Strategy != x.run.Config.Name:
 		return "RESERVED:Strategy"
 	case in.Exemption != nil:
 		return "RESERVED:Exemption"
@@ -102,7 +102,7 @@ func (x *exec) routeRefusal(e *effect) string {
 	if e.amends() {
 		return ""
 	}
-	r := x.run.route(e.intent.Instrument)
+	r := x.run.Route(e.intent.Instrument)
 	if !r.Accepts(e.intent.TIF) {
 		return "UNSUPPORTED:TIF"
 	}

@@ -22,8 +22,6 @@ const (
 	reviewEvery = 250 * time.Millisecond
 	// nightReview is the interval until the calendar's next session.
 	nightReview = 10 * time.Minute
-	// closingGrace is how long after the close a target still follows from the session's last bar.
-	closingGrace = time.Minute
 )
 
 // waitingTargets holds the standing targets that are under way. The zero value is empty.
@@ -39,22 +37,22 @@ type reviewKey struct{}
 
 // completeCall adds to the options of a target what follows from the handler that sets it.
 func (x *exec) completeCall(i market.Instrument, call targetCall) targetCall {
-	call.stands = x.run.targetsStand() && x.run.trading()
-	call.hedge = call.hedge || x.run.origin == fromFill
-	call.late = call.late || call.verdict.reducesOnly() || !call.verdict.judged && (x.run.origin == fromExpired || x.fillFollows(i))
-	if call.verdict.may == mayEnterNear {
+	call.stands = x.run.TargetsStand() && x.run.Trading()
+	call.hedge = call.hedge || x.run.Origin == run.FromFill
+	call.late = call.late || call.verdict.reducesOnly() || !call.verdict.judged && (x.run.Origin == run.FromExpired || x.fillFollows(i))
+	if call.verdict.may == run.MayEnterNear {
 		call.mark = call.verdict.price
 	}
-	missedBar := x.run.startup.catchingUp() && (x.run.root.IsBar() || x.run.root.IsBarGroup())
-	if cal := x.run.cfg.Calendars[i]; cal != nil && !x.run.onHistory() && x.run.origin < fromSessionTimer && !missedBar {
-		at := x.run.now.Add(-call.verdict.age)
+	missedBar := x.run.Startup.CatchingUp() && (x.run.Root.IsBar() || x.run.Root.IsBarGroup())
+	if cal := x.run.Config.Calendars[i]; cal != nil && !x.run.OnHistory() && x.run.Origin < run.FromSessionTimer && !missedBar {
+		at := x.run.Now.Add(-call.verdict.age)
 		if _, open := cal.Trading(at); !open {
 			_, inBreak := cal.At(at)
-			call.offHours = !inBreak && at.Sub(cal.Previous(at).Close) > closingGrace
+			call.offHours = !inBreak && at.Sub(cal.Previous(at).Close) > run.ClosingGrace
 		}
 	}
 	if call.within.time != 0 {
-		call.mark, _ = x.run.markOf(i) // without a price, the first quote of the session counts
+		call.mark, _ = x.run.MarkOf(i) // without a price, the first quote of the session counts
 	}
 	return call
 }
@@ -63,18 +61,18 @@ func (x *exec) completeCall(i market.Instrument, call targetCall) targetCall {
 func (x *exec) readConditions(a *goalState, s *situation, q *feeds.Quote, g *run.Gate) {
 	i, w := a.key.instrument, a.target()
 	s.conditions = conditions{
-		wall: market.StampOf(x.run.now), calendar: x.run.cfg.Calendars[i], history: x.run.onHistory(), allowed: risk.Open,
+		wall: market.StampOf(x.run.Now), calendar: x.run.Config.Calendars[i], history: x.run.OnHistory(), allowed: risk.Open,
 		selling: x.queue.selling(a), salesEnded: x.queue.endedSales(), saleClosedAt: x.waiting.saleClosedAt,
-		exitsOnly: x.run.barsOverdueIn(i) || x.run.lacksBars(i) && !w.hedge, pair: x.pairs.phaseOf(i, risk.Cause{}),
+		exitsOnly: x.run.BarsOverdueIn(i) || x.run.LacksBars(i) && !w.hedge, pair: x.pairs.phaseOf(i, risk.Cause{}),
 	}
-	s.retriesRejections = x.run.retriesRejections()
+	s.retriesRejections = x.run.RetriesRejections()
 	for _, side := range [...]market.Side{market.Buy, market.Sell} {
-		s.setbacks[side] = x.setbacks.current(setbackKey{i, side}, x.run.instant)
+		s.setbacks[side] = x.setbacks.current(setbackKey{i, side}, x.run.Instant)
 	}
 	switch {
-	case g.Mode == risk.Open && w.requested == x.run.instant: // nothing can have happened since the call
-	case x.run.cfg.Intervention != nil:
-		s.allowed, s.ban = x.run.cfg.Intervention(i, w.requested)
+	case g.Mode == risk.Open && w.requested == x.run.Instant: // nothing can have happened since the call
+	case x.run.Config.Intervention != nil:
+		s.allowed, s.ban = x.run.Config.Intervention(i, w.requested)
 	case g.Why == risk.CodeTripped:
 		s.allowed, s.ban = g.Mode, string(g.Why)
 	}
@@ -82,21 +80,21 @@ func (x *exec) readConditions(a *goalState, s *situation, q *feeds.Quote, g *run
 		s.market = x.marketHold(w, q, s.calendar)
 	}
 	if !s.history && s.calendar != nil && q.Recv != 0 {
-		opened, open := s.calendar.Trading(x.run.now)
+		opened, open := s.calendar.Trading(x.run.Now)
 		s.overnight = open && q.Recv < market.StampOf(opened)
 	}
 }
 
 // marketHold returns what in the market keeps w from trading, or "".
 func (x *exec) marketHold(w *targetGoal, q *feeds.Quote, cal *calendar.Calendar) string {
-	age, live := time.Duration(x.run.instant-q.Mono), q.State == feeds.Live
-	quiet := x.run.cfg.MaxQuoteAge > 0 && age > x.run.cfg.MaxQuoteAge
+	age, live := time.Duration(x.run.Instant-q.Mono), q.State == feeds.Live
+	quiet := x.run.Config.MaxQuoteAge > 0 && age > x.run.Config.MaxQuoteAge
 	if cal != nil {
-		opened, open := cal.Trading(x.run.now)
+		opened, open := cal.Trading(x.run.Now)
 		if !open && (!w.offHours || quiet || !live || !q.Status.Continuous()) {
 			return heldClosed
 		}
-		quiet = quiet || open && w.reopens && x.run.cfg.MaxQuoteAge > 0 && age > x.run.now.Sub(opened)
+		quiet = quiet || open && w.reopens && x.run.Config.MaxQuoteAge > 0 && age > x.run.Now.Sub(opened)
 	}
 	switch {
 	case !live:
@@ -122,11 +120,11 @@ func (x *exec) follow(a *goalState, m *move) {
 		if m.reason != heldClosing && m.reason != heldWorking {
 			x.queue.enlist(a)
 		}
-		x.waiting.changed = x.run.instant
+		x.waiting.changed = x.run.Instant
 		x.review(a, firstReview)
 	case m.kind == backOff:
-		x.review(a, min(time.Duration(w.resume-x.run.instant), x.reviewInterval()))
-	case !x.run.onHistory() && m.kind != nothing:
+		x.review(a, min(time.Duration(w.resume-x.run.Instant), x.reviewInterval()))
+	case !x.run.OnHistory() && m.kind != nothing:
 		x.review(a, reviewEvery)
 	}
 }
@@ -141,19 +139,19 @@ func (x *exec) review(a *goalState, d time.Duration) {
 
 // reviewAll makes sure that the waiting targets are reviewed within d.
 func (x *exec) reviewAll(d time.Duration) {
-	if t, due := &x.waiting, max(1, x.run.instant+int64(d)); len(t.all) > 0 && (t.due == 0 || due < t.due) {
+	if t, due := &x.waiting, max(1, x.run.Instant+int64(d)); len(t.all) > 0 && (t.due == 0 || due < t.due) {
 		t.due = due
-		x.run.scheduler.Wake(reviewKey{}, d, wakeGoal, goalKey{})
+		x.run.Scheduler.Wake(reviewKey{}, d, run.WakeGoal, goalKey{})
 	}
 }
 
 // reviewInterval returns the time between two polls. On history files it keeps growing.
 func (x *exec) reviewInterval() time.Duration {
-	d := max(firstReview, time.Duration(x.run.instant-x.waiting.changed)/4)
-	if x.run.onHistory() {
+	d := max(firstReview, time.Duration(x.run.Instant-x.waiting.changed)/4)
+	if x.run.OnHistory() {
 		return d
 	}
-	return min(d, reviewEvery, max(firstReview, cmp.Or(x.run.cfg.MaxQuoteAge/2, reviewEvery)))
+	return min(d, reviewEvery, max(firstReview, cmp.Or(x.run.Config.MaxQuoteAge/2, reviewEvery)))
 }
 
 // reviewTargets advances and reports the waiting targets, if that is due.
@@ -164,8 +162,8 @@ func (x *exec) reviewTargets() error {
 	t := &x.waiting
 	due := t.due
 	t.due = 0
-	if due > x.run.instant { // the message is the queue's, or the actor's clock is behind
-		x.reviewAll(time.Duration(due - x.run.instant))
+	if due > x.run.Instant { // the message is the queue's, or the actor's clock is behind
+		x.reviewAll(time.Duration(due - x.run.Instant))
 		return nil
 	}
 	x.sizeWeights()
@@ -188,13 +186,13 @@ func (x *exec) reviewTargets() error {
 			next = min(next, recheckEvery)
 			return false
 		}
-		a.listed = w.active && (!a.hasOrder() || (w.price == 0 || a.cancelling()) && !x.run.onHistory())
+		a.listed = w.active && (!a.hasOrder() || (w.price == 0 || a.cancelling()) && !x.run.OnHistory())
 		if !a.listed {
 			x.reportEnd(a)
 			return true
 		}
 		if w.held == heldClosed && a.pace.lane != buying {
-			t.saleClosedAt = x.run.instant
+			t.saleClosedAt = x.run.Instant
 		}
 		x.reportWaiting(a)
 		next = min(next, x.nextReview(a))
@@ -213,9 +211,9 @@ func (x *exec) nextReview(a *goalState) time.Duration {
 	case w.held == heldSales: // the end of a sale prompts one
 		return max(time.Minute, x.reviewInterval())
 	case w.held == heldClosed:
-		if night := afterOpenTime(x.run.cfg.Calendars[a.key.instrument], x.run.now, 0).Sub(x.run.now); night > 0 {
+		if night := afterOpenTime(x.run.Config.Calendars[a.key.instrument], x.run.Now, 0).Sub(x.run.Now); night > 0 {
 			if w.weight != 0 { // the equity may return before the open
-				night = min(night, max(reviewEvery, time.Duration(x.run.instant-w.requested)/4))
+				night = min(night, max(reviewEvery, time.Duration(x.run.Instant-w.requested)/4))
 			}
 			return min(night, nightReview)
 		}
@@ -225,7 +223,7 @@ func (x *exec) nextReview(a *goalState) time.Duration {
 
 // finish lets the standing target in i, if there is one, send no further order.
 func (x *exec) finish(i market.Instrument, reason string) {
-	if x.run.startup.catchingUp() && reason != endedCancelled { // a running strategy would have had its missed exit by now
+	if x.run.Startup.CatchingUp() && reason != endedCancelled { // a running strategy would have had its missed exit by now
 		x.downtime.dropTarget(i)
 	}
 	if reason == endedCancelled {
@@ -241,10 +239,10 @@ func (x *exec) finish(i market.Instrument, reason string) {
 	}
 	w.parked = false
 	w.final = cmp.Or(w.final, reason)
-	if x.run.commitsState() {
+	if x.run.CommitsState() {
 		x.noteChange(a)
 	}
 	if w.active && w.stands && !a.hasOrder() && (needOf(x.run, a) != 0 || w.weight != 0) {
-		x.execute(a, w.abandon(reason, &situation{now: x.run.instant}))
+		x.execute(a, w.abandon(reason, &situation{now: x.run.Instant}))
 	}
 }

@@ -10,13 +10,14 @@ import (
 
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/run"
 )
 
 // This file sizes weighted targets. cashBudget keeps their purchases within the cash.
 
 func (x *exec) targetWeight(i market.Instrument, weight float64, o targetOptions) {
 	x.noteMissed(i, missedTarget{weight: weight, price: o.price, call: x.missedCall(i, &o)})
-	if x.run.warming() {
+	if x.run.Warming() {
 		return
 	}
 	var z sizedWeight
@@ -34,21 +35,21 @@ func (x *exec) targetWeight(i market.Instrument, weight float64, o targetOptions
 }
 
 func (x *exec) rebalance(weights map[market.Instrument]float64, o targetOptions) {
-	holds := func(i market.Instrument) bool { return x.run.blotter.position(i) != 0 }
-	o.switches = x.run.boundsLateEntries() && (x.late.unbalanced.any() || slices.ContainsFunc(x.run.instruments, holds))
-	if (x.run.source == sourceMissed || x.run.startup.catchingUp()) && !o.rests && o.stop == 0 {
+	holds := func(i market.Instrument) bool { return x.run.Blotter.Position(i) != 0 }
+	o.switches = x.run.BoundsLateEntries() && (x.late.unbalanced.any() || slices.ContainsFunc(x.run.Instruments, holds))
+	if (x.run.Source == run.SourceMissed || x.run.Startup.CatchingUp()) && !o.rests && o.stop == 0 {
 		missed := o
 		x.pairLegs(&missed.targetCall, func(i market.Instrument) sizedWeight { return sizedWeight{waits: weights[i]} })
-		for _, i := range x.run.instruments {
+		for _, i := range x.run.Instruments {
 			x.noteMissed(i, missedTarget{weight: weights[i], call: x.missedCall(i, &missed)})
 		}
 	}
-	if x.run.warming() {
+	if x.run.Warming() {
 		return
 	}
 	refuse := func(cause market.Instrument, reason string, err error) {
 		x.refuseWeights(cause, reason, err)
-		for _, i := range x.run.instruments {
+		for _, i := range x.run.Instruments {
 			x.missWeight(i, weights[i], &o, reason)
 		}
 	}
@@ -76,10 +77,10 @@ func (x *exec) rebalance(weights map[market.Instrument]float64, o targetOptions)
 		targets[i] = z
 	}
 	x.pairLegs(&o.targetCall, func(i market.Instrument) sizedWeight { return targets[i] })
-	if o.noShort && !x.run.targetsStand() {
+	if o.noShort && !x.run.TargetsStand() {
 		x.keepToReductions(targets)
 	}
-	for _, i := range x.run.instruments {
+	for _, i := range x.run.Instruments {
 		x.targetByWeight(i, targets[i], o)
 	}
 }
@@ -87,30 +88,30 @@ func (x *exec) rebalance(weights map[market.Instrument]float64, o targetOptions)
 // weighingRefusal returns an error if the handler cannot set targets with these options.
 func (x *exec) weighingRefusal(o *targetOptions) (reason string, err error) {
 	switch {
-	case x.run.stopping:
+	case x.run.Stopping:
 		return reasonStopping, errors.New("OnStop cannot place orders")
-	case !x.run.startup.ready():
+	case !x.run.Startup.Ready():
 		return reasonNotReady, errors.New("OnStart cannot place orders")
 	}
-	return o.check(x.run.targetsStand())
+	return o.check(x.run.TargetsStand())
 }
 
 func (x *exec) refuseWeights(i market.Instrument, reason string, cause error) {
-	if x.run.firstWarning("weights " + reason) {
-		x.run.log.Warn("target weights refused", "reason", reason, "err", cause)
+	if x.run.FirstWarning("weights " + reason) {
+		x.run.Log.Warn("target weights refused", "reason", reason, "err", cause)
 	}
-	x.refuse(effect{intent: risk.Intent{Instrument: i}, decision: x.run.decision()}, reason)
+	x.refuse(effect{intent: risk.Intent{Instrument: i}, decision: x.run.NextKey()}, reason)
 }
 
 // missWeight is missTarget for a weight. One that cannot be sized counts only if its sign closes the
 // position.
 func (x *exec) missWeight(i market.Instrument, weight float64, o *targetOptions, reason string) {
-	held := x.run.blotter.position(i)
+	held := x.run.Blotter.Position(i)
 	switch {
-	case held == 0 || !x.run.followsExits():
+	case held == 0 || !x.run.FollowsExits():
 	case weight*float64(held) <= 0:
 		x.missTarget(i, 0, o, reason)
-	case x.run.trading():
+	case x.run.Trading():
 		if z, err := x.sizeByWeight(i, weight, 0); err == nil && z.waits == 0 {
 			x.missTarget(i, z.qty, o, reason)
 		}
@@ -128,19 +129,19 @@ type sizedWeight struct {
 // targetByWeight sets a target that goes through the queue.
 func (x *exec) targetByWeight(i market.Instrument, z sizedWeight, o targetOptions) {
 	x.opening.yieldToTarget(i)
-	held := x.run.blotter.position(i)
-	if z.qty == 0 && z.waits == 0 && x.goalsOf(i)[0] == nil && held == 0 && len(x.run.blotter.in(i)) == 0 {
+	held := x.run.Blotter.Position(i)
+	if z.qty == 0 && z.waits == 0 && x.goalsOf(i)[0] == nil && held == 0 && len(x.run.Blotter.In(i)) == 0 {
 		x.late.unbalanced.end(x.run, i)
 		return
 	}
 	o.weight, o.unsized, o.sizedAt = z.waits, z.reason, z.price
 	switch {
-	case !x.run.targetsStand():
+	case !x.run.TargetsStand():
 		o.sizedAt = 0
 	case z.waits != 0:
 		z.qty = held
-	case z.price == 0 && held != 0 && !x.run.fillsAtNextOpen():
-		o.sizedAt, _ = x.run.markOf(i) // without a price, the budget reads a later one
+	case z.price == 0 && held != 0 && !x.run.FillsAtNextOpen():
+		o.sizedAt, _ = x.run.MarkOf(i) // without a price, the budget reads a later one
 	}
 	x.queue.beginBatch()
 	x.target(i, z.qty, &o)
@@ -150,13 +151,13 @@ func (x *exec) targetByWeight(i market.Instrument, z sizedWeight, o targetOption
 // expectsEquity reports whether the equity is unknown because of an outage, rather than the
 // configuration.
 func (x *exec) expectsEquity() bool {
-	_, err := x.equity.cash(x.run.reading())
-	return err == nil || x.budget.hasSized() || x.run.cfg.Gate(market.Instrument{}).Mode != risk.Open
+	_, err := x.equity.Cash(x.run.Reading())
+	return err == nil || x.budget.hasSized() || x.run.Config.Gate(market.Instrument{}).Mode != risk.Open
 }
 
 // sizeWeights sizes the weights that have waited for a price or the equity.
 func (x *exec) sizeWeights() {
-	x.run.nextCall() // the equity of the last handler call is out of date
+	x.run.NextCall() // the equity of the last handler call is out of date
 	for _, a := range x.waiting.all {
 		w := a.target()
 		if !w.active || w.weight == 0 {
@@ -181,7 +182,7 @@ func (x *exec) sizeWeights() {
 // the current one.
 func (x *exec) sizeByWeight(i market.Instrument, weight float64, price market.Price) (_ sizedWeight, err error) {
 	const badWeight = reasonBadIntent + ":Weight"
-	switch _, mine := x.run.places[i]; {
+	switch _, mine := x.run.Places[i]; {
 	case !mine:
 		return sizedWeight{reason: string(risk.CodeUnknownInstrument)}, fmt.Errorf("%q is not one of the strategy's instruments", i)
 	case math.IsNaN(weight) || math.IsInf(weight, 0):
@@ -189,7 +190,7 @@ func (x *exec) sizeByWeight(i market.Instrument, weight float64, price market.Pr
 	case weight == 0:
 		return sizedWeight{}, nil
 	}
-	mayWait := x.run.waitsOutOutages()
+	mayWait := x.run.WaitsOutOutages()
 	equity, err := x.budget.sizingEquity()
 	if err != nil && mayWait && x.expectsEquity() {
 		return sizedWeight{waits: weight, reason: reasonUnknownEquity}, nil
@@ -201,7 +202,7 @@ func (x *exec) sizeByWeight(i market.Instrument, weight float64, price market.Pr
 		return sizedWeight{reason: reasonNoEquity}, fmt.Errorf("the equity is %s", equity)
 	}
 	if price == 0 {
-		if price, err = x.run.markOf(i); err != nil && mayWait {
+		if price, err = x.run.MarkOf(i); err != nil && mayWait {
 			return sizedWeight{waits: weight, reason: reasonUnknownPrice}, nil
 		} else if err != nil {
 			return sizedWeight{reason: reasonUnknownPrice}, err
@@ -210,15 +211,15 @@ func (x *exec) sizeByWeight(i market.Instrument, weight float64, price market.Pr
 	if price <= 0 {
 		return sizedWeight{reason: reasonUnknownPrice}, fmt.Errorf("the price of %s is %s, want above 0", i, price)
 	}
-	qty, fits := qtyWorth(weight, equity, price, x.run.valued(i))
+	qty, fits := qtyWorth(weight, equity, price, x.run.Valued(i))
 	if !fits {
 		return sizedWeight{reason: badWeight}, fmt.Errorf("the weight of %s is %v, which is more than any quantity", i, weight)
 	}
 	qty = x.onLotOfSide(i, qty)
 	if qty == 0 {
 		x.report.remainder()
-		if x.run.firstWarning("weight below a lot") {
-			x.run.log.Warn("a target weight is worth less than one lot", "instrument", i.String(), "weight", weight, "equity", equity.String())
+		if x.run.FirstWarning("weight below a lot") {
+			x.run.Log.Warn("a target weight is worth less than one lot", "instrument", i.String(), "weight", weight, "equity", equity.String())
 		}
 	}
 	return sizedWeight{qty: qty, price: price}, nil

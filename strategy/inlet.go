@@ -9,6 +9,7 @@ import (
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/mailbox"
 	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/strategy/internal/run"
 )
 
 // Needs lists the kinds of market data that a strategy has handlers for.
@@ -99,7 +100,7 @@ func (i *inlet) Quote(q feeds.Quote) {
 		i.sendLatest(Message{kind: gotQuote, place: at.place, outages: at.outages, quote: q})
 	}
 	if at.place != 0 && i.needs.Bars && i.needs.MidBars && i.wants(feeds.Trades, q.Instrument) {
-		if mid, ok := midOf(&q); ok { // not conflated, which would lose highs and lows
+		if mid, ok := run.MidOf(&q); ok { // not conflated, which would lose highs and lows
 			_ = i.send(tradeMessage(gotMid, at.place, &mid))
 		}
 	}

@@ -109,8 +109,8 @@ func (m Metrics) make(want Meter) *meter {
 	switch {
 	case !m.c.valid():
 		return newMeter(want)
-	case !s.run.startup.inOnStart():
-		s.run.fail("metric %q: registered outside OnStart", want.Name)
+	case !s.run.Startup.InOnStart():
+		s.run.Fail("metric %q: registered outside OnStart", want.Name)
 		return newMeter(want)
 	case s.cfg.Meters == nil:
 		return newMeter(want)
@@ -118,7 +118,7 @@ func (m Metrics) make(want Meter) *meter {
 	want.Strategy = s.cfg.Name
 	made, err := s.cfg.Meters.make(want)
 	if err = s.self.observed("metric "+want.Name, err); err != nil {
-		s.run.fail("%w", err)
+		s.run.Fail("%w", err)
 		return newMeter(want)
 	}
 	return made
@@ -277,7 +277,7 @@ func (c *Context) Plot(name string, value float64) {
 		return
 	}
 	s := c.s
-	if s.cfg.Meters == nil || s.run.warming() || math.IsNaN(value) || math.IsInf(value, 0) {
+	if s.cfg.Meters == nil || s.run.Warming() || math.IsNaN(value) || math.IsInf(value, 0) {
 		return
 	}
 	switch admitted, firstDrop := s.cfg.Meters.admitPlot(s.cfg.Name, name); {
@@ -285,7 +285,7 @@ func (c *Context) Plot(name string, value float64) {
 		s.cfg.Events.Plotted(s.cfg.Name, name, value)
 	case firstDrop:
 		name = name[:min(len(name), 2*maxPlotName)]
-		s.run.log.Warn("plot dropped: too many names, or an invalid one", "plot", name, "max_names", MaxPlots, "max_bytes", maxPlotName)
+		s.run.Log.Warn("plot dropped: too many names, or an invalid one", "plot", name, "max_names", MaxPlots, "max_bytes", maxPlotName)
 		if f := s.cfg.Events.PlotDropped; f != nil {
 			f(s.cfg.Name, name)
 		}

@@ -4,6 +4,7 @@ import (
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/run"
 )
 
 // Place requests an order and returns a [Decision] that identifies it in later events and cancels.
@@ -75,8 +76,8 @@ func (c *Context) Cancel(d Decision) {
 }
 
 // namesNoOrder reports whether d is the zero Decision of a field that has never held an order.
-func namesNoOrder(s *runState, d Decision) bool {
-	return d.Zero() && s.keepsExits() && s.blotter.order(d.cause) == nil
+func namesNoOrder(s *run.State, d Decision) bool {
+	return d.Zero() && s.KeepsExits() && s.Blotter.Order(d.cause) == nil
 }
 
 // CancelAll immediately requests cancellation of all the strategy's open orders, and withdraws any
@@ -144,7 +145,7 @@ func (c *Context) trade(i market.Instrument, side market.Side, qty market.Qty, o
 	}
 	in, o := risk.Intent{Instrument: i, Side: side, Type: market.Market, Qty: qty}, applyOptions(options)
 	if o.price != 0 || o.stop != 0 {
-		in.TIF = c.s.run.restingTIF(i, market.GTC)
+		in.TIF = c.s.run.RestingTIF(i, market.GTC)
 	}
 	return c.place(in, &o)
 }
@@ -159,7 +160,7 @@ type placeOptions struct {
 	tif          market.TIF
 	post, reduce bool
 	exits        orders.Exits
-	after risk.Cause
+	after        risk.Cause
 	bad          string // the option that has an invalid value
 }
 

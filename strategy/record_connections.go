@@ -12,6 +12,7 @@ import (
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy/internal/coding"
+	"github.com/failshut/failshut/strategy/internal/run"
 )
 
 // errNotRecorded is the result of a read that only the replayed code makes.
@@ -21,7 +22,7 @@ var errNotRecorded = errors.New("the recording does not have this value")
 func (s *shell) tap(t tape, has *connections) {
 	s.tape = t
 	s.self.tape = t
-	s.run.tape = componentTape{t}
+	s.run.Tape = componentTape{t}
 	cfg := &s.cfg
 	live := &tapped{s: s, t: t, cfg: *cfg}
 	cfg.World = live
@@ -94,21 +95,21 @@ func (x *tapped) Gate(i market.Instrument) (g Gate) {
 	return g
 }
 
-// FeedDelay implements delayedWorld. Each tick reads it, so only a delay other than 0 is recorded,
+// FeedDelay implements DelayedWorld. Each tick reads it, so only a delay other than 0 is recorded,
 // under the number of the read.
 func (x *tapped) FeedDelay(feed int, mono int64, event market.Timestamp) (delay time.Duration) {
-	if at := x.s.run.messageInstant(); at != x.delaysAt {
+	if at := x.s.run.MessageInstant(); at != x.delaysAt {
 		x.delaysAt = at
 		x.delays = 0
 	}
 	x.delays++
-	if w, ok := x.cfg.World.(delayedWorld); ok {
+	if w, ok := x.cfg.World.(run.DelayedWorld); ok {
 		delay = w.FeedDelay(feed, mono, event)
 	}
-	if delay == 0 && !x.s.run.replaying {
+	if delay == 0 && !x.s.run.Replaying {
 		return 0
 	}
-	if c := x.t.answer(answerKey{of: answerDelay, name: strconv.Itoa(x.delays)}); c != nil {
+	if c := x.t.answer(answerKey{of: run.AnswerDelay, name: strconv.Itoa(x.delays)}); c != nil {
 		coding.Number(c, &delay)
 		x.t.end()
 	}
@@ -170,7 +171,7 @@ func (x *tapped) capital() (capital Capital, err error) {
 		codeCapital(c, &capital)
 		c.Error(&err)
 		x.t.end()
-	} else if x.s.run.replaying {
+	} else if x.s.run.Replaying {
 		err = errNotRecorded
 	}
 	return capital, err
@@ -208,7 +209,7 @@ func (x *tapped) fee(k market.Contract, price market.Price, qty market.Qty) (mar
 		c.Error(&r.err)
 		x.t.end()
 	}
-	if x.s.run.replaying {
+	if x.s.run.Replaying {
 		if x.lastFee == nil {
 			x.lastFee = map[market.Instrument]feeRead{}
 		}
@@ -249,7 +250,7 @@ func (x *tapped) Result() (series []backfill.Series, done bool) {
 		c.Bool(&done)
 		x.t.end()
 	}
-	if done && x.s.run.replaying {
+	if done && x.s.run.Replaying {
 		series = make([]backfill.Series, len(x.requests))
 	}
 	for n, r := range x.requests[:len(series)] {
@@ -290,7 +291,7 @@ func (x *tapped) Subscribe(topics []string) {
 // Publish implements SignalRouter.
 func (x *tapped) Publish(topic, data string) { x.PublishAt(topic, data, time.Time{}, 0) }
 
-// CurrentDelay implements datedRouter. inheritDelay records the result.
+// CurrentDelay implements datedRouter. InheritDelay records the result.
 func (x *tapped) CurrentDelay() time.Duration { return currentDelay(x.cfg.Signals) }
 
 // PublishAt implements datedRouter.
@@ -332,7 +333,7 @@ func (x *tapped) Next(handle func(Signal) error) error {
 			codeSignal(c, &signal)
 			x.t.end()
 		}
-		if x.s.run.replaying && (c == nil || !x.s.signals.hasTopic(signal.Topic)) {
+		if x.s.run.Replaying && (c == nil || !x.s.signals.hasTopic(signal.Topic)) {
 			return nil
 		}
 		return handle(signal)

@@ -13,6 +13,7 @@ import (
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy/internal/coding"
+	"github.com/failshut/failshut/strategy/internal/run"
 )
 
 // warmupPerFrame is the number of events of Config.Warmup in one frame.
@@ -57,7 +58,7 @@ func (k *eventClock) code(c *coding.Coder, wall, instant *int64) {
 // startRecording writes the run's configuration and connects the recorder.
 func (s *shell) startRecording(now time.Time) {
 	r := &recorder{s: s, w: s.cfg.Recorder, has: connectionsOf(&s.cfg), states: map[stateKey]*lastState{}}
-	h := runHeader{cfg: s.cfg, why: s.why, epoch: uint64(s.run.epoch), started: now, has: r.has, needs: s.on.needs()}
+	h := runHeader{cfg: s.cfg, why: s.why, epoch: uint64(s.run.Epoch), started: now, has: r.has, needs: s.on.needs()}
 	version := recordingVersion
 	coding.Number(r.frame.BeginFrame(frameConfig), &version)
 	codeHeader(&r.frame, &h)
@@ -94,19 +95,19 @@ func (r *recorder) writeMessage(wall, instant int64, m *Message) {
 // strategy sees, because a replay cannot restore it, and differences of them would not repeat.
 func (r *recorder) receive(m *Message) (err error) {
 	s := r.s
-	s.run.now = s.run.now.Round(0)
+	s.run.Now = s.run.Now.Round(0)
 	if m.kind == gotGate {
 		g := m.payload.(Gate)
 		g.Since = g.Since.Round(0)
 		m.payload = g
 	}
-	if m.kind == gotRestored && s.run.startup.attached() { // a repeated reply is ignored, and may be large
+	if m.kind == gotRestored && s.run.Startup.Attached() { // a repeated reply is ignored, and may be large
 		m.payload = State{}
 	}
 	if m.payload == nil { // so the copy shares nothing with the shell
 		r.queueMessage(m)
 	} else if r.catchUp(); !r.stopped {
-		r.writeMessage(s.run.now.UnixNano(), s.run.instant, m)
+		r.writeMessage(s.run.Now.UnixNano(), s.run.Instant, m)
 	}
 	returned := false
 	defer func() {
@@ -131,7 +132,7 @@ func (r *recorder) survey(all bool) {
 	if !all {
 		return
 	}
-	for _, i := range r.s.run.instruments {
+	for _, i := range r.s.run.Instruments {
 		cfg.World.Quote(i)
 		if r.has.sizeLimit {
 			cfg.OrderSizeLimit(i)
@@ -150,8 +151,8 @@ func (r *recorder) stop(why actors.Reason) error {
 	defer r.w.Close()
 	defer r.catchUp()
 	r.catchUp()
-	r.s.run.now = r.s.run.now.Round(0)
-	coding.Text(r.begin(frameStop, r.s.run.now.UnixNano(), r.s.run.instant), &why)
+	r.s.run.Now = r.s.run.Now.Round(0)
+	coding.Text(r.begin(frameStop, r.s.run.Now.UnixNano(), r.s.run.Instant), &why)
 	r.append()
 	returned := false
 	defer func() {
@@ -195,7 +196,7 @@ func (r *recorder) fail(why string) {
 
 func (r *recorder) arrival(a *arrival) {
 	r.catchUp()
-	codeArrival(r.frame.BeginFrame(frameArrival), &recordedArrival{a, r.s.run.source != sourceLive})
+	codeArrival(r.frame.BeginFrame(frameArrival), &recordedArrival{a, r.s.run.Source != run.SourceLive})
 	r.append()
 }
 
@@ -352,7 +353,7 @@ func (r *recorder) enqueue(kind byte) *queuedItem {
 
 func (r *recorder) queueMessage(m *Message) {
 	x := r.enqueue(frameMessage)
-	x.wall, x.instant, x.message = r.s.run.now.UnixNano(), r.s.run.instant, *m
+	x.wall, x.instant, x.message = r.s.run.Now.UnixNano(), r.s.run.Instant, *m
 	r.queue.mu.Unlock()
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/run"
 )
 
 // idleNode is a World, an OrderRouter and a recording that keeps nothing. As a strategy, it reads
@@ -45,8 +46,8 @@ func quoteAndOrder(tb testing.TB, recorded bool) (*idleNode, func()) {
 		Event: market.StampOf(now), Recv: market.StampOf(now), Mono: 1e12,
 	}}
 	s := NewShell(Config{Contracts: []market.Contract{{Instrument: i}}, Desk: n, World: n, Recorder: n}, n, WhyFirst, nil).(*shell)
-	n.s, s.run.now, s.run.log = s, now, slog.Default()
-	s.run.startup.advance(phaseAnnouncing)
+	n.s, s.run.Now, s.run.Log = s, now, slog.Default()
+	s.run.Startup.Advance(run.PhaseAnnouncing)
 	receive := s.receive
 	if recorded {
 		s.startRecording(now)

@@ -59,7 +59,7 @@ func runReplay(src replay.Source, o replay.Options) (replay.Result, error) {
 	v := events.coder.Version
 	p.in.Version = v
 	p.out.Version = v
-	p.s.run.rules = v
+	p.s.run.Version = v
 	for p.result.Stopped == nil {
 		e, err := events.next()
 		if err == nil && e.failure == panicText(nil) { // it would end the caller's goroutine
@@ -99,11 +99,11 @@ func newReplayer(h *runHeader, o replay.Options) (*replayer, error) {
 	setIf(h.has.show, &cfg.Show, func() error { return nil })
 	s := NewShell(cfg, user, h.why, func(string) error { return nil }).(*shell)
 	p := &replayer{s: s, options: o, digest: fnv.New64a(), orders: map[Decision]string{}}
-	s.run.replaying = true
-	s.run.epoch = actors.Epoch(h.epoch)
-	s.run.log = slog.New(slog.DiscardHandler)
+	s.run.Replaying = true
+	s.run.Epoch = actors.Epoch(h.epoch)
+	s.run.Log = slog.New(slog.DiscardHandler)
 	if o.Log != nil {
-		s.run.log = slog.New(replayLog{o.Log.Handler(), p})
+		s.run.Log = slog.New(replayLog{o.Log.Handler(), p})
 	}
 	p.result.From, p.result.To, p.result.Notes = h.started, h.started, unrecordedNeeds(NeedsOf(user), h.needs)
 	s.tap(p, &h.has)
@@ -234,7 +234,7 @@ func (p *replayer) runOwnEvents(next *recordedEvent) {
 		if !ok {
 			return
 		}
-		at := min(max(t.due, p.s.run.instant+ownEventTime), next.instant)
+		at := min(max(t.due, p.s.run.Instant+ownEventTime), next.instant)
 		if n == maxOwnEvents {
 			at = next.instant
 		}
@@ -273,7 +273,7 @@ func (p *replayer) schedule(key any, d time.Duration, m Message) {
 	}
 	ts := &p.timers
 	ts.count++
-	t := &replayedTimer{key: key, message: m, due: p.s.run.instant + int64(max(d, 0)), order: ts.count}
+	t := &replayedTimer{key: key, message: m, due: p.s.run.Instant + int64(max(d, 0)), order: ts.count}
 	p.out.Buf = p.out.Buf[:0]
 	codeScheduled(&p.out, d, &t.message)
 	if id := string(p.out.Buf); p.event.timers[id] > 0 {

@@ -265,7 +265,7 @@ func (p *replayer) invalidateBooks(m *Message) {
 	if state == feeds.Live || p.s.cfg.Books == nil {
 		return
 	}
-	for n, i := range p.s.run.instruments {
+	for n, i := range p.s.run.Instruments {
 		if m.place == 0 || int(m.place) == n+1 {
 			p.s.cfg.Books.shared(i).state = state
 		}

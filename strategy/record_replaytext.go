@@ -90,7 +90,7 @@ func (p *replayer) eventText(e *recordedEvent) string {
 		codeSignal(p.in.BeginReading(e.signal), &x)
 		return fmt.Sprintf("signal %s from %s: %s", x.Topic, x.Strategy, dataText(x.Data, false))
 	}
-	return cmp.Or(marketText(m, p.s.run.instrumentOf(m.place)), payloadText(m), runtimeTexts[m.kind], "runtime message")
+	return cmp.Or(marketText(m, p.s.run.InstrumentOf(m.place)), payloadText(m), runtimeTexts[m.kind], "runtime message")
 }
 
 var runtimeTexts = map[messageKind]string{

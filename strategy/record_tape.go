@@ -7,6 +7,7 @@ import (
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/strategy/internal/coding"
+	"github.com/failshut/failshut/strategy/internal/run"
 )
 
 // tape is the recorder or the replayer of a run. The shell codes each value that it reads from
@@ -202,7 +203,7 @@ func (s *shell) readBook(i market.Instrument, r *bookReader) (feeds.BookView, er
 		return r.read(shared)
 	}
 	key := answerKey{of: answerBook, instrument: i}
-	if s.run.replaying {
+	if s.run.Replaying {
 		if c := s.tape.answer(key); c != nil {
 			shared.restore(c)
 			s.tape.end()
@@ -257,12 +258,12 @@ func (s *sharedBook) restore(c *coding.Coder) {
 }
 
 // Wake implements scheduler.
-func (h *host) Wake(key any, d time.Duration, kind wakeup, payload any) {
+func (h *host) Wake(key any, d time.Duration, kind run.Wakeup, payload any) {
 	h.After(key, d, Message{kind: wakeupKinds[kind], payload: payload})
 }
 
 var wakeupKinds = [...]messageKind{
-	wakeReview: gotBarTimer, wakeTimer: gotTimer, wakeGoal: gotGoalTimer, wakeRefusals: gotRefusalsDue,
+	run.WakeReview: gotBarTimer, run.WakeTimer: gotTimer, run.WakeGoal: gotGoalTimer, run.WakeRefusals: gotRefusalsDue,
 }
 
 // componentTape is the part of a tape that the components use.

@@ -8,6 +8,7 @@ import (
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/blotter"
 	"github.com/failshut/failshut/strategy/internal/coding"
 	"github.com/failshut/failshut/strategy/internal/orderkey"
 )
@@ -318,7 +319,7 @@ func codeExecution(c *coding.Coder, e *Execution) {
 
 func codePublicWorking(c *coding.Coder, w *Working) {
 	v := w.internal()
-	if codeWorking(c, &v); c.Reading {
+	if blotter.CodeWorking(c, &v); c.Reading {
 		*w = workingOf(v)
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/failshut/failshut/strategy/internal/blotter"
 	"github.com/failshut/failshut/strategy/internal/goroutine"
 	"github.com/failshut/failshut/strategy/internal/orderkey"
+	"github.com/failshut/failshut/strategy/internal/run"
 )
 
 // ErrMissed is the exit error of a strategy that missed an order event. The restart recovers the
@@ -30,9 +31,9 @@ type shell struct {
 	tape    tape // nil unless the run is recorded or replayed
 	message messageClock
 
-	run     runState
+	run     run.State
 	exec    *exec
-	equity  equity
+	equity  blotter.Equity
 	bars    bars
 	timers  timers
 	signals signals
@@ -84,7 +85,7 @@ func NewShell(cfg Config, user any, why Why, ready func(evidence string) error) 
 		SnapshotHandler
 		RestoreHandler
 	})
-	s.run = newRunState(cfg.Contracts, savesState, &s.self)
+	s.run = run.New(cfg.Contracts, savesState, &s.self)
 	s.assemble()
 	for i := range s.contexts {
 		s.contexts[i].s = s // set only once, because a leaked Context may read it concurrently
@@ -95,14 +96,14 @@ func NewShell(cfg Config, user any, why Why, ready func(evidence string) error) 
 // Starting schedules the request for the initial State.
 func (s *shell) Starting(c *actors.Context[Message]) error {
 	s.self.actorContext = c
-	s.run.log = c.Log()
-	s.run.system = c.System()
-	s.run.epoch = c.Epoch()
+	s.run.Log = c.Log()
+	s.run.System = c.System()
+	s.run.Epoch = c.Epoch()
 	if s.cfg.Recorder != nil {
 		s.startRecording(c.Now())
 	}
 	s.chooseClock()
-	s.startedAt = s.run.clock()
+	s.startedAt = s.run.Clock()
 	s.trackLeaks(uint64(c.Epoch()))
 	c.After(attachKey{}, 0, Message{kind: gotAttach}) // deferred, because the mailbox accepts no events yet
 	return nil
@@ -120,7 +121,7 @@ type attachKey struct{}
 // strategy instead of crashing it.
 func (s *shell) attach(c *host) {
 	if err := s.cfg.Desk.Attach(s.cfg.Name, uint64(c.Epoch())); err != nil {
-		s.run.log.Debug("order manager unavailable; retrying", "account", s.cfg.Account, "err", err)
+		s.run.Log.Debug("order manager unavailable; retrying", "account", s.cfg.Account, "err", err)
 		s.retryAttach()
 		return
 	}
@@ -130,7 +131,7 @@ func (s *shell) attach(c *host) {
 // retryAttach repeats a request that has no reply pending. The delay grows with the time since the start,
 // because a takeover starts the strategy only moments before its order manager and snapshot are ready.
 func (s *shell) retryAttach() {
-	delay := min(max(time.Duration(s.run.clock()-s.startedAt)/4, attachSoon), attachEvery)
+	delay := min(max(time.Duration(s.run.Clock()-s.startedAt)/4, attachSoon), attachEvery)
 	s.self.After(attachKey{}, delay, Message{kind: gotAttach})
 }
 
@@ -150,14 +151,14 @@ func (s *shell) ReceiveInPlace(c *actors.Context[Message], m *Message) error {
 func (s *shell) receive(m *Message) error {
 	var err error
 	s.handling = true
-	if s.run.startup.attached() {
+	if s.run.Startup.Attached() {
 		if err = s.dispatch(m); err == nil && s.exec.hasQueued() {
 			err = s.exec.drainQueue()
 		}
 	} else {
 		err = s.beforeStart(*m)
 	}
-	if err == nil && s.run.commitsState() {
+	if err == nil && s.run.CommitsState() {
 		err = s.commits.release()
 		s.bars.reviewShortage()
 	}
@@ -170,11 +171,11 @@ func (s *shell) receive(m *Message) error {
 
 // failedAt adds the kind of message and the time to err.
 func (s *shell) failedAt(kind messageKind, err error) error {
-	return fmt.Errorf("handle %s at %s: %w", s.async.subjectOf(kind), market.StampOf(s.run.now), err)
+	return fmt.Errorf("handle %s at %s: %w", s.async.subjectOf(kind), market.StampOf(s.run.Now), err)
 }
 
 func (s *shell) dispatch(m *Message) error {
-	if s.run.startup.awaitsBars() {
+	if s.run.Startup.AwaitsBars() {
 		if held, err := s.hold(m); held {
 			return err
 		}
@@ -184,7 +185,7 @@ func (s *shell) dispatch(m *Message) error {
 			return err
 		}
 	}
-	if s.run.startup.early() {
+	if s.run.Startup.Early() {
 		if err := s.checkWarmupUntil(); err != nil {
 			return err
 		}
@@ -242,7 +243,7 @@ func (s *shell) dispatch(m *Message) error {
 	case gotNextSignal:
 		return s.signals.onNext()
 	case gotArrivals:
-		if s.run.replaying {
+		if s.run.Replaying {
 			return s.async.replayArrivals(s.tape.(*replayer).event.arrivals)
 		}
 		return s.async.onArrivals()
@@ -274,7 +275,7 @@ func (s *shell) beforeStart(m Message) error {
 	case gotRestored:
 		return s.tryStart(m.payload.(State))
 	case gotGap:
-		s.run.gapped[m.key()] = true // the feeds resend their state once the strategy is ready
+		s.run.Gapped[m.key()] = true // the feeds resend their state once the strategy is ready
 	case gotBarrier:
 		s.onBarrier(m)
 	default: // too early, or covered by the State
@@ -303,25 +304,25 @@ func (s *shell) tryStart(state State) error {
 // begin restores the snapshot and calls OnStart. Warm-up, OnGate and the redelivery of unprocessed
 // order events follow.
 func (s *shell) begin(state State, snapshot []byte) error {
-	s.seq, s.run.stored = state.Seq, state.Stored
+	s.seq, s.run.Stored = state.Seq, state.Stored
 	held := recoveredOf(&state)
 	untold := internalUntold(state.Untold)
-	s.run.blotter.restore(held)
-	if s.run.showsPastPositions() {
-		s.run.blotter.keepPast(&held, s.run.instruments, state.Stored, s.cfg.Commits, &s.run.now)
+	s.run.Blotter.Restore(held)
+	if s.run.ShowsPastPositions() {
+		s.run.Blotter.KeepPast(&held, s.run.Instruments, state.Stored, s.cfg.Commits, &s.run.Now)
 	}
-	s.exec.resume(held.working, placedOf(&state), state.Brackets, s.why == WhyCrash)
-	if s.run.ordersByTime() {
-		s.warmup.executions = held.executions
+	s.exec.resume(held.Working, placedOf(&state), state.Brackets, s.why == WhyCrash)
+	if s.run.OrdersByTime() {
+		s.warmup.executions = held.Executions
 	}
-	s.run.startup.advance(phaseRestoring)
+	s.run.Startup.Advance(run.PhaseRestoring)
 	if s.why == WhyFirst && !state.empty() {
 		s.why = WhyAdopted
 	}
 	if f := s.cfg.Events.Started; f != nil {
 		f(s.cfg.Name, s.why)
 	}
-	if s.run.commitsState() {
+	if s.run.CommitsState() {
 		snapshot = s.commits.load()
 		s.bars.load(s.why == WhyCrash)
 		s.timers.load(snapshot != nil)
@@ -338,16 +339,16 @@ func (s *shell) begin(state State, snapshot []byte) error {
 	if restored {
 		s.planRebuild()
 	}
-	start := Start{Epoch: uint64(s.run.epoch), Why: s.why, Working: state.Working, Restored: restored}
-	start.Positions = convertAll(s.run.openPositions(), func(p blotter.Position) Position { return Position(p) })
-	s.run.startup.beginOnStart(restored, market.StampOf(s.run.now), s.cfg.WarmupUntil)
+	start := Start{Epoch: uint64(s.run.Epoch), Why: s.why, Working: state.Working, Restored: restored}
+	start.Positions = convertAll(s.run.OpenPositions(), func(p blotter.Position) Position { return Position(p) })
+	s.run.Startup.BeginOnStart(restored, market.StampOf(s.run.Now), s.cfg.WarmupUntil)
 	err = s.handle(orderkey.StartRoot(s.cfg.Incarnation, start.Epoch), func(c *Context) error {
 		if h := s.on.start; h != nil {
 			return h.OnStart(c, start)
 		}
 		return nil
 	})
-	s.run.startup.advance(phaseAnnouncing)
+	s.run.Startup.Advance(run.PhaseAnnouncing)
 	if err == nil {
 		err = s.bars.checkLengths()
 	}
@@ -362,12 +363,12 @@ func (s *shell) begin(state State, snapshot []byte) error {
 		evidence = "rehydrated"
 	}
 	if f := s.cfg.Events.Ready; f != nil {
-		f(s.cfg.Name, evidence, time.Duration(s.run.clock()-s.startedAt))
+		f(s.cfg.Name, evidence, time.Duration(s.run.Clock()-s.startedAt))
 	}
 	if err := s.self.observed("ready", s.ready(evidence)); err != nil {
 		return err
 	}
-	s.run.startup.beginLoading(s.run.instant)
+	s.run.Startup.BeginLoading(s.run.Instant)
 	s.async.startChildren()
 	s.scheduleSnapshot()
 	return s.admitIfWarm(s.beginWarmup(append(untold, s.waiting...)))
@@ -398,11 +399,11 @@ func (s *shell) stop(r actors.Reason) error {
 
 func (s *shell) deliverStop(r actors.Reason) error {
 	h := s.on.stop
-	if h == nil || !s.run.startup.attached() {
+	if h == nil || !s.run.Startup.Attached() {
 		return nil
 	}
-	s.run.stopping = true
-	s.run.root, s.run.ordinal = orderkey.MomentRoot(s.cfg.Incarnation, orderkey.OfStop, "", s.run.instant), 0
+	s.run.Stopping = true
+	s.run.Root, s.run.Ordinal = orderkey.MomentRoot(s.cfg.Incarnation, orderkey.OfStop, "", s.run.Instant), 0
 	return s.call(func(c *Context) error { return h.OnStop(c, Stop{Why: string(r)}) })
 }
 
@@ -410,7 +411,7 @@ var _ actors.Stopper[Message] = (*shell)(nil)
 
 // admitIfWarm begins to admit outside messages if the warm-up step that returned err was the last.
 func (s *shell) admitIfWarm(err error) error {
-	if err == nil && !s.run.startup.beforeCatchUp() {
+	if err == nil && !s.run.Startup.BeforeCatchUp() {
 		s.cfg.Outside.Ready()
 	}
 	return err

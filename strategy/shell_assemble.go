@@ -2,6 +2,7 @@ package strategy
 
 import (
 	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/strategy/internal/blotter"
 	"github.com/failshut/failshut/strategy/internal/run"
 )
 
@@ -11,9 +12,9 @@ import (
 // That must precede the first message.
 func (s *shell) assemble() {
 	rs := &s.run
-	rs.cfg = runConfigOf(&s.cfg)
-	rs.blotter = newBlotter(recovered{}, rs.contract)
-	s.equity = newEquity(s.equityConfig(), rs.blotter)
+	rs.Config = runConfigOf(&s.cfg)
+	rs.Blotter = blotter.New(blotter.Recovered{}, rs.Contract)
+	s.equity = blotter.NewEquity(s.equityConfig(), rs.Blotter)
 	s.exec = newExec(rs, s.execConfig(), s, &s.equity)
 	s.bars = newBars(rs, s.barsConfig(), s)
 	s.timers = newTimers(rs, s.timersConfig(), s.deliverTimer, &s.bars, s.commits.attempt, s.exec)
@@ -22,9 +23,9 @@ func (s *shell) assemble() {
 	s.signals = newSignals(rs, &s.cfg, &s.self, s.on.signal != nil, s.deliverSignal)
 }
 
-func runConfigOf(c *Config) runConfig {
+func runConfigOf(c *Config) run.Config {
 	r := &c.Routing
-	cfg := runConfig{
+	cfg := run.Config{
 		Name: c.Name, Incarnation: c.Incarnation, Contracts: c.Contracts, Removed: c.Removed, Calendars: c.Calendars,
 		StandIn: c.StandIn, NoContinuity: c.NoContinuity, Unpriced: r.Unpriced, Backfills: c.Backfill != nil,
 		Commits: c.Commits, Quotes: c.World, MaxQuoteAge: c.MaxQuoteAge,
@@ -52,13 +53,13 @@ func routeOf(r *Route) run.Route {
 	}
 }
 
-func (s *shell) equityConfig() equityConfig {
+func (s *shell) equityConfig() blotter.EquityConfig {
 	funds := &s.cfg.Funds
-	cfg := equityConfig{margins: funds.Margins, currencies: funds.Currencies, contracts: s.cfg.Contracts, mark: s.run.markOf}
+	cfg := blotter.EquityConfig{Margins: funds.Margins, Currencies: funds.Currencies, Contracts: s.cfg.Contracts, Mark: s.run.MarkOf}
 	if read := funds.Capital; read != nil {
-		cfg.capital = func() (capital, error) {
+		cfg.Capital = func() (blotter.Capital, error) {
 			c, err := read()
-			return capital(c), err
+			return blotter.Capital(c), err
 		}
 	}
 	return cfg

@@ -11,6 +11,7 @@ import (
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/strategy/internal/blotter"
+	"github.com/failshut/failshut/strategy/internal/run"
 )
 
 // This file waits for the venue's past bars. Brackets are managed meanwhile, but no handler runs
@@ -57,7 +58,7 @@ func (h *heldInput) trackFeed(m *Message, now market.Timestamp) {
 		h.lost[m.feed] = now
 	case m.live && down:
 		delete(h.lost, m.feed)
-		if now-since > briefGap {
+		if now-since > run.BriefGap {
 			h.returned = now
 		}
 	}
@@ -172,18 +173,18 @@ func (s *shell) replayStale() error {
 	s.publishHeld()
 	m := &h.stale[0].Message
 	h.stale = h.stale[1:]
-	if s.run.stored.Get(barCursorKey) != nil {
+	if s.run.Stored.Get(barCursorKey) != nil {
 		if err := s.catchUpTo(m.quote.Recv); err != nil {
 			return err
 		}
-		defer s.run.enterSource(s.run.enterSource(sourceMissed))
+		defer s.run.EnterSource(s.run.EnterSource(run.SourceMissed))
 	}
 	return s.dispatch(m)
 }
 
 // gatherBars is the rest of beginWarmup for a run with Config.Commits.
 func (s *shell) gatherBars() error {
-	s.warmup.cut = market.StampOf(s.run.now)
+	s.warmup.cut = market.StampOf(s.run.Now)
 	requests, err := s.bars.gather()
 	switch {
 	case err != nil:
@@ -202,15 +203,15 @@ func (s *shell) pollBackfill() error {
 		s.self.After(nextWarmupKey{}, backfillPoll, Message{kind: gotWarmup})
 		return nil
 	}
-	answers, done := s.warmup.bars.poll(s.cfg.Backfill, s.run.instant)
+	answers, done := s.warmup.bars.poll(s.cfg.Backfill, s.run.Instant)
 	h := &s.warmup.held
 	switch {
 	case done && h.dropping:
 		h.dropping = false
-		s.loadUntil(market.StampOf(s.run.now), answers)
+		s.loadUntil(market.StampOf(s.run.Now), answers)
 	case done && s.feedBeganLate():
 		h.extensions++
-		s.loadUntil(h.firstData(market.StampOf(s.run.now)), answers)
+		s.loadUntil(h.firstData(market.StampOf(s.run.Now)), answers)
 	case done && s.feedWasLost():
 		h.reloads++
 		s.loadUntil(h.returned, answers)
@@ -236,13 +237,13 @@ func (s *shell) pollBackfill() error {
 // nothing. A ban, for example, delays both the past bars and the feed.
 func (s *shell) feedBeganLate() bool {
 	w := &s.warmup
-	silence := time.Duration(w.held.firstData(market.StampOf(s.run.now)) - w.cut)
-	return s.run.exitsDuringBackfill() && w.held.extensions < maxExtensions && s.bars.lostIn(silence)
+	silence := time.Duration(w.held.firstData(market.StampOf(s.run.Now)) - w.cut)
+	return s.run.ExitsDuringBackfill() && w.held.extensions < maxExtensions && s.bars.lostIn(silence)
 }
 
 // feedWasLost reports whether a feed has returned from an outage since the load began.
 func (s *shell) feedWasLost() bool {
-	return s.run.refillsBars() && s.warmup.held.returned > s.warmup.cut
+	return s.run.RefillsBars() && s.warmup.held.returned > s.warmup.cut
 }
 
 // loadUntil takes the answers, and asks for the bars from the present cut to a later one.
@@ -254,7 +255,7 @@ func (s *shell) loadUntil(cut market.Timestamp, answers []backfill.Series) {
 
 func (s *shell) endWait(answers []backfill.Series) error {
 	s.warmup.bars.clear()
-	if s.run.startup.reducesOnly() {
+	if s.run.Startup.ReducesOnly() {
 		if err := s.endReducing(); err != nil {
 			return err
 		}
@@ -265,25 +266,25 @@ func (s *shell) endWait(answers []backfill.Series) error {
 // replayMerged begins the replay of the merged bars, with the trades and quotes of Config.Warmup.
 func (s *shell) replayMerged(answers []backfill.Series) error {
 	w := &s.warmup
-	late := s.run.startup.barsLate()
-	s.run.startup.beginWarming()
+	late := s.run.Startup.BarsLate()
+	s.run.Startup.BeginWarming()
 	s.publishHeld()
 	s.bars.takeBackfill(answers)
 	s.bars.reportGaps()
 	if late {
 		s.bars.noteOverdue()
 	}
-	if until := s.bars.staleUntil(); until > w.cut || w.held.returned != 0 && s.run.refillsBars() {
+	if until := s.bars.staleUntil(); until > w.cut || w.held.returned != 0 && s.run.RefillsBars() {
 		w.cut = until
 		w.held.splitAt(until)
 	}
 	if err := s.bars.takeStale(s.staleBarData); err != nil {
 		return err
 	}
-	s.run.startup.replayAt(s.bars.plan())
-	if len(s.cfg.Warmup) > 0 && !s.run.startup.hasState() {
+	s.run.Startup.ReplayAt(s.bars.plan())
+	if len(s.cfg.Warmup) > 0 && !s.run.Startup.HasState() {
 		s.loadEvents()
-		s.run.startup.replayAt(min(s.run.startup.replayTime(), timeOf(w.events[0])))
+		s.run.Startup.ReplayAt(min(s.run.Startup.ReplayTime(), timeOf(w.events[0])))
 	}
 	w.loaded = true
 	s.timers.rewindSessions()
@@ -295,13 +296,13 @@ func (s *shell) replayMerged(answers []backfill.Series) error {
 // deliverEvent.
 func (s *shell) hold(m *Message) (held bool, err error) {
 	w := &s.warmup
-	if s.run.startup.reducesOnly() {
+	if s.run.Startup.ReducesOnly() {
 		switch m.kind {
 		case gotTimer, gotBarTimer, gotRefusalsDue, gotAgain:
 			return false, nil
 		case gotOrder:
 			if m.seq > s.seq {
-				w.overdue.noteEvent(blotter.Untold{m.seq, *m.payload.(*orders.Event)}, market.StampOf(s.run.now))
+				w.overdue.noteEvent(blotter.Untold{m.seq, *m.payload.(*orders.Event)}, market.StampOf(s.run.Now))
 			}
 		case gotBarClose:
 			if err := s.timers.fireSessions(); err != nil {
@@ -313,15 +314,15 @@ func (s *shell) hold(m *Message) (held bool, err error) {
 	}
 	switch m.kind {
 	case gotTrade, gotMid, gotQuote, gotBar:
-		w.held.add(m, s.run.instant)
+		w.held.add(m, s.run.Instant)
 		err = s.retryGoals(m)
 	case gotState:
-		w.held.trackFeed(m, market.StampOf(s.run.now))
-		w.held.add(m, s.run.instant)
+		w.held.trackFeed(m, market.StampOf(s.run.Now))
+		w.held.add(m, s.run.Instant)
 	case gotStatus, gotBook, gotGap, gotBarrier:
-		w.held.add(m, s.run.instant)
+		w.held.add(m, s.run.Instant)
 	case gotSignals, gotArrivals, gotCallDue, gotRefusalsDue:
-		w.held.wakeups = append(w.held.wakeups, heldMessage{*m, s.run.instant})
+		w.held.wakeups = append(w.held.wakeups, heldMessage{*m, s.run.Instant})
 	case gotTimer: // as a timer, so that it can still be replaced
 		s.self.After(timerKey(m.payload.(tick).key), backfillPoll, *m)
 	case gotAgain:
@@ -338,7 +339,7 @@ func (s *shell) releaseHeld() error {
 	h := &s.warmup.held
 	for n := 0; len(h.data) > 0; n++ {
 		s.publishHeld()
-		slow := s.run.keepsExits() && s.run.spent >= maxBatchTime
+		slow := s.run.KeepsExits() && s.run.Spent >= maxBatchTime
 		if (n == warmupBatch || n > 0 && slow || s.stopEndsBatch(n)) && s.self.tellSelf(Message{kind: gotWarmupOver}) == nil {
 			return nil
 		}
@@ -368,8 +369,8 @@ func (s *shell) stopBars() {
 func (s *shell) onPastAction(a market.CorporateAction, isNew bool) error {
 	if isNew {
 		s.exec.restateStored(a)
-		defer s.run.enterOrigin(s.run.enterOrigin(fromNewAction))
-	} else if s.run.startup.hasState() {
+		defer s.run.EnterOrigin(s.run.EnterOrigin(run.FromNewAction))
+	} else if s.run.Startup.HasState() {
 		return nil
 	}
 	return s.deliverAction(a)

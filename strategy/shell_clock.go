@@ -9,6 +9,7 @@ import (
 
 	"github.com/failshut/failshut/actors"
 	"github.com/failshut/failshut/strategy/internal/coding"
+	"github.com/failshut/failshut/strategy/internal/run"
 )
 
 // One message can call many handlers: the bars of all instruments, a batch of warm-up data, or OnFill
@@ -44,24 +45,24 @@ func (s *shell) chooseClock() {
 // may be as old as the previous message.
 func (s *shell) beginMessage(c *actorContext) {
 	s.self.actorContext = c
-	s.run.read = 0
+	s.run.Read = 0
 	if s.message.kind == clockVirtual {
-		s.run.now = c.Now()
-		s.run.instant = c.Instant()
+		s.run.Now = c.Now()
+		s.run.Instant = c.Instant()
 		return
 	}
-	s.run.now = c.Fresh()
-	s.run.instant = c.System().Instant(s.run.now)
-	s.run.spent = 0
+	s.run.Now = c.Fresh()
+	s.run.Instant = c.System().Instant(s.run.Now)
+	s.run.Spent = 0
 	s.message = messageClock{kind: clockReal}
 }
 
 // beginRecordedMessage is beginMessage for a replay.
 func (s *shell) beginRecordedMessage(now time.Time, instant int64) {
-	s.run.read = 0
-	s.run.now = now
-	s.run.instant = instant
-	s.run.spent = 0
+	s.run.Read = 0
+	s.run.Now = now
+	s.run.Instant = instant
+	s.run.Spent = 0
 	s.message = messageClock{kind: clockRecorded}
 }
 
@@ -81,7 +82,7 @@ func (s *shell) checkAbandoned() error {
 		return nil
 	case s.message.kind == clockReal && errors.Is(s.self.Fence().Check(), actors.ErrFenced):
 		err = actors.ErrFenced
-	case !s.run.replaying:
+	case !s.run.Replaying:
 		return nil
 	}
 	return s.self.observed("abandoned "+strconv.Itoa(s.message.calls), err)
@@ -96,7 +97,7 @@ func (s *shell) stopEndsBatch(n int) bool {
 		return false
 	case s.message.kind == clockReal && s.self.Context().Err() != nil:
 		err = context.Canceled
-	case !s.run.replaying:
+	case !s.run.Replaying:
 		return false
 	}
 	return s.self.observed(fmt.Sprintf("stop %d %d", s.message.calls, n), err) != nil
@@ -113,20 +114,20 @@ func (s *shell) advanceClock() {
 	s.beat()
 	m := &s.message
 	m.calls++
-	if m.calls == 1 || !s.run.readsClockPerHandler() { // the first call has the reading of its message
+	if m.calls == 1 || !s.run.ReadsClockPerHandler() { // the first call has the reading of its message
 		return
 	}
-	step := s.run.clock() - s.run.instant // 0 in a replay
+	step := s.run.Clock() - s.run.Instant // 0 in a replay
 	if m.kind == clockReal && step < clockStep {
 		return
 	}
 	if s.tape != nil {
-		if c := s.tape.answer(answerKey{of: answerCallTime, name: strconv.Itoa(m.calls)}); c != nil {
+		if c := s.tape.answer(answerKey{of: run.AnswerCallTime, name: strconv.Itoa(m.calls)}); c != nil {
 			coding.Number(c, &step)
 			s.tape.end()
 		}
 	}
-	s.run.spent += step
-	s.run.instant += step
-	s.run.now = s.run.now.Add(time.Duration(step))
+	s.run.Spent += step
+	s.run.Instant += step
+	s.run.Now = s.run.Now.Add(time.Duration(step))
 }

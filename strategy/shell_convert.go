@@ -22,12 +22,12 @@ func convertAll[From, To any](all []From, convert func(From) To) []To {
 }
 
 // recoveredOf returns the positions and orders of state.
-func recoveredOf(state *State) recovered {
-	return recovered{
-		positions:  convertAll(state.Positions, func(p Position) blotter.Position { return blotter.Position(p) }),
-		stocks:     state.Stocks,
-		executions: convertAll(state.Executions, func(e Execution) blotter.Execution { return blotter.Execution(e) }),
-		working:    convertAll(state.Working, Working.internal),
+func recoveredOf(state *State) blotter.Recovered {
+	return blotter.Recovered{
+		Positions:  convertAll(state.Positions, func(p Position) blotter.Position { return blotter.Position(p) }),
+		Stocks:     state.Stocks,
+		Executions: convertAll(state.Executions, func(e Execution) blotter.Execution { return blotter.Execution(e) }),
+		Working:    convertAll(state.Working, Working.internal),
 	}
 }
 

@@ -1,9 +1,11 @@
 package strategy
 
 import (
+	"github.com/failshut/failshut/actors"
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy/internal/goroutine"
 	"github.com/failshut/failshut/strategy/internal/orderkey"
+	"github.com/failshut/failshut/strategy/internal/run"
 )
 
 // contextRingSize is the number of handler calls after which a Context is reused.
@@ -12,9 +14,9 @@ const contextRingSize = 64
 // open returns the Context for the next handler call.
 func (s *shell) open() *Context {
 	s.beginCall()
-	c := &s.contexts[s.run.calls%contextRingSize]
-	s.run.calls++
-	s.run.uncommitted.handled = true
+	c := &s.contexts[s.run.Calls%contextRingSize]
+	s.run.Calls++
+	s.run.Uncommitted.Handled = true
 	if panics {
 		c = &Context{s: s}
 	}
@@ -24,18 +26,18 @@ func (s *shell) open() *Context {
 
 // handle runs a handler for the event r and, if it succeeds, submits the orders it requested.
 func (s *shell) handle(r orderkey.Root, call func(c *Context) error) error {
-	s.run.root = r
+	s.run.Root = r
 	return s.handleRoot(call)
 }
 
 // handleRoot is handle for the event that s.root identifies.
 func (s *shell) handleRoot(call func(c *Context) error) error {
-	s.run.ordinal, s.run.asked = 0, s.run.asked[:0]
+	s.run.Ordinal, s.run.Submitted = 0, s.run.Submitted[:0]
 	if err := s.call(call); err != nil {
 		return err
 	}
 	err := s.settle()
-	if s.run.commitsState() && err == nil && s.run.root.IsBars() {
+	if s.run.CommitsState() && err == nil && s.run.Root.IsBars() {
 		s.timers.afterBar()
 		return s.commits.afterBar()
 	}
@@ -46,7 +48,7 @@ func (s *shell) handleRoot(call func(c *Context) error) error {
 // more orders.
 func (s *shell) settle() error {
 	s.flush()
-	if s.run.startup.holdsHandlers() {
+	if s.run.Startup.HoldsHandlers() {
 		return nil
 	}
 	for range maxEffects {
@@ -57,7 +59,7 @@ func (s *shell) settle() error {
 		}
 		answers := s.exec.takeEvents()
 		if len(answers) == 0 {
-			return s.run.flood.end()
+			return s.checkFlood()
 		}
 		for _, e := range answers {
 			if err := s.deliverOrder(orderEventOf(&e)); err != nil {
@@ -87,7 +89,7 @@ func (s *shell) call(call func(c *Context) error) error {
 	if err := s.checkAbandoned(); err != nil {
 		return err
 	}
-	if s.snapshotIdle && !s.run.stopping {
+	if s.snapshotIdle && !s.run.Stopping {
 		s.scheduleSnapshot()
 	}
 	c := s.open()
@@ -109,7 +111,7 @@ func (s *shell) beginStep() {
 	if s.snapshotIdle {
 		s.scheduleSnapshot()
 	}
-	s.run.calls++
+	s.run.Calls++
 }
 
 // endStep submits those orders.
@@ -122,15 +124,15 @@ func (s *shell) endStep() error {
 
 // endCall discards the orders of a call that has failed or may not trade, and returns its error.
 func (s *shell) endCall(err error) error {
-	if s.run.warming() {
+	if s.run.Warming() {
 		s.exec.discard()
-		s.run.flood = flood{} // refusals in warm-up burden no other strategy
+		s.run.Flood = run.Flood{} // refusals in warm-up burden no other strategy
 	}
-	if err == nil && s.run.fault != nil {
-		err = s.run.fault
+	if err == nil && s.run.Fault != nil {
+		err = s.run.Fault
 	}
 	if err == nil {
-		err = s.run.flood.end()
+		err = s.checkFlood()
 	}
 	if err != nil {
 		s.exec.discard()
@@ -143,17 +145,17 @@ func (s *shell) deliverOrder(e OrderEvent) error {
 	if h == nil {
 		return nil
 	}
-	if e.Reason == endedLate && s.run.boundsLateEntries() { // a retry is no younger than the request
-		defer s.run.enterOrigin(s.run.enterOrigin(fromExpired))
+	if e.Reason == endedLate && s.run.BoundsLateEntries() { // a retry is no younger than the request
+		defer s.run.EnterOrigin(s.run.EnterOrigin(run.FromExpired))
 	}
 	return s.call(func(c *Context) error { return h.OnOrder(c, e) })
 }
 
 func (s *shell) deliverTimer(r orderkey.Root, t timerCall) error {
 	if t.Missed == 0 || !t.Session.Close.IsZero() { // a repeating timer that has skipped ticks stands for the latest
-		s.run.dateEvent(&r, timerEvent, t.Due)
+		s.run.DateEvent(&r, run.TimerEvent, t.Due)
 	}
-	if s.run.startup.runsWithoutBars() {
+	if s.run.Startup.RunsWithoutBars() {
 		return s.deliverEarlyTimer(r, t)
 	}
 	return s.handle(r, func(c *Context) error { return s.on.timer.OnTimer(c, Timer(t)) })
@@ -185,10 +187,10 @@ func (s *shell) refuseCall(then arrivalHandler, why error) error {
 
 func (s *shell) onGate(g Gate) error {
 	h := s.on.gate
-	if h == nil || s.run.startup.beforeCatchUp() { // the end of the replay reports the current mode
+	if h == nil || s.run.Startup.BeforeCatchUp() { // the end of the replay reports the current mode
 		return nil
 	}
-	return s.handle(s.run.moment(orderkey.OfGate, g.Mode.String()+" "+g.Scope.String(), s.run.instant), func(c *Context) error { return h.OnGate(c, g) })
+	return s.handle(s.run.Moment(orderkey.OfGate, g.Mode.String()+" "+g.Scope.String(), s.run.Instant), func(c *Context) error { return h.OnGate(c, g) })
 }
 
 // If Events.Goroutines is set, handlers run with pprof labels for the strategy's name and
@@ -200,4 +202,12 @@ func (s *shell) handleStep(r orderkey.Root, step func()) error {
 		step()
 		return nil
 	})
+}
+
+// checkFlood returns the exit error of a strategy that has had too many refusals, or nil.
+func (s *shell) checkFlood() error {
+	if !s.run.Flood.Exceeded() {
+		return nil
+	}
+	return actors.ExitWith(EndFlood)
 }

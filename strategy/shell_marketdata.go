@@ -15,29 +15,29 @@ import (
 // subscribe implements Context.Subscribe.
 func (s *shell) subscribe(i market.Instrument, kinds feeds.Kinds) {
 	needs := s.on.needs()
-	switch _, mine := s.run.places[i]; {
-	case !s.run.startup.inOnStart():
-		s.run.fail("Subscribe(%s) called outside OnStart", i)
+	switch _, mine := s.run.Places[i]; {
+	case !s.run.Startup.InOnStart():
+		s.run.Fail("Subscribe(%s) called outside OnStart", i)
 	case !mine:
-		s.run.fail("Subscribe(%s): the strategy is not configured for it", i)
+		s.run.Fail("Subscribe(%s): the strategy is not configured for it", i)
 	case kinds&^needs.kinds() != 0:
-		s.run.fail("Subscribe(%s, %b): the strategy has handlers for data kinds %b only", i, kinds, needs.kinds())
+		s.run.Fail("Subscribe(%s, %b): the strategy has handlers for data kinds %b only", i, kinds, needs.kinds())
 	default:
-		if s.run.subscribed == nil {
-			s.run.subscribed = map[market.Instrument]feeds.Kinds{}
+		if s.run.Subscribed == nil {
+			s.run.Subscribed = map[market.Instrument]feeds.Kinds{}
 		}
-		s.run.subscribed[i] |= kinds
+		s.run.Subscribed[i] |= kinds
 	}
 }
 
 // applySubscriptions activates the subscriptions made in OnStart.
 func (s *shell) applySubscriptions() {
-	s.cfg.Interest.set(uint64(s.run.epoch), maps.Clone(s.run.subscribed))
+	s.cfg.Interest.set(uint64(s.run.Epoch), maps.Clone(s.run.Subscribed))
 }
 
 // handleData is handleRoot for market data of i, which may also unblock its goals.
 func (s *shell) handleData(i market.Instrument, call func(c *Context) error) error {
-	if err := s.handleRoot(call); err != nil || s.run.startup.reducesOnly() { // see finishCatchUp
+	if err := s.handleRoot(call); err != nil || s.run.Startup.ReducesOnly() { // see finishCatchUp
 		return err
 	}
 	return s.exec.advanceGoals(i)
@@ -45,7 +45,7 @@ func (s *shell) handleData(i market.Instrument, call func(c *Context) error) err
 
 func (s *shell) onTrade(m *Message) error {
 	t := m.trade()
-	s.run.read = t.Mono
+	s.run.Read = t.Mono
 	s.recordPos(m, t.Pos)
 	if !s.cfg.Interest.Wants(feeds.Trades, t.Instrument) {
 		return nil
@@ -59,15 +59,15 @@ func (s *shell) onTrade(m *Message) error {
 	if h == nil {
 		return s.retryGoals(m)
 	}
-	s.run.root.SetTrade(s.cfg.Incarnation, m.feed, m.place, m.quote.Pos, m.tradeID(), m.kind == gotMid)
-	s.run.dateTrade(t.Mono, m.place, t.Price)
-	s.run.delayTick(m.feed, t.Mono, t.Event)
+	s.run.Root.SetTrade(s.cfg.Incarnation, m.feed, m.place, m.quote.Pos, m.tradeID(), m.kind == gotMid)
+	s.run.DateTrade(t.Mono, m.place, t.Price)
+	s.run.DelayTick(m.feed, t.Mono, t.Event)
 	return s.handleData(t.Instrument, func(c *Context) error { return h.OnTrade(c, t) })
 }
 
 // onMid adds a mid price to its bar.
 func (s *shell) onMid(m *Message) error {
-	s.run.read = m.quote.Mono
+	s.run.Read = m.quote.Mono
 	s.recordPos(m, m.quote.Pos)
 	if err := s.bars.addTrade(m.place, new(m.trade())); err != nil {
 		return err
@@ -78,17 +78,17 @@ func (s *shell) onMid(m *Message) error {
 // retryGoals advances the goals on data that only went into a bar, so that a held Target does not
 // have to wait for the next bar.
 func (s *shell) retryGoals(m *Message) error {
-	if !s.exec.hasGoals() || s.run.warming() {
+	if !s.exec.hasGoals() || s.run.Warming() {
 		return nil
 	}
-	s.run.root.SetTrade(s.cfg.Incarnation, m.feed, m.place, m.quote.Pos, m.tradeID(), m.kind == gotMid)
-	s.run.ordinal = 0
+	s.run.Root.SetTrade(s.cfg.Incarnation, m.feed, m.place, m.quote.Pos, m.tradeID(), m.kind == gotMid)
+	s.run.Ordinal = 0
 	return s.exec.advanceGoals(m.quote.Instrument)
 }
 
 func (s *shell) onQuote(m *Message) error {
 	q := &m.quote
-	s.run.read = q.Mono
+	s.run.Read = q.Mono
 	s.recordPos(m, q.Pos)
 	if !s.cfg.Interest.Wants(feeds.Quotes, q.Instrument) {
 		return nil
@@ -97,11 +97,11 @@ func (s *shell) onQuote(m *Message) error {
 	if h == nil {
 		return nil
 	}
-	s.run.root.SetQuote(s.cfg.Incarnation, m.feed, m.place, m.quote.Pos, m.outages)
-	s.run.dateState(q.Mono)
-	s.run.delayTick(m.feed, q.Mono, q.Event)
+	s.run.Root.SetQuote(s.cfg.Incarnation, m.feed, m.place, m.quote.Pos, m.outages)
+	s.run.DateState(q.Mono)
+	s.run.DelayTick(m.feed, q.Mono, q.Event)
 	return s.handleData(q.Instrument, func(c *Context) error {
-		s.run.noteQuote(q.Instrument, q)
+		s.run.NoteQuote(q.Instrument, q)
 		return h.OnQuote(c, *q)
 	})
 }
@@ -112,13 +112,13 @@ func (s *shell) onState(m Message) error {
 	if err := s.bars.onFeedState(m.place, &e); err != nil {
 		return err
 	}
-	s.bars.trackFeed(m.place, m.live, cmp.Or(e.Recv, market.StampOf(s.run.now)))
+	s.bars.trackFeed(m.place, m.live, cmp.Or(e.Recv, market.StampOf(s.run.Now)))
 	h := s.on.feedState
 	if h == nil {
 		return nil
 	}
-	s.run.root = orderkey.StateRoot(s.cfg.Incarnation, m.feed, e)
-	s.run.dateState(e.Mono)
+	s.run.Root = orderkey.StateRoot(s.cfg.Incarnation, m.feed, e)
+	s.run.DateState(e.Mono)
 	return s.handleRoot(func(c *Context) error { return h.OnFeedState(c, e) })
 }
 
@@ -132,8 +132,8 @@ func (s *shell) onStatus(m Message) error {
 	// Status values do not overlap the letters that name the other kinds of data.
 	var r orderkey.Root
 	r.SetData(s.cfg.Incarnation, m.feed, byte(e.Status), e.Epoch, e.Seq, m.place-1)
-	s.run.root = r
-	s.run.dateState(e.Mono)
+	s.run.Root = r
+	s.run.DateState(e.Mono)
 	return s.handleRoot(func(c *Context) error { return h.OnTradingStatus(c, e) })
 }
 
@@ -142,7 +142,7 @@ func (s *shell) onStatus(m Message) error {
 func (s *shell) ReceiveBar(c *actors.Context[Message], b *feeds.Bar) error {
 	place := s.barPlaces.Of(b.Instrument)
 	if *place == 0 {
-		n, mine := s.run.places[b.Instrument]
+		n, mine := s.run.Places[b.Instrument]
 		if !mine {
 			return nil
 		}
@@ -151,19 +151,19 @@ func (s *shell) ReceiveBar(c *actors.Context[Message], b *feeds.Bar) error {
 	if !s.cfg.Interest.Wants(feeds.Trades, b.Instrument) {
 		return nil
 	}
-	if !s.run.startup.attached() || s.recorder != nil || s.run.commitsState() || s.warmup.places != nil || s.run.startup.early() { // these need a Message
+	if !s.run.Startup.Attached() || s.recorder != nil || s.run.CommitsState() || s.warmup.places != nil || s.run.Startup.Early() { // these need a Message
 		var m Message
 		m.packBar(*place, b)
 		return s.ReceiveInPlace(c, &m)
 	}
-	if instant := c.Instant(); instant != s.run.instant { // on the virtual clock it determines the time
-		s.run.now, s.run.instant = c.Now(), instant
+	if instant := c.Instant(); instant != s.run.Instant { // on the virtual clock it determines the time
+		s.run.Now, s.run.Instant = c.Now(), instant
 	}
-	s.run.read, s.run.onBars = b.Mono, !s.run.source.replayed()
+	s.run.Read, s.run.OnBars = b.Mono, !s.run.Source.Replayed()
 	s.recordStreamPos(s.streamOf(0, *place, false), b.Pos)
 	var err error
 	if !s.exec.hasBrackets() && s.bars.bypass() {
-		s.run.root.SetBar(s.cfg.Incarnation, 0, *place, b)
+		s.run.Root.SetBar(s.cfg.Incarnation, 0, *place, b)
 		if err = s.handleRoot(func(c *Context) error { return s.on.bar.OnBar(c, *b) }); err == nil {
 			err = s.exec.advanceGoals(b.Instrument)
 		}
@@ -183,7 +183,7 @@ func (s *shell) ReceiveBar(c *actors.Context[Message], b *feeds.Bar) error {
 func (s *shell) onBar(m *Message) error {
 	var b feeds.Bar
 	m.unpackBar(&b)
-	s.run.read, s.run.onBars = b.Mono, !s.run.source.replayed()
+	s.run.Read, s.run.OnBars = b.Mono, !s.run.Source.Replayed()
 	s.recordPos(m, b.Pos)
 	if !s.cfg.Interest.Wants(feeds.Trades, b.Instrument) {
 		return nil
@@ -224,7 +224,7 @@ func (s *shell) reviewOpening() error {
 
 // callOnBar handles the bar that s.root identifies. A strategy without OnBar receives it as a trade.
 func (s *shell) callOnBar(b feeds.Bar) error {
-	if s.run.replaying {
+	if s.run.Replaying {
 		s.showBars(b)
 	}
 	s.exec.noteBar(&b)
@@ -257,7 +257,7 @@ func (s *shell) callOnBars(step []placedBar) error {
 		bars[n] = step[n].bar
 		s.exec.noteBar(&bars[n])
 	}
-	if s.run.replaying && s.on.bar == nil {
+	if s.run.Replaying && s.on.bar == nil {
 		s.showBars(bars...)
 	}
 	err := s.handleRoot(func(c *Context) error {
@@ -281,7 +281,7 @@ func (s *shell) callOnBars(step []placedBar) error {
 // onBook calls OnBook at most once per book version. It skips an unreadable book; the strategy
 // learns the reason through OnFeedState.
 func (s *shell) onBook(m Message) error {
-	i := s.run.instrumentOf(m.place)
+	i := s.run.InstrumentOf(m.place)
 	h := s.on.book
 	r := s.reader(i)
 	if h == nil || r == nil || !s.cfg.Interest.Wants(feeds.Depths, i) {
@@ -293,11 +293,11 @@ func (s *shell) onBook(m Message) error {
 		s.releaseBooks()
 		return nil //nolint:nilerr // unreadable or already delivered
 	}
-	s.run.read = v.Mono
+	s.run.Read = v.Mono
 	s.recordPos(&m, v.Pos)
-	s.run.root.SetData(s.cfg.Incarnation, m.feed, 'B', 0, r.version, m.place-1)
-	s.run.dateState(v.Mono)
-	s.run.delayTick(m.feed, v.Mono, v.Event)
+	s.run.Root.SetData(s.cfg.Incarnation, m.feed, 'B', 0, r.version, m.place-1)
+	s.run.DateState(v.Mono)
+	s.run.DelayTick(m.feed, v.Mono, v.Event)
 	return s.handleData(i, func(c *Context) error { return h.OnBook(c, v) })
 }
 
@@ -323,7 +323,7 @@ func (s *shell) bookOf(i market.Instrument) (feeds.BookView, error) {
 	switch {
 	case r == nil:
 		return feeds.BookView{}, fmt.Errorf("%w: the strategy has no OnBook, or is not configured for %q", feeds.ErrNotLive, i)
-	case s.run.hasGap(i):
+	case s.run.HasGap(i):
 		return feeds.BookView{}, fmt.Errorf("%w: %s: %s", feeds.ErrNotLive, i, gapWhy)
 	case r.lent:
 		return r.out, nil
@@ -368,7 +368,7 @@ func (s *shell) recordStreamPos(n int, at feeds.Pos) {
 func (s *shell) stream(m *Message) int { return s.streamOf(m.feed, m.place, m.book) }
 
 func (s *shell) streamOf(feed uint8, place uint16, book bool) int {
-	n := (int(feed)*(len(s.run.instruments)+1) + int(place)) * 2
+	n := (int(feed)*(len(s.run.Instruments)+1) + int(place)) * 2
 	if book {
 		n++
 	}
@@ -378,7 +378,7 @@ func (s *shell) streamOf(feed uint8, place uint16, book bool) int {
 // onGap reports dropped data to OnFeedState and schedules a resend. The event carries the last
 // position delivered on that stream, or zero if there was none.
 func (s *shell) onGap(m Message) error {
-	s.run.gapped[m.key()] = true
+	s.run.Gapped[m.key()] = true
 	s.scheduleResend(resendDelay)
 	if !m.book {
 		s.bars.onGap(m.place)
@@ -387,7 +387,7 @@ func (s *shell) onGap(m Message) error {
 	if h == nil {
 		return nil
 	}
-	e := feeds.StateChange{Instrument: s.run.instrumentOf(m.place), State: feeds.Suspect, Why: gapWhy, Mono: s.run.instant}
+	e := feeds.StateChange{Instrument: s.run.InstrumentOf(m.place), State: feeds.Suspect, Why: gapWhy, Mono: s.run.Instant}
 	if n := s.stream(&m); n < len(s.lastPos) {
 		e.Pos = s.lastPos[n]
 	}
@@ -398,7 +398,7 @@ func (s *shell) onGap(m Message) error {
 // onBarrier clears a stream's gap once the feed reports Live.
 func (s *shell) onBarrier(m Message) {
 	if m.live {
-		delete(s.run.gapped, m.key())
+		delete(s.run.Gapped, m.key())
 	}
 }
 
@@ -420,7 +420,7 @@ func (s *shell) onResend() {
 
 // receivesData reports whether the quotes of i, and whether any of its data, reach the strategy.
 func (s *shell) receivesData(i market.Instrument) (quotes, anyData bool) {
-	if s.run.isRemoved(i) {
+	if s.run.IsRemoved(i) {
 		return false, false
 	}
 	needs, wants := s.on.needs(), s.cfg.Interest.Wants

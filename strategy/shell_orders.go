@@ -10,6 +10,7 @@ import (
 	"github.com/failshut/failshut/strategy/internal/blotter"
 	"github.com/failshut/failshut/strategy/internal/goroutine"
 	"github.com/failshut/failshut/strategy/internal/orderkey"
+	"github.com/failshut/failshut/strategy/internal/run"
 )
 
 // onSequenced checks the number of an order event or corporate action, and processes it exactly once.
@@ -32,22 +33,22 @@ func (s *shell) onSequenced(m *Message) error {
 // deliverEvent calls OnOrder for event n, and before that OnFill if fill is set.
 func (s *shell) deliverEvent(e *orders.Event, n uint64, fill bool) error {
 	r := orderkey.ReportRoot(s.cfg.Incarnation, e, n)
-	if !s.run.commitsState() {
+	if !s.run.CommitsState() {
 		return s.callOnEvent(r, e, fill)
 	}
-	if s.run.startup.holdsHandlers() { // the handlers get it with the missed events
+	if s.run.Startup.HoldsHandlers() { // the handlers get it with the missed events
 		s.warmup.untold = append(s.warmup.untold, blotter.Untold{n, *e})
 		return s.handle(r, func(*Context) error { return nil })
 	}
 	if n == 0 { // see exec.restore
-		r = s.run.moment(orderkey.OfRefusals, "unsent", s.run.instant)
+		r = s.run.Moment(orderkey.OfRefusals, "unsent", s.run.Instant)
 	}
-	s.run.uncommitted.addEvent()
+	s.run.Uncommitted.AddEvent()
 	if fill {
-		s.run.uncommitted.need(commitAfterOrders)
+		s.run.Uncommitted.Need(run.CommitAfterOrders)
 	}
 	err := s.callOnEvent(r, e, fill)
-	if err == nil && len(s.run.asked) == 0 && s.timers.lostAtClose(e) {
+	if err == nil && len(s.run.Submitted) == 0 && s.timers.lostAtClose(e) {
 		return s.exec.redoExit(e)
 	}
 	return err
@@ -80,12 +81,12 @@ func (s *shell) deliverFill(c *Context, h FillHandler, f Fill) error {
 	c.close()
 	own := s.open()
 	defer func() {
-		s.run.origin = fromOther
+		s.run.Origin = run.FromOther
 		s.releaseBooks()
 		own.close()
 		c.turn.Store(goroutine.ID())
 	}()
-	s.run.origin = fromFill
+	s.run.Origin = run.FromFill
 	return h.OnFill(own, f)
 }
 
@@ -130,7 +131,7 @@ const maxPendingAcks = 1024
 
 // deliverTracked delivers event n and reports its progress to the EventAcker.
 func (s *shell) deliverTracked(n uint64, tell func() error) error {
-	if s.cfg.Ear == nil || n == 0 || s.run.startup.holdsHandlers() {
+	if s.cfg.Ear == nil || n == 0 || s.run.Startup.HoldsHandlers() {
 		return tell()
 	}
 	s.cfg.Ear.Telling(n)
@@ -138,14 +139,14 @@ func (s *shell) deliverTracked(n uint64, tell func() error) error {
 		return err
 	}
 	s.cfg.Ear.Heard(n)
-	if s.run.commitsState() {
+	if s.run.CommitsState() {
 		return nil
 	}
-	if len(s.unacked) == 0 && len(s.run.asked) == 0 {
+	if len(s.unacked) == 0 && len(s.run.Submitted) == 0 {
 		s.cfg.Ear.Told(n)
 		return nil
 	}
-	s.unacked = append(s.unacked, pendingAck{n, slices.Clone(s.run.asked)})
+	s.unacked = append(s.unacked, pendingAck{n, slices.Clone(s.run.Submitted)})
 	s.ackProcessed()
 	return nil
 }
@@ -164,7 +165,7 @@ func (s *shell) ackProcessed() {
 }
 
 func (s *shell) unanswered(d risk.Cause) bool {
-	w := s.run.blotter.order(d)
+	w := s.run.Blotter.Order(d)
 	return w != nil && (w.Order == "" || w.Replacing > 0)
 }
 
@@ -192,7 +193,7 @@ func (s *shell) redeliver(all []blotter.Untold) error {
 // Their reports follow, and change nothing more.
 func (s *shell) onAction(r restatement) error {
 	a := r.CorporateAction
-	if _, mine := s.run.places[a.Instrument]; !mine {
+	if _, mine := s.run.Places[a.Instrument]; !mine {
 		return nil
 	}
 	s.exec.onAction(a, r.held)
@@ -216,7 +217,7 @@ func (s *shell) deliverAction(a market.CorporateAction) error {
 		return nil
 	}
 	key := fmt.Sprint("action ", a.Instrument, a.NewShares, a.OldShares, a.Dividend)
-	return s.handle(s.run.moment(orderkey.OfWant, key, s.run.instant), func(c *Context) error { return h.OnCorporateAction(c, a) })
+	return s.handle(s.run.Moment(orderkey.OfWant, key, s.run.Instant), func(c *Context) error { return h.OnCorporateAction(c, a) })
 }
 
 // replayActions brings the data of the snapshot or the warm-up files up to date.
@@ -224,13 +225,13 @@ func (s *shell) replayActions() error {
 	if s.cfg.Actions == nil {
 		return nil
 	}
-	actions, done := s.cfg.Actions(!s.run.startup.hasState() && len(s.cfg.Warmup) > 0)
+	actions, done := s.cfg.Actions(!s.run.Startup.HasState() && len(s.cfg.Warmup) > 0)
 	if len(actions) == 0 {
 		return nil
 	}
-	defer s.run.enterSource(s.run.enterSource(sourcePast))
+	defer s.run.EnterSource(s.run.EnterSource(run.SourcePast))
 	for _, a := range actions {
-		if _, mine := s.run.places[a.Instrument]; !mine {
+		if _, mine := s.run.Places[a.Instrument]; !mine {
 			continue
 		}
 		s.bars.restate(a)

@@ -8,6 +8,7 @@ import (
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy/internal/blotter"
 	"github.com/failshut/failshut/strategy/internal/orderkey"
+	"github.com/failshut/failshut/strategy/internal/run"
 )
 
 // This file lets a strategy reduce its positions while its past bars are overdue.
@@ -41,34 +42,34 @@ type overdueWait struct {
 // barsOverdue also counts a feed that fails during each load, because no single load is late then.
 func (s *shell) barsOverdue() bool {
 	m, ok := s.cfg.Backfill.(backfill.Monitor)
-	return ok && s.run.exitsDuringBackfill() && (m.Overdue() || s.warmup.held.reloads > maxExtensions)
+	return ok && s.run.ExitsDuringBackfill() && (m.Overdue() || s.warmup.held.reloads > maxExtensions)
 }
 
 // onOverdue begins the first part of the catch-up, once there is something to reduce.
 func (s *shell) onOverdue() error {
 	o := &s.warmup.overdue
-	if s.run.startup.reducesOnly() {
+	if s.run.Startup.ReducesOnly() {
 		return nil
 	}
-	s.run.startup.advance(phaseOverdue)
-	if !s.run.exposed() || s.bars.hasNewSplit() { // only the bars can place a split, which the stored state predates
+	s.run.Startup.Advance(run.PhaseOverdue)
+	if !s.run.Exposed() || s.bars.hasNewSplit() { // only the bars can place a split, which the stored state predates
 		return nil
 	}
-	s.run.log.Warn("past bars are overdue; until they have loaded, order events and timers can reduce positions", "event", "warmup")
-	s.run.startup.advance(phaseCatchingUpEarly)
-	o.since = s.run.instant
+	s.run.Log.Warn("past bars are overdue; until they have loaded, order events and timers can reduce positions", "event", "warmup")
+	s.run.Startup.Advance(run.PhaseCatchingUpEarly)
+	o.since = s.run.Instant
 	for _, u := range s.warmup.untold {
-		o.noteEvent(u, market.StampOf(s.run.now))
+		o.noteEvent(u, market.StampOf(s.run.Now))
 	}
 	s.planMissed(s.warmup.untold, nil, false)
 	s.restoreRequests()
 	s.timers.resume()
-	return inTurn(func() error { return s.deliverOrderEvents(never) }, s.undoStopMoves, s.resumeTargets, s.releaseRefusals)
+	return inTurn(func() error { return s.deliverOrderEvents(run.Never) }, s.undoStopMoves, s.resumeTargets, s.releaseRefusals)
 }
 
 // noteEvent keeps a fill that the handlers receive at the given time, because the bars have yet to see it.
 func (o *overdueWait) noteEvent(u blotter.Untold, now market.Timestamp) {
-	if changesPosition(&u.Event) {
+	if blotter.ChangesPosition(&u.Event) {
 		u.Event.Time = cmp.Or(u.Event.Time, now)
 		o.fills = append(o.fills, u)
 	}
@@ -104,7 +105,7 @@ func (s *shell) finishCatchUp() error {
 	if err := inTurn(s.reportGate, s.deliverRest, s.resumeTargets); err != nil {
 		return err
 	}
-	s.run.forgetStored()
+	s.run.ForgetStored()
 	return s.timers.repeatEarly()
 }
 

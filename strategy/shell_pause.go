@@ -17,8 +17,8 @@ import (
 // PauseStatus describes the run.
 func (s *shell) PauseStatus() pause.Status {
 	status := pause.Status{
-		Starting:  s.run.startup.inOnStart(),
-		Running:   s.run.startup.ready() && !s.run.startup.beforeCatchUp(),
+		Starting:  s.run.Startup.InOnStart(),
+		Running:   s.run.Startup.Ready() && !s.run.Startup.BeforeCatchUp(),
 		StateTime: 2 * s.commits.stateCost(),
 	}
 	switch {
@@ -32,7 +32,7 @@ func (s *shell) PauseStatus() pause.Status {
 
 // WatchCommits calls committed before each commit, and put before each other write.
 func (s *shell) WatchCommits(committed, put func()) {
-	if s.run.commitsState() {
+	if s.run.CommitsState() {
 		s.cfg.Commits = watchedLog{s.cfg.Commits, committed, put}
 		s.assemble()
 	}
@@ -63,7 +63,7 @@ func (s *shell) OpenBars() any {
 
 // RewindBars removes the data since the copy was made from the bars that end after the given time.
 func (s *shell) RewindBars(open any, after market.Timestamp) {
-	if slots, ok := open.([][]barSlot); ok && s.run.startup.attached() {
+	if slots, ok := open.([][]barSlot); ok && s.run.Startup.Attached() {
 		s.bars.rewindOpen(slots, after)
 	}
 }

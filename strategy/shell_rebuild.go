@@ -10,6 +10,7 @@ import (
 	"github.com/failshut/failshut/internal/util/commit"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/strategy/internal/goroutine"
+	"github.com/failshut/failshut/strategy/internal/run"
 )
 
 // This file rebuilds the plain fields of a strategy whose Saved state was restored, such as its indicators.
@@ -27,13 +28,13 @@ var errRebuildChangedState = errors.New("the replay of past bars has changed the
 func (s *shell) planRebuild() {
 	_, saved := s.user.(embedsSaved)
 	switch {
-	case !saved || !s.run.warmsBesideSaved() || !s.bars.wanted() || declaresRestore(reflect.TypeOf(s.user).Elem()):
+	case !saved || !s.run.WarmsBesideSaved() || !s.bars.wanted() || declaresRestore(reflect.TypeOf(s.user).Elem()):
 	case s.failedRebuilds() >= maxFailedRebuilds:
-		s.run.startup.setRebuild(rebuildFailed)
-		s.run.log.Warn("past bars are not replayed, because that has crashed the strategy; fields outside State start empty",
+		s.run.Startup.SetRebuild(run.RebuildFailed)
+		s.run.Log.Warn("past bars are not replayed, because that has crashed the strategy; fields outside State start empty",
 			"event", "warmup")
 	default:
-		s.run.startup.setRebuild(rebuildDue)
+		s.run.Startup.SetRebuild(run.RebuildDue)
 	}
 }
 
@@ -46,14 +47,14 @@ func (s *shell) failedRebuilds() int {
 	if s.why != WhyCrash {
 		return 0
 	}
-	return len(s.run.stored.Get(rebuildKey))
+	return len(s.run.Stored.Get(rebuildKey))
 }
 
 // replayBatch delivers a batch of the data before the start, and reports whether there is more. The
 // rebuild precedes the first one.
 func (s *shell) replayBatch(start market.Timestamp) (more bool, err error) {
 	s.bars.beginCounting()
-	if s.run.startup.rebuildState() == rebuildDue {
+	if s.run.Startup.RebuildState() == run.RebuildDue {
 		if err := s.rebuild(); err != nil {
 			return false, err
 		}
@@ -63,10 +64,10 @@ func (s *shell) replayBatch(start market.Timestamp) (more bool, err error) {
 
 // rebuild runs within one message, so that no real event meets the changed State.
 func (s *shell) rebuild() error {
-	defer s.run.startup.setRebuild(rebuildDone)
+	defer s.run.Startup.SetRebuild(run.RebuildDone)
 	defer s.bars.endHandled()
 	first, last := s.bars.beginHandled()
-	if first == never {
+	if first == run.Never {
 		return nil
 	}
 	before, _, err := s.takeSnapshot()
@@ -95,10 +96,10 @@ func (s *shell) rebuild() error {
 func (s *shell) repeatHandled(sessions []sessionTimer, undo undo) error {
 	s.flush()
 	defer s.exec.replaceEvents(s.exec.takeEvents()) // those about real orders wait for the real State
-	defer s.run.startup.replayAt(s.run.startup.replayTime())
-	defer s.run.enterSource(s.run.enterSource(sourceWarmup))
+	defer s.run.Startup.ReplayAt(s.run.Startup.ReplayTime())
+	defer s.run.EnterSource(s.run.EnterSource(run.SourceWarmup))
 	defer undo(false)
-	s.run.startup.setRebuild(rebuildRunning)
+	s.run.Startup.SetRebuild(run.RebuildRunning)
 	s.muteHandles(goroutine.ID())
 	defer s.muteHandles(0)
 	for {
@@ -107,7 +108,7 @@ func (s *shell) repeatHandled(sessions []sessionTimer, undo undo) error {
 		case len(sessions) > 0 && sessions[0].due < bar:
 			err = s.timers.repeatSession(&sessions[0])
 			sessions = sessions[1:]
-		case bar != never:
+		case bar != run.Never:
 			err = s.bars.deliverHandled(s.repeatBar, s.repeatBars)
 		default:
 			return nil
@@ -143,4 +144,4 @@ func (m *callerMark) matchesCaller() bool {
 }
 
 // setsTimers reports whether the handler may change timers.
-func (c *Context) setsTimers() bool { return c.valid() && !c.s.run.startup.rebuilding() }
+func (c *Context) setsTimers() bool { return c.valid() && !c.s.run.Startup.Rebuilding() }

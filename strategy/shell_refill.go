@@ -2,12 +2,12 @@ package strategy
 
 import (
 	"cmp"
-	"time"
 
 	"github.com/failshut/failshut/internal/backfill"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/strategy/internal/blotter"
+	"github.com/failshut/failshut/strategy/internal/run"
 )
 
 // This file delivers the bars that a running strategy has missed in a feed outage: a refill.
@@ -17,34 +17,31 @@ import (
 // start, in one message and one commit. The fills of the outage are on its timeline only to give each
 // bar the position of its time.
 
-// refillPoll is the time between two checks of a load. Feeds that return within it share one.
-const refillPoll = 50 * time.Millisecond
-
 // pollRefill starts or finishes a load. It runs behind the market data.
 func (s *shell) pollRefill() error {
-	if !s.run.outages.any() || !s.run.startup.isLive() {
+	if !s.run.Outages.Any() || !s.run.Startup.IsLive() {
 		return nil
 	}
 	defer s.bars.scheduleRefill()
-	load := s.run.outages.currentLoad()
+	load := s.run.Outages.CurrentLoad()
 	if load == nil {
 		if load = s.bars.beginLoad(); load == nil {
 			return nil
 		}
-		if len(load.requests) > 0 {
-			s.run.log.Info("the feed has returned; its bars wait until the missed ones have loaded", "event", "warmup")
-			s.cfg.Backfill.Load(load.requests)
+		if len(load.Requests) > 0 {
+			s.run.Log.Info("the feed has returned; its bars wait until the missed ones have loaded", "event", "warmup")
+			s.cfg.Backfill.Load(load.Requests)
 			s.awaitsSince = 0
 		}
 	}
 	switch {
 	case !s.bars.isSettled():
-	case len(load.requests) > 0:
+	case len(load.Requests) > 0:
 		return s.pollLoad()
 	case s.bars.withholdsLoaded():
 		return s.refill(nil)
 	default:
-		s.run.outages.endLoad()
+		s.run.Outages.EndLoad()
 	}
 	return nil
 }
@@ -56,9 +53,9 @@ func (s *shell) pollLoad() error {
 		return nil
 	}
 	loaded := &s.warmup.bars
-	answers, done := loaded.poll(s.cfg.Backfill, s.run.instant)
+	answers, done := loaded.poll(s.cfg.Backfill, s.run.Instant)
 	if !done {
-		s.run.outages.setOverdue(s.barsOverdue())
+		s.run.Outages.SetOverdue(s.barsOverdue())
 		return nil
 	}
 	if s.exec.exitsGoFirst(loaded) {
@@ -73,13 +70,13 @@ func (s *shell) refill(answers []backfill.Series) error {
 	if err := s.commits.interrupt(); err != nil {
 		return err
 	}
-	s.run.startup.beginRefill()
-	s.run.date = eventDate{} // another feed's bars with the same end were fresh
+	s.run.Startup.BeginRefill()
+	s.run.Date = run.EventDate{} // another feed's bars with the same end were fresh
 	first := s.bars.planRefill(answers)
 	var fills []blotter.Untold
-	for _, f := range s.run.outages.fillsSince(first) {
+	for _, f := range s.run.Outages.FillsSince(first) {
 		fills = append(fills, f.Untold)
-		if f.targetSet != 0 && f.targetSet < first {
+		if f.TargetSet != 0 && f.TargetSet < first {
 			s.exec.noteTargetFill(&f.Event)
 		}
 	}
@@ -94,8 +91,8 @@ func (s *shell) refill(answers []backfill.Series) error {
 
 // deliverMissedBars delivers the timeline up to the first bar that may still trade.
 func (s *shell) deliverMissedBars() error {
-	defer s.run.enterSource(s.run.enterSource(sourceWarmup))
-	for s.bars.nextPast() != never {
+	defer s.run.EnterSource(s.run.EnterSource(run.SourceWarmup))
+	for s.bars.nextPast() != run.Never {
 		if err := s.bars.deliverPast(); err != nil {
 			return err
 		}
@@ -105,9 +102,9 @@ func (s *shell) deliverMissedBars() error {
 
 // noteLiveFill keeps order event n for a refill, if it changes a position.
 func (s *shell) noteLiveFill(e *orders.Event, n uint64) {
-	if changesPosition(e) && s.bars.refills() {
-		f := liveFill{blotter.Untold{n, *e}, s.exec.targetSetAt(e)}
-		f.Event.Time = cmp.Or(e.Time, market.StampOf(s.run.now))
-		s.run.outages.noteFill(f)
+	if blotter.ChangesPosition(e) && s.bars.refills() {
+		f := run.LiveFill{Untold: blotter.Untold{n, *e}, TargetSet: s.exec.targetSetAt(e)}
+		f.Event.Time = cmp.Or(e.Time, market.StampOf(s.run.Now))
+		s.run.Outages.NoteFill(f)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/failshut/failshut/internal/util/commit"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/run"
 )
 
 // This file continues from the last commit of an earlier run.
@@ -21,23 +22,23 @@ const (
 
 // mayHaveMissed reports whether a start from state can have events to trade on.
 func (s *shell) mayHaveMissed(state *State) bool {
-	newProcess := s.why == WhyFirst && (s.run.savesState || !state.empty() || s.bars.wanted())
-	return state.Stored.Get(versionKey) != nil && (newProcess || len(state.Untold)+len(state.Working) > 0)
+	newProcess := s.why == WhyFirst && (s.run.SavesState || !state.empty() || s.bars.wanted())
+	return state.Stored.Get(run.VersionKey) != nil && (newProcess || len(state.Untold)+len(state.Working) > 0)
 }
 
 // awaitsMarket reports whether the start has to wait, because the orders that the strategy places for
 // missed events would be refused. Meanwhile the order manager keeps its stops in place.
 func (s *shell) awaitsMarket() bool {
-	s.awaitsSince = cmp.Or(s.awaitsSince, s.run.instant, 1)
-	waited := time.Duration(s.run.instant - s.awaitsSince)
+	s.awaitsSince = cmp.Or(s.awaitsSince, s.run.Instant, 1)
+	waited := time.Duration(s.run.Instant - s.awaitsSince)
 	g := s.cfg.World.Gate(market.Instrument{})
-	exitsPass := g.Mode == risk.ReduceOnly && g.Why == risk.CodeConfigDiffers && s.run.keepsExits()
+	exitsPass := g.Mode == risk.ReduceOnly && g.Why == risk.CodeConfigDiffers && s.run.KeepsExits()
 	if g.Mode != risk.Open && !exitsPass {
 		return waited < gateWait && g.Why != risk.CodeTripped && g.Why != risk.CodeNeedsOperator
 	}
-	return waited < quoteWait && !s.run.onHistory() && slices.ContainsFunc(s.run.configured(), func(i market.Instrument) bool {
+	return waited < quoteWait && !s.run.OnHistory() && slices.ContainsFunc(s.run.Configured(), func(i market.Instrument) bool {
 		q, _ := s.cfg.World.Quote(i)
-		_, open := s.cfg.Calendars[i].Trading(s.run.now)
+		_, open := s.cfg.Calendars[i].Trading(s.run.Now)
 		return open && q.State != feeds.Live
 	})
 }
@@ -45,7 +46,7 @@ func (s *shell) awaitsMarket() bool {
 // planCatchUp precedes the replay of the merged bars.
 func (s *shell) planCatchUp() {
 	defer func() { s.warmup.executions = nil }()
-	if s.run.startup.reducesOnly() {
+	if s.run.Startup.ReducesOnly() {
 		s.planMissed(s.warmup.overdue.fills, s.bars.newActions(), true)
 		return
 	}
@@ -59,15 +60,15 @@ func (s *shell) planCatchUp() {
 
 // resumesTimersFirst reports whether all stored timers are set before the replay. Without saved state, the
 // replay sets the session timers again.
-func (s *shell) resumesTimersFirst() bool { return s.run.ordersByTime() && s.run.startup.hasState() }
+func (s *shell) resumesTimersFirst() bool { return s.run.OrdersByTime() && s.run.Startup.HasState() }
 
 // beginCatchUp restores the stored requests, unless that has been done. The replay calls it if an order event
 // or a timer precedes a missed bar.
 func (s *shell) beginCatchUp() {
-	if s.run.startup.catchingUp() {
+	if s.run.Startup.CatchingUp() {
 		return
 	}
-	s.run.startup.advance(phaseCatchingUp)
+	s.run.Startup.Advance(run.PhaseCatchingUp)
 	s.restoreRequests()
 }
 
@@ -80,7 +81,7 @@ func (s *shell) restoreRequests() {
 func (s *shell) deliverOrderEvents(before market.Timestamp) error {
 	w := &s.warmup
 	rest := w.missed.refusals
-	if !s.run.ordersByTime() {
+	if !s.run.OrdersByTime() {
 		rest = append(w.untold, rest...)
 	}
 	w.untold = nil
@@ -98,19 +99,19 @@ func (s *shell) reportGate() error {
 
 // catchUp follows warm-up. It delivers what the strategy has missed, and resumes its targets and timers.
 func (s *shell) catchUp() error {
-	split, begun := s.run.startup.reducesOnly(), s.run.startup.catchingUp()
-	if s.run.commitsState() {
-		s.run.startup.advance(phaseCatchingUp)
+	split, begun := s.run.Startup.ReducesOnly(), s.run.Startup.CatchingUp()
+	if s.run.CommitsState() {
+		s.run.Startup.Advance(run.PhaseCatchingUp)
 	} else {
-		s.run.startup.advance(phaseLive)
+		s.run.Startup.Advance(run.PhaseLive)
 	}
 	s.signals.releaseHeld()
 	s.scheduleWarmup()
 	switch {
 	case split:
 		return s.finishCatchUp()
-	case !s.run.commitsState():
-		return inTurn(s.reportGate, func() error { return s.deliverOrderEvents(never) })
+	case !s.run.CommitsState():
+		return inTurn(s.reportGate, func() error { return s.deliverOrderEvents(run.Never) })
 	case !begun:
 		s.restoreRequests()
 	}
@@ -124,7 +125,7 @@ func (s *shell) catchUp() error {
 		return s.reportGate()
 	}
 	return inTurn(
-		func() error { return gate(!s.run.startup.hasState()) },
+		func() error { return gate(!s.run.Startup.HasState()) },
 		func() error { return s.deliverOrderEvents(s.bars.tradesFrom()) },
 		func() error { return gate(!s.exec.hasLaterFills()) },
 		s.deliverRest,
@@ -148,7 +149,7 @@ func (s *shell) deliverRest() error {
 	if err := s.bars.deliverLatest(); err != nil {
 		return err
 	}
-	return s.catchUpTo(never)
+	return s.catchUpTo(run.Never)
 }
 
 func (s *shell) resume() error {
@@ -159,7 +160,7 @@ func (s *shell) resume() error {
 		return err
 	}
 	err := s.resumeTargets()
-	s.run.forgetStored()
+	s.run.ForgetStored()
 	return err
 }
 
@@ -171,7 +172,7 @@ func (s *shell) resumeTargets() error {
 	if err == nil && s.exec.hasQueued() {
 		err = s.exec.drainQueue()
 	}
-	s.run.startup.endCatchUp()
+	s.run.Startup.EndCatchUp()
 	s.commits.start()
 	return err
 }
@@ -186,11 +187,11 @@ func (s *shell) saveRequests(changes []commit.Entry) []commit.Entry {
 func (s *shell) hasBarCalls() bool { return s.async.hasBarCalls() }
 
 func (s *shell) isLastMissedBar() bool {
-	return s.bars.isLastPast(s.run.date.builder, s.run.date.basket.end)
+	return s.bars.isLastPast(s.run.Date.Builder, s.run.Date.Basket.End)
 }
 
 func (s *shell) saveBars(changes []commit.Entry) []commit.Entry {
-	if s.run.startup.reducesOnly() { // no bar has been handled
+	if s.run.Startup.ReducesOnly() { // no bar has been handled
 		return changes
 	}
 	return s.bars.save(changes)

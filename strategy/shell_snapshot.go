@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/actors"
+	"github.com/failshut/failshut/strategy/internal/run"
 )
 
 // MaxSnapshot is the maximum snapshot size, 1 MiB. A larger snapshot is not saved.
@@ -58,7 +59,7 @@ type snapshotKey struct{}
 // usesSnapshots reports whether the strategy implements Restore and has a snapshot store.
 func (s *shell) usesSnapshots() bool {
 	_, has := s.user.(RestoreHandler)
-	return has && s.cfg.Memory != nil && !s.run.commitsState()
+	return has && s.cfg.Memory != nil && !s.run.CommitsState()
 }
 
 // loadSnapshot returns the snapshot to start from. Known is false if the caller should retry later.
@@ -67,8 +68,8 @@ func (s *shell) loadSnapshot() (snapshot []byte, known bool) {
 		return nil, true
 	}
 	snapshot, known = s.cfg.Memory.Recall()
-	if !known && s.run.clock()-s.startedAt >= snapshotLoadTimeout {
-		s.run.log.Warn("strategy snapshot read timed out; starting without a snapshot", "event", "snapshot")
+	if !known && s.run.Clock()-s.startedAt >= snapshotLoadTimeout {
+		s.run.Log.Warn("strategy snapshot read timed out; starting without a snapshot", "event", "snapshot")
 		return nil, true
 	}
 	return snapshot, known
@@ -87,7 +88,7 @@ func (s *shell) restore(snapshot []byte) (bool, error) {
 		err = s.user.(RestoreHandler).Restore(state)
 	}
 	if err != nil {
-		if s.run.commitsState() {
+		if s.run.CommitsState() {
 			s.cfg.Commits.Suspend("refused", true)
 		} else {
 			s.cfg.Memory.Refuse("refused")
@@ -101,7 +102,7 @@ func (s *shell) restore(snapshot []byte) (bool, error) {
 // encode its state and history at every bar.
 func (s *shell) savesAtCrash() bool {
 	_, saved := s.user.(embedsSaved)
-	return saved && s.usesSnapshots() && s.run.keepsStateThroughCrash()
+	return saved && s.usesSnapshots() && s.run.KeepsStateThroughCrash()
 }
 
 func (s *shell) scheduleSnapshot() {
@@ -114,7 +115,7 @@ func (s *shell) scheduleSnapshot() {
 // onSnapshot takes a periodic snapshot. The next handler call schedules another, because only a
 // handler changes the state, and an idle timer would fire all through the nights of a backtest.
 func (s *shell) onSnapshot() error {
-	if s.run.commitsState() {
+	if s.run.CommitsState() {
 		s.commits.onTimer()
 		return nil
 	}
@@ -123,8 +124,8 @@ func (s *shell) onSnapshot() error {
 }
 
 func (s *shell) saveSnapshot() error {
-	s.run.uncommitted.need(commitAfterOrders)
-	if !s.run.savesState || !s.usesSnapshots() || !s.run.startup.ready() || s.savesAtCrash() && !s.run.stopping {
+	s.run.Uncommitted.Need(run.CommitAfterOrders)
+	if !s.run.SavesState || !s.usesSnapshots() || !s.run.Startup.Ready() || s.savesAtCrash() && !s.run.Stopping {
 		return nil
 	}
 	snapshot, fits, err := s.takeSnapshot()
@@ -139,7 +140,7 @@ var errStateTooLarge = errors.New("the strategy's state is too large to save")
 // takeSnapshot calls Snapshot, and reports whether the result can be saved.
 func (s *shell) takeSnapshot() (snapshot []byte, fits bool, err error) {
 	s.beat()
-	began := s.run.clock()
+	began := s.run.Clock()
 	s.labels.apply()
 	defer s.labels.remove()
 	snapshot, err = s.user.(SnapshotHandler).Snapshot()
@@ -147,27 +148,27 @@ func (s *shell) takeSnapshot() (snapshot []byte, fits bool, err error) {
 	case err != nil:
 		return nil, false, fmt.Errorf("taking a snapshot of the strategy's state: %w", err)
 	case len(snapshot) > MaxSnapshot:
-		s.run.log.Error(errStateTooLarge.Error(), "event", "snapshot", "bytes", len(snapshot), "want", MaxSnapshot)
+		s.run.Log.Error(errStateTooLarge.Error(), "event", "snapshot", "bytes", len(snapshot), "want", MaxSnapshot)
 		if f := s.cfg.Events.SnapshotSetAside; f != nil {
 			f(s.cfg.Name, "too long")
 		}
 		return snapshot, false, nil
 	}
 	if f := s.cfg.Events.Snapshot; f != nil {
-		f(s.cfg.Name, len(snapshot), time.Duration(s.run.clock()-began))
+		f(s.cfg.Name, len(snapshot), time.Duration(s.run.Clock()-began))
 	}
 	return snapshot, true, nil
 }
 
 // lastSnapshot takes a final snapshot on a clean stop. After a crash the state may be inconsistent.
 func (s *shell) lastSnapshot(r actors.Reason) error {
-	if s.run.commitsState() && !r.Abnormal() && !s.handling {
+	if s.run.CommitsState() && !r.Abnormal() && !s.handling {
 		return s.commits.stop()
 	}
-	if !s.usesSnapshots() || r.Abnormal() && !s.savesAtCrash() || !s.run.startup.attached() {
+	if !s.usesSnapshots() || r.Abnormal() && !s.savesAtCrash() || !s.run.Startup.Attached() {
 		return nil
 	}
 	defer s.cfg.Memory.Close()
-	s.run.stopping = true
+	s.run.Stopping = true
 	return s.saveSnapshot()
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy/internal/blotter"
+	"github.com/failshut/failshut/strategy/internal/run"
 	"github.com/failshut/failshut/strategy/internal/signed"
 )
 
@@ -15,19 +16,19 @@ import (
 // delivers the order events and timers that precede it. A bar precedes what happened at its end.
 
 // undated is the time of a fill without one. It follows every bar and timer.
-const undated = never - 1
+const undated = run.Never - 1
 
 // missedEvents is what a catch-up has yet to deliver of the order events.
 type missedEvents struct {
-	events   []missedEvent    // by time
-	reached  market.Timestamp // everything earlier has been delivered
-	refusals []blotter.Untold // of committed orders that the journal lacks
+	events   []blotter.MissedEvent // by time
+	reached  market.Timestamp      // everything earlier has been delivered
+	refusals []blotter.Untold      // of committed orders that the journal lacks
 }
 
 // dateEvents gives order events their times, and drops duplicates. Only executions have a time, so
 // any other event stays behind its predecessor in the journal. The events of one order keep their
 // sequence.
-func dateEvents(all []blotter.Untold, silent bool) []missedEvent {
+func dateEvents(all []blotter.Untold, silent bool) []blotter.MissedEvent {
 	type order struct {
 		cause risk.Cause
 		id    market.ClOrdID
@@ -38,7 +39,7 @@ func dateEvents(all []blotter.Untold, silent bool) []missedEvent {
 		}
 		return order{id: e.Order}
 	}
-	var events []missedEvent
+	var events []blotter.MissedEvent
 	var previous market.Timestamp
 	seen, latest := map[uint64]bool{}, map[order]market.Timestamp{}
 	for _, u := range all {
@@ -47,27 +48,27 @@ func dateEvents(all []blotter.Untold, silent bool) []missedEvent {
 		}
 		seen[u.N] = true
 		e, key := &u.Event, keyOf(&u.Event)
-		if changesPosition(e) && !e.IsFee() {
+		if blotter.ChangesPosition(e) && !e.IsFee() {
 			previous = max(cmp.Or(e.Time, undated), latest[key])
 			latest[key] = previous
 		}
-		events = append(events, missedEvent{u, max(previous, latest[key]), silent})
+		events = append(events, blotter.MissedEvent{Untold: u, At: max(previous, latest[key]), Silent: silent})
 	}
 	next := map[order]market.Timestamp{}
 	for n := range slices.Backward(events) {
 		m := &events[n]
 		key := keyOf(&m.Event)
 		if at, ok := next[key]; ok {
-			m.at = min(m.at, at)
+			m.At = min(m.At, at)
 		}
-		next[key] = m.at
+		next[key] = m.At
 	}
 	return events
 }
 
 // unreported returns the executions since the given time that are not among the events: those that an
 // earlier run has handled, and those of an operator's flatten. They too have changed the position.
-func (s *shell) unreported(events []blotter.Untold, since market.Timestamp) (silent []missedEvent) {
+func (s *shell) unreported(events []blotter.Untold, since market.Timestamp) (silent []blotter.MissedEvent) {
 	type id struct {
 		order market.ClOrdID
 		exec  string
@@ -84,20 +85,20 @@ func (s *shell) unreported(events []blotter.Untold, since market.Timestamp) (sil
 	latest := map[market.Instrument]market.Timestamp{} // one instrument's executions keep their sequence
 	for _, x := range s.warmup.executions {
 		i := x.Instrument
-		held := s.run.blotter.position(i) - toCome[i]
+		held := s.run.Blotter.Position(i) - toCome[i]
 		toCome[i] -= x.Qty
 		if reported[id{x.Order, x.Exec}] {
 			latest[i] = max(latest[i], x.Time)
 			continue
 		}
-		at := min(x.Time, max(latest[i], visibleFrom(&x, held, market.StampOf(s.run.now))))
+		at := min(x.Time, max(latest[i], visibleFrom(&x, held, market.StampOf(s.run.Now))))
 		latest[i] = max(latest[i], at)
 		if at >= since {
 			e := orders.Event{
 				Kind: orders.EventFill, Order: x.Order, Exec: x.Exec, Instrument: x.Instrument,
 				Side: signed.Side(x.Qty), LastQty: signed.Abs(x.Qty), LastPx: x.Price, Fee: x.Fee, Time: x.Time,
 			}
-			silent = append(silent, missedEvent{blotter.Untold{Event: e}, at, true})
+			silent = append(silent, blotter.MissedEvent{Untold: blotter.Untold{Event: e}, At: at, Silent: true})
 		}
 	}
 	return silent
@@ -109,19 +110,19 @@ func (s *shell) unreported(events []blotter.Untold, since market.Timestamp) (sil
 // that are no longer fresh, and voids their entries.
 func visibleFrom(x *blotter.Execution, held market.Qty, now market.Timestamp) market.Timestamp {
 	if signed.Extends(held+x.Qty, held) {
-		return x.Time - market.Timestamp(freshFor)
+		return x.Time - market.Timestamp(run.FreshFor)
 	}
-	return min(x.Time, now-market.Timestamp(freshFor))
+	return min(x.Time, now-market.Timestamp(run.FreshFor))
 }
 
 // planMissed puts order events on the timeline, and takes the positions back to before the first.
-func (s *shell) planMissed(all []blotter.Untold, actions []datedAction, silent bool) {
-	if !s.run.ordersByTime() {
+func (s *shell) planMissed(all []blotter.Untold, actions []blotter.DatedAction, silent bool) {
+	if !s.run.OrdersByTime() {
 		return
 	}
 	since := min(s.bars.firstMissed(), s.timers.firstStored())
 	events := append(s.unreported(all, since), dateEvents(all, silent)...)
-	slices.SortStableFunc(events, func(a, b missedEvent) int { return cmp.Compare(a.at, b.at) })
+	slices.SortStableFunc(events, func(a, b blotter.MissedEvent) int { return cmp.Compare(a.At, b.At) })
 	s.warmup.missed = missedEvents{events: events}
 	s.exec.rewind(events, actions)
 }
@@ -129,13 +130,13 @@ func (s *shell) planMissed(all []blotter.Untold, actions []datedAction, silent b
 // catchUpTo delivers the order events and timers that were missed before the given time.
 func (s *shell) catchUpTo(before market.Timestamp) error {
 	m := &s.warmup.missed
-	if !s.run.ordersByTime() || before <= m.reached {
+	if !s.run.OrdersByTime() || before <= m.reached {
 		return nil
 	}
 	m.reached = before
-	defer s.run.enterSource(s.run.enterSource(sourceLive))
+	defer s.run.EnterSource(s.run.EnterSource(run.SourceLive))
 	var timers []missedTimer
-	if !s.run.startup.reducesOnly() || s.run.startup.catchingUp() { // see restoreSessions
+	if !s.run.Startup.ReducesOnly() || s.run.Startup.CatchingUp() { // see restoreSessions
 		timers = s.timers.missedBefore(before, s.warmup.cut)
 	}
 	for _, t := range timers {
@@ -154,15 +155,15 @@ func (s *shell) catchUpTo(before market.Timestamp) error {
 
 func (s *shell) deliverMissedEvents(before market.Timestamp) error {
 	m := &s.warmup.missed
-	for len(m.events) > 0 && m.events[0].at < before {
+	for len(m.events) > 0 && m.events[0].At < before {
 		e := &m.events[0]
 		m.events = m.events[1:]
-		if e.silent {
+		if e.Silent {
 			s.exec.passEvent(&e.Event)
 			continue
 		}
-		s.prepareLateCall(e.at)
-		s.exec.reach(e.at, true)
+		s.prepareLateCall(e.At)
+		s.exec.reach(e.At, true)
 		s.exec.passEvent(&e.Event)
 		if err := s.redeliver([]blotter.Untold{e.Untold}); err != nil {
 			return err

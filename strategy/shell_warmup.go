@@ -8,6 +8,7 @@ import (
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/strategy/internal/blotter"
+	"github.com/failshut/failshut/strategy/internal/run"
 )
 
 // ReasonWarmingUp is the OrderEvent.Reason of an order that was placed during warm-up.
@@ -48,18 +49,18 @@ type (
 func (s *shell) beginWarmup(untold []blotter.Untold) error {
 	w := &s.warmup
 	w.untold = untold
-	if s.run.startup.early() {
-		s.self.After(warmupKey{}, s.cfg.WarmupUntil.Time().Sub(s.run.now), Message{kind: gotWarmupOver})
+	if s.run.Startup.Early() {
+		s.self.After(warmupKey{}, s.cfg.WarmupUntil.Time().Sub(s.run.Now), Message{kind: gotWarmupOver})
 	}
-	if s.run.commitsState() {
+	if s.run.CommitsState() {
 		return s.gatherBars()
 	}
-	s.run.startup.beginWarming()
+	s.run.Startup.BeginWarming()
 	w.loaded = s.bars.start()
 	if w.loaded {
 		s.loadEvents()
-		s.run.startup.replayAt(timeOf(w.events[0]))
-		s.bars.dataBegins(s.run.startup.replayTime())
+		s.run.Startup.ReplayAt(timeOf(w.events[0]))
+		s.bars.dataBegins(s.run.Startup.ReplayTime())
 		s.timers.rewindSessions()
 	}
 	return s.continueWarmup()
@@ -67,8 +68,8 @@ func (s *shell) beginWarmup(untold []blotter.Untold) error {
 
 func (s *shell) loadEvents() {
 	w := &s.warmup
-	w.events, w.places = s.cfg.Warmup, make(map[market.Instrument]uint16, len(s.run.instruments))
-	for n, i := range s.run.instruments {
+	w.events, w.places = s.cfg.Warmup, make(map[market.Instrument]uint16, len(s.run.Instruments))
+	for n, i := range s.run.Instruments {
 		w.places[i] = uint16(n + 1)
 	}
 }
@@ -76,11 +77,11 @@ func (s *shell) loadEvents() {
 // continueWarmup replays a batch of the events that are not in the future. Its message has the
 // highest priority, so timers, order events and market data wait until the replay has finished.
 func (s *shell) continueWarmup() error {
-	now := cmp.Or(s.warmup.cut, market.StampOf(s.run.now))
-	if s.run.startup.awaitsBars() {
+	now := cmp.Or(s.warmup.cut, market.StampOf(s.run.Now))
+	if s.run.Startup.AwaitsBars() {
 		return s.pollBackfill()
 	}
-	if !s.run.startup.beforeCatchUp() { // finishWarmup has replayed the events that are due
+	if !s.run.Startup.BeforeCatchUp() { // finishWarmup has replayed the events that are due
 		s.scheduleWarmup()
 		return nil
 	}
@@ -111,14 +112,14 @@ func (s *shell) continueWarmup() error {
 // endPast follows the replay of the data before the start.
 func (s *shell) endPast(start market.Timestamp) error {
 	w := &s.warmup
-	if !s.run.commitsState() {
+	if !s.run.CommitsState() {
 		if len(w.events) == 0 {
 			s.bars.dataBegins(start)
 		}
 		return s.replayActions()
 	}
 	s.bars.endAttempts()
-	if !s.run.startup.early() && (s.run.stored.Get(barCursorKey) != nil || s.cfg.Backfill != nil) { // the open bars are live ones
+	if !s.run.Startup.Early() && (s.run.Stored.Get(barCursorKey) != nil || s.cfg.Backfill != nil) { // the open bars are live ones
 		w.events, w.places = nil, nil
 	}
 	return nil
@@ -128,23 +129,23 @@ func (s *shell) endPast(start market.Timestamp) error {
 // Strategies that start before their warm-up data therefore replay it in step.
 func (s *shell) scheduleWarmup() {
 	w := &s.warmup
-	if !s.run.startup.early() || len(w.events) == 0 || !precedes(w.events[0], s.cfg.WarmupUntil) {
+	if !s.run.Startup.Early() || len(w.events) == 0 || !precedes(w.events[0], s.cfg.WarmupUntil) {
 		return
 	}
 	due := knownAt(w.events[0])
 	if !precedes(w.events[0], due) {
 		due++
 	}
-	s.self.After(nextWarmupKey{}, due.Time().Sub(s.run.now), Message{kind: gotWarmup})
+	s.self.After(nextWarmupKey{}, due.Time().Sub(s.run.Now), Message{kind: gotWarmup})
 }
 
 // finishWarmup replays the events between the strategy's start and m, and discards the rest if m
 // has a price. A backtest starts its node some time before the data begins.
 func (s *shell) finishWarmup(m *Message) error {
-	if s.run.source.replayed() { // see replayStale
+	if s.run.Source.Replayed() { // see replayStale
 		return nil
 	}
-	until, now := m.quote.Recv, market.StampOf(s.run.now)
+	until, now := m.quote.Recv, market.StampOf(s.run.Now)
 	switch m.kind {
 	case gotBar:
 		var b feeds.Bar
@@ -157,7 +158,7 @@ func (s *shell) finishWarmup(m *Message) error {
 		_, err := s.replay(now, unbatched)
 		return err
 	case gotWarmup, gotWarmupOver, gotSignals: // a signal follows the data of its instant
-		if w := &s.warmup; s.run.startup.beforeCatchUp() || !s.run.startup.early() || len(w.events) == 0 || !precedes(w.events[0], now) {
+		if w := &s.warmup; s.run.Startup.BeforeCatchUp() || !s.run.Startup.Early() || len(w.events) == 0 || !precedes(w.events[0], now) {
 			return nil
 		}
 		_, err := s.replay(now, unbatched)
@@ -177,19 +178,19 @@ func (s *shell) replay(until market.Timestamp, limit int) (more bool, err error)
 	if !w.loaded {
 		return false, nil
 	}
-	defer s.run.enterSource(s.run.enterSource(sourceWarmup))
+	defer s.run.EnterSource(s.run.EnterSource(run.SourceWarmup))
 	for n := 0; ; n++ {
-		bar, event := s.bars.nextPast(), never
+		bar, event := s.bars.nextPast(), run.Never
 		ofFile := len(w.events) > 0 && precedes(w.events[0], until)
 		if ofFile {
 			event = knownAt(w.events[0])
 		} else if len(w.held.stale) > 0 {
 			event = w.held.stale[0].quote.Recv
 		}
-		if min(bar, event) == never {
+		if min(bar, event) == run.Never {
 			break
 		}
-		batched := limit != unbatched && !s.run.startup.catchingUp() // nothing may interrupt a catch-up
+		batched := limit != unbatched && !s.run.Startup.CatchingUp() // nothing may interrupt a catch-up
 		if batched && (n >= limit || s.stopEndsBatch(n)) {
 			return true, nil
 		}
@@ -204,7 +205,7 @@ func (s *shell) replay(until market.Timestamp, limit int) (more bool, err error)
 		default:
 			e := w.events[0]
 			w.events = w.events[1:]
-			s.run.startup.replayAt(event)
+			s.run.Startup.ReplayAt(event)
 			err = s.replayEvent(e)
 		}
 		if err != nil {
@@ -212,7 +213,7 @@ func (s *shell) replay(until market.Timestamp, limit int) (more bool, err error)
 		}
 	}
 	err = s.endReplay(until)
-	s.run.enterSource(sourcePast) // which lets the timers be set
+	s.run.EnterSource(run.SourcePast) // which lets the timers be set
 	s.bars.schedule()
 	s.timers.scheduleSessions()
 	return false, err
@@ -221,7 +222,7 @@ func (s *shell) replay(until market.Timestamp, limit int) (more bool, err error)
 // endReplay delivers the bars that have ended by until, and the session timers that were due before
 // the strategy started.
 func (s *shell) endReplay(until market.Timestamp) error {
-	started := min(until, s.run.startTime())
+	started := min(until, s.run.StartTime())
 	if err := s.timers.replaySessions(started); err != nil {
 		return err
 	}
@@ -249,7 +250,7 @@ func (s *shell) replayEvent(e feeds.Event) error {
 	case feeds.Trade:
 		switch place := s.warmup.places[e.Instrument]; {
 		case place == 0:
-		case !s.run.startup.hasState():
+		case !s.run.Startup.HasState():
 			return s.onTrade(new(tradeMessage(gotTrade, place, &e)))
 		case !s.cfg.MidBars:
 			return s.bars.addTrade(place, &e)
@@ -259,12 +260,12 @@ func (s *shell) replayEvent(e feeds.Event) error {
 		if place == 0 {
 			return nil
 		}
-		if mid, ok := midOf(&e); ok && s.bars.wanted() && s.cfg.MidBars {
+		if mid, ok := run.MidOf(&e); ok && s.bars.wanted() && s.cfg.MidBars {
 			if err := s.bars.addTrade(place, &mid); err != nil {
 				return err
 			}
 		}
-		if !s.run.startup.hasState() {
+		if !s.run.Startup.HasState() {
 			return s.onQuote(&Message{kind: gotQuote, place: place, quote: e})
 		}
 	}
@@ -273,51 +274,8 @@ func (s *shell) replayEvent(e feeds.Event) error {
 
 // checkWarmupUntil ends the period before Config.WarmupUntil once the clock has reached it.
 func (s *shell) checkWarmupUntil() error {
-	if !s.run.startup.passWarmupUntil(market.StampOf(s.run.now)) {
+	if !s.run.Startup.PassWarmupUntil(market.StampOf(s.run.Now)) {
 		return nil
 	}
 	return s.onGate(s.cfg.World.Gate(market.Instrument{}))
-}
-
-// precedes reports whether e belongs to the time before until. A bar that ends at until does.
-func precedes(e feeds.Event, until market.Timestamp) bool {
-	if b, ok := e.(feeds.Bar); ok {
-		return b.End <= until
-	}
-	return timeOf(e) < until
-}
-
-// knownAt returns the time at which e is delivered.
-func knownAt(e feeds.Event) market.Timestamp {
-	if b, ok := e.(feeds.Bar); ok {
-		return b.End
-	}
-	return timeOf(e)
-}
-
-// timeOf returns the time at which the data of e begins.
-func timeOf(e feeds.Event) market.Timestamp {
-	switch e := e.(type) {
-	case feeds.Bar:
-		return e.Start
-	case feeds.Trade:
-		return e.Recv
-	case feeds.Quote:
-		return e.Recv
-	default:
-		return 0
-	}
-}
-
-func instrumentOfEvent(e feeds.Event) market.Instrument {
-	switch e := e.(type) {
-	case feeds.Bar:
-		return e.Instrument
-	case feeds.Trade:
-		return e.Instrument
-	case feeds.Quote:
-		return e.Instrument
-	default:
-		return market.Instrument{}
-	}
 }

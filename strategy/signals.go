@@ -7,11 +7,12 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/strategy/internal/orderkey"
+	"github.com/failshut/failshut/strategy/internal/run"
 )
 
 // signals owns a strategy's subscriptions to signals, and the signals that it has yet to publish.
 type signals struct {
-	run     *runState
+	run     *run.State
 	cfg     *Config
 	self    *host
 	handled bool // the strategy has OnSignal
@@ -32,7 +33,7 @@ type signals struct {
 	heldAt map[string]int  // index into held, by topic
 }
 
-func newSignals(rs *runState, cfg *Config, self *host, handled bool, deliver func(orderkey.Root, Signal) error) signals {
+func newSignals(rs *run.State, cfg *Config, self *host, handled bool, deliver func(orderkey.Root, Signal) error) signals {
 	return signals{run: rs, cfg: cfg, self: self, handled: handled, deliver: deliver}
 }
 
@@ -44,22 +45,22 @@ type pendingSignal struct {
 	topic, data string
 	warmup      bool
 	at          time.Time     // of a warm-up signal or a late event; otherwise zero
-	delay       time.Duration // see lateDelay
+	delay       time.Duration // see LateDelay
 }
 
 func (s *signals) subscribe(topics []string) {
 	switch {
-	case !s.run.startup.inOnStart():
-		s.run.fail("SubscribeSignals called outside OnStart")
+	case !s.run.Startup.InOnStart():
+		s.run.Fail("SubscribeSignals called outside OnStart")
 	case !s.handled:
-		s.run.fail("SubscribeSignals needs the method OnSignal(*strategy.Context, strategy.Signal) error, " +
+		s.run.Fail("SubscribeSignals needs the method OnSignal(*strategy.Context, strategy.Signal) error, " +
 			"or Needs.Signals for an actor")
 	case len(s.topics)+len(topics) > maxTopics:
-		s.run.fail("SubscribeSignals: %d topics, want at most %d", len(s.topics)+len(topics), maxTopics)
+		s.run.Fail("SubscribeSignals: %d topics, want at most %d", len(s.topics)+len(topics), maxTopics)
 	}
 	for _, topic := range topics {
 		if err := (Signal{Topic: topic}).Validate(); err != nil {
-			s.run.fail("SubscribeSignals: %w", err)
+			s.run.Fail("SubscribeSignals: %w", err)
 		}
 	}
 	s.topics = append(s.topics, topics...)
@@ -68,15 +69,15 @@ func (s *signals) subscribe(topics []string) {
 func (s *signals) publish(topic, data string) {
 	switch err := (Signal{Topic: topic, Data: data}).Validate(); {
 	case err != nil:
-		s.run.fail("Publish: %w", err)
+		s.run.Fail("Publish: %w", err)
 	case len(s.pending) == maxTopics:
-		s.run.fail("Publish: more than %d signals in one handler call", maxTopics)
-	case !s.run.stopping && !s.run.startup.rebuilding() && s.cfg.Signals != nil:
+		s.run.Fail("Publish: more than %d signals in one handler call", maxTopics)
+	case !s.run.Stopping && !s.run.Startup.Rebuilding() && s.cfg.Signals != nil:
 		at, warmup := s.pastTime()
 		if !warmup {
-			at = s.run.lateEventTime()
+			at = s.run.LateEventTime()
 		}
-		s.pending = append(s.pending, pendingSignal{topic, data, warmup, at, s.run.lateDelay()})
+		s.pending = append(s.pending, pendingSignal{topic, data, warmup, at, s.run.LateDelay()})
 	}
 }
 
@@ -96,11 +97,11 @@ func (s *signals) flush() {
 	for _, p := range s.pending {
 		switch {
 		case !p.warmup:
-			if s.run.read == 0 || s.run.root.IsBar() { // a restart would repeat the event
-				s.run.uncommitted.need(commitAfterOrders)
+			if s.run.Read == 0 || s.run.Root.IsBar() { // a restart would repeat the event
+				s.run.Uncommitted.Need(run.CommitAfterOrders)
 			}
 			publishAt(s.cfg.Signals, p.topic, p.data, p.at, p.delay)
-		case !s.run.startup.beforeCatchUp() || !s.hold(p):
+		case !s.run.Startup.BeforeCatchUp() || !s.hold(p):
 			s.publishWarmup(p)
 		}
 	}
@@ -168,8 +169,8 @@ func publishAt(to SignalRouter, topic, data string, at time.Time, delay time.Dur
 }
 
 func (s *signals) includePast() {
-	if !s.run.startup.inOnStart() {
-		s.run.fail("ReceivePastSignals called outside OnStart")
+	if !s.run.Startup.InOnStart() {
+		s.run.Fail("ReceivePastSignals called outside OnStart")
 		return
 	}
 	s.wanted = true
@@ -177,12 +178,12 @@ func (s *signals) includePast() {
 
 func (s *signals) tradeOnRetained(maxAge time.Duration) {
 	switch {
-	case !s.run.startup.inOnStart():
-		s.run.fail("TradeOnRetained called outside OnStart")
+	case !s.run.Startup.InOnStart():
+		s.run.Fail("TradeOnRetained called outside OnStart")
 	case maxAge <= 0:
-		s.run.fail("TradeOnRetained: maxAge is %v, want more than 0", maxAge)
+		s.run.Fail("TradeOnRetained: maxAge is %v, want more than 0", maxAge)
 	case s.cfg.Horizon:
-		s.run.fail("TradeOnRetained could repeat an order, because orders.mode is horizon")
+		s.run.Fail("TradeOnRetained could repeat an order, because orders.mode is horizon")
 	default:
 		s.wanted, s.tradeAge = true, maxAge
 	}
@@ -192,7 +193,7 @@ func (s *signals) tradeOnRetained(maxAge time.Duration) {
 // in every run and on every node. Time separates the runs of the publisher's node.
 func (s *signals) rootOf(x *Signal) orderkey.Root {
 	if s.tradeAge == 0 {
-		return s.run.moment(orderkey.OfSignal, x.Topic, s.run.instant)
+		return s.run.Moment(orderkey.OfSignal, x.Topic, s.run.Instant)
 	}
 	sum := sha256.Sum256(fmt.Appendf(nil, "%q %q %q %d %d", x.Node, x.Strategy, x.Topic, x.Seq, x.Time.UnixNano()))
 	r := orderkey.Root{orderkey.OfSignal}
@@ -201,16 +202,16 @@ func (s *signals) rootOf(x *Signal) orderkey.Root {
 }
 
 // enter prepares the handler call for x. Pass the result to leave.
-func (s *signals) enter(x *Signal) (was source) {
+func (s *signals) enter(x *Signal) (was run.Source) {
 	s.handling, s.published = x.Retained || x.Warmup, x.Time
-	if x.Warmup || x.Retained && (s.tradeAge == 0 || s.run.now.Sub(x.Time) > s.tradeAge) {
-		return s.run.enterSource(sourcePastSignal)
+	if x.Warmup || x.Retained && (s.tradeAge == 0 || s.run.Now.Sub(x.Time) > s.tradeAge) {
+		return s.run.EnterSource(run.SourcePastSignal)
 	}
-	return s.run.source
+	return s.run.Source
 }
 
-func (s *signals) leave(was source) {
-	s.run.enterSource(was)
+func (s *signals) leave(was run.Source) {
+	s.run.EnterSource(was)
 	s.handling = false
 }
 
@@ -219,10 +220,10 @@ func (s *signals) pastTime() (time.Time, bool) {
 	switch {
 	case s.handling:
 		return s.published, true
-	case s.run.source.replayed():
-		return s.run.startup.replayTime().Time(), true
+	case s.run.Source.Replayed():
+		return s.run.Startup.ReplayTime().Time(), true
 	default:
-		return s.run.now, s.run.warming()
+		return s.run.Now, s.run.Warming()
 	}
 }
 

@@ -63,6 +63,7 @@ import (
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/market/calendar"
 	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/blotter"
 )
 
 // Why is the reason that a strategy is starting.
@@ -383,4 +384,4 @@ type Execution struct {
 // IsFee reports whether f is not a trade, but a fee that the venue has taken from the position, as
 // Binance does on a purchase without BNB. It follows the fill that caused it. Its Side is Sell, or Buy
 // for a rebate, and its Decision is zero. The value of the fee is in the Fee of that first fill.
-func (f Fill) IsFee() bool { return f.Decision.Zero() && isFeeExec(f.Exec) }
+func (f Fill) IsFee() bool { return f.Decision.Zero() && blotter.IsFeeExec(f.Exec) }

@@ -49,7 +49,7 @@ func (c *Context) Target(i market.Instrument, qty market.Qty, options ...TargetO
 		return
 	}
 	c.s.timers.onRequest()
-	if c.s.run.warming() {
+	if c.s.run.Warming() {
 		o := applyOptions(options)
 		c.s.exec.noteMissed(i, missedTarget{qty: qty, price: o.price, call: c.s.exec.missedCall(i, &o)})
 		return
@@ -57,7 +57,7 @@ func (c *Context) Target(i market.Instrument, qty market.Qty, options ...TargetO
 	var o targetOptions
 	if len(options) > 0 {
 		o = applyOptions(options)
-		if reason, err := o.check(c.s.run.targetsStand()); err != nil {
+		if reason, err := o.check(c.s.run.TargetsStand()); err != nil {
 			c.s.exec.refuseTarget(risk.Intent{Instrument: i, Qty: qty}, reason, err)
 			c.s.exec.missTarget(i, qty, &o, reason)
 			return
@@ -65,14 +65,14 @@ func (c *Context) Target(i market.Instrument, qty market.Qty, options ...TargetO
 	}
 	if wait := &c.s.warmup.overdue; wait.inTimer() {
 		var allowed bool
-		if qty, allowed = wait.limitTarget(c.s.run.blotter.position(i), qty); !allowed {
+		if qty, allowed = wait.limitTarget(c.s.run.Blotter.Position(i), qty); !allowed {
 			return
 		}
 	}
-	if c.s.run.startup.catchingUp() {
+	if c.s.run.Startup.CatchingUp() {
 		c.s.exec.noteMissed(i, missedTarget{})
 	}
-	c.s.run.warnIfUnscaled(i, qty)
+	c.s.run.WarnIfUnscaled(i, qty)
 	c.s.exec.target(i, qty, &o)
 }
 
@@ -222,7 +222,7 @@ func (c *Context) RestPostOnly(i market.Instrument, side market.Side, price mark
 }
 
 func (c *Context) rest(i market.Instrument, side market.Side, price market.Price, qty market.Qty, postOnly bool) {
-	if c.valid() && !c.s.run.warming() && !c.s.exec.ignoresEvent() {
+	if c.valid() && !c.s.run.Warming() && !c.s.exec.ignoresEvent() {
 		c.s.exec.rest(i, side, price, qty, postOnly)
 	}
 }

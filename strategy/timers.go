@@ -15,7 +15,7 @@ import (
 
 // timers owns the timers that a strategy has set. Those of sessions are ordered with its bars.
 type timers struct {
-	run       *runState
+	run       *run.State
 	cfg       timersConfig
 	deliver   func(orderkey.Root, timerCall) error
 	bars      *bars
@@ -58,7 +58,7 @@ type timersExec interface {
 	undoStopMoves(dropped func(dueTimer) bool) error
 }
 
-func newTimers(rs *runState, cfg timersConfig, deliver func(orderkey.Root, timerCall) error, bars *bars, attempt func(string) bool, exec timersExec) timers {
+func newTimers(rs *run.State, cfg timersConfig, deliver func(orderkey.Root, timerCall) error, bars *bars, attempt func(string) bool, exec timersExec) timers {
 	return timers{run: rs, cfg: cfg, deliver: deliver, bars: bars, attempt: attempt, exec: exec}
 }
 
@@ -84,8 +84,8 @@ func (ts *timers) after(key string, d time.Duration) {
 	if !ts.admitsSet(key) {
 		return
 	}
-	if ts.run.source.replayed() && ts.store.current != nil {
-		ts.setInPast(key, ts.run.startup.replayTime()+market.Timestamp(max(d, 0)))
+	if ts.run.Source.Replayed() && ts.store.current != nil {
+		ts.setInPast(key, ts.run.Startup.ReplayTime()+market.Timestamp(max(d, 0)))
 		return
 	}
 	ts.set(tick{key: key, due: ts.timerClock(key) + int64(max(d, 0))})
@@ -104,15 +104,15 @@ func (ts *timers) every(key string, d time.Duration) {
 
 func (ts *timers) stop(key string) {
 	changes := ts.pending(key).due != 0 // or else it must not keep a late bar from setting the timer
-	if (!changes || ts.claim(key)) && !ts.keepsStored(key) && (!ts.run.repeating() || !ts.store.lost[key]) {
+	if (!changes || ts.claim(key)) && !ts.keepsStored(key) && (!ts.run.Repeating() || !ts.store.lost[key]) {
 		ts.remove(key)
 	}
 }
 
 func (ts *timers) remove(key string) {
-	ts.run.scheduler.Cancel(timerKey(key))
+	ts.run.Scheduler.Cancel(timerKey(key))
 	ts.sessions.remove(key)
-	if !ts.run.repeating() { // a replayed Stop does not prevent the repeat of an early call
+	if !ts.run.Repeating() { // a replayed Stop does not prevent the repeat of an early call
 		delete(ts.orphans.keys, key)
 	}
 	ts.note(key, storedTimer{at: ts.store.current[key].at})
@@ -122,10 +122,10 @@ func (ts *timers) set(t tick) {
 	ts.sessions.remove(t.key)
 	if s := &ts.store; s.current != nil {
 		old := s.current[t.key]
-		fromStart := ts.run.startup.inOnStart() || old.fromStart && t.period > 0 && old.period == t.period
-		ts.note(t.key, storedTimer{due: ts.run.wallOf(t.due), period: t.period, fromStart: fromStart})
+		fromStart := ts.run.Startup.InOnStart() || old.fromStart && t.period > 0 && old.period == t.period
+		ts.note(t.key, storedTimer{due: ts.run.WallOf(t.due), period: t.period, fromStart: fromStart})
 	}
-	ts.run.scheduler.Wake(timerKey(t.key), time.Duration(t.due-ts.run.clock()), wakeTimer, t)
+	ts.run.Scheduler.Wake(timerKey(t.key), time.Duration(t.due-ts.run.Clock()), run.WakeTimer, t)
 }
 
 // advance schedules the tick after t before the handler runs, so that the handler can cancel it. It
@@ -148,7 +148,7 @@ func (ts *timers) onTick(t tick) error {
 	}
 	if ts.awaitsReset() {
 		ts.store.late[t.key] = true
-		ts.run.scheduler.Wake(timerKey(t.key), pollEvery, wakeTimer, t)
+		ts.run.Scheduler.Wake(timerKey(t.key), run.PollEvery, run.WakeTimer, t)
 		return nil
 	}
 	if ts.store.late[t.key] {
@@ -159,19 +159,19 @@ func (ts *timers) onTick(t tick) error {
 	if !ts.cfg.HasOnTimer {
 		return nil
 	}
-	return ts.deliverTick(ts.run.moment(orderkey.OfTimer, t.key, t.due), told, setting)
+	return ts.deliverTick(ts.run.Moment(orderkey.OfTimer, t.key, t.due), told, setting)
 }
 
 // timerClock reads the clock for the timer with the given key. Its result is recorded, unlike that
 // of clock, which must not influence the strategy.
 func (ts *timers) timerClock(key string) int64 {
-	now := ts.run.clock()
-	if ts.run.tape == nil {
+	now := ts.run.Clock()
+	if ts.run.Tape == nil {
 		return now
 	}
-	if c := ts.run.tape.Answer(answerClock, key); c != nil {
-		coding.Relative(c, &now, ts.run.instant)
-		ts.run.tape.End()
+	if c := ts.run.Tape.Answer(run.AnswerClock, key); c != nil {
+		coding.Relative(c, &now, ts.run.Instant)
+		ts.run.Tape.End()
 	}
 	return now
 }
@@ -196,7 +196,7 @@ type sessionTimer struct {
 func (ts *timers) occurrence(r sessionRule, t time.Time) sessionTimer {
 	session := r.calendar.Next(t)
 	end := session.End()
-	if !ts.run.timersUseSessionEnd() {
+	if !ts.run.TimersUseSessionEnd() {
 		end = session.Close
 	}
 	due := end.Add(r.offset)
@@ -235,37 +235,37 @@ func (ts sessionTimers) earliest(before market.Timestamp, skip func(*sessionTime
 
 func (ts *timers) setSession(r sessionRule, of []market.Instrument) {
 	if r.offset.Abs() >= time.Duration(day) {
-		ts.run.fail("session timer %q has an offset of %v, want less than a day", r.key, r.offset)
+		ts.run.Fail("session timer %q has an offset of %v, want less than a day", r.key, r.offset)
 		return
 	}
 	if len(of) == 0 {
-		of = ts.run.configured()
+		of = ts.run.Configured()
 	}
 	for n, i := range of {
-		switch _, mine := ts.run.places[i]; {
+		switch _, mine := ts.run.Places[i]; {
 		case !mine:
-			ts.run.fail("session timer %q: the strategy is not configured for %s", r.key, i)
+			ts.run.Fail("session timer %q: the strategy is not configured for %s", r.key, i)
 		case n == 0:
-			r.calendar = ts.run.cfg.Calendars[i]
-		case ts.run.cfg.Calendars[i].String() != r.calendar.String():
-			ts.run.fail("session timer %q: %s and %s have different calendars; pass one instrument to AtOpen or AtClose", r.key, of[0], i)
+			r.calendar = ts.run.Config.Calendars[i]
+		case ts.run.Config.Calendars[i].String() != r.calendar.String():
+			ts.run.Fail("session timer %q: %s and %s have different calendars; pass one instrument to AtOpen or AtClose", r.key, of[0], i)
 		}
 	}
 	isSet := func(t sessionTimer) bool { return t.sessionRule == r }
-	if ts.run.fault != nil || !ts.claim(r.key) || slices.ContainsFunc(ts.sessions, isSet) {
+	if ts.run.Fault != nil || !ts.claim(r.key) || slices.ContainsFunc(ts.sessions, isSet) {
 		return
 	}
-	if r.calendar == nil && ts.run.startup.inOnStart() {
-		ts.run.log.Warn("session timer has no calendar, so sessions open and close at midnight UTC; set --calendar or instruments[].calendar", "key", r.key)
+	if r.calendar == nil && ts.run.Startup.InOnStart() {
+		ts.run.Log.Warn("session timer has no calendar, so sessions open and close at midnight UTC; set --calendar or instruments[].calendar", "key", r.key)
 	}
-	from := market.StampOf(ts.run.now)
+	from := market.StampOf(ts.run.Now)
 	switch {
-	case ts.run.source.replayed():
-		from = ts.run.startup.replayTime() + 1
-	case !ts.run.startup.inOnStart():
+	case ts.run.Source.Replayed():
+		from = ts.run.Startup.ReplayTime() + 1
+	case !ts.run.Startup.InOnStart():
 		from++ // or else a timer that sets itself would never stop firing
 	}
-	if !ts.run.source.replayed() && (ts.run.startup.inOnStart() || ts.run.startup.catchingUp() && !ts.run.startup.refilling()) {
+	if !ts.run.Source.Replayed() && (ts.run.Startup.InOnStart() || ts.run.Startup.CatchingUp() && !ts.run.Startup.Refilling()) {
 		from = ts.resumeFrom(r, from)
 	}
 	ts.addSession(r, from)
@@ -275,7 +275,7 @@ func (ts *timers) addSession(r sessionRule, from market.Timestamp) {
 	ts.remove(r.key)
 	t := ts.firstOccurrence(r, from)
 	ts.sessions = append(ts.sessions, t)
-	ts.noteSession(&t, ts.run.startup.inOnStart(), ts.store.inherited[r.key].fired)
+	ts.noteSession(&t, ts.run.Startup.InOnStart(), ts.store.inherited[r.key].fired)
 	ts.scheduleSessions()
 }
 
@@ -283,7 +283,7 @@ func (ts *timers) addSession(r sessionRule, from market.Timestamp) {
 // missed.
 func (ts *timers) firstOccurrence(r sessionRule, from market.Timestamp) sessionTimer {
 	t := ts.occurrence(r, (from - 1).Time().Add(-max(r.offset, 0)))
-	for t.due < from && (!ts.run.startup.inOnStart() || !ts.missedAtStart(&t)) {
+	for t.due < from && (!ts.run.Startup.InOnStart() || !ts.missedAtStart(&t)) {
 		t = ts.following(&t)
 	}
 	return t
@@ -292,7 +292,7 @@ func (ts *timers) firstOccurrence(r sessionRule, from market.Timestamp) sessionT
 // missedAtStart reports whether t was due while the strategy was down. Without a stored timer, that is
 // assumed if it started between t and the close that t precedes.
 func (ts *timers) missedAtStart(t *sessionTimer) bool {
-	started := ts.run.startTime()
+	started := ts.run.StartTime()
 	if old, ok := ts.store.inherited[t.key]; ok && old.follows(t.sessionRule) {
 		return old.due <= t.due && t.due <= started
 	}
@@ -307,26 +307,26 @@ const openingGrace = 2 * time.Second
 // only within its session, and for a kill switch only if it is a late call after a start.
 func (ts *timers) awaitsGate(t *sessionTimer) bool {
 	missed := ts.missedAtStart(t)
-	due := ts.run.timersAwaitGate() && t.due <= market.StampOf(ts.run.now) && !ts.run.now.Before(t.session.Open)
-	if !missed && !due || ts.run.onHistory() {
+	due := ts.run.TimersAwaitGate() && t.due <= market.StampOf(ts.run.Now) && !ts.run.Now.Before(t.session.Open)
+	if !missed && !due || ts.run.OnHistory() {
 		return false
 	}
-	if !ts.run.now.Before(t.end) { // after downtime, it can wait in the session of the start
-		if s := t.calendar.Next(ts.run.startTime().Time()); !missed || ts.run.now.Before(s.Open) || !ts.run.now.Before(s.End()) {
+	if !ts.run.Now.Before(t.end) { // after downtime, it can wait in the session of the start
+		if s := t.calendar.Next(ts.run.StartTime().Time()); !missed || ts.run.Now.Before(s.Open) || !ts.run.Now.Before(s.End()) {
 			return false
 		}
 	}
-	g := ts.run.cfg.Gate(market.Instrument{})
+	g := ts.run.Config.Gate(market.Instrument{})
 	return (missed || g.Why != risk.CodeTripped) && ts.blocks(&g)
 }
 
 // blocks reports whether the strategy's mode g would refuse the orders of a timer.
 func (ts *timers) blocks(g *run.Gate) bool {
 	trades := func(i market.Instrument) bool {
-		mode := ts.run.cfg.Gate(i).Mode
+		mode := ts.run.Config.Gate(i).Mode
 		return mode == risk.Open || mode == risk.ReduceOnly
 	}
-	return g.Mode != risk.Open && (ts.run.now.Sub(g.Since) < openingGrace || !slices.ContainsFunc(ts.run.configured(), trades))
+	return g.Mode != risk.Open && (ts.run.Now.Sub(g.Since) < openingGrace || !slices.ContainsFunc(ts.run.Configured(), trades))
 }
 
 type sessionsKey struct{}
@@ -334,25 +334,25 @@ type sessionsKey struct{}
 // scheduleSessions sets the timer for the earliest one. Like the close of a bar, it waits behind
 // the market data.
 func (ts *timers) scheduleSessions() {
-	if len(ts.sessions) == 0 || ts.run.source.replayed() {
+	if len(ts.sessions) == 0 || ts.run.Source.Replayed() {
 		return
 	}
 	wait := time.Duration(math.MaxInt64)
 	for n := range ts.sessions {
 		if t := &ts.sessions[n]; ts.awaitsGate(t) {
-			wait = min(wait, pollEvery)
+			wait = min(wait, run.PollEvery)
 		} else {
-			wait = min(wait, ts.bars.afterFeedBars(t.due).Time().Sub(ts.run.now))
+			wait = min(wait, ts.bars.afterFeedBars(t.due).Time().Sub(ts.run.Now))
 		}
 	}
-	ts.run.scheduler.Wake(sessionsKey{}, wait, wakeReview, nil)
+	ts.run.Scheduler.Wake(sessionsKey{}, wait, run.WakeReview, nil)
 }
 
 // fireSessions delivers the timers that are due.
 func (ts *timers) fireSessions() error {
-	now := market.StampOf(ts.run.now)
+	now := market.StampOf(ts.run.Now)
 	for {
-		t := ts.sessions.earliest(never, ts.awaitsGate)
+		t := ts.sessions.earliest(run.Never, ts.awaitsGate)
 		if t == nil || ts.bars.afterFeedBars(t.due) > now {
 			ts.scheduleSessions()
 			return nil
@@ -368,7 +368,7 @@ func (ts *timers) fireSessions() error {
 // rewindSessions moves the timers of OnStart back to the start of the warm-up data.
 func (ts *timers) rewindSessions() {
 	for n, t := range ts.sessions {
-		if past := ts.firstOccurrence(t.sessionRule, ts.run.startup.replayTime()); past.due < t.due && !ts.run.startup.hasState() {
+		if past := ts.firstOccurrence(t.sessionRule, ts.run.Startup.ReplayTime()); past.due < t.due && !ts.run.Startup.HasState() {
 			ts.sessions[n] = past
 		}
 	}
@@ -376,12 +376,12 @@ func (ts *timers) rewindSessions() {
 
 // replaySessions delivers the timers that are due before the given time as warm-up.
 func (ts *timers) replaySessions(before market.Timestamp) error {
-	for !ts.run.startup.hasState() {
+	for !ts.run.Startup.HasState() {
 		t := ts.sessions.earliest(min(before, ts.replayLimit()), ts.missedAtStart)
 		if t == nil {
 			break
 		}
-		ts.run.startup.replayAt(max(ts.run.startup.replayTime(), t.due))
+		ts.run.Startup.ReplayAt(max(ts.run.Startup.ReplayTime(), t.due))
 		if err := ts.fireSession(*t, 0); err != nil {
 			return err
 		}
@@ -406,20 +406,20 @@ func (ts *timers) fireSession(t sessionTimer, missed int) error {
 	}
 	ts.sessions[n] = ts.following(&t)
 	ts.noteSession(&ts.sessions[n], ts.store.current[t.key].fromStart, t.due)
-	ts.run.uncommitted.need(commitAfterOrders)
+	ts.run.Uncommitted.Need(run.CommitAfterOrders)
 	if !ts.cfg.HasOnTimer {
 		return nil
 	}
 	until := ts.cfg.WarmupUntil
 	past := until != 0 && (t.due < until || t.due == until && t.atClose)
-	defer ts.run.enterSource(ts.run.enterSource(ts.run.source.orPast(past)))
-	from := fromSessionTimer
-	if t.due < market.StampOf(t.end) && !ts.run.now.Before(t.end) && !ts.run.onHistory() {
-		from = fromExpired
+	defer ts.run.EnterSource(ts.run.EnterSource(ts.run.Source.OrPast(past)))
+	from := run.FromSessionTimer
+	if t.due < market.StampOf(t.end) && !ts.run.Now.Before(t.end) && !ts.run.OnHistory() {
+		from = run.FromExpired
 	}
-	defer ts.run.enterOrigin(ts.run.enterOrigin(from))
-	told := timerCall{Key: t.key, Due: ts.run.instant + int64(t.due-market.StampOf(ts.run.now)), Missed: missed, Session: t.session}
-	if ts.store.current != nil && ts.run.source == sourceLive && ts.missedAtStart(&t) {
+	defer ts.run.EnterOrigin(ts.run.EnterOrigin(from))
+	told := timerCall{Key: t.key, Due: ts.run.Instant + int64(t.due-market.StampOf(ts.run.Now)), Missed: missed, Session: t.session}
+	if ts.store.current != nil && ts.run.Source == run.SourceLive && ts.missedAtStart(&t) {
 		told.Late = true
 		if !ts.admitsLate(&told, t.due) {
 			return nil
@@ -430,5 +430,5 @@ func (ts *timers) fireSession(t sessionTimer, missed int) error {
 
 // sessionIsDue reports whether a session timer is due and has not run, as when it waits for the gate.
 func (ts *timers) sessionIsDue() bool {
-	return ts.sessions.earliest(market.StampOf(ts.run.now)+1, nil) != nil
+	return ts.sessions.earliest(market.StampOf(ts.run.Now)+1, nil) != nil
 }

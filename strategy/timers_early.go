@@ -7,6 +7,7 @@ import (
 
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/strategy/internal/orderkey"
+	"github.com/failshut/failshut/strategy/internal/run"
 )
 
 // This file repeats the timer calls that were made while past bars were overdue; see shell_overdue.go.
@@ -23,14 +24,14 @@ type earlyCall struct {
 	root   orderkey.Root
 	timer  timerCall
 	at     time.Time
-	origin origin
+	origin run.Origin
 	next   storedTimer // of its key, after the call
 }
 
 // keepEarly notes a call that has just been made.
 func (ts *timers) keepEarly(r orderkey.Root, t timerCall) {
 	calls := slices.DeleteFunc(ts.early.calls, func(c earlyCall) bool { return c.timer.Key == t.Key })
-	ts.early.calls = append(calls, earlyCall{r, t, ts.run.now, ts.run.origin, ts.store.current[t.Key]})
+	ts.early.calls = append(calls, earlyCall{r, t, ts.run.Now, ts.run.Origin, ts.store.current[t.Key]})
 	if ts.orphans.running { // the repeat is an orphan too, unless the replay sets the timer
 		ts.orphans.add(t.Key)
 	}
@@ -67,11 +68,11 @@ func (ts *timers) restoreSessions() {
 func (ts *timers) repeatEarly() error {
 	calls := ts.early.calls
 	ts.early = earlyTimers{}
-	defer ts.run.enterOrigin(ts.run.origin)
+	defer ts.run.EnterOrigin(ts.run.Origin)
 	for _, c := range calls {
-		ts.run.enterOrigin(c.origin)
+		ts.run.EnterOrigin(c.origin)
 		if ts.outlived(&c) {
-			ts.run.enterOrigin(fromExpired)
+			ts.run.EnterOrigin(run.FromExpired)
 		}
 		c.timer.Late = true
 		if err := ts.deliverTick(c.root, c.timer, dueTimer{key: c.timer.Key}); err != nil {
@@ -84,7 +85,7 @@ func (ts *timers) repeatEarly() error {
 // outlived reports whether c is so old that it can only reduce positions.
 func (ts *timers) outlived(c *earlyCall) bool {
 	if session := c.timer.Session; !session.Close.IsZero() {
-		return c.at.Before(session.End()) && !ts.run.now.Before(session.End())
+		return c.at.Before(session.End()) && !ts.run.Now.Before(session.End())
 	}
 	return ts.sessionPassedSince(c.at)
 }
@@ -92,8 +93,8 @@ func (ts *timers) outlived(c *earlyCall) bool {
 // replayLimit returns the time from which session timers do not belong to warm-up. One that falls due
 // during the wait for past bars is delivered after them, and can trade.
 func (ts *timers) replayLimit() market.Timestamp {
-	if !ts.run.cfg.Backfills || !ts.run.exitsDuringBackfill() || ts.run.startup.early() {
-		return never
+	if !ts.run.Config.Backfills || !ts.run.ExitsDuringBackfill() || ts.run.Startup.Early() {
+		return run.Never
 	}
-	return ts.run.startTime()
+	return ts.run.StartTime()
 }

@@ -43,10 +43,10 @@ func (e *endedTimers) remove(key string) {
 
 // marksEnded reports whether the next run's replay can set timers.
 func (ts *timers) marksEnded() bool {
-	return ts.run.keepsTimers() && !ts.run.savesState && ts.bars.wanted()
+	return ts.run.KeepsTimers() && !ts.run.SavesState && ts.bars.wanted()
 }
 
 // revives reports whether the handler has past data, and sets a timer that has ended since.
 func (ts *timers) revives(key string) bool {
-	return ts.run.repeating() && slices.Contains(ts.ended, key)
+	return ts.run.Repeating() && slices.Contains(ts.ended, key)
 }

@@ -20,7 +20,7 @@ func (ts *timers) handledSessions(first, last market.Timestamp) (all []sessionTi
 	for _, current := range ts.sessions {
 		until := last
 		if old := ts.store.inherited[current.key]; old.follows(current.sessionRule) {
-			until = min(old.due, ts.run.startTime())
+			until = min(old.due, ts.run.StartTime())
 		}
 		for t := ts.firstOccurrence(current.sessionRule, first); t.due < until; t = ts.following(&t) {
 			all = append(all, t)
@@ -32,7 +32,7 @@ func (ts *timers) handledSessions(first, last market.Timestamp) (all []sessionTi
 
 // repeatSession calls OnTimer for one of them.
 func (ts *timers) repeatSession(t *sessionTimer) error {
-	ts.run.startup.replayAt(t.due)
-	timer := timerCall{Key: t.key, Due: ts.run.instantOf(t.due), Session: t.session}
+	ts.run.Startup.ReplayAt(t.due)
+	timer := timerCall{Key: t.key, Due: ts.run.InstantOf(t.due), Session: t.session}
 	return ts.deliver(orderkey.MomentRoot(0, orderkey.OfTimer, t.key, int64(t.due)), timer)
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/failshut/failshut/internal/util/commit"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/strategy/internal/orderkey"
+	"github.com/failshut/failshut/strategy/internal/run"
 	"github.com/failshut/failshut/strategy/internal/signed"
 )
 
@@ -42,33 +43,33 @@ func (ts *timers) onEmptyOrder(i market.Instrument, side market.Side) {
 }
 
 // notePositions records the positions and the open entries of the restart. Only its first call does.
-func (l *lostExits) notePositions(rs *runState) {
+func (l *lostExits) notePositions(rs *run.State) {
 	if l.openedBy != nil {
 		return
 	}
 	l.openedBy = map[market.Instrument]market.Timestamp{}
 	l.adopted = map[string]bool{}
-	for _, i := range rs.instruments {
-		if p := rs.withoutDust(rs.blotter.fullPosition(i)); p.Qty != 0 {
-			l.openedBy[i] = max(p.Opened, market.StampOf(rs.now)) // the venue's clock may be ahead
-		} else if len(rs.blotter.in(i)) > 0 || rs.stored.Get(commit.Targets+i.String()) != nil ||
-			rs.stored.Get(openingKeys+i.String()) != nil {
-			l.openedBy[i] = never
+	for _, i := range rs.Instruments {
+		if p := rs.WithoutDust(rs.Blotter.FullPosition(i)); p.Qty != 0 {
+			l.openedBy[i] = max(p.Opened, market.StampOf(rs.Now)) // the venue's clock may be ahead
+		} else if len(rs.Blotter.In(i)) > 0 || rs.Stored.Get(commit.Targets+i.String()) != nil ||
+			rs.Stored.Get(run.OpeningKeys+i.String()) != nil {
+			l.openedBy[i] = run.Never
 		}
 	}
 }
 
 // inherits reports whether the position in i is from before the restart.
-func (l *lostExits) inherits(rs *runState, i market.Instrument) bool {
+func (l *lostExits) inherits(rs *run.State, i market.Instrument) bool {
 	by, ok := l.openedBy[i]
-	p := rs.withoutDust(rs.blotter.fullPosition(i))
+	p := rs.WithoutDust(rs.Blotter.FullPosition(i))
 	return ok && p.Qty != 0 && p.Opened <= by
 }
 
 // inheritsAny reports whether there is or may be such a position. It forgets those that have been closed.
-func (l *lostExits) inheritsAny(rs *runState) bool {
+func (l *lostExits) inheritsAny(rs *run.State) bool {
 	maps.DeleteFunc(l.openedBy, func(i market.Instrument, by market.Timestamp) bool {
-		return by != never && rs.blotter.position(i) == 0 && len(rs.blotter.in(i)) == 0
+		return by != run.Never && rs.Blotter.Position(i) == 0 && len(rs.Blotter.In(i)) == 0
 	})
 	return len(l.openedBy) > 0
 }
@@ -77,7 +78,7 @@ func (l *lostExits) inheritsAny(rs *runState) bool {
 func (ts *timers) deliverWatched(r orderkey.Root, timer timerCall) error {
 	l, orphan := &ts.lostExits, ts.orphans.running
 	// Without bars, a call that finds its fields empty is repeated.
-	rebuilt := !ts.store.restored && ts.run.keepsTimers() && ts.run.trading() && !ts.run.startup.runsWithoutBars()
+	rebuilt := !ts.store.restored && ts.run.KeepsTimers() && ts.run.Trading() && !ts.run.Startup.RunsWithoutBars()
 	if !orphan && !rebuilt || !l.inheritsAny(ts.run) {
 		return ts.deliver(r, timer)
 	}
@@ -103,7 +104,7 @@ func (ts *timers) reportLost(key string, suspect bool, before []exitPlan) {
 	for _, was := range before {
 		i := was.instrument
 		lost := slices.ContainsFunc(l.empty, func(o emptyOrder) bool {
-			return o.instrument == i && (suspect || o.side != signed.Side(ts.run.blotter.position(i)))
+			return o.instrument == i && (suspect || o.side != signed.Side(ts.run.Blotter.Position(i)))
 		})
 		forAnother := ts.hasSibling(key, i) || !idle && ts.namesAnother(key, i)
 		if (lost || suspect && !forAnother) && !ts.exec.hasNewExit(was) && l.inherits(ts.run, i) {
@@ -114,14 +115,14 @@ func (ts *timers) reportLost(key string, suspect bool, before []exitPlan) {
 
 // namesAnother reports whether key has the symbol of an instrument other than i.
 func (ts *timers) namesAnother(key string, i market.Instrument) bool {
-	return slices.ContainsFunc(ts.run.instruments, func(other market.Instrument) bool {
+	return slices.ContainsFunc(ts.run.Instruments, func(other market.Instrument) bool {
 		return other != i && strings.Contains(key, string(other.Symbol()))
 	})
 }
 
 // hasSibling reports whether key names another instrument, and the same timer is pending for i.
 func (ts *timers) hasSibling(key string, i market.Instrument) bool {
-	return slices.ContainsFunc(ts.run.instruments, func(other market.Instrument) bool {
+	return slices.ContainsFunc(ts.run.Instruments, func(other market.Instrument) bool {
 		sibling := strings.ReplaceAll(key, string(other.Symbol()), string(i.Symbol()))
 		return sibling != key && ts.pending(sibling).due != 0
 	})

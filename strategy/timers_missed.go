@@ -8,6 +8,7 @@ import (
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy/internal/orderkey"
+	"github.com/failshut/failshut/strategy/internal/run"
 )
 
 // This file puts the timers of the downtime on the timeline; see shell_timeline.go.
@@ -23,7 +24,7 @@ type missedTimer struct {
 // It returns none while their orders would be refused: they then wait, and are delivered as messages. So
 // is a session timer after cut, because it follows the market data that has been held.
 func (ts *timers) missedBefore(before, cut market.Timestamp) (all []missedTimer) {
-	s, now := &ts.store, market.StampOf(ts.run.now)
+	s, now := &ts.store, market.StampOf(ts.run.Now)
 	for key := range s.late {
 		t := s.current[key]
 		at := t.due
@@ -52,22 +53,22 @@ func (ts *timers) missedBefore(before, cut market.Timestamp) (all []missedTimer)
 
 // firstStored returns when the earliest timer of the last commit was due, or never.
 func (ts *timers) firstStored() market.Timestamp {
-	first := never
+	first := run.Never
 	for _, t := range ts.store.inherited {
-		first = min(first, cmp.Or(t.due, never))
+		first = min(first, cmp.Or(t.due, run.Never))
 	}
 	return first
 }
 
 // gateAdmitsLate reports whether a late timer has no reason to wait for the gate.
 func (ts *timers) gateAdmitsLate() bool {
-	g := ts.run.cfg.Gate(market.Instrument{})
+	g := ts.run.Config.Gate(market.Instrument{})
 	return g.Why == risk.CodeTripped || !ts.blocks(&g)
 }
 
 // lastOccurrence returns the last occurrence from t on that has passed, and how many that skips.
 func (ts *timers) lastOccurrence(t sessionTimer) (last sessionTimer, skipped int) {
-	for next := ts.following(&t); next.due < market.StampOf(ts.run.now); next = ts.following(&t) {
+	for next := ts.following(&t); next.due < market.StampOf(ts.run.Now); next = ts.following(&t) {
 		t = next
 		skipped++
 	}
@@ -87,8 +88,8 @@ func (ts *timers) fireMissed(m missedTimer) (err error) {
 		err = ts.fireSession(last, skipped)
 		ts.scheduleSessions()
 	} else {
-		ts.run.scheduler.Cancel(timerKey(m.key))
-		err = ts.fireLate(tick{m.key, ts.run.instantOf(m.stored.due), m.stored.period})
+		ts.run.Scheduler.Cancel(timerKey(m.key))
+		err = ts.fireLate(tick{m.key, ts.run.InstantOf(m.stored.due), m.stored.period})
 	}
 	if err == nil && (!repeated || ts.bars.afterCrash()) {
 		ts.attempt("no timer") // or else the next crash would be attributed to this one
@@ -102,18 +103,18 @@ func (ts *timers) fireLate(t tick) error {
 	timer := ts.advance(t)
 	timer.Late = true
 	last := stored.due.Time().Add(time.Duration(timer.Missed) * t.period)
-	if len(ts.run.instruments) > 0 && stored.reduces || ts.sessionPassedSince(last) {
-		defer ts.run.enterOrigin(ts.run.enterOrigin(fromExpired))
+	if len(ts.run.Instruments) > 0 && stored.reduces || ts.sessionPassedSince(last) {
+		defer ts.run.EnterOrigin(ts.run.EnterOrigin(run.FromExpired))
 	}
 	if !ts.cfg.HasOnTimer || !ts.admitsLate(&timer, stored.due) {
 		return nil
 	}
-	return ts.deliverTick(ts.run.moment(orderkey.OfTimer, t.key, ts.run.instant), timer, dueTimer{t.key, stored.due})
+	return ts.deliverTick(ts.run.Moment(orderkey.OfTimer, t.key, ts.run.Instant), timer, dueTimer{t.key, stored.due})
 }
 
 // keepsStored reports whether the handler must leave the timer with the given key as it is. It has a bar
 // that an earlier run has handled, and that run had the timer pending afterwards.
 func (ts *timers) keepsStored(key string) bool {
 	old := ts.store.inherited[key]
-	return ts.run.ordersByTime() && ts.run.repeating() && old.due != 0 && !old.session
+	return ts.run.OrdersByTime() && ts.run.Repeating() && old.due != 0 && !old.session
 }

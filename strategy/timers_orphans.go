@@ -8,6 +8,7 @@ import (
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/strategy/internal/coding"
 	"github.com/failshut/failshut/strategy/internal/orderkey"
+	"github.com/failshut/failshut/strategy/internal/run"
 )
 
 // This file resumes the plain timers of a run that has no saved state: orphans.
@@ -65,10 +66,10 @@ func (o *orphanTimers) onSet(key string) {
 // If a strategy has lost its saved state, they end with it, provided that it is flat or its suspension pages.
 func (ts *timers) resumeOrphans() {
 	s := &ts.store
-	if len(s.inherited) > 0 || ts.run.stored.Get(versionKey) != nil {
+	if len(s.inherited) > 0 || ts.run.Stored.Get(run.VersionKey) != nil {
 		ts.lostExits.notePositions(ts.run)
 	}
-	if s.restored || !ts.run.keepsTimers() || ts.run.savesState && (ts.run.stored.Get(commit.Lost) != nil || !ts.run.exposed()) {
+	if s.restored || !ts.run.KeepsTimers() || ts.run.SavesState && (ts.run.Stored.Get(commit.Lost) != nil || !ts.run.Exposed()) {
 		return
 	}
 	for _, key := range slices.Sorted(maps.Keys(s.inherited)) {
@@ -87,22 +88,22 @@ func (ts *timers) deliverTick(r orderkey.Root, timer timerCall, t dueTimer) erro
 	if !ts.orphans.keys[t.key] {
 		return ts.deliverWatched(r, timer)
 	}
-	if ts.run.firstWarning("orphan timer") {
-		ts.run.log.Warn("a timer from before the restart fires without the strategy's fields, and can only reduce positions; "+
+	if ts.run.FirstWarning("orphan timer") {
+		ts.run.Log.Warn("a timer from before the restart fires without the strategy's fields, and can only reduce positions; "+
 			"embed strategy.Saved to keep them", "event", "timer", "key", t.key)
 	}
 	if ts.pending(t.key).due == 0 {
 		delete(ts.orphans.keys, t.key)
 	}
-	was := ts.run.origin
-	if !ts.run.startup.runsWithoutBars() { // no entry passes then, and the replay may yet set the timer
-		ts.run.enterOrigin(fromExpired)
+	was := ts.run.Origin
+	if !ts.run.Startup.RunsWithoutBars() { // no entry passes then, and the replay may yet set the timer
+		ts.run.EnterOrigin(run.FromExpired)
 	}
 	ts.orphans.running = true
 	err := ts.deliverWatched(r, timer)
 	ts.orphans.running = false
-	ts.run.enterOrigin(was)
-	if err != nil || ts.run.startup.catchingUp() { // whose end reviews all moves
+	ts.run.EnterOrigin(was)
+	if err != nil || ts.run.Startup.CatchingUp() { // whose end reviews all moves
 		return err
 	}
 	return ts.exec.undoStopMoves(func(moved dueTimer) bool { return moved == t })
@@ -110,11 +111,11 @@ func (ts *timers) deliverTick(r orderkey.Root, timer timerCall, t dueTimer) erro
 
 // loadLost inherits the timers that an earlier release has dropped, and stored only to report them.
 func (ts *timers) loadLost() {
-	for _, e := range ts.run.stored.Under(commit.LostTimers) {
-		due, ok := coding.DecodeEntry(ts.run.cfg.Commits, e, codeLostTimer)
+	for _, e := range ts.run.Stored.Under(commit.LostTimers) {
+		due, ok := coding.DecodeEntry(ts.run.Config.Commits, e, codeLostTimer)
 		switch key := e.Key[len(commit.LostTimers):]; {
 		case !ok:
-		case ts.run.keepsTimers():
+		case ts.run.KeepsTimers():
 			ts.store.inherited[key] = storedTimer{due: due}
 			ts.orphans.add(key)
 		default:

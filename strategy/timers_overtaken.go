@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/strategy/internal/run"
 )
 
 // This file keeps a late bar from undoing what has happened to a timer since.
@@ -49,9 +50,9 @@ func (ts *timers) noteChange(key string, at market.Timestamp) {
 		return
 	}
 	ts.changes.note(key, at)
-	if ts.run.startup.isLive() {
+	if ts.run.Startup.IsLive() {
 		ts.changes.prune(func() market.Timestamp {
-			return min(ts.run.outages.earliest(), market.StampOf(ts.run.now)-maxUndetected)
+			return min(ts.run.Outages.Earliest(), market.StampOf(ts.run.Now)-run.MaxUndetected)
 		})
 	}
 }
@@ -63,7 +64,7 @@ func (ts *timers) onRequest() { ts.changes.requests++ }
 // its calls in time order.
 func (ts *timers) noteFired(t dueTimer, before uint64) {
 	ended := ts.pending(t.key).due == 0
-	if ended && ts.changes.requests != before && (ts.run.startup.isLive() || ts.run.startup.runsWithoutBars()) {
+	if ended && ts.changes.requests != before && (ts.run.Startup.IsLive() || ts.run.Startup.RunsWithoutBars()) {
 		ts.noteChange(t.key, t.due)
 	}
 }
@@ -71,16 +72,16 @@ func (ts *timers) noteFired(t dueTimer, before uint64) {
 // claim precedes a handler's change of a timer, and reports whether to make it.
 func (ts *timers) claim(key string) bool {
 	c := &ts.changes
-	if ts.run.startup.isLive() || ts.run.startup.runsWithoutBars() && !ts.run.startup.catchingUp() {
-		ts.noteChange(key, market.StampOf(ts.run.now))
+	if ts.run.Startup.IsLive() || ts.run.Startup.RunsWithoutBars() && !ts.run.Startup.CatchingUp() {
+		ts.noteChange(key, market.StampOf(ts.run.Now))
 		return true
 	}
-	late := ts.run.startup.refilling() || ts.run.root.IsBars() && !ts.run.repeating()
+	late := ts.run.Startup.Refilling() || ts.run.Root.IsBars() && !ts.run.Repeating()
 	switch {
-	case !late, c.at[key] <= ts.run.startup.replayTime(), slices.Contains(c.revived, key):
+	case !late, c.at[key] <= ts.run.Startup.ReplayTime(), slices.Contains(c.revived, key):
 	case ts.pending(key).due != 0:
 		return false
-	case ts.run.root.IsBars():
+	case ts.run.Root.IsBars():
 		c.revived = append(c.revived, key)
 	default: // the handler of a timer that a bar has set
 		delete(c.at, key)

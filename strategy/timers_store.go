@@ -10,8 +10,10 @@ import (
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/blotter"
 	"github.com/failshut/failshut/strategy/internal/coding"
 	"github.com/failshut/failshut/strategy/internal/orderkey"
+	"github.com/failshut/failshut/strategy/internal/run"
 )
 
 // This file stores the timers, and resumes those of an earlier run.
@@ -53,31 +55,31 @@ type timerStore struct {
 	changed   map[string]bool // since the last commit, or else since the start
 	late      map[string]bool // plain timers that were overdue at the start
 	firedLate map[string]bool // timers that have had a late call
-	lost      map[string]bool // dropped in the restart; see keepsTimers
+	lost      map[string]bool // dropped in the restart; see KeepsTimers
 	restored  bool            // the strategy has the state that its timers expect
 	held      bool            // see awaitsReset
 }
 
 // load reads the stored timers, before OnStart.
 func (ts *timers) load(restored bool) {
-	held := ts.run.stored.Get(commit.Recovered) != nil
+	held := ts.run.Stored.Get(commit.Recovered) != nil
 	ts.store = timerStore{
 		inherited: map[string]storedTimer{}, current: map[string]storedTimer{},
 		changed: map[string]bool{}, late: map[string]bool{}, firedLate: map[string]bool{}, lost: map[string]bool{},
 		restored: restored, held: held,
 	}
 	ts.loadLost()
-	for _, e := range ts.run.stored.Under(commit.Timers) {
-		t, ok := coding.DecodeEntry(ts.run.cfg.Commits, e, codeStoredTimer)
+	for _, e := range ts.run.Stored.Under(commit.Timers) {
+		t, ok := coding.DecodeEntry(ts.run.Config.Commits, e, codeStoredTimer)
 		switch key := e.Key[len(commit.Timers):]; {
 		case !ok:
-		case t.isEnded() && ts.run.keepsTimers() && ts.bars.wanted():
+		case t.isEnded() && ts.run.KeepsTimers() && ts.bars.wanted():
 			ts.ended = append(ts.ended, key)
 			if t.fired != endedEarlier {
 				ts.changes.note(key, t.fired)
 			}
 			ts.store.changed[key] = true // or else the first commit would delete it
-		case !ts.run.keepsTimers() && !ts.run.savesState && t.period > 0 && !t.session && !t.fromStart && ts.run.ordersByTime():
+		case !ts.run.KeepsTimers() && !ts.run.SavesState && t.period > 0 && !t.session && !t.fromStart && ts.run.OrdersByTime():
 			ts.store.lost[key] = true
 		default:
 			ts.store.inherited[key] = ts.orphans.load(key, t)
@@ -99,7 +101,7 @@ func (ts *timers) note(key string, t storedTimer) {
 	delete(s.late, key)
 	delete(s.lost, key)
 	s.changed[key] = true
-	ts.run.uncommitted.need(commitSoon)
+	ts.run.Uncommitted.Need(run.CommitSoon)
 }
 
 // at implements Context.At. OnStart cannot repeat a call that the restored state reflects.
@@ -108,16 +110,16 @@ func (ts *timers) at(key string, at time.Time) {
 		return
 	}
 	s, done := &ts.store, storedTimer{at: market.StampOf(at)}
-	if old, ok := s.inherited[key]; ok && ts.run.startup.inOnStart() && s.restored && old == done {
+	if old, ok := s.inherited[key]; ok && ts.run.Startup.InOnStart() && s.restored && old == done {
 		ts.note(key, done)
 		return
 	}
-	if ts.run.source.replayed() && s.current != nil {
+	if ts.run.Source.Replayed() && s.current != nil {
 		ts.setInPast(key, done.at)
 		return
 	}
-	ts.after(key, at.Sub(ts.run.now))
-	if t, ok := s.current[key]; ok && ts.run.startup.inOnStart() {
+	ts.after(key, at.Sub(ts.run.Now))
+	if t, ok := s.current[key]; ok && ts.run.Startup.InOnStart() {
 		t.at = done.at
 		s.current[key] = t
 	}
@@ -127,13 +129,13 @@ func (ts *timers) at(key string, at time.Time) {
 // set only if it was still pending.
 func (ts *timers) setInPast(key string, due market.Timestamp) {
 	switch old := ts.store.inherited[key]; {
-	case ts.run.repeating() && (ts.store.firedLate[key] || ts.store.lost[key]):
-	case ts.run.repeating() && old.due != 0 && !old.session:
+	case ts.run.Repeating() && (ts.store.firedLate[key] || ts.store.lost[key]):
+	case ts.run.Repeating() && old.due != 0 && !old.session:
 		ts.resumeTick(key, &old)
-	case ts.run.repeating() && ts.run.stored.Get(versionKey) != nil && due <= market.StampOf(ts.run.now):
+	case ts.run.Repeating() && ts.run.Stored.Get(run.VersionKey) != nil && due <= market.StampOf(ts.run.Now):
 		ts.stop(key)
 	default:
-		ts.resumeTick(key, &storedTimer{due: due, reduces: due <= market.StampOf(ts.run.now)})
+		ts.resumeTick(key, &storedTimer{due: due, reduces: due <= market.StampOf(ts.run.Now)})
 	}
 }
 
@@ -156,7 +158,7 @@ func (ts *timers) save(changes []commit.Entry) []commit.Entry {
 		}
 		ts.ended.remove(key)
 		entry := commit.Entry{Key: commit.Timers + key}
-		if ok && (ts.run.savesState || t.session || t.period == 0 || !t.fromStart && ts.run.ordersByTime()) {
+		if ok && (ts.run.SavesState || t.session || t.period == 0 || !t.fromStart && ts.run.OrdersByTime()) {
 			entry = coding.EncodeEntry(entry.Key, new(ts.orphans.stored(key, t)), codeStoredTimer)
 		}
 		changes = append(changes, entry)
@@ -184,7 +186,7 @@ func (ts *timers) resume() {
 			ts.resumeTick(key, &old)
 		default:
 			s.lost[key] = true
-			ts.run.log.Warn("a timer was dropped in the restart, because the strategy's state was not restored",
+			ts.run.Log.Warn("a timer was dropped in the restart, because the strategy's state was not restored",
 				"event", "timer", "key", key, "due", old.due.String())
 		}
 	}
@@ -194,7 +196,7 @@ func (ts *timers) resume() {
 // continuesWithoutBars reports whether a timer of an older recording resumes without saved state,
 // because the bars that would set it again are overdue.
 func (ts *timers) continuesWithoutBars(key string, t *storedTimer) bool {
-	return ts.run.startup.reducesOnly() && !ts.run.savesState && !ts.exec.movesStop(dueTimer{key, t.due})
+	return ts.run.Startup.ReducesOnly() && !ts.run.SavesState && !ts.exec.movesStop(dueTimer{key, t.due})
 }
 
 // pending returns the setting of a timer. Its due time is 0 if there is none.
@@ -207,17 +209,17 @@ func (ts *timers) dropped(t dueTimer) bool {
 }
 
 func (ts *timers) resumeTick(key string, t *storedTimer) {
-	ts.set(tick{key, ts.run.instantOf(t.due), t.period})
+	ts.set(tick{key, ts.run.InstantOf(t.due), t.period})
 	ts.note(key, *t)
-	if t.due <= market.StampOf(ts.run.now) {
+	if t.due <= market.StampOf(ts.run.Now) {
 		ts.store.late[key] = true
 	}
 }
 
 func (ts *timers) resumeSession(key string, t *storedTimer) {
-	for _, i := range ts.run.instruments {
-		if r := (sessionRule{key, t.period, t.atClose, ts.run.cfg.Calendars[i]}); t.follows(r) {
-			ts.addSession(r, ts.resumeFrom(r, market.StampOf(ts.run.now)))
+	for _, i := range ts.run.Instruments {
+		if r := (sessionRule{key, t.period, t.atClose, ts.run.Config.Calendars[i]}); t.follows(r) {
+			ts.addSession(r, ts.resumeFrom(r, market.StampOf(ts.run.Now)))
 			return
 		}
 	}
@@ -237,7 +239,7 @@ func (ts *timers) resumeFrom(r sessionRule, now market.Timestamp) market.Timesta
 // awaitsReset reports whether plain timers wait for the end of a suspension. Otherwise a recovered job
 // would spend its steps on refused orders.
 func (ts *timers) awaitsReset() bool {
-	ts.store.held = ts.store.held && ts.run.cfg.Gate(market.Instrument{}).Mode != risk.Open
+	ts.store.held = ts.store.held && ts.run.Config.Gate(market.Instrument{}).Mode != risk.Open
 	return ts.store.held
 }
 
@@ -250,11 +252,11 @@ func (ts *timers) onLateTick(t tick) error {
 		if ts.hasLateBefore(due) || ts.sessions.earliest(due, ts.awaitsGate) != nil {
 			wait = time.Millisecond
 		}
-	} else if t.period == 0 || time.Duration(ts.run.instant-ts.run.startup.readySince()) < t.period {
-		wait = pollEvery
+	} else if t.period == 0 || time.Duration(ts.run.Instant-ts.run.Startup.ReadySince()) < t.period {
+		wait = run.PollEvery
 	}
 	if wait > 0 {
-		ts.run.scheduler.Wake(timerKey(t.key), wait, wakeTimer, t)
+		ts.run.Scheduler.Wake(timerKey(t.key), wait, run.WakeTimer, t)
 		return nil
 	}
 	return ts.fireLate(t)
@@ -262,15 +264,15 @@ func (ts *timers) onLateTick(t tick) error {
 
 // sessionPassedSince reports whether a whole session lies between at and now.
 func (ts *timers) sessionPassedSince(at time.Time) bool {
-	if len(ts.run.instruments) == 0 {
+	if len(ts.run.Instruments) == 0 {
 		return false
 	}
-	cal := ts.run.cfg.Calendars[ts.run.instruments[0]]
+	cal := ts.run.Config.Calendars[ts.run.Instruments[0]]
 	session := cal.Next(at)
 	if session.Open.Before(at) {
 		session = cal.Next(session.Close)
 	}
-	return !ts.run.now.Before(session.Close)
+	return !ts.run.Now.Before(session.Close)
 }
 
 func (ts *timers) hasLateBefore(due market.Timestamp) bool {
@@ -284,16 +286,16 @@ func (ts *timers) hasLateBefore(due market.Timestamp) bool {
 
 // admitsLate logs a timer that was due before the start, and reports whether to deliver it.
 func (ts *timers) admitsLate(t *timerCall, due market.Timestamp) bool {
-	if ts.store.firedLate[t.Key] && ts.run.startup.catchingUp() && !ts.bars.afterCrash() { // each missed bar may set it again
+	if ts.store.firedLate[t.Key] && ts.run.Startup.CatchingUp() && !ts.bars.afterCrash() { // each missed bar may set it again
 		return true
 	}
 	ts.store.firedLate[t.Key] = true
-	log := ts.run.log.With("event", "timer", "key", t.Key, "due", due.String(), "missed", t.Missed)
+	log := ts.run.Log.With("event", "timer", "key", t.Key, "due", due.String(), "missed", t.Missed)
 	switch {
 	case !ts.attempt("timer " + t.Key + " " + strconv.FormatInt(int64(due), 10)):
 		log.Error("a timer is skipped, because the strategy has crashed on it twice")
 		return false
-	case ts.run.origin == fromExpired:
+	case ts.run.Origin == run.FromExpired:
 		log.Warn("a timer was due while the strategy was down, and is so late that it can only reduce positions")
 	default:
 		log.Info("a timer was due while the strategy was down")
@@ -305,7 +307,7 @@ func (ts *timers) admitsLate(t *timerCall, due market.Timestamp) bool {
 func (ts *timers) lostAtClose(e *orders.Event) bool {
 	lost := e.Reason == orders.ReasonAbsent || e.Reason == orders.ReasonUnsent || e.Reason == orders.ReasonFenced
 	lost = e.Kind == orders.EventUnsent || lost && (e.Kind == orders.EventRefused || e.Kind == orders.EventRejected)
-	if !lost || aboutRequest(e) || e.Of != (risk.Cause{}) {
+	if !lost || blotter.AboutRequest(e) || e.Of != (risk.Cause{}) {
 		return false
 	}
 	for key, old := range ts.store.inherited {

@@ -1,0 +1,127 @@
+package run
+
+import (
+	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/blotter"
+	"github.com/failshut/failshut/strategy/internal/orderkey"
+)
+
+// This file describes the event that is being handled. Components change it only through these methods.
+
+// Source is where the current event comes from. Every source but SourceLive suppresses orders.
+type Source uint8
+
+const (
+	SourceLive       Source = iota
+	SourcePast              // outside the replay, but from before Config.WarmupUntil or the start
+	SourcePastSignal        // a retained or warm-up signal, which cannot cancel either
+	SourceWarmup            // replayed data
+	SourceMissed            // replayed data that was due while the strategy was down
+)
+
+// Replayed reports whether the event is part of the start's replay.
+func (from Source) Replayed() bool { return from >= SourceWarmup }
+
+// OrPast returns from, but SourcePast in place of SourceLive if past is true.
+func (from Source) OrPast(past bool) Source {
+	if past && from == SourceLive {
+		return SourcePast
+	}
+	return from
+}
+
+// Origin is the kind of handler that is running, as far as it matters to a target.
+type Origin uint8
+
+const (
+	FromOther Origin = iota
+	FromFill
+	FromSessionTimer
+	FromNewAction // a corporate action that no earlier run has handled
+	FromExpired   // it may only reduce, like a timer whose session has closed
+)
+
+// handlerReads has the numbers of the last handler calls that read the position and the open orders,
+// and the last quote that a call has seen.
+type handlerReads struct {
+	Position, Working uint64
+	quote             SeenQuote
+}
+
+// ReliesOnPosition reports whether the current handler has read a position, but no open orders.
+func (s *State) ReliesOnPosition() bool {
+	return s.Reads.Position == s.Calls && s.Reads.Working != s.Calls
+}
+
+// EnterSource sets the source of the events that follow, and returns the previous one:
+//
+//	defer s.EnterSource(s.EnterSource(SourceWarmup))
+func (s *State) EnterSource(from Source) (was Source) {
+	was = s.Source
+	s.Source = from
+	return was
+}
+
+// EnterOrigin is EnterSource for the origin.
+func (s *State) EnterOrigin(from Origin) (was Origin) {
+	was = s.Origin
+	s.Origin = from
+	return was
+}
+
+// BeginRuntimeEvent gives the next requests the Decisions of a step that no handler has asked for.
+func (s *State) BeginRuntimeEvent(name string) {
+	s.Root = s.Moment(orderkey.OfWant, name, s.Instant)
+	s.Ordinal = 0
+}
+
+// LeaveMarketData keeps the next orders from counting as a reaction to the market data at hand.
+func (s *State) LeaveMarketData() { s.Read = 0 }
+
+// NextKey returns the Decision for the current event's next request.
+func (s *State) NextKey() risk.Cause {
+	d := s.Root.Nth(s.Ordinal)
+	s.Ordinal++
+	if s.Config.StandIn {
+		return orderkey.ForStandIn(d, s.Config.Incarnation, uint64(s.Epoch))
+	}
+	return d
+}
+
+// NoteSubmitted records an order of the current event.
+func (s *State) NoteSubmitted(d risk.Cause) { s.Submitted = append(s.Submitted, d) }
+
+// NextCall invalidates what was cached for the last handler call.
+func (s *State) NextCall() { s.Calls++ }
+
+// Repeating reports whether the handler has past data that an earlier run may have acted on.
+func (s *State) Repeating() bool { return s.CommitsState() && s.Source == SourceWarmup }
+
+// Warming reports whether orders are suppressed.
+func (s *State) Warming() bool { return s.Source != SourceLive || s.Startup.Early() }
+
+// Trading reports whether the handler acts on current data, between OnStart and OnStop.
+func (s *State) Trading() bool { return !s.Stopping && !s.Startup.InOnStart() && !s.Warming() }
+
+// TriggeredAt returns when the current event entered the process. Books that the feed resends to a
+// starting strategy count from that start.
+func (s *State) TriggeredAt() int64 {
+	if s.Read == 0 {
+		return s.Instant
+	}
+	return max(s.Read, s.Startup.ReadySince())
+}
+
+// Moment returns the root of an event that has only a type, a name and a monotonic time.
+func (s *State) Moment(of byte, name string, due int64) orderkey.Root {
+	return s.moments.Next(s.Instant, s.Config.Incarnation, of, name, due)
+}
+
+// Reading describes the current handler call to a valuation of the equity.
+func (s *State) Reading() blotter.Reading {
+	return blotter.Reading{Message: s.MessageInstant(), Call: s.Calls, OnBar: s.OnBars || s.Root.IsBar()}
+}
+
+// MessageInstant returns the monotonic time at which the current message began. Unlike s.instant, it
+// is the same for all of its handlers.
+func (s *State) MessageInstant() int64 { return s.Instant - s.Spent }

@@ -1,0 +1,53 @@
+package run
+
+import (
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/strategy/internal/blotter"
+	"github.com/failshut/failshut/strategy/internal/signed"
+)
+
+// InDoubt reports whether w is UNKNOWN and the rules let exits pass it if it leaves room for them.
+func (s *State) InDoubt(w *blotter.Working) bool { return w.Unknown && s.ExitsBesideUnknown() }
+
+// BlocksEveryExit reports whether no exit in i may be sent, whatever its size.
+func (s *State) BlocksEveryExit(i market.Instrument) bool {
+	if !s.ExitsBesideUnknown() {
+		return s.Blotter.Uncertain(i)
+	}
+	return s.Blotter.Overflowed(i)
+}
+
+// Doubt is what the UNKNOWN orders in an instrument allow. The zero value allows every order.
+type Doubt struct {
+	present bool
+	room    market.Qty // the most that an exit may close
+}
+
+// Blocks reports whether an order for qty must wait. reduces is true if it is reduce-only.
+func (d Doubt) Blocks(qty market.Qty, reduces bool) bool {
+	return d.present && (!reduces || qty > d.room)
+}
+
+func (s *State) DoubtIn(i market.Instrument) Doubt {
+	if !s.Blotter.Uncertain(i) {
+		return Doubt{}
+	}
+	if s.BlocksEveryExit(i) {
+		return Doubt{present: true}
+	}
+	held := s.Blotter.Position(i)
+	room := signed.Abs(held)
+	for _, w := range s.Blotter.In(i) {
+		if w.Unknown && w.Side != signed.Side(held) && !s.Blotter.IsAbandoned(w.Decision) {
+			room -= w.Leaves
+		}
+	}
+	return Doubt{present: true, room: room}
+}
+
+// UnknownBlocks reports whether an UNKNOWN order or position keeps an order on side, as large as the
+// position in i, from being sent.
+func (s *State) UnknownBlocks(i market.Instrument, side market.Side) bool {
+	held := s.Blotter.Position(i)
+	return s.DoubtIn(i).Blocks(signed.Abs(held), held != 0 && side != signed.Side(held))
+}
