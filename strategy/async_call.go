@@ -184,7 +184,9 @@ func (x *async) newCall(api, name string, result reflect.Type, then arrivalHandl
 	p.id, p.root = x.lastCall, x.resultRoot()
 	x.pending[p.id] = p
 	p.ofBar = x.run.Root.IsBars()
-	x.barCalls += int(bit(p.ofBar))
+	if p.ofBar {
+x.barCalls++
+}
 	x.onCommit(func() {
 		if x.self.noteDecision("call", p.name, nil); x.run.Replaying {
 			return
@@ -341,7 +343,9 @@ func (x *async) onResult(a *arrival) error {
 	}
 	delete(x.pending, p.id)
 	a.missed = p.missed
-	x.barCalls -= int(bit(p.ofBar))
+	if p.ofBar {
+x.barCalls--
+}
 	if !x.run.Replaying {
 		x.self.Cancel(callKey(p.id))
 		x.leaveGroup(p)

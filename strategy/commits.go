@@ -208,7 +208,11 @@ func (cs *commits) write(final bool) error {
 		}
 	}
 	changes = cs.shell.saveRequests(changes)
-	changes = append(changes, commit.Entry{Key: callsKey, Value: make([]byte, bit(cs.shell.hasBarCalls()))})
+	calls := commit.Entry{Key: callsKey, Value: []byte{}}
+	if cs.shell.hasBarCalls() {
+		calls.Value = []byte{0}
+	}
+	changes = append(changes, calls)
 	if cs.attempted {
 		changes = append(changes, commit.Entry{Key: attemptKey})
 	}

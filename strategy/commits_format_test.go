@@ -8,6 +8,7 @@ import (
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy/internal/coding"
+	"github.com/failshut/failshut/strategy/internal/timers"
 )
 
 func sampleEntries() [][]byte {
@@ -18,7 +19,7 @@ func sampleEntries() [][]byte {
 	requests := storedRequests{laterLegs: []effect{leg}}
 	return [][]byte{
 		coding.EncodeEntry("", &target, codeStoredTarget).Value,
-		coding.EncodeEntry("", &storedTimer{1, 2, true, 0, true, false, "XNYS", 3, true}, codeStoredTimer).Value,
+		coding.EncodeEntry("", &timers.StoredTimer{Due: 1, Period: 2, FromStart: true, At: 0, Session: true, AtClose: false, Calendar: "XNYS", Fired: 3, Reduces: true}, timers.CodeStoredTimer).Value,
 		coding.EncodeEntry("", &requests, codeStoredRequests).Value,
 	}
 }
@@ -43,7 +44,7 @@ func FuzzEntries(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
 		checkEntry(t, b, codeStoredTarget)
-		checkEntry(t, b, codeStoredTimer)
+		checkEntry(t, b, timers.CodeStoredTimer)
 		checkEntry(t, b, codeStoredRequests)
 	})
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/failshut/failshut/market/calendar"
 	"github.com/failshut/failshut/strategy/internal/goroutine"
 	"github.com/failshut/failshut/strategy/internal/run"
+	"github.com/failshut/failshut/strategy/internal/timers"
 )
 
 // Context gives a handler access to orders, positions, market data and timers.
@@ -182,8 +183,8 @@ func (c *Context) Gate(instruments ...market.Instrument) Gate {
 // A repeating timer that OnStart set must be set by every OnStart.
 func (c *Context) After(key string, d time.Duration) {
 	if c.setsTimers() {
-		c.s.timers.after(key, d)
-		c.s.exec.noteTimer(c.s.timers.pending(key))
+		c.s.timers.After(key, d)
+		c.s.exec.noteTimer(c.s.timers.Pending(key))
 	}
 }
 
@@ -192,7 +193,7 @@ func (c *Context) After(key string, d time.Duration) {
 // nothing if d <= 0.
 func (c *Context) Every(key string, d time.Duration) {
 	if c.setsTimers() && d > 0 {
-		c.s.timers.every(key, d)
+		c.s.timers.Every(key, d)
 	}
 }
 
@@ -200,15 +201,15 @@ func (c *Context) Every(key string, d time.Duration) {
 // OnStart repeats a call that the restored state reflects.
 func (c *Context) At(key string, at time.Time) {
 	if c.setsTimers() {
-		c.s.timers.at(key, at)
-		c.s.exec.noteTimer(c.s.timers.pending(key))
+		c.s.timers.At(key, at)
+		c.s.exec.noteTimer(c.s.timers.Pending(key))
 	}
 }
 
 // Stop cancels the timer with the given key.
 func (c *Context) Stop(key string) {
 	if c.setsTimers() {
-		c.s.timers.stop(key)
+		c.s.timers.Stop(key)
 	}
 }
 
@@ -250,7 +251,7 @@ func (c *Context) Calendar(i market.Instrument) *calendar.Calendar { return c.s.
 // exits with an error if their calendars differ.
 func (c *Context) AtOpen(key string, offset time.Duration, of ...market.Instrument) {
 	if c.setsTimers() {
-		c.s.timers.setSession(sessionRule{key: key, offset: offset}, of)
+		c.s.timers.SetSession(timers.SessionRule{Key: key, Offset: offset}, of)
 	}
 }
 
@@ -261,7 +262,7 @@ func (c *Context) AtOpen(key string, offset time.Duration, of ...market.Instrume
 // reduction instead, so that no position stays open overnight.
 func (c *Context) AtClose(key string, offset time.Duration, of ...market.Instrument) {
 	if c.setsTimers() {
-		c.s.timers.setSession(sessionRule{key: key, offset: offset, atClose: true}, of)
+		c.s.timers.SetSession(timers.SessionRule{Key: key, Offset: offset, AtClose: true}, of)
 	}
 }
 

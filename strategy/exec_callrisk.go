@@ -9,9 +9,9 @@ import (
 	"github.com/failshut/failshut/strategy/internal/signed"
 )
 
-// callAddsRisk reports whether the handler call that has just ended may have requested an entry, or
+// CallAddsRisk reports whether the handler call that has just ended may have requested an entry, or
 // cancelled the last stop of a position. It also counts an earlier one of those that is still waiting.
-func (x *exec) callAddsRisk() bool {
+func (x *exec) CallAddsRisk() bool {
 	enters := func(d risk.Cause) bool {
 		w := x.run.Blotter.Order(d)
 		_, reverses := x.secondLegs[d]

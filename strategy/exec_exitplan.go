@@ -6,6 +6,7 @@ import (
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/strategy/internal/blotter"
 	"github.com/failshut/failshut/strategy/internal/signed"
+	"github.com/failshut/failshut/strategy/internal/timers"
 )
 
 // This file compares the exits of a position before and after a timer's handler; see timers_lost.go.
@@ -26,14 +27,20 @@ type exitTarget struct {
 	price     market.Price
 }
 
-// exitPlans returns the plan of each position.
-func (x *exec) exitPlans() (all []exitPlan) {
+// WatchExits notes the exits of each position. The function that it returns compares them with the present ones.
+func (x *exec) WatchExits() func() []timers.ExitChange {
+	var before []exitPlan
 	for _, i := range x.run.Instruments {
 		if x.run.Blotter.Position(i) != 0 {
-			all = append(all, x.exitPlan(i))
+			before = append(before, x.exitPlan(i))
 		}
 	}
-	return all
+	return func() (changes []timers.ExitChange) {
+		for _, was := range before {
+			changes = append(changes, timers.ExitChange{Instrument: was.instrument, HasNewExit: x.hasNewExit(was)})
+		}
+		return changes
+	}
 }
 
 func (x *exec) exitPlan(i market.Instrument) exitPlan {
@@ -71,9 +78,9 @@ func (x *exec) hasNewExit(was exitPlan) bool {
 		slices.ContainsFunc(now.orders, isNew) || slices.ContainsFunc(now.brackets, moved)
 }
 
-// reportLostTimer reports the position in i as an unreached exit, unless that is done already or it
+// ReportLostTimer reports the position in i as an unreached exit, unless that is done already or it
 // is being closed at the market.
-func (x *exec) reportLostTimer(key string, i market.Instrument) {
+func (x *exec) ReportLostTimer(key string, i market.Instrument) {
 	if x.exitPlan(i).left <= 0 || x.late.unbalanced.awaitsExit(i) {
 		return
 	}

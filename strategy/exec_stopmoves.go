@@ -12,6 +12,7 @@ import (
 	"github.com/failshut/failshut/strategy/internal/coding"
 	"github.com/failshut/failshut/strategy/internal/orderkey"
 	"github.com/failshut/failshut/strategy/internal/run"
+	"github.com/failshut/failshut/strategy/internal/timers"
 )
 
 const (
@@ -35,7 +36,7 @@ type stopMoves struct {
 	changed map[market.Instrument]bool // since the last commit
 
 	call    uint64 // the handler call that the fields below describe
-	timers  []dueTimer
+	timers  []timers.Setting
 	cancels []stopCancel
 }
 
@@ -48,16 +49,10 @@ type stopCancel struct {
 
 // stopMove is what has been cancelled in an instrument.
 type stopMove struct {
-	timers  []dueTimer
+	timers  []timers.Setting
 	at      market.Timestamp  // of the latest cancel
 	covered market.Qty        // by stops, before the cancels
 	stops   []blotter.Working // never empty
-}
-
-// dueTimer identifies one setting of a timer.
-type dueTimer struct {
-	key string
-	due market.Timestamp
 }
 
 // watches reports whether the current handler can begin a move. It forgets earlier calls.
@@ -81,7 +76,7 @@ func (m *stopMoves) onCancel(rs *run.State, c stopCancel) {
 	m.cancels = append(m.cancels, c)
 }
 
-func (m *stopMoves) onTimer(rs *run.State, t dueTimer) {
+func (m *stopMoves) onTimer(rs *run.State, t timers.Setting) {
 	for n := len(m.cancels) - 1; n >= 0 && len(m.timers)-m.cancels[n].after < nearTimers; n-- {
 		m.join(rs, &m.cancels[n], t)
 	}
@@ -89,7 +84,7 @@ func (m *stopMoves) onTimer(rs *run.State, t dueTimer) {
 }
 
 // join adds a cancel and a timer of the current call to the move in their instrument.
-func (m *stopMoves) join(rs *run.State, c *stopCancel, t dueTimer) {
+func (m *stopMoves) join(rs *run.State, c *stopCancel, t timers.Setting) {
 	move := m.of[c.Instrument]
 	if move == nil {
 		move = &stopMove{}
@@ -98,17 +93,17 @@ func (m *stopMoves) join(rs *run.State, c *stopCancel, t dueTimer) {
 	move.at = market.StampOf(rs.Now)
 	move.covered = max(move.covered, c.covered)
 	move.stops = append(slices.DeleteFunc(move.stops, func(w blotter.Working) bool { return w.Decision == c.Decision }), c.Working)
-	move.timers = append(slices.DeleteFunc(move.timers, func(old dueTimer) bool { return old.key == t.key }), t)
+	move.timers = append(slices.DeleteFunc(move.timers, func(old timers.Setting) bool { return old.Key == t.Key }), t)
 	m.changed[c.Instrument] = true
 	rs.Uncommitted.Need(run.CommitAfterOrders)
 }
 
 // review follows the timers of each move, and removes the moves that have ended.
-func (m *stopMoves) review(now market.Timestamp, pending func(key string) dueTimer, lacks func(*stopMove) market.Qty) {
+func (m *stopMoves) review(now market.Timestamp, pending func(key string) timers.Setting, lacks func(*stopMove) market.Qty) {
 	for i, move := range m.of {
-		var timers []dueTimer
+		var timers []timers.Setting
 		for _, t := range move.timers {
-			if p := pending(t.key); p == t || p.due != 0 && now-move.at < postponeFor {
+			if p := pending(t.Key); p == t || p.Due != 0 && now-move.at < postponeFor {
 				timers = append(timers, p)
 			}
 		}
@@ -150,7 +145,7 @@ func (m *stopMoves) load(rs *run.State) {
 }
 
 // takeInterrupted removes the moves that have lost a timer, and returns them by instrument.
-func (m *stopMoves) takeInterrupted(dropped func(dueTimer) bool) (moves []*stopMove) {
+func (m *stopMoves) takeInterrupted(dropped func(timers.Setting) bool) (moves []*stopMove) {
 	for _, i := range slices.SortedFunc(maps.Keys(m.of), market.Instrument.Compare) {
 		if move := m.of[i]; slices.ContainsFunc(move.timers, dropped) {
 			moves = append(moves, move)
@@ -180,7 +175,7 @@ func (m *stopMoves) save(changes []commit.Entry) []commit.Entry {
 func (m *stopMoves) any() bool { return len(m.of) > 0 }
 
 // awaits reports whether t is a timer of a move.
-func (m *stopMoves) awaits(t dueTimer) bool {
+func (m *stopMoves) awaits(t timers.Setting) bool {
 	for _, move := range m.of {
 		if slices.Contains(move.timers, t) {
 			return true
@@ -190,9 +185,9 @@ func (m *stopMoves) awaits(t dueTimer) bool {
 }
 
 func codeStopMove(c *coding.Coder, move *stopMove) {
-	coding.Sequence(c, &move.timers, func(c *coding.Coder, t *dueTimer) {
-		coding.Text(c, &t.key)
-		coding.Number(c, &t.due)
+	coding.Sequence(c, &move.timers, func(c *coding.Coder, t *timers.Setting) {
+		coding.Text(c, &t.Key)
+		coding.Number(c, &t.Due)
 	})
 	coding.Number(c, &move.at)
 	coding.Number(c, &move.covered)
@@ -203,10 +198,10 @@ func (x *exec) loadStopMoves() { x.stopMoves.load(x.run) }
 
 func (x *exec) hasStopMoves() bool { return x.stopMoves.any() }
 
-func (x *exec) movesStop(t dueTimer) bool { return x.stopMoves.awaits(t) }
+func (x *exec) MovesStop(t timers.Setting) bool { return x.stopMoves.awaits(t) }
 
 // reviewStopMoves precedes a commit.
-func (x *exec) reviewStopMoves(pending func(key string) dueTimer) {
+func (x *exec) reviewStopMoves(pending func(key string) timers.Setting) {
 	x.stopMoves.review(market.StampOf(x.run.Now), pending, x.lacksStop)
 }
 
@@ -250,7 +245,7 @@ func (x *exec) noteCancelsIn(i market.Instrument, d risk.Cause) {
 }
 
 // noteTimer follows the user's After or At.
-func (x *exec) noteTimer(t dueTimer) {
+func (x *exec) noteTimer(t timers.Setting) {
 	if x.stopMoves.watches(x.run) {
 		x.stopMoves.onTimer(x.run, t)
 	}
@@ -278,8 +273,8 @@ func (x *exec) lacksStop(move *stopMove) market.Qty {
 	return min(move.covered, x.run.Blotter.Position(i)*sign-others, x.downtime.position(i)*sign) - stops
 }
 
-// undoStopMoves places the stops again whose timers have ended after a restart without covering the position.
-func (x *exec) undoStopMoves(dropped func(dueTimer) bool) error {
+// UndoStopMoves places the stops again whose timers have ended after a restart without covering the position.
+func (x *exec) UndoStopMoves(dropped func(timers.Setting) bool) error {
 	moves := slices.DeleteFunc(x.stopMoves.takeInterrupted(dropped), x.isOvertaken)
 	if len(moves) == 0 {
 		return nil

@@ -55,7 +55,7 @@ func (c *Context) place(in risk.Intent, o *placeOptions) Decision {
 			return DecisionOf(x.refuseLost(whole))
 		}
 	}
-	c.s.timers.onRequest()
+	c.s.timers.OnRequest()
 	return DecisionOf(c.s.place(&in, o))
 }
 
@@ -141,7 +141,7 @@ func (c *Context) Sell(i market.Instrument, qty market.Qty, options ...PlaceOpti
 
 func (c *Context) trade(i market.Instrument, side market.Side, qty market.Qty, options []PlaceOption) Decision {
 	if qty == 0 && c.valid() {
-		c.s.timers.onEmptyOrder(i, side)
+		c.s.timers.OnEmptyOrder(i, side)
 	}
 	in, o := risk.Intent{Instrument: i, Side: side, Type: market.Market, Qty: qty}, applyOptions(options)
 	if o.price != 0 || o.stop != 0 {

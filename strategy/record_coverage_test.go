@@ -20,6 +20,7 @@ import (
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy/internal/coding"
+	"github.com/failshut/failshut/strategy/internal/timers"
 )
 
 // notCoded lists the fields that are not stored as plain data, and how a replay does without them.
@@ -138,7 +139,7 @@ func TestEveryFieldIsRecorded(t *testing.T) {
 	for kind, payload := range map[messageKind]any{
 		gotState: filled[feeds.StateChange](t), gotStatus: filled[feeds.StatusChange](t), gotOrder: new(filled[orders.Event](t)),
 		gotAgain: filled[Untold](t), gotRestored: filled[State](t), gotGate: filled[Gate](t), gotAction: filled[restatement](t),
-		gotActionDue: filled[market.CorporateAction](t), gotTimer: filled[tick](t), gotGoalTimer: filled[goalKey](t),
+		gotActionDue: filled[market.CorporateAction](t), gotTimer: filled[timers.Tick](t), gotGoalTimer: filled[goalKey](t),
 		gotRefusalsDue: filled[refusalKey](t),
 	} {
 		roundTrip(t, Message{kind: kind, seq: 5, payload: payload}, message)

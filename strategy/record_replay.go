@@ -21,6 +21,7 @@ import (
 	"github.com/failshut/failshut/internal/util/commit"
 	"github.com/failshut/failshut/strategy/internal/codec"
 	"github.com/failshut/failshut/strategy/internal/coding"
+	"github.com/failshut/failshut/strategy/internal/timers"
 )
 
 func init() { replay.Register(runReplay) }
@@ -296,7 +297,7 @@ func (ts *replayedTimers) expects(m *Message) bool {
 	if m.kind != gotTimer {
 		return true
 	}
-	key := timerKey(m.payload.(tick).key)
+	key := timers.ActorKey(m.payload.(timers.Tick).Key)
 	t := ts.byKey[key]
 	if t == nil || t.own || t.message.payload != m.payload {
 		return false

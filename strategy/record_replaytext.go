@@ -13,6 +13,7 @@ import (
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/timers"
 )
 
 const (
@@ -42,9 +43,9 @@ func (p *replayer) describe(e *recordedEvent) replay.Event {
 }
 
 // showBars adds the bars that a handler receives to the description of the current event.
-func (s *shell) showBars(bars ...feeds.Bar) {
+func (s *shell) showBars(list ...feeds.Bar) {
 	e := s.tape.(*replayer).event
-	e.bars = append(e.bars, bars...)
+	e.bars = append(e.bars, list...)
 	e.bars = e.bars[max(0, len(e.bars)-maxShownBars):]
 }
 
@@ -154,8 +155,8 @@ func payloadText(m *Message) string {
 		return fmt.Sprintf("start with %d open orders", len(x.Working))
 	case Gate:
 		return strings.TrimSpace(fmt.Sprint("trading mode of ", cmp.Or(x.Instrument.String(), "all instruments"), " ", x.Mode, " ", x.Why))
-	case tick:
-		return fmt.Sprintf("timer %q", x.key)
+	case timers.Tick:
+		return fmt.Sprintf("timer %q", x.Key)
 	case restatement:
 		return fmt.Sprint("corporate action ", x.Instrument)
 	case market.CorporateAction:

@@ -11,6 +11,7 @@ import (
 	"github.com/failshut/failshut/strategy/internal/blotter"
 	"github.com/failshut/failshut/strategy/internal/coding"
 	"github.com/failshut/failshut/strategy/internal/orderkey"
+	"github.com/failshut/failshut/strategy/internal/timers"
 )
 
 // messageTags gives the stored number of each kind of message. Only append to it. Tag 0 stands for
@@ -83,7 +84,7 @@ func codePayload(c *coding.Coder, m *Message) {
 	case gotActionDue:
 		boxed(c, &m.payload, (*coding.Coder).Action)
 	case gotTimer:
-		boxed(c, &m.payload, codeTick)
+		boxed(c, &m.payload, timers.CodeTick)
 	case gotGoalTimer:
 		boxed(c, &m.payload, codeGoalKey)
 	case gotRefusalsDue:
@@ -214,12 +215,6 @@ func codeRestatement(c *coding.Coder, r *restatement) {
 	coding.Number(c, &r.held.Before)
 	coding.Number(c, &r.held.After)
 	coding.Number(c, &r.held.Fraction)
-}
-
-func codeTick(c *coding.Coder, t *tick) {
-	coding.Text(c, &t.key)
-	coding.Number(c, &t.due)
-	coding.Number(c, &t.period)
 }
 
 func codeGoalKey(c *coding.Coder, k *goalKey) {

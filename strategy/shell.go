@@ -10,10 +10,12 @@ import (
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/internal/util/cyclemap"
 	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/strategy/internal/bars"
 	"github.com/failshut/failshut/strategy/internal/blotter"
 	"github.com/failshut/failshut/strategy/internal/goroutine"
 	"github.com/failshut/failshut/strategy/internal/orderkey"
 	"github.com/failshut/failshut/strategy/internal/run"
+	"github.com/failshut/failshut/strategy/internal/timers"
 )
 
 // ErrMissed is the exit error of a strategy that missed an order event. The restart recovers the
@@ -34,8 +36,8 @@ type shell struct {
 	run     run.State
 	exec    *exec
 	equity  blotter.Equity
-	bars    bars
-	timers  timers
+	bars    bars.Set
+	timers  timers.Set
 	signals signals
 	async   async
 	commits commits
@@ -160,7 +162,7 @@ func (s *shell) receive(m *Message) error {
 	}
 	if err == nil && s.run.CommitsState() {
 		err = s.commits.release()
-		s.bars.reviewShortage()
+		s.bars.ReviewShortage()
 	}
 	if err != nil {
 		return s.failedAt(m.kind, err)
@@ -228,7 +230,7 @@ func (s *shell) dispatch(m *Message) error {
 			return fmt.Errorf("%w: the order manager sent events up to number %d, but the strategy received only up to %d", ErrMissed, m.seq, s.seq)
 		}
 	case gotTimer:
-		return s.timers.onTick(m.payload.(tick))
+		return s.timers.OnTick(m.payload.(timers.Tick))
 	case gotGate:
 		s.exec.gateChanged()
 		return s.onGate(m.payload.(Gate))
@@ -324,8 +326,8 @@ func (s *shell) begin(state State, snapshot []byte) error {
 	}
 	if s.run.CommitsState() {
 		snapshot = s.commits.load()
-		s.bars.load(s.why == WhyCrash)
-		s.timers.load(snapshot != nil)
+		s.bars.Load(s.why == WhyCrash)
+		s.timers.Load(snapshot != nil)
 		s.exec.loadWaited()
 		s.exec.adoptSentOrders(untold)
 		s.exec.loadLateness()
@@ -350,7 +352,7 @@ func (s *shell) begin(state State, snapshot []byte) error {
 	})
 	s.run.Startup.Advance(run.PhaseAnnouncing)
 	if err == nil {
-		err = s.bars.checkLengths()
+		err = s.bars.CheckLengths()
 	}
 	if err != nil {
 		return err

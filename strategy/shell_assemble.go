@@ -1,9 +1,13 @@
 package strategy
 
 import (
+	"reflect"
+
 	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/strategy/internal/bars"
 	"github.com/failshut/failshut/strategy/internal/blotter"
 	"github.com/failshut/failshut/strategy/internal/run"
+	"github.com/failshut/failshut/strategy/internal/timers"
 )
 
 // This file builds the components from Config.
@@ -16,8 +20,8 @@ func (s *shell) assemble() {
 	rs.Blotter = blotter.New(blotter.Recovered{}, rs.Contract)
 	s.equity = blotter.NewEquity(s.equityConfig(), rs.Blotter)
 	s.exec = newExec(rs, s.execConfig(), s, &s.equity)
-	s.bars = newBars(rs, s.barsConfig(), s)
-	s.timers = newTimers(rs, s.timersConfig(), s.deliverTimer, &s.bars, s.commits.attempt, s.exec)
+	s.bars = bars.New(rs, s.barsConfig(), s)
+	s.timers = timers.New(rs, s.timersConfig(), s.deliverTimer, &s.bars, s.commits.attempt, s.exec)
 	s.commits = newCommits(rs, &s.self, s.user, s, s.why == WhyCrash)
 	s.async = newAsync(rs, &s.cfg, &s.self, s)
 	s.signals = newSignals(rs, &s.cfg, &s.self, s.on.signal != nil, s.deliverSignal)
@@ -81,25 +85,26 @@ func (s *shell) execConfig() *execConfig {
 	return cfg
 }
 
-func (s *shell) barsConfig() barsConfig {
+func (s *shell) barsConfig() bars.Config {
 	c := &s.cfg
-	cfg := barsConfig{
+	cfg := bars.Config{
 		Interval: c.BarInterval, MidBars: c.MidBars, Warmup: c.Warmup, WarmupUntil: c.WarmupUntil, Actions: c.Actions,
 		Backfill: c.Backfill, Wants: c.Interest.Wants, LacksBars: c.Events.LacksBars,
-		HasOnBar: s.on.bar != nil, HasOnBars: s.on.bars != nil, User: s.user,
+		HasOnBar: s.on.bar != nil, HasOnBars: s.on.bars != nil,
+		Indicators: &userIndicators{user: reflect.ValueOf(s.user)},
 	}
 	for _, long := range c.LongWarmup {
-		cfg.LongWarmup = append(cfg.LongWarmup, longBars(long))
+		cfg.LongWarmup = append(cfg.LongWarmup, bars.LongBars(long))
 	}
-	cfg.Series = make(map[market.Instrument]barSeries, len(c.Series))
+	cfg.Series = make(map[market.Instrument]bars.FileSeries, len(c.Series))
 	for i, series := range c.Series {
-		cfg.Series[i] = barSeries(series)
+		cfg.Series[i] = bars.FileSeries(series)
 	}
 	return cfg
 }
 
-func (s *shell) timersConfig() timersConfig {
-	return timersConfig{
+func (s *shell) timersConfig() timers.Config {
+	return timers.Config{
 		Horizon: s.cfg.Horizon, WarmupUntil: s.cfg.WarmupUntil,
 		HasOnTimer: s.on.timer != nil, HandlesOrders: s.on.fill != nil || s.on.order != nil,
 	}

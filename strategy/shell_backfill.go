@@ -10,8 +10,10 @@ import (
 	"github.com/failshut/failshut/mailbox"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
+	"github.com/failshut/failshut/strategy/internal/bars"
 	"github.com/failshut/failshut/strategy/internal/blotter"
 	"github.com/failshut/failshut/strategy/internal/run"
+	"github.com/failshut/failshut/strategy/internal/timers"
 )
 
 // This file waits for the venue's past bars. Brackets are managed meanwhile, but no handler runs
@@ -38,7 +40,7 @@ type heldMessage struct {
 // heldInput is what has arrived during the wait.
 type heldInput struct {
 	data     []heldMessage // the zero Message where a later one has replaced it
-	stale    []heldMessage // the data before bars.staleUntil, once the wait is over
+	stale    []heldMessage // the data before bars.StaleUntil, once the wait is over
 	latest   map[mailbox.Key]int
 	replaced int
 	wakeups  []heldMessage // announce what waits outside the mailbox
@@ -144,7 +146,7 @@ func (s *shell) HeldSince() int64 { return s.warmup.heldSince.Load() }
 // publishHeld updates HeldSince.
 func (s *shell) publishHeld() { s.warmup.heldSince.Store(s.warmup.held.oldest()) }
 
-// staleBarData yields what the stale messages contribute to bars; see bars.takeStale.
+// staleBarData yields what the stale messages contribute to bars; see bars.TakeStale.
 func (s *shell) staleBarData(yield func(uint16, feeds.Event) bool) {
 	for n := range s.warmup.held.stale {
 		var e feeds.Event
@@ -173,8 +175,8 @@ func (s *shell) replayStale() error {
 	s.publishHeld()
 	m := &h.stale[0].Message
 	h.stale = h.stale[1:]
-	if s.run.Stored.Get(barCursorKey) != nil {
-		if err := s.catchUpTo(m.quote.Recv); err != nil {
+	if s.bars.HasCursor() {
+		if err := s.CatchUpTo(m.quote.Recv); err != nil {
 			return err
 		}
 		defer s.run.EnterSource(s.run.EnterSource(run.SourceMissed))
@@ -185,7 +187,7 @@ func (s *shell) replayStale() error {
 // gatherBars is the rest of beginWarmup for a run with Config.Commits.
 func (s *shell) gatherBars() error {
 	s.warmup.cut = market.StampOf(s.run.Now)
-	requests, err := s.bars.gather()
+	requests, err := s.bars.Gather()
 	switch {
 	case err != nil:
 		return err
@@ -238,7 +240,7 @@ func (s *shell) pollBackfill() error {
 func (s *shell) feedBeganLate() bool {
 	w := &s.warmup
 	silence := time.Duration(w.held.firstData(market.StampOf(s.run.Now)) - w.cut)
-	return s.run.ExitsDuringBackfill() && w.held.extensions < maxExtensions && s.bars.lostIn(silence)
+	return s.run.ExitsDuringBackfill() && w.held.extensions < maxExtensions && s.bars.LostIn(silence)
 }
 
 // feedWasLost reports whether a feed has returned from an outage since the load began.
@@ -250,7 +252,7 @@ func (s *shell) feedWasLost() bool {
 func (s *shell) loadUntil(cut market.Timestamp, answers []backfill.Series) {
 	s.warmup.cut = cut
 	s.warmup.bars.clear()
-	s.cfg.Backfill.Load(s.bars.askAgain(answers, cut))
+	s.cfg.Backfill.Load(s.bars.AskAgain(answers, cut))
 }
 
 func (s *shell) endWait(answers []backfill.Series) error {
@@ -269,25 +271,25 @@ func (s *shell) replayMerged(answers []backfill.Series) error {
 	late := s.run.Startup.BarsLate()
 	s.run.Startup.BeginWarming()
 	s.publishHeld()
-	s.bars.takeBackfill(answers)
-	s.bars.reportGaps()
+	s.bars.TakeBackfill(answers)
+	s.bars.ReportGaps()
 	if late {
-		s.bars.noteOverdue()
+		s.bars.NoteOverdue()
 	}
-	if until := s.bars.staleUntil(); until > w.cut || w.held.returned != 0 && s.run.RefillsBars() {
+	if until := s.bars.StaleUntil(); until > w.cut || w.held.returned != 0 && s.run.RefillsBars() {
 		w.cut = until
 		w.held.splitAt(until)
 	}
-	if err := s.bars.takeStale(s.staleBarData); err != nil {
+	if err := s.bars.TakeStale(s.staleBarData); err != nil {
 		return err
 	}
-	s.run.Startup.ReplayAt(s.bars.plan())
+	s.run.Startup.ReplayAt(s.bars.Plan())
 	if len(s.cfg.Warmup) > 0 && !s.run.Startup.HasState() {
 		s.loadEvents()
-		s.run.Startup.ReplayAt(min(s.run.Startup.ReplayTime(), timeOf(w.events[0])))
+		s.run.Startup.ReplayAt(min(s.run.Startup.ReplayTime(), bars.TimeOf(w.events[0])))
 	}
 	w.loaded = true
-	s.timers.rewindSessions()
+	s.timers.RewindSessions()
 	s.planCatchUp()
 	return s.continueWarmup()
 }
@@ -305,7 +307,7 @@ func (s *shell) hold(m *Message) (held bool, err error) {
 				w.overdue.noteEvent(blotter.Untold{m.seq, *m.payload.(*orders.Event)}, market.StampOf(s.run.Now))
 			}
 		case gotBarClose:
-			if err := s.timers.fireSessions(); err != nil {
+			if err := s.timers.FireSessions(); err != nil {
 				return true, err
 			}
 			return true, s.reviewOpening()
@@ -324,7 +326,7 @@ func (s *shell) hold(m *Message) (held bool, err error) {
 	case gotSignals, gotArrivals, gotCallDue, gotRefusalsDue:
 		w.held.wakeups = append(w.held.wakeups, heldMessage{*m, s.run.Instant})
 	case gotTimer: // as a timer, so that it can still be replaced
-		s.self.After(timerKey(m.payload.(tick).key), backfillPoll, *m)
+		s.timers.Postpone(m.payload.(timers.Tick), backfillPoll)
 	case gotAgain:
 		w.untold = append(w.untold, blotter.Untold(m.payload.(Untold)))
 	case gotBarTimer, gotBarClose, gotWarmupOver: // the end of the replay sets the timers again
@@ -361,21 +363,21 @@ func (s *shell) releaseHeld() error {
 
 // stopBars follows the last message of a run. The runtime's bars are intact after a handler's panic.
 func (s *shell) stopBars() {
-	s.bars.blameWarmup()
-	s.bars.storeOpen()
+	s.bars.BlameWarmup()
+	s.bars.StoreOpen()
 }
 
-// onPastAction delivers a corporate action among past bars. A new one has come after the last commit.
-func (s *shell) onPastAction(a market.CorporateAction, isNew bool) error {
+// OnPastAction delivers a corporate action among past bars. A new one has come after the last commit.
+func (s *shell) OnPastAction(a market.CorporateAction, isNew bool) error {
 	if isNew {
 		s.exec.restateStored(a)
 		defer s.run.EnterOrigin(s.run.EnterOrigin(run.FromNewAction))
 	} else if s.run.Startup.HasState() {
 		return nil
 	}
-	return s.deliverAction(a)
+	return s.DeliverAction(a)
 }
 
-func (s *shell) attempt(id string) bool { return s.commits.attempt(id) }
+func (s *shell) Attempt(id string) bool { return s.commits.attempt(id) }
 
-func (s *shell) applyMissed() { s.exec.applyMissed() }
+func (s *shell) ApplyMissed() { s.exec.applyMissed() }

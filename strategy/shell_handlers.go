@@ -6,6 +6,7 @@ import (
 	"github.com/failshut/failshut/strategy/internal/goroutine"
 	"github.com/failshut/failshut/strategy/internal/orderkey"
 	"github.com/failshut/failshut/strategy/internal/run"
+	"github.com/failshut/failshut/strategy/internal/timers"
 )
 
 // contextRingSize is the number of handler calls after which a Context is reused.
@@ -38,7 +39,7 @@ func (s *shell) handleRoot(call func(c *Context) error) error {
 	}
 	err := s.settle()
 	if s.run.CommitsState() && err == nil && s.run.Root.IsBars() {
-		s.timers.afterBar()
+		s.timers.AfterBar()
 		return s.commits.afterBar()
 	}
 	return err
@@ -151,7 +152,7 @@ func (s *shell) deliverOrder(e OrderEvent) error {
 	return s.call(func(c *Context) error { return h.OnOrder(c, e) })
 }
 
-func (s *shell) deliverTimer(r orderkey.Root, t timerCall) error {
+func (s *shell) deliverTimer(r orderkey.Root, t timers.Call) error {
 	if t.Missed == 0 || !t.Session.Close.IsZero() { // a repeating timer that has skipped ticks stands for the latest
 		s.run.DateEvent(&r, run.TimerEvent, t.Due)
 	}

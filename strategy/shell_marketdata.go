@@ -9,6 +9,7 @@ import (
 	"github.com/failshut/failshut/actors"
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/strategy/internal/bars"
 	"github.com/failshut/failshut/strategy/internal/orderkey"
 )
 
@@ -50,8 +51,8 @@ func (s *shell) onTrade(m *Message) error {
 	if !s.cfg.Interest.Wants(feeds.Trades, t.Instrument) {
 		return nil
 	}
-	if s.bars.wanted() && !s.cfg.MidBars {
-		if err := s.bars.addTrade(m.place, new(m.trade())); err != nil {
+	if s.bars.Wanted() && !s.cfg.MidBars {
+		if err := s.bars.AddTrade(m.place, new(m.trade())); err != nil {
 			return err
 		}
 	}
@@ -69,7 +70,7 @@ func (s *shell) onTrade(m *Message) error {
 func (s *shell) onMid(m *Message) error {
 	s.run.Read = m.quote.Mono
 	s.recordPos(m, m.quote.Pos)
-	if err := s.bars.addTrade(m.place, new(m.trade())); err != nil {
+	if err := s.bars.AddTrade(m.place, new(m.trade())); err != nil {
 		return err
 	}
 	return s.retryGoals(m)
@@ -109,10 +110,10 @@ func (s *shell) onQuote(m *Message) error {
 func (s *shell) onState(m Message) error {
 	e := m.payload.(feeds.StateChange)
 	s.recordPos(&m, e.Pos)
-	if err := s.bars.onFeedState(m.place, &e); err != nil {
+	if err := s.bars.OnFeedState(m.place, &e); err != nil {
 		return err
 	}
-	s.bars.trackFeed(m.place, m.live, cmp.Or(e.Recv, market.StampOf(s.run.Now)))
+	s.bars.TrackFeed(m.place, m.live, cmp.Or(e.Recv, market.StampOf(s.run.Now)))
 	h := s.on.feedState
 	if h == nil {
 		return nil
@@ -162,7 +163,7 @@ func (s *shell) ReceiveBar(c *actors.Context[Message], b *feeds.Bar) error {
 	s.run.Read, s.run.OnBars = b.Mono, !s.run.Source.Replayed()
 	s.recordStreamPos(s.streamOf(0, *place, false), b.Pos)
 	var err error
-	if !s.exec.hasBrackets() && s.bars.bypass() {
+	if !s.exec.hasBrackets() && s.bars.Bypass() {
 		s.run.Root.SetBar(s.cfg.Incarnation, 0, *place, b)
 		if err = s.handleRoot(func(c *Context) error { return s.on.bar.OnBar(c, *b) }); err == nil {
 			err = s.exec.advanceGoals(b.Instrument)
@@ -193,22 +194,22 @@ func (s *shell) onBar(m *Message) error {
 
 // takeBar passes on a bar from the feed, unless warm-up has supplied it.
 func (s *shell) takeBar(place uint16, b *feeds.Bar) error {
-	if s.bars.covers(place, b.End) {
+	if s.bars.Covers(place, b.End) {
 		return nil
 	}
 	if s.exec.hasBrackets() {
 		s.exec.onBar(b)
 	}
-	return s.bars.addBar(place, b)
+	return s.bars.AddBar(place, b)
 }
 
 // onBarClose delivers the session timers that are due, and the bars if no market data has done so
 // yet. The orders that wait for the open follow.
 func (s *shell) onBarClose() error {
-	if err := s.timers.fireSessions(); err != nil {
+	if err := s.timers.FireSessions(); err != nil {
 		return err
 	}
-	if err := s.bars.onDeadline(); err != nil {
+	if err := s.bars.OnDeadline(); err != nil {
 		return err
 	}
 	if err := s.pollRefill(); err != nil {
@@ -217,19 +218,19 @@ func (s *shell) onBarClose() error {
 	return s.reviewOpening()
 }
 
-// reviewOpening advances the orders that wait for the open. It must follow timers.fireSessions.
+// reviewOpening advances the orders that wait for the open. It must follow timers.FireSessions.
 func (s *shell) reviewOpening() error {
-	return s.exec.reviewWaited(s.timers.sessionIsDue())
+	return s.exec.reviewWaited(s.timers.SessionIsDue())
 }
 
-// callOnBar handles the bar that s.root identifies. A strategy without OnBar receives it as a trade.
-func (s *shell) callOnBar(b feeds.Bar) error {
+// CallOnBar handles the bar that s.root identifies. A strategy without OnBar receives it as a trade.
+func (s *shell) CallOnBar(b feeds.Bar) error {
 	if s.run.Replaying {
 		s.showBars(b)
 	}
 	s.exec.noteBar(&b)
 	err := s.handleData(b.Instrument, func(c *Context) error {
-		s.bars.dateCall(b.End)
+		s.bars.DateCall(b.End)
 		if s.on.bar != nil {
 			return s.on.bar.OnBar(c, b)
 		}
@@ -250,28 +251,28 @@ func (s *shell) recordBar(b *feeds.Bar) {
 	}
 }
 
-// callOnBars handles the bars that s.root identifies.
-func (s *shell) callOnBars(step []placedBar) error {
-	bars := make([]feeds.Bar, len(step))
+// CallOnBars handles the bars that s.root identifies.
+func (s *shell) CallOnBars(step []bars.Placed) error {
+	list := make([]feeds.Bar, len(step))
 	for n := range step {
-		bars[n] = step[n].bar
-		s.exec.noteBar(&bars[n])
+		list[n] = step[n].Bar
+		s.exec.noteBar(&list[n])
 	}
 	if s.run.Replaying && s.on.bar == nil {
-		s.showBars(bars...)
+		s.showBars(list...)
 	}
 	err := s.handleRoot(func(c *Context) error {
-		if len(bars) > 0 {
-			s.bars.dateCall(bars[0].End)
+		if len(list) > 0 {
+			s.bars.DateCall(list[0].End)
 		}
-		return s.on.bars.OnBars(c, bars)
+		return s.on.bars.OnBars(c, list)
 	})
 	if err != nil || s.on.bar != nil {
 		return err
 	}
 	for n := range step {
-		s.recordBar(&step[n].bar)
-		if err := s.exec.advanceGoals(step[n].bar.Instrument); err != nil {
+		s.recordBar(&step[n].Bar)
+		if err := s.exec.advanceGoals(step[n].Bar.Instrument); err != nil {
 			return err
 		}
 	}
@@ -381,7 +382,7 @@ func (s *shell) onGap(m Message) error {
 	s.run.Gapped[m.key()] = true
 	s.scheduleResend(resendDelay)
 	if !m.book {
-		s.bars.onGap(m.place)
+		s.bars.OnGap(m.place)
 	}
 	h := s.on.feedState
 	if h == nil {
@@ -432,8 +433,8 @@ func (s *shell) receivesData(i market.Instrument) (quotes, anyData bool) {
 // closing at once would leave out trades that are still in the mailbox.
 func (s *shell) queueBarClose() {
 	if s.self.tellSelf(Message{kind: gotBarClose, book: true}) != nil {
-		s.bars.retryClose(resendDelay)
+		s.bars.RetryClose(resendDelay)
 		return
 	}
-	s.bars.closeQueued()
+	s.bars.CloseQueued()
 }

@@ -48,7 +48,7 @@ func (s *shell) deliverEvent(e *orders.Event, n uint64, fill bool) error {
 		s.run.Uncommitted.Need(run.CommitAfterOrders)
 	}
 	err := s.callOnEvent(r, e, fill)
-	if err == nil && len(s.run.Submitted) == 0 && s.timers.lostAtClose(e) {
+	if err == nil && len(s.run.Submitted) == 0 && s.timers.LostAtClose(e) {
 		return s.exec.redoExit(e)
 	}
 	return err
@@ -197,7 +197,7 @@ func (s *shell) onAction(r restatement) error {
 		return nil
 	}
 	s.exec.onAction(a, r.held)
-	s.bars.restate(a)
+	s.bars.Restate(a)
 	if r.held.Fraction != 0 && s.self.tellSelf(Message{kind: gotActionDue, payload: a}) == nil {
 		return nil // after the fill that closes the fraction
 	}
@@ -205,13 +205,13 @@ func (s *shell) onAction(r restatement) error {
 }
 
 func (s *shell) onActionDue(a market.CorporateAction) error {
-	if err := s.deliverAction(a); err != nil {
+	if err := s.DeliverAction(a); err != nil {
 		return err
 	}
 	return s.saveSnapshot() // an older one has the old units
 }
 
-func (s *shell) deliverAction(a market.CorporateAction) error {
+func (s *shell) DeliverAction(a market.CorporateAction) error {
 	h := s.on.action
 	if h == nil {
 		return nil
@@ -234,8 +234,8 @@ func (s *shell) replayActions() error {
 		if _, mine := s.run.Places[a.Instrument]; !mine {
 			continue
 		}
-		s.bars.restate(a)
-		if err := s.deliverAction(a); err != nil {
+		s.bars.Restate(a)
+		if err := s.DeliverAction(a); err != nil {
 			return err
 		}
 	}

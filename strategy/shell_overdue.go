@@ -9,6 +9,7 @@ import (
 	"github.com/failshut/failshut/strategy/internal/blotter"
 	"github.com/failshut/failshut/strategy/internal/orderkey"
 	"github.com/failshut/failshut/strategy/internal/run"
+	"github.com/failshut/failshut/strategy/internal/timers"
 )
 
 // This file lets a strategy reduce its positions while its past bars are overdue.
@@ -52,7 +53,7 @@ func (s *shell) onOverdue() error {
 		return nil
 	}
 	s.run.Startup.Advance(run.PhaseOverdue)
-	if !s.run.Exposed() || s.bars.hasNewSplit() { // only the bars can place a split, which the stored state predates
+	if !s.run.Exposed() || s.bars.HasNewSplit() { // only the bars can place a split, which the stored state predates
 		return nil
 	}
 	s.run.Log.Warn("past bars are overdue; until they have loaded, order events and timers can reduce positions", "event", "warmup")
@@ -63,7 +64,7 @@ func (s *shell) onOverdue() error {
 	}
 	s.planMissed(s.warmup.untold, nil, false)
 	s.restoreRequests()
-	s.timers.resume()
+	s.timers.Resume()
 	return inTurn(func() error { return s.deliverOrderEvents(run.Never) }, s.undoStopMoves, s.resumeTargets, s.releaseRefusals)
 }
 
@@ -91,14 +92,14 @@ func (s *shell) releaseRefusals() error {
 // endReducing precedes the replay of the bars, which is committed as a whole.
 func (s *shell) endReducing() error {
 	s.warmup.overdue.exits = s.exec.exitsSince(s.warmup.overdue.since)
-	s.timers.endEarly()
+	s.timers.EndEarly()
 	return s.commits.interrupt()
 }
 
 // finishCatchUp is the second part of the catch-up. It follows the replay.
 func (s *shell) finishCatchUp() error {
-	s.timers.restoreSessions()
-	if err := s.catchUpTo(s.bars.tradesFrom()); err != nil {
+	s.timers.RestoreSessions()
+	if err := s.CatchUpTo(s.bars.TradesFrom()); err != nil {
 		return err
 	}
 	s.exec.mergeMissed(s.warmup.overdue.exits)
@@ -106,11 +107,11 @@ func (s *shell) finishCatchUp() error {
 		return err
 	}
 	s.run.ForgetStored()
-	return s.timers.repeatEarly()
+	return s.timers.RepeatEarly()
 }
 
 // deliverEarlyTimer calls OnTimer without bars.
-func (s *shell) deliverEarlyTimer(r orderkey.Root, t timerCall) error {
+func (s *shell) deliverEarlyTimer(r orderkey.Root, t timers.Call) error {
 	o := &s.warmup.overdue
 	var outcome timerOutcome
 	err := s.handle(r, func(c *Context) error {
@@ -123,7 +124,7 @@ func (s *shell) deliverEarlyTimer(r orderkey.Root, t timerCall) error {
 		return s.on.timer.OnTimer(c, Timer(t))
 	})
 	if outcome == timerIdle || outcome == timerWithheld {
-		s.timers.keepEarly(r, t)
+		s.timers.KeepEarly(r, t)
 	}
 	return err
 }

@@ -9,6 +9,8 @@ import (
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/bars"
+	"github.com/failshut/failshut/strategy/internal/timers"
 )
 
 // Package strategytest calls the methods in this file to compare a restart with a pause. They must not
@@ -55,16 +57,16 @@ func (l watchedLog) Put(changes []commit.Entry) {
 
 // OpenBars returns a copy of the unfinished bars for RewindBars, or nil if the strategy has no bars.
 func (s *shell) OpenBars() any {
-	if !s.bars.wanted() {
+	if !s.bars.Wanted() {
 		return nil
 	}
-	return s.bars.copyOpen()
+	return s.bars.CopyOpen()
 }
 
 // RewindBars removes the data since the copy was made from the bars that end after the given time.
 func (s *shell) RewindBars(open any, after market.Timestamp) {
-	if slots, ok := open.([][]barSlot); ok && s.run.Startup.Attached() {
-		s.bars.rewindOpen(slots, after)
+	if slots, ok := open.(bars.OpenSlots); ok && s.run.Startup.Attached() {
+		s.bars.RewindOpen(slots, after)
 	}
 }
 
@@ -75,13 +77,13 @@ func (s *shell) RoleOf(i market.Instrument, order risk.Cause) (rest, exit bool) 
 
 // Retain returns what remains of m if it arrives in a pause. Market data is lost, except that with
 // bars set it still counts for the bars.
-func (s *shell) Retain(m Message, bars bool) (Message, bool) {
+func (s *shell) Retain(m Message, list bool) (Message, bool) {
 	switch m.kind {
 	case gotTrade:
 		m.kind = gotMid
-		return m, bars && s.bars.wanted() && !s.cfg.MidBars
+		return m, list && s.bars.Wanted() && !s.cfg.MidBars
 	case gotBar, gotMid:
-		return m, bars
+		return m, list
 	case gotQuote, gotBook, gotState, gotStatus, gotGate:
 		return m, false
 	case gotGoalTimer:
@@ -100,7 +102,7 @@ func (s *shell) EndPause(c *actors.Context[Message], retained []Message, unsent 
 	for _, m := range retained {
 		switch m.kind {
 		case gotTimer: // an earlier handler may still stop it
-			c.After(timerKey(m.payload.(tick).key), 0, m)
+			c.After(timers.ActorKey(m.payload.(timers.Tick).Key), 0, m)
 		case gotBarClose: // must follow RewindBars
 			others = append(others, Message{kind: gotBarTimer})
 		case gotOrder, gotRestored:

@@ -11,6 +11,7 @@ import (
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/strategy/internal/goroutine"
 	"github.com/failshut/failshut/strategy/internal/run"
+	"github.com/failshut/failshut/strategy/internal/timers"
 )
 
 // This file rebuilds the plain fields of a strategy whose Saved state was restored, such as its indicators.
@@ -28,7 +29,7 @@ var errRebuildChangedState = errors.New("the replay of past bars has changed the
 func (s *shell) planRebuild() {
 	_, saved := s.user.(embedsSaved)
 	switch {
-	case !saved || !s.run.WarmsBesideSaved() || !s.bars.wanted() || declaresRestore(reflect.TypeOf(s.user).Elem()):
+	case !saved || !s.run.WarmsBesideSaved() || !s.bars.Wanted() || declaresRestore(reflect.TypeOf(s.user).Elem()):
 	case s.failedRebuilds() >= maxFailedRebuilds:
 		s.run.Startup.SetRebuild(run.RebuildFailed)
 		s.run.Log.Warn("past bars are not replayed, because that has crashed the strategy; fields outside State start empty",
@@ -53,7 +54,7 @@ func (s *shell) failedRebuilds() int {
 // replayBatch delivers a batch of the data before the start, and reports whether there is more. The
 // rebuild precedes the first one.
 func (s *shell) replayBatch(start market.Timestamp) (more bool, err error) {
-	s.bars.beginCounting()
+	s.bars.BeginCounting()
 	if s.run.Startup.RebuildState() == run.RebuildDue {
 		if err := s.rebuild(); err != nil {
 			return false, err
@@ -65,8 +66,8 @@ func (s *shell) replayBatch(start market.Timestamp) (more bool, err error) {
 // rebuild runs within one message, so that no real event meets the changed State.
 func (s *shell) rebuild() error {
 	defer s.run.Startup.SetRebuild(run.RebuildDone)
-	defer s.bars.endHandled()
-	first, last := s.bars.beginHandled()
+	defer s.bars.EndHandled()
+	first, last := s.bars.BeginHandled()
 	if first == run.Never {
 		return nil
 	}
@@ -77,7 +78,7 @@ func (s *shell) rebuild() error {
 	before = bytes.Clone(before)
 	s.cfg.Commits.Put([]commit.Entry{{Key: rebuildKey, Value: make([]byte, s.failedRebuilds()+1)}})
 	undo := s.user.(embedsSaved).checkpoint()
-	if err := s.repeatHandled(s.timers.handledSessions(first, last), undo); err != nil {
+	if err := s.repeatHandled(s.timers.HandledSessions(first, last), undo); err != nil {
 		return err
 	}
 	after, _, err := s.takeSnapshot()
@@ -93,7 +94,7 @@ func (s *shell) rebuild() error {
 }
 
 // repeatHandled calls the handlers, and then puts State back. It does so after a panic too, for OnStop.
-func (s *shell) repeatHandled(sessions []sessionTimer, undo undo) error {
+func (s *shell) repeatHandled(sessions []timers.SessionTimer, undo undo) error {
 	s.flush()
 	defer s.exec.replaceEvents(s.exec.takeEvents()) // those about real orders wait for the real State
 	defer s.run.Startup.ReplayAt(s.run.Startup.ReplayTime())
@@ -104,12 +105,12 @@ func (s *shell) repeatHandled(sessions []sessionTimer, undo undo) error {
 	defer s.muteHandles(0)
 	for {
 		var err error
-		switch bar := s.bars.nextHandled(); {
-		case len(sessions) > 0 && sessions[0].due < bar:
-			err = s.timers.repeatSession(&sessions[0])
+		switch bar := s.bars.NextHandled(); {
+		case len(sessions) > 0 && sessions[0].Due < bar:
+			err = s.timers.RepeatSession(&sessions[0])
 			sessions = sessions[1:]
 		case bar != run.Never:
-			err = s.bars.deliverHandled(s.repeatBar, s.repeatBars)
+			err = s.bars.DeliverHandled(s.repeatBar, s.repeatBars)
 		default:
 			return nil
 		}

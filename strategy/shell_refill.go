@@ -22,10 +22,10 @@ func (s *shell) pollRefill() error {
 	if !s.run.Outages.Any() || !s.run.Startup.IsLive() {
 		return nil
 	}
-	defer s.bars.scheduleRefill()
+	defer s.bars.ScheduleRefill()
 	load := s.run.Outages.CurrentLoad()
 	if load == nil {
-		if load = s.bars.beginLoad(); load == nil {
+		if load = s.bars.BeginLoad(); load == nil {
 			return nil
 		}
 		if len(load.Requests) > 0 {
@@ -35,10 +35,10 @@ func (s *shell) pollRefill() error {
 		}
 	}
 	switch {
-	case !s.bars.isSettled():
+	case !s.bars.IsSettled():
 	case len(load.Requests) > 0:
 		return s.pollLoad()
-	case s.bars.withholdsLoaded():
+	case s.bars.WithholdsLoaded():
 		return s.refill(nil)
 	default:
 		s.run.Outages.EndLoad()
@@ -72,7 +72,7 @@ func (s *shell) refill(answers []backfill.Series) error {
 	}
 	s.run.Startup.BeginRefill()
 	s.run.Date = run.EventDate{} // another feed's bars with the same end were fresh
-	first := s.bars.planRefill(answers)
+	first := s.bars.PlanRefill(answers)
 	var fills []blotter.Untold
 	for _, f := range s.run.Outages.FillsSince(first) {
 		fills = append(fills, f.Untold)
@@ -80,20 +80,20 @@ func (s *shell) refill(answers []backfill.Series) error {
 			s.exec.noteTargetFill(&f.Event)
 		}
 	}
-	s.planMissed(fills, s.bars.newActions(), true)
+	s.planMissed(fills, s.bars.NewActions(), true)
 	if err := inTurn(s.deliverMissedBars, s.deliverRest, s.resumeTargets); err != nil {
 		return err
 	}
-	s.bars.storeOpen()
-	s.timers.scheduleSessions()
+	s.bars.StoreOpen()
+	s.timers.ScheduleSessions()
 	return nil
 }
 
 // deliverMissedBars delivers the timeline up to the first bar that may still trade.
 func (s *shell) deliverMissedBars() error {
 	defer s.run.EnterSource(s.run.EnterSource(run.SourceWarmup))
-	for s.bars.nextPast() != run.Never {
-		if err := s.bars.deliverPast(); err != nil {
+	for s.bars.NextPast() != run.Never {
+		if err := s.bars.DeliverPast(); err != nil {
 			return err
 		}
 	}
@@ -102,7 +102,7 @@ func (s *shell) deliverMissedBars() error {
 
 // noteLiveFill keeps order event n for a refill, if it changes a position.
 func (s *shell) noteLiveFill(e *orders.Event, n uint64) {
-	if blotter.ChangesPosition(e) && s.bars.refills() {
+	if blotter.ChangesPosition(e) && s.bars.Refills() {
 		f := run.LiveFill{Untold: blotter.Untold{n, *e}, TargetSet: s.exec.targetSetAt(e)}
 		f.Event.Time = cmp.Or(e.Time, market.StampOf(s.run.Now))
 		s.run.Outages.NoteFill(f)

@@ -22,7 +22,7 @@ const (
 
 // mayHaveMissed reports whether a start from state can have events to trade on.
 func (s *shell) mayHaveMissed(state *State) bool {
-	newProcess := s.why == WhyFirst && (s.run.SavesState || !state.empty() || s.bars.wanted())
+	newProcess := s.why == WhyFirst && (s.run.SavesState || !state.empty() || s.bars.Wanted())
 	return state.Stored.Get(run.VersionKey) != nil && (newProcess || len(state.Untold)+len(state.Working) > 0)
 }
 
@@ -47,14 +47,14 @@ func (s *shell) awaitsMarket() bool {
 func (s *shell) planCatchUp() {
 	defer func() { s.warmup.executions = nil }()
 	if s.run.Startup.ReducesOnly() {
-		s.planMissed(s.warmup.overdue.fills, s.bars.newActions(), true)
+		s.planMissed(s.warmup.overdue.fills, s.bars.NewActions(), true)
 		return
 	}
-	s.planMissed(s.warmup.untold, s.bars.newActions(), false)
+	s.planMissed(s.warmup.untold, s.bars.NewActions(), false)
 	if s.resumesTimersFirst() {
-		s.timers.resume()
+		s.timers.Resume()
 	} else {
-		s.timers.resumeOrphans()
+		s.timers.ResumeOrphans()
 	}
 }
 
@@ -86,7 +86,7 @@ func (s *shell) deliverOrderEvents(before market.Timestamp) error {
 	}
 	w.untold = nil
 	w.missed.refusals = nil
-	if err := s.catchUpTo(before); err != nil {
+	if err := s.CatchUpTo(before); err != nil {
 		return err
 	}
 	return s.redeliver(rest)
@@ -126,7 +126,7 @@ func (s *shell) catchUp() error {
 	}
 	return inTurn(
 		func() error { return gate(!s.run.Startup.HasState()) },
-		func() error { return s.deliverOrderEvents(s.bars.tradesFrom()) },
+		func() error { return s.deliverOrderEvents(s.bars.TradesFrom()) },
 		func() error { return gate(!s.exec.hasLaterFills()) },
 		s.deliverRest,
 		func() error { return gate(true) },
@@ -146,15 +146,15 @@ func inTurn(steps ...func() error) error {
 
 // deliverRest delivers the timeline from the first bar that may still trade.
 func (s *shell) deliverRest() error {
-	if err := s.bars.deliverLatest(); err != nil {
+	if err := s.bars.DeliverLatest(); err != nil {
 		return err
 	}
-	return s.catchUpTo(run.Never)
+	return s.CatchUpTo(run.Never)
 }
 
 func (s *shell) resume() error {
 	if !s.resumesTimersFirst() {
-		s.timers.resume()
+		s.timers.Resume()
 	}
 	if err := s.undoStopMoves(); err != nil {
 		return err
@@ -164,7 +164,7 @@ func (s *shell) resume() error {
 	return err
 }
 
-func (s *shell) undoStopMoves() error { return s.exec.undoStopMoves(s.timers.dropped) }
+func (s *shell) undoStopMoves() error { return s.exec.UndoStopMoves(s.timers.Dropped) }
 
 // resumeTargets ends a catch-up, and allows commits.
 func (s *shell) resumeTargets() error {
@@ -179,20 +179,20 @@ func (s *shell) resumeTargets() error {
 
 func (s *shell) saveRequests(changes []commit.Entry) []commit.Entry {
 	if s.exec.hasStopMoves() {
-		s.exec.reviewStopMoves(s.timers.pending)
+		s.exec.reviewStopMoves(s.timers.Pending)
 	}
-	return s.timers.save(s.exec.save(changes))
+	return s.timers.Save(s.exec.save(changes))
 }
 
 func (s *shell) hasBarCalls() bool { return s.async.hasBarCalls() }
 
 func (s *shell) isLastMissedBar() bool {
-	return s.bars.isLastPast(s.run.Date.Builder, s.run.Date.Basket.End)
+	return s.bars.IsLastPast(s.run.Date.Builder, s.run.Date.Basket.End)
 }
 
 func (s *shell) saveBars(changes []commit.Entry) []commit.Entry {
 	if s.run.Startup.ReducesOnly() { // no bar has been handled
 		return changes
 	}
-	return s.bars.save(changes)
+	return s.bars.Save(changes)
 }

@@ -82,7 +82,7 @@ func (s *shell) restore(snapshot []byte) (bool, error) {
 	}
 	s.labels.apply()
 	defer s.labels.remove()
-	state, err := s.bars.restoreHistory(snapshot)
+	state, err := s.bars.RestoreHistory(snapshot)
 	if err == nil {
 		s.beginCall()
 		err = s.user.(RestoreHandler).Restore(state)
@@ -130,7 +130,7 @@ func (s *shell) saveSnapshot() error {
 	}
 	snapshot, fits, err := s.takeSnapshot()
 	if fits {
-		s.cfg.Memory.Keep(s.bars.withHistory(snapshot))
+		s.cfg.Memory.Keep(s.bars.WithHistory(snapshot, MaxSnapshot))
 	}
 	return err
 }

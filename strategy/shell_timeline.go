@@ -10,6 +10,7 @@ import (
 	"github.com/failshut/failshut/strategy/internal/blotter"
 	"github.com/failshut/failshut/strategy/internal/run"
 	"github.com/failshut/failshut/strategy/internal/signed"
+	"github.com/failshut/failshut/strategy/internal/timers"
 )
 
 // This file merges what a strategy has missed by time. The bars lead: before each missed one, catchUpTo
@@ -120,31 +121,31 @@ func (s *shell) planMissed(all []blotter.Untold, actions []blotter.DatedAction, 
 	if !s.run.OrdersByTime() {
 		return
 	}
-	since := min(s.bars.firstMissed(), s.timers.firstStored())
+	since := min(s.bars.FirstMissed(), s.timers.FirstStored())
 	events := append(s.unreported(all, since), dateEvents(all, silent)...)
 	slices.SortStableFunc(events, func(a, b blotter.MissedEvent) int { return cmp.Compare(a.At, b.At) })
 	s.warmup.missed = missedEvents{events: events}
 	s.exec.rewind(events, actions)
 }
 
-// catchUpTo delivers the order events and timers that were missed before the given time.
-func (s *shell) catchUpTo(before market.Timestamp) error {
+// CatchUpTo delivers the order events and timers that were missed before the given time.
+func (s *shell) CatchUpTo(before market.Timestamp) error {
 	m := &s.warmup.missed
 	if !s.run.OrdersByTime() || before <= m.reached {
 		return nil
 	}
 	m.reached = before
 	defer s.run.EnterSource(s.run.EnterSource(run.SourceLive))
-	var timers []missedTimer
-	if !s.run.Startup.ReducesOnly() || s.run.Startup.CatchingUp() { // see restoreSessions
-		timers = s.timers.missedBefore(before, s.warmup.cut)
+	var due []timers.MissedTimer
+	if !s.run.Startup.ReducesOnly() || s.run.Startup.CatchingUp() { // see RestoreSessions
+		due = s.timers.MissedBefore(before, s.warmup.cut)
 	}
-	for _, t := range timers {
-		if err := s.deliverMissedEvents(t.at); err != nil {
+	for _, t := range due {
+		if err := s.deliverMissedEvents(t.At); err != nil {
 			return err
 		}
-		s.prepareLateCall(t.at)
-		if err := s.timers.fireMissed(t); err != nil {
+		s.prepareLateCall(t.At)
+		if err := s.timers.FireMissed(t); err != nil {
 			return err
 		}
 	}
@@ -174,7 +175,7 @@ func (s *shell) deliverMissedEvents(before market.Timestamp) error {
 
 // prepareLateCall precedes a handler that may trade.
 func (s *shell) prepareLateCall(at market.Timestamp) {
-	s.bars.endAttempts()
+	s.bars.EndAttempts()
 	s.exec.reach(at, false)
 	s.beginCatchUp()
 	s.exec.applyMissed()

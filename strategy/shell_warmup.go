@@ -7,6 +7,7 @@ import (
 
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/strategy/internal/bars"
 	"github.com/failshut/failshut/strategy/internal/blotter"
 	"github.com/failshut/failshut/strategy/internal/run"
 )
@@ -56,12 +57,12 @@ func (s *shell) beginWarmup(untold []blotter.Untold) error {
 		return s.gatherBars()
 	}
 	s.run.Startup.BeginWarming()
-	w.loaded = s.bars.start()
+	w.loaded = s.bars.Start()
 	if w.loaded {
 		s.loadEvents()
-		s.run.Startup.ReplayAt(timeOf(w.events[0]))
-		s.bars.dataBegins(s.run.Startup.ReplayTime())
-		s.timers.rewindSessions()
+		s.run.Startup.ReplayAt(bars.TimeOf(w.events[0]))
+		s.bars.DataBegins(s.run.Startup.ReplayTime())
+		s.timers.RewindSessions()
 	}
 	return s.continueWarmup()
 }
@@ -114,12 +115,12 @@ func (s *shell) endPast(start market.Timestamp) error {
 	w := &s.warmup
 	if !s.run.CommitsState() {
 		if len(w.events) == 0 {
-			s.bars.dataBegins(start)
+			s.bars.DataBegins(start)
 		}
 		return s.replayActions()
 	}
-	s.bars.endAttempts()
-	if !s.run.Startup.Early() && (s.run.Stored.Get(barCursorKey) != nil || s.cfg.Backfill != nil) { // the open bars are live ones
+	s.bars.EndAttempts()
+	if !s.run.Startup.Early() && (s.bars.HasCursor() || s.cfg.Backfill != nil) { // the open bars are live ones
 		w.events, w.places = nil, nil
 	}
 	return nil
@@ -129,11 +130,11 @@ func (s *shell) endPast(start market.Timestamp) error {
 // Strategies that start before their warm-up data therefore replay it in step.
 func (s *shell) scheduleWarmup() {
 	w := &s.warmup
-	if !s.run.Startup.Early() || len(w.events) == 0 || !precedes(w.events[0], s.cfg.WarmupUntil) {
+	if !s.run.Startup.Early() || len(w.events) == 0 || !bars.Precedes(w.events[0], s.cfg.WarmupUntil) {
 		return
 	}
-	due := knownAt(w.events[0])
-	if !precedes(w.events[0], due) {
+	due := bars.KnownAt(w.events[0])
+	if !bars.Precedes(w.events[0], due) {
 		due++
 	}
 	s.self.After(nextWarmupKey{}, due.Time().Sub(s.run.Now), Message{kind: gotWarmup})
@@ -158,7 +159,7 @@ func (s *shell) finishWarmup(m *Message) error {
 		_, err := s.replay(now, unbatched)
 		return err
 	case gotWarmup, gotWarmupOver, gotSignals: // a signal follows the data of its instant
-		if w := &s.warmup; s.run.Startup.BeforeCatchUp() || !s.run.Startup.Early() || len(w.events) == 0 || !precedes(w.events[0], now) {
+		if w := &s.warmup; s.run.Startup.BeforeCatchUp() || !s.run.Startup.Early() || len(w.events) == 0 || !bars.Precedes(w.events[0], now) {
 			return nil
 		}
 		_, err := s.replay(now, unbatched)
@@ -180,10 +181,10 @@ func (s *shell) replay(until market.Timestamp, limit int) (more bool, err error)
 	}
 	defer s.run.EnterSource(s.run.EnterSource(run.SourceWarmup))
 	for n := 0; ; n++ {
-		bar, event := s.bars.nextPast(), run.Never
-		ofFile := len(w.events) > 0 && precedes(w.events[0], until)
+		bar, event := s.bars.NextPast(), run.Never
+		ofFile := len(w.events) > 0 && bars.Precedes(w.events[0], until)
 		if ofFile {
-			event = knownAt(w.events[0])
+			event = bars.KnownAt(w.events[0])
 		} else if len(w.held.stale) > 0 {
 			event = w.held.stale[0].quote.Recv
 		}
@@ -194,12 +195,12 @@ func (s *shell) replay(until market.Timestamp, limit int) (more bool, err error)
 		if batched && (n >= limit || s.stopEndsBatch(n)) {
 			return true, nil
 		}
-		if err := s.timers.replaySessions(min(bar, event)); err != nil {
+		if err := s.timers.ReplaySessions(min(bar, event)); err != nil {
 			return false, err
 		}
 		switch {
 		case bar <= event:
-			err = s.bars.deliverPast()
+			err = s.bars.DeliverPast()
 		case !ofFile:
 			err = s.replayStale()
 		default:
@@ -214,8 +215,8 @@ func (s *shell) replay(until market.Timestamp, limit int) (more bool, err error)
 	}
 	err = s.endReplay(until)
 	s.run.EnterSource(run.SourcePast) // which lets the timers be set
-	s.bars.schedule()
-	s.timers.scheduleSessions()
+	s.bars.Schedule()
+	s.timers.ScheduleSessions()
 	return false, err
 }
 
@@ -223,13 +224,13 @@ func (s *shell) replay(until market.Timestamp, limit int) (more bool, err error)
 // the strategy started.
 func (s *shell) endReplay(until market.Timestamp) error {
 	started := min(until, s.run.StartTime())
-	if err := s.timers.replaySessions(started); err != nil {
+	if err := s.timers.ReplaySessions(started); err != nil {
 		return err
 	}
-	if err := s.bars.closeDue(until, true); err != nil {
+	if err := s.bars.CloseDue(until, true); err != nil {
 		return err
 	}
-	return s.timers.replaySessions(started) // those that the last bars have set
+	return s.timers.ReplaySessions(started) // those that the last bars have set
 }
 
 // replayEvent handles e as if the feed had sent it.
@@ -242,7 +243,7 @@ func (s *shell) replayEvent(e feeds.Event) error {
 		}
 		var m Message
 		m.packBar(place, &e)
-		if err := s.onBar(&m); err != nil || s.bars.wanted() {
+		if err := s.onBar(&m); err != nil || s.bars.Wanted() {
 			return err
 		}
 		at := feeds.Level{Price: e.Close, Qty: max(e.Volume, 1)}
@@ -253,15 +254,15 @@ func (s *shell) replayEvent(e feeds.Event) error {
 		case !s.run.Startup.HasState():
 			return s.onTrade(new(tradeMessage(gotTrade, place, &e)))
 		case !s.cfg.MidBars:
-			return s.bars.addTrade(place, &e)
+			return s.bars.AddTrade(place, &e)
 		}
 	case feeds.Quote:
 		place := s.warmup.places[e.Instrument]
 		if place == 0 {
 			return nil
 		}
-		if mid, ok := run.MidOf(&e); ok && s.bars.wanted() && s.cfg.MidBars {
-			if err := s.bars.addTrade(place, &mid); err != nil {
+		if mid, ok := run.MidOf(&e); ok && s.bars.Wanted() && s.cfg.MidBars {
+			if err := s.bars.AddTrade(place, &mid); err != nil {
 				return err
 			}
 		}

@@ -48,7 +48,7 @@ func (c *Context) Target(i market.Instrument, qty market.Qty, options ...TargetO
 	if !c.valid() || c.s.exec.ignoresEvent() {
 		return
 	}
-	c.s.timers.onRequest()
+	c.s.timers.OnRequest()
 	if c.s.run.Warming() {
 		o := applyOptions(options)
 		c.s.exec.noteMissed(i, missedTarget{qty: qty, price: o.price, call: c.s.exec.missedCall(i, &o)})

@@ -101,3 +101,15 @@ func (f *indicatorFinder) find(v reflect.Value, at foundIndicator, depth int, vi
 		}
 	}
 }
+
+// userIndicators implements bars.Indicators for a strategy's struct.
+type userIndicators struct {
+	user   reflect.Value
+	finder indicatorFinder
+}
+
+func (u *userIndicators) Visit(f func(fill lookback.Fill, field string, of market.Instrument)) {
+	u.finder.find(u.user, foundIndicator{}, 0, func(i foundIndicator) { f(i.Fill, i.field, i.instrument) })
+}
+
+func (u *userIndicators) MayExist() bool { return u.finder.mayHold(u.user.Type()) }

@@ -1,4 +1,4 @@
-package strategy
+package bars
 
 import (
 	"cmp"
@@ -142,12 +142,12 @@ func (st *barStore) indexEntry() commit.Entry {
 }
 
 // storing reports whether closed and open bars are written as they arise.
-func (bs *bars) storing() bool { return bs.store != nil && bs.past == nil && bs.wanted() }
+func (bs *Set) storing() bool { return bs.store != nil && bs.past == nil && bs.Wanted() }
 
-// save appends the changes of positions since the last commit, and the cursor if it has moved.
-func (bs *bars) save(changes []commit.Entry) []commit.Entry {
+// Save appends the changes of positions since the last commit, and the cursor if it has moved.
+func (bs *Set) Save(changes []commit.Entry) []commit.Entry {
 	st := bs.store
-	changes = bs.run.Blotter.SavePast(changes, bs.wanted())
+	changes = bs.run.Blotter.SavePast(changes, bs.Wanted())
 	if !st.moved && st.cursor.depth == bs.depth {
 		return changes
 	}
@@ -159,7 +159,7 @@ func (bs *bars) save(changes []commit.Entry) []commit.Entry {
 }
 
 // storeDue stores the bars that closeLength is about to deliver, so that a panic in one handler loses none.
-func (bs *bars) storeDue(due, known market.Timestamp) {
+func (bs *Set) storeDue(due, known market.Timestamp) {
 	for _, x := range bs.builders {
 		slices.Sort(x.open)
 		for _, place := range x.open {
@@ -172,7 +172,7 @@ func (bs *bars) storeDue(due, known market.Timestamp) {
 }
 
 // advance moves the cursor past b, and stores b unless storeDue has.
-func (bs *bars) advance(x *barBuilder, place uint16, b *feeds.Bar) {
+func (bs *Set) advance(x *barBuilder, place uint16, b *feeds.Bar) {
 	if x.log.handled == x.log.count {
 		x.log.add(loggedBar{pastBar: pastOf(b), id: bs.store.ids[place]})
 		bs.put(nil)
@@ -182,14 +182,14 @@ func (bs *bars) advance(x *barBuilder, place uint16, b *feeds.Bar) {
 	bs.moveCursor()
 }
 
-func (bs *bars) moveCursor() {
+func (bs *Set) moveCursor() {
 	bs.store.moved = true
 	bs.run.Uncommitted.Need(run.CommitSoon)
 }
 
 // put stores changes and the new bars, and drops the oldest. Those of the largest log go first, so that
 // minute bars do not displace daily ones.
-func (bs *bars) put(changes []commit.Entry) {
+func (bs *Set) put(changes []commit.Entry) {
 	for _, x := range bs.builders {
 		for x.log.exceeds(max(storedDepth, bs.depth, bs.store.cursor.depth) * len(bs.instruments)) {
 			changes = x.log.dropOldest(changes)
@@ -219,20 +219,20 @@ func (bs *bars) put(changes []commit.Entry) {
 type openBarsTimer struct{}
 
 // noteOpen schedules a write of the open bars, one of which is about to change.
-func (bs *bars) noteOpen() {
+func (bs *Set) noteOpen() {
 	if st := bs.store; !st.changed && bs.storing() {
 		st.changed = true
 		bs.storeOpenIn(max(time.Second, time.Duration(st.openSize)*time.Second/openBarsRate))
 	}
 }
 
-func (bs *bars) storeOpenIn(d time.Duration) {
+func (bs *Set) storeOpenIn(d time.Duration) {
 	bs.store.openDue = bs.run.Instant + int64(d)
 	bs.run.Scheduler.Wake(openBarsTimer{}, d, run.WakeReview, nil)
 }
 
-// storeOpen writes the open bars, and the time up to which they have all data.
-func (bs *bars) storeOpen(changes ...commit.Entry) {
+// StoreOpen writes the open bars, and the time up to which they have all data.
+func (bs *Set) StoreOpen(changes ...commit.Entry) {
 	if !bs.storing() {
 		return
 	}
@@ -253,13 +253,16 @@ func (bs *bars) storeOpen(changes ...commit.Entry) {
 }
 
 // storeAction records a corporate action that the running strategy has been told of.
-func (bs *bars) storeAction(a market.CorporateAction) {
+func (bs *Set) storeAction(a market.CorporateAction) {
 	st, now := bs.store, market.StampOf(bs.run.Now)
 	st.index.actions, st.moved = append(st.index.actions, storedAction{CorporateAction: a, at: now}), true
 	bs.run.Blotter.LogPosition(a.Instrument, now)
-	if bs.wanted() {
-		bs.storeOpen(st.indexEntry())
+	if bs.Wanted() {
+		bs.StoreOpen(st.indexEntry())
 	} else {
 		bs.put([]commit.Entry{st.indexEntry()})
 	}
 }
+
+// HasCursor reports whether an earlier run has stored how far it had handled its bars.
+func (bs *Set) HasCursor() bool { return bs.run.Stored.Get(barCursorKey) != nil }

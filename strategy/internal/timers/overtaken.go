@@ -1,4 +1,4 @@
-package strategy
+package timers
 
 import (
 	"maps"
@@ -45,8 +45,8 @@ func (c *timerChanges) prune(oldest func() market.Timestamp) {
 
 // noteChange records a change that a bar may yet precede. A feed reports its outage only after some time,
 // so that is any change of a live run.
-func (ts *timers) noteChange(key string, at market.Timestamp) {
-	if !ts.bars.refills() {
+func (ts *Set) noteChange(key string, at market.Timestamp) {
+	if !ts.bars.Refills() {
 		return
 	}
 	ts.changes.note(key, at)
@@ -57,20 +57,20 @@ func (ts *timers) noteChange(key string, at market.Timestamp) {
 	}
 }
 
-// onRequest follows a handler's order or target, which may trade again if its call is repeated.
-func (ts *timers) onRequest() { ts.changes.requests++ }
+// OnRequest follows a handler's order or target, which may trade again if its call is repeated.
+func (ts *Set) OnRequest() { ts.changes.requests++ }
 
 // noteFired follows the call of t, before which the count of requests was before. A catch-up with bars makes
 // its calls in time order.
-func (ts *timers) noteFired(t dueTimer, before uint64) {
-	ended := ts.pending(t.key).due == 0
+func (ts *Set) noteFired(t Setting, before uint64) {
+	ended := ts.Pending(t.Key).Due == 0
 	if ended && ts.changes.requests != before && (ts.run.Startup.IsLive() || ts.run.Startup.RunsWithoutBars()) {
-		ts.noteChange(t.key, t.due)
+		ts.noteChange(t.Key, t.Due)
 	}
 }
 
 // claim precedes a handler's change of a timer, and reports whether to make it.
-func (ts *timers) claim(key string) bool {
+func (ts *Set) claim(key string) bool {
 	c := &ts.changes
 	if ts.run.Startup.IsLive() || ts.run.Startup.RunsWithoutBars() && !ts.run.Startup.CatchingUp() {
 		ts.noteChange(key, market.StampOf(ts.run.Now))
@@ -79,7 +79,7 @@ func (ts *timers) claim(key string) bool {
 	late := ts.run.Startup.Refilling() || ts.run.Root.IsBars() && !ts.run.Repeating()
 	switch {
 	case !late, c.at[key] <= ts.run.Startup.ReplayTime(), slices.Contains(c.revived, key):
-	case ts.pending(key).due != 0:
+	case ts.Pending(key).Due != 0:
 		return false
 	case ts.run.Root.IsBars():
 		c.revived = append(c.revived, key)
@@ -89,13 +89,13 @@ func (ts *timers) claim(key string) bool {
 	return true
 }
 
-// afterBar follows the handler of a bar. Only then is it known whether that has added risk.
-func (ts *timers) afterBar() {
+// AfterBar follows the handler of a bar. Only then is it known whether that has added risk.
+func (ts *Set) AfterBar() {
 	c := &ts.changes
 	if len(c.revived) == 0 {
 		return
 	}
-	keep := ts.exec.callAddsRisk()
+	keep := ts.exec.CallAddsRisk()
 	for _, key := range c.revived {
 		if keep {
 			delete(c.at, key)

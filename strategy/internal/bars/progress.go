@@ -1,4 +1,4 @@
-package strategy
+package bars
 
 import "github.com/failshut/failshut/market"
 
@@ -26,6 +26,6 @@ func (p *dataProgress) markerHandled() {
 }
 
 // handledUntil returns that time, or the present if the clock has gone back.
-func (bs *bars) handledUntil() market.Timestamp {
+func (bs *Set) handledUntil() market.Timestamp {
 	return min(bs.progress.until, market.StampOf(bs.run.Now))
 }

@@ -1,4 +1,4 @@
-package strategy
+package timers
 
 import (
 	"maps"
@@ -16,20 +16,20 @@ import (
 type earlyTimers struct {
 	calls    []earlyCall // at most one for each key, oldest first
 	sessions sessionTimers
-	stored   map[string]storedTimer
+	stored   map[string]StoredTimer
 }
 
 // earlyCall is a call of OnTimer that has to be repeated.
 type earlyCall struct {
 	root   orderkey.Root
-	timer  timerCall
+	timer  Call
 	at     time.Time
 	origin run.Origin
-	next   storedTimer // of its key, after the call
+	next   StoredTimer // of its key, after the call
 }
 
-// keepEarly notes a call that has just been made.
-func (ts *timers) keepEarly(r orderkey.Root, t timerCall) {
+// KeepEarly notes a call that has just been made.
+func (ts *Set) KeepEarly(r orderkey.Root, t Call) {
 	calls := slices.DeleteFunc(ts.early.calls, func(c earlyCall) bool { return c.timer.Key == t.Key })
 	ts.early.calls = append(calls, earlyCall{r, t, ts.run.Now, ts.run.Origin, ts.store.current[t.Key]})
 	if ts.orphans.running { // the repeat is an orphan too, unless the replay sets the timer
@@ -37,35 +37,35 @@ func (ts *timers) keepEarly(r orderkey.Root, t timerCall) {
 	}
 }
 
-// endEarly prepares the replay, which must neither revive a timer that has fired nor stop one that was
+// EndEarly prepares the replay, which must neither revive a timer that has fired nor stop one that was
 // set meanwhile.
-func (ts *timers) endEarly() {
+func (ts *Set) EndEarly() {
 	s, e := &ts.store, &ts.early
 	e.calls = slices.DeleteFunc(e.calls, func(c earlyCall) bool { return s.current[c.timer.Key] != c.next })
 	e.sessions = slices.Clone(ts.sessions)
 	e.stored = maps.Clone(s.current)
-	maps.DeleteFunc(s.inherited, func(_ string, t storedTimer) bool { return !t.session })
+	maps.DeleteFunc(s.inherited, func(_ string, t StoredTimer) bool { return !t.Session })
 	for key, t := range s.current {
-		if !t.session {
+		if !t.Session {
 			s.inherited[key] = t
 		}
 	}
 }
 
-// restoreSessions moves the session timers that the replay has rewound past the calls that were made.
-func (ts *timers) restoreSessions() {
+// RestoreSessions moves the session timers that the replay has rewound past the calls that were made.
+func (ts *Set) RestoreSessions() {
 	for _, was := range ts.early.sessions {
-		n := slices.IndexFunc(ts.sessions, func(t sessionTimer) bool { return t.sessionRule == was.sessionRule })
-		if n >= 0 && ts.sessions[n].due < was.due {
+		n := slices.IndexFunc(ts.sessions, func(t SessionTimer) bool { return t.SessionRule == was.SessionRule })
+		if n >= 0 && ts.sessions[n].Due < was.Due {
 			ts.sessions[n] = was
-			ts.note(was.key, ts.early.stored[was.key])
+			ts.note(was.Key, ts.early.stored[was.Key])
 		}
 	}
-	ts.scheduleSessions()
+	ts.ScheduleSessions()
 }
 
-// repeatEarly makes the calls again, as late ones. They keep their idempotency keys.
-func (ts *timers) repeatEarly() error {
+// RepeatEarly makes the calls again, as late ones. They keep their idempotency keys.
+func (ts *Set) RepeatEarly() error {
 	calls := ts.early.calls
 	ts.early = earlyTimers{}
 	defer ts.run.EnterOrigin(ts.run.Origin)
@@ -75,7 +75,7 @@ func (ts *timers) repeatEarly() error {
 			ts.run.EnterOrigin(run.FromExpired)
 		}
 		c.timer.Late = true
-		if err := ts.deliverTick(c.root, c.timer, dueTimer{key: c.timer.Key}); err != nil {
+		if err := ts.deliverTick(c.root, c.timer, Setting{Key: c.timer.Key}); err != nil {
 			return err
 		}
 	}
@@ -83,7 +83,7 @@ func (ts *timers) repeatEarly() error {
 }
 
 // outlived reports whether c is so old that it can only reduce positions.
-func (ts *timers) outlived(c *earlyCall) bool {
+func (ts *Set) outlived(c *earlyCall) bool {
 	if session := c.timer.Session; !session.Close.IsZero() {
 		return c.at.Before(session.End()) && !ts.run.Now.Before(session.End())
 	}
@@ -92,7 +92,7 @@ func (ts *timers) outlived(c *earlyCall) bool {
 
 // replayLimit returns the time from which session timers do not belong to warm-up. One that falls due
 // during the wait for past bars is delivered after them, and can trade.
-func (ts *timers) replayLimit() market.Timestamp {
+func (ts *Set) replayLimit() market.Timestamp {
 	if !ts.run.Config.Backfills || !ts.run.ExitsDuringBackfill() || ts.run.Startup.Early() {
 		return run.Never
 	}

@@ -1,4 +1,4 @@
-package strategy
+package bars
 
 import (
 	"cmp"
@@ -17,7 +17,7 @@ import (
 // This file fills gaps from the venue, and reports those that remain.
 
 // listRequests finds the series that lack bars.
-func (bs *bars) listRequests() {
+func (bs *Set) listRequests() {
 	p, count := bs.past, max(bs.depth, defaultHistory)
 	ask := func(x *barBuilder, place uint16, after market.Timestamp) {
 		p.requests = append(p.requests, bs.request(x, place, after))
@@ -40,13 +40,13 @@ func (bs *bars) listRequests() {
 	}
 }
 
-func (bs *bars) request(x *barBuilder, place uint16, after market.Timestamp) backfill.Request {
+func (bs *Set) request(x *barBuilder, place uint16, after market.Timestamp) backfill.Request {
 	count := max(bs.depth, defaultHistory)
 	return backfill.Request{Instrument: bs.run.InstrumentOf(place), Length: x.length, After: after, Count: count}
 }
 
-// takeBackfill merges the answers to the requests.
-func (bs *bars) takeBackfill(answers []backfill.Series) {
+// TakeBackfill merges the answers to the requests.
+func (bs *Set) TakeBackfill(answers []backfill.Series) {
 	p := bs.past
 	if !bs.run.Startup.Refilling() {
 		bs.loadedUntil = p.cut
@@ -98,22 +98,22 @@ func (p *pastBars) untilCut(answer *backfill.Series) []knownBar {
 	return bars
 }
 
-// askAgain merges the answers, moves the cut forward, and returns the requests for the time between.
-func (bs *bars) askAgain(answers []backfill.Series, cut market.Timestamp) []backfill.Request {
-	bs.takeBackfill(answers)
+// AskAgain merges the answers, moves the cut forward, and returns the requests for the time between.
+func (bs *Set) AskAgain(answers []backfill.Series, cut market.Timestamp) []backfill.Request {
+	bs.TakeBackfill(answers)
 	bs.past.cut = cut
 	bs.past.requests = nil
 	bs.listRequests()
 	return bs.past.requests
 }
 
-// lostIn reports whether a feed that is silent for so long can have left out a bar.
-func (bs *bars) lostIn(silence time.Duration) bool {
+// LostIn reports whether a feed that is silent for so long can have left out a bar.
+func (bs *Set) LostIn(silence time.Duration) bool {
 	return silence >= max(bs.builders[0].length, freshData)
 }
 
-// hasNewSplit reports whether a split has followed the last commit.
-func (bs *bars) hasNewSplit() bool {
+// HasNewSplit reports whether a split has followed the last commit.
+func (bs *Set) HasNewSplit() bool {
 	actions := bs.store.index.actions
 	return bs.run.Stored.Get(run.VersionKey) != nil && slices.ContainsFunc(actions[min(bs.store.cursor.actions, len(actions)):], func(a storedAction) bool {
 		_, mine := bs.places[a.Instrument]
@@ -121,14 +121,14 @@ func (bs *bars) hasNewSplit() bool {
 	})
 }
 
-// noteOverdue makes the wait for the venue's bars count as downtime.
-func (bs *bars) noteOverdue() { bs.past.overdue = true }
+// NoteOverdue makes the wait for the venue's bars count as downtime.
+func (bs *Set) NoteOverdue() { bs.past.overdue = true }
 
 // freshData is the age up to which data that was held for overdue bars is handled as live.
 const freshData = 5 * time.Second
 
-// staleUntil returns the time up to which the bars of live data are too old to trade.
-func (bs *bars) staleUntil() market.Timestamp {
+// StaleUntil returns the time up to which the bars of live data are too old to trade.
+func (bs *Set) StaleUntil() market.Timestamp {
 	age := bs.builders[0].length
 	if bs.past.overdue {
 		age = min(age, freshData)
@@ -136,11 +136,11 @@ func (bs *bars) staleUntil() market.Timestamp {
 	return max(bs.past.cut, market.StampOf(bs.run.Now.Add(-age)))
 }
 
-// takeStale adds the bars of the data that arrived before staleUntil, and moves the cut there.
+// TakeStale adds the bars of the data that arrived before StaleUntil, and moves the cut there.
 // held yields each event with its 1-based contract index: a trade or mid price, a bar, a change of the feed's
 // state, or nil where the mailbox has dropped data.
-func (bs *bars) takeStale(held iter.Seq2[uint16, feeds.Event]) (err error) {
-	p, until := bs.past, bs.staleUntil()
+func (bs *Set) TakeStale(held iter.Seq2[uint16, feeds.Event]) (err error) {
+	p, until := bs.past, bs.StaleUntil()
 	if until == p.cut {
 		return nil
 	}
@@ -153,7 +153,7 @@ func (bs *bars) takeStale(held iter.Seq2[uint16, feeds.Event]) (err error) {
 			s.bars = s.bars[:len(s.bars)-1]
 		}
 	}
-	bs.dataBegins(p.cut)
+	bs.DataBegins(p.cut)
 	bs.findNextBar()
 	for place, e := range held {
 		if err = bs.collectStale(place, e); err != nil {
@@ -177,7 +177,7 @@ const (
 
 // isGrave reports whether the gap at the end of s suspends the strategy. Another series with the same
 // sessions has data until others.
-func (bs *bars) isGrave(s *pastSeries, grid *barGrid, others market.Timestamp) bool {
+func (bs *Set) isGrave(s *pastSeries, grid *barGrid, others market.Timestamp) bool {
 	from, cut := s.covered, bs.past.cut
 	if s.failure == "" && others-from < quietSymbol {
 		from = others
@@ -185,8 +185,8 @@ func (bs *bars) isGrave(s *pastSeries, grid *barGrid, others market.Timestamp) b
 	return len(s.bars) > 0 && grid.lacksSession(from, cut) && (s.failure != "" || grid.calendar != nil || cut-from >= longWeekend)
 }
 
-// reportGaps warns of what is still missing, and suspends the strategy if that is a session or more.
-func (bs *bars) reportGaps() {
+// ReportGaps warns of what is still missing, and suspends the strategy if that is a session or more.
+func (bs *Set) ReportGaps() {
 	var grave, slight []string
 	index, latest := &bs.store.index, map[*barGrid]market.Timestamp{}
 	if !bs.run.Startup.Refilling() { // only a start repeats those requests
@@ -227,22 +227,22 @@ func (bs *bars) reportGaps() {
 }
 
 // collectStale adds one of those events.
-func (bs *bars) collectStale(place uint16, e feeds.Event) error {
+func (bs *Set) collectStale(place uint16, e feeds.Event) error {
 	p := bs.past
 	loaded := func(at market.Timestamp) bool { return at < p.cut && p.cut > p.started && bs.run.RefillsBars() }
 	switch e := e.(type) {
 	case feeds.Trade:
 		if !loaded(e.Recv) {
-			return bs.addTrade(place, &e)
+			return bs.AddTrade(place, &e)
 		}
 	case feeds.Bar:
 		if !loaded(e.End) {
 			return bs.collectEvent(place, e)
 		}
 	case feeds.StateChange:
-		return bs.onFeedState(place, &e)
+		return bs.OnFeedState(place, &e)
 	case nil:
-		bs.onGap(place)
+		bs.OnGap(place)
 	}
 	return nil
 }

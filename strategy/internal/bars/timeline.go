@@ -1,4 +1,4 @@
-package strategy
+package bars
 
 import (
 	"cmp"
@@ -61,7 +61,7 @@ func (m barMode) source() run.Source {
 const maxSkipped = 256
 
 // barAt returns the bar of an item, or nil for an action.
-func (bs *bars) barAt(at pastItem) (*barBuilder, *knownBar) {
+func (bs *Set) barAt(at pastItem) (*barBuilder, *knownBar) {
 	if at.builder == ofAction {
 		return nil, nil
 	}
@@ -69,9 +69,9 @@ func (bs *bars) barAt(at pastItem) (*barBuilder, *knownBar) {
 	return x, &x.past[at.place].bars[at.n]
 }
 
-// plan orders the merged bars as a running strategy would have received them. It returns the time at
+// Plan orders the merged bars as a running strategy would have received them. It returns the time at
 // which the first bar begins.
-func (bs *bars) plan() (begins market.Timestamp) {
+func (bs *Set) Plan() (begins market.Timestamp) {
 	p := bs.past
 	count := len(bs.store.index.actions)
 	for x, place := range bs.allSeries {
@@ -116,12 +116,12 @@ func (bs *bars) plan() (begins market.Timestamp) {
 func (a pastItem) together(b pastItem) bool { return a.at == b.at && a.builder == b.builder }
 
 // hasDataBefore reports whether the start delivers prices that a has to convert.
-func (bs *bars) hasDataBefore(a *storedAction) bool {
+func (bs *Set) hasDataBefore(a *storedAction) bool {
 	if bs.run.Startup.Refilling() {
 		return false
 	}
-	if events := bs.cfg.Warmup; !bs.wanted() {
-		return len(events) > 0 && knownAt(events[len(events)-1]) <= a.at
+	if events := bs.cfg.Warmup; !bs.Wanted() {
+		return len(events) > 0 && KnownAt(events[len(events)-1]) <= a.at
 	}
 	return slices.ContainsFunc(bs.builders, func(x *barBuilder) bool {
 		bars := x.past[bs.places[a.Instrument]+1].bars
@@ -130,7 +130,7 @@ func (bs *bars) hasDataBefore(a *storedAction) bool {
 }
 
 // modesOf returns how a bar reaches OnBar and OnBars.
-func (bs *bars) modesOf(at pastItem, mayTrade bool) (one, all barMode) {
+func (bs *Set) modesOf(at pastItem, mayTrade bool) (one, all barMode) {
 	x := bs.builders[at.builder]
 	s, liveFrom := &x.past[at.place], bs.store.cursor.liveFrom
 	awaited := bs.past.overdue && at.at > bs.past.started // it would have been a live bar
@@ -148,24 +148,24 @@ func (bs *bars) modesOf(at pastItem, mayTrade bool) (one, all barMode) {
 	return mode(bs.one, s.handledTo), mode(bs.all, s.steppedTo)
 }
 
-// nextPast returns the time of the next item before the first bar that may still trade, or never.
-func (bs *bars) nextPast() market.Timestamp {
+// NextPast returns the time of the next item before the first bar that may still trade, or never.
+func (bs *Set) NextPast() market.Timestamp {
 	if p := bs.past; p != nil && len(p.items) > p.latest {
 		return p.items[0].at
 	}
 	return run.Never
 }
 
-// tradesFrom returns the end of the first bar that may still trade, or never.
-func (bs *bars) tradesFrom() market.Timestamp {
+// TradesFrom returns the end of the first bar that may still trade, or never.
+func (bs *Set) TradesFrom() market.Timestamp {
 	if p := bs.past; p.latest > 0 {
 		return p.items[len(p.items)-p.latest].at
 	}
 	return run.Never
 }
 
-// firstMissed returns the end of the first missed bar, or never.
-func (bs *bars) firstMissed() market.Timestamp {
+// FirstMissed returns the end of the first missed bar, or never.
+func (bs *Set) FirstMissed() market.Timestamp {
 	for _, at := range bs.past.items {
 		if at.builder == ofAction {
 			continue
@@ -177,8 +177,8 @@ func (bs *bars) firstMissed() market.Timestamp {
 	return run.Never
 }
 
-// isLastPast reports whether the timeline is being delivered, and has no bar of x after end.
-func (bs *bars) isLastPast(x run.DatedSeries, end market.Timestamp) bool {
+// IsLastPast reports whether the timeline is being delivered, and has no bar of x after end.
+func (bs *Set) IsLastPast(x run.DatedSeries, end market.Timestamp) bool {
 	if bs.past == nil {
 		return false
 	}
@@ -190,8 +190,8 @@ func (bs *bars) isLastPast(x run.DatedSeries, end market.Timestamp) bool {
 	return true
 }
 
-// newActions returns the corporate actions on the timeline that have come after the last commit.
-func (bs *bars) newActions() (actions []blotter.DatedAction) {
+// NewActions returns the corporate actions on the timeline that have come after the last commit.
+func (bs *Set) NewActions() (actions []blotter.DatedAction) {
 	for _, at := range bs.past.items {
 		if at.builder == ofAction && int(at.n) >= bs.store.cursor.actions {
 			a := bs.store.index.actions[at.n]
@@ -201,11 +201,11 @@ func (bs *bars) newActions() (actions []blotter.DatedAction) {
 	return actions
 }
 
-// afterCrash reports whether the start is still catching up after a crash of the strategy.
-func (bs *bars) afterCrash() bool { return bs.past != nil && bs.past.crashed }
+// AfterCrash reports whether the start is still catching up after a crash of the strategy.
+func (bs *Set) AfterCrash() bool { return bs.past != nil && bs.past.crashed }
 
-// deliverPast delivers the next item, after the order events and timers that were missed before it.
-func (bs *bars) deliverPast() (err error) {
+// DeliverPast delivers the next item, after the order events and timers that were missed before it.
+func (bs *Set) DeliverPast() (err error) {
 	p := bs.past
 	at := p.items[0]
 	var one, all barMode
@@ -214,7 +214,7 @@ func (bs *bars) deliverPast() (err error) {
 	}
 	isNewAction := at.builder == ofAction && int(at.n) >= bs.store.cursor.actions
 	if isNewAction || max(one, all) >= asMissed {
-		if err := bs.shell.catchUpTo(at.at); err != nil {
+		if err := bs.shell.CatchUpTo(at.at); err != nil {
 			return err
 		}
 	}
@@ -224,8 +224,8 @@ func (bs *bars) deliverPast() (err error) {
 	x, known := bs.barAt(at)
 	if known == nil {
 		a := bs.store.index.actions[at.n].CorporateAction
-		bs.restate(a)
-		return bs.shell.onPastAction(a, isNewAction)
+		bs.Restate(a)
+		return bs.shell.OnPastAction(a, isNewAction)
 	}
 	b := known.bar(bs.run.InstrumentOf(at.place))
 	x.ring(at.place).add(known.pastBar, cmp.Or(bs.depth, maxHistory)) // the first live bar can still start a history
@@ -241,7 +241,7 @@ func (bs *bars) deliverPast() (err error) {
 	if bs.admit(one, barID{bs.store.ids[at.place], x.length, b.End}) {
 		was := bs.enterBar(x, b.End)
 		bs.run.Root.SetBar(bs.run.Config.Incarnation, x.id, at.place, &b)
-		err = bs.shell.callOnBar(b)
+		err = bs.shell.CallOnBar(b)
 		bs.leaveBar(was)
 	}
 	if err == nil && (len(p.items) == 0 || !at.together(p.items[0])) {
@@ -261,7 +261,7 @@ func (bs *bars) deliverPast() (err error) {
 
 // admit prepares a handler call in the given mode, and reports whether to make it. A bar that keeps
 // crashing the strategy is also left out of later warm-ups.
-func (bs *bars) admit(mode barMode, b barID) bool {
+func (bs *Set) admit(mode barMode, b barID) bool {
 	index := &bs.store.index
 	if mode == asHistory || slices.Contains(index.skipped, b) {
 		return false
@@ -269,7 +269,7 @@ func (bs *bars) admit(mode barMode, b barID) bool {
 	bs.run.EnterSource(mode.source())
 	bs.past.warming = barID{}
 	if mode == asLive {
-		bs.shell.applyMissed()
+		bs.shell.ApplyMissed()
 	} else if mode == asWarmup && bs.past.isNew {
 		bs.past.warming = b
 	}
@@ -277,15 +277,15 @@ func (bs *bars) admit(mode barMode, b barID) bool {
 		return true
 	}
 	bs.past.attempted = true
-	if bs.shell.attempt(fmt.Sprint("bar ", b.id, " ", b.length, " ", int64(b.end))) {
+	if bs.shell.Attempt(fmt.Sprint("bar ", b.id, " ", b.length, " ", int64(b.end))) {
 		return true
 	}
 	bs.skip(b)
 	return false
 }
 
-// blameWarmup attributes a crash to the current warm-up bar. Storing each one beforehand would cost too much.
-func (bs *bars) blameWarmup() {
+// BlameWarmup attributes a crash to the current warm-up bar. Storing each one beforehand would cost too much.
+func (bs *Set) BlameWarmup() {
 	switch p := bs.past; {
 	case p == nil || p.warming == barID{}:
 	case slices.Contains(bs.store.index.suspects, p.warming):
@@ -296,7 +296,7 @@ func (bs *bars) blameWarmup() {
 	}
 }
 
-func (bs *bars) skip(b barID) {
+func (bs *Set) skip(b barID) {
 	index := &bs.store.index
 	bs.run.Log.Error("a bar is skipped, because the strategy has crashed on it twice",
 		"event", "warmup", "instrument", index.instruments[b.id].String(), "end", b.end.String())
@@ -304,17 +304,17 @@ func (bs *bars) skip(b barID) {
 	bs.put([]commit.Entry{bs.store.indexEntry()})
 }
 
-// endAttempts keeps the next crash from being attributed to the last bar.
-func (bs *bars) endAttempts() {
+// EndAttempts keeps the next crash from being attributed to the last bar.
+func (bs *Set) EndAttempts() {
 	if p := bs.past; p != nil && p.attempted {
 		p.attempted = false
-		bs.shell.attempt("no bar")
+		bs.shell.Attempt("no bar")
 	}
 }
 
-// deliverLatest delivers the rest of the timeline, from the first bar that may still trade, and continues
+// DeliverLatest delivers the rest of the timeline, from the first bar that may still trade, and continues
 // the open bars.
-func (bs *bars) deliverLatest() error {
+func (bs *Set) DeliverLatest() error {
 	p, st := bs.past, bs.store
 	if p.open.onBars {
 		bs.run.NoteBarFeed()
@@ -323,12 +323,12 @@ func (bs *bars) deliverLatest() error {
 		bs.resumeSlot(x, place)
 	}
 	for len(p.items) > 0 {
-		if err := bs.deliverPast(); err != nil {
+		if err := bs.DeliverPast(); err != nil {
 			return err
 		}
 	}
-	bs.endAttempts()
-	bs.shell.applyMissed()
+	bs.EndAttempts()
+	bs.shell.ApplyMissed()
 	for _, x := range bs.builders {
 		x.past, x.log.handled = nil, x.log.count
 	}
@@ -336,19 +336,19 @@ func (bs *bars) deliverLatest() error {
 	st.cursor.liveFrom = min(cmp.Or(st.cursor.liveFrom, run.Never), p.cut+1)
 	bs.moveCursor()
 	bs.progress.advance(p.cut)
-	if events := bs.cfg.Warmup; p.open.at != 0 || len(events) == 0 || precedes(events[len(events)-1], p.cut) {
-		bs.dataBegins(p.open.since)
+	if events := bs.cfg.Warmup; p.open.at != 0 || len(events) == 0 || Precedes(events[len(events)-1], p.cut) {
+		bs.DataBegins(p.open.since)
 	}
 	bs.findNextBar()
-	bs.schedule()
-	if bs.wanted() {
+	bs.Schedule()
+	if bs.Wanted() {
 		bs.storeOpenIn(idleEvery)
 	}
 	return nil
 }
 
 // resumeSlot gives a builder the last bar of an instrument.
-func (bs *bars) resumeSlot(x *barBuilder, place uint16) {
+func (bs *Set) resumeSlot(x *barBuilder, place uint16) {
 	s, slot, p := &x.past[place], &x.slots[place], bs.past
 	if len(s.bars) == 0 || s.keepsSlot {
 		return

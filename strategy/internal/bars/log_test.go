@@ -1,4 +1,4 @@
-package strategy
+package bars
 
 import (
 	"log/slog"
@@ -41,7 +41,7 @@ func TestStoredBarsAreBoundedAndWrittenAtMostTwice(t *testing.T) {
 		log := &putLog{entries: map[string][]byte{}}
 		minutes, days := &barBuilder{log: barLog{prefix: logPrefix(time.Minute)}}, &barBuilder{log: barLog{prefix: logPrefix(24 * time.Hour)}}
 		rs := &run.State{Config: run.Config{Commits: log}, Instruments: make([]market.Instrument, c.instruments), Log: slog.New(slog.DiscardHandler)}
-		bs := bars{run: rs, own: minutes, builders: []*barBuilder{minutes, days}, store: &barStore{}}
+		bs := Set{run: rs, own: minutes, builders: []*barBuilder{minutes, days}, store: &barStore{}}
 		bs.instruments = rs.Configured()
 		days.log.add(loggedBar{})
 		at := func(n int) loggedBar {

@@ -1,11 +1,11 @@
-package strategy
+package bars
 
 import (
 	"cmp"
 	"fmt"
 	"math"
-	"reflect"
 
+	"github.com/failshut/failshut/internal/util/lookback"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/strategy/internal/run"
 )
@@ -20,7 +20,6 @@ type barCounts struct {
 	delivered [][]int // in this run, by builder id and 1-based contract index; nil unless it is watched
 	fresh     int     // bars since the last review
 	reported  shortage
-	finder    indicatorFinder
 }
 
 // reviewShare bounds the cost of the watch: a review visits all instruments, so it waits for the bars of
@@ -53,10 +52,10 @@ func (s *shortage) note(other shortage) {
 	}
 }
 
-// beginCounting counts the bars that the start is about to deliver. Further calls do nothing.
-func (bs *bars) beginCounting() {
+// BeginCounting counts the bars that the start is about to deliver. Further calls do nothing.
+func (bs *Set) BeginCounting() {
 	c := &bs.counts
-	if c.begun || bs.past == nil || !bs.wanted() {
+	if c.begun || bs.past == nil || !bs.Wanted() {
 		return
 	}
 	c.begun = true
@@ -83,7 +82,7 @@ func (c *barCounts) count(x *barBuilder, place uint16) {
 }
 
 // shortestSeries compares the series with the fewest bars with what a start asks the venue for.
-func (bs *bars) shortestSeries() shortage {
+func (bs *Set) shortestSeries() shortage {
 	s := shortage{have: math.MaxInt, need: max(bs.depth, defaultHistory)}
 	for x, place := range bs.allSeries {
 		if n := bs.counts.delivered[x.id][place]; n < s.have {
@@ -94,8 +93,8 @@ func (bs *bars) shortestSeries() shortage {
 	return s
 }
 
-// reviewShortage follows each message, once its orders have been submitted.
-func (bs *bars) reviewShortage() {
+// ReviewShortage follows each message, once its orders have been submitted.
+func (bs *Set) ReviewShortage() {
 	c := &bs.counts
 	if c.fresh == 0 || c.fresh*reviewShare < len(bs.instruments) || bs.past != nil {
 		return
@@ -114,13 +113,12 @@ func (bs *bars) reviewShortage() {
 }
 
 // worstShortage returns the zero shortage if the strategy is not known to lack bars.
-func (bs *bars) worstShortage(shortest shortage) (worst shortage) {
-	user, finder := reflect.ValueOf(bs.cfg.User), &bs.counts.finder
+func (bs *Set) worstShortage(shortest shortage) (worst shortage) {
 	known := false // the strategy has shown what it needs
-	finder.find(user, foundIndicator{}, 0, func(i foundIndicator) {
+	bs.cfg.Indicators.Visit(func(i lookback.Fill, field string, of market.Instrument) {
 		known = known || i.Need > 0
 		if shortest.have < i.Need { // otherwise its inputs are not bars
-			worst.note(shortage{i.Have, i.Need, i.instrument, " for its indicator " + i.field})
+			worst.note(shortage{i.Have, i.Need, of, " for its indicator " + field})
 		}
 	})
 	for x, place := range bs.allSeries {
@@ -130,7 +128,7 @@ func (bs *bars) worstShortage(shortest shortage) (worst shortage) {
 		}
 	}
 	failed := bs.run.Startup.RebuildState() == run.RebuildFailed
-	if !known && worst.need == 0 && (failed || shortest.have == 0 && finder.mayHold(user.Type())) {
+	if !known && worst.need == 0 && (failed || shortest.have == 0 && bs.cfg.Indicators.MayExist()) {
 		worst.note(shortest)
 	}
 	if failed && worst.need > 0 {
@@ -140,7 +138,7 @@ func (bs *bars) worstShortage(shortest shortage) (worst shortage) {
 }
 
 // reportShortage passes on each change, and logs those of the need. The zero value ends the shortage.
-func (bs *bars) reportShortage(s shortage) {
+func (bs *Set) reportShortage(s shortage) {
 	c := &bs.counts
 	if s == c.reported {
 		return

@@ -1,4 +1,4 @@
-package strategy
+package bars
 
 import (
 	"slices"
@@ -6,17 +6,20 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// copyOpen returns the slots of each builder.
-func (bs *bars) copyOpen() (slots [][]barSlot) {
+// OpenSlots is a copy of the open bars, by length and instrument.
+type OpenSlots [][]barSlot
+
+// CopyOpen returns the slots of each builder.
+func (bs *Set) CopyOpen() (slots OpenSlots) {
 	for _, b := range bs.builders {
 		slots = append(slots, slices.Clone(b.slots))
 	}
 	return slots
 }
 
-// rewindOpen takes the open bars that are due after the given time back to a result of copyOpen, which may
+// RewindOpen takes the open bars that are due after the given time back to a result of CopyOpen, which may
 // be from another run on the same data.
-func (bs *bars) rewindOpen(slots [][]barSlot, after market.Timestamp) {
+func (bs *Set) RewindOpen(slots OpenSlots, after market.Timestamp) {
 	bs.health[0].since = market.StampOf(bs.run.Now)
 	for n, b := range bs.builders[:min(len(slots), len(bs.builders))] {
 		for place, old := range slots[n] {
@@ -33,5 +36,5 @@ func (bs *bars) rewindOpen(slots [][]barSlot, after market.Timestamp) {
 		}
 		b.prune()
 	}
-	bs.schedule()
+	bs.Schedule()
 }

@@ -1,4 +1,4 @@
-package strategy
+package bars
 
 import (
 	"bytes"
@@ -69,7 +69,7 @@ func (x *barBuilder) ring(place uint16) *barRing {
 }
 
 // remember adds b to the history, if the strategy has one.
-func (bs *bars) remember(x *barBuilder, place uint16, b *feeds.Bar) {
+func (bs *Set) remember(x *barBuilder, place uint16, b *feeds.Bar) {
 	bs.counts.count(x, place)
 	if bs.depth > 0 {
 		x.ring(place).add(pastOf(b), bs.depth)
@@ -77,16 +77,16 @@ func (bs *bars) remember(x *barBuilder, place uint16, b *feeds.Bar) {
 	}
 	bs.unkept++
 	if bs.unkept == 1 {
-		bs.first = placedBar{place, *b}
+		bs.first = Placed{place, *b}
 	} else {
-		x.history = nil // see deliverPast
+		x.history = nil // see DeliverPast
 	}
 }
 
 // mayKeep reports whether the strategy can have a history of n bars, and fails it otherwise.
-func (bs *bars) mayKeep(n int) bool {
+func (bs *Set) mayKeep(n int) bool {
 	switch {
-	case !bs.wanted():
+	case !bs.Wanted():
 		bs.run.Fail("a history needs an OnBar or OnBars handler")
 	case n < 0 || n > maxHistory:
 		bs.run.Fail("asked for a history of %d bars, want 0 to %d", n, maxHistory)
@@ -96,7 +96,7 @@ func (bs *bars) mayKeep(n int) bool {
 	return false
 }
 
-func (bs *bars) keepHistory(n int) {
+func (bs *Set) KeepHistory(n int) {
 	switch {
 	case !bs.run.Startup.InOnStart():
 		bs.run.Fail("KeepHistory(%d) called outside OnStart", n)
@@ -105,9 +105,9 @@ func (bs *bars) keepHistory(n int) {
 	}
 }
 
-func (bs *bars) ownHistory(i market.Instrument, n int) []feeds.Bar { return bs.history(bs.own, i, n) }
+func (bs *Set) OwnHistory(i market.Instrument, n int) []feeds.Bar { return bs.history(bs.own, i, n) }
 
-func (bs *bars) historyOf(i market.Instrument, length time.Duration, n int) []feeds.Bar {
+func (bs *Set) HistoryOf(i market.Instrument, length time.Duration, n int) []feeds.Bar {
 	x := bs.builderOf(length)
 	if x == nil {
 		bs.run.Fail("HistoryOf(%s, %v): the strategy has no bars of that length; call SubscribeBars in OnStart", i, length)
@@ -116,7 +116,7 @@ func (bs *bars) historyOf(i market.Instrument, length time.Duration, n int) []fe
 	return bs.history(x, i, n)
 }
 
-func (bs *bars) history(x *barBuilder, i market.Instrument, n int) []feeds.Bar {
+func (bs *Set) history(x *barBuilder, i market.Instrument, n int) []feeds.Bar {
 	index, mine := bs.places[i]
 	if !mine {
 		bs.run.Fail("History(%s): the strategy is not configured for it", i)
@@ -131,7 +131,7 @@ func (bs *bars) history(x *barBuilder, i market.Instrument, n int) []feeds.Bar {
 	}
 	bs.depth = max(bs.depth, n, defaultHistory)
 	if starts && bs.unkept == 1 {
-		x.ring(bs.first.place).add(pastOf(&bs.first.bar), bs.depth)
+		x.ring(bs.first.place).add(pastOf(&bs.first.Bar), bs.depth)
 	}
 	bs.adoptSavedBars()
 	if bs.run.Startup.InOnStart() && bs.past != nil {
@@ -155,8 +155,8 @@ func (bs *bars) history(x *barBuilder, i market.Instrument, n int) []feeds.Bar {
 	return bars
 }
 
-// restate converts the history of the action's instrument, and its bars under construction.
-func (bs *bars) restate(a market.CorporateAction) {
+// Restate converts the history of the action's instrument, and its bars under construction.
+func (bs *Set) Restate(a market.CorporateAction) {
 	place := bs.places[a.Instrument] + 1
 	adjust := func(volume *market.Qty, prices ...*market.Price) {
 		if *volume != feeds.SaturatedQty {
@@ -167,12 +167,12 @@ func (bs *bars) restate(a market.CorporateAction) {
 		}
 	}
 	bs.adoptSavedBars()
-	if b := &bs.first.bar; b.Instrument == a.Instrument {
+	if b := &bs.first.Bar; b.Instrument == a.Instrument {
 		adjust(&b.Volume, &b.Open, &b.High, &b.Low, &b.Close)
 	}
 	for _, x := range bs.builders {
 		for n := range x.step {
-			if b := &x.step[n].bar; b.Instrument == a.Instrument {
+			if b := &x.step[n].Bar; b.Instrument == a.Instrument {
 				adjust(&b.Volume, &b.Open, &b.High, &b.Low, &b.Close)
 			}
 		}
@@ -205,13 +205,13 @@ type savedBars struct {
 	cut        bool // the oldest bars did not fit into the snapshot
 }
 
-// withHistory returns a snapshot of the strategy's state and as many of its latest bars as fit.
-func (bs *bars) withHistory(state []byte) []byte {
+// WithHistory returns a snapshot of the strategy's state and as many of its latest bars as fit.
+func (bs *Set) WithHistory(state []byte, limit int) []byte {
 	if bs.depth == 0 && !bytes.HasPrefix(state, []byte(historyMagic)) {
 		return append([]byte{}, state...)
 	}
 	const leastSize = 15 // of an encoded bar
-	room := MaxSnapshot - len(state)
+	room := limit - len(state)
 	for most := min(bs.depth, room/leastSize); ; {
 		b := encodeHistory(bs.depth, bs.savedHistory(most))
 		switch {
@@ -226,7 +226,7 @@ func (bs *bars) withHistory(state []byte) []byte {
 }
 
 // savedHistory returns at most the given number of bars of each series.
-func (bs *bars) savedHistory(most int) (all []savedBars) {
+func (bs *Set) savedHistory(most int) (all []savedBars) {
 	for _, x := range bs.builders {
 		for place := range x.history {
 			r := &x.history[place]
@@ -241,21 +241,21 @@ func (bs *bars) savedHistory(most int) (all []savedBars) {
 	return all
 }
 
-// restoreHistory takes the history from a snapshot, and returns the strategy's own state.
-func (bs *bars) restoreHistory(snapshot []byte) (state []byte, err error) {
+// RestoreHistory takes the history from a snapshot, and returns the strategy's own state.
+func (bs *Set) RestoreHistory(snapshot []byte) (state []byte, err error) {
 	depth, saved, state, err := decodeHistory(snapshot)
 	if bs.store != nil {
 		depth = max(depth, bs.store.cursor.depth)
 		bs.imported = len(saved) > 0
 	}
-	if bs.wanted() {
+	if bs.Wanted() {
 		bs.depth, bs.saved = max(bs.depth, depth), saved
 	}
 	return state, err
 }
 
-// start is called after OnStart. It reports whether Config.Warmup has to be replayed.
-func (bs *bars) start() bool {
+// Start is called after OnStart. It reports whether Config.Warmup has to be replayed.
+func (bs *Set) Start() bool {
 	bs.adoptSavedBars()
 	bs.saved = nil
 	if bs.run.Startup.HasState() && bs.depth == 0 {
@@ -267,7 +267,7 @@ func (bs *bars) start() bool {
 }
 
 // adoptSavedBars moves the snapshot's bars to the lengths that the strategy has so far.
-func (bs *bars) adoptSavedBars() {
+func (bs *Set) adoptSavedBars() {
 	if len(bs.saved) == 0 {
 		return
 	}

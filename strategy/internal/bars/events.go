@@ -1,28 +1,28 @@
-package strategy
+package bars
 
 import (
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/market"
 )
 
-// precedes reports whether e belongs to the time before until. A bar that ends at until does.
-func precedes(e feeds.Event, until market.Timestamp) bool {
+// Precedes reports whether e belongs to the time before until. A bar that ends at until does.
+func Precedes(e feeds.Event, until market.Timestamp) bool {
 	if b, ok := e.(feeds.Bar); ok {
 		return b.End <= until
 	}
-	return timeOf(e) < until
+	return TimeOf(e) < until
 }
 
-// knownAt returns the time at which e is delivered.
-func knownAt(e feeds.Event) market.Timestamp {
+// KnownAt returns the time at which e is delivered.
+func KnownAt(e feeds.Event) market.Timestamp {
 	if b, ok := e.(feeds.Bar); ok {
 		return b.End
 	}
-	return timeOf(e)
+	return TimeOf(e)
 }
 
-// timeOf returns the time at which the data of e begins.
-func timeOf(e feeds.Event) market.Timestamp {
+// TimeOf returns the time at which the data of e begins.
+func TimeOf(e feeds.Event) market.Timestamp {
 	switch e := e.(type) {
 	case feeds.Bar:
 		return e.Start

@@ -1,4 +1,4 @@
-package strategy
+package bars
 
 import (
 	"cmp"
@@ -183,7 +183,7 @@ func (x *barIndex) splitsOf(i market.Instrument) (splits []storedAction) {
 
 // takeActions adds the node's corporate actions that are not stored yet. They have no dates, so equal
 // ones are told apart by their number.
-func (bs *bars) takeActions() {
+func (bs *Set) takeActions() {
 	if bs.cfg.Actions == nil {
 		return
 	}
@@ -206,7 +206,7 @@ func (bs *bars) takeActions() {
 }
 
 // placeOf returns the value of storedAction.at for a new action, and whether prices since the last split show it.
-func (bs *bars) placeOf(a *storedAction) (at market.Timestamp, shown bool) {
+func (bs *Set) placeOf(a *storedAction) (at market.Timestamp, shown bool) {
 	n, mine := bs.places[a.Instrument]
 	if !mine {
 		return 0, false
@@ -229,7 +229,7 @@ func (bs *bars) placeOf(a *storedAction) (at market.Timestamp, shown bool) {
 	return cmp.Or(s.covered, bs.past.cut), false
 }
 
-func (bs *bars) addAction(a storedAction) {
+func (bs *Set) addAction(a storedAction) {
 	bs.store.index.actions = append(bs.store.index.actions, a)
 	if a.at == 0 {
 		return

@@ -1,4 +1,4 @@
-package strategy
+package bars
 
 import (
 	"bytes"
@@ -35,8 +35,8 @@ type pastBars struct {
 	timeline
 }
 
-// load reads the stored entries, except the logs. It precedes Restore.
-func (bs *bars) load(crashed bool) {
+// Load reads the stored entries, except the logs. It precedes Restore.
+func (bs *Set) Load(crashed bool) {
 	entry := func(key string) commit.Entry { return commit.Entry{Key: key, Value: bs.run.Stored.Get(key)} }
 	st, p := &barStore{}, &pastBars{cut: market.StampOf(bs.run.Now), crashed: crashed, order: math.MaxInt64 / 2}
 	bs.store, bs.past, p.started = st, p, p.cut
@@ -54,7 +54,7 @@ func (bs *bars) load(crashed bool) {
 }
 
 // loadSeries reads the stored bars of one length, once.
-func (bs *bars) loadSeries(x *barBuilder) {
+func (bs *Set) loadSeries(x *barBuilder) {
 	if x.past != nil {
 		return
 	}
@@ -95,7 +95,7 @@ func (bs *bars) loadSeries(x *barBuilder) {
 }
 
 // recallHistory gives OnStart the history that the restored state has had.
-func (bs *bars) recallHistory(x *barBuilder, place uint16) {
+func (bs *Set) recallHistory(x *barBuilder, place uint16) {
 	bs.loadSeries(x)
 	s, r := &x.past[place], x.ring(place)
 	for _, b := range s.bars {
@@ -112,7 +112,7 @@ func (bs *bars) recallHistory(x *barBuilder, place uint16) {
 }
 
 // allSeries iterates over the series that the strategy has subscribed to, shortest first.
-func (bs *bars) allSeries(yield func(*barBuilder, uint16) bool) {
+func (bs *Set) allSeries(yield func(*barBuilder, uint16) bool) {
 	for _, x := range bs.builders {
 		for place, id := range bs.store.ids {
 			if id != 0 && !yield(x, uint16(place)) {
@@ -123,9 +123,9 @@ func (bs *bars) allSeries(yield func(*barBuilder, uint16) bool) {
 }
 
 // assignIDs numbers the instruments that have bars, and drops the stored bars of others and of other lengths.
-func (bs *bars) assignIDs() {
+func (bs *Set) assignIDs() {
 	st, p := bs.store, bs.past
-	has := func(i market.Instrument) bool { return bs.wanted() && bs.cfg.Wants(feeds.Trades, i) }
+	has := func(i market.Instrument) bool { return bs.Wanted() && bs.cfg.Wants(feeds.Trades, i) }
 	st.ids, st.index.instruments = make([]int, len(bs.instruments)+1), make([]market.Instrument, max(1, len(p.placeOf)))
 	for id, place := range p.placeOf {
 		if i := bs.run.InstrumentOf(place); place != 0 && has(i) {
@@ -141,14 +141,14 @@ func (bs *bars) assignIDs() {
 		return // the lost state may return, and use other lengths
 	}
 	for _, e := range bs.run.Stored.Under(barLogsKey) {
-		if !bs.wanted() || !slices.ContainsFunc(bs.builders, func(x *barBuilder) bool { return strings.HasPrefix(e.Key, x.log.prefix) }) {
+		if !bs.Wanted() || !slices.ContainsFunc(bs.builders, func(x *barBuilder) bool { return strings.HasPrefix(e.Key, x.log.prefix) }) {
 			p.garbage = append(p.garbage, commit.Entry{Key: e.Key})
 		}
 	}
 }
 
-// gather merges what the node has, after OnStart. It returns the requests for what only the venue can supply.
-func (bs *bars) gather() ([]backfill.Request, error) {
+// Gather merges what the node has, after OnStart. It returns the requests for what only the venue can supply.
+func (bs *Set) Gather() ([]backfill.Request, error) {
 	bs.adoptSavedBars()
 	bs.saved, bs.warmedTo = nil, make([]market.Timestamp, len(bs.instruments)+1)
 	for _, x := range bs.builders {
@@ -180,7 +180,7 @@ func (bs *bars) gather() ([]backfill.Request, error) {
 
 // importHistory takes over the history of a snapshot from Config.Memory. If that has none, its state is
 // taken to reflect all past bars.
-func (bs *bars) importHistory() {
+func (bs *Set) importHistory() {
 	for x, place := range bs.allSeries {
 		s := &x.past[place]
 		switch {
@@ -209,31 +209,31 @@ func (p *pastBars) supplied(b pastBar) knownBar {
 
 // collect builds the bars of Config.Warmup without delivering them. It returns the time at which the data
 // of each instrument ends.
-func (bs *bars) collect() (ends []market.Timestamp, err error) {
+func (bs *Set) collect() (ends []market.Timestamp, err error) {
 	p := bs.past
 	ends = make([]market.Timestamp, len(bs.store.ids))
-	if len(bs.cfg.Warmup) == 0 || !bs.wanted() {
+	if len(bs.cfg.Warmup) == 0 || !bs.Wanted() {
 		return ends, nil
 	}
 	defer bs.run.EnterSource(bs.run.EnterSource(run.SourceWarmup))
 	p.collecting = true
 	defer func() { p.collecting = false }()
-	bs.dataBegins(timeOf(bs.cfg.Warmup[0]))
+	bs.DataBegins(TimeOf(bs.cfg.Warmup[0]))
 	for _, e := range bs.cfg.Warmup {
-		if err != nil || !precedes(e, p.cut) {
+		if err != nil || !Precedes(e, p.cut) {
 			break
 		}
 		n, mine := bs.places[instrumentOfEvent(e)]
 		if place := uint16(n + 1); mine && bs.store.ids[place] != 0 {
-			ends[place], err = knownAt(e), bs.collectEvent(place, e)
+			ends[place], err = KnownAt(e), bs.collectEvent(place, e)
 		}
 	}
 	return ends, cmp.Or(err, bs.endCollection(slices.Max(ends)))
 }
 
 // endCollection empties the builders, whose data ends at the given time.
-func (bs *bars) endCollection(at market.Timestamp) error {
-	err := bs.closeDue(at, true)
+func (bs *Set) endCollection(at market.Timestamp) error {
+	err := bs.CloseDue(at, true)
 	for x, place := range bs.allSeries {
 		if slot, s := &x.slots[place], &x.past[place]; slot.isOpen {
 			b := bs.past.supplied(x.peek(place, bs.health))
@@ -245,26 +245,26 @@ func (bs *bars) endCollection(at market.Timestamp) error {
 	return err
 }
 
-func (bs *bars) collectEvent(place uint16, e feeds.Event) error {
+func (bs *Set) collectEvent(place uint16, e feeds.Event) error {
 	switch e := e.(type) {
 	case feeds.Bar:
-		if !bs.covers(place, e.End) {
-			return bs.addBar(place, &e)
+		if !bs.Covers(place, e.End) {
+			return bs.AddBar(place, &e)
 		}
 	case feeds.Trade:
 		if !bs.cfg.MidBars {
-			return bs.addTrade(place, &e)
+			return bs.AddTrade(place, &e)
 		}
 	case feeds.Quote:
 		if mid, ok := run.MidOf(&e); ok && bs.cfg.MidBars {
-			return bs.addTrade(place, &mid)
+			return bs.AddTrade(place, &mid)
 		}
 	}
 	return nil
 }
 
 // supply merges the bars of a file or of the venue, which has all data from its first bar until the given time.
-func (bs *bars) supply(x *barBuilder, place uint16, bars []knownBar, until market.Timestamp, ofFile bool) {
+func (bs *Set) supply(x *barBuilder, place uint16, bars []knownBar, until market.Timestamp, ofFile bool) {
 	s, i := &x.past[place], bs.run.InstrumentOf(place)
 	splits := bs.store.index.splitsOf(i)
 	corrects := ofFile && len(splits) == 0
@@ -294,7 +294,7 @@ func (bs *bars) supply(x *barBuilder, place uint16, bars []knownBar, until marke
 
 // reconcile handles supplied bars whose prices differ from the known ones by ratio, and reports whether to
 // use them. It applies a split only if no position or order is left in the old units.
-func (bs *bars) reconcile(x *barBuilder, place uint16, bars []knownBar, ratio float64, corrects bool) bool {
+func (bs *Set) reconcile(x *barBuilder, place uint16, bars []knownBar, ratio float64, corrects bool) bool {
 	s, i := &x.past[place], bs.run.InstrumentOf(place)
 	own, theirs := s.overlap(bars)
 	exposed := bs.run.Blotter.Position(i) != 0
@@ -319,7 +319,7 @@ func (bs *bars) reconcile(x *barBuilder, place uint16, bars []knownBar, ratio fl
 }
 
 // storeMerged stores what the start has added, before any handler sees it.
-func (bs *bars) storeMerged() {
+func (bs *Set) storeMerged() {
 	st, p := bs.store, bs.past
 	for _, at := range p.items {
 		if x, b := bs.barAt(at); b != nil && !b.stored && b.end > x.log.floor {
@@ -327,7 +327,7 @@ func (bs *bars) storeMerged() {
 		}
 	}
 	changes := p.garbage
-	if e := st.indexEntry(); !bytes.Equal(e.Value, bs.run.Stored.Get(barIndexKey)) && (bs.wanted() || len(st.index.actions) > 0) {
+	if e := st.indexEntry(); !bytes.Equal(e.Value, bs.run.Stored.Get(barIndexKey)) && (bs.Wanted() || len(st.index.actions) > 0) {
 		changes = append(changes, e)
 	}
 	if bs.run.Startup.Refilling() { // the entry of the open bars still shows the gap, and the log what has filled it
@@ -347,7 +347,7 @@ func (bs *bars) storeMerged() {
 			open.bars = append(open.bars, openBar{st.ids[place], len(open.lengths) - 1, s.last().pastBar, *s.last().slot})
 		}
 	}
-	if bs.wanted() {
+	if bs.Wanted() {
 		changes = append(changes, coding.EncodeEntry(openBarsKey, &open, codeOpenBars))
 	}
 	p.open.since = open.since

@@ -1,4 +1,4 @@
-package strategy
+package timers
 
 import (
 	"maps"
@@ -35,17 +35,17 @@ func (o *orphanTimers) add(key string) {
 const orphanMark market.Timestamp = 1
 
 // stored returns the stored form of the timer t.
-func (o *orphanTimers) stored(key string, t storedTimer) storedTimer {
-	if o.keys[key] && !t.session && t.due != 0 {
-		t.fired = orphanMark
+func (o *orphanTimers) stored(key string, t StoredTimer) StoredTimer {
+	if o.keys[key] && !t.Session && t.Due != 0 {
+		t.Fired = orphanMark
 	}
 	return t
 }
 
 // load is the inverse of stored.
-func (o *orphanTimers) load(key string, t storedTimer) storedTimer {
-	if t.fired == orphanMark && !t.session && t.due != 0 {
-		t.fired = 0
+func (o *orphanTimers) load(key string, t StoredTimer) StoredTimer {
+	if t.Fired == orphanMark && !t.Session && t.Due != 0 {
+		t.Fired = 0
 		o.add(key)
 	}
 	return t
@@ -60,11 +60,11 @@ func (o *orphanTimers) onSet(key string) {
 	}
 }
 
-// resumeOrphans sets the inherited timers that OnStart has left alone. It precedes the replay, so an
+// ResumeOrphans sets the inherited timers that OnStart has left alone. It precedes the replay, so an
 // overdue one fires at its place among the missed bars.
 //
 // If a strategy has lost its saved state, they end with it, provided that it is flat or its suspension pages.
-func (ts *timers) resumeOrphans() {
+func (ts *Set) ResumeOrphans() {
 	s := &ts.store
 	if len(s.inherited) > 0 || ts.run.Stored.Get(run.VersionKey) != nil {
 		ts.lostExits.notePositions(ts.run)
@@ -74,7 +74,7 @@ func (ts *timers) resumeOrphans() {
 	}
 	for _, key := range slices.Sorted(maps.Keys(s.inherited)) {
 		old := s.inherited[key]
-		if !s.changed[key] && old.due != 0 && !old.session && (!old.fromStart || old.period == 0) {
+		if !s.changed[key] && old.Due != 0 && !old.Session && (!old.FromStart || old.Period == 0) {
 			ts.resumeTick(key, &old)
 			ts.orphans.add(key)
 			ts.lostExits.adopted[key] = true
@@ -83,17 +83,17 @@ func (ts *timers) resumeOrphans() {
 }
 
 // deliverTick calls OnTimer for a plain timer that was set as t.
-func (ts *timers) deliverTick(r orderkey.Root, timer timerCall, t dueTimer) error {
+func (ts *Set) deliverTick(r orderkey.Root, timer Call, t Setting) error {
 	defer ts.noteFired(t, ts.changes.requests)
-	if !ts.orphans.keys[t.key] {
+	if !ts.orphans.keys[t.Key] {
 		return ts.deliverWatched(r, timer)
 	}
 	if ts.run.FirstWarning("orphan timer") {
 		ts.run.Log.Warn("a timer from before the restart fires without the strategy's fields, and can only reduce positions; "+
-			"embed strategy.Saved to keep them", "event", "timer", "key", t.key)
+			"embed strategy.Saved to keep them", "event", "timer", "key", t.Key)
 	}
-	if ts.pending(t.key).due == 0 {
-		delete(ts.orphans.keys, t.key)
+	if ts.Pending(t.Key).Due == 0 {
+		delete(ts.orphans.keys, t.Key)
 	}
 	was := ts.run.Origin
 	if !ts.run.Startup.RunsWithoutBars() { // no entry passes then, and the replay may yet set the timer
@@ -106,17 +106,17 @@ func (ts *timers) deliverTick(r orderkey.Root, timer timerCall, t dueTimer) erro
 	if err != nil || ts.run.Startup.CatchingUp() { // whose end reviews all moves
 		return err
 	}
-	return ts.exec.undoStopMoves(func(moved dueTimer) bool { return moved == t })
+	return ts.exec.UndoStopMoves(func(moved Setting) bool { return moved == t })
 }
 
 // loadLost inherits the timers that an earlier release has dropped, and stored only to report them.
-func (ts *timers) loadLost() {
+func (ts *Set) loadLost() {
 	for _, e := range ts.run.Stored.Under(commit.LostTimers) {
 		due, ok := coding.DecodeEntry(ts.run.Config.Commits, e, codeLostTimer)
 		switch key := e.Key[len(commit.LostTimers):]; {
 		case !ok:
 		case ts.run.KeepsTimers():
-			ts.store.inherited[key] = storedTimer{due: due}
+			ts.store.inherited[key] = StoredTimer{Due: due}
 			ts.orphans.add(key)
 		default:
 			ts.store.lost[key] = true

@@ -1,4 +1,4 @@
-package strategy
+package timers
 
 import (
 	"maps"
@@ -29,14 +29,20 @@ type lostExits struct {
 	empty    []emptyOrder // of that handler
 }
 
+// ExitChange is what a handler has done for one position.
+type ExitChange struct {
+	Instrument market.Instrument
+	HasNewExit bool // it has added or moved an exit or a stop
+}
+
 // emptyOrder is an order without a quantity.
 type emptyOrder struct {
 	instrument market.Instrument
 	side       market.Side
 }
 
-// onEmptyOrder follows a handler's Buy or Sell without a quantity.
-func (ts *timers) onEmptyOrder(i market.Instrument, side market.Side) {
+// OnEmptyOrder follows a handler's Buy or Sell without a quantity.
+func (ts *Set) OnEmptyOrder(i market.Instrument, side market.Side) {
 	if l := &ts.lostExits; l.watching {
 		l.empty = append(l.empty, emptyOrder{i, side})
 	}
@@ -75,7 +81,7 @@ func (l *lostExits) inheritsAny(rs *run.State) bool {
 }
 
 // deliverWatched calls OnTimer, and reports the exits that the call has lost.
-func (ts *timers) deliverWatched(r orderkey.Root, timer timerCall) error {
+func (ts *Set) deliverWatched(r orderkey.Root, timer Call) error {
 	l, orphan := &ts.lostExits, ts.orphans.running
 	// Without bars, a call that finds its fields empty is repeated.
 	rebuilt := !ts.store.restored && ts.run.KeepsTimers() && ts.run.Trading() && !ts.run.Startup.RunsWithoutBars()
@@ -86,44 +92,44 @@ func (ts *timers) deliverWatched(r orderkey.Root, timer timerCall) error {
 	if rebuilt {
 		delete(l.adopted, timer.Key)
 	}
-	before := ts.exec.exitPlans()
+	changes := ts.exec.WatchExits()
 	l.watching = true
 	err := ts.deliver(r, timer)
 	l.watching = false
 	if err == nil && (suspect || len(l.empty) > 0) {
-		ts.reportLost(timer.Key, suspect, before)
+		ts.reportLost(timer.Key, suspect, changes())
 	}
 	l.empty = nil
 	return err
 }
 
-// reportLost follows the call of the timer with the given key. before has the exits that preceded it.
-func (ts *timers) reportLost(key string, suspect bool, before []exitPlan) {
+// reportLost follows the call of the timer with the given key.
+func (ts *Set) reportLost(key string, suspect bool, positions []ExitChange) {
 	l := &ts.lostExits
-	idle := !slices.ContainsFunc(before, ts.exec.hasNewExit)
-	for _, was := range before {
-		i := was.instrument
+	idle := !slices.ContainsFunc(positions, func(p ExitChange) bool { return p.HasNewExit })
+	for _, p := range positions {
+		i := p.Instrument
 		lost := slices.ContainsFunc(l.empty, func(o emptyOrder) bool {
 			return o.instrument == i && (suspect || o.side != signed.Side(ts.run.Blotter.Position(i)))
 		})
 		forAnother := ts.hasSibling(key, i) || !idle && ts.namesAnother(key, i)
-		if (lost || suspect && !forAnother) && !ts.exec.hasNewExit(was) && l.inherits(ts.run, i) {
-			ts.exec.reportLostTimer(key, i)
+		if (lost || suspect && !forAnother) && !p.HasNewExit && l.inherits(ts.run, i) {
+			ts.exec.ReportLostTimer(key, i)
 		}
 	}
 }
 
 // namesAnother reports whether key has the symbol of an instrument other than i.
-func (ts *timers) namesAnother(key string, i market.Instrument) bool {
+func (ts *Set) namesAnother(key string, i market.Instrument) bool {
 	return slices.ContainsFunc(ts.run.Instruments, func(other market.Instrument) bool {
 		return other != i && strings.Contains(key, string(other.Symbol()))
 	})
 }
 
 // hasSibling reports whether key names another instrument, and the same timer is pending for i.
-func (ts *timers) hasSibling(key string, i market.Instrument) bool {
+func (ts *Set) hasSibling(key string, i market.Instrument) bool {
 	return slices.ContainsFunc(ts.run.Instruments, func(other market.Instrument) bool {
 		sibling := strings.ReplaceAll(key, string(other.Symbol()), string(i.Symbol()))
-		return sibling != key && ts.pending(sibling).due != 0
+		return sibling != key && ts.Pending(sibling).Due != 0
 	})
 }

@@ -1,4 +1,4 @@
-package strategy
+package timers
 
 import (
 	"maps"
@@ -18,40 +18,40 @@ import (
 
 // This file stores the timers, and resumes those of an earlier run.
 
-// storedTimer is the next occurrence of a timer, in wall time.
-type storedTimer struct {
-	due       market.Timestamp
-	period    time.Duration    // of Every, or the offset of a session timer
-	fromStart bool             // OnStart set it
-	at        market.Timestamp // the argument of an At in OnStart, which stays after the call
+// StoredTimer is the next occurrence of a timer, in wall time.
+type StoredTimer struct {
+	Due       market.Timestamp
+	Period    time.Duration    // of Every, or the offset of a session timer
+	FromStart bool             // OnStart set it
+	At        market.Timestamp // the argument of an At in OnStart, which stays after the call
 
-	session, atClose bool
-	calendar         string
-	fired            market.Timestamp // the previous occurrence, or 0; see also orphanMark and isEnded
+	Session, AtClose bool
+	Calendar         string
+	Fired            market.Timestamp // the previous occurrence, or 0; see also orphanMark and isEnded
 
-	reduces bool // it was overdue when a handler of past data set it
+	Reduces bool // it was overdue when a handler of past data set it
 }
 
-func codeStoredTimer(c *coding.Coder, t *storedTimer) {
-	coding.Number(c, &t.due)
-	coding.Number(c, &t.period)
-	c.Bool(&t.fromStart)
-	c.Bool(&t.session)
-	c.Bool(&t.atClose)
-	coding.Text(c, &t.calendar)
-	coding.Number(c, &t.fired)
-	coding.Number(c, &t.at)
-	c.Bool(&t.reduces)
+func CodeStoredTimer(c *coding.Coder, t *StoredTimer) {
+	coding.Number(c, &t.Due)
+	coding.Number(c, &t.Period)
+	c.Bool(&t.FromStart)
+	c.Bool(&t.Session)
+	c.Bool(&t.AtClose)
+	coding.Text(c, &t.Calendar)
+	coding.Number(c, &t.Fired)
+	coding.Number(c, &t.At)
+	c.Bool(&t.Reduces)
 }
 
-func (t *storedTimer) follows(r sessionRule) bool {
-	return t.session && t.period == r.offset && t.atClose == r.atClose && t.calendar == r.calendar.String()
+func (t *StoredTimer) follows(r SessionRule) bool {
+	return t.Session && t.Period == r.Offset && t.AtClose == r.AtClose && t.Calendar == r.calendar.String()
 }
 
 // timerStore holds the timers by key. Its maps are nil without Config.Commits.
 type timerStore struct {
-	inherited map[string]storedTimer // at the last commit of an earlier run
-	current   map[string]storedTimer
+	inherited map[string]StoredTimer // at the last commit of an earlier run
+	current   map[string]StoredTimer
 	changed   map[string]bool // since the last commit, or else since the start
 	late      map[string]bool // plain timers that were overdue at the start
 	firedLate map[string]bool // timers that have had a late call
@@ -60,26 +60,26 @@ type timerStore struct {
 	held      bool            // see awaitsReset
 }
 
-// load reads the stored timers, before OnStart.
-func (ts *timers) load(restored bool) {
+// Load reads the stored timers, before OnStart.
+func (ts *Set) Load(restored bool) {
 	held := ts.run.Stored.Get(commit.Recovered) != nil
 	ts.store = timerStore{
-		inherited: map[string]storedTimer{}, current: map[string]storedTimer{},
+		inherited: map[string]StoredTimer{}, current: map[string]StoredTimer{},
 		changed: map[string]bool{}, late: map[string]bool{}, firedLate: map[string]bool{}, lost: map[string]bool{},
 		restored: restored, held: held,
 	}
 	ts.loadLost()
 	for _, e := range ts.run.Stored.Under(commit.Timers) {
-		t, ok := coding.DecodeEntry(ts.run.Config.Commits, e, codeStoredTimer)
+		t, ok := coding.DecodeEntry(ts.run.Config.Commits, e, CodeStoredTimer)
 		switch key := e.Key[len(commit.Timers):]; {
 		case !ok:
-		case t.isEnded() && ts.run.KeepsTimers() && ts.bars.wanted():
+		case t.isEnded() && ts.run.KeepsTimers() && ts.bars.Wanted():
 			ts.ended = append(ts.ended, key)
-			if t.fired != endedEarlier {
-				ts.changes.note(key, t.fired)
+			if t.Fired != endedEarlier {
+				ts.changes.note(key, t.Fired)
 			}
 			ts.store.changed[key] = true // or else the first commit would delete it
-		case !ts.run.KeepsTimers() && !ts.run.SavesState && t.period > 0 && !t.session && !t.fromStart && ts.run.OrdersByTime():
+		case !ts.run.KeepsTimers() && !ts.run.SavesState && t.Period > 0 && !t.Session && !t.FromStart && ts.run.OrdersByTime():
 			ts.store.lost[key] = true
 		default:
 			ts.store.inherited[key] = ts.orphans.load(key, t)
@@ -87,13 +87,13 @@ func (ts *timers) load(restored bool) {
 	}
 }
 
-// note includes a timer in the next commit. The zero storedTimer deletes it.
-func (ts *timers) note(key string, t storedTimer) {
+// note includes a timer in the next commit. The zero StoredTimer deletes it.
+func (ts *Set) note(key string, t StoredTimer) {
 	s := &ts.store
 	if s.current == nil {
 		return
 	}
-	if t == (storedTimer{}) {
+	if t == (StoredTimer{}) {
 		delete(s.current, key)
 	} else {
 		s.current[key] = t
@@ -104,49 +104,49 @@ func (ts *timers) note(key string, t storedTimer) {
 	ts.run.Uncommitted.Need(run.CommitSoon)
 }
 
-// at implements Context.At. OnStart cannot repeat a call that the restored state reflects.
-func (ts *timers) at(key string, at time.Time) {
+// At implements Context.At. OnStart cannot repeat a call that the restored state reflects.
+func (ts *Set) At(key string, at time.Time) {
 	if !ts.admitsSet(key) {
 		return
 	}
-	s, done := &ts.store, storedTimer{at: market.StampOf(at)}
+	s, done := &ts.store, StoredTimer{At: market.StampOf(at)}
 	if old, ok := s.inherited[key]; ok && ts.run.Startup.InOnStart() && s.restored && old == done {
 		ts.note(key, done)
 		return
 	}
 	if ts.run.Source.Replayed() && s.current != nil {
-		ts.setInPast(key, done.at)
+		ts.setInPast(key, done.At)
 		return
 	}
-	ts.after(key, at.Sub(ts.run.Now))
+	ts.After(key, at.Sub(ts.run.Now))
 	if t, ok := s.current[key]; ok && ts.run.Startup.InOnStart() {
-		t.at = done.at
+		t.At = done.At
 		s.current[key] = t
 	}
 }
 
 // setInPast sets a timer for a handler of past data. If an earlier run has handled that data, the timer is
 // set only if it was still pending.
-func (ts *timers) setInPast(key string, due market.Timestamp) {
+func (ts *Set) setInPast(key string, due market.Timestamp) {
 	switch old := ts.store.inherited[key]; {
 	case ts.run.Repeating() && (ts.store.firedLate[key] || ts.store.lost[key]):
-	case ts.run.Repeating() && old.due != 0 && !old.session:
+	case ts.run.Repeating() && old.Due != 0 && !old.Session:
 		ts.resumeTick(key, &old)
 	case ts.run.Repeating() && ts.run.Stored.Get(run.VersionKey) != nil && due <= market.StampOf(ts.run.Now):
-		ts.stop(key)
+		ts.Stop(key)
 	default:
-		ts.resumeTick(key, &storedTimer{due: due, reduces: due <= market.StampOf(ts.run.Now)})
+		ts.resumeTick(key, &StoredTimer{Due: due, Reduces: due <= market.StampOf(ts.run.Now)})
 	}
 }
 
-func (ts *timers) noteSession(t *sessionTimer, fromStart bool, fired market.Timestamp) {
+func (ts *Set) noteSession(t *SessionTimer, fromStart bool, fired market.Timestamp) {
 	if ts.store.current != nil {
-		ts.note(t.key, storedTimer{t.due, t.offset, fromStart, 0, true, t.atClose, t.calendar.String(), fired, false})
+		ts.note(t.Key, StoredTimer{t.Due, t.Offset, fromStart, 0, true, t.AtClose, t.calendar.String(), fired, false})
 	}
 }
 
-// save appends the timers that have changed since the last commit.
-func (ts *timers) save(changes []commit.Entry) []commit.Entry {
+// Save appends the timers that have changed since the last commit.
+func (ts *Set) Save(changes []commit.Entry) []commit.Entry {
 	if len(ts.store.changed) == 0 {
 		return changes
 	}
@@ -158,8 +158,8 @@ func (ts *timers) save(changes []commit.Entry) []commit.Entry {
 		}
 		ts.ended.remove(key)
 		entry := commit.Entry{Key: commit.Timers + key}
-		if ok && (ts.run.SavesState || t.session || t.period == 0 || !t.fromStart && ts.run.OrdersByTime()) {
-			entry = coding.EncodeEntry(entry.Key, new(ts.orphans.stored(key, t)), codeStoredTimer)
+		if ok && (ts.run.SavesState || t.Session || t.Period == 0 || !t.FromStart && ts.run.OrdersByTime()) {
+			entry = coding.EncodeEntry(entry.Key, new(ts.orphans.stored(key, t)), CodeStoredTimer)
 		}
 		changes = append(changes, entry)
 	}
@@ -167,58 +167,58 @@ func (ts *timers) save(changes []commit.Entry) []commit.Entry {
 	return changes
 }
 
-// resume sets the inherited timers. One that OnStart has set again keeps its stored time. A repeating
+// Resume sets the inherited timers. One that OnStart has set again keeps its stored time. A repeating
 // timer that OnStart no longer sets is dropped, because new code may have renamed it.
-func (ts *timers) resume() {
-	ts.resumeOrphans()
+func (ts *Set) Resume() {
+	ts.ResumeOrphans()
 	s := &ts.store
 	for _, key := range slices.Sorted(maps.Keys(s.inherited)) {
 		old, now := s.inherited[key], s.current[key]
 		switch {
 		case s.changed[key]:
-			if s.restored && now.fromStart && !now.session && !old.session && now.period == old.period && old.due != 0 && (old.at == now.at || old.at == 0) {
+			if s.restored && now.FromStart && !now.Session && !old.Session && now.Period == old.Period && old.Due != 0 && (old.At == now.At || old.At == 0) {
 				ts.resumeTick(key, &old)
 			}
-		case old.due == 0, old.fromStart && (old.session || old.period > 0):
-		case old.session:
+		case old.Due == 0, old.FromStart && (old.Session || old.Period > 0):
+		case old.Session:
 			ts.resumeSession(key, &old)
 		case s.restored, ts.continuesWithoutBars(key, &old):
 			ts.resumeTick(key, &old)
 		default:
 			s.lost[key] = true
 			ts.run.Log.Warn("a timer was dropped in the restart, because the strategy's state was not restored",
-				"event", "timer", "key", key, "due", old.due.String())
+				"event", "timer", "key", key, "due", old.Due.String())
 		}
 	}
-	ts.scheduleSessions()
+	ts.ScheduleSessions()
 }
 
 // continuesWithoutBars reports whether a timer of an older recording resumes without saved state,
 // because the bars that would set it again are overdue.
-func (ts *timers) continuesWithoutBars(key string, t *storedTimer) bool {
-	return ts.run.Startup.ReducesOnly() && !ts.run.SavesState && !ts.exec.movesStop(dueTimer{key, t.due})
+func (ts *Set) continuesWithoutBars(key string, t *StoredTimer) bool {
+	return ts.run.Startup.ReducesOnly() && !ts.run.SavesState && !ts.exec.MovesStop(Setting{key, t.Due})
 }
 
-// pending returns the setting of a timer. Its due time is 0 if there is none.
-func (ts *timers) pending(key string) dueTimer { return dueTimer{key, ts.store.current[key].due} }
+// Pending returns the setting of a timer. Its due time is 0 if there is none.
+func (ts *Set) Pending(key string) Setting { return Setting{key, ts.store.current[key].Due} }
 
-// dropped reports whether the earlier run had t pending, and this one has not taken it over.
+// Dropped reports whether the earlier run had t pending, and this one has not taken it over.
 // Call it after resume.
-func (ts *timers) dropped(t dueTimer) bool {
-	return ts.store.inherited[t.key].due == t.due && ts.pending(t.key) != t
+func (ts *Set) Dropped(t Setting) bool {
+	return ts.store.inherited[t.Key].Due == t.Due && ts.Pending(t.Key) != t
 }
 
-func (ts *timers) resumeTick(key string, t *storedTimer) {
-	ts.set(tick{key, ts.run.InstantOf(t.due), t.period})
+func (ts *Set) resumeTick(key string, t *StoredTimer) {
+	ts.set(Tick{key, ts.run.InstantOf(t.Due), t.Period})
 	ts.note(key, *t)
-	if t.due <= market.StampOf(ts.run.Now) {
+	if t.Due <= market.StampOf(ts.run.Now) {
 		ts.store.late[key] = true
 	}
 }
 
-func (ts *timers) resumeSession(key string, t *storedTimer) {
+func (ts *Set) resumeSession(key string, t *StoredTimer) {
 	for _, i := range ts.run.Instruments {
-		if r := (sessionRule{key, t.period, t.atClose, ts.run.Config.Calendars[i]}); t.follows(r) {
+		if r := (SessionRule{key, t.Period, t.AtClose, ts.run.Config.Calendars[i]}); t.follows(r) {
 			ts.addSession(r, ts.resumeFrom(r, market.StampOf(ts.run.Now)))
 			return
 		}
@@ -229,25 +229,25 @@ func (ts *timers) resumeSession(key string, t *storedTimer) {
 const clockSkew = market.Timestamp(time.Minute)
 
 // resumeFrom returns the time of the first occurrence of r that no run has handled, or else now.
-func (ts *timers) resumeFrom(r sessionRule, now market.Timestamp) market.Timestamp {
-	if old := ts.store.inherited[r.key]; old.follows(r) && !ts.store.firedLate[r.key] {
-		return min(old.due, now+clockSkew)
+func (ts *Set) resumeFrom(r SessionRule, now market.Timestamp) market.Timestamp {
+	if old := ts.store.inherited[r.Key]; old.follows(r) && !ts.store.firedLate[r.Key] {
+		return min(old.Due, now+clockSkew)
 	}
 	return now
 }
 
 // awaitsReset reports whether plain timers wait for the end of a suspension. Otherwise a recovered job
 // would spend its steps on refused orders.
-func (ts *timers) awaitsReset() bool {
+func (ts *Set) awaitsReset() bool {
 	ts.store.held = ts.store.held && ts.run.Config.Gate(market.Instrument{}).Mode != risk.Open
 	return ts.store.held
 }
 
 // onLateTick delivers a late timer once trading is allowed, after those that were due earlier. A repeating
 // one waits for at most its period.
-func (ts *timers) onLateTick(t tick) error {
+func (ts *Set) onLateTick(t Tick) error {
 	s := &ts.store
-	due, wait := s.current[t.key].due, time.Duration(0)
+	due, wait := s.current[t.Key].Due, time.Duration(0)
 	if ts.gateAdmitsLate() {
 		if ts.hasLateBefore(due) || ts.sessions.earliest(due, ts.awaitsGate) != nil {
 			wait = time.Millisecond
@@ -256,14 +256,14 @@ func (ts *timers) onLateTick(t tick) error {
 		wait = run.PollEvery
 	}
 	if wait > 0 {
-		ts.run.Scheduler.Wake(timerKey(t.key), wait, run.WakeTimer, t)
+		ts.Postpone(t, wait)
 		return nil
 	}
 	return ts.fireLate(t)
 }
 
 // sessionPassedSince reports whether a whole session lies between at and now.
-func (ts *timers) sessionPassedSince(at time.Time) bool {
+func (ts *Set) sessionPassedSince(at time.Time) bool {
 	if len(ts.run.Instruments) == 0 {
 		return false
 	}
@@ -275,9 +275,9 @@ func (ts *timers) sessionPassedSince(at time.Time) bool {
 	return !ts.run.Now.Before(session.Close)
 }
 
-func (ts *timers) hasLateBefore(due market.Timestamp) bool {
+func (ts *Set) hasLateBefore(due market.Timestamp) bool {
 	for key := range ts.store.late {
-		if ts.store.current[key].due < due {
+		if ts.store.current[key].Due < due {
 			return true
 		}
 	}
@@ -285,8 +285,8 @@ func (ts *timers) hasLateBefore(due market.Timestamp) bool {
 }
 
 // admitsLate logs a timer that was due before the start, and reports whether to deliver it.
-func (ts *timers) admitsLate(t *timerCall, due market.Timestamp) bool {
-	if ts.store.firedLate[t.Key] && ts.run.Startup.CatchingUp() && !ts.bars.afterCrash() { // each missed bar may set it again
+func (ts *Set) admitsLate(t *Call, due market.Timestamp) bool {
+	if ts.store.firedLate[t.Key] && ts.run.Startup.CatchingUp() && !ts.bars.AfterCrash() { // each missed bar may set it again
 		return true
 	}
 	ts.store.firedLate[t.Key] = true
@@ -303,17 +303,23 @@ func (ts *timers) admitsLate(t *timerCall, due market.Timestamp) bool {
 	return true
 }
 
-// lostAtClose reports whether e shows that the restart kept an order of an AtClose timer from the venue.
-func (ts *timers) lostAtClose(e *orders.Event) bool {
+// LostAtClose reports whether e shows that the restart kept an order of an AtClose timer from the venue.
+func (ts *Set) LostAtClose(e *orders.Event) bool {
 	lost := e.Reason == orders.ReasonAbsent || e.Reason == orders.ReasonUnsent || e.Reason == orders.ReasonFenced
 	lost = e.Kind == orders.EventUnsent || lost && (e.Kind == orders.EventRefused || e.Kind == orders.EventRejected)
 	if !lost || blotter.AboutRequest(e) || e.Of != (risk.Cause{}) {
 		return false
 	}
 	for key, old := range ts.store.inherited {
-		if old.atClose && orderkey.Root(e.Cause[:]) == orderkey.MomentRoot(0, orderkey.OfTimer, key, int64(old.fired)) {
+		if old.AtClose && orderkey.Root(e.Cause[:]) == orderkey.MomentRoot(0, orderkey.OfTimer, key, int64(old.Fired)) {
 			return true
 		}
 	}
 	return false
+}
+
+func CodeTick(c *coding.Coder, t *Tick) {
+	coding.Text(c, &t.Key)
+	coding.Number(c, &t.due)
+	coding.Number(c, &t.period)
 }

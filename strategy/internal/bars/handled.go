@@ -1,4 +1,4 @@
-package strategy
+package bars
 
 import (
 	"cmp"
@@ -14,20 +14,20 @@ import (
 // handledBars is what the rebuild has yet to deliver.
 type handledBars struct {
 	items []pastItem
-	step  []placedBar // for the next OnBars
+	step  []Placed // for the next OnBars
 }
 
 // isHandled reports whether an earlier run has handled an item of the timeline.
-func (bs *bars) isHandled(at pastItem) bool {
+func (bs *Set) isHandled(at pastItem) bool {
 	if x, b := bs.barAt(at); b != nil {
 		return at.at <= x.past[at.place].handledTo
 	}
 	return int(at.n) < bs.store.cursor.actions
 }
 
-// beginHandled selects the handled items. It returns the time at which their first bar begins, or never,
+// BeginHandled selects the handled items. It returns the time at which their first bar begins, or never,
 // and the time of the last one.
-func (bs *bars) beginHandled() (first, last market.Timestamp) {
+func (bs *Set) BeginHandled() (first, last market.Timestamp) {
 	first = run.Never
 	for _, at := range bs.past.items {
 		if !bs.isHandled(at) {
@@ -42,16 +42,16 @@ func (bs *bars) beginHandled() (first, last market.Timestamp) {
 	return first, last
 }
 
-// nextHandled returns the time of the next item, or never.
-func (bs *bars) nextHandled() market.Timestamp {
+// NextHandled returns the time of the next item, or never.
+func (bs *Set) NextHandled() market.Timestamp {
 	if len(bs.handled.items) == 0 {
 		return run.Never
 	}
 	return bs.handled.items[0].at
 }
 
-// deliverHandled calls onBar and onBars for the next item. The history grows with them.
-func (bs *bars) deliverHandled(onBar func(feeds.Bar) error, onBars func([]feeds.Bar) error) error {
+// DeliverHandled calls onBar and onBars for the next item. The history grows with them.
+func (bs *Set) DeliverHandled(onBar func(feeds.Bar) error, onBars func([]feeds.Bar) error) error {
 	h := &bs.handled
 	at := h.items[0]
 	h.items = h.items[1:]
@@ -59,13 +59,13 @@ func (bs *bars) deliverHandled(onBar func(feeds.Bar) error, onBars func([]feeds.
 	x, known := bs.barAt(at)
 	if known == nil {
 		a := bs.store.index.actions[at.n].CorporateAction
-		bs.restate(a)
-		return bs.shell.deliverAction(a)
+		bs.Restate(a)
+		return bs.shell.DeliverAction(a)
 	}
 	b := known.bar(bs.run.InstrumentOf(at.place))
 	x.ring(at.place).add(known.pastBar, cmp.Or(bs.depth, maxHistory))
 	if bs.all && at.at <= x.past[at.place].steppedTo {
-		h.step = append(h.step, placedBar{at.place, b})
+		h.step = append(h.step, Placed{at.place, b})
 	}
 	defer bs.leaveBar(bs.enterBar(x, b.End))
 	skipped := func(id int) bool { return slices.Contains(bs.store.index.skipped, barID{id, x.length, b.End}) }
@@ -88,17 +88,17 @@ func (bs *bars) deliverHandled(onBar func(feeds.Bar) error, onBars func([]feeds.
 
 // takeStep returns the bars for OnBars, in the order of their instruments.
 func (h *handledBars) takeStep() []feeds.Bar {
-	slices.SortStableFunc(h.step, func(a, b placedBar) int { return cmp.Compare(a.place, b.place) })
+	slices.SortStableFunc(h.step, func(a, b Placed) int { return cmp.Compare(a.place, b.place) })
 	step := make([]feeds.Bar, len(h.step))
 	for n := range step {
-		step[n] = h.step[n].bar
+		step[n] = h.step[n].Bar
 	}
 	h.step = h.step[:0]
 	return step
 }
 
-// endHandled empties the history, which the timeline fills again.
-func (bs *bars) endHandled() {
+// EndHandled empties the history, which the timeline fills again.
+func (bs *Set) EndHandled() {
 	bs.handled = handledBars{}
 	for _, x := range bs.builders {
 		for place, r := range x.history {

@@ -1,4 +1,4 @@
-package strategy
+package bars
 
 import (
 	"cmp"
@@ -23,12 +23,12 @@ type seriesTail struct {
 // maxWithheld bounds seriesTail.withheld. The venue has to supply the bars that are dropped.
 const maxWithheld = 1024
 
-// refills reports whether the run loads the bars of a feed outage.
-func (bs *bars) refills() bool { return bs.run.RefillsBars() && bs.wanted() && !bs.run.Startup.Early() }
+// Refills reports whether the run loads the bars of a feed outage.
+func (bs *Set) Refills() bool { return bs.run.RefillsBars() && bs.Wanted() && !bs.run.Startup.Early() }
 
-// trackFeed notes whether the feed of an instrument, or of all for place 0, is live at the given time.
-func (bs *bars) trackFeed(place uint16, live bool, at market.Timestamp) {
-	if !bs.refills() {
+// TrackFeed notes whether the feed of an instrument, or of all for place 0, is live at the given time.
+func (bs *Set) TrackFeed(place uint16, live bool, at market.Timestamp) {
+	if !bs.Refills() {
 		return
 	}
 	first, last := int(place), int(place)
@@ -56,23 +56,23 @@ func (bs *bars) trackFeed(place uint16, live bool, at market.Timestamp) {
 }
 
 // noteData notes that the feed of an instrument works at the given time, whatever state it reports.
-func (bs *bars) noteData(place uint16, at market.Timestamp) {
+func (bs *Set) noteData(place uint16, at market.Timestamp) {
 	if bs.run.Outages.Any() && bs.run.Outages.FeedReturned(place, at, market.StampOf(bs.run.Now)) {
-		bs.scheduleRefill()
+		bs.ScheduleRefill()
 	}
 }
 
 type refillKey struct{}
 
-// scheduleRefill sets the timer for the next poll, which waits behind the market data.
-func (bs *bars) scheduleRefill() {
+// ScheduleRefill sets the timer for the next poll, which waits behind the market data.
+func (bs *Set) ScheduleRefill() {
 	if bs.run.Outages.NeedsPoll() {
 		bs.run.Scheduler.Wake(refillKey{}, refillPoll, run.WakeReview, nil)
 	}
 }
 
 // withhold keeps a bar that has just closed.
-func (bs *bars) withhold(x *barBuilder, place uint16, b *feeds.Bar) {
+func (bs *Set) withhold(x *barBuilder, place uint16, b *feeds.Bar) {
 	tail := &x.tails[place]
 	if len(tail.withheld) == maxWithheld {
 		tail.withheld = nil
@@ -82,14 +82,14 @@ func (bs *bars) withhold(x *barBuilder, place uint16, b *feeds.Bar) {
 }
 
 // tradedSinceReturn reports whether the last price in a slot is from after the instrument's outage.
-func (bs *bars) tradedSinceReturn(x *barBuilder, place uint16) bool {
+func (bs *Set) tradedSinceReturn(x *barBuilder, place uint16) bool {
 	gap, _ := bs.run.Outages.InLoad(place)
 	return gap.Returned != 0 && x.slots[place].tradedAt >= gap.Returned
 }
 
-// appendInterrupted appends the first withheld bar of each instrument for storeOpen. After a brief
+// appendInterrupted appends the first withheld bar of each instrument for StoreOpen. After a brief
 // outage, the next run would not ask the venue for it.
-func (bs *bars) appendInterrupted(open []openBar, length int) []openBar {
+func (bs *Set) appendInterrupted(open []openBar, length int) []openBar {
 	if !bs.run.Outages.Any() {
 		return open
 	}
@@ -104,7 +104,7 @@ func (bs *bars) appendInterrupted(open []openBar, length int) []openBar {
 }
 
 // deliveredSeries returns a series with the last delivered bar, which has all data until covered.
-func (bs *bars) deliveredSeries(x *barBuilder, place uint16, covered market.Timestamp) pastSeries {
+func (bs *Set) deliveredSeries(x *barBuilder, place uint16, covered market.Timestamp) pastSeries {
 	last := x.tails[place].delivered
 	handled := max(last.end, bs.store.cursor.liveFrom-1)
 	s := pastSeries{tracked: true, handledTo: handled, steppedTo: handled, covered: max(covered, last.end)}
@@ -114,8 +114,8 @@ func (bs *bars) deliveredSeries(x *barBuilder, place uint16, covered market.Time
 	return s
 }
 
-// beginLoad lists what to ask the venue for. It returns nil unless the feed of an instrument has returned.
-func (bs *bars) beginLoad() *run.OutageLoad {
+// BeginLoad lists what to ask the venue for. It returns nil unless the feed of an instrument has returned.
+func (bs *Set) BeginLoad() *run.OutageLoad {
 	load := bs.run.Outages.BeginLoad(bs.handledUntil())
 	if load == nil {
 		return nil
@@ -129,8 +129,8 @@ func (bs *bars) beginLoad() *run.OutageLoad {
 	return load
 }
 
-// withholdsLoaded reports whether an instrument of the current load has a withheld bar.
-func (bs *bars) withholdsLoaded() bool {
+// WithholdsLoaded reports whether an instrument of the current load has a withheld bar.
+func (bs *Set) WithholdsLoaded() bool {
 	for x, place := range bs.allSeries {
 		if _, ok := bs.run.Outages.InLoad(place); ok && len(x.tails[place].withheld) > 0 {
 			return true
@@ -139,15 +139,15 @@ func (bs *bars) withholdsLoaded() bool {
 	return false
 }
 
-// isSettled reports whether every bar that has ended has been delivered or withheld.
-func (bs *bars) isSettled() bool { return bs.next > bs.handledUntil() }
+// IsSettled reports whether every bar that has ended has been delivered or withheld.
+func (bs *Set) IsSettled() bool { return bs.next > bs.handledUntil() }
 
-// planRefill merges the answers to the current load with the bars of the feed, ends the load, and
+// PlanRefill merges the answers to the current load with the bars of the feed, ends the load, and
 // plans the timeline. It returns the end of the first bar, or never.
 //
 // If the feed has failed again meanwhile, the timeline ends at the load's cut. Abandoning the load
 // instead would let a feed that keeps failing withhold all bars.
-func (bs *bars) planRefill(answers []backfill.Series) (first market.Timestamp) {
+func (bs *Set) PlanRefill(answers []backfill.Series) (first market.Timestamp) {
 	load, final := bs.run.Outages.CurrentLoad(), bs.run.Outages.LoadSuffices()
 	until := load.Cut
 	if final {
@@ -163,11 +163,11 @@ func (bs *bars) planRefill(answers []backfill.Series) (first market.Timestamp) {
 	for x, place := range bs.allSeries {
 		x.past[place] = bs.takeSeries(x, place, until, final)
 	}
-	bs.takeBackfill(answers)
-	bs.reportGaps()
+	bs.TakeBackfill(answers)
+	bs.ReportGaps()
 	bs.run.Outages.EndLoad()
 	p.cut = until
-	bs.plan()
+	bs.Plan()
 	if len(p.items) == 0 {
 		return run.Never
 	}
@@ -175,7 +175,7 @@ func (bs *bars) planRefill(answers []backfill.Series) (first market.Timestamp) {
 }
 
 // takeSeries moves the withheld bars that end by until into a series, and the open one too if final.
-func (bs *bars) takeSeries(x *barBuilder, place uint16, until market.Timestamp, final bool) pastSeries {
+func (bs *Set) takeSeries(x *barBuilder, place uint16, until market.Timestamp, final bool) pastSeries {
 	gap, loaded := bs.run.Outages.InLoad(place)
 	if !loaded {
 		s := bs.deliveredSeries(x, place, until)

@@ -1,10 +1,11 @@
-package strategy
+package bars
 
 import (
 	"time"
 
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/internal/backfill"
+	"github.com/failshut/failshut/internal/util/lookback"
 	"github.com/failshut/failshut/market"
 )
 
@@ -14,13 +15,13 @@ const (
 	defaultHistory     = 500
 )
 
-// barsConfig holds the settings of the bars. strategy.Config documents the fields of the same names.
-type barsConfig struct {
+// Config holds the settings of the bars. strategy.Config documents the fields of the same names.
+type Config struct {
 	Interval    time.Duration // of the strategy's own bars; 0 takes the feed's
 	MidBars     bool
-	Series      map[market.Instrument]barSeries
+	Series      map[market.Instrument]FileSeries
 	Warmup      []feeds.Event
-	LongWarmup  []longBars
+	LongWarmup  []LongBars
 	WarmupUntil market.Timestamp
 	Actions     func(all bool) (actions []market.CorporateAction, done func())
 	Backfill    backfill.Source
@@ -29,17 +30,25 @@ type barsConfig struct {
 	LacksBars func(name, text string)                           // see strategy.Events; may be nil
 
 	HasOnBar, HasOnBars bool // the strategy has that handler
-	User                any  // the strategy's struct, whose indicators show how many bars it needs
+	Indicators          Indicators
 }
 
-// barSeries describes the history files of one instrument.
-type barSeries struct {
+// Indicators are those in the strategy's struct. They show how many bars it needs.
+type Indicators interface {
+	// Visit calls f for each, with the name of its field, and its instrument if it has one.
+	Visit(f func(fill lookback.Fill, field string, of market.Instrument))
+	// MayExist reports whether the struct has a place for one.
+	MayExist() bool
+}
+
+// FileSeries describes the history files of one instrument.
+type FileSeries struct {
 	Length time.Duration  // of its bars; 0 for trades or quotes
 	Zone   *time.Location // in which days and weeks begin if it has no calendar; nil means UTC
 }
 
-// longBars says that the warm-up bars that end by Until are longer than the strategy's own.
-type longBars struct {
+// LongBars says that the warm-up bars that end by Until are longer than the strategy's own.
+type LongBars struct {
 	Length time.Duration
 	Until  market.Timestamp
 }

@@ -1,4 +1,4 @@
-package strategy
+package bars
 
 import (
 	"slices"
@@ -20,7 +20,7 @@ type barBuilder struct {
 	open  []uint16         // the slots that have a bar, and some that had one
 	floor market.Timestamp // an earlier trade is late, and counts as if it came at this time
 
-	step    []placedBar // delivered bars that wait for OnBars
+	step    []Placed // delivered bars that wait for OnBars
 	stepEnd market.Timestamp
 	repeats uint32 // earlier calls of OnBars for stepEnd
 	history barHistory
@@ -63,9 +63,9 @@ func (o *barOverlap) deduct(b *feeds.Bar, at market.Timestamp) {
 	}
 }
 
-type placedBar struct {
+type Placed struct {
 	place uint16
-	bar   feeds.Bar
+	Bar   feeds.Bar
 }
 
 // deadline returns the time at which the bar closes without further data. A part that ends with

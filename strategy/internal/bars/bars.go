@@ -1,4 +1,4 @@
-package strategy
+package bars
 
 import (
 	"cmp"
@@ -14,11 +14,11 @@ import (
 // maxBarLengths is the number of bar lengths that one strategy can have.
 const maxBarLengths = 16
 
-// bars owns a strategy's bars of all lengths, and their history.
-type bars struct {
+// Set owns a strategy's bars of all lengths, and their history.
+type Set struct {
 	run   *run.State
-	cfg   barsConfig
-	shell barHandlers
+	cfg   Config
+	shell Handlers
 	one   bool // the strategy has OnBar
 	all   bool // it has OnBars
 
@@ -44,7 +44,7 @@ type bars struct {
 	depth int // bars to keep for each instrument and length; 0 without a history
 	// Without a history only the first bar is kept, so that the handler for that bar can start one.
 	unkept int
-	first  placedBar
+	first  Placed
 	saved  []savedBars // from the snapshot, until OnStart has chosen the lengths
 
 	store    *barStore // nil without Config.Commits
@@ -57,20 +57,20 @@ type bars struct {
 	loadedUntil market.Timestamp // the start has asked the venue for the bars up to this time
 }
 
-// barHandlers is what bars needs of the shell. A pointer to the bar would move it to the heap.
-type barHandlers interface {
-	callOnBar(b feeds.Bar) error
-	callOnBars(step []placedBar) error
-	onPastAction(a market.CorporateAction, isNew bool) error
-	applyMissed()
-	catchUpTo(before market.Timestamp) error
-	deliverAction(a market.CorporateAction) error
-	attempt(id string) bool // see commits.attempt
+// Handlers is what bars needs of the shell. A pointer to the bar would move it to the heap.
+type Handlers interface {
+	CallOnBar(b feeds.Bar) error
+	CallOnBars(step []Placed) error
+	OnPastAction(a market.CorporateAction, isNew bool) error
+	ApplyMissed()
+	CatchUpTo(before market.Timestamp) error
+	DeliverAction(a market.CorporateAction) error
+	Attempt(id string) bool // see commits.attempt
 }
 
-// newBars returns bars of the configured length.
-func newBars(rs *run.State, cfg barsConfig, shell barHandlers) bars {
-	bs := bars{run: rs, cfg: cfg, shell: shell, next: run.Never, deadline: run.Never}
+// New returns bars of the configured length.
+func New(rs *run.State, cfg Config, shell Handlers) Set {
+	bs := Set{run: rs, cfg: cfg, shell: shell, next: run.Never, deadline: run.Never}
 	bs.instruments = rs.Configured()
 	bs.places = rs.ConfiguredPlaces()
 	bs.one = cfg.HasOnBar
@@ -91,14 +91,14 @@ func newBars(rs *run.State, cfg barsConfig, shell barHandlers) bars {
 	return bs
 }
 
-func (bs *bars) currentLength() time.Duration { return cmp.Or(bs.current, bs.own).length }
+func (bs *Set) CurrentLength() time.Duration { return cmp.Or(bs.current, bs.own).length }
 
-// endsAfter reports whether a bar of each length ends that long after a session's open.
-func (bs *bars) endsAfter(d time.Duration) bool {
+// EndsAfter reports whether a bar of each length ends that long after a session's open.
+func (bs *Set) EndsAfter(d time.Duration) bool {
 	return !slices.ContainsFunc(bs.builders, func(b *barBuilder) bool { return d%b.length != 0 })
 }
 
-func (bs *bars) newBuilder(length time.Duration) *barBuilder {
+func (bs *Set) newBuilder(length time.Duration) *barBuilder {
 	type clock struct {
 		calendar *calendar.Calendar
 		zone     *time.Location
@@ -125,18 +125,18 @@ func (bs *bars) newBuilder(length time.Duration) *barBuilder {
 }
 
 // builderOf returns the builder for a length, or nil.
-func (bs *bars) builderOf(length time.Duration) *barBuilder {
+func (bs *Set) builderOf(length time.Duration) *barBuilder {
 	if n := slices.IndexFunc(bs.builders, func(b *barBuilder) bool { return b.length == length }); n >= 0 {
 		return bs.builders[n]
 	}
 	return nil
 }
 
-func (bs *bars) subscribe(length time.Duration) {
+func (bs *Set) Subscribe(length time.Duration) {
 	switch {
 	case !bs.run.Startup.InOnStart():
 		bs.run.Fail("SubscribeBars(%v) called outside OnStart", length)
-	case !bs.wanted():
+	case !bs.Wanted():
 		bs.run.Fail("SubscribeBars(%v): the strategy has no OnBar or OnBars handler", length)
 	case length < time.Millisecond || length > 366*time.Duration(day):
 		bs.run.Fail("SubscribeBars(%v): want a length from 1ms to 366 days", length)
@@ -154,9 +154,9 @@ func (bs *bars) subscribe(length time.Duration) {
 	bs.depth = max(bs.depth, defaultHistory)
 }
 
-// checkLengths returns an error if the lengths that OnStart left do not fit the calendars or the
+// CheckLengths returns an error if the lengths that OnStart left do not fit the calendars or the
 // warm-up data.
-func (bs *bars) checkLengths() error {
+func (bs *Set) CheckLengths() error {
 	for _, b := range bs.builders {
 		hasCalendar := func(slot barSlot) bool { return slot.grid != nil && slot.grid.calendar != nil }
 		if n := market.Timestamp(b.merge); n > day && n%day != 0 && slices.ContainsFunc(b.slots, hasCalendar) {
@@ -172,9 +172,9 @@ func (bs *bars) checkLengths() error {
 	return bs.run.Fault
 }
 
-// bypass reports whether addBar would only call OnBar, because the strategy has no other lengths,
+// Bypass reports whether AddBar would only call OnBar, because the strategy has no other lengths,
 // history or warm-up. If so, it counts the bar, and the caller must deliver it.
-func (bs *bars) bypass() bool {
+func (bs *Set) Bypass() bool {
 	plain := bs.one && bs.depth == 0 && bs.unkept > 0 && bs.own.merge == 0 && bs.warmedTo == nil && bs.cfg.WarmupUntil == 0
 	if plain {
 		bs.unkept++
@@ -182,25 +182,25 @@ func (bs *bars) bypass() bool {
 	return plain
 }
 
-// wanted reports whether the strategy has a handler for bars.
-func (bs *bars) wanted() bool { return bs.one || bs.all }
+// Wanted reports whether the strategy has a handler for bars.
+func (bs *Set) Wanted() bool { return bs.one || bs.all }
 
 // expect notes that something is due.
-func (bs *bars) expect(due, deadline market.Timestamp) {
+func (bs *Set) expect(due, deadline market.Timestamp) {
 	bs.next, bs.deadline = min(bs.next, due), min(bs.deadline, deadline)
 }
 
-// afterFeedBars returns the time by which all bars that end at t have arrived. A feed of bars sends
+// AfterFeedBars returns the time by which all bars that end at t have arrived. A feed of bars sends
 // them one by one at that instant.
-func (bs *bars) afterFeedBars(t market.Timestamp) market.Timestamp {
+func (bs *Set) AfterFeedBars(t market.Timestamp) market.Timestamp {
 	if bs.run.OnBars || bs.longest != 0 {
 		return t + 1
 	}
 	return t
 }
 
-// addBar delivers a bar from the feed, or merges it into longer ones.
-func (bs *bars) addBar(place uint16, b *feeds.Bar) error {
+// AddBar delivers a bar from the feed, or merges it into longer ones.
+func (bs *Set) AddBar(place uint16, b *feeds.Bar) error {
 	if bs.store != nil && bs.hasMerged() {
 		return nil
 	}
@@ -214,7 +214,7 @@ func (bs *bars) addBar(place uint16, b *feeds.Bar) error {
 		}
 		return bs.deliverBar(bs.own, place, b)
 	}
-	if err := bs.closeDue(b.End-1, true); err != nil {
+	if err := bs.CloseDue(b.End-1, true); err != nil {
 		return err
 	}
 	for _, to := range slices.Backward(bs.builders) { // the shortest last, because its handler may panic
@@ -223,31 +223,31 @@ func (bs *bars) addBar(place uint16, b *feeds.Bar) error {
 		}
 	}
 	if waits && bs.isLastFeedBar(b.End) {
-		if err := bs.closeDue(b.End, true); err != nil {
+		if err := bs.CloseDue(b.End, true); err != nil {
 			return err
 		}
 	}
-	bs.schedule()
+	bs.Schedule()
 	return nil
 }
 
 // hasMerged reports whether the start has already built the bars of the data at hand. Otherwise it notes
 // that the open bars will change.
-func (bs *bars) hasMerged() bool {
+func (bs *Set) hasMerged() bool {
 	if bs.past == nil {
 		bs.noteOpen()
 		return false
 	}
-	return !bs.past.collecting && bs.wanted()
+	return !bs.past.collecting && bs.Wanted()
 }
 
 // merges reports whether the feed's bar b is part of a longer bar of x.
-func (bs *bars) merges(x *barBuilder, place uint16, b *feeds.Bar) bool {
+func (bs *Set) merges(x *barBuilder, place uint16, b *feeds.Bar) bool {
 	return x.merges(b) && (bs.run.Source.Replayed() || bs.feedLengths[place] != x.merge)
 }
 
 // tooLong reports whether the feed's bar b is of no use to x, because it belongs to a longer series.
-func (bs *bars) tooLong(x *barBuilder, b *feeds.Bar) bool {
+func (bs *Set) tooLong(x *barBuilder, b *feeds.Bar) bool {
 	for _, long := range bs.cfg.LongWarmup {
 		if bs.run.Source.Replayed() && b.End <= long.Until {
 			return x.length%long.Length != 0
@@ -259,7 +259,7 @@ func (bs *bars) tooLong(x *barBuilder, b *feeds.Bar) bool {
 
 // addFeedBar passes b to one builder. A complete bar of the shortest length is delivered at once,
 // and the others wait for all shorter bars that end with them.
-func (bs *bars) addFeedBar(x *barBuilder, place uint16, b *feeds.Bar) error {
+func (bs *Set) addFeedBar(x *barBuilder, place uint16, b *feeds.Bar) error {
 	var slot *barSlot
 	switch first := x == bs.builders[0]; {
 	case bs.tooLong(x, b):
@@ -281,7 +281,7 @@ func (bs *bars) addFeedBar(x *barBuilder, place uint16, b *feeds.Bar) error {
 
 // isLastFeedBar counts a bar from the feed, and reports whether every instrument now has one with
 // this end.
-func (bs *bars) isLastFeedBar(end market.Timestamp) bool {
+func (bs *Set) isLastFeedBar(end market.Timestamp) bool {
 	if bs.arrivedEnd != end {
 		bs.arrivedEnd, bs.arrived = end, 0
 	}
@@ -289,14 +289,14 @@ func (bs *bars) isLastFeedBar(end market.Timestamp) bool {
 	return bs.arrived == cmp.Or(len(bs.run.Subscribed), len(bs.instruments))
 }
 
-// addTrade adds a trade or a mid price to its bars, after delivering the bars that ended before it.
-func (bs *bars) addTrade(place uint16, t *feeds.Trade) error {
+// AddTrade adds a trade or a mid price to its bars, after delivering the bars that ended before it.
+func (bs *Set) AddTrade(place uint16, t *feeds.Trade) error {
 	if !bs.cfg.Wants(feeds.Trades, t.Instrument) || bs.store != nil && bs.hasMerged() {
 		return nil
 	}
 	at := cmp.Or(t.Recv, market.StampOf(bs.run.Now))
 	bs.progress.advance(at)
-	if err := bs.closeDue(at, false); err != nil {
+	if err := bs.CloseDue(at, false); err != nil {
 		return err
 	}
 	bs.noteData(place, at)
@@ -306,13 +306,13 @@ func (bs *bars) addTrade(place uint16, t *feeds.Trade) error {
 			bs.expect(slot.due, slot.due)
 		}
 	}
-	bs.schedule()
+	bs.Schedule()
 	return nil
 }
 
-// closeDue delivers the bars that are due at the given time, by end and then by length. Complete
+// CloseDue delivers the bars that are due at the given time, by end and then by length. Complete
 // means that the feed will send no more bars that end at that time.
-func (bs *bars) closeDue(at market.Timestamp, complete bool) error {
+func (bs *Set) CloseDue(at market.Timestamp, complete bool) error {
 	for bs.next <= at {
 		due := bs.next
 		known := at // the time up to which the data has arrived
@@ -335,7 +335,7 @@ func (bs *bars) closeDue(at market.Timestamp, complete bool) error {
 }
 
 // closeLength delivers the bars of x that are due and whose deadline is not after known.
-func (bs *bars) closeLength(x *barBuilder, due, known market.Timestamp) error {
+func (bs *Set) closeLength(x *barBuilder, due, known market.Timestamp) error {
 	slices.Sort(x.open)
 	for _, place := range x.open {
 		if !x.slots[place].closes(due, known) {
@@ -347,14 +347,14 @@ func (bs *bars) closeLength(x *barBuilder, due, known market.Timestamp) error {
 			return err
 		}
 	}
-	if len(x.step) > 0 && x.stepEnd <= due && bs.afterFeedBars(x.stepEnd) <= known {
+	if len(x.step) > 0 && x.stepEnd <= due && bs.AfterFeedBars(x.stepEnd) <= known {
 		return bs.deliverStep(x)
 	}
 	return nil
 }
 
 // findNextBar finds what is due next.
-func (bs *bars) findNextBar() {
+func (bs *Set) findNextBar() {
 	bs.next, bs.deadline = run.Never, run.Never
 	for _, x := range bs.builders {
 		x.prune()
@@ -362,25 +362,25 @@ func (bs *bars) findNextBar() {
 			bs.expect(x.slots[place].due, x.slots[place].deadline())
 		}
 		if len(x.step) > 0 {
-			bs.expect(x.stepEnd, bs.afterFeedBars(x.stepEnd))
+			bs.expect(x.stepEnd, bs.AfterFeedBars(x.stepEnd))
 		}
 	}
 }
 
 // enterBar prepares a handler call for bars of x that end at the given time. Pass the result to
 // leaveBar.
-func (bs *bars) enterBar(x *barBuilder, end market.Timestamp) (was run.Source) {
+func (bs *Set) enterBar(x *barBuilder, end market.Timestamp) (was run.Source) {
 	bs.current = x
 	return bs.run.EnterSource(bs.run.Source.OrPast(bs.cfg.WarmupUntil != 0 && end <= bs.cfg.WarmupUntil))
 }
 
-func (bs *bars) leaveBar(was run.Source) {
+func (bs *Set) leaveBar(was run.Source) {
 	bs.run.EnterSource(was)
 	bs.current = nil
 }
 
 // deliverBar adds b to the history and calls OnBar or, for a strategy without bars, OnTrade.
-func (bs *bars) deliverBar(x *barBuilder, place uint16, b *feeds.Bar) error {
+func (bs *Set) deliverBar(x *barBuilder, place uint16, b *feeds.Bar) error {
 	if len(x.step) > 0 && x.stepEnd != b.End {
 		if err := bs.deliverStep(x); err != nil {
 			return err
@@ -390,7 +390,7 @@ func (bs *bars) deliverBar(x *barBuilder, place uint16, b *feeds.Bar) error {
 		bs.warmedTo[place] = b.End
 	}
 	switch {
-	case bs.store == nil || !bs.wanted():
+	case bs.store == nil || !bs.Wanted():
 	case bs.past != nil:
 		x.past[place].file = append(x.past[place].file, bs.past.supplied(pastOf(b)))
 		return nil
@@ -412,36 +412,36 @@ func (bs *bars) deliverBar(x *barBuilder, place uint16, b *feeds.Bar) error {
 	}
 	defer bs.leaveBar(bs.enterBar(x, b.End))
 	bs.run.Root.SetBar(bs.run.Config.Incarnation, x.id, place, b)
-	return bs.shell.callOnBar(*b)
+	return bs.shell.CallOnBar(*b)
 }
 
 // addToStep keeps b for OnBars.
-func (bs *bars) addToStep(x *barBuilder, place uint16, b *feeds.Bar) {
+func (bs *Set) addToStep(x *barBuilder, place uint16, b *feeds.Bar) {
 	if x.stepEnd != b.End {
 		x.stepEnd, x.repeats = b.End, 0
 	}
-	x.step = append(x.step, placedBar{place, *b})
-	bs.expect(b.End, bs.afterFeedBars(b.End))
+	x.step = append(x.step, Placed{place, *b})
+	bs.expect(b.End, bs.AfterFeedBars(b.End))
 }
 
 // deliverStep calls OnBars.
-func (bs *bars) deliverStep(x *barBuilder) error {
+func (bs *Set) deliverStep(x *barBuilder) error {
 	step := x.step
 	x.step = x.step[:0]
 	if bs.storing() {
 		bs.moveCursor()
 	}
-	slices.SortStableFunc(step, func(a, b placedBar) int { return cmp.Compare(a.place, b.place) })
+	slices.SortStableFunc(step, func(a, b Placed) int { return cmp.Compare(a.place, b.place) })
 	defer bs.leaveBar(bs.enterBar(x, x.stepEnd))
 	bs.run.Root.SetData(bs.run.Config.Incarnation, x.id, 'S', x.repeats, uint64(x.stepEnd), 0)
 	x.repeats++
-	return bs.shell.callOnBars(step)
+	return bs.shell.CallOnBars(step)
 }
 
 type barsKey struct{}
 
-// schedule sets the timer for the next deadline, once for each.
-func (bs *bars) schedule() {
+// Schedule sets the timer for the next deadline, once for each.
+func (bs *Set) Schedule() {
 	if bs.scheduled == bs.deadline || bs.deadline == run.Never || bs.run.Source.Replayed() {
 		return
 	}
@@ -453,52 +453,55 @@ func (bs *bars) schedule() {
 	bs.run.Scheduler.Wake(barsKey{}, wait, run.WakeReview, nil)
 }
 
-// closeQueued notes that the call of onDeadline is queued behind the market data.
-func (bs *bars) closeQueued() { bs.progress.markerQueued(market.StampOf(bs.run.Now)) }
+// CloseQueued notes that the call of OnDeadline is queued behind the market data.
+func (bs *Set) CloseQueued() { bs.progress.markerQueued(market.StampOf(bs.run.Now)) }
 
-// retryClose sets the timer again, because that call could not be queued.
-func (bs *bars) retryClose(d time.Duration) { bs.run.Scheduler.Wake(barsKey{}, d, run.WakeReview, nil) }
+// RetryClose sets the timer again, because that call could not be queued.
+func (bs *Set) RetryClose(d time.Duration) { bs.run.Scheduler.Wake(barsKey{}, d, run.WakeReview, nil) }
 
-// onDeadline delivers the bars whose deadline has passed, and sets the timer again.
-func (bs *bars) onDeadline() error {
+// OnDeadline delivers the bars whose deadline has passed, and sets the timer again.
+func (bs *Set) OnDeadline() error {
 	bs.progress.markerHandled()
 	if market.StampOf(bs.run.Now) >= bs.deadline { // or else a later interval has begun, or the clock was set back
-		if err := bs.closeDue(bs.deadline, false); err != nil {
+		if err := bs.CloseDue(bs.deadline, false); err != nil {
 			return err
 		}
 	}
 	if bs.storing() && bs.run.Instant >= bs.store.openDue {
-		bs.storeOpen()
+		bs.StoreOpen()
 		bs.storeOpenIn(idleEvery)
 	}
 	bs.scheduled = 0
-	bs.schedule()
+	bs.Schedule()
 	return nil
 }
 
-// onFeedState delivers the bars that ended before e, and notes whether later ones may lack trades.
-func (bs *bars) onFeedState(place uint16, e *feeds.StateChange) error {
+// OnFeedState delivers the bars that ended before e, and notes whether later ones may lack trades.
+func (bs *Set) OnFeedState(place uint16, e *feeds.StateChange) error {
 	at := cmp.Or(e.Recv, market.StampOf(bs.run.Now))
-	if err := bs.closeDue(at, false); err != nil {
+	if err := bs.CloseDue(at, false); err != nil {
 		return err
 	}
-	bs.schedule()
+	bs.Schedule()
 	bs.health.setState(place, e.State, e.Reset, at)
 	return nil
 }
 
-// onGap notes that the mailbox has dropped data.
-func (bs *bars) onGap(place uint16) {
-	if bs.wanted() {
+// OnGap notes that the mailbox has dropped data.
+func (bs *Set) OnGap(place uint16) {
+	if bs.Wanted() {
 		bs.health.setState(place, feeds.Suspect, false, market.StampOf(bs.run.Now))
 		bs.run.Log.Warn("strategy mailbox overflowed; bars are partial or missing", "instrument", bs.run.InstrumentOf(place))
 	}
 }
 
-// dataBegins marks the bars that start before t as partial.
-func (bs *bars) dataBegins(t market.Timestamp) { bs.health[0].since = t }
+// DataBegins marks the bars that start before t as partial.
+func (bs *Set) DataBegins(t market.Timestamp) { bs.health[0].since = t }
 
-// covers reports whether the warm-up data has already supplied an instrument's bar that ends at end.
-func (bs *bars) covers(place uint16, end market.Timestamp) bool {
+// Covers reports whether the warm-up data has already supplied an instrument's bar that ends at end.
+func (bs *Set) Covers(place uint16, end market.Timestamp) bool {
 	return bs.warmedTo != nil && bs.warmedTo[place] != 0 && end <= bs.warmedTo[place]
 }
+
+// DateCall dates the handler call for the current bars, which end at the given time.
+func (bs *Set) DateCall(end market.Timestamp) { bs.run.DateBars(bs.current, end) }
