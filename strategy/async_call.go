@@ -19,6 +19,7 @@ import (
 	"github.com/failshut/failshut/internal/util/calls"
 	"github.com/failshut/failshut/resilience"
 	"github.com/failshut/failshut/strategy/internal/orderkey"
+	"github.com/failshut/failshut/strategy/internal/request"
 )
 
 // Errors that the result handler of a [Call] can receive. A timeout is context.DeadlineExceeded.
@@ -185,8 +186,8 @@ func (x *async) newCall(api, name string, result reflect.Type, then arrivalHandl
 	x.pending[p.id] = p
 	p.ofBar = x.run.Root.IsBars()
 	if p.ofBar {
-x.barCalls++
-}
+		x.barCalls++
+	}
 	x.onCommit(func() {
 		if x.self.noteDecision("call", p.name, nil); x.run.Replaying {
 			return
@@ -344,8 +345,8 @@ func (x *async) onResult(a *arrival) error {
 	delete(x.pending, p.id)
 	a.missed = p.missed
 	if p.ofBar {
-x.barCalls--
-}
+		x.barCalls--
+	}
 	if !x.run.Replaying {
 		x.self.Cancel(callKey(p.id))
 		x.leaveGroup(p)
@@ -374,7 +375,7 @@ func (x *async) refuseWarmupCalls() error {
 	for round := 0; len(x.warmupCalls) > 0; round++ {
 		refused := x.warmupCalls
 		x.warmupCalls = nil
-		if round == maxEffects {
+		if round == request.MaxPerCall {
 			return fmt.Errorf("the call %q was repeated %d times after ErrWarmingUp; check Context.WarmingUp", refused[0].name, round)
 		}
 		for _, p := range refused {

@@ -79,7 +79,7 @@ func (ch Child[M]) Tell(c *Context, m M) {
 // A request is named after its child. In backtests and tests it takes no time unless it has a
 // [VirtualDelay]. [Guarded] does not apply.
 func Ask[M, R any](c *Context, ch Child[M], build func(actors.ReplyTo[R]) M, then func(c *Context, r R, err error) error, opts ...CallOption) {
-	q := &request{}
+	q := &childRequest{}
 	m := build(actors.ReplyFunc(func(r R) error { return q.reply(r, nil) }))
 	if c.valid() {
 		c.s.async.askChild(ch.child, q, m, reflect.TypeFor[R](), untyped(then), opts)
@@ -226,7 +226,7 @@ func (x *async) noteMessage(kind string, ch *child, m any) {
 	x.self.noteDecision(kind, ch.name, codec.Outline(m))
 }
 
-func (x *async) askChild(ch *child, q *request, m any, result reflect.Type, then arrivalHandler, opts []CallOption) {
+func (x *async) askChild(ch *child, q *childRequest, m any, result reflect.Type, then arrivalHandler, opts []CallOption) {
 	if !x.owns("Ask", ch) {
 		return
 	}
@@ -240,7 +240,7 @@ func (x *async) askChild(ch *child, q *request, m any, result reflect.Type, then
 }
 
 // startRequest sends m to ch, unless a test has scripted the result.
-func (x *async) startRequest(ch *child, q *request, m any, p *pendingCall) {
+func (x *async) startRequest(ch *child, q *childRequest, m any, p *pendingCall) {
 	virtual := p.sys.Deterministic()
 	if !virtual {
 		p.delay = 0

@@ -38,11 +38,11 @@ type child struct {
 type letter struct {
 	message any
 	trace   actors.Trace
-	request *request // nil for Tell
+	request *childRequest // nil for Tell
 }
 
-// request is the receiving end of a child's reply.
-type request struct {
+// childRequest is the receiving end of a child's reply.
+type childRequest struct {
 	call *pendingCall // set before the request is sent
 
 	// These implement VirtualDelay, so they change only on a single thread.
@@ -51,7 +51,7 @@ type request struct {
 }
 
 // reply completes q, or returns actors.ErrLate.
-func (q *request) reply(v any, err error) error {
+func (q *childRequest) reply(v any, err error) error {
 	switch {
 	case q.call == nil || q.call.done.Load() || q.held != nil || q.call.box.run.Err() != nil:
 		return actors.ErrLate
@@ -64,14 +64,14 @@ func (q *request) reply(v any, err error) error {
 }
 
 // release ends the virtual delay.
-func (q *request) release() {
+func (q *childRequest) release() {
 	q.delayed = false
 	if q.held != nil {
 		q.held()
 	}
 }
 
-func (q *request) over() bool { return q != nil && q.call.done.Load() }
+func (q *childRequest) over() bool { return q != nil && q.call.done.Load() }
 
 func (ch *child) mailbox() mailbox.Config { return mailbox.One(ch.Capacity, mailbox.Reject) }
 
@@ -93,7 +93,7 @@ func (ch *child) deliver(l *letter) {
 			ch.refuse(l)
 			return
 		}
-		r.take(func(q *request) bool { return q == l.request })
+		r.take(func(q *childRequest) bool { return q == l.request })
 		ch.up = nil // the run is ending
 	}
 	if len(ch.waiting) == ch.Capacity {
@@ -155,7 +155,7 @@ type childRun struct {
 	ended  sync.Once
 
 	mu    sync.Mutex
-	asked []*request // sent to this run
+	asked []*childRequest // sent to this run
 }
 
 func (ch *child) newRun(ctx context.Context, b *supervision.StartContext) *childRun {
@@ -219,16 +219,16 @@ func (r *childRun) disconnect() {
 }
 
 // expect notes that q, which may be nil, is about to be sent to this run.
-func (r *childRun) expect(q *request) {
+func (r *childRun) expect(q *childRequest) {
 	if q != nil {
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		r.asked = append(slices.DeleteFunc(r.asked, (*request).over), q)
+		r.asked = append(slices.DeleteFunc(r.asked, (*childRequest).over), q)
 	}
 }
 
 // take removes and returns the oldest request that matches, or nil.
-func (r *childRun) take(matches func(*request) bool) *request {
+func (r *childRun) take(matches func(*childRequest) bool) *childRequest {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	n := slices.IndexFunc(r.asked, matches)
@@ -348,7 +348,7 @@ func (ch *child) foreign() supervision.Child {
 }
 
 // number returns an ID for q that is unique among the open requests. It is 0 only if q is nil.
-func (q *request) number() uint32 {
+func (q *childRequest) number() uint32 {
 	if q == nil {
 		return 0
 	}
@@ -386,7 +386,7 @@ func (r foreignRun) Received(t actors.Trace, id uint32, m any) {
 		return
 	}
 	if id != 0 {
-		q := r.take(func(q *request) bool { return q.number() == id })
+		q := r.take(func(q *childRequest) bool { return q.number() == id })
 		err, isError := m.(error)
 		switch {
 		case q == nil: // the request has already ended
@@ -416,7 +416,7 @@ func (r foreignRun) Undelivered(id uint32) {
 	if r.blamed.Load() || r.ctx.Err() != nil {
 		err, why = ErrChildExited, "stopped"
 	}
-	if q := r.take(func(q *request) bool { return q.number() == id }); q != nil {
+	if q := r.take(func(q *childRequest) bool { return q.number() == id }); q != nil {
 		_ = q.reply(nil, fmt.Errorf("child %s: %w", r.child.name, err))
 		return
 	}

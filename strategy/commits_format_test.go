@@ -8,15 +8,16 @@ import (
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy/internal/coding"
+	"github.com/failshut/failshut/strategy/internal/request"
 	"github.com/failshut/failshut/strategy/internal/timers"
 )
 
 func sampleEntries() [][]byte {
 	i, d := market.MustListed("SIM", "A"), risk.Cause{1}
-	leg := effect{intent: risk.Intent{Instrument: i, Side: market.Sell, Qty: 2, Price: 3}, after: d}
+	leg := request.Order{Intent: risk.Intent{Instrument: i, Side: market.Sell, Qty: 2, Price: 3}, After: d}
 	target := storedTarget{requestedAt: 4, position: 5, weighted: true}
-	target.qty, target.first, target.final, target.within = 6, 7, endedLate, bounds{8, 9}
-	requests := storedRequests{laterLegs: []effect{leg}}
+	target.qty, target.first, target.final, target.within = 6, 7, request.EndedLate, bounds{8, 9}
+	requests := storedRequests{laterLegs: []request.Order{leg}}
 	return [][]byte{
 		coding.EncodeEntry("", &target, codeStoredTarget).Value,
 		coding.EncodeEntry("", &timers.StoredTimer{Due: 1, Period: 2, FromStart: true, At: 0, Session: true, AtClose: false, Calendar: "XNYS", Fired: 3, Reduces: true}, timers.CodeStoredTimer).Value,

@@ -7,7 +7,10 @@ import (
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy/internal/blotter"
+	"github.com/failshut/failshut/strategy/internal/bracket"
 	"github.com/failshut/failshut/strategy/internal/orderkey"
+	"github.com/failshut/failshut/strategy/internal/pair"
+	"github.com/failshut/failshut/strategy/internal/request"
 	"github.com/failshut/failshut/strategy/internal/run"
 )
 
@@ -16,19 +19,19 @@ import (
 // orders that wait for the open.
 type exec struct {
 	run    *run.State
-	report *reporter
+	report *request.Reporter
 	cfg    *execConfig
 	shell  execHost
 	equity *blotter.Equity
 
-	effects  []effect // requested by the current handler call
-	spare    []effect // the previous effects buffer, for reuse
-	events   localEvents
+	effects  []request.Order // requested by the current handler call
+	spare    []request.Order // the previous effects buffer, for reuse
+	events   request.Events
 	usedKeys usedKeys
 	exitKeys exitKeys
 	// secondLegs holds the order that completes a split reversal, by the Decision of the first.
-	secondLegs map[risk.Cause]effect
-	laterLegs  []effect // orders that wait for another to be accepted; see IfAccepted
+	secondLegs map[risk.Cause]request.Order
+	laterLegs  []request.Order // orders that wait for another to be accepted; see IfAccepted
 
 	goalSets cyclemap.Map[market.Instrument, instrumentGoals]
 	queue    targetQueue
@@ -38,17 +41,17 @@ type exec struct {
 	firstOrders firstOrders
 
 	late           lateness
-	pairs          pairs
+	pairs          pair.Set
 	cancelledStops cancelledStops
-	opening        opening
+	opening        waitingOrders
 	exits          sentExits
 	earlier        earlierCancels
 	missed         missedExits
 	rejectedStops  rejectedStops
 	stopMoves      stopMoves
-	brackets       brackets
+	brackets       bracket.Set
 	levels         levelMoves
-	setbacks       setbacks
+	setbacks       request.Setbacks
 	lifts          map[market.Instrument]liftPacing
 
 	changes  execChanges
@@ -70,15 +73,15 @@ type execHost interface {
 
 func newExec(rs *run.State, cfg *execConfig, shell execHost, equity *blotter.Equity) *exec {
 	x := &exec{run: rs, cfg: cfg, shell: shell, equity: equity}
-	x.report = &reporter{run: rs, hooks: cfg.Events}
-	x.events = newLocalEvents(rs, x.report, cfg.HasOnOrder)
+	x.report = &request.Reporter{Run: rs, Hooks: cfg.Events}
+	x.events = request.NewEvents(rs, x.report, cfg.HasOnOrder)
 	x.late.unbalanced.report = x.report
-	x.brackets = newBrackets(rs, cfg.ReceivesData, x, &x.events, &x.setbacks)
+	x.brackets = bracket.New(rs, cfg.ReceivesData, x, &x.events, &x.setbacks)
 	x.budget = newCashBudget(rs, cfg.Margins, cfg.Pacing.Fee, x, equity)
 	x.queue = newTargetQueue(rs, x.report, &cfg.Pacing, x, &x.budget)
 	x.downtime = newDowntime(rs, x)
-	x.pairs = newPairs(rs, x.report, x)
-	x.opening = newOpening(rs, x.report, cfg.Horizon, x, &x.events, &x.pairs)
+	x.pairs = pair.New(rs, x.report, x)
+	x.opening = newWaitingOrders(rs, x.report, cfg.Horizon, x, &x.events, &x.pairs)
 	x.missed = missedExits{run: rs, report: x.report, underWay: x.exitsUnderWay}
 	return x
 }
@@ -87,7 +90,7 @@ func newExec(rs *run.State, cfg *execConfig, shell execHost, equity *blotter.Equ
 func (x *exec) resume(open []blotter.Working, placed map[risk.Cause]market.Account, brackets []orders.Bracket, crashed bool) {
 	x.earlier = newEarlierCancels(open, x.cfg.HasOnStop && !crashed)
 	x.usedKeys.recovered = placed
-	x.brackets.restore(brackets)
+	x.brackets.Restore(brackets)
 	x.lost = loadLostState(x.run.Stored)
 }
 
@@ -95,13 +98,13 @@ func (x *exec) resume(open []blotter.Working, placed map[risk.Cause]market.Accou
 func (x *exec) discard() {
 	x.effects = x.effects[:0]
 	x.levels.discard()
-	x.pairs.discard()
+	x.pairs.Discard()
 }
 
 // takeEvents removes and returns the events that wait for OnOrder.
-func (x *exec) takeEvents() []localEvent { return x.events.take() }
+func (x *exec) takeEvents() []request.Event { return x.events.Take() }
 
-func (x *exec) hasBrackets() bool { return x.brackets.active() }
+func (x *exec) hasBrackets() bool { return x.brackets.Active() }
 
 func (x *exec) hasQueued() bool { return x.queue.hasQueued() }
 
@@ -109,7 +112,7 @@ func (x *exec) hasQueued() bool { return x.queue.hasQueued() }
 func (x *exec) gateChanged() {
 	x.reviewLostState()
 	x.reviewAll(0)
-	x.brackets.wakeLost()
+	x.brackets.WakeLost()
 	x.opening.wake(0)
 }
 
@@ -120,16 +123,16 @@ func (x *exec) onAction(a market.CorporateAction, held orders.Entitlement) {
 		x.run.Blotter.Split(a.Instrument, change)
 	}
 	x.restateGoals(a, held)
-	x.brackets.restate(a)
+	x.brackets.Restate(a)
 	x.opening.restate(a)
 	x.missed.restate(a)
-	x.pairs.restate(a)
+	x.pairs.Restate(a)
 	x.cancelledStops.restate(a)
 	x.stopMoves.restate(x.run, a)
 }
 
 // onBar takes a bar from the feed before the handlers see it.
-func (x *exec) onBar(b *feeds.Bar) { x.brackets.trailBar(b) }
+func (x *exec) onBar(b *feeds.Bar) { x.brackets.TrailBar(b) }
 
 // noteBar must precede each handler call for b.
 func (x *exec) noteBar(b *feeds.Bar) {
@@ -142,7 +145,7 @@ func (x *exec) noteBar(b *feeds.Bar) {
 func (x *exec) loadWaited() {
 	x.opening.load()
 	x.missed.load()
-	x.pairs.load()
+	x.pairs.Load()
 }
 
 // loadExitKeys reads the stored keys of Once.
@@ -153,16 +156,16 @@ func (x *exec) reviewWaited(timersDue bool) error {
 	if !x.run.Startup.BeforeCatchUp() || x.run.Startup.RunsWithoutBars() {
 		x.missed.review()
 	}
-	x.pairs.judge()
-	x.pairs.review()
+	x.pairs.Judge()
+	x.pairs.Review()
 	return x.opening.review(timersDue)
 }
 
 // onRefusal takes a refusal by the order manager, which is throttled like a local one.
 func (x *exec) onRefusal(e *orders.Event) {
 	x.run.Flood.Add(x.run.Instant)
-	x.events.addRefusal(localEvent{
-		Kind: e.Kind.String(), Order: e.Order, Decision: e.Cause, Instrument: e.Instrument, Side: e.Side, Qty: e.Qty, Cum: e.Cum,
+	x.events.AddRefusal(request.Event{
+		Kind: e.Kind.String(), Order: e.Order, Key: e.Cause, Instrument: e.Instrument, Side: e.Side, Qty: e.Qty, Cum: e.Cum,
 		Leaves: e.Leaves, Price: e.Price, Reason: string(e.Reason), Count: 1, Replay: e.Replay, Paper: e.Paper,
 	})
 }
@@ -209,7 +212,7 @@ func (x *exec) trackWaited(e *orders.Event) (hidden bool) {
 	if x.opening.active() && x.opening.track(e) {
 		return true
 	}
-	x.pairs.onOrder(e)
+	x.pairs.OnOrder(e)
 	return false
 }
 
@@ -241,7 +244,7 @@ func (x *exec) applyEvent(e *orders.Event) (fill, ended, replaced bool) {
 		x.usedKeys.forget(e.Cause)
 	}
 	if x.run.RetriesRejections() {
-		x.setbacks.onOrder(e, x.run.Instant)
+		x.setbacks.OnOrder(e, x.run.Instant)
 	}
 	replaced = x.trackOrder(e, ended)
 	switch e.Kind {
@@ -259,7 +262,7 @@ func (x *exec) applyEvent(e *orders.Event) (fill, ended, replaced bool) {
 }
 
 func (x *exec) countRepeat() {
-	x.report.repeated()
+	x.report.Repeated()
 }
 
 // afterEvent sends the orders that follow from an event which the handlers have seen.
@@ -293,8 +296,8 @@ func (x *exec) working(i market.Instrument) []blotter.Working {
 	return x.opening.working(i, x.downtime.working(i, x.run.Blotter.WorkingIn(i)))
 }
 
-func (x *exec) bracketsIn(i market.Instrument) []bracketView {
-	return x.opening.brackets(i, x.brackets.list(i))
+func (x *exec) bracketsIn(i market.Instrument) []bracket.View {
+	return x.opening.brackets(i, x.brackets.List(i))
 }
 
 func (x *exec) setExits(entry risk.Cause, stopLoss, takeProfit market.Price) {
@@ -302,19 +305,19 @@ func (x *exec) setExits(entry risk.Cause, stopLoss, takeProfit market.Price) {
 		x.downtime.setExits(entry, orders.Exits{StopLoss: stopLoss, TakeProfit: takeProfit})
 		return
 	}
-	setLevels := x.brackets.setLevels
+	setLevels := x.brackets.SetLevels
 	if x.opening.hasBracket(entry) {
 		setLevels = x.opening.setLevels
 	}
 	if in, reason := setLevels(entry, stopLoss, takeProfit); reason != "" {
-		x.refuse(effect{intent: in, decision: x.run.NextKey()}, reason)
+		x.refuse(request.Order{Intent: in, Key: x.run.NextKey()}, reason)
 	}
 }
 
-// requestExit buffers an order of a bracket. The checks of the user's requests do not apply to it.
-func (x *exec) requestExit(in risk.Intent, d risk.Cause) {
+// RequestExit buffers an order of a bracket. The checks of the user's requests do not apply to it.
+func (x *exec) RequestExit(in risk.Intent, d risk.Cause) {
 	in.Attribution = exitAttribution(x.run, &in)
-	x.effects = append(x.effects, effect{intent: in, decision: d, ofBracket: true})
+	x.effects = append(x.effects, request.Order{Intent: in, Key: d, OfBracket: true})
 }
 
 // runStep submits the orders that step requests outside a user's handler.
@@ -324,21 +327,29 @@ func (x *exec) runStep(step func()) error {
 	return x.shell.endStep()
 }
 
-func (x *exec) prepareExits(e *effect) (reason string) { return x.brackets.exitsRefusal(e) }
+func (x *exec) prepareExits(e *request.Order) (reason string) { return x.brackets.ExitsRefusal(e) }
 
 // sendNow submits an order that passed the checks of request before it began to wait.
-func (x *exec) sendNow(e *effect) {
+func (x *exec) sendNow(e *request.Order) {
 	x.buffer(e)
 	x.flush()
 }
 
-func (x *exec) isBracketExit(w *blotter.Working) bool { return x.brackets.manages(w) }
+func (x *exec) isBracketExit(w *blotter.Working) bool { return x.brackets.Manages(w) }
 
-func (x *exec) targetIn(i market.Instrument) targetView {
+func (x *exec) TargetIn(i market.Instrument) bracket.TargetView {
 	a := x.goalsOf(i)[0]
 	if a == nil {
-		return targetView{}
+		return bracket.TargetView{}
 	}
 	to, trades := a.target().heading()
-	return targetView{exists: true, hasOrder: a.hasOrder(), order: a.order, trades: trades, to: to}
+	return bracket.TargetView{Exists: true, HasOrder: a.hasOrder(), Order: a.order, Trades: trades, To: to}
+}
+
+// replaceEvents drops the queued events, and queues others.
+func (x *exec) replaceEvents(events []request.Event) {
+	x.events.Take()
+	for _, e := range events {
+		x.events.Add(e)
+	}
 }

@@ -1,7 +1,6 @@
 package strategy
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/failshut/failshut/internal/util/stoprule"
@@ -10,25 +9,26 @@ import (
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy/internal/blotter"
 	"github.com/failshut/failshut/strategy/internal/orderkey"
+	"github.com/failshut/failshut/strategy/internal/request"
 	"github.com/failshut/failshut/strategy/internal/run"
 )
 
 // replace implements Context.Replace.
 func (x *exec) replace(d risk.Cause, to amendment) risk.Cause {
-	e := effect{decision: x.run.NextKey(), intent: risk.Intent{Qty: to.Qty, Price: to.Price, StopPrice: to.StopPrice}}
-	e.intent.Amends.Of = d
+	e := request.Order{Key: x.run.NextKey(), Intent: risk.Intent{Qty: to.Qty, Price: to.Price, StopPrice: to.StopPrice}}
+	e.Intent.Amends.Of = d
 	if w := x.run.Blotter.Order(d); w != nil {
-		e.intent.Instrument, e.intent.Side = w.Instrument, w.Side
+		e.Intent.Instrument, e.Intent.Side = w.Instrument, w.Side
 	} else if o := x.opening.waiting(d); o != nil {
-		e.intent.Instrument, e.intent.Side = o.intent.Instrument, o.intent.Side
-	} else if n := slices.IndexFunc(x.effects, func(e effect) bool { return e.decision == d && !e.amends() }); n >= 0 {
-		e.intent.Instrument, e.intent.Side = x.effects[n].intent.Instrument, x.effects[n].intent.Side
+		e.Intent.Instrument, e.Intent.Side = o.Intent.Instrument, o.Intent.Side
+	} else if n := slices.IndexFunc(x.effects, func(e request.Order) bool { return e.Key == d && !e.Amends() }); n >= 0 {
+		e.Intent.Instrument, e.Intent.Side = x.effects[n].Intent.Instrument, x.effects[n].Intent.Side
 	} else {
-		x.refuse(e, reasonNotMine)
-		return e.decision
+		x.refuse(e, request.ReasonNotMine)
+		return e.Key
 	}
 	x.request(&e)
-	return e.decision
+	return e.Key
 }
 
 // identify sets the idempotency key of the order that a names by its ID. An order that is not open
@@ -48,40 +48,35 @@ func (x *exec) identify(a *risk.Amends) {
 // managed reports whether a goal or a bracket controls the terms of order d.
 func (x *exec) managed(d risk.Cause) bool {
 	w := x.run.Blotter.Order(d)
-	return w != nil && (x.goalOf(w.Instrument, d) != nil || x.brackets.manages(w))
+	return w != nil && (x.goalOf(w.Instrument, d) != nil || x.brackets.Manages(w))
 }
 
 // amendRest moves the order of a Rest to new terms. It cancels the order instead, so that the goal
 // sends another, whenever a replace is likely to be refused. A partly filled order is cancelled
 // because its total quantity would have to grow with every replace.
 func (x *exec) amendRest(a *goalState, m move) {
-	i, w := a.key.instrument, orderOf(x.run, a)
+	i, w := a.key.Instrument, orderOf(x.run, a)
 	q, known := x.run.Config.Quotes.Quote(i)
 	a.withdrawOrder() // if the order ends first, the new terms still need an order
-	if !x.run.Route(i).Replace || w.Order == "" || w.Leaves != w.Qty || x.holdReason(a, q, known, x.run.Config.Gate(a.key.instrument).Mode) != "" || x.crossesOwn(w, m.price) {
-		x.cancel(a.order)
+	if !x.run.Route(i).Replace || w.Order == "" || w.Leaves != w.Qty || x.holdReason(a, q, known, x.run.Config.Gate(a.key.Instrument).Mode) != "" || x.crossesOwn(w, m.price) {
+		x.Cancel(a.order)
 		return
 	}
 	a.beginAmend()
 	in := risk.Intent{Instrument: i, Side: w.Side, Qty: m.qty, Price: m.price, Amends: risk.Amends{Of: a.order}}
-	x.request(&effect{intent: in, decision: x.run.NextKey(), goal: a})
+	x.request(&request.Order{Intent: in, Key: x.run.NextKey(), Goal: a})
 }
 
 // crossesOwn reports whether w, moved to price, could trade with another order of the strategy.
 func (x *exec) crossesOwn(w *blotter.Working, price market.Price) bool {
 	return slices.ContainsFunc(x.run.Blotter.In(w.Instrument), func(o *blotter.OpenOrder) bool {
-		return o.Side != w.Side && o.StopPrice == 0 && atOrPast(w.Side, price, o.Price)
+		return o.Side != w.Side && o.StopPrice == 0 && request.AtOrPast(w.Side, price, o.Price)
 	})
-}
-
-// atOrPast reports whether price is at least as aggressive as level for an order on side.
-func atOrPast(side market.Side, price, level market.Price) bool {
-	return cmp.Compare(price, level)*int(side.Sign()) >= 0
 }
 
 // replaceEnded passes the outcome of a replace of order d to the goal or bracket that requested it.
 func (x *exec) replaceEnded(i market.Instrument, d risk.Cause, outcome orders.EventKind) {
-	x.brackets.replaceEnded(i, d, outcome)
+	x.brackets.ReplaceEnded(i, d, outcome)
 	a := x.goalOf(i, d)
 	if a == nil || !a.endAmend() {
 		return
@@ -91,7 +86,7 @@ func (x *exec) replaceEnded(i market.Instrument, d risk.Cause, outcome orders.Ev
 	case outcome == orders.EventReplaced:
 		a.wantOrder()
 	case w.Leaves > 0:
-		x.cancel(d)
+		x.Cancel(d)
 	}
 }
 
@@ -104,26 +99,26 @@ func (x *exec) cancelOrder(d risk.Cause) {
 		return
 	}
 	if w := x.run.Blotter.Order(d); w != nil {
-		if x.spares(w) || x.run.Trading() && x.brackets.endByExit(w) {
+		if x.spares(w) || x.run.Trading() && x.brackets.EndByExit(w) {
 			return
 		}
 		if a := x.goalOf(w.Instrument, d); a != nil && a.stands() {
-			x.finish(w.Instrument, endedCancelled)
+			x.finish(w.Instrument, request.EndedCancelled)
 		}
 	} else if x.cancelRejected(func(s rejectedStop) bool { return s.decision == d && x.mayEndRejected(s) }) {
 		return
 	}
-	x.cancel(d)
+	x.Cancel(d)
 }
 
-// cancel requests cancellation of an order, or withdraws it if it is still buffered.
-func (x *exec) cancel(d risk.Cause) {
-	if x.withdraw(func(e effect) bool { return e.decision == d }) {
+// Cancel requests cancellation of an order, or withdraws it if it is still buffered.
+func (x *exec) Cancel(d risk.Cause) {
+	if x.withdraw(func(e request.Order) bool { return e.Key == d }) {
 		return
 	}
 	w := x.run.Blotter.Order(d)
 	if w == nil {
-		x.refuse(effect{decision: d}, reasonNotMine)
+		x.refuse(request.Order{Key: d}, request.ReasonNotMine)
 		return
 	}
 	x.markClosing(w)
@@ -140,7 +135,7 @@ func (x *exec) markClosing(w *blotter.Working) {
 	w.Closing = true
 	x.exits.take(w.Decision)
 	if !orderkey.IsZero(w.Decision) {
-		x.pairs.noteEnd(w.Instrument, w.Decision, endedCancelled, "")
+		x.pairs.NoteEnd(w.Instrument, w.Decision, request.EndedCancelled, "")
 	}
 	if a := x.goalOf(w.Instrument, w.Decision); a != nil {
 		a.lifts = false
@@ -148,8 +143,8 @@ func (x *exec) markClosing(w *blotter.Working) {
 }
 
 // withdraw refuses the matching buffered requests and reports whether there were any.
-func (x *exec) withdraw(meant func(effect) bool) bool {
-	var left, back []effect
+func (x *exec) withdraw(meant func(request.Order) bool) bool {
+	var left, back []request.Order
 	for _, e := range x.effects {
 		if meant(e) {
 			back = append(back, e)
@@ -178,7 +173,7 @@ func (x *exec) cancelAll() {
 		return
 	}
 	x.endTargets()
-	x.withdraw(func(effect) bool { return true })
+	x.withdraw(func(request.Order) bool { return true })
 	singly := slices.ContainsFunc(slices.Collect(x.run.Blotter.All()), x.opening.mustOutlastNight)
 	if singly {
 		x.cancelRejected(x.mayEndRejected)
@@ -206,7 +201,7 @@ func (x *exec) cancelAll() {
 		}
 	}
 	if x.run.Trading() {
-		x.brackets.endAll()
+		x.brackets.EndAll()
 	}
 }
 
@@ -219,19 +214,19 @@ func (x *exec) endTargets() {
 		return
 	}
 	for _, i := range x.run.Instruments {
-		x.finish(i, endedCancelled)
+		x.finish(i, request.EndedCancelled)
 	}
-	x.queue.drop(endedCancelled, reducing)
+	x.queue.drop(request.EndedCancelled, reducing)
 }
 
 // spares reports whether a cancel from the current handler leaves w open. Without that, a restart
 // would remove stop orders, perhaps while the gate allows no new ones. A signal from the past
 // cancels nothing, nor does a bar that is repeated.
 func (x *exec) spares(w *blotter.Working) bool {
-	if (x.run.Blotter.Protects(w) || x.brackets.manages(w)) && x.shields(w.Instrument) {
+	if (x.run.Blotter.Protects(w) || x.brackets.Manages(w)) && x.shields(w.Instrument) {
 		return true
 	}
-	return x.run.Source == run.SourcePastSignal || x.run.Repeating() || !x.run.Trading() && x.run.Blotter.Protects(w) && (x.run.Warming() || x.brackets.manages(w))
+	return x.run.Source == run.SourcePastSignal || x.run.Repeating() || !x.run.Trading() && x.run.Blotter.Protects(w) && (x.run.Warming() || x.brackets.Manages(w))
 }
 
 // cancelUnspared cancels every order that is not spared, one by one. If none is spared, it does
@@ -245,8 +240,15 @@ func (x *exec) cancelUnspared() bool {
 	}
 	for w := range x.run.Blotter.All() {
 		if !x.sparesFromAll(w) {
-			x.cancel(w.Decision)
+			x.Cancel(w.Decision)
 		}
 	}
 	return true
+}
+
+// amendment holds the new terms of an order. A zero field stays unchanged.
+type amendment struct {
+	Qty       market.Qty // total quantity, including what has been filled
+	Price     market.Price
+	StopPrice market.Price
 }

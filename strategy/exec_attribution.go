@@ -4,6 +4,7 @@ import (
 	"github.com/failshut/failshut/internal/util/attribution"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/request"
 	"github.com/failshut/failshut/strategy/internal/run"
 	"github.com/failshut/failshut/strategy/internal/signed"
 )
@@ -12,14 +13,14 @@ import (
 // adds nothing to a recording, and no decision depends on it.
 
 // attribute marks a request of the handlers as a signal. All orders of a target share its quote.
-func (x *exec) attribute(e *effect) {
-	in := &e.intent
-	if e.attributed { // the second order of a reversal
+func (x *exec) attribute(e *request.Order) {
+	in := &e.Intent
+	if e.Attributed { // the second order of a reversal
 		return
 	}
-	e.attributed = true
+	e.Attributed = true
 	q := x.run.QuoteSeen(in.Instrument)
-	if a := e.goal; a != nil && a.key.side == 0 {
+	if a := requesterOf(e); a != nil && a.key.Side == 0 {
 		if !inThisSession(x.run, &a.decidedAt) {
 			a.decidedAt = q
 		}
@@ -48,11 +49,11 @@ func exitAttribution(s *run.State, in *risk.Intent) attribution.Order {
 	return a
 }
 
-// recordGoalLapse is recordLapse for what a goal has not traded.
+// recordGoalLapse is RecordLapse for what a goal has not traded.
 func (x *exec) recordGoalLapse(a *goalState, reason string) {
 	if r, rests := a.goal.(*restGoal); rests {
-		x.report.recordLapse(a.key.instrument, r.side, r.qty, reason)
+		x.report.RecordLapse(a.key.Instrument, r.side, r.qty, reason)
 	} else if need := needOf(x.run, a); need != 0 {
-		x.report.recordLapse(a.key.instrument, signed.Side(need), signed.Abs(need), reason)
+		x.report.RecordLapse(a.key.Instrument, signed.Side(need), signed.Abs(need), reason)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/strategy/internal/blotter"
+	"github.com/failshut/failshut/strategy/internal/request"
 	"github.com/failshut/failshut/strategy/internal/run"
 )
 
@@ -154,7 +155,7 @@ func (b *cashBudget) plan(batch uint64) {
 // plannedCost returns what the rest of the target a costs at the price from which it was sized. At a
 // later price, an overnight gap would be taken for leverage.
 func (b *cashBudget) plannedCost(a *goalState) (cost market.Notional, err error) {
-	i, w := a.key.instrument, a.target()
+	i, w := a.key.Instrument, a.target()
 	price := w.sizedAt
 	if w.weight != 0 && positionOf(b.run, a) == 0 {
 		return b.equity.MulBps(int64(w.weight*10_000), false)
@@ -175,7 +176,7 @@ func (b *cashBudget) inPlan(a *goalState, batch uint64) bool {
 
 // bounds reports whether the next order of a is bounded by the budget.
 func (b *cashBudget) bounds(a *goalState) bool {
-	return a.pace.weighted && a.pace.lane == buying && !b.run.FillsAtNextOpen() && b.paysInFull(a.key.instrument)
+	return a.pace.weighted && a.pace.lane == buying && !b.run.FillsAtNextOpen() && b.paysInFull(a.key.Instrument)
 }
 
 // freeCash returns what the purchases that have no order may spend.
@@ -190,10 +191,10 @@ func (x *exec) budgetAtOpen() (free market.Notional, ok bool) { return x.queue.b
 
 // limitOf returns the limit price of the next purchase of a, or 0 if there is no quote.
 func (b *cashBudget) limitOf(a *goalState) market.Price {
-	i, price := a.key.instrument, a.target().price
+	i, price := a.key.Instrument, a.target().price
 	if price == 0 {
 		quote, _ := b.run.Config.Quotes.Quote(i)
-		price, _ = farTouch(b.run, i, quote, market.Buy)
+		price, _ = request.FarTouch(b.run, i, quote, market.Buy)
 	}
 	return price
 }
@@ -229,7 +230,7 @@ func (b *cashBudget) estimatePurchases() {
 func (b *cashBudget) estimate(a *goalState) {
 	p := &a.pace.funds
 	if price := b.limitOf(a); price != 0 && a.target().weight == 0 {
-		p.estimate, _ = b.costOf(b.run.Valued(a.key.instrument), price, needOf(b.run, a))
+		p.estimate, _ = b.costOf(b.run.Valued(a.key.Instrument), price, needOf(b.run, a))
 	} else {
 		p.estimate, _ = b.plannedCost(a)
 	}
@@ -252,7 +253,7 @@ func (b *cashBudget) share(a *goalState) market.Qty {
 	if free.Cmp(wanted) >= 0 || b.wanted.Sign() <= 0 {
 		return need
 	}
-	lot := b.run.Contract(a.key.instrument).Lot
+	lot := b.run.Contract(a.key.Instrument).Lot
 	return market.Qty(math.Round(float64(need/lot)*max(0, free.Float()/wanted.Float()))) * lot
 }
 
@@ -263,7 +264,7 @@ func (b *cashBudget) affordable(a *goalState, share market.Qty) (need, most mark
 	if err != nil {
 		return 0, 0, cost, err
 	}
-	i, price := a.key.instrument, b.limitOf(a) // without a price, the target is held
+	i, price := a.key.Instrument, b.limitOf(a) // without a price, the target is held
 	c, size := b.run.Valued(i), b.run.SizingOf(i, 0).On(market.Buy).At(price)
 	exceeds := func(qty market.Qty) bool {
 		cost, err = b.costOf(c, price, qty)

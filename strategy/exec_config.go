@@ -5,6 +5,8 @@ import (
 
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/bracket"
+	"github.com/failshut/failshut/strategy/internal/request"
 )
 
 // execConfig holds the settings of exec. strategy.Config documents the fields of the same names.
@@ -13,10 +15,10 @@ type execConfig struct {
 	Horizon bool
 	Pacing  pacing
 	Margins map[market.Instrument]market.Notional
-	Events  execEvents
+	Events  request.Hooks
 
 	HasOnOrder, HasOnStop bool // the strategy has that handler
-	ReceivesData          dataFunc
+	ReceivesData          bracket.DataFunc
 }
 
 // pacing has the fields of strategy.Pacing.

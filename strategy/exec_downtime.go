@@ -9,7 +9,9 @@ import (
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy/internal/blotter"
+	"github.com/failshut/failshut/strategy/internal/bracket"
 	"github.com/failshut/failshut/strategy/internal/orderkey"
+	"github.com/failshut/failshut/strategy/internal/request"
 	"github.com/failshut/failshut/strategy/internal/run"
 	"github.com/failshut/failshut/strategy/internal/signed"
 )
@@ -39,14 +41,14 @@ type downtime struct {
 
 // downtimeHost is what downtime needs of exec.
 type downtimeHost interface {
-	request(e *effect)
-	refuse(e effect, reason string)
-	cancel(d risk.Cause)
-	cancelOrDefer(d risk.Cause)
+	request(e *request.Order)
+	refuse(e request.Order, reason string)
+	Cancel(d risk.Cause)
+	CancelOrDefer(d risk.Cause)
 	holdsCancel(i market.Instrument, d risk.Cause) bool
 	flush()
 	setExits(entry risk.Cause, stopLoss, takeProfit market.Price)
-	bracketsIn(i market.Instrument) []bracketView
+	bracketsIn(i market.Instrument) []bracket.View
 	storedOrder(i market.Instrument) risk.Cause
 	sizeByWeight(i market.Instrument, weight float64, price market.Price) (sizedWeight, error)
 	mergeMissed(exits map[market.Instrument]missedTarget)
@@ -55,7 +57,7 @@ type downtimeHost interface {
 
 // missedStop is a protective stop or its replace.
 type missedStop struct {
-	effect
+	request.Order
 	number int
 }
 
@@ -101,7 +103,7 @@ func (d *downtime) restate(a market.CorporateAction) {
 		m.askedAt = 0
 		d.targets[i] = m
 	}
-	maps.DeleteFunc(d.stops, func(_ risk.Cause, s missedStop) bool { return s.intent.Instrument == i })
+	maps.DeleteFunc(d.stops, func(_ risk.Cause, s missedStop) bool { return s.Intent.Instrument == i })
 	for _, b := range d.exec.bracketsIn(i) {
 		delete(d.levels, b.Entry)
 	}
@@ -132,35 +134,35 @@ func (d *downtime) ask(i market.Instrument, t missedTarget, at market.Timestamp)
 
 // reduce lowers the missed target by an order of the given time, and reports whether that reduces
 // the position.
-func (d *downtime) reduce(e *effect, at market.Timestamp) bool {
-	in := &e.intent
+func (d *downtime) reduce(e *request.Order, at market.Timestamp) bool {
+	in := &e.Intent
 	from := d.position(in.Instrument)
 	to := signed.ReducedBy(from, in.Side, in.Qty)
 	if to != from {
-		d.ask(in.Instrument, missedTarget{qty: to, relative: true, order: e.decision}, at)
+		d.ask(in.Instrument, missedTarget{qty: to, relative: true, order: e.Key}, at)
 	}
 	return to != from
 }
 
 // merge is reduce for an order that will not be sent.
-func (d *downtime) merge(e *effect, at market.Timestamp) {
+func (d *downtime) merge(e *request.Order, at market.Timestamp) {
 	if d.reduce(e, at) {
-		d.exec.mergeKey(e.decision)
+		d.exec.mergeKey(e.Key)
 	}
 }
 
 // plainExit returns the latest plain order of the missed target in i, if that follows from such orders.
-func (d *downtime) plainExit(i market.Instrument) (e effect, ok bool) {
+func (d *downtime) plainExit(i market.Instrument) (e request.Order, ok bool) {
 	m := d.targets[i]
 	if !m.relative || !d.exits(i) {
 		return e, false
 	}
-	e.intent = risk.Intent{Instrument: i, Side: signed.Side(-d.held(i)), Type: market.Market, Qty: signed.Abs(m.before - m.qty)}
+	e.Intent = risk.Intent{Instrument: i, Side: signed.Side(-d.held(i)), Type: market.Market, Qty: signed.Abs(m.before - m.qty)}
 	return e, true
 }
 
 // addExit is merge for an exit that has waited since before the current event.
-func (d *downtime) addExit(e *effect) { d.merge(e, d.at) }
+func (d *downtime) addExit(e *request.Order) { d.merge(e, d.at) }
 
 // held returns the position in i at the point that the catch-up has reached.
 func (d *downtime) held(i market.Instrument) market.Qty {
@@ -223,23 +225,19 @@ func (d *downtime) exits(i market.Instrument) bool {
 	return ok && m.weight == 0 && (held > 0 && m.qty < held || held < 0 && m.qty > held)
 }
 
-func isImmediate(e *effect) bool {
-	return !e.amends() && (e.intent.Type == market.Market || e.intent.Type == market.Limit && (e.intent.TIF == market.IOC || e.intent.TIF == market.FOK))
-}
-
 // takeOrder notes an order of a missed bar. It returns true if it keeps the order, to send it later.
-func (d *downtime) takeOrder(e *effect) bool {
-	in, amended := &e.intent, d.run.Blotter.Order(e.amended())
+func (d *downtime) takeOrder(e *request.Order) bool {
+	in, amended := &e.Intent, d.run.Blotter.Order(e.Amended())
 	net := in.Qty - d.run.FeesIn(in.Instrument).SinceSale // the order manager trims a stop to that
 	d.requests++
 	switch {
-	case isImmediate(e):
+	case request.IsImmediate(e):
 		d.merge(e, d.at)
-	case e.amends() && amended != nil && d.run.Blotter.Protects(amended):
-		d.stops[e.amended()] = missedStop{*e, d.requests}
+	case e.Amends() && amended != nil && d.run.Blotter.Protects(amended):
+		d.stops[e.Amended()] = missedStop{*e, d.requests}
 		return true
-	case !e.amends() && d.run.Blotter.Protects(&blotter.Working{Instrument: in.Instrument, Side: in.Side, Leaves: net, StopPrice: in.StopPrice}):
-		d.stops[e.decision] = missedStop{*e, d.requests}
+	case !e.Amends() && d.run.Blotter.Protects(&blotter.Working{Instrument: in.Instrument, Side: in.Side, Leaves: net, StopPrice: in.StopPrice}):
+		d.stops[e.Key] = missedStop{*e, d.requests}
 		return true
 	}
 	return false
@@ -265,12 +263,12 @@ func (d *downtime) takeCancelAll() {
 
 // blocks reports whether a plain order of the catch-up would race a missed exit. A reduction is added to
 // that exit, unless it closes the position by itself.
-func (d *downtime) blocks(e *effect) bool {
-	in := &e.intent
-	if e.goal != nil || e.amends() || in.Type == market.Stop || !d.exits(in.Instrument) {
+func (d *downtime) blocks(e *request.Order) bool {
+	in := &e.Intent
+	if e.Goal != nil || e.Amends() || in.Type == market.Stop || !d.exits(in.Instrument) {
 		return false
 	}
-	if !isImmediate(e) {
+	if !request.IsImmediate(e) {
 		return true
 	}
 	_, open := d.run.Config.Calendars[in.Instrument].Trading(d.run.Now)
@@ -314,14 +312,14 @@ func (d *downtime) placeStops() {
 		d.exec.setExits(entry, d.levels[entry].StopLoss, d.levels[entry].TakeProfit)
 	}
 	for _, s := range slices.SortedFunc(maps.Values(d.stops), func(a, b missedStop) int { return b.number - a.number }) {
-		e := s.effect
-		in := &e.intent
+		e := s.Order
+		in := &e.Intent
 		i, room := in.Instrument, d.run.Blotter.Position(in.Instrument)*market.Qty(-in.Side.Sign())
 		var old []risk.Cause
 		for _, w := range d.run.Blotter.In(i) {
 			switch {
 			case w.Closing || w.StopPrice == 0 || w.Side != in.Side:
-			case w.Decision == e.amended():
+			case w.Decision == e.Amended():
 				if in.Qty == 0 && d.passed(in) {
 					in.Qty = w.Leaves
 				}
@@ -336,10 +334,10 @@ func (d *downtime) placeStops() {
 			d.merge(&e, 0)
 			d.exec.refuse(e, string(risk.CodeStopReached))
 		case in.Qty > room, mode != risk.Open && mode != risk.ReduceOnly:
-			d.exec.refuse(e, reasonWarmingUp)
+			d.exec.refuse(e, request.ReasonWarmingUp)
 		default:
 			for _, order := range old {
-				d.exec.cancelOrDefer(order)
+				d.exec.CancelOrDefer(order)
 			}
 			d.exec.request(&e)
 			d.exec.flush()
@@ -349,7 +347,7 @@ func (d *downtime) placeStops() {
 
 func (d *downtime) passed(stop *risk.Intent) bool {
 	price := d.run.TradablePrice(stop.Instrument, stop.Side)
-	return price != 0 && stop.StopPrice != 0 && atOrPast(stop.Side, price, stop.StopPrice)
+	return price != 0 && stop.StopPrice != 0 && request.AtOrPast(stop.Side, price, stop.StopPrice)
 }
 
 // revise applies the downtime to a restored target, and reports whether there was a split.
@@ -364,7 +362,7 @@ func (d *downtime) revise(i market.Instrument, t *storedTarget) (split bool) {
 	case replaced && m.repeats(&t.targetGoal):
 		delete(d.targets, i)
 	case replaced, d.cancelled:
-		t.final = endedCancelled
+		t.final = request.EndedCancelled
 	}
 	return split
 }

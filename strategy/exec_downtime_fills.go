@@ -7,6 +7,7 @@ import (
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy/internal/blotter"
+	"github.com/failshut/failshut/strategy/internal/request"
 	"github.com/failshut/failshut/strategy/internal/signed"
 )
 
@@ -24,7 +25,7 @@ type lateSale struct {
 
 // rewind begins a timeline with the given order events and corporate actions.
 func (x *exec) rewind(events []blotter.MissedEvent, actions []blotter.DatedAction) {
-	isExit := func(e *orders.Event) bool { return x.brackets.placed(e) || isAdjustment(x.run, e) }
+	isExit := func(e *orders.Event) bool { return x.brackets.Placed(e) || isAdjustment(x.run, e) }
 	x.downtime.begin(blotter.RewindPositions(x.run.Blotter, events, actions, isExit), actions)
 }
 
@@ -177,14 +178,14 @@ func (d *downtime) carryTarget(i market.Instrument, qty market.Qty) market.Qty {
 	return qty
 }
 
-func (x *exec) carryOrder(e *effect) bool { return x.downtime.carryOrder(e) }
+func (x *exec) carryOrder(e *request.Order) bool { return x.downtime.carryOrder(e) }
 
 // carryOrder cuts a new plain order of the current handler to what the later fills leave of it, and reports
 // whether that is anything. It reports a void entry, and an exit that has nothing left to reduce, as refused.
-func (d *downtime) carryOrder(e *effect) bool {
-	in := &e.intent
+func (d *downtime) carryOrder(e *request.Order) bool {
+	in := &e.Intent
 	i := in.Instrument
-	if len(d.past.LaterIn(i)) == 0 || d.run.Warming() || e.goal != nil || e.amends() || in.Qty <= 0 || !in.Side.Valid() {
+	if len(d.past.LaterIn(i)) == 0 || d.run.Warming() || e.Goal != nil || e.Amends() || in.Qty <= 0 || !in.Side.Valid() {
 		return true
 	}
 	asked := *e
@@ -196,12 +197,12 @@ func (d *downtime) carryOrder(e *effect) bool {
 		in.Qty += entry
 	case entry > 0 && in.Qty > 0:
 		rest := asked
-		rest.intent.Qty = entry
-		rest.decision = d.run.NextKey()
-		d.exec.refuse(rest, endedLate)
+		rest.Intent.Qty = entry
+		rest.Key = d.run.NextKey()
+		d.exec.refuse(rest, request.EndedLate)
 	}
 	if in.Qty == 0 {
-		d.exec.refuse(asked, endedLate)
+		d.exec.refuse(asked, request.EndedLate)
 	}
 	return in.Qty > 0
 }
@@ -224,17 +225,17 @@ func (d *downtime) carryExit(in *risk.Intent, qty market.Qty) market.Qty {
 }
 
 // noteOrder takes a request of the catch-up that is being submitted as in.
-func (d *downtime) noteOrder(e *effect, in *risk.Intent) {
+func (d *downtime) noteOrder(e *request.Order, in *risk.Intent) {
 	if !d.run.OrdersByTime() {
 		return
 	}
 	held := d.run.Blotter.Position(in.Instrument)
 	reduces := held != 0 && signed.Side(held) != in.Side
-	if reduces || d.inOrderEvent || e.amends() {
+	if reduces || d.inOrderEvent || e.Amends() {
 		in.Decided = 0 // it is held until the catch-up ends, which must not make it stale
 	}
-	if reduces && isImmediate(e) && !e.ofBracket {
-		d.sales[in.Instrument] = append(d.sales[in.Instrument], lateSale{d.at, in.Side, in.Qty, e.decision, e.goal == nil})
+	if reduces && request.IsImmediate(e) && !e.OfBracket {
+		d.sales[in.Instrument] = append(d.sales[in.Instrument], lateSale{d.at, in.Side, in.Qty, e.Key, e.Goal == nil})
 	}
 }
 
@@ -242,7 +243,7 @@ func (d *downtime) noteOrder(e *effect, in *risk.Intent) {
 func (d *downtime) withdrawSales(i market.Instrument) {
 	for _, sale := range d.sales[i] {
 		if w := d.run.Blotter.Order(sale.decision); sale.plain && w != nil && !w.Closing && d.exits(i) {
-			d.exec.cancel(sale.decision)
+			d.exec.Cancel(sale.decision)
 			d.exec.mergeKey(sale.decision)
 		}
 	}

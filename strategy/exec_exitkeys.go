@@ -13,6 +13,7 @@ import (
 	"github.com/failshut/failshut/strategy/internal/blotter"
 	"github.com/failshut/failshut/strategy/internal/coding"
 	"github.com/failshut/failshut/strategy/internal/orderkey"
+	"github.com/failshut/failshut/strategy/internal/request"
 	"github.com/failshut/failshut/strategy/internal/run"
 )
 
@@ -147,13 +148,13 @@ func codeExitKey(c *coding.Coder, key *exitKey) {
 func (x *exec) mergeKey(d risk.Cause) { x.exitKeys.spend(x.run, d, keyMerged) }
 
 // spendKey takes an order that the order manager has been given.
-func (x *exec) spendKey(e *effect) {
-	if e.decision[0] != orderkey.OfOnce || e.ofBracket {
+func (x *exec) spendKey(e *request.Order) {
+	if e.Key[0] != orderkey.OfOnce || e.OfBracket {
 		return
 	}
-	in := &e.intent
+	in := &e.Intent
 	if in.Type == market.Stop || x.run.Blotter.Position(in.Instrument)*market.Qty(in.Side.Sign()) < 0 {
-		x.exitKeys.spend(x.run, e.decision, keySent)
+		x.exitKeys.spend(x.run, e.Key, keySent)
 	}
 }
 
@@ -168,14 +169,14 @@ func (x *exec) keyState(d risk.Cause) keyState {
 }
 
 // repeatsExit reports whether the key of e is spent, and the order manager would not drop the order.
-func (x *exec) repeatsExit(e *effect) bool {
+func (x *exec) repeatsExit(e *request.Order) bool {
 	if !x.run.OrdersByTime() {
 		return false
 	}
-	d := e.decision
+	d := e.Key
 	state := x.keyState(d)
 	if x.run.Source == run.SourceMissed {
 		return state != keyFree || x.run.Blotter.Order(d) != nil || x.opening.find(d) != nil
 	}
-	return state == keyMerged || state == keySent && x.downtime.exits(e.intent.Instrument)
+	return state == keyMerged || state == keySent && x.downtime.exits(e.Intent.Instrument)
 }

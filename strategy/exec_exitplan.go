@@ -5,6 +5,8 @@ import (
 
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/strategy/internal/blotter"
+	"github.com/failshut/failshut/strategy/internal/bracket"
+	"github.com/failshut/failshut/strategy/internal/request"
 	"github.com/failshut/failshut/strategy/internal/signed"
 	"github.com/failshut/failshut/strategy/internal/timers"
 )
@@ -17,7 +19,7 @@ type exitPlan struct {
 	left       market.Qty // the size of the position after its exits at the market
 	target     exitTarget // zero if there is none
 	orders     []blotter.Working
-	brackets   []bracketView
+	brackets   []bracket.View
 }
 
 // exitTarget is an active target that may reduce a position.
@@ -70,8 +72,8 @@ func (x *exec) exitPlan(i market.Instrument) exitPlan {
 func (x *exec) hasNewExit(was exitPlan) bool {
 	now := x.exitPlan(was.instrument)
 	isNew := func(w blotter.Working) bool { return !slices.Contains(was.orders, w) }
-	moved := func(b bracketView) bool {
-		same := func(old bracketView) bool { return old.StopLoss == b.StopLoss && old.TakeProfit == b.TakeProfit }
+	moved := func(b bracket.View) bool {
+		same := func(old bracket.View) bool { return old.StopLoss == b.StopLoss && old.TakeProfit == b.TakeProfit }
 		return b.StopLoss != 0 && !slices.ContainsFunc(was.brackets, same)
 	}
 	return now.left < was.left || now.target != was.target && now.target != exitTarget{} ||
@@ -87,8 +89,8 @@ func (x *exec) ReportLostTimer(key string, i market.Instrument) {
 	held := x.run.Blotter.Position(i)
 	x.run.Log.Warn("a timer from before the restart has requested no exit, so the position may have missed its exit",
 		"event", "timer", "key", key, "instrument", i.String(), "position", held.String(), "reason", endedTimerLost)
-	t := targetStatus{
-		Instrument: i, State: targetUnreached, Remainder: -held, Reason: endedTimerLost, Since: x.run.Now,
+	t := request.Status{
+		Instrument: i, State: request.Unreached, Remainder: -held, Reason: endedTimerLost, Since: x.run.Now,
 		Exit: true, Unbalanced: true,
 	}
 	x.late.unbalanced.add(x.run, &t)

@@ -10,6 +10,7 @@ import (
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy/internal/blotter"
 	"github.com/failshut/failshut/strategy/internal/orderkey"
+	"github.com/failshut/failshut/strategy/internal/request"
 	"github.com/failshut/failshut/strategy/internal/run"
 	"github.com/failshut/failshut/strategy/internal/signed"
 )
@@ -31,11 +32,11 @@ const (
 	stopExit
 )
 
-func kindOf(e *effect) exitKind {
+func kindOf(e *request.Order) exitKind {
 	switch {
-	case e.intent.Type == market.Stop:
+	case e.Intent.Type == market.Stop:
 		return stopExit
-	case isImmediate(e):
+	case request.IsImmediate(e):
 		return immediateExit
 	}
 	return restingExit
@@ -43,7 +44,7 @@ func kindOf(e *effect) exitKind {
 
 // sentExit is a plain exit on its way to the venue.
 type sentExit struct {
-	effect
+	request.Order
 	since     market.Timestamp // when the strategy requested it; set only in sentExits
 	requested int64            // the same, in monotonic time
 	call      uint64           // the handler call; 0 in an earlier run
@@ -58,14 +59,14 @@ type sentExits struct {
 
 // add takes the place of an earlier request with the same key.
 func (s *sentExits) add(x sentExit) {
-	s.take(x.decision)
+	s.take(x.Key)
 	s.all = append(s.all, x)
 }
 
 // find returns the exit d, or nil. The pointer is valid until the next change.
 func (s *sentExits) find(d risk.Cause) *sentExit {
 	for n := range s.all {
-		if s.all[n].decision == d {
+		if s.all[n].Key == d {
 			return &s.all[n]
 		}
 	}
@@ -75,7 +76,7 @@ func (s *sentExits) find(d risk.Cause) *sentExit {
 // take removes and returns the exit d.
 func (s *sentExits) take(d risk.Cause) (x sentExit, ok bool) {
 	for n := range s.all {
-		if s.all[n].decision == d {
+		if s.all[n].Key == d {
 			x = s.all[n]
 			s.all = slices.Delete(s.all, n, n+1)
 			return x, true
@@ -85,12 +86,12 @@ func (s *sentExits) take(d risk.Cause) (x sentExit, ok bool) {
 }
 
 // ahead returns what the exits on the side of e will take of the position before e can.
-func (s *sentExits) ahead(e *effect) (sum market.Qty) {
+func (s *sentExits) ahead(e *request.Order) (sum market.Qty) {
 	for n := range s.all {
-		x := &s.all[n].effect
-		sameSide := x.intent.Instrument == e.intent.Instrument && x.intent.Side == e.intent.Side
-		if sameSide && (isImmediate(x) || !isImmediate(e)) {
-			sum += x.exit
+		x := &s.all[n].Order
+		sameSide := x.Intent.Instrument == e.Intent.Instrument && x.Intent.Side == e.Intent.Side
+		if sameSide && (request.IsImmediate(x) || !request.IsImmediate(e)) {
+			sum += x.Exit
 		}
 	}
 	return sum
@@ -98,22 +99,22 @@ func (s *sentExits) ahead(e *effect) (sum market.Qty) {
 
 // exitPart returns how much of the request e reduces the position, if e is a plain order.
 // Resting orders leave an immediate one all of the position, because they may never fill.
-func (x *exec) exitPart(e *effect) market.Qty {
-	in := &e.intent
-	if e.goal != nil || !in.Side.Valid() {
+func (x *exec) exitPart(e *request.Order) market.Qty {
+	in := &e.Intent
+	if e.Goal != nil || !in.Side.Valid() {
 		return 0
 	}
 	room := x.opening.reducible(in)
-	if room <= 0 || !x.run.FollowsExits() || e.amends() {
+	if room <= 0 || !x.run.FollowsExits() || e.Amends() {
 		return 0
 	}
 	if x.run.Warming() {
-		if x.run.Source != run.SourceMissed || isImmediate(e) { // the latter becomes a target; see downtime
+		if x.run.Source != run.SourceMissed || request.IsImmediate(e) { // the latter becomes a target; see downtime
 			return 0
 		}
 		room = min(room, x.downtime.position(in.Instrument)*market.Qty(-in.Side.Sign()))
 	}
-	if x.run.Blotter.Order(e.decision) != nil || x.exits.find(e.decision) != nil || x.isSpent(e) { // a repeated key
+	if x.run.Blotter.Order(e.Key) != nil || x.exits.find(e.Key) != nil || x.isSpent(e) { // a repeated key
 		return 0
 	}
 	kind := kindOf(e)
@@ -133,21 +134,21 @@ func (x *exec) exitPart(e *effect) market.Qty {
 }
 
 // isSpent reports whether the order manager will answer e as a repeat. It then replaces nothing.
-func (x *exec) isSpent(e *effect) bool {
-	return e.decision[0] == orderkey.OfOnce && x.run.KeepsExits() && x.keyState(e.decision) != keyFree
+func (x *exec) isSpent(e *request.Order) bool {
+	return e.Key[0] == orderkey.OfOnce && x.run.KeepsExits() && x.keyState(e.Key) != keyFree
 }
 
 // exitObstacle returns what the waiting exit e has to wait for among the strategy's own orders, or "".
 // They could take the same quantity, and the two would then reverse the position.
-func (x *exec) exitObstacle(e *effect) string {
-	in := &e.intent
-	immediate := effect{intent: risk.Intent{Instrument: in.Instrument, Side: in.Side, Type: market.Market}}
+func (x *exec) exitObstacle(e *request.Order) string {
+	in := &e.Intent
+	immediate := request.Order{Intent: risk.Intent{Instrument: in.Instrument, Side: in.Side, Type: market.Market}}
 	switch {
 	case !x.run.KeepsExits():
 	case x.exits.ahead(&immediate) > 0:
-		return heldWorking
-	case !e.beside && x.goalHasOrder(in.Instrument, in.Side):
-		return heldMixed
+		return request.HeldWorking
+	case !e.Beside && x.goalHasOrder(in.Instrument, in.Side):
+		return request.HeldMixed
 	default:
 		return x.refusesLift(e)
 	}
@@ -166,21 +167,21 @@ func (x *exec) restingExits(i market.Instrument, side market.Side) (sum market.Q
 }
 
 // followExit takes a request that is about to be submitted.
-func (x *exec) followExit(e *effect) {
-	if e.exit > 0 && e.intent.Type != market.Stop {
-		x.exits.add(sentExit{effect: *e, since: market.StampOf(x.run.Now), requested: x.run.Instant, call: x.run.Calls})
+func (x *exec) followExit(e *request.Order) {
+	if e.Exit > 0 && e.Intent.Type != market.Stop {
+		x.exits.add(sentExit{Order: *e, since: market.StampOf(x.run.Now), requested: x.run.Instant, call: x.run.Calls})
 	}
 }
 
 // refuseExit takes the shell's own refusal of the exit e, and reports whether it waits.
-func (x *exec) refuseExit(e *effect, reason string) (waits bool) {
-	s, ok := x.exits.take(e.decision) // it has all of a reversal that was split
+func (x *exec) refuseExit(e *request.Order, reason string) (waits bool) {
+	s, ok := x.exits.take(e.Key) // it has all of a reversal that was split
 	if !ok {
-		s = sentExit{effect: *e, requested: x.run.Instant, call: x.run.Calls}
+		s = sentExit{Order: *e, requested: x.run.Instant, call: x.run.Calls}
 	}
 	follows := reasons.OfExit(reason)
-	in := &e.intent
-	if a := x.goalsOf(in.Instrument)[0]; reason == reasonMixed && in.Type == market.Stop && a != nil && x.has(a, in.Side) {
+	in := &e.Intent
+	if a := x.goalsOf(in.Instrument)[0]; reason == request.ReasonMixed && in.Type == market.Stop && a != nil && x.has(a, in.Side) {
 		follows = reasons.Waits // for what the target's order leaves
 	}
 	return x.exitUnsent(&s, reason, follows)
@@ -193,7 +194,7 @@ func (x *exec) trackExit(e *orders.Event) (hidden bool) {
 	s := x.exits.find(d)
 	withdrawn := e.Kind == orders.EventCancelled || e.Kind == orders.EventExpired && e.Reason == orders.ReasonUnsolicited
 	switch {
-	case withdrawn && (s == nil || !isImmediate(&s.effect)):
+	case withdrawn && (s == nil || !request.IsImmediate(&s.Order)):
 		x.exits.take(d)
 		x.restingExitCancelled(e)
 	case s == nil, blotter.AboutRequest(e) && e.Kind != orders.EventClosed, blotter.EndsReplace(e):
@@ -201,8 +202,8 @@ func (x *exec) trackExit(e *orders.Event) (hidden bool) {
 		unsent, _ := x.exits.take(d)
 		reason := cmp.Or(string(e.Reason), string(orders.ReasonUnsent))
 		follows := reasons.OfExit(reason)
-		reverses := unsent.intent.Qty > unsent.exit // so the cause may lie in its entry
-		if isTransient(x.run, reason) || follows == reasons.Pages && reverses {
+		reverses := unsent.Intent.Qty > unsent.Exit // so the cause may lie in its entry
+		if request.IsTransient(x.run, reason) || follows == reasons.Pages && reverses {
 			follows = reasons.Waits
 		}
 		return x.exitUnsent(&unsent, reason, follows)
@@ -210,18 +211,18 @@ func (x *exec) trackExit(e *orders.Event) (hidden bool) {
 		if e.Reason == orders.ReasonAbsent {
 			x.missExit(s, string(e.Reason), "")
 		} else if reasons.OfExit(string(e.Reason)) != reasons.Ends {
-			x.missExit(s, heldRejected, e.Text)
+			x.missExit(s, request.HeldRejected, e.Text)
 		}
 		x.exits.take(d)
 	case e.Kind == orders.EventClosed:
-		if s.exit = min(s.exit, e.Qty-e.Cum); s.intent.Type == market.Market {
-			x.missExit(s, heldUnfilled, "")
+		if s.Exit = min(s.Exit, e.Qty-e.Cum); s.Intent.Type == market.Market {
+			x.missExit(s, request.HeldUnfilled, "")
 		}
 		x.exits.take(d)
-	case e.Kind == orders.EventRepeated, e.Kind == orders.EventAbandoned, isAccepted(e) && !isImmediate(&s.effect):
+	case e.Kind == orders.EventRepeated, e.Kind == orders.EventAbandoned, isAccepted(e) && !request.IsImmediate(&s.Order):
 		x.exits.take(d)
 	case e.Kind == orders.EventFill:
-		s.exit = max(0, s.exit-e.LastQty)
+		s.Exit = max(0, s.Exit-e.LastQty)
 	}
 	return false
 }
@@ -234,9 +235,9 @@ func (x *exec) stopRefused(e *orders.Event) {
 		return
 	}
 	s := sentExit{requested: x.run.Instant}
-	s.intent = risk.Intent{Instrument: w.Instrument, Side: w.Side, Type: market.Stop}
-	held := x.opening.reducible(&s.intent)
-	s.exit = min(w.Leaves, held)
+	s.Intent = risk.Intent{Instrument: w.Instrument, Side: w.Side, Type: market.Stop}
+	held := x.opening.reducible(&s.Intent)
+	s.Exit = min(w.Leaves, held)
 	dropped := w.Leaves > held || e.Reason == orders.Reason(risk.CodeStopReached)
 	if dropped && reasons.OfExit(string(e.Reason)) != reasons.Ends {
 		x.missExit(&s, string(e.Reason), "")
@@ -245,14 +246,14 @@ func (x *exec) stopRefused(e *orders.Event) {
 
 // exitUnsent makes an exit that never left the node wait or page, and reports whether it waits.
 func (x *exec) exitUnsent(s *sentExit, reason string, follows reasons.Outcome) (waits bool) {
-	in := &s.intent
-	s.exit = min(s.exit, in.Qty)
+	in := &s.Intent
+	s.Exit = min(s.Exit, in.Qty)
 	switch ban := banSince(x.run, in.Instrument, s.requested); {
 	case follows == reasons.Ends, isDust(x.run, in, x.opening.reducible(in)):
 	case follows == reasons.Waits && in.Type != market.Stop && x.hasTarget(in.Instrument):
 		// The order has ended any earlier target, and a later one states the whole position.
-	case follows == reasons.Waits && ban == "" && x.mayWait(&s.effect) && !isDust(x.run, in, s.exit):
-		x.refuseLegsAfter(s.decision) // they could trade long after their event
+	case follows == reasons.Waits && ban == "" && x.mayWait(&s.Order) && !isDust(x.run, in, s.Exit):
+		x.refuseLegsAfter(s.Key) // they could trade long after their event
 		x.opening.adopt(s, reason)
 		if in.Type == market.Stop { // the position is unprotected meanwhile
 			x.missExit(s, reason, "")
@@ -277,8 +278,8 @@ func (x *exec) hasTarget(i market.Instrument) bool {
 }
 
 // mayWait reports whether the exit e may get another attempt.
-func (x *exec) mayWait(e *effect) bool {
-	return x.run.OrdersAwaitOpen() && !e.oneAttempt && orderkey.IsZero(e.after) && x.opening.hasRoom(e.intent.Instrument)
+func (x *exec) mayWait(e *request.Order) bool {
+	return x.run.OrdersAwaitOpen() && !e.OneAttempt && orderkey.IsZero(e.After) && x.opening.hasRoom(e.Intent.Instrument)
 }
 
 // banSince returns the kill switch or the operator's cancel that ends the exits in i which were
@@ -298,12 +299,12 @@ func banSince(s *run.State, i market.Instrument, requested int64) string {
 
 // foldExits adds the waiting exits on the side of e to the missed exit that includes e. That is sent as
 // a target, which would end them.
-func (x *exec) foldExits(e *effect) {
+func (x *exec) foldExits(e *request.Order) {
 	for _, s := range x.opening.takeExits(e) {
-		if isImmediate(&s.effect) {
-			x.downtime.addExit(&s.effect)
+		if request.IsImmediate(&s.Order) {
+			x.downtime.addExit(&s.Order)
 		} else {
-			x.missExit(&s, endedReplaced, "")
+			x.missExit(&s, request.EndedReplaced, "")
 		}
 	}
 }
@@ -313,9 +314,9 @@ func (x *exec) foldExits(e *effect) {
 func (x *exec) restingExitCancelled(e *orders.Event) {
 	d := e.Cause
 	s := sentExit{requested: x.run.Instant - int64(missedExitDelay)}
-	s.intent = risk.Intent{Instrument: e.Instrument, Side: e.Side, Type: market.Limit, TIF: market.GTC}
-	s.exit = min(e.Qty-e.Cum, x.opening.reducible(&s.intent))
-	if s.exit <= 0 || e.StopPrice != 0 || !x.run.FollowsExits() || x.managed(d) || x.brackets.placed(e) {
+	s.Intent = risk.Intent{Instrument: e.Instrument, Side: e.Side, Type: market.Limit, TIF: market.GTC}
+	s.Exit = min(e.Qty-e.Cum, x.opening.reducible(&s.Intent))
+	if s.Exit <= 0 || e.StopPrice != 0 || !x.run.FollowsExits() || x.managed(d) || x.brackets.Placed(e) {
 		return
 	}
 	var asked bool
@@ -324,7 +325,7 @@ func (x *exec) restingExitCancelled(e *orders.Event) {
 	} else {
 		asked = w.Closing || x.hasMarketTarget(e.Instrument, e.Side) // which cancels what no longer fits
 	}
-	if o := x.opening.findIn(e.Instrument, d); !asked && (o == nil || !isImmediate(&o.effect)) {
+	if o := x.opening.findIn(e.Instrument, d); !asked && (o == nil || !request.IsImmediate(&o.Order)) {
 		x.missExit(&s, endedWithdrawn, "")
 	}
 }
@@ -350,17 +351,17 @@ func (c *earlierCancels) includes(d risk.Cause) bool { return slices.Contains(c.
 
 // missExit notes that the exit s has ended without its trade, unless an operator has ended it.
 func (x *exec) missExit(s *sentExit, reason, text string) {
-	in := &s.intent
+	in := &s.Intent
 	ban := banSince(x.run, in.Instrument, s.requested)
 	reason = cmp.Or(ban, reason)
-	if s.exit <= 0 || reason == string(orders.ReasonOperator) {
+	if s.Exit <= 0 || reason == string(orders.ReasonOperator) {
 		return
 	}
 	if ban == "" {
-		x.returnStop(in, s.exit)
+		x.returnStop(in, s.Exit)
 	}
-	k := missedKey{in.Instrument, kindOf(&s.effect)}
-	m := missedExit{side: in.Side, keep: x.opening.reducible(in) - s.exit, reason: reason, text: text}
+	k := missedKey{in.Instrument, kindOf(&s.Order)}
+	m := missedExit{side: in.Side, keep: x.opening.reducible(in) - s.Exit, reason: reason, text: text}
 	if k.kind != immediateExit { // it was meant for what the others leave
 		m.keep -= x.exitsUnderWay(k, in.Side)
 	}
@@ -370,20 +371,20 @@ func (x *exec) missExit(s *sentExit, reason, text string) {
 
 // missTarget takes a call for a target of qty that is refused as a whole. It is a missed exit if it
 // would have reduced the position.
-func (x *exec) missTarget(i market.Instrument, qty market.Qty, o *targetOptions, reason string) {
+func (x *exec) missTarget(i market.Instrument, qty market.Qty, o *goalOptions, reason string) {
 	held := x.run.Blotter.Position(i)
 	if held == 0 || !x.run.FollowsExits() {
 		return
 	}
 	s := sentExit{requested: x.run.Instant}
-	s.intent = risk.Intent{Instrument: i, Side: signed.Side(-held), Type: market.Market}
+	s.Intent = risk.Intent{Instrument: i, Side: signed.Side(-held), Type: market.Market}
 	if o.rests {
-		s.intent.Type = market.Limit
+		s.Intent.Type = market.Limit
 	}
 	if signed.Side(qty) != signed.Side(held) {
 		qty = 0
 	}
-	s.exit = signed.Abs(held) - signed.Abs(qty)
+	s.Exit = signed.Abs(held) - signed.Abs(qty)
 	x.missExit(&s, reason, "")
 }
 

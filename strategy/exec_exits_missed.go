@@ -10,6 +10,7 @@ import (
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/strategy/internal/coding"
+	"github.com/failshut/failshut/strategy/internal/request"
 	"github.com/failshut/failshut/strategy/internal/run"
 	"github.com/failshut/failshut/strategy/internal/signed"
 )
@@ -17,9 +18,6 @@ import (
 const (
 	// missedExitDelay is the time that a strategy has to replace an exit that ended without its trade.
 	missedExitDelay = 30 * time.Second
-	// pageDelivery is how long a reported exit stays stored. If the node dies before its page has left,
-	// the next run reports it again.
-	pageDelivery = 30 * time.Second
 	// missedExitsKey holds those exits. Like an entry under OpeningKeys, an earlier release logs and
 	// deletes it.
 	missedExitsKey = commit.Targets + "missed exits"
@@ -49,7 +47,7 @@ type missedExit struct {
 // missedExitDelay and no other exit covers it. It sends no orders.
 type missedExits struct {
 	run      *run.State
-	report   *reporter
+	report   *request.Reporter
 	underWay func(missedKey, market.Side) market.Qty
 
 	of      map[missedKey]missedExit
@@ -64,7 +62,7 @@ func (ms *missedExits) any() bool { return len(ms.of) > 0 }
 // start of its strategy ends it.
 func (ms *missedExits) delay() time.Duration {
 	if ms.run.Config.StandIn {
-		return firstReview
+		return request.FirstReview
 	}
 	return missedExitDelay
 }
@@ -88,8 +86,8 @@ func (ms *missedExits) add(k missedKey, m missedExit) {
 	ms.schedule()
 }
 
-// keepReported stores t, which has just been reported as unreached, for pageDelivery if it is an exit.
-func (ms *missedExits) keepReported(t *targetStatus) {
+// keepReported stores t, which has just been reported as unreached, for PageDelivery if it is an exit.
+func (ms *missedExits) keepReported(t *request.Status) {
 	k, side := missedKey{t.Instrument, immediateExit}, signed.Side(t.Remainder)
 	if _, known := ms.of[k]; !known && t.Exit && t.Remainder != 0 && ms.run.CommitsState() && ms.run.KeepsExits() {
 		keep := max(0, t.Qty*market.Qty(-side.Sign()))
@@ -100,7 +98,7 @@ func (ms *missedExits) keepReported(t *targetStatus) {
 // due returns when m is to be reported or, after that, forgotten.
 func (ms *missedExits) due(m *missedExit) time.Time {
 	if m.reported != 0 {
-		return m.reported.Time().Add(pageDelivery)
+		return m.reported.Time().Add(request.PageDelivery)
 	}
 	return m.since.Time().Add(ms.delay())
 }
@@ -158,11 +156,11 @@ func (ms *missedExits) schedule() {
 	if !ms.any() {
 		return
 	}
-	wait := max(missedExitDelay, pageDelivery)
+	wait := max(missedExitDelay, request.PageDelivery)
 	for _, m := range ms.of {
 		wait = min(wait, ms.due(&m).Sub(ms.run.Now))
 	}
-	ms.run.Scheduler.Wake(missedExitTimer{}, max(wait, firstReview), run.WakeReview, nil)
+	ms.run.Scheduler.Wake(missedExitTimer{}, max(wait, request.FirstReview), run.WakeReview, nil)
 }
 
 // review reports the missed exits that are due.
@@ -188,8 +186,8 @@ func (ms *missedExits) review() {
 func (ms *missedExits) page(k missedKey, m *missedExit) {
 	i, left := k.instrument, ms.left(k, m)
 	remainder := left * market.Qty(m.side.Sign())
-	ms.report.status(targetStatus{
-		Instrument: i, State: targetUnreached, Qty: ms.run.Blotter.Position(i) + remainder, Remainder: remainder,
+	ms.report.Status(request.Status{
+		Instrument: i, State: request.Unreached, Qty: ms.run.Blotter.Position(i) + remainder, Remainder: remainder,
 		Reason: m.reason, Text: m.text, Since: m.since.Time(), Exit: true,
 	})
 	if ms.run.LogsUnreached() {

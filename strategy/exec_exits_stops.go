@@ -67,7 +67,7 @@ func (x *exec) returnStop(in *risk.Intent, left market.Qty) {
 		return
 	}
 	closesAll := isDust(x.run, in, x.opening.reducible(in)-left)
-	if !closesAll || x.opening.openStops(in) > 0 || x.brackets.hasExits(i, in.Side) {
+	if !closesAll || x.opening.openStops(in) > 0 || x.brackets.HasExits(i, in.Side) {
 		return
 	}
 	if x.opening.keepStops(i, in.Side) {

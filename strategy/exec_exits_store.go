@@ -7,6 +7,7 @@ import (
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy/internal/coding"
 	"github.com/failshut/failshut/strategy/internal/orderkey"
+	"github.com/failshut/failshut/strategy/internal/request"
 	"github.com/failshut/failshut/strategy/internal/run"
 )
 
@@ -25,7 +26,7 @@ func (s *sentExits) save(changes []commit.Entry) []commit.Entry {
 	case s.stored:
 		times := make(map[risk.Cause]market.Timestamp, len(s.all))
 		for n := range s.all {
-			times[s.all[n].decision] = s.all[n].since
+			times[s.all[n].Key] = s.all[n].since
 		}
 		return append(changes, coding.EncodeEntry(sentExitsKey, &times, codeExitTimes))
 	case wasStored:
@@ -47,35 +48,35 @@ func codeExitTimes(c *coding.Coder, times *map[risk.Cause]market.Timestamp) {
 
 // followStored takes a request that an earlier run has made at the time since, which is 0 if that is
 // unknown. The missed events tell what has become of it.
-func (x *exec) followStored(e effect, since market.Timestamp, missed []*orders.Event) {
-	in := &e.intent
-	if !x.run.FollowsExits() || in.Type == market.Stop || !in.Type.Valid() || e.amends() {
+func (x *exec) followStored(e request.Order, since market.Timestamp, missed []*orders.Event) {
+	in := &e.Intent
+	if !x.run.FollowsExits() || in.Type == market.Stop || !in.Type.Valid() || e.Amends() {
 		return
 	}
 	held := x.opening.reducible(in)
 	for _, m := range missed {
-		if m.Kind == orders.EventFill && m.Cause == e.decision { // the position includes it
+		if m.Kind == orders.EventFill && m.Cause == e.Key { // the position includes it
 			held += m.LastQty
 		}
 	}
-	e.exit = min(in.Qty, held)
+	e.Exit = min(in.Qty, held)
 	// In horizon mode, an order that the journal lacks may have been sent.
-	e.oneAttempt = x.cfg.Horizon || in.TIF == market.FOK || in.TIF == market.IOC && in.Type == market.Limit
-	if e.exit <= 0 || x.opening.findIn(in.Instrument, e.decision) != nil {
+	e.OneAttempt = x.cfg.Horizon || in.TIF == market.FOK || in.TIF == market.IOC && in.Type == market.Limit
+	if e.Exit <= 0 || x.opening.findIn(in.Instrument, e.Key) != nil {
 		return
 	}
 	if since == 0 {
 		since = market.StampOf(x.run.Now)
 	}
-	x.exits.add(sentExit{effect: e, since: since, requested: min(x.run.InstantOf(since), x.run.Instant-1)})
+	x.exits.add(sentExit{Order: e, since: since, requested: min(x.run.InstantOf(since), x.run.Instant-1)})
 	x.changes.addUnanswered(&e) // the outcome may come only in a later run
 }
 
 // restoreLegExits marks the stored orders of IfAccepted that reduce a position, so that they still page.
 func (x *exec) restoreLegExits() {
 	for n := range x.laterLegs {
-		if e := &x.laterLegs[n]; x.run.FollowsExits() && !e.amends() {
-			e.exit = max(0, min(e.intent.Qty, x.opening.reducible(&e.intent)))
+		if e := &x.laterLegs[n]; x.run.FollowsExits() && !e.Amends() {
+			e.Exit = max(0, min(e.Intent.Qty, x.opening.reducible(&e.Intent)))
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy/internal/orderkey"
+	"github.com/failshut/failshut/strategy/internal/request"
 	"github.com/failshut/failshut/strategy/internal/run"
 )
 
@@ -20,8 +21,8 @@ type firstOrders struct {
 }
 
 type firstOrder struct {
-	effect // with the completed intent
-	since  time.Time
+	request.Order // with the completed intent
+	since         time.Time
 }
 
 // maxFirstOrders bounds firstOrders. Further orders go to the gate at once.
@@ -30,8 +31,8 @@ const maxFirstOrders = 1024
 type firstOrdersKey struct{}
 
 // take keeps the order e with the intent in if it has to wait, and reports whether it has.
-func (f *firstOrders) take(s *run.State, e *effect, in *risk.Intent) bool {
-	if s.Root[0] != orderkey.OfGate || !s.KeepsExits() || e.goal != nil || e.ofBracket || in.Repeat || len(f.all) == maxFirstOrders {
+func (f *firstOrders) take(s *run.State, e *request.Order, in *risk.Intent) bool {
+	if s.Root[0] != orderkey.OfGate || !s.KeepsExits() || e.Goal != nil || e.OfBracket || in.Repeat || len(f.all) == maxFirstOrders {
 		return false
 	}
 	i := in.Instrument
@@ -41,8 +42,8 @@ func (f *firstOrders) take(s *run.State, e *effect, in *risk.Intent) bool {
 	if q, _ := s.CurrentQuote(i); hasPrice(&q) || s.Config.Gate(i).Mode != risk.Open {
 		return false
 	}
-	o := firstOrder{effect: *e, since: s.Now}
-	o.intent = *in
+	o := firstOrder{Order: *e, since: s.Now}
+	o.Intent = *in
 	f.all = append(f.all, o)
 	f.poll(s)
 	return true
@@ -56,11 +57,11 @@ func (f *firstOrders) any() bool { return len(f.all) > 0 }
 
 // poll sets the timer for the next review. A strategy need not receive the market data.
 func (f *firstOrders) poll(s *run.State) {
-	d := max(firstReview, s.Now.Sub(f.all[0].since)/4)
+	d := max(request.FirstReview, s.Now.Sub(f.all[0].since)/4)
 	if !s.OnHistory() {
-		d = min(d, reviewEvery)
+		d = min(d, request.ReviewEvery)
 	}
-	s.Scheduler.Wake(firstOrdersKey{}, d, run.WakeGoal, goalKey{})
+	s.Scheduler.Wake(firstOrdersKey{}, d, run.WakeGoal, request.GoalKey{})
 }
 
 // takeDue removes and returns the orders that wait no longer. The order manager refuses those that have
@@ -68,9 +69,9 @@ func (f *firstOrders) poll(s *run.State) {
 func (f *firstOrders) takeDue(s *run.State) (due []firstOrder) {
 	waiting := f.all[:0]
 	for _, o := range f.all {
-		i, w := o.intent.Instrument, s.Blotter.Order(o.decision)
+		i, w := o.Intent.Instrument, s.Blotter.Order(o.Key)
 		q, _ := s.CurrentQuote(i)
-		overdue := !s.OnHistory() && !s.Now.Before(afterOpenTime(s.Config.Calendars[i], o.since, entryTime))
+		overdue := !s.OnHistory() && !s.Now.Before(request.AfterOpenTime(s.Config.Calendars[i], o.since, request.EntryTime))
 		switch {
 		case w == nil:
 		case w.Closing, overdue, hasPrice(&q) && q.Status.Continuous():
@@ -88,7 +89,7 @@ func (f *firstOrders) takeDue(s *run.State) (due []firstOrder) {
 type ungatedRouter interface{ Ungated() }
 
 // placeWhenPriced passes a new order to the order manager, unless it has to wait for a first price.
-func (x *exec) placeWhenPriced(to run.OrderRouter, e *effect, in *risk.Intent) error {
+func (x *exec) placeWhenPriced(to run.OrderRouter, e *request.Order, in *risk.Intent) error {
 	if _, ungated := to.(ungatedRouter); !ungated && x.firstOrders.take(x.run, e, in) {
 		return nil
 	}
@@ -101,13 +102,13 @@ func (x *exec) sendFirstOrders() {
 		return
 	}
 	for _, o := range x.firstOrders.takeDue(x.run) {
-		in := o.intent
+		in := o.Intent
 		in.Decided = x.run.Instant
 		in.Read = x.run.Instant
 		in.DecidedWall = market.StampOf(x.run.Now)
 		if err := x.run.Route(in.Instrument).Desk.Place(in); err != nil {
-			x.run.Blotter.Remove(o.decision)
-			x.refuse(o.effect, reasonOf(err))
+			x.run.Blotter.Remove(o.Key)
+			x.refuse(o.Order, reasonOf(err))
 		}
 	}
 }

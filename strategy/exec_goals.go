@@ -6,6 +6,7 @@ import (
 	"github.com/failshut/failshut/internal/retry"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
+	"github.com/failshut/failshut/strategy/internal/request"
 	"github.com/failshut/failshut/strategy/internal/run"
 	"github.com/failshut/failshut/strategy/internal/signed"
 )
@@ -38,15 +39,6 @@ type targetGoal struct {
 
 	standing
 }
-
-// Reasons for which a goal is held.
-const (
-	heldBook    = "book" // the book cannot price its order
-	heldGate    = "gate"
-	heldUnknown = "unknown" // an UNKNOWN order could change the position
-	heldMixed   = "mixed"   // another goal already has an order on the same side
-	heldClosing = "closing" // another order is being cancelled
-)
 
 // maxRetries is how often in a row a throttled exit is retried, retryAfter apart.
 const maxRetries = 40
@@ -144,7 +136,7 @@ func (w *targetGoal) set(qty market.Qty, price market.Price, s situation) move {
 		return w.step(&s)
 	}
 	again := w.outcome.tried() && same && s.now-w.ended < retryAfter && w.touch == s.touch
-	if w.noEntry == endedLate && w.verdict.may == run.MayEnter && !w.late { // only the age of the earlier call has failed
+	if w.noEntry == request.EndedLate && w.verdict.may == run.MayEnter && !w.late { // only the age of the earlier call has failed
 		again = false
 	}
 	reported := same && w.left != 0 && s.position == qty-w.left && (!s.rechecks || !w.restIsTradable(&s))
@@ -204,7 +196,7 @@ func (w *targetGoal) step(s *situation) move {
 		return w.expire("overflow")
 	}
 	if w.awaitsEntry(need, s) {
-		return w.pause(heldWorking, s)
+		return w.pause(request.HeldWorking, s)
 	}
 	if need == 0 {
 		return w.reach()
@@ -215,7 +207,7 @@ func (w *targetGoal) step(s *situation) move {
 	if w.stands {
 		return w.advance(need, s)
 	}
-	if w.held == heldClosing && s.now < w.liftBy {
+	if w.held == request.HeldClosing && s.now < w.liftBy {
 		w.requested = s.now
 	}
 	if s.now-w.requested > s.ttl {
@@ -235,14 +227,14 @@ func (w *targetGoal) advance(need market.Qty, s *situation) move {
 	}
 	m := w.leg(need, s)
 	if s.doubt.Blocks(m.qty, m.reduce) {
-		s.holdReason = heldUnknown
+		s.holdReason = request.HeldUnknown
 	}
 	if w.stands && m.qty > 0 {
 		if instead, blocked := w.obstacle(&m, s); blocked {
 			return instead
 		}
 	}
-	if exits := m.reduce && s.canExit; s.holdReason != "" && (s.holdReason != heldBook || !exits && m.qty > 0) {
+	if exits := m.reduce && s.canExit; s.holdReason != "" && (s.holdReason != request.HeldBook || !exits && m.qty > 0) {
 		return w.pause(s.holdReason, s)
 	}
 	if m.qty == 0 {
@@ -252,18 +244,18 @@ func (w *targetGoal) advance(need market.Qty, s *situation) move {
 	rest := signed.Abs(s.position) - m.qty
 	switch lifts := exits && s.exits > max(0, w.qty*market.Qty(-m.side.Sign())); {
 	case s.taken(m.side), exits && w.price != 0:
-		return w.pause(heldMixed, s)
+		return w.pause(request.HeldMixed, s)
 	case lifts && !s.mayLift, m.reduce && w.price == 0 && s.staying > rest:
-		return w.pause(heldBook, s)
+		return w.pause(request.HeldBook, s)
 	case m.reduce && w.price == 0 && s.stops.refuses(rest) != "" && s.size.Round(rest) > 0:
 		return w.pause(s.stops.refuses(rest), s)
 	case s.queued: // a bracket keeps its stop meanwhile
-		return w.pause(heldQueued, s)
+		return w.pause(request.HeldQueued, s)
 	case lifts:
 		if w.liftBy == 0 && !s.unpriced {
 			w.liftBy = s.now + liftTimeout
 		}
-		return w.pause(heldClosing, s)
+		return w.pause(request.HeldClosing, s)
 	}
 	whole := m.qty
 	if m.reduce {
@@ -284,7 +276,7 @@ func (w *targetGoal) lowestLimit(side market.Side, t touch) market.Price {
 	case side == market.Buy:
 		return t.ask
 	}
-	price, _ := t.bid.Bps(10_000-farTouchBps, false) // a fraction of a price cannot overflow
+	price, _ := t.bid.Bps(10_000-request.FarTouchBps, false) // a fraction of a price cannot overflow
 	return price
 }
 
@@ -349,7 +341,7 @@ func (w *targetGoal) throttled(now int64) bool {
 // heading returns the position that a marketable target is trading towards, unless something other
 // than an order holds it up.
 func (w *targetGoal) heading() (market.Qty, bool) {
-	return w.qty, w.active && w.price == 0 && w.weight == 0 && (w.held == "" || w.held == heldClosing)
+	return w.qty, w.active && w.price == 0 && w.weight == 0 && (w.held == "" || w.held == request.HeldClosing)
 }
 
 // restate converts the target for a corporate action, before which the position was held.
@@ -369,9 +361,6 @@ func (w *targetGoal) restate(a market.CorporateAction, c market.Contract, held m
 func (w *targetGoal) pending() (since int64, active bool) { return w.requested, w.active }
 
 func (w *targetGoal) limit() market.Price { return w.price }
-
-// heldExited is why a target lapses when it would undo the fill of a stop or a take-profit.
-const heldExited = "exited"
 
 // undoesExit reports whether trading need would reverse an exit that filled after the target was
 // set.
@@ -444,7 +433,7 @@ func (r *restGoal) next(s situation) move {
 	case s.holdReason != "":
 		return holdFor(&r.held, s.holdReason)
 	case s.taken(r.side) || s.exitSide == r.side:
-		return holdFor(&r.held, heldMixed)
+		return holdFor(&r.held, request.HeldMixed)
 	}
 	r.held = ""
 	return move{kind: send, side: r.side, qty: r.qty, price: r.price}

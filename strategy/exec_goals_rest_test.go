@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/strategy/internal/request"
 )
 
 var restSeed = flag.Uint64("rest.seed", 1, "seed of the random walk of Rest")
@@ -159,7 +160,7 @@ func TestRestRules(t *testing.T) {
 		w := restGoal{side: market.Buy}
 		s := at(0)
 		s.bought = true
-		if m := w.set(100, 2, s); m.kind != hold || m.reason != heldMixed {
+		if m := w.set(100, 2, s); m.kind != hold || m.reason != request.HeldMixed {
 			t.Fatalf("move %+v, want held behind the other order on the side", m)
 		}
 		want(t, w.next(s), nothing)

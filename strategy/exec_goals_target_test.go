@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/strategy/internal/request"
 	"github.com/failshut/failshut/strategy/internal/signed"
 )
 
@@ -323,16 +324,16 @@ func TestPurchaseOfALateRebalanceEndsAsLateBeyondItsBound(t *testing.T) {
 		call targetCall
 		want string
 	}{
-		{targetCall{switches: true, mark: 100}, endedLate},
-		{targetCall{switches: true}, heldPrice},
-		{targetCall{mark: 100}, heldPrice},
-		{targetCall{switches: true, mark: 100, within: bounds{50, time.Minute}}, heldPrice},
+		{targetCall{switches: true, mark: 100}, request.EndedLate},
+		{targetCall{switches: true}, request.HeldPrice},
+		{targetCall{mark: 100}, request.HeldPrice},
+		{targetCall{switches: true, mark: 100, within: bounds{50, time.Minute}}, request.HeldPrice},
 	} {
 		var w targetGoal
 		var s situation
 		w.targetCall, w.started = c.call, 1
 		s.now, s.wall = int64(time.Hour), market.Timestamp(time.Hour)
-		if got := w.endReason(true, heldPrice, &s); got != c.want {
+		if got := w.endReason(true, request.HeldPrice, &s); got != c.want {
 			t.Errorf("%+v ends as %q, want %q", c.call, got, c.want)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/strategy/internal/blotter"
+	"github.com/failshut/failshut/strategy/internal/request"
 	"github.com/failshut/failshut/strategy/internal/run"
 	"github.com/failshut/failshut/strategy/internal/signed"
 )
@@ -71,7 +72,7 @@ func (x *exec) judge(i market.Instrument, within time.Duration, voided bool) ver
 		x.readPast(i, &f, &v)
 	}
 	if within != 0 {
-		f.Overdue = !x.run.Now.Before(afterOpenTime(x.run.Config.Calendars[i], x.run.Now.Add(-f.Age), within))
+		f.Overdue = !x.run.Now.Before(request.AfterOpenTime(x.run.Config.Calendars[i], x.run.Now.Add(-f.Age), within))
 	}
 	v.may = run.Permit(f)
 	return v
@@ -135,54 +136,54 @@ func (x *exec) judgeOrder(i market.Instrument, voided bool) verdict {
 }
 
 // admitLate cuts a plain order or a replace to what its event may do, and reports whether any of it is left.
-func (x *exec) admitLate(e *effect) bool {
+func (x *exec) admitLate(e *request.Order) bool {
 	if !x.run.BoundsLateEntries() {
 		return x.run.Origin != run.FromExpired || !x.run.RefusesLateEntries() || !x.addsRisk(e)
 	}
-	if e.goal != nil { // it was judged when it was set
+	if e.Goal != nil { // it was judged when it was set
 		return true
 	}
-	in := &e.intent
+	in := &e.Intent
 	i := x.instrumentFor(e)
-	v := x.judgeOrder(i, e.amends() && x.fillFollows(i) || x.outrunsFill(e)) // carryOrder has cut a new order
+	v := x.judgeOrder(i, e.Amends() && x.fillFollows(i) || x.outrunsFill(e)) // carryOrder has cut a new order
 	switch {
 	case !v.reducesOnly():
 		x.noteAdmitted(e, v.at)
 		if v.may == run.MayEnterNear && v.price != 0 && in.Type == market.Market {
-			in.Bounds.Price = beyond(v.price, in.Side, entryBps)
-			e.bounded = true
+			in.Bounds.Price = request.Beyond(v.price, in.Side, request.EntryBps)
+			e.Bounded = true
 		}
 		return true
-	case x.run.Blotter.Order(e.decision) != nil: // the order manager reports a repeat
+	case x.run.Blotter.Order(e.Key) != nil: // the order manager reports a repeat
 		return true
-	case e.amends():
+	case e.Amends():
 		return !x.replaceAddsRisk(e, i)
 	}
 	allowed := x.reducingPart(e, v.newer)
 	if v.delay > 0 && v.newer == 0 {
-		allowed = max(allowed, e.exit)
+		allowed = max(allowed, e.Exit)
 	}
 	if allowed == 0 {
 		return false
 	}
-	if v.newer > 0 && isImmediate(e) && x.brackets.hasExits(i, in.Side) { // only a target can pass what shields keeps
-		x.target(i, signed.ReducedBy(x.run.Blotter.Position(i), in.Side, allowed), &targetOptions{})
+	if v.newer > 0 && request.IsImmediate(e) && x.brackets.HasExits(i, in.Side) { // only a target can pass what shields keeps
+		x.target(i, signed.ReducedBy(x.run.Blotter.Position(i), in.Side, allowed), &goalOptions{})
 		return false
 	}
 	if allowed < in.Qty {
-		x.reportLate(localEvent{Decision: e.decision, Instrument: i, Side: in.Side, Qty: in.Qty - allowed, Price: in.Price})
+		x.reportLate(request.Event{Key: e.Key, Instrument: i, Side: in.Side, Qty: in.Qty - allowed, Price: in.Price})
 		in.Qty = allowed
 		in.Short = false
-		e.exits = orders.Exits{}
+		e.Exits = orders.Exits{}
 	}
 	return true
 }
 
 // outrunsFill reports whether the handler of the immediate order e has read a position that lacks a fill only
 // because a backlog has brought its event closer to an earlier order. "Buy if flat" would then buy twice.
-func (x *exec) outrunsFill(e *effect) bool {
-	in := &e.intent
-	if !x.run.ReliesOnPosition() || !isImmediate(e) || !in.Side.Valid() {
+func (x *exec) outrunsFill(e *request.Order) bool {
+	in := &e.Intent
+	if !x.run.ReliesOnPosition() || !request.IsImmediate(e) || !in.Side.Valid() {
 		return false
 	}
 	fills := x.late.fills.Get(in.Instrument)
@@ -196,18 +197,18 @@ func (x *exec) outrunsFill(e *effect) bool {
 }
 
 // noteAdmitted records an order for outrunsFill. at is the time of its event.
-func (x *exec) noteAdmitted(e *effect, at int64) {
-	in := &e.intent
-	if _, mine := x.run.Places[in.Instrument]; mine && isImmediate(e) && in.Side.Valid() {
-		x.late.fills.Of(in.Instrument).admitted[in.Side] = admittedOrder{e.decision, at, x.run.Instant}
+func (x *exec) noteAdmitted(e *request.Order, at int64) {
+	in := &e.Intent
+	if _, mine := x.run.Places[in.Instrument]; mine && request.IsImmediate(e) && in.Side.Valid() {
+		x.late.fills.Of(in.Instrument).admitted[in.Side] = admittedOrder{e.Key, at, x.run.Instant}
 	}
 }
 
 // closesIfPassed reports whether e places or moves a plain stop whose quantity the order manager is to
 // close if the market has passed it. The order manager decides whether the stop is protective. A stop from
 // a stale event or from lost state could close a newer position.
-func (x *exec) closesIfPassed(e *effect) bool {
-	if !e.isPlainStop() || e.intent.StopPrice == 0 || !x.run.BoundsLateEntries() {
+func (x *exec) closesIfPassed(e *request.Order) bool {
+	if !e.IsPlainStop() || e.Intent.StopPrice == 0 || !x.run.BoundsLateEntries() {
 		return false
 	}
 	return !x.shields(x.instrumentFor(e)) && !x.stateLost()
@@ -215,12 +216,12 @@ func (x *exec) closesIfPassed(e *effect) bool {
 
 // keepsPassedStop is closesIfPassed for any recording. Before version 4, that held only for a new stop which
 // would have been at the venue by now, if its event had been handled in time.
-func (x *exec) keepsPassedStop(e *effect) bool {
+func (x *exec) keepsPassedStop(e *request.Order) bool {
 	if x.run.KeepsExits() {
 		return x.closesIfPassed(e)
 	}
-	in := &e.intent
-	if in.Type != market.Stop || !e.isPlainStop() || e.amends() || !x.run.BoundsLateEntries() {
+	in := &e.Intent
+	if in.Type != market.Stop || !e.IsPlainStop() || e.Amends() || !x.run.BoundsLateEntries() {
 		return false
 	}
 	i := in.Instrument
@@ -234,8 +235,8 @@ func (x *exec) keepsPassedStop(e *effect) bool {
 
 // reducingPart returns the quantity of e that reduces the position, less newer. A stop may protect all of the
 // position, and the entries that are under way.
-func (x *exec) reducingPart(e *effect, newer market.Qty) market.Qty {
-	in := &e.intent
+func (x *exec) reducingPart(e *request.Order, newer market.Qty) market.Qty {
+	in := &e.Intent
 	isStop := in.Type == market.Stop
 	room := x.opening.reducible(in)
 	count := func(side market.Side, qty market.Qty, immediate bool) {
@@ -246,8 +247,8 @@ func (x *exec) reducingPart(e *effect, newer market.Qty) market.Qty {
 		}
 	}
 	for n := range x.effects {
-		if o := &x.effects[n]; o.intent.Instrument == in.Instrument && o.intent.Type != market.Stop && !o.amends() {
-			count(o.intent.Side, o.intent.Qty, true)
+		if o := &x.effects[n]; o.Intent.Instrument == in.Instrument && o.Intent.Type != market.Stop && !o.Amends() {
+			count(o.Intent.Side, o.Intent.Qty, true)
 		}
 	}
 	for _, w := range x.run.Blotter.In(in.Instrument) {
@@ -284,35 +285,35 @@ func (x *exec) cancelUnshielded() bool {
 		return false
 	}
 	x.endTargets()
-	x.withdraw(func(effect) bool { return true })
+	x.withdraw(func(request.Order) bool { return true })
 	for w := range x.run.Blotter.All() {
 		if !x.spares(w) {
-			x.cancelOrDefer(w.Decision)
+			x.CancelOrDefer(w.Decision)
 		}
 	}
 	for _, i := range x.run.Instruments {
 		if !x.shields(i) {
-			x.brackets.endIn(i)
+			x.brackets.EndIn(i)
 		}
 	}
 	return true
 }
 
 // replaceAddsRisk reports whether the replace e makes an entry larger or more likely to fill.
-func (x *exec) replaceAddsRisk(e *effect, i market.Instrument) bool {
+func (x *exec) replaceAddsRisk(e *request.Order, i market.Instrument) bool {
 	open := x.working(i)
-	n := slices.IndexFunc(open, func(w blotter.Working) bool { return w.Decision == e.amended() })
+	n := slices.IndexFunc(open, func(w blotter.Working) bool { return w.Decision == e.Amended() })
 	if n < 0 { // the handler has just placed it, or it has ended
-		return e.intent.Qty != 0
+		return e.Intent.Qty != 0
 	}
-	w, to := &open[n], &e.intent
+	w, to := &open[n], &e.Intent
 	qty := cmp.Or(to.Qty, w.Qty)
 	room := x.run.Blotter.Position(i) * market.Qty(-w.Side.Sign())
 	if room > 0 && qty-(w.Qty-w.Leaves) <= room+x.run.FeesIn(i).SinceSale {
 		return false
 	}
-	chases := to.Price != 0 && !atOrPast(w.Side, w.Price, to.Price)
-	triggersSooner := to.StopPrice != 0 && !atOrPast(w.Side, to.StopPrice, w.StopPrice)
+	chases := to.Price != 0 && !request.AtOrPast(w.Side, w.Price, to.Price)
+	triggersSooner := to.StopPrice != 0 && !request.AtOrPast(w.Side, to.StopPrice, w.StopPrice)
 	return qty > w.Qty || room <= 0 && (chases || triggersSooner)
 }
 
@@ -332,7 +333,7 @@ func (x *exec) admitRest(i market.Instrument, r *restGoal, price market.Price, q
 		return qty
 	}
 	allowed := x.run.Contract(i).ToLot(max(0, room))
-	x.reportLate(localEvent{Instrument: i, Side: r.side, Qty: qty - allowed, Price: price})
+	x.reportLate(request.Event{Instrument: i, Side: r.side, Qty: qty - allowed, Price: price})
 	return allowed
 }
 
@@ -345,7 +346,7 @@ func (x *exec) dateCall(i market.Instrument, call *targetCall) {
 
 // missedCall returns the options with which the target of a missed bar is set after the catch-up. Only Within
 // can let it enter.
-func (x *exec) missedCall(i market.Instrument, o *targetOptions) (call targetCall) {
+func (x *exec) missedCall(i market.Instrument, o *goalOptions) (call targetCall) {
 	call.switches = o.switches
 	call.stop = o.stop
 	call.hedge = o.hedge
@@ -363,8 +364,8 @@ func (x *exec) missedCall(i market.Instrument, o *targetOptions) (call targetCal
 
 // admitTarget returns the position that a call may ask for, and false if the target of a stays as it is. The
 // target itself ends an entry that the verdict does not allow.
-func (x *exec) admitTarget(a *goalState, qty market.Qty, o *targetOptions) (_ market.Qty, applies bool) {
-	i, w, v := a.key.instrument, a.target(), &o.verdict
+func (x *exec) admitTarget(a *goalState, qty market.Qty, o *goalOptions) (_ market.Qty, applies bool) {
+	i, w, v := a.key.Instrument, a.target(), &o.verdict
 	held := positionOf(x.run, a)
 	side := signed.Side(qty - held)
 	reduced := func(to market.Qty) market.Qty {
@@ -377,14 +378,14 @@ func (x *exec) admitTarget(a *goalState, qty market.Qty, o *targetOptions) (_ ma
 			return qty, false // the earlier call stands
 		case newer && signed.Abs(reduced(qty)) >= signed.Abs(reduced(w.qty)):
 			if enters && qty != w.qty {
-				x.reportLate(localEvent{Instrument: i, Side: side, Qty: signed.Abs(qty - reduced(qty))})
+				x.reportLate(request.Event{Instrument: i, Side: side, Qty: signed.Abs(qty - reduced(qty))})
 			}
 			return qty, false
 		}
 	}
 	if signed.Abs(reduced(qty)) < v.newer {
 		kept := v.newer * market.Qty(signed.Side(held).Sign())
-		x.reportLate(localEvent{Instrument: i, Side: side, Qty: signed.Abs(qty - kept)})
+		x.reportLate(request.Event{Instrument: i, Side: side, Qty: signed.Abs(qty - kept)})
 		return kept, kept != held
 	}
 	if qty != held {
@@ -421,22 +422,22 @@ func (x *exec) noteFill(e *orders.Event) {
 }
 
 // reportLate reports the part of a request that was cut, while the rest goes ahead.
-func (x *exec) reportLate(e localEvent) { x.reportEntryCut(e, endedLate) }
+func (x *exec) reportLate(e request.Event) { x.reportEntryCut(e, request.EndedLate) }
 
 // reportEntryCut is reportLate for any reason.
-func (x *exec) reportEntryCut(e localEvent, reason string) {
-	e.Kind = kindLapsed
+func (x *exec) reportEntryCut(e request.Event, reason string) {
+	e.Kind = request.KindLapsed
 	e.Reason = reason
-	x.events.addRefusal(e)
+	x.events.AddRefusal(e)
 	x.countRefusal(e.Instrument, reason)
-	x.report.recordLapse(e.Instrument, e.Side, e.Qty, reason)
+	x.report.RecordLapse(e.Instrument, e.Side, e.Qty, reason)
 }
 
 // countLate counts and logs one late entry. It is no part of a flood: it burdens no other strategy, and the
 // strategy has to run on to make its exits.
 func (x *exec) countLate(i market.Instrument) {
-	x.pairs.noteLate(i)
-	x.report.refused(endedLate)
+	x.pairs.NoteLate(i)
+	x.report.Refused(request.EndedLate)
 	l := &x.late
 	l.unlogged++
 	if l.quietUntil != 0 && x.run.Instant < l.quietUntil {
@@ -445,16 +446,16 @@ func (x *exec) countLate(i market.Instrument) {
 	_, _, age := x.run.EventTime()
 	x.run.Log.Warn("a request came too late to add risk; this is logged at most once a minute", "event", "late",
 		"instrument", i.String(), "age", age.Round(time.Millisecond), "feed_delay", x.run.FeedDelay().Round(time.Millisecond),
-		"requests", l.unlogged, "reason", endedLate)
+		"requests", l.unlogged, "reason", request.EndedLate)
 	l.quietUntil = x.run.Instant + lateLogEvery
 	l.unlogged = 0
 }
 
-// isNear reports whether the middle of quote is within entryBps of reference. A better price counts as far
+// isNear reports whether the middle of quote is within EntryBps of reference. A better price counts as far
 // too, because the strategy has not seen the move.
 func isNear(quote touch, reference market.Price) bool {
 	price := quote.bid + quote.halfSpread()
-	return beyond(reference, market.Sell, entryBps) <= price && price <= beyond(reference, market.Buy, entryBps)
+	return request.Beyond(reference, market.Sell, request.EntryBps) <= price && price <= request.Beyond(reference, market.Buy, request.EntryBps)
 }
 
 // halfSpread is 0 unless t has both sides.

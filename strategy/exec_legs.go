@@ -1,28 +1,27 @@
 package strategy
 
 import (
-	"encoding/hex"
 	"slices"
 
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
-	"github.com/failshut/failshut/strategy/internal/orderkey"
+	"github.com/failshut/failshut/strategy/internal/request"
 )
 
 // awaitFirstLeg keeps e until the order that it follows has an outcome.
-func (x *exec) awaitFirstLeg(e effect) {
-	first := func(o effect) bool { return o.decision == e.after && !o.amends() }
+func (x *exec) awaitFirstLeg(e request.Order) {
+	first := func(o request.Order) bool { return o.Key == e.After && !o.Amends() }
 	if slices.ContainsFunc(x.effects, first) || slices.ContainsFunc(x.laterLegs, first) {
 		x.laterLegs = append(x.laterLegs, e)
 	} else {
-		x.refuse(e, reasonFirstLeg)
+		x.refuse(e, request.ReasonFirstLeg)
 	}
 }
 
 // takeLegs removes and returns the waiting orders that match.
-func (x *exec) takeLegs(meant func(effect) bool) (legs []effect) {
-	x.laterLegs = slices.DeleteFunc(x.laterLegs, func(e effect) bool {
+func (x *exec) takeLegs(meant func(request.Order) bool) (legs []request.Order) {
+	x.laterLegs = slices.DeleteFunc(x.laterLegs, func(e request.Order) bool {
 		if meant(e) {
 			legs = append(legs, e)
 			return true
@@ -34,8 +33,8 @@ func (x *exec) takeLegs(meant func(effect) bool) (legs []effect) {
 
 // refuseLegsAfter refuses the orders that wait for first.
 func (x *exec) refuseLegsAfter(first risk.Cause) {
-	for _, e := range x.takeLegs(func(e effect) bool { return e.after == first }) {
-		x.refuse(e, reasonFirstLeg)
+	for _, e := range x.takeLegs(func(e request.Order) bool { return e.After == first }) {
+		x.refuse(e, request.ReasonFirstLeg)
 	}
 }
 
@@ -55,10 +54,10 @@ func (x *exec) continueLegs(e *orders.Event, ended bool) error {
 	if !accepted {
 		x.refuseLegsAfter(first)
 	}
-	legs := x.takeLegs(func(e effect) bool { return e.after == first })
+	legs := x.takeLegs(func(e request.Order) bool { return e.After == first })
 	x.shell.beginStep()
 	for _, leg := range legs {
-		leg.after = risk.Cause{}
+		leg.After = risk.Cause{}
 		x.request(&leg)
 	}
 	return x.shell.endStep()
@@ -67,27 +66,22 @@ func (x *exec) continueLegs(e *orders.Event, ended bool) error {
 // splitReversal cuts e to the part that closes the position, if e is an immediate order that would
 // reverse it at a venue that forbids that. This part keeps the Decision, so that handling the event
 // again after a crash repeats neither part.
-func (x *exec) splitReversal(e *effect) {
-	in := &e.intent
-	if e.goal != nil || e.amends() || in.TIF != market.IOC || in.Type == market.Stop || in.ReduceOnly || !x.run.Route(in.Instrument).NoReversal {
+func (x *exec) splitReversal(e *request.Order) {
+	in := &e.Intent
+	if e.Goal != nil || e.Amends() || in.TIF != market.IOC || in.Type == market.Stop || in.ReduceOnly || !x.run.Route(in.Instrument).NoReversal {
 		return
 	}
 	held := x.run.Blotter.Position(in.Instrument) * market.Qty(-in.Side.Sign())
-	if held <= 0 || in.Qty <= held || x.run.Blotter.Order(e.decision) != nil {
+	if held <= 0 || in.Qty <= held || x.run.Blotter.Order(e.Key) != nil {
 		return
 	}
 	second := *e
-	second.intent.Qty, second.decision = in.Qty-held, reversalKey(e.decision)
+	second.Intent.Qty, second.Key = in.Qty-held, request.ReversalKey(e.Key)
 	if x.secondLegs == nil {
-		x.secondLegs = map[risk.Cause]effect{}
+		x.secondLegs = map[risk.Cause]request.Order{}
 	}
-	x.secondLegs[e.decision] = second
-	in.Qty, in.ReduceOnly, in.Short, e.exits = held, true, false, orders.Exits{}
-}
-
-// reversalKey returns the Decision of the second part of the reversal d.
-func reversalKey(d risk.Cause) risk.Cause {
-	return orderkey.Once("reversal " + hex.EncodeToString(d[:]))
+	x.secondLegs[e.Key] = second
+	in.Qty, in.ReduceOnly, in.Short, e.Exits = held, true, false, orders.Exits{}
 }
 
 // continueReversal sends the second part of a split reversal, if e ends the first with a complete

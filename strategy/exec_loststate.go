@@ -8,6 +8,7 @@ import (
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy/internal/blotter"
 	"github.com/failshut/failshut/strategy/internal/orderkey"
+	"github.com/failshut/failshut/strategy/internal/request"
 	"github.com/failshut/failshut/strategy/internal/run"
 	"github.com/failshut/failshut/strategy/internal/signed"
 )
@@ -55,12 +56,12 @@ func (x *exec) ignoresEvent() bool {
 // vetOrder applies the rules to a handler's order or replace, and reports whether it may go on. It
 // sends the cancels that have waited for it.
 func (x *exec) vetOrder(in *risk.Intent) bool {
-	e := effect{intent: *in}
-	x.identify(&e.intent.Amends)
+	e := request.Order{Intent: *in}
+	x.identify(&e.Intent.Amends)
 	switch {
 	case x.run.Warming(): // refused anyway, but a missed bar's order would be kept for later
 		return x.run.Source != run.SourceMissed
-	case e.amends():
+	case e.Amends():
 		return !x.loosens(&e)
 	case in.Type != market.Stop && x.ignoresEvent():
 		return false
@@ -88,32 +89,32 @@ func (x *exec) vetReplace(d risk.Cause, to amendment) (refusal risk.Cause, refus
 
 // refuseLost reports a request that the rules do not allow.
 func (x *exec) refuseLost(in risk.Intent) risk.Cause {
-	e := effect{intent: in, decision: x.run.NextKey()}
-	e.intent.Amends = risk.Amends{} // it has not reached its order
+	e := request.Order{Intent: in, Key: x.run.NextKey()}
+	e.Intent.Amends = risk.Amends{} // it has not reached its order
 	x.refuse(e, reasonStateLost)
-	return e.decision
+	return e.Key
 }
 
 // loosens reports whether the replace e makes a protective stop smaller or moves it away from the market.
-func (x *exec) loosens(e *effect) bool {
-	w, to := x.run.Blotter.Order(e.amended()), &e.intent
+func (x *exec) loosens(e *request.Order) bool {
+	w, to := x.run.Blotter.Order(e.Amended()), &e.Intent
 	if w == nil || !x.run.Blotter.Protects(w) {
 		return false
 	}
-	return to.Qty != 0 && to.Qty < w.Qty || to.StopPrice != 0 && !atOrPast(w.Side, w.StopPrice, to.StopPrice)
+	return to.Qty != 0 && to.Qty < w.Qty || to.StopPrice != 0 && !request.AtOrPast(w.Side, w.StopPrice, to.StopPrice)
 }
 
 // vetExits reports whether a handler may give the bracket of entry this stop-loss, and refuses it if not.
 func (x *exec) vetExits(entry risk.Cause, stopLoss market.Price) bool {
-	b := x.brackets.withEntry(entry)
+	b := x.brackets.WithEntry(entry)
 	if b == nil || !x.stateLost() {
 		return true
 	}
 	if x.run.Warming() {
 		return false
 	}
-	if now := b.levels.StopLoss; now != 0 && (stopLoss == 0 || !atOrPast(b.side, now, stopLoss)) {
-		x.refuseLost(risk.Intent{Instrument: b.instrument, Side: b.side, StopPrice: stopLoss})
+	if now := b.Levels.StopLoss; now != 0 && (stopLoss == 0 || !request.AtOrPast(b.Side, now, stopLoss)) {
+		x.refuseLost(risk.Intent{Instrument: b.Instrument, Side: b.Side, StopPrice: stopLoss})
 		return false
 	}
 	return true
@@ -125,7 +126,7 @@ func (x *exec) keepsStop(d risk.Cause) bool {
 		return false
 	}
 	w := x.run.Blotter.Order(d)
-	if w == nil || !x.run.Blotter.Protects(w) || slices.ContainsFunc(x.effects, func(e effect) bool { return x.replacesStop(&e, w) }) {
+	if w == nil || !x.run.Blotter.Protects(w) || slices.ContainsFunc(x.effects, func(e request.Order) bool { return x.replacesStop(&e, w) }) {
 		return false
 	}
 	if !slices.Contains(x.lost.cancels, d) {
@@ -145,23 +146,23 @@ func (x *exec) cancelAllButStops() bool {
 	}
 	x.opening.cancelAll()
 	x.endTargets()
-	x.withdraw(func(effect) bool { return true })
+	x.withdraw(func(request.Order) bool { return true })
 	for _, w := range slices.Collect(x.run.Blotter.All()) {
 		if !x.keepsStop(w.Decision) && !x.spares(w) {
-			x.cancel(w.Decision)
+			x.Cancel(w.Decision)
 		}
 	}
 	return true
 }
 
 // releaseCancels sends the waiting cancels of the stops that the new order e replaces.
-func (x *exec) releaseCancels(e *effect) {
+func (x *exec) releaseCancels(e *request.Order) {
 	x.lost.cancels = slices.DeleteFunc(x.lost.cancels, func(d risk.Cause) bool {
 		w := x.run.Blotter.Order(d)
 		if w == nil || !x.replacesStop(e, w) {
 			return w == nil
 		}
-		e.intent.Qty -= w.Leaves // the rest of a stop can replace another
+		e.Intent.Qty -= w.Leaves // the rest of a stop can replace another
 		x.cancelOrder(d)
 		return true
 	})
@@ -169,9 +170,9 @@ func (x *exec) releaseCancels(e *effect) {
 
 // replacesStop reports whether e covers as much of the position as the stop w, and is an immediate
 // exit, or a stop that is at least as tight and that the market has not passed.
-func (x *exec) replacesStop(e *effect, w *blotter.Working) bool {
-	in := &e.intent
-	if in.Instrument != w.Instrument || in.Side != w.Side || e.amends() || !x.run.Trading() {
+func (x *exec) replacesStop(e *request.Order, w *blotter.Working) bool {
+	in := &e.Intent
+	if in.Instrument != w.Instrument || in.Side != w.Side || e.Amends() || !x.run.Trading() {
 		return false
 	}
 	net := in.Qty - x.run.FeesIn(in.Instrument).SinceSale // the order manager trims an order to that
@@ -179,9 +180,9 @@ func (x *exec) replacesStop(e *effect, w *blotter.Working) bool {
 		return false
 	}
 	if in.Type != market.Stop {
-		return isImmediate(e)
+		return request.IsImmediate(e)
 	}
-	return atOrPast(w.Side, w.StopPrice, in.StopPrice) && !x.downtime.passed(in)
+	return request.AtOrPast(w.Side, w.StopPrice, in.StopPrice) && !x.downtime.passed(in)
 }
 
 // crowdsKeptStop reports whether the new stop in has room only without a stop whose cancel waits.

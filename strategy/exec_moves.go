@@ -10,6 +10,7 @@ import (
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy/internal/blotter"
+	"github.com/failshut/failshut/strategy/internal/request"
 	"github.com/failshut/failshut/strategy/internal/run"
 	"github.com/failshut/failshut/strategy/internal/signed"
 )
@@ -49,13 +50,13 @@ func (x *exec) sentAs(w *blotter.Working, wanted market.Price) bool {
 
 // situation collects the inputs for the goal's next step.
 func (x *exec) situation(a *goalState) (now situation) {
-	now.now, now.ttl, now.position = x.run.Instant, int64(x.cfg.TTL), x.run.Blotter.Position(a.key.instrument)
+	now.now, now.ttl, now.position = x.run.Instant, int64(x.cfg.TTL), x.run.Blotter.Position(a.key.Instrument)
 	if a.hasOrder() {
 		now.order = x.workingOf(a)
 	}
-	q, known := x.run.Config.Quotes.Quote(a.key.instrument)
-	x.run.NoteQuote(a.key.instrument, &q)
-	gate := x.run.Config.Gate(a.key.instrument)
+	q, known := x.run.Config.Quotes.Quote(a.key.Instrument)
+	x.run.NoteQuote(a.key.Instrument, &q)
+	gate := x.run.Config.Gate(a.key.Instrument)
 	mode := gate.Mode
 	if a.stands() {
 		x.readConditions(a, &now, &q, &gate)
@@ -63,20 +64,20 @@ func (x *exec) situation(a *goalState) (now situation) {
 	now.touch = touch{q.Bid.Price, q.Ask.Price, q.Status}
 	now.bought, now.sold = x.otherGoalHasOrder(a, market.Buy), x.otherGoalHasOrder(a, market.Sell)
 	now.holdReason = x.holdReason(a, q, known, mode)
-	hasBrackets := x.brackets.activeIn(a.key.instrument)
-	if i := a.key.instrument; hasBrackets {
-		now.exitSide, now.exits = x.brackets.workingExits(i)
+	hasBrackets := x.brackets.ActiveIn(a.key.Instrument)
+	if i := a.key.Instrument; hasBrackets {
+		now.exitSide, now.exits = x.brackets.WorkingExits(i)
 		now.mayLift = x.mayLiftStops(i, now.exitSide)
 	}
-	if a.key.side == 0 && !a.hasOrder() {
-		now.doubt = x.run.DoubtIn(a.key.instrument)
+	if a.key.Side == 0 && !a.hasOrder() {
+		now.doubt = x.run.DoubtIn(a.key.Instrument)
 		now.staying = x.stayingStops(a, now.position)
 		if a.stands() {
-			now.entering = x.entryUnderWay(a.key.instrument)
-			now.stops = x.stopsToLift(a.key.instrument)
+			now.entering = x.entryUnderWay(a.key.Instrument)
+			now.stops = x.stopsToLift(a.key.Instrument)
 		}
-		now.size = x.run.SizingOf(a.key.instrument, now.position)
-		now.canExit = known && !x.run.HasGap(a.key.instrument) && run.PricesExit(q, now.position)
+		now.size = x.run.SizingOf(a.key.Instrument, now.position)
+		now.canExit = known && !x.run.HasGap(a.key.Instrument) && run.PricesExit(q, now.position)
 		now.unpriced, now.queued = x.run.FillsAtNextRow(), x.queue.awaitsTurn(a, hasBrackets)
 		now.rechecks = x.run.NetsFees()
 		now.mayReverse = now.unpriced && now.position != 0 && mode == risk.Open
@@ -86,16 +87,16 @@ func (x *exec) situation(a *goalState) (now situation) {
 
 // holdReason returns the first reason why the goal cannot send an order, or "" if it can.
 func (x *exec) holdReason(a *goalState, q feeds.Quote, known bool, mode risk.Mode) string {
-	i := a.key.instrument
+	i := a.key.Instrument
 	switch {
 	case unknownHolds(x.run, a.key):
-		return heldUnknown
+		return request.HeldUnknown
 	case mode != risk.Open && mode != risk.ReduceOnly:
-		return heldGate
+		return request.HeldGate
 	case x.closing(a):
-		return heldClosing
+		return request.HeldClosing
 	case !known || x.run.HasGap(i) || !run.Tradable(&q):
-		return heldBook
+		return request.HeldBook
 	}
 	return ""
 }
@@ -104,9 +105,9 @@ func (x *exec) holdReason(a *goalState, q feeds.Quote, known bool, mode risk.Mod
 // waits for either side, because a late fill changes the position. Rest waits only for its own
 // side.
 func (x *exec) closing(a *goalState) bool {
-	for _, w := range x.run.Blotter.In(a.key.instrument) {
+	for _, w := range x.run.Blotter.In(a.key.Instrument) {
 		own := a.hasOrder() && a.order == w.Decision
-		if w.Closing && !own && !x.run.InDoubt(&w.Working) && (a.key.side == 0 || a.key.side == w.Side) {
+		if w.Closing && !own && !x.run.InDoubt(&w.Working) && (a.key.Side == 0 || a.key.Side == w.Side) {
 			return true
 		}
 	}
@@ -116,7 +117,7 @@ func (x *exec) closing(a *goalState) bool {
 // otherGoalHasOrder reports whether another goal of the instrument has a working or pending order
 // on side.
 func (x *exec) otherGoalHasOrder(a *goalState, side market.Side) bool {
-	for _, b := range x.goalsOf(a.key.instrument) {
+	for _, b := range x.goalsOf(a.key.Instrument) {
 		if b != nil && b != a && x.has(b, side) {
 			return true
 		}
@@ -132,7 +133,7 @@ func (x *exec) has(a *goalState, side market.Side) bool {
 	if w := x.run.Blotter.Order(a.order); w != nil {
 		return w.Side == side && !x.isCompletedBy(a, w)
 	}
-	return slices.ContainsFunc(x.effects, func(e effect) bool { return e.goal == a && e.intent.Side == side })
+	return slices.ContainsFunc(x.effects, func(e request.Order) bool { return e.Goal == a && e.Intent.Side == side })
 }
 
 // hasMarketTarget reports whether a target without a price has yet to trade on side.
@@ -144,7 +145,7 @@ func (x *exec) hasMarketTarget(i market.Instrument, side market.Side) bool {
 // isCompletedBy reports whether the last fill of its order w has reached the target a. OnFill runs before
 // the event that closes w.
 func (x *exec) isCompletedBy(a *goalState, w *blotter.Working) bool {
-	if w.Leaves != 0 || a.key.side != 0 || a.target().weight != 0 || !x.run.KeepsExits() {
+	if w.Leaves != 0 || a.key.Side != 0 || a.target().weight != 0 || !x.run.KeepsExits() {
 		return false
 	}
 	return signed.Abs(needOf(x.run, a)) < max(1, x.run.Contract(w.Instrument).Lot)
@@ -152,9 +153,9 @@ func (x *exec) isCompletedBy(a *goalState, w *blotter.Working) bool {
 
 // execute performs the action that a goal has chosen.
 func (x *exec) execute(a *goalState, m move) {
-	i := a.key.instrument
-	if a.key.side == 0 {
-		x.brackets.review(i) // exits make way for a Target, and return when it ends
+	i := a.key.Instrument
+	if a.key.Side == 0 {
+		x.brackets.Review(i) // exits make way for a Target, and return when it ends
 	}
 	switch m.kind {
 	case amend:
@@ -163,23 +164,23 @@ func (x *exec) execute(a *goalState, m move) {
 		x.sendLeg(a, m)
 	case cancelIt:
 		a.withdrawOrder()
-		x.cancel(a.order)
+		x.Cancel(a.order)
 	case hold:
-		if m.reason == heldQueued {
+		if m.reason == request.HeldQueued {
 			break
 		}
 		if !a.stands() {
 			x.run.Scheduler.Wake(a.key, x.cfg.TTL+1, run.WakeGoal, a.key)
 		}
-		x.events.addHeld(i, m.reason)
-		x.report.held(m.reason)
+		x.events.AddHeld(i, m.reason)
+		x.report.Held(m.reason)
 	case lapse:
 		x.lapse(a, m.reason)
 	case remainder:
-		x.events.addRemainder(i, m.side, m.qty)
+		x.events.AddRemainder(i, m.side, m.qty)
 		x.parkRemainder(a)
 	case absorb:
-		x.report.absorbed()
+		x.report.Absorbed()
 	case nothing, backOff:
 	}
 	if a.stands() {
@@ -221,7 +222,7 @@ func (x *exec) requeue(a *goalState, reason string) bool {
 // since joined the queue.
 func (x *exec) recall(a *goalState) {
 	w := a.target()
-	if at := slices.IndexFunc(x.effects, func(e effect) bool { return e.goal == a }); at >= 0 {
+	if at := slices.IndexFunc(x.effects, func(e request.Order) bool { return e.Goal == a }); at >= 0 {
 		x.effects = slices.Delete(x.effects, at, at+1)
 		a.releaseOrder()
 		w.split = false
@@ -256,31 +257,31 @@ func (x *exec) sendLeg(a *goalState, m move) {
 		kind = orderResting
 	}
 	a.follow(d, kind)
-	i := a.key.instrument
-	var e effect // a composite literal would be copied
-	e.decision, e.goal = d, a
-	in := &e.intent
+	i := a.key.Instrument
+	var e request.Order // a composite literal would be copied
+	e.Key, e.Goal = d, a
+	in := &e.Intent
 	in.Instrument, in.Side, in.Type, in.TIF = i, m.side, market.Limit, x.run.RestingTIF(i, market.Day)
 	in.Qty, in.Price, in.ReduceOnly, in.PostOnly = m.qty, m.price, m.reduce, a.postOnly
-	if m.price == 0 && a.key.side == 0 {
+	if m.price == 0 && a.key.Side == 0 {
 		q, _ := x.run.Config.Quotes.Quote(i)
-		price, err := farTouch(x.run, i, q, m.side)
+		price, err := request.FarTouch(x.run, i, q, m.side)
 		if err != nil {
-			x.refuse(e, reasonBadIntent)
+			x.refuse(e, request.ReasonBadIntent)
 			return
 		}
 		in.TIF, in.Price, in.Marketable = market.IOC, price, true
 		if !m.reduce {
-			x.boundEntry(a.target(), in, m.worst, touchOf(&q, m.side))
+			x.boundEntry(a.target(), in, m.worst, request.TouchOf(&q, m.side))
 		}
 	}
-	if a.key.side == 0 && !x.protectEntry(in, a.target().stop) {
-		x.refuse(e, reasonBadProtect)
+	if a.key.Side == 0 && !x.protectEntry(in, a.target().stop) {
+		x.refuse(e, request.ReasonBadProtect)
 		return
 	}
-	if a.key.side == 0 && !in.ReduceOnly && !x.run.OnHistory() {
+	if a.key.Side == 0 && !in.ReduceOnly && !x.run.OnHistory() {
 		in.Bounds.Age = x.timeLeft(a.target(), i)
-		e.bounded = true
+		e.Bounded = true
 	}
 	if x.run.FillsAtNextOpen() {
 		in.DecidedWall = a.pace.since // the wait for a turn must not make it miss the open
@@ -299,7 +300,7 @@ func (x *exec) timeLeft(w *targetGoal, i market.Instrument) time.Duration {
 // boundEntry keeps the marketable order in within the price worst, unless that is 0. If no tick lies
 // between worst and quote, the default bound gives way to the next tick, and that of Within holds.
 func (x *exec) boundEntry(w *targetGoal, in *risk.Intent, worst, quote market.Price) {
-	if worst != 0 && (x.run.OnHistory() || atOrPast(in.Side, in.Price, worst)) {
+	if worst != 0 && (x.run.OnHistory() || request.AtOrPast(in.Side, in.Price, worst)) {
 		c := x.run.Contract(in.Instrument)
 		in.Price, _ = c.ToTick(worst, in.Side == market.Sell) // the gate refuses a price of 0
 		in.Marketable = !x.run.OnHistory()                    // there, the venue would ignore its limit
@@ -310,32 +311,4 @@ func (x *exec) boundEntry(w *targetGoal, in *risk.Intent, worst, quote market.Pr
 	if w.first == 0 || !w.partial && x.run.BoundsByFirstFill() {
 		w.first = in.Price
 	}
-}
-
-// touchOf returns the best price that an order on side could trade at.
-func touchOf(q *feeds.Quote, side market.Side) market.Price {
-	if side == market.Sell {
-		return q.Bid.Price
-	}
-	return q.Ask.Price
-}
-
-// farTouch returns a marketable limit price: farTouchBps past the best opposite price, rounded back
-// to the tick. If the quote is finer than the tick, that could miss it, and the price is rounded outwards.
-func farTouch(s *run.State, i market.Instrument, q feeds.Quote, side market.Side) (market.Price, error) {
-	touch, sign := touchOf(&q, side), market.Price(side.Sign())
-	beyond, err := touch.Bps(farTouchBps, false)
-	if err != nil {
-		return 0, err
-	}
-	p, err := touch.Add(sign * beyond)
-	if err != nil {
-		return 0, err
-	}
-	c := s.Contract(i)
-	limit, err := c.ToTick(p, side == market.Sell)
-	if err == nil && sign*(limit-touch) < 0 && s.KeepsExits() {
-		return ordersize.MarketableOn(c, side, p, touch), nil
-	}
-	return limit, err
 }

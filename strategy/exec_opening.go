@@ -9,11 +9,14 @@ import (
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy/internal/blotter"
+	"github.com/failshut/failshut/strategy/internal/bracket"
 	"github.com/failshut/failshut/strategy/internal/orderkey"
+	"github.com/failshut/failshut/strategy/internal/pair"
+	"github.com/failshut/failshut/strategy/internal/request"
 	"github.com/failshut/failshut/strategy/internal/run"
 )
 
-// opening owns the plain orders and brackets that wait until they can be sent, usually for the open.
+// waitingOrders owns the plain orders and brackets that wait until they can be sent, usually for the open.
 //
 // An order joins it if it comes from a session's last bar, if it is an exit that met a refusal that may
 // pass, or if it follows such an order on the same side. Reviews send it when its market trades, under
@@ -24,13 +27,13 @@ import (
 // This file takes the strategy's requests and the order events, and exec_opening_exits.go has the rules
 // for exits. exec_opening_review.go sends the orders, and exec_opening_stops.go and
 // exec_opening_cancels.go protect the position meanwhile.
-type opening struct {
+type waitingOrders struct {
 	run     *run.State
-	report  *reporter
+	report  *request.Reporter
 	horizon bool // a restart of the process can lose keys
 	exec    openingHost
-	events  *localEvents
-	pairs   *pairs
+	events  *request.Events
+	pairs   *pair.Set
 
 	of      map[market.Instrument]*openingQueue
 	changed map[market.Instrument]bool // since the last commit
@@ -46,18 +49,18 @@ type opening struct {
 
 // openingHost is what opening needs of exec.
 type openingHost interface {
-	refuse(e effect, reason string)
+	refuse(e request.Order, reason string)
 	runStep(step func()) error
-	prepareExits(e *effect) (reason string)
-	sendNow(e *effect)
-	buffer(e *effect)
+	prepareExits(e *request.Order) (reason string)
+	sendNow(e *request.Order)
+	buffer(e *request.Order)
 	bufferedStops(i market.Instrument, side market.Side) market.Qty // a pointer would move each order to the heap
-	takeBufferedStops(in []market.Instrument) []effect
-	cancel(d risk.Cause)
+	takeBufferedStops(in []market.Instrument) []request.Order
+	Cancel(d risk.Cause)
 	cancelOrder(d risk.Cause)
 	isBracketExit(w *blotter.Working) bool
-	keepReported(t *targetStatus)
-	exitObstacle(e *effect) string
+	keepReported(t *request.Status)
+	exitObstacle(e *request.Order) string
 	returnStop(in *risk.Intent, left market.Qty)
 	mayLiftStops(i market.Instrument, side market.Side) bool
 }
@@ -66,21 +69,21 @@ type openingHost interface {
 type openingQueue struct {
 	orders   []*openingOrder // oldest first
 	cancels  []heldCancel
-	tradable int64        // when a review first found that the market trades, or 0
-	shown    targetStatus // zero unless it is shown as waiting
+	tradable int64          // when a review first found that the market trades, or 0
+	shown    request.Status // zero unless it is shown as waiting
 }
 
-func newOpening(rs *run.State, report *reporter, horizon bool, exec openingHost, events *localEvents, pairs *pairs) opening {
-	return opening{
+func newWaitingOrders(rs *run.State, report *request.Reporter, horizon bool, exec openingHost, events *request.Events, pairs *pair.Set) waitingOrders {
+	return waitingOrders{
 		run: rs, report: report, horizon: horizon, exec: exec, events: events, pairs: pairs,
 		of: map[market.Instrument]*openingQueue{}, changed: map[market.Instrument]bool{},
 	}
 }
 
-func (op *opening) active() bool { return len(op.of) > 0 }
+func (op *waitingOrders) active() bool { return len(op.of) > 0 }
 
 // in returns the orders in i. The slice does not change when orders are added or removed.
-func (op *opening) in(i market.Instrument) []*openingOrder {
+func (op *waitingOrders) in(i market.Instrument) []*openingOrder {
 	if q := op.of[i]; q != nil {
 		return q.orders
 	}
@@ -88,9 +91,9 @@ func (op *opening) in(i market.Instrument) []*openingOrder {
 }
 
 // findIn returns the order d in i, or nil.
-func (op *opening) findIn(i market.Instrument, d risk.Cause) *openingOrder {
+func (op *waitingOrders) findIn(i market.Instrument, d risk.Cause) *openingOrder {
 	for _, o := range op.in(i) {
-		if o.decision == d {
+		if o.Key == d {
 			return o
 		}
 	}
@@ -98,7 +101,7 @@ func (op *opening) findIn(i market.Instrument, d risk.Cause) *openingOrder {
 }
 
 // find is findIn for any instrument.
-func (op *opening) find(d risk.Cause) *openingOrder {
+func (op *waitingOrders) find(d risk.Cause) *openingOrder {
 	for i := range op.of {
 		if o := op.findIn(i, d); o != nil {
 			return o
@@ -108,7 +111,7 @@ func (op *opening) find(d risk.Cause) *openingOrder {
 }
 
 // waiting returns the order d if it has not been sent, or nil.
-func (op *opening) waiting(d risk.Cause) *openingOrder {
+func (op *waitingOrders) waiting(d risk.Cause) *openingOrder {
 	if o := op.find(d); o != nil && o.state == orderWaits {
 		return o
 	}
@@ -116,46 +119,46 @@ func (op *opening) waiting(d risk.Cause) *openingOrder {
 }
 
 // waitsIn returns the instrument of the order d, if it has not been sent.
-func (op *opening) waitsIn(d risk.Cause) (i market.Instrument, waits bool) {
+func (op *waitingOrders) waitsIn(d risk.Cause) (i market.Instrument, waits bool) {
 	if o := op.waiting(d); o != nil {
-		return o.intent.Instrument, true
+		return o.Intent.Instrument, true
 	}
 	return i, false
 }
 
 // noteBar must precede the handler call for b.
-func (op *opening) noteBar(b *feeds.Bar) {
+func (op *waitingOrders) noteBar(b *feeds.Bar) {
 	if op.closedAt(b.Instrument, b.End) {
 		op.lastBar, op.lastBarEnd = op.run.Root, b.End
 	}
 }
 
-func (op *opening) closedAt(i market.Instrument, at market.Timestamp) bool {
+func (op *waitingOrders) closedAt(i market.Instrument, at market.Timestamp) bool {
 	_, open := op.run.Config.Calendars[i].Trading(at.Time())
 	return !open
 }
 
 // ofLastBar reports whether the current event is a session's last bar.
-func (op *opening) ofLastBar() bool { return op.lastBarEnd != 0 && op.lastBar == op.run.Root }
+func (op *waitingOrders) ofLastBar() bool { return op.lastBarEnd != 0 && op.lastBar == op.run.Root }
 
 // takes reports whether the request e has to wait.
-func (op *opening) takes(e *effect) bool {
-	if e.exit > 0 && op.exitAwaitsOpen(e) {
+func (op *waitingOrders) takes(e *request.Order) bool {
+	if e.Exit > 0 && op.exitAwaitsOpen(e) {
 		return true
 	}
 	ofLastBar := op.ofLastBar()
-	if len(op.of) == 0 && !ofLastBar || e.goal != nil || e.waited || !op.run.Trading() {
+	if len(op.of) == 0 && !ofLastBar || e.Goal != nil || e.Waited || !op.run.Trading() {
 		return false
 	}
-	if e.amends() {
+	if e.Amends() {
 		return op.takesReplace(e)
 	}
-	in := &e.intent
-	if _, mine := op.run.Places[in.Instrument]; !mine || op.run.Blotter.Order(e.decision) != nil {
+	in := &e.Intent
+	if _, mine := op.run.Places[in.Instrument]; !mine || op.run.Blotter.Order(e.Key) != nil {
 		return false
 	}
-	if !orderkey.IsZero(e.after) {
-		first := op.waiting(e.after)
+	if !orderkey.IsZero(e.After) {
+		first := op.waiting(e.After)
 		return first != nil && first.call == op.run.Calls
 	}
 	if in.Type == market.Stop && op.hasOldStop(in) {
@@ -169,22 +172,22 @@ func (op *opening) takes(e *effect) bool {
 }
 
 // reducible returns the position that an order like in reduces. It is negative if in adds to it.
-func (op *opening) reducible(in *risk.Intent) market.Qty {
+func (op *waitingOrders) reducible(in *risk.Intent) market.Qty {
 	return op.run.Blotter.Position(in.Instrument) * market.Qty(-in.Side.Sign())
 }
 
 // entering returns the waiting quantity that the stop order in could protect.
-func (op *opening) entering(in *risk.Intent) (sum market.Qty) {
+func (op *waitingOrders) entering(in *risk.Intent) (sum market.Qty) {
 	for _, o := range op.in(in.Instrument) {
-		if o.state == orderWaits && o.intent.Side != in.Side && o.intent.Type != market.Stop {
-			sum += o.intent.Qty
+		if o.state == orderWaits && o.Intent.Side != in.Side && o.Intent.Type != market.Stop {
+			sum += o.Intent.Qty
 		}
 	}
 	return sum
 }
 
 // openStops returns the quantity of the stop orders on the side of in that are to stay.
-func (op *opening) openStops(in *risk.Intent) (sum market.Qty) {
+func (op *waitingOrders) openStops(in *risk.Intent) (sum market.Qty) {
 	for _, w := range op.run.Blotter.In(in.Instrument) {
 		if w.Side == in.Side && w.StopPrice != 0 && !w.Closing && !op.holdsCancel(w.Instrument, w.Decision) {
 			sum += w.Leaves
@@ -194,8 +197,8 @@ func (op *opening) openStops(in *risk.Intent) (sum market.Qty) {
 }
 
 // closingPart returns the quantity of e that reduces the position, after the handler's earlier orders.
-func (op *opening) closingPart(e *effect) market.Qty {
-	in := &e.intent
+func (op *waitingOrders) closingPart(e *request.Order) market.Qty {
+	in := &e.Intent
 	room := op.reducible(in)
 	if in.Side == market.Sell && room > 0 { // a sale of what was bought opens nothing
 		room += op.run.FeesIn(in.Instrument).SinceSale
@@ -207,7 +210,7 @@ func (op *opening) closingPart(e *effect) market.Qty {
 		room += op.entering(in)
 	default:
 		for _, o := range op.in(in.Instrument) {
-			if o.call == op.run.Calls && o.decision != e.decision && o.intent.Side == in.Side && !o.guards() {
+			if o.call == op.run.Calls && o.Key != e.Key && o.Intent.Side == in.Side && !o.guards() {
 				room -= o.closes
 			}
 		}
@@ -216,18 +219,18 @@ func (op *opening) closingPart(e *effect) market.Qty {
 }
 
 // exitsRefusal is brackets.exitsRefusal for an entry that waits. A trailing stop gets its level later.
-func (op *opening) exitsRefusal(e *effect) (reason string) {
-	in := &e.intent
+func (op *waitingOrders) exitsRefusal(e *request.Order) (reason string) {
+	in := &e.Intent
 	price := cmp.Or(in.StopPrice, in.Price)
 	if price == 0 && op.run.Traded != nil {
 		price = op.run.Traded.ClosingPrice(op.run.Places[in.Instrument]+1, market.StampOf(op.run.Now))
 	}
-	e.exits, reason = exitLevels(op.run.Contract(in.Instrument), in.Side, price, e.exits)
+	e.Exits, reason = bracket.ExitLevels(op.run.Contract(in.Instrument), in.Side, price, e.Exits)
 	return reason
 }
 
 // addedNow returns the number of orders that the current handler call has added.
-func (op *opening) addedNow() int {
+func (op *waitingOrders) addedNow() int {
 	if op.call != op.run.Calls {
 		return 0
 	}
@@ -235,49 +238,49 @@ func (op *opening) addedNow() int {
 }
 
 // add makes the valid request e wait.
-func (op *opening) add(e *effect) {
-	if e.amends() {
+func (op *waitingOrders) add(e *request.Order) {
+	if e.Amends() {
 		op.addReplace(e)
 		return
 	}
-	i := e.intent.Instrument
-	o := &openingOrder{effect: *e, closes: op.closingPart(e), since: market.StampOf(op.run.Now), requested: op.run.Instant, call: op.run.Calls}
-	if op.find(e.decision) != nil || op.repeatsAttempt(e) { // the former by its key of Once
-		op.notify(o, kindRepeated, "")
+	i := e.Intent.Instrument
+	o := &openingOrder{Order: *e, closes: op.closingPart(e), since: market.StampOf(op.run.Now), requested: op.run.Instant, call: op.run.Calls}
+	if op.find(e.Key) != nil || op.repeatsAttempt(e) { // the former by its key of Once
+		op.notify(o, request.KindRepeated, "")
 		return
 	}
 	op.succeed(o)
 	op.added = op.addedNow() + 1
 	op.call = op.run.Calls
 	if op.closedAt(i, o.since) {
-		op.hold(o, heldClosed)
+		op.hold(o, request.HeldClosed)
 	}
 	op.unsettle(i)
 	op.noteChange(i)
 }
 
 // queue returns the queue of i, which it creates if necessary.
-func (op *opening) queue(i market.Instrument) *openingQueue {
+func (op *waitingOrders) queue(i market.Instrument) *openingQueue {
 	if op.of[i] == nil {
 		op.of[i] = &openingQueue{}
 	}
 	return op.of[i]
 }
 
-func (op *opening) insert(o *openingOrder) {
-	q := op.queue(o.intent.Instrument)
+func (op *waitingOrders) insert(o *openingOrder) {
+	q := op.queue(o.Intent.Instrument)
 	q.orders = append(q.orders, o)
 }
 
-func (op *opening) remove(o *openingOrder) {
-	i := o.intent.Instrument
+func (op *waitingOrders) remove(o *openingOrder) {
+	i := o.Intent.Instrument
 	o.state = orderEnded
 	op.of[i].orders = slices.DeleteFunc(slices.Clone(op.of[i].orders), func(x *openingOrder) bool { return x == o })
 	op.noteChange(i)
 }
 
 // noteChange has the orders in i committed and reviewed.
-func (op *opening) noteChange(i market.Instrument) {
+func (op *waitingOrders) noteChange(i market.Instrument) {
 	if op.run.CommitsState() {
 		op.changed[i] = true
 		op.run.Uncommitted.Need(run.CommitAfterOrders)
@@ -287,7 +290,7 @@ func (op *opening) noteChange(i market.Instrument) {
 
 // withdraw ends o if it waits, and otherwise keeps it from waiting again. The part of a stop that
 // has been sent stays open.
-func (op *opening) withdraw(o *openingOrder, reason string) {
+func (op *waitingOrders) withdraw(o *openingOrder, reason string) {
 	switch {
 	case o.state == orderWaits:
 		op.end(o, reason)
@@ -298,29 +301,29 @@ func (op *opening) withdraw(o *openingOrder, reason string) {
 		op.remove(o)
 	case o.final == "":
 		o.final = reason
-		op.noteChange(o.intent.Instrument)
+		op.noteChange(o.Intent.Instrument)
 	}
 }
 
 // replace withdraws the orders of earlier handlers on one side: their protective stops, or all others.
-func (op *opening) replace(i market.Instrument, side market.Side, guards bool) {
+func (op *waitingOrders) replace(i market.Instrument, side market.Side, guards bool) {
 	for _, o := range op.in(i) {
-		if o.call != op.run.Calls && o.intent.Side == side && o.guards() == guards {
-			op.withdraw(o, endedReplaced)
+		if o.call != op.run.Calls && o.Intent.Side == side && o.guards() == guards {
+			op.withdraw(o, request.EndedReplaced)
 		}
 	}
 }
 
 // yieldToOrder withdraws the orders that e replaces. A repeat of one of them, by its key of Once, does not.
-func (op *opening) yieldToOrder(e *effect) {
-	if in := &e.intent; op.active() && !e.waited && op.findIn(in.Instrument, e.decision) == nil {
+func (op *waitingOrders) yieldToOrder(e *request.Order) {
+	if in := &e.Intent; op.active() && !e.Waited && op.findIn(in.Instrument, e.Key) == nil {
 		op.yieldTo(e, op.run.Calls)
 	}
 }
 
 // yieldToTarget withdraws the orders of earlier handlers in i, because a target states the whole position.
 // Their stops then protect what the strategy holds, if anything.
-func (op *opening) yieldToTarget(i market.Instrument) {
+func (op *waitingOrders) yieldToTarget(i market.Instrument) {
 	if len(op.of) > 0 && op.mayChange() {
 		op.replace(i, market.Buy, false)
 		op.replace(i, market.Sell, false)
@@ -329,17 +332,19 @@ func (op *opening) yieldToTarget(i market.Instrument) {
 
 // mayChange reports whether the current handler may change the orders. Warm-up repeats what an earlier
 // run has done, and OnStart and OnStop must not lose them in a restart.
-func (op *opening) mayChange() bool { return op.run.Trading() || op.run.Source == run.SourceMissed }
+func (op *waitingOrders) mayChange() bool {
+	return op.run.Trading() || op.run.Source == run.SourceMissed
+}
 
 // cancel implements Context.Cancel, and reports whether that has dealt with d.
-func (op *opening) cancel(d risk.Cause) bool {
+func (op *waitingOrders) cancel(d risk.Cause) bool {
 	o := op.find(d)
 	waits := o != nil && o.state == orderWaits
 	if op.run.Warming() && op.run.Source != run.SourceMissed {
 		return waits
 	}
 	if o != nil {
-		op.withdraw(o, endedCancelled)
+		op.withdraw(o, request.EndedCancelled)
 	}
 	if !op.run.CommitsState() {
 		return waits
@@ -348,23 +353,23 @@ func (op *opening) cancel(d risk.Cause) bool {
 	return waits || onlyParts || op.plainStop(d) != nil && op.defersCancel(d)
 }
 
-func (op *opening) cancelAll() {
+func (op *waitingOrders) cancelAll() {
 	if len(op.of) == 0 || !op.mayChange() {
 		return
 	}
 	for _, i := range op.run.Instruments {
 		for _, o := range op.in(i) {
 			if !inMissedRefill(op.run) || !o.isExit() {
-				op.withdraw(o, endedCancelled)
+				op.withdraw(o, request.EndedCancelled)
 			}
 		}
 	}
 }
 
 // amend applies the replace e of a waiting order. Like a venue, it keeps the order's type.
-func (op *opening) amend(e *effect) {
-	o := op.waiting(e.amended())
-	in, to := &o.intent, &e.intent
+func (op *waitingOrders) amend(e *request.Order) {
+	o := op.waiting(e.Amended())
+	in, to := &o.Intent, &e.Intent
 	if in.Type == market.Market || to.Price != 0 && in.Price == 0 || to.StopPrice != 0 && in.StopPrice == 0 {
 		op.exec.refuse(*e, string(orders.ReasonUnsupported))
 		return
@@ -372,35 +377,35 @@ func (op *opening) amend(e *effect) {
 	in.Qty = cmp.Or(to.Qty, in.Qty)
 	in.Price = cmp.Or(to.Price, in.Price)
 	in.StopPrice = cmp.Or(to.StopPrice, in.StopPrice)
-	o.closes = op.closingPart(&o.effect)
+	o.closes = op.closingPart(&o.Order)
 	op.unsettle(in.Instrument)
 	op.notify(o, orders.EventReplaced.String(), "")
 	op.noteChange(in.Instrument)
 }
 
 // hasBracket reports whether entry is a waiting order with exits.
-func (op *opening) hasBracket(entry risk.Cause) bool {
+func (op *waitingOrders) hasBracket(entry risk.Cause) bool {
 	o := op.waiting(entry)
-	return o != nil && o.exits != orders.Exits{}
+	return o != nil && o.Exits != orders.Exits{}
 }
 
 // setLevels is brackets.setLevels for such an order.
-func (op *opening) setLevels(entry risk.Cause, stopLoss, takeProfit market.Price) (_ risk.Intent, reason string) {
+func (op *waitingOrders) setLevels(entry risk.Cause, stopLoss, takeProfit market.Price) (_ risk.Intent, reason string) {
 	o := op.waiting(entry)
-	in := &o.intent
-	levels, bad := exitLevels(op.run.Contract(in.Instrument), in.Side, 0, orders.Exits{StopLoss: stopLoss, TakeProfit: takeProfit})
+	in := &o.Intent
+	levels, bad := bracket.ExitLevels(op.run.Contract(in.Instrument), in.Side, 0, orders.Exits{StopLoss: stopLoss, TakeProfit: takeProfit})
 	if stopLoss != 0 {
-		levels.Trail = o.exits.Trail
+		levels.Trail = o.Exits.Trail
 	}
 	if bad == "" {
-		o.exits = levels
+		o.Exits = levels
 		op.noteChange(in.Instrument)
 	}
 	return risk.Intent{Instrument: in.Instrument, Side: in.Side}, bad
 }
 
 // working appends the waiting orders in i to those of the blotter.
-func (op *opening) working(i market.Instrument, open []blotter.Working) []blotter.Working {
+func (op *waitingOrders) working(i market.Instrument, open []blotter.Working) []blotter.Working {
 	if len(op.of) == 0 {
 		return open
 	}
@@ -408,9 +413,9 @@ func (op *opening) working(i market.Instrument, open []blotter.Working) []blotte
 		op.asRequested(&open[n])
 	}
 	for _, o := range op.in(i) {
-		if in := &o.intent; o.state == orderWaits {
+		if in := &o.Intent; o.state == orderWaits {
 			open = append(open, blotter.Working{
-				Decision: o.decision, Instrument: i, Side: in.Side, Qty: in.Qty, Leaves: in.Qty, Price: in.Price, StopPrice: in.StopPrice,
+				Decision: o.Key, Instrument: i, Side: in.Side, Qty: in.Qty, Leaves: in.Qty, Price: in.Price, StopPrice: in.StopPrice,
 			})
 		}
 	}
@@ -418,19 +423,19 @@ func (op *opening) working(i market.Instrument, open []blotter.Working) []blotte
 }
 
 // brackets appends the waiting brackets in i to the open ones.
-func (op *opening) brackets(i market.Instrument, open []bracketView) []bracketView {
+func (op *waitingOrders) brackets(i market.Instrument, open []bracket.View) []bracket.View {
 	for _, o := range op.in(i) {
-		listed := slices.ContainsFunc(open, func(b bracketView) bool { return b.Entry == o.decision })
-		if x := o.exits; o.state == orderWaits && x != (orders.Exits{}) && !listed {
-			open = append(open, bracketView{
-				Entry: o.decision, Instrument: i, Side: o.intent.Side, StopLoss: x.StopLoss, TakeProfit: x.TakeProfit, Trail: x.Trail,
+		listed := slices.ContainsFunc(open, func(b bracket.View) bool { return b.Entry == o.Key })
+		if x := o.Exits; o.state == orderWaits && x != (orders.Exits{}) && !listed {
+			open = append(open, bracket.View{
+				Entry: o.Key, Instrument: i, Side: o.Intent.Side, StopLoss: x.StopLoss, TakeProfit: x.TakeProfit, Trail: x.Trail,
 			})
 		}
 	}
 	return open
 }
 
-func (op *opening) restate(a market.CorporateAction) {
+func (op *waitingOrders) restate(a market.CorporateAction) {
 	for _, o := range op.in(a.Instrument) {
 		o.restate(a, op.run.Contract(a.Instrument))
 		op.noteChange(a.Instrument)
@@ -439,7 +444,7 @@ func (op *opening) restate(a market.CorporateAction) {
 
 // track takes an order event. It returns true if the handlers must not see it, because it ends an attempt
 // of an order that waits again.
-func (op *opening) track(e *orders.Event) (hidden bool) {
+func (op *waitingOrders) track(e *orders.Event) (hidden bool) {
 	o := op.findIn(e.Instrument, e.Cause)
 	if o != nil && o.state == orderGrows {
 		op.trackGrowth(o, e)
@@ -459,12 +464,12 @@ func (op *opening) track(e *orders.Event) (hidden bool) {
 		return true
 	case e.Kind == orders.EventAbandoned: // it must not hold up the next order, or its own stop
 		op.remove(o)
-		op.alert(o, heldUnknown, "", e.Leaves)
+		op.alert(o, request.HeldUnknown, "", e.Leaves)
 		return false
 	case e.Kind == orders.EventRejected:
 		o.rejection = e.Text
 	case isAccepted(e):
-		op.releaseLegs(o.decision)
+		op.releaseLegs(o.Key)
 	}
 	if e.Kind == orders.EventRepeated || o.state == orderWaits {
 		op.remove(o)
@@ -475,43 +480,43 @@ func (op *opening) track(e *orders.Event) (hidden bool) {
 }
 
 // refused takes the local refusal of an order that a review has sent, and reports whether it waits again.
-func (op *opening) refused(e *effect, reason string) bool {
-	o := op.findIn(e.intent.Instrument, e.decision)
+func (op *waitingOrders) refused(e *request.Order, reason string) bool {
+	o := op.findIn(e.Intent.Instrument, e.Key)
 	if o == nil || op.postpone(o, orders.EventRefused, reason) {
 		return o != nil
 	}
-	op.conclude(o, reason, e.intent.Qty)
+	op.conclude(o, reason, e.Intent.Qty)
 	return false
 }
 
 // conclude removes an order after its last attempt. Reason says why that has left a quantity untraded,
 // or is "" if nothing is lost.
-func (op *opening) conclude(o *openingOrder, reason string, left market.Qty) {
+func (op *waitingOrders) conclude(o *openingOrder, reason string, left market.Qty) {
 	op.remove(o)
 	op.alert(o, reason, o.rejection, left)
 	if reason != "" && reason != string(orders.ReasonOperator) && o.final == "" && o.isExit() {
-		op.exec.returnStop(&o.intent, left)
+		op.exec.returnStop(&o.Intent, left)
 	}
 }
 
 // postpone reports whether o waits again after an attempt that has failed.
-func (op *opening) postpone(o *openingOrder, kind orders.EventKind, reason string) bool {
-	if !o.mayRetry(kind, reason, isTransient(op.run, reason), op.selling()) {
+func (op *waitingOrders) postpone(o *openingOrder, kind orders.EventKind, reason string) bool {
+	if !o.mayRetry(kind, reason, request.IsTransient(op.run, reason), op.selling()) {
 		return false
 	}
 	o.postpone(reason, op.run.Instant)
 	op.hold(o, o.refusal)
-	op.noteChange(o.intent.Instrument)
-	op.capExit(o, op.run.Blotter.Position(o.intent.Instrument))
+	op.noteChange(o.Intent.Instrument)
+	op.capExit(o, op.run.Blotter.Position(o.Intent.Instrument))
 	return true
 }
 
 // releaseLegs takes the acceptance of the order first.
-func (op *opening) releaseLegs(first risk.Cause) {
+func (op *waitingOrders) releaseLegs(first risk.Cause) {
 	for i, q := range op.of {
 		for _, o := range q.orders {
-			if o.after == first {
-				o.after = risk.Cause{}
+			if o.After == first {
+				o.After = risk.Cause{}
 				op.noteChange(i)
 			}
 		}
@@ -520,13 +525,13 @@ func (op *opening) releaseLegs(first risk.Cause) {
 
 // onFill ends the orders that the fill e has overtaken, as it would end a target. Position is the one that
 // e has left, and exit is true if e belongs to a stop or a take-profit.
-func (op *opening) onFill(e *orders.Event, position market.Qty, exit, adjustment bool) {
+func (op *waitingOrders) onFill(e *orders.Event, position market.Qty, exit, adjustment bool) {
 	for _, o := range op.in(e.Instrument) {
 		switch {
 		case adjustment:
-			o.final = cmp.Or(o.final, endedAdjusted)
-		case exit && o.intent.Side != e.Side:
-			o.noEntry = cmp.Or(o.noEntry, heldExited)
+			o.final = cmp.Or(o.final, request.EndedAdjusted)
+		case exit && o.Intent.Side != e.Side:
+			o.noEntry = cmp.Or(o.noEntry, request.HeldExited)
 		}
 		if o.pending() {
 			op.capExit(o, position)

@@ -9,6 +9,7 @@ import (
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy/internal/blotter"
 	"github.com/failshut/failshut/strategy/internal/orderkey"
+	"github.com/failshut/failshut/strategy/internal/request"
 	"github.com/failshut/failshut/strategy/internal/run"
 )
 
@@ -37,13 +38,13 @@ func cancelTime(now, open time.Time) time.Time {
 }
 
 // mustOutlastNight reports whether w is a protective stop at a closed market.
-func (op *opening) mustOutlastNight(w *blotter.Working) bool {
+func (op *waitingOrders) mustOutlastNight(w *blotter.Working) bool {
 	return w.StopPrice != 0 && !w.Closing && op.run.CommitsState() && op.run.OrdersAwaitOpen() && op.run.Trading() &&
 		op.run.Blotter.Protects(w) && op.closedAt(w.Instrument, market.StampOf(op.run.Now))
 }
 
 // defersCancel holds back the cancel of d if that is such a stop, and reports whether it is.
-func (op *opening) defersCancel(d risk.Cause) bool {
+func (op *waitingOrders) defersCancel(d risk.Cause) bool {
 	w := op.run.Blotter.Order(d)
 	if w == nil || !op.mustOutlastNight(w) {
 		return false
@@ -54,7 +55,7 @@ func (op *opening) defersCancel(d risk.Cause) bool {
 	}
 	due := op.run.Now // a venue that takes a second stop needs no time for a later handler
 	if op.run.Route(i).NoReversal {
-		due = cancelTime(op.run.Now, afterOpenTime(op.run.Config.Calendars[i], op.run.Now, 0))
+		due = cancelTime(op.run.Now, request.AfterOpenTime(op.run.Config.Calendars[i], op.run.Now, 0))
 	}
 	q := op.queue(i)
 	q.cancels = append(q.cancels, heldCancel{d, market.StampOf(due)})
@@ -63,15 +64,15 @@ func (op *opening) defersCancel(d risk.Cause) bool {
 	return true
 }
 
-// cancelOrDefer is cancel for an order that may be such a stop.
-func (x *exec) cancelOrDefer(d risk.Cause) {
+// CancelOrDefer is cancel for an order that may be such a stop.
+func (x *exec) CancelOrDefer(d risk.Cause) {
 	if !x.opening.defersCancel(d) {
-		x.cancel(d)
+		x.Cancel(d)
 	}
 }
 
 // holdsCancel reports whether the cancel of the order d in i is held back.
-func (op *opening) holdsCancel(i market.Instrument, d risk.Cause) bool {
+func (op *waitingOrders) holdsCancel(i market.Instrument, d risk.Cause) bool {
 	q := op.of[i]
 	return q != nil && slices.ContainsFunc(q.cancels, func(c heldCancel) bool { return c.stop == d })
 }
@@ -81,7 +82,7 @@ func (x *exec) holdsCancel(i market.Instrument, d risk.Cause) bool {
 }
 
 // hasOldStop reports whether there is such an order on the side of in.
-func (op *opening) hasOldStop(in *risk.Intent) bool {
+func (op *waitingOrders) hasOldStop(in *risk.Intent) bool {
 	return slices.ContainsFunc(op.run.Blotter.In(in.Instrument), func(w *blotter.OpenOrder) bool {
 		return w.Side == in.Side && !w.Closing && op.holdsCancel(w.Instrument, w.Decision)
 	})
@@ -91,18 +92,18 @@ func (op *opening) hasOldStop(in *risk.Intent) bool {
 // matter: the old stop may sell what o would have kept, but that loss is bounded, and the loss of a
 // position without a stop is not.
 func (o *openingOrder) maySucceed() bool {
-	return o.state == orderWaits && o.guards() && orderkey.IsZero(o.after)
+	return o.state == orderWaits && o.guards() && orderkey.IsZero(o.After)
 }
 
 // successors returns the waiting stops that can take the place of w.
-func (op *opening) successors(w *blotter.Working) []*openingOrder {
+func (op *waitingOrders) successors(w *blotter.Working) []*openingOrder {
 	return slices.DeleteFunc(slices.Clone(op.in(w.Instrument)), func(o *openingOrder) bool {
-		return !o.maySucceed() || o.intent.Side != w.Side
+		return !o.maySucceed() || o.Intent.Side != w.Side
 	})
 }
 
 // sendCancels sends the cancels in i that are due. State is the result of marketState.
-func (op *opening) sendCancels(i market.Instrument, state string) {
+func (op *waitingOrders) sendCancels(i market.Instrument, state string) {
 	op.dropCancels(i, func(c heldCancel, w *blotter.Working) bool {
 		next := op.successors(w)
 		due := market.StampOf(op.run.Now) >= c.due && !op.run.Config.StandIn // no handler could place a successor
@@ -112,7 +113,7 @@ func (op *opening) sendCancels(i market.Instrument, state string) {
 		if !due {
 			return false
 		}
-		op.exec.cancel(c.stop)
+		op.exec.Cancel(c.stop)
 		// An earlier kill switch or adjustment must not end what alone protects the position now.
 		for _, o := range next {
 			o.final = ""
@@ -125,10 +126,10 @@ func (op *opening) sendCancels(i market.Instrument, state string) {
 
 // keepOldStops takes the end of the waiting stop o outside live trading, which must leave the old
 // stops. A missed bar cancels them only for another; OnStart and OnStop never do.
-func (op *opening) keepOldStops(o *openingOrder) {
+func (op *waitingOrders) keepOldStops(o *openingOrder) {
 	var kept []risk.Cause
-	op.dropCancels(o.intent.Instrument, func(c heldCancel, w *blotter.Working) bool {
-		keeps := w.Side == o.intent.Side && len(op.successors(w)) == 0
+	op.dropCancels(o.Intent.Instrument, func(c heldCancel, w *blotter.Working) bool {
+		keeps := w.Side == o.Intent.Side && len(op.successors(w)) == 0
 		if keeps && op.run.Source == run.SourceMissed {
 			kept = append(kept, c.stop)
 		}
@@ -141,7 +142,7 @@ func (op *opening) keepOldStops(o *openingOrder) {
 
 // keepPositionStop takes back the cancel of a level's stop that waits for the open, and reports whether
 // there was one. That cancel would end the level which is now set again.
-func (op *opening) keepPositionStop(i market.Instrument) (kept bool) {
+func (op *waitingOrders) keepPositionStop(i market.Instrument) (kept bool) {
 	if op.of[i] != nil {
 		op.dropCancels(i, func(c heldCancel, _ *blotter.Working) bool {
 			ofLevel := stoprule.IsPositionKey(c.stop)
@@ -154,7 +155,7 @@ func (op *opening) keepPositionStop(i market.Instrument) (kept bool) {
 
 // keepStops takes back the cancels on one side of i that wait for the open and for no successor, and
 // reports whether any stop there is still open.
-func (op *opening) keepStops(i market.Instrument, side market.Side) (open bool) {
+func (op *waitingOrders) keepStops(i market.Instrument, side market.Side) (open bool) {
 	if op.of[i] != nil {
 		op.dropCancels(i, func(_ heldCancel, w *blotter.Working) bool {
 			open = open || w.Side == side
@@ -165,7 +166,7 @@ func (op *opening) keepStops(i market.Instrument, side market.Side) (open bool) 
 }
 
 // dropCancels removes the cancels in i for which done is true, and those of orders that are ending.
-func (op *opening) dropCancels(i market.Instrument, done func(heldCancel, *blotter.Working) bool) {
+func (op *waitingOrders) dropCancels(i market.Instrument, done func(heldCancel, *blotter.Working) bool) {
 	q := op.of[i]
 	before := len(q.cancels)
 	q.cancels = slices.DeleteFunc(slices.Clone(q.cancels), func(c heldCancel) bool {

@@ -6,6 +6,7 @@ import (
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
+	"github.com/failshut/failshut/strategy/internal/request"
 )
 
 func TestGapInAWideMarketTakesATradeOrBothSides(t *testing.T) {
@@ -15,12 +16,12 @@ func TestGapInAWideMarketTakesATradeOrBothSides(t *testing.T) {
 		closes         market.Qty
 		want           openingStep
 	}{
-		"one side":            {97, 105, 101, 0, openingStep{openingHold, heldBook}},
-		"one side, no trade":  {97, 105, 0, 0, openingStep{openingHold, heldBook}},
-		"one side, reversal":  {97, 105, 101, 4, openingStep{openingDropEntry, heldPrice}},
-		"a trade":             {97, 105, 104, 0, openingStep{openingEnd, endedGap}},
-		"both sides":          {104, 108, 101, 0, openingStep{openingEnd, endedGap}},
-		"both sides, at stop": {90, 98, 101, 0, openingStep{openingEnd, endedGap}},
+		"one side":            {97, 105, 101, 0, openingStep{openingHold, request.HeldBook}},
+		"one side, no trade":  {97, 105, 0, 0, openingStep{openingHold, request.HeldBook}},
+		"one side, reversal":  {97, 105, 101, 4, openingStep{openingDropEntry, request.HeldPrice}},
+		"a trade":             {97, 105, 104, 0, openingStep{openingEnd, request.EndedGap}},
+		"both sides":          {104, 108, 101, 0, openingStep{openingEnd, request.EndedGap}},
+		"both sides, at stop": {90, 98, 101, 0, openingStep{openingEnd, request.EndedGap}},
 		"within the exits":    {97, 103, 101, 0, openingStep{action: openingSend}},
 	} {
 		for _, side := range []market.Side{market.Buy, market.Sell} {
@@ -31,8 +32,8 @@ func TestGapInAWideMarketTakesATradeOrBothSides(t *testing.T) {
 				return p * dollar
 			}
 			o, v := waitingBuy(c.closes)
-			o.intent.Side = side
-			o.exits = orders.Exits{StopLoss: at(98), TakeProfit: at(104)}
+			o.Intent.Side = side
+			o.Exits = orders.Exits{StopLoss: at(98), TakeProfit: at(104)}
 			q := feeds.Quote{Last: at(c.last)}
 			q.Bid.Price = min(at(c.bid), at(c.ask))
 			q.Ask.Price = max(at(c.bid), at(c.ask))

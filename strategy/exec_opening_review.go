@@ -12,6 +12,7 @@ import (
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy/internal/blotter"
 	"github.com/failshut/failshut/strategy/internal/orderkey"
+	"github.com/failshut/failshut/strategy/internal/request"
 	"github.com/failshut/failshut/strategy/internal/run"
 	"github.com/failshut/failshut/strategy/internal/signed"
 )
@@ -26,7 +27,7 @@ type openingKey struct{}
 
 // wake makes sure that the orders are reviewed within d. It uses the message that closes bars, which waits
 // behind the market data and delivers the session timers first.
-func (op *opening) wake(d time.Duration) {
+func (op *waitingOrders) wake(d time.Duration) {
 	if due := max(1, op.run.Instant+int64(d)); len(op.of) > 0 && (op.due == 0 || due < op.due) {
 		op.due = due
 		op.run.Scheduler.Wake(openingKey{}, d, run.WakeReview, nil)
@@ -34,7 +35,7 @@ func (op *opening) wake(d time.Duration) {
 }
 
 // review advances the orders, if that is due. TimersDue is true if a session timer has yet to run.
-func (op *opening) review(timersDue bool) error {
+func (op *waitingOrders) review(timersDue bool) error {
 	due := op.due
 	op.due = 0
 	if due > op.run.Instant { // the message is for a bar, or the actor's clock is behind
@@ -69,37 +70,37 @@ func (op *opening) review(timersDue bool) error {
 }
 
 // nextReview returns how long the waiting orders in i can go without a review.
-func (op *opening) nextReview(i market.Instrument, q *openingQueue) time.Duration {
-	if night := afterOpenTime(op.run.Config.Calendars[i], op.run.Now, 0).Sub(op.run.Now); night > 0 {
+func (op *waitingOrders) nextReview(i market.Instrument, q *openingQueue) time.Duration {
+	if night := request.AfterOpenTime(op.run.Config.Calendars[i], op.run.Now, 0).Sub(op.run.Now); night > 0 {
 		for _, c := range q.cancels {
 			if wait := c.due.Time().Sub(op.run.Now); wait > 0 {
 				night = min(night, wait)
 			}
 		}
-		return min(night, nightReview)
+		return min(night, request.NightReview)
 	}
-	if q.tradable != 0 && time.Duration(op.run.Instant-q.tradable) < firstReview {
-		return firstReview
+	if q.tradable != 0 && time.Duration(op.run.Instant-q.tradable) < request.FirstReview {
+		return request.FirstReview
 	}
-	return max(firstReview, min(reviewEvery, cmp.Or(op.run.Config.MaxQuoteAge/2, reviewEvery)))
+	return max(request.FirstReview, min(request.ReviewEvery, cmp.Or(op.run.Config.MaxQuoteAge/2, request.ReviewEvery)))
 }
 
 // advance takes the next step of each waiting order in i.
-func (op *opening) advance(i market.Instrument, q *openingQueue, timersDue, selling bool) {
+func (op *waitingOrders) advance(i market.Instrument, q *openingQueue, timersDue, selling bool) {
 	quote, _ := op.run.Config.Quotes.Quote(i)
 	state := op.marketState(i, &quote)
 	switch state {
 	case "":
 		q.tradable = cmp.Or(q.tradable, op.run.Instant)
-	case heldClosed:
+	case request.HeldClosed:
 		q.tradable = 0
 	}
 	// The handlers see the first quote and the session timers before that, and may replace the orders.
 	trading := time.Duration(op.run.Instant - q.tradable)
-	handlersFirst := timersDue || trading < firstReview
+	handlersFirst := timersDue || trading < request.FirstReview
 	op.sendCancels(i, state)
 	for _, o := range q.orders {
-		if !o.pending() || o.maySucceed() && op.hasOldStop(&o.intent) {
+		if !o.pending() || o.maySucceed() && op.hasOldStop(&o.Intent) {
 			continue
 		}
 		v := op.view(o, state, &quote)
@@ -110,19 +111,19 @@ func (op *opening) advance(i market.Instrument, q *openingQueue, timersDue, sell
 		switch {
 		case v.obstacle != "":
 		case handlersFirst:
-			v.obstacle = cmp.Or(o.held, heldWorking)
+			v.obstacle = cmp.Or(o.held, request.HeldWorking)
 		case selling && o.closes == 0 && trading < salesTimeout:
-			v.obstacle = heldSales
+			v.obstacle = request.HeldSales
 		}
 		op.execute(o, &v)
 	}
 }
 
-func (op *opening) execute(o *openingOrder, v *openingView) {
+func (op *waitingOrders) execute(o *openingOrder, v *openingView) {
 	anchor, noEntry := o.anchor, o.noEntry
 	step := o.next(v)
 	if o.anchor != anchor || o.noEntry != noEntry {
-		op.noteChange(o.intent.Instrument)
+		op.noteChange(o.Intent.Instrument)
 	}
 	switch step.action {
 	case openingHold:
@@ -132,10 +133,10 @@ func (op *opening) execute(o *openingOrder, v *openingView) {
 		op.end(o, step.reason)
 	case openingDropEntry:
 		entry := *o
-		entry.intent.Qty, entry.closes = o.opens(), 0
+		entry.Intent.Qty, entry.closes = o.opens(), 0
 		op.lapse(&entry, step.reason)
-		o.intent.Qty, o.exits = o.closes, orders.Exits{}
-		op.noteChange(o.intent.Instrument)
+		o.Intent.Qty, o.Exits = o.closes, orders.Exits{}
+		op.noteChange(o.Intent.Instrument)
 	case openingSend:
 		if op.awaitsPair(o) {
 			op.holdEntry(o, v)
@@ -145,54 +146,54 @@ func (op *opening) execute(o *openingOrder, v *openingView) {
 	}
 }
 
-func (op *opening) send(o *openingOrder, v *openingView) {
+func (op *waitingOrders) send(o *openingOrder, v *openingView) {
 	e := o.request(v)
 	if reason := op.exec.prepareExits(&e); reason != "" { // before the limit, which is not the expected price
 		op.end(o, reason)
 		return
 	}
-	o.bound(&e.intent, v)
-	o.state, o.lifted = orderSent, e.intent.LiftStops
-	op.noteChange(o.intent.Instrument)
-	protects := e.intent.Type == market.Stop && e.intent.Qty <= v.position
+	o.bound(&e.Intent, v)
+	o.state, o.lifted = orderSent, e.Intent.LiftStops
+	op.noteChange(o.Intent.Instrument)
+	protects := e.Intent.Type == market.Stop && e.Intent.Qty <= v.position
 	// Many exits leave at the same moment. Their rejections must not set a kill switch, which would
 	// keep the lifted stops from returning.
-	e.intent.Paced = protects || e.intent.ReduceOnly
+	e.Intent.Paced = protects || e.Intent.ReduceOnly
 	if protects { // the order manager keeps it, or else it is adopted again
 		op.remove(o)
-		e.exit = e.intent.Qty
+		e.Exit = e.Intent.Qty
 	}
 	op.exec.sendNow(&e)
 }
 
 // marketState returns what in the market keeps the orders in i from trading, or "".
-func (op *opening) marketState(i market.Instrument, q *feeds.Quote) string {
+func (op *waitingOrders) marketState(i market.Instrument, q *feeds.Quote) string {
 	opened, open := op.run.Config.Calendars[i].Trading(op.run.Now)
 	age, sinceOpen := time.Duration(op.run.Instant-q.Mono), op.run.Now.Sub(opened)
 	switch limit := op.run.Config.MaxQuoteAge; {
 	case !open:
-		return heldClosed
+		return request.HeldClosed
 	case q.State != feeds.Live || op.run.HasGap(i):
-		return heldBook
+		return request.HeldBook
 	case q.Status == market.StatusClosed, q.Status == market.StatusPreOpen:
-		return heldClosed
+		return request.HeldClosed
 	case q.Status == market.StatusAuction:
-		return heldAuction
+		return request.HeldAuction
 	case !q.Status.Continuous():
-		return heldHalted
+		return request.HeldHalted
 	case limit > 0 && age > limit, q.Recv != 0 && q.Recv < market.StampOf(opened) && sinceOpen < openingQuoteWait:
-		return heldQuiet
+		return request.HeldQuiet
 	}
 	return ""
 }
 
 // view collects the inputs for the next step of o. State is the result of marketState.
-func (op *opening) view(o *openingOrder, state string, q *feeds.Quote) openingView {
-	in := &o.intent
+func (op *waitingOrders) view(o *openingOrder, state string, q *feeds.Quote) openingView {
+	in := &o.Intent
 	i, gate := in.Instrument, op.run.Config.Gate(in.Instrument)
 	v := openingView{
 		now: op.run.Instant, wall: market.StampOf(op.run.Now), calendar: op.run.Config.Calendars[i], contract: op.run.Contract(i),
-		allowed: risk.Open, market: state, position: max(0, op.reducible(in)), firstLeg: !orderkey.IsZero(o.after) && op.find(o.after) != nil,
+		allowed: risk.Open, market: state, position: max(0, op.reducible(in)), firstLeg: !orderkey.IsZero(o.After) && op.find(o.After) != nil,
 	}
 	if op.run.Config.Intervention != nil {
 		v.allowed, v.ban = op.run.Config.Intervention(i, o.requested)
@@ -202,7 +203,7 @@ func (op *opening) view(o *openingOrder, state string, q *feeds.Quote) openingVi
 	if state == "" {
 		v.price = op.run.TradablePrice(i, in.Side)
 		if v.price == 0 || o.opens() > 0 && !run.Tradable(q) {
-			v.market, v.price = heldBook, 0
+			v.market, v.price = request.HeldBook, 0
 		} else if mid, ok := run.MidOf(q); ok {
 			v.mid = mid.Price
 		}
@@ -217,36 +218,36 @@ func (op *opening) view(o *openingOrder, state string, q *feeds.Quote) openingVi
 		v.closable = 0
 	}
 	if o.isExit() {
-		v.obstacle = cmp.Or(v.obstacle, op.exec.exitObstacle(&o.effect))
+		v.obstacle = cmp.Or(v.obstacle, op.exec.exitObstacle(&o.Order))
 	}
 	switch {
 	case op.run.Warming(), (op.run.Startup.ReducesOnly() || op.run.LacksBars(i)) && o.opens() > 0:
-		v.obstacle = reasonWarmingUp
+		v.obstacle = request.ReasonWarmingUp
 	case gate.Mode != risk.Open && (gate.Mode != risk.ReduceOnly || o.opens() > 0):
-		v.obstacle = heldGate
+		v.obstacle = request.HeldGate
 	case op.run.UnknownBlocks(i, in.Side), o.opens() > 0 && op.run.Blotter.Uncertain(i):
-		v.obstacle = heldUnknown
-	case v.obstacle == "" && o.request(&v).intent.LiftStops && !op.exec.mayLiftStops(i, in.Side):
-		v.obstacle = heldBook
+		v.obstacle = request.HeldUnknown
+	case v.obstacle == "" && o.request(&v).Intent.LiftStops && !op.exec.mayLiftStops(i, in.Side):
+		v.obstacle = request.HeldBook
 	}
 	return v
 }
 
 // viewQueue adds what follows from the other orders that have waited with o.
-func (op *opening) viewQueue(o *openingOrder, v *openingView) {
-	in := &o.intent
+func (op *waitingOrders) viewQueue(o *openingOrder, v *openingView) {
+	in := &o.Intent
 	v.closable = op.reducible(in)
 	if o.guards() {
 		v.closable = op.uncovered(in)
 	}
 	for _, other := range op.in(in.Instrument) {
-		w, opposite := op.run.Blotter.Order(other.decision), other.intent.Side != in.Side
+		w, opposite := op.run.Blotter.Order(other.Key), other.Intent.Side != in.Side
 		switch {
 		case opposite && other.guards() && in.Type != market.Stop:
-			v.stops = append(v.stops, other.intent.StopPrice)
-		case opposite && o.guards() && other.intent.Type != market.Stop:
+			v.stops = append(v.stops, other.Intent.StopPrice)
+		case opposite && o.guards() && other.Intent.Type != market.Stop:
 			v.awaitsEntry = true
-			if w == nil || w.Leaves == w.Qty || isImmediate(&other.effect) {
+			if w == nil || w.Leaves == w.Qty || request.IsImmediate(&other.Order) {
 				v.awaitsFill = true
 			} else { // a resting order may never fill completely
 				v.closable += w.Leaves
@@ -262,8 +263,8 @@ func (op *opening) viewQueue(o *openingOrder, v *openingView) {
 
 // viewBlotter adds what follows from the open orders. O waits for those that are about to change the
 // position: one that is being cancelled, and for a while a stop that is about to fill.
-func (op *opening) viewBlotter(o *openingOrder, v *openingView) {
-	for _, open := range op.run.Blotter.In(o.intent.Instrument) {
+func (op *waitingOrders) viewBlotter(o *openingOrder, v *openingView) {
+	for _, open := range op.run.Blotter.In(o.Intent.Instrument) {
 		w := &open.Working
 		protects := op.run.Blotter.Protects(w)
 		switch {
@@ -271,12 +272,12 @@ func (op *opening) viewBlotter(o *openingOrder, v *openingView) {
 			continue
 		case w.Unknown:
 		case w.Closing:
-			v.obstacle = heldClosing
+			v.obstacle = request.HeldClosing
 		case protects && op.isAboutToFill(w, v.mid) && op.run.Now.Before(o.deadline(v.calendar)):
-			v.obstacle = cmp.Or(v.obstacle, heldWorking)
+			v.obstacle = cmp.Or(v.obstacle, request.HeldWorking)
 		}
 		switch {
-		case w.Side != o.intent.Side:
+		case w.Side != o.Intent.Side:
 		case protects && !op.exec.isBracketExit(w):
 			v.liftable += w.Leaves
 		default:
@@ -286,18 +287,20 @@ func (op *opening) viewBlotter(o *openingOrder, v *openingView) {
 }
 
 // isAboutToFill reports whether the market has passed the stop w, and not its limit.
-func (op *opening) isAboutToFill(w *blotter.Working, mid market.Price) bool {
-	if mid == 0 || !atOrPast(w.Side, mid, w.StopPrice) {
+func (op *waitingOrders) isAboutToFill(w *blotter.Working, mid market.Price) bool {
+	if mid == 0 || !request.AtOrPast(w.Side, mid, w.StopPrice) {
 		return false
 	}
-	return !op.run.KeepsExits() || w.Price == 0 || atOrPast(w.Side, w.Price, op.run.TradablePrice(w.Instrument, w.Side))
+	return !op.run.KeepsExits() || w.Price == 0 || request.AtOrPast(w.Side, w.Price, op.run.TradablePrice(w.Instrument, w.Side))
 }
 
 // selling reports whether an immediate exit is under way in a market that is open. Entries may need its
 // proceeds, or its room within the limits.
-func (op *opening) selling() bool {
+func (op *waitingOrders) selling() bool {
 	for i, q := range op.of {
-		exits := slices.ContainsFunc(q.orders, func(o *openingOrder) bool { return o.closes > 0 && orderkey.IsZero(o.after) && isImmediate(&o.effect) })
+		exits := slices.ContainsFunc(q.orders, func(o *openingOrder) bool {
+			return o.closes > 0 && orderkey.IsZero(o.After) && request.IsImmediate(&o.Order)
+		})
 		if exits && !op.closedAt(i, market.StampOf(op.run.Now)) {
 			return true
 		}
@@ -306,73 +309,73 @@ func (op *opening) selling() bool {
 }
 
 // notify queues an event about o for OnOrder.
-func (op *opening) notify(o *openingOrder, kind, reason string) {
-	if partOf(o.decision) == restPart && kind != orders.EventReplaced.String() { // the first order has the events
+func (op *waitingOrders) notify(o *openingOrder, kind, reason string) {
+	if partOf(o.Key) == restPart && kind != orders.EventReplaced.String() { // the first order has the events
 		return
 	}
-	in := &o.intent
-	e := localEvent{
-		Kind: kind, Decision: o.decision, Instrument: in.Instrument, Side: in.Side, Qty: in.Qty, Price: in.Price, Reason: reason, Count: 1,
+	in := &o.Intent
+	e := request.Event{
+		Kind: kind, Key: o.Key, Instrument: in.Instrument, Side: in.Side, Qty: in.Qty, Price: in.Price, Reason: reason, Count: 1,
 	}
-	if kind != kindLapsed && kind != kindRefused {
+	if kind != request.KindLapsed && kind != request.KindRefused {
 		e.Leaves = in.Qty
 	}
-	op.events.add(e)
+	op.events.Add(e)
 }
 
 // hold reports what o waits for, unless that is unchanged.
-func (op *opening) hold(o *openingOrder, reason string) {
+func (op *waitingOrders) hold(o *openingOrder, reason string) {
 	if o.held == reason {
 		return
 	}
 	o.held = reason
-	op.notify(o, kindHeld, reason)
-	op.report.held(reason)
+	op.notify(o, request.KindHeld, reason)
+	op.report.Held(reason)
 }
 
 // end removes a waiting order that will not be sent.
-func (op *opening) end(o *openingOrder, reason string) {
+func (op *waitingOrders) end(o *openingOrder, reason string) {
 	op.remove(o)
 	op.lapse(o, reason)
-	if i := o.intent.Instrument; op.subject(i) == nil { // at once, because a target may take over the status
+	if i := o.Intent.Instrument; op.subject(i) == nil { // at once, because a target may take over the status
 		op.show(i, op.of[i])
 	}
 }
 
 // lapse reports such an end to the strategy, and to operators unless nothing is lost.
-func (op *opening) lapse(o *openingOrder, reason string) {
+func (op *waitingOrders) lapse(o *openingOrder, reason string) {
 	op.notify(o, op.endKind(o), reason)
-	op.pairs.noteEnd(o.intent.Instrument, o.decision, reason, "")
-	if reason == endedCancelled || reason == endedReplaced || reason == endedFlat || o.guards() && op.reducible(&o.intent) <= 0 {
+	op.pairs.NoteEnd(o.Intent.Instrument, o.Key, reason, "")
+	if reason == request.EndedCancelled || reason == request.EndedReplaced || reason == request.EndedFlat || o.guards() && op.reducible(&o.Intent) <= 0 {
 		return
 	}
-	op.alert(o, reason, "", o.intent.Qty)
-	op.report.recordLapse(o.intent.Instrument, o.intent.Side, o.intent.Qty, reason)
-	op.report.lapsed()
+	op.alert(o, reason, "", o.Intent.Qty)
+	op.report.RecordLapse(o.Intent.Instrument, o.Intent.Side, o.Intent.Qty, reason)
+	op.report.Lapsed()
 }
 
 // alert logs and publishes that o has ended with the quantity left untraded, unless reason is "". Text is
 // the venue's, if it has rejected o.
-func (op *opening) alert(o *openingOrder, reason, text string, left market.Qty) {
+func (op *waitingOrders) alert(o *openingOrder, reason, text string, left market.Qty) {
 	if reason == "" {
 		return
 	}
-	t := op.statusOf(o, targetUnreached, reason, left)
+	t := op.statusOf(o, request.Unreached, reason, left)
 	t.Text = text
-	op.of[t.Instrument].shown = targetStatus{}
+	op.of[t.Instrument].shown = request.Status{}
 	op.publish(t)
 	op.exec.keepReported(&t)
 	if op.run.LogsUnreached() {
 		op.run.Log.Warn("a waiting order ended before it had filled", "event", "target", "instrument", t.Instrument.String(),
-			"side", o.intent.Side.String(), "remainder", left.String(), "reason", reason, "exit", t.Exit)
+			"side", o.Intent.Side.String(), "remainder", left.String(), "reason", reason, "exit", t.Exit)
 	}
 }
 
 // subject returns the order that the status of i describes, or nil. An exit matters most.
-func (op *opening) subject(i market.Instrument) (first *openingOrder) {
+func (op *waitingOrders) subject(i market.Instrument) (first *openingOrder) {
 	for _, o := range op.in(i) {
 		switch {
-		case o.guards(), o.state == orderSent && !isImmediate(&o.effect):
+		case o.guards(), o.state == orderSent && !request.IsImmediate(&o.Order):
 		case o.closes > 0:
 			return o
 		case first == nil:
@@ -383,20 +386,20 @@ func (op *opening) subject(i market.Instrument) (first *openingOrder) {
 }
 
 // show publishes the status of i if it has changed. Operators see the orders as a waiting target.
-func (op *opening) show(i market.Instrument, q *openingQueue) {
+func (op *waitingOrders) show(i market.Instrument, q *openingQueue) {
 	o := op.subject(i)
 	if o == nil {
 		if t := q.shown; t.State != 0 {
-			q.shown = targetStatus{}
+			q.shown = request.Status{}
 			op.publish(endOfStatus(t, op.run.Blotter.Position(i)))
 		}
 		return
 	}
-	reason, left := cmp.Or(o.held, heldClosed), o.intent.Qty
-	if w := op.run.Blotter.Order(o.decision); w != nil {
-		reason, left = heldWorking, w.Leaves
+	reason, left := cmp.Or(o.held, request.HeldClosed), o.Intent.Qty
+	if w := op.run.Blotter.Order(o.Key); w != nil {
+		reason, left = request.HeldWorking, w.Leaves
 	}
-	t := op.statusOf(o, targetWaiting, reason, left)
+	t := op.statusOf(o, request.Waiting, reason, left)
 	if !t.Exit && o.state == orderWaits {
 		t.Deadline = o.deadline(op.run.Config.Calendars[i])
 	}
@@ -408,8 +411,8 @@ func (op *opening) show(i market.Instrument, q *openingQueue) {
 
 // endOfStatus returns the status that follows t once no order waits. It keeps what has not been traded,
 // so that an exit which is cancelled and requested again continues its wait, and still pages.
-func endOfStatus(t targetStatus, position market.Qty) targetStatus {
-	end := targetStatus{Instrument: t.Instrument, State: targetEnded, Qty: position, Since: t.Since, Exit: t.Exit}
+func endOfStatus(t request.Status, position market.Qty) request.Status {
+	end := request.Status{Instrument: t.Instrument, State: request.Ended, Qty: position, Since: t.Since, Exit: t.Exit}
 	if left := t.Qty - position; t.Exit && signed.Side(left) == signed.Side(t.Remainder) {
 		end.Qty = t.Qty
 		end.Remainder = left
@@ -417,14 +420,14 @@ func endOfStatus(t targetStatus, position market.Qty) targetStatus {
 	return end
 }
 
-func (op *opening) statusOf(o *openingOrder, state targetProgress, reason string, left market.Qty) targetStatus {
-	i, remainder := o.intent.Instrument, left*market.Qty(o.intent.Side.Sign())
-	return targetStatus{
+func (op *waitingOrders) statusOf(o *openingOrder, state request.State, reason string, left market.Qty) request.Status {
+	i, remainder := o.Intent.Instrument, left*market.Qty(o.Intent.Side.Sign())
+	return request.Status{
 		Instrument: i, State: state, Qty: op.run.Blotter.Position(i) + remainder, Remainder: remainder, Reason: reason,
 		Since: o.since.Time(), Exit: o.closes > 0,
 	}
 }
 
-func (op *opening) publish(t targetStatus) {
-	op.report.status(t)
+func (op *waitingOrders) publish(t request.Status) {
+	op.report.Status(t)
 }

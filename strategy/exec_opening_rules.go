@@ -12,17 +12,11 @@ import (
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy/internal/orderkey"
+	"github.com/failshut/failshut/strategy/internal/request"
 )
 
 // This file holds the pure rules for one order that waits for the open. docs/guides/orders.md
 // describes them.
-
-// Reasons for which such an order ends, besides those of targets.
-const (
-	endedGap      = "gap"      // the market has opened beyond its stop-loss or take-profit
-	endedFlat     = "flat"     // no position is left for it to reduce
-	endedReplaced = "replaced" // by a later handler's target, or by its order if that is a repeat or this an entry
-)
 
 // openingState is the progress of an openingOrder.
 type openingState uint8
@@ -37,7 +31,7 @@ const (
 // openingOrder is a plain order or the entry of a bracket that waits for the open. The quantity up to
 // closes is an exit, and the rest is an entry.
 type openingOrder struct {
-	effect
+	request.Order
 	state     openingState
 	closes    market.Qty
 	since     market.Timestamp // when the strategy placed it
@@ -103,14 +97,14 @@ type openingStep struct {
 func (o *openingOrder) pending() bool { return o.state == orderWaits || o.state == orderGrows }
 
 // opens returns the quantity that adds risk.
-func (o *openingOrder) opens() market.Qty { return o.intent.Qty - o.closes }
+func (o *openingOrder) opens() market.Qty { return o.Intent.Qty - o.closes }
 
 // guards reports whether o is a stop order that protects what another waiting order will trade.
-func (o *openingOrder) guards() bool { return o.intent.Type == market.Stop && o.opens() == 0 }
+func (o *openingOrder) guards() bool { return o.Intent.Type == market.Stop && o.opens() == 0 }
 
 // deadline returns when the entry ends.
 func (o *openingOrder) deadline(cal *calendar.Calendar) time.Time {
-	return afterOpenTime(cal, o.since.Time(), entryTime)
+	return request.AfterOpenTime(cal, o.since.Time(), request.EntryTime)
 }
 
 // next returns the next step of an order that has not been sent.
@@ -128,7 +122,7 @@ func (o *openingOrder) next(v *openingView) openingStep {
 		return openingStep{openingHold, why}
 	}
 	if o.opens() == 0 && v.closable == 0 {
-		return openingStep{openingEnd, endedFlat}
+		return openingStep{openingEnd, request.EndedFlat}
 	}
 	return openingStep{action: openingSend}
 }
@@ -142,18 +136,18 @@ func (o *openingOrder) observe(v *openingView) {
 	default:
 		o.final = cmp.Or(o.final, v.ban)
 	}
-	if !orderkey.IsZero(o.after) && !v.firstLeg {
-		o.final = cmp.Or(o.final, reasonFirstLeg)
+	if !orderkey.IsZero(o.After) && !v.firstLeg {
+		o.final = cmp.Or(o.final, request.ReasonFirstLeg)
 	}
 	switch v.market {
 	case "":
 		if !o.awaitsNarrowQuote(v) {
 			o.anchor = cmp.Or(o.anchor, v.price)
 		}
-	case heldClosed:
+	case request.HeldClosed:
 		o.anchor = 0
-	case heldHalted:
-		o.noEntry = cmp.Or(o.noEntry, heldHalted)
+	case request.HeldHalted:
+		o.noEntry = cmp.Or(o.noEntry, request.HeldHalted)
 	}
 }
 
@@ -165,13 +159,13 @@ func (o *openingOrder) entryEnd(v *openingView) string {
 	case o.noEntry != "":
 		return o.noEntry
 	case !v.wall.Time().Before(o.deadline(v.calendar)):
-		return cmp.Or(o.held, heldUnfilled)
+		return cmp.Or(o.held, request.HeldUnfilled)
 	case v.market != "":
 		return ""
 	case o.gapped(v):
-		return endedGap
+		return request.EndedGap
 	case o.closes > 0 && (o.awaitsNarrowQuote(v) || o.tooFar(v)): // the exit must not wait for the price to return
-		return heldPrice
+		return request.HeldPrice
 	}
 	return ""
 }
@@ -180,8 +174,8 @@ func (o *openingOrder) entryEnd(v *openingView) string {
 // stop has the other side of the quote behind it, so only the take-profit needs the mark.
 func (o *openingOrder) gapped(v *openingView) bool {
 	price := o.entryPrice(v.price)
-	for _, stop := range append(v.stops, o.exits.StopLoss) {
-		if stop != 0 && atOrPast(o.intent.Side, stop, price) {
+	for _, stop := range append(v.stops, o.Exits.StopLoss) {
+		if stop != 0 && request.AtOrPast(o.Intent.Side, stop, price) {
 			return true
 		}
 	}
@@ -196,15 +190,15 @@ func (o *openingOrder) awaitsNarrowQuote(v *openingView) bool {
 
 // passesTakeProfit reports whether the entry would trade at or beyond its take-profit in a market at price.
 func (o *openingOrder) passesTakeProfit(price market.Price) bool {
-	return o.exits.TakeProfit != 0 && atOrPast(o.intent.Side, o.entryPrice(price), o.exits.TakeProfit)
+	return o.Exits.TakeProfit != 0 && request.AtOrPast(o.Intent.Side, o.entryPrice(price), o.Exits.TakeProfit)
 }
 
 // entryPrice returns the price at which the entry would trade in a market at price.
 func (o *openingOrder) entryPrice(price market.Price) market.Price {
-	switch in := &o.intent; {
-	case in.Type == market.Stop && !atOrPast(in.Side, price, in.StopPrice):
+	switch in := &o.Intent; {
+	case in.Type == market.Stop && !request.AtOrPast(in.Side, price, in.StopPrice):
 		return in.StopPrice
-	case in.Type == market.Limit && atOrPast(in.Side, price, in.Price):
+	case in.Type == market.Limit && request.AtOrPast(in.Side, price, in.Price):
 		return in.Price
 	}
 	return price
@@ -224,32 +218,34 @@ func entryMark(q *feeds.Quote, side market.Side) market.Price {
 // does, because the gate refuses it, and a backtest fills it at the open. The order manager does the same for a
 // protective stop, and retries it.
 func (o *openingOrder) atMarket(v *openingView) bool {
-	in := &o.intent
-	passed := in.Type == market.Stop && !o.guards() && in.Price == 0 && v.mid != 0 && atOrPast(in.Side, v.mid, in.StopPrice)
+	in := &o.Intent
+	passed := in.Type == market.Stop && !o.guards() && in.Price == 0 && v.mid != 0 && request.AtOrPast(in.Side, v.mid, in.StopPrice)
 	return in.Type == market.Market || passed
 }
 
 // worst returns the price bound of an entry at the market.
-func (o *openingOrder) worst() market.Price { return beyond(o.anchor, o.intent.Side, entryBps) }
+func (o *openingOrder) worst() market.Price {
+	return request.Beyond(o.anchor, o.Intent.Side, request.EntryBps)
+}
 
 func (o *openingOrder) tooFar(v *openingView) bool {
-	return o.opens() > 0 && o.atMarket(v) && !atOrPast(o.intent.Side, o.worst(), v.price)
+	return o.opens() > 0 && o.atMarket(v) && !request.AtOrPast(o.Intent.Side, o.worst(), v.price)
 }
 
 // obstacle returns what o has to wait for, or "".
 func (o *openingOrder) obstacle(v *openingView) string {
 	switch {
-	case !orderkey.IsZero(o.after), v.awaitsFill:
-		return cmp.Or(v.market, heldWorking)
+	case !orderkey.IsZero(o.After), v.awaitsFill:
+		return cmp.Or(v.market, request.HeldWorking)
 	case o.guards(): // a protective stop needs no market
 	case v.market != "":
 		return v.market
 	case v.obstacle != "":
 		return v.obstacle
 	case o.awaitsNarrowQuote(v):
-		return heldBook
+		return request.HeldBook
 	case o.tooFar(v):
-		return heldPrice
+		return request.HeldPrice
 	}
 	if v.now < o.backoff.Until {
 		return o.refusal
@@ -258,25 +254,25 @@ func (o *openingOrder) obstacle(v *openingView) string {
 }
 
 // attempt returns the request of o with a time to live that starts now.
-func (o *openingOrder) attempt() effect {
-	e := o.effect
-	e.waited = true
-	e.exit = 0 // closes takes its place
-	e.intent.Decided, e.intent.Read, e.intent.DecidedWall = 0, 0, 0
+func (o *openingOrder) attempt() request.Order {
+	e := o.Order
+	e.Waited = true
+	e.Exit = 0 // closes takes its place
+	e.Intent.Decided, e.Intent.Read, e.Intent.DecidedWall = 0, 0, 0
 	return e
 }
 
 // request returns what to send for o, once next has allowed that.
-func (o *openingOrder) request(v *openingView) effect {
+func (o *openingOrder) request(v *openingView) request.Order {
 	e := o.attempt()
-	in := &e.intent
+	in := &e.Intent
 	in.Qty = o.opens() + min(o.closes, v.closable)
 	if in.Type == market.Stop && o.atMarket(v) {
 		in.Type, in.TIF, in.StopPrice = market.Market, market.IOC, 0
 	}
 	// With ReduceOnly, the gate catches a stop that fills before this order arrives.
 	if free := v.position - v.reserved; o.opens() == 0 && in.Type != market.Stop {
-		in.LiftStops = isImmediate(&e) && in.Qty <= free && in.Qty > free-v.liftable
+		in.LiftStops = request.IsImmediate(&e) && in.Qty <= free && in.Qty > free-v.liftable
 		in.ReduceOnly = in.ReduceOnly || in.LiftStops || in.Qty <= free-v.liftable
 	}
 	return e
@@ -296,13 +292,13 @@ func (o *openingOrder) bound(in *risk.Intent, v *openingView) {
 // reached the venue. Transient is true if waiting can resolve the reason, and selling while sales that may
 // make room for o are under way.
 func (o *openingOrder) mayRetry(kind orders.EventKind, reason string, transient, selling bool) bool {
-	passes := transient || selling && o.closes == 0 && isExposure(reason)
+	passes := transient || selling && o.closes == 0 && request.IsExposure(reason)
 	return o.final == "" && (kind == orders.EventUnsent || kind == orders.EventRefused && passes)
 }
 
 // postpone makes o wait for its next attempt.
 func (o *openingOrder) postpone(reason string, now int64) {
-	limit := maxRefusalDelay
+	limit := request.MaxRefusalDelay
 	if o.lifted { // the stops must be able to return
 		limit = retry.Max
 	}
@@ -319,16 +315,16 @@ func (o *openingOrder) shortfall(e *orders.Event) string {
 	case e.Kind == orders.EventRefused, e.Kind == orders.EventUnsent:
 		return cmp.Or(string(e.Reason), string(orders.ReasonUnsent))
 	case e.Status == orders.StatusRejected:
-		return heldRejected
-	case isImmediate(&o.effect) && e.Cum < e.Qty:
-		return heldUnfilled
+		return request.HeldRejected
+	case request.IsImmediate(&o.Order) && e.Cum < e.Qty:
+		return request.HeldUnfilled
 	}
 	return ""
 }
 
 // restate converts o for a corporate action, as the venue converts an open order.
 func (o *openingOrder) restate(a market.CorporateAction, c market.Contract) {
-	in, levels := &o.intent, &o.exits
+	in, levels := &o.Intent, &o.Exits
 	in.Qty, in.Price, in.StopPrice = a.Order(c, in.Side, in.Qty, in.Price, in.StopPrice)
 	o.closes, _, _ = a.Order(c, in.Side, o.closes, 0, 0)
 	o.anchor = a.Price(o.anchor)

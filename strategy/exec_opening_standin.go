@@ -7,7 +7,7 @@ import (
 
 // adoptSent marks the waiting orders as sent that are open, or have been journalled according to a
 // missed event. Their events then reach the handlers, and end them like those of any other attempt.
-func (op *opening) adoptSent(missed []blotter.Untold) {
+func (op *waitingOrders) adoptSent(missed []blotter.Untold) {
 	journalled := map[risk.Cause]bool{}
 	for n := range missed {
 		if e := &missed[n].Event; e.Order != "" {
@@ -16,7 +16,7 @@ func (op *opening) adoptSent(missed []blotter.Untold) {
 	}
 	for _, i := range op.run.Instruments {
 		for _, o := range op.in(i) {
-			switch sent := journalled[o.decision] || op.run.Blotter.Order(o.decision) != nil; {
+			switch sent := journalled[o.Key] || op.run.Blotter.Order(o.Key) != nil; {
 			case !sent || o.state != orderWaits:
 			case o.guards(): // the order manager keeps it
 				op.remove(o)

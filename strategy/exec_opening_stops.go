@@ -9,6 +9,7 @@ import (
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy/internal/blotter"
 	"github.com/failshut/failshut/strategy/internal/orderkey"
+	"github.com/failshut/failshut/strategy/internal/request"
 )
 
 // This file keeps a stop at the venue for what a strategy holds while its market is closed. A new
@@ -32,16 +33,11 @@ func withPart(d risk.Cause, p stopPart) risk.Cause {
 	return d
 }
 
-// isPlainStop reports whether e is a strategy's own request for a stop order, or may amend one.
-func (e *effect) isPlainStop() bool {
-	return (e.intent.Type == market.Stop || e.amends()) && e.goal == nil && !e.ofBracket && !e.waited
-}
-
 // takeBufferedStops removes those requests in the given instruments from the buffer, and returns
 // them.
-func (x *exec) takeBufferedStops(in []market.Instrument) (stops []effect) {
-	x.effects = slices.DeleteFunc(x.effects, func(e effect) bool {
-		taken := e.isPlainStop() && slices.Contains(in, e.intent.Instrument)
+func (x *exec) takeBufferedStops(in []market.Instrument) (stops []request.Order) {
+	x.effects = slices.DeleteFunc(x.effects, func(e request.Order) bool {
+		taken := e.IsPlainStop() && slices.Contains(in, e.Intent.Instrument)
 		if taken {
 			stops = append(stops, e)
 		}
@@ -54,7 +50,7 @@ func (x *exec) takeBufferedStops(in []market.Instrument) (stops []effect) {
 func (x *exec) bufferedStops(i market.Instrument, side market.Side) (sum market.Qty) {
 	for n := range x.effects {
 		e := &x.effects[n]
-		if o := &e.intent; o.Type == market.Stop && o.Instrument == i && o.Side == side && !e.amends() {
+		if o := &e.Intent; o.Type == market.Stop && o.Instrument == i && o.Side == side && !e.Amends() {
 			sum += o.Qty
 		}
 	}
@@ -63,12 +59,12 @@ func (x *exec) bufferedStops(i market.Instrument, side market.Side) (sum market.
 
 // uncovered returns the part of the position that has no stop on the side of in. It may be
 // negative.
-func (op *opening) uncovered(in *risk.Intent) market.Qty {
+func (op *waitingOrders) uncovered(in *risk.Intent) market.Qty {
 	return op.reducible(in) - op.openStops(in) - op.exec.bufferedStops(in.Instrument, in.Side)
 }
 
 // plainStop returns the open order d if it is a protective stop outside a bracket, or nil.
-func (op *opening) plainStop(d risk.Cause) *blotter.Working {
+func (op *waitingOrders) plainStop(d risk.Cause) *blotter.Working {
 	w := op.run.Blotter.Order(d)
 	if w == nil || w.Closing || !op.run.Blotter.Protects(w) || op.exec.isBracketExit(w) {
 		return nil
@@ -77,7 +73,7 @@ func (op *opening) plainStop(d risk.Cause) *blotter.Working {
 }
 
 // endCall must precede the submission of a handler's requests.
-func (op *opening) endCall() {
+func (op *waitingOrders) endCall() {
 	if len(op.unsettled) > 0 {
 		op.settleStops()
 	}
@@ -85,13 +81,13 @@ func (op *opening) endCall() {
 
 // settleStops decides about the stops of a handler call, in whatever order it has made its
 // requests.
-func (op *opening) settleStops() {
+func (op *waitingOrders) settleStops() {
 	changed := op.unsettled
 	for _, e := range op.exec.takeBufferedStops(changed) {
 		switch {
 		case op.takes(&e):
 			op.add(&e)
-		case e.amends() && op.waiting(e.amended()) != nil:
+		case e.Amends() && op.waiting(e.Amended()) != nil:
 			op.amend(&e)
 		default:
 			op.exec.buffer(&e)
@@ -99,8 +95,8 @@ func (op *opening) settleStops() {
 	}
 	for _, i := range changed {
 		for _, o := range op.in(i) {
-			if o.call == op.run.Calls && o.pending() && o.intent.Type == market.Stop {
-				o.closes = op.closingPart(&o.effect)
+			if o.call == op.run.Calls && o.pending() && o.Intent.Type == market.Stop {
+				o.closes = op.closingPart(&o.Order)
 				op.splitEntry(o)
 			}
 		}
@@ -114,7 +110,7 @@ func (op *opening) settleStops() {
 }
 
 // unsettle has the stops in i reviewed at the end of the handler call.
-func (op *opening) unsettle(i market.Instrument) {
+func (op *waitingOrders) unsettle(i market.Instrument) {
 	if op.run.CommitsState() && !slices.Contains(op.unsettled, i) {
 		op.unsettled = append(op.unsettled, i)
 	}
@@ -122,23 +118,23 @@ func (op *opening) unsettle(i market.Instrument) {
 
 // splitEntry makes a separate order of the quantity with which the stop o would reverse the
 // position.
-func (op *opening) splitEntry(o *openingOrder) {
-	if o.closes == 0 || o.opens() == 0 || op.reducible(&o.intent) <= 0 || !orderkey.IsZero(o.after) {
+func (op *waitingOrders) splitEntry(o *openingOrder) {
+	if o.closes == 0 || o.opens() == 0 || op.reducible(&o.Intent) <= 0 || !orderkey.IsZero(o.After) {
 		return
 	}
-	entry := &openingOrder{effect: o.effect, since: o.since, requested: o.requested, held: o.held}
-	entry.decision = withPart(o.decision, entryPart)
-	entry.intent.Qty = o.opens()
+	entry := &openingOrder{Order: o.Order, since: o.since, requested: o.requested, held: o.held}
+	entry.Key = withPart(o.Key, entryPart)
+	entry.Intent.Qty = o.opens()
 	op.insert(entry)
-	o.intent.Qty = o.closes
-	o.exits = orders.Exits{}
+	o.Intent.Qty = o.closes
+	o.Exits = orders.Exits{}
 }
 
 // fitsBesideWaiting reports whether the position has room for the stop in and those that wait.
-func (op *opening) fitsBesideWaiting(in *risk.Intent) bool {
+func (op *waitingOrders) fitsBesideWaiting(in *risk.Intent) bool {
 	room := op.uncovered(in) + op.entering(in)
 	for _, o := range op.in(in.Instrument) {
-		if o.state == orderWaits && o.guards() && o.intent.Side == in.Side {
+		if o.state == orderWaits && o.guards() && o.Intent.Side == in.Side {
 			room -= o.closes
 		}
 	}
@@ -147,7 +143,7 @@ func (op *opening) fitsBesideWaiting(in *risk.Intent) bool {
 
 // cancelParts cancels the orders that were split from the stop d, and reports whether there were
 // any.
-func (op *opening) cancelParts(d risk.Cause) (found bool) {
+func (op *waitingOrders) cancelParts(d risk.Cause) (found bool) {
 	if partOf(d) != 0 {
 		return false
 	}
@@ -161,11 +157,11 @@ func (op *opening) cancelParts(d risk.Cause) (found bool) {
 }
 
 // cover places the waiting stop o for the part of the position that has none.
-func (op *opening) cover(o *openingOrder) {
-	if !op.run.CommitsState() || o.state != orderWaits || !o.guards() || partOf(o.decision) != 0 {
+func (op *waitingOrders) cover(o *openingOrder) {
+	if !op.run.CommitsState() || o.state != orderWaits || !o.guards() || partOf(o.Key) != 0 {
 		return
 	}
-	if op.hasOldStop(&o.intent) || op.awaitsTarget(o) || !orderkey.IsZero(o.after) || o.final != "" || op.run.Instant < o.backoff.Until {
+	if op.hasOldStop(&o.Intent) || op.awaitsTarget(o) || !orderkey.IsZero(o.After) || o.final != "" || op.run.Instant < o.backoff.Until {
 		return
 	}
 	qty := op.coverable(o, 0)
@@ -173,28 +169,28 @@ func (op *opening) cover(o *openingOrder) {
 		return
 	}
 	e := o.attempt()
-	e.intent.Qty = qty
-	e.intent.Paced = true
+	e.Intent.Qty = qty
+	e.Intent.Paced = true
 	o.state = orderGrows
-	op.noteChange(e.intent.Instrument)
+	op.noteChange(e.Intent.Instrument)
 	op.exec.buffer(&e)
 }
 
 // awaitsTarget reports whether the stop o waits for the order of a target on its side to end.
-func (op *opening) awaitsTarget(o *openingOrder) bool {
-	return o.refusal == reasonMixed && o.guards() && op.exec.exitObstacle(&o.effect) == heldMixed
+func (op *waitingOrders) awaitsTarget(o *openingOrder) bool {
+	return o.refusal == request.ReasonMixed && o.guards() && op.exec.exitObstacle(&o.Order) == request.HeldMixed
 }
 
 // coverable returns the quantity that the stop o can have now, of which placed is open already.
-func (op *opening) coverable(o *openingOrder, placed market.Qty) market.Qty {
-	i := o.intent.Instrument
-	qty := min(o.closes, max(0, placed+op.uncovered(&o.intent)))
+func (op *waitingOrders) coverable(o *openingOrder, placed market.Qty) market.Qty {
+	i := o.Intent.Instrument
+	qty := min(o.closes, max(0, placed+op.uncovered(&o.Intent)))
 	return op.run.SizingOf(i, op.run.Blotter.Position(i)).Round(qty)
 }
 
 // grow takes the next step of a stop whose first part has been sent.
-func (op *opening) grow(o *openingOrder, v *openingView) {
-	w := op.run.Blotter.Order(o.decision)
+func (op *waitingOrders) grow(o *openingOrder, v *openingView) {
+	w := op.run.Blotter.Order(o.Key)
 	switch {
 	case w == nil:
 		op.continueAsRest(o, 0)
@@ -205,7 +201,7 @@ func (op *opening) grow(o *openingOrder, v *openingView) {
 		op.continueAsRest(o, w.Leaves)
 		return
 	}
-	in := &o.intent
+	in := &o.Intent
 	if in.StopPrice != w.StopPrice && !o.moved && !op.run.Route(in.Instrument).Replace {
 		op.move(o, v)
 		return
@@ -226,96 +222,96 @@ func (op *opening) grow(o *openingOrder, v *openingView) {
 
 // move sends the prices of o at a venue without replace, once the market trades. The order manager
 // cancels its order and places another.
-func (op *opening) move(o *openingOrder, v *openingView) {
-	if in := &o.intent; v.market == "" && op.exec.mayLiftStops(in.Instrument, in.Side) {
+func (op *waitingOrders) move(o *openingOrder, v *openingView) {
+	if in := &o.Intent; v.market == "" && op.exec.mayLiftStops(in.Instrument, in.Side) {
 		o.moved = true
 		op.requestTerms(o, amendment{Price: in.Price, StopPrice: in.StopPrice})
 	}
 }
 
-func (op *opening) requestTerms(o *openingOrder, to amendment) {
-	op.exec.buffer(&effect{decision: op.run.NextKey(), waited: true, intent: risk.Intent{
-		Instrument: o.intent.Instrument, Side: o.intent.Side, Qty: to.Qty, Price: to.Price, StopPrice: to.StopPrice,
-		Paced: true, Amends: risk.Amends{Of: o.decision},
+func (op *waitingOrders) requestTerms(o *openingOrder, to amendment) {
+	op.exec.buffer(&request.Order{Key: op.run.NextKey(), Waited: true, Intent: risk.Intent{
+		Instrument: o.Intent.Instrument, Side: o.Intent.Side, Qty: to.Qty, Price: to.Price, StopPrice: to.StopPrice,
+		Paced: true, Amends: risk.Amends{Of: o.Key},
 	}})
 }
 
 func filledOf(w *blotter.Working) market.Qty { return max(0, w.Qty-w.Leaves) }
 
 // continueAsRest makes o a second stop order, for all but the quantity that the first still covers.
-func (op *opening) continueAsRest(o *openingOrder, covered market.Qty) {
+func (op *waitingOrders) continueAsRest(o *openingOrder, covered market.Qty) {
 	if covered >= o.closes {
 		op.remove(o)
 		return
 	}
-	o.decision = withPart(o.decision, restPart)
+	o.Key = withPart(o.Key, restPart)
 	o.state = orderWaits
 	o.closes -= covered
-	o.intent.Qty = o.closes
-	op.noteChange(o.intent.Instrument)
+	o.Intent.Qty = o.closes
+	op.noteChange(o.Intent.Instrument)
 }
 
 // trackGrowth takes an event of the order that o has placed.
-func (op *opening) trackGrowth(o *openingOrder, e *orders.Event) {
+func (op *waitingOrders) trackGrowth(o *openingOrder, e *orders.Event) {
 	switch {
 	case e.Kind == orders.EventFill:
 		o.closes = max(0, o.closes-e.LastQty)
-		o.intent.Qty = o.closes
+		o.Intent.Qty = o.closes
 	case e.Kind == orders.EventReplaced && e.Leaves >= o.closes:
 		op.remove(o)
 	case e.Kind == orders.EventReplaced && e.Leaves >= o.growth:
 		o.growth = 0
 	case isAccepted(e):
-		op.releaseLegs(o.decision)
+		op.releaseLegs(o.Key)
 	}
 	op.noteChange(e.Instrument)
 }
 
 // takesReplace reports whether the replace e sets the quantity of a stop that is to grow with a
 // waiting entry.
-func (op *opening) takesReplace(e *effect) bool {
-	w := op.plainStop(e.amended())
-	if w == nil || e.intent.Qty == 0 || !op.run.CommitsState() || op.holdsCancel(w.Instrument, w.Decision) {
+func (op *waitingOrders) takesReplace(e *request.Order) bool {
+	w := op.plainStop(e.Amended())
+	if w == nil || e.Intent.Qty == 0 || !op.run.CommitsState() || op.holdsCancel(w.Instrument, w.Decision) {
 		return false
 	}
 	if o := op.findIn(w.Instrument, w.Decision); o != nil {
 		return o.state == orderGrows
 	}
 	in := &risk.Intent{Instrument: w.Instrument, Side: w.Side}
-	return op.entering(in) > 0 && e.intent.Qty > w.Qty+max(0, op.uncovered(in))
+	return op.entering(in) > 0 && e.Intent.Qty > w.Qty+max(0, op.uncovered(in))
 }
 
 // addReplace sends what it can of such a replace, and lets a larger quantity wait. At a venue
 // without replace, a new stop price waits with it.
-func (op *opening) addReplace(e *effect) {
-	w := op.run.Blotter.Order(e.amended())
+func (op *waitingOrders) addReplace(e *request.Order) {
+	w := op.run.Blotter.Order(e.Amended())
 	if o := op.findIn(w.Instrument, w.Decision); o != nil {
 		op.remove(o)
 	}
-	if e.intent.Qty <= w.Qty {
+	if e.Intent.Qty <= w.Qty {
 		op.exec.buffer(new(*e)) // a copy, so that e stays on the stack
 		return
 	}
 	o := &openingOrder{state: orderGrows, since: market.StampOf(op.run.Now), requested: op.run.Instant, call: op.run.Calls}
-	o.decision = w.Decision
-	o.intent = risk.Intent{
-		Instrument: w.Instrument, Side: w.Side, Type: market.Stop, TIF: market.GTC, Qty: e.intent.Qty - filledOf(w),
+	o.Key = w.Decision
+	o.Intent = risk.Intent{
+		Instrument: w.Instrument, Side: w.Side, Type: market.Stop, TIF: market.GTC, Qty: e.Intent.Qty - filledOf(w),
 		Price: w.Price, StopPrice: w.StopPrice,
 	}
-	o.closes = op.closingPart(&o.effect)
+	o.closes = op.closingPart(&o.Order)
 	op.insert(o)
 	op.noteChange(w.Instrument)
 	op.unsettle(w.Instrument)
 
-	if to := &e.intent; to.StopPrice != 0 && (to.Price == 0 || w.Price != 0) && !op.run.Route(w.Instrument).Replace {
-		o.intent.StopPrice = to.StopPrice
-		o.intent.Price = cmp.Or(to.Price, w.Price)
+	if to := &e.Intent; to.StopPrice != 0 && (to.Price == 0 || w.Price != 0) && !op.run.Route(w.Instrument).Replace {
+		o.Intent.StopPrice = to.StopPrice
+		o.Intent.Price = cmp.Or(to.Price, w.Price)
 		op.notify(o, orders.EventReplaced.String(), "")
 		return
 	}
 	prices := *e
-	prices.intent.Qty = 0
-	if to := &prices.intent; to.Price != 0 && to.Price != w.Price || to.StopPrice != 0 && to.StopPrice != w.StopPrice {
+	prices.Intent.Qty = 0
+	if to := &prices.Intent; to.Price != 0 && to.Price != w.Price || to.StopPrice != 0 && to.StopPrice != w.StopPrice {
 		op.exec.buffer(&prices)
 	} else {
 		op.notify(o, orders.EventReplaced.String(), "")
@@ -323,14 +319,14 @@ func (op *opening) addReplace(e *effect) {
 }
 
 // asRequested changes the open order w to what its strategy has asked for.
-func (op *opening) asRequested(w *blotter.Working) {
+func (op *waitingOrders) asRequested(w *blotter.Working) {
 	w.Closing = w.Closing || op.holdsCancel(w.Instrument, w.Decision)
 	for _, o := range op.in(w.Instrument) {
-		if o.state == orderGrows && o.decision == w.Decision {
-			w.Qty = filledOf(w) + o.intent.Qty
-			w.Leaves = o.intent.Qty
+		if o.state == orderGrows && o.Key == w.Decision {
+			w.Qty = filledOf(w) + o.Intent.Qty
+			w.Leaves = o.Intent.Qty
 			if !op.run.Route(w.Instrument).Replace {
-				w.StopPrice = o.intent.StopPrice
+				w.StopPrice = o.Intent.StopPrice
 			}
 		}
 	}

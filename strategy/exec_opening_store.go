@@ -9,6 +9,7 @@ import (
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy/internal/coding"
+	"github.com/failshut/failshut/strategy/internal/request"
 	"github.com/failshut/failshut/strategy/internal/run"
 )
 
@@ -23,7 +24,7 @@ type openingEntry struct {
 // codeOpeningEntry leaves out the backoff, which begins again.
 func codeOpeningEntry(c *coding.Coder, e *openingEntry) {
 	coding.Sequence(c, &e.orders, func(c *coding.Coder, o *openingOrder) {
-		codeLeg(c, &o.effect)
+		request.CodeOrder(c, &o.Order)
 		coding.Number(c, &o.state)
 		coding.Number(c, &o.closes)
 		coding.Number(c, &o.since)
@@ -38,7 +39,7 @@ func codeOpeningEntry(c *coding.Coder, e *openingEntry) {
 }
 
 // save appends the entries that may have changed since the last commit.
-func (op *opening) save(changes []commit.Entry) []commit.Entry {
+func (op *waitingOrders) save(changes []commit.Entry) []commit.Entry {
 	if len(op.changed) == 0 {
 		return changes
 	}
@@ -61,7 +62,7 @@ func (op *opening) save(changes []commit.Entry) []commit.Entry {
 }
 
 // load reads the stored orders before OnStart, so that every handler finds them in Context.Working.
-func (op *opening) load() {
+func (op *waitingOrders) load() {
 	for _, entry := range op.run.Stored.Under(run.OpeningKeys) {
 		all, _ := coding.DecodeEntry(op.run.Config.Commits, entry, codeOpeningEntry)
 		for _, i := range op.run.Instruments {
@@ -72,13 +73,13 @@ func (op *opening) load() {
 		}
 		for n := range all.orders {
 			o := &all.orders[n]
-			i := o.intent.Instrument
+			i := o.Intent.Instrument
 			if _, mine := op.run.Places[i]; !mine {
 				op.run.Log.Warn("a waiting order is not resumed by this strategy, which no longer has its instrument",
 					"event", "target", "instrument", i.String())
 				continue
 			}
-			o.requested, o.held = min(op.run.InstantOf(o.since), op.run.Instant-1), heldClosed
+			o.requested, o.held = min(op.run.InstantOf(o.since), op.run.Instant-1), request.HeldClosed
 			op.insert(o)
 			op.changed[i] = true
 		}
@@ -87,14 +88,14 @@ func (op *opening) load() {
 
 // reconcile lets the orders wait again that were committed as sent, but are neither open nor have a missed
 // event. The journal then lacks them, so they never left. In horizon mode they may have, and are given up.
-func (op *opening) reconcile(missed map[risk.Cause]bool) {
+func (op *waitingOrders) reconcile(missed map[risk.Cause]bool) {
 	for _, i := range op.run.Instruments {
 		for _, o := range op.in(i) {
 			switch {
-			case o.state != orderSent || missed[o.decision] || op.run.Blotter.Order(o.decision) != nil:
+			case o.state != orderSent || missed[o.Key] || op.run.Blotter.Order(o.Key) != nil:
 			case op.horizon:
 				op.remove(o)
-				op.alert(o, string(orders.ReasonUnsent), "", o.intent.Qty)
+				op.alert(o, string(orders.ReasonUnsent), "", o.Intent.Qty)
 			default:
 				o.state = orderWaits
 			}
@@ -103,7 +104,7 @@ func (op *opening) reconcile(missed map[risk.Cause]bool) {
 }
 
 // resume shows the orders, which the run's first commit expects, and begins to review them.
-func (op *opening) resume() {
+func (op *waitingOrders) resume() {
 	for _, i := range op.run.Instruments {
 		if q := op.of[i]; q != nil {
 			op.show(i, q)

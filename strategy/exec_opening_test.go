@@ -11,6 +11,7 @@ import (
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy/internal/coding"
+	"github.com/failshut/failshut/strategy/internal/request"
 	"github.com/failshut/failshut/strategy/internal/run"
 )
 
@@ -19,7 +20,7 @@ const openingCent = market.Price(10_000_000)
 // waitingBuy returns a market order for 10, of which closes reduce a short position, and a market at 100.
 func waitingBuy(closes market.Qty) (*openingOrder, *openingView) {
 	o := &openingOrder{closes: closes, since: 1}
-	o.intent = risk.Intent{Side: market.Buy, Type: market.Market, TIF: market.IOC, Qty: 10}
+	o.Intent = risk.Intent{Side: market.Buy, Type: market.Market, TIF: market.IOC, Qty: 10}
 	return o, &openingView{
 		wall: 1, contract: market.Contract{Tick: openingCent}, allowed: risk.Open,
 		price: 10_000 * openingCent, position: closes, closable: closes,
@@ -28,32 +29,32 @@ func waitingBuy(closes market.Qty) (*openingOrder, *openingView) {
 
 func TestWaitingEntryStaysWithinHalfAPercentOfTheFirstQuote(t *testing.T) {
 	o, v := waitingBuy(0)
-	v.obstacle = heldGate
+	v.obstacle = request.HeldGate
 	o.next(v)
 	v.obstacle = ""
 	v.price = 10_051 * openingCent
-	if step := o.next(v); step != (openingStep{openingHold, heldPrice}) {
+	if step := o.next(v); step != (openingStep{openingHold, request.HeldPrice}) {
 		t.Errorf("at 100.51 the step is %+v, want it to wait for the price", step)
 	}
 	v.price = 10_050 * openingCent
 	step, e := o.next(v), o.request(v)
-	o.bound(&e.intent, v)
-	if in := e.intent; step.action != openingSend || in.Type != market.Limit || in.Price != 10_050*openingCent || in.TIF != market.IOC {
+	o.bound(&e.Intent, v)
+	if in := e.Intent; step.action != openingSend || in.Type != market.Limit || in.Price != 10_050*openingCent || in.TIF != market.IOC {
 		t.Errorf("at 100.50 the step is %+v with %+v, want an immediate order with that limit", step, in)
 	}
 	o.postpone(string(risk.CodeCollar), 0)
 	e = o.request(v)
-	o.bound(&e.intent, v)
-	if e.intent.Type != market.Market {
-		t.Errorf("after a refusal by the collar the order is %+v, want the collar's price", e.intent)
+	o.bound(&e.Intent, v)
+	if e.Intent.Type != market.Market {
+		t.Errorf("after a refusal by the collar the order is %+v, want the collar's price", e.Intent)
 	}
 }
 
 func TestOnlyTheEntryOfAWaitingOrderEnds(t *testing.T) {
 	for reason, change := range map[string]func(*openingView){
-		heldUnfilled: func(v *openingView) { v.wall += market.Timestamp(5 * time.Minute) },
-		heldHalted:   func(v *openingView) { v.market = heldHalted },
-		"TRIPPED":    func(v *openingView) { v.allowed, v.ban = risk.ReduceOnly, "TRIPPED" },
+		request.HeldUnfilled: func(v *openingView) { v.wall += market.Timestamp(5 * time.Minute) },
+		request.HeldHalted:   func(v *openingView) { v.market = request.HeldHalted },
+		"TRIPPED":            func(v *openingView) { v.allowed, v.ban = risk.ReduceOnly, "TRIPPED" },
 	} {
 		for closes, want := range map[market.Qty]openingAction{0: openingEnd, 4: openingDropEntry} {
 			o, v := waitingBuy(closes)
@@ -66,7 +67,7 @@ func TestOnlyTheEntryOfAWaitingOrderEnds(t *testing.T) {
 		change(v)
 		o.next(v)
 		v.market = ""
-		if step := o.next(v); step.action != openingSend || !o.request(v).intent.ReduceOnly {
+		if step := o.next(v); step.action != openingSend || !o.request(v).Intent.ReduceOnly {
 			t.Errorf("%s: the step of an exit is %+v, want a reduce-only order", reason, step)
 		}
 	}
@@ -86,7 +87,7 @@ func TestWaitingOrderIsRetriedOnlyIfItNeverLeft(t *testing.T) {
 		{orders.EventRefused, risk.CodeLot, true, false},
 		{orders.EventRejected, risk.CodeRate, true, false},
 	} {
-		if got := o.mayRetry(c.kind, string(c.reason), isTransient((&run.State{}), string(c.reason)), c.selling); got != c.want {
+		if got := o.mayRetry(c.kind, string(c.reason), request.IsTransient((&run.State{}), string(c.reason)), c.selling); got != c.want {
 			t.Errorf("%+v: got %t", c, got)
 		}
 	}
@@ -105,7 +106,7 @@ func TestHeldCancelIsSentBeforeTheOpen(t *testing.T) {
 
 func sampleOpeningEntry() []byte {
 	o := openingOrder{state: orderSent, closes: 1, since: 4, anchor: 5, final: "a", noEntry: "b"}
-	o.intent = risk.Intent{Instrument: market.MustListed("SIM", "A"), Side: market.Sell, Qty: 2, Price: 3}
+	o.Intent = risk.Intent{Instrument: market.MustListed("SIM", "A"), Side: market.Sell, Qty: 2, Price: 3}
 	return coding.EncodeEntry("", &openingEntry{orders: []openingOrder{o}}, codeOpeningEntry).Value
 }
 

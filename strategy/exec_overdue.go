@@ -3,16 +3,17 @@ package strategy
 import (
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/request"
 )
 
 // This file holds the part of shell_overdue.go that concerns requests.
 
 // placeEarly is place for a timer's handler that runs without bars. It reports whether the order was buffered.
-func (x *exec) placeEarly(in *risk.Intent, o *placeOptions, needsBars bool) (d risk.Cause, accepted bool) {
+func (x *exec) placeEarly(in *risk.Intent, o *request.Options, needsBars bool) (d risk.Cause, accepted bool) {
 	if needsBars {
-		e := effect{intent: *in, decision: x.run.NextKey()}
-		x.refuse(e, reasonWarmingUp)
-		return e.decision, false
+		e := request.Order{Intent: *in, Key: x.run.NextKey()}
+		x.refuse(e, request.ReasonWarmingUp)
+		return e.Key, false
 	}
 	before := len(x.effects) + len(x.laterLegs) + x.opening.addedNow()
 	d = x.place(in, o)
@@ -45,7 +46,7 @@ func (x *exec) mergeMissed(exits map[market.Instrument]missedTarget) {
 		} else if x.keepsTarget(i) {
 			x.downtime.dropTarget(i)
 		} else if a != nil && a.target().active && x.downtime.replaces(i, a.target()) {
-			x.finish(i, endedCancelled)
+			x.finish(i, request.EndedCancelled)
 		}
 	}
 }

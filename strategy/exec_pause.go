@@ -8,7 +8,7 @@ import (
 // roleOf implements shell.RoleOf.
 func (x *exec) roleOf(i market.Instrument, d risk.Cause) (rest, exit bool) {
 	a := x.goalOf(i, d)
-	return a != nil && a.key.side != 0, x.brackets.withExit(i, d) != nil
+	return a != nil && a.key.Side != 0, x.brackets.WithExit(i, d) != nil
 }
 
 // forgetRests ends each Rest without cancelling its order, which the next one adopts.

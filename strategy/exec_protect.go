@@ -11,6 +11,7 @@ import (
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy/internal/blotter"
+	"github.com/failshut/failshut/strategy/internal/request"
 	"github.com/failshut/failshut/strategy/internal/run"
 	"github.com/failshut/failshut/strategy/internal/signed"
 )
@@ -70,7 +71,7 @@ func (m *levelMoves) discard() {
 }
 
 // protect takes the level of a call of Target, and moves the stop if that side is held or being entered.
-func (x *exec) protect(i market.Instrument, qty market.Qty, o *targetOptions) {
+func (x *exec) protect(i market.Instrument, qty market.Qty, o *goalOptions) {
 	sign := cmp.Or(cmp.Compare(o.weight, 0), cmp.Compare(qty, 0))
 	side, held := signed.Side(market.Qty(-sign)), x.run.Blotter.Position(i)*market.Qty(sign)
 	a := x.goalsOf(i)[0]
@@ -86,7 +87,7 @@ func (x *exec) protect(i market.Instrument, qty market.Qty, o *targetOptions) {
 		return
 	}
 	if reason := x.moveRefusal(&in, held > 0, o); reason != "" {
-		x.refuse(effect{intent: in, decision: x.run.NextKey()}, reason)
+		x.refuse(request.Order{Intent: in, Key: x.run.NextKey()}, reason)
 		return
 	}
 	x.run.Uncommitted.Need(run.CommitBeforeOrders)
@@ -107,17 +108,17 @@ func (x *exec) levelOnTick(i market.Instrument, side market.Side, level market.P
 
 // moveRefusal returns why the current handler may not move a level as in asks, or "". A level that the
 // market has passed closes the position, so it must come from current state and a timely event.
-func (x *exec) moveRefusal(in *risk.Intent, held bool, o *targetOptions) string {
+func (x *exec) moveRefusal(in *risk.Intent, held bool, o *goalOptions) string {
 	i := in.Instrument
 	passed := x.downtime.passed(&risk.Intent{Instrument: i, Side: in.Side, StopPrice: in.Protect})
 	loosens := func(w *blotter.OpenOrder) bool {
-		return w.Side == in.Side && x.run.Blotter.Protects(&w.Working) && !atOrPast(w.Side, w.StopPrice, in.Protect)
+		return w.Side == in.Side && x.run.Blotter.Protects(&w.Working) && !request.AtOrPast(w.Side, w.StopPrice, in.Protect)
 	}
 	switch {
 	case in.Protect == invalidLevel, passed && !held:
-		return reasonBadProtect
+		return request.ReasonBadProtect
 	case x.shields(i):
-		return endedLate
+		return request.EndedLate
 	case x.stateLost() && (passed || slices.ContainsFunc(x.run.Blotter.In(i), loosens)):
 		return reasonStateLost
 	case passed && (o.late || !x.run.TargetsStand()):
@@ -131,7 +132,7 @@ func (x *exec) sendLevels() {
 	for _, in := range x.levels.take() {
 		if err := x.sendLevel(in); err != nil {
 			x.levels.forget(in.Instrument)
-			x.refuse(effect{intent: in, decision: x.run.NextKey()}, reasonOf(err))
+			x.refuse(request.Order{Intent: in, Key: x.run.NextKey()}, reasonOf(err))
 		}
 	}
 }
@@ -161,7 +162,7 @@ func (x *exec) protectEntry(in *risk.Intent, level market.Price) bool {
 		return true
 	}
 	level = x.levelOnTick(i, side, level)
-	reached := func(price market.Price) bool { return price != 0 && atOrPast(side, price, level) }
+	reached := func(price market.Price) bool { return price != 0 && request.AtOrPast(side, price, level) }
 	if level != invalidLevel && !reached(x.run.TradablePrice(i, side)) && !reached(in.Price) {
 		in.Protect = level
 		return true

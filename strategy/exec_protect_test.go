@@ -5,10 +5,11 @@ import (
 	"testing"
 
 	"github.com/failshut/failshut/strategy/internal/coding"
+	"github.com/failshut/failshut/strategy/internal/request"
 )
 
 func TestStoredTargetKeepsItsLevelFromAnEarlierRelease(t *testing.T) {
-	for _, noEntry := range []string{"", endedLate, "MIXED_BUILDS"} {
+	for _, noEntry := range []string{"", request.EndedLate, "MIXED_BUILDS"} {
 		var stored storedTarget
 		stored.stop, stored.noEntry = 97e9, noEntry
 		entry := coding.EncodeEntry("", &stored, codeStoredTarget)

@@ -8,15 +8,13 @@ import (
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/request"
 	"github.com/failshut/failshut/strategy/internal/run"
 )
 
 // directTargets is the number of targets that one handler call can set without the queue. Their
 // orders meet the limits like any other, so the kill switches still stop a runaway strategy.
 const directTargets = 8
-
-// heldQueued is the hold reason of a target in the queue. It is not reported.
-const heldQueued = "queued"
 
 // targetQueue paces the orders of targets, so that a portfolio trips no limit and buys with the cash
 // that its sales have raised. It holds targets, not orders: an order is priced at its turn.
@@ -37,7 +35,7 @@ const heldQueued = "queued"
 // It leaves the queue when it has ended and has no order.
 type targetQueue struct {
 	run    *run.State
-	report *reporter
+	report *request.Reporter
 	limits *pacing
 	exec   queueHost
 	budget *cashBudget
@@ -86,7 +84,7 @@ type episode struct {
 	reported []string // reasons for waiting
 }
 
-func newTargetQueue(rs *run.State, report *reporter, limits *pacing, exec queueHost, budget *cashBudget) targetQueue {
+func newTargetQueue(rs *run.State, report *request.Reporter, limits *pacing, exec queueHost, budget *cashBudget) targetQueue {
 	return targetQueue{run: rs, report: report, limits: limits, exec: exec, budget: budget}
 }
 
@@ -227,16 +225,16 @@ func (q *targetQueue) requeue(a *goalState, reason string) bool {
 	}
 	code, others := risk.Code(reason), q.inFlight() > 1
 	switch {
-	case code == risk.CodeRate, code == risk.CodeNoCapacity, reason == reasonFull, code == risk.CodeOpenOrders && !others:
+	case code == risk.CodeRate, code == risk.CodeNoCapacity, reason == request.ReasonFull, code == risk.CodeOpenOrders && !others:
 		q.resume = q.run.Instant + retryAfter
 	case others && (code == risk.CodeOpenOrders || code == risk.CodeLiveValue),
-		isExposure(reason) && q.run.FillsAtNextOpen() && p.weighted && p.lane != reducing && q.inLane[reducing] > 0:
+		request.IsExposure(reason) && q.run.FillsAtNextOpen() && p.weighted && p.lane != reducing && q.inLane[reducing] > 0:
 		q.awaits = reason
 	default:
 		return false
 	}
 	q.refusal = reason
-	a.target().held = heldQueued
+	a.target().held = request.HeldQueued
 	p.retries++
 	return true
 }
@@ -258,7 +256,7 @@ func (q *targetQueue) drain() error {
 		q.turns = 0
 	}
 	for a, first := q.head(), true; a != nil; a, first = q.head(), false {
-		if q.turns == maxEffects { // in virtual time, the other actors catch up first
+		if q.turns == request.MaxPerCall { // in virtual time, the other actors catch up first
 			q.wakeWithin(1)
 			return nil
 		}
@@ -277,7 +275,7 @@ func (q *targetQueue) drain() error {
 }
 
 // beginEvent gives the next requests the Decisions of the queue.
-func (q *targetQueue) beginEvent() { q.run.BeginRuntimeEvent(heldQueued) }
+func (q *targetQueue) beginEvent() { q.run.BeginRuntimeEvent(request.HeldQueued) }
 
 // giveTurn lets the queued target a take its next step.
 func (q *targetQueue) giveTurn(a *goalState) error {
@@ -329,11 +327,11 @@ func (q *targetQueue) fund(a *goalState) bool {
 
 // cut lowers the target a, which has yet to buy need, so that it buys only most.
 func (q *targetQueue) cut(a *goalState, need, most market.Qty) {
-	i := a.key.instrument
+	i := a.key.Instrument
 	q.exec.reportCut(a, need-most)
 	a.target().qty = q.run.Blotter.Position(i) + most
-	q.report.held(reasonCash)
-	if q.run.FirstWarning(reasonCash) {
+	q.report.Held(request.ReasonCash)
+	if q.run.FirstWarning(request.ReasonCash) {
 		q.run.Log.Warn("a purchase by weight was reduced to the available cash",
 			"instrument", i.String(), "wanted", need.String(), "qty", most.String())
 	}
@@ -343,7 +341,7 @@ func (q *targetQueue) cut(a *goalState, need, most market.Qty) {
 func (q *targetQueue) wakeWithin(d time.Duration) {
 	if due := q.run.Instant + int64(d); q.wake <= q.run.Instant || q.wake > due {
 		q.wake = due
-		q.run.Scheduler.Wake(goalKey{}, d, run.WakeGoal, goalKey{})
+		q.run.Scheduler.Wake(request.GoalKey{}, d, run.WakeGoal, request.GoalKey{})
 	}
 }
 
@@ -358,7 +356,7 @@ func (q *targetQueue) drop(reason string, from lane) (n int) {
 			a := next.Value.(*goalState)
 			next = next.Next()
 			w := a.target()
-			if from != reducing && w.within.time != 0 && market.StampOf(q.run.Now) < w.deadline(q.run.Config.Calendars[a.key.instrument]) {
+			if from != reducing && w.within.time != 0 && market.StampOf(q.run.Now) < w.deadline(q.run.Config.Calendars[a.key.Instrument]) {
 				continue
 			}
 			n++

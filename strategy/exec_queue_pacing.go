@@ -7,6 +7,7 @@ import (
 
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/request"
 )
 
 // This file decides when the next queued target gets its turn.
@@ -23,13 +24,12 @@ const (
 	// slowSalesTimeout applies while the order of a sale is open. Fills at an open can take minutes.
 	slowSalesTimeout = 3 * time.Minute
 	// stallTimeout, plus the repeat window, is how long the queue outlasts its last progress. For
-	// standing targets on a live node it is entryTime.
+	// standing targets on a live node it is EntryTime.
 	stallTimeout = 20 * time.Second
 )
 
 // Reasons for which the queue waits, besides the codes of the limits.
 const (
-	heldSales   = "sales"
 	heldAnswers = "answers"
 	heldCash    = "cash" // the cash is unknown
 )
@@ -67,7 +67,7 @@ func (q *targetQueue) obstacle(a *goalState) (why string, passes bool) {
 func (q *targetQueue) fundingObstacle(a *goalState) string {
 	for earlier := range a.pace.lane {
 		if q.awaitsLane(a, earlier) {
-			return heldSales
+			return request.HeldSales
 		}
 	}
 	if !q.budget.bounds(a) {
@@ -77,7 +77,7 @@ func (q *targetQueue) fundingObstacle(a *goalState) string {
 	case err != nil:
 		return heldCash
 	case most < need && q.budget.hasReserved() && q.inFlight() > 0 && q.awaitsLane(a, buying):
-		return heldSales // the open purchases may cost less than their limits
+		return request.HeldSales // the open purchases may cost less than their limits
 	}
 	return ""
 }
@@ -121,7 +121,7 @@ func (q *targetQueue) throttles(a *goalState) (risk.Throttles, bool) {
 	if !q.large && !retries || q.limits.Throttles == nil {
 		return risk.Throttles{}, false
 	}
-	t, ok := q.limits.Throttles(a.key.instrument, q.run.Instant)
+	t, ok := q.limits.Throttles(a.key.Instrument, q.run.Instant)
 	none := risk.Throttle{Limit: math.MaxInt32}
 	if a.pace.lane == reducing && a.stands() && q.run.RetriesRejections() { // see risk.Intent.Paced
 		t.Rejects = none
@@ -183,13 +183,13 @@ func (q *targetQueue) waitFor(why string, passes bool) error {
 	timeout, poll := stallTimeout, queuePoll
 	from := reducing
 	if q.run.WaitsOutOutages() { // reductions stay
-		timeout = entryTime
-		poll = min(max(queuePoll, stalled/64), reviewEvery)
+		timeout = request.EntryTime
+		poll = min(max(queuePoll, stalled/64), request.ReviewEvery)
 		from = shorting
 	}
 	left := timeout + q.limits.RepeatWindow - stalled
 	switch {
-	case why == heldSales: // awaitsLane has set the timer
+	case why == request.HeldSales: // awaitsLane has set the timer
 		return nil
 	case why == string(risk.CodeRepeatReject) && underway == 0 && q.rejects > directTargets && from == reducing: // the venue rejects everything
 	case !passes && awaitsRow:
@@ -209,16 +209,16 @@ func (q *targetQueue) waitFor(why string, passes bool) error {
 		return nil
 	}
 	q.run.Log.Warn("queued targets were dropped because they made no progress", "targets", n, "reason", why)
-	q.report.held(why)
+	q.report.Held(why)
 	q.beginEvent()
 	return q.exec.settle()
 }
 
 // reportWait counts each limit that holds up the queue once.
 func (q *targetQueue) reportWait(why string) {
-	if why == heldSales || why == heldAnswers || why == heldCash || slices.Contains(q.reported, why) {
+	if why == request.HeldSales || why == heldAnswers || why == heldCash || slices.Contains(q.reported, why) {
 		return
 	}
 	q.reported = append(q.reported, why)
-	q.report.held(why)
+	q.report.Held(why)
 }

@@ -4,6 +4,7 @@ import (
 	"container/list"
 
 	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/strategy/internal/request"
 	"github.com/failshut/failshut/strategy/internal/signed"
 )
 
@@ -66,7 +67,7 @@ func (q *targetQueue) track(a *goalState) {
 		return
 	}
 	// A turn lasts for one step, unless the order has to wait for the cancel of another.
-	if p.access == hasTurn && (a.hasOrder() || a.target().held != heldClosing) {
+	if p.access == hasTurn && (a.hasOrder() || a.target().held != request.HeldClosing) {
 		p.access = needsTurn
 	}
 	from, to := p.phase, q.phaseOf(a)
@@ -104,7 +105,7 @@ func (q *targetQueue) phaseOf(a *goalState) phase {
 	switch {
 	case !a.pace.paced(), !a.hasOrder() && !w.active:
 		return unpaced
-	case !a.hasOrder() && w.held == heldQueued:
+	case !a.hasOrder() && w.held == request.HeldQueued:
 		return queued
 	case q.awaitsUnknown(a):
 		return doubtful
@@ -120,14 +121,14 @@ func (q *targetQueue) phaseOf(a *goalState) phase {
 
 func (q *targetQueue) awaitsUnknown(a *goalState) bool {
 	if !a.hasOrder() {
-		return a.target().held == heldUnknown && q.run.ExitsBesideUnknown()
+		return a.target().held == request.HeldUnknown && q.run.ExitsBesideUnknown()
 	}
 	o := orderOf(q.run, a)
 	return o != nil && q.run.InDoubt(o)
 }
 
 func (q *targetQueue) laneOf(a *goalState) lane {
-	switch held, side := q.run.Blotter.Position(a.key.instrument), signed.Side(needOf(q.run, a)); {
+	switch held, side := q.run.Blotter.Position(a.key.Instrument), signed.Side(needOf(q.run, a)); {
 	case held != 0 && side != signed.Side(held):
 		return reducing
 	case side == market.Sell:
@@ -206,7 +207,7 @@ func (q *targetQueue) endSale() {
 	case q.run.OnHistory():
 		q.exec.reviewAll(0)
 	default:
-		q.exec.reviewAll(firstReview)
+		q.exec.reviewAll(request.FirstReview)
 	}
 }
 

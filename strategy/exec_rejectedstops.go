@@ -40,7 +40,7 @@ func (r *rejectedStops) take(match func(rejectedStop) bool) (taken []rejectedSto
 func (x *exec) trackRejectedStop(e *orders.Event) {
 	s := rejectedStop{e.Instrument, e.Cause}
 	x.rejectedStops.take(func(other rejectedStop) bool { return other == s })
-	if e.Status != orders.StatusRejected || !x.run.CommitsState() || !x.run.OrdersAwaitOpen() || x.brackets.placed(e) {
+	if e.Status != orders.StatusRejected || !x.run.CommitsState() || !x.run.OrdersAwaitOpen() || x.brackets.Placed(e) {
 		return
 	}
 	x.rejectedStops.add(s)

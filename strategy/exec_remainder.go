@@ -25,7 +25,7 @@ func (x *exec) parkRemainder(a *goalState) {
 	if !w.stands || !x.run.NetsFees() || x.run.OnHistory() || position == 0 || signed.Side(w.left) == signed.Side(position) {
 		return
 	}
-	c, rest := x.run.Contract(a.key.instrument), signed.Abs(w.left)
+	c, rest := x.run.Contract(a.key.Instrument), signed.Abs(w.left)
 	if rest <= signed.Abs(position) && c.ToLot(rest) >= max(1, c.MinQty) {
 		w.parked = true
 		x.review(a, recheckEvery)

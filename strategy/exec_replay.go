@@ -20,7 +20,7 @@ import (
 
 // maxExitDelay is how long loaded bars wait for exits. The bars may cause other exits, so one that
 // stays blocked must not withhold them.
-const maxExitDelay = int64(gateWait)
+const maxExitDelay = int64(run.GateWait)
 
 // loadedBars keeps the result of a load, which its source returns only once, while exits go first.
 // The zero value is empty.
@@ -55,9 +55,4 @@ func (x *exec) exitsGoFirst(l *loadedBars) bool {
 }
 
 // delaysReplay reports whether the replay of past data has to wait for a stop order.
-func (x *exec) delaysReplay() bool { return x.brackets.delaysReplay() }
-
-// holdsOrderEvents reports whether a live run is replaying past data.
-func holdsOrderEvents(s *run.State) bool {
-	return s.Startup.ReplaysPast() && s.KeepsExits() && !s.OnHistory()
-}
+func (x *exec) delaysReplay() bool { return x.brackets.DelaysReplay() }

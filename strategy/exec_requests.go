@@ -13,98 +13,70 @@ import (
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy/internal/blotter"
 	"github.com/failshut/failshut/strategy/internal/orderkey"
+	"github.com/failshut/failshut/strategy/internal/request"
 	"github.com/failshut/failshut/strategy/internal/run"
 )
 
-// maxEffects is the maximum number of orders that one handler call may request.
-const maxEffects = 64
-
-type effect struct {
-	intent     risk.Intent
-	decision   risk.Cause
-	beside     bool
-	ofBracket  bool
-	attributed bool
-	bounded    bool       // the runtime has set intent.Bounds
-	waited     bool       // for the open
-	oneAttempt bool       // the strategy has chosen IOC or FOK
-	exit       market.Qty // the part of a plain order that reduces the position; see exitPart
-	goal       *goalState // the goal that requested it; nil for Place
-
-	exits     orders.Exits // levels of a bracket's entry
-	after     risk.Cause   // the order that the venue must accept first, or zero
-	badOption string       // a PlaceOption that has an invalid value
-}
-
-// amends reports whether e replaces an order.
-func (e *effect) amends() bool {
-	a := &e.intent.Amends
-	return a.Order != "" || a.Done != 0 || a.Least != 0 || a.Price != 0 || !orderkey.IsZero(a.Of)
-}
-
-// amended returns the order that e replaces, or the zero Decision.
-func (e *effect) amended() risk.Cause { return e.intent.Amends.Of }
-
 // place implements Context.Place.
-func (x *exec) place(in *risk.Intent, o *placeOptions) risk.Cause {
-	e := effect{intent: *in, decision: x.run.NextKey(), beside: o.beside, exits: o.exits, after: o.after, badOption: o.bad}
-	tif := cmp.Or(o.tif, in.TIF)
-	e.oneAttempt = tif == market.IOC || tif == market.FOK
-	o.apply(&e.intent)
-	x.identify(&e.intent.Amends)
+func (x *exec) place(in *risk.Intent, o *request.Options) risk.Cause {
+	e := request.Order{Intent: *in, Key: x.run.NextKey(), Beside: o.Beside, Exits: o.Exits, After: o.After, BadOption: o.Bad}
+	tif := cmp.Or(o.Tif, in.TIF)
+	e.OneAttempt = tif == market.IOC || tif == market.FOK
+	o.Apply(&e.Intent)
+	x.identify(&e.Intent.Amends)
 	x.run.WarnIfUnscaled(in.Instrument, in.Qty)
-	if o.once != "" {
+	if o.Once != "" {
 		if x.cfg.Horizon {
-			x.refuse(e, reasonNoMemory)
-			return e.decision
+			x.refuse(e, request.ReasonNoMemory)
+			return e.Key
 		}
-		e.decision = orderkey.Once(o.once)
+		e.Key = orderkey.Once(o.Once)
 		if x.repeatsExit(&e) {
 			x.countRepeat()
-			return e.decision
+			return e.Key
 		}
 	}
-	if x.run.BoundsLateEntries() && !e.amends() {
-		x.noteRequest(in.Instrument, in.Side, !isImmediate(&e))
+	if x.run.BoundsLateEntries() && !e.Amends() {
+		x.noteRequest(in.Instrument, in.Side, !request.IsImmediate(&e))
 		x.noteOrderLeg(&e)
 	}
 	x.request(&e)
-	return e.decision
+	return e.Key
 }
 
 // request validates an order request and buffers it until the handler returns.
-func (x *exec) request(e *effect) {
+func (x *exec) request(e *request.Order) {
 	if x.run.Startup.CatchingUp() && !x.carryOrder(e) {
 		return
 	}
-	e.exit = x.exitPart(e)
+	e.Exit = x.exitPart(e)
 	waits := x.opening.takes(e) && !x.isSpent(e)
-	floods := len(x.effects)+x.opening.addedNow() >= maxEffects || waits && !x.opening.hasRoom(e.intent.Instrument)
+	floods := len(x.effects)+x.opening.addedNow() >= request.MaxPerCall || waits && !x.opening.hasRoom(e.Intent.Instrument)
 	switch missing, badField := missingField(e), x.fieldRefusal(e, waits); {
 	case x.run.Warming():
 		if x.run.Source != run.SourceMissed || !x.noteMissedOrder(e) {
-			x.refuse(*e, reasonWarmingUp)
+			x.refuse(*e, request.ReasonWarmingUp)
 		}
 	case x.run.Stopping:
-		x.refuse(*e, reasonStopping)
+		x.refuse(*e, request.ReasonStopping)
 	case !x.run.Startup.Ready():
-		x.refuse(*e, reasonNotReady)
-	case floods && e.exit == 0:
+		x.refuse(*e, request.ReasonNotReady)
+	case floods && e.Exit == 0:
 		x.refuseFlood(e)
 	case missing != "":
 		if x.run.FirstWarning(missing) {
-			x.run.Log.Warn("order refused: a field is missing or invalid", "reason", reasonBadIntent, "field", missing)
+			x.run.Log.Warn("order refused: a field is missing or invalid", "reason", request.ReasonBadIntent, "field", missing)
 		}
-		x.refuse(*e, reasonBadIntent)
+		x.refuse(*e, request.ReasonBadIntent)
 	case badField != "":
 		x.refuse(*e, badField)
 	case x.run.BarsOverdueIn(x.instrumentFor(e)) && x.addsRisk(e):
-		x.refuse(*e, reasonWarmingUp)
+		x.refuse(*e, request.ReasonWarmingUp)
 	case !x.admitLate(e):
-		x.refuse(*e, endedLate)
-	case e.goal == nil && x.interferes(e), x.run.Startup.CatchingUp() && x.downtime.blocks(e):
-		x.refuse(*e, reasonMixed)
-	case e.exit > 0 && x.refusesLift(e) != "":
+		x.refuse(*e, request.EndedLate)
+	case e.Goal == nil && x.interferes(e), x.run.Startup.CatchingUp() && x.downtime.blocks(e):
+		x.refuse(*e, request.ReasonMixed)
+	case e.Exit > 0 && x.refusesLift(e) != "":
 		x.refuse(*e, x.refusesLift(e))
 	case floods: // an exit then waits, so it has to pass the checks above
 		x.finishTarget(e)
@@ -112,46 +84,46 @@ func (x *exec) request(e *effect) {
 	case waits:
 		x.finishTarget(e)
 		x.opening.add(e)
-	case !orderkey.IsZero(e.after):
+	case !orderkey.IsZero(e.After):
 		x.awaitFirstLeg(*e)
-	case e.amends() && x.opening.waiting(e.amended()) != nil:
+	case e.Amends() && x.opening.waiting(e.Amended()) != nil:
 		x.opening.amend(e)
 	default:
 		x.supersede(e)
-		e.intent.Paced = e.intent.Paced || x.keepsPassedStop(e)
+		e.Intent.Paced = e.Intent.Paced || x.keepsPassedStop(e)
 		x.followExit(e)
 		x.buffer(e)
 	}
 }
 
-func (x *exec) refuseFlood(e *effect) {
-	if x.run.FirstWarning(reasonFlood) {
+func (x *exec) refuseFlood(e *request.Order) {
+	if x.run.FirstWarning(request.ReasonFlood) {
 		x.run.Log.Warn("order refused: one handler call may place at most 64 orders; use Target or Rebalance, which queue theirs, "+
-			"or spread the orders over timers", "reason", reasonFlood)
+			"or spread the orders over timers", "reason", request.ReasonFlood)
 	}
-	x.refuse(*e, reasonFlood)
+	x.refuse(*e, request.ReasonFlood)
 }
 
 // supersede ends what the order e takes the place of, unless it is a stop: the target in its instrument,
 // and the orders on its side that have waited for the open.
-func (x *exec) supersede(e *effect) {
+func (x *exec) supersede(e *request.Order) {
 	if x.finishTarget(e) {
 		x.opening.yieldToOrder(e)
 	}
 }
 
 // finishTarget is the first part of supersede, and reports whether e is such an order.
-func (x *exec) finishTarget(e *effect) bool {
-	plain := e.goal == nil && !e.amends() && e.intent.Type != market.Stop && !x.isSpent(e)
+func (x *exec) finishTarget(e *request.Order) bool {
+	plain := e.Goal == nil && !e.Amends() && e.Intent.Type != market.Stop && !x.isSpent(e)
 	if plain {
-		x.clearMet(e.intent.Instrument)
-		x.finish(e.intent.Instrument, endedByOrder)
+		x.clearMet(e.Intent.Instrument)
+		x.finish(e.Intent.Instrument, request.EndedByOrder)
 	}
 	return plain
 }
 
 // buffer keeps a valid request for the next flush.
-func (x *exec) buffer(e *effect) {
+func (x *exec) buffer(e *request.Order) {
 	x.effects = slices.Grow(x.effects, 1)[:len(x.effects)+1] // append would copy it twice
 	last := &x.effects[len(x.effects)-1]
 	*last = *e
@@ -161,20 +133,20 @@ func (x *exec) buffer(e *effect) {
 
 // addsRisk reports whether e, unless it is a target's, does more than reduce the position. It cuts a stop
 // order to the position, because the handler may have counted on a refused addition.
-func (x *exec) addsRisk(e *effect) bool {
-	in := &e.intent
+func (x *exec) addsRisk(e *request.Order) bool {
+	in := &e.Intent
 	room := x.run.Blotter.Position(in.Instrument) * market.Qty(-in.Side.Sign())
-	switch w := x.run.Blotter.Order(e.amended()); {
-	case e.goal != nil && e.goal.key.side == 0:
+	switch w := x.run.Blotter.Order(e.Amended()); {
+	case e.Goal != nil && requesterOf(e).key.Side == 0:
 		return false
-	case e.amends():
+	case e.Amends():
 		return w != nil && in.Qty > max(w.Qty, room)
 	case in.Type == market.Stop && room > 0:
 		in.Qty = min(in.Qty, room)
 		return false
 	}
 	for n := range x.effects {
-		if o := &x.effects[n].intent; o.Instrument == in.Instrument && o.Side == in.Side && o.Type != market.Stop {
+		if o := &x.effects[n].Intent; o.Instrument == in.Instrument && o.Side == in.Side && o.Type != market.Stop {
 			room -= o.Qty
 		}
 	}
@@ -182,36 +154,36 @@ func (x *exec) addsRisk(e *effect) bool {
 }
 
 // interferes reports whether a request of the user touches what a goal or a bracket manages.
-func (x *exec) interferes(e *effect) bool {
-	if e.amends() {
-		return x.managed(e.amended())
+func (x *exec) interferes(e *request.Order) bool {
+	if e.Amends() {
+		return x.managed(e.Amended())
 	}
-	i, side := e.intent.Instrument, e.intent.Side
-	return !e.beside && (x.goalHasOrder(i, side) || x.brackets.hasExits(i, side))
+	i, side := e.Intent.Instrument, e.Intent.Side
+	return !e.Beside && (x.goalHasOrder(i, side) || x.brackets.HasExits(i, side))
 }
 
 // goalHasOrder reports whether Target or Rest has a working or pending order on side.
 func (x *exec) goalHasOrder(i market.Instrument, side market.Side) bool {
-	return x.otherGoalHasOrder(&goalState{key: goalKey{instrument: i}}, side)
+	return x.otherGoalHasOrder(&goalState{key: request.GoalKey{Instrument: i}}, side)
 }
 
 // flush submits the stop orders that brackets have lost, the buffered requests, and then the orders
 // of the brackets that are due for a review.
 func (x *exec) flush() {
-	x.pairs.endCall()
+	x.pairs.EndCall()
 	x.queue.endCall()
 	x.opening.endCall()
 	x.sendFirstOrders()
-	if x.brackets.hasLost() && len(x.effects) > 0 {
+	if x.brackets.HasLost() && len(x.effects) > 0 {
 		others := x.effects
 		x.effects = nil
-		x.brackets.restoreLost()
+		x.brackets.RestoreLost()
 		x.effects = append(x.effects, others...)
 	}
 	x.submitAll()
 	x.sendLevels()
-	for x.brackets.hasDue() && x.run.Startup.Ready() {
-		x.brackets.advanceDue()
+	for x.brackets.HasDue() && x.run.Startup.Ready() {
+		x.brackets.AdvanceDue()
 		x.submitAll()
 	}
 }
@@ -229,53 +201,53 @@ func (x *exec) submitAll() {
 			x.refuse(effects[n], reasonOf(err))
 		}
 	}
-	x.report.decided(len(effects))
+	x.report.Decided(len(effects))
 	x.spare = effects[:0]
 }
 
 // submit passes one request to the order manager and records it in the blotter.
-func (x *exec) submit(e *effect) error {
+func (x *exec) submit(e *request.Order) error {
 	to := x.run.Route(x.instrumentFor(e))
-	in := e.intent
-	x.complete(&in, e.decision, to.Account)
-	if x.run.Startup.CatchingUp() && x.keyState(e.decision) == keyFree { // a repeat sells nothing
+	in := e.Intent
+	x.complete(&in, e.Key, to.Account)
+	if x.run.Startup.CatchingUp() && x.keyState(e.Key) == keyFree { // a repeat sells nothing
 		x.downtime.noteOrder(e, &in)
 	}
 	if x.run.CommitsState() {
 		x.noteOrder(e)
 	}
-	if e.amends() {
+	if e.Amends() {
 		err := to.Desk.Place(in)
-		if w := x.run.Blotter.Order(e.amended()); w != nil && err == nil {
+		if w := x.run.Blotter.Order(e.Amended()); w != nil && err == nil {
 			w.Replacing++
 			x.run.NoteSubmitted(w.Decision)
 		}
 		return err
 	}
-	if e.exits != (orders.Exits{}) {
-		if err := x.brackets.open(e); err != nil {
+	if e.Exits != (orders.Exits{}) {
+		if err := x.brackets.Open(e); err != nil {
 			return err
 		}
 	}
 	in.LiftStops = in.LiftStops || x.liftsStops(e)
-	if e.goal != nil {
-		e.goal.sentAt = x.run.Instant
-		e.goal.lifts, in.Trim = in.LiftStops, e.goal.pace.weighted && in.TIF == market.IOC && !in.ReduceOnly
+	if e.Goal != nil {
+		requesterOf(e).sentAt = x.run.Instant
+		requesterOf(e).lifts, in.Trim = in.LiftStops, requesterOf(e).pace.weighted && in.TIF == market.IOC && !in.ReduceOnly
 	}
-	in.Paced = in.Paced || in.ReduceOnly && e.goal != nil && e.goal.stands() && x.run.RetriesRejections()
-	x.run.NoteSubmitted(e.decision)
+	in.Paced = in.Paced || in.ReduceOnly && e.Goal != nil && requesterOf(e).stands() && x.run.RetriesRejections()
+	x.run.NoteSubmitted(e.Key)
 	added := x.run.Blotter.Add(blotter.Working{
-		Decision: e.decision, Instrument: in.Instrument, Side: in.Side, Qty: in.Qty, Leaves: in.Qty, Price: in.Price, StopPrice: in.StopPrice,
+		Decision: e.Key, Instrument: in.Instrument, Side: in.Side, Qty: in.Qty, Leaves: in.Qty, Price: in.Price, StopPrice: in.StopPrice,
 	})
 	in.Repeat = !added && x.run.ReusesUnsentKeys()
-	if added && x.exitsBesideBrackets(e) && x.brackets.makeWay(in.Instrument) {
+	if added && x.exitsBesideBrackets(e) && x.brackets.MakeWay(in.Instrument) {
 		in.LiftStops = true // so the order manager waits for those cancels
 		in.ReduceOnly = true
 	}
 	x.shell.submitting(in.Cause)
 	err := x.placeWhenPriced(to.Desk, e, &in)
 	if err != nil && added {
-		x.run.Blotter.Remove(e.decision)
+		x.run.Blotter.Remove(e.Key)
 	}
 	if err != nil {
 		return err
@@ -298,25 +270,25 @@ func (x *exec) complete(in *risk.Intent, d risk.Cause, account market.Account) {
 }
 
 // refuse rejects a request locally.
-func (x *exec) refuse(e effect, reason string) {
-	delete(x.secondLegs, e.decision)
+func (x *exec) refuse(e request.Order, reason string) {
+	delete(x.secondLegs, e.Key)
 	if x.run.Startup.Rebuilding() {
-		x.events.addRepeated(&e, reason)
+		x.events.AddRepeated(&e, reason)
 		return
 	}
-	if e.waited && x.opening.refused(&e, reason) {
+	if e.Waited && x.opening.refused(&e, reason) {
 		return
 	}
-	if e.exit > 0 && x.run.FollowsExits() && x.refuseExit(&e, reason) {
-		x.brackets.refused(e.intent.Instrument, e.decision, reason)
+	if e.Exit > 0 && x.run.FollowsExits() && x.refuseExit(&e, reason) {
+		x.brackets.Refused(e.Intent.Instrument, e.Key, reason)
 		return
 	}
-	x.countRefusal(e.intent.Instrument, reason)
-	x.pairs.noteEnd(e.intent.Instrument, e.decision, reason, "")
-	if reason == endedLate && e.goal == nil {
-		x.report.recordLapse(e.intent.Instrument, e.intent.Side, e.intent.Qty, reason)
+	x.countRefusal(e.Intent.Instrument, reason)
+	x.pairs.NoteEnd(e.Intent.Instrument, e.Key, reason, "")
+	if reason == request.EndedLate && e.Goal == nil {
+		x.report.RecordLapse(e.Intent.Instrument, e.Intent.Side, e.Intent.Qty, reason)
 	}
-	if a := e.goal; a != nil && a.order == e.decision {
+	if a := requesterOf(&e); a != nil && a.order == e.Key {
 		withdrawn := a.releaseOrder()
 		switch {
 		case x.requeue(a, reason):
@@ -327,33 +299,33 @@ func (x *exec) refuse(e effect, reason string) {
 			x.track(a)
 		}
 	}
-	x.brackets.refused(e.intent.Instrument, e.decision, reason)
-	if e.amends() && reason != reasonMixed {
-		x.replaceEnded(e.intent.Instrument, e.amended(), orders.EventRefused)
+	x.brackets.Refused(e.Intent.Instrument, e.Key, reason)
+	if e.Amends() && reason != request.ReasonMixed {
+		x.replaceEnded(e.Intent.Instrument, e.Amended(), orders.EventRefused)
 	}
-	x.events.addRefusal(localEvent{
-		Kind: kindRefused, Decision: e.decision, Instrument: e.intent.Instrument, Side: e.intent.Side,
-		Qty: e.intent.Qty, Price: e.intent.Price, Reason: reason,
+	x.events.AddRefusal(request.Event{
+		Kind: request.KindRefused, Key: e.Key, Instrument: e.Intent.Instrument, Side: e.Intent.Side,
+		Qty: e.Intent.Qty, Price: e.Intent.Price, Reason: reason,
 	})
-	x.refuseLegsAfter(e.decision)
+	x.refuseLegsAfter(e.Key)
 }
 
 func (x *exec) countRefusal(i market.Instrument, reason string) {
-	if reason == endedLate && x.run.BoundsLateEntries() {
+	if reason == request.EndedLate && x.run.BoundsLateEntries() {
 		x.countLate(i)
 		return
 	}
 	x.run.Flood.Add(x.run.Instant)
-	x.report.refused(reason)
+	x.report.Refused(reason)
 }
 
 // onRefusalsDue delivers throttled refusals.
-func (x *exec) onRefusalsDue(key refusalKey) error {
-	if !x.events.throttles(key) {
+func (x *exec) onRefusalsDue(key request.RefusalKey) error {
+	if !x.events.Throttles(key) {
 		return nil
 	}
-	return x.shell.handleStep(orderkey.MomentRoot(x.run.Config.Incarnation, orderkey.OfRefusals, key.reason+" "+key.instrument.String(), x.run.Instant), func() {
-		x.events.release(key)
+	return x.shell.handleStep(orderkey.MomentRoot(x.run.Config.Incarnation, orderkey.OfRefusals, key.Reason+" "+key.Instrument.String(), x.run.Instant), func() {
+		x.events.Release(key)
 	})
 }
 
@@ -361,22 +333,22 @@ func (x *exec) onRefusalsDue(key refusalKey) error {
 func reasonOf(err error) string {
 	switch {
 	case errors.Is(err, mailbox.ErrFull):
-		return reasonFull
+		return request.ReasonFull
 	case errors.Is(err, actors.ErrFenced):
-		return reasonFenced
+		return request.ReasonFenced
 	default:
-		return reasonSuspended
+		return request.ReasonSuspended
 	}
 }
 
 // instrumentFor returns the instrument of a request. A replace may leave it to the order.
-func (x *exec) instrumentFor(e *effect) market.Instrument {
-	if e.amends() {
-		if w := x.run.Blotter.Order(e.amended()); w != nil {
+func (x *exec) instrumentFor(e *request.Order) market.Instrument {
+	if e.Amends() {
+		if w := x.run.Blotter.Order(e.Amended()); w != nil {
 			return w.Instrument
 		}
 	}
-	return e.intent.Instrument
+	return e.Intent.Instrument
 }
 
 // warnIfDropped explains a single order that e ends although a backtest would have filled it: one that
@@ -386,7 +358,7 @@ func (x *exec) warnIfDropped(e *orders.Event) {
 		x.run.Log.Warn("an order was cancelled because it did not fill in time, and the venue allows no stop beside it",
 			"instrument", e.Instrument.String(), "reason", e.Reason)
 	}
-	if e.Kind != orders.EventRefused && e.Kind != orders.EventUnsent || x.run.OnHistory() || x.brackets.hasExits(e.Instrument, e.Side) {
+	if e.Kind != orders.EventRefused && e.Kind != orders.EventUnsent || x.run.OnHistory() || x.brackets.HasExits(e.Instrument, e.Side) {
 		return
 	}
 	if _, open := x.run.Config.Calendars[e.Instrument].Trading(x.run.Now); !open && x.run.FirstWarning("closed "+x.run.Now.Format(time.DateOnly)) {

@@ -12,6 +12,8 @@ import (
 	"github.com/failshut/failshut/strategy/internal/blotter"
 	"github.com/failshut/failshut/strategy/internal/coding"
 	"github.com/failshut/failshut/strategy/internal/orderkey"
+	"github.com/failshut/failshut/strategy/internal/pair"
+	"github.com/failshut/failshut/strategy/internal/request"
 	"github.com/failshut/failshut/strategy/internal/run"
 	"github.com/failshut/failshut/strategy/internal/signed"
 )
@@ -23,7 +25,7 @@ func (x *exec) restateStored(a market.CorporateAction) {
 	x.downtime.restate(a)
 	x.opening.restate(a)
 	x.missed.restate(a)
-	x.pairs.restate(a)
+	x.pairs.Restate(a)
 	x.stopMoves.restate(x.run, a)
 }
 
@@ -48,9 +50,9 @@ func (x *exec) noteMissed(i market.Instrument, t missedTarget) {
 
 // noteMissedOrder takes an order of a missed bar, and reports whether it is kept. One that becomes a missed
 // exit takes over the orders that still wait, because it is sent as a target.
-func (x *exec) noteMissedOrder(e *effect) (kept bool) {
+func (x *exec) noteMissedOrder(e *request.Order) (kept bool) {
 	kept = x.downtime.takeOrder(e)
-	if i := e.intent.Instrument; isImmediate(e) && x.downtime.exits(i) && e.intent.Side != signed.Side(x.downtime.held(i)) {
+	if i := e.Intent.Instrument; request.IsImmediate(e) && x.downtime.exits(i) && e.Intent.Side != signed.Side(x.downtime.held(i)) {
 		x.foldExits(e)
 	}
 	return kept
@@ -105,19 +107,19 @@ func (x *exec) restore(missed []blotter.Untold) (refusals []blotter.Untold) {
 	x.budget.restore(r.creditPlan)
 	exitTimes := x.exits.load(x.run)
 	for _, e := range r.unanswered {
-		w := &e.intent
-		if x.opening.waiting(e.decision) != nil {
-			delete(x.secondLegs, e.decision)
+		w := &e.Intent
+		if x.opening.waiting(e.Key) != nil {
+			delete(x.secondLegs, e.Key)
 			continue
 		}
-		if known[e.decision] || x.run.Blotter.Order(e.decision) != nil || x.usedKeys.recovered[e.decision] == "" {
-			x.followStored(e, exitTimes[e.decision], byInstrument[w.Instrument])
+		if known[e.Key] || x.run.Blotter.Order(e.Key) != nil || x.usedKeys.recovered[e.Key] == "" {
+			x.followStored(e, exitTimes[e.Key], byInstrument[w.Instrument])
 		}
-		if known[e.decision] || x.run.Blotter.Order(e.decision) != nil || e.amends() && !lacksReplace(x.run.Blotter.Order(e.amended()), w, byInstrument[w.Instrument]) {
+		if known[e.Key] || x.run.Blotter.Order(e.Key) != nil || e.Amends() && !lacksReplace(x.run.Blotter.Order(e.Amended()), w, byInstrument[w.Instrument]) {
 			continue
 		}
 		net := w.Qty - x.run.FeesIn(w.Instrument).SinceSale // the order manager trims a stop for a fill's gross quantity
-		if !e.amends() && x.run.Blotter.Protects(&blotter.Working{Instrument: w.Instrument, Side: w.Side, Leaves: net, StopPrice: w.StopPrice}) {
+		if !e.Amends() && x.run.Blotter.Protects(&blotter.Working{Instrument: w.Instrument, Side: w.Side, Leaves: net, StopPrice: w.StopPrice}) {
 			x.request(&e)
 			x.flush()
 			continue
@@ -125,7 +127,7 @@ func (x *exec) restore(missed []blotter.Untold) (refusals []blotter.Untold) {
 		x.run.Log.Warn("an order was not sent before the restart, and is reported to the strategy as refused",
 			"instrument", w.Instrument.String(), "side", w.Side.String(), "qty", w.Qty.String(), "reason", orders.ReasonUnsent)
 		refusals = append(refusals, blotter.Untold{Event: orders.Event{
-			Kind: orders.EventRefused, Reason: orders.ReasonUnsent, Cause: e.decision, Of: w.Amends.Of,
+			Kind: orders.EventRefused, Reason: orders.ReasonUnsent, Cause: e.Key, Of: w.Amends.Of,
 			StopPrice: w.StopPrice, Instrument: w.Instrument, Side: w.Side, Qty: w.Qty, Price: w.Price,
 		}})
 		x.exitKeys.onOrder(&refusals[len(refusals)-1].Event)
@@ -136,7 +138,7 @@ func (x *exec) restore(missed []blotter.Untold) (refusals []blotter.Untold) {
 // holdsTarget reports whether a key under commit.Targets is that of a storedTarget.
 func holdsTarget(key string) bool {
 	switch key {
-	case requestsKey, unbalancedKey, sentExitsKey, missedExitsKey, pairsKey:
+	case requestsKey, unbalancedKey, sentExitsKey, missedExitsKey, pair.EntryKey:
 		return false
 	}
 	return !strings.HasPrefix(key, run.OpeningKeys)
@@ -157,12 +159,12 @@ func (x *exec) restoreTarget(i market.Instrument, t *storedTarget, missed []*ord
 	end := t.apply(missed)
 	split := x.downtime.revise(i, t)
 	if !split && t.position != x.run.Blotter.Position(i) {
-		w.final = cmp.Or(w.final, endedAdjusted)
+		w.final = cmp.Or(w.final, request.EndedAdjusted)
 	}
 	if cal := x.run.Config.Calendars[i]; t.rests && !t.cancelling && !w.renews && cal != nil && !x.run.Now.Before(cal.Next(t.placedAt.Time()).Close) {
-		w.final = cmp.Or(w.final, endedExpired)
+		w.final = cmp.Or(w.final, request.EndedExpired)
 	}
-	a := &goalState{key: goalKey{instrument: i}, goal: w, order: t.order, placedAt: t.placedAt}
+	a := &goalState{key: request.GoalKey{Instrument: i}, goal: w, order: t.order, placedAt: t.placedAt}
 	if t.rests {
 		a.orderKind = orderResting
 	}
@@ -244,7 +246,7 @@ func (x *exec) resumeTargets() error {
 	x.shell.beginStep()
 	for _, i := range x.run.Instruments {
 		m, ok := missed[i]
-		o := targetOptions{price: m.price, targetCall: m.call}
+		o := goalOptions{price: m.price, targetCall: m.call}
 		switch {
 		case !ok:
 		case m.weight != 0:
@@ -255,15 +257,15 @@ func (x *exec) resumeTargets() error {
 		}
 	}
 	x.run.EnterOrigin(was)
-	x.pairs.addMissed()
+	x.pairs.AddMissed()
 	err := x.shell.endStep()
 	x.adoptSentOrders(nil) // the missed events may have included an attempt that failed
 	x.opening.resume()
 	x.missed.schedule()
-	x.pairs.resume()
+	x.pairs.Resume()
 	for _, i := range x.run.Instruments {
 		if a := x.goalsOf(i)[0]; a != nil && a.target().active && err == nil {
-			x.review(a, firstReview)
+			x.review(a, request.FirstReview)
 			err = x.advanceGoal(a)
 		}
 	}
@@ -283,6 +285,6 @@ func (x *exec) redoExit(e *orders.Event) error {
 	x.mergeKey(e.Cause)
 	x.shell.beginStep()
 	x.queue.beginBatch()
-	x.target(e.Instrument, to, &targetOptions{})
+	x.target(e.Instrument, to, &goalOptions{})
 	return x.shell.endStep()
 }

@@ -6,10 +6,9 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/internal/retry"
-	"github.com/failshut/failshut/internal/util/reasons"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
-	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/request"
 	"github.com/failshut/failshut/strategy/internal/run"
 	"github.com/failshut/failshut/strategy/internal/signed"
 )
@@ -20,9 +19,8 @@ const (
 	// recordedRejects is the rejection that ends a target in a recording before version 3.
 	recordedRejects = 3
 
-	// Longest delays between attempts, besides retry.Max. A refusal costs the venue nothing.
-	maxRefusalDelay = 2 * time.Second
-	maxHistoryDelay = 365 * 24 * time.Hour // the next price prompts an attempt
+	// maxHistoryDelay replaces retry.Max on history files, where the next price prompts an attempt.
+	maxHistoryDelay = 365 * 24 * time.Hour
 
 	// eagerRetries is how many misses in a row are retried as soon as the quote changes.
 	eagerRetries = 3
@@ -67,13 +65,13 @@ func (w *targetGoal) conclude(e orderEnd, s *situation) (isSetback bool) {
 	}
 	switch {
 	case s.history:
-	case e.aged && w.failure == heldUnfilled && w.misses() == 1 && e.cum == 0: // the attempt gets a current price
+	case e.aged && w.failure == request.HeldUnfilled && w.misses() == 1 && e.cum == 0: // the attempt gets a current price
 		w.resume = 0
-	case s.retriesRejections && (e.status == orders.StatusRejected && w.failure == heldRejected || e.lifted && !e.entry):
+	case s.retriesRejections && (e.status == orders.StatusRejected && w.failure == request.HeldRejected || e.lifted && !e.entry):
 		w.resume = 0
 		return true
 	case e.lifted:
-		w.resume = max(w.resume, s.now+int64(retry.Delay(max(w.failures, 1)+liftFailures, retry.Max)))
+		w.resume = max(w.resume, s.now+int64(retry.Delay(max(w.failures, 1)+request.LiftFailures, retry.Max)))
 		w.eager = false
 	}
 	return false
@@ -86,13 +84,13 @@ func (w *targetGoal) planRetry(e *orderEnd, s *situation) (final string) {
 	unfunded := e.weighted && s.history && e.kind == orders.EventClosed && w.price == 0 && (e.cum > 0 || e.status == orders.StatusRejected)
 	switch {
 	case e.kind == orders.EventRepeated: // another order could double a relative target
-		return endedRepeated
+		return request.EndedRepeated
 	case refused && e.entry && w.noEntry != "":
 		return w.noEntry
-	case (unfunded || e.weighted && refused && isExposure(e.reason)) && (s.selling || e.resold):
+	case (unfunded || e.weighted && refused && request.IsExposure(e.reason)) && (s.selling || e.resold):
 		w.awaitsSales, w.salesEnded, w.started = !e.resold, s.salesEnded, 0
 	case unfunded:
-		return reasonCash
+		return request.ReasonCash
 	case refused && !e.transient:
 		return e.reason
 	case refused, e.kind == orders.EventUnsent, e.reason == string(orders.ReasonAbsent):
@@ -101,17 +99,17 @@ func (w *targetGoal) planRetry(e *orderEnd, s *situation) (final string) {
 		if !s.retriesRejections {
 			w.rejects++
 			if w.rejects == recordedRejects || s.history {
-				return heldRejected
+				return request.HeldRejected
 			}
 		}
-		w.delay(heldRejected, s)
+		w.delay(request.HeldRejected, s)
 	case w.price != 0 && w.renews:
 		w.started = s.wall
-	case w.price != 0 && (e.status != orders.StatusCanceled || s.history || s.market == heldClosed):
-		return endedExpired
+	case w.price != 0 && (e.status != orders.StatusCanceled || s.history || s.market == request.HeldClosed):
+		return request.EndedExpired
 	case w.price != 0: // a failure has cancelled the resting order
 		w.started = s.wall
-		w.delay(heldUnfilled, s)
+		w.delay(request.HeldUnfilled, s)
 	default:
 		w.partial = w.partial || e.entry && e.cum > 0
 		w.delay(whyUnfilled(e.reason), s)
@@ -125,7 +123,7 @@ func whyUnfilled(reason string) string {
 	if reason == string(orders.ReasonWashTrade) { // they must give way to a stop
 		return reason
 	}
-	return heldUnfilled
+	return request.HeldUnfilled
 }
 
 // misses returns how many orders the venue has ended since the last fill.
@@ -144,7 +142,7 @@ func (w *targetGoal) delayUnsent(reason string, s *situation) {
 	if s.retriesRejections {
 		w.unsent++
 	}
-	w.backOff(reason, w.failures, maxRefusalDelay, s)
+	w.backOff(reason, w.failures, request.MaxRefusalDelay, s)
 }
 
 func (w *targetGoal) backOff(reason string, failures int, limit time.Duration, s *situation) {
@@ -155,45 +153,13 @@ func (w *targetGoal) backOff(reason string, failures int, limit time.Duration, s
 	w.failure, w.held, w.liftBy, w.eager, w.offHours = reason, reason, 0, s.history, false
 }
 
-// isTransient reports whether waiting can resolve the refusal of a target's order, or of one that has
-// waited. A cancel that the strategy meant for such an order has already ended it.
-func isTransient(s *run.State, reason string) bool {
-	if !s.KeepsExits() {
-		return wasTransient(reason)
-	}
-	return reasons.OfExit(reason) == reasons.Waits || reason == string(orders.ReasonCancelled)
-}
-
-// wasTransient is isTransient for a recording before version 4. The list must not change.
-func wasTransient(reason string) bool {
-	switch risk.Code(reason) {
-	case risk.CodePermitExpired, risk.CodePhase, risk.CodeCollar, risk.CodeOrderToTrade, risk.CodeReduceOnly, risk.CodeOpenOrders,
-		risk.CodeLiveValue, risk.CodeBreak, reasonFlood, reasonFenced:
-		return true
-	default:
-	}
-	switch orders.Reason(reason) {
-	case orders.ReasonJournal, orders.ReasonGateway, orders.ReasonPermit, orders.ReasonCancelled, orders.ReasonStale, orders.ReasonWashTrade,
-		orders.ReasonReversal, orders.ReasonUnverified, orders.ReasonUnassignedStop, orders.ReasonRaftLog:
-		return true
-	default:
-		return refusalEnd(reason) == endDelayed
-	}
-}
-
-// isExposure reports whether a sale can resolve a refusal.
-func isExposure(reason string) bool {
-	code := risk.Code(reason)
-	return code == risk.CodeNotionalLimit || code == risk.CodeGrossLimit || code == risk.CodeCredit
-}
-
 // orderIsEnding reports whether the order of a has ended or is about to, as a day order is at the close.
 func (x *exec) orderIsEnding(a *goalState) bool {
 	o := orderOf(x.run, a)
 	if o == nil {
-		return !slices.ContainsFunc(x.effects, func(e effect) bool { return e.goal == a })
+		return !slices.ContainsFunc(x.effects, func(e request.Order) bool { return e.Goal == a })
 	}
-	if cal := x.run.Config.Calendars[a.key.instrument]; a.orderKind == orderResting && cal != nil && !x.run.OnHistory() {
+	if cal := x.run.Config.Calendars[a.key.Instrument]; a.orderKind == orderResting && cal != nil && !x.run.OnHistory() {
 		if x.run.Now.Sub(cal.Previous(x.run.Now).Close) < run.ClosingGrace {
 			return true
 		}
@@ -208,7 +174,7 @@ func (x *exec) concludeOrder(a *goalState, e *orders.Event) {
 	lifted := a.lifts || s.exitSide == e.Side
 	isSetback := w.conclude(orderEnd{
 		kind: e.Kind, status: e.Status, reason: string(e.Reason), qty: e.Qty, cum: e.Cum, entry: entry, weighted: entry && a.pace.weighted,
-		transient: isTransient(x.run, string(e.Reason)),
+		transient: request.IsTransient(x.run, string(e.Reason)),
 		aged:      a.lifts, lifted: lifted, resold: w.salesEnded != s.salesEnded && (!x.queue.saleJustEnded() || e.Kind == orders.EventRefused),
 	}, &s)
 	if w.outcome == outcomeMissed {
@@ -217,35 +183,35 @@ func (x *exec) concludeOrder(a *goalState, e *orders.Event) {
 	if !isSetback {
 		return
 	}
-	k := setbackKey{a.key.instrument, e.Side}
+	k := request.SetbackKey{Instrument: a.key.Instrument, Side: e.Side}
 	if !lifted || entry {
-		x.setbacks.failed(k, w.failure, 0, x.run.Instant)
+		x.setbacks.Failed(k, w.failure, 0, x.run.Instant)
 		return
 	}
-	x.setbacks.failed(k, w.failure, liftedSince(e, a.sentAt, x.run.Instant), x.run.Instant)
-	x.brackets.followExit(k)
+	x.setbacks.Failed(k, w.failure, request.LiftedSince(e, a.sentAt, x.run.Instant), x.run.Instant)
+	x.brackets.FollowExit(k)
 }
 
 // retriesEntry reports whether a target of qty would repeat an entry that the venue has rejected. The
 // queue keeps such orders within max_repeat_rejects.
 func (x *exec) retriesEntry(a *goalState, qty market.Qty) bool {
-	if len(x.setbacks.of) == 0 || !x.run.Trading() || !x.run.TargetsStand() {
+	if len(x.setbacks.Of) == 0 || !x.run.Trading() || !x.run.TargetsStand() {
 		return false
 	}
 	held := positionOf(x.run, a)
 	side := signed.Side(qty - held)
-	b := x.setbacks.current(setbackKey{a.key.instrument, side}, x.run.Instant)
+	b := x.setbacks.Current(request.SetbackKey{Instrument: a.key.Instrument, Side: side}, x.run.Instant)
 	return b != nil && b.Failures > 0 && (held == 0 || side == signed.Side(held))
 }
 
 // refuseStanding takes the local refusal of the order e of a standing target. No order can be sent from
 // here, so a review takes the next step.
-func (x *exec) refuseStanding(a *goalState, e *effect, reason string, withdrawn bool) {
+func (x *exec) refuseStanding(a *goalState, e *request.Order, reason string, withdrawn bool) {
 	if !withdrawn {
-		x.concludeOrder(a, &orders.Event{Kind: orders.EventRefused, Reason: orders.Reason(reason), Side: e.intent.Side})
+		x.concludeOrder(a, &orders.Event{Kind: orders.EventRefused, Reason: orders.Reason(reason), Side: e.Intent.Side})
 	}
 	if final := a.target().final; final != "" {
-		x.finish(a.key.instrument, final)
+		x.finish(a.key.Instrument, final)
 	}
 	x.review(a, 0)
 	x.track(a)

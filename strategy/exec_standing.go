@@ -7,37 +7,13 @@ import (
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/market/calendar"
 	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/pair"
+	"github.com/failshut/failshut/strategy/internal/request"
 	"github.com/failshut/failshut/strategy/internal/signed"
 )
 
 // This file holds the rules by which a targetGoal stands until it is reached: what it waits for, and
 // what ends it. docs/guides/targets.md describes them. An entry is an order that adds risk.
-
-// The bounds of an entry without Within.
-const (
-	entryBps  = 50
-	entryTime = 5 * time.Minute
-)
-
-// Reasons for which a standing target waits or ends, besides the codes of refusals.
-const (
-	heldClosed    = "closed"
-	heldAuction   = "auction"
-	heldHalted    = "halted"
-	heldQuiet     = "quiet"    // the quote is too old to trade on
-	heldPrice     = "price"    // the market is beyond the entry's bound
-	heldWorking   = "working"  // its order, or an earlier entry, is open
-	heldUnfilled  = "unfilled" // its order ended before it had filled
-	heldRejected  = "rejected"
-	endedLate     = "late"
-	endedAdjusted = "adjusted"
-	endedByOrder  = "order"
-
-	// The strategy chose these ends, so they alert no operator.
-	endedCancelled = "cancelled"
-	endedExpired   = "expired"
-	endedRepeated  = "repeated"
-)
 
 // targetCall is what the latest call asked of a target, besides the quantity and the price.
 type targetCall struct {
@@ -102,18 +78,18 @@ type standing struct {
 type conditions struct {
 	wall              market.Timestamp
 	calendar          *calendar.Calendar
-	history           bool                      // see State.OnHistory
-	market            string                    // heldClosed, heldAuction, heldHalted, heldQuiet or ""
-	overnight         bool                      // the quote is from before the open; heartbeats can keep it current
-	allowed           risk.Mode                 // by the kill switches and operators since the latest call
-	ban               string                    // why that is not OPEN
-	selling           bool                      // the queue has sales that have not ended
-	salesEnded        uint64                    // changes when one of them ends
-	retriesRejections bool                      // see State
-	setbacks          [market.Sell + 1]*setback // by side; nil if there is none
-	saleClosedAt      int64                     // when a sale was last seen to wait for a closed market
-	exitsOnly         bool                      // the strategy waits for past bars
-	pair              pairPhase                 // of the pair that its entry belongs to
+	history           bool                              // see State.OnHistory
+	market            string                            // HeldClosed, HeldAuction, HeldHalted, HeldQuiet or ""
+	overnight         bool                              // the quote is from before the open; heartbeats can keep it current
+	allowed           risk.Mode                         // by the kill switches and operators since the latest call
+	ban               string                            // why that is not OPEN
+	selling           bool                              // the queue has sales that have not ended
+	salesEnded        uint64                            // changes when one of them ends
+	retriesRejections bool                              // see State
+	setbacks          [market.Sell + 1]*request.Setback // by side; nil if there is none
+	saleClosedAt      int64                             // when a sale was last seen to wait for a closed market
+	exitsOnly         bool                              // the strategy waits for past bars
+	pair              pair.Phase                        // of the pair that its entry belongs to
 }
 
 // called starts the bounds of the entry again, because a repeated call is a new request.
@@ -140,7 +116,7 @@ func (w *standing) called(s *situation) {
 	case w.noShort:
 		w.noEntry = reasonNoShort
 	case w.late:
-		w.noEntry = endedLate
+		w.noEntry = request.EndedLate
 	default:
 		w.noEntry = ""
 	}
@@ -157,32 +133,11 @@ func (w *standing) deadline(cal *calendar.Calendar) market.Timestamp {
 	if w.started == 0 {
 		return 0
 	}
-	return market.StampOf(afterOpenTime(cal, w.started.Time(), cmp.Or(w.within.time, entryTime)))
+	return market.StampOf(request.AfterOpenTime(cal, w.started.Time(), cmp.Or(w.within.time, request.EntryTime)))
 }
 
 func (w *standing) overdue(s *situation) bool {
-	return w.started != 0 && time.Duration(s.wall-w.started) >= cmp.Or(w.within.time, entryTime) && s.wall >= w.deadline(s.calendar)
-}
-
-// afterOpenTime returns when the market has been open for d since from.
-func afterOpenTime(cal *calendar.Calendar, from time.Time, d time.Duration) time.Time {
-	for cal != nil {
-		s := cal.Next(from)
-		open, end := s.Open, s.Close
-		if from.Before(s.BreakStart) {
-			end = s.BreakStart
-		} else if !s.BreakEnd.IsZero() {
-			open = s.BreakEnd
-		}
-		if from.Before(open) {
-			from = open
-		}
-		if d < end.Sub(from) {
-			break
-		}
-		from, d = end, d-end.Sub(from)
-	}
-	return from.Add(d)
+	return w.started != 0 && time.Duration(s.wall-w.started) >= cmp.Or(w.within.time, request.EntryTime) && s.wall >= w.deadline(s.calendar)
 }
 
 // observe notes the conditions that outlast their cause.
@@ -194,16 +149,16 @@ func (w *targetGoal) observe(s *situation) {
 	default:
 		w.final = cmp.Or(w.final, s.ban)
 	}
-	if s.market == heldClosed {
+	if s.market == request.HeldClosed {
 		w.reopens, w.offHours = true, false
 	}
 	switch {
-	case w.within.time != 0 && s.market == heldClosed && (w.anchor.bid == 0 || w.anchor.ask == 0): // a gap could not be measured
-		w.noEntry = reasonUnknownPrice
+	case w.within.time != 0 && s.market == request.HeldClosed && (w.anchor.bid == 0 || w.anchor.ask == 0): // a gap could not be measured
+		w.noEntry = request.ReasonUnknownPrice
 	case w.within.time != 0 || w.asksGate(s):
-	case s.market == heldHalted:
-		w.noEntry = heldHalted
-	case s.market == heldClosed:
+	case s.market == request.HeldHalted:
+		w.noEntry = request.HeldHalted
+	case s.market == request.HeldClosed:
 		w.priceBound = priceBound{}
 		w.mark = 0
 	}
@@ -229,10 +184,10 @@ func (w *targetGoal) endReason(entry bool, waits string, s *situation) string {
 	case w.noEntry == s.ban && w.progress == sentNothing && s.now == w.requested: // the gate refuses it, and records why
 	case w.noEntry != "":
 		return w.noEntry
-	case w.overdue(s) && waits == heldPrice && w.switches && w.mark != 0 && w.within.time == 0:
-		return endedLate // a late Rebalance has sold, so this must page
+	case w.overdue(s) && waits == request.HeldPrice && w.switches && w.mark != 0 && w.within.time == 0:
+		return request.EndedLate // a late Rebalance has sold, so this must page
 	case w.overdue(s):
-		return cmp.Or(waits, heldUnfilled)
+		return cmp.Or(waits, request.HeldUnfilled)
 	}
 	return ""
 }
@@ -241,7 +196,7 @@ func (w *targetGoal) endReason(entry bool, waits string, s *situation) string {
 func (w *targetGoal) watch(s *situation) move {
 	w.observe(s)
 	o := s.order
-	if w.price != 0 || o.closing || s.history || w.final == endedByOrder || s.now < w.resume {
+	if w.price != 0 || o.closing || s.history || w.final == request.EndedByOrder || s.now < w.resume {
 		return move{kind: nothing}
 	}
 	entry := s.position == 0 || signed.Side(s.position) == o.side
@@ -249,7 +204,7 @@ func (w *targetGoal) watch(s *situation) move {
 	if w.final == "" && (w.exited == 0 || w.exited == o.side) {
 		return move{kind: nothing}
 	}
-	w.resume = s.now + int64(maxRefusalDelay) // in case the cancel fails
+	w.resume = s.now + int64(request.MaxRefusalDelay) // in case the cancel fails
 	return move{kind: cancelIt}
 }
 
@@ -260,31 +215,31 @@ func (w *targetGoal) obstacle(m *move, s *situation) (_ move, blocked bool) {
 	if why := w.endReason(entry, w.held, s); why != "" {
 		return w.abandon(why, s), true
 	}
-	if w.held == heldClosing && w.liftBy != 0 && s.now >= w.liftBy {
-		w.delay(heldClosing+" timeout", s) // so that the stops return
+	if w.held == request.HeldClosing && w.liftBy != 0 && s.now >= w.liftBy {
+		w.delay(request.HeldClosing+" timeout", s) // so that the stops return
 	}
 	switch {
 	case s.market != "" && !w.asksGate(s):
 		return w.pause(s.market, s), true
 	case w.awaitsSales && w.funded == 0:
-		return w.pause(heldSales, s), true
-	case s.holdReason == heldGate, s.holdReason == heldUnknown:
+		return w.pause(request.HeldSales, s), true
+	case s.holdReason == request.HeldGate, s.holdReason == request.HeldUnknown:
 		return w.pause(s.holdReason, s), true
 	case entry && s.exitsOnly:
-		return w.pause(reasonWarmingUp, s), true
-	case s.now < s.setbacks[m.side].until():
+		return w.pause(request.ReasonWarmingUp, s), true
+	case s.now < s.setbacks[m.side].BlockedUntil():
 		w.awaitSetback(s.setbacks[m.side])
 		return move{kind: backOff}, true
 	case s.now < w.resume && (!w.eager || w.sentAt == s.touch):
 		w.held = w.failure
 		return move{kind: backOff}, true
-	case entry && s.holdReason == "" && s.pair == unpaired && w.outrun(s.touch):
-		w.noEntry = endedLate
-		return w.abandon(endedLate, s), true
+	case entry && s.holdReason == "" && s.pair == pair.Unpaired && w.outrun(s.touch):
+		w.noEntry = request.EndedLate
+		return w.abandon(request.EndedLate, s), true
 	case entry && w.price == 0 && s.holdReason == "" && !w.bound(m, s):
-		return w.pause(heldPrice, s), true
-	case entry && s.holdReason == "" && s.pair == pairWaits:
-		return w.pause(heldPair, s), true
+		return w.pause(request.HeldPrice, s), true
+	case entry && s.holdReason == "" && s.pair == pair.Waits:
+		return w.pause(request.HeldPair, s), true
 	}
 	return move{}, false
 }
@@ -295,9 +250,9 @@ func (w *targetGoal) outrun(quote touch) bool {
 }
 
 // awaitSetback makes the target wait for b, which an earlier target or a bracket may have caused.
-func (w *targetGoal) awaitSetback(b *setback) {
-	w.failure = b.reason
-	w.held = b.reason
+func (w *targetGoal) awaitSetback(b *request.Setback) {
+	w.failure = b.Reason
+	w.held = b.Reason
 	w.resume = b.Until
 	w.liftBy = 0
 }
@@ -309,10 +264,10 @@ func (w *targetGoal) pause(reason string, s *situation) move {
 		return holdFor(&w.held, reason)
 	}
 	w.started, w.funded = cmp.Or(w.started, s.wall), 0
-	if w.within.time == 0 && (reason == heldSales || reason == heldQueued && w.progress != sentEntry) {
+	if w.within.time == 0 && (reason == request.HeldSales || reason == request.HeldQueued && w.progress != sentEntry) {
 		w.started = 0
 	}
-	if reason == heldClosing {
+	if reason == request.HeldClosing {
 		w.liftBy = cmp.Or(w.liftBy, s.now+liftTimeout)
 	} else {
 		w.liftBy = 0
@@ -328,30 +283,21 @@ func (t touch) against(side market.Side) market.Price {
 	return t.bid
 }
 
-// beyond returns the price that is worse than p by bps for an order on side, or p on overflow.
-func beyond(p market.Price, side market.Side, bps int64) market.Price {
-	step, _ := max(p, -p).Bps(bps, false)
-	if worse, err := p.Add(step * market.Price(side.Sign())); err == nil {
-		return worse
-	}
-	return p
-}
-
 // bound sets the worst price of the entry m, and reports whether the market is within it.
 func (w *targetGoal) bound(m *move, s *situation) bool {
 	now := s.touch.against(m.side)
 	from := cmp.Or(w.anchor.against(m.side), now)
 	switch {
 	case w.within.time != 0:
-		m.worst = beyond(from, m.side, w.within.bps)
+		m.worst = request.Beyond(from, m.side, w.within.bps)
 	case w.partial && w.first != 0:
 		m.worst = w.first
 	case s.history: // the order fills at the next price, however far that is
 		return true
 	default:
-		m.worst = beyond(from, m.side, entryBps)
+		m.worst = request.Beyond(from, m.side, request.EntryBps)
 	}
-	return atOrPast(m.side, m.worst, now)
+	return request.AtOrPast(m.side, m.worst, now)
 }
 
 // sending records that the order m is about to be sent.
@@ -385,8 +331,8 @@ func (w *targetGoal) awaitSize(s *situation) move {
 	if why := w.endReason(s.position == 0, w.held, s); why != "" {
 		return w.abandon(why, s)
 	}
-	if s.market == heldClosed {
-		return w.pause(heldClosed, s)
+	if s.market == request.HeldClosed {
+		return w.pause(request.HeldClosed, s)
 	}
 	return w.pause(w.unsized, s)
 }

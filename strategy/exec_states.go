@@ -4,6 +4,7 @@ import (
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy/internal/orderkey"
+	"github.com/failshut/failshut/strategy/internal/request"
 	"github.com/failshut/failshut/strategy/internal/signed"
 )
 
@@ -96,13 +97,13 @@ func (w *targetGoal) unpark() {
 // yield ends the target in favour of an exit.
 func (w *targetGoal) yield() move {
 	w.fail(w.outcome.tried())
-	return move{kind: lapse, reason: heldExited}
+	return move{kind: lapse, reason: request.HeldExited}
 }
 
 // abandon ends the target unreached. A repeat that would fail in the same way is then ignored for a
 // moment, so that a strategy which answers each end with a new call cannot spin.
 func (w *targetGoal) abandon(reason string, s *situation) move {
-	withdrawn := reason == endedCancelled || reason == endedByOrder || reason == endedExpired
+	withdrawn := reason == request.EndedCancelled || reason == request.EndedByOrder || reason == request.EndedExpired
 	w.fail(!w.stands || !withdrawn && (w.refused || w.requested == s.now))
 	w.ended = s.now
 	return move{kind: lapse, reason: reason}
@@ -144,9 +145,6 @@ const (
 	orderAdopted           // it was placed before the last restart
 )
 
-// pastOrders is how many ended orders a goal remembers, in case the venue reopens one.
-const pastOrders = 64
-
 func (a *goalState) hasOrder() bool { return a.orderState != orderNone }
 
 // cancelling reports whether the goal itself has asked for the end or the replace of its order.
@@ -158,7 +156,7 @@ func (a *goalState) cancelling() bool {
 func (a *goalState) follow(d risk.Cause, kind orderKind) {
 	if !orderkey.IsZero(a.order) {
 		a.past = append(a.past, a.order)
-		a.past = a.past[max(0, len(a.past)-pastOrders):]
+		a.past = a.past[max(0, len(a.past)-request.PastOrders):]
 	}
 	a.order = d
 	a.orderKind = kind

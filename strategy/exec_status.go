@@ -7,6 +7,7 @@ import (
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/request"
 	"github.com/failshut/failshut/strategy/internal/signed"
 )
 
@@ -19,45 +20,45 @@ const (
 
 // targetReports is what operators have been told of an instrument's targets.
 type targetReports struct {
-	shown   targetStatus // zero unless it is shown as waiting
-	ended   targetStatus // the latest that was unreached
+	shown   request.Status // zero unless it is shown as waiting
+	ended   request.Status // the latest that was unreached
 	endedAt int64
 }
 
-func (x *exec) statusOf(a *goalState, state targetProgress, reason string) targetStatus {
+func (x *exec) statusOf(a *goalState, state request.State, reason string) request.Status {
 	w := a.target()
 	if a.reports == nil {
 		a.reports = &targetReports{}
 	}
 	held, need := positionOf(x.run, a), needOf(x.run, a)
-	return targetStatus{
+	return request.Status{
 		Text:       x.rejectionText(a, reason),
-		Instrument: a.key.instrument, State: state, Qty: w.qty, Remainder: need, Weight: w.weight, Reason: reason,
-		Hedge: x.endsUnhedged(a) || w.switches && reason == endedLate,
+		Instrument: a.key.Instrument, State: state, Qty: w.qty, Remainder: need, Weight: w.weight, Reason: reason,
+		Hedge: x.endsUnhedged(a) || w.switches && reason == request.EndedLate,
 		Since: cmp.Or(w.since, market.StampOf(x.run.Now)).Time(),
-		Exit:  signed.Abs(held) >= max(1, x.run.Contract(a.key.instrument).Lot) && (w.weight != 0 || signed.Side(need) != signed.Side(held)),
+		Exit:  signed.Abs(held) >= max(1, x.run.Contract(a.key.Instrument).Lot) && (w.weight != 0 || signed.Side(need) != signed.Side(held)),
 	}
 }
 
 // rejectionText returns the venue's own words, if the reason of the target a is a rejection.
 func (x *exec) rejectionText(a *goalState, reason string) string {
-	b := x.setbacks.current(setbackKey{a.key.instrument, signed.Side(needOf(x.run, a))}, x.run.Instant)
-	if b == nil || reason != heldRejected {
+	b := x.setbacks.Current(request.SetbackKey{Instrument: a.key.Instrument, Side: signed.Side(needOf(x.run, a))}, x.run.Instant)
+	if b == nil || reason != request.HeldRejected {
 		return ""
 	}
-	return b.text
+	return b.Text
 }
 
-func (x *exec) publish(t targetStatus) {
-	x.report.status(t)
+func (x *exec) publish(t request.Status) {
+	x.report.Status(t)
 }
 
 // reportWaiting publishes the status of the active target a if it has changed.
 func (x *exec) reportWaiting(a *goalState) {
 	w := a.target()
-	t := x.statusOf(a, targetWaiting, x.waitingReason(a))
+	t := x.statusOf(a, request.Waiting, x.waitingReason(a))
 	shown := &a.reports.shown
-	if (a.hasOrder() || w.held == heldQueued) && shown.State == 0 && x.run.Now.Sub(t.Since) < showAfter {
+	if (a.hasOrder() || w.held == request.HeldQueued) && shown.State == 0 && x.run.Now.Sub(t.Since) < showAfter {
 		return
 	}
 	if at := w.deadline(x.run.Config.Calendars[t.Instrument]); at != 0 && !t.Exit {
@@ -73,16 +74,16 @@ func (x *exec) reportWaiting(a *goalState) {
 // stays the reason through the steps of each attempt.
 func (x *exec) waitingReason(a *goalState) string {
 	w := a.target()
-	attempting := w.held == "" || w.held == heldQueued || w.held == heldClosing || w.held == w.failure
-	b := x.setbacks.current(setbackKey{a.key.instrument, signed.Side(needOf(x.run, a))}, x.run.Instant)
+	attempting := w.held == "" || w.held == request.HeldQueued || w.held == request.HeldClosing || w.held == w.failure
+	b := x.setbacks.Current(request.SetbackKey{Instrument: a.key.Instrument, Side: signed.Side(needOf(x.run, a))}, x.run.Instant)
 	switch {
 	case !attempting:
-	case b != nil && b.text != "":
-		return heldRejected
+	case b != nil && b.Text != "":
+		return request.HeldRejected
 	case w.failures > 0 && w.failure != "" && !x.hasPlacedOrder(a):
 		return w.failure
 	}
-	return cmp.Or(w.held, heldWorking)
+	return cmp.Or(w.held, request.HeldWorking)
 }
 
 // hasPlacedOrder reports whether a has an order that the order manager has placed.
@@ -97,80 +98,80 @@ func (x *exec) hasPlacedOrder(a *goalState) bool {
 // reportEnd publishes that the target a no longer waits.
 func (x *exec) reportEnd(a *goalState) {
 	if a.reports != nil && a.reports.shown.State != 0 {
-		a.reports.shown = targetStatus{}
-		x.publish(x.statusOf(a, targetEnded, ""))
+		a.reports.shown = request.Status{}
+		x.publish(x.statusOf(a, request.Ended, ""))
 	}
 }
 
 // lapse reports that the goal a has ended unreached.
 func (x *exec) lapse(a *goalState, reason string) {
-	e := localEvent{Kind: kindLapsed, Instrument: a.key.instrument, Reason: reason, Count: 1}
-	chosen := reason == endedCancelled || reason == endedExpired || reason == endedRepeated
-	if reason == heldExited && a.target().overtaken && x.run.KeepsExits() { // the stop has closed what it was to close
+	e := request.Event{Kind: request.KindLapsed, Instrument: a.key.Instrument, Reason: reason, Count: 1}
+	chosen := reason == request.EndedCancelled || reason == request.EndedExpired || reason == request.EndedRepeated
+	if reason == request.HeldExited && a.target().overtaken && x.run.KeepsExits() { // the stop has closed what it was to close
 		chosen = true
 	}
-	counts, held := !chosen, reason != heldExited
+	counts, held := !chosen, reason != request.HeldExited
 	if a.stands() {
 		w, need := a.target(), needOf(x.run, a)
-		if reason == reasonCash {
+		if reason == request.ReasonCash {
 			x.reportCut(a, need)
 			return
 		}
 		e.Side, e.Qty = signed.Side(need), signed.Abs(need)
-		x.pairs.noteEnd(e.Instrument, risk.Cause{}, reason, x.rejectionText(a, reason))
+		x.pairs.NoteEnd(e.Instrument, risk.Cause{}, reason, x.rejectionText(a, reason))
 		counts, held = counts && !w.refused, reason == w.held && reason != w.failure
 	}
-	x.events.add(e)
+	x.events.Add(e)
 	if !chosen {
 		x.recordGoalLapse(a, reason)
 	}
-	if reason == endedLate && x.run.BoundsLateEntries() {
+	if reason == request.EndedLate && x.run.BoundsLateEntries() {
 		x.countLate(e.Instrument)
 	}
-	if a.key.side == 0 && !chosen {
-		t := x.statusOf(a, targetUnreached, reason)
+	if a.key.Side == 0 && !chosen {
+		t := x.statusOf(a, request.Unreached, reason)
 		lasts := x.run.CommitsState() && !x.late.unbalanced.awaitsExit(t.Instrument)
-		t.Unbalanced = a.target().switches && reason == endedLate && !t.Exit && lasts
+		t.Unbalanced = a.target().switches && reason == request.EndedLate && !t.Exit && lasts
 		x.alert(a, t)
 	}
 	if counts && !held {
-		x.report.held(reason)
+		x.report.Held(reason)
 	}
 	if counts {
-		x.report.lapsed()
+		x.report.Lapsed()
 	}
 }
 
 // reportMiss alerts operators if e has ended the one attempt of a target that does not stand. The strategy
 // has seen e itself.
 func (x *exec) reportMiss(a *goalState, e *orders.Event) {
-	if a.key.side != 0 || a.target().active || a.target().final != "" || needOf(x.run, a) == 0 {
+	if a.key.Side != 0 || a.target().active || a.target().final != "" || needOf(x.run, a) == 0 {
 		return
 	}
 	switch {
 	case e.Kind == orders.EventRefused, e.Kind == orders.EventUnsent:
-		x.alert(a, x.statusOf(a, targetUnreached, string(e.Reason)))
+		x.alert(a, x.statusOf(a, request.Unreached, string(e.Reason)))
 	case e.Status == orders.StatusRejected:
-		x.alert(a, x.statusOf(a, targetUnreached, heldRejected))
+		x.alert(a, x.statusOf(a, request.Unreached, request.HeldRejected))
 	case e.Kind == orders.EventClosed && a.target().price == 0 && (!a.pace.weighted || !x.run.OnHistory()):
-		x.alert(a, x.statusOf(a, targetUnreached, heldUnfilled))
+		x.alert(a, x.statusOf(a, request.Unreached, request.HeldUnfilled))
 	}
 }
 
 // reportCut reports that the cash does not cover the signed quantity cut of a target by weight. Fees
 // and gaps often cost a little, so only the loss of a tenth of the position alerts.
 func (x *exec) reportCut(a *goalState, cut market.Qty) {
-	x.pairs.noteEnd(a.key.instrument, risk.Cause{}, reasonCash, "")
-	x.events.addRefusal(localEvent{Kind: kindRemainder, Instrument: a.key.instrument, Side: signed.Side(cut), Qty: signed.Abs(cut), Reason: reasonCash})
+	x.pairs.NoteEnd(a.key.Instrument, risk.Cause{}, request.ReasonCash, "")
+	x.events.AddRefusal(request.Event{Kind: request.KindRemainder, Instrument: a.key.Instrument, Side: signed.Side(cut), Qty: signed.Abs(cut), Reason: request.ReasonCash})
 	if signed.Abs(cut) > signed.Abs(a.target().qty)/10 {
-		t := x.statusOf(a, targetUnreached, reasonCash)
+		t := x.statusOf(a, request.Unreached, request.ReasonCash)
 		t.Remainder = cut
 		x.alert(a, t)
 	}
 }
 
 // alert logs and publishes an unreached target. A strategy may repeat it on every tick.
-func (x *exec) alert(a *goalState, t targetStatus) {
+func (x *exec) alert(a *goalState, t request.Status) {
 	r := a.reports
 	same := r.ended.Reason == t.Reason && r.ended.Exit == t.Exit && r.ended.Hedge == t.Hedge
 	repeated := same && x.run.Instant-r.endedAt < repeatAlertAfter
@@ -190,12 +191,12 @@ func (x *exec) alert(a *goalState, t targetStatus) {
 	}
 	x.run.Log.Warn("a target ended before it was reached", "event", "target", "instrument", t.Instrument.String(), "target", t.Qty.String(),
 		"remainder", t.Remainder.String(), "reason", t.Reason, "exit", t.Exit, "hedge", t.Hedge)
-	if t.Reason == heldClosed && x.run.Config.Calendars[t.Instrument] == nil && x.run.FirstWarning(heldClosed) {
+	if t.Reason == request.HeldClosed && x.run.Config.Calendars[t.Instrument] == nil && x.run.FirstWarning(request.HeldClosed) {
 		x.run.Log.Warn("an entry waits overnight only if its instrument has a calendar; set instruments[].calendar", "instrument", t.Instrument.String())
 	}
 }
 
-func (x *exec) keepReported(t *targetStatus) { x.missed.keepReported(t) }
+func (x *exec) keepReported(t *request.Status) { x.missed.keepReported(t) }
 
 // reportUnreached passes the targets that are still under way, or that failed, to Events.Unreached.
 // It logs those under way if no later run resumes them.
@@ -209,7 +210,7 @@ func (x *exec) reportUnreached() {
 				dropped = append(dropped, i)
 			}
 			if short && (w.active || w.failed()) {
-				x.report.unreached(i, w.qty, position)
+				x.report.Unreached(i, w.qty, position)
 			}
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/failshut/failshut/strategy/internal/blotter"
 	"github.com/failshut/failshut/strategy/internal/coding"
 	"github.com/failshut/failshut/strategy/internal/orderkey"
+	"github.com/failshut/failshut/strategy/internal/request"
 	"github.com/failshut/failshut/strategy/internal/run"
 	"github.com/failshut/failshut/strategy/internal/timers"
 )
@@ -312,6 +313,6 @@ func (x *exec) placeAgain(move *stopMove) {
 		x.place(&risk.Intent{
 			Instrument: w.Instrument, Side: w.Side, Type: market.Stop, TIF: x.run.RestingTIF(w.Instrument, market.GTC),
 			Qty: qty, Price: w.Price, StopPrice: w.StopPrice,
-		}, &placeOptions{beside: true})
+		}, &request.Options{Beside: true})
 	}
 }

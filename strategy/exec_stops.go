@@ -3,10 +3,13 @@ package strategy
 import (
 	"slices"
 
+	"github.com/failshut/failshut/internal/retry"
+	"github.com/failshut/failshut/internal/util/stoprule"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy/internal/blotter"
+	"github.com/failshut/failshut/strategy/internal/request"
 	"github.com/failshut/failshut/strategy/internal/run"
 	"github.com/failshut/failshut/strategy/internal/signed"
 )
@@ -21,37 +24,37 @@ func (x *exec) mayLiftStops(i market.Instrument, side market.Side) bool {
 // liftsStops returns Intent.LiftStops for a new order. Only an order that can fill at once gets it:
 // a Target's reduction, which plain stop orders would leave no room for, and an addition to the
 // position, which a venue with NoWashTrades rejects while a stop order is open.
-func (x *exec) liftsStops(e *effect) bool {
-	in := &e.intent
+func (x *exec) liftsStops(e *request.Order) bool {
+	in := &e.Intent
 	i, held := in.Instrument, x.run.Blotter.Position(in.Instrument)
 	if held == 0 || in.Type == market.Stop || in.Parent != (risk.Cause{}) {
 		return false
 	}
 	adds := signed.Side(held) == in.Side
 	inTheWay := slices.ContainsFunc(x.run.Blotter.In(i), func(w *blotter.OpenOrder) bool {
-		return x.run.Blotter.Protects(&w.Working) && (adds || !x.brackets.manages(&w.Working))
+		return x.run.Blotter.Protects(&w.Working) && (adds || !x.brackets.Manages(&w.Working))
 	})
 	switch {
 	case !inTheWay || !x.mayLiftStops(i, in.Side):
 		return false
 	case !adds:
-		return e.goal != nil && in.Marketable
+		return e.Goal != nil && in.Marketable
 	}
-	marketable := in.Type == market.Market || !in.PostOnly && atOrPast(in.Side, in.Price, x.run.TradablePrice(i, in.Side))
-	return marketable && x.run.Route(i).NoWashTrades && x.run.Config.Gate(i).Mode == risk.Open && x.takeLift(i, held, e.decision)
+	marketable := in.Type == market.Market || !in.PostOnly && request.AtOrPast(in.Side, in.Price, x.run.TradablePrice(i, in.Side))
+	return marketable && x.run.Route(i).NoWashTrades && x.run.Config.Gate(i).Mode == risk.Open && x.takeLift(i, held, e.Key)
 }
 
 // exitsBesideBrackets reports whether e is a plain exit to which brackets give way, as they do to a target.
-func (x *exec) exitsBesideBrackets(e *effect) bool {
-	in := &e.intent
-	return e.beside && x.run.KeepsExits() && kindOf(e) == immediateExit && in.Qty <= x.opening.reducible(in) &&
+func (x *exec) exitsBesideBrackets(e *request.Order) bool {
+	in := &e.Intent
+	return e.Beside && x.run.KeepsExits() && kindOf(e) == immediateExit && in.Qty <= x.opening.reducible(in) &&
 		x.mayLiftStops(in.Instrument, in.Side)
 }
 
 // liftPacing spaces the lifts for additions that do not fill, so that a strategy which repeats a
 // failing order does not keep its position without a stop.
 type liftPacing struct {
-	backoff
+	retry.Backoff
 	position market.Qty // at the last lift
 	order    risk.Cause // that it was for
 	at       int64      // its monotonic time
@@ -60,7 +63,7 @@ type liftPacing struct {
 // endLift takes the end of an order, for which the stops in i may have been lifted.
 func (x *exec) endLift(i market.Instrument, order risk.Cause) {
 	if p, ok := x.lifts[i]; ok && p.order == order && x.run.RestsAfterLift() {
-		p.Until, p.order = max(p.Until, restAfter(p.at, x.run.Instant, maxIdleDelay)), risk.Cause{}
+		p.Until, p.order = max(p.Until, request.RestAfter(p.at, x.run.Instant, stoprule.MaxIdleDelay)), risk.Cause{}
 		x.lifts[i] = p
 	}
 }
@@ -68,7 +71,7 @@ func (x *exec) endLift(i market.Instrument, order risk.Cause) {
 // takeLift reports whether the stop orders in i may be lifted now for an addition, and counts that.
 func (x *exec) takeLift(i market.Instrument, position market.Qty, order risk.Cause) bool {
 	p := x.lifts[i]
-	if p.position != position || x.run.Instant-p.Until > int64(maxIdleDelay) {
+	if p.position != position || x.run.Instant-p.Until > int64(stoprule.MaxIdleDelay) {
 		p = liftPacing{position: position}
 	} else if x.run.Instant < p.Until {
 		return false
@@ -76,7 +79,7 @@ func (x *exec) takeLift(i market.Instrument, position market.Qty, order risk.Cau
 	if x.lifts == nil {
 		x.lifts = map[market.Instrument]liftPacing{}
 	}
-	p.Fail(x.run.Instant, maxIdleDelay)
+	p.Fail(x.run.Instant, stoprule.MaxIdleDelay)
 	p.order, p.at = order, x.run.Instant
 	x.lifts[i] = p
 	return true
@@ -108,7 +111,7 @@ func (x *exec) yieldToExit(e *orders.Event) {
 // yieldToAdjustment ends a target if the fill e is an adjustment.
 func (x *exec) yieldToAdjustment(e *orders.Event) {
 	if isAdjustment(x.run, e) {
-		x.finish(e.Instrument, endedAdjusted)
+		x.finish(e.Instrument, request.EndedAdjusted)
 	}
 }
 
@@ -124,5 +127,5 @@ func isAdjustment(s *run.State, e *orders.Event) bool {
 // isExit reports whether the fill e, which the blotter has applied, is that of an exit.
 func (x *exec) isExit(e *orders.Event) bool {
 	reduced := x.run.Blotter.Position(e.Instrument)*market.Qty(e.Side.Sign()) < e.LastQty
-	return e.StopPrice != 0 && reduced || x.brackets.placed(e)
+	return e.StopPrice != 0 && reduced || x.brackets.Placed(e)
 }

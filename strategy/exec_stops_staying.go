@@ -2,6 +2,7 @@ package strategy
 
 import (
 	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/strategy/internal/request"
 	"github.com/failshut/failshut/strategy/internal/signed"
 )
 
@@ -12,13 +13,13 @@ func (x *exec) stayingStops(a *goalState, position market.Qty) (sum market.Qty) 
 	if position == 0 || !x.run.KeepsExits() || !a.stands() {
 		return 0
 	}
-	i := a.key.instrument
+	i := a.key.Instrument
 	for _, w := range x.run.Blotter.In(i) {
-		if !w.Closing && x.run.Blotter.Protects(&w.Working) && !x.brackets.manages(&w.Working) {
+		if !w.Closing && x.run.Blotter.Protects(&w.Working) && !x.brackets.Manages(&w.Working) {
 			sum += w.Leaves
 		}
 	}
-	if sum == 0 || x.setbacks.current(setbackKey{i, signed.Side(-position)}, x.run.Instant) != nil || !x.run.ExitTerms(i).Blocked {
+	if sum == 0 || x.setbacks.Current(request.SetbackKey{Instrument: i, Side: signed.Side(-position)}, x.run.Instant) != nil || !x.run.ExitTerms(i).Blocked {
 		return 0
 	}
 	return sum

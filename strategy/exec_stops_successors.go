@@ -5,6 +5,7 @@ import (
 
 	"github.com/failshut/failshut/internal/util/ordersize"
 	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/strategy/internal/request"
 )
 
 // A stop order is cancelled only if the stop that has to follow it fits the venue's terms. This file
@@ -49,8 +50,8 @@ func (x *exec) stopsToLift(i market.Instrument) (l *liftedStops) {
 			l = &liftedStops{terms: terms.ForStops(x.run.Contract(i).Multiplier)}
 		}
 		next := ordersize.Order{Side: w.Side, Qty: w.Leaves, Price: w.Price, StopPrice: w.StopPrice, Quote: x.run.TradablePrice(i, w.Side)}
-		if b := x.brackets.withExit(i, w.Decision); b != nil {
-			next.StopPrice = cmp.Or(b.levels.StopLoss, w.StopPrice)
+		if b := x.brackets.WithExit(i, w.Decision); b != nil {
+			next.StopPrice = cmp.Or(b.Levels.StopLoss, w.StopPrice)
 		}
 		l.successors = append(l.successors, next)
 		l.qty += w.Leaves
@@ -60,9 +61,9 @@ func (x *exec) stopsToLift(i market.Instrument) (l *liftedStops) {
 
 // refusesLift returns why the stops cannot make way for e, if that is a plain exit, or "". Only a
 // bracket's stop makes way for an order that rests.
-func (x *exec) refusesLift(e *effect) string {
-	in := &e.intent
-	if in.Type == market.Stop || !isImmediate(e) && !x.brackets.hasExits(in.Instrument, in.Side) {
+func (x *exec) refusesLift(e *request.Order) string {
+	in := &e.Intent
+	if in.Type == market.Stop || !request.IsImmediate(e) && !x.brackets.HasExits(in.Instrument, in.Side) {
 		return ""
 	}
 	stops := x.stopsToLift(in.Instrument)

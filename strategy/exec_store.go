@@ -9,6 +9,7 @@ import (
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy/internal/coding"
 	"github.com/failshut/failshut/strategy/internal/orderkey"
+	"github.com/failshut/failshut/strategy/internal/request"
 	"github.com/failshut/failshut/strategy/internal/run"
 )
 
@@ -19,14 +20,14 @@ const requestsKey = commit.Targets
 
 // execChanges is what the next commit needs of exec.
 type execChanges struct {
-	targets    []*goalState // that may have changed
-	unanswered []effect     // the strategy's own requests that have had no event
+	targets    []*goalState    // that may have changed
+	unanswered []request.Order // the strategy's own requests that have had no event
 }
 
 // addUnanswered adds e. An exit takes the place of an earlier attempt with the same key.
-func (c *execChanges) addUnanswered(e *effect) {
-	if e.exit > 0 {
-		c.unanswered = slices.DeleteFunc(c.unanswered, func(old effect) bool { return old.decision == e.decision })
+func (c *execChanges) addUnanswered(e *request.Order) {
+	if e.Exit > 0 {
+		c.unanswered = slices.DeleteFunc(c.unanswered, func(old request.Order) bool { return old.Key == e.Key })
 	}
 	c.unanswered = append(c.unanswered, *e)
 }
@@ -53,9 +54,9 @@ type storedTarget struct {
 
 // storedRequests holds the orders that are not known to be in the journal, and the budget of the queue.
 type storedRequests struct {
-	unanswered []effect
-	laterLegs  []effect
-	secondLegs map[risk.Cause]effect
+	unanswered []request.Order
+	laterLegs  []request.Order
+	secondLegs map[risk.Cause]request.Order
 	creditPlan
 }
 
@@ -64,7 +65,7 @@ func (w *targetGoal) outlastsRun() bool { return w.stands && (w.active || w.park
 
 // noteChange includes the goal a, which may be nil, in the next commit if it is a target.
 func (x *exec) noteChange(a *goalState) {
-	if a == nil || a.key.side != 0 {
+	if a == nil || a.key.Side != 0 {
 		return
 	}
 	var now wish
@@ -86,17 +87,17 @@ func (x *exec) noteChange(a *goalState) {
 
 // noteOrder makes the request e part of the next commit. Resting quotes and the exits of brackets need
 // none, because a later run derives them again.
-func (x *exec) noteOrder(e *effect) {
-	if e.ofBracket || e.goal != nil && e.goal.key.side != 0 {
+func (x *exec) noteOrder(e *request.Order) {
+	if e.OfBracket || e.Goal != nil && requesterOf(e).key.Side != 0 {
 		if x.run.Root[0] == orderkey.OfTimer { // which must not fire again
 			x.run.Uncommitted.Need(run.CommitAfterOrders)
 		}
 		return
 	}
 	x.run.Uncommitted.Need(run.CommitBeforeOrders)
-	if e.goal != nil {
-		e.goal.placedAt = market.StampOf(x.run.Now)
-	} else if x.run.SavesState || x.run.Read == 0 || x.run.Root.IsBar() || e.exit > 0 {
+	if e.Goal != nil {
+		requesterOf(e).placedAt = market.StampOf(x.run.Now)
+	} else if x.run.SavesState || x.run.Read == 0 || x.run.Root.IsBar() || e.Exit > 0 {
 		x.changes.addUnanswered(e)
 	}
 }
@@ -111,20 +112,20 @@ func (x *exec) save(changes []commit.Entry) []commit.Entry {
 	changes = x.opening.save(changes)
 	changes = x.exits.save(changes)
 	changes = x.missed.save(changes)
-	changes = x.pairs.save(changes)
+	changes = x.pairs.Save(changes)
 	changes = x.late.unbalanced.save(changes)
 	changes = x.exitKeys.save(changes)
 	changes = x.stopMoves.save(changes)
-	x.changes.unanswered = slices.DeleteFunc(x.changes.unanswered, func(e effect) bool {
-		if w := x.run.Blotter.Order(e.amended()); e.amends() {
+	x.changes.unanswered = slices.DeleteFunc(x.changes.unanswered, func(e request.Order) bool {
+		if w := x.run.Blotter.Order(e.Amended()); e.Amends() {
 			return w == nil || w.Replacing == 0
 		}
-		w := x.run.Blotter.Order(e.decision)
-		return (w == nil || w.Order != "") && x.exits.find(e.decision) == nil // an exit can still end without its trade
+		w := x.run.Blotter.Order(e.Key)
+		return (w == nil || w.Order != "") && x.exits.find(e.Key) == nil // an exit can still end without its trade
 	})
 	unanswered := x.changes.unanswered
 	if x.run.SavesState {
-		unanswered = append(slices.Clip(unanswered), x.events.undelivered()...)
+		unanswered = append(slices.Clip(unanswered), x.events.Undelivered()...)
 	}
 	if len(unanswered)+len(x.laterLegs)+len(x.secondLegs)+x.queue.size() == 0 {
 		return append(changes, commit.Entry{Key: requestsKey})
@@ -134,7 +135,7 @@ func (x *exec) save(changes []commit.Entry) []commit.Entry {
 }
 
 func (x *exec) entryOf(a *goalState) commit.Entry {
-	key, w := commit.Targets+a.key.instrument.String(), a.target()
+	key, w := commit.Targets+a.key.Instrument.String(), a.target()
 	if !w.outlastsRun() {
 		a.wish = wish{}
 		return commit.Entry{Key: key}
@@ -190,18 +191,10 @@ func codeStoredTarget(c *coding.Coder, t *storedTarget) {
 }
 
 func codeStoredRequests(c *coding.Coder, r *storedRequests) {
-	coding.Sequence(c, &r.unanswered, codeLeg)
-	coding.Sequence(c, &r.laterLegs, codeLeg)
-	coding.Table(c, &r.secondLegs, orderkey.Compare, (*coding.Coder).Cause, codeLeg)
+	coding.Sequence(c, &r.unanswered, request.CodeOrder)
+	coding.Sequence(c, &r.laterLegs, request.CodeOrder)
+	coding.Table(c, &r.secondLegs, orderkey.Compare, (*coding.Coder).Cause, request.CodeOrder)
 	c.Notional(&r.equity)
 	c.Notional(&r.credit)
 	c.Bool(&r.unplanned)
-}
-
-func codeLeg(c *coding.Coder, e *effect) {
-	c.Intent(&e.intent)
-	c.Cause(&e.decision)
-	c.Cause(&e.after)
-	c.Exits(&e.exits)
-	c.Bool(&e.beside)
 }

@@ -2,6 +2,7 @@ package strategy
 
 import (
 	"slices"
+	"testing"
 	"time"
 
 	"github.com/failshut/failshut/market"
@@ -9,11 +10,9 @@ import (
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy/internal/blotter"
 	"github.com/failshut/failshut/strategy/internal/orderkey"
+	"github.com/failshut/failshut/strategy/internal/request"
 	"github.com/failshut/failshut/strategy/internal/run"
 )
-
-// farTouchBps is how far past the best opposite price Target sets its limit, in basis points.
-const farTouchBps = 5
 
 // goal is a desired state that the runtime sends orders to reach: a position (targetGoal) or a
 // resting order (restGoal).
@@ -26,7 +25,7 @@ type goal interface {
 
 // goalState links a goal to its working order.
 type goalState struct {
-	key        goalKey
+	key        request.GoalKey
 	goal       goal
 	held       *blotter.Holding // cached blotter entry for the instrument
 	order      risk.Cause       // the latest one
@@ -55,17 +54,9 @@ type goalState struct {
 func (a *goalState) target() *targetGoal { return a.goal.(*targetGoal) }
 
 // stands reports whether a is a standing target.
-func (a *goalState) stands() bool { return a.key.side == 0 && a.target().stands }
+func (a *goalState) stands() bool { return a.key.Side == 0 && a.target().stands }
 
-// goalKey identifies a goal and the timer that expires it if no market data arrives. The side is
-// zero for Target.
-type goalKey struct {
-	instrument market.Instrument
-	side       market.Side
-	brackets   bool // not a goal, but the timer of the instrument's brackets
-}
-
-// goalSet holds the goals of an instrument by goalKey.side, which is their evaluation order. A goal
+// goalSet holds the goals of an instrument by GoalKey.side, which is their evaluation order. A goal
 // that was never set is nil.
 type goalSet [market.Sell + 1]*goalState
 
@@ -99,17 +90,20 @@ func (x *exec) clearMet(i market.Instrument) {
 	}
 }
 
+// checksSummaries turns checkMet on.
+var checksSummaries = testing.Testing()
+
 // checkMet panics if the summary of g is wrong. It runs only in tests.
 func (x *exec) checkMet(g *instrumentGoals) {
 	a := g.goalSet[0]
 	w := *a.target()
-	if g.goalSet != (goalSet{a}) || a.hasOrder() || w.outcome.tried() || w.failed() || !w.reached(g.metQty, 0, x.run.Blotter.Position(a.key.instrument)) {
-		panic("strategy: the target in " + a.key.instrument.String() + " is wrongly marked as met")
+	if g.goalSet != (goalSet{a}) || a.hasOrder() || w.outcome.tried() || w.failed() || !w.reached(g.metQty, 0, x.run.Blotter.Position(a.key.Instrument)) {
+		panic("strategy: the target in " + a.key.Instrument.String() + " is wrongly marked as met")
 	}
 }
 
 // target sets a target position and takes the first step toward it.
-func (x *exec) target(i market.Instrument, qty market.Qty, o *targetOptions) {
+func (x *exec) target(i market.Instrument, qty market.Qty, o *goalOptions) {
 	if x.run.Startup.CatchingUp() && o.weight == 0 {
 		qty = x.downtime.carryTarget(i, qty)
 	}
@@ -125,7 +119,7 @@ func (x *exec) target(i market.Instrument, qty market.Qty, o *targetOptions) {
 	}
 	g, price := x.goalSets.Of(i), o.price
 	if g.met && g.metQty == qty && price == 0 && o.weight == 0 {
-		if panics {
+		if checksSummaries {
 			x.checkMet(g)
 		}
 		return
@@ -136,7 +130,7 @@ func (x *exec) target(i market.Instrument, qty market.Qty, o *targetOptions) {
 	}
 	a := g.goalSet[0]
 	if a == nil {
-		a = x.addGoal(g, goalKey{instrument: i}, &targetGoal{})
+		a = x.addGoal(g, request.GoalKey{Instrument: i}, &targetGoal{})
 	}
 	w := a.target()
 	if !a.hasOrder() && o.weight == 0 && w.reached(qty, price, positionOf(x.run, a)) && !x.entryUnderWay(i) {
@@ -156,7 +150,7 @@ func (x *exec) target(i market.Instrument, qty market.Qty, o *targetOptions) {
 		x.retargetLegs(i, qty, o)
 	}
 	w.exited = 0
-	x.queue.admit(a, repeated, len(x.effects) >= maxEffects)
+	x.queue.admit(a, repeated, len(x.effects) >= request.MaxPerCall)
 	if x.retriesEntry(a, qty) {
 		x.queue.enlist(a)
 	}
@@ -181,14 +175,14 @@ func (x *exec) target(i market.Instrument, qty market.Qty, o *targetOptions) {
 // rest sets the desired resting order for a side and takes the first step toward it.
 func (x *exec) rest(i market.Instrument, side market.Side, price market.Price, qty market.Qty, postOnly bool) {
 	if !side.Valid() {
-		x.refuse(effect{intent: risk.Intent{Instrument: i, Side: side, Qty: qty, Price: price}, decision: x.run.NextKey()}, reasonBadIntent)
+		x.refuse(request.Order{Intent: risk.Intent{Instrument: i, Side: side, Qty: qty, Price: price}, Key: x.run.NextKey()}, request.ReasonBadIntent)
 		return
 	}
 	x.run.WarnIfUnscaled(i, qty)
 	g := x.goalSets.Of(i)
 	a := g.goalSet[side]
 	if a == nil {
-		a = x.addGoal(g, goalKey{instrument: i, side: side}, &restGoal{side: side})
+		a = x.addGoal(g, request.GoalKey{Instrument: i, Side: side}, &restGoal{side: side})
 	}
 	r := a.goal.(*restGoal)
 	qty = x.admitRest(i, r, price, qty)
@@ -205,9 +199,9 @@ func (x *exec) rest(i market.Instrument, side market.Side, price market.Price, q
 	x.execute(a, r.set(price, qty, x.situation(a)))
 }
 
-func (x *exec) addGoal(to *instrumentGoals, key goalKey, g goal) *goalState {
+func (x *exec) addGoal(to *instrumentGoals, key request.GoalKey, g goal) *goalState {
 	a := &goalState{key: key, goal: g}
-	to.goalSet[key.side], to.met = a, false
+	to.goalSet[key.Side], to.met = a, false
 	x.adopt(a)
 	return a
 }
@@ -215,7 +209,7 @@ func (x *exec) addGoal(to *instrumentGoals, key goalKey, g goal) *goalState {
 // positionOf returns the position in the goal's instrument.
 func positionOf(s *run.State, a *goalState) market.Qty {
 	if a.held == nil {
-		a.held = s.Blotter.HoldingIn(a.key.instrument)
+		a.held = s.Blotter.HoldingIn(a.key.Instrument)
 		if a.held == nil {
 			return 0
 		}
@@ -225,21 +219,21 @@ func positionOf(s *run.State, a *goalState) market.Qty {
 
 // needOf returns the signed quantity that the target a still has to trade.
 func needOf(s *run.State, a *goalState) market.Qty {
-	need, _ := a.target().qty.Minus(s.Blotter.Position(a.key.instrument)) // an overflow ends the target
+	need, _ := a.target().qty.Minus(s.Blotter.Position(a.key.Instrument)) // an overflow ends the target
 	return need
 }
 
 // adopt assigns an order left working by an earlier incarnation to a new goal, so that the goal
 // does not place a second one. Any further matching orders are cancelled.
 func (x *exec) adopt(a *goalState) {
-	for _, w := range x.run.Blotter.In(a.key.instrument) {
+	for _, w := range x.run.Blotter.In(a.key.Instrument) {
 		d := w.Decision
-		if w.Closing || w.StopPrice != 0 || (a.key.side != 0 && w.Side != a.key.side) || !x.run.Blotter.Unclaimed(d) {
+		if w.Closing || w.StopPrice != 0 || (a.key.Side != 0 && w.Side != a.key.Side) || !x.run.Blotter.Unclaimed(d) {
 			continue // the goal waits for a closing order to end
 		}
 		x.run.Blotter.Claim(func(o risk.Cause) bool { return o == d })
 		if a.hasOrder() {
-			x.cancel(d)
+			x.Cancel(d)
 			continue
 		}
 		a.follow(d, orderAdopted)
@@ -247,7 +241,7 @@ func (x *exec) adopt(a *goalState) {
 }
 
 // hasGoals reports whether any goal or bracket may need to see new market data.
-func (x *exec) hasGoals() bool { return x.goalSets.Len() > 0 || x.brackets.active() }
+func (x *exec) hasGoals() bool { return x.goalSets.Len() > 0 || x.brackets.Active() }
 
 // advanceGoals re-evaluates the goals and brackets of i, which new data or an order event may have
 // unblocked.
@@ -265,7 +259,7 @@ func (x *exec) advanceGoals(i market.Instrument) error {
 			}
 		}
 	}
-	if x.brackets.used() && x.brackets.review(i) {
+	if x.brackets.Used() && x.brackets.Review(i) {
 		return x.shell.settle()
 	}
 	return nil
@@ -276,7 +270,7 @@ func (x *exec) advanceGoals(i market.Instrument) error {
 func (x *exec) trackOrder(e *orders.Event, ended bool) bool {
 	x.trackPositionStop(e, ended)
 	if !blotter.EndsReplace(e) {
-		x.brackets.track(e, ended)
+		x.brackets.Track(e, ended)
 		return false
 	}
 	order, unsent, _ := blotter.ReplaceOutcome(e)
@@ -286,7 +280,7 @@ func (x *exec) trackOrder(e *orders.Event, ended bool) bool {
 	}
 	x.replaceEnded(e.Instrument, order, outcome)
 	if !unsent {
-		x.brackets.track(e, ended)
+		x.brackets.Track(e, ended)
 	}
 	return true
 }
@@ -314,7 +308,7 @@ func (x *exec) advanceGoal(a *goalState) error {
 }
 
 // plain reports whether a step of a target has no effect beyond the target's own move.
-func (x *exec) plain() bool { return !x.brackets.used() && x.events.empty() }
+func (x *exec) plain() bool { return !x.brackets.Used() && x.events.Empty() }
 
 // waits reports whether a is a target whose working order still serves it, so that a step would do
 // nothing.
@@ -323,26 +317,26 @@ func (x *exec) waits(a *goalState) bool {
 	if !ok || !a.hasOrder() || !x.plain() {
 		return false
 	}
-	need, fits := w.qty.Minus(x.run.Blotter.Position(a.key.instrument))
+	need, fits := w.qty.Minus(x.run.Blotter.Position(a.key.Instrument))
 	return fits && w.review(need, x.workingOf(a)).kind == nothing
 }
 
 // onGoalTimer re-evaluates a blocked goal, and rearms the timer if the strategy has renewed the
 // goal in the meantime.
-func (x *exec) onGoalTimer(key goalKey) error {
-	name := key.instrument.String()
-	if key.side.Valid() {
-		name += " " + key.side.String()
+func (x *exec) onGoalTimer(key request.GoalKey) error {
+	name := key.Instrument.String()
+	if key.Side.Valid() {
+		name += " " + key.Side.String()
 	}
 	x.run.BeginRuntimeEvent(name)
-	if key.brackets {
-		return x.advanceGoals(key.instrument)
+	if key.Brackets {
+		return x.advanceGoals(key.Instrument)
 	}
-	if key == (goalKey{}) && x.run.ReviewsTargets() {
+	if key == (request.GoalKey{}) && x.run.ReviewsTargets() {
 		x.queue.onTimer()
 		return x.reviewTargets()
 	}
-	a := x.goalsOf(key.instrument)[key.side]
+	a := x.goalsOf(key.Instrument)[key.Side]
 	if a == nil {
 		return nil
 	}
@@ -430,7 +424,7 @@ func (x *exec) goalOrderReopened(d risk.Cause, i market.Instrument) {
 		case a.order == d:
 			a.wantOrder()
 		case slices.Contains(a.past, d):
-			x.cancel(d)
+			x.Cancel(d)
 		}
 	}
 }
@@ -440,7 +434,7 @@ func (x *exec) refuseTarget(in risk.Intent, reason string, cause error) {
 		x.run.Log.Warn("target refused", "reason", reason, "err", cause)
 	}
 	x.noteRefusedLeg(in.Instrument, in.Qty, 0, reason)
-	x.refuse(effect{intent: in, decision: x.run.NextKey()}, reason)
+	x.refuse(request.Order{Intent: in, Key: x.run.NextKey()}, reason)
 }
 
 // restateGoals converts the open orders in the action's instrument, and the goals that they serve.
@@ -489,9 +483,15 @@ func (x *exec) restateGoals(a market.CorporateAction, held orders.Entitlement) {
 
 // unknownHolds reports whether an UNKNOWN order or position blocks every order of a goal. Only a target
 // has reduce-only orders.
-func unknownHolds(s *run.State, goal goalKey) bool {
-	if goal.side != 0 {
-		return s.Blotter.Uncertain(goal.instrument)
+func unknownHolds(s *run.State, goal request.GoalKey) bool {
+	if goal.Side != 0 {
+		return s.Blotter.Uncertain(goal.Instrument)
 	}
-	return s.BlocksEveryExit(goal.instrument)
+	return s.BlocksEveryExit(goal.Instrument)
+}
+
+// requesterOf returns the goal that has requested e, or nil.
+func requesterOf(e *request.Order) *goalState {
+	a, _ := e.Goal.(*goalState)
+	return a
 }

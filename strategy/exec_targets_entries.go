@@ -5,6 +5,7 @@ import (
 
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/strategy/internal/blotter"
+	"github.com/failshut/failshut/strategy/internal/request"
 	"github.com/failshut/failshut/strategy/internal/run"
 	"github.com/failshut/failshut/strategy/internal/signed"
 )
@@ -15,17 +16,17 @@ import (
 // withdrawEntries takes back the market orders with which the current handler call would enlarge the
 // position in i, if its later target of qty asks for no such addition.
 func (x *exec) withdrawEntries(i market.Instrument, qty market.Qty) {
-	overruled := func(e *effect) bool {
-		if e.goal != nil || e.intent.Instrument != i || e.intent.Type != market.Market {
+	overruled := func(e *request.Order) bool {
+		if e.Goal != nil || e.Intent.Instrument != i || e.Intent.Type != market.Market {
 			return false
 		}
-		sign := market.Qty(e.intent.Side.Sign())
+		sign := market.Qty(e.Intent.Side.Sign())
 		held := x.run.Blotter.Position(i) * sign
 		return held >= 0 && qty*sign <= held
 	}
 	for n := range x.effects {
 		if overruled(&x.effects[n]) && x.run.TargetsOverruleEntries() {
-			x.withdraw(func(e effect) bool { return overruled(&e) })
+			x.withdraw(func(e request.Order) bool { return overruled(&e) })
 			return
 		}
 	}
@@ -40,8 +41,8 @@ func (x *exec) entryUnderWay(i market.Instrument) bool {
 			return false
 		}
 		q, _ := x.run.Config.Quotes.Quote(i)
-		touch := touchOf(&q, w.Side)
-		return w.Price == 0 || touch == 0 || atOrPast(w.Side, w.Price, touch)
+		touch := request.TouchOf(&q, w.Side)
+		return w.Price == 0 || touch == 0 || request.AtOrPast(w.Side, w.Price, touch)
 	})
 }
 

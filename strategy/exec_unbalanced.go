@@ -6,6 +6,7 @@ import (
 	"github.com/failshut/failshut/internal/util/commit"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/strategy/internal/coding"
+	"github.com/failshut/failshut/strategy/internal/request"
 	"github.com/failshut/failshut/strategy/internal/run"
 )
 
@@ -36,7 +37,7 @@ func (s shortfall) reachedIn(rs *run.State, i market.Instrument) bool {
 // unbalanced keeps and reports each shortfall until its position is reached; see also onTarget. It
 // sends no orders.
 type unbalanced struct {
-	report  *reporter
+	report  *request.Reporter
 	of      map[market.Instrument]shortfall
 	changed bool // since the last commit
 }
@@ -47,7 +48,7 @@ func (u *unbalanced) any() bool { return len(u.of) > 0 }
 func (u *unbalanced) awaitsExit(i market.Instrument) bool { return u.of[i].lostTimer }
 
 // add takes a status with Unbalanced, which the caller publishes.
-func (u *unbalanced) add(rs *run.State, t *targetStatus) {
+func (u *unbalanced) add(rs *run.State, t *request.Status) {
 	if u.of == nil {
 		u.of = map[market.Instrument]shortfall{}
 	}
@@ -59,7 +60,7 @@ func (u *unbalanced) add(rs *run.State, t *targetStatus) {
 // end removes the shortfall in i, if there is one.
 func (u *unbalanced) end(rs *run.State, i market.Instrument) {
 	if _, ok := u.of[i]; ok {
-		u.publish(rs, i, targetEnded)
+		u.publish(rs, i, request.Ended)
 		delete(u.of, i)
 		u.changed = true
 		rs.Uncommitted.Need(run.CommitAfterOrders)
@@ -80,13 +81,13 @@ func (u *unbalanced) onPosition(rs *run.State, i market.Instrument) {
 	}
 }
 
-func (u *unbalanced) publish(rs *run.State, i market.Instrument, state targetProgress) {
+func (u *unbalanced) publish(rs *run.State, i market.Instrument, state request.State) {
 	s := u.of[i]
-	reason := endedLate
+	reason := request.EndedLate
 	if s.lostTimer {
 		reason = endedTimerLost
 	}
-	u.report.status(targetStatus{
+	u.report.Status(request.Status{
 		Instrument: i, State: state, Qty: s.qty, Remainder: s.qty - rs.Blotter.Position(i), Reason: reason,
 		Since: s.since.Time(), Exit: s.lostTimer, Hedge: !s.lostTimer, Unbalanced: true,
 	})
@@ -102,7 +103,7 @@ func (u *unbalanced) load(rs *run.State) {
 	})
 	for _, i := range rs.Instruments {
 		if _, ok := u.of[i]; ok {
-			u.publish(rs, i, targetUnreached)
+			u.publish(rs, i, request.Unreached)
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy/internal/blotter"
 	"github.com/failshut/failshut/strategy/internal/orderkey"
+	"github.com/failshut/failshut/strategy/internal/request"
 )
 
 // maxUsedKeys is the number of recent Once keys that a strategy with several accounts remembers at
@@ -31,14 +32,14 @@ func (k *usedKeys) account(d risk.Cause) market.Account {
 }
 
 // add records the key of a submitted order. Only a key of Once can recur without a restart.
-func (k *usedKeys) add(e *effect, a market.Account) {
-	if e.decision[0] != orderkey.OfOnce || e.intent.Parent != (risk.Cause{}) {
+func (k *usedKeys) add(e *request.Order, a market.Account) {
+	if e.Key[0] != orderkey.OfOnce || e.Intent.Parent != (risk.Cause{}) {
 		return
 	}
 	if k.recent == nil || len(k.recent) == maxUsedKeys {
 		k.older, k.recent = k.recent, map[risk.Cause]market.Account{}
 	}
-	k.recent[e.decision] = a
+	k.recent[e.Key] = a
 }
 
 // forget frees the key of a request that placed no order.
@@ -84,9 +85,9 @@ func (x *exec) trackKey(e *orders.Event) (ended bool) {
 		x.run.Blotter.Remove(d)
 		delete(x.secondLegs, d)
 		x.refuseLegsAfter(d)
-		x.brackets.endByEntry(d)
+		x.brackets.EndByEntry(d)
 	case len(x.run.Config.Others) > 0 && (e.Kind == orders.EventReopened || e.Kind == orders.EventFill) && k.account(d) == "":
-		k.add(&effect{decision: d}, x.run.Route(e.Instrument).Account) // it was not absent after all
+		k.add(&request.Order{Key: d}, x.run.Route(e.Instrument).Account) // it was not absent after all
 	}
 	return ended
 }

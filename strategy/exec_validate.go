@@ -8,19 +8,20 @@ import (
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy/internal/orderkey"
+	"github.com/failshut/failshut/strategy/internal/request"
 )
 
 // This file validates the fields of a request.
 
 // missingField returns the name of a field that a request needs and lacks, or "".
-func missingField(e *effect) string {
-	in := &e.intent
+func missingField(e *request.Order) string {
+	in := &e.Intent
 	switch {
 	case in.Qty < 0:
 		return "Qty"
-	case e.amends() && in.Qty == 0 && in.Price == 0 && in.StopPrice == 0:
+	case e.Amends() && in.Qty == 0 && in.Price == 0 && in.StopPrice == 0:
 		return "Qty, Price or StopPrice"
-	case e.amends(): // the order supplies the rest
+	case e.Amends(): // the order supplies the rest
 		return ""
 	case !in.Instrument.Valid():
 		return "Instrument"
@@ -38,34 +39,34 @@ func missingField(e *effect) string {
 
 // fieldRefusal returns the reason for refusing a request with a field that would otherwise be
 // ignored or overwritten, or "" if there is none. Waits is true if it is to wait for the open.
-func (x *exec) fieldRefusal(e *effect, waits bool) string {
-	switch in := &e.intent; {
-	case e.badOption != "":
-		return reasonBadIntent + ":" + e.badOption
-	case in.PostOnly && !e.amends() && (in.Type != market.Limit || in.TIF != market.Day && in.TIF != market.GTC):
-		return reasonBadIntent + ":PostOnly"
-	case in.Type == market.Stop && in.StopPrice == 0 && !e.amends():
-		return reasonBadIntent + ":StopPrice"
+func (x *exec) fieldRefusal(e *request.Order, waits bool) string {
+	switch in := &e.Intent; {
+	case e.BadOption != "":
+		return request.ReasonBadIntent + ":" + e.BadOption
+	case in.PostOnly && !e.Amends() && (in.Type != market.Limit || in.TIF != market.Day && in.TIF != market.GTC):
+		return request.ReasonBadIntent + ":PostOnly"
+	case in.Type == market.Stop && in.StopPrice == 0 && !e.Amends():
+		return request.ReasonBadIntent + ":StopPrice"
 	case in.Whole != 0 && in.Parent == (risk.Cause{}):
-		return reasonBadIntent + ":Whole"
+		return request.ReasonBadIntent + ":Whole"
 	case in.Short && in.Side != market.Sell:
-		return reasonBadIntent + ":Short"
+		return request.ReasonBadIntent + ":Short"
 	case in.TTL < 0:
-		return reasonBadIntent + ":TTL"
-	case !e.attributed && in.Attribution != (attribution.Order{}):
+		return request.ReasonBadIntent + ":TTL"
+	case !e.Attributed && in.Attribution != (attribution.Order{}):
 		return "RESERVED:Attribution"
-	case !e.bounded && in.Bounds != (entrybound.Bounds{}):
+	case !e.Bounded && in.Bounds != (entrybound.Bounds{}):
 		return "RESERVED:Bounds"
-	case e.goal == nil && in.Protect != 0:
+	case e.Goal == nil && in.Protect != 0:
 		return "RESERVED:Protect"
 	}
-	if reason := cmp.Or(x.reservedRefusal(&e.intent), x.routeRefusal(e)); reason != "" {
+	if reason := cmp.Or(x.reservedRefusal(&e.Intent), x.routeRefusal(e)); reason != "" {
 		return reason
 	}
 	if waits {
 		return x.opening.exitsRefusal(e)
 	}
-	return x.brackets.exitsRefusal(e)
+	return x.brackets.ExitsRefusal(e)
 }
 
 // reservedRefusal is fieldRefusal for the fields that the runtime sets.
@@ -98,15 +99,15 @@ func (x *exec) reservedRefusal(in *risk.Intent) string {
 }
 
 // routeRefusal returns the reason why a new order cannot go to its venue, or "".
-func (x *exec) routeRefusal(e *effect) string {
-	if e.amends() {
+func (x *exec) routeRefusal(e *request.Order) string {
+	if e.Amends() {
 		return ""
 	}
-	r := x.run.Route(e.intent.Instrument)
-	if !r.Accepts(e.intent.TIF) {
+	r := x.run.Route(e.Intent.Instrument)
+	if !r.Accepts(e.Intent.TIF) {
 		return "UNSUPPORTED:TIF"
 	}
-	if at := x.usedKeys.account(e.decision); at != "" && at != r.Account {
+	if at := x.usedKeys.account(e.Key); at != "" && at != r.Account {
 		return "REPEATED:" + string(at)
 	}
 	return ""

@@ -10,19 +10,12 @@ import (
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/market/calendar"
 	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/request"
 	"github.com/failshut/failshut/strategy/internal/run"
 )
 
 // This file wakes the standing targets that wait, and reports their status. They poll, because a
 // strategy receives only the market data that it has handlers for.
-
-const (
-	// The interval between reviews grows from firstReview to reviewEvery.
-	firstReview = 20 * time.Millisecond
-	reviewEvery = 250 * time.Millisecond
-	// nightReview is the interval until the calendar's next session.
-	nightReview = 10 * time.Minute
-)
 
 // waitingTargets holds the standing targets that are under way. The zero value is empty.
 type waitingTargets struct {
@@ -59,15 +52,15 @@ func (x *exec) completeCall(i market.Instrument, call targetCall) targetCall {
 
 // readConditions completes the situation of the standing target a.
 func (x *exec) readConditions(a *goalState, s *situation, q *feeds.Quote, g *run.Gate) {
-	i, w := a.key.instrument, a.target()
+	i, w := a.key.Instrument, a.target()
 	s.conditions = conditions{
 		wall: market.StampOf(x.run.Now), calendar: x.run.Config.Calendars[i], history: x.run.OnHistory(), allowed: risk.Open,
 		selling: x.queue.selling(a), salesEnded: x.queue.endedSales(), saleClosedAt: x.waiting.saleClosedAt,
-		exitsOnly: x.run.BarsOverdueIn(i) || x.run.LacksBars(i) && !w.hedge, pair: x.pairs.phaseOf(i, risk.Cause{}),
+		exitsOnly: x.run.BarsOverdueIn(i) || x.run.LacksBars(i) && !w.hedge, pair: x.pairs.PhaseOf(i, risk.Cause{}),
 	}
 	s.retriesRejections = x.run.RetriesRejections()
 	for _, side := range [...]market.Side{market.Buy, market.Sell} {
-		s.setbacks[side] = x.setbacks.current(setbackKey{i, side}, x.run.Instant)
+		s.setbacks[side] = x.setbacks.Current(request.SetbackKey{Instrument: i, Side: side}, x.run.Instant)
 	}
 	switch {
 	case g.Mode == risk.Open && w.requested == x.run.Instant: // nothing can have happened since the call
@@ -92,20 +85,20 @@ func (x *exec) marketHold(w *targetGoal, q *feeds.Quote, cal *calendar.Calendar)
 	if cal != nil {
 		opened, open := cal.Trading(x.run.Now)
 		if !open && (!w.offHours || quiet || !live || !q.Status.Continuous()) {
-			return heldClosed
+			return request.HeldClosed
 		}
 		quiet = quiet || open && w.reopens && x.run.Config.MaxQuoteAge > 0 && age > x.run.Now.Sub(opened)
 	}
 	switch {
 	case !live:
 	case q.Status == market.StatusClosed, q.Status == market.StatusPreOpen:
-		return heldClosed
+		return request.HeldClosed
 	case q.Status == market.StatusAuction:
-		return heldAuction
+		return request.HeldAuction
 	case !q.Status.Continuous():
-		return heldHalted
+		return request.HeldHalted
 	case quiet:
-		return heldQuiet
+		return request.HeldQuiet
 	}
 	return ""
 }
@@ -116,16 +109,16 @@ func (x *exec) follow(a *goalState, m *move) {
 	switch {
 	case !w.active:
 		x.reportEnd(a)
-	case m.kind == hold && m.reason != heldQueued:
-		if m.reason != heldClosing && m.reason != heldWorking {
+	case m.kind == hold && m.reason != request.HeldQueued:
+		if m.reason != request.HeldClosing && m.reason != request.HeldWorking {
 			x.queue.enlist(a)
 		}
 		x.waiting.changed = x.run.Instant
-		x.review(a, firstReview)
+		x.review(a, request.FirstReview)
 	case m.kind == backOff:
 		x.review(a, min(time.Duration(w.resume-x.run.Instant), x.reviewInterval()))
 	case !x.run.OnHistory() && m.kind != nothing:
-		x.review(a, reviewEvery)
+		x.review(a, request.ReviewEvery)
 	}
 }
 
@@ -141,17 +134,17 @@ func (x *exec) review(a *goalState, d time.Duration) {
 func (x *exec) reviewAll(d time.Duration) {
 	if t, due := &x.waiting, max(1, x.run.Instant+int64(d)); len(t.all) > 0 && (t.due == 0 || due < t.due) {
 		t.due = due
-		x.run.Scheduler.Wake(reviewKey{}, d, run.WakeGoal, goalKey{})
+		x.run.Scheduler.Wake(reviewKey{}, d, run.WakeGoal, request.GoalKey{})
 	}
 }
 
 // reviewInterval returns the time between two polls. On history files it keeps growing.
 func (x *exec) reviewInterval() time.Duration {
-	d := max(firstReview, time.Duration(x.run.Instant-x.waiting.changed)/4)
+	d := max(request.FirstReview, time.Duration(x.run.Instant-x.waiting.changed)/4)
 	if x.run.OnHistory() {
 		return d
 	}
-	return min(d, reviewEvery, max(firstReview, cmp.Or(x.run.Config.MaxQuoteAge/2, reviewEvery)))
+	return min(d, request.ReviewEvery, max(request.FirstReview, cmp.Or(x.run.Config.MaxQuoteAge/2, request.ReviewEvery)))
 }
 
 // reviewTargets advances and reports the waiting targets, if that is due.
@@ -167,7 +160,7 @@ func (x *exec) reviewTargets() error {
 		return nil
 	}
 	x.sizeWeights()
-	x.pairs.judge()
+	x.pairs.Judge()
 	for _, a := range t.all { // a target that is added meanwhile has taken its first step
 		w := a.target()
 		if w.parked {
@@ -191,7 +184,7 @@ func (x *exec) reviewTargets() error {
 			x.reportEnd(a)
 			return true
 		}
-		if w.held == heldClosed && a.pace.lane != buying {
+		if w.held == request.HeldClosed && a.pace.lane != buying {
 			t.saleClosedAt = x.run.Instant
 		}
 		x.reportWaiting(a)
@@ -207,15 +200,15 @@ func (x *exec) nextReview(a *goalState) time.Duration {
 	w := a.target()
 	switch {
 	case a.hasOrder():
-		return reviewEvery
-	case w.held == heldSales: // the end of a sale prompts one
+		return request.ReviewEvery
+	case w.held == request.HeldSales: // the end of a sale prompts one
 		return max(time.Minute, x.reviewInterval())
-	case w.held == heldClosed:
-		if night := afterOpenTime(x.run.Config.Calendars[a.key.instrument], x.run.Now, 0).Sub(x.run.Now); night > 0 {
+	case w.held == request.HeldClosed:
+		if night := request.AfterOpenTime(x.run.Config.Calendars[a.key.Instrument], x.run.Now, 0).Sub(x.run.Now); night > 0 {
 			if w.weight != 0 { // the equity may return before the open
-				night = min(night, max(reviewEvery, time.Duration(x.run.Instant-w.requested)/4))
+				night = min(night, max(request.ReviewEvery, time.Duration(x.run.Instant-w.requested)/4))
 			}
-			return min(night, nightReview)
+			return min(night, request.NightReview)
 		}
 	}
 	return x.reviewInterval()
@@ -223,10 +216,10 @@ func (x *exec) nextReview(a *goalState) time.Duration {
 
 // finish lets the standing target in i, if there is one, send no further order.
 func (x *exec) finish(i market.Instrument, reason string) {
-	if x.run.Startup.CatchingUp() && reason != endedCancelled { // a running strategy would have had its missed exit by now
+	if x.run.Startup.CatchingUp() && reason != request.EndedCancelled { // a running strategy would have had its missed exit by now
 		x.downtime.dropTarget(i)
 	}
-	if reason == endedCancelled {
+	if reason == request.EndedCancelled {
 		x.levels.withdraw(i)
 	}
 	a := x.goalsOf(i)[0]

@@ -10,12 +10,13 @@ import (
 
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/request"
 	"github.com/failshut/failshut/strategy/internal/run"
 )
 
 // This file sizes weighted targets. cashBudget keeps their purchases within the cash.
 
-func (x *exec) targetWeight(i market.Instrument, weight float64, o targetOptions) {
+func (x *exec) targetWeight(i market.Instrument, weight float64, o goalOptions) {
 	x.noteMissed(i, missedTarget{weight: weight, price: o.price, call: x.missedCall(i, &o)})
 	if x.run.Warming() {
 		return
@@ -34,7 +35,7 @@ func (x *exec) targetWeight(i market.Instrument, weight float64, o targetOptions
 	x.targetByWeight(i, z, o)
 }
 
-func (x *exec) rebalance(weights map[market.Instrument]float64, o targetOptions) {
+func (x *exec) rebalance(weights map[market.Instrument]float64, o goalOptions) {
 	holds := func(i market.Instrument) bool { return x.run.Blotter.Position(i) != 0 }
 	o.switches = x.run.BoundsLateEntries() && (x.late.unbalanced.any() || slices.ContainsFunc(x.run.Instruments, holds))
 	if (x.run.Source == run.SourceMissed || x.run.Startup.CatchingUp()) && !o.rests && o.stop == 0 {
@@ -60,9 +61,9 @@ func (x *exec) rebalance(weights map[market.Instrument]float64, o targetOptions)
 		return
 	}
 	if rests || o.stop != 0 {
-		reason := reasonBadProtect
+		reason := request.ReasonBadProtect
 		if rests {
-			reason = reasonBadIntent + ":At"
+			reason = request.ReasonBadIntent + ":At"
 		}
 		refuse(market.Instrument{}, reason, errors.New("one price cannot apply to all instruments; use TargetWeight"))
 		return
@@ -86,12 +87,12 @@ func (x *exec) rebalance(weights map[market.Instrument]float64, o targetOptions)
 }
 
 // weighingRefusal returns an error if the handler cannot set targets with these options.
-func (x *exec) weighingRefusal(o *targetOptions) (reason string, err error) {
+func (x *exec) weighingRefusal(o *goalOptions) (reason string, err error) {
 	switch {
 	case x.run.Stopping:
-		return reasonStopping, errors.New("OnStop cannot place orders")
+		return request.ReasonStopping, errors.New("OnStop cannot place orders")
 	case !x.run.Startup.Ready():
-		return reasonNotReady, errors.New("OnStart cannot place orders")
+		return request.ReasonNotReady, errors.New("OnStart cannot place orders")
 	}
 	return o.check(x.run.TargetsStand())
 }
@@ -100,12 +101,12 @@ func (x *exec) refuseWeights(i market.Instrument, reason string, cause error) {
 	if x.run.FirstWarning("weights " + reason) {
 		x.run.Log.Warn("target weights refused", "reason", reason, "err", cause)
 	}
-	x.refuse(effect{intent: risk.Intent{Instrument: i}, decision: x.run.NextKey()}, reason)
+	x.refuse(request.Order{Intent: risk.Intent{Instrument: i}, Key: x.run.NextKey()}, reason)
 }
 
 // missWeight is missTarget for a weight. One that cannot be sized counts only if its sign closes the
 // position.
-func (x *exec) missWeight(i market.Instrument, weight float64, o *targetOptions, reason string) {
+func (x *exec) missWeight(i market.Instrument, weight float64, o *goalOptions, reason string) {
 	held := x.run.Blotter.Position(i)
 	switch {
 	case held == 0 || !x.run.FollowsExits():
@@ -127,7 +128,7 @@ type sizedWeight struct {
 }
 
 // targetByWeight sets a target that goes through the queue.
-func (x *exec) targetByWeight(i market.Instrument, z sizedWeight, o targetOptions) {
+func (x *exec) targetByWeight(i market.Instrument, z sizedWeight, o goalOptions) {
 	x.opening.yieldToTarget(i)
 	held := x.run.Blotter.Position(i)
 	if z.qty == 0 && z.waits == 0 && x.goalsOf(i)[0] == nil && held == 0 && len(x.run.Blotter.In(i)) == 0 {
@@ -163,8 +164,8 @@ func (x *exec) sizeWeights() {
 		if !w.active || w.weight == 0 {
 			continue
 		}
-		z, err := x.sizeByWeight(a.key.instrument, w.weight, w.price)
-		if w.unsized == reasonUnknownEquity && z.reason != reasonUnknownEquity {
+		z, err := x.sizeByWeight(a.key.Instrument, w.weight, w.price)
+		if w.unsized == request.ReasonUnknownEquity && z.reason != request.ReasonUnknownEquity {
 			x.budget.replan()
 		}
 		switch {
@@ -181,7 +182,7 @@ func (x *exec) sizeWeights() {
 // sizeByWeight returns the position for a weight, or the reason for refusing it. A price of 0 means
 // the current one.
 func (x *exec) sizeByWeight(i market.Instrument, weight float64, price market.Price) (_ sizedWeight, err error) {
-	const badWeight = reasonBadIntent + ":Weight"
+	const badWeight = request.ReasonBadIntent + ":Weight"
 	switch _, mine := x.run.Places[i]; {
 	case !mine:
 		return sizedWeight{reason: string(risk.CodeUnknownInstrument)}, fmt.Errorf("%q is not one of the strategy's instruments", i)
@@ -193,23 +194,23 @@ func (x *exec) sizeByWeight(i market.Instrument, weight float64, price market.Pr
 	mayWait := x.run.WaitsOutOutages()
 	equity, err := x.budget.sizingEquity()
 	if err != nil && mayWait && x.expectsEquity() {
-		return sizedWeight{waits: weight, reason: reasonUnknownEquity}, nil
+		return sizedWeight{waits: weight, reason: request.ReasonUnknownEquity}, nil
 	}
 	if err != nil {
-		return sizedWeight{reason: reasonUnknownEquity}, err
+		return sizedWeight{reason: request.ReasonUnknownEquity}, err
 	}
 	if equity.Sign() <= 0 {
-		return sizedWeight{reason: reasonNoEquity}, fmt.Errorf("the equity is %s", equity)
+		return sizedWeight{reason: request.ReasonNoEquity}, fmt.Errorf("the equity is %s", equity)
 	}
 	if price == 0 {
 		if price, err = x.run.MarkOf(i); err != nil && mayWait {
-			return sizedWeight{waits: weight, reason: reasonUnknownPrice}, nil
+			return sizedWeight{waits: weight, reason: request.ReasonUnknownPrice}, nil
 		} else if err != nil {
-			return sizedWeight{reason: reasonUnknownPrice}, err
+			return sizedWeight{reason: request.ReasonUnknownPrice}, err
 		}
 	}
 	if price <= 0 {
-		return sizedWeight{reason: reasonUnknownPrice}, fmt.Errorf("the price of %s is %s, want above 0", i, price)
+		return sizedWeight{reason: request.ReasonUnknownPrice}, fmt.Errorf("the price of %s is %s, want above 0", i, price)
 	}
 	qty, fits := qtyWorth(weight, equity, price, x.run.Valued(i))
 	if !fits {
@@ -217,7 +218,7 @@ func (x *exec) sizeByWeight(i market.Instrument, weight float64, price market.Pr
 	}
 	qty = x.onLotOfSide(i, qty)
 	if qty == 0 {
-		x.report.remainder()
+		x.report.Remainder()
 		if x.run.FirstWarning("weight below a lot") {
 			x.run.Log.Warn("a target weight is worth less than one lot", "instrument", i.String(), "weight", weight, "equity", equity.String())
 		}

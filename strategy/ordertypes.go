@@ -2,8 +2,8 @@ package strategy
 
 import (
 	"github.com/failshut/failshut/market"
-	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/request"
 	"github.com/failshut/failshut/strategy/internal/run"
 )
 
@@ -40,17 +40,17 @@ import (
 // reported as [KindLapsed], or as [KindRefused] if it is an exit from trading hours. See
 // docs/guides/orders.md for all rules.
 func (c *Context) Place(in risk.Intent, options ...PlaceOption) Decision {
-	o := applyOptions(options)
+	o := applyOptions(options).of
 	return c.place(in, &o)
 }
 
-func (c *Context) place(in risk.Intent, o *placeOptions) Decision {
+func (c *Context) place(in risk.Intent, o *request.Options) Decision {
 	if !c.valid() {
 		return Decision{}
 	}
 	if x := c.s.exec; x.stateLost() {
 		whole := in
-		o.apply(&whole)
+		o.Apply(&whole)
 		if !x.vetOrder(&whole) {
 			return DecisionOf(x.refuseLost(whole))
 		}
@@ -143,8 +143,8 @@ func (c *Context) trade(i market.Instrument, side market.Side, qty market.Qty, o
 	if qty == 0 && c.valid() {
 		c.s.timers.OnEmptyOrder(i, side)
 	}
-	in, o := risk.Intent{Instrument: i, Side: side, Type: market.Market, Qty: qty}, applyOptions(options)
-	if o.price != 0 || o.stop != 0 {
+	in, o := risk.Intent{Instrument: i, Side: side, Type: market.Market, Qty: qty}, applyOptions(options).of
+	if o.Price != 0 || o.Stop != 0 {
 		in.TIF = c.s.run.RestingTIF(i, market.GTC)
 	}
 	return c.place(in, &o)
@@ -153,78 +153,42 @@ func (c *Context) trade(i market.Instrument, side market.Side, qty market.Qty, o
 // PlaceOption configures an order of [Context.Buy], [Context.Sell] or [Context.Place].
 type PlaceOption func(*placeOptions)
 
-type placeOptions struct {
-	once         string
-	beside       bool
-	price, stop  market.Price
-	tif          market.TIF
-	post, reduce bool
-	exits        orders.Exits
-	after        risk.Cause
-	bad          string // the option that has an invalid value
-}
-
-// positive sets a price. Zero must not count as absent, which would make a market order.
-func (p *placeOptions) positive(option string, field *market.Price, price market.Price) {
-	*field = price
-	if price <= 0 {
-		p.bad = option
-	}
-}
-
-// apply sets the fields of in that the options give, and the time in force of a market order.
-func (p *placeOptions) apply(in *risk.Intent) {
-	if p.price != 0 {
-		in.Price = p.price
-		if in.Type != market.Stop {
-			in.Type = market.Limit
-		}
-	}
-	if p.stop != 0 {
-		in.Type, in.StopPrice = market.Stop, p.stop
-	}
-	if p.tif != 0 {
-		in.TIF = p.tif
-	}
-	if in.TIF == 0 && in.Type == market.Market {
-		in.TIF = market.IOC
-	}
-	in.PostOnly, in.ReduceOnly = in.PostOnly || p.post, in.ReduceOnly || p.reduce
-}
+// placeOptions hides the internal type from the signature of PlaceOption.
+type placeOptions struct{ of request.Options }
 
 // Limit makes a limit order or, with [StopAt], a stop-limit order. The price must be a multiple of
 // the tick size.
 func Limit(price market.Price) PlaceOption {
-	return func(p *placeOptions) { p.positive("Limit", &p.price, price) }
+	return func(p *placeOptions) { p.of.Positive("Limit", &p.of.Price, price) }
 }
 
 // StopAt makes a stop order, which waits at the venue until the market trades at or through price.
 // Without [Limit], the triggered order fills at any price.
 func StopAt(price market.Price) PlaceOption {
-	return func(p *placeOptions) { p.positive("StopAt", &p.stop, price) }
+	return func(p *placeOptions) { p.of.Positive("StopAt", &p.of.Stop, price) }
 }
 
 // TimeInForce sets how long the order may wait for a fill.
-func TimeInForce(tif market.TIF) PlaceOption { return func(p *placeOptions) { p.tif = tif } }
+func TimeInForce(tif market.TIF) PlaceOption { return func(p *placeOptions) { p.of.Tif = tif } }
 
 // PostOnly makes the venue reject a day or GTC limit order that would trade on arrival.
-func PostOnly() PlaceOption { return func(p *placeOptions) { p.post = true } }
+func PostOnly() PlaceOption { return func(p *placeOptions) { p.of.Post = true } }
 
 // ReduceOnly makes the pre-trade checks refuse the order unless it can only reduce the position.
 // The check also counts the strategy's other open orders on the same side. The part of a refused order
 // that does reduce the position is sent by itself, unless the order has an explicit IOC or FOK.
-func ReduceOnly() PlaceOption { return func(p *placeOptions) { p.reduce = true } }
+func ReduceOnly() PlaceOption { return func(p *placeOptions) { p.of.Reduce = true } }
 
 // StopLoss makes the order the entry of a [Bracket] with a stop-loss at price. The filled quantity
 // is closed when the market falls to price after a buy, or rises to price after a sell.
 func StopLoss(price market.Price) PlaceOption {
-	return func(p *placeOptions) { p.positive("StopLoss", &p.exits.StopLoss, price) }
+	return func(p *placeOptions) { p.of.Positive("StopLoss", &p.of.Exits.StopLoss, price) }
 }
 
 // TakeProfit makes the order the entry of a [Bracket] that closes the filled quantity at price or
 // better.
 func TakeProfit(price market.Price) PlaceOption {
-	return func(p *placeOptions) { p.positive("TakeProfit", &p.exits.TakeProfit, price) }
+	return func(p *placeOptions) { p.of.Positive("TakeProfit", &p.of.Exits.TakeProfit, price) }
 }
 
 // Once sets an idempotency key. At most one order is placed per key, even across crashes, for as
@@ -234,11 +198,11 @@ func TakeProfit(price market.Price) PlaceOption {
 //
 // An order that is refused, unsent or closed as absent never reached the venue, so its key can be
 // used again. The exception is an exit of a missed bar, which the node carries out after the catch-up.
-func Once(key string) PlaceOption { return func(p *placeOptions) { p.once = key } }
+func Once(key string) PlaceOption { return func(p *placeOptions) { p.of.Once = key } }
 
 // Beside lets an order be sent even though [Context.Target], [Context.Rest] or a [Bracket] manages
 // the same side of the instrument.
-func Beside() PlaceOption { return func(p *placeOptions) { p.beside = true } }
+func Beside() PlaceOption { return func(p *placeOptions) { p.of.Beside = true } }
 
 // ReasonFirstLeg is the OrderEvent.Reason for an order that [IfAccepted] withheld.
 const ReasonFirstLeg = "FIRST_LEG"
@@ -252,9 +216,9 @@ const ReasonFirstLeg = "FIRST_LEG"
 // rules.
 func IfAccepted(first Decision) PlaceOption {
 	return func(p *placeOptions) {
-		p.after = first.cause
+		p.of.After = first.cause
 		if first.Zero() {
-			p.bad = "IfAccepted"
+			p.of.Bad = "IfAccepted"
 		}
 	}
 }
@@ -332,5 +296,5 @@ func (c *Context) SetExits(entry Decision, stopLoss, takeProfit market.Price) {
 // reaches the level first, the runtime closes the position. The distance and the level are
 // journalled, the level at least once a second while it moves.
 func Trail(distance market.Price) PlaceOption {
-	return func(p *placeOptions) { p.positive("Trail", &p.exits.Trail, distance) }
+	return func(p *placeOptions) { p.of.Positive("Trail", &p.of.Exits.Trail, distance) }
 }

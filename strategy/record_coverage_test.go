@@ -20,6 +20,7 @@ import (
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy/internal/coding"
+	"github.com/failshut/failshut/strategy/internal/request"
 	"github.com/failshut/failshut/strategy/internal/timers"
 )
 
@@ -139,8 +140,8 @@ func TestEveryFieldIsRecorded(t *testing.T) {
 	for kind, payload := range map[messageKind]any{
 		gotState: filled[feeds.StateChange](t), gotStatus: filled[feeds.StatusChange](t), gotOrder: new(filled[orders.Event](t)),
 		gotAgain: filled[Untold](t), gotRestored: filled[State](t), gotGate: filled[Gate](t), gotAction: filled[restatement](t),
-		gotActionDue: filled[market.CorporateAction](t), gotTimer: filled[timers.Tick](t), gotGoalTimer: filled[goalKey](t),
-		gotRefusalsDue: filled[refusalKey](t),
+		gotActionDue: filled[market.CorporateAction](t), gotTimer: filled[timers.Tick](t), gotGoalTimer: filled[request.GoalKey](t),
+		gotRefusalsDue: filled[request.RefusalKey](t),
 	} {
 		roundTrip(t, Message{kind: kind, seq: 5, payload: payload}, message)
 	}

@@ -21,6 +21,7 @@ import (
 	"github.com/failshut/failshut/internal/util/commit"
 	"github.com/failshut/failshut/strategy/internal/codec"
 	"github.com/failshut/failshut/strategy/internal/coding"
+	"github.com/failshut/failshut/strategy/internal/request"
 	"github.com/failshut/failshut/strategy/internal/timers"
 )
 
@@ -242,7 +243,7 @@ func (p *replayer) runOwnEvents(next *recordedEvent) {
 		p.run(&recordedEvent{
 			number: next.number - 1, own: true, instant: at, now: next.now.Add(time.Duration(at - next.instant)), message: t.message,
 		})
-		if at == next.instant && n >= maxEffects {
+		if at == next.instant && n >= request.MaxPerCall {
 			return
 		}
 	}

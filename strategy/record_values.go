@@ -11,6 +11,7 @@ import (
 	"github.com/failshut/failshut/strategy/internal/blotter"
 	"github.com/failshut/failshut/strategy/internal/coding"
 	"github.com/failshut/failshut/strategy/internal/orderkey"
+	"github.com/failshut/failshut/strategy/internal/request"
 	"github.com/failshut/failshut/strategy/internal/timers"
 )
 
@@ -217,15 +218,15 @@ func codeRestatement(c *coding.Coder, r *restatement) {
 	coding.Number(c, &r.held.Fraction)
 }
 
-func codeGoalKey(c *coding.Coder, k *goalKey) {
-	c.Instrument(&k.instrument)
-	coding.Number(c, &k.side)
-	c.Bool(&k.brackets)
+func codeGoalKey(c *coding.Coder, k *request.GoalKey) {
+	c.Instrument(&k.Instrument)
+	coding.Number(c, &k.Side)
+	c.Bool(&k.Brackets)
 }
 
-func codeRefusalKey(c *coding.Coder, k *refusalKey) {
-	c.Instrument(&k.instrument)
-	coding.Text(c, &k.reason)
+func codeRefusalKey(c *coding.Coder, k *request.RefusalKey) {
+	c.Instrument(&k.Instrument)
+	coding.Text(c, &k.Reason)
 }
 
 func codeSignal(c *coding.Coder, x *Signal) {

@@ -14,6 +14,7 @@ import (
 	"github.com/failshut/failshut/strategy/internal/blotter"
 	"github.com/failshut/failshut/strategy/internal/goroutine"
 	"github.com/failshut/failshut/strategy/internal/orderkey"
+	"github.com/failshut/failshut/strategy/internal/request"
 	"github.com/failshut/failshut/strategy/internal/run"
 	"github.com/failshut/failshut/strategy/internal/timers"
 )
@@ -235,9 +236,9 @@ func (s *shell) dispatch(m *Message) error {
 		s.exec.gateChanged()
 		return s.onGate(m.payload.(Gate))
 	case gotGoalTimer:
-		return s.exec.onGoalTimer(m.payload.(goalKey))
+		return s.exec.onGoalTimer(m.payload.(request.GoalKey))
 	case gotRefusalsDue:
-		return s.exec.onRefusalsDue(m.payload.(refusalKey))
+		return s.exec.onRefusalsDue(m.payload.(request.RefusalKey))
 	case gotSnapshot:
 		return s.onSnapshot()
 	case gotSignals:
@@ -266,7 +267,7 @@ func (s *shell) beforeStart(m Message) error {
 	switch m.kind {
 	case gotAttach:
 		if s.awaitsSince != 0 && s.awaitsMarket() {
-			s.self.After(attachKey{}, firstReview, m)
+			s.self.After(attachKey{}, request.FirstReview, m)
 		} else {
 			s.attach(&s.self)
 		}
@@ -292,7 +293,7 @@ func (s *shell) tryStart(state State) error {
 		return nil
 	}
 	if s.mayHaveMissed(&state) && s.awaitsMarket() {
-		s.self.After(attachKey{}, firstReview, Message{kind: gotAttach})
+		s.self.After(attachKey{}, request.FirstReview, Message{kind: gotAttach})
 		return nil
 	}
 	snapshot, known := s.observedSnapshot(s.loadSnapshot())

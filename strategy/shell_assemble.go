@@ -6,6 +6,7 @@ import (
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/strategy/internal/bars"
 	"github.com/failshut/failshut/strategy/internal/blotter"
+	"github.com/failshut/failshut/strategy/internal/request"
 	"github.com/failshut/failshut/strategy/internal/run"
 	"github.com/failshut/failshut/strategy/internal/timers"
 )
@@ -75,12 +76,12 @@ func (s *shell) execConfig() *execConfig {
 		TTL: c.TTL, Horizon: c.Horizon, Pacing: pacing(c.Pacing), Margins: c.Funds.Margins,
 		HasOnOrder: s.on.order != nil, HasOnStop: s.on.stop != nil, ReceivesData: s.receivesData,
 	}
-	cfg.Events = execEvents{
+	cfg.Events = request.Hooks{
 		Decided: e.Decided, Refused: e.Refused, Held: e.Held, Lapsed: e.Lapsed, Remainder: e.Remainder,
 		Absorbed: e.Absorbed, Repeated: e.Repeated, Unreached: e.Unreached, RecordLapse: e.RecordLapse,
 	}
 	if f := e.Target; f != nil {
-		cfg.Events.Target = func(name string, t targetStatus) { f(name, targetStatusOf(&t)) }
+		cfg.Events.Target = func(name string, t request.Status) { f(name, targetStatusOf(&t)) }
 	}
 	return cfg
 }

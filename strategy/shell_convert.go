@@ -5,6 +5,8 @@ import (
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy/internal/blotter"
+	"github.com/failshut/failshut/strategy/internal/bracket"
+	"github.com/failshut/failshut/strategy/internal/request"
 )
 
 // This file converts between the public types and those of the internal packages, which cannot import them.
@@ -73,21 +75,21 @@ func fillOf(e *orders.Event) Fill {
 	}
 }
 
-func orderEventOf(e *localEvent) OrderEvent {
+func orderEventOf(e *request.Event) OrderEvent {
 	return OrderEvent{
-		Kind: e.Kind, Order: e.Order, Decision: DecisionOf(e.Decision), Instrument: e.Instrument, Side: e.Side, Qty: e.Qty,
+		Kind: e.Kind, Order: e.Order, Decision: DecisionOf(e.Key), Instrument: e.Instrument, Side: e.Side, Qty: e.Qty,
 		Cum: e.Cum, Leaves: e.Leaves, Price: e.Price, Reason: e.Reason, Count: e.Count, Replay: e.Replay, Paper: e.Paper,
 	}
 }
 
-func bracketOf(b bracketView) Bracket {
+func bracketOf(b bracket.View) Bracket {
 	return Bracket{
 		Entry: DecisionOf(b.Entry), Instrument: b.Instrument, Side: b.Side, StopLoss: b.StopLoss, TakeProfit: b.TakeProfit,
 		Open: b.Open, Exit: DecisionOf(b.Exit), Trail: b.Trail,
 	}
 }
 
-func targetStatusOf(t *targetStatus) TargetStatus {
+func targetStatusOf(t *request.Status) TargetStatus {
 	return TargetStatus{
 		Instrument: t.Instrument, State: TargetState(t.State), Qty: t.Qty, Remainder: t.Remainder, Weight: t.Weight,
 		Reason: t.Reason, Text: t.Text, Since: t.Since, Deadline: t.Deadline, Exit: t.Exit, Hedge: t.Hedge,

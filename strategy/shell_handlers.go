@@ -5,6 +5,7 @@ import (
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy/internal/goroutine"
 	"github.com/failshut/failshut/strategy/internal/orderkey"
+	"github.com/failshut/failshut/strategy/internal/request"
 	"github.com/failshut/failshut/strategy/internal/run"
 	"github.com/failshut/failshut/strategy/internal/timers"
 )
@@ -52,7 +53,7 @@ func (s *shell) settle() error {
 	if s.run.Startup.HoldsHandlers() {
 		return nil
 	}
-	for range maxEffects {
+	for range request.MaxPerCall {
 		if s.async.hasWarmupCalls() {
 			if err := s.async.refuseWarmupCalls(); err != nil {
 				return err
@@ -146,7 +147,7 @@ func (s *shell) deliverOrder(e OrderEvent) error {
 	if h == nil {
 		return nil
 	}
-	if e.Reason == endedLate && s.run.BoundsLateEntries() { // a retry is no younger than the request
+	if e.Reason == request.EndedLate && s.run.BoundsLateEntries() { // a retry is no younger than the request
 		defer s.run.EnterOrigin(s.run.EnterOrigin(run.FromExpired))
 	}
 	return s.call(func(c *Context) error { return h.OnOrder(c, e) })

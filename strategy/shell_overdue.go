@@ -8,6 +8,7 @@ import (
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy/internal/blotter"
 	"github.com/failshut/failshut/strategy/internal/orderkey"
+	"github.com/failshut/failshut/strategy/internal/request"
 	"github.com/failshut/failshut/strategy/internal/run"
 	"github.com/failshut/failshut/strategy/internal/timers"
 )
@@ -155,7 +156,7 @@ func (o *overdueWait) limitTarget(held, qty market.Qty) (market.Qty, bool) {
 }
 
 // place is exec.place, and notes what a timer's handler orders without bars.
-func (s *shell) place(in *risk.Intent, options *placeOptions) risk.Cause {
+func (s *shell) place(in *risk.Intent, options *request.Options) risk.Cause {
 	o := &s.warmup.overdue
 	if !o.inTimer() {
 		return s.exec.place(in, options)

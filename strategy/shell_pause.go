@@ -10,6 +10,7 @@ import (
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy/internal/bars"
+	"github.com/failshut/failshut/strategy/internal/request"
 	"github.com/failshut/failshut/strategy/internal/timers"
 )
 
@@ -87,7 +88,7 @@ func (s *shell) Retain(m Message, list bool) (Message, bool) {
 	case gotQuote, gotBook, gotState, gotStatus, gotGate:
 		return m, false
 	case gotGoalTimer:
-		return m, m.payload.(goalKey).side == 0
+		return m, m.payload.(request.GoalKey).Side == 0
 	default:
 		return m, true
 	}

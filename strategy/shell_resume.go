@@ -14,11 +14,8 @@ import (
 
 // This file continues from the last commit of an earlier run.
 
-// How long a start waits for the gate, and for quotes.
-const (
-	gateWait  = 10 * time.Second
-	quoteWait = 2 * time.Second
-)
+// quoteWait is how long a start waits for quotes.
+const quoteWait = 2 * time.Second
 
 // mayHaveMissed reports whether a start from state can have events to trade on.
 func (s *shell) mayHaveMissed(state *State) bool {
@@ -34,7 +31,7 @@ func (s *shell) awaitsMarket() bool {
 	g := s.cfg.World.Gate(market.Instrument{})
 	exitsPass := g.Mode == risk.ReduceOnly && g.Why == risk.CodeConfigDiffers && s.run.KeepsExits()
 	if g.Mode != risk.Open && !exitsPass {
-		return waited < gateWait && g.Why != risk.CodeTripped && g.Why != risk.CodeNeedsOperator
+		return waited < run.GateWait && g.Why != risk.CodeTripped && g.Why != risk.CodeNeedsOperator
 	}
 	return waited < quoteWait && !s.run.OnHistory() && slices.ContainsFunc(s.run.Configured(), func(i market.Instrument) bool {
 		q, _ := s.cfg.World.Quote(i)

@@ -1,8 +1,6 @@
 package strategy
 
 import (
-	"errors"
-	"fmt"
 	"time"
 
 	"github.com/failshut/failshut/market"
@@ -50,13 +48,13 @@ func (c *Context) Target(i market.Instrument, qty market.Qty, options ...TargetO
 	}
 	c.s.timers.OnRequest()
 	if c.s.run.Warming() {
-		o := applyOptions(options)
+		o := applyOptions(options).of
 		c.s.exec.noteMissed(i, missedTarget{qty: qty, price: o.price, call: c.s.exec.missedCall(i, &o)})
 		return
 	}
-	var o targetOptions
+	var o goalOptions
 	if len(options) > 0 {
-		o = applyOptions(options)
+		o = applyOptions(options).of
 		if reason, err := o.check(c.s.run.TargetsStand()); err != nil {
 			c.s.exec.refuseTarget(risk.Intent{Instrument: i, Qty: qty}, reason, err)
 			c.s.exec.missTarget(i, qty, &o, reason)
@@ -79,18 +77,14 @@ func (c *Context) Target(i market.Instrument, qty market.Qty, options ...TargetO
 // TargetOption configures a call to Target.
 type TargetOption func(*targetOptions)
 
-type targetOptions struct {
-	targetCall
-	price   market.Price
-	rests   bool
-	bounded bool
-}
+// targetOptions hides the internal type from the signature of TargetOption.
+type targetOptions struct{ of goalOptions }
 
 // At makes Target use limit orders at price, like those of [Context.Rest], instead of marketable IOC
 // orders. The target ends when its order expires. The price must be a multiple of the tick size. A
 // zero price is refused with BAD_INTENT.
 func At(price market.Price) TargetOption {
-	return func(t *targetOptions) { t.price, t.rests = price, true }
+	return func(t *targetOptions) { t.of.price, t.of.rests = price, true }
 }
 
 // Protect gives the position of a target a stop-loss at price: a sell stop if the target is long, and a
@@ -110,20 +104,8 @@ func Protect(price market.Price) TargetOption {
 	if price <= 0 {
 		price = invalidLevel
 	}
-	return func(t *targetOptions) { t.stop = price }
+	return func(t *targetOptions) { t.of.stop = price }
 }
-
-const (
-	reasonBadProtect = ReasonBadIntent + ":Protect"
-	// invalidLevel stands for a price of Protect that is not positive.
-	invalidLevel market.Price = -1
-)
-
-// The largest arguments of Within.
-const (
-	maxWithinBps  = 9_999
-	maxWithinTime = 366 * 24 * time.Hour
-)
 
 // Within sets the bounds of the part of a target that adds risk: a price that is at most bps basis
 // points worse than the quote at the call, and a deadline after d of open market. Unlike the default
@@ -136,23 +118,7 @@ const (
 // The call is refused with BAD_INTENT:Within unless bps is 0 to 9,999 and d is positive and at most
 // 366 days, and also together with [At] or `continuity: false`.
 func Within(bps int, d time.Duration) TargetOption {
-	return func(t *targetOptions) { t.within, t.bounded = bounds{int64(bps), d}, true }
-}
-
-// check returns the reason and the cause for refusing the options, if any.
-func (o *targetOptions) check(stands bool) (reason string, err error) {
-	switch b := o.within; {
-	case o.rests && !o.price.Valid(): // At(0) must not fall back to a marketable order
-		return ReasonBadIntent, errors.New("the price of At is 0")
-	case !o.bounded:
-	case o.rests:
-		err = errors.New("the options At and Within exclude each other")
-	case !stands:
-		err = errors.New("the option Within needs `continuity: true`")
-	case b.bps < 0 || b.bps > maxWithinBps || b.time <= 0 || b.time > maxWithinTime:
-		err = fmt.Errorf("the bounds of Within are %d bps and %v, want 0 to %d bps and a positive time of at most 366 days", b.bps, b.time, maxWithinBps)
-	}
-	return ReasonBadIntent + ":Within", err
+	return func(t *targetOptions) { t.of.within, t.of.bounded = bounds{int64(bps), d}, true }
 }
 
 // Values of OrderEvent.Reason for a call of [Context.TargetWeight] or [Context.Rebalance] that
@@ -181,7 +147,7 @@ func (c *Context) TargetWeight(i market.Instrument, weight float64, options ...T
 	switch o := &c.s.warmup.overdue; {
 	case !c.valid(), c.s.exec.ignoresEvent():
 	case !o.inTimer():
-		c.s.exec.targetWeight(i, weight, applyOptions(options))
+		c.s.exec.targetWeight(i, weight, applyOptions(options).of)
 	case weight == 0:
 		c.Target(i, 0, options...)
 	default:
@@ -198,7 +164,7 @@ func (c *Context) Rebalance(weights map[market.Instrument]float64, options ...Ta
 	case o.inTimer(): // weights come from a ranking, which may be empty without bars
 		o.note(timerWithheld)
 	default:
-		c.s.exec.rebalance(weights, applyOptions(options))
+		c.s.exec.rebalance(weights, applyOptions(options).of)
 	}
 }
 

@@ -1,6 +1,10 @@
 package run
 
-import "github.com/failshut/failshut/market"
+import (
+	"time"
+
+	"github.com/failshut/failshut/market"
+)
 
 // startPhase is how far a run has started. A run may skip some phases, and repeats only the last two.
 type startPhase uint8
@@ -155,3 +159,6 @@ func (st *startup) BeginRefill() { st.phase = phaseRefilling }
 
 // Refilling reports whether the bars of a feed outage are being delivered.
 func (st *startup) Refilling() bool { return st.phase == phaseRefilling }
+
+// GateWait is how long a catch-up waits until trading is allowed.
+const GateWait = 10 * time.Second

@@ -1,4 +1,4 @@
-package strategy
+package bracket
 
 import (
 	"time"
@@ -8,6 +8,7 @@ import (
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/strategy/internal/blotter"
+	"github.com/failshut/failshut/strategy/internal/request"
 	"github.com/failshut/failshut/strategy/internal/run"
 )
 
@@ -15,8 +16,8 @@ import (
 // one order at a time and waits for that order to end before it sends another, so the stop-loss and
 // the take-profit cannot both fill.
 type exitGoal struct {
-	side    market.Side // of the exits
-	levels  orders.Exits
+	Side    market.Side // of the exits
+	Levels  orders.Exits
 	stopped bool // the stop-loss was reached, so the position closes even if the market recovers
 	resend  bool // the venue rejected a replace
 	delayed bool // the last resting order was refused for a reason that passes by itself
@@ -111,8 +112,8 @@ const (
 // next returns the next action.
 func (g *exitGoal) next(v *exitView) exitStep {
 	seen := v.price != 0 && v.want > 0
-	atStop := seen && v.mark != 0 && g.levels.StopLoss != 0 && atOrPast(g.side, v.mark, g.levels.StopLoss)
-	atProfit := seen && g.levels.TakeProfit != 0 && atOrPast(g.side.Opposite(), v.price, g.levels.TakeProfit)
+	atStop := seen && v.mark != 0 && g.Levels.StopLoss != 0 && request.AtOrPast(g.Side, v.mark, g.Levels.StopLoss)
+	atProfit := seen && g.Levels.TakeProfit != 0 && request.AtOrPast(g.Side.Opposite(), v.price, g.Levels.TakeProfit)
 	if v.onBars && g.resting.Failures == 0 { // the venue knows the bar's whole range
 		atStop, atProfit = false, false
 	}
@@ -129,7 +130,7 @@ func (g *exitGoal) next(v *exitView) exitStep {
 	mayRest := (v.now >= g.resting.Until || v.urgent && g.delayed) && v.now >= g.placeBy
 	switch {
 	case v.blocked && !v.stopPasses:
-	case (v.closed || v.quiet) && v.want > 0 && g.levels.StopLoss != 0 && mayRest:
+	case (v.closed || v.quiet) && v.want > 0 && g.Levels.StopLoss != 0 && mayRest:
 		return exitRest
 	case !seen: // the gate needs a price for any other order
 	case g.stopped && v.now >= g.closing.Until && (atStop || v.now >= v.exitAfter):
@@ -155,7 +156,7 @@ func (g *exitGoal) observe(v *exitView, atStop bool) {
 	case g.fillBy == 0 && v.price != 0:
 		g.fillBy = v.now + stopTimeout
 	}
-	g.traded = g.fillBy != 0 && (g.traded || v.last != 0 && atOrPast(g.side, v.last, v.order.StopPrice))
+	g.traded = g.fillBy != 0 && (g.traded || v.last != 0 && request.AtOrPast(g.Side, v.last, v.order.StopPrice))
 	switch {
 	case !v.opposed || v.want == 0:
 		g.placeBy = 0
@@ -170,7 +171,7 @@ func (g *exitGoal) review(v *exitView, atStop, atProfit bool) exitStep {
 	o := v.order
 	stop, limit := g.restingPrices()
 	// A venue may give a stop order a limit.
-	moved := !v.terms.SentAs(g.side, stop, o.StopPrice, v.roundsEitherWay) || stop == 0 && !v.terms.SentAs(g.side, limit, o.Price, false)
+	moved := !v.terms.SentAs(g.Side, stop, o.StopPrice, v.roundsEitherWay) || stop == 0 && !v.terms.SentAs(g.Side, limit, o.Price, false)
 	grows := v.quiet && stop != 0 && o.Leaves < v.want && g.fillBy == 0
 	switch {
 	case o.Closing || v.immediate || o.Leaves == 0:
@@ -204,22 +205,22 @@ func (g *exitGoal) triggered(v *exitView) bool {
 	switch o := v.order; {
 	case !v.tolerant || g.fillBy == 0:
 		return false
-	case !g.traded && (!v.terms.SlowFills || !atOrPast(g.side, v.mark, o.StopPrice)):
+	case !g.traded && (!v.terms.SlowFills || !request.AtOrPast(g.Side, v.mark, o.StopPrice)):
 		return false
 	case o.Price == 0:
-		return g.side == market.Sell
+		return g.Side == market.Sell
 	default:
-		return atOrPast(g.side, o.Price, v.price)
+		return request.AtOrPast(g.Side, o.Price, v.price)
 	}
 }
 
 // restingPrices returns the prices of the order that waits at the venue: a stop-market order or, in
 // a bracket without a stop-loss, a limit order.
 func (g *exitGoal) restingPrices() (stop, limit market.Price) {
-	if g.levels.StopLoss != 0 {
-		return g.levels.StopLoss, 0
+	if g.Levels.StopLoss != 0 {
+		return g.Levels.StopLoss, 0
 	}
-	return 0, g.levels.TakeProfit
+	return 0, g.Levels.TakeProfit
 }
 
 // exitEnd is the way in which an exit order ended.

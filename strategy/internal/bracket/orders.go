@@ -1,4 +1,4 @@
-package strategy
+package bracket
 
 import (
 	"fmt"
@@ -13,6 +13,7 @@ import (
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy/internal/blotter"
 	"github.com/failshut/failshut/strategy/internal/orderkey"
+	"github.com/failshut/failshut/strategy/internal/request"
 	"github.com/failshut/failshut/strategy/internal/run"
 )
 
@@ -23,12 +24,12 @@ const quotePollEvery = time.Second
 // bracketsKey identifies the timer of an instrument's brackets.
 type bracketsKey struct{ instrument market.Instrument }
 
-func (bs *brackets) wake(i market.Instrument, after time.Duration) {
-	bs.run.Scheduler.Wake(bracketsKey{i}, after, run.WakeGoal, goalKey{instrument: i, brackets: true})
+func (bs *Set) wake(i market.Instrument, after time.Duration) {
+	bs.run.Scheduler.Wake(bracketsKey{i}, after, run.WakeGoal, request.GoalKey{Instrument: i, Brackets: true})
 }
 
-// review makes the next flush advance the brackets of i, and reports whether there are any.
-func (bs *brackets) review(i market.Instrument) bool {
+// Review makes the next flush advance the brackets of i, and reports whether there are any.
+func (bs *Set) Review(i market.Instrument) bool {
 	if len(bs.of[i]) == 0 {
 		return false
 	}
@@ -38,17 +39,17 @@ func (bs *brackets) review(i market.Instrument) bool {
 	return true
 }
 
-// advanceDue advances the brackets of the first instrument that is due for a review.
-func (bs *brackets) advanceDue() {
+// AdvanceDue advances the brackets of the first instrument that is due for a review.
+func (bs *Set) AdvanceDue() {
 	i := bs.due[0]
 	bs.due = slices.Delete(bs.due, 0, 1)
 	bs.advance(i, false)
 }
 
-// track applies an event about an entry or an exit order. Ended is true if the order has
+// Track applies an event about an entry or an exit order. Ended is true if the order has
 // left the blotter.
-func (bs *brackets) track(e *orders.Event, ended bool) {
-	if !bs.review(e.Instrument) {
+func (bs *Set) Track(e *orders.Event, ended bool) {
+	if !bs.Review(e.Instrument) {
 		return
 	}
 	d := e.Cause
@@ -57,7 +58,7 @@ func (bs *brackets) track(e *orders.Event, ended bool) {
 			b.filled = e.Cum + b.restated
 			bs.noteFee(b, e)
 		}
-		if b.levels.FromFill && e.Kind == orders.EventFill {
+		if b.Levels.FromFill && e.Kind == orders.EventFill {
 			bs.trailFromFill(b, e.LastPx)
 		}
 		b.noteFailedCancel(e, bs.run.Instant)
@@ -81,53 +82,55 @@ func (bs *brackets) track(e *orders.Event, ended bool) {
 		case e.Kind == orders.EventReopened && orderkey.IsZero(b.order):
 			b.order, b.immediate = d, false
 		case e.Kind == orders.EventReopened:
-			bs.exec.cancel(d)
+			bs.exec.Cancel(d)
 		case e.Kind == orders.EventAccepted && b.order == d && !b.immediate:
 			b.resting, b.lost = backoff{}, false
-			bs.setbacks.stopReturned(b.setbackKey(), bs.run.Instant) // it may be a resting take-profit
+			bs.setbacks.StopReturned(b.setbackKey(), bs.run.Instant) // it may be a resting take-profit
 		}
 	}
 }
 
-func (b *bracket) setbackKey() setbackKey { return setbackKey{b.instrument, b.side} }
-
-// exitRejected lets the exit and the stop of b take turns, after the venue has rejected one of them.
-func (bs *brackets) exitRejected(b *bracket, e *orders.Event) {
-	k := b.setbackKey()
-	if !b.immediate {
-		b.resting.Until = max(b.resting.Until, bs.setbacks.stopWaitsUntil(k, bs.run.Instant))
-		return
-	}
-	bs.setbacks.failed(k, heldRejected, liftedSince(e, b.sentAt, bs.run.Instant), bs.run.Instant)
-	bs.followExit(k)
+func (b *Bracket) setbackKey() request.SetbackKey {
+	return request.SetbackKey{Instrument: b.Instrument, Side: b.Side}
 }
 
-// followExit gives the stops that have made way for a failed exit their turn.
-func (bs *brackets) followExit(k setbackKey) {
-	for _, b := range bs.of[k.instrument] {
-		if b.side == k.side && orderkey.IsZero(b.order) {
+// exitRejected lets the exit and the stop of b take turns, after the venue has rejected one of them.
+func (bs *Set) exitRejected(b *Bracket, e *orders.Event) {
+	k := b.setbackKey()
+	if !b.immediate {
+		b.resting.Until = max(b.resting.Until, bs.setbacks.StopWaitsUntil(k, bs.run.Instant))
+		return
+	}
+	bs.setbacks.Failed(k, request.HeldRejected, request.LiftedSince(e, b.sentAt, bs.run.Instant), bs.run.Instant)
+	bs.FollowExit(k)
+}
+
+// FollowExit gives the stops that have made way for a failed exit their turn.
+func (bs *Set) FollowExit(k request.SetbackKey) {
+	for _, b := range bs.of[k.Instrument] {
+		if b.Side == k.Side && orderkey.IsZero(b.order) {
 			b.resting.Until = 0
 		}
 	}
 }
 
-// refused takes the local refusal of the request d, which may be an exit order.
-func (bs *brackets) refused(i market.Instrument, d risk.Cause, reason string) {
-	if b := bs.withExit(i, d); b != nil {
+// Refused takes the local refusal of the request d, which may be an exit order.
+func (bs *Set) Refused(i market.Instrument, d risk.Cause, reason string) {
+	if b := bs.WithExit(i, d); b != nil {
 		bs.exitEnded(b, bs.classifyRefusal(reason))
-		bs.review(i)
+		bs.Review(i)
 	}
 }
 
-// replaceEnded takes the outcome of a replace of order d, which may be an exit order.
-func (bs *brackets) replaceEnded(i market.Instrument, d risk.Cause, outcome orders.EventKind) {
-	if b := bs.withExit(i, d); b != nil {
+// ReplaceEnded takes the outcome of a replace of order d, which may be an exit order.
+func (bs *Set) ReplaceEnded(i market.Instrument, d risk.Cause, outcome orders.EventKind) {
+	if b := bs.WithExit(i, d); b != nil {
 		b.replaceEnded(outcome, bs.run.Instant, bs.run.OnHistory())
 	}
 }
 
 // noteFailedCancel delays the next cancel if e reports that one has failed.
-func (b *bracket) noteFailedCancel(e *orders.Event, now int64) {
+func (b *Bracket) noteFailedCancel(e *orders.Event, now int64) {
 	if e.Kind == orders.EventCancelRejected || (e.Kind == orders.EventRefused || e.Kind == orders.EventUnsent) && blotter.AboutRequest(e) {
 		b.cancels.Fail(now, maxClosingDelay)
 	}
@@ -152,7 +155,7 @@ func endOf(e *orders.Event, classifyRefusal func(reason string) exitEnd) exitEnd
 
 // classifyRefusal classifies the reason why an exit order was refused before it reached the venue. A
 // bracket retries after every refusal, so this only selects the backoff.
-func (bs *brackets) classifyRefusal(reason string) exitEnd {
+func (bs *Set) classifyRefusal(reason string) exitEnd {
 	switch {
 	case !bs.run.KeepsExits():
 		return refusalEnd(reason)
@@ -162,19 +165,16 @@ func (bs *brackets) classifyRefusal(reason string) exitEnd {
 	return endRefused
 }
 
-// refusalEnd is classifyRefusal for recordings before version 4. Its list must not change.
+// refusalEnd is classifyRefusal for recordings before version 4.
 func refusalEnd(reason string) exitEnd {
-	switch reason {
-	case string(risk.CodeRate), string(risk.CodeDuplicateOrder), string(risk.CodeShut), string(risk.CodeNoPermission),
-		string(risk.CodeStalePrice), string(risk.CodeUnknownOrders), string(risk.CodeNoCapacity), string(risk.CodeSelfTrade),
-		string(orders.ReasonSession), string(orders.ReasonUnknown), reasonFull, reasonSuspended:
+	if request.WasDelayed(reason) {
 		return endDelayed
 	}
 	return endRefused
 }
 
 // exitEnded takes the end or refusal of the open exit order of b.
-func (bs *brackets) exitEnded(b *bracket, how exitEnd) {
+func (bs *Set) exitEnded(b *Bracket, how exitEnd) {
 	switch {
 	case how == endFilled:
 	case b.immediate && (how == endDelayed || how == endLapsed) && !bs.run.OnHistory():
@@ -188,7 +188,7 @@ func (bs *brackets) exitEnded(b *bracket, how exitEnd) {
 	}
 	b.ended(how, bs.run.Instant, bs.run.OnHistory())
 	b.order, b.cancelling = risk.Cause{}, false
-	if len(b.children) > pastOrders {
+	if len(b.children) > request.PastOrders {
 		if n := slices.IndexFunc(b.children, func(c orders.Child) bool { return c.Cum == 0 }); n >= 0 {
 			b.children = slices.Delete(b.children, n, n+1)
 		}
@@ -197,7 +197,7 @@ func (bs *brackets) exitEnded(b *bracket, how exitEnd) {
 
 // advance takes the next step of each bracket in i. Older brackets have the first claim on
 // the position. Urgent is true if the strategy is about to send other orders.
-func (bs *brackets) advance(i market.Instrument, urgent bool) {
+func (bs *Set) advance(i market.Instrument, urgent bool) {
 	if bs.run.FeesIn(i).Due { // the position is about to shrink, and that event prompts another review
 		return
 	}
@@ -212,7 +212,7 @@ func (bs *brackets) advance(i market.Instrument, urgent bool) {
 	}
 	for n := 0; n < len(bs.of[i]); n++ {
 		b := bs.of[i][n]
-		held := bs.run.Blotter.Position(i) * market.Qty(-b.side.Sign())
+		held := bs.run.Blotter.Position(i) * market.Qty(-b.Side.Sign())
 		if bs.endIfClosed(b, held, terms) {
 			n--
 			continue
@@ -239,11 +239,11 @@ func (bs *brackets) advance(i market.Instrument, urgent bool) {
 	}
 }
 
-// makeWay cancels the orders of the brackets in i that no longer fit beside the other open orders, and
+// MakeWay cancels the orders of the brackets in i that no longer fit beside the other open orders, and
 // reports whether there are any. Their successors follow in later reviews.
-func (bs *brackets) makeWay(i market.Instrument) (crowded bool) {
+func (bs *Set) MakeWay(i market.Instrument) (crowded bool) {
 	for _, b := range bs.of[i] {
-		v := bs.exitView(b, bs.run.Blotter.Position(i)*market.Qty(-b.side.Sign()), 0, bs.run.ExitTerms(i))
+		v := bs.exitView(b, bs.run.Blotter.Position(i)*market.Qty(-b.Side.Sign()), 0, bs.run.ExitTerms(i))
 		if v.order != nil && v.order.Leaves > v.most {
 			bs.executeExit(b, b.next(&v), &v)
 			crowded = true
@@ -253,11 +253,11 @@ func (bs *brackets) makeWay(i market.Instrument) (crowded bool) {
 }
 
 // exitView collects the inputs for the next step of b. Held is the position that its exits reduce.
-func (bs *brackets) exitView(b *bracket, held, claimed market.Qty, terms run.ExitTerms) exitView {
-	i := b.instrument
+func (bs *Set) exitView(b *Bracket, held, claimed market.Qty, terms run.ExitTerms) exitView {
+	i := b.Instrument
 	mode := bs.run.Config.Gate(i).Mode
 	v := exitView{
-		now: bs.run.Instant, price: bs.run.TradablePrice(i, b.side), order: bs.run.Blotter.Order(b.order), immediate: b.immediate,
+		now: bs.run.Instant, price: bs.run.TradablePrice(i, b.Side), order: bs.run.Blotter.Order(b.order), immediate: b.immediate,
 		canReplace: bs.run.Route(i).Replace, onBars: bs.run.FillsAtNextOpen(), history: bs.run.OnHistory(), terms: terms, tolerant: bs.run.ToleratesSlowStops(),
 	}
 	unknown := bs.run.BlocksEveryExit(i) || v.order != nil && v.order.Unknown
@@ -266,23 +266,23 @@ func (bs *brackets) exitView(b *bracket, held, claimed market.Qty, terms run.Exi
 	v.roundsEitherWay = bs.run.KeepsExits()
 	if !v.history {
 		passes := bs.run.Route(i).StopPasses
-		v.stopPasses = v.blocked && v.order == nil && b.levels.StopLoss != 0 && passes != nil && !unknown && passes(i)
+		v.stopPasses = v.blocked && v.order == nil && b.Levels.StopLoss != 0 && passes != nil && !unknown && passes(i)
 		q, _ := bs.run.Config.Quotes.Quote(i)
 		v.mark, v.closed = bs.markPrice(b, &q, v.price != 0 && held > 0), q.Status == market.StatusClosed || q.Status == market.StatusPreOpen
 		v.quiet, v.last = v.price == 0 && q.Status.Continuous() && v.tolerant, q.Last
-		v.opposed = b.levels.StopLoss != 0 && bs.run.Route(i).NoWashTrades &&
+		v.opposed = b.Levels.StopLoss != 0 && bs.run.Route(i).NoWashTrades &&
 			slices.ContainsFunc(bs.run.Blotter.In(i), func(w *blotter.OpenOrder) bool {
-				return w.Side == b.side.Opposite() && !bs.run.Blotter.IsAbandoned(w.Decision)
+				return w.Side == b.Side.Opposite() && !bs.run.Blotter.IsAbandoned(w.Decision)
 			})
 	}
-	v.exitAfter = bs.setbacks.current(b.setbackKey(), bs.run.Instant).until()
-	v.staleLevel = v.onBars && b.levels.StopLoss != 0 && b.carried != b.levels.TakeProfit
-	goal := bs.exec.targetIn(i)
+	v.exitAfter = bs.setbacks.Current(b.setbackKey(), bs.run.Instant).BlockedUntil()
+	v.staleLevel = v.onBars && b.Levels.StopLoss != 0 && b.carried != b.Levels.TakeProfit
+	goal := bs.exec.TargetIn(i)
 	var others, target, doubtful market.Qty // open quantity on the side of the exits
 	for _, w := range bs.run.Blotter.In(i) {
 		switch d := w.Decision; {
-		case w.Side != b.side || d == b.order || bs.run.Blotter.IsAbandoned(d):
-		case goal.hasOrder && goal.order == d:
+		case w.Side != b.Side || d == b.order || bs.run.Blotter.IsAbandoned(d):
+		case goal.HasOrder && goal.Order == d:
 			target += w.Leaves
 		case bs.run.InDoubt(&w.Working): // it limits a new order, but is no reason to cancel one
 			doubtful += w.Leaves
@@ -292,8 +292,8 @@ func (bs *brackets) exitView(b *bracket, held, claimed market.Qty, terms run.Exi
 	}
 	room := held - target
 	// Without an order there is nothing to keep, and its cancel may be what has used up the rate limit.
-	if goal.exists && bs.run.GateAllowsExit(i, b.side) && (v.order == nil || terms.AllowsLift()) && goal.trades {
-		room = min(room, goal.to*market.Qty(-b.side.Sign()))
+	if goal.Exists && bs.run.GateAllowsExit(i, b.Side) && (v.order == nil || terms.AllowsLift()) && goal.Trades {
+		room = min(room, goal.To*market.Qty(-b.Side.Sign()))
 	}
 	size := bs.exitSizing(i, terms)
 	// An order that the venue has accepted may stay, whatever its value and the venue's new terms.
@@ -311,7 +311,7 @@ func (bs *brackets) exitView(b *bracket, held, claimed market.Qty, terms run.Exi
 	if v.order == nil {
 		crowded := v.most == 0 && others > 0 && min(b.open(), room) > 0
 		if crowded && !b.crowded {
-			bs.events.addHeld(i, heldMixed)
+			bs.events.AddHeld(i, request.HeldMixed)
 		}
 		b.crowded = crowded
 	}
@@ -320,7 +320,7 @@ func (bs *brackets) exitView(b *bracket, held, claimed market.Qty, terms run.Exi
 
 // markPrice returns the price that b compares with its stop-loss, or 0 if q is not usable. In a wide
 // market that is a trade made since the last call, or else the previous price, within the spread.
-func (bs *brackets) markPrice(b *bracket, q *feeds.Quote, usable bool) market.Price {
+func (bs *Set) markPrice(b *Bracket, q *feeds.Quote, usable bool) market.Price {
 	traded := b.marked != 0 && q.Last != 0 && q.Last != b.lastTrade
 	b.lastTrade = q.Last
 	if !usable {
@@ -330,7 +330,7 @@ func (bs *brackets) markPrice(b *bracket, q *feeds.Quote, usable bool) market.Pr
 	case traded:
 		b.marked = q.Last
 	case b.marked == 0:
-		b.marked = bs.run.Blotter.FullPosition(b.instrument).Avg
+		b.marked = bs.run.Blotter.FullPosition(b.Instrument).Avg
 	}
 	bid, ask := q.Bid.Price, q.Ask.Price
 	if q.Bid.Qty <= 0 {
@@ -339,21 +339,21 @@ func (bs *brackets) markPrice(b *bracket, q *feeds.Quote, usable bool) market.Pr
 	if q.Ask.Qty <= 0 {
 		ask = 0
 	}
-	b.marked = mark.Price(bid, ask, b.marked, b.side == market.Sell)
+	b.marked = mark.Price(bid, ask, b.marked, b.Side == market.Sell)
 	return b.marked
 }
 
 // executeExit performs the action that a bracket has chosen. Its orders are reduce-only children of
 // the entry, so the gate also holds them to the position and to the entry's filled quantity.
-func (bs *brackets) executeExit(b *bracket, step exitStep, v *exitView) {
+func (bs *Set) executeExit(b *Bracket, step exitStep, v *exitView) {
 	exiting := step >= exitStop || b.open() < b.filled-b.fees
 	if w := bs.run.Blotter.Order(b.entry); exiting && w != nil && !w.Closing && w.Leaves > 0 && v.now >= b.cancels.Until {
-		bs.exec.cancel(b.entry)
+		bs.exec.Cancel(b.entry)
 	}
-	if b.levels.Trail != 0 && step != exitWait {
+	if b.Levels.Trail != 0 && step != exitWait {
 		bs.noteTrailRequest(b)
 	}
-	in := risk.Intent{Instrument: b.instrument, Side: b.side, Qty: v.want, ReduceOnly: true, Parent: b.entry}
+	in := risk.Intent{Instrument: b.Instrument, Side: b.Side, Qty: v.want, ReduceOnly: true, Parent: b.entry}
 	in.Whole = b.filled + b.fees // the gate counts the fees as children
 	switch step {
 	case exitWait:
@@ -361,16 +361,16 @@ func (bs *brackets) executeExit(b *bracket, step exitStep, v *exitView) {
 	case exitCancel:
 		b.cancelling = true
 		b.sentAt = bs.run.Instant
-		bs.exec.cancel(b.order)
+		bs.exec.Cancel(b.order)
 		return
 	case exitRest, exitAmend:
-		in.Type, in.TIF, in.Confirm = market.Limit, bs.run.RestingTIF(b.instrument, market.GTC), true // the entry has passed the soft size limit
+		in.Type, in.TIF, in.Confirm = market.Limit, bs.run.RestingTIF(b.Instrument, market.GTC), true // the entry has passed the soft size limit
 		in.StopPrice, in.Price = b.restingPrices()
 		in.Qty = bs.restingQty(b, v.want)
 		if in.StopPrice != 0 {
 			in.Type = market.Stop
 			if v.onBars {
-				in.TakeProfit = b.levels.TakeProfit
+				in.TakeProfit = b.Levels.TakeProfit
 			}
 		}
 		b.carried = in.TakeProfit
@@ -386,58 +386,58 @@ func (bs *brackets) executeExit(b *bracket, step exitStep, v *exitView) {
 		b.sentAt = bs.run.Instant
 		b.children = append(b.children, orders.Child{Cause: d})
 	}
-	bs.exec.requestExit(in, d)
+	bs.exec.RequestExit(in, d)
 }
 
 // restingQty returns how much of want the resting order of b may have. A stop is exempt from the size
 // limits, but a take-profit is not.
-func (bs *brackets) restingQty(b *bracket, want market.Qty) market.Qty {
-	if b.levels.StopLoss != 0 || want == 0 || !bs.run.KeepsExits() {
+func (bs *Set) restingQty(b *Bracket, want market.Qty) market.Qty {
+	if b.Levels.StopLoss != 0 || want == 0 || !bs.run.KeepsExits() {
 		return want
 	}
-	return bs.run.SizingOf(b.instrument, want).First(want)
+	return bs.run.SizingOf(b.Instrument, want).First(want)
 }
 
 // priceExit makes in an immediate order like those of Target, within the size limit.
-func (bs *brackets) priceExit(b *bracket, in *risk.Intent, profit bool) {
-	q, _ := bs.run.Config.Quotes.Quote(b.instrument)
+func (bs *Set) priceExit(b *Bracket, in *risk.Intent, profit bool) {
+	q, _ := bs.run.Config.Quotes.Quote(b.Instrument)
 	in.Type, in.TIF, in.Marketable = market.Limit, market.IOC, !profit
-	in.Qty = bs.run.SizingOf(b.instrument, in.Qty).First(in.Qty)
-	in.Price, _ = farTouch(bs.run, b.instrument, q, b.side) // the gate refuses a price of 0
-	if profit && atOrPast(b.side, in.Price, b.levels.TakeProfit) {
-		in.Price = b.levels.TakeProfit
+	in.Qty = bs.run.SizingOf(b.Instrument, in.Qty).First(in.Qty)
+	in.Price, _ = request.FarTouch(bs.run, b.Instrument, q, b.Side) // the gate refuses a price of 0
+	if profit && request.AtOrPast(b.Side, in.Price, b.Levels.TakeProfit) {
+		in.Price = b.Levels.TakeProfit
 	}
 }
 
 // losesStop reports whether e, which is about the open exit order of b, says that it was cancelled or
 // has expired without a request. The strategy may react to e before the order is reported as closed.
-func (bs *brackets) losesStop(b *bracket, e *orders.Event) bool {
+func (bs *Set) losesStop(b *Bracket, e *orders.Event) bool {
 	gone := e.Kind == orders.EventCancelled && e.Status == orders.StatusCanceled || e.Kind == orders.EventExpired && e.Status == orders.StatusExpired
 	return gone && !b.immediate && !b.cancelling && !bs.run.OnHistory()
 }
 
 // noteLostStop records that the resting order of b must be placed before any other order.
-func (bs *brackets) noteLostStop(b *bracket) {
+func (bs *Set) noteLostStop(b *Bracket) {
 	if bs.run.OnHistory() {
 		return
 	}
 	b.lost = true
-	if !slices.Contains(bs.lost, b.instrument) {
-		bs.lost = append(bs.lost, b.instrument)
+	if !slices.Contains(bs.lost, b.Instrument) {
+		bs.lost = append(bs.lost, b.Instrument)
 	}
 }
 
-// wakeLost schedules a review of the brackets that may have lost their resting orders.
-func (bs *brackets) wakeLost() {
+// WakeLost schedules a review of the brackets that may have lost their resting orders.
+func (bs *Set) WakeLost() {
 	for _, i := range bs.lost {
 		bs.wake(i, 0)
 	}
 }
 
-// restoreLost requests the orders that brackets have lost.
-func (bs *brackets) restoreLost() {
+// RestoreLost requests the orders that brackets have lost.
+func (bs *Set) RestoreLost() {
 	bs.lost = slices.DeleteFunc(bs.lost, func(i market.Instrument) bool {
-		return !slices.ContainsFunc(bs.of[i], func(b *bracket) bool { return b.lost })
+		return !slices.ContainsFunc(bs.of[i], func(b *Bracket) bool { return b.lost })
 	})
 	for _, i := range bs.lost {
 		bs.advance(i, true)

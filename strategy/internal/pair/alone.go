@@ -1,4 +1,4 @@
-package strategy
+package pair
 
 import (
 	"cmp"
@@ -10,6 +10,7 @@ import (
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/strategy/internal/blotter"
 	"github.com/failshut/failshut/strategy/internal/orderkey"
+	"github.com/failshut/failshut/strategy/internal/request"
 	"github.com/failshut/failshut/strategy/internal/run"
 )
 
@@ -18,21 +19,21 @@ import (
 // aloneAfter is the time from a change of a leg to its review, in which OnOrder may repair the pair.
 const aloneAfter = 2 * time.Second
 
-// maxNamedLegs bounds the instruments in targetStatus.Unhedged.
+// maxNamedLegs bounds the instruments in Status.Unhedged.
 const maxNamedLegs = 8
 
 type pairsTimer struct{}
 
 // wake makes sure that the pairs are reviewed within d. Its message also reviews the waiting orders.
-func (ps *pairs) wake(d time.Duration) {
+func (ps *Set) wake(d time.Duration) {
 	if due := max(1, ps.run.Instant+int64(d)); len(ps.all) > 0 && (ps.due == 0 || due < ps.due) {
 		ps.due = due
 		ps.run.Scheduler.Wake(pairsTimer{}, d, run.WakeReview, nil)
 	}
 }
 
-// onOrder takes an order event that the blotter includes, and that the handlers will see.
-func (ps *pairs) onOrder(e *orders.Event) {
+// OnOrder takes an order event that the blotter includes, and that the handlers will see.
+func (ps *Set) OnOrder(e *orders.Event) {
 	if len(ps.all) == 0 {
 		return
 	}
@@ -40,22 +41,22 @@ func (ps *pairs) onOrder(e *orders.Event) {
 		if ps.filled(l) > 0 {
 			ps.enter(p, pairStarted)
 		}
-		l.settled = ps.filled(l) >= 1-legTolerance // so that a later exit is no failure
+		l.Settled = ps.filled(l) >= 1-legTolerance // so that a later exit is no failure
 		ps.wake(aloneAfter)
 	}
 	switch d := e.Cause; {
 	case orderkey.IsZero(d), blotter.AboutRequest(e), blotter.EndsReplace(e):
 	case e.Kind == orders.EventRejected:
-		ps.noteEnd(e.Instrument, d, heldRejected, e.Text)
+		ps.NoteEnd(e.Instrument, d, request.HeldRejected, e.Text)
 	case e.Kind == orders.EventRepeated:
-		ps.noteEnd(e.Instrument, d, endedRepeated, "")
+		ps.NoteEnd(e.Instrument, d, request.EndedRepeated, "")
 	case e.Kind == orders.EventRefused, e.Kind == orders.EventUnsent:
-		ps.noteEnd(e.Instrument, d, string(cmp.Or(e.Reason, orders.ReasonUnsent)), "")
+		ps.NoteEnd(e.Instrument, d, string(cmp.Or(e.Reason, orders.ReasonUnsent)), "")
 	}
 }
 
-// review reports the missing legs and forgets the pairs that have ended, if that is due.
-func (ps *pairs) review() {
+// Review reports the missing legs and forgets the pairs that have ended, if that is due.
+func (ps *Set) Review() {
 	due := ps.due
 	ps.due = 0
 	if due > ps.run.Instant { // the message is for a bar, or the actor's clock is behind
@@ -67,7 +68,7 @@ func (ps *pairs) review() {
 	}
 	for _, p := range ps.all {
 		if p.phase == pairStarted && !ps.reviewPair(p) {
-			p.phase = unpaired
+			p.phase = Unpaired
 		}
 	}
 	ps.prune()
@@ -75,17 +76,17 @@ func (ps *pairs) review() {
 }
 
 // reviewPair reports whether p needs another review.
-func (ps *pairs) reviewPair(p *pair) (open bool) {
+func (ps *Set) reviewPair(p *pair) (open bool) {
 	var held [market.Sell + 1]float64 // the largest filled share on each side
 	for n := range p.legs {
 		l := &p.legs[n]
-		held[l.side] = max(held[l.side], ps.filled(l))
+		held[l.Side] = max(held[l.Side], ps.filled(l))
 	}
 	if max(held[market.Buy], held[market.Sell]) > 0 {
 		p.filledAt = cmp.Or(p.filledAt, market.StampOf(ps.run.Now))
 	}
 	for n := range p.legs {
-		if l := &p.legs[n]; !l.settled && ps.reviewLeg(p, l, held[l.side.Opposite()]) {
+		if l := &p.legs[n]; !l.Settled && ps.reviewLeg(p, l, held[l.Side.Opposite()]) {
 			open = true
 		}
 	}
@@ -94,35 +95,35 @@ func (ps *pairs) reviewPair(p *pair) (open bool) {
 
 // reviewLeg reports whether l may still trade, or has a page on its way. Other is the filled share
 // of the other side.
-func (ps *pairs) reviewLeg(p *pair, l *pairLeg, other float64) (open bool) {
+func (ps *Set) reviewLeg(p *pair, l *Leg, other float64) (open bool) {
 	if l.reported != 0 {
-		l.settled = !ps.awaits(l.reported.Time().Add(pageDelivery))
-		return !l.settled
+		l.Settled = !ps.awaits(l.reported.Time().Add(request.PageDelivery))
+		return !l.Settled
 	}
-	v := ps.exec.viewLeg(l)
+	v := ps.exec.ViewLeg(l)
 	switch {
-	case v.state == legWithdrawn, ps.filled(l) >= 1-legTolerance:
-		l.settled = true
+	case v.State == LegWithdrawn, ps.filled(l) >= 1-legTolerance:
+		l.Settled = true
 		return false
 	case other-ps.filled(l) <= legTolerance:
-		return v.state != legFailed
-	case v.state == legFailed:
-	case l.rests && v.state == legSent && v.reason == "":
+		return v.State != LegFailed
+	case v.State == LegFailed:
+	case l.Rests && v.State == LegSent && v.Reason == "":
 		return true
-	case v.reason == heldQueued: // a large portfolio takes its time
-		ps.wake(entryTime)
+	case v.Reason == request.HeldQueued: // a large portfolio takes its time
+		ps.wake(request.EntryTime)
 		return true
-	case ps.awaits(afterOpenTime(ps.run.Config.Calendars[l.instrument], p.filledAt.Time(), entryTime)):
+	case ps.awaits(request.AfterOpenTime(ps.run.Config.Calendars[l.Instrument], p.filledAt.Time(), request.EntryTime)):
 		return true // but no longer, because a target that the strategy keeps repeating never ends
 	}
-	ps.page(p, l, cmp.Or(v.reason, heldUnfilled))
+	ps.page(p, l, cmp.Or(v.Reason, request.HeldUnfilled))
 	l.reported = market.StampOf(ps.run.Now)
-	ps.wake(pageDelivery)
+	ps.wake(request.PageDelivery)
 	return true
 }
 
 // awaits reports whether t is in the future, and then schedules a review for it.
-func (ps *pairs) awaits(t time.Time) bool {
+func (ps *Set) awaits(t time.Time) bool {
 	left := t.Sub(ps.run.Now)
 	if left > 0 {
 		ps.wake(left)
@@ -131,11 +132,11 @@ func (ps *pairs) awaits(t time.Time) bool {
 }
 
 // page publishes the missing leg l as an unreached hedge, which pages.
-func (ps *pairs) page(p *pair, l *pairLeg, reason string) {
+func (ps *Set) page(p *pair, l *Leg, reason string) {
 	var names []string
 	for n := range p.legs {
 		o := &p.legs[n]
-		if name := o.instrument.String(); o.side != l.side && ps.filled(o) > 0 && !slices.Contains(names, name) {
+		if name := o.Instrument.String(); o.Side != l.Side && ps.filled(o) > 0 && !slices.Contains(names, name) {
 			names = append(names, name)
 		}
 		if len(names) > maxNamedLegs {
@@ -143,14 +144,14 @@ func (ps *pairs) page(p *pair, l *pairLeg, reason string) {
 			break
 		}
 	}
-	qty := l.onSide(max(l.from, l.to))
-	t := targetStatus{
-		Instrument: l.instrument, State: targetUnreached, Qty: qty, Remainder: qty - ps.run.Blotter.Position(l.instrument),
+	qty := l.OnSide(max(l.From, l.To))
+	t := request.Status{
+		Instrument: l.Instrument, State: request.Unreached, Qty: qty, Remainder: qty - ps.run.Blotter.Position(l.Instrument),
 		Reason: reason, Text: l.text, Since: p.filledAt.Time(), Hedge: true, Unhedged: strings.Join(names, ", "),
 	}
-	ps.report.status(t)
+	ps.report.Status(t)
 	if ps.run.LogsUnreached() {
 		ps.run.Log.Warn("one side of a pair has traded without the other", "event", "target", "held", t.Unhedged,
-			"instrument", l.instrument.String(), "remainder", t.Remainder.String(), "reason", reason)
+			"instrument", l.Instrument.String(), "remainder", t.Remainder.String(), "reason", reason)
 	}
 }

@@ -1,4 +1,4 @@
-package strategy
+package bracket
 
 import (
 	"cmp"
@@ -6,6 +6,7 @@ import (
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/strategy/internal/orderkey"
+	"github.com/failshut/failshut/strategy/internal/request"
 	"github.com/failshut/failshut/strategy/internal/run"
 )
 
@@ -17,7 +18,7 @@ import (
 // manager reports what new terms leave without a stop.
 
 // exitSizing returns the lower bounds of an exit in i.
-func (bs *brackets) exitSizing(i market.Instrument, terms run.ExitTerms) run.Sizing {
+func (bs *Set) exitSizing(i market.Instrument, terms run.ExitTerms) run.Sizing {
 	c := bs.run.Contract(i)
 	z := run.Sizing{Lot: c.Lot, Least: c.MinQty, Multiplier: c.Multiplier}.Within(terms)
 	if bs.run.NetsFees() && bs.run.Config.MinOrderValue != nil {
@@ -27,28 +28,28 @@ func (bs *brackets) exitSizing(i market.Instrument, terms run.ExitTerms) run.Siz
 }
 
 // noteFee takes an event of one of the orders of b, whose fill may have cost a fee in coins.
-func (bs *brackets) noteFee(b *bracket, e *orders.Event) {
-	if b.side == market.Sell && bs.run.NetsFees() {
+func (bs *Set) noteFee(b *Bracket, e *orders.Event) {
+	if b.Side == market.Sell && bs.run.NetsFees() {
 		b.fees += e.FeeQty
 	}
 }
 
 // endIfClosed ends b if it has no open order and nothing that an exit could close, and reports whether
 // it has. held is the position that its exits reduce.
-func (bs *brackets) endIfClosed(b *bracket, held market.Qty, terms run.ExitTerms) bool {
+func (bs *Set) endIfClosed(b *Bracket, held market.Qty, terms run.ExitTerms) bool {
 	if bs.run.Blotter.Order(b.entry) != nil || !orderkey.IsZero(b.order) {
 		return false
 	}
-	size := bs.exitSizing(b.instrument, terms)
+	size := bs.exitSizing(b.Instrument, terms)
 	rest := min(held, b.open())
 	switch {
 	case !bs.run.NetsFees():
 		if held >= max(1, size.Lot) && b.open() > 0 {
 			return false
 		}
-	case size.At(max(b.levels.StopLoss, b.levels.TakeProfit)).Round(rest) > 0:
+	case size.At(max(b.Levels.StopLoss, b.Levels.TakeProfit)).Round(rest) > 0:
 		return false
-	case rest >= bs.run.Contract(b.instrument).Lot: // Position.Qty still shows it
+	case rest >= bs.run.Contract(b.Instrument).Lot: // Position.Qty still shows it
 		bs.reportRest(b, rest)
 	}
 	bs.end(b)
@@ -56,17 +57,17 @@ func (bs *brackets) endIfClosed(b *bracket, held market.Qty, terms run.ExitTerms
 }
 
 // reportRest reports once that qty of b is too small to trade.
-func (bs *brackets) reportRest(b *bracket, qty market.Qty) {
+func (bs *Set) reportRest(b *Bracket, qty market.Qty) {
 	if !b.restReported {
 		b.restReported = true
-		bs.events.addRemainder(b.instrument, b.side, qty)
+		bs.events.AddRemainder(b.Instrument, b.Side, qty)
 	}
 }
 
 // claim returns the quantity that the exits of b may close. Fees leave fractions of a lot, which would
 // add up to a position that is too small to sell. So the claim is rounded up, unless the strategy holds
 // enough outside its brackets to sell them with that.
-func (bs *brackets) claim(b *bracket, held market.Qty, size run.Sizing) market.Qty {
+func (bs *Set) claim(b *Bracket, held market.Qty, size run.Sizing) market.Qty {
 	open := b.open()
 	if b.fees == 0 || size.Lot <= 0 || open%size.Lot == 0 {
 		return open
@@ -76,10 +77,10 @@ func (bs *brackets) claim(b *bracket, held market.Qty, size run.Sizing) market.Q
 		return min(up, max(open, w.Leaves)) // no order is replaced for a fraction
 	}
 	outside := held
-	for _, other := range bs.of[b.instrument] {
+	for _, other := range bs.of[b.Instrument] {
 		outside -= other.open()
 	}
-	if size.At(b.levels.StopLoss).Round(outside) > 0 {
+	if size.At(b.Levels.StopLoss).Round(outside) > 0 {
 		return open
 	}
 	return up
@@ -87,9 +88,9 @@ func (bs *brackets) claim(b *bracket, held market.Qty, size run.Sizing) market.Q
 
 // keepAccepted lets the open order of v stay as it is if it fits covers, the quantity that the bracket
 // may close, although new terms would make its successor smaller, or refuse it. Terms bind only new orders.
-func (bs *brackets) keepAccepted(b *bracket, v *exitView, covers market.Qty, size run.Sizing) {
+func (bs *Set) keepAccepted(b *Bracket, v *exitView, covers market.Qty, size run.Sizing) {
 	o := v.order
-	if o != nil && o.StopPrice != 0 && b.levels.StopLoss != 0 {
+	if o != nil && o.StopPrice != 0 && b.Levels.StopLoss != 0 {
 		v.outdated = bs.lacksSuccessor(b, v)
 	}
 	if o == nil || o.Leaves > covers || size.Round(o.Qty) == o.Qty || v.want >= o.Leaves || !bs.run.KeepsExits() {
@@ -100,7 +101,7 @@ func (bs *brackets) keepAccepted(b *bracket, v *exitView, covers market.Qty, siz
 }
 
 // tradableExit returns the part of v.want that the exit which the market calls for can have.
-func (bs *brackets) tradableExit(b *bracket, v *exitView, size run.Sizing) market.Qty {
+func (bs *Set) tradableExit(b *Bracket, v *exitView, size run.Sizing) market.Qty {
 	if size.LeastValue.IsZero() {
 		return size.Round(v.want)
 	}
@@ -113,15 +114,15 @@ func (bs *brackets) tradableExit(b *bracket, v *exitView, size run.Sizing) marke
 
 // exitPrice returns the price of the next order of b: one that closes at the market, one that takes the
 // profit, or the resting one.
-func (bs *brackets) exitPrice(b *bracket, v *exitView) market.Price {
-	stop, profit := b.levels.StopLoss, b.levels.TakeProfit
+func (bs *Set) exitPrice(b *Bracket, v *exitView) market.Price {
+	stop, profit := b.Levels.StopLoss, b.Levels.TakeProfit
 	switch {
 	case v.price == 0:
-	case b.stopped || stop != 0 && v.mark != 0 && atOrPast(b.side, v.mark, stop):
-		q, _ := bs.run.Config.Quotes.Quote(b.instrument)
-		price, _ := farTouch(bs.run, b.instrument, q, b.side)
+	case b.stopped || stop != 0 && v.mark != 0 && request.AtOrPast(b.Side, v.mark, stop):
+		q, _ := bs.run.Config.Quotes.Quote(b.Instrument)
+		price, _ := request.FarTouch(bs.run, b.Instrument, q, b.Side)
 		return price
-	case profit != 0 && atOrPast(b.side.Opposite(), v.price, profit):
+	case profit != 0 && request.AtOrPast(b.Side.Opposite(), v.price, profit):
 		return profit
 	}
 	return cmp.Or(stop, profit)

@@ -1,0 +1,269 @@
+package pair
+
+import (
+	"cmp"
+	"iter"
+	"slices"
+
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/request"
+	"github.com/failshut/failshut/strategy/internal/run"
+)
+
+// maxPairs bounds the pairs that are under way. Beyond it, the oldest is no longer followed.
+const maxPairs = 1024
+
+// pair holds the entries of a handler call that opens both a long and a short position.
+type pair struct {
+	legs     []Leg
+	phase    Phase
+	filledAt market.Timestamp // when a review first found a fill, or 0
+}
+
+// Set gives the entries of a pair one verdict, and reports a leg that is left alone.
+//
+//  1. exec adds each entry of a handler call, and handles it as if it were the only one.
+//  2. Before any order of the call leaves, endCall judges the entries together. It lets them go,
+//     makes them wait, or ends them all.
+//  3. Each review of the waiting targets and orders judges them again, until one has been sent.
+//  4. From then on, review compares the positions with the legs; see exec_pairs_alone.go.
+//
+// It sends no orders, and never touches the part of a request that reduces a position.
+type Set struct {
+	run    *run.State
+	report *request.Reporter
+	exec   Legs
+
+	entries []Leg   // of the current handler call
+	missed  []Leg   // plain entries of missed bars, until the targets of those bars are set
+	all     []*pair // oldest first
+	due     int64   // of the next review, or 0
+	changed bool    // since the last commit
+}
+
+// Legs is what pairs needs of exec.
+type Legs interface {
+	ViewLeg(l *Leg) LegView
+	RecallLeg(l *Leg)
+	EndLeg(l *Leg, reason string)
+}
+
+func New(rs *run.State, report *request.Reporter, exec Legs) Set {
+	return Set{run: rs, report: report, exec: exec}
+}
+
+// AddOrder adds the plain entry l, on top of the call's earlier ones.
+func (ps *Set) AddOrder(l Leg) {
+	if l.MissedBy != 0 {
+		ps.missed = append(ps.missed, l)
+		return
+	}
+	qty := l.To - l.From
+	for n := range ps.entries {
+		if o := &ps.entries[n]; o.Instrument == l.Instrument && o.Side == l.Side && !o.Rests {
+			l.From = max(l.From, o.To)
+		}
+	}
+	l.To = l.From + qty
+	ps.entries = append(ps.entries, l)
+}
+
+func (ps *Set) AddTarget(l Leg) { ps.entries = append(ps.entries, l) }
+
+// AddMissed lets the plain entries of missed bars count for the targets that are being set.
+func (ps *Set) AddMissed() {
+	ps.entries = append(ps.entries, ps.missed...)
+	ps.missed = nil
+	slices.SortStableFunc(ps.entries, func(a, b Leg) int { return cmp.Compare(a.MissedBy, b.MissedBy) })
+}
+
+func (ps *Set) Discard() { ps.entries = ps.entries[:0] }
+
+// legsIn yields the legs in i that are not settled.
+func (ps *Set) legsIn(i market.Instrument) iter.Seq2[*pair, *Leg] {
+	return func(yield func(*pair, *Leg) bool) {
+		for _, p := range ps.all {
+			for n := range p.legs {
+				if l := &p.legs[n]; l.Instrument == i && !l.Settled && !yield(p, l) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// PhaseOf returns the phase of the latest pair that has the order d in i, or its target if d is zero.
+func (ps *Set) PhaseOf(i market.Instrument, d risk.Cause) (phase Phase) {
+	for p, l := range ps.legsIn(i) {
+		if l.has(d) {
+			phase = p.phase
+		}
+	}
+	return phase
+}
+
+// Retarget makes the legs of an earlier target follow the new target next.
+func (ps *Set) Retarget(next *Leg, sized bool) {
+	for _, l := range ps.legsIn(next.Instrument) {
+		if l.IsTarget() {
+			l.To = next.To
+			l.Rests = next.Rests
+			l.Settled = l.Side != next.Side || sized && l.To <= l.From
+			ps.noteChange()
+			ps.wake(aloneAfter)
+		}
+	}
+}
+
+// NoteLate records that the current call is too late for an entry in i.
+func (ps *Set) NoteLate(i market.Instrument) {
+	for n := range ps.entries {
+		if l := &ps.entries[n]; l.Instrument == i {
+			l.Reason = request.EndedLate
+		}
+	}
+}
+
+// NoteEnd records why the order d in i has ended, or its target if d is zero. An order keeps its
+// first reason. Text is the venue's.
+func (ps *Set) NoteEnd(i market.Instrument, d risk.Cause, reason, text string) {
+	for n := range ps.entries {
+		if l := &ps.entries[n]; l.Instrument == i && l.Order == d {
+			l.Reason = cmp.Or(l.Reason, reason)
+		}
+	}
+	for _, l := range ps.legsIn(i) {
+		if l.has(d) && l.Reason != reason && (l.IsTarget() || l.Reason == "") {
+			l.Reason = reason
+			l.text = text
+			ps.noteChange()
+		}
+		ps.wake(aloneAfter)
+	}
+}
+
+// EndCall judges the entries of a handler call. Those of several missed bars are set in one step.
+func (ps *Set) EndCall() {
+	all := ps.entries
+	ps.entries = nil
+	for rest := all; len(rest) > 1; {
+		n := 1
+		for n < len(rest) && rest[n].MissedBy == rest[0].MissedBy {
+			n++
+		}
+		if legs := pairOf(rest[:n]); legs != nil {
+			ps.begin(legs)
+		}
+		rest = rest[n:]
+	}
+	ps.entries = all[:0]
+}
+
+// begin gives the legs of a call their first verdict. It does not keep the slice.
+func (ps *Set) begin(legs []Leg) {
+	p := ps.withTargets(legs)
+	if p != nil && !slices.ContainsFunc(legs, func(l Leg) bool { return !l.Repeats }) {
+		return
+	}
+	_, old := ps.run.LateEventInstant()
+	old = old || ps.run.LateDelay() > 0
+	view := ps.view(legs)
+	view.late = view.late || slices.ContainsFunc(legs, func(l Leg) bool { return l.Reason == request.EndedLate })
+	phase, end := view.firstVerdict(!old && legs[0].MissedBy == 0)
+	switch {
+	case phase == Unpaired:
+	case p == nil:
+		ps.all = append(ps.all, &pair{legs: slices.Clone(legs), phase: phase})
+		ps.all = slices.Delete(ps.all, 0, max(0, len(ps.all)-maxPairs))
+		ps.noteChange()
+		ps.wake(aloneAfter)
+	case p.phase != pairStarted:
+		ps.enter(p, phase)
+	}
+	for n := range legs {
+		switch l := &legs[n]; {
+		case end != "" && !l.Repeats: // an earlier call stands
+			ps.exec.EndLeg(l, end)
+		case phase == Waits:
+			ps.exec.RecallLeg(l)
+		}
+	}
+}
+
+// withTargets returns the pair that follows the targets of all the legs already, or nil.
+func (ps *Set) withTargets(legs []Leg) (found *pair) {
+	for n := range legs {
+		var latest *pair
+		for p, l := range ps.legsIn(legs[n].Instrument) {
+			if l.IsTarget() && legs[n].IsTarget() {
+				latest = p
+			}
+		}
+		if latest == nil || n > 0 && latest != found {
+			return nil
+		}
+		found = latest
+	}
+	return found
+}
+
+func (ps *Set) view(legs []Leg) (sum pairView) {
+	for n := range legs {
+		switch l := &legs[n]; {
+		case ps.filled(l) > 0:
+			sum.add(l, LegView{State: LegSent})
+		case !l.Settled:
+			sum.add(l, ps.exec.ViewLeg(l))
+		}
+	}
+	return sum
+}
+
+func (ps *Set) filled(l *Leg) float64 { return l.filled(ps.run.Blotter.Position(l.Instrument)) }
+
+// Judge renews the verdicts of the pairs that have not started. It must precede each review of
+// waiting entries.
+func (ps *Set) Judge() {
+	if len(ps.all) == 0 || ps.run.Startup.BeforeCatchUp() {
+		return
+	}
+	for _, p := range ps.all {
+		if p.phase == pairStarted {
+			continue
+		}
+		view := ps.view(p.legs)
+		phase, end := view.verdict()
+		ps.enter(p, phase)
+		for n := range p.legs {
+			if l := &p.legs[n]; end != "" && !l.Settled {
+				ps.exec.EndLeg(l, end)
+			}
+		}
+	}
+	ps.prune()
+}
+
+func (ps *Set) enter(p *pair, phase Phase) {
+	if p.phase != phase {
+		p.phase = phase
+		ps.noteChange()
+	}
+}
+
+func (ps *Set) prune() {
+	ps.all = slices.DeleteFunc(ps.all, func(p *pair) bool { return p.phase == Unpaired })
+}
+
+// Restate converts the legs in the instrument of a corporate action.
+func (ps *Set) Restate(a market.CorporateAction) {
+	for _, p := range ps.all {
+		for n := range p.legs {
+			if l := &p.legs[n]; l.Instrument == a.Instrument {
+				l.From = a.Qty(l.From)
+				l.To = a.Qty(l.To)
+				ps.noteChange()
+			}
+		}
+	}
+}
