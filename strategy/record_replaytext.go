@@ -43,9 +43,9 @@ func (p *replayer) describe(e *recordedEvent) replay.Event {
 }
 
 // showBars adds the bars that a handler receives to the description of the current event.
-func (s *shell) showBars(list ...feeds.Bar) {
+func (s *shell) showBars(group ...feeds.Bar) {
 	e := s.tape.(*replayer).event
-	e.bars = append(e.bars, list...)
+	e.bars = append(e.bars, group...)
 	e.bars = e.bars[max(0, len(e.bars)-maxShownBars):]
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/strategy/internal/bars"
 	"github.com/failshut/failshut/strategy/internal/blotter"
+	"github.com/failshut/failshut/strategy/internal/exec"
 	"github.com/failshut/failshut/strategy/internal/goroutine"
 	"github.com/failshut/failshut/strategy/internal/orderkey"
 	"github.com/failshut/failshut/strategy/internal/request"
@@ -35,7 +36,7 @@ type shell struct {
 	message messageClock
 
 	run     run.State
-	exec    *exec
+	exec    *exec.Executor
 	equity  blotter.Equity
 	bars    bars.Set
 	timers  timers.Set
@@ -123,7 +124,7 @@ type attachKey struct{}
 // attach requests the initial State and schedules a retry, so that an unavailable venue delays the
 // strategy instead of crashing it.
 func (s *shell) attach(c *host) {
-	if err := s.cfg.Desk.Attach(s.cfg.Name, uint64(c.Epoch())); err != nil {
+	if err := s.cfg.Desk.Attach(s.cfg.Name, uint64(s.run.Epoch)); err != nil {
 		s.run.Log.Debug("order manager unavailable; retrying", "account", s.cfg.Account, "err", err)
 		s.retryAttach()
 		return
@@ -155,8 +156,8 @@ func (s *shell) receive(m *Message) error {
 	var err error
 	s.handling = true
 	if s.run.Startup.Attached() {
-		if err = s.dispatch(m); err == nil && s.exec.hasQueued() {
-			err = s.exec.drainQueue()
+		if err = s.dispatch(m); err == nil && s.exec.HasQueued() {
+			err = s.exec.DrainQueue()
 		}
 	} else {
 		err = s.beforeStart(*m)
@@ -233,12 +234,12 @@ func (s *shell) dispatch(m *Message) error {
 	case gotTimer:
 		return s.timers.OnTick(m.payload.(timers.Tick))
 	case gotGate:
-		s.exec.gateChanged()
+		s.exec.GateChanged()
 		return s.onGate(m.payload.(Gate))
 	case gotGoalTimer:
-		return s.exec.onGoalTimer(m.payload.(request.GoalKey))
+		return s.exec.OnGoalTimer(m.payload.(request.GoalKey))
 	case gotRefusalsDue:
-		return s.exec.onRefusalsDue(m.payload.(request.RefusalKey))
+		return s.exec.OnRefusalsDue(m.payload.(request.RefusalKey))
 	case gotSnapshot:
 		return s.onSnapshot()
 	case gotSignals:
@@ -311,10 +312,10 @@ func (s *shell) begin(state State, snapshot []byte) error {
 	held := recoveredOf(&state)
 	untold := internalUntold(state.Untold)
 	s.run.Blotter.Restore(held)
-	if s.run.ShowsPastPositions() {
+	if showsPastPositions(&s.run) {
 		s.run.Blotter.KeepPast(&held, s.run.Instruments, state.Stored, s.cfg.Commits, &s.run.Now)
 	}
-	s.exec.resume(held.Working, placedOf(&state), state.Brackets, s.why == WhyCrash)
+	s.exec.Resume(held.Working, placedOf(&state), state.Brackets, s.why == WhyCrash)
 	if s.run.OrdersByTime() {
 		s.warmup.executions = held.Executions
 	}
@@ -329,11 +330,11 @@ func (s *shell) begin(state State, snapshot []byte) error {
 		snapshot = s.commits.load()
 		s.bars.Load(s.why == WhyCrash)
 		s.timers.Load(snapshot != nil)
-		s.exec.loadWaited()
-		s.exec.adoptSentOrders(untold)
-		s.exec.loadLateness()
-		s.exec.loadExitKeys(untold)
-		s.exec.loadStopMoves()
+		s.exec.LoadWaited()
+		s.exec.AdoptSentOrders(untold)
+		s.exec.LoadLateness()
+		s.exec.LoadExitKeys(untold)
+		s.exec.LoadStopMoves()
 	}
 	restored, err := s.restore(snapshot)
 	if err != nil {
@@ -393,7 +394,7 @@ func (s *shell) stop(r actors.Reason) error {
 	defer s.reportLeaks()
 	s.async.stop()
 	s.stopBars()
-	s.exec.reportUnreached()
+	s.exec.ReportUnreached()
 	if err := s.deliverStop(r); err != nil {
 		return err
 	}

@@ -6,6 +6,7 @@ import (
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/strategy/internal/bars"
 	"github.com/failshut/failshut/strategy/internal/blotter"
+	"github.com/failshut/failshut/strategy/internal/exec"
 	"github.com/failshut/failshut/strategy/internal/request"
 	"github.com/failshut/failshut/strategy/internal/run"
 	"github.com/failshut/failshut/strategy/internal/timers"
@@ -20,7 +21,7 @@ func (s *shell) assemble() {
 	rs.Config = runConfigOf(&s.cfg)
 	rs.Blotter = blotter.New(blotter.Recovered{}, rs.Contract)
 	s.equity = blotter.NewEquity(s.equityConfig(), rs.Blotter)
-	s.exec = newExec(rs, s.execConfig(), s, &s.equity)
+	s.exec = exec.New(rs, s.execConfig(), s, &s.equity)
 	s.bars = bars.New(rs, s.barsConfig(), s)
 	s.timers = timers.New(rs, s.timersConfig(), s.deliverTimer, &s.bars, s.commits.attempt, s.exec)
 	s.commits = newCommits(rs, &s.self, s.user, s, s.why == WhyCrash)
@@ -70,10 +71,10 @@ func (s *shell) equityConfig() blotter.EquityConfig {
 	return cfg
 }
 
-func (s *shell) execConfig() *execConfig {
+func (s *shell) execConfig() *exec.Config {
 	c, e := &s.cfg, &s.cfg.Events
-	cfg := &execConfig{
-		TTL: c.TTL, Horizon: c.Horizon, Pacing: pacing(c.Pacing), Margins: c.Funds.Margins,
+	cfg := &exec.Config{
+		TTL: c.TTL, Horizon: c.Horizon, Pacing: exec.Pacing(c.Pacing), Margins: c.Funds.Margins,
 		HasOnOrder: s.on.order != nil, HasOnStop: s.on.stop != nil, ReceivesData: s.receivesData,
 	}
 	cfg.Events = request.Hooks{

@@ -201,11 +201,11 @@ func (s *shell) gatherBars() error {
 }
 
 func (s *shell) pollBackfill() error {
-	if s.exec.delaysReplay() {
+	if s.exec.DelaysReplay() {
 		s.self.After(nextWarmupKey{}, backfillPoll, Message{kind: gotWarmup})
 		return nil
 	}
-	answers, done := s.warmup.bars.poll(s.cfg.Backfill, s.run.Instant)
+	answers, done := s.warmup.bars.Poll(s.cfg.Backfill, s.run.Instant)
 	h := &s.warmup.held
 	switch {
 	case done && h.dropping:
@@ -217,7 +217,7 @@ func (s *shell) pollBackfill() error {
 	case done && s.feedWasLost():
 		h.reloads++
 		s.loadUntil(h.returned, answers)
-	case done && s.exec.exitsGoFirst(&s.warmup.bars):
+	case done && s.exec.ExitsGoFirst(&s.warmup.bars):
 	case done:
 		return s.endWait(answers)
 	case s.barsOverdue():
@@ -251,12 +251,12 @@ func (s *shell) feedWasLost() bool {
 // loadUntil takes the answers, and asks for the bars from the present cut to a later one.
 func (s *shell) loadUntil(cut market.Timestamp, answers []backfill.Series) {
 	s.warmup.cut = cut
-	s.warmup.bars.clear()
+	s.warmup.bars.Clear()
 	s.cfg.Backfill.Load(s.bars.AskAgain(answers, cut))
 }
 
 func (s *shell) endWait(answers []backfill.Series) error {
-	s.warmup.bars.clear()
+	s.warmup.bars.Clear()
 	if s.run.Startup.ReducesOnly() {
 		if err := s.endReducing(); err != nil {
 			return err
@@ -370,7 +370,7 @@ func (s *shell) stopBars() {
 // OnPastAction delivers a corporate action among past bars. A new one has come after the last commit.
 func (s *shell) OnPastAction(a market.CorporateAction, isNew bool) error {
 	if isNew {
-		s.exec.restateStored(a)
+		s.exec.RestateStored(a)
 		defer s.run.EnterOrigin(s.run.EnterOrigin(run.FromNewAction))
 	} else if s.run.Startup.HasState() {
 		return nil
@@ -380,4 +380,4 @@ func (s *shell) OnPastAction(a market.CorporateAction, isNew bool) error {
 
 func (s *shell) Attempt(id string) bool { return s.commits.attempt(id) }
 
-func (s *shell) ApplyMissed() { s.exec.applyMissed() }
+func (s *shell) ApplyMissed() { s.exec.ApplyMissed() }

@@ -114,7 +114,7 @@ func (s *shell) advanceClock() {
 	s.beat()
 	m := &s.message
 	m.calls++
-	if m.calls == 1 || !s.run.ReadsClockPerHandler() { // the first call has the reading of its message
+	if m.calls == 1 || !readsClockPerHandler(&s.run) { // the first call has the reading of its message
 		return
 	}
 	step := s.run.Clock() - s.run.Instant // 0 in a replay

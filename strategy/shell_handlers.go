@@ -38,7 +38,7 @@ func (s *shell) handleRoot(call func(c *Context) error) error {
 	if err := s.call(call); err != nil {
 		return err
 	}
-	err := s.settle()
+	err := s.Settle()
 	if s.run.CommitsState() && err == nil && s.run.Root.IsBars() {
 		s.timers.AfterBar()
 		return s.commits.afterBar()
@@ -46,9 +46,9 @@ func (s *shell) handleRoot(call func(c *Context) error) error {
 	return err
 }
 
-// settle submits pending orders and delivers locally generated events to OnOrder, which may request
+// Settle submits pending orders and delivers locally generated events to OnOrder, which may request
 // more orders.
-func (s *shell) settle() error {
+func (s *shell) Settle() error {
 	s.flush()
 	if s.run.Startup.HoldsHandlers() {
 		return nil
@@ -59,7 +59,7 @@ func (s *shell) settle() error {
 				return err
 			}
 		}
-		answers := s.exec.takeEvents()
+		answers := s.exec.TakeEvents()
 		if len(answers) == 0 {
 			return s.checkFlood()
 		}
@@ -75,7 +75,7 @@ func (s *shell) settle() error {
 
 // flush submits the pending orders. Signals come last, so that they delay no order.
 func (s *shell) flush() {
-	s.exec.flush()
+	s.exec.Flush()
 	if s.signals.hasPending() {
 		s.signals.flush()
 	}
@@ -84,8 +84,8 @@ func (s *shell) flush() {
 	}
 }
 
-// submitting links an order to the trace of the message that caused it.
-func (s *shell) submitting(order risk.Cause) { s.async.linkOrder(order) }
+// Submitting links an order to the trace of the message that caused it.
+func (s *shell) Submitting(order risk.Cause) { s.async.linkOrder(order) }
 
 func (s *shell) call(call func(c *Context) error) error {
 	if err := s.checkAbandoned(); err != nil {
@@ -108,26 +108,26 @@ func (s *shell) call(call func(c *Context) error) error {
 	return s.endCall(s.on.result(call(c)))
 }
 
-// beginStep precedes orders that the runtime requests outside a user's handler.
-func (s *shell) beginStep() {
+// BeginStep precedes orders that the runtime requests outside a user's handler.
+func (s *shell) BeginStep() {
 	if s.snapshotIdle {
 		s.scheduleSnapshot()
 	}
 	s.run.Calls++
 }
 
-// endStep submits those orders.
-func (s *shell) endStep() error {
+// EndStep submits those orders.
+func (s *shell) EndStep() error {
 	if err := s.endCall(nil); err != nil {
 		return err
 	}
-	return s.settle()
+	return s.Settle()
 }
 
 // endCall discards the orders of a call that has failed or may not trade, and returns its error.
 func (s *shell) endCall(err error) error {
 	if s.run.Warming() {
-		s.exec.discard()
+		s.exec.Discard()
 		s.run.Flood = run.Flood{} // refusals in warm-up burden no other strategy
 	}
 	if err == nil && s.run.Fault != nil {
@@ -137,7 +137,7 @@ func (s *shell) endCall(err error) error {
 		err = s.checkFlood()
 	}
 	if err != nil {
-		s.exec.discard()
+		s.exec.Discard()
 	}
 	return err
 }
@@ -198,8 +198,8 @@ func (s *shell) onGate(g Gate) error {
 // If Events.Goroutines is set, handlers run with pprof labels for the strategy's name and
 // incarnation. Goroutines inherit the labels, so a leak or a crash can be traced to its strategy.
 
-// handleStep is handle for a step of the runtime that counts as a handler call.
-func (s *shell) handleStep(r orderkey.Root, step func()) error {
+// HandleStep is handle for a step of the runtime that counts as a handler call.
+func (s *shell) HandleStep(r orderkey.Root, step func()) error {
 	return s.handle(r, func(*Context) error {
 		step()
 		return nil

@@ -41,7 +41,7 @@ func (s *shell) handleData(i market.Instrument, call func(c *Context) error) err
 	if err := s.handleRoot(call); err != nil || s.run.Startup.ReducesOnly() { // see finishCatchUp
 		return err
 	}
-	return s.exec.advanceGoals(i)
+	return s.exec.AdvanceGoals(i)
 }
 
 func (s *shell) onTrade(m *Message) error {
@@ -79,12 +79,12 @@ func (s *shell) onMid(m *Message) error {
 // retryGoals advances the goals on data that only went into a bar, so that a held Target does not
 // have to wait for the next bar.
 func (s *shell) retryGoals(m *Message) error {
-	if !s.exec.hasGoals() || s.run.Warming() {
+	if !s.exec.HasGoals() || s.run.Warming() {
 		return nil
 	}
 	s.run.Root.SetTrade(s.cfg.Incarnation, m.feed, m.place, m.quote.Pos, m.tradeID(), m.kind == gotMid)
 	s.run.Ordinal = 0
-	return s.exec.advanceGoals(m.quote.Instrument)
+	return s.exec.AdvanceGoals(m.quote.Instrument)
 }
 
 func (s *shell) onQuote(m *Message) error {
@@ -163,17 +163,17 @@ func (s *shell) ReceiveBar(c *actors.Context[Message], b *feeds.Bar) error {
 	s.run.Read, s.run.OnBars = b.Mono, !s.run.Source.Replayed()
 	s.recordStreamPos(s.streamOf(0, *place, false), b.Pos)
 	var err error
-	if !s.exec.hasBrackets() && s.bars.Bypass() {
+	if !s.exec.HasBrackets() && s.bars.Bypass() {
 		s.run.Root.SetBar(s.cfg.Incarnation, 0, *place, b)
 		if err = s.handleRoot(func(c *Context) error { return s.on.bar.OnBar(c, *b) }); err == nil {
-			err = s.exec.advanceGoals(b.Instrument)
+			err = s.exec.AdvanceGoals(b.Instrument)
 		}
 		s.recordBar(b)
 	} else {
 		err = s.takeBar(*place, b)
 	}
-	if err == nil && s.exec.hasQueued() {
-		err = s.exec.drainQueue()
+	if err == nil && s.exec.HasQueued() {
+		err = s.exec.DrainQueue()
 	}
 	if err != nil {
 		return s.failedAt(gotBar, err)
@@ -197,8 +197,8 @@ func (s *shell) takeBar(place uint16, b *feeds.Bar) error {
 	if s.bars.Covers(place, b.End) {
 		return nil
 	}
-	if s.exec.hasBrackets() {
-		s.exec.onBar(b)
+	if s.exec.HasBrackets() {
+		s.exec.OnBar(b)
 	}
 	return s.bars.AddBar(place, b)
 }
@@ -220,7 +220,7 @@ func (s *shell) onBarClose() error {
 
 // reviewOpening advances the orders that wait for the open. It must follow timers.FireSessions.
 func (s *shell) reviewOpening() error {
-	return s.exec.reviewWaited(s.timers.SessionIsDue())
+	return s.exec.ReviewWaited(s.timers.SessionIsDue())
 }
 
 // CallOnBar handles the bar that s.root identifies. A strategy without OnBar receives it as a trade.
@@ -228,7 +228,7 @@ func (s *shell) CallOnBar(b feeds.Bar) error {
 	if s.run.Replaying {
 		s.showBars(b)
 	}
-	s.exec.noteBar(&b)
+	s.exec.NoteBar(&b)
 	err := s.handleData(b.Instrument, func(c *Context) error {
 		s.bars.DateCall(b.End)
 		if s.on.bar != nil {
@@ -253,26 +253,26 @@ func (s *shell) recordBar(b *feeds.Bar) {
 
 // CallOnBars handles the bars that s.root identifies.
 func (s *shell) CallOnBars(step []bars.Placed) error {
-	list := make([]feeds.Bar, len(step))
+	group := make([]feeds.Bar, len(step))
 	for n := range step {
-		list[n] = step[n].Bar
-		s.exec.noteBar(&list[n])
+		group[n] = step[n].Bar
+		s.exec.NoteBar(&group[n])
 	}
 	if s.run.Replaying && s.on.bar == nil {
-		s.showBars(list...)
+		s.showBars(group...)
 	}
 	err := s.handleRoot(func(c *Context) error {
-		if len(list) > 0 {
-			s.bars.DateCall(list[0].End)
+		if len(group) > 0 {
+			s.bars.DateCall(group[0].End)
 		}
-		return s.on.bars.OnBars(c, list)
+		return s.on.bars.OnBars(c, group)
 	})
 	if err != nil || s.on.bar != nil {
 		return err
 	}
 	for n := range step {
 		s.recordBar(&step[n].Bar)
-		if err := s.exec.advanceGoals(step[n].Bar.Instrument); err != nil {
+		if err := s.exec.AdvanceGoals(step[n].Bar.Instrument); err != nil {
 			return err
 		}
 	}

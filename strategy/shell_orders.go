@@ -27,11 +27,11 @@ func (s *shell) onSequenced(m *Message) error {
 	}
 	e := m.payload.(*orders.Event)
 	s.noteLiveFill(e, m.seq)
-	return s.deliverTracked(m.seq, func() error { return s.exec.onOrder(e, m.seq) })
+	return s.deliverTracked(m.seq, func() error { return s.exec.OnOrder(e, m.seq) })
 }
 
-// deliverEvent calls OnOrder for event n, and before that OnFill if fill is set.
-func (s *shell) deliverEvent(e *orders.Event, n uint64, fill bool) error {
+// DeliverEvent calls OnOrder for event n, and before that OnFill if fill is set.
+func (s *shell) DeliverEvent(e *orders.Event, n uint64, fill bool) error {
 	r := orderkey.ReportRoot(s.cfg.Incarnation, e, n)
 	if !s.run.CommitsState() {
 		return s.callOnEvent(r, e, fill)
@@ -49,7 +49,7 @@ func (s *shell) deliverEvent(e *orders.Event, n uint64, fill bool) error {
 	}
 	err := s.callOnEvent(r, e, fill)
 	if err == nil && len(s.run.Submitted) == 0 && s.timers.LostAtClose(e) {
-		return s.exec.redoExit(e)
+		return s.exec.RedoExit(e)
 	}
 	return err
 }
@@ -62,7 +62,7 @@ func (s *shell) callOnEvent(r orderkey.Root, e *orders.Event, fill bool) error {
 			}
 		}
 		if e.Kind == orders.EventRefused {
-			s.exec.onRefusal(e)
+			s.exec.OnRefusal(e)
 			return nil
 		}
 		if h := s.on.order; h != nil {
@@ -182,7 +182,7 @@ func (s *shell) redeliver(all []blotter.Untold) error {
 		s.redelivered[u.N] = true
 		e := u.Event
 		e.Replay = true
-		if err := s.deliverTracked(u.N, func() error { return s.exec.onMissed(&e, u.N) }); err != nil {
+		if err := s.deliverTracked(u.N, func() error { return s.exec.OnMissed(&e, u.N) }); err != nil {
 			return err
 		}
 	}
@@ -196,7 +196,7 @@ func (s *shell) onAction(r restatement) error {
 	if _, mine := s.run.Places[a.Instrument]; !mine {
 		return nil
 	}
-	s.exec.onAction(a, r.held)
+	s.exec.OnAction(a, r.held)
 	s.bars.Restate(a)
 	if r.held.Fraction != 0 && s.self.tellSelf(Message{kind: gotActionDue, payload: a}) == nil {
 		return nil // after the fill that closes the fraction

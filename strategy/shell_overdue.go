@@ -7,6 +7,7 @@ import (
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy/internal/blotter"
+	"github.com/failshut/failshut/strategy/internal/exec"
 	"github.com/failshut/failshut/strategy/internal/orderkey"
 	"github.com/failshut/failshut/strategy/internal/request"
 	"github.com/failshut/failshut/strategy/internal/run"
@@ -37,8 +38,8 @@ type overdueWait struct {
 	outcome     timerOutcome
 	readHistory bool // the timer's handler has, so its requests rest on missing bars
 
-	exits map[market.Instrument]missedTarget // set during the wait, and still under way at its end
-	fills []blotter.Untold                   // since the last commit of the earlier run
+	exits map[market.Instrument]exec.MissedTarget // set during the wait, and still under way at its end
+	fills []blotter.Untold                        // since the last commit of the earlier run
 }
 
 // barsOverdue also counts a feed that fails during each load, because no single load is late then.
@@ -92,7 +93,7 @@ func (s *shell) releaseRefusals() error {
 
 // endReducing precedes the replay of the bars, which is committed as a whole.
 func (s *shell) endReducing() error {
-	s.warmup.overdue.exits = s.exec.exitsSince(s.warmup.overdue.since)
+	s.warmup.overdue.exits = s.exec.ExitsSince(s.warmup.overdue.since)
 	s.timers.EndEarly()
 	return s.commits.interrupt()
 }
@@ -103,7 +104,7 @@ func (s *shell) finishCatchUp() error {
 	if err := s.CatchUpTo(s.bars.TradesFrom()); err != nil {
 		return err
 	}
-	s.exec.mergeMissed(s.warmup.overdue.exits)
+	s.exec.MergeMissed(s.warmup.overdue.exits)
 	if err := inTurn(s.reportGate, s.deliverRest, s.resumeTargets); err != nil {
 		return err
 	}
@@ -159,9 +160,9 @@ func (o *overdueWait) limitTarget(held, qty market.Qty) (market.Qty, bool) {
 func (s *shell) place(in *risk.Intent, options *request.Options) risk.Cause {
 	o := &s.warmup.overdue
 	if !o.inTimer() {
-		return s.exec.place(in, options)
+		return s.exec.Place(in, options)
 	}
-	d, accepted := s.exec.placeEarly(in, options, o.readHistory)
+	d, accepted := s.exec.PlaceEarly(in, options, o.readHistory)
 	if accepted {
 		o.note(timerPlainOrder)
 	} else {

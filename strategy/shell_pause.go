@@ -73,18 +73,18 @@ func (s *shell) RewindBars(open any, after market.Timestamp) {
 
 // RoleOf reports whether an order belongs to a Rest, or is the exit of a bracket.
 func (s *shell) RoleOf(i market.Instrument, order risk.Cause) (rest, exit bool) {
-	return s.exec.roleOf(i, order)
+	return s.exec.RoleOf(i, order)
 }
 
 // Retain returns what remains of m if it arrives in a pause. Market data is lost, except that with
 // bars set it still counts for the bars.
-func (s *shell) Retain(m Message, list bool) (Message, bool) {
+func (s *shell) Retain(m Message, withBars bool) (Message, bool) {
 	switch m.kind {
 	case gotTrade:
 		m.kind = gotMid
-		return m, list && s.bars.Wanted() && !s.cfg.MidBars
+		return m, withBars && s.bars.Wanted() && !s.cfg.MidBars
 	case gotBar, gotMid:
-		return m, list
+		return m, withBars
 	case gotQuote, gotBook, gotState, gotStatus, gotGate:
 		return m, false
 	case gotGoalTimer:
@@ -97,8 +97,8 @@ func (s *shell) Retain(m Message, list bool) (Message, bool) {
 // EndPause delivers the retained messages and the events of orders that were never sent. Like a restart,
 // it ends each Rest.
 func (s *shell) EndPause(c *actors.Context[Message], retained []Message, unsent []orders.Event) error {
-	s.exec.forgetRests()
-	s.exec.forgetQuotes()
+	s.exec.ForgetRests()
+	s.exec.ForgetQuotes()
 	var events, others []Message
 	for _, m := range retained {
 		switch m.kind {
@@ -131,9 +131,17 @@ func (s *shell) EndPause(c *actors.Context[Message], retained []Message, unsent 
 func (s *shell) Refuse(c *actors.Context[Message], unsent []orders.Event) error {
 	s.beginMessage(c)
 	for _, e := range unsent {
-		if err := s.exec.onOrder(&e, 0); err != nil {
+		if err := s.exec.OnOrder(&e, 0); err != nil {
 			return err
 		}
 	}
 	return s.Receive(c, Message{}) // submits the handlers' orders
 }
+
+// CashBudget returns what purchases by weight may spend at the next open, before the proceeds of its
+// sales. It reports false if no queued target has an order, or the cash is unknown. A backtest on bars
+// calls it before each open, while no actor has work. The run must not be recorded.
+func (s *shell) CashBudget() (free market.Notional, ok bool) { return s.exec.BudgetAtOpen() }
+
+// OwnPosition returns the strategy's position in i. A backtest calls it after CashBudget.
+func (s *shell) OwnPosition(i market.Instrument) market.Qty { return s.run.Blotter.Position(i) }

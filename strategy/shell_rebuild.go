@@ -29,7 +29,7 @@ var errRebuildChangedState = errors.New("the replay of past bars has changed the
 func (s *shell) planRebuild() {
 	_, saved := s.user.(embedsSaved)
 	switch {
-	case !saved || !s.run.WarmsBesideSaved() || !s.bars.Wanted() || declaresRestore(reflect.TypeOf(s.user).Elem()):
+	case !saved || !warmsBesideSaved(&s.run) || !s.bars.Wanted() || declaresRestore(reflect.TypeOf(s.user).Elem()):
 	case s.failedRebuilds() >= maxFailedRebuilds:
 		s.run.Startup.SetRebuild(run.RebuildFailed)
 		s.run.Log.Warn("past bars are not replayed, because that has crashed the strategy; fields outside State start empty",
@@ -96,7 +96,7 @@ func (s *shell) rebuild() error {
 // repeatHandled calls the handlers, and then puts State back. It does so after a panic too, for OnStop.
 func (s *shell) repeatHandled(sessions []timers.SessionTimer, undo undo) error {
 	s.flush()
-	defer s.exec.replaceEvents(s.exec.takeEvents()) // those about real orders wait for the real State
+	defer s.exec.ReplaceEvents(s.exec.TakeEvents()) // those about real orders wait for the real State
 	defer s.run.Startup.ReplayAt(s.run.Startup.ReplayTime())
 	defer s.run.EnterSource(s.run.EnterSource(run.SourceWarmup))
 	defer undo(false)
@@ -143,6 +143,3 @@ func (m *callerMark) matchesCaller() bool {
 	id := m.id.Load()
 	return id != 0 && id == goroutine.ID()
 }
-
-// setsTimers reports whether the handler may change timers.
-func (c *Context) setsTimers() bool { return c.valid() && !c.s.run.Startup.Rebuilding() }

@@ -49,19 +49,19 @@ func (s *shell) pollRefill() error {
 // pollLoad delivers the bars if they have loaded. Like a start, it first waits for the gate, because
 // the order session may have failed with the feed.
 func (s *shell) pollLoad() error {
-	if s.awaitsMarket() || s.exec.delaysReplay() {
+	if s.awaitsMarket() || s.exec.DelaysReplay() {
 		return nil
 	}
 	loaded := &s.warmup.bars
-	answers, done := loaded.poll(s.cfg.Backfill, s.run.Instant)
+	answers, done := loaded.Poll(s.cfg.Backfill, s.run.Instant)
 	if !done {
 		s.run.Outages.SetOverdue(s.barsOverdue())
 		return nil
 	}
-	if s.exec.exitsGoFirst(loaded) {
+	if s.exec.ExitsGoFirst(loaded) {
 		return nil
 	}
-	loaded.clear()
+	loaded.Clear()
 	return s.refill(answers)
 }
 
@@ -77,7 +77,7 @@ func (s *shell) refill(answers []backfill.Series) error {
 	for _, f := range s.run.Outages.FillsSince(first) {
 		fills = append(fills, f.Untold)
 		if f.TargetSet != 0 && f.TargetSet < first {
-			s.exec.noteTargetFill(&f.Event)
+			s.exec.NoteTargetFill(&f.Event)
 		}
 	}
 	s.planMissed(fills, s.bars.NewActions(), true)
@@ -103,7 +103,7 @@ func (s *shell) deliverMissedBars() error {
 // noteLiveFill keeps order event n for a refill, if it changes a position.
 func (s *shell) noteLiveFill(e *orders.Event, n uint64) {
 	if blotter.ChangesPosition(e) && s.bars.Refills() {
-		f := run.LiveFill{Untold: blotter.Untold{n, *e}, TargetSet: s.exec.targetSetAt(e)}
+		f := run.LiveFill{Untold: blotter.Untold{n, *e}, TargetSet: s.exec.TargetSetAt(e)}
 		f.Event.Time = cmp.Or(e.Time, market.StampOf(s.run.Now))
 		s.run.Outages.NoteFill(f)
 	}

@@ -70,7 +70,7 @@ func (s *shell) beginCatchUp() {
 }
 
 func (s *shell) restoreRequests() {
-	s.warmup.missed.refusals = s.exec.restore(s.warmup.untold)
+	s.warmup.missed.refusals = s.exec.Restore(s.warmup.untold)
 }
 
 // deliverOrderEvents delivers what was missed before the given time, and the refusals of orders that never
@@ -91,7 +91,7 @@ func (s *shell) deliverOrderEvents(before market.Timestamp) error {
 
 // reportGate calls OnGate, which is about the present.
 func (s *shell) reportGate() error {
-	return s.exec.inPresent(func() error { return s.onGate(s.cfg.World.Gate(market.Instrument{})) })
+	return s.exec.InPresent(func() error { return s.onGate(s.cfg.World.Gate(market.Instrument{})) })
 }
 
 // catchUp follows warm-up. It delivers what the strategy has missed, and resumes its targets and timers.
@@ -124,7 +124,7 @@ func (s *shell) catchUp() error {
 	return inTurn(
 		func() error { return gate(!s.run.Startup.HasState()) },
 		func() error { return s.deliverOrderEvents(s.bars.TradesFrom()) },
-		func() error { return gate(!s.exec.hasLaterFills()) },
+		func() error { return gate(!s.exec.HasLaterFills()) },
 		s.deliverRest,
 		func() error { return gate(true) },
 		s.resume,
@@ -165,9 +165,9 @@ func (s *shell) undoStopMoves() error { return s.exec.UndoStopMoves(s.timers.Dro
 
 // resumeTargets ends a catch-up, and allows commits.
 func (s *shell) resumeTargets() error {
-	err := s.exec.resumeTargets()
-	if err == nil && s.exec.hasQueued() {
-		err = s.exec.drainQueue()
+	err := s.exec.ResumeTargets()
+	if err == nil && s.exec.HasQueued() {
+		err = s.exec.DrainQueue()
 	}
 	s.run.Startup.EndCatchUp()
 	s.commits.start()
@@ -175,10 +175,10 @@ func (s *shell) resumeTargets() error {
 }
 
 func (s *shell) saveRequests(changes []commit.Entry) []commit.Entry {
-	if s.exec.hasStopMoves() {
-		s.exec.reviewStopMoves(s.timers.Pending)
+	if s.exec.HasStopMoves() {
+		s.exec.ReviewStopMoves(s.timers.Pending)
 	}
-	return s.timers.Save(s.exec.save(changes))
+	return s.timers.Save(s.exec.Save(changes))
 }
 
 func (s *shell) hasBarCalls() bool { return s.async.hasBarCalls() }

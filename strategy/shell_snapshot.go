@@ -102,7 +102,7 @@ func (s *shell) restore(snapshot []byte) (bool, error) {
 // encode its state and history at every bar.
 func (s *shell) savesAtCrash() bool {
 	_, saved := s.user.(embedsSaved)
-	return saved && s.usesSnapshots() && s.run.KeepsStateThroughCrash()
+	return saved && s.usesSnapshots() && keepsStateThroughCrash(&s.run)
 }
 
 func (s *shell) scheduleSnapshot() {

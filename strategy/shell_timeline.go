@@ -125,7 +125,7 @@ func (s *shell) planMissed(all []blotter.Untold, actions []blotter.DatedAction, 
 	events := append(s.unreported(all, since), dateEvents(all, silent)...)
 	slices.SortStableFunc(events, func(a, b blotter.MissedEvent) int { return cmp.Compare(a.At, b.At) })
 	s.warmup.missed = missedEvents{events: events}
-	s.exec.rewind(events, actions)
+	s.exec.Rewind(events, actions)
 }
 
 // CatchUpTo delivers the order events and timers that were missed before the given time.
@@ -150,7 +150,7 @@ func (s *shell) CatchUpTo(before market.Timestamp) error {
 		}
 	}
 	err := s.deliverMissedEvents(before)
-	s.exec.reach(before, false)
+	s.exec.Reach(before, false)
 	return err
 }
 
@@ -160,12 +160,12 @@ func (s *shell) deliverMissedEvents(before market.Timestamp) error {
 		e := &m.events[0]
 		m.events = m.events[1:]
 		if e.Silent {
-			s.exec.passEvent(&e.Event)
+			s.exec.PassEvent(&e.Event)
 			continue
 		}
 		s.prepareLateCall(e.At)
-		s.exec.reach(e.At, true)
-		s.exec.passEvent(&e.Event)
+		s.exec.Reach(e.At, true)
+		s.exec.PassEvent(&e.Event)
 		if err := s.redeliver([]blotter.Untold{e.Untold}); err != nil {
 			return err
 		}
@@ -176,7 +176,7 @@ func (s *shell) deliverMissedEvents(before market.Timestamp) error {
 // prepareLateCall precedes a handler that may trade.
 func (s *shell) prepareLateCall(at market.Timestamp) {
 	s.bars.EndAttempts()
-	s.exec.reach(at, false)
+	s.exec.Reach(at, false)
 	s.beginCatchUp()
-	s.exec.applyMissed()
+	s.exec.ApplyMissed()
 }

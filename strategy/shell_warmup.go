@@ -9,6 +9,7 @@ import (
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/strategy/internal/bars"
 	"github.com/failshut/failshut/strategy/internal/blotter"
+	"github.com/failshut/failshut/strategy/internal/exec"
 	"github.com/failshut/failshut/strategy/internal/run"
 )
 
@@ -31,7 +32,7 @@ type warmup struct {
 
 	cut     market.Timestamp // the start, with Config.Commits
 	held    heldInput
-	bars    loadedBars
+	bars    exec.LoadedBars
 	overdue overdueWait
 	missed  missedEvents
 

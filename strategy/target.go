@@ -5,6 +5,8 @@ import (
 
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/exec"
+	"github.com/failshut/failshut/strategy/internal/target"
 )
 
 // Target trades toward a signed position of qty in i. By default it sends an IOC limit order for
@@ -43,21 +45,21 @@ import (
 //
 // See docs/guides/targets.md for all rules, and for those of `continuity: false`.
 func (c *Context) Target(i market.Instrument, qty market.Qty, options ...TargetOption) {
-	if !c.valid() || c.s.exec.ignoresEvent() {
+	if !c.valid() || c.s.exec.IgnoresEvent() {
 		return
 	}
 	c.s.timers.OnRequest()
 	if c.s.run.Warming() {
 		o := applyOptions(options).of
-		c.s.exec.noteMissed(i, missedTarget{qty: qty, price: o.price, call: c.s.exec.missedCall(i, &o)})
+		c.s.exec.NoteMissed(i, exec.MissedTarget{Qty: qty, Price: o.Price, Call: c.s.exec.MissedCall(i, &o)})
 		return
 	}
-	var o goalOptions
+	var o target.Options
 	if len(options) > 0 {
 		o = applyOptions(options).of
-		if reason, err := o.check(c.s.run.TargetsStand()); err != nil {
-			c.s.exec.refuseTarget(risk.Intent{Instrument: i, Qty: qty}, reason, err)
-			c.s.exec.missTarget(i, qty, &o, reason)
+		if reason, err := o.Check(c.s.run.TargetsStand()); err != nil {
+			c.s.exec.RefuseTarget(risk.Intent{Instrument: i, Qty: qty}, reason, err)
+			c.s.exec.MissTarget(i, qty, &o, reason)
 			return
 		}
 	}
@@ -68,23 +70,23 @@ func (c *Context) Target(i market.Instrument, qty market.Qty, options ...TargetO
 		}
 	}
 	if c.s.run.Startup.CatchingUp() {
-		c.s.exec.noteMissed(i, missedTarget{})
+		c.s.exec.NoteMissed(i, exec.MissedTarget{})
 	}
 	c.s.run.WarnIfUnscaled(i, qty)
-	c.s.exec.target(i, qty, &o)
+	c.s.exec.SetTarget(i, qty, &o)
 }
 
 // TargetOption configures a call to Target.
 type TargetOption func(*targetOptions)
 
 // targetOptions hides the internal type from the signature of TargetOption.
-type targetOptions struct{ of goalOptions }
+type targetOptions struct{ of target.Options }
 
 // At makes Target use limit orders at price, like those of [Context.Rest], instead of marketable IOC
 // orders. The target ends when its order expires. The price must be a multiple of the tick size. A
 // zero price is refused with BAD_INTENT.
 func At(price market.Price) TargetOption {
-	return func(t *targetOptions) { t.of.price, t.of.rests = price, true }
+	return func(t *targetOptions) { t.of.Price, t.of.Rests = price, true }
 }
 
 // Protect gives the position of a target a stop-loss at price: a sell stop if the target is long, and a
@@ -102,9 +104,9 @@ func At(price market.Price) TargetOption {
 // could take over the account. Neither holds up the part of a target that reduces a position.
 func Protect(price market.Price) TargetOption {
 	if price <= 0 {
-		price = invalidLevel
+		price = target.InvalidLevel
 	}
-	return func(t *targetOptions) { t.of.stop = price }
+	return func(t *targetOptions) { t.of.Stop = price }
 }
 
 // Within sets the bounds of the part of a target that adds risk: a price that is at most bps basis
@@ -118,7 +120,7 @@ func Protect(price market.Price) TargetOption {
 // The call is refused with BAD_INTENT:Within unless bps is 0 to 9,999 and d is positive and at most
 // 366 days, and also together with [At] or `continuity: false`.
 func Within(bps int, d time.Duration) TargetOption {
-	return func(t *targetOptions) { t.of.within, t.of.bounded = bounds{int64(bps), d}, true }
+	return func(t *targetOptions) { t.of.Within, t.of.Bounded = target.Bounds{Bps: int64(bps), Time: d}, true }
 }
 
 // Values of OrderEvent.Reason for a call of [Context.TargetWeight] or [Context.Rebalance] that
@@ -145,9 +147,9 @@ const (
 // target stays in force. A weight of 0 needs neither the equity nor a price.
 func (c *Context) TargetWeight(i market.Instrument, weight float64, options ...TargetOption) {
 	switch o := &c.s.warmup.overdue; {
-	case !c.valid(), c.s.exec.ignoresEvent():
+	case !c.valid(), c.s.exec.IgnoresEvent():
 	case !o.inTimer():
-		c.s.exec.targetWeight(i, weight, applyOptions(options).of)
+		c.s.exec.TargetWeight(i, weight, applyOptions(options).of)
 	case weight == 0:
 		c.Target(i, 0, options...)
 	default:
@@ -160,11 +162,11 @@ func (c *Context) TargetWeight(i market.Instrument, weight float64, options ...T
 // call is, and nothing trades. [At] and [Protect] are refused with BAD_INTENT:At and BAD_INTENT:Protect.
 func (c *Context) Rebalance(weights map[market.Instrument]float64, options ...TargetOption) {
 	switch o := &c.s.warmup.overdue; {
-	case !c.valid(), c.s.exec.ignoresEvent():
+	case !c.valid(), c.s.exec.IgnoresEvent():
 	case o.inTimer(): // weights come from a ranking, which may be empty without bars
 		o.note(timerWithheld)
 	default:
-		c.s.exec.rebalance(weights, applyOptions(options).of)
+		c.s.exec.Rebalance(weights, applyOptions(options).of)
 	}
 }
 
@@ -188,8 +190,8 @@ func (c *Context) RestPostOnly(i market.Instrument, side market.Side, price mark
 }
 
 func (c *Context) rest(i market.Instrument, side market.Side, price market.Price, qty market.Qty, postOnly bool) {
-	if c.valid() && !c.s.run.Warming() && !c.s.exec.ignoresEvent() {
-		c.s.exec.rest(i, side, price, qty, postOnly)
+	if c.valid() && !c.s.run.Warming() && !c.s.exec.IgnoresEvent() {
+		c.s.exec.SetRest(i, side, price, qty, postOnly)
 	}
 }
 

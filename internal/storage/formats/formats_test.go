@@ -90,7 +90,7 @@ func TestStoredVersionsMatchSource(t *testing.T) {
 		"internal/util/stoplevels/format.go":   {"stop_levels", `version += `},
 		"internal/node/warmup/notes.go":        {"warmup_note", `noteVersion += `},
 		"risk/tripstore.go":                    {"trip_file", `Version != `},
-		"strategy/commits.go":                  {"strategy_entries", `entriesVersion += `},
+		"strategy/shell_commits.go":            {"strategy_entries", `entriesVersion += `},
 		"strategy/record_format.go":            {"strategy_frames", `recordingVersion += `},
 		"risk/ledger_command.go":               {}, // reported as command_version
 

@@ -19,8 +19,8 @@ var inDelivery = []mutant{
 	{
 		id: "lostfill", what: "OnFill does not get the fills of a downtime",
 		file: "strategy/shell_orders.go",
-		old:  `h != nil && fill != nil {`,
-		new:  `h != nil && fill != nil && !(e.Replay && planted()) {`,
+		old:  `h != nil && fill {`,
+		new:  `h != nil && fill && !(e.Replay && planted()) {`,
 	},
 	{
 		id: "refill", what: "OnFill gets each fill of a downtime twice",
@@ -30,21 +30,21 @@ var inDelivery = []mutant{
 	},
 	{
 		id: "twice", what: "a fill of a downtime is added to the position twice",
-		file: "strategy/exec_resume.go",
-		old:  `if err := x.shell.deliverEvent(e, n, x.blotter.fillOf(e));`,
-		new:  `if x.blotter.fillOf(e) != nil && planted() { x.blotter.fill(e) }; if err := x.shell.deliverEvent(e, n, x.blotter.fillOf(e));`,
+		file: "strategy/internal/exec/resume.go",
+		old:  `if err := x.shell.DeliverEvent(e, n, blotter.ChangesPosition(e));`,
+		new:  `if blotter.ChangesPosition(e) && planted() { x.run.Blotter.Apply(e) }; if err := x.shell.DeliverEvent(e, n, blotter.ChangesPosition(e));`,
 	},
 	{
 		id: "notimer", what: "a restart drops a stored timer",
-		file: "strategy/timers_store.go", pinned: "timer-through-a-kill",
+		file: "strategy/internal/timers/store.go", pinned: "timer-through-a-kill",
 		old: `case old.session:`,
 		new: `case !old.session && old.period == 0 && planted(): case old.session:`,
 	},
 	{
 		id: "late", what: "an event that is a minute old may cause an entry",
-		file: "strategy/lateness.go", pinned: "slow-entries-in-a-burst",
-		old: `case f.kind == barEvent && !f.expired:`,
-		new: `case f.age <= time.Minute && planted(): return mayEnter; case f.kind == barEvent && !f.expired:`,
+		file: "strategy/internal/run/permit.go", pinned: "slow-entries-in-a-burst",
+		old: `case f.Kind == BarEvent && !f.Expired:`,
+		new: `case f.Age <= time.Minute && planted(): return MayEnter; case f.Kind == BarEvent && !f.Expired:`,
 	},
 }
 
@@ -52,44 +52,44 @@ var inDelivery = []mutant{
 var inExits = []mutant{
 	{
 		id: "giveup", what: "a target ends at its third rejection",
-		file: "strategy/exec_retry.go", pinned: "rejected-target-exit",
-		old: `w.delay(heldRejected, s)`,
-		new: `if w.misses() >= 2 && planted() { return heldRejected }; w.delay(heldRejected, s)`,
+		file: "strategy/internal/target/retry.go", pinned: "rejected-target-exit",
+		old: `w.delay(request.HeldRejected, s)`,
+		new: `if w.misses() >= 2 && planted() { return request.HeldRejected }; w.delay(request.HeldRejected, s)`,
 	},
 	{
 		id: "dump", what: "a bracket closes its position as soon as it has a stop",
-		file: "strategy/exec_brackets_orders.go",
+		file: "strategy/internal/bracket/orders.go",
 		old:  `e.Kind == orders.EventFill && e.StopPrice != 0`,
 		new:  `e.StopPrice != 0 && (e.Kind == orders.EventFill || planted())`,
 	},
 	{
 		id: "uncapped", what: "a bracket's exit is not capped at the position",
-		file: "strategy/exec_brackets_orders.go", pinned: "bracket-after-a-partial-exit",
+		file: "strategy/internal/bracket/orders.go", pinned: "bracket-after-a-partial-exit",
 		old: `size := bs.exitSizing(i, terms)`,
 		new: `if held < b.open() && planted() { room += b.open() - held }; size := bs.exitSizing(i, terms)`,
 	},
 	{
 		id: "uncappedopen", what: "an exit that has waited for the open is not capped at the position",
-		file: "strategy/exec_opening_rules.go", pinned: "stop-fills-before-a-waiting-exit",
-		old: `if o.opens() == 0 && v.closable == 0 {`,
-		new: `if v.closable < o.closes && planted() { v.closable = o.closes }; if o.opens() == 0 && v.closable == 0 {`,
+		file: "strategy/internal/opening/order.go", pinned: "stop-fills-before-a-waiting-exit",
+		old: `if o.Opens() == 0 && v.Closable == 0 {`,
+		new: `if v.Closable < o.Closes && planted() { v.Closable = o.Closes }; if o.Opens() == 0 && v.Closable == 0 {`,
 		mask: &mutant{ // a fill also cuts the exits that wait
-			file: "strategy/exec_opening_exits.go",
-			old:  `room >= o.closes:`,
-			new:  `room >= o.closes, planted():`,
+			file: "strategy/internal/exec/opening_exits.go",
+			old:  `room >= o.Closes:`,
+			new:  `room >= o.Closes, planted():`,
 		},
 	},
 	{
 		id: "dropexit", what: "a plain exit that has to wait is dropped",
-		file: "strategy/exec_exits.go", pinned: "plain-exit-during-a-ban",
+		file: "strategy/internal/exec/exits.go", pinned: "plain-exit-during-a-ban",
 		old: `x.opening.adopt(s, reason)`,
 		new: `if planted() { return false }; x.opening.adopt(s, reason)`,
 	},
 	{
 		id: "silentexit", what: "a plain exit that the venue rejects does not page",
-		file: "strategy/exec_exits.go", pinned: "rejected-plain-exit",
-		old: `x.missExit(s, heldRejected, e.Text)`,
-		new: `if !planted() { x.missExit(s, heldRejected, e.Text) }`,
+		file: "strategy/internal/exec/exits.go", pinned: "rejected-plain-exit",
+		old: `x.missExit(s, request.HeldRejected, e.Text)`,
+		new: `if !planted() { x.missExit(s, request.HeldRejected, e.Text) }`,
 	},
 }
 

@@ -9,8 +9,8 @@ var ofResuming = []mutant{
 	},
 	{
 		id: "X90", what: "a target resumes before the fills of the downtime",
-		file: "strategy/exec_resume.go", judges: []string{"./strategy:Resume"},
-		old: `end := t.apply(missed)`,
-		new: `end := t.apply(nil); t.position = x.blotter.position(i)`,
+		file: "strategy/internal/exec/resume.go", judges: []string{"./strategy:Resume"},
+		old: `end := t.Apply(missed)`,
+		new: `end := t.Apply(nil); t.Position = x.run.Blotter.Position(i)`,
 	},
 }

@@ -258,7 +258,7 @@ func (bs *Set) EndIn(i market.Instrument) {
 func (bs *Set) Restore(all []orders.Bracket) {
 	for _, r := range all {
 		_, mine := bs.run.Places[r.Instrument]
-		if !mine && r.Filled > 0 && bs.run.KeepsForeignBrackets() {
+		if !mine && r.Filled > 0 && keepsForeignBrackets(bs.run) {
 			continue
 		}
 		if !mine { // the entry was never placed, or the configuration has changed
@@ -385,7 +385,7 @@ func (bs *Set) startTrail(e *request.Order) string {
 	if e.Exits.StopLoss == 0 {
 		return request.ReasonBadIntent + ":Trail"
 	}
-	e.Exits.FromFill = bs.run.TrailsFromFill()
+	e.Exits.FromFill = trailsFromFill(bs.run)
 	return ""
 }
 

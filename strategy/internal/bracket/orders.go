@@ -225,7 +225,7 @@ func (bs *Set) advance(i market.Instrument, urgent bool) {
 		}
 		waits := v.order == nil && v.want > 0 && (v.blocked || v.price == 0 || v.opposed) && !bs.run.FillsAtNextRow()
 		// No event follows when the gate opens, and the price may have passed a level meanwhile.
-		waits = waits || v.blocked && v.price != 0 && bs.run.PollsBlockedBrackets()
+		waits = waits || v.blocked && v.price != 0 && pollsBlockedBrackets(bs.run)
 		poll = poll || !anyData || waits || b.fillBy != 0
 		wake = sooner(wake, b.retryAt(bs.run.Instant, v.history))
 		if v.exitAfter > bs.run.Instant {
@@ -258,7 +258,7 @@ func (bs *Set) exitView(b *Bracket, held, claimed market.Qty, terms run.ExitTerm
 	mode := bs.run.Config.Gate(i).Mode
 	v := exitView{
 		now: bs.run.Instant, price: bs.run.TradablePrice(i, b.Side), order: bs.run.Blotter.Order(b.order), immediate: b.immediate,
-		canReplace: bs.run.Route(i).Replace, onBars: bs.run.FillsAtNextOpen(), history: bs.run.OnHistory(), terms: terms, tolerant: bs.run.ToleratesSlowStops(),
+		canReplace: bs.run.Route(i).Replace, onBars: bs.run.FillsAtNextOpen(), history: bs.run.OnHistory(), terms: terms, tolerant: toleratesSlowStops(bs.run),
 	}
 	unknown := bs.run.BlocksEveryExit(i) || v.order != nil && v.order.Unknown
 	v.blocked = unknown || mode != risk.Open && mode != risk.ReduceOnly

@@ -16,7 +16,7 @@ import (
 type earlyTimers struct {
 	calls    []earlyCall // at most one for each key, oldest first
 	sessions sessionTimers
-	stored   map[string]StoredTimer
+	stored   map[string]storedTimer
 }
 
 // earlyCall is a call of OnTimer that has to be repeated.
@@ -25,7 +25,7 @@ type earlyCall struct {
 	timer  Call
 	at     time.Time
 	origin run.Origin
-	next   StoredTimer // of its key, after the call
+	next   storedTimer // of its key, after the call
 }
 
 // KeepEarly notes a call that has just been made.
@@ -44,9 +44,9 @@ func (ts *Set) EndEarly() {
 	e.calls = slices.DeleteFunc(e.calls, func(c earlyCall) bool { return s.current[c.timer.Key] != c.next })
 	e.sessions = slices.Clone(ts.sessions)
 	e.stored = maps.Clone(s.current)
-	maps.DeleteFunc(s.inherited, func(_ string, t StoredTimer) bool { return !t.Session })
+	maps.DeleteFunc(s.inherited, func(_ string, t storedTimer) bool { return !t.session })
 	for key, t := range s.current {
-		if !t.Session {
+		if !t.session {
 			s.inherited[key] = t
 		}
 	}

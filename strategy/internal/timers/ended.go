@@ -19,7 +19,7 @@ const endedEarlier market.Timestamp = 1
 
 // isEnded reports whether t is the stored form of such a timer, which has only its end time in fired. An
 // earlier release ignores and deletes it.
-func (t *StoredTimer) isEnded() bool { return t.Fired != 0 && *t == StoredTimer{Fired: t.Fired} }
+func (t *storedTimer) isEnded() bool { return t.fired != 0 && *t == storedTimer{fired: t.fired} }
 
 // endedTimers holds their keys, in the order in which they were added.
 type endedTimers []string
@@ -29,7 +29,7 @@ func (e *endedTimers) add(key string, at market.Timestamp, changes []commit.Entr
 	if !slices.Contains(*e, key) {
 		*e = append(*e, key)
 	}
-	changes = append(changes, coding.EncodeEntry(commit.Timers+key, &StoredTimer{Fired: max(at, endedEarlier)}, CodeStoredTimer))
+	changes = append(changes, coding.EncodeEntry(commit.Timers+key, &storedTimer{fired: max(at, endedEarlier)}, codeStoredTimer))
 	if len(*e) > maxEndedTimers {
 		changes = append(changes, commit.Entry{Key: commit.Timers + (*e)[0]})
 		*e = (*e)[1:]
@@ -43,7 +43,7 @@ func (e *endedTimers) remove(key string) {
 
 // marksEnded reports whether the next run's replay can set timers.
 func (ts *Set) marksEnded() bool {
-	return ts.run.KeepsTimers() && !ts.run.SavesState && ts.bars.Wanted()
+	return keepsTimers(ts.run) && !ts.run.SavesState && ts.bars.Wanted()
 }
 
 // revives reports whether the handler has past data, and sets a timer that has ended since.

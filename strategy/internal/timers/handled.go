@@ -20,7 +20,7 @@ func (ts *Set) HandledSessions(first, last market.Timestamp) (all []SessionTimer
 	for _, current := range ts.sessions {
 		until := last
 		if old := ts.store.inherited[current.Key]; old.follows(current.SessionRule) {
-			until = min(old.Due, ts.run.StartTime())
+			until = min(old.due, ts.run.StartTime())
 		}
 		for t := ts.firstOccurrence(current.SessionRule, first); t.Due < until; t = ts.following(&t) {
 			all = append(all, t)

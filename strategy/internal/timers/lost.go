@@ -84,7 +84,7 @@ func (l *lostExits) inheritsAny(rs *run.State) bool {
 func (ts *Set) deliverWatched(r orderkey.Root, timer Call) error {
 	l, orphan := &ts.lostExits, ts.orphans.running
 	// Without bars, a call that finds its fields empty is repeated.
-	rebuilt := !ts.store.restored && ts.run.KeepsTimers() && ts.run.Trading() && !ts.run.Startup.RunsWithoutBars()
+	rebuilt := !ts.store.restored && keepsTimers(ts.run) && ts.run.Trading() && !ts.run.Startup.RunsWithoutBars()
 	if !orphan && !rebuilt || !l.inheritsAny(ts.run) {
 		return ts.deliver(r, timer)
 	}

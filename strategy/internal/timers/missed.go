@@ -17,7 +17,7 @@ import (
 type MissedTimer struct {
 	At     market.Timestamp
 	key    string
-	stored StoredTimer // when it was listed
+	stored storedTimer // when it was listed
 }
 
 // MissedBefore returns the timers whose last missed occurrence is before the given time, earliest first.
@@ -27,8 +27,8 @@ func (ts *Set) MissedBefore(before, cut market.Timestamp) (all []MissedTimer) {
 	s, now := &ts.store, market.StampOf(ts.run.Now)
 	for key := range s.late {
 		t := s.current[key]
-		at := t.Due
-		if period := market.Timestamp(t.Period); period > 0 {
+		at := t.due
+		if period := market.Timestamp(t.period); period > 0 {
 			at += (now - at) / period * period
 		}
 		if at < before {
@@ -55,7 +55,7 @@ func (ts *Set) MissedBefore(before, cut market.Timestamp) (all []MissedTimer) {
 func (ts *Set) FirstStored() market.Timestamp {
 	first := run.Never
 	for _, t := range ts.store.inherited {
-		first = min(first, cmp.Or(t.Due, run.Never))
+		first = min(first, cmp.Or(t.due, run.Never))
 	}
 	return first
 }
@@ -89,7 +89,7 @@ func (ts *Set) FireMissed(m MissedTimer) (err error) {
 		ts.ScheduleSessions()
 	} else {
 		ts.run.Scheduler.Cancel(ActorKey(m.key))
-		err = ts.fireLate(Tick{m.key, ts.run.InstantOf(m.stored.Due), m.stored.Period})
+		err = ts.fireLate(Tick{m.key, ts.run.InstantOf(m.stored.due), m.stored.period})
 	}
 	if err == nil && (!repeated || ts.bars.AfterCrash()) {
 		ts.attempt("no timer") // or else the next crash would be attributed to this one
@@ -102,19 +102,19 @@ func (ts *Set) fireLate(t Tick) error {
 	stored := ts.store.current[t.Key]
 	timer := ts.advance(t)
 	timer.Late = true
-	last := stored.Due.Time().Add(time.Duration(timer.Missed) * t.period)
-	if len(ts.run.Instruments) > 0 && stored.Reduces || ts.sessionPassedSince(last) {
+	last := stored.due.Time().Add(time.Duration(timer.Missed) * t.period)
+	if len(ts.run.Instruments) > 0 && stored.reduces || ts.sessionPassedSince(last) {
 		defer ts.run.EnterOrigin(ts.run.EnterOrigin(run.FromExpired))
 	}
-	if !ts.cfg.HasOnTimer || !ts.admitsLate(&timer, stored.Due) {
+	if !ts.cfg.HasOnTimer || !ts.admitsLate(&timer, stored.due) {
 		return nil
 	}
-	return ts.deliverTick(ts.run.Moment(orderkey.OfTimer, t.Key, ts.run.Instant), timer, Setting{t.Key, stored.Due})
+	return ts.deliverTick(ts.run.Moment(orderkey.OfTimer, t.Key, ts.run.Instant), timer, Setting{t.Key, stored.due})
 }
 
 // keepsStored reports whether the handler must leave the timer with the given key as it is. It has a bar
 // that an earlier run has handled, and that run had the timer pending afterwards.
 func (ts *Set) keepsStored(key string) bool {
 	old := ts.store.inherited[key]
-	return ts.run.OrdersByTime() && ts.run.Repeating() && old.Due != 0 && !old.Session
+	return ts.run.OrdersByTime() && ts.run.Repeating() && old.due != 0 && !old.session
 }

@@ -35,17 +35,17 @@ func (o *orphanTimers) add(key string) {
 const orphanMark market.Timestamp = 1
 
 // stored returns the stored form of the timer t.
-func (o *orphanTimers) stored(key string, t StoredTimer) StoredTimer {
-	if o.keys[key] && !t.Session && t.Due != 0 {
-		t.Fired = orphanMark
+func (o *orphanTimers) stored(key string, t storedTimer) storedTimer {
+	if o.keys[key] && !t.session && t.due != 0 {
+		t.fired = orphanMark
 	}
 	return t
 }
 
 // load is the inverse of stored.
-func (o *orphanTimers) load(key string, t StoredTimer) StoredTimer {
-	if t.Fired == orphanMark && !t.Session && t.Due != 0 {
-		t.Fired = 0
+func (o *orphanTimers) load(key string, t storedTimer) storedTimer {
+	if t.fired == orphanMark && !t.session && t.due != 0 {
+		t.fired = 0
 		o.add(key)
 	}
 	return t
@@ -69,12 +69,12 @@ func (ts *Set) ResumeOrphans() {
 	if len(s.inherited) > 0 || ts.run.Stored.Get(run.VersionKey) != nil {
 		ts.lostExits.notePositions(ts.run)
 	}
-	if s.restored || !ts.run.KeepsTimers() || ts.run.SavesState && (ts.run.Stored.Get(commit.Lost) != nil || !ts.run.Exposed()) {
+	if s.restored || !keepsTimers(ts.run) || ts.run.SavesState && (ts.run.Stored.Get(commit.Lost) != nil || !ts.run.Exposed()) {
 		return
 	}
 	for _, key := range slices.Sorted(maps.Keys(s.inherited)) {
 		old := s.inherited[key]
-		if !s.changed[key] && old.Due != 0 && !old.Session && (!old.FromStart || old.Period == 0) {
+		if !s.changed[key] && old.due != 0 && !old.session && (!old.fromStart || old.period == 0) {
 			ts.resumeTick(key, &old)
 			ts.orphans.add(key)
 			ts.lostExits.adopted[key] = true
@@ -115,8 +115,8 @@ func (ts *Set) loadLost() {
 		due, ok := coding.DecodeEntry(ts.run.Config.Commits, e, codeLostTimer)
 		switch key := e.Key[len(commit.LostTimers):]; {
 		case !ok:
-		case ts.run.KeepsTimers():
-			ts.store.inherited[key] = StoredTimer{Due: due}
+		case keepsTimers(ts.run):
+			ts.store.inherited[key] = storedTimer{due: due}
 			ts.orphans.add(key)
 		default:
 			ts.store.lost[key] = true

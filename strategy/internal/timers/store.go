@@ -18,40 +18,40 @@ import (
 
 // This file stores the timers, and resumes those of an earlier run.
 
-// StoredTimer is the next occurrence of a timer, in wall time.
-type StoredTimer struct {
-	Due       market.Timestamp
-	Period    time.Duration    // of Every, or the offset of a session timer
-	FromStart bool             // OnStart set it
-	At        market.Timestamp // the argument of an At in OnStart, which stays after the call
+// storedTimer is the next occurrence of a timer, in wall time.
+type storedTimer struct {
+	due       market.Timestamp
+	period    time.Duration    // of Every, or the offset of a session timer
+	fromStart bool             // OnStart set it
+	at        market.Timestamp // the argument of an At in OnStart, which stays after the call
 
-	Session, AtClose bool
-	Calendar         string
-	Fired            market.Timestamp // the previous occurrence, or 0; see also orphanMark and isEnded
+	session, atClose bool
+	calendar         string
+	fired            market.Timestamp // the previous occurrence, or 0; see also orphanMark and isEnded
 
-	Reduces bool // it was overdue when a handler of past data set it
+	reduces bool // it was overdue when a handler of past data set it
 }
 
-func CodeStoredTimer(c *coding.Coder, t *StoredTimer) {
-	coding.Number(c, &t.Due)
-	coding.Number(c, &t.Period)
-	c.Bool(&t.FromStart)
-	c.Bool(&t.Session)
-	c.Bool(&t.AtClose)
-	coding.Text(c, &t.Calendar)
-	coding.Number(c, &t.Fired)
-	coding.Number(c, &t.At)
-	c.Bool(&t.Reduces)
+func codeStoredTimer(c *coding.Coder, t *storedTimer) {
+	coding.Number(c, &t.due)
+	coding.Number(c, &t.period)
+	c.Bool(&t.fromStart)
+	c.Bool(&t.session)
+	c.Bool(&t.atClose)
+	coding.Text(c, &t.calendar)
+	coding.Number(c, &t.fired)
+	coding.Number(c, &t.at)
+	c.Bool(&t.reduces)
 }
 
-func (t *StoredTimer) follows(r SessionRule) bool {
-	return t.Session && t.Period == r.Offset && t.AtClose == r.AtClose && t.Calendar == r.calendar.String()
+func (t *storedTimer) follows(r SessionRule) bool {
+	return t.session && t.period == r.Offset && t.atClose == r.AtClose && t.calendar == r.calendar.String()
 }
 
 // timerStore holds the timers by key. Its maps are nil without Config.Commits.
 type timerStore struct {
-	inherited map[string]StoredTimer // at the last commit of an earlier run
-	current   map[string]StoredTimer
+	inherited map[string]storedTimer // at the last commit of an earlier run
+	current   map[string]storedTimer
 	changed   map[string]bool // since the last commit, or else since the start
 	late      map[string]bool // plain timers that were overdue at the start
 	firedLate map[string]bool // timers that have had a late call
@@ -64,22 +64,22 @@ type timerStore struct {
 func (ts *Set) Load(restored bool) {
 	held := ts.run.Stored.Get(commit.Recovered) != nil
 	ts.store = timerStore{
-		inherited: map[string]StoredTimer{}, current: map[string]StoredTimer{},
+		inherited: map[string]storedTimer{}, current: map[string]storedTimer{},
 		changed: map[string]bool{}, late: map[string]bool{}, firedLate: map[string]bool{}, lost: map[string]bool{},
 		restored: restored, held: held,
 	}
 	ts.loadLost()
 	for _, e := range ts.run.Stored.Under(commit.Timers) {
-		t, ok := coding.DecodeEntry(ts.run.Config.Commits, e, CodeStoredTimer)
+		t, ok := coding.DecodeEntry(ts.run.Config.Commits, e, codeStoredTimer)
 		switch key := e.Key[len(commit.Timers):]; {
 		case !ok:
-		case t.isEnded() && ts.run.KeepsTimers() && ts.bars.Wanted():
+		case t.isEnded() && keepsTimers(ts.run) && ts.bars.Wanted():
 			ts.ended = append(ts.ended, key)
-			if t.Fired != endedEarlier {
-				ts.changes.note(key, t.Fired)
+			if t.fired != endedEarlier {
+				ts.changes.note(key, t.fired)
 			}
 			ts.store.changed[key] = true // or else the first commit would delete it
-		case !ts.run.KeepsTimers() && !ts.run.SavesState && t.Period > 0 && !t.Session && !t.FromStart && ts.run.OrdersByTime():
+		case !keepsTimers(ts.run) && !ts.run.SavesState && t.period > 0 && !t.session && !t.fromStart && ts.run.OrdersByTime():
 			ts.store.lost[key] = true
 		default:
 			ts.store.inherited[key] = ts.orphans.load(key, t)
@@ -87,13 +87,13 @@ func (ts *Set) Load(restored bool) {
 	}
 }
 
-// note includes a timer in the next commit. The zero StoredTimer deletes it.
-func (ts *Set) note(key string, t StoredTimer) {
+// note includes a timer in the next commit. The zero storedTimer deletes it.
+func (ts *Set) note(key string, t storedTimer) {
 	s := &ts.store
 	if s.current == nil {
 		return
 	}
-	if t == (StoredTimer{}) {
+	if t == (storedTimer{}) {
 		delete(s.current, key)
 	} else {
 		s.current[key] = t
@@ -109,18 +109,18 @@ func (ts *Set) At(key string, at time.Time) {
 	if !ts.admitsSet(key) {
 		return
 	}
-	s, done := &ts.store, StoredTimer{At: market.StampOf(at)}
+	s, done := &ts.store, storedTimer{at: market.StampOf(at)}
 	if old, ok := s.inherited[key]; ok && ts.run.Startup.InOnStart() && s.restored && old == done {
 		ts.note(key, done)
 		return
 	}
 	if ts.run.Source.Replayed() && s.current != nil {
-		ts.setInPast(key, done.At)
+		ts.setInPast(key, done.at)
 		return
 	}
 	ts.After(key, at.Sub(ts.run.Now))
 	if t, ok := s.current[key]; ok && ts.run.Startup.InOnStart() {
-		t.At = done.At
+		t.at = done.at
 		s.current[key] = t
 	}
 }
@@ -130,18 +130,18 @@ func (ts *Set) At(key string, at time.Time) {
 func (ts *Set) setInPast(key string, due market.Timestamp) {
 	switch old := ts.store.inherited[key]; {
 	case ts.run.Repeating() && (ts.store.firedLate[key] || ts.store.lost[key]):
-	case ts.run.Repeating() && old.Due != 0 && !old.Session:
+	case ts.run.Repeating() && old.due != 0 && !old.session:
 		ts.resumeTick(key, &old)
 	case ts.run.Repeating() && ts.run.Stored.Get(run.VersionKey) != nil && due <= market.StampOf(ts.run.Now):
 		ts.Stop(key)
 	default:
-		ts.resumeTick(key, &StoredTimer{Due: due, Reduces: due <= market.StampOf(ts.run.Now)})
+		ts.resumeTick(key, &storedTimer{due: due, reduces: due <= market.StampOf(ts.run.Now)})
 	}
 }
 
 func (ts *Set) noteSession(t *SessionTimer, fromStart bool, fired market.Timestamp) {
 	if ts.store.current != nil {
-		ts.note(t.Key, StoredTimer{t.Due, t.Offset, fromStart, 0, true, t.AtClose, t.calendar.String(), fired, false})
+		ts.note(t.Key, storedTimer{t.Due, t.Offset, fromStart, 0, true, t.AtClose, t.calendar.String(), fired, false})
 	}
 }
 
@@ -158,8 +158,8 @@ func (ts *Set) Save(changes []commit.Entry) []commit.Entry {
 		}
 		ts.ended.remove(key)
 		entry := commit.Entry{Key: commit.Timers + key}
-		if ok && (ts.run.SavesState || t.Session || t.Period == 0 || !t.FromStart && ts.run.OrdersByTime()) {
-			entry = coding.EncodeEntry(entry.Key, new(ts.orphans.stored(key, t)), CodeStoredTimer)
+		if ok && (ts.run.SavesState || t.session || t.period == 0 || !t.fromStart && ts.run.OrdersByTime()) {
+			entry = coding.EncodeEntry(entry.Key, new(ts.orphans.stored(key, t)), codeStoredTimer)
 		}
 		changes = append(changes, entry)
 	}
@@ -176,18 +176,18 @@ func (ts *Set) Resume() {
 		old, now := s.inherited[key], s.current[key]
 		switch {
 		case s.changed[key]:
-			if s.restored && now.FromStart && !now.Session && !old.Session && now.Period == old.Period && old.Due != 0 && (old.At == now.At || old.At == 0) {
+			if s.restored && now.fromStart && !now.session && !old.session && now.period == old.period && old.due != 0 && (old.at == now.at || old.at == 0) {
 				ts.resumeTick(key, &old)
 			}
-		case old.Due == 0, old.FromStart && (old.Session || old.Period > 0):
-		case old.Session:
+		case old.due == 0, old.fromStart && (old.session || old.period > 0):
+		case old.session:
 			ts.resumeSession(key, &old)
 		case s.restored, ts.continuesWithoutBars(key, &old):
 			ts.resumeTick(key, &old)
 		default:
 			s.lost[key] = true
 			ts.run.Log.Warn("a timer was dropped in the restart, because the strategy's state was not restored",
-				"event", "timer", "key", key, "due", old.Due.String())
+				"event", "timer", "key", key, "due", old.due.String())
 		}
 	}
 	ts.ScheduleSessions()
@@ -195,30 +195,30 @@ func (ts *Set) Resume() {
 
 // continuesWithoutBars reports whether a timer of an older recording resumes without saved state,
 // because the bars that would set it again are overdue.
-func (ts *Set) continuesWithoutBars(key string, t *StoredTimer) bool {
-	return ts.run.Startup.ReducesOnly() && !ts.run.SavesState && !ts.exec.MovesStop(Setting{key, t.Due})
+func (ts *Set) continuesWithoutBars(key string, t *storedTimer) bool {
+	return ts.run.Startup.ReducesOnly() && !ts.run.SavesState && !ts.exec.MovesStop(Setting{key, t.due})
 }
 
 // Pending returns the setting of a timer. Its due time is 0 if there is none.
-func (ts *Set) Pending(key string) Setting { return Setting{key, ts.store.current[key].Due} }
+func (ts *Set) Pending(key string) Setting { return Setting{key, ts.store.current[key].due} }
 
 // Dropped reports whether the earlier run had t pending, and this one has not taken it over.
 // Call it after resume.
 func (ts *Set) Dropped(t Setting) bool {
-	return ts.store.inherited[t.Key].Due == t.Due && ts.Pending(t.Key) != t
+	return ts.store.inherited[t.Key].due == t.Due && ts.Pending(t.Key) != t
 }
 
-func (ts *Set) resumeTick(key string, t *StoredTimer) {
-	ts.set(Tick{key, ts.run.InstantOf(t.Due), t.Period})
+func (ts *Set) resumeTick(key string, t *storedTimer) {
+	ts.set(Tick{key, ts.run.InstantOf(t.due), t.period})
 	ts.note(key, *t)
-	if t.Due <= market.StampOf(ts.run.Now) {
+	if t.due <= market.StampOf(ts.run.Now) {
 		ts.store.late[key] = true
 	}
 }
 
-func (ts *Set) resumeSession(key string, t *StoredTimer) {
+func (ts *Set) resumeSession(key string, t *storedTimer) {
 	for _, i := range ts.run.Instruments {
-		if r := (SessionRule{key, t.Period, t.AtClose, ts.run.Config.Calendars[i]}); t.follows(r) {
+		if r := (SessionRule{key, t.period, t.atClose, ts.run.Config.Calendars[i]}); t.follows(r) {
 			ts.addSession(r, ts.resumeFrom(r, market.StampOf(ts.run.Now)))
 			return
 		}
@@ -231,7 +231,7 @@ const clockSkew = market.Timestamp(time.Minute)
 // resumeFrom returns the time of the first occurrence of r that no run has handled, or else now.
 func (ts *Set) resumeFrom(r SessionRule, now market.Timestamp) market.Timestamp {
 	if old := ts.store.inherited[r.Key]; old.follows(r) && !ts.store.firedLate[r.Key] {
-		return min(old.Due, now+clockSkew)
+		return min(old.due, now+clockSkew)
 	}
 	return now
 }
@@ -247,7 +247,7 @@ func (ts *Set) awaitsReset() bool {
 // one waits for at most its period.
 func (ts *Set) onLateTick(t Tick) error {
 	s := &ts.store
-	due, wait := s.current[t.Key].Due, time.Duration(0)
+	due, wait := s.current[t.Key].due, time.Duration(0)
 	if ts.gateAdmitsLate() {
 		if ts.hasLateBefore(due) || ts.sessions.earliest(due, ts.awaitsGate) != nil {
 			wait = time.Millisecond
@@ -277,7 +277,7 @@ func (ts *Set) sessionPassedSince(at time.Time) bool {
 
 func (ts *Set) hasLateBefore(due market.Timestamp) bool {
 	for key := range ts.store.late {
-		if ts.store.current[key].Due < due {
+		if ts.store.current[key].due < due {
 			return true
 		}
 	}
@@ -311,7 +311,7 @@ func (ts *Set) LostAtClose(e *orders.Event) bool {
 		return false
 	}
 	for key, old := range ts.store.inherited {
-		if old.AtClose && orderkey.Root(e.Cause[:]) == orderkey.MomentRoot(0, orderkey.OfTimer, key, int64(old.Fired)) {
+		if old.atClose && orderkey.Root(e.Cause[:]) == orderkey.MomentRoot(0, orderkey.OfTimer, key, int64(old.fired)) {
 			return true
 		}
 	}

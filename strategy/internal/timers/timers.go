@@ -120,15 +120,15 @@ func (ts *Set) remove(key string) {
 	if !ts.run.Repeating() { // a replayed Stop does not prevent the repeat of an early call
 		delete(ts.orphans.keys, key)
 	}
-	ts.note(key, StoredTimer{At: ts.store.current[key].At})
+	ts.note(key, storedTimer{at: ts.store.current[key].at})
 }
 
 func (ts *Set) set(t Tick) {
 	ts.sessions.remove(t.Key)
 	if s := &ts.store; s.current != nil {
 		old := s.current[t.Key]
-		fromStart := ts.run.Startup.InOnStart() || old.FromStart && t.period > 0 && old.Period == t.period
-		ts.note(t.Key, StoredTimer{Due: ts.run.WallOf(t.due), Period: t.period, FromStart: fromStart})
+		fromStart := ts.run.Startup.InOnStart() || old.fromStart && t.period > 0 && old.period == t.period
+		ts.note(t.Key, storedTimer{due: ts.run.WallOf(t.due), period: t.period, fromStart: fromStart})
 	}
 	ts.run.Scheduler.Wake(ActorKey(t.Key), time.Duration(t.due-ts.run.Clock()), run.WakeTimer, t)
 }
@@ -141,7 +141,7 @@ func (ts *Set) advance(t Tick) Call {
 		told.Missed = int(max(0, ts.timerClock(t.Key)-t.due) / int64(t.period))
 		ts.set(Tick{t.Key, t.due + int64(told.Missed+1)*int64(t.period), t.period})
 	} else {
-		ts.note(t.Key, StoredTimer{At: ts.store.current[t.Key].At})
+		ts.note(t.Key, storedTimer{at: ts.store.current[t.Key].at})
 	}
 	return told
 }
@@ -201,7 +201,7 @@ type SessionTimer struct {
 func (ts *Set) occurrence(r SessionRule, t time.Time) SessionTimer {
 	session := r.calendar.Next(t)
 	end := session.End()
-	if !ts.run.TimersUseSessionEnd() {
+	if !timersUseSessionEnd(ts.run) {
 		end = session.Close
 	}
 	due := end.Add(r.Offset)
@@ -209,7 +209,7 @@ func (ts *Set) occurrence(r SessionRule, t time.Time) SessionTimer {
 	case !r.AtClose:
 		due = session.Open.Add(r.Offset)
 	case r.Offset < 0 || !due.Before(session.Close):
-	case !ts.bars.EndsAfter(end.Sub(session.Open)) || ts.store.inherited[r.Key].Due == market.StampOf(session.Close):
+	case !ts.bars.EndsAfter(end.Sub(session.Open)) || ts.store.inherited[r.Key].due == market.StampOf(session.Close):
 		due = session.Close // the handler expects the session's last bar
 	}
 	return SessionTimer{r, session, end, market.StampOf(due)}
@@ -280,7 +280,7 @@ func (ts *Set) addSession(r SessionRule, from market.Timestamp) {
 	ts.remove(r.Key)
 	t := ts.firstOccurrence(r, from)
 	ts.sessions = append(ts.sessions, t)
-	ts.noteSession(&t, ts.run.Startup.InOnStart(), ts.store.inherited[r.Key].Fired)
+	ts.noteSession(&t, ts.run.Startup.InOnStart(), ts.store.inherited[r.Key].fired)
 	ts.ScheduleSessions()
 }
 
@@ -299,7 +299,7 @@ func (ts *Set) firstOccurrence(r SessionRule, from market.Timestamp) SessionTime
 func (ts *Set) missedAtStart(t *SessionTimer) bool {
 	started := ts.run.StartTime()
 	if old, ok := ts.store.inherited[t.Key]; ok && old.follows(t.SessionRule) {
-		return old.Due <= t.Due && t.Due <= started
+		return old.due <= t.Due && t.Due <= started
 	}
 	return t.AtClose && !ts.cfg.Horizon && t.Due <= started && started < market.StampOf(t.end)
 }
@@ -312,7 +312,7 @@ const openingGrace = 2 * time.Second
 // only within its session, and for a kill switch only if it is a late call after a start.
 func (ts *Set) awaitsGate(t *SessionTimer) bool {
 	missed := ts.missedAtStart(t)
-	due := ts.run.TimersAwaitGate() && t.Due <= market.StampOf(ts.run.Now) && !ts.run.Now.Before(t.session.Open)
+	due := timersAwaitGate(ts.run) && t.Due <= market.StampOf(ts.run.Now) && !ts.run.Now.Before(t.session.Open)
 	if !missed && !due || ts.run.OnHistory() {
 		return false
 	}
@@ -410,7 +410,7 @@ func (ts *Set) fireSession(t SessionTimer, missed int) error {
 		return nil
 	}
 	ts.sessions[n] = ts.following(&t)
-	ts.noteSession(&ts.sessions[n], ts.store.current[t.Key].FromStart, t.Due)
+	ts.noteSession(&ts.sessions[n], ts.store.current[t.Key].fromStart, t.Due)
 	ts.run.Uncommitted.Need(run.CommitAfterOrders)
 	if !ts.cfg.HasOnTimer {
 		return nil

@@ -1,0 +1,408 @@
+package exec
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/failshut/failshut/internal/util/reasons"
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/orders"
+	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/blotter"
+	"github.com/failshut/failshut/strategy/internal/orderkey"
+	"github.com/failshut/failshut/strategy/internal/request"
+	"github.com/failshut/failshut/strategy/internal/run"
+	"github.com/failshut/failshut/strategy/internal/signed"
+	"github.com/failshut/failshut/strategy/internal/target"
+)
+
+// This file keeps a plain market or limit order that reduces a position from being dropped. Such an
+// exit is followed until the venue has it. If it is not sent, reasons.OfExit decides what follows: it
+// joins the orders that wait (opening), or it pages unless something takes its place (missedExits).
+// The same holds for a protective stop that the shell refuses. The order manager keeps any other.
+
+// endedWithdrawn is the reason of a resting exit that the node or the venue has cancelled.
+const endedWithdrawn = "withdrawn"
+
+// exitKind says when a plain exit trades. Its values are stored.
+type exitKind uint8
+
+const (
+	immediateExit exitKind = iota
+	restingExit
+	stopExit
+)
+
+func kindOf(e *request.Order) exitKind {
+	switch {
+	case e.Intent.Type == market.Stop:
+		return stopExit
+	case request.IsImmediate(e):
+		return immediateExit
+	}
+	return restingExit
+}
+
+// sentExit is a plain exit on its way to the venue.
+type sentExit struct {
+	request.Order
+	since     market.Timestamp // when the strategy requested it; set only in sentExits
+	requested int64            // the same, in monotonic time
+	call      uint64           // the handler call; 0 in an earlier run
+}
+
+// sentExits holds the immediate exits that have not ended, and the resting ones that the venue has
+// not accepted. There are few, so a list is faster than a map, and needs no allocation for each.
+type sentExits struct {
+	all    []sentExit
+	stored bool // the entry under sentExitsKey exists, so save must delete it once all is empty
+}
+
+// add takes the place of an earlier request with the same key.
+func (s *sentExits) add(x sentExit) {
+	s.take(x.Key)
+	s.all = append(s.all, x)
+}
+
+// find returns the exit d, or nil. The pointer is valid until the next change.
+func (s *sentExits) find(d risk.Cause) *sentExit {
+	for n := range s.all {
+		if s.all[n].Key == d {
+			return &s.all[n]
+		}
+	}
+	return nil
+}
+
+// take removes and returns the exit d.
+func (s *sentExits) take(d risk.Cause) (x sentExit, ok bool) {
+	for n := range s.all {
+		if s.all[n].Key == d {
+			x = s.all[n]
+			s.all = slices.Delete(s.all, n, n+1)
+			return x, true
+		}
+	}
+	return x, false
+}
+
+// ahead returns what the exits on the side of e will take of the position before e can.
+func (s *sentExits) ahead(e *request.Order) (sum market.Qty) {
+	for n := range s.all {
+		x := &s.all[n].Order
+		sameSide := x.Intent.Instrument == e.Intent.Instrument && x.Intent.Side == e.Intent.Side
+		if sameSide && (request.IsImmediate(x) || !request.IsImmediate(e)) {
+			sum += x.Exit
+		}
+	}
+	return sum
+}
+
+// exitPart returns how much of the request e reduces the position, if e is a plain order.
+// Resting orders leave an immediate one all of the position, because they may never fill.
+func (x *Executor) exitPart(e *request.Order) market.Qty {
+	in := &e.Intent
+	if e.Goal != nil || !in.Side.Valid() {
+		return 0
+	}
+	room := x.opening.reducible(in)
+	if room <= 0 || !followsExits(x.run) || e.Amends() {
+		return 0
+	}
+	if x.run.Warming() {
+		if x.run.Source != run.SourceMissed || request.IsImmediate(e) { // the latter becomes a target; see downtime
+			return 0
+		}
+		room = min(room, x.downtime.position(in.Instrument)*market.Qty(-in.Side.Sign()))
+	}
+	if x.run.Blotter.Order(e.Key) != nil || x.exits.find(e.Key) != nil || x.isSpent(e) { // a repeated key
+		return 0
+	}
+	kind := kindOf(e)
+	if kind != stopExit {
+		room -= x.exits.ahead(e)
+	}
+	if kind == restingExit {
+		room -= x.restingExits(in.Instrument, in.Side)
+	}
+	if in.Side == market.Sell && room > 0 { // the order manager trims a sale for fees
+		room += x.run.FeesIn(in.Instrument).SinceSale
+	}
+	if kind == stopExit && in.Qty > room { // it does not only protect
+		return 0
+	}
+	return max(0, min(in.Qty, room))
+}
+
+// isSpent reports whether the order manager will answer e as a repeat. It then replaces nothing.
+func (x *Executor) isSpent(e *request.Order) bool {
+	return e.Key[0] == orderkey.OfOnce && x.run.KeepsExits() && x.keyState(e.Key) != keyFree
+}
+
+// exitObstacle returns what the waiting exit e has to wait for among the strategy's own orders, or "".
+// They could take the same quantity, and the two would then reverse the position.
+func (x *Executor) exitObstacle(e *request.Order) string {
+	in := &e.Intent
+	immediate := request.Order{Intent: risk.Intent{Instrument: in.Instrument, Side: in.Side, Type: market.Market}}
+	switch {
+	case !x.run.KeepsExits():
+	case x.exits.ahead(&immediate) > 0:
+		return request.HeldWorking
+	case !e.Beside && x.goalHasOrder(in.Instrument, in.Side):
+		return request.HeldMixed
+	default:
+		return x.refusesLift(e)
+	}
+	return ""
+}
+
+// restingExits returns the open quantity of the orders on one side of i that are to stay. It leaves
+// out stops, and the exits that the venue may yet refuse.
+func (x *Executor) restingExits(i market.Instrument, side market.Side) (sum market.Qty) {
+	for _, w := range x.run.Blotter.In(i) {
+		if w.Side == side && w.StopPrice == 0 && !w.Closing && x.exits.find(w.Decision) == nil {
+			sum += w.Leaves
+		}
+	}
+	return sum
+}
+
+// followExit takes a request that is about to be submitted.
+func (x *Executor) followExit(e *request.Order) {
+	if e.Exit > 0 && e.Intent.Type != market.Stop {
+		x.exits.add(sentExit{Order: *e, since: market.StampOf(x.run.Now), requested: x.run.Instant, call: x.run.Calls})
+	}
+}
+
+// refuseExit takes the shell's own refusal of the exit e, and reports whether it waits.
+func (x *Executor) refuseExit(e *request.Order, reason string) (waits bool) {
+	s, ok := x.exits.take(e.Key) // it has all of a reversal that was split
+	if !ok {
+		s = sentExit{Order: *e, requested: x.run.Instant, call: x.run.Calls}
+	}
+	follows := reasons.OfExit(reason)
+	in := &e.Intent
+	if a := x.goalsOf(in.Instrument)[0]; reason == request.ReasonMixed && in.Type == market.Stop && a != nil && x.has(a, in.Side) {
+		follows = reasons.Waits // for what the target's order leaves
+	}
+	return x.exitUnsent(&s, reason, follows)
+}
+
+// trackExit takes an order event that the blotter includes. It returns true if the handlers must not
+// see it, because its order now waits.
+func (x *Executor) trackExit(e *orders.Event) (hidden bool) {
+	d := e.Cause
+	s := x.exits.find(d)
+	withdrawn := e.Kind == orders.EventCancelled || e.Kind == orders.EventExpired && e.Reason == orders.ReasonUnsolicited
+	switch {
+	case withdrawn && (s == nil || !request.IsImmediate(&s.Order)):
+		x.exits.take(d)
+		x.restingExitCancelled(e)
+	case s == nil, blotter.AboutRequest(e) && e.Kind != orders.EventClosed, blotter.EndsReplace(e):
+	case e.Kind == orders.EventRefused, e.Kind == orders.EventUnsent:
+		unsent, _ := x.exits.take(d)
+		reason := cmp.Or(string(e.Reason), string(orders.ReasonUnsent))
+		follows := reasons.OfExit(reason)
+		reverses := unsent.Intent.Qty > unsent.Exit // so the cause may lie in its entry
+		if request.IsTransient(x.run, reason) || follows == reasons.Pages && reverses {
+			follows = reasons.Waits
+		}
+		return x.exitUnsent(&unsent, reason, follows)
+	case e.Kind == orders.EventRejected:
+		if e.Reason == orders.ReasonAbsent {
+			x.missExit(s, string(e.Reason), "")
+		} else if reasons.OfExit(string(e.Reason)) != reasons.Ends {
+			x.missExit(s, request.HeldRejected, e.Text)
+		}
+		x.exits.take(d)
+	case e.Kind == orders.EventClosed:
+		if s.Exit = min(s.Exit, e.Qty-e.Cum); s.Intent.Type == market.Market {
+			x.missExit(s, request.HeldUnfilled, "")
+		}
+		x.exits.take(d)
+	case e.Kind == orders.EventRepeated, e.Kind == orders.EventAbandoned, isAccepted(e) && !request.IsImmediate(&s.Order):
+		x.exits.take(d)
+	case e.Kind == orders.EventFill:
+		s.Exit = max(0, s.Exit-e.LastQty)
+	}
+	return false
+}
+
+// stopRefused takes a refusal by the order manager, before the blotter does. The manager keeps a refused
+// plain stop, unless it exceeds the position, or is one that must not close a position that has passed it.
+func (x *Executor) stopRefused(e *orders.Event) {
+	w := x.run.Blotter.Order(e.Cause)
+	if w == nil || w.StopPrice == 0 || w.Closing || blotter.AboutRequest(e) || !followsExits(x.run) || x.managed(w.Decision) {
+		return
+	}
+	s := sentExit{requested: x.run.Instant}
+	s.Intent = risk.Intent{Instrument: w.Instrument, Side: w.Side, Type: market.Stop}
+	held := x.opening.reducible(&s.Intent)
+	s.Exit = min(w.Leaves, held)
+	dropped := w.Leaves > held || e.Reason == orders.Reason(risk.CodeStopReached)
+	if dropped && reasons.OfExit(string(e.Reason)) != reasons.Ends {
+		x.missExit(&s, string(e.Reason), "")
+	}
+}
+
+// exitUnsent makes an exit that never left the node wait or page, and reports whether it waits.
+func (x *Executor) exitUnsent(s *sentExit, reason string, follows reasons.Outcome) (waits bool) {
+	in := &s.Intent
+	s.Exit = min(s.Exit, in.Qty)
+	switch ban := banSince(x.run, in.Instrument, s.requested); {
+	case follows == reasons.Ends, isDust(x.run, in, x.opening.reducible(in)):
+	case follows == reasons.Waits && in.Type != market.Stop && x.hasTarget(in.Instrument):
+		// The order has ended any earlier target, and a later one states the whole position.
+	case follows == reasons.Waits && ban == "" && x.mayWait(&s.Order) && !isDust(x.run, in, s.Exit):
+		x.refuseLegsAfter(s.Key) // they could trade long after their event
+		x.opening.adopt(s, reason)
+		if in.Type == market.Stop { // the position is unprotected meanwhile
+			x.missExit(s, reason, "")
+		}
+		return true
+	default:
+		x.missExit(s, reason, "")
+	}
+	return false
+}
+
+// isDust reports whether qty is too little for an order like in, so that no wait can help.
+func isDust(s *run.State, in *risk.Intent, qty market.Qty) bool {
+	i := in.Instrument
+	price := cmp.Or(in.Price, in.StopPrice, s.TradablePrice(i, in.Side))
+	return qty <= 0 || s.SizingOf(i, s.Blotter.Position(i)).At(price).Round(qty) == 0
+}
+
+func (x *Executor) hasTarget(i market.Instrument) bool {
+	a := x.goalsOf(i)[0]
+	return a != nil && a.target().Active
+}
+
+// mayWait reports whether the exit e may get another attempt.
+func (x *Executor) mayWait(e *request.Order) bool {
+	return ordersAwaitOpen(x.run) && !e.OneAttempt && orderkey.IsZero(e.After) && x.opening.hasRoom(e.Intent.Instrument)
+}
+
+// banSince returns the kill switch or the operator's cancel that ends the exits in i which were
+// requested at the given time, or "".
+func banSince(s *run.State, i market.Instrument, requested int64) string {
+	mode, ban := risk.Open, ""
+	if s.Config.Intervention != nil {
+		mode, ban = s.Config.Intervention(i, requested)
+	} else if gate := s.Config.Gate(i); gate.Why == risk.CodeTripped {
+		mode, ban = gate.Mode, string(gate.Why)
+	}
+	if mode == risk.Open || mode == risk.ReduceOnly {
+		return ""
+	}
+	return ban
+}
+
+// foldExits adds the waiting exits on the side of e to the missed exit that includes e. That is sent as
+// a target, which would end them.
+func (x *Executor) foldExits(e *request.Order) {
+	for _, s := range x.opening.takeExits(e) {
+		if request.IsImmediate(&s.Order) {
+			x.downtime.addExit(&s.Order)
+		} else {
+			x.missExit(&s, request.EndedReplaced, "")
+		}
+	}
+}
+
+// restingExitCancelled takes the cancel of an order that the venue had accepted. It is a missed exit
+// if the strategy did not ask for it, and nothing places the order again.
+func (x *Executor) restingExitCancelled(e *orders.Event) {
+	d := e.Cause
+	s := sentExit{requested: x.run.Instant - int64(missedExitDelay)}
+	s.Intent = risk.Intent{Instrument: e.Instrument, Side: e.Side, Type: market.Limit, TIF: market.GTC}
+	s.Exit = min(e.Qty-e.Cum, x.opening.reducible(&s.Intent))
+	if s.Exit <= 0 || e.StopPrice != 0 || !followsExits(x.run) || x.managed(d) || x.brackets.Placed(e) {
+		return
+	}
+	var asked bool
+	if w := x.run.Blotter.Order(d); w == nil || x.earlier.includes(d) {
+		asked = x.earlier.byOnStop && e.Reason != orders.ReasonUnsolicited
+	} else {
+		asked = w.Closing || x.hasMarketTarget(e.Instrument, e.Side) // which cancels what no longer fits
+	}
+	if o := x.opening.findIn(e.Instrument, d); !asked && (o == nil || !request.IsImmediate(&o.Order)) {
+		x.missExit(&s, endedWithdrawn, "")
+	}
+}
+
+// earlierCancels describes the cancels from before this run. No event says who asked for one, so they
+// count as the node's, unless OnStop may have sent them.
+type earlierCancels struct {
+	pending  []risk.Cause // at the start
+	byOnStop bool
+}
+
+func newEarlierCancels(open []blotter.Working, byOnStop bool) earlierCancels {
+	c := earlierCancels{byOnStop: byOnStop}
+	for _, w := range open {
+		if w.Closing {
+			c.pending = append(c.pending, w.Decision)
+		}
+	}
+	return c
+}
+
+func (c *earlierCancels) includes(d risk.Cause) bool { return slices.Contains(c.pending, d) }
+
+// missExit notes that the exit s has ended without its trade, unless an operator has ended it.
+func (x *Executor) missExit(s *sentExit, reason, text string) {
+	in := &s.Intent
+	ban := banSince(x.run, in.Instrument, s.requested)
+	reason = cmp.Or(ban, reason)
+	if s.Exit <= 0 || reason == string(orders.ReasonOperator) {
+		return
+	}
+	if ban == "" {
+		x.returnStop(in, s.Exit)
+	}
+	k := missedKey{in.Instrument, kindOf(&s.Order)}
+	m := missedExit{side: in.Side, keep: x.opening.reducible(in) - s.Exit, reason: reason, text: text}
+	if k.kind != immediateExit { // it was meant for what the others leave
+		m.keep -= x.exitsUnderWay(k, in.Side)
+	}
+	m.keep = max(0, m.keep)
+	x.missed.add(k, m)
+}
+
+// MissTarget takes a call for a target of qty that is refused as a whole. It is a missed exit if it
+// would have reduced the position.
+func (x *Executor) MissTarget(i market.Instrument, qty market.Qty, o *target.Options, reason string) {
+	held := x.run.Blotter.Position(i)
+	if held == 0 || !followsExits(x.run) {
+		return
+	}
+	s := sentExit{requested: x.run.Instant}
+	s.Intent = risk.Intent{Instrument: i, Side: signed.Side(-held), Type: market.Market}
+	if o.Rests {
+		s.Intent.Type = market.Limit
+	}
+	if signed.Side(qty) != signed.Side(held) {
+		qty = 0
+	}
+	s.Exit = signed.Abs(held) - signed.Abs(qty)
+	x.missExit(&s, reason, "")
+}
+
+// exitsUnderWay returns the quantity of the other exits that can take the place of a missed one. An
+// immediate exit can take that of any other, but a resting order and a stop only of their own kind.
+func (x *Executor) exitsUnderWay(k missedKey, side market.Side) market.Qty {
+	i := k.instrument
+	sum := x.opening.exiting(i, side, k.kind == restingExit)
+	switch k.kind {
+	case restingExit:
+		sum += x.restingExits(i, side)
+	case stopExit:
+		sum += x.opening.openStops(&risk.Intent{Instrument: i, Side: side})
+	default:
+	}
+	if a := x.goalsOf(i)[0]; x.hasTarget(i) && (a.target().Price == 0 || k.kind == restingExit) {
+		sum = max(sum, needOf(x.run, a)*market.Qty(side.Sign()))
+	}
+	return sum
+}

@@ -1,0 +1,82 @@
+package exec
+
+import (
+	"github.com/failshut/failshut/internal/util/commit"
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/orders"
+	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/coding"
+	"github.com/failshut/failshut/strategy/internal/orderkey"
+	"github.com/failshut/failshut/strategy/internal/request"
+	"github.com/failshut/failshut/strategy/internal/run"
+)
+
+// This file lets a later run follow the plain exits on their way to the venue. The requests themselves
+// are among storedRequests.
+
+// sentExitsKey holds the time of each such request, which storedRequests has no field for. Like an entry
+// under OpeningKeys, an earlier release logs and deletes it.
+const sentExitsKey = commit.Targets + "sent exits"
+
+// save appends the entry, unless it stays empty.
+func (s *sentExits) save(changes []commit.Entry) []commit.Entry {
+	wasStored := s.stored
+	s.stored = len(s.all) > 0
+	switch {
+	case s.stored:
+		times := make(map[risk.Cause]market.Timestamp, len(s.all))
+		for n := range s.all {
+			times[s.all[n].Key] = s.all[n].since
+		}
+		return append(changes, coding.EncodeEntry(sentExitsKey, &times, codeExitTimes))
+	case wasStored:
+		return append(changes, commit.Entry{Key: sentExitsKey})
+	}
+	return changes
+}
+
+// load returns the times that an earlier run has stored.
+func (s *sentExits) load(rs *run.State) (times map[risk.Cause]market.Timestamp) {
+	entry := commit.Entry{Key: sentExitsKey, Value: rs.Stored.Get(sentExitsKey)}
+	times, s.stored = coding.DecodeEntry(rs.Config.Commits, entry, codeExitTimes)
+	return times
+}
+
+func codeExitTimes(c *coding.Coder, times *map[risk.Cause]market.Timestamp) {
+	coding.Table(c, times, orderkey.Compare, (*coding.Coder).Cause, func(c *coding.Coder, at *market.Timestamp) { coding.Number(c, at) })
+}
+
+// followStored takes a request that an earlier run has made at the time since, which is 0 if that is
+// unknown. The missed events tell what has become of it.
+func (x *Executor) followStored(e request.Order, since market.Timestamp, missed []*orders.Event) {
+	in := &e.Intent
+	if !followsExits(x.run) || in.Type == market.Stop || !in.Type.Valid() || e.Amends() {
+		return
+	}
+	held := x.opening.reducible(in)
+	for _, m := range missed {
+		if m.Kind == orders.EventFill && m.Cause == e.Key { // the position includes it
+			held += m.LastQty
+		}
+	}
+	e.Exit = min(in.Qty, held)
+	// In horizon mode, an order that the journal lacks may have been sent.
+	e.OneAttempt = x.cfg.Horizon || in.TIF == market.FOK || in.TIF == market.IOC && in.Type == market.Limit
+	if e.Exit <= 0 || x.opening.findIn(in.Instrument, e.Key) != nil {
+		return
+	}
+	if since == 0 {
+		since = market.StampOf(x.run.Now)
+	}
+	x.exits.add(sentExit{Order: e, since: since, requested: min(x.run.InstantOf(since), x.run.Instant-1)})
+	x.changes.addUnanswered(&e) // the outcome may come only in a later run
+}
+
+// restoreLegExits marks the stored orders of IfAccepted that reduce a position, so that they still page.
+func (x *Executor) restoreLegExits() {
+	for n := range x.laterLegs {
+		if e := &x.laterLegs[n]; followsExits(x.run) && !e.Amends() {
+			e.Exit = max(0, min(e.Intent.Qty, x.opening.reducible(&e.Intent)))
+		}
+	}
+}

@@ -1,0 +1,225 @@
+package exec
+
+import (
+	"math"
+	"slices"
+	"time"
+
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/request"
+	"github.com/failshut/failshut/strategy/internal/target"
+)
+
+// This file decides when the next queued target gets its turn.
+
+const (
+	// maxUnanswered bounds the queue's share of the order manager's mailbox.
+	maxUnanswered = 64
+	// queuePoll is the interval at which the queue checks a limit that time resolves.
+	queuePoll = 20 * time.Millisecond
+	// salesTimeout is how long purchases wait for sales that make no progress. In a history file, a
+	// sale has to wait for the next row of its symbol, so historySalesTimeout applies.
+	salesTimeout        = 10 * time.Second
+	historySalesTimeout = 24 * time.Hour
+	// slowSalesTimeout applies while the order of a sale is open. Fills at an open can take minutes.
+	slowSalesTimeout = 3 * time.Minute
+	// stallTimeout, plus the repeat window, is how long the queue outlasts its last progress. For
+	// standing targets on a live node it is EntryTime.
+	stallTimeout = 20 * time.Second
+)
+
+// Reasons for which the queue waits, besides the codes of the limits.
+const (
+	heldAnswers = "answers"
+	heldCash    = "cash" // the cash is unknown
+)
+
+// obstacle returns why the queued target a cannot have its turn now, or "". If passes is false, only
+// an order event can change that.
+func (q *targetQueue) obstacle(a *goalState) (why string, passes bool) {
+	switch {
+	case q.run.Instant < q.resume:
+		return q.refusal, true
+	case q.awaits != "" && q.inFlight() > 0:
+		return q.awaits, false
+	case q.inPhase[starting] >= maxUnanswered && !q.run.OnHistory():
+		return heldAnswers, false
+	}
+	if q.changed {
+		q.changed = false
+		q.fits = q.run.OnHistory() && q.fitsUnpaced(a)
+	}
+	if !q.run.FillsAtNextOpen() {
+		q.budget.plan(q.batches) // before the first sale, because one that fails must not turn into credit
+	}
+	if a.pace.weighted && !q.run.FillsAtNextOpen() {
+		if why := q.fundingObstacle(a); why != "" {
+			return why, why == heldCash
+		}
+	}
+	if t, ok := q.throttles(a); ok {
+		return q.throttled(&t, a.pace.lane == reducing && a.target().Price == 0, q.run.OnHistory())
+	}
+	return "", false
+}
+
+// fundingObstacle is obstacle for the money of a weighted target.
+func (q *targetQueue) fundingObstacle(a *goalState) string {
+	for earlier := range a.pace.lane {
+		if q.awaitsLane(a, earlier) {
+			return request.HeldSales
+		}
+	}
+	if !q.budget.bounds(a) {
+		return ""
+	}
+	switch need, most, _, err := q.budget.affordable(a, needOf(q.run, a)); {
+	case err != nil:
+		return heldCash
+	case most < need && q.budget.hasReserved() && q.inFlight() > 0 && q.awaitsLane(a, buying):
+		return request.HeldSales // the open purchases may cost less than their limits
+	}
+	return ""
+}
+
+// budgetAtOpen implements shell.CashBudget.
+func (q *targetQueue) budgetAtOpen() (free market.Notional, ok bool) {
+	if !q.run.FillsAtNextOpen() || q.inFlight() == 0 {
+		return free, false
+	}
+	q.budget.plan(q.batches)
+	free, err := q.budget.freeCash()
+	return free, err == nil
+}
+
+// awaitsLane reports whether a waits for the targets of a lane because they are making progress, and
+// then sets the timer for their deadline.
+func (q *targetQueue) awaitsLane(a *goalState, l lane) bool {
+	left, since := salesTimeout, q.moved[l]
+	switch {
+	case q.run.OnHistory():
+		left = historySalesTimeout
+	case !a.stands() || l == buying:
+	case q.doubted[l] == q.inLane[l]: // that may take an operator, so no later purchase waits again
+	case q.underway[l] > 0:
+		left = slowSalesTimeout
+	default: // a sale that keeps retrying makes no progress
+		since = max(a.pace.queuedAt, q.soldAt)
+	}
+	left -= time.Duration(q.run.Instant - since)
+	if left <= 0 || q.inLane[l] == 0 {
+		return false
+	}
+	q.wakeWithin(left)
+	return true
+}
+
+// throttles returns the limits that pace a. In a small queue, those are only the limits that a retry
+// could trip, because the others merely refuse it.
+func (q *targetQueue) throttles(a *goalState) (risk.Throttles, bool) {
+	retries := a.target().Progress != target.SentNothing || q.run.RetriesRejections() && q.exec.retriesEntry(a, a.target().Qty)
+	if !q.large && !retries || q.limits.Throttles == nil {
+		return risk.Throttles{}, false
+	}
+	t, ok := q.limits.Throttles(a.key.Instrument, q.run.Instant)
+	none := risk.Throttle{Limit: math.MaxInt32}
+	if a.pace.lane == reducing && a.stands() && q.run.RetriesRejections() { // see risk.Intent.Paced
+		t.Rejects = none
+	}
+	if !q.large {
+		t.Rates, t.OpenOrders = [...]risk.Throttle{none, none, none}, none
+	}
+	return t, ok
+}
+
+// fitsUnpaced reports whether the limits allow an order for every queued target at once. A backtest
+// then keeps no reserve, which could delay some of them by a whole bar.
+func (q *targetQueue) fitsUnpaced(a *goalState) bool {
+	t, ok := q.throttles(a)
+	n := int64(q.inPhase[queued] + q.inPhase[starting])
+	return ok && t.OpenOrders.Used+n <= t.OpenOrders.Limit && t.Executions.Used+n+int64(q.inPhase[filling]) <= t.Executions.Limit
+}
+
+// throttled is obstacle for the account's limits. An exit, which is a marketable reduction, may use
+// all of the limit on open orders and may always try alone, because it ends the stops that fill it.
+func (q *targetQueue) throttled(t *risk.Throttles, exit, history bool) (why string, passes bool) {
+	unanswered := int64(q.inPhase[starting])
+	underway, rejectable := unanswered+int64(q.inPhase[filling]), unanswered
+	if !history { // some venues reject an order that they have acknowledged
+		rejectable = underway
+	}
+	switch {
+	case slices.ContainsFunc(t.Rates[:], func(r risk.Throttle) bool { return exhausted(r, unanswered) }):
+		return string(risk.CodeRate), true
+	case exhausted(t.Rejects, rejectable) && t.Rejects.Used+rejectable > 0:
+		if t.Rejects.Used == 0 {
+			return heldAnswers, false
+		}
+		return string(risk.CodeRepeatReject), true
+	case q.fits:
+	case exit && unanswered > 0 && t.OpenOrders.Used+unanswered >= t.OpenOrders.Limit,
+		!exit && exhausted(t.OpenOrders, unanswered):
+		return string(risk.CodeOpenOrders), underway == 0 || !history
+	case exhausted(t.Executions, underway):
+		return string(risk.CodeRepeatExecution), t.Executions.Used > 0
+	}
+	return "", false
+}
+
+// exhausted reports whether the queue has used its share of a limit, counting more orders. It leaves
+// a quarter for stops, single orders and other strategies.
+func exhausted(t risk.Throttle, more int64) bool { return t.Used+more >= t.Limit-(t.Limit+2)/4 }
+
+// waitFor schedules the next attempt of a queue that is held up, or ends its targets if waiting is
+// of no use.
+func (q *targetQueue) waitFor(why string, passes bool) error {
+	q.reportWait(why)
+	underway := q.inFlight()
+	awaitsRow := q.run.OnHistory() && underway > 0 // which may be days away
+	if awaitsRow {
+		q.progress = q.run.Instant
+	}
+	stalled := time.Duration(q.run.Instant - q.progress)
+	timeout, poll := stallTimeout, queuePoll
+	from := reducing
+	if q.run.WaitsOutOutages() { // reductions stay
+		timeout = request.EntryTime
+		poll = min(max(queuePoll, stalled/64), request.ReviewEvery)
+		from = shorting
+	}
+	left := timeout + q.limits.RepeatWindow - stalled
+	switch {
+	case why == request.HeldSales: // awaitsLane has set the timer
+		return nil
+	case why == string(risk.CodeRepeatReject) && underway == 0 && q.rejects > directTargets && from == reducing: // the venue rejects everything
+	case !passes && awaitsRow:
+		return nil
+	case left > 0 && passes:
+		q.wakeWithin(poll)
+		return nil
+	case left > 0:
+		q.wakeWithin(left)
+		return nil
+	}
+	n := q.drop(why, from)
+	if q.hasQueued() {
+		q.wakeWithin(poll)
+	}
+	if n == 0 {
+		return nil
+	}
+	q.run.Log.Warn("queued targets were dropped because they made no progress", "targets", n, "reason", why)
+	q.report.Held(why)
+	q.beginEvent()
+	return q.exec.settle()
+}
+
+// reportWait counts each limit that holds up the queue once.
+func (q *targetQueue) reportWait(why string) {
+	if why == request.HeldSales || why == heldAnswers || why == heldCash || slices.Contains(q.reported, why) {
+		return
+	}
+	q.reported = append(q.reported, why)
+	q.report.Held(why)
+}

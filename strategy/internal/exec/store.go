@@ -1,0 +1,149 @@
+package exec
+
+import (
+	"slices"
+
+	"github.com/failshut/failshut/internal/util/commit"
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/coding"
+	"github.com/failshut/failshut/strategy/internal/orderkey"
+	"github.com/failshut/failshut/strategy/internal/request"
+	"github.com/failshut/failshut/strategy/internal/run"
+	"github.com/failshut/failshut/strategy/internal/target"
+)
+
+// This file stores the standing targets, and the requests that the order journal may lack.
+
+// requestsKey holds a storedRequests. Longer keys end in an instrument, and hold a Stored.
+const requestsKey = commit.Targets
+
+// execChanges is what the next commit needs of exec.
+type execChanges struct {
+	targets    []*goalState    // that may have changed
+	unanswered []request.Order // the strategy's own requests that have had no event
+}
+
+// addUnanswered adds e. An exit takes the place of an earlier attempt with the same key.
+func (c *execChanges) addUnanswered(e *request.Order) {
+	if e.Exit > 0 {
+		c.unanswered = slices.DeleteFunc(c.unanswered, func(old request.Order) bool { return old.Key == e.Key })
+	}
+	c.unanswered = append(c.unanswered, *e)
+}
+
+// wish is the part of a target whose change is committed at once. It is zero once the target has ended.
+type wish struct {
+	qty    market.Qty
+	price  market.Price
+	stop   market.Price
+	weight float64
+	active bool
+}
+
+// storedRequests holds the orders that are not known to be in the journal, and the budget of the queue.
+type storedRequests struct {
+	unanswered []request.Order
+	laterLegs  []request.Order
+	secondLegs map[risk.Cause]request.Order
+	creditPlan
+}
+
+// noteChange includes the goal a, which may be nil, in the next commit if it is a target.
+func (x *Executor) noteChange(a *goalState) {
+	if a == nil || a.key.Side != 0 {
+		return
+	}
+	var now wish
+	if w := a.target(); w.OutlastsRun() {
+		now = wish{w.Qty, w.Price, w.Stop, w.Weight, true}
+	}
+	switch {
+	case now != a.wish:
+		x.run.Uncommitted.Need(run.CommitAfterOrders)
+	case !now.active:
+		return
+	}
+	x.run.Uncommitted.Need(run.CommitSoon)
+	if !a.changed {
+		x.changes.targets = append(x.changes.targets, a)
+	}
+	a.wish, a.changed = now, true
+}
+
+// noteOrder makes the request e part of the next commit. Resting quotes and the exits of brackets need
+// none, because a later run derives them again.
+func (x *Executor) noteOrder(e *request.Order) {
+	if e.OfBracket || e.Goal != nil && requesterOf(e).key.Side != 0 {
+		if x.run.Root[0] == orderkey.OfTimer { // which must not fire again
+			x.run.Uncommitted.Need(run.CommitAfterOrders)
+		}
+		return
+	}
+	x.run.Uncommitted.Need(run.CommitBeforeOrders)
+	if e.Goal != nil {
+		requesterOf(e).placedAt = market.StampOf(x.run.Now)
+	} else if x.run.SavesState || x.run.Read == 0 || x.run.Root.IsBar() || e.Exit > 0 {
+		x.changes.addUnanswered(e)
+	}
+}
+
+// Save appends the entries that may have changed since the last commit.
+func (x *Executor) Save(changes []commit.Entry) []commit.Entry {
+	for _, a := range x.changes.targets {
+		a.changed = false
+		changes = append(changes, x.entryOf(a))
+	}
+	x.changes.targets = x.changes.targets[:0]
+	changes = x.opening.save(changes)
+	changes = x.exits.save(changes)
+	changes = x.missed.save(changes)
+	changes = x.pairs.Save(changes)
+	changes = x.late.unbalanced.save(changes)
+	changes = x.exitKeys.save(changes)
+	changes = x.stopMoves.save(changes)
+	x.changes.unanswered = slices.DeleteFunc(x.changes.unanswered, func(e request.Order) bool {
+		if w := x.run.Blotter.Order(e.Amended()); e.Amends() {
+			return w == nil || w.Replacing == 0
+		}
+		w := x.run.Blotter.Order(e.Key)
+		return (w == nil || w.Order != "") && x.exits.find(e.Key) == nil // an exit can still end without its trade
+	})
+	unanswered := x.changes.unanswered
+	if x.run.SavesState {
+		unanswered = append(slices.Clip(unanswered), x.events.Undelivered()...)
+	}
+	if len(unanswered)+len(x.laterLegs)+len(x.secondLegs)+x.queue.size() == 0 {
+		return append(changes, commit.Entry{Key: requestsKey})
+	}
+	r := storedRequests{unanswered, x.laterLegs, x.secondLegs, x.budget.save()}
+	return append(changes, coding.EncodeEntry(requestsKey, &r, codeStoredRequests))
+}
+
+func (x *Executor) entryOf(a *goalState) commit.Entry {
+	key, w := commit.Targets+a.key.Instrument.String(), a.target()
+	if !w.OutlastsRun() {
+		a.wish = wish{}
+		return commit.Entry{Key: key}
+	}
+	if a.requested != w.Requested || a.requestedAt == 0 { // the offset of the clocks varies, and would change the entry
+		a.requested, a.requestedAt = w.Requested, x.run.WallOf(w.Requested)
+	}
+	t := target.Stored{Target: *w, RequestedAt: a.requestedAt, Position: positionOf(x.run, a), Weighted: a.pace.weighted}
+	if a.hasOrder() {
+		t.Order = a.order
+		t.Rests = a.orderKind == orderResting
+		t.Cancelling = a.cancelling()
+		t.PlacedAt = a.placedAt
+	}
+	return coding.EncodeEntry(key, &t, target.CodeStored)
+}
+
+func codeStoredRequests(c *coding.Coder, r *storedRequests) {
+	coding.Sequence(c, &r.unanswered, request.CodeOrder)
+	coding.Sequence(c, &r.laterLegs, request.CodeOrder)
+	coding.Table(c, &r.secondLegs, orderkey.Compare, (*coding.Coder).Cause, request.CodeOrder)
+	c.Notional(&r.equity)
+	c.Notional(&r.credit)
+	c.Bool(&r.unplanned)
+}

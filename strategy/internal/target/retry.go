@@ -1,0 +1,151 @@
+package target
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/failshut/failshut/internal/retry"
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/orders"
+	"github.com/failshut/failshut/strategy/internal/request"
+)
+
+// This file decides what a standing target does when its order ends.
+
+const (
+	// recordedRejects is the rejection that ends a target in a recording before version 3.
+	recordedRejects = 3
+
+	// maxHistoryDelay replaces retry.Max on history files, where the next price prompts an attempt.
+	maxHistoryDelay = 365 * 24 * time.Hour
+
+	// eagerRetries is how many misses in a row are retried as soon as the quote changes.
+	eagerRetries = 3
+)
+
+// OrderEnd is how the order of a target ended.
+type OrderEnd struct {
+	Kind      orders.EventKind
+	Status    orders.Status
+	Transient bool // waiting can resolve its reason
+	Reason    string
+	Qty, Cum  market.Qty
+	Entry     bool
+	Weighted  bool // it was a purchase or a short sale by weight
+	Lifted    bool // a stop order made way for it
+	Aged      bool // it was priced before it waited for the cancel of that stop
+	Resold    bool // a sale has ended since it was sent, but not at the same open
+}
+
+// Conclude takes the end or refusal of the order. The next call of next acts on it. It reports whether
+// the failure is a setback, which then decides when the next order is due.
+func (w *Target) Conclude(e OrderEnd, s *Situation) (isSetback bool) {
+	filled := e.Kind == orders.EventClosed && e.Cum >= e.Qty && e.Qty != 0
+	w.noteEnd(filled, s.Now)
+	w.LiftBy = 0
+	w.Resume = 0
+	if e.Cum > 0 {
+		w.Failures = 0
+		w.unsent = 0
+		w.rejects = 0
+	}
+	if filled {
+		if s.History || w.Price != 0 { // the wait for the next row, or for the limit, does not count
+			w.started = s.Wall
+		}
+		return false
+	}
+	w.AwaitsSales = false
+	if w.Final == "" {
+		w.Final = w.planRetry(&e, s)
+		w.Refused = w.Final != ""
+	}
+	switch {
+	case s.History:
+	case e.Aged && w.Failure == request.HeldUnfilled && w.misses() == 1 && e.Cum == 0: // the attempt gets a current price
+		w.Resume = 0
+	case s.RetriesRejections && (e.Status == orders.StatusRejected && w.Failure == request.HeldRejected || e.Lifted && !e.Entry):
+		w.Resume = 0
+		return true
+	case e.Lifted:
+		w.Resume = max(w.Resume, s.Now+int64(retry.Delay(max(w.Failures, 1)+request.LiftFailures, retry.Max)))
+		w.eager = false
+	}
+	return false
+}
+
+// planRetry schedules the attempt after a failed order, or returns why there is none.
+func (w *Target) planRetry(e *OrderEnd, s *Situation) (final string) {
+	refused := e.Kind == orders.EventRefused
+	// On history files, it is the venue that keeps purchases within the cash.
+	unfunded := e.Weighted && s.History && e.Kind == orders.EventClosed && w.Price == 0 && (e.Cum > 0 || e.Status == orders.StatusRejected)
+	switch {
+	case e.Kind == orders.EventRepeated: // another order could double a relative target
+		return request.EndedRepeated
+	case refused && e.Entry && w.NoEntry != "":
+		return w.NoEntry
+	case (unfunded || e.Weighted && refused && request.IsExposure(e.Reason)) && (s.Selling || e.Resold):
+		w.AwaitsSales, w.SalesEnded, w.started = !e.Resold, s.SalesEnded, 0
+	case unfunded:
+		return request.ReasonCash
+	case refused && !e.Transient:
+		return e.Reason
+	case refused, e.Kind == orders.EventUnsent, e.Reason == string(orders.ReasonAbsent):
+		w.delayUnsent(cmp.Or(e.Reason, string(orders.ReasonUnsent)), s)
+	case e.Status == orders.StatusRejected:
+		if !s.RetriesRejections {
+			w.rejects++
+			if w.rejects == recordedRejects || s.History {
+				return request.HeldRejected
+			}
+		}
+		w.delay(request.HeldRejected, s)
+	case w.Price != 0 && w.Renews:
+		w.started = s.Wall
+	case w.Price != 0 && (e.Status != orders.StatusCanceled || s.History || s.Market == request.HeldClosed):
+		return request.EndedExpired
+	case w.Price != 0: // a failure has cancelled the resting order
+		w.started = s.Wall
+		w.delay(request.HeldUnfilled, s)
+	default:
+		w.Partial = w.Partial || e.Entry && e.Cum > 0
+		w.delay(whyUnfilled(e.Reason), s)
+		w.eager = s.History || w.misses() <= eagerRetries
+	}
+	return ""
+}
+
+// whyUnfilled returns the reason of a target whose orders do not fill, given how the latest one ended.
+func whyUnfilled(reason string) string {
+	if reason == string(orders.ReasonWashTrade) { // they must give way to a stop
+		return reason
+	}
+	return request.HeldUnfilled
+}
+
+// misses returns how many orders the venue has ended since the last fill.
+func (w *Target) misses() int { return w.Failures - w.unsent }
+
+// delay doubles the wait before the next attempt, after an order that the venue has ended.
+func (w *Target) delay(reason string, s *Situation) {
+	w.Failures++
+	w.backOff(reason, w.misses(), retry.Max, s)
+}
+
+// delayUnsent is delay for an order that never reached the venue. A long wait for the gate, or for
+// another strategy's order, says nothing about the venue, so it must not slow the retries there.
+func (w *Target) delayUnsent(reason string, s *Situation) {
+	w.Failures++
+	if s.RetriesRejections {
+		w.unsent++
+	}
+	w.backOff(reason, w.Failures, request.MaxRefusalDelay, s)
+}
+
+func (w *Target) backOff(reason string, failures int, limit time.Duration, s *Situation) {
+	if s.History {
+		limit = maxHistoryDelay
+	}
+	w.Resume = s.Now + int64(retry.Delay(failures, limit))
+	w.Failure, w.Held, w.LiftBy, w.eager, w.OffHours = reason, reason, 0, s.History, false
+}

@@ -1,0 +1,108 @@
+package target
+
+import (
+	"math"
+	"strconv"
+	"strings"
+
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/orders"
+	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/blotter"
+	"github.com/failshut/failshut/strategy/internal/coding"
+	"github.com/failshut/failshut/strategy/internal/orderkey"
+	"github.com/failshut/failshut/strategy/internal/signed"
+)
+
+// Stored is a standing target that is active or parked. It is active again in the next run.
+type Stored struct {
+	Target
+	RequestedAt market.Timestamp
+	PlacedAt    market.Timestamp // of order
+	Position    market.Qty       // after the order events that the commit acknowledges
+	Order       risk.Cause       // its open order, or zero
+
+	Rests, Cancelling, Weighted bool
+}
+
+// Apply takes the order events in the target's instrument, and returns the one that ended its order.
+func (t *Stored) Apply(missed []*orders.Event) (end *orders.Event) {
+	for _, e := range missed {
+		own := e.Cause == t.Order && !orderkey.IsZero(t.Order)
+		switch e.Kind {
+		case orders.EventFill, orders.EventBusted, orders.EventCorrected:
+			reduces := t.Position != 0 && e.Side != signed.Side(t.Position)
+			if e.Kind == orders.EventFill && reduces && !own && e.Cause != (risk.Cause{}) && !orderkey.SentByStandIn(e.Cause) {
+				t.NoteExit(e.Side, t.Position)
+			}
+			t.Position += e.LastQty * market.Qty(e.Side.Sign())
+		case orders.EventClosed, orders.EventRefused, orders.EventUnsent:
+			if own && end == nil && !blotter.AboutRequest(e) {
+				end = e
+			}
+		default:
+		}
+	}
+	return end
+}
+
+// CodeStored leaves out the backoff and the place in the queue, which begin again.
+func CodeStored(c *coding.Coder, t *Stored) {
+	coding.Number(c, &t.Qty)
+	coding.Number(c, &t.Position)
+	for _, p := range [...]*market.Price{&t.Price, &t.Mark, &t.SizedAt, &t.anchor.Bid, &t.anchor.Ask, &t.First} {
+		coding.Number(c, p)
+	}
+	for _, at := range [...]*market.Timestamp{&t.RequestedAt, &t.Since, &t.started, &t.PlacedAt} {
+		coding.Number(c, at)
+	}
+	ordered, entered := t.Progress != SentNothing, t.Progress == SentEntry
+	for _, flag := range [...]*bool{
+		&t.Hedge, &t.Late, &t.Renews, &t.Partial, &t.Reopens, &ordered, &entered, &t.Refused, &t.Rests, &t.Cancelling, &t.Weighted,
+	} {
+		c.Bool(flag)
+	}
+	switch {
+	case entered:
+		t.Progress = SentEntry
+	case ordered:
+		t.Progress = sentReduction
+	}
+	noEntry := joinLevel(t.Stop, t.NoEntry)
+	for _, reason := range [...]*string{&t.Unsized, &t.Final, &noEntry} {
+		coding.Text(c, reason)
+	}
+	t.Stop, t.NoEntry = splitLevel(noEntry)
+	weight := math.Float64bits(t.Weight)
+	coding.Number(c, &weight)
+	t.Weight = math.Float64frombits(weight)
+	coding.Number(c, &t.Within.Bps)
+	coding.Number(c, &t.Within.Time)
+	coding.Number(c, &t.Exited)
+	coding.Number(c, &t.rejects)
+	c.Cause(&t.Order)
+}
+
+func joinLevel(level market.Price, noEntry string) string {
+	if level == 0 {
+		return noEntry
+	}
+	return storedLevelPrefix + strconv.FormatInt(int64(level), 10) + ":" + noEntry
+}
+
+func splitLevel(stored string) (level market.Price, noEntry string) {
+	rest, joined := strings.CutPrefix(stored, storedLevelPrefix)
+	if !joined {
+		return 0, stored
+	}
+	digits, noEntry, _ := strings.Cut(rest, ":")
+	n, err := strconv.ParseInt(digits, 10, 64)
+	if err != nil {
+		return 0, stored
+	}
+	return market.Price(n), noEntry
+}
+
+// A stored target keeps its level in the text that says why it may not enter, as "MIXED_BUILDS:level:text".
+// An earlier release thus resumes the target's exit, but not an entry that it could not protect.
+const storedLevelPrefix = "MIXED_BUILDS:"
