@@ -170,7 +170,7 @@ func StopAt(price market.Price) PlaceOption {
 }
 
 // TimeInForce sets how long the order may wait for a fill.
-func TimeInForce(tif market.TIF) PlaceOption { return func(p *placeOptions) { p.of.Tif = tif } }
+func TimeInForce(tif market.TIF) PlaceOption { return func(p *placeOptions) { p.of.TIF = tif } }
 
 // PostOnly makes the venue reject a day or GTC limit order that would trade on arrival.
 func PostOnly() PlaceOption { return func(p *placeOptions) { p.of.Post = true } }

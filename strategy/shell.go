@@ -64,10 +64,10 @@ type shell struct {
 	readers       map[market.Instrument]*bookReader
 	lent          []market.Instrument // books that the current handler has views of
 
-	unacked     []pendingAck     // delivered but unacknowledged events, oldest first
-	waiting     []blotter.Untold // redeliveries that arrived before the State
-	redelivered map[uint64]bool  // numbers of the events already redelivered
-	rand        *rand.Rand       // created on first use
+	unacked     []pendingAck          // delivered but unacknowledged events, oldest first
+	waiting     []blotter.Unprocessed // redeliveries that arrived before the State
+	redelivered map[uint64]bool       // numbers of the events already redelivered
+	rand        *rand.Rand            // created on first use
 }
 
 // NewShell returns an actor that runs one strategy instance until it stops or crashes. The user
@@ -226,7 +226,7 @@ func (s *shell) dispatch(m *Message) error {
 	case gotActionDue:
 		return s.onActionDue(m.payload.(market.CorporateAction))
 	case gotAgain:
-		return s.redeliver([]blotter.Untold{blotter.Untold(m.payload.(Untold))})
+		return s.redeliver([]blotter.Unprocessed{blotter.Unprocessed(m.payload.(Untold))})
 	case gotMissed:
 		if m.seq > s.seq {
 			return fmt.Errorf("%w: the order manager sent events up to number %d, but the strategy received only up to %d", ErrMissed, m.seq, s.seq)
@@ -275,7 +275,7 @@ func (s *shell) beforeStart(m Message) error {
 	case gotMissed:
 		s.minSeq = m.seq
 	case gotAgain:
-		s.waiting = append(s.waiting, blotter.Untold(m.payload.(Untold)))
+		s.waiting = append(s.waiting, blotter.Unprocessed(m.payload.(Untold)))
 	case gotRestored:
 		return s.tryStart(m.payload.(State))
 	case gotGap:
@@ -313,7 +313,7 @@ func (s *shell) begin(state State, snapshot []byte) error {
 	untold := internalUntold(state.Untold)
 	s.run.Blotter.Restore(held)
 	if showsPastPositions(&s.run) {
-		s.run.Blotter.KeepPast(&held, s.run.Instruments, state.Stored, s.cfg.Commits, &s.run.Now)
+		s.run.Blotter.LogPositions(&held, s.run.Instruments, state.Stored, s.cfg.Commits, &s.run.Now)
 	}
 	s.exec.Resume(held.Working, placedOf(&state), state.Brackets, s.why == WhyCrash)
 	if s.run.OrdersByTime() {

@@ -304,7 +304,7 @@ func (s *shell) hold(m *Message) (held bool, err error) {
 			return false, nil
 		case gotOrder:
 			if m.seq > s.seq {
-				w.overdue.noteEvent(blotter.Untold{m.seq, *m.payload.(*orders.Event)}, market.StampOf(s.run.Now))
+				w.overdue.noteEvent(blotter.Unprocessed{m.seq, *m.payload.(*orders.Event)}, market.StampOf(s.run.Now))
 			}
 		case gotBarClose:
 			if err := s.timers.FireSessions(); err != nil {
@@ -328,7 +328,7 @@ func (s *shell) hold(m *Message) (held bool, err error) {
 	case gotTimer: // as a timer, so that it can still be replaced
 		s.timers.Postpone(m.payload.(timers.Tick), backfillPoll)
 	case gotAgain:
-		w.untold = append(w.untold, blotter.Untold(m.payload.(Untold)))
+		w.untold = append(w.untold, blotter.Unprocessed(m.payload.(Untold)))
 	case gotBarTimer, gotBarClose, gotWarmupOver: // the end of the replay sets the timers again
 	default:
 		return false, nil
@@ -341,7 +341,7 @@ func (s *shell) releaseHeld() error {
 	h := &s.warmup.held
 	for n := 0; len(h.data) > 0; n++ {
 		s.publishHeld()
-		slow := s.run.KeepsExits() && s.run.Spent >= maxBatchTime
+		slow := s.run.KeepsExits() && s.run.Elapsed >= maxBatchTime
 		if (n == warmupBatch || n > 0 && slow || s.stopEndsBatch(n)) && s.self.tellSelf(Message{kind: gotWarmupOver}) == nil {
 			return nil
 		}

@@ -45,7 +45,7 @@ func (s *shell) chooseClock() {
 // may be as old as the previous message.
 func (s *shell) beginMessage(c *actorContext) {
 	s.self.actorContext = c
-	s.run.Read = 0
+	s.run.ReadAt = 0
 	if s.message.kind == clockVirtual {
 		s.run.Now = c.Now()
 		s.run.Instant = c.Instant()
@@ -53,16 +53,16 @@ func (s *shell) beginMessage(c *actorContext) {
 	}
 	s.run.Now = c.Fresh()
 	s.run.Instant = c.System().Instant(s.run.Now)
-	s.run.Spent = 0
+	s.run.Elapsed = 0
 	s.message = messageClock{kind: clockReal}
 }
 
 // beginRecordedMessage is beginMessage for a replay.
 func (s *shell) beginRecordedMessage(now time.Time, instant int64) {
-	s.run.Read = 0
+	s.run.ReadAt = 0
 	s.run.Now = now
 	s.run.Instant = instant
-	s.run.Spent = 0
+	s.run.Elapsed = 0
 	s.message = messageClock{kind: clockRecorded}
 }
 
@@ -127,7 +127,7 @@ func (s *shell) advanceClock() {
 			s.tape.end()
 		}
 	}
-	s.run.Spent += step
+	s.run.Elapsed += step
 	s.run.Instant += step
 	s.run.Now = s.run.Now.Add(time.Duration(step))
 }

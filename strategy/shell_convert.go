@@ -33,8 +33,8 @@ func recoveredOf(state *State) blotter.Recovered {
 	}
 }
 
-func internalUntold(all []Untold) []blotter.Untold {
-	return convertAll(all, func(u Untold) blotter.Untold { return blotter.Untold(u) })
+func internalUntold(all []Untold) []blotter.Unprocessed {
+	return convertAll(all, func(u Untold) blotter.Unprocessed { return blotter.Unprocessed(u) })
 }
 
 func placedOf(state *State) map[risk.Cause]market.Account {
@@ -47,14 +47,14 @@ func placedOf(state *State) map[risk.Cause]market.Account {
 
 func (w Working) internal() blotter.Working {
 	return blotter.Working{
-		Order: w.Order, Decision: w.Decision.cause, Instrument: w.Instrument, Side: w.Side, Qty: w.Qty, Leaves: w.Leaves,
+		Order: w.Order, Key: w.Decision.cause, Instrument: w.Instrument, Side: w.Side, Qty: w.Qty, Leaves: w.Leaves,
 		Price: w.Price, Unknown: w.Unknown, Closing: w.Closing, StopPrice: w.StopPrice, Replacing: w.Replacing,
 	}
 }
 
 func workingOf(w blotter.Working) Working {
 	return Working{
-		Order: w.Order, Decision: DecisionOf(w.Decision), Instrument: w.Instrument, Side: w.Side, Qty: w.Qty, Leaves: w.Leaves,
+		Order: w.Order, Decision: DecisionOf(w.Key), Instrument: w.Instrument, Side: w.Side, Qty: w.Qty, Leaves: w.Leaves,
 		Price: w.Price, Unknown: w.Unknown, Closing: w.Closing, StopPrice: w.StopPrice, Replacing: w.Replacing,
 	}
 }

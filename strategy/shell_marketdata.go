@@ -46,7 +46,7 @@ func (s *shell) handleData(i market.Instrument, call func(c *Context) error) err
 
 func (s *shell) onTrade(m *Message) error {
 	t := m.trade()
-	s.run.Read = t.Mono
+	s.run.ReadAt = t.Mono
 	s.recordPos(m, t.Pos)
 	if !s.cfg.Interest.Wants(feeds.Trades, t.Instrument) {
 		return nil
@@ -68,7 +68,7 @@ func (s *shell) onTrade(m *Message) error {
 
 // onMid adds a mid price to its bar.
 func (s *shell) onMid(m *Message) error {
-	s.run.Read = m.quote.Mono
+	s.run.ReadAt = m.quote.Mono
 	s.recordPos(m, m.quote.Pos)
 	if err := s.bars.AddTrade(m.place, new(m.trade())); err != nil {
 		return err
@@ -89,7 +89,7 @@ func (s *shell) retryGoals(m *Message) error {
 
 func (s *shell) onQuote(m *Message) error {
 	q := &m.quote
-	s.run.Read = q.Mono
+	s.run.ReadAt = q.Mono
 	s.recordPos(m, q.Pos)
 	if !s.cfg.Interest.Wants(feeds.Quotes, q.Instrument) {
 		return nil
@@ -160,7 +160,7 @@ func (s *shell) ReceiveBar(c *actors.Context[Message], b *feeds.Bar) error {
 	if instant := c.Instant(); instant != s.run.Instant { // on the virtual clock it determines the time
 		s.run.Now, s.run.Instant = c.Now(), instant
 	}
-	s.run.Read, s.run.OnBars = b.Mono, !s.run.Source.Replayed()
+	s.run.ReadAt, s.run.FeedHasBars = b.Mono, !s.run.Source.Replayed()
 	s.recordStreamPos(s.streamOf(0, *place, false), b.Pos)
 	var err error
 	if !s.exec.HasBrackets() && s.bars.Bypass() {
@@ -184,7 +184,7 @@ func (s *shell) ReceiveBar(c *actors.Context[Message], b *feeds.Bar) error {
 func (s *shell) onBar(m *Message) error {
 	var b feeds.Bar
 	m.unpackBar(&b)
-	s.run.Read, s.run.OnBars = b.Mono, !s.run.Source.Replayed()
+	s.run.ReadAt, s.run.FeedHasBars = b.Mono, !s.run.Source.Replayed()
 	s.recordPos(m, b.Pos)
 	if !s.cfg.Interest.Wants(feeds.Trades, b.Instrument) {
 		return nil
@@ -294,7 +294,7 @@ func (s *shell) onBook(m Message) error {
 		s.releaseBooks()
 		return nil //nolint:nilerr // unreadable or already delivered
 	}
-	s.run.Read = v.Mono
+	s.run.ReadAt = v.Mono
 	s.recordPos(&m, v.Pos)
 	s.run.Root.SetData(s.cfg.Incarnation, m.feed, 'B', 0, r.version, m.place-1)
 	s.run.DateState(v.Mono)

@@ -37,7 +37,7 @@ func (s *shell) DeliverEvent(e *orders.Event, n uint64, fill bool) error {
 		return s.callOnEvent(r, e, fill)
 	}
 	if s.run.Startup.HoldsHandlers() { // the handlers get it with the missed events
-		s.warmup.untold = append(s.warmup.untold, blotter.Untold{n, *e})
+		s.warmup.untold = append(s.warmup.untold, blotter.Unprocessed{n, *e})
 		return s.handle(r, func(*Context) error { return nil })
 	}
 	if n == 0 { // see exec.restore
@@ -171,7 +171,7 @@ func (s *shell) unanswered(d risk.Cause) bool {
 
 // redeliver runs the handlers, once per event, for events that an earlier incarnation did not
 // finish. The blotter already includes them.
-func (s *shell) redeliver(all []blotter.Untold) error {
+func (s *shell) redeliver(all []blotter.Unprocessed) error {
 	for _, u := range all {
 		if s.redelivered[u.N] && u.N != 0 {
 			continue
@@ -217,7 +217,7 @@ func (s *shell) DeliverAction(a market.CorporateAction) error {
 		return nil
 	}
 	key := fmt.Sprint("action ", a.Instrument, a.NewShares, a.OldShares, a.Dividend)
-	return s.handle(s.run.Moment(orderkey.OfWant, key, s.run.Instant), func(c *Context) error { return h.OnCorporateAction(c, a) })
+	return s.handle(s.run.Moment(orderkey.OfRuntime, key, s.run.Instant), func(c *Context) error { return h.OnCorporateAction(c, a) })
 }
 
 // replayActions brings the data of the snapshot or the warm-up files up to date.

@@ -39,7 +39,7 @@ type overdueWait struct {
 	readHistory bool // the timer's handler has, so its requests rest on missing bars
 
 	exits map[market.Instrument]exec.MissedTarget // set during the wait, and still under way at its end
-	fills []blotter.Untold                        // since the last commit of the earlier run
+	fills []blotter.Unprocessed                   // since the last commit of the earlier run
 }
 
 // barsOverdue also counts a feed that fails during each load, because no single load is late then.
@@ -71,7 +71,7 @@ func (s *shell) onOverdue() error {
 }
 
 // noteEvent keeps a fill that the handlers receive at the given time, because the bars have yet to see it.
-func (o *overdueWait) noteEvent(u blotter.Untold, now market.Timestamp) {
+func (o *overdueWait) noteEvent(u blotter.Unprocessed, now market.Timestamp) {
 	if blotter.ChangesPosition(&u.Event) {
 		u.Event.Time = cmp.Or(u.Event.Time, now)
 		o.fills = append(o.fills, u)

@@ -73,9 +73,9 @@ func (s *shell) refill(answers []backfill.Series) error {
 	s.run.Startup.BeginRefill()
 	s.run.Date = run.EventDate{} // another feed's bars with the same end were fresh
 	first := s.bars.PlanRefill(answers)
-	var fills []blotter.Untold
+	var fills []blotter.Unprocessed
 	for _, f := range s.run.Outages.FillsSince(first) {
-		fills = append(fills, f.Untold)
+		fills = append(fills, f.Unprocessed)
 		if f.TargetSet != 0 && f.TargetSet < first {
 			s.exec.NoteTargetFill(&f.Event)
 		}
@@ -103,7 +103,7 @@ func (s *shell) deliverMissedBars() error {
 // noteLiveFill keeps order event n for a refill, if it changes a position.
 func (s *shell) noteLiveFill(e *orders.Event, n uint64) {
 	if blotter.ChangesPosition(e) && s.bars.Refills() {
-		f := run.LiveFill{Untold: blotter.Untold{n, *e}, TargetSet: s.exec.TargetSetAt(e)}
+		f := run.LiveFill{Unprocessed: blotter.Unprocessed{n, *e}, TargetSet: s.exec.TargetSetAt(e)}
 		f.Event.Time = cmp.Or(e.Time, market.StampOf(s.run.Now))
 		s.run.Outages.NoteFill(f)
 	}

@@ -98,7 +98,7 @@ func (s *signals) flush() {
 	for _, p := range s.pending {
 		switch {
 		case !p.warmup:
-			if s.run.Read == 0 || s.run.Root.IsBar() { // a restart would repeat the event
+			if s.run.ReadAt == 0 || s.run.Root.IsBar() { // a restart would repeat the event
 				s.run.Uncommitted.Need(run.CommitAfterOrders)
 			}
 			publishAt(s.cfg.Signals, p.topic, p.data, p.at, p.delay)

@@ -23,13 +23,13 @@ const undated = run.Never - 1
 type missedEvents struct {
 	events   []blotter.MissedEvent // by time
 	reached  market.Timestamp      // everything earlier has been delivered
-	refusals []blotter.Untold      // of committed orders that the journal lacks
+	refusals []blotter.Unprocessed // of committed orders that the journal lacks
 }
 
 // dateEvents gives order events their times, and drops duplicates. Only executions have a time, so
 // any other event stays behind its predecessor in the journal. The events of one order keep their
 // sequence.
-func dateEvents(all []blotter.Untold, silent bool) []blotter.MissedEvent {
+func dateEvents(all []blotter.Unprocessed, silent bool) []blotter.MissedEvent {
 	type order struct {
 		cause risk.Cause
 		id    market.ClOrdID
@@ -53,7 +53,7 @@ func dateEvents(all []blotter.Untold, silent bool) []blotter.MissedEvent {
 			previous = max(cmp.Or(e.Time, undated), latest[key])
 			latest[key] = previous
 		}
-		events = append(events, blotter.MissedEvent{Untold: u, At: max(previous, latest[key]), Silent: silent})
+		events = append(events, blotter.MissedEvent{Unprocessed: u, At: max(previous, latest[key]), Silent: silent})
 	}
 	next := map[order]market.Timestamp{}
 	for n := range slices.Backward(events) {
@@ -69,7 +69,7 @@ func dateEvents(all []blotter.Untold, silent bool) []blotter.MissedEvent {
 
 // unreported returns the executions since the given time that are not among the events: those that an
 // earlier run has handled, and those of an operator's flatten. They too have changed the position.
-func (s *shell) unreported(events []blotter.Untold, since market.Timestamp) (silent []blotter.MissedEvent) {
+func (s *shell) unreported(events []blotter.Unprocessed, since market.Timestamp) (silent []blotter.MissedEvent) {
 	type id struct {
 		order market.ClOrdID
 		exec  string
@@ -99,7 +99,7 @@ func (s *shell) unreported(events []blotter.Untold, since market.Timestamp) (sil
 				Kind: orders.EventFill, Order: x.Order, Exec: x.Exec, Instrument: x.Instrument,
 				Side: signed.Side(x.Qty), LastQty: signed.Abs(x.Qty), LastPx: x.Price, Fee: x.Fee, Time: x.Time,
 			}
-			silent = append(silent, blotter.MissedEvent{Untold: blotter.Untold{Event: e}, At: at, Silent: true})
+			silent = append(silent, blotter.MissedEvent{Unprocessed: blotter.Unprocessed{Event: e}, At: at, Silent: true})
 		}
 	}
 	return silent
@@ -117,7 +117,7 @@ func visibleFrom(x *blotter.Execution, held market.Qty, now market.Timestamp) ma
 }
 
 // planMissed puts order events on the timeline, and takes the positions back to before the first.
-func (s *shell) planMissed(all []blotter.Untold, actions []blotter.DatedAction, silent bool) {
+func (s *shell) planMissed(all []blotter.Unprocessed, actions []blotter.DatedAction, silent bool) {
 	if !s.run.OrdersByTime() {
 		return
 	}
@@ -166,7 +166,7 @@ func (s *shell) deliverMissedEvents(before market.Timestamp) error {
 		s.prepareLateCall(e.At)
 		s.exec.Reach(e.At, true)
 		s.exec.PassEvent(&e.Event)
-		if err := s.redeliver([]blotter.Untold{e.Untold}); err != nil {
+		if err := s.redeliver([]blotter.Unprocessed{e.Unprocessed}); err != nil {
 			return err
 		}
 	}

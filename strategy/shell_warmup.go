@@ -28,7 +28,7 @@ type warmup struct {
 	events []feeds.Event                // not replayed yet
 	places map[market.Instrument]uint16 // nil once the feed has supplied a price
 	loaded bool                         // the run has events to replay, or has had them
-	untold []blotter.Untold             // order events to redeliver after the first OnGate
+	untold []blotter.Unprocessed        // order events to redeliver after the first OnGate
 
 	cut     market.Timestamp // the start, with Config.Commits
 	held    heldInput
@@ -48,7 +48,7 @@ type (
 
 // beginWarmup prepares the replay. A restored snapshot already reflects the past data, so the
 // strategy does not receive it again, and the replay only completes the history.
-func (s *shell) beginWarmup(untold []blotter.Untold) error {
+func (s *shell) beginWarmup(untold []blotter.Unprocessed) error {
 	w := &s.warmup
 	w.untold = untold
 	if s.run.Startup.Early() {

@@ -193,7 +193,7 @@ func (bs *Set) expect(due, deadline market.Timestamp) {
 // AfterFeedBars returns the time by which all bars that end at t have arrived. A feed of bars sends
 // them one by one at that instant.
 func (bs *Set) AfterFeedBars(t market.Timestamp) market.Timestamp {
-	if bs.run.OnBars || bs.longest != 0 {
+	if bs.run.FeedHasBars || bs.longest != 0 {
 		return t + 1
 	}
 	return t
@@ -447,7 +447,7 @@ func (bs *Set) Schedule() {
 	}
 	bs.scheduled = bs.deadline
 	wait := bs.deadline.Time().Sub(bs.run.Now)
-	if bs.run.OnBars { // late bars that end together still arrive at one instant
+	if bs.run.FeedHasBars { // late bars that end together still arrive at one instant
 		wait = max(wait, 1)
 	}
 	bs.run.Scheduler.Wake(barsKey{}, wait, run.WakeReview, nil)

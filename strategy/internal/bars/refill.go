@@ -154,7 +154,7 @@ func (bs *Set) PlanRefill(answers []backfill.Series) (first market.Timestamp) {
 		until = bs.handledUntil()
 	}
 	p := &pastBars{cut: load.Cut, requests: load.Requests}
-	p.open = openBars{at: until, since: bs.health[0].since, onBars: bs.run.OnBars}
+	p.open = openBars{at: until, since: bs.health[0].since, onBars: bs.run.FeedHasBars}
 	bs.past = p
 	bs.store.cursor.actions = len(bs.store.index.actions)
 	for _, x := range bs.builders {

@@ -237,7 +237,7 @@ func (bs *Set) StoreOpen(changes ...commit.Entry) {
 		return
 	}
 	until := min(bs.handledUntil(), bs.run.Outages.Earliest())
-	all := openBars{at: until, since: bs.health[0].since, onBars: bs.run.OnBars}
+	all := openBars{at: until, since: bs.health[0].since, onBars: bs.run.FeedHasBars}
 	for n, x := range bs.builders {
 		all.lengths = append(all.lengths, x.length)
 		all.bars = bs.appendInterrupted(all.bars, n)

@@ -64,7 +64,7 @@ func New(s Recovered, terms func(market.Instrument) market.Contract) *Blotter {
 	}
 	for _, w := range s.Working {
 		b.Add(w)
-		b.restored = append(b.restored, w.Decision)
+		b.restored = append(b.restored, w.Key)
 	}
 	return b
 }
@@ -74,10 +74,10 @@ func (b *Blotter) Restore(s Recovered) { *b = *New(s, b.terms) }
 
 // Add records an order and reports whether it is new.
 func (b *Blotter) Add(w Working) bool {
-	if b.live.Get(w.Decision) != nil {
+	if b.live.Get(w.Key) != nil {
 		return false
 	}
-	b.live.Set(w.Decision, b.open.add(&w))
+	b.live.Set(w.Key, b.open.add(&w))
 	return true
 }
 
@@ -199,7 +199,7 @@ func (b *Blotter) Apply(e *orders.Event) (fill, ended bool) {
 			return fill, true
 		}
 	case orders.EventReopened:
-		b.Add(Working{Order: e.Order, Decision: d, Instrument: e.Instrument, Side: e.Side, Qty: e.Qty, Leaves: e.Leaves, Price: e.Price, StopPrice: e.StopPrice})
+		b.Add(Working{Order: e.Order, Key: d, Instrument: e.Instrument, Side: e.Side, Qty: e.Qty, Leaves: e.Leaves, Price: e.Price, StopPrice: e.StopPrice})
 		return fill, false
 	case orders.EventUnknown:
 		if w != nil {
@@ -320,7 +320,7 @@ func (b *Blotter) Split(i market.Instrument, change market.Qty) { b.of(i).split(
 // CodeWorking codes an order in a recording or a stored entry.
 func CodeWorking(c *coding.Coder, w *Working) {
 	coding.Text(c, &w.Order)
-	c.Cause(&w.Decision)
+	c.Cause(&w.Key)
 	c.Instrument(&w.Instrument)
 	coding.Number(c, &w.Side)
 	coding.Number(c, &w.Qty)

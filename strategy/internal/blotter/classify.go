@@ -31,7 +31,7 @@ func ChangesPosition(e *orders.Event) bool {
 
 // MissedEvent is an order event that the blotter includes, with its place on the timeline.
 type MissedEvent struct {
-	Untold
+	Unprocessed
 	At     market.Timestamp
 	Silent bool // no handler is to receive it
 }

@@ -2,9 +2,9 @@ package blotter
 
 import "github.com/failshut/failshut/orders"
 
-// Untold is an order event that no handler has processed yet, with its sequence number. It has the
+// Unprocessed is an order event that no handler has processed yet, with its sequence number. It has the
 // fields of strategy.Untold.
-type Untold struct {
+type Unprocessed struct {
 	N     uint64
 	Event orders.Event
 }

@@ -63,9 +63,9 @@ func (p *loggedPosition) key() string {
 // clockTolerance is how far in the future a stored change may lie.
 const clockTolerance = market.Timestamp(5 * time.Second)
 
-// KeepPast makes b log its changes in the given instruments, and loads those of earlier runs from stored.
+// LogPositions makes b log its changes in the given instruments, and loads those of earlier runs from stored.
 // b must have been built from state. now points to the time of the current event.
-func (b *Blotter) KeepPast(state *Recovered, instruments []market.Instrument, stored commit.Entries, log commit.Log, now *time.Time) {
+func (b *Blotter) LogPositions(state *Recovered, instruments []market.Instrument, stored commit.Entries, log commit.Log, now *time.Time) {
 	l := &positionLog{instruments: instruments, now: now}
 	l.mine = make(map[market.Instrument]bool, len(instruments))
 	for _, i := range instruments {
@@ -190,12 +190,12 @@ func (l *positionLog) save(entries []commit.Entry, hasBars bool) []commit.Entry 
 	return entries
 }
 
-// PositionBefore is positionLog.before. It needs KeepPast.
+// PositionBefore is positionLog.before. It needs LogPositions.
 func (b *Blotter) PositionBefore(i market.Instrument, t market.Timestamp) Position {
 	return b.past.before(i, t)
 }
 
-// SavePast is positionLog.save. It does nothing without KeepPast.
+// SavePast is positionLog.save. It does nothing without LogPositions.
 func (b *Blotter) SavePast(entries []commit.Entry, hasBars bool) []commit.Entry {
 	return b.past.save(entries, hasBars)
 }

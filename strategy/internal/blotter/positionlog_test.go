@@ -15,7 +15,7 @@ func atSecond(n int) market.Timestamp { return market.Timestamp(time.Duration(n)
 // loggingBlotter returns the blotter of a run that starts at second 100.
 func loggingBlotter(state Recovered, stored commit.Entries) *Blotter {
 	b := New(state, noContract)
-	b.KeepPast(&state, []market.Instrument{lotted}, stored, nil, new(atSecond(100).Time()))
+	b.LogPositions(&state, []market.Instrument{lotted}, stored, nil, new(atSecond(100).Time()))
 	return b
 }
 

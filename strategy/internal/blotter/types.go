@@ -8,7 +8,7 @@ import (
 // Working is an open order. It is strategy.Working with the key in its journal form.
 type Working struct {
 	Order      market.ClOrdID // empty until the order manager has answered
-	Decision   risk.Cause
+	Key        risk.Cause
 	Instrument market.Instrument
 	Side       market.Side
 	Qty        market.Qty

@@ -229,7 +229,7 @@ func (bs *Set) EndByEntry(d risk.Cause) {
 
 // EndByExit ends the bracket whose open exit order is w, and reports whether there is one.
 func (bs *Set) EndByExit(w *blotter.Working) bool {
-	b := bs.WithExit(w.Instrument, w.Decision)
+	b := bs.WithExit(w.Instrument, w.Key)
 	if b != nil {
 		bs.end(b)
 	}
@@ -306,7 +306,7 @@ func (bs *Set) WithExit(i market.Instrument, d risk.Cause) *Bracket {
 
 // Manages reports whether w is the open exit order of a bracket.
 func (bs *Set) Manages(w *blotter.Working) bool {
-	return bs.WithExit(w.Instrument, w.Decision) != nil
+	return bs.WithExit(w.Instrument, w.Key) != nil
 }
 
 // Placed reports whether e is about an exit order of a bracket, open or not.

@@ -272,7 +272,7 @@ func (bs *Set) exitView(b *Bracket, held, claimed market.Qty, terms run.ExitTerm
 		v.quiet, v.last = v.price == 0 && q.Status.Continuous() && v.tolerant, q.Last
 		v.opposed = b.Levels.StopLoss != 0 && bs.run.Route(i).NoWashTrades &&
 			slices.ContainsFunc(bs.run.Blotter.In(i), func(w *blotter.OpenOrder) bool {
-				return w.Side == b.Side.Opposite() && !bs.run.Blotter.IsAbandoned(w.Decision)
+				return w.Side == b.Side.Opposite() && !bs.run.Blotter.IsAbandoned(w.Key)
 			})
 	}
 	v.exitAfter = bs.setbacks.Current(b.setbackKey(), bs.run.Instant).BlockedUntil()
@@ -280,7 +280,7 @@ func (bs *Set) exitView(b *Bracket, held, claimed market.Qty, terms run.ExitTerm
 	goal := bs.exec.TargetIn(i)
 	var others, target, doubtful market.Qty // open quantity on the side of the exits
 	for _, w := range bs.run.Blotter.In(i) {
-		switch d := w.Decision; {
+		switch d := w.Key; {
 		case w.Side != b.Side || d == b.order || bs.run.Blotter.IsAbandoned(d):
 		case goal.HasOrder && goal.Order == d:
 			target += w.Leaves

@@ -41,7 +41,7 @@ func (x *Executor) identify(a *risk.Amends) {
 	a.Of = risk.Cause{}
 	for w := range x.run.Blotter.All() {
 		if w.Order == a.Order {
-			a.Of = w.Decision
+			a.Of = w.Key
 		}
 	}
 }
@@ -134,11 +134,11 @@ func (x *Executor) Cancel(d risk.Cause) {
 // markClosing records that the strategy is cancelling w. A Target does not repeat such an order.
 func (x *Executor) markClosing(w *blotter.Working) {
 	w.Closing = true
-	x.exits.take(w.Decision)
-	if !orderkey.IsZero(w.Decision) {
-		x.pairs.NoteEnd(w.Instrument, w.Decision, request.EndedCancelled, "")
+	x.exits.take(w.Key)
+	if !orderkey.IsZero(w.Key) {
+		x.pairs.NoteEnd(w.Instrument, w.Key, request.EndedCancelled, "")
 	}
-	if a := x.goalOf(w.Instrument, w.Decision); a != nil {
+	if a := x.goalOf(w.Instrument, w.Key); a != nil {
 		a.lifts = false
 	}
 }
@@ -188,7 +188,7 @@ func (x *Executor) CancelAll() {
 		}
 	}
 	for w := range x.run.Blotter.All() {
-		d := w.Decision
+		d := w.Key
 		x.cancelledStops.note(x.run, w)
 		if singly && x.opening.defersCancel(d) {
 			continue
@@ -241,7 +241,7 @@ func (x *Executor) cancelUnspared() bool {
 	}
 	for w := range x.run.Blotter.All() {
 		if !x.sparesFromAll(w) {
-			x.Cancel(w.Decision)
+			x.Cancel(w.Key)
 		}
 	}
 	return true

@@ -45,7 +45,7 @@ func (x *Executor) awaitsEntryIn(i market.Instrument) bool {
 
 func (x *Executor) cancelsLastStop(i market.Instrument) bool {
 	return slices.ContainsFunc(x.Working(i), func(w blotter.Working) bool {
-		if !w.Closing || w.StopPrice == 0 || x.managed(w.Decision) {
+		if !w.Closing || w.StopPrice == 0 || x.managed(w.Key) {
 			return false
 		}
 		stops, _ := x.openExits(i, w.Side)

@@ -193,7 +193,7 @@ func (d *downtime) working(i market.Instrument, open []blotter.Working) []blotte
 	}
 	m := d.targets[i]
 	if qty := signed.Abs(m.before) - signed.Abs(d.position(i)); d.isUnderWay(&m) && qty > 0 {
-		return append(open, blotter.Working{Decision: m.order, Instrument: i, Side: signed.Side(-m.before), Qty: qty, Leaves: qty})
+		return append(open, blotter.Working{Key: m.order, Instrument: i, Side: signed.Side(-m.before), Qty: qty, Leaves: qty})
 	}
 	return open
 }
@@ -258,7 +258,7 @@ func (d *downtime) takeCancelAll() {
 	clear(d.stops)
 	d.cancelled = true
 	for w := range d.run.Blotter.All() {
-		d.takeCancel(w.Decision)
+		d.takeCancel(w.Key)
 	}
 }
 
@@ -320,12 +320,12 @@ func (d *downtime) placeStops() {
 		for _, w := range d.run.Blotter.In(i) {
 			switch {
 			case w.Closing || w.StopPrice == 0 || w.Side != in.Side:
-			case w.Decision == e.Amended():
+			case w.Key == e.Amended():
 				if in.Qty == 0 && d.passed(in) {
 					in.Qty = w.Leaves
 				}
-			case d.cancels[w.Decision], d.exec.holdsCancel(i, w.Decision):
-				old = append(old, w.Decision)
+			case d.cancels[w.Key], d.exec.holdsCancel(i, w.Key):
+				old = append(old, w.Key)
 			default:
 				room -= w.Leaves
 			}

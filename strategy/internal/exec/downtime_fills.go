@@ -234,7 +234,7 @@ func (d *downtime) noteOrder(e *request.Order, in *risk.Intent) {
 	if reduces || d.inOrderEvent || e.Amends() {
 		in.Decided = 0 // it is held until the catch-up ends, which must not make it stale
 	}
-	if reduces && request.IsImmediate(e) && !e.OfBracket {
+	if reduces && request.IsImmediate(e) && !e.FromBracket {
 		d.sales[in.Instrument] = append(d.sales[in.Instrument], lateSale{d.at, in.Side, in.Qty, e.Key, e.Goal == nil})
 	}
 }

@@ -149,7 +149,7 @@ func (x *Executor) LoadWaited() {
 }
 
 // LoadExitKeys reads the stored keys of Once.
-func (x *Executor) LoadExitKeys(untold []blotter.Untold) { x.exitKeys.load(x.run, untold) }
+func (x *Executor) LoadExitKeys(untold []blotter.Unprocessed) { x.exitKeys.load(x.run, untold) }
 
 // ReviewWaited advances those orders. TimersDue is true if a session timer has yet to run.
 func (x *Executor) ReviewWaited(timersDue bool) error {
@@ -219,7 +219,7 @@ func (x *Executor) trackWaited(e *orders.Event) (hidden bool) {
 // skipEvent lets the next commit acknowledge an order event that no handler sees.
 func (x *Executor) skipEvent() error {
 	x.run.Uncommitted.AddEvent()
-	return x.shell.HandleStep(x.run.Moment(orderkey.OfWant, "open", x.run.Instant), func() {})
+	return x.shell.HandleStep(x.run.Moment(orderkey.OfRuntime, "open", x.run.Instant), func() {})
 }
 
 // applyEvent applies an order event before the handlers see it. It reports whether the event is an
@@ -317,7 +317,7 @@ func (x *Executor) SetExits(entry risk.Cause, stopLoss, takeProfit market.Price)
 // RequestExit buffers an order of a bracket. The checks of the user's requests do not apply to it.
 func (x *Executor) RequestExit(in risk.Intent, d risk.Cause) {
 	in.Attribution = exitAttribution(x.run, &in)
-	x.effects = append(x.effects, request.Order{Intent: in, Key: d, OfBracket: true})
+	x.effects = append(x.effects, request.Order{Intent: in, Key: d, FromBracket: true})
 }
 
 // runStep submits the orders that step requests outside a user's handler.

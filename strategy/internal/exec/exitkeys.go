@@ -108,7 +108,7 @@ func (k *exitKeys) onOrder(e *orders.Event) {
 }
 
 // load reads the stored keys, and applies the order events that no handler has seen.
-func (k *exitKeys) load(rs *run.State, untold []blotter.Untold) {
+func (k *exitKeys) load(rs *run.State, untold []blotter.Unprocessed) {
 	var keys []exitKey
 	for _, entry := range rs.Stored.Under(commit.ExitKeys) {
 		if key, ok := coding.DecodeEntry(rs.Config.Commits, entry, codeExitKey); ok {
@@ -149,7 +149,7 @@ func (x *Executor) mergeKey(d risk.Cause) { x.exitKeys.spend(x.run, d, keyMerged
 
 // spendKey takes an order that the order manager has been given.
 func (x *Executor) spendKey(e *request.Order) {
-	if e.Key[0] != orderkey.OfOnce || e.OfBracket {
+	if e.Key[0] != orderkey.OfOnce || e.FromBracket {
 		return
 	}
 	in := &e.Intent

@@ -160,7 +160,7 @@ func (x *Executor) exitObstacle(e *request.Order) string {
 // out stops, and the exits that the venue may yet refuse.
 func (x *Executor) restingExits(i market.Instrument, side market.Side) (sum market.Qty) {
 	for _, w := range x.run.Blotter.In(i) {
-		if w.Side == side && w.StopPrice == 0 && !w.Closing && x.exits.find(w.Decision) == nil {
+		if w.Side == side && w.StopPrice == 0 && !w.Closing && x.exits.find(w.Key) == nil {
 			sum += w.Leaves
 		}
 	}
@@ -232,7 +232,7 @@ func (x *Executor) trackExit(e *orders.Event) (hidden bool) {
 // plain stop, unless it exceeds the position, or is one that must not close a position that has passed it.
 func (x *Executor) stopRefused(e *orders.Event) {
 	w := x.run.Blotter.Order(e.Cause)
-	if w == nil || w.StopPrice == 0 || w.Closing || blotter.AboutRequest(e) || !followsExits(x.run) || x.managed(w.Decision) {
+	if w == nil || w.StopPrice == 0 || w.Closing || blotter.AboutRequest(e) || !followsExits(x.run) || x.managed(w.Key) {
 		return
 	}
 	s := sentExit{requested: x.run.Instant}
@@ -342,7 +342,7 @@ func newEarlierCancels(open []blotter.Working, byOnStop bool) earlierCancels {
 	c := earlierCancels{byOnStop: byOnStop}
 	for _, w := range open {
 		if w.Closing {
-			c.pending = append(c.pending, w.Decision)
+			c.pending = append(c.pending, w.Key)
 		}
 	}
 	return c

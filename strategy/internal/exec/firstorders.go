@@ -32,7 +32,7 @@ type firstOrdersKey struct{}
 
 // take keeps the order e with the intent in if it has to wait, and reports whether it has.
 func (f *firstOrders) take(s *run.State, e *request.Order, in *risk.Intent) bool {
-	if s.Root[0] != orderkey.OfGate || !s.KeepsExits() || e.Goal != nil || e.OfBracket || in.Repeat || len(f.all) == maxFirstOrders {
+	if s.Root[0] != orderkey.OfGate || !s.KeepsExits() || e.Goal != nil || e.FromBracket || in.Repeat || len(f.all) == maxFirstOrders {
 		return false
 	}
 	i := in.Instrument

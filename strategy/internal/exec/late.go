@@ -271,7 +271,7 @@ func (x *Executor) cancelUnshielded() bool {
 	x.withdraw(func(request.Order) bool { return true })
 	for w := range x.run.Blotter.All() {
 		if !x.spares(w) {
-			x.CancelOrDefer(w.Decision)
+			x.CancelOrDefer(w.Key)
 		}
 	}
 	for _, i := range x.run.Instruments {
@@ -285,7 +285,7 @@ func (x *Executor) cancelUnshielded() bool {
 // replaceAddsRisk reports whether the replace e makes an entry larger or more likely to fill.
 func (x *Executor) replaceAddsRisk(e *request.Order, i market.Instrument) bool {
 	open := x.Working(i)
-	n := slices.IndexFunc(open, func(w blotter.Working) bool { return w.Decision == e.Amended() })
+	n := slices.IndexFunc(open, func(w blotter.Working) bool { return w.Key == e.Amended() })
 	if n < 0 { // the handler has just placed it, or it has ended
 		return e.Intent.Qty != 0
 	}

@@ -148,8 +148,8 @@ func (x *Executor) CancelAllButStops() bool {
 	x.endTargets()
 	x.withdraw(func(request.Order) bool { return true })
 	for _, w := range slices.Collect(x.run.Blotter.All()) {
-		if !x.KeepsStop(w.Decision) && !x.spares(w) {
-			x.Cancel(w.Decision)
+		if !x.KeepsStop(w.Key) && !x.spares(w) {
+			x.Cancel(w.Key)
 		}
 	}
 	return true
@@ -191,7 +191,7 @@ func (x *Executor) crowdsKeptStop(in *risk.Intent) bool {
 	for _, w := range x.run.Blotter.In(in.Instrument) {
 		if w.Side == in.Side && !w.Closing {
 			room -= w.Leaves
-			kept = kept || slices.Contains(x.lost.cancels, w.Decision)
+			kept = kept || slices.Contains(x.lost.cancels, w.Key)
 		}
 	}
 	return kept && in.Qty > room

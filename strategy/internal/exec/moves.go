@@ -21,7 +21,7 @@ import (
 // orderOf returns the goal's order. The cached pointer must be checked because the blotter reuses
 // the entries of ended orders.
 func orderOf(s *run.State, a *goalState) *blotter.Working {
-	if a.cached == nil || a.cached.Decision != a.order {
+	if a.cached == nil || a.cached.Key != a.order {
 		a.cached = s.Blotter.Order(a.order)
 	}
 	return a.cached
@@ -107,7 +107,7 @@ func (x *Executor) holdReason(a *goalState, q feeds.Quote, known bool, mode risk
 // side.
 func (x *Executor) closing(a *goalState) bool {
 	for _, w := range x.run.Blotter.In(a.key.Instrument) {
-		own := a.hasOrder() && a.order == w.Decision
+		own := a.hasOrder() && a.order == w.Key
 		if w.Closing && !own && !x.run.InDoubt(&w.Working) && (a.key.Side == 0 || a.key.Side == w.Side) {
 			return true
 		}

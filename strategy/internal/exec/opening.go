@@ -190,7 +190,7 @@ func (op *waitingOrders) entering(in *risk.Intent) (sum market.Qty) {
 // openStops returns the quantity of the stop orders on the side of in that are to stay.
 func (op *waitingOrders) openStops(in *risk.Intent) (sum market.Qty) {
 	for _, w := range op.run.Blotter.In(in.Instrument) {
-		if w.Side == in.Side && w.StopPrice != 0 && !w.Closing && !op.holdsCancel(w.Instrument, w.Decision) {
+		if w.Side == in.Side && w.StopPrice != 0 && !w.Closing && !op.holdsCancel(w.Instrument, w.Key) {
 			sum += w.Leaves
 		}
 	}
@@ -223,8 +223,8 @@ func (op *waitingOrders) closingPart(e *request.Order) market.Qty {
 func (op *waitingOrders) exitsRefusal(e *request.Order) (reason string) {
 	in := &e.Intent
 	price := cmp.Or(in.StopPrice, in.Price)
-	if price == 0 && op.run.Traded != nil {
-		price = op.run.Traded.ClosingPrice(op.run.Places[in.Instrument]+1, market.StampOf(op.run.Now))
+	if price == 0 && op.run.LastTrades != nil {
+		price = op.run.LastTrades.ClosingPrice(op.run.Places[in.Instrument]+1, market.StampOf(op.run.Now))
 	}
 	e.Exits, reason = bracket.ExitLevels(op.run.Contract(in.Instrument), in.Side, price, e.Exits)
 	return reason
@@ -416,7 +416,7 @@ func (op *waitingOrders) working(i market.Instrument, open []blotter.Working) []
 	for _, o := range op.in(i) {
 		if in := &o.Intent; o.State == opening.Waits {
 			open = append(open, blotter.Working{
-				Decision: o.Key, Instrument: i, Side: in.Side, Qty: in.Qty, Leaves: in.Qty, Price: in.Price, StopPrice: in.StopPrice,
+				Key: o.Key, Instrument: i, Side: in.Side, Qty: in.Qty, Leaves: in.Qty, Price: in.Price, StopPrice: in.StopPrice,
 			})
 		}
 	}

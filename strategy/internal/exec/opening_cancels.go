@@ -84,7 +84,7 @@ func (x *Executor) holdsCancel(i market.Instrument, d risk.Cause) bool {
 // hasOldStop reports whether there is such an order on the side of in.
 func (op *waitingOrders) hasOldStop(in *risk.Intent) bool {
 	return slices.ContainsFunc(op.run.Blotter.In(in.Instrument), func(w *blotter.OpenOrder) bool {
-		return w.Side == in.Side && !w.Closing && op.holdsCancel(w.Instrument, w.Decision)
+		return w.Side == in.Side && !w.Closing && op.holdsCancel(w.Instrument, w.Key)
 	})
 }
 

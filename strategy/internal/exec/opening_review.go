@@ -269,7 +269,7 @@ func (op *waitingOrders) viewBlotter(o *opening.Order, v *opening.View) {
 		w := &open.Working
 		protects := op.run.Blotter.Protects(w)
 		switch {
-		case op.run.Blotter.IsAbandoned(w.Decision):
+		case op.run.Blotter.IsAbandoned(w.Key):
 			continue
 		case w.Unknown:
 		case w.Closing:

@@ -8,7 +8,7 @@ import (
 
 // adoptSent marks the waiting orders as sent that are open, or have been journalled according to a
 // missed event. Their events then reach the handlers, and end them like those of any other attempt.
-func (op *waitingOrders) adoptSent(missed []blotter.Untold) {
+func (op *waitingOrders) adoptSent(missed []blotter.Unprocessed) {
 	journalled := map[risk.Cause]bool{}
 	for n := range missed {
 		if e := &missed[n].Event; e.Order != "" {

@@ -272,10 +272,10 @@ func (op *waitingOrders) trackGrowth(o *opening.Order, e *orders.Event) {
 // waiting entry.
 func (op *waitingOrders) takesReplace(e *request.Order) bool {
 	w := op.plainStop(e.Amended())
-	if w == nil || e.Intent.Qty == 0 || !op.run.CommitsState() || op.holdsCancel(w.Instrument, w.Decision) {
+	if w == nil || e.Intent.Qty == 0 || !op.run.CommitsState() || op.holdsCancel(w.Instrument, w.Key) {
 		return false
 	}
-	if o := op.findIn(w.Instrument, w.Decision); o != nil {
+	if o := op.findIn(w.Instrument, w.Key); o != nil {
 		return o.State == opening.Grows
 	}
 	in := &risk.Intent{Instrument: w.Instrument, Side: w.Side}
@@ -286,7 +286,7 @@ func (op *waitingOrders) takesReplace(e *request.Order) bool {
 // without replace, a new stop price waits with it.
 func (op *waitingOrders) addReplace(e *request.Order) {
 	w := op.run.Blotter.Order(e.Amended())
-	if o := op.findIn(w.Instrument, w.Decision); o != nil {
+	if o := op.findIn(w.Instrument, w.Key); o != nil {
 		op.remove(o)
 	}
 	if e.Intent.Qty <= w.Qty {
@@ -294,7 +294,7 @@ func (op *waitingOrders) addReplace(e *request.Order) {
 		return
 	}
 	o := &opening.Order{State: opening.Grows, Since: market.StampOf(op.run.Now), Requested: op.run.Instant, Call: op.run.Calls}
-	o.Key = w.Decision
+	o.Key = w.Key
 	o.Intent = risk.Intent{
 		Instrument: w.Instrument, Side: w.Side, Type: market.Stop, TIF: market.GTC, Qty: e.Intent.Qty - filledOf(w),
 		Price: w.Price, StopPrice: w.StopPrice,
@@ -321,9 +321,9 @@ func (op *waitingOrders) addReplace(e *request.Order) {
 
 // asRequested changes the open order w to what its strategy has asked for.
 func (op *waitingOrders) asRequested(w *blotter.Working) {
-	w.Closing = w.Closing || op.holdsCancel(w.Instrument, w.Decision)
+	w.Closing = w.Closing || op.holdsCancel(w.Instrument, w.Key)
 	for _, o := range op.in(w.Instrument) {
-		if o.State == opening.Grows && o.Key == w.Decision {
+		if o.State == opening.Grows && o.Key == w.Key {
 			w.Qty = filledOf(w) + o.Intent.Qty
 			w.Leaves = o.Intent.Qty
 			if !op.run.Route(w.Instrument).Replace {

@@ -27,7 +27,7 @@ func (x *Executor) mayPair(i market.Instrument) bool {
 
 // mayEnter reports whether e is a new plain order that could add risk.
 func (x *Executor) mayEnter(e *request.Order) bool {
-	plain := e.Goal == nil && !e.OfBracket && !e.Amends()
+	plain := e.Goal == nil && !e.FromBracket && !e.Amends()
 	return plain && !e.Intent.ReduceOnly && x.run.Blotter.Order(e.Key) == nil && !x.isSpent(e)
 }
 
@@ -220,7 +220,7 @@ func (x *Executor) cutEntry(e *request.Order, reason string) bool {
 	keep, cut := in.Qty, x.secondLegs[e.Key].Intent.Qty
 	delete(x.secondLegs, e.Key)
 	switch {
-	case e.Amends() && e.Goal == nil && !e.OfBracket:
+	case e.Amends() && e.Goal == nil && !e.FromBracket:
 		return !x.replaceAddsRisk(e, x.instrumentFor(e))
 	case x.mayEnter(e):
 		keep = max(e.Exit, x.reducingPart(e, 0))

@@ -181,7 +181,7 @@ func (x *Executor) trackPositionStop(e *orders.Event, ended bool) {
 	}
 	if (e.Kind == orders.EventAccepted || e.Kind == orders.EventReplaced) && e.Leaves > 0 && stoprule.IsPositionKey(e.Cause) {
 		x.run.Blotter.Add(blotter.Working{
-			Order: e.Order, Decision: e.Cause, Instrument: e.Instrument, Side: e.Side, Qty: e.Qty, Leaves: e.Leaves,
+			Order: e.Order, Key: e.Cause, Instrument: e.Instrument, Side: e.Side, Qty: e.Qty, Leaves: e.Leaves,
 			Price: e.Price, StopPrice: e.StopPrice,
 		})
 	}

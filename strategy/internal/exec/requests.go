@@ -20,7 +20,7 @@ import (
 // Place implements Context.Place.
 func (x *Executor) Place(in *risk.Intent, o *request.Options) risk.Cause {
 	e := request.Order{Intent: *in, Key: x.run.NextKey(), Beside: o.Beside, Exits: o.Exits, After: o.After, BadOption: o.Bad}
-	tif := cmp.Or(o.Tif, in.TIF)
+	tif := cmp.Or(o.TIF, in.TIF)
 	e.OneAttempt = tif == market.IOC || tif == market.FOK
 	o.Apply(&e.Intent)
 	x.identify(&e.Intent.Amends)
@@ -220,7 +220,7 @@ func (x *Executor) submit(e *request.Order) error {
 		err := to.Desk.Place(in)
 		if w := x.run.Blotter.Order(e.Amended()); w != nil && err == nil {
 			w.Replacing++
-			x.run.NoteSubmitted(w.Decision)
+			x.run.NoteSubmitted(w.Key)
 		}
 		return err
 	}
@@ -237,7 +237,7 @@ func (x *Executor) submit(e *request.Order) error {
 	in.Paced = in.Paced || in.ReduceOnly && e.Goal != nil && requesterOf(e).stands() && x.run.RetriesRejections()
 	x.run.NoteSubmitted(e.Key)
 	added := x.run.Blotter.Add(blotter.Working{
-		Decision: e.Key, Instrument: in.Instrument, Side: in.Side, Qty: in.Qty, Leaves: in.Qty, Price: in.Price, StopPrice: in.StopPrice,
+		Key: e.Key, Instrument: in.Instrument, Side: in.Side, Qty: in.Qty, Leaves: in.Qty, Price: in.Price, StopPrice: in.StopPrice,
 	})
 	in.Repeat = !added && reusesUnsentKeys(x.run)
 	if added && x.exitsBesideBrackets(e) && x.brackets.MakeWay(in.Instrument) {

@@ -71,7 +71,7 @@ func (x *Executor) MissedPosition(i market.Instrument) blotter.Position {
 
 // Restore takes over the stored targets and requests, and applies the missed order events to the targets.
 // It returns a refusal for each committed order that the journal lacks, but places a protective stop.
-func (x *Executor) Restore(missed []blotter.Untold) (refusals []blotter.Untold) {
+func (x *Executor) Restore(missed []blotter.Unprocessed) (refusals []blotter.Unprocessed) {
 	byInstrument, known := map[market.Instrument][]*orders.Event{}, map[risk.Cause]bool{}
 	r, _ := coding.DecodeEntry(x.run.Config.Commits, commit.Entry{Key: requestsKey, Value: x.run.Stored.Get(requestsKey)}, codeStoredRequests)
 	if x.run.Config.StandIn { // they are entries, or depend on one
@@ -127,7 +127,7 @@ func (x *Executor) Restore(missed []blotter.Untold) (refusals []blotter.Untold) 
 		}
 		x.run.Log.Warn("an order was not sent before the restart, and is reported to the strategy as refused",
 			"instrument", w.Instrument.String(), "side", w.Side.String(), "qty", w.Qty.String(), "reason", orders.ReasonUnsent)
-		refusals = append(refusals, blotter.Untold{Event: orders.Event{
+		refusals = append(refusals, blotter.Unprocessed{Event: orders.Event{
 			Kind: orders.EventRefused, Reason: orders.ReasonUnsent, Cause: e.Key, Of: w.Amends.Of,
 			StopPrice: w.StopPrice, Instrument: w.Instrument, Side: w.Side, Qty: w.Qty, Price: w.Price,
 		}})

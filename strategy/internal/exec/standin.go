@@ -14,8 +14,8 @@ import (
 // adoptStandInOrder makes the open order of a stand-in in i, if there is one, that of the target t.
 func (x *Executor) adoptStandInOrder(i market.Instrument, t *target.Stored) {
 	for _, w := range x.run.Blotter.In(i) {
-		if orderkey.SentByStandIn(w.Decision) && !w.Closing {
-			t.Order = w.Decision
+		if orderkey.SentByStandIn(w.Key) && !w.Closing {
+			t.Order = w.Key
 			t.Rests = t.Price != 0
 			t.Cancelling = false
 			t.PlacedAt = market.StampOf(x.run.Now)
@@ -24,7 +24,7 @@ func (x *Executor) adoptStandInOrder(i market.Instrument, t *target.Stored) {
 }
 
 // AdoptSentOrders marks the stored orders as sent that a stand-in has sent since the last commit.
-func (x *Executor) AdoptSentOrders(missed []blotter.Untold) {
+func (x *Executor) AdoptSentOrders(missed []blotter.Unprocessed) {
 	if x.run.KeepsExits() && x.opening.active() {
 		x.opening.adoptSent(missed)
 	}

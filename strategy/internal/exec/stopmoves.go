@@ -93,7 +93,7 @@ func (m *stopMoves) join(rs *run.State, c *stopCancel, t timers.Setting) {
 	}
 	move.at = market.StampOf(rs.Now)
 	move.covered = max(move.covered, c.covered)
-	move.stops = append(slices.DeleteFunc(move.stops, func(w blotter.Working) bool { return w.Decision == c.Decision }), c.Working)
+	move.stops = append(slices.DeleteFunc(move.stops, func(w blotter.Working) bool { return w.Key == c.Key }), c.Working)
 	move.timers = append(slices.DeleteFunc(move.timers, func(old timers.Setting) bool { return old.Key == t.Key }), t)
 	m.changed[c.Instrument] = true
 	rs.Uncommitted.Need(run.CommitAfterOrders)
@@ -238,7 +238,7 @@ func (x *Executor) noteCancelsIn(i market.Instrument, d risk.Cause) {
 		return
 	}
 	for _, w := range x.Working(i) {
-		if (orderkey.IsZero(d) || w.Decision == d) && !w.Closing && x.run.Blotter.Protects(&w) && !x.managed(w.Decision) {
+		if (orderkey.IsZero(d) || w.Key == d) && !w.Closing && x.run.Blotter.Protects(&w) && !x.managed(w.Key) {
 			stops, _ := x.openExits(i, w.Side)
 			x.stopMoves.onCancel(x.run, stopCancel{Working: w, covered: stops})
 		}

@@ -29,7 +29,7 @@ func (x *Executor) stopsToLift(i market.Instrument) (l *target.LiftedStops) {
 			l = &target.LiftedStops{Terms: terms.ForStops(x.run.Contract(i).Multiplier)}
 		}
 		next := ordersize.Order{Side: w.Side, Qty: w.Leaves, Price: w.Price, StopPrice: w.StopPrice, Quote: x.run.TradablePrice(i, w.Side)}
-		if b := x.brackets.WithExit(i, w.Decision); b != nil {
+		if b := x.brackets.WithExit(i, w.Key); b != nil {
 			next.StopPrice = cmp.Or(b.Levels.StopLoss, w.StopPrice)
 		}
 		l.Successors = append(l.Successors, next)

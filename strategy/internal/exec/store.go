@@ -74,7 +74,7 @@ func (x *Executor) noteChange(a *goalState) {
 // noteOrder makes the request e part of the next commit. Resting quotes and the exits of brackets need
 // none, because a later run derives them again.
 func (x *Executor) noteOrder(e *request.Order) {
-	if e.OfBracket || e.Goal != nil && requesterOf(e).key.Side != 0 {
+	if e.FromBracket || e.Goal != nil && requesterOf(e).key.Side != 0 {
 		if x.run.Root[0] == orderkey.OfTimer { // which must not fire again
 			x.run.Uncommitted.Need(run.CommitAfterOrders)
 		}
@@ -83,7 +83,7 @@ func (x *Executor) noteOrder(e *request.Order) {
 	x.run.Uncommitted.Need(run.CommitBeforeOrders)
 	if e.Goal != nil {
 		requesterOf(e).placedAt = market.StampOf(x.run.Now)
-	} else if x.run.SavesState || x.run.Read == 0 || x.run.Root.IsBar() || e.Exit > 0 {
+	} else if x.run.SavesState || x.run.ReadAt == 0 || x.run.Root.IsBar() || e.Exit > 0 {
 		x.changes.addUnanswered(e)
 	}
 }

@@ -219,7 +219,7 @@ func needOf(s *run.State, a *goalState) market.Qty {
 // does not place a second one. Any further matching orders are cancelled.
 func (x *Executor) adopt(a *goalState) {
 	for _, w := range x.run.Blotter.In(a.key.Instrument) {
-		d := w.Decision
+		d := w.Key
 		if w.Closing || w.StopPrice != 0 || (a.key.Side != 0 && w.Side != a.key.Side) || !x.run.Blotter.Unclaimed(d) {
 			continue // the goal waits for a closing order to end
 		}
@@ -440,7 +440,7 @@ func (x *Executor) restateGoals(a market.CorporateAction, held orders.Entitlemen
 		completes = held.Before+o.Leaves*market.Qty(o.Side.Sign()) == g.goal.(*target.Target).Qty
 	}
 	for _, old := range x.run.Blotter.WorkingIn(i) {
-		w := x.run.Blotter.Order(old.Decision)
+		w := x.run.Blotter.Order(old.Key)
 		if leaves, limit, stop := a.Order(c, w.Side, w.Leaves, w.Price, w.StopPrice); leaves > 0 {
 			w.Qty, w.Leaves, w.Price, w.StopPrice = w.Qty-w.Leaves+leaves, leaves, limit, stop
 		} else {

@@ -35,7 +35,7 @@ func (x *Executor) withdrawEntries(i market.Instrument, qty market.Qty) {
 func (x *Executor) entryUnderWay(i market.Instrument) bool {
 	return targetsAwaitEntries(x.run) && slices.ContainsFunc(x.run.Blotter.In(i), func(w *blotter.OpenOrder) bool {
 		adds := x.run.Blotter.Position(i)*market.Qty(w.Side.Sign()) >= 0
-		if !adds || w.Leaves == 0 || w.StopPrice != 0 || x.goalOf(i, w.Decision) != nil {
+		if !adds || w.Leaves == 0 || w.StopPrice != 0 || x.goalOf(i, w.Key) != nil {
 			return false
 		}
 		q, _ := x.run.Config.Quotes.Quote(i)

@@ -26,7 +26,7 @@ const (
 	ofTold
 	OfGate
 	OfStop
-	OfWant
+	OfRuntime
 	OfRefusals
 	OfGap
 	OfSignal

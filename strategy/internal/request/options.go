@@ -10,7 +10,7 @@ type Options struct {
 	Once         string
 	Beside       bool
 	Price, Stop  market.Price
-	Tif          market.TIF
+	TIF          market.TIF
 	Post, Reduce bool
 	Exits        orders.Exits
 	After        risk.Cause
@@ -36,8 +36,8 @@ func (p *Options) Apply(in *risk.Intent) {
 	if p.Stop != 0 {
 		in.Type, in.StopPrice = market.Stop, p.Stop
 	}
-	if p.Tif != 0 {
-		in.TIF = p.Tif
+	if p.TIF != 0 {
+		in.TIF = p.TIF
 	}
 	if in.TIF == 0 && in.Type == market.Market {
 		in.TIF = market.IOC

@@ -14,16 +14,16 @@ import (
 const MaxPerCall = 64
 
 type Order struct {
-	Intent     risk.Intent
-	Key        risk.Cause
-	Beside     bool
-	OfBracket  bool
-	Attributed bool
-	Bounded    bool       // the runtime has set intent.Bounds
-	Waited     bool       // for the open
-	OneAttempt bool       // the strategy has chosen IOC or FOK
-	Exit       market.Qty // the part of a plain order that reduces the position; see exitPart
-	Goal       any        // the target or resting order that has requested it, which only exec can read; nil for Place
+	Intent      risk.Intent
+	Key         risk.Cause
+	Beside      bool
+	FromBracket bool
+	Attributed  bool
+	Bounded     bool       // the runtime has set intent.Bounds
+	Waited      bool       // for the open
+	OneAttempt  bool       // the strategy has chosen IOC or FOK
+	Exit        market.Qty // the part of a plain order that reduces the position; see exitPart
+	Goal        any        // the target or resting order that has requested it, which only exec can read; nil for Place
 
 	Exits     orders.Exits // levels of a bracket's entry
 	After     risk.Cause   // the order that the venue must accept first, or zero
@@ -32,7 +32,7 @@ type Order struct {
 
 // IsPlainStop reports whether e is a strategy's own request for a stop order, or may amend one.
 func (e *Order) IsPlainStop() bool {
-	return (e.Intent.Type == market.Stop || e.Amends()) && e.Goal == nil && !e.OfBracket && !e.Waited
+	return (e.Intent.Type == market.Stop || e.Amends()) && e.Goal == nil && !e.FromBracket && !e.Waited
 }
 
 // Amends reports whether e replaces an order.

@@ -71,12 +71,12 @@ func (s *State) EnterOrigin(from Origin) (was Origin) {
 
 // BeginRuntimeEvent gives the next requests the Decisions of a step that no handler has asked for.
 func (s *State) BeginRuntimeEvent(name string) {
-	s.Root = s.Moment(orderkey.OfWant, name, s.Instant)
+	s.Root = s.Moment(orderkey.OfRuntime, name, s.Instant)
 	s.Ordinal = 0
 }
 
 // LeaveMarketData keeps the next orders from counting as a reaction to the market data at hand.
-func (s *State) LeaveMarketData() { s.Read = 0 }
+func (s *State) LeaveMarketData() { s.ReadAt = 0 }
 
 // NextKey returns the Decision for the current event's next request.
 func (s *State) NextKey() risk.Cause {
@@ -106,10 +106,10 @@ func (s *State) Trading() bool { return !s.Stopping && !s.Startup.InOnStart() &&
 // TriggeredAt returns when the current event entered the process. Books that the feed resends to a
 // starting strategy count from that start.
 func (s *State) TriggeredAt() int64 {
-	if s.Read == 0 {
+	if s.ReadAt == 0 {
 		return s.Instant
 	}
-	return max(s.Read, s.Startup.ReadySince())
+	return max(s.ReadAt, s.Startup.ReadySince())
 }
 
 // Moment returns the root of an event that has only a type, a name and a monotonic time.
@@ -119,9 +119,9 @@ func (s *State) Moment(of byte, name string, due int64) orderkey.Root {
 
 // Reading describes the current handler call to a valuation of the equity.
 func (s *State) Reading() blotter.Reading {
-	return blotter.Reading{Message: s.MessageInstant(), Call: s.Calls, OnBar: s.OnBars || s.Root.IsBar()}
+	return blotter.Reading{Message: s.MessageInstant(), Call: s.Calls, OnBar: s.FeedHasBars || s.Root.IsBar()}
 }
 
 // MessageInstant returns the monotonic time at which the current message began. Unlike s.instant, it
 // is the same for all of its handlers.
-func (s *State) MessageInstant() int64 { return s.Instant - s.Spent }
+func (s *State) MessageInstant() int64 { return s.Instant - s.Elapsed }

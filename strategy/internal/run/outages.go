@@ -37,7 +37,7 @@ type OutageLoad struct {
 
 // LiveFill is an execution that the handlers have had, possibly before the bars that precede it.
 type LiveFill struct {
-	blotter.Untold
+	blotter.Unprocessed
 	TargetSet market.Timestamp // when its target was set, or 0 if its order has none
 }
 

@@ -89,8 +89,8 @@ func (s *State) MarkOf(i market.Instrument) (market.Price, error) {
 	if mid, ok := MidOf(&q); ok && !wide && ask-bid <= max(mid.Price, -mid.Price)/stubSpread {
 		return mid.Price, nil
 	}
-	if n, mine := s.Places[i]; mine && price == 0 && s.Traded != nil && s.marksByTrades() {
-		price = s.Traded.ClosingPrice(n+1, market.StampOf(s.Now)) // a feed that reconnects at night has no prices
+	if n, mine := s.Places[i]; mine && price == 0 && s.LastTrades != nil && s.marksByTrades() {
+		price = s.LastTrades.ClosingPrice(n+1, market.StampOf(s.Now)) // a feed that reconnects at night has no prices
 	}
 	if price == 0 { // a quote that is not live has no prices
 		return 0, fmt.Errorf("%s has no usable price (its market data is %s)", i, q.State)

@@ -34,11 +34,11 @@ func (s *State) marksByTrades() bool { return !s.Config.NoContinuity }
 
 // OnHistory reports whether the venue trades on bars or history files. The time between two prices
 // then says nothing about the venue, so brackets have no deadlines.
-func (s *State) OnHistory() bool { return s.OnBars || s.Config.Unpriced }
+func (s *State) OnHistory() bool { return s.FeedHasBars || s.Config.Unpriced }
 
 // FillsAtNextOpen reports whether the venue trades on bars. All orders of a bar then fill at the next
 // one's open, and the venue checks the cash and watches take-profits.
-func (s *State) FillsAtNextOpen() bool { return s.OnBars }
+func (s *State) FillsAtNextOpen() bool { return s.FeedHasBars }
 
 // FillsAtNextRow reports whether the venue fills an order at the next price of a history file.
 func (s *State) FillsAtNextRow() bool { return s.Config.Unpriced }

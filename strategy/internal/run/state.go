@@ -48,8 +48,8 @@ type State struct {
 	// The current event.
 	Now       time.Time // when the latest handler call began, or else the message
 	Instant   int64
-	Spent     int64 // by which instant has advanced within the message
-	Read      int64 // when the feed read the market data being handled; 0 for other events
+	Elapsed   int64 // by which instant has advanced within the message
+	ReadAt    int64 // when the feed read the market data being handled; 0 for other events
 	Root      orderkey.Root
 	Ordinal   uint16
 	Source    Source
@@ -61,11 +61,11 @@ type State struct {
 	Fault     error        // API misuse by its handler
 
 	// Orders, positions and market data.
-	Blotter *blotter.Blotter
-	Outages outages
-	Gapped  map[mailbox.Key]bool // streams with an unrepaired gap
-	OnBars  bool                 // the feed delivers bars, so the venue trades on them too
-	Traded  closingPrices        // nil until there is a trade
+	Blotter     *blotter.Blotter
+	Outages     outages
+	Gapped      map[mailbox.Key]bool // streams with an unrepaired gap
+	FeedHasBars bool                 // the feed delivers bars, so the venue trades on them too
+	LastTrades  closingPrices        // nil until there is a trade
 }
 
 // New returns the state of a run that has not attached yet. The caller sets cfg before its first use.
@@ -140,10 +140,10 @@ func (s *State) InstantOf(t market.Timestamp) int64 {
 }
 
 // NoteBarFeed records that the feed delivers bars.
-func (s *State) NoteBarFeed() { s.OnBars = true }
+func (s *State) NoteBarFeed() { s.FeedHasBars = true }
 
 // UseClosingPrices sets where the last trades of a session are found.
-func (s *State) UseClosingPrices(p closingPrices) { s.Traded = p }
+func (s *State) UseClosingPrices(p closingPrices) { s.LastTrades = p }
 
 // ForgetStored drops the entries of earlier runs.
 func (s *State) ForgetStored() { s.Stored = nil }

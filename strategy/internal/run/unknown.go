@@ -38,7 +38,7 @@ func (s *State) DoubtIn(i market.Instrument) Doubt {
 	held := s.Blotter.Position(i)
 	room := signed.Abs(held)
 	for _, w := range s.Blotter.In(i) {
-		if w.Unknown && w.Side != signed.Side(held) && !s.Blotter.IsAbandoned(w.Decision) {
+		if w.Unknown && w.Side != signed.Side(held) && !s.Blotter.IsAbandoned(w.Key) {
 			room -= w.Leaves
 		}
 	}
