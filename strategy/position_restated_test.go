@@ -109,7 +109,7 @@ func (p *pair) next() strategy.Position {
 // heir is that incarnation.
 func (p *pair) heir() *pair {
 	p.t.Helper()
-	state := strategy.State{stocks: p.m.StocksOf("s")}
+	state := strategy.State{Stocks: p.m.StocksOf("s")}
 	for _, e := range p.m.ExecutionsOf("s") {
 		state.Executions = append(state.Executions, strategy.Execution(e))
 	}

@@ -171,7 +171,7 @@ func (m *mutant) act(step Move, s Situation) Move {
 	return step
 }
 
-func (m *mutant) set(qty market.Qty, price market.Price, s Situation) Move {
+func (m *mutant) Set(qty market.Qty, price market.Price, s Situation) Move {
 	if m.hears != nil {
 		qty = m.hears(qty, s)
 	}
@@ -179,9 +179,9 @@ func (m *mutant) set(qty market.Qty, price market.Price, s Situation) Move {
 	return m.act(m.Target.Set(qty, price, s), s)
 }
 
-func (m *mutant) next(s Situation) Move { s = m.look(s); return m.act(m.Target.Next(s), s) }
+func (m *mutant) Next(s Situation) Move { s = m.look(s); return m.act(m.Target.Next(s), s) }
 
-func (m *mutant) end(filled bool, s Situation) Move {
+func (m *mutant) End(filled bool, s Situation) Move {
 	s = m.look(s)
 	if m.ends != nil {
 		return m.ends(&m.Target, filled, s)
