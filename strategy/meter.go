@@ -9,6 +9,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"unicode/utf8"
+
+	"github.com/failshut/failshut/strategy/internal/goroutine"
 )
 
 // MaxSeries is the maximum number of custom time series per strategy. A counter or gauge uses one,
@@ -28,12 +30,12 @@ const (
 // Counter is a metric that only increases. It is safe for concurrent use and never blocks.
 type Counter struct {
 	n     atomic.Uint64
-	muted callerMark
+	muted goroutine.Mark
 }
 
 // Add increases the counter by n.
 func (c *Counter) Add(n uint64) {
-	if !c.muted.matchesCaller() {
+	if !c.muted.MatchesCaller() {
 		c.n.Add(n)
 	}
 }
@@ -41,12 +43,12 @@ func (c *Counter) Add(n uint64) {
 // Gauge is a metric that can go up and down. It is safe for concurrent use and never blocks.
 type Gauge struct {
 	bits  atomic.Uint64
-	muted callerMark
+	muted goroutine.Mark
 }
 
 // Set sets the gauge to v.
 func (g *Gauge) Set(v float64) {
-	if !g.muted.matchesCaller() {
+	if !g.muted.MatchesCaller() {
 		g.bits.Store(math.Float64bits(v))
 	}
 }
@@ -61,7 +63,7 @@ type Histogram struct {
 
 // Observe records v. NaN is ignored.
 func (h *Histogram) Observe(v float64) {
-	if math.IsNaN(v) || h.sum.muted.matchesCaller() {
+	if math.IsNaN(v) || h.sum.muted.MatchesCaller() {
 		return
 	}
 	at, _ := slices.BinarySearch(h.bounds, v)
@@ -201,9 +203,9 @@ func (r *Meters) mute(strategy string, id uintptr) {
 	defer r.mu.Unlock()
 	for _, m := range r.all {
 		if m.Strategy == strategy {
-			m.counter.muted.id.Store(id)
-			m.gauge.muted.id.Store(id)
-			m.histogram.sum.muted.id.Store(id)
+			m.counter.muted.Set(id)
+			m.gauge.muted.Set(id)
+			m.histogram.sum.muted.Set(id)
 		}
 	}
 }

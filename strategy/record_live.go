@@ -12,6 +12,7 @@ import (
 	"github.com/failshut/failshut/internal/replay"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/async"
 	"github.com/failshut/failshut/strategy/internal/coding"
 	"github.com/failshut/failshut/strategy/internal/run"
 )
@@ -194,23 +195,10 @@ func (r *recorder) fail(why string) {
 	r.append()
 }
 
-func (r *recorder) arrival(a *arrival) {
+func (r *recorder) arrival(a *async.Arrival) {
 	r.catchUp()
-	codeArrival(r.frame.BeginFrame(frameArrival), &recordedArrival{a, r.s.run.Source != run.SourceLive})
+	async.CodeArrival(r.frame.BeginFrame(frameArrival), &async.RecordedArrival{Arrival: a, Past: r.s.run.Source != run.SourceLive})
 	r.append()
-}
-
-type recordedArrival struct {
-	*arrival
-	past bool // it is handled as warm-up data
-}
-
-func codeArrival(c *coding.Coder, a *recordedArrival) {
-	c.Bool(&a.past)
-	coding.Number(c, &a.kind)
-	coding.Number(c, &a.id)
-	coding.Text(c, &a.name)
-	c.Bytes(&a.data)
 }
 
 func (r *recorder) last(k stateKey) *lastState {

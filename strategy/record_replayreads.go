@@ -10,6 +10,7 @@ import (
 	"github.com/failshut/failshut/actors"
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/internal/replay"
+	"github.com/failshut/failshut/strategy/internal/async"
 	"github.com/failshut/failshut/strategy/internal/coding"
 )
 
@@ -28,7 +29,7 @@ type recordedEvent struct {
 	states    []recordedState
 	answers   map[answerKey][][]byte
 	timers    map[string]int // counts by the result of coder.scheduled
-	arrivals  []recordedArrival
+	arrivals  []async.RecordedArrival
 	signal    []byte // the last among answers, which are used up
 	decisions []recordedDecision
 
@@ -164,8 +165,8 @@ func (e *recordedEvent) add(kind byte, c *coding.Coder) {
 		}
 		e.timers[string(codeRest(c))]++
 	case frameArrival:
-		a := recordedArrival{arrival: &arrival{}}
-		codeArrival(c, &a)
+		a := async.RecordedArrival{Arrival: &async.Arrival{}}
+		async.CodeArrival(c, &a)
 		e.arrivals = append(e.arrivals, a)
 	case frameDecision:
 		var d recordedDecision

@@ -13,6 +13,7 @@ import (
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/async"
 	"github.com/failshut/failshut/strategy/internal/timers"
 )
 
@@ -85,7 +86,7 @@ func (p *replayer) eventText(e *recordedEvent) string {
 	case e.stop:
 		return "stop: " + string(e.reason)
 	case len(e.arrivals) > 0:
-		return arrivalText(e.arrivals[0].arrival)
+		return arrivalText(e.arrivals[0].Arrival)
 	case e.signal != nil && (m.kind == gotSignals || m.kind == gotNextSignal):
 		var x Signal
 		codeSignal(p.in.BeginReading(e.signal), &x)
@@ -101,14 +102,14 @@ var runtimeTexts = map[messageKind]string{
 	gotArrivals: "results or messages are queued", gotSignals: "signals are queued", gotNextSignal: "signals are queued", gotGoalTimer: "timer of a target or bracket",
 }
 
-func arrivalText(a *arrival) string {
-	switch a.kind {
-	case ofCall:
-		return fmt.Sprintf("result of %s number %d", a.name, a.id)
-	case ofOutside:
-		return fmt.Sprintf("message on %s: %s", a.name, dataText(string(a.data), false))
+func arrivalText(a *async.Arrival) string {
+	switch a.Kind {
+	case async.OfCall:
+		return fmt.Sprintf("result of %s number %d", a.Name, a.ID)
+	case async.OfOutside:
+		return fmt.Sprintf("message on %s: %s", a.Name, dataText(string(a.Data), false))
 	default:
-		return "message to inbox " + a.name
+		return "message to inbox " + a.Name
 	}
 }
 

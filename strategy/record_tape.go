@@ -3,11 +3,9 @@ package strategy
 import (
 	"time"
 
-	"github.com/failshut/failshut/actors"
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/strategy/internal/coding"
-	"github.com/failshut/failshut/strategy/internal/run"
 )
 
 // tape is the recorder or the replayer of a run. The shell codes each value that it reads from
@@ -81,57 +79,6 @@ func codeAnswerKey(c *coding.Coder, k *answerKey) {
 	coding.Text(c, &k.name)
 }
 
-type actorContext = actors.Context[Message]
-
-// host is the actor that the shell runs in. A replay has none, so only the methods declared here
-// work in it.
-type host struct {
-	*actorContext
-	tape tape
-}
-
-// After is actors.Context.After.
-func (h *host) After(key any, d time.Duration, m Message) {
-	if h.tape != nil {
-		h.tape.schedule(key, d, m)
-	}
-	if h.actorContext != nil {
-		h.actorContext.After(key, d, m)
-	}
-}
-
-// Cancel is actors.Context.Cancel.
-func (h *host) Cancel(key any) {
-	if h.actorContext == nil {
-		h.tape.cancel(key)
-	} else {
-		h.actorContext.Cancel(key)
-	}
-}
-
-// tellSelf queues m in the strategy's own mailbox.
-func (h *host) tellSelf(m Message) (err error) {
-	if h.actorContext != nil {
-		err = h.Self().Tell(m)
-	}
-	if err = h.observed("tell", err); err == nil && h.tape != nil {
-		h.tape.schedule(nil, 0, m)
-	}
-	return err
-}
-
-// observed returns err, the result of a call out of the shell, or in a replay the recorded one.
-func (h *host) observed(name string, err error) error {
-	if h.tape == nil {
-		return err
-	}
-	if c := h.tape.answer(answerKey{of: answerError, name: name}); c != nil {
-		c.Error(&err)
-		h.tape.end()
-	}
-	return err
-}
-
 // observedSnapshot is observed for the result of loadSnapshot.
 func (s *shell) observedSnapshot(snapshot []byte, known bool) ([]byte, bool) {
 	if s.tape == nil {
@@ -146,14 +93,6 @@ func (s *shell) observedSnapshot(snapshot []byte, known bool) ([]byte, bool) {
 		snapshot = nil
 	}
 	return snapshot, known
-}
-
-// noteDecision records or compares a decision that is not a request to the order manager, such as a
-// call or an answer. data must be the same whenever the decision is.
-func (h *host) noteDecision(kind, name string, data []byte) {
-	if h.tape != nil {
-		noteOther(h.tape, kind, name, string(data))
-	}
 }
 
 func noteOther(t tape, kind, name, data string) {
@@ -255,15 +194,6 @@ func (s *sharedBook) restore(c *coding.Coder) {
 	} else {
 		s.changes = append(s.changes, b.changes...)
 	}
-}
-
-// Wake implements scheduler.
-func (h *host) Wake(key any, d time.Duration, kind run.Wakeup, payload any) {
-	h.After(key, d, Message{kind: wakeupKinds[kind], payload: payload})
-}
-
-var wakeupKinds = [...]messageKind{
-	run.WakeReview: gotBarTimer, run.WakeTimer: gotTimer, run.WakeGoal: gotGoalTimer, run.WakeRefusals: gotRefusalsDue,
 }
 
 // componentTape is the part of a tape that the components use.

@@ -1,6 +1,7 @@
 package strategy
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -10,6 +11,7 @@ import (
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/internal/util/cyclemap"
 	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/strategy/internal/async"
 	"github.com/failshut/failshut/strategy/internal/bars"
 	"github.com/failshut/failshut/strategy/internal/blotter"
 	"github.com/failshut/failshut/strategy/internal/exec"
@@ -41,7 +43,7 @@ type shell struct {
 	bars    bars.Set
 	timers  timers.Set
 	signals signals
-	async   async
+	async   async.Dispatcher
 	commits commits
 
 	ready     func(evidence string) error
@@ -53,7 +55,7 @@ type shell struct {
 	contexts      [contextRingSize]Context // reused in rotation
 	startedAt     int64                    // monotonic start time
 	awaitsSince   int64                    // when awaitsMarket was first called, or 0
-	labels        profileLabels
+	labels        goroutine.Labels
 	tag           goroutine.Tag // of the goroutines that handlers start
 	seq           uint64        // number of the last order event applied
 	minSeq        uint64        // minimum acceptable State.Seq
@@ -175,7 +177,11 @@ func (s *shell) receive(m *Message) error {
 
 // failedAt adds the kind of message and the time to err.
 func (s *shell) failedAt(kind messageKind, err error) error {
-	return fmt.Errorf("handle %s at %s: %w", s.async.subjectOf(kind), market.StampOf(s.run.Now), err)
+	subject := kind.subject()
+	if kind == gotArrivals || kind == gotNextArrival {
+		subject = cmp.Or(s.async.LatestSubject(), subject)
+	}
+	return fmt.Errorf("handle %s at %s: %w", subject, market.StampOf(s.run.Now), err)
 }
 
 func (s *shell) dispatch(m *Message) error {
@@ -248,13 +254,13 @@ func (s *shell) dispatch(m *Message) error {
 		return s.signals.onNext()
 	case gotArrivals:
 		if s.run.Replaying {
-			return s.async.replayArrivals(s.tape.(*replayer).event.arrivals)
+			return s.async.ReplayArrivals(s.tape.(*replayer).event.arrivals)
 		}
-		return s.async.onArrivals()
+		return s.async.OnArrivals()
 	case gotNextArrival:
-		return s.async.onNextArrival()
+		return s.async.OnNextArrival()
 	case gotCallDue:
-		return s.async.onCallDue(m)
+		return s.async.OnCallDue(m.seq)
 	case gotWarmupOver:
 		return s.releaseHeld()
 	case gotRestored, gotAttach: // already handled
@@ -359,7 +365,7 @@ func (s *shell) begin(state State, snapshot []byte) error {
 	if err != nil {
 		return err
 	}
-	s.async.openPort()
+	s.async.OpenPort()
 	s.applySubscriptions()
 	s.signals.start()
 	evidence := "flat"
@@ -373,7 +379,7 @@ func (s *shell) begin(state State, snapshot []byte) error {
 		return err
 	}
 	s.run.Startup.BeginLoading(s.run.Instant)
-	s.async.startChildren()
+	s.async.StartChildren()
 	s.scheduleSnapshot()
 	return s.admitIfWarm(s.beginWarmup(append(untold, s.waiting...)))
 }
@@ -392,7 +398,7 @@ func (s *shell) Stopping(c *actors.Context[Message], r actors.Reason) error {
 
 func (s *shell) stop(r actors.Reason) error {
 	defer s.reportLeaks()
-	s.async.stop()
+	s.async.Stop()
 	s.stopBars()
 	s.exec.ReportUnreached()
 	if err := s.deliverStop(r); err != nil {

@@ -4,6 +4,7 @@ import (
 	"reflect"
 
 	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/strategy/internal/async"
 	"github.com/failshut/failshut/strategy/internal/bars"
 	"github.com/failshut/failshut/strategy/internal/blotter"
 	"github.com/failshut/failshut/strategy/internal/exec"
@@ -25,7 +26,7 @@ func (s *shell) assemble() {
 	s.bars = bars.New(rs, s.barsConfig(), s)
 	s.timers = timers.New(rs, s.timersConfig(), s.deliverTimer, &s.bars, s.commits.attempt, s.exec)
 	s.commits = newCommits(rs, &s.self, s.user, s, s.why == WhyCrash)
-	s.async = newAsync(rs, &s.cfg, &s.self, s)
+	s.async = async.New(rs, s.asyncConfig(), &s.self, s)
 	s.signals = newSignals(rs, &s.cfg, &s.self, s.on.signal != nil, s.deliverSignal)
 }
 
@@ -109,5 +110,13 @@ func (s *shell) timersConfig() timers.Config {
 	return timers.Config{
 		Horizon: s.cfg.Horizon, WarmupUntil: s.cfg.WarmupUntil,
 		HasOnTimer: s.on.timer != nil, HandlesOrders: s.on.fill != nil || s.on.order != nil,
+	}
+}
+
+func (s *shell) asyncConfig() async.Config {
+	c := &s.cfg
+	return async.Config{
+		Calls: c.Calls, Children: c.Children, Outside: c.Outside, ChildLost: c.Events.ChildLost,
+		CountsLeaks: c.Events.Goroutines != nil,
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/internal/util/commit"
+	"github.com/failshut/failshut/strategy/internal/async"
 	"github.com/failshut/failshut/strategy/internal/run"
 )
 
@@ -177,7 +178,7 @@ func (cs *commits) awaitsCalls() bool {
 		return false
 	}
 	cs.heldAt = cmp.Or(cs.heldAt, cs.run.Instant)
-	return time.Duration(cs.run.Instant-cs.heldAt) < defaultCallTimeout
+	return time.Duration(cs.run.Instant-cs.heldAt) < async.DefaultCallTimeout
 }
 
 // stop makes the commit of a clean stop.

@@ -3,6 +3,7 @@ package strategy
 import (
 	"github.com/failshut/failshut/actors"
 	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/async"
 	"github.com/failshut/failshut/strategy/internal/goroutine"
 	"github.com/failshut/failshut/strategy/internal/orderkey"
 	"github.com/failshut/failshut/strategy/internal/request"
@@ -54,8 +55,8 @@ func (s *shell) Settle() error {
 		return nil
 	}
 	for range request.MaxPerCall {
-		if s.async.hasWarmupCalls() {
-			if err := s.async.refuseWarmupCalls(); err != nil {
+		if s.async.HasWarmupCalls() {
+			if err := s.async.RefuseWarmupCalls(); err != nil {
 				return err
 			}
 		}
@@ -79,13 +80,13 @@ func (s *shell) flush() {
 	if s.signals.hasPending() {
 		s.signals.flush()
 	}
-	if s.async.hasCommits() {
-		s.async.commit()
+	if s.async.HasCommits() {
+		s.async.Commit()
 	}
 }
 
 // Submitting links an order to the trace of the message that caused it.
-func (s *shell) Submitting(order risk.Cause) { s.async.linkOrder(order) }
+func (s *shell) Submitting(order risk.Cause) { s.async.LinkOrder(order) }
 
 func (s *shell) call(call func(c *Context) error) error {
 	if err := s.checkAbandoned(); err != nil {
@@ -95,11 +96,11 @@ func (s *shell) call(call func(c *Context) error) error {
 		s.scheduleSnapshot()
 	}
 	c := s.open()
-	s.async.beginRelay()
-	s.labels.apply()
+	s.async.BeginRelay()
+	s.labels.Apply()
 	defer func() {
-		s.labels.remove()
-		s.async.endRelay()
+		s.labels.Remove()
+		s.async.EndRelay()
 		if len(s.lent) > 0 {
 			s.releaseBooks()
 		}
@@ -168,19 +169,19 @@ func (s *shell) deliverSignal(r orderkey.Root, x Signal) error {
 	return s.handle(r, func(c *Context) error { return s.on.signal.OnSignal(c, x) })
 }
 
-func (s *shell) recordArrival(a *arrival) {
+func (s *shell) RecordArrival(a *async.Arrival) {
 	if s.recorder != nil {
 		s.recorder.arrival(a)
 	}
 }
 
-func (s *shell) deliverArrival(r orderkey.Root, h arrivalHandler, a *arrival) error {
+func (s *shell) DeliverArrival(r orderkey.Root, h async.Handler, a *async.Arrival) error {
 	return s.handle(r, func(c *Context) error { return h(c, a) })
 }
 
-// refuseCall passes an error to the handler of a call, as part of the event that made the call.
-func (s *shell) refuseCall(then arrivalHandler, why error) error {
-	err := s.call(func(c *Context) error { return then(c, &arrival{err: why}) })
+// RefuseCall passes an error to the handler of a call, as part of the event that made the call.
+func (s *shell) RefuseCall(then async.Handler, why error) error {
+	err := s.call(func(c *Context) error { return then(c, &async.Arrival{Err: why}) })
 	if err == nil {
 		s.flush()
 	}

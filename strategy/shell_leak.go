@@ -8,24 +8,6 @@ import (
 	"github.com/failshut/failshut/strategy/internal/goroutine"
 )
 
-// profileLabels are the pprof labels that a goroutine has while it runs a strategy's code. The zero
-// value leaves the goroutine's labels unchanged.
-type profileLabels struct{ set context.Context }
-
-// apply labels the current goroutine.
-func (l profileLabels) apply() {
-	if l.set != nil {
-		pprof.SetGoroutineLabels(l.set)
-	}
-}
-
-// remove removes all labels from the current goroutine.
-func (l profileLabels) remove() {
-	if l.set != nil {
-		pprof.SetGoroutineLabels(context.Background())
-	}
-}
-
 // trackLeaks prepares the labels of an incarnation's handlers, if leaks are reported. The name and
 // the epoch are not enough to count by, because several nodes can share a process.
 func (s *shell) trackLeaks(epoch uint64) {
@@ -34,7 +16,7 @@ func (s *shell) trackLeaks(epoch uint64) {
 	}
 	s.tag = goroutine.NewTag()
 	named := pprof.Labels("strategy", s.cfg.Name, "incarnation", strconv.FormatUint(epoch, 10))
-	s.labels = profileLabels{pprof.WithLabels(pprof.WithLabels(context.Background(), named), s.tag.Labels())}
+	s.labels = goroutine.LabelsOf(pprof.WithLabels(pprof.WithLabels(context.Background(), named), s.tag.Labels()))
 }
 
 // reportLeaks reports how many goroutines an exiting incarnation leaked. It briefly stops the

@@ -27,7 +27,7 @@ func (s *shell) PauseStatus() pause.Status {
 	switch {
 	case s.rand != nil:
 		status.Volatile = pause.Random
-	case s.async.isActive():
+	case s.async.IsActive():
 		status.Volatile = "calls or child actors"
 	}
 	return status

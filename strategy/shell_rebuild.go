@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"reflect"
-	"sync/atomic"
 
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/internal/util/commit"
@@ -130,16 +129,8 @@ func (s *shell) repeatBars(step []feeds.Bar) error {
 
 // muteHandles makes the effects that need no Context ignore a goroutine, or none for the ID 0.
 func (s *shell) muteHandles(id uintptr) {
-	s.async.muteInboxes(id)
+	s.async.MuteInboxes(id)
 	if s.cfg.Meters != nil {
 		s.cfg.Meters.mute(s.cfg.Name, id)
 	}
-}
-
-// callerMark holds the ID of a goroutine whose calls are muted or relayed, or 0.
-type callerMark struct{ id atomic.Uintptr }
-
-func (m *callerMark) matchesCaller() bool {
-	id := m.id.Load()
-	return id != 0 && id == goroutine.ID()
 }

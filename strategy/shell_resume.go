@@ -181,9 +181,9 @@ func (s *shell) saveRequests(changes []commit.Entry) []commit.Entry {
 	return s.timers.Save(s.exec.Save(changes))
 }
 
-func (s *shell) hasBarCalls() bool { return s.async.hasBarCalls() }
+func (s *shell) hasBarCalls() bool { return s.async.HasBarCalls() }
 
-func (s *shell) isLastMissedBar() bool {
+func (s *shell) IsLastMissedBar() bool {
 	return s.bars.IsLastPast(s.run.Date.Builder, s.run.Date.Basket.End)
 }
 

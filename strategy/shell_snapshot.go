@@ -80,8 +80,8 @@ func (s *shell) restore(snapshot []byte) (bool, error) {
 	if snapshot == nil {
 		return false, nil
 	}
-	s.labels.apply()
-	defer s.labels.remove()
+	s.labels.Apply()
+	defer s.labels.Remove()
 	state, err := s.bars.RestoreHistory(snapshot)
 	if err == nil {
 		s.beginCall()
@@ -141,8 +141,8 @@ var errStateTooLarge = errors.New("the strategy's state is too large to save")
 func (s *shell) takeSnapshot() (snapshot []byte, fits bool, err error) {
 	s.beat()
 	began := s.run.Clock()
-	s.labels.apply()
-	defer s.labels.remove()
+	s.labels.Apply()
+	defer s.labels.Remove()
 	snapshot, err = s.user.(SnapshotHandler).Snapshot()
 	switch {
 	case err != nil:

@@ -3,6 +3,8 @@ package strategy
 import (
 	"fmt"
 	"time"
+
+	"github.com/failshut/failshut/strategy/internal/async"
 )
 
 // Signal is a message that one strategy has published for others, on the same node or on other
@@ -62,9 +64,8 @@ func SignalsQueued() Message { return Message{kind: gotSignals} }
 
 // Limits on signals. A strategy that exceeds one exits with an error.
 const (
-	MaxSignalSize  = 4096 // bytes of Signal.Data
-	maxTopicLength = 128
-	maxTopics      = 1024 // that a run of a strategy subscribes to, or one handler call publishes on
+	MaxSignalSize = 4096 // bytes of Signal.Data
+	maxTopics     = 1024 // that a run of a strategy subscribes to, or one handler call publishes on
 )
 
 // SubscribeSignals delivers other strategies' signals on the given topics to OnSignal, from the time
@@ -97,12 +98,8 @@ func (c *Context) Publish(topic, data string) {
 // Validate returns an error unless Topic is 1 to 128 printable ASCII characters other than space,
 // and Data is at most MaxSignalSize bytes long.
 func (s Signal) Validate() error {
-	valid := s.Topic != "" && len(s.Topic) <= maxTopicLength
-	for i := 0; valid && i < len(s.Topic); i++ {
-		valid = s.Topic[i] > ' ' && s.Topic[i] <= '~'
-	}
-	if !valid {
-		return fmt.Errorf("invalid topic %.200q: want 1 to %d printable ASCII characters without spaces", s.Topic, maxTopicLength)
+	if !async.ValidName(s.Topic) {
+		return fmt.Errorf("invalid topic %.200q: want 1 to %d printable ASCII characters without spaces", s.Topic, async.MaxNameLength)
 	}
 	if len(s.Data) > MaxSignalSize {
 		return fmt.Errorf("the signal on topic %q has %d bytes, want at most %d", s.Topic, len(s.Data), MaxSignalSize)

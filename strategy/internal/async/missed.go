@@ -1,4 +1,4 @@
-package strategy
+package async
 
 import "github.com/failshut/failshut/strategy/internal/run"
 
@@ -10,12 +10,12 @@ type missedCause struct {
 }
 
 // missedCause returns the mark for a call by the current handler, or nil.
-func (x *async) missedCause() *missedCause {
+func (x *Dispatcher) missedCause() *missedCause {
 	if x.current != nil {
 		return x.current.missed
 	}
 	kind, at, _ := x.run.EventTime()
-	if x.run.Source != run.SourceMissed || kind != run.BarEvent || !x.shell.isLastMissedBar() {
+	if x.run.Source != run.SourceMissed || kind != run.BarEvent || !x.shell.IsLastMissedBar() {
 		return nil
 	}
 	return &missedCause{at}

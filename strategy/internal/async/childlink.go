@@ -1,4 +1,4 @@
-package strategy
+package async
 
 import (
 	"context"
@@ -18,13 +18,13 @@ import (
 	"github.com/failshut/failshut/supervision"
 )
 
-// child carries a strategy's messages to whichever run of a child is up.
-type child struct {
+// Child carries a strategy's messages to whichever run of a child is up.
+type Child struct {
 	// Constant after OnStart.
 	children.Options
 	group  *childGroup
 	name   string
-	define func(*child) supervision.Child
+	define func(*Child) supervision.Child
 
 	latest     atomic.Pointer[childRun]
 	quietUntil atomic.Int64 // no loss is logged before this instant
@@ -38,11 +38,11 @@ type child struct {
 type letter struct {
 	message any
 	trace   actors.Trace
-	request *childRequest // nil for Tell
+	request *ChildRequest // nil for Tell
 }
 
-// childRequest is the receiving end of a child's reply.
-type childRequest struct {
+// ChildRequest is the receiving end of a child's reply.
+type ChildRequest struct {
 	call *pendingCall // set before the request is sent
 
 	// These implement VirtualDelay, so they change only on a single thread.
@@ -50,8 +50,8 @@ type childRequest struct {
 	held    func()
 }
 
-// reply completes q, or returns actors.ErrLate.
-func (q *childRequest) reply(v any, err error) error {
+// Reply completes q, or returns actors.ErrLate.
+func (q *ChildRequest) Reply(v any, err error) error {
 	switch {
 	case q.call == nil || q.call.done.Load() || q.held != nil || q.call.box.run.Err() != nil:
 		return actors.ErrLate
@@ -64,26 +64,26 @@ func (q *childRequest) reply(v any, err error) error {
 }
 
 // release ends the virtual delay.
-func (q *childRequest) release() {
+func (q *ChildRequest) release() {
 	q.delayed = false
 	if q.held != nil {
 		q.held()
 	}
 }
 
-func (q *childRequest) over() bool { return q != nil && q.call.done.Load() }
+func (q *ChildRequest) over() bool { return q != nil && q.call.done.Load() }
 
-func (ch *child) mailbox() mailbox.Config { return mailbox.One(ch.Capacity, mailbox.Reject) }
+func (ch *Child) mailbox() mailbox.Config { return mailbox.One(ch.Capacity, mailbox.Reject) }
 
 // post sends l, or keeps it until the child is up.
-func (ch *child) post(l *letter) {
+func (ch *Child) post(l *letter) {
 	ch.mu.Lock()
 	defer ch.mu.Unlock()
 	ch.deliver(l)
 }
 
 // deliver is post with ch.mu held.
-func (ch *child) deliver(l *letter) {
+func (ch *Child) deliver(l *letter) {
 	if r := ch.up; r != nil {
 		r.expect(l.request)
 		switch err := r.send(l); {
@@ -93,7 +93,7 @@ func (ch *child) deliver(l *letter) {
 			ch.refuse(l)
 			return
 		}
-		r.take(func(q *childRequest) bool { return q == l.request })
+		r.take(func(q *ChildRequest) bool { return q == l.request })
 		ch.up = nil // the run is ending
 	}
 	if len(ch.waiting) == ch.Capacity {
@@ -107,16 +107,16 @@ func (ch *child) deliver(l *letter) {
 }
 
 // refuse reports that there is no room for l.
-func (ch *child) refuse(l *letter) {
+func (ch *Child) refuse(l *letter) {
 	if l.request != nil {
-		_ = l.request.reply(nil, fmt.Errorf("child %s: %w", ch.name, actors.ErrFull))
+		_ = l.request.Reply(nil, fmt.Errorf("child %s: %w", ch.name, actors.ErrFull))
 		return
 	}
 	ch.lost(1, mailbox.Full.String())
 }
 
 // dropWaiting discards the messages that no run will receive.
-func (ch *child) dropWaiting() {
+func (ch *Child) dropWaiting() {
 	ch.mu.Lock()
 	defer ch.mu.Unlock()
 	if n := len(ch.waiting); n > 0 {
@@ -126,7 +126,7 @@ func (ch *child) dropWaiting() {
 }
 
 // lost counts messages to or from the child that will not be handled, and logs them once a minute.
-func (ch *child) lost(n int, why string) {
+func (ch *Child) lost(n int, why string) {
 	g := ch.group
 	if g.onLost != nil {
 		g.onLost(g.strategy, ch.name, n)
@@ -137,7 +137,7 @@ func (ch *child) lost(n int, why string) {
 	}
 }
 
-func (ch *child) span(parent actors.Trace, name string) (actors.Trace, func(error)) {
+func (ch *Child) span(parent actors.Trace, name string) (actors.Trace, func(error)) {
 	if f := ch.group.host.Span; f != nil {
 		return f(parent, name, ch.name)
 	}
@@ -146,7 +146,7 @@ func (ch *child) span(parent actors.Trace, name string) (actors.Trace, func(erro
 
 // childRun is one run of a child.
 type childRun struct {
-	child  *child
+	child  *Child
 	ctx    context.Context // ends when the run is asked to stop
 	start  *supervision.StartContext
 	send   func(*letter) error
@@ -155,10 +155,10 @@ type childRun struct {
 	ended  sync.Once
 
 	mu    sync.Mutex
-	asked []*childRequest // sent to this run
+	asked []*ChildRequest // sent to this run
 }
 
-func (ch *child) newRun(ctx context.Context, b *supervision.StartContext) *childRun {
+func (ch *Child) newRun(ctx context.Context, b *supervision.StartContext) *childRun {
 	r := &childRun{child: ch, ctx: ctx, start: b}
 	r.begun, _ = actors.NewPipe[struct{}](b.System(), 1) // the capacity is valid
 	ch.latest.Store(r)
@@ -219,16 +219,16 @@ func (r *childRun) disconnect() {
 }
 
 // expect notes that q, which may be nil, is about to be sent to this run.
-func (r *childRun) expect(q *childRequest) {
+func (r *childRun) expect(q *ChildRequest) {
 	if q != nil {
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		r.asked = append(slices.DeleteFunc(r.asked, (*childRequest).over), q)
+		r.asked = append(slices.DeleteFunc(r.asked, (*ChildRequest).over), q)
 	}
 }
 
 // take removes and returns the oldest request that matches, or nil.
-func (r *childRun) take(matches func(*childRequest) bool) *childRequest {
+func (r *childRun) take(matches func(*ChildRequest) bool) *ChildRequest {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	n := slices.IndexFunc(r.asked, matches)
@@ -252,7 +252,7 @@ func (r *childRun) end() {
 		r.asked = nil
 		r.mu.Unlock()
 		for _, q := range asked {
-			_ = q.reply(nil, fmt.Errorf("child %s: %w", r.child.name, ErrChildExited))
+			_ = q.Reply(nil, fmt.Errorf("child %s: %w", r.child.name, ErrChildExited))
 		}
 	})
 }
@@ -270,8 +270,8 @@ func (r *childRun) guard(f func() error) (err error) {
 	handlers, id := &r.child.group.box.childHandlers, goroutine.ID()
 	handlers.Store(id, r)
 	defer handlers.Delete(id)
-	r.child.group.labels.apply()
-	defer r.child.group.labels.remove()
+	r.child.group.labels.Apply()
+	defer r.child.group.labels.Remove()
 	returned := false
 	defer func() {
 		switch {
@@ -295,7 +295,7 @@ func (r *childRun) guard(f func() error) (err error) {
 
 // fromAbandonedChild reports whether the caller is the handler of a child's run that hung or was
 // killed. All runs share their addresses, so only the goroutine tells them apart.
-func (b *inbox) fromAbandonedChild() bool {
+func (b *Inbox) fromAbandonedChild() bool {
 	if b == nil {
 		return false
 	}
@@ -325,7 +325,7 @@ func (r *childRun) handle(t actors.Trace, receive func(actors.Trace) error) erro
 }
 
 // foreign returns the specification of a child that another actor library runs.
-func (ch *child) foreign() supervision.Child {
+func (ch *Child) foreign() supervision.Child {
 	start := ch.Foreign(&ch.group.siblings)
 	return supervision.DefaultChild(ch.name, func(ctx context.Context, b *supervision.StartContext) error {
 		r := ch.newRun(ctx, b)
@@ -348,7 +348,7 @@ func (ch *child) foreign() supervision.Child {
 }
 
 // number returns an ID for q that is unique among the open requests. It is 0 only if q is nil.
-func (q *childRequest) number() uint32 {
+func (q *ChildRequest) number() uint32 {
 	if q == nil {
 		return 0
 	}
@@ -386,16 +386,16 @@ func (r foreignRun) Received(t actors.Trace, id uint32, m any) {
 		return
 	}
 	if id != 0 {
-		q := r.take(func(q *childRequest) bool { return q.number() == id })
+		q := r.take(func(q *ChildRequest) bool { return q.number() == id })
 		err, isError := m.(error)
 		switch {
 		case q == nil: // the request has already ended
 		case m != nil && reflect.TypeOf(m).AssignableTo(q.call.result):
-			_ = q.reply(m, nil)
+			_ = q.Reply(m, nil)
 		case isError:
-			_ = q.reply(nil, err)
+			_ = q.Reply(nil, err)
 		default:
-			_ = q.reply(nil, fmt.Errorf("child %s replied with a %T, want %s", ch.name, m, q.call.result))
+			_ = q.Reply(nil, fmt.Errorf("child %s replied with a %T, want %s", ch.name, m, q.call.result))
 		}
 		return
 	}
@@ -416,8 +416,8 @@ func (r foreignRun) Undelivered(id uint32) {
 	if r.blamed.Load() || r.ctx.Err() != nil {
 		err, why = ErrChildExited, "stopped"
 	}
-	if q := r.take(func(q *childRequest) bool { return q.number() == id }); q != nil {
-		_ = q.reply(nil, fmt.Errorf("child %s: %w", r.child.name, err))
+	if q := r.take(func(q *ChildRequest) bool { return q.number() == id }); q != nil {
+		_ = q.Reply(nil, fmt.Errorf("child %s: %w", r.child.name, err))
 		return
 	}
 	r.child.lost(1, why)

@@ -1,4 +1,4 @@
-package strategy
+package async
 
 import (
 	"time"
@@ -10,20 +10,20 @@ import (
 // relay dates the messages that a handler sends to the strategy's own inboxes, so that passing an old
 // event on does not make it new. Only the goroutine of that handler uses the other fields.
 type relay struct {
-	handler callerMark
+	handler goroutine.Mark
 	at      int64         // monotonic time of a late event, or 0
 	delay   time.Duration // see LateDelay
 	warmup  bool
 }
 
-// beginRelay precedes a handler call.
-func (x *async) beginRelay() {
+// BeginRelay precedes a handler call.
+func (x *Dispatcher) BeginRelay() {
 	if x.box != nil && x.run.BoundsLateEntries() {
 		x.markRelay(&x.box.relay)
 	}
 }
 
-func (x *async) markRelay(r *relay) {
+func (x *Dispatcher) markRelay(r *relay) {
 	at, late := x.run.LateEventInstant()
 	warmup := x.run.Warming() && x.run.Source != run.SourceMissed && !x.run.Startup.InOnStart()
 	delay := x.run.LateDelay()
@@ -33,19 +33,19 @@ func (x *async) markRelay(r *relay) {
 	r.at = at
 	r.delay = delay
 	r.warmup = warmup
-	r.handler.id.Store(goroutine.ID())
+	r.handler.Set(goroutine.ID())
 }
 
-// endRelay follows the call, after which a shared goroutine may run other actors.
-func (x *async) endRelay() {
+// EndRelay follows the call, after which a shared goroutine may run other actors.
+func (x *Dispatcher) EndRelay() {
 	if x.box != nil {
-		x.box.relay.handler.id.Store(0)
+		x.box.relay.handler.Set(0)
 	}
 }
 
 // date applies the relay to a message that the calling goroutine sends.
-func (r *relay) date(a *arrival) {
-	if r.handler.matchesCaller() {
+func (r *relay) date(a *Arrival) {
+	if r.handler.MatchesCaller() {
 		a.at = r.at
 		a.delay = r.delay
 		a.warmup = r.warmup

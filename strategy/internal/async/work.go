@@ -1,4 +1,4 @@
-package strategy
+package async
 
 import (
 	"context"
@@ -17,16 +17,20 @@ import (
 	"github.com/failshut/failshut/internal/util/calls"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/resilience"
+	"github.com/failshut/failshut/strategy/internal/goroutine"
 )
 
 // workFunc is the work of a Call, with the type of its result erased.
 type workFunc func(context.Context) (any, error)
 
-// callWork is Call without its type parameter.
-func (x *async) callWork(result reflect.Type, work workFunc, then arrivalHandler, opts []CallOption) {
+// CallWork is Call without its type parameter.
+func (x *Dispatcher) CallWork(result reflect.Type, work workFunc, then Handler, configure func(*CallSettings)) {
 	_, file, line, _ := runtime.Caller(2) // of Call; unlike a program counter, it does not depend on inlining
-	opts = append([]CallOption{func(o *callOptions) { o.site = callSite{file, line, result} }}, opts...)
-	x.newCall("Call", defaultCallName, result, then, opts, func(p *pendingCall) {
+	withSite := func(o *CallSettings) {
+		o.site = callSite{file, line, result}
+		configure(o)
+	}
+	x.newCall("Call", defaultCallName, result, then, withSite, func(p *pendingCall) {
 		if p.sys.Deterministic() {
 			x.simulateWork(p, work)
 		} else {
@@ -36,21 +40,21 @@ func (x *async) callWork(result reflect.Type, work workFunc, then arrivalHandler
 }
 
 // joinGroup adds p to its group's queue, which keeps the results in order.
-func (x *async) joinGroup(p *pendingCall) {
+func (x *Dispatcher) joinGroup(p *pendingCall) {
 	g := x.groups[p.name]
 	g.queue = append(g.queue, p)
 	x.working++
 }
 
 // startWork runs work in real time.
-func (x *async) startWork(p *pendingCall, work workFunc) {
+func (x *Dispatcher) startWork(p *pendingCall, work workFunc) {
 	running := x.callHost().Running
 	if x.working == maxCallsInFlight || !running.Acquire(maxCallsInFlight) {
 		p.finish(nil, ErrTooManyCalls)
 		return
 	}
 	x.joinGroup(p)
-	if p.guard != nil {
+	if p.Guard != nil {
 		work = guarded(x.groups[p.name].guard, work)
 	}
 	ctx, cancel := p.context()
@@ -67,7 +71,7 @@ func (x *async) startWork(p *pendingCall, work workFunc) {
 // context returns the context of p's work, which ends at its deadline in real time, or with the
 // run.
 func (p *pendingCall) context() (context.Context, context.CancelFunc) {
-	return context.WithTimeout(actors.WithTrace(p.box.run, p.trace), p.timeout)
+	return context.WithTimeout(actors.WithTrace(p.box.run, p.trace), p.Timeout)
 }
 
 func guarded(g *resilience.Guard, work workFunc) workFunc {
@@ -79,17 +83,17 @@ func guarded(g *resilience.Guard, work workFunc) workFunc {
 //
 // A deterministic run that does not report leaks keeps the labels of its caller, by which
 // strategytest finds the run's goroutines. A replay runs neither calls nor children.
-func (x *async) backgroundLabels() profileLabels {
-	if x.run.Replaying || x.cfg.Events.Goroutines == nil && x.self.System().Deterministic() {
-		return profileLabels{}
+func (x *Dispatcher) backgroundLabels() goroutine.Labels {
+	if x.run.Replaying || !x.cfg.CountsLeaks && x.run.System.Deterministic() {
+		return goroutine.Labels{}
 	}
-	return profileLabels{pprof.WithLabels(context.Background(), pprof.Labels("strategy", x.run.Config.Name))}
+	return goroutine.LabelsOf(pprof.WithLabels(context.Background(), pprof.Labels("strategy", x.run.Config.Name)))
 }
 
 // spawnWork runs work on a new goroutine and calls done, however work ends.
-func spawnWork(ctx context.Context, log *slog.Logger, labels profileLabels, name string, work workFunc, done func(calls.Result)) {
+func spawnWork(ctx context.Context, log *slog.Logger, labels goroutine.Labels, name string, work workFunc, done func(calls.Result)) {
 	go func() {
-		labels.apply()
+		labels.Apply()
 		var r calls.Result
 		returned := false
 		defer func() {
@@ -110,7 +114,7 @@ func spawnWork(ctx context.Context, log *slog.Logger, labels profileLabels, name
 
 // simulateWork obtains the result of p while the virtual clock stands still, and schedules its
 // arrival.
-func (x *async) simulateWork(p *pendingCall, work workFunc) {
+func (x *Dispatcher) simulateWork(p *pendingCall, work workFunc) {
 	host := x.callHost()
 	obtain := sync.OnceValues(func() (calls.Result, error) { return x.awaitWork(p, work) })
 	if x.working == maxCallsInFlight {
@@ -118,7 +122,7 @@ func (x *async) simulateWork(p *pendingCall, work workFunc) {
 	} else {
 		x.joinGroup(p)
 	}
-	due := min(p.delay, p.timeout)
+	due := min(p.delay, p.Timeout)
 	if !host.Deferred {
 		if _, err := obtain(); err != nil {
 			if due = 0; host.Abort != nil {
@@ -130,14 +134,14 @@ func (x *async) simulateWork(p *pendingCall, work workFunc) {
 }
 
 // scheduleResult gives p the result of obtain at the virtual time due after its start.
-func (x *async) scheduleResult(p *pendingCall, due time.Duration, obtain func() (calls.Result, error)) {
+func (x *Dispatcher) scheduleResult(p *pendingCall, due time.Duration, obtain func() (calls.Result, error)) {
 	x.scheduleCall(p, due)
 	p.resume = func() error {
 		r, err := obtain()
 		switch {
 		case err != nil:
-		case p.delay > p.timeout || r.Err == errScriptedTimeout: //nolint:errorlint // never wrapped
-			x.scheduleCall(p, p.timeout)
+		case p.delay > p.Timeout || r.Err == errScriptedTimeout: //nolint:errorlint // never wrapped
+			x.scheduleCall(p, p.Timeout)
 		default:
 			p.finish(r.Value, r.Err)
 		}
@@ -149,7 +153,7 @@ func (x *async) scheduleResult(p *pendingCall, due time.Duration, obtain func() 
 var errScriptedTimeout = errors.New("scripted timeout")
 
 // scriptedResult takes the next result that a test has scripted for p, if there is one.
-func (x *async) scriptedResult(p *pendingCall) (r calls.Result, scripted bool, err error) {
+func (x *Dispatcher) scriptedResult(p *pendingCall) (r calls.Result, scripted bool, err error) {
 	if script := x.callHost().Script; script != nil {
 		r, scripted = script(p.name)
 	}
@@ -164,11 +168,11 @@ func (x *async) scriptedResult(p *pendingCall) (r calls.Result, scripted bool, e
 
 // awaitWork returns the scripted result of p, or else waits for work. An error means that the run
 // cannot continue.
-func (x *async) awaitWork(p *pendingCall, work workFunc) (calls.Result, error) {
+func (x *Dispatcher) awaitWork(p *pendingCall, work workFunc) (calls.Result, error) {
 	if r, scripted, err := x.scriptedResult(p); scripted {
 		return r, err
 	}
-	if p.guard != nil {
+	if p.Guard != nil {
 		work = x.groups[p.name].simulateGuard(resilience.Instant(x.run.Clock()), work)
 	}
 	ctx, cancel := p.context()
@@ -182,7 +186,7 @@ func (x *async) awaitWork(p *pendingCall, work workFunc) (calls.Result, error) {
 	}
 	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
 		return r, fmt.Errorf("the call %q took more than its timeout of %v in real time, so the result would depend on this machine; "+
-			"check its server or raise strategy.Timeout", p.name, p.timeout)
+			"check its server or raise strategy.Timeout", p.name, p.Timeout)
 	}
 	return r, nil
 }
