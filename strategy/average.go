@@ -7,6 +7,7 @@ import (
 	"math/bits"
 
 	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/strategy/internal/userstate"
 )
 
 // Average is an exponential moving average of prices. It uses integer arithmetic, so results are
@@ -64,7 +65,7 @@ func (a Average) MarshalJSON() ([]byte, error) { return json.Marshal(averageStat
 // UnmarshalJSON restores the state that MarshalJSON returned. On error, a is unchanged.
 func (a *Average) UnmarshalJSON(data []byte) error {
 	var s averageState
-	if err := decodeWhole(data, &s); err != nil {
+	if err := userstate.DecodeWhole(data, &s); err != nil {
 		return fmt.Errorf("restore strategy.Average: %w", err)
 	}
 	if s.Value == nil || s.Seen == nil || *s.Seen < 0 || *s.Seen == 0 && *s.Value != 0 {

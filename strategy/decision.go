@@ -7,6 +7,7 @@ import (
 
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy/internal/orderkey"
+	"github.com/failshut/failshut/strategy/internal/userstate"
 )
 
 // Decision is the idempotency key of an order request. It is derived from the event being handled
@@ -55,7 +56,7 @@ func (d *Decision) UnmarshalJSON(data []byte) error {
 		return nil
 	}
 	var text string
-	if json.Unmarshal(data, &text) != nil && decodeWhole(data, &struct{}{}) != nil {
+	if json.Unmarshal(data, &text) != nil && userstate.DecodeWhole(data, &struct{}{}) != nil {
 		return fmt.Errorf("parse strategy.Decision %.80q: want a string", data)
 	}
 	return d.UnmarshalText([]byte(text))

@@ -215,7 +215,7 @@ func (c *paramCheck) fields(t reflect.Type, name, field string) {
 	for f := range t.Fields() {
 		at := join(field, f.Name)
 		switch {
-		case isSaved(f.Type):
+		case userTypes.IsSaved(f.Type):
 			if !c.restores {
 				c.errs = append(c.errs, fmt.Errorf("strategy %q: %s would not be saved; embed one strategy.Saved, without a field name", c.def, at))
 			}
@@ -299,4 +299,13 @@ func sharedMap(a, b reflect.Value, at string) string {
 	default:
 	}
 	return ""
+}
+
+// Want returns nil if ok is true, and a formatted error otherwise. It is a helper for writing
+// Validate methods.
+func Want(ok bool, format string, args ...any) error {
+	if ok {
+		return nil
+	}
+	return fmt.Errorf(format, args...)
 }

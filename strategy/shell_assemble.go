@@ -1,8 +1,6 @@
 package strategy
 
 import (
-	"reflect"
-
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/strategy/internal/async"
 	"github.com/failshut/failshut/strategy/internal/bars"
@@ -94,7 +92,7 @@ func (s *shell) barsConfig() bars.Config {
 		Interval: c.BarInterval, MidBars: c.MidBars, Warmup: c.Warmup, WarmupUntil: c.WarmupUntil, Actions: c.Actions,
 		Backfill: c.Backfill, Wants: c.Interest.Wants, LacksBars: c.Events.LacksBars,
 		HasOnBar: s.on.bar != nil, HasOnBars: s.on.bars != nil,
-		Indicators: &userIndicators{user: reflect.ValueOf(s.user)},
+		Indicators: userTypes.IndicatorsOf(s.user),
 	}
 	for _, long := range c.LongWarmup {
 		cfg.LongWarmup = append(cfg.LongWarmup, bars.LongBars(long))

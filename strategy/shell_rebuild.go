@@ -11,6 +11,7 @@ import (
 	"github.com/failshut/failshut/strategy/internal/goroutine"
 	"github.com/failshut/failshut/strategy/internal/run"
 	"github.com/failshut/failshut/strategy/internal/timers"
+	"github.com/failshut/failshut/strategy/internal/userstate"
 )
 
 // This file rebuilds the plain fields of a strategy whose Saved state was restored, such as its indicators.
@@ -28,7 +29,7 @@ var errRebuildChangedState = errors.New("the replay of past bars has changed the
 func (s *shell) planRebuild() {
 	_, saved := s.user.(embedsSaved)
 	switch {
-	case !saved || !warmsBesideSaved(&s.run) || !s.bars.Wanted() || declaresRestore(reflect.TypeOf(s.user).Elem()):
+	case !saved || !warmsBesideSaved(&s.run) || !s.bars.Wanted() || userTypes.DeclaresRestore(reflect.TypeOf(s.user).Elem()):
 	case s.failedRebuilds() >= maxFailedRebuilds:
 		s.run.Startup.SetRebuild(run.RebuildFailed)
 		s.run.Log.Warn("past bars are not replayed, because that has crashed the strategy; fields outside State start empty",
@@ -93,7 +94,7 @@ func (s *shell) rebuild() error {
 }
 
 // repeatHandled calls the handlers, and then puts State back. It does so after a panic too, for OnStop.
-func (s *shell) repeatHandled(sessions []timers.SessionTimer, undo undo) error {
+func (s *shell) repeatHandled(sessions []timers.SessionTimer, undo userstate.Undo) error {
 	s.flush()
 	defer s.exec.ReplaceEvents(s.exec.TakeEvents()) // those about real orders wait for the real State
 	defer s.run.Startup.ReplayAt(s.run.Startup.ReplayTime())

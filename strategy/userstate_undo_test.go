@@ -146,7 +146,7 @@ func TestDeclaresRestore(t *testing.T) {
 		{&valueRestore{}, true},
 		{&struct{ pointerRestore[int] }{}, true},
 	} {
-		if got := declaresRestore(reflect.TypeOf(c.user).Elem()); got != c.want {
+		if got := userTypes.DeclaresRestore(reflect.TypeOf(c.user).Elem()); got != c.want {
 			t.Errorf("%T: got %t, want %t", c.user, got, c.want)
 		}
 	}

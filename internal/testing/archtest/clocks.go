@@ -28,7 +28,7 @@ var goroutineExceptions = map[string]string{
 	"internal/ops/drill/child.go":          "a drill's node must exit when its input closes, even if it is stuck",
 	"internal/telemetry/tracing/export.go": "trace export outlives the supervision tree and must never restart it",
 	"venues/venuetest/rig.go":              "the mock's server runs until its case ends",
-	"strategy/async_work.go":               "a call's work blocks and may ignore its context; the number in flight is bounded",
+	"strategy/internal/async/work.go":      "a call's work blocks and may ignore its context; the number in flight is bounded",
 	"strategy/strategytest/ahead.go":       "test runs execute in parallel and finish before the test does",
 	"internal/node/hosting/recording.go":   "a write of the strategies' recordings can hang, and must not fail a shutdown",
 	"internal/node/journal_history.go":     "a write of the trade history can hang, and must not delay the journal's child",

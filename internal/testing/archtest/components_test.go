@@ -22,7 +22,6 @@ var components = []archtest.Component{
 	{Package: "internal/node", Type: "succession", Prefix: "succession", Owner: "Node"},
 	{Package: "internal/node/hosting", Type: "exitPolicy", Prefix: "exitpolicy", Owner: "hostedStrategy"},
 	{Package: "internal/node/hosting", Type: "runTracker", Prefix: "runstatus", Owner: "hostedStrategy"},
-	{Package: "strategy", Type: "async", Prefix: "async", Owner: "shell"},
 	{Package: "strategy", Type: "commits", Prefix: "shell_commits", Owner: "shell"},
 	{Package: "strategy", Type: "signals", Prefix: "shell_signals", Owner: "shell"},
 	{Package: "strategy/internal/exec", Type: "cashBudget", Prefix: "budget", Owner: "Executor"},

@@ -13,10 +13,10 @@ const runtimeDir = "strategy/internal/"
 // runtimeLayers lists those packages from the bottom up. A package may import only lower layers, so
 // target, bracket and opening cannot import each other.
 var runtimeLayers = [][]string{
-	{"codec", "coding", "goroutine", "orderkey", "signed"},
+	{"codec", "coding", "goroutine", "orderkey", "signed", "userstate"},
 	{"blotter"},
 	{"run"},
-	{"bars", "request"},
+	{"async", "bars", "request"},
 	{"timers", "pair"},
 	{"target", "bracket", "opening"},
 	{"exec"},

@@ -1,4 +1,4 @@
-package strategy
+package userstate
 
 import (
 	"bytes"
@@ -13,45 +13,43 @@ import (
 
 // This file undoes the changes that the replay of handled bars makes to Saved.State.
 
-// undo gives a value the contents that it had at a checkpoint, and may be called repeatedly. It works
+// Undo gives a value the contents that it had at a checkpoint, and may be called repeatedly. It works
 // in place, so the pointers that a strategy holds into its State stay valid. Fields tagged `json:"-"`
 // are left alone, like plain fields.
 //
 // With retune, an indicator whose period has changed since the checkpoint gets its changed contents
 // instead, because the next Add would empty the old ones.
-type undo func(retune bool)
+type Undo func(retune bool)
 
-func (s *Saved[T]) checkpoint() undo { return checkpoint(reflect.ValueOf(&s.State).Elem()) }
-
-// checkpoint returns the undo for v, which must be addressable and free of cycles.
-func checkpoint(v reflect.Value) undo {
-	var parts []undo
+// Checkpoint returns the undo for v, which must be addressable and free of cycles.
+func (in *inspector) Checkpoint(v reflect.Value) Undo {
+	var parts []Undo
 	switch t := v.Type(); {
-	case isPer(t):
-		per := v.Addr().Interface().(anyPer)
-		restoreKeys := per.checkpointKeys()
+	case in.isPer(t):
+		per := in.asPer(v.Addr().Interface())
+		restoreKeys := per.CheckpointKeys()
 		parts = append(parts, func(bool) { restoreKeys() })
-		per.each(func(_ market.Instrument, element reflect.Value) { parts = append(parts, checkpoint(element)) })
-	case encodesItself(t) && !embedsPer(t):
+		per.Each(func(_ market.Instrument, element reflect.Value) { parts = append(parts, in.Checkpoint(element)) })
+	case encodesItself(t) && !in.embedsPer(t):
 		return checkpointEncoded(v)
 	case t.Kind() == reflect.Struct:
 		for f, field := range v.Fields() {
 			if !omitted(f) {
-				parts = append(parts, checkpoint(exposed(field)))
+				parts = append(parts, in.Checkpoint(exposed(field)))
 			}
 		}
 	case t.Kind() == reflect.Map:
-		return checkpointMap(v)
+		return in.checkpointMap(v)
 	default:
 		was := shallowCopy(v)
 		parts = append(parts, func(bool) { v.Set(was) })
 		if t.Kind() == reflect.Pointer && !v.IsNil() {
-			parts = append(parts, checkpoint(v.Elem()))
+			parts = append(parts, in.Checkpoint(v.Elem()))
 		}
 	}
 	if v.Kind() == reflect.Slice || v.Kind() == reflect.Array {
 		for n := range v.Len() {
-			parts = append(parts, checkpoint(v.Index(n)))
+			parts = append(parts, in.Checkpoint(v.Index(n)))
 		}
 	}
 	return func(retune bool) {
@@ -62,14 +60,14 @@ func checkpoint(v reflect.Value) undo {
 }
 
 // checkpointMap works on copies of the elements, which a map does not allow to change in place.
-func checkpointMap(v reflect.Value) undo {
+func (in *inspector) checkpointMap(v reflect.Value) Undo {
 	was := shallowCopy(v)
-	var parts []undo
+	var parts []Undo
 	var keys, elements []reflect.Value
 	for key, element := range v.Seq2() {
 		keys = append(keys, key)
 		elements = append(elements, shallowCopy(element))
-		parts = append(parts, checkpoint(elements[len(elements)-1]))
+		parts = append(parts, in.Checkpoint(elements[len(elements)-1]))
 	}
 	return func(retune bool) {
 		for n, key := range keys {
@@ -87,7 +85,7 @@ func checkpointMap(v reflect.Value) undo {
 }
 
 // checkpointEncoded copies a value that has its own encoding, such as an indicator, through JSON.
-func checkpointEncoded(v reflect.Value) undo {
+func checkpointEncoded(v reflect.Value) Undo {
 	was := shallowCopy(v)
 	data, err := json.Marshal(v.Addr().Interface())
 	if deep := reflect.New(v.Type()); err == nil && !v.IsZero() && json.Unmarshal(data, deep.Interface()) == nil {
@@ -120,34 +118,19 @@ func exposed(v reflect.Value) reflect.Value {
 	return reflect.NewAt(v.Type(), v.Addr().UnsafePointer()).Elem()
 }
 
-// anyPer is a Per of any type.
-type anyPer interface {
-	element() reflect.Type
-	each(visit func(market.Instrument, reflect.Value))
-	checkpointKeys() (restore func())
-}
-
-func (p *Per[T]) each(visit func(market.Instrument, reflect.Value)) {
-	for i, v := range p.of.All() {
-		visit(i, reflect.ValueOf(v).Elem())
-	}
-}
-
-func (p *Per[T]) checkpointKeys() (restore func()) { return p.of.Checkpoint() }
-
 // isPer reports whether t is an instance of Per, and not a struct that embeds one.
-func isPer(t reflect.Type) bool {
-	return t.PkgPath() == reflect.TypeFor[Def]().PkgPath() && strings.HasPrefix(t.Name(), "Per[")
+func (in *inspector) isPer(t reflect.Type) bool {
+	return t.PkgPath() == in.apiPath && strings.HasPrefix(t.Name(), "Per[")
 }
 
-func embedsPer(t reflect.Type) bool {
-	return reflect.PointerTo(t).Implements(reflect.TypeFor[anyPer]())
+func (in *inspector) embedsPer(t reflect.Type) bool {
+	return in.asPer(reflect.New(t).Interface()) != nil
 }
 
-// declaresRestore reports whether t, or a type that it embeds, has a Restore other than that of Saved.
+// DeclaresRestore reports whether t, or a type that it embeds, has a Restore other than that of Saved.
 // Reflection cannot tell a promoted method from a declared one, except by its source file.
-func declaresRestore(t reflect.Type) bool {
-	if isSaved(t) {
+func (in *inspector) DeclaresRestore(t reflect.Type) bool {
+	if in.IsSaved(t) {
 		return false
 	}
 	for _, receiver := range []reflect.Type{t, reflect.PointerTo(t)} {
@@ -160,7 +143,7 @@ func declaresRestore(t reflect.Type) bool {
 	}
 	if t.Kind() == reflect.Struct {
 		for f := range t.Fields() {
-			if f.Anonymous && declaresRestore(f.Type) {
+			if f.Anonymous && in.DeclaresRestore(f.Type) {
 				return true
 			}
 		}

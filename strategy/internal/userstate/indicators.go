@@ -1,4 +1,4 @@
-package strategy
+package userstate
 
 import (
 	"reflect"
@@ -18,16 +18,17 @@ type foundIndicator struct {
 }
 
 // indicatorFinder visits indicators. It avoids what another goroutine may be changing: interfaces, structs
-// with a lock, and the other structs that fields point to. The zero value is ready to use.
+// with a lock, and the other structs that fields point to.
 type indicatorFinder struct {
+	in    *inspector
 	holds map[reflect.Type]bool
 }
 
 // maxNesting ends the search in a cycle of pointers.
 const maxNesting = 12
 
-func isIndicator(t reflect.Type) bool {
-	return t.Kind() == reflect.Struct && t.PkgPath() == reflect.TypeFor[Def]().PkgPath()+"/indicator" &&
+func (in *inspector) isIndicator(t reflect.Type) bool {
+	return t.Kind() == reflect.Struct && t.PkgPath() == in.apiPath+"/indicator" &&
 		reflect.PointerTo(t).Implements(reflect.TypeFor[interface{ Ready() bool }]())
 }
 
@@ -42,10 +43,10 @@ func (f *indicatorFinder) mayHold(t reflect.Type) bool {
 	}
 	f.holds[t] = false // for a recursive type
 	switch kind := t.Kind(); {
-	case isIndicator(t):
+	case f.in.isIndicator(t):
 		holds = true
-	case isPer(t):
-		holds = f.mayHold(reflect.New(t).Interface().(anyPer).element())
+	case f.in.isPer(t):
+		holds = f.mayHold(f.in.asPer(reflect.New(t).Interface()).Element())
 	case kind == reflect.Pointer, kind == reflect.Slice, kind == reflect.Array, kind == reflect.Map:
 		holds = f.mayHold(t.Elem())
 	case kind == reflect.Struct:
@@ -62,7 +63,7 @@ func (f *indicatorFinder) mayHold(t reflect.Type) bool {
 
 // searches reports whether the search enters a field of type t.
 func (f *indicatorFinder) searches(t reflect.Type) bool {
-	return (t.Kind() != reflect.Pointer || isIndicator(t.Elem())) && f.mayHold(t)
+	return (t.Kind() != reflect.Pointer || f.in.isIndicator(t.Elem())) && f.mayHold(t)
 }
 
 // find calls visit for each indicator in the addressable v, in no particular order.
@@ -71,11 +72,11 @@ func (f *indicatorFinder) find(v reflect.Value, at foundIndicator, depth int, vi
 		return
 	}
 	switch t := v.Type(); {
-	case isIndicator(t):
+	case f.in.isIndicator(t):
 		at.Fill = lookbackOf(v)
 		visit(at)
-	case isPer(t):
-		v.Addr().Interface().(anyPer).each(func(i market.Instrument, element reflect.Value) {
+	case f.in.isPer(t):
+		f.in.asPer(v.Addr().Interface()).Each(func(i market.Instrument, element reflect.Value) {
 			at.instrument = i
 			f.find(element, at, depth+1, visit)
 		})
@@ -102,14 +103,21 @@ func (f *indicatorFinder) find(v reflect.Value, at foundIndicator, depth int, vi
 	}
 }
 
-// userIndicators implements bars.Indicators for a strategy's struct.
-type userIndicators struct {
+// Indicators are the indicators in a strategy's struct.
+type Indicators struct {
 	user   reflect.Value
 	finder indicatorFinder
 }
 
-func (u *userIndicators) Visit(f func(fill lookback.Fill, field string, of market.Instrument)) {
+// IndicatorsOf returns those of user, which is a pointer to the struct.
+func (in *inspector) IndicatorsOf(user any) *Indicators {
+	return &Indicators{user: reflect.ValueOf(user), finder: indicatorFinder{in: in}}
+}
+
+// Visit calls f for each indicator, with the name of its field, and its instrument if it has one.
+func (u *Indicators) Visit(f func(fill lookback.Fill, field string, of market.Instrument)) {
 	u.finder.find(u.user, foundIndicator{}, 0, func(i foundIndicator) { f(i.Fill, i.field, i.instrument) })
 }
 
-func (u *userIndicators) MayExist() bool { return u.finder.mayHold(u.user.Type()) }
+// MayExist reports whether the struct has a place for an indicator.
+func (u *Indicators) MayExist() bool { return u.finder.mayHold(u.user.Type()) }

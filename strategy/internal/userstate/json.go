@@ -1,0 +1,98 @@
+package userstate
+
+import (
+	"bytes"
+	"encoding"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+)
+
+// DecodeWhole decodes one JSON value into v. It fails if data has a field that v lacks, or lacks one
+// that v would write.
+func DecodeWhole(data []byte, v any) error {
+	d := json.NewDecoder(bytes.NewReader(data))
+	d.DisallowUnknownFields()
+	if err := d.Decode(v); err != nil {
+		return err
+	}
+	again, err := json.Marshal(v)
+	if err != nil {
+		return err
+	}
+	var given, written any
+	if err := errors.Join(json.Unmarshal(data, &given), json.Unmarshal(again, &written)); err != nil {
+		return err
+	}
+	if path, missing := missingValue(given, written); missing {
+		return fmt.Errorf("value%s is missing or null", path)
+	}
+	return nil
+}
+
+// missingValue returns the path of the first value of written that given lacks.
+func missingValue(given, written any) (path string, missing bool) {
+	if given == nil {
+		return "", written != nil
+	}
+	switch written := written.(type) {
+	case map[string]any:
+		fields, _ := given.(map[string]any)
+		for _, key := range slices.Sorted(maps.Keys(written)) {
+			if path, missing := missingValue(fields[key], written[key]); missing {
+				return "." + key + path, true
+			}
+		}
+	case []any:
+		elements, _ := given.([]any)
+		elements = append(elements, make([]any, max(0, len(written)-len(elements)))...)
+		for i, element := range written {
+			if path, missing := missingValue(elements[i], element); missing {
+				return fmt.Sprintf("[%d]%s", i, path), true
+			}
+		}
+	}
+	return "", false
+}
+
+// unsavedField returns the name of a field within t that encoding/json would skip, or "".
+func unsavedField(t reflect.Type, seen map[reflect.Type]bool) string {
+	if seen[t] || encodesItself(t) {
+		return ""
+	}
+	seen[t] = true
+	switch t.Kind() {
+	case reflect.Pointer, reflect.Slice, reflect.Array, reflect.Map:
+		return unsavedField(t.Elem(), seen)
+	case reflect.Struct:
+		for f := range t.Fields() {
+			if omitted(f) {
+				continue
+			}
+			if hidden(f) {
+				return f.Name
+			}
+			if inner := unsavedField(f.Type, seen); inner != "" {
+				return f.Name + "." + inner
+			}
+		}
+	default:
+	}
+	return ""
+}
+
+func encodesItself(t reflect.Type) bool {
+	methods := reflect.PointerTo(t)
+	return methods.Implements(reflect.TypeFor[json.Marshaler]()) || methods.Implements(reflect.TypeFor[encoding.TextMarshaler]())
+}
+
+// omitted reports whether the author has excluded f from JSON.
+func omitted(f reflect.StructField) bool { return f.Tag.Get("json") == "-" || f.Name == "_" }
+
+// hidden reports whether encoding/json cannot access f.
+func hidden(f reflect.StructField) bool {
+	return !f.IsExported() && (!f.Anonymous || f.Type.Kind() != reflect.Struct)
+}
