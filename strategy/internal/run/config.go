@@ -10,19 +10,19 @@ import (
 	"github.com/failshut/failshut/risk"
 )
 
-// Config holds the settings and the connections that several components need. strategy.Config documents
-// the fields of the same names.
+// Config holds the settings and the connections that several components need. strategy.Config
+// documents the fields of the same names.
 type Config struct {
 	Name         string
-	Incarnation  uint32
+	Incarnation  uint32 // increases with each process start
 	Contracts    []market.Contract
-	Removed      int
+	Removed      int // how many of the last Contracts are no longer configured
 	Calendars    map[market.Instrument]*calendar.Calendar
 	StandIn      bool
 	NoContinuity bool
-	Unpriced     bool
+	Unpriced     bool       // a backtest on history files
 	Backfills    bool       // past bars can be loaded from the venue
-	Commits      commit.Log // may be nil
+	Commits      commit.Log // nil if the run makes no commits
 
 	// Market data and trading modes.
 	Quotes      quoteSource
@@ -41,7 +41,8 @@ type Config struct {
 	Currencies     risk.Currencies
 }
 
-// quoteSource has the latest quotes. If it is a DelayedWorld too, entries are bounded by the feed's delay.
+// quoteSource has the latest quotes. If it also implements DelayedWorld, the delay of the feed
+// counts towards the age of an event.
 type quoteSource interface {
 	Quote(i market.Instrument) (feeds.Quote, bool)
 }

@@ -2,18 +2,20 @@ package run
 
 import (
 	"github.com/failshut/failshut/risk"
-	"github.com/failshut/failshut/strategy/internal/blotter"
 	"github.com/failshut/failshut/strategy/internal/orderkey"
 )
 
-// This file describes the event that is being handled. Components change it only through these methods.
+// This file describes the event that is being handled: its source, its origin and the keys of its
+// orders. eventtime.go has its time.
 
-// Source is where the current event comes from. Every source but SourceLive suppresses orders.
+// Source is where the current event comes from. Only the orders of SourceLive are sent as they are
+// requested. The exits of SourceMissed are carried out after the catch-up.
 type Source uint8
 
+// The sources of an event. Replayed depends on their order.
 const (
 	SourceLive       Source = iota
-	SourcePast              // outside the replay, but from before Config.WarmupUntil or the start
+	SourcePast              // outside the replay, but from before WarmupUntil or the start
 	SourcePastSignal        // a retained or warm-up signal, which cannot cancel either
 	SourceWarmup            // replayed data
 	SourceMissed            // replayed data that was due while the strategy was down
@@ -33,16 +35,19 @@ func (from Source) OrPast(past bool) Source {
 // Origin is the kind of handler that is running, as far as it matters to a target.
 type Origin uint8
 
+// The origins of an event. Their order matters: a target from FromSessionTimer or a later origin
+// never counts as set outside trading hours.
 const (
-	FromOther Origin = iota
-	FromFill
-	FromSessionTimer
-	FromNewAction // a corporate action that no earlier run has handled
-	FromExpired   // it may only reduce, like a timer whose session has closed
+	FromOther        Origin = iota
+	FromFill                // OnFill, whose targets are hedges
+	FromSessionTimer        // a timer that is set relative to a trading session
+	FromNewAction           // a corporate action that no earlier run has handled
+	FromExpired             // an event that may only reduce, such as a timer whose session has closed
 )
 
-// handlerReads has the numbers of the last handler calls that read the position and the open orders,
-// and the last quote that a call has seen.
+// handlerReads records what the handlers have looked at. Position and Working are the values of
+// State.Calls when a position and the open orders were last read, so nothing needs to be reset
+// between calls.
 type handlerReads struct {
 	Position, Working uint64
 	quote             SeenQuote
@@ -69,7 +74,8 @@ func (s *State) EnterOrigin(from Origin) (was Origin) {
 	return was
 }
 
-// BeginRuntimeEvent gives the next requests the Decisions of a step that no handler has asked for.
+// BeginRuntimeEvent begins an event of the runtime itself, so that requests which no handler has
+// made get their own keys.
 func (s *State) BeginRuntimeEvent(name string) {
 	s.Root = s.Moment(orderkey.OfRuntime, name, s.Instant)
 	s.Ordinal = 0
@@ -78,18 +84,18 @@ func (s *State) BeginRuntimeEvent(name string) {
 // LeaveMarketData keeps the next orders from counting as a reaction to the market data at hand.
 func (s *State) LeaveMarketData() { s.ReadAt = 0 }
 
-// NextKey returns the Decision for the current event's next request.
+// NextKey returns the idempotency key for the current event's next request.
 func (s *State) NextKey() risk.Cause {
-	d := s.Root.Nth(s.Ordinal)
+	key := s.Root.Nth(s.Ordinal)
 	s.Ordinal++
 	if s.Config.StandIn {
-		return orderkey.ForStandIn(d, s.Config.Incarnation, uint64(s.Epoch))
+		return orderkey.ForStandIn(key, s.Config.Incarnation, uint64(s.Epoch))
 	}
-	return d
+	return key
 }
 
 // NoteSubmitted records an order of the current event.
-func (s *State) NoteSubmitted(d risk.Cause) { s.Submitted = append(s.Submitted, d) }
+func (s *State) NoteSubmitted(key risk.Cause) { s.Submitted = append(s.Submitted, key) }
 
 // NextCall invalidates what was cached for the last handler call.
 func (s *State) NextCall() { s.Calls++ }
@@ -97,7 +103,8 @@ func (s *State) NextCall() { s.Calls++ }
 // Repeating reports whether the handler has past data that an earlier run may have acted on.
 func (s *State) Repeating() bool { return s.CommitsState() && s.Source == SourceWarmup }
 
-// Warming reports whether orders are suppressed.
+// Warming reports whether the event is not live, or precedes the end of the configured warm-up. Its
+// orders are then not sent as requested.
 func (s *State) Warming() bool { return s.Source != SourceLive || s.Startup.Early() }
 
 // Trading reports whether the handler acts on current data, between OnStart and OnStop.
@@ -112,16 +119,8 @@ func (s *State) TriggeredAt() int64 {
 	return max(s.ReadAt, s.Startup.ReadySince())
 }
 
-// Moment returns the root of an event that has only a type, a name and a monotonic time.
+// Moment returns the root of an event that has only a type, a name and a monotonic time. The type
+// is one of the Of constants of package orderkey.
 func (s *State) Moment(of byte, name string, due int64) orderkey.Root {
 	return s.moments.Next(s.Instant, s.Config.Incarnation, of, name, due)
 }
-
-// Reading describes the current handler call to a valuation of the equity.
-func (s *State) Reading() blotter.Reading {
-	return blotter.Reading{Message: s.MessageInstant(), Call: s.Calls, OnBar: s.FeedHasBars || s.Root.IsBar()}
-}
-
-// MessageInstant returns the monotonic time at which the current message began. Unlike s.instant, it
-// is the same for all of its handlers.
-func (s *State) MessageInstant() int64 { return s.Instant - s.Elapsed }

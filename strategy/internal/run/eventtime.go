@@ -7,10 +7,12 @@ import (
 	"github.com/failshut/failshut/strategy/internal/orderkey"
 )
 
-// This file records when the current event happened, and which fills have overtaken it.
+// This file records when the current event happened. Permit turns the resulting age into what the
+// handler may do.
 
-// EventDate is the time of an event. It applies for as long as root is the current event, so the requests of
-// OnOrder inherit it if the runtime itself has refused an order.
+// EventDate is the time of an event. It applies for as long as root is the current event, so it
+// needs no reset, and an event that was never dated counts as current. If the runtime itself
+// refuses an order, OnOrder runs under the same root, so its requests inherit the time.
 type EventDate struct {
 	root orderkey.Root
 	kind eventKind
@@ -23,15 +25,15 @@ type EventDate struct {
 	Price market.Price
 
 	// Of a bar.
-	Builder DatedSeries
+	Builder DatedSeries // the bars of its length
 	Basket  basket
 }
 
-// DatedSeries is the bars of one length, as far as they bound the entries of a late bar. A place is a 1-based
-// contract index.
+// DatedSeries is the bars of one length, as far as they bound the entries of a late bar. A place is
+// a 1-based contract index.
 type DatedSeries interface {
-	// PricesAround returns an instrument's last price up to end, and its first one after that. Each is 0 if
-	// it is unknown.
+	// PricesAround returns an instrument's last price up to end, and its first one after that. Each
+	// is 0 if it is unknown.
 	PricesAround(place int, end market.Timestamp) (last, next market.Price)
 	// TradesUntil returns the time from which a bar with the given end no longer causes an entry.
 	TradesUntil(place int, end market.Timestamp) market.Timestamp
@@ -39,8 +41,8 @@ type DatedSeries interface {
 	HasProblem(place int) bool
 }
 
-// basket stands for the bars that end together. They share one age, or else a slow handler would let only
-// the first instruments of a portfolio enter.
+// basket stands for the bars that end together. They share one age, or else a slow handler would
+// let only the first instruments of a portfolio enter.
 type basket struct {
 	End   market.Timestamp
 	at    int64         // the same, in monotonic time
@@ -48,7 +50,7 @@ type basket struct {
 	delay time.Duration // of the feeds, at that call
 }
 
-// DateEvent sets the monotonic time of the event r.
+// DateEvent sets the kind and the monotonic time of the event with the root r.
 func (s *State) DateEvent(r *orderkey.Root, kind eventKind, at int64) {
 	d := &s.Date
 	d.root = *r
@@ -57,8 +59,9 @@ func (s *State) DateEvent(r *orderkey.Root, kind eventKind, at int64) {
 	d.Place = 0
 }
 
-// DateState dates the current event, a quote, book or status that the feed has received at the monotonic
-// time at, unless that is 0. What the feed resends to a starting strategy counts from that start.
+// DateState dates the current event, a quote, book or status that the feed has received at the
+// monotonic time at, unless that is 0. What the feed resends to a starting strategy counts from
+// that start.
 func (s *State) DateState(at int64) {
 	if at != 0 {
 		s.DateTrade(max(at, s.Startup.ReadySince()), 0, 0)
@@ -74,13 +77,14 @@ func (s *State) DateTrade(at int64, place uint16, price market.Price) {
 	}
 }
 
-// DateBars dates the current event, a call for bars of x. It needs the time of that handler call.
+// DateBars dates the current event, a handler call for the bars of x that end at the given time.
+// The shell must have set the time of that call.
 func (s *State) DateBars(x DatedSeries, end market.Timestamp) {
 	if !s.BoundsLateEntries() {
 		return
 	}
 	d := &s.Date
-	if d.Basket.End != end {
+	if d.Basket.End != end { // the first bar of a basket fixes the age and the delay of all
 		d.Basket = basket{End: end, at: s.InstantOf(end), age: time.Duration(market.StampOf(s.Now) - end)}
 		d.Basket.delay = s.readDelay(slowestFeed, s.Instant, 0)
 	}
@@ -101,7 +105,8 @@ func (s *State) EventTime() (kind eventKind, at int64, age time.Duration) {
 	}
 }
 
-// LateEventInstant returns the monotonic time of the current event, if its age limits it.
+// LateEventInstant returns the monotonic time of the current event, if it is so old that its age
+// restricts entries.
 func (s *State) LateEventInstant() (at int64, late bool) {
 	if kind, at, age := s.EventTime(); s.BoundsLateEntries() && kind != TimerEvent && age > FreshFor {
 		return at, true
@@ -109,8 +114,8 @@ func (s *State) LateEventInstant() (at int64, late bool) {
 	return 0, false
 }
 
-// LateEventTime returns that time by the wall clock, or else the zero time. A signal inherits it, so that
-// passing an old event on does not make it new.
+// LateEventTime is LateEventInstant by the wall clock, and zero unless the event is late. A signal
+// inherits it, so that passing an old event on does not make it new.
 func (s *State) LateEventTime() time.Time {
 	if at, late := s.LateEventInstant(); late {
 		return s.WallOf(at).Time()

@@ -8,13 +8,14 @@ import (
 	"github.com/failshut/failshut/strategy/internal/orderkey"
 )
 
-// This file reads how long an event was delayed before the node received it. That delay is an estimate,
-// so it only bounds entries. It is no part of the event's time, which decides what an exit may close.
+// This file reads how long an event was delayed before the node received it. That delay is an
+// estimate, so it only bounds entries. It is no part of the event's time, which decides what an
+// exit may close.
 
-// DelayedWorld is a World with live feeds.
+// DelayedWorld is implemented by a Config.Quotes that has live feeds.
 type DelayedWorld interface {
-	// FeedDelay returns the delay of a feed's message with the given monotonic receive time and venue
-	// time. If the venue time is 0, it returns the delay of the whole feed.
+	// FeedDelay returns the delay of a feed's message with the given monotonic receive time and
+	// venue time. If the venue time is 0, it returns the delay of the whole feed.
 	FeedDelay(feed int, mono int64, event market.Timestamp) time.Duration
 }
 
@@ -27,6 +28,7 @@ type eventDelay struct {
 	by   time.Duration
 }
 
+// readDelay calls DelayedWorld.FeedDelay, or returns 0 if no delay counts for the current event.
 func (s *State) readDelay(feed int, mono int64, event market.Timestamp) time.Duration {
 	if w, ok := s.Config.Quotes.(DelayedWorld); ok && s.countsFeedDelay() && s.Source == SourceLive {
 		return w.FeedDelay(feed, mono, event)
@@ -46,7 +48,8 @@ func (s *State) DelayDerived(r *orderkey.Root, inherited time.Duration) {
 }
 
 // LateDelay returns the delay that the current event passes on to a signal or a message, which is 0
-// unless the event is both delayed and late. It includes the age, unless LateEventInstant passes that on.
+// unless the event is both delayed and late. It includes the age, unless LateEventInstant passes
+// that on.
 func (s *State) LateDelay() time.Duration {
 	delay := s.FeedDelay()
 	if delay == 0 {
@@ -61,8 +64,8 @@ func (s *State) LateDelay() time.Duration {
 	return 0
 }
 
-// InheritDelay records and returns the LateDelay that has come with a signal or a message. In a replay
-// it returns the recorded one.
+// InheritDelay records and returns the LateDelay that has come with a signal or a message. In a
+// replay it returns the recorded one.
 func (s *State) InheritDelay(delay time.Duration) time.Duration {
 	if !s.countsFeedDelay() || s.Source != SourceLive || delay == 0 && !s.Replaying {
 		return 0
@@ -77,9 +80,10 @@ func (s *State) InheritDelay(delay time.Duration) time.Duration {
 	return delay
 }
 
+// DelayEvent sets the delay of the event with the root r.
 func (s *State) DelayEvent(r *orderkey.Root, by time.Duration) {
 	s.Date.delay.by = by
-	if by != 0 {
+	if by != 0 { // most ticks have no delay, and need not copy the root
 		s.Date.delay.root = *r
 	}
 }

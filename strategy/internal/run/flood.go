@@ -2,12 +2,14 @@ package run
 
 import "time"
 
+// A strategy floods if it has more than floodLimit refusals within floodWindow.
 const (
 	floodLimit  = 10_000
 	floodWindow = int64(10 * time.Second)
 )
 
-// Flood records the times of the last floodLimit refusals. The zero value is ready to use.
+// Flood detects a strategy that keeps sending orders which are refused, so that the shell can end
+// its run. It records the times of the last floodLimit refusals. The zero value is ready to use.
 type Flood struct {
 	at   []int64 // a ring once it is full
 	next int     // index of the oldest entry
@@ -25,5 +27,5 @@ func (f *Flood) Add(now int64) {
 	f.next = (f.next + 1) % floodLimit
 }
 
-// Exceeded reports whether there have been too many refusals.
+// Exceeded reports whether there have ever been too many refusals.
 func (f *Flood) Exceeded() bool { return f.over }

@@ -9,13 +9,18 @@ import (
 	"github.com/failshut/failshut/strategy/internal/blotter"
 )
 
-// outages tracks the instruments whose bars a feed outage has interrupted, from the loss of the feed
-// until the strategy has had those bars; see shell_refill.go. The zero value has none.
+// outages tracks the instruments whose bars a feed outage has interrupted, from the loss of the
+// feed until the strategy has had those bars. The zero value has none. The shell's refill drives
+// it:
+//
+// Begin opens an instrument's outage, and FeedReturned marks its end. BeginLoad then collects all
+// such instruments in one request for past bars, and EndLoad deletes their outages. If a feed is
+// lost again meanwhile, that load cannot close the gap, and the outages remain for another.
 type outages struct {
 	of map[uint16]*outage // by 1-based contract index
 
 	load    *OutageLoad // nil unless one is under way
-	overdue bool        // that load is
+	overdue bool        // that load is overdue
 
 	fills []LiveFill // recent ones, oldest first
 }
@@ -24,7 +29,7 @@ type outages struct {
 type outage struct {
 	From     market.Timestamp // later data may be missing
 	reported market.Timestamp // the time of the latest state other than live
-	Returned market.Timestamp // when the feed did; 0 while it is down
+	Returned market.Timestamp // when the feed returned; 0 while it is down
 	loading  bool             // the current load includes the instrument
 	widened  bool             // more data was lost after that load began
 }
@@ -48,17 +53,20 @@ const (
 	maxLiveFills = 4096
 )
 
+// Any reports whether some instrument has an outage.
 func (o *outages) Any() bool { return len(o.of) > 0 }
 
 // Affects reports whether the bars of an instrument have to wait.
 func (o *outages) Affects(place uint16) bool { return o.Any() && o.of[place] != nil }
 
-// isOverdue reports whether they wait for a load that is overdue.
+// isOverdue reports whether an instrument's bars wait for a load that is overdue.
 func (o *outages) isOverdue(place uint16) bool { return o.overdue && o.Affects(place) }
 
+// SetOverdue records whether the current load is overdue.
 func (o *outages) SetOverdue(overdue bool) { o.overdue = overdue }
 
-// Begin notes that an instrument's feed is down at the given time, and has supplied nothing after from.
+// Begin notes that an instrument's feed is down at the given time, and has supplied nothing after
+// from.
 func (o *outages) Begin(place uint16, from, at market.Timestamp) {
 	if o.of == nil {
 		o.of = map[uint16]*outage{}
@@ -89,7 +97,7 @@ func (o *outages) FeedReturned(place uint16, at, now market.Timestamp) bool {
 // Forget drops an outage whose bars the start supplies.
 func (o *outages) Forget(place uint16) { delete(o.of, place) }
 
-// Earliest returns the time after which some instrument lacks data, or never.
+// Earliest returns the time after which some instrument lacks data, or Never.
 func (o *outages) Earliest() market.Timestamp {
 	first := Never
 	for _, gap := range o.of {
@@ -111,6 +119,7 @@ func (o *outages) BeginLoad(cut market.Timestamp) *OutageLoad {
 	return o.load
 }
 
+// CurrentLoad returns the load that is under way, or nil.
 func (o *outages) CurrentLoad() *OutageLoad { return o.load }
 
 // NeedsPoll reports whether a load is under way, or can begin.
@@ -173,7 +182,8 @@ func (s *State) LacksBars(i market.Instrument) bool {
 	return s.Outages.Any() && s.Outages.Affects(uint16(s.Places[i]+1))
 }
 
-// BarsOverdueIn reports whether nothing may add risk in i, because its past bars have failed to load.
+// BarsOverdueIn reports whether nothing may add risk in i, because its past bars have failed to
+// load.
 func (s *State) BarsOverdueIn(i market.Instrument) bool {
 	return s.Startup.ReducesOnly() || s.Outages.Any() && s.Outages.isOverdue(uint16(s.Places[i]+1))
 }

@@ -7,7 +7,8 @@ import (
 	"github.com/failshut/failshut/strategy/internal/blotter"
 )
 
-// FeesIn returns the fees in coins of the position in i. Older rules know of none.
+// FeesIn returns the fees that the venue has taken from the position in i itself, as a crypto
+// exchange does. The replay of an older recording has none.
 func (s *State) FeesIn(i market.Instrument) blotter.CoinFees {
 	if s.NetsFees() {
 		return s.Blotter.CoinFeesIn(i)
@@ -15,8 +16,8 @@ func (s *State) FeesIn(i market.Instrument) blotter.CoinFees {
 	return blotter.CoinFees{}
 }
 
-// WithoutDust returns p without the fraction of a lot that fees have left. No order could sell it, and
-// it would keep a closed position from being flat.
+// WithoutDust returns p without the fraction of a lot that fees have left. No order could sell it,
+// and it would keep a closed position from being flat.
 func (s *State) WithoutDust(p blotter.Position) blotter.Position {
 	if p.Qty <= 0 || !s.NetsFees() {
 		return p
@@ -44,4 +45,11 @@ func (s *State) OpenPositions() []blotter.Position {
 		all[n] = s.WithoutDust(all[n])
 	}
 	return slices.DeleteFunc(all, func(p blotter.Position) bool { return p.Qty == 0 && !p.Unknown })
+}
+
+// Exposed reports whether the strategy has a position or an open order.
+func (s *State) Exposed() bool {
+	return slices.ContainsFunc(s.Instruments, func(i market.Instrument) bool {
+		return s.Blotter.Position(i) != 0 || len(s.Blotter.In(i)) > 0
+	})
 }

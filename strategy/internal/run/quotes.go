@@ -1,16 +1,12 @@
 package run
 
 import (
-	"fmt"
-	"time"
-
 	"github.com/failshut/failshut/feeds"
-	"github.com/failshut/failshut/internal/util/mark"
 	"github.com/failshut/failshut/market"
-	"github.com/failshut/failshut/risk"
 )
 
-// CurrentQuote reads the quote of i, and makes it stale if it is older than MaxQuoteAge.
+// CurrentQuote reads the quote of i, and makes it stale if it is older than Config.MaxQuoteAge. It
+// also notes that the current handler call has seen the quote.
 func (s *State) CurrentQuote(i market.Instrument) (feeds.Quote, bool) {
 	q, ok := s.Config.Quotes.Quote(i)
 	if limit := int64(s.Config.MaxQuoteAge); limit > 0 && q.State == feeds.Live && s.Instant-q.Mono > limit {
@@ -20,8 +16,8 @@ func (s *State) CurrentQuote(i market.Instrument) (feeds.Quote, bool) {
 	return q, ok
 }
 
-// HasGap reports whether an unrepaired gap in i's data, or in a channel's state changes, makes the
-// book for i unreadable.
+// HasGap reports whether the mailbox has dropped data of i, or a state change of a whole feed, that
+// the feed has not resent yet. The book for i is then unreadable.
 func (s *State) HasGap(i market.Instrument) bool {
 	if len(s.Gapped) == 0 {
 		return false
@@ -62,56 +58,12 @@ func Tradable(q *feeds.Quote) bool {
 		q.Range.Holds(q.Bid.Price) && q.Range.Holds(q.Ask.Price)
 }
 
-// Valued returns the contract of i, with a multiplier that gives amounts in the equity's currency.
-func (s *State) Valued(i market.Instrument) market.Contract {
-	c := s.Contract(i)
-	if s.Config.Currencies.Base != "" {
-		c, _ = s.Config.Currencies.Convert(c) // the risk engine has converted every contract
+// MidOf returns the mid price of q as a trade without quantity, and false if q has none.
+func MidOf(q *feeds.Quote) (feeds.Trade, bool) {
+	if q.State != feeds.Live || q.Bid.Qty <= 0 || q.Ask.Qty <= 0 || q.Bid.Price > q.Ask.Price {
+		return feeds.Trade{}, false
 	}
-	return c
+	// The spread may not fit in an int64, but half of it does.
+	mid := q.Bid.Price + market.Price((uint64(q.Ask.Price)-uint64(q.Bid.Price))/2)
+	return feeds.Trade{Pos: q.Pos, Instrument: q.Instrument, State: q.State, Price: mid, Recv: q.Recv, Mono: q.Mono}, true
 }
-
-// stubSpread is the share of its middle above which the spread of a quote makes that middle useless.
-const stubSpread = 10
-
-// MarkOf returns the price at which i is valued: the middle of its quote. If one side is missing or
-// may be a stub quote, it is the last trade, bounded by the quote.
-func (s *State) MarkOf(i market.Instrument) (market.Price, error) {
-	q, ok := s.Config.Quotes.Quote(i)
-	if !s.keepsQuietPrices() {
-		q, ok = s.CurrentQuote(i)
-	}
-	if !ok {
-		return 0, fmt.Errorf("no feed has quoted %s", i)
-	}
-	bid, ask, price := q.Bid.Price, q.Ask.Price, q.Last
-	wide := s.marksByTrades() && !s.OnHistory() && price != 0 && mark.Wide(bid, ask, price, true)
-	if mid, ok := MidOf(&q); ok && !wide && ask-bid <= max(mid.Price, -mid.Price)/stubSpread {
-		return mid.Price, nil
-	}
-	if n, mine := s.Places[i]; mine && price == 0 && s.LastTrades != nil && s.marksByTrades() {
-		price = s.LastTrades.ClosingPrice(n+1, market.StampOf(s.Now)) // a feed that reconnects at night has no prices
-	}
-	if price == 0 { // a quote that is not live has no prices
-		return 0, fmt.Errorf("%s has no usable price (its market data is %s)", i, q.State)
-	}
-	if q.Bid.Qty > 0 {
-		price = max(price, bid)
-	}
-	if q.Ask.Qty > 0 {
-		price = min(price, ask)
-	}
-	return price, nil
-}
-
-// GateAllowsExit reports whether the trading mode and the quote allow an exit on side.
-func (s *State) GateAllowsExit(i market.Instrument, side market.Side) bool {
-	if s.OnHistory() {
-		return true
-	}
-	mode := s.Config.Gate(i).Mode
-	return (mode == risk.Open || mode == risk.ReduceOnly) && !s.UnknownBlocks(i, side) && s.TradablePrice(i, side) != 0
-}
-
-// ClosingGrace is how long after the close a request still follows from the session's last bar.
-const ClosingGrace = time.Minute

@@ -1,6 +1,12 @@
 package run
 
-import "github.com/failshut/failshut/market"
+import (
+	"slices"
+
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/orders"
+	"github.com/failshut/failshut/risk"
+)
 
 // Route returns the route of the orders in i.
 func (s *State) Route(i market.Instrument) Route {
@@ -24,9 +30,27 @@ func (s *State) RestingTIF(i market.Instrument, usual market.TIF) market.TIF {
 	return usual
 }
 
-func (s *State) ExitTerms(i market.Instrument) ExitTerms {
-	if s.Config.ExitTerms == nil {
-		return ExitTerms{}
-	}
-	return s.Config.ExitTerms(i)
+// OrderRouter sends requests to an account's order manager. Calls do not wait; an error means that
+// the request could not be queued.
+type OrderRouter interface {
+	Place(in risk.Intent) error
+	Cancel(strategy string, cause risk.Cause) error
+	CancelAll(strategy string) error
 }
+
+// Route is one account of a strategy, and what its venue supports. strategy.Routing documents the
+// fields.
+type Route struct {
+	Venue    market.Venue // zero for the first account
+	Account  market.Account
+	Desk     OrderRouter
+	Replace  bool
+	SetExits func(entry risk.Cause, to orders.Exits) error
+	TIFs     []market.TIF
+
+	NoWashTrades, NoReversal bool
+	StopPasses               func(market.Instrument) bool
+}
+
+// Accepts reports whether the venue has the time in force.
+func (r *Route) Accepts(tif market.TIF) bool { return len(r.TIFs) == 0 || slices.Contains(r.TIFs, tif) }

@@ -5,7 +5,8 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// SeenQuote is a quote that a handler call has received or read.
+// SeenQuote is a quote that a handler call has received or read. It shows at which prices the
+// handler made its decision. Only one is kept, so a quote of another instrument replaces it.
 type SeenQuote struct {
 	Instrument market.Instrument
 	Bid, Ask   market.Price // both 0 if it could not be traded at
@@ -32,19 +33,10 @@ func (s *State) sawQuote(i market.Instrument) bool {
 	return seen.Instant == s.Instant && seen.call == s.Calls && seen.Instrument == i
 }
 
-// QuoteSeen returns that quote, or else the zero value.
+// QuoteSeen returns the quote of i that NoteQuote has kept in the current call, or the zero value.
 func (s *State) QuoteSeen(i market.Instrument) SeenQuote {
 	if !s.sawQuote(i) {
 		return SeenQuote{}
 	}
 	return s.Reads.quote
-}
-
-// MidOf returns the mid price of q as a trade without quantity, and false if q has none.
-func MidOf(q *feeds.Quote) (feeds.Trade, bool) {
-	if q.State != feeds.Live || q.Bid.Qty <= 0 || q.Ask.Qty <= 0 || q.Bid.Price > q.Ask.Price {
-		return feeds.Trade{}, false
-	}
-	mid := q.Bid.Price + market.Price((uint64(q.Ask.Price)-uint64(q.Bid.Price))/2)
-	return feeds.Trade{Pos: q.Pos, Instrument: q.Instrument, State: q.State, Price: mid, Recv: q.Recv, Mono: q.Mono}, true
 }

@@ -8,16 +8,16 @@ import (
 
 // Sizing holds the bounds on the quantity of one order. A zero field sets no bound.
 type Sizing struct {
-	Lot, Least, most market.Qty
-	LeastValue       market.Notional
-	leastPurchase    market.Notional // see on
-	Multiplier       market.Factor
+	Lot, Least, maxQty market.Qty
+	LeastValue         market.Notional
+	minPurchase        market.Notional // replaces a lower LeastValue for a purchase; see On
+	Multiplier         market.Factor
 }
 
 // On returns z with the minimum value of an order on side.
 func (z Sizing) On(side market.Side) Sizing {
 	if side == market.Buy {
-		z.LeastValue = z.LeastValue.Max(z.leastPurchase)
+		z.LeastValue = z.LeastValue.Max(z.minPurchase)
 	}
 	return z
 }
@@ -39,7 +39,7 @@ func (z Sizing) Round(qty market.Qty) market.Qty { return z.terms().Tradable(qty
 // First returns the size of the first order when qty, which is on the lot, is split by the size
 // limit. If the limit allows no order at all it returns qty, so that the gate names the limit.
 func (z Sizing) First(qty market.Qty) market.Qty {
-	most := z.Round(z.most)
+	most := z.Round(z.maxQty)
 	if most == 0 || qty <= most {
 		return qty
 	}
@@ -59,19 +59,19 @@ func (z Sizing) Within(t ExitTerms) Sizing {
 // SizingOf returns the bounds for i. Only exits are split, so a flat position needs no size limit.
 func (s *State) SizingOf(i market.Instrument, position market.Qty) Sizing {
 	c := s.Contract(i)
-	z := Sizing{Lot: c.Lot, Least: c.MinQty, most: c.MaxQty, Multiplier: c.Multiplier}
+	z := Sizing{Lot: c.Lot, Least: c.MinQty, maxQty: c.MaxQty, Multiplier: c.Multiplier}
 	if s.Config.MinOrderValue != nil {
 		z.LeastValue = s.Config.MinOrderValue(i)
 	}
 	if least := s.Config.MinPurchase; len(least) > 0 && position >= 0 {
-		z.leastPurchase = least[i.Venue()]
+		z.minPurchase = least[i.Venue()]
 	}
 	if position != 0 {
 		z = z.Within(s.ExitTerms(i))
 	}
 	if position != 0 && s.Config.OrderSizeLimit != nil {
 		if most, ok := s.Config.OrderSizeLimit(i); ok {
-			z.most = most
+			z.maxQty = most
 		}
 	}
 	return z
@@ -80,9 +80,10 @@ func (s *State) SizingOf(i market.Instrument, position market.Qty) Sizing {
 // unscaledBelow is the quantity, 0.00001, below which a number probably lacks its market.Unit.
 const unscaledBelow = market.Unit / 100_000
 
-// WarnIfUnscaled explains a quantity such as 10, which is 0.00000001.
+// WarnIfUnscaled logs one warning in a run for a quantity such as 10, which is 0.00000001 units.
 func (s *State) WarnIfUnscaled(i market.Instrument, qty market.Qty) {
-	if size := signed.Abs(qty); size == 0 || size >= market.Unit/1000 || size >= unscaledBelow && size >= s.Contract(i).Lot {
+	size := signed.Abs(qty)
+	if size == 0 || size >= market.Unit/1000 || size >= unscaledBelow && size >= s.Contract(i).Lot {
 		return
 	}
 	if s.FirstWarning("unscaled") {

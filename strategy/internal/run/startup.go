@@ -1,31 +1,29 @@
 package run
 
-import (
-	"time"
+import "github.com/failshut/failshut/market"
 
-	"github.com/failshut/failshut/market"
-)
-
-// startPhase is how far a run has started. A run may skip some phases, and repeats only the last two.
+// startPhase is how far a run has started. A run may skip some phases, and repeats only the last
+// two.
 type startPhase uint8
 
+// The phases of a start. The predicates below depend on their order.
 const (
 	phaseAttaching  startPhase = iota // the order manager has not supplied positions and orders
-	PhaseRestoring                    // Restore
+	PhaseRestoring                    // the strategy's Restore runs
 	phaseOnStart                      // OnStart; orders are refused
 	PhaseAnnouncing                   // the run reports that it is ready
 
 	phaseLoading // past bars load; brackets are managed, but no handler runs
-	PhaseOverdue // they are late, and there is nothing to reduce yet
+	PhaseOverdue // the bars are late, and there is nothing to reduce yet
 
-	// These three let a strategy reduce its positions without bars; see shell_overdue.go.
+	// These three let a strategy reduce its positions while its bars are overdue.
 	PhaseCatchingUpEarly // missed order events, stored targets and timers
 	phaseReducing        // live order events and timers
 	phaseWarmingLate     // the bars have loaded at last
 
 	phaseWarming    // past data is replayed
 	PhaseCatchingUp // the events of the downtime are delivered, and stored requests resume
-	phaseRefilling  // the same for the bars of a feed outage; see shell_refill.go
+	phaseRefilling  // the same for the bars of a feed outage
 	PhaseLive
 )
 
@@ -39,12 +37,12 @@ type startup struct {
 	phase    startPhase
 	restored bool             // the strategy's state comes from an earlier run
 	readyAt  int64            // monotonic time of OnStart
-	until    market.Timestamp // Config.WarmupUntil, or 0 once the clock has passed it
+	until    market.Timestamp // strategy.Config.WarmupUntil, or 0 once the clock has passed it
 	replayed market.Timestamp // the time of the last replayed event
 	rebuild  rebuildState
 }
 
-// Advance enters a later phase.
+// Advance enters a later phase, or stays in the current one. It panics for an earlier one.
 func (st *startup) Advance(to startPhase) {
 	if to < st.phase {
 		panic("strategy: the start cannot return to an earlier phase")
@@ -85,7 +83,7 @@ func (st *startup) EndCatchUp() {
 	}
 }
 
-// PassWarmupUntil ends the period before Config.WarmupUntil if the replay and the clock allow it, and
+// PassWarmupUntil ends the period before WarmupUntil if the replay and the clock allow it, and
 // reports whether it did.
 func (st *startup) PassWarmupUntil(now market.Timestamp) bool {
 	if st.BeforeCatchUp() || now < st.until {
@@ -107,7 +105,7 @@ func (st *startup) ReadySince() int64 { return st.readyAt }
 // HasState reports whether Restore has received the state of an earlier run.
 func (st *startup) HasState() bool { return st.restored }
 
-// Early reports whether the run is still before Config.WarmupUntil.
+// Early reports whether the run is still before strategy.Config.WarmupUntil.
 func (st *startup) Early() bool { return st.until != 0 }
 
 // Attached reports whether positions and orders have arrived.
@@ -122,7 +120,7 @@ func (st *startup) Ready() bool { return st.phase >= phaseLoading }
 // AwaitsBars reports whether past bars are loading, so that market data is held.
 func (st *startup) AwaitsBars() bool { return phaseLoading <= st.phase && st.phase <= phaseReducing }
 
-// BarsLate reports whether that wait is overdue.
+// BarsLate reports whether the wait for past bars is overdue.
 func (st *startup) BarsLate() bool { return PhaseOverdue <= st.phase && st.phase <= phaseReducing }
 
 // HoldsHandlers reports whether no handler may run until the bars have loaded.
@@ -159,6 +157,3 @@ func (st *startup) BeginRefill() { st.phase = phaseRefilling }
 
 // Refilling reports whether the bars of a feed outage are being delivered.
 func (st *startup) Refilling() bool { return st.phase == phaseRefilling }
-
-// GateWait is how long a catch-up waits until trading is allowed.
-const GateWait = 10 * time.Second

@@ -6,7 +6,11 @@ import (
 	"github.com/failshut/failshut/strategy/internal/signed"
 )
 
-// InDoubt reports whether w is UNKNOWN and the rules let exits pass it if it leaves room for them.
+// This file decides what an UNKNOWN order blocks. It may still fill, so it blocks every entry in
+// its instrument. It blocks an exit only if both together could close more than the position.
+
+// InDoubt reports whether w is UNKNOWN, in a run where such an order blocks only the exits for
+// which it leaves no room.
 func (s *State) InDoubt(w *blotter.Working) bool { return w.Unknown && s.ExitsBesideUnknown() }
 
 // BlocksEveryExit reports whether no exit in i may be sent, whatever its size.
@@ -28,6 +32,7 @@ func (d Doubt) Blocks(qty market.Qty, reduces bool) bool {
 	return d.present && (!reduces || qty > d.room)
 }
 
+// DoubtIn returns what the UNKNOWN orders in i allow.
 func (s *State) DoubtIn(i market.Instrument) Doubt {
 	if !s.Blotter.Uncertain(i) {
 		return Doubt{}
@@ -36,6 +41,7 @@ func (s *State) DoubtIn(i market.Instrument) Doubt {
 		return Doubt{present: true}
 	}
 	held := s.Blotter.Position(i)
+	// Assume that each UNKNOWN order on the closing side fills completely.
 	room := signed.Abs(held)
 	for _, w := range s.Blotter.In(i) {
 		if w.Unknown && w.Side != signed.Side(held) && !s.Blotter.IsAbandoned(w.Key) {
@@ -45,8 +51,8 @@ func (s *State) DoubtIn(i market.Instrument) Doubt {
 	return Doubt{present: true, room: room}
 }
 
-// UnknownBlocks reports whether an UNKNOWN order or position keeps an order on side, as large as the
-// position in i, from being sent.
+// UnknownBlocks reports whether an UNKNOWN order or position keeps an order on side, as large as
+// the position in i, from being sent.
 func (s *State) UnknownBlocks(i market.Instrument, side market.Side) bool {
 	held := s.Blotter.Position(i)
 	return s.DoubtIn(i).Blocks(signed.Abs(held), held != 0 && side != signed.Side(held))

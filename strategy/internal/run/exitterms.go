@@ -1,48 +1,9 @@
 package run
 
 import (
-	"slices"
-	"time"
-
 	"github.com/failshut/failshut/internal/util/ordersize"
 	"github.com/failshut/failshut/market"
-	"github.com/failshut/failshut/orders"
-	"github.com/failshut/failshut/risk"
 )
-
-// Gate is a trading mode. It has the fields of strategy.Gate, which documents them.
-type Gate struct {
-	Scope      risk.Scope
-	Instrument market.Instrument
-	Mode       risk.Mode
-	Why        risk.Code
-	Since      time.Time
-}
-
-// OrderRouter sends requests to an account's order manager. Calls do not wait; an error means that
-// the request could not be queued.
-type OrderRouter interface {
-	Place(in risk.Intent) error
-	Cancel(strategy string, cause risk.Cause) error
-	CancelAll(strategy string) error
-}
-
-// Route is one account of a strategy, and what its venue supports. strategy.Routing documents the
-// fields.
-type Route struct {
-	Venue    market.Venue // zero for the first account
-	Account  market.Account
-	Desk     OrderRouter
-	Replace  bool
-	SetExits func(entry risk.Cause, to orders.Exits) error
-	TIFs     []market.TIF
-
-	NoWashTrades, NoReversal bool
-	StopPasses               func(market.Instrument) bool
-}
-
-// Accepts reports whether the venue has the time in force.
-func (r *Route) Accepts(tif market.TIF) bool { return len(r.TIFs) == 0 || slices.Contains(r.TIFs, tif) }
 
 // ExitTerms is what restricts the orders in an instrument at present, apart from the gate and the
 // contract. It has the fields of strategy.ExitTerms. The zero value restricts nothing.
@@ -72,7 +33,7 @@ type ExitTerms struct {
 func (t ExitTerms) AllowsLift() bool { return !t.Blocked && (!t.Limited || t.Closable > 0) }
 
 // ForStops returns the terms that decide whether a stop order could be placed again. They have no
-// minimum, because no exit should wait for the stop of so small a rest.
+// minimum, because no exit should wait for the stop of so small a remainder.
 func (t ExitTerms) ForStops(multiplier market.Factor) ordersize.Terms {
 	return ordersize.Terms{
 		Sizes: ordersize.Sizes{Multiplier: multiplier}, MaxValue: t.MaxValue, Lacks: t.Lacks,
@@ -80,15 +41,22 @@ func (t ExitTerms) ForStops(multiplier market.Factor) ordersize.Terms {
 	}
 }
 
-// RestrictsStops reports whether those terms can refuse a stop.
+// RestrictsStops reports whether the terms of ForStops can refuse a stop.
 func (t ExitTerms) RestrictsStops() bool {
 	return !t.MaxValue.IsZero() || t.MaxStopQty > 0 || t.Lacks != (ordersize.Lacking{}) || t.Band != (ordersize.Band{})
 }
 
-// SentAs reports whether price is what the order manager makes of wanted, for an order on side. It can
-// round a stop price either way.
+// SentAs reports whether the order manager could have rounded wanted to price, for an order on
+// side. It can round a stop price either way.
 func (t ExitTerms) SentAs(side market.Side, wanted, price market.Price, stop bool) bool {
 	return price == wanted || price == t.Ticks.Round(side, wanted, t.Tick) ||
 		stop && price == t.Ticks.Round(side.Opposite(), wanted, t.Tick)
 }
 
+// ExitTerms reads the current terms of i.
+func (s *State) ExitTerms(i market.Instrument) ExitTerms {
+	if s.Config.ExitTerms == nil {
+		return ExitTerms{}
+	}
+	return s.Config.ExitTerms(i)
+}
