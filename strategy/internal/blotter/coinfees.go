@@ -5,8 +5,10 @@ import (
 	"github.com/failshut/failshut/orders"
 )
 
-// This file holds what a strategy sees of fees that the venue takes from the position itself.
+// This file tracks the fees that a venue takes from the position itself, as a crypto exchange does.
+// The order manager reports each as an execution that reduces the position.
 
+// IsFeeExec reports whether an execution ID is that of such a fee.
 func IsFeeExec(exec string) bool {
 	e := orders.Event{Exec: exec}
 	return e.IsFee()
@@ -14,13 +16,13 @@ func IsFeeExec(exec string) bool {
 
 // CoinFees is what a holding has paid in its own units.
 type CoinFees struct {
-	Ever      bool
+	Ever      bool       // it has paid such a fee
 	SinceSale market.Qty // on the purchases since the last sale
 	Due       bool       // the latest fill has a fee whose event has yet to arrive
 }
 
-// note takes an execution of the holding.
-func (f *CoinFees) note(e *Execution) {
+// add updates f with an execution of the holding.
+func (f *CoinFees) add(e *Execution) {
 	switch {
 	case IsFeeExec(e.Exec):
 		f.Ever = true
@@ -28,4 +30,12 @@ func (f *CoinFees) note(e *Execution) {
 	case e.Qty < 0:
 		f.SinceSale = 0
 	}
+}
+
+// CoinFeesIn returns what the position in i has paid in its own units.
+func (b *Blotter) CoinFeesIn(i market.Instrument) CoinFees {
+	if h := b.held[i]; h != nil {
+		return h.coinFees
+	}
+	return CoinFees{}
 }

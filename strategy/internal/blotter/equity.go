@@ -63,9 +63,10 @@ type valuedPart struct {
 	instrument market.Instrument
 	amounts
 	equityErr, cashErr error
-	listed             bool // in equity.open
+	listed             bool // in Equity.open
 }
 
+// NewEquity returns the valuation of the positions in b. A blotter can have only one.
 func NewEquity(cfg EquityConfig, b *Blotter) Equity { return Equity{cfg: cfg, blotter: b} }
 
 // Value returns the equity with or without the holdings that the strategy cannot sell. Short ones
@@ -81,6 +82,8 @@ func (e *Equity) Value(now Reading, holdings bool) (market.Notional, error) {
 	return knownTotal(cmp.Or(capital.Unpriced, e.equityErr), capital.Cash, capital.Holdings, e.total.equity)
 }
 
+// Cash returns the strategy's cash. An instrument with a margin ties up only that margin, and its
+// unrealised PnL counts as cash.
 func (e *Equity) Cash(now Reading) (market.Notional, error) {
 	capital, err := e.capital(now)
 	if err != nil {
@@ -124,7 +127,8 @@ func (e *Equity) start() {
 	e.blotter.trackChanges()
 	for _, c := range e.cfg.Contracts {
 		if first := e.cfg.Contracts[0]; c.Currency != first.Currency && e.cfg.Currencies.Base == "" {
-			e.mixed = fmt.Errorf("%s is traded in %s and %s in %s, want one currency", first.Instrument, first.Currency, c.Instrument, c.Currency)
+			e.mixed = fmt.Errorf("%s is traded in %s and %s in %s, want one currency",
+				first.Instrument, first.Currency, c.Instrument, c.Currency)
 			break
 		}
 	}
@@ -133,6 +137,7 @@ func (e *Equity) start() {
 // refresh applies the fills and prices since the last call.
 func (e *Equity) refresh(now Reading) {
 	changed := e.blotter.changed
+	// Prices can move between messages, and between handler calls unless both are for bars.
 	moved := e.read.Message != now.Message || e.read.Call != now.Call && (!now.OnBar || !e.read.OnBar)
 	if !moved && len(changed) == 0 {
 		return
@@ -146,6 +151,7 @@ func (e *Equity) refresh(now Reading) {
 			return !p.listed
 		})
 	}
+	// The order is fixed, because each update may read a price.
 	for _, i := range slices.SortedFunc(maps.Keys(changed), market.Instrument.Compare) {
 		p := e.parts[i]
 		if p == nil {
@@ -168,41 +174,47 @@ func (e *Equity) refresh(now Reading) {
 
 // update values p again, and reports whether a price can change the result.
 func (e *Equity) update(p *valuedPart) (open bool) {
-	a, before := e.blotter.held[p.instrument], p.amounts
-	p.amounts, p.equityErr, p.cashErr = e.amountsOf(p.instrument, a)
+	h, before := e.blotter.held[p.instrument], p.amounts
+	p.amounts, p.equityErr, p.cashErr = e.amountsOf(p.instrument, h)
 	// These sums wrap around, so an overflow lasts only as long as its cause. Position limits keep
 	// them far from it.
 	e.total.equity, _ = e.total.equity.Minus(before.equity)
 	e.total.equity, _ = e.total.equity.Plus(p.equity)
 	e.total.cash, _ = e.total.cash.Minus(before.cash)
 	e.total.cash, _ = e.total.cash.Plus(p.cash)
-	return a.sum.Qty() != 0 || p.equityErr != nil
+	return h.current.Qty() != 0 || p.equityErr != nil
 }
 
 // amountsOf returns what the executions in i add to the equity and to the cash, and for each the
 // reason if it is unknown.
-func (e *Equity) amountsOf(i market.Instrument, a *Holding) (out amounts, equityErr, cashErr error) {
-	err := a.broken
+func (e *Equity) amountsOf(i market.Instrument, h *Holding) (out amounts, equityErr, cashErr error) {
+	err := h.overflow
 	check := func(n market.Notional, failure error) market.Notional {
 		err = cmp.Or(err, failure)
 		return n
 	}
-	out.cash = check(check(a.sum.Realised(a.factor)).Add(a.gained))
-	out.cash = check(check(out.cash.Sub(a.fees)).Sub(check(a.sum.Cost(a.factor))))
+	// Cash is the realised PnL less the fees and the cost of the open position. Equity adds the
+	// market value of that position.
+	out.cash = check(check(h.current.Realised(h.multiplier)).Add(h.earlierPnL))
+	out.cash = check(check(out.cash.Sub(h.fees)).Sub(check(h.current.Cost(h.multiplier))))
 	out.equity = out.cash
-	if qty := a.sum.Qty(); qty != 0 {
+	if qty := h.current.Qty(); qty != 0 {
 		var price market.Price
 		price, equityErr = e.cfg.Mark(i)
 		if equityErr == nil {
-			out.equity = check(out.cash.Add(check(market.Worth(price, qty, a.factor, false))))
+			out.equity = check(out.cash.Add(check(market.Worth(price, qty, h.multiplier, false))))
 		}
 		if margin, ok := e.cfg.Margins[i]; ok {
-			out.cash, cashErr = check(out.equity.Sub(check(margin.Share(signed.Abs(qty), market.Unit, true)))), equityErr
+			out.cash = check(out.equity.Sub(check(margin.Share(signed.Abs(qty), market.Unit, true))))
+			cashErr = equityErr
 		}
 	}
-	if to, currency := e.cfg.Currencies, e.blotter.terms(i).Currency; to.Base != "" && currency != to.Base {
+	if to, currency := e.cfg.Currencies, e.blotter.contractOf(i).Currency; to.Base != "" && currency != to.Base {
 		rate := market.Qty(to.Rates[currency])
-		out = amounts{check(out.equity.Share(rate, market.Unit, false)), check(out.cash.Share(rate, market.Unit, false))}
+		out = amounts{
+			check(out.equity.Share(rate, market.Unit, false)),
+			check(out.cash.Share(rate, market.Unit, false)),
+		}
 	}
 	if err != nil {
 		err = fmt.Errorf("value the position in %s: %w", i, err)
@@ -213,13 +225,13 @@ func (e *Equity) amountsOf(i market.Instrument, a *Holding) (out amounts, equity
 
 // Unrealised returns the unrealised PnL in i. It reads a price only for an open position.
 func (e *Equity) Unrealised(i market.Instrument) (market.Notional, error) {
-	a := e.blotter.held[i]
-	if a == nil || a.sum.Qty() == 0 && a.broken == nil {
+	h := e.blotter.held[i]
+	if h == nil || h.current.Qty() == 0 && h.overflow == nil {
 		return market.Notional{}, nil
 	}
 	price, err := e.cfg.Mark(i)
-	if err = cmp.Or(a.broken, err); err != nil {
+	if err = cmp.Or(h.overflow, err); err != nil {
 		return market.Notional{}, err
 	}
-	return a.sum.Unrealised(price, a.factor)
+	return h.current.Unrealised(price, h.multiplier)
 }

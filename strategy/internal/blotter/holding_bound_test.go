@@ -8,16 +8,16 @@ import (
 )
 
 func TestPositionIsExactAfterOldExecutionsAreMerged(t *testing.T) {
-	a := Holding{factor: market.One}
+	a := Holding{multiplier: market.One}
 	for range 20_000 {
 		a.execute(Execution{Qty: qty("2"), Price: px("10")})
 		a.execute(Execution{Qty: qty("-1"), Price: px("11")})
 	}
 	a.execute(Execution{Exec: "last", Qty: qty("5"), Price: px("99")})
-	a.change("last", Execution{Qty: qty("-5"), Price: px("99")})
+	a.amend("last", Execution{Qty: qty("-5"), Price: px("99")})
 	want := Position{Instrument: lotted, Qty: qty("20000"), Avg: px("10"), Realised: money("20000")}
-	if got := a.Position(lotted); got != want || len(a.all) > maxExecutions {
-		t.Errorf("position %+v from %d executions, want %+v", got, len(a.all), want)
+	if got := a.Position(lotted); got != want || len(a.executions) > maxExecutions {
+		t.Errorf("position %+v from %d executions, want %+v", got, len(a.executions), want)
 	}
 }
 

@@ -47,7 +47,7 @@ func TestSplitKeepsTheOpeningTime(t *testing.T) {
 		Stocks:     []orders.Stock{{Instrument: lotted, Inventory: market.Opened(px("10"), qty("4")), Opened: 3}},
 		Executions: []Execution{{Instrument: lotted, Qty: qty("-10"), Price: px("10"), Time: 7}},
 	}, noContract)
-	b.of(lotted).split(qty("-6"))
+	b.touch(lotted).split(qty("-6"))
 	if p := b.FullPosition(lotted); p.Qty != qty("-12") || p.Opened != 7 {
 		t.Errorf("position %+v, want -12 since 7", p)
 	}

@@ -40,7 +40,7 @@ func TestPositionUsesAverageCost(t *testing.T) {
 		{"nor is a loss", "1", []exec{{"0.1", "0.000000002"}, {"-0.1", "0.000000001"}}, "0", "0", "0"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			a := Holding{factor: must(market.ParseFactor(c.factor))}
+			a := Holding{multiplier: must(market.ParseFactor(c.factor))}
 			for _, e := range c.does {
 				a.execute(Execution{Qty: qty(e.qty), Price: px(e.price)})
 			}
@@ -54,13 +54,13 @@ func TestPositionUsesAverageCost(t *testing.T) {
 
 func TestPositionContinuesFromCarriedValue(t *testing.T) {
 	b := New(Recovered{Positions: []Position{{Instrument: lotted, Qty: qty("2"), Avg: px("10"), Realised: money("7")}}}, noContract)
-	a := b.of(lotted)
+	a := b.touch(lotted)
 	a.execute(Execution{Exec: "E1", Qty: qty("-1"), Price: px("12")})
 	want := Position{Instrument: lotted, Qty: qty("1"), Avg: px("10"), Realised: money("9")}
 	if got := a.Position(lotted); got != want {
 		t.Errorf("position %+v, want %+v", got, want)
 	}
-	a.change("E1", Execution{Exec: "B1", Qty: qty("1"), Price: px("12")})
+	a.amend("E1", Execution{Exec: "B1", Qty: qty("1"), Price: px("12")})
 	want = Position{Instrument: lotted, Qty: qty("2"), Avg: px("10"), Realised: money("7")}
 	if got := a.Position(lotted); got != want {
 		t.Errorf("after the bust position %+v, want %+v", got, want)
@@ -109,24 +109,24 @@ func TestPositionEqualsSumOfValidExecutions(t *testing.T) {
 	r := rand.New(rand.NewPCG(*lotSeed, 1))
 	flats := 0
 	for n := range soak.N(200, 2000) {
-		a := Holding{factor: market.One}
+		a := Holding{multiplier: market.One}
 		var stand []Execution
 		for k := range 1 + r.IntN(20) {
 			switch at := r.IntN(4); {
 			case at == 0 && len(stand) > 0:
 				e := stand[r.IntN(len(stand))]
-				a.change(e.Exec, Execution{Exec: "B", Qty: -e.Qty, Price: e.Price})
+				a.amend(e.Exec, Execution{Exec: "B", Qty: -e.Qty, Price: e.Price})
 				stand = slices.DeleteFunc(stand, func(x Execution) bool { return x == e })
 			case at == 1 && len(stand) > 0:
 				i := r.IntN(len(stand))
 				now := stand[i]
 				now.Qty, now.Price = now.Qty/2, now.Price+market.Price(r.Int64N(1e9))
-				a.change(now.Exec, Execution{Exec: "C", Qty: now.Qty - stand[i].Qty, Price: now.Price})
+				a.amend(now.Exec, Execution{Exec: "C", Qty: now.Qty - stand[i].Qty, Price: now.Price})
 				stand[i] = now
 			default:
 				e := Execution{Exec: fmt.Sprint("E", k), Qty: market.Qty(r.Int64N(20e9) - 10e9), Price: market.Price(1 + r.Int64N(100e9))}
 				if r.IntN(4) == 0 {
-					e.Qty = -a.sum.Qty()
+					e.Qty = -a.current.Qty()
 				}
 				if e.Qty == 0 {
 					continue
@@ -134,7 +134,7 @@ func TestPositionEqualsSumOfValidExecutions(t *testing.T) {
 				a.execute(e)
 				stand = append(stand, e)
 			}
-			again, exact := Holding{factor: market.One}, exactLot{new(big.Rat), new(big.Rat), new(big.Rat)}
+			again, exact := Holding{multiplier: market.One}, exactLot{new(big.Rat), new(big.Rat), new(big.Rat)}
 			cash := new(big.Rat)
 			for _, e := range stand {
 				if e.Qty == 0 {
@@ -183,7 +183,7 @@ func TestOverflowMakesPositionUnknown(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			a := Holding{factor: market.One}
+			a := Holding{multiplier: market.One}
 			for n, e := range does {
 				e.Exec = fmt.Sprint(n)
 				a.execute(e)
@@ -194,16 +194,16 @@ func TestOverflowMakesPositionUnknown(t *testing.T) {
 		})
 	}
 	t.Run("until what did not fit is busted", func(t *testing.T) {
-		a := Holding{factor: market.One}
+		a := Holding{multiplier: market.One}
 		a.execute(Execution{Exec: "E1", Qty: math.MaxInt64, Price: 1})
 		a.execute(Execution{Exec: "E2", Qty: market.Unit, Price: 1})
-		a.change("E1", Execution{Exec: "B1", Qty: -math.MaxInt64, Price: 1})
+		a.amend("E1", Execution{Exec: "B1", Qty: -math.MaxInt64, Price: 1})
 		if p := a.Position(lotted); p.Unknown || p.Qty != market.Unit || p.Avg != 1 {
 			t.Errorf("position %+v, want the other execution alone", p)
 		}
 	})
 	t.Run("in money alone", func(t *testing.T) {
-		a := Holding{factor: market.Factor(math.MaxInt64)}
+		a := Holding{multiplier: market.Factor(math.MaxInt64)}
 		for range 8 {
 			a.execute(Execution{Qty: 9e18, Price: 2e18})
 			a.execute(Execution{Qty: -9e18, Price: 3e18})

@@ -15,6 +15,7 @@ type openOrders struct {
 	spare          []*OpenOrder // entries of ended orders, for reuse
 }
 
+// OpenOrder is an open order, linked into the list of all of them by age.
 type OpenOrder struct {
 	Working
 	older, newer *OpenOrder

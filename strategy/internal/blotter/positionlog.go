@@ -21,14 +21,15 @@ const (
 	minPositionChanges = 64
 )
 
-// positionLog holds the changes of a strategy's positions, so that a warm-up bar sees the position of
-// its own time. It is stored with the bars, but does not depend on their length or on the strategy's state.
+// positionLog holds the changes of a strategy's positions, so that a warm-up bar sees the position
+// of its own time. It is stored with the bars, but does not depend on their length or on the
+// strategy's state.
 //
-// A commit may lack the latest changes, and a stopped strategy logs none. Each start therefore completes
-// the log from the executions that the order manager still lists.
+// A commit may lack the latest changes, and a stopped strategy logs none. Each start therefore
+// completes the log from the executions that the order manager still lists.
 type positionLog struct {
 	instruments []market.Instrument
-	mine        map[market.Instrument]bool // the same instruments
+	tracked     map[market.Instrument]bool // the same instruments
 	now         *time.Time                 // the time of the current event
 
 	changes map[market.Instrument][]loggedPosition // oldest first, at most one in each second
@@ -37,8 +38,8 @@ type positionLog struct {
 	unused  bool                                   // the start is over, and the strategy takes no bars
 }
 
-// loggedPosition is a position that was held after a time. The time 0 stands for the flat position before
-// the first trade.
+// loggedPosition is a position that was held after a time. The time 0 stands for the flat position
+// before the first trade.
 type loggedPosition struct {
 	at market.Timestamp
 	Position
@@ -63,27 +64,30 @@ func (p *loggedPosition) key() string {
 // clockTolerance is how far in the future a stored change may lie.
 const clockTolerance = market.Timestamp(5 * time.Second)
 
-// LogPositions makes b log its changes in the given instruments, and loads those of earlier runs from stored.
-// b must have been built from state. now points to the time of the current event.
-func (b *Blotter) LogPositions(state *Recovered, instruments []market.Instrument, stored commit.Entries, log commit.Log, now *time.Time) {
+// LogPositions makes b log its changes in the given instruments, and loads those of earlier runs
+// from stored. b must have been built from state. now points to the time of the current event.
+func (b *Blotter) LogPositions(
+	state *Recovered, instruments []market.Instrument, stored commit.Entries, log commit.Log, now *time.Time,
+) {
 	l := &positionLog{instruments: instruments, now: now}
-	l.mine = make(map[market.Instrument]bool, len(instruments))
+	l.tracked = make(map[market.Instrument]bool, len(instruments))
 	for _, i := range instruments {
-		l.mine[i] = true
+		l.tracked[i] = true
 	}
 	l.changes = map[market.Instrument][]loggedPosition{}
 	l.unsaved = map[string]*loggedPosition{}
 	l.load(stored, log)
-	l.complete(state, b.terms)
-	b.past = l
+	l.complete(state, b.contractOf)
+	b.history = l
 }
 
-// load reads the stored changes. It drops those that are from the future, because the clock has gone back.
+// load reads the stored changes. It drops those that are from the future, because the clock has
+// gone back.
 func (l *positionLog) load(stored commit.Entries, log commit.Log) {
 	for _, e := range stored.Under(positionLogKey) {
 		l.loaded = append(l.loaded, e.Key)
 		p, ok := coding.DecodeEntry(log, e, codeLoggedPosition)
-		if ok && l.mine[p.Instrument] && p.at <= market.StampOf(*l.now)+clockTolerance {
+		if ok && l.tracked[p.Instrument] && p.at <= market.StampOf(*l.now)+clockTolerance {
 			l.changes[p.Instrument] = append(l.changes[p.Instrument], p)
 		} else {
 			l.unsaved[e.Key] = nil
@@ -91,26 +95,26 @@ func (l *positionLog) load(stored commit.Entries, log commit.Log) {
 	}
 }
 
-// complete adds the changes that follow the stored ones. An execution without a time takes effect with
-// the next one that has a time, or else now.
-func (l *positionLog) complete(state *Recovered, terms func(market.Instrument) market.Contract) {
-	replay := New(Recovered{Positions: state.Positions, Stocks: state.Stocks}, terms)
+// complete adds the changes that follow the stored ones. An execution without a time takes effect
+// with the next one that has a time, or else now.
+func (l *positionLog) complete(state *Recovered, contractOf func(market.Instrument) market.Contract) {
+	replay := New(Recovered{Positions: state.Positions, Stocks: state.Stocks}, contractOf)
 	begun := map[market.Instrument]bool{} // an execution has followed the stored changes
 	for _, e := range state.Executions {
 		i := e.Instrument
 		first := replay.held[i] == nil
-		a := replay.of(i)
-		a.execute(e)
-		a.charge(e.Fee)
+		h := replay.touch(i)
+		h.execute(e)
+		h.charge(e.Fee)
 		if e.Time == 0 || !begun[i] && e.Time < l.latest(i) {
 			continue
 		}
 		begun[i] = true
-		l.note(e.Time, a.Position(i), first)
+		l.record(e.Time, h.Position(i), first)
 	}
 	for _, i := range l.instruments {
 		if replay.held[i] != nil || len(l.changes[i]) > 0 {
-			l.note(0, replay.of(i).Position(i), false)
+			l.record(0, replay.touch(i).Position(i), false)
 		}
 	}
 }
@@ -126,12 +130,12 @@ func (l *positionLog) latest(i market.Instrument) market.Timestamp {
 	return 0
 }
 
-// note logs that the position became p at the given time, or now if that is 0. whole is false if the log
-// may lack earlier changes.
-func (l *positionLog) note(at market.Timestamp, p Position, whole bool) {
+// record logs that the position became p at the given time, or now if that is 0. whole is false if
+// the log may lack earlier changes.
+func (l *positionLog) record(at market.Timestamp, p Position, whole bool) {
 	i, all := p.Instrument, l.changes[p.Instrument]
 	p.Unknown = false
-	if !l.mine[i] || len(all) > 0 && all[len(all)-1].Position == p {
+	if !l.tracked[i] || len(all) > 0 && all[len(all)-1].Position == p {
 		return
 	}
 	if whole && len(all) == 0 {
@@ -140,6 +144,8 @@ func (l *positionLog) note(at market.Timestamp, p Position, whole bool) {
 	l.add(loggedPosition{max(cmp.Or(at, market.StampOf(*l.now)), l.latest(i)), p})
 }
 
+// add appends p. It replaces a change of the same second, which has the same key, or else drops the
+// oldest change if the instrument's log is full.
 func (l *positionLog) add(p loggedPosition) {
 	all := l.changes[p.Instrument]
 	switch n := len(all); {
@@ -153,8 +159,8 @@ func (l *positionLog) add(p loggedPosition) {
 	l.unsaved[p.key()] = &p
 }
 
-// before returns the position in i just before t, so that a bar does not see the fill of its own order.
-// It is flat and Unknown if the log does not reach back that far.
+// before returns the position in i just before t, so that a bar does not see the fill of its own
+// order. It is flat and Unknown if the log does not reach back that far.
 func (l *positionLog) before(i market.Instrument, t market.Timestamp) Position {
 	all := l.changes[i]
 	n := sort.Search(len(all), func(n int) bool { return all[n].at >= t })
@@ -190,12 +196,22 @@ func (l *positionLog) save(entries []commit.Entry, hasBars bool) []commit.Entry 
 	return entries
 }
 
-// PositionBefore is positionLog.before. It needs LogPositions.
+// PositionBefore returns the position in i just before t. It is flat and Unknown if the log does
+// not reach back that far. LogPositions must have been called.
 func (b *Blotter) PositionBefore(i market.Instrument, t market.Timestamp) Position {
-	return b.past.before(i, t)
+	return b.history.before(i, t)
 }
 
-// SavePast is positionLog.save. It does nothing without LogPositions.
+// SavePast appends the entries of the position log that have changed since the last call. Without
+// hasBars it deletes the stored log and stops logging. It does nothing without LogPositions.
 func (b *Blotter) SavePast(entries []commit.Entry, hasBars bool) []commit.Entry {
-	return b.past.save(entries, hasBars)
+	return b.history.save(entries, hasBars)
+}
+
+// LogPosition logs the position in i after a change at the given time. A time of 0 means the time
+// of the current event.
+func (b *Blotter) LogPosition(i market.Instrument, at market.Timestamp) {
+	if b.history.active() && b.held[i] != nil {
+		b.history.record(at, b.held[i].Position(i), true)
+	}
 }

@@ -23,7 +23,7 @@ func TestPositionLogKnowsOnlyWhatItCanDate(t *testing.T) {
 	trade := func(n string, second int) Execution {
 		return Execution{Instrument: lotted, Qty: qty(n), Price: px("10"), Time: atSecond(second)}
 	}
-	stored := commit.Entries(loggingBlotter(Recovered{Executions: []Execution{trade("5", 10)}}, nil).past.save(nil, true))
+	stored := commit.Entries(loggingBlotter(Recovered{Executions: []Execution{trade("5", 10)}}, nil).history.save(nil, true))
 	retired := []orders.Stock{{Instrument: lotted, Inventory: market.Opened(px("10"), qty("5")), Opened: atSecond(10)}}
 	for name, c := range map[string]struct {
 		state  Recovered
@@ -37,7 +37,7 @@ func TestPositionLogKnowsOnlyWhatItCanDate(t *testing.T) {
 		"retired and saved": {Recovered{Stocks: retired, Executions: []Execution{trade("-2", 30)}}, stored, "0 5 3 3 "},
 		"undated exit":      {Recovered{Executions: []Execution{trade("5", 10), trade("-5", 0)}}, stored, "0 5 5 0 "},
 	} {
-		past, got := loggingBlotter(c.state, c.stored).past, ""
+		past, got := loggingBlotter(c.state, c.stored).history, ""
 		for _, second := range []int{10, 20, 40, 101} {
 			p := past.before(lotted, atSecond(second))
 			got += fmt.Sprint(p.Qty, map[bool]string{true: "?"}[p.Unknown], " ")
@@ -54,10 +54,10 @@ func TestPositionLogDropsItsOldestChanges(t *testing.T) {
 		b.Apply(&orders.Event{Kind: orders.EventFill, Instrument: lotted, Side: market.Buy, LastQty: 1, LastPx: 1, Time: atSecond(n)})
 	}
 	kept := 0
-	for _, e := range b.past.save(nil, true) {
+	for _, e := range b.history.save(nil, true) {
 		kept += min(1, len(e.Value))
 	}
-	dropped, oldest := b.past.before(lotted, atSecond(2)), b.past.before(lotted, atSecond(3))
+	dropped, oldest := b.history.before(lotted, atSecond(2)), b.history.before(lotted, atSecond(3))
 	if kept != maxPositionChanges || !dropped.Unknown || oldest.Qty != 2 {
 		t.Errorf("%d entries, with %+v and then %+v; want %d, Unknown and 2e-9", kept, dropped, oldest, maxPositionChanges)
 	}

@@ -3,6 +3,7 @@ package blotter
 import (
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/coding"
 )
 
 // Working is an open order. It is strategy.Working with the key in its journal form.
@@ -20,7 +21,8 @@ type Working struct {
 	Replacing  int          // number of replaces that have no outcome yet
 }
 
-// Position has the fields of strategy.Position, which documents them.
+// Position is a strategy's position in one instrument. It has the fields of strategy.Position,
+// which documents them.
 type Position struct {
 	Instrument market.Instrument
 	Qty        market.Qty
@@ -31,7 +33,7 @@ type Position struct {
 	Opened     market.Timestamp
 }
 
-// Execution has the fields of strategy.Execution. Qty is negative for a sale.
+// Execution is one fill. It has the fields of strategy.Execution. Qty is negative for a sale.
 type Execution struct {
 	Order      market.ClOrdID
 	Exec       string
@@ -40,4 +42,19 @@ type Execution struct {
 	Price      market.Price
 	Fee        market.Notional
 	Time       market.Timestamp
+}
+
+// CodeWorking codes an order in a recording or a stored entry.
+func CodeWorking(c *coding.Coder, w *Working) {
+	coding.Text(c, &w.Order)
+	c.Cause(&w.Key)
+	c.Instrument(&w.Instrument)
+	coding.Number(c, &w.Side)
+	coding.Number(c, &w.Qty)
+	coding.Number(c, &w.Leaves)
+	coding.Number(c, &w.Price)
+	coding.Number(c, &w.StopPrice)
+	c.Bool(&w.Unknown)
+	c.Bool(&w.Closing)
+	coding.Number(c, &w.Replacing)
 }

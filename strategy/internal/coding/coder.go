@@ -10,16 +10,16 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// Coder writes or reads the values in a frame, so that one function describes both directions. It
-// does not modify what it writes.
+// Coder writes or reads the values of a frame or an entry. The zero value writes, in the current
+// version.
 type Coder struct {
 	binenc.Codec
-	Instruments []market.Instrument
-	Places      map[market.Instrument]int
-	Version     Version // of the frames
+	Instruments []market.Instrument       // those that are coded by index; may be empty
+	Places      map[market.Instrument]int // 0-based index into Instruments
+	Version     Version                   // of the frames
 }
 
-// BeginFrame starts a frame.
+// BeginFrame starts to write a frame of the given type. It reuses the buffer of the previous one.
 func (c *Coder) BeginFrame(frame byte) *Coder {
 	c.Buf = append(c.Buf[:0], frame)
 	return c
@@ -35,7 +35,7 @@ type integer interface {
 	~int | ~int8 | ~int32 | ~int64 | ~uint8 | ~uint16 | ~uint32 | ~uint64
 }
 
-// Number codes any integer as a signed varint.
+// Number codes any integer as a signed varint. Reading truncates a value that does not fit in T.
 func Number[T integer](c *Coder, v *T) {
 	if c.Reading {
 		*v = T(c.varint())
@@ -49,7 +49,7 @@ func (c *Coder) varint() (n int64) {
 	return n
 }
 
-// Relative codes v as its distance from base.
+// Relative codes v as its distance from base, which is shorter if the two are close.
 func Relative[T ~int64](c *Coder, v *T, base T) {
 	d := *v - base
 	if Number(c, &d); c.Reading {
@@ -57,15 +57,17 @@ func Relative[T ~int64](c *Coder, v *T, base T) {
 	}
 }
 
+// Text codes a string with its length.
 func Text[T ~string](c *Coder, v *T) { binenc.String(&c.Codec, v) }
 
-// Present codes whether an optional value follows.
+// Present codes whether an optional value follows, and reports whether the caller must code it. A
+// reader ignores the argument.
 func (c *Coder) Present(is bool) bool {
 	c.Bool(&is)
 	return is && c.Err == nil
 }
 
-// Bytes keeps nil apart from empty.
+// Bytes codes a byte slice, and keeps nil apart from empty. Reading makes a copy.
 func (c *Coder) Bytes(v *[]byte) {
 	if !c.Present(*v != nil) {
 		return
@@ -76,6 +78,7 @@ func (c *Coder) Bytes(v *[]byte) {
 	c.Fixed(*v)
 }
 
+// Sequence codes the length of a slice, and then each element with item.
 func Sequence[T any](c *Coder, v *[]T, item func(*Coder, *T)) {
 	for n := range c.Len(len(*v)) {
 		if c.Err != nil {
@@ -88,8 +91,12 @@ func Sequence[T any](c *Coder, v *[]T, item func(*Coder, *T)) {
 	}
 }
 
-func Table[K comparable, V any](c *Coder, v *map[K]V, order func(K, K) int, key func(*Coder, *K), value func(*Coder, *V)) {
-	keys := slices.SortedFunc(maps.Keys(*v), order)
+// Table codes a map as a sequence of keys and values. The keys are sorted by order, so equal maps
+// have equal bytes.
+func Table[K comparable, V any](
+	c *Coder, v *map[K]V, order func(K, K) int, key func(*Coder, *K), value func(*Coder, *V),
+) {
+	keys := slices.SortedFunc(maps.Keys(*v), order) // empty when reading
 	Sequence(c, &keys, func(c *Coder, k *K) {
 		key(c, k)
 		x := (*v)[*k]
@@ -133,6 +140,7 @@ func (c *Coder) instrumentName(i *market.Instrument) {
 	}
 }
 
+// Notional codes the two words of an amount.
 func (c *Coder) Notional(v *market.Notional) {
 	hi, lo := v.Words()
 	Number(c, &hi)
@@ -141,7 +149,7 @@ func (c *Coder) Notional(v *market.Notional) {
 	}
 }
 
-// Time omits the monotonic reading.
+// Time codes a time and its zone, but not its monotonic reading.
 func (c *Coder) Time(t *time.Time) {
 	if !c.Present(!t.IsZero()) {
 		return

@@ -1,7 +1,6 @@
 package orderkey
 
 import (
-	"bytes"
 	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
@@ -9,49 +8,49 @@ import (
 	"strconv"
 
 	"github.com/failshut/failshut/feeds"
-	"github.com/failshut/failshut/internal/util/keytable"
 	"github.com/failshut/failshut/orders"
-	"github.com/failshut/failshut/risk"
 )
 
-// The first byte of a key is the type of the triggering event. These values are stored in the
-// journal.
+// The first byte of a key is the type of the triggering event. The journal stores these values, so
+// a new one goes at the end.
 const (
-	ofData byte = iota + 1
-	ofReport
-	OfTimer
-	ofStart
-	OfOnce
-	ofState
-	ofTold
-	OfGate
-	OfStop
-	OfRuntime
-	OfRefusals
-	OfGap
-	OfSignal
-	OfResult
-	OfMessage
-	ofStandIn // any event of a stand-in; see ForStandIn
+	ofData         byte = iota + 1 // market data
+	ofReport                       // an order event with a journal record
+	OfTimer                        // a timer
+	ofStart                        // OnStart
+	OfOnce                         // no event; see Once
+	ofState                        // a change of a feed's state
+	ofUnjournalled                 // an order event without a journal record
+	OfGate                         // a change of the trading mode
+	OfStop                         // OnStop
+	OfRuntime                      // a step of the runtime itself, or a corporate action
+	OfRefusals                     // refusals that were throttled, or orders that were not sent
+	OfGap                          // market data that the mailbox has dropped
+	OfSignal                       // a signal from another strategy
+	OfResult                       // the result of an asynchronous call
+	OfMessage                      // a message to an inbox
+	ofStandIn                      // any event of a stand-in; see ForStandIn
 )
 
 // Root is the prefix of a key that identifies the triggering event.
 type Root [21]byte
 
-// SetData identifies a market data event by journal epoch (incarnation), feed index and feed
-// position (epoch, seq). One packet can produce several events, so kind and the instrument's index
-// are included too. It writes in place, because copying bytes that were just written is slow.
-func (r *Root) SetData(incarnation uint32, feed uint8, kind byte, epoch uint32, seq uint64, place uint16) {
+// SetData identifies a market data event by incarnation, feed index and feed position (epoch, seq).
+// One packet can produce several events, so the instrument's 0-based index is included too, and a
+// letter for the kind: T for a trade, M for a mid price, Q for a quote, R for a bar, S for the bars
+// of OnBars, and so on. It writes in place, because copying bytes that were just written is slow.
+func (r *Root) SetData(incarnation uint32, feed uint8, kind byte, epoch uint32, seq uint64, index uint16) {
 	r[0] = ofData
 	binary.BigEndian.PutUint32(r[1:], incarnation)
 	r[5], r[6] = feed, kind
 	binary.BigEndian.PutUint32(r[7:], epoch)
 	binary.BigEndian.PutUint64(r[11:], seq)
-	binary.BigEndian.PutUint16(r[19:], place)
+	binary.BigEndian.PutUint16(r[19:], index)
 }
 
-// SetTrade identifies a trade. Where trades share a position, a hash of position and trade ID
-// replaces the position, because both do not fit.
+// SetTrade identifies a trade, or with mid a mid price that stands for one. The id is 0 unless
+// trades share a feed position. A hash of position and trade ID then replaces the position, because
+// both do not fit.
 func (r *Root) SetTrade(incarnation uint32, feed uint8, place uint16, pos feeds.Pos, id uint64, mid bool) {
 	r.SetData(incarnation, feed, 'T', pos.Epoch, pos.Seq, place-1)
 	if mid {
@@ -74,7 +73,8 @@ func (r *Root) SetQuote(incarnation uint32, feed uint8, place uint16, pos feeds.
 }
 
 // SetBar identifies a bar by its end, because a built bar has no feed position of its own. The
-// position only separates rows of a file that have the same time. length is a barBuilder.id.
+// position only separates rows of a file that have the same time. length tells apart the strategy's
+// bar lengths.
 func (r *Root) SetBar(incarnation uint32, length uint8, place uint16, b *feeds.Bar) {
 	r.SetData(incarnation, length, 'R', uint32(b.Seq), uint64(b.End), place-1)
 }
@@ -95,11 +95,11 @@ func StateRoot(incarnation uint32, feed uint8, e feeds.StateChange) Root {
 // ReportRoot identifies an order event by its journal record, so that it has the same root when
 // redelivered after a crash. One record can produce several events, so the order, request and
 // execution IDs are included. An event without a record, such as a refusal, is identified by its
-// sequence number n and the journal epoch.
+// sequence number n and the incarnation.
 func ReportRoot(incarnation uint32, e *orders.Event, n uint64) Root {
 	var r Root
 	if e.Evidence == 0 {
-		r[0] = ofTold
+		r[0] = ofUnjournalled
 		binary.BigEndian.PutUint64(r[1:], n)
 		binary.BigEndian.PutUint32(r[9:], incarnation)
 		return r
@@ -144,11 +144,12 @@ func (m *Moments) Next(now int64, incarnation uint32, of byte, key string, due i
 	r := MomentRoot(incarnation, of, key, due)
 	n := m.used[r]
 	m.used[r]++
+	// The count is added to the hash of the key, so the first use has the plain MomentRoot.
 	binary.BigEndian.PutUint32(r[1:], binary.BigEndian.Uint32(r[1:])+n)
 	return r
 }
 
-// MomentRoot identifies an event by type, key and monotonic time. It includes the journal epoch
+// MomentRoot identifies an event by type, key and monotonic time. It includes the incarnation
 // because the monotonic clock restarts with the process.
 func MomentRoot(incarnation uint32, of byte, key string, due int64) Root {
 	var r Root
@@ -169,23 +170,6 @@ func StartRoot(incarnation uint32, epoch uint64) Root {
 	return r
 }
 
-// Nth returns the key for the event's n-th request, counting from 0.
-func (r Root) Nth(n uint16) risk.Cause {
-	var d risk.Cause
-	copy(d[:], r[:])
-	binary.BigEndian.PutUint16(d[22:], n+1)
-	return d
-}
-
-// Once derives a key from the text given to Once.
-func Once(text string) risk.Cause {
-	var d risk.Cause
-	sum := sha256.Sum256([]byte(text))
-	d[0] = OfOnce
-	copy(d[1:17], sum[:16])
-	return d
-}
-
 // IsBar reports whether r identifies a bar.
 func (r *Root) IsBar() bool { return r[0] == ofData && r[6] == 'R' }
 
@@ -194,31 +178,3 @@ func (r *Root) IsBarGroup() bool { return r[0] == ofData && r[6] == 'S' }
 
 // IsBars reports whether r identifies a bar, or the bars of OnBars.
 func (r *Root) IsBars() bool { return r[0] == ofData && (r[6] == 'R' || r[6] == 'S') }
-
-// IsZero is several times faster than comparing c with the zero value.
-func IsZero(c risk.Cause) bool {
-	return binary.NativeEndian.Uint64(c[:])|binary.NativeEndian.Uint64(c[8:])|binary.NativeEndian.Uint64(c[16:]) == 0
-}
-
-// Hash is the hash function for a keytable.Table of keys.
-func Hash(c risk.Cause) uint64 { return keytable.HashKey((*[24]byte)(&c)) }
-
-// Compare orders keys by their bytes.
-func Compare(a, b risk.Cause) int { return bytes.Compare(a[:], b[:]) }
-
-// ForStandIn returns the key that a stand-in uses in place of d. The strategy will derive d itself when
-// it gets the same event.
-func ForStandIn(d risk.Cause, incarnation uint32, epoch uint64) risk.Cause {
-	text := binary.BigEndian.AppendUint32(d[:], incarnation)
-	sum := sha256.Sum256(binary.BigEndian.AppendUint64(text, epoch))
-	var key risk.Cause
-	key[0] = ofStandIn
-	copy(key[1:17], sum[:])
-	return key
-}
-
-// SentByStandIn reports whether a stand-in has sent the order with this key for a target.
-func SentByStandIn(key risk.Cause) bool { return key[0] == ofStandIn }
-
-// PartByte lies between the root and the index of a Decision, and is otherwise zero.
-const PartByte = len(Root{})

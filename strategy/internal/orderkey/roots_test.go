@@ -10,7 +10,7 @@ import (
 	"github.com/failshut/failshut/orders"
 )
 
-// Journals hold these keys, so they must stay as release f967196 computed them.
+// Journals hold these keys, so their encoding must not change.
 func TestReportRootKeepsItsEncoding(t *testing.T) {
 	for _, id := range []string{"", "A-1 ~", `a"b`, `a\b`, "é\x00\x7f\xff", string(make([]byte, 300))} {
 		e := orders.Event{Evidence: 1, Order: market.ClOrdID(id), Request: "R", Exec: id}

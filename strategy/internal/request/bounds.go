@@ -1,25 +1,24 @@
 package request
 
 import (
-	"cmp"
 	"time"
 
-	"github.com/failshut/failshut/feeds"
-	"github.com/failshut/failshut/internal/util/ordersize"
-	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/market/calendar"
-	"github.com/failshut/failshut/strategy/internal/run"
 )
 
-// The bounds of an entry without Within.
+// The bounds of an entry without the option Within: how far the price may move against it, in basis
+// points, and how long it may wait.
 const (
 	EntryBps  = 50
 	EntryTime = 5 * time.Minute
 )
 
-// AfterOpenTime returns when the market has been open for d since from.
+// AfterOpenTime returns when the market has been open for d since from. Nights and breaks do not
+// count. A nil calendar is always open.
 func AfterOpenTime(cal *calendar.Calendar, from time.Time, d time.Duration) time.Time {
 	for cal != nil {
+		// Each pass uses up one period of trading: a session, or its part before or after the
+		// break.
 		s := cal.Next(from)
 		open, end := s.Open, s.Close
 		if from.Before(s.BreakStart) {
@@ -36,49 +35,4 @@ func AfterOpenTime(cal *calendar.Calendar, from time.Time, d time.Duration) time
 		from, d = end, d-end.Sub(from)
 	}
 	return from.Add(d)
-}
-
-// Beyond returns the price that is worse than p by bps for an order on side, or p on overflow.
-func Beyond(p market.Price, side market.Side, bps int64) market.Price {
-	step, _ := max(p, -p).Bps(bps, false)
-	if worse, err := p.Add(step * market.Price(side.Sign())); err == nil {
-		return worse
-	}
-	return p
-}
-
-// AtOrPast reports whether price is at least as aggressive as level for an order on side.
-func AtOrPast(side market.Side, price, level market.Price) bool {
-	return cmp.Compare(price, level)*int(side.Sign()) >= 0
-}
-
-// FarTouchBps is how far past the best opposite price Target sets its limit, in basis points.
-const FarTouchBps = 5
-
-// TouchOf returns the best price that an order on side could trade at.
-func TouchOf(q *feeds.Quote, side market.Side) market.Price {
-	if side == market.Sell {
-		return q.Bid.Price
-	}
-	return q.Ask.Price
-}
-
-// FarTouch returns a marketable limit price: FarTouchBps past the best opposite price, rounded back
-// to the tick. If the quote is finer than the tick, that could miss it, and the price is rounded outwards.
-func FarTouch(s *run.State, i market.Instrument, q feeds.Quote, side market.Side) (market.Price, error) {
-	touch, sign := TouchOf(&q, side), market.Price(side.Sign())
-	beyond, err := touch.Bps(FarTouchBps, false)
-	if err != nil {
-		return 0, err
-	}
-	p, err := touch.Add(sign * beyond)
-	if err != nil {
-		return 0, err
-	}
-	c := s.Contract(i)
-	limit, err := c.ToTick(p, side == market.Sell)
-	if err == nil && sign*(limit-touch) < 0 && s.KeepsExits() {
-		return ordersize.MarketableOn(c, side, p, touch), nil
-	}
-	return limit, err
 }

@@ -2,8 +2,8 @@ package request
 
 import "github.com/failshut/failshut/market"
 
-// GoalKey identifies a goal and the timer that expires it if no market data arrives. The side is
-// zero for Target.
+// GoalKey identifies a target or a resting order, and the timer that expires it if no market data
+// arrives. The side is zero for a target.
 type GoalKey struct {
 	Instrument market.Instrument
 	Side       market.Side

@@ -6,18 +6,21 @@ import (
 	"github.com/failshut/failshut/risk"
 )
 
+// Options holds the result of the strategy.PlaceOption values of one order. A zero field is not
+// set.
 type Options struct {
-	Once         string
-	Beside       bool
+	Once         string // the text from which the key derives
+	Beside       bool   // it may be on the same side as a goal or a bracket
 	Price, Stop  market.Price
 	TIF          market.TIF
 	Post, Reduce bool
 	Exits        orders.Exits
-	After        risk.Cause
-	Bad          string // the option that has an invalid value
+	After        risk.Cause // the order that the venue must accept first
+	Bad          string     // the option that has an invalid value
 }
 
-// Positive sets a price. Zero must not count as absent, which would make a market order.
+// Positive sets field, a price of p, and marks the option as bad unless the price is positive. Zero
+// must not count as absent, which would make a market order.
 func (p *Options) Positive(option string, field *market.Price, price market.Price) {
 	*field = price
 	if price <= 0 {

@@ -13,17 +13,21 @@ import (
 // MaxPerCall is the maximum number of orders that one handler call may request.
 const MaxPerCall = 64
 
+// Order is an order on its way from a handler or the runtime to the order manager.
 type Order struct {
 	Intent      risk.Intent
-	Key         risk.Cause
-	Beside      bool
-	FromBracket bool
-	Attributed  bool
-	Bounded     bool       // the runtime has set intent.Bounds
-	Waited      bool       // for the open
+	Key         risk.Cause // its idempotency key
+	Beside      bool       // see Options
+	FromBracket bool       // it is an exit of a bracket
+	Attributed  bool       // the runtime has set Intent.Attribution
+	Bounded     bool       // the runtime has set Intent.Bounds
+	Waited      bool       // it has waited for the open
 	OneAttempt  bool       // the strategy has chosen IOC or FOK
-	Exit        market.Qty // the part of a plain order that reduces the position; see exitPart
-	Goal        any        // the target or resting order that has requested it, which only exec can read; nil for Place
+	Exit        market.Qty // the part of a plain order that reduces the position
+
+	// Goal is the target or resting order that has requested it, or nil for a plain order. Its type
+	// belongs to package exec.
+	Goal any
 
 	Exits     orders.Exits // levels of a bracket's entry
 	After     risk.Cause   // the order that the venue must accept first, or zero
@@ -41,13 +45,17 @@ func (e *Order) Amends() bool {
 	return a.Order != "" || a.Done != 0 || a.Least != 0 || a.Price != 0 || !orderkey.IsZero(a.Of)
 }
 
-// Amended returns the order that e replaces, or the zero Decision.
+// Amended returns the key of the order that e replaces, or the zero key.
 func (e *Order) Amended() risk.Cause { return e.Intent.Amends.Of }
 
+// IsImmediate reports whether e is a new order that cannot rest: a market order, or a limit order
+// that is IOC or FOK.
 func IsImmediate(e *Order) bool {
-	return !e.Amends() && (e.Intent.Type == market.Market || e.Intent.Type == market.Limit && (e.Intent.TIF == market.IOC || e.Intent.TIF == market.FOK))
+	return !e.Amends() && (e.Intent.Type == market.Market ||
+		e.Intent.Type == market.Limit && (e.Intent.TIF == market.IOC || e.Intent.TIF == market.FOK))
 }
 
+// CodeOrder codes the stored part of e: its intent, its key and its options.
 func CodeOrder(c *coding.Coder, e *Order) {
 	c.Intent(&e.Intent)
 	c.Cause(&e.Key)
@@ -56,10 +64,11 @@ func CodeOrder(c *coding.Coder, e *Order) {
 	c.Bool(&e.Beside)
 }
 
-// ReversalKey returns the Decision of the second part of the reversal d.
+// ReversalKey returns the key of the second order of a reversal, which opens the new position. d is
+// the key of the first.
 func ReversalKey(d risk.Cause) risk.Cause {
 	return orderkey.Once("reversal " + hex.EncodeToString(d[:]))
 }
 
-// PastOrders is how many ended orders a goal remembers, in case the venue reopens one.
+// PastOrders is how many ended orders a goal or a bracket remembers, in case the venue reopens one.
 const PastOrders = 64

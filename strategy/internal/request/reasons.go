@@ -1,81 +1,81 @@
 package request
 
-// The kinds of a Event, as in strategy.OrderEvent.
-const (
-	KindHeld      = "held"
-	KindLapsed    = "lapsed"
-	KindRepeated  = "repeated"
-	KindRefused   = "refused"
-	KindRemainder = "remainder"
-)
+// This file lists the reasons that the runtime gives in an Event or a Status. Users and stored
+// entries hold these strings, so they must not change. The codes of the risk gate and of the order
+// manager appear as reasons too.
 
-// The reasons of a refusal. Package strategy documents them, and its tests compare the two lists.
+// Reasons for which the runtime refuses a request. Package strategy documents each of them.
 const (
-	ReasonFull          = "FULL"
-	ReasonSuspended     = "SUSPENDED"
-	ReasonNotReady      = "NOT_READY"
-	ReasonStopping      = "STOPPING"
-	ReasonFenced        = "FENCED"
-	ReasonFlood         = "FLOOD"
-	ReasonBadIntent     = "BAD_INTENT"
-	ReasonNotMine       = "NOT_MINE"
-	ReasonMixed         = "MIXED"
-	ReasonNoMemory      = "NO_MEMORY"
-	ReasonFirstLeg      = "FIRST_LEG"
-	ReasonWarmingUp     = "WARMING_UP"
+	// The run cannot send orders at present.
+	ReasonNotReady  = "NOT_READY"
+	ReasonWarmingUp = "WARMING_UP"
+	ReasonStopping  = "STOPPING"
+	ReasonSuspended = "SUSPENDED"
+	ReasonFenced    = "FENCED"
+	ReasonFull      = "FULL"
+	ReasonFlood     = "FLOOD"
+
+	// The request is invalid, or the strategy is not set up for it.
+	ReasonBadIntent  = "BAD_INTENT"
+	ReasonBadProtect = ReasonBadIntent + ":Protect"
+	ReasonNotMine    = "NOT_MINE"
+	ReasonNoMemory   = "NO_MEMORY"
+
+	// Another order of the strategy prevents it.
+	ReasonMixed    = "MIXED"
+	ReasonFirstLeg = "FIRST_LEG"
+
+	// It cannot be sized or paid for.
 	ReasonCash          = "CASH"
-	ReasonUnknownEquity = "UNKNOWN_EQUITY"
 	ReasonNoEquity      = "NO_EQUITY"
+	ReasonUnknownEquity = "UNKNOWN_EQUITY"
 	ReasonUnknownPrice  = "UNKNOWN_PRICE"
 )
 
-// HeldSales is the reason of a purchase that waits for the proceeds of sales.
-const HeldSales = "sales"
-
-// ReasonBadProtect refuses a level of Protect.
-const ReasonBadProtect = ReasonBadIntent + ":Protect"
-
-// Reasons for which a request waits.
+// Reasons for which a request waits. If it lapses meanwhile, it ends with that reason.
 const (
-	HeldBook    = "book" // the book cannot price its order
-	HeldGate    = "gate"
+	// The market allows no order.
+	HeldClosed  = "closed"
+	HeldAuction = "auction"
+	HeldHalted  = "halted"
+	HeldBook    = "book"  // the book cannot price its order
+	HeldQuiet   = "quiet" // the quote is too old to trade on
+	HeldPrice   = "price" // the market is beyond the entry's bound
+
+	// The account allows no order.
+	HeldGate   = "gate"   // the trading mode forbids it
+	HeldQueued = "queued" // a target waits for its turn under a rate limit; this is not reported
+
+	// It waits for another order.
+	HeldWorking = "working" // its order, or an earlier entry, is open
+	HeldClosing = "closing" // another order is being cancelled
 	HeldUnknown = "unknown" // an UNKNOWN order could change the position
 	HeldMixed   = "mixed"   // another goal already has an order on the same side
-	HeldClosing = "closing" // another order is being cancelled
+	HeldSales   = "sales"   // a purchase needs the proceeds of sales
+	HeldPair    = "pair"    // an entry waits for the other side of its pair, or ends with it
+
+	// Its previous order has failed.
+	HeldUnfilled = "unfilled" // the order ended before it had filled
+	HeldRejected = "rejected" // the venue rejected the order
 )
 
-// Reasons for which a request waits or ends, besides the codes of refusals.
+// Reasons for which a request ends without its trade.
 const (
-	HeldClosed    = "closed"
-	HeldAuction   = "auction"
-	HeldHalted    = "halted"
-	HeldQuiet     = "quiet"    // the quote is too old to trade on
-	HeldPrice     = "price"    // the market is beyond the entry's bound
-	HeldWorking   = "working"  // its order, or an earlier entry, is open
-	HeldUnfilled  = "unfilled" // its order ended before it had filled
-	HeldRejected  = "rejected"
-	EndedLate     = "late"
-	EndedAdjusted = "adjusted"
-	EndedByOrder  = "order"
+	// Time or the market has overtaken it.
+	EndedLate = "late" // its event is too old to cause an entry
+	EndedGap  = "gap"  // the market has opened beyond its stop-loss or take-profit
+
+	// Something else has changed the position.
+	EndedAdjusted = "adjusted" // a change that no order of the strategy explains
+	EndedFlat     = "flat"     // no position is left for it to reduce
+	HeldExited    = "exited"   // a target would undo the fill of a stop or a take-profit
+
+	// A later request of the strategy has taken its place.
+	EndedByOrder  = "order"    // a plain order
+	EndedReplaced = "replaced" // a later handler's target, or its order if that is a repeat or this an entry
 
 	// The strategy chose these ends, so they alert no operator.
 	EndedCancelled = "cancelled"
 	EndedExpired   = "expired"
 	EndedRepeated  = "repeated"
 )
-
-// Reasons for which an order ends that has waited.
-const (
-	EndedGap      = "gap"      // the market has opened beyond its stop-loss or take-profit
-	EndedFlat     = "flat"     // no position is left for it to reduce
-	EndedReplaced = "replaced" // by a later handler's target, or by its order if that is a repeat or this an entry
-)
-
-// HeldExited is why a target lapses when it would undo the fill of a stop or a take-profit.
-const HeldExited = "exited"
-
-// HeldQueued is the hold reason of a target in the queue. It is not reported.
-const HeldQueued = "queued"
-
-// HeldPair is the reason of an entry that waits for the other side of its pair, or ends with it.
-const HeldPair = "pair"

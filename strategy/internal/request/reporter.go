@@ -8,7 +8,8 @@ import (
 	"github.com/failshut/failshut/strategy/internal/run"
 )
 
-// Reporter calls the hooks for metrics and alerts that are set.
+// Reporter calls the hooks for metrics and alerts with the strategy's name. It skips those that are
+// nil.
 type Reporter struct {
 	Run   *run.State
 	Hooks Hooks
@@ -81,16 +82,13 @@ func (r *Reporter) Status(t Status) {
 	}
 }
 
-// RecordLapse lists a request that has ended without its trade in the reports, unless an earlier run has
-// handled the event.
+// RecordLapse adds a request that has ended without its trade to the activity reports, unless an
+// earlier run has handled the event.
 func (r *Reporter) RecordLapse(i market.Instrument, side market.Side, qty market.Qty, reason string) {
 	if f := r.Hooks.RecordLapse; f != nil && !r.Run.Startup.Rebuilding() && !r.Run.Repeating() {
 		f(activity.Lapse{
-			At: market.StampOf(r.Run.Now), Strategy: r.Run.Config.Name, Instrument: i, Side: side, Qty: qty, Reason: reason, Count: 1,
+			At: market.StampOf(r.Run.Now), Strategy: r.Run.Config.Name, Instrument: i,
+			Side: side, Qty: qty, Reason: reason, Count: 1,
 		})
 	}
 }
-
-// PageDelivery is how long a request that has paged stays stored. If the node dies before its page has left,
-// the next run reports it again.
-const PageDelivery = 30 * time.Second

@@ -10,30 +10,33 @@ import (
 	"github.com/failshut/failshut/orders"
 )
 
-// Setbacks paces the orders of targets and the exits of brackets after the venue has rejected one, or
-// after a stop has made way for one in vain. The state belongs to an instrument and a side, not to a
-// request, so no call of the strategy resets it. Only a fill or a quiet period does.
+// Setbacks paces the orders of targets and the exits of brackets after the venue has rejected one,
+// or after a stop was lifted for one that then failed. The state belongs to an instrument and a
+// side, not to a request, so no call of the strategy resets it. Only a fill or a quiet period does.
 //
-// An exit and the stop that it has lifted take turns. The stop is tried once after each failed exit. If
-// the venue rejects it too, it waits for the next exit, which follows within stoprule.MaxDelay. In the
-// other order, a venue that holds the shares of a cancelled stop for a while would accept the stop first
-// every time, and the exit would never succeed. Once the stop is back, it stays liftRest times as long as
-// it was away, but an exit never waits longer than retry.Max.
+// An exit and the stop that it has lifted take turns. The stop is tried once after each failed
+// exit. If the venue rejects it too, it waits for the next exit, which follows within
+// stoprule.MaxDelay. In the other order, a venue that holds the shares of a cancelled stop for a
+// while would accept the stop first every time, and the exit would never succeed. Once the stop is
+// back, it stays liftRest times as long as it was away, but an exit never waits longer than
+// retry.Max.
 //
 // The zero value is empty.
 type Setbacks struct {
 	Of map[SetbackKey]*Setback
 }
 
+// SetbackKey identifies the orders that share a backoff.
 type SetbackKey struct {
 	Instrument market.Instrument
 	Side       market.Side
 }
 
+// Setback is the backoff of one instrument and side.
 type Setback struct {
 	retry.Backoff
 	Reason string // of the latest failure
-	Text   string // the venue's words about its latest order, or empty if it accepted that
+	Text   string // the venue's text about its latest order, or empty if it accepted that
 
 	// Monotonic times.
 	failedAt    int64
@@ -42,22 +45,25 @@ type Setback struct {
 }
 
 const (
-	// liftRest is how many times as long as they were away the stops stay after an order that did not fill.
+	// liftRest is how many times as long as they were away the stops stay after an order that did
+	// not fill.
 	liftRest = 4
-	// LiftFailures is how many failures a lift adds to the first, so that the stop has a second to return.
+	// LiftFailures is how many failures a lift adds to the first, so that the stop has a second to
+	// return.
 	LiftFailures = 2
 	// forgetAfter is how long after an attempt was due a setback ends without one.
 	forgetAfter = int64(time.Minute)
 )
 
-// RestAfter returns until when stops stay that were away from liftedAt until now, at most for limit.
+// RestAfter returns until when stops must stay at the venue after they were away from liftedAt
+// until now. They stay for at most limit.
 func RestAfter(liftedAt, now int64, limit time.Duration) int64 {
 	return now + min(liftRest*(now-liftedAt), int64(limit))
 }
 
-// LiftedSince returns from when the stops count as away for the failed exit e, which was requested at
-// sentAt. An order that never left has waited for this node, as in a stall of its disk. That time
-// must not delay the exit again once the stall is over.
+// LiftedSince returns from when the stops count as away for the failed exit e, which was requested
+// at sentAt. An order that never left has waited for this node, as in a stall of its disk. That
+// time must not delay the exit again once the stall is over.
 func LiftedSince(e *orders.Event, sentAt, now int64) int64 {
 	if e.Kind == orders.EventUnsent || sentAt == 0 {
 		return now
@@ -84,6 +90,7 @@ func (b *Setback) BlockedUntil() int64 {
 	return b.Until
 }
 
+// entry returns the current setback of k, or starts a new one.
 func (s *Setbacks) entry(k SetbackKey, now int64) *Setback {
 	if s.Of == nil {
 		s.Of = map[SetbackKey]*Setback{}
@@ -96,15 +103,16 @@ func (s *Setbacks) entry(k SetbackKey, now int64) *Setback {
 	return b
 }
 
-// OnOrder takes every order event. The owner of a failed order then calls failed.
+// OnOrder must be called for every order event. It delays nothing by itself: the owner of a failed
+// order then calls Failed.
 func (s *Setbacks) OnOrder(e *orders.Event, now int64) {
 	k := SetbackKey{e.Instrument, e.Side}
 	switch {
 	case e.Kind == orders.EventRejected && e.StopPrice == 0:
 		b := s.entry(k, now)
 		b.Text = cmp.Or(e.Text, "no reason given")
-		b.Until = max(b.Until, now)
-	case len(s.Of) == 0:
+		b.Until = max(b.Until, now) // or else Current would treat a new entry as forgotten
+	case len(s.Of) == 0: // the usual case needs no lookup
 	case e.Kind == orders.EventFill:
 		delete(s.Of, k)
 		delete(s.Of, SetbackKey{e.Instrument, e.Side.Opposite()})
@@ -117,7 +125,7 @@ func (s *Setbacks) OnOrder(e *orders.Event, now int64) {
 	}
 }
 
-// Failed delays the next order. liftedAt is when a stop made way for the failed one, or 0.
+// Failed delays the next order. liftedAt is when a stop was lifted for the failed one, or 0.
 func (s *Setbacks) Failed(k SetbackKey, reason string, liftedAt, now int64) {
 	b := s.entry(k, now)
 	b.Reason = cmp.Or(reason, HeldUnfilled)
@@ -132,7 +140,7 @@ func (s *Setbacks) Failed(k SetbackKey, reason string, liftedAt, now int64) {
 	b.Fail(now, stoprule.MaxDelay)
 }
 
-// stopFailed takes a failed attempt to restore the stop. As in LiftedSince, the wait for one that
+// stopFailed records a failed attempt to restore the stop. As in LiftedSince, the wait for one that
 // never left does not count.
 func (b *Setback) stopFailed(unsent bool, now int64) {
 	if unsent && b.liftedAt != 0 {
@@ -141,7 +149,8 @@ func (b *Setback) stopFailed(unsent bool, now int64) {
 	b.stopEndedAt = now
 }
 
-// StopReturned takes the acceptance of the order that was lifted.
+// StopReturned records that the venue has accepted the lifted stop again. The next exit then waits
+// for the ordinary backoff, or until the stop has stayed long enough, whichever is later.
 func (s *Setbacks) StopReturned(k SetbackKey, now int64) {
 	b := s.Of[k]
 	if b == nil || b.liftedAt == 0 {
@@ -151,8 +160,8 @@ func (s *Setbacks) StopReturned(k SetbackKey, now int64) {
 	b.liftedAt = 0
 }
 
-// StopWaitsUntil returns how long a stop that the venue has just rejected waits for the next exit, or 0.
-// It is tried sooner if that exit fails.
+// StopWaitsUntil returns until when a stop that the venue has just rejected waits for the next
+// exit, or 0. It is tried sooner if that exit fails.
 func (s *Setbacks) StopWaitsUntil(k SetbackKey, now int64) int64 {
 	if b := s.Current(k, now); b != nil && b.liftedAt != 0 && now < b.Until {
 		return b.Until + int64(stoprule.ExitGrace)

@@ -6,15 +6,17 @@ import (
 	"github.com/failshut/failshut/risk"
 )
 
-// Cause takes one byte for the zero Cause.
+// This file codes the types of packages risk, orders and market that several components store.
+
+// Cause codes an order's idempotency key. The zero key takes one byte.
 func (c *Coder) Cause(v *risk.Cause) {
 	if c.Present(*v != risk.Cause{}) {
 		c.Fixed(v[:])
 	}
 }
 
-// Intent omits the timestamps, Paced and Bounds, which are not part of the decision, and the fields that a
-// strategy's requests never have.
+// Intent codes a request to the order manager. It omits the timestamps, Paced and Bounds, which the
+// strategy does not choose, and the fields that a strategy's requests never have.
 func (c *Coder) Intent(in *risk.Intent) {
 	c.Cause(&in.Cause)
 	Text(c, &in.Account)
@@ -26,7 +28,9 @@ func (c *Coder) Intent(in *risk.Intent) {
 	Number(c, &in.Price)
 	Number(c, &in.StopPrice)
 	Number(c, &in.TakeProfit)
-	for _, flag := range [...]*bool{&in.PostOnly, &in.ReduceOnly, &in.Short, &in.Confirm, &in.Marketable, &in.LiftStops, &in.Trim} {
+	for _, flag := range [...]*bool{
+		&in.PostOnly, &in.ReduceOnly, &in.Short, &in.Confirm, &in.Marketable, &in.LiftStops, &in.Trim,
+	} {
 		c.Bool(flag)
 	}
 	if c.Version.AtLeast(2) {
@@ -47,6 +51,7 @@ func (c *Coder) Intent(in *risk.Intent) {
 	}
 }
 
+// Exits codes the levels of a bracket.
 func (c *Coder) Exits(x *orders.Exits) {
 	Number(c, &x.StopLoss)
 	Number(c, &x.TakeProfit)
@@ -56,6 +61,7 @@ func (c *Coder) Exits(x *orders.Exits) {
 	}
 }
 
+// Action codes a split or a dividend.
 func (c *Coder) Action(a *market.CorporateAction) {
 	c.Instrument(&a.Instrument)
 	Number(c, &a.NewShares)
