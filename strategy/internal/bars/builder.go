@@ -6,28 +6,27 @@ import (
 
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/market"
-	"github.com/failshut/failshut/market/calendar"
 	"github.com/failshut/failshut/strategy/internal/run"
 )
 
 // barBuilder builds the bars of one length from trades or from shorter bars. It reads no clock.
 type barBuilder struct {
-	id     uint8         // 0 for the configured length, then in the order of subscription
-	length time.Duration // as the strategy knows it
-	merge  time.Duration // the length to which the feed's bars are merged; 0 passes them through
+	id      uint8         // 0 for the configured length, then in the order of subscription
+	length  time.Duration // as the strategy knows it
+	mergeTo time.Duration // the length to which the feed's bars are merged; 0 passes them through
 
-	slots []barSlot        // by 1-based contract index
+	slots []barSlot        // by place
 	open  []uint16         // the slots that have a bar, and some that had one
 	floor market.Timestamp // an earlier trade is late, and counts as if it came at this time
 
-	step    []Placed // delivered bars that wait for OnBars
-	stepEnd market.Timestamp
-	repeats uint32 // earlier calls of OnBars for stepEnd
-	history barHistory
+	batch      []Placed // delivered bars that wait for OnBars
+	batchEnd   market.Timestamp
+	batchCalls uint32 // earlier calls of OnBars for batchEnd
+	history    barHistory
 
 	log   barLog
-	past  []pastSeries // by 1-based contract index, while bars.past is set
-	tails []seriesTail // by the same index; nil without Config.Commits
+	past  []mergedSeries // by place, while Set.past is set
+	tails []seriesTail   // by place; nil unless the run commits its state
 }
 
 // barSlot is the bar under construction for one instrument, or else its last bar.
@@ -39,7 +38,7 @@ type barSlot struct {
 	listed bool // in barBuilder.open
 }
 
-// slotState is what continuing a bar takes, apart from the bar.
+// slotState is what a builder needs to continue a bar, apart from the bar itself.
 type slotState struct {
 	interval barInterval
 	due      market.Timestamp // the bar closes once all data up to this time has arrived
@@ -48,8 +47,8 @@ type slotState struct {
 	overlap  barOverlap       // not stored, because a later run does not receive that data
 }
 
-// barOverlap is the part of a venue's unfinished bar that the feed may deliver too. The venue answers some
-// time after the feed has begun.
+// barOverlap is the part of a venue's unfinished bar that the feed may deliver too. The venue
+// answers some time after the feed has begun.
 type barOverlap struct {
 	until  market.Timestamp // data that begins earlier may be in the venue's bar
 	volume market.Qty       // the most that such data can repeat
@@ -61,11 +60,6 @@ func (o *barOverlap) deduct(b *feeds.Bar, at market.Timestamp) {
 		counted := min(o.volume, b.Volume)
 		o.volume, b.Volume = o.volume-counted, b.Volume-counted
 	}
-}
-
-type Placed struct {
-	place uint16
-	Bar   feeds.Bar
 }
 
 // deadline returns the time at which the bar closes without further data. A part that ends with
@@ -85,7 +79,7 @@ func (s *barSlot) closes(due, known market.Timestamp) bool {
 // merges reports whether b is part of a longer bar. A bar of more than half the length is not, so
 // that a day shortened by daylight saving time remains a daily bar.
 func (x *barBuilder) merges(b *feeds.Bar) bool {
-	return x.merge != 0 && time.Duration(b.End-b.Start) <= x.merge/2
+	return x.mergeTo != 0 && time.Duration(b.End-b.Start) <= x.mergeTo/2
 }
 
 // begin opens a slot with b as its bar.
@@ -104,7 +98,10 @@ func (x *barBuilder) addTrade(place uint16, t *feeds.Trade, at market.Timestamp)
 	if at = max(at, x.floor); !s.grid.inSession(at) {
 		return nil
 	}
-	b := feeds.Bar{Pos: t.Pos, Instrument: t.Instrument, Open: t.Price, High: t.Price, Low: t.Price, Close: t.Price, Volume: t.Qty}
+	b := feeds.Bar{
+		Pos: t.Pos, Instrument: t.Instrument,
+		Open: t.Price, High: t.Price, Low: t.Price, Close: t.Price, Volume: t.Qty,
+	}
 	s.ofBars, s.tradedAt = false, at
 	if s.isOpen {
 		s.overlap.deduct(&b, at)
@@ -118,8 +115,8 @@ func (x *barBuilder) addTrade(place uint16, t *feeds.Trade, at market.Timestamp)
 	return s
 }
 
-// ClosingPrice returns the last trade of the latest session, while the market is closed. It returns 0
-// unless that trade was shortly before the close.
+// ClosingPrice returns the last trade of the latest session, while the market is closed. It returns
+// 0 unless that trade was shortly before the close.
 func (x *barBuilder) ClosingPrice(place int, now market.Timestamp) market.Price {
 	s := &x.slots[place]
 	if s.grid.inSession(now) || s.grid.calendar.Previous(now.Time()).Close.Sub(s.tradedAt.Time()) > run.ClosingGrace {
@@ -128,8 +125,8 @@ func (x *barBuilder) ClosingPrice(place int, now market.Timestamp) market.Price 
 	return s.bar.Close
 }
 
-// supersede drops the venue's unfinished version of the feed's complete bar b. It reports false if that
-// version has been delivered.
+// supersede drops the venue's unfinished version of the feed's complete bar b. It reports false if
+// that version has been delivered.
 func (x *barBuilder) supersede(place uint16, b *feeds.Bar) bool {
 	s := &x.slots[place]
 	if s.overlap.until == 0 || s.bar.End != b.End {
@@ -165,6 +162,8 @@ func (x *barBuilder) addPart(place uint16, b *feeds.Bar) *barSlot {
 		s.overlap.deduct(&part, b.Start)
 		s.extend(&part)
 	} else {
+		// The bar starts with its interval, but not before the previous bar ends, and not after its
+		// first part starts. A series whose first part is in mid-interval lacks the earlier parts.
 		previous := s.bar.End
 		s.interval = s.grid.intervalAt(at)
 		x.begin(place, b)
@@ -173,9 +172,9 @@ func (x *barBuilder) addPart(place uint16, b *feeds.Bar) *barSlot {
 	}
 	s.ofBars = true
 	switch end := s.interval.end; {
-	case b.End >= end:
+	case b.End >= end: // the last part
 		s.bar.End, s.due = b.End, b.End
-	case !s.interval.atClose:
+	case !s.interval.atClose: // a part that spans the end belongs to the next bar
 		s.bar.End = lastEdge(b.Start, b.End, end)
 		s.due = s.bar.End
 	case endsSession:
@@ -186,6 +185,7 @@ func (x *barBuilder) addPart(place uint16, b *feeds.Bar) *barSlot {
 	return s
 }
 
+// extend adds b to the open bar. The volume saturates.
 func (s *barSlot) extend(b *feeds.Bar) {
 	sum := &s.bar
 	sum.Pos, sum.Mono, sum.Close, sum.Partial = b.Pos, b.Mono, b.Close, sum.Partial || b.Partial
@@ -202,13 +202,15 @@ func (x *barBuilder) take(place uint16, health barHealth) *feeds.Bar {
 }
 
 // peek returns what take would.
-func (x *barBuilder) peek(place uint16, health barHealth) pastBar {
+func (x *barBuilder) peek(place uint16, health barHealth) compactBar {
 	s := &x.slots[place]
-	b := pastOf(&s.bar)
+	b := compact(&s.bar)
 	b.partial = s.isPartial(place, health)
 	return b
 }
 
+// isPartial reports whether the bar may lack data. The state of the whole feed counts only for a
+// bar that is built from trades.
 func (s *barSlot) isPartial(place uint16, health barHealth) bool {
 	return s.bar.Partial || health[place].lacks(s.bar.Start) || !s.ofBars && health[0].lacks(s.bar.Start)
 }
@@ -222,126 +224,6 @@ func (x *barBuilder) prune() {
 	})
 }
 
-// barHealth tells where trades may be missing, by 1-based contract index; 0 is the whole channel.
-type barHealth []dataHealth
-
-type dataHealth struct {
-	down  bool             // the feed is not live
-	since market.Timestamp // data before this time may be missing
-}
-
-// lacks reports whether data from start on may be missing.
-func (h dataHealth) lacks(start market.Timestamp) bool { return h.down || h.since > start }
-
-// setState records a feed state change. The caller has taken the bars that are due.
-func (h barHealth) setState(place uint16, state feeds.State, reset bool, at market.Timestamp) {
-	if h[place].down || reset || state != feeds.Live {
-		h[place] = dataHealth{state != feeds.Live, at}
-	}
-	if place != 0 || !reset {
-		return
-	}
-	for n := 1; n < len(h); n++ { // the feed repeats the states of books that are still not live
-		if h[n].down {
-			h[n] = dataHealth{since: at}
-		}
-	}
-}
-
-const (
-	hour = market.Timestamp(time.Hour)
-	day  = 24 * hour
-	week = 7 * day
-	// firstMonday is the offset of weekly bars. The Unix epoch is a Thursday.
-	firstMonday = 4 * day
-)
-
-// barGrid divides time into the intervals of one bar length, for the instruments that share a
-// calendar or a time zone. It caches its latest answers.
-type barGrid struct {
-	length   market.Timestamp
-	calendar *calendar.Calendar // nil without sessions
-	days     *calendar.Calendar // local days, for days and weeks without a calendar; nil for UTC
-
-	session sessionSpan
-	last    barInterval
-}
-
-// sessionSpan is the first session that closes after each time in [from, close).
-type sessionSpan struct{ from, open, close, date market.Timestamp }
-
-// barInterval is the period of one bar.
-type barInterval struct {
-	start, end market.Timestamp
-	atClose    bool // end is the close of a session
-}
-
-// sessionAfter returns the first session that closes after t.
-func (g *barGrid) sessionAfter(t market.Timestamp) *sessionSpan {
-	if t < g.session.from || t >= g.session.close {
-		s := g.calendar.Next(t.Time())
-		g.session = sessionSpan{t, market.StampOf(s.Open), market.StampOf(s.Close), market.StampOf(s.Date)}
-	}
-	return &g.session
-}
-
-// inSession reports whether data at t belongs to a bar.
-func (g *barGrid) inSession(t market.Timestamp) bool {
-	return g.calendar == nil || t >= g.sessionAfter(t).open
-}
-
-// intervalAt returns the interval that contains t, which must be in a session.
-func (g *barGrid) intervalAt(t market.Timestamp) barInterval {
-	switch wholeDays := g.length%day == 0; {
-	case g.last.start <= t && t < g.last.end:
-	case g.calendar != nil && wholeDays:
-		g.last = g.sessionsFrom(g.floor(g.sessionAfter(t).date))
-	case g.calendar != nil:
-		s := g.sessionAfter(t)
-		start := t - (t-s.open)%g.length
-		g.last = barInterval{start, min(start+g.length, s.close), start+g.length >= s.close}
-	case g.days != nil && wholeDays:
-		first := g.floor(market.StampOf(g.days.Next(t.Time()).Date))
-		g.last = spanOfSessions(g.days, first, first+g.length)
-	default:
-		g.last = barInterval{start: g.floor(t), end: g.floor(t) + g.length}
-	}
-	return g.last
-}
-
-// floor rounds t down to a multiple of the length, counted from the epoch or its first Monday.
-func (g *barGrid) floor(t market.Timestamp) market.Timestamp {
-	since := t
-	if g.length%week == 0 {
-		since -= firstMonday
-	}
-	return t - (since%g.length+g.length)%g.length
-}
-
-// sessionsFrom returns the interval of the bar whose first possible trading date is given.
-func (g *barGrid) sessionsFrom(date market.Timestamp) barInterval {
-	in := spanOfSessions(g.calendar, date, date+g.length)
-	in.atClose = true
-	return in
-}
-
-// spanOfSessions returns the time from the first open to the last close of the dates in [from,
-// until).
-func spanOfSessions(c *calendar.Calendar, from, until market.Timestamp) (in barInterval) {
-	found := false
-	for date := from; date < until; date += day {
-		s, ok := c.On(date.Time().UTC().Date())
-		if !ok {
-			continue
-		}
-		if !found {
-			in.start, found = market.StampOf(s.Open), true
-		}
-		in.end = market.StampOf(s.Close)
-	}
-	return in
-}
-
 // lastEdge returns the last time up to end at which a series of bars like [from, to) has an edge.
 // A merged bar ends there, because a part cannot be split.
 func lastEdge(from, to, end market.Timestamp) market.Timestamp {
@@ -349,7 +231,7 @@ func lastEdge(from, to, end market.Timestamp) market.Timestamp {
 	if length <= 0 || length > week+hour { // months have no fixed length
 		return end
 	}
-	if length >= day-hour { // a change of the clocks moves the edges of days by an hour
+	if length >= day-hour { // daylight saving time moves the edges of days by an hour
 		length = (length + hour) / day * day
 		if left >= length-hour && (left+hour)%length <= 2*hour {
 			return end
@@ -358,7 +240,8 @@ func lastEdge(from, to, end market.Timestamp) market.Timestamp {
 	return end - left%length
 }
 
-// nextEdge returns the first time from end on at which a series of bars like [from, to) has an edge.
+// nextEdge returns the first time from end on at which a series of bars like [from, to) has an
+// edge.
 func nextEdge(from, to, end market.Timestamp) market.Timestamp {
 	length := max(to-from, 1)
 	return end + (length-(end-to)%length)%length

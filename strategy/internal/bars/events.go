@@ -5,6 +5,8 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
+// This file gives the events of warm-up data their times.
+
 // Precedes reports whether e belongs to the time before until. A bar that ends at until does.
 func Precedes(e feeds.Event, until market.Timestamp) bool {
 	if b, ok := e.(feeds.Bar); ok {

@@ -19,21 +19,23 @@ const (
 )
 
 // barLog is the stored sequence of the closed bars of one length, in the order of their delivery.
+// It consists of chunks, each of which is one entry of the commit log. Old chunks are dropped
+// whole.
 type barLog struct {
 	prefix string // of its keys
 	chunks []barChunk
 	small  int // how many of the last chunks wait to be joined
 	size   int // of all chunks
 	fresh  int // how many of the last chunks are not stored yet
-	last   pastBar
+	last   compactBar
 
 	count int64            // of the bars ever added
 	floor market.Timestamp // the latest end of a dropped bar
 	logCursor
 }
 
-// logCursor counts the bars of a log that OnBar and OnBars have had.
-type logCursor struct{ handled, stepped int64 }
+// logCursor counts the bars of a log that OnBar and OnBars have received.
+type logCursor struct{ handled, batched int64 }
 
 // barChunk is one entry of a log.
 type barChunk struct {
@@ -44,7 +46,7 @@ type barChunk struct {
 
 // loggedBar is a bar in a chunk.
 type loggedBar struct {
-	pastBar
+	compactBar
 	id       int  // into barIndex.instruments
 	supplied bool // by a file or the venue
 }
@@ -57,10 +59,12 @@ const (
 	idFactor
 )
 
+// floorName ends the key of the entry that holds barLog.floor.
 const floorName = "floor"
 
 func logPrefix(length time.Duration) string { return barLogsKey + length.String() + "/" }
 
+// key returns the key of a chunk. Its number is padded, so that keys sort in the order of the log.
 func (l *barLog) key(c *barChunk) string {
 	digits := strconv.FormatInt(c.first, 36)
 	return l.prefix + strings.Repeat("0", max(0, 8-len(digits))) + digits
@@ -79,16 +83,18 @@ func (l *barLog) add(b loggedBar) {
 	if !same {
 		data = appendNumbers(data, int64(b.end), int64(b.end-b.start))
 	}
-	data = appendNumbers(data, int64(b.open), int64(b.high-b.open), int64(b.low-b.open), int64(b.close-b.open), int64(b.volume))
+	data = appendNumbers(data, int64(b.open),
+		int64(b.high-b.open), int64(b.low-b.open), int64(b.close-b.open), int64(b.volume))
 	l.size += len(data) - len(c.data)
-	c.data, c.end, l.last = data, max(c.end, b.end), b.pastBar
+	c.data, c.end, l.last = data, max(c.end, b.end), b.compactBar
 	l.count++
 }
 
-// decodeChunk appends the bars in data, whose ids are below ids. It returns false if data is damaged.
+// decodeChunk appends the bars in data, whose ids are below ids. It returns false if data is
+// damaged.
 func decodeChunk(to []loggedBar, data []byte, ids int) ([]loggedBar, bool) {
 	var b loggedBar
-	r := historyReader{rest: data}
+	r := numberReader{rest: data}
 	for len(r.rest) > 0 && !r.bad {
 		head, size := binary.Uvarint(r.rest)
 		if size <= 0 || head/idFactor >= uint64(ids) {
@@ -101,15 +107,17 @@ func decodeChunk(to []loggedBar, data []byte, ids int) ([]loggedBar, bool) {
 			b.start = b.end - market.Timestamp(r.number())
 		}
 		b.open = market.Price(r.number())
-		b.high, b.low, b.close = b.open+market.Price(r.number()), b.open+market.Price(r.number()), b.open+market.Price(r.number())
+		b.high = b.open + market.Price(r.number())
+		b.low = b.open + market.Price(r.number())
+		b.close = b.open + market.Price(r.number())
 		b.volume = market.Qty(r.number())
 		to = append(to, b)
 	}
 	return to, !r.bad
 }
 
-// load takes over the stored entries, and passes each bar to visit with its number. It returns the keys of
-// those that are damaged.
+// load reads the stored chunks, and passes each bar to visit with its number. It returns the keys
+// of the damaged chunks.
 func (l *barLog) load(stored commit.Entries, ids int, visit func(n int64, b *loggedBar)) (damaged []string) {
 	floor, _ := binary.Varint(stored.Get(l.prefix + floorName))
 	l.floor, l.count = market.Timestamp(floor), l.handled
@@ -142,10 +150,11 @@ func (l *barLog) exceeds(n int) bool {
 	return len(l.chunks) > 1 && l.count-l.chunks[1].first >= int64(n)
 }
 
-// dropOldest removes a chunk.
+// dropOldest removes a chunk, and appends the entries that record it. An entry without a value is a
+// deletion.
 func (l *barLog) dropOldest(changes []commit.Entry) []commit.Entry {
 	c := &l.chunks[0]
-	if l.fresh < len(l.chunks) {
+	if l.fresh < len(l.chunks) { // or else it was never stored
 		changes = append(changes, commit.Entry{Key: l.key(c)})
 	}
 	l.size, l.floor, c.data = l.size-len(c.data), max(l.floor, c.end), nil
@@ -184,6 +193,7 @@ func (l *barLog) join(changes []commit.Entry) []commit.Entry {
 	joined := barChunk{first: l.chunks[from].first, data: make([]byte, 0, size)}
 	for n, c := range l.chunks[from:] {
 		joined.data, joined.end = append(joined.data, c.data...), max(joined.end, c.end)
+		// The joined chunk overwrites the first, and the last is not stored yet.
 		if n > 0 && n < l.small-1 {
 			changes = append(changes, commit.Entry{Key: l.key(&c)})
 		}

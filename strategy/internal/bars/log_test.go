@@ -39,14 +39,18 @@ func TestStoredBarsAreBoundedAndWrittenAtMostTwice(t *testing.T) {
 		"by size":  {500, 5000, 1_500_000, 2_400_000},
 	} {
 		log := &putLog{entries: map[string][]byte{}}
-		minutes, days := &barBuilder{log: barLog{prefix: logPrefix(time.Minute)}}, &barBuilder{log: barLog{prefix: logPrefix(24 * time.Hour)}}
-		rs := &run.State{Config: run.Config{Commits: log}, Instruments: make([]market.Instrument, c.instruments), Log: slog.New(slog.DiscardHandler)}
-		bs := Set{run: rs, own: minutes, builders: []*barBuilder{minutes, days}, store: &barStore{}}
+		minutes := &barBuilder{log: barLog{prefix: logPrefix(time.Minute)}}
+		days := &barBuilder{log: barLog{prefix: logPrefix(24 * time.Hour)}}
+		rs := &run.State{
+			Config: run.Config{Commits: log}, Instruments: make([]market.Instrument, c.instruments),
+			Log: slog.New(slog.DiscardHandler),
+		}
+		bs := Set{run: rs, primary: minutes, builders: []*barBuilder{minutes, days}, store: &barStore{}}
 		bs.instruments = rs.Configured()
 		days.log.add(loggedBar{})
 		at := func(n int) loggedBar {
 			start := market.Timestamp(n/c.instruments) * 60e9
-			return loggedBar{pastBar{start, start + 60e9, 100.25e9, 101e9, 99.5e9, 100e9, 1234e9, n%7 == 0}, n % c.instruments, n%5 == 0}
+			return loggedBar{compactBar{start, start + 60e9, 100.25e9, 101e9, 99.5e9, 100e9, 1234e9, n%7 == 0}, n % c.instruments, n%5 == 0}
 		}
 		total := c.steps * c.instruments
 		for n := range total {
@@ -64,7 +68,8 @@ func TestStoredBarsAreBoundedAndWrittenAtMostTwice(t *testing.T) {
 				t.Fatalf("%s: bar %d is %v, want %v", name, n, *b, at(int(n)))
 			}
 		})
-		if kept < c.least || kept > c.most || read.count != int64(total) || read.size > maxStoredBytes || len(days.log.chunks) != 1 ||
+		if kept < c.least || kept > c.most || read.count != int64(total) ||
+			read.size > maxStoredBytes || len(days.log.chunks) != 1 ||
 			log.written > 2*total*(read.size/kept+1) {
 			t.Errorf("%s: kept %d of %d bars in %d bytes, after writing %d", name, kept, read.count, read.size, log.written)
 		}
@@ -73,10 +78,10 @@ func TestStoredBarsAreBoundedAndWrittenAtMostTwice(t *testing.T) {
 
 func FuzzStoredBars(f *testing.F) {
 	var l barLog
-	b := pastBar{1, 2, 3e9, 4e9, -5, 6, 7, true}
+	b := compactBar{1, 2, 3e9, 4e9, -5, 6, 7, true}
 	l.add(loggedBar{b, 1, true})
 	f.Add(l.chunks[0].data)
-	f.Add(coding.EncodeEntry("", &openBars{lengths: []time.Duration{1}, bars: []openBar{{pastBar: b}}}, codeOpenBars).Value)
+	f.Add(coding.EncodeEntry("", &openBars{lengths: []time.Duration{1}, bars: []openBar{{compactBar: b}}}, codeOpenBars).Value)
 	f.Add(coding.EncodeEntry("", &barIndex{actions: []storedAction{{}}, skipped: []barID{{}}}, codeBarIndex).Value)
 	f.Fuzz(func(t *testing.T, data []byte) {
 		e := commit.Entry{Value: data}

@@ -11,13 +11,15 @@ import (
 	"github.com/failshut/failshut/strategy/internal/run"
 )
 
-// This file withholds the bars of an instrument from the loss of its feed on, and merges them with
-// the venue's as a start merges the stored ones; see shell_refill.go.
+// This file withholds the bars of an instrument from the loss of its feed on. Once the feed has
+// returned, it merges them with the venue's bars, as a start merges the stored ones.
+// run.State.Outages tracks the outages, and the shell polls the venue. One round of requests is a
+// load.
 
 // seriesTail is the end of a running strategy's series of one instrument and length.
 type seriesTail struct {
-	delivered pastBar    // the latest, or zero
-	withheld  []knownBar // closed since, oldest first
+	delivered compactBar  // the latest, or zero
+	withheld  []seriesBar // closed since, oldest first
 }
 
 // maxWithheld bounds seriesTail.withheld. The venue has to supply the bars that are dropped.
@@ -26,7 +28,8 @@ const maxWithheld = 1024
 // Refills reports whether the run loads the bars of a feed outage.
 func (bs *Set) Refills() bool { return bs.run.RefillsBars() && bs.Wanted() && !bs.run.Startup.Early() }
 
-// TrackFeed notes whether the feed of an instrument, or of all for place 0, is live at the given time.
+// TrackFeed notes whether the feed of an instrument, or of all for place 0, is live at the given
+// time.
 func (bs *Set) TrackFeed(place uint16, live bool, at market.Timestamp) {
 	if !bs.Refills() {
 		return
@@ -37,17 +40,19 @@ func (bs *Set) TrackFeed(place uint16, live bool, at market.Timestamp) {
 	} else if last > len(bs.instruments) { // it has been removed
 		return
 	}
-	var heard market.Timestamp // a feed notices a dead connection only after some time
+	// A feed notices a dead connection only after some time, so the outage begins at the last
+	// trade.
+	var lastTrade market.Timestamp
 	for n := first; n <= last; n++ {
-		heard = max(heard, bs.own.slots[n].tradedAt)
+		lastTrade = max(lastTrade, bs.primary.slots[n].tradedAt)
 	}
-	from := max(min(cmp.Or(heard, at), at), at-run.MaxUndetected, bs.loadedUntil)
+	from := max(min(cmp.Or(lastTrade, at), at), at-run.MaxUndetected, bs.loadedUntil)
 	for n := first; n <= last; n++ {
 		switch {
-		case bs.store.ids[n] == 0:
+		case bs.store.ids[n] == 0: // it has no bars
 		case !live:
 			bs.run.Outages.Begin(uint16(n), from, at)
-		case bs.past != nil:
+		case bs.past != nil: // the start loads the bars of this outage
 			bs.run.Outages.Forget(uint16(n))
 		default:
 			bs.noteData(uint16(n), at)
@@ -62,6 +67,7 @@ func (bs *Set) noteData(place uint16, at market.Timestamp) {
 	}
 }
 
+// refillKey names the actor's timer for the next poll of a refill.
 type refillKey struct{}
 
 // ScheduleRefill sets the timer for the next poll, which waits behind the market data.
@@ -78,7 +84,7 @@ func (bs *Set) withhold(x *barBuilder, place uint16, b *feeds.Bar) {
 		tail.withheld = nil
 		bs.run.Outages.Widen(place)
 	}
-	tail.withheld = append(tail.withheld, knownBar{pastBar: pastOf(b), hasClose: bs.tradedSinceReturn(x, place)})
+	tail.withheld = append(tail.withheld, seriesBar{compactBar: compact(b), hasClose: bs.tradedSinceReturn(x, place)})
 }
 
 // tradedSinceReturn reports whether the last price in a slot is from after the instrument's outage.
@@ -95,7 +101,7 @@ func (bs *Set) appendInterrupted(open []openBar, length int) []openBar {
 	}
 	for place, tail := range bs.builders[length].tails {
 		if len(tail.withheld) > 0 {
-			b := tail.withheld[0].pastBar
+			b := tail.withheld[0].compactBar
 			state := slotState{interval: barInterval{start: b.start, end: b.end}, due: b.end}
 			open = append(open, openBar{bs.store.ids[place], length, b, state})
 		}
@@ -104,24 +110,24 @@ func (bs *Set) appendInterrupted(open []openBar, length int) []openBar {
 }
 
 // deliveredSeries returns a series with the last delivered bar, which has all data until covered.
-func (bs *Set) deliveredSeries(x *barBuilder, place uint16, covered market.Timestamp) pastSeries {
+func (bs *Set) deliveredSeries(x *barBuilder, place uint16, covered market.Timestamp) mergedSeries {
 	last := x.tails[place].delivered
 	handled := max(last.end, bs.store.cursor.liveFrom-1)
-	s := pastSeries{tracked: true, handledTo: handled, steppedTo: handled, covered: max(covered, last.end)}
+	s := mergedSeries{tracked: true, handledTo: handled, batchedTo: handled, covered: max(covered, last.end)}
 	if last.end != 0 {
-		s.bars = []knownBar{{pastBar: last, stored: true}}
+		s.bars = []seriesBar{{compactBar: last, stored: true}}
 	}
 	return s
 }
 
-// BeginLoad lists what to ask the venue for. It returns nil unless the feed of an instrument has returned.
+// BeginLoad returns the requests for the bars of the outages that have ended, or nil if none has.
 func (bs *Set) BeginLoad() *run.OutageLoad {
 	load := bs.run.Outages.BeginLoad(bs.handledUntil())
 	if load == nil {
 		return nil
 	}
 	for x, place := range bs.allSeries {
-		if gap, ok := bs.run.Outages.InLoad(place); ok && x.slots[place].grid.lacksData(gap.From, gap.Returned) {
+		if gap, ok := bs.run.Outages.InLoad(place); ok && x.slots[place].grid.gapNeedsRequest(gap.From, gap.Returned) {
 			s := bs.deliveredSeries(x, place, gap.From)
 			load.Requests = append(load.Requests, bs.request(x, place, s.completeUntil()))
 		}
@@ -143,22 +149,22 @@ func (bs *Set) WithholdsLoaded() bool {
 func (bs *Set) IsSettled() bool { return bs.next > bs.handledUntil() }
 
 // PlanRefill merges the answers to the current load with the bars of the feed, ends the load, and
-// plans the timeline. It returns the end of the first bar, or never.
+// plans the timeline. It returns the end of the first bar, or run.Never.
 //
-// If the feed has failed again meanwhile, the timeline ends at the load's cut. Abandoning the load
-// instead would let a feed that keeps failing withhold all bars.
+// If the feed has failed again meanwhile, the timeline ends at the load's cutover. Abandoning the
+// load instead would let a feed that keeps failing withhold all bars.
 func (bs *Set) PlanRefill(answers []backfill.Series) (first market.Timestamp) {
 	load, final := bs.run.Outages.CurrentLoad(), bs.run.Outages.LoadSuffices()
 	until := load.Cut
 	if final {
 		until = bs.handledUntil()
 	}
-	p := &pastBars{cut: load.Cut, requests: load.Requests}
-	p.open = openBars{at: until, since: bs.health[0].since, onBars: bs.run.FeedHasBars}
+	p := &mergeState{cutover: load.Cut, requests: load.Requests}
+	p.open = openBars{at: until, since: bs.health[0].since, feedHasBars: bs.run.FeedHasBars}
 	bs.past = p
 	bs.store.cursor.actions = len(bs.store.index.actions)
 	for _, x := range bs.builders {
-		x.past = make([]pastSeries, len(x.slots))
+		x.past = make([]mergedSeries, len(x.slots))
 	}
 	for x, place := range bs.allSeries {
 		x.past[place] = bs.takeSeries(x, place, until, final)
@@ -166,7 +172,7 @@ func (bs *Set) PlanRefill(answers []backfill.Series) (first market.Timestamp) {
 	bs.TakeBackfill(answers)
 	bs.ReportGaps()
 	bs.run.Outages.EndLoad()
-	p.cut = until
+	p.cutover = until
 	bs.Plan()
 	if len(p.items) == 0 {
 		return run.Never
@@ -174,8 +180,9 @@ func (bs *Set) PlanRefill(answers []backfill.Series) (first market.Timestamp) {
 	return p.items[0].at
 }
 
-// takeSeries moves the withheld bars that end by until into a series, and the open one too if final.
-func (bs *Set) takeSeries(x *barBuilder, place uint16, until market.Timestamp, final bool) pastSeries {
+// takeSeries moves the withheld bars that end by until into a series, and the open one too if
+// final.
+func (bs *Set) takeSeries(x *barBuilder, place uint16, until market.Timestamp, final bool) mergedSeries {
 	gap, loaded := bs.run.Outages.InLoad(place)
 	if !loaded {
 		s := bs.deliveredSeries(x, place, until)
@@ -184,14 +191,14 @@ func (bs *Set) takeSeries(x *barBuilder, place uint16, until market.Timestamp, f
 	}
 	s, tail, slot := bs.deliveredSeries(x, place, gap.From), &x.tails[place], &x.slots[place]
 	s.keepsSlot = !final
-	n := slices.IndexFunc(tail.withheld, func(b knownBar) bool { return !final && b.end > until })
+	n := slices.IndexFunc(tail.withheld, func(b seriesBar) bool { return !final && b.end > until })
 	if n < 0 {
 		n = len(tail.withheld)
 	}
 	s.bars = append(s.bars, tail.withheld[:n]...)
-	tail.withheld = append([]knownBar(nil), tail.withheld[n:]...)
+	tail.withheld = append([]seriesBar(nil), tail.withheld[n:]...)
 	if final && slot.isOpen {
-		open := knownBar{pastBar: x.peek(place, bs.health), slot: new(slot.slotState)}
+		open := seriesBar{compactBar: x.peek(place, bs.health), slot: new(slot.slotState)}
 		open.hasClose = bs.tradedSinceReturn(x, place)
 		s.bars = append(s.bars, open)
 		slot.isOpen = false
@@ -199,10 +206,10 @@ func (bs *Set) takeSeries(x *barBuilder, place uint16, until market.Timestamp, f
 	return s
 }
 
-// hadStep reports whether OnBars may have had other instruments' bars of x with this end, because
+// hadBatch reports whether OnBars may have had other instruments' bars of x with this end, because
 // their feed was working.
-func (x *barBuilder) hadStep(end market.Timestamp) bool {
-	return slices.ContainsFunc(x.past, func(s pastSeries) bool { return s.steppedTo >= end })
+func (x *barBuilder) hadBatch(end market.Timestamp) bool {
+	return slices.ContainsFunc(x.past, func(s mergedSeries) bool { return s.batchedTo >= end })
 }
 
 // refillPoll is the time between two checks of a load. Feeds that return within it share one.

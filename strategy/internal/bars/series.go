@@ -6,70 +6,76 @@ import (
 	"sort"
 
 	"github.com/failshut/failshut/market"
-	"github.com/failshut/failshut/strategy/internal/run"
 )
 
-// pastSeries is what a start knows about the bars of one instrument and length.
-type pastSeries struct {
-	bars []knownBar // oldest first, each at the prices of its time
-	file []knownBar // built from Config.Warmup, and not merged yet
+// This file decides which version of a bar wins when several sources have it.
+
+// mergedSeries is what a merge knows about the bars of one instrument and length.
+type mergedSeries struct {
+	bars []seriesBar // oldest first, each at the prices of its time
+	file []seriesBar // built from Config.Warmup, and not merged yet
 
 	// The ends of the last bars that OnBar and OnBars had before the last commit.
-	handledTo, steppedTo market.Timestamp
+	handledTo, batchedTo market.Timestamp
 
-	covered market.Timestamp // no data is known to be missing up to this time; 0 without any
-	tracked bool             // the previous run had this series
-	problem string           // why supplied bars cannot be trusted
-	failure string           // why the venue has not supplied all
-	retries bool             // the next start asks the venue again, for the bars that follow after
-	after   market.Timestamp
+	covered    market.Timestamp // no data is known to be missing up to this time; 0 without any
+	tracked    bool             // the previous run had this series
+	problem    string           // why supplied bars cannot be trusted
+	failure    string           // why the venue has not supplied all
+	retry      bool             // the next start asks the venue again
+	retryAfter market.Timestamp // for the bars after this time
 
 	keepsSlot bool // a refill leaves the bar under construction in its builder
 }
 
-// knownBar is a bar of a pastSeries.
-type knownBar struct {
-	pastBar
-	order    int64 // of delivery, among bars that end together
-	supplied bool  // by a file or the venue
-	stored   bool
+// seriesBar is a bar of a mergedSeries.
+type seriesBar struct {
+	compactBar
+	order    int64      // of delivery, among bars that end together
+	supplied bool       // by a file or the venue
+	stored   bool       // the log has this version
 	hasClose bool       // the feed has supplied its last trade, although it may lack earlier ones
 	slot     *slotState // not nil if its source ended before it did
 }
 
-func (b *knownBar) complete() bool { return !b.partial && b.slot == nil }
+// complete reports whether b has closed with all of its data.
+func (b *seriesBar) complete() bool { return !b.partial && b.slot == nil }
 
 // last returns the latest bar, or the zero value.
-func (s *pastSeries) last() knownBar {
+func (s *mergedSeries) last() seriesBar {
 	if len(s.bars) == 0 {
-		return knownBar{}
+		return seriesBar{}
 	}
 	return s.bars[len(s.bars)-1]
 }
 
 // addStored appends a bar of the log. If the feed's time has gone back, it replaces the later ones.
-func (s *pastSeries) addStored(n int64, b *loggedBar, at logCursor) {
+func (s *mergedSeries) addStored(n int64, b *loggedBar, at logCursor) {
 	if !b.supplied && b.end <= s.covered {
-		s.bars = slices.DeleteFunc(s.bars, func(old knownBar) bool { return old.end >= b.end })
-		s.covered, s.handledTo, s.steppedTo = 0, min(s.handledTo, b.end-1), min(s.steppedTo, b.end-1)
+		s.bars = slices.DeleteFunc(s.bars, func(old seriesBar) bool { return old.end >= b.end })
+		s.covered, s.handledTo, s.batchedTo = 0, min(s.handledTo, b.end-1), min(s.batchedTo, b.end-1)
 	}
-	s.bars, s.covered = append(s.bars, knownBar{pastBar: b.pastBar, order: n, supplied: b.supplied, stored: true}), max(s.covered, b.end)
+	s.bars = append(s.bars, seriesBar{compactBar: b.compactBar, order: n, supplied: b.supplied, stored: true})
+	s.covered = max(s.covered, b.end)
 	if n < at.handled {
 		s.handledTo = max(s.handledTo, b.end)
 	}
-	if n < at.stepped {
-		s.steppedTo = max(s.steppedTo, b.end)
+	if n < at.batched {
+		s.batchedTo = max(s.batchedTo, b.end)
 	}
 }
 
 // sort orders the bars, and keeps the last version of each.
-func (s *pastSeries) sort() {
-	slices.SortFunc(s.bars, func(a, b knownBar) int { return cmp.Or(cmp.Compare(a.end, b.end), cmp.Compare(b.order, a.order)) })
-	s.bars = slices.CompactFunc(s.bars, func(a, b knownBar) bool { return a.end == b.end })
+func (s *mergedSeries) sort() {
+	slices.SortFunc(s.bars, func(a, b seriesBar) int {
+		return cmp.Or(cmp.Compare(a.end, b.end), cmp.Compare(b.order, a.order))
+	})
+	s.bars = slices.CompactFunc(s.bars, func(a, b seriesBar) bool { return a.end == b.end })
 }
 
-// find returns the bar for the same period as b, or nil. A file's days need not begin with the session.
-func (s *pastSeries) find(b *knownBar) *knownBar {
+// find returns the bar for the same period as b, or nil. A file's days need not begin with the
+// session, so two bars also match if they overlap for more than half of the shorter one.
+func (s *mergedSeries) find(b *seriesBar) *seriesBar {
 	n := sort.Search(len(s.bars), func(n int) bool { return s.bars[n].end > b.start || s.bars[n].end >= b.end })
 	for ; n < len(s.bars) && s.bars[n].start <= b.end; n++ {
 		own := &s.bars[n]
@@ -80,14 +86,16 @@ func (s *pastSeries) find(b *knownBar) *knownBar {
 	return nil
 }
 
-// improves reports whether b is to replace or extend own. A bar that the strategy has built and handled
-// stays as it was, but a file can correct what a file has supplied.
-func (s *pastSeries) improves(own, b *knownBar, corrects bool) bool {
-	return own.end > s.handledTo && !own.complete() || corrects && own.supplied && b.complete() && own.end == b.end && own.pastBar != b.pastBar
+// improves reports whether b is to replace or extend own. A bar that the strategy has built and
+// handled stays as it was, but a file can correct what a file has supplied.
+func (s *mergedSeries) improves(own, b *seriesBar, corrects bool) bool {
+	return own.end > s.handledTo && !own.complete() ||
+		corrects && own.supplied && b.complete() && own.end == b.end && own.compactBar != b.compactBar
 }
 
-// merge adds supplied bars.
-func (s *pastSeries) merge(bars []knownBar, corrects bool) {
+// merge adds supplied bars, and overwrites the slice. If corrects is set, they also replace the
+// different bars that were supplied earlier.
+func (s *mergedSeries) merge(bars []seriesBar, corrects bool) {
 	added := bars[:0]
 	for _, b := range bars {
 		switch own := s.find(&b); {
@@ -98,10 +106,15 @@ func (s *pastSeries) merge(bars []knownBar, corrects bool) {
 			b.start, b.end = own.start, own.end
 			*own = b
 		default:
+			// Both versions are incomplete and may share trades, so their volumes cannot be added.
+			// The one with more volume supplies the open and the close.
 			own.high, own.low = max(own.high, b.high), min(own.low, b.low)
 			if b.volume > own.volume {
 				if own.slot != nil && b.slot != nil {
-					own.slot.overlap = barOverlap{min(b.slot.overlap.until, own.end), min(b.slot.overlap.volume, b.volume-own.volume)}
+					own.slot.overlap = barOverlap{
+						until:  min(b.slot.overlap.until, own.end),
+						volume: min(b.slot.overlap.volume, b.volume-own.volume),
+					}
 				}
 				own.open, own.volume = b.open, b.volume
 				if !own.hasClose {
@@ -116,7 +129,7 @@ func (s *pastSeries) merge(bars []knownBar, corrects bool) {
 }
 
 // completeUntil returns the time after which bars are missing or can be improved.
-func (s *pastSeries) completeUntil() market.Timestamp {
+func (s *mergedSeries) completeUntil() market.Timestamp {
 	for _, b := range slices.Backward(s.bars) {
 		if b.complete() && b.end <= s.covered {
 			return b.end
@@ -128,58 +141,14 @@ func (s *pastSeries) completeUntil() market.Timestamp {
 	return s.covered
 }
 
-// opensAt returns the first time from t on at which the market is open.
-func (g *barGrid) opensAt(t market.Timestamp) market.Timestamp {
-	if g.calendar == nil {
-		return t
-	}
-	return max(t, g.sessionAfter(t).open)
-}
-
-// lacksData reports whether a gap is worth a request to the venue.
-func (g *barGrid) lacksData(from, until market.Timestamp) bool {
-	return until-g.opensAt(from) > run.BriefGap || g.lacksBar(from, until)
-}
-
-// lacksBar reports whether a gap contains a whole bar.
-func (g *barGrid) lacksBar(from, until market.Timestamp) bool {
-	in := g.intervalAt(g.opensAt(from))
-	if in.start < from {
-		in = g.intervalAt(g.opensAt(in.end))
-	}
-	return in.end <= until
-}
-
-// lacksSession reports whether a gap contains a whole session, and the end of a bar.
-func (g *barGrid) lacksSession(from, until market.Timestamp) bool {
-	if g.calendar == nil {
-		return until-from >= day && g.intervalAt(from).end <= until
-	}
-	s := *g.sessionAfter(from)
-	if s.open < from {
-		s = *g.sessionAfter(s.close)
-	}
-	return s.close <= until && g.intervalAt(s.open).end <= until
-}
-
-// tradesUntil returns the time from which a missed bar with the given end no longer trades: the next
-// open for days and weeks, and the end of the next bar within a day or if the market never closes.
-func (g *barGrid) tradesUntil(end market.Timestamp) market.Timestamp {
-	opens := g.opensAt(end)
-	if g.length >= day && opens > end {
-		return opens
-	}
-	return max(g.intervalAt(opens).end, end+g.length)
-}
-
 // isOpen reports whether the last bar is still under construction at the given time.
-func (s *pastSeries) isOpen(at market.Timestamp) bool {
+func (s *mergedSeries) isOpen(at market.Timestamp) bool {
 	slot := s.last().slot
 	return slot != nil && slot.due > at
 }
 
-// PricesAround returns an instrument's last price up to end, and its first one after that. Each is 0 if it
-// is unknown. Live data is handled in order, so only a start knows a later price.
+// PricesAround returns an instrument's last price up to end, and its first one after that. Each is
+// 0 if it is unknown. Live data is handled in order, so only a start knows a later price.
 func (x *barBuilder) PricesAround(place int, end market.Timestamp) (last, next market.Price) {
 	if x.past == nil {
 		return x.slots[place].bar.Close, 0
@@ -193,7 +162,7 @@ func (x *barBuilder) PricesAround(place int, end market.Timestamp) (last, next m
 	return 0, next
 }
 
-// TradesUntil is barGrid.tradesUntil for an instrument.
+// TradesUntil returns the time from which an instrument's bar with the given end no longer trades.
 func (x *barBuilder) TradesUntil(place int, end market.Timestamp) market.Timestamp {
 	return x.slots[place].grid.tradesUntil(end)
 }

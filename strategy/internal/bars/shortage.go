@@ -10,27 +10,28 @@ import (
 	"github.com/failshut/failshut/strategy/internal/run"
 )
 
-// This file reports a strategy that has had too few bars to trade. What it needs shows in the periods of
-// its indicators, and in the calls of History that returned fewer bars than they asked for.
+// This file reports a strategy that has had too few bars to trade. What it needs shows in the
+// periods of its indicators, and in the calls of History that returned fewer bars than they asked
+// for.
 
-// barCounts is the state of that watch. It ends once the strategy lacks nothing, and every series has had
-// as many bars as a start asks the venue for.
+// barCounts counts the delivered bars. Counting ends once the strategy lacks nothing, and every
+// series has had as many bars as a start asks the venue for.
 type barCounts struct {
 	begun     bool
-	delivered [][]int // in this run, by builder id and 1-based contract index; nil unless it is watched
+	delivered [][]int // in this run, by builder id and place; nil unless counting
 	fresh     int     // bars since the last review
 	reported  shortage
 }
 
-// reviewShare bounds the cost of the watch: a review visits all instruments, so it waits for the bars of
-// this fraction of them.
+// reviewShare bounds the cost of the reviews. Each visits all instruments, so it waits until one in
+// this many has had a bar.
 const reviewShare = 16
 
 // shortage is a lack of bars.
 type shortage struct {
 	have, need int
 	instrument market.Instrument // zero if it is not known
-	purpose    string
+	purpose    string            // ends the text
 }
 
 func (s shortage) String() string {
@@ -93,7 +94,8 @@ func (bs *Set) shortestSeries() shortage {
 	return s
 }
 
-// ReviewShortage follows each message, once its orders have been submitted.
+// ReviewShortage reports a change in the shortage of bars. Call it after each message, once its
+// orders have been submitted.
 func (bs *Set) ReviewShortage() {
 	c := &bs.counts
 	if c.fresh == 0 || c.fresh*reviewShare < len(bs.instruments) || bs.past != nil {
@@ -137,7 +139,8 @@ func (bs *Set) worstShortage(shortest shortage) (worst shortage) {
 	return worst
 }
 
-// reportShortage passes on each change, and logs those of the need. The zero value ends the shortage.
+// reportShortage passes on each change, and logs those of the need. The zero value ends the
+// shortage.
 func (bs *Set) reportShortage(s shortage) {
 	c := &bs.counts
 	if s == c.reported {

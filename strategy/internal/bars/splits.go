@@ -9,9 +9,11 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// This file places splits among past bars. Price ratios are logarithms.
+// This file locates splits among past bars, and converts bars between the prices before and after
+// them. Price ratios are natural logarithms, so that consecutive splits add up and a reverse split
+// is negative.
 
-// storedAction is a corporate action with its place among the bars.
+// storedAction is a corporate action with its time among the bars.
 type storedAction struct {
 	market.CorporateAction
 	at       market.Timestamp // bars that end by then have the old prices; 0 if it precedes all that the strategy has
@@ -19,7 +21,8 @@ type storedAction struct {
 }
 
 const (
-	// splitWindow is how long before the last stored bar a newly entered split may have taken effect.
+	// splitWindow is how long before the last stored bar a newly entered split may have taken
+	// effect.
 	splitWindow = 10 * day
 	// Two sources agree on a bar if one of its prices differs by less than sourceTolerance.
 	sourceTolerance = 0.04
@@ -29,6 +32,7 @@ const (
 	clearSplit = 0.4
 )
 
+// ratioOf returns the logarithm of a/b, or 0 unless both are positive.
 func ratioOf[T ~int64](a, b T) float64 {
 	if a <= 0 || b <= 0 {
 		return 0
@@ -38,7 +42,8 @@ func ratioOf[T ~int64](a, b T) float64 {
 
 func (a *storedAction) ratio() float64 { return ratioOf(a.NewShares, a.OldShares) }
 
-// misfit compares a move of the price with the split. Below 0.5, the split explains it better than no change.
+// misfit compares a move of the price with the split: 0 is an exact match, and 1 is no move. Below
+// 0.5, the split explains the move better than no change does.
 func (a *storedAction) misfit(before, after market.Price) float64 {
 	if !a.IsSplit() {
 		return 1
@@ -46,26 +51,30 @@ func (a *storedAction) misfit(before, after market.Price) float64 {
 	return math.Abs(ratioOf(before, after)/a.ratio() - 1)
 }
 
-func (a *storedAction) is(b market.CorporateAction) bool {
-	return a.Instrument == b.Instrument && a.ratio() == ratioOf(b.NewShares, b.OldShares) && (a.IsSplit() || a.Dividend == b.Dividend)
+// matches reports whether b has the same instrument, and the same ratio or dividend.
+func (a *storedAction) matches(b market.CorporateAction) bool {
+	return a.Instrument == b.Instrument && a.ratio() == ratioOf(b.NewShares, b.OldShares) &&
+		(a.IsSplit() || a.Dividend == b.Dividend)
 }
 
-func (b *pastBar) restate(a market.CorporateAction) {
+func (b *compactBar) restate(a market.CorporateAction) {
 	b.open, b.high, b.low, b.close = a.Price(b.open), a.Price(b.high), a.Price(b.low), a.Price(b.close)
 	if b.volume != feeds.SaturatedQty {
 		b.volume = a.Qty(b.volume)
 	}
 }
 
-// locate returns the time after from at which the prices show the split, or 0. The last bar is followed
-// by the current price, which may be 0. An operator enters a split only once the market quotes it, so
-// the strategy may already have bars with the new prices.
-func (s *pastSeries) locate(a *storedAction, from market.Timestamp, current market.Price) (at market.Timestamp) {
+// locate returns the time after from at which the prices show the split, or 0. The last bar is
+// followed by the current price, which may be 0. An operator enters a split only once the market
+// quotes it, so the strategy may already have bars with the new prices.
+func (s *mergedSeries) locate(a *storedAction, from market.Timestamp, current market.Price) (at market.Timestamp) {
 	best, next := 0.5, current
 	for _, b := range slices.Backward(s.bars) {
 		if b.end <= from {
 			break
 		}
+		// The jump is either between this bar and the next, or within this bar. Ordinary moves
+		// within a bar can resemble a small split, so only a large one counts there.
 		if misfit := a.misfit(b.close, next); misfit < best {
 			best, at = misfit, min(b.end, s.covered)
 		}
@@ -77,15 +86,16 @@ func (s *pastSeries) locate(a *storedAction, from market.Timestamp, current mark
 	return at
 }
 
-// restateAround gives the bar in which a split falls the new prices. If it has trades from both sides,
-// one extreme is lost.
-func (s *pastSeries) restateAround(a *storedAction, isNew bool) {
+// restateAround gives the bar in which a split falls the new prices. If it has trades from both
+// sides, one extreme is lost.
+func (s *mergedSeries) restateAround(a *storedAction, isNew bool) {
 	for n := len(s.bars) - 1; n >= 0 && s.bars[n].end > a.at; n-- {
 		switch b := &s.bars[n]; {
 		case b.start >= a.at:
 		case isNew && b.slot != nil && b.slot.tradedAt <= a.at:
 			b.restate(a.CorporateAction)
 		case math.Abs(a.ratio()) > clearSplit && a.misfit(b.open, b.close) < 0.5:
+			// The open has the old price, and so has the high, or the low in a reverse split.
 			prices := []market.Price{a.Price(b.open), b.close, a.Price(b.high), b.low}
 			if a.ratio() < 0 {
 				prices[2], prices[3] = b.high, a.Price(b.low)
@@ -96,7 +106,7 @@ func (s *pastSeries) restateAround(a *storedAction, isNew bool) {
 }
 
 // overlap returns the last complete bar that both s and bars have, or nil.
-func (s *pastSeries) overlap(bars []knownBar) (own, theirs *knownBar) {
+func (s *mergedSeries) overlap(bars []seriesBar) (own, theirs *seriesBar) {
 	for n := len(bars) - 1; n >= 0; n-- {
 		if own := s.find(&bars[n]); own != nil && own.complete() && bars[n].complete() {
 			return own, &bars[n]
@@ -105,8 +115,9 @@ func (s *pastSeries) overlap(bars []knownBar) (own, theirs *knownBar) {
 	return nil, nil
 }
 
-// disagreement returns the ratio of the closes of two versions of a bar, less known, or 0 if they agree.
-func disagreement(a, b *pastBar, known float64) float64 {
+// disagreement returns the ratio of the closes of two versions of a bar, less known, or 0 if they
+// agree.
+func disagreement(a, b *compactBar, known float64) float64 {
 	all := []float64{ratioOf(a.close, b.close), ratioOf(a.open, b.open), ratioOf(a.high, b.high), ratioOf(a.low, b.low)}
 	if slices.Min(all)-known < sourceTolerance && slices.Max(all)-known > -sourceTolerance {
 		return 0
@@ -114,9 +125,11 @@ func disagreement(a, b *pastBar, known float64) float64 {
 	return all[0] - known
 }
 
-// adjustedFor returns how many of the splits supplied bars reflect, and the ratio that none explains. The
-// bars are of the given time.
-func (s *pastSeries) adjustedFor(bars []knownBar, splits []storedAction, asOf market.Timestamp) (count int, rest float64) {
+// adjustedFor returns how many of the splits supplied bars reflect, and the ratio that none
+// explains. The bars are of the given time.
+func (s *mergedSeries) adjustedFor(
+	bars []seriesBar, splits []storedAction, asOf market.Timestamp,
+) (count int, rest float64) {
 	own, theirs := s.overlap(bars)
 	if own != nil {
 		asOf = own.end
@@ -127,16 +140,19 @@ func (s *pastSeries) adjustedFor(bars []knownBar, splits []storedAction, asOf ma
 	if own == nil {
 		return count, 0
 	}
+	// The source reflects at least the splits before that bar. Add later ones until the prices
+	// agree.
 	for known := 0.0; ; count++ {
-		if rest = disagreement(&own.pastBar, &theirs.pastBar, known); rest == 0 || count == len(splits) {
+		if rest = disagreement(&own.compactBar, &theirs.compactBar, known); rest == 0 || count == len(splits) {
 			return count, rest
 		}
 		known += splits[count].ratio()
 	}
 }
 
-// unadjust gives supplied bars, which reflect the first count splits, the prices of their time.
-func unadjust(bars []knownBar, splits []storedAction, count int) {
+// unadjust gives supplied bars, which reflect the first count splits, the prices of their time. It
+// reverts those splits in the bars before them, and applies each later split to the bars after it.
+func unadjust(bars []seriesBar, splits []storedAction, count int) {
 	for k, a := range splits {
 		var previous market.Price
 		for n := range bars {
@@ -155,8 +171,8 @@ func unadjust(bars []knownBar, splits []storedAction, count int) {
 	}
 }
 
-// usualSplit returns the split that changes prices by ratio: n:1 up to 30:1, 5:2, 3:2, 4:3, 5:4 or a
-// reverse one.
+// usualSplit returns the split that changes prices by ratio: n:1 up to 30:1, 5:2, 3:2, 4:3, 5:4 or
+// a reverse one.
 func usualSplit(i market.Instrument, ratio float64) (market.CorporateAction, bool) {
 	for few := int64(1); few <= 4 && math.Abs(ratio) < math.Log(30.5); few++ {
 		many := int64(math.Round(math.Exp(math.Abs(ratio)) * float64(few)))
@@ -181,8 +197,8 @@ func (x *barIndex) splitsOf(i market.Instrument) (splits []storedAction) {
 	return splits
 }
 
-// takeActions adds the node's corporate actions that are not stored yet. They have no dates, so equal
-// ones are told apart by their number.
+// takeActions adds the node's corporate actions that are not stored yet. They have no dates, so
+// equal ones are told apart by their number.
 func (bs *Set) takeActions() {
 	if bs.cfg.Actions == nil {
 		return
@@ -190,13 +206,15 @@ func (bs *Set) takeActions() {
 	all, _ := bs.cfg.Actions(true)
 	known := slices.Clone(bs.store.index.actions)
 	for _, a := range all {
-		if n := slices.IndexFunc(known, func(k storedAction) bool { return k.is(a) && !k.inferred }); n >= 0 {
+		if n := slices.IndexFunc(known, func(k storedAction) bool { return k.matches(a) && !k.inferred }); n >= 0 {
 			known = slices.Delete(known, n, n+1)
 			continue
 		}
 		entered, stored := storedAction{CorporateAction: a}, bs.store.index.actions
-		at, shown := bs.placeOf(&entered)
-		if n := slices.IndexFunc(stored, func(k storedAction) bool { return k.is(a) && k.inferred }); n >= 0 && !shown {
+		at, shown := bs.timeOfAction(&entered)
+		// An operator has now entered a split that an earlier start inferred and applied.
+		n := slices.IndexFunc(stored, func(k storedAction) bool { return k.matches(a) && k.inferred })
+		if n >= 0 && !shown {
 			stored[n].inferred = false
 			continue
 		}
@@ -205,10 +223,11 @@ func (bs *Set) takeActions() {
 	}
 }
 
-// placeOf returns the value of storedAction.at for a new action, and whether prices since the last split show it.
-func (bs *Set) placeOf(a *storedAction) (at market.Timestamp, shown bool) {
-	n, mine := bs.places[a.Instrument]
-	if !mine {
+// timeOfAction returns the value of storedAction.at for a new action, and whether prices since the
+// last split show it.
+func (bs *Set) timeOfAction(a *storedAction) (at market.Timestamp, shown bool) {
+	n, configured := bs.places[a.Instrument]
+	if !configured {
 		return 0, false
 	}
 	var previous storedAction
@@ -219,6 +238,8 @@ func (bs *Set) placeOf(a *storedAction) (at market.Timestamp, shown bool) {
 	q, _ := bs.run.Config.Quotes.Quote(a.Instrument)
 	at = s.locate(a, max(previous.at, min(s.last().end, s.covered)-splitWindow), q.Bid.Price)
 	switch first := bs.store.cursor.liveFrom == 0; {
+	// At the first start, an action is applied only if the strategy has no state and the prices
+	// clearly show it. A later start applies every action, by default after the last known bar.
 	case first && (bs.run.Startup.HasState() || math.Abs(a.ratio()) < clearSplit):
 		return 0, false
 	case first, at != 0:
@@ -226,9 +247,10 @@ func (bs *Set) placeOf(a *storedAction) (at market.Timestamp, shown bool) {
 	case a.IsSplit() && a.NewShares == previous.OldShares && a.OldShares == previous.NewShares: // it undoes a mistake
 		return previous.at, false
 	}
-	return cmp.Or(s.covered, bs.past.cut), false
+	return cmp.Or(s.covered, bs.past.cutover), false
 }
 
+// addAction adds a to the index, and converts the bars in which it falls.
 func (bs *Set) addAction(a storedAction) {
 	bs.store.index.actions = append(bs.store.index.actions, a)
 	if a.at == 0 {
@@ -239,7 +261,8 @@ func (bs *Set) addAction(a storedAction) {
 		x.past[place].restateAround(&a, true)
 	}
 	if bs.run.Startup.HasState() && bs.builders[0].past[place].handledTo > a.at {
-		bs.run.Log.Warn("the strategy handled bars with the new prices before the split was entered; History is right, but saved indicators "+
-			"convert those bars too", "event", "warmup", "instrument", a.Instrument.String(), "since", a.at.String())
+		bs.run.Log.Warn("the strategy handled bars with the new prices before the split was entered; "+
+			"History is right, but saved indicators convert those bars too",
+			"event", "warmup", "instrument", a.Instrument.String(), "since", a.at.String())
 	}
 }

@@ -14,25 +14,26 @@ import (
 
 // This file delivers the merged bars and the corporate actions among them.
 
-// timeline is what a start has yet to deliver.
+// timeline is what a start or a refill has yet to deliver.
 type timeline struct {
-	items     []pastItem
-	latest    int     // how many items there are from the first bar that may still trade
-	stepMode  barMode // the highest among the bars that wait for OnBars
+	items     []timelineItem
+	tradable  int     // how many items there are from the first bar that may still trade
+	batchMode barMode // the highest among the bars that wait for OnBars
 	attempted bool    // a bar is stored as the suspect of the next crash
 	isNew     bool    // no run has handled the current bar
 	warming   barID   // that bar, while a handler has it as warm-up
 }
 
-// pastItem refers to a bar or a corporate action.
-type pastItem struct {
+// timelineItem refers to a bar or a corporate action.
+type timelineItem struct {
 	at      market.Timestamp
-	order   int64
+	order   int64 // among the items of one time and builder
 	n       int32 // into the series, or into barIndex.actions
 	place   uint16
-	builder uint8 // into bars.builders, or ofAction
+	builder uint8 // into Set.builders, or ofAction
 }
 
+// ofAction marks a corporate action, and sorts it after the bars that end at its time.
 const ofAction = maxBarLengths
 
 // barMode is how a past bar reaches the strategy.
@@ -40,9 +41,9 @@ type barMode uint8
 
 const (
 	asHistory barMode = iota // the restored state reflects it
-	asWarmup
-	asMissed
-	asLive
+	asWarmup                 // it rebuilds indicators, and its orders have no effect
+	asMissed                 // it closed during the downtime, and can only reduce risk
+	asLive                   // it closed during the downtime, but may still cause an entry
 )
 
 // source returns the source of a handler call in this mode.
@@ -61,7 +62,7 @@ func (m barMode) source() run.Source {
 const maxSkipped = 256
 
 // barAt returns the bar of an item, or nil for an action.
-func (bs *Set) barAt(at pastItem) (*barBuilder, *knownBar) {
+func (bs *Set) barAt(at timelineItem) (*barBuilder, *seriesBar) {
 	if at.builder == ofAction {
 		return nil, nil
 	}
@@ -69,51 +70,56 @@ func (bs *Set) barAt(at pastItem) (*barBuilder, *knownBar) {
 	return x, &x.past[at.place].bars[at.n]
 }
 
-// Plan orders the merged bars as a running strategy would have received them. It returns the time at
-// which the first bar begins.
+// Plan orders the merged bars as a running strategy would have received them. It returns the time
+// at which the first bar begins.
 func (bs *Set) Plan() (begins market.Timestamp) {
 	p := bs.past
 	count := len(bs.store.index.actions)
 	for x, place := range bs.allSeries {
 		count += len(x.past[place].bars)
 	}
-	begins, p.items = p.cut, make([]pastItem, 0, count)
+	begins, p.items = p.cutover, make([]timelineItem, 0, count)
 	for x, place := range bs.allSeries {
 		s, builder := &x.past[place], uint8(slices.Index(bs.builders, x))
-		for n, b := range s.bars[:len(s.bars)-int(bit(s.isOpen(p.cut)))] {
+		for n, b := range s.bars[:len(s.bars)-int(bit(s.isOpen(p.cutover)))] {
 			if b.end <= s.handledTo && bs.run.Startup.Refilling() {
 				continue
 			}
-			if !p.open.onBars && s.tracked { // built bars close in the order of their instruments
+			if !p.open.feedHasBars && s.tracked { // built bars close in the order of their instruments
 				b.order = 0
 			}
-			begins, p.items = min(begins, b.start), append(p.items, pastItem{b.end, b.order, int32(n), place, builder})
+			begins, p.items = min(begins, b.start), append(p.items, timelineItem{b.end, b.order, int32(n), place, builder})
 		}
 	}
 	for n, a := range bs.store.index.actions {
-		if _, mine := bs.places[a.Instrument]; mine && a.at != 0 && (n >= bs.store.cursor.actions || bs.hasDataBefore(&a)) {
-			p.items = append(p.items, pastItem{at: a.at, order: int64(n), n: int32(n), builder: ofAction})
+		_, configured := bs.places[a.Instrument]
+		if configured && a.at != 0 && (n >= bs.store.cursor.actions || bs.hasDataBefore(&a)) {
+			p.items = append(p.items, timelineItem{at: a.at, order: int64(n), n: int32(n), builder: ofAction})
 		}
 	}
-	slices.SortFunc(p.items, func(a, b pastItem) int {
+	slices.SortFunc(p.items, func(a, b timelineItem) int {
 		if a.at != b.at {
 			return cmp.Compare(a.at, b.at)
 		}
 		return cmp.Or(cmp.Compare(a.builder, b.builder), cmp.Compare(a.order, b.order), cmp.Compare(a.place, b.place))
 	})
+	// Find the earliest bar that may still trade. One before a corporate action has outdated
+	// prices.
 	for n := len(p.items) - 1; n >= 0 && p.items[n].builder != ofAction && p.items[n].at >= bs.store.cursor.liveFrom; n-- {
-		if one, all := bs.modesOf(p.items[n], true); max(one, all) == asLive {
-			p.latest = len(p.items) - n
+		if onBar, onBars := bs.modesOf(p.items[n], true); max(onBar, onBars) == asLive {
+			p.tradable = len(p.items) - n
 		}
 	}
-	for n := len(p.items) - p.latest; p.latest > 0 && n > 0 && p.items[n-1].together(p.items[n]); n-- {
-		p.latest++
+	// Include the bars that end with it, so that OnBars gets them in one call.
+	for n := len(p.items) - p.tradable; p.tradable > 0 && n > 0 && p.items[n-1].sameBatch(p.items[n]); n-- {
+		p.tradable++
 	}
 	bs.storeMerged()
 	return begins
 }
 
-func (a pastItem) together(b pastItem) bool { return a.at == b.at && a.builder == b.builder }
+// sameBatch reports whether two items have the same time and length.
+func (a timelineItem) sameBatch(b timelineItem) bool { return a.at == b.at && a.builder == b.builder }
 
 // hasDataBefore reports whether the start delivers prices that a has to convert.
 func (bs *Set) hasDataBefore(a *storedAction) bool {
@@ -129,8 +135,9 @@ func (bs *Set) hasDataBefore(a *storedAction) bool {
 	})
 }
 
-// modesOf returns how a bar reaches OnBar and OnBars.
-func (bs *Set) modesOf(at pastItem, mayTrade bool) (one, all barMode) {
+// modesOf returns how a bar reaches OnBar and OnBars. The two can differ, because a run may commit
+// between them. The result is asLive only if mayTrade is set.
+func (bs *Set) modesOf(at timelineItem, mayTrade bool) (onBar, onBars barMode) {
 	x := bs.builders[at.builder]
 	s, liveFrom := &x.past[at.place], bs.store.cursor.liveFrom
 	awaited := bs.past.overdue && at.at > bs.past.started // it would have been a live bar
@@ -138,6 +145,8 @@ func (bs *Set) modesOf(at pastItem, mayTrade bool) (one, all barMode) {
 		switch handled := at.at <= handledTo; {
 		case !has, handled && bs.run.Startup.HasState():
 			return asHistory
+		// A bar is missed only if an earlier run would have received it, or this run has waited for
+		// it.
 		case handled, !awaited && (liveFrom == 0 || at.at < liveFrom || !s.tracked), at.at <= bs.cfg.WarmupUntil:
 			return asWarmup
 		case mayTrade && s.problem == "" && market.StampOf(bs.run.Now) < x.slots[at.place].grid.tradesUntil(at.at):
@@ -145,32 +154,33 @@ func (bs *Set) modesOf(at pastItem, mayTrade bool) (one, all barMode) {
 		}
 		return asMissed
 	}
-	return mode(bs.one, s.handledTo), mode(bs.all, s.steppedTo)
+	return mode(bs.hasOnBar, s.handledTo), mode(bs.hasOnBars, s.batchedTo)
 }
 
-// NextPast returns the time of the next item before the first bar that may still trade, or never.
+// NextPast returns the time of the next item before the first bar that may still trade, or
+// run.Never.
 func (bs *Set) NextPast() market.Timestamp {
-	if p := bs.past; p != nil && len(p.items) > p.latest {
+	if p := bs.past; p != nil && len(p.items) > p.tradable {
 		return p.items[0].at
 	}
 	return run.Never
 }
 
-// TradesFrom returns the end of the first bar that may still trade, or never.
+// TradesFrom returns the end of the first bar that may still trade, or run.Never.
 func (bs *Set) TradesFrom() market.Timestamp {
-	if p := bs.past; p.latest > 0 {
-		return p.items[len(p.items)-p.latest].at
+	if p := bs.past; p.tradable > 0 {
+		return p.items[len(p.items)-p.tradable].at
 	}
 	return run.Never
 }
 
-// FirstMissed returns the end of the first missed bar, or never.
+// FirstMissed returns the end of the first missed bar, or run.Never.
 func (bs *Set) FirstMissed() market.Timestamp {
 	for _, at := range bs.past.items {
 		if at.builder == ofAction {
 			continue
 		}
-		if one, all := bs.modesOf(at, false); max(one, all) == asMissed {
+		if onBar, onBars := bs.modesOf(at, false); max(onBar, onBars) == asMissed {
 			return at.at
 		}
 	}
@@ -204,17 +214,18 @@ func (bs *Set) NewActions() (actions []blotter.DatedAction) {
 // AfterCrash reports whether the start is still catching up after a crash of the strategy.
 func (bs *Set) AfterCrash() bool { return bs.past != nil && bs.past.crashed }
 
-// DeliverPast delivers the next item, after the order events and timers that were missed before it.
+// DeliverPast delivers the next item of the timeline, after the order events and timers that were
+// missed before it.
 func (bs *Set) DeliverPast() (err error) {
 	p := bs.past
 	at := p.items[0]
-	var one, all barMode
+	var onBar, onBars barMode
 	if at.builder != ofAction {
-		one, all = bs.modesOf(at, len(p.items) <= p.latest)
+		onBar, onBars = bs.modesOf(at, len(p.items) <= p.tradable)
 	}
 	isNewAction := at.builder == ofAction && int(at.n) >= bs.store.cursor.actions
-	if isNewAction || max(one, all) >= asMissed {
-		if err := bs.shell.CatchUpTo(at.at); err != nil {
+	if isNewAction || max(onBar, onBars) >= asMissed {
+		if err := bs.handlers.CatchUpTo(at.at); err != nil {
 			return err
 		}
 	}
@@ -225,33 +236,34 @@ func (bs *Set) DeliverPast() (err error) {
 	if known == nil {
 		a := bs.store.index.actions[at.n].CorporateAction
 		bs.Restate(a)
-		return bs.shell.OnPastAction(a, isNewAction)
+		return bs.handlers.OnPastAction(a, isNewAction)
 	}
 	b := known.bar(bs.run.InstrumentOf(at.place))
-	x.ring(at.place).add(known.pastBar, cmp.Or(bs.depth, maxHistory)) // the first live bar can still start a history
-	x.tails[at.place].delivered = known.pastBar
+	x.ring(at.place).add(known.compactBar, cmp.Or(bs.depth, maxHistory)) // the first live bar can still start a history
+	x.tails[at.place].delivered = known.compactBar
 	if bs.run.Startup.Refilling() {
 		bs.counts.count(x, at.place)
 	}
 	p.isNew = at.at > x.past[at.place].handledTo
-	if all != asHistory {
-		bs.addToStep(x, at.place, &b)
-		p.stepMode = max(p.stepMode, all)
+	if onBars != asHistory {
+		bs.addToBatch(x, at.place, &b)
+		p.batchMode = max(p.batchMode, onBars)
 	}
-	if bs.admit(one, barID{bs.store.ids[at.place], x.length, b.End}) {
+	if bs.prepareCall(onBar, barID{bs.store.ids[at.place], x.length, b.End}) {
 		was := bs.enterBar(x, b.End)
 		bs.run.Root.SetBar(bs.run.Config.Incarnation, x.id, at.place, &b)
-		err = bs.shell.CallOnBar(b)
+		err = bs.handlers.CallOnBar(b)
 		bs.leaveBar(was)
 	}
-	if err == nil && (len(p.items) == 0 || !at.together(p.items[0])) {
-		if bs.admit(p.stepMode, barID{0, x.length, b.End}) {
-			if p.stepMode >= asMissed && bs.run.RefillsBars() && x.hadStep(b.End) {
-				x.repeats = uint32(at.place) << 16 // or else both calls would have the same Decisions
+	// OnBars follows the last bar of this end and length.
+	if err == nil && (len(p.items) == 0 || !at.sameBatch(p.items[0])) {
+		if bs.prepareCall(p.batchMode, barID{0, x.length, b.End}) {
+			if p.batchMode >= asMissed && bs.run.RefillsBars() && x.hadBatch(b.End) {
+				x.batchCalls = uint32(at.place) << 16 // or else both calls would have the same idempotency keys
 			}
-			err = bs.deliverStep(x)
+			err = bs.deliverBatch(x)
 		}
-		x.step, p.stepMode = x.step[:0], asHistory
+		x.batch, p.batchMode = x.batch[:0], asHistory
 	}
 	if err == nil {
 		p.warming = barID{}
@@ -259,9 +271,9 @@ func (bs *Set) DeliverPast() (err error) {
 	return err
 }
 
-// admit prepares a handler call in the given mode, and reports whether to make it. A bar that keeps
-// crashing the strategy is also left out of later warm-ups.
-func (bs *Set) admit(mode barMode, b barID) bool {
+// prepareCall prepares a handler call in the given mode, and reports whether to make it. A bar that
+// keeps crashing the strategy is also left out of later warm-ups.
+func (bs *Set) prepareCall(mode barMode, b barID) bool {
 	index := &bs.store.index
 	if mode == asHistory || slices.Contains(index.skipped, b) {
 		return false
@@ -269,22 +281,25 @@ func (bs *Set) admit(mode barMode, b barID) bool {
 	bs.run.EnterSource(mode.source())
 	bs.past.warming = barID{}
 	if mode == asLive {
-		bs.shell.ApplyMissed()
+		bs.handlers.ApplyMissed()
 	} else if mode == asWarmup && bs.past.isNew {
 		bs.past.warming = b
 	}
+	// After a crash, record each bar that may trade before its handler runs, to detect a crash
+	// loop.
 	if mode == asWarmup || !bs.past.crashed {
 		return true
 	}
 	bs.past.attempted = true
-	if bs.shell.Attempt(fmt.Sprint("bar ", b.id, " ", b.length, " ", int64(b.end))) {
+	if bs.handlers.Attempt(fmt.Sprint("bar ", b.id, " ", b.length, " ", int64(b.end))) {
 		return true
 	}
 	bs.skip(b)
 	return false
 }
 
-// BlameWarmup attributes a crash to the current warm-up bar. Storing each one beforehand would cost too much.
+// BlameWarmup attributes a crash to the current warm-up bar. Storing each one beforehand would cost
+// too much.
 func (bs *Set) BlameWarmup() {
 	switch p := bs.past; {
 	case p == nil || p.warming == barID{}:
@@ -296,6 +311,7 @@ func (bs *Set) BlameWarmup() {
 	}
 }
 
+// skip records that the handlers must never receive b again.
 func (bs *Set) skip(b barID) {
 	index := &bs.store.index
 	bs.run.Log.Error("a bar is skipped, because the strategy has crashed on it twice",
@@ -308,15 +324,15 @@ func (bs *Set) skip(b barID) {
 func (bs *Set) EndAttempts() {
 	if p := bs.past; p != nil && p.attempted {
 		p.attempted = false
-		bs.shell.Attempt("no bar")
+		bs.handlers.Attempt("no bar")
 	}
 }
 
-// DeliverLatest delivers the rest of the timeline, from the first bar that may still trade, and continues
-// the open bars.
+// DeliverLatest delivers the rest of the timeline, from the first bar that may still trade, and
+// continues the open bars.
 func (bs *Set) DeliverLatest() error {
 	p, st := bs.past, bs.store
-	if p.open.onBars {
+	if p.open.feedHasBars {
 		bs.run.NoteBarFeed()
 	}
 	for x, place := range bs.allSeries {
@@ -328,15 +344,17 @@ func (bs *Set) DeliverLatest() error {
 		}
 	}
 	bs.EndAttempts()
-	bs.shell.ApplyMissed()
+	bs.handlers.ApplyMissed()
+
+	// The merge is over. The next commit records that every bar in the logs has been handled.
 	for _, x := range bs.builders {
 		x.past, x.log.handled = nil, x.log.count
 	}
 	bs.past, st.cursor.logs = nil, map[time.Duration]logCursor{}
-	st.cursor.liveFrom = min(cmp.Or(st.cursor.liveFrom, run.Never), p.cut+1)
+	st.cursor.liveFrom = min(cmp.Or(st.cursor.liveFrom, run.Never), p.cutover+1)
 	bs.moveCursor()
-	bs.progress.advance(p.cut)
-	if events := bs.cfg.Warmup; p.open.at != 0 || len(events) == 0 || Precedes(events[len(events)-1], p.cut) {
+	bs.progress.advance(p.cutover)
+	if events := bs.cfg.Warmup; p.open.at != 0 || len(events) == 0 || Precedes(events[len(events)-1], p.cutover) {
 		bs.DataBegins(p.open.since)
 	}
 	bs.findNextBar()
@@ -347,7 +365,8 @@ func (bs *Set) DeliverLatest() error {
 	return nil
 }
 
-// resumeSlot gives a builder the last bar of an instrument.
+// resumeSlot gives a builder the last bar of a series. The builder continues an open bar, and takes
+// the closing price from a closed one.
 func (bs *Set) resumeSlot(x *barBuilder, place uint16) {
 	s, slot, p := &x.past[place], &x.slots[place], bs.past
 	if len(s.bars) == 0 || s.keepsSlot {
@@ -357,16 +376,16 @@ func (bs *Set) resumeSlot(x *barBuilder, place uint16) {
 	slot.bar = last.bar(bs.run.InstrumentOf(place))
 	done := last.end
 	switch {
-	case s.isOpen(p.cut):
+	case s.isOpen(p.cutover):
 		x.begin(place, &slot.bar)
 		slot.slotState, done = *last.slot, last.start
-		slot.ofBars = slot.ofBars || slot.overlap.until != 0 && (p.open.onBars || bs.longest != 0)
-		if p.open.onBars { // the parts that it has must not be added again
+		slot.ofBars = slot.ofBars || slot.overlap.until != 0 && (p.open.feedHasBars || bs.longestFeedBar != 0)
+		if p.open.feedHasBars { // the parts that it has must not be added again
 			bs.warmedTo[place] = max(bs.warmedTo[place], p.open.at-1)
 		}
-	case s.tracked && !p.open.onBars && (last.slot == nil || !last.partial):
+	case s.tracked && !p.open.feedHasBars && (last.slot == nil || !last.partial):
 		slot.tradedAt = last.end
-		bs.run.UseClosingPrices(bs.own)
+		bs.run.UseClosingPrices(bs.primary)
 	}
 	x.floor, bs.warmedTo[place] = max(x.floor, done), max(bs.warmedTo[place], done)
 }

@@ -8,7 +8,7 @@ import (
 )
 
 func FuzzDecodeHistory(f *testing.F) {
-	whole := encodeHistory(500, []savedBars{{"ACME@SIM", time.Hour, []pastBar{{1, 2, 3e9, 4e9, -5, 6, 7, true}}, true, false}})
+	whole := encodeHistory(500, []savedBars{{"ACME@SIM", time.Hour, []compactBar{{1, 2, 3e9, 4e9, -5, 6, 7, true}}, true, false}})
 	for n := range len(whole) + 1 {
 		f.Add(whole[:n])
 	}

@@ -9,24 +9,27 @@ import (
 	"github.com/failshut/failshut/strategy/internal/run"
 )
 
-// This file repeats the bars and corporate actions that the restored state reflects; see shell_rebuild.go.
+// This file repeats the bars and corporate actions that a restored strategy.Saved state already
+// reflects. That rebuilds the strategy's other fields, such as its indicators. The shell discards
+// the requests of these calls, and undoes their changes to the saved state.
 
 // handledBars is what the rebuild has yet to deliver.
 type handledBars struct {
-	items []pastItem
-	step  []Placed // for the next OnBars
+	items []timelineItem
+	batch []Placed // for the next OnBars
 }
 
 // isHandled reports whether an earlier run has handled an item of the timeline.
-func (bs *Set) isHandled(at pastItem) bool {
+func (bs *Set) isHandled(at timelineItem) bool {
 	if x, b := bs.barAt(at); b != nil {
 		return at.at <= x.past[at.place].handledTo
 	}
 	return int(at.n) < bs.store.cursor.actions
 }
 
-// BeginHandled selects the handled items. It returns the time at which their first bar begins, or never,
-// and the time of the last one.
+// BeginHandled begins a rebuild, by selecting the items of the timeline that an earlier run has
+// handled. It returns the time at which their first bar begins, or run.Never, and the end of their
+// last bar.
 func (bs *Set) BeginHandled() (first, last market.Timestamp) {
 	first = run.Never
 	for _, at := range bs.past.items {
@@ -42,7 +45,7 @@ func (bs *Set) BeginHandled() (first, last market.Timestamp) {
 	return first, last
 }
 
-// NextHandled returns the time of the next item, or never.
+// NextHandled returns the time of the next item of the rebuild, or run.Never.
 func (bs *Set) NextHandled() market.Timestamp {
 	if len(bs.handled.items) == 0 {
 		return run.Never
@@ -60,44 +63,44 @@ func (bs *Set) DeliverHandled(onBar func(feeds.Bar) error, onBars func([]feeds.B
 	if known == nil {
 		a := bs.store.index.actions[at.n].CorporateAction
 		bs.Restate(a)
-		return bs.shell.DeliverAction(a)
+		return bs.handlers.DeliverAction(a)
 	}
 	b := known.bar(bs.run.InstrumentOf(at.place))
-	x.ring(at.place).add(known.pastBar, cmp.Or(bs.depth, maxHistory))
-	if bs.all && at.at <= x.past[at.place].steppedTo {
-		h.step = append(h.step, Placed{at.place, b})
+	x.ring(at.place).add(known.compactBar, cmp.Or(bs.depth, maxHistory))
+	if bs.hasOnBars && at.at <= x.past[at.place].batchedTo {
+		h.batch = append(h.batch, Placed{at.place, b})
 	}
 	defer bs.leaveBar(bs.enterBar(x, b.End))
 	skipped := func(id int) bool { return slices.Contains(bs.store.index.skipped, barID{id, x.length, b.End}) }
-	if bs.one && !skipped(bs.store.ids[at.place]) {
+	if bs.hasOnBar && !skipped(bs.store.ids[at.place]) {
 		bs.run.Root.SetBar(bs.run.Config.Incarnation, x.id, at.place, &b)
 		if err := onBar(b); err != nil {
 			return err
 		}
 	}
-	if len(h.step) == 0 || len(h.items) > 0 && at.together(h.items[0]) {
+	if len(h.batch) == 0 || len(h.items) > 0 && at.sameBatch(h.items[0]) {
 		return nil
 	}
-	step := h.takeStep()
+	batch := h.takeBatch()
 	if skipped(0) {
 		return nil
 	}
 	bs.run.Root.SetData(bs.run.Config.Incarnation, x.id, 'S', 0, uint64(b.End), 0)
-	return onBars(step)
+	return onBars(batch)
 }
 
-// takeStep returns the bars for OnBars, in the order of their instruments.
-func (h *handledBars) takeStep() []feeds.Bar {
-	slices.SortStableFunc(h.step, func(a, b Placed) int { return cmp.Compare(a.place, b.place) })
-	step := make([]feeds.Bar, len(h.step))
-	for n := range step {
-		step[n] = h.step[n].Bar
+// takeBatch returns the bars for OnBars, in the order of their instruments.
+func (h *handledBars) takeBatch() []feeds.Bar {
+	slices.SortStableFunc(h.batch, func(a, b Placed) int { return cmp.Compare(a.place, b.place) })
+	batch := make([]feeds.Bar, len(h.batch))
+	for n := range batch {
+		batch[n] = h.batch[n].Bar
 	}
-	h.step = h.step[:0]
-	return step
+	h.batch = h.batch[:0]
+	return batch
 }
 
-// EndHandled empties the history, which the timeline fills again.
+// EndHandled ends the rebuild. It empties the history, which the timeline fills again.
 func (bs *Set) EndHandled() {
 	bs.handled = handledBars{}
 	for _, x := range bs.builders {
