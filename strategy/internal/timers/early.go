@@ -10,7 +10,11 @@ import (
 	"github.com/failshut/failshut/strategy/internal/run"
 )
 
-// This file repeats the timer calls that were made while past bars were overdue; see shell_overdue.go.
+// This file repeats early calls: those that were made while the past bars of a start were overdue.
+//
+// Timers fire during that wait, because they may be exits. But their handlers see empty indicators,
+// and cannot add risk. The shell keeps each call that has requested nothing, or whose request had
+// to wait, and has it repeated after the bars.
 
 // earlyTimers is what the timers carry over the replay of overdue bars.
 type earlyTimers struct {
@@ -28,7 +32,7 @@ type earlyCall struct {
 	next   storedTimer // of its key, after the call
 }
 
-// KeepEarly notes a call that has just been made.
+// KeepEarly notes a call that has just been made without bars, so that RepeatEarly makes it again.
 func (ts *Set) KeepEarly(r orderkey.Root, t Call) {
 	calls := slices.DeleteFunc(ts.early.calls, func(c earlyCall) bool { return c.timer.Key == t.Key })
 	ts.early.calls = append(calls, earlyCall{r, t, ts.run.Now, ts.run.Origin, ts.store.current[t.Key]})
@@ -37,13 +41,15 @@ func (ts *Set) KeepEarly(r orderkey.Root, t Call) {
 	}
 }
 
-// EndEarly prepares the replay, which must neither revive a timer that has fired nor stop one that was
-// set meanwhile.
+// EndEarly prepares the replay of the bars, which must neither revive a timer that has fired nor
+// stop one that was set meanwhile.
 func (ts *Set) EndEarly() {
 	s, e := &ts.store, &ts.early
+	// A call is obsolete if its timer has been set or stopped since.
 	e.calls = slices.DeleteFunc(e.calls, func(c earlyCall) bool { return s.current[c.timer.Key] != c.next })
 	e.sessions = slices.Clone(ts.sessions)
 	e.stored = maps.Clone(s.current)
+	// The replay preserves the plain timers of an earlier run, so present the current ones as such.
 	maps.DeleteFunc(s.inherited, func(_ string, t storedTimer) bool { return !t.session })
 	for key, t := range s.current {
 		if !t.session {
@@ -52,26 +58,27 @@ func (ts *Set) EndEarly() {
 	}
 }
 
-// RestoreSessions moves the session timers that the replay has rewound past the calls that were made.
+// RestoreSessions moves the session timers that the replay has rewound past the calls that were
+// made.
 func (ts *Set) RestoreSessions() {
 	for _, was := range ts.early.sessions {
 		n := slices.IndexFunc(ts.sessions, func(t SessionTimer) bool { return t.SessionRule == was.SessionRule })
 		if n >= 0 && ts.sessions[n].Due < was.Due {
 			ts.sessions[n] = was
-			ts.note(was.Key, ts.early.stored[was.Key])
+			ts.markChanged(was.Key, ts.early.stored[was.Key])
 		}
 	}
 	ts.ScheduleSessions()
 }
 
-// RepeatEarly makes the calls again, as late ones. They keep their idempotency keys.
+// RepeatEarly makes the calls of KeepEarly again, as late ones. They keep their idempotency keys.
 func (ts *Set) RepeatEarly() error {
 	calls := ts.early.calls
 	ts.early = earlyTimers{}
 	defer ts.run.EnterOrigin(ts.run.Origin)
 	for _, c := range calls {
 		ts.run.EnterOrigin(c.origin)
-		if ts.outlived(&c) {
+		if ts.isExpired(&c) {
 			ts.run.EnterOrigin(run.FromExpired)
 		}
 		c.timer.Late = true
@@ -82,16 +89,16 @@ func (ts *Set) RepeatEarly() error {
 	return nil
 }
 
-// outlived reports whether c is so old that it can only reduce positions.
-func (ts *Set) outlived(c *earlyCall) bool {
+// isExpired reports whether c is so old that it can only reduce positions.
+func (ts *Set) isExpired(c *earlyCall) bool {
 	if session := c.timer.Session; !session.Close.IsZero() {
 		return c.at.Before(session.End()) && !ts.run.Now.Before(session.End())
 	}
 	return ts.sessionPassedSince(c.at)
 }
 
-// replayLimit returns the time from which session timers do not belong to warm-up. One that falls due
-// during the wait for past bars is delivered after them, and can trade.
+// replayLimit returns the time from which session timers do not belong to warm-up. One that falls
+// due during the wait for past bars is delivered after them, and can trade.
 func (ts *Set) replayLimit() market.Timestamp {
 	if !ts.run.Config.Backfills || !ts.run.ExitsDuringBackfill() || ts.run.Startup.Early() {
 		return run.Never

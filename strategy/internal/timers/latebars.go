@@ -10,16 +10,18 @@ import (
 
 // This file keeps a late bar from undoing what has happened to a timer since.
 //
-// While bars are withheld or overdue, timers fire and other handlers set and stop them. In time order the
-// bar would have come first, so it changes no such timer. Otherwise a timer could fire twice, and repeat a
-// partial exit. But a bar that adds risk does set an ended timer again, because that may be its exit. And a
-// call that has requested nothing is no change, because it may have lacked what that bar sets.
+// While bars are withheld or overdue, timers fire and other handlers set and stop them. In time
+// order the bar would have come first, so it changes no such timer. Otherwise a timer could fire
+// twice, and repeat a partial exit. But a bar that adds risk does set an ended timer again, because
+// that may be its exit. And a call that has requested nothing is no change, because it may have
+// lacked what that bar sets.
 
-// timerChanges has the time at which each timer was last set, stopped or due. The zero value has none.
+// timerChanges has the time at which each timer was last set, stopped or due. The zero value has
+// none.
 type timerChanges struct {
 	at      map[string]market.Timestamp
 	kept    int      // the size of that map when it was last pruned
-	revived []string // ended timers that the current bar has changed, although they have overtaken it
+	revived []string // timers that ended after the current bar, and that it has set again
 
 	requests uint64 // counts the handlers' orders and targets
 }
@@ -43,8 +45,8 @@ func (c *timerChanges) prune(oldest func() market.Timestamp) {
 	}
 }
 
-// noteChange records a change that a bar may yet precede. A feed reports its outage only after some time,
-// so that is any change of a live run.
+// noteChange records a change that a bar may yet precede. A feed reports its outage only after some
+// time, so that is any change of a live run.
 func (ts *Set) noteChange(key string, at market.Timestamp) {
 	if !ts.bars.Refills() {
 		return
@@ -57,11 +59,12 @@ func (ts *Set) noteChange(key string, at market.Timestamp) {
 	}
 }
 
-// OnRequest follows a handler's order or target, which may trade again if its call is repeated.
+// OnRequest counts a handler's order or target, which could trade again if its call were repeated.
 func (ts *Set) OnRequest() { ts.changes.requests++ }
 
-// noteFired follows the call of t, before which the count of requests was before. A catch-up with bars makes
-// its calls in time order.
+// noteFired records the end of t as a change, if its call has requested something. before is the
+// count of requests before the call. A catch-up with bars needs no record, because it makes its
+// calls in time order.
 func (ts *Set) noteFired(t Setting, before uint64) {
 	ended := ts.Pending(t.Key).Due == 0
 	if ended && ts.changes.requests != before && (ts.run.Startup.IsLive() || ts.run.Startup.RunsWithoutBars()) {
@@ -69,8 +72,8 @@ func (ts *Set) noteFired(t Setting, before uint64) {
 	}
 }
 
-// claim precedes a handler's change of a timer, and reports whether to make it.
-func (ts *Set) claim(key string) bool {
+// beginChange begins a handler's change of a timer, and reports whether to make it.
+func (ts *Set) beginChange(key string) bool {
 	c := &ts.changes
 	if ts.run.Startup.IsLive() || ts.run.Startup.RunsWithoutBars() && !ts.run.Startup.CatchingUp() {
 		ts.noteChange(key, market.StampOf(ts.run.Now))
@@ -78,10 +81,10 @@ func (ts *Set) claim(key string) bool {
 	}
 	late := ts.run.Startup.Refilling() || ts.run.Root.IsBars() && !ts.run.Repeating()
 	switch {
-	case !late, c.at[key] <= ts.run.Startup.ReplayTime(), slices.Contains(c.revived, key):
-	case ts.Pending(key).Due != 0:
+	case !late, c.at[key] <= ts.run.Startup.ReplayTime(), slices.Contains(c.revived, key): // no conflict
+	case ts.Pending(key).Due != 0: // a later event has set it
 		return false
-	case ts.run.Root.IsBars():
+	case ts.run.Root.IsBars(): // it has ended since; AfterBar decides
 		c.revived = append(c.revived, key)
 	default: // the handler of a timer that a bar has set
 		delete(c.at, key)
@@ -89,7 +92,8 @@ func (ts *Set) claim(key string) bool {
 	return true
 }
 
-// AfterBar follows the handler of a bar. Only then is it known whether that has added risk.
+// AfterBar follows the handler of a bar. It keeps the ended timers that the handler has set again
+// only if the handler has added risk, which is not known earlier.
 func (ts *Set) AfterBar() {
 	c := &ts.changes
 	if len(c.revived) == 0 {

@@ -14,11 +14,11 @@ import (
 
 // This file pages for an exit that a timer may have lost with the strategy's fields.
 //
-// The node cannot tell what a timer was for, so it goes by evidence. An exit without a quantity always
-// pages. A suspect call pages for each position that it leaves without an exit, unless the key shows that
-// the timer belongs to another instrument. Every call of an orphan is suspect; see timers_orphans.go. So is
-// the first call of a former orphan if the strategy handles order events, because bars rebuild nothing that
-// those have set.
+// The node cannot tell what a timer was for, so it goes by evidence. An exit without a quantity
+// always pages. A suspect call pages for each position that it leaves without an exit, unless the
+// key shows that the timer belongs to another instrument. Every call of an orphan is suspect; see
+// orphans.go. So is the first call of a former orphan if the strategy handles order events, because
+// bars rebuild nothing that those have set.
 
 // lostExits watches the timer calls for the positions from before a restart.
 type lostExits struct {
@@ -41,14 +41,16 @@ type emptyOrder struct {
 	side       market.Side
 }
 
-// OnEmptyOrder follows a handler's Buy or Sell without a quantity.
+// OnEmptyOrder notes a handler's Buy or Sell without a quantity, which suggests that the field with
+// that quantity is empty.
 func (ts *Set) OnEmptyOrder(i market.Instrument, side market.Side) {
 	if l := &ts.lostExits; l.watching {
 		l.empty = append(l.empty, emptyOrder{i, side})
 	}
 }
 
-// notePositions records the positions and the open entries of the restart. Only its first call does.
+// notePositions records the positions and the open entries of the restart. Only its first call
+// does.
 func (l *lostExits) notePositions(rs *run.State) {
 	if l.openedBy != nil {
 		return
@@ -72,7 +74,8 @@ func (l *lostExits) inherits(rs *run.State, i market.Instrument) bool {
 	return ok && p.Qty != 0 && p.Opened <= by
 }
 
-// inheritsAny reports whether there is or may be such a position. It forgets those that have been closed.
+// inheritsAny reports whether there is or may be such a position. It forgets those that have been
+// closed.
 func (l *lostExits) inheritsAny(rs *run.State) bool {
 	maps.DeleteFunc(l.openedBy, func(i market.Instrument, by market.Timestamp) bool {
 		return by != run.Never && rs.Blotter.Position(i) == 0 && len(rs.Blotter.In(i)) == 0
@@ -83,7 +86,8 @@ func (l *lostExits) inheritsAny(rs *run.State) bool {
 // deliverWatched calls OnTimer, and reports the exits that the call has lost.
 func (ts *Set) deliverWatched(r orderkey.Root, timer Call) error {
 	l, orphan := &ts.lostExits, ts.orphans.running
-	// Without bars, a call that finds its fields empty is repeated.
+	// rebuilt is set if the strategy's fields come from replayed bars alone. That excludes a call
+	// made before the bars have loaded, which is repeated if it finds its fields empty.
 	rebuilt := !ts.store.restored && keepsTimers(ts.run) && ts.run.Trading() && !ts.run.Startup.RunsWithoutBars()
 	if !orphan && !rebuilt || !l.inheritsAny(ts.run) {
 		return ts.deliver(r, timer)
@@ -103,7 +107,10 @@ func (ts *Set) deliverWatched(r orderkey.Root, timer Call) error {
 	return err
 }
 
-// reportLost follows the call of the timer with the given key.
+// reportLost pages for each position from before the restart that the call of a timer has left
+// without an exit. A key that names one instrument does not page for another if the call has
+// requested an exit, or while the other's timer is pending. Exits.ReportLostTimer ignores a
+// position that is being closed at the market.
 func (ts *Set) reportLost(key string, suspect bool, positions []ExitChange) {
 	l := &ts.lostExits
 	idle := !slices.ContainsFunc(positions, func(p ExitChange) bool { return p.HasNewExit })

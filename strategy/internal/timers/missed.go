@@ -3,15 +3,20 @@ package timers
 import (
 	"cmp"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/blotter"
 	"github.com/failshut/failshut/strategy/internal/orderkey"
 	"github.com/failshut/failshut/strategy/internal/run"
 )
 
-// This file puts the timers of the downtime on the timeline; see shell_timeline.go.
+// This file delivers the timers that were due while the strategy was down. The shell merges them by
+// time with the missed bars and order events. Those that have to wait for the gate arrive later, as
+// messages.
 
 // MissedTimer is the last missed occurrence of a timer.
 type MissedTimer struct {
@@ -20,10 +25,11 @@ type MissedTimer struct {
 	stored storedTimer // when it was listed
 }
 
-// MissedBefore returns the timers whose last missed occurrence is before the given time, earliest first.
-// It returns none while their orders would be refused: they then wait, and are delivered as messages. So
-// is a session timer after cut, because it follows the market data that has been held.
-func (ts *Set) MissedBefore(before, cut market.Timestamp) (all []MissedTimer) {
+// MissedBefore returns the timers whose last missed occurrence is before the given time, earliest
+// first. It returns none while their orders would be refused: they then wait, and are delivered as
+// messages. So is a session timer after cutover, the time from which market data has been held,
+// because it follows that data.
+func (ts *Set) MissedBefore(before, cutover market.Timestamp) (all []MissedTimer) {
 	s, now := &ts.store, market.StampOf(ts.run.Now)
 	for key := range s.late {
 		t := s.current[key]
@@ -40,7 +46,8 @@ func (ts *Set) MissedBefore(before, cut market.Timestamp) (all []MissedTimer) {
 		if t.Due >= before || !ts.missedAtStart(t) {
 			continue
 		}
-		if last, _ := ts.lastOccurrence(*t); last.Due < before && ts.bars.AfterFeedBars(last.Due) <= cut && !ts.awaitsGate(&last) {
+		last, _ := ts.lastOccurrence(*t)
+		if last.Due < before && ts.bars.AfterFeedBars(last.Due) <= cutover && !ts.awaitsGate(&last) {
 			all = append(all, MissedTimer{last.Due, t.Key, s.current[t.Key]})
 		}
 	}
@@ -51,28 +58,13 @@ func (ts *Set) MissedBefore(before, cut market.Timestamp) (all []MissedTimer) {
 	return all
 }
 
-// FirstStored returns when the earliest timer of the last commit was due, or never.
+// FirstStored returns when the earliest timer of the last commit was due, or run.Never.
 func (ts *Set) FirstStored() market.Timestamp {
 	first := run.Never
 	for _, t := range ts.store.inherited {
 		first = min(first, cmp.Or(t.due, run.Never))
 	}
 	return first
-}
-
-// gateAdmitsLate reports whether a late timer has no reason to wait for the gate.
-func (ts *Set) gateAdmitsLate() bool {
-	g := ts.run.Config.Gate(market.Instrument{})
-	return g.Why == risk.CodeTripped || !ts.blocks(&g)
-}
-
-// lastOccurrence returns the last occurrence from t on that has passed, and how many that skips.
-func (ts *Set) lastOccurrence(t SessionTimer) (last SessionTimer, skipped int) {
-	for next := ts.following(&t); next.Due < market.StampOf(ts.run.Now); next = ts.following(&t) {
-		t = next
-		skipped++
-	}
-	return t, skipped
 }
 
 // FireMissed delivers m, unless an earlier handler has stopped it or set it again.
@@ -112,9 +104,80 @@ func (ts *Set) fireLate(t Tick) error {
 	return ts.deliverTick(ts.run.Moment(orderkey.OfTimer, t.Key, ts.run.Instant), timer, Setting{t.Key, stored.due})
 }
 
-// keepsStored reports whether the handler must leave the timer with the given key as it is. It has a bar
-// that an earlier run has handled, and that run had the timer pending afterwards.
-func (ts *Set) keepsStored(key string) bool {
-	old := ts.store.inherited[key]
-	return ts.run.OrdersByTime() && ts.run.Repeating() && old.due != 0 && !old.session
+// onLateTick delivers a late timer once trading is allowed, after those that were due earlier. A
+// repeating one waits for at most its period.
+func (ts *Set) onLateTick(t Tick) error {
+	s := &ts.store
+	due, wait := s.current[t.Key].due, time.Duration(0)
+	if ts.gateAdmitsLate() {
+		if ts.hasLateBefore(due) || ts.sessions.earliest(due, ts.awaitsGate) != nil {
+			wait = time.Millisecond
+		}
+	} else if t.period == 0 || time.Duration(ts.run.Instant-ts.run.Startup.ReadySince()) < t.period {
+		wait = run.PollEvery
+	}
+	if wait > 0 {
+		ts.Postpone(t, wait)
+		return nil
+	}
+	return ts.fireLate(t)
+}
+
+// sessionPassedSince reports whether a whole session lies between at and now.
+func (ts *Set) sessionPassedSince(at time.Time) bool {
+	if len(ts.run.Instruments) == 0 {
+		return false
+	}
+	cal := ts.run.Config.Calendars[ts.run.Instruments[0]]
+	session := cal.Next(at)
+	if session.Open.Before(at) {
+		session = cal.Next(session.Close)
+	}
+	return !ts.run.Now.Before(session.Close)
+}
+
+// hasLateBefore reports whether a late plain timer was due before the given time.
+func (ts *Set) hasLateBefore(due market.Timestamp) bool {
+	for key := range ts.store.late {
+		if ts.store.current[key].due < due {
+			return true
+		}
+	}
+	return false
+}
+
+// admitsLate logs a timer that was due before the start, and reports whether to deliver it.
+func (ts *Set) admitsLate(t *Call, due market.Timestamp) bool {
+	// Each missed bar may set the timer again, so only its first call is logged and recorded.
+	if ts.store.firedLate[t.Key] && ts.run.Startup.CatchingUp() && !ts.bars.AfterCrash() {
+		return true
+	}
+	ts.store.firedLate[t.Key] = true
+	log := ts.run.Log.With("event", "timer", "key", t.Key, "due", due.String(), "missed", t.Missed)
+	switch {
+	case !ts.attempt("timer " + t.Key + " " + strconv.FormatInt(int64(due), 10)):
+		log.Error("a timer is skipped, because the strategy has crashed on it twice")
+		return false
+	case ts.run.Origin == run.FromExpired:
+		log.Warn("a timer was due while the strategy was down, and is so late that it can only reduce positions")
+	default:
+		log.Info("a timer was due while the strategy was down")
+	}
+	return true
+}
+
+// LostAtClose reports whether e shows that the restart kept an order of an AtClose timer from the
+// venue.
+func (ts *Set) LostAtClose(e *orders.Event) bool {
+	lost := e.Reason == orders.ReasonAbsent || e.Reason == orders.ReasonUnsent || e.Reason == orders.ReasonFenced
+	lost = e.Kind == orders.EventUnsent || lost && (e.Kind == orders.EventRefused || e.Kind == orders.EventRejected)
+	if !lost || blotter.AboutRequest(e) || e.Of != (risk.Cause{}) {
+		return false
+	}
+	for key, old := range ts.store.inherited {
+		if old.atClose && orderkey.Root(e.Cause[:]) == orderkey.MomentRoot(0, orderkey.OfTimer, key, int64(old.fired)) {
+			return true
+		}
+	}
+	return false
 }

@@ -15,12 +15,13 @@ import (
 //
 // Such a timer may be an exit, so it fires. But its handler finds empty fields, and could repeat a
 // purchase whose count it has lost. So it can only reduce positions, like the timers that it sets,
-// until another handler sets it again. The replay of bars does that along with rebuilding the fields.
+// until another handler sets it again. The replay of bars does that along with rebuilding the
+// fields.
 
-// orphanTimers holds their keys. The zero value has none.
+// orphanTimers holds the keys of the orphans. The zero value has none.
 type orphanTimers struct {
 	keys    map[string]bool
-	running bool // the handler of one is
+	running bool // the handler of an orphan is running
 }
 
 func (o *orphanTimers) add(key string) {
@@ -30,8 +31,9 @@ func (o *orphanTimers) add(key string) {
 	o.keys[key] = true
 }
 
-// orphanMark in the fired field of a pending plain timer marks an orphan. The state that a later run
-// restores may have been saved since, and then lacks the timer's fields too. An earlier release ignores it.
+// orphanMark in the fired field of a pending plain timer marks an orphan. The state that a later
+// run restores may have been saved since, and then lacks the timer's fields too. An earlier release
+// ignores it.
 const orphanMark market.Timestamp = 1
 
 // stored returns the stored form of the timer t.
@@ -51,7 +53,8 @@ func (o *orphanTimers) load(key string, t storedTimer) storedTimer {
 	return t
 }
 
-// onSet follows a handler's After, At or Every.
+// onSet follows a handler's After, At or Every. An orphan's handler sets orphans, and any other
+// handler adopts the timer.
 func (o *orphanTimers) onSet(key string) {
 	if o.running {
 		o.add(key)
@@ -60,16 +63,18 @@ func (o *orphanTimers) onSet(key string) {
 	}
 }
 
-// ResumeOrphans sets the inherited timers that OnStart has left alone. It precedes the replay, so an
-// overdue one fires at its place among the missed bars.
+// ResumeOrphans sets the inherited timers that OnStart has left alone. It precedes the replay, so
+// an overdue one fires at its place among the missed bars.
 //
-// If a strategy has lost its saved state, they end with it, provided that it is flat or its suspension pages.
+// If a strategy has lost its saved state, they end with it, provided that it is flat or its
+// suspension pages.
 func (ts *Set) ResumeOrphans() {
 	s := &ts.store
 	if len(s.inherited) > 0 || ts.run.Stored.Get(run.VersionKey) != nil {
 		ts.lostExits.notePositions(ts.run)
 	}
-	if s.restored || !keepsTimers(ts.run) || ts.run.SavesState && (ts.run.Stored.Get(commit.Lost) != nil || !ts.run.Exposed()) {
+	if s.restored || !keepsTimers(ts.run) ||
+		ts.run.SavesState && (ts.run.Stored.Get(commit.Lost) != nil || !ts.run.Exposed()) {
 		return
 	}
 	for _, key := range slices.Sorted(maps.Keys(s.inherited)) {
@@ -89,8 +94,8 @@ func (ts *Set) deliverTick(r orderkey.Root, timer Call, t Setting) error {
 		return ts.deliverWatched(r, timer)
 	}
 	if ts.run.FirstWarning("orphan timer") {
-		ts.run.Log.Warn("a timer from before the restart fires without the strategy's fields, and can only reduce positions; "+
-			"embed strategy.Saved to keep them", "event", "timer", "key", t.Key)
+		ts.run.Log.Warn("a timer from before the restart fires without the strategy's fields, "+
+			"and can only reduce positions; embed strategy.Saved to keep them", "event", "timer", "key", t.Key)
 	}
 	if ts.Pending(t.Key).Due == 0 {
 		delete(ts.orphans.keys, t.Key)
@@ -103,9 +108,10 @@ func (ts *Set) deliverTick(r orderkey.Root, timer Call, t Setting) error {
 	err := ts.deliverWatched(r, timer)
 	ts.orphans.running = false
 	ts.run.EnterOrigin(was)
-	if err != nil || ts.run.Startup.CatchingUp() { // whose end reviews all moves
+	if err != nil || ts.run.Startup.CatchingUp() { // the end of the catch-up reviews all cancelled stops
 		return err
 	}
+	// If this timer was to replace a cancelled stop, its empty fields may have prevented that.
 	return ts.exec.UndoStopMoves(func(moved Setting) bool { return moved == t })
 }
 
@@ -124,6 +130,7 @@ func (ts *Set) loadLost() {
 	}
 }
 
+// codeLostTimer decodes such an entry, and discards all but the due time.
 func codeLostTimer(c *coding.Coder, due *market.Timestamp) {
 	var since market.Timestamp
 	var held, entering []market.Instrument
