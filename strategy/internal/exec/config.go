@@ -9,10 +9,12 @@ import (
 	"github.com/failshut/failshut/strategy/internal/request"
 )
 
-// Config holds the settings of exec. strategy.Config documents the fields of the same names.
+// This file holds the settings of an Executor. Those that other packages share are in run.Config.
+
+// Config holds the settings of an Executor. strategy.Config documents the fields of the same names.
 type Config struct {
-	TTL     time.Duration
-	Horizon bool
+	TTL     time.Duration // the longest time to live of an intent
+	Horizon bool          // orders leave before they are journalled, so a restart can lose keys
 	Pacing  Pacing
 	Margins map[market.Instrument]market.Notional
 	Events  request.Hooks
@@ -21,7 +23,8 @@ type Config struct {
 	ReceivesData          bracket.DataFunc
 }
 
-// Pacing has the fields of strategy.Pacing.
+// Pacing holds what the queue of targets reads of the account's limits and fees. It must have the
+// same fields as strategy.Pacing, which is converted to it.
 type Pacing struct {
 	// Throttles is risk.Engine.Throttles for the strategy and its account at the venue of i.
 	Throttles func(i market.Instrument, now int64) (risk.Throttles, bool)

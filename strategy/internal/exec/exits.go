@@ -16,10 +16,20 @@ import (
 	"github.com/failshut/failshut/strategy/internal/target"
 )
 
-// This file keeps a plain market or limit order that reduces a position from being dropped. Such an
-// exit is followed until the venue has it. If it is not sent, reasons.OfExit decides what follows: it
-// joins the orders that wait (opening), or it pages unless something takes its place (missedExits).
-// The same holds for a protective stop that the shell refuses. The order manager keeps any other.
+// This file makes sure that a plain order which reduces a position is sent, waits or pages.
+//
+//  1. An exit is sent first, and waits only once it is refused. This package therefore repeats no
+//     rule of the order manager or the gate, and an exit that passes costs one element of a short
+//     list (sentExits).
+//  2. reasons.OfExit decides whether it waits, whichever layer has refused it. It must be known not
+//     to have reached the venue. A rejection, an absent order and an incomplete fill page instead
+//     (exits_failed.go), because the key may be spent.
+//  3. It waits as a quantity, among the orders that wait for the open. A target would also sell
+//     later additions, and would lose the order's key and its limit.
+//  4. The commit lists it until the venue has it, so a refusal that only the next run sees has the
+//     same effect.
+//
+// The same holds for a protective stop that is refused here. The order manager keeps any other.
 
 // endedWithdrawn is the reason of a resting exit that the node or the venue has cancelled.
 const endedWithdrawn = "withdrawn"
@@ -58,7 +68,7 @@ type sentExits struct {
 	stored bool // the entry under sentExitsKey exists, so save must delete it once all is empty
 }
 
-// add takes the place of an earlier request with the same key.
+// add adds x, in place of an earlier request with the same key.
 func (s *sentExits) add(x sentExit) {
 	s.take(x.Key)
 	s.all = append(s.all, x)
@@ -115,12 +125,13 @@ func (x *Executor) exitPart(e *request.Order) market.Qty {
 		}
 		room = min(room, x.downtime.position(in.Instrument)*market.Qty(-in.Side.Sign()))
 	}
-	if x.run.Blotter.Order(e.Key) != nil || x.exits.find(e.Key) != nil || x.isSpent(e) { // a repeated key
+	if x.run.Blotter.Order(e.Key) != nil || x.sentExits.find(e.Key) != nil || x.isSpent(e) { // a repeated key
 		return 0
 	}
+	// Other exits may already take part of the position. They do not compete with a stop.
 	kind := kindOf(e)
 	if kind != stopExit {
-		room -= x.exits.ahead(e)
+		room -= x.sentExits.ahead(e)
 	}
 	if kind == restingExit {
 		room -= x.restingExits(in.Instrument, in.Side)
@@ -139,14 +150,14 @@ func (x *Executor) isSpent(e *request.Order) bool {
 	return e.Key[0] == orderkey.OfOnce && x.run.KeepsExits() && x.keyState(e.Key) != keyFree
 }
 
-// exitObstacle returns what the waiting exit e has to wait for among the strategy's own orders, or "".
-// They could take the same quantity, and the two would then reverse the position.
+// exitObstacle returns what the waiting exit e has to wait for among the strategy's own orders, or
+// "". They could take the same quantity, and the two would then reverse the position.
 func (x *Executor) exitObstacle(e *request.Order) string {
 	in := &e.Intent
 	immediate := request.Order{Intent: risk.Intent{Instrument: in.Instrument, Side: in.Side, Type: market.Market}}
 	switch {
 	case !x.run.KeepsExits():
-	case x.exits.ahead(&immediate) > 0:
+	case x.sentExits.ahead(&immediate) > 0:
 		return request.HeldWorking
 	case !e.Beside && x.goalHasOrder(in.Instrument, in.Side):
 		return request.HeldMixed
@@ -160,47 +171,49 @@ func (x *Executor) exitObstacle(e *request.Order) string {
 // out stops, and the exits that the venue may yet refuse.
 func (x *Executor) restingExits(i market.Instrument, side market.Side) (sum market.Qty) {
 	for _, w := range x.run.Blotter.In(i) {
-		if w.Side == side && w.StopPrice == 0 && !w.Closing && x.exits.find(w.Key) == nil {
+		if w.Side == side && w.StopPrice == 0 && !w.Closing && x.sentExits.find(w.Key) == nil {
 			sum += w.Leaves
 		}
 	}
 	return sum
 }
 
-// followExit takes a request that is about to be submitted.
+// followExit adds a request that is about to be submitted to the sent exits, if it is an exit other
+// than a stop.
 func (x *Executor) followExit(e *request.Order) {
 	if e.Exit > 0 && e.Intent.Type != market.Stop {
-		x.exits.add(sentExit{Order: *e, since: market.StampOf(x.run.Now), requested: x.run.Instant, call: x.run.Calls})
+		x.sentExits.add(sentExit{Order: *e, since: market.StampOf(x.run.Now), requested: x.run.Instant, call: x.run.Calls})
 	}
 }
 
-// refuseExit takes the shell's own refusal of the exit e, and reports whether it waits.
+// refuseExit handles the local refusal of the exit e, and reports whether it waits.
 func (x *Executor) refuseExit(e *request.Order, reason string) (waits bool) {
-	s, ok := x.exits.take(e.Key) // it has all of a reversal that was split
+	s, ok := x.sentExits.take(e.Key) // it has all of a reversal that was split
 	if !ok {
 		s = sentExit{Order: *e, requested: x.run.Instant, call: x.run.Calls}
 	}
 	follows := reasons.OfExit(reason)
 	in := &e.Intent
-	if a := x.goalsOf(in.Instrument)[0]; reason == request.ReasonMixed && in.Type == market.Stop && a != nil && x.has(a, in.Side) {
+	if a := x.goalsOf(in.Instrument)[targetSlot]; reason == request.ReasonMixed && in.Type == market.Stop && a != nil && x.hasOrderOn(a, in.Side) {
 		follows = reasons.Waits // for what the target's order leaves
 	}
 	return x.exitUnsent(&s, reason, follows)
 }
 
-// trackExit takes an order event that the blotter includes. It returns true if the handlers must not
-// see it, because its order now waits.
+// trackExit applies an order event, which the blotter includes, to the sent exits. It returns true
+// if the handlers must not see the event, because its order now waits.
 func (x *Executor) trackExit(e *orders.Event) (hidden bool) {
 	d := e.Cause
-	s := x.exits.find(d)
+	s := x.sentExits.find(d)
 	withdrawn := e.Kind == orders.EventCancelled || e.Kind == orders.EventExpired && e.Reason == orders.ReasonUnsolicited
 	switch {
 	case withdrawn && (s == nil || !request.IsImmediate(&s.Order)):
-		x.exits.take(d)
+		x.sentExits.take(d)
 		x.restingExitCancelled(e)
+	// The event is not about a sent exit, or only about a cancel or a replace of one.
 	case s == nil, blotter.AboutRequest(e) && e.Kind != orders.EventClosed, blotter.EndsReplace(e):
 	case e.Kind == orders.EventRefused, e.Kind == orders.EventUnsent:
-		unsent, _ := x.exits.take(d)
+		unsent, _ := x.sentExits.take(d)
 		reason := cmp.Or(string(e.Reason), string(orders.ReasonUnsent))
 		follows := reasons.OfExit(reason)
 		reverses := unsent.Intent.Qty > unsent.Exit // so the cause may lie in its entry
@@ -210,26 +223,28 @@ func (x *Executor) trackExit(e *orders.Event) (hidden bool) {
 		return x.exitUnsent(&unsent, reason, follows)
 	case e.Kind == orders.EventRejected:
 		if e.Reason == orders.ReasonAbsent {
-			x.missExit(s, string(e.Reason), "")
+			x.noteFailedExit(s, string(e.Reason), "")
 		} else if reasons.OfExit(string(e.Reason)) != reasons.Ends {
-			x.missExit(s, request.HeldRejected, e.Text)
+			x.noteFailedExit(s, request.HeldRejected, e.Text)
 		}
-		x.exits.take(d)
+		x.sentExits.take(d)
+	// The unfilled rest of a limit order is intended, but that of a market order is not.
 	case e.Kind == orders.EventClosed:
 		if s.Exit = min(s.Exit, e.Qty-e.Cum); s.Intent.Type == market.Market {
-			x.missExit(s, request.HeldUnfilled, "")
+			x.noteFailedExit(s, request.HeldUnfilled, "")
 		}
-		x.exits.take(d)
+		x.sentExits.take(d)
 	case e.Kind == orders.EventRepeated, e.Kind == orders.EventAbandoned, isAccepted(e) && !request.IsImmediate(&s.Order):
-		x.exits.take(d)
+		x.sentExits.take(d)
 	case e.Kind == orders.EventFill:
 		s.Exit = max(0, s.Exit-e.LastQty)
 	}
 	return false
 }
 
-// stopRefused takes a refusal by the order manager, before the blotter does. The manager keeps a refused
-// plain stop, unless it exceeds the position, or is one that must not close a position that has passed it.
+// stopRefused records a failed exit if the refusal e drops a plain stop. It must run before the
+// blotter applies e. The order manager keeps a refused plain stop, unless it exceeds the position,
+// or the market has passed it and it may not close the position.
 func (x *Executor) stopRefused(e *orders.Event) {
 	w := x.run.Blotter.Order(e.Cause)
 	if w == nil || w.StopPrice == 0 || w.Closing || blotter.AboutRequest(e) || !followsExits(x.run) || x.managed(w.Key) {
@@ -241,7 +256,7 @@ func (x *Executor) stopRefused(e *orders.Event) {
 	s.Exit = min(w.Leaves, held)
 	dropped := w.Leaves > held || e.Reason == orders.Reason(risk.CodeStopReached)
 	if dropped && reasons.OfExit(string(e.Reason)) != reasons.Ends {
-		x.missExit(&s, string(e.Reason), "")
+		x.noteFailedExit(&s, string(e.Reason), "")
 	}
 }
 
@@ -254,14 +269,14 @@ func (x *Executor) exitUnsent(s *sentExit, reason string, follows reasons.Outcom
 	case follows == reasons.Waits && in.Type != market.Stop && x.hasTarget(in.Instrument):
 		// The order has ended any earlier target, and a later one states the whole position.
 	case follows == reasons.Waits && ban == "" && x.mayWait(&s.Order) && !isDust(x.run, in, s.Exit):
-		x.refuseLegsAfter(s.Key) // they could trade long after their event
+		x.refuseDependents(s.Key) // they could trade long after their event
 		x.opening.adopt(s, reason)
 		if in.Type == market.Stop { // the position is unprotected meanwhile
-			x.missExit(s, reason, "")
+			x.noteFailedExit(s, reason, "")
 		}
 		return true
 	default:
-		x.missExit(s, reason, "")
+		x.noteFailedExit(s, reason, "")
 	}
 	return false
 }
@@ -271,11 +286,6 @@ func isDust(s *run.State, in *risk.Intent, qty market.Qty) bool {
 	i := in.Instrument
 	price := cmp.Or(in.Price, in.StopPrice, s.TradablePrice(i, in.Side))
 	return qty <= 0 || s.SizingOf(i, s.Blotter.Position(i)).At(price).Round(qty) == 0
-}
-
-func (x *Executor) hasTarget(i market.Instrument) bool {
-	a := x.goalsOf(i)[0]
-	return a != nil && a.target().Active
 }
 
 // mayWait reports whether the exit e may get another attempt.
@@ -298,41 +308,41 @@ func banSince(s *run.State, i market.Instrument, requested int64) string {
 	return ban
 }
 
-// foldExits adds the waiting exits on the side of e to the missed exit that includes e. That is sent as
-// a target, which would end them.
-func (x *Executor) foldExits(e *request.Order) {
+// mergeWaitingExits adds the waiting exits on the side of e to the exit of the missed bars, which
+// includes e. That is sent as a target, which would otherwise end them.
+func (x *Executor) mergeWaitingExits(e *request.Order) {
 	for _, s := range x.opening.takeExits(e) {
 		if request.IsImmediate(&s.Order) {
 			x.downtime.addExit(&s.Order)
 		} else {
-			x.missExit(&s, request.EndedReplaced, "")
+			x.noteFailedExit(&s, request.EndedReplaced, "")
 		}
 	}
 }
 
-// restingExitCancelled takes the cancel of an order that the venue had accepted. It is a missed exit
-// if the strategy did not ask for it, and nothing places the order again.
+// restingExitCancelled handles the cancel of an order that the venue had accepted. It is a failed
+// exit if the strategy did not ask for it, and nothing places the order again.
 func (x *Executor) restingExitCancelled(e *orders.Event) {
 	d := e.Cause
-	s := sentExit{requested: x.run.Instant - int64(missedExitDelay)}
+	s := sentExit{requested: x.run.Instant - int64(failedExitDelay)}
 	s.Intent = risk.Intent{Instrument: e.Instrument, Side: e.Side, Type: market.Limit, TIF: market.GTC}
 	s.Exit = min(e.Qty-e.Cum, x.opening.reducible(&s.Intent))
 	if s.Exit <= 0 || e.StopPrice != 0 || !followsExits(x.run) || x.managed(d) || x.brackets.Placed(e) {
 		return
 	}
 	var asked bool
-	if w := x.run.Blotter.Order(d); w == nil || x.earlier.includes(d) {
-		asked = x.earlier.byOnStop && e.Reason != orders.ReasonUnsolicited
+	if w := x.run.Blotter.Order(d); w == nil || x.earlierCancels.includes(d) {
+		asked = x.earlierCancels.byOnStop && e.Reason != orders.ReasonUnsolicited
 	} else {
 		asked = w.Closing || x.hasMarketTarget(e.Instrument, e.Side) // which cancels what no longer fits
 	}
 	if o := x.opening.findIn(e.Instrument, d); !asked && (o == nil || !request.IsImmediate(&o.Order)) {
-		x.missExit(&s, endedWithdrawn, "")
+		x.noteFailedExit(&s, endedWithdrawn, "")
 	}
 }
 
-// earlierCancels describes the cancels from before this run. No event says who asked for one, so they
-// count as the node's, unless OnStop may have sent them.
+// earlierCancels describes the cancels from before this run. No event says which component
+// requested one, so they count as the node's, unless OnStop may have sent them.
 type earlierCancels struct {
 	pending  []risk.Cause // at the start
 	byOnStop bool
@@ -350,8 +360,9 @@ func newEarlierCancels(open []blotter.Working, byOnStop bool) earlierCancels {
 
 func (c *earlierCancels) includes(d risk.Cause) bool { return slices.Contains(c.pending, d) }
 
-// missExit notes that the exit s has ended without its trade, unless an operator has ended it.
-func (x *Executor) missExit(s *sentExit, reason, text string) {
+// noteFailedExit notes that the exit s has ended without its trade, unless an operator has ended
+// it.
+func (x *Executor) noteFailedExit(s *sentExit, reason, text string) {
 	in := &s.Intent
 	ban := banSince(x.run, in.Instrument, s.requested)
 	reason = cmp.Or(ban, reason)
@@ -359,19 +370,19 @@ func (x *Executor) missExit(s *sentExit, reason, text string) {
 		return
 	}
 	if ban == "" {
-		x.returnStop(in, s.Exit)
+		x.reinstateStop(in, s.Exit)
 	}
-	k := missedKey{in.Instrument, kindOf(&s.Order)}
-	m := missedExit{side: in.Side, keep: x.opening.reducible(in) - s.Exit, reason: reason, text: text}
+	k := failedKey{in.Instrument, kindOf(&s.Order)}
+	m := failedExit{side: in.Side, keep: x.opening.reducible(in) - s.Exit, reason: reason, text: text}
 	if k.kind != immediateExit { // it was meant for what the others leave
 		m.keep -= x.exitsUnderWay(k, in.Side)
 	}
 	m.keep = max(0, m.keep)
-	x.missed.add(k, m)
+	x.failedExits.add(k, m)
 }
 
-// MissTarget takes a call for a target of qty that is refused as a whole. It is a missed exit if it
-// would have reduced the position.
+// MissTarget records a failed exit if a refused target of qty would have reduced the position in i.
+// The shell calls it after RefuseTarget.
 func (x *Executor) MissTarget(i market.Instrument, qty market.Qty, o *target.Options, reason string) {
 	held := x.run.Blotter.Position(i)
 	if held == 0 || !followsExits(x.run) {
@@ -386,12 +397,12 @@ func (x *Executor) MissTarget(i market.Instrument, qty market.Qty, o *target.Opt
 		qty = 0
 	}
 	s.Exit = signed.Abs(held) - signed.Abs(qty)
-	x.missExit(&s, reason, "")
+	x.noteFailedExit(&s, reason, "")
 }
 
-// exitsUnderWay returns the quantity of the other exits that can take the place of a missed one. An
+// exitsUnderWay returns the quantity of the other exits that can take the place of a failed one. An
 // immediate exit can take that of any other, but a resting order and a stop only of their own kind.
-func (x *Executor) exitsUnderWay(k missedKey, side market.Side) market.Qty {
+func (x *Executor) exitsUnderWay(k failedKey, side market.Side) market.Qty {
 	i := k.instrument
 	sum := x.opening.exiting(i, side, k.kind == restingExit)
 	switch k.kind {
@@ -401,8 +412,8 @@ func (x *Executor) exitsUnderWay(k missedKey, side market.Side) market.Qty {
 		sum += x.opening.openStops(&risk.Intent{Instrument: i, Side: side})
 	default:
 	}
-	if a := x.goalsOf(i)[0]; x.hasTarget(i) && (a.target().Price == 0 || k.kind == restingExit) {
-		sum = max(sum, needOf(x.run, a)*market.Qty(side.Sign()))
+	if a := x.goalsOf(i)[targetSlot]; x.hasTarget(i) && (a.target().Price == 0 || k.kind == restingExit) {
+		sum = max(sum, remainingQty(x.run, a)*market.Qty(side.Sign()))
 	}
 	return sum
 }

@@ -11,11 +11,11 @@ import (
 	"github.com/failshut/failshut/strategy/internal/run"
 )
 
-// This file lets a later run follow the plain exits on their way to the venue. The requests themselves
-// are among storedRequests.
+// This file lets a later run follow the plain exits that were on their way to the venue at the last
+// commit. The requests themselves are among storedRequests, in store.go.
 
-// sentExitsKey holds the time of each such request, which storedRequests has no field for. Like an entry
-// under OpeningKeys, an earlier release logs and deletes it.
+// sentExitsKey holds the time of each such request, which storedRequests has no field for. Like an
+// entry under run.OpeningKeys, an earlier release logs and deletes it.
 const sentExitsKey = commit.Targets + "sent exits"
 
 // save appends the entry, unless it stays empty.
@@ -46,8 +46,8 @@ func codeExitTimes(c *coding.Coder, times *map[risk.Cause]market.Timestamp) {
 	coding.Table(c, times, orderkey.Compare, (*coding.Coder).Cause, func(c *coding.Coder, at *market.Timestamp) { coding.Number(c, at) })
 }
 
-// followStored takes a request that an earlier run has made at the time since, which is 0 if that is
-// unknown. The missed events tell what has become of it.
+// followStored adds a stored request to the sent exits, if it is an exit. An earlier run made it at
+// the time since, which is 0 if that is unknown. The missed events then show what has become of it.
 func (x *Executor) followStored(e request.Order, since market.Timestamp, missed []*orders.Event) {
 	in := &e.Intent
 	if !followsExits(x.run) || in.Type == market.Stop || !in.Type.Valid() || e.Amends() {
@@ -68,14 +68,15 @@ func (x *Executor) followStored(e request.Order, since market.Timestamp, missed 
 	if since == 0 {
 		since = market.StampOf(x.run.Now)
 	}
-	x.exits.add(sentExit{Order: e, since: since, requested: min(x.run.InstantOf(since), x.run.Instant-1)})
+	x.sentExits.add(sentExit{Order: e, since: since, requested: min(x.run.InstantOf(since), x.run.Instant-1)})
 	x.changes.addUnanswered(&e) // the outcome may come only in a later run
 }
 
-// restoreLegExits marks the stored orders of IfAccepted that reduce a position, so that they still page.
-func (x *Executor) restoreLegExits() {
-	for n := range x.laterLegs {
-		if e := &x.laterLegs[n]; followsExits(x.run) && !e.Amends() {
+// restoreDependentExits marks the stored orders of IfAccepted that reduce a position, so that they
+// still page.
+func (x *Executor) restoreDependentExits() {
+	for n := range x.dependents {
+		if e := &x.dependents[n]; followsExits(x.run) && !e.Amends() {
 			e.Exit = max(0, min(e.Intent.Qty, x.opening.reducible(&e.Intent)))
 		}
 	}

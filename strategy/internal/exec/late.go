@@ -16,40 +16,48 @@ import (
 	"github.com/failshut/failshut/strategy/internal/target"
 )
 
-// This file applies permit to orders, replaces, resting orders and targets, and reports the entries that
-// it stops.
+// This file limits what the handler of a late event may do. run.Permit decides from the event's
+// source, kind and age whether it may add risk. That permission and its bounds form a
+// target.Verdict, which is applied here to orders, replaces, Rests and targets.
+//
+// Order events overtake market data in the mailbox, so a late handler also sees fills that came
+// after its event. Such a fill voids its entry, and its exit leaves what the fill added
+// (Verdict.Newer). A feed's delay adds to the age of an entry, but does not move the event's time:
+// an estimate must not cut an exit.
 
 // lateLogEvery is the least time between two log lines about late entries.
 const lateLogEvery = int64(time.Minute)
 
-// lateness is what exec keeps for late events.
+// lateness is what the Executor keeps for late events.
 type lateness struct {
 	fills cyclemap.Map[market.Instrument, recentFills]
 
 	flattened  map[market.Instrument]bool // by an operator, since the previous run
-	unbalanced unbalanced
+	shortfalls shortfalls
 
 	quietUntil int64 // of the log
 	unlogged   int   // entries since its last line
 }
 
-// LoadLateness precedes OnStart in a run with commits.
+// LoadLateness reads which instruments an operator has flattened since the last commit, and reports
+// the stored shortfalls again. The shell calls it before OnStart, in a run with commits.
 func (x *Executor) LoadLateness() {
 	x.late.flattened = map[market.Instrument]bool{}
 	for _, e := range x.run.Stored.Under(commit.Flattened) {
 		i, _ := market.ParseInstrument(e.Key[len(commit.Flattened):]) // the node has formatted it
 		x.late.flattened[i] = true
 	}
-	x.late.unbalanced.load(x.run)
+	x.late.shortfalls.load(x.run)
 }
 
-// judge returns the verdict for the current event in i. Within is the time of that option, or 0. Voided is
-// true if the catch-up has a later fill for it.
-func (x *Executor) judge(i market.Instrument, within time.Duration, voided bool) target.Verdict {
+// verdictFor returns the verdict for the current event in i. Within is the time of that option, or
+// 0. Voided is true if the catch-up has a later fill for it.
+func (x *Executor) verdictFor(i market.Instrument, within time.Duration, voided bool) target.Verdict {
 	kind, at, age := x.run.EventTime()
 	v := target.Verdict{Judged: true, At: at, Age: age, Delay: x.run.FeedDelay()}
 	f := run.EventFacts{Source: x.run.Source, Kind: kind, Age: v.EntryAge(), Bounded: within != 0, Voided: voided}
 	f.Expired = x.run.Origin == run.FromExpired
+	// A flatten voids the entries of all events from before this start.
 	f.Voided = f.Voided || at < x.run.Startup.ReadySince() && x.late.flattened[i]
 	if f.Age > run.FreshFor || x.run.Source == run.SourceMissed {
 		x.readPast(i, &f, &v)
@@ -61,10 +69,11 @@ func (x *Executor) judge(i market.Instrument, within time.Duration, voided bool)
 	return v
 }
 
-// readPast adds what has happened in i since a late event.
+// readPast adds to f and v what has happened in i since a late event: fills, and the price from
+// which its entry is bounded.
 func (x *Executor) readPast(i market.Instrument, f *run.EventFacts, v *target.Verdict) {
-	n, mine := x.run.Places[i]
-	if !mine || f.Kind != run.QueuedEvent && f.Kind != run.BarEvent {
+	n, configured := x.run.Places[i]
+	if !configured || f.Kind != run.QueuedEvent && f.Kind != run.BarEvent {
 		return
 	}
 	if fills := x.late.fills.Get(i); fills != nil && !x.inTimeline() {
@@ -74,6 +83,7 @@ func (x *Executor) readPast(i market.Instrument, f *run.EventFacts, v *target.Ve
 			v.Newer = min(fills.addedSince(v.At), signed.Abs(x.run.Blotter.Position(i)))
 		}
 	}
+	// Packages run and bars identify an instrument by its place, which is its index plus 1.
 	d, place := &x.run.Date, n+1
 	if f.Kind == run.QueuedEvent {
 		if int(d.Place) == place {
@@ -92,6 +102,7 @@ func (x *Executor) readPast(i market.Instrument, f *run.EventFacts, v *target.Ve
 	case !open: // the first quote of the next session bounds the entry
 	case v.Delay > run.FreshFor: // the quote is as old, so it cannot show that the price is near
 		f.Expired = true
+	// The market has opened since the bar ended, so the price after that gap counts.
 	case cal != nil && !opened.Before(end.Time()) && x.opening.closedAt(i, market.StampOf(opened)-1):
 		v.Price = next
 	default:
@@ -101,14 +112,15 @@ func (x *Executor) readPast(i market.Instrument, f *run.EventFacts, v *target.Ve
 }
 
 // inTimeline reports whether the catch-up orders the current event among the fills; see
-// exec_downtime_fills.go.
+// recovery_downtime_fills.go.
 func (x *Executor) inTimeline() bool {
 	return x.run.Startup.CatchingUp() || x.run.Source == run.SourceMissed
 }
 
-// judgeOrder is judge for an order that leaves at once, which settles MayEnterNear.
-func (x *Executor) judgeOrder(i market.Instrument, voided bool) target.Verdict {
-	v := x.judge(i, 0, voided)
+// orderVerdict is verdictFor for an order that leaves at once. It lowers run.MayEnterNear to
+// run.MayReduce unless the quote is still near the price of the event.
+func (x *Executor) orderVerdict(i market.Instrument, voided bool) target.Verdict {
+	v := x.verdictFor(i, 0, voided)
 	if v.May != run.MayEnterNear || v.Price == 0 {
 		return v
 	}
@@ -118,7 +130,8 @@ func (x *Executor) judgeOrder(i market.Instrument, voided bool) target.Verdict {
 	return v
 }
 
-// admitLate cuts a plain order or a replace to what its event may do, and reports whether any of it is left.
+// admitLate cuts a plain order or a replace to what its event may do, and reports whether any of it
+// is left.
 func (x *Executor) admitLate(e *request.Order) bool {
 	if !x.run.BoundsLateEntries() {
 		return x.run.Origin != run.FromExpired || !refusesLateEntries(x.run) || !x.addsRisk(e)
@@ -128,7 +141,7 @@ func (x *Executor) admitLate(e *request.Order) bool {
 	}
 	in := &e.Intent
 	i := x.instrumentFor(e)
-	v := x.judgeOrder(i, e.Amends() && x.fillFollows(i) || x.outrunsFill(e)) // carryOrder has cut a new order
+	v := x.orderVerdict(i, e.Amends() && x.fillFollows(i) || x.precedesOwnFill(e)) // carryOrder has cut a new order
 	switch {
 	case !v.ReducesOnly():
 		x.noteAdmitted(e, v.At)
@@ -142,6 +155,7 @@ func (x *Executor) admitLate(e *request.Order) bool {
 	case e.Amends():
 		return !x.replaceAddsRisk(e, i)
 	}
+	// The event may not add risk, so keep only the part that reduces the position.
 	allowed := x.reducingPart(e, v.Newer)
 	if v.Delay > 0 && v.Newer == 0 {
 		allowed = max(allowed, e.Exit)
@@ -149,7 +163,7 @@ func (x *Executor) admitLate(e *request.Order) bool {
 	if allowed == 0 {
 		return false
 	}
-	if v.Newer > 0 && request.IsImmediate(e) && x.brackets.HasExits(i, in.Side) { // only a target can pass what shields keeps
+	if v.Newer > 0 && request.IsImmediate(e) && x.brackets.HasExits(i, in.Side) { // the brackets stay, and make way only for a target
 		x.SetTarget(i, signed.ReducedBy(x.run.Blotter.Position(i), in.Side, allowed), &target.Options{})
 		return false
 	}
@@ -162,9 +176,10 @@ func (x *Executor) admitLate(e *request.Order) bool {
 	return true
 }
 
-// outrunsFill reports whether the handler of the immediate order e has read a position that lacks a fill only
-// because a backlog has brought its event closer to an earlier order. "Buy if flat" would then buy twice.
-func (x *Executor) outrunsFill(e *request.Order) bool {
+// precedesOwnFill reports whether the handler of the immediate order e has read a position that
+// lacks a fill only because a backlog has brought its event closer to an earlier order. "Buy if
+// flat" would then buy twice.
+func (x *Executor) precedesOwnFill(e *request.Order) bool {
 	in := &e.Intent
 	if !x.run.ReliesOnPosition() || !request.IsImmediate(e) || !in.Side.Valid() {
 		return false
@@ -175,30 +190,30 @@ func (x *Executor) outrunsFill(e *request.Order) bool {
 		return false
 	}
 	last := fills.admitted[in.Side]
-	haste := time.Duration((at - last.event) - (x.run.Instant - last.handled))
-	return haste > run.MaxHaste && x.run.Blotter.Order(last.decision) != nil
+	gained := time.Duration((at - last.event) - (x.run.Instant - last.handled))
+	return gained > run.MaxHaste && x.run.Blotter.Order(last.key) != nil
 }
 
-// noteAdmitted records an order for outrunsFill. at is the time of its event.
+// noteAdmitted records an order for precedesOwnFill. at is the time of its event.
 func (x *Executor) noteAdmitted(e *request.Order, at int64) {
 	in := &e.Intent
-	if _, mine := x.run.Places[in.Instrument]; mine && request.IsImmediate(e) && in.Side.Valid() {
+	if _, configured := x.run.Places[in.Instrument]; configured && request.IsImmediate(e) && in.Side.Valid() {
 		x.late.fills.Of(in.Instrument).admitted[in.Side] = admittedOrder{e.Key, at, x.run.Instant}
 	}
 }
 
-// closesIfPassed reports whether e places or moves a plain stop whose quantity the order manager is to
-// close if the market has passed it. The order manager decides whether the stop is protective. A stop from
-// a stale event or from lost state could close a newer position.
+// closesIfPassed reports whether e places or moves a plain stop whose quantity the order manager is
+// to close if the market has passed it. The order manager decides whether the stop is protective. A
+// stop from a stale event or from lost state could close a newer position.
 func (x *Executor) closesIfPassed(e *request.Order) bool {
 	if !e.IsPlainStop() || e.Intent.StopPrice == 0 || !x.run.BoundsLateEntries() {
 		return false
 	}
-	return !x.shields(x.instrumentFor(e)) && !x.StateLost()
+	return !x.protectsLaterFill(x.instrumentFor(e)) && !x.StateLost()
 }
 
-// keepsPassedStop is closesIfPassed for any recording. Before version 4, that held only for a new stop which
-// would have been at the venue by now, if its event had been handled in time.
+// keepsPassedStop is closesIfPassed for any recording. Before version 4, that held only for a new
+// stop which would have been at the venue by now, if its event had been handled in time.
 func (x *Executor) keepsPassedStop(e *request.Order) bool {
 	if x.run.KeepsExits() {
 		return x.closesIfPassed(e)
@@ -213,11 +228,11 @@ func (x *Executor) keepsPassedStop(e *request.Order) bool {
 		late = time.Duration(x.run.Instant-fills.last) > run.FreshFor
 	}
 	protects := x.opening.reducible(in) > 0
-	return (late || x.run.Startup.CatchingUp()) && protects && !x.shields(i) && !x.StateLost()
+	return (late || x.run.Startup.CatchingUp()) && protects && !x.protectsLaterFill(i) && !x.StateLost()
 }
 
-// reducingPart returns the quantity of e that reduces the position, less newer. A stop may protect all of the
-// position, and the entries that are under way.
+// reducingPart returns the quantity of e that reduces the position, less newer. A stop may protect
+// all of the position, and the entries that are under way.
 func (x *Executor) reducingPart(e *request.Order, newer market.Qty) market.Qty {
 	in := &e.Intent
 	isStop := in.Type == market.Stop
@@ -229,8 +244,8 @@ func (x *Executor) reducingPart(e *request.Order, newer market.Qty) market.Qty {
 			room -= qty
 		}
 	}
-	for n := range x.effects {
-		if o := &x.effects[n]; o.Intent.Instrument == in.Instrument && o.Intent.Type != market.Stop && !o.Amends() {
+	for n := range x.buffered {
+		if o := &x.buffered[n]; o.Intent.Instrument == in.Instrument && o.Intent.Type != market.Stop && !o.Amends() {
 			count(o.Intent.Side, o.Intent.Qty, true)
 		}
 	}
@@ -244,7 +259,7 @@ func (x *Executor) reducingPart(e *request.Order, newer market.Qty) market.Qty {
 	} else {
 		room -= newer
 	}
-	if isStop && newer > 0 { // see shields
+	if isStop && newer > 0 { // see protectsLaterFill
 		room -= x.opening.openStops(in)
 	}
 	if room > 0 && in.Qty <= room+x.run.FeesIn(in.Instrument).SinceSale { // the order manager trims that
@@ -253,29 +268,30 @@ func (x *Executor) reducingPart(e *request.Order, newer market.Qty) market.Qty {
 	return x.run.Contract(in.Instrument).ToLot(max(0, room))
 }
 
-// shields reports whether the current handler must leave the stops and brackets in i, because they protect a
-// later fill that its exit cannot close.
-func (x *Executor) shields(i market.Instrument) bool {
+// protectsLaterFill reports whether the current handler must leave the stops and brackets in i,
+// because they protect a later fill that its exit cannot close.
+func (x *Executor) protectsLaterFill(i market.Instrument) bool {
 	if !x.run.BoundsLateEntries() || !x.run.Trading() {
 		return false
 	}
-	return x.judge(i, 0, false).Newer > 0 || x.run.Startup.CatchingUp() && x.downtime.addsLater(i)
+	return x.verdictFor(i, 0, false).Newer > 0 || x.run.Startup.CatchingUp() && x.downtime.addsLater(i)
 }
 
-// cancelUnshielded is CancelAll for a late event. If nothing is shielded, it does nothing and returns false.
-func (x *Executor) cancelUnshielded() bool {
-	if _, _, age := x.run.EventTime(); age <= run.FreshFor && !x.run.Startup.CatchingUp() || !slices.ContainsFunc(x.run.Instruments, x.shields) {
+// cancelAllLate is CancelAll for a late event. If nothing is shielded, it does nothing and returns
+// false.
+func (x *Executor) cancelAllLate() bool {
+	if _, _, age := x.run.EventTime(); age <= run.FreshFor && !x.run.Startup.CatchingUp() || !slices.ContainsFunc(x.run.Instruments, x.protectsLaterFill) {
 		return false
 	}
 	x.endTargets()
 	x.withdraw(func(request.Order) bool { return true })
 	for w := range x.run.Blotter.All() {
-		if !x.spares(w) {
+		if !x.ignoresCancel(w) {
 			x.CancelOrDefer(w.Key)
 		}
 	}
 	for _, i := range x.run.Instruments {
-		if !x.shields(i) {
+		if !x.protectsLaterFill(i) {
 			x.brackets.EndIn(i)
 		}
 	}
@@ -300,13 +316,13 @@ func (x *Executor) replaceAddsRisk(e *request.Order, i market.Instrument) bool {
 	return qty > w.Qty || room <= 0 && (chases || triggersSooner)
 }
 
-// admitRest returns the quantity that Rest may ask for. Without its entry, an order that the strategy wants
-// to move is cancelled, because it is older still.
+// admitRest returns the quantity that Rest may ask for. Without its entry, an order that the
+// strategy wants to move is cancelled, because it is older still.
 func (x *Executor) admitRest(i market.Instrument, r *target.Rest, price market.Price, qty market.Qty) market.Qty {
 	if !x.run.BoundsLateEntries() || qty <= 0 || r.Matches(price, qty) {
 		return qty
 	}
-	v := x.judgeOrder(i, x.fillFollows(i))
+	v := x.orderVerdict(i, x.fillFollows(i))
 	x.noteRequest(i, r.Side, true)
 	if !v.ReducesOnly() {
 		return qty
@@ -320,15 +336,16 @@ func (x *Executor) admitRest(i market.Instrument, r *target.Rest, price market.P
 	return allowed
 }
 
-// dateCall adds the verdict to the options of a target, unless they are those of a missed bar and have one.
-func (x *Executor) dateCall(i market.Instrument, call *target.Call) {
+// addVerdict adds the verdict to the options of a target, unless they are those of a missed bar and
+// have one.
+func (x *Executor) addVerdict(i market.Instrument, call *target.Call) {
 	if x.run.BoundsLateEntries() && !call.Verdict.Judged {
-		call.Verdict = x.judge(i, call.Within.Time, x.fillFollows(i))
+		call.Verdict = x.verdictFor(i, call.Within.Time, x.fillFollows(i))
 	}
 }
 
-// MissedCall returns the options with which the target of a missed bar is set after the catch-up. Only Within
-// can let it enter.
+// MissedCall returns the options with which the target of a missed bar is set after the catch-up.
+// Only Within can let it enter. The shell calls it for the argument of NoteMissed.
 func (x *Executor) MissedCall(i market.Instrument, o *target.Options) (call target.Call) {
 	call.Switches = o.Switches
 	call.Stop = o.Stop
@@ -340,13 +357,13 @@ func (x *Executor) MissedCall(i market.Instrument, o *target.Options) (call targ
 	}
 	if _, err := o.Check(x.run.TargetsStand()); err == nil {
 		call.Within = o.Within
-		x.dateCall(i, &call)
+		x.addVerdict(i, &call)
 	}
 	return call
 }
 
-// admitTarget returns the position that a call may ask for, and false if the target of a stays as it is. The
-// target itself ends an entry that the verdict does not allow.
+// admitTarget returns the position that a call may ask for, and false if the target of a stays as
+// it is. The target itself ends an entry that the verdict does not allow.
 func (x *Executor) admitTarget(a *goalState, qty market.Qty, o *target.Options) (_ market.Qty, applies bool) {
 	i, w, v := a.key.Instrument, a.target(), &o.Verdict
 	held := positionOf(x.run, a)
@@ -355,6 +372,7 @@ func (x *Executor) admitTarget(a *goalState, qty market.Qty, o *target.Options) 
 		return signed.ReducedBy(held, signed.Side(to-held), signed.Abs(to-held))
 	}
 	enters := reduced(qty) != qty || o.Weight != 0
+	// A late call does not disturb an active target, unless it reduces the position further.
 	if w.Active && w.Final == "" && v.EntryAge() > run.FreshFor {
 		switch newer := v.Age > run.FreshFor && w.Verdict.Judged && w.Verdict.At > v.At; {
 		case enters && v.ReducesOnly() && w.Matches(qty, o.Price) && w.Weight == o.Weight:
@@ -366,6 +384,7 @@ func (x *Executor) admitTarget(a *goalState, qty market.Qty, o *target.Options) 
 			return qty, false
 		}
 	}
+	// Keep what was added to the position after the event.
 	if signed.Abs(reduced(qty)) < v.Newer {
 		kept := v.Newer * market.Qty(signed.Side(held).Sign())
 		x.reportLate(request.Event{Instrument: i, Side: side, Qty: signed.Abs(qty - kept)})
@@ -379,7 +398,7 @@ func (x *Executor) admitTarget(a *goalState, qty market.Qty, o *target.Options) 
 
 // noteRequest records an order or a target of the current event, to date its fills.
 func (x *Executor) noteRequest(i market.Instrument, side market.Side, rests bool) {
-	if _, mine := x.run.Places[i]; mine && side.Valid() && x.run.Trading() {
+	if _, configured := x.run.Places[i]; configured && side.Valid() && x.run.Trading() {
 		_, at, _ := x.run.EventTime()
 		x.late.fills.Of(i).noteRequest(side, lastRequest{event: at, handled: x.run.Instant, rests: rests})
 	}
@@ -392,7 +411,7 @@ func (x *Executor) noteFill(e *orders.Event) {
 	}
 	i := e.Instrument
 	fills := x.late.fills.Of(i)
-	a := x.goalsOf(i)[0]
+	a := x.goalsOf(i)[targetSlot]
 	ofTarget := a != nil && a.order == e.Cause
 	if fills.requests[e.Side] == (lastRequest{}) && !ofTarget && (e.Price != 0 || e.StopPrice != 0) {
 		fills.noteRequest(e.Side, lastRequest{event: x.run.Instant, handled: x.run.Instant, rests: true}) // of an earlier run
@@ -416,8 +435,8 @@ func (x *Executor) reportEntryCut(e request.Event, reason string) {
 	x.report.RecordLapse(e.Instrument, e.Side, e.Qty, reason)
 }
 
-// countLate counts and logs one late entry. It is no part of a flood: it burdens no other strategy, and the
-// strategy has to run on to make its exits.
+// countLate counts and logs one late entry. It does not count towards the limit on refusals: it
+// burdens no other strategy, and the strategy has to keep running to make its exits.
 func (x *Executor) countLate(i market.Instrument) {
 	x.pairs.NoteLate(i)
 	x.report.Refused(request.EndedLate)

@@ -17,17 +17,25 @@ import (
 	"github.com/failshut/failshut/strategy/internal/run"
 )
 
-// waitingOrders owns the plain orders and brackets that wait until they can be sent, usually for the open.
+// This file holds the plain orders that wait, and applies the strategy's requests to them. Each is
+// an opening.Order, of which Closes is the part that reduces the position, and Opens the rest.
+// Guards is true for a stop that opens nothing, because it protects the position or a waiting
+// entry.
 //
-// An order joins it if it comes from a session's last bar, if it is an exit that met a refusal that may
-// pass, or if it follows such an order on the same side. Reviews send it when its market trades, under
-// the Decision that the strategy was given, so the order manager places it at most once. It stays here
-// until it has ended: a refusal that may pass puts it back to waiting, and the handlers see only that
-// it is held.
+//  1. An order keeps its key through every attempt, so the order manager places it at most once.
+//     Only proof that it never left puts it back to waiting.
+//  2. A later order on its side waits too. Sent at once, that replacement could be refused in the
+//     first moments of a session, and both orders would be lost.
+//  3. The exit part is fixed at the call, and capped when it is sent. It is reduce-only where open
+//     orders leave room, so the gate catches a stop that fills in between.
+
+// waitingOrders owns the plain orders and brackets that wait until they can be sent, usually for
+// the open.
 //
-// This file takes the strategy's requests and the order events, and exec_opening_exits.go has the rules
-// for exits. exec_opening_review.go sends the orders, and exec_opening_stops.go and
-// exec_opening_cancels.go protect the position meanwhile.
+// An order joins it if it comes from a session's last bar, if it is an exit that met a temporary
+// refusal, or if it follows such an order on the same side. Reviews send it when its market trades.
+// It stays here until it has ended: a temporary refusal puts it back to waiting, and the handlers
+// see only that it is held.
 type waitingOrders struct {
 	run     *run.State
 	report  *request.Reporter
@@ -45,10 +53,10 @@ type waitingOrders struct {
 	call       uint64 // the latest handler call that added orders
 	added      int    // their number
 
-	unsettled []market.Instrument // in which the current handler call has added orders or cancelled stops
+	stopsChanged []market.Instrument // in which the current handler call has added orders or cancelled stops
 }
 
-// openingHost is what opening needs of exec.
+// openingHost is what opening needs of the Executor.
 type openingHost interface {
 	refuse(e request.Order, reason string)
 	runStep(step func()) error
@@ -62,16 +70,16 @@ type openingHost interface {
 	isBracketExit(w *blotter.Working) bool
 	keepReported(t *request.Status)
 	exitObstacle(e *request.Order) string
-	returnStop(in *risk.Intent, left market.Qty)
+	reinstateStop(in *risk.Intent, left market.Qty)
 	mayLiftStops(i market.Instrument, side market.Side) bool
 }
 
 // openingQueue holds the orders of one instrument.
 type openingQueue struct {
-	orders   []*opening.Order // oldest first
-	cancels  []heldCancel
-	tradable int64          // when a review first found that the market trades, or 0
-	shown    request.Status // zero unless it is shown as waiting
+	orders    []*opening.Order // oldest first
+	cancels   []heldCancel
+	tradable  int64          // when a review first found that the market trades, or 0
+	published request.Status // zero unless the published status is Waiting
 }
 
 func newWaitingOrders(rs *run.State, report *request.Reporter, horizon bool, exec openingHost, events *request.Events, pairs *pair.Set) waitingOrders {
@@ -155,13 +163,15 @@ func (op *waitingOrders) takes(e *request.Order) bool {
 		return op.takesReplace(e)
 	}
 	in := &e.Intent
-	if _, mine := op.run.Places[in.Instrument]; !mine || op.run.Blotter.Order(e.Key) != nil {
+	if _, configured := op.run.Places[in.Instrument]; !configured || op.run.Blotter.Order(e.Key) != nil {
 		return false
 	}
+	// A dependent order waits with the order that it follows.
 	if !orderkey.IsZero(e.After) {
 		first := op.waiting(e.After)
 		return first != nil && first.Call == op.run.Calls
 	}
+	// A new stop waits behind one whose cancel is held back; see opening_cancels.go.
 	if in.Type == market.Stop && op.hasOldStop(in) {
 		return true
 	}
@@ -197,7 +207,8 @@ func (op *waitingOrders) openStops(in *risk.Intent) (sum market.Qty) {
 	return sum
 }
 
-// closingPart returns the quantity of e that reduces the position, after the handler's earlier orders.
+// closingPart returns the quantity of e that reduces the position, after the handler's earlier
+// orders.
 func (op *waitingOrders) closingPart(e *request.Order) market.Qty {
 	in := &e.Intent
 	room := op.reducible(in)
@@ -219,7 +230,8 @@ func (op *waitingOrders) closingPart(e *request.Order) market.Qty {
 	return max(0, min(in.Qty, room))
 }
 
-// exitsRefusal is brackets.exitsRefusal for an entry that waits. A trailing stop gets its level later.
+// exitsRefusal is bracket.Set.ExitsRefusal for an entry that waits. A trailing stop gets its level
+// later.
 func (op *waitingOrders) exitsRefusal(e *request.Order) (reason string) {
 	in := &e.Intent
 	price := cmp.Or(in.StopPrice, in.Price)
@@ -246,17 +258,17 @@ func (op *waitingOrders) add(e *request.Order) {
 	}
 	i := e.Intent.Instrument
 	o := &opening.Order{Order: *e, Closes: op.closingPart(e), Since: market.StampOf(op.run.Now), Requested: op.run.Instant, Call: op.run.Calls}
-	if op.find(e.Key) != nil || op.repeatsAttempt(e) { // the former by its key of Once
+	if op.find(e.Key) != nil || op.repeatsAttempt(e) { // only a key of Once can be found
 		op.notify(o, request.KindRepeated, "")
 		return
 	}
-	op.succeed(o)
+	op.insertReplacing(o)
 	op.added = op.addedNow() + 1
 	op.call = op.run.Calls
 	if op.closedAt(i, o.Since) {
 		op.hold(o, request.HeldClosed)
 	}
-	op.unsettle(i)
+	op.markStopsChanged(i)
 	op.noteChange(i)
 }
 
@@ -306,7 +318,8 @@ func (op *waitingOrders) withdraw(o *opening.Order, reason string) {
 	}
 }
 
-// replace withdraws the orders of earlier handlers on one side: their protective stops, or all others.
+// replace withdraws the orders of earlier handlers on one side: their protective stops, or all
+// others.
 func (op *waitingOrders) replace(i market.Instrument, side market.Side, guards bool) {
 	for _, o := range op.in(i) {
 		if o.Call != op.run.Calls && o.Intent.Side == side && o.Guards() == guards {
@@ -315,15 +328,16 @@ func (op *waitingOrders) replace(i market.Instrument, side market.Side, guards b
 	}
 }
 
-// yieldToOrder withdraws the orders that e replaces. A repeat of one of them, by its key of Once, does not.
+// yieldToOrder withdraws the orders that e replaces. A repeat of one of them, by its key of Once,
+// does not.
 func (op *waitingOrders) yieldToOrder(e *request.Order) {
 	if in := &e.Intent; op.active() && !e.Waited && op.findIn(in.Instrument, e.Key) == nil {
 		op.yieldTo(e, op.run.Calls)
 	}
 }
 
-// yieldToTarget withdraws the orders of earlier handlers in i, because a target states the whole position.
-// Their stops then protect what the strategy holds, if anything.
+// yieldToTarget withdraws the orders of earlier handlers in i, because a target states the whole
+// position. Their stops then protect what the strategy holds, if anything.
 func (op *waitingOrders) yieldToTarget(i market.Instrument) {
 	if len(op.of) > 0 && op.mayChange() {
 		op.replace(i, market.Buy, false)
@@ -331,13 +345,14 @@ func (op *waitingOrders) yieldToTarget(i market.Instrument) {
 	}
 }
 
-// mayChange reports whether the current handler may change the orders. Warm-up repeats what an earlier
-// run has done, and OnStart and OnStop must not lose them in a restart.
+// mayChange reports whether the current handler may change the orders. Warm-up repeats what an
+// earlier run has done, and OnStart and OnStop must not lose them in a restart.
 func (op *waitingOrders) mayChange() bool {
 	return op.run.Trading() || op.run.Source == run.SourceMissed
 }
 
-// cancel implements Context.Cancel, and reports whether that has dealt with d.
+// cancel applies the user's cancel of d, and reports whether that has dealt with it, so that no
+// cancel has to be sent now.
 func (op *waitingOrders) cancel(d risk.Cause) bool {
 	o := op.find(d)
 	waits := o != nil && o.State == opening.Waits
@@ -379,7 +394,7 @@ func (op *waitingOrders) amend(e *request.Order) {
 	in.Price = cmp.Or(to.Price, in.Price)
 	in.StopPrice = cmp.Or(to.StopPrice, in.StopPrice)
 	o.Closes = op.closingPart(&o.Order)
-	op.unsettle(in.Instrument)
+	op.markStopsChanged(in.Instrument)
 	op.notify(o, orders.EventReplaced.String(), "")
 	op.noteChange(in.Instrument)
 }
@@ -390,7 +405,7 @@ func (op *waitingOrders) hasBracket(entry risk.Cause) bool {
 	return o != nil && o.Exits != orders.Exits{}
 }
 
-// setLevels is brackets.setLevels for such an order.
+// setLevels is bracket.Set.SetLevels for an entry for which hasBracket is true.
 func (op *waitingOrders) setLevels(entry risk.Cause, stopLoss, takeProfit market.Price) (_ risk.Intent, reason string) {
 	o := op.waiting(entry)
 	in := &o.Intent
@@ -440,103 +455,5 @@ func (op *waitingOrders) restate(a market.CorporateAction) {
 	for _, o := range op.in(a.Instrument) {
 		o.Restate(a, op.run.Contract(a.Instrument))
 		op.noteChange(a.Instrument)
-	}
-}
-
-// track takes an order event. It returns true if the handlers must not see it, because it ends an attempt
-// of an order that waits again.
-func (op *waitingOrders) track(e *orders.Event) (hidden bool) {
-	o := op.findIn(e.Instrument, e.Cause)
-	if o != nil && o.State == opening.Grows {
-		op.trackGrowth(o, e)
-		return false
-	}
-	if e.Kind == orders.EventClosed && e.StopPrice != 0 { // its successor need not wait any more
-		op.wake(0)
-	}
-	if o == nil || blotter.AboutRequest(e) || blotter.EndsReplace(e) {
-		return false
-	}
-	unsent := e.Kind == orders.EventRefused || e.Kind == orders.EventUnsent
-	switch {
-	case o.State == opening.Waits && e.Cum == 0: // the last events of that attempt
-		return true
-	case unsent && op.postpone(o, e.Kind, string(e.Reason)):
-		return true
-	case e.Kind == orders.EventAbandoned: // it must not hold up the next order, or its own stop
-		op.remove(o)
-		op.alert(o, request.HeldUnknown, "", e.Leaves)
-		return false
-	case e.Kind == orders.EventRejected:
-		o.Rejection = e.Text
-	case isAccepted(e):
-		op.releaseLegs(o.Key)
-	}
-	if e.Kind == orders.EventRepeated || o.State == opening.Waits {
-		op.remove(o)
-	} else if unsent || e.Kind == orders.EventClosed {
-		op.conclude(o, o.Shortfall(e), e.Qty-e.Cum)
-	}
-	return false
-}
-
-// refused takes the local refusal of an order that a review has sent, and reports whether it waits again.
-func (op *waitingOrders) refused(e *request.Order, reason string) bool {
-	o := op.findIn(e.Intent.Instrument, e.Key)
-	if o == nil || op.postpone(o, orders.EventRefused, reason) {
-		return o != nil
-	}
-	op.conclude(o, reason, e.Intent.Qty)
-	return false
-}
-
-// conclude removes an order after its last attempt. Reason says why that has left a quantity untraded,
-// or is "" if nothing is lost.
-func (op *waitingOrders) conclude(o *opening.Order, reason string, left market.Qty) {
-	op.remove(o)
-	op.alert(o, reason, o.Rejection, left)
-	if reason != "" && reason != string(orders.ReasonOperator) && o.Final == "" && o.IsExit() {
-		op.exec.returnStop(&o.Intent, left)
-	}
-}
-
-// postpone reports whether o waits again after an attempt that has failed.
-func (op *waitingOrders) postpone(o *opening.Order, kind orders.EventKind, reason string) bool {
-	if !o.MayRetry(kind, reason, request.IsTransient(op.run, reason), op.selling()) {
-		return false
-	}
-	o.Postpone(reason, op.run.Instant)
-	op.hold(o, o.Refusal)
-	op.noteChange(o.Intent.Instrument)
-	op.capExit(o, op.run.Blotter.Position(o.Intent.Instrument))
-	return true
-}
-
-// releaseLegs takes the acceptance of the order first.
-func (op *waitingOrders) releaseLegs(first risk.Cause) {
-	for i, q := range op.of {
-		for _, o := range q.orders {
-			if o.After == first {
-				o.After = risk.Cause{}
-				op.noteChange(i)
-			}
-		}
-	}
-}
-
-// onFill ends the orders that the fill e has overtaken, as it would end a target. Position is the one that
-// e has left, and exit is true if e belongs to a stop or a take-profit.
-func (op *waitingOrders) onFill(e *orders.Event, position market.Qty, exit, adjustment bool) {
-	for _, o := range op.in(e.Instrument) {
-		switch {
-		case adjustment:
-			o.Final = cmp.Or(o.Final, request.EndedAdjusted)
-		case exit && o.Intent.Side != e.Side:
-			o.NoEntry = cmp.Or(o.NoEntry, request.HeldExited)
-		}
-		if o.Pending() {
-			op.capExit(o, position)
-			op.noteChange(e.Instrument)
-		}
 	}
 }

@@ -19,6 +19,10 @@ import (
 //
 //   - until the market trades, while a new stop waits to succeed it;
 //   - otherwise until shortly before the open, because any handler may yet request a successor.
+//
+// If no node runs by then, the stop stays: an unwanted sale is bounded, and an unprotected position
+// is not. An old stop is one whose cancel is held back, and its successor is a new stop that waits
+// on the same side.
 
 // The bounds of how long before the open a cancel without a successor is sent.
 const (
@@ -32,21 +36,23 @@ type heldCancel struct {
 	due  market.Timestamp // unless a successor waits
 }
 
-// cancelTime returns when to send a cancel that was requested at now, before the given open.
+// cancelTime returns when to send a cancel that was requested at now. That is before the given open
+// by a quarter of the time until then, within minCancelLead and maxCancelLead.
 func cancelTime(now, open time.Time) time.Time {
 	return open.Add(-min(max(open.Sub(now)/4, minCancelLead), maxCancelLead))
 }
 
-// mustOutlastNight reports whether w is a protective stop at a closed market.
-func (op *waitingOrders) mustOutlastNight(w *blotter.Working) bool {
+// isOvernightStop reports whether w is a protective stop at a closed market.
+func (op *waitingOrders) isOvernightStop(w *blotter.Working) bool {
 	return w.StopPrice != 0 && !w.Closing && op.run.CommitsState() && ordersAwaitOpen(op.run) && op.run.Trading() &&
 		op.run.Blotter.Protects(w) && op.closedAt(w.Instrument, market.StampOf(op.run.Now))
 }
 
-// defersCancel holds back the cancel of d if that is such a stop, and reports whether it is.
+// defersCancel holds back the cancel of d if that is a protective stop at a closed market, and
+// reports whether it is.
 func (op *waitingOrders) defersCancel(d risk.Cause) bool {
 	w := op.run.Blotter.Order(d)
-	if w == nil || !op.mustOutlastNight(w) {
+	if w == nil || !op.isOvernightStop(w) {
 		return false
 	}
 	i := w.Instrument
@@ -59,12 +65,13 @@ func (op *waitingOrders) defersCancel(d risk.Cause) bool {
 	}
 	q := op.queue(i)
 	q.cancels = append(q.cancels, heldCancel{d, market.StampOf(due)})
-	op.unsettle(i)
+	op.markStopsChanged(i)
 	op.noteChange(i)
 	return true
 }
 
-// CancelOrDefer is cancel for an order that may be such a stop.
+// CancelOrDefer is Cancel, except that it holds back the cancel of a protective stop at a closed
+// market. Package bracket calls it for its stops.
 func (x *Executor) CancelOrDefer(d risk.Cause) {
 	if !x.opening.defersCancel(d) {
 		x.Cancel(d)
@@ -81,7 +88,7 @@ func (x *Executor) holdsCancel(i market.Instrument, d risk.Cause) bool {
 	return x.opening.holdsCancel(i, d)
 }
 
-// hasOldStop reports whether there is such an order on the side of in.
+// hasOldStop reports whether an open stop on the side of in has a cancel that is held back.
 func (op *waitingOrders) hasOldStop(in *risk.Intent) bool {
 	return slices.ContainsFunc(op.run.Blotter.In(in.Instrument), func(w *blotter.OpenOrder) bool {
 		return w.Side == in.Side && !w.Closing && op.holdsCancel(w.Instrument, w.Key)
@@ -117,7 +124,7 @@ func (op *waitingOrders) sendCancels(i market.Instrument, state string) {
 	})
 }
 
-// keepOldStops takes the end of the waiting stop o outside live trading, which must leave the old
+// keepOldStops handles the end of the waiting stop o outside live trading, which must leave the old
 // stops. A missed bar cancels them only for another; OnStart and OnStop never do.
 func (op *waitingOrders) keepOldStops(o *opening.Order) {
 	var kept []risk.Cause
@@ -133,7 +140,7 @@ func (op *waitingOrders) keepOldStops(o *opening.Order) {
 	}
 }
 
-// keepPositionStop takes back the cancel of a level's stop that waits for the open, and reports whether
+// keepPositionStop takes back the held cancel of the stop of Protect in i, and reports whether
 // there was one. That cancel would end the level which is now set again.
 func (op *waitingOrders) keepPositionStop(i market.Instrument) (kept bool) {
 	if op.of[i] != nil {
@@ -146,8 +153,8 @@ func (op *waitingOrders) keepPositionStop(i market.Instrument) (kept bool) {
 	return kept
 }
 
-// keepStops takes back the cancels on one side of i that wait for the open and for no successor, and
-// reports whether any stop there is still open.
+// keepStops takes back the cancels on one side of i that wait for the open and for no successor,
+// and reports whether any stop there is still open.
 func (op *waitingOrders) keepStops(i market.Instrument, side market.Side) (open bool) {
 	if op.of[i] != nil {
 		op.dropCancels(i, func(_ heldCancel, w *blotter.Working) bool {

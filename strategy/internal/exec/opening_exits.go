@@ -10,9 +10,10 @@ import (
 	"github.com/failshut/failshut/strategy/internal/run"
 )
 
-// This file holds the rules for the exits among the waiting orders. An exit waits as a quantity. A
-// repeat takes its place, and any other exit adds to it. Together they never trade more than the
-// position, nor a position that was opened after their call.
+// This file holds the rules for the exits among the orders that wait for the open. An exit waits as
+// a quantity. A repeat, which is a later request with the same terms, takes its place, and any
+// other exit adds to it. Together they never trade more than the position, nor a position that was
+// opened after their call.
 
 // maxWaiting is the number of orders that can wait in one instrument.
 const maxWaiting = 256
@@ -22,7 +23,8 @@ func (op *waitingOrders) hasRoom(i market.Instrument) bool {
 }
 
 // endKind returns the kind of the event that reports the end of the waiting order o. An exit from
-// trading hours ends like any order that the node does not send, which is what its strategy expects.
+// trading hours ends like any order that the node does not send, which is what its strategy
+// expects.
 func (op *waitingOrders) endKind(o *opening.Order) string {
 	if op.run.KeepsExits() && o.IsExit() && !op.closedAt(o.Intent.Instrument, o.Since) {
 		return request.KindRefused
@@ -36,8 +38,8 @@ func repeats(a, b *request.Order) bool {
 	return x.Side == y.Side && x.Type == y.Type && x.Qty == y.Qty && x.Price == y.Price
 }
 
-// exitAwaitsOpen reports whether e is a market exit that follows from a session's last bar, such as one
-// from a call or a signal. Later in the night it is tried first, like the order of a target.
+// exitAwaitsOpen reports whether e is a market exit that follows from a session's last bar, such as
+// one from a call or a signal. Later in the night it is tried first, like the order of a target.
 func (op *waitingOrders) exitAwaitsOpen(e *request.Order) bool {
 	in := &e.Intent
 	cal := op.run.Config.Calendars[in.Instrument]
@@ -51,8 +53,8 @@ func (op *waitingOrders) exitAwaitsOpen(e *request.Order) bool {
 	return inBreak || op.run.Now.Sub(cal.Previous(op.run.Now).Close) <= run.ClosingGrace
 }
 
-// queuesBehind reports whether the request e has to wait because of o, so that the two cannot trade the
-// same quantity twice.
+// queuesBehind reports whether the request e has to wait because of o, so that the two cannot trade
+// the same quantity twice.
 func (op *waitingOrders) queuesBehind(e *request.Order, o *opening.Order) bool {
 	switch {
 	case o.Intent.Side != e.Intent.Side || o.Guards():
@@ -65,31 +67,32 @@ func (op *waitingOrders) queuesBehind(e *request.Order, o *opening.Order) bool {
 	return o.State == opening.Waits || o.IsUnderWay()
 }
 
-// repeatsAttempt reports whether e repeats an exit of an earlier handler that may be filling. One that
-// has been withdrawn does not count: if it fails, it neither waits again nor pages.
+// repeatsAttempt reports whether e repeats an exit of an earlier handler that may be filling. One
+// that has been withdrawn does not count: if it fails, it neither waits again nor pages.
 func (op *waitingOrders) repeatsAttempt(e *request.Order) bool {
 	return op.run.KeepsExits() && slices.ContainsFunc(op.in(e.Intent.Instrument), func(o *opening.Order) bool {
 		return o.Call != op.run.Calls && o.IsUnderWay() && o.Final == "" && repeats(&o.Order, e)
 	})
 }
 
-// adopt makes an exit wait that was not sent for the given reason. An entry gets one attempt, so that
-// part of a reversal ends.
+// adopt makes an exit wait that was not sent for the given reason. An entry gets one attempt, so
+// that part of a reversal ends.
 func (op *waitingOrders) adopt(s *sentExit, reason string) {
 	o := &opening.Order{Order: s.Order, Closes: s.Exit, Since: op.run.WallOf(s.requested), Requested: s.requested, Call: s.call}
 	if o.Opens() > 0 {
 		o.NoEntry = reason
 	}
 	o.Postpone(reason, op.run.Instant)
-	op.succeed(o)
+	op.insertReplacing(o)
 	op.hold(o, o.Refusal)
 	op.noteChange(o.Intent.Instrument)
 	op.capExit(o, op.run.Blotter.Position(o.Intent.Instrument))
 }
 
-// succeed inserts o in the place of the orders that it replaces. A repeat continues their wait, so
-// that a strategy which retries on every tick neither hastens the attempts nor postpones the page.
-func (op *waitingOrders) succeed(o *opening.Order) {
+// insertReplacing inserts o in the place of the orders that it replaces. A repeat continues their
+// wait, so that a strategy which retries on every tick neither hastens the attempts nor postpones
+// the page.
+func (op *waitingOrders) insertReplacing(o *opening.Order) {
 	if in := &o.Intent; o.Guards() {
 		if !op.fitsBesideWaiting(in) {
 			op.replace(in.Instrument, in.Side, true)
@@ -141,8 +144,8 @@ func (op *waitingOrders) capExit(o *opening.Order, position market.Qty) {
 	}
 }
 
-// takenBy returns how much of the position the order other, which has waited on the same side, leaves
-// out of the exit o. Immediate exits come first, because a resting one may never fill.
+// takenBy returns how much of the position the order other, on the same side, makes unavailable to
+// the exit o. Immediate exits come first, because a resting one may never fill.
 func (op *waitingOrders) takenBy(other, o *opening.Order) market.Qty {
 	w := op.run.Blotter.Order(other.Key)
 	switch {
@@ -155,8 +158,8 @@ func (op *waitingOrders) takenBy(other, o *opening.Order) market.Qty {
 	return 0
 }
 
-// exiting returns the quantity of the immediate exits on one side of i that wait or have waited, and
-// optionally that of the resting ones that still wait.
+// exiting returns the quantity of the immediate exits on one side of i that wait or have waited,
+// and optionally that of the resting ones that still wait.
 func (op *waitingOrders) exiting(i market.Instrument, side market.Side, resting bool) (sum market.Qty) {
 	for _, o := range op.in(i) {
 		k := kindOf(&o.Order)
@@ -167,7 +170,8 @@ func (op *waitingOrders) exiting(i market.Instrument, side market.Side, resting 
 	return sum
 }
 
-// takeExits withdraws the waiting orders on the side of e, and returns the exits that e does not repeat.
+// takeExits withdraws the waiting orders on the side of e, and returns the exits that e does not
+// repeat.
 func (op *waitingOrders) takeExits(e *request.Order) (exits []sentExit) {
 	if op.findIn(e.Intent.Instrument, e.Key) != nil {
 		return nil

@@ -12,7 +12,9 @@ import (
 	"github.com/failshut/failshut/strategy/internal/request"
 )
 
-// This file applies the verdict of a pair to its orders that wait for the open.
+// This file applies the verdict of a pair to its orders that wait for the open. A pair is the long
+// and short entries of one handler call, which enter together or not at all, and a leg is one of
+// them; see package pair.
 
 // viewLeg returns the state of the entry d in i, and false unless that order waits.
 func (op *waitingOrders) viewLeg(i market.Instrument, d risk.Cause) (_ pair.LegView, waits bool) {
@@ -63,8 +65,8 @@ func (op *waitingOrders) awaitsPair(o *opening.Order) bool {
 	})
 }
 
-// holdEntry makes the entry of o wait for its pair. An exit must not wait, so a reversal becomes two
-// orders, as it does at a venue that forbids reversals.
+// holdEntry makes the entry of o wait for its pair. An exit must not wait, so a reversal becomes
+// two orders, as it does at a venue that forbids reversals.
 func (op *waitingOrders) holdEntry(o *opening.Order, v *opening.View) {
 	if o.Closes == 0 || v.Closable == 0 {
 		op.hold(o, request.HeldPair)

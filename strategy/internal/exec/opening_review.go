@@ -15,19 +15,22 @@ import (
 	"github.com/failshut/failshut/strategy/internal/orderkey"
 	"github.com/failshut/failshut/strategy/internal/request"
 	"github.com/failshut/failshut/strategy/internal/run"
-	"github.com/failshut/failshut/strategy/internal/signed"
 )
 
-// This file sends the orders that wait for the open, and reports their status. Like targets, they poll.
+// This file sends the orders that wait for the open. Like targets, they poll. Each review collects
+// an opening.View for an order, from which opening.Order.Next decides its step.
+//
+// Reviews use the message that closes bars, which waits behind market data and delivers session
+// timers first. The first review with a usable quote sends nothing, because that quote may not be
+// in the mailbox yet, and its handler may replace the orders.
 
-// openingQuoteWait is how long after the open an order waits for a new quote, although heartbeats keep an
-// earlier one current.
+// openingQuoteWait is how long after the open an order waits for a new quote, although heartbeats
+// keep an earlier one current.
 const openingQuoteWait = time.Minute
 
 type openingKey struct{}
 
-// wake makes sure that the orders are reviewed within d. It uses the message that closes bars, which waits
-// behind the market data and delivers the session timers first.
+// wake makes sure that the orders are reviewed within d.
 func (op *waitingOrders) wake(d time.Duration) {
 	if due := max(1, op.run.Instant+int64(d)); len(op.of) > 0 && (op.due == 0 || due < op.due) {
 		op.due = due
@@ -57,7 +60,7 @@ func (op *waitingOrders) review(timersDue bool) error {
 		if err := op.exec.runStep(func() { op.advance(i, q, timersDue, selling) }); err != nil {
 			return err
 		}
-		op.show(i, q)
+		op.publishStatus(i, q)
 		if len(q.orders)+len(q.cancels) == 0 {
 			delete(op.of, i)
 		} else if len(q.cancels) > 0 || slices.ContainsFunc(q.orders, (*opening.Order).Pending) {
@@ -96,7 +99,8 @@ func (op *waitingOrders) advance(i market.Instrument, q *openingQueue, timersDue
 	case request.HeldClosed:
 		q.tradable = 0
 	}
-	// The handlers see the first quote and the session timers before that, and may replace the orders.
+	// The handlers see the first quote and the session timers before that, and may replace the
+	// orders.
 	trading := time.Duration(op.run.Instant - q.tradable)
 	handlersFirst := timersDue || trading < request.FirstReview
 	op.sendCancels(i, state)
@@ -113,6 +117,7 @@ func (op *waitingOrders) advance(i market.Instrument, q *openingQueue, timersDue
 		case v.Obstacle != "":
 		case handlersFirst:
 			v.Obstacle = cmp.Or(o.Held, request.HeldWorking)
+		// An entry may need the proceeds of the exits.
 		case selling && o.Closes == 0 && trading < salesTimeout:
 			v.Obstacle = request.HeldSales
 		}
@@ -120,6 +125,7 @@ func (op *waitingOrders) advance(i market.Instrument, q *openingQueue, timersDue
 	}
 }
 
+// execute takes the next step of o, for the inputs v.
 func (op *waitingOrders) execute(o *opening.Order, v *opening.View) {
 	anchor, noEntry := o.Anchor, o.NoEntry
 	step := o.Next(v)
@@ -147,6 +153,7 @@ func (op *waitingOrders) execute(o *opening.Order, v *opening.View) {
 	}
 }
 
+// send submits an attempt of o.
 func (op *waitingOrders) send(o *opening.Order, v *opening.View) {
 	e := o.Request(v)
 	if reason := op.exec.prepareExits(&e); reason != "" { // before the limit, which is not the expected price
@@ -196,11 +203,13 @@ func (op *waitingOrders) view(o *opening.Order, state string, q *feeds.Quote) op
 		Now: op.run.Instant, Wall: market.StampOf(op.run.Now), Calendar: op.run.Config.Calendars[i], Contract: op.run.Contract(i),
 		Allowed: risk.Open, Market: state, Position: max(0, op.reducible(in)), FirstLeg: !orderkey.IsZero(o.After) && op.find(o.After) != nil,
 	}
+	// A kill switch since the request counts even if it has been reset.
 	if op.run.Config.Intervention != nil {
 		v.Allowed, v.Ban = op.run.Config.Intervention(i, o.Requested)
 	} else if gate.Why == risk.CodeTripped {
 		v.Allowed, v.Ban = gate.Mode, string(gate.Why)
 	}
+	// An exit needs only a price on its side, but an entry needs a tradable quote.
 	if state == "" {
 		v.Price = op.run.TradablePrice(i, in.Side)
 		if v.Price == 0 || o.Opens() > 0 && !run.Tradable(q) {
@@ -244,8 +253,10 @@ func (op *waitingOrders) viewQueue(o *opening.Order, v *opening.View) {
 	for _, other := range op.in(in.Instrument) {
 		w, opposite := op.run.Blotter.Order(other.Key), other.Intent.Side != in.Side
 		switch {
+		// other is a stop for the position that o would open.
 		case opposite && other.Guards() && in.Type != market.Stop:
 			v.Stops = append(v.Stops, other.Intent.StopPrice)
+		// o is a stop for the position that other would open.
 		case opposite && o.Guards() && other.Intent.Type != market.Stop:
 			v.AwaitsEntry = true
 			if w == nil || w.Leaves == w.Qty || request.IsImmediate(&other.Order) {
@@ -262,8 +273,8 @@ func (op *waitingOrders) viewQueue(o *opening.Order, v *opening.View) {
 	}
 }
 
-// viewBlotter adds what follows from the open orders. O waits for those that are about to change the
-// position: one that is being cancelled, and for a while a stop that is about to fill.
+// viewBlotter adds what follows from the open orders. The order o waits for those that are about to
+// change the position: one that is being cancelled, and for a while a stop that is about to fill.
 func (op *waitingOrders) viewBlotter(o *opening.Order, v *opening.View) {
 	for _, open := range op.run.Blotter.In(o.Intent.Instrument) {
 		w := &open.Working
@@ -295,8 +306,8 @@ func (op *waitingOrders) isAboutToFill(w *blotter.Working, mid market.Price) boo
 	return !op.run.KeepsExits() || w.Price == 0 || request.AtOrPast(w.Side, w.Price, op.run.TradablePrice(w.Instrument, w.Side))
 }
 
-// selling reports whether an immediate exit is under way in a market that is open. Entries may need its
-// proceeds, or its room within the limits.
+// selling reports whether an immediate exit is under way in a market that is open. Entries may need
+// its proceeds, or its room within the limits.
 func (op *waitingOrders) selling() bool {
 	for i, q := range op.of {
 		exits := slices.ContainsFunc(q.orders, func(o *opening.Order) bool {
@@ -307,128 +318,4 @@ func (op *waitingOrders) selling() bool {
 		}
 	}
 	return false
-}
-
-// notify queues an event about o for OnOrder.
-func (op *waitingOrders) notify(o *opening.Order, kind, reason string) {
-	if partOf(o.Key) == restPart && kind != orders.EventReplaced.String() { // the first order has the events
-		return
-	}
-	in := &o.Intent
-	e := request.Event{
-		Kind: kind, Key: o.Key, Instrument: in.Instrument, Side: in.Side, Qty: in.Qty, Price: in.Price, Reason: reason, Count: 1,
-	}
-	if kind != request.KindLapsed && kind != request.KindRefused {
-		e.Leaves = in.Qty
-	}
-	op.events.Add(e)
-}
-
-// hold reports what o waits for, unless that is unchanged.
-func (op *waitingOrders) hold(o *opening.Order, reason string) {
-	if o.Held == reason {
-		return
-	}
-	o.Held = reason
-	op.notify(o, request.KindHeld, reason)
-	op.report.Held(reason)
-}
-
-// end removes a waiting order that will not be sent.
-func (op *waitingOrders) end(o *opening.Order, reason string) {
-	op.remove(o)
-	op.lapse(o, reason)
-	if i := o.Intent.Instrument; op.subject(i) == nil { // at once, because a target may take over the status
-		op.show(i, op.of[i])
-	}
-}
-
-// lapse reports such an end to the strategy, and to operators unless nothing is lost.
-func (op *waitingOrders) lapse(o *opening.Order, reason string) {
-	op.notify(o, op.endKind(o), reason)
-	op.pairs.NoteEnd(o.Intent.Instrument, o.Key, reason, "")
-	if reason == request.EndedCancelled || reason == request.EndedReplaced || reason == request.EndedFlat || o.Guards() && op.reducible(&o.Intent) <= 0 {
-		return
-	}
-	op.alert(o, reason, "", o.Intent.Qty)
-	op.report.RecordLapse(o.Intent.Instrument, o.Intent.Side, o.Intent.Qty, reason)
-	op.report.Lapsed()
-}
-
-// alert logs and publishes that o has ended with the quantity left untraded, unless reason is "". Text is
-// the venue's, if it has rejected o.
-func (op *waitingOrders) alert(o *opening.Order, reason, text string, left market.Qty) {
-	if reason == "" {
-		return
-	}
-	t := op.statusOf(o, request.Unreached, reason, left)
-	t.Text = text
-	op.of[t.Instrument].shown = request.Status{}
-	op.publish(t)
-	op.exec.keepReported(&t)
-	if op.run.LogsUnreached() {
-		op.run.Log.Warn("a waiting order ended before it had filled", "event", "target", "instrument", t.Instrument.String(),
-			"side", o.Intent.Side.String(), "remainder", left.String(), "reason", reason, "exit", t.Exit)
-	}
-}
-
-// subject returns the order that the status of i describes, or nil. An exit matters most.
-func (op *waitingOrders) subject(i market.Instrument) (first *opening.Order) {
-	for _, o := range op.in(i) {
-		switch {
-		case o.Guards(), o.State == opening.Sent && !request.IsImmediate(&o.Order):
-		case o.Closes > 0:
-			return o
-		case first == nil:
-			first = o
-		}
-	}
-	return first
-}
-
-// show publishes the status of i if it has changed. Operators see the orders as a waiting target.
-func (op *waitingOrders) show(i market.Instrument, q *openingQueue) {
-	o := op.subject(i)
-	if o == nil {
-		if t := q.shown; t.State != 0 {
-			q.shown = request.Status{}
-			op.publish(endOfStatus(t, op.run.Blotter.Position(i)))
-		}
-		return
-	}
-	reason, left := cmp.Or(o.Held, request.HeldClosed), o.Intent.Qty
-	if w := op.run.Blotter.Order(o.Key); w != nil {
-		reason, left = request.HeldWorking, w.Leaves
-	}
-	t := op.statusOf(o, request.Waiting, reason, left)
-	if !t.Exit && o.State == opening.Waits {
-		t.Deadline = o.Deadline(op.run.Config.Calendars[i])
-	}
-	if t != q.shown {
-		q.shown = t
-		op.publish(t)
-	}
-}
-
-// endOfStatus returns the status that follows t once no order waits. It keeps what has not been traded,
-// so that an exit which is cancelled and requested again continues its wait, and still pages.
-func endOfStatus(t request.Status, position market.Qty) request.Status {
-	end := request.Status{Instrument: t.Instrument, State: request.Ended, Qty: position, Since: t.Since, Exit: t.Exit}
-	if left := t.Qty - position; t.Exit && signed.Side(left) == signed.Side(t.Remainder) {
-		end.Qty = t.Qty
-		end.Remainder = left
-	}
-	return end
-}
-
-func (op *waitingOrders) statusOf(o *opening.Order, state request.State, reason string, left market.Qty) request.Status {
-	i, remainder := o.Intent.Instrument, left*market.Qty(o.Intent.Side.Sign())
-	return request.Status{
-		Instrument: i, State: state, Qty: op.run.Blotter.Position(i) + remainder, Remainder: remainder, Reason: reason,
-		Since: o.Since.Time(), Exit: o.Closes > 0,
-	}
-}
-
-func (op *waitingOrders) publish(t request.Status) {
-	op.report.Status(t)
 }

@@ -14,10 +14,12 @@ import (
 )
 
 // This file keeps a stop at the venue for what a strategy holds while its market is closed. A new
-// stop waits behind an old one; see exec_opening_cancels.go. Without an old stop, one that waits for
-// an entry is placed at once for the position. It grows as the entry fills, and keeps its Decision.
+// stop waits behind an old one; see opening_cancels.go. Without an old stop, one that waits for an
+// entry is placed at once for the present position (cover). It then has the state opening.Grows,
+// and is enlarged under the same key as the entry fills (grow). That takes a replace or, at a venue
+// without replace, a cancel and a new order. If the replace fails, a second order covers the rest.
 //
-// A backtest has no failures, and does neither.
+// A backtest has no failures, and does none of this.
 
 // stopPart identifies an order that is split from a waiting stop.
 type stopPart byte
@@ -34,10 +36,10 @@ func withPart(d risk.Cause, p stopPart) risk.Cause {
 	return d
 }
 
-// takeBufferedStops removes those requests in the given instruments from the buffer, and returns
-// them.
+// takeBufferedStops removes the plain stops and replaces in the given instruments from the buffer,
+// and returns them.
 func (x *Executor) takeBufferedStops(in []market.Instrument) (stops []request.Order) {
-	x.effects = slices.DeleteFunc(x.effects, func(e request.Order) bool {
+	x.buffered = slices.DeleteFunc(x.buffered, func(e request.Order) bool {
 		taken := e.IsPlainStop() && slices.Contains(in, e.Intent.Instrument)
 		if taken {
 			stops = append(stops, e)
@@ -49,8 +51,8 @@ func (x *Executor) takeBufferedStops(in []market.Instrument) (stops []request.Or
 
 // bufferedStops returns the quantity of the buffered stop orders on one side of i.
 func (x *Executor) bufferedStops(i market.Instrument, side market.Side) (sum market.Qty) {
-	for n := range x.effects {
-		e := &x.effects[n]
+	for n := range x.buffered {
+		e := &x.buffered[n]
 		if o := &e.Intent; o.Type == market.Stop && o.Instrument == i && o.Side == side && !e.Amends() {
 			sum += o.Qty
 		}
@@ -75,15 +77,17 @@ func (op *waitingOrders) plainStop(d risk.Cause) *blotter.Working {
 
 // endCall must precede the submission of a handler's requests.
 func (op *waitingOrders) endCall() {
-	if len(op.unsettled) > 0 {
-		op.settleStops()
+	if len(op.stopsChanged) > 0 {
+		op.resolveStops()
 	}
 }
 
-// settleStops decides about the stops of a handler call, in whatever order it has made its
-// requests.
-func (op *waitingOrders) settleStops() {
-	changed := op.unsettled
+// resolveStops decides about the stops of a handler call once all its requests are known, so that
+// their order within the call does not matter.
+func (op *waitingOrders) resolveStops() {
+	changed := op.stopsChanged
+	// A stop that was buffered may have to wait after all, for an entry or a cancel that followed
+	// it.
 	for _, e := range op.exec.takeBufferedStops(changed) {
 		switch {
 		case op.takes(&e):
@@ -107,13 +111,13 @@ func (op *waitingOrders) settleStops() {
 			op.cover(o)
 		}
 	}
-	op.unsettled = nil
+	op.stopsChanged = nil
 }
 
-// unsettle has the stops in i reviewed at the end of the handler call.
-func (op *waitingOrders) unsettle(i market.Instrument) {
-	if op.run.CommitsState() && !slices.Contains(op.unsettled, i) {
-		op.unsettled = append(op.unsettled, i)
+// markStopsChanged has the stops in i reviewed at the end of the handler call.
+func (op *waitingOrders) markStopsChanged(i market.Instrument) {
+	if op.run.CommitsState() && !slices.Contains(op.stopsChanged, i) {
+		op.stopsChanged = append(op.stopsChanged, i)
 	}
 }
 
@@ -207,6 +211,7 @@ func (op *waitingOrders) grow(o *opening.Order, v *opening.View) {
 		op.move(o, v)
 		return
 	}
+	// The open order has been moved, so o adopts its prices.
 	if in.StopPrice != w.StopPrice {
 		in.StopPrice = w.StopPrice
 		in.Price = w.Price
@@ -230,6 +235,7 @@ func (op *waitingOrders) move(o *opening.Order, v *opening.View) {
 	}
 }
 
+// requestTerms buffers a replace of the open order of o.
 func (op *waitingOrders) requestTerms(o *opening.Order, to Amendment) {
 	op.exec.buffer(&request.Order{Key: op.run.NextKey(), Waited: true, Intent: risk.Intent{
 		Instrument: o.Intent.Instrument, Side: o.Intent.Side, Qty: to.Qty, Price: to.Price, StopPrice: to.StopPrice,
@@ -252,7 +258,7 @@ func (op *waitingOrders) continueAsRest(o *opening.Order, covered market.Qty) {
 	op.noteChange(o.Intent.Instrument)
 }
 
-// trackGrowth takes an event of the order that o has placed.
+// trackGrowth handles an event of the order that o has placed.
 func (op *waitingOrders) trackGrowth(o *opening.Order, e *orders.Event) {
 	switch {
 	case e.Kind == orders.EventFill:
@@ -263,7 +269,7 @@ func (op *waitingOrders) trackGrowth(o *opening.Order, e *orders.Event) {
 	case e.Kind == orders.EventReplaced && e.Leaves >= o.Growth:
 		o.Growth = 0
 	case isAccepted(e):
-		op.releaseLegs(o.Key)
+		op.releaseDependents(o.Key)
 	}
 	op.noteChange(e.Instrument)
 }
@@ -282,8 +288,8 @@ func (op *waitingOrders) takesReplace(e *request.Order) bool {
 	return op.entering(in) > 0 && e.Intent.Qty > w.Qty+max(0, op.uncovered(in))
 }
 
-// addReplace sends what it can of such a replace, and lets a larger quantity wait. At a venue
-// without replace, a new stop price waits with it.
+// addReplace handles a replace for which takesReplace is true. It sends the new prices, and lets a
+// larger quantity wait. At a venue without replace, a new stop price waits with it.
 func (op *waitingOrders) addReplace(e *request.Order) {
 	w := op.run.Blotter.Order(e.Amended())
 	if o := op.findIn(w.Instrument, w.Key); o != nil {
@@ -302,7 +308,7 @@ func (op *waitingOrders) addReplace(e *request.Order) {
 	o.Closes = op.closingPart(&o.Order)
 	op.insert(o)
 	op.noteChange(w.Instrument)
-	op.unsettle(w.Instrument)
+	op.markStopsChanged(w.Instrument)
 
 	if to := &e.Intent; to.StopPrice != 0 && (to.Price == 0 || w.Price != 0) && !op.run.Route(w.Instrument).Replace {
 		o.Intent.StopPrice = to.StopPrice

@@ -8,13 +8,17 @@ import (
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/blotter"
 	"github.com/failshut/failshut/strategy/internal/coding"
 	"github.com/failshut/failshut/strategy/internal/opening"
 	"github.com/failshut/failshut/strategy/internal/request"
 	"github.com/failshut/failshut/strategy/internal/run"
 )
 
-// This file stores the orders that wait for the open, and resumes those of an earlier run.
+// This file stores the orders that wait for the open, and resumes those of an earlier run. An order
+// is stored until it has ended, in one entry for each instrument. That lies under commit.Targets,
+// where an earlier release logs and deletes it, so the order cannot return after such a release has
+// run the strategy.
 
 // openingEntry is the stored form of an openingQueue.
 type openingEntry struct {
@@ -75,7 +79,7 @@ func (op *waitingOrders) load() {
 		for n := range all.orders {
 			o := &all.orders[n]
 			i := o.Intent.Instrument
-			if _, mine := op.run.Places[i]; !mine {
+			if _, configured := op.run.Places[i]; !configured {
 				op.run.Log.Warn("a waiting order is not resumed by this strategy, which no longer has its instrument",
 					"event", "target", "instrument", i.String())
 				continue
@@ -87,8 +91,9 @@ func (op *waitingOrders) load() {
 	}
 }
 
-// reconcile lets the orders wait again that were committed as sent, but are neither open nor have a missed
-// event. The journal then lacks them, so they never left. In horizon mode they may have, and are given up.
+// reconcile lets the orders wait again that were committed as sent, but are neither open nor have a
+// missed event. The journal then lacks them, so they never left. In horizon mode they may have, and
+// are given up.
 func (op *waitingOrders) reconcile(missed map[risk.Cause]bool) {
 	for _, i := range op.run.Instruments {
 		for _, o := range op.in(i) {
@@ -104,13 +109,37 @@ func (op *waitingOrders) reconcile(missed map[risk.Cause]bool) {
 	}
 }
 
-// resume shows the orders, which the run's first commit expects, and begins to review them.
+// resume publishes the status of the orders, which the run's first commit expects, and begins to
+// review them.
 func (op *waitingOrders) resume() {
 	for _, i := range op.run.Instruments {
 		if q := op.of[i]; q != nil {
-			op.show(i, q)
+			op.publishStatus(i, q)
 		}
 	}
 	op.due = 0 // a start drops the timer's message
 	op.wake(0)
+}
+
+// adoptSent marks the waiting orders as sent that are open, or have been journalled according to a
+// missed event. Their events then reach the handlers, and end them like those of any other attempt.
+func (op *waitingOrders) adoptSent(missed []blotter.Unprocessed) {
+	journalled := map[risk.Cause]bool{}
+	for n := range missed {
+		if e := &missed[n].Event; e.Order != "" {
+			journalled[e.Cause] = true
+		}
+	}
+	for _, i := range op.run.Instruments {
+		for _, o := range op.in(i) {
+			switch sent := journalled[o.Key] || op.run.Blotter.Order(o.Key) != nil; {
+			case !sent || o.State != opening.Waits:
+			case o.Guards(): // the order manager keeps it
+				op.remove(o)
+			default:
+				o.State = opening.Sent
+				op.noteChange(i)
+			}
+		}
+	}
 }

@@ -38,8 +38,8 @@ func TestWaitingOrdersKeepTheirFormat(t *testing.T) {
 	}
 }
 
-// Earlier releases delete every entry under commit.Targets that they do not resume, and decode only those
-// that are named for an instrument.
+// Earlier releases delete every entry under commit.Targets that they do not resume, and decode only
+// those that are named for an instrument.
 func TestEarlierReleasesDropWaitingOrders(t *testing.T) {
 	name, isTarget := strings.CutPrefix(run.OpeningKeys+market.MustListed("SIM", "A").String(), commit.Targets)
 	if i, err := market.ParseInstrument(name); !isTarget || err == nil {

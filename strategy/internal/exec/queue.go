@@ -13,27 +13,32 @@ import (
 	"github.com/failshut/failshut/strategy/internal/target"
 )
 
+// This file holds the queue of targets. A turn is the permission to send one order, and a paced
+// target is one whose orders need a turn. queue_phases.go defines lanes and phases, and
+// queue_pacing.go the obstacles.
+
 // directTargets is the number of targets that one handler call can set without the queue. Their
 // orders meet the limits like any other, so the kill switches still stop a runaway strategy.
 const directTargets = 8
 
-// targetQueue paces the orders of targets, so that a portfolio trips no limit and buys with the cash
-// that its sales have raised. It holds targets, not orders: an order is priced at its turn.
+// targetQueue paces the orders of targets, so that a portfolio trips no limit and buys with the
+// cash that its sales have raised. It holds targets, not orders: an order is priced at its turn.
 //
-// A target joins the queue if it is sized by weight, if its handler call sets more than directTargets
-// (a batch), or once it has had to wait or retry. It then sends an order only when it has a turn:
+// A target joins the queue if it is sized by weight, if its handler call sets more than
+// directTargets (a batch), or once it has had to wait or retry. It then sends an order only when it
+// has a turn:
 //
-//  1. exec calls track after every change of a target. That derives the target's phase and lane, and
+//  1. The Executor calls track after every change of a target. That derives the target's phase and lane, and
 //     keeps those that lack only a turn in one list for each lane.
 //  2. The shell calls drain after every message. That takes the first target of the first lane that
 //     has one, so reductions go before short sales, and those before purchases.
 //  3. obstacle checks that target against the account's limits and, for a weight, against the sales
 //     that pay for it. An obstacle holds up the whole queue: waitFor sets a timer, or ends the
 //     targets if the queue has made no progress for too long.
-//  4. Otherwise fund reserves the order's cost in the budget, and exec takes the target's next step.
+//  4. Otherwise fund reserves the order's cost in the budget, and the Executor takes the target's next step.
 //
-// A target whose order is refused for a rate or a capacity returns to the end of its lane (requeue).
-// It leaves the queue when it has ended and has no order.
+// A target whose order is refused for a rate or a capacity returns to the end of its lane
+// (requeue). It leaves the queue when it has ended and has no order.
 type targetQueue struct {
 	run    *run.State
 	report *request.Reporter
@@ -51,13 +56,13 @@ type targetQueue struct {
 	inLane     [lanes]int
 	moved      [lanes]int64 // when a target of the lane last changed its phase
 	underway   [lanes]int   // targets that are starting or filling
-	doubted    [lanes]int   // targets that are doubtful
+	inDoubt    [lanes]int   // targets that are in doubt
 	salesEnded uint64       // number of sales that have ended
 	soldAt     int64        // when the last one did
 	episode
 }
 
-// queueHost is what targetQueue needs of exec.
+// queueHost is what targetQueue needs of the Executor.
 type queueHost interface {
 	situation(a *goalState) target.Situation
 	step(a *goalState, next func(target.Situation) target.Move) error
@@ -69,7 +74,7 @@ type queueHost interface {
 	settle() error
 }
 
-// episode is the state that lasts while there are paced targets.
+// episode is the state that lasts from the first paced target until the queue is empty.
 type episode struct {
 	large    bool   // there were more than directTargets
 	changed  bool   // a handler has set targets since the last turn
@@ -98,10 +103,13 @@ func (q *targetQueue) hasQueued() bool { return q.inPhase[queued] > 0 }
 // inFlight returns the number of paced orders that are expected to end soon.
 func (q *targetQueue) inFlight() int { return q.inPhase[starting] + q.inPhase[filling] }
 
-// admit decides whether the target a, which the handler is about to set, goes through the queue. If
-// full is set, the handler call has no room for another order.
+// admit decides whether the target a, which the handler is about to set, goes through the queue.
+// repeated is true if the call does not change the target, and full if the handler call has no room
+// for another order.
 func (q *targetQueue) admit(a *goalState, repeated, full bool) {
 	switch {
+	// Nothing changes for a target that is already under way, or one that the call has already
+	// admitted.
 	case repeated && a.hasOrder() && !q.batch, repeated && a.pace.paced(), !q.run.Trading():
 	case q.batch:
 		q.join(a)
@@ -135,7 +143,7 @@ func (q *targetQueue) beginBatch() {
 	}
 }
 
-// endCall takes the end of a handler call, and with it the end of its batch.
+// endCall handles the end of a handler call, and with it the end of its batch.
 func (q *targetQueue) endCall() {
 	q.directs = 0
 	q.batch = false
@@ -183,22 +191,22 @@ func (q *targetQueue) restore(a *goalState, weighted bool) {
 	a.pace.weighted = weighted
 }
 
-// weigh notes that the target a, which a batch has just set, was sized by weight.
-func (q *targetQueue) weigh(a *goalState) {
+// markWeighted notes that the target a, which a batch has just set, was sized by weight.
+func (q *targetQueue) markWeighted(a *goalState) {
 	if a.pace.paced() {
 		a.pace.weighted = true
 		q.budget.replan()
 	}
 }
 
-// awaitsTurn reports whether a may send no order until it gets a turn. An exit for which a bracket's
-// stop has made way continues without another, because the position is unprotected.
+// awaitsTurn reports whether a may send no order until it gets a turn. An exit for which a
+// bracket's stop has made way continues without another, because the position is unprotected.
 func (q *targetQueue) awaitsTurn(a *goalState, hasBrackets bool) bool {
 	continues := a.pace.served && hasBrackets && q.laneOf(a) == reducing
 	return a.pace.access == needsTurn && !continues
 }
 
-// onOrder takes an order event in the instrument of the target a, which may be nil.
+// onOrder handles an order event in the instrument of the target a, which may be nil.
 func (q *targetQueue) onOrder(a *goalState, e *orders.Event) {
 	if a == nil || !a.pace.paced() || a.order != e.Cause {
 		return
@@ -224,6 +232,8 @@ func (q *targetQueue) requeue(a *goalState, reason string) bool {
 	if a.stands() && !q.large && !q.run.OnHistory() { // its own backoff is enough
 		return false
 	}
+	// A rate or a full mailbox recovers with time. Other limits recover when one of the queue's own
+	// orders ends.
 	code, others := risk.Code(reason), q.inFlight() > 1
 	switch {
 	case code == risk.CodeRate, code == risk.CodeNoCapacity, reason == request.ReasonFull, code == risk.CodeOpenOrders && !others:
@@ -264,7 +274,7 @@ func (q *targetQueue) drain() error {
 		if why, passes := q.obstacle(a); why != "" {
 			return q.waitFor(why, passes)
 		}
-		if first { // so that the Decisions of a handler's own orders do not depend on the queue
+		if first { // so that the keys of a handler's own orders do not depend on the queue
 			q.beginEvent()
 			q.run.LeaveMarketData()
 		}
@@ -275,7 +285,7 @@ func (q *targetQueue) drain() error {
 	return nil
 }
 
-// beginEvent gives the next requests the Decisions of the queue.
+// beginEvent gives the next requests the keys of the queue.
 func (q *targetQueue) beginEvent() { q.run.BeginRuntimeEvent(request.HeldQueued) }
 
 // giveTurn lets the queued target a take its next step.
@@ -298,13 +308,13 @@ func (q *targetQueue) giveTurn(a *goalState) error {
 	return q.exec.step(a, w.Next)
 }
 
-// fund reserves the cash for the turn of a, and lowers the target to what that buys. While a sale is
-// outstanding, it lowers only the next order. It returns false if a cannot use its turn.
+// fund reserves the cash for the turn of a, and lowers the target to what that buys. While a sale
+// is outstanding, it lowers only the next order. It returns false if a cannot use its turn.
 func (q *targetQueue) fund(a *goalState) bool {
 	if !q.budget.bounds(a) {
 		return true
 	}
-	w, share := a.target(), needOf(q.run, a)
+	w, share := a.target(), remainingQty(q.run, a)
 	if w.Stands {
 		trial, now := *w, q.exec.situation(a)
 		now.Queued = false
@@ -346,11 +356,11 @@ func (q *targetQueue) wakeWithin(d time.Duration) {
 	}
 }
 
-// onTimer takes that message, which can arrive before the actor's clock shows its time.
+// onTimer handles that message, which can arrive before the actor's clock shows its time.
 func (q *targetQueue) onTimer() { q.wake = 0 }
 
 // drop ends the targets that wait for a turn in the given lane or a later one, and returns their
-// number. Unless it ends all lanes, it spares the entries that Within gives more time.
+// number. Unless it ends all lanes, it keeps the entries that Within gives more time.
 func (q *targetQueue) drop(reason string, from lane) (n int) {
 	for l := from; l < lanes; l++ {
 		for next := q.waiting[l].Front(); next != nil; {

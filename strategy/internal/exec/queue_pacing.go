@@ -11,7 +11,10 @@ import (
 	"github.com/failshut/failshut/strategy/internal/target"
 )
 
-// This file decides when the next queued target gets its turn.
+// This file decides when the next queued target gets its turn. An obstacle is a reason why it
+// cannot: a limit of the risk gate that is nearly used up, or sales whose proceeds it needs. The
+// queue reads the gate's own counters, so it also sees other strategies, manual orders and its
+// previous run. The gate still decides, and a refusal by a rate or a count is retried.
 
 const (
 	// maxUnanswered bounds the queue's share of the order manager's mailbox.
@@ -22,10 +25,11 @@ const (
 	// sale has to wait for the next row of its symbol, so historySalesTimeout applies.
 	salesTimeout        = 10 * time.Second
 	historySalesTimeout = 24 * time.Hour
-	// slowSalesTimeout applies while the order of a sale is open. Fills at an open can take minutes.
+	// slowSalesTimeout applies while the order of a sale is open. Fills at an open can take
+	// minutes.
 	slowSalesTimeout = 3 * time.Minute
 	// stallTimeout, plus the repeat window, is how long the queue outlasts its last progress. For
-	// standing targets on a live node it is EntryTime.
+	// standing targets on a live node it is request.EntryTime.
 	stallTimeout = 20 * time.Second
 )
 
@@ -35,8 +39,8 @@ const (
 	heldCash    = "cash" // the cash is unknown
 )
 
-// obstacle returns why the queued target a cannot have its turn now, or "". If passes is false, only
-// an order event can change that.
+// obstacle returns why the queued target a cannot have its turn now, or "". If passes is false,
+// only an order event can change that.
 func (q *targetQueue) obstacle(a *goalState) (why string, passes bool) {
 	switch {
 	case q.run.Instant < q.resume:
@@ -74,7 +78,7 @@ func (q *targetQueue) fundingObstacle(a *goalState) string {
 	if !q.budget.bounds(a) {
 		return ""
 	}
-	switch need, most, _, err := q.budget.affordable(a, needOf(q.run, a)); {
+	switch need, most, _, err := q.budget.affordable(a, remainingQty(q.run, a)); {
 	case err != nil:
 		return heldCash
 	case most < need && q.budget.hasReserved() && q.inFlight() > 0 && q.awaitsLane(a, buying):
@@ -83,7 +87,7 @@ func (q *targetQueue) fundingObstacle(a *goalState) string {
 	return ""
 }
 
-// budgetAtOpen implements shell.CashBudget.
+// budgetAtOpen implements Executor.BudgetAtOpen.
 func (q *targetQueue) budgetAtOpen() (free market.Notional, ok bool) {
 	if !q.run.FillsAtNextOpen() || q.inFlight() == 0 {
 		return free, false
@@ -93,15 +97,15 @@ func (q *targetQueue) budgetAtOpen() (free market.Notional, ok bool) {
 	return free, err == nil
 }
 
-// awaitsLane reports whether a waits for the targets of a lane because they are making progress, and
-// then sets the timer for their deadline.
+// awaitsLane reports whether a waits for the targets of a lane because they are making progress,
+// and then sets the timer for their deadline.
 func (q *targetQueue) awaitsLane(a *goalState, l lane) bool {
 	left, since := salesTimeout, q.moved[l]
 	switch {
 	case q.run.OnHistory():
 		left = historySalesTimeout
 	case !a.stands() || l == buying:
-	case q.doubted[l] == q.inLane[l]: // that may take an operator, so no later purchase waits again
+	case q.inDoubt[l] == q.inLane[l]: // that may take an operator, so no later purchase waits again
 	case q.underway[l] > 0:
 		left = slowSalesTimeout
 	default: // a sale that keeps retrying makes no progress
@@ -115,8 +119,8 @@ func (q *targetQueue) awaitsLane(a *goalState, l lane) bool {
 	return true
 }
 
-// throttles returns the limits that pace a. In a small queue, those are only the limits that a retry
-// could trip, because the others merely refuse it.
+// throttles returns the limits that pace a. In a small queue, those are only the limits that a
+// retry could trip, because the others merely refuse it.
 func (q *targetQueue) throttles(a *goalState) (risk.Throttles, bool) {
 	retries := a.target().Progress != target.SentNothing || q.run.RetriesRejections() && q.exec.retriesEntry(a, a.target().Qty)
 	if !q.large && !retries || q.limits.Throttles == nil {
@@ -157,6 +161,7 @@ func (q *targetQueue) throttled(t *risk.Throttles, exit, history bool) (why stri
 			return heldAnswers, false
 		}
 		return string(risk.CodeRepeatReject), true
+	// A backtest whose orders all fit keeps no reserve of the two limits below.
 	case q.fits:
 	case exit && unanswered > 0 && t.OpenOrders.Used+unanswered >= t.OpenOrders.Limit,
 		!exit && exhausted(t.OpenOrders, unanswered):
@@ -167,8 +172,8 @@ func (q *targetQueue) throttled(t *risk.Throttles, exit, history bool) (why stri
 	return "", false
 }
 
-// exhausted reports whether the queue has used its share of a limit, counting more orders. It leaves
-// a quarter for stops, single orders and other strategies.
+// exhausted reports whether the queue has used its share of a limit, counting more orders. It
+// leaves a quarter for stops, single orders and other strategies.
 func exhausted(t risk.Throttle, more int64) bool { return t.Used+more >= t.Limit-(t.Limit+2)/4 }
 
 // waitFor schedules the next attempt of a queue that is held up, or ends its targets if waiting is
@@ -202,6 +207,7 @@ func (q *targetQueue) waitFor(why string, passes bool) error {
 		q.wakeWithin(left)
 		return nil
 	}
+	// The queue has stalled.
 	n := q.drop(why, from)
 	if q.hasQueued() {
 		q.wakeWithin(poll)

@@ -9,7 +9,9 @@ import (
 	"github.com/failshut/failshut/strategy/internal/target"
 )
 
-// This file keeps each target's place in the queue in line with the target and its order.
+// This file derives the lane and the phase of each paced target from the target and its order, and
+// keeps the queue's lists and counters consistent with them. A sale here is a reduction or a short
+// sale.
 
 // lane is a part of the queue. Earlier lanes go first, because they free what later ones need.
 type lane uint8
@@ -31,7 +33,7 @@ const (
 	starting       // the venue has not answered its order, or a stop order is making way for that
 	filling        // its order is open and about to fill
 	resting        // its order is open and may stay so
-	doubtful       // an UNKNOWN order holds it up, its own or another
+	inDoubt        // an UNKNOWN order holds it up, its own or another
 	phases
 )
 
@@ -44,7 +46,7 @@ const (
 	hasTurn                 // it may send one order
 )
 
-// pace is a target's place in the queue. Only the queue and its budget change it.
+// pace is the queue's state for one target. Only the queue and its budget change it.
 type pace struct {
 	access   access
 	phase    phase
@@ -109,7 +111,7 @@ func (q *targetQueue) phaseOf(a *goalState) phase {
 	case !a.hasOrder() && w.Held == request.HeldQueued:
 		return queued
 	case q.awaitsUnknown(a):
-		return doubtful
+		return inDoubt
 	case !a.hasOrder() && a.pace.access != hasTurn:
 		return blocked
 	case !a.hasOrder() || orderOf(q.run, a) == nil || orderOf(q.run, a).Order == "":
@@ -129,7 +131,7 @@ func (q *targetQueue) awaitsUnknown(a *goalState) bool {
 }
 
 func (q *targetQueue) laneOf(a *goalState) lane {
-	switch held, side := q.run.Blotter.Position(a.key.Instrument), signed.Side(needOf(q.run, a)); {
+	switch held, side := q.run.Blotter.Position(a.key.Instrument), signed.Side(remainingQty(q.run, a)); {
 	case held != 0 && side != signed.Side(held):
 		return reducing
 	case side == market.Sell:
@@ -138,7 +140,7 @@ func (q *targetQueue) laneOf(a *goalState) lane {
 	return buying
 }
 
-// leave takes p out of its phase.
+// leave handles p out of its phase.
 func (q *targetQueue) leave(p *pace) {
 	switch p.phase {
 	case queued:
@@ -167,7 +169,7 @@ func (q *targetQueue) enqueue(a *goalState, from phase) {
 	p, w := &a.pace, a.target()
 	if w.Stands {
 		p.queuedAt = q.run.Instant
-		if from == blocked || from == doubtful {
+		if from == blocked || from == inDoubt {
 			p.since = market.StampOf(q.run.Now) // its order must not fill at an earlier open
 			q.changed = true
 		}
@@ -192,19 +194,19 @@ func (q *targetQueue) count(p *pace, n int) {
 	if p.phase == starting || p.phase == filling {
 		q.underway[p.lane] += n
 	}
-	if p.phase == doubtful {
-		q.doubted[p.lane] += n
+	if p.phase == inDoubt {
+		q.inDoubt[p.lane] += n
 	}
 }
 
-// endSale takes the end of a reduction or a short sale, and has the purchases reviewed that may have
-// waited for it. On bars they must not miss the next open.
+// endSale handles the end of a reduction or a short sale, and has the purchases reviewed that may
+// have waited for it. On bars they must not miss the next open.
 func (q *targetQueue) endSale() {
 	q.salesEnded++
 	q.soldAt = q.run.Instant
 	q.budget.reestimate()
 	switch {
-	case q.inPhase[blocked]+q.inPhase[doubtful] == 0:
+	case q.inPhase[blocked]+q.inPhase[inDoubt] == 0:
 	case q.run.OnHistory():
 		q.exec.reviewAll(0)
 	default:

@@ -2,16 +2,20 @@ package exec
 
 import "github.com/failshut/failshut/strategy/internal/run"
 
-// This file holds the decisions of this package that differ in a backtest, with continuity: false, or in the replay
-// of an older recording. Package run has those that several packages share.
+// This file names the decisions of this package that differ in a backtest, with the setting
+// continuity: false, or in the replay of an older recording. A recording replays under the rules of
+// its version. Package run has the decisions that several packages share.
 
-// refusesLateEntries reports whether a timer that fires after its session may only reduce positions.
+// refusesLateEntries reports whether a timer that fires after its session may only reduce
+// positions.
 func refusesLateEntries(s *run.State) bool { return s.CommitsState() }
 
-// restsAfterLift reports whether stops that were lifted in vain stay in proportion to their absence.
+// restsAfterLift reports whether stops that were lifted in vain are not lifted again for a time
+// that grows with how long they were away.
 func restsAfterLift(s *run.State) bool { return s.Version.AtLeast(2) && !s.OnHistory() }
 
-// reusesUnsentKeys reports whether the key of an order that never reached the venue may be used again.
+// reusesUnsentKeys reports whether the key of an order that never reached the venue may be used
+// again.
 func reusesUnsentKeys(s *run.State) bool { return s.Version.AtLeast(2) }
 
 // reviewsTargets reports whether the queue's timer also advances the targets that wait.
@@ -20,21 +24,23 @@ func reviewsTargets(s *run.State) bool { return s.Version.AtLeast(2) }
 // sizesByOwnEquity reports whether weights leave out the holdings that the strategy cannot sell.
 func sizesByOwnEquity(s *run.State) bool { return s.Version.AtLeast(2) }
 
-// boundsByFirstFill reports whether the rest of a partly filled entry is bounded by the limit of the first
-// order that filled. Otherwise it is that of the first order, which an outdated quote may have priced.
+// boundsByFirstFill reports whether the rest of a partly filled entry is bounded by the limit of
+// the first order that filled. Otherwise it is that of the first order, which an outdated quote may
+// have priced.
 func boundsByFirstFill(s *run.State) bool { return s.Version.AtLeast(3) && !s.OnHistory() }
 
-// ordersAwaitOpen reports whether plain orders and brackets from a session's last bar wait for the open.
-// On history files the venue holds them.
+// ordersAwaitOpen reports whether plain orders and brackets from a session's last bar wait for the
+// open. On history files the venue holds them.
 func ordersAwaitOpen(s *run.State) bool { return s.Version.AtLeast(3) && s.WaitsOutOutages() }
 
-// targetsOverruleEntries reports whether a target withdraws its handler call's earlier market entries.
+// targetsOverruleEntries reports whether a target withdraws its handler call's earlier market
+// entries.
 func targetsOverruleEntries(s *run.State) bool { return s.KeepsExits() && s.TargetsStand() }
 
-// targetsAwaitEntries reports whether a target stands until the entries that are under way have ended.
-// On history files they end before the next price reaches a handler.
+// targetsAwaitEntries reports whether a target stands until the entries that are under way have
+// ended. On history files they end before the next price reaches a handler.
 func targetsAwaitEntries(s *run.State) bool { return s.KeepsExits() && s.WaitsOutOutages() }
 
-// followsExits reports whether that includes plain orders. On history files they get one attempt, and
-// the result lists their refusals.
+// followsExits reports whether a plain exit that is not sent waits or pages; see exits.go. On
+// history files it gets one attempt, and the result lists its refusal.
 func followsExits(s *run.State) bool { return s.KeepsExits() && !s.OnHistory() }

@@ -13,27 +13,30 @@ import (
 	"github.com/failshut/failshut/strategy/internal/target"
 )
 
-// This file stores the standing targets, and the requests that the order journal may lack.
+// This file stores the standing targets, and the requests that the order journal may lack. A commit
+// lists each request that has had no event, so that the next run can report one that was lost.
+// recovery_resume.go reads these entries.
 
-// requestsKey holds a storedRequests. Longer keys end in an instrument, and hold a Stored.
+// requestsKey holds a storedRequests. Longer keys end in an instrument, and hold a target.Stored.
 const requestsKey = commit.Targets
 
-// execChanges is what the next commit needs of exec.
-type execChanges struct {
+// pendingChanges is what the next commit needs of the Executor.
+type pendingChanges struct {
 	targets    []*goalState    // that may have changed
 	unanswered []request.Order // the strategy's own requests that have had no event
 }
 
 // addUnanswered adds e. An exit takes the place of an earlier attempt with the same key.
-func (c *execChanges) addUnanswered(e *request.Order) {
+func (c *pendingChanges) addUnanswered(e *request.Order) {
 	if e.Exit > 0 {
 		c.unanswered = slices.DeleteFunc(c.unanswered, func(old request.Order) bool { return old.Key == e.Key })
 	}
 	c.unanswered = append(c.unanswered, *e)
 }
 
-// wish is the part of a target whose change is committed at once. It is zero once the target has ended.
-type wish struct {
+// targetTerms is the part of a target whose change is committed at once. It is zero once the target
+// has ended.
+type targetTerms struct {
 	qty    market.Qty
 	price  market.Price
 	stop   market.Price
@@ -41,25 +44,26 @@ type wish struct {
 	active bool
 }
 
-// storedRequests holds the orders that are not known to be in the journal, and the budget of the queue.
+// storedRequests holds the orders that are not known to be in the journal, and the budget of the
+// queue.
 type storedRequests struct {
-	unanswered []request.Order
-	laterLegs  []request.Order
-	secondLegs map[risk.Cause]request.Order
+	unanswered      []request.Order
+	dependents      []request.Order
+	reversalEntries map[risk.Cause]request.Order
 	creditPlan
 }
 
 // noteChange includes the goal a, which may be nil, in the next commit if it is a target.
 func (x *Executor) noteChange(a *goalState) {
-	if a == nil || a.key.Side != 0 {
+	if a == nil || !a.isTarget() {
 		return
 	}
-	var now wish
+	var now targetTerms
 	if w := a.target(); w.OutlastsRun() {
-		now = wish{w.Qty, w.Price, w.Stop, w.Weight, true}
+		now = targetTerms{w.Qty, w.Price, w.Stop, w.Weight, true}
 	}
 	switch {
-	case now != a.wish:
+	case now != a.terms:
 		x.run.Uncommitted.Need(run.CommitAfterOrders)
 	case !now.active:
 		return
@@ -68,13 +72,13 @@ func (x *Executor) noteChange(a *goalState) {
 	if !a.changed {
 		x.changes.targets = append(x.changes.targets, a)
 	}
-	a.wish, a.changed = now, true
+	a.terms, a.changed = now, true
 }
 
-// noteOrder makes the request e part of the next commit. Resting quotes and the exits of brackets need
-// none, because a later run derives them again.
+// noteOrder makes the request e part of the next commit. Resting quotes and the exits of brackets
+// need none, because a later run derives them again.
 func (x *Executor) noteOrder(e *request.Order) {
-	if e.FromBracket || e.Goal != nil && requesterOf(e).key.Side != 0 {
+	if e.FromBracket || e.Goal != nil && !requesterOf(e).isTarget() {
 		if x.run.Root[0] == orderkey.OfTimer { // which must not fire again
 			x.run.Uncommitted.Need(run.CommitAfterOrders)
 		}
@@ -88,7 +92,8 @@ func (x *Executor) noteOrder(e *request.Order) {
 	}
 }
 
-// Save appends the entries that may have changed since the last commit.
+// Save appends the entries that may have changed since the last commit. An entry without a value
+// deletes its key. The shell calls it for each commit.
 func (x *Executor) Save(changes []commit.Entry) []commit.Entry {
 	for _, a := range x.changes.targets {
 		a.changed = false
@@ -96,34 +101,37 @@ func (x *Executor) Save(changes []commit.Entry) []commit.Entry {
 	}
 	x.changes.targets = x.changes.targets[:0]
 	changes = x.opening.save(changes)
-	changes = x.exits.save(changes)
-	changes = x.missed.save(changes)
+	changes = x.sentExits.save(changes)
+	changes = x.failedExits.save(changes)
 	changes = x.pairs.Save(changes)
-	changes = x.late.unbalanced.save(changes)
+	changes = x.late.shortfalls.save(changes)
 	changes = x.exitKeys.save(changes)
 	changes = x.stopMoves.save(changes)
+	// Forget the requests that the order manager has answered.
 	x.changes.unanswered = slices.DeleteFunc(x.changes.unanswered, func(e request.Order) bool {
 		if w := x.run.Blotter.Order(e.Amended()); e.Amends() {
 			return w == nil || w.Replacing == 0
 		}
 		w := x.run.Blotter.Order(e.Key)
-		return (w == nil || w.Order != "") && x.exits.find(e.Key) == nil // an exit can still end without its trade
+		return (w == nil || w.Order != "") && x.sentExits.find(e.Key) == nil // an exit can still end without its trade
 	})
 	unanswered := x.changes.unanswered
 	if x.run.SavesState {
 		unanswered = append(slices.Clip(unanswered), x.events.Undelivered()...)
 	}
-	if len(unanswered)+len(x.laterLegs)+len(x.secondLegs)+x.queue.size() == 0 {
+	if len(unanswered)+len(x.dependents)+len(x.reversalEntries)+x.queue.size() == 0 {
 		return append(changes, commit.Entry{Key: requestsKey})
 	}
-	r := storedRequests{unanswered, x.laterLegs, x.secondLegs, x.budget.save()}
+	r := storedRequests{unanswered, x.dependents, x.reversalEntries, x.budget.save()}
 	return append(changes, coding.EncodeEntry(requestsKey, &r, codeStoredRequests))
 }
 
+// entryOf returns the stored entry of the target a, which has no value if a later run must not
+// resume it.
 func (x *Executor) entryOf(a *goalState) commit.Entry {
 	key, w := commit.Targets+a.key.Instrument.String(), a.target()
 	if !w.OutlastsRun() {
-		a.wish = wish{}
+		a.terms = targetTerms{}
 		return commit.Entry{Key: key}
 	}
 	if a.requested != w.Requested || a.requestedAt == 0 { // the offset of the clocks varies, and would change the entry
@@ -141,8 +149,8 @@ func (x *Executor) entryOf(a *goalState) commit.Entry {
 
 func codeStoredRequests(c *coding.Coder, r *storedRequests) {
 	coding.Sequence(c, &r.unanswered, request.CodeOrder)
-	coding.Sequence(c, &r.laterLegs, request.CodeOrder)
-	coding.Table(c, &r.secondLegs, orderkey.Compare, (*coding.Coder).Cause, request.CodeOrder)
+	coding.Sequence(c, &r.dependents, request.CodeOrder)
+	coding.Table(c, &r.reversalEntries, orderkey.Compare, (*coding.Coder).Cause, request.CodeOrder)
 	c.Notional(&r.equity)
 	c.Notional(&r.credit)
 	c.Bool(&r.unplanned)

@@ -1,0 +1,186 @@
+package exec
+
+import (
+	"github.com/failshut/failshut/feeds"
+	"github.com/failshut/failshut/internal/util/cyclemap"
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/orders"
+	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/blotter"
+	"github.com/failshut/failshut/strategy/internal/bracket"
+	"github.com/failshut/failshut/strategy/internal/orderkey"
+	"github.com/failshut/failshut/strategy/internal/pair"
+	"github.com/failshut/failshut/strategy/internal/request"
+	"github.com/failshut/failshut/strategy/internal/run"
+)
+
+// This file holds the Executor, its interface to the shell, and the methods that concern all of its
+// components.
+
+// Executor turns a strategy's requests into orders. It owns the buffered requests, the goals and
+// the components below, and is their only caller. It is not safe for concurrent use.
+//
+// Its exported methods are called by the shell, except where their comments name package bracket,
+// pair or timers. A method that returns an error may call the user's handlers, and the error ends
+// the run.
+type Executor struct {
+	run    *run.State
+	report *request.Reporter
+	cfg    *Config
+	shell  Shell
+	equity *blotter.Equity
+
+	buffered []request.Order // requested by the current handler call, and not yet submitted
+	spare    []request.Order // the previous buffer, for reuse
+	events   request.Events
+	usedKeys usedKeys
+	exitKeys exitKeys
+	// reversalEntries holds the entry of each split reversal, by the key of its exit.
+	reversalEntries map[risk.Cause]request.Order
+	dependents      []request.Order // orders that wait for another to be accepted; see IfAccepted
+
+	goalSets cyclemap.Map[market.Instrument, instrumentGoals]
+	queue    targetQueue
+	budget   cashBudget
+	waiting  waitingTargets
+
+	firstOrders firstOrders
+
+	late           lateness
+	pairs          pair.Set
+	cancelledStops cancelledStops
+	opening        waitingOrders
+	sentExits      sentExits
+	earlierCancels earlierCancels
+	failedExits    failedExits
+	rejectedStops  rejectedStops
+	stopMoves      stopMoves
+	brackets       bracket.Set
+	levels         levelMoves
+	setbacks       request.Setbacks
+	lifts          map[market.Instrument]liftPacing
+
+	changes  pendingChanges
+	downtime downtime
+	lost     lostState
+	// lastExits has the event number of each instrument's last missed fill of a stop or a
+	// take-profit, until the handlers have seen it. Only older recordings use it; see fillFollows.
+	lastExits map[market.Instrument]uint64
+}
+
+// Shell is what the Executor needs of the strategy's actor.
+type Shell interface {
+	// BeginStep starts a step, in which the runtime requests orders outside a user's handler.
+	BeginStep()
+	// EndStep ends the step, and then does what Settle does.
+	EndStep() error
+	// HandleStep runs step as if it were a handler of the event r, which its keys derive from.
+	HandleStep(r orderkey.Root, step func()) error
+	// DeliverEvent calls the user's OnOrder for order event n, and first OnFill if fill is true.
+	DeliverEvent(e *orders.Event, n uint64, fill bool) error
+	// Settle calls Flush, and delivers the events of TakeEvents to the user's OnOrder.
+	Settle() error
+	// Submitting is called just before a new order goes to the order manager, for tracing.
+	Submitting(order risk.Cause)
+}
+
+// New returns an Executor without goals or requests. It keeps all its arguments. The shell calls it
+// before its first message, and calls Resume before any handler.
+func New(rs *run.State, cfg *Config, shell Shell, equity *blotter.Equity) *Executor {
+	x := &Executor{run: rs, cfg: cfg, shell: shell, equity: equity}
+	x.report = &request.Reporter{Run: rs, Hooks: cfg.Events}
+	x.events = request.NewEvents(rs, x.report, cfg.HasOnOrder)
+	x.late.shortfalls.report = x.report
+	x.brackets = bracket.New(rs, cfg.ReceivesData, x, &x.events, &x.setbacks)
+	x.budget = newCashBudget(rs, cfg.Margins, cfg.Pacing.Fee, x, equity)
+	x.queue = newTargetQueue(rs, x.report, &cfg.Pacing, x, &x.budget)
+	x.downtime = newDowntime(rs, x)
+	x.pairs = pair.New(rs, x.report, x)
+	x.opening = newWaitingOrders(rs, x.report, cfg.Horizon, x, &x.events, &x.pairs)
+	x.failedExits = failedExits{run: rs, report: x.report, underWay: x.exitsUnderWay}
+	return x
+}
+
+// Discard drops the buffered requests. The shell calls it in place of Flush when a handler has
+// failed, and after each handler call of the warm-up.
+func (x *Executor) Discard() {
+	x.buffered = x.buffered[:0]
+	x.levels.discard()
+	x.pairs.Discard()
+}
+
+// TakeEvents removes and returns the events that this package has generated for OnOrder, such as
+// refusals. The shell calls it after each Flush.
+func (x *Executor) TakeEvents() []request.Event { return x.events.Take() }
+
+// GateChanged schedules a review of everything that may be waiting for the risk gate. The shell
+// calls it when the gate's mode changes.
+func (x *Executor) GateChanged() {
+	x.reviewLostState()
+	x.reviewAll(0)
+	x.brackets.WakeLost()
+	x.opening.wake(0)
+}
+
+// OnAction restates the position, orders, goals and brackets in the instrument of a corporate
+// action. held is the position before and after it. The shell calls it for a live action, before
+// the user's handler.
+func (x *Executor) OnAction(a market.CorporateAction, held orders.Entitlement) {
+	x.clearReached(a.Instrument)
+	if change := held.After - held.Before; change != 0 {
+		x.run.Blotter.Split(a.Instrument, change)
+	}
+	x.restateGoals(a, held)
+	x.brackets.Restate(a)
+	x.opening.restate(a)
+	x.failedExits.restate(a)
+	x.pairs.Restate(a)
+	x.cancelledStops.restate(a)
+	x.stopMoves.restate(x.run, a)
+}
+
+// NoteBar records whether b is the last bar of its session, whose orders wait for the open. The
+// shell calls it before each handler call for b.
+func (x *Executor) NoteBar(b *feeds.Bar) {
+	if ordersAwaitOpen(x.run) {
+		x.opening.noteBar(b)
+	}
+}
+
+// ReviewWaited reviews the orders that wait for the open, the failed exits and the pairs. The shell
+// calls it when it has closed the bars that are due, which run.WakeReview also prompts. timersDue
+// is true if a session timer has yet to run.
+func (x *Executor) ReviewWaited(timersDue bool) error {
+	if !x.run.Startup.BeforeCatchUp() || x.run.Startup.RunsWithoutBars() {
+		x.failedExits.review()
+	}
+	x.pairs.Judge()
+	x.pairs.Review()
+	return x.opening.review(timersDue)
+}
+
+// Working implements Context.Working. It returns the orders in i as the strategy has requested
+// them, including those that wait for the open and the exit of a missed bar.
+func (x *Executor) Working(i market.Instrument) []blotter.Working {
+	return x.opening.working(i, x.downtime.working(i, x.run.Blotter.WorkingIn(i)))
+}
+
+// runStep submits the orders that step requests outside a user's handler.
+func (x *Executor) runStep(step func()) error {
+	x.shell.BeginStep()
+	step()
+	return x.shell.EndStep()
+}
+
+// ReplaceEvents drops the events that wait for OnOrder, and queues the given ones. The shell calls
+// it after a replay that only rebuilds the strategy's fields, to put back what TakeEvents returned
+// before that.
+func (x *Executor) ReplaceEvents(events []request.Event) {
+	x.events.Take()
+	for _, e := range events {
+		x.events.Add(e)
+	}
+}
+
+// settle is Shell.Settle, for the queue.
+func (x *Executor) settle() error { return x.shell.Settle() }

@@ -1,0 +1,193 @@
+package exec
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/blotter"
+	"github.com/failshut/failshut/strategy/internal/request"
+	"github.com/failshut/failshut/strategy/internal/run"
+	"github.com/failshut/failshut/strategy/internal/signed"
+	"github.com/failshut/failshut/strategy/internal/target"
+)
+
+// This file holds the state that the Executor keeps for each goal, and the queries on it. An
+// instrument has up to three goals: a target, and a Rest for each side. Their rules are the state
+// machines of package target.
+
+// goalState links a goal to its working order.
+type goalState struct {
+	key        request.GoalKey
+	goal       target.Goal
+	held       *blotter.Holding // cached blotter entry for the instrument
+	order      risk.Cause       // the latest one
+	orderState orderState
+	orderKind  orderKind
+	past       []risk.Cause     // earlier orders, oldest first
+	lifts      bool             // the order may have to wait for the cancel of a stop order
+	sentAt     int64            // monotonic time at which order was submitted
+	postOnly   bool             // of a Rest
+	cached     *blotter.Working // cached blotter entry for order
+	pace       pace             // a target's place in the queue
+	batch      uint64           // the latest batch that set it
+	listed     bool             // in waitingTargets
+	reports    *targetReports   // nil until there is one
+	decidedAt  run.SeenQuote    // of a target; see attribute
+
+	// For commits; see noteChange and entryOf.
+	terms       targetTerms
+	changed     bool // in pendingChanges
+	requested   int64
+	requestedAt market.Timestamp // the same, in wall time
+	placedAt    market.Timestamp // of order
+}
+
+// isTarget reports whether a is a target. Otherwise it is a Rest.
+func (a *goalState) isTarget() bool { return a.key.Side == targetSlot }
+
+// target returns the state machine of a, which must be a target.
+func (a *goalState) target() *target.Target { return a.goal.(*target.Target) }
+
+// stands reports whether a is a standing target.
+func (a *goalState) stands() bool { return a.isTarget() && a.target().Stands }
+
+// targetSlot is the index of the target in a goalSet. A Rest has that of its side.
+const targetSlot = 0
+
+// goalSet holds the goals of an instrument by request.GoalKey.Side, which is their evaluation
+// order. A goal that was never set is nil.
+type goalSet [market.Sell + 1]*goalState
+
+// instrumentGoals is a goalSet with a summary that answers most bars. With thousands of
+// instruments, reading the goal and the position instead costs several cache misses.
+type instrumentGoals struct {
+	goalSet
+	reached    bool // the only goal is a marketable target of reachedQty, which was reached and has no order
+	reachedQty market.Qty
+}
+
+// goalsOf returns the goals of i. The caller must not modify them.
+func (x *Executor) goalsOf(i market.Instrument) *goalSet {
+	if g := x.goalSets.Get(i); g != nil {
+		return &g.goalSet
+	}
+	return &noGoals
+}
+
+var noGoals goalSet
+
+// goalInstruments returns the instruments that have had a goal, sorted.
+func (x *Executor) goalInstruments() []market.Instrument {
+	return slices.SortedFunc(x.goalSets.Keys(), market.Instrument.Compare)
+}
+
+// clearReached must be called before an event changes the position or the orders in i.
+func (x *Executor) clearReached(i market.Instrument) {
+	if g := x.goalSets.Get(i); g != nil {
+		g.reached = false
+	}
+}
+
+// checksSummaries turns checkReached on.
+var checksSummaries = testing.Testing()
+
+// checkReached panics if the summary of g is wrong. It runs only in tests.
+func (x *Executor) checkReached(g *instrumentGoals) {
+	a := g.goalSet[targetSlot]
+	w := *a.target()
+	if g.goalSet != (goalSet{a}) || a.hasOrder() || w.Outcome.Tried() || w.Failed() || !w.Reached(g.reachedQty, 0, x.run.Blotter.Position(a.key.Instrument)) {
+		panic("strategy: the target in " + a.key.Instrument.String() + " is wrongly marked as met")
+	}
+}
+
+// positionOf returns the position in the goal's instrument.
+func positionOf(s *run.State, a *goalState) market.Qty {
+	if a.held == nil {
+		a.held = s.Blotter.HoldingIn(a.key.Instrument)
+		if a.held == nil {
+			return 0
+		}
+	}
+	return a.held.Qty()
+}
+
+// remainingQty returns the signed quantity that the target a still has to trade.
+func remainingQty(s *run.State, a *goalState) market.Qty {
+	need, _ := a.target().Qty.Minus(s.Blotter.Position(a.key.Instrument)) // an overflow ends the target
+	return need
+}
+
+// goalOf returns the goal whose open order is d, or nil.
+func (x *Executor) goalOf(i market.Instrument, d risk.Cause) *goalState {
+	for _, a := range x.goalsOf(i) {
+		if a != nil && a.hasOrder() && a.order == d {
+			return a
+		}
+	}
+	return nil
+}
+
+// requesterOf returns the goal that has requested e, or nil.
+func requesterOf(e *request.Order) *goalState {
+	a, _ := e.Goal.(*goalState)
+	return a
+}
+
+// orderOf returns the goal's order. The cached pointer must be checked because the blotter reuses
+// the entries of ended orders.
+func orderOf(s *run.State, a *goalState) *blotter.Working {
+	if a.cached == nil || a.cached.Key != a.order {
+		a.cached = s.Blotter.Order(a.order)
+	}
+	return a.cached
+}
+
+// hasTarget reports whether i has an active target.
+func (x *Executor) hasTarget(i market.Instrument) bool {
+	a := x.goalsOf(i)[targetSlot]
+	return a != nil && a.target().Active
+}
+
+// hasMarketTarget reports whether a target without a price has yet to trade on side.
+func (x *Executor) hasMarketTarget(i market.Instrument, side market.Side) bool {
+	a := x.goalsOf(i)[targetSlot]
+	return x.hasTarget(i) && a.target().Price == 0 && remainingQty(x.run, a)*market.Qty(side.Sign()) > 0
+}
+
+// goalHasOrder reports whether Target or Rest has a working or pending order on side.
+func (x *Executor) goalHasOrder(i market.Instrument, side market.Side) bool {
+	return x.otherGoalHasOrder(&goalState{key: request.GoalKey{Instrument: i}}, side)
+}
+
+// otherGoalHasOrder reports whether another goal of the instrument has a working or pending order
+// on side.
+func (x *Executor) otherGoalHasOrder(a *goalState, side market.Side) bool {
+	for _, b := range x.goalsOf(a.key.Instrument) {
+		if b != nil && b != a && x.hasOrderOn(b, side) {
+			return true
+		}
+	}
+	return false
+}
+
+// hasOrderOn reports whether the goal has a working or pending order on side.
+func (x *Executor) hasOrderOn(a *goalState, side market.Side) bool {
+	if !a.hasOrder() {
+		return a.pace.phase == queued && signed.Side(remainingQty(x.run, a)) == side
+	}
+	if w := x.run.Blotter.Order(a.order); w != nil {
+		return w.Side == side && !x.isCompletedBy(a, w)
+	}
+	return slices.ContainsFunc(x.buffered, func(e request.Order) bool { return e.Goal == a && e.Intent.Side == side })
+}
+
+// isCompletedBy reports whether the last fill of its order w has completed the target a. The user's
+// OnFill runs before the event that closes w, and must already be able to place a plain order.
+func (x *Executor) isCompletedBy(a *goalState, w *blotter.Working) bool {
+	if w.Leaves != 0 || !a.isTarget() || a.target().Weight != 0 || !x.run.KeepsExits() {
+		return false
+	}
+	return signed.Abs(remainingQty(x.run, a)) < max(1, x.run.Contract(w.Instrument).Lot)
+}
