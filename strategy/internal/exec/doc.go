@@ -29,8 +29,10 @@
 //   - To page is to publish a request.Status with the state Unreached, which alerts an operator.
 //   - A commit stores the strategy's state with its orders in the order journal. The next run
 //     resumes from it.
+//   - A failed exit is one that has ended without its trade, and cannot wait for another attempt.
 //   - Missed events happened while the strategy or its feed was down. The catch-up delivers them in
-//     time order. A late event is any event that is handled too long after it happened.
+//     time order. A missed exit is one that their handlers have requested.
+//   - A late event is any event that is handled too long after it happened.
 //   - To restate is to convert quantities and prices for a corporate action.
 //   - "On history" means that the venue is simulated from bars or history files.
 //

@@ -277,8 +277,8 @@ func (x *Executor) protectsLaterFill(i market.Instrument) bool {
 	return x.verdictFor(i, 0, false).Newer > 0 || x.run.Startup.CatchingUp() && x.downtime.addsLater(i)
 }
 
-// cancelAllLate is CancelAll for a late event. If nothing is shielded, it does nothing and returns
-// false.
+// cancelAllLate is CancelAll for a late event: it leaves the stops and brackets that protect a
+// later fill. If there is no such fill, it does nothing and returns false.
 func (x *Executor) cancelAllLate() bool {
 	if _, _, age := x.run.EventTime(); age <= run.FreshFor && !x.run.Startup.CatchingUp() || !slices.ContainsFunc(x.run.Instruments, x.protectsLaterFill) {
 		return false

@@ -50,7 +50,7 @@ func (f *recentFills) noteRequest(side market.Side, r lastRequest) {
 	}
 }
 
-// noteFill handles a fill of qty that has left the signed position. An immediate order counts as
+// noteFill records a fill of qty that has left the signed position. An immediate order counts as
 // filled at the time of its event. Otherwise a strategy that lags could not exit what it has just
 // bought.
 func (f *recentFills) noteFill(side market.Side, qty, position market.Qty, now int64) {

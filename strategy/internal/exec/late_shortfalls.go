@@ -52,7 +52,7 @@ func (u *shortfalls) any() bool { return len(u.of) > 0 }
 // awaitsExit reports whether the shortfall in i is that of a lost timer, which no other replaces.
 func (u *shortfalls) awaitsExit(i market.Instrument) bool { return u.of[i].lostTimer }
 
-// add handles a status with Unbalanced, which the caller publishes.
+// add records the status t, which has Unbalanced set. The caller publishes it.
 func (u *shortfalls) add(rs *run.State, t *request.Status) {
 	if u.of == nil {
 		u.of = map[market.Instrument]shortfall{}

@@ -85,7 +85,7 @@ func (op *waitingOrders) postpone(o *opening.Order, kind orders.EventKind, reaso
 	return true
 }
 
-// releaseDependents handles the acceptance of the order first.
+// releaseDependents lets the orders proceed that wait for the venue to accept the order first.
 func (op *waitingOrders) releaseDependents(first risk.Cause) {
 	for i, q := range op.of {
 		for _, o := range q.orders {

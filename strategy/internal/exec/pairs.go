@@ -34,8 +34,8 @@ func (x *Executor) mayEnter(e *request.Order) bool {
 	return plain && !e.Intent.ReduceOnly && x.run.Blotter.Order(e.Key) == nil && !x.isSpent(e)
 }
 
-// noteOrderLeg handles a plain order before any rule has cut it. A stop may never trade, so it is
-// no leg.
+// noteOrderLeg records the entry of a plain order as a leg, before any rule has cut it. A stop may
+// never trade, so it is no leg.
 func (x *Executor) noteOrderLeg(e *request.Order) {
 	in := &e.Intent
 	if !x.mayPair(in.Instrument) || in.Type == market.Stop || !in.Side.Valid() || !x.mayEnter(e) {
@@ -71,7 +71,7 @@ func (x *Executor) targetLeg(i market.Instrument, qty market.Qty, o *target.Opti
 	return l
 }
 
-// noteTargetLeg handles a target before any rule has cut it.
+// noteTargetLeg records the entry of a target as a leg, before any rule has cut it.
 func (x *Executor) noteTargetLeg(i market.Instrument, qty market.Qty, o *target.Options) {
 	if !x.mayPair(i) || !x.run.Trading() {
 		return
@@ -86,13 +86,13 @@ func (x *Executor) noteTargetLeg(i market.Instrument, qty market.Qty, o *target.
 	}
 }
 
-// noteRefusedLeg handles a target or a weight that is invalid.
+// noteRefusedLeg records an invalid target or weight as a leg that has failed.
 func (x *Executor) noteRefusedLeg(i market.Instrument, qty market.Qty, weight float64, reason string) {
 	x.noteTargetLeg(i, qty, &target.Options{Call: target.Call{Weight: weight}})
 	x.pairs.NoteEnd(i, risk.Cause{}, reason, "")
 }
 
-// retargetLegs handles a target that replaces the one in i.
+// retargetLegs updates the pairs for a target that replaces the one in i.
 func (x *Executor) retargetLegs(i market.Instrument, qty market.Qty, o *target.Options) {
 	if x.mayPair(i) {
 		l := x.targetLeg(i, qty, o)

@@ -143,7 +143,7 @@ func (q *targetQueue) beginBatch() {
 	}
 }
 
-// endCall handles the end of a handler call, and with it the end of its batch.
+// endCall ends the batch of the current handler call.
 func (q *targetQueue) endCall() {
 	q.directs = 0
 	q.batch = false
@@ -356,7 +356,8 @@ func (q *targetQueue) wakeWithin(d time.Duration) {
 	}
 }
 
-// onTimer handles that message, which can arrive before the actor's clock shows its time.
+// onTimer handles the message of wakeWithin, which can arrive before the actor's clock shows its
+// time.
 func (q *targetQueue) onTimer() { q.wake = 0 }
 
 // drop ends the targets that wait for a turn in the given lane or a later one, and returns their

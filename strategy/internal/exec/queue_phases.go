@@ -140,7 +140,7 @@ func (q *targetQueue) laneOf(a *goalState) lane {
 	return buying
 }
 
-// leave handles p out of its phase.
+// leave removes p from its phase.
 func (q *targetQueue) leave(p *pace) {
 	switch p.phase {
 	case queued:

@@ -240,7 +240,8 @@ func (d *downtime) carryExit(in *risk.Intent, qty market.Qty) market.Qty {
 	return qty
 }
 
-// noteOrder handles a request of the catch-up that is being submitted as in.
+// noteOrder records a request of the catch-up that is being submitted as in, if it is a lateSale.
+// It may reset the time from which the TTL of in counts.
 func (d *downtime) noteOrder(e *request.Order, in *risk.Intent) {
 	if !d.run.OrdersByTime() {
 		return

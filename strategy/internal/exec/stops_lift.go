@@ -65,7 +65,8 @@ type liftPacing struct {
 	at       int64      // its monotonic time
 }
 
-// endLift handles the end of an order, for which the stops in i may have been lifted.
+// endLift extends the backoff of the lifts in i, if the stops were lifted for the order that has
+// just ended.
 func (x *Executor) endLift(i market.Instrument, order risk.Cause) {
 	if p, ok := x.lifts[i]; ok && p.order == order && restsAfterLift(x.run) {
 		p.Until, p.order = max(p.Until, request.RestAfter(p.at, x.run.Instant, stoprule.MaxIdleDelay)), risk.Cause{}

@@ -70,7 +70,7 @@ func (m *levelMoves) discard() {
 	}
 }
 
-// protect takes the level of a call of Target, and moves the stop if that side is held or being
+// protect applies the level of a call of Target: it moves the stop if that side is held or being
 // entered.
 func (x *Executor) protect(i market.Instrument, qty market.Qty, o *target.Options) {
 	sign := cmp.Or(cmp.Compare(o.Weight, 0), cmp.Compare(qty, 0))
