@@ -158,8 +158,9 @@ func (x *Executor) afterEvent(e *orders.Event, ended, replaced bool) error {
 func (x *Executor) OnRefusal(e *orders.Event) {
 	x.run.Flood.Add(x.run.Instant)
 	x.events.AddRefusal(request.Event{
-		Kind: e.Kind.String(), Order: e.Order, Key: e.Cause, Instrument: e.Instrument, Side: e.Side, Qty: e.Qty, Cum: e.Cum,
-		Leaves: e.Leaves, Price: e.Price, Reason: string(e.Reason), Count: 1, Replay: e.Replay, Paper: e.Paper,
+		Kind: e.Kind.String(), Order: e.Order, Key: e.Cause, Instrument: e.Instrument, Side: e.Side,
+		Qty: e.Qty, Cum: e.Cum, Leaves: e.Leaves, Price: e.Price,
+		Reason: string(e.Reason), Count: 1, Replay: e.Replay, Paper: e.Paper,
 	})
 }
 
@@ -174,10 +175,12 @@ func (x *Executor) warnIfDropped(e *orders.Event) {
 		x.run.Log.Warn("an order was cancelled because it did not fill in time, and the venue allows no stop beside it",
 			"instrument", e.Instrument.String(), "reason", e.Reason)
 	}
-	if e.Kind != orders.EventRefused && e.Kind != orders.EventUnsent || x.run.OnHistory() || x.brackets.HasExits(e.Instrument, e.Side) {
+	if e.Kind != orders.EventRefused && e.Kind != orders.EventUnsent || x.run.OnHistory() ||
+		x.brackets.HasExits(e.Instrument, e.Side) {
 		return
 	}
-	if _, open := x.run.Config.Calendars[e.Instrument].Trading(x.run.Now); !open && x.run.FirstWarning("closed "+x.run.Now.Format(time.DateOnly)) {
+	if _, open := x.run.Config.Calendars[e.Instrument].Trading(x.run.Now); !open &&
+		x.run.FirstWarning("closed "+x.run.Now.Format(time.DateOnly)) {
 		x.run.Log.Warn("an order was not sent while the market is closed; only exits, targets and the orders of a session's last bar wait for the open",
 			"instrument", e.Instrument.String(), "reason", e.Reason)
 	}

@@ -182,7 +182,9 @@ func (x *Executor) restingExits(i market.Instrument, side market.Side) (sum mark
 // than a stop.
 func (x *Executor) followExit(e *request.Order) {
 	if e.Exit > 0 && e.Intent.Type != market.Stop {
-		x.sentExits.add(sentExit{Order: *e, since: market.StampOf(x.run.Now), requested: x.run.Instant, call: x.run.Calls})
+		x.sentExits.add(sentExit{
+			Order: *e, since: market.StampOf(x.run.Now), requested: x.run.Instant, call: x.run.Calls,
+		})
 	}
 }
 
@@ -194,7 +196,8 @@ func (x *Executor) refuseExit(e *request.Order, reason string) (waits bool) {
 	}
 	follows := reasons.OfExit(reason)
 	in := &e.Intent
-	if a := x.goalsOf(in.Instrument)[targetSlot]; reason == request.ReasonMixed && in.Type == market.Stop && a != nil && x.hasOrderOn(a, in.Side) {
+	if a := x.goalsOf(in.Instrument)[targetSlot]; reason == request.ReasonMixed && in.Type == market.Stop &&
+		a != nil && x.hasOrderOn(a, in.Side) {
 		follows = reasons.Waits // for what the target's order leaves
 	}
 	return x.exitUnsent(&s, reason, follows)

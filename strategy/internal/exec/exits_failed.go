@@ -200,7 +200,8 @@ func (fs *failedExits) page(k failedKey, m *failedExit) {
 	})
 	if fs.run.LogsUnreached() {
 		fs.run.Log.Warn("an exit ended without its trade, and nothing has taken its place", "event", "target",
-			"instrument", i.String(), "side", m.side.String(), "remainder", left.String(), "stop", k.kind == stopExit, "reason", m.reason)
+			"instrument", i.String(), "side", m.side.String(), "remainder", left.String(),
+			"stop", k.kind == stopExit, "reason", m.reason)
 	}
 }
 

@@ -43,7 +43,8 @@ func (s *sentExits) load(rs *run.State) (times map[risk.Cause]market.Timestamp) 
 }
 
 func codeExitTimes(c *coding.Coder, times *map[risk.Cause]market.Timestamp) {
-	coding.Table(c, times, orderkey.Compare, (*coding.Coder).Cause, func(c *coding.Coder, at *market.Timestamp) { coding.Number(c, at) })
+	coding.Table(c, times, orderkey.Compare, (*coding.Coder).Cause,
+		func(c *coding.Coder, at *market.Timestamp) { coding.Number(c, at) })
 }
 
 // followStored adds a stored request to the sent exits, if it is an exit. An earlier run made it at

@@ -97,7 +97,8 @@ var checksSummaries = testing.Testing()
 func (x *Executor) checkReached(g *instrumentGoals) {
 	a := g.goalSet[targetSlot]
 	w := *a.target()
-	if g.goalSet != (goalSet{a}) || a.hasOrder() || w.Outcome.Tried() || w.Failed() || !w.Reached(g.reachedQty, 0, x.run.Blotter.Position(a.key.Instrument)) {
+	if g.goalSet != (goalSet{a}) || a.hasOrder() || w.Outcome.Tried() || w.Failed() ||
+		!w.Reached(g.reachedQty, 0, x.run.Blotter.Position(a.key.Instrument)) {
 		panic("strategy: the target in " + a.key.Instrument.String() + " is wrongly marked as met")
 	}
 }

@@ -39,9 +39,12 @@ func (x *Executor) concludeOrder(a *goalState, e *orders.Event) {
 	entry := s.Position == 0 || signed.Side(s.Position) == e.Side
 	lifted := a.lifts || s.ExitSide == e.Side
 	isSetback := w.Conclude(target.OrderEnd{
-		Kind: e.Kind, Status: e.Status, Reason: string(e.Reason), Qty: e.Qty, Cum: e.Cum, Entry: entry, Weighted: entry && a.pace.weighted,
+		Kind: e.Kind, Status: e.Status, Reason: string(e.Reason), Qty: e.Qty, Cum: e.Cum,
+		Entry: entry, Weighted: entry && a.pace.weighted,
 		Transient: request.IsTransient(x.run, string(e.Reason)),
-		Aged:      a.lifts, Lifted: lifted, Resold: w.SalesEnded != s.SalesEnded && (!x.queue.saleJustEnded() || e.Kind == orders.EventRefused),
+		Aged:      a.lifts,
+		Lifted:    lifted,
+		Resold:    w.SalesEnded != s.SalesEnded && (!x.queue.saleJustEnded() || e.Kind == orders.EventRefused),
 	}, &s)
 	if w.Outcome == target.OutcomeMissed {
 		x.queue.rejoin(a)
@@ -97,7 +100,8 @@ func (x *Executor) goalOrderEnded(d risk.Cause, e *orders.Event) error {
 	}
 	if a.stands() {
 		w := a.target()
-		if x.stepIsIsolated() && w.Weight == 0 && w.Qty == x.run.Blotter.Position(e.Instrument) && !x.entryUnderWay(e.Instrument) {
+		if x.stepIsIsolated() && w.Weight == 0 && w.Qty == x.run.Blotter.Position(e.Instrument) &&
+			!x.entryUnderWay(e.Instrument) {
 			w.Reach() // whatever the market does
 			x.reportEnd(a)
 			return nil

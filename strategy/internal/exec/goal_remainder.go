@@ -17,7 +17,8 @@ const recheckEvery = 30 * time.Second
 // value.
 func (x *Executor) parkRemainder(a *goalState) {
 	w, position := a.target(), positionOf(x.run, a)
-	if !w.Stands || !x.run.NetsFees() || x.run.OnHistory() || position == 0 || signed.Side(w.Left) == signed.Side(position) {
+	if !w.Stands || !x.run.NetsFees() || x.run.OnHistory() || position == 0 ||
+		signed.Side(w.Left) == signed.Side(position) {
 		return
 	}
 	c, rest := x.run.Contract(a.key.Instrument), signed.Abs(w.Left)

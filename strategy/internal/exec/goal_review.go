@@ -129,7 +129,9 @@ func (x *Executor) nextReview(a *goalState) time.Duration {
 	case w.Held == request.HeldSales: // the end of a sale prompts one
 		return max(time.Minute, x.reviewInterval())
 	case w.Held == request.HeldClosed:
-		if night := request.AfterOpenTime(x.run.Config.Calendars[a.key.Instrument], x.run.Now, 0).Sub(x.run.Now); night > 0 {
+		if night := request.AfterOpenTime(
+			x.run.Config.Calendars[a.key.Instrument], x.run.Now, 0,
+		).Sub(x.run.Now); night > 0 {
 			if w.Weight != 0 { // the equity may return before the open
 				night = min(night, max(request.ReviewEvery, time.Duration(x.run.Instant-w.Requested)/4))
 			}

@@ -92,7 +92,9 @@ func (x *Executor) SetTarget(i market.Instrument, qty market.Qty, o *target.Opti
 // shell calls it for Context.Rest outside warm-up.
 func (x *Executor) SetRest(i market.Instrument, side market.Side, price market.Price, qty market.Qty, postOnly bool) {
 	if !side.Valid() {
-		x.refuse(request.Order{Intent: risk.Intent{Instrument: i, Side: side, Qty: qty, Price: price}, Key: x.run.NextKey()}, request.ReasonBadIntent)
+		x.refuse(request.Order{
+			Intent: risk.Intent{Instrument: i, Side: side, Qty: qty, Price: price}, Key: x.run.NextKey(),
+		}, request.ReasonBadIntent)
 		return
 	}
 	x.run.WarnIfUnscaled(i, qty)
@@ -120,12 +122,14 @@ func (x *Executor) SetRest(i market.Instrument, side market.Side, price market.P
 func (x *Executor) completeCall(i market.Instrument, call target.Call) target.Call {
 	call.Stands = x.run.TargetsStand() && x.run.Trading()
 	call.Hedge = call.Hedge || x.run.Origin == run.FromFill
-	call.Late = call.Late || call.Verdict.ReducesOnly() || !call.Verdict.Judged && (x.run.Origin == run.FromExpired || x.fillFollows(i))
+	call.Late = call.Late || call.Verdict.ReducesOnly() ||
+		!call.Verdict.Judged && (x.run.Origin == run.FromExpired || x.fillFollows(i))
 	if call.Verdict.May == run.MayEnterNear {
 		call.Mark = call.Verdict.Price
 	}
 	missedBar := x.run.Startup.CatchingUp() && (x.run.Root.IsBar() || x.run.Root.IsBarGroup())
-	if cal := x.run.Config.Calendars[i]; cal != nil && !x.run.OnHistory() && x.run.Origin < run.FromSessionTimer && !missedBar {
+	if cal := x.run.Config.Calendars[i]; cal != nil && !x.run.OnHistory() && x.run.Origin < run.FromSessionTimer &&
+		!missedBar {
 		at := x.run.Now.Add(-call.Verdict.Age)
 		if _, open := cal.Trading(at); !open {
 			_, inBreak := cal.At(at)
@@ -175,7 +179,8 @@ func (x *Executor) adopt(a *goalState) {
 // endTarget ends the target in i, if there is one, for the given reason. Its open order stays, but
 // it sends no further one.
 func (x *Executor) endTarget(i market.Instrument, reason string) {
-	if x.run.Startup.CatchingUp() && reason != request.EndedCancelled { // a running strategy would have had its missed exit by now
+	// A running strategy would have had its missed exit by now.
+	if x.run.Startup.CatchingUp() && reason != request.EndedCancelled {
 		x.downtime.dropTarget(i)
 	}
 	if reason == request.EndedCancelled {

@@ -47,7 +47,8 @@ func (x *Executor) pairLegs(call *target.Call, targetOf func(market.Instrument) 
 // keepToReductions cuts targets to the parts that reduce positions. It is for targets that get one
 // attempt, which have no later step in which to drop their entries.
 func (x *Executor) keepToReductions(targets map[market.Instrument]sizedWeight) {
-	x.refuseWeights(market.Instrument{}, target.ReasonNoShort, errors.New("the venue forbids one of its short sales, so it only reduces"))
+	x.refuseWeights(market.Instrument{}, target.ReasonNoShort,
+		errors.New("the venue forbids one of its short sales, so it only reduces"))
 	for i, z := range targets {
 		held := x.run.Blotter.Position(i)
 		z.qty = signed.ReducedBy(held, signed.Side(z.qty-held), signed.Abs(z.qty-held))

@@ -67,7 +67,8 @@ func (x *Executor) workingOf(a *goalState) target.WorkingOrder {
 		price = wanted
 	}
 	return target.WorkingOrder{
-		Side: w.Side, Qty: w.Qty, Leaves: w.Leaves, Price: price, Kept: a.orderKind != orderPlain, Closing: w.Closing, Present: true,
+		Side: w.Side, Qty: w.Qty, Leaves: w.Leaves, Price: price, Kept: a.orderKind != orderPlain,
+		Closing: w.Closing, Present: true,
 		Replacing: a.orderState == orderAmending || w.Replacing > 0,
 	}
 }
@@ -75,7 +76,8 @@ func (x *Executor) workingOf(a *goalState) target.WorkingOrder {
 // sentAs reports whether the limit of w is the price wanted, rounded to the venue's increment, and
 // no cancel or replace is pending. The goal must not take that rounding for a change of price.
 func (x *Executor) sentAs(w *blotter.Working, wanted market.Price) bool {
-	return !w.Closing && w.Replacing == 0 && x.run.KeepsExits() && x.run.ExitTerms(w.Instrument).SentAs(w.Side, wanted, w.Price, false)
+	return !w.Closing && w.Replacing == 0 && x.run.KeepsExits() &&
+		x.run.ExitTerms(w.Instrument).SentAs(w.Side, wanted, w.Price, false)
 }
 
 // holdReason returns the first reason why the goal cannot send an order, or "" if it can.
@@ -120,7 +122,8 @@ func (x *Executor) awaitsCancel(a *goalState) bool {
 func (x *Executor) readConditions(a *goalState, s *target.Situation, q *feeds.Quote, g *run.Gate) {
 	i, w := a.key.Instrument, a.target()
 	s.Conditions = target.Conditions{
-		Wall: market.StampOf(x.run.Now), Calendar: x.run.Config.Calendars[i], History: x.run.OnHistory(), Allowed: risk.Open,
+		Wall: market.StampOf(x.run.Now), Calendar: x.run.Config.Calendars[i], History: x.run.OnHistory(),
+		Allowed: risk.Open,
 		Selling: x.queue.selling(a), SalesEnded: x.queue.endedSales(), SaleClosedAt: x.waiting.saleClosedAt,
 		ExitsOnly: x.run.BarsOverdueIn(i) || x.run.LacksBars(i) && !w.Hedge, Pair: x.pairs.PhaseOf(i, risk.Cause{}),
 	}

@@ -40,13 +40,16 @@ func (x *Executor) statusOf(a *goalState, state request.State, reason string) re
 		Instrument: a.key.Instrument, State: state, Qty: w.Qty, Remainder: need, Weight: w.Weight, Reason: reason,
 		Hedge: x.endsUnhedged(a) || w.Switches && reason == request.EndedLate,
 		Since: cmp.Or(w.Since, market.StampOf(x.run.Now)).Time(),
-		Exit:  signed.Abs(held) >= max(1, x.run.Contract(a.key.Instrument).Lot) && (w.Weight != 0 || signed.Side(need) != signed.Side(held)),
+		Exit: signed.Abs(held) >= max(1, x.run.Contract(a.key.Instrument).Lot) &&
+			(w.Weight != 0 || signed.Side(need) != signed.Side(held)),
 	}
 }
 
 // rejectionText returns the venue's own words, if the reason of the target a is a rejection.
 func (x *Executor) rejectionText(a *goalState, reason string) string {
-	b := x.setbacks.Current(request.SetbackKey{Instrument: a.key.Instrument, Side: signed.Side(remainingQty(x.run, a))}, x.run.Instant)
+	b := x.setbacks.Current(request.SetbackKey{
+		Instrument: a.key.Instrument, Side: signed.Side(remainingQty(x.run, a)),
+	}, x.run.Instant)
 	if b == nil || reason != request.HeldRejected {
 		return ""
 	}
@@ -79,7 +82,9 @@ func (x *Executor) reportWaiting(a *goalState) {
 func (x *Executor) waitingReason(a *goalState) string {
 	w := a.target()
 	attempting := w.Held == "" || w.Held == request.HeldQueued || w.Held == request.HeldClosing || w.Held == w.Failure
-	b := x.setbacks.Current(request.SetbackKey{Instrument: a.key.Instrument, Side: signed.Side(remainingQty(x.run, a))}, x.run.Instant)
+	b := x.setbacks.Current(request.SetbackKey{
+		Instrument: a.key.Instrument, Side: signed.Side(remainingQty(x.run, a)),
+	}, x.run.Instant)
 	switch {
 	case !attempting:
 	case b != nil && b.Text != "":
@@ -112,7 +117,8 @@ func (x *Executor) lapse(a *goalState, reason string) {
 	e := request.Event{Kind: request.KindLapsed, Instrument: a.key.Instrument, Reason: reason, Count: 1}
 	// An end that the strategy has chosen is no loss, so it is neither counted nor paged.
 	intended := reason == request.EndedCancelled || reason == request.EndedExpired || reason == request.EndedRepeated
-	if reason == request.HeldExited && a.target().Overtaken && x.run.KeepsExits() { // the stop has closed what it was to close
+	// The stop has closed what it was to close.
+	if reason == request.HeldExited && a.target().Overtaken && x.run.KeepsExits() {
 		intended = true
 	}
 	// counts is true if the metrics count a lapse, and held if they must not count its reason as a
@@ -169,7 +175,10 @@ func (x *Executor) reportMiss(a *goalState, e *orders.Event) {
 // Fees and gaps often cost a little, so only the loss of a tenth of the position alerts.
 func (x *Executor) reportCut(a *goalState, cut market.Qty) {
 	x.pairs.NoteEnd(a.key.Instrument, risk.Cause{}, request.ReasonCash, "")
-	x.events.AddRefusal(request.Event{Kind: request.KindRemainder, Instrument: a.key.Instrument, Side: signed.Side(cut), Qty: signed.Abs(cut), Reason: request.ReasonCash})
+	x.events.AddRefusal(request.Event{
+		Kind: request.KindRemainder, Instrument: a.key.Instrument,
+		Side: signed.Side(cut), Qty: signed.Abs(cut), Reason: request.ReasonCash,
+	})
 	if signed.Abs(cut) > signed.Abs(a.target().Qty)/10 {
 		t := x.statusOf(a, request.Unreached, request.ReasonCash)
 		t.Remainder = cut
@@ -196,10 +205,13 @@ func (x *Executor) alert(a *goalState, t request.Status) {
 	if !x.run.LogsUnreached() {
 		return
 	}
-	x.run.Log.Warn("a target ended before it was reached", "event", "target", "instrument", t.Instrument.String(), "target", t.Qty.String(),
-		"remainder", t.Remainder.String(), "reason", t.Reason, "exit", t.Exit, "hedge", t.Hedge)
-	if t.Reason == request.HeldClosed && x.run.Config.Calendars[t.Instrument] == nil && x.run.FirstWarning(request.HeldClosed) {
-		x.run.Log.Warn("an entry waits overnight only if its instrument has a calendar; set instruments[].calendar", "instrument", t.Instrument.String())
+	x.run.Log.Warn("a target ended before it was reached", "event", "target", "instrument", t.Instrument.String(),
+		"target", t.Qty.String(), "remainder", t.Remainder.String(),
+		"reason", t.Reason, "exit", t.Exit, "hedge", t.Hedge)
+	if t.Reason == request.HeldClosed && x.run.Config.Calendars[t.Instrument] == nil &&
+		x.run.FirstWarning(request.HeldClosed) {
+		x.run.Log.Warn("an entry waits overnight only if its instrument has a calendar; set instruments[].calendar",
+			"instrument", t.Instrument.String())
 	}
 }
 

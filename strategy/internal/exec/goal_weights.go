@@ -198,7 +198,8 @@ func (x *Executor) sizeByWeight(i market.Instrument, weight float64, price marke
 	const badWeight = request.ReasonBadIntent + ":Weight"
 	switch _, configured := x.run.Places[i]; {
 	case !configured:
-		return sizedWeight{reason: string(risk.CodeUnknownInstrument)}, fmt.Errorf("%q is not one of the strategy's instruments", i)
+		return sizedWeight{reason: string(risk.CodeUnknownInstrument)},
+			fmt.Errorf("%q is not one of the strategy's instruments", i)
 	case math.IsNaN(weight) || math.IsInf(weight, 0):
 		return sizedWeight{reason: badWeight}, fmt.Errorf("the weight of %s is %v", i, weight)
 	case weight == 0:
@@ -223,17 +224,20 @@ func (x *Executor) sizeByWeight(i market.Instrument, weight float64, price marke
 		}
 	}
 	if price <= 0 {
-		return sizedWeight{reason: request.ReasonUnknownPrice}, fmt.Errorf("the price of %s is %s, want above 0", i, price)
+		return sizedWeight{reason: request.ReasonUnknownPrice},
+			fmt.Errorf("the price of %s is %s, want above 0", i, price)
 	}
 	qty, fits := target.QtyWorth(weight, equity, price, x.run.Valued(i))
 	if !fits {
-		return sizedWeight{reason: badWeight}, fmt.Errorf("the weight of %s is %v, which is more than any quantity", i, weight)
+		return sizedWeight{reason: badWeight},
+			fmt.Errorf("the weight of %s is %v, which is more than any quantity", i, weight)
 	}
 	qty = x.onLotOfSide(i, qty)
 	if qty == 0 {
 		x.report.Remainder()
 		if x.run.FirstWarning("weight below a lot") {
-			x.run.Log.Warn("a target weight is worth less than one lot", "instrument", i.String(), "weight", weight, "equity", equity.String())
+			x.run.Log.Warn("a target weight is worth less than one lot", "instrument", i.String(), "weight", weight,
+				"equity", equity.String())
 		}
 	}
 	return sizedWeight{qty: qty, price: price}, nil

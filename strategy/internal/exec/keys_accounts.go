@@ -68,7 +68,8 @@ func (k *usedKeys) isStale(e *orders.Event) bool {
 // neverArrived reports whether e shows that its journalled order has not reached the venue.
 func neverArrived(e *orders.Event) bool {
 	return e.Kind == orders.EventUnsent && !blotter.AboutRequest(e) ||
-		e.Kind == orders.EventRejected && (e.Reason == orders.ReasonAbsent || e.Reason == orders.ReasonOperator) && e.Cum == 0
+		e.Kind == orders.EventRejected && (e.Reason == orders.ReasonAbsent || e.Reason == orders.ReasonOperator) &&
+			e.Cum == 0
 }
 
 // trackKey frees the key of an order that e shows never to have reached the venue, so that a
@@ -91,7 +92,8 @@ func (x *Executor) trackKey(e *orders.Event) (ended bool) {
 		delete(x.reversalEntries, d)
 		x.refuseDependents(d)
 		x.brackets.EndByEntry(d)
-	case len(x.run.Config.Others) > 0 && (e.Kind == orders.EventReopened || e.Kind == orders.EventFill) && k.account(d) == "":
+	case len(x.run.Config.Others) > 0 && (e.Kind == orders.EventReopened || e.Kind == orders.EventFill) &&
+		k.account(d) == "":
 		k.add(&request.Order{Key: d}, x.run.Route(e.Instrument).Account) // it was not absent after all
 	}
 	return ended

@@ -124,7 +124,8 @@ func (x *Executor) orderVerdict(i market.Instrument, voided bool) target.Verdict
 	if v.May != run.MayEnterNear || v.Price == 0 {
 		return v
 	}
-	if q, _ := x.run.CurrentQuote(i); !run.Tradable(&q) || !target.IsNear(target.Touch{Bid: q.Bid.Price, Ask: q.Ask.Price}, v.Price) {
+	if q, _ := x.run.CurrentQuote(i); !run.Tradable(&q) ||
+		!target.IsNear(target.Touch{Bid: q.Bid.Price, Ask: q.Ask.Price}, v.Price) {
 		v.May = run.MayReduce
 	}
 	return v
@@ -163,7 +164,8 @@ func (x *Executor) admitLate(e *request.Order) bool {
 	if allowed == 0 {
 		return false
 	}
-	if v.Newer > 0 && request.IsImmediate(e) && x.brackets.HasExits(i, in.Side) { // the brackets stay, and make way only for a target
+	// The brackets stay, and make way only for a target.
+	if v.Newer > 0 && request.IsImmediate(e) && x.brackets.HasExits(i, in.Side) {
 		x.SetTarget(i, signed.ReducedBy(x.run.Blotter.Position(i), in.Side, allowed), &target.Options{})
 		return false
 	}
@@ -280,7 +282,8 @@ func (x *Executor) protectsLaterFill(i market.Instrument) bool {
 // cancelAllLate is CancelAll for a late event: it leaves the stops and brackets that protect a
 // later fill. If there is no such fill, it does nothing and returns false.
 func (x *Executor) cancelAllLate() bool {
-	if _, _, age := x.run.EventTime(); age <= run.FreshFor && !x.run.Startup.CatchingUp() || !slices.ContainsFunc(x.run.Instruments, x.protectsLaterFill) {
+	if _, _, age := x.run.EventTime(); age <= run.FreshFor && !x.run.Startup.CatchingUp() ||
+		!slices.ContainsFunc(x.run.Instruments, x.protectsLaterFill) {
 		return false
 	}
 	x.endTargets()
@@ -414,7 +417,8 @@ func (x *Executor) noteFill(e *orders.Event) {
 	a := x.goalsOf(i)[targetSlot]
 	ofTarget := a != nil && a.order == e.Cause
 	if fills.requests[e.Side] == (lastRequest{}) && !ofTarget && (e.Price != 0 || e.StopPrice != 0) {
-		fills.noteRequest(e.Side, lastRequest{event: x.run.Instant, handled: x.run.Instant, rests: true}) // of an earlier run
+		// The fill is that of a resting order from an earlier run.
+		fills.noteRequest(e.Side, lastRequest{event: x.run.Instant, handled: x.run.Instant, rests: true})
 	}
 	at := x.run.Instant
 	if e.Time != 0 { // the report may have waited, for a connection or a slow handler
@@ -447,7 +451,8 @@ func (x *Executor) countLate(i market.Instrument) {
 	}
 	_, _, age := x.run.EventTime()
 	x.run.Log.Warn("a request came too late to add risk; this is logged at most once a minute", "event", "late",
-		"instrument", i.String(), "age", age.Round(time.Millisecond), "feed_delay", x.run.FeedDelay().Round(time.Millisecond),
+		"instrument", i.String(), "age", age.Round(time.Millisecond),
+		"feed_delay", x.run.FeedDelay().Round(time.Millisecond),
 		"requests", l.unlogged, "reason", request.EndedLate)
 	l.quietUntil = x.run.Instant + lateLogEvery
 	l.unlogged = 0

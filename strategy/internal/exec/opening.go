@@ -82,7 +82,9 @@ type openingQueue struct {
 	published request.Status // zero unless the published status is Waiting
 }
 
-func newWaitingOrders(rs *run.State, report *request.Reporter, horizon bool, exec openingHost, events *request.Events, pairs *pair.Set) waitingOrders {
+func newWaitingOrders(
+	rs *run.State, report *request.Reporter, horizon bool, exec openingHost, events *request.Events, pairs *pair.Set,
+) waitingOrders {
 	return waitingOrders{
 		run: rs, report: report, horizon: horizon, exec: exec, events: events, pairs: pairs,
 		of: map[market.Instrument]*openingQueue{}, changed: map[market.Instrument]bool{},
@@ -257,7 +259,10 @@ func (op *waitingOrders) add(e *request.Order) {
 		return
 	}
 	i := e.Intent.Instrument
-	o := &opening.Order{Order: *e, Closes: op.closingPart(e), Since: market.StampOf(op.run.Now), Requested: op.run.Instant, Call: op.run.Calls}
+	o := &opening.Order{
+		Order: *e, Closes: op.closingPart(e),
+		Since: market.StampOf(op.run.Now), Requested: op.run.Instant, Call: op.run.Calls,
+	}
 	if op.find(e.Key) != nil || op.repeatsAttempt(e) { // only a key of Once can be found
 		op.notify(o, request.KindRepeated, "")
 		return
@@ -409,7 +414,8 @@ func (op *waitingOrders) hasBracket(entry risk.Cause) bool {
 func (op *waitingOrders) setLevels(entry risk.Cause, stopLoss, takeProfit market.Price) (_ risk.Intent, reason string) {
 	o := op.waiting(entry)
 	in := &o.Intent
-	levels, bad := bracket.ExitLevels(op.run.Contract(in.Instrument), in.Side, 0, orders.Exits{StopLoss: stopLoss, TakeProfit: takeProfit})
+	levels, bad := bracket.ExitLevels(op.run.Contract(in.Instrument), in.Side, 0,
+		orders.Exits{StopLoss: stopLoss, TakeProfit: takeProfit})
 	if stopLoss != 0 {
 		levels.Trail = o.Exits.Trail
 	}
@@ -431,7 +437,8 @@ func (op *waitingOrders) working(i market.Instrument, open []blotter.Working) []
 	for _, o := range op.in(i) {
 		if in := &o.Intent; o.State == opening.Waits {
 			open = append(open, blotter.Working{
-				Key: o.Key, Instrument: i, Side: in.Side, Qty: in.Qty, Leaves: in.Qty, Price: in.Price, StopPrice: in.StopPrice,
+				Key: o.Key, Instrument: i, Side: in.Side, Qty: in.Qty, Leaves: in.Qty, Price: in.Price,
+				StopPrice: in.StopPrice,
 			})
 		}
 	}
@@ -444,7 +451,8 @@ func (op *waitingOrders) brackets(i market.Instrument, open []bracket.View) []br
 		listed := slices.ContainsFunc(open, func(b bracket.View) bool { return b.Entry == o.Key })
 		if x := o.Exits; o.State == opening.Waits && x != (orders.Exits{}) && !listed {
 			open = append(open, bracket.View{
-				Entry: o.Key, Instrument: i, Side: o.Intent.Side, StopLoss: x.StopLoss, TakeProfit: x.TakeProfit, Trail: x.Trail,
+				Entry: o.Key, Instrument: i, Side: o.Intent.Side, StopLoss: x.StopLoss, TakeProfit: x.TakeProfit,
+				Trail: x.Trail,
 			})
 		}
 	}

@@ -78,7 +78,9 @@ func (op *waitingOrders) repeatsAttempt(e *request.Order) bool {
 // adopt makes an exit wait that was not sent for the given reason. An entry gets one attempt, so
 // that part of a reversal ends.
 func (op *waitingOrders) adopt(s *sentExit, reason string) {
-	o := &opening.Order{Order: s.Order, Closes: s.Exit, Since: op.run.WallOf(s.requested), Requested: s.requested, Call: s.call}
+	o := &opening.Order{
+		Order: s.Order, Closes: s.Exit, Since: op.run.WallOf(s.requested), Requested: s.requested, Call: s.call,
+	}
 	if o.Opens() > 0 {
 		o.NoEntry = reason
 	}
@@ -102,7 +104,8 @@ func (op *waitingOrders) insertReplacing(o *opening.Order) {
 	}
 	held := ""
 	for _, old := range op.in(o.Intent.Instrument) {
-		if op.run.KeepsExits() && old.Call != o.Call && old.State == opening.Waits && old.IsExit() && repeats(&old.Order, &o.Order) {
+		if op.run.KeepsExits() && old.Call != o.Call && old.State == opening.Waits && old.IsExit() &&
+			repeats(&old.Order, &o.Order) {
 			o.Backoff = old.Backoff
 			o.Refusal = old.Refusal
 			held = old.Held
@@ -152,7 +155,8 @@ func (op *waitingOrders) takenBy(other, o *opening.Order) market.Qty {
 	case op.run.KeepsExits() && request.IsImmediate(&o.Order) && !request.IsImmediate(&other.Order):
 	case w != nil && w.StopPrice == 0:
 		return w.Leaves
-	case op.run.KeepsExits() && other.State == opening.Waits && request.IsImmediate(&other.Order) && !request.IsImmediate(&o.Order):
+	case op.run.KeepsExits() && other.State == opening.Waits && request.IsImmediate(&other.Order) &&
+		!request.IsImmediate(&o.Order):
 		return other.Closes
 	}
 	return 0
@@ -177,7 +181,8 @@ func (op *waitingOrders) takeExits(e *request.Order) (exits []sentExit) {
 		return nil
 	}
 	for _, o := range op.in(e.Intent.Instrument) {
-		if op.run.KeepsExits() && o.State == opening.Waits && o.IsExit() && o.Intent.Side == e.Intent.Side && !repeats(&o.Order, e) {
+		if op.run.KeepsExits() && o.State == opening.Waits && o.IsExit() && o.Intent.Side == e.Intent.Side &&
+			!repeats(&o.Order, e) {
 			s := sentExit{Order: o.Order, requested: o.Requested}
 			s.Exit = o.Closes
 			s.Intent.Qty = o.Closes

@@ -200,8 +200,9 @@ func (op *waitingOrders) view(o *opening.Order, state string, q *feeds.Quote) op
 	in := &o.Intent
 	i, gate := in.Instrument, op.run.Config.Gate(in.Instrument)
 	v := opening.View{
-		Now: op.run.Instant, Wall: market.StampOf(op.run.Now), Calendar: op.run.Config.Calendars[i], Contract: op.run.Contract(i),
-		Allowed: risk.Open, Market: state, Position: max(0, op.reducible(in)), FirstLeg: !orderkey.IsZero(o.After) && op.find(o.After) != nil,
+		Now: op.run.Instant, Wall: market.StampOf(op.run.Now), Calendar: op.run.Config.Calendars[i],
+		Contract: op.run.Contract(i), Allowed: risk.Open, Market: state, Position: max(0, op.reducible(in)),
+		FirstLeg: !orderkey.IsZero(o.After) && op.find(o.After) != nil,
 	}
 	// A kill switch since the request counts even if it has been reset.
 	if op.run.Config.Intervention != nil {
@@ -303,7 +304,8 @@ func (op *waitingOrders) isAboutToFill(w *blotter.Working, mid market.Price) boo
 	if mid == 0 || !request.AtOrPast(w.Side, mid, w.StopPrice) {
 		return false
 	}
-	return !op.run.KeepsExits() || w.Price == 0 || request.AtOrPast(w.Side, w.Price, op.run.TradablePrice(w.Instrument, w.Side))
+	return !op.run.KeepsExits() || w.Price == 0 ||
+		request.AtOrPast(w.Side, w.Price, op.run.TradablePrice(w.Instrument, w.Side))
 }
 
 // selling reports whether an immediate exit is under way in a market that is open. Entries may need

@@ -20,7 +20,8 @@ func (op *waitingOrders) notify(o *opening.Order, kind, reason string) {
 	}
 	in := &o.Intent
 	e := request.Event{
-		Kind: kind, Key: o.Key, Instrument: in.Instrument, Side: in.Side, Qty: in.Qty, Price: in.Price, Reason: reason, Count: 1,
+		Kind: kind, Key: o.Key, Instrument: in.Instrument, Side: in.Side, Qty: in.Qty, Price: in.Price,
+		Reason: reason, Count: 1,
 	}
 	if kind != request.KindLapsed && kind != request.KindRefused {
 		e.Leaves = in.Qty
@@ -52,7 +53,8 @@ func (op *waitingOrders) end(o *opening.Order, reason string) {
 func (op *waitingOrders) lapse(o *opening.Order, reason string) {
 	op.notify(o, op.endKind(o), reason)
 	op.pairs.NoteEnd(o.Intent.Instrument, o.Key, reason, "")
-	if reason == request.EndedCancelled || reason == request.EndedReplaced || reason == request.EndedFlat || o.Guards() && op.reducible(&o.Intent) <= 0 {
+	if reason == request.EndedCancelled || reason == request.EndedReplaced || reason == request.EndedFlat ||
+		o.Guards() && op.reducible(&o.Intent) <= 0 {
 		return
 	}
 	op.alert(o, reason, "", o.Intent.Qty)
@@ -72,8 +74,9 @@ func (op *waitingOrders) alert(o *opening.Order, reason, text string, left marke
 	op.publish(t)
 	op.exec.keepReported(&t)
 	if op.run.LogsUnreached() {
-		op.run.Log.Warn("a waiting order ended before it had filled", "event", "target", "instrument", t.Instrument.String(),
-			"side", o.Intent.Side.String(), "remainder", left.String(), "reason", reason, "exit", t.Exit)
+		op.run.Log.Warn("a waiting order ended before it had filled", "event", "target",
+			"instrument", t.Instrument.String(), "side", o.Intent.Side.String(),
+			"remainder", left.String(), "reason", reason, "exit", t.Exit)
 	}
 }
 

@@ -166,7 +166,8 @@ func (op *waitingOrders) cover(o *opening.Order) {
 	if !op.run.CommitsState() || o.State != opening.Waits || !o.Guards() || partOf(o.Key) != 0 {
 		return
 	}
-	if op.hasOldStop(&o.Intent) || op.awaitsTarget(o) || !orderkey.IsZero(o.After) || o.Final != "" || op.run.Instant < o.Backoff.Until {
+	if op.hasOldStop(&o.Intent) || op.awaitsTarget(o) || !orderkey.IsZero(o.After) || o.Final != "" ||
+		op.run.Instant < o.Backoff.Until {
 		return
 	}
 	qty := op.coverable(o, 0)
@@ -299,7 +300,9 @@ func (op *waitingOrders) addReplace(e *request.Order) {
 		op.exec.buffer(new(*e)) // a copy, so that e stays on the stack
 		return
 	}
-	o := &opening.Order{State: opening.Grows, Since: market.StampOf(op.run.Now), Requested: op.run.Instant, Call: op.run.Calls}
+	o := &opening.Order{
+		State: opening.Grows, Since: market.StampOf(op.run.Now), Requested: op.run.Instant, Call: op.run.Calls,
+	}
 	o.Key = w.Key
 	o.Intent = risk.Intent{
 		Instrument: w.Instrument, Side: w.Side, Type: market.Stop, TIF: market.GTC, Qty: e.Intent.Qty - filledOf(w),

@@ -239,7 +239,9 @@ func (x *Executor) cutEntry(e *request.Order, reason string) bool {
 	if keep == 0 || cut == 0 {
 		return cut == 0
 	}
-	x.reportEntryCut(request.Event{Key: e.Key, Instrument: in.Instrument, Side: in.Side, Qty: cut, Price: in.Price}, reason)
+	x.reportEntryCut(request.Event{
+		Key: e.Key, Instrument: in.Instrument, Side: in.Side, Qty: cut, Price: in.Price,
+	}, reason)
 	in.Qty = keep
 	in.Short = false
 	e.Exits = orders.Exits{}

@@ -90,7 +90,9 @@ type episode struct {
 	reported []string // reasons for waiting
 }
 
-func newTargetQueue(rs *run.State, report *request.Reporter, limits *Pacing, exec queueHost, budget *cashBudget) targetQueue {
+func newTargetQueue(
+	rs *run.State, report *request.Reporter, limits *Pacing, exec queueHost, budget *cashBudget,
+) targetQueue {
 	return targetQueue{run: rs, report: report, limits: limits, exec: exec, budget: budget}
 }
 
@@ -236,10 +238,12 @@ func (q *targetQueue) requeue(a *goalState, reason string) bool {
 	// orders ends.
 	code, others := risk.Code(reason), q.inFlight() > 1
 	switch {
-	case code == risk.CodeRate, code == risk.CodeNoCapacity, reason == request.ReasonFull, code == risk.CodeOpenOrders && !others:
+	case code == risk.CodeRate, code == risk.CodeNoCapacity, reason == request.ReasonFull,
+		code == risk.CodeOpenOrders && !others:
 		q.resume = q.run.Instant + target.RetryAfter
 	case others && (code == risk.CodeOpenOrders || code == risk.CodeLiveValue),
-		request.IsExposure(reason) && q.run.FillsAtNextOpen() && p.weighted && p.lane != reducing && q.inLane[reducing] > 0:
+		request.IsExposure(reason) && q.run.FillsAtNextOpen() && p.weighted && p.lane != reducing &&
+			q.inLane[reducing] > 0:
 		q.awaits = reason
 	default:
 		return false
@@ -368,7 +372,8 @@ func (q *targetQueue) drop(reason string, from lane) (n int) {
 			a := next.Value.(*goalState)
 			next = next.Next()
 			w := a.target()
-			if from != reducing && w.Within.Time != 0 && market.StampOf(q.run.Now) < w.Deadline(q.run.Config.Calendars[a.key.Instrument]) {
+			if from != reducing && w.Within.Time != 0 &&
+				market.StampOf(q.run.Now) < w.Deadline(q.run.Config.Calendars[a.key.Instrument]) {
 				continue
 			}
 			n++

@@ -64,7 +64,9 @@ type funds struct {
 // feeFunc returns the fee for taking qty at price.
 type feeFunc = func(c market.Contract, price market.Price, qty market.Qty) (market.Notional, error)
 
-func newCashBudget(rs *run.State, margins map[market.Instrument]market.Notional, fee feeFunc, exec budgetHost, account *blotter.Equity) cashBudget {
+func newCashBudget(
+	rs *run.State, margins map[market.Instrument]market.Notional, fee feeFunc, exec budgetHost, account *blotter.Equity,
+) cashBudget {
 	return cashBudget{run: rs, margins: margins, takerFee: fee, exec: exec, account: account}
 }
 

@@ -122,7 +122,8 @@ func (q *targetQueue) awaitsLane(a *goalState, l lane) bool {
 // throttles returns the limits that pace a. In a small queue, those are only the limits that a
 // retry could trip, because the others merely refuse it.
 func (q *targetQueue) throttles(a *goalState) (risk.Throttles, bool) {
-	retries := a.target().Progress != target.SentNothing || q.run.RetriesRejections() && q.exec.retriesEntry(a, a.target().Qty)
+	retries := a.target().Progress != target.SentNothing ||
+		q.run.RetriesRejections() && q.exec.retriesEntry(a, a.target().Qty)
 	if !q.large && !retries || q.limits.Throttles == nil {
 		return risk.Throttles{}, false
 	}
@@ -142,7 +143,8 @@ func (q *targetQueue) throttles(a *goalState) (risk.Throttles, bool) {
 func (q *targetQueue) fitsUnpaced(a *goalState) bool {
 	t, ok := q.throttles(a)
 	n := int64(q.inPhase[queued] + q.inPhase[starting])
-	return ok && t.OpenOrders.Used+n <= t.OpenOrders.Limit && t.Executions.Used+n+int64(q.inPhase[filling]) <= t.Executions.Limit
+	return ok && t.OpenOrders.Used+n <= t.OpenOrders.Limit &&
+		t.Executions.Used+n+int64(q.inPhase[filling]) <= t.Executions.Limit
 }
 
 // throttled is obstacle for the account's limits. An exit, which is a marketable reduction, may use
@@ -197,7 +199,8 @@ func (q *targetQueue) waitFor(why string, passes bool) error {
 	switch {
 	case why == request.HeldSales: // awaitsLane has set the timer
 		return nil
-	case why == string(risk.CodeRepeatReject) && underway == 0 && q.rejects > directTargets && from == reducing: // the venue rejects everything
+	// The venue rejects everything.
+	case why == string(risk.CodeRepeatReject) && underway == 0 && q.rejects > directTargets && from == reducing:
 	case !passes && awaitsRow:
 		return nil
 	case left > 0 && passes:

@@ -167,7 +167,9 @@ func (d *downtime) plainExit(i market.Instrument) (e request.Order, ok bool) {
 	if !m.relative || !d.exits(i) {
 		return e, false
 	}
-	e.Intent = risk.Intent{Instrument: i, Side: signed.Side(-d.held(i)), Type: market.Market, Qty: signed.Abs(m.before - m.Qty)}
+	e.Intent = risk.Intent{
+		Instrument: i, Side: signed.Side(-d.held(i)), Type: market.Market, Qty: signed.Abs(m.before - m.Qty),
+	}
 	return e, true
 }
 
@@ -203,7 +205,9 @@ func (d *downtime) working(i market.Instrument, open []blotter.Working) []blotte
 	}
 	m := d.targets[i]
 	if qty := signed.Abs(m.before) - signed.Abs(d.position(i)); d.isUnderWay(&m) && qty > 0 {
-		return append(open, blotter.Working{Key: m.order, Instrument: i, Side: signed.Side(-m.before), Qty: qty, Leaves: qty})
+		return append(open, blotter.Working{
+			Key: m.order, Instrument: i, Side: signed.Side(-m.before), Qty: qty, Leaves: qty,
+		})
 	}
 	return open
 }
@@ -249,7 +253,9 @@ func (d *downtime) takeOrder(e *request.Order) bool {
 	case e.Amends() && amended != nil && d.run.Blotter.Protects(amended):
 		d.stops[e.Amended()] = missedStop{*e, d.requests}
 		return true
-	case !e.Amends() && d.run.Blotter.Protects(&blotter.Working{Instrument: in.Instrument, Side: in.Side, Leaves: net, StopPrice: in.StopPrice}):
+	case !e.Amends() && d.run.Blotter.Protects(&blotter.Working{
+		Instrument: in.Instrument, Side: in.Side, Leaves: net, StopPrice: in.StopPrice,
+	}):
 		d.stops[e.Key] = missedStop{*e, d.requests}
 		return true
 	}

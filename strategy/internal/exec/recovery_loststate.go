@@ -52,7 +52,8 @@ func (x *Executor) IgnoresEvent() bool {
 	if !x.lost.active {
 		return false
 	}
-	missed := x.run.Source == run.SourceMissed || x.run.Origin == run.FromExpired || x.run.Startup.CatchingUp() && x.run.Root[0] != orderkey.OfGate
+	missed := x.run.Source == run.SourceMissed || x.run.Origin == run.FromExpired ||
+		x.run.Startup.CatchingUp() && x.run.Root[0] != orderkey.OfGate
 	return missed && x.StateLost()
 }
 
@@ -135,7 +136,8 @@ func (x *Executor) KeepsStop(d risk.Cause) bool {
 		return false
 	}
 	w := x.run.Blotter.Order(d)
-	if w == nil || !x.run.Blotter.Protects(w) || slices.ContainsFunc(x.buffered, func(e request.Order) bool { return x.replacesStop(&e, w) }) {
+	if w == nil || !x.run.Blotter.Protects(w) ||
+		slices.ContainsFunc(x.buffered, func(e request.Order) bool { return x.replacesStop(&e, w) }) {
 		return false
 	}
 	if !slices.Contains(x.lost.cancels, d) {
@@ -151,7 +153,8 @@ func (x *Executor) KeepsStop(d risk.Cause) bool {
 // CancelAllButStops is CancelAll under the rules. It does nothing and returns false if they keep no
 // stop. The shell calls it first for Context.CancelAll.
 func (x *Executor) CancelAllButStops() bool {
-	if !x.StateLost() || x.run.Warming() || !slices.ContainsFunc(slices.Collect(x.run.Blotter.All()), x.run.Blotter.Protects) {
+	if !x.StateLost() || x.run.Warming() ||
+		!slices.ContainsFunc(slices.Collect(x.run.Blotter.All()), x.run.Blotter.Protects) {
 		return false
 	}
 	x.opening.cancelAll()

@@ -52,7 +52,8 @@ func (x *Executor) WatchExits() func() []timers.ExitChange {
 func (x *Executor) exitPlan(i market.Instrument) exitPlan {
 	held := x.run.WithoutDust(x.run.Blotter.FullPosition(i)).Qty
 	p := exitPlan{instrument: i, left: signed.Abs(held), brackets: x.BracketsIn(i)}
-	p.orders = slices.DeleteFunc(x.Working(i), func(w blotter.Working) bool { return w.Closing || w.Side == signed.Side(held) })
+	p.orders = slices.DeleteFunc(x.Working(i),
+		func(w blotter.Working) bool { return w.Closing || w.Side == signed.Side(held) })
 	for _, w := range p.orders {
 		if w.Price == 0 && w.StopPrice == 0 {
 			p.left -= w.Leaves

@@ -35,7 +35,8 @@ func (x *Executor) ExitsSince(instant int64) map[market.Instrument]MissedTarget 
 			continue
 		}
 		w, held := a.target(), x.run.Blotter.Position(i)
-		if w.Active && w.Requested >= instant && w.Weight == 0 && (held > w.Qty && w.Qty >= 0 || held < w.Qty && w.Qty <= 0) {
+		if w.Active && w.Requested >= instant && w.Weight == 0 &&
+			(held > w.Qty && w.Qty >= 0 || held < w.Qty && w.Qty <= 0) {
 			exits[i] = MissedTarget{Qty: w.Qty, Price: w.Price}
 		}
 	}

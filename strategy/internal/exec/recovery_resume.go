@@ -49,7 +49,8 @@ func (x *Executor) ApplyMissed() { x.downtime.apply() }
 // storedOrder returns the open order of the target that the last commit had in i, or zero.
 func (x *Executor) storedOrder(i market.Instrument) risk.Cause {
 	key := commit.Targets + i.String()
-	t, _ := coding.DecodeEntry(x.run.Config.Commits, commit.Entry{Key: key, Value: x.run.Stored.Get(key)}, target.CodeStored)
+	t, _ := coding.DecodeEntry(x.run.Config.Commits, commit.Entry{Key: key, Value: x.run.Stored.Get(key)},
+		target.CodeStored)
 	return t.Order
 }
 
@@ -69,7 +70,8 @@ func (x *Executor) NoteMissed(i market.Instrument, t MissedTarget) {
 // becomes a missed exit takes over the orders that still wait, because it is sent as a target.
 func (x *Executor) noteMissedOrder(e *request.Order) (kept bool) {
 	kept = x.downtime.takeOrder(e)
-	if i := e.Intent.Instrument; request.IsImmediate(e) && x.downtime.exits(i) && e.Intent.Side != signed.Side(x.downtime.held(i)) {
+	if i := e.Intent.Instrument; request.IsImmediate(e) && x.downtime.exits(i) &&
+		e.Intent.Side != signed.Side(x.downtime.held(i)) {
 		x.mergeWaitingExits(e)
 	}
 	return kept
@@ -92,7 +94,8 @@ func (x *Executor) MissedPosition(i market.Instrument) blotter.Position {
 // OnMissed.
 func (x *Executor) Restore(missed []blotter.Unprocessed) (refusals []blotter.Unprocessed) {
 	byInstrument, known := map[market.Instrument][]*orders.Event{}, map[risk.Cause]bool{}
-	r, _ := coding.DecodeEntry(x.run.Config.Commits, commit.Entry{Key: requestsKey, Value: x.run.Stored.Get(requestsKey)}, codeStoredRequests)
+	r, _ := coding.DecodeEntry(x.run.Config.Commits,
+		commit.Entry{Key: requestsKey, Value: x.run.Stored.Get(requestsKey)}, codeStoredRequests)
 	if x.run.Config.StandIn { // they are entries, or depend on one
 		r.dependents = nil
 		r.reversalEntries = nil
@@ -139,17 +142,21 @@ func (x *Executor) Restore(missed []blotter.Unprocessed) (refusals []blotter.Unp
 		if known[e.Key] || x.run.Blotter.Order(e.Key) != nil || x.usedKeys.recovered[e.Key] == "" {
 			x.followStored(e, exitTimes[e.Key], byInstrument[w.Instrument])
 		}
-		if known[e.Key] || x.run.Blotter.Order(e.Key) != nil || e.Amends() && !lacksReplace(x.run.Blotter.Order(e.Amended()), w, byInstrument[w.Instrument]) {
+		if known[e.Key] || x.run.Blotter.Order(e.Key) != nil ||
+			e.Amends() && !lacksReplace(x.run.Blotter.Order(e.Amended()), w, byInstrument[w.Instrument]) {
 			continue
 		}
 		net := w.Qty - x.run.FeesIn(w.Instrument).SinceSale // the order manager trims a stop for a fill's gross quantity
-		if !e.Amends() && x.run.Blotter.Protects(&blotter.Working{Instrument: w.Instrument, Side: w.Side, Leaves: net, StopPrice: w.StopPrice}) {
+		if !e.Amends() && x.run.Blotter.Protects(&blotter.Working{
+			Instrument: w.Instrument, Side: w.Side, Leaves: net, StopPrice: w.StopPrice,
+		}) {
 			x.request(&e)
 			x.Flush()
 			continue
 		}
 		x.run.Log.Warn("an order was not sent before the restart, and is reported to the strategy as refused",
-			"instrument", w.Instrument.String(), "side", w.Side.String(), "qty", w.Qty.String(), "reason", orders.ReasonUnsent)
+			"instrument", w.Instrument.String(), "side", w.Side.String(), "qty", w.Qty.String(),
+			"reason", orders.ReasonUnsent)
 		refusals = append(refusals, blotter.Unprocessed{Event: orders.Event{
 			Kind: orders.EventRefused, Reason: orders.ReasonUnsent, Cause: e.Key, Of: w.Amends.Of,
 			StopPrice: w.StopPrice, Instrument: w.Instrument, Side: w.Side, Qty: w.Qty, Price: w.Price,
@@ -189,7 +196,8 @@ func (x *Executor) restoreTarget(i market.Instrument, t *target.Stored, missed [
 		w.Final = cmp.Or(w.Final, request.EndedAdjusted)
 	}
 	// The session of its resting order has ended.
-	if cal := x.run.Config.Calendars[i]; t.Rests && !t.Cancelling && !w.Renews && cal != nil && !x.run.Now.Before(cal.Next(t.PlacedAt.Time()).Close) {
+	if cal := x.run.Config.Calendars[i]; t.Rests && !t.Cancelling && !w.Renews && cal != nil &&
+		!x.run.Now.Before(cal.Next(t.PlacedAt.Time()).Close) {
 		w.Final = cmp.Or(w.Final, request.EndedExpired)
 	}
 	a := &goalState{key: request.GoalKey{Instrument: i}, goal: w, order: t.Order, placedAt: t.PlacedAt}
@@ -232,7 +240,8 @@ func (x *Executor) OnMissed(e *orders.Event, n uint64) error {
 	if err := x.shell.DeliverEvent(e, n, blotter.ChangesPosition(e)); err != nil || !x.run.Startup.CatchingUp() {
 		return err
 	}
-	ended := (e.Kind == orders.EventClosed || e.Kind == orders.EventRefused || e.Kind == orders.EventUnsent) && !blotter.AboutRequest(e)
+	ended := (e.Kind == orders.EventClosed || e.Kind == orders.EventRefused || e.Kind == orders.EventUnsent) &&
+		!blotter.AboutRequest(e)
 	if err := x.continueDependents(e, ended); err != nil || !ended {
 		return err
 	}
@@ -302,7 +311,9 @@ func (x *Executor) RedoExit(e *orders.Event) error {
 // Resume takes over the orders and brackets that earlier runs have left. placed has the account of
 // each order that the journal retains, and crashed is true if the last run had no OnStop. The shell
 // calls it first, once the blotter has been restored.
-func (x *Executor) Resume(open []blotter.Working, placed map[risk.Cause]market.Account, brackets []orders.Bracket, crashed bool) {
+func (x *Executor) Resume(
+	open []blotter.Working, placed map[risk.Cause]market.Account, brackets []orders.Bracket, crashed bool,
+) {
 	x.earlierCancels = newEarlierCancels(open, x.cfg.HasOnStop && !crashed)
 	x.usedKeys.recovered = placed
 	x.brackets.Restore(brackets)

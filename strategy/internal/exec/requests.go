@@ -21,7 +21,9 @@ import (
 // Place requests a plain order, and returns its key. The shell calls it for Context.Place and the
 // other methods that place one order. A refusal is reported later, as an event.
 func (x *Executor) Place(in *risk.Intent, o *request.Options) risk.Cause {
-	e := request.Order{Intent: *in, Key: x.run.NextKey(), Beside: o.Beside, Exits: o.Exits, After: o.After, BadOption: o.Bad}
+	e := request.Order{
+		Intent: *in, Key: x.run.NextKey(), Beside: o.Beside, Exits: o.Exits, After: o.After, BadOption: o.Bad,
+	}
 	tif := cmp.Or(o.TIF, in.TIF)
 	e.OneAttempt = tif == market.IOC || tif == market.FOK
 	o.Apply(&e.Intent)
@@ -56,7 +58,8 @@ func (x *Executor) request(e *request.Order) {
 	}
 	e.Exit = x.exitPart(e)
 	waits := x.opening.takes(e) && !x.isSpent(e)
-	floods := len(x.buffered)+x.opening.addedNow() >= request.MaxPerCall || waits && !x.opening.hasRoom(e.Intent.Instrument)
+	floods := len(x.buffered)+x.opening.addedNow() >= request.MaxPerCall ||
+		waits && !x.opening.hasRoom(e.Intent.Instrument)
 	switch missing, badField := missingField(e), x.fieldRefusal(e, waits); {
 	// The phase of the run allows no orders. The stop of a missed bar is kept for later.
 	case x.run.Warming():
@@ -72,7 +75,8 @@ func (x *Executor) request(e *request.Order) {
 		x.refuseFlood(e)
 	case missing != "":
 		if x.run.FirstWarning(missing) {
-			x.run.Log.Warn("order refused: a field is missing or invalid", "reason", request.ReasonBadIntent, "field", missing)
+			x.run.Log.Warn("order refused: a field is missing or invalid", "reason", request.ReasonBadIntent,
+				"field", missing)
 		}
 		x.refuse(*e, request.ReasonBadIntent)
 	case badField != "":
@@ -236,7 +240,8 @@ func (x *Executor) OnRefusalsDue(key request.RefusalKey) error {
 	if !x.events.Throttles(key) {
 		return nil
 	}
-	return x.shell.HandleStep(orderkey.MomentRoot(x.run.Config.Incarnation, orderkey.OfRefusals, key.Reason+" "+key.Instrument.String(), x.run.Instant), func() {
+	return x.shell.HandleStep(orderkey.MomentRoot(x.run.Config.Incarnation, orderkey.OfRefusals,
+		key.Reason+" "+key.Instrument.String(), x.run.Instant), func() {
 		x.events.Release(key)
 	})
 }

@@ -160,7 +160,8 @@ func (x *Executor) ignoresCancel(w *blotter.Working) bool {
 	if (x.run.Blotter.Protects(w) || x.brackets.Manages(w)) && x.protectsLaterFill(w.Instrument) {
 		return true
 	}
-	return x.run.Source == run.SourcePastSignal || x.run.Repeating() || !x.run.Trading() && x.run.Blotter.Protects(w) && (x.run.Warming() || x.brackets.Manages(w))
+	return x.run.Source == run.SourcePastSignal || x.run.Repeating() ||
+		!x.run.Trading() && x.run.Blotter.Protects(w) && (x.run.Warming() || x.brackets.Manages(w))
 }
 
 // cancelAllOutsideTrading is CancelAll for a handler that cannot trade. If some order has to stay,

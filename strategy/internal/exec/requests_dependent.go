@@ -69,7 +69,8 @@ func (x *Executor) continueDependents(e *orders.Event, ended bool) error {
 // again after a crash repeats neither part.
 func (x *Executor) splitReversal(e *request.Order) {
 	in := &e.Intent
-	if e.Goal != nil || e.Amends() || in.TIF != market.IOC || in.Type == market.Stop || in.ReduceOnly || !x.run.Route(in.Instrument).NoReversal {
+	if e.Goal != nil || e.Amends() || in.TIF != market.IOC || in.Type == market.Stop || in.ReduceOnly ||
+		!x.run.Route(in.Instrument).NoReversal {
 		return
 	}
 	held := x.run.Blotter.Position(in.Instrument) * market.Qty(-in.Side.Sign())

@@ -37,7 +37,8 @@ type firstOrdersKey struct{}
 // take keeps the order e with the completed intent in if it has to wait, and reports whether it
 // does.
 func (f *firstOrders) take(s *run.State, e *request.Order, in *risk.Intent) bool {
-	if s.Root[0] != orderkey.OfGate || !s.KeepsExits() || e.Goal != nil || e.FromBracket || in.Repeat || len(f.all) == maxFirstOrders {
+	if s.Root[0] != orderkey.OfGate || !s.KeepsExits() || e.Goal != nil || e.FromBracket || in.Repeat ||
+		len(f.all) == maxFirstOrders {
 		return false
 	}
 	i := in.Instrument
@@ -76,7 +77,8 @@ func (f *firstOrders) takeDue(s *run.State) (due []firstOrder) {
 	for _, o := range f.all {
 		i, w := o.Intent.Instrument, s.Blotter.Order(o.Key)
 		q, _ := s.CurrentQuote(i)
-		overdue := !s.OnHistory() && !s.Now.Before(request.AfterOpenTime(s.Config.Calendars[i], o.since, request.EntryTime))
+		overdue := !s.OnHistory() &&
+			!s.Now.Before(request.AfterOpenTime(s.Config.Calendars[i], o.since, request.EntryTime))
 		switch {
 		case w == nil:
 		case w.Closing, overdue, hasPrice(&q) && q.Status.Continuous():

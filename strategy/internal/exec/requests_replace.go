@@ -68,7 +68,8 @@ func (x *Executor) amendRest(a *goalState, m target.Move) {
 	i, w := a.key.Instrument, orderOf(x.run, a)
 	q, known := x.run.Config.Quotes.Quote(i)
 	a.withdrawOrder() // if the order ends first, the new terms still need an order
-	if !x.run.Route(i).Replace || w.Order == "" || w.Leaves != w.Qty || x.holdReason(a, q, known, x.run.Config.Gate(a.key.Instrument).Mode) != "" || x.crossesOwn(w, m.Price) {
+	if !x.run.Route(i).Replace || w.Order == "" || w.Leaves != w.Qty ||
+		x.holdReason(a, q, known, x.run.Config.Gate(a.key.Instrument).Mode) != "" || x.crossesOwn(w, m.Price) {
 		x.Cancel(a.order)
 		return
 	}

@@ -88,13 +88,15 @@ func (x *Executor) submit(e *request.Order) error {
 	in.LiftStops = in.LiftStops || x.liftsStops(e)
 	if e.Goal != nil {
 		requesterOf(e).sentAt = x.run.Instant
-		requesterOf(e).lifts, in.Trim = in.LiftStops, requesterOf(e).pace.weighted && in.TIF == market.IOC && !in.ReduceOnly
+		requesterOf(e).lifts = in.LiftStops
+		in.Trim = requesterOf(e).pace.weighted && in.TIF == market.IOC && !in.ReduceOnly
 	}
 	in.Paced = in.Paced || in.ReduceOnly && e.Goal != nil && requesterOf(e).stands() && x.run.RetriesRejections()
 	x.run.NoteSubmitted(e.Key)
 	// If an open order has this key, the order manager answers the request as a repeat.
 	added := x.run.Blotter.Add(blotter.Working{
-		Key: e.Key, Instrument: in.Instrument, Side: in.Side, Qty: in.Qty, Leaves: in.Qty, Price: in.Price, StopPrice: in.StopPrice,
+		Key: e.Key, Instrument: in.Instrument, Side: in.Side, Qty: in.Qty, Leaves: in.Qty, Price: in.Price,
+		StopPrice: in.StopPrice,
 	})
 	in.Repeat = !added && reusesUnsentKeys(x.run)
 	if added && x.exitsBesideBrackets(e) && x.brackets.MakeWay(in.Instrument) {

@@ -44,8 +44,10 @@ func (x *Executor) liftsStops(e *request.Order) bool {
 	case !adds:
 		return e.Goal != nil && in.Marketable
 	}
-	marketable := in.Type == market.Market || !in.PostOnly && request.AtOrPast(in.Side, in.Price, x.run.TradablePrice(i, in.Side))
-	return marketable && x.run.Route(i).NoWashTrades && x.run.Config.Gate(i).Mode == risk.Open && x.takeLift(i, held, e.Key)
+	marketable := in.Type == market.Market ||
+		!in.PostOnly && request.AtOrPast(in.Side, in.Price, x.run.TradablePrice(i, in.Side))
+	return marketable && x.run.Route(i).NoWashTrades && x.run.Config.Gate(i).Mode == risk.Open &&
+		x.takeLift(i, held, e.Key)
 }
 
 // exitsBesideBrackets reports whether e is a plain exit to which brackets give way, as they do to a
@@ -104,7 +106,9 @@ func (x *Executor) stayingStops(a *goalState, position market.Qty) (sum market.Q
 			sum += w.Leaves
 		}
 	}
-	if sum == 0 || x.setbacks.Current(request.SetbackKey{Instrument: i, Side: signed.Side(-position)}, x.run.Instant) != nil || !x.run.ExitTerms(i).Blocked {
+	if sum == 0 ||
+		x.setbacks.Current(request.SetbackKey{Instrument: i, Side: signed.Side(-position)}, x.run.Instant) != nil ||
+		!x.run.ExitTerms(i).Blocked {
 		return 0
 	}
 	return sum
@@ -127,7 +131,9 @@ func (x *Executor) stopsToLift(i market.Instrument) (l *target.LiftedStops) {
 			}
 			l = &target.LiftedStops{Terms: terms.ForStops(x.run.Contract(i).Multiplier)}
 		}
-		next := ordersize.Order{Side: w.Side, Qty: w.Leaves, Price: w.Price, StopPrice: w.StopPrice, Quote: x.run.TradablePrice(i, w.Side)}
+		next := ordersize.Order{
+			Side: w.Side, Qty: w.Leaves, Price: w.Price, StopPrice: w.StopPrice, Quote: x.run.TradablePrice(i, w.Side),
+		}
 		if b := x.brackets.WithExit(i, w.Key); b != nil {
 			next.StopPrice = cmp.Or(b.Levels.StopLoss, w.StopPrice)
 		}

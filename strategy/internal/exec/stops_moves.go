@@ -103,7 +103,9 @@ func (m *stopMoves) join(rs *run.State, c *stopCancel, t timers.Setting) {
 }
 
 // review follows the timers of each move, and removes the moves that have ended.
-func (m *stopMoves) review(now market.Timestamp, pending func(key string) timers.Setting, lacks func(*stopMove) market.Qty) {
+func (m *stopMoves) review(
+	now market.Timestamp, pending func(key string) timers.Setting, lacks func(*stopMove) market.Qty,
+) {
 	for i, move := range m.of {
 		var timers []timers.Setting
 		for _, t := range move.timers {

@@ -115,7 +115,8 @@ func (x *Executor) moveRefusal(in *risk.Intent, held bool, o *target.Options) st
 	i := in.Instrument
 	passed := x.downtime.passed(&risk.Intent{Instrument: i, Side: in.Side, StopPrice: in.Protect})
 	loosens := func(w *blotter.OpenOrder) bool {
-		return w.Side == in.Side && x.run.Blotter.Protects(&w.Working) && !request.AtOrPast(w.Side, w.StopPrice, in.Protect)
+		return w.Side == in.Side && x.run.Blotter.Protects(&w.Working) &&
+			!request.AtOrPast(w.Side, w.StopPrice, in.Protect)
 	}
 	switch {
 	case in.Protect == target.InvalidLevel, passed && !held:
@@ -151,7 +152,8 @@ func (x *Executor) sendLevel(in risk.Intent) error {
 // set the level again. This request cannot, and it precedes the orders of the current handler.
 func (x *Executor) endLevel(i market.Instrument) {
 	if x.levels.takeMoved(i) {
-		_ = x.sendLevel(risk.Intent{Instrument: i, Type: market.Stop, Protect: stoprule.EndLevel}) // at worst a stop stays
+		// At worst a stop stays.
+		_ = x.sendLevel(risk.Intent{Instrument: i, Type: market.Stop, Protect: stoprule.EndLevel})
 	}
 }
 
@@ -184,7 +186,8 @@ func (x *Executor) trackPositionStop(e *orders.Event, ended bool) {
 	if len(x.levels.latest) > 0 && (ended || e.LastQty != 0) {
 		x.levels.forget(e.Instrument)
 	}
-	if (e.Kind == orders.EventAccepted || e.Kind == orders.EventReplaced) && e.Leaves > 0 && stoprule.IsPositionKey(e.Cause) {
+	if (e.Kind == orders.EventAccepted || e.Kind == orders.EventReplaced) && e.Leaves > 0 &&
+		stoprule.IsPositionKey(e.Cause) {
 		x.run.Blotter.Add(blotter.Working{
 			Order: e.Order, Key: e.Cause, Instrument: e.Instrument, Side: e.Side, Qty: e.Qty, Leaves: e.Leaves,
 			Price: e.Price, StopPrice: e.StopPrice,

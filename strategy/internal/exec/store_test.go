@@ -53,7 +53,8 @@ func checkEntry[T any](t *testing.T, b []byte, code func(*coding.Coder, *T)) {
 	entry.Value = b
 	if v, ok := coding.DecodeEntry(ignoredDamage{}, entry, code); ok {
 		entry = coding.EncodeEntry("", &v, code)
-		if again, ok := coding.DecodeEntry(ignoredDamage{}, entry, code); !ok || !bytes.Equal(coding.EncodeEntry("", &again, code).Value, entry.Value) {
+		if again, ok := coding.DecodeEntry(ignoredDamage{}, entry, code); !ok ||
+			!bytes.Equal(coding.EncodeEntry("", &again, code).Value, entry.Value) {
 			t.Errorf("%+v changes when it is stored again", v)
 		}
 	}
