@@ -179,6 +179,10 @@ func (c *Context) Gate(instruments ...market.Instrument) Gate {
 // warm-up, Target and Rest have no effect and other orders are refused with WARMING_UP. OnGate is
 // called when warm-up ends. WarmingUp is also true while OnSignal handles a [Signal] from the past.
 //
+// It is true too for a bar that the strategy has missed in a restart or a feed outage, but the exits of
+// such a bar do trade. A handler that returns early on WarmingUp loses them, so use it to skip only
+// logging and other side effects.
+//
 // While a warm-up file is replayed, Now and Quote do not reflect its data. Use the fields
 // of the delivered event instead.
 func (c *Context) WarmingUp() bool { return c.valid() && c.s.run.Warming() }

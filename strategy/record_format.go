@@ -13,7 +13,7 @@ import (
 )
 
 // recordingVersion is the version of the frames. Any change to an existing frame needs a new one.
-// Up to version 4, so did a change to a rule that a replay repeats; see modes.go.
+// Up to version 4, so did a change to a rule that a replay repeats; see rules.go in package run.
 const recordingVersion = 4
 
 // The first byte of a frame. A recording is a frameConfig, any number of frameWarmup, and then

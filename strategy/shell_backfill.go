@@ -295,7 +295,7 @@ func (s *shell) replayMerged(answers []backfill.Series) error {
 }
 
 // hold keeps m for the end of the wait, and reports whether it did. Order events are applied at once; see
-// deliverEvent.
+// DeliverEvent.
 func (s *shell) hold(m *Message) (held bool, err error) {
 	w := &s.warmup
 	if s.run.Startup.ReducesOnly() {

@@ -13,7 +13,7 @@ import (
 	"github.com/failshut/failshut/strategy/internal/timers"
 )
 
-// This file merges what a strategy has missed by time. The bars lead: before each missed one, catchUpTo
+// This file merges what a strategy has missed by time. The bars lead: before each missed one, CatchUpTo
 // delivers the order events and timers that precede it. A bar precedes what happened at its end.
 
 // undated is the time of a fill without one. It follows every bar and timer.

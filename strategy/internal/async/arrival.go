@@ -54,11 +54,13 @@ func (a *Arrival) decodeAs(t reflect.Type) error {
 
 func (a *Arrival) encoding() outside.Encoding { return outside.Encoding(a.ID) }
 
+// RecordedArrival is an arrival as a recording has it.
 type RecordedArrival struct {
 	*Arrival
 	Past bool // it is handled as warm-up data
 }
 
+// CodeArrival codes a in a recording.
 func CodeArrival(c *coding.Coder, a *RecordedArrival) {
 	c.Bool(&a.Past)
 	coding.Number(c, &a.Kind)

@@ -79,6 +79,7 @@ type Actor interface {
 	NoteDecision(kind, name string, data []byte)
 }
 
+// New returns the Dispatcher of one run.
 func New(rs *run.State, cfg Config, self Actor, shell Shell) Dispatcher {
 	return Dispatcher{run: rs, cfg: cfg, self: self, shell: shell, receivers: map[receiverKey]receiver{}}
 }
@@ -104,8 +105,10 @@ const (
 	arrivalsTurn = int64(time.Millisecond)
 )
 
+// HasCommits reports whether Commit has work to do.
 func (x *Dispatcher) HasCommits() bool { return len(x.commits) > 0 }
 
+// HasWarmupCalls reports whether RefuseWarmupCalls has work to do.
 func (x *Dispatcher) HasWarmupCalls() bool { return len(x.warmupCalls) > 0 }
 
 // Stop drops the queued arrivals and refuses later ones.
@@ -272,6 +275,7 @@ func ValidName(name string) bool {
 // handler fails, or in OnStop.
 func (x *Dispatcher) onCommit(f func()) { x.commits = append(x.commits, f) }
 
+// Commit starts and sends what the handler has requested. The shell calls it once that has returned nil.
 func (x *Dispatcher) Commit() {
 	commits := x.commits
 	x.commits = nil
@@ -280,6 +284,8 @@ func (x *Dispatcher) Commit() {
 	}
 }
 
+// OpenInbox registers the handler for the messages of type t with the given name. It returns nil in a
+// replay, and after a misuse, which fails the current handler.
 func (x *Dispatcher) OpenInbox(name string, t reflect.Type, handle Handler) *Inbox {
 	r := receiver{decode: func(a *Arrival) error { return a.decodeAs(t) }, handle: handle}
 	if !x.addReceiver("Inbox", ofInbox, name, r) || x.run.Replaying {

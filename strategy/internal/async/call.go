@@ -27,6 +27,7 @@ const (
 	maxCallNames       = 64      // names are metric labels
 )
 
+// CallSettings holds the options of a call.
 type CallSettings struct {
 	name     string
 	site     callSite // zero if the call is Named

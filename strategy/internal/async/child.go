@@ -14,6 +14,7 @@ import (
 	"github.com/failshut/failshut/supervision"
 )
 
+// Supervise sets how the children are restarted. It is valid only in OnStart.
 func (x *Dispatcher) Supervise(r RestartPolicy) {
 	r = r.withDefaults()
 	switch err := r.validate("child"); {
@@ -77,6 +78,7 @@ func (x *Dispatcher) owns(api string, ch *Child) bool {
 	return true
 }
 
+// TellChild sends m to ch once the handler has returned nil. A handler of warm-up data sends nothing.
 func (x *Dispatcher) TellChild(ch *Child, m any) {
 	if !x.owns("Tell", ch) {
 		return
@@ -108,6 +110,7 @@ func (x *Dispatcher) noteMessage(kind string, ch *Child, m any) {
 	x.self.NoteDecision(kind, ch.name, codec.Outline(m))
 }
 
+// AskChild is TellChild for a message m whose reply goes to q. then receives the reply as the result of a call.
 func (x *Dispatcher) AskChild(ch *Child, q *ChildRequest, m any, result reflect.Type, then Handler, configure func(*CallSettings)) {
 	if !x.owns("Ask", ch) {
 		return

@@ -10,6 +10,7 @@ import (
 	"github.com/failshut/failshut/strategy/internal/run"
 )
 
+// NoReply is the result of a handler that sends no reply.
 type NoReply struct{}
 
 // Accept registers a topic. The id of its arrivals is their outside.Encoding.
