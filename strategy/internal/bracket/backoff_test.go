@@ -12,7 +12,7 @@ func TestStopWithExpiredPermitIsRetriedAtOnce(t *testing.T) {
 	const now = int64(time.Hour)
 	end := func(reason orders.Reason) func(*exitGoal) {
 		return func(g *exitGoal) {
-			g.ended(endOf(&orders.Event{Kind: orders.EventUnsent, Reason: reason}, refusalEnd), now, false)
+			g.ended(endOf(&orders.Event{Kind: orders.EventUnsent, Reason: reason}, classifyOldRefusal), now, false)
 		}
 	}
 	replace := func(outcome orders.EventKind) func(*exitGoal) {

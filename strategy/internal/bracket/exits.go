@@ -3,7 +3,6 @@ package bracket
 import (
 	"time"
 
-	"github.com/failshut/failshut/internal/retry"
 	"github.com/failshut/failshut/internal/util/stoprule"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
@@ -12,21 +11,20 @@ import (
 	"github.com/failshut/failshut/strategy/internal/run"
 )
 
-// exitGoal is the pure state machine behind a Bracket, which documents its rules. It has at most
-// one order at a time and waits for that order to end before it sends another, so the stop-loss and
-// the take-profit cannot both fill.
+// exitGoal is the pure state machine of a bracket. It has at most one order at a time and waits for
+// that order to end before it sends another, so the stop-loss and the take-profit cannot both fill.
 type exitGoal struct {
 	Side    market.Side // of the exits
 	Levels  orders.Exits
-	stopped bool // the stop-loss was reached, so the position closes even if the market recovers
-	resend  bool // the venue rejected a replace
-	delayed bool // the last resting order was refused for a reason that passes by itself
-	last    exitConditions
-	traded  bool // a trade has reached the stop order since fillBy was set
-	resting backoff
-	closing backoff
-	cancels backoff
-	losses  backoff // of orders that the venue cancelled in quick succession
+	stopped bool           // the stop-loss was reached, so the position closes even if the market recovers
+	resend  bool           // the venue rejected a replace
+	delayed bool           // the last resting order was refused for a reason that passes by itself
+	last    exitConditions // at the previous step
+	traded  bool           // a trade has reached the stop order since fillBy was set
+	resting backoff        // of the order that waits at the venue
+	closing backoff        // of immediate orders
+	cancels backoff        // of cancel requests
+	losses  backoff        // of orders that the venue cancelled in quick succession
 
 	// Monotonic times, or 0.
 	lostAt  int64 // when the venue last cancelled the order
@@ -42,62 +40,43 @@ type exitConditions struct {
 	opposed bool // the venue would reject a stop order because of the strategy's opposite orders
 }
 
-// backoff spaces the attempts to send one kind of order.
-type backoff struct{ retry.Backoff }
-
-// failUnsent is Fail for an order that passed the gate and then waited too long, as for a standby that has
-// just been dropped. The next attempt follows at once, unless that has failed before.
-func (b *backoff) failUnsent(now int64, limit time.Duration) {
-	b.Fail(now, limit)
-	if b.Failures == 1 {
-		b.Until = now
-	}
-}
-
-// Longest delays between attempts.
-const (
-	maxRestingDelay   = stoprule.MaxDelay
-	maxIdleDelay      = stoprule.MaxIdleDelay // for a resting order outside trading hours, and on history files
-	maxTransientDelay = 500 * time.Millisecond
-	maxClosingDelay   = 2 * time.Second
-)
-
 // stopTimeout is how long the market may stay beyond a stop order that has not filled. It is below
 // the usual maximum age of a quote, so the quote that passed the stop can still price the exit.
 const stopTimeout = int64(2 * time.Second)
 
-// triggeredTimeout is how much longer a triggered stop order may take if it can fill at the market. Another
-// order would only queue behind it, and fills just after the open can take minutes.
+// triggeredTimeout is how much longer a triggered stop order may take if it can fill at the market.
+// Another order would only queue behind it, and fills just after the open can take minutes.
 const triggeredTimeout = int64(5 * time.Minute)
 
 // exitView holds the inputs to an exitGoal.
 type exitView struct {
 	exitConditions
-	now        int64
-	exitAfter  int64        // see setbacks; it does not delay an exit at the stop-loss
+	now        int64        // monotonic time
+	exitAfter  int64        // end of the request.Setback; it does not delay an exit at the stop-loss
 	want       market.Qty   // quantity to protect, as far as a new order can
 	slack      market.Qty   // how much smaller than want an order may stay
 	most       market.Qty   // largest quantity of an order that may stay
 	last       market.Price // of the last trade
 	terms      run.ExitTerms
 	quiet      bool             // the market is open, but there is no price
-	tolerant   bool             // see State.ToleratesSlowStops
+	tolerant   bool             // see toleratesSlowStops
 	price      market.Price     // best price that an exit can trade at; 0 if there is none
 	mark       market.Price     // price that is compared with the stop-loss; unlike price, never a stub quote
 	order      *blotter.Working // nil if there is none
 	immediate  bool             // order is immediate-or-cancel
 	urgent     bool             // the strategy is about to send other orders
 	stopPasses bool             // it is blocked, but a missing stop-loss may be placed or executed
-	canReplace bool
-	history    bool // see State.OnHistory
-	onBars     bool // the venue watches the take-profit
-	staleLevel bool // the order carries an earlier take-profit
-	mayLag     bool // the stop order may stay behind a trailing level until its next step
-	outdated   bool // the venue's new terms allow only a smaller order than the open one, or none
+	canReplace bool             // the venue supports replace
+	history    bool             // a backtest on bars or history files
+	onBars     bool             // the venue watches the take-profit
+	staleLevel bool             // the order carries an earlier take-profit
+	mayLag     bool             // the stop order may stay behind a trailing level until its next step
+	outdated   bool             // the venue's new terms allow only a smaller order than the open one, or none
 
 	roundsEitherWay bool // the order manager may have rounded the stop price away from the market
 }
 
+// exitStep is the action that an exitGoal returns. Those from exitStop on close the position.
 type exitStep uint8
 
 const (
@@ -109,11 +88,12 @@ const (
 	exitProfit          // close at the take-profit or better
 )
 
-// next returns the next action.
+// next returns the next action. With an open order that is the result of review; without one, it
+// chooses the order to send.
 func (g *exitGoal) next(v *exitView) exitStep {
-	seen := v.price != 0 && v.want > 0
-	atStop := seen && v.mark != 0 && g.Levels.StopLoss != 0 && request.AtOrPast(g.Side, v.mark, g.Levels.StopLoss)
-	atProfit := seen && g.Levels.TakeProfit != 0 && request.AtOrPast(g.Side.Opposite(), v.price, g.Levels.TakeProfit)
+	priced := v.price != 0 && v.want > 0
+	atStop := priced && v.mark != 0 && g.Levels.StopLoss != 0 && request.AtOrPast(g.Side, v.mark, g.Levels.StopLoss)
+	atProfit := priced && g.Levels.TakeProfit != 0 && request.AtOrPast(g.Side.Opposite(), v.price, g.Levels.TakeProfit)
 	if v.onBars && g.resting.Failures == 0 { // the venue knows the bar's whole range
 		atStop, atProfit = false, false
 	}
@@ -131,8 +111,8 @@ func (g *exitGoal) next(v *exitView) exitStep {
 	switch {
 	case v.blocked && !v.stopPasses:
 	case (v.closed || v.quiet) && v.want > 0 && g.Levels.StopLoss != 0 && mayRest:
-		return exitRest
-	case !seen: // the gate needs a price for any other order
+		return exitRest // a stop order needs no price
+	case !priced: // the gate needs a price for any other order
 	case g.stopped && v.now >= g.closing.Until && (atStop || v.now >= v.exitAfter):
 		return exitStop
 	case atProfit && !v.blocked && v.now >= max(g.closing.Until, v.exitAfter):
@@ -150,6 +130,7 @@ func (g *exitGoal) observe(v *exitView, atStop bool) {
 	if v.exitConditions != g.last {
 		g.last, g.resting, g.lostAt = v.exitConditions, backoff{}, 0
 	}
+	// The deadline of a stop order runs from when the market is first seen at or beyond the level.
 	switch {
 	case v.order == nil || v.order.StopPrice == 0 || v.closed, v.price != 0 && !atStop && !g.stopped:
 		g.fillBy = 0
@@ -157,6 +138,7 @@ func (g *exitGoal) observe(v *exitView, atStop bool) {
 		g.fillBy = v.now + stopTimeout
 	}
 	g.traded = g.fillBy != 0 && (g.traded || v.last != 0 && request.AtOrPast(g.Side, v.last, v.order.StopPrice))
+	// The entry gets a moment to finish filling, because the venue takes no stop order beside it.
 	switch {
 	case !v.opposed || v.want == 0:
 		g.placeBy = 0
@@ -170,37 +152,40 @@ func (g *exitGoal) observe(v *exitView, atStop bool) {
 func (g *exitGoal) review(v *exitView, atStop, atProfit bool) exitStep {
 	o := v.order
 	stop, limit := g.restingPrices()
-	// A venue may give a stop order a limit.
-	moved := !v.terms.SentAs(g.Side, stop, o.StopPrice, v.roundsEitherWay) || stop == 0 && !v.terms.SentAs(g.Side, limit, o.Price, false)
+	// The limit of a stop order is not compared, because a venue may add one.
+	moved := !v.terms.SentAs(g.Side, stop, o.StopPrice, v.roundsEitherWay) ||
+		stop == 0 && !v.terms.SentAs(g.Side, limit, o.Price, false)
+	// A stop order may be enlarged without a price, as it may be placed without one.
 	grows := v.quiet && stop != 0 && o.Leaves < v.want && g.fillBy == 0
 	switch {
 	case o.Closing || v.immediate || o.Leaves == 0:
-		return exitWait
+		return exitWait // it is about to end
 	case o.Leaves > v.most:
-		return exitCancel
+		return exitCancel // it could close more than is held
 	case v.blocked || v.terms.Blocked || v.want == 0 || v.price == 0 && !grows || o.Replacing > 0:
-		return exitWait
+		return exitWait // no other order could follow
 	case g.triggered(v) && v.now < g.fillBy+triggeredTimeout:
 		return exitWait
 	case g.fillBy != 0 && v.now >= g.fillBy && (atStop || v.now >= v.exitAfter):
-		g.stopped = true
+		g.stopped = true // the stop order has not filled in time, so an immediate order follows
 		return exitCancel
 	case o.Order == "":
-		return exitWait
+		return exitWait // the order manager has not assigned its ID yet
 	case atProfit && stop != 0 && v.now >= max(g.closing.Until, v.exitAfter), atStop && moved:
-		return exitCancel
+		return exitCancel // the market has reached a level at which the order does not trade
 	case v.outdated:
 		return exitWait
 	case g.stopped || (!moved || v.mayLag) && !v.staleLevel && o.Leaves >= v.want-v.slack || v.now < g.resting.Until:
-		return exitWait
+		return exitWait // it needs no change, or the change has to wait
 	case g.resend || !v.canReplace || (stop == 0) != (o.StopPrice == 0):
-		return exitCancel
+		return exitCancel // a replace cannot make the change
 	}
 	return exitAmend
 }
 
-// triggered reports whether the stop order has probably become an order that can fill at the market.
-// A feed need not show the trade that triggered it. A buy stop can have a limit that is not reported.
+// triggered reports whether the stop order has probably become an order that can fill at the
+// market. A feed need not show the trade that triggered it. A buy stop can have a limit that is not
+// reported.
 func (g *exitGoal) triggered(v *exitView) bool {
 	switch o := v.order; {
 	case !v.tolerant || g.fillBy == 0:
@@ -221,90 +206,4 @@ func (g *exitGoal) restingPrices() (stop, limit market.Price) {
 		return g.Levels.StopLoss, 0
 	}
 	return 0, g.Levels.TakeProfit
-}
-
-// exitEnd is the way in which an exit order ended.
-type exitEnd uint8
-
-const (
-	endFilled    exitEnd = iota + 1 // in whole or part
-	endMissed                       // an immediate order filled nothing
-	endRequested                    // the goal cancelled it
-	endLost                         // the venue, the node or an operator cancelled it, or it expired
-	endDelayed                      // it was refused for a reason that passes by itself
-	endLapsed                       // like endDelayed, because its permit expired before it could be sent
-	endPostponed                    // like endDelayed, for an immediate order
-	endRefused                      // it was refused for another reason, or the venue rejected it
-)
-
-// ended takes the end or refusal of an order.
-func (g *exitGoal) ended(how exitEnd, now int64, history bool) {
-	g.resend, g.cancels, g.delayed = false, backoff{}, false
-	switch {
-	case how == endFilled:
-		g.resting, g.closing = backoff{}, backoff{}
-	case how == endMissed:
-		g.closing.Fail(now, maxClosingDelay)
-	case how == endPostponed:
-		g.closing.Fail(now, maxTransientDelay)
-	case how == endRequested:
-	case how == endRefused || history:
-		g.resting.Fail(now, g.restingLimit(history))
-	case how == endLost:
-		g.lose(now)
-	case g.last.closed:
-		g.resting.Fail(now, maxIdleDelay)
-	case how == endLapsed:
-		g.delayed = true
-		g.resting.failUnsent(now, maxTransientDelay)
-	default:
-		g.delayed = true
-		g.resting.Fail(now, maxTransientDelay)
-	}
-}
-
-// lose lets the next order follow at once, unless the venue keeps cancelling them.
-func (g *exitGoal) lose(now int64) {
-	if limit := g.restingLimit(false); g.lostAt != 0 && now-g.lostAt < 2*int64(limit) {
-		g.losses.Fail(now, limit)
-	} else {
-		g.losses = backoff{}
-	}
-	g.resting.Until, g.lostAt = g.losses.Until, now
-}
-
-func (g *exitGoal) restingLimit(history bool) time.Duration {
-	if history || g.last.closed {
-		return maxIdleDelay
-	}
-	return maxRestingDelay
-}
-
-// replaceEnded takes the outcome of a replace. After a refusal the old order stays, because the
-// gate would refuse a new one too.
-func (g *exitGoal) replaceEnded(outcome orders.EventKind, now int64, history bool) {
-	switch outcome {
-	case orders.EventReplaced:
-		g.resting = backoff{}
-	case orders.EventReplaceRejected:
-		g.resend = true
-	case orders.EventUnsent:
-		g.resting.failUnsent(now, g.restingLimit(history))
-	default:
-		g.resting.Fail(now, g.restingLimit(history))
-	}
-}
-
-// timedRetries is the number of failures after which, on history files, only market data prompts
-// another attempt.
-const timedRetries = 8
-
-// retryAt returns when a delayed attempt falls due, or 0.
-func (g *exitGoal) retryAt(now int64, history bool) (at int64) {
-	for _, b := range [...]backoff{g.resting, g.closing, g.cancels} {
-		if b.Until > now && (!history || b.Failures <= timedRetries) && (at == 0 || b.Until < at) {
-			at = b.Until
-		}
-	}
-	return at
 }

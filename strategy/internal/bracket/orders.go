@@ -7,7 +7,6 @@ import (
 
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/internal/util/mark"
-	"github.com/failshut/failshut/internal/util/reasons"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
@@ -24,13 +23,14 @@ const quotePollEvery = time.Second
 // bracketsKey identifies the timer of an instrument's brackets.
 type bracketsKey struct{ instrument market.Instrument }
 
+// wake schedules a review of the brackets of i.
 func (bs *Set) wake(i market.Instrument, after time.Duration) {
 	bs.run.Scheduler.Wake(bracketsKey{i}, after, run.WakeGoal, request.GoalKey{Instrument: i, Brackets: true})
 }
 
-// Review makes the next flush advance the brackets of i, and reports whether there are any.
+// Review marks the brackets of i as due for AdvanceDue, and reports whether there are any.
 func (bs *Set) Review(i market.Instrument) bool {
-	if len(bs.of[i]) == 0 {
+	if len(bs.byInstrument[i]) == 0 {
 		return false
 	}
 	if !slices.Contains(bs.due, i) {
@@ -46,157 +46,8 @@ func (bs *Set) AdvanceDue() {
 	bs.advance(i, false)
 }
 
-// Track applies an event about an entry or an exit order. Ended is true if the order has
-// left the blotter.
-func (bs *Set) Track(e *orders.Event, ended bool) {
-	if !bs.Review(e.Instrument) {
-		return
-	}
-	d := e.Cause
-	if b := bs.byEntry[d]; b != nil {
-		if e.Order != "" && e.Kind != orders.EventRepeated { // a repeat's fills belong to a bracket that has ended
-			b.filled = e.Cum + b.restated
-			bs.noteFee(b, e)
-		}
-		if b.Levels.FromFill && e.Kind == orders.EventFill {
-			bs.trailFromFill(b, e.LastPx)
-		}
-		b.noteFailedCancel(e, bs.run.Instant)
-		return
-	}
-	for _, b := range bs.of[e.Instrument] {
-		n := b.child(e.Cause)
-		if n < 0 {
-			continue
-		}
-		b.children[n].Cum = e.Cum
-		bs.noteFee(b, e)
-		b.noteFailedCancel(e, bs.run.Instant)
-		b.stopped = b.stopped || e.Kind == orders.EventFill && e.StopPrice != 0
-		switch {
-		case b.order == d && (ended || bs.losesStop(b, e)):
-			bs.exitEnded(b, endOf(e, bs.classifyRefusal))
-			if e.Status == orders.StatusRejected && bs.run.RetriesRejections() {
-				bs.exitRejected(b, e)
-			}
-		case e.Kind == orders.EventReopened && orderkey.IsZero(b.order):
-			b.order, b.immediate = d, false
-		case e.Kind == orders.EventReopened:
-			bs.exec.Cancel(d)
-		case e.Kind == orders.EventAccepted && b.order == d && !b.immediate:
-			b.resting, b.lost = backoff{}, false
-			bs.setbacks.StopReturned(b.setbackKey(), bs.run.Instant) // it may be a resting take-profit
-		}
-	}
-}
-
-func (b *Bracket) setbackKey() request.SetbackKey {
-	return request.SetbackKey{Instrument: b.Instrument, Side: b.Side}
-}
-
-// exitRejected lets the exit and the stop of b take turns, after the venue has rejected one of them.
-func (bs *Set) exitRejected(b *Bracket, e *orders.Event) {
-	k := b.setbackKey()
-	if !b.immediate {
-		b.resting.Until = max(b.resting.Until, bs.setbacks.StopWaitsUntil(k, bs.run.Instant))
-		return
-	}
-	bs.setbacks.Failed(k, request.HeldRejected, request.LiftedSince(e, b.sentAt, bs.run.Instant), bs.run.Instant)
-	bs.FollowExit(k)
-}
-
-// FollowExit gives the stops that have made way for a failed exit their turn.
-func (bs *Set) FollowExit(k request.SetbackKey) {
-	for _, b := range bs.of[k.Instrument] {
-		if b.Side == k.Side && orderkey.IsZero(b.order) {
-			b.resting.Until = 0
-		}
-	}
-}
-
-// Refused takes the local refusal of the request d, which may be an exit order.
-func (bs *Set) Refused(i market.Instrument, d risk.Cause, reason string) {
-	if b := bs.WithExit(i, d); b != nil {
-		bs.exitEnded(b, bs.classifyRefusal(reason))
-		bs.Review(i)
-	}
-}
-
-// ReplaceEnded takes the outcome of a replace of order d, which may be an exit order.
-func (bs *Set) ReplaceEnded(i market.Instrument, d risk.Cause, outcome orders.EventKind) {
-	if b := bs.WithExit(i, d); b != nil {
-		b.replaceEnded(outcome, bs.run.Instant, bs.run.OnHistory())
-	}
-}
-
-// noteFailedCancel delays the next cancel if e reports that one has failed.
-func (b *Bracket) noteFailedCancel(e *orders.Event, now int64) {
-	if e.Kind == orders.EventCancelRejected || (e.Kind == orders.EventRefused || e.Kind == orders.EventUnsent) && blotter.AboutRequest(e) {
-		b.cancels.Fail(now, maxClosingDelay)
-	}
-}
-
-// endOf classifies the event that ended an exit order.
-func endOf(e *orders.Event, classifyRefusal func(reason string) exitEnd) exitEnd {
-	switch {
-	case e.Cum > 0:
-		return endFilled
-	case e.Kind == orders.EventUnsent && e.Reason == orders.ReasonPermit:
-		return endLapsed
-	case e.Kind == orders.EventUnsent:
-		return endDelayed
-	case e.Kind == orders.EventRefused:
-		return classifyRefusal(string(e.Reason))
-	case e.Status == orders.StatusRejected:
-		return endRefused
-	}
-	return endLost
-}
-
-// classifyRefusal classifies the reason why an exit order was refused before it reached the venue. A
-// bracket retries after every refusal, so this only selects the backoff.
-func (bs *Set) classifyRefusal(reason string) exitEnd {
-	switch {
-	case !bs.run.KeepsExits():
-		return refusalEnd(reason)
-	case reasons.OfExit(reason) == reasons.Waits:
-		return endDelayed
-	}
-	return endRefused
-}
-
-// refusalEnd is classifyRefusal for recordings before version 4.
-func refusalEnd(reason string) exitEnd {
-	if request.WasDelayed(reason) {
-		return endDelayed
-	}
-	return endRefused
-}
-
-// exitEnded takes the end or refusal of the open exit order of b.
-func (bs *Set) exitEnded(b *Bracket, how exitEnd) {
-	switch {
-	case how == endFilled:
-	case b.immediate && (how == endDelayed || how == endLapsed) && !bs.run.OnHistory():
-		how = endPostponed
-	case b.immediate:
-		how = endMissed
-	case b.cancelling:
-		how = endRequested
-	case how == endLost:
-		bs.noteLostStop(b)
-	}
-	b.ended(how, bs.run.Instant, bs.run.OnHistory())
-	b.order, b.cancelling = risk.Cause{}, false
-	if len(b.children) > request.PastOrders {
-		if n := slices.IndexFunc(b.children, func(c orders.Child) bool { return c.Cum == 0 }); n >= 0 {
-			b.children = slices.Delete(b.children, n, n+1)
-		}
-	}
-}
-
 // advance takes the next step of each bracket in i. Older brackets have the first claim on
-// the position. Urgent is true if the strategy is about to send other orders.
+// the position. urgent is true if the strategy is about to send other orders.
 func (bs *Set) advance(i market.Instrument, urgent bool) {
 	if bs.run.FeesIn(i).Due { // the position is about to shrink, and that event prompts another review
 		return
@@ -207,14 +58,15 @@ func (bs *Set) advance(i market.Instrument, urgent bool) {
 	quotes, anyData := bs.receivesData(i)
 	terms := bs.run.ExitTerms(i)
 	terms.Blocked = terms.Blocked || holdsOrderEvents(bs.run)
-	if (!quotes || terms.Limited || terms.Blocked) && !bs.run.OnHistory() && len(bs.of[i]) > 0 {
+	// No event announces a price that is not subscribed, or the end of these restrictions.
+	if (!quotes || terms.Limited || terms.Blocked) && !bs.run.OnHistory() && len(bs.byInstrument[i]) > 0 {
 		wake = bs.run.Instant + int64(quotePollEvery)
 	}
-	for n := 0; n < len(bs.of[i]); n++ {
-		b := bs.of[i][n]
+	for n := 0; n < len(bs.byInstrument[i]); n++ {
+		b := bs.byInstrument[i][n]
 		held := bs.run.Blotter.Position(i) * market.Qty(-b.Side.Sign())
 		if bs.endIfClosed(b, held, terms) {
-			n--
+			n-- // b has left the list
 			continue
 		}
 		v := bs.exitView(b, held, claimed, terms)
@@ -239,10 +91,10 @@ func (bs *Set) advance(i market.Instrument, urgent bool) {
 	}
 }
 
-// MakeWay cancels the orders of the brackets in i that no longer fit beside the other open orders, and
-// reports whether there are any. Their successors follow in later reviews.
+// MakeWay cancels the orders of the brackets in i that no longer fit beside the other open orders,
+// and reports whether there are any. Their successors follow in later reviews.
 func (bs *Set) MakeWay(i market.Instrument) (crowded bool) {
-	for _, b := range bs.of[i] {
+	for _, b := range bs.byInstrument[i] {
 		v := bs.exitView(b, bs.run.Blotter.Position(i)*market.Qty(-b.Side.Sign()), 0, bs.run.ExitTerms(i))
 		if v.order != nil && v.order.Leaves > v.most {
 			bs.executeExit(b, b.next(&v), &v)
@@ -252,13 +104,15 @@ func (bs *Set) MakeWay(i market.Instrument) (crowded bool) {
 	return crowded
 }
 
-// exitView collects the inputs for the next step of b. Held is the position that its exits reduce.
+// exitView collects the inputs for the next step of b. held is the position that its exits reduce,
+// and claimed the part of it that older brackets are about to cover.
 func (bs *Set) exitView(b *Bracket, held, claimed market.Qty, terms run.ExitTerms) exitView {
 	i := b.Instrument
 	mode := bs.run.Config.Gate(i).Mode
 	v := exitView{
-		now: bs.run.Instant, price: bs.run.TradablePrice(i, b.Side), order: bs.run.Blotter.Order(b.order), immediate: b.immediate,
-		canReplace: bs.run.Route(i).Replace, onBars: bs.run.FillsAtNextOpen(), history: bs.run.OnHistory(), terms: terms, tolerant: toleratesSlowStops(bs.run),
+		now: bs.run.Instant, price: bs.run.TradablePrice(i, b.Side), order: bs.run.Blotter.Order(b.order),
+		immediate: b.immediate, canReplace: bs.run.Route(i).Replace, onBars: bs.run.FillsAtNextOpen(),
+		history: bs.run.OnHistory(), terms: terms, tolerant: toleratesSlowStops(bs.run),
 	}
 	unknown := bs.run.BlocksEveryExit(i) || v.order != nil && v.order.Unknown
 	v.blocked = unknown || mode != risk.Open && mode != risk.ReduceOnly
@@ -268,7 +122,8 @@ func (bs *Set) exitView(b *Bracket, held, claimed market.Qty, terms run.ExitTerm
 		passes := bs.run.Route(i).StopPasses
 		v.stopPasses = v.blocked && v.order == nil && b.Levels.StopLoss != 0 && passes != nil && !unknown && passes(i)
 		q, _ := bs.run.Config.Quotes.Quote(i)
-		v.mark, v.closed = bs.markPrice(b, &q, v.price != 0 && held > 0), q.Status == market.StatusClosed || q.Status == market.StatusPreOpen
+		v.mark = bs.markPrice(b, &q, v.price != 0 && held > 0)
+		v.closed = q.Status == market.StatusClosed || q.Status == market.StatusPreOpen
 		v.quiet, v.last = v.price == 0 && q.Status.Continuous() && v.tolerant, q.Last
 		v.opposed = b.Levels.StopLoss != 0 && bs.run.Route(i).NoWashTrades &&
 			slices.ContainsFunc(bs.run.Blotter.In(i), func(w *blotter.OpenOrder) bool {
@@ -277,6 +132,8 @@ func (bs *Set) exitView(b *Bracket, held, claimed market.Qty, terms run.ExitTerm
 	}
 	v.exitAfter = bs.setbacks.Current(b.setbackKey(), bs.run.Instant).BlockedUntil()
 	v.staleLevel = v.onBars && b.Levels.StopLoss != 0 && b.carried != b.Levels.TakeProfit
+
+	// The exits may cover only what the other orders on their side leave of the position.
 	goal := bs.exec.TargetIn(i)
 	var others, target, doubtful market.Qty // open quantity on the side of the exits
 	for _, w := range bs.run.Blotter.In(i) {
@@ -291,7 +148,9 @@ func (bs *Set) exitView(b *Bracket, held, claimed market.Qty, terms run.ExitTerm
 		}
 	}
 	room := held - target
-	// Without an order there is nothing to keep, and its cancel may be what has used up the rate limit.
+	// Make way for a target that reduces the position, but give up an open order only if another
+	// can follow. Without an order there is nothing to keep, and its cancel may be what has used up
+	// the rate limit.
 	if goal.Exists && bs.run.GateAllowsExit(i, b.Side) && (v.order == nil || terms.AllowsLift()) && goal.Trades {
 		room = min(room, goal.To*market.Qty(-b.Side.Sign()))
 	}
@@ -305,8 +164,8 @@ func (bs *Set) exitView(b *Bracket, held, claimed market.Qty, terms run.ExitTerm
 	}
 	v.want = bs.tradableExit(b, &v, size)
 	bs.keepAccepted(b, &v, covers, size)
-	if part := bs.restingQty(b, v.want); part < v.want { // the limit changes with the price, which must not move the order
-		v.slack = v.want - part/2
+	if part := bs.restingQty(b, v.want); part < v.want {
+		v.slack = v.want - part/2 // the size limit changes with the price, which must not move the order
 	}
 	if v.order == nil {
 		crowded := v.most == 0 && others > 0 && min(b.open(), room) > 0
@@ -318,8 +177,9 @@ func (bs *Set) exitView(b *Bracket, held, claimed market.Qty, terms run.ExitTerm
 	return v
 }
 
-// markPrice returns the price that b compares with its stop-loss, or 0 if q is not usable. In a wide
-// market that is a trade made since the last call, or else the previous price, within the spread.
+// markPrice returns the price that b compares with its stop-loss, or 0 if q is not usable. In a
+// wide market that is a trade made since the last call, or else the previous price, within the
+// spread.
 func (bs *Set) markPrice(b *Bracket, q *feeds.Quote, usable bool) market.Price {
 	traded := b.marked != 0 && q.Last != 0 && q.Last != b.lastTrade
 	b.lastTrade = q.Last
@@ -346,8 +206,10 @@ func (bs *Set) markPrice(b *Bracket, q *feeds.Quote, usable bool) market.Price {
 // executeExit performs the action that a bracket has chosen. Its orders are reduce-only children of
 // the entry, so the gate also holds them to the position and to the entry's filled quantity.
 func (bs *Set) executeExit(b *Bracket, step exitStep, v *exitView) {
+	// Once the position is being closed, the rest of the entry must not reopen it.
 	exiting := step >= exitStop || b.open() < b.filled-b.fees
-	if w := bs.run.Blotter.Order(b.entry); exiting && w != nil && !w.Closing && w.Leaves > 0 && v.now >= b.cancels.Until {
+	if w := bs.run.Blotter.Order(b.entry); exiting && w != nil && !w.Closing && w.Leaves > 0 &&
+		v.now >= b.cancels.Until {
 		bs.exec.Cancel(b.entry)
 	}
 	if b.Levels.Trail != 0 && step != exitWait {
@@ -364,7 +226,8 @@ func (bs *Set) executeExit(b *Bracket, step exitStep, v *exitView) {
 		bs.exec.Cancel(b.order)
 		return
 	case exitRest, exitAmend:
-		in.Type, in.TIF, in.Confirm = market.Limit, bs.run.RestingTIF(b.Instrument, market.GTC), true // the entry has passed the soft size limit
+		in.Type, in.TIF = market.Limit, bs.run.RestingTIF(b.Instrument, market.GTC)
+		in.Confirm = true // the entry has passed the soft size limit
 		in.StopPrice, in.Price = b.restingPrices()
 		in.Qty = bs.restingQty(b, v.want)
 		if in.StopPrice != 0 {
@@ -380,6 +243,7 @@ func (bs *Set) executeExit(b *Bracket, step exitStep, v *exitView) {
 	bs.sent++
 	d := orderkey.Once(fmt.Sprint("exit ", bs.run.Config.Incarnation, bs.run.Epoch, bs.sent, b.entry))
 	if step == exitAmend {
+		// A replace names the total quantity, which includes the order's fills.
 		in.Amends.Of, in.Qty = b.order, v.order.Qty-v.order.Leaves+in.Qty
 	} else {
 		b.order, b.immediate = d, in.TIF == market.IOC
@@ -389,8 +253,8 @@ func (bs *Set) executeExit(b *Bracket, step exitStep, v *exitView) {
 	bs.exec.RequestExit(in, d)
 }
 
-// restingQty returns how much of want the resting order of b may have. A stop is exempt from the size
-// limits, but a take-profit is not.
+// restingQty returns how much of want the resting order of b may have. A stop is exempt from the
+// size limits, but a take-profit is not.
 func (bs *Set) restingQty(b *Bracket, want market.Qty) market.Qty {
 	if b.Levels.StopLoss != 0 || want == 0 || !bs.run.KeepsExits() {
 		return want
@@ -398,7 +262,8 @@ func (bs *Set) restingQty(b *Bracket, want market.Qty) market.Qty {
 	return bs.run.SizingOf(b.Instrument, want).First(want)
 }
 
-// priceExit makes in an immediate order like those of Target, within the size limit.
+// priceExit makes in a marketable immediate-or-cancel order within the size limit. If profit is
+// true, its price is no worse than the take-profit.
 func (bs *Set) priceExit(b *Bracket, in *risk.Intent, profit bool) {
 	q, _ := bs.run.Config.Quotes.Quote(b.Instrument)
 	in.Type, in.TIF, in.Marketable = market.Limit, market.IOC, !profit
@@ -409,37 +274,10 @@ func (bs *Set) priceExit(b *Bracket, in *risk.Intent, profit bool) {
 	}
 }
 
-// losesStop reports whether e, which is about the open exit order of b, says that it was cancelled or
-// has expired without a request. The strategy may react to e before the order is reported as closed.
-func (bs *Set) losesStop(b *Bracket, e *orders.Event) bool {
-	gone := e.Kind == orders.EventCancelled && e.Status == orders.StatusCanceled || e.Kind == orders.EventExpired && e.Status == orders.StatusExpired
-	return gone && !b.immediate && !b.cancelling && !bs.run.OnHistory()
-}
-
-// noteLostStop records that the resting order of b must be placed before any other order.
-func (bs *Set) noteLostStop(b *Bracket) {
-	if bs.run.OnHistory() {
-		return
+// sooner returns the earlier of two times, of which 0 means never.
+func sooner(a, b int64) int64 {
+	if a == 0 || b == 0 {
+		return max(a, b)
 	}
-	b.lost = true
-	if !slices.Contains(bs.lost, b.Instrument) {
-		bs.lost = append(bs.lost, b.Instrument)
-	}
-}
-
-// WakeLost schedules a review of the brackets that may have lost their resting orders.
-func (bs *Set) WakeLost() {
-	for _, i := range bs.lost {
-		bs.wake(i, 0)
-	}
-}
-
-// RestoreLost requests the orders that brackets have lost.
-func (bs *Set) RestoreLost() {
-	bs.lost = slices.DeleteFunc(bs.lost, func(i market.Instrument) bool {
-		return !slices.ContainsFunc(bs.of[i], func(b *Bracket) bool { return b.lost })
-	})
-	for _, i := range bs.lost {
-		bs.advance(i, true)
-	}
+	return min(a, b)
 }

@@ -7,7 +7,8 @@ import (
 	"github.com/failshut/failshut/strategy/internal/run"
 )
 
-// This file keeps a replay from beginning while a bracket is between two stops; see exec_replay.go.
+// This file keeps a replay of past bars from beginning while a bracket is between two stops. The
+// replay holds back order events, so the position would have no stop until it ends.
 
 // maxReplayDelay is how long the replay waits for the answer to one request of a bracket.
 const maxReplayDelay = int64(5 * time.Second)

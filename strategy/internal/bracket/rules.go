@@ -2,14 +2,14 @@ package bracket
 
 import "github.com/failshut/failshut/strategy/internal/run"
 
-// This file holds the decisions of this package that differ in a backtest, with continuity: false, or in the replay
-// of an older recording. Package run has those that several packages share.
+// This file holds the decisions of this package that differ in a backtest, with continuity: false,
+// or in the replay of an older recording. Package run has those that several packages share.
 
 // trailsFromFill reports whether a trailing stop starts from the fill of its entry.
 func trailsFromFill(s *run.State) bool { return s.Version.AtLeast(2) }
 
-// toleratesSlowStops reports whether a bracket waits for a stop that has triggered, and places one in a
-// quiet market or after a failed exit.
+// toleratesSlowStops reports whether a bracket waits for a stop that has triggered, and places one
+// in a quiet market or after a failed exit.
 func toleratesSlowStops(s *run.State) bool { return s.Version.AtLeast(2) }
 
 // pollsBlockedBrackets reports whether a bracket whose stop is working is reviewed when its gate

@@ -12,10 +12,11 @@ import (
 
 // This file decides how much of a bracket its exits can close.
 //
-// A bracket counts its entry after fees in coins. An exit is sent only if the venue would accept it at
-// its own price. A rest that no exit could close at either level ends the bracket. One that is too
-// small only at today's price stays, keeps its stop order, and is reviewed with each price. The order
-// manager reports what new terms leave without a stop.
+// A bracket counts its entry after fees in coins, which a venue takes from the quantity bought. An
+// exit is sent only if the venue would accept it at its own price. A remainder that no exit could
+// close at either level ends the bracket. One that is too small only at today's price stays, keeps
+// its stop order, and is reviewed with each price. If the venue changes its lot or minimum, the
+// order manager reports what that leaves without a stop.
 
 // exitSizing returns the lower bounds of an exit in i.
 func (bs *Set) exitSizing(i market.Instrument, terms run.ExitTerms) run.Sizing {
@@ -34,8 +35,8 @@ func (bs *Set) noteFee(b *Bracket, e *orders.Event) {
 	}
 }
 
-// endIfClosed ends b if it has no open order and nothing that an exit could close, and reports whether
-// it has. held is the position that its exits reduce.
+// endIfClosed ends b if it has no open order and nothing that an exit could close, and reports
+// whether it has. held is the position that its exits reduce.
 func (bs *Set) endIfClosed(b *Bracket, held market.Qty, terms run.ExitTerms) bool {
 	if bs.run.Blotter.Order(b.entry) != nil || !orderkey.IsZero(b.order) {
 		return false
@@ -50,23 +51,23 @@ func (bs *Set) endIfClosed(b *Bracket, held market.Qty, terms run.ExitTerms) boo
 	case size.At(max(b.Levels.StopLoss, b.Levels.TakeProfit)).Round(rest) > 0:
 		return false
 	case rest >= bs.run.Contract(b.Instrument).Lot: // Position.Qty still shows it
-		bs.reportRest(b, rest)
+		bs.reportRemainder(b, rest)
 	}
 	bs.end(b)
 	return true
 }
 
-// reportRest reports once that qty of b is too small to trade.
-func (bs *Set) reportRest(b *Bracket, qty market.Qty) {
-	if !b.restReported {
-		b.restReported = true
+// reportRemainder reports once that qty of b is too small to trade.
+func (bs *Set) reportRemainder(b *Bracket, qty market.Qty) {
+	if !b.remainderReported {
+		b.remainderReported = true
 		bs.events.AddRemainder(b.Instrument, b.Side, qty)
 	}
 }
 
-// claim returns the quantity that the exits of b may close. Fees leave fractions of a lot, which would
-// add up to a position that is too small to sell. So the claim is rounded up, unless the strategy holds
-// enough outside its brackets to sell them with that.
+// claim returns the quantity that the exits of b may close. Fees leave fractions of a lot, which
+// would add up to a position that is too small to sell. So the claim is rounded up, unless the
+// strategy holds enough outside its brackets to sell them with that.
 func (bs *Set) claim(b *Bracket, held market.Qty, size run.Sizing) market.Qty {
 	open := b.open()
 	if b.fees == 0 || size.Lot <= 0 || open%size.Lot == 0 {
@@ -77,7 +78,7 @@ func (bs *Set) claim(b *Bracket, held market.Qty, size run.Sizing) market.Qty {
 		return min(up, max(open, w.Leaves)) // no order is replaced for a fraction
 	}
 	outside := held
-	for _, other := range bs.of[b.Instrument] {
+	for _, other := range bs.byInstrument[b.Instrument] {
 		outside -= other.open()
 	}
 	if size.At(b.Levels.StopLoss).Round(outside) > 0 {
@@ -86,8 +87,9 @@ func (bs *Set) claim(b *Bracket, held market.Qty, size run.Sizing) market.Qty {
 	return up
 }
 
-// keepAccepted lets the open order of v stay as it is if it fits covers, the quantity that the bracket
-// may close, although new terms would make its successor smaller, or refuse it. Terms bind only new orders.
+// keepAccepted lets the open order of v stay although the venue's new terms would make its
+// successor smaller, or refuse it, because terms bind only new orders. The order must still fit
+// covers, the quantity that the bracket may close.
 func (bs *Set) keepAccepted(b *Bracket, v *exitView, covers market.Qty, size run.Sizing) {
 	o := v.order
 	if o != nil && o.StopPrice != 0 && b.Levels.StopLoss != 0 {
@@ -107,13 +109,13 @@ func (bs *Set) tradableExit(b *Bracket, v *exitView, size run.Sizing) market.Qty
 	}
 	qty := size.At(bs.exitPrice(b, v)).Round(v.want)
 	if qty == 0 && size.Round(v.want) > 0 && bs.run.Blotter.Order(b.entry) == nil && v.want == v.most {
-		bs.reportRest(b, v.want)
+		bs.reportRemainder(b, v.want)
 	}
 	return qty
 }
 
-// exitPrice returns the price of the next order of b: one that closes at the market, one that takes the
-// profit, or the resting one.
+// exitPrice returns the price of the next order of b: one that closes at the market, one that takes
+// the profit, or the resting one.
 func (bs *Set) exitPrice(b *Bracket, v *exitView) market.Price {
 	stop, profit := b.Levels.StopLoss, b.Levels.TakeProfit
 	switch {

@@ -8,7 +8,9 @@ import (
 	"github.com/failshut/failshut/strategy/internal/request"
 )
 
-// This file applies the rule of exec_stops_successors.go to the changes of a bracket's stop.
+// This file keeps a stop order unchanged if the venue would reject its successor, the order that is
+// to replace it. A venue may restrict the size and the price of stop orders, and a failed change
+// could leave the position without a stop.
 
 // lacksSuccessor reports whether the venue would reject a new stop order for b. If one is due, it
 // reports that to the strategy, once for each open order.
@@ -29,11 +31,12 @@ func (bs *Set) lacksSuccessor(b *Bracket, v *exitView) bool {
 	return why != ""
 }
 
-// refusesLooserStop returns why the open stop order of b cannot move away from the market to level, or "".
-// A tighter level is never refused, because the bracket itself closes the position there.
+// refusesLooserStop returns why the open stop order of b cannot move away from the market to level,
+// or "". A tighter level is never refused, because the bracket itself closes the position there.
 func (bs *Set) refusesLooserStop(b *Bracket, level market.Price) string {
 	o := bs.run.Blotter.Order(b.order)
-	if o == nil || o.StopPrice == 0 || o.Leaves == 0 || level == 0 || request.AtOrPast(b.Side, o.StopPrice, level) || !bs.run.KeepsExits() || bs.run.OnHistory() {
+	if o == nil || o.StopPrice == 0 || o.Leaves == 0 || level == 0 || request.AtOrPast(b.Side, o.StopPrice, level) ||
+		!bs.run.KeepsExits() || bs.run.OnHistory() {
 		return ""
 	}
 	terms := bs.run.ExitTerms(b.Instrument).ForStops(bs.run.Contract(b.Instrument).Multiplier)

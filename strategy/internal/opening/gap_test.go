@@ -10,7 +10,7 @@ import (
 )
 
 func TestGapInAWideMarketTakesATradeOrBothSides(t *testing.T) {
-	const dollar = 100 * openingCent
+	const dollar = 100 * cent
 	for name, c := range map[string]struct {
 		bid, ask, last market.Price // for a purchase with a stop-loss at 98 and a take-profit at 104
 		closes         market.Qty

@@ -11,15 +11,16 @@ import (
 	"github.com/failshut/failshut/strategy/internal/run"
 )
 
-const openingCent = market.Price(10_000_000)
+const cent = market.Price(10_000_000)
 
-// waitingBuy returns a market order for 10, of which closes reduce a short position, and a market at 100.
+// waitingBuy returns a market order for 10, of which closes reduce a short position, and a market
+// at 100.
 func waitingBuy(closes market.Qty) (*Order, *View) {
 	o := &Order{Closes: closes, Since: 1}
 	o.Intent = risk.Intent{Side: market.Buy, Type: market.Market, TIF: market.IOC, Qty: 10}
 	return o, &View{
-		Wall: 1, Contract: market.Contract{Tick: openingCent}, Allowed: risk.Open,
-		Price: 10_000 * openingCent, Position: closes, Closable: closes,
+		Wall: 1, Contract: market.Contract{Tick: cent}, Allowed: risk.Open,
+		Price: 10_000 * cent, Position: closes, Closable: closes,
 	}
 }
 
@@ -28,14 +29,14 @@ func TestWaitingEntryStaysWithinHalfAPercentOfTheFirstQuote(t *testing.T) {
 	v.Obstacle = request.HeldGate
 	o.Next(v)
 	v.Obstacle = ""
-	v.Price = 10_051 * openingCent
+	v.Price = 10_051 * cent
 	if step := o.Next(v); step != (Step{Hold, request.HeldPrice}) {
 		t.Errorf("at 100.51 the step is %+v, want it to wait for the price", step)
 	}
-	v.Price = 10_050 * openingCent
+	v.Price = 10_050 * cent
 	step, e := o.Next(v), o.Request(v)
 	o.Bound(&e.Intent, v)
-	if in := e.Intent; step.Action != Send || in.Type != market.Limit || in.Price != 10_050*openingCent || in.TIF != market.IOC {
+	if in := e.Intent; step.Action != Send || in.Type != market.Limit || in.Price != 10_050*cent || in.TIF != market.IOC {
 		t.Errorf("at 100.50 the step is %+v with %+v, want an immediate order with that limit", step, in)
 	}
 	o.Postpone(string(risk.CodeCollar), 0)
@@ -83,7 +84,8 @@ func TestWaitingOrderIsRetriedOnlyIfItNeverLeft(t *testing.T) {
 		{orders.EventRefused, risk.CodeLot, true, false},
 		{orders.EventRejected, risk.CodeRate, true, false},
 	} {
-		if got := o.MayRetry(c.kind, string(c.reason), request.IsTransient((&run.State{}), string(c.reason)), c.selling); got != c.want {
+		transient := request.IsTransient(&run.State{}, string(c.reason))
+		if got := o.MayRetry(c.kind, string(c.reason), transient, c.selling); got != c.want {
 			t.Errorf("%+v: got %t", c, got)
 		}
 	}

@@ -21,15 +21,7 @@ type pair struct {
 	filledAt market.Timestamp // when a review first found a fill, or 0
 }
 
-// Set gives the entries of a pair one verdict, and reports a leg that is left alone.
-//
-//  1. exec adds each entry of a handler call, and handles it as if it were the only one.
-//  2. Before any order of the call leaves, endCall judges the entries together. It lets them go,
-//     makes them wait, or ends them all.
-//  3. Each review of the waiting targets and orders judges them again, until one has been sent.
-//  4. From then on, review compares the positions with the legs; see exec_pairs_alone.go.
-//
-// It sends no orders, and never touches the part of a request that reduces a position.
+// Set holds the pairs of one strategy.
 type Set struct {
 	run    *run.State
 	report *request.Reporter
@@ -38,27 +30,33 @@ type Set struct {
 	entries []Leg   // of the current handler call
 	missed  []Leg   // plain entries of missed bars, until the targets of those bars are set
 	all     []*pair // oldest first
-	due     int64   // of the next review, or 0
+	due     int64   // monotonic time of the next review, or 0
 	changed bool    // since the last commit
 }
 
-// Legs is what pairs needs of exec.
+// Legs gives a Set access to the targets and orders behind its legs.
 type Legs interface {
+	// ViewLeg returns the present state of l.
 	ViewLeg(l *Leg) LegView
+	// RecallLeg takes back the buffered entry order of the target l, so that it can wait.
 	RecallLeg(l *Leg)
+	// EndLeg ends the entry of l with reason.
 	EndLeg(l *Leg, reason string)
 }
 
+// New returns an empty Set that publishes unhedged legs to report.
 func New(rs *run.State, report *request.Reporter, exec Legs) Set {
 	return Set{run: rs, report: report, exec: exec}
 }
 
-// AddOrder adds the plain entry l, on top of the call's earlier ones.
+// AddOrder adds the plain order l to the entries of the current handler call.
 func (ps *Set) AddOrder(l Leg) {
 	if l.MissedBy != 0 {
 		ps.missed = append(ps.missed, l)
 		return
 	}
+	// The call's earlier orders on this side fill first, so l starts at the position that they
+	// reach.
 	qty := l.To - l.From
 	for n := range ps.entries {
 		if o := &ps.entries[n]; o.Instrument == l.Instrument && o.Side == l.Side && !o.Rests {
@@ -69,6 +67,7 @@ func (ps *Set) AddOrder(l Leg) {
 	ps.entries = append(ps.entries, l)
 }
 
+// AddTarget adds the target l to the entries of the current handler call.
 func (ps *Set) AddTarget(l Leg) { ps.entries = append(ps.entries, l) }
 
 // AddMissed lets the plain entries of missed bars count for the targets that are being set.
@@ -78,6 +77,7 @@ func (ps *Set) AddMissed() {
 	slices.SortStableFunc(ps.entries, func(a, b Leg) int { return cmp.Compare(a.MissedBy, b.MissedBy) })
 }
 
+// Discard drops the entries of the current handler call.
 func (ps *Set) Discard() { ps.entries = ps.entries[:0] }
 
 // legsIn yields the legs in i that are not settled.
@@ -93,7 +93,8 @@ func (ps *Set) legsIn(i market.Instrument) iter.Seq2[*pair, *Leg] {
 	}
 }
 
-// PhaseOf returns the phase of the latest pair that has the order d in i, or its target if d is zero.
+// PhaseOf returns the phase of the latest pair that has the order d in i, or its target if d is
+// zero.
 func (ps *Set) PhaseOf(i market.Instrument, d risk.Cause) (phase Phase) {
 	for p, l := range ps.legsIn(i) {
 		if l.has(d) {
@@ -103,7 +104,8 @@ func (ps *Set) PhaseOf(i market.Instrument, d risk.Cause) (phase Phase) {
 	return phase
 }
 
-// Retarget makes the legs of an earlier target follow the new target next.
+// Retarget makes the legs of an earlier target follow the new target next. A leg is settled if next
+// no longer adds to its side. sized is false for a weight whose quantity is not known yet.
 func (ps *Set) Retarget(next *Leg, sized bool) {
 	for _, l := range ps.legsIn(next.Instrument) {
 		if l.IsTarget() {
@@ -111,7 +113,7 @@ func (ps *Set) Retarget(next *Leg, sized bool) {
 			l.Rests = next.Rests
 			l.Settled = l.Side != next.Side || sized && l.To <= l.From
 			ps.noteChange()
-			ps.wake(aloneAfter)
+			ps.wake(reviewDelay)
 		}
 	}
 }
@@ -126,7 +128,7 @@ func (ps *Set) NoteLate(i market.Instrument) {
 }
 
 // NoteEnd records why the order d in i has ended, or its target if d is zero. An order keeps its
-// first reason. Text is the venue's.
+// first reason. text is the venue's explanation, if any.
 func (ps *Set) NoteEnd(i market.Instrument, d risk.Cause, reason, text string) {
 	for n := range ps.entries {
 		if l := &ps.entries[n]; l.Instrument == i && l.Order == d {
@@ -139,11 +141,12 @@ func (ps *Set) NoteEnd(i market.Instrument, d risk.Cause, reason, text string) {
 			l.text = text
 			ps.noteChange()
 		}
-		ps.wake(aloneAfter)
+		ps.wake(reviewDelay)
 	}
 }
 
-// EndCall judges the entries of a handler call. Those of several missed bars are set in one step.
+// EndCall gives the entries of a handler call their first verdict. It must precede the sending of
+// their orders. The entries of several missed bars arrive together, and are grouped by call.
 func (ps *Set) EndCall() {
 	all := ps.entries
 	ps.entries = nil
@@ -164,7 +167,7 @@ func (ps *Set) EndCall() {
 func (ps *Set) begin(legs []Leg) {
 	p := ps.withTargets(legs)
 	if p != nil && !slices.ContainsFunc(legs, func(l Leg) bool { return !l.Repeats }) {
-		return
+		return // the call only repeats the targets of p
 	}
 	_, old := ps.run.LateEventInstant()
 	old = old || ps.run.LateDelay() > 0
@@ -177,13 +180,13 @@ func (ps *Set) begin(legs []Leg) {
 		ps.all = append(ps.all, &pair{legs: slices.Clone(legs), phase: phase})
 		ps.all = slices.Delete(ps.all, 0, max(0, len(ps.all)-maxPairs))
 		ps.noteChange()
-		ps.wake(aloneAfter)
+		ps.wake(reviewDelay)
 	case p.phase != pairStarted:
 		ps.enter(p, phase)
 	}
 	for n := range legs {
 		switch l := &legs[n]; {
-		case end != "" && !l.Repeats: // an earlier call stands
+		case end != "" && !l.Repeats: // a repeated target stays, because of its earlier call
 			ps.exec.EndLeg(l, end)
 		case phase == Waits:
 			ps.exec.RecallLeg(l)
@@ -191,7 +194,7 @@ func (ps *Set) begin(legs []Leg) {
 	}
 }
 
-// withTargets returns the pair that follows the targets of all the legs already, or nil.
+// withTargets returns the existing pair that contains the targets of all the legs, or nil.
 func (ps *Set) withTargets(legs []Leg) (found *pair) {
 	for n := range legs {
 		var latest *pair
@@ -208,6 +211,7 @@ func (ps *Set) withTargets(legs []Leg) (found *pair) {
 	return found
 }
 
+// view summarizes the legs. One with a fill counts as sent, whatever has become of its order.
 func (ps *Set) view(legs []Leg) (sum pairView) {
 	for n := range legs {
 		switch l := &legs[n]; {
@@ -251,6 +255,7 @@ func (ps *Set) enter(p *pair, phase Phase) {
 	}
 }
 
+// prune removes the pairs that have ended.
 func (ps *Set) prune() {
 	ps.all = slices.DeleteFunc(ps.all, func(p *pair) bool { return p.phase == Unpaired })
 }

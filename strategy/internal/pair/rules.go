@@ -9,8 +9,7 @@ import (
 	"github.com/failshut/failshut/strategy/internal/request"
 )
 
-// This file holds the pure rules for a pair: the entries of a handler call that opens both a long
-// and a short position. docs/reference/late-events.md describes them.
+// This file holds the pure rules: which entries form a pair, and its verdict.
 
 // legTolerance is the share of a leg that may be missing, as after fees or rounding.
 const legTolerance = 0.1
@@ -20,21 +19,22 @@ type Leg struct {
 	Instrument market.Instrument
 	Side       market.Side
 	Order      risk.Cause // zero for a target
-	From, To   market.Qty // to is 0 until a weight has been sized
-	Rests      bool
-	Settled    bool   // it has filled, been withdrawn or paged
-	Reason     string // of its failure, or ""
+	From, To   market.Qty // before and after the entry; To is 0 until a weight has been sized
+	Rests      bool       // its order may rest at the venue
+	Settled    bool       // it has filled, been withdrawn or paged
+	Reason     string     // of its failure, or ""
 
 	// Not stored.
-	text     string           // the venue's own words
-	reported market.Timestamp // by this run, or 0
-	MissedBy uint64           // the call of a missed bar, or 0
+	text     string           // of the venue's rejection
+	reported market.Timestamp // when this run paged for it, or 0
+	MissedBy uint64           // the number of the handler call, if that was for a missed bar
 	Repeats  bool             // its target was active already
 }
 
+// IsTarget reports whether l is a target, and not a plain order.
 func (l *Leg) IsTarget() bool { return orderkey.IsZero(l.Order) }
 
-// has reports whether d is an order of l, or zero and l a target.
+// has reports whether d is an order of l, or zero and l a target. A reversal can have two orders.
 func (l *Leg) has(d risk.Cause) bool {
 	return l.Order == d || !l.IsTarget() && d[0] == orderkey.OfOnce && request.ReversalKey(l.Order) == d
 }
@@ -56,13 +56,14 @@ func (l *Leg) IsAdjustment() bool { return float64(l.To-l.From) <= legTolerance*
 // legState is how close a leg is to trading. A higher value is closer.
 type legState uint8
 
+// The states of a leg.
 const (
 	LegWithdrawn legState = iota // the strategy no longer wants it
-	LegFailed
-	LegAway    // its calendar has no session now
-	LegBlocked // by its quote, its price bound or the gate
-	LegReady
-	LegSent
+	LegFailed                    // it has ended unreached
+	LegAway                      // its calendar has no session now
+	LegBlocked                   // by its quote, its price bound or the gate
+	LegReady                     // it could be sent now
+	LegSent                      // an order has been sent for it
 )
 
 // LegView is the present state of a leg.
@@ -84,18 +85,21 @@ func EndedLeg(reason string) LegView {
 // Phase is what a pair allows its entries. The values are stored.
 type Phase uint8
 
+// The phases of a pair.
 const (
-	Unpaired    Phase = iota
-	Waits             // no entry may be sent
-	pairTrades        // entries may be sent, until the next review
-	pairStarted       // one has been sent, so the others are its hedge
+	Unpaired    Phase = iota // there is no pair, or it has ended
+	Waits                    // no entry may be sent
+	pairTrades               // entries may be sent, until the next review
+	pairStarted              // one has been sent, so the others are its hedge
 )
 
 // pairView sums up the legs of a pair.
 type pairView struct {
-	best            [market.Sell + 1]legState // by side
-	late, gapped    bool                      // some leg is
-	buffered, plain bool                      // some leg is buffered; that is a plain order
+	best     [market.Sell + 1]legState // the highest state on each side
+	late     bool                      // a leg has ended because its event was late
+	gapped   bool                      // the market has opened beyond a leg's stop-loss or take-profit
+	buffered bool                      // a leg's order leaves at the end of the handler call
+	plain    bool                      // such a leg is a plain order, not a target
 }
 
 func (p *pairView) add(l *Leg, v LegView) {
@@ -133,7 +137,7 @@ func (p *pairView) firstVerdict(timely bool) (_ Phase, end string) {
 		return Unpaired, request.EndedLate
 	case p.buffered && (timely || phase == pairTrades):
 		return pairStarted, ""
-	case p.plain && phase == Waits: // it gets one attempt
+	case p.plain && phase == Waits: // a plain order cannot wait in an open market
 		return Unpaired, request.EndedLate
 	}
 	return phase, end
@@ -142,6 +146,7 @@ func (p *pairView) firstVerdict(timely bool) (_ Phase, end string) {
 // pairOf returns the legs among the entries of one call, or nil if they are no pair. It reuses
 // entries. A resting order against another entry in its instrument is a quote or a take-profit.
 func pairOf(entries []Leg) []Leg {
+	// Settled marks the entries that are no legs.
 	for n := range entries {
 		l := &entries[n]
 		l.Settled = l.Rests && slices.ContainsFunc(entries, func(o Leg) bool {

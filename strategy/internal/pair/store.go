@@ -8,9 +8,11 @@ import (
 	"github.com/failshut/failshut/strategy/internal/run"
 )
 
-// EntryKey holds the pairs. Like an entry under OpeningKeys, an earlier release logs and deletes it.
+// EntryKey is the key of the stored pairs. It lies under commit.Targets, so an earlier release logs
+// and deletes the entry, and the pairs cannot return after that release has run the strategy.
 const EntryKey = commit.Targets + "open pairs"
 
+// noteChange makes the next commit store the pairs.
 func (ps *Set) noteChange() {
 	if ps.run.CommitsState() {
 		ps.changed = true
@@ -33,14 +35,14 @@ func (ps *Set) Load() {
 	}
 }
 
-// Resume follows a catch-up.
+// Resume renews the verdicts and the review timer once a start has handled its missed events.
 func (ps *Set) Resume() {
 	ps.Judge()
 	ps.due = 0 // a start drops the timer's message
-	ps.wake(aloneAfter)
+	ps.wake(reviewDelay)
 }
 
-// Save appends the entry if it may have changed.
+// Save appends the entry of the pairs to changes if it may have changed. An empty value deletes it.
 func (ps *Set) Save(changes []commit.Entry) []commit.Entry {
 	if !ps.changed {
 		return changes

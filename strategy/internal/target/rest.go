@@ -6,19 +6,19 @@ import (
 	"github.com/failshut/failshut/strategy/internal/request"
 )
 
-// Rest is the pure state machine behind Context.Rest, which documents its rules. It manages one
-// side of one instrument.
+// Rest is the state machine behind strategy.Context.Rest: it keeps one limit order on one side of
+// an instrument. Unlike a Target, it amends its order, and never replaces one that has ended.
 type Rest struct {
 	Side      market.Side
 	Qty       market.Qty // 0 means no order
 	Price     market.Price
-	requested int64 // monotonic time of the latest request
-	active    bool  // still to be acted on
-	tried     bool  // its order ended unfilled, or was refused
-	held      string
-	ended     int64 // monotonic time at which the order ended
-	touch     Touch // top of book at the time of the request
-	resume    int64 // monotonic time before which requests are ignored, after a refusal by a venue rule
+	requested int64  // monotonic time of the latest request
+	active    bool   // still to be acted on
+	tried     bool   // its order ended unfilled, or was refused
+	held      string // why it sends no order at present, or ""
+	ended     int64  // monotonic time at which the order ended
+	touch     Touch  // top of book at the time of the request
+	resume    int64  // monotonic time before which requests are ignored; see NoteRefusal
 }
 
 // Set updates the desired order. It ignores a repeat of a request that has just failed, unless the
@@ -36,7 +36,7 @@ func (r *Rest) Set(price market.Price, qty market.Qty, s Situation) Move {
 	return r.Next(s)
 }
 
-// Renew is the fast path of set for an unchanged goal that has a working order.
+// Renew is the fast path of Set for an unchanged goal that has a working order.
 func (r *Rest) Renew(now int64, o WorkingOrder) Move {
 	r.requested = now
 	switch {
@@ -92,6 +92,8 @@ func (r *Rest) NoteRefusal(reason orders.Reason, now int64) {
 	}
 }
 
+// Pending returns the monotonic time of the latest request, and whether the goal is active.
 func (r *Rest) Pending() (since int64, active bool) { return r.requested, r.active }
 
+// Limit returns the price of the desired order.
 func (r *Rest) Limit() market.Price { return r.Price }

@@ -11,24 +11,28 @@ import (
 
 var restSeed = flag.Uint64("rest.seed", 1, "seed of the random walk of Rest")
 
-// sideOfVenue is one side of a venue for an order at rest: it fills in part or whole, is refused, ends, or ends late after a cancel.
-type sideOfVenue struct {
-	t     *testing.T
-	r     *rand.Rand
-	w     Rest
-	now   int64
-	order WorkingOrder
-	doubt string
-	other bool // another goal has an order there
-	own   bool
-	sent  int
+// bookSide simulates one side of a market for a resting order, which fills in part or whole, is
+// refused, expires, or ends some time after a cancel.
+type bookSide struct {
+	t          *testing.T
+	r          *rand.Rand
+	w          Rest
+	now        int64
+	order      WorkingOrder
+	holdReason string
+	other      bool // another goal has an order there
+	cancelled  bool
+	sent       int
 }
 
-func (v *sideOfVenue) look() Situation {
-	return Situation{Now: v.now, Ttl: 1e9, Order: v.order, HoldReason: v.doubt, Bought: v.other, Touch: Touch{Bid: market.Price(v.now / 1e9)}}
+func (v *bookSide) situation() Situation {
+	return Situation{
+		Now: v.now, Ttl: 1e9, Order: v.order, HoldReason: v.holdReason, Bought: v.other,
+		Touch: Touch{Bid: market.Price(v.now / 1e9)},
+	}
 }
 
-func (v *sideOfVenue) do(m Move) {
+func (v *bookSide) do(m Move) {
 	switch m.Kind {
 	case Amend:
 		if !v.order.Present || v.order.Closing || m.Qty != v.w.Qty || m.Price != v.w.Price {
@@ -40,28 +44,28 @@ func (v *sideOfVenue) do(m Move) {
 		switch {
 		case v.order.Present:
 			v.t.Fatalf("a second order while %+v works", v.order)
-		case v.doubt != "" || v.other:
-			v.t.Fatalf("sent in doubt %q, another goal's order there: %t", v.doubt, v.other)
+		case v.holdReason != "" || v.other:
+			v.t.Fatalf("sent while held as %q, another goal's order there: %t", v.holdReason, v.other)
 		case m.Qty != v.w.Qty || m.Price != v.w.Price || m.Side != market.Buy || m.Qty == 0:
-			v.t.Fatalf("sent %+v, want what was said: %+v", m, v.w)
+			v.t.Fatalf("sent %+v, want the request: %+v", m, v.w)
 		case v.now-v.w.requested > 1e9:
-			v.t.Fatalf("sent %d ns after it was said, want at most the time to live", v.now-v.w.requested)
+			v.t.Fatalf("sent %d ns after the request, want at most the time to live", v.now-v.w.requested)
 		}
 		v.order = WorkingOrder{Side: m.Side, Qty: m.Qty, Leaves: m.Qty, Price: m.Price, Present: true}
 	case Cancel:
 		if v.order.Closing || (v.order.Qty == v.w.Qty && v.order.Price == v.w.Price) {
 			v.t.Fatalf("cancelled %+v, which fits %+v or is closing", v.order, v.w)
 		}
-		v.order.Closing, v.own = true, true
+		v.order.Closing, v.cancelled = true, true
 	case Hold, BackOff, Lapse, Absorb, Remainder, Nothing:
 	}
 }
 
-func (v *sideOfVenue) step() {
+func (v *bookSide) step() {
 	v.now += v.r.Int64N(3e8)
 	switch k := v.r.IntN(10); {
 	case k < 4:
-		v.do(v.w.Set(market.Price(100+v.r.IntN(3)), market.Qty(v.r.IntN(3)), v.look()))
+		v.do(v.w.Set(market.Price(100+v.r.IntN(3)), market.Qty(v.r.IntN(3)), v.situation()))
 	case k < 6 && v.order.Present:
 		v.order.Leaves -= min(v.order.Leaves, market.Qty(1+v.r.IntN(2)))
 		if v.order.Leaves == 0 {
@@ -70,21 +74,21 @@ func (v *sideOfVenue) step() {
 	case k < 7 && v.order.Present:
 		v.finish(false)
 	case k == 7:
-		v.doubt = [...]string{"", "", "gate", "book", "unknown"}[v.r.IntN(5)]
+		v.holdReason = [...]string{"", "", "gate", "book", "unknown"}[v.r.IntN(5)]
 		v.other = v.r.IntN(4) == 0
 	default:
-		v.do(v.w.Next(v.look()))
+		v.do(v.w.Next(v.situation()))
 	}
 }
 
-func (v *sideOfVenue) finish(filled bool) {
+func (v *bookSide) finish(filled bool) {
 	v.order = WorkingOrder{}
-	if v.own {
-		v.own = false
-		v.do(v.w.Next(v.look()))
+	if v.cancelled {
+		v.cancelled = false
+		v.do(v.w.Next(v.situation()))
 		return
 	}
-	v.do(v.w.End(filled, v.look()))
+	v.do(v.w.End(filled, v.situation()))
 	if v.order.Present {
 		v.t.Fatal("an order followed an end by itself")
 	}
@@ -95,21 +99,21 @@ func TestRestKeepsInvariantsUnderRandomInput(t *testing.T) {
 	r := rand.New(rand.NewPCG(*restSeed, 0))
 	sent := 0
 	for range 2000 {
-		v := &sideOfVenue{t: t, r: r, w: Rest{Side: market.Buy}}
+		v := &bookSide{t: t, r: r, w: Rest{Side: market.Buy}}
 		for range 60 {
 			v.step()
 		}
 		sent += v.sent
 	}
 	if sent < 5000 {
-		t.Fatalf("%d orders were sent in 120,000 steps, want a walk that meets many", sent)
+		t.Fatalf("%d orders were sent in 120,000 steps, want at least 5,000", sent)
 	}
 }
 
 func TestRestRules(t *testing.T) {
 	at := func(now int64) Situation { return Situation{Now: now, Ttl: 1e9, Touch: Touch{Bid: 1, Ask: 2}} }
 	working1 := WorkingOrder{Side: market.Buy, Qty: 2, Leaves: 2, Price: 100, Present: true}
-	want := func(t *testing.T, m Move, k stepKind) {
+	want := func(t *testing.T, m Move, k moveKind) {
 		t.Helper()
 		if m.Kind != k {
 			t.Fatalf("move %+v, want kind %d", m, k)
@@ -135,14 +139,14 @@ func TestRestRules(t *testing.T) {
 			t.Fatalf("move %+v after the end, want the last price sent", m)
 		}
 	})
-	t.Run("nothing is taken away in any doubt", func(t *testing.T) {
+	t.Run("a quantity of 0 cancels the order even while orders are held", func(t *testing.T) {
 		w := Rest{Side: market.Buy}
 		want(t, w.Set(100, 2, at(0)), Send)
 		s := at(1)
 		s.Order, s.HoldReason = working1, "gate"
 		want(t, w.Set(0, 0, s), Cancel)
 	})
-	t.Run("an order filled whole is followed by another only when it is said again", func(t *testing.T) {
+	t.Run("an order filled whole is followed by another only when it is requested again", func(t *testing.T) {
 		w := Rest{Side: market.Buy}
 		want(t, w.Set(100, 2, at(0)), Send)
 		want(t, w.End(true, at(1)), Nothing)
@@ -156,7 +160,7 @@ func TestRestRules(t *testing.T) {
 		want(t, w.Set(100, 2, at(2)), Absorb)
 		want(t, w.Set(100, 2, at(1+RetryAfter)), Send)
 	})
-	t.Run("what is held lapses after its time to live", func(t *testing.T) {
+	t.Run("a held request lapses after its time to live", func(t *testing.T) {
 		w := Rest{Side: market.Buy}
 		s := at(0)
 		s.Bought = true

@@ -13,13 +13,14 @@ import (
 // This file decides what a standing target does when its order ends.
 
 const (
-	// recordedRejects is the rejection that ends a target in a recording before version 3.
+	// recordedRejects is how many rejections end a target in a recording before version 3.
 	recordedRejects = 3
 
 	// maxHistoryDelay replaces retry.Max on history files, where the next price prompts an attempt.
 	maxHistoryDelay = 365 * 24 * time.Hour
 
-	// eagerRetries is how many misses in a row are retried as soon as the quote changes.
+	// eagerRetries is how many unfilled orders in a row are retried as soon as the quote changes.
+	// That does not apply if a stop was cancelled to send the order.
 	eagerRetries = 3
 )
 
@@ -30,15 +31,16 @@ type OrderEnd struct {
 	Transient bool // waiting can resolve its reason
 	Reason    string
 	Qty, Cum  market.Qty
-	Entry     bool
+	Entry     bool // it added risk
 	Weighted  bool // it was a purchase or a short sale by weight
 	Lifted    bool // a stop order made way for it
 	Aged      bool // it was priced before it waited for the cancel of that stop
 	Resold    bool // a sale has ended since it was sent, but not at the same open
 }
 
-// Conclude takes the end or refusal of the order. The next call of next acts on it. It reports whether
-// the failure is a setback, which then decides when the next order is due.
+// Conclude takes the end or refusal of the order of a standing target. The next call of Next acts
+// on it. If Conclude returns true, the caller must record the failure in request.Setbacks, which
+// then decides when the next order is due.
 func (w *Target) Conclude(e OrderEnd, s *Situation) (isSetback bool) {
 	filled := e.Kind == orders.EventClosed && e.Cum >= e.Qty && e.Qty != 0
 	w.noteEnd(filled, s.Now)
@@ -62,12 +64,13 @@ func (w *Target) Conclude(e OrderEnd, s *Situation) (isSetback bool) {
 	}
 	switch {
 	case s.History:
-	case e.Aged && w.Failure == request.HeldUnfilled && w.misses() == 1 && e.Cum == 0: // the attempt gets a current price
-		w.Resume = 0
-	case s.RetriesRejections && (e.Status == orders.StatusRejected && w.Failure == request.HeldRejected || e.Lifted && !e.Entry):
-		w.Resume = 0
+	case e.Aged && w.Failure == request.HeldUnfilled && w.misses() == 1 && e.Cum == 0:
+		w.Resume = 0 // the price was out of date, so try a current one at once
+	case s.RetriesRejections &&
+		(e.Status == orders.StatusRejected && w.Failure == request.HeldRejected || e.Lifted && !e.Entry):
+		w.Resume = 0 // the setback replaces the target's own backoff
 		return true
-	case e.Lifted:
+	case e.Lifted: // the stops need time to return before they are lifted again
 		w.Resume = max(w.Resume, s.Now+int64(retry.Delay(max(w.Failures, 1)+request.LiftFailures, retry.Max)))
 		w.eager = false
 	}
@@ -78,13 +81,17 @@ func (w *Target) Conclude(e OrderEnd, s *Situation) (isSetback bool) {
 func (w *Target) planRetry(e *OrderEnd, s *Situation) (final string) {
 	refused := e.Kind == orders.EventRefused
 	// On history files, it is the venue that keeps purchases within the cash.
-	unfunded := e.Weighted && s.History && e.Kind == orders.EventClosed && w.Price == 0 && (e.Cum > 0 || e.Status == orders.StatusRejected)
+	unfunded := e.Weighted && s.History && e.Kind == orders.EventClosed && w.Price == 0 &&
+		(e.Cum > 0 || e.Status == orders.StatusRejected)
 	switch {
-	case e.Kind == orders.EventRepeated: // another order could double a relative target
+	case e.Kind == orders.EventRepeated:
+		// After a crash, a handler has set the target again for the same event. The order from
+		// before the crash has ended, and another one could trade twice.
 		return request.EndedRepeated
 	case refused && e.Entry && w.NoEntry != "":
 		return w.NoEntry
 	case (unfunded || e.Weighted && refused && request.IsExposure(e.Reason)) && (s.Selling || e.Resold):
+		// The proceeds of a sale may pay for the rest. The deadline does not run meanwhile.
 		w.AwaitsSales, w.SalesEnded, w.started = !e.Resold, s.SalesEnded, 0
 	case unfunded:
 		return request.ReasonCash
@@ -100,14 +107,14 @@ func (w *Target) planRetry(e *OrderEnd, s *Situation) (final string) {
 			}
 		}
 		w.delay(request.HeldRejected, s)
-	case w.Price != 0 && w.Renews:
+	case w.Price != 0 && w.Renews: // the order belonged to an earlier call
 		w.started = s.Wall
 	case w.Price != 0 && (e.Status != orders.StatusCanceled || s.History || s.Market == request.HeldClosed):
 		return request.EndedExpired
 	case w.Price != 0: // a failure has cancelled the resting order
 		w.started = s.Wall
 		w.delay(request.HeldUnfilled, s)
-	default:
+	default: // a marketable order has missed, or filled in part
 		w.Partial = w.Partial || e.Entry && e.Cum > 0
 		w.delay(whyUnfilled(e.Reason), s)
 		w.eager = s.History || w.misses() <= eagerRetries
@@ -115,7 +122,7 @@ func (w *Target) planRetry(e *OrderEnd, s *Situation) (final string) {
 	return ""
 }
 
-// whyUnfilled returns the reason of a target whose orders do not fill, given how the latest one ended.
+// whyUnfilled returns the hold reason of a target, given why its latest order ended unfilled.
 func whyUnfilled(reason string) string {
 	if reason == string(orders.ReasonWashTrade) { // they must give way to a stop
 		return reason
@@ -142,6 +149,7 @@ func (w *Target) delayUnsent(reason string, s *Situation) {
 	w.backOff(reason, w.Failures, request.MaxRefusalDelay, s)
 }
 
+// backOff delays the next order by the wait after that many failures, at most limit.
 func (w *Target) backOff(reason string, failures int, limit time.Duration, s *Situation) {
 	if s.History {
 		limit = maxHistoryDelay

@@ -15,7 +15,7 @@ func TestTargetLeavesARestBelowTheMinimumValue(t *testing.T) {
 		name  string
 		need  market.Qty
 		price market.Price
-		want  stepKind
+		want  moveKind
 	}{
 		{"buy worth 5 at the ask", market.Unit / 20, 0, Send},
 		{"buy worth less", market.Unit/20 - 1, 0, Remainder},

@@ -10,21 +10,22 @@ import (
 //
 // A target is active from the call that sets it (begin) until it ends in one of five ways:
 //
-//	reach     the position equals it
-//	leave     the rest is too small to trade; a reduction is parked until the price allows it
-//	yield     it would trade back what an exit has closed
-//	abandon   a rule or the strategy has ended it
-//	expire    it does not stand and its TTL is over, or its quantity overflows
+//	Reach           the position equals it
+//	leaveRemainder  what is left is too small to trade; an exit is parked until it is not
+//	Yield           it would trade back what a stop or take-profit has closed
+//	Abandon         a rule or the strategy has ended it
+//	expire          it does not stand and its TTL is over, or its quantity overflows
 //
-// One that does not stand also ends with an order that does not fill; see targetGoal.end.
+// One that does not stand also ends with an order that does not fill; see Target.End.
 //
 // Four more states change independently of that, because an order can outlast its target and serve
-// the next one: the outcome of the latest order, how far the target has got, the state of its
-// working order, and its phase in the queue (see targetQueue).
+// the next one. The outcome of the latest order and the target's progress are defined here. Package
+// exec keeps the state of the working order and the target's phase in the queue.
 
 // outcome is the result of a target so far.
 type outcome uint8
 
+// The outcomes of a target.
 const (
 	outcomeNone      outcome = iota // none of its orders has ended
 	outcomeFilled                   // its latest order filled completely, or it was reached after all
@@ -41,6 +42,7 @@ func (o outcome) short() bool { return o == OutcomeMissed || o == outcomeWithdra
 // progress is what a standing target has sent since it was set.
 type progress uint8
 
+// The stages of progress, in ascending order.
 const (
 	SentNothing progress = iota
 	sentReduction
@@ -63,7 +65,7 @@ func (w *Target) noteEnd(filled bool, now int64) {
 	w.ended = now
 }
 
-// Reach ends a target that the position equals. For one that stands, earlier misses no longer count.
+// Reach ends a target that the position equals. If it stands, earlier misses no longer count.
 func (w *Target) Reach() Move {
 	w.Active = false
 	w.Held = ""
@@ -77,14 +79,14 @@ func (w *Target) Reach() Move {
 	return Move{Kind: Nothing}
 }
 
-// leave ends a target whose signed rest is too small to trade.
-func (w *Target) leave(rest market.Qty, side market.Side) Move {
+// leaveRemainder ends a target whose signed remainder, rest, is too small to trade.
+func (w *Target) leaveRemainder(rest market.Qty, side market.Side) Move {
 	w.Active = false
 	w.Left = rest
 	return Move{Kind: Remainder, Side: side, Qty: signed.Abs(rest)}
 }
 
-// Unpark makes a target active again that has left a remainder. It keeps the time of its call, so a kill
+// Unpark reactivates a target that has left a remainder. It keeps the time of its call, so a kill
 // switch or an operator's cancel since then still ends it.
 func (w *Target) Unpark() {
 	w.Active = true
@@ -92,7 +94,7 @@ func (w *Target) Unpark() {
 	w.Left = 0
 }
 
-// Yield ends the target in favour of an exit.
+// Yield ends the target in favour of a stop or take-profit that has filled.
 func (w *Target) Yield() Move {
 	w.fail(w.Outcome.Tried())
 	return Move{Kind: Lapse, Reason: request.HeldExited}
@@ -107,6 +109,7 @@ func (w *Target) Abandon(reason string, s *Situation) Move {
 	return Move{Kind: Lapse, Reason: reason}
 }
 
+// fail ends the target unreached. If delaysRepeat is true, Set absorbs an immediate repeat.
 func (w *Target) fail(delaysRepeat bool) {
 	w.Active = false
 	w.Outcome = outcomeWithdrawn
@@ -124,5 +127,5 @@ func (w *Target) expire(reason string) Move {
 // Failed reports whether an inactive target ended because it missed, was refused or lapsed.
 func (w *Target) Failed() bool { return w.Outcome.short() || w.Held != "" }
 
-// OutlastsRun reports whether the target is stored.
+// OutlastsRun reports whether the target is stored for the next run.
 func (w *Target) OutlastsRun() bool { return w.Stands && (w.Active || w.Parked) }

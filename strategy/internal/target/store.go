@@ -18,21 +18,27 @@ import (
 type Stored struct {
 	Target
 	RequestedAt market.Timestamp
-	PlacedAt    market.Timestamp // of order
+	PlacedAt    market.Timestamp // of Order
 	Position    market.Qty       // after the order events that the commit acknowledges
 	Order       risk.Cause       // its open order, or zero
 
-	Rests, Cancelling, Weighted bool
+	Rests      bool // that order rests at the venue
+	Cancelling bool // its cancel has been requested
+	Weighted   bool // the target was set by weight
 }
 
-// Apply takes the order events in the target's instrument, and returns the one that ended its order.
+// Apply takes the order events in the target's instrument that the last commit had not
+// acknowledged. It updates Position, and returns the event that ended the target's order, or nil.
 func (t *Stored) Apply(missed []*orders.Event) (end *orders.Event) {
 	for _, e := range missed {
 		own := e.Cause == t.Order && !orderkey.IsZero(t.Order)
 		switch e.Kind {
 		case orders.EventFill, orders.EventBusted, orders.EventCorrected:
+			// A reduction by another of the strategy's orders counts as a stop or take-profit,
+			// unless a stand-in sent it for this target.
 			reduces := t.Position != 0 && e.Side != signed.Side(t.Position)
-			if e.Kind == orders.EventFill && reduces && !own && e.Cause != (risk.Cause{}) && !orderkey.SentByStandIn(e.Cause) {
+			if e.Kind == orders.EventFill && reduces && !own && e.Cause != (risk.Cause{}) &&
+				!orderkey.SentByStandIn(e.Cause) {
 				t.NoteExit(e.Side, t.Position)
 			}
 			t.Position += e.LastQty * market.Qty(e.Side.Sign())
@@ -46,7 +52,8 @@ func (t *Stored) Apply(missed []*orders.Event) (end *orders.Event) {
 	return end
 }
 
-// CodeStored leaves out the backoff and the place in the queue, which begin again.
+// CodeStored encodes or decodes t. The order of the fields is the stored format. It leaves out the
+// backoff and the place in the queue, which begin again in the next run.
 func CodeStored(c *coding.Coder, t *Stored) {
 	coding.Number(c, &t.Qty)
 	coding.Number(c, &t.Position)
@@ -58,7 +65,8 @@ func CodeStored(c *coding.Coder, t *Stored) {
 	}
 	ordered, entered := t.Progress != SentNothing, t.Progress == SentEntry
 	for _, flag := range [...]*bool{
-		&t.Hedge, &t.Late, &t.Renews, &t.Partial, &t.Reopens, &ordered, &entered, &t.Refused, &t.Rests, &t.Cancelling, &t.Weighted,
+		&t.Hedge, &t.Late, &t.Renews, &t.Partial, &t.Reopens, &ordered, &entered,
+		&t.Refused, &t.Rests, &t.Cancelling, &t.Weighted,
 	} {
 		c.Bool(flag)
 	}
@@ -83,6 +91,7 @@ func CodeStored(c *coding.Coder, t *Stored) {
 	c.Cause(&t.Order)
 }
 
+// joinLevel returns the stored text for the level of strategy.Protect and for NoEntry.
 func joinLevel(level market.Price, noEntry string) string {
 	if level == 0 {
 		return noEntry
@@ -90,6 +99,7 @@ func joinLevel(level market.Price, noEntry string) string {
 	return storedLevelPrefix + strconv.FormatInt(int64(level), 10) + ":" + noEntry
 }
 
+// splitLevel is the inverse of joinLevel.
 func splitLevel(stored string) (level market.Price, noEntry string) {
 	rest, joined := strings.CutPrefix(stored, storedLevelPrefix)
 	if !joined {
@@ -103,6 +113,7 @@ func splitLevel(stored string) (level market.Price, noEntry string) {
 	return market.Price(n), noEntry
 }
 
-// A stored target keeps its level in the text that says why it may not enter, as "MIXED_BUILDS:level:text".
-// An earlier release thus resumes the target's exit, but not an entry that it could not protect.
+// storedLevelPrefix marks a stored NoEntry that also holds the level of strategy.Protect, as
+// "MIXED_BUILDS:level:text". An earlier release reads that as a reason not to enter. It thus
+// resumes the target's exit, but not an entry that it could not protect.
 const storedLevelPrefix = "MIXED_BUILDS:"

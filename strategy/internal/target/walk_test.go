@@ -15,78 +15,81 @@ import (
 
 var targetSeed = flag.Uint64("target.seed", 1, "seed of the random walk of Target")
 
-// mind is what a venue asks for the next step: a want, or a mutant of one.
-type mind interface {
+// machine is the state machine under test: a Target, or a mutant of one.
+type machine interface {
 	Set(qty market.Qty, price market.Price, s Situation) Move
 	Next(s Situation) Move
 	End(filled bool, s Situation) Move
 }
 
-// venue is the smallest market a want can meet: one order at a time, which fills in part or whole, is refused, ends, or
-// ends late after a cancel.
+// venue simulates a market with one order at a time, which fills in part or whole, is refused,
+// expires, or ends some time after a cancel.
 type venue struct {
-	broken   string // the first rule that was
-	r        *rand.Rand
-	w        mind
-	asked    market.Qty // what was said last
-	saidAt   int64
-	over     bool // its order has ended unfilled, and nothing was said since
-	now      int64
-	position market.Qty
-	order    WorkingOrder
-	doubt    string
-	own      bool
+	violation   string // the first invariant that was violated
+	r           *rand.Rand
+	w           machine
+	requested   market.Qty // the latest target
+	requestedAt int64
+	failed      bool // its order has ended unfilled, and no target was set since
+	now         int64
+	position    market.Qty
+	order       WorkingOrder
+	holdReason  string
+	cancelled   bool
 }
 
-func (v *venue) look() Situation {
-	return Situation{Now: v.now, Ttl: int64(1e9), Position: v.position, Order: v.order, HoldReason: v.doubt, Touch: Touch{Bid: market.Price(v.now)}}
+func (v *venue) situation() Situation {
+	return Situation{
+		Now: v.now, Ttl: int64(1e9), Position: v.position, Order: v.order, HoldReason: v.holdReason,
+		Touch: Touch{Bid: market.Price(v.now)},
+	}
 }
 
-func (v *venue) breaks(format string, args ...any) {
-	if v.broken == "" {
-		v.broken = fmt.Sprintf(format, args...)
+func (v *venue) violate(format string, args ...any) {
+	if v.violation == "" {
+		v.violation = fmt.Sprintf(format, args...)
 	}
 }
 
 func (v *venue) do(m Move) {
 	switch m.Kind {
 	case Amend:
-		v.broken = "a target never amends its order"
+		v.violation = "a target never amends its order"
 	case Send:
-		v.judge(m)
+		v.check(m)
 		v.order = WorkingOrder{Side: m.Side, Leaves: m.Qty, Present: true}
 	case Cancel:
-		v.order.Closing, v.own = true, true
+		v.order.Closing, v.cancelled = true, true
 	case Hold, BackOff, Lapse, Absorb, Remainder, Nothing:
 	}
 }
 
-// judge holds an order against the rules of Target.
-func (v *venue) judge(m Move) {
+// check records the first invariant that the order m violates.
+func (v *venue) check(m Move) {
 	after := v.position + m.Qty*market.Qty(m.Side.Sign())
 	switch {
 	case v.order.Present:
-		v.breaks("a second order while %+v works", v.order)
-	case v.doubt != "":
-		v.breaks("sent in doubt %q", v.doubt)
+		v.violate("a second order while %+v works", v.order)
+	case v.holdReason != "":
+		v.violate("sent while held as %q", v.holdReason)
 	case m.Qty <= 0:
-		v.breaks("sent %v", m.Qty)
+		v.violate("sent %v", m.Qty)
 	case v.position != 0 && after != 0 && (after > 0) != (v.position > 0):
-		v.breaks("one leg from %v through zero to %v", v.position, after)
+		v.violate("one leg from %v through zero to %v", v.position, after)
 	case m.Reduce && signed.Abs(after) > signed.Abs(v.position):
-		v.breaks("marked reducing from %v to %v", v.position, after)
-	case between(v.asked, v.position, after):
-		v.breaks("sent beyond the want %v: from %v to %v", v.asked, v.position, after)
-	case v.now-v.saidAt > int64(1e9):
-		v.breaks("fired a wish that is %d ns old", v.now-v.saidAt)
-	case v.over:
-		v.breaks("tried again by itself")
+		v.violate("marked reducing from %v to %v", v.position, after)
+	case between(v.requested, v.position, after):
+		v.violate("sent beyond the target %v: from %v to %v", v.requested, v.position, after)
+	case v.now-v.requestedAt > int64(1e9):
+		v.violate("sent for a request that is %d ns old", v.now-v.requestedAt)
+	case v.failed:
+		v.violate("tried again by itself")
 	}
 }
 
-// between reports whether the want lies strictly between, so that the order would pass it.
-func between(want, from, to market.Qty) bool {
-	return from < want && want < to || to < want && want < from
+// between reports whether target lies strictly between from and to, so that an order would pass it.
+func between(target, from, to market.Qty) bool {
+	return from < target && target < to || to < target && target < from
 }
 
 func (v *venue) step() {
@@ -104,38 +107,39 @@ func (v *venue) step() {
 	case k < 7 && v.order.Present:
 		v.finish(false)
 	case k == 7:
-		v.doubt = [...]string{"", "", "gate", "book", "unknown"}[v.r.IntN(5)]
+		v.holdReason = [...]string{"", "", "gate", "book", "unknown"}[v.r.IntN(5)]
 	default:
 		if !v.order.Present {
-			v.do(v.w.Next(v.look()))
+			v.do(v.w.Next(v.situation()))
 		}
 	}
 }
 
 func (v *venue) set(qty market.Qty) {
-	v.asked, v.saidAt, v.over = qty, v.now, false
-	v.do(v.w.Set(qty, 0, v.look()))
+	v.requested, v.requestedAt, v.failed = qty, v.now, false
+	v.do(v.w.Set(qty, 0, v.situation()))
 }
 
 func (v *venue) finish(filled bool) {
 	v.order = WorkingOrder{}
-	v.over = !filled && !v.own
-	if v.own {
-		v.own = false
-		v.do(v.w.Next(v.look()))
+	v.failed = !filled && !v.cancelled
+	if v.cancelled {
+		v.cancelled = false
+		v.do(v.w.Next(v.situation()))
 		return
 	}
-	v.do(v.w.End(filled, v.look()))
+	v.do(v.w.End(filled, v.situation()))
 }
 
-// walk lets minds meet random wants, fills, ends, late cancels and doubts: 120,000 steps, or up to the first broken rule.
-func walk(make func() mind) (broken string) {
+// walk applies random targets, fills, ends, slow cancels and hold reasons to new machines. It stops
+// after 120,000 steps, or returns the first violation.
+func walk(create func() machine) (violation string) {
 	r := rand.New(rand.NewPCG(*targetSeed, 0))
 	for range 2000 {
-		v := &venue{w: make(), r: r}
+		v := &venue{w: create(), r: r}
 		for range 60 {
-			if v.step(); v.broken != "" {
-				return v.broken
+			if v.step(); v.violation != "" {
+				return v.violation
 			}
 		}
 	}
@@ -143,91 +147,95 @@ func walk(make func() mind) (broken string) {
 }
 
 func TestTargetKeepsInvariantsUnderRandomInput(t *testing.T) {
-	if broken := walk(func() mind { return &Target{} }); broken != "" {
-		t.Errorf("-target.seed=%d: %s", *targetSeed, broken)
+	if violation := walk(func() machine { return &Target{} }); violation != "" {
+		t.Errorf("-target.seed=%d: %s", *targetSeed, violation)
 	}
 }
 
-// mutant is a want with a mistake in it.
+// mutant is a Target with a planted fault.
 type mutant struct {
 	Target
-	sees  func(s Situation) Situation                    // what it takes for the present
-	hears func(qty market.Qty, s Situation) market.Qty   // what it takes for the want
-	does  func(w *Target, m Move, s Situation) Move      // what it makes of a step
-	ends  func(w *Target, filled bool, s Situation) Move // what it does at an end
+	editSituation func(s Situation) Situation                    // changes its inputs
+	editQty       func(qty market.Qty, s Situation) market.Qty   // changes the requested quantity
+	editMove      func(w *Target, m Move, s Situation) Move      // changes its move
+	end           func(w *Target, filled bool, s Situation) Move // replaces End
 }
 
-func (m *mutant) look(s Situation) Situation {
-	if m.sees != nil {
-		s = m.sees(s)
+func (m *mutant) situation(s Situation) Situation {
+	if m.editSituation != nil {
+		s = m.editSituation(s)
 	}
 	return s
 }
 
 func (m *mutant) act(step Move, s Situation) Move {
-	if m.does != nil {
-		step = m.does(&m.Target, step, s)
+	if m.editMove != nil {
+		step = m.editMove(&m.Target, step, s)
 	}
 	return step
 }
 
 func (m *mutant) Set(qty market.Qty, price market.Price, s Situation) Move {
-	if m.hears != nil {
-		qty = m.hears(qty, s)
+	if m.editQty != nil {
+		qty = m.editQty(qty, s)
 	}
-	s = m.look(s)
+	s = m.situation(s)
 	return m.act(m.Target.Set(qty, price, s), s)
 }
 
-func (m *mutant) Next(s Situation) Move { s = m.look(s); return m.act(m.Target.Next(s), s) }
+func (m *mutant) Next(s Situation) Move { s = m.situation(s); return m.act(m.Target.Next(s), s) }
 
 func (m *mutant) End(filled bool, s Situation) Move {
-	s = m.look(s)
-	if m.ends != nil {
-		return m.ends(&m.Target, filled, s)
+	s = m.situation(s)
+	if m.end != nil {
+		return m.end(&m.Target, filled, s)
 	}
 	return m.act(m.Target.End(filled, s), s)
 }
 
-// TestEveryTargetMutantViolatesInvariants says which rule finds each: a walk that finds none of
-// them would prove nothing.
+// A random walk that catches no planted fault would prove nothing.
 func TestEveryTargetMutantViolatesInvariants(t *testing.T) {
 	for name, c := range map[string]struct {
 		mutant mutant
-		finds  string
+		want   string
 	}{
-		"a sound one": {mutant{}, ""},
-		"delta instead of want": {
-			mutant{hears: func(qty market.Qty, s Situation) market.Qty { return s.Position + qty }}, "sent beyond the want",
+		"no fault": {mutant{}, ""},
+		"quantity taken as relative": {
+			mutant{editQty: func(qty market.Qty, s Situation) market.Qty { return s.Position + qty }},
+			"sent beyond the target",
 		},
-		"end not awaited": {mutant{sees: func(s Situation) Situation {
+		"end not awaited": {mutant{editSituation: func(s Situation) Situation {
 			if s.Order.Closing {
 				s.Order = WorkingOrder{}
 			}
 			return s
 		}}, "a second order"},
-		"one-leg flip": {mutant{does: func(w *Target, m Move, s Situation) Move {
+		"one-leg flip": {mutant{editMove: func(w *Target, m Move, s Situation) Move {
 			if m.Kind == Send {
 				m.Qty, m.Reduce = signed.Abs(w.Qty-s.Position), false
 			}
 			return m
 		}}, "through zero"},
-		"leaves forgotten": {mutant{sees: func(s Situation) Situation {
+		"leaves forgotten": {mutant{editSituation: func(s Situation) Situation {
 			if !s.Order.Closing {
 				s.Order = WorkingOrder{}
 			}
 			return s
 		}}, "a second order"},
-		"doubt forgotten":        {mutant{sees: func(s Situation) Situation { s.HoldReason = ""; return s }}, "sent in doubt"},
-		"a want that never ends": {mutant{sees: func(s Situation) Situation { s.Ttl = 1e18; return s }}, "fired a wish"},
-		"a retry by itself": {mutant{ends: func(w *Target, _ bool, s Situation) Move {
+		"hold reason ignored": {
+			mutant{editSituation: func(s Situation) Situation { s.HoldReason = ""; return s }}, "sent while held",
+		},
+		"TTL ignored": {
+			mutant{editSituation: func(s Situation) Situation { s.Ttl = 1e18; return s }}, "sent for a request",
+		},
+		"a retry by itself": {mutant{end: func(w *Target, _ bool, s Situation) Move {
 			return w.End(true, s)
 		}}, "tried again by itself"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			broken := walk(func() mind { m := c.mutant; return &m })
-			if (broken == "") != (c.finds == "") || !strings.Contains(broken, c.finds) {
-				t.Errorf("-target.seed=%d: the walk finds %q, want %q", *targetSeed, broken, c.finds)
+			violation := walk(func() machine { m := c.mutant; return &m })
+			if (violation == "") != (c.want == "") || !strings.Contains(violation, c.want) {
+				t.Errorf("-target.seed=%d: the walk found %q, want %q", *targetSeed, violation, c.want)
 			}
 		})
 	}
@@ -247,15 +255,16 @@ func TestTargetIsReachedWhenOrdersFill(t *testing.T) {
 		if c.from != 0 && c.to != 0 && (c.from > 0) != (c.to > 0) {
 			wantLegs = 2
 		}
-		if v.position != c.to || legs != wantLegs || v.broken != "" {
-			t.Errorf("from %v to %v: position %v in %d legs, want %d; broken: %q", c.from, c.to, v.position, legs, wantLegs, v.broken)
+		if v.position != c.to || legs != wantLegs || v.violation != "" {
+			t.Errorf("from %v to %v: position %v in %d legs, want %d; violation: %q",
+				c.from, c.to, v.position, legs, wantLegs, v.violation)
 		}
 	}
 }
 
 func TestTargetRules(t *testing.T) {
 	at := func(now int64) Situation { return Situation{Now: now, Ttl: 1e9, Touch: Touch{Bid: 1, Ask: 2}} }
-	t.Run("the same want again changes nothing", func(t *testing.T) {
+	t.Run("the same target again changes nothing", func(t *testing.T) {
 		var w Target
 		w.Set(2, 0, at(0))
 		s := at(1)
@@ -264,7 +273,7 @@ func TestTargetRules(t *testing.T) {
 			t.Fatalf("move %+v, want nothing", m)
 		}
 	})
-	t.Run("a want held past its time to live lapses", func(t *testing.T) {
+	t.Run("a target held past its time to live lapses", func(t *testing.T) {
 		var w Target
 		s := at(0)
 		s.HoldReason = "gate"
@@ -272,7 +281,7 @@ func TestTargetRules(t *testing.T) {
 			t.Fatalf("move %+v, want held by the gate", m)
 		}
 		if m := w.Next(s); m.Kind != Nothing {
-			t.Fatalf("move %+v, want to be told once", m)
+			t.Fatalf("move %+v, want only one report", m)
 		}
 		if m := w.Next(at(1e9 + 1)); m.Kind != Lapse {
 			t.Fatalf("move %+v, want lapsed", m)
@@ -281,7 +290,7 @@ func TestTargetRules(t *testing.T) {
 			t.Fatalf("move %+v after the lapse, want nothing", m)
 		}
 	})
-	t.Run("a want that ended unfilled is absorbed until something changes", func(t *testing.T) {
+	t.Run("a target that ended unfilled is absorbed until something changes", func(t *testing.T) {
 		var w Target
 		w.Set(2, 0, at(0))
 		w.End(false, at(10))
@@ -313,7 +322,7 @@ func TestTargetRules(t *testing.T) {
 			t.Fatalf("move %+v while closing, want to wait", m)
 		}
 		if m := w.Next(at(2)); m.Kind != Send || m.Qty != 1 {
-			t.Fatalf("move %+v after the end, want the new want sent", m)
+			t.Fatalf("move %+v after the end, want an order for the new target", m)
 		}
 	})
 }

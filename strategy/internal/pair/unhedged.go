@@ -14,17 +14,21 @@ import (
 	"github.com/failshut/failshut/strategy/internal/run"
 )
 
-// This file reports the leg of a pair that is missing while the other side is held.
+// This file finds and reports an unhedged pair: one side has filled, and a leg of the other has
+// not.
 
-// aloneAfter is the time from a change of a leg to its review, in which OnOrder may repair the pair.
-const aloneAfter = 2 * time.Second
+// reviewDelay is the time from a change of a leg to its review, in which OnOrder may repair the
+// pair.
+const reviewDelay = 2 * time.Second
 
 // maxNamedLegs bounds the instruments in Status.Unhedged.
 const maxNamedLegs = 8
 
+// pairsTimer is the key of the timer for the next review.
 type pairsTimer struct{}
 
-// wake makes sure that the pairs are reviewed within d. Its message also reviews the waiting orders.
+// wake makes sure that the pairs are reviewed within d. Its message also reviews the waiting
+// orders.
 func (ps *Set) wake(d time.Duration) {
 	if due := max(1, ps.run.Instant+int64(d)); len(ps.all) > 0 && (ps.due == 0 || due < ps.due) {
 		ps.due = due
@@ -42,7 +46,7 @@ func (ps *Set) OnOrder(e *orders.Event) {
 			ps.enter(p, pairStarted)
 		}
 		l.Settled = ps.filled(l) >= 1-legTolerance // so that a later exit is no failure
-		ps.wake(aloneAfter)
+		ps.wake(reviewDelay)
 	}
 	switch d := e.Cause; {
 	case orderkey.IsZero(d), blotter.AboutRequest(e), blotter.EndsReplace(e):
@@ -63,7 +67,7 @@ func (ps *Set) Review() {
 		ps.wake(time.Duration(due - ps.run.Instant))
 		return
 	}
-	if due == 0 || ps.run.Startup.BeforeCatchUp() { // resume sets the timer again
+	if due == 0 || ps.run.Startup.BeforeCatchUp() { // Resume sets the timer again
 		return
 	}
 	for _, p := range ps.all {
@@ -75,7 +79,7 @@ func (ps *Set) Review() {
 	ps.noteChange()
 }
 
-// reviewPair reports whether p needs another review.
+// reviewPair reviews the legs of the started pair p, and reports whether it needs another review.
 func (ps *Set) reviewPair(p *pair) (open bool) {
 	var held [market.Sell + 1]float64 // the largest filled share on each side
 	for n := range p.legs {
@@ -93,10 +97,10 @@ func (ps *Set) reviewPair(p *pair) (open bool) {
 	return open
 }
 
-// reviewLeg reports whether l may still trade, or has a page on its way. Other is the filled share
-// of the other side.
+// reviewLeg pages if l has fallen behind for good, and reports whether it needs another review.
+// other is the filled share of the other side.
 func (ps *Set) reviewLeg(p *pair, l *Leg, other float64) (open bool) {
-	if l.reported != 0 {
+	if l.reported != 0 { // the leg stays stored until its page has had time to be delivered
 		l.Settled = !ps.awaits(l.reported.Time().Add(request.PageDelivery))
 		return !l.Settled
 	}
@@ -105,16 +109,17 @@ func (ps *Set) reviewLeg(p *pair, l *Leg, other float64) (open bool) {
 	case v.State == LegWithdrawn, ps.filled(l) >= 1-legTolerance:
 		l.Settled = true
 		return false
-	case other-ps.filled(l) <= legTolerance:
+	case other-ps.filled(l) <= legTolerance: // the sides are in balance so far
 		return v.State != LegFailed
-	case v.State == LegFailed:
-	case l.Rests && v.State == LegSent && v.Reason == "":
+	case v.State == LegFailed: // pages at once
+	case l.Rests && v.State == LegSent && v.Reason == "": // its limit order may rest for any time
 		return true
 	case v.Reason == request.HeldQueued: // a large portfolio takes its time
 		ps.wake(request.EntryTime)
 		return true
 	case ps.awaits(request.AfterOpenTime(ps.run.Config.Calendars[l.Instrument], p.filledAt.Time(), request.EntryTime)):
-		return true // but no longer, because a target that the strategy keeps repeating never ends
+		// The wait needs its own limit, because a target that the strategy keeps repeating never ends.
+		return true
 	}
 	ps.page(p, l, cmp.Or(v.Reason, request.HeldUnfilled))
 	l.reported = market.StampOf(ps.run.Now)
@@ -131,7 +136,7 @@ func (ps *Set) awaits(t time.Time) bool {
 	return left > 0
 }
 
-// page publishes the missing leg l as an unreached hedge, which pages.
+// page publishes the missing leg l as an unreached hedge, which pages an operator.
 func (ps *Set) page(p *pair, l *Leg, reason string) {
 	var names []string
 	for n := range p.legs {
@@ -146,8 +151,9 @@ func (ps *Set) page(p *pair, l *Leg, reason string) {
 	}
 	qty := l.OnSide(max(l.From, l.To))
 	t := request.Status{
-		Instrument: l.Instrument, State: request.Unreached, Qty: qty, Remainder: qty - ps.run.Blotter.Position(l.Instrument),
-		Reason: reason, Text: l.text, Since: p.filledAt.Time(), Hedge: true, Unhedged: strings.Join(names, ", "),
+		Instrument: l.Instrument, State: request.Unreached, Qty: qty,
+		Remainder: qty - ps.run.Blotter.Position(l.Instrument), Reason: reason, Text: l.text,
+		Since: p.filledAt.Time(), Hedge: true, Unhedged: strings.Join(names, ", "),
 	}
 	ps.report.Status(t)
 	if ps.run.LogsUnreached() {

@@ -1,0 +1,105 @@
+package bracket
+
+import (
+	"cmp"
+
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/orders"
+	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/request"
+	"github.com/failshut/failshut/strategy/internal/run"
+)
+
+// ExitLevels rounds the levels of an entry on side to the tick, so that the stop is no looser and
+// the profit no smaller. It returns a refusal reason unless they lie on their sides of each other
+// and of entry, the expected entry price, which may be 0.
+func ExitLevels(c market.Contract, side market.Side, entry market.Price, x orders.Exits) (orders.Exits, string) {
+	stop, errStop := c.ToTick(x.StopLoss, side == market.Buy)
+	profit, errProfit := c.ToTick(x.TakeProfit, side == market.Buy)
+	// The names are those of a long position: the prices above the stop and below the take-profit.
+	above, below := cmp.Or(entry, profit), cmp.Or(entry, stop)
+	switch {
+	case x.StopLoss != 0 && (errStop != nil || stop <= 0 || above != 0 && request.AtOrPast(side, stop, above)):
+		return x, request.ReasonBadIntent + ":StopLoss"
+	case x.TakeProfit != 0 && (errProfit != nil || profit <= 0 || below != 0 && request.AtOrPast(side, below, profit)):
+		return x, request.ReasonBadIntent + ":TakeProfit"
+	}
+	return orders.Exits{StopLoss: stop, TakeProfit: profit, Trail: x.Trail, FromFill: x.FromFill}, ""
+}
+
+// ExitsRefusal rounds the levels of a bracket's entry, and returns why they are refused, or "".
+func (bs *Set) ExitsRefusal(e *request.Order) (reason string) {
+	if e.Exits == (orders.Exits{}) {
+		return ""
+	}
+	in := &e.Intent
+	if e.Amends() {
+		return request.ReasonBadIntent + ":Amends"
+	}
+	if e.Exits.Trail != 0 && e.Exits.StopLoss == 0 {
+		if reason = bs.startTrail(e); reason != "" {
+			return reason
+		}
+	}
+	entry := cmp.Or(in.StopPrice, in.Price, bs.run.TradablePrice(in.Instrument, in.Side))
+	e.Exits, reason = ExitLevels(bs.run.Contract(in.Instrument), in.Side, entry, e.Exits)
+	return reason
+}
+
+// SetLevels changes the levels of the bracket of entry. Two zeros end the bracket. If the change is
+// refused, it returns the reason and an intent for the report.
+func (bs *Set) SetLevels(entry risk.Cause, stopLoss, takeProfit market.Price) (_ risk.Intent, reason string) {
+	b := bs.byEntry[entry]
+	if b == nil {
+		return risk.Intent{}, request.ReasonNotMine
+	}
+	levels, bad := ExitLevels(bs.run.Contract(b.Instrument), b.Side.Opposite(), 0,
+		orders.Exits{StopLoss: stopLoss, TakeProfit: takeProfit})
+	if stopLoss != 0 {
+		levels.Trail = b.Levels.Trail
+	}
+	if bad == "" {
+		bad = bs.refusesLooserStop(b, levels.StopLoss)
+	}
+	switch {
+	case bad != "":
+		return risk.Intent{Instrument: b.Instrument, Side: b.Side}, bad
+	case levels == orders.Exits{}:
+		bs.run.Uncommitted.Need(run.CommitBeforeOrders)
+		bs.end(b)
+	case levels != b.Levels:
+		bs.run.Uncommitted.Need(run.CommitBeforeOrders)
+		b.Levels, b.trail = levels, trailState{}
+		bs.saveExits(bs.run.Route(b.Instrument), entry, levels)
+		bs.Review(b.Instrument)
+	}
+	return risk.Intent{}, ""
+}
+
+// saveExits journals the levels of entry. Zero levels delete them.
+func (bs *Set) saveExits(at run.Route, entry risk.Cause, to orders.Exits) {
+	if save := at.SetExits; save != nil {
+		if err := save(entry, to); err != nil {
+			bs.run.Log.Error("failed to journal a bracket's levels; a restart would restore the previous ones",
+				"err", err, "decision", entry)
+		}
+	}
+}
+
+// Restate converts the brackets for a corporate action, as the venue converts their exit orders.
+func (bs *Set) Restate(a market.CorporateAction) {
+	i := a.Instrument
+	c, split := bs.run.Contract(i), market.CorporateAction{NewShares: a.NewShares, OldShares: a.OldShares}
+	for _, b := range bs.byInstrument[i] {
+		if a.IsSplit() {
+			change := c.ToLot(a.Qty(b.open())) - b.open()
+			b.filled, b.restated = b.filled+change, b.restated+change
+		}
+		levels := &b.Levels
+		levels.StopLoss = a.LimitPrice(c, b.Side.Opposite(), levels.StopLoss)
+		levels.TakeProfit = a.LimitPrice(c, b.Side, levels.TakeProfit)
+		levels.Trail = split.LimitPrice(c, market.Sell, levels.Trail) // a dividend changes no distance
+		b.carried, b.marked, b.lastTrade = a.LimitPrice(c, b.Side, b.carried), 0, 0
+		bs.saveExits(bs.run.Route(i), b.entry, *levels)
+	}
+}
