@@ -102,7 +102,7 @@ func (op *waitingOrders) successors(w *blotter.Working) []*opening.Order {
 	})
 }
 
-// sendCancels sends the cancels in i that are due. State is the result of marketState.
+// sendCancels sends the cancels in i that are due. state is the result of marketState.
 func (op *waitingOrders) sendCancels(i market.Instrument, state string) {
 	op.dropCancels(i, func(c heldCancel, w *blotter.Working) bool {
 		next := op.successors(w)

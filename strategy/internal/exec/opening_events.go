@@ -63,7 +63,7 @@ func (op *waitingOrders) refused(e *request.Order, reason string) bool {
 	return false
 }
 
-// conclude removes an order after its last attempt. Reason says why that has left a quantity
+// conclude removes an order after its last attempt. reason says why that has left a quantity
 // untraded, or is "" if nothing is lost.
 func (op *waitingOrders) conclude(o *opening.Order, reason string, left market.Qty) {
 	op.remove(o)

@@ -38,7 +38,7 @@ func (op *waitingOrders) wake(d time.Duration) {
 	}
 }
 
-// review advances the orders, if that is due. TimersDue is true if a session timer has yet to run.
+// review advances the orders, if that is due. timersDue is true if a session timer has yet to run.
 func (op *waitingOrders) review(timersDue bool) error {
 	due := op.due
 	op.due = 0
@@ -195,7 +195,7 @@ func (op *waitingOrders) marketState(i market.Instrument, q *feeds.Quote) string
 	return ""
 }
 
-// view collects the inputs for the next step of o. State is the result of marketState.
+// view collects the inputs for the next step of o. state is the result of marketState.
 func (op *waitingOrders) view(o *opening.Order, state string, q *feeds.Quote) opening.View {
 	in := &o.Intent
 	i, gate := in.Instrument, op.run.Config.Gate(in.Instrument)

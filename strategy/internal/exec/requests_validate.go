@@ -39,7 +39,7 @@ func missingField(e *request.Order) string {
 }
 
 // fieldRefusal returns the reason for refusing a request with a field that would otherwise be
-// ignored or overwritten, or "" if there is none. Waits is true if it is to wait for the open.
+// ignored or overwritten, or "" if there is none. waits is true if it is to wait for the open.
 func (x *Executor) fieldRefusal(e *request.Order, waits bool) string {
 	switch in := &e.Intent; {
 	case e.BadOption != "":
