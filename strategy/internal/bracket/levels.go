@@ -6,6 +6,7 @@ import (
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/orderkey"
 	"github.com/failshut/failshut/strategy/internal/request"
 	"github.com/failshut/failshut/strategy/internal/run"
 )
@@ -81,7 +82,7 @@ func (bs *Set) saveExits(at run.Route, entry risk.Cause, to orders.Exits) {
 	if save := at.SetExits; save != nil {
 		if err := save(entry, to); err != nil {
 			bs.run.Log.Error("failed to journal a bracket's levels; a restart would restore the previous ones",
-				"err", err, "decision", entry)
+				"err", err, "decision", orderkey.Text(entry))
 		}
 	}
 }

@@ -241,7 +241,7 @@ func (bs *Set) executeExit(b *Bracket, step exitStep, v *exitView) {
 		bs.priceExit(b, &in, step == exitProfit)
 	}
 	bs.sent++
-	d := orderkey.Once(fmt.Sprint("exit ", bs.run.Config.Incarnation, bs.run.Epoch, bs.sent, b.entry))
+	d := orderkey.Once(fmt.Sprint("exit ", bs.run.Config.Incarnation, bs.run.Epoch, bs.sent, " ", orderkey.Text(b.entry)))
 	if step == exitAmend {
 		// A replace names the total quantity, which includes the order's fills.
 		in.Amends.Of, in.Qty = b.order, v.order.Qty-v.order.Leaves+in.Qty

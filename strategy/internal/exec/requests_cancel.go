@@ -129,7 +129,7 @@ func (x *Executor) CancelAll() {
 			continue
 		}
 		if err := x.run.Route(w.Instrument).Desk.Cancel(x.run.Config.Name, d); err != nil {
-			x.run.Log.Error("failed to submit cancel request", "err", err, "decision", d)
+			x.run.Log.Error("failed to submit cancel request", "err", err, "decision", orderkey.Text(d))
 		}
 	}
 	if x.run.Trading() {

@@ -6,6 +6,7 @@ import (
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy/internal/orderkey"
 )
 
 // This file lets a strategy cancel a stop that the venue has rejected. The order manager retries
@@ -58,7 +59,7 @@ func (x *Executor) cancelRejected(match func(rejectedStop) bool) bool {
 	for _, s := range taken {
 		if err := x.run.Route(s.instrument).Desk.Cancel(x.run.Config.Name, s.key); err != nil {
 			x.rejectedStops.add(s)
-			x.run.Log.Error("failed to submit cancel request", "err", err, "decision", s.key)
+			x.run.Log.Error("failed to submit cancel request", "err", err, "decision", orderkey.Text(s.key))
 		}
 	}
 	return len(taken) > 0

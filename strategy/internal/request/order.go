@@ -1,8 +1,6 @@
 package request
 
 import (
-	"encoding/hex"
-
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
@@ -67,7 +65,7 @@ func CodeOrder(c *coding.Coder, e *Order) {
 // ReversalKey returns the key of the second order of a reversal, which opens the new position. d is
 // the key of the first.
 func ReversalKey(d risk.Cause) risk.Cause {
-	return orderkey.Once("reversal " + hex.EncodeToString(d[:]))
+	return orderkey.Once("reversal " + orderkey.Text(d))
 }
 
 // PastOrders is how many ended orders a goal or a bracket remembers, in case the venue reopens one.
