@@ -96,6 +96,7 @@ func (s *scene) exits(n market.Qty) Move {
 func (s *scene) limitSize(n market.Qty) {
 	c := market.Contract{Lot: share, MinQty: share, MaxQty: n * share, Multiplier: market.One}
 	state := run.New([]market.Contract{c}, false, nil)
+	state.Config.Contracts = []market.Contract{c}
 	s.Size = state.SizingOf(c.Instrument, s.Position)
 }
 
