@@ -24,8 +24,8 @@ var components = []archtest.Component{
 	{Package: "internal/node/hosting", Type: "runTracker", Prefix: "runstatus", Owner: "hostedStrategy"},
 	{Package: "strategy", Type: "commits", Prefix: "shell_commits", Owner: "shell"},
 	{Package: "strategy", Type: "signals", Prefix: "shell_signals", Owner: "shell"},
-	{Package: "strategy/internal/exec", Type: "cashBudget", Prefix: "budget", Owner: "Executor"},
-	{Package: "strategy/internal/exec", Type: "downtime", Prefix: "downtime", Owner: "Executor"},
+	{Package: "strategy/internal/exec", Type: "cashBudget", Prefix: "queue_budget", Owner: "Executor"},
+	{Package: "strategy/internal/exec", Type: "downtime", Prefix: "recovery_downtime", Owner: "Executor"},
 	{Package: "strategy/internal/exec", Type: "targetQueue", Prefix: "queue", Owner: "Executor"},
 	{Package: "strategy/internal/exec", Type: "waitingOrders", Prefix: "opening", Owner: "Executor"},
 }

@@ -30,7 +30,7 @@ var inDelivery = []mutant{
 	},
 	{
 		id: "twice", what: "a fill of a downtime is added to the position twice",
-		file: "strategy/internal/exec/resume.go",
+		file: "strategy/internal/exec/recovery_resume.go",
 		old:  `if err := x.shell.DeliverEvent(e, n, blotter.ChangesPosition(e));`,
 		new:  `if blotter.ChangesPosition(e) && planted() { x.run.Blotter.Apply(e) }; if err := x.shell.DeliverEvent(e, n, blotter.ChangesPosition(e));`,
 	},
@@ -88,8 +88,8 @@ var inExits = []mutant{
 	{
 		id: "silentexit", what: "a plain exit that the venue rejects does not page",
 		file: "strategy/internal/exec/exits.go", pinned: "rejected-plain-exit",
-		old: `x.missExit(s, request.HeldRejected, e.Text)`,
-		new: `if !planted() { x.missExit(s, request.HeldRejected, e.Text) }`,
+		old: `x.noteFailedExit(s, request.HeldRejected, e.Text)`,
+		new: `if !planted() { x.noteFailedExit(s, request.HeldRejected, e.Text) }`,
 	},
 }
 

@@ -9,7 +9,7 @@ var ofResuming = []mutant{
 	},
 	{
 		id: "X90", what: "a target resumes before the fills of the downtime",
-		file: "strategy/internal/exec/resume.go", judges: []string{"./strategy:Resume"},
+		file: "strategy/internal/exec/recovery_resume.go", judges: []string{"./strategy:Resume"},
 		old: `end := t.Apply(missed)`,
 		new: `end := t.Apply(nil); t.Position = x.run.Blotter.Position(i)`,
 	},
