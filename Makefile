@@ -307,7 +307,7 @@ upgrade-test: ## Replace three nodes of each release one by one with this build 
 	    sed -i.orig -e 's|^import (.*|&; "github.com/failshut/failshut/saver"|' \
 	      -e 's|failshut.Main(|&failshut.Strategy("saver", saver.New),|' $$dir/cmd/failshut/main.go; \
 	  fi; \
-	  if [ -f $$dir/strategy/exec_opening.go ]; then \
+	  if [ -f $$dir/strategy/exec_opening.go ] || [ -d $$dir/strategy/internal/opening ]; then \
 	    cp -R testdata/26824195/opener $$dir/opener; \
 	    sed -i.orig -e 's|^import (.*|&; "github.com/failshut/failshut/opener"|' \
 	      -e 's|failshut.Main(|&failshut.Strategy("opener", opener.New),|' $$dir/cmd/failshut/main.go; \

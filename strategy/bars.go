@@ -52,7 +52,7 @@ func (c *Context) History(i market.Instrument, n int) []feeds.Bar {
 		return nil
 	}
 	c.s.warmup.overdue.noteHistory()
-	return c.s.bars.OwnHistory(i, n)
+	return c.s.bars.History(i, n)
 }
 
 // HistoryOf is like [Context.History] for a length that was passed to [Context.SubscribeBars]. While

@@ -52,7 +52,7 @@ func (c *Context) place(in risk.Intent, o *request.Options) Decision {
 	if x := c.s.exec; x.StateLost() {
 		whole := in
 		o.Apply(&whole)
-		if !x.VetOrder(&whole) {
+		if !x.CheckOrder(&whole) {
 			return DecisionOf(x.RefuseLost(whole))
 		}
 	}
@@ -116,7 +116,7 @@ func (c *Context) Replace(d Decision, to Terms) Decision {
 	if !c.valid() {
 		return Decision{}
 	}
-	if refusal, refused := c.s.exec.VetReplace(d.cause, exec.Amendment(to)); refused {
+	if refusal, refused := c.s.exec.CheckReplace(d.cause, exec.Amendment(to)); refused {
 		return DecisionOf(refusal)
 	}
 	return DecisionOf(c.s.exec.Replace(d.cause, exec.Amendment(to)))
@@ -283,7 +283,7 @@ func (c *Context) Brackets(i market.Instrument) []Bracket {
 // stop-loss goes on trailing from its new level. The change is committed with the handler's
 // orders. It is refused with NOT_MINE if there is no such bracket.
 func (c *Context) SetExits(entry Decision, stopLoss, takeProfit market.Price) {
-	if c.valid() && c.s.exec.VetExits(entry.cause, stopLoss) {
+	if c.valid() && c.s.exec.CheckExits(entry.cause, stopLoss) {
 		c.s.exec.SetExits(entry.cause, stopLoss, takeProfit)
 	}
 }

@@ -95,7 +95,7 @@ func (x *tapped) Gate(i market.Instrument) (g Gate) {
 	return g
 }
 
-// FeedDelay implements DelayedWorld. Each tick reads it, so only a delay other than 0 is recorded,
+// FeedDelay implements DelayedQuotes. Each tick reads it, so only a delay other than 0 is recorded,
 // under the number of the read.
 func (x *tapped) FeedDelay(feed int, mono int64, event market.Timestamp) (delay time.Duration) {
 	if at := x.s.run.MessageInstant(); at != x.delaysAt {
@@ -103,7 +103,7 @@ func (x *tapped) FeedDelay(feed int, mono int64, event market.Timestamp) (delay 
 		x.delays = 0
 	}
 	x.delays++
-	if w, ok := x.cfg.World.(run.DelayedWorld); ok {
+	if w, ok := x.cfg.World.(run.DelayedQuotes); ok {
 		delay = w.FeedDelay(feed, mono, event)
 	}
 	if delay == 0 && !x.s.run.Replaying {

@@ -13,7 +13,7 @@ import (
 )
 
 // recordingVersion is the version of the frames. Any change to an existing frame needs a new one.
-// Up to version 4, so did a change to a rule that a replay repeats; see rules.go in package run.
+// Up to version 4, so did a change to a rule that a replay repeats; see internal/run/rules.go.
 const recordingVersion = 4
 
 // The first byte of a frame. A recording is a frameConfig, any number of frameWarmup, and then
@@ -96,11 +96,11 @@ func codeHeader(c *coding.Coder, h *runHeader) {
 
 // codeConfig codes the plain data of cfg except Warmup, and makes its contracts known to c.
 func codeConfig(c *coding.Coder, cfg *Config) {
-	c.Instruments, c.Places = nil, nil
+	c.Instruments, c.Indexes = nil, nil
 	coding.Sequence(c, &cfg.Contracts, codeContract)
-	c.Places = make(map[market.Instrument]int, len(cfg.Contracts))
+	c.Indexes = make(map[market.Instrument]int, len(cfg.Contracts))
 	for n, k := range cfg.Contracts {
-		c.Instruments, c.Places[k.Instrument] = append(c.Instruments, k.Instrument), n
+		c.Instruments, c.Indexes[k.Instrument] = append(c.Instruments, k.Instrument), n
 	}
 	coding.Text(c, &cfg.Name)
 	coding.Text(c, &cfg.Account)

@@ -64,7 +64,7 @@ func (s *shell) startRecording(now time.Time) {
 	coding.Number(r.frame.BeginFrame(frameConfig), &version)
 	codeHeader(&r.frame, &h)
 	r.append()
-	r.value.Instruments, r.value.Places = r.frame.Instruments, r.frame.Places
+	r.value.Instruments, r.value.Indexes = r.frame.Instruments, r.frame.Indexes
 	for events := range slices.Chunk(s.cfg.Warmup, warmupPerFrame) {
 		coding.Sequence(r.frame.BeginFrame(frameWarmup), &events, codePastEvent)
 		r.append()

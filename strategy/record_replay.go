@@ -57,7 +57,7 @@ func runReplay(src replay.Source, o replay.Options) (replay.Result, error) {
 	if err != nil {
 		return replay.Result{}, err
 	}
-	p.in, p.out = coding.Coder{Instruments: events.coder.Instruments, Places: events.coder.Places}, coding.Coder{Places: events.coder.Places}
+	p.in, p.out = coding.Coder{Instruments: events.coder.Instruments, Indexes: events.coder.Indexes}, coding.Coder{Indexes: events.coder.Indexes}
 	v := events.coder.Version
 	p.in.Version = v
 	p.out.Version = v

@@ -336,7 +336,7 @@ func (s *shell) begin(state State, snapshot []byte) error {
 		snapshot = s.commits.load()
 		s.bars.Load(s.why == WhyCrash)
 		s.timers.Load(snapshot != nil)
-		s.exec.LoadWaited()
+		s.exec.LoadWaiting()
 		s.exec.AdoptSentOrders(untold)
 		s.exec.LoadLateness()
 		s.exec.LoadExitKeys(untold)

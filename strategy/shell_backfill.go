@@ -240,7 +240,7 @@ func (s *shell) pollBackfill() error {
 func (s *shell) feedBeganLate() bool {
 	w := &s.warmup
 	silence := time.Duration(w.held.firstData(market.StampOf(s.run.Now)) - w.cut)
-	return s.run.ExitsDuringBackfill() && w.held.extensions < maxExtensions && s.bars.LostIn(silence)
+	return s.run.ExitsDuringBackfill() && w.held.extensions < maxExtensions && s.bars.MayMissBarIn(silence)
 }
 
 // feedWasLost reports whether a feed has returned from an outage since the load began.
@@ -252,7 +252,7 @@ func (s *shell) feedWasLost() bool {
 func (s *shell) loadUntil(cut market.Timestamp, answers []backfill.Series) {
 	s.warmup.cut = cut
 	s.warmup.bars.Clear()
-	s.cfg.Backfill.Load(s.bars.AskAgain(answers, cut))
+	s.cfg.Backfill.Load(s.bars.ExtendBackfill(answers, cut))
 }
 
 func (s *shell) endWait(answers []backfill.Series) error {
@@ -363,7 +363,7 @@ func (s *shell) releaseHeld() error {
 
 // stopBars follows the last message of a run. The runtime's bars are intact after a handler's panic.
 func (s *shell) stopBars() {
-	s.bars.BlameWarmup()
+	s.bars.RecordWarmupCrash()
 	s.bars.StoreOpen()
 }
 

@@ -16,7 +16,7 @@ import (
 // subscribe implements Context.Subscribe.
 func (s *shell) subscribe(i market.Instrument, kinds feeds.Kinds) {
 	needs := s.on.needs()
-	switch _, mine := s.run.Places[i]; {
+	switch _, mine := s.run.Indexes[i]; {
 	case !s.run.Startup.InOnStart():
 		s.run.Fail("Subscribe(%s) called outside OnStart", i)
 	case !mine:
@@ -143,7 +143,7 @@ func (s *shell) onStatus(m Message) error {
 func (s *shell) ReceiveBar(c *actors.Context[Message], b *feeds.Bar) error {
 	place := s.barPlaces.Of(b.Instrument)
 	if *place == 0 {
-		n, mine := s.run.Places[b.Instrument]
+		n, mine := s.run.Indexes[b.Instrument]
 		if !mine {
 			return nil
 		}
@@ -220,7 +220,7 @@ func (s *shell) onBarClose() error {
 
 // reviewOpening advances the orders that wait for the open. It must follow timers.FireSessions.
 func (s *shell) reviewOpening() error {
-	return s.exec.ReviewWaited(s.timers.SessionIsDue())
+	return s.exec.ReviewWaiting(s.timers.SessionIsDue())
 }
 
 // CallOnBar handles the bar that s.root identifies. A strategy without OnBar receives it as a trade.

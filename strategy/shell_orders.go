@@ -40,7 +40,7 @@ func (s *shell) DeliverEvent(e *orders.Event, n uint64, fill bool) error {
 		s.warmup.untold = append(s.warmup.untold, blotter.Unprocessed{n, *e})
 		return s.handle(r, func(*Context) error { return nil })
 	}
-	if n == 0 { // see exec.restore
+	if n == 0 { // see exec.Executor.Restore
 		r = s.run.Moment(orderkey.OfRefusals, "unsent", s.run.Instant)
 	}
 	s.run.Uncommitted.AddEvent()
@@ -193,7 +193,7 @@ func (s *shell) redeliver(all []blotter.Unprocessed) error {
 // Their reports follow, and change nothing more.
 func (s *shell) onAction(r restatement) error {
 	a := r.CorporateAction
-	if _, mine := s.run.Places[a.Instrument]; !mine {
+	if _, mine := s.run.Indexes[a.Instrument]; !mine {
 		return nil
 	}
 	s.exec.OnAction(a, r.held)
@@ -231,7 +231,7 @@ func (s *shell) replayActions() error {
 	}
 	defer s.run.EnterSource(s.run.EnterSource(run.SourcePast))
 	for _, a := range actions {
-		if _, mine := s.run.Places[a.Instrument]; !mine {
+		if _, mine := s.run.Indexes[a.Instrument]; !mine {
 			continue
 		}
 		s.bars.Restate(a)

@@ -126,7 +126,7 @@ func (s *shell) deliverEarlyTimer(r orderkey.Root, t timers.Call) error {
 		return s.on.timer.OnTimer(c, Timer(t))
 	})
 	if outcome == timerIdle || outcome == timerWithheld {
-		s.timers.KeepEarly(r, t)
+		s.timers.NoteEarlyCall(r, t)
 	}
 	return err
 }
@@ -156,7 +156,7 @@ func (o *overdueWait) limitTarget(held, qty market.Qty) (market.Qty, bool) {
 	return qty, true
 }
 
-// place is exec.place, and notes what a timer's handler orders without bars.
+// place is exec.Executor.Place, and notes what a timer's handler orders without bars.
 func (s *shell) place(in *risk.Intent, options *request.Options) risk.Cause {
 	o := &s.warmup.overdue
 	if !o.inTimer() {

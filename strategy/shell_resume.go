@@ -184,7 +184,7 @@ func (s *shell) saveRequests(changes []commit.Entry) []commit.Entry {
 func (s *shell) hasBarCalls() bool { return s.async.HasBarCalls() }
 
 func (s *shell) IsLastMissedBar() bool {
-	return s.bars.IsLastPast(s.run.Date.Builder, s.run.Date.Basket.End)
+	return s.bars.IsLastPast(s.run.Date.Series, s.run.Date.Basket.End)
 }
 
 func (s *shell) saveBars(changes []commit.Entry) []commit.Entry {

@@ -59,7 +59,7 @@ func (c *Context) Target(i market.Instrument, qty market.Qty, options ...TargetO
 		o = applyOptions(options).of
 		if reason, err := o.Check(c.s.run.TargetsStand()); err != nil {
 			c.s.exec.RefuseTarget(risk.Intent{Instrument: i, Qty: qty}, reason, err)
-			c.s.exec.MissTarget(i, qty, &o, reason)
+			c.s.exec.NoteFailedTarget(i, qty, &o, reason)
 			return
 		}
 	}

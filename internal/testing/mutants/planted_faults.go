@@ -58,7 +58,7 @@ var inExits = []mutant{
 	},
 	{
 		id: "dump", what: "a bracket closes its position as soon as it has a stop",
-		file: "strategy/internal/bracket/orders.go",
+		file: "strategy/internal/bracket/events.go",
 		old:  `e.Kind == orders.EventFill && e.StopPrice != 0`,
 		new:  `e.StopPrice != 0 && (e.Kind == orders.EventFill || planted())`,
 	},

@@ -105,9 +105,9 @@ func (p *mergeState) untilCutover(answer *backfill.Series) []seriesBar {
 	return bars
 }
 
-// AskAgain merges the answers, moves the cutover forward, and returns the requests for the time
+// ExtendBackfill merges the answers, moves the cutover forward, and returns the requests for the time
 // between.
-func (bs *Set) AskAgain(answers []backfill.Series, cutover market.Timestamp) []backfill.Request {
+func (bs *Set) ExtendBackfill(answers []backfill.Series, cutover market.Timestamp) []backfill.Request {
 	bs.TakeBackfill(answers)
 	bs.past.cutover = cutover
 	bs.past.requests = nil
@@ -115,8 +115,8 @@ func (bs *Set) AskAgain(answers []backfill.Series, cutover market.Timestamp) []b
 	return bs.past.requests
 }
 
-// LostIn reports whether a feed that is silent for so long can have left out a bar.
-func (bs *Set) LostIn(silence time.Duration) bool {
+// MayMissBarIn reports whether a feed that is silent for so long can have left out a bar.
+func (bs *Set) MayMissBarIn(silence time.Duration) bool {
 	return silence >= max(bs.builders[0].length, freshData)
 }
 

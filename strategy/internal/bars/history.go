@@ -106,12 +106,12 @@ func (bs *Set) KeepHistory(n int) {
 	}
 }
 
-// OwnHistory returns up to n of the latest bars of the configured length, oldest first.
-func (bs *Set) OwnHistory(i market.Instrument, n int) []feeds.Bar {
+// History returns up to n of the latest bars of the configured length, oldest first.
+func (bs *Set) History(i market.Instrument, n int) []feeds.Bar {
 	return bs.history(bs.primary, i, n)
 }
 
-// HistoryOf is like OwnHistory for any subscribed length.
+// HistoryOf is like History for any subscribed length.
 func (bs *Set) HistoryOf(i market.Instrument, length time.Duration, n int) []feeds.Bar {
 	x := bs.builderOf(length)
 	if x == nil {

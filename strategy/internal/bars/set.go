@@ -83,7 +83,7 @@ type Handlers interface {
 func New(rs *run.State, cfg Config, shell Handlers) Set {
 	bs := Set{run: rs, cfg: cfg, handlers: shell, next: run.Never, deadline: run.Never}
 	bs.instruments = rs.Configured()
-	bs.places = rs.ConfiguredPlaces()
+	bs.places = rs.ConfiguredIndexes()
 	bs.hasOnBar = cfg.HasOnBar
 	bs.hasOnBars = cfg.HasOnBars
 	bs.health = make(barHealth, len(bs.run.Config.Contracts)+1)

@@ -298,9 +298,9 @@ func (bs *Set) prepareCall(mode barMode, b barID) bool {
 	return false
 }
 
-// BlameWarmup attributes a crash to the current warm-up bar. Storing each one beforehand would cost
+// RecordWarmupCrash attributes a crash to the current warm-up bar. Storing each one beforehand would cost
 // too much.
-func (bs *Set) BlameWarmup() {
+func (bs *Set) RecordWarmupCrash() {
 	switch p := bs.past; {
 	case p == nil || p.warming == barID{}:
 	case slices.Contains(bs.store.index.suspects, p.warming):

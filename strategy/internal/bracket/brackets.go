@@ -194,7 +194,7 @@ func (bs *Set) EndIn(i market.Instrument) {
 // their orders.
 func (bs *Set) Restore(all []orders.Bracket) {
 	for _, r := range all {
-		_, mine := bs.run.Places[r.Instrument]
+		_, mine := bs.run.Indexes[r.Instrument]
 		if !mine && r.Filled > 0 && keepsForeignBrackets(bs.run) {
 			continue
 		}

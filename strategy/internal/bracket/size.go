@@ -21,9 +21,9 @@ import (
 // exitSizing returns the lower bounds of an exit in i.
 func (bs *Set) exitSizing(i market.Instrument, terms run.ExitTerms) run.Sizing {
 	c := bs.run.Contract(i)
-	z := run.Sizing{Lot: c.Lot, Least: c.MinQty, Multiplier: c.Multiplier}.Within(terms)
+	z := run.Sizing{Lot: c.Lot, MinQty: c.MinQty, Multiplier: c.Multiplier}.Within(terms)
 	if bs.run.NetsFees() && bs.run.Config.MinOrderValue != nil {
-		z.LeastValue = bs.run.Config.MinOrderValue(i)
+		z.MinValue = bs.run.Config.MinOrderValue(i)
 	}
 	return z
 }
@@ -104,7 +104,7 @@ func (bs *Set) keepAccepted(b *Bracket, v *exitView, covers market.Qty, size run
 
 // tradableExit returns the part of v.want that the exit which the market calls for can have.
 func (bs *Set) tradableExit(b *Bracket, v *exitView, size run.Sizing) market.Qty {
-	if size.LeastValue.IsZero() {
+	if size.MinValue.IsZero() {
 		return size.Round(v.want)
 	}
 	qty := size.At(bs.exitPrice(b, v)).Round(v.want)

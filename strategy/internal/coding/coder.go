@@ -15,7 +15,7 @@ import (
 type Coder struct {
 	binenc.Codec
 	Instruments []market.Instrument       // those that are coded by index; may be empty
-	Places      map[market.Instrument]int // 0-based index into Instruments
+	Indexes     map[market.Instrument]int // 0-based index into Instruments
 	Version     Version                   // of the frames
 }
 
@@ -113,7 +113,7 @@ func Table[K comparable, V any](
 // Instrument codes the 1-based index of a contract, 0 for no instrument, or -1 and a name.
 func (c *Coder) Instrument(i *market.Instrument) {
 	place := 0
-	if n, ok := c.Places[*i]; ok {
+	if n, ok := c.Indexes[*i]; ok {
 		place = n + 1
 	} else if i.Valid() {
 		place = -1

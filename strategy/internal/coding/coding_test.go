@@ -105,7 +105,7 @@ func TestEmptyEntryIsAbsentAndNotDamaged(t *testing.T) {
 
 func TestInstrumentIsCodedByIndexOrName(t *testing.T) {
 	newCoder := func() *Coder {
-		return &Coder{Instruments: []market.Instrument{acme}, Places: map[market.Instrument]int{acme: 0}}
+		return &Coder{Instruments: []market.Instrument{acme}, Indexes: map[market.Instrument]int{acme: 0}}
 	}
 	bolt := market.MustListed("SIM", "BOLT")
 	for _, tt := range []struct {

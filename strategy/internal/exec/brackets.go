@@ -20,7 +20,7 @@ func (x *Executor) BracketsIn(i market.Instrument) []bracket.View {
 	return x.opening.brackets(i, x.brackets.List(i))
 }
 
-// SetExits implements Context.SetExits, after VetExits has allowed it. The levels of a missed bar
+// SetExits implements Context.SetExits, after CheckExits has allowed it. The levels of a missed bar
 // are kept for the catch-up, and those of other warm-up data are ignored.
 func (x *Executor) SetExits(entry risk.Cause, stopLoss, takeProfit market.Price) {
 	if x.run.Warming() {

@@ -147,10 +147,10 @@ func (x *Executor) NoteBar(b *feeds.Bar) {
 	}
 }
 
-// ReviewWaited reviews the orders that wait for the open, the failed exits and the pairs. The shell
+// ReviewWaiting reviews the orders that wait for the open, the failed exits and the pairs. The shell
 // calls it when it has closed the bars that are due, which run.WakeReview also prompts. timersDue
 // is true if a session timer has yet to run.
-func (x *Executor) ReviewWaited(timersDue bool) error {
+func (x *Executor) ReviewWaiting(timersDue bool) error {
 	if !x.run.Startup.BeforeCatchUp() || x.run.Startup.RunsWithoutBars() {
 		x.failedExits.review()
 	}

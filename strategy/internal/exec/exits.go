@@ -384,9 +384,9 @@ func (x *Executor) noteFailedExit(s *sentExit, reason, text string) {
 	x.failedExits.add(k, m)
 }
 
-// MissTarget records a failed exit if a refused target of qty would have reduced the position in i.
+// NoteFailedTarget records a failed exit if a refused target of qty would have reduced the position in i.
 // The shell calls it after RefuseTarget.
-func (x *Executor) MissTarget(i market.Instrument, qty market.Qty, o *target.Options, reason string) {
+func (x *Executor) NoteFailedTarget(i market.Instrument, qty market.Qty, o *target.Options, reason string) {
 	held := x.run.Blotter.Position(i)
 	if held == 0 || !followsExits(x.run) {
 		return

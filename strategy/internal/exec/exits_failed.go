@@ -221,7 +221,7 @@ func (fs *failedExits) load() {
 	entry := commit.Entry{Key: failedExitsKey, Value: fs.run.Stored.Get(failedExitsKey)}
 	fs.of, fs.changed = coding.DecodeEntry(fs.run.Config.Commits, entry, codeFailedExits)
 	maps.DeleteFunc(fs.of, func(k failedKey, _ failedExit) bool {
-		_, configured := fs.run.Places[k.instrument]
+		_, configured := fs.run.Indexes[k.instrument]
 		return !configured
 	})
 }

@@ -18,10 +18,10 @@ const recheckEvery = 30 * time.Second
 func (x *Executor) parkRemainder(a *goalState) {
 	w, position := a.target(), positionOf(x.run, a)
 	if !w.Stands || !x.run.NetsFees() || x.run.OnHistory() || position == 0 ||
-		signed.Side(w.Left) == signed.Side(position) {
+		signed.Side(w.Remainder) == signed.Side(position) {
 		return
 	}
-	c, rest := x.run.Contract(a.key.Instrument), signed.Abs(w.Left)
+	c, rest := x.run.Contract(a.key.Instrument), signed.Abs(w.Remainder)
 	if rest <= signed.Abs(position) && c.ToLot(rest) >= max(1, c.MinQty) {
 		w.Parked = true
 		x.scheduleReview(a, recheckEvery)
@@ -32,10 +32,10 @@ func (x *Executor) parkRemainder(a *goalState) {
 // ends it.
 func (x *Executor) recheck(a *goalState) {
 	w := a.target()
-	if w.Left == 0 || remainingQty(x.run, a) != w.Left {
+	if w.Remainder == 0 || remainingQty(x.run, a) != w.Remainder {
 		w.Parked = false
 		x.track(a)
-	} else if s := x.situation(a); w.RestIsTradable(&s) {
+	} else if s := x.situation(a); w.RemainderIsTradable(&s) {
 		w.Unpark()
 	}
 }

@@ -12,8 +12,9 @@ import (
 )
 
 // This file reviews the standing targets that wait. They poll, because a strategy receives only the
-// market data that it has handlers for. One timer serves all of them. It slows down while nothing
-// changes, and skips most of the time for which a market is closed.
+// market data that it has handlers for. A subscription to quotes would cost every bar strategy a
+// message for each. One timer serves all targets. It slows down while nothing changes, but stays
+// below the age at which a quote is stale, and skips most of the time for which a market is closed.
 
 // waitingTargets holds the standing targets that are under way. The zero value is empty.
 type waitingTargets struct {
@@ -39,7 +40,7 @@ func (x *Executor) reviewAfterMove(a *goalState, m *target.Move) {
 		x.waiting.changed = x.run.Instant
 		x.scheduleReview(a, request.FirstReview)
 	case m.Kind == target.BackOff:
-		x.scheduleReview(a, min(time.Duration(w.Resume-x.run.Instant), x.reviewInterval()))
+		x.scheduleReview(a, min(time.Duration(w.RetryAt-x.run.Instant), x.reviewInterval()))
 	case !x.run.OnHistory() && m.Kind != target.Nothing:
 		x.scheduleReview(a, request.ReviewEvery)
 	}

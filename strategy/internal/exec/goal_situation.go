@@ -19,7 +19,7 @@ import (
 
 // situation collects the inputs for the goal's next step.
 func (x *Executor) situation(a *goalState) (now target.Situation) {
-	now.Now, now.Ttl, now.Position = x.run.Instant, int64(x.cfg.TTL), x.run.Blotter.Position(a.key.Instrument)
+	now.Now, now.TTL, now.Position = x.run.Instant, int64(x.cfg.TTL), x.run.Blotter.Position(a.key.Instrument)
 	if a.hasOrder() {
 		now.Order = x.workingOf(a)
 	}

@@ -118,12 +118,12 @@ func (x *Executor) lapse(a *goalState, reason string) {
 	// An end that the strategy has chosen is no loss, so it is neither counted nor paged.
 	intended := reason == request.EndedCancelled || reason == request.EndedExpired || reason == request.EndedRepeated
 	// The stop has closed what it was to close.
-	if reason == request.HeldExited && a.target().Overtaken && x.run.KeepsExits() {
+	if reason == request.EndedExited && a.target().Overtaken && x.run.KeepsExits() {
 		intended = true
 	}
 	// counts is true if the metrics count a lapse, and held if they must not count its reason as a
 	// hold too.
-	counts, held := !intended, reason != request.HeldExited
+	counts, held := !intended, reason != request.EndedExited
 	if a.stands() {
 		w, need := a.target(), remainingQty(x.run, a)
 		if reason == request.ReasonCash {

@@ -117,17 +117,17 @@ func (x *Executor) refuseWeights(i market.Instrument, reason string, cause error
 	x.refuse(request.Order{Intent: risk.Intent{Instrument: i}, Key: x.run.NextKey()}, reason)
 }
 
-// noteFailedWeight is MissTarget for a weight. One that cannot be sized counts only if its sign
+// noteFailedWeight is NoteFailedTarget for a weight. One that cannot be sized counts only if its sign
 // closes the position.
 func (x *Executor) noteFailedWeight(i market.Instrument, weight float64, o *target.Options, reason string) {
 	held := x.run.Blotter.Position(i)
 	switch {
 	case held == 0 || !followsExits(x.run):
 	case weight*float64(held) <= 0:
-		x.MissTarget(i, 0, o, reason)
+		x.NoteFailedTarget(i, 0, o, reason)
 	case x.run.Trading():
 		if z, err := x.sizeByWeight(i, weight, 0); err == nil && z.waits == 0 {
-			x.MissTarget(i, z.qty, o, reason)
+			x.NoteFailedTarget(i, z.qty, o, reason)
 		}
 	}
 }
@@ -196,7 +196,7 @@ func (x *Executor) sizeWeights() {
 // the current one.
 func (x *Executor) sizeByWeight(i market.Instrument, weight float64, price market.Price) (_ sizedWeight, err error) {
 	const badWeight = request.ReasonBadIntent + ":Weight"
-	switch _, configured := x.run.Places[i]; {
+	switch _, configured := x.run.Indexes[i]; {
 	case !configured:
 		return sizedWeight{reason: string(risk.CodeUnknownInstrument)},
 			fmt.Errorf("%q is not one of the strategy's instruments", i)
@@ -227,7 +227,7 @@ func (x *Executor) sizeByWeight(i market.Instrument, weight float64, price marke
 		return sizedWeight{reason: request.ReasonUnknownPrice},
 			fmt.Errorf("the price of %s is %s, want above 0", i, price)
 	}
-	qty, fits := target.QtyWorth(weight, equity, price, x.run.Valued(i))
+	qty, fits := target.QtyForWeight(weight, equity, price, x.run.Valued(i))
 	if !fits {
 		return sizedWeight{reason: badWeight},
 			fmt.Errorf("the weight of %s is %v, which is more than any quantity", i, weight)

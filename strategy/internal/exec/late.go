@@ -72,7 +72,7 @@ func (x *Executor) verdictFor(i market.Instrument, within time.Duration, voided 
 // readPast adds to f and v what has happened in i since a late event: fills, and the price from
 // which its entry is bounded.
 func (x *Executor) readPast(i market.Instrument, f *run.EventFacts, v *target.Verdict) {
-	n, configured := x.run.Places[i]
+	n, configured := x.run.Indexes[i]
 	if !configured || f.Kind != run.QueuedEvent && f.Kind != run.BarEvent {
 		return
 	}
@@ -92,9 +92,9 @@ func (x *Executor) readPast(i market.Instrument, f *run.EventFacts, v *target.Ve
 		return
 	}
 	end, cal := d.Basket.End, x.run.Config.Calendars[i]
-	last, next := d.Builder.PricesAround(place, end)
-	f.Expired = end+market.Timestamp(f.Age) >= d.Builder.TradesUntil(place, end)
-	f.Voided = f.Voided || d.Builder.HasProblem(place)
+	last, next := d.Series.PricesAround(place, end)
+	f.Expired = end+market.Timestamp(f.Age) >= d.Series.TradesUntil(place, end)
+	f.Voided = f.Voided || d.Series.HasProblem(place)
 	opened, open := cal.Trading(x.run.Now)
 	switch {
 	case f.Bounded:
@@ -199,7 +199,7 @@ func (x *Executor) precedesOwnFill(e *request.Order) bool {
 // noteAdmitted records an order for precedesOwnFill. at is the time of its event.
 func (x *Executor) noteAdmitted(e *request.Order, at int64) {
 	in := &e.Intent
-	if _, configured := x.run.Places[in.Instrument]; configured && request.IsImmediate(e) && in.Side.Valid() {
+	if _, configured := x.run.Indexes[in.Instrument]; configured && request.IsImmediate(e) && in.Side.Valid() {
 		x.late.fills.Of(in.Instrument).admitted[in.Side] = admittedOrder{e.Key, at, x.run.Instant}
 	}
 }
@@ -401,7 +401,7 @@ func (x *Executor) admitTarget(a *goalState, qty market.Qty, o *target.Options) 
 
 // noteRequest records an order or a target of the current event, to date its fills.
 func (x *Executor) noteRequest(i market.Instrument, side market.Side, rests bool) {
-	if _, configured := x.run.Places[i]; configured && side.Valid() && x.run.Trading() {
+	if _, configured := x.run.Indexes[i]; configured && side.Valid() && x.run.Trading() {
 		_, at, _ := x.run.EventTime()
 		x.late.fills.Of(i).noteRequest(side, lastRequest{event: at, handled: x.run.Instant, rests: rests})
 	}

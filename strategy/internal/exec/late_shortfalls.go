@@ -105,7 +105,7 @@ func (u *shortfalls) load(rs *run.State) {
 	entry := commit.Entry{Key: unbalancedKey, Value: rs.Stored.Get(unbalancedKey)}
 	u.of, u.changed = coding.DecodeEntry(rs.Config.Commits, entry, codeShortfalls)
 	maps.DeleteFunc(u.of, func(i market.Instrument, s shortfall) bool {
-		_, configured := rs.Places[i]
+		_, configured := rs.Indexes[i]
 		return !configured || s.reachedIn(rs, i) || rs.EndedByOperator(i, s.since)
 	})
 	for _, i := range rs.Instruments {

@@ -165,7 +165,7 @@ func (op *waitingOrders) takes(e *request.Order) bool {
 		return op.takesReplace(e)
 	}
 	in := &e.Intent
-	if _, configured := op.run.Places[in.Instrument]; !configured || op.run.Blotter.Order(e.Key) != nil {
+	if _, configured := op.run.Indexes[in.Instrument]; !configured || op.run.Blotter.Order(e.Key) != nil {
 		return false
 	}
 	// A dependent order waits with the order that it follows.
@@ -224,7 +224,7 @@ func (op *waitingOrders) closingPart(e *request.Order) market.Qty {
 		room += op.entering(in)
 	default:
 		for _, o := range op.in(in.Instrument) {
-			if o.Call == op.run.Calls && o.Key != e.Key && o.Intent.Side == in.Side && !o.Guards() {
+			if o.Call == op.run.Calls && o.Key != e.Key && o.Intent.Side == in.Side && !o.IsProtectiveStop() {
 				room -= o.Closes
 			}
 		}
@@ -238,7 +238,7 @@ func (op *waitingOrders) exitsRefusal(e *request.Order) (reason string) {
 	in := &e.Intent
 	price := cmp.Or(in.StopPrice, in.Price)
 	if price == 0 && op.run.LastTrades != nil {
-		price = op.run.LastTrades.ClosingPrice(op.run.Places[in.Instrument]+1, market.StampOf(op.run.Now))
+		price = op.run.LastTrades.ClosingPrice(op.run.Indexes[in.Instrument]+1, market.StampOf(op.run.Now))
 	}
 	e.Exits, reason = bracket.ExitLevels(op.run.Contract(in.Instrument), in.Side, price, e.Exits)
 	return reason
@@ -312,7 +312,7 @@ func (op *waitingOrders) withdraw(o *opening.Order, reason string) {
 	switch {
 	case o.State == opening.Waits:
 		op.end(o, reason)
-		if o.Guards() && !op.run.Trading() {
+		if o.IsProtectiveStop() && !op.run.Trading() {
 			op.keepOldStops(o)
 		}
 	case o.State == opening.Grows:
@@ -327,7 +327,7 @@ func (op *waitingOrders) withdraw(o *opening.Order, reason string) {
 // others.
 func (op *waitingOrders) replace(i market.Instrument, side market.Side, guards bool) {
 	for _, o := range op.in(i) {
-		if o.Call != op.run.Calls && o.Intent.Side == side && o.Guards() == guards {
+		if o.Call != op.run.Calls && o.Intent.Side == side && o.IsProtectiveStop() == guards {
 			op.withdraw(o, request.EndedReplaced)
 		}
 	}

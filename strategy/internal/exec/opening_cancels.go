@@ -98,7 +98,7 @@ func (op *waitingOrders) hasOldStop(in *risk.Intent) bool {
 // successors returns the waiting stops that can take the place of w.
 func (op *waitingOrders) successors(w *blotter.Working) []*opening.Order {
 	return slices.DeleteFunc(slices.Clone(op.in(w.Instrument)), func(o *opening.Order) bool {
-		return !o.MaySucceed() || o.Intent.Side != w.Side
+		return !o.MayReplaceStop() || o.Intent.Side != w.Side
 	})
 }
 

@@ -105,7 +105,7 @@ func (op *waitingOrders) onFill(e *orders.Event, position market.Qty, exit, adju
 		case adjustment:
 			o.Final = cmp.Or(o.Final, request.EndedAdjusted)
 		case exit && o.Intent.Side != e.Side:
-			o.NoEntry = cmp.Or(o.NoEntry, request.HeldExited)
+			o.NoEntry = cmp.Or(o.NoEntry, request.EndedExited)
 		}
 		if o.Pending() {
 			op.capExit(o, position)

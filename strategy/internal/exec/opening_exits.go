@@ -57,7 +57,7 @@ func (op *waitingOrders) exitAwaitsOpen(e *request.Order) bool {
 // the same quantity twice.
 func (op *waitingOrders) queuesBehind(e *request.Order, o *opening.Order) bool {
 	switch {
-	case o.Intent.Side != e.Intent.Side || o.Guards():
+	case o.Intent.Side != e.Intent.Side || o.IsProtectiveStop():
 		return false
 	case !op.run.KeepsExits() || !o.IsExit():
 		return o.State == opening.Waits
@@ -95,7 +95,7 @@ func (op *waitingOrders) adopt(s *sentExit, reason string) {
 // wait, so that a strategy which retries on every tick neither hastens the attempts nor postpones
 // the page.
 func (op *waitingOrders) insertReplacing(o *opening.Order) {
-	if in := &o.Intent; o.Guards() {
+	if in := &o.Intent; o.IsProtectiveStop() {
 		if !op.fitsBesideWaiting(in) {
 			op.replace(in.Instrument, in.Side, true)
 		}
@@ -123,7 +123,7 @@ func (op *waitingOrders) insertReplacing(o *opening.Order) {
 func (op *waitingOrders) yieldTo(e *request.Order, call uint64) {
 	for _, o := range op.in(e.Intent.Instrument) {
 		switch {
-		case o.Call == call, o.Intent.Side != e.Intent.Side, o.Guards():
+		case o.Call == call, o.Intent.Side != e.Intent.Side, o.IsProtectiveStop():
 		case !op.run.KeepsExits(), !o.IsExit(), repeats(&o.Order, e):
 			op.withdraw(o, request.EndedReplaced)
 		case o.Opens() > 0 && o.NoEntry == "":

@@ -105,7 +105,7 @@ func (op *waitingOrders) advance(i market.Instrument, q *openingQueue, timersDue
 	handlersFirst := timersDue || trading < request.FirstReview
 	op.sendCancels(i, state)
 	for _, o := range q.orders {
-		if !o.Pending() || o.MaySucceed() && op.hasOldStop(&o.Intent) {
+		if !o.Pending() || o.MayReplaceStop() && op.hasOldStop(&o.Intent) {
 			continue
 		}
 		v := op.view(o, state, &quote)
@@ -248,24 +248,24 @@ func (op *waitingOrders) view(o *opening.Order, state string, q *feeds.Quote) op
 func (op *waitingOrders) viewQueue(o *opening.Order, v *opening.View) {
 	in := &o.Intent
 	v.Closable = op.reducible(in)
-	if o.Guards() {
+	if o.IsProtectiveStop() {
 		v.Closable = op.uncovered(in)
 	}
 	for _, other := range op.in(in.Instrument) {
 		w, opposite := op.run.Blotter.Order(other.Key), other.Intent.Side != in.Side
 		switch {
 		// other is a stop for the position that o would open.
-		case opposite && other.Guards() && in.Type != market.Stop:
+		case opposite && other.IsProtectiveStop() && in.Type != market.Stop:
 			v.Stops = append(v.Stops, other.Intent.StopPrice)
 		// o is a stop for the position that other would open.
-		case opposite && o.Guards() && other.Intent.Type != market.Stop:
+		case opposite && o.IsProtectiveStop() && other.Intent.Type != market.Stop:
 			v.AwaitsEntry = true
 			if w == nil || w.Leaves == w.Qty || request.IsImmediate(&other.Order) {
 				v.AwaitsFill = true
 			} else { // a resting order may never fill completely
 				v.Closable += w.Leaves
 			}
-		case !opposite && !o.Guards():
+		case !opposite && !o.IsProtectiveStop():
 			v.Closable -= op.takenBy(other, o)
 		}
 	}

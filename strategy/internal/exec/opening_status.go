@@ -54,7 +54,7 @@ func (op *waitingOrders) lapse(o *opening.Order, reason string) {
 	op.notify(o, op.endKind(o), reason)
 	op.pairs.NoteEnd(o.Intent.Instrument, o.Key, reason, "")
 	if reason == request.EndedCancelled || reason == request.EndedReplaced || reason == request.EndedFlat ||
-		o.Guards() && op.reducible(&o.Intent) <= 0 {
+		o.IsProtectiveStop() && op.reducible(&o.Intent) <= 0 {
 		return
 	}
 	op.alert(o, reason, "", o.Intent.Qty)
@@ -84,7 +84,7 @@ func (op *waitingOrders) alert(o *opening.Order, reason, text string, left marke
 func (op *waitingOrders) statusOrder(i market.Instrument) (first *opening.Order) {
 	for _, o := range op.in(i) {
 		switch {
-		case o.Guards(), o.State == opening.Sent && !request.IsImmediate(&o.Order):
+		case o.IsProtectiveStop(), o.State == opening.Sent && !request.IsImmediate(&o.Order):
 		case o.Closes > 0:
 			return o
 		case first == nil:

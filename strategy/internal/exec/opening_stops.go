@@ -139,7 +139,7 @@ func (op *waitingOrders) splitEntry(o *opening.Order) {
 func (op *waitingOrders) fitsBesideWaiting(in *risk.Intent) bool {
 	room := op.uncovered(in) + op.entering(in)
 	for _, o := range op.in(in.Instrument) {
-		if o.State == opening.Waits && o.Guards() && o.Intent.Side == in.Side {
+		if o.State == opening.Waits && o.IsProtectiveStop() && o.Intent.Side == in.Side {
 			room -= o.Closes
 		}
 	}
@@ -163,7 +163,7 @@ func (op *waitingOrders) cancelParts(d risk.Cause) (found bool) {
 
 // cover places the waiting stop o for the part of the position that has none.
 func (op *waitingOrders) cover(o *opening.Order) {
-	if !op.run.CommitsState() || o.State != opening.Waits || !o.Guards() || partOf(o.Key) != 0 {
+	if !op.run.CommitsState() || o.State != opening.Waits || !o.IsProtectiveStop() || partOf(o.Key) != 0 {
 		return
 	}
 	if op.hasOldStop(&o.Intent) || op.awaitsTarget(o) || !orderkey.IsZero(o.After) || o.Final != "" ||
@@ -184,7 +184,7 @@ func (op *waitingOrders) cover(o *opening.Order) {
 
 // awaitsTarget reports whether the stop o waits for the order of a target on its side to end.
 func (op *waitingOrders) awaitsTarget(o *opening.Order) bool {
-	return o.Refusal == request.ReasonMixed && o.Guards() && op.exec.exitObstacle(&o.Order) == request.HeldMixed
+	return o.Refusal == request.ReasonMixed && o.IsProtectiveStop() && op.exec.exitObstacle(&o.Order) == request.HeldMixed
 }
 
 // coverable returns the quantity that the stop o can have now, of which placed is open already.

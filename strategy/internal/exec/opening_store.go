@@ -79,7 +79,7 @@ func (op *waitingOrders) load() {
 		for n := range all.orders {
 			o := &all.orders[n]
 			i := o.Intent.Instrument
-			if _, configured := op.run.Places[i]; !configured {
+			if _, configured := op.run.Indexes[i]; !configured {
 				op.run.Log.Warn("a waiting order is not resumed by this strategy, which no longer has its instrument",
 					"event", "target", "instrument", i.String())
 				continue
@@ -134,7 +134,7 @@ func (op *waitingOrders) adoptSent(missed []blotter.Unprocessed) {
 		for _, o := range op.in(i) {
 			switch sent := journalled[o.Key] || op.run.Blotter.Order(o.Key) != nil; {
 			case !sent || o.State != opening.Waits:
-			case o.Guards(): // the order manager keeps it
+			case o.IsProtectiveStop(): // the order manager keeps it
 				op.remove(o)
 			default:
 				o.State = opening.Sent

@@ -24,7 +24,7 @@ func (x *Executor) mayPair(i market.Instrument) bool {
 	if len(x.run.Instruments) < 2 || !x.run.JudgesPairs() {
 		return false
 	}
-	_, configured := x.run.Places[i]
+	_, configured := x.run.Indexes[i]
 	return configured
 }
 
@@ -136,7 +136,7 @@ func (x *Executor) viewTargetLeg(l *pair.Leg) pair.LegView {
 		l.Settled = l.IsAdjustment()
 	}
 	switch {
-	case l.Settled, w.Left != 0, l.Reason == "" && w.Weight == 0 && l.OnSide(w.Qty) <= l.From:
+	case l.Settled, w.Remainder != 0, l.Reason == "" && w.Weight == 0 && l.OnSide(w.Qty) <= l.From:
 		return pair.LegView{State: pair.LegWithdrawn}
 	case !w.Active:
 		return pair.EndedLeg(cmp.Or(w.Final, w.NoEntry, l.Reason))
@@ -157,8 +157,8 @@ func (x *Executor) viewTargetLeg(l *pair.Leg) pair.LegView {
 	case s.Market == request.HeldClosed && x.opening.closedAt(l.Instrument, s.Wall):
 		v.State = pair.LegAway
 	// It stays blocked.
-	case w.Weight != 0, s.ExitsOnly, s.Market != "" && !w.AsksGate(&s), s.HoldReason != "":
-	case w.Outrun(s.Touch):
+	case w.Weight != 0, s.ExitsOnly, s.Market != "" && !w.TriesOutsideTrading(&s), s.HoldReason != "":
+	case w.MarketHasLeft(s.Touch):
 		return pair.EndedLeg(request.EndedLate)
 	case w.Price != 0 || w.Bound(&target.Move{Side: l.Side}, &s):
 		v.State = pair.LegReady

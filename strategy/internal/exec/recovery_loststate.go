@@ -32,7 +32,7 @@ func loadLostState(stored commit.Entries) lostState {
 }
 
 // StateLost reports whether the strategy is suspended because it has lost its state. The shell
-// calls it before it places an order, to decide whether to call VetOrder.
+// calls it before it places an order, to decide whether to call CheckOrder.
 func (x *Executor) StateLost() bool {
 	x.reviewLostState()
 	return x.lost.active
@@ -57,10 +57,10 @@ func (x *Executor) IgnoresEvent() bool {
 	return missed && x.StateLost()
 }
 
-// VetOrder applies the rules to a handler's order or replace, and reports whether it may proceed.
+// CheckOrder applies the rules to a handler's order or replace, and reports whether it may proceed.
 // It sends the cancels that have waited for it. The shell calls it before Place, if StateLost is
 // true.
-func (x *Executor) VetOrder(in *risk.Intent) bool {
+func (x *Executor) CheckOrder(in *risk.Intent) bool {
 	e := request.Order{Intent: *in}
 	x.identify(&e.Intent.Amends)
 	switch {
@@ -75,9 +75,9 @@ func (x *Executor) VetOrder(in *risk.Intent) bool {
 	return in.Type != market.Stop || !x.crowdsKeptStop(in)
 }
 
-// VetReplace is VetOrder for Context.Replace. If it refuses the replace, it returns the key of that
+// CheckReplace is CheckOrder for Context.Replace. If it refuses the replace, it returns the key of that
 // refusal and true. The shell calls it before Replace.
-func (x *Executor) VetReplace(d risk.Cause, to Amendment) (refusal risk.Cause, refused bool) {
+func (x *Executor) CheckReplace(d risk.Cause, to Amendment) (refusal risk.Cause, refused bool) {
 	if !x.StateLost() {
 		return risk.Cause{}, false
 	}
@@ -87,14 +87,14 @@ func (x *Executor) VetReplace(d risk.Cause, to Amendment) (refusal risk.Cause, r
 	}
 	in := risk.Intent{Instrument: w.Instrument, Side: w.Side, Qty: to.Qty, Price: to.Price, StopPrice: to.StopPrice}
 	in.Amends.Of = d
-	if x.VetOrder(&in) {
+	if x.CheckOrder(&in) {
 		return risk.Cause{}, false
 	}
 	return x.RefuseLost(in), true
 }
 
 // RefuseLost reports a request that the rules do not allow, and returns its key. The shell calls it
-// when VetOrder has returned false.
+// when CheckOrder has returned false.
 func (x *Executor) RefuseLost(in risk.Intent) risk.Cause {
 	e := request.Order{Intent: in, Key: x.run.NextKey()}
 	e.Intent.Amends = risk.Amends{} // it has not reached its order
@@ -112,9 +112,9 @@ func (x *Executor) loosens(e *request.Order) bool {
 	return to.Qty != 0 && to.Qty < w.Qty || to.StopPrice != 0 && !request.AtOrPast(w.Side, w.StopPrice, to.StopPrice)
 }
 
-// VetExits reports whether a handler may give the bracket of entry this stop-loss, and refuses it
+// CheckExits reports whether a handler may give the bracket of entry this stop-loss, and refuses it
 // if not. The shell calls it before SetExits.
-func (x *Executor) VetExits(entry risk.Cause, stopLoss market.Price) bool {
+func (x *Executor) CheckExits(entry risk.Cause, stopLoss market.Price) bool {
 	b := x.brackets.WithEntry(entry)
 	if b == nil || !x.StateLost() {
 		return true

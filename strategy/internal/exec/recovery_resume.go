@@ -122,7 +122,7 @@ func (x *Executor) Restore(missed []blotter.Unprocessed) (refusals []blotter.Unp
 		}
 		name := entry.Key[len(commit.Targets):]
 		i, _ := market.ParseInstrument(name) // the zero Instrument is not configured
-		if _, configured := x.run.Places[i]; !configured {
+		if _, configured := x.run.Indexes[i]; !configured {
 			x.run.Log.Warn("a waiting target is not resumed by this strategy, which no longer has its instrument",
 				"event", "target", "instrument", name)
 		} else if t, ok := coding.DecodeEntry(x.run.Config.Commits, entry, target.CodeStored); ok {
@@ -217,7 +217,7 @@ func (x *Executor) restoreTarget(i market.Instrument, t *target.Stored, missed [
 		x.run.Blotter.Claim(func(d risk.Cause) bool { return d == t.Order })
 	case end != nil && !t.Cancelling:
 		x.concludeOrder(a, end)
-		w.Resume = 0
+		w.RetryAt = 0
 	}
 	x.track(a)
 }
@@ -320,9 +320,9 @@ func (x *Executor) Resume(
 	x.lost = loadLostState(x.run.Stored)
 }
 
-// LoadWaited reads the stored orders that wait for the open, the failed exits and the pairs. The
+// LoadWaiting reads the stored orders that wait for the open, the failed exits and the pairs. The
 // shell calls it before OnStart, in a run with commits.
-func (x *Executor) LoadWaited() {
+func (x *Executor) LoadWaiting() {
 	x.opening.load()
 	x.failedExits.load()
 	x.pairs.Load()

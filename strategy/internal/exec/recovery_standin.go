@@ -25,7 +25,7 @@ func (x *Executor) adoptStandInOrder(i market.Instrument, t *target.Stored) {
 }
 
 // AdoptSentOrders marks the stored orders as sent that a stand-in has sent since the last commit.
-// The shell calls it after LoadWaited.
+// The shell calls it after LoadWaiting.
 func (x *Executor) AdoptSentOrders(missed []blotter.Unprocessed) {
 	if x.run.KeepsExits() && x.opening.active() {
 		x.opening.adoptSent(missed)

@@ -42,7 +42,7 @@ func (f *firstOrders) take(s *run.State, e *request.Order, in *risk.Intent) bool
 		return false
 	}
 	i := in.Instrument
-	if _, configured := s.Places[i]; !configured || in.Qty <= s.Blotter.Position(i)*market.Qty(-in.Side.Sign()) {
+	if _, configured := s.Indexes[i]; !configured || in.Qty <= s.Blotter.Position(i)*market.Qty(-in.Side.Sign()) {
 		return false
 	}
 	if q, _ := s.CurrentQuote(i); hasPrice(&q) || s.Config.Gate(i).Mode != risk.Open {

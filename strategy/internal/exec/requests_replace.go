@@ -22,7 +22,7 @@ type Amendment struct {
 	StopPrice market.Price
 }
 
-// Replace implements Context.Replace, after VetReplace has allowed it, and returns the key of the
+// Replace implements Context.Replace, after CheckReplace has allowed it, and returns the key of the
 // request. The order d may be open, waiting for the open, or still buffered.
 func (x *Executor) Replace(d risk.Cause, to Amendment) risk.Cause {
 	e := request.Order{Key: x.run.NextKey(), Intent: risk.Intent{Qty: to.Qty, Price: to.Price, StopPrice: to.StopPrice}}

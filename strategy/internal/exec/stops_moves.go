@@ -308,7 +308,7 @@ func (x *Executor) UndoStopMoves(dropped func(timers.Setting) bool) error {
 // cancelled its stops meanwhile.
 func (x *Executor) isOvertaken(move *stopMove) bool {
 	i := move.stops[0].Instrument
-	if _, configured := x.run.Places[i]; !configured || x.run.Blotter.FullPosition(i).Opened > move.at {
+	if _, configured := x.run.Indexes[i]; !configured || x.run.Blotter.FullPosition(i).Opened > move.at {
 		return true
 	}
 	return x.run.EndedByOperator(i, move.at)

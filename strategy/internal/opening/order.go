@@ -97,8 +97,8 @@ func (o *Order) Pending() bool { return o.State == Waits || o.State == Grows }
 // Opens returns the quantity that adds risk.
 func (o *Order) Opens() market.Qty { return o.Intent.Qty - o.Closes }
 
-// Guards reports whether o is a protective stop: a stop order without an entry.
-func (o *Order) Guards() bool { return o.Intent.Type == market.Stop && o.Opens() == 0 }
+// IsProtectiveStop reports whether o is a protective stop: a stop order without an entry.
+func (o *Order) IsProtectiveStop() bool { return o.Intent.Type == market.Stop && o.Opens() == 0 }
 
 // Deadline returns when the entry ends: after request.EntryTime of open market since the call.
 func (o *Order) Deadline(cal *calendar.Calendar) time.Time {
@@ -174,7 +174,7 @@ func (o *Order) obstacle(v *View) string {
 	switch {
 	case !orderkey.IsZero(o.After), v.AwaitsFill:
 		return cmp.Or(v.Market, request.HeldWorking)
-	case o.Guards(): // a protective stop needs no market
+	case o.IsProtectiveStop(): // a protective stop needs no market
 	case v.Market != "":
 		return v.Market
 	case v.Obstacle != "":
@@ -205,11 +205,11 @@ func (o *Order) Restate(a market.CorporateAction, c market.Contract) {
 	}
 }
 
-// MaySucceed reports whether o can take the place of an old stop. Its price and quantity do not
+// MayReplaceStop reports whether o can take the place of an old stop. Its price and quantity do not
 // matter: the old stop may sell what o would have kept, but that loss is bounded, and the loss of a
 // position without a stop is not.
-func (o *Order) MaySucceed() bool {
-	return o.State == Waits && o.Guards() && orderkey.IsZero(o.After)
+func (o *Order) MayReplaceStop() bool {
+	return o.State == Waits && o.IsProtectiveStop() && orderkey.IsZero(o.After)
 }
 
 // IsExit reports whether o is a market or limit order that reduces the position.

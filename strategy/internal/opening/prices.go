@@ -60,7 +60,7 @@ func EntryMark(q *feeds.Quote, side market.Side) market.Price {
 // does the same for a protective stop, and retries it.
 func (o *Order) atMarket(v *View) bool {
 	in := &o.Intent
-	passed := in.Type == market.Stop && !o.Guards() && in.Price == 0 &&
+	passed := in.Type == market.Stop && !o.IsProtectiveStop() && in.Price == 0 &&
 		v.Mid != 0 && request.AtOrPast(in.Side, v.Mid, in.StopPrice)
 	return in.Type == market.Market || passed
 }

@@ -68,7 +68,7 @@ const (
 	// Something else has changed the position.
 	EndedAdjusted = "adjusted" // a change that no order of the strategy explains
 	EndedFlat     = "flat"     // no position is left for it to reduce
-	HeldExited    = "exited"   // a target would undo the fill of a stop or a take-profit
+	EndedExited   = "exited"   // a target would undo the fill of a stop or a take-profit
 
 	// A later request of the strategy has taken its place.
 	EndedByOrder  = "order"    // a plain order

@@ -41,7 +41,7 @@ type Config struct {
 	Currencies     risk.Currencies
 }
 
-// quoteSource has the latest quotes. If it also implements DelayedWorld, the delay of the feed
+// quoteSource has the latest quotes. If it also implements DelayedQuotes, the delay of the feed
 // counts towards the age of an event.
 type quoteSource interface {
 	Quote(i market.Instrument) (feeds.Quote, bool)

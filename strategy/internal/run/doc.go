@@ -81,7 +81,7 @@
 //
 //   - An instant is a monotonic time in nanoseconds. A market.Timestamp is a wall-clock time.
 //   - A place is a 1-based index into Config.Contracts, so that 0 can mean no instrument. The
-//     values of State.Places, however, are 0-based.
+//     values of State.Indexes, however, are 0-based.
 //   - The gate is the risk engine's pre-trade check, and its mode says what may be traded.
 //   - An order is UNKNOWN while the order manager cannot tell whether the venue has it.
 //   - To lift a stop is to cancel it so that another exit can use its quantity.

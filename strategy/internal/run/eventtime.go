@@ -25,8 +25,8 @@ type EventDate struct {
 	Price market.Price
 
 	// Of a bar.
-	Builder DatedSeries // the bars of its length
-	Basket  basket
+	Series DatedSeries // the bars of its length
+	Basket basket
 }
 
 // DatedSeries is the bars of one length, as far as they bound the entries of a late bar. A place is
@@ -88,7 +88,7 @@ func (s *State) DateBars(x DatedSeries, end market.Timestamp) {
 		d.Basket = basket{End: end, at: s.InstantOf(end), age: time.Duration(market.StampOf(s.Now) - end)}
 		d.Basket.delay = s.readDelay(slowestFeed, s.Instant, 0)
 	}
-	d.Builder = x
+	d.Series = x
 	s.DateEvent(&s.Root, BarEvent, d.Basket.at)
 	s.DelayEvent(&s.Root, d.Basket.delay)
 }

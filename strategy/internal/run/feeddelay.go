@@ -12,8 +12,8 @@ import (
 // estimate, so it only bounds entries. It is no part of the event's time, which decides what an
 // exit may close.
 
-// DelayedWorld is implemented by a Config.Quotes that has live feeds.
-type DelayedWorld interface {
+// DelayedQuotes is implemented by a Config.Quotes that has live feeds.
+type DelayedQuotes interface {
 	// FeedDelay returns the delay of a feed's message with the given monotonic receive time and
 	// venue time. If the venue time is 0, it returns the delay of the whole feed.
 	FeedDelay(feed int, mono int64, event market.Timestamp) time.Duration
@@ -28,9 +28,9 @@ type eventDelay struct {
 	by   time.Duration
 }
 
-// readDelay calls DelayedWorld.FeedDelay, or returns 0 if no delay counts for the current event.
+// readDelay calls DelayedQuotes.FeedDelay, or returns 0 if no delay counts for the current event.
 func (s *State) readDelay(feed int, mono int64, event market.Timestamp) time.Duration {
-	if w, ok := s.Config.Quotes.(DelayedWorld); ok && s.countsFeedDelay() && s.Source == SourceLive {
+	if w, ok := s.Config.Quotes.(DelayedQuotes); ok && s.countsFeedDelay() && s.Source == SourceLive {
 		return w.FeedDelay(feed, mono, event)
 	}
 	return 0

@@ -8,7 +8,7 @@ import (
 
 // Contract returns the contract for i, or the zero Contract if i is not configured.
 func (s *State) Contract(i market.Instrument) market.Contract {
-	if n, ok := s.Places[i]; ok {
+	if n, ok := s.Indexes[i]; ok {
 		return s.Config.Contracts[n]
 	}
 	return market.Contract{}
@@ -24,24 +24,25 @@ func (s *State) InstrumentOf(place uint16) market.Instrument {
 }
 
 // Configured returns the instruments that the handlers see: all but the last Config.Removed. Those
-// have left the configuration, and keep only their exits.
+// have left the configuration, and keep only their exits. Their data would otherwise reach
+// indicators that were meant for their replacements.
 func (s *State) Configured() []market.Instrument {
 	removed := min(max(s.Config.Removed, 0), len(s.Instruments)) // a recording may be damaged
 	return s.Instruments[:len(s.Instruments)-removed]
 }
 
-// ConfiguredPlaces returns State.Places without the removed instruments. The caller must not modify
+// ConfiguredIndexes returns State.Indexes without the removed instruments. The caller must not modify
 // it.
-func (s *State) ConfiguredPlaces() map[market.Instrument]int {
+func (s *State) ConfiguredIndexes() map[market.Instrument]int {
 	if s.Config.Removed == 0 {
-		return s.Places
+		return s.Indexes
 	}
-	places := maps.Clone(s.Places)
+	places := maps.Clone(s.Indexes)
 	maps.DeleteFunc(places, func(i market.Instrument, _ int) bool { return s.IsRemoved(i) })
 	return places
 }
 
 // IsRemoved reports whether i is among Config.Removed.
 func (s *State) IsRemoved(i market.Instrument) bool {
-	return s.Config.Removed > 0 && s.Places[i] >= len(s.Configured())
+	return s.Config.Removed > 0 && s.Indexes[i] >= len(s.Configured())
 }

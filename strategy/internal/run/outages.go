@@ -179,11 +179,11 @@ func (o *outages) FillsSince(t market.Timestamp) []LiveFill {
 
 // LacksBars reports whether the strategy has yet to get the bars of a feed outage in i.
 func (s *State) LacksBars(i market.Instrument) bool {
-	return s.Outages.Any() && s.Outages.Affects(uint16(s.Places[i]+1))
+	return s.Outages.Any() && s.Outages.Affects(uint16(s.Indexes[i]+1))
 }
 
 // BarsOverdueIn reports whether nothing may add risk in i, because its past bars have failed to
 // load.
 func (s *State) BarsOverdueIn(i market.Instrument) bool {
-	return s.Startup.ReducesOnly() || s.Outages.Any() && s.Outages.isOverdue(uint16(s.Places[i]+1))
+	return s.Startup.ReducesOnly() || s.Outages.Any() && s.Outages.isOverdue(uint16(s.Indexes[i]+1))
 }

@@ -8,28 +8,28 @@ import (
 
 // Sizing holds the bounds on the quantity of one order. A zero field sets no bound.
 type Sizing struct {
-	Lot, Least, maxQty market.Qty
-	LeastValue         market.Notional
-	minPurchase        market.Notional // replaces a lower LeastValue for a purchase; see On
-	Multiplier         market.Factor
+	Lot, MinQty, maxQty market.Qty
+	MinValue            market.Notional
+	minPurchase         market.Notional // replaces a lower MinValue for a purchase; see On
+	Multiplier          market.Factor
 }
 
 // On returns z with the minimum value of an order on side.
 func (z Sizing) On(side market.Side) Sizing {
 	if side == market.Buy {
-		z.LeastValue = z.LeastValue.Max(z.minPurchase)
+		z.MinValue = z.MinValue.Max(z.minPurchase)
 	}
 	return z
 }
 
 // terms returns the lower bounds of z.
 func (z Sizing) terms() ordersize.Sizes {
-	return ordersize.Sizes{Lot: z.Lot, MinQty: z.Least, MinValue: z.LeastValue, Multiplier: z.Multiplier}
+	return ordersize.Sizes{Lot: z.Lot, MinQty: z.MinQty, MinValue: z.MinValue, Multiplier: z.Multiplier}
 }
 
-// At returns z with the minimum quantity raised to what is worth LeastValue at price.
+// At returns z with the minimum quantity raised to what is worth MinValue at price.
 func (z Sizing) At(price market.Price) Sizing {
-	z.Least = z.terms().Least(price)
+	z.MinQty = z.terms().Least(price)
 	return z
 }
 
@@ -43,7 +43,7 @@ func (z Sizing) First(qty market.Qty) market.Qty {
 	if most == 0 || qty <= most {
 		return qty
 	}
-	if part := z.Round(min(most, qty-z.Least)); part > 0 { // leaves enough for another order
+	if part := z.Round(min(most, qty-z.MinQty)); part > 0 { // leaves enough for another order
 		return part
 	}
 	return most
@@ -52,16 +52,16 @@ func (z Sizing) First(qty market.Qty) market.Qty {
 // Within returns z with the venue's lot and minimum.
 func (z Sizing) Within(t ExitTerms) Sizing {
 	z.Lot = max(z.Lot, t.Lot)
-	z.Least = max(z.Least, t.MinQty)
+	z.MinQty = max(z.MinQty, t.MinQty)
 	return z
 }
 
 // SizingOf returns the bounds for i. Only exits are split, so a flat position needs no size limit.
 func (s *State) SizingOf(i market.Instrument, position market.Qty) Sizing {
 	c := s.Contract(i)
-	z := Sizing{Lot: c.Lot, Least: c.MinQty, maxQty: c.MaxQty, Multiplier: c.Multiplier}
+	z := Sizing{Lot: c.Lot, MinQty: c.MinQty, maxQty: c.MaxQty, Multiplier: c.Multiplier}
 	if s.Config.MinOrderValue != nil {
-		z.LeastValue = s.Config.MinOrderValue(i)
+		z.MinValue = s.Config.MinOrderValue(i)
 	}
 	if least := s.Config.MinPurchase; len(least) > 0 && position >= 0 {
 		z.minPurchase = least[i.Venue()]

@@ -21,7 +21,7 @@ import (
 type State struct {
 	Config      Config
 	Log         *slog.Logger
-	Places      map[market.Instrument]int         // 0-based index into Config.Contracts
+	Indexes     map[market.Instrument]int         // 0-based index into Config.Contracts
 	Instruments []market.Instrument               // of Config.Contracts, in that order
 	Subscribed  map[market.Instrument]feeds.Kinds // nil means everything that has a handler
 	Scheduler   scheduler
@@ -69,10 +69,10 @@ type State struct {
 // use.
 func New(contracts []market.Contract, savesState bool, timers scheduler) State {
 	s := State{SavesState: savesState, Scheduler: timers, Gapped: map[mailbox.Key]bool{}}
-	s.Places = make(map[market.Instrument]int, len(contracts))
+	s.Indexes = make(map[market.Instrument]int, len(contracts))
 	s.Instruments = make([]market.Instrument, len(contracts))
 	for n, c := range contracts {
-		s.Places[c.Instrument] = n
+		s.Indexes[c.Instrument] = n
 		s.Instruments[n] = c.Instrument
 	}
 	return s

@@ -37,7 +37,7 @@ func (s *State) MarkOf(i market.Instrument) (market.Price, error) {
 	if mid, ok := MidOf(&q); ok && !wide && ask-bid <= max(mid.Price, -mid.Price)/stubSpread {
 		return mid.Price, nil
 	}
-	if n, mine := s.Places[i]; mine && price == 0 && s.LastTrades != nil && s.marksByTrades() {
+	if n, mine := s.Indexes[i]; mine && price == 0 && s.LastTrades != nil && s.marksByTrades() {
 		// A feed that reconnects at night has no prices.
 		price = s.LastTrades.ClosingPrice(n+1, market.StampOf(s.Now))
 	}

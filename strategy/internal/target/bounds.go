@@ -79,9 +79,9 @@ func (w *standing) overdue(s *Situation) bool {
 		s.Wall >= w.Deadline(s.Calendar)
 }
 
-// Outrun reports whether quote has moved too far from the close of a late bar before the entry has
+// MarketHasLeft reports whether quote has moved too far from the close of a late bar before the entry has
 // sent its first order.
-func (w *Target) Outrun(quote Touch) bool {
+func (w *Target) MarketHasLeft(quote Touch) bool {
 	return w.Mark != 0 && w.Within.Time == 0 && w.Progress != SentEntry && !IsNear(quote, w.Mark)
 }
 

@@ -37,7 +37,7 @@ func longAndShort(t *testing.T, name string, test func(s *scene)) {
 			s.Allowed = risk.Open
 			s.RetriesRejections = true
 			s.CanExit = true
-			s.Size = run.Sizing{Lot: share, Least: share, Multiplier: market.One}
+			s.Size = run.Sizing{Lot: share, MinQty: share, Multiplier: market.One}
 			s.wait(time.Hour)
 			s.quote(0)
 			test(s)

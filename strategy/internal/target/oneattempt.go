@@ -33,7 +33,7 @@ func (w *Target) Throttled(now int64) bool {
 		return false
 	}
 	w.retries++
-	w.Resume = now + RetryAfter
-	w.Requested = w.Resume
+	w.RetryAt = now + RetryAfter
+	w.Requested = w.RetryAt
 	return true
 }

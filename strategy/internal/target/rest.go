@@ -65,7 +65,7 @@ func (r *Rest) Next(s Situation) Move {
 	case r.Qty == 0:
 		r.active, r.held = false, ""
 		return Move{Kind: Nothing}
-	case s.Now-r.requested > s.Ttl:
+	case s.Now-r.requested > s.TTL:
 		r.active = false
 		return Move{Kind: Lapse, Reason: r.held}
 	case s.HoldReason != "":

@@ -27,7 +27,7 @@ type bookSide struct {
 
 func (v *bookSide) situation() Situation {
 	return Situation{
-		Now: v.now, Ttl: 1e9, Order: v.order, HoldReason: v.holdReason, Bought: v.other,
+		Now: v.now, TTL: 1e9, Order: v.order, HoldReason: v.holdReason, Bought: v.other,
 		Touch: Touch{Bid: market.Price(v.now / 1e9)},
 	}
 }
@@ -111,7 +111,7 @@ func TestRestKeepsInvariantsUnderRandomInput(t *testing.T) {
 }
 
 func TestRestRules(t *testing.T) {
-	at := func(now int64) Situation { return Situation{Now: now, Ttl: 1e9, Touch: Touch{Bid: 1, Ask: 2}} }
+	at := func(now int64) Situation { return Situation{Now: now, TTL: 1e9, Touch: Touch{Bid: 1, Ask: 2}} }
 	working1 := WorkingOrder{Side: market.Buy, Qty: 2, Leaves: 2, Price: 100, Present: true}
 	want := func(t *testing.T, m Move, k moveKind) {
 		t.Helper()

@@ -45,7 +45,7 @@ func (w *Target) Conclude(e OrderEnd, s *Situation) (isSetback bool) {
 	filled := e.Kind == orders.EventClosed && e.Cum >= e.Qty && e.Qty != 0
 	w.noteEnd(filled, s.Now)
 	w.LiftBy = 0
-	w.Resume = 0
+	w.RetryAt = 0
 	if e.Cum > 0 {
 		w.Failures = 0
 		w.unsent = 0
@@ -65,13 +65,13 @@ func (w *Target) Conclude(e OrderEnd, s *Situation) (isSetback bool) {
 	switch {
 	case s.History:
 	case e.Aged && w.Failure == request.HeldUnfilled && w.misses() == 1 && e.Cum == 0:
-		w.Resume = 0 // the price was out of date, so try a current one at once
+		w.RetryAt = 0 // the price was out of date, so try a current one at once
 	case s.RetriesRejections &&
 		(e.Status == orders.StatusRejected && w.Failure == request.HeldRejected || e.Lifted && !e.Entry):
-		w.Resume = 0 // the setback replaces the target's own backoff
+		w.RetryAt = 0 // the setback replaces the target's own backoff
 		return true
 	case e.Lifted: // the stops need time to return before they are lifted again
-		w.Resume = max(w.Resume, s.Now+int64(retry.Delay(max(w.Failures, 1)+request.LiftFailures, retry.Max)))
+		w.RetryAt = max(w.RetryAt, s.Now+int64(retry.Delay(max(w.Failures, 1)+request.LiftFailures, retry.Max)))
 		w.eager = false
 	}
 	return false
@@ -154,6 +154,6 @@ func (w *Target) backOff(reason string, failures int, limit time.Duration, s *Si
 	if s.History {
 		limit = maxHistoryDelay
 	}
-	w.Resume = s.Now + int64(retry.Delay(failures, limit))
+	w.RetryAt = s.Now + int64(retry.Delay(failures, limit))
 	w.Failure, w.Held, w.LiftBy, w.eager, w.OffHours = reason, reason, 0, s.History, false
 }

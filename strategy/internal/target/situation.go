@@ -12,7 +12,7 @@ import (
 // Situation holds the inputs for one step of a Goal.
 type Situation struct {
 	Now        int64        // monotonic time
-	Ttl        int64        // how long a goal that does not stand may wait to send its order
+	TTL        int64        // how long a goal that does not stand may wait to send its order
 	Position   market.Qty   // excludes working orders
 	Order      WorkingOrder // the working order of this goal, if any
 	HoldReason string       // why no order may be sent (unknown, gate, book or closing), or empty

@@ -25,8 +25,8 @@ func TestTargetLeavesARestBelowTheMinimumValue(t *testing.T) {
 		{"resting at 15, a third rounded up", market.Unit/3 + 1, 15 * one, Send},
 	} {
 		now := Situation{
-			Ttl: 1, Position: market.Unit, Touch: Touch{Bid: 50 * one, Ask: 100 * one},
-			Size: run.Sizing{Lot: 1, Least: 1, LeastValue: five, Multiplier: market.One},
+			TTL: 1, Position: market.Unit, Touch: Touch{Bid: 50 * one, Ask: 100 * one},
+			Size: run.Sizing{Lot: 1, MinQty: 1, MinValue: five, Multiplier: market.One},
 		}
 		if m := new(Target).Set(market.Unit+c.need, c.price, now); m.Kind != c.want || m.Qty != signed.Abs(c.need) {
 			t.Errorf("%s: got %+v, want kind %d for the whole rest", c.name, m, c.want)

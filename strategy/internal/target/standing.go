@@ -62,7 +62,7 @@ func (w *Target) Observe(s *Situation) {
 	switch {
 	case w.Within.Time != 0 && s.Market == request.HeldClosed && (w.anchor.Bid == 0 || w.anchor.Ask == 0):
 		w.NoEntry = request.ReasonUnknownPrice // a gap at the open could not be measured
-	case w.Within.Time != 0 || w.AsksGate(s): // its own bound holds through a halt or a close
+	case w.Within.Time != 0 || w.TriesOutsideTrading(s): // its own bound holds through a halt or a close
 	case s.Market == request.HeldHalted:
 		w.NoEntry = request.HeldHalted
 	case s.Market == request.HeldClosed:
@@ -77,9 +77,9 @@ func (w *Target) Observe(s *Situation) {
 	}
 }
 
-// AsksGate reports whether the target tries a resting order outside continuous trading, which the
+// TriesOutsideTrading reports whether the target tries a resting order outside continuous trading, which the
 // risk gate may allow.
-func (w *Target) AsksGate(s *Situation) bool {
+func (w *Target) TriesOutsideTrading(s *Situation) bool {
 	return w.Price != 0 && w.Failures == 0 && s.HoldReason == "" &&
 		!s.Touch.Status.Continuous() && s.Touch.Status != market.StatusClosed
 }
@@ -107,7 +107,7 @@ func (w *Target) EndReason(entry bool, waits string, s *Situation) string {
 func (w *Target) watchOrder(s *Situation) Move {
 	w.Observe(s)
 	o := s.Order
-	if w.Price != 0 || o.Closing || s.History || w.Final == request.EndedByOrder || s.Now < w.Resume {
+	if w.Price != 0 || o.Closing || s.History || w.Final == request.EndedByOrder || s.Now < w.RetryAt {
 		return Move{Kind: Nothing}
 	}
 	entry := s.Position == 0 || signed.Side(s.Position) == o.Side
@@ -115,7 +115,7 @@ func (w *Target) watchOrder(s *Situation) Move {
 	if w.Final == "" && (w.Exited == 0 || w.Exited == o.Side) {
 		return Move{Kind: Nothing}
 	}
-	w.Resume = s.Now + int64(request.MaxRefusalDelay) // in case the cancel fails
+	w.RetryAt = s.Now + int64(request.MaxRefusalDelay) // in case the cancel fails
 	return Move{Kind: Cancel}
 }
 
@@ -132,7 +132,7 @@ func (w *Target) obstacle(m *Move, s *Situation) (_ Move, blocked bool) {
 		w.delay(request.HeldClosing+" timeout", s) // so that the stops return
 	}
 	switch {
-	case s.Market != "" && !w.AsksGate(s):
+	case s.Market != "" && !w.TriesOutsideTrading(s):
 		return w.pause(s.Market, s), true
 	case w.AwaitsSales && w.Funded == 0:
 		return w.pause(request.HeldSales, s), true
@@ -143,10 +143,10 @@ func (w *Target) obstacle(m *Move, s *Situation) (_ Move, blocked bool) {
 	case s.Now < s.Setbacks[m.Side].BlockedUntil():
 		w.awaitSetback(s.Setbacks[m.Side])
 		return Move{Kind: BackOff}, true
-	case s.Now < w.Resume && (!w.eager || w.SentAt == s.Touch):
+	case s.Now < w.RetryAt && (!w.eager || w.SentAt == s.Touch):
 		w.Held = w.Failure
 		return Move{Kind: BackOff}, true
-	case entry && s.HoldReason == "" && s.Pair == pair.Unpaired && w.Outrun(s.Touch):
+	case entry && s.HoldReason == "" && s.Pair == pair.Unpaired && w.MarketHasLeft(s.Touch):
 		w.NoEntry = request.EndedLate
 		return w.Abandon(request.EndedLate, s), true
 	case entry && w.Price == 0 && s.HoldReason == "" && !w.Bound(m, s):
@@ -161,7 +161,7 @@ func (w *Target) obstacle(m *Move, s *Situation) (_ Move, blocked bool) {
 func (w *Target) awaitSetback(b *request.Setback) {
 	w.Failure = b.Reason
 	w.Held = b.Reason
-	w.Resume = b.Until
+	w.RetryAt = b.Until
 	w.LiftBy = 0
 }
 
@@ -199,7 +199,7 @@ func (w *Target) sending(m *Move, s *Situation) {
 	w.started = cmp.Or(w.started, s.Wall)
 	w.SentAt = s.Touch
 	w.SalesEnded = s.SalesEnded
-	w.Resume = 0
+	w.RetryAt = 0
 	w.Reopens = false
 	w.Renews = false
 }

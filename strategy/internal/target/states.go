@@ -82,7 +82,7 @@ func (w *Target) Reach() Move {
 // leaveRemainder ends a target whose signed remainder, rest, is too small to trade.
 func (w *Target) leaveRemainder(rest market.Qty, side market.Side) Move {
 	w.Active = false
-	w.Left = rest
+	w.Remainder = rest
 	return Move{Kind: Remainder, Side: side, Qty: signed.Abs(rest)}
 }
 
@@ -91,13 +91,13 @@ func (w *Target) leaveRemainder(rest market.Qty, side market.Side) Move {
 func (w *Target) Unpark() {
 	w.Active = true
 	w.Parked = false
-	w.Left = 0
+	w.Remainder = 0
 }
 
 // Yield ends the target in favour of a stop or take-profit that has filled.
 func (w *Target) Yield() Move {
 	w.fail(w.Outcome.Tried())
-	return Move{Kind: Lapse, Reason: request.HeldExited}
+	return Move{Kind: Lapse, Reason: request.EndedExited}
 }
 
 // Abandon ends the target unreached. A repeat that would fail in the same way is then ignored for a

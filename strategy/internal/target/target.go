@@ -21,13 +21,13 @@ type Target struct {
 	ended     int64  // monotonic time of the last end or refusal
 	touch     Touch  // top of book at the time of the request
 
-	Left    market.Qty // signed remainder that was reported as too small to trade
-	Parked  bool       // it has ended, but resumes if the price makes that remainder tradable
-	Split   bool       // an exit is under way in several orders
-	retries int        // throttled orders since the last fill
-	Resume  int64      // monotonic time at which its backoff ends, or 0
-	LiftBy  int64      // monotonic time until which it waits for the cancel of a stop order, or 0
-	Lifted  bool       // its latest order had to wait for the cancel of a plain stop order
+	Remainder market.Qty // signed remainder that was reported as too small to trade
+	Parked    bool       // it has ended, but resumes if the price makes that remainder tradable
+	Split     bool       // an exit is under way in several orders
+	retries   int        // throttled orders since the last fill
+	RetryAt   int64      // monotonic time at which its backoff ends, or 0
+	LiftBy    int64      // monotonic time until which it waits for the cancel of a stop order, or 0
+	Lifted    bool       // its latest order had to wait for the cancel of a plain stop order
 
 	Exited market.Side // of a stop or take-profit that has filled since the latest request, or 0
 
@@ -53,7 +53,7 @@ func (w *Target) Set(qty market.Qty, price market.Price, s Situation) Move {
 	if w.NoEntry == request.EndedLate && w.Verdict.May == run.MayEnter && !w.Late {
 		again = false // the earlier call failed only because its event was late
 	}
-	reported := same && w.Left != 0 && s.Position == qty-w.Left && (!s.Rechecks || !w.RestIsTradable(&s))
+	reported := same && w.Remainder != 0 && s.Position == qty-w.Remainder && (!s.Rechecks || !w.RemainderIsTradable(&s))
 	if reported && w.Weight == 0 && !s.Entering ||
 		again && (s.Position != qty || w.Weight != 0 && w.Outcome.short()) {
 		return Move{Kind: Absorb}
@@ -127,10 +127,10 @@ func (w *Target) step(s *Situation) Move {
 	if w.Held == request.HeldClosing && s.Now < w.LiftBy {
 		w.Requested = s.Now
 	}
-	if s.Now-w.Requested > s.Ttl {
+	if s.Now-w.Requested > s.TTL {
 		return w.expire(w.Held)
 	}
-	if s.Now < w.Resume {
+	if s.Now < w.RetryAt {
 		return Move{Kind: Nothing}
 	}
 	return w.advance(need, s)
@@ -140,7 +140,7 @@ func (w *Target) step(s *Situation) Move {
 // is too small or must wait. It modifies s.
 func (w *Target) advance(need market.Qty, s *Situation) Move {
 	s.Size = s.Size.On(signed.Side(need))
-	if !s.Size.LeastValue.IsZero() {
+	if !s.Size.MinValue.IsZero() {
 		s.Size = s.Size.At(w.lowestLimit(signed.Side(need), s.Touch))
 	}
 	m := w.nextOrder(need, s)
@@ -247,7 +247,7 @@ func (w *Target) Restate(a market.CorporateAction, c market.Contract, held marke
 	}
 	w.Stop = a.LimitPrice(c, signed.Side(w.Qty), w.Stop)
 	if a.IsSplit() {
-		w.Qty, w.Left = c.ToLot(a.Qty(w.Qty)), 0
+		w.Qty, w.Remainder = c.ToLot(a.Qty(w.Qty)), 0
 	}
 }
 
@@ -269,9 +269,9 @@ func (w *Target) awaitsEntry(need market.Qty, s *Situation) bool {
 	return s.Entering && w.Final == "" && w.Verdict.Age <= run.FreshFor && s.Size.Round(signed.Abs(need)) == 0
 }
 
-// RestIsTradable reports whether the remainder w.Left is now large enough for an order.
-func (w *Target) RestIsTradable(s *Situation) bool {
-	side := signed.Side(w.Left)
+// RemainderIsTradable reports whether the remainder w.Left is now large enough for an order.
+func (w *Target) RemainderIsTradable(s *Situation) bool {
+	side := signed.Side(w.Remainder)
 	price := w.lowestLimit(side, s.Touch)
-	return !s.Order.Present && price > 0 && s.Size.On(side).At(price).Round(signed.Abs(w.Left)) > 0
+	return !s.Order.Present && price > 0 && s.Size.On(side).At(price).Round(signed.Abs(w.Remainder)) > 0
 }

@@ -40,7 +40,7 @@ type venue struct {
 
 func (v *venue) situation() Situation {
 	return Situation{
-		Now: v.now, Ttl: int64(1e9), Position: v.position, Order: v.order, HoldReason: v.holdReason,
+		Now: v.now, TTL: int64(1e9), Position: v.position, Order: v.order, HoldReason: v.holdReason,
 		Touch: Touch{Bid: market.Price(v.now)},
 	}
 }
@@ -226,7 +226,7 @@ func TestEveryTargetMutantViolatesInvariants(t *testing.T) {
 			mutant{editSituation: func(s Situation) Situation { s.HoldReason = ""; return s }}, "sent while held",
 		},
 		"TTL ignored": {
-			mutant{editSituation: func(s Situation) Situation { s.Ttl = 1e18; return s }}, "sent for a request",
+			mutant{editSituation: func(s Situation) Situation { s.TTL = 1e18; return s }}, "sent for a request",
 		},
 		"a retry by itself": {mutant{end: func(w *Target, _ bool, s Situation) Move {
 			return w.End(true, s)
@@ -263,7 +263,7 @@ func TestTargetIsReachedWhenOrdersFill(t *testing.T) {
 }
 
 func TestTargetRules(t *testing.T) {
-	at := func(now int64) Situation { return Situation{Now: now, Ttl: 1e9, Touch: Touch{Bid: 1, Ask: 2}} }
+	at := func(now int64) Situation { return Situation{Now: now, TTL: 1e9, Touch: Touch{Bid: 1, Ask: 2}} }
 	t.Run("the same target again changes nothing", func(t *testing.T) {
 		var w Target
 		w.Set(2, 0, at(0))

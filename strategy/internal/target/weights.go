@@ -10,10 +10,10 @@ import (
 // weightBits is the precision of a weight: that of a float64, less the errors of a few operations.
 const weightBits = 50
 
-// QtyWorth returns the signed quantity, in whole lots of c, that weight times equity pays for at
+// QtyForWeight returns the signed quantity, in whole lots of c, that weight times equity pays for at
 // price, and whether it fits a market.Qty. Equity and price must be positive. A quantity that is
 // short of a lot only by the error of a float64, as with 0.3 or 1.0/3, gets that lot.
-func QtyWorth(weight float64, equity market.Notional, price market.Price, c market.Contract) (_ market.Qty, fits bool) {
+func QtyForWeight(weight float64, equity market.Notional, price market.Price, c market.Contract) (_ market.Qty, fits bool) {
 	// lots = weight * equity / (price * multiplier * lot), in integers so that it is exact.
 	w := new(big.Rat).SetFloat64(math.Abs(weight))
 	hi, lo := equity.Words()

@@ -32,7 +32,7 @@ func TestQtyWorth(t *testing.T) {
 		contract := market.Contract{Lot: c.lot, Multiplier: c.multiplier * market.One}
 		for _, sign := range []market.Qty{1, -1} {
 			weight := c.weight * float64(sign)
-			if got, fits := QtyWorth(weight, equity, c.cents*cent, contract); !fits || got != sign*c.want {
+			if got, fits := QtyForWeight(weight, equity, c.cents*cent, contract); !fits || got != sign*c.want {
 				t.Errorf("%s: the weight %v gives %s (fits: %t), want %s", c.name, weight, got, fits, sign*c.want)
 			}
 		}
@@ -45,7 +45,7 @@ func TestQtyWorthReportsOverflow(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, weight := range []float64{1, -1} { // 100 billion shares
-		if got, fits := QtyWorth(weight, equity, cent, market.Contract{Lot: share, Multiplier: market.One}); fits {
+		if got, fits := QtyForWeight(weight, equity, cent, market.Contract{Lot: share, Multiplier: market.One}); fits {
 			t.Errorf("the weight %v gives %s, want an overflow", weight, got)
 		}
 	}

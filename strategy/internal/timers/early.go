@@ -32,8 +32,8 @@ type earlyCall struct {
 	next   storedTimer // of its key, after the call
 }
 
-// KeepEarly notes a call that has just been made without bars, so that RepeatEarly makes it again.
-func (ts *Set) KeepEarly(r orderkey.Root, t Call) {
+// NoteEarlyCall notes a call that has just been made without bars, so that RepeatEarly makes it again.
+func (ts *Set) NoteEarlyCall(r orderkey.Root, t Call) {
 	calls := slices.DeleteFunc(ts.early.calls, func(c earlyCall) bool { return c.timer.Key == t.Key })
 	ts.early.calls = append(calls, earlyCall{r, t, ts.run.Now, ts.run.Origin, ts.store.current[t.Key]})
 	if ts.orphans.running { // the repeat is an orphan too, unless the replay sets the timer
@@ -71,7 +71,7 @@ func (ts *Set) RestoreSessions() {
 	ts.ScheduleSessions()
 }
 
-// RepeatEarly makes the calls of KeepEarly again, as late ones. They keep their idempotency keys.
+// RepeatEarly makes the calls of NoteEarlyCall again, as late ones. They keep their idempotency keys.
 func (ts *Set) RepeatEarly() error {
 	calls := ts.early.calls
 	ts.early = earlyTimers{}

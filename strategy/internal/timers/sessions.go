@@ -104,7 +104,7 @@ func (ts *Set) SetSession(r SessionRule, of []market.Instrument) {
 		of = ts.run.Configured()
 	}
 	for n, i := range of {
-		switch _, configured := ts.run.Places[i]; {
+		switch _, configured := ts.run.Indexes[i]; {
 		case !configured:
 			ts.run.Fail("session timer %q: the strategy is not configured for %s", r.Key, i)
 		case n == 0:
