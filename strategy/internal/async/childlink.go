@@ -18,6 +18,18 @@ import (
 	"github.com/failshut/failshut/supervision"
 )
 
+// This file carries messages between a strategy and one child, across the child's restarts.
+//
+// A Child lasts as long as the strategy's run, and has one childRun for each start of the child:
+//
+//  1. newRun creates it. Messages collect in Child.waiting.
+//  2. watch waits until the child's actor accepts messages, and connect sends the waiting ones.
+//  3. Each message goes through handle and guard, which record why a handler has failed.
+//  4. end fails the requests that the run has not answered. Messages wait for the next run.
+//
+// The second half of the file adapts a run to a foreign child, whose replies carry the number of
+// their request.
+
 // Child carries a strategy's messages to whichever run of a child is up.
 type Child struct {
 	// Constant after OnStart.
@@ -45,12 +57,14 @@ type letter struct {
 type ChildRequest struct {
 	call *pendingCall // set before the request is sent
 
-	// These implement VirtualDelay, so they change only on a single thread.
-	delayed bool
-	held    func()
+	// On a virtual clock, the option VirtualDelay withholds the reply until a set time. Such a
+	// system runs on a single thread, so these need no lock.
+	delayed bool   // that time has not come
+	held    func() // delivers a reply that came earlier
 }
 
-// Reply completes q, or returns actors.ErrLate.
+// Reply completes q. It returns actors.ErrLate if q is not open: it was never sent, it has a
+// result, or the strategy's run has ended.
 func (q *ChildRequest) Reply(v any, err error) error {
 	switch {
 	case q.call == nil || q.call.done.Load() || q.held != nil || q.call.box.run.Err() != nil:
@@ -71,6 +85,7 @@ func (q *ChildRequest) release() {
 	}
 }
 
+// over reports whether q has its result, which may be a timeout. It is false for the nil of a Tell.
 func (q *ChildRequest) over() bool { return q != nil && q.call.done.Load() }
 
 func (ch *Child) mailbox() mailbox.Config { return mailbox.One(ch.Capacity, mailbox.Reject) }
@@ -93,10 +108,12 @@ func (ch *Child) deliver(l *letter) {
 			ch.refuse(l)
 			return
 		}
+		// The run is ending. Undo expect, so that end does not fail the request, and keep l for
+		// the next run.
 		r.take(func(q *ChildRequest) bool { return q == l.request })
-		ch.up = nil // the run is ending
+		ch.up = nil
 	}
-	if len(ch.waiting) == ch.Capacity {
+	if len(ch.waiting) == ch.Capacity { // make room by dropping the requests that are over
 		ch.waiting = slices.DeleteFunc(ch.waiting, func(l *letter) bool { return l.request.over() })
 	}
 	if len(ch.waiting) == ch.Capacity {
@@ -137,6 +154,7 @@ func (ch *Child) lost(n int, why string) {
 	}
 }
 
+// span begins a tracing span, if tracing is on, and returns the function that ends it.
 func (ch *Child) span(parent actors.Trace, name string) (actors.Trace, func(error)) {
 	if f := ch.group.host.Span; f != nil {
 		return f(parent, name, ch.name)
@@ -146,13 +164,13 @@ func (ch *Child) span(parent actors.Trace, name string) (actors.Trace, func(erro
 
 // childRun is one run of a child.
 type childRun struct {
-	child  *Child
-	ctx    context.Context // ends when the run is asked to stop
-	start  *supervision.StartContext
-	send   func(*letter) error
-	begun  *actors.Pipe[struct{}] // receives one value, once the actor has started
-	blamed atomic.Bool
-	ended  sync.Once
+	child     *Child
+	ctx       context.Context // ends when the run is asked to stop
+	start     *supervision.StartContext
+	send      func(*letter) error
+	begun     *actors.Pipe[struct{}] // receives one value, once the actor has started
+	hasFailed atomic.Bool            // see failed
+	ended     sync.Once
 
 	mu    sync.Mutex
 	asked []*ChildRequest // sent to this run
@@ -179,16 +197,17 @@ func (r *childRun) watch(ctx context.Context, out actors.Outside, open func() bo
 		err = out.Until(ctx, out.Now().Add(openPoll))
 	}
 	if err == nil {
-		err = r.start.Ready(supervision.Flat)
+		err = r.start.Ready(supervision.Flat) // a child has nothing to recover
 	}
+	// A handler may check its fence, so send no message until that check passes.
 	for err == nil && !out.System().Deterministic() && out.Fence().Check() != nil {
-		err = out.Until(ctx, out.Now().Add(openPoll)) // the child may check its Fence
+		err = out.Until(ctx, out.Now().Add(openPoll))
 	}
 	if err != nil {
 		return err
 	}
 	r.connect()
-	_, err = r.begun.Next(ctx, out) // waits for ctx
+	_, err = r.begun.Next(ctx, out) // no second value comes, so this waits until ctx ends
 	return err
 }
 
@@ -197,7 +216,7 @@ func (r *childRun) connect() {
 	ch := r.child
 	ch.mu.Lock()
 	defer ch.mu.Unlock()
-	if r.blamed.Load() || r.ctx.Err() != nil {
+	if r.hasFailed.Load() || r.ctx.Err() != nil {
 		return
 	}
 	waiting := ch.waiting
@@ -259,14 +278,16 @@ func (r *childRun) end() {
 
 // failed records the first cause of a run's exit, and keeps further messages for the next run.
 func (r *childRun) failed(cause string) {
-	if !r.blamed.Swap(true) {
+	if !r.hasFailed.Swap(true) {
 		r.child.group.failure.Store(&childFailure{r.child.name, cause})
 		r.disconnect()
 	}
 }
 
-// guard calls f and records its error or panic. A panic continues, so that it keeps its stack.
+// guard calls f, which is the child's own code, and records its error or panic. A panic continues,
+// so that it keeps its stack.
 func (r *childRun) guard(f func() error) (err error) {
+	// Register this goroutine for fromAbandonedChild, and label it for the profiler.
 	handlers, id := &r.child.group.box.childHandlers, goroutine.ID()
 	handlers.Store(id, r)
 	defer handlers.Delete(id)
@@ -294,7 +315,7 @@ func (r *childRun) guard(f func() error) (err error) {
 }
 
 // fromAbandonedChild reports whether the caller is the handler of a child's run that hung or was
-// killed. All runs share their addresses, so only the goroutine tells them apart.
+// killed. All runs of a child send to the same inboxes, so only the goroutine tells them apart.
 func (b *Inbox) fromAbandonedChild() bool {
 	if b == nil {
 		return false
@@ -316,7 +337,7 @@ func (r *childRun) handle(t actors.Trace, receive func(actors.Trace) error) erro
 		defer func() { end(err) }()
 	}
 	err = r.guard(func() error {
-		if around := r.child.group.host.Around; around != nil {
+		if around := r.child.group.host.Around; around != nil { // tests inject faults here
 			return around(r.start.System(), r.start.Path(), func() error { return receive(t) })
 		}
 		return receive(t)
@@ -379,7 +400,8 @@ func (r foreignRun) Stopped() {
 // FailStrategy implements children.Run.
 func (r foreignRun) FailStrategy(text string) { _ = r.child.group.fail(text) }
 
-// Received implements children.Run.
+// Received implements children.Run. It takes a message from the child. That is the reply to the
+// request with the number id or, if id is 0, goes to the first Forward that accepts its type.
 func (r foreignRun) Received(t actors.Trace, id uint32, m any) {
 	ch := r.child
 	if errors.Is(r.start.Fence().Check(), actors.ErrFenced) { // the run was abandoned
@@ -410,10 +432,11 @@ func (r foreignRun) Received(t actors.Trace, id uint32, m any) {
 	ch.lost(1, "no Forward for type "+strconv.Quote(fmt.Sprintf("%T", m)))
 }
 
-// Undelivered implements children.Run.
+// Undelivered implements children.Run. A message has not reached the child: the request
+// with the number id, or a Tell if id is 0.
 func (r foreignRun) Undelivered(id uint32) {
 	err, why := actors.ErrFull, "full"
-	if r.blamed.Load() || r.ctx.Err() != nil {
+	if r.hasFailed.Load() || r.ctx.Err() != nil {
 		err, why = ErrChildExited, "stopped"
 	}
 	if q := r.take(func(q *ChildRequest) bool { return q.number() == id }); q != nil {

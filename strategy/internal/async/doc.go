@@ -44,6 +44,10 @@
 // result is the child's reply, and fails when the child's run that received it ends. A native child is an
 // actor of package actors, and a foreign one is a protoactor-go actor.
 //
+// A run is one start of the strategy or of a child. Its fence (actors.Fence) is a guard that it checks before
+// a side effect. A run that has hung or was killed is fenced, or abandoned: its goroutine may go on, but what
+// it sends is ignored.
+//
 // Giving up on a child is an arrival. The strategy then exits with an error, so its crash policy applies and
 // a replay repeats it.
 //

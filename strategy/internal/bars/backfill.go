@@ -13,17 +13,19 @@ import (
 )
 
 // This file requests the bars that a merge lacks from the venue, and merges its answers and the
-// live data that was held meanwhile.
+// live data that was held meanwhile. In it, s is the mergedSeries of one instrument and length, and
+// s.covered is 0 if nothing is known of that series.
 
 // listRequests lists the requests to the venue: first those that failed at an earlier start, and
 // then one for each series that is too short or has a gap before the cutover.
 func (bs *Set) listRequests() {
 	p, count := bs.past, max(bs.depth, defaultHistory)
-	ask := func(x *barBuilder, place uint16, after market.Timestamp) {
+	ask := func(x *barBuilder, place uint16, after market.Timestamp) { // after 0: a whole history
 		p.requests = append(p.requests, bs.request(x, place, after))
 	}
 	for _, r := range bs.store.index.retries {
 		x := bs.builderOf(r.length)
+		// Skip a length or an instrument that the strategy no longer has.
 		if x != nil && uint(r.id) < uint(len(p.placeOf)) && bs.store.ids[p.placeOf[r.id]] != 0 {
 			ask(x, p.placeOf[r.id], r.end)
 		}
@@ -31,6 +33,8 @@ func (bs *Set) listRequests() {
 	p.retried = len(p.requests)
 	for x, place := range bs.allSeries {
 		s, grid := &x.past[place], x.slots[place].grid
+		// If the previous run had the series (tracked), it has already asked for older bars. Asking
+		// again helps only if the depth has grown since.
 		short := len(s.bars) < count && (!s.tracked || count > max(bs.store.cursor.depth, defaultHistory))
 		switch {
 		// Ask for a whole history, unless the bars of the gap alone would fill it.
@@ -60,24 +64,28 @@ func (bs *Set) TakeBackfill(answers []backfill.Series) {
 		if n < len(answers) {
 			answer = answers[n]
 		}
+		// before is the coverage without this answer, and reached that up to the answer's last bar.
 		bars, before, reached := p.untilCutover(&answer), s.covered, s.covered
 		if len(bars) > 0 {
 			reached = max(before, min(bars[len(bars)-1].end, p.cutover))
 		}
 		bs.mergeSupplied(x, place, bars, p.cutover, false)
 		s.failure = answer.Failure
-		retries := s.problem != "" && s.covered == before
+		// Decide how far the series is now covered, and whether the next start asks again.
+		// s.failure is an error of the request. s.problem is set if the supplied prices conflict
+		// with the known ones, in which case mergeSupplied has not used them.
+		askAgain := s.problem != "" && s.covered == before
 		switch {
 		case n < p.retried: // it fills an older gap, so the coverage stays
-			s.covered, retries = before, retries || s.failure != ""
-		case retries: // the prices conflict with the known ones
+			s.covered, askAgain = before, askAgain || s.failure != ""
+		case askAgain: // the bars were not used, so the coverage stays
 		case s.failure == "": // a complete answer also vouches for the time without bars
 			s.covered = p.cutover
 		default: // a failed answer counts only up to its last bar
 			s.covered = min(s.covered, reached)
-			retries = s.covered == 0 || x.slots[place].grid.gapHasSession(s.covered, p.cutover)
+			askAgain = s.covered == 0 || x.slots[place].grid.gapHasSession(s.covered, p.cutover)
 		}
-		if retries {
+		if askAgain {
 			s.retry, s.retryAfter = true, cmp.Or(s.retryAfter, r.After)
 		}
 	}
@@ -91,11 +99,13 @@ func (bs *Set) TakeBackfill(answers []backfill.Series) {
 func (p *mergeState) untilCutover(answer *backfill.Series) []seriesBar {
 	bars := make([]seriesBar, 0, len(answer.Bars)+1)
 	for n, b := range append(slices.Clip(answer.Bars), answer.Open) {
+		// answer.Open is the venue's unfinished bar, and is zero if there is none.
 		if b.End == 0 || b.Start >= p.cutover {
 			continue
 		}
 		known := p.supplied(compact(&b))
 		if b.End > p.cutover || n == len(answer.Bars) {
+			// Give the bar the state that a builder needs to continue it.
 			known.partial = true
 			known.slot = &slotState{interval: barInterval{start: b.Start, end: b.End}, due: b.End, tradedAt: p.cutover}
 			known.slot.overlap = barOverlap{min(max(answer.At, p.cutover), b.End), b.Volume}
@@ -120,7 +130,8 @@ func (bs *Set) MayMissBarIn(silence time.Duration) bool {
 	return silence >= max(bs.builders[0].length, freshData)
 }
 
-// HasNewSplit reports whether a split has followed the last commit.
+// HasNewSplit reports whether an earlier run has committed, and a configured instrument has had a
+// split since. cursor.actions counts the actions that the committed state reflects.
 func (bs *Set) HasNewSplit() bool {
 	actions := bs.store.index.actions
 	return bs.run.Stored.Get(run.VersionKey) != nil &&
@@ -130,13 +141,15 @@ func (bs *Set) HasNewSplit() bool {
 		})
 }
 
-// NoteOverdue makes the wait for the venue's bars count as downtime.
+// NoteOverdue notes that the venue's bars have taken too long to load. The wait then counts as
+// downtime; see StaleUntil.
 func (bs *Set) NoteOverdue() { bs.past.overdue = true }
 
 // freshData is the age up to which data that was held for overdue bars is handled as live.
 const freshData = 5 * time.Second
 
-// StaleUntil returns the time up to which the bars of live data are too old to trade.
+// StaleUntil returns the time up to which the bars of live data are too old to trade. That is
+// one bar of the shortest length ago, or at most freshData ago if the venue's bars were overdue.
 func (bs *Set) StaleUntil() market.Timestamp {
 	age := bs.builders[0].length
 	if bs.past.overdue {
@@ -153,6 +166,8 @@ func (bs *Set) TakeStale(held iter.Seq2[uint16, feeds.Event]) (err error) {
 	if until == p.cutover {
 		return nil
 	}
+	// Until this function returns, data counts as warm-up data, and the builders append their
+	// closed bars to s.file instead of delivering them.
 	defer bs.run.EnterSource(bs.run.EnterSource(run.SourceWarmup))
 	p.collecting = true
 	defer func() { p.collecting = false }()
@@ -170,6 +185,7 @@ func (bs *Set) TakeStale(held iter.Seq2[uint16, feeds.Event]) (err error) {
 			break
 		}
 	}
+	// Take the open bars out of the builders again, and append all that were built to their series.
 	p.cutover, err = until, cmp.Or(err, bs.endCollection(until))
 	for x, place := range bs.allSeries {
 		s := &x.past[place]
@@ -182,6 +198,7 @@ func (bs *Set) TakeStale(held iter.Seq2[uint16, feeds.Event]) (err error) {
 // covered it.
 func (bs *Set) collectStale(place uint16, e feeds.Event) error {
 	p := bs.past
+	// The cutover is later than the start of the merge if ExtendBackfill has moved it.
 	loaded := func(at market.Timestamp) bool { return at < p.cutover && p.cutover > p.started && bs.run.RefillsBars() }
 	switch e := e.(type) {
 	case feeds.Trade:

@@ -16,6 +16,15 @@
 //     continuity: false make none. They store no bars, and keep their history in a snapshot.
 //   - A supplied bar comes from a warm-up file or from the venue's past bars, not from the feed.
 //   - The cutover is the time that divides past data from live data.
+//   - A merge combines stored and supplied bars, at a start or after a feed outage (a refill).
+//     Set.past is its state, and is nil at other times.
+//   - A series is covered up to the time until which none of its data is known to be missing.
+//   - The depth is the number of bars of each series that the strategy keeps as its history.
+//   - The index is the stored entry that rarely changes. It has the ids, the corporate actions, and
+//     the requests to the venue that the next start has to repeat.
+//   - The commit log is the key-value store that holds the entries of commits, and the bars.
+//
+// Throughout the package, x is the barBuilder of one length, and p the state of a merge.
 //
 // # Building bars
 //

@@ -11,15 +11,18 @@ import (
 	"github.com/failshut/failshut/strategy/internal/run"
 )
 
-// This file writes the bars of a running strategy to the commit log.
+// This file writes the bars of a running strategy to the commit log. Closed bars, open bars and the
+// index are written with Commits.Put, without waiting for a commit. The cursor is written only as
+// part of a commit (Save), so that it always matches the strategy's stored state.
 
 const (
+	// maxStoredBytes bounds the logs of all lengths together.
 	maxStoredBytes = 32 << 20
 	// storedDepth is the number of bars stored for each instrument and length, unless the history
 	// is deeper. It bounds the time of a restart.
 	storedDepth = 10_000
-	// openBarsRate is the bytes a second at which open bars are written, and idleEvery the interval
-	// while none changes.
+	// All open bars are one entry, which is rewritten whole. openBarsRate limits those writes, in
+	// bytes a second. idleEvery is their interval while no open bar changes.
 	openBarsRate = 4 << 10
 	idleEvery    = time.Hour
 )
@@ -32,8 +35,8 @@ type barStore struct {
 	moved  bool // the cursor has changed since the last commit
 
 	changed  bool  // an open bar has changed since they were written
-	openSize int   // of that entry
-	openDue  int64 // when it is written next
+	openSize int   // of their entry, in bytes
+	openDue  int64 // the monotonic time of its next write
 }
 
 func (st *barStore) indexEntry() commit.Entry {
@@ -43,7 +46,8 @@ func (st *barStore) indexEntry() commit.Entry {
 // storing reports whether closed and open bars are written as they arise.
 func (bs *Set) storing() bool { return bs.store != nil && bs.past == nil && bs.Wanted() }
 
-// Save appends the changes of positions since the last commit, and the cursor if it has moved.
+// Save appends this package's entries of a commit to changes: the cursor if it has moved, and the
+// blotter's record of how positions have changed since the last commit.
 func (bs *Set) Save(changes []commit.Entry) []commit.Entry {
 	st := bs.store
 	changes = bs.run.Blotter.SavePast(changes, bs.Wanted())
@@ -52,16 +56,18 @@ func (bs *Set) Save(changes []commit.Entry) []commit.Entry {
 	}
 	st.moved, st.cursor.depth, st.cursor.actions = false, bs.depth, len(st.index.actions)
 	for _, x := range bs.builders {
+		// The bars in x.batch have been to OnBar, but not yet to OnBars.
 		st.cursor.logs[x.length] = logCursor{x.log.handled, x.log.handled - int64(len(x.batch))}
 	}
 	return append(changes, coding.EncodeEntry(barCursorKey, &st.cursor, codeBarCursor))
 }
 
 // storeDue stores the bars that closeLength is about to deliver, so that a panic in one handler
-// loses none.
+// loses none. Those are the bars that close by due, given that data has arrived up to known. The
+// bars of an instrument with a feed outage are withheld, and not stored.
 func (bs *Set) storeDue(due, known market.Timestamp) {
 	for _, x := range bs.builders {
-		slices.Sort(x.open)
+		slices.Sort(x.open) // the log is in the order of delivery
 		for _, place := range x.open {
 			if x.slots[place].closes(due, known) && !bs.run.Outages.Affects(place) {
 				x.log.add(loggedBar{compactBar: x.peek(place, bs.health), id: bs.store.ids[place]})
@@ -73,7 +79,7 @@ func (bs *Set) storeDue(due, known market.Timestamp) {
 
 // markDelivered moves the cursor past b, and stores b unless storeDue has.
 func (bs *Set) markDelivered(x *barBuilder, place uint16, b *feeds.Bar) {
-	if x.log.handled == x.log.count {
+	if x.log.handled == x.log.count { // the log has no unhandled bar, so it lacks b
 		x.log.add(loggedBar{compactBar: compact(b), id: bs.store.ids[place]})
 		bs.put(nil)
 	}
@@ -82,19 +88,22 @@ func (bs *Set) markDelivered(x *barBuilder, place uint16, b *feeds.Bar) {
 	bs.moveCursor()
 }
 
+// moveCursor notes that the cursor has changed, and asks for a commit to store it.
 func (bs *Set) moveCursor() {
 	bs.store.moved = true
 	bs.run.Uncommitted.Need(run.CommitSoon)
 }
 
-// put stores changes and the new bars, and drops the oldest. Those of the largest log go first, so
-// that minute bars do not displace daily ones.
+// put writes changes and the bars that were added to the logs, and drops the oldest bars.
 func (bs *Set) put(changes []commit.Entry) {
+	// Bound the number of bars in each log.
 	for _, x := range bs.builders {
 		for x.log.exceeds(max(storedDepth, bs.depth, bs.store.cursor.depth) * len(bs.instruments)) {
 			changes = x.log.dropOldest(changes)
 		}
 	}
+	// Bound the total size. The largest log shrinks first, so that minute bars do not displace
+	// daily ones.
 	for {
 		size, largest := 0, &bs.primary.log
 		for _, x := range bs.builders {
@@ -119,7 +128,8 @@ func (bs *Set) put(changes []commit.Entry) {
 // openBarsTimer names the actor's timer for the next write of the open bars.
 type openBarsTimer struct{}
 
-// noteOpen schedules a write of the open bars, one of which is about to change.
+// noteOpen schedules a write of the open bars, one of which is about to change. The larger their
+// entry, the longer the delay.
 func (bs *Set) noteOpen() {
 	if st := bs.store; !st.changed && bs.storing() {
 		st.changed = true
@@ -132,16 +142,19 @@ func (bs *Set) storeOpenIn(d time.Duration) {
 	bs.run.Scheduler.Wake(openBarsTimer{}, d, run.WakeReview, nil)
 }
 
-// StoreOpen writes the open bars, and the time up to which they have all data.
+// StoreOpen writes the open bars and the time up to which they have all data, together with
+// changes.
 func (bs *Set) StoreOpen(changes ...commit.Entry) {
 	if !bs.storing() {
 		return
 	}
+	// During a feed outage that time stays at the outage's start, so that the next run sees a gap.
+	// health[0], which is for the whole feed, has the time before which data may be missing.
 	until := min(bs.handledUntil(), bs.run.Outages.Earliest())
 	all := openBars{at: until, since: bs.health[0].since, feedHasBars: bs.run.FeedHasBars}
 	for n, x := range bs.builders {
 		all.lengths = append(all.lengths, x.length)
-		all.bars = bs.appendInterrupted(all.bars, n)
+		all.bars = bs.appendInterrupted(all.bars, n) // bars that an outage has cut short
 		for _, place := range x.open {
 			if slot := &x.slots[place]; slot.isOpen {
 				all.bars = append(all.bars, openBar{bs.store.ids[place], n, x.peek(place, bs.health), slot.slotState})
@@ -153,11 +166,12 @@ func (bs *Set) StoreOpen(changes ...commit.Entry) {
 	bs.run.Config.Commits.Put(append(changes, e))
 }
 
-// storeAction records a corporate action that a running strategy has received.
+// storeAction adds to the index a corporate action that a running strategy has received.
 func (bs *Set) storeAction(a market.CorporateAction) {
 	st, now := bs.store, market.StampOf(bs.run.Now)
 	st.index.actions, st.moved = append(st.index.actions, storedAction{CorporateAction: a, at: now}), true
 	bs.run.Blotter.LogPosition(a.Instrument, now)
+	// Write the index at once, together with the open bars if the strategy has any use for bars.
 	if bs.Wanted() {
 		bs.StoreOpen(st.indexEntry())
 	} else {

@@ -33,6 +33,8 @@
 //   - Missed events happened while the strategy or its feed was down. The catch-up delivers them in
 //     time order. A missed exit is one that their handlers have requested.
 //   - A late event is any event that is handled too long after it happened.
+//   - A bracket is an entry with a stop-loss, a take-profit or both. A pair is the long and short
+//     entries of one handler call, its legs, which start together or not at all.
 //   - To restate is to convert quantities and prices for a corporate action.
 //   - "On history" means that the venue is simulated from bars or history files.
 //

@@ -32,37 +32,42 @@ type Executor struct {
 
 	buffered []request.Order // requested by the current handler call, and not yet submitted
 	spare    []request.Order // the previous buffer, for reuse
-	events   request.Events
-	usedKeys usedKeys
-	exitKeys exitKeys
-	// reversalEntries holds the entry of each split reversal, by the key of its exit.
+	events   request.Events  // generated here, and waiting for OnOrder
+	usedKeys usedKeys        // the account at which each key was used
+	exitKeys exitKeys        // the Once keys that exits have spent
+	// A reversal may have to be sent as two orders: an exit, and then an entry. reversalEntries
+	// holds each such entry, by the key of its exit.
 	reversalEntries map[risk.Cause]request.Order
 	dependents      []request.Order // orders that wait for another to be accepted; see IfAccepted
 
+	// Goals.
 	goalSets cyclemap.Map[market.Instrument, instrumentGoals]
-	queue    targetQueue
-	budget   cashBudget
-	waiting  waitingTargets
+	queue    targetQueue      // paces the orders of many targets
+	budget   cashBudget       // the cash that the queue's purchases may spend
+	waiting  waitingTargets   // the standing targets that reviews poll
+	setbacks request.Setbacks // backoffs after failed orders, by instrument and side
 
-	firstOrders firstOrders
+	// Orders that wait or are restricted.
+	firstOrders firstOrders   // wait for the first price, without which the gate would refuse them
+	opening     waitingOrders // plain orders that wait, usually for the open
+	late        lateness      // limits what late events may do
+	pairs       pair.Set      // entries that start together or not at all
 
-	late           lateness
-	pairs          pair.Set
-	cancelledStops cancelledStops
-	opening        waitingOrders
-	sentExits      sentExits
-	earlierCancels earlierCancels
-	failedExits    failedExits
-	rejectedStops  rejectedStops
-	stopMoves      stopMoves
+	// Exits and protective stops.
+	sentExits      sentExits      // under way, and watched in case they fail
+	failedExits    failedExits    // page if their position is still held
+	cancelledStops cancelledStops // kept in case the exit that was to replace them fails
+	earlierCancels earlierCancels // requested before this run
+	rejectedStops  rejectedStops  // the order manager may still retry them
+	stopMoves      stopMoves      // cancelled stops that a timer may be meant to replace
 	brackets       bracket.Set
-	levels         levelMoves
-	setbacks       request.Setbacks
-	lifts          map[market.Instrument]liftPacing
+	levels         levelMoves                       // requests that move the stop level of a target's position
+	lifts          map[market.Instrument]liftPacing // backoffs for lifting stops for an entry
 
-	changes  pendingChanges
-	downtime downtime
-	lost     lostState
+	// Commits and recovery.
+	changes  pendingChanges // what the next commit has to store
+	downtime downtime       // what the handlers of missed events have requested
+	lost     lostState      // restricts a strategy that has lost its saved state
 	// lastExits has the event number of each instrument's last missed fill of a stop or a
 	// take-profit, until the handlers have seen it. Only older recordings use it; see fillFollows.
 	lastExits map[market.Instrument]uint64
@@ -116,9 +121,10 @@ func (x *Executor) TakeEvents() []request.Event { return x.events.Take() }
 // GateChanged schedules a review of everything that may be waiting for the risk gate. The shell
 // calls it when the gate's mode changes.
 func (x *Executor) GateChanged() {
-	x.reviewLostState()
+	// A delay of 0 asks for a review as soon as possible.
+	x.reviewLostState() // an open gate ends the restrictions of x.lost
 	x.reviewAll(0)
-	x.brackets.WakeLost()
+	x.brackets.WakeLost() // the brackets that may have lost their resting orders
 	x.opening.wake(0)
 }
 
@@ -126,7 +132,7 @@ func (x *Executor) GateChanged() {
 // action. held is the position before and after it. The shell calls it for a live action, before
 // the user's handler.
 func (x *Executor) OnAction(a market.CorporateAction, held orders.Entitlement) {
-	x.clearReached(a.Instrument)
+	x.clearReached(a.Instrument) // drops the cached fact that the position equals its target
 	if change := held.After - held.Before; change != 0 {
 		x.run.Blotter.Split(a.Instrument, change)
 	}
@@ -151,11 +157,13 @@ func (x *Executor) NoteBar(b *feeds.Bar) {
 // calls it when it has closed the bars that are due, which run.WakeReview also prompts. timersDue
 // is true if a session timer has yet to run.
 func (x *Executor) ReviewWaiting(timersDue bool) error {
+	// While past bars load or are replayed, failed exits are reviewed only if the strategy has been
+	// left to trade without those bars.
 	if !x.run.Startup.BeforeCatchUp() || x.run.Startup.RunsWithoutBars() {
 		x.failedExits.review()
 	}
-	x.pairs.Judge()
-	x.pairs.Review()
+	x.pairs.Judge()  // decides which pairs may start, which opening.review depends on
+	x.pairs.Review() // reports the pairs that lack a leg
 	return x.opening.review(timersDue)
 }
 

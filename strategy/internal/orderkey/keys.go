@@ -31,7 +31,7 @@ func Once(text string) risk.Cause {
 }
 
 // ForStandIn returns the key that a stand-in uses in place of d. The strategy will derive d itself
-// when it gets the same event.
+// when it gets the same event. epoch is that of the actor, and differs after each restart of it.
 func ForStandIn(d risk.Cause, incarnation uint32, epoch uint64) risk.Cause {
 	text := binary.BigEndian.AppendUint32(d[:], incarnation)
 	sum := sha256.Sum256(binary.BigEndian.AppendUint64(text, epoch))
@@ -41,7 +41,7 @@ func ForStandIn(d risk.Cause, incarnation uint32, epoch uint64) risk.Cause {
 	return key
 }
 
-// SentByStandIn reports whether a stand-in has sent the order with this key for a target.
+// SentByStandIn reports whether key comes from ForStandIn.
 func SentByStandIn(key risk.Cause) bool { return key[0] == ofStandIn }
 
 // IsZero reports whether c is the zero key. It is several times faster than a comparison.

@@ -82,6 +82,9 @@
 //   - An instant is a monotonic time in nanoseconds. A market.Timestamp is a wall-clock time.
 //   - A place is a 1-based index into Config.Contracts, so that 0 can mean no instrument. The
 //     values of State.Indexes, however, are 0-based.
+//   - A commit stores the strategy's state with its orders in the order journal, as entries: keys
+//     with values. State.Stored has the entries that earlier runs have left.
+//   - A target is a position that the strategy asks for, and that the runtime sends orders to reach.
 //   - The gate is the risk engine's pre-trade check, and its mode says what may be traded.
 //   - An order is UNKNOWN while the order manager cannot tell whether the venue has it.
 //   - To lift a stop is to cancel it so that another exit can use its quantity.

@@ -10,7 +10,19 @@ import (
 	"github.com/failshut/failshut/strategy/internal/request"
 )
 
-// This file decides what a standing target does when its order ends.
+// This file decides what a standing target does when its order ends: it continues, retries after a
+// backoff, or ends. The decision is left in these fields, for the next call of Next:
+//
+//	Final        why the target ends, or "" if it continues
+//	RetryAt      when its backoff ends, or 0 if it has none
+//	eager        a change of the quote ends that backoff early
+//	AwaitsSales  it waits for the proceeds of a sale
+//	started      the time from which the deadline of an entry counts, or 0 while that is suspended
+//
+// A target with a Price rests at that limit. One without sends marketable orders.
+//
+// With Situation.RetriesRejections, no number of rejections ends a target. It is set except on
+// history and in the replay of a recording before version 3.
 
 const (
 	// recordedRejects is how many rejections end a target in a recording before version 3.
@@ -30,12 +42,12 @@ type OrderEnd struct {
 	Status    orders.Status
 	Transient bool // waiting can resolve its reason
 	Reason    string
-	Qty, Cum  market.Qty
-	Entry     bool // it added risk
-	Weighted  bool // it was a purchase or a short sale by weight
-	Lifted    bool // a stop order made way for it
-	Aged      bool // it was priced before it waited for the cancel of that stop
-	Resold    bool // a sale has ended since it was sent, but not at the same open
+	Qty, Cum  market.Qty // ordered and filled
+	Entry     bool       // it added risk
+	Weighted  bool       // it was a purchase or a short sale by weight
+	Lifted    bool       // a stop order was lifted for it
+	Aged      bool       // it was priced before it waited for the cancel of that stop
+	Resold    bool       // a sale has ended since it was sent, so there may be new cash for it
 }
 
 // Conclude takes the end or refusal of the order of a standing target. The next call of Next acts
@@ -44,15 +56,16 @@ type OrderEnd struct {
 func (w *Target) Conclude(e OrderEnd, s *Situation) (isSetback bool) {
 	filled := e.Kind == orders.EventClosed && e.Cum >= e.Qty && e.Qty != 0
 	w.noteEnd(filled, s.Now)
-	w.LiftBy = 0
+	w.LiftBy = 0 // it no longer waits for the cancel of a stop
 	w.RetryAt = 0
-	if e.Cum > 0 {
+	if e.Cum > 0 { // any fill resets the backoff
 		w.Failures = 0
 		w.unsent = 0
 		w.rejects = 0
 	}
 	if filled {
-		if s.History || w.Price != 0 { // the wait for the next row, or for the limit, does not count
+		// The wait for the next price of a backtest, or at the limit, does not use up the deadline.
+		if s.History || w.Price != 0 {
 			w.started = s.Wall
 		}
 		return false
@@ -62,13 +75,16 @@ func (w *Target) Conclude(e OrderEnd, s *Situation) (isSetback bool) {
 		w.Final = w.planRetry(&e, s)
 		w.Refused = w.Final != ""
 	}
+	// Adjust the backoff that planRetry has set.
 	switch {
-	case s.History:
+	case s.History: // a backtest keeps it
 	case e.Aged && w.Failure == request.HeldUnfilled && w.misses() == 1 && e.Cum == 0:
 		w.RetryAt = 0 // the price was out of date, so try a current one at once
 	case s.RetriesRejections &&
 		(e.Status == orders.StatusRejected && w.Failure == request.HeldRejected || e.Lifted && !e.Entry):
-		w.RetryAt = 0 // the setback replaces the target's own backoff
+		// The venue has rejected the order, or an exit has failed after lifting a stop. The backoff
+		// in request.Setbacks outlasts this target, and replaces its own.
+		w.RetryAt = 0
 		return true
 	case e.Lifted: // the stops need time to return before they are lifted again
 		w.RetryAt = max(w.RetryAt, s.Now+int64(retry.Delay(max(w.Failures, 1)+request.LiftFailures, retry.Max)))
@@ -80,7 +96,8 @@ func (w *Target) Conclude(e OrderEnd, s *Situation) (isSetback bool) {
 // planRetry schedules the attempt after a failed order, or returns why there is none.
 func (w *Target) planRetry(e *OrderEnd, s *Situation) (final string) {
 	refused := e.Kind == orders.EventRefused
-	// On history files, it is the venue that keeps purchases within the cash.
+	// unfunded is set if the cash did not suffice. On history files, it is the venue that keeps
+	// purchases within the cash, by cutting or rejecting them.
 	unfunded := e.Weighted && s.History && e.Kind == orders.EventClosed && w.Price == 0 &&
 		(e.Cum > 0 || e.Status == orders.StatusRejected)
 	switch {
@@ -88,16 +105,18 @@ func (w *Target) planRetry(e *OrderEnd, s *Situation) (final string) {
 		// After a crash, a handler has set the target again for the same event. The order from
 		// before the crash has ended, and another one could trade twice.
 		return request.EndedRepeated
-	case refused && e.Entry && w.NoEntry != "":
+	case refused && e.Entry && w.NoEntry != "": // the target may now only reduce
 		return w.NoEntry
 	case (unfunded || e.Weighted && refused && request.IsExposure(e.Reason)) && (s.Selling || e.Resold):
-		// The proceeds of a sale may pay for the rest. The deadline does not run meanwhile.
+		// The proceeds of a sale may pay for the rest. If one has already ended, there is no need
+		// to wait. The deadline does not run meanwhile.
 		w.AwaitsSales, w.SalesEnded, w.started = !e.Resold, s.SalesEnded, 0
 	case unfunded:
 		return request.ReasonCash
 	case refused && !e.Transient:
 		return e.Reason
 	case refused, e.Kind == orders.EventUnsent, e.Reason == string(orders.ReasonAbsent):
+		// The order never reached the venue, for a reason that can pass.
 		w.delayUnsent(cmp.Or(e.Reason, string(orders.ReasonUnsent)), s)
 	case e.Status == orders.StatusRejected:
 		if !s.RetriesRejections {
@@ -107,11 +126,12 @@ func (w *Target) planRetry(e *OrderEnd, s *Situation) (final string) {
 			}
 		}
 		w.delay(request.HeldRejected, s)
-	case w.Price != 0 && w.Renews: // the order belonged to an earlier call
+	case w.Price != 0 && w.Renews: // the strategy has set the target again since this order
 		w.started = s.Wall
 	case w.Price != 0 && (e.Status != orders.StatusCanceled || s.History || s.Market == request.HeldClosed):
+		// A resting order has run out, or was cancelled at the close. It is not placed again.
 		return request.EndedExpired
-	case w.Price != 0: // a failure has cancelled the resting order
+	case w.Price != 0: // it was cancelled while the market was open, so place it again
 		w.started = s.Wall
 		w.delay(request.HeldUnfilled, s)
 	default: // a marketable order has missed, or filled in part
@@ -124,7 +144,7 @@ func (w *Target) planRetry(e *OrderEnd, s *Situation) (final string) {
 
 // whyUnfilled returns the hold reason of a target, given why its latest order ended unfilled.
 func whyUnfilled(reason string) string {
-	if reason == string(orders.ReasonWashTrade) { // they must give way to a stop
+	if reason == string(orders.ReasonWashTrade) { // kept, so that the status names the conflict
 		return reason
 	}
 	return request.HeldUnfilled

@@ -12,18 +12,29 @@ import (
 	"github.com/failshut/failshut/strategy/internal/signed"
 )
 
-// This file pages for an exit that a timer may have lost with the strategy's fields.
+// This file pages an operator if a restart may have left a position without its exit.
 //
-// The node cannot tell what a timer was for, so it goes by evidence. An exit without a quantity
-// always pages. A suspect call pages for each position that it leaves without an exit, unless the
-// key shows that the timer belongs to another instrument. Every call of an orphan is suspect; see
-// orphans.go. So is the first call of a former orphan if the strategy handles order events, because
-// bars rebuild nothing that those have set.
+// Suppose that a strategy without saved state buys, keeps the quantity in a field, and sets a timer
+// to sell it. After a restart the timer still fires, but the field is zero, so nothing is sold. The
+// runtime cannot tell what a timer was for, so it watches what the handler does. It pages for a
+// position from before the restart that gets no new exit from the call, in two cases:
+//
+//   - The handler has placed an order without a quantity on the side that closes the position.
+//   - The call is suspect: the fields that it needs are probably empty. That holds for every call
+//     of an orphan. It also holds for the first call of an orphan that the replay has set again, if
+//     the strategy has OnFill or OnOrder, because bars do not rebuild what those handlers have set.
+//
+// A suspect call is excused for a position if its key shows that it belongs to another instrument.
 
 // lostExits watches the timer calls for the positions from before a restart.
 type lostExits struct {
-	openedBy map[market.Instrument]market.Timestamp // the latest Position.Opened that counts as before the restart
-	adopted  map[string]bool                        // the orphans of the start that have had no call with bars
+	// openedBy has the instruments with a position or a possible entry at the restart. A position
+	// counts as from before the restart if it was opened by this time. The time is run.Never if
+	// only an entry was under way, because that may fill at any time.
+	openedBy map[market.Instrument]market.Timestamp
+	// wasOrphan has the keys of the timers that this run has inherited as orphans, until their
+	// first call with fields that the replay has rebuilt.
+	wasOrphan map[string]bool
 
 	watching bool         // the handler of a timer is running
 	empty    []emptyOrder // of that handler
@@ -56,12 +67,13 @@ func (l *lostExits) notePositions(rs *run.State) {
 		return
 	}
 	l.openedBy = map[market.Instrument]market.Timestamp{}
-	l.adopted = map[string]bool{}
+	l.wasOrphan = map[string]bool{}
 	for _, i := range rs.Instruments {
 		if p := rs.WithoutDust(rs.Blotter.FullPosition(i)); p.Qty != 0 {
 			l.openedBy[i] = max(p.Opened, market.StampOf(rs.Now)) // the venue's clock may be ahead
 		} else if len(rs.Blotter.In(i)) > 0 || rs.Stored.Get(commit.Targets+i.String()) != nil ||
 			rs.Stored.Get(run.OpeningKeys+i.String()) != nil {
+			// Flat, but with an open order, a target, or an order that waits for the open.
 			l.openedBy[i] = run.Never
 		}
 	}
@@ -74,8 +86,8 @@ func (l *lostExits) inherits(rs *run.State, i market.Instrument) bool {
 	return ok && p.Qty != 0 && p.Opened <= by
 }
 
-// inheritsAny reports whether there is or may be such a position. It forgets those that have been
-// closed.
+// inheritsAny reports whether a position from before the restart exists, or may yet be opened. It
+// forgets those that have been closed.
 func (l *lostExits) inheritsAny(rs *run.State) bool {
 	maps.DeleteFunc(l.openedBy, func(i market.Instrument, by market.Timestamp) bool {
 		return by != run.Never && rs.Blotter.Position(i) == 0 && len(rs.Blotter.In(i)) == 0
@@ -83,20 +95,21 @@ func (l *lostExits) inheritsAny(rs *run.State) bool {
 	return len(l.openedBy) > 0
 }
 
-// deliverWatched calls OnTimer, and reports the exits that the call has lost.
+// deliverWatched calls OnTimer, and pages for the exits that the call may have failed to request.
 func (ts *Set) deliverWatched(r orderkey.Root, timer Call) error {
 	l, orphan := &ts.lostExits, ts.orphans.running
 	// rebuilt is set if the strategy's fields come from replayed bars alone. That excludes a call
 	// made before the bars have loaded, which is repeated if it finds its fields empty.
 	rebuilt := !ts.store.restored && keepsTimers(ts.run) && ts.run.Trading() && !ts.run.Startup.RunsWithoutBars()
+	// Watch only a call that may lack fields, while a position from before the restart is at stake.
 	if !orphan && !rebuilt || !l.inheritsAny(ts.run) {
 		return ts.deliver(r, timer)
 	}
-	suspect := orphan || l.adopted[timer.Key] && ts.cfg.HandlesOrders
+	suspect := orphan || l.wasOrphan[timer.Key] && ts.cfg.HandlesOrders
 	if rebuilt {
-		delete(l.adopted, timer.Key)
+		delete(l.wasOrphan, timer.Key)
 	}
-	changes := ts.exec.WatchExits()
+	changes := ts.exec.WatchExits() // compares the exits after the call with the present ones
 	l.watching = true
 	err := ts.deliver(r, timer)
 	l.watching = false
@@ -107,20 +120,22 @@ func (ts *Set) deliverWatched(r orderkey.Root, timer Call) error {
 	return err
 }
 
-// reportLost pages for each position from before the restart that the call of a timer has left
-// without an exit. A key that names one instrument does not page for another if the call has
-// requested an exit, or while the other's timer is pending. Exits.ReportLostTimer ignores a
-// position that is being closed at the market.
+// reportLost applies the rules at the top of this file to a call of the timer with the given key.
+// ReportLostTimer pages, unless the position is being closed at the market.
 func (ts *Set) reportLost(key string, suspect bool, positions []ExitChange) {
 	l := &ts.lostExits
-	idle := !slices.ContainsFunc(positions, func(p ExitChange) bool { return p.HasNewExit })
+	noNewExit := !slices.ContainsFunc(positions, func(p ExitChange) bool { return p.HasNewExit })
 	for _, p := range positions {
 		i := p.Instrument
-		lost := slices.ContainsFunc(l.empty, func(o emptyOrder) bool {
+		// An empty order on the position's own side may be an entry that was sized to zero, so it
+		// counts only in a suspect call.
+		emptyExit := slices.ContainsFunc(l.empty, func(o emptyOrder) bool {
 			return o.instrument == i && (suspect || o.side != signed.Side(ts.run.Blotter.Position(i)))
 		})
-		forAnother := ts.hasSibling(key, i) || !idle && ts.namesAnother(key, i)
-		if (lost || suspect && !forAnother) && !p.HasNewExit && l.inherits(ts.run, i) {
+		// The timer is for another instrument if i has its own such timer pending, or if the key
+		// names another one and the handler has shown that it works, by requesting some exit.
+		forAnother := ts.hasSibling(key, i) || !noNewExit && ts.namesAnother(key, i)
+		if (emptyExit || suspect && !forAnother) && !p.HasNewExit && l.inherits(ts.run, i) {
 			ts.exec.ReportLostTimer(key, i)
 		}
 	}
@@ -133,7 +148,8 @@ func (ts *Set) namesAnother(key string, i market.Instrument) bool {
 	})
 }
 
-// hasSibling reports whether key names another instrument, and the same timer is pending for i.
+// hasSibling reports whether key names another instrument, and the same timer is pending for i. For
+// example, the sibling of "exit AAPL" for MSFT is "exit MSFT".
 func (ts *Set) hasSibling(key string, i market.Instrument) bool {
 	return slices.ContainsFunc(ts.run.Instruments, func(other market.Instrument) bool {
 		sibling := strings.ReplaceAll(key, string(other.Symbol()), string(i.Symbol()))

@@ -82,7 +82,7 @@ func (ts *Set) ResumeOrphans() {
 		if !s.changed[key] && old.due != 0 && !old.session && (!old.fromStart || old.period == 0) {
 			ts.resumeTick(key, &old)
 			ts.orphans.add(key)
-			ts.lostExits.adopted[key] = true
+			ts.lostExits.wasOrphan[key] = true
 		}
 	}
 }

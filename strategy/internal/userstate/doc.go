@@ -9,6 +9,6 @@
 //     fields outside that state, and then undoes their changes to the state itself.
 //   - indicators.go finds the indicators in the struct, which show how many bars the strategy needs.
 //
-// Per maps instruments to values and has no exported field. This package cannot import it, so an [Inspector]
-// is given the import path of package strategy and a function that opens a Per.
+// Per maps instruments to values and has no exported field. This package cannot import it, so
+// [New] takes the import path of package strategy and a function that opens a Per.
 package userstate

@@ -11,7 +11,7 @@ import (
 type inspector struct {
 	apiPath string
 	asPer   func(pointer any) Per
-	shapes  sync.Map // a *shape for each reflect.Type, because orders wait for Snapshot
+	shapes  sync.Map // caches ShapeOf by reflect.Type, because saving a state delays its orders
 }
 
 // Per is a strategy.Per of any type.
