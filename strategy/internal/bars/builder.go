@@ -9,6 +9,10 @@ import (
 	"github.com/failshut/failshut/strategy/internal/run"
 )
 
+// This file turns the trades or bars of a feed into bars of one length. addTrade, addPart and
+// addWhole fill a slot. The Set then asks closes whether its bar is finished, and removes it with
+// take (deliver.go).
+
 // barBuilder builds the bars of one length from trades or from shorter bars. It reads no clock.
 type barBuilder struct {
 	id      uint8         // 0 for the configured length, then in the order of subscription
@@ -43,7 +47,7 @@ type slotState struct {
 	interval barInterval
 	due      market.Timestamp // the bar closes once all data up to this time has arrived
 	tradedAt market.Timestamp // of the latest trade
-	ofBars   bool             // the latest data was a bar
+	ofBars   bool             // the latest data was a bar of the feed, not a trade
 	overlap  barOverlap       // not stored, because a later run does not receive that data
 }
 
@@ -71,7 +75,8 @@ func (s *barSlot) deadline() market.Timestamp {
 	return s.due
 }
 
-// closes reports whether the slot has a bar that is due, and whose deadline is not after known.
+// closes reports whether the slot has a bar that is due by the time due, and can get no more data,
+// given that all data before known has arrived.
 func (s *barSlot) closes(due, known market.Timestamp) bool {
 	return s.isOpen && s.due <= due && s.deadline() <= known
 }
@@ -129,6 +134,7 @@ func (x *barBuilder) ClosingPrice(place int, now market.Timestamp) market.Price 
 // that version has been delivered.
 func (x *barBuilder) supersede(place uint16, b *feeds.Bar) bool {
 	s := &x.slots[place]
+	// Only a bar that was continued from the venue's unfinished one has an overlap.
 	if s.overlap.until == 0 || s.bar.End != b.End {
 		return true
 	}
@@ -149,6 +155,7 @@ func (x *barBuilder) addWhole(place uint16, b *feeds.Bar) *barSlot {
 // session. The caller has taken the bars that are due.
 func (x *barBuilder) addPart(place uint16, b *feeds.Bar) *barSlot {
 	s := &x.slots[place]
+	// at is the last instant of b within its session, and selects the interval.
 	at, endsSession := b.End-1, false
 	if s.grid.calendar != nil {
 		session := s.grid.sessionAfter(b.Start)
@@ -171,6 +178,8 @@ func (x *barBuilder) addPart(place uint16, b *feeds.Bar) *barSlot {
 		s.bar.Partial = b.Partial || previous == 0 && b.Start > s.interval.start
 	}
 	s.ofBars = true
+	// Predict where the merged bar ends and when its last part arrives, assuming that the remaining
+	// parts are as long as b.
 	switch end := s.interval.end; {
 	case b.End >= end: // the last part
 		s.bar.End, s.due = b.End, b.End
@@ -232,6 +241,8 @@ func lastEdge(from, to, end market.Timestamp) market.Timestamp {
 		return end
 	}
 	if length >= day-hour { // daylight saving time moves the edges of days by an hour
+		// Round to whole days. If at least one more part fits, and its edge is within an hour of
+		// end, the two are the same edge.
 		length = (length + hour) / day * day
 		if left >= length-hour && (left+hour)%length <= 2*hour {
 			return end

@@ -11,6 +11,11 @@ import (
 )
 
 // This file closes the bars that are due, and passes them to the handlers.
+//
+// CloseDue does that when later data arrives, or when the timer of Schedule leads to OnDeadline.
+// Each bar goes through deliverBar to OnBar, and then waits in its builder's batch until
+// deliverBatch calls OnBars. Before each call, run.State.Root is set to the value from which the
+// idempotency keys of its orders derive.
 
 // Placed is a bar with the place of its instrument.
 type Placed struct {
@@ -72,6 +77,7 @@ func (bs *Set) closeLength(x *barBuilder, due, known market.Timestamp) error {
 			return err
 		}
 	}
+	// OnBars follows once no more bars with the batch's end can arrive.
 	if len(x.batch) > 0 && x.batchEnd <= due && bs.AfterFeedBars(x.batchEnd) <= known {
 		return bs.deliverBatch(x)
 	}
@@ -93,7 +99,7 @@ func (bs *Set) findNextBar() {
 }
 
 // enterBar prepares a handler call for bars of x that end at the given time. Pass the result to
-// leaveBar.
+// leaveBar. Live bars that end by Config.WarmupUntil are presented as past data.
 func (bs *Set) enterBar(x *barBuilder, end market.Timestamp) (was run.Source) {
 	bs.current = x
 	return bs.run.EnterSource(bs.run.Source.OrPast(bs.cfg.WarmupUntil != 0 && end <= bs.cfg.WarmupUntil))
@@ -112,6 +118,7 @@ func (bs *Set) deliverBar(x *barBuilder, place uint16, b *feeds.Bar) error {
 			return err
 		}
 	}
+	// Note how far the warm-up reaches, so that the feed's copy of this bar is ignored; see Covers.
 	if x == bs.primary && bs.run.Source.Replayed() {
 		bs.warmedTo[place] = b.End
 	}
@@ -160,7 +167,7 @@ func (bs *Set) deliverBatch(x *barBuilder) error {
 	slices.SortStableFunc(batch, func(a, b Placed) int { return cmp.Compare(a.place, b.place) })
 	defer bs.leaveBar(bs.enterBar(x, x.batchEnd))
 	// A late bar causes a second call for the same end. The count gives its orders other
-	// idempotency keys.
+	// idempotency keys. 'S' is the kind of root that stands for OnBars.
 	bs.run.Root.SetData(bs.run.Config.Incarnation, x.id, 'S', x.batchCalls, uint64(x.batchEnd), 0)
 	x.batchCalls++
 	return bs.handlers.CallOnBars(batch)
@@ -200,6 +207,7 @@ func (bs *Set) OnDeadline() error {
 			return err
 		}
 	}
+	// The timer for writing the open bars (store.go) also leads here.
 	if bs.storing() && bs.run.Instant >= bs.store.openDue {
 		bs.StoreOpen()
 		bs.storeOpenIn(idleEvery)

@@ -23,6 +23,14 @@
 //   - The index is the stored entry that rarely changes. It has the ids, the corporate actions, and
 //     the requests to the venue that the next start has to repeat.
 //   - The commit log is the key-value store that holds the entries of commits, and the bars.
+//   - A slot holds the open bar of one series: the bar that is under construction.
+//   - A part is a bar of the feed that is merged into a longer bar.
+//   - A bar is handled once a handler has had it. A restored state reflects the bars that were
+//     handled before its commit.
+//   - Warm-up is the replay of past data to rebuild indicators. Its orders have no effect.
+//   - Corporate actions, such as splits and dividends, are called actions. To restate a bar is to
+//     convert it to the prices and quantities after one.
+//   - The node is the process that runs the strategy. After a failover it is another machine.
 //
 // Throughout the package, x is the barBuilder of one length, and p the state of a merge.
 //

@@ -10,7 +10,8 @@ import (
 )
 
 // This file defines the stored entries other than the logs. Later releases read them, so the order
-// of the fields in each code function is fixed.
+// of the fields in each code function is fixed. Each such function both encodes and decodes.
+// coding.Relative stores a value as its difference from another, which takes fewer bytes.
 
 const (
 	barIndexKey  = commit.Bars + "index"
@@ -25,7 +26,7 @@ type barIndex struct {
 	actions     []storedAction
 	suspects    []barID // at most one warm-up bar, whose handler has crashed once
 	skipped     []barID // whose handlers crashed twice; id 0 stands for OnBars
-	retries     []barID // after which the venue has yet to supply bars
+	retries     []barID // failed requests to the venue; end is the time after which bars are needed
 }
 
 // barID identifies a bar by the stored id of its instrument, its length and its end.
@@ -38,22 +39,23 @@ type barID struct {
 // barCursor records which bars and actions the committed state reflects.
 type barCursor struct {
 	liveFrom market.Timestamp // just after the first start; 0 before any commit
-	depth    int              // of the history
-	actions  int              // of barIndex.actions
+	depth    int              // bars in the history of each series
+	actions  int              // how many of barIndex.actions the state reflects
 	logs     map[time.Duration]logCursor
 }
 
 // openBars is the stored form of the bars under construction.
 type openBars struct {
 	at          market.Timestamp // the strategy had handled its data until then
-	since       market.Timestamp // as in dataHealth
+	since       market.Timestamp // bars that start earlier may lack trades
 	feedHasBars bool             // the feed delivers bars, not trades
 	lengths     []time.Duration
 	bars        []openBar
 }
 
+// openBar is one bar under construction, with the state that a builder needs to continue it.
 type openBar struct {
-	id, length int // the latter into openBars.lengths
+	id, length int // indexes into barIndex.instruments and openBars.lengths
 	compactBar
 	slotState
 }

@@ -25,11 +25,12 @@ type barGrid struct {
 	calendar *calendar.Calendar // nil without sessions
 	days     *calendar.Calendar // local days, for days and weeks without a calendar; nil for UTC
 
-	session sessionSpan
-	last    barInterval
+	session sessionSpan // the last result of sessionAfter
+	last    barInterval // the last result of intervalAt
 }
 
-// sessionSpan is the first session that closes after each time in [from, close).
+// sessionSpan is a cached session: the first that closes after each time in [from, close). date is
+// its trading date, as midnight UTC.
 type sessionSpan struct{ from, open, close, date market.Timestamp }
 
 // barInterval is the period of one bar.
@@ -79,6 +80,7 @@ func (g *barGrid) floor(t market.Timestamp) market.Timestamp {
 	if g.length%week == 0 {
 		since -= firstMonday
 	}
+	// The second remainder makes the offset positive for times before the origin.
 	return t - (since%g.length+g.length)%g.length
 }
 

@@ -19,8 +19,10 @@ type dataHealth struct {
 // lacks reports whether data from start on may be missing.
 func (h dataHealth) lacks(start market.Timestamp) bool { return h.down || h.since > start }
 
-// setState records a feed state change. The caller has taken the bars that are due.
+// setState records a feed state change. The caller has taken the bars that are due. A reset for
+// place 0 also ends the outages of single instruments.
 func (h barHealth) setState(place uint16, state feeds.State, reset bool, at market.Timestamp) {
+	// A live feed that stays live has lost nothing, unless it was reset.
 	if h[place].down || reset || state != feeds.Live {
 		h[place] = dataHealth{state != feeds.Live, at}
 	}

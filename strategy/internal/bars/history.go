@@ -9,6 +9,10 @@ import (
 )
 
 // This file keeps the latest bars in memory, for Context.History.
+//
+// A strategy has a history once Set.depth is above 0. OnBars, KeepHistory, SubscribeBars and the
+// first call of History each cause that. Until then bars are only counted in Set.discarded, except
+// for the first, which is kept in Set.first so that its handler can still call History.
 
 // maxHistory is the largest number of bars that a strategy can ask for.
 const maxHistory = 1_000_000
@@ -19,7 +23,7 @@ type barHistory []barRing
 // barRing is a ring buffer of the latest bars of one instrument and length.
 type barRing struct {
 	bars    []compactBar
-	oldest  int
+	oldest  int  // index into bars
 	dropped bool // there were earlier bars
 	wanted  int  // bars requested by the last call of History that got fewer
 }
@@ -121,6 +125,8 @@ func (bs *Set) HistoryOf(i market.Instrument, length time.Duration, n int) []fee
 	return bs.history(x, i, n)
 }
 
+// history returns up to n of the latest bars of x for i. It fails the current handler if bars that
+// the call asks for were received but not kept.
 func (bs *Set) history(x *barBuilder, i market.Instrument, n int) []feeds.Bar {
 	index, configured := bs.places[i]
 	if !configured {
@@ -140,6 +146,8 @@ func (bs *Set) history(x *barBuilder, i market.Instrument, n int) []feeds.Bar {
 		x.ring(bs.first.place).add(compact(&bs.first.Bar), bs.depth)
 	}
 	bs.adoptSavedBars()
+	// In OnStart the merge has not filled the history yet. The call gets the stored bars that the
+	// restored state reflects, but only if the handlers will not receive them again.
 	if bs.run.Startup.InOnStart() && bs.past != nil {
 		if !bs.run.Startup.SkipsHandledBars() { // or else an indicator that OnStart fills would get the bars twice
 			return []feeds.Bar{}

@@ -10,10 +10,16 @@ import (
 )
 
 // This file passes the feed's trades, bars and state changes to the builders.
+//
+// AddTrade and AddBar deliver the bars that the new data shows to be finished (CloseDue), add the
+// data to the builder of each length, and set the timer for the next deadline (Schedule). A merge
+// uses the same functions to build the bars of warm-up data; mergeState.collecting is then set.
 
 // Bypass reports whether AddBar would only call OnBar, because the strategy has no other lengths,
 // history or warm-up. If so, it counts the bar, and the caller must deliver it.
 func (bs *Set) Bypass() bool {
+	// The first bar never bypasses AddBar (discarded is 0), because its handler may start a
+	// history.
 	plain := bs.hasOnBar && bs.depth == 0 && bs.discarded > 0 &&
 		bs.primary.mergeTo == 0 && bs.warmedTo == nil && bs.cfg.WarmupUntil == 0
 	if plain {
@@ -27,7 +33,7 @@ func (bs *Set) AddBar(place uint16, b *feeds.Bar) error {
 	if bs.store != nil && bs.hasMerged() {
 		return nil
 	}
-	// Other bars with its end may still be queued.
+	// Other bars with its end may still be queued, so data is handled only up to its start.
 	bs.progress.advance(b.Start)
 	bs.noteData(place, b.End)
 	// OnBars and the longer lengths need all bars that end with b. Without them, a bar that is not
@@ -68,7 +74,8 @@ func (bs *Set) hasMerged() bool {
 	return !bs.past.collecting && bs.Wanted()
 }
 
-// merges reports whether the feed's bar b is part of a longer bar of x.
+// merges reports whether the feed's bar b is part of a longer bar of x. If the feed is known to
+// have bars of that very length, each live one is whole, even if a short session has cut it.
 func (bs *Set) merges(x *barBuilder, place uint16, b *feeds.Bar) bool {
 	return x.merges(b) && (bs.run.Source.Replayed() || bs.feedLengths[place] != x.mergeTo)
 }
@@ -76,11 +83,13 @@ func (bs *Set) merges(x *barBuilder, place uint16, b *feeds.Bar) bool {
 // tooLong reports whether the feed's bar b is of no use to x, because it belongs to a longer
 // series.
 func (bs *Set) tooLong(x *barBuilder, b *feeds.Bar) bool {
+	// Long warm-up bars serve only the lengths that are multiples of theirs.
 	for _, long := range bs.cfg.LongWarmup {
 		if bs.run.Source.Replayed() && b.End <= long.Until {
 			return x.length%long.Length != 0
 		}
 	}
+	// The margin of a half admits bars of uneven length, such as a day of 25 hours.
 	limit := max(x.length, bs.longestFeedBar)
 	return len(bs.builders) > 1 && time.Duration(b.End-b.Start) > limit+limit/2
 }
@@ -95,7 +104,7 @@ func (bs *Set) addFeedBar(x *barBuilder, place uint16, b *feeds.Bar) error {
 		if slot = x.addPart(place, b); slot != nil && first && slot.due == b.End {
 			return bs.deliverBar(x, place, x.take(place, bs.health))
 		}
-	case !x.supersede(place, b):
+	case !x.supersede(place, b): // the venue's version of b has been delivered
 	case first:
 		return bs.deliverBar(x, place, b)
 	default:

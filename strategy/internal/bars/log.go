@@ -10,12 +10,19 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
+// This file encodes the closed bars of one length for the commit log. add appends a bar in memory,
+// flush and dropOldest return the entries to write or delete, and load reads the chunks back at a
+// start. Bars are numbered from 0 in the order in which they were added.
+//
+// A bar is encoded as its instrument's id and flags, its end and duration unless they equal those
+// of the previous bar, its open, its other prices as differences from the open, and its volume.
+
 const (
 	chunkSize = 8 << 10 // at which a chunk is full
 	// Each write is a chunk of its own. Chunks below smallChunk are later joined, so that no bar is
 	// written more than twice.
 	smallChunk    = 1 << 10
-	maxSmallCount = 64
+	maxSmallCount = 64 // small chunks are joined at this number, or once they fill a chunk
 )
 
 // barLog is the stored sequence of the closed bars of one length, in the order of their delivery.
@@ -24,10 +31,10 @@ const (
 type barLog struct {
 	prefix string // of its keys
 	chunks []barChunk
-	small  int // how many of the last chunks wait to be joined
-	size   int // of all chunks
-	fresh  int // how many of the last chunks are not stored yet
-	last   compactBar
+	small  int        // how many of the last chunks wait to be joined
+	size   int        // of all chunks
+	fresh  int        // how many of the last chunks are not stored yet
+	last   compactBar // the bar that was added last, for flagSameTimes
 
 	count int64            // of the bars ever added
 	floor market.Timestamp // the latest end of a dropped bar
@@ -40,7 +47,7 @@ type logCursor struct{ handled, batched int64 }
 // barChunk is one entry of a log.
 type barChunk struct {
 	first int64            // number of its first bar
-	end   market.Timestamp // the latest of its bars
+	end   market.Timestamp // the latest end among its bars
 	data  []byte
 }
 
@@ -56,7 +63,7 @@ const (
 	flagPartial = 1 << iota
 	flagSupplied
 	flagSameTimes // as the previous bar
-	idFactor
+	idFactor      // multiplies the id, which moves it above the flags
 )
 
 // floorName ends the key of the entry that holds barLog.floor.
@@ -168,6 +175,7 @@ func (l *barLog) dropOldest(changes []commit.Entry) []commit.Entry {
 func (l *barLog) flush(changes []commit.Entry) []commit.Entry {
 	switch {
 	case l.fresh == 0:
+	// Only consecutive small chunks can be joined, so a large write begins the count again.
 	case l.fresh > 1 || len(l.chunks[len(l.chunks)-1].data) >= smallChunk:
 		l.small = 0
 	default:

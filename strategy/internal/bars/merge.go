@@ -17,22 +17,31 @@ import (
 )
 
 // This file merges the stored bars, the warm-up data and the venue's bars at a start.
+//
+// Load and Gather are steps 1 and 2 of a start in the package comment. Gather reads the logs
+// (loadSeries), builds the bars of the warm-up files (collect), and merges them in (mergeSupplied).
+// Once the venue has answered, storeMerged writes what was added.
+//
+// In this file s is a mergedSeries (series.go). s.file has the bars from warm-up data that are not
+// merged yet. s.handledTo and s.batchedTo are the ends of the last bars that OnBar and OnBars had
+// before the last commit, and s.tracked is set if the previous run had the series. x.log.floor is
+// the latest end of a bar that the log has dropped for space.
 
 // mergeState is the state of a merge: that of a start with commits, or of a refill. The bars
 // themselves are in barBuilder.past.
 type mergeState struct {
-	started   market.Timestamp
+	started   market.Timestamp // when the start began, which is its first cutover; 0 in a refill
 	cutover   market.Timestamp // later data comes from the feed
 	crashed   bool             // the previous run ended in a crash
 	overdue   bool             // the venue's bars took too long to load
 	open      openBars         // of the previous run
 	placeOf   []uint16         // by stored id; 0 if it is not configured
-	deletions []commit.Entry   // deletions, for storeMerged
+	deletions []commit.Entry   // of damaged or unused log entries, for storeMerged
 
-	collecting bool  // the builders are working on Config.Warmup
-	order      int64 // of the last bar that is not from a log
-	requests   []backfill.Request
-	retried    int // how many of the first requests have failed at an earlier start
+	collecting bool               // the builders are working on Config.Warmup
+	order      int64              // seriesBar.order of the last supplied bar; it starts above any log's numbers
+	requests   []backfill.Request // to the venue
+	retried    int                // how many of the first requests have failed at an earlier start
 	timeline
 }
 
@@ -151,6 +160,7 @@ func (bs *Set) assignIDs() {
 		return // the lost state may return, and use other lengths
 	}
 	for _, e := range bs.run.Stored.Under(barLogsKey) {
+		// Delete the entries of the logs that no builder uses.
 		ownsEntry := func(x *barBuilder) bool { return strings.HasPrefix(e.Key, x.log.prefix) }
 		if !bs.Wanted() || !slices.ContainsFunc(bs.builders, ownsEntry) {
 			p.deletions = append(p.deletions, commit.Entry{Key: e.Key})
@@ -197,6 +207,7 @@ func (bs *Set) Gather() ([]backfill.Request, error) {
 func (bs *Set) importHistory() {
 	for x, place := range bs.allSeries {
 		s := &x.past[place]
+		// A restored state without a cursor (liveFrom is 0) comes from a run without commits.
 		switch {
 		case !bs.run.Startup.HasState():
 		case bs.imported && len(x.ring(place).bars) > 0:
@@ -296,6 +307,8 @@ func (bs *Set) mergeSupplied(x *barBuilder, place uint16, bars []seriesBar, unti
 	// The source may be adjusted for splits, while a series has the prices of its time. Convert the
 	// bars, unless none of them will be used.
 	if slices.ContainsFunc(bars, adds) {
+		// count is the number of known splits that the source reflects, and rest a price ratio that
+		// they do not explain.
 		count, rest := s.adjustedFor(bars, splits, until)
 		if rest != 0 {
 			if !bs.reconcile(x, place, bars, rest, corrects) {
@@ -315,6 +328,8 @@ func (bs *Set) mergeSupplied(x *barBuilder, place uint16, bars []seriesBar, unti
 
 // reconcile handles supplied bars whose prices differ from the known ones by ratio, and reports
 // whether to use them. It applies a split only if no position or order is left in the old units.
+// ratio is a natural logarithm, as in splits.go. corrects is set if the bars may replace earlier
+// supplied ones.
 func (bs *Set) reconcile(x *barBuilder, place uint16, bars []seriesBar, ratio float64, corrects bool) bool {
 	s, i := &x.past[place], bs.run.InstrumentOf(place)
 	own, theirs := s.overlap(bars)
@@ -326,6 +341,8 @@ func (bs *Set) reconcile(x *barBuilder, place uint16, bars []seriesBar, ratio fl
 	switch {
 	case usual && !exposed:
 		a, shortest := storedAction{CorporateAction: split, inferred: true}, &bs.builders[0].past[place]
+		// The split lies at the jump in the prices of the shortest bars, or else after all known
+		// data.
 		a.at = cmp.Or(shortest.locate(&a, own.start, 0), shortest.covered, s.covered)
 		bs.run.Log.Warn("past bars show a split that has not been entered; "+
 			"it is applied to the strategy, which has no position",
@@ -350,6 +367,7 @@ func (bs *Set) storeMerged() {
 	}
 	changes := p.deletions
 	e := st.indexEntry()
+	// Write the index if it has changed, unless the strategy has neither bars nor actions.
 	if !bytes.Equal(e.Value, bs.run.Stored.Get(barIndexKey)) && (bs.Wanted() || len(st.index.actions) > 0) {
 		changes = append(changes, e)
 	}

@@ -9,7 +9,7 @@ import (
 // This file lets the crash tests of package strategytest simulate a pause, in which a strategy
 // misses trades but is not restarted.
 
-// OpenSlots is a copy of the open bars, by length and instrument.
+// OpenSlots is a copy of the open bars, by builder and place.
 type OpenSlots [][]barSlot
 
 // CopyOpen returns a copy of the slots of each builder.
@@ -23,6 +23,7 @@ func (bs *Set) CopyOpen() (slots OpenSlots) {
 // RewindOpen takes the open bars that are due after the given time back to a result of CopyOpen,
 // which may be from another run on the same data.
 func (bs *Set) RewindOpen(slots OpenSlots, after market.Timestamp) {
+	// The pause has lost trades, so the bars that began before now are partial.
 	bs.health[0].since = market.StampOf(bs.run.Now)
 	for n, b := range bs.builders[:min(len(slots), len(bs.builders))] {
 		for place, old := range slots[n] {

@@ -12,6 +12,11 @@ import (
 // This file repeats the bars and corporate actions that a restored strategy.Saved state already
 // reflects. That rebuilds the strategy's other fields, such as its indicators. The shell discards
 // the requests of these calls, and undoes their changes to the saved state.
+//
+// The rebuild runs between Plan and DeliverPast, on a copy of the timeline's handled items. The
+// shell calls BeginHandled, then DeliverHandled until NextHandled returns run.Never, and then
+// EndHandled. A bar was handled if it ends by its series' handledTo, and has been to OnBars if it
+// ends by batchedTo.
 
 // handledBars is what the rebuild has yet to deliver.
 type handledBars struct {
@@ -71,6 +76,7 @@ func (bs *Set) DeliverHandled(onBar func(feeds.Bar) error, onBars func([]feeds.B
 		h.batch = append(h.batch, Placed{at.place, b})
 	}
 	defer bs.leaveBar(bs.enterBar(x, b.End))
+	// Leave out the calls that have crashed the strategy twice. Id 0 stands for OnBars.
 	skipped := func(id int) bool { return slices.Contains(bs.store.index.skipped, barID{id, x.length, b.End}) }
 	if bs.hasOnBar && !skipped(bs.store.ids[at.place]) {
 		bs.run.Root.SetBar(bs.run.Config.Incarnation, x.id, at.place, &b)
@@ -78,6 +84,7 @@ func (bs *Set) DeliverHandled(onBar func(feeds.Bar) error, onBars func([]feeds.B
 			return err
 		}
 	}
+	// OnBars follows the last bar of this end and length.
 	if len(h.batch) == 0 || len(h.items) > 0 && at.sameBatch(h.items[0]) {
 		return nil
 	}

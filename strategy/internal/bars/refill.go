@@ -15,6 +15,11 @@ import (
 // returned, it merges them with the venue's bars, as a start merges the stored ones.
 // run.State.Outages tracks the outages, and the shell polls the venue. One round of requests is a
 // load.
+//
+// TrackFeed begins an outage, and deliverBar then passes the instrument's bars to withhold. After
+// the feed's return, BeginLoad lists the requests, and PlanRefill merges the answers and plans the
+// timeline, which is delivered as at a start. An outage lasts from its From to its Returned, and
+// the Cut of a load is its cutover.
 
 // seriesTail is the end of a running strategy's series of one instrument and length.
 type seriesTail struct {
@@ -46,6 +51,8 @@ func (bs *Set) TrackFeed(place uint16, live bool, at market.Timestamp) {
 	for n := first; n <= last; n++ {
 		lastTrade = max(lastTrade, bs.primary.slots[n].tradedAt)
 	}
+	// It begins at most run.MaxUndetected before the report, and not within the time that the start
+	// has loaded.
 	from := max(min(cmp.Or(lastTrade, at), at), at-run.MaxUndetected, bs.loadedUntil)
 	for n := first; n <= last; n++ {
 		switch {
@@ -112,6 +119,8 @@ func (bs *Set) appendInterrupted(open []openBar, length int) []openBar {
 // deliveredSeries returns a series with the last delivered bar, which has all data until covered.
 func (bs *Set) deliveredSeries(x *barBuilder, place uint16, covered market.Timestamp) mergedSeries {
 	last := x.tails[place].delivered
+	// Bars from before the strategy's first start (liveFrom) count as handled, so a refill never
+	// delivers them.
 	handled := max(last.end, bs.store.cursor.liveFrom-1)
 	s := mergedSeries{tracked: true, handledTo: handled, batchedTo: handled, covered: max(covered, last.end)}
 	if last.end != 0 {
@@ -154,6 +163,8 @@ func (bs *Set) IsSettled() bool { return bs.next > bs.handledUntil() }
 // If the feed has failed again meanwhile, the timeline ends at the load's cutover. Abandoning the
 // load instead would let a feed that keeps failing withhold all bars.
 func (bs *Set) PlanRefill(answers []backfill.Series) (first market.Timestamp) {
+	// final is set if the feed has had all data since the cutover, so that the timeline can include
+	// everything up to the present.
 	load, final := bs.run.Outages.CurrentLoad(), bs.run.Outages.LoadSuffices()
 	until := load.Cut
 	if final {
@@ -162,6 +173,7 @@ func (bs *Set) PlanRefill(answers []backfill.Series) (first market.Timestamp) {
 	p := &mergeState{cutover: load.Cut, requests: load.Requests}
 	p.open = openBars{at: until, since: bs.health[0].since, feedHasBars: bs.run.FeedHasBars}
 	bs.past = p
+	// A running strategy has received every stored action, so the timeline must not repeat one.
 	bs.store.cursor.actions = len(bs.store.index.actions)
 	for _, x := range bs.builders {
 		x.past = make([]mergedSeries, len(x.slots))
@@ -184,6 +196,7 @@ func (bs *Set) PlanRefill(answers []backfill.Series) (first market.Timestamp) {
 // final.
 func (bs *Set) takeSeries(x *barBuilder, place uint16, until market.Timestamp, final bool) mergedSeries {
 	gap, loaded := bs.run.Outages.InLoad(place)
+	// An instrument outside the load has nothing to merge, and its builder keeps the open bar.
 	if !loaded {
 		s := bs.deliveredSeries(x, place, until)
 		s.keepsSlot = true

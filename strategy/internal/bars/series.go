@@ -9,6 +9,9 @@ import (
 )
 
 // This file decides which version of a bar wins when several sources have it.
+//
+// addStored fills a series from the log, and merge adds the bars of a file or of the venue. For
+// each of those, find looks up the series' own version, and improves decides whether it may change.
 
 // mergedSeries is what a merge knows about the bars of one instrument and length.
 type mergedSeries struct {
@@ -49,7 +52,8 @@ func (s *mergedSeries) last() seriesBar {
 	return s.bars[len(s.bars)-1]
 }
 
-// addStored appends a bar of the log. If the feed's time has gone back, it replaces the later ones.
+// addStored appends bar number n of the log. The cursor at says whether the handlers have had it.
+// If the feed's time has gone back, it replaces the later ones.
 func (s *mergedSeries) addStored(n int64, b *loggedBar, at logCursor) {
 	if !b.supplied && b.end <= s.covered {
 		s.bars = slices.DeleteFunc(s.bars, func(old seriesBar) bool { return old.end >= b.end })
@@ -110,6 +114,7 @@ func (s *mergedSeries) merge(bars []seriesBar, corrects bool) {
 			// The one with more volume supplies the open and the close.
 			own.high, own.low = max(own.high, b.high), min(own.low, b.low)
 			if b.volume > own.volume {
+				// Both are still open. The feed can repeat only the volume that b adds.
 				if own.slot != nil && b.slot != nil {
 					own.slot.overlap = barOverlap{
 						until:  min(b.slot.overlap.until, own.end),
@@ -121,6 +126,8 @@ func (s *mergedSeries) merge(bars []seriesBar, corrects bool) {
 					own.close = b.close
 				}
 			}
+			// The changed bar has to be stored again. If the log has it already, the new version
+			// counts as supplied, or else addStored would take it for a step back in time.
 			own.supplied, own.stored = own.supplied || own.stored, false
 		}
 	}

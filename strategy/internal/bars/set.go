@@ -22,22 +22,22 @@ type Set struct {
 	cfg       Config
 	handlers  Handlers
 	hasOnBar  bool // the strategy has OnBar
-	hasOnBars bool // it has OnBars
+	hasOnBars bool // the strategy has OnBars
 
 	// Unlike those of run.State, these lack the removed instruments, which have no bars.
 	instruments []market.Instrument
 	places      map[market.Instrument]int // 0-based, so the place is one more
 
-	builders []*barBuilder // shortest first
-	primary  *barBuilder   // of the configured length
-	current  *barBuilder   // of the bar that is being handled; nil outside a handler
-	health   barHealth
+	builders []*barBuilder      // shortest first
+	primary  *barBuilder        // of the configured length
+	current  *barBuilder        // of the bar that is being handled; nil outside a handler
+	health   barHealth          // where trades may be missing
 	warmedTo []market.Timestamp // End of the last warm-up bar, by place
 
-	feedLengths    []time.Duration // of the feed's bars, by place; 0 if unknown
-	longestFeedBar time.Duration   // of feedLengths
-	arrived        int             // bars from the feed that ended at arrivedEnd
-	arrivedEnd     market.Timestamp
+	feedLengths    []time.Duration  // of the feed's bars, by place; 0 if unknown
+	longestFeedBar time.Duration    // of feedLengths
+	arrived        int              // bars from the feed that ended at arrivedEnd
+	arrivedEnd     market.Timestamp // the end of the feed's latest bar
 
 	next      market.Timestamp // nothing is due earlier
 	deadline  market.Timestamp // when something closes without further data
@@ -45,16 +45,16 @@ type Set struct {
 
 	depth int // bars to keep for each instrument and length; 0 without a history
 	// Without a history only the first bar is kept, so that the handler for that bar can start one.
-	discarded int // bars delivered without a history
-	first     Placed
+	discarded int         // bars delivered without a history
+	first     Placed      // that first bar
 	saved     []savedBars // from the snapshot, until OnStart has chosen the lengths
 
-	store    *barStore   // nil unless the run commits its state
-	past     *mergeState // set only during a start with commits, or a refill
-	imported bool        // the snapshot had a history
-	handled  handledBars
-	progress dataProgress
-	counts   barCounts
+	store    *barStore    // nil unless the run commits its state
+	past     *mergeState  // set only during a start with commits, or a refill
+	imported bool         // the snapshot had a history
+	handled  handledBars  // the queue of a rebuild (rebuild.go)
+	progress dataProgress // how far the market data has been handled
+	counts   barCounts    // for reporting a lack of bars (shortage.go)
 
 	loadedUntil market.Timestamp // the start has asked the venue for the bars up to this time
 }
@@ -96,6 +96,8 @@ func New(rs *run.State, cfg Config, shell Handlers) Set {
 			shortest = min(cmp.Or(shortest, length), length)
 		}
 	}
+	// Without Config.Interval, the feed's bars pass through unmerged (mergeTo is 0), and trades
+	// make bars of the default length.
 	bs.primary = bs.newBuilder(cmp.Or(bs.cfg.Interval, defaultBarInterval))
 	bs.primary.length = cmp.Or(bs.cfg.Interval, shortest, defaultBarInterval)
 	bs.primary.mergeTo = bs.cfg.Interval

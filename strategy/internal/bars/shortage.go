@@ -13,14 +13,17 @@ import (
 // This file reports a strategy that has had too few bars to trade. What it needs shows in the
 // periods of its indicators, and in the calls of History that returned fewer bars than they asked
 // for.
+//
+// BeginCounting starts the counts at a start. ReviewShortage then finds the largest shortage
+// (worstShortage), and passes each change to Config.LacksBars (reportShortage).
 
 // barCounts counts the delivered bars. Counting ends once the strategy lacks nothing, and every
 // series has had as many bars as a start asks the venue for.
 type barCounts struct {
 	begun     bool
-	delivered [][]int // in this run, by builder id and place; nil unless counting
-	fresh     int     // bars since the last review
-	reported  shortage
+	delivered [][]int  // in this run, by builder id and place; nil unless counting
+	fresh     int      // bars since the last review
+	reported  shortage // the last one that was passed on
 }
 
 // reviewShare bounds the cost of the reviews. Each visits all instruments, so it waits until one in
@@ -31,7 +34,7 @@ const reviewShare = 16
 type shortage struct {
 	have, need int
 	instrument market.Instrument // zero if it is not known
-	purpose    string            // ends the text
+	purpose    string            // what needs the bars, as the end of the message
 }
 
 func (s shortage) String() string {
@@ -47,6 +50,7 @@ func (s *shortage) note(other shortage) {
 	if other.have >= other.need {
 		return
 	}
+	// Ties go to the larger need, and then to the first instrument and purpose by name.
 	if cmp.Or(cmp.Compare(other.need-other.have, s.need-s.have), cmp.Compare(other.need, s.need),
 		cmp.Compare(s.instrument.String(), other.instrument.String()), cmp.Compare(s.purpose, other.purpose)) > 0 {
 		*s = other
@@ -129,6 +133,8 @@ func (bs *Set) worstShortage(shortest shortage) (worst shortage) {
 			worst.note(shortage{len(r.bars), r.wanted, bs.run.InstrumentOf(place), " for History"})
 		}
 	}
+	// If the strategy has shown no need, assume that it needs a whole history in two cases: the
+	// rebuild (rebuild.go) has crashed, or it may have indicators and a series has no bar at all.
 	failed := bs.run.Startup.RebuildState() == run.RebuildFailed
 	if !known && worst.need == 0 && (failed || shortest.have == 0 && bs.cfg.Indicators.MayExist()) {
 		worst.note(shortest)

@@ -11,6 +11,9 @@ import (
 
 // This file carries the history over a restart in a run without commits, as a prefix of the
 // strategy's snapshot.
+//
+// WithHistory writes that prefix, and RestoreHistory reads it into Set.saved. OnStart has yet to
+// choose the bar lengths then, so adoptSavedBars moves each series to its builder later.
 
 // historyMagic begins the snapshot of a strategy that has a history. The depth, the number of
 // series and the series follow, and then the strategy's own state. Other snapshots hold only that
@@ -86,6 +89,8 @@ func (bs *Set) RestoreHistory(snapshot []byte) (state []byte, err error) {
 func (bs *Set) Start() bool {
 	bs.adoptSavedBars()
 	bs.saved = nil
+	// A restored strategy without a history has no use for the warm-up data. If there is any, a
+	// count of 2 discarded bars makes a later call of History fail, instead of returning too few.
 	if bs.run.Startup.HasState() && bs.depth == 0 {
 		bs.discarded = 2 * min(len(bs.cfg.Warmup), 1) // the replay is skipped, so it is too late to start a history
 	} else if len(bs.cfg.Warmup) > 0 {
@@ -151,6 +156,7 @@ func decodeHistory(snapshot []byte) (depth int, all []savedBars, state []byte, e
 	return depth, all, r.rest, nil
 }
 
+// series decodes one series, as encodeHistory has written it.
 func (r *numberReader) series() (s savedBars) {
 	s.instrument, s.length = string(r.take(r.count(len(r.rest)))), time.Duration(r.number())
 	flags := r.count(3)

@@ -12,6 +12,13 @@ import (
 // This file locates splits among past bars, and converts bars between the prices before and after
 // them. Price ratios are natural logarithms, so that consecutive splits add up and a reverse split
 // is negative.
+//
+// An operator enters an action on the node, without a date. takeActions finds the new ones,
+// timeOfAction places each among the bars by the jump in prices (locate), and addAction records it.
+//
+// A series keeps each bar at the prices of its time, but a file or the venue may have adjusted its
+// bars for later splits. adjustedFor finds out for which, by comparing a bar that both have, and
+// unadjust reverts that.
 
 // storedAction is a corporate action with its time among the bars.
 type storedAction struct {
@@ -40,6 +47,7 @@ func ratioOf[T ~int64](a, b T) float64 {
 	return math.Log(float64(a) / float64(b))
 }
 
+// ratio is positive for a split that lowers the price.
 func (a *storedAction) ratio() float64 { return ratioOf(a.NewShares, a.OldShares) }
 
 // misfit compares a move of the price with the split: 0 is an exact match, and 1 is no move. Below
@@ -79,7 +87,7 @@ func (s *mergedSeries) locate(a *storedAction, from market.Timestamp, current ma
 			best, at = misfit, min(b.end, s.covered)
 		}
 		if misfit := a.misfit(b.open, b.close); misfit < best && math.Abs(a.ratio()) > clearSplit {
-			best, at = misfit, b.start+1
+			best, at = misfit, b.start+1 // just inside the bar; see restateAround
 		}
 		next = b.open
 	}
@@ -87,14 +95,15 @@ func (s *mergedSeries) locate(a *storedAction, from market.Timestamp, current ma
 }
 
 // restateAround gives the bar in which a split falls the new prices. If it has trades from both
-// sides, one extreme is lost.
+// sides, one extreme is lost. isNew is set if a has just been added, so no run has converted an
+// open bar for it.
 func (s *mergedSeries) restateAround(a *storedAction, isNew bool) {
 	for n := len(s.bars) - 1; n >= 0 && s.bars[n].end > a.at; n-- {
 		switch b := &s.bars[n]; {
-		case b.start >= a.at:
-		case isNew && b.slot != nil && b.slot.tradedAt <= a.at:
+		case b.start >= a.at: // wholly after the split
+		case isNew && b.slot != nil && b.slot.tradedAt <= a.at: // open, with only old prices
 			b.restate(a.CorporateAction)
-		case math.Abs(a.ratio()) > clearSplit && a.misfit(b.open, b.close) < 0.5:
+		case math.Abs(a.ratio()) > clearSplit && a.misfit(b.open, b.close) < 0.5: // the jump is within b
 			// The open has the old price, and so has the high, or the low in a reverse split.
 			prices := []market.Price{a.Price(b.open), b.close, a.Price(b.high), b.low}
 			if a.ratio() < 0 {
@@ -115,8 +124,8 @@ func (s *mergedSeries) overlap(bars []seriesBar) (own, theirs *seriesBar) {
 	return nil, nil
 }
 
-// disagreement returns the ratio of the closes of two versions of a bar, less known, or 0 if they
-// agree.
+// disagreement returns the ratio of the closes of two versions of a bar, or 0 if they agree. known
+// is the ratio that splits explain, and is subtracted.
 func disagreement(a, b *compactBar, known float64) float64 {
 	all := []float64{ratioOf(a.close, b.close), ratioOf(a.open, b.open), ratioOf(a.high, b.high), ratioOf(a.low, b.low)}
 	if slices.Min(all)-known < sourceTolerance && slices.Max(all)-known > -sourceTolerance {
@@ -126,7 +135,7 @@ func disagreement(a, b *compactBar, known float64) float64 {
 }
 
 // adjustedFor returns how many of the splits supplied bars reflect, and the ratio that none
-// explains. The bars are of the given time.
+// explains. If s has none of the bars to compare, they are taken to reflect the splits before asOf.
 func (s *mergedSeries) adjustedFor(
 	bars []seriesBar, splits []storedAction, asOf market.Timestamp,
 ) (count int, rest float64) {
@@ -174,6 +183,7 @@ func unadjust(bars []seriesBar, splits []storedAction, count int) {
 // usualSplit returns the split that changes prices by ratio: n:1 up to 30:1, 5:2, 3:2, 4:3, 5:4 or
 // a reverse one.
 func usualSplit(i market.Instrument, ratio float64) (market.CorporateAction, bool) {
+	// Try the ratios many:few with a small denominator, and take the first that is close enough.
 	for few := int64(1); few <= 4 && math.Abs(ratio) < math.Log(30.5); few++ {
 		many := int64(math.Round(math.Exp(math.Abs(ratio)) * float64(few)))
 		switch {
@@ -236,6 +246,8 @@ func (bs *Set) timeOfAction(a *storedAction) (at market.Timestamp, shown bool) {
 	}
 	s := &bs.builders[0].past[n+1]
 	q, _ := bs.run.Config.Quotes.Quote(a.Instrument)
+	// Search after the previous split, and at most splitWindow back. The current bid shows a jump
+	// after the last bar.
 	at = s.locate(a, max(previous.at, min(s.last().end, s.covered)-splitWindow), q.Bid.Price)
 	switch first := bs.store.cursor.liveFrom == 0; {
 	// At the first start, an action is applied only if the strategy has no state and the prices

@@ -13,22 +13,32 @@ import (
 )
 
 // This file delivers the merged bars and the corporate actions among them.
+//
+// Plan sorts them into the timeline. The shell calls DeliverPast for each item that is too old to
+// trade, and then DeliverLatest for the rest, which also ends the merge. modesOf decides how each
+// bar reaches the handlers. prepareCall, RecordWarmupCrash and skip leave out a bar that has
+// crashed the strategy twice.
+//
+// The cursor's liveFrom is just after the strategy's first start, and 0 during it. The actions from
+// the cursor's count on are new: the committed state does not reflect them. A series' handledTo and
+// batchedTo are the ends of the last bars that OnBar and OnBars had before the last commit, and
+// tracked is set if the previous run had the series.
 
 // timeline is what a start or a refill has yet to deliver.
 type timeline struct {
 	items     []timelineItem
 	tradable  int     // how many items there are from the first bar that may still trade
-	batchMode barMode // the highest among the bars that wait for OnBars
-	attempted bool    // a bar is stored as the suspect of the next crash
+	batchMode barMode // the highest mode among the bars that wait for OnBars
+	attempted bool    // Handlers.Attempt has recorded a bar, which a crash would be attributed to
 	isNew     bool    // no run has handled the current bar
 	warming   barID   // that bar, while a handler has it as warm-up
 }
 
 // timelineItem refers to a bar or a corporate action.
 type timelineItem struct {
-	at      market.Timestamp
-	order   int64 // among the items of one time and builder
-	n       int32 // into the series, or into barIndex.actions
+	at      market.Timestamp // the end of the bar, or the time of the action
+	order   int64            // among the items of one time and builder
+	n       int32            // into the series, or into barIndex.actions
 	place   uint16
 	builder uint8 // into Set.builders, or ofAction
 }
@@ -81,6 +91,7 @@ func (bs *Set) Plan() (begins market.Timestamp) {
 	begins, p.items = p.cutover, make([]timelineItem, 0, count)
 	for x, place := range bs.allSeries {
 		s, builder := &x.past[place], uint8(slices.Index(bs.builders, x))
+		// A last bar that is still open goes back to its builder instead; see resumeSlot.
 		for n, b := range s.bars[:len(s.bars)-int(bit(s.isOpen(p.cutover)))] {
 			if b.end <= s.handledTo && bs.run.Startup.Refilling() {
 				continue
@@ -93,6 +104,7 @@ func (bs *Set) Plan() (begins market.Timestamp) {
 	}
 	for n, a := range bs.store.index.actions {
 		_, configured := bs.places[a.Instrument]
+		// An action that is not new is repeated only if the timeline has earlier prices to convert.
 		if configured && a.at != 0 && (n >= bs.store.cursor.actions || bs.hasDataBefore(&a)) {
 			p.items = append(p.items, timelineItem{at: a.at, order: int64(n), n: int32(n), builder: ofAction})
 		}
@@ -258,6 +270,8 @@ func (bs *Set) DeliverPast() (err error) {
 	// OnBars follows the last bar of this end and length.
 	if err == nil && (len(p.items) == 0 || !at.sameBatch(p.items[0])) {
 		if bs.prepareCall(p.batchMode, barID{0, x.length, b.End}) {
+			// OnBars may have had the other instruments' bars of this end. A count that is made
+			// from the place sets this call apart.
 			if p.batchMode >= asMissed && bs.run.RefillsBars() && x.hadBatch(b.End) {
 				x.batchCalls = uint32(at.place) << 16 // or else both calls would have the same idempotency keys
 			}
@@ -354,6 +368,8 @@ func (bs *Set) DeliverLatest() error {
 	st.cursor.liveFrom = min(cmp.Or(st.cursor.liveFrom, run.Never), p.cutover+1)
 	bs.moveCursor()
 	bs.progress.advance(p.cutover)
+	// Bars that began before p.open.since may lack trades. That does not apply if no open bars were
+	// stored and the warm-up data continues past the cutover.
 	if events := bs.cfg.Warmup; p.open.at != 0 || len(events) == 0 || Precedes(events[len(events)-1], p.cutover) {
 		bs.DataBegins(p.open.since)
 	}
@@ -374,15 +390,19 @@ func (bs *Set) resumeSlot(x *barBuilder, place uint16) {
 	}
 	last := s.last()
 	slot.bar = last.bar(bs.run.InstrumentOf(place))
+	// done is the time up to which the series' bars are closed.
 	done := last.end
 	switch {
 	case s.isOpen(p.cutover):
 		x.begin(place, &slot.bar)
 		slot.slotState, done = *last.slot, last.start
+		// The venue's unfinished bar is continued with parts if the feed has bars.
 		slot.ofBars = slot.ofBars || slot.overlap.until != 0 && (p.open.feedHasBars || bs.longestFeedBar != 0)
 		if p.open.feedHasBars { // the parts that it has must not be added again
 			bs.warmedTo[place] = max(bs.warmedTo[place], p.open.at-1)
 		}
+	// A closed bar that was built from trades supplies the closing price, unless it was left open
+	// and is partial. The time of its last trade is unknown, so its end stands in.
 	case s.tracked && !p.open.feedHasBars && (last.slot == nil || !last.partial):
 		slot.tradedAt = last.end
 		bs.run.UseClosingPrices(bs.primary)

@@ -17,6 +17,21 @@
 // bars does not say which is the last of an instant, so the timer then waits a nanosecond for them.
 // It also waits, within its session, while the risk gate would refuse its orders.
 //
+// # Terms
+//
+//   - The gate is the risk check that every order goes through. It is open, admits only orders
+//     that reduce a position, or admits none.
+//   - A strategy has saved state if it has Snapshot and Restore (run.State.SavesState). Otherwise
+//     its fields are empty after a restart, until past bars rebuild them.
+//   - An exit is an order or a target that reduces a position, and an entry one that adds risk.
+//   - The origin of a handler call (run.Origin) is its cause, and limits what its orders may do.
+//   - A root (orderkey.Root) identifies a handler call. The idempotency keys of the call's orders
+//     derive from it, so a repeated call with the same root does not trade twice.
+//   - A late bar is one that is delivered after later events, because a feed outage has withheld it
+//     or the venue's past bars were overdue.
+//   - A recording holds the inputs of a run, and is replayed under the rules of the release that
+//     made it. That is why some rules depend on a version (rules.go).
+//
 // # Restarts
 //
 // A commit stores the strategy's state together with its orders, and with the timers that have

@@ -15,21 +15,24 @@ import (
 // Timers fire during that wait, because they may be exits. But their handlers see empty indicators,
 // and cannot add risk. The shell keeps each call that has requested nothing, or whose request had
 // to wait, and has it repeated after the bars.
+//
+// NoteEarlyCall records such a call. EndEarly runs before the replay of the bars, and
+// RestoreSessions and RepeatEarly after it.
 
 // earlyTimers is what the timers carry over the replay of overdue bars.
 type earlyTimers struct {
-	calls    []earlyCall // at most one for each key, oldest first
-	sessions sessionTimers
-	stored   map[string]storedTimer
+	calls    []earlyCall            // at most one for each key, oldest first
+	sessions sessionTimers          // as they were before the replay
+	stored   map[string]storedTimer // timerStore.current before the replay
 }
 
 // earlyCall is a call of OnTimer that has to be repeated.
 type earlyCall struct {
 	root   orderkey.Root
 	timer  Call
-	at     time.Time
+	at     time.Time // when the call was made
 	origin run.Origin
-	next   storedTimer // of its key, after the call
+	next   storedTimer // the stored timer with its key, after the call
 }
 
 // NoteEarlyCall notes a call that has just been made without bars, so that RepeatEarly makes it again.
@@ -89,7 +92,8 @@ func (ts *Set) RepeatEarly() error {
 	return nil
 }
 
-// isExpired reports whether c is so old that it can only reduce positions.
+// isExpired reports whether c is so old that it can only reduce positions: its session has ended
+// since the call, or for a plain timer, a whole session has passed.
 func (ts *Set) isExpired(c *earlyCall) bool {
 	if session := c.timer.Session; !session.Close.IsZero() {
 		return c.at.Before(session.End()) && !ts.run.Now.Before(session.End())

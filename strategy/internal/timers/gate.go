@@ -19,6 +19,8 @@ const openingGrace = 2 * time.Second
 // awaitsGate reports whether t is due but has to wait, because its orders would be refused. It
 // waits only within its session, and for a kill switch only if it is a late call after a start.
 func (ts *Set) awaitsGate(t *SessionTimer) bool {
+	// t can wait if it was due during the downtime (missed), or if it is due now and its session
+	// has opened (due). A venue that trades on history never makes it wait.
 	missed := ts.missedAtStart(t)
 	due := sessionsAwaitGate(ts.run) && t.Due <= market.StampOf(ts.run.Now) && !ts.run.Now.Before(t.session.Open)
 	if !missed && !due || ts.run.OnHistory() {
@@ -30,11 +32,13 @@ func (ts *Set) awaitsGate(t *SessionTimer) bool {
 			return false
 		}
 	}
+	// The zero instrument asks for the gate of the whole strategy. CodeTripped is the kill switch.
 	g := ts.run.Config.Gate(market.Instrument{})
 	return (missed || g.Why != risk.CodeTripped) && ts.blocks(&g)
 }
 
-// blocks reports whether the gate, in state g, would refuse the orders of a timer.
+// blocks reports whether the gate, in state g, would refuse the orders of a timer. A gate that is
+// not open counts for openingGrace, and after that only if no instrument can even be reduced.
 func (ts *Set) blocks(g *run.Gate) bool {
 	trades := func(i market.Instrument) bool {
 		mode := ts.run.Config.Gate(i).Mode
@@ -44,7 +48,8 @@ func (ts *Set) blocks(g *run.Gate) bool {
 		(ts.run.Now.Sub(g.Since) < openingGrace || !slices.ContainsFunc(ts.run.Configured(), trades))
 }
 
-// gateAdmitsLate reports whether a late timer has no reason to wait for the gate.
+// gateAdmitsLate reports whether a late timer has no reason to wait for the gate. It does not wait
+// for a kill switch.
 func (ts *Set) gateAdmitsLate() bool {
 	g := ts.run.Config.Gate(market.Instrument{})
 	return g.Why == risk.CodeTripped || !ts.blocks(&g)

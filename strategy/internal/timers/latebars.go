@@ -15,6 +15,9 @@ import (
 // twice, and repeat a partial exit. But a bar that adds risk does set an ended timer again, because
 // that may be its exit. And a call that has requested nothing is no change, because it may have
 // lacked what that bar sets.
+//
+// noteChange records the time of each change. beginChange compares it with the time of the late
+// bar, and AfterBar decides on the ended timers that the bar's handler has set again.
 
 // timerChanges has the time at which each timer was last set, stopped or due. The zero value has
 // none.
@@ -76,9 +79,12 @@ func (ts *Set) noteFired(t Setting, before uint64) {
 func (ts *Set) beginChange(key string) bool {
 	c := &ts.changes
 	if ts.run.Startup.IsLive() || ts.run.Startup.RunsWithoutBars() && !ts.run.Startup.CatchingUp() {
+		// The handler has a present event, which a late bar may yet precede.
 		ts.noteChange(key, market.StampOf(ts.run.Now))
 		return true
 	}
+	// The handler is late if it runs in the catch-up after a feed outage, or has a past bar that no
+	// run has acted on. ReplayTime is the time of its event.
 	late := ts.run.Startup.Refilling() || ts.run.Root.IsBars() && !ts.run.Repeating()
 	switch {
 	case !late, c.at[key] <= ts.run.Startup.ReplayTime(), slices.Contains(c.revived, key): // no conflict

@@ -17,23 +17,29 @@ import (
 // This file delivers the timers that were due while the strategy was down. The shell merges them by
 // time with the missed bars and order events. Those that have to wait for the gate arrive later, as
 // messages.
+//
+// MissedBefore lists the timers for that merge, and FireMissed delivers one. A plain timer that has
+// had to wait comes through onLateTick instead, and both ways end in fireLate. timerStore.late has
+// the plain timers that were overdue at the start, and firedLate the keys that have had a late
+// call. admitsLate records a call with Set.attempt before it is made, to detect a crash loop.
 
 // MissedTimer is the last missed occurrence of a timer.
 type MissedTimer struct {
 	At     market.Timestamp
 	key    string
-	stored storedTimer // when it was listed
+	stored storedTimer // as it was when listed, to detect a later change
 }
 
 // MissedBefore returns the timers whose last missed occurrence is before the given time, earliest
 // first. It returns none while their orders would be refused: they then wait, and are delivered as
-// messages. So is a session timer after cutover, the time from which market data has been held,
-// because it follows that data.
+// messages. A session timer that is due after cutover is left out too, because it has to follow the
+// market data that has been held since then.
 func (ts *Set) MissedBefore(before, cutover market.Timestamp) (all []MissedTimer) {
 	s, now := &ts.store, market.StampOf(ts.run.Now)
 	for key := range s.late {
 		t := s.current[key]
 		at := t.due
+		// A repeating timer fires once, for its last occurrence up to now.
 		if period := market.Timestamp(t.period); period > 0 {
 			at += (now - at) / period * period
 		}
@@ -83,6 +89,7 @@ func (ts *Set) FireMissed(m MissedTimer) (err error) {
 		ts.run.Scheduler.Cancel(ActorKey(m.key))
 		err = ts.fireLate(Tick{m.key, ts.run.InstantOf(m.stored.due), m.stored.period})
 	}
+	// The condition holds if admitsLate may have recorded this call.
 	if err == nil && (!repeated || ts.bars.AfterCrash()) {
 		ts.attempt("no timer") // or else the next crash would be attributed to this one
 	}
@@ -95,6 +102,8 @@ func (ts *Set) fireLate(t Tick) error {
 	timer := ts.advance(t)
 	timer.Late = true
 	last := stored.due.Time().Add(time.Duration(timer.Missed) * t.period)
+	// The call can only reduce positions if the timer was already overdue when a past bar set it,
+	// or if a whole session has passed since its last occurrence.
 	if len(ts.run.Instruments) > 0 && stored.reduces || ts.sessionPassedSince(last) {
 		defer ts.run.EnterOrigin(ts.run.EnterOrigin(run.FromExpired))
 	}
@@ -123,7 +132,8 @@ func (ts *Set) onLateTick(t Tick) error {
 	return ts.fireLate(t)
 }
 
-// sessionPassedSince reports whether a whole session lies between at and now.
+// sessionPassedSince reports whether a whole session lies between at and now, on the calendar of
+// the first instrument.
 func (ts *Set) sessionPassedSince(at time.Time) bool {
 	if len(ts.run.Instruments) == 0 {
 		return false
@@ -169,11 +179,14 @@ func (ts *Set) admitsLate(t *Call, due market.Timestamp) bool {
 // LostAtClose reports whether e shows that the restart kept an order of an AtClose timer from the
 // venue.
 func (ts *Set) LostAtClose(e *orders.Event) bool {
+	// The order was never sent, or was refused for a reason that shows that the venue does not have
+	// it. Events of a cancel or a replace (e.Of is set) do not count.
 	lost := e.Reason == orders.ReasonAbsent || e.Reason == orders.ReasonUnsent || e.Reason == orders.ReasonFenced
 	lost = e.Kind == orders.EventUnsent || lost && (e.Kind == orders.EventRefused || e.Kind == orders.EventRejected)
 	if !lost || blotter.AboutRequest(e) || e.Of != (risk.Cause{}) {
 		return false
 	}
+	// The order is the timer's if it has the root of that timer's last call.
 	for key, old := range ts.store.inherited {
 		if old.atClose && orderkey.Root(e.Cause[:]) == orderkey.MomentRoot(0, orderkey.OfTimer, key, int64(old.fired)) {
 			return true

@@ -73,12 +73,16 @@ func (ts *Set) ResumeOrphans() {
 	if len(s.inherited) > 0 || ts.run.Stored.Get(run.VersionKey) != nil {
 		ts.lostExits.notePositions(ts.run)
 	}
+	// No orphan is added if the state is back, under the rules of an older recording, or in the
+	// case above. commit.Lost marks a strategy that is suspended for its lost state.
 	if s.restored || !keepsTimers(ts.run) ||
 		ts.run.SavesState && (ts.run.Stored.Get(commit.Lost) != nil || !ts.run.Exposed()) {
 		return
 	}
 	for _, key := range slices.Sorted(maps.Keys(s.inherited)) {
 		old := s.inherited[key]
+		// Take each pending plain timer that OnStart has not touched. A repeating one that only an
+		// earlier OnStart has set is dropped, as in Resume.
 		if !s.changed[key] && old.due != 0 && !old.session && (!old.fromStart || old.period == 0) {
 			ts.resumeTick(key, &old)
 			ts.orphans.add(key)

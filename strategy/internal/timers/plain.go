@@ -10,6 +10,11 @@ import (
 )
 
 // This file implements After, At and Every.
+//
+// Each ends in set, which schedules a Tick and marks the timer for the next commit. OnTick receives
+// that message. A handler of past data goes through setInPast instead, which respects what an
+// earlier run has stored. timerStore.inherited has those timers, and timerStore.current the present
+// ones. The latter is nil in a run without commits.
 
 // ActorKey names the actor's timer for the plain timer with that key.
 type ActorKey string
@@ -50,12 +55,13 @@ func (ts *Set) After(key string, d time.Duration) {
 	ts.set(Tick{Key: key, due: ts.recordedClock(key) + int64(max(d, 0))})
 }
 
-// At sets a timer that fires once, at the given time. OnStart cannot repeat a call that the
-// restored state reflects.
+// At sets a timer that fires once, at the given time. If OnStart sets a timer again that has
+// ended in an earlier run, and the state is restored, it does not fire a second time.
 func (ts *Set) At(key string, at time.Time) {
 	if !ts.beginSet(key) {
 		return
 	}
+	// done is what remains stored of such a timer once it has ended: only the argument of At.
 	s, done := &ts.store, storedTimer{at: market.StampOf(at)}
 	if old, ok := s.inherited[key]; ok && ts.run.Startup.InOnStart() && s.restored && old == done {
 		ts.markChanged(key, done)
@@ -66,6 +72,7 @@ func (ts *Set) At(key string, at time.Time) {
 		return
 	}
 	ts.After(key, at.Sub(ts.run.Now))
+	// Keep the argument, so that the next start recognizes the same call.
 	if t, ok := s.current[key]; ok && ts.run.Startup.InOnStart() {
 		t.at = done.at
 		s.current[key] = t
@@ -164,6 +171,7 @@ func (ts *Set) recordedClock(key string) int64 {
 	if ts.run.Tape == nil {
 		return now
 	}
+	// This writes now to the recording, or in a replay overwrites it with the recorded value.
 	if c := ts.run.Tape.Answer(run.AnswerClock, key); c != nil {
 		coding.Relative(c, &now, ts.run.Instant)
 		ts.run.Tape.End()

@@ -12,11 +12,18 @@ import (
 )
 
 // This file implements AtOpen and AtClose.
+//
+// SetSession turns a rule into its next occurrence. ScheduleSessions sets the actor's timer for the
+// earliest one, and FireSessions delivers those that are due. During warm-up, RewindSessions and
+// ReplaySessions deliver past occurrences among the bars. Each of these calls goes through
+// fireSession, which also moves the timer to the next session.
+//
+// Trading in a session stops at its End, which precedes its Close if the session ends with a break.
 
 // SessionRule is what AtOpen or AtClose asked for.
 type SessionRule struct {
 	Key      string
-	Offset   time.Duration
+	Offset   time.Duration // from the open or the close; negative is before it
 	AtClose  bool
 	calendar *calendar.Calendar
 }
@@ -40,7 +47,7 @@ func (ts *Set) occurrence(r SessionRule, t time.Time) SessionTimer {
 	switch {
 	case !r.AtClose:
 		due = session.Open.Add(r.Offset)
-	case r.Offset < 0 || !due.Before(session.Close):
+	case r.Offset < 0 || !due.Before(session.Close): // not within a final break
 	// The timer falls into a break that lasts until the close, as on CMES. It waits for the close
 	// if a bar spans the break, or if an earlier run has stored that time.
 	case !ts.bars.EndsAfter(end.Sub(session.Open)) || ts.store.inherited[r.Key].due == market.StampOf(session.Close):
@@ -122,6 +129,8 @@ func (ts *Set) SetSession(r SessionRule, of []market.Instrument) {
 		ts.run.Log.Warn("session timer has no calendar, so sessions open and close at midnight UTC; "+
 			"set --calendar or instruments[].calendar", "key", r.Key)
 	}
+	// Choose the time from which occurrences count. For past data, that is just after the data. In
+	// OnStart and the catch-up of a start, it is where the earlier run left off.
 	from := market.StampOf(ts.run.Now)
 	switch {
 	case ts.run.Source.Replayed():
@@ -146,7 +155,8 @@ func (ts *Set) addSession(r SessionRule, from market.Timestamp) {
 }
 
 // missedAtStart reports whether t was due while the strategy was down. Without a stored timer, that
-// is assumed if it started between t and the close that t precedes.
+// is assumed for an AtClose timer if the run started between t and the end of t's session. It is
+// not assumed with Config.Horizon, under which an earlier call would have left no record.
 func (ts *Set) missedAtStart(t *SessionTimer) bool {
 	started := ts.run.StartTime()
 	if old, ok := ts.store.inherited[t.Key]; ok && old.matches(t.SessionRule) {

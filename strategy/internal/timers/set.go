@@ -12,16 +12,16 @@ import (
 type Set struct {
 	run       *run.State
 	cfg       Config
-	deliver   func(orderkey.Root, Call) error
+	deliver   func(orderkey.Root, Call) error // calls OnTimer
 	bars      *bars.Set
-	sessions  sessionTimers
-	store     timerStore
-	early     earlyTimers
-	attempt   func(id string) bool
-	orphans   orphanTimers
-	ended     endedTimers
-	changes   timerChanges
-	lostExits lostExits
+	sessions  sessionTimers        // the next occurrence of each session timer
+	store     timerStore           // all timers in their stored form
+	early     earlyTimers          // calls to repeat after overdue bars
+	attempt   func(id string) bool // detects crash loops; see New
+	orphans   orphanTimers         // plain timers that lack the strategy's state
+	ended     endedTimers          // timers that the replay must not set again
+	changes   timerChanges         // what a late bar must not undo
+	lostExits lostExits            // pages for exits that a restart has lost
 	exec      Exits
 }
 
@@ -69,8 +69,11 @@ func New(
 
 // Stop cancels a timer, unless the handler has a past or late bar and the timer has been set since.
 func (ts *Set) Stop(key string) {
-	changes := ts.Pending(key).Due != 0 // or else it must not keep a late bar from setting the timer
-	if (!changes || ts.beginChange(key)) && !ts.keepsStored(key) && (!ts.run.Repeating() || !ts.store.lost[key]) {
+	// Stopping a timer that is not pending is not recorded as a change, or else it would keep a
+	// late bar from setting the timer. A bar that an earlier run has handled stops neither a timer
+	// that was pending afterwards (keepsStored), nor one that the restart has dropped (lost).
+	pending := ts.Pending(key).Due != 0
+	if (!pending || ts.beginChange(key)) && !ts.keepsStored(key) && (!ts.run.Repeating() || !ts.store.lost[key]) {
 		ts.remove(key)
 	}
 }

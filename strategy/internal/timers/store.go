@@ -12,16 +12,19 @@ import (
 )
 
 // This file stores the timers, and resumes those of an earlier run.
+//
+// markChanged records each change, and Save adds the changed timers to a commit. At a start, Load
+// reads them into timerStore.inherited, and Resume sets those that still apply.
 
 // storedTimer is the next occurrence of a timer, in wall time.
 type storedTimer struct {
-	due       market.Timestamp
+	due       market.Timestamp // 0 once the timer has ended
 	period    time.Duration    // of Every, or the offset of a session timer
 	fromStart bool             // OnStart set it
 	at        market.Timestamp // the argument of an At in OnStart, which stays after the call
 
-	session, atClose bool
-	calendar         string
+	session, atClose bool             // it is a session timer; it is one of AtClose
+	calendar         string           // the name of a session timer's calendar
 	fired            market.Timestamp // the previous occurrence, or 0; see also orphanMark and isEnded
 
 	reduces bool // it was overdue when a handler of past data set it
@@ -47,13 +50,13 @@ func (t *storedTimer) matches(r SessionRule) bool {
 // timerStore holds the timers by key. Its maps are nil unless the run commits its state.
 type timerStore struct {
 	inherited map[string]storedTimer // at the last commit of an earlier run
-	current   map[string]storedTimer
-	changed   map[string]bool // since the last commit, or else since the start
-	late      map[string]bool // plain timers that were overdue at the start
-	firedLate map[string]bool // timers that have had a late call
-	lost      map[string]bool // dropped in the restart; see keepsTimers
-	restored  bool            // the strategy has the state that its timers expect
-	held      bool            // see awaitsReset
+	current   map[string]storedTimer // of this run
+	changed   map[string]bool        // since the last commit, or else since the start
+	late      map[string]bool        // plain timers that were overdue at the start
+	firedLate map[string]bool        // timers that have had a late call
+	lost      map[string]bool        // dropped in the restart; see keepsTimers
+	restored  bool                   // the strategy has the state that its timers expect
+	held      bool                   // plain timers wait for an operator's reset; see awaitsReset
 }
 
 // Load reads the stored timers, before OnStart. restored is set if the strategy has its saved state
@@ -70,12 +73,16 @@ func (ts *Set) Load(restored bool) {
 		t, ok := coding.DecodeEntry(ts.run.Config.Commits, e, codeStoredTimer)
 		switch key := e.Key[len(commit.Timers):]; {
 		case !ok:
+		// A tombstone (ended.go) matters only if bars are replayed. Its time keeps a late bar from
+		// setting the timer again.
 		case t.isEnded() && keepsTimers(ts.run) && ts.bars.Wanted():
 			ts.ended = append(ts.ended, key)
 			if t.fired != endedEarlier {
 				ts.changes.note(key, t.fired)
 			}
 			ts.store.changed[key] = true // or else the first commit would delete it
+		// Under the rules of an older recording, a strategy without saved state loses the repeating
+		// timers that it has set after OnStart.
 		case !keepsTimers(ts.run) && !ts.run.SavesState && t.period > 0 && !t.session &&
 			!t.fromStart && ts.run.OrdersByTime():
 			ts.store.lost[key] = true
@@ -119,6 +126,7 @@ func (ts *Set) Save(changes []commit.Entry) []commit.Entry {
 	}
 	for _, key := range slices.Sorted(maps.Keys(ts.store.changed)) {
 		t, ok := ts.store.current[key]
+		// An ended timer leaves a tombstone if a late or replayed bar could set it again.
 		if at := ts.changes.at[key]; !ok && (at != 0 || ts.marksEnded()) {
 			changes = ts.ended.add(key, at, changes)
 			continue
@@ -145,6 +153,8 @@ func (ts *Set) Resume() {
 		old, now := s.inherited[key], s.current[key]
 		switch {
 		case s.changed[key]: // this run has set or stopped it
+			// Keep the stored time if the state is back and OnStart has set the same plain timer as
+			// is pending: one with the same period, and the same argument if both are of At.
 			if s.restored && now.fromStart && !now.session && !old.session &&
 				now.period == old.period && old.due != 0 && (old.at == now.at || old.at == 0) {
 				ts.resumeTick(key, &old)
