@@ -24,7 +24,7 @@ const (
 // and data.
 type Arrival struct {
 	Kind  arrivalKind
-	ID    uint64 // for OfCall: the call's number in this run
+	ID    uint64 // for OfCall, the number of the call; for OfOutside, its outside.Encoding
 	Name  string // of the call, inbox or topic
 	Value any
 	Err   error
@@ -32,15 +32,15 @@ type Arrival struct {
 	// payload as received.
 	Data   []byte
 	at     int64         // monotonic time at which it was queued; see also relay
-	delay  time.Duration // see LateDelay
+	delay  time.Duration // feed delay of the event whose handler sent it; see relay
 	warmup bool          // it comes from the handler of a warm-up event
 	trace  actors.Trace
 	missed *missedCause // of its call
-	// extra belongs to the producer and its receiver. It is nil in a replay.
+	// extra is the *outside.Delivery of an outside message. It is nil in a replay.
 	extra any
 }
 
-// decodeAs is the inverse of inbox.encode.
+// decodeAs is the inverse of Inbox.encode.
 func (a *Arrival) decodeAs(t reflect.Type) error {
 	r, err := codec.Decode(t, a.Data)
 	a.Value, a.Err = r.Value, r.Err

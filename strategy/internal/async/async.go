@@ -16,6 +16,13 @@ import (
 	"github.com/failshut/failshut/strategy/internal/run"
 )
 
+// This file takes arrivals from the Inbox and passes them to their handlers.
+//
+// OnArrivals begins a turn, and OnNextArrival continues it. Each calls takeArrival for one arrival.
+// onArrival records that and finds its handler: that of the call (call.go), or the receiver that
+// OnStart has registered under its name. deliver sets the event's age, and has the shell call the
+// handler. ReplayArrivals bypasses the Inbox and enters at onArrival.
+
 // Dispatcher owns a strategy's calls, inboxes, outside messages and children, whose results and messages
 // share one queue. Only the strategy's actor uses it.
 type Dispatcher struct {
@@ -49,9 +56,13 @@ type Dispatcher struct {
 
 // Shell is what async needs of the shell.
 type Shell interface {
+	// RecordArrival adds a to the recording, if there is one.
 	RecordArrival(a *Arrival)
+	// DeliverArrival calls h as the handler of the event with the root r.
 	DeliverArrival(r orderkey.Root, h Handler, a *Arrival) error
+	// RefuseCall passes the error why to the result handler of a call that never started.
 	RefuseCall(then Handler, why error) error
+	// IsLastMissedBar reports whether the current missed bar is the latest one; see missedCause.
 	IsLastMissedBar() bool
 }
 
@@ -161,6 +172,7 @@ func (x *Dispatcher) takeArrival() error {
 	if a.Kind == OfOutside {
 		return x.onDelivery(a)
 	}
+	// A message that a warm-up handler has sent counts as past data until its handler returns.
 	defer x.run.EnterSource(x.run.EnterSource(x.run.Source.OrPast(a.warmup)))
 	return x.onArrival(a)
 }
@@ -177,6 +189,7 @@ func (x *Dispatcher) onArrival(a *Arrival) error {
 	if !ok {
 		return fmt.Errorf("the strategy has no handler for the messages of %q", a.Name)
 	}
+	// A recorded arrival has only its encoded form.
 	if a.Value == nil && (a.Data != nil || a.Kind == OfOutside) {
 		if err := r.decode(a); err != nil {
 			return fmt.Errorf("decode the message for %q: %w", a.Name, err)
@@ -194,9 +207,12 @@ func (x *Dispatcher) deliver(r orderkey.Root, h Handler, a *Arrival) error {
 	at := x.run.Instant - x.waited(a)
 	if a.missed != nil {
 		at = a.missed.at
+		// Like the bar itself, the result may only reduce a position.
 		defer x.run.EnterOrigin(x.run.EnterOrigin(run.FromExpired))
 	}
 	x.run.DateEvent(&r, run.QueuedEvent, at)
+	// A result or an inbox message may derive from delayed market data, so the delay of the feeds
+	// counts towards its age.
 	if a.Kind != OfOutside {
 		x.run.DelayDerived(&r, x.run.InheritDelay(a.delay))
 	}

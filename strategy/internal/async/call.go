@@ -18,6 +18,14 @@ import (
 	"github.com/failshut/failshut/strategy/internal/orderkey"
 )
 
+// This file follows a call from its request to its result. The steps are the same for background
+// work (work.go) and for a request to a child (child.go).
+//
+// newCall registers the call while the handler runs, and beginCall starts its deadline once that
+// handler has succeeded. finish queues the first outcome, which is the result or the timeout from
+// OnCallDue. When that arrival is taken, holdResult may keep it back behind an earlier call.
+// Finally onResult passes it to the user's handler.
+
 const (
 	DefaultCallTimeout = 5 * time.Second
 	defaultCallName    = "call"
@@ -32,8 +40,8 @@ type CallSettings struct {
 	name     string
 	site     callSite // zero if the call is Named
 	Timeout  time.Duration
-	delay    time.Duration
-	hasDelay bool
+	delay    time.Duration // how long the call takes on a virtual clock
+	hasDelay bool          // the user has set delay
 	Guard    *resilience.GuardConfig
 }
 
@@ -56,17 +64,17 @@ type callGroup struct {
 
 // pendingCall is a call or request whose result has not been handled.
 type pendingCall struct {
-	ofBar  bool // the handler of a bar made it
-	missed *missedCause
+	ofBar  bool         // the handler of a bar made it
+	missed *missedCause // nil unless it follows from the latest missed bar
 	CallSettings
 	id      uint64
 	result  reflect.Type
-	then    Handler
+	then    Handler       // receives the result
 	root    orderkey.Root // identifies the orders of then
 	trace   actors.Trace
 	box     *Inbox
 	sys     *actors.System
-	started int64
+	started int64         // monotonic time
 	done    atomic.Bool   // the result has been queued
 	took    time.Duration // set before the result is queued
 
@@ -77,6 +85,7 @@ type pendingCall struct {
 	endSpan func(calls.Outcome) // nil unless the call is traced
 }
 
+// callKey is the key of the one timer of a call, for its virtual delay or its deadline.
 type callKey uint64
 
 // newCall registers a call for the function named by api, with name as the default of Named. When
@@ -94,6 +103,8 @@ func (x *Dispatcher) newCall(api, name string, result reflect.Type, then Handler
 	case x.run.Stopping:
 		x.run.Log.Warn("call not started: the strategy is stopping", "call", p.name)
 		return nil
+	// A warm-up handler gets ErrWarmingUp; see RefuseWarmupCalls. OnStart, the handler of a result
+	// and the latest missed bar are exempt.
 	case x.run.Warming() && !x.run.Startup.InOnStart() && (a == nil || a.Kind != OfCall) && p.missed == nil:
 		x.warmupCalls = append(x.warmupCalls, p)
 		return nil
@@ -194,11 +205,11 @@ func (x *Dispatcher) scheduleCall(p *pendingCall, after time.Duration) {
 func (x *Dispatcher) OnCallDue(id uint64) error {
 	switch p := x.pending[id]; {
 	case p == nil || x.run.Replaying:
-	case p.resume != nil:
+	case p.resume != nil: // the virtual delay has passed
 		resume := p.resume
 		p.resume = nil
 		return resume()
-	case p.held != nil:
+	case p.held != nil: // the deadline has passed while the result waited for an earlier call
 		p.expire(p.held)
 		p.release()
 	default:

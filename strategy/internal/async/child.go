@@ -14,6 +14,11 @@ import (
 	"github.com/failshut/failshut/supervision"
 )
 
+// This file holds what a strategy does with its children. Spawn and Supervise declare them in
+// OnStart, and TellChild and AskChild send them messages. childActor adapts the user's actor to one
+// run of a child. supervisor.go starts and stops the children, and childlink.go carries their
+// messages across restarts.
+
 // Supervise sets how the children are restarted. It is valid only in OnStart.
 func (x *Dispatcher) Supervise(r RestartPolicy) {
 	r = r.withDefaults()
@@ -85,6 +90,7 @@ func (x *Dispatcher) TellChild(ch *Child, m any) {
 	}
 	l := &letter{message: m}
 	a := x.current
+	// During warm-up, only OnStart and the handlers of results and inbox messages may send.
 	if x.run.Stopping || x.run.Warming() && !x.run.Startup.InOnStart() && (a == nil || a.Kind == OfOutside) {
 		return
 	}
@@ -133,6 +139,8 @@ func (x *Dispatcher) startRequest(ch *Child, q *ChildRequest, m any, p *pendingC
 		x.scheduleResult(p, min(p.delay, p.Timeout), func() (calls.Result, error) { return r, err })
 		return
 	}
+	// On a virtual clock, the option VirtualDelay withholds the reply until p.resume releases it. A
+	// call has only one timer, so resume sets it again for the deadline.
 	q.call, q.delayed = p, virtual && p.hasDelay
 	if q.delayed && p.delay <= p.Timeout {
 		p.resume = func() error {

@@ -55,4 +55,13 @@
 //
 // The methods of Dispatcher run on the strategy's actor. Inbox, and the runs of children, are safe for
 // concurrent use.
+//
+// # Terms
+//
+// The shell, in package strategy, is the actor that calls the user's handlers. An event's root
+// (orderkey.Root) identifies it, and the keys of its orders derive from that. Warm-up is the
+// delivery of past data, which places no orders. A missed bar ended while the strategy was down. A
+// replay repeats a recorded run from its tape, and compares decisions, such as calls and messages,
+// with the recorded ones. A deterministic system runs on a virtual clock, as in a backtest. Package
+// run describes the shared run.State.
 package async

@@ -24,13 +24,13 @@ type Inbox struct {
 	relay         relay
 
 	mu        sync.Mutex
-	queue     []*Arrival // oldest first
-	queued    [OfOutside + 1]int
-	announced bool // a gotArrivals message is on its way
+	queue     []*Arrival         // oldest first
+	queued    [OfOutside + 1]int // the number in queue, by kind
+	announced bool               // wake has succeeded, and the actor has not called count since
 	closed    bool
 }
 
-// encode sets a.data from a.value, which is of type t, and a.err, if the run is recorded.
+// encode sets a.Data from a.Value, which is of type t, and a.Err, if the run is recorded.
 func (b *Inbox) encode(a *Arrival, t reflect.Type) {
 	if b.recorded {
 		a.Data = codec.Encode(t, a.Value, a.Err)
@@ -57,7 +57,7 @@ func (b *Inbox) put(a *Arrival) error {
 	return nil
 }
 
-// announce sends gotArrivals, unless one is on its way. b.mu must be held.
+// announce wakes the actor, unless a wake-up is on its way. b.mu must be held.
 func (b *Inbox) announce() {
 	b.announced = b.announced || b.wake() == nil
 }
@@ -99,6 +99,8 @@ func (b *Inbox) close() {
 	b.queue, b.closed = nil, true
 }
 
+// tell queues the message a, whose value is of type t, unless the calling goroutine is muted (see
+// Dispatcher.MuteInboxes). b may be nil.
 func (b *Inbox) tell(a *Arrival, t reflect.Type) error {
 	if b == nil {
 		return actors.ErrUnknown

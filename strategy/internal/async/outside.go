@@ -10,6 +10,11 @@ import (
 	"github.com/failshut/failshut/strategy/internal/run"
 )
 
+// This file handles messages from outside the process. Accept registers a topic in OnStart, and
+// OpenPort then lets the node queue messages for those topics. Each comes with an outside.Delivery,
+// which tracks its outcome for the sender: onDelivery calls Begin, the handler's wrapper calls
+// Returned on success, and answer calls Finish.
+
 // NoReply is the result of a handler that sends no reply.
 type NoReply struct{}
 
@@ -53,8 +58,8 @@ func (x *Dispatcher) answer(a *Arrival, result any) {
 	}
 	x.run.Uncommitted.Need(run.CommitBeforeOrders)
 	switch d, ok := a.extra.(*outside.Delivery); {
-	case !ok:
-	case !x.run.CommitsState():
+	case !ok: // a replay has no sender
+	case !x.run.CommitsState(): // the run stores no state, so there is no commit to wait for
 		d.Finish(reply, err)
 	default:
 		x.run.Uncommitted.AddReply(func(unsaved error) {

@@ -12,8 +12,8 @@ import (
 type relay struct {
 	handler goroutine.Mark
 	at      int64         // monotonic time of a late event, or 0
-	delay   time.Duration // see LateDelay
-	warmup  bool
+	delay   time.Duration // its feed delay, if that makes it late; see run.State.LateDelay
+	warmup  bool          // the handler has warm-up data
 }
 
 // BeginRelay precedes a handler call.
@@ -23,6 +23,8 @@ func (x *Dispatcher) BeginRelay() {
 	}
 }
 
+// markRelay fills in r if the current event is late, delayed or warm-up data. Otherwise r stays
+// inactive, and messages count from when they are queued.
 func (x *Dispatcher) markRelay(r *relay) {
 	at, late := x.run.LateEventInstant()
 	warmup := x.run.Warming() && x.run.Source != run.SourceMissed && !x.run.Startup.InOnStart()

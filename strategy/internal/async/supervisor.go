@@ -17,6 +17,11 @@ import (
 	"github.com/failshut/failshut/supervision"
 )
 
+// This file runs the supervisor of a strategy's children. StartChildren starts childGroup.run in
+// the background. That calls supervise, which adds the supervisor to the node's supervision tree
+// and waits for it to end. If the tree has refused or stopped it, run tries again. If the children
+// have failed for good, fail makes the strategy exit.
+
 // childGroup holds the children of one run of a strategy. Only failure changes once they start.
 type childGroup struct {
 	strategy string
@@ -73,6 +78,7 @@ func (g *childGroup) subtree() supervision.Child {
 	stop := min(childStopTimeout, childrenStopTimeout/time.Duration(len(members)))
 	for i, ch := range g.children {
 		m := ch.define(ch)
+		// Manual means that a child is not ready until it reports so; see childRun.watch.
 		m.Class, m.Manual = supervision.StrategyClass, true
 		m.Watchdog, m.StartTimeout, m.Shutdown = ch.Watchdog, 2*ch.Watchdog, stop
 		members[i] = m
@@ -128,6 +134,7 @@ func (g *childGroup) supervise(ctx context.Context, out actors.Outside, sub supe
 	tree.StartChild(parent, sub, func(a supervision.Answer) {
 		switch {
 		case a.OK:
+		// These refusals by the tree are no failure of a child, so run tries again.
 		case slices.Contains([]string{"busy", "not_running", "interrupted", "already_started", "already_present"}, a.Word):
 			end("")
 		default:

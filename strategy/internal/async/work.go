@@ -20,6 +20,12 @@ import (
 	"github.com/failshut/failshut/strategy/internal/goroutine"
 )
 
+// This file runs the function of a strategy.Call, its work. CallWork chooses one of two paths. In
+// real time, startWork runs it on a goroutine, which queues the result. On a virtual clock,
+// simulateWork waits for it in awaitWork, or takes a result that a test has scripted, and
+// scheduleResult delivers that after the virtual delay. simulateGuard stands in for the retries and
+// the circuit breaker of a Guarded call on that clock.
+
 // workFunc is the work of a Call, with the type of its result erased.
 type workFunc func(context.Context) (any, error)
 
@@ -123,6 +129,8 @@ func (x *Dispatcher) simulateWork(p *pendingCall, work workFunc) {
 		x.joinGroup(p)
 	}
 	due := min(p.delay, p.Timeout)
+	// A deferred host obtains the result only when it is due, so that a test can still script it.
+	// obtain caches its outcome, so an error here also fails the strategy, without delay.
 	if !host.Deferred {
 		if _, err := obtain(); err != nil {
 			if due = 0; host.Abort != nil {
@@ -232,6 +240,7 @@ func (g *callGroup) simulateGuard(now resilience.Instant, work workFunc) workFun
 	return func(ctx context.Context) (any, error) {
 		var ticket resilience.Ticket
 		refusal := &resilience.CallError{Why: resilience.WhyBreaker}
+		// Each attempt that the breaker allows has a ticket, which settle returns with its outcome.
 		allowed, outcome := false, resilience.Failed // also that of a panic
 		settle := func() {
 			if allowed {
@@ -264,6 +273,8 @@ func (g *callGroup) simulateGuard(now resilience.Instant, work workFunc) workFun
 // time.
 func retriesOnly(cfg resilience.GuardConfig) *resilience.Guard {
 	const never = 24 * time.Hour
+	// The guard runs in real time, so its time limits and retry budget are set out of reach, and
+	// its backoff to a nanosecond.
 	c := resilience.DefaultGuard()
 	c.Timeout, c.Breaker.ProbeDeadline, c.Breaker.SlowAfter, c.Breaker.OpenFor, c.Breaker.OpenMax = never, never, never, never, never
 	c.Breaker.Consecutive, c.Budget.Reserve, c.Budget.BucketSpan = cfg.Breaker.Consecutive, 1000*1000, never

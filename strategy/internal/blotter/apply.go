@@ -40,15 +40,14 @@ func (b *Blotter) Apply(e *orders.Event) (fill, ended bool) {
 		if w != nil {
 			w.Unknown = true
 		}
-	case orders.EventResolved:
+	case orders.EventResolved: // no longer UNKNOWN; a rejected cancel may now be repeated
 		if w != nil {
 			w.Unknown, w.Closing = false, w.Closing && !b.cancelRejected[key]
 			delete(b.cancelRejected, key)
 		}
 	case orders.EventCancelRejected, orders.EventCancelLost:
 		// A venue rejects every cancel of an order that it does not know. An UNKNOWN order
-		// therefore
-		// stays Closing, which delays the next cancel until it is resolved.
+		// therefore stays Closing, which delays the next cancel until it is resolved.
 		if w != nil {
 			w.Closing = w.Unknown
 			if w.Unknown {
@@ -73,6 +72,7 @@ func (b *Blotter) applyToPosition(e *orders.Event) bool {
 	if e.Kind == orders.EventRestated {
 		b.touch(e.Instrument).restate(e.Order, e.Side, e.Cum, e.LastQty)
 	}
+	// The order manager supplies the exact position if a very old fill has changed.
 	if e.Inventory != nil {
 		b.touch(e.Instrument).adopt(*e.Inventory)
 	}

@@ -32,7 +32,7 @@ type Blotter struct {
 // Recovered is what the order manager knows of a strategy at its start.
 type Recovered struct {
 	Positions  []Position     // before the executions
-	Stocks     []orders.Stock // the same at full precision
+	Stocks     []orders.Stock // carried-forward positions: the same at full precision
 	Executions []Execution
 	Working    []Working
 }

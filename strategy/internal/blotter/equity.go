@@ -12,6 +12,12 @@ import (
 	"github.com/failshut/failshut/strategy/internal/signed"
 )
 
+// This file values the strategy. Value and Cash add its capital to the running totals of all
+// instruments. refresh keeps those totals current: it calls update for each instrument whose
+// position or price may have changed, and amountsOf computes that instrument's part. Equity and
+// cash have separate errors, because a missing price leaves the cash known unless the instrument
+// has a margin.
+
 // Equity values a strategy's capital and executions. It does nothing until the first request. It
 // reads each price once for all bars that end together, and after a fill only that instrument's, so
 // that a request for each of thousands of symbols stays cheap.
@@ -42,8 +48,8 @@ type EquityConfig struct {
 // Capital is a strategy's share of its accounts. It has the fields of strategy.Capital.
 type Capital struct {
 	Cash     market.Notional
-	Holdings market.Notional
-	Unpriced error
+	Holdings market.Notional // the value of the holdings that belong to no strategy
+	Unpriced error           // not nil if that value is unknown
 }
 
 // Reading says when a request is made, and so whether prices can have moved since an earlier one.
@@ -189,6 +195,7 @@ func (e *Equity) update(p *valuedPart) (open bool) {
 // reason if it is unknown.
 func (e *Equity) amountsOf(i market.Instrument, h *Holding) (out amounts, equityErr, cashErr error) {
 	err := h.overflow
+	// check keeps the first arithmetic error, so that the formulas need no test after each step.
 	check := func(n market.Notional, failure error) market.Notional {
 		err = cmp.Or(err, failure)
 		return n
@@ -204,11 +211,13 @@ func (e *Equity) amountsOf(i market.Instrument, h *Holding) (out amounts, equity
 		if equityErr == nil {
 			out.equity = check(out.cash.Add(check(market.Worth(price, qty, h.multiplier, false))))
 		}
+		// A margined position ties up its margin per unit instead of its cost.
 		if margin, ok := e.cfg.Margins[i]; ok {
 			out.cash = check(out.equity.Sub(check(margin.Share(signed.Abs(qty), market.Unit, true))))
 			cashErr = equityErr
 		}
 	}
+	// Convert to the base currency. Share(a, b, _) multiplies an amount by a/b.
 	if to, currency := e.cfg.Currencies, e.blotter.contractOf(i).Currency; to.Base != "" && currency != to.Base {
 		rate := market.Qty(to.Rates[currency])
 		out = amounts{

@@ -10,6 +10,10 @@ import (
 	"github.com/failshut/failshut/strategy/internal/signed"
 )
 
+// This file keeps the position in one instrument, as a market.Inventory: a quantity with its cost
+// and realised PnL. execute adds a fill. amend, split and restate change the past, and then call
+// recompute, which applies the kept executions to the opening position again.
+
 // Holding is a strategy's executions in one instrument and the resulting position.
 type Holding struct {
 	multiplier market.Factor
@@ -177,6 +181,7 @@ func (h *Holding) restate(id market.ClOrdID, side market.Side, cum, change marke
 		}
 		return
 	}
+	// Scale each execution by cum/was. left is the part of cum that none has received yet.
 	left, sign := cum, market.Qty(1)
 	for i := range h.executions {
 		e := &h.executions[i]

@@ -13,6 +13,10 @@ import (
 	"github.com/failshut/failshut/strategy/internal/coding"
 )
 
+// This file keeps the log of past positions. LogPositions loads it at a start, LogPosition adds
+// each change, and PositionBefore looks up a time. SavePast returns the changes as entries, keys
+// with values, which the strategy's next commit stores in the order journal.
+
 const positionLogKey = commit.Bars + "position/"
 
 // The instruments share maxPositionChanges, but each keeps at least minPositionChanges.
@@ -102,7 +106,7 @@ func (l *positionLog) complete(state *Recovered, contractOf func(market.Instrume
 	begun := map[market.Instrument]bool{} // an execution has followed the stored changes
 	for _, e := range state.Executions {
 		i := e.Instrument
-		first := replay.held[i] == nil
+		first := replay.held[i] == nil // no earlier position, so the log can begin flat
 		h := replay.touch(i)
 		h.execute(e)
 		h.charge(e.Fee)
@@ -112,6 +116,7 @@ func (l *positionLog) complete(state *Recovered, contractOf func(market.Instrume
 		begun[i] = true
 		l.record(e.Time, h.Position(i), first)
 	}
+	// End each log with the present position. record skips it if the log already has it.
 	for _, i := range l.instruments {
 		if replay.held[i] != nil || len(l.changes[i]) > 0 {
 			l.record(0, replay.touch(i).Position(i), false)

@@ -9,6 +9,10 @@ import (
 	"github.com/failshut/failshut/strategy/internal/signed"
 )
 
+// This file supplies the positions for a catch-up. RewindPositions copies each holding that has
+// changed during the downtime, and undoes those changes. Pass applies one of them again when the
+// catch-up reaches it, and drops the copy after the last.
+
 // PastPositions holds the positions at the point that a catch-up has reached, in the instruments
 // where they have changed since. The blotter always has the real ones.
 type PastPositions map[market.Instrument]*pastHolding

@@ -8,6 +8,11 @@ import (
 	"github.com/failshut/failshut/orders"
 )
 
+// This file sets the delay before a bracket's next attempt. An exitGoal (exits.go) has a backoff
+// for each kind of request: resting for the order that waits at the venue, closing for immediate
+// orders, and cancels. Each counts the Failures in a row, and allows no attempt before Until. ended
+// and replaceEnded update them, and retryAt gives the time for the next review.
+
 // backoff spaces the attempts to send one kind of order.
 type backoff struct{ retry.Backoff }
 
@@ -57,7 +62,7 @@ func (g *exitGoal) ended(how exitEnd, now int64, history bool) {
 		g.resting.Fail(now, g.restingLimit(history))
 	case how == endLost:
 		g.noteLoss(now)
-	case g.last.closed:
+	case g.last.closed: // outside trading hours
 		g.resting.Fail(now, maxIdleDelay)
 	case how == endLapsed:
 		g.delayed = true
@@ -70,6 +75,7 @@ func (g *exitGoal) ended(how exitEnd, now int64, history bool) {
 
 // noteLoss lets the next order follow at once, unless the venue keeps cancelling them.
 func (g *exitGoal) noteLoss(now int64) {
+	// Losses count as a series while they are less than twice the longest delay apart.
 	if limit := g.restingLimit(false); g.lostAt != 0 && now-g.lostAt < 2*int64(limit) {
 		g.losses.Fail(now, limit)
 	} else {

@@ -12,13 +12,17 @@ import (
 	"github.com/failshut/failshut/strategy/internal/run"
 )
 
+// This file holds the Set and the life cycle of its brackets. Open creates a bracket, Restore
+// resumes those of earlier runs, and the End methods remove them. The other methods answer the
+// queries of package exec.
+
 // Set owns a strategy's brackets and decides on their exit orders.
 type Set struct {
 	run          *run.State
 	receivesData DataFunc
 	exec         Router
 	events       *request.Events
-	setbacks     *request.Setbacks
+	setbacks     *request.Setbacks // the backoff after failed exits, shared with the targets
 
 	byInstrument map[market.Instrument][]*Bracket // oldest first
 	byEntry      map[risk.Cause]*Bracket
@@ -195,6 +199,7 @@ func (bs *Set) EndIn(i market.Instrument) {
 func (bs *Set) Restore(all []orders.Bracket) {
 	for _, r := range all {
 		_, mine := bs.run.Indexes[r.Instrument]
+		// A position in an instrument that this run lacks keeps its levels for a later run.
 		if !mine && r.Filled > 0 && keepsForeignBrackets(bs.run) {
 			continue
 		}

@@ -12,6 +12,11 @@ import (
 	"github.com/failshut/failshut/strategy/internal/request"
 )
 
+// This file applies order events to the brackets. Track updates the filled quantities, and detects
+// the end of an exit order. endOf and classifyRefusal say how it has ended, and exitEnded then
+// frees the bracket for its next order, after a backoff (backoff.go). New orders follow only in the
+// next review.
+
 // Track applies an event about an entry or an exit order. ended is true if the order has left the
 // blotter.
 func (bs *Set) Track(e *orders.Event, ended bool) {
@@ -38,6 +43,8 @@ func (bs *Set) Track(e *orders.Event, ended bool) {
 		b.children[n].Cum = e.Cum
 		bs.noteFee(b, e)
 		b.noteFailedCancel(e, bs.run.Instant)
+		// Any fill of a stop order means that the stop-loss was reached, so the rest must close
+		// too.
 		b.stopped = b.stopped || e.Kind == orders.EventFill && e.StopPrice != 0
 		switch {
 		case b.order == d && (ended || bs.losesStop(b, e)):
@@ -45,7 +52,7 @@ func (bs *Set) Track(e *orders.Event, ended bool) {
 			if e.Status == orders.StatusRejected && bs.run.RetriesRejections() {
 				bs.exitRejected(b, e)
 			}
-		case e.Kind == orders.EventReopened && orderkey.IsZero(b.order):
+		case e.Kind == orders.EventReopened && orderkey.IsZero(b.order): // it is open again
 			b.order, b.immediate = d, false
 		case e.Kind == orders.EventReopened: // it has a successor, and two exits could both fill
 			bs.exec.Cancel(d)
@@ -145,6 +152,7 @@ func classifyOldRefusal(reason string) exitEnd {
 func (bs *Set) exitEnded(b *Bracket, how exitEnd) {
 	switch {
 	case how == endFilled:
+	// The kind of the order, and a cancel by the bracket itself, refine the classification.
 	case b.immediate && (how == endDelayed || how == endLapsed) && !bs.run.OnHistory():
 		how = endPostponed
 	case b.immediate:

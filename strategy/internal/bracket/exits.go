@@ -11,6 +11,12 @@ import (
 	"github.com/failshut/failshut/strategy/internal/run"
 )
 
+// This file chooses a bracket's next action, from the exitView that orders.go has collected. next
+// is the entry point. It calls observe to keep the deadlines, and review if an exit order is open.
+// In each switch the first case that matches wins, so their order is the priority.
+//
+// request.AtOrPast(side, a, b) means a <= b for a sale, and a >= b for a purchase.
+
 // exitGoal is the pure state machine of a bracket. It has at most one order at a time and waits for
 // that order to end before it sends another, so the stop-loss and the take-profit cannot both fill.
 type exitGoal struct {
@@ -52,7 +58,7 @@ const triggeredTimeout = int64(5 * time.Minute)
 type exitView struct {
 	exitConditions
 	now        int64        // monotonic time
-	exitAfter  int64        // end of the request.Setback; it does not delay an exit at the stop-loss
+	exitAfter  int64        // end of the backoff after a failed exit, which a stop-loss ignores
 	want       market.Qty   // quantity to protect, as far as a new order can
 	slack      market.Qty   // how much smaller than want an order may stay
 	most       market.Qty   // largest quantity of an order that may stay
@@ -107,6 +113,8 @@ func (g *exitGoal) next(v *exitView) exitStep {
 		return exitWait
 	}
 	g.stopped = g.stopped || atStop
+	// A resting order waits for its backoff and for placeBy. After a temporary refusal it skips the
+	// backoff if the strategy's other orders would otherwise get ahead of it.
 	mayRest := (v.now >= g.resting.Until || v.urgent && g.delayed) && v.now >= g.placeBy
 	switch {
 	case v.blocked && !v.stopPasses:
@@ -173,7 +181,7 @@ func (g *exitGoal) review(v *exitView, atStop, atProfit bool) exitStep {
 		return exitWait // the order manager has not assigned its ID yet
 	case atProfit && stop != 0 && v.now >= max(g.closing.Until, v.exitAfter), atStop && moved:
 		return exitCancel // the market has reached a level at which the order does not trade
-	case v.outdated:
+	case v.outdated: // the venue would not accept an equal order in its place
 		return exitWait
 	case g.stopped || (!moved || v.mayLag) && !v.staleLevel && o.Leaves >= v.want-v.slack || v.now < g.resting.Until:
 		return exitWait // it needs no change, or the change has to wait
@@ -190,11 +198,12 @@ func (g *exitGoal) triggered(v *exitView) bool {
 	switch o := v.order; {
 	case !v.tolerant || g.fillBy == 0:
 		return false
+	// Without a trade at the stop price, the quote is evidence only at a venue with slow fills.
 	case !g.traded && (!v.terms.SlowFills || !request.AtOrPast(g.Side, v.mark, o.StopPrice)):
 		return false
 	case o.Price == 0:
 		return g.Side == market.Sell
-	default:
+	default: // a stop-limit order can fill only while its limit is marketable
 		return request.AtOrPast(g.Side, o.Price, v.price)
 	}
 }

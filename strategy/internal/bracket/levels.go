@@ -11,6 +11,10 @@ import (
 	"github.com/failshut/failshut/strategy/internal/run"
 )
 
+// This file validates and changes the levels of brackets: ExitsRefusal for a new entry, SetLevels
+// at the strategy's request, and Restate for a split or a dividend. saveExits journals them, so
+// that they survive a restart.
+
 // ExitLevels rounds the levels of an entry on side to the tick, so that the stop is no looser and
 // the profit no smaller. It returns a refusal reason unless they lie on their sides of each other
 // and of entry, the expected entry price, which may be 0.

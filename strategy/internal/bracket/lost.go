@@ -7,6 +7,10 @@ import (
 	"github.com/failshut/failshut/orders"
 )
 
+// This file gives priority to a resting order that was lost. noteLostStop marks the bracket, and
+// RestoreLost reviews it ahead of the strategy's other orders. The mark stays until the venue has
+// accepted a new resting order (see Track).
+
 // losesStop reports whether e, which is about the open exit order of b, says that it was cancelled
 // or has expired without a request. The strategy may react to e before the order is reported as
 // closed.

@@ -16,6 +16,13 @@ import (
 	"github.com/failshut/failshut/strategy/internal/run"
 )
 
+// This file reviews the brackets of an instrument. Review marks the instrument as due, and
+// AdvanceDue calls advance for it. For each bracket, advance collects the inputs with exitView,
+// lets exitGoal.next choose an action, and performs that with executeExit. It then sets the timer
+// for the next review.
+//
+// A position times -b.Side.Sign() is positive if the exits of b reduce it; held has that form.
+
 // quotePollEvery is how often brackets check the quote of an instrument whose trades the strategy
 // receives, but not its quotes.
 const quotePollEvery = time.Second
@@ -72,9 +79,11 @@ func (bs *Set) advance(i market.Instrument, urgent bool) {
 		v := bs.exitView(b, held, claimed, terms)
 		v.urgent, wake = urgent, sooner(wake, bs.trail(b, &v))
 		bs.executeExit(b, b.next(&v), &v)
+		// Reserve for b what it wants beyond its open order, which younger brackets count anyway.
 		if claimed += v.want; v.order != nil {
 			claimed -= min(v.want, v.order.Leaves)
 		}
+		// Poll while an exit is needed but cannot be placed, or a stop order has a deadline.
 		waits := v.order == nil && v.want > 0 && (v.blocked || v.price == 0 || v.opposed) && !bs.run.FillsAtNextRow()
 		// No event follows when the gate opens, and the price may have passed a level meanwhile.
 		waits = waits || v.blocked && v.price != 0 && pollsBlockedBrackets(bs.run)
@@ -125,6 +134,7 @@ func (bs *Set) exitView(b *Bracket, held, claimed market.Qty, terms run.ExitTerm
 		v.mark = bs.markPrice(b, &q, v.price != 0 && held > 0)
 		v.closed = q.Status == market.StatusClosed || q.Status == market.StatusPreOpen
 		v.quiet, v.last = v.price == 0 && q.Status.Continuous() && v.tolerant, q.Last
+		// A venue with the rule NoWashTrades rejects a stop order beside an opposite order.
 		v.opposed = b.Levels.StopLoss != 0 && bs.run.Route(i).NoWashTrades &&
 			slices.ContainsFunc(bs.run.Blotter.In(i), func(w *blotter.OpenOrder) bool {
 				return w.Side == b.Side.Opposite() && !bs.run.Blotter.IsAbandoned(w.Key)
@@ -159,6 +169,7 @@ func (bs *Set) exitView(b *Bracket, held, claimed market.Qty, terms run.ExitTerm
 	covers := min(bs.claim(b, held, size), room-others-claimed)
 	v.most = bs.exitSizing(i, run.ExitTerms{}).Round(covers)
 	v.want = max(0, min(v.most, room-others-doubtful-claimed))
+	// While the position differs from the venue's, all exits together may close only Closable.
 	if terms.Limited {
 		v.want = max(0, min(v.want, terms.Closable-target-others-claimed))
 	}
@@ -168,6 +179,7 @@ func (bs *Set) exitView(b *Bracket, held, claimed market.Qty, terms run.ExitTerm
 		v.slack = v.want - part/2 // the size limit changes with the price, which must not move the order
 	}
 	if v.order == nil {
+		// Tell the strategy once if its other orders leave no room for an exit.
 		crowded := v.most == 0 && others > 0 && min(b.open(), room) > 0
 		if crowded && !b.crowded {
 			bs.events.AddHeld(i, request.HeldMixed)

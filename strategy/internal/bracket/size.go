@@ -48,6 +48,7 @@ func (bs *Set) endIfClosed(b *Bracket, held market.Qty, terms run.ExitTerms) boo
 		if held >= max(1, size.Lot) && b.open() > 0 {
 			return false
 		}
+	// At the higher level, the smallest quantity reaches the venue's minimum value.
 	case size.At(max(b.Levels.StopLoss, b.Levels.TakeProfit)).Round(rest) > 0:
 		return false
 	case rest >= bs.run.Contract(b.Instrument).Lot: // Position.Qty still shows it
@@ -95,6 +96,8 @@ func (bs *Set) keepAccepted(b *Bracket, v *exitView, covers market.Qty, size run
 	if o != nil && o.StopPrice != 0 && b.Levels.StopLoss != 0 {
 		v.outdated = bs.lacksSuccessor(b, v)
 	}
+	// Go on only for an order that fits the position, whose size the new terms do not allow, and
+	// whose successor would be smaller.
 	if o == nil || o.Leaves > covers || size.Round(o.Qty) == o.Qty || v.want >= o.Leaves || !bs.run.KeepsExits() {
 		return
 	}

@@ -11,6 +11,12 @@ import (
 	"github.com/failshut/failshut/strategy/internal/request"
 )
 
+// This file moves the stop-loss of a trailing bracket, which follows the market at the distance
+// Levels.Trail. startTrail estimates the first level, and trailFromFill corrects it once the entry
+// fills. tighten then moves it, never away from the market: from trail in each review, or from
+// TrailBar in a backtest on bars. The journal and the order at the venue follow the level at a
+// limited pace.
+
 // trailPace limits how often the stop orders of trailing brackets are moved.
 type trailPace struct {
 	steps  market.Price  // an order is moved once it lags by 1/steps of the distance

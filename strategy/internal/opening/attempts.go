@@ -9,11 +9,16 @@ import (
 	"github.com/failshut/failshut/strategy/internal/request"
 )
 
+// This file covers one attempt to send a waiting Order. Request builds the order. If that fails,
+// MayRetry decides whether it may wait again, and Postpone sets the delay. Shortfall gives the
+// reason to report if it ends without its trade ("unreached").
+
 // Attempt returns the request of o with a time to live that starts now.
 func (o *Order) Attempt() request.Order {
 	e := o.Order
 	e.Waited = true
 	e.Exit = 0 // Closes takes its place
+	// The time to live counts from these times, which are still those of the original call.
 	e.Intent.Decided, e.Intent.Read, e.Intent.DecidedWall = 0, 0, 0
 	return e
 }

@@ -12,6 +12,14 @@ import (
 	"github.com/failshut/failshut/strategy/internal/request"
 )
 
+// This file decides what happens to a waiting Order. Next asks, in this order, whether the whole
+// order has ended (observe), whether its entry has ended (entryEnd), and whether it must go on
+// waiting (obstacle). prices.go has the tests on prices.
+//
+// "The call" is the handler call that placed the order. The embedded request.Order has its Intent,
+// the levels of its bracket (Exits) and After, the key of an order that the venue must accept
+// first. Reasons are strings, mostly from package request, and "" means none.
+
 // State is the progress of an Order.
 type State uint8
 
@@ -50,7 +58,7 @@ type Order struct {
 
 // View holds the inputs for the next step of an Order.
 type View struct {
-	Now      int64
+	Now      int64 // monotonic nanoseconds
 	Wall     market.Timestamp
 	Calendar *calendar.Calendar
 	Contract market.Contract

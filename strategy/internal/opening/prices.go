@@ -10,6 +10,14 @@ import (
 	"github.com/failshut/failshut/strategy/internal/request"
 )
 
+// This file compares a waiting entry with the market. It detects a gap, and applies the price
+// bound, which lies request.EntryBps beyond Order.Anchor, the first price at which the entry could
+// trade.
+//
+// View.Price is the best price that the order could trade at, and View.Mark is an estimate that one
+// side of a wide quote cannot distort. request.AtOrPast(side, a, b) means a >= b for a purchase,
+// and a <= b for a sale.
+
 // gapped reports whether the entry would trade at or beyond one of its own exits. A price beyond a
 // stop has the other side of the quote behind it, so only the take-profit needs the mark.
 func (o *Order) gapped(v *View) bool {

@@ -11,6 +11,11 @@ import (
 	"github.com/failshut/failshut/orders"
 )
 
+// This file builds the Root of each type of event. After the type in byte 0, market data has the
+// incarnation in bytes 1-4, the feed in 5, the letter of the kind in 6, the feed position in 7-18
+// and the instrument in 19-20. The other types have layouts of their own, and hash what does not
+// fit.
+
 // The first byte of a key is the type of the triggering event. The journal stores these values, so
 // a new one goes at the end.
 const (
@@ -98,7 +103,7 @@ func StateRoot(incarnation uint32, feed uint8, e feeds.StateChange) Root {
 // sequence number n and the incarnation.
 func ReportRoot(incarnation uint32, e *orders.Event, n uint64) Root {
 	var r Root
-	if e.Evidence == 0 {
+	if e.Evidence == 0 { // Evidence is the journal position of the venue message
 		r[0] = ofUnjournalled
 		binary.BigEndian.PutUint64(r[1:], n)
 		binary.BigEndian.PutUint32(r[9:], incarnation)

@@ -11,6 +11,15 @@ import (
 	"github.com/failshut/failshut/strategy/internal/run"
 )
 
+// This file forms pairs and applies their verdicts, which rules.go computes. AddOrder and AddTarget
+// collect the entries of a handler call. EndCall passes those that form a pair to begin, and Judge
+// renews the verdict later. Retarget, NoteLate and NoteEnd keep the legs up to date with their
+// requests.
+//
+// A leg takes the position from Leg.From to Leg.To, both positive on its side. A settled leg is no
+// longer followed. Leg.MissedBy is the number of the handler call for a missed bar, and otherwise
+// 0.
+
 // maxPairs bounds the pairs that are under way. Beyond it, the oldest is no longer followed.
 const maxPairs = 1024
 
@@ -169,13 +178,14 @@ func (ps *Set) begin(legs []Leg) {
 	if p != nil && !slices.ContainsFunc(legs, func(l Leg) bool { return !l.Repeats }) {
 		return // the call only repeats the targets of p
 	}
+	// The event is timely unless it is old, delayed by the feed, or a missed bar.
 	_, old := ps.run.LateEventInstant()
 	old = old || ps.run.LateDelay() > 0
 	view := ps.view(legs)
 	view.late = view.late || slices.ContainsFunc(legs, func(l Leg) bool { return l.Reason == request.EndedLate })
 	phase, end := view.firstVerdict(!old && legs[0].MissedBy == 0)
 	switch {
-	case phase == Unpaired:
+	case phase == Unpaired: // there is nothing to follow
 	case p == nil:
 		ps.all = append(ps.all, &pair{legs: slices.Clone(legs), phase: phase})
 		ps.all = slices.Delete(ps.all, 0, max(0, len(ps.all)-maxPairs))

@@ -16,6 +16,11 @@ import (
 
 // This file finds and reports an unhedged pair: one side has filled, and a leg of the other has
 // not.
+//
+// OnOrder follows the fills and failures of the legs, and schedules a Review. That calls reviewLeg
+// for each unsettled leg of a started pair, which compares the filled shares of the two sides, from
+// 0 to 1. A leg that lags by more than legTolerance pages at once if it has failed. Otherwise it
+// usually has request.EntryTime of open market from the pair's first fill.
 
 // reviewDelay is the time from a change of a leg to its review, in which OnOrder may repair the
 // pair.
@@ -49,6 +54,7 @@ func (ps *Set) OnOrder(e *orders.Event) {
 		ps.wake(reviewDelay)
 	}
 	switch d := e.Cause; {
+	// The outcome of a cancel or a replace does not end a leg.
 	case orderkey.IsZero(d), blotter.AboutRequest(e), blotter.EndsReplace(e):
 	case e.Kind == orders.EventRejected:
 		ps.NoteEnd(e.Instrument, d, request.HeldRejected, e.Text)

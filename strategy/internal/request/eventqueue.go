@@ -10,6 +10,10 @@ import (
 	"github.com/failshut/failshut/strategy/internal/run"
 )
 
+// This file queues the runtime's own order events, which Take hands to the shell for OnOrder. Only
+// refusals are throttled. AddRefusal counts them by instrument and reason, and Release queues the
+// latest with that count: at once if the interval has passed, and otherwise from a timer.
+
 // refusalEvery is the minimum interval between refusal events for one reason and instrument. It
 // keeps a strategy that retries on every refusal from spinning.
 const refusalEvery = int64(100 * time.Millisecond)

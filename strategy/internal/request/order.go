@@ -15,10 +15,10 @@ const MaxPerCall = 64
 type Order struct {
 	Intent      risk.Intent
 	Key         risk.Cause // its idempotency key
-	Beside      bool       // see Options
+	Beside      bool       // it may be on the same side as a goal or a bracket
 	FromBracket bool       // it is an exit of a bracket
-	Attributed  bool       // the runtime has set Intent.Attribution
-	Bounded     bool       // the runtime has set Intent.Bounds
+	Attributed  bool       // the runtime has set Intent.Attribution, which a strategy may not
+	Bounded     bool       // the same for Intent.Bounds, the bounds of an entry
 	Waited      bool       // it has waited for the open
 	OneAttempt  bool       // the strategy has chosen IOC or FOK
 	Exit        market.Qty // the part of a plain order that reduces the position

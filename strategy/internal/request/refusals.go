@@ -9,7 +9,9 @@ import (
 	"github.com/failshut/failshut/strategy/internal/run"
 )
 
-// This file classifies refusals.
+// This file classifies refusals by whether waiting can help. Package reasons has the current table.
+// A recorded run is replayed under the rules of its version, so the lists from before version 4
+// remain here; run.State.KeepsExits is false only in such a replay.
 
 // WasDelayed reports whether a bracket treats a refusal as temporary, in the replay of a recording
 // before version 4. The list must not change.

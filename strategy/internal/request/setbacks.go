@@ -10,6 +10,11 @@ import (
 	"github.com/failshut/failshut/orders"
 )
 
+// This file holds the backoff after failed orders. OnOrder follows every order event, and the owner
+// of a failed order calls Failed. Current and BlockedUntil then say when the next order may go, and
+// StopWaitsUntil when a rejected stop may. A stop is "away" from its lift until the venue has
+// accepted it again.
+
 // Setbacks paces the orders of targets and the exits of brackets after the venue has rejected one,
 // or after a stop was lifted for one that then failed. The state belongs to an instrument and a
 // side, not to a request, so no call of the strategy resets it. Only a fill or a quiet period does.

@@ -9,6 +9,9 @@ import (
 
 // This file records when the current event happened. Permit turns the resulting age into what the
 // handler may do.
+//
+// Before a handler runs, one of the Date methods stores the time in State.Date. EventTime and the
+// LateEvent methods read it back.
 
 // EventDate is the time of an event. It applies for as long as root is the current event, so it
 // needs no reset, and an event that was never dated counts as current. If the runtime itself

@@ -24,9 +24,9 @@ type ExitTerms struct {
 	MaxValue market.Notional  // of an order; 0 means no limit
 
 	Lacks          ordersize.Lacking // kinds of order that the venue no longer offers
-	Band           ordersize.Band
-	BandBindsStops bool
-	MaxStopQty     market.Qty // of a stop-market order; 0 means no limit
+	Band           ordersize.Band    // the limit prices that the venue accepts
+	BandBindsStops bool              // Band also applies to stop orders
+	MaxStopQty     market.Qty        // of a stop-market order; 0 means no limit
 }
 
 // AllowsLift reports whether a stop order may be cancelled for another exit.

@@ -8,8 +8,9 @@ import "time"
 // FreshFor is how long an event may cause an entry at any price.
 const FreshFor = 5 * time.Second
 
-// MaxHaste is how much sooner after an order an event may be handled than it happened. Beyond that,
-// a strategy without a backlog would probably have had the order's fill first.
+// MaxHaste bounds how much a backlog may shorten the time between an order and a later event. If
+// the event is handled sooner after the order by more than this, a strategy without a backlog would
+// probably have had the order's fill first.
 const MaxHaste = 100 * time.Millisecond
 
 // eventKind selects the bounds of an event.

@@ -33,6 +33,7 @@ func (s *State) HasGap(i market.Instrument) bool {
 // TradablePrice returns the best price that an order on side can trade at, or 0.
 func (s *State) TradablePrice(i market.Instrument, side market.Side) market.Price {
 	q, known := s.CurrentQuote(i)
+	// An order on side closes a position of the opposite sign.
 	if !known || s.HasGap(i) || !q.Status.Continuous() || !PricesExit(q, market.Qty(-side.Sign())) {
 		return 0
 	}

@@ -41,15 +41,19 @@ type OrderRouter interface {
 // Route is one account of a strategy, and what its venue supports. strategy.Routing documents the
 // fields.
 type Route struct {
-	Venue    market.Venue // zero for the first account
-	Account  market.Account
-	Desk     OrderRouter
-	Replace  bool
+	Venue   market.Venue // zero for the first account
+	Account market.Account
+	Desk    OrderRouter
+	Replace bool // the venue supports replace
+	// SetExits journals the levels of a bracket. It may be nil.
 	SetExits func(entry risk.Cause, to orders.Exits) error
-	TIFs     []market.TIF
+	TIFs     []market.TIF // those that the venue accepts; empty means all
 
+	// NoWashTrades forbids most stop orders beside an opposite order, and NoReversal orders that
+	// could take the position through zero; see orders.VenueRules.
 	NoWashTrades, NoReversal bool
-	StopPasses               func(market.Instrument) bool
+	// StopPasses, if not nil, reports whether a bracket's stop-loss may pass a closed gate.
+	StopPasses func(market.Instrument) bool
 }
 
 // Accepts reports whether the venue has the time in force.

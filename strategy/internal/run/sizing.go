@@ -83,6 +83,7 @@ const unscaledBelow = market.Unit / 100_000
 // WarnIfUnscaled logs one warning in a run for a quantity such as 10, which is 0.00000001 units.
 func (s *State) WarnIfUnscaled(i market.Instrument, qty market.Qty) {
 	size := signed.Abs(qty)
+	// Warn below 0.001 units, if the quantity is also below unscaledBelow or the lot.
 	if size == 0 || size >= market.Unit/1000 || size >= unscaledBelow && size >= s.Contract(i).Lot {
 		return
 	}

@@ -2,6 +2,12 @@ package run
 
 import "github.com/failshut/failshut/market"
 
+// This file holds the phases of a start, which the package comment describes. If the past bars are
+// overdue, the run passes from phaseLoading to PhaseOverdue. With something to reduce, it then
+// takes the detour PhaseCatchingUpEarly, phaseReducing and phaseWarmingLate in place of
+// phaseWarming. The methods that move the run on come first, and then the predicates, most of which
+// test a range of phases.
+
 // startPhase is how far a run has started. A run may skip some phases, and repeats only the last
 // two.
 type startPhase uint8

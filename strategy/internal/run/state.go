@@ -50,9 +50,9 @@ type State struct {
 	Root      orderkey.Root // identifies the event
 	Ordinal   uint16        // how many keys NextKey has derived from Root
 	Source    Source
-	Date      EventDate
+	Date      EventDate // when it happened
 	Origin    Origin
-	moments   orderkey.Moments
+	moments   orderkey.Moments // keeps the roots of events at one instant distinct
 	Reads     handlerReads
 	Submitted []risk.Cause // orders submitted for it
 	Fault     error        // API misuse by its handler

@@ -33,6 +33,8 @@ func (s *State) MarkOf(i market.Instrument) (market.Price, error) {
 		return 0, fmt.Errorf("no feed has quoted %s", i)
 	}
 	bid, ask, price := q.Bid.Price, q.Ask.Price, q.Last
+	// A stub quote is a placeholder far from any price that trades. There are two tests for it: a
+	// spread above 0.5% if a live market has a last trade to use instead, and else stubSpread.
 	wide := s.marksByTrades() && !s.OnHistory() && price != 0 && mark.Wide(bid, ask, price, true)
 	if mid, ok := MidOf(&q); ok && !wide && ask-bid <= max(mid.Price, -mid.Price)/stubSpread {
 		return mid.Price, nil

@@ -12,16 +12,16 @@ import (
 
 // foundIndicator is an indicator and its place.
 type foundIndicator struct {
-	lookback.Fill
-	field      string            // the innermost named field
-	instrument market.Instrument // of the Per or map around it, if there is one
+	lookback.Fill                   // how many inputs it has had, and how many it needs
+	field         string            // the innermost named field
+	instrument    market.Instrument // of the Per or map around it, if there is one
 }
 
 // indicatorFinder visits indicators. It avoids what another goroutine may be changing: interfaces, structs
 // with a lock, and the other structs that fields point to.
 type indicatorFinder struct {
 	in    *inspector
-	holds map[reflect.Type]bool
+	holds map[reflect.Type]bool // the results of mayHold
 }
 
 // maxNesting ends the search in a cycle of pointers.
@@ -51,6 +51,7 @@ func (f *indicatorFinder) mayHold(t reflect.Type) bool {
 		holds = f.mayHold(t.Elem())
 	case kind == reflect.Struct:
 		for field := range t.Fields() {
+			// A field from package sync suggests that another goroutine uses the struct.
 			if strings.HasPrefix(strings.TrimPrefix(field.Type.String(), "*"), "sync.") {
 				return false
 			}

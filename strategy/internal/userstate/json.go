@@ -19,6 +19,7 @@ func DecodeWhole(data []byte, v any) error {
 	if err := d.Decode(v); err != nil {
 		return err
 	}
+	// The decoder does not report missing fields, so encode v again and compare the two.
 	again, err := json.Marshal(v)
 	if err != nil {
 		return err

@@ -13,6 +13,11 @@ import (
 	"github.com/failshut/failshut/internal/util/stateshape"
 )
 
+// This file derives the version of a state from its type. describeType writes the type as text,
+// such as "{Count int;Prices []int64}", and versionOf hashes that. ShapeOf also lists the fields by
+// path, such as "State.Count". A field with the JSON option omitzero can be optional: package
+// stateshape compares versions without such fields, so that adding one keeps the stored state.
+
 // fieldFilter reports whether a description includes the field with a path.
 type fieldFilter func(path string, f reflect.StructField) bool
 
@@ -24,6 +29,7 @@ func (in *inspector) IsSaved(t reflect.Type) bool {
 // describeType returns the text that StateVersion hashes, or why JSON would not restore a t. Changing the
 // text discards the stored state of every strategy. at is t's path, and outer the types around it.
 func (in *inspector) describeType(t reflect.Type, at string, outer []reflect.Type, include fieldFilter) (string, error) {
+	// A recursive type refers to the enclosing type by its depth.
 	if n := slices.Index(outer, t); n >= 0 {
 		return fmt.Sprint("^", n), nil
 	}
@@ -86,8 +92,9 @@ func (in *inspector) describeFields(t reflect.Type, at string, outer []reflect.T
 	return "{" + strings.Join(fields, ";") + "}", nil
 }
 
-// addedByRelease reports whether f is a field that one of this package's types has gained since a release.
-// Such a field is optional in JSON, and must not change the version of a state that contains the type.
+// addedByRelease reports whether f is a field that a type of package strategy has gained since a
+// release. Such a field is optional in JSON, and must not change the version of a state that
+// contains the type.
 func (in *inspector) addedByRelease(t reflect.Type, f reflect.StructField) bool {
 	return t.PkgPath() == in.apiPath && f.Tag.Get("shape") == "-"
 }
@@ -125,9 +132,10 @@ func (in *inspector) ShapeOf(t reflect.Type) *Shape {
 		return s.(*Shape)
 	}
 	s := &Shape{Unsaved: unsavedField(t, map[reflect.Type]bool{})}
-	keys := map[string]string{} // the JSON path of each field; an embedded struct adds nothing to it
-	uses := map[string]int{}
+	keys := map[string]string{}  // the JSON path of each field; an embedded struct adds nothing
+	uses := map[string]int{}     // the number of fields with each JSON path
 	names := map[string]string{} // of the optional fields, in JSON
+	// This filter includes every field, and serves only to collect them.
 	s.Version, s.Err = in.versionOf(t, func(path string, f reflect.StructField) bool {
 		s.Fields = append(s.Fields, path)
 		tag := strings.Split(f.Tag.Get("json"), ",")
@@ -148,6 +156,8 @@ func (in *inspector) ShapeOf(t reflect.Type) *Shape {
 		version, _ := in.versionOf(t, func(path string, _ reflect.StructField) bool { return !slices.Contains(fields, path) })
 		return version
 	}
+	// The marks are stored with the state, so that an earlier version can tell whether it may read
+	// it.
 	s.Marks = stateshape.MarksOf(&s.Shape, names)
 	first, _ := in.shapes.LoadOrStore(t, s)
 	return first.(*Shape)

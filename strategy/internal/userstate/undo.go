@@ -71,6 +71,7 @@ func (in *inspector) checkpointMap(v reflect.Value) Undo {
 	}
 	return func(retune bool) {
 		for n, key := range keys {
+			// Start from the present element, so that what the undo leaves alone is kept.
 			if changed := was.MapIndex(key); changed.IsValid() {
 				elements[n].Set(changed)
 			}
@@ -91,6 +92,8 @@ func checkpointEncoded(v reflect.Value) Undo {
 	if deep := reflect.New(v.Type()); err == nil && !v.IsZero() && json.Unmarshal(data, deep.Interface()) == nil {
 		was = deep.Elem()
 	}
+	// retuned keeps the contents from when the periods were last seen to differ, for later calls.
+	// Need is 0 unless the value is an indicator that has been given its period.
 	var retuned reflect.Value
 	return func(retune bool) {
 		if old, now := lookbackOf(was), lookbackOf(v); old.Need > 0 && now.Need > 0 && old.Periods != now.Periods {
