@@ -36,11 +36,34 @@
 //   - A bracket is an entry with a stop-loss, a take-profit or both. A pair is the long and short
 //     entries of one handler call, its legs, which start together or not at all.
 //   - To restate is to convert quantities and prices for a corporate action.
+//   - An adjustment is a fill that changes a position but belongs to no order of the strategy.
+//   - Dust is a quantity that is too small for an order.
 //   - "On history" means that the venue is simulated from bars or history files.
 //
 // Throughout the package, i is an instrument, d a key, a a goal, in an intent, and e a request or
 // an order event. Quantities of positions are signed, and those of orders are not. A time of type
 // int64 is monotonic, in nanoseconds, and a market.Timestamp is wall time.
+//
+// Some expressions recur:
+//
+//   - Position(i) * -side.Sign(), often named room or held, is the position that an order on side
+//     can reduce. It is negative if the order adds to the position.
+//   - An open order (blotter.Working) is a stop if its StopPrice is not 0. It is Closing once its
+//     cancel has been requested, and its Order is "" until the order manager has given it an ID.
+//   - The first byte of a key says what it derives from, such as orderkey.OfOnce.
+//   - request.AtOrPast(side, a, b) is a >= b for a buy, and a <= b for a sell.
+//   - FeesIn(i).SinceSale is what a venue has taken from recent purchases as fees in kind. A sale
+//     of all that was bought exceeds the position by that much, and still counts as an exit.
+//   - In run.State, Instant and Now are the monotonic and the wall time. Warming is true if the
+//     event is not live or belongs to the warm-up, and Trading if the handler acts on current data
+//     between OnStart and OnStop. Source is SourceMissed in the handler of a missed bar.
+//   - KeepsExits is false only in the replay of an older recording. OrdersByTime also needs a run
+//     with commits (CommitsState). Read their true branches first; rules.go has more such switches.
+//   - Intent.Paced keeps an order's rejections from setting the kill switch. On a protective stop,
+//     it also makes the order manager close the quantity if the market has passed the stop price.
+//   - Intent.LiftStops lets the order manager lift the protective stops that are in the order's
+//     way.
+//   - A route with NoReversal forbids reversing a position with one order.
 //
 // # The path of a request
 //

@@ -30,6 +30,11 @@ import (
 //     same effect.
 //
 // The same holds for a protective stop that is refused here. The order manager keeps any other.
+//
+// exitPart sets request.Order.Exit, the part of a request that reduces the position, and followExit
+// lists the request in sentExits. A refusal here (refuseExit) or by the order manager (trackExit)
+// leads to exitUnsent, which makes the exit wait or calls noteFailedExit. A reasons.Outcome says
+// which: Waits, Pages, or Ends for an exit that needs neither.
 
 // endedWithdrawn is the reason of a resting exit that the node or the venue has cancelled.
 const endedWithdrawn = "withdrawn"
@@ -101,6 +106,7 @@ func (s *sentExits) ahead(e *request.Order) (sum market.Qty) {
 	for n := range s.all {
 		x := &s.all[n].Order
 		sameSide := x.Intent.Instrument == e.Intent.Instrument && x.Intent.Side == e.Intent.Side
+		// A resting exit may never fill, so it is not ahead of an immediate one.
 		if sameSide && (request.IsImmediate(x) || !request.IsImmediate(e)) {
 			sum += x.Exit
 		}
@@ -267,6 +273,7 @@ func (x *Executor) stopRefused(e *orders.Event) {
 func (x *Executor) exitUnsent(s *sentExit, reason string, follows reasons.Outcome) (waits bool) {
 	in := &s.Intent
 	s.Exit = min(s.Exit, in.Qty)
+	// A kill switch or an operator's cancel since the request (ban) keeps the exit from waiting.
 	switch ban := banSince(x.run, in.Instrument, s.requested); {
 	case follows == reasons.Ends, isDust(x.run, in, x.opening.reducible(in)):
 	case follows == reasons.Waits && in.Type != market.Stop && x.hasTarget(in.Instrument):
@@ -327,12 +334,16 @@ func (x *Executor) mergeWaitingExits(e *request.Order) {
 // exit if the strategy did not ask for it, and nothing places the order again.
 func (x *Executor) restingExitCancelled(e *orders.Event) {
 	d := e.Cause
+	// The time of the request is unknown. Backdate it, so that banSince finds a recent kill switch
+	// or operator's cancel that may have caused e.
 	s := sentExit{requested: x.run.Instant - int64(failedExitDelay)}
 	s.Intent = risk.Intent{Instrument: e.Instrument, Side: e.Side, Type: market.Limit, TIF: market.GTC}
 	s.Exit = min(e.Qty-e.Cum, x.opening.reducible(&s.Intent))
 	if s.Exit <= 0 || e.StopPrice != 0 || !followsExits(x.run) || x.managed(d) || x.brackets.Placed(e) {
 		return
 	}
+	// asked is true if the strategy has requested the cancel. For an order of an earlier run that
+	// is a guess; see earlierCancels.
 	var asked bool
 	if w := x.run.Blotter.Order(d); w == nil || x.earlierCancels.includes(d) {
 		asked = x.earlierCancels.byOnStop && e.Reason != orders.ReasonUnsolicited
@@ -396,6 +407,7 @@ func (x *Executor) NoteFailedTarget(i market.Instrument, qty market.Qty, o *targ
 	if o.Rests {
 		s.Intent.Type = market.Limit
 	}
+	// The exit of a reversal ends at zero.
 	if signed.Side(qty) != signed.Side(held) {
 		qty = 0
 	}
@@ -415,6 +427,7 @@ func (x *Executor) exitsUnderWay(k failedKey, side market.Side) market.Qty {
 		sum += x.opening.openStops(&risk.Intent{Instrument: i, Side: side})
 	default:
 	}
+	// A target without a limit price counts as an immediate exit, and one with a limit as resting.
 	if a := x.goalsOf(i)[targetSlot]; x.hasTarget(i) && (a.target().Price == 0 || k.kind == restingExit) {
 		sum = max(sum, remainingQty(x.run, a)*market.Qty(side.Sign()))
 	}

@@ -19,6 +19,10 @@ import (
 // another attempt. The page is delayed so that the strategy can replace the exit, which many do in
 // OnOrder, and the exit is stored until then. A retry that is under way does not count as a
 // replacement, or else a strategy that keeps failing would never page.
+//
+// A failed exit is kept as the position that it would have left (failedExit.keep), so any later
+// reduction makes up for it. add records it, dropCovered forgets it once it is made up for, and
+// review pages when the delay has passed.
 
 const (
 	// failedExitDelay is the time that a strategy has to replace an exit that ended without its
@@ -41,7 +45,7 @@ func compareFailedKeys(a, b failedKey) int {
 // failedExit is what the plain exits of one instrument and kind have failed to trade.
 type failedExit struct {
 	side   market.Side
-	keep   market.Qty // of the position, which they would have left
+	keep   market.Qty // the size of the position that they would have left
 	since  market.Timestamp
 	reason string
 	text   string // the venue's own words; not stored
@@ -54,7 +58,7 @@ type failedExit struct {
 type failedExits struct {
 	run      *run.State
 	report   *request.Reporter
-	underWay func(failedKey, market.Side) market.Qty
+	underWay func(failedKey, market.Side) market.Qty // Executor.exitsUnderWay
 
 	of      map[failedKey]failedExit
 	changed bool // since the last commit

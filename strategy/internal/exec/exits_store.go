@@ -61,7 +61,8 @@ func (x *Executor) followStored(e request.Order, since market.Timestamp, missed 
 		}
 	}
 	e.Exit = min(in.Qty, held)
-	// In horizon mode, an order that the journal lacks may have been sent.
+	// It gets no second attempt if the strategy chose IOC or FOK, nor with Config.Horizon, where an
+	// order that the journal lacks may have been sent.
 	e.OneAttempt = x.cfg.Horizon || in.TIF == market.FOK || in.TIF == market.IOC && in.Type == market.Limit
 	if e.Exit <= 0 || x.opening.findIn(in.Instrument, e.Key) != nil {
 		return

@@ -92,6 +92,7 @@ func (x *Executor) trackKey(e *orders.Event) (ended bool) {
 		delete(x.reversalEntries, d)
 		x.refuseDependents(d)
 		x.brackets.EndByEntry(d)
+	// Config.Others is empty unless the strategy has several accounts.
 	case len(x.run.Config.Others) > 0 && (e.Kind == orders.EventReopened || e.Kind == orders.EventFill) &&
 		k.account(d) == "":
 		k.add(&request.Order{Key: d}, x.run.Route(e.Instrument).Account) // it was not absent after all

@@ -62,6 +62,7 @@ func (k *exitKeys) state(d risk.Cause, now time.Time) keyState {
 
 // spend records an exit with the key d, if that is a key of Once.
 func (k *exitKeys) spend(rs *run.State, d risk.Cause, as keyState) {
+	// A state only rises here: from free to sent to merged.
 	if d[0] != orderkey.OfOnce || !rs.OrdersByTime() || k.state(d, rs.Now) >= as {
 		return
 	}
@@ -183,5 +184,7 @@ func (x *Executor) repeatsExit(e *request.Order) bool {
 	if x.run.Source == run.SourceMissed {
 		return state != keyFree || x.run.Blotter.Order(d) != nil || x.opening.find(d) != nil
 	}
+	// The order manager does not know a merged key. It would not see a sent one either if the order
+	// were merged into a missed exit.
 	return state == keyMerged || state == keySent && x.downtime.exits(e.Intent.Instrument)
 }

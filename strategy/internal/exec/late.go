@@ -24,6 +24,11 @@ import (
 // after its event. Such a fill voids its entry, and its exit leaves what the fill added
 // (Verdict.Newer). A feed's delay adds to the age of an entry, but does not move the event's time:
 // an estimate must not cut an exit.
+//
+// Verdict.May is that permission: run.MayReduce allows only exits, and run.MayEnterNear also an
+// entry near Verdict.Price, the price at the event. An event is late if it is older than
+// run.FreshFor. verdictFor builds the verdict, and admitLate, admitRest and admitTarget apply it.
+// noteRequest and noteFill keep the times that it needs; see late_fills.go.
 
 // lateLogEvery is the least time between two log lines about late entries.
 const lateLogEvery = int64(time.Minute)
@@ -50,8 +55,8 @@ func (x *Executor) LoadLateness() {
 	x.late.shortfalls.load(x.run)
 }
 
-// verdictFor returns the verdict for the current event in i. Within is the time of that option, or
-// 0. Voided is true if the catch-up has a later fill for it.
+// verdictFor returns the verdict for the current event in i. within is the duration of the
+// option Within, or 0. voided is true if the caller knows of a later fill that voids its entry.
 func (x *Executor) verdictFor(i market.Instrument, within time.Duration, voided bool) target.Verdict {
 	kind, at, age := x.run.EventTime()
 	v := target.Verdict{Judged: true, At: at, Age: age, Delay: x.run.FeedDelay()}
@@ -91,6 +96,7 @@ func (x *Executor) readPast(i market.Instrument, f *run.EventFacts, v *target.Ve
 		}
 		return
 	}
+	// The event is a bar. last and next are the prices before and after its end.
 	end, cal := d.Basket.End, x.run.Config.Calendars[i]
 	last, next := d.Series.PricesAround(place, end)
 	f.Expired = end+market.Timestamp(f.Age) >= d.Series.TradesUntil(place, end)
@@ -158,6 +164,7 @@ func (x *Executor) admitLate(e *request.Order) bool {
 	}
 	// The event may not add risk, so keep only the part that reduces the position.
 	allowed := x.reducingPart(e, v.Newer)
+	// The feed's delay is an estimate, so it must not cut what exitPart has found to be an exit.
 	if v.Delay > 0 && v.Newer == 0 {
 		allowed = max(allowed, e.Exit)
 	}
@@ -192,6 +199,7 @@ func (x *Executor) precedesOwnFill(e *request.Order) bool {
 		return false
 	}
 	last := fills.admitted[in.Side]
+	// gained is how much closer together the two events were handled than they happened.
 	gained := time.Duration((at - last.event) - (x.run.Instant - last.handled))
 	return gained > run.MaxHaste && x.run.Blotter.Order(last.key) != nil
 }
@@ -239,6 +247,8 @@ func (x *Executor) reducingPart(e *request.Order, newer market.Qty) market.Qty {
 	in := &e.Intent
 	isStop := in.Type == market.Stop
 	room := x.opening.reducible(in)
+	// An order on the other side adds to what a stop may protect. An immediate one on the same side
+	// takes from what an exit may close.
 	count := func(side market.Side, qty market.Qty, immediate bool) {
 		if isStop && side != in.Side {
 			room += qty
@@ -311,6 +321,7 @@ func (x *Executor) replaceAddsRisk(e *request.Order, i market.Instrument) bool {
 	w, to := &open[n], &e.Intent
 	qty := cmp.Or(to.Qty, w.Qty)
 	room := x.run.Blotter.Position(i) * market.Qty(-w.Side.Sign())
+	// The order is an exit if its new open quantity fits the position.
 	if room > 0 && qty-(w.Qty-w.Leaves) <= room+x.run.FeesIn(i).SinceSale {
 		return false
 	}
@@ -371,6 +382,7 @@ func (x *Executor) admitTarget(a *goalState, qty market.Qty, o *target.Options) 
 	i, w, v := a.key.Instrument, a.target(), &o.Verdict
 	held := positionOf(x.run, a)
 	side := signed.Side(qty - held)
+	// reduced returns the position that a target of to leaves if it may only reduce.
 	reduced := func(to market.Qty) market.Qty {
 		return signed.ReducedBy(held, signed.Side(to-held), signed.Abs(to-held))
 	}

@@ -20,8 +20,9 @@ const maxAdditions = 32
 type recentFills struct {
 	last      int64      // of the latest fill, or 0
 	additions []addition // to the present position, oldest first
-	requests  [market.Sell + 1]lastRequest
-	admitted  [market.Sell + 1]admittedOrder
+	// These are indexed by side.
+	requests [market.Sell + 1]lastRequest
+	admitted [market.Sell + 1]admittedOrder
 }
 
 // addition is a fill that has increased the position.
@@ -41,7 +42,7 @@ type admittedOrder struct {
 type lastRequest struct {
 	event   int64
 	handled int64
-	rests   bool
+	rests   bool // it is a resting order, which may fill much later
 }
 
 func (f *recentFills) noteRequest(side market.Side, r lastRequest) {
@@ -64,6 +65,7 @@ func (f *recentFills) noteFill(side market.Side, qty, position market.Qty, now i
 	}
 	r := f.requests[side]
 	at := r.event
+	// A resting order counts as filled as long after its event as it has rested.
 	if r.rests {
 		at += now - r.handled
 	}

@@ -32,6 +32,7 @@ type shortfall struct {
 
 // reachedIn reports whether other orders have made up for s.
 func (s shortfall) reachedIn(rs *run.State, i market.Instrument) bool {
+	// After a lost timer, a remainder that is too small to trade counts as closed.
 	position := rs.WithoutDust(rs.Blotter.FullPosition(i)).Qty
 	if !s.lostTimer {
 		position = rs.Blotter.Position(i)

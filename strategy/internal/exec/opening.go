@@ -19,8 +19,8 @@ import (
 
 // This file holds the plain orders that wait, and applies the strategy's requests to them. Each is
 // an opening.Order, of which Closes is the part that reduces the position, and Opens the rest.
-// Guards is true for a stop that opens nothing, because it protects the position or a waiting
-// entry.
+// Here a protective stop (IsProtectiveStop) is one that opens nothing, because it protects the
+// position or a waiting entry.
 //
 //  1. An order keeps its key through every attempt, so the order manager places it at most once.
 //     Only proof that it never left puts it back to waiting.
@@ -28,6 +28,14 @@ import (
 //     first moments of a session, and both orders would be lost.
 //  3. The exit part is fixed at the call, and capped when it is sent. It is reduce-only where open
 //     orders leave room, so the gate catches a stop that fills in between.
+//
+// An order is in one of these states: Waits (not sent), Sent (an attempt is under way), Grows (see
+// opening_stops.go) or Ended. Its Final, once set, is why it is not sent again, and its NoEntry why
+// only its exit part may be sent. Call is the handler call that placed it.
+//
+// Executor.request asks takes whether a request has to wait, and passes it to add.
+// opening_review.go sends it, opening_events.go follows the attempt, and opening_status.go reports
+// its end. The functions from withdraw on apply later orders, targets, cancels and replaces to it.
 
 // waitingOrders owns the plain orders and brackets that wait until they can be sent, usually for
 // the open.
@@ -56,7 +64,7 @@ type waitingOrders struct {
 	stopsChanged []market.Instrument // in which the current handler call has added orders or cancelled stops
 }
 
-// openingHost is what opening needs of the Executor.
+// openingHost is what waitingOrders needs of the Executor.
 type openingHost interface {
 	refuse(e request.Order, reason string)
 	runStep(step func()) error
@@ -137,7 +145,7 @@ func (op *waitingOrders) waitsIn(d risk.Cause) (i market.Instrument, waits bool)
 	return i, false
 }
 
-// noteBar must precede the handler call for b.
+// noteBar records whether b is the last bar of a session. It must precede the handler call for b.
 func (op *waitingOrders) noteBar(b *feeds.Bar) {
 	if op.closedAt(b.Instrument, b.End) {
 		op.lastBar, op.lastBarEnd = op.run.Root, b.End
@@ -158,6 +166,7 @@ func (op *waitingOrders) takes(e *request.Order) bool {
 		return true
 	}
 	ofLastBar := op.ofLastBar()
+	// Otherwise only a plain order of a live handler waits: after a last bar, or behind another.
 	if len(op.of) == 0 && !ofLastBar || e.Goal != nil || e.Waited || !op.run.Trading() {
 		return false
 	}
@@ -221,6 +230,7 @@ func (op *waitingOrders) closingPart(e *request.Order) market.Qty {
 	case in.ReduceOnly:
 		return in.Qty
 	case in.Type == market.Stop:
+		// A stop also protects the entries that wait.
 		room += op.entering(in)
 	default:
 		for _, o := range op.in(in.Instrument) {
@@ -323,8 +333,8 @@ func (op *waitingOrders) withdraw(o *opening.Order, reason string) {
 	}
 }
 
-// replace withdraws the orders of earlier handlers on one side: their protective stops, or all
-// others.
+// replace withdraws the orders of earlier handlers on one side: their protective stops if guards is
+// true, or else all others.
 func (op *waitingOrders) replace(i market.Instrument, side market.Side, guards bool) {
 	for _, o := range op.in(i) {
 		if o.Call != op.run.Calls && o.Intent.Side == side && o.IsProtectiveStop() == guards {
@@ -361,6 +371,7 @@ func (op *waitingOrders) mayChange() bool {
 func (op *waitingOrders) cancel(d risk.Cause) bool {
 	o := op.find(d)
 	waits := o != nil && o.State == opening.Waits
+	// Warm-up changes nothing; see mayChange.
 	if op.run.Warming() && op.run.Source != run.SourceMissed {
 		return waits
 	}
@@ -370,6 +381,7 @@ func (op *waitingOrders) cancel(d risk.Cause) bool {
 	if !op.run.CommitsState() {
 		return waits
 	}
+	// A stop may have been split into several orders, of which d itself need not be open.
 	onlyParts := op.cancelParts(d) && op.run.Blotter.Order(d) == nil
 	return waits || onlyParts || op.plainStop(d) != nil && op.defersCancel(d)
 }
@@ -380,6 +392,7 @@ func (op *waitingOrders) cancelAll() {
 	}
 	for _, i := range op.run.Instruments {
 		for _, o := range op.in(i) {
+			// A missed bar of a feed outage withdraws no exit; see recovery_refill.go.
 			if !inMissedRefill(op.run) || !o.IsExit() {
 				op.withdraw(o, request.EndedCancelled)
 			}

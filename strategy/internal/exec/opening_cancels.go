@@ -106,6 +106,8 @@ func (op *waitingOrders) successors(w *blotter.Working) []*opening.Order {
 func (op *waitingOrders) sendCancels(i market.Instrument, state string) {
 	op.dropCancels(i, func(c heldCancel, w *blotter.Working) bool {
 		next := op.successors(w)
+		// Without a successor, the cancel is due at its time. With one, it is due once the market
+		// trades (state is "") and the stop may be lifted.
 		due := market.StampOf(op.run.Now) >= c.due && !op.run.Config.StandIn // no handler could place a successor
 		if len(next) > 0 {
 			due = state == "" && op.exec.mayLiftStops(i, w.Side)

@@ -26,6 +26,7 @@ func (op *waitingOrders) track(e *orders.Event) (hidden bool) {
 	if e.Kind == orders.EventClosed && e.StopPrice != 0 { // its successor need not wait any more
 		op.wake(0)
 	}
+	// The outcome of a cancel or a replace says nothing about the attempt.
 	if o == nil || blotter.AboutRequest(e) || blotter.EndsReplace(e) {
 		return false
 	}
@@ -68,6 +69,7 @@ func (op *waitingOrders) refused(e *request.Order, reason string) bool {
 func (op *waitingOrders) conclude(o *opening.Order, reason string, left market.Qty) {
 	op.remove(o)
 	op.alert(o, reason, o.Rejection, left)
+	// An exit has failed, and was not ended on purpose, so a stop that it replaced must return.
 	if reason != "" && reason != string(orders.ReasonOperator) && o.Final == "" && o.IsExit() {
 		op.exec.reinstateStop(&o.Intent, left)
 	}
@@ -97,13 +99,14 @@ func (op *waitingOrders) releaseDependents(first risk.Cause) {
 	}
 }
 
-// onFill ends the orders that the fill e has overtaken, as it would end a target. Position is the
+// onFill ends the orders that the fill e has overtaken, as it would end a target. position is the
 // one that e has left, and exit is true if e belongs to a stop or a take-profit.
 func (op *waitingOrders) onFill(e *orders.Event, position market.Qty, exit, adjustment bool) {
 	for _, o := range op.in(e.Instrument) {
 		switch {
 		case adjustment:
 			o.Final = cmp.Or(o.Final, request.EndedAdjusted)
+		// The position was stopped out or has taken its profit, so do not enter it again.
 		case exit && o.Intent.Side != e.Side:
 			o.NoEntry = cmp.Or(o.NoEntry, request.EndedExited)
 		}

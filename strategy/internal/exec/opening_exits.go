@@ -59,8 +59,11 @@ func (op *waitingOrders) queuesBehind(e *request.Order, o *opening.Order) bool {
 	switch {
 	case o.Intent.Side != e.Intent.Side || o.IsProtectiveStop():
 		return false
+	// An entry holds up later orders only until it is sent, but an exit also while it may be
+	// filling.
 	case !op.run.KeepsExits() || !o.IsExit():
 		return o.State == opening.Waits
+	// In an open market, the strategy's own IOC or FOK order is tried at once.
 	case e.OneAttempt && !op.closedAt(e.Intent.Instrument, market.StampOf(op.run.Now)):
 		return false
 	}
@@ -126,6 +129,7 @@ func (op *waitingOrders) yieldTo(e *request.Order, call uint64) {
 		case o.Call == call, o.Intent.Side != e.Intent.Side, o.IsProtectiveStop():
 		case !op.run.KeepsExits(), !o.IsExit(), repeats(&o.Order, e):
 			op.withdraw(o, request.EndedReplaced)
+		// o is a reversal, which keeps only its exit.
 		case o.Opens() > 0 && o.NoEntry == "":
 			o.NoEntry = request.EndedReplaced
 			op.noteChange(o.Intent.Instrument)

@@ -24,6 +24,7 @@ func (op *waitingOrders) viewLeg(i market.Instrument, d risk.Cause) (_ pair.LegV
 	}
 	quote, _ := op.run.Config.Quotes.Quote(i)
 	v := op.view(o, op.marketState(i, &quote), &quote)
+	// Next may change its order, so ask a copy what it would do.
 	trial := *o
 	trial.After = risk.Cause{} // that order may be the other leg
 	switch step := trial.Next(&v); {
@@ -49,6 +50,7 @@ func (op *waitingOrders) endLeg(i market.Instrument, d risk.Cause, reason string
 		reason = own.Reason
 	}
 	for _, o := range op.in(i) {
+		// The orders of one handler call have the same Since, which, unlike Call, is stored.
 		if o.Since == leg.Since && o.Opens() > 0 {
 			o.NoEntry = cmp.Or(o.NoEntry, reason)
 		}

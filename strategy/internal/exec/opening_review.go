@@ -23,6 +23,12 @@ import (
 // Reviews use the message that closes bars, which waits behind market data and delivers session
 // timers first. The first review with a usable quote sends nothing, because that quote may not be
 // in the mailbox yet, and its handler may replace the orders.
+//
+// review calls advance for each instrument. That calls view and then execute for each order, which
+// holds, ends or sends it. A reason to wait is one of the strings request.Held*, and "" means none.
+// In a View, Market is such a reason in the market, and Obstacle any other. Closable is how much of
+// the position the order may reduce. Liftable is the quantity of the plain stops that could make
+// way for it, and Reserved that of the other open orders on its side.
 
 // openingQuoteWait is how long after the open an order waits for a new quote, although heartbeats
 // keep an earlier one current.
@@ -75,6 +81,7 @@ func (op *waitingOrders) review(timersDue bool) error {
 
 // nextReview returns how long the waiting orders in i can go without a review.
 func (op *waitingOrders) nextReview(i market.Instrument, q *openingQueue) time.Duration {
+	// While the market is closed, wake for the open or for the next cancel that is held back.
 	if night := request.AfterOpenTime(op.run.Config.Calendars[i], op.run.Now, 0).Sub(op.run.Now); night > 0 {
 		for _, c := range q.cancels {
 			if wait := c.due.Time().Sub(op.run.Now); wait > 0 {
@@ -86,6 +93,7 @@ func (op *waitingOrders) nextReview(i market.Instrument, q *openingQueue) time.D
 	if q.tradable != 0 && time.Duration(op.run.Instant-q.tradable) < request.FirstReview {
 		return request.FirstReview
 	}
+	// Poll twice within the age limit of a quote, so that a review finds it while it is usable.
 	return max(request.FirstReview, min(request.ReviewEvery, cmp.Or(op.run.Config.MaxQuoteAge/2, request.ReviewEvery)))
 }
 
@@ -105,6 +113,7 @@ func (op *waitingOrders) advance(i market.Instrument, q *openingQueue, timersDue
 	handlersFirst := timersDue || trading < request.FirstReview
 	op.sendCancels(i, state)
 	for _, o := range q.orders {
+		// A new stop waits until the cancel of the old one has been sent.
 		if !o.Pending() || o.MayReplaceStop() && op.hasOldStop(&o.Intent) {
 			continue
 		}
@@ -129,6 +138,8 @@ func (op *waitingOrders) advance(i market.Instrument, q *openingQueue, timersDue
 func (op *waitingOrders) execute(o *opening.Order, v *opening.View) {
 	anchor, noEntry := o.Anchor, o.NoEntry
 	step := o.Next(v)
+	// Next may set these fields, which are stored. Anchor is the first price at which o could
+	// trade.
 	if o.Anchor != anchor || o.NoEntry != noEntry {
 		op.noteChange(o.Intent.Instrument)
 	}
@@ -138,6 +149,7 @@ func (op *waitingOrders) execute(o *opening.Order, v *opening.View) {
 		op.cover(o)
 	case opening.End:
 		op.end(o, step.Reason)
+	// Report the entry of a reversal as lapsed, and keep its exit.
 	case opening.DropEntry:
 		entry := *o
 		entry.Intent.Qty, entry.Closes = o.Opens(), 0
@@ -189,6 +201,7 @@ func (op *waitingOrders) marketState(i market.Instrument, q *feeds.Quote) string
 		return request.HeldAuction
 	case !q.Status.Continuous():
 		return request.HeldHalted
+	// The quote is too old, or is from before an open that has only just happened.
 	case limit > 0 && age > limit, q.Recv != 0 && q.Recv < market.StampOf(opened) && sinceOpen < openingQuoteWait:
 		return request.HeldQuiet
 	}
@@ -225,6 +238,7 @@ func (op *waitingOrders) view(o *opening.Order, state string, q *feeds.Quote) op
 	op.viewQueue(o, &v)
 	op.viewBlotter(o, &v)
 	v.AwaitsFill = v.AwaitsFill || op.awaitsTarget(o)
+	// What is left to close may be too little for an order.
 	if o.IsExit() && op.run.KeepsExits() && v.Closable < o.Closes && isDust(op.run, in, v.Closable) {
 		v.Closable = 0
 	}

@@ -53,6 +53,7 @@ func (op *waitingOrders) end(o *opening.Order, reason string) {
 func (op *waitingOrders) lapse(o *opening.Order, reason string) {
 	op.notify(o, op.endKind(o), reason)
 	op.pairs.NoteEnd(o.Intent.Instrument, o.Key, reason, "")
+	// Nothing is lost if the strategy has withdrawn o, or no position is left to close or protect.
 	if reason == request.EndedCancelled || reason == request.EndedReplaced || reason == request.EndedFlat ||
 		o.IsProtectiveStop() && op.reducible(&o.Intent) <= 0 {
 		return
@@ -63,7 +64,7 @@ func (op *waitingOrders) lapse(o *opening.Order, reason string) {
 }
 
 // alert logs and publishes that o has ended with the quantity left untraded, unless reason is "".
-// Text is the venue's, if it has rejected o.
+// text is the venue's, if it has rejected o.
 func (op *waitingOrders) alert(o *opening.Order, reason, text string, left market.Qty) {
 	if reason == "" {
 		return

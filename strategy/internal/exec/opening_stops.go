@@ -20,6 +20,9 @@ import (
 // without replace, a cancel and a new order. If the replace fails, a second order covers the rest.
 //
 // A backtest has no failures, and does none of this.
+//
+// An order that is split from a stop has the key of that stop, with a stopPart in one byte.
+// Order.Growth is the open quantity that a pending replace asks for.
 
 // stopPart identifies an order that is split from a waiting stop.
 type stopPart byte
@@ -75,7 +78,8 @@ func (op *waitingOrders) plainStop(d risk.Cause) *blotter.Working {
 	return w
 }
 
-// endCall must precede the submission of a handler's requests.
+// endCall resolves the stops that a handler call has changed. It must precede the submission of
+// that call's requests.
 func (op *waitingOrders) endCall() {
 	if len(op.stopsChanged) > 0 {
 		op.resolveStops()
@@ -101,6 +105,7 @@ func (op *waitingOrders) resolveStops() {
 	for _, i := range changed {
 		for _, o := range op.in(i) {
 			if o.Call == op.run.Calls && o.Pending() && o.Intent.Type == market.Stop {
+				// Entries that followed the stop in this call count too.
 				o.Closes = op.closingPart(&o.Order)
 				op.splitEntry(o)
 			}
@@ -198,6 +203,7 @@ func (op *waitingOrders) coverable(o *opening.Order, placed market.Qty) market.Q
 func (op *waitingOrders) grow(o *opening.Order, v *opening.View) {
 	w := op.run.Blotter.Order(o.Key)
 	switch {
+	// The first order has ended, so a second one has to cover what is left.
 	case w == nil:
 		op.continueAsRest(o, 0)
 		return
@@ -222,6 +228,7 @@ func (op *waitingOrders) grow(o *opening.Order, v *opening.View) {
 	case qty > w.Leaves:
 		o.Growth = qty
 		op.requestTerms(o, Amendment{Qty: filledOf(w) + qty})
+	// The stop has its full size, or no entry is left to grow with.
 	case w.Leaves >= o.Closes, !v.AwaitsEntry:
 		op.remove(o)
 	}
@@ -286,6 +293,7 @@ func (op *waitingOrders) takesReplace(e *request.Order) bool {
 		return o.State == opening.Grows
 	}
 	in := &risk.Intent{Instrument: w.Instrument, Side: w.Side}
+	// The new quantity is more than the present position has room for.
 	return op.entering(in) > 0 && e.Intent.Qty > w.Qty+max(0, op.uncovered(in))
 }
 

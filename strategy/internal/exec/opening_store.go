@@ -16,9 +16,11 @@ import (
 )
 
 // This file stores the orders that wait for the open, and resumes those of an earlier run. An order
-// is stored until it has ended, in one entry for each instrument. That lies under commit.Targets,
-// where an earlier release logs and deletes it, so the order cannot return after such a release has
-// run the strategy.
+// is stored until it has ended, in one entry for each instrument. A start calls load, adoptSent,
+// reconcile and resume, in that order.
+//
+// The key of the entry has the prefix commit.Targets. After a downgrade, a release that does not
+// know such an entry logs and deletes it, so the order cannot return at the next upgrade.
 
 // openingEntry is the stored form of an openingQueue.
 type openingEntry struct {
@@ -84,6 +86,7 @@ func (op *waitingOrders) load() {
 					"event", "target", "instrument", i.String())
 				continue
 			}
+			// Monotonic time is not stored. Derive it from the wall time, and keep it before now.
 			o.Requested, o.Held = min(op.run.InstantOf(o.Since), op.run.Instant-1), request.HeldClosed
 			op.insert(o)
 			op.changed[i] = true
@@ -92,8 +95,8 @@ func (op *waitingOrders) load() {
 }
 
 // reconcile lets the orders wait again that were committed as sent, but are neither open nor have a
-// missed event. The journal then lacks them, so they never left. In horizon mode they may have, and
-// are given up.
+// missed event. The journal then lacks them, so they never left. With Config.Horizon, orders leave
+// before they are journalled, so these may have left, and are given up.
 func (op *waitingOrders) reconcile(missed map[risk.Cause]bool) {
 	for _, i := range op.run.Instruments {
 		for _, o := range op.in(i) {

@@ -21,6 +21,11 @@ import (
 // their orders are not sent as they are. Their immediate exits and targets are merged into one
 // missed target for each instrument, and only their latest protective stops are kept. Meanwhile
 // each handler reads the position that it would have had if the earlier exits had filled.
+//
+// takeOrder, takeCancel, setTarget and setExits collect the requests. placeStops sends the stops,
+// and finish returns the targets to ResumeTargets. There are three views of a position: held is the
+// real one at the point that the catch-up has reached, position also counts the exits requested so
+// far as filled, and visiblePosition, which handlers read, leaves out those of the current instant.
 
 // downtime collects what the handlers of missed bars ask for. The part that reduces risk is carried
 // out once the strategy has caught up.
@@ -33,14 +38,14 @@ type downtime struct {
 	stops     map[risk.Cause]missedStop   // by the new order, or by the one that is replaced
 	cancels   map[risk.Cause]bool         // of protective stops
 	levels    map[risk.Cause]orders.Exits // by the bracket's entry
-	requests  int
-	cancelled bool // a handler has called CancelAll
+	requests  int                         // counts the orders, for missedStop.number
+	cancelled bool                        // a handler has called CancelAll
 
 	// The timeline; see recovery_downtime_fills.go.
-	past         blotter.PastPositions
-	at           market.Timestamp // of the current handler's event
-	inOrderEvent bool
-	present      bool // the current handler reads the real positions; see inPresent
+	past         blotter.PastPositions // the rewound positions, with the changes still to come
+	at           market.Timestamp      // of the current handler's event
+	inOrderEvent bool                  // that event is an order event
+	present      bool                  // the current handler reads the real positions; see inPresent
 	sales        map[market.Instrument][]lateSale
 	targetOrders map[market.Instrument]risk.Cause // caches storedOrder
 }
@@ -73,14 +78,14 @@ type MissedTarget struct {
 	Qty      market.Qty
 	weight   float64 // instead of Qty, unless it is 0
 	Price    market.Price
-	relative bool // it follows from plain orders
-	Call     target.Call
+	relative bool        // it follows from plain orders
+	Call     target.Call // its options; see MissedCall
 
 	// An order takes time to fill, so the handlers of the instant at which it was requested see the
 	// earlier position.
 	askedAt market.Timestamp // 0 if every handler sees it as filled
-	before  market.Qty
-	order   risk.Cause // the latest plain one
+	before  market.Qty       // that earlier position
+	order   risk.Cause       // the latest plain one
 }
 
 // repeats reports whether m asks for the same as w.
@@ -108,6 +113,7 @@ func (d *downtime) restate(a market.CorporateAction) {
 	}
 	if m, ok := d.targets[i]; ok {
 		m.Qty, m.Price = c.ToLot(a.Qty(m.Qty)), a.LimitPrice(c, market.Sell, m.Price)
+		// The level is rounded for the direction of the target, which Qty or else weight gives.
 		m.Call.Stop = a.LimitPrice(c, signed.Side(cmp.Or(m.Qty, market.Qty(cmp.Compare(m.weight, 0)))), m.Call.Stop)
 		m.askedAt = 0
 		d.targets[i] = m
@@ -221,6 +227,7 @@ func (d *downtime) position(i market.Instrument) market.Qty {
 			held = signed.ReducedBy(held, sale.side, sale.qty)
 		}
 	}
+	// The missed target counts only if it reduces what the sales have left.
 	if !d.exits(i) || (d.targets[i].Qty > held) == (held > 0) {
 		return held
 	}
@@ -341,6 +348,7 @@ func (d *downtime) placeStops() {
 			switch {
 			case w.Closing || w.StopPrice == 0 || w.Side != in.Side:
 			case w.Key == e.Amended():
+				// A replace without a quantity needs that of its order, to become an exit below.
 				if in.Qty == 0 && d.passed(in) {
 					in.Qty = w.Leaves
 				}

@@ -18,6 +18,10 @@ import (
 //
 // An exit reduces only what was held at its event and still is. An entry is void, and so refused as
 // late, if a later fill has changed the position; voids has the exceptions.
+//
+// Each step of the timeline is a blotter.PositionChange: a fill or, if its Event is nil, a split.
+// past.LaterIn returns those that are still to come. Rewind, Reach and PassEvent move the timeline,
+// and carryOrder and carryTarget apply the later changes to a request.
 
 // lateSale is an immediate order of the catch-up that reduces a position.
 type lateSale struct {
@@ -153,6 +157,7 @@ func (d *downtime) follow(i market.Instrument, m MissedTarget, held market.Qty, 
 	if c.Event == nil {
 		return d.run.Contract(i).ToLot(c.Split.Qty(m.Qty))
 	}
+	// An entry of the stored target does not change the absolute target that replaces it.
 	if d.ofTarget(c) && !m.relative && (held == 0 || signed.Side(held) == signed.Side(c.Qty)) {
 		return m.Qty
 	}
@@ -169,6 +174,7 @@ func targetAfter(want market.Qty, relative bool, held, now market.Qty) market.Qt
 	}
 	switch {
 	case now > held: // the fill has added to the position
+		// Keep what the target would have kept of held, plus the addition.
 		return max(want, min(max(want, 0), held)+now-held)
 	case now < 0: // it has reversed the position
 		return min(want, now)

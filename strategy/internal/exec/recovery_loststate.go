@@ -17,6 +17,9 @@ import (
 // refuses its entries. Its other requests may rest on wrong state too, but ignoring them all would
 // strand its positions. So the rules of this file apply: it may reduce on live events only, and a
 // stop yields only to an exit or a tighter stop.
+//
+// A handler's cancel of a protective stop waits in lostState.cancels (KeepsStop) until the strategy
+// requests an order that can take its place (CheckOrder, releaseCancels).
 
 // reasonStateLost is the OrderEvent.Reason of a request that these rules refuse.
 const reasonStateLost = "STATE_LOST"

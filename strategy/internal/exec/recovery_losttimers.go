@@ -55,6 +55,7 @@ func (x *Executor) exitPlan(i market.Instrument) exitPlan {
 	p.orders = slices.DeleteFunc(x.Working(i),
 		func(w blotter.Working) bool { return w.Closing || w.Side == signed.Side(held) })
 	for _, w := range p.orders {
+		// A market order counts as filled.
 		if w.Price == 0 && w.StopPrice == 0 {
 			p.left -= w.Leaves
 		}
@@ -62,6 +63,7 @@ func (x *Executor) exitPlan(i market.Instrument) exitPlan {
 	p.left = min(p.left, signed.Abs(x.downtime.position(i)))
 	if a := x.goalsOf(i)[targetSlot]; a != nil && a.target().Active && a.target().Final == "" {
 		w := a.target()
+		// left is the position after the part of the target that reduces it.
 		left := signed.ReducedBy(held, signed.Side(w.Qty-held), signed.Abs(w.Qty-held))
 		if left != held {
 			p.target = exitTarget{held - left, w.Weight, w.Price}

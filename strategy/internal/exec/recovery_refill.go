@@ -33,6 +33,7 @@ func (x *Executor) keepsTarget(i market.Instrument) bool {
 	if !w.Active || w.Final != "" || left == held {
 		return false
 	}
+	// A target at the market also stays if it leaves no more than the missed exit would.
 	return !x.downtime.exits(i) || w.Price == 0 && w.Weight == 0 && signed.Abs(left) <= signed.Abs(x.downtime.position(i))
 }
 

@@ -31,6 +31,9 @@ import (
 //
 // A stored target has the position and the order that it knew. The missed events are applied to it
 // before any handler may trade. If they do not explain the position, the target ends.
+//
+// In a target, Final is the reason for which it is to end, or "". The shell's missed events are
+// blotter.Unprocessed: order events that the blotter includes, but the handlers have not finished.
 
 // RestateStored applies a corporate action that the stored requests do not reflect. The shell calls
 // it when the replay of missed bars passes that action.
@@ -135,10 +138,13 @@ func (x *Executor) Restore(missed []blotter.Unprocessed) (refusals []blotter.Unp
 	// missed events never reached the journal.
 	for _, e := range r.unanswered {
 		w := &e.Intent
+		// It waits for the open again, and a review sends it.
 		if x.opening.waiting(e.Key) != nil {
 			delete(x.reversalEntries, e.Key)
 			continue
 		}
+		// Follow it as an exit, unless the journal has its order and that has ended with no missed
+		// event.
 		if known[e.Key] || x.run.Blotter.Order(e.Key) != nil || x.usedKeys.recovered[e.Key] == "" {
 			x.followStored(e, exitTimes[e.Key], byInstrument[w.Instrument])
 		}
@@ -146,6 +152,7 @@ func (x *Executor) Restore(missed []blotter.Unprocessed) (refusals []blotter.Unp
 			e.Amends() && !lacksReplace(x.run.Blotter.Order(e.Amended()), w, byInstrument[w.Instrument]) {
 			continue
 		}
+		// The request was lost. Place a protective stop again, and report anything else as refused.
 		net := w.Qty - x.run.FeesIn(w.Instrument).SinceSale // the order manager trims a stop for a fill's gross quantity
 		if !e.Amends() && x.run.Blotter.Protects(&blotter.Working{
 			Instrument: w.Instrument, Side: w.Side, Leaves: net, StopPrice: w.StopPrice,
@@ -215,6 +222,7 @@ func (x *Executor) restoreTarget(i market.Instrument, t *target.Stored, missed [
 			a.withdrawOrder()
 		}
 		x.run.Blotter.Claim(func(d risk.Cause) bool { return d == t.Order })
+	// Its order has ended during the downtime, with the event end.
 	case end != nil && !t.Cancelling:
 		x.concludeOrder(a, end)
 		w.RetryAt = 0

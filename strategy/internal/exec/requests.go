@@ -53,10 +53,13 @@ func (x *Executor) Place(in *risk.Intent, o *request.Options) risk.Cause {
 // handler returns. It may reduce the quantity of e. The order of the cases matters: the first that
 // applies gives the reason of a refusal, and some of the checks change e.
 func (x *Executor) request(e *request.Order) {
+	// Later fills may leave nothing of a request of the catch-up. carryOrder has then refused it.
 	if x.run.Startup.CatchingUp() && !x.carryOrder(e) {
 		return
 	}
 	e.Exit = x.exitPart(e)
+	// A repeat of a spent key does not wait. floods is true if the handler call has too many
+	// orders, or the instrument too many that wait.
 	waits := x.opening.takes(e) && !x.isSpent(e)
 	floods := len(x.buffered)+x.opening.addedNow() >= request.MaxPerCall ||
 		waits && !x.opening.hasRoom(e.Intent.Instrument)
@@ -98,6 +101,7 @@ func (x *Executor) request(e *request.Order) {
 	case waits:
 		x.endTargetByOrder(e)
 		x.opening.add(e)
+	// It is to follow the acceptance of another order; see requests_dependent.go.
 	case !orderkey.IsZero(e.After):
 		x.addDependent(*e)
 	case e.Amends() && x.opening.waiting(e.Amended()) != nil:
@@ -188,6 +192,7 @@ func (x *Executor) refuse(e request.Order, reason string) {
 		x.events.AddRepeated(&e, reason)
 		return
 	}
+	// An order that has waited for the open, and a plain exit, may wait for another attempt.
 	if e.Waited && x.opening.refused(&e, reason) {
 		return
 	}

@@ -14,7 +14,8 @@ import (
 // on execution costs. It uses only quotes that were read for another purpose, so it adds nothing to
 // a recording, and no decision depends on it.
 
-// attribute marks a request of the handlers as a signal. All orders of a target share its quote.
+// attribute gives e the cause attribution.Signal, a decision of the strategy, and the quote of that
+// decision. Within a session, all orders of a target share one quote (goalState.decidedAt).
 func (x *Executor) attribute(e *request.Order) {
 	in := &e.Intent
 	if e.Attributed { // the second order of a reversal

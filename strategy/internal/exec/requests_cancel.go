@@ -28,6 +28,7 @@ func (x *Executor) CancelOrder(d risk.Cause) {
 		return
 	}
 	if w := x.run.Blotter.Order(d); w != nil {
+		// If w is the exit of a bracket, EndByExit ends that whole bracket.
 		if x.ignoresCancel(w) || x.run.Trading() && x.brackets.EndByExit(w) {
 			return
 		}
@@ -125,6 +126,7 @@ func (x *Executor) CancelAll() {
 			continue
 		}
 		x.markClosing(w)
+		// An order with an ID is known to the order manager, so the one message cancels it.
 		if w.Order != "" && !singly {
 			continue
 		}

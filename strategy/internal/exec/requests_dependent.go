@@ -74,6 +74,7 @@ func (x *Executor) splitReversal(e *request.Order) {
 		return
 	}
 	held := x.run.Blotter.Position(in.Instrument) * market.Qty(-in.Side.Sign())
+	// Leave an order that reverses nothing, and one that repeats the key of an open order.
 	if held <= 0 || in.Qty <= held || x.run.Blotter.Order(e.Key) != nil {
 		return
 	}

@@ -37,6 +37,7 @@ type firstOrdersKey struct{}
 // take keeps the order e with the completed intent in if it has to wait, and reports whether it
 // does.
 func (f *firstOrders) take(s *run.State, e *request.Order, in *risk.Intent) bool {
+	// Only a new plain order of OnGate waits, and only if it does more than reduce the position.
 	if s.Root[0] != orderkey.OfGate || !s.KeepsExits() || e.Goal != nil || e.FromBracket || in.Repeat ||
 		len(f.all) == maxFirstOrders {
 		return false
@@ -63,6 +64,7 @@ func (f *firstOrders) any() bool { return len(f.all) > 0 }
 
 // poll sets the timer for the next review. A strategy need not receive the market data.
 func (f *firstOrders) poll(s *run.State) {
+	// Back off: wait a quarter of the time that the oldest order has waited.
 	d := max(request.FirstReview, s.Now.Sub(f.all[0].since)/4)
 	if !s.OnHistory() {
 		d = min(d, request.ReviewEvery)

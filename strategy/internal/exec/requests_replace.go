@@ -96,6 +96,7 @@ func (x *Executor) replaceEnded(i market.Instrument, d risk.Cause, outcome order
 	case w == nil || w.Closing:
 	case outcome == orders.EventReplaced:
 		a.wantOrder()
+	// The replace has failed. Cancel the order, so that the goal sends one with the new terms.
 	case w.Leaves > 0:
 		x.Cancel(d)
 	}

@@ -89,8 +89,10 @@ func (x *Executor) submit(e *request.Order) error {
 	if e.Goal != nil {
 		requesterOf(e).sentAt = x.run.Instant
 		requesterOf(e).lifts = in.LiftStops
+		// The paper venue may cut an order that was sized by weight to what the cash pays for.
 		in.Trim = requesterOf(e).pace.weighted && in.TIF == market.IOC && !in.ReduceOnly
 	}
+	// A standing target backs off by itself, so its rejected exits must not set the kill switch.
 	in.Paced = in.Paced || in.ReduceOnly && e.Goal != nil && requesterOf(e).stands() && x.run.RetriesRejections()
 	x.run.NoteSubmitted(e.Key)
 	// If an open order has this key, the order manager answers the request as a repeat.
@@ -111,6 +113,7 @@ func (x *Executor) submit(e *request.Order) error {
 	if err != nil {
 		return err
 	}
+	// With several accounts, no single order manager can detect a repeated key.
 	if len(x.run.Config.Others) > 0 {
 		x.usedKeys.add(e, to.Account)
 	}

@@ -35,6 +35,7 @@ func (x *Executor) liftsStops(e *request.Order) bool {
 		return false
 	}
 	adds := signed.Side(held) == in.Side
+	// For a reduction only plain stops count, because a bracket makes way by itself.
 	inTheWay := slices.ContainsFunc(x.run.Blotter.In(i), func(w *blotter.OpenOrder) bool {
 		return x.run.Blotter.Protects(&w.Working) && (adds || !x.brackets.Manages(&w.Working))
 	})
@@ -79,6 +80,8 @@ func (x *Executor) endLift(i market.Instrument, order risk.Cause) {
 // takeLift reports whether the stop orders in i may be lifted now for an addition, and counts that.
 func (x *Executor) takeLift(i market.Instrument, position market.Qty, order risk.Cause) bool {
 	p := x.lifts[i]
+	// Reset the backoff if the position has changed since the last lift, or the backoff ended long
+	// ago.
 	if p.position != position || x.run.Instant-p.Until > int64(stoprule.MaxIdleDelay) {
 		p = liftPacing{position: position}
 	} else if x.run.Instant < p.Until {
@@ -95,7 +98,7 @@ func (x *Executor) takeLift(i market.Instrument, position market.Qty, order risk
 
 // stayingStops returns the quantity of the plain stops that cannot make way for an exit of the
 // target a, because the venue session could not send that exit after their cancel. A rejected exit
-// is paced by its setback instead.
+// is paced by its setback, the backoff after a failed order, instead.
 func (x *Executor) stayingStops(a *goalState, position market.Qty) (sum market.Qty) {
 	if position == 0 || !x.run.KeepsExits() || !a.stands() {
 		return 0
@@ -154,6 +157,7 @@ func (x *Executor) refusesLift(e *request.Order) string {
 	if stops == nil {
 		return ""
 	}
+	// rest is the position that the stops would have to protect after e.
 	rest := x.opening.reducible(in) - x.sentExits.ahead(e) - in.Qty
 	if isDust(x.run, in, rest) {
 		return ""

@@ -18,6 +18,10 @@ import (
 
 // This file keeps a restart from leaving a position without its stop in the middle of a stop move.
 // In a stop move, a handler cancels a stop and sets a timer whose handler is to place the next one.
+//
+// Nothing says which timer is meant for which stop, so onCancel and onTimer join a cancel with the
+// timers that the same call sets near it. The resulting stopMove is stored. After a restart,
+// UndoStopMoves places its stops again if a timer has ended without covering the position.
 
 const (
 	// stopMoveKeys is followed by an instrument. An earlier release keeps these entries unread.
@@ -109,6 +113,7 @@ func (m *stopMoves) review(
 	for i, move := range m.of {
 		var timers []timers.Setting
 		for _, t := range move.timers {
+			// Keep a timer that is unchanged, or that was set again soon after the cancel.
 			if p := pending(t.Key); p == t || p.Due != 0 && now-move.at < postponeFor {
 				timers = append(timers, p)
 			}
@@ -283,6 +288,8 @@ func (x *Executor) lacksStop(move *stopMove) market.Qty {
 	i, side := move.stops[0].Instrument, move.stops[0].Side
 	sign := market.Qty(-side.Sign())
 	stops, others := x.openExits(i, side)
+	// Stops are needed for what they covered, but not for what open orders or missed exits will
+	// close.
 	return min(move.covered, x.run.Blotter.Position(i)*sign-others, x.downtime.position(i)*sign) - stops
 }
 

@@ -19,6 +19,10 @@ import (
 // position, and the order manager owns that stop. Each entry of the target carries the level, so
 // that no fill can precede it. A move is a request without a quantity, which changes the level of a
 // position that is held.
+//
+// protect buffers a move in levelMoves, and Flush submits it through sendLevels. A move is a
+// risk.Intent with the level in Protect. It has nothing to do with the stop moves of
+// stops_moves.go.
 
 // levelMoves holds the requests that move levels. The zero value is empty.
 type levelMoves struct {
@@ -52,7 +56,7 @@ func (m *levelMoves) withdraw(i market.Instrument) {
 	m.pending = slices.DeleteFunc(m.pending, func(in risk.Intent) bool { return in.Instrument == i })
 }
 
-// takeMoved reports whether a move in i has been requested since the last call.
+// takeMoved reports whether a move in i has been requested since takeMoved was last called.
 func (m *levelMoves) takeMoved(i market.Instrument) bool {
 	moved := m.moved[i]
 	delete(m.moved, i)
@@ -73,6 +77,8 @@ func (m *levelMoves) discard() {
 // protect applies the level of a call of Target: it moves the stop if that side is held or being
 // entered.
 func (x *Executor) protect(i market.Instrument, qty market.Qty, o *target.Options) {
+	// sign is the direction of the wanted position, side that of its stop, and held is positive if
+	// the present position has that direction.
 	sign := cmp.Or(cmp.Compare(o.Weight, 0), cmp.Compare(qty, 0))
 	side, held := signed.Side(market.Qty(-sign)), x.run.Blotter.Position(i)*market.Qty(sign)
 	a := x.goalsOf(i)[targetSlot]

@@ -72,6 +72,7 @@ func (x *Executor) reinstateStop(in *risk.Intent, left market.Qty) {
 	if !closesAll || x.opening.openStops(in) > 0 || x.brackets.HasExits(i, in.Side) {
 		return
 	}
+	// If the cancel was only held back until the open, the stop is still at the venue.
 	if x.opening.keepStops(i, in.Side) {
 		return
 	}
