@@ -16,7 +16,7 @@ type Config struct {
 	TTL     time.Duration // the longest time to live of an intent
 	Horizon bool          // orders leave before they are journalled, so a restart can lose keys
 	Pacing  Pacing
-	Margins map[market.Instrument]market.Notional
+	Margins map[market.Instrument]market.Notional // by instrument; one without a margin is paid in full
 	Events  request.Hooks
 
 	HasOnOrder, HasOnStop bool // the strategy has that handler

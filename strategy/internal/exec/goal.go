@@ -16,13 +16,16 @@ import (
 // This file holds the state that the Executor keeps for each goal, and the queries on it. An
 // instrument has up to three goals: a target, and a Rest for each side. Their rules are the state
 // machines of package target.
+//
+// KeepsExits, here and in the other goal files, is false only in the replay of a recording before
+// version 4. Code behind it is the current behaviour.
 
 // goalState links a goal to its working order.
 type goalState struct {
 	key        request.GoalKey
 	goal       target.Goal
 	held       *blotter.Holding // cached blotter entry for the instrument
-	order      risk.Cause       // the latest one
+	order      risk.Cause       // key of its latest order, which may have ended; see orderState
 	orderState orderState
 	orderKind  orderKind
 	past       []risk.Cause     // earlier orders, oldest first
@@ -31,15 +34,15 @@ type goalState struct {
 	postOnly   bool             // of a Rest
 	cached     *blotter.Working // cached blotter entry for order
 	pace       pace             // a target's place in the queue
-	batch      uint64           // the latest batch that set it
+	batch      uint64           // number of the latest batch of the queue that set it
 	listed     bool             // in waitingTargets
 	reports    *targetReports   // nil until there is one
-	decidedAt  run.SeenQuote    // of a target; see attribute
+	decidedAt  run.SeenQuote    // the quote when the target last changed, for the attribution of its orders
 
 	// For commits; see noteChange and entryOf.
-	terms       targetTerms
-	changed     bool // in pendingChanges
-	requested   int64
+	terms       targetTerms      // as of the last noteChange
+	changed     bool             // in pendingChanges
+	requested   int64            // Target.Requested when it was last stored
 	requestedAt market.Timestamp // the same, in wall time
 	placedAt    market.Timestamp // of order
 }
@@ -159,6 +162,7 @@ func (x *Executor) hasMarketTarget(i market.Instrument, side market.Side) bool {
 
 // goalHasOrder reports whether Target or Rest has a working or pending order on side.
 func (x *Executor) goalHasOrder(i market.Instrument, side market.Side) bool {
+	// A new goalState differs from every goal, so all of them count.
 	return x.otherGoalHasOrder(&goalState{key: request.GoalKey{Instrument: i}}, side)
 }
 
@@ -173,7 +177,8 @@ func (x *Executor) otherGoalHasOrder(a *goalState, side market.Side) bool {
 	return false
 }
 
-// hasOrderOn reports whether the goal has a working or pending order on side.
+// hasOrderOn reports whether the goal has a working or pending order on side. A target that waits
+// for its turn in the queue counts as having one.
 func (x *Executor) hasOrderOn(a *goalState, side market.Side) bool {
 	if !a.hasOrder() {
 		return a.pace.phase == queued && signed.Side(remainingQty(x.run, a)) == side

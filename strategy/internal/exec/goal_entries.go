@@ -20,6 +20,8 @@ func (x *Executor) withdrawEntries(i market.Instrument, qty market.Qty) {
 		if e.Goal != nil || e.Intent.Instrument != i || e.Intent.Type != market.Market {
 			return false
 		}
+		// Quantities are signed so that the order's side is positive. The order adds to the
+		// position if held is not negative, and the target wants no more than is held.
 		sign := market.Qty(e.Intent.Side.Sign())
 		held := x.run.Blotter.Position(i) * sign
 		return held >= 0 && qty*sign <= held

@@ -17,6 +17,11 @@ import (
 // This file tells a goal what has become of its order, and what other fills mean for it. A setback
 // (request.Setbacks) is the backoff after a rejection. It belongs to the instrument and side, so a
 // new target does not reset it.
+//
+// goalOrderEnded is the entry point for an order that has ended, and refuseStanding for one that
+// the Executor itself has refused. For a standing target both lead to concludeOrder, unless the
+// target had withdrawn the order, has been reached, or returns to the queue. yieldToExit handles
+// the fills of stops and take-profits.
 
 // orderIsEnding reports whether the order of a has ended or is about to, as a day order is at the
 // close.
@@ -37,6 +42,7 @@ func (x *Executor) orderIsEnding(a *goalState) bool {
 func (x *Executor) concludeOrder(a *goalState, e *orders.Event) {
 	w, s := a.target(), x.situation(a)
 	entry := s.Position == 0 || signed.Side(s.Position) == e.Side
+	// A plain stop (a.lifts) or the exits of a bracket had to make way for the order.
 	lifted := a.lifts || s.ExitSide == e.Side
 	isSetback := w.Conclude(target.OrderEnd{
 		Kind: e.Kind, Status: e.Status, Reason: string(e.Reason), Qty: e.Qty, Cum: e.Cum,
@@ -44,7 +50,9 @@ func (x *Executor) concludeOrder(a *goalState, e *orders.Event) {
 		Transient: request.IsTransient(x.run, string(e.Reason)),
 		Aged:      a.lifts,
 		Lifted:    lifted,
-		Resold:    w.SalesEnded != s.SalesEnded && (!x.queue.saleJustEnded() || e.Kind == orders.EventRefused),
+		// A sale has ended since the order was sent. One that ended at this very instant counts
+		// only for a refused order.
+		Resold: w.SalesEnded != s.SalesEnded && (!x.queue.saleJustEnded() || e.Kind == orders.EventRefused),
 	}, &s)
 	if w.Outcome == target.OutcomeMissed {
 		x.queue.rejoin(a)
@@ -100,6 +108,7 @@ func (x *Executor) goalOrderEnded(d risk.Cause, e *orders.Event) error {
 	}
 	if a.stands() {
 		w := a.target()
+		// A shortcut for a target that is reached, which saves reading the quote and the gate.
 		if x.stepIsIsolated() && w.Weight == 0 && w.Qty == x.run.Blotter.Position(e.Instrument) &&
 			!x.entryUnderWay(e.Instrument) {
 			w.Reach() // whatever the market does
@@ -122,6 +131,7 @@ func (x *Executor) goalOrderEnded(d risk.Cause, e *orders.Event) error {
 		return nil
 	}
 	switch g := a.goal.(type) {
+	// A target whose order waited for the cancel of a stop gets one more attempt; see Target.End.
 	case *target.Target:
 		g.Lifted = a.lifts && e.Kind == orders.EventClosed && e.Status != orders.StatusRejected && !x.run.OnHistory()
 	case *target.Rest:
@@ -205,6 +215,7 @@ func isAdjustment(s *run.State, e *orders.Event) bool {
 // isExit reports whether the fill e, which the blotter has applied, belongs to the exit of a
 // bracket or to a stop order that has reduced the position.
 func (x *Executor) isExit(e *orders.Event) bool {
+	// With the side of e as positive, the position before the fill was negative.
 	reduced := x.run.Blotter.Position(e.Instrument)*market.Qty(e.Side.Sign()) < e.LastQty
 	return e.StopPrice != 0 && reduced || x.brackets.Placed(e)
 }

@@ -17,11 +17,13 @@ const recheckEvery = 30 * time.Second
 // value.
 func (x *Executor) parkRemainder(a *goalState) {
 	w, position := a.target(), positionOf(x.run, a)
+	// NetsFees is false only in the replay of a recording before version 3.
 	if !w.Stands || !x.run.NetsFees() || x.run.OnHistory() || position == 0 ||
 		signed.Side(w.Remainder) == signed.Side(position) {
 		return
 	}
 	c, rest := x.run.Contract(a.key.Instrument), signed.Abs(w.Remainder)
+	// The quantity is valid and only reduces, so what it lacks is the minimum value.
 	if rest <= signed.Abs(position) && c.ToLot(rest) >= max(1, c.MinQty) {
 		w.Parked = true
 		x.scheduleReview(a, recheckEvery)

@@ -15,6 +15,9 @@ import (
 // market data that it has handlers for. A subscription to quotes would cost every bar strategy a
 // message for each. One timer serves all targets. It slows down while nothing changes, but stays
 // below the age at which a quote is stale, and skips most of the time for which a market is closed.
+//
+// After each move, reviewAfterMove lists the target and sets the timer. When that fires,
+// reviewTargets gives each listed target a step, and sets the timer to the earliest nextReview.
 
 // waitingTargets holds the standing targets that are under way. The zero value is empty.
 type waitingTargets struct {
@@ -25,6 +28,7 @@ type waitingTargets struct {
 	saleClosedAt int64 // when a review last found a sale waiting for a closed market
 }
 
+// reviewKey identifies the review timer in the scheduler.
 type reviewKey struct{}
 
 // reviewAfterMove keeps the standing target a under review after its move m, or reports its end.
@@ -34,6 +38,8 @@ func (x *Executor) reviewAfterMove(a *goalState, m *target.Move) {
 	case !w.Active:
 		x.reportEnd(a)
 	case m.Kind == target.Hold && m.Reason != request.HeldQueued:
+		// Many targets may be released at once, as at the open, so the queue paces them. A wait for
+		// another order to end is particular to this one.
 		if m.Reason != request.HeldClosing && m.Reason != request.HeldWorking {
 			x.queue.enlist(a)
 		}
@@ -62,7 +68,9 @@ func (x *Executor) reviewAll(d time.Duration) {
 	}
 }
 
-// reviewInterval returns the time between two polls. On history files it keeps growing.
+// reviewInterval returns the time between two polls: a quarter of the time for which nothing has
+// changed, and at least request.FirstReview. It is capped at request.ReviewEvery and half of
+// MaxQuoteAge, except on history, where it keeps growing.
 func (x *Executor) reviewInterval() time.Duration {
 	d := max(request.FirstReview, time.Duration(x.run.Instant-x.waiting.changed)/4)
 	if x.run.OnHistory() {
@@ -105,11 +113,15 @@ func (x *Executor) reviewTargets() error {
 			next = min(next, recheckEvery)
 			return false
 		}
+		// With an open order, a target needs reviews only if that should end soon, because it is
+		// marketable or being cancelled. On history it needs none.
 		a.listed = w.Active && (!a.hasOrder() || (w.Price == 0 || a.cancelling()) && !x.run.OnHistory())
 		if !a.listed {
 			x.reportEnd(a)
 			return true
 		}
+		// The purchases that wait for this sale then restart their price bounds; see
+		// Target.Observe.
 		if w.Held == request.HeldClosed && a.pace.lane != buying {
 			t.saleClosedAt = x.run.Instant
 		}
@@ -130,6 +142,7 @@ func (x *Executor) nextReview(a *goalState) time.Duration {
 	case w.Held == request.HeldSales: // the end of a sale prompts one
 		return max(time.Minute, x.reviewInterval())
 	case w.Held == request.HeldClosed:
+		// night is the time until the next open.
 		if night := request.AfterOpenTime(
 			x.run.Config.Calendars[a.key.Instrument], x.run.Now, 0,
 		).Sub(x.run.Now); night > 0 {

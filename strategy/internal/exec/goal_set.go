@@ -12,6 +12,12 @@ import (
 )
 
 // This file holds the calls that set a goal, and those that end or convert it from outside.
+//
+// SetTarget first reconciles the call with what else is under way in the instrument: missed events,
+// orders that wait for the open, and the handler's buffered entries. It returns early if the target
+// is already reached. Otherwise it applies the limits of a late event, updates the pairs and the
+// queue, and lets the state machine choose the first move. A verdict (target.Verdict) says what the
+// event may still do, given its age.
 
 // SetTarget sets the target position in i to the signed qty, and takes the first step toward it.
 // The shell calls it for Context.Target outside warm-up, with options that it has checked. It may
@@ -39,6 +45,7 @@ func (x *Executor) SetTarget(i market.Instrument, qty market.Qty, o *target.Opti
 		return
 	}
 	g.reached = false
+	// A shortfall is an earlier gap in a position that is still reported; see late_shortfalls.go.
 	if x.late.shortfalls.any() {
 		x.late.shortfalls.onTarget(x.run, i)
 	}
@@ -64,7 +71,7 @@ func (x *Executor) SetTarget(i market.Instrument, qty market.Qty, o *target.Opti
 	if !repeated || w.Weight != o.Weight {
 		x.retargetLegs(i, qty, o)
 	}
-	w.Exited = 0
+	w.Exited = 0 // a new call may trade back what a stop has closed
 	x.queue.admit(a, repeated, len(x.buffered) >= request.MaxPerCall)
 	if x.retriesEntry(a, qty) {
 		x.queue.enlist(a)
@@ -122,11 +129,15 @@ func (x *Executor) SetRest(i market.Instrument, side market.Side, price market.P
 func (x *Executor) completeCall(i market.Instrument, call target.Call) target.Call {
 	call.Stands = x.run.TargetsStand() && x.run.Trading()
 	call.Hedge = call.Hedge || x.run.Origin == run.FromFill
+	// Without a verdict, the call is late if its event has expired or a later fill voids its entry.
 	call.Late = call.Late || call.Verdict.ReducesOnly() ||
 		!call.Verdict.Judged && (x.run.Origin == run.FromExpired || x.fillFollows(i))
 	if call.Verdict.May == run.MayEnterNear {
 		call.Mark = call.Verdict.Price
 	}
+	// OffHours lets a target try one order outside the sessions. The event must itself have
+	// happened then, and not in a break or just after the close. Missed bars and the origins from
+	// FromSessionTimer on never count, because they stand for a session.
 	missedBar := x.run.Startup.CatchingUp() && (x.run.Root.IsBar() || x.run.Root.IsBarGroup())
 	if cal := x.run.Config.Calendars[i]; cal != nil && !x.run.OnHistory() && x.run.Origin < run.FromSessionTimer &&
 		!missedBar {

@@ -37,6 +37,8 @@ func (x *Executor) pairLegs(call *target.Call, targetOf func(market.Instrument) 
 		z, held := targetOf(i), x.run.Blotter.Position(i)
 		long = long || z.qty > 0 || z.waits > 0
 		short = short || z.qty < 0 || z.waits < 0
+		// z.waits is a weight that has no quantity yet. The target needs a short sale if it opens
+		// or enlarges a short position.
 		if (z.qty < min(held, 0) || z.waits < 0 && held >= 0) && x.run.ExitTerms(i).NoShort {
 			call.NoShort = true
 		}

@@ -16,6 +16,8 @@ import (
 // This file collects the inputs of a goal's state machine: its position and order, the quote, the
 // gate and the other orders in its instrument. It decides nothing but the reason for which a goal
 // is held.
+//
+// target.Situation and target.Conditions document the fields.
 
 // situation collects the inputs for the goal's next step.
 func (x *Executor) situation(a *goalState) (now target.Situation) {
@@ -99,6 +101,7 @@ func (x *Executor) holdReason(a *goalState, q feeds.Quote, known bool, mode risk
 // unknownHolds reports whether an UNKNOWN order or position blocks every order of a goal. Only a
 // target has reduce-only orders.
 func unknownHolds(s *run.State, goal request.GoalKey) bool {
+	// Only a Rest has a side.
 	if goal.Side != 0 {
 		return s.Blotter.Uncertain(goal.Instrument)
 	}
@@ -133,6 +136,8 @@ func (x *Executor) readConditions(a *goalState, s *target.Situation, q *feeds.Qu
 	}
 	switch {
 	case g.Mode == risk.Open && w.Requested == x.run.Instant: // nothing can have happened since the call
+	// Intervention also reports a kill switch or an operator's action that is already over. Without
+	// it, only the present state of the gate is known.
 	case x.run.Config.Intervention != nil:
 		s.Allowed, s.Ban = x.run.Config.Intervention(i, w.Requested)
 	case g.Why == risk.CodeTripped:
@@ -153,13 +158,16 @@ func (x *Executor) marketHold(w *target.Target, q *feeds.Quote, cal *calendar.Ca
 	quiet := x.run.Config.MaxQuoteAge > 0 && age > x.run.Config.MaxQuoteAge
 	if cal != nil {
 		opened, open := cal.Trading(x.run.Now)
+		// Outside the sessions, only a target that was set there may trade, and only on a current
+		// quote of continuous trading.
 		if !open && (!w.OffHours || quiet || !live || !q.Status.Continuous()) {
 			return request.HeldClosed
 		}
+		// A target that has waited through a close needs a quote from after the open.
 		quiet = quiet || open && w.Reopens && x.run.Config.MaxQuoteAge > 0 && age > x.run.Now.Sub(opened)
 	}
 	switch {
-	case !live:
+	case !live: // holdReason reports a feed that is down
 	case q.Status == market.StatusClosed, q.Status == market.StatusPreOpen:
 		return request.HeldClosed
 	case q.Status == market.StatusAuction:

@@ -13,6 +13,15 @@ import (
 
 // This file reports goals that wait or have ended unreached: to the strategy as events, and to
 // operators as a request.Status. An unreached status pages.
+//
+// A review calls reportWaiting for each target that waits, and reportEnd withdraws that status. A
+// goal that ends unreached goes through lapse, a failed single attempt through reportMiss, and a
+// purchase that the cash limits through reportCut. Those three page through alert, which drops
+// repeats.
+//
+// A target with Switches belongs to a Rebalance that replaces holdings. If its event is late, the
+// sales trade but the purchases do not. Such a purchase is reported as a hedge, and as Unbalanced,
+// which late_shortfalls.go keeps across restarts.
 
 const (
 	// showAfter is the age from which a target with a working or queued order counts as waiting.
@@ -29,6 +38,8 @@ type targetReports struct {
 	endedAt int64
 }
 
+// statusOf describes the target a, and creates a.reports if need be. The target counts as an exit
+// if it has a position of at least a lot, and either reduces that or is a weight that may do so.
 func (x *Executor) statusOf(a *goalState, state request.State, reason string) request.Status {
 	w := a.target()
 	if a.reports == nil {
@@ -65,6 +76,7 @@ func (x *Executor) reportWaiting(a *goalState) {
 	w := a.target()
 	t := x.statusOf(a, request.Waiting, x.waitingReason(a))
 	shown := &a.reports.waiting
+	// Most orders and turns take less than showAfter, and are not worth a status.
 	if (a.hasOrder() || w.Held == request.HeldQueued) && shown.State == 0 && x.run.Now.Sub(t.Since) < showAfter {
 		return
 	}
@@ -132,6 +144,8 @@ func (x *Executor) lapse(a *goalState, reason string) {
 		}
 		e.Side, e.Qty = signed.Side(need), signed.Abs(need)
 		x.pairs.NoteEnd(e.Instrument, risk.Cause{}, reason, x.rejectionText(a, reason))
+		// The refusal of its order has been counted already, and so has a reason for which it was
+		// held.
 		counts, held = counts && !w.Refused, reason == w.Held && reason != w.Failure
 	}
 	x.events.Add(e)

@@ -13,6 +13,10 @@ import (
 
 // This file advances goals. In each step, the goal's state machine in package target receives a
 // target.Situation (goal_situation.go) and returns a target.Move, which execute carries out.
+//
+// Inside a handler, SetTarget and SetRest call execute directly. Later steps go through step,
+// prompted by market data or an order event (AdvanceGoals), a timer (OnGoalTimer), a review or the
+// queue.
 
 // execute carries out the move m that the goal a has chosen. Any order that it requests is only
 // buffered.
@@ -34,6 +38,7 @@ func (x *Executor) execute(a *goalState, m target.Move) {
 		if m.Reason == request.HeldQueued {
 			break
 		}
+		// Wake it just after its TTL, so that it lapses even without market data.
 		if !a.stands() {
 			x.run.Scheduler.Wake(a.key, x.cfg.TTL+1, run.WakeGoal, a.key)
 		}
@@ -81,6 +86,7 @@ func (x *Executor) sendGoalOrder(a *goalState, m target.Move) {
 			x.boundEntry(a.target(), in, m.Worst, request.TouchOf(&q, m.Side))
 		}
 	}
+	// With strategy.Protect, an entry carries its stop.
 	if a.isTarget() && !x.protectEntry(in, a.target().Stop) {
 		x.refuse(e, request.ReasonBadProtect)
 		return
@@ -108,6 +114,8 @@ func (x *Executor) timeLeft(w *target.Target, i market.Instrument) time.Duration
 // lies between worst and quote, the default bound is widened to the next tick, but one from the
 // option Within is not. It records the first limit of the target w, which bounds its later orders.
 func (x *Executor) boundEntry(w *target.Target, in *risk.Intent, worst, quote market.Price) {
+	// The marketable limit reaches the bound, so the bound replaces it. On history it always does,
+	// because the order fills at a later price.
 	if worst != 0 && (x.run.OnHistory() || request.AtOrPast(in.Side, in.Price, worst)) {
 		c := x.run.Contract(in.Instrument)
 		in.Price, _ = c.ToTick(worst, in.Side == market.Sell) // the gate refuses a price of 0
@@ -159,7 +167,9 @@ func (x *Executor) advanceGoal(a *goalState) error {
 	return x.step(a, a.goal.Next)
 }
 
-// stepIsIsolated reports whether a step of a target has no effect beyond the target's own move.
+// stepIsIsolated reports whether a step of a target has no effect beyond the target's own move:
+// there are no brackets to review and no events to deliver. Callers may then skip a step whose move
+// they know.
 func (x *Executor) stepIsIsolated() bool { return !x.brackets.Used() && x.events.Empty() }
 
 // orderStillFits reports whether a is a target whose working order still serves it, so that a step

@@ -18,6 +18,11 @@ import (
 // a position should be worth, and to size it is to compute that position. A weight that lacks a
 // price or the equity waits as a target, and reviews try again. Such targets always go through the
 // queue, where cashBudget keeps their purchases within the cash.
+//
+// TargetWeight and Rebalance validate the call (weightRefusal), size each weight (sizeByWeight) and
+// pass the result to SetTarget (targetByWeight). Before that, NoteMissed records the weight of a
+// missed bar for the catch-up. A refused weight that would have reduced a position is a failed exit
+// (noteFailedWeight).
 
 // TargetWeight implements Context.TargetWeight: it sets the target in i to the position for weight.
 // The shell also calls it in warm-up, when it only records the weight of a missed bar.
@@ -144,6 +149,7 @@ type sizedWeight struct {
 func (x *Executor) targetByWeight(i market.Instrument, z sizedWeight, o target.Options) {
 	x.opening.yieldToTarget(i)
 	held := x.run.Blotter.Position(i)
+	// Most instruments of a Rebalance may have no weight, position or order, and need no goal.
 	if z.qty == 0 && z.waits == 0 && x.goalsOf(i)[targetSlot] == nil && held == 0 && len(x.run.Blotter.In(i)) == 0 {
 		x.late.shortfalls.end(x.run, i)
 		return
@@ -153,7 +159,7 @@ func (x *Executor) targetByWeight(i market.Instrument, z sizedWeight, o target.O
 	case !x.run.TargetsStand():
 		o.SizedAt = 0
 	case z.waits != 0:
-		z.qty = held
+		z.qty = held // a placeholder until sizeWeights has the quantity
 	case z.price == 0 && held != 0 && !x.run.FillsAtNextOpen():
 		o.SizedAt, _ = x.run.MarkOf(i) // without a price, the budget reads a later one
 	}
@@ -178,6 +184,7 @@ func (x *Executor) sizeWeights() {
 			continue
 		}
 		z, err := x.sizeByWeight(a.key.Instrument, w.Weight, w.Price)
+		// The credit was planned without the equity, which is now known.
 		if w.Unsized == request.ReasonUnknownEquity && z.reason != request.ReasonUnknownEquity {
 			x.budget.replan()
 		}

@@ -18,6 +18,10 @@ import (
 // and short entries of one handler call, which enter together or not at all. Each entry, a target
 // or a plain order, is a leg. The verdict follows the handler and precedes its orders, so it can
 // only take entries back.
+//
+// During the handler call, the note* methods record the legs. Package pair then reads their states
+// (ViewLeg) and gives its verdict: they go ahead, wait (RecallLeg) or fail (EndLeg). A leg takes a
+// position from Leg.From to Leg.To, both positive on the leg's side.
 
 // mayPair reports whether an entry in i could be the leg of a pair.
 func (x *Executor) mayPair(i market.Instrument) bool {
@@ -42,6 +46,8 @@ func (x *Executor) noteOrderLeg(e *request.Order) {
 		return
 	}
 	l := pair.Leg{Instrument: in.Instrument, Side: in.Side, Order: e.Key, Rests: !request.IsImmediate(e)}
+	// exit is the part of the order that closes a position. Only the rest is a leg. During the
+	// catch-up, the position at the time of the event counts too.
 	exit := x.exitPart(e)
 	if exit > 0 && x.opening.active() {
 		exit = min(exit, x.opening.closingPart(e))
@@ -81,6 +87,8 @@ func (x *Executor) noteTargetLeg(i market.Instrument, qty market.Qty, o *target.
 		w := a.target()
 		l.Repeats = w.Matches(qty, o.Price) && w.Weight == o.Weight && w.Final == "" && w.NoEntry == ""
 	}
+	// A leg is a weight that is not sized yet, or a target that adds to the position. A sized
+	// weight (SizedAt) must add more than a small adjustment.
 	if o.Weight != 0 || l.To > l.From && (o.SizedAt == 0 || !l.IsAdjustment()) {
 		x.pairs.AddTarget(l)
 	}
@@ -113,6 +121,7 @@ func (x *Executor) ViewLeg(l *pair.Leg) pair.LegView {
 	if slices.ContainsFunc(x.buffered, isLeg) || slices.ContainsFunc(x.dependents, isLeg) {
 		return pair.LegView{State: pair.LegReady, Buffered: true}
 	}
+	// The entry of a reversal may be a second order with a key of its own.
 	for _, d := range [...]risk.Cause{request.ReversalKey(l.Order), l.Order} {
 		if v, waits := x.opening.viewLeg(l.Instrument, d); waits {
 			return v
@@ -131,11 +140,13 @@ func (x *Executor) viewTargetLeg(l *pair.Leg) pair.LegView {
 		return pair.EndedLeg(l.Reason)
 	}
 	w := *a.target() // a copy, on which the rules can be tried
+	// The weight has been sized since the leg was recorded.
 	if l.To == 0 && w.Weight == 0 && (w.Active || l.Reason == "") {
 		l.To = l.OnSide(w.Qty)
 		l.Settled = l.IsAdjustment()
 	}
 	switch {
+	// The leg is settled, its rest is too small to trade, or the target no longer adds to From.
 	case l.Settled, w.Remainder != 0, l.Reason == "" && w.Weight == 0 && l.OnSide(w.Qty) <= l.From:
 		return pair.LegView{State: pair.LegWithdrawn}
 	case !w.Active:
@@ -227,6 +238,7 @@ func (x *Executor) cutBuffered(l *pair.Leg, reason string) {
 // cutEntry takes the entry out of the request e, and reports whether anything is left.
 func (x *Executor) cutEntry(e *request.Order, reason string) bool {
 	in := &e.Intent
+	// If e is the exit of a reversal, its entry waits in reversalEntries, and is what is cut.
 	keep, cut := in.Qty, x.reversalEntries[e.Key].Intent.Qty
 	delete(x.reversalEntries, e.Key)
 	switch {

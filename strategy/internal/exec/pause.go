@@ -22,7 +22,7 @@ func (x *Executor) RoleOf(i market.Instrument, d risk.Cause) (rest, exit bool) {
 func (x *Executor) ForgetRests() {
 	for _, i := range x.run.Instruments {
 		for side, a := range x.goalsOf(i) {
-			if a == nil || side == 0 {
+			if a == nil || side == 0 { // 0 is the slot of the target
 				continue
 			}
 			if a.hasOrder() {

@@ -16,6 +16,10 @@ import (
 // This file holds the queue of targets. A turn is the permission to send one order, and a paced
 // target is one whose orders need a turn. queue_phases.go defines lanes and phases, and
 // queue_pacing.go the obstacles.
+//
+// A lane groups the targets by what their next order does: reduce, sell short or buy. A phase is
+// how far that order has come. A sale is a reduction or a short sale. The queue's state for the
+// target a is a.pace.
 
 // directTargets is the number of targets that one handler call can set without the queue. Their
 // orders meet the limits like any other, so the kill switches still stop a runaway strategy.
@@ -28,14 +32,15 @@ const directTargets = 8
 // directTargets (a batch), or once it has had to wait or retry. It then sends an order only when it
 // has a turn:
 //
-//  1. The Executor calls track after every change of a target. That derives the target's phase and lane, and
-//     keeps those that lack only a turn in one list for each lane.
+//  1. The Executor calls track after every change of a target. That derives the target's phase and
+//     lane, and keeps those that lack only a turn in one list for each lane.
 //  2. The shell calls drain after every message. That takes the first target of the first lane that
 //     has one, so reductions go before short sales, and those before purchases.
 //  3. obstacle checks that target against the account's limits and, for a weight, against the sales
 //     that pay for it. An obstacle holds up the whole queue: waitFor sets a timer, or ends the
 //     targets if the queue has made no progress for too long.
-//  4. Otherwise fund reserves the order's cost in the budget, and the Executor takes the target's next step.
+//  4. Otherwise fund reserves the order's cost in the budget, and the Executor takes the target's
+//     next step.
 //
 // A target whose order is refused for a rate or a capacity returns to the end of its lane
 // (requeue). It leaves the queue when it has ended and has no order.
@@ -47,18 +52,18 @@ type targetQueue struct {
 	budget *cashBudget
 
 	direct  [directTargets]*goalState // the first targets of the current handler call
-	directs int
-	batch   bool   // the current handler call queues its targets
-	batches uint64 // number of such calls
+	directs int                       // how many of direct are in use
+	batch   bool                      // the current handler call queues its targets
+	batches uint64                    // number of such calls
 
 	waiting    [lanes]list.List // of *goalState
 	inPhase    [phases]int      // number of paced targets; always 0 for unpaced
-	inLane     [lanes]int
-	moved      [lanes]int64 // when a target of the lane last changed its phase
-	underway   [lanes]int   // targets that are starting or filling
-	inDoubt    [lanes]int   // targets that are in doubt
-	salesEnded uint64       // number of sales that have ended
-	soldAt     int64        // when the last one did
+	inLane     [lanes]int       // number of paced targets
+	moved      [lanes]int64     // when a target of the lane last changed its phase
+	underway   [lanes]int       // targets that are starting or filling
+	inDoubt    [lanes]int       // targets that an UNKNOWN order holds up
+	salesEnded uint64           // number of sales that have ended
+	soldAt     int64            // when the last one did
 	episode
 }
 
@@ -76,18 +81,18 @@ type queueHost interface {
 
 // episode is the state that lasts from the first paced target until the queue is empty.
 type episode struct {
-	large    bool   // there were more than directTargets
-	changed  bool   // a handler has set targets since the last turn
-	fits     bool   // they were within the limits without pacing
-	progress int64  // when a target was last set, begun, accepted or finished
-	resume   int64  // no turn comes before this instant
-	awaits   string // the refusal after which no turn comes until an order ends, or ""
-	refusal  string // the latest refusal that was retried
-	rejects  int    // by the venue, since it last accepted an order
-	wake     int64  // when the queue's timer fires
-	turnsAt  int64  // the instant of the latest turn
-	turns    int
-	reported []string // reasons for waiting
+	large    bool     // the queue has held more than directTargets at once
+	changed  bool     // targets were set or released, so fits is out of date
+	fits     bool     // on history, all queued targets are within the limits without pacing
+	progress int64    // when a target was last set, begun, accepted or finished
+	resume   int64    // no turn comes before this instant
+	awaits   string   // the refusal after which no turn comes until an order ends, or ""
+	refusal  string   // the latest refusal that was retried
+	rejects  int      // by the venue, since it last accepted an order
+	wake     int64    // when the queue's timer fires
+	turnsAt  int64    // the instant of the latest turn
+	turns    int      // number of turns at that instant
+	reported []string // reasons for waiting that the metrics have counted
 }
 
 func newTargetQueue(
@@ -235,7 +240,8 @@ func (q *targetQueue) requeue(a *goalState, reason string) bool {
 		return false
 	}
 	// A rate or a full mailbox recovers with time. Other limits recover when one of the queue's own
-	// orders ends.
+	// orders ends. The refused order still counts as in flight, so others means a second one. On
+	// bars, a weight that exceeds an exposure limit waits for the reductions.
 	code, others := risk.Code(reason), q.inFlight() > 1
 	switch {
 	case code == risk.CodeRate, code == risk.CodeNoCapacity, reason == request.ReasonFull,
@@ -327,6 +333,8 @@ func (q *targetQueue) fund(a *goalState) bool {
 		}
 		share = q.budget.share(a)
 	}
+	// need is what a has to buy, and most what the cash pays for. If that is less while a sale may
+	// bring more, Funded caps the next order and the rest waits.
 	need, most := q.budget.reserve(a, share)
 	switch {
 	case most == need:

@@ -14,6 +14,15 @@ import (
 
 // This file holds the cash budget of the queue. It bounds only purchases by weight, of instruments
 // that are paid in full.
+//
+// The queue calls plan before it gives a turn, share and reserve at the turn of a purchase, spend
+// for each fill, and release when the order has ended. Errors of Notional arithmetic are overflows,
+// and are ignored.
+//
+// No purchase by weight waits for another purchase's first quote of the session. Until that quote
+// arrives, the other one counts at its last price: that of its last quote or, if the feed has none,
+// the one from which it was sized. A new position that has never had a price counts as its share of
+// the equity. See estimate.
 
 // leverageBps is the share of the equity that targets must borrow to be taken for leverage. Less is
 // the result of rounding and of price changes. Leverage gets as much again for its costs.
@@ -148,12 +157,14 @@ func (b *cashBudget) plan(batch uint64) {
 			continue
 		}
 		cost, err := b.plannedCost(a)
+		// The credit stays 0 if a cost is unknown, or a purchase is at a venue that does not lend.
 		if err != nil || b.run.Config.CashOnly[i.Venue()] && cost.Sign() > 0 {
 			return
 		}
 		cash, _ = cash.Minus(cost)
 	}
-	// cash is now what would be left once all targets are reached.
+	// cash is now what would be left once all targets are reached. If it is below -margin, the
+	// weights mean to borrow, and the credit is that debt plus margin.
 	margin, _ := b.equity.MulBps(leverageBps, false)
 	if left, _ := cash.Plus(margin); left.Sign() < 0 {
 		b.credit, _ = margin.Minus(cash)
@@ -165,6 +176,7 @@ func (b *cashBudget) plan(batch uint64) {
 func (b *cashBudget) plannedCost(a *goalState) (cost market.Notional, err error) {
 	i, w := a.key.Instrument, a.target()
 	price := w.SizedAt
+	// A weight that is not sized yet has no quantity, so it costs its share of the equity.
 	if w.Weight != 0 && positionOf(b.run, a) == 0 {
 		return b.equity.MulBps(int64(w.Weight*10_000), false)
 	}
@@ -252,6 +264,8 @@ func (b *cashBudget) share(a *goalState) market.Qty {
 	} else if p.estimate.IsZero() { // it had an order then
 		b.estimate(a)
 	}
+	// wanted includes a, and b.wanted from here on only the others. The last purchase needs no
+	// proportion, because reserve limits it to the cash.
 	wanted := b.wanted
 	b.wanted, _ = wanted.Minus(p.estimate)
 	p.estimate = market.Notional{}

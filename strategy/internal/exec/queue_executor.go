@@ -61,6 +61,7 @@ func (x *Executor) recall(a *goalState) {
 	if at := slices.IndexFunc(x.buffered, func(e request.Order) bool { return e.Goal == a }); at >= 0 {
 		x.buffered = slices.Delete(x.buffered, at, at+1)
 		a.releaseOrder()
+		// Undo what the target recorded when it chose that order.
 		w.Split = false
 		w.Progress = target.SentNothing
 		w.First = 0

@@ -15,6 +15,12 @@ import (
 // cannot: a limit of the risk gate that is nearly used up, or sales whose proceeds it needs. The
 // queue reads the gate's own counters, so it also sees other strategies, manual orders and its
 // previous run. The gate still decides, and a refusal by a rate or a count is retried.
+//
+// drain asks obstacle about the first target, and calls waitFor if there is one. A risk.Throttle is
+// the usage and the limit of one counter: an order rate, the open orders, or the repeated
+// executions or rejections within the repeat window. The gate may not have counted the orders that
+// are unanswered (phase starting), so the checks add them. The result passes is true if time alone
+// can remove the obstacle, so that the queue has to poll.
 
 const (
 	// maxUnanswered bounds the queue's share of the order manager's mailbox.
@@ -100,6 +106,7 @@ func (q *targetQueue) budgetAtOpen() (free market.Notional, ok bool) {
 // awaitsLane reports whether a waits for the targets of a lane because they are making progress,
 // and then sets the timer for their deadline.
 func (q *targetQueue) awaitsLane(a *goalState, l lane) bool {
+	// The wait ends at a timeout after since, which is by default the lane's last change.
 	left, since := salesTimeout, q.moved[l]
 	switch {
 	case q.run.OnHistory():
@@ -158,6 +165,8 @@ func (q *targetQueue) throttled(t *risk.Throttles, exit, history bool) (why stri
 	switch {
 	case slices.ContainsFunc(t.Rates[:], func(r risk.Throttle) bool { return exhausted(r, unanswered) }):
 		return string(risk.CodeRate), true
+	// Even if the venue rejected every order that it still can, the limit must not trip. One order
+	// may always go if there are no rejections and no such orders.
 	case exhausted(t.Rejects, rejectable) && t.Rejects.Used+rejectable > 0:
 		if t.Rejects.Used == 0 {
 			return heldAnswers, false
@@ -187,6 +196,9 @@ func (q *targetQueue) waitFor(why string, passes bool) error {
 	if awaitsRow {
 		q.progress = q.run.Instant
 	}
+	// The queue polls until it has made no progress for the timeout plus the repeat window, in
+	// which the gate's counters expire. It then drops the targets of the lane from and the later
+	// ones.
 	stalled := time.Duration(q.run.Instant - q.progress)
 	timeout, poll := stallTimeout, queuePoll
 	from := reducing

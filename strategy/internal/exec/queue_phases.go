@@ -55,9 +55,9 @@ type pace struct {
 	served   bool             // it has had a turn since it was set or its order failed
 	retries  int              // refusals in a row for which it was requeued
 	at       *list.Element    // while it is queued
-	since    market.Timestamp // when the strategy set it
-	queuedAt int64
-	funds    funds
+	since    market.Timestamp // when it was set, rejoined or was released; on bars, it fills at a later open
+	queuedAt int64            // when a standing target last entered the phase queued
+	funds    funds            // its part of the cash budget
 }
 
 // paced reports whether the target's orders go through the queue.
@@ -87,6 +87,7 @@ func (q *targetQueue) track(a *goalState) {
 
 	if from != unpaced {
 		q.leave(p)
+		// A sale has ended if its target leaves the queue or, as in a reversal, its lane.
 		if p.lane != buying && (to == unpaced || lane != p.lane) {
 			q.endSale()
 		}
@@ -114,6 +115,7 @@ func (q *targetQueue) phaseOf(a *goalState) phase {
 		return inDoubt
 	case !a.hasOrder() && a.pace.access != hasTurn:
 		return blocked
+	// It has its turn but no order yet, or the order has no ID yet.
 	case !a.hasOrder() || orderOf(q.run, a) == nil || orderOf(q.run, a).Order == "":
 		return starting
 	case w.Price != 0 && !q.run.FillsAtNextOpen():
@@ -122,6 +124,7 @@ func (q *targetQueue) phaseOf(a *goalState) phase {
 	return filling
 }
 
+// awaitsUnknown reports whether an order in the state UNKNOWN holds up a; see the phase inDoubt.
 func (q *targetQueue) awaitsUnknown(a *goalState) bool {
 	if !a.hasOrder() {
 		return a.target().Held == request.HeldUnknown && q.run.ExitsBesideUnknown()
@@ -130,6 +133,7 @@ func (q *targetQueue) awaitsUnknown(a *goalState) bool {
 	return o != nil && q.run.InDoubt(o)
 }
 
+// laneOf returns the lane of the next order of a. A reversal begins as a reduction.
 func (q *targetQueue) laneOf(a *goalState) lane {
 	switch held, side := q.run.Blotter.Position(a.key.Instrument), signed.Side(remainingQty(q.run, a)); {
 	case held != 0 && side != signed.Side(held):

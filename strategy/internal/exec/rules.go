@@ -5,6 +5,9 @@ import "github.com/failshut/failshut/strategy/internal/run"
 // This file names the decisions of this package that differ in a backtest, with the setting
 // continuity: false, or in the replay of an older recording. A recording replays under the rules of
 // its version. Package run has the decisions that several packages share.
+//
+// s.Version is that of the recording in a replay, and otherwise the latest. KeepsExits means
+// version 4 or later. WaitsOutOutages means that targets stand and the run is not on history.
 
 // refusesLateEntries reports whether a timer that fires after its session may only reduce
 // positions.

@@ -16,6 +16,10 @@ import (
 // This file stores the standing targets, and the requests that the order journal may lack. A commit
 // lists each request that has had no event, so that the next run can report one that was lost.
 // recovery_resume.go reads these entries.
+//
+// noteChange and noteOrder collect what has changed, and tell the shell how urgent the commit is:
+// CommitSoon is the next periodic one, CommitAfterOrders one at the end of the message, and
+// CommitBeforeOrders one that is atomic with its orders. Save then produces the entries.
 
 // requestsKey holds a storedRequests. Longer keys end in an instrument, and hold a target.Stored.
 const requestsKey = commit.Targets
@@ -88,6 +92,9 @@ func (x *Executor) noteOrder(e *request.Order) {
 	if e.Goal != nil {
 		requesterOf(e).placedAt = market.StampOf(x.run.Now)
 	} else if x.run.SavesState || x.run.ReadAt == 0 || x.run.Root.IsBar() || e.Exit > 0 {
+		// Only a plain entry that answers a quote or a trade, in a strategy without Snapshot, is
+		// left out. ReadAt is 0 unless the event is market data, and e.Exit is the part that
+		// reduces.
 		x.changes.addUnanswered(e)
 	}
 }
@@ -119,6 +126,7 @@ func (x *Executor) Save(changes []commit.Entry) []commit.Entry {
 	if x.run.SavesState {
 		unanswered = append(slices.Clip(unanswered), x.events.Undelivered()...)
 	}
+	// While the queue has targets, the entry is needed for their credit.
 	if len(unanswered)+len(x.dependents)+len(x.reversalEntries)+x.queue.size() == 0 {
 		return append(changes, commit.Entry{Key: requestsKey})
 	}

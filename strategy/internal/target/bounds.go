@@ -9,6 +9,15 @@ import (
 	"github.com/failshut/failshut/strategy/internal/request"
 )
 
+// This file bounds the entry of a standing target in price and in time, so that retries cannot
+// chase the market. Each call resets both bounds (restartBounds). Before each marketable entry,
+// Bound computes the worst price from the anchor, which is the quote at the call. Deadline counts
+// from the field started, and only while the market is open. The bounds are request.EntryBps and
+// request.EntryTime, unless the call has the option Within.
+//
+// Without Within, Mark is the price that a late event showed the strategy. MarketHasLeft compares
+// it with the current quote.
+
 // priceBound is what limits the price of an entry. The zero value starts from the next quote.
 type priceBound struct {
 	anchor  Touch        // the quote that bounds the entry; zero until there is one
@@ -34,6 +43,7 @@ func (w *standing) restartBounds(s *Situation) {
 	if w.Within.Time != 0 { // its time counts from the event
 		w.started -= market.Timestamp(w.Verdict.EntryAge())
 	}
+	// Forget what has ended the earlier call, and note whether this one may only reduce.
 	w.Final = ""
 	w.Refused = false
 	w.Overtaken = false
@@ -54,6 +64,7 @@ func (w *Target) Bound(m *Move, s *Situation) bool {
 	switch {
 	case w.Within.Time != 0:
 		m.Worst = request.Beyond(from, m.Side, w.Within.Bps)
+	// After a partial fill, the rest must not pay more than the limit that filled.
 	case w.Partial && w.First != 0:
 		m.Worst = w.First
 	case s.History: // the order fills at the next price, however far that is

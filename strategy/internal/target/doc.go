@@ -36,6 +36,17 @@
 // of the equity. To lift a stop order is to cancel it so that an exit can trade its shares.
 // "History" is a backtest on bars or history files, where each order fills at the next price.
 //
+// A marketable order is priced to trade at once; a target sends those unless it has a Price. A
+// target is held while it is active but may send no order, and Held is the reason, usually a
+// request.Held* constant. To absorb a call is to count it and do nothing else. A bracket is an
+// entry with a stop-loss or a take-profit. A pair is the long and short entries of one handler
+// call, which start together. A sale is a reduction or a short sale. To page is to alert an
+// operator.
+//
+// The options of a call are strategy.At, which sets Price; strategy.Within, which sets the bounds
+// of an entry, so that Within.Time is 0 without it; and strategy.Protect, which attaches a stop. In
+// the code, w is a target, s a Situation and m a Move.
+//
 // Times of type int64 are monotonic nanoseconds, and are not stored. A market.Timestamp is wall
 // time.
 //

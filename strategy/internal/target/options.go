@@ -51,16 +51,16 @@ type Call struct {
 	NoShort  bool // its Rebalance needs a short sale that the venue forbids
 	Late     bool // its event may only reduce the position
 	Switches bool // Rebalance set it while there were positions to sell
-	OffHours bool // it may try one order outside the calendar's sessions
+	OffHours bool // it was set outside the calendar's sessions, and may try one order there
 	Renews   bool // the order of an earlier call was ending, and its outcome must not end this one
 	Within   Bounds
 	Verdict  Verdict
-	MissedBy uint64       // the number of the handler call, if that was for a missed bar
+	MissedBy uint64       // the number of the handler call, if that was for a bar missed in an outage
 	Mark     market.Price // with Within, the price for a side that the quote lacks; else a late bar's close
 	Stop     market.Price // of strategy.Protect, or 0
 	Weight   float64      // a share of the equity that has yet to be converted to a quantity, or 0
-	Unsized  string       // why it has not been
-	SizedAt  market.Price // the price at which it was
+	Unsized  string       // why Weight has not been converted: the price or the equity is unknown
+	SizedAt  market.Price // the price at which a weight was converted, or 0
 }
 
 // Bounds are the arguments of strategy.Within. The zero value selects request.EntryBps and

@@ -28,6 +28,7 @@ func (r *Rest) Set(price market.Price, qty market.Qty, s Situation) Move {
 	switch {
 	case same && r.active:
 		r.requested = s.Now
+	// Either the delay of NoteRefusal is running, or the same order has just failed at this quote.
 	case s.Now < r.resume && !s.Order.Present, same && r.tried && s.Now-r.ended < RetryAfter && r.touch == s.Touch:
 		return Move{Kind: Absorb}
 	default:
@@ -70,6 +71,7 @@ func (r *Rest) Next(s Situation) Move {
 		return Move{Kind: Lapse, Reason: r.held}
 	case s.HoldReason != "":
 		return holdFor(&r.held, s.HoldReason)
+	// A target or the exits of a bracket already use this side.
 	case s.taken(r.Side) || s.ExitSide == r.Side:
 		return holdFor(&r.held, request.HeldMixed)
 	}

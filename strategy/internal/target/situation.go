@@ -19,16 +19,16 @@ type Situation struct {
 	Bought     bool         // another goal has a working order to buy
 	Sold       bool         // another goal has a working order to sell
 	Touch      Touch
-	CanExit    bool // the book has a usable price on the side that closes the position
-	Size       run.Sizing
+	CanExit    bool         // the book has a usable price on the side that closes the position
+	Size       run.Sizing // rounds a quantity to a valid order, and splits a large exit
 	Doubt      run.Doubt    // what the instrument's UNKNOWN orders allow
 	ExitSide   market.Side  // side of the exits of the instrument's brackets, or 0
-	Exits      market.Qty   // open quantity of their orders
-	MayLift    bool         // an order could follow the cancel of those orders
-	Staying    market.Qty   // of the plain stop orders that must stay, as no order could follow them
+	Exits      market.Qty   // open quantity of those exits
+	MayLift    bool         // those exits may be cancelled, because an order could follow at once
+	Staying    market.Qty // quantity of the plain stops that must stay, as no order could follow
 	Stops      *LiftedStops // nil unless the venue restricts stop orders
 	Unpriced   bool         // in a backtest, an order fills at the next price of a history file
-	Rechecks   bool         // a remainder that was reported may have become tradable
+	Rechecks   bool // Set checks whether a reported remainder has become tradable
 	MayReverse bool         // one marketable order may reverse the position
 	Queued     bool         // the next order has to wait for a turn in the queue
 	Entering   bool         // a marketable plain order is about to enlarge the position
@@ -50,11 +50,11 @@ type Conditions struct {
 	Calendar *calendar.Calendar // nil if the market never closes
 	History  bool               // a backtest on bars or history files
 
-	Market    string // request.HeldClosed, HeldAuction, HeldHalted, HeldQuiet or ""
+	Market    string // why it cannot trade: request.HeldClosed, HeldAuction, HeldHalted, HeldQuiet or ""
 	Overnight bool   // the quote is from before the open; heartbeats can keep it current
 
-	Allowed risk.Mode // by the kill switches and operators since the latest call
-	Ban     string    // why that is not OPEN
+	Allowed risk.Mode // what the kill switches and operators have allowed since the latest call
+	Ban     string    // why Allowed is not risk.Open, or ""
 
 	Selling      bool   // the queue has sales that have not ended
 	SalesEnded   uint64 // changes when one of them ends
@@ -63,7 +63,7 @@ type Conditions struct {
 	RetriesRejections bool                              // no number of rejections ends a target
 	Setbacks          [market.Sell + 1]*request.Setback // by side; nil if there is none
 
-	ExitsOnly bool       // the strategy waits for past bars
+	ExitsOnly bool       // entries wait until the strategy has its past bars
 	Pair      pair.Phase // of the pair that its entry belongs to
 }
 

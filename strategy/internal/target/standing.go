@@ -12,6 +12,12 @@ import (
 
 // This file holds the rules for a standing target: what it waits for, and what ends it.
 // docs/guides/targets.md describes them.
+//
+// Target.advance calls obstacle before each order, and sending if nothing prevents it. While an
+// order is open, watchOrder takes the place of obstacle. Both first call Observe, which records
+// lasting conditions in Final and NoEntry, and then EndReason, which turns those fields and the
+// deadline into a reason to end. Fields that this file does not declare are in Call (options.go),
+// priceBound (bounds.go) and Target.
 
 // standing is the state that only a standing target needs.
 type standing struct {
@@ -20,7 +26,7 @@ type standing struct {
 	started market.Timestamp // when the entry's time began to run, or 0 while it does not
 	priceBound
 	Progress progress
-	Reopens  bool // the market has closed since its last order
+	Reopens  bool // the market has closed since its last order, so it needs a quote of the new session
 
 	Overtaken bool // it was reducing the position when a stop or take-profit filled
 
@@ -43,6 +49,7 @@ type standing struct {
 // NoteExit takes the fill of a stop or a take-profit on side. held is the position before it.
 func (w *Target) NoteExit(side market.Side, held market.Qty) {
 	w.Exited = side
+	// The target wanted to keep the position, or to trade on the side of the exit.
 	w.Overtaken = w.Overtaken || w.Weight == 0 && (w.Qty == held || signed.Side(w.Qty-held) == side)
 }
 
@@ -69,6 +76,7 @@ func (w *Target) Observe(s *Situation) {
 		w.priceBound = priceBound{}
 		w.Mark = 0
 	}
+	// The wait for proceeds is over once a sale has ended, or none is left.
 	if w.AwaitsSales && (!s.Selling || s.SalesEnded != w.SalesEnded) {
 		w.AwaitsSales = false
 		if w.Within.Time == 0 && s.SaleClosedAt > w.Requested { // the sale has waited for its own market
@@ -107,6 +115,8 @@ func (w *Target) EndReason(entry bool, waits string, s *Situation) string {
 func (w *Target) watchOrder(s *Situation) Move {
 	w.Observe(s)
 	o := s.Order
+	// Leave a resting order, one that is being cancelled, and one whose target a plain order has
+	// ended. RetryAt spaces out repeated cancels.
 	if w.Price != 0 || o.Closing || s.History || w.Final == request.EndedByOrder || s.Now < w.RetryAt {
 		return Move{Kind: Nothing}
 	}
@@ -143,9 +153,12 @@ func (w *Target) obstacle(m *Move, s *Situation) (_ Move, blocked bool) {
 	case s.Now < s.Setbacks[m.Side].BlockedUntil():
 		w.awaitSetback(s.Setbacks[m.Side])
 		return Move{Kind: BackOff}, true
+	// Its own backoff is running. An eager one ends when the quote changes.
 	case s.Now < w.RetryAt && (!w.eager || w.SentAt == s.Touch):
 		w.Held = w.Failure
 		return Move{Kind: BackOff}, true
+	// The last three cases need a usable quote, so they apply only without a hold reason. For the
+	// leg of a pair, package exec checks MarketHasLeft.
 	case entry && s.HoldReason == "" && s.Pair == pair.Unpaired && w.MarketHasLeft(s.Touch):
 		w.NoEntry = request.EndedLate
 		return w.Abandon(request.EndedLate, s), true
@@ -175,6 +188,7 @@ func (w *Target) pause(reason string, s *Situation) Move {
 	if w.Within.Time == 0 && (reason == request.HeldSales || reason == request.HeldQueued && w.Progress != SentEntry) {
 		w.started = 0
 	}
+	// LiftBy limits the wait for a cancel; see obstacle.
 	if reason == request.HeldClosing {
 		w.LiftBy = cmp.Or(w.LiftBy, s.Now+liftTimeout)
 	} else {
@@ -188,6 +202,8 @@ func (w *Target) sending(m *Move, s *Situation) {
 	if w.Funded > 0 {
 		m.Qty, w.Funded = min(m.Qty, w.Funded), 0
 	}
+	// An entry without an anchor takes this quote. The default bound skips one from before the
+	// open.
 	if w.anchor.against(m.Side) == 0 && (!s.Overnight || w.Within.Time != 0) {
 		w.anchor = s.Touch
 	}

@@ -103,6 +103,8 @@ func (w *Target) Yield() Move {
 // Abandon ends the target unreached. A repeat that would fail in the same way is then ignored for a
 // moment, so that a strategy which answers each end with a new call cannot spin.
 func (w *Target) Abandon(reason string, s *Situation) Move {
+	// A standing target delays a repeat only if its order has ended it, or if it ended at the
+	// instant of its call, and never for one of these reasons.
 	withdrawn := reason == request.EndedCancelled || reason == request.EndedByOrder || reason == request.EndedExpired
 	w.fail(!w.Stands || !withdrawn && (w.Refused || w.Requested == s.Now))
 	w.ended = s.Now

@@ -14,6 +14,10 @@ import (
 	"github.com/failshut/failshut/strategy/internal/signed"
 )
 
+// This file holds the form in which a standing target survives a restart. A commit stores the
+// strategy's state and acknowledges the order events handled so far. The next run decodes the
+// target (CodeStored) and passes it the later events (Apply).
+
 // Stored is a standing target that is active or parked. It is active again in the next run.
 type Stored struct {
 	Target
@@ -35,7 +39,8 @@ func (t *Stored) Apply(missed []*orders.Event) (end *orders.Event) {
 		switch e.Kind {
 		case orders.EventFill, orders.EventBusted, orders.EventCorrected:
 			// A reduction by another of the strategy's orders counts as a stop or take-profit,
-			// unless a stand-in sent it for this target.
+			// unless it was sent for this target by a stand-in, which trades exits while the
+			// strategy is down.
 			reduces := t.Position != 0 && e.Side != signed.Side(t.Position)
 			if e.Kind == orders.EventFill && reduces && !own && e.Cause != (risk.Cause{}) &&
 				!orderkey.SentByStandIn(e.Cause) {
@@ -63,6 +68,8 @@ func CodeStored(c *coding.Coder, t *Stored) {
 	for _, at := range [...]*market.Timestamp{&t.RequestedAt, &t.Since, &t.started, &t.PlacedAt} {
 		coding.Number(c, at)
 	}
+	// The same code encodes and decodes, so each field with another stored form is converted before
+	// it is coded, and converted back afterwards.
 	ordered, entered := t.Progress != SentNothing, t.Progress == SentEntry
 	for _, flag := range [...]*bool{
 		&t.Hedge, &t.Late, &t.Renews, &t.Partial, &t.Reopens, &ordered, &entered,

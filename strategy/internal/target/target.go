@@ -9,6 +9,11 @@ import (
 	"github.com/failshut/failshut/strategy/internal/signed"
 )
 
+// This file holds the main path of a target. Set takes a call and Next a later event, and both lead
+// to step. With a working order, step keeps or cancels it (Review). Without one, it checks whether
+// the target has ended, and then advance sizes the next order (nextOrder) and checks what may hold
+// it up. Throughout, need is the target less the position, and is signed.
+
 // Target is the state machine behind strategy.Context.Target: it works towards a position with one
 // order at a time. states.go lists its states. The zero value is inactive.
 type Target struct {
@@ -53,7 +58,11 @@ func (w *Target) Set(qty market.Qty, price market.Price, s Situation) Move {
 	if w.NoEntry == request.EndedLate && w.Verdict.May == run.MayEnter && !w.Late {
 		again = false // the earlier call failed only because its event was late
 	}
+	// The same remainder is left as when it was reported, and it is still too small.
 	reported := same && w.Remainder != 0 && s.Position == qty-w.Remainder && (!s.Rechecks || !w.RemainderIsTradable(&s))
+	// A weight that is not sized yet, or a plain entry under way, may change that remainder. A
+	// repeat that the position already equals goes on to Reach, unless it is a weight that fell
+	// short.
 	if reported && w.Weight == 0 && !s.Entering ||
 		again && (s.Position != qty || w.Weight != 0 && w.Outcome.short()) {
 		return Move{Kind: Absorb}
@@ -140,6 +149,7 @@ func (w *Target) step(s *Situation) Move {
 // is too small or must wait. It modifies s.
 func (w *Target) advance(need market.Qty, s *Situation) Move {
 	s.Size = s.Size.On(signed.Side(need))
+	// The venue's minimum order value must hold even at the lowest price that the order may get.
 	if !s.Size.MinValue.IsZero() {
 		s.Size = s.Size.At(w.lowestLimit(signed.Side(need), s.Touch))
 	}
@@ -163,11 +173,15 @@ func (w *Target) advance(need market.Qty, s *Situation) Move {
 	// done only if m can follow at once and the stops can return for the rest of the position.
 	exits := s.ExitSide == m.Side
 	rest := signed.Abs(s.Position) - m.Qty
+	// lifts is true if the brackets' exits cover more than the position that the target keeps.
 	switch lifts := exits && s.Exits > max(0, w.Qty*market.Qty(-m.Side.Sign())); {
+	// Another goal uses this side, or a resting order would compete with the brackets' exits.
 	case s.taken(m.Side), exits && w.Price != 0:
 		return w.pause(request.HeldMixed, s)
+	// The stops that cover these shares cannot be lifted now.
 	case lifts && !s.MayLift, m.Reduce && w.Price == 0 && s.Staying > rest:
 		return w.pause(request.HeldBook, s)
+	// The venue would reject the stop for a rest that is large enough to trade.
 	case m.Reduce && w.Price == 0 && s.Stops.Refuses(rest) != "" && s.Size.Round(rest) > 0:
 		return w.pause(s.Stops.Refuses(rest), s)
 	case s.Queued: // a bracket keeps its stop meanwhile
@@ -221,6 +235,8 @@ func (w *Target) Review(need market.Qty, o WorkingOrder) Move {
 // one order.
 func (w *Target) nextOrder(need market.Qty, s *Situation) Move {
 	m := Move{Kind: Send, Side: signed.Side(need), Qty: s.Size.Round(signed.Abs(need)), Price: w.Price}
+	// A backtest on history files reverses in one order, if the entry is allowed, has no bounds of
+	// its own, and the order needs no split.
 	if s.MayReverse && w.Price == 0 && w.Within.Time == 0 && w.NoEntry == "" &&
 		m.Qty > signed.Abs(s.Position) && s.Size.First(m.Qty) == m.Qty {
 		return m
@@ -269,7 +285,7 @@ func (w *Target) awaitsEntry(need market.Qty, s *Situation) bool {
 	return s.Entering && w.Final == "" && w.Verdict.Age <= run.FreshFor && s.Size.Round(signed.Abs(need)) == 0
 }
 
-// RemainderIsTradable reports whether the remainder w.Left is now large enough for an order.
+// RemainderIsTradable reports whether w.Remainder is now large enough for an order.
 func (w *Target) RemainderIsTradable(s *Situation) bool {
 	side := signed.Side(w.Remainder)
 	price := w.lowestLimit(side, s.Touch)

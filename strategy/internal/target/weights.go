@@ -14,7 +14,9 @@ const weightBits = 50
 // price, and whether it fits a market.Qty. Equity and price must be positive. A quantity that is
 // short of a lot only by the error of a float64, as with 0.3 or 1.0/3, gets that lot.
 func QtyForWeight(weight float64, equity market.Notional, price market.Price, c market.Contract) (_ market.Qty, fits bool) {
-	// lots = weight * equity / (price * multiplier * lot), in integers so that it is exact.
+	// lots = weight * equity / (price * multiplier * lot), in integers so that it is exact. value
+	// is the numerator and perLot the denominator. The equity is a 128-bit integer, and the factors
+	// One and Unit cancel the fixed-point scales of the denominator.
 	w := new(big.Rat).SetFloat64(math.Abs(weight))
 	hi, lo := equity.Words()
 	value := new(big.Int).Lsh(big.NewInt(hi), 64)
