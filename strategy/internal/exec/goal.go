@@ -37,7 +37,7 @@ type goalState struct {
 	batch      uint64           // number of the latest batch of the queue that set it
 	listed     bool             // in waitingTargets
 	reports    *targetReports   // nil until there is one
-	decidedAt  run.SeenQuote    // the quote when the target last changed, for the attribution of its orders
+	decidedAt  run.SeenQuote    // the quote when the target last changed; see attribute
 
 	// For commits; see noteChange and entryOf.
 	terms       targetTerms      // as of the last noteChange

@@ -55,7 +55,7 @@ type pace struct {
 	served   bool             // it has had a turn since it was set or its order failed
 	retries  int              // refusals in a row for which it was requeued
 	at       *list.Element    // while it is queued
-	since    market.Timestamp // when it was set, rejoined or was released; on bars, it fills at a later open
+	since    market.Timestamp // when it was set or released; on bars, it fills at a later open
 	queuedAt int64            // when a standing target last entered the phase queued
 	funds    funds            // its part of the cash budget
 }

@@ -20,15 +20,15 @@ type Situation struct {
 	Sold       bool         // another goal has a working order to sell
 	Touch      Touch
 	CanExit    bool         // the book has a usable price on the side that closes the position
-	Size       run.Sizing // rounds a quantity to a valid order, and splits a large exit
+	Size       run.Sizing   // rounds a quantity to a valid order, and splits a large exit
 	Doubt      run.Doubt    // what the instrument's UNKNOWN orders allow
 	ExitSide   market.Side  // side of the exits of the instrument's brackets, or 0
 	Exits      market.Qty   // open quantity of those exits
 	MayLift    bool         // those exits may be cancelled, because an order could follow at once
-	Staying    market.Qty // quantity of the plain stops that must stay, as no order could follow
+	Staying    market.Qty   // quantity of the plain stops that must stay, as no order could follow
 	Stops      *LiftedStops // nil unless the venue restricts stop orders
 	Unpriced   bool         // in a backtest, an order fills at the next price of a history file
-	Rechecks   bool // Set checks whether a reported remainder has become tradable
+	Rechecks   bool         // Set checks whether a reported remainder has become tradable
 	MayReverse bool         // one marketable order may reverse the position
 	Queued     bool         // the next order has to wait for a turn in the queue
 	Entering   bool         // a marketable plain order is about to enlarge the position
