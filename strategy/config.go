@@ -73,7 +73,7 @@ type Config struct {
 	// [Context.Target] reports a smaller order as a remainder. It may be nil.
 	MinOrderValue func(i market.Instrument) market.Notional
 	// NoContinuity gives a target one attempt and the lifetime TTL, and lets session timers fire while
-	// the gate is closed. It is the config key continuity, negated.
+	// the gate is closed. It is the deprecated config key continuity, negated.
 	NoContinuity bool
 	// Intervention returns the strictest mode that a kill switch or an operator has imposed on the
 	// targets in i at any moment after the monotonic time since, and the reason. If it is nil, only a

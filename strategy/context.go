@@ -175,13 +175,13 @@ func (c *Context) Gate(instruments ...market.Instrument) Gate {
 	return g
 }
 
-// WarmingUp reports whether the strategy is receiving past data to initialise its state. During
-// warm-up, Target and Rest have no effect and other orders are refused with WARMING_UP. OnGate is
-// called when warm-up ends. WarmingUp is also true while OnSignal handles a [Signal] from the past.
+// WarmingUp reports whether the handler is receiving past data. During warm-up, Target and Rest
+// have no effect and other orders are refused with WARMING_UP. OnGate is called when warm-up ends.
 //
-// It is true too for a bar that the strategy has missed in a restart or a feed outage, but the exits of
-// such a bar do trade. A handler that returns early on WarmingUp loses them, so use it to skip only
-// logging and other side effects.
+// WarmingUp is also true for a bar that was missed in a restart or a feed outage, except for the
+// latest one while it can still cause an entry. The exits and stops that such a bar requests are
+// carried out, so use WarmingUp to skip entries, and do not return early on it. It is also true
+// while OnSignal handles a [Signal] from the past.
 //
 // While a warm-up file is replayed, Now and Quote do not reflect its data. Use the fields
 // of the delivered event instead.

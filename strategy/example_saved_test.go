@@ -12,7 +12,7 @@ import (
 // NewHigh buys when a trade exceeds the highest price that it has seen.
 type NewHigh struct {
 	strategy.Saved[struct{ High market.Price }]
-	trades int // a plain field
+	trades int // an unsaved field
 }
 
 func (s *NewHigh) OnTrade(c *strategy.Context, t feeds.Trade) error {
@@ -24,7 +24,7 @@ func (s *NewHigh) OnTrade(c *strategy.Context, t feeds.Trade) error {
 	return nil
 }
 
-// State survives a restart, and plain fields do not.
+// State survives a restart, and unsaved fields do not.
 func ExampleSaved() {
 	t := new(exampleT) // in a test, use its *testing.T
 	defer t.finish()

@@ -20,7 +20,7 @@ import (
 // State is stored as JSON. [Def.Check] rejects a T that JSON would not restore, such as one with an
 // unexported field. A field tagged `json:"-"` is not stored, and is zero after Restore.
 //
-// Keep indicators in plain fields. After Restore and OnStart, warm-up repeats the bars that earlier runs
+// Keep indicators in unsaved fields. After Restore and OnStart, warm-up repeats the bars that earlier runs
 // have handled, to rebuild those fields. The calls have no effect on orders, timers, signals or metrics, and
 // their changes to State are undone. A strategy that defines its own Restore does not get those bars.
 type Saved[T any] struct {

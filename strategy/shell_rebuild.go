@@ -14,7 +14,7 @@ import (
 	"github.com/failshut/failshut/strategy/internal/userstate"
 )
 
-// This file rebuilds the plain fields of a strategy whose Saved state was restored, such as its indicators.
+// This file rebuilds the unsaved fields of a strategy whose Saved state was restored, such as its indicators.
 //
 // Before the rest of the start's replay, the handlers receive the bars, session timers and corporate
 // actions that earlier runs have handled. It is a warm-up without any effect, after which State is put back.

@@ -11,7 +11,7 @@ import (
 	"github.com/failshut/failshut/strategy"
 )
 
-// besideSaved is a watcher in plain fields.
+// besideSaved is a watcher in unsaved fields.
 type besideSaved struct {
 	*watcher
 	strategy.Saved[struct{ Bars int }]

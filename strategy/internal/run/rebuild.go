@@ -1,7 +1,7 @@
 package run
 
 // rebuildState is the progress of a rebuild. A strategy can keep part of its state in
-// strategy.Saved, which a start restores, and the rest in plain fields, which a restart loses. The
+// strategy.Saved, which a start restores, and the rest in unsaved fields, which a restart loses. The
 // shell rebuilds those fields by replaying the bars that an earlier run has handled, and then
 // undoes what the replay did to the saved part.
 type rebuildState uint8
@@ -21,7 +21,7 @@ func (st *startup) SetRebuild(to rebuildState) { st.rebuild = to }
 // RebuildState returns the progress of the rebuild.
 func (st *startup) RebuildState() rebuildState { return st.rebuild }
 
-// Rebuilding reports whether the handlers only rebuild plain fields, and so must have no effects.
+// Rebuilding reports whether the handlers only rebuild unsaved fields, and so must have no effects.
 func (st *startup) Rebuilding() bool { return st.rebuild == RebuildRunning }
 
 // SkipsHandledBars reports whether the handlers do not receive the bars that an earlier run has

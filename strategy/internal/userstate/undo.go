@@ -15,7 +15,7 @@ import (
 
 // Undo gives a value the contents that it had at a checkpoint, and may be called repeatedly. It works
 // in place, so the pointers that a strategy holds into its State stay valid. Fields tagged `json:"-"`
-// are left alone, like plain fields.
+// are left alone, like unsaved fields.
 //
 // With retune, an indicator whose period has changed since the checkpoint gets its changed contents
 // instead, because the next Add would empty the old ones.
