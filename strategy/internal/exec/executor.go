@@ -35,6 +35,8 @@ type Executor struct {
 	events   request.Events  // generated here, and waiting for OnOrder
 	usedKeys usedKeys        // the account at which each key was used
 	exitKeys exitKeys        // the Once keys that exits have spent
+
+	exitRequests exitRequests // of the timer handler that is watched for a lost exit
 	// A reversal may have to be sent as two orders: an exit, and then an entry. reversalEntries
 	// holds each such entry, by the key of its exit.
 	reversalEntries map[risk.Cause]request.Order

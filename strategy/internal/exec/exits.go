@@ -412,6 +412,9 @@ func (x *Executor) NoteFailedTarget(i market.Instrument, qty market.Qty, o *targ
 		qty = 0
 	}
 	s.Exit = signed.Abs(held) - signed.Abs(qty)
+	if s.Exit > 0 {
+		x.exitRequests.add(i, reason)
+	}
 	x.noteFailedExit(&s, reason, "")
 }
 

@@ -58,6 +58,9 @@ func (x *Executor) SetTarget(i market.Instrument, qty market.Qty, o *target.Opti
 		g.reached, g.reachedQty = price == 0 && g.goalSet == goalSet{a}, qty
 		return
 	}
+	if held := positionOf(x.run, a); held > 0 && qty < held || held < 0 && qty > held {
+		x.exitRequests.add(i, "")
+	}
 	// A late event may not enter, nor reduce what was bought after it.
 	if x.run.BoundsLateEntries() {
 		x.addVerdict(i, &o.Call)

@@ -2,6 +2,7 @@ package exec
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/strategy/internal/blotter"
@@ -19,22 +20,28 @@ import (
 type exitPlan struct {
 	instrument market.Instrument
 	left       market.Qty // the size of the position after its exits at the market
-	target     exitTarget // zero if there is none
 	orders     []blotter.Working
 	brackets   []bracket.View
 }
 
-// exitTarget is an active target that may reduce a position.
-type exitTarget struct {
-	reduction market.Qty
-	weight    float64
-	price     market.Price
+// exitRequests holds the instruments in which the watched handler has requested a target or a plain
+// order that would reduce the position. A request counts whatever becomes of it, because one that
+// fails pages with its own reason. It is nil until the first handler is watched.
+type exitRequests map[market.Instrument]bool
+
+// add takes a request, and the reason why it is refused, or "". An invalid one does not count,
+// because an empty field may be its cause.
+func (r exitRequests) add(i market.Instrument, refusal string) {
+	if r != nil && !strings.HasPrefix(refusal, request.ReasonBadIntent) {
+		r[i] = true
+	}
 }
 
 // WatchExits notes the exits of each position. The function that it returns compares them with the
 // present ones. Package timers calls it before the handler of such a timer, and the function after
 // it.
 func (x *Executor) WatchExits() func() []timers.ExitChange {
+	x.exitRequests = exitRequests{}
 	var before []exitPlan
 	for _, i := range x.run.Instruments {
 		if x.run.Blotter.Position(i) != 0 {
@@ -62,20 +69,17 @@ func (x *Executor) exitPlan(i market.Instrument) exitPlan {
 	}
 	p.left = min(p.left, signed.Abs(x.downtime.position(i)))
 	if a := x.goalsOf(i)[targetSlot]; a != nil && a.target().Active && a.target().Final == "" {
-		w := a.target()
-		// left is the position after the part of the target that reduces it.
-		left := signed.ReducedBy(held, signed.Side(w.Qty-held), signed.Abs(w.Qty-held))
-		if left != held {
-			p.target = exitTarget{held - left, w.Weight, w.Price}
-		}
-		if w.Weight == 0 && w.Price == 0 {
+		if w := a.target(); w.Weight == 0 && w.Price == 0 {
+			// The position after the part of the target that reduces it.
+			left := signed.ReducedBy(held, signed.Side(w.Qty-held), signed.Abs(w.Qty-held))
 			p.left = min(p.left, signed.Abs(left))
 		}
 	}
 	return p
 }
 
-// hasNewExit reports whether an exit has been added or moved since was. A cancel does not count.
+// hasNewExit reports whether an exit has been requested or moved since was. A cancel does not
+// count.
 func (x *Executor) hasNewExit(was exitPlan) bool {
 	now := x.exitPlan(was.instrument)
 	isNew := func(w blotter.Working) bool { return !slices.Contains(was.orders, w) }
@@ -83,7 +87,7 @@ func (x *Executor) hasNewExit(was exitPlan) bool {
 		same := func(old bracket.View) bool { return old.StopLoss == b.StopLoss && old.TakeProfit == b.TakeProfit }
 		return b.StopLoss != 0 && !slices.ContainsFunc(was.brackets, same)
 	}
-	return now.left < was.left || now.target != was.target && now.target != exitTarget{} ||
+	return now.left < was.left || x.exitRequests[was.instrument] ||
 		slices.ContainsFunc(now.orders, isNew) || slices.ContainsFunc(now.brackets, moved)
 }
 

@@ -63,7 +63,11 @@ func (x *Executor) request(e *request.Order) {
 	waits := x.opening.takes(e) && !x.isSpent(e)
 	floods := len(x.buffered)+x.opening.addedNow() >= request.MaxPerCall ||
 		waits && !x.opening.hasRoom(e.Intent.Instrument)
-	switch missing, badField := missingField(e), x.fieldRefusal(e, waits); {
+	missing, badField := missingField(e), x.fieldRefusal(e, waits)
+	if e.Exit > 0 && missing == "" {
+		x.exitRequests.add(e.Intent.Instrument, badField)
+	}
+	switch {
 	// The phase of the run allows no orders. The stop of a missed bar is kept for later.
 	case x.run.Warming():
 		if x.run.Source != run.SourceMissed || !x.noteMissedOrder(e) {
