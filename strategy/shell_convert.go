@@ -93,6 +93,6 @@ func targetStatusOf(t *request.Status) TargetStatus {
 	return TargetStatus{
 		Instrument: t.Instrument, State: TargetState(t.State), Qty: t.Qty, Remainder: t.Remainder, Weight: t.Weight,
 		Reason: t.Reason, Text: t.Text, Since: t.Since, Deadline: t.Deadline, Exit: t.Exit, Hedge: t.Hedge,
-		Unbalanced: t.Unbalanced, Unhedged: t.Unhedged,
+		Unbalanced: t.Unbalanced, Unhedged: t.Unhedged, Bracket: t.Bracket,
 	}
 }

@@ -229,4 +229,7 @@ type TargetStatus struct {
 	// Unhedged names the instruments that are held without this entry, if one handler call has
 	// requested both as a long and a short. Hedge is then set, and the entry may still be under way.
 	Unhedged string `json:",omitzero" shape:"-"`
+	// Bracket marks the exits of the instrument's brackets whose take-profit or stop-loss the market has
+	// reached. They are reported apart from its target, as TargetWaiting and then as TargetEnded.
+	Bracket bool `json:",omitzero" shape:"-"`
 }

@@ -96,8 +96,27 @@ type run struct {
 // restarting is the reason of a waiting target whose strategy is down.
 const restarting = "restarting"
 
-// records holds the latest status in each instrument.
-type records map[market.Instrument]record
+// records holds the latest status of each subject.
+type records map[subject]record
+
+// subject is an instrument's target, or the exits of its brackets, which can wait beside that.
+type subject struct {
+	instrument market.Instrument
+	bracket    bool
+}
+
+func subjectOf(s strategy.TargetStatus) subject { return subject{s.Instrument, s.Bracket} }
+
+// compareSubjects puts an instrument's target before its brackets.
+func compareSubjects(a, b subject) int {
+	if a.instrument != b.instrument || a.bracket == b.bracket {
+		return a.instrument.Compare(b.instrument)
+	}
+	if a.bracket {
+		return 1
+	}
+	return -1
+}
 
 type record struct {
 	strategy.TargetStatus
@@ -197,7 +216,7 @@ func (t *Tracker) Resumed(id string, epoch uint64) {
 				t.update(r, x.TargetStatus)
 			}
 		}
-		maps.DeleteFunc(r.unbalanced, func(_ market.Instrument, x record) bool { return x.epoch != epoch })
+		maps.DeleteFunc(r.unbalanced, func(_ subject, x record) bool { return x.epoch != epoch })
 		r.resumed = true
 	}
 }
@@ -218,8 +237,8 @@ func (t *Tracker) End(id string, epoch uint64, reason string) {
 	t.mu.Lock()
 	if r := t.runs[id]; r != nil && r.epoch <= epoch {
 		name = r.name
-		for _, i := range slices.SortedFunc(maps.Keys(r.targets), market.Instrument.Compare) {
-			if s := r.targets[i].TargetStatus; s.State == strategy.TargetWaiting {
+		for _, of := range slices.SortedFunc(maps.Keys(r.targets), compareSubjects) {
+			if s := r.targets[of].TargetStatus; s.State == strategy.TargetWaiting {
 				s.State, s.Reason = strategy.TargetUnreached, reason
 				t.update(r, s)
 				lost = append(lost, s)
@@ -245,23 +264,24 @@ func (t *Tracker) End(id string, epoch uint64, reason string) {
 }
 
 func (t *Tracker) update(r *run, s strategy.TargetStatus) {
-	old, x := r.targets[s.Instrument], record{TargetStatus: s, at: t.now(), epoch: r.epoch}
+	of := subjectOf(s)
+	old, x := r.targets[of], record{TargetStatus: s, at: t.now(), epoch: r.epoch}
 	switch {
 	case s.Unhedged != "": // it replaces the entry's ticket, and a target may wait beside it
-		delete(t.unreached[groupKey{r.name, r.accountOf(s.Instrument), Entry}], s.Instrument)
-		t.unreached[r.keyOf(s)][s.Instrument] = x
+		delete(t.unreached[groupKey{r.name, r.accountOf(s.Instrument), Entry}], of)
+		t.unreached[r.keyOf(s)][of] = x
 		return
 	case s.Unbalanced && s.State == strategy.TargetEnded:
-		delete(r.unbalanced, s.Instrument)
+		delete(r.unbalanced, of)
 		return
 	case s.Unbalanced:
-		delete(t.unreached[r.keyOf(s)], s.Instrument)
-		r.unbalanced[s.Instrument] = x
+		delete(t.unreached[r.keyOf(s)], of)
+		r.unbalanced[of] = x
 		if s.Exit { // of a lost timer, beside which a target may wait
 			return
 		}
 	case s.State == strategy.TargetUnreached:
-		t.unreached[r.keyOf(s)][s.Instrument] = x
+		t.unreached[r.keyOf(s)][of] = x
 	case s.State == strategy.TargetWaiting && s.Exit && !r.resumed && old.State == 0 && s.Since.Before(r.began):
 		// It has waited through the start. That alone must not page, because the market may be closed.
 		x.blocked = min(x.at.Sub(r.began), overdueAfter-clearAfter)
@@ -270,7 +290,7 @@ func (t *Tracker) update(r *run, s strategy.TargetStatus) {
 	case s.Exit == old.Exit:
 		x.blocked = old.blockedFor(x.at)
 	}
-	r.targets[s.Instrument] = x
+	r.targets[of] = x
 }
 
 // blockedFor returns how long the target has been unable to trade. A resting order, the queue and a

@@ -87,3 +87,22 @@ func TestEntriesDoNotHideAnExit(t *testing.T) {
 		t.Errorf("%d targets are listed after a day", len(l.Unreached))
 	}
 }
+
+func TestBracketWaitsBesideTheTargetOfItsInstrument(t *testing.T) {
+	f := newFixture()
+	hook := f.begin(1)
+	bracket := exit(strategy.TargetWaiting, "blocked")
+	bracket.Bracket = true
+	hook("s", bracket)
+	entry := strategy.TargetStatus{Instrument: bracket.Instrument, State: strategy.TargetWaiting, Reason: "price"}
+	hook("s", entry)
+	f.clock = f.clock.Add(overdueAfter + time.Second)
+	if l := f.List("A").Waiting; len(l) != 2 || !l[0].Alert || l[0].Reason != "blocked" {
+		t.Errorf("got %+v, want an overdue exit and an entry", l)
+	}
+	bracket.State = strategy.TargetEnded
+	hook("s", bracket)
+	if l := f.List("A").Waiting; len(l) != 1 || l[0].Kind != Entry {
+		t.Errorf("got %+v, want only the entry", l)
+	}
+}

@@ -32,6 +32,10 @@ var targetReasons = []Reason{
 	{"WARMING_UP", Waits, "the strategy's past bars are overdue", "see why in failshut status", connectivity},
 	{"gate", Waits, "the gate does not allow its order", "see failshut gate", unreachedTarget},
 	{
+		"blocked", Waits, "the market has reached a bracket's level, but no exit can be sent, so its stop stays",
+		"see the account's warnings in failshut status", unreachedTarget,
+	},
+	{
 		"unknown", Waits, "an order in the symbol is UNKNOWN and could change the position",
 		"if it stays so while the venue answers, list it with failshut orders --unknown, and resolve it", accountStuck,
 	},

@@ -22,6 +22,7 @@ type Set struct {
 	receivesData DataFunc
 	exec         Router
 	events       *request.Events
+	report       *request.Reporter
 	setbacks     *request.Setbacks // the backoff after failed exits, shared with the targets
 
 	byInstrument map[market.Instrument][]*Bracket // oldest first
@@ -29,6 +30,8 @@ type Set struct {
 	due          []market.Instrument // to review at the next flush
 	lost         []market.Instrument // in which a bracket may have lost its resting order
 	sent         uint64              // number of exit requests so far, which makes their keys unique
+
+	shown map[market.Instrument]request.Status // the exits that operators see as waiting
 
 	trailedAt int64 // monotonic time of the last request of a trailing bracket
 }
@@ -56,12 +59,12 @@ type TargetView struct {
 // DataFunc reports whether the quotes of i, and whether any of its data, reach the strategy.
 type DataFunc = func(i market.Instrument) (quotes, anyData bool)
 
-// New returns an empty Set. It reports to the strategy through events, and shares setbacks with the
-// targets.
+// New returns an empty Set. It reports to the strategy through events and to operators through
+// report, and shares setbacks with the targets.
 func New(rs *run.State, receivesData DataFunc, exec Router,
-	events *request.Events, setbacks *request.Setbacks,
+	events *request.Events, report *request.Reporter, setbacks *request.Setbacks,
 ) Set {
-	return Set{run: rs, receivesData: receivesData, exec: exec, events: events, setbacks: setbacks}
+	return Set{run: rs, receivesData: receivesData, exec: exec, events: events, report: report, setbacks: setbacks}
 }
 
 // Bracket is one entry order with its exit levels. It links an exitGoal to the orders.
@@ -83,6 +86,7 @@ type Bracket struct {
 	lost       bool           // its resting order is gone, and the venue has accepted no other since
 	crowded    bool           // it was reported that other orders leave no room for the exit
 	trail      trailState
+	wait       exitWaitState
 
 	remainderReported bool       // see reportRemainder
 	keptOrder         risk.Cause // the one that lacksSuccessor has reported
@@ -158,6 +162,7 @@ func (bs *Set) end(b *Bracket) {
 	if w := bs.run.Blotter.Order(b.order); w != nil && !w.Closing {
 		bs.exec.CancelOrDefer(b.order)
 	}
+	bs.showWaiting(b.Instrument)
 	bs.Review(b.Instrument)
 }
 

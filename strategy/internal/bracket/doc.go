@@ -26,6 +26,9 @@
 // A bracket ends when it has no open order and nothing left to close, or when the strategy ends it.
 // A Set is not safe for concurrent use; the strategy's actor owns it.
 //
+// While the market is at a level and the exit is incomplete, the Set reports that exit as waiting
+// (status.go), so it pages like any other exit that stays blocked.
+//
 // # Terms
 //
 // The gate is the pre-trade risk check. A refusal comes from this node, and a rejection from the

@@ -48,6 +48,7 @@ func (bs *Set) Track(e *orders.Event, ended bool) {
 		b.stopped = b.stopped || e.Kind == orders.EventFill && e.StopPrice != 0
 		switch {
 		case b.order == d && (ended || bs.losesStop(b, e)):
+			b.wait.noteEnd(e, b.immediate)
 			bs.exitEnded(b, endOf(e, bs.classifyRefusal))
 			if e.Status == orders.StatusRejected && bs.run.RetriesRejections() {
 				bs.exitRejected(b, e)
@@ -91,6 +92,7 @@ func (bs *Set) FollowExit(k request.SetbackKey) {
 // Refused takes the local refusal of the request d, which may be an exit order.
 func (bs *Set) Refused(i market.Instrument, d risk.Cause, reason string) {
 	if b := bs.WithExit(i, d); b != nil {
+		b.wait.failure = reason
 		bs.exitEnded(b, bs.classifyRefusal(reason))
 		bs.Review(i)
 	}

@@ -62,6 +62,7 @@ type exitView struct {
 	want       market.Qty   // quantity to protect, as far as a new order can
 	slack      market.Qty   // how much smaller than want an order may stay
 	most       market.Qty   // largest quantity of an order that may stay
+	tradable   market.Qty   // the part of most that is large enough for an order at price
 	last       market.Price // of the last trade
 	terms      run.ExitTerms
 	quiet      bool             // the market is open, but there is no price
@@ -98,9 +99,8 @@ const (
 // chooses the order to send.
 func (g *exitGoal) next(v *exitView) exitStep {
 	priced := v.price != 0 && v.want > 0
-	atStop := priced && v.mark != 0 && g.Levels.StopLoss != 0 && request.AtOrPast(g.Side, v.mark, g.Levels.StopLoss)
-	atProfit := priced && g.Levels.TakeProfit != 0 && request.AtOrPast(g.Side.Opposite(), v.price, g.Levels.TakeProfit)
-	if v.onBars && g.resting.Failures == 0 { // the venue knows the bar's whole range
+	atStop, atProfit := g.reached(v)
+	if !priced || v.onBars && g.resting.Failures == 0 { // the venue knows the bar's whole range
 		atStop, atProfit = false, false
 	}
 	if !v.history {
@@ -131,6 +131,16 @@ func (g *exitGoal) next(v *exitView) exitStep {
 		return exitRest
 	}
 	return exitWait
+}
+
+// reached reports whether the market is at or beyond each level.
+func (g *exitGoal) reached(v *exitView) (stop, profit bool) {
+	if v.price == 0 {
+		return false, false
+	}
+	stop = v.mark != 0 && g.Levels.StopLoss != 0 && request.AtOrPast(g.Side, v.mark, g.Levels.StopLoss)
+	profit = g.Levels.TakeProfit != 0 && request.AtOrPast(g.Side.Opposite(), v.price, g.Levels.TakeProfit)
+	return stop, profit
 }
 
 // observe starts and stops the deadlines, and ends the backoff if the conditions have changed.

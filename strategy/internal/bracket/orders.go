@@ -79,6 +79,7 @@ func (bs *Set) advance(i market.Instrument, urgent bool) {
 		v := bs.exitView(b, held, claimed, terms)
 		v.urgent, wake = urgent, sooner(wake, bs.trail(b, &v))
 		bs.executeExit(b, b.next(&v), &v)
+		bs.noteWait(b, &v)
 		// Reserve for b what it wants beyond its open order, which younger brackets count anyway.
 		if claimed += v.want; v.order != nil {
 			claimed -= min(v.want, v.order.Leaves)
@@ -93,6 +94,7 @@ func (bs *Set) advance(i market.Instrument, urgent bool) {
 			wake = sooner(wake, v.exitAfter)
 		}
 	}
+	bs.showWaiting(i)
 	if poll {
 		bs.wake(i, run.PollEvery)
 	} else if wake != 0 {
@@ -168,6 +170,7 @@ func (bs *Set) exitView(b *Bracket, held, claimed market.Qty, terms run.ExitTerm
 	// An order that the venue has accepted may stay, whatever its value and the venue's new terms.
 	covers := min(bs.claim(b, held, size), room-others-claimed)
 	v.most = bs.exitSizing(i, run.ExitTerms{}).Round(covers)
+	v.tradable = size.At(v.price).Round(v.most)
 	v.want = max(0, min(v.most, room-others-doubtful-claimed))
 	// While the position differs from the venue's, all exits together may close only Closable.
 	if terms.Limited {

@@ -128,7 +128,8 @@ func (f *fake) start(i market.Instrument, c setup) *Set {
 		f.target = TargetView{Exists: true, Trades: true, To: *c.target * long}
 	}
 	f.state.Blotter = blotter.New(held, f.state.Contract)
-	bs := New(&f.state, func(market.Instrument) (bool, bool) { return true, true }, f, nil, new(request.Setbacks))
+	bs := New(&f.state, func(market.Instrument) (bool, bool) { return true, true }, f, nil,
+		&request.Reporter{Run: &f.state}, new(request.Setbacks))
 	bs.Restore([]orders.Bracket{b})
 	return &bs
 }

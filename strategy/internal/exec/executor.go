@@ -98,7 +98,7 @@ func New(rs *run.State, cfg *Config, shell Shell, equity *blotter.Equity) *Execu
 	x.report = &request.Reporter{Run: rs, Hooks: cfg.Events}
 	x.events = request.NewEvents(rs, x.report, cfg.HasOnOrder)
 	x.late.shortfalls.report = x.report
-	x.brackets = bracket.New(rs, cfg.ReceivesData, x, &x.events, &x.setbacks)
+	x.brackets = bracket.New(rs, cfg.ReceivesData, x, &x.events, x.report, &x.setbacks)
 	x.budget = newCashBudget(rs, cfg.Margins, cfg.Pacing.Fee, x, equity)
 	x.queue = newTargetQueue(rs, x.report, &cfg.Pacing, x, &x.budget)
 	x.downtime = newDowntime(rs, x)

@@ -24,8 +24,6 @@ import (
 // which late_shortfalls.go keeps across restarts.
 
 const (
-	// showAfter is the age from which a target with a working or queued order counts as waiting.
-	showAfter = time.Second
 	// repeatAlertAfter is how long the same end of an instrument's targets is reported only once.
 	repeatAlertAfter = int64(time.Minute)
 )
@@ -76,8 +74,8 @@ func (x *Executor) reportWaiting(a *goalState) {
 	w := a.target()
 	t := x.statusOf(a, request.Waiting, x.waitingReason(a))
 	shown := &a.reports.waiting
-	// Most orders and turns take less than showAfter, and are not worth a status.
-	if (a.hasOrder() || w.Held == request.HeldQueued) && shown.State == 0 && x.run.Now.Sub(t.Since) < showAfter {
+	// Most orders and turns take less than request.ShowAfter, and are not worth a status.
+	if (a.hasOrder() || w.Held == request.HeldQueued) && shown.State == 0 && x.run.Now.Sub(t.Since) < request.ShowAfter {
 		return
 	}
 	if at := w.Deadline(x.run.Config.Calendars[t.Instrument]); at != 0 && !t.Exit {

@@ -7,7 +7,6 @@ import (
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/strategy/internal/opening"
 	"github.com/failshut/failshut/strategy/internal/request"
-	"github.com/failshut/failshut/strategy/internal/signed"
 )
 
 // This file reports the orders that wait for the open: to the strategy as events, and to operators
@@ -102,7 +101,7 @@ func (op *waitingOrders) publishStatus(i market.Instrument, q *openingQueue) {
 	if o == nil {
 		if t := q.published; t.State != 0 {
 			q.published = request.Status{}
-			op.publish(endOfStatus(t, op.run.Blotter.Position(i)))
+			op.publish(request.EndOfStatus(t, op.run.Blotter.Position(i)))
 		}
 		return
 	}
@@ -118,18 +117,6 @@ func (op *waitingOrders) publishStatus(i market.Instrument, q *openingQueue) {
 		q.published = t
 		op.publish(t)
 	}
-}
-
-// endOfStatus returns the status that follows t once no order waits. It keeps what has not been
-// traded, so that an exit which is cancelled and requested again continues its wait, and still
-// pages.
-func endOfStatus(t request.Status, position market.Qty) request.Status {
-	end := request.Status{Instrument: t.Instrument, State: request.Ended, Qty: position, Since: t.Since, Exit: t.Exit}
-	if left := t.Qty - position; t.Exit && signed.Side(left) == signed.Side(t.Remainder) {
-		end.Qty = t.Qty
-		end.Remainder = left
-	}
-	return end
 }
 
 func (op *waitingOrders) statusOf(o *opening.Order, state request.State, reason string, left market.Qty) request.Status {

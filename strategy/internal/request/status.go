@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/strategy/internal/signed"
 )
 
 // State is the progress of a request. It has the values of strategy.TargetState.
@@ -40,8 +41,25 @@ type Status struct {
 	// requested both as a long and a short. Hedge is then set, and the entry may still be under
 	// way.
 	Unhedged string
+	// Bracket marks the exits of the instrument's brackets, which are reported apart from its target.
+	Bracket bool
 }
 
 // PageDelivery is how long a request that has paged stays stored. If the node dies before its page
 // has left, the next run reports it again.
 const PageDelivery = 30 * time.Second
+
+// ShowAfter is the age from which a request with a working or queued order counts as waiting.
+const ShowAfter = time.Second
+
+// EndOfStatus returns the status that follows t once no order waits. It keeps what has not been
+// traded, so that an exit which is cancelled and requested again continues its wait, and still
+// pages.
+func EndOfStatus(t Status, position market.Qty) Status {
+	end := Status{Instrument: t.Instrument, State: Ended, Qty: position, Since: t.Since, Exit: t.Exit}
+	if left := t.Qty - position; t.Exit && signed.Side(left) == signed.Side(t.Remainder) {
+		end.Qty = t.Qty
+		end.Remainder = left
+	}
+	return end
+}
