@@ -141,18 +141,31 @@ func (ts *Set) reportLost(key string, suspect bool, positions []ExitChange) {
 	}
 }
 
-// namesAnother reports whether key has the symbol of an instrument other than i.
-func (ts *Set) namesAnother(key string, i market.Instrument) bool {
-	return slices.ContainsFunc(ts.run.Instruments, func(other market.Instrument) bool {
-		return other != i && strings.Contains(key, string(other.Symbol()))
-	})
+// instrumentIn returns the instrument whose symbol is part of key, and false if there is none. Of
+// several it returns the one with the longest symbol, because "exit AAPL" does not name A.
+func (ts *Set) instrumentIn(key string) (named market.Instrument, ok bool) {
+	for _, i := range ts.run.Instruments {
+		if strings.Contains(key, string(i.Symbol())) && (!ok || len(i.Symbol()) > len(named.Symbol())) {
+			named = i
+			ok = true
+		}
+	}
+	return named, ok
 }
 
-// hasSibling reports whether key names another instrument, and the same timer is pending for i. For
+// namesAnother reports whether key names a symbol other than that of i.
+func (ts *Set) namesAnother(key string, i market.Instrument) bool {
+	named, ok := ts.instrumentIn(key)
+	return ok && named.Symbol() != i.Symbol()
+}
+
+// hasSibling reports whether key names another symbol, and the same timer is pending for i. For
 // example, the sibling of "exit AAPL" for MSFT is "exit MSFT".
 func (ts *Set) hasSibling(key string, i market.Instrument) bool {
-	return slices.ContainsFunc(ts.run.Instruments, func(other market.Instrument) bool {
-		sibling := strings.ReplaceAll(key, string(other.Symbol()), string(i.Symbol()))
-		return sibling != key && ts.Pending(sibling).Due != 0
-	})
+	named, ok := ts.instrumentIn(key)
+	if !ok {
+		return false
+	}
+	sibling := strings.ReplaceAll(key, string(named.Symbol()), string(i.Symbol()))
+	return sibling != key && ts.Pending(sibling).Due != 0
 }
