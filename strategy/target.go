@@ -43,7 +43,7 @@ import (
 // position, whether or not they belong to a [Bracket]. They are placed again for what remains. [Protect]
 // gives the position a stop.
 //
-// See docs/guides/targets.md for all rules, and for those of `continuity: false`.
+// See docs/guides/targets.md for all rules, and docs/reference/continuity.md for those of `continuity: false`.
 func (c *Context) Target(i market.Instrument, qty market.Qty, options ...TargetOption) {
 	if !c.valid() || c.s.exec.IgnoresEvent() {
 		return
