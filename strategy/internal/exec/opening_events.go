@@ -14,6 +14,14 @@ import (
 // This file applies order events and local refusals to the orders that wait for the open. An
 // attempt is one submission of such an order. If it fails for a temporary cause, the order waits
 // again.
+//
+// Below, o is such an order. Its State is Waits before and between attempts, and Sent during one.
+// Grows is for a protective stop that has been sent for the position held so far, and is enlarged
+// as its entry fills. Once o.Final holds a reason, o is not sent again; once o.NoEntry does, only
+// the part that reduces the position is.
+//
+// op.remove forgets an order, and op.alert pages unless its reason is "". op.noteChange has the
+// orders of an instrument committed and reviewed. op.capExit cuts a waiting exit to the position.
 
 // track handles an order event. It returns true if the handlers must not see it, because it ends an
 // attempt of an order that waits again.
@@ -23,20 +31,24 @@ func (op *waitingOrders) track(e *orders.Event) (hidden bool) {
 		op.trackGrowth(o, e)
 		return false
 	}
-	if e.Kind == orders.EventClosed && e.StopPrice != 0 { // its successor need not wait any more
+	// A new stop may be waiting for the old one to end, so review the orders at once.
+	if e.Kind == orders.EventClosed && e.StopPrice != 0 {
 		op.wake(0)
 	}
 	// The outcome of a cancel or a replace says nothing about the attempt.
 	if o == nil || blotter.AboutRequest(e) || blotter.EndsReplace(e) {
 		return false
 	}
+	// Both kinds prove that the order never reached the venue, so another attempt is safe.
 	unsent := e.Kind == orders.EventRefused || e.Kind == orders.EventUnsent
 	switch {
-	case o.State == opening.Waits && e.Cum == 0: // the last events of that attempt
+	case o.State == opening.Waits && e.Cum == 0: // trailing events of an attempt that has failed
 		return true
 	case unsent && op.postpone(o, e.Kind, string(e.Reason)):
 		return true
-	case e.Kind == orders.EventAbandoned: // it must not hold up the next order, or its own stop
+	// The order's outcome is unknown, and the venue repeatedly does not find it. It must not hold up
+	// the next order, or its own stop.
+	case e.Kind == orders.EventAbandoned:
 		op.remove(o)
 		op.alert(o, request.HeldUnknown, "", e.Leaves)
 		return false
@@ -45,6 +57,9 @@ func (op *waitingOrders) track(e *orders.Event) (hidden bool) {
 	case isAccepted(e):
 		op.releaseDependents(o.Key)
 	}
+	// If the key is a duplicate, or an order that counts as waiting has fills, it has been placed
+	// already and must not be sent again. Otherwise, the end of the attempt is the end of o, and
+	// Shortfall gives the reason to page, if any.
 	if e.Kind == orders.EventRepeated || o.State == opening.Waits {
 		op.remove(o)
 	} else if unsent || e.Kind == orders.EventClosed {
@@ -75,7 +90,9 @@ func (op *waitingOrders) conclude(o *opening.Order, reason string, left market.Q
 	}
 }
 
-// postpone reports whether o waits again after an attempt that has failed.
+// postpone reports whether o waits again after an attempt that has failed, and if so starts
+// its backoff. An entry that an exposure limit has refused also waits while exits that may make
+// room for it are under way (op.selling).
 func (op *waitingOrders) postpone(o *opening.Order, kind orders.EventKind, reason string) bool {
 	if !o.MayRetry(kind, reason, request.IsTransient(op.run, reason), op.selling()) {
 		return false
@@ -87,7 +104,8 @@ func (op *waitingOrders) postpone(o *opening.Order, kind orders.EventKind, reaso
 	return true
 }
 
-// releaseDependents lets the orders proceed that wait for the venue to accept the order first.
+// releaseDependents is called when the venue has accepted the order with the key first. It releases
+// the orders that the option IfAccepted has made wait for that; their After holds the key.
 func (op *waitingOrders) releaseDependents(first risk.Cause) {
 	for i, q := range op.of {
 		for _, o := range q.orders {
@@ -99,8 +117,9 @@ func (op *waitingOrders) releaseDependents(first risk.Cause) {
 	}
 }
 
-// onFill ends the orders that the fill e has overtaken, as it would end a target. position is the
-// one that e has left, and exit is true if e belongs to a stop or a take-profit.
+// onFill updates the waiting orders for the fill e, which has changed the position that they were
+// placed for. An adjustment ends them all. position is the one that e has left, and exit is true if
+// e belongs to a stop or a take-profit.
 func (op *waitingOrders) onFill(e *orders.Event, position market.Qty, exit, adjustment bool) {
 	for _, o := range op.in(e.Instrument) {
 		switch {

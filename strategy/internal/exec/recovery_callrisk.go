@@ -10,13 +10,19 @@ import (
 	"github.com/failshut/failshut/strategy/internal/signed"
 )
 
-// This file tells package timers whether a handler call has added risk. A late bar may set a timer
-// again that has ended since, but only if it adds risk, which would otherwise have no exit.
+// This file tells package timers whether a handler call has added risk.
+//
+// A late bar is delivered after later events, for example after a feed outage. Its handler may set
+// a timer that has fired or been stopped since the bar's time. Package timers normally ignores
+// that, because the timer could repeat an exit. If the handler has also added risk, the timer may
+// be the only exit for that risk, so it is set again.
 
 // CallAddsRisk reports whether the handler call that has just ended may have requested an entry, or
 // cancelled the last stop of a position. It also counts an earlier one of those that is still
 // waiting. Package timers calls it after the handler of a late bar.
 func (x *Executor) CallAddsRisk() bool {
+	// enters reports whether the submitted order d adds risk. The exit of a reversal counts if its
+	// entry is to follow as a second order.
 	enters := func(d risk.Cause) bool {
 		w := x.run.Blotter.Order(d)
 		_, reverses := x.reversalEntries[d]
@@ -33,9 +39,13 @@ func (x *Executor) enlarges(i market.Instrument, by market.Qty) bool {
 }
 
 // awaitsEntryIn reports whether a target, or an order that waits for the open, is to add risk in i.
+// In both, Final is the reason why no further order is sent, and NoEntry the reason why only an
+// exit is. Each is "" if there is none. A weight other than 0 always counts as adding risk.
 func (x *Executor) awaitsEntryIn(i market.Instrument) bool {
 	held := x.run.Blotter.Position(i)
-	if m := x.downtime.target(i); m.Call.Verdict.Judged && !m.Call.Verdict.ReducesOnly() { // by Within
+	// The catch-up keeps the target that a missed event has set. Its Verdict is the result of the
+	// check for lateness, and lets it enter only if the call had the option Within.
+	if m := x.downtime.target(i); m.Call.Verdict.Judged && !m.Call.Verdict.ReducesOnly() {
 		return m.weight != 0 || x.enlarges(i, m.Qty-held)
 	}
 	if a := x.goalsOf(i)[targetSlot]; a != nil {
@@ -48,7 +58,7 @@ func (x *Executor) awaitsEntryIn(i market.Instrument) bool {
 }
 
 // cancelsLastStop reports whether a plain stop in i is being cancelled, and no other stop stays on
-// its side.
+// its side. A stop that a goal or a bracket controls (managed) is not plain.
 func (x *Executor) cancelsLastStop(i market.Instrument) bool {
 	return slices.ContainsFunc(x.Working(i), func(w blotter.Working) bool {
 		if !w.Closing || w.StopPrice == 0 || x.managed(w.Key) {

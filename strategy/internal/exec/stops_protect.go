@@ -20,6 +20,10 @@ import (
 // that no fill can precede it. A move is a request without a quantity, which changes the level of a
 // position that is held.
 //
+// The order manager keeps the level, and places the stop under a key of its own
+// (stoprule.IsPositionKey). A level ends when the order manager drops it, for example because that
+// stop is cancelled. The Executor only remembers what it has requested, to avoid repeating a move.
+//
 // protect buffers a move in levelMoves, and Flush submits it through sendLevels. A move is a
 // risk.Intent with the level in Protect. It has nothing to do with the stop moves of
 // stops_moves.go.
@@ -41,13 +45,15 @@ func (m *levelMoves) add(in risk.Intent) {
 	m.moved[in.Instrument] = true
 }
 
-// addStop requests one stop for the position at in.Protect, which leaves no level.
+// addStop requests a single stop for the present position at the price in.Protect. ReduceOnly marks
+// the request as one that sets no level. It restores a stop that was cancelled for a failed exit.
 func (m *levelMoves) addStop(in risk.Intent) {
 	in.ReduceOnly = true
 	m.pending = append(m.pending, in)
 }
 
-// forget follows anything that may have ended the level in i, so that the next call sets it again.
+// forget must be called after anything that may have ended the level in i. The next call of Target
+// then sends its level even if the price is unchanged.
 func (m *levelMoves) forget(i market.Instrument) { delete(m.latest, i) }
 
 // withdraw is forget, and also drops the pending moves in i.
@@ -88,6 +94,7 @@ func (x *Executor) protect(i market.Instrument, qty market.Qty, o *target.Option
 	}
 	in := risk.Intent{Instrument: i, Side: side, Type: market.Stop, Protect: x.levelOnTick(i, side, o.Stop)}
 	// A cancel ends the level, so it has to be sent again even if it is unchanged.
+	// keepPositionStop withdraws a cancel that is still held back, and reports whether it found one.
 	if x.opening.keepPositionStop(i) || slices.ContainsFunc(x.run.Blotter.In(i), isClosingStop) {
 		x.levels.forget(i)
 	}
@@ -109,7 +116,8 @@ func isClosingStop(w *blotter.OpenOrder) bool { return w.Closing && w.StopPrice 
 func (x *Executor) levelOnTick(i market.Instrument, side market.Side, level market.Price) market.Price {
 	c := x.run.Contract(i)
 	price, err := c.ToTick(level, side == market.Sell)
-	if level < max(1, c.Tick) || err != nil || price <= 0 { // a bare 95 is 0.000000095
+	// A Price counts billionths, so a level below one tick is probably an unscaled number such as 95.
+	if level < max(1, c.Tick) || err != nil || price <= 0 {
 		return target.InvalidLevel
 	}
 	return price
@@ -117,6 +125,7 @@ func (x *Executor) levelOnTick(i market.Instrument, side market.Side, level mark
 
 // moveRefusal returns why the current handler may not move a level as in asks, or "". A level that
 // the market has passed closes the position, so it must come from current state and a timely event.
+// held is true if the position to protect already exists.
 func (x *Executor) moveRefusal(in *risk.Intent, held bool, o *target.Options) string {
 	i := in.Instrument
 	passed := x.downtime.passed(&risk.Intent{Instrument: i, Side: in.Side, StopPrice: in.Protect})
@@ -127,10 +136,13 @@ func (x *Executor) moveRefusal(in *risk.Intent, held bool, o *target.Options) st
 	switch {
 	case in.Protect == target.InvalidLevel, passed && !held:
 		return request.ReasonBadProtect
+	// The event is late, and the present stop protects a fill that happened after it.
 	case x.protectsLaterFill(i):
 		return request.EndedLate
+	// A strategy that is suspended because it has lost its state may only tighten its stop.
 	case x.StateLost() && (passed || slices.ContainsFunc(x.run.Blotter.In(i), loosens)):
 		return reasonStateLost
+	// The event is too late to add risk (o.Late), or the run has no standing targets.
 	case passed && (o.Late || !x.run.TargetsStand()):
 		return string(risk.CodeStopReached)
 	}
@@ -154,11 +166,13 @@ func (x *Executor) sendLevel(in risk.Intent) error {
 	return to.Desk.Place(in)
 }
 
-// endLevel follows a cancel that ends the level in i. The cancel can overtake a move, which would
-// set the level again. This request cannot, and it precedes the orders of the current handler.
+// endLevel is called after a cancel that ends the level in i. The cancel can reach the order
+// manager before an earlier move, which would then set the level again. So if there has been a
+// move, endLevel also sends stoprule.EndLevel, which takes the same path as moves and arrives after
+// them. It is sent at once, so it precedes the buffered orders of the current handler.
 func (x *Executor) endLevel(i market.Instrument) {
 	if x.levels.takeMoved(i) {
-		// At worst a stop stays.
+		// If this fails, the position at worst keeps a stop.
 		_ = x.sendLevel(risk.Intent{Instrument: i, Type: market.Stop, Protect: stoprule.EndLevel})
 	}
 }
@@ -186,8 +200,9 @@ func (x *Executor) protectEntry(in *risk.Intent, level market.Price) bool {
 	return closes > 0
 }
 
-// trackPositionStop handles an order event that the blotter has applied, and lists a stop that the
-// order manager has placed for a position.
+// trackPositionStop handles an order event that the blotter has applied. A fill or the end of an
+// order may have ended the level. A stop that the order manager has placed for a level is added to
+// the blotter here, because no request of the strategy has put it there.
 func (x *Executor) trackPositionStop(e *orders.Event, ended bool) {
 	if len(x.levels.latest) > 0 && (ended || e.LastQty != 0) {
 		x.levels.forget(e.Instrument)

@@ -19,6 +19,10 @@ import (
 // "The call" is the handler call that placed the order. The embedded request.Order has its Intent,
 // the levels of its bracket (Exits) and After, the key of an order that the venue must accept
 // first. Reasons are strings, mostly from package request, and "" means none.
+//
+// An entry waits if the market is beyond its price bound (tooFar), which derives from Anchor. It
+// also waits if a wide quote has passed its take-profit on one side only (awaitsNarrowQuote), which
+// is neither a gap nor a price to enter at.
 
 // State is the progress of an Order.
 type State uint8
@@ -52,8 +56,10 @@ type Order struct {
 
 	Rejection string // the text of the venue's rejection
 
+	// For a stop in the state Grows. If the strategy changes its prices at a venue without replace,
+	// the change waits until the market trades, because it takes a cancel and a new order.
 	Growth market.Qty // the open quantity that a pending replace asks for, or 0
-	Moved  bool       // this run has sent the prices of a Replace that waited
+	Moved  bool       // this run has sent such a change of prices
 }
 
 // View holds the inputs for the next step of an Order.
@@ -62,20 +68,20 @@ type View struct {
 	Wall     market.Timestamp
 	Calendar *calendar.Calendar
 	Contract market.Contract
-	Allowed  risk.Mode // by the kill switches and operators since the call
-	Ban      string    // why that is not OPEN
+	Allowed  risk.Mode // what kill switches and operators have allowed since the call
+	Ban      string    // the reason, if Allowed is not risk.Open
 
 	Market     string       // what in the market keeps it from trading, or ""
 	Price, Mid market.Price // the far touch and the middle of the quote; 0 unless Market is ""
-	Mark       market.Price // see EntryMark; may be 0
+	Mark       market.Price // tested against the bracket's levels; ignores one side of a wide quote; may be 0
 	Obstacle   string       // what else keeps it from trading, or ""
 
-	Position market.Qty     // that it could reduce
-	Closable market.Qty     // the most that its exit may have
+	Position market.Qty     // the position that the order could reduce; never negative
+	Closable market.Qty     // the part of it that other exits, or for a stop other stops, leave
 	Reserved market.Qty     // of the position, covered by open orders that stay
 	Liftable market.Qty     // of the position, covered by stop orders that may be cancelled for it
 	Stops    []market.Price // of the stop orders that wait for it to fill
-	FirstLeg bool           // the order named by strategy.IfAccepted may still be accepted
+	FirstLeg bool           // the order in After (strategy.IfAccepted) may still be accepted
 
 	// For a protective stop.
 	AwaitsEntry bool // the entry that it protects has not ended
@@ -204,6 +210,9 @@ func (o *Order) Restate(a market.CorporateAction, c market.Contract) {
 	in.Qty, in.Price, in.StopPrice = a.Order(c, in.Side, in.Qty, in.Price, in.StopPrice)
 	o.Closes, _, _ = a.Order(c, in.Side, o.Closes, 0, 0)
 	o.Anchor = a.Price(o.Anchor)
+	// LimitPrice lowers only a buy price by a dividend, because that waits below the market. A
+	// stop-loss lies on the same side of the market as a limit on the entry's side, and a take-profit
+	// on the other. Trail is a distance, so only a split changes it.
 	split := market.CorporateAction{NewShares: a.NewShares, OldShares: a.OldShares}
 	levels.StopLoss = a.LimitPrice(c, in.Side, levels.StopLoss)
 	levels.TakeProfit = a.LimitPrice(c, in.Side.Opposite(), levels.TakeProfit)
