@@ -304,7 +304,7 @@ func (s *shell) hold(m *Message) (held bool, err error) {
 			return false, nil
 		case gotOrder:
 			if m.seq > s.seq {
-				w.overdue.noteEvent(blotter.Unprocessed{m.seq, *m.payload.(*orders.Event)}, market.StampOf(s.run.Now))
+				w.overdue.noteEvent(blotter.Unprocessed{N: m.seq, Event: *m.payload.(*orders.Event)}, market.StampOf(s.run.Now))
 			}
 		case gotBarClose:
 			if err := s.timers.FireSessions(); err != nil {

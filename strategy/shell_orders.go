@@ -37,7 +37,7 @@ func (s *shell) DeliverEvent(e *orders.Event, n uint64, fill bool) error {
 		return s.callOnEvent(r, e, fill)
 	}
 	if s.run.Startup.HoldsHandlers() { // the handlers get it with the missed events
-		s.warmup.untold = append(s.warmup.untold, blotter.Unprocessed{n, *e})
+		s.warmup.untold = append(s.warmup.untold, blotter.Unprocessed{N: n, Event: *e})
 		return s.handle(r, func(*Context) error { return nil })
 	}
 	if n == 0 { // see exec.Executor.Restore

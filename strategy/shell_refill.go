@@ -103,7 +103,7 @@ func (s *shell) deliverMissedBars() error {
 // noteLiveFill keeps order event n for a refill, if it changes a position.
 func (s *shell) noteLiveFill(e *orders.Event, n uint64) {
 	if blotter.ChangesPosition(e) && s.bars.Refills() {
-		f := run.LiveFill{Unprocessed: blotter.Unprocessed{n, *e}, TargetSet: s.exec.TargetSetAt(e)}
+		f := run.LiveFill{Unprocessed: blotter.Unprocessed{N: n, Event: *e}, TargetSet: s.exec.TargetSetAt(e)}
 		f.Event.Time = cmp.Or(e.Time, market.StampOf(s.run.Now))
 		s.run.Outages.NoteFill(f)
 	}

@@ -14,6 +14,7 @@ import (
 // arrivalKind is the source of an arrival. Recordings store these values.
 type arrivalKind uint8
 
+// The sources of arrivals.
 const (
 	OfCall    arrivalKind = iota + 1 // the result of a call or of a request to a child
 	ofInbox                          // a message to an Address

@@ -26,13 +26,15 @@ import (
 // OnCallDue. When that arrival is taken, holdResult may keep it back behind an earlier call.
 // Finally onResult passes it to the user's handler.
 
+// DefaultCallTimeout is the deadline of a call that sets no timeout.
+const DefaultCallTimeout = 5 * time.Second
+
 const (
-	DefaultCallTimeout = 5 * time.Second
-	defaultCallName    = "call"
-	maxCallsInFlight   = 256
-	maxPendingCalls    = 1 << 14 // including refused calls whose error has not been handled yet
-	maxWarmupRounds    = 64      // of calls that are repeated after ErrWarmingUp
-	maxCallNames       = 64      // names are metric labels
+	defaultCallName  = "call"
+	maxCallsInFlight = 256
+	maxPendingCalls  = 1 << 14 // including refused calls whose error has not been handled yet
+	maxWarmupRounds  = 64      // of calls that are repeated after ErrWarmingUp
+	maxCallNames     = 64      // names are metric labels
 )
 
 // CallSettings holds the options of a call.

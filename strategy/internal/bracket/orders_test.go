@@ -21,7 +21,7 @@ import (
 // at 100.00. Prices are in cents.
 
 const (
-	share = market.Qty(market.Unit)
+	share = market.Unit
 	cent  = market.Price(market.Unit / 100)
 )
 

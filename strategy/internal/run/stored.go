@@ -8,8 +8,8 @@ import "github.com/failshut/failshut/internal/util/commit"
 // always stores it, so its presence shows that an earlier run has committed.
 const VersionKey = "version"
 
-// OpeningKeys, followed by an instrument, is the key of that instrument's orders that wait for the
-// market to open.
+// OpeningKeys is the prefix of the keys of orders that wait for the market to open. The instrument
+// follows it.
 //
 // It begins with the prefix of stored targets, to make a downgrade safe. A release that does not
 // know these orders reads the key as the target of an unknown instrument, "orders in ...", so it

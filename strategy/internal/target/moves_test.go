@@ -17,7 +17,7 @@ import (
 // and also runs mirrored for a short one.
 
 const (
-	share = market.Qty(market.Unit)
+	share = market.Unit
 	cent  = market.Price(market.Unit / 100)
 )
 
@@ -309,7 +309,9 @@ func TestRetryDelays(t *testing.T) {
 		{"rejected", OrderEnd{Kind: orders.EventClosed, Status: orders.StatusRejected}, true, doubling},
 		{"unfilled", OrderEnd{Kind: orders.EventClosed, Status: orders.StatusCanceled}, false, doubling},
 		{
-			"rate limit", OrderEnd{Kind: orders.EventRefused, Reason: string(risk.CodeRate), Transient: true}, false,
+			"rate limit",
+			OrderEnd{Kind: orders.EventRefused, Reason: string(risk.CodeRate), Transient: true},
+			false,
 			[]time.Duration{250, 500, 1000, 2000, 2000},
 		},
 	} {
