@@ -7,10 +7,15 @@ const entryVersion = 2
 
 // EncodeEntry returns the entry that holds v under key, in the format that code describes.
 func EncodeEntry[T any](key string, v *T, code func(*Coder, *T)) commit.Entry {
-	c := Coder{Version: entryVersion}
-	c.Buf = make([]byte, 0, 192)
-	code(&c, v)
-	return commit.Entry{Key: key, Value: c.Buf}
+	// The Coder escapes through code, so it shares an allocation with its buffer.
+	e := new(struct {
+		coder Coder
+		buf   [192]byte
+	})
+	e.coder.Version = entryVersion
+	e.coder.Buf = e.buf[:0]
+	code(&e.coder, v)
+	return commit.Entry{Key: key, Value: e.coder.Buf}
 }
 
 // DecodeEntry returns the value of e, or false if e is empty or damaged. For a damaged entry, which
