@@ -91,7 +91,9 @@ func (bs *Set) saveExits(at run.Route, entry risk.Cause, to orders.Exits) {
 	}
 }
 
-// Restate converts the brackets for a corporate action, as the venue converts their exit orders.
+// Restate converts the brackets for a corporate action by the rules of
+// market.CorporateAction.LimitPrice. A live venue may treat their exit orders differently: Alpaca
+// does not adjust a buy stop, and cancels GTC orders for a reverse split.
 func (bs *Set) Restate(a market.CorporateAction) {
 	i := a.Instrument
 	c, split := bs.run.Contract(i), market.CorporateAction{NewShares: a.NewShares, OldShares: a.OldShares}

@@ -27,7 +27,7 @@ import (
 // The bounds of how long before the open a cancel without a successor is sent.
 const (
 	minCancelLead = 10 * time.Second
-	maxCancelLead = 10 * time.Minute // an exchange takes no cancels in the last minutes
+	maxCancelLead = 10 * time.Minute // some exchanges take no cancels just before the open
 )
 
 // heldCancel is the cancel of a stop that has not been sent.

@@ -204,7 +204,8 @@ func (o *Order) obstacle(v *View) string {
 	return ""
 }
 
-// Restate converts o for a corporate action, as the venue converts an open order.
+// Restate converts o for a corporate action by the rules of market.CorporateAction.Order. Unlike an
+// open order at a US broker, which a reverse split cancels, o is converted for every split.
 func (o *Order) Restate(a market.CorporateAction, c market.Contract) {
 	in, levels := &o.Intent, &o.Exits
 	in.Qty, in.Price, in.StopPrice = a.Order(c, in.Side, in.Qty, in.Price, in.StopPrice)
