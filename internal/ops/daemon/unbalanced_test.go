@@ -1,10 +1,12 @@
 package daemon_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/failshut/failshut/internal/ops/control"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/strategy"
 )
@@ -75,6 +77,44 @@ func TestUnbalancedTargetOutlastsRestartsUntilItsCauseEnds(t *testing.T) {
 				r.start()
 				r.expectUnbalanced(false)
 				r.expect(stock(1), 0, tc.holds)
+			})
+		})
+	}
+}
+
+// The laggard holds 3 of the 4.9 shares that it wants. After the split it holds 6 of 9.8.
+func TestSplitDoesNotMakeUpAnUnbalancedTarget(t *testing.T) {
+	for name, restarts := range map[string]bool{"running": false, "restarted at once": true} {
+		t.Run(name, func(t *testing.T) {
+			withLaggard(t, 2, func(r *laggard) {
+				r.command(holdTen())
+				r.command(func(c *strategy.Context) { c.Buy(stock(1), 3*share) })
+				r.onTrade = switchStocks
+				r.lateDip(100*dollar, nil)
+				r.expect(stock(1), 0, "holds 3")
+				r.expectUnbalanced(true)
+
+				symbol := stock(1).Symbol()
+				r.SetHours(time.Now().Add(time.Hour), time.Now().Add(2*time.Hour), oneDay)
+				r.must(r.Split(symbol, 2, 1))
+				r.ShowQuote(symbol, 50*dollar, 5001*cent)
+				r.Pass(2 * time.Second)
+				_, err := r.node().Admin.AdjustPosition(r.t.Context(), control.AdjustRequest{
+					ID: "split", Account: "A1", Symbol: string(symbol), Split: "2:1", Price: "100", Reason: "test", Who: "ann",
+				})
+				r.must(err)
+				if !restarts {
+					r.Pass(5 * time.Second)
+					r.expectUnbalanced(true)
+				}
+				r.Kill(n1)
+				r.Start(n1) // the halved price has tripped the loss limit, so the account does not open
+				r.Pass(20 * time.Second)
+				r.expectUnbalanced(true)
+				got := r.node().Admin.Status().Accounts[0].Targets.Unreached[0]
+				if fmt.Sprint(got.Remainder) != "3.8" {
+					r.t.Errorf("unreached target: %+v, want a remainder of 3.8", got)
+				}
 			})
 		})
 	}

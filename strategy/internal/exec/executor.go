@@ -143,6 +143,7 @@ func (x *Executor) OnAction(a market.CorporateAction, held orders.Entitlement) {
 	x.opening.restate(a)
 	x.failedExits.restate(a)
 	x.pairs.Restate(a)
+	x.late.shortfalls.restate(x.run, a)
 	x.cancelledStops.restate(a)
 	x.stopMoves.restate(x.run, a)
 }

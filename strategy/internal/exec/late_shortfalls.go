@@ -25,7 +25,7 @@ const endedTimerLost = "timer_lost"
 // position whose exit may have been lost with a timer.
 type shortfall struct {
 	qty       market.Qty // the position that was asked for
-	remainder market.Qty // 0 if the weight was never sized
+	remainder market.Qty // only its sign counts; 0 if the weight was never sized
 	since     market.Timestamp
 	lostTimer bool
 }
@@ -100,19 +100,42 @@ func (u *shortfalls) publish(rs *run.State, i market.Instrument, state request.S
 	})
 }
 
-// load reports the stored shortfalls again. What would have ended a waiting target meanwhile ends
-// them too.
+// restate converts the shortfall in the instrument of a to the new units.
+func (u *shortfalls) restate(rs *run.State, a market.CorporateAction) {
+	s, ok := u.of[a.Instrument]
+	if !ok {
+		return
+	}
+	s.qty = a.Qty(s.qty)
+	u.of[a.Instrument] = s
+	u.changed = true
+	rs.Uncommitted.Need(run.CommitAfterOrders)
+	if !s.reachedIn(rs, a.Instrument) {
+		u.publish(rs, a.Instrument, request.Unreached)
+	}
+}
+
+// load reports the stored shortfalls again. An operator's command that would have ended a waiting
+// target meanwhile ends them too. One that looks reached is kept until resume, because the catch-up
+// may still restate it for a split.
 func (u *shortfalls) load(rs *run.State) {
 	entry := commit.Entry{Key: unbalancedKey, Value: rs.Stored.Get(unbalancedKey)}
 	u.of, u.changed = coding.DecodeEntry(rs.Config.Commits, entry, codeShortfalls)
 	maps.DeleteFunc(u.of, func(i market.Instrument, s shortfall) bool {
 		_, configured := rs.Indexes[i]
-		return !configured || s.reachedIn(rs, i) || rs.EndedByOperator(i, s.since)
+		return !configured || rs.EndedByOperator(i, s.since)
 	})
 	for _, i := range rs.Instruments {
-		if _, ok := u.of[i]; ok {
+		if s, ok := u.of[i]; ok && !s.reachedIn(rs, i) {
 			u.publish(rs, i, request.Unreached)
 		}
+	}
+}
+
+// resume ends the shortfalls that were made up for before the end of a catch-up.
+func (u *shortfalls) resume(rs *run.State) {
+	for _, i := range rs.Instruments {
+		u.onPosition(rs, i)
 	}
 }
 

@@ -42,6 +42,7 @@ func (x *Executor) RestateStored(a market.CorporateAction) {
 	x.opening.restate(a)
 	x.failedExits.restate(a)
 	x.pairs.Restate(a)
+	x.late.shortfalls.restate(x.run, a)
 	x.stopMoves.restate(x.run, a)
 }
 
@@ -269,6 +270,7 @@ func (x *Executor) ResumeTargets() error {
 	missed := x.downtime.finish()
 	was := x.run.EnterOrigin(run.FromExpired)
 	x.shell.BeginStep()
+	x.late.shortfalls.resume(x.run)
 	for _, i := range x.run.Instruments {
 		m, ok := missed[i]
 		o := target.Options{Price: m.Price, Call: m.Call}
