@@ -65,7 +65,7 @@ risk:
       - {account: A1, strategies: [cross1], traders: [ann], venues: [SIM], instruments: [ACME, BOLT]}
     restricted: []                        # symbols that must not be traded; required even if empty
     phases:                               # order types allowed in each trading phase; an omitted phase allows none
-      continuous: [limit, market]
+      continuous: [limit, market, stop]
       auction: [limit]
     price: {reference: mid, max_age: 3s}  # price that orders are checked against (mid | last)
     market_orders: collar                 # collar converts them to limit orders at the price collar; deny rejects them

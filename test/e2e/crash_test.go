@@ -92,7 +92,6 @@ func TestFatalErrorStopsOnlyItsStrategy(t *testing.T) {
 	c := (&trio{t: t, kind: "poisoned"}).open(slices.Concat(noWatchdogs, []string{
 		"use: cross", "use: poisoned", `{fast: 5, slow: 20, qty: "1"}`, "{file: " + file + "}", `{fast: 8, slow: 30, qty: "1"}`, "{}",
 		"[cross1]", "[cross1, twin]", "  - {name: quoter2,", "  - {name: twin, use: poisoned, account: A1, feeds: [sim], instruments: [BOLT]}\n  - {name: quoter2,",
-		"continuous: [limit, market]", "continuous: [limit, market, stop]",
 	}))
 	ready := func() (owner string) {
 		return c.awaitOwner("A1", "has its stop and a copy", func(a ownedAccount) bool { return a.replicated() && a.Stops == 1 }).Owner

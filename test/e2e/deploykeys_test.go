@@ -107,7 +107,7 @@ func openGuarded(t *testing.T) guardedTrio {
 	c.prepare(slices.Concat(noFailover, []string{
 		"cancel_on_disconnect: both", "cancel_on_disconnect: off", "cancel_on_disconnect: true", "cancel_on_disconnect: false",
 		`collar_bps: "200"`, `collar_bps: "2000"`, `collar_ticks: "500"`, `collar_ticks: "2000"`,
-		"continuous: [limit, market]", "continuous: [limit, market, stop]", "rate: 200 ", "rate: 40 ",
+		"rate: 200 ", "rate: 40 ",
 	}))
 	c.kind = "guarded" // until here, the files have the strategies of the example
 	overrides := []string{

@@ -76,7 +76,7 @@ func ownerBenchConfig(hurry string, horizon bool) []string {
 	change := slices.Concat(defaultTimings, killsOwners, []string{
 		"- {name: cross1", strings.Join(strategies, "") + "#", "- {name: quoter2", "#", "- {name: cross3", "#", "- {account: A2", "#", "- {account: A3", "#",
 		"[cross1]", "[" + strings.Join(pulseNames(), ", ") + "]", "A1/cross1", "A1/pulse0", "standby: [n2]", "standby: [n2, n3]",
-		"continuous: [limit, market]", "continuous: [limit, market, stop]", "pprof: false", "pprof: true",
+		"pprof: false", "pprof: true",
 		"level: warn, format: text}        #", "level: info, format: text} #", "rate: {orders: 50,", "rate: {orders: 100000,",
 		`max_open_orders: "50"`, `max_open_orders: "1000"`, `bps: "9000"`, `bps: "10000"`, `max_qty: "1000"`, `max_qty: "100000"`,
 		`qty: {min: "1", max: "50"}`, `qty: {min: "50000", max: "100000"}`, "sync: false", "sync: false\n  max_size: 16GiB",

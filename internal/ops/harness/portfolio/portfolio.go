@@ -121,7 +121,6 @@ func ExampleChanges(accounts ...market.Account) (node, exchange []string) {
 		before("\n\nvenues:", "\n    - "+strings.Join(Limits(), "\n    - ")),
 		before("\n\ntelemetry:", "\n  - "+strings.Join(Strategies(accounts...), "\n  - ")),
 		[]string{
-			"continuous: [limit, market]", "continuous: [limit, market, stop]",
 			"venues: [SIM], instruments: [", fmt.Sprintf("venues: [SIM], instruments: [%s, ", Symbol),
 		})
 	for _, a := range accounts {
