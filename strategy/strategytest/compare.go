@@ -121,7 +121,7 @@ func (j *comparison) compare(b *injector, crashed strategy.Outcome) (verdict, er
 		return verdict{skipped: cmp.Or(why, "a message at the instant of the restart")}, nil
 	}
 	return verdict{failure: fmt.Sprintf("the venue holds [%s], but [%s] if the strategy only pauses there\n%s"+
-		"a restart loses the plain fields that past bars do not rebuild; keep those in strategy.Saved, "+
+		"a restart loses the unsaved fields that past bars do not rebuild; keep those in strategy.Saved, "+
 		"or set Crashes.NoCompare if a restart is meant to differ",
 		got, Holdings(*likeliest), orderDifference(crashed.Applied, likeliest.Applied))}, nil
 }
