@@ -120,6 +120,7 @@ func TestStoredExitPagesWhileItWaitsForASlowReplay(t *testing.T) {
 		t.Run(fmt.Sprint(int(shares)), func(t *testing.T) {
 			withBarsOutage(t, 1, func(r *outageTrader) {
 				r.text = strings.Replace(r.text, "name: standard,", "name: standard, short_sales: true,", 1)
+				r.text += "supervision: {watchdogs: {strategy: 1m}}\n" // the handlers are slow, but not hung
 				r.Alerts = true
 				r.trader.start()
 				r.command(func(c *strategy.Context) { c.Target(i, shares*share) })
