@@ -224,6 +224,7 @@ func dormantPortfolio() []string {
 	}
 	return slices.Concat(node, exchange, []string{
 		"cancel_on_disconnect: both", "cancel_on_disconnect: off", "cancel_on_disconnect: true", "cancel_on_disconnect: false",
+		"continuous: [limit, market]", "continuous: [limit, market, stop]", // the release's example allows no stops
 	})
 }
 
