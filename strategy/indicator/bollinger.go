@@ -14,9 +14,6 @@ type Bollinger struct {
 	width   float64
 }
 
-// Bands is the result of a [Bollinger].
-type Bands struct{ Lower, Middle, Upper market.Price }
-
 // Add adds the price p and returns the updated bands. Each band lies at a distance of width × σ
 // from the average of the last n prices, where σ is their population standard deviation. A width
 // that is not positive and finite is treated as 0.
@@ -26,9 +23,7 @@ func (b *Bollinger) Add(p market.Price, n int, width float64) Bands {
 	}
 	dropped := b.mean.push(p, n)
 	b.squares = b.squares.add(wideOf(int64(p)).square()).sub(wideOf(int64(dropped)).square())
-	if b.width = 0; width > 0 && !math.IsInf(width, 0) {
-		b.width = width
-	}
+	b.width = validWidth(width)
 	return b.Value()
 }
 
@@ -42,10 +37,5 @@ func (b *Bollinger) Value() Bands {
 	}
 	n, middle := b.mean.n, b.mean.Value()
 	deviation := math.Sqrt(b.squares.mul(uint64(n)).sub(b.mean.sum.square()).float()) / float64(n)
-	offset := toPrice(b.width * deviation)
-	return Bands{
-		Lower:  max(middle, offset-math.MaxInt64) - offset,
-		Middle: middle,
-		Upper:  min(middle, math.MaxInt64-offset) + offset,
-	}
+	return bandsAround(middle, b.width*deviation)
 }

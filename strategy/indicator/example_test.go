@@ -84,3 +84,18 @@ func ExampleDeviation() {
 	fmt.Printf("%.2f\n", spread.Score())
 	// Output: 1.59
 }
+
+func ExampleSupertrend() {
+	var trend indicator.Supertrend
+	for _, p := range []market.Price{10, 10, 14, 15, 14, 10} {
+		v := trend.Add(feeds.Bar{High: (p + 1) * dollar, Low: (p - 1) * dollar, Close: p * dollar}, 2, 1)
+		fmt.Println(v.Line, v.Up)
+	}
+	// Output:
+	// 0 false
+	// 12 false
+	// 10.5 true
+	// 12.25 true
+	// 12.25 true
+	// 13.6875 false
+}

@@ -1,8 +1,13 @@
 package indicator
 
-import "github.com/failshut/failshut/internal/util/lookback"
+import (
+	"math"
 
-// The runtime uses the fill of an indicator to report missing bars, and to notice a changed period.
+	"github.com/failshut/failshut/internal/util/lookback"
+)
+
+// The runtime uses the fill of an indicator to load enough bars, to report missing ones, and to
+// notice a changed period.
 
 func init() { lookback.Of = fillOf }
 
@@ -13,7 +18,28 @@ func fillOf(v any) lookback.Fill {
 	case *Bollinger:
 		return fillOf(&v.mean)
 	case *EMA:
-		return filled(v.avg.seen, v.avg.n)
+		return v.avg.fill()
+	case *WMA:
+		return fillOf(&v.prices)
+	case *CCI:
+		return v.tripled.fill()
+	case *Supertrend:
+		return v.ranges.fill()
+	case *ADX:
+		return filled(v.ranges.seen+v.index.seen, sumOf(v.ranges.n, v.ranges.n))
+	case *Stochastic:
+		if v.periods[0] == 0 {
+			break
+		}
+		have := v.high.extreme.prices.Len() + max(len(v.k.window)-1, 0) + max(len(v.d.window)-1, 0)
+		need := sumOf(v.periods[0], sumOf(v.periods[1]-1, v.periods[2]-1))
+		return lookback.Fill{Have: have, Need: need, Periods: v.periods}
+	case *Keltner:
+		if v.periods[0] == 0 {
+			break
+		}
+		have, need := max(v.middle.avg.seen, v.ranges.avg.seen+1), max(v.periods[0], sumOf(v.periods[1], 1))
+		return lookback.Fill{Have: have, Need: need, Periods: [3]int{v.periods[0], v.periods[1]}}
 	case *RSI:
 		return v.gain.fillOfChanges()
 	case *ATR:
@@ -41,6 +67,11 @@ func fillOf(v any) lookback.Fill {
 func filled(have, n int) lookback.Fill {
 	return lookback.Fill{Have: have, Need: n, Periods: [3]int{n}}
 }
+
+// sumOf adds two counts without overflow.
+func sumOf(a, b int) int { return min(a, math.MaxInt-b) + b }
+
+func (s *smoother) fill() lookback.Fill { return filled(s.seen, s.n) }
 
 func (w *Window[T]) fill() lookback.Fill { return filled(len(w.values), w.n) }
 

@@ -5,9 +5,10 @@
 // parameter of the strategy. A period below 1 is treated as 1, and a change of period restarts the
 // indicator. Results are zero until Ready returns true.
 //
-// Add takes constant time, amortised in [Highest], [Lowest] and [Deviation], and allocates only while
-// the first window fills. Results are the same on every machine, and no price or period overflows
-// a sum. The definitions and starting values are those of TA-Lib, except where noted.
+// Add takes constant time, except in [CCI]. That time is amortised in [Highest], [Lowest],
+// [Stochastic] and [Deviation]. Add allocates only while the first window fills. Results are the same
+// on every machine, and no price or period overflows a sum. The definitions and starting values are
+// those of TA-Lib, except where noted.
 //
 // An indicator can be saved and restored with encoding/json, and then continues with identical
 // results. Restoring fails on null, on a missing field and on the state of another indicator.

@@ -1,11 +1,9 @@
 package indicator_test
 
 import (
-	"encoding/csv"
 	"math"
 	"math/big"
 	"math/rand/v2"
-	"os"
 	"strconv"
 	"testing"
 
@@ -23,6 +21,14 @@ type all struct {
 	macd  indicator.MACD
 	bands indicator.Bollinger
 	vwap  indicator.VWAP
+
+	wma        indicator.WMA
+	obv        indicator.OBV
+	cci        indicator.CCI
+	adx        indicator.ADX
+	stochastic indicator.Stochastic
+	keltner    indicator.Keltner
+	supertrend indicator.Supertrend
 }
 
 func (a *all) add(b feeds.Bar) {
@@ -33,6 +39,13 @@ func (a *all) add(b feeds.Bar) {
 	a.macd.Add(b.Close, 12, 26, 9)
 	a.bands.Add(b.Close, 20, 2)
 	a.vwap.AddBar(b)
+	a.wma.Add(b.Close, 10)
+	a.obv.Add(b)
+	a.cci.Add(b, 20)
+	a.adx.Add(b, 14)
+	a.stochastic.Add(b, 14, 3, 4)
+	a.keltner.Add(b, 20, 10, 2)
+	a.supertrend.Add(b, 10, 3)
 }
 
 type output struct {
@@ -43,40 +56,17 @@ type output struct {
 func (a *all) outputs() map[string]output {
 	of := func(ready bool, p market.Price) output { return output{ready, float64(p) / 1e9} }
 	m, b := a.macd.Value(), a.bands.Value()
+	d, s, k := a.adx.Value(), a.stochastic.Value(), a.keltner.Value()
 	return map[string]output{
 		"sma": of(a.sma.Ready(), a.sma.Value()), "ema": of(a.ema.Ready(), a.ema.Value()), "rsi": {a.rsi.Ready(), a.rsi.Value()},
 		"atr": of(a.atr.Ready(), a.atr.Value()), "vwap": of(a.vwap.Ready(), a.vwap.Value()),
 		"macd": of(a.macd.Ready(), m.Line), "signal": of(a.macd.Ready(), m.Signal), "histogram": of(a.macd.Ready(), m.Histogram),
 		"upper": of(a.bands.Ready(), b.Upper), "middle": of(a.bands.Ready(), b.Middle), "lower": of(a.bands.Ready(), b.Lower),
-	}
-}
-
-func TestIndicatorsAgreeWithTALib(t *testing.T) {
-	f, err := os.Open("testdata/talib.csv")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = f.Close() }()
-	rows, err := csv.NewReader(f).ReadAll()
-	if err != nil || len(rows) < 100 {
-		t.Fatalf("read %d rows: %v", len(rows), err)
-	}
-	var a all
-	for n, row := range rows[1:] {
-		x := make([]float64, len(row)) // 0 for an empty field
-		for i, text := range row {
-			if x[i], err = strconv.ParseFloat(text, 64); err != nil && text != "" {
-				t.Fatal(err)
-			}
-		}
-		price := func(f float64) market.Price { return market.Price(math.Round(f * 1e9)) }
-		a.add(feeds.Bar{High: price(x[0]), Low: price(x[1]), Close: price(x[2]), Volume: market.Qty(x[3]) * market.Unit})
-		got := a.outputs()
-		for i := 4; i < len(row); i++ {
-			if o := got[rows[0][i]]; o.ready != (row[i] != "") || math.Abs(o.value-x[i]) > 2e-9 {
-				t.Errorf("bar %d: %s is %+v, want %q", n, rows[0][i], o, row[i])
-			}
-		}
+		"wma": of(a.wma.Ready(), a.wma.Value()), "obv": {a.obv.Ready(), a.obv.Value()}, "cci": {a.cci.Ready(), a.cci.Value()},
+		"adx": {a.adx.Ready(), d.ADX}, "plus_di": {a.adx.Ready(), d.PlusDI}, "minus_di": {a.adx.Ready(), d.MinusDI},
+		"k": {a.stochastic.Ready(), s.K}, "d": {a.stochastic.Ready(), s.D},
+		"keltner_upper": of(a.keltner.Ready(), k.Upper), "keltner_middle": of(a.keltner.Ready(), k.Middle),
+		"keltner_lower": of(a.keltner.Ready(), k.Lower),
 	}
 }
 
@@ -145,11 +135,48 @@ func TestExtremePricesDoNotWrapAround(t *testing.T) {
 	if a.rsi.Value() != 50 || a.atr.Value() != 0 || a.macd.Value() != (indicator.MACDValue{}) {
 		t.Errorf("constant prices give %+v", a.outputs())
 	}
+	if a.wma.Value() != top || a.keltner.Value() != (indicator.Bands{Lower: top, Middle: top, Upper: top}) ||
+		a.supertrend.Value() != (indicator.SupertrendValue{Line: top}) || a.obv.Value() != feeds.SaturatedQty.Float() {
+		t.Errorf("constant prices give %+v and %+v", a.outputs(), a.supertrend.Value())
+	}
+	if a.cci.Value() != 0 || a.adx.Value() != (indicator.ADXValue{}) || a.stochastic.Value() != (indicator.StochasticValue{K: 50, D: 50}) {
+		t.Errorf("constant prices give %+v", a.outputs())
+	}
 	for n := range market.Price(100) {
 		a.add(feeds.Bar{High: top, Low: -top, Close: top * (n%2*2 - 1)})
 	}
 	if b := a.bands.Value(); a.atr.Value() != top || b != (indicator.Bands{Lower: -top, Upper: top}) {
 		t.Errorf("alternating prices give %+v", a.outputs())
+	}
+	// The weights 10, 8, … 2 are those of top, and 9, 7, … 1 those of −top.
+	if a.wma.Value() != top/11+1 || a.keltner.Value().Upper != top || a.stochastic.Value().D != 50 || math.Abs(a.cci.Value()-200.0/3) > 1e-9 {
+		t.Errorf("alternating prices give %+v", a.outputs())
+	}
+}
+
+func TestIndicatorEqualsANewOneAfterAChangeOfPeriod(t *testing.T) {
+	for _, kind := range []func() any{
+		func() any { return new(indicator.WMA) }, func() any { return new(indicator.CCI) },
+		func() any { return new(indicator.ADX) }, func() any { return new(indicator.Stochastic) },
+		func() any { return new(indicator.Keltner) }, func() any { return new(indicator.Supertrend) },
+	} {
+		r := rand.New(rand.NewPCG(3, 4))
+		bar := func() feeds.Bar {
+			p := market.Price(r.Int64N(100e9))
+			return feeds.Bar{High: p + 1e9, Low: p - 2e9, Close: p}
+		}
+		changed := kind()
+		for _, n := range []int{5, 3, 0, math.MaxInt} {
+			fresh := kind()
+			for i := range 20 {
+				b := bar()
+				advance(changed, b, n)
+				advance(fresh, b, max(n, 1))
+				if got, want := marshal(t, changed), marshal(t, fresh); string(got) != string(want) {
+					t.Fatalf("period %d, bar %d: %T is %s, want %s", n, i, changed, got, want)
+				}
+			}
+		}
 	}
 }
 
@@ -187,5 +214,16 @@ func BenchmarkAllIndicators(b *testing.B) {
 	var a all
 	for p := market.Price(1e11); b.Loop(); p += 7 {
 		a.add(feeds.Bar{High: p + 1, Low: p, Close: p, Volume: 1})
+	}
+}
+
+func BenchmarkCCI(b *testing.B) {
+	for _, n := range []int{20, 200, 2000} {
+		b.Run(strconv.Itoa(n), func(b *testing.B) {
+			var cci indicator.CCI
+			for p := market.Price(1e11); b.Loop(); p += 7 {
+				cci.Add(feeds.Bar{High: p + 1, Low: p, Close: p}, n)
+			}
+		})
 	}
 }

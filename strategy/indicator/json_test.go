@@ -17,7 +17,8 @@ func eachKind() []any {
 	return []any{
 		new(indicator.SMA), new(indicator.EMA), new(indicator.RSI), new(indicator.ATR), new(indicator.MACD),
 		new(indicator.Bollinger), new(indicator.VWAP), new(indicator.Window[market.Price]), new(indicator.Highest),
-		new(indicator.Lowest), new(indicator.ROC), new(indicator.Deviation),
+		new(indicator.Lowest), new(indicator.ROC), new(indicator.Deviation), new(indicator.WMA), new(indicator.OBV),
+		new(indicator.CCI), new(indicator.ADX), new(indicator.Stochastic), new(indicator.Keltner), new(indicator.Supertrend),
 	}
 }
 
@@ -47,6 +48,20 @@ func advance(v any, b feeds.Bar, n int) string {
 		return fmt.Sprint(v.Value(), v.Add(b.Close, n), v.Ready())
 	case *indicator.Deviation:
 		return fmt.Sprint(v.Value(), v.Add(b.Close.Float(), n), v.Mean(), v.Ready())
+	case *indicator.WMA:
+		return fmt.Sprint(v.Value(), v.Add(b.Close, n), v.Ready())
+	case *indicator.OBV:
+		return fmt.Sprint(v.Value(), v.Add(b), v.Ready())
+	case *indicator.CCI:
+		return fmt.Sprint(v.Value(), v.Add(b, n), v.Ready())
+	case *indicator.ADX:
+		return fmt.Sprint(v.Value(), v.Add(b, n), v.Ready())
+	case *indicator.Stochastic:
+		return fmt.Sprint(v.Value(), v.Add(b, n, 3, 2), v.Ready())
+	case *indicator.Keltner:
+		return fmt.Sprint(v.Value(), v.Add(b, n, 3, 1.7), v.Ready())
+	case *indicator.Supertrend:
+		return fmt.Sprint(v.Value(), v.Add(b, n, 0.3), v.Ready())
 	default:
 		vwap := v.(*indicator.VWAP)
 		return fmt.Sprint(vwap.Value(), vwap.AddBar(b), vwap.Ready())
@@ -90,6 +105,10 @@ const (
 	twoPrices  = `{"period":3,"values":["1","2.5"]}`
 	noAverage  = `{"period":0,"seen":0,"value":0}`
 	oneAverage = `{"period":2,"seen":1,"value":5}`
+	noPrices   = `{"period":0,"prices":[]}`
+	twoRanges  = `"high":{"highest_of":` + twoPrices + `},"low":{"lowest_of":` + twoPrices + `}`
+	lastBar    = `"high":"3","low":"1","last":"2"`
+	oneKeltner = `"middle":{"average":` + oneAverage + `},"range":{"range":` + noAverage + `,"last":"1","started":true}`
 )
 
 // storedStates has a state of each kind, in the order of eachKind. Snapshots hold these forms.
@@ -106,6 +125,13 @@ var storedStates = []string{
 	`{"lowest_of":` + twoPrices + `}`,
 	`{"change_of":` + twoPrices + `}`,
 	`{"period":2,"values":["0.5","NaN"],"newer":1}`,
+	`{"weighted":{"period":3,"prices":["1","2.5"]}}`,
+	`{"balance":-2.5,"last":"1","started":true}`,
+	`{"tripled_typical":{"period":3,"values":[3000000000,7]}}`,
+	`{"up":` + oneAverage + `,"down":` + oneAverage + `,"range":` + oneAverage + `,"index":` + noAverage + `,` + lastBar + `}`,
+	`{"periods":[3,2,2],` + twoRanges + `,"k":` + noPrices + `,"d":` + noPrices + `}`,
+	`{"periods":[2,3],` + oneKeltner + `,"width":2}`,
+	`{"range":{"period":1,"seen":1,"value":5},"lower":"1","upper":"3","last":"2","up":true}`,
 }
 
 func TestRestoreRejectsBadState(t *testing.T) {
@@ -122,6 +148,16 @@ func TestRestoreRejectsBadState(t *testing.T) {
 		`{"period":1,"values":["1","2"]}`, `{"period":2,"values":[null]}`, `{"change_of":{"period":1,"values":["1"]}}`,
 		`{"period":2,"values":["1"],"newer":1}`, `{"period":2,"values":["1","2"],"newer":2}`, `{"period":2,"values":["x"],"newer":0}`,
 		`{"value":` + sixSum + `,"volume":` + zeroSum + `}`, `{"value":"06","volume":"06"}`,
+		`{"balance":1,"last":"1","started":false}`,
+		`{"tripled_typical":{"period":3,"values":[1e308]}}`, `{"tripled_typical":{"period":3,"values":[0.5]}}`,
+		`{"up":` + noAverage + `,"down":` + oneAverage + `,"range":` + oneAverage + `,"index":` + noAverage + `,` + lastBar + `}`,
+		`{"up":` + oneAverage + `,"down":` + oneAverage + `,"range":` + oneAverage + `,"index":` + oneAverage + `,` + lastBar + `}`,
+		`{"periods":[3,2],` + twoRanges + `,"k":` + noPrices + `,"d":` + noPrices + `}`,
+		`{"periods":[4,2,2],` + twoRanges + `,"k":` + noPrices + `,"d":` + noPrices + `}`,
+		`{"periods":[3,2,2],` + twoRanges + `,"k":{"period":2,"prices":["1"]},"d":` + noPrices + `}`,
+		`{"periods":[2],` + oneKeltner + `,"width":2}`, `{"periods":[3,3],` + oneKeltner + `,"width":2}`,
+		`{"periods":[2,3],` + oneKeltner + `,"width":-2}`,
+		`{"range":` + oneAverage + `,"lower":"1","upper":"3","last":"2","up":true}`,
 	}
 	for kind, v := range eachKind() {
 		if err := json.Unmarshal([]byte(storedStates[kind]), v); err != nil {
