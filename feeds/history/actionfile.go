@@ -189,13 +189,13 @@ func findActionTable(head []byte) (*actionTable, error) {
 				break
 			}
 			if c := matchActionColumns(cells); c.complete() && !slices.ContainsFunc(cells, isPriceFactor) {
-				return &actionTable{actionColumns: c, text: textFormat{sep, eol, s.lines}, header: headRow{cells: cells}.names()}, nil
+				return &actionTable{actionColumns: c, text: textFormat{sep: sep, eol: eol, skip: s.lines}, header: headRow{cells: cells}.names()}, nil
 			}
 			if start < 0 && len(cells) > 2 && isTime(cells[0]) {
 				start = s.row - 1
 			}
 			if factors == nil && start >= 0 && isFactorRow(cells) {
-				factors = &actionTable{factors: true, text: textFormat{sep, eol, start}, header: factorHeader}
+				factors = &actionTable{factors: true, text: textFormat{sep: sep, eol: eol, skip: start}, header: factorHeader}
 			}
 		}
 	}

@@ -166,7 +166,7 @@ func TestParquet(t *testing.T) {
 
 // The fuzz targets check the order of rows, and that Open and Inspect agree.
 func FuzzText(f *testing.F) {
-	for _, e := range savedForms(f) {
+	for _, e := range append(savedForms(f), foreignForms(f)...) {
 		f.Add([]byte(e.files[1]), e.options.Columns, false)
 	}
 	f.Add([]byte(stamped("2024-11-03 01:00", "2024-11-03 01:00", "2024-11-03 02:00")), "", true)

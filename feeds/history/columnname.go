@@ -61,8 +61,9 @@ func isPriceName(name string) bool {
 	return ok && r.role >= colOpen && r.role <= colAsk
 }
 
-// columnNames normalizes the names of a header. A word before a full stop counts as a ticker, and
-// is dropped, only if every price column has it: "AAPL.Close" is the close, but "PREV.CLOSE" is not.
+// columnNames normalizes and translates the names of a header. A word before a full stop counts as a
+// ticker, and is dropped, only if every price column has it: "AAPL.Close" is the close, but
+// "PREV.CLOSE" is not.
 func columnNames(header []string) []string {
 	names := make([]string, len(header))
 	tickers := map[string]bool{}
@@ -90,5 +91,6 @@ func columnNames(header []string) []string {
 			}
 		}
 	}
+	translate(names, header)
 	return names
 }

@@ -350,6 +350,7 @@ func newLayout(format string, header []string, first [][]byte, pairs map[role]st
 	}
 	width := max(min(len(header), len(first)), slices.Max(g.columns[:])+1)
 	l := &layout{format: cmp.Or(format, vendorOf(header)), kind: kind, header: header, groups: []group{g}, width: width}
+	l.minguo = hasMinguoYears(header)
 	if _, chosen := pairs[colClose]; !chosen && isAdjusted(header, c[colClose]) && c.has(colOpen) {
 		l.assumed = append(l.assumed, noteOnlyAdjusted)
 	}

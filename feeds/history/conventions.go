@@ -17,14 +17,15 @@ type conventions struct {
 
 // evidence collects what the rows of a table say about its date order and decimal mark.
 type evidence struct {
-	orders    []string // the date orders that fit every date so far
-	lastDate  date
-	dateLine  int64 // the first date that depends on the order
-	dateText  string
-	mark      byte  // 0 until a number has only one reading
-	commaLine int64 // the first number such as 1,234
-	commaText string
-	pointSeen bool // a number such as 1.234
+	orders      []string // the date orders that fit every date so far
+	lastDate    date
+	dateLine    int64 // the first date that depends on the order
+	dateText    string
+	mark        byte  // 0 until a number has only one reading
+	commaLine   int64 // the first number such as 1,234
+	commaText   string
+	pointSeen   bool // a number such as 1.234
+	percentMark byte // the decimal mark of the first percentage that has only one reading
 }
 
 // detectConventions reads t until the conventions are certain, which for most files is the first
@@ -35,6 +36,7 @@ func detectConventions(t table, l *layout, sep byte, o Options) (c conventions, 
 		e.orders = []string{o.DateOrder}
 	}
 	c.zoneName, c.exponent, c.style, c.midnight = o.Timezone != nil, l.exponent, l.style, l.midnight
+	c.minguo = l.minguo
 	for rows := 0; rows == 0 || !e.settled(sep, rows); {
 		cells, err := t.next()
 		if errors.Is(err, io.EOF) {
@@ -88,7 +90,24 @@ func (e *evidence) addNumbers(cells [][]byte, l *layout, line int64) (priced boo
 			priced = priced || r <= colAsk && number
 		}
 	}
+	if priced && e.mark == 0 && e.percentMark == 0 {
+		e.percentMark = percentMark(cells)
+	}
 	return priced
+}
+
+// percentMark returns the decimal mark that a percentage among cells shows, or 0. In an export of an
+// index without volumes, only a change such as 0,16% shows that 128.250 is a whole number.
+func percentMark(cells [][]byte) byte {
+	for _, cell := range cells {
+		if number, ok := bytes.CutSuffix(cell, []byte("%")); ok {
+			var e evidence
+			if e.addNumber(number, 0); e.mark != 0 {
+				return e.mark
+			}
+		}
+	}
+	return 0
 }
 
 // addNumber reports whether the cell is a number.
@@ -112,6 +131,8 @@ func (e *evidence) decimalMark(sep byte) (byte, error) {
 	switch {
 	case e.mark != 0:
 		return e.mark, nil
+	case e.percentMark != 0 && (e.pointSeen || e.commaLine != 0):
+		return e.percentMark, nil
 	case e.commaLine == 0:
 		return '.', nil
 	case sep == ';' && !e.pointSeen: // semicolons are used where the comma is the decimal mark

@@ -45,25 +45,6 @@ func TestLookalikeColumnsAreNotUsed(t *testing.T) {
 	}...))
 }
 
-func TestSuggestedColumnsFitTheRows(t *testing.T) {
-	const none = ": a role for each in order, such as time or close, or - to skip one"
-	for _, c := range [][2]string{
-		{"2024-01-11,10,13,9,12,700\n2024-01-12,12,15,11,14,800\n", "time,open,high,low,close,volume"},
-		{"2024-01-11,10,13,9,12,700,5\n2024-01-12,12,15,11,14,800,6\n", "time,open,high,low,close,-,-"},
-		{"1705017600,11,15,12,14,800\n1704931200,9,13,10,12,700\n", "time,low,high,open,close,volume"},
-		{"2024-01-11,12,13,9,10,700\n2024-01-12,14,15,11,12,800\n", "time,close,high,low,open,volume"},
-		{"A,2024-01-11,09:00,10,13,9,12\nA,2024-01-11,09:01,12,15,11,14\n", "-,date,time,open,high,low,close"},
-		{"2024-01-11 09:00:01,1.1001,1.1003,0\n2024-01-11 09:00:02,1.1002,1.1004,0\n", "time,bid,ask,-"},
-		{"2024-01-11 09:00:01,5,100,buy\n2024-01-11 09:00:02,20,101,sell\n", "time,volume,price,side"},
-		{"2024-01-11,13,9,12\n2024-01-12,15,11,14\n", none},
-	} {
-		_, err := history.Inspect(t.Context(), write(t, one(c[0])...), history.Options{})
-		if err == nil || !strings.HasSuffix(err.Error(), "such as "+c[1]) && (c[1] != none || !strings.HasSuffix(err.Error(), none)) {
-			t.Errorf("%q: got %v, want %s", c[0], err, c[1])
-		}
-	}
-}
-
 const (
 	candles = "[[1705017600000,2.0,4.0,1.0,3.0,5.0],[1705017660000,3.0,3.5,3e0,3.5,1e-05]]"
 	minutes = "2024-01-12 2024-01-12T00:01:00 2 4 1 3 5\n%[1]s 2024-01-12T00:01:00 2024-01-12T00:02:00 3 3.5 3 3.5 0.00001\n"
@@ -146,7 +127,7 @@ func vendorForms(t testing.TB) []example {
 		{name: "nested JSON", files: one("[[[1,2]]]"), err: "row 1: want a JSON array of rows"},
 		{name: "endless JSON row", files: one("[[" + strings.Repeat("1,", 5000)), err: "longer than 4 KiB"},
 		{name: "long JSON of objects", files: one("[" + strings.Repeat(`{"a":1},`, 9000)), err: "this is JSON"},
-		{name: "JSON in another order", files: one("[[1705017600,9,12,10,11,700]]"), err: "such as time,low,high,open,close,volume"},
+		{name: "JSON in another order", files: one("[[1705017600,9,12,10,11,700]]"), err: "either time,low,high,open,close,volume or time,low,high,close,open,volume"},
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"math/bits"
 	"strings"
 	"time"
+	"unicode/utf8"
 )
 
 const (
@@ -51,6 +52,7 @@ type timeFormat struct {
 	mark     byte  // decimal mark
 	zoneName bool  // zone names are ignored, because the user gave the zone
 	midnight int64 // of the file's only day
+	minguo   bool  // a short year at the start of a date counts from 1912
 
 	// The last date of the form "2024-01-31T", which most rows share with the one before.
 	lastDate     [11]byte
@@ -107,6 +109,9 @@ func (f *timeFormat) parse(b []byte) (s stamp, err error) {
 	rest, ok := d.split(b)
 	if !ok {
 		return f.number(b)
+	}
+	if f.minguo {
+		d.fromMinguo()
 	}
 	if s.wall, err = d.resolve(f.order); err != nil || len(rest) == 0 {
 		return s, err
@@ -223,6 +228,9 @@ func nameIndex(names []string, word []byte) int {
 	return 0
 }
 
+// dateUnits follow the year, month and day in Chinese, Japanese and Korean.
+var dateUnits = [3][]string{{"年", "년"}, {"月", "월"}, {"日", "일"}}
+
 // split reads the date at the start of b.
 func (d *date) split(b []byte) (rest []byte, ok bool) {
 	if word, after := leadingWord(b); len(word) > 0 && nameIndex(dayNames, word) > 0 {
@@ -242,6 +250,8 @@ func (d *date) split(b []byte) (rest []byte, ok bool) {
 			}
 		} else if len(b) > 2 && b[0] >= 'n' && isAnyOf(b[:2], "st", "nd", "rd", "th") {
 			b = b[2:]
+		} else if len(b) > 2 && b[0] >= utf8.RuneSelf && d.width[0] > 2 {
+			b, _ = cutAny(b, dateUnits[i])
 		}
 		if i == 1 && len(b) == 0 {
 			return nil, d.completeMonth()
@@ -264,6 +274,15 @@ func (d *date) completeMonth() bool {
 	}
 	d.field[2], d.width = 1, [3]int{4, 2, 2}
 	return true
+}
+
+// fromMinguo converts a year of Taiwan's calendar, in which 113 is 2024. Its exchanges publish nothing
+// as old as the year 70, so a lower number is a day, a month or a Gregorian year.
+func (d *date) fromMinguo() {
+	if d.width[0] < 4 && d.field[0] >= 70 {
+		d.field[0] += 1911
+		d.width[0] = 4
+	}
 }
 
 // ordered reports whether the date has only one reading.

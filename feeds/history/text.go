@@ -1,13 +1,12 @@
 package history
 
 import (
-	"bufio"
 	"bytes"
 	"errors"
 	"io"
 	"slices"
 
-	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/encoding"
 )
 
 const (
@@ -24,7 +23,8 @@ var (
 // textFormat is the dialect of a delimited text file.
 type textFormat struct {
 	sep, eol byte
-	skip     int64 // lines before the data
+	skip     int64             // lines before the data
+	codePage encoding.Encoding // nil if the text needs no decoding, or is UTF-16
 }
 
 // textTable is an open text file.
@@ -34,26 +34,17 @@ type textTable struct {
 }
 
 func (t textFormat) open(s *stream, bufferSize int) (table, error) {
-	sc := newScanner(toUTF8(s), t.sep, t.eol, bufferSize)
+	text := toUTF8(s)
+	if t.codePage != nil {
+		text = t.codePage.NewDecoder().Reader(text)
+	}
+	sc := newScanner(text, t.sep, t.eol, bufferSize)
 	for sc.lines < t.skip {
 		if _, err := sc.next(); err != nil {
 			return nil, errors.Join(err, s.Close())
 		}
 	}
 	return textTable{sc, s}, nil
-}
-
-// toUTF8 decodes UTF-16, with or without a byte order mark. Other text passes unchanged.
-func toUTF8(r io.Reader) io.Reader {
-	in := bufio.NewReaderSize(r, 16)
-	switch head, _ := in.Peek(4); { // a read error comes again with the next read
-	case len(head) < 4:
-	case head[0] == 0xff && head[1] == 0xfe, head[0] != 0 && head[1] == 0 && head[2] != 0 && head[3] == 0:
-		return unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewDecoder().Reader(in)
-	case head[0] == 0xfe && head[1] == 0xff, head[0] == 0 && head[1] != 0 && head[2] == 0 && head[3] != 0:
-		return unicode.UTF16(unicode.BigEndian, unicode.UseBOM).NewDecoder().Reader(in)
-	}
-	return in
 }
 
 // headRow is a row near the start of a file that has at least two cells.
@@ -174,6 +165,14 @@ func detectText(head []byte, spec columnSpec, in input, shortcut bool) (t textFo
 			return t, nil, 1, errors.New("the line is longer than 64 KiB")
 		}
 	}
+	page, head := detectCodePage(head)
+	t, l, line, err = detectLayout(head, spec, in, shortcut)
+	t.codePage = page
+	return t, l, line, err
+}
+
+// detectLayout is detectText for whole lines of delimited text.
+func detectLayout(head []byte, spec columnSpec, in input, shortcut bool) (t textFormat, l *layout, line int64, err error) {
 	if shortcut && spec.header == nil {
 		if t, l := detectPlainCSV(head, spec.pairs); l != nil {
 			return t, l, 0, nil
@@ -267,13 +266,13 @@ func withoutHeader(rows []headRow, spec columnSpec, from origin) (*layout, int64
 		header = slices.Concat(header, make([]string, len(first.cells)-len(header)))
 	case named:
 		return nil, rows[start-1].line, ambiguousf("no price among the columns %s; say what they hold with --columns%s",
-			listColumns(rows[start-1].names()), suggestColumns(rows[start:]))
+			listColumns(rows[start-1].names()), suggestColumns(rows[start:], rows[start-1].names()))
 	default:
 		rows = slices.DeleteFunc(rows[start:], func(r headRow) bool { return !r.isData() })
 		l, err := knownLayout(rows, from)
 		if l == nil && err == nil {
 			err = ambiguousf("the file has no header and no known layout; say what its %d columns hold with --columns%s",
-				len(first.cells), suggestColumns(rows))
+				len(first.cells), suggestColumns(rows, nil))
 		}
 		return l, first.line, err
 	}

@@ -254,7 +254,7 @@ func TestAmbiguityNamesLineAndFlag(t *testing.T) {
 		{name: "two date orders", files: dates("13/01/2024", "14/01/2024", "01/15/2024"), err: `line 4: time "01/15/2024" does not have the date order`},
 		{name: "decimal mark", files: one("date,close\n2024-01-12,\"71,200\"\n"), err: `line 2: number "71,200" is ambiguous; set --decimal`},
 		{name: "two decimal marks", files: edit("1255.5", `"1255,5"`), err: `line 4: close "1255,5" does not have the decimal mark`},
-		{name: "no header", files: one(row1 + row2), err: "line 1: the file has no header and no known layout; say what its 6 columns hold with --columns, such as time,open,high,low,close,volume"},
+		{name: "no header", files: one(row1 + row2), err: "line 1: the file has no header and no known layout; say what its 6 columns hold with --columns: either time,open,high,low,close,volume or"},
 		{name: "trades or quotes", files: one("1705017600,10.5,10.6\n1705017601,10.4,10.5\n"), err: "time,price,volume or time,bid,ask"},
 		{name: "unknown names", files: one("when,a,b\n1705017600,10.5,2\n"), err: `line 1: no price among the columns "when,a,b"`},
 		{name: "no time", files: one("n,close\n1,10.5\n"), err: "line 1: no time column"},

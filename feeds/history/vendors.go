@@ -30,6 +30,7 @@ type vendor struct {
 	exponent   int         // added to the exponent of prices
 	style      numberStyle // sinceMidnight, or 0 to detect it
 	midnight   int64       // see timeFormat
+	minguo     bool        // see timeFormat
 	assumed    []note
 }
 
