@@ -61,9 +61,8 @@ func isPriceName(name string) bool {
 	return ok && r.role >= colOpen && r.role <= colAsk
 }
 
-// columnNames normalizes and translates the names of a header. A word before a full stop counts as a
-// ticker, and is dropped, only if every price column has it: "AAPL.Close" is the close, but
-// "PREV.CLOSE" is not.
+// columnNames normalizes the names of a header. A word before a full stop counts as a ticker, and
+// is dropped, only if every price column has it: "AAPL.Close" is the close, but "PREV.CLOSE" is not.
 func columnNames(header []string) []string {
 	names := make([]string, len(header))
 	tickers := map[string]bool{}
@@ -91,6 +90,5 @@ func columnNames(header []string) []string {
 			}
 		}
 	}
-	translate(names, header)
 	return names
 }

@@ -136,15 +136,15 @@ func (c *columns) has(r role) bool { return c[r] >= 0 }
 
 // hasPrices reports whether any of the names is that of a price column.
 func hasPrices(header []string) bool {
-	return slices.ContainsFunc(columnNames(header), isPriceName)
+	return slices.ContainsFunc(translatedNames(header), isPriceName)
 }
 
-// matchColumns assigns the columns of header to roles, by the user's pairs and then by name.
-func matchColumns(header []string, pairs map[role]string) (c columns, err error) {
+// matchColumns assigns the columns of header to roles, by the user's pairs and then by names, the
+// normalized form of header. It modifies names.
+func matchColumns(header, names []string, pairs map[role]string) (c columns, err error) {
 	for r := range c {
 		c[r] = -1
 	}
-	names := columnNames(header)
 	for r := range numRoles {
 		if column, ok := pairs[r]; ok && column != "-" {
 			if c[r], err = findColumn(header, column); err != nil {
@@ -307,6 +307,8 @@ type layout struct {
 	groups []group // one, unless each symbol has its own columns
 	width  int     // the least number of cells in a row
 
+	translated bool // the header needed the names of other languages
+
 	vendor
 }
 
@@ -317,12 +319,25 @@ type group struct {
 	turnover int    // the number, from 1, of the volume in the quote currency; 0 for none
 }
 
-// newLayout matches header to roles. first is the first row of data, or nil.
+// newLayout matches header to roles. first is the first row of data, or nil. Names are translated
+// only if the header is unusable otherwise, so that a new word never changes a readable file.
 func newLayout(format string, header []string, first [][]byte, pairs map[role]string) (*layout, error) {
 	if _, timed := pairs[colTime]; format == "" && !timed && hasAll(header, "snappedat price") {
 		return coinGeckoLayout(header, first, pairs)
 	}
-	c, err := matchColumns(header, pairs)
+	if l, err := layoutOf(format, header, columnNames(header), first, pairs); err == nil {
+		return l, nil
+	}
+	l, err := layoutOf(format, header, translatedNames(header), first, pairs)
+	if err == nil {
+		l.translated = true
+	}
+	return l, err
+}
+
+// layoutOf is newLayout for one normalized form of header.
+func layoutOf(format string, header, names []string, first [][]byte, pairs map[role]string) (*layout, error) {
+	c, err := matchColumns(header, names, pairs)
 	if err == nil {
 		err = c.resolveTime(header, first, pairs)
 	}

@@ -12,7 +12,8 @@ import (
 // conventions are the ways of writing that hold for a whole table.
 type conventions struct {
 	timeFormat
-	exponent int // added to the exponent of prices
+	exponent    int  // added to the exponent of prices
+	markInDoubt bool // the decimal mark was assumed, and the percentages have the other one
 }
 
 // evidence collects what the rows of a table say about its date order and decimal mark.
@@ -63,9 +64,13 @@ func detectConventions(t table, l *layout, sep byte, o Options) (c conventions, 
 			e.addDate(when, t.position())
 		}
 	}
+	if l.translated { // such an export is written in one locale throughout
+		e.mark = cmp.Or(e.mark, e.percentMark)
+	}
 	if c.mark, err = e.decimalMark(sep); err != nil {
 		return c, e.commaLine, err
 	}
+	c.markInDoubt = e.mark == 0 && (e.pointSeen || e.commaLine != 0) && e.percentMark != 0 && e.percentMark != c.mark
 	c.order, err = e.dateOrder()
 	return c, e.dateLine, err
 }
@@ -131,12 +136,12 @@ func (e *evidence) decimalMark(sep byte) (byte, error) {
 	switch {
 	case e.mark != 0:
 		return e.mark, nil
-	case e.percentMark != 0 && (e.pointSeen || e.commaLine != 0):
-		return e.percentMark, nil
 	case e.commaLine == 0:
 		return '.', nil
 	case sep == ';' && !e.pointSeen: // semicolons are used where the comma is the decimal mark
 		return ',', nil
+	case e.percentMark != 0:
+		return e.percentMark, nil
 	}
 	return 0, ambiguousf("number %s is ambiguous; set --decimal point or comma", quote(e.commaText))
 }

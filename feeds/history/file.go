@@ -191,6 +191,9 @@ func (f *file) useTable(ctx context.Context, l *layout, sep byte, open func(*str
 	if err = errors.Join(f.errorAt(line, err), t.Close()); err != nil {
 		return err
 	}
+	if c.markInDoubt {
+		f.assumed = append(f.assumed, noteMarkInDoubt)
+	}
 	f.newSource = func(s *stream, p *pass) (source, error) {
 		t, err := open(s, p.bufferSize)
 		source := &tableSource{table: t, layout: l, conventions: c, pass: p, local: localZone{location: f.options.Timezone}}

@@ -17,7 +17,7 @@ var languages = []map[string]string{
 		"last": "último",
 	},
 	{ // Spanish
-		"high": "máximo", "low": "mínimo", "close": "cierre", "last": "último",
+		"high": "máximo", "low": "mínimo", "last": "último",
 	},
 	{ // Italian
 		"high": "massimo", "low": "minimo", "close": "chiusura", "last": "ultimo",
@@ -80,10 +80,11 @@ func foldName(name string) string {
 	return strings.ReplaceAll(squeeze(norm.NFD.String(plainUnit.ReplaceAllString(name, ""))), "đ", "d")
 }
 
-// translate replaces names, the normalized form of header, with English ones. Short words such as
-// "mo" and "bas" mean other things elsewhere, so a language counts only if the header has its word
+// translatedNames is columnNames with English names for those of other languages. Short words such
+// as "mo" and "bas" mean other things elsewhere, so a language counts only if the header has its word
 // for the closing price. A role that already has a column keeps it.
-func translate(names, header []string) {
+func translatedNames(header []string) []string {
+	names := columnNames(header)
 	meanings := make([][]translation, len(header))
 	var used []int
 	var taken [numRoles]bool
@@ -105,6 +106,7 @@ func translate(names, header []string) {
 			}
 		}
 	}
+	return names
 }
 
 // hasMinguoYears reports whether header is that of an exchange in Taiwan, which count years from 1912.

@@ -105,6 +105,14 @@ func TestDetailsOfExportsInOtherLanguages(t *testing.T) {
 			name: "only the change shows the decimal mark", notice: "volume", want: "X 2024-01-19 2024-01-20 128690 128855 127320 128250 0\n",
 			files: one("Data,Último,Abertura,Máxima,Mínima,Vol.,Var%\n19.01.2024,128.250,128.690,128.855,127.320,,\"0,16%\"\n"),
 		},
+		{
+			name: "the change casts doubt on the decimal mark", notice: "set --decimal", want: "X 2024-01-19 2024-01-20 128.69 128.855 127.32 128.25 7\n",
+			files: one("Date,Close,Open,High,Low,Volume,Change\n19.01.2024,128.250,128.690,128.855,127.320,7,\"0,16%\"\n"),
+		},
+		{
+			name: "a header that --columns makes usable is not translated", options: history.Options{Columns: "time=データ日付,close=終値"},
+			files: one(nikkei), want: "X 2024-01-12 2024-01-13 12 12 12 12 0\n", notice: "no open",
+		},
 		{name: "a volume in thousands is not the volume", files: one("日期,开盘,最高,最低,收盘,成交量(万股)\n2024-01-12,10,13,9,12,7\n"), want: bar, notice: "volume"},
 		{name: "a previous close is not the close", files: one("日期,前收盘\n2024-01-12,12\n"), err: "--columns"},
 		{name: "short words need their language", files: one("Date,MO,KL,Close\n2024-01-12,1,2,12\n"), want: "X 2024-01-12 2024-01-13 12 12 12 12 0\n", notice: "no open"},

@@ -48,6 +48,7 @@ const (
 	noteBeforeOpen
 	noteNullAction
 	noteActionWithoutPrices
+	noteMarkInDoubt
 	numNotes
 )
 
@@ -88,6 +89,7 @@ var noteTexts = [numNotes]string{
 	noteLeanPrices:      "prices were divided by 10,000, as in Lean's equity files; set --columns to read them as written",
 	noteExtended:        "rows outside regular hours were left out",
 	noteBeforeOpen:      "bars that span the open were kept, and may hold prices from before it",
+	noteMarkInDoubt:     "a mark before three digits was read as the decimal mark, but the percentages have another; if it separates thousands, set --decimal",
 	noteCoinGecko:       "each of CoinGecko's prices was read as the close of a bar that ends at its time",
 
 	noteNullAction:          "empty or NaN dividend and split cells were read as no action",
