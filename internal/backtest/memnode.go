@@ -78,10 +78,13 @@ func openUnless(ctx context.Context, n *node.Node, over func() bool) error {
 	if err := n.System().Drive(ctx, func() bool { return n.Up() || over() || !n.System().Now().Before(limit) }); err != nil {
 		return err
 	}
-	if !n.Up() && !over() {
-		return fmt.Errorf("%w: %s", ErrNotOpen, n.WhyNotUp())
+	if n.Up() || over() {
+		return nil
 	}
-	return nil
+	if err := n.ValidateGroup(node.StrategiesPath); err != nil {
+		return fmt.Errorf("%w: the config has a strategy that cannot run: %w", ErrNotOpen, err)
+	}
+	return fmt.Errorf("%w: %s", ErrNotOpen, n.WhyNotUp())
 }
 
 // takeDown shuts a node down gracefully and runs it until it has stopped.

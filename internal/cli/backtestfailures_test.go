@@ -72,3 +72,12 @@ func TestBacktestFailsIfAChildCrashesOrEveryCallFails(t *testing.T) {
 		}
 	}
 }
+
+func TestBacktestSaysWhyAStrategyNameCannotRun(t *testing.T) {
+	for _, name := range []string{"S&P500", "a:b"} {
+		file := strings.Replace(twoMarkets, "{use: timed}", `{use: timed, name: "`+name+`"}`, 1)
+		inDirWith(t, "ACME.csv", barsAt("2024-07-02", "2024-07-03"), "node.yaml", file)
+		wantFromTimedBuyer(t, "backtest ACME.csv --config node.yaml", "",
+			name+": name, want 1 to 64 letters, digits, '_', '-', '.'", "!is not ready", "exit 1")
+	}
+}

@@ -267,7 +267,7 @@ func (d *decoder) checkStrategies(n *Node, known declared, strategies Strategies
 		path := fmt.Sprintf("strategies[%d]", i)
 		d.checkProcess(path, &n.Strategies[i])
 		if !isStrategyName(s.Name) {
-			d.errorf(path+".name", "%s.name is %q, want up to 100 ASCII characters without spaces or any of * + /", path, s.Name)
+			d.errorf(path+".name", "%s.name is %q, want 1 to 64 letters, digits, '_', '-' or '.'", path, s.Name)
 		}
 		d.checkAccountsOf(path, s, accounts, known)
 		for j, name := range s.Feeds {

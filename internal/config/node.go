@@ -194,7 +194,8 @@ type Listing struct {
 
 // Strategy is a strategy instance that trades one account at each of its venues.
 type Strategy struct {
-	// Unique instance name, used in entitlements and limit scopes.
+	// Unique instance name, used in entitlements and limit scopes: up to 64 letters, digits, `_`, `-`
+	// and `.`.
 	Name string `yaml:"name" change:"compared"`
 	// Earlier name of the strategy. Its positions, orders, state and limits
 	// [continue](../operations/deploying.md#rename-a-strategy) under the new one. The key can be

@@ -151,13 +151,18 @@ func (n *Node) Check(f *config.File) {
 		return
 	}
 	f.Reject("supervision", spec.Validate())
-	// Accounts, feeds and strategies are added to the running tree, so spec does not contain them.
 	for _, group := range []string{VenuesPath, FeedsPath, StrategiesPath} {
-		spec.Children = n.grouped[group]
-		if err := spec.Validate(); err != nil {
+		if err := n.ValidateGroup(group); err != nil {
 			f.Reject(group, fmt.Errorf("the node cannot start with this config section: %w", err))
 		}
 	}
+}
+
+// ValidateGroup returns the errors that keep the children of VenuesPath, FeedsPath or StrategiesPath
+// from starting. They are added to the running tree, so Start does not report them. Call it after
+// Start or Check.
+func (n *Node) ValidateGroup(path string) error {
+	return supervision.Spec{Name: path, Strategy: supervision.OneForOne, Period: time.Minute, Children: n.grouped[path]}.Validate()
 }
 
 func (n *Node) refreshRosters() {
