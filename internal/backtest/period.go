@@ -2,39 +2,31 @@ package backtest
 
 import (
 	"cmp"
+	"math"
 	"time"
 
+	"github.com/failshut/failshut/internal/util/period"
 	"github.com/failshut/failshut/market"
 )
 
-// LocalTime is a date or a time without a zone.
-type LocalTime struct {
-	Wall time.Time // what the clock shows; its zone is ignored
-	Date bool      // there is no time of day
-}
-
-// In returns the instant at which a clock in zone shows t. It is never 0, which means no limit.
-func (t LocalTime) In(zone *time.Location) market.Timestamp {
-	w := t.Wall
-	return cmp.Or(market.StampOf(time.Date(w.Year(), w.Month(), w.Day(), w.Hour(), w.Minute(), w.Second(), w.Nanosecond(), zone)), -1)
-}
-
-// Resolve returns the instant that t means for the data. A date separates the rows of that date
-// from earlier ones: with a calendar, an overnight session belongs to its date, and daily bars
-// from several zones each keep their own date.
-func (d *Data) Resolve(t LocalTime) market.Timestamp {
+// Resolve returns the instant that l means for the data, or 0 if there is no limit. A date separates
+// the rows of that date from earlier ones: with a calendar, an overnight session belongs to its
+// date, and daily bars from several zones each keep their own date.
+func (d *Data) Resolve(l period.Limit, now time.Time) market.Timestamp {
+	now = now.In(cmp.Or(d.Zone, time.UTC))
+	date, isDate := l.Date(now)
 	switch sessions := d.source.Calendar; {
-	case !t.Date:
+	case !isDate:
 	case sessions != nil:
-		return cmp.Or(market.StampOf(sessions.DayStart(t.Wall.Date())), -1)
+		return cmp.Or(market.StampOf(sessions.DayStart(date.Date())), -1)
 	case d.Interval >= 24*time.Hour && d.source.Reader.Timezone == nil:
-		first := t.In(d.summary.Symbols[0].Zone)
+		first := market.Timestamp(math.MaxInt64)
 		for _, y := range d.summary.Symbols {
-			first = min(first, t.In(y.Zone))
+			first = min(first, market.StampOf(time.Date(date.Year(), date.Month(), date.Day(), 0, 0, 0, 0, y.Zone)))
 		}
-		return first
+		return cmp.Or(first, -1)
 	}
-	return t.In(d.Zone)
+	return l.At(now)
 }
 
 // Zones returns the time zone of each symbol whose times are not to be shown in d.Zone.

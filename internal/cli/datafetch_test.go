@@ -118,7 +118,7 @@ func TestFetchStocksAcrossASplitAndBacktest(t *testing.T) {
 	session(1, 100)
 	session(2, 104)
 	session(3, 108)
-	r.fetch("alpaca", "--from 2024-07-01 --until 2024-07-04", 0, "rate limit reached", nil, cutResponse, respond(429, ""))
+	r.fetch("alpaca", "--from 2024-07 --until 2024-07-04t04:00z", 0, "rate limit reached", nil, cutResponse, respond(429, ""))
 	before := r.read("ACME-1d-alpaca.csv")
 	r.stocks.SplitPastTrades("ACME", 2, 1)
 	session(5, 55)
@@ -254,7 +254,8 @@ func TestFetchEndsBeforeWhatTheFreePlanWithholds(t *testing.T) {
 func TestFetchExplainsBadInput(t *testing.T) {
 	r := newFetchRig(t)
 	r.fetch("alpaca", "", 2, "--from is missing")
-	r.fetch("alpaca", "--from yesterday", 2, `--from is "yesterday"`)
+	r.fetch("alpaca", "--from tomorrow", 2, `--from is "tomorrow"`)
+	r.fetch("alpaca", "--from Today --until yesterday", 2, "before --until")
 	r.fetch("alpaca", "--from 2024-02-01 --until 2024-01-01", 2, "before --until")
 	r.fetch("alpaca", "--from 2024-01-01 --bars 1w", 2, "up to 1d")
 	r.fetch("alpaca", "--from 2024-01-01 --bars 10s", 2, "a multiple of 1m")

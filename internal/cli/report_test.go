@@ -166,6 +166,7 @@ func TestReportExplainsBadFlagsAndAnOlderNode(t *testing.T) {
 	}{
 		{"--from 03/04/2026", command.ExitUsage, `--from is "03/04/2026", want a date`},
 		{"--until never", command.ExitUsage, `--until is "never"`},
+		{"--timezone Mars", command.ExitUsage, `--timezone is "Mars", want a zone such as`},
 		{"--cash 0", command.ExitUsage, `--cash is "0", want a positive amount`},
 		{"--periods-per-year 0", command.ExitUsage, "want 1 to 366"},
 		{"--report x --trades x", command.ExitUsage, "name the same file"},

@@ -13,21 +13,21 @@ import (
 // maxFolds bounds the time of a walk-forward test.
 const maxFolds = 1000
 
-// period is a length of time. Months and days follow the wall clock.
-type period struct {
+// foldLength is a length of time. Months and days follow the wall clock.
+type foldLength struct {
 	months, days int
 	clock        time.Duration
 }
 
-var periodSyntax = regexp.MustCompile(`^([1-9]\d{0,4})(s|m|h|d|w|mo|y)$`)
+var foldLengthSyntax = regexp.MustCompile(`^([1-9]\d{0,4})(s|m|h|d|w|mo|y)$`)
 
-func parsePeriod(text string) (p period, ok bool) {
-	m := periodSyntax.FindStringSubmatch(strings.TrimSpace(text))
+func parseFoldLength(text string) (p foldLength, ok bool) {
+	m := foldLengthSyntax.FindStringSubmatch(strings.TrimSpace(text))
 	if m == nil {
 		return p, false
 	}
 	n, _ := strconv.Atoi(m[1]) // at most five digits
-	units := map[string]period{
+	units := map[string]foldLength{
 		"s": {clock: time.Second}, "m": {clock: time.Minute}, "h": {clock: time.Hour},
 		"d": {days: 1}, "w": {days: 7}, "mo": {months: 1}, "y": {months: 12},
 	}
@@ -35,12 +35,12 @@ func parsePeriod(text string) (p period, ok bool) {
 }
 
 // plus returns p plus n times o.
-func (p period) plus(n int, o period) period {
-	return period{p.months + n*o.months, p.days + n*o.days, p.clock + time.Duration(n)*o.clock}
+func (p foldLength) plus(n int, o foldLength) foldLength {
+	return foldLength{p.months + n*o.months, p.days + n*o.days, p.clock + time.Duration(n)*o.clock}
 }
 
 // after returns the time p after t. One month after January 31 is the last day of February.
-func (p period) after(t time.Time) time.Time {
+func (p foldLength) after(t time.Time) time.Time {
 	later := t.AddDate(0, p.months, 0)
 	if later.Day() != t.Day() {
 		later = later.AddDate(0, 0, -later.Day())
@@ -50,14 +50,14 @@ func (p period) after(t time.Time) time.Time {
 
 // walkPlan is a parsed --walk-forward.
 type walkPlan struct {
-	train, test period
+	train, test foldLength
 	anchored    bool
 }
 
 func parseWalkPlan(text string, anchored bool) (*walkPlan, error) {
 	first, second, _ := strings.Cut(text, ",")
-	train, trainOK := parsePeriod(first)
-	test, testOK := parsePeriod(second)
+	train, trainOK := parseFoldLength(first)
+	test, testOK := parseFoldLength(second)
 	if !trainOK || !testOK {
 		return nil, usagef("--walk-forward is %q, want a training and a test length, such as 2y,6mo; the units are y, mo, w, d, h, m and s", text)
 	}
@@ -77,7 +77,7 @@ func (w *walkPlan) windows(start, end time.Time) (out []window, err error) {
 	if y, m, d := start.Date(); w.train.clock+w.test.clock == 0 {
 		origin = time.Date(y, m, d, 0, 0, 0, 0, start.Location())
 	}
-	stamp := func(p period) market.Timestamp {
+	stamp := func(p foldLength) market.Timestamp {
 		t := p.after(origin)
 		if t.Before(start) {
 			t = start
@@ -90,7 +90,7 @@ func (w *walkPlan) windows(start, end time.Time) (out []window, err error) {
 		if n == maxFolds {
 			return nil, usagef("--walk-forward gives more than %s; use a longer test window (a month is 1mo)", plural(maxFolds, "fold"))
 		}
-		var skipped period
+		var skipped foldLength
 		if !w.anchored {
 			skipped = skipped.plus(n, w.test)
 		}

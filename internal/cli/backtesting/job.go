@@ -30,7 +30,7 @@ type Options struct {
 	Report, Trades string          // output files; may be empty
 	Analysis       Analysis
 	Console        Console
-	Period         LocalPeriod
+	Period         Period
 }
 
 // Outcome is what the command prints, and what decides its exit status.
@@ -58,7 +58,7 @@ type job struct {
 	planned  *sweepResult // the runs of grid, without results
 	console  Console
 	data     *backtest.Data
-	period   LocalPeriod
+	period   Period
 	analysis
 
 	feed      string // the live feed of a paper session

@@ -25,6 +25,7 @@ type LiveOptions struct {
 	Cash                       market.Notional // starting equity; zero takes the node's estimate
 	Report, Trades, EquityFile string          // output files; may be empty
 	PeriodsPerYear             string
+	Zone                       *time.Location // of the output; nil takes that of the firm's trading day
 
 	Fetch func() (*api.History, error)
 }
@@ -115,9 +116,11 @@ func newLive(j *job, o LiveOptions, a *api.History) (*live, error) {
 	if err != nil {
 		return nil, err
 	}
-	zone, err := time.LoadLocation(a.Zone)
-	if err != nil {
-		return nil, err
+	zone := o.Zone
+	if zone == nil {
+		if zone, err = time.LoadLocation(a.Zone); err != nil {
+			return nil, err
+		}
 	}
 	j.data = &backtest.Data{Zone: zone}
 	if j.firmDays, err = datesOf(a.Days); err != nil {
@@ -125,7 +128,7 @@ func newLive(j *job, o LiveOptions, a *api.History) (*live, error) {
 	}
 	l := &live{job: j, history: h, liveResult: liveResult{
 		Schema: "failshut.report/1", Node: a.Node, Account: o.Account, Strategy: o.Strategy, From: h.From, Until: h.To,
-		Zone: a.Zone, Complete: len(h.Gaps) == 0,
+		Zone: zone.String(), Complete: len(h.Gaps) == 0,
 	}}
 	switch {
 	case !o.Cash.IsZero():

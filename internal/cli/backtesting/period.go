@@ -3,22 +3,25 @@ package backtesting
 import (
 	"time"
 
-	"github.com/failshut/failshut/internal/backtest"
+	"github.com/failshut/failshut/internal/util/period"
 	"github.com/failshut/failshut/market"
 )
 
-// LocalPeriod holds the limits of a run that state no time zone. Once the data's zone is known,
-// each replaces its field in Settings.
-type LocalPeriod struct{ From, Until *backtest.LocalTime }
+// Period holds the limits of a run as they were typed. Once the data's zone is known, each that
+// depends on it replaces its field in Settings.
+type Period struct {
+	period.Period
+	Now time.Time // what today and yesterday refer to
+}
 
 // setPeriod resolves the limits of the run, and checks the rows between them.
 func (j *job) setPeriod() error {
-	s := &j.settings
-	if j.period.From != nil {
-		s.From = j.data.Resolve(*j.period.From)
+	s, p := &j.settings, j.period
+	if p.From.IsLocal() {
+		s.From = j.data.Resolve(p.From, p.Now)
 	}
-	if j.period.Until != nil {
-		s.Until = j.data.Resolve(*j.period.Until)
+	if p.Until.IsLocal() {
+		s.Until = j.data.Resolve(p.Until, p.Now)
 	}
 	if s.From != 0 && s.Until != 0 && s.From >= s.Until {
 		return usagef("--from %s must be before --until %s", j.formatTime(s.From), j.formatTime(s.Until))

@@ -24,6 +24,25 @@ func Parent(name, short string, subcommands ...*cobra.Command) *cobra.Command {
 // DefaultAddr is the admin API's address if neither --addr nor FAILSHUT_ADDR is set.
 const DefaultAddr = "unix:./data/n1/admin.sock"
 
+// LimitForms names the values of --from and --until in the help of a flag.
+const LimitForms = "date, month or time, or today, yesterday or now"
+
+// ParseZone parses --timezone, an IANA zone name or a UTC offset. Empty text gives nil.
+func ParseZone(text string) (*time.Location, error) {
+	if text == "" {
+		return nil, nil
+	}
+	if t, err := time.Parse("-07:00", text); err == nil {
+		_, offset := t.Zone()
+		return time.FixedZone(text, offset), nil
+	}
+	zone, err := time.LoadLocation(text)
+	if err != nil {
+		return nil, Usagef("--timezone is %q, want a zone such as UTC or America/New_York, or an offset such as +02:00", text)
+	}
+	return zone, nil
+}
+
 // FlagError rewrites a pflag parsing error to name the flag, its value and the accepted values.
 func FlagError(err error) error {
 	bad, ok := errors.AsType[*pflag.InvalidValueError](err)

@@ -16,13 +16,13 @@ import (
 	"github.com/failshut/failshut/internal/cli/command"
 	"github.com/failshut/failshut/internal/ops/api"
 	"github.com/failshut/failshut/internal/ops/control"
-	"github.com/failshut/failshut/internal/ops/tradereport"
+	"github.com/failshut/failshut/internal/util/period"
 )
 
 type reportFlags struct {
 	clientFlags
-	options           backtesting.LiveOptions
-	from, until, cash string
+	options                     backtesting.LiveOptions
+	from, until, timezone, cash string
 }
 
 func reportCommand(env *command.Env) *cobra.Command {
@@ -31,6 +31,8 @@ func reportCommand(env *command.Env) *cobra.Command {
 		Use:   "report [flags]",
 		Short: "Report the PnL and trades of a live period, as a backtest does",
 		Example: "  failshut report --from today --trades today.csv\n" +
+			"  failshut report --from yesterday --until today\n" +
+			"  failshut report --from '2026-03-02 15:30' --timezone Europe/Berlin\n" +
 			"  failshut report --strategy cross1 --from 2026-03-01 --until 2026-04-01 --report march.html",
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return runReport(cmd.Context(), env, &f) },
@@ -39,9 +41,10 @@ func reportCommand(env *command.Env) *cobra.Command {
 	flags, o := cmd.Flags(), &f.options
 	flags.StringVar(&o.Account, "account", "", "report only this account")
 	flags.StringVar(&o.Strategy, "strategy", "", "report only this strategy or trader")
-	flags.StringVar(&f.from, "from", "", "start with this trading date or time in the firm's zone, or with today "+
-		"(default: the start of the history)")
-	flags.StringVar(&f.until, "until", "", "stop before this date or time (default: now)")
+	flags.StringVar(&f.from, "from", "", "start at this "+command.LimitForms+" (default: the start of the history)")
+	flags.StringVar(&f.until, "until", "", "stop before this "+command.LimitForms+" (default: now)")
+	flags.StringVar(&f.timezone, "timezone", "", "time zone of the output, and of times of day in --from and --until, "+
+		"such as America/New_York or +02:00 (default: that of the firm's trading day)")
 	flags.StringVar(&f.cash, "cash", "", "starting equity, on which returns are based (default: the accounts' "+
 		"equity less the PnL since the start)")
 	flags.StringVar(&o.Report, "report", "", "write an HTML report with charts to this file")
@@ -54,13 +57,14 @@ func reportCommand(env *command.Env) *cobra.Command {
 
 func runReport(ctx context.Context, env *command.Env, f *reportFlags) error {
 	o := f.options
-	from, errFrom := periodLimit("--from", f.from)
-	until, errUntil := periodLimit("--until", f.until)
+	zone, errZone := command.ParseZone(f.timezone)
+	o.Zone = zone
+	from, until, errPeriod := f.period(zone)
 	var errCash error
 	if f.cash != "" {
 		o.Cash, errCash = backtesting.ParseCash(f.cash)
 	}
-	if err := errors.Join(errFrom, errUntil, errCash); err != nil {
+	if err := errors.Join(errPeriod, errZone, errCash); err != nil {
 		return command.WithExit(command.ExitUsage, err)
 	}
 	path := withQuery(control.HistoryPath, queryOf(map[string]string{
@@ -80,22 +84,17 @@ func runReport(ctx context.Context, env *command.Env, f *reportFlags) error {
 	return command.ExitAfterOutput(command.ExitPartial, "the history has gaps in this period; see the output for details")
 }
 
-// periodLimit converts the value of a flag to the form of control.HistoryQuery. Only the node knows
-// the firm's zone and days.
-func periodLimit(flag, text string) (string, error) {
-	if text == "" || text == tradereport.Today {
-		return text, nil
+// period returns the limits for control.HistoryQuery. The node resolves dates, and times too if zone is
+// nil, because only it knows the firm's zone and days.
+func (f *reportFlags) period(zone *time.Location) (from, until string, err error) {
+	p, err := period.ParseFlags(f.from, f.until)
+	if zone != nil {
+		p = period.Period{From: p.From.In(zone), Until: p.Until.In(zone)}
 	}
-	at, local, err := backtesting.ParsePeriodFlag(flag, text, time.UTC)
-	switch {
-	case err != nil:
-		return "", fmt.Errorf("%w, or today", err)
-	case local == nil:
-		return at.Time().Format(time.RFC3339Nano), nil
-	case local.Date:
-		return local.Wall.Format(time.DateOnly), nil
+	if p.Until.IsNow() { // the default, which every release accepts
+		p.Until = period.Limit{}
 	}
-	return local.Wall.Format(tradereport.LocalLayout), nil
+	return p.From.String(), p.Until.String(), err
 }
 
 func fetchHistory(ctx context.Context, env *command.Env, f clientFlags, path string) (*api.History, error) {

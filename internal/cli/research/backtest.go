@@ -19,6 +19,7 @@ import (
 	"github.com/failshut/failshut/internal/cli/command"
 	"github.com/failshut/failshut/internal/config/nodeplan"
 	"github.com/failshut/failshut/internal/util/calls"
+	"github.com/failshut/failshut/internal/util/period"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/venues/sim"
 )
@@ -41,7 +42,7 @@ func backtestCommand(env *command.Env) *cobra.Command {
 }
 
 func runBacktest(ctx context.Context, env *command.Env, f *backtestFlags, files []string) error {
-	o, err := f.options(files)
+	o, err := f.options(files, env.Now())
 	if err != nil {
 		return command.WithExit(command.ExitUsage, err)
 	}
@@ -169,8 +170,8 @@ func (f *backtestFlags) register(cmd *cobra.Command, formats *history.Registry) 
 	command.DurationVar(flags, &f.latency, "latency", sim.PaperLatency, 0, backtest.MaxLatency, "time from a decision to its arrival at the venue, 0 to 1s")
 	command.DurationVar(flags, &f.callDelay, "call-delay", calls.DefaultDelay, 0, backtest.MaxCallDelay, "time after which the result of a background call arrives, unless the strategy sets a VirtualDelay")
 	flags.StringSliceVar(&f.symbols, "symbols", nil, symbolsUsage)
-	flags.StringVar(&f.from, "from", "", "start trading at this date or time, in the time zone of the data; earlier data warms up the strategy")
-	flags.StringVar(&f.until, "until", "", "stop before this date or time")
+	flags.StringVar(&f.from, "from", "", "start trading at this "+command.LimitForms+", in the time zone of the data; earlier data warms up the strategy")
+	flags.StringVar(&f.until, "until", "", "stop before this "+command.LimitForms)
 	flags.StringVar(&f.bars, "bars", "", "length of the bars that the strategy receives, such as 5m or 1d (default: the file's bars, or 1m)")
 	flags.StringArrayVar(&f.warmup, "warmup", nil, "file of earlier data that the strategy sees without trading (repeatable)")
 	flags.StringArrayVar(&f.actions, "actions", nil, actionsUsage)
@@ -190,7 +191,7 @@ func (f *backtestFlags) register(cmd *cobra.Command, formats *history.Registry) 
 }
 
 // options converts the flags that do not depend on the config file.
-func (f *backtestFlags) options(files []string) (o backtesting.Options, err error) {
+func (f *backtestFlags) options(files []string, now time.Time) (o backtesting.Options, err error) {
 	o = backtesting.Options{
 		Settings: backtest.Settings{Strategy: f.strategy, Params: f.params, Warmup: f.warmup, Latency: f.latency, Seed: f.seed},
 		Sweep:    f.sweep, Report: f.report, Trades: f.trades, Analysis: f.analysis,
@@ -204,7 +205,7 @@ func (f *backtestFlags) options(files []string) (o backtesting.Options, err erro
 			return o, fmt.Errorf("--bars: %w", err)
 		}
 	}
-	err = errors.Join(f.setPeriod(&o), f.setCash(&o))
+	err = errors.Join(f.setPeriod(&o, now), f.setCash(&o))
 	return o, err
 }
 
@@ -321,15 +322,16 @@ func (f *backtestFlags) setCosts(o *backtesting.Options) error {
 	return f.setTerms(o)
 }
 
-func (f *backtestFlags) setPeriod(o *backtesting.Options) (err error) {
-	s, zone := &o.Settings, cmp.Or(o.Source.Reader.Timezone, time.UTC)
-	if s.From, o.Period.From, err = backtesting.ParsePeriodFlag("--from", f.from, zone); err != nil {
+func (f *backtestFlags) setPeriod(o *backtesting.Options, now time.Time) error {
+	p, err := period.ParseFlags(f.from, f.until)
+	if err != nil {
 		return err
 	}
-	if s.Until, o.Period.Until, err = backtesting.ParsePeriodFlag("--until", f.until, zone); err != nil {
-		return err
-	}
-	if s.From != 0 && s.Until != 0 && s.From >= s.Until && (o.Period.From == nil) == (o.Period.Until == nil) {
+	now = now.In(cmp.Or(o.Source.Reader.Timezone, time.UTC))
+	o.Period = backtesting.Period{Period: p, Now: now}
+	s := &o.Settings
+	s.From, s.Until = p.From.At(now), p.Until.At(now)
+	if s.From != 0 && s.Until != 0 && s.From >= s.Until && p.From.IsLocal() == p.Until.IsLocal() {
 		return fmt.Errorf("--from %s must be before --until %s", f.from, f.until)
 	}
 	return nil

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/failshut/failshut/internal/cli/command"
+	"github.com/failshut/failshut/internal/util/period"
 	"github.com/failshut/failshut/market/calendar"
 )
 
@@ -57,7 +58,7 @@ func calendarCommand(env *command.Env) *cobra.Command {
 			return env.PrintView(out, command.Preformatted(out.text(sessions.Location())))
 		},
 	}
-	cmd.Flags().StringVar(&from, "from", "", "first trading date, as YYYY-MM-DD (default: today)")
+	cmd.Flags().StringVar(&from, "from", "", "first trading date, such as 2024-01-31, 2024-01 or yesterday (default: today)")
 	cmd.Flags().StringVar(&until, "until", "", "stop before this trading date (default: two weeks after --from)")
 	return cmd
 }
@@ -65,21 +66,29 @@ func calendarCommand(env *command.Env) *cobra.Command {
 // calendarPeriod returns the first date and the one after the last, as midnight UTC.
 func calendarPeriod(from, until string, now time.Time) (first, end time.Time, err error) {
 	from = cmp.Or(from, now.Format(time.DateOnly))
-	if first, err = time.Parse(time.DateOnly, from); err != nil {
-		return first, end, command.Usagef("--from is %q, want a date such as 2024-01-31", from)
+	if first, err = parseDateFlag("--from", from, now); err != nil {
+		return first, end, err
 	}
 	if until == "" {
 		return first, first.AddDate(0, 0, defaultCalendarDays), nil
 	}
-	switch end, err = time.Parse(time.DateOnly, until); {
+	switch end, err = parseDateFlag("--until", until, now); {
 	case err != nil:
-		err = command.Usagef("--until is %q, want a date such as 2024-01-31", until)
 	case !first.Before(end):
 		err = command.Usagef("--from %s must be before --until %s, which is not included", from, until)
 	case end.After(first.AddDate(maxCalendarYears, 0, 0)):
 		err = command.Usagef("--until %s is more than %d years after --from %s", until, maxCalendarYears, from)
 	}
 	return first, end, err
+}
+
+func parseDateFlag(flag, text string, now time.Time) (time.Time, error) {
+	limit, err := period.Parse(text)
+	date, isDate := limit.Date(now)
+	if err != nil || !isDate {
+		return date, command.Usagef("%s is %q, want a date such as 2024-01-31, a month such as 2024-01, today or yesterday", flag, text)
+	}
+	return date, nil
 }
 
 func listSessions(c *calendar.Calendar, first, end time.Time) calendarOutput {

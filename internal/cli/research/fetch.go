@@ -17,9 +17,9 @@ import (
 
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/feeds/wsfeed"
-	"github.com/failshut/failshut/internal/cli/backtesting"
 	"github.com/failshut/failshut/internal/cli/command"
 	"github.com/failshut/failshut/internal/config/nodeplan"
+	"github.com/failshut/failshut/internal/util/period"
 	"github.com/failshut/failshut/internal/util/safetext"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/market/calendar"
@@ -68,8 +68,8 @@ func fetchCommand(env *command.Env) *cobra.Command {
 	f.feed.registerSource(cmd, barFeedNames(env))
 	flags := cmd.Flags()
 	flags.StringVar(&f.bars, "bars", "1d", "length of the bars, such as 5m or 1h; at most 1d")
-	flags.StringVar(&f.from, "from", "", "first date or time, in the venue's time zone")
-	flags.StringVar(&f.until, "until", "", "stop before this date or time (default: now)")
+	flags.StringVar(&f.from, "from", "", "start at this "+command.LimitForms+", in the venue's time zone")
+	flags.StringVar(&f.until, "until", "", "stop before this "+command.LimitForms+" (default: now)")
 	flags.StringVar(&f.dir, "dir", ".", "directory for the files")
 	return cmd
 }
@@ -95,10 +95,10 @@ func (f *fetchFlags) query(feed string, now market.Timestamp) (q feeds.BarQuery,
 	if err != nil || q.Length > 24*time.Hour {
 		return q, fmt.Errorf("--bars is %q, want a length up to 1d, such as 5m or 1h; backtest --bars merges them into longer ones", f.bars)
 	}
-	from, _, errFrom := backtesting.ParsePeriodFlag("--from", f.from, q.Calendar.Location())
-	until, _, errUntil := backtesting.ParsePeriodFlag("--until", f.until, q.Calendar.Location())
-	q.From, q.Until = from, min(cmp.Or(until, now), now)
-	switch err = cmp.Or(errFrom, errUntil); {
+	p, err := period.ParseFlags(f.from, f.until)
+	local := now.Time().In(q.Calendar.Location())
+	q.From, q.Until = p.From.At(local), min(cmp.Or(p.Until.At(local), now), now)
+	switch {
 	case err != nil:
 	case len(f.feed.symbols) == 0:
 		err = fmt.Errorf("--symbols is missing, want symbols as %s spells them, separated by commas", feed)

@@ -51,7 +51,7 @@ func (f *historyFlags) options() (o history.Options, err error) {
 		BadRows: f.badRows, RegularHours: f.regularHours,
 		PriceBasis: history.Basis(f.priceBasis), DividendBasis: history.Basis(f.dividendBasis),
 	}
-	if o.Timezone, err = parseZoneFlag(f.timezone); err != nil {
+	if o.Timezone, err = command.ParseZone(f.timezone); err != nil {
 		return o, err
 	}
 	if o.Interval, err = parseIntervalFlag(f.interval); err != nil {
@@ -65,22 +65,6 @@ func (f *historyFlags) options() (o history.Options, err error) {
 		o.Calendars = backtest.ForAllSymbols(sessions)
 	}
 	return o, command.WithExit(command.ExitUsage, o.Validate())
-}
-
-// parseZoneFlag parses an IANA zone name or a UTC offset. Empty text gives nil.
-func parseZoneFlag(text string) (*time.Location, error) {
-	if text == "" {
-		return nil, nil
-	}
-	if t, err := time.Parse("-07:00", text); err == nil {
-		_, offset := t.Zone()
-		return time.FixedZone(text, offset), nil
-	}
-	zone, err := time.LoadLocation(text)
-	if err != nil {
-		return nil, command.Usagef("--timezone is %q, want a zone such as UTC or America/New_York, or an offset such as +02:00", text)
-	}
-	return zone, nil
 }
 
 func parseIntervalFlag(text string) (time.Duration, error) {

@@ -128,7 +128,7 @@ func finishPaper(ctx context.Context, env *command.Env, p *backtesting.Paper, re
 // paperOptions converts the flags. It returns the feed that they describe, or nil if there is a config
 // file. It opens no connection.
 func paperOptions(env *command.Env, f *paperFlags) (o backtesting.Options, source *feedrun.Source, err error) {
-	if o, err = f.trading.options(nil); err != nil {
+	if o, err = f.trading.options(nil, env.Now()); err != nil {
 		return o, nil, command.WithExit(command.ExitUsage, err)
 	}
 	o.Settings.Defs, o.Console = env.Defs, newConsole(env)

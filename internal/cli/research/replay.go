@@ -17,6 +17,7 @@ import (
 	"github.com/failshut/failshut/internal/cli/backtesting"
 	"github.com/failshut/failshut/internal/cli/command"
 	"github.com/failshut/failshut/internal/config"
+	"github.com/failshut/failshut/internal/util/period"
 	"github.com/failshut/failshut/market"
 )
 
@@ -58,8 +59,8 @@ func replayCommand(env *command.Env) *cobra.Command {
 	cmd.Flags().Uint64Var(&f.seed, "seed", 0, seedUsage)
 	cmd.Flags().StringSliceVar(&f.symbols, "symbols", nil, symbolsUsage)
 	cmd.Flags().StringVar(&f.config, "config", "", "node config file with the strategies and limits to use, instead of --strategy")
-	cmd.Flags().StringVar(&f.from, "from", "", "start trading at this point in the recording: a UTC date, RFC 3339 time or Unix time in nanoseconds")
-	cmd.Flags().StringVar(&f.until, "until", "", "stop before this point in the recording: a UTC date, RFC 3339 time or Unix time in nanoseconds")
+	cmd.Flags().StringVar(&f.from, "from", "", "start trading at this point in the recording: a date, month or time, by default in UTC, or Unix time in nanoseconds")
+	cmd.Flags().StringVar(&f.until, "until", "", "stop before this point in the recording, written like --from")
 	cmd.Flags().StringArrayVar(&f.messages, "messages", nil, messagesUsage)
 	cmd.Flags().StringArrayVar(&f.series, "series", nil, seriesUsage)
 	cmd.Flags().StringVar(&f.ledger, "ledger", "", "write the simulated orders and fills to this file as JSON lines")
@@ -145,10 +146,10 @@ func gaveUpError(failures []backtest.StrategyFailure) error {
 
 // configureReplay sets the time window in cfg, and the strategies from --strategy or --config.
 func configureReplay(env *command.Env, cfg *backtest.ReplayConfig, f replayFlags) (err error) {
-	if cfg.From, err = parseTimeFlag("--from", f.from); err != nil {
+	if cfg.From, err = parseTimeFlag("--from", f.from, env.Now()); err != nil {
 		return err
 	}
-	if cfg.Until, err = parseTimeFlag("--until", f.until); err != nil {
+	if cfg.Until, err = parseTimeFlag("--until", f.until, env.Now()); err != nil {
 		return err
 	}
 	if cfg.From > 0 && cfg.Until > 0 && cfg.From >= cfg.Until {
@@ -207,23 +208,21 @@ func parseSymbols(names []string) (symbols []market.Symbol, err error) {
 	return symbols, nil
 }
 
-// parseTimeFlag parses a UTC date, an RFC 3339 time or Unix nanoseconds. Empty text gives zero.
-func parseTimeFlag(flag, text string) (market.Timestamp, error) {
-	if text == "" {
-		return 0, nil
-	}
+// parseTimeFlag parses a limit of a period in UTC. Empty text gives zero. Any positive number is
+// nanoseconds, because the clock of a recording may start at zero.
+func parseTimeFlag(flag, text string, now time.Time) (market.Timestamp, error) {
 	if ns, err := strconv.ParseInt(text, 10, 64); err == nil && ns > 0 {
 		return market.Timestamp(ns), nil
 	}
-	stamp := text
-	if len(text) == len(time.DateOnly) {
-		stamp += "T00:00:00Z"
+	limit, err := period.Parse(text)
+	if err != nil {
+		return 0, command.Usagef("%s %v, or nanoseconds since 1970", flag, err)
 	}
-	t, err := market.ParseTimestamp(stamp)
-	if err != nil || t <= 0 {
-		return 0, command.Usagef("%s is %q, want a time such as 2017-04-25T15:00:00Z, a date such as 2017-04-25, or nanoseconds since 1970", flag, text)
+	at := limit.At(now.UTC())
+	if at < 0 {
+		return 0, command.Usagef("%s is %q, want a time after the start of 1970", flag, text)
 	}
-	return t, nil
+	return at, nil
 }
 
 // outputs tracks the files that a command creates, so that they can be closed together.

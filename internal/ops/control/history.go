@@ -14,7 +14,7 @@ const MaxHistoryBytes = 1 << 30
 
 // HistoryQuery selects a period of trading. Each field may be empty.
 type HistoryQuery struct {
-	// Each is "today", a date, an RFC 3339 time, or such a time without a zone.
+	// Each is in a form that period.Parse accepts.
 	From, Until       string
 	Account, Strategy string
 	Equity            bool // estimate the equity at the start

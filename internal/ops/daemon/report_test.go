@@ -244,7 +244,7 @@ func TestReportFollowsRenamedAndRemovedStrategies(t *testing.T) {
 		for query, want := range map[string]string{
 			"strategy=manul": `strategy \"manul\" is not configured`, "account=A9": `account \"A9\" is not configured`,
 			"from=2190-01-01": "is in the future", "from=today&until=today": "must be before --until",
-			"from=soon": "want today, a date", "symbol=SAA": "unknown query parameter",
+			"from=soon": "want a date such as", "symbol=SAA": "unknown query parameter",
 		} {
 			if status, body := r.request(r.owner(), "GET", "history?"+query, ""); status/100 != 4 || !strings.Contains(body, want) {
 				t.Errorf("%s: %d %s, want %q", query, status, body, want)

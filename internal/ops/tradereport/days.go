@@ -6,16 +6,11 @@ import (
 
 	"github.com/failshut/failshut/internal/journal/tradelog"
 	"github.com/failshut/failshut/internal/ops/api"
+	"github.com/failshut/failshut/internal/util/period"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/market/calendar"
 	"github.com/failshut/failshut/orders"
 )
-
-// Today is the limit of a period that stands for the current date in the firm's zone.
-const Today = "today"
-
-// LocalLayout is the layout of a limit that is a time in the firm's zone.
-const LocalLayout = "2006-01-02T15:04:05.999999999"
 
 // FirmDays gives dates to the days of the loss limits. A day of sessions has its session's date,
 // and any other day the date on which most of it lies. Zone must not be nil.
@@ -32,25 +27,20 @@ func (d FirmDays) start(year int, month time.Month, day int) market.Timestamp {
 
 // Resolve returns the instant that a limit of a period means, or 0 for empty text.
 func (d FirmDays) Resolve(text string, now market.Timestamp) (market.Timestamp, error) {
-	switch text {
-	case "":
-		return 0, nil
-	case Today:
-		return d.start(now.Time().In(d.Zone).Date()), nil
+	limit, err := period.Parse(text)
+	if err != nil || text == "" {
+		return 0, err
 	}
-	for _, layout := range []string{time.DateOnly, LocalLayout, time.RFC3339} {
-		t, err := time.ParseInLocation(layout, text, d.Zone)
-		switch {
-		case err != nil:
-			continue
-		case t.Year() < 1971 || t.Year() > 2200:
-			return 0, fmt.Errorf("is %q, want a year from 1971 to 2200", text)
-		case layout == time.DateOnly:
-			return d.start(t.Date()), nil
-		}
-		return market.StampOf(t), nil
+	local := now.Time().In(d.Zone)
+	at := limit.At(local)
+	// The year counts as it was written, in the firm's zone or in UTC.
+	if here, utc := at.Time().In(d.Zone).Year(), at.Time().UTC().Year(); max(here, utc) < 1971 || min(here, utc) > 2200 {
+		return 0, fmt.Errorf("is %q, want a year from 1971 to 2200", text)
 	}
-	return 0, fmt.Errorf("is %q, want today, a date such as 2024-01-31 or a time such as 2024-01-31T14:30:00Z", text)
+	if date, isDate := limit.Date(local); isDate {
+		return d.start(date.Date()), nil
+	}
+	return at, nil
 }
 
 // Between returns the days that overlap [from, to), and at least one.
