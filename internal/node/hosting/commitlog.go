@@ -37,6 +37,7 @@ func (s *hostedStrategy) newRunLog(alive func() error) *runLog {
 		return nil
 	}
 	s.backlog.beginRun()
+	s.uncommitted.Store(true)
 	r := &runLog{s: s, alive: alive, next: make([]commit.Batch, len(s.accounts))}
 	// A committed order outlives its run, because the saved state counts on it. It is refused only
 	// if the exit policy would cancel it anyway.
@@ -111,6 +112,7 @@ func (r *runLog) extendTTL() {
 // manager's next tick or order, because its sync could delay that order.
 func (r *runLog) Commit(changes []commit.Entry, done func(error)) {
 	defer clear(r.next)
+	r.s.uncommitted.Store(false)
 	r.extendTTL()
 	size := 0
 	for _, e := range changes {

@@ -3,6 +3,7 @@ package hosting
 import (
 	"math"
 
+	"github.com/failshut/failshut/actors"
 	"github.com/failshut/failshut/internal/node/targets"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
@@ -66,6 +67,11 @@ func (s *hostedStrategy) ended(e supervision.End) {
 	}
 	orderly, reported := supervision.Reason(e.Reason).Orderly(), s.exit.cancelling()
 	kept := s.exit.end(orderly, s.Now().Mono) && !s.Host.Stopping()
+	// A run that ends itself before its first commit, as it does to load more past bars, leaves
+	// nothing of what OnStart did.
+	if e.Reason == actors.ReasonNormal && s.uncommitted.Load() {
+		s.exit.repeatStart()
+	}
 	if !reported { // do not count orders again while their cancels are in flight
 		s.reportPolicy(kept)
 	}

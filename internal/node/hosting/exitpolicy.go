@@ -19,6 +19,7 @@ type exitPolicy struct {
 	down   bool
 	keep   bool
 	why    strategy.Why // start reason for the next incarnation; empty before the first
+	began  strategy.Why // start reason of the latest incarnation
 	since  int64        // monotonic time at which the strategy went down
 
 	fence   func() error // of the latest incarnation; nil before the first
@@ -42,9 +43,16 @@ func (e *exitPolicy) begin(p strategy.Policy) strategy.Why {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.policy = p
-	why := e.why
+	e.began = cmp.Or(e.why, strategy.WhyFirst)
 	e.why = strategy.WhyCrash
-	return cmp.Or(why, strategy.WhyFirst)
+	return e.began
+}
+
+// repeatStart gives the next incarnation the start reason of the one that has just ended.
+func (e *exitPolicy) repeatStart() {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.why = e.began
 }
 
 // setFence records the fence of a starting incarnation.

@@ -50,6 +50,7 @@ type hostedStrategy struct {
 	pauses       atomic.Int32                    // see Pause
 	pausing      atomic.Bool                     // the roster stops this run for a Pause, which may have ended
 	leaving      atomic.Bool                     // it has begun to stop for a move
+	uncommitted  atomic.Bool                     // the latest run commits its state, but has yet to do so
 	restartDue   atomic.Bool                     // the roster must replace its actors
 	paramsBefore sync.Map                        // keys: its overrides before each change; see OverridesChanged
 }

@@ -19,7 +19,7 @@ import (
 // listRequests lists the requests to the venue: first those that failed at an earlier start, and
 // then one for each series that is too short or has a gap before the cutover.
 func (bs *Set) listRequests() {
-	p, count := bs.past, max(bs.depth, defaultHistory)
+	p, count := bs.past, bs.loadCount()
 	ask := func(x *barBuilder, place uint16, after market.Timestamp) { // after 0: a whole history
 		p.requests = append(p.requests, bs.request(x, place, after))
 	}
@@ -31,10 +31,11 @@ func (bs *Set) listRequests() {
 		}
 	}
 	p.retried = len(p.requests)
+	p.count = count
 	for x, place := range bs.allSeries {
 		s, grid := &x.past[place], x.slots[place].grid
 		// If the previous run had the series (tracked), it has already asked for older bars. Asking
-		// again helps only if the depth has grown since.
+		// again helps only if the depth has grown since, or the indicators need more.
 		short := len(s.bars) < count && (!s.tracked || count > max(bs.store.cursor.depth, defaultHistory))
 		switch {
 		// Ask for a whole history, unless the bars of the gap alone would fill it.
@@ -47,8 +48,7 @@ func (bs *Set) listRequests() {
 }
 
 func (bs *Set) request(x *barBuilder, place uint16, after market.Timestamp) backfill.Request {
-	count := max(bs.depth, defaultHistory)
-	return backfill.Request{Instrument: bs.run.InstrumentOf(place), Length: x.length, After: after, Count: count}
+	return backfill.Request{Instrument: bs.run.InstrumentOf(place), Length: x.length, After: after, Count: bs.loadCount()}
 }
 
 // TakeBackfill merges the venue's answers, which are in the order of the requests. A missing answer

@@ -87,7 +87,8 @@
 //  4. [Set.Plan] sorts the bars and corporate actions into the timeline, in the order in which a
 //     running strategy would have received them.
 //  5. [Set.DeliverPast] delivers one item of the timeline. A bar only fills the history, or reaches
-//     the handlers as warm-up, as missed or as live; see barMode.
+//     the handlers as warm-up, as missed or as live; see barMode. If the strategy has needed
+//     more bars than were loaded, the start is repeated; see need.go.
 //  6. [Set.DeliverLatest] delivers the bars that may still trade, and returns the open bars to
 //     their builders.
 //

@@ -16,6 +16,7 @@ import (
 const (
 	barIndexKey  = commit.Bars + "index"
 	barCursorKey = commit.BarCursor
+	barNeedKey   = commit.Bars + "need"
 	openBarsKey  = commit.Bars + "open"
 	barLogsKey   = commit.Bars + "log/"
 )

@@ -42,6 +42,7 @@ type mergeState struct {
 	order      int64              // seriesBar.order of the last supplied bar; it starts above any log's numbers
 	requests   []backfill.Request // to the venue
 	retried    int                // how many of the first requests have failed at an earlier start
+	count      int                // the bars of each series that the start has asked for
 	timeline
 }
 
@@ -53,6 +54,7 @@ func (bs *Set) Load(crashed bool) {
 	bs.store, bs.past, p.started = st, p, p.cutover
 	st.index, _ = coding.DecodeEntry(bs.run.Config.Commits, entry(barIndexKey), codeBarIndex)
 	st.cursor, _ = coding.DecodeEntry(bs.run.Config.Commits, entry(barCursorKey), codeBarCursor)
+	st.need, _ = coding.DecodeEntry(bs.run.Config.Commits, entry(barNeedKey), codeNeed)
 	p.open, _ = coding.DecodeEntry(bs.run.Config.Commits, entry(openBarsKey), codeOpenBars)
 	if p.open.at > p.cutover+run.BriefGap {
 		bs.run.Log.Warn("stored bars from the future are ignored; the clock has gone back",

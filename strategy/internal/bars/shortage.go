@@ -88,7 +88,7 @@ func (c *barCounts) count(x *barBuilder, place uint16) {
 
 // shortestSeries compares the series with the fewest bars with what a start asks the venue for.
 func (bs *Set) shortestSeries() shortage {
-	s := shortage{have: math.MaxInt, need: max(bs.depth, defaultHistory)}
+	s := shortage{have: math.MaxInt, need: bs.loadCount()}
 	for x, place := range bs.allSeries {
 		if n := bs.counts.delivered[x.id][place]; n < s.have {
 			s.have = n

@@ -32,6 +32,7 @@ type barStore struct {
 	index  barIndex
 	ids    []int // by place; 0 for an instrument without bars
 	cursor barCursor
+	need   int  // bars of each series that a warm-up has needed, or 0; see need.go
 	moved  bool // the cursor has changed since the last commit
 
 	changed  bool  // an open bar has changed since they were written

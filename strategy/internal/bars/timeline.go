@@ -227,8 +227,15 @@ func (bs *Set) NewActions() (actions []blotter.DatedAction) {
 func (bs *Set) AfterCrash() bool { return bs.past != nil && bs.past.crashed }
 
 // DeliverPast delivers the next item of the timeline, after the order events and timers that were
-// missed before it.
-func (bs *Set) DeliverPast() (err error) {
+// missed before it. After the last one that is too old to trade, it may end the run; see need.go.
+func (bs *Set) DeliverPast() error {
+	if err := bs.deliverItem(); err != nil || len(bs.past.items) != bs.past.tradable {
+		return err
+	}
+	return bs.reviewNeed()
+}
+
+func (bs *Set) deliverItem() (err error) {
 	p := bs.past
 	at := p.items[0]
 	var onBar, onBars barMode

@@ -14,7 +14,7 @@ import (
 // one goes at the end.
 var sentinels = [...]error{
 	mailbox.ErrFull, actors.ErrFenced, actors.ErrNotReady, context.Canceled, context.DeadlineExceeded,
-	market.ErrOverflow, market.ErrInvalid, market.ErrPrecision,
+	market.ErrOverflow, market.ErrInvalid, market.ErrPrecision, actors.ErrDone,
 }
 
 // RecordedError is an error that was read from a recording.

@@ -84,6 +84,9 @@ func (s *State) RefillsBars() bool {
 	return s.Version.AtLeast(4) && s.CommitsState() && s.Config.Backfills
 }
 
+// LoadsNeededBars reports whether a start is repeated if its indicators need more past bars.
+func (s *State) LoadsNeededBars() bool { return s.RefillsBars() }
+
 // JudgesPairs reports whether the long and short entries of a handler call share one verdict.
 func (s *State) JudgesPairs() bool {
 	return s.Version.AtLeast(4) && s.BoundsLateEntries() && !s.Config.StandIn
