@@ -73,19 +73,25 @@ func (n *Node) fundsOf(p *nodeplan.StrategyPlan, credits *atomic.Pointer[market.
 
 // capital returns the account's capital, or the reason why it is unknown.
 func (a *Account) capital() (c strategy.Capital, err error) {
+	cash, assets, err := a.cashAndAssets()
+	return a.n.valueCapital(cash, assets), err
+}
+
+// cashAndAssets returns the parts of the capital. The caller must not change the assets.
+func (a *Account) cashAndAssets() (cash market.Notional, assets []orders.Position, err error) {
 	if !a.plan.Cash.IsZero() {
 		if number := a.takeover(); number > a.plan.CashTakeover {
-			return c, fmt.Errorf("its journal may lack executions since a restore or a takeover without a current copy; "+
+			return cash, nil, fmt.Errorf("its journal may lack executions since a restore or a takeover without a current copy; "+
 				"correct accounts[].cash, and set cash_takeover to %d", number)
 		}
 		own := a.configuredCapital()
-		return a.n.valueCapital(own.cash, own.assets), own.err
+		return own.cash, own.assets, own.err
 	}
 	r := a.reported.Load()
 	if err := a.checkReported(r); err != nil {
-		return c, err
+		return cash, nil, err
 	}
-	return a.n.valueCapital(r.cash, r.assets), nil
+	return r.cash, r.assets, nil
 }
 
 func (n *Node) valueCapital(cash market.Notional, assets []orders.Position) strategy.Capital {
@@ -158,9 +164,13 @@ func (n *Node) valueOf(p orders.Position) (market.Notional, error) {
 	price, ok := n.midPrice(p.Instrument)
 	c, listed := n.Catalogue().Contract(p.Instrument)
 	if !ok || !listed {
-		return market.Notional{}, fmt.Errorf("the account holds %s of %s, which has no live price", p.Qty, p.Instrument)
+		return market.Notional{}, unpriced(p)
 	}
 	return c.Worth(price, p.Qty, false)
+}
+
+func unpriced(p orders.Position) error {
+	return fmt.Errorf("the account holds %s of %s, which has no live price", p.Qty, p.Instrument)
 }
 
 // balanceReported derives the capital from the venue's cash. The order manager calls it.
@@ -229,14 +239,18 @@ func (a *Account) explains(doubt map[market.Instrument]market.Qty, was, is marke
 	return m.err == nil && gap.Cmp(room) <= 0
 }
 
-// Funds returns the account's equity and cash, with the positions of b. Each is nil if it is unknown,
-// and the error then names the cause.
-func (a *Account) Funds(b *orders.Blotter) (equity, cash *market.Notional, err error) {
-	c, err := a.capital()
+// Funds returns the account's equity and cash, with the positions of b at the prices that Marks has
+// returned for it. Each is nil if it is unknown, and the error then names the cause.
+func (a *Account) Funds(b *orders.Blotter, marks []Mark) (equity, cash *market.Notional, err error) {
+	own, assets, err := a.cashAndAssets()
 	if err = cmp.Or(err, b.Partial); err != nil {
 		return nil, nil, err
 	}
+	c := strategy.Capital{Cash: own}
 	var paid, held arithmetic
+	for _, p := range assets {
+		c.Holdings = held.add(c.Holdings, held.check(a.valueAsset(p, b, marks)))
+	}
 	currency := ""
 	for i := range b.Positions {
 		row := &b.Positions[i]
@@ -252,7 +266,7 @@ func (a *Account) Funds(b *orders.Blotter) (equity, cash *market.Notional, err e
 		if qty == 0 {
 			continue
 		}
-		value, err := a.n.valueOf(orders.Position{Instrument: row.Instrument, Qty: qty})
+		value, err := a.n.valueAt(marks[i], orders.Position{Instrument: row.Instrument, Qty: qty})
 		if margin := a.venue.Costs[row.Instrument.Symbol()].Margin; !margin.IsZero() {
 			tied := paid.check(margin.Share(max(qty, -qty), market.Unit, true))
 			c.Cash, value = paid.check(paid.add(c.Cash, paid.check(value, err)).Sub(tied)), tied
@@ -263,10 +277,22 @@ func (a *Account) Funds(b *orders.Blotter) (equity, cash *market.Notional, err e
 		return nil, nil, paid.err
 	}
 	total := held.add(c.Cash, c.Holdings)
-	if err := cmp.Or(c.Unpriced, held.err); err != nil {
-		return nil, &c.Cash, err
+	if held.err != nil {
+		return nil, &c.Cash, held.err
 	}
 	return &total, &c.Cash, nil
+}
+
+// valueAsset values a holding of no configured strategy: at its mark if b has it as a position, and
+// otherwise, like an opening balance, at the middle of its quote.
+func (a *Account) valueAsset(p orders.Position, b *orders.Blotter, marks []Mark) (market.Notional, error) {
+	for i := range b.Positions {
+		row := &b.Positions[i]
+		if row.Instrument == p.Instrument && row.Inventory.Qty() == p.Qty && !a.hasStrategy(row.Strategy) {
+			return a.n.valueAt(marks[i], p)
+		}
+	}
+	return a.n.valueOf(p)
 }
 
 // arithmetic keeps the first error of a series of calculations.

@@ -153,7 +153,7 @@ func TestStrategiesOnOneAccountNeedAllocations(t *testing.T) {
 		t.Errorf("the other strategy sees %q, want %q", got, want)
 	}
 	a := r.node.AccountOf("A1")
-	if equity, cash, err := a.Funds(a.Blotter()); err != nil || equity.String() != "4990" || cash.String() != "4000" {
+	if equity, cash, err := a.Funds(a.Blotter(), a.Marks(a.Blotter())); err != nil || equity.String() != "4990" || cash.String() != "4000" {
 		t.Errorf("the account has equity %v and cash %v, %v; want 4990 and 4000", equity, cash, err)
 	}
 
@@ -176,7 +176,7 @@ func TestConfiguredCashSurvivesRestartButNotRestore(t *testing.T) {
 	r.restored = map[market.Account]uint64{"A1": 7}
 	r.restart(cash)
 	a := r.node.AccountOf("A1")
-	if _, _, err := a.Funds(a.Blotter()); err == nil || !strings.Contains(err.Error(), "set cash_takeover to 7") {
+	if _, _, err := a.Funds(a.Blotter(), a.Marks(a.Blotter())); err == nil || !strings.Contains(err.Error(), "set cash_takeover to 7") {
 		t.Errorf("after a restore, the equity gives %v", err)
 	}
 	r.restart(cash, "venues[0].accounts[0].cash_takeover=7")
@@ -241,7 +241,7 @@ func TestExchangeReportsCashOverFIX(t *testing.T) {
 				want, _ = want.Minus(e.Fee)
 			}
 		}
-		_, cash, _ := a.Funds(b)
+		_, cash, _ := a.Funds(b, a.Marks(b))
 		return len(b.Positions) > 0 && b.Positions[0].Fees.Cmp(amount(3)) >= 0 && cash != nil && *cash == want
 	})
 }

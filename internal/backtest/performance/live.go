@@ -18,6 +18,27 @@ func (t *Tracker) Open(instrument int, strategy string, qty market.Qty, entry, p
 	trip.entry.add(qty, entry)
 }
 
+// Reprice values a strategy's position at its own price, long or short by its side, instead of the
+// instrument's last one. Call it again after each Mark of the instrument. Before a Fill or a Split, both
+// prices must be the last one.
+func (t *Tracker) Reprice(instrument int, strategy string, long, short market.Price) {
+	h, m, trip := &t.holdings[instrument], &t.math, t.tripOf(strategy, instrument)
+	price := long
+	if trip.position < 0 {
+		price = short
+	}
+	if price == h.last && trip.offset.IsZero() {
+		return
+	}
+	offset := m.sub(m.worth(h.Instrument, price, trip.position), m.worth(h.Instrument, h.last, trip.position))
+	change := m.sub(offset, trip.offset)
+	trip.offset = offset
+	trip.flow = m.add(trip.flow, change)
+	trip.owner.flow = m.add(trip.owner.flow, change)
+	h.flow = m.add(h.flow, change)
+	t.revalue(h)
+}
+
 // Pass records that time has passed without a new price, so that a day without any still counts. It
 // does nothing before the first mark.
 func (t *Tracker) Pass(at market.Timestamp) {

@@ -45,6 +45,7 @@ type roundTrip struct {
 	owner    *strategyState
 	position market.Qty
 	flow     market.Notional // proceeds less costs and fees since the position was opened
+	offset   market.Notional // the part of flow that Reprice has added
 	inCoins  bool            // the position has paid a fee in coins
 
 	opened      market.Timestamp

@@ -9,6 +9,10 @@ type Query struct {
 	From, To market.Timestamp // 0 for the start of the history, and for now
 	Account  market.Account   // empty for all
 	Strategy string           // empty for all
+
+	// Current holds the prices at which the accounts' owners value their positions now, without
+	// times. They are the last marks of a period that ends now.
+	Current []Mark
 }
 
 // History is the answer to a Query. Its lists are in order of time. Amounts are in the currency of

@@ -12,8 +12,8 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// skew bounds how much later than its own time a fill is booked on any member's clock, for choosing
-// the Books at which a query starts.
+// skew bounds how far a record's time is from any member's clock, for choosing the Books at which a
+// query starts, and the end of one that ends now.
 const skew = market.Timestamp(time.Minute)
 
 // Firm is what a query needs of a cluster.
@@ -64,7 +64,8 @@ func ReadAll(q Request, read func(Request) (Page, error)) Part {
 
 // Query merges the members' records. It fails only with ErrTooLarge, or if an amount overflows.
 func (f Firm) Query(q Query) (*History, error) {
-	if q.To == 0 || q.To > f.Now {
+	endsNow := q.To == 0 || q.To > f.Now
+	if endsNow {
 		q.To = f.Now + 1
 	}
 	c := f.read(q, "") // the fills of other accounts are prices too
@@ -73,6 +74,9 @@ func (f Firm) Query(q Query) (*History, error) {
 	}
 	if c.tooLarge {
 		return nil, ErrTooLarge
+	}
+	if endsNow {
+		q.To = c.endWith(q.Current, f.Now)
 	}
 	if q.From == 0 {
 		q.From = c.begins(q)
@@ -237,6 +241,31 @@ func (c *collection) begins(q Query) market.Timestamp {
 		}
 	}
 	return latest
+}
+
+// endWith adds the current marks after all other records, and returns the end of a period that ends
+// now. The members answer after now, and they and the venues have their own clocks, so the latest
+// samples and fills are often later.
+func (c *collection) endWith(current []Mark, now market.Timestamp) market.Timestamp {
+	last := now
+	follow := func(at market.Timestamp) {
+		if at < now+skew {
+			last = max(last, at+1)
+		}
+	}
+	for _, m := range c.marks {
+		follow(m.Time)
+	}
+	for _, m := range c.merged {
+		for _, b := range m.bookings {
+			follow(b.Time)
+		}
+	}
+	for _, m := range current {
+		m.Time = last
+		c.marks = append(c.marks, m)
+	}
+	return last + 1
 }
 
 // addActivity adds an account's lapses, outages and gaps in the period, each once.

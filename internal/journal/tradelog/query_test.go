@@ -3,6 +3,7 @@ package tradelog_test
 import (
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/failshut/failshut/internal/journal/tradelog"
 	"github.com/failshut/failshut/internal/ops/tradereport"
@@ -57,6 +58,50 @@ func TestPnLOfStrategiesAndAccountsAddsUpToTheFirms(t *testing.T) {
 					t.Errorf("from %d to %d, the %s have %s, and the firm %s", from, to, name, got, want)
 				}
 			}
+		}
+	}
+}
+
+// A member samples the prices when it is asked, which is after the query has read its clock.
+func TestPeriodThatEndsNowHasTheLatestPriceAndFill(t *testing.T) {
+	const cent, now = market.Price(1e7), market.Timestamp(time.Hour)
+	acme := market.MustListed("SIM", "ACME")
+	k := tradelog.Key{Account: "A1", Strategy: "s", Instrument: acme}
+	priced := func(at market.Timestamp, bid market.Price) *tradelog.Mark {
+		return &tradelog.Mark{Time: at, Instrument: acme, Long: bid, Short: bid + cent}
+	}
+	for name, tt := range map[string]struct {
+		filled, sampled market.Timestamp
+		query           tradelog.Query
+		want            string
+	}{
+		"a sample during the query":   {filled: 10, sampled: now + 5, want: "-302"},
+		"a member's clock is far off": {filled: 10, sampled: 2 * now, want: "-2"},
+		"the owner's mark": {
+			filled: 10, sampled: now + 5, query: tradelog.Query{Current: []tradelog.Mark{*priced(0, 3800*cent)}}, want: "-201",
+		},
+		"the venue's clock is ahead": {
+			filled: now + 9, sampled: now + 5, query: tradelog.Query{Current: []tradelog.Mark{*priced(0, 3800*cent)}}, want: "-201",
+		},
+		"a period that has ended": {
+			filled: 10, sampled: now + 5, query: tradelog.Query{To: now, Current: []tradelog.Mark{*priced(0, 3800*cent)}}, want: "-2",
+		},
+	} {
+		fill := tradelog.Fill{Key: k, Time: tt.filled, Qty: 100 * market.Unit, Price: 4001 * cent}
+		h, err := tradelog.FirmOf(now, func(int64) int64 { return 0 }, []tradelog.Record{
+			&tradelog.Books{Account: "A1", At: 1},
+			&tradelog.Execution{Fill: fill, Point: tradelog.Point{Executed: 1}, At: min(now, tt.filled)},
+			priced(20, 3999*cent), priced(tt.sampled, 3699*cent),
+		}).Query(tt.query)
+		if err != nil {
+			t.Fatal(err)
+		}
+		r, err := tradereport.Measure(h, tradereport.Options{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if r.NetPnL.String() != tt.want || r.Unrealised != r.NetPnL {
+			t.Errorf("%s: net PnL %s and unrealised PnL %s, want %s", name, r.NetPnL, r.Unrealised, tt.want)
 		}
 	}
 }

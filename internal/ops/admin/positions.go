@@ -2,13 +2,10 @@ package admin
 
 import (
 	"slices"
-	"time"
 
-	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/internal/node"
 	"github.com/failshut/failshut/internal/ops/api"
 	"github.com/failshut/failshut/internal/ops/control"
-	"github.com/failshut/failshut/internal/util/mark"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 )
@@ -29,7 +26,8 @@ func (svc *Service) Positions(q control.PositionsQuery) (api.Positions, bool, er
 		b := acc.Blotter()
 		v, s := viewOf(acc, b), acc.Status()
 		v.Unverified = s.Session != "open" || s.Heir || len(s.PositionCheck.Mismatches) > 0
-		if v.Equity, v.Cash, err = acc.Funds(b); err != nil {
+		marks := acc.Marks(b)
+		if v.Equity, v.Cash, err = acc.Funds(b, marks); err != nil {
 			v.EquityUnknown = err.Error()
 		}
 		a.Accounts, whole = append(a.Accounts, v), whole && v.Whole
@@ -38,7 +36,7 @@ func (svc *Service) Positions(q control.PositionsQuery) (api.Positions, bool, er
 			if q.Strategy != "" && p.Strategy != q.Strategy || q.Symbol != "" && !node.Names(q.Symbol, p.Instrument) {
 				continue
 			}
-			row := svc.position(acc.ID(), p)
+			row := svc.position(acc.ID(), p, marks[i])
 			whole = whole && row.Total != nil && row.Unknown == 0
 			a.Positions = append(a.Positions, row)
 		}
@@ -61,12 +59,17 @@ func (svc *Service) elsewhere() []market.Account {
 }
 
 // position values one position. Figures that cannot be computed are nil.
-func (svc *Service) position(account market.Account, p *orders.PositionRow) api.Position {
+func (svc *Service) position(account market.Account, p *orders.PositionRow, m node.Mark) api.Position {
 	row := api.Position{
 		Account: account, Strategy: textOrNil(p.Strategy), Symbol: p.Instrument.Symbol(), Qty: p.Inventory.Qty(), Executions: p.Executions,
-		Unknown: p.Unknown,
+		Unknown: p.Unknown, MarkState: m.State,
 	}
-	svc.mark(&row, p.Strategy, p.Instrument)
+	if m.Price != 0 {
+		row.Mark = &m.Price
+	}
+	if m.Age != nil {
+		row.MarkAgeMS = new(m.Age.Milliseconds())
+	}
 	c, listed := svc.n.Catalogue().Contract(p.Instrument)
 	if !listed || p.Err != nil {
 		return row // no contract, or the value overflowed
@@ -86,43 +89,6 @@ func (svc *Service) position(account market.Account, p *orders.PositionRow) api.
 	row.Fees = &p.Fees
 	row.Net = netOf(row.Total, row.Fees)
 	return row
-}
-
-// mark sets the row's mark price from a live quote: the bid if long, the ask if short. Outside
-// trading hours and in a wide market, it takes the mark of the loss limits instead.
-func (svc *Service) mark(row *api.Position, strategy string, i market.Instrument) {
-	row.MarkState = feeds.Unknown.String()
-	quote, ok := svc.n.Board.Read(i)
-	if !ok {
-		return
-	}
-	row.MarkState = quote.State.String()
-	if quote.State != feeds.Live {
-		return
-	}
-	age := max(0, svc.n.Now().Mono-quote.Mono) / int64(time.Millisecond)
-	row.MarkAgeMS = &age
-	level := quote.Bid
-	if row.Qty < 0 {
-		level = quote.Ask
-	}
-	limitsMark := func(state string) {
-		row.MarkState = state
-		if at, ok := svc.n.Risk.Gate(row.Account).Mark(strategy, i); ok {
-			row.Mark = &at
-		}
-	}
-	switch {
-	case row.Qty == 0:
-	case quote.Status == market.StatusClosed || quote.Status == market.StatusPreOpen:
-		limitsMark("closed")
-	case level.Qty == 0 || level.Price == 0:
-		row.MarkState = "one-sided" // no quote on the closing side
-	case mark.Wide(quote.Bid.Price, quote.Ask.Price, quote.Last, row.Qty > 0):
-		limitsMark("wide")
-	default:
-		row.Mark = &level.Price
-	}
 }
 
 func known[T any](v T, err error) *T {

@@ -3,8 +3,6 @@ package admin
 import (
 	"cmp"
 	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -16,9 +14,6 @@ import (
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/market/calendar"
 )
-
-// equityService returns the equity of an account that the member owns.
-const equityService = "equity"
 
 // History returns what a report needs. It also reports whether the period has no gaps.
 func (svc *Service) History(ctx context.Context, r control.HistoryQuery) (api.History, bool, error) {
@@ -34,6 +29,8 @@ func (svc *Service) History(ctx context.Context, r control.HistoryQuery) (api.Hi
 		return api.History{}, false, err
 	}
 	defer end()
+	accounts := svc.valuations(ctx, svc.selectedAccounts(q))
+	q.Current = currentMarks(accounts)
 	h, err := svc.queryTrades(ctx, q)
 	if err == nil {
 		err = svc.checkSelection(q, h)
@@ -53,7 +50,7 @@ func (svc *Service) History(ctx context.Context, r control.HistoryQuery) (api.Hi
 	}
 	h.Fills = nil // frees them before a second query
 	if r.Equity {
-		if a.Equity, err = svc.startingEquity(ctx, q, h); err != nil {
+		if a.Equity, err = svc.startingEquity(ctx, q, h, accounts); err != nil {
 			a.EquityUnknown = err.Error()
 		}
 	}
@@ -147,109 +144,4 @@ func rename(h *tradelog.History, aliases map[string]string) {
 	for i := range h.Lapses {
 		set(&h.Lapses[i].Strategy)
 	}
-}
-
-// startingEquity returns the current equity of the selected accounts less their PnL since the start
-// of the period, so later deposits count as if they had been there. A strategy with an allocation
-// has that share of it.
-func (svc *Service) startingEquity(ctx context.Context, q tradelog.Query, h *tradelog.History) (*market.Notional, error) {
-	accounts := slices.DeleteFunc(svc.accountsFor(q.Strategy), func(a market.Account) bool {
-		return q.Account != "" && a != q.Account
-	})
-	if len(accounts) == 0 {
-		return nil, errors.New("the selected strategy or account is no longer configured")
-	}
-	type amount struct {
-		value    market.Notional
-		currency string
-	}
-	var parts []amount
-	for _, a := range accounts {
-		e := svc.equityOf(ctx, a)
-		if e.Equity == nil {
-			return nil, fmt.Errorf("account %s: %s", a, e.Unknown)
-		}
-		parts = append(parts, amount{*e.Equity, e.Currency})
-	}
-	plan, since := svc.n.Plan(), h
-	currency, _, err := tradereport.Rates(h.Contracts, plan.Risk.Controls.Currencies)
-	if err == nil && (q.To != 0 || q.Strategy != "") {
-		since, err = svc.queryTrades(ctx, tradelog.Query{From: max(h.From, 1), Account: q.Account})
-	}
-	if err != nil {
-		return nil, err
-	}
-	for _, d := range since.Days {
-		if slices.Contains(accounts, d.Account) {
-			loss, _ := market.Notional{}.Sub(d.PnL) // it was computed without an overflow
-			parts = append(parts, amount{loss, d.Currency})
-		}
-	}
-	var sum market.Notional
-	for _, p := range parts {
-		rate := plan.Risk.Controls.Currencies.Rates[p.currency]
-		if currency = cmp.Or(currency, p.currency); rate == 0 && cmp.Or(p.currency, currency) != currency {
-			return nil, fmt.Errorf("there is no rate from %s to %s", p.currency, currency)
-		}
-		value, errShare := p.value.Share(market.Qty(cmp.Or(rate, market.One)), market.Unit, false)
-		if sum, err = sum.Add(value); cmp.Or(errShare, err) != nil {
-			return nil, cmp.Or(errShare, err)
-		}
-	}
-	for _, s := range slices.Concat(plan.Strategies, plan.Remote) {
-		if s.Name == q.Strategy && s.Allocation != 0 {
-			sum, _ = sum.Share(market.Qty(s.Allocation), market.Unit, false) // a part cannot overflow
-		}
-	}
-	if sum.Sign() <= 0 {
-		return nil, fmt.Errorf("the current equity less the PnL since then is %s", sum)
-	}
-	return &sum, nil
-}
-
-// accountEquity is the response of equityService.
-type accountEquity struct {
-	Equity   *market.Notional `json:"equity"`
-	Currency string           `json:"currency"`
-	Unknown  string           `json:"unknown"` // why Equity is nil
-}
-
-func (svc *Service) equityOf(ctx context.Context, a market.Account) (e accountEquity) {
-	owner := svc.ownerOf(a)
-	if owner == "" || owner == svc.self() {
-		return svc.ownEquity(a)
-	}
-	ctx, cancel := context.WithTimeout(ctx, queryWait)
-	defer cancel()
-	response, err := svc.call(ctx, owner, equityService, []byte(a))
-	if err == nil {
-		err = json.Unmarshal(response, &e)
-	}
-	if err != nil {
-		return accountEquity{Unknown: problemOf(err).Message}
-	}
-	return e
-}
-
-func (svc *Service) serveEquity(_ context.Context, _ string, account []byte) []byte {
-	b, _ := json.Marshal(svc.ownEquity(market.Account(account))) // an amount and strings
-	return b
-}
-
-func (svc *Service) ownEquity(a market.Account) (e accountEquity) {
-	acc := svc.n.AccountOf(a)
-	if acc == nil || !svc.n.Risk.Here(a) {
-		return accountEquity{Unknown: "no node runs it"}
-	}
-	for _, i := range svc.instrumentsOf(a) {
-		k, _ := svc.n.Catalogue().Contract(i)
-		if e.Currency = cmp.Or(e.Currency, k.Currency); k.Currency != e.Currency {
-			return accountEquity{Unknown: "it trades in several currencies"}
-		}
-	}
-	var err error
-	if e.Equity, _, err = acc.Funds(acc.Blotter()); err != nil {
-		e.Unknown = err.Error()
-	}
-	return e
 }

@@ -42,12 +42,9 @@ func (svc *Service) beginTradeQuery(ctx context.Context) (end func(), err error)
 
 // queryTrades is TradeHistory for a caller that has called beginTradeQuery.
 func (svc *Service) queryTrades(ctx context.Context, q tradelog.Query) (*tradelog.History, error) {
-	accounts := slices.DeleteFunc(svc.accountsFor(q.Strategy), func(a market.Account) bool {
-		return q.Account != "" && a != q.Account
-	})
 	const retiredWithin = 2 * 24 * time.Hour // of the end of orders.retain_ids
 	h, err := tradelog.Firm{
-		Now: market.Timestamp(svc.n.Now().Wall), Accounts: accounts, Day: svc.n.TradingDay,
+		Now: market.Timestamp(svc.n.Now().Wall), Accounts: svc.selectedAccounts(q), Day: svc.n.TradingDay,
 		Amendable: svc.n.Plan().Orders.RetainIDs + retiredWithin,
 		Ask:       func(r tradelog.Request) []tradelog.Part { return svc.historyParts(ctx, r) },
 	}.Query(q)
@@ -58,6 +55,13 @@ func (svc *Service) queryTrades(ctx context.Context, q tradelog.Query) (*tradelo
 		return nil, badValue("%v", err)
 	}
 	return h, err
+}
+
+// selectedAccounts returns the configured accounts that q covers.
+func (svc *Service) selectedAccounts(q tradelog.Query) []market.Account {
+	return slices.DeleteFunc(svc.accountsFor(q.Strategy), func(a market.Account) bool {
+		return q.Account != "" && a != q.Account
+	})
 }
 
 func (svc *Service) historyParts(ctx context.Context, r tradelog.Request) (parts []tradelog.Part) {

@@ -28,7 +28,9 @@ type liveReport struct {
 	RoundTrips           int `json:"round_trips"`
 	Fees, Realised, Cash market.Notional
 	NetPnL               market.Notional `json:"net_pnl"`
-	CashSource           string          `json:"cash_source"`
+	Unrealised           market.Notional
+	Days                 []struct{ PnL market.Notional }
+	CashSource           string `json:"cash_source"`
 	Slippage             struct{ Amount *market.Notional }
 	NotTrading           time.Duration `json:"not_trading_ns"`
 	Outages              []struct{ Reason string }

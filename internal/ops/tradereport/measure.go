@@ -111,6 +111,7 @@ type measurement struct {
 	index       map[market.Instrument]int // into instruments
 	moved       []market.Timestamp        // the time of each instrument's last price
 	holders     map[tradelog.Key]string   // the tracker's name for the strategy of each position
+	shared      map[int][]string          // those names, of each instrument
 	splits      []tradelog.Split          // not booked yet
 	days        []api.TradingDay          // not ended yet
 	causes      map[string]*Cause
@@ -171,12 +172,14 @@ func (m *measurement) list(c risk.Currencies) error {
 		accounts[tradelog.Key{Strategy: p.Strategy, Instrument: p.Instrument}]++
 	}
 	m.holders = map[tradelog.Key]string{}
+	m.shared = map[int][]string{}
 	for _, p := range m.h.Closing {
 		name := cmp.Or(p.Strategy, NoStrategy)
 		if accounts[tradelog.Key{Strategy: p.Strategy, Instrument: p.Instrument}] > 1 { // they must not be netted
 			name += " in " + string(p.Account)
 		}
 		m.holders[p.Key] = name
+		m.shared[m.index[p.Instrument]] = append(m.shared[m.index[p.Instrument]], name)
 	}
 	return nil
 }
@@ -187,8 +190,9 @@ func (m *measurement) replay() {
 	for _, p := range m.h.Opening {
 		entry, err := p.Inventory.Average()
 		m.err = cmp.Or(m.err, err)
-		m.tracker.Open(m.index[p.Instrument], m.holders[p.Key], p.Inventory.Qty(), entry, prices[p.Instrument])
+		m.tracker.Open(m.index[p.Instrument], m.holders[p.Key], p.Inventory.Qty(), entry, p.Price)
 		m.tracker.Mark(m.h.From, m.index[p.Instrument], prices[p.Instrument])
+		m.tracker.Reprice(m.index[p.Instrument], m.holders[p.Key], p.Price, p.Price)
 	}
 	marks := m.h.Marks
 	markUntil := func(at market.Timestamp) {
@@ -212,8 +216,7 @@ func (m *measurement) replay() {
 	markUntil(math.MaxInt64)
 }
 
-// openingPrices returns the price of each instrument's net position. The previous period has ended
-// with that value; see mark.
+// openingPrices returns the price of each instrument's net position; see mark.
 func openingPrices(positions []tradelog.Position) map[market.Instrument]market.Price {
 	net := map[market.Instrument]market.Qty{}
 	for _, p := range positions {
@@ -258,6 +261,25 @@ func (m *measurement) mark(k tradelog.Mark) {
 		}
 	}
 	m.moveTo(k.Time, n, price)
+	if price != 0 {
+		m.reprice(n, cmp.Or(k.Long, price), cmp.Or(k.Short, price))
+	}
+}
+
+// reprice values each position in an instrument at its own side of the quote, as the loss limits do.
+// The tracker's price is that of the net position, which differs if strategies hold opposite ones.
+func (m *measurement) reprice(instrument int, long, short market.Price) {
+	if holders := m.shared[instrument]; len(holders) > 1 {
+		for _, holder := range holders {
+			m.tracker.Reprice(instrument, holder, long, short)
+		}
+	}
+}
+
+// repriceAtLast values all positions in an instrument at the tracker's price.
+func (m *measurement) repriceAtLast(instrument int) {
+	_, last := m.tracker.Holding(instrument)
+	m.reprice(instrument, last, last)
 }
 
 // moveTo marks a price as the close of a candle since the previous one, so that the charts are
@@ -291,6 +313,7 @@ func (m *measurement) split() {
 	s := &m.splits[0]
 	m.splits = m.splits[1:]
 	n := m.index[s.Instrument]
+	m.repriceAtLast(n)
 	m.tracker.Split(n, m.holders[s.Key], s.Qty, market.Notional{})
 	if next := m.nextSplit(s.Instrument, s.Time); next == nil || next.Key == s.Key || ratioOf(next) != ratioOf(s) {
 		m.tracker.Adjust(n, ratioOf(s), 0)
@@ -304,6 +327,7 @@ func (m *measurement) fill(f *tradelog.Fill) {
 	if f.Origin != tradelog.Adjusted { // its price may be long past
 		m.moveTo(f.Time, n, f.Price)
 	}
+	m.repriceAtLast(n)
 	t.Effect = m.tracker.Fill(performance.Fill{
 		Time: f.Time, Instrument: n, Strategy: m.holders[f.Key], Qty: f.Qty, Price: f.Price, Fee: f.Fee,
 		InCoins: isFee, Uncounted: isFee,

@@ -84,6 +84,23 @@ func TestOppositePositionsGainNothingWhileTheQuoteStays(t *testing.T) {
 	}
 }
 
+func TestOppositePositionsCountTheirOwnSidesOfTheQuote(t *testing.T) {
+	long := tradelog.Key{Account: "A1", Strategy: "long", Instrument: acme}
+	short := tradelog.Key{Account: "A2", Strategy: "short", Instrument: acme}
+	h := holding(long, short)
+	h.Opening[1].Inventory = market.Opened(100*dollar, -4*market.Unit)
+	h.Marks = []tradelog.Mark{{Time: hour(1), Instrument: acme, Long: 101 * dollar, Short: 103 * dollar}}
+	r := must(tradereport.Measure(h, options()))
+	if got, want := fmt.Sprint(r.NetPnL, r.Strategies[0].NetPnL, r.Strategies[1].NetPnL), "-2 10 -12"; got != want {
+		t.Errorf("while both are open: got %s, want %s", got, want)
+	}
+	h.Fills = []tradelog.Fill{{Key: short, Time: hour(2), Qty: 4 * market.Unit, Price: 102 * dollar}}
+	r = must(tradereport.Measure(h, options()))
+	if got, want := fmt.Sprint(r.NetPnL, r.Closed[0].PnL), "12 -8"; got != want {
+		t.Errorf("after the short one has closed: got %s, want %s", got, want)
+	}
+}
+
 func TestLateSplitInTwoAccountsShowsNoLoss(t *testing.T) {
 	first, second := tradelog.Key{Account: "A1", Instrument: acme}, tradelog.Key{Account: "A2", Instrument: acme}
 	h := holding(first, second)
