@@ -13,6 +13,7 @@ import (
 	"github.com/failshut/failshut/internal/journal/tradelog"
 	"github.com/failshut/failshut/internal/util/activity"
 	"github.com/failshut/failshut/internal/util/attribution"
+	"github.com/failshut/failshut/internal/util/feenote"
 	"github.com/failshut/failshut/market"
 )
 
@@ -189,6 +190,7 @@ func (c change) stepped(in Input, unsplit []PositionRow) {
 				x.Origin = tradelog.Counted
 			}
 			c.emit(x)
+			c.charged(in, o, i)
 		}
 	}
 	if len(unsplit) > 0 {
@@ -196,6 +198,20 @@ func (c change) stepped(in Input, unsplit []PositionRow) {
 	}
 	if restated || c.takingOver {
 		c.books(restated)
+	}
+}
+
+// charged emits the fee in another asset, if the input is the report of execution i or corrects it.
+func (c change) charged(in Input, o *order, i int) {
+	r := valueIn[Report](in)
+	amount, asset := feenote.Find(r.Text)
+	reports := r.Type == ExecTrade && asset != "" && o.execIndex(r.ExecID) == i
+	corrects := r.Type == ExecCorrect && (asset != "" || r.statesFee()) && o.execIndex(r.ExecRef) == i
+	if reports || corrects {
+		c.emit(&tradelog.Charge{
+			AssetFee: tradelog.AssetFee{Amount: amount, Asset: asset},
+			Account:  c.m.opt.Account, Order: heldID(o.ID, o.oid), Exec: o.execs[i].id, At: c.at,
+		})
 	}
 }
 

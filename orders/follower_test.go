@@ -277,6 +277,33 @@ func TestHistoryAppliesLaterBustsAndCorrectionsToEveryPeriod(t *testing.T) {
 	f.want(tradelog.Query{Strategy: "s2"}, "")
 }
 
+func TestHistoryKeepsAFeeInAnotherAssetUntilItIsCorrected(t *testing.T) {
+	f, m := newHistoryFirm(t)
+	var fills []Report
+	for range 4 {
+		order, fill := f.trade(10, 100)
+		fill.Text = `fee=0.003 asset="BNB"`
+		m.write(order, fill, fill)
+		fills = append(fills, fill)
+	}
+	f.pass(time.Second)
+	for n, text := range []string{"", `fee=0.002 asset="BNB"`, ""} {
+		correction := amended(fills[n], ExecCorrect, 10, 99)
+		correction.Text = text
+		correction.HasFee = n == 2 // in the contract's currency
+		m.write(correction)
+	}
+	m.restart()
+	f.pass(time.Second)
+	var got []string
+	for _, x := range f.query(tradelog.Query{}).Fills {
+		got = append(got, fmt.Sprint(x.AssetFee))
+	}
+	if got, want := strings.Join(got, " "), "&{0.003 BNB} &{0.002 BNB} <nil> &{0.003 BNB}"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
 func TestHistoryReplacesAnEstimateWithTheVenuesFill(t *testing.T) {
 	f, m := newHistoryFirm(t)
 	order, fill := f.trade(5, 100)

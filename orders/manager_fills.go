@@ -3,6 +3,7 @@ package orders
 import (
 	"cmp"
 
+	"github.com/failshut/failshut/internal/util/feenote"
 	"github.com/failshut/failshut/market"
 )
 
@@ -186,6 +187,9 @@ func (m *Manager) settleFee(r *Report) bool {
 	if f := m.deps.Events.FeeIgnored; f != nil && r.HasFee && !known {
 		f(*r)
 	}
+	if r.statesAssetFee(c) {
+		r.Text = feenote.Add(r.Text, r.Fee, r.FeeCurrency)
+	}
 	r.feeEstimated = r.feeEstimated || !known || r.NoCommission
 	if !known && r.Type != ExecCorrect && fees != (market.Fees{}) { // a correction scales the fill's fee instead
 		var err error
@@ -206,6 +210,15 @@ func (m *Manager) settleFee(r *Report) bool {
 // statesFee reports whether the journal shows that the fee of a settled report is the venue's own.
 func (r *Report) statesFee() bool { return r.HasFee && !r.feeEstimated && r.Time != 0 }
 
+func (r *Report) feeIsForeign(c market.Contract) bool {
+	return r.FeeCurrency != "" && c.Currency != "" && r.FeeCurrency != c.Currency
+}
+
+// statesAssetFee reports whether Fee is all that the venue reported, and in another currency.
+func (r *Report) statesAssetFee(c market.Contract) bool {
+	return r.HasFee && r.feeIsForeign(c) && !r.Fee.IsZero() && (r.FeeRate == 0 || r.NoCommission)
+}
+
 // estimateFee returns what a fill of qty at px adds to the fee of its order. The minimum is charged
 // once, and earlier fills count towards it at this fill's price.
 func (r *Report) estimateFee(fees market.Fees, c market.Contract, px market.Price, qty market.Qty) (market.Notional, error) {
@@ -220,7 +233,7 @@ func (r *Report) estimateFee(fees market.Fees, c market.Contract, px market.Pric
 // reportedFee returns the fee that r states for qty at px. It returns false for a fee in another
 // currency, and for a rebate of over a tenth of the value, which would hide losses.
 func (r *Report) reportedFee(c market.Contract, px market.Price, qty market.Qty) (market.Notional, bool) {
-	if !r.HasFee || r.FeeCurrency != "" && c.Currency != "" && r.FeeCurrency != c.Currency {
+	if !r.HasFee || r.feeIsForeign(c) {
 		return market.Notional{}, false
 	}
 	if r.FeeRate == 0 && r.Fee.Sign() >= 0 {

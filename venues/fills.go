@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/failshut/failshut/internal/util/feenote"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 )
@@ -216,6 +217,7 @@ func (l *line) addFee(v *orders.Fill, f Fill) {
 	v.FeeInstrument, v.FeeQty, v.FeePrice = held, f.Fee, max(px, 1) // without a price, the asset counts as lost
 	listing := l.terms.listings[held]
 	if value, err := listing.Worth(px, f.Fee, true); err == nil && px > 0 && listing.Currency == currency {
+		r.Text = feenote.Add(r.Text, r.Fee, r.FeeCurrency)
 		r.Fee, r.FeeCurrency = value, ""
 	}
 }

@@ -1,6 +1,10 @@
 package performance
 
-import "github.com/failshut/failshut/market"
+import (
+	"math"
+
+	"github.com/failshut/failshut/market"
+)
 
 // Limits on chart data. Numbers of buckets are even, because buckets merge in pairs.
 const (
@@ -114,6 +118,9 @@ func (t *Tracker) curves(holdings []*holding, closedTrips uint64, members float6
 	}
 	for _, h := range holdings[:min(len(holdings), maxCharts)] {
 		if h.listed() || holdings[0].totals.Fills == 0 {
+			if given := h.chart.given; given != nil {
+				given.drawUntil(h.chart, math.MaxInt64, h.position)
+			}
 			c.Prices = append(c.Prices, PriceCurve{h.Symbol, h.chart.candles, h.chart.buys.kept, h.chart.sells.kept, h.chart.splits, h.totals.Fills})
 		}
 	}
@@ -133,6 +140,7 @@ type priceChart struct {
 	splits      []Point
 	split       float64 // the ratio of a split that precedes the next mark, or 0
 	buys, sells thinner
+	given       *givenCandles // nil without Tracker.Draw
 }
 
 func newPriceChart(instruments int) *priceChart {
@@ -142,6 +150,9 @@ func newPriceChart(instruments int) *priceChart {
 }
 
 func (c *priceChart) addFill(f Fill, position market.Qty) {
+	if c.given != nil {
+		c.given.drawUntil(c, f.Time, position)
+	}
 	side := &c.buys
 	if f.Qty < 0 {
 		side = &c.sells
@@ -164,7 +175,11 @@ func (c *priceChart) mark(at market.Timestamp, h *holding) {
 	if c.split != 0 && len(c.splits) < c.limit {
 		c.splits = append(c.splits, Point{c.next.Start, c.split})
 	}
-	c.add(c.next)
+	if c.given == nil {
+		c.add(c.next)
+	} else {
+		c.given.drawAround(c, c.next, h.position)
+	}
 	c.next, c.isBar, c.split = Candle{}, false, 0
 }
 

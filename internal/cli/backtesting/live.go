@@ -15,6 +15,7 @@ import (
 	"github.com/failshut/failshut/internal/journal/tradelog"
 	"github.com/failshut/failshut/internal/ops/api"
 	"github.com/failshut/failshut/internal/ops/tradereport"
+	"github.com/failshut/failshut/internal/util/safetext"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
 )
@@ -44,7 +45,8 @@ type liveResult struct {
 	Currency   *string `json:"currency"`
 	CashSource string  `json:"cash_source"` // flag, accounts or default
 
-	EstimatedFees uint64 `json:"fills_with_estimated_fee"`
+	EstimatedFees uint64                  `json:"fills_with_estimated_fee"`
+	AssetFees     []tradereport.AssetFees `json:"asset_fees"`
 
 	Realised   market.Notional      `json:"realised"`
 	Unrealised market.Notional      `json:"unrealised"`
@@ -192,6 +194,7 @@ func (l *live) measure(a *api.History) error {
 	l.Figures, l.Breakdown, l.Profile, l.Symbols, l.Currency = r.Figures, r.Breakdown, r.Profile, r.Symbols, r.Currency
 	l.Realised, l.Unrealised, l.Estimated, l.Slippage = m.Realised, m.Unrealised, m.Estimated, m.Slippage
 	l.EstimatedFees = m.EstimatedFees
+	l.AssetFees = m.AssetFees
 	l.Causes = append([]tradereport.Cause{}, m.Causes...)
 	l.addActivity()
 	l.addWarnings(a)
@@ -243,9 +246,18 @@ func (l *live) addWarnings(a *api.History) {
 			warn("Estimates: %s was not configured, so its multiplier and currency rate count as 1.", p.Instrument)
 		}
 	}
-	if l.EstimatedFees > 0 {
+	unconfirmed := l.EstimatedFees
+	for _, f := range l.AssetFees {
+		unconfirmed -= f.Estimated
+		if f.Estimated > 0 {
+			note("Estimates: the venue charged %s %s in fees for %s. The node had no price for that asset, so fees and "+
+				"net PnL have the estimate from venues[].fees for %s; the columns fee_amount and fee_asset of --trades "+
+				"list the charges.", f.Amount, safetext.Line(f.Asset), plural(f.Fills, "fill"), plural(f.Estimated, "fill"))
+		}
+	}
+	if unconfirmed > 0 {
 		note("Estimates: the venue did not confirm the fee of %s, so fees and net PnL may differ from its statement; "+
-			"the column note of --trades marks them.", plural(l.EstimatedFees, "fill"))
+			"the column note of --trades marks them.", plural(unconfirmed, "fill"))
 	}
 	for _, why := range h.Unreachable {
 		note("A member did not supply its history: %s.", why)

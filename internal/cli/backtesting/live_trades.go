@@ -12,7 +12,9 @@ import (
 )
 
 // liveColumns follow tradeColumns. A cell is empty if its value is unknown.
-var liveColumns = []string{"cause", "bid", "ask", "reference", "slippage", "currency", "exec", "origin", "note"}
+var liveColumns = []string{
+	"cause", "bid", "ask", "reference", "slippage", "currency", "exec", "origin", "note", "fee_amount", "fee_asset",
+}
 
 var originNames = map[tradelog.Origin]string{
 	tradelog.Reported: "venue", tradelog.CoinFee: "coin_fee", tradelog.Adjusted: "adjustment",
@@ -43,7 +45,7 @@ func (w *liveTrades) write(t *tradereport.Trade) {
 		side, qty = market.Sell, -qty
 	}
 	fee := t.Effect.Fee.String()
-	var pnl, slippage, note string
+	var pnl, slippage, note, feeAmount, feeAsset string
 	if t.EndsTrip {
 		pnl = t.TripPnL.String()
 	}
@@ -55,11 +57,15 @@ func (w *liveTrades) write(t *tradereport.Trade) {
 	} else if t.FeeEstimated {
 		note = "estimated fee"
 	}
+	if t.AssetFee != nil {
+		feeAmount = t.AssetFee.Amount.String()
+		feeAsset = textCell(t.AssetFee.Asset)
+	}
 	w.cells = append(w.cells[:0],
 		w.format(t.Time), textCell(t.Symbol), side.String(), qty.String(), t.Price.String(), t.Value.String(), fee,
 		t.Position.String(), pnl, textCell(t.Strategy), textCell(string(t.Account)), textCell(string(t.Order)), "",
 		textCell(t.Cause), priceCell(t.Bid), priceCell(t.Ask), priceCell(t.Reference), slippage, textCell(t.Currency),
-		textCell(t.Exec), originNames[t.Origin], note)
+		textCell(t.Exec), originNames[t.Origin], note, feeAmount, feeAsset)
 	_ = w.csv.Write(w.cells) // flush returns the error
 }
 

@@ -190,7 +190,7 @@ func (l *live) page() *report.BacktestPage {
 	return &report.BacktestPage{
 		Kind: "live report", Title: l.title(), Subtitle: l.period(), Warnings: l.Warnings, Notices: l.Notices,
 		Figures: l.figures(), Charts: newCharts(j, r),
-		ChartNote: chartNote(j, r) + " Prices are those of the fills, and a sample every 15 minutes.",
+		ChartNote: chartNote(j, r) + " " + l.priceNote(),
 		Tables:    withRows(slices.Concat(l.activityTables(maxPageRows), resultTables(j, r), []report.Table{l.dayTable()})),
 		Settings: []report.Figure{
 			{Label: "Node", Value: l.Node},
@@ -198,4 +198,13 @@ func (l *live) page() *report.BacktestPage {
 			{Label: "Time zone", Value: l.Zone},
 		},
 	}
+}
+
+// priceNote says where the candles come from.
+func (l *live) priceNote() string {
+	const sampled = "those of the fills, and a sample every 15 minutes."
+	if len(l.history.Candles) == 0 {
+		return "Prices are " + sampled
+	}
+	return "Candles are the market's, as far back as the node has them. Other prices are " + sampled
 }

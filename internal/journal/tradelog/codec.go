@@ -225,6 +225,18 @@ func (v *Execution) code(c *coder) {
 	c.fillTerms(&v.Fill)
 }
 
+func (v *AssetFee) code(c *coder) {
+	c.notional(&v.Amount)
+	c.name(&v.Asset)
+}
+
+func (v *Charge) code(c *coder) {
+	binenc.String(&c.Codec, &v.Order)
+	binenc.String(&c.Codec, &v.Exec)
+	numbers(c, &v.At)
+	v.AssetFee.code(c)
+}
+
 func (v *Books) code(c *coder) {
 	c.point(&v.Point)
 	numbers(c, &v.At)

@@ -20,7 +20,7 @@ func sampleRecords() (all []Record, encoded []byte) {
 	all = []Record{
 		&withPosition, &head{books, true}, &Mark{1, key.Instrument, 2, 3}, &listing{Contract{"USD", 1, 2}, key.Instrument},
 		&Execution{
-			Fill{key, 1, "o", "x", -2, 3, market.NotionalFromWords(-1, 4), Inferred, true, "stop", 5, 6, 7},
+			Fill{key, 1, "o", "x", -2, 3, market.NotionalFromWords(-1, 4), Inferred, true, "stop", 5, 6, 7, nil},
 			Point{1, 4},
 			9, true,
 		},
@@ -63,6 +63,14 @@ func TestStoredFrameIsReadAfterDamage(t *testing.T) {
 	})
 	if !damaged || !reflect.DeepEqual(got, want) {
 		t.Errorf("got %v, %+v; want damage and %+v", damaged, got, want)
+	}
+}
+
+func TestStoredFormOfACharge(t *testing.T) {
+	var c coder
+	charge := &Charge{AssetFee{market.NotionalFromWords(0, 4), "BNB"}, "A1", "o", "x", 1}
+	if got, want := hex.EncodeToString(c.appendRecord(nil, charge)), "090241310b016f017802000403424e42"; got != want {
+		t.Errorf("the format has changed: got %s, want %s", got, want)
 	}
 }
 

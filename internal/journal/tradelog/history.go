@@ -36,6 +36,22 @@ type History struct {
 	// Unreachable gives the reason for each member that did not answer. It causes a Gap only where
 	// the other members lack its part.
 	Unreachable []string
+
+	// Candles holds the market's prices of the period, as far as a member has them in memory. They are
+	// no part of the stored history, and Firm.Query leaves them out.
+	Candles []Candles
+}
+
+// Candles holds consecutive candles of an instrument.
+type Candles struct {
+	Instrument market.Instrument
+	List       []Candle
+}
+
+// Candle is a bar, or the range of the quotes in a time.
+type Candle struct {
+	Start, End             market.Timestamp
+	Open, High, Low, Close market.Price
 }
 
 // Contract holds the terms that convert an instrument's prices to money.
@@ -89,6 +105,8 @@ type Fill struct {
 	Cause    string       // signal, stop, take_profit, operator or unknown
 	Bid, Ask market.Price // the quote at the decision; 0 if unknown
 	Level    market.Price // of an order that rested, whose slippage counts from it; otherwise 0
+
+	AssetFee *AssetFee // nil unless Fee is the value or an estimate of one; an Execution has none
 }
 
 // Estimated reports whether the venue did not confirm the price.

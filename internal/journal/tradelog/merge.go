@@ -21,6 +21,7 @@ const (
 type account struct {
 	name       market.Account
 	executions []version
+	charges    charges
 	books      []*Books
 	splits     []*Restatement
 	heads      []*head

@@ -77,6 +77,32 @@ func (h *History) code(c *coder) {
 		c.name(&v.Reason)
 	})
 	codeList(c, &h.Unreachable, c.name)
+	if c.Reading && len(c.Buf) == 0 { // an older release ends here
+		return
+	}
+	c.packAssetFees(h.Fills)
+	codeList(c, &h.Candles, func(v *Candles) {
+		c.instrument(&v.Instrument)
+		codeList(c, &v.List, func(k *Candle) {
+			numbers(c, &k.Start, &k.End)
+			numbers(c, &k.Open, &k.High, &k.Low, &k.Close)
+		})
+	})
+}
+
+func (c *coder) packAssetFees(fills []Fill) {
+	for i := range fills {
+		f := &fills[i]
+		has := f.AssetFee != nil
+		c.Bool(&has)
+		if !has {
+			continue
+		}
+		if c.Reading {
+			f.AssetFee = new(AssetFee)
+		}
+		f.AssetFee.code(c)
+	}
 }
 
 func codeList[T any](c *coder, list *[]T, code func(*T)) {

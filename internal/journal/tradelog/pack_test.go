@@ -16,7 +16,9 @@ func everyField() *tradelog.History {
 	p := []tradelog.Position{{k, market.Opened(3, 4), n(5), 6}}
 	return &tradelog.History{
 		From: 1, To: 2, Contracts: map[market.Instrument]tradelog.Contract{i: {"USD", 7, 8}}, Opening: p, Closing: p,
-		Fills:       []tradelog.Fill{{k, 9, "o", "e", -10, 11, n(12), tradelog.Inferred, true, "stop", 13, 14, 15}},
+		Fills: []tradelog.Fill{
+			{k, 9, "o", "e", -10, 11, n(12), tradelog.Inferred, true, "stop", 13, 14, 15, &tradelog.AssetFee{n(35), "BNB"}},
+		},
 		Splits:      []tradelog.Split{{k, 16, 17, 18, 19, 1}},
 		Marks:       []tradelog.Mark{{20, i, 21, 22}},
 		Days:        []tradelog.Day{{23, "A1", "s", "USD", n(24), n(25), n(26), n(27), true}},
@@ -24,6 +26,7 @@ func everyField() *tradelog.History {
 		Outages:     []tradelog.Outage{{"A1", 31, 32, "CLOSED", "TRIPPED"}},
 		Gaps:        []tradelog.Gap{{"A1", 33, 34, "lost"}},
 		Unreachable: []string{"n2"},
+		Candles:     []tradelog.Candles{{i, []tradelog.Candle{{36, 37, 38, 39, 40, 41}}}},
 	}
 }
 
@@ -33,9 +36,14 @@ func TestUnpackRestoresEveryFieldAndSkipsLaterOnes(t *testing.T) {
 	if got, err := tradelog.Unpack(append(packed, 1, 2, 3)); err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, %v; want %+v", got, err, want)
 	}
+	older := everyField()
+	older.Fills[0].AssetFee = nil
+	older.Candles = nil
+	olderSize := len(older.Pack()) - 2 // an older release has neither the fill's flag nor the empty list
 	for n := range packed {
-		if _, err := tradelog.Unpack(packed[:n]); err == nil {
-			t.Errorf("accepted the first %d of %d bytes", n, len(packed))
+		got, err := tradelog.Unpack(packed[:n])
+		if (err == nil) != (n == olderSize) || err == nil && !reflect.DeepEqual(got, older) {
+			t.Errorf("the first %d of %d bytes give %+v, %v", n, len(packed), got, err)
 		}
 	}
 }

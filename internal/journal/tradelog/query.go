@@ -167,6 +167,7 @@ func (f Firm) collect(r Request) *collection {
 		if a.end == nil && slices.Contains(f.Accounts, name) || m.start == nil {
 			m.gaps = append(m.gaps, Gap{name, m.known, f.Now + 1, gapOwner})
 		}
+		a.charges.attach(m.bookings)
 		a.executions = nil // frees the versions that were not booked
 		c.merged[name], c.partial = m, c.partial || m.partial
 	}
@@ -176,7 +177,7 @@ func (f Firm) collect(r Request) *collection {
 func (c *collection) account(name market.Account) *account {
 	a := c.accounts[name]
 	if a == nil {
-		a = &account{name: name, owner: -1}
+		a = &account{name: name, owner: -1, charges: charges{}}
 		c.accounts[name] = a
 	}
 	return a
@@ -210,6 +211,8 @@ func (a *account) add(member int, r Record) {
 	switch v := r.(type) {
 	case *Execution:
 		a.executions = append(a.executions, version{v, member})
+	case *Charge:
+		a.charges.add(v)
 	case *Books:
 		a.books = append(a.books, v)
 	case *Restatement:

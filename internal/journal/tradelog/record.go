@@ -52,7 +52,7 @@ type listing struct {
 	instrument market.Instrument
 }
 
-// Record is an *Execution, *Books, *Restatement, *Lapse or *Outage, or one of this package's own.
+// Record is an *Execution, *Charge, *Books, *Restatement, *Lapse or *Outage, or one of this package's own.
 type Record interface {
 	header() (kind, *market.Account) // the account is nil if the record concerns all
 	code(*coder)
@@ -70,6 +70,7 @@ const (
 	kindMark
 	kindListing
 	kindHead
+	kindCharge
 )
 
 func (v *Execution) header() (kind, *market.Account)   { return kindExecution, &v.Account }
@@ -80,6 +81,7 @@ func (v *Outage) header() (kind, *market.Account)      { return kindOutage, &v.A
 func (*Mark) header() (kind, *market.Account)          { return kindMark, nil }
 func (*listing) header() (kind, *market.Account)       { return kindListing, nil }
 func (v *head) header() (kind, *market.Account)        { return kindHead, &v.Account }
+func (v *Charge) header() (kind, *market.Account)      { return kindCharge, &v.Account }
 
 // newRecord returns nil for an unknown kind.
 func newRecord(k kind) Record {
@@ -100,6 +102,8 @@ func newRecord(k kind) Record {
 		return new(listing)
 	case kindHead:
 		return new(head)
+	case kindCharge:
+		return new(Charge)
 	}
 	return nil
 }

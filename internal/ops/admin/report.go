@@ -45,6 +45,7 @@ func (svc *Service) History(ctx context.Context, r control.HistoryQuery) (api.Hi
 	}
 	svc.cutOutages(h)
 	rename(h, svc.Aliases())
+	h.Candles = svc.candlesOf(ctx, h)
 	if a.Packed = h.Pack(); len(a.Packed) > control.MaxHistoryBytes/2 {
 		return a, false, usageError(fmt.Errorf("the period has %d fills, too many for one report; select a shorter one", len(h.Fills)))
 	}

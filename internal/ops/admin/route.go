@@ -94,6 +94,7 @@ func (svc *Service) ServeForwarded(serve func(ctx context.Context, from string, 
 	svc.n.HandleCalls(adminService, serve)
 	svc.n.HandleCalls(reportService, svc.serveReport)
 	svc.n.HandleCalls(equityService, svc.serveEquity)
+	svc.n.HandleCalls(candlesService, svc.serveCandles)
 	svc.n.HandleCalls(alertsService, svc.serveAlerts)
 	svc.n.HandleCalls(conditionsService, svc.serveConditions)
 	svc.n.HandleCalls(orderService, func(_ context.Context, _ string, id []byte) []byte {

@@ -4,11 +4,13 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/failshut/failshut/internal/cli/command"
 	"github.com/failshut/failshut/internal/ops/api"
 	"github.com/failshut/failshut/internal/testing/nodetest"
 	"github.com/failshut/failshut/market"
@@ -103,6 +105,12 @@ func (v *pnlViews) expectAgreement(when, wantDay string) {
 		var firm api.Firm // account list, and the console's day PnL
 		v.get(p, "firm", &firm)
 		check("the day PnL at "+p.ID, firm.Accounts[0].DayPnL, day)
+		_, sentStatus := v.request(p, "GET", "status", "")
+		_, sentFirm := v.request(p, "GET", "firm", "")
+		summary, _ := command.StatusSummary([]byte(sentStatus), []byte(sentFirm))
+		if cents := fmt.Sprintf("%.2f", day.Float()); !slices.Contains(strings.Fields(string(summary)), cents) {
+			v.t.Errorf("%s: the status at %s lacks the day PnL %s:\n%s", when, p.ID, cents, summary)
+		}
 		whole, today := v.reportNow(p, ""), v.reportNow(p, "from=today")
 		check("the report at "+p.ID, []any{whole.Cash, whole.NetPnL, whole.Unrealised}, []any{v.start, total, unrealised})
 		check("today's report at "+p.ID, []any{today.Cash, today.NetPnL}, []any{v.dawn, day})
@@ -139,8 +147,7 @@ func TestEveryViewOfPnLAndEquityEqualsTheLedger(t *testing.T) {
 		})
 		// The market closes at 23:59:30 and opens again at 00:01:30. The loss day starts at midnight.
 		until := func(d time.Duration) { r.Pass(time.Until(wednesday.Add(d))) }
-		r.Alpaca.SetHours(wednesday.Add(-150*time.Second), wednesday.Add(-30*time.Second))
-		r.Alpaca.SetDayLength(4 * time.Minute)
+		r.SetHours(wednesday.Add(-150*time.Second), wednesday.Add(-30*time.Second), 4*time.Minute)
 		until(-140 * time.Second)
 		for _, id := range threeMembers {
 			r.Start(id)
@@ -152,10 +159,11 @@ func TestEveryViewOfPnLAndEquityEqualsTheLedger(t *testing.T) {
 		v.start = v.ledger()
 		v.dawn = v.start
 
+		const short = "holds -20, gtc buy 20 stop 117.87" // Alpaca shows a buy stop with a limit 2.5% higher
 		r.manual.Do(r.Cluster, func(c *strategy.Context) { c.Buy(r.a, 30*share) })
-		other.Do(r.Cluster, func(c *strategy.Context) { c.Sell(r.b, 20*share) })
+		other.Do(r.Cluster, func(c *strategy.Context) { c.Sell(r.b, 20*share, strategy.StopLoss(115*dollar)) })
 		r.expect(r.a, "holds 30")
-		r.expect(r.b, "holds -20")
+		r.expect(r.b, short)
 		v.tradeAt(r.a, 97*dollar)
 		v.tradeAt(r.b, 101*dollar)
 		v.expectAgreement("long and short", "-115.5003") // 30 × -3.01 and 20 × -1.01, less 3.0003 and 2
@@ -180,15 +188,57 @@ func TestEveryViewOfPnLAndEquityEqualsTheLedger(t *testing.T) {
 		v.tradeAt(r.b, 104*dollar)
 		v.expectAgreement("the next morning", "-20") // 40 × 1 and 20 × -3
 
-		r.failOver()
-		r.manual.Do(r.Cluster, func(c *strategy.Context) { c.Sell(r.a, 5*share) })
+		owner := r.owner().ID
+		r.Kill(owner)
+		r.Start(owner)
+		r.awaitOpen()
+		r.Pass(5 * time.Second)
+		other.Do(r.Cluster, func(c *strategy.Context) { c.Sell(r.a, 5*share) })
 		r.expect(r.a, "holds 35")
+		r.expect(r.b, short)
 		v.tradeAt(r.a, 102*dollar)
-		v.expectAgreement("after a failover", "84.505") // 35 × 3, less 0.495
+		v.expectAgreement("after a crash", "84.505") // 35 × 3, less 0.495
 
 		r.ShowQuote(r.b.Symbol(), 95*dollar, 110*dollar)
 		r.Pass(2 * time.Second)
 		v.marks[r.b] = [2]market.Price{104 * dollar, 10_401 * cent} // the last mark stands
 		v.expectAgreement("in a wide market", "84.505")
 	})
+}
+
+func TestReportValuesAnOpenPositionAtTheCurrentPrice(t *testing.T) {
+	for name, tt := range map[string]struct {
+		alpaca   bool
+		qty      market.Qty
+		from, to market.Price // bids; the ask is one tick higher
+		fee      market.Rate
+		want     string
+	}{
+		"a stock":           {alpaca: true, qty: 100 * share, from: 40 * dollar, to: 3699 * cent, want: "-302"},
+		"a coin with a fee": {qty: 10 * share, from: 101 * dollar, to: 90 * dollar, fee: market.Percent / 10, want: "-111.1101"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withRollout(t, tt.alpaca, []string{n1}, func(r *rollout) {
+				r.move(r.a, 104*dollar) // frees the limit
+				r.expect(r.a, "holds 0")
+				r.Exchange.SetFees(market.Fees{Maker: tt.fee, Taker: tt.fee}, "")
+				cash, _ := market.NotionalOf(25_000, 0)
+				r.Exchange.Deposit("USD", cash)
+				r.move(r.b, tt.from)
+				r.Pass(2 * time.Minute)
+				before := r.reportNow(r.owner(), "from=today").Cash
+				r.manual.Do(r.Cluster, func(c *strategy.Context) { c.Buy(r.b, tt.qty) })
+				r.expect(r.b, "holds "+tt.qty.String())
+				r.move(r.b, tt.to)
+				r.Pass(20 * time.Second)
+				got := r.reportNow(r.owner(), "from=today&strategy=manual")
+				if got.NetPnL.String() != tt.want || strings.Contains(got.text, "no recorded price") {
+					t.Errorf("net PnL %s, want %s:\n%s", got.NetPnL, tt.want, got.text)
+				}
+				if after := r.reportNow(r.owner(), "from=today").Cash; after != before {
+					t.Errorf("the starting equity has changed from %s to %s", before, after)
+				}
+			})
+		})
+	}
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/failshut/failshut/internal/cli/backtesting"
 	"github.com/failshut/failshut/internal/ops/api"
 	"github.com/failshut/failshut/internal/ops/control"
+	"github.com/failshut/failshut/internal/ops/tradereport"
 	"github.com/failshut/failshut/internal/testing/nodetest"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/strategy"
@@ -39,6 +40,8 @@ type liveReport struct {
 		Count            int
 	}
 
+	AssetFees []tradereport.AssetFees `json:"asset_fees"`
+
 	text   string
 	trades []map[string]string
 }
@@ -50,17 +53,22 @@ func (r *rollout) reportOf(p *nodetest.Process, query string) liveReport {
 	return r.reportNow(p, query)
 }
 
-// reportNow asks a member through its admin API.
-func (r *rollout) reportNow(p *nodetest.Process, query string) (got liveReport) {
-	r.t.Helper()
-	trades := filepath.Join(r.t.TempDir(), "trades.csv")
-	out, _, err := backtesting.Live(backtesting.LiveOptions{Trades: trades, Fetch: func() (h *api.History, _ error) {
+// historyOf returns the function that asks a member through its admin API.
+func (r *rollout) historyOf(p *nodetest.Process, query string) func() (*api.History, error) {
+	return func() (h *api.History, _ error) {
 		status, body := r.request(p, "GET", "history?equity=true&"+query, "")
 		if status != http.StatusOK {
 			return nil, fmt.Errorf("status %d: %.300s", status, body)
 		}
 		return h, json.Unmarshal([]byte(body), &h)
-	}})
+	}
+}
+
+// reportNow returns a member's report without letting time pass.
+func (r *rollout) reportNow(p *nodetest.Process, query string) (got liveReport) {
+	r.t.Helper()
+	trades := filepath.Join(r.t.TempDir(), "trades.csv")
+	out, _, err := backtesting.Live(backtesting.LiveOptions{Trades: trades, Fetch: r.historyOf(p, query)})
 	if err != nil {
 		r.t.Fatal(err)
 	}
@@ -226,6 +234,37 @@ func TestReportMarksTheFeesThatTheNodeEstimated(t *testing.T) {
 		expectRows(t, got.columns("origin", "note"), "venue", "venue estimated fee")
 		if !strings.Contains(got.text, "estimated for 1 fill") {
 			t.Errorf("the summary does not mark the fee:\n%s", got.text)
+		}
+	})
+}
+
+func TestReportKeepsFeesInOtherAssets(t *testing.T) {
+	withRollout(t, false, threeMembers, func(r *rollout) {
+		for n, asset := range []string{"", "UNTRADED", "UNTRADED", string(r.Exchange.Listings()[0].Base)} {
+			r.Exchange.SetFees(market.Fees{Maker: market.Percent / 10, Taker: market.Percent / 10}, asset)
+			r.manual.Do(r.Cluster, func(c *strategy.Context) { c.Buy(r.b, share) })
+			r.expect(r.b, fmt.Sprint("holds ", n+1))
+		}
+		fills := r.Exchange.State().Fills[2:] // after the entry of s, and the fee in the quote asset
+		want := []string{"venue"}
+		for _, f := range fills {
+			want = append(want, fmt.Sprint("venue ", f.Fee, " ", f.FeeAsset))
+		}
+		untraded, _ := fills[0].Fee.Add(fills[1].Fee)
+		sums := fmt.Sprintf("[{%s %s 1 0} {UNTRADED %s 2 2}]", fills[2].FeeAsset, fills[2].Fee, untraded)
+		r.Pass(3 * time.Second)
+		r.failOver()
+		for _, p := range r.Running() {
+			got := r.reportOf(p, "strategy=manual")
+			rows := slices.DeleteFunc(got.columns("origin", "fee_amount", "fee_asset"), func(s string) bool { return s == "coin_fee" })
+			expectRows(t, rows, want...)
+			if fmt.Sprint(got.AssetFees) != sums {
+				t.Errorf("%s: fees by asset %v, want %s", p.ID, got.AssetFees, sums)
+			}
+			charged := fmt.Sprintf("the venue charged %s UNTRADED in fees for 2 fills", untraded)
+			if text := strings.Join(strings.Fields(got.text), " "); !strings.Contains(text, charged) || strings.Contains(text, "did not confirm") {
+				t.Errorf("%s: want %q, and no unconfirmed fee:\n%s", p.ID, charged, got.text)
+			}
 		}
 	})
 }

@@ -52,8 +52,17 @@ type Report struct {
 	Realised, Unrealised market.Notional // at average cost and before fees, as in the books
 	Causes               []Cause         // those with fills, by name
 	Slippage             Slippage
-	Estimated            uint64 // fills whose price the venue did not confirm
-	EstimatedFees        uint64 // fills whose fee it did not confirm
+	Estimated            uint64      // fills whose price the venue did not confirm
+	EstimatedFees        uint64      // fills whose fee it did not confirm
+	AssetFees            []AssetFees // by asset; not nil
+}
+
+// AssetFees sums the fees that the venue charged in one asset other than the instruments' currency.
+type AssetFees struct {
+	Asset     string          `json:"asset"`
+	Amount    market.Notional `json:"amount"` // in Asset
+	Fills     uint64          `json:"fills"`
+	Estimated uint64          `json:"fills_with_estimated_fee"`
 }
 
 // Cause holds the figures of the fills with one cause.
@@ -87,6 +96,8 @@ func Measure(h *tradelog.History, o Options) (*Report, error) {
 	cfg.Ended = m.ended
 	m.moved = make([]market.Timestamp, len(m.instruments))
 	m.tracker = performance.New(cfg)
+	m.AssetFees = []AssetFees{}
+	m.drawCandles()
 	m.replay()
 	m.addBooks()
 	for _, name := range slices.Sorted(maps.Keys(m.causes)) {
@@ -182,6 +193,21 @@ func (m *measurement) list(c risk.Currencies) error {
 		m.shared[m.index[p.Instrument]] = append(m.shared[m.index[p.Instrument]], name)
 	}
 	return nil
+}
+
+// drawCandles passes the market's candles to the charts. They change no figure.
+func (m *measurement) drawCandles() {
+	for _, c := range m.h.Candles {
+		n, listed := m.index[c.Instrument]
+		if !listed {
+			continue
+		}
+		candles := make([]performance.Candle, len(c.List))
+		for i, k := range c.List {
+			candles[i] = performance.Candle{Start: k.Start, End: k.End, Open: k.Open, High: k.High, Low: k.Low, Close: k.Close}
+		}
+		m.tracker.Draw(n, candles)
+	}
 }
 
 // replay passes the history to the tracker in order of time.
@@ -340,11 +366,29 @@ func (m *measurement) fill(f *tradelog.Fill) {
 	if f.FeeEstimated {
 		m.EstimatedFees++
 	}
+	if f.AssetFee != nil {
+		m.addAssetFee(f)
+	}
 	if !isFee {
 		m.addCause(in, t)
 	}
 	if m.each != nil {
 		m.each(t)
+	}
+}
+
+func (m *measurement) addAssetFee(f *tradelog.Fill) {
+	n, found := slices.BinarySearchFunc(m.AssetFees, f.AssetFee.Asset, func(s AssetFees, asset string) int {
+		return cmp.Compare(s.Asset, asset)
+	})
+	if !found {
+		m.AssetFees = slices.Insert(m.AssetFees, n, AssetFees{Asset: f.AssetFee.Asset})
+	}
+	sum := &m.AssetFees[n]
+	sum.Amount = m.must(sum.Amount.Add(f.AssetFee.Amount))
+	sum.Fills++
+	if f.FeeEstimated {
+		sum.Estimated++
 	}
 }
 

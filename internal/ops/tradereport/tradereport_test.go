@@ -101,6 +101,34 @@ func TestOppositePositionsCountTheirOwnSidesOfTheQuote(t *testing.T) {
 	}
 }
 
+func TestMarketCandlesReplaceTheMarksOfTheirTime(t *testing.T) {
+	k := tradelog.Key{Account: "A1", Strategy: "s", Instrument: acme}
+	h := holding(k)
+	h.Marks = []tradelog.Mark{markAt(1, 101*dollar), markAt(3, 150*dollar), markAt(9, 107*dollar)}
+	h.Fills = []tradelog.Fill{{Key: k, Time: hour(5), Qty: -6 * market.Unit, Price: 104 * dollar}}
+	o := options()
+	o.Tracking.Curves = true
+	without := must(tradereport.Measure(h, o))
+	var bars []tradelog.Candle
+	for n := 2; n < 8; n += 2 {
+		open := market.Price(100+n) * dollar
+		bars = append(bars, tradelog.Candle{Start: hour(n), End: hour(n + 2), Open: open, High: 110 * dollar, Low: 95 * dollar, Close: open})
+	}
+	h.Candles = []tradelog.Candles{{Instrument: acme, List: bars}, {Instrument: bolt, List: bars}}
+	r := must(tradereport.Measure(h, o))
+	var got []string
+	for _, c := range r.Curves.Prices[0].Candles {
+		got = append(got, fmt.Sprint(c.End.Time().Hour(), " ", c.High, " ", c.Close, " ", c.Long))
+	}
+	want := "0 100 100 10; 1 101 101 10; 4 110 102 10; 6 110 104 10; 8 110 106 4; 9 107 107 4"
+	if got := strings.Join(got, "; "); got != want {
+		t.Errorf("got  %s\nwant %s", got, want)
+	}
+	if r.NetPnL != without.NetPnL || r.MaxDrawdown != without.MaxDrawdown {
+		t.Errorf("the candles have changed the figures from %+v to %+v", without.Figures, r.Figures)
+	}
+}
+
 func TestLateSplitInTwoAccountsShowsNoLoss(t *testing.T) {
 	first, second := tradelog.Key{Account: "A1", Instrument: acme}, tradelog.Key{Account: "A2", Instrument: acme}
 	h := holding(first, second)
