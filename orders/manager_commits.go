@@ -10,6 +10,10 @@ func (m *Manager) submit(request any, journalled bool) {
 	switch v := request.(type) {
 	case SetExits:
 		m.stops.setExits(v) // levels without an entry order have no effect
+	case CancelOrder:
+		m.cancelOrder(v)
+	case CancelAll:
+		m.cancelAll(v)
 	case Place:
 		v.uncommitted = !journalled
 		m.place(&v)

@@ -58,6 +58,8 @@ func (l *entryLog) Send() {
 	l.placed, l.held = append(l.placed, l.held...), nil
 }
 
+func (*entryLog) HoldCancel() {}
+
 func (l *entryLog) Suspend(why string, _ bool) { l.suspended = append(l.suspended, why) }
 
 func (l *entryLog) sorted() (all commit.Entries) {

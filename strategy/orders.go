@@ -61,7 +61,8 @@ func (c *Context) place(in risk.Intent, o *request.Options) Decision {
 }
 
 // Cancel requests cancellation of the order identified by d. The request is sent immediately, even
-// if the order manager's mailbox is full or trading is closed. An order placed earlier in the same
+// if the order manager's mailbox is full or trading is closed. Only the cancel of a stop order waits
+// for the handler's orders, so the stop stays if the handler fails. An order placed earlier in the same
 // handler has not been sent yet; it is withdrawn and reported as refused, with reason "cancelled". So is
 // a waiting exit from trading hours. Any other waiting order is reported as lapsed, with that reason.
 // Cancelling the exit order of a [Bracket] ends the bracket. In OnStart, in OnStop and during
@@ -86,7 +87,7 @@ func namesNoOrder(s *run.State, d Decision) bool {
 // is called in OnStart, in OnStop or during warm-up. In those cases the brackets remain with their
 // stop orders, and their other exit orders are sent again. Warm-up is based on past data, so it also
 // leaves the strategy's own stop orders that protect a position. Orders that wait for the open end when
-// brackets do.
+// brackets do. As with [Context.Cancel], protective stops stay if the handler fails.
 func (c *Context) CancelAll() {
 	if c.valid() && !c.s.exec.CancelAllButStops() {
 		c.s.exec.NoteCancelAll()

@@ -144,6 +144,7 @@ func (s *nodeServer) offerCommits(t *nodeCalls) {
 	}
 	t.Send = cfg.Commits.Send
 	t.SendNothing = cfg.Commits.Send
+	t.HoldCancel = cfg.Commits.HoldCancel
 	t.Put = cfg.Commits.Put
 	t.Suspend = cfg.Commits.Suspend
 	if cfg.Ear != nil {

@@ -79,6 +79,7 @@ type nodeCalls struct {
 	Send   func()
 	// SendNothing is Send while the node holds no request, as after most messages.
 	SendNothing func() `ipc:"buffered"`
+	HoldCancel  func() `ipc:"buffered"`
 	Put         func(changes []commit.Entry)
 	Suspend     func(why string, discard bool)
 	Telling     func(n uint64)

@@ -214,6 +214,15 @@ func (r *remoteRequests) Send() {
 	r.node.Send()
 }
 
+// HoldCancel takes room in every account, as a cancel of all orders does.
+func (r *remoteRequests) HoldCancel() {
+	r.holding = true
+	for route := range r.room {
+		r.reserve(route)
+	}
+	r.node.HoldCancel()
+}
+
 func (r *remoteRequests) Put(changes []commit.Entry)       { r.node.Put(changes) }
 func (r *remoteRequests) Suspend(why string, discard bool) { r.node.Suspend(why, discard) }
 

@@ -25,10 +25,11 @@ type runLog struct {
 	// goroutine of an order manager.
 	review func(state *strategy.State, lost commit.Loss) (send bool)
 
-	next     []commit.Batch // by account
-	mayPlace func() error
-	recalled atomic.Pointer[entries.Router] // for the latest State
-	router   *entries.Router                // its value at the first write
+	next        []commit.Batch // by account
+	mayPlace    func() error
+	holdsCancel bool                           // see HoldCancel
+	recalled    atomic.Pointer[entries.Router] // for the latest State
+	router      *entries.Router                // its value at the first write
 }
 
 // newRunLog returns nil for a strategy that does not commit.
@@ -60,6 +61,18 @@ func (r *runLog) hold(a market.Account, request orders.Message) error {
 	}
 	r.next[i].Requests = append(r.next[i].Requests, request)
 	return nil
+}
+
+// HoldCancel implements commit.Log.
+func (r *runLog) HoldCancel() { r.holdsCancel = true }
+
+// takeCancelHold reports whether the current cancel must be held. A nil runLog holds nothing.
+func (r *runLog) takeCancelHold() bool {
+	if r == nil || !r.holdsCancel {
+		return false
+	}
+	r.holdsCancel = false
+	return true
 }
 
 // Room implements commit.RoomOf.

@@ -70,21 +70,33 @@ func (d *orderRouter) Place(in risk.Intent) error {
 
 // Cancel requests cancellation of the order identified by cause.
 func (d *orderRouter) Cancel(name string, cause risk.Cause) error {
+	held := d.run.takeCancelHold()
 	if !d.a.Granted() || d.s.leaving.Load() {
 		return nil // it is stopping here, and continues on another node
 	}
 	if d.fenced() {
 		return actors.ErrFenced
 	}
-	return d.a.Tell(orders.CancelOrder{Strategy: name, Cause: cause})
+	cancel := orders.CancelOrder{Strategy: name, Cause: cause}
+	if held {
+		return d.run.hold(d.a.ID(), cancel)
+	}
+	return d.a.Tell(cancel)
 }
 
 // CancelAll requests cancellation of all the strategy's orders.
-func (d *orderRouter) CancelAll(string) error {
+func (d *orderRouter) CancelAll(name string) error {
+	held := d.run.takeCancelHold()
 	if d.fenced() {
 		return actors.ErrFenced
 	}
-	return d.s.cancelOrders(false)
+	err := d.s.cancelOrders(held)
+	if held && !d.s.movedAway() {
+		for _, a := range d.s.accounts {
+			err = errors.Join(err, d.run.hold(a.ID(), orders.CancelAll{Scope: orders.Scope{Strategy: name}, Why: "strategy"}))
+		}
+	}
+	return err
 }
 
 // fenced reports whether the run has ended. A hung handler that returns must not cancel a stop,

@@ -171,6 +171,9 @@ func (r *standInRun) Commit([]commit.Entry, func(error)) {
 // Send implements commit.Log, and does nothing: the run's orders are not held.
 func (*standInRun) Send() {}
 
+// HoldCancel implements commit.Log, and does nothing, like Send.
+func (*standInRun) HoldCancel() {}
+
 // Put implements commit.Log, and does nothing.
 func (*standInRun) Put([]commit.Entry) {}
 

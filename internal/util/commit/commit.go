@@ -75,7 +75,7 @@ func (es Entries) Under(prefix string) Entries {
 }
 
 // Log stores the entries of one run of a strategy. The run's orders, replaces and exit levels are held
-// until Commit or Send, and dropped if the run ends first. Cancels are not held.
+// until Commit or Send, and dropped if the run ends first. Cancels are held only on request.
 //
 // Only the strategy's actor calls the methods. They do not block, take effect in order, own the slices
 // that they are given, and do nothing once the run has ended. A call that has returned survives the end
@@ -87,6 +87,9 @@ type Log interface {
 	Commit(changes []Entry, done func(error))
 	// Send submits the held orders without a commit.
 	Send()
+	// HoldCancel holds the run's next cancel like an order. If that is a cancel of all orders, only the
+	// part that would end protective stops and exits is held.
+	HoldCancel()
 	// Put applies changes atomically. It acknowledges and submits nothing.
 	Put(changes []Entry)
 	// Suspend reports that the strategy's state does not reflect what has happened. If the strategy has a

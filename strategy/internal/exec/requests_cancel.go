@@ -12,9 +12,37 @@ import (
 	"github.com/failshut/failshut/strategy/internal/run"
 )
 
-// This file holds cancels. A cancel is sent at once, not buffered. CancelOrder and CancelAll are
-// the user's, and leave some protective stops open; Cancel is the unconditional one that they and
-// the runtime use.
+// This file holds cancels. CancelOrder and CancelAll are the user's, and leave some protective stops
+// open; Cancel is the unconditional one that they and the runtime use.
+//
+// A cancel is sent at once, unless it ends a stop. That one leaves with the run's next orders, because
+// a crash in between would drop the stop's successor and leave the position with neither.
+
+// holdStopCancel must directly precede a cancel that may end a stop. A strategy that is stopping
+// places no successor, and may make no further commit.
+func (x *Executor) holdStopCancel() {
+	if x.run.CommitsState() && !x.run.Stopping {
+		x.run.Config.Commits.HoldCancel()
+	}
+}
+
+// sendCancel submits the cancel of w.
+func (x *Executor) sendCancel(w *blotter.Working) error {
+	if w.StopPrice != 0 {
+		x.holdStopCancel()
+	}
+	return x.run.Route(w.Instrument).Desk.Cancel(x.run.Config.Name, w.Key)
+}
+
+// mayHaveStops reports whether the order manager may have a stop of the strategy, open or waiting.
+func (x *Executor) mayHaveStops() bool {
+	for w := range x.run.Blotter.All() {
+		if w.StopPrice != 0 {
+			return true
+		}
+	}
+	return len(x.rejectedStops) > 0 || x.levels.used
+}
 
 // CancelOrder implements Context.Cancel, after KeepsStop and NoteCancel. Cancelling the order of a
 // standing target also ends that target.
@@ -53,7 +81,7 @@ func (x *Executor) Cancel(d risk.Cause) {
 		return
 	}
 	x.markClosing(w)
-	if err := x.run.Route(w.Instrument).Desk.Cancel(x.run.Config.Name, d); err != nil {
+	if err := x.sendCancel(w); err != nil {
 		w.Closing = false
 		x.run.Log.Error("failed to submit cancel request", "err", err, "order", w.Order)
 	} else if stoprule.IsPositionKey(d) {
@@ -111,6 +139,9 @@ func (x *Executor) CancelAll() {
 	if singly {
 		x.cancelRejected(x.mayEndRejected)
 	} else {
+		if x.mayHaveStops() {
+			x.holdStopCancel()
+		}
 		x.rejectedStops = nil // the message ends them
 		if err := x.run.Config.Route.Desk.CancelAll(x.run.Config.Name); err != nil {
 			x.run.Log.Error("failed to submit cancel-all request", "err", err)
@@ -130,7 +161,7 @@ func (x *Executor) CancelAll() {
 		if w.Order != "" && !singly {
 			continue
 		}
-		if err := x.run.Route(w.Instrument).Desk.Cancel(x.run.Config.Name, d); err != nil {
+		if err := x.sendCancel(w); err != nil {
 			x.run.Log.Error("failed to submit cancel request", "err", err, "decision", orderkey.Text(d))
 		}
 	}
