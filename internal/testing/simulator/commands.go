@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/failshut/failshut/internal/ops/control"
@@ -52,11 +53,7 @@ func (r *run) command(owner *nodetest.Process, t *trouble) error {
 	case CancelOrders:
 		return r.cancelOrder(ctx, owner, t)
 	case StopStrategy:
-		// Only a repeat is confirmed in virtual time, where the venue's list is no newer than the stop.
-		if _, _, err := admin.StopStrategy(ctx, control.StopRequest{Operation: first, WaitMS: 1}); err != nil {
-			return err
-		}
-		return completed(admin.StopStrategy(ctx, control.StopRequest{Operation: first, WaitMS: commandWaitMS}))
+		return stopStrategy(ctx, owner, first)
 	case SetParams:
 		return completed(admin.SetParams(ctx, control.ParamsRequest{Operation: first, Params: "unused: 3", KeepState: true}))
 	case MoveAccount:
@@ -68,6 +65,20 @@ func (r *run) command(owner *nodetest.Process, t *trouble) error {
 	default:
 		panic(fmt.Sprint("no command for ", t.Incident))
 	}
+}
+
+// stopStrategy needs only the owner's confirmation, because those of other members travel over a link
+// that the rig lacks.
+func stopStrategy(ctx context.Context, owner *nodetest.Process, op control.Operation) error {
+	// Only a repeat is confirmed in virtual time, where the venue's list is no newer than the stop.
+	if _, _, err := owner.Admin.StopStrategy(ctx, control.StopRequest{Operation: op, WaitMS: 1}); err != nil {
+		return err
+	}
+	change, _, err := owner.Admin.StopStrategy(ctx, control.StopRequest{Operation: op, WaitMS: commandWaitMS})
+	pending := slices.ContainsFunc(change.Warnings, func(text string) bool {
+		return strings.HasPrefix(text, "node "+owner.ID+" has not confirmed")
+	})
+	return completed(change, change.Stopped && !pending, err)
 }
 
 func trip(owner *nodetest.Process, mode risk.Mode) error {

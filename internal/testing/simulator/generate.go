@@ -149,6 +149,7 @@ func (g *generator) fault(kind Traits) Fault {
 	switch kind {
 	case Panics:
 		f.Lasts = 0
+		f.Severe = f.Aim == AtExit
 	case Kills:
 		f.Severe = f.Severe && g.allowed.Has(LostOrders)
 	case Bursts:

@@ -160,7 +160,7 @@ func (in *injector) treat(r nodetest.Request) (treatment nodetest.Treatment) {
 		if t.Incident == Halt && t.Phase == active && r.Kind == nodetest.NewOrder && !r.Stop { // the mock would fill it
 			treatment.Failure = nodetest.Reject
 		}
-		if t.Phase != active || !in.affects(t.Kind, r) || treatment.Failure != nodetest.NoFailure {
+		if t.Phase != active || t.Kind == Ban || !in.affects(t.Kind, r) || treatment.Failure != nodetest.NoFailure {
 			continue
 		}
 		if t.Kind != RefusedKey || treatment.Delay < lateBy { // the node never reads the reply to a late request
@@ -176,7 +176,19 @@ func (in *injector) treat(r nodetest.Request) (treatment nodetest.Treatment) {
 			treatment.Delay = lateBy
 		}
 	}
+	if treatment.Failure == nodetest.NoFailure {
+		in.hitBans(r, now)
+	}
 	return treatment
+}
+
+// hitBans takes a request whose answer comes from the mock. Only such an answer shows a ban.
+func (in *injector) hitBans(r nodetest.Request, now time.Duration) {
+	for i := range in.troubles {
+		if t := &in.troubles[i]; t.Kind == Ban && t.Phase == active && in.affects(Ban, r) {
+			t.hit(now)
+		}
+	}
 }
 
 var failures = map[Traits]nodetest.Failure{

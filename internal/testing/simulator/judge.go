@@ -127,7 +127,9 @@ func (j *judge) collectDecisions() {
 		}
 		for _, r := range c.Requests {
 			if c.Warmup && r.Cancels && (r.Rule.Do == CancelAndExit || r.Rule.Do == MoveStopsNow) {
-				j.removals[r.Symbol] = append(j.removals[r.Symbol], removal{c.At, r.Symbol, i, r.Rule.Do == CancelAndExit})
+				j.removals[r.Symbol] = append(j.removals[r.Symbol], removal{
+					At: c.At, Symbol: r.Symbol, Call: i, All: r.Rule.Do == CancelAndExit,
+				})
 			}
 			blocked := j.inherits(c, r.Symbol, c.At)
 			j.requests[r.Symbol] = append(j.requests[r.Symbol], decision{

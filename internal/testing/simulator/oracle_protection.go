@@ -85,7 +85,7 @@ func (j *judge) givenStops(symbol int, at time.Duration) market.Qty {
 // onlyAll, that it called CancelAll.
 func (j *judge) lastRemoval(symbol int, at time.Duration, onlyAll bool) (last removal, ok bool) {
 	for _, r := range j.removals[symbol] {
-		if r.At <= at && (r.All || !onlyAll) && r.Call >= last.Call {
+		if r.At <= at && (onlyAll && r.All || !onlyAll && !r.Aborted) && r.Call >= last.Call {
 			last = r
 			ok = true
 		}

@@ -16,6 +16,8 @@ const (
 	fenceAfter = time.Minute
 	// postponeFor bounds the wait of a kill for a cluster that can survive it, and of a panic for a handler.
 	postponeFor = 3 * time.Minute
+	// cancelWithin is how long a severe panic waits for a handler that cancels a stop.
+	cancelWithin = time.Minute
 )
 
 // outages causes the faults of processes. Only one member is down at a time, and an owner fails only while
@@ -63,14 +65,18 @@ func (o *outages) armPanic(i int, all []trouble) {
 	}
 	all[i].Phase = active
 	o.faults.update(i, func(t *trouble, _ time.Duration) { t.Phase = active })
-	o.log.armPanic(func() {
+	p := &armedPanic{notify: func() {
 		o.faults.update(i, func(t *trouble, now time.Duration) {
 			t.Phase = over
 			t.Begin = now
 			t.End = now
 			t.hit(now)
 		})
-	})
+	}}
+	if all[i].Severe {
+		p.cancelUntil = all[i].Begin + cancelWithin
+	}
+	o.log.armPanic(p)
 }
 
 func (o *outages) kill(i int, t trouble, now time.Duration) {

@@ -38,8 +38,8 @@ type Fault struct {
 	Aim      Aim
 	// Severe selects the worse of two forms: a killed node's last order is lost, a failed owner never
 	// returns, partial fills are also slow, late orders arrive only when the fault ends, Binance also
-	// revokes the session of a refused key, a removed symbol also leaves the file's instruments, or a
-	// lost connection includes the feed.
+	// revokes the session of a refused key, a removed symbol also leaves the file's instruments, a
+	// lost connection includes the feed, or a panic waits for a handler that cancels a stop.
 	Severe bool
 }
 

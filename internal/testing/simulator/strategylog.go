@@ -19,7 +19,7 @@ type strategyLog struct {
 	mu      sync.Mutex
 	entries strategyEntries
 	inputs  deliveries
-	panic   func() // if set, the next handler of a settled run calls it and panics
+	panic   *armedPanic // nil if no handler is to panic
 }
 
 // strategyEntries are the contents of a strategyLog, each in the order of their times.
@@ -71,14 +71,15 @@ type request struct {
 	Hedged       bool // a leg of a long-short Rebalance
 }
 
-// removal is a call by which a program gives up its stops in a symbol. It takes effect at once, so it
-// is logged even if its handler never returns. The cancels of a move at night are none, because the
-// node keeps the old stop until the new one can follow.
+// removal is a call by which a program gives up its stops in a symbol. It is logged before its
+// handler returns. The cancels of a move at night are none, because the node keeps the old stop until
+// the new one can follow.
 type removal struct {
-	At     time.Duration
-	Symbol int
-	Call   int  // its handler's call has this index or a later one, and earlier handlers have lower ones
-	All    bool // CancelAll, which also ends the exits
+	At      time.Duration
+	Symbol  int
+	Call    int  // its handler's call has this index or a later one, and earlier handlers have lower ones
+	All     bool // CancelAll, which also ends the exits
+	Aborted bool // its handler has panicked, so the stops must stay
 }
 
 // notice is an order event.
@@ -98,11 +99,41 @@ func (l *strategyLog) isCalm() bool { return l.calm.Load() }
 
 func (l *strategyLog) beginCalm() { l.calm.Store(true) }
 
-// armPanic makes a handler call notify and then panic. Nil withdraws that.
-func (l *strategyLog) armPanic(notify func()) {
+// armedPanic makes the next handler of a settled run call notify and then panic.
+type armedPanic struct {
+	notify      func()
+	cancelUntil time.Duration // before this time, only a handler that has cancelled a stop does
+}
+
+// armPanic replaces the armed panic. Nil withdraws it.
+func (l *strategyLog) armPanic(p *armedPanic) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.panic = notify
+	l.panic = p
+}
+
+// panicsAfter reports whether the handler that has made the calls is to panic.
+func (l *strategyLog) panicsAfter(calls []call, now time.Duration) bool {
+	if l.panic == nil || len(calls) == 0 || now-l.entries.Starts[calls[0].Run].At <= settledAfter {
+		return false
+	}
+	return now >= l.panic.cancelUntil || slices.ContainsFunc(calls, call.cancels)
+}
+
+func (c call) cancels() bool {
+	return slices.ContainsFunc(c.Requests, func(r request) bool { return r.Cancels })
+}
+
+// abort marks the removals of a handler that panics.
+func (l *strategyLog) abort(calls []call) {
+	for _, c := range calls {
+		for n := range l.entries.Removals {
+			r := &l.entries.Removals[n]
+			if r.Symbol == c.Symbol && r.At >= c.Began && c.cancels() {
+				r.Aborted = true
+			}
+		}
+	}
 }
 
 // started records a start, and returns its index.
@@ -119,9 +150,10 @@ func (l *strategyLog) handled(calls []call) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	now := l.since(time.Now())
-	if notify := l.panic; notify != nil && len(calls) > 0 && now-l.entries.Starts[calls[0].Run].At > settledAfter {
+	if l.panicsAfter(calls, now) {
+		l.abort(calls)
+		l.panic.notify()
 		l.panic = nil
-		notify()
 		panic("injected fault")
 	}
 	for _, c := range calls {
@@ -145,7 +177,9 @@ func (l *strategyLog) notified(symbol int, e strategy.OrderEvent) {
 func (l *strategyLog) removed(symbol int, all bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.entries.Removals = append(l.entries.Removals, removal{l.since(time.Now()), symbol, len(l.entries.Calls), all})
+	l.entries.Removals = append(l.entries.Removals, removal{
+		At: l.since(time.Now()), Symbol: symbol, Call: len(l.entries.Calls), All: all,
+	})
 }
 
 func (l *strategyLog) contents() strategyEntries {
