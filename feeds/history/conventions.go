@@ -25,7 +25,8 @@ type evidence struct {
 	mark        byte  // 0 until a number has only one reading
 	commaLine   int64 // the first number such as 1,234
 	commaText   string
-	pointSeen   bool // a number such as 1.234
+	pointLine   int64 // the first number such as 1.234
+	pointText   string
 	percentMark byte // the decimal mark of the first percentage that has only one reading
 }
 
@@ -66,11 +67,14 @@ func detectConventions(t table, l *layout, sep byte, o Options) (c conventions, 
 	}
 	if l.translated { // such an export is written in one locale throughout
 		e.mark = cmp.Or(e.mark, e.percentMark)
+		if e.mark == 0 && sep == ';' && e.pointLine != 0 { // that locale probably has a decimal comma
+			return c, e.pointLine, errMark(e.pointText)
+		}
 	}
 	if c.mark, err = e.decimalMark(sep); err != nil {
 		return c, e.commaLine, err
 	}
-	c.markInDoubt = e.mark == 0 && (e.pointSeen || e.commaLine != 0) && e.percentMark != 0 && e.percentMark != c.mark
+	c.markInDoubt = e.mark == 0 && (e.pointLine != 0 || e.commaLine != 0) && e.percentMark != 0 && e.percentMark != c.mark
 	c.order, err = e.dateOrder()
 	return c, e.dateLine, err
 }
@@ -94,6 +98,7 @@ func (e *evidence) addNumbers(cells [][]byte, l *layout, line int64) (priced boo
 			number := e.addNumber(cellAt(cells, g.columns[r]), line)
 			priced = priced || r <= colAsk && number
 		}
+		e.addNumber(cellAt(cells, g.turnover-1), line)
 	}
 	if priced && e.mark == 0 && e.percentMark == 0 {
 		e.percentMark = percentMark(cells)
@@ -122,10 +127,10 @@ func (e *evidence) addNumber(cell []byte, line int64) bool {
 	case e.mark != 0 || !point && !comma:
 	case !comma:
 		e.mark = '.'
-	case !point:
+	case !point, isScientific(cell) && cell[1] == ',': // 3.63E+07 occurs among decimal commas too
 		e.mark = ','
-	case bytes.IndexByte(cell, '.') >= 0:
-		e.pointSeen = true
+	case bytes.IndexByte(cell, '.') >= 0 && e.pointLine == 0:
+		e.pointLine, e.pointText = line, string(cell)
 	case bytes.IndexByte(cell, ',') >= 0 && e.commaLine == 0:
 		e.commaLine, e.commaText = line, string(cell)
 	}
@@ -138,12 +143,16 @@ func (e *evidence) decimalMark(sep byte) (byte, error) {
 		return e.mark, nil
 	case e.commaLine == 0:
 		return '.', nil
-	case sep == ';' && !e.pointSeen: // semicolons are used where the comma is the decimal mark
+	case sep == ';' && e.pointLine == 0: // semicolons are used where the comma is the decimal mark
 		return ',', nil
 	case e.percentMark != 0:
 		return e.percentMark, nil
 	}
-	return 0, ambiguousf("number %s is ambiguous; set --decimal point or comma", quote(e.commaText))
+	return 0, errMark(e.commaText)
+}
+
+func errMark(number string) error {
+	return ambiguousf("number %s is ambiguous; set --decimal point or comma", quote(number))
 }
 
 func (e *evidence) addDate(cell []byte, line int64) {

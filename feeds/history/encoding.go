@@ -58,7 +58,7 @@ func countAccentedNames(text []byte) (n int) {
 		if utf8.RuneCountInString(cell) == len(cell) || strings.ContainsRune(cell, utf8.RuneError) {
 			continue
 		}
-		if _, known := rolesByName[squeeze(cell)]; known || translations[foldName(cell)] != nil {
+		if _, known := rolesByName[squeeze(cell)]; known || translations[foldName(cell)] != nil || isUnitCount(cell) {
 			n++
 		}
 	}

@@ -23,10 +23,13 @@ var languages = []map[string]string{
 		"high": "massimo", "low": "minimo", "close": "chiusura", "last": "ultimo",
 	},
 	{ // French
-		"open": "ouv", "high": "plushaut haut", "low": "plusbas bas", "close": "clôture", "last": "dernier",
+		"open": "ouv", "high": "plushaut haut", "low": "plusbas bas", "close": "clôture clot", "last": "dernier",
 	},
 	{ // German
 		"open": "eröffn", "last": "zuletzt",
+	},
+	{ // Polish
+		"open": "otwarcie", "high": "najwyższy", "low": "najniższy", "close": "zamknięcie", "volume": "wolumen",
 	},
 	{ // Vietnamese
 		"date": "ngày", "open": "mở mởcửa giámởcửa", "high": "cao caonhất giácaonhất",

@@ -55,6 +55,10 @@ func foreignForms(t testing.TB) (out []example) {
 		{"Investing.com, older Korean", `"날짜","종가","오픈","고가","저가","거래량","변동 %"`, `"Y년 M월 D일"` + investing, korean.EUCKR},
 		{"Investing.com, Chinese", `"日期","收盘","开盘","高","低","交易量","涨跌幅"`, `"Y-1-D"` + investing, simplifiedchinese.GBK},
 		{"Investing.com, Hong Kong", `"日期","收市","開市","高","低","成交量","升跌（%）"`, `"Y-1-D"` + investing, traditionalchinese.Big5},
+		{"Stooq", "Data,Otwarcie,Najwyzszy,Najnizszy,Zamkniecie,Wolumen", "Y-M-D,O,H,L,C,V", nil},
+		{"Boursorama", "date\touv\thaut\tbas\tclot\tvol\tdevise\t", "D/M/Y 00:00\tO\tH\tL\tC\tV\tPts\t", nil},
+		{"Naver", "날짜,종가,전일비,시가,고가,저가,거래량", "Y.M.D,C,-20,O,H,L,V", korean.EUCKR},
+		{"Yahoo Japan", "日付,始値,高値,安値,終値,出来高,調整後終値", "Y/1/D,O,H,L,C,V,1", japanese.ShiftJIS},
 		{"KRX", "일자,종가,대비,등락률,시가,고가,저가,거래량,거래대금", `"Y/M/D","C","1","0.3","O","H","L","V","9"`, korean.EUCKR},
 		{
 			"NetEase", "日期,股票代码,名称,收盘价,最高价,最低价,开盘价,前收盘,成交量,成交金额",
@@ -117,5 +121,44 @@ func TestDetailsOfExportsInOtherLanguages(t *testing.T) {
 		{name: "a previous close is not the close", files: one("日期,前收盘\n2024-01-12,12\n"), err: "--columns"},
 		{name: "short words need their language", files: one("Date,MO,KL,Close\n2024-01-12,1,2,12\n"), want: "X 2024-01-12 2024-01-13 12 12 12 12 0\n", notice: "no open"},
 		{name: "an English name wins", files: one("Date,Open,High,Low,Close,收盘\n2024-01-12,10,13,9,12,11\n"), want: bar, notice: "volume"},
+	})
+}
+
+func TestTurnoverNamedVolumeIsNotTheVolume(t *testing.T) {
+	const (
+		ariva = "Datum;Erster;Hoch;Tief;Schlusskurs;Stuecke;Volumen\n2024-01-12;10,5;13;9;12;1.000;11.500\n"
+		bar   = "X 2024-01-12 2024-01-13 10.5 13 9 12 "
+	)
+	check(t, []example{
+		{name: "Ariva", files: one(ariva), want: bar + "1000\n"},
+		{name: "umlaut in a code page", files: one(strings.Replace(ariva, "ue", "\xfc", 1)), want: bar + "1000\n"},
+		{name: "--columns wins", files: one(ariva), options: history.Options{Columns: "volume=Volumen"}, want: bar + "11500\n"},
+		{
+			name: "Profit, where only the turnover shows the decimal mark",
+			files: one("Ativo;Data;Abertura;Máximo;Mínimo;Fechamento;Volume;Quantidade\n" +
+				"WINFUT;19/01/2024;128.690;128.855;127.320;128.250;51.300.000,00;2.000\n"),
+			want: "X 2024-01-19 2024-01-20 128690 128855 127320 128250 2000\n",
+		},
+	})
+}
+
+func TestDecimalMarkIsNotGuessedWrongly(t *testing.T) {
+	const (
+		start = "Date;Open;High;Low;Close;Volume\n2024-01-12;"
+		bar   = "X 2024-01-12 2024-01-13 "
+	)
+	check(t, []example{
+		{name: "exponent among decimal commas", files: one(start + "10,5;13;9;12;3.63E+07\n"), want: bar + "10.5 13 9 12 36300000\n"},
+		{name: "three decimals before an exponent", files: one(start + "10,5;13;9;12;3.631E+07\n"), want: bar + "10.5 13 9 12 36310000\n"},
+		{name: "a comma before an exponent decides", files: one(start + "1.050;1.300;900;1.200;3,631E+07\n"), want: bar + "1050 1300 900 1200 36310000\n"},
+		{name: "a point before an exponent does not", files: one(start + "1,050;1,300;1,000;1,200;3.63E+07\n"), err: `"1,050" is ambiguous`},
+		{
+			name: "a percentage decides despite an exponent", want: bar + "1050 1300 900 1200 36300000\n",
+			files: one("Data,Último,Abertura,Máxima,Mínima,Vol.,Var%\n2024-01-12,1.200,1.050,1.300,900,3.63E+07,\"0,16%\"\n"),
+		},
+		{
+			name: "points in a translated file with semicolons", err: `line 2: number "128.690" is ambiguous`,
+			files: one("Data;Abertura;Máxima;Mínima;Fechamento\n19/01/2024;128.690;128.855;127.320;128.250\n"),
+		},
 	})
 }

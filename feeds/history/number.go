@@ -83,6 +83,9 @@ func (d *decimal) parse(b []byte, mark byte) bool {
 		}
 		b = skipAffixes(b)
 	}
+	if isScientific(b) {
+		mark = b[1]
+	}
 	b, ok := d.whole(b, mark)
 	d.point = d.n
 	if len(b) > 0 && b[0] == mark {
@@ -92,6 +95,16 @@ func (d *decimal) parse(b []byte, mark byte) bool {
 		return false
 	}
 	return len(skipAffixes(d.scale(b))) == 0
+}
+
+// isScientific reports whether b has the form of 3.63E+07 or 3,63E+07. Such a number has no thousands
+// separators, so its mark is the decimal mark, whatever the other cells use.
+func isScientific(b []byte) bool {
+	if len(b) < 2 || !isDigit(b[0]) || b[1] != '.' && b[1] != ',' {
+		return false
+	}
+	_, _, rest := leadingInt(b[2:], len(b))
+	return len(rest) > 0 && rest[0]|0x20 == 'e'
 }
 
 // take moves leading digits of b into d.

@@ -29,9 +29,23 @@ func assetOf(name string) string {
 	return asset
 }
 
-// resolveVolume chooses among volumes that name their asset, unless another column is the volume.
-// The volume is the one in the traded asset; the one in the quote currency is turnover.
+// isUnitCount reports whether name is German or Portuguese for the number of shares or contracts.
+// Beside it, "Volumen" or "Volume" is turnover, as in the exports of Ariva and Nelogica's Profit.
+func isUnitCount(name string) bool {
+	return slices.Contains([]string{"stuecke", "stücke", "quantidade"}, squeeze(name))
+}
+
+// resolveVolume prefers a count of units. Otherwise it chooses among volumes that name their
+// asset, unless another column is the volume. The volume is the one in the traded asset; the one in
+// the quote currency is turnover.
 func (g *group) resolveVolume(header []string, first [][]byte) error {
+	for i, name := range header {
+		if isUnitCount(name) && !slices.Contains(g.columns[:], i) {
+			g.turnover = g.columns[colVolume] + 1
+			g.columns[colVolume] = i
+			return nil
+		}
+	}
 	if g.has(colVolume) {
 		return nil
 	}
