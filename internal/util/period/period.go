@@ -162,8 +162,19 @@ func (l Limit) At(current time.Time) market.Timestamp {
 	return cmp.Or(market.StampOf(t), -1)
 }
 
+// inZone returns the instant at which clocks in zone show w. If they skip w, it returns the instant
+// of the change, so that a day without a midnight does not start on the evening before.
 func inZone(w time.Time, zone *time.Location) time.Time {
-	return time.Date(w.Year(), w.Month(), w.Day(), w.Hour(), w.Minute(), w.Second(), w.Nanosecond(), zone)
+	t := time.Date(w.Year(), w.Month(), w.Day(), w.Hour(), w.Minute(), w.Second(), w.Nanosecond(), zone)
+	_, offset := t.Zone()
+	start, end := t.ZoneBounds()
+	switch shown := t.Add(time.Duration(offset) * time.Second); {
+	case shown.Before(w):
+		return end
+	case shown.After(w):
+		return start
+	}
+	return t
 }
 
 // Period holds the limits of the flags --from and --until. Until is not included.

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 	"time"
+	_ "time/tzdata"
 
 	"github.com/failshut/failshut/internal/util/period"
 	"github.com/failshut/failshut/market"
@@ -47,6 +48,25 @@ func TestLimitsAsPeopleTypeThem(t *testing.T) {
 		at, errWant := time.Parse(time.RFC3339, want)
 		if got := l.At(current); err != nil || errWant != nil || got != market.StampOf(at) {
 			t.Errorf("%q: got %s and errors %v, %v; want %s", text, got, err, errWant, want)
+		}
+	}
+}
+
+func TestSkippedTimeMeansTheChangeOfClocks(t *testing.T) {
+	for _, c := range []struct{ zone, text, want string }{
+		{"America/Santiago", "2024-09-08", "2024-09-08T01:00:00-03:00"},
+		{"Africa/Cairo", "2024-04-26", "2024-04-26T01:00:00+03:00"},
+		{"America/New_York", "2024-03-10 02:30", "2024-03-10T03:00:00-04:00"},
+		{"Europe/Berlin", "2024-03-31 02:30", "2024-03-31T03:00:00+02:00"},
+		{"Europe/Berlin", "2024-03-31 03:30", "2024-03-31T03:30:00+02:00"},
+	} {
+		zone, err := time.LoadLocation(c.zone)
+		if err != nil {
+			t.Fatal(err)
+		}
+		l, err := period.Parse(c.text)
+		if got := l.At(current.In(zone)).Time().In(zone).Format(time.RFC3339); err != nil || got != c.want {
+			t.Errorf("%s in %s: got %s and error %v, want %s", c.text, c.zone, got, err, c.want)
 		}
 	}
 }
