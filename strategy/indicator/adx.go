@@ -15,6 +15,9 @@ import (
 // rounded to whole numbers. Definitions that start from n changes give slightly different values at
 // first. A bar whose high rises as far as its low falls has no movement. TA-Lib intends the same, but
 // its floats can break such a tie between decimal prices, and its lines then differ for a while.
+//
+// All three lines are 0 until the price first moves. Later flat bars keep +DI and −DI as they are,
+// so ADX can stay high, or rise, while the price does not move.
 type ADX struct {
 	up, down, ranges smoother // the upward and downward movement, and the true range
 	index            smoother

@@ -154,6 +154,17 @@ func TestExtremePricesDoNotWrapAround(t *testing.T) {
 	}
 }
 
+func TestFlatBarsKeepTheTrend(t *testing.T) {
+	var a all
+	for n := range market.Price(200) {
+		p := (100 + min(n, 50)) * market.Price(market.Unit)
+		a.add(feeds.Bar{High: p, Low: p, Close: p})
+	}
+	if v := a.adx.Value(); v != (indicator.ADXValue{ADX: 100, PlusDI: 100}) || !a.supertrend.Value().Up {
+		t.Errorf("flat bars after a rise give %+v and %+v", v, a.supertrend.Value())
+	}
+}
+
 func TestIndicatorEqualsANewOneAfterAChangeOfPeriod(t *testing.T) {
 	for _, kind := range []func() any{
 		func() any { return new(indicator.WMA) }, func() any { return new(indicator.CCI) },

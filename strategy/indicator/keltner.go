@@ -10,8 +10,8 @@ import (
 // Keltner gives channels around an [EMA] of the close, at a multiple of the [ATR]. The usual
 // parameters are 20 bars for the average, 10 for the range, and a width of 2.
 //
-// This is the modern definition. Keltner's own has simple averages of the typical price and of
-// High − Low.
+// Other definitions average the typical price, (High + Low + Close) / 3: TA-Lib's KC with an EMA, and
+// Keltner's own with simple averages of that price and of High − Low.
 type Keltner struct {
 	periods [2]int
 	middle  EMA

@@ -14,9 +14,9 @@ import (
 // toward the price, until a bar has closed beyond it. The line is one of the bands, and a close
 // beyond it reverses the trend.
 //
-// TA-Lib has no Supertrend. This one agrees with that of QuantConnect's Lean: the trend is downward
-// before the first value, and the first bar's High − Low counts as a true range, which it does not
-// in [ATR].
+// It starts as that of QuantConnect's Lean does: the trend is downward before the first value, and
+// the first bar's High − Low counts as a true range, which it does not in [ATR]. TA-Lib's SUPERTREND
+// starts one bar later, with an upward trend. Flat prices keep the trend.
 type Supertrend struct {
 	ranges             smoother
 	lower, upper, last market.Price
