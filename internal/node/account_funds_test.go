@@ -153,8 +153,9 @@ func TestStrategiesOnOneAccountNeedAllocations(t *testing.T) {
 		t.Errorf("the other strategy sees %q, want %q", got, want)
 	}
 	a := r.node.AccountOf("A1")
-	if equity, cash, err := a.Funds(a.Blotter(), a.Marks(a.Blotter())); err != nil || equity.String() != "4990" || cash.String() != "4000" {
-		t.Errorf("the account has equity %v and cash %v, %v; want 4990 and 4000", equity, cash, err)
+	equity, cash, errFunds := a.Funds(a.Blotter(), a.Marks(a.Blotter())) // 10 shares at the bid of 98.99
+	if errFunds != nil || equity.String() != "4989.9" || cash.String() != "4000" {
+		t.Errorf("the account has equity %v and cash %v, %v; want 4989.9 and 4000", equity, cash, errFunds)
 	}
 
 	err := config.Read("node.yaml", scenario.NodeFile(t, append(two, "strategies[0].allocation=0.7")...), nil).Err()
