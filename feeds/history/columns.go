@@ -320,20 +320,28 @@ type group struct {
 }
 
 // newLayout matches header to roles. first is the first row of data, or nil. Names are translated
-// only if the header is unusable otherwise, so that a new word never changes a readable file.
+// only if the header is unusable otherwise, or if that finds a high and a low which the user has not
+// left out. A new word therefore never changes a file whose prices were all read.
 func newLayout(format string, header []string, first [][]byte, pairs map[role]string) (*layout, error) {
 	if _, timed := pairs[colTime]; format == "" && !timed && hasAll(header, "snappedat price") {
 		return coinGeckoLayout(header, first, pairs)
 	}
-	if l, err := layoutOf(format, header, columnNames(header), first, pairs); err == nil {
-		return l, nil
+	plain, errPlain := layoutOf(format, header, columnNames(header), first, pairs)
+	if errPlain == nil && (len(pairs) > 0 || plain.hasRange()) {
+		return plain, nil
 	}
 	l, err := layoutOf(format, header, translatedNames(header), first, pairs)
+	if errPlain == nil && (err != nil || !l.hasRange()) {
+		return plain, nil
+	}
 	if err == nil {
 		l.translated = true
 	}
 	return l, err
 }
+
+// hasRange reports whether the rows have a high and a low.
+func (l *layout) hasRange() bool { return l.groups[0].has(colHigh) && l.groups[0].has(colLow) }
 
 // layoutOf is newLayout for one normalized form of header.
 func layoutOf(format string, header, names []string, first [][]byte, pairs map[role]string) (*layout, error) {

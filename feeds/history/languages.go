@@ -17,7 +17,7 @@ var languages = []map[string]string{
 		"last": "último",
 	},
 	{ // Spanish
-		"high": "máximo", "low": "mínimo", "last": "último",
+		"high": "máximo", "low": "mínimo", "close": "cierre", "last": "último",
 	},
 	{ // Italian
 		"high": "massimo", "low": "minimo", "close": "chiusura", "last": "ultimo",

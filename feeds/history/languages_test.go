@@ -101,6 +101,8 @@ func TestDetailsOfExportsInOtherLanguages(t *testing.T) {
 			name: "a name in --columns matches a code page", options: history.Options{Columns: "close=始値,open=終値"},
 			files: one(encode(t, nikkei, japanese.ShiftJIS)), want: "X 2024-01-12 2024-01-13 12 13 9 10 0\n", notice: "volume",
 		},
+		{name: "Spanish high and low", files: one("Fecha;Apertura;Máximo;Mínimo;Cierre\n2024-01-12;10;13;9;12\n"), want: bar, notice: "volume"},
+		{name: "French high and low", files: one("Date;Ouverture;Plus haut;Plus bas;Clôture\n2024-01-12;10;13;9;12\n"), want: bar, notice: "volume"},
 		{name: "UTF-8 with a stray byte", files: one(nikkei + "\xa9 Example\n"), want: bar, notice: "lines of text"},
 		{name: "year 99 in Taiwan", files: one(twseHeader + "\n\"99/01/12" + twse), want: strings.ReplaceAll(bar, "2024", "2010")},
 		{name: "Gregorian year in Taiwan", files: one(twseHeader + "\n\"2024/1/12" + twse), want: bar},
