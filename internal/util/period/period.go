@@ -45,6 +45,12 @@ var (
 	zoneLayouts  = []string{"Z07:00", "Z0700", "Z07"}
 )
 
+const compactLayout = "20060102150405"
+
+// looksLikeNanoseconds accepts the times of 1970-01-01 that data without dates has, and real times.
+// Other numbers are more likely a year, a date such as 20200131, or a time in another unit.
+func looksLikeNanoseconds(n int64) bool { return n >= 1e13 && n < 1e15 || n >= 1e16 }
+
 // dayClockZone splits upper-case text that has a time of day.
 var dayClockZone = regexp.MustCompile(`^(.+\d)[T ](\d+:[\d:.,]+) ?(Z|UTC|[+-][\d:]+)?$`)
 
@@ -61,8 +67,10 @@ func Parse(text string) (Limit, error) {
 			return Limit{form: f}, nil
 		}
 	}
-	// A shorter number is more likely a year, a date such as 20200131, or another unit.
-	if ns, err := strconv.ParseInt(typed, 10, 64); err == nil && ns >= 1e13 {
+	if t, err := time.Parse(compactLayout, typed); err == nil && t.Year() >= 1900 && t.Year() < 2200 {
+		return Limit{wallTime, t}, nil
+	}
+	if ns, err := strconv.ParseInt(typed, 10, 64); err == nil && looksLikeNanoseconds(ns) {
 		return Limit{instant, time.Unix(0, ns).UTC()}, nil
 	}
 	if t, ok := parseAny(typed, dayLayouts); ok {
