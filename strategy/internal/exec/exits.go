@@ -276,7 +276,7 @@ func (x *Executor) exitUnsent(s *sentExit, reason string, follows reasons.Outcom
 	// A kill switch or an operator's cancel since the request (ban) keeps the exit from waiting.
 	switch ban := banSince(x.run, in.Instrument, s.requested); {
 	case follows == reasons.Ends, isDust(x.run, in, x.opening.reducible(in)):
-	case follows == reasons.Waits && in.Type != market.Stop && x.hasTarget(in.Instrument):
+	case follows == reasons.Waits && in.Type != market.Stop && x.hasTargetInForce(in.Instrument):
 		// The order has ended any earlier target, and a later one states the whole position.
 	case follows == reasons.Waits && ban == "" && x.mayWait(&s.Order) && !isDust(x.run, in, s.Exit):
 		x.refuseDependents(s.Key) // they could trade long after their event

@@ -154,6 +154,12 @@ func (x *Executor) hasTarget(i market.Instrument) bool {
 	return a != nil && a.target().Active
 }
 
+// hasTargetInForce is hasTarget without a target that has been ended, and is active only until its
+// order ends.
+func (x *Executor) hasTargetInForce(i market.Instrument) bool {
+	return x.hasTarget(i) && x.goalsOf(i)[targetSlot].target().Final == ""
+}
+
 // hasMarketTarget reports whether a target without a price has yet to trade on side.
 func (x *Executor) hasMarketTarget(i market.Instrument, side market.Side) bool {
 	a := x.goalsOf(i)[targetSlot]

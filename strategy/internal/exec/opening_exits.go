@@ -32,10 +32,12 @@ func (op *waitingOrders) endKind(o *opening.Order) string {
 	return request.KindLapsed
 }
 
-// repeats reports whether two requests in one instrument ask for the same.
+// repeats reports whether two requests in one instrument ask for the same. Equal partial fills lead
+// to equal exits, each of which is meant for its own fill.
 func repeats(a, b *request.Order) bool {
 	x, y := &a.Intent, &b.Intent
-	return x.Side == y.Side && x.Type == y.Type && x.Qty == y.Qty && x.Price == y.Price
+	return x.Side == y.Side && x.Type == y.Type && x.Qty == y.Qty && x.Price == y.Price &&
+		!orderkey.FollowSeparateFills(a.Key, b.Key)
 }
 
 // exitAwaitsOpen reports whether e is a market exit that follows from a session's last bar, such as

@@ -44,6 +44,11 @@ func ForStandIn(d risk.Cause, incarnation uint32, epoch uint64) risk.Cause {
 // SentByStandIn reports whether key comes from ForStandIn.
 func SentByStandIn(key risk.Cause) bool { return key[0] == ofStandIn }
 
+// FollowSeparateFills reports whether a and b are keys of requests that two different fills have caused.
+func FollowSeparateFills(a, b risk.Cause) bool {
+	return followsFill(a) && followsFill(b) && Root(a[:PartByte]) != Root(b[:PartByte])
+}
+
 // IsZero reports whether c is the zero key. It is several times faster than a comparison.
 func IsZero(c risk.Cause) bool {
 	return binary.NativeEndian.Uint64(c[:])|binary.NativeEndian.Uint64(c[8:])|binary.NativeEndian.Uint64(c[16:]) == 0

@@ -9,6 +9,7 @@ import (
 
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/orders"
+	"github.com/failshut/failshut/risk"
 )
 
 // This file builds the Root of each type of event. After the type in byte 0, market data has the
@@ -119,6 +120,9 @@ func ReportRoot(incarnation uint32, e *orders.Event, n uint64) Root {
 	copy(r[10:], sum[:])
 	return r
 }
+
+// followsFill reports whether key has the ReportRoot of a fill.
+func followsFill(key risk.Cause) bool { return key[0] == ofReport && key[9] == byte(orders.EventFill) }
 
 // appendQuoted is strconv.AppendQuote, with a fast path for text that needs no escapes.
 func appendQuoted(b []byte, s string) []byte {
