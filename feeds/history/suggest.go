@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 	"strings"
+	"time"
 )
 
 // suggestColumns returns advice on --columns for rows without usable names. header is nil if they
@@ -12,28 +13,36 @@ import (
 // they support two.
 func suggestColumns(rows []headRow, header []string) string {
 	rows = slices.DeleteFunc(slices.Clone(rows), func(r headRow) bool { return !r.isData() || len(r.cells) != len(rows[0].cells) })
-	const general = ": a role for each in order, such as time or close, or - to skip one"
+	general := ": a role for each in order, such as time or close, or - to skip one"
+	if header != nil {
+		general += "; or roles by name, as in 'time=NAME,open=NAME,high=NAME,low=NAME,close=NAME,volume=NAME'"
+	}
 	if len(rows) == 0 || len(rows[0].cells) > 20 {
 		return general
 	}
 	s := suggestion{rows: rows, roles: slices.Repeat([]string{"-"}, len(rows[0].cells))}
-	if !s.findTime() {
+	if !s.findTime() || !s.findNumbers() {
 		return general
-	}
-	for i, role := range s.roles {
-		if values := s.values(i); role == "-" && values != nil {
-			s.numeric, s.numbers = append(s.numeric, i), append(s.numbers, values)
-		}
 	}
 	switch choices := s.choices(); len(choices) {
 	case 0:
 		return general
 	case 1:
-		return ", such as " + describeRoles(choices[0], nil, header)
+		return ", such as " + describeRoles(choices[0], nil, header) + s.volumeCaveat(choices[0])
 	default:
-		return fmt.Sprintf(": either %s or %s; the values fit both",
-			describeRoles(choices[0], choices[1], header), describeRoles(choices[1], choices[0], header))
+		return fmt.Sprintf(": either %s or %s; the values fit both%s",
+			describeRoles(choices[0], choices[1], header), describeRoles(choices[1], choices[0], header),
+			s.volumeCaveat(choices[0]))
 	}
+}
+
+// volumeCaveat returns the end of advice that names the volume of bars, which values cannot tell from
+// turnover or a count of trades.
+func (s *suggestion) volumeCaveat(roles []string) string {
+	if !slices.Contains(roles, "volume") || !s.daily && !slices.Contains(roles, "close") {
+		return ""
+	}
+	return "; write - for volume if that column is another figure, such as turnover"
 }
 
 // describeRoles formats roles as a value of --columns. It adds the name in header of each column
@@ -56,7 +65,8 @@ type suggestion struct {
 	rows      []headRow
 	roles     []string
 	direction int         // 1 if the rows are oldest first, -1 if newest first, 0 if unknown
-	numeric   []int       // the columns of numbers, other than the time
+	daily     bool        // no row has a time of day
+	numeric   []int       // the columns that can be prices or volumes
 	numbers   [][]float64 // their values
 }
 
@@ -64,29 +74,76 @@ func (s *suggestion) all(column int, ok func([]byte) bool) bool {
 	return !slices.ContainsFunc(s.rows, func(r headRow) bool { return !ok(cellAt(r.cells, column)) })
 }
 
-func (s *suggestion) findTime() bool {
+// timeColumn returns the first column of times that are not plain numbers, or else the only column of
+// numbers that can be times, or -1. A turnover or a change can pass for a time too.
+func (s *suggestion) timeColumn() int {
+	var numeric []int
 	for i := range s.roles {
 		if !s.all(i, func(cell []byte) bool { style, _ := styleOf(cell); return style != serial && isTime(cell) }) {
 			continue
 		}
-		s.roles[i] = "time"
-		clock := -1
-		if s.all(i+1, func(cell []byte) bool { return fits('c', cell) }) {
-			clock = i + 1
-			s.roles[i] = "date"
-			s.roles[clock] = "time"
+		if s.values(i) == nil {
+			return i
 		}
-		s.direction = s.findDirection(i, clock)
-		return true
+		numeric = append(numeric, i)
 	}
-	return false
+	if len(numeric) != 1 {
+		return -1
+	}
+	return numeric[0]
+}
+
+func (s *suggestion) findTime() bool {
+	i := s.timeColumn()
+	if i < 0 {
+		return false
+	}
+	s.roles[i] = "time"
+	clock := -1
+	if s.all(i+1, func(cell []byte) bool { return fits('c', cell) }) {
+		clock = i + 1
+		s.roles[i] = "date"
+		s.roles[clock] = "time"
+	}
+	s.direction = s.findDirection(i, clock)
+	s.daily = s.isDaily(i, clock)
+	return true
+}
+
+var suggestedDateOrders = []string{"dmy", "mdy", "ymd"}
+
+func (s *suggestion) isDaily(column, clock int) bool {
+	return !slices.ContainsFunc(suggestedDateOrders, func(order string) bool {
+		return slices.ContainsFunc(s.times(column, clock, order), func(t int64) bool { return t%int64(24*time.Hour) != 0 })
+	})
+}
+
+// findNumbers collects the columns that can be prices or volumes, which excludes a change with its
+// negative values. It returns false if a column has numbers in only some rows: it can be a price, and
+// another column would get its role.
+func (s *suggestion) findNumbers() bool {
+	var d decimal
+	for i, role := range s.roles {
+		if role != "-" || s.all(i, func(cell []byte) bool { return !d.parse(cell, '.') && !d.parse(cell, ',') }) {
+			continue
+		}
+		values := s.values(i)
+		if values == nil {
+			return false
+		}
+		if slices.Min(values) >= 0 {
+			s.numeric = append(s.numeric, i)
+			s.numbers = append(s.numbers, values)
+		}
+	}
+	return true
 }
 
 // findDirection returns the direction on which all date orders agree that put the rows in order, or 0.
 // clock is the column of the time of day, or -1.
 func (s *suggestion) findDirection(column, clock int) int {
 	var rising, falling bool
-	for _, order := range []string{"dmy", "mdy", "ymd"} {
+	for _, order := range suggestedDateOrders {
 		if times := s.times(column, clock, order); times != nil {
 			rising = rising || slices.IsSorted(times)
 			slices.Reverse(times)
@@ -139,36 +196,54 @@ func (s *suggestion) values(column int) (out []float64) {
 	return out
 }
 
-// with returns the roles, with the given ones for the numeric columns from the nth on.
-func (s *suggestion) with(n int, roles ...string) []string {
+// with returns the roles, with the given ones for the first numeric columns.
+func (s *suggestion) with(roles ...string) []string {
 	out := slices.Clone(s.roles)
 	for i, role := range roles {
-		out[s.numeric[n+i]] = role
+		out[s.numeric[i]] = role
 	}
 	return out
 }
 
 // choices returns the roles that the values support: none, one set, or two that they leave open.
+//
+// Bars get roles only if their numbers are four prices and at most a volume after them. An adjusted
+// close, an average or a previous close can pass for any of the four, so a further column means none.
 func (s *suggestion) choices() [][]string {
 	v := s.numbers
-	for n := 0; n+4 <= len(v); n++ {
-		if choices := s.barChoices(n); choices != nil {
-			return choices
-		}
-	}
 	switch {
+	case len(v) == 4 || len(v) == 5 && !couldBePrice(v[4], v[0]):
+		return s.barChoices()
 	case len(v) == 1:
-		return [][]string{s.with(0, "close")}
+		return [][]string{s.with("close")}
 	case len(v) == 0 || len(v) > 3:
 		return nil
+	case s.daily && (len(v) > 2 || couldBePrice(v[1], v[0])): // part of a bar, not a quote
+		return nil
 	case near(v[0], v[1], 0.05) && atMost(v[0], v[1]) && len(v) == 2:
-		return [][]string{s.with(0, "price", "volume"), s.with(0, "bid", "ask")}
+		return [][]string{s.with("price", "volume"), s.with("bid", "ask")}
 	case near(v[0], v[1], 0.05) && atMost(v[0], v[1]) && !near(v[0], v[2], 0.05):
-		return [][]string{s.with(0, "bid", "ask")}
+		return [][]string{s.with("bid", "ask")}
 	case len(v) > 2 || near(v[0], v[1], 0.05):
 		return nil
 	}
 	return s.tradeChoices()
+}
+
+// couldBePrice reports whether values are near prices, or move in step with them, as an adjusted close
+// does at any distance.
+func couldBePrice(values, prices []float64) bool {
+	if near(prices, values, 0.5) {
+		return true
+	}
+	if slices.Min(values) == slices.Max(values) {
+		return false
+	}
+	ratios := make([]float64, len(values))
+	for i := range ratios {
+		ratios[i] = values[i] / prices[i]
+	}
+	return near(ratios[1:], ratios, 0.2)
 }
 
 // tradeChoices returns the roles of two columns that can be a price and a volume.
@@ -181,36 +256,28 @@ func (s *suggestion) tradeChoices() [][]string {
 	// Prices vary less than volumes, unless every trade has the same size.
 	spread := func(x []float64) float64 { return math.Log(slices.Max(x) / slices.Min(x)) }
 	first, other := spread(s.numbers[0]), spread(s.numbers[1])
-	both := [][]string{s.with(0, "price", "volume"), s.with(0, "volume", "price")}
+	both := [][]string{s.with("price", "volume"), s.with("volume", "price")}
 	if first == 0 || other == 0 {
 		return both
 	}
 	return s.decide(both, first, other)
 }
 
-// barChoices returns the roles of the four numeric columns from the nth on, or nil if they cannot be
-// the prices of bars.
-func (s *suggestion) barChoices(n int) [][]string {
-	v := s.numbers[n : n+4]
-	bound := func(usual int, holds func(a, b []float64) bool) int {
-		for _, i := range []int{usual, 0, 1, 2, 3} {
-			if !slices.ContainsFunc(v, func(other []float64) bool { return !holds(v[i], other) }) {
-				return i
-			}
-		}
-		return -1
+// barChoices returns the roles of four prices and an optional volume, or nil if the first four numeric
+// columns cannot be the prices of bars.
+func (s *suggestion) barChoices() [][]string {
+	v := s.numbers[:4]
+	high, low := outermost(v, 1), outermost(v, -1)
+	if high < 0 || low < 0 || !near(v[high], v[low], 0.5) {
+		return nil
 	}
-	high, low := bound(1, func(a, b []float64) bool { return atMost(b, a) }), bound(2, atMost)
-	if high < 0 || low < 0 || high == low || !near(v[high], v[low], 0.5) {
+	if slices.ContainsFunc(v, func(x []float64) bool { return !atMost(v[low], x) || !atMost(x, v[high]) }) {
 		return nil
 	}
 	with := func(opens, closes int) []string {
-		roles := make([]string, 4)
+		roles := []string{4: "volume"}
 		roles[opens], roles[high], roles[low], roles[closes] = "open", "high", "low", "close"
-		if n == 0 && len(s.numbers) == 5 && !near(v[0], s.numbers[4], 0.2) && slices.Min(s.numbers[4]) >= 0 {
-			roles = append(roles, "volume")
-		}
-		return s.with(n, roles...)
+		return s.with(roles[:len(s.numbers)]...)
 	}
 	rest := slices.DeleteFunc([]int{0, 1, 2, 3}, func(i int) bool { return i == high || i == low })
 	a, b := rest[0], rest[1]
@@ -226,6 +293,22 @@ func (s *suggestion) barChoices(n int) [][]string {
 		return sum
 	}
 	return s.decide(both, jumps(v[a], v[b]), jumps(v[b], v[a]))
+}
+
+// outermost returns the column with the greatest sum if sign is 1, and the least if it is -1. It
+// returns -1 for a tie.
+func outermost(columns [][]float64, sign float64) int {
+	sums := make([]float64, len(columns))
+	for i, column := range columns {
+		for _, x := range column {
+			sums[i] += sign * x
+		}
+	}
+	best := slices.Index(sums, slices.Max(sums))
+	if slices.Contains(sums[best+1:], sums[best]) {
+		return -1
+	}
+	return best
 }
 
 // decide returns the one of two choices whose misfit is less than half of the other's, or else both.
