@@ -290,7 +290,7 @@ func TestBacktestRejectsBadInputAndKeepsFiles(t *testing.T) {
 		{"fee without a unit", []string{"--fee", "0.1"}, 2, `--fee is "0.1"`},
 		{"negative slippage", []string{"--slippage", "-1%"}, 2, "--slippage"},
 		{"no cash", []string{"--cash", "0"}, 2, "--cash"},
-		{"year", []string{"--from", "2024"}, 2, "want a date"},
+		{"date with two readings", []string{"--from", "03/04/2024"}, 2, "want a date"},
 		{"reversed period", []string{"--from", "2024-02-01", "--until", "2024-01-01"}, 2, "must be before"},
 		{"empty period", []string{"--from", "2025-01-01"}, 2, "2024-01-01"},
 		{"bars shorter than the data's", []string{"--bars", "1h"}, 2, "choose a multiple of 1d"},

@@ -45,18 +45,19 @@ var (
 	zoneLayouts  = []string{"Z07:00", "Z0700", "Z07"}
 )
 
-const compactLayout = "20060102150405"
+// compactForms are the layouts without separators.
+var compactForms = map[string]form{"2006": date, "20060102": date, "20060102150405": wallTime}
 
 // looksLikeNanoseconds accepts the times of 1970-01-01 that data without dates has, and real times.
-// Other numbers are more likely a year, a date such as 20200131, or a time in another unit.
+// Other numbers are more likely a mistyped date, or a time in another unit.
 func looksLikeNanoseconds(n int64) bool { return n >= 1e13 && n < 1e15 || n >= 1e16 }
 
 // dayClockZone splits upper-case text that has a time of day.
 var dayClockZone = regexp.MustCompile(`^(.+\d)[T ](\d+:[\d:.,]+) ?(Z|UTC|[+-][\d:]+)?$`)
 
-// Parse parses now, today, yesterday, a month, a date, a time with or without seconds and UTC offset,
-// or Unix nanoseconds, in any letter case. A month means its first day. Empty text gives no limit.
-// The text of an error continues a sentence that starts with the name of the flag.
+// Parse parses now, today, yesterday, a year, a month, a date, a time with or without seconds and UTC
+// offset, or Unix nanoseconds, in any letter case. A year or month means its first day. Empty text
+// gives no limit. An error continues a sentence that starts with the name of the flag.
 func Parse(text string) (Limit, error) {
 	if text == "" {
 		return Limit{}, nil
@@ -67,8 +68,10 @@ func Parse(text string) (Limit, error) {
 			return Limit{form: f}, nil
 		}
 	}
-	if t, err := time.Parse(compactLayout, typed); err == nil && t.Year() >= 1900 && t.Year() < 2200 {
-		return Limit{wallTime, t}, nil
+	for layout, f := range compactForms {
+		if t, err := time.Parse(layout, typed); err == nil && t.Year() >= 1900 && t.Year() < 2200 {
+			return Limit{f, t}, nil
+		}
 	}
 	if ns, err := strconv.ParseInt(typed, 10, 64); err == nil && looksLikeNanoseconds(ns) {
 		return Limit{instant, time.Unix(0, ns).UTC()}, nil
