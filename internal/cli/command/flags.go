@@ -3,6 +3,7 @@ package command
 import (
 	"errors"
 	"fmt"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -27,7 +28,7 @@ const DefaultAddr = "unix:./data/n1/admin.sock"
 // LimitForms names the values of --from and --until in the help of a flag.
 const LimitForms = "date, month or time, or today, yesterday or now"
 
-// ParseZone parses --timezone, an IANA zone name or a UTC offset. Empty text gives nil.
+// ParseZone parses --timezone, an IANA zone name in any letter case or a UTC offset. Empty text gives nil.
 func ParseZone(text string) (*time.Location, error) {
 	if text == "" {
 		return nil, nil
@@ -36,11 +37,28 @@ func ParseZone(text string) (*time.Location, error) {
 		_, offset := t.Zone()
 		return time.FixedZone(text, offset), nil
 	}
-	zone, err := time.LoadLocation(text)
-	if err != nil {
-		return nil, Usagef("--timezone is %q, want a zone such as UTC or America/New_York, or an offset such as +02:00", text)
+	for _, name := range zoneSpellings(text) {
+		if zone, err := time.LoadLocation(name); err == nil {
+			return zone, nil
+		}
 	}
-	return zone, nil
+	return nil, Usagef("--timezone is %q, want a zone such as UTC or America/New_York, or an offset such as +02:00", text)
+}
+
+var zoneWord = regexp.MustCompile(`[a-z]+`)
+
+// zoneSpellings returns text and its forms in the styles of America/New_York, US/Eastern, Etc/UTC and
+// UTC. Package time cannot list zones, so a name in another style, such as Europe/Isle_of_Man, needs
+// its exact case.
+func zoneSpellings(text string) []string {
+	title := zoneWord.ReplaceAllStringFunc(strings.ToLower(text), func(word string) string {
+		return strings.ToUpper(word[:1]) + word[1:]
+	})
+	area, place, found := strings.Cut(title, "/")
+	if !found {
+		return []string{text, strings.ToUpper(text), title}
+	}
+	return []string{text, title, strings.ToUpper(area) + "/" + place, area + "/" + strings.ToUpper(place)}
 }
 
 // FlagError rewrites a pflag parsing error to name the flag, its value and the accepted values.

@@ -104,8 +104,10 @@ func (f *fetchFlags) query(feed string, now market.Timestamp) (q feeds.BarQuery,
 		err = fmt.Errorf("--symbols is missing, want symbols as %s spells them, separated by commas", feed)
 	case f.from == "":
 		err = errors.New("--from is missing, want a date such as 2024-01-31")
+	case q.From >= now:
+		err = fmt.Errorf("--from %s must be in the past; it is now %s", f.from, local.Format("2006-01-02 15:04 MST"))
 	case q.From >= q.Until:
-		err = fmt.Errorf("--from %s must be in the past and before --until", f.from)
+		err = fmt.Errorf("--from %s must be before --until %s", f.from, f.until)
 	}
 	return q, err
 }

@@ -31,3 +31,18 @@ func TestTimeLeftCoversAllSymbols(t *testing.T) {
 		t.Errorf("got %q after one second, want no estimate", got)
 	}
 }
+
+func TestFetchBlamesTheLimitThatIsWrong(t *testing.T) {
+	now := market.StampOf(time.Date(2027, 1, 3, 12, 0, 0, 0, time.UTC))
+	for _, c := range []struct{ from, until, want string }{
+		{"2027-02", "", "--from 2027-02 must be in the past; it is now 2027-01-03 12:00 UTC"},
+		{"2027-02", "2027-03", "--from 2027-02 must be in the past; it is now 2027-01-03 12:00 UTC"},
+		{"20050301", "2005", "--from 20050301 must be before --until 2005"},
+	} {
+		f := fetchFlags{bars: "1d", from: c.from, until: c.until}
+		f.feed.symbols = []string{"BTCUSDT"}
+		if _, err := f.query("binance-spot", now); err == nil || err.Error() != c.want {
+			t.Errorf("got %v, want %s", err, c.want)
+		}
+	}
+}
