@@ -91,7 +91,8 @@ func TestReportMarksGapsAndEstimatesAndKeepsTextAsText(t *testing.T) {
 	if got := string(contentOf(t, "t.csv")); got != want {
 		t.Errorf("trades:\n%s\nwant:\n%s", got, want)
 	}
-	if got := string(contentOf(t, "e.csv")); got != "date,equity\n2026-03-02,100001\n" {
+	if got := string(contentOf(t, "e.csv")); got != "date,equity,note\n"+
+		"2026-03-02,100001,assumes a starting equity of 100000; set the real one with --cash\n" {
 		t.Errorf("equity:\n%s", got)
 	}
 	page := string(contentOf(t, "r.html"))
@@ -155,6 +156,55 @@ func TestReportOfAnEmptyPeriod(t *testing.T) {
 		if status != 0 || !strings.Contains(text, "No trades in this period.") || lines != 1 {
 			t.Errorf("exit status %d: %s", status, text)
 		}
+	}
+}
+
+func TestReportNamesAnAssumedEquityWithoutTrades(t *testing.T) {
+	empty := serveHistory(&tradelog.History{From: 1e18, To: 2e18})
+	for _, output := range []string{"table", "json"} {
+		_, text := runReport(t, "--report r.html --output "+output, empty)
+		for _, got := range []string{text, string(contentOf(t, "r.html"))} {
+			got = strings.Join(strings.Fields(got), " ")
+			if !strings.Contains(got, "an assumed starting equity of 100,000.00") || !strings.Contains(got, "--cash") {
+				t.Errorf("%s: the assumption is not named: %.2000s", output, got)
+			}
+		}
+	}
+	_, text := runReport(t, "--cash 500 --equity e.csv", empty)
+	if got := string(contentOf(t, "e.csv")); got != "date,equity\n" || strings.Contains(text, "assumed") {
+		t.Errorf("with --cash:\n%s\n%s", text, got)
+	}
+}
+
+func TestReportNamesOldPricesAndSampledDrawdownsInEveryOutput(t *testing.T) {
+	const start, minute = market.Timestamp(1772463600e9), 60e9 // 10:00 in New York
+	acme := market.MustListed("SIM", "ACME")
+	held := []tradelog.Position{{
+		Key: tradelog.Key{Account: "A1", Instrument: acme}, Inventory: market.Opened(100e9, market.Unit), Price: 100e9,
+	}}
+	serve := serveHistory(&tradelog.History{
+		From: start, To: start + 9*minute, Opening: held, Closing: held,
+		Contracts: map[market.Instrument]tradelog.Contract{acme: {Currency: "USD", Multiplier: market.One}},
+		PriceTimes: []tradelog.PriceTime{
+			{Instrument: acme, Limit: start}, {Instrument: acme, Limit: start + 9*minute, Priced: start + minute},
+		},
+	})
+	for _, output := range []string{"table", "json"} {
+		_, text := runReport(t, "--report r.html --output "+output, serve)
+		for _, got := range []string{text, string(contentOf(t, "r.html"))} {
+			for _, want := range []string{
+				"the start of the period values ACME at its average cost.",
+				"the end of the period values ACME at its price of 2026-03-02 10:01:00 EST.",
+				"measured at fills and at a price sample every 15 minutes",
+			} {
+				if !strings.Contains(strings.Join(strings.Fields(got), " "), want) {
+					t.Errorf("%s lacks %q: %.2000s", output, want, got)
+				}
+			}
+		}
+	}
+	if !bytes.Contains(contentOf(t, "r.html"), []byte("Equity starts at an assumed 100,000.00")) {
+		t.Error("the charts do not name the assumed equity")
 	}
 }
 

@@ -145,10 +145,15 @@ func (j *job) describeMark(at market.Timestamp, d dataSummary) string {
 	return at.Time().In(j.zone()).Format(time.TimeOnly)
 }
 
-func writeEquity(w io.Writer, days []performance.Day) error {
-	rows := [][]string{{"date", "equity"}}
+// writeEquity writes the file of --equity. A note that is not empty gets a column of its own.
+func writeEquity(w io.Writer, days []performance.Day, note string) error {
+	columns := 2
+	if note != "" {
+		columns++
+	}
+	rows := [][]string{[]string{"date", "equity", "note"}[:columns]}
 	for _, d := range days {
-		rows = append(rows, []string{d.Date.String(), d.Equity.String()})
+		rows = append(rows, []string{d.Date.String(), d.Equity.String(), note}[:columns])
 	}
 	if err := csv.NewWriter(w).WriteAll(rows); err != nil {
 		return fmt.Errorf("write --equity: %w", err)

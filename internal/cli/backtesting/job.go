@@ -207,7 +207,7 @@ func (j *job) save(r *result, o *observer) error {
 		}
 	}
 	if j.equity != nil {
-		if err := writeEquity(j.equity, r.days); err != nil {
+		if err := writeEquity(j.equity, r.days, ""); err != nil {
 			return err
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"sort"
+	"strings"
 	"time"
 
 	"github.com/failshut/failshut/internal/backtest"
@@ -204,7 +205,11 @@ func (l *live) measure(a *api.History) error {
 func (l *live) save() error {
 	j := l.job
 	if j.equity != nil {
-		if err := writeEquity(j.equity, l.shared.days); err != nil {
+		var note string
+		if l.CashSource == cashByDefault {
+			note = "assumes a starting equity of " + j.cash.String() + "; set the real one with --cash"
+		}
+		if err := writeEquity(j.equity, l.shared.days, note); err != nil {
 			return err
 		}
 	}
@@ -237,9 +242,9 @@ func (l *live) addWarnings(a *api.History) {
 	if l.Fills == 0 && l.Complete {
 		warn("No trades in this period.")
 	}
-	if l.CashSource == cashByDefault && len(h.Closing) > 0 {
-		warn("Returns are based on an equity of %s, because the real one is unknown (%s); set it with --cash.",
-			formatMoney(j.cash), cmp.Or(a.EquityUnknown, "the node gave none"))
+	if l.CashSource == cashByDefault {
+		warn("Equity and returns are based on an assumed starting equity of %s, because the real one is unknown (%s); "+
+			"set it with --cash.", formatMoney(j.cash), cmp.Or(a.EquityUnknown, "the node gave none"))
 	}
 	for _, p := range h.Closing {
 		if h.Contracts[p.Instrument].Currency == "" {
@@ -265,5 +270,39 @@ func (l *live) addWarnings(a *api.History) {
 	if len(h.Opening) > 0 {
 		note("The period starts with %s. Net PnL counts from the price at the start, and round trips and realised PnL "+
 			"from the average cost.", plural(len(h.Opening), "open position"))
+	}
+	l.noteOldPrices("start", h.From)
+	if h.To > h.From {
+		l.noteOldPrices("end", h.To)
+	}
+	if l.isSampled() {
+		note("Drawdowns and the equity curve are measured at fills and at a price sample every 15 minutes. " +
+			"A position was open between those, so the real drawdown may be larger.")
+	}
+}
+
+// isSampled reports whether a position was open during the period.
+func (l *live) isSampled() bool { return len(l.history.Closing) > 0 && l.Until > l.From }
+
+// noteOldPrices names the old prices at which a limit of the period values open positions.
+func (l *live) noteOldPrices(name string, limit market.Timestamp) {
+	var prices []string
+	for _, p := range l.history.PriceTimes {
+		if p.Limit != limit {
+			continue
+		}
+		price := "its average cost"
+		if p.Priced != 0 {
+			price = "its price of " + l.job.formatTime(p.Priced)
+		}
+		prices = append(prices, string(p.Instrument.Symbol())+" at "+price)
+	}
+	if more := len(prices) - maxTextRows; more > 0 {
+		prices = append(prices[:maxTextRows], plural(more, "more symbol")+" at old prices")
+	}
+	if len(prices) > 0 {
+		l.Notices = append(l.Notices, fmt.Sprintf("Old prices: the %s of the period values %s. The history has no later "+
+			"price before that limit, so PnL and equity may differ from what the node showed then.",
+			name, strings.Join(prices, ", ")))
 	}
 }

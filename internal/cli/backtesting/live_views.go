@@ -46,6 +46,10 @@ func (l *live) figures() []report.Figure {
 			}
 		case "Return":
 			f.Note += map[string]string{cashFromAccounts: ", estimated", cashByDefault: ", assumed"}[l.CashSource]
+		case "Max drawdown", "Max drawdown %":
+			if l.isSampled() {
+				f.Note = strings.TrimPrefix(f.Note+", sampled", ", ")
+			}
 		}
 	}
 	slippage := report.Figure{Label: "Slippage", Value: absent}
@@ -185,12 +189,17 @@ func (l *live) text() string {
 func (l *live) page() *report.BacktestPage {
 	j, r := l.job, l.shared
 	source := map[string]string{
-		cashFromFlag: "from --cash", cashFromAccounts: "the current equity less the PnL since the start", cashByDefault: "assumed",
+		cashFromFlag: "from --cash", cashFromAccounts: "the current equity less the PnL since the start",
+		cashByDefault: "assumed; set it with --cash",
+	}
+	note := chartNote(j, r) + " " + l.priceNote()
+	if l.CashSource == cashByDefault {
+		note += " Equity starts at an assumed " + formatMoney(j.cash) + "; set the real amount with --cash."
 	}
 	return &report.BacktestPage{
 		Kind: "live report", Title: l.title(), Subtitle: l.period(), Warnings: l.Warnings, Notices: l.Notices,
 		Figures: l.figures(), Charts: newCharts(j, r),
-		ChartNote: chartNote(j, r) + " " + l.priceNote(),
+		ChartNote: note,
 		Tables:    withRows(slices.Concat(l.activityTables(maxPageRows), resultTables(j, r), []report.Table{l.dayTable()})),
 		Settings: []report.Figure{
 			{Label: "Node", Value: l.Node},

@@ -13,6 +13,8 @@ type Query struct {
 	// Current holds the prices at which the accounts' owners value their positions now, without
 	// times. They are the last marks of a period that ends now.
 	Current []Mark
+	// StartsNow moves From to the end of a period that ends now, so both limits have the same prices.
+	StartsNow bool
 }
 
 // History is the answer to a Query. Its lists are in order of time. Amounts are in the currency of
@@ -40,6 +42,16 @@ type History struct {
 	// Candles holds the market's prices of the period, as far as a member has them in memory. They are
 	// no part of the stored history, and Firm.Query leaves them out.
 	Candles []Candles
+
+	// PriceTimes has an element for each instrument with an open position at From, and then at To.
+	PriceTimes []PriceTime
+}
+
+// PriceTime gives the age of the price at which a limit of a period values an instrument's positions.
+type PriceTime struct {
+	Instrument market.Instrument
+	Limit      market.Timestamp // History.From or History.To
+	Priced     market.Timestamp // of the oldest such price; 0 if there is none, and the average cost counts
 }
 
 // Candles holds consecutive candles of an instrument.

@@ -79,6 +79,9 @@ func (l *ledger) run(all []booking, marks []Mark) error {
 	}
 	l.advance(max(l.h.From, l.h.To-1))
 	l.closeDay(l.h.To)
+	if l.h.To > l.h.From {
+		l.addPriceTimes(l.h.To)
+	}
 	for _, p := range l.sorted() {
 		l.h.Closing = append(l.h.Closing, p.Position)
 		l.h.Contracts[p.Instrument] = l.contract(p.Instrument)
@@ -123,6 +126,20 @@ func (l *ledger) begin() {
 		p.unrealised = l.value(p)
 		p.estimated = l.marks[p.Instrument].Time == 0
 		l.h.Opening = append(l.h.Opening, p.Position)
+	}
+	l.addPriceTimes(l.h.From)
+}
+
+// addPriceTimes lists the prices of the open positions, which must have been valued for the limit.
+func (l *ledger) addPriceTimes(limit market.Timestamp) {
+	oldest := map[market.Instrument]market.Timestamp{}
+	for _, p := range l.positions {
+		if at, found := oldest[p.Instrument]; p.Inventory.Qty() != 0 && (!found || p.priced < at) {
+			oldest[p.Instrument] = p.priced
+		}
+	}
+	for _, i := range slices.SortedFunc(maps.Keys(oldest), market.Instrument.Compare) {
+		l.h.PriceTimes = append(l.h.PriceTimes, PriceTime{i, limit, oldest[i]})
 	}
 }
 

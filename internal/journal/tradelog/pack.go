@@ -88,6 +88,13 @@ func (h *History) code(c *coder) {
 			numbers(c, &k.Open, &k.High, &k.Low, &k.Close)
 		})
 	})
+	if c.Reading && len(c.Buf) == 0 {
+		return
+	}
+	codeList(c, &h.PriceTimes, func(v *PriceTime) {
+		c.instrument(&v.Instrument)
+		numbers(c, &v.Limit, &v.Priced)
+	})
 }
 
 func (c *coder) packAssetFees(fills []Fill) {

@@ -27,6 +27,7 @@ func everyField() *tradelog.History {
 		Gaps:        []tradelog.Gap{{"A1", 33, 34, "lost"}},
 		Unreachable: []string{"n2"},
 		Candles:     []tradelog.Candles{{i, []tradelog.Candle{{36, 37, 38, 39, 40, 41}}}},
+		PriceTimes:  []tradelog.PriceTime{{i, 42, 43}},
 	}
 }
 
@@ -36,13 +37,16 @@ func TestUnpackRestoresEveryFieldAndSkipsLaterOnes(t *testing.T) {
 	if got, err := tradelog.Unpack(append(packed, 1, 2, 3)); err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, %v; want %+v", got, err, want)
 	}
-	older := everyField()
+	old, older := everyField(), everyField()
+	old.PriceTimes = nil
+	older.PriceTimes = nil
 	older.Fills[0].AssetFee = nil
 	older.Candles = nil
-	olderSize := len(older.Pack()) - 2 // an older release has neither the fill's flag nor the empty list
+	// An older release has neither the empty lists nor the fill's flag.
+	bySize := map[int]*tradelog.History{len(old.Pack()) - 1: old, len(older.Pack()) - 3: older}
 	for n := range packed {
 		got, err := tradelog.Unpack(packed[:n])
-		if (err == nil) != (n == olderSize) || err == nil && !reflect.DeepEqual(got, older) {
+		if (err == nil) != (bySize[n] != nil) || err == nil && !reflect.DeepEqual(got, bySize[n]) {
 			t.Errorf("the first %d of %d bytes give %+v, %v", n, len(packed), got, err)
 		}
 	}

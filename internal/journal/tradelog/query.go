@@ -77,6 +77,9 @@ func (f Firm) Query(q Query) (*History, error) {
 	}
 	if endsNow {
 		q.To = c.endWith(q.Current, f.Now)
+		if q.StartsNow {
+			q.From = q.To
+		}
 	}
 	if q.From == 0 {
 		q.From = c.begins(q)

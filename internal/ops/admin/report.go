@@ -44,6 +44,9 @@ func (svc *Service) History(ctx context.Context, r control.HistoryQuery) (api.Hi
 		Base: currencies.Base, Rates: currencies.Rates,
 	}
 	svc.cutOutages(h)
+	h.PriceTimes = slices.DeleteFunc(h.PriceTimes, func(p tradelog.PriceTime) bool {
+		return !tradereport.IsOld(p, plan.Calendars[p.Instrument])
+	})
 	rename(h, svc.Aliases())
 	h.Candles = svc.candlesOf(ctx, h)
 	if a.Packed = h.Pack(); len(a.Packed) > control.MaxHistoryBytes/2 {
@@ -67,6 +70,7 @@ func (svc *Service) historyQuery(r control.HistoryQuery, days tradereport.FirmDa
 	if q.To, err = days.Resolve(r.Until, now); err != nil {
 		return q, fmt.Errorf("--until %w", err)
 	}
+	q.StartsNow = q.From == now
 	format := func(t market.Timestamp) string { return t.Time().In(days.Zone).Format(time.DateTime + " MST") }
 	switch {
 	case q.From > now:

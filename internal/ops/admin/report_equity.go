@@ -10,9 +10,11 @@ import (
 	"slices"
 
 	"github.com/failshut/failshut/internal/journal/tradelog"
+	"github.com/failshut/failshut/internal/node"
 	"github.com/failshut/failshut/internal/ops/control"
 	"github.com/failshut/failshut/internal/ops/tradereport"
 	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/orders"
 )
 
 // equityService returns the valuation of an account that the member owns.
@@ -24,6 +26,9 @@ type valuation struct {
 	Currency string           `json:"currency"`
 	Unknown  string           `json:"unknown"` // why Equity is nil
 	Marks    []positionMark   `json:"marks"`   // an older release sends none
+
+	// AtCost is the equity without unrealised PnL. It is set only if Equity lacks nothing but marks.
+	AtCost *market.Notional `json:"at_cost"`
 }
 
 // positionMark is the price of an open position.
@@ -92,8 +97,34 @@ func (svc *Service) ownValuation(a market.Account) (v valuation) {
 	var err error
 	if v.Equity, _, err = acc.Funds(b, marks); err != nil {
 		v.Unknown = err.Error()
+		v.AtCost = svc.equityAtCost(acc, b)
 	}
 	return v
+}
+
+// equityAtCost returns an account's equity without unrealised PnL, or nil if that is unknown.
+func (svc *Service) equityAtCost(acc *node.Account, b *orders.Blotter) *market.Notional {
+	marks := make([]node.Mark, len(b.Positions))
+	var rounding market.Notional // of the average prices
+	for i := range b.Positions {
+		p := &b.Positions[i]
+		k, _ := svc.n.Catalogue().Contract(p.Instrument)
+		marks[i].Price, _ = p.Inventory.Average() // Funds rejects an open position at 0
+		rest, errRest := p.Inventory.Unrealised(marks[i].Price, cmp.Or(k.Multiplier, market.One))
+		var err error
+		if rounding, err = rounding.Add(rest); cmp.Or(errRest, err) != nil {
+			return nil
+		}
+	}
+	equity, _, err := acc.Funds(b, marks)
+	if err != nil {
+		return nil
+	}
+	exact, err := equity.Sub(rounding)
+	if err != nil {
+		return nil
+	}
+	return &exact
 }
 
 // currentMarks joins the marks of the accounts. A side without a position gets the other's price.
@@ -115,7 +146,8 @@ func currentMarks(accounts map[market.Account]valuation) []tradelog.Mark {
 
 // startingEquity returns the current equity of the selected accounts less their PnL since the start
 // of the period, so later deposits count as if they had been there. A strategy with an allocation
-// has that share of it.
+// has that share of it. An account that lacks a mark is valued at the history's last prices, as its
+// PnL is.
 func (svc *Service) startingEquity(
 	ctx context.Context, q tradelog.Query, h *tradelog.History, accounts map[market.Account]valuation,
 ) (*market.Notional, error) {
@@ -129,15 +161,18 @@ func (svc *Service) startingEquity(
 	var parts []amount
 	for _, a := range slices.Sorted(maps.Keys(accounts)) {
 		e := accounts[a]
-		if e.Equity == nil {
+		equity := cmp.Or(e.Equity, e.AtCost)
+		if equity == nil {
 			return nil, fmt.Errorf("account %s: %s", a, e.Unknown)
 		}
-		parts = append(parts, amount{*e.Equity, e.Currency})
+		parts = append(parts, amount{*equity, e.Currency})
 	}
 	plan, since := svc.n.Plan(), h
 	currency, _, err := tradereport.Rates(h.Contracts, plan.Risk.Controls.Currencies)
 	if err == nil && (q.To != 0 || q.Strategy != "") {
-		since, err = svc.queryTrades(ctx, tradelog.Query{From: max(h.From, 1), Account: q.Account, Current: q.Current})
+		since, err = svc.queryTrades(ctx, tradelog.Query{
+			From: max(h.From, 1), StartsNow: q.StartsNow, Account: q.Account, Current: q.Current,
+		})
 	}
 	if err != nil {
 		return nil, err
@@ -146,6 +181,13 @@ func (svc *Service) startingEquity(
 		if _, selected := accounts[d.Account]; selected {
 			loss, _ := market.Notional{}.Sub(d.PnL) // it was computed without an overflow
 			parts = append(parts, amount{loss, d.Currency})
+		}
+	}
+	for _, p := range since.Closing {
+		if accounts[p.Account].AtCost != nil {
+			k := since.Contracts[p.Instrument]
+			unrealised, _ := p.Inventory.Unrealised(p.Price, k.Multiplier) // the query has computed it
+			parts = append(parts, amount{unrealised, k.Currency})
 		}
 	}
 	var sum market.Notional

@@ -20,8 +20,8 @@ type History struct {
 	Equity        *market.Notional `json:"equity"`
 	EquityUnknown string           `json:"equity_unknown,omitempty"` // the cause
 
-	// Packed is a tradelog.History. Its outages are cut to market hours, and renamed strategies have
-	// the names of the node's file.
+	// Packed is a tradelog.History. Its outages are cut to market hours, its price times are only
+	// the old ones, and renamed strategies have the names of the node's file.
 	Packed []byte `json:"packed"`
 }
 

@@ -81,3 +81,19 @@ func InMarketHours(o tradelog.Outage, c *calendar.Calendar) (parts []tradelog.Ou
 	}
 	return parts
 }
+
+// maxPriceAge is the trading time after which a price no longer stands for a limit of a period.
+const maxPriceAge = market.Timestamp(10 * time.Second)
+
+// IsOld reports whether a price is missing, or its market traded for more than 10 seconds between it
+// and the limit. A nil calendar always trades.
+func IsOld(p tradelog.PriceTime, c *calendar.Calendar) bool {
+	if p.Priced == 0 {
+		return true
+	}
+	var age market.Timestamp
+	for _, part := range InMarketHours(tradelog.Outage{From: p.Priced, To: p.Limit}, c) {
+		age += part.To - part.From
+	}
+	return age > maxPriceAge
+}

@@ -217,3 +217,27 @@ func TestOutageOverAWeekendCountsOnlyMarketHours(t *testing.T) {
 		t.Errorf("got %v, want %s", got, want)
 	}
 }
+
+func TestAPriceAgesOnlyWhileItsMarketTrades(t *testing.T) {
+	nyse := must(calendar.Lookup("XNYS"))
+	closed := market.StampOf(time.Date(2026, 3, 6, 21, 0, 0, 0, time.UTC)) // a Friday
+	opened := market.StampOf(time.Date(2026, 3, 9, 13, 30, 0, 0, time.UTC))
+	const second = market.Timestamp(time.Second)
+	for _, tt := range []struct {
+		name          string
+		priced, limit market.Timestamp
+		calendar      *calendar.Calendar
+		want          bool
+	}{
+		{"ten seconds", opened, opened + 10*second, nyse, false},
+		{"eleven seconds", opened, opened + 11*second, nyse, true},
+		{"a weekend", closed - second, opened, nyse, false},
+		{"a minute after a weekend", closed - second, opened + 60*second, nyse, true},
+		{"a weekend without a calendar", closed - second, opened, nil, true},
+		{"no price", 0, opened, nyse, true},
+	} {
+		if got := tradereport.IsOld(tradelog.PriceTime{Limit: tt.limit, Priced: tt.priced}, tt.calendar); got != tt.want {
+			t.Errorf("%s: old is %t, want %t", tt.name, got, tt.want)
+		}
+	}
+}
