@@ -92,6 +92,7 @@ func manifestOf(p *nodeplan.Plan, a nodeplan.AccountPlan) *Manifest {
 		}
 		m.Strategies = append(m.Strategies, s)
 	}
+	m.index = indexNames(m.Strategies, (*Strategy).name)
 	return m
 }
 

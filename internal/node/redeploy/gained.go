@@ -26,11 +26,21 @@ func (p *Plan) blockGained(held []Held, d Deployment) {
 	for n := range p.Strategies {
 		maps.Copy(left, setOf(p.Strategies[n].LeftBehind()))
 	}
+	for n := range held {
+		p.blockGainedIn(held[n].Account, cmp.Or(d.first, &held[n]), d, left)
+	}
+}
+
+// blockGainedIn is blockGained for the strategies of account a, whose gains count from h. left has what
+// the accounts of this node leave behind.
+func (p *Plan) blockGainedIn(a market.Account, h *Held, d Deployment, left map[market.Instrument]bool) {
+	others := d.Others.withRemoved(h.Manifest)
+	losing, elsewhere := p.losingBeside(a, d, others), setOf(others.LeftBehind)
 	for n := range p.Strategies {
 		o := &p.Strategies[n]
-		h := cmp.Or(d.first, &held[slices.IndexFunc(held, func(h Held) bool { return h.Account == o.Account })])
-		others := d.Others.withRemoved(h.Manifest)
-		losing, elsewhere := p.losingBeside(o.Account, d, others), setOf(others.LeftBehind)
+		if o.Account != a {
+			continue
+		}
 		// An account that has traded without a manifest is being upgraded, and must not pause for that.
 		o.OthersUnknown = others.Unknown || others.Stale && h.Manifest != nil || others.Silent && !h.predatesManifests()
 		if len(left)+len(elsewhere)+len(losing) == 0 && !o.OthersUnknown {
@@ -73,8 +83,8 @@ func (h *Held) gained(s Strategy) []market.Instrument {
 	}
 	old, _ := h.Manifest.Strategy(s.Name)
 	had, waiting := setOf(slices.Concat(old.Instruments, old.Dropped)), setOf(old.Blocked)
-	for _, other := range h.Manifest.Strategies {
-		if other.Removed && other.Name != s.Name && !slices.Contains(other.Beside, s.Name) {
+	for n := range h.Manifest.Strategies {
+		if other := &h.Manifest.Strategies[n]; other.Removed && other.Name != s.Name && !slices.Contains(other.Beside, s.Name) {
 			maps.Copy(waiting, setOf(other.Instruments))
 		}
 	}

@@ -34,6 +34,8 @@ type Manifest struct {
 	// Gone has the accounts that earlier deploys have removed, and for which no gain waits any more.
 	Gone    []market.Account `json:"gone,omitzero"`
 	Awaited []market.Account `json:"awaited,omitzero"` // see Outcome.Awaits
+
+	index nameIndex // of Strategies, or nil
 }
 
 // Strategy is a strategy of a Manifest.
@@ -52,14 +54,16 @@ type Strategy struct {
 	Beside []string `json:"beside,omitzero"`
 }
 
+func (s *Strategy) name() string { return s.Name }
+
+func heldName(s *holdings.Strategy) string { return s.Name }
+
 // Strategy returns the named strategy of m, which may be nil.
 func (m *Manifest) Strategy(name string) (Strategy, bool) {
-	if m != nil {
-		if n := slices.IndexFunc(m.Strategies, func(s Strategy) bool { return s.Name == name }); n >= 0 {
-			return m.Strategies[n], true
-		}
+	if m == nil {
+		return Strategy{}, false
 	}
-	return Strategy{}, false
+	return findName(m.Strategies, m.index, (*Strategy).name, name)
 }
 
 // contract returns the terms of an instrument. m may be nil.
@@ -86,6 +90,8 @@ type Held struct {
 	// CancelsStops says that the node is running, and that its shutdown will cancel the account's
 	// stops.
 	CancelsStops bool `json:"cancels_stops"`
+
+	index nameIndex // of Strategies, or nil
 }
 
 // HeldIn decodes the manifest of an account. One that cannot be decoded counts as missing.
@@ -99,9 +105,11 @@ func HeldIn(a holdings.Account) Held {
 			s.Entries = snapshots.Outline(s.Entries, s.State)
 			h.Strategies = append(h.Strategies, s)
 		} else if m := new(Manifest); json.Unmarshal(s.Entries[manifestKey], m) == nil {
+			m.index = indexNames(m.Strategies, (*Strategy).name)
 			h.Manifest = m
 		}
 	}
+	h.index = indexNames(h.Strategies, heldName)
 	return h
 }
 
@@ -112,10 +120,8 @@ func (h *Held) predatesManifests() bool {
 
 // strategy returns what is held under a name, or the zero value.
 func (h *Held) strategy(name string) holdings.Strategy {
-	if n := slices.IndexFunc(h.Strategies, func(s holdings.Strategy) bool { return s.Name == name }); n >= 0 {
-		return h.Strategies[n]
-	}
-	return holdings.Strategy{}
+	s, _ := findName(h.Strategies, h.index, heldName, name)
+	return s
 }
 
 // nextManifest returns the manifest that a start records. p is its comparison.
@@ -131,8 +137,9 @@ func nextManifest(h Held, d Deployment, p Plan) Manifest {
 			}
 		}
 	}
+	inFile := indexNames(file.Strategies, (*Strategy).name)
 	for _, o := range p.Strategies {
-		if n := slices.IndexFunc(next.Strategies, func(s Strategy) bool { return s.Name == o.Strategy }); n >= 0 {
+		if n, ok := inFile[o.Strategy]; ok {
 			next.Strategies[n].Dropped = o.Dropped
 			next.Strategies[n].Blocked = o.Blocked
 			keep(o.Dropped)
