@@ -31,9 +31,10 @@ const (
 // view is what an operator sees from one moment until the next view.
 type view struct {
 	At       time.Duration
-	Owned    bool   // a running node has the account
-	Deployed bool   // and has restarted in the redeploy
-	Paused   string // why its gate is not open, or ""
+	Wall     time.Time // the nodes' time at At
+	Owned    bool      // a running node has the account
+	Deployed bool      // and has restarted in the redeploy
+	Paused   string    // why its gate is not open, or ""
 	AllUp    bool
 	Alerts   []slo.Alert
 	Unknown  []unknownOrder
@@ -48,7 +49,7 @@ type unknownOrder struct {
 
 func look(c *nodetest.Cluster, stages map[string]stage, now time.Duration) view {
 	running := c.Running()
-	v := view{At: now, AllUp: len(running) == len(c.Members)}
+	v := view{At: now, Wall: time.Now(), AllUp: len(running) == len(c.Members)}
 	for _, p := range running {
 		firing, _, _ := p.Alerts.Alerts()
 		v.Alerts = append(v.Alerts, firing...)

@@ -22,6 +22,14 @@ func (j *judge) paged(symbol int, at time.Duration, name string) bool {
 	return slices.ContainsFunc(j.view(at).Alerts, func(a slo.Alert) bool { return a.Name == name && j.names(a, symbol) })
 }
 
+// firedUnseen is paged for a page that has fired by a time, but that only the next view shows.
+func (j *judge) firedUnseen(symbol int, at time.Duration, name string) bool {
+	next := j.view(at + time.Second)
+	return !next.Wall.IsZero() && slices.ContainsFunc(next.Alerts, func(a slo.Alert) bool {
+		return a.Name == name && j.names(a, symbol) && next.At-next.Wall.Sub(a.Since) <= at
+	})
+}
+
 // exitAlerts are the pages that say that an exit is incomplete.
 var exitAlerts = []string{alertExit, "FailshutExitWaiting", "FailshutExitRejected"}
 

@@ -50,6 +50,9 @@ func (j *judge) checkReductions(symbol int) {
 // pagedAsEnded reports whether a page has said, since d and by a time, that an exit of its position has
 // ended. That page may resolve. One that only says that an exit waits must last as long as the wait.
 func (j *judge) pagedAsEnded(d decision, at time.Duration) bool {
+	if j.firedUnseen(d.Symbol, at, alertExit) {
+		return true
+	}
 	for ; at >= d.At; at -= time.Second {
 		if j.paged(d.Symbol, at, alertExit) {
 			return true
