@@ -240,7 +240,7 @@ func TestReportMarksTheFeesThatTheNodeEstimated(t *testing.T) {
 
 func TestReportKeepsFeesInOtherAssets(t *testing.T) {
 	withRollout(t, false, threeMembers, func(r *rollout) {
-		for n, asset := range []string{"", "UNTRADED", "UNTRADED", string(r.Exchange.Listings()[0].Base)} {
+		for n, asset := range []string{"", "UNTRADED", "UNTRADED", r.Exchange.Listings()[0].Base} {
 			r.Exchange.SetFees(market.Fees{Maker: market.Percent / 10, Taker: market.Percent / 10}, asset)
 			r.manual.Do(r.Cluster, func(c *strategy.Context) { c.Buy(r.b, share) })
 			r.expect(r.b, fmt.Sprint("holds ", n+1))
