@@ -284,13 +284,23 @@ func (t *Tracker) update(r *run, s strategy.TargetStatus) {
 		t.unreached[r.keyOf(s)][of] = x
 	case s.State == strategy.TargetWaiting && s.Exit && !r.resumed && old.State == 0 && s.Since.Before(r.began):
 		// It has waited through the start. That alone must not page, because the market may be closed.
-		x.blocked = min(x.at.Sub(r.began), overdueAfter-clearAfter)
+		x.blocked = min(x.at.Sub(r.waitingFrom(s.Since)), overdueAfter-clearAfter)
 	case s.Reason == "closed" && old.Reason != restarting, // a run shows a stored order as closed until its first review
 		s.State == strategy.TargetEnded && s.Remainder == 0:
 	case s.Exit == old.Exit:
 		x.blocked = old.blockedFor(x.at)
 	}
 	r.targets[of] = x
+}
+
+// waitingFrom returns from when an exit counts as blocked that was requested before the run began. A
+// recent one keeps its time, so that a series of failovers cannot postpone its page. An older one
+// has either paged, or waited for a reason that does not count, such as a night.
+func (r *run) waitingFrom(requested time.Time) time.Time {
+	if r.began.Sub(requested) < 2*overdueAfter {
+		return requested
+	}
+	return r.began
 }
 
 // blockedFor returns how long the target has been unable to trade. A resting order, the queue and a

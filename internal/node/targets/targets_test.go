@@ -106,3 +106,22 @@ func TestBracketWaitsBesideTheTargetOfItsInstrument(t *testing.T) {
 		t.Errorf("got %+v, want only the entry", l)
 	}
 }
+
+func TestRecentExitKeepsItsWaitOnAnotherNode(t *testing.T) {
+	for _, c := range []struct{ waited, pagesAfter time.Duration }{
+		{80 * time.Second, 220 * time.Second},
+		{290 * time.Second, time.Minute}, // the start itself must not page
+		{12 * time.Hour, 5 * time.Minute},
+	} {
+		f := newFixture()
+		s := exit(strategy.TargetWaiting, "gate")
+		s.Since = f.clock.Add(-c.waited)
+		f.begin(1)("s", s)
+		f.clock = f.clock.Add(c.pagesAfter)
+		early := f.List("A").Waiting[0].Alert
+		f.clock = f.clock.Add(time.Second)
+		if due := f.List("A").Waiting[0].Alert; early || !due {
+			t.Errorf("after a wait of %v: alert is %t after %v, and %t a second later", c.waited, early, c.pagesAfter, due)
+		}
+	}
+}
