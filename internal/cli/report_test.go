@@ -82,11 +82,11 @@ func TestReportMarksGapsAndEstimatesAndKeepsTextAsText(t *testing.T) {
 		}
 	}
 	want := "time,symbol,side,qty,price,value,fee,position,round_trip_pnl,strategy,account,order,maker," +
-		`cause,bid,ask,reference,slippage,currency,exec,origin,note,fee_amount,fee_asset
+		`cause,bid,ask,reference,slippage,currency,exec,origin,note
 2026-03-02T10:00:00-05:00,ACME,buy,1,100,100,0,1,,'=1+1<img src=x> [2J,A1,'@o,,unknown,,,,,USD,` +
-		`'-e;'+f,venue,estimated fee,,
-2026-03-02T10:01:00-05:00,,,,,,,,,,A1,,,,,,,,,,gap,fills may be missing until 2026-03-02T10:02:00-05:00: lost,,
-2026-03-02T10:02:00-05:00,ACME,sell,1,101,101,,0,1,'=1+1<img src=x> [2J,A1,,,unknown,99,,,,USD,,gap_estimate,,,
+		`'-e;'+f,venue,estimated fee
+2026-03-02T10:01:00-05:00,,,,,,,,,,A1,,,,,,,,,,gap,fills may be missing until 2026-03-02T10:02:00-05:00: lost
+2026-03-02T10:02:00-05:00,ACME,sell,1,101,101,,0,1,'=1+1<img src=x> [2J,A1,,,unknown,99,,,,USD,,gap_estimate,
 `
 	if got := string(contentOf(t, "t.csv")); got != want {
 		t.Errorf("trades:\n%s\nwant:\n%s", got, want)

@@ -174,7 +174,7 @@ func (l *live) measure(a *api.History) error {
 	o.Tracking.OneBasis = true
 	var trades *liveTrades
 	if j.trades != nil {
-		trades = newLiveTrades(csv.NewWriter(j.trades), j.zone(), h.Gaps)
+		trades = newLiveTrades(csv.NewWriter(j.trades), j.zone(), h)
 		o.Each = trades.write
 	}
 	m, err := tradereport.Measure(h, o)

@@ -12,9 +12,10 @@ import (
 )
 
 // liveColumns follow tradeColumns. A cell is empty if its value is unknown.
-var liveColumns = []string{
-	"cause", "bid", "ask", "reference", "slippage", "currency", "exec", "origin", "note", "fee_amount", "fee_asset",
-}
+var liveColumns = []string{"cause", "bid", "ask", "reference", "slippage", "currency", "exec", "origin", "note"}
+
+// assetFeeColumns come last, and only if a fill has such a fee. Other files keep their released form.
+var assetFeeColumns = []string{"fee_amount", "fee_asset"}
 
 var originNames = map[tradelog.Origin]string{
 	tradelog.Reported: "venue", tradelog.CoinFee: "coin_fee", tradelog.Adjusted: "adjustment",
@@ -27,11 +28,16 @@ type liveTrades struct {
 	zone  *time.Location
 	gaps  []tradelog.Gap // not written yet
 	cells []string
+	width int // of a row
 }
 
-func newLiveTrades(w *csv.Writer, zone *time.Location, gaps []tradelog.Gap) *liveTrades {
-	_ = w.Write(slices.Concat(tradeColumns, liveColumns)) // flush returns the error
-	return &liveTrades{csv: w, zone: zone, gaps: gaps}
+func newLiveTrades(w *csv.Writer, zone *time.Location, h *tradelog.History) *liveTrades {
+	header := slices.Concat(tradeColumns, liveColumns)
+	if slices.ContainsFunc(h.Fills, func(f tradelog.Fill) bool { return f.AssetFee != nil }) {
+		header = append(header, assetFeeColumns...)
+	}
+	_ = w.Write(header) // flush returns the error
+	return &liveTrades{csv: w, zone: zone, gaps: h.Gaps, width: len(header)}
 }
 
 func (w *liveTrades) format(t market.Timestamp) string {
@@ -66,7 +72,7 @@ func (w *liveTrades) write(t *tradereport.Trade) {
 		t.Position.String(), pnl, textCell(t.Strategy), textCell(string(t.Account)), textCell(string(t.Order)), "",
 		textCell(t.Cause), priceCell(t.Bid), priceCell(t.Ask), priceCell(t.Reference), slippage, textCell(t.Currency),
 		textCell(t.Exec), originNames[t.Origin], note, feeAmount, feeAsset)
-	_ = w.csv.Write(w.cells) // flush returns the error
+	_ = w.csv.Write(w.cells[:w.width]) // flush returns the error
 }
 
 func priceCell(p market.Price) string {
@@ -84,7 +90,7 @@ func (w *liveTrades) writeGaps(through market.Timestamp) {
 			"time": w.format(g.From), "account": textCell(string(g.Account)), "origin": "gap",
 			"note": textCell("fills may be missing until " + w.format(g.To) + ": " + g.Reason),
 		}
-		row := slices.Concat(tradeColumns, liveColumns)
+		row := slices.Concat(tradeColumns, liveColumns, assetFeeColumns)[:w.width]
 		for n, column := range row {
 			row[n] = known[column]
 		}
