@@ -103,7 +103,15 @@ func TestReleasedHistoryAndRenamedStrategyContinue(t *testing.T) {
 	setCorePhase(t, strings.Fields(control)[0], "continuous")
 	r.awaitSaver("reaches its target", func(now saver.Report) bool { return now.Shares == 2 })
 	r.await("the history has the sale after the purchase", func() bool {
-		return strings.Contains(r.admin("report", "--strategy", "saver2").stdout, `"complete":true,"fills":2,`)
+		got := r.admin("report", "--strategy", "saver2", "--trades", r.path("now.csv"))
+		if !strings.Contains(got.stdout, `"complete":true,`) {
+			return false
+		}
+		// The sale can take several fills, if the best bid is small.
+		rows := strings.Split(strings.TrimSpace(readText(t, r.path("now.csv"))), "\n")[1:]
+		sales := strings.Count(strings.Join(rows, "\n"), ",CORE,sell,")
+		return sales > 0 && len(rows) == sales+1 && strings.Contains(rows[0], ",CORE,buy,5,") &&
+			strings.Contains(rows[sales], ",0,2,,saver2,A1,")
 	})
 
 	r.expectKeepers(150)
