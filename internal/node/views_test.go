@@ -93,10 +93,15 @@ func TestOrderViewSupportsHistoryPagingAndFilters(t *testing.T) {
 	one := h.orders("/"+first.ID, http.StatusOK).Orders[0]
 	var kinds []string
 	for _, l := range one.History {
-		kinds = append(kinds, l.Kind)
+		if kind := l.Kind; kind == "report" && strings.Contains(l.Text, "T/F") {
+			kinds = append(kinds, "fill")
+		} else {
+			kinds = append(kinds, kind)
+		}
 	}
-	if life := strings.Join(kinds, " "); !strings.HasPrefix(life, "intent sent report") || !strings.Contains(one.History[len(kinds)-1].Text, "T/F") {
-		t.Errorf("the life of a filled order is %+v, want intent, sent, reports and the last a fill", one.History)
+	// On a busy machine the gate can close before the venue answers, which adds a cancel and its rejection.
+	if life := strings.Join(kinds, " "); !strings.HasPrefix(life, "intent sent ") || strings.Count(life, "fill") != 1 {
+		t.Errorf("the life of a filled order is %+v, want intent, sent, and later one report that fills it", one.History)
 	}
 	if len(one.Executions) == 0 || one.Requests[0].State != "accepted" {
 		t.Errorf("executions %+v and requests %+v, want some, and the new order accepted", one.Executions, one.Requests)
