@@ -131,6 +131,12 @@ func (s *managerState) stopProvesPosition(i market.Instrument) bool {
 	return s.deps.Ledger != nil && s.deps.Ledger.Shared(i)
 }
 
+// reviewsUnassignedStops reports whether the takeover cancels a stop without a strategy once it could open a
+// position. Any such stop that is not being cancelled is then protective, whatever the account's net position.
+func (s *managerState) reviewsUnassignedStops() bool {
+	return s.machine.takeoverOnce && !s.machine.takingOver && s.partial == nil
+}
+
 // doubtfulStops returns the stops that a node placed, and that cover the position of some strategy without
 // belonging to one.
 func (s *managerState) doubtfulStops() (stops []*order) {

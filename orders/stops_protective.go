@@ -31,7 +31,7 @@ func (st *stops) protective() (stops map[*order]bool) {
 		}
 		if o.foreign || st.partial != nil && o.ReduceOnly { // the records of its position may be missing
 			accepted := exitKey{positionKey{NoStrategy, o.Instrument}, o.Side}
-			if !o.signed {
+			if !o.signed || o.isUnassignedStop() && st.reviewsUnassignedStops() {
 				stops[o] = true
 			} else if sum := sumQty(used[accepted], qty); sum <= opposing(st.machine.pos[o.Instrument], o.Side) { // an operator has entered them
 				stops[o], used[accepted] = true, sum

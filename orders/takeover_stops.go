@@ -161,7 +161,7 @@ func (t *takeover) stopsToAssign(room *stopRoom) (stops []*order) {
 // reviewUnassignedStops gives a stop without a strategy to the only one that is left for it, and
 // cancels it once it could open a position.
 func (t *takeover) reviewUnassignedStops() {
-	if t.machine.takeoverOnce && !t.machine.takingOver && t.partial == nil && t.machine.Accepts() && slices.ContainsFunc(t.machine.sweep(), (*order).isUnassignedStop) {
+	if t.reviewsUnassignedStops() && t.machine.Accepts() && slices.ContainsFunc(t.machine.sweep(), (*order).isUnassignedStop) {
 		t.assignStops(t.positions)
 		t.stops.guardLiveStops()
 		t.holdForDoubtfulStops()

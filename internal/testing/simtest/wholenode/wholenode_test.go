@@ -102,8 +102,9 @@ func TestUnknownOrderDoesNotDelayExits(t *testing.T) {
 func TestTakeoverRegressions(t *testing.T) {
 	tier.Long(t)
 	for name, seed := range map[string]uint64{
-		"an exit takes the room of another strategy's lifted stop": 379,
-		"an isolated owner logs on after an aborted move":          496,
+		"an exit takes the room of another strategy's lifted stop":          379,
+		"an isolated owner logs on after an aborted move":                   496,
+		"a closing keeps an unassigned stop in an account that is net long": 687444979,
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := randomTakeovers(seed, 6)
