@@ -152,7 +152,7 @@ func (st *stops) beforeOrder(in *risk.Intent) {
 // onEvent takes an event before the listener does, and may set Event.Retained.
 func (st *stops) onEvent(e *Event) {
 	if e.Kind == EventCancelled && e.StopPrice != 0 && !st.discards() && st.machine.isBracketExit(e) {
-		st.keepRoom(exitKey{positionKey{e.Strategy, e.Instrument}, e.Side})
+		st.keepRoom(exitKey{positionKey{e.Strategy, e.Instrument}, e.Side}, true, 0)
 	}
 	if e.StopPrice != 0 {
 		st.noteStopEvent(e)
@@ -181,10 +181,7 @@ func (st *stops) onExecution(e *Event, o *order, by market.Qty) {
 	if !st.usesStops[e.Strategy] && st.machine.brackets[idempotencyKey{e.Strategy, e.Cause}].StopLoss == 0 || !st.guards() {
 		return
 	}
-	st.fresh = slices.DeleteFunc(st.fresh, func(f freshEntry) bool { return f.exitKey == k || st.isOver(f) })
-	if opposing(st.positions[k.positionKey], k.side) > 0 {
-		st.fresh = append(st.fresh, freshEntry{exitKey: k, at: st.now.Mono})
-	}
+	st.keepRoom(k, false, 0)
 }
 
 // onCancel ends the guarded stop that a cancel names, and reports whether it had no open order. A

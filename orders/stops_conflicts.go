@@ -2,6 +2,7 @@ package orders
 
 import (
 	"slices"
+	"time"
 
 	"github.com/failshut/failshut/internal/util/stoprule"
 	"github.com/failshut/failshut/market"
@@ -152,10 +153,11 @@ func (st *stops) delaysStop(s *guardedStop, a *stopAttempts) bool {
 // An entry against the account's position frees room under the limits that its strategies share, and the
 // entry's stop needs that room again. For stoprule.EntryGrace, the orders of other strategies must leave it.
 
-// freshEntry is a position that has just grown, of a strategy that uses stops.
+// freshEntry is a position of a strategy that uses stops. It has just grown, or its stop has just been
+// cancelled or has found no capacity.
 type freshEntry struct {
 	exitKey
-	at     int64 // monotonic
+	until  int64 // monotonic
 	lifted bool  // its stop has just been cancelled, and had the room until then
 }
 
@@ -164,12 +166,15 @@ type roomKeeper interface {
 	LeaveRoom(in risk.Intent, qty market.Qty) error
 }
 
-func (st *stops) isOver(f freshEntry) bool { return st.now.Mono-f.at >= int64(stoprule.EntryGrace) }
+func (st *stops) isOver(f freshEntry) bool { return st.now.Mono >= f.until }
 
-// keepRoom keeps the room of a cancelled stop for the exit that follows it.
-func (st *stops) keepRoom(k exitKey) {
+// keepRoom keeps the room of a position that lacks its stop: for the next stop, or if that was lifted, for
+// the exit that follows. wait is how long that order may be held back before its next attempt.
+func (st *stops) keepRoom(k exitKey, lifted bool, wait time.Duration) {
 	st.fresh = slices.DeleteFunc(st.fresh, func(f freshEntry) bool { return f.exitKey == k || st.isOver(f) })
-	st.fresh = append(st.fresh, freshEntry{k, st.now.Mono, true})
+	if lifted || opposing(st.positions[k.positionKey], k.side) > 0 {
+		st.fresh = append(st.fresh, freshEntry{k, st.now.Mono + int64(wait+stoprule.EntryGrace), lifted})
+	}
 }
 
 // leaveRoom returns a refusal if in would take the room of another strategy's next stop. Exits pass,

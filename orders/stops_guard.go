@@ -59,6 +59,9 @@ func (st *stops) addStop(key idempotencyKey, n New, confirm bool) error {
 // guardRefused keeps a new protective stop that was refused, to place it later. Otherwise a fill during
 // an election, or a stop that is moved during one, would leave the position without a stop.
 func (st *stops) guardRefused(in *risk.Intent, why Reason) {
+	if in.Type == market.Stop && why == Reason(risk.CodeNoCapacity) && st.guards() {
+		st.keepRoom(exitKeyOf(in), false, maxCancelDelay)
+	}
 	if in.Type != market.Stop || in.Qty <= 0 || in.Amends != (risk.Amends{}) || !st.keepsRefused(in, why) {
 		return
 	}
