@@ -60,7 +60,7 @@ func (bs *Set) mayHaveOlder(need int) bool {
 // or an order, or has begun to catch up, keeps running, because its exits must not wait.
 func (bs *Set) reviewNeed() error {
 	start := &bs.run.Startup
-	if !bs.run.LoadsNeededBars() || start.Refilling() || start.SkipsHandledBars() {
+	if !bs.run.RefillsBars() || start.Refilling() || start.SkipsHandledBars() {
 		return nil
 	}
 	need := bs.shownNeed()

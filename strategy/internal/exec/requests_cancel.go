@@ -41,7 +41,7 @@ func (x *Executor) mayHaveStops() bool {
 			return true
 		}
 	}
-	return len(x.rejectedStops) > 0 || x.levels.used
+	return len(x.rejectedStops) > 0 || x.levels.everRequested
 }
 
 // CancelOrder implements Context.Cancel, after KeepsStop and NoteCancel. Cancelling the order of a

@@ -33,7 +33,9 @@ type levelMoves struct {
 	pending []risk.Intent                      // of the current handler call
 	latest  map[market.Instrument]market.Price // pending or sent, and so not worth repeating
 	moved   map[market.Instrument]bool         // since the level last ended; see endLevel
-	used    bool                               // this run has requested a level, whose stop the blotter lacks until it is accepted
+
+	// everRequested is whether this run has requested a level, whose stop the blotter lacks until it is accepted.
+	everRequested bool
 }
 
 func (m *levelMoves) add(in risk.Intent) {
@@ -44,7 +46,7 @@ func (m *levelMoves) add(in risk.Intent) {
 	m.pending = append(m.pending, in)
 	m.latest[in.Instrument] = in.Protect
 	m.moved[in.Instrument] = true
-	m.used = true
+	m.everRequested = true
 }
 
 // addStop requests a single stop for the present position at the price in.Protect. ReduceOnly marks
@@ -193,7 +195,7 @@ func (x *Executor) protectEntry(in *risk.Intent, level market.Price) bool {
 	reached := func(price market.Price) bool { return price != 0 && request.AtOrPast(side, price, level) }
 	if level != target.InvalidLevel && !reached(x.run.TradablePrice(i, side)) && !reached(in.Price) {
 		in.Protect = level
-		x.levels.used = true
+		x.levels.everRequested = true
 		return true
 	}
 	if closes = x.run.SizingOf(i, closes).Round(closes); closes > 0 {

@@ -79,13 +79,11 @@ func (s *State) BoundsLateEntries() bool { return s.Version.AtLeast(3) && s.Wait
 // KeepsExits reports whether a request that reduces a position is sent, waits or pages.
 func (s *State) KeepsExits() bool { return s.Version.AtLeast(4) }
 
-// RefillsBars reports whether the bars of a feed outage are loaded from the venue.
+// RefillsBars reports whether more bars are loaded from the venue: those of a feed outage, and those that a
+// start lacked for its indicators.
 func (s *State) RefillsBars() bool {
 	return s.Version.AtLeast(4) && s.CommitsState() && s.Config.Backfills
 }
-
-// LoadsNeededBars reports whether a start is repeated if its indicators need more past bars.
-func (s *State) LoadsNeededBars() bool { return s.RefillsBars() }
 
 // JudgesPairs reports whether the long and short entries of a handler call share one verdict.
 func (s *State) JudgesPairs() bool {
