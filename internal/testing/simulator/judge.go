@@ -166,10 +166,12 @@ func (j *judge) undoes(t trouble, returned time.Duration) bool {
 	})
 }
 
-// isMissed reports whether the call with an index is for a bar that ended while its strategy was down.
+// isMissed reports whether the call with an index is for a bar that ended while its strategy or its feed was
+// down.
 func (j *judge) isMissed(i int) bool {
 	c := j.Calls[i]
-	return c.Trigger == OnBar && c.Event > 0 && c.Event <= j.Starts[c.Run].At && !slices.ContainsFunc(j.Calls[:i], func(x call) bool {
+	down := c.Event <= j.Starts[c.Run].At || c.Warmup
+	return c.Trigger == OnBar && c.Event > 0 && down && !slices.ContainsFunc(j.Calls[:i], func(x call) bool {
 		return x.Trigger == OnBar && x.Symbol == c.Symbol && x.Event >= c.Event
 	})
 }
