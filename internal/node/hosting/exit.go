@@ -103,10 +103,13 @@ func (s *hostedStrategy) endTargets(epoch uint64, why supervision.Reason) {
 
 // endRun ends a run's waiting targets, unless the next run continues them.
 func (s *hostedStrategy) endRun(epoch uint64, reason string) {
-	if s.commits != nil {
-		s.Targets.Pause(s.id, epoch, reason)
-	} else {
+	switch {
+	case s.commits == nil:
 		s.Targets.End(s.id, epoch, reason)
+	case reason == targets.Moved:
+		s.Targets.Leave(s.id, epoch, s.granted)
+	default:
+		s.Targets.Pause(s.id, epoch, reason)
 	}
 }
 

@@ -76,6 +76,7 @@ type Tracker struct {
 
 	mu        sync.Mutex
 	runs      map[string]*run // by ID
+	leaving   leavingRuns
 	unreached map[groupKey]records
 }
 
@@ -139,7 +140,7 @@ func NewTracker(now func() time.Time, log *slog.Logger, next func(string, strate
 	if next == nil {
 		next = func(string, strategy.TargetStatus) {}
 	}
-	return &Tracker{now: now, log: log, next: next, runs: map[string]*run{}, unreached: map[groupKey]records{}}
+	return &Tracker{now: now, log: log, next: next, runs: map[string]*run{}, leaving: leavingRuns{}, unreached: map[groupKey]records{}}
 }
 
 // Begin returns the hook strategy.Events.Target for a new run. Call End or Pause for the previous run first.
@@ -151,7 +152,7 @@ func (t *Tracker) Begin(
 	r := &run{name: name, epoch: epoch, began: t.now(), accountOf: accountOf, targets: records{}, unbalanced: records{}}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if paused := t.runs[id]; paused != nil {
+	if paused := cmp.Or(t.runs[id], t.leaving.take(id)); paused != nil {
 		r.targets = paused.targets
 		r.began = paused.began
 		r.unbalanced = paused.unbalanced
@@ -181,12 +182,25 @@ func (t *Tracker) Begin(
 func (t *Tracker) Pause(id string, epoch uint64, reason string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	t.pause(id, epoch, reason)
+}
+
+// Leave is like Pause for a strategy that has stopped for a move. Its targets stay listed while here
+// reports that its accounts have not left, because a move can wait for long. here must not block.
+func (t *Tracker) Leave(id string, epoch uint64, here func() bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if r := t.pause(id, epoch, Moved); r != nil {
+		delete(t.runs, id)
+		t.leaving[id] = leavingRun{r, here}
+	}
+}
+
+// pause returns the run that it has paused, or nil.
+func (t *Tracker) pause(id string, epoch uint64, reason string) *run {
 	r := t.runs[id]
 	if r == nil || r.epoch > epoch {
-		return
-	}
-	if reason == Moved {
-		delete(t.runs, id)
+		return nil
 	}
 	r.pausedBy = cmp.Or(r.pausedBy, reason)
 	for _, x := range r.targets {
@@ -195,6 +209,7 @@ func (t *Tracker) Pause(id string, epoch uint64, reason string) {
 			t.update(r, x.TargetStatus)
 		}
 	}
+	return r
 }
 
 // Crashed reports whether a strategy is paused after a failure.
@@ -333,7 +348,7 @@ func kindOf(s strategy.TargetStatus) string {
 // with the time since their end. The caller holds the lock.
 func (t *Tracker) each(waiting, unreached func(groupKey, record, time.Duration)) {
 	now := t.now()
-	for _, r := range t.runs {
+	for _, r := range slices.AppendSeq(t.leaving.stillHere(), maps.Values(t.runs)) {
 		for _, x := range r.targets {
 			if x.State == strategy.TargetWaiting {
 				waiting(r.keyOf(x.TargetStatus), x, x.blockedFor(now))

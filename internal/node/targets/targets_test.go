@@ -125,3 +125,24 @@ func TestRecentExitKeepsItsWaitOnAnotherNode(t *testing.T) {
 		}
 	}
 }
+
+func TestExitPagesWhileItsMoveWaits(t *testing.T) {
+	for _, then := range []string{"stays", "resumes", "leaves"} {
+		f, here := newFixture(), true
+		f.begin(1)("s", exit(strategy.TargetWaiting, "gate"))
+		f.clock = f.clock.Add(time.Minute)
+		f.Leave("s", 1, func() bool { return here })
+		f.clock = f.clock.Add(4*time.Minute + time.Second)
+		switch then {
+		case "resumes":
+			f.begin(2)("s", exit(strategy.TargetWaiting, "gate"))
+		case "leaves":
+			here = false
+			f.End("s", 1, Stopped)
+		}
+		l := f.List("A")
+		if pages := len(l.Waiting) == 1 && l.Waiting[0].Alert; pages != here || !here && len(l.Waiting) > 0 || len(l.Unreached) > 0 {
+			t.Errorf("it %s: got %+v, want a page only while the account is here", then, l)
+		}
+	}
+}
