@@ -133,7 +133,7 @@ func TestMetricsReferenceIsCurrent(t *testing.T) {
 	m.WatchRecording("main", func() uint64 { return 0 })
 	m.WatchStrategyRecording("sma", func() uint64 { return 0 })
 	// Package tracing registers these three.
-	m.Counter("traces_dropped_total", "Traces dropped by a full export queue or the rate limit on refused orders.")
+	m.Counter("traces_dropped_total", "Traces dropped by a full export queue or the rate limits on refused and slow orders.")
 	m.Counter("spans_exported_total", "Spans that the trace collector accepted.")
 	m.Counter("spans_failed_total", "Spans that could not be delivered to the trace collector.")
 	descs := make(chan *prometheus.Desc)

@@ -19,6 +19,9 @@ const (
 	// refusalsPerSecond limits each account's traces of refusals, which a strategy can cause on
 	// every tick.
 	refusalsPerSecond = 20
+	// slowPerSecond limits each account's traces of slow orders. Under overload every order is slow,
+	// and keeping all their traces would slow the order manager further.
+	slowPerSecond = 20
 	// maxUnacked bounds each account's orders whose acknowledgement is being timed.
 	maxUnacked = 1 << 16
 )
@@ -39,8 +42,8 @@ type accountTracer struct {
 	*Tracer
 	account  market.Account
 	latency  telemetry.OrderLatency
-	second   int64 // the second that refusals counts
-	refusals int
+	refusals quota
+	slow     quota
 	// unacked holds send times apart from the store, so that eviction loses no slow acknowledgement.
 	unacked map[market.ClOrdID]int64
 
@@ -127,13 +130,30 @@ func (a *accountTracer) traceDecision(in *risk.Intent, at orders.Timing, refusal
 }
 
 func (a *accountTracer) admitRefusal(now int64) bool {
-	if second := now / int64(time.Second); second != a.second {
-		a.second, a.refusals = second, 0
+	return a.admit(&a.refusals, refusalsPerSecond, now)
+}
+
+// admitSlow reports whether a slow order's trace is kept. r may be nil.
+func (a *accountTracer) admitSlow(r *record, now int64) bool {
+	return r != nil && r.kept != "" || a.admit(&a.slow, slowPerSecond, now)
+}
+
+// quota counts the traces of one second.
+type quota struct {
+	second int64
+	used   int
+}
+
+// admit reports whether q has room for another trace, and otherwise counts it as dropped.
+func (a *accountTracer) admit(q *quota, perSecond int, now int64) bool {
+	if second := now / int64(time.Second); second != q.second {
+		*q = quota{second: second}
 	}
-	if a.refusals++; a.refusals > refusalsPerSecond {
+	if q.used >= perSecond {
 		a.dropped(1)
 		return false
 	}
+	q.used++
 	return true
 }
 
@@ -194,7 +214,7 @@ func (a *accountTracer) sent(n orders.New, _ risk.Reading) {
 		a.unacked[n.ID] = now
 	}
 	took := time.Duration(now - r.start)
-	if took > a.cfg.Slow {
+	if took > a.cfg.Slow && a.admitSlow(r, now) {
 		a.store.keepOrder(r, "slow")
 	}
 	a.observe(a.latency.TickToOrder, took, r)
@@ -219,10 +239,10 @@ func (a *accountTracer) event(e orders.Event) {
 	defer a.mu.Unlock()
 	sent, acked := a.takeAck(&e)
 	took := time.Duration(now - sent)
-	if acked && took > max(slowAck, a.cfg.Slow) {
-		why = cmp.Or(why, "slow")
-	}
 	r := a.find(id)
+	if why == "" && acked && took > max(slowAck, a.cfg.Slow) && a.admitSlow(r, now) {
+		why = "slow"
+	}
 	if r == nil && why != "" && e.Order != "" { // evicted, or placed before this process started
 		r = a.store.beginOrder(orderState{
 			id: id, account: a.account, strategy: e.Strategy, instrument: e.Instrument, side: e.Side, qty: e.Qty, price: e.Price,

@@ -210,6 +210,24 @@ func TestRefusalsAreRateLimitedButAlwaysTimed(t *testing.T) {
 	}
 }
 
+func TestSlowOrdersAreRateLimitedButAlwaysTimed(t *testing.T) {
+	f := newFixture(t, Config{})
+	for _, id := range orderIDs(100) {
+		f.send(id, 2*time.Millisecond)
+	}
+	f.wantMetric("traces_dropped_total", 100-slowPerSecond)
+	f.wantMetric("tick_to_order_seconds_count", 100)
+	f.send("rejected", 2*time.Millisecond)
+	f.report("rejected", us, orders.EventRejected)
+	f.after(time.Second)
+	f.send("later", 2*time.Millisecond)
+	for id, want := range map[string]string{"rejected": "rejected", "later": "slow"} {
+		if got := f.trace(id).Spans[0].Attributes["failshut.kept"]; got != want {
+			t.Errorf("%s was kept as %q, want %q", id, got, want)
+		}
+	}
+}
+
 func TestExemplarsPointOnlyAtKeptTraces(t *testing.T) {
 	f := newFixture(t, Config{Exemplars: true})
 	f.send("slow", 2*time.Millisecond)

@@ -54,7 +54,7 @@ func New(cfg Config) *Tracer {
 		cfg.Metrics = telemetry.New()
 	}
 	t := &Tracer{cfg: cfg, store: newStore()}
-	t.dropped = cfg.Metrics.Counter("traces_dropped_total", "Traces dropped by a full export queue or the rate limit on refused orders.")
+	t.dropped = cfg.Metrics.Counter("traces_dropped_total", "Traces dropped by a full export queue or the rate limits on refused and slow orders.")
 	e := &exporter{
 		tracer: t,
 		sent:   cfg.Metrics.Counter("spans_exported_total", "Spans that the trace collector accepted."),
