@@ -381,8 +381,8 @@ func (o *order) appendExecuted(out []executed, n int, key positionKey) []execute
 // positions returns the sorted positions, each with its count of UNKNOWN orders.
 func (s *blotterBuilder) positions(m *Machine) []PositionRow {
 	unknown := map[positionKey]int{}
-	for _, o := range m.sweep() {
-		if o.uncertain() && !o.phantom {
+	for _, o := range m.live { // a sweep would change the checkpoint that the trade history's replay gives
+		if !o.closed() && o.uncertain() && !o.phantom {
 			key := o.positionKey()
 			unknown[key]++
 			s.stock(key)

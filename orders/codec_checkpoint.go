@@ -115,19 +115,38 @@ func (c *Checkpoint) load(r journal.Record) error {
 func (c *Checkpoint) Parts(size int) iter.Seq2[[]byte, error] {
 	return func(yield func([]byte, error) bool) {
 		var buf []byte
-		for _, a := range c.Accounts() {
+		c.partsOf(c.Accounts(), size, func(a market.Account) []byte {
 			buf = c.accounts[a].encode(buf[:0])
-			decoded := newAccountState(c.optionsOf(a))
+			return buf
+		})(yield)
+	}
+}
+
+// freeze is like Parts, but encodes the state at once. The result may be used on another goroutine,
+// while c takes further records.
+func (c *Checkpoint) freeze() iter.Seq2[[]byte, error] {
+	states := map[market.Account][]byte{}
+	for a, p := range c.accounts {
+		states[a] = p.encode(nil)
+	}
+	return c.partsOf(c.Accounts(), journal.MaxPart, func(a market.Account) []byte { return states[a] })
+}
+
+// partsOf verifies and cuts the encoded states of the accounts. Of c, it uses only the options.
+func (c *Checkpoint) partsOf(accounts []market.Account, size int, encoded func(market.Account) []byte) iter.Seq2[[]byte, error] {
+	return func(yield func([]byte, error) bool) {
+		for _, a := range accounts {
+			state, decoded := encoded(a), newAccountState(c.optionsOf(a))
 			decoded.verifyOnly = true
-			if err := decoded.load(buf); err != nil {
+			if err := decoded.load(state); err != nil {
 				yield(nil, fmt.Errorf("account %s: %w", a, err))
 				return
 			}
-			if !cut(a, buf, min(size, journal.MaxPart), yield) {
+			if !cut(a, state, min(size, journal.MaxPart), yield) {
 				return
 			}
 		}
-		if len(c.accounts) == 0 {
+		if len(accounts) == 0 {
 			yield(partHead(nil, ""), nil) // a checkpoint needs at least one part
 		}
 	}

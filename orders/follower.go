@@ -17,7 +17,8 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// follower replays a journal for the trade history, independently of the running order managers.
+// follower replays a journal for the trade history and the checkpoints, independently of the running
+// order managers.
 type follower struct {
 	state    *Checkpoint
 	activity map[market.Account]map[string][]byte // the entries of activity.Owner as last seen
@@ -110,6 +111,15 @@ func (f *follower) Points() iter.Seq2[market.Account, tradelog.Point] {
 			}
 		}
 	}
+}
+
+// Freeze implements tradelog.Source.
+func (f *follower) Freeze() iter.Seq2[[]byte, error] {
+	parts := f.state.freeze()
+	for _, p := range f.state.accounts {
+		p.m.archive.due = 0 // as in a state that was loaded from these parts, so that both pack the same orders
+	}
+	return parts
 }
 
 // noteActivity emits the lapses and outages that are new or have changed.

@@ -89,7 +89,7 @@ func (f *historyFirm) join() *historyMember {
 
 func (m *historyMember) restart() {
 	m.store = tradelog.NewStore(tradelog.Config{
-		FS: m.disk, Dir: "history", MaxSize: m.maxSize, Now: m.wall, Day: utcDayOf,
+		FS: m.disk, Dir: "history", MaxSize: m.maxSize, Now: m.wall, Day: utcDayOf, Checkpoints: true,
 		Source: func() tradelog.Source { return Follow(nil) },
 		Owns:   func(market.Account) bool { return m.owner == m },
 		Prices: func(market.Instrument) (long, short market.Price) { return m.price, m.price },
@@ -138,6 +138,13 @@ func (m *historyMember) checkpoint(keep time.Duration) {
 	for r, err := range m.log.Replay() {
 		m.must(errors.Join(err, state.Fold(r)))
 	}
+	m.writeCheckpoint(state)
+	m.pad()
+	_, err := m.log.Retire(m.wall(), keep)
+	m.must(err)
+}
+
+func (m *historyMember) writeCheckpoint(state *Checkpoint) {
 	w, err := m.log.BeginCheckpoint(state.At())
 	m.must(err)
 	for part, err := range state.Parts(journal.MaxPart) {
@@ -148,9 +155,6 @@ func (m *historyMember) checkpoint(keep time.Duration) {
 	_, err = w.Close()
 	m.must(err)
 	m.commit()
-	m.pad()
-	_, err = m.log.Retire(m.wall(), keep)
-	m.must(err)
 }
 
 // pad fills a segment with records that concern no account.

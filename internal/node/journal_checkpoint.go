@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"time"
 
 	"github.com/failshut/failshut/actors"
@@ -19,6 +20,10 @@ const (
 	retireEvery     = time.Minute
 	partsAtOnce     = 8
 	durableEvery    = time.Millisecond // poll interval for the durable watermark
+
+	// historyPolls is how often the writer asks the trade history for a due checkpoint's state, before
+	// it replays the journal itself.
+	historyPolls = 3
 )
 
 // errGivenUp means that the journal failed while a checkpoint was being written.
@@ -30,6 +35,7 @@ type checkpointer struct {
 	n       *Node
 	log     *journal.Log
 	failed  journal.LSN // target of the last failed checkpoint; only a later one is tried
+	polls   int         // of the trade history, since the last checkpoint
 	whole   journal.LSN // end of the completed segments at the last retention check
 	retired int64       // monotonic time of that check
 }
@@ -43,47 +49,76 @@ func (a *checkpointer) run(ctx context.Context, out actors.Outside) error {
 		}
 		covers, due := a.log.Due()
 		if due && covers > a.failed {
-			began := out.Now()
-			err := a.checkpoint(ctx, out, covers)
-			switch {
-			case ctx.Err() != nil:
-				return ctx.Err()
-			case err != nil:
-				a.failed = covers
-				a.n.log.Error("journal checkpoint failed", "event", "checkpoint", "covers", covers, "err", err)
-			default:
-				c := a.log.Checkpoint()
-				a.n.log.Info("wrote a journal checkpoint", "event", "checkpoint", "covers", c.Covers, "parts", c.Parts, "bytes", c.Size, "took", out.Now().Sub(began))
-			}
+			a.checkpoint(ctx, out, covers)
+		}
+		if ctx.Err() != nil {
+			return ctx.Err()
 		}
 		a.retire(out, covers)
 	}
 }
 
-// checkpoint replays the journal up to covers and writes the resulting state.
-func (a *checkpointer) checkpoint(ctx context.Context, out actors.Outside, covers journal.LSN) error {
+// checkpoint writes the state at covers, unless the trade history may still provide it.
+func (a *checkpointer) checkpoint(ctx context.Context, out actors.Outside, covers journal.LSN) {
+	var (
+		parts iter.Seq2[[]byte, error]
+		err   error
+	)
+	if a.n.history != nil {
+		a.polls++
+		parts = a.n.history.TakeCheckpoint(covers)
+		if parts == nil && a.polls < historyPolls {
+			return
+		}
+	}
+	a.polls = 0
+	began, replayed := out.Now(), parts == nil
+	if replayed {
+		parts, err = a.replay(ctx, out, covers)
+	}
+	if err == nil {
+		err = a.write(ctx, out, covers, parts)
+	}
+	switch {
+	case ctx.Err() != nil:
+	case err != nil:
+		a.failed = covers
+		a.n.log.Error("journal checkpoint failed", "event", "checkpoint", "covers", covers, "err", err)
+	default:
+		c := a.log.Checkpoint()
+		a.n.log.Info("wrote a journal checkpoint", "event", "checkpoint", "covers", c.Covers, "parts", c.Parts, "bytes", c.Size,
+			"took", out.Now().Sub(began), "replayed", replayed)
+	}
+}
+
+// replay reads the journal up to covers and returns the parts of the resulting state.
+func (a *checkpointer) replay(ctx context.Context, out actors.Outside, covers journal.LSN) (iter.Seq2[[]byte, error], error) {
 	state := orders.NewCheckpoint(a.n.optionsOf)
 	for r, err := range a.log.Replay() {
 		out.Beat()
 		if err != nil {
-			return err
+			return nil, err
 		}
 		if err := state.Fold(r); err != nil {
-			return err
+			return nil, err
 		}
 		if ctx.Err() != nil || state.At() >= covers {
 			break
 		}
 	}
 	if state.At() != covers {
-		return fmt.Errorf("the journal was read up to record %d, but the checkpoint must end at record %d", state.At(), covers)
+		return nil, fmt.Errorf("the journal was read up to record %d, but the checkpoint must end at record %d", state.At(), covers)
 	}
+	return state.Parts(journal.MaxPart), nil
+}
+
+func (a *checkpointer) write(ctx context.Context, out actors.Outside, covers journal.LSN, parts iter.Seq2[[]byte, error]) error {
 	w, err := a.log.BeginCheckpoint(covers)
 	if err != nil {
 		return err
 	}
 	n := 0
-	for part, err := range state.Parts(journal.MaxPart) {
+	for part, err := range parts {
 		if err != nil {
 			return err
 		}

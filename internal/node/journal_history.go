@@ -40,7 +40,7 @@ func (n *Node) newTradeHistory() *tradeHistory {
 	store := tradelog.NewStore(tradelog.Config{
 		FS: n.env.Disk, Dir: n.env.History, Source: func() tradelog.Source { return orders.Follow(n.optionsOf) },
 		Now: func() int64 { return n.sys.Now().UnixNano() }, Day: n.TradingDay, Owns: n.Risk.Here,
-		Contract: n.Catalogue().Contract, Prices: n.closingPrices,
+		Contract: n.Catalogue().Contract, Prices: n.closingPrices, Checkpoints: n.plan.Journal.Keep > 0,
 	})
 	return &tradeHistory{Store: store, stepping: make(chan struct{}, 1)}
 }

@@ -28,6 +28,9 @@ type Source interface {
 	Books(at market.Timestamp, emit func(Record))
 	// Points yields the Point of each account.
 	Points() iter.Seq2[market.Account, Point]
+	// Freeze returns the parts of a journal checkpoint of the records so far. They may be read on
+	// another goroutine.
+	Freeze() iter.Seq2[[]byte, error]
 }
 
 // deriver writes the history of one opening of a journal. After an error it must be discarded.
@@ -40,6 +43,7 @@ type deriver struct {
 	w      writer
 	resume cursor      // the history had the records up to it
 	read   journal.LSN // the last record that source has, not counting a checkpoint's own
+	base   journal.LSN // where source was last loaded or frozen
 	day    int64       // of the last file with Books, in units of booksEvery; 0 before the first
 
 	held    map[market.Instrument]bool // in a position or fill since the last Books
@@ -102,14 +106,14 @@ func (d *deriver) recover(names []string) {
 	}
 }
 
-// follow derives the records that have become durable, and calls progress for each. It does not
-// return the writer's error.
+// follow derives the records that have become durable. It calls progress once at the start, and
+// after each record. It does not return the writer's error.
 func (d *deriver) follow(ctx context.Context, progress func()) error {
+	progress()
 	for r, err := range d.tail.Records() {
 		if err != nil {
 			return err
 		}
-		progress()
 		if d.day == 0 && (r.Kind == journal.KindCheckpoint && d.read == 0 || d.resume.includes(r)) {
 			err = d.catchUp(r)
 		} else {
@@ -118,6 +122,7 @@ func (d *deriver) follow(ctx context.Context, progress func()) error {
 		if err != nil || d.w.err != nil {
 			return err
 		}
+		progress()
 		if r.LSN%1024 == 0 && ctx.Err() != nil {
 			return ctx.Err()
 		}
@@ -131,6 +136,7 @@ func (d *deriver) catchUp(r journal.Record) error {
 		d.read = r.LSN
 	} else if p, err := journal.PartOf(r); err == nil && p.Last {
 		d.read = p.Covers
+		d.base = p.Covers
 	}
 	return d.source.Fold(r, nil)
 }

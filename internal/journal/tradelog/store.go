@@ -40,6 +40,9 @@ type Config struct {
 	Dir     string
 	MaxSize int64 // of all files; 0 for the default
 
+	// Checkpoints says that the journal's checkpoint writer calls TakeCheckpoint.
+	Checkpoints bool
+
 	Source   func() Source
 	Now      func() int64           // wall time in Unix nanoseconds
 	Day      func(wall int64) int64 // the start of the trading day
@@ -57,6 +60,8 @@ type Store struct {
 	deriver *deriver // nil before the first step and after a failure
 	failed  int64    // when
 	skip    bool     // the journal could not be followed, so its older part is left out
+
+	checkpoints handover
 
 	busy  atomic.Bool   // a step is in progress
 	beats atomic.Uint64 // increases while steps make progress
@@ -122,7 +127,15 @@ func (s *Store) step(ctx context.Context, log *journal.Log, now int64) (err erro
 		}
 	}
 	d := s.deriver
-	if err := d.follow(ctx, func() { s.beats.Add(1) }); err != nil {
+	var due journal.LSN
+	if s.config.Checkpoints {
+		due = s.checkpoints.expect(log)
+	}
+	progress := func() {
+		s.beats.Add(1)
+		s.checkpoints.offer(d, due)
+	}
+	if err := d.follow(ctx, progress); err != nil {
 		s.skip = errors.Is(err, ErrFold)
 		return err
 	}
