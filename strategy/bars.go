@@ -19,7 +19,7 @@ const DefaultBarInterval = time.Minute
 // give such bars.
 func (c *Context) SubscribeBars(length time.Duration) {
 	if c.valid() {
-		c.s.bars.Subscribe(length)
+		c.shell().bars.Subscribe(length)
 	}
 }
 
@@ -29,7 +29,7 @@ func (c *Context) BarLength() time.Duration {
 	if !c.valid() {
 		return 0
 	}
-	return c.s.bars.CurrentLength()
+	return c.shell().bars.CurrentLength()
 }
 
 // DefaultHistory is the least number of bars that are kept for each instrument and length, if the
@@ -51,8 +51,8 @@ func (c *Context) History(i market.Instrument, n int) []feeds.Bar {
 	if !c.valid() {
 		return nil
 	}
-	c.s.warmup.overdue.noteHistory()
-	return c.s.bars.History(i, n)
+	c.shell().warmup.overdue.noteHistory()
+	return c.shell().bars.History(i, n)
 }
 
 // HistoryOf is like [Context.History] for a length that was passed to [Context.SubscribeBars]. While
@@ -61,14 +61,14 @@ func (c *Context) HistoryOf(i market.Instrument, length time.Duration, n int) []
 	if !c.valid() {
 		return nil
 	}
-	c.s.warmup.overdue.noteHistory()
-	return c.s.bars.HistoryOf(i, length, n)
+	c.shell().warmup.overdue.noteHistory()
+	return c.shell().bars.HistoryOf(i, length, n)
 }
 
 // KeepHistory makes [Context.History] keep at least n bars for each instrument and length. The
 // strategy exits with an error if KeepHistory is called outside OnStart.
 func (c *Context) KeepHistory(n int) {
 	if c.valid() {
-		c.s.bars.KeepHistory(n)
+		c.shell().bars.KeepHistory(n)
 	}
 }

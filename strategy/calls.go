@@ -46,7 +46,7 @@ var (
 // fails the run. Call has no effect in OnStop.
 func Call[T any](c *Context, work func(context.Context) (T, error), then func(c *Context, v T, err error) error, opts ...CallOption) {
 	if c.valid() {
-		c.s.async.CallWork(reflect.TypeFor[T](), func(ctx context.Context) (any, error) { return work(ctx) }, untyped(then), settingsOf(opts))
+		c.shell().async.CallWork(reflect.TypeFor[T](), func(ctx context.Context) (any, error) { return work(ctx) }, untyped(then), settingsOf(opts))
 	}
 }
 

@@ -34,7 +34,7 @@ func Spawn[M any](c *Context, name string, create func() actors.Actor[M], opts .
 	if !c.valid() {
 		return Child[M]{}
 	}
-	return Child[M]{async.Spawn(&c.s.async, name, create, func(o *children.Options) {
+	return Child[M]{async.Spawn(&c.shell().async, name, create, func(o *children.Options) {
 		for _, set := range opts {
 			set(o)
 		}
@@ -47,7 +47,7 @@ func Spawn[M any](c *Context, name string, create func() actors.Actor[M], opts .
 // no effect in OnStop or in handlers of warm-up data.
 func (ch Child[M]) Tell(c *Context, m M) {
 	if c.valid() {
-		c.s.async.TellChild(ch.child, m)
+		c.shell().async.TellChild(ch.child, m)
 	}
 }
 
@@ -65,7 +65,7 @@ func Ask[M, R any](c *Context, ch Child[M], build func(actors.ReplyTo[R]) M, the
 	q := &async.ChildRequest{}
 	m := build(actors.ReplyFunc(func(r R) error { return q.Reply(r, nil) }))
 	if c.valid() {
-		c.s.async.AskChild(ch.child, q, m, reflect.TypeFor[R](), untyped(then), settingsOf(opts))
+		c.shell().async.AskChild(ch.child, q, m, reflect.TypeFor[R](), untyped(then), settingsOf(opts))
 	}
 }
 
@@ -97,6 +97,6 @@ type Restarts struct {
 // Supervise is called outside OnStart or r is invalid.
 func (c *Context) Supervise(r Restarts) {
 	if c.valid() {
-		c.s.async.Supervise(async.RestartPolicy(r))
+		c.shell().async.Supervise(async.RestartPolicy(r))
 	}
 }

@@ -29,12 +29,14 @@ import (
 // Production builds reuse 64 Context values in turn to avoid allocating. They therefore fail to
 // detect one in 64 uses of a retained Context, which is harmless.
 type Context struct {
-	s    *shell
+	s    any            // a *shell, whose generic fields every importer would otherwise compile again
 	turn atomic.Uintptr // ID of the goroutine running the handler, or 0
 }
 
 // panics controls whether using a Context outside its handler panics.
 var panics = testing.Testing()
+
+func (c *Context) shell() *shell { return c.s.(*shell) }
 
 func (c *Context) close() { c.turn.Store(0) }
 
@@ -43,11 +45,11 @@ func (c *Context) valid() bool {
 	if c.turn.Load() == goroutine.ID() {
 		return true
 	}
-	if f := c.s.cfg.Events.OutOfTurn; f != nil {
-		f(c.s.cfg.Name)
+	if f := c.shell().cfg.Events.OutOfTurn; f != nil {
+		f(c.shell().cfg.Name)
 	}
 	if panics {
-		panic("strategy: the Context of " + c.s.cfg.Name + " is used outside its handler")
+		panic("strategy: the Context of " + c.shell().cfg.Name + " is used outside its handler")
 	}
 	return false
 }
@@ -58,7 +60,7 @@ func (c *Context) Now() time.Time {
 	if !c.valid() {
 		return time.Time{}
 	}
-	return c.s.run.Now
+	return c.shell().run.Now
 }
 
 // Instant is like Now, but returns nanoseconds on the runtime's monotonic clock.
@@ -66,21 +68,21 @@ func (c *Context) Instant() int64 {
 	if !c.valid() {
 		return 0
 	}
-	return c.s.run.Instant
+	return c.shell().run.Instant
 }
 
 // Log returns a logger whose entries carry the strategy's name and its run number (epoch), which
 // increases with each restart.
-func (c *Context) Log() *slog.Logger { return c.s.run.Log }
+func (c *Context) Log() *slog.Logger { return c.shell().run.Log }
 
 // Instruments returns the strategy's instruments in configuration order.
 func (c *Context) Instruments() []market.Instrument {
-	return append([]market.Instrument{}, c.s.run.Configured()...)
+	return append([]market.Instrument{}, c.shell().run.Configured()...)
 }
 
 // Contract returns the tick size, lot size and other terms of i. It returns the zero Contract if
 // the strategy is not configured for i.
-func (c *Context) Contract(i market.Instrument) market.Contract { return c.s.run.Contract(i) }
+func (c *Context) Contract(i market.Instrument) market.Contract { return c.shell().run.Contract(i) }
 
 // ErrKept is returned when a Context is used after its handler has returned or from another
 // goroutine.
@@ -94,7 +96,7 @@ var ErrKept = errors.New("the strategy used its Context after the handler return
 // or if a kind has no handler.
 func (c *Context) Subscribe(i market.Instrument, kinds feeds.Kinds) {
 	if c.valid() {
-		c.s.subscribe(i, kinds)
+		c.shell().subscribe(i, kinds)
 	}
 }
 
@@ -104,11 +106,11 @@ func (c *Context) Quote(i market.Instrument) (feeds.Quote, error) {
 	if !c.valid() {
 		return feeds.Quote{}, ErrKept
 	}
-	q, ok := c.s.run.CurrentQuote(i)
+	q, ok := c.shell().run.CurrentQuote(i)
 	if !ok {
 		return feeds.Quote{}, fmt.Errorf("%w: no feed has quoted %s", feeds.ErrNotLive, i)
 	}
-	if c.s.run.HasGap(i) {
+	if c.shell().run.HasGap(i) {
 		return feeds.Quote{}, fmt.Errorf("%w: %s: %s", feeds.ErrNotLive, i, gapWhy)
 	}
 	return q, q.Tradable()
@@ -121,7 +123,7 @@ func (c *Context) Book(i market.Instrument) (feeds.BookView, error) {
 	if !c.valid() {
 		return feeds.BookView{}, ErrKept
 	}
-	return c.s.bookOf(i)
+	return c.shell().bookOf(i)
 }
 
 // Position returns the strategy's position in i, computed from its own executions only. Check
@@ -135,7 +137,7 @@ func (c *Context) Position(i market.Instrument) Position {
 	if !c.valid() {
 		return Position{Instrument: i, Unknown: true}
 	}
-	s := c.s
+	s := c.shell()
 	s.run.Reads.Position = s.run.Calls
 	switch past := s.run.Source == run.SourceWarmup && showsPastPositions(&s.run); {
 	case past && s.run.Origin != run.FromNewAction:
@@ -152,8 +154,8 @@ func (c *Context) Working(i market.Instrument) []Working {
 	if !c.valid() {
 		return nil
 	}
-	c.s.run.Reads.Working = c.s.run.Calls
-	return convertAll(c.s.exec.Working(i), workingOf)
+	c.shell().run.Reads.Working = c.shell().run.Calls
+	return convertAll(c.shell().exec.Working(i), workingOf)
 }
 
 // Gate returns the strategy's current trading mode, such as OPEN or REDUCE_ONLY, as set by the risk
@@ -164,11 +166,11 @@ func (c *Context) Gate(instruments ...market.Instrument) Gate {
 		return Gate{}
 	}
 	if len(instruments) == 0 {
-		return c.s.cfg.World.Gate(market.Instrument{})
+		return c.shell().cfg.World.Gate(market.Instrument{})
 	}
-	g := c.s.cfg.World.Gate(instruments[0])
+	g := c.shell().cfg.World.Gate(instruments[0])
 	for _, i := range instruments[1:] {
-		if next := c.s.cfg.World.Gate(i); next.Mode.Severity() > g.Mode.Severity() {
+		if next := c.shell().cfg.World.Gate(i); next.Mode.Severity() > g.Mode.Severity() {
 			g = next
 		}
 	}
@@ -185,7 +187,7 @@ func (c *Context) Gate(instruments ...market.Instrument) Gate {
 //
 // While a warm-up file is replayed, Now and Quote do not reflect its data. Use the fields
 // of the delivered event instead.
-func (c *Context) WarmingUp() bool { return c.valid() && c.s.run.Warming() }
+func (c *Context) WarmingUp() bool { return c.valid() && c.shell().run.Warming() }
 
 // TradingStatus returns the current trading status of i. If the feed is not live the status is
 // unknown, and it returns StatusHalted with an error that wraps feeds.ErrNotLive.
@@ -193,7 +195,7 @@ func (c *Context) TradingStatus(i market.Instrument) (market.TradingStatus, erro
 	if !c.valid() {
 		return market.StatusHalted, ErrKept
 	}
-	q, ok := c.s.run.CurrentQuote(i)
+	q, ok := c.shell().run.CurrentQuote(i)
 	if !ok || q.State != feeds.Live {
 		return market.StatusHalted, fmt.Errorf("%w: the trading status of %s is unknown", feeds.ErrNotLive, i)
 	}
@@ -202,7 +204,7 @@ func (c *Context) TradingStatus(i market.Instrument) (market.TradingStatus, erro
 
 // Calendar returns the trading calendar of i. It is nil if i has none, and then describes days in
 // UTC without a break.
-func (c *Context) Calendar(i market.Instrument) *calendar.Calendar { return c.s.cfg.Calendars[i] }
+func (c *Context) Calendar(i market.Instrument) *calendar.Calendar { return c.shell().cfg.Calendars[i] }
 
 // Rand returns a random number generator whose output is reproducible in a replay. Its seed
 // combines the node's configured seed, the strategy name, and the restart counts of the order
@@ -212,7 +214,7 @@ func (c *Context) Rand() *rand.Rand {
 	if !c.valid() {
 		return rand.New(rand.NewPCG(0, 0))
 	}
-	s := c.s
+	s := c.shell()
 	if s.rand == nil {
 		sum := sha256.Sum256(fmt.Appendf(nil, "%d %q %d %d", s.cfg.Seed, s.cfg.Name, s.cfg.Incarnation, s.run.Epoch))
 		s.rand = rand.New(rand.NewPCG(binary.BigEndian.Uint64(sum[:]), binary.BigEndian.Uint64(sum[8:])))
@@ -242,7 +244,7 @@ func (c *Context) Param(name string) Param {
 	if !c.valid() {
 		return Param{}
 	}
-	for _, p := range c.s.cfg.Params {
+	for _, p := range c.shell().cfg.Params {
 		if p.Name == name {
 			return p
 		}

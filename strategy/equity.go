@@ -43,7 +43,7 @@ func (c *Context) Equity() (market.Notional, error) {
 	if !c.valid() {
 		return market.Notional{}, ErrKept
 	}
-	return c.s.equity.Value(c.s.run.Reading(), true)
+	return c.shell().equity.Value(c.shell().run.Reading(), true)
 }
 
 // Cash is like [Context.Equity], but without the value of the positions. It is negative if money is
@@ -53,7 +53,7 @@ func (c *Context) Cash() (market.Notional, error) {
 	if !c.valid() {
 		return market.Notional{}, ErrKept
 	}
-	return c.s.equity.Cash(c.s.run.Reading())
+	return c.shell().equity.Cash(c.shell().run.Reading())
 }
 
 // Unrealised returns the unrealised PnL of the strategy's position in i, in the contract's currency
@@ -62,7 +62,7 @@ func (c *Context) Unrealised(i market.Instrument) (market.Notional, error) {
 	if !c.valid() {
 		return market.Notional{}, ErrKept
 	}
-	return c.s.equity.Unrealised(i)
+	return c.shell().equity.Unrealised(i)
 }
 
 // ReasonCash is the OrderEvent.Reason of a [KindRemainder] event that reports the part of a purchase

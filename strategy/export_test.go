@@ -7,4 +7,4 @@ func InProduction(t interface{ Cleanup(f func()) }) {
 }
 
 // OnOutOfTurn sets the hook of the incarnation that c is of.
-func (c *Context) OnOutOfTurn(f func(name string)) { c.s.cfg.Events.OutOfTurn = f }
+func (c *Context) OnOutOfTurn(f func(name string)) { c.shell().cfg.Events.OutOfTurn = f }

@@ -24,7 +24,7 @@ func Inbox[T any](c *Context, name string, handle func(c *Context, m T) error) A
 	if !c.valid() {
 		return Address[T]{name: name}
 	}
-	return Address[T]{name: name, box: c.s.async.OpenInbox(name, reflect.TypeFor[T](), func(c async.Context, a *async.Arrival) error {
+	return Address[T]{name: name, box: c.shell().async.OpenInbox(name, reflect.TypeFor[T](), func(c async.Context, a *async.Arrival) error {
 		m, _ := a.Value.(T) // nil if T is an interface
 		return handle(c.(*Context), m)
 	})}
@@ -58,7 +58,7 @@ func (a Address[T]) TellTraced(t actors.Trace, m T) error {
 // not 1 to 128 printable ASCII characters other than space.
 func Accept[T any](c *Context, topic string, handle func(c *Context, m T) error) {
 	if c.valid() {
-		c.s.async.Accept("Accept", topic, reflect.TypeFor[T](), func(c async.Context, value any) (any, error) {
+		c.shell().async.Accept("Accept", topic, reflect.TypeFor[T](), func(c async.Context, value any) (any, error) {
 			m, _ := value.(T) // nil if T is an interface
 			return async.NoReply{}, handle(c.(*Context), m)
 		})
@@ -70,7 +70,7 @@ func Accept[T any](c *Context, topic string, handle func(c *Context, m T) error)
 // error restarts the strategy, so report a refusal in R.
 func Answer[T, R any](c *Context, topic string, handle func(c *Context, m T) (R, error)) {
 	if c.valid() {
-		c.s.async.Accept("Answer", topic, reflect.TypeFor[T](), func(c async.Context, value any) (any, error) {
+		c.shell().async.Accept("Answer", topic, reflect.TypeFor[T](), func(c async.Context, value any) (any, error) {
 			m, _ := value.(T) // nil if T is an interface
 			return handle(c.(*Context), m)
 		})

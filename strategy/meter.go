@@ -111,7 +111,7 @@ func (m Metrics) Histogram(name, help string, bounds ...float64) *Histogram {
 // make registers a metric. On failure it returns an unregistered one, so that callers never get
 // nil.
 func (m Metrics) make(want Meter) *meter {
-	s := m.c.s
+	s := m.c.shell()
 	switch {
 	case !m.c.valid():
 		return newMeter(want)
@@ -291,7 +291,7 @@ func (c *Context) Plot(name string, value float64) {
 	if !c.valid() {
 		return
 	}
-	s := c.s
+	s := c.shell()
 	if s.cfg.Meters == nil || s.run.Warming() || math.IsNaN(value) || math.IsInf(value, 0) {
 		return
 	}

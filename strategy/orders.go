@@ -49,15 +49,15 @@ func (c *Context) place(in risk.Intent, o *request.Options) Decision {
 	if !c.valid() {
 		return Decision{}
 	}
-	if x := c.s.exec; x.StateLost() {
+	if x := c.shell().exec; x.StateLost() {
 		whole := in
 		o.Apply(&whole)
 		if !x.CheckOrder(&whole) {
 			return DecisionOf(x.RefuseLost(whole))
 		}
 	}
-	c.s.timers.OnRequest()
-	return DecisionOf(c.s.place(&in, o))
+	c.shell().timers.OnRequest()
+	return DecisionOf(c.shell().place(&in, o))
 }
 
 // Cancel requests cancellation of the order identified by d. The request is sent immediately, even
@@ -71,9 +71,9 @@ func (c *Context) place(in risk.Intent, o *request.Options) Decision {
 // At a closed market, both may leave a protective stop until the open; see docs/guides/orders.md.
 // Cancelling the zero Decision does nothing.
 func (c *Context) Cancel(d Decision) {
-	if c.valid() && !namesNoOrder(&c.s.run, d) && !c.s.exec.KeepsStop(d.cause) {
-		c.s.exec.NoteCancel(d.cause)
-		c.s.exec.CancelOrder(d.cause)
+	if c.valid() && !namesNoOrder(&c.shell().run, d) && !c.shell().exec.KeepsStop(d.cause) {
+		c.shell().exec.NoteCancel(d.cause)
+		c.shell().exec.CancelOrder(d.cause)
 	}
 }
 
@@ -89,9 +89,9 @@ func namesNoOrder(s *run.State, d Decision) bool {
 // leaves the strategy's own stop orders that protect a position. Orders that wait for the open end when
 // brackets do. As with [Context.Cancel], protective stops stay if the handler fails.
 func (c *Context) CancelAll() {
-	if c.valid() && !c.s.exec.CancelAllButStops() {
-		c.s.exec.NoteCancelAll()
-		c.s.exec.CancelAll()
+	if c.valid() && !c.shell().exec.CancelAllButStops() {
+		c.shell().exec.NoteCancelAll()
+		c.shell().exec.CancelAll()
 	}
 }
 
@@ -117,10 +117,10 @@ func (c *Context) Replace(d Decision, to Terms) Decision {
 	if !c.valid() {
 		return Decision{}
 	}
-	if refusal, refused := c.s.exec.CheckReplace(d.cause, exec.Amendment(to)); refused {
+	if refusal, refused := c.shell().exec.CheckReplace(d.cause, exec.Amendment(to)); refused {
 		return DecisionOf(refusal)
 	}
-	return DecisionOf(c.s.exec.Replace(d.cause, exec.Amendment(to)))
+	return DecisionOf(c.shell().exec.Replace(d.cause, exec.Amendment(to)))
 }
 
 // Buy places an order to buy qty of i, as [Context.Place] does. It is a market order unless [Limit]
@@ -143,11 +143,11 @@ func (c *Context) Sell(i market.Instrument, qty market.Qty, options ...PlaceOpti
 
 func (c *Context) trade(i market.Instrument, side market.Side, qty market.Qty, options []PlaceOption) Decision {
 	if qty == 0 && c.valid() {
-		c.s.timers.OnEmptyOrder(i, side)
+		c.shell().timers.OnEmptyOrder(i, side)
 	}
 	in, o := risk.Intent{Instrument: i, Side: side, Type: market.Market, Qty: qty}, applyOptions(options).of
 	if o.Price != 0 || o.Stop != 0 {
-		in.TIF = c.s.run.RestingTIF(i, market.GTC)
+		in.TIF = c.shell().run.RestingTIF(i, market.GTC)
 	}
 	return c.place(in, &o)
 }
@@ -276,7 +276,7 @@ func (c *Context) Brackets(i market.Instrument) []Bracket {
 	if !c.valid() {
 		return nil
 	}
-	return convertAll(c.s.exec.BracketsIn(i), bracketOf)
+	return convertAll(c.shell().exec.BracketsIn(i), bracketOf)
 }
 
 // SetExits changes the stop-loss and take-profit levels of the [Bracket] with the given entry
@@ -284,8 +284,8 @@ func (c *Context) Brackets(i market.Instrument) []Bracket {
 // stop-loss goes on trailing from its new level. The change is committed with the handler's
 // orders. It is refused with NOT_MINE if there is no such bracket.
 func (c *Context) SetExits(entry Decision, stopLoss, takeProfit market.Price) {
-	if c.valid() && c.s.exec.CheckExits(entry.cause, stopLoss) {
-		c.s.exec.SetExits(entry.cause, stopLoss, takeProfit)
+	if c.valid() && c.shell().exec.CheckExits(entry.cause, stopLoss) {
+		c.shell().exec.SetExits(entry.cause, stopLoss, takeProfit)
 	}
 }
 

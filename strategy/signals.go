@@ -75,7 +75,7 @@ const (
 // OnSignal handler, or if it subscribes to an invalid topic or to more than 1,024.
 func (c *Context) SubscribeSignals(topics ...string) {
 	if c.valid() {
-		c.s.signals.subscribe(topics)
+		c.shell().signals.subscribe(topics)
 	}
 }
 
@@ -91,7 +91,7 @@ func (c *Context) SubscribeSignals(topics ...string) {
 // publishes more than 1,024 signals.
 func (c *Context) Publish(topic, data string) {
 	if c.valid() {
-		c.s.signals.publish(topic, data)
+		c.shell().signals.publish(topic, data)
 	}
 }
 
@@ -125,7 +125,7 @@ func (s Signal) Validate() error {
 // The strategy exits with an error if ReceivePastSignals is called outside OnStart.
 func (c *Context) ReceivePastSignals() {
 	if c.valid() {
-		c.s.signals.includePast()
+		c.shell().signals.includePast()
 	}
 }
 
@@ -141,6 +141,6 @@ func (c *Context) ReceivePastSignals() {
 // positive, or if orders.mode is horizon, which can lose idempotency keys.
 func (c *Context) TradeOnRetained(maxAge time.Duration) {
 	if c.valid() {
-		c.s.signals.tradeOnRetained(maxAge)
+		c.shell().signals.tradeOnRetained(maxAge)
 	}
 }

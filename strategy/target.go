@@ -45,35 +45,35 @@ import (
 //
 // See docs/guides/targets.md for all rules, and docs/reference/continuity.md for those of `continuity: false`.
 func (c *Context) Target(i market.Instrument, qty market.Qty, options ...TargetOption) {
-	if !c.valid() || c.s.exec.IgnoresEvent() {
+	if !c.valid() || c.shell().exec.IgnoresEvent() {
 		return
 	}
-	c.s.timers.OnRequest()
-	if c.s.run.Warming() {
+	c.shell().timers.OnRequest()
+	if c.shell().run.Warming() {
 		o := applyOptions(options).of
-		c.s.exec.NoteMissed(i, exec.MissedTarget{Qty: qty, Price: o.Price, Call: c.s.exec.MissedCall(i, &o)})
+		c.shell().exec.NoteMissed(i, exec.MissedTarget{Qty: qty, Price: o.Price, Call: c.shell().exec.MissedCall(i, &o)})
 		return
 	}
 	var o target.Options
 	if len(options) > 0 {
 		o = applyOptions(options).of
-		if reason, err := o.Check(c.s.run.TargetsStand()); err != nil {
-			c.s.exec.RefuseTarget(risk.Intent{Instrument: i, Qty: qty}, reason, err)
-			c.s.exec.NoteFailedTarget(i, qty, &o, reason)
+		if reason, err := o.Check(c.shell().run.TargetsStand()); err != nil {
+			c.shell().exec.RefuseTarget(risk.Intent{Instrument: i, Qty: qty}, reason, err)
+			c.shell().exec.NoteFailedTarget(i, qty, &o, reason)
 			return
 		}
 	}
-	if wait := &c.s.warmup.overdue; wait.inTimer() {
+	if wait := &c.shell().warmup.overdue; wait.inTimer() {
 		var allowed bool
-		if qty, allowed = wait.limitTarget(c.s.run.Blotter.Position(i), qty); !allowed {
+		if qty, allowed = wait.limitTarget(c.shell().run.Blotter.Position(i), qty); !allowed {
 			return
 		}
 	}
-	if c.s.run.Startup.CatchingUp() {
-		c.s.exec.NoteMissed(i, exec.MissedTarget{})
+	if c.shell().run.Startup.CatchingUp() {
+		c.shell().exec.NoteMissed(i, exec.MissedTarget{})
 	}
-	c.s.run.WarnIfUnscaled(i, qty)
-	c.s.exec.SetTarget(i, qty, &o)
+	c.shell().run.WarnIfUnscaled(i, qty)
+	c.shell().exec.SetTarget(i, qty, &o)
 }
 
 // TargetOption configures a call to Target.
@@ -146,10 +146,10 @@ const (
 // [ReasonNoEquity], [ReasonUnknownPrice], UNKNOWN_INSTRUMENT or BAD_INTENT:Weight, and an earlier
 // target stays in force. A weight of 0 needs neither the equity nor a price.
 func (c *Context) TargetWeight(i market.Instrument, weight float64, options ...TargetOption) {
-	switch o := &c.s.warmup.overdue; {
-	case !c.valid(), c.s.exec.IgnoresEvent():
+	switch o := &c.shell().warmup.overdue; {
+	case !c.valid(), c.shell().exec.IgnoresEvent():
 	case !o.inTimer():
-		c.s.exec.TargetWeight(i, weight, applyOptions(options).of)
+		c.shell().exec.TargetWeight(i, weight, applyOptions(options).of)
 	case weight == 0:
 		c.Target(i, 0, options...)
 	default:
@@ -161,12 +161,12 @@ func (c *Context) TargetWeight(i market.Instrument, weight float64, options ...T
 // order, with a weight of 0 for those that are not in weights. If any weight is refused, the whole
 // call is, and nothing trades. [At] and [Protect] are refused with BAD_INTENT:At and BAD_INTENT:Protect.
 func (c *Context) Rebalance(weights map[market.Instrument]float64, options ...TargetOption) {
-	switch o := &c.s.warmup.overdue; {
-	case !c.valid(), c.s.exec.IgnoresEvent():
+	switch o := &c.shell().warmup.overdue; {
+	case !c.valid(), c.shell().exec.IgnoresEvent():
 	case o.inTimer(): // weights come from a ranking, which may be empty without bars
 		o.note(timerWithheld)
 	default:
-		c.s.exec.Rebalance(weights, applyOptions(options).of)
+		c.shell().exec.Rebalance(weights, applyOptions(options).of)
 	}
 }
 
@@ -190,8 +190,8 @@ func (c *Context) RestPostOnly(i market.Instrument, side market.Side, price mark
 }
 
 func (c *Context) rest(i market.Instrument, side market.Side, price market.Price, qty market.Qty, postOnly bool) {
-	if c.valid() && !c.s.run.Warming() && !c.s.exec.IgnoresEvent() {
-		c.s.exec.SetRest(i, side, price, qty, postOnly)
+	if c.valid() && !c.shell().run.Warming() && !c.shell().exec.IgnoresEvent() {
+		c.shell().exec.SetRest(i, side, price, qty, postOnly)
 	}
 }
 

@@ -14,8 +14,8 @@ import (
 // A repeating timer that OnStart set must be set by every OnStart.
 func (c *Context) After(key string, d time.Duration) {
 	if c.setsTimers() {
-		c.s.timers.After(key, d)
-		c.s.exec.NoteTimer(c.s.timers.Pending(key))
+		c.shell().timers.After(key, d)
+		c.shell().exec.NoteTimer(c.shell().timers.Pending(key))
 	}
 }
 
@@ -24,7 +24,7 @@ func (c *Context) After(key string, d time.Duration) {
 // nothing if d <= 0.
 func (c *Context) Every(key string, d time.Duration) {
 	if c.setsTimers() && d > 0 {
-		c.s.timers.Every(key, d)
+		c.shell().timers.Every(key, d)
 	}
 }
 
@@ -32,15 +32,15 @@ func (c *Context) Every(key string, d time.Duration) {
 // OnStart repeats a call that the restored state reflects.
 func (c *Context) At(key string, at time.Time) {
 	if c.setsTimers() {
-		c.s.timers.At(key, at)
-		c.s.exec.NoteTimer(c.s.timers.Pending(key))
+		c.shell().timers.At(key, at)
+		c.shell().exec.NoteTimer(c.shell().timers.Pending(key))
 	}
 }
 
 // Stop cancels the timer with the given key.
 func (c *Context) Stop(key string) {
 	if c.setsTimers() {
-		c.s.timers.Stop(key)
+		c.shell().timers.Stop(key)
 	}
 }
 
@@ -57,7 +57,7 @@ func (c *Context) Stop(key string) {
 // exits with an error if their calendars differ.
 func (c *Context) AtOpen(key string, offset time.Duration, of ...market.Instrument) {
 	if c.setsTimers() {
-		c.s.timers.SetSession(timers.SessionRule{Key: key, Offset: offset}, of)
+		c.shell().timers.SetSession(timers.SessionRule{Key: key, Offset: offset}, of)
 	}
 }
 
@@ -68,9 +68,9 @@ func (c *Context) AtOpen(key string, offset time.Duration, of ...market.Instrume
 // reduction instead, so that no position stays open overnight.
 func (c *Context) AtClose(key string, offset time.Duration, of ...market.Instrument) {
 	if c.setsTimers() {
-		c.s.timers.SetSession(timers.SessionRule{Key: key, Offset: offset, AtClose: true}, of)
+		c.shell().timers.SetSession(timers.SessionRule{Key: key, Offset: offset, AtClose: true}, of)
 	}
 }
 
 // setsTimers reports whether the handler may change timers.
-func (c *Context) setsTimers() bool { return c.valid() && !c.s.run.Startup.Rebuilding() }
+func (c *Context) setsTimers() bool { return c.valid() && !c.shell().run.Startup.Rebuilding() }

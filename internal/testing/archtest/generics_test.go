@@ -9,6 +9,7 @@ import (
 	"github.com/failshut/failshut/cluster/link"
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/orders"
+	"github.com/failshut/failshut/strategy"
 	"github.com/failshut/failshut/supervision"
 )
 
@@ -42,6 +43,7 @@ func TestWidelyUsedTypesHoldNoActorGenerics(t *testing.T) {
 	for _, typ := range []reflect.Type{
 		reflect.TypeFor[actors.System](), reflect.TypeFor[supervision.StartContext](), reflect.TypeFor[supervision.Roster](),
 		reflect.TypeFor[feeds.Port](), reflect.TypeFor[orders.Account](), reflect.TypeFor[link.Link](),
+		reflect.TypeFor[strategy.Context](),
 	} {
 		for _, path := range genericsIn(typ, typ.String(), map[reflect.Type]bool{}) {
 			t.Errorf("%s has a generic type; hold it in a non-generic interface or function", path)
