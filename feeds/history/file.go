@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 
 	"github.com/failshut/failshut/market"
@@ -87,34 +88,50 @@ func detectFiles(ctx context.Context, paths []string, venues []market.Venue, o O
 	if len(paths) == 0 {
 		return nil, errors.New("history: no files given")
 	}
-	var files []*file
-	var head bytes.Buffer
-	for n, path := range paths {
-		inputs, err := inputsOf(path)
-		if err != nil {
-			return nil, &Error{File: path, Err: err}
-		}
-		for _, in := range inputs {
-			f := &file{input: in, options: o, unit: "line", endStamped: o.BarTime == "end", zoneGiven: o.Timezone != nil}
-			if venues != nil {
-				f.venue = venues[n]
-			}
-			err := f.detect(ctx, &head)
-			if err == nil {
-				err = f.survey(ctx, false)
-			}
-			f.head = nil
-			if f.empty = errors.Is(err, errNoRows); err != nil && !f.empty {
-				return nil, f.errorAt(0, err)
-			}
-			files = append(files, f)
-		}
+	files, unlisted := listFiles(paths, venues, o)
+	cores := o.cores()
+	heads := make([]bytes.Buffer, cores)
+	failed := eachFile(files, cores, func(worker int, f *file) error { return f.identify(ctx, &heads[worker]) })
+	if err := cmp.Or(failed, unlisted); err != nil {
+		return nil, err
 	}
 	err := cmp.Or(checkBarOptions(files, o), completeIntervals(files), checkRegularHours(files))
 	for _, f := range files {
 		f.inferDating()
 	}
 	return files, err
+}
+
+// listFiles expands archives. With an error, it returns the files of the paths before the one at fault.
+func listFiles(paths []string, venues []market.Venue, o Options) (files []*file, _ error) {
+	for n, path := range paths {
+		inputs, err := inputsOf(path)
+		if err != nil {
+			return files, &Error{File: path, Err: err}
+		}
+		for _, in := range inputs {
+			f := &file{input: in, options: o, unit: "line", endStamped: o.BarTime == "end", zoneGiven: o.Timezone != nil}
+			if venues != nil {
+				f.venue = venues[n]
+			}
+			files = append(files, f)
+		}
+	}
+	return files, nil
+}
+
+// identify detects the format of f and surveys its start. It uses head as a buffer.
+func (f *file) identify(ctx context.Context, head *bytes.Buffer) error {
+	err := f.detect(ctx, head)
+	if err == nil {
+		err = f.survey(ctx, false)
+	}
+	f.head = nil
+	f.empty = errors.Is(err, errNoRows)
+	if f.empty {
+		return nil
+	}
+	return f.errorAt(0, err)
 }
 
 // open opens the file. While f.head is set, it does so only once that has been read.
@@ -251,15 +268,12 @@ func (f *file) survey(ctx context.Context, whole bool) error {
 // surveyAll reads the files whose symbols can come one after the other, and reports whether it
 // found any that need sorting.
 func surveyAll(ctx context.Context, files []*file) (found bool, err error) {
-	for _, f := range files {
-		if f.multiSymbol && !f.surveyed && !f.empty {
-			if err := f.survey(ctx, true); err != nil {
-				return false, f.errorAt(0, err)
-			}
-			found = found || f.unsorted
-		}
+	left := slices.DeleteFunc(slices.Clone(files), func(f *file) bool { return !f.multiSymbol || f.surveyed || f.empty })
+	if len(left) == 0 {
+		return false, nil
 	}
-	return found, nil
+	err = eachFile(left, left[0].options.cores(), func(_ int, f *file) error { return f.errorAt(0, f.survey(ctx, true)) })
+	return err == nil && slices.ContainsFunc(left, func(f *file) bool { return f.unsorted }), err
 }
 
 // sample collects the order and spacing of a file's rows.

@@ -1,0 +1,46 @@
+package history
+
+import (
+	"cmp"
+	"runtime"
+	"sync"
+	"sync/atomic"
+)
+
+// cores returns how many files may be examined at once. A custom format's Detect need not be safe for
+// concurrent use.
+func (o Options) cores() int {
+	if o.general || len(o.Formats.Formats()) > len(builtin) {
+		return 1
+	}
+	return runtime.GOMAXPROCS(0)
+}
+
+// eachFile calls do for the files, from up to the given number of goroutines, which it numbers from 0.
+// It returns the error that a loop over the files would meet first, and may skip the files after that.
+func eachFile(files []*file, workers int, do func(worker int, f *file) error) error {
+	var (
+		next   atomic.Int64
+		failed atomic.Bool
+		others sync.WaitGroup
+	)
+	errs := make([]error, len(files))
+	work := func(worker int) {
+		for !failed.Load() {
+			n := next.Add(1) - 1
+			if n >= int64(len(files)) {
+				return
+			}
+			errs[n] = do(worker, files[n])
+			if errs[n] != nil {
+				failed.Store(true)
+			}
+		}
+	}
+	for worker := 1; worker < min(workers, len(files)); worker++ {
+		others.Go(func() { work(worker) })
+	}
+	work(0)
+	others.Wait()
+	return cmp.Or(errs...)
+}
