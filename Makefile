@@ -24,6 +24,13 @@ ifneq ($(REFERENCE),)
 export FAILSHUT_REFERENCE ?= $(abspath $(firstword $(REFERENCE))/../..)
 endif
 
+# Debug information is costly to compile and to link, so it is left out unless DEBUG=true. Every target uses these flags,
+# and so do the guides, because Go shares compiled packages only between builds with the same flags.
+DEBUG ?= false
+NO_DEBUG := -gcflags=all=-dwarf=false -ldflags=-s
+GOFLAGS := $(filter-out $(NO_DEBUG),$(shell $(GO) env GOFLAGS 2>/dev/null)) $(if $(filter true,$(DEBUG)),,$(NO_DEBUG))
+export GOFLAGS
+
 LINT = $(GO) tool -modfile=tools/go.mod golangci-lint
 
 # Many tests wait for processes and timers, so more of them run at once than a small machine has cores.
@@ -36,9 +43,7 @@ SLOW_TESTS := ./test/e2e ./examples/herd ./internal/testing/simtest/... ./venues
   ./examples/retrystorm ./strategy/strategytest ./internal/backtest ./orders/fix ./cluster ./bench ./internal/node \
   ./test/fixbroker ./internal/ops/daemon ./internal/ops/drill
 
-# Debug information is costly to compile and to link. GOFLAGS also reaches the tests that run the go command.
-TEST_JSON = GOFLAGS="$$($(GO) env GOFLAGS) -gcflags=github.com/failshut/failshut/...=-dwarf=false" GOGC=400 \
-  $(GO) test -json -vet=off -p 4 -parallel 8 -timeout 1800s -ldflags='-s -w'
+TEST_JSON = GOGC=400 $(GO) test -json -vet=off -p 4 -parallel 8 -timeout 1800s
 
 # `make test` lists the tests that it skipped, for `make test-all`. The architecture tests ignore a directory that starts
 # with an underscore, so these files do not invalidate their cached result.
@@ -52,8 +57,9 @@ DIRTY = $(if $(COMMIT),$(if $(shell git status --porcelain),+dirty))
 ##@ Everyday targets
 
 .PHONY: build
-build: ## Build bin/failshut
-	$(GO) build -ldflags='-X github.com/failshut/failshut/internal/cli.linkedCommit=$(COMMIT)$(DIRTY)' -o $(BIN) ./cmd/failshut
+build: ## Build bin/failshut (DEBUG=true includes debug information)
+	@test -e $(BIN) || echo "Building $(BIN). The first build takes a few minutes on two cores; later ones take seconds."
+	GOGC=400 $(GO) build -ldflags='$(if $(filter true,$(DEBUG)),,-s )-X github.com/failshut/failshut/internal/cli.linkedCommit=$(COMMIT)$(DIRTY)' -o $(BIN) ./cmd/failshut
 
 .PHONY: demo
 demo: ARGS = --for 10s
@@ -64,6 +70,7 @@ demo: build ## Trade through a crash and a feed outage for 10 seconds ('make dem
 # last, when the machine has less load.
 .PHONY: test
 test: ## Run the quick tests of every package, and the demo and a failover with the real binary
+	@test -e $(SKIPPED) || echo "Compiling the tests. On a first run, minutes can pass before the first result."
 	@$(GO) build -C tools -o ../$(SUMMARY) ./testsummary
 	@set -o pipefail; export FAILSHUT_QUICK=1; \
 	packages=$$($(GO) list $(SLOW_TESTS) ./... | grep -v /test/e2e$$) || exit; \

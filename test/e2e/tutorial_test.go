@@ -112,6 +112,10 @@ func (s *tutorialShell) enter(line string) {
 	s.t.Log("$", command)
 	switch args := strings.Fields(command); {
 	case len(args) == 0:
+	case args[0] == "export": // the test keeps the flags with which it was compiled
+		if flags := strings.Trim(strings.TrimPrefix(command, "export GOFLAGS="), "'"); !strings.Contains(readText(s.t, "Makefile"), ":= "+flags+"\n") {
+			s.t.Errorf("%s: the Makefile builds with other flags, so Go would compile everything again", command)
+		}
 	case args[0] == "cd" && len(args) == 2:
 		s.dir = filepath.Join(s.dir, args[1])
 	case args[0] == "failshut" && strings.Contains(comment, "until Ctrl-C"):
