@@ -25,6 +25,7 @@ func TestBacktestTakesPeriodsAsPeopleTypeThem(t *testing.T) {
 func TestYesterdayIsThatOfTheDataZone(t *testing.T) {
 	const zone = " 00:00-05:00"
 	days := priceFile(t, "X.csv", "1999-12-29"+zone, "1999-12-30"+zone, "1999-12-31"+zone)
+	runWith(nil, "version")               // the first command starts the runtime's signal handling, which must not belong to the bubble
 	synctest.Test(t, func(t *testing.T) { // at 2000-01-01T00:00Z, which is still 1999 in New York
 		now := time.Now()
 		if got := runWith(nil, "calendar", "XNYS", "--from", "Yesterday", "--until", "today"); !strings.Contains(got, "1999-12-30") ||
