@@ -19,7 +19,7 @@ var (
 	firstSeed = flag.Uint64("seed", 1, "first seed")
 	seeds     = flag.Uint64("seeds", 4, "number of seeds")
 	fromFile  = flag.String("scenario", "", "run the scenario in this file instead of seeds")
-	long      = flag.Bool("long", false, "stop after 30 minutes, and fail if a feature or fault never took effect")
+	long      = flag.Bool("long", false, "after 30 minutes, run only seeds with a feature or fault that never took effect, and fail if one is left")
 	known     = flag.Bool("known", false, "also generate the combinations that meet known faults")
 	with      = flag.String("with", "", "skip the seeds that have none of these traits or incidents, as in \"rename, drains\"")
 	single    = flag.Bool("single", false, "skip the seeds that have three nodes")
@@ -31,7 +31,9 @@ var (
 
 const (
 	longRun       = 30 * time.Minute
-	allKeysWithin = 300 // seeds with deploys
+	extraSeeds    = 60     // after a long run, for what has not taken effect
+	searchedSeeds = 10_000 // for each of those
+	allKeysWithin = 300    // seeds with deploys
 	shrinkTries   = 50
 	timelineLines = 40
 )
@@ -43,7 +45,8 @@ type campaign struct {
 
 	mu       sync.Mutex
 	handed   uint64
-	skipped  uint64 // for lack of a deploy
+	skipped  uint64 // for lack of a deploy, or of an idle trait
+	extra    int    // handed out by nextForIdle
 	keys     keyCoverage
 	coverage Coverage
 	needs    NeedsReport
@@ -137,14 +140,33 @@ func wantNoViolation(t *testing.T, s Scenario) *Record {
 func (c *campaign) next() (seed uint64, ok bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.handed == *seeds || *long && time.Since(c.began) > longRun {
-		return 0, false
+	if c.handed >= *seeds || *long && time.Since(c.began) > longRun {
+		return c.nextForIdle()
 	}
 	c.handed++
 	for *deploys && !Generate(c.last(), c.avoid).has(redeploys) {
 		c.skipped++
 	}
 	return c.last(), true
+}
+
+// nextForIdle ends a long run with seeds that have a trait or incident which has not taken effect. The
+// rarest ones would otherwise need more seeds than a slow machine runs.
+func (c *campaign) nextForIdle() (seed uint64, ok bool) {
+	traits, incidents := c.coverage.Idle(c.avoid), c.coverage.IdleIncidents()
+	if !*long || c.extra == extraSeeds || traits == 0 && len(incidents) == 0 {
+		return 0, false
+	}
+	isIdle := func(f Fault) bool { return slices.Contains(incidents, f.Incident) }
+	for skipped := range uint64(searchedSeeds) {
+		if s := Generate(c.last()+1+skipped, c.avoid); s.Traits().Has(traits) || slices.ContainsFunc(s.Faults, isIdle) {
+			c.extra++
+			c.handed++
+			c.skipped += skipped
+			return c.last(), true
+		}
+	}
+	return 0, false
 }
 
 // last returns the latest seed that was handed out.
