@@ -51,8 +51,10 @@ func (d *Data) NewLoader() *Loader {
 	wake, _ := actors.NewPipe[struct{}](d.sys, 1) // the capacity is valid
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.loader = &Loader{feeds: d.feeds, calendars: d.plan.Calendars, log: d.log, now: d.sys.Now, wake: wake}
-	return d.loader
+	l := &Loader{feeds: d.feeds, calendars: d.plan.Calendars, log: d.log, now: d.sys.Now, wake: wake}
+	l.continueFrom(d.loader)
+	d.loader = l
+	return l
 }
 
 // ReadFiles returns the warm-up data for a new run. It reads the files again if they have changed,

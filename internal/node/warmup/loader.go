@@ -29,6 +29,9 @@ type Loader struct {
 
 	mu      sync.Mutex
 	current *load // nil before Load and after Run
+	// overdueAt is when an overdue load was last given up, by this run or an earlier one. Otherwise each
+	// crash would hold back the strategy's stops and exits for another failingLimit.
+	overdueAt time.Time
 }
 
 // load is the progress of one call of Load. Loader.mu guards all fields but the first two.
@@ -123,7 +126,32 @@ func (l *Loader) outage() (o Outage, ok bool) {
 func (l *Loader) replace(job *load) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	now := l.now()
+	l.overdueAt = l.lastOverdue(now)
+	if job != nil {
+		job.failures.resumed = now.Sub(l.overdueAt) < noteMemory
+	}
 	l.current = job
+}
+
+// lastOverdue returns the zero time if the bars have loaded since. The caller holds mu.
+func (l *Loader) lastOverdue(now time.Time) time.Time {
+	switch {
+	case l.current.overdue(now):
+		return now
+	case l.current != nil && !l.current.unfinished():
+		return time.Time{}
+	}
+	return l.overdueAt
+}
+
+// continueFrom takes over from the Loader of the previous run, which may be nil.
+func (l *Loader) continueFrom(previous *Loader) {
+	if previous != nil {
+		previous.mu.Lock()
+		defer previous.mu.Unlock()
+		l.overdueAt = previous.lastOverdue(l.now())
+	}
 }
 
 // Run is a worker function for the strategy's supervised child. Downloads have their own goroutines,

@@ -45,6 +45,7 @@ func (o Outage) String() string {
 type failures struct {
 	since   map[int]time.Time // by request
 	latest  error
+	resumed bool // the load of the previous run was overdue, so any failure is lasting
 	expired bool // one of them has failed for failingLimit, even if it has succeeded since
 }
 
@@ -67,7 +68,7 @@ func (f *failures) note(n int, err error, now time.Time) {
 // lasting reports whether a request has failed for failingLimit.
 func (f *failures) lasting(now time.Time) bool {
 	for _, since := range f.since {
-		if now.Sub(since) >= failingLimit {
+		if f.resumed || now.Sub(since) >= failingLimit {
 			return true
 		}
 	}
