@@ -71,6 +71,37 @@ func TestTrailStartsFromFillDespiteWideAsk(t *testing.T) {
 	})
 }
 
+func TestTrailIgnoresAQuoteFromBeforeItsFill(t *testing.T) {
+	for name, c := range map[string]struct {
+		shown market.Price // the bid, while the market is at 100
+		short bool
+		want  string
+	}{
+		"long after a fall":  {10150 * cent, false, "holds 2, gtc sell 2 stop 99.1"},
+		"long after a rise":  {9850 * cent, false, "holds 2, gtc sell 2 stop 99.1"},
+		"short after a fall": {10150 * cent, true, "holds -2, gtc buy 2 stop 103.42"}, // Alpaca adds a limit 2.5% above 100.9
+		"short after a rise": {9850 * cent, true, "holds -2, gtc buy 2 stop 103.42"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withStocks(t, 1, func(r *trader) {
+				r.start()
+				r.ShowQuote(stock(0).Symbol(), c.shown, c.shown+20*cent)
+				r.Pass(200 * time.Millisecond)
+				r.do(func(s *strategy.Context) {
+					if c.short {
+						s.Sell(stock(0), 2*share, strategy.Trail(dollar))
+					} else {
+						s.Buy(stock(0), 2*share, strategy.Trail(dollar))
+					}
+				})
+				r.Pass(100 * time.Millisecond)
+				r.ShowQuote(stock(0).Symbol(), 9990*cent, 10010*cent)
+				r.settles(stock(0), c.want)
+			}, shortSales...)
+		})
+	}
+}
+
 func TestTrailStartsFromFillDuringDowntime(t *testing.T) {
 	for want, options := range map[string][]strategy.PlaceOption{"99.1": nil, "99.5": {strategy.StopLoss(9950 * cent)}} {
 		t.Run(want, func(t *testing.T) {

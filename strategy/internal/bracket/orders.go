@@ -202,6 +202,9 @@ func (bs *Set) markPrice(b *Bracket, q *feeds.Quote, usable bool) market.Price {
 		return 0
 	}
 	switch {
+	case b.trail.entry.outdates(q, bs.run.Instant):
+		b.marked = b.trail.entry.price
+		return b.marked
 	case traded:
 		b.marked = q.Last
 	case b.marked == 0:
