@@ -24,6 +24,7 @@ type incarnation struct {
 	inbox   []orders.Message
 	held    []market.ClOrdID
 	cancels []market.ClOrdID // that have reached the gateway
+	unsent  []market.ClOrdID // the orders that were reported as unsent, after their record
 	doing   orders.Message   // the message being handled
 
 	making *checkpointing // nil unless a checkpoint is in progress
@@ -206,13 +207,14 @@ func (l *incarnation) isPending(id market.ClOrdID) bool {
 
 // crashedBeforeCancel reports whether the crash came between the decision to cancel and the request. A
 // report can cause one, as for an exit that waits. Its record follows the request, so the journal lacks it.
+// If the order had not left, the cancel ends it as unsent instead, and the journal lacks that record.
 func (l *incarnation) crashedBeforeCancel() bool {
 	if l.crashedAt != orders.CrashStepped && l.crashedAt != orders.CrashPosted {
 		return false
 	}
 	unsent := func(p orders.PendingRequest) bool { return p.Kind == 'C' && !slices.Contains(l.cancels, p.ID) }
 	for o := range l.manager.Machine().Orders() {
-		if slices.ContainsFunc(o.Pending, unsent) {
+		if slices.ContainsFunc(o.Pending, unsent) || o.Reason == orders.ReasonUnsent && !slices.Contains(l.unsent, o.ID) {
 			return true
 		}
 	}
@@ -249,6 +251,8 @@ func (l *incarnation) onEvent(e orders.Event) {
 	switch e.Kind {
 	case orders.EventFill:
 		l.w.fills++
+	case orders.EventUnsent:
+		l.unsent = append(l.unsent, e.Order)
 	case orders.EventResolved:
 		if l.restart.unknown[e.Order] {
 			delete(l.restart.unknown, e.Order)
