@@ -297,7 +297,7 @@ func (t *Tracker) update(r *run, s strategy.TargetStatus) {
 		}
 	case s.State == strategy.TargetUnreached:
 		t.unreached[r.keyOf(s)][of] = x
-	case s.State == strategy.TargetWaiting && s.Exit && !r.resumed && old.State == 0 && s.Since.Before(r.began):
+	case s.State == strategy.TargetWaiting && s.Exit && old.State == 0 && s.Since.Before(r.began):
 		// It has waited through the start. That alone must not page, because the market may be closed.
 		x.blocked = min(x.at.Sub(r.waitingFrom(s.Since)), overdueAfter-clearAfter)
 	case s.Reason == "closed" && old.Reason != restarting, // a run shows a stored order as closed until its first review

@@ -116,7 +116,9 @@ func TestRecentExitKeepsItsWaitOnAnotherNode(t *testing.T) {
 		f := newFixture()
 		s := exit(strategy.TargetWaiting, "gate")
 		s.Since = f.clock.Add(-c.waited)
-		f.begin(1)("s", s)
+		report := f.begin(1)
+		f.Resumed("s", 1) // a run's first commit can precede its first report
+		report("s", s)
 		f.clock = f.clock.Add(c.pagesAfter)
 		early := f.List("A").Waiting[0].Alert
 		f.clock = f.clock.Add(time.Second)
