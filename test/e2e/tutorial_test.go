@@ -113,7 +113,8 @@ func (s *tutorialShell) enter(line string) {
 	switch args := strings.Fields(command); {
 	case len(args) == 0:
 	case args[0] == "export": // the test keeps the flags with which it was compiled
-		if flags := strings.Trim(strings.TrimPrefix(command, "export GOFLAGS="), "'"); !strings.Contains(readText(s.t, "Makefile"), ":= "+flags+"\n") {
+		flags := strings.Trim(strings.TrimPrefix(command, "export GOFLAGS="), "'")
+		if !strings.Contains(readText(s.t, "Makefile"), ":= "+flags+"\n") {
 			s.t.Errorf("%s: the Makefile builds with other flags, so Go would compile everything again", command)
 		}
 	case args[0] == "cd" && len(args) == 2:

@@ -19,7 +19,7 @@ var (
 	firstSeed = flag.Uint64("seed", 1, "first seed")
 	seeds     = flag.Uint64("seeds", 4, "number of seeds")
 	fromFile  = flag.String("scenario", "", "run the scenario in this file instead of seeds")
-	long      = flag.Bool("long", false, "after 30 minutes, run only seeds with a feature or fault that never took effect, and fail if one is left")
+	long      = flag.Bool("long", false, "limit the run to about 30 minutes; fail if a feature or fault has no effect")
 	known     = flag.Bool("known", false, "also generate the combinations that meet known faults")
 	with      = flag.String("with", "", "skip the seeds that have none of these traits or incidents, as in \"rename, drains\"")
 	single    = flag.Bool("single", false, "skip the seeds that have three nodes")
