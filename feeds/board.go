@@ -41,6 +41,7 @@ type feedPages struct{ page atomic.Pointer[Page] }
 type boardEntry struct {
 	feed *feedPages
 	slot atomic.Pointer[slot]
+	fill atomic.Pointer[ownFill] // the latest one
 }
 
 // slot holds one instrument's quote under a seqlock: version is odd during a write, and readers
@@ -55,6 +56,7 @@ type slot struct {
 	status  atomic.Uint32
 	shown   atomic.Uint64 // value of page.hidden when the quote was written
 	last    atomic.Int64
+	later   atomic.Int64 // price of the last trade, if that is not older than the quote
 	words   [quoteWords]atomic.Uint64
 }
 
@@ -122,6 +124,7 @@ func (t *boardEntry) read(i market.Instrument) Quote {
 		}
 		q, shown := s.quote(i)
 		if s.version.Load() == before {
+			q.LaterTrade = laterTrade(&q, q.LaterTrade, t.fill.Load(), p.proven.Load())
 			return p.withState(q, State(s.state.Load()), shown)
 		}
 	}
@@ -153,7 +156,7 @@ func (s *slot) quote(i market.Instrument) (q Quote, shown uint64) {
 		Ask:   Level{market.Price(w[4].Load()), market.Qty(w[5].Load())},
 		Range: PriceRange{market.Price(w[6].Load()), market.Price(w[7].Load())},
 		Event: market.Timestamp(w[8].Load()), Recv: market.Timestamp(w[9].Load()), Mono: int64(w[10].Load()),
-		Status: market.TradingStatus(s.status.Load()), Last: market.Price(s.last.Load()),
+		Status: market.TradingStatus(s.status.Load()), Last: market.Price(s.last.Load()), LaterTrade: market.Price(s.later.Load()),
 	}
 	return q, s.shown.Load()
 }
@@ -181,6 +184,9 @@ func (p *Page) Quote(q Quote) {
 	if q.Last != 0 && int64(q.Last) != s.last.Load() {
 		s.last.Store(int64(q.Last))
 	}
+	if s.later.Load() != 0 {
+		s.later.Store(0)
+	}
 	update(&s.shown, p.hidden.Load())
 	if uint32(q.State) != s.state.Load() {
 		s.state.Store(uint32(q.State))
@@ -204,7 +210,11 @@ func (p *Page) Depth(d Depth) { p.next.Depth(d) }
 // to the Page's downstream [Sink], if any.
 func (p *Page) Trade(t Trade) {
 	if t.State == Live || p.slots[t.Instrument] != nil { // otherwise the first Quote sets it
-		p.slot(t.Instrument).last.Store(int64(t.Price))
+		s := p.slot(t.Instrument)
+		s.last.Store(int64(t.Price))
+		if quoted := market.Timestamp(s.words[8].Load()); t.Event == 0 || t.Event >= quoted {
+			s.later.Store(int64(t.Price))
+		}
 	}
 	p.next.Trade(t)
 }

@@ -90,6 +90,10 @@ type Quote struct {
 	Range       PriceRange
 	Event, Recv market.Timestamp
 	Mono        int64
+
+	// LaterTrade is the price of a trade that happened after Bid and Ask and lies outside them, or 0.
+	// The market may have left such a quote. Only [Board.Read] sets it.
+	LaterTrade market.Price
 }
 
 // Tradable returns nil if q can be used to price an order. Otherwise it returns the first of

@@ -133,7 +133,7 @@ func (m *Manager) clearWay(in *risk.Intent, limit market.Price) way {
 // does not wait for the cancels, because it may not trigger at all.
 func (m *Manager) clearWayOfStop(in *risk.Intent) {
 	k := exitKeyOf(in)
-	if !m.guards() || in.Qty > m.reducible(k) || !m.stops.isQuoted(k.instrument) || !m.stops.hasPassed(k, in.StopPrice) {
+	if !m.guards() || in.Qty > m.reducible(k) || !m.stops.isQuoted(k.instrument) || !m.stops.mayHavePassed(k, in.StopPrice) {
 		return
 	}
 	triggered := *in

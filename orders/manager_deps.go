@@ -161,6 +161,9 @@ type Deps struct {
 	// DecisionQuote, if not nil, is like Quote, but serves only to journal a quote with an order
 	// whose request has none. It is runtime plumbing.
 	DecisionQuote func(market.Instrument) (bid, ask market.Price, ok bool)
+	// LaterTrade, if not nil, returns the price of a trade that happened after that quote and lies
+	// outside it, or 0. It is runtime plumbing, and must not block.
+	LaterTrade func(market.Instrument) market.Price
 
 	// Admit, if not nil, returns why the venue session could not send an order now, or "". The order is
 	// then refused before it is journalled, and no stop is cancelled for it. It must not block.

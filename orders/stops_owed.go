@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/failshut/failshut/internal/util/mark"
 	"github.com/failshut/failshut/internal/util/stoprule"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
@@ -209,6 +210,19 @@ func (st *stops) operatorStop(position positionKey, by market.Qty, price market.
 
 // hasPassed reports whether the market is known to have reached a stop of k.
 func (st *stops) hasPassed(k exitKey, price market.Price) bool {
-	quote := st.closingQuote(k.instrument, k.side)
-	return quote != 0 && market.Price(k.side.Sign())*(quote-price) >= 0
+	at := st.closingQuote(k.instrument, k.side)
+	if st.deps.LaterTrade != nil {
+		at = mark.Agreed(at, st.deps.LaterTrade(k.instrument), k.side == market.Sell)
+	}
+	return reachesStop(k.side, at, price)
+}
+
+// mayHavePassed is like hasPassed, but the quote alone decides.
+func (st *stops) mayHavePassed(k exitKey, price market.Price) bool {
+	return reachesStop(k.side, st.closingQuote(k.instrument, k.side), price)
+}
+
+// reachesStop reports whether a market at price at, which is 0 if unknown, triggers a stop on side.
+func reachesStop(side market.Side, at, stop market.Price) bool {
+	return at != 0 && market.Price(side.Sign())*(at-stop) >= 0
 }

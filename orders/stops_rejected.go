@@ -112,5 +112,5 @@ func (st *stops) rejectedAsPassed(in *risk.Intent, last *order) bool {
 	if last == nil || last.w != wRejected || in.Price != 0 || !st.rejected.saysPassed(k, st.now.Mono) {
 		return false
 	}
-	return st.isQuoted(k.instrument) && st.hasPassed(k, in.StopPrice)
+	return st.isQuoted(k.instrument) && st.mayHavePassed(k, in.StopPrice)
 }

@@ -104,7 +104,7 @@ func (g *Gate) check(p *Permit, in *Intent, now Reading) error {
 	if !r.complete {
 		return Refusal{Code: CodeNoLimit, Scope: l.scope(int(r.missingIn)), Limit: r.missing.String()}
 	}
-	g.inputs.read(g.engine.prices, in.Instrument)
+	g.readQuote(l, in)
 	if err := g.checkFields(l, in); err != nil {
 		return err
 	}

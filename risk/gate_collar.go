@@ -75,6 +75,24 @@ func (g *Gate) waitsForOpen(l *leaf, in *Intent) bool {
 	return in.Type == market.Stop && g.engine.phases.holdsStops(g.inputs.quote.Status) && g.isExit(l, in)
 }
 
+// readQuote reads the quote for the check of in. A quote that has reached a protective stop counts as
+// stale if a later trade has not. The stop then goes to the venue, which knows the true market.
+func (g *Gate) readQuote(l *leaf, in *Intent) {
+	g.inputs.read(g.engine.prices, in.Instrument)
+	q := &g.inputs.quote
+	if q.LaterTrade == 0 || in.Type != market.Stop || g.engine.cfg.Controls.MarketUnpriced {
+		return
+	}
+	reaches := func(price market.Price) bool { return (price-in.StopPrice)*market.Price(in.Side.Sign()) >= 0 }
+	closing := q.Ask
+	if in.Side == market.Sell {
+		closing = q.Bid
+	}
+	if reaches(closing) && !reaches(q.LaterTrade) && g.isExit(l, in) {
+		q.State = PriceStale
+	}
+}
+
 // needsNoQuote reports whether in is a protective stop that is checked against its own stop price,
 // because the market is closed or has no current quote. A position must not wait for one unprotected.
 func (g *Gate) needsNoQuote(l *leaf, in *Intent, now int64) bool {

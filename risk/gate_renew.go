@@ -45,11 +45,11 @@ func (g *Gate) Renew(in Intent, now Reading) (Permit, error) {
 
 // checkRenewal runs the controls that depend on the market and on the account's other orders.
 func (g *Gate) checkRenewal(l *leaf, r *rule, in Intent, reduces bool, now Reading) error {
-	g.inputs.read(g.engine.prices, in.Instrument)
 	// The controls add the order to the live ones, which already include it.
 	flow := l.side(in.Side)
 	flow.qty -= in.Qty
 	defer func() { flow.qty += in.Qty }()
+	g.readQuote(l, &in)
 
 	if err := first(g.checkFields(l, &in), g.checkSelfTrade(l, &in)); err != nil {
 		return err

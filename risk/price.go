@@ -40,6 +40,7 @@ type Price struct {
 	State          PriceState
 	Mono           int64 // monotonic time of the last in-sequence update or heartbeat
 	Status         market.TradingStatus
+	LaterTrade     market.Price // of a trade after Bid and Ask that lies outside them
 }
 
 // Reference selects the market price that an order's price is compared with in the price collar

@@ -126,6 +126,9 @@ func codeQuote(c *coding.Coder, q *feeds.Quote) {
 	coding.Number(c, &q.Range.Low)
 	coding.Number(c, &q.Range.High)
 	codeStamps(c, &q.Event, &q.Recv, &q.Mono)
+	if c.Version.AtLeast(4) {
+		coding.Number(c, &q.LaterTrade)
+	}
 }
 
 func codeStateChange(c *coding.Coder, e *feeds.StateChange) {

@@ -76,7 +76,7 @@ func newAccount(n *Node, p nodeplan.AccountPlan) (*Account, error) {
 			Closed: a.closed, ClosedExceptStops: a.closedExceptStops, ModeOf: a.modeOf, ExemptStop: a.exemptStop,
 			Tradable: a.tradable, Running: running, LacksRecords: a.LacksRecords, MayCancel: a.MayCancel, MixedBuilds: a.mixedBuilds,
 			Withdrawn: a.withdrawn, KeepsExits: a.keepsExits, Tripped: a.tripped,
-			Commits: a.keepManifest(), StopLevels: a.stopLevels(), DecisionQuote: a.quote,
+			Commits: a.keepManifest(), StopLevels: a.stopLevels(), DecisionQuote: a.quote, LaterTrade: a.laterTrade,
 			OlderMembers: func() bool { return !n.Risk.ReadFillTimes(n.Risk.FailoverOrder(p.Account)) },
 			OlderOwners:  func() bool { return !n.Risk.ReadProtections(n.Risk.FailoverOrder(p.Account)) },
 			TTL:          o.TTL, AnswerAfter: o.AnswerAfter, QuietAfter: o.QuietAfter,
@@ -116,6 +116,12 @@ func (a *Account) quote(i market.Instrument) (bid, ask market.Price, ok bool) {
 		ask = q.Ask.Price
 	}
 	return bid, ask, ok && q.State == feeds.Live && q.Status.Continuous()
+}
+
+// laterTrade is the value of orders.Deps.LaterTrade.
+func (a *Account) laterTrade(i market.Instrument) market.Price {
+	q, _ := a.n.quote(i)
+	return q.LaterTrade
 }
 
 // moreCapacity makes an account retry the orders that wait for risk capacity. A failed send is

@@ -25,6 +25,10 @@ func (a *Account) onOrderEvent(e *orders.Event) {
 	n := a.n
 	n.Monitor.OrderEvent(a.plan.Account, e)
 	a.countRefusal(e)
+	if e.Kind == orders.EventFill && !n.env.Backtest { // before the strategy can place a stop for it
+		now := n.Now()
+		n.Board.NoteFill(e.Instrument, e.LastPx, cmp.Or(e.Time, market.Timestamp(now.Wall)), now.Mono)
+	}
 	if f := n.hooks.Order; f != nil {
 		f(OrderEvent{a.plan.Account, e})
 	}

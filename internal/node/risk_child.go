@@ -110,7 +110,7 @@ func (p prices) Price(i market.Instrument) (risk.Price, bool) {
 		}
 		q = &read
 	}
-	out := risk.Price{Bid: q.Bid.Price, Ask: q.Ask.Price, Last: q.Last, Mono: q.Mono, Status: q.Status}
+	out := risk.Price{Bid: q.Bid.Price, Ask: q.Ask.Price, Last: q.Last, Mono: q.Mono, Status: q.Status, LaterTrade: q.LaterTrade}
 	if p.n.env.Backtest && out.Bid == out.Ask && out.Ask > 0 {
 		out.Ask++ // the middle is rounded down, so it stays at the bid
 	}

@@ -102,6 +102,32 @@ func TestTrailIgnoresAQuoteFromBeforeItsFill(t *testing.T) {
 	}
 }
 
+// The market is at 100, and the feed still shows a quote beyond the stop.
+func TestQuoteFromBeforeAFillPassesNoStop(t *testing.T) {
+	for name, c := range map[string]struct {
+		shown, stop market.Price
+		enter, exit func(*strategy.Context, market.Instrument, market.Qty, ...strategy.PlaceOption) strategy.Decision
+		want        string
+	}{
+		"long":  {9850 * cent, 9950 * cent, (*strategy.Context).Buy, (*strategy.Context).Sell, "holds 2, gtc sell 2 stop 99.5"},
+		"short": {10150 * cent, 10040 * cent, (*strategy.Context).Sell, (*strategy.Context).Buy, "holds -2, gtc buy 2 stop 102.91"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withStocks(t, 1, func(r *trader) {
+				r.start()
+				r.ShowQuote(stock(0).Symbol(), c.shown, c.shown+20*cent)
+				r.Pass(200 * time.Millisecond)
+				r.do(func(s *strategy.Context) { c.enter(s, stock(0), 2*share) })
+				r.Pass(100 * time.Millisecond)
+				r.do(func(s *strategy.Context) { c.exit(s, stock(0), 2*share, strategy.StopAt(c.stop)) })
+				r.Pass(100 * time.Millisecond)
+				r.ShowQuote(stock(0).Symbol(), 9990*cent, 10010*cent)
+				r.settles(stock(0), c.want)
+			}, shortSales...)
+		})
+	}
+}
+
 func TestTrailStartsFromFillDuringDowntime(t *testing.T) {
 	for want, options := range map[string][]strategy.PlaceOption{"99.1": nil, "99.5": {strategy.StopLoss(9950 * cent)}} {
 		t.Run(want, func(t *testing.T) {

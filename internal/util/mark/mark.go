@@ -53,6 +53,16 @@ func Worst(a, b market.Price, long bool) market.Price {
 	return a
 }
 
+// Agreed returns the price that decides whether a position's stop is reached. quoted comes from a
+// quote, and later is that quote's LaterTrade. Either may be the true market, so a stop is reached
+// only if both have reached it. The result is 0 if quoted is.
+func Agreed(quoted, later market.Price, long bool) market.Price {
+	if quoted == 0 {
+		return 0
+	}
+	return Worst(quoted, later, !long)
+}
+
 func sides(bid, ask market.Price, long bool) (closing, far market.Price) {
 	if long {
 		return bid, ask

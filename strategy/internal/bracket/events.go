@@ -29,9 +29,6 @@ func (bs *Set) Track(e *orders.Event, ended bool) {
 			b.filled = e.Cum + b.restated
 			bs.noteFee(b, e)
 		}
-		if e.Kind == orders.EventFill && e.Cum == e.LastQty {
-			bs.noteFirstFill(b, e)
-		}
 		if b.Levels.FromFill && e.Kind == orders.EventFill {
 			bs.trailFromFill(b, e.LastPx)
 		}

@@ -69,6 +69,7 @@ type exitView struct {
 	tolerant   bool             // see toleratesSlowStops
 	price      market.Price     // best price that an exit can trade at; 0 if there is none
 	mark       market.Price     // price that is compared with the stop-loss; unlike price, never a stub quote
+	trailFrom  market.Price     // like mark, but the worse of the quote and a later trade
 	order      *blotter.Working // nil if there is none
 	immediate  bool             // order is immediate-or-cancel
 	urgent     bool             // the strategy is about to send other orders

@@ -127,13 +127,17 @@ func (bs *Set) exitView(b *Bracket, held, claimed market.Qty, terms run.ExitTerm
 	}
 	unknown := bs.run.BlocksEveryExit(i) || v.order != nil && v.order.Unknown
 	v.blocked = unknown || mode != risk.Open && mode != risk.ReduceOnly
-	v.mark = v.price
+	v.mark, v.trailFrom = v.price, v.price
 	v.roundsEitherWay = bs.run.KeepsExits()
 	if !v.history {
 		passes := bs.run.Route(i).StopPasses
 		v.stopPasses = v.blocked && v.order == nil && b.Levels.StopLoss != 0 && passes != nil && !unknown && passes(i)
 		q, _ := bs.run.Config.Quotes.Quote(i)
-		v.mark = bs.markPrice(b, &q, v.price != 0 && held > 0)
+		if quoted, long := bs.markPrice(b, &q, v.price != 0 && held > 0), b.Side == market.Sell; quoted != 0 {
+			v.mark, v.trailFrom = mark.Agreed(quoted, q.LaterTrade, long), mark.Worst(quoted, q.LaterTrade, long)
+		} else {
+			v.mark, v.trailFrom = 0, 0
+		}
 		v.closed = q.Status == market.StatusClosed || q.Status == market.StatusPreOpen
 		v.quiet, v.last = v.price == 0 && q.Status.Continuous() && v.tolerant, q.Last
 		// A venue with the rule NoWashTrades rejects a stop order beside an opposite order.
@@ -202,9 +206,6 @@ func (bs *Set) markPrice(b *Bracket, q *feeds.Quote, usable bool) market.Price {
 		return 0
 	}
 	switch {
-	case b.trail.entry.outdates(q, bs.run.Instant):
-		b.marked = b.trail.entry.price
-		return b.marked
 	case traded:
 		b.marked = q.Last
 	case b.marked == 0:

@@ -8,10 +8,6 @@ import "github.com/failshut/failshut/strategy/internal/run"
 // trailsFromFill reports whether a trailing stop starts from the fill of its entry.
 func trailsFromFill(s *run.State) bool { return s.Version.AtLeast(2) }
 
-// ignoresOutdatedQuotes reports whether a trailing stop takes its entry's fill for the market's price, until
-// the feed has caught up with that.
-func ignoresOutdatedQuotes(s *run.State) bool { return s.Version.AtLeast(4) && !s.OnHistory() }
-
 // toleratesSlowStops reports whether a bracket waits for a stop that has triggered, and places one
 // in a quiet market or after a failed exit.
 func toleratesSlowStops(s *run.State) bool { return s.Version.AtLeast(2) }

@@ -5,9 +5,7 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/feeds"
-	"github.com/failshut/failshut/internal/util/stoprule"
 	"github.com/failshut/failshut/market"
-	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy/internal/orderkey"
 	"github.com/failshut/failshut/strategy/internal/request"
@@ -43,28 +41,6 @@ type trailState struct {
 	unsaved bool // the journal has an earlier stop-loss
 	savedAt int64
 	sentAt  int64 // of the last request for its exit order
-	entry   firstFill
-}
-
-// firstFill is the fill that opened a bracket's position. The zero value outdates no quote.
-type firstFill struct {
-	price market.Price
-	at    market.Timestamp // by the venue's clock, if it has said
-	until int64            // monotonic; the clocks of the feed and the venue may disagree for longer
-}
-
-// outdates reports whether the fill shows that the market has left q, because the feed is behind.
-func (f firstFill) outdates(q *feeds.Quote, now int64) bool {
-	return now < f.until && cmp.Or(q.Event, q.Recv) < f.at && (f.price < q.Bid.Price || f.price > q.Ask.Price)
-}
-
-// noteFirstFill takes the first fill of the entry of b. An outdated quote would move its trailing stop
-// beyond the market, or seem to have reached it.
-func (bs *Set) noteFirstFill(b *Bracket, e *orders.Event) {
-	if b.Levels.Trail != 0 && ignoresOutdatedQuotes(bs.run) {
-		at := cmp.Or(e.Time, market.StampOf(bs.run.Now))
-		b.trail.entry = firstFill{e.LastPx, at, bs.run.Instant + int64(stoprule.EntryGrace)}
-	}
 }
 
 // startTrail estimates the first stop-loss of a trailing bracket, and returns why it has none, or
@@ -140,7 +116,7 @@ func (bs *Set) trail(b *Bracket, v *exitView) (wake int64) {
 		return 0
 	}
 	if v.price != 0 && !v.closed {
-		bs.tighten(b, v.mark)
+		bs.tighten(b, v.trailFrom)
 	}
 	if b.trail.unsaved {
 		if wake = b.trail.savedAt + int64(trailSaveEvery); wake <= v.now {

@@ -376,7 +376,7 @@ func (d *downtime) placeStops() {
 
 // passed reports whether the market has reached the stop price of the order stop.
 func (d *downtime) passed(stop *risk.Intent) bool {
-	price := d.run.TradablePrice(stop.Instrument, stop.Side)
+	price := d.run.TriggerPrice(stop.Instrument, stop.Side)
 	return price != 0 && stop.StopPrice != 0 && request.AtOrPast(stop.Side, price, stop.StopPrice)
 }
 

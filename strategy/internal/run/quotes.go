@@ -2,6 +2,7 @@ package run
 
 import (
 	"github.com/failshut/failshut/feeds"
+	"github.com/failshut/failshut/internal/util/mark"
 	"github.com/failshut/failshut/market"
 )
 
@@ -32,15 +33,27 @@ func (s *State) HasGap(i market.Instrument) bool {
 
 // TradablePrice returns the best price that an order on side can trade at, or 0.
 func (s *State) TradablePrice(i market.Instrument, side market.Side) market.Price {
+	price, _ := s.tradable(i, side)
+	return price
+}
+
+// TriggerPrice returns the price that decides whether a stop on side is reached, or 0.
+func (s *State) TriggerPrice(i market.Instrument, side market.Side) market.Price {
+	price, later := s.tradable(i, side)
+	return mark.Agreed(price, later, side == market.Sell)
+}
+
+// tradable returns TradablePrice, and the LaterTrade of its quote.
+func (s *State) tradable(i market.Instrument, side market.Side) (price, later market.Price) {
 	q, known := s.CurrentQuote(i)
 	// An order on side closes a position of the opposite sign.
 	if !known || s.HasGap(i) || !q.Status.Continuous() || !PricesExit(q, market.Qty(-side.Sign())) {
-		return 0
+		return 0, 0
 	}
 	if side == market.Buy {
-		return q.Ask.Price
+		return q.Ask.Price, q.LaterTrade
 	}
-	return q.Bid.Price
+	return q.Bid.Price, q.LaterTrade
 }
 
 // PricesExit reports whether q is live, not crossed, and has a price at which position can close.
