@@ -20,6 +20,8 @@ type cursor struct {
 	series []*series // by record.symbol
 	err    error     // from the last advance
 
+	background *backgroundRun // may be nil; only the Reader's goroutine uses it
+
 	lastKey  int64
 	ahead    record // read early, to see a change of the clocks
 	aheadErr error
@@ -98,6 +100,9 @@ func (c *cursor) span() (start, end int64) {
 
 // release closes the file, unless it was read into the spool and closed then.
 func (c *cursor) release() error {
+	if c.background != nil && c.background.running {
+		c.background.wait()
+	}
 	if c.sorted != nil {
 		return nil
 	}

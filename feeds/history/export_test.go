@@ -15,3 +15,6 @@ func (o Options) WithoutShortcuts() Options {
 	o.general = true
 	return o
 }
+
+// Cores returns how many files are parsed at once with o.
+func (o Options) Cores() int { return o.cores() }

@@ -20,6 +20,8 @@ type turnQueue struct {
 
 func (q *turnQueue) empty() bool { return q.head == len(q.ordered) && len(q.heap) == 0 }
 
+func (q *turnQueue) size() int { return len(q.ordered) - q.head + len(q.heap) }
+
 func (q *turnQueue) firstIsInHeap() bool {
 	return len(q.heap) > 0 && (q.head == len(q.ordered) || q.heap[0].before(q.ordered[q.head]))
 }

@@ -96,6 +96,13 @@ var noteTexts = [numNotes]string{
 	noteActionWithoutPrices: "dividends and splits in rows without prices were not applied; give them with --actions",
 }
 
+// noteSet has a bit for each kind of note.
+type noteSet uint64
+
+const _ noteSet = 1 << (numNotes - 1) // every kind has a bit
+
+func (s noteSet) has(kind note) bool { return s>>kind&1 != 0 }
+
 // notes counts each kind of note and remembers its first place.
 type notes struct {
 	kinds [numNotes]struct {
@@ -103,6 +110,7 @@ type notes struct {
 		file  *file
 		line  int64
 	}
+	seen   noteSet     // the kinds with a count
 	flawed []flawedRow // the first maxFlawedRows rows that were skipped
 }
 
@@ -110,6 +118,7 @@ func (n *notes) add(kind note, f *file, line int64) {
 	seen := &n.kinds[kind]
 	if seen.count++; seen.count == 1 {
 		seen.file, seen.line = f, line
+		n.seen |= 1 << kind
 	}
 }
 
@@ -122,6 +131,7 @@ func (n *notes) addAll(later *notes) {
 			n.kinds[kind].count += seen.count
 		}
 	}
+	n.seen |= later.seen
 	n.flawed = append(n.flawed, later.flawed[:min(len(later.flawed), maxFlawedRows-len(n.flawed))]...)
 }
 

@@ -3,14 +3,15 @@ package history
 import (
 	"cmp"
 	"runtime"
+	"slices"
 	"sync"
 	"sync/atomic"
 )
 
-// cores returns how many files may be examined at once. A custom format's Detect need not be safe for
-// concurrent use.
+// cores returns how many files may be examined or parsed at once. A custom format of rows need not be
+// safe for concurrent use. Those of recordings, which every binary has, are not called here.
 func (o Options) cores() int {
-	if o.general || len(o.Formats.Formats()) > len(builtin) {
+	if o.general || o.Formats != nil && slices.ContainsFunc(o.Formats.formats, func(f Format) bool { return f.Open != nil }) {
 		return 1
 	}
 	return runtime.GOMAXPROCS(0)

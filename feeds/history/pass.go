@@ -56,8 +56,11 @@ type pass struct {
 	current    int32
 	finder     repeatFinder
 
-	early bool   // rows are being read ahead of their turn
-	held  *notes // made early, and not yet added to notes; may be nil
+	// While rows are read ahead of their turn, perhaps on another goroutine, notes is not used.
+	early   bool
+	noted   noteSet // the kinds that notes had when that began
+	counted *notes  // made early, of those kinds; may be nil
+	held    *notes  // made early, of other kinds; may be nil
 
 	sample        *sample // in a survey, gets the times of skipped rows, which show the bar length too
 	strict        bool    // a flawed row is an error
@@ -83,13 +86,17 @@ func (p *pass) note(n note, line int64) { p.notesFor(n).add(n, p.file, line) }
 
 // notesFor returns where a note belongs. An early one is held back, unless it only raises a count.
 func (p *pass) notesFor(n note) *notes {
-	if !p.early || n != noteSkipped && p.notes.kinds[n].count > 0 {
+	if !p.early {
 		return p.notes
 	}
-	if p.held == nil {
-		p.held = &notes{}
+	to := &p.held
+	if n != noteSkipped && p.noted.has(n) {
+		to = &p.counted
 	}
-	return p.held
+	if *to == nil {
+		*to = &notes{}
+	}
+	return *to
 }
 
 // setFileSymbol gives r the symbol of a file whose rows name none.

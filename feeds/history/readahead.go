@@ -12,11 +12,21 @@ import (
 // note of a kind, a skipped row, an overlap, or a row that another file's rows could precede in its
 // series. Those take effect in their turn, so that reading ahead changes no result.
 
-// The runs of all files share aheadBudget bars, within these limits for each.
+// A run depends only on its own file. While the Reader merges one run, another goroutine can therefore
+// read the file's next.
+
+// The runs of all files share aheadBudget bars, within these limits for each. Reader.ahead has room for
+// two runs of each file.
 const (
 	minBarsAhead = 8
-	maxBarsAhead = 128
+	maxBarsAhead = 2048
 	aheadBudget  = 128 << 10
+)
+
+const (
+	mergedBars = 128 // how many bars are merged at once
+	// backgroundFrom is how many bars must be ready to merge, so that a goroutine saves more than it costs.
+	backgroundFrom = 1024
 )
 
 // fileHead is the part of a file's state that the merge needs for each row.
@@ -120,6 +130,9 @@ func (r *Reader) countSupplier(f *file, opened bool) {
 // refill moves on in a file whose rows so far have had their turn. It returns io.EOF at the end.
 func (r *Reader) refill(l *fileHead) error {
 	c := l.cursor
+	if c.background != nil && c.background.running && r.takeRun(l, c.background.wait()) {
+		return nil
+	}
 	if l.end == 0 {
 		c.err = c.advance()
 	} else if held := c.pass.held; held != nil {
@@ -129,40 +142,49 @@ func (r *Reader) refill(l *fileHead) error {
 	if l.next, l.end = 0, 0; c.err != nil {
 		return c.err
 	}
-	if c.file.interval != 0 && len(c.file.symbols) == 1 && len(c.series) == 1 && !c.file.options.general {
-		r.readAhead(l, c.series[0])
+	if c.file.interval != 0 && len(c.file.symbols) == 1 && len(c.series) == 1 && !c.file.options.general && c.series[0].file == c.file {
+		run := r.newRun(c, c.index)
+		run.read()
+		r.takeRun(l, run)
 	}
 	return nil
 }
 
-// readAhead admits a run of bars of s, from the cursor's row on. It leaves the cursor at the row or
-// error that follows them.
-func (r *Reader) readAhead(l *fileHead, s *series) {
-	c := l.cursor
-	if s.file != c.file {
-		return
-	}
+// newRun prepares a run from the cursor's row on, whose first bar goes to r.ahead[first].
+func (r *Reader) newRun(c *cursor, first int) barRun {
 	files := len(r.heads)
 	if r.ahead == nil {
-		r.ahead = make([]bar, files*min(max(aheadBudget/files, minBarsAhead), maxBarsAhead))
+		r.ahead = make([]bar, 2*files*min(max(aheadBudget/files, minBarsAhead), maxBarsAhead))
 	}
-	c.pass.early = true
-	for at := c.index; at < len(r.ahead) && c.err == nil && c.pass.held == nil &&
-		c.symbol == 0 && c.Start >= s.last.Time && s.suppliers.soleUntil(c.Time); at += files {
-		if r.tallying {
-			t := &r.tallies[s.number]
-			if _, fits := t.Volume.Plus(c.volume); !fits {
-				break
-			}
-			t.add(c)
-			r.rows[c.index]++
+	x := barRun{cursor: c, bars: r.ahead[:first-c.index+len(r.ahead)/2], first: first, end: first, stride: files}
+	if r.tallying {
+		x.tally = &r.tallies[c.series[0].number] // which has room for every listing, so it does not move
+	}
+	c.pass.noted = r.notes.seen
+	return x
+}
+
+// takeRun makes the bars of x the next rows of l, and reports whether there are any. If only the lack of
+// room ended x, it starts the following run in the background.
+func (r *Reader) takeRun(l *fileHead, x barRun) bool {
+	c := l.cursor
+	if counted := c.pass.counted; counted != nil && counted.seen != 0 {
+		r.notes.addAll(counted)
+		*counted = notes{}
+	}
+	bars := (x.end - x.first) / x.stride
+	if bars == 0 {
+		return false
+	}
+	l.next, l.end = x.first, x.end
+	if r.tallying {
+		r.rows[c.index] += int64(bars)
+	}
+	if r.cores > 1 && c.sorted == nil && x.end >= len(x.bars) && bars*(r.turns.size()+1) >= backgroundFrom && x.mayGoOn() {
+		if c.background == nil {
+			c.background = &backgroundRun{done: make(chan struct{}, 1)}
 		}
-		s.setLastBar(c, false)
-		l.next, l.end = c.index, at+files
-		b := &r.ahead[at] // filled in place, which saves a copy
-		b.start, b.end, b.series = c.Start, c.Time, s.number
-		b.open, b.high, b.low, b.close, b.volume = c.Open, c.High, c.Low, c.Close, c.Qty
-		c.err = c.advance()
+		c.background.start(r.newRun(c, (x.first+len(r.ahead)/2)%len(r.ahead)))
 	}
-	c.pass.early = false
+	return true
 }

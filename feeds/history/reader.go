@@ -31,9 +31,10 @@ type Reader struct {
 	index      int       // of current
 	ahead      []bar     // the files' bars, interleaved so that merging reads them almost in sequence
 	ready      []bar     // the next rows, in ahead or merged
-	merged     [maxBarsAhead]bar
+	merged     [mergedBars]bar
 	bar        Row // the last one that was ready
 	bufferSize int
+	cores      int
 	mixedZones bool // checkZones can fail
 	spool      spool
 	notes      notes
@@ -77,7 +78,7 @@ func Open(ctx context.Context, files []string, o Options) (*Reader, error) {
 
 func newReader(ctx context.Context, files []*file) (*Reader, error) {
 	r := &Reader{
-		ctx: ctx, files: files, heads: make([]fileHead, len(files)), bar: Row{Kind: Bars},
+		ctx: ctx, files: files, heads: make([]fileHead, len(files)), bar: Row{Kind: Bars}, cores: files[0].options.cores(),
 		bufferSize: min(max(bufferBudget/len(files), minBuffer), maxBuffer),
 		mixedZones: slices.ContainsFunc(files, (*file).needsZone) && slices.ContainsFunc(files, func(f *file) bool { return !f.naive }),
 		series:     map[seriesKey]*series{}, numbers: map[listing]int{},

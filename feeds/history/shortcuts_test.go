@@ -124,6 +124,21 @@ func (w barWriter) file(symbol string, rows int) string {
 	return strings.TrimSuffix(strings.Join(lines, ""), pick(w.Rand, "", w.eol))
 }
 
+// The files are long enough for several runs of bars to be read in the background.
+func TestParsingInAdvanceChangesNoResult(t *testing.T) {
+	for seed := range soak.N(4, 60) {
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
+			w := newBarWriter(rand.New(rand.NewPCG(uint64(seed), 1)))
+			w.oddEvery = 5000
+			var paths []string
+			for _, symbol := range pick(w.Rand, []string{"A"}, []string{"A", "B"}, []string{"A", "B", "A"}) {
+				paths = append(paths, write(t, symbol+".csv", w.file(symbol, 7000))...)
+			}
+			compareShortcuts(t, paths, history.Options{BadRows: history.SkipBadRows})
+		})
+	}
+}
+
 func TestShortcutsChangeNoResult(t *testing.T) {
 	var accepted, rejected int
 	york := zone(t, "America/New_York")

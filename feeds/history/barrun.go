@@ -1,0 +1,64 @@
+package history
+
+// barRun is a sequence of one file's bars that are admitted ahead of their turn. Reading it changes only the
+// state of that file and of its series.
+type barRun struct {
+	cursor *cursor
+	tally  *tally // of the series; may be nil
+
+	// The bars are in bars from first up to end, one in every stride.
+	bars               []bar
+	first, end, stride int
+}
+
+// mayGoOn reports whether the cursor's row can be admitted before its turn.
+func (x *barRun) mayGoOn() bool {
+	c := x.cursor
+	s := c.series[0]
+	return c.err == nil && c.pass.held == nil && c.symbol == 0 && c.Start >= s.last.Time && s.suppliers.soleUntil(c.Time)
+}
+
+// read admits bars from the cursor's row on. It leaves the cursor at the row or error that follows them.
+func (x *barRun) read() {
+	c := x.cursor
+	s := c.series[0]
+	c.pass.early = true
+	for ; x.end < len(x.bars) && x.mayGoOn(); x.end += x.stride {
+		if x.tally != nil {
+			if _, fits := x.tally.Volume.Plus(c.volume); !fits {
+				break
+			}
+			x.tally.add(c)
+		}
+		s.setLastBar(c, false)
+		b := &x.bars[x.end] // filled in place, which saves a copy
+		b.start, b.end, b.series = c.Start, c.Time, s.number
+		b.open, b.high, b.low, b.close, b.volume = c.Open, c.High, c.Low, c.Close, c.Qty
+		c.err = c.advance()
+	}
+	c.pass.early = false
+}
+
+// backgroundRun reads a run on another goroutine. Between start and wait, that goroutine owns the run's
+// cursor, series and tally.
+type backgroundRun struct {
+	running bool
+	run     barRun
+	done    chan struct{}
+}
+
+func (b *backgroundRun) start(x barRun) {
+	b.running = true
+	b.run = x
+	go func() {
+		b.run.read()
+		b.done <- struct{}{}
+	}()
+}
+
+// wait returns the run, once it has been read.
+func (b *backgroundRun) wait() barRun {
+	<-b.done
+	b.running = false
+	return b.run
+}
