@@ -203,6 +203,7 @@ func (w *mortalFleet) expectBothTrade() {
 }
 
 func TestAccountWhoseOwnersKeepDyingIsStopped(t *testing.T) {
+	tier.Long(t)
 	apart := []string{"venues[1].accounts[0].home=n3", "venues[1].accounts[0].standby=[n2, n1]"}
 	for name, c := range map[string]struct {
 		keys    []string
@@ -246,6 +247,7 @@ func TestInseparableAccountsAreBothStopped(t *testing.T) {
 }
 
 func TestStopAfterDeathsLastsUntilStrategyStart(t *testing.T) {
+	tier.Long(t)
 	withMortals(t, nil, func(w *mortalFleet) {
 		start := func() {
 			request := control.Operation{Target: "s1", Reason: "fixed", Who: "ann"}
@@ -313,6 +315,7 @@ func TestTraceExplainsEarlierDeaths(t *testing.T) {
 }
 
 func TestOnlyDeathsCount(t *testing.T) {
+	tier.Long(t)
 	for name, event := range map[string]func(w *mortalFleet, owner string){
 		"power cut": func(w *mortalFleet, _ string) {
 			for _, id := range w.Members {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/failshut/failshut/internal/config"
 	"github.com/failshut/failshut/internal/ops/daemon"
+	"github.com/failshut/failshut/internal/testing/tier"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/venues/sim"
 )
@@ -42,6 +43,7 @@ func (p *pages) tells(words ...string) bool {
 // TestDropCopyDetectsUnreportedFills: the venue loses every second report of the account. That
 // holds it at REDUCE_ONLY until the venue was asked.
 func TestDropCopyDetectsUnreportedFills(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	log := &pages{}
 	h := open(t, shipped(), func(c *daemon.DemoConfig) {

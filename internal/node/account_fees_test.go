@@ -10,6 +10,7 @@ import (
 	"github.com/failshut/failshut/internal/ops/control"
 	"github.com/failshut/failshut/internal/ops/daemon"
 	"github.com/failshut/failshut/internal/testing/scenario"
+	"github.com/failshut/failshut/internal/testing/tier"
 	"github.com/failshut/failshut/internal/wire/fix44/fix44test"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
@@ -49,6 +50,7 @@ func TestEstimatedFeesAloneTripLossLimits(t *testing.T) {
 
 // The daily loss limit is 500, and each share costs a commission of 250 and an exchange fee of 50.
 func TestFeesReportedOverFIXTripLossLimitAcrossRestart(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	b := &fix44test.Broker{Rewrite: strings.NewReplacer("|32=1|", "|32=1|12=250|13=3|136=1|137=50|139=4|").Replace}
 	n := newBrokerNode(t, b).start()

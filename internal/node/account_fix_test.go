@@ -4,12 +4,14 @@ import (
 	"testing"
 
 	"github.com/failshut/failshut/internal/ops/daemon"
+	"github.com/failshut/failshut/internal/testing/tier"
 )
 
 // TestNodeTradesOverFIXAndReconnects has one house over the wire, for a FIX engine knows all
 // sessions of the process. Its positions are held against the exchange's ledger at the end, as
 // those of every house.
 func TestNodeTradesOverFIXAndReconnects(t *testing.T) {
+	tier.Long(t)
 	p := newPatient(t, "venues/A1/fix", nil, func(c *daemon.DemoConfig) { c.Node.Node.Venues[0].Kind = "fix" })
 	p.trades()
 	mark := p.mark()

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/failshut/failshut/internal/testing/tier"
 	"github.com/failshut/failshut/internal/wire/fix44/fix44test"
 	"github.com/failshut/failshut/orders"
 )
@@ -88,6 +89,7 @@ func TestBrokerReusesIDsOnTheNextDay(t *testing.T) {
 }
 
 func TestBrokerNeverFillsAGap(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	b := &fix44test.Broker{Rewrite: brokerRewrite(`.*150=F.*`, "")}
 	n := newBrokerNode(t, b, "logon_timeout: 60s", "logon_timeout: 1s").start()

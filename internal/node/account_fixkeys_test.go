@@ -19,6 +19,7 @@ import (
 	"github.com/failshut/failshut/internal/config"
 	"github.com/failshut/failshut/internal/ops/control"
 	"github.com/failshut/failshut/internal/ops/daemon"
+	"github.com/failshut/failshut/internal/testing/tier"
 	"github.com/failshut/failshut/internal/wire/certs/certtest"
 	"github.com/failshut/failshut/internal/wire/fix44/fix44test"
 	"github.com/failshut/failshut/orders"
@@ -66,6 +67,7 @@ func TestFIXIdentityKeys(t *testing.T) {
 }
 
 func TestSimulatedLiveVenueRunsWithWarning(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	for live, want := range map[string]bool{"live: false": false, "live: true": true} {
 		edits := append(withSession(`password: "file:missing"`), "kind: fix", "kind: sim", "live: false", live)
@@ -198,6 +200,7 @@ func TestFIXResetByOperator(t *testing.T) {
 }
 
 func TestFIXDropCopyResetByOperator(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	copies, compID := &fix44test.Broker{}, fmt.Sprint("COPY", brokerClients.Add(1))
 	n := newBrokerNode(t, &fix44test.Broker{DropCopy: copies},
@@ -267,6 +270,7 @@ func TestFIXResetOnLogon(t *testing.T) {
 }
 
 func TestFIXResetSchedule(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	keys := withSession(`reset: {at: "17:00", zone: America/New_York, weekday: friday}`)
 	n := newBrokerNode(t, &fix44test.Broker{}, keys...).start()

@@ -6,12 +6,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/failshut/failshut/internal/testing/tier"
 	ordersfix "github.com/failshut/failshut/orders/fix"
 	"github.com/failshut/failshut/risk"
 )
 
 // quickfixgo refuses a session ID that is still registered, so the second Begin proves the stop.
 func TestFIXEngineStopsWhenItsChildNeverRuns(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	c := ordersfix.DefaultConfig()
 	c.Addr, c.Sender, c.Target, c.Node, c.Venue = "127.0.0.1:1", "NEVERRUN", "SIM", "n1", "SIM"

@@ -14,6 +14,7 @@ import (
 	"github.com/failshut/failshut/internal/config/builtin"
 	"github.com/failshut/failshut/internal/config/registry"
 	"github.com/failshut/failshut/internal/testing/scenario"
+	"github.com/failshut/failshut/internal/testing/tier"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
@@ -148,6 +149,7 @@ func TestLiveNodeRefusesWhatTheRulesExclude(t *testing.T) {
 
 // The reasons are those of a live node; see the tests of package daemon against each venue's mock.
 func TestBacktestObeysVenueRules(t *testing.T) {
+	tier.Long(t)
 	place := func(side market.Side, qty market.Qty, options ...strategy.PlaceOption) scenario.Action {
 		return func(c *strategy.Context, i market.Instrument) error {
 			if side == market.Buy {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/failshut/failshut/internal/ops/control"
 	"github.com/failshut/failshut/internal/ops/daemon"
+	"github.com/failshut/failshut/internal/testing/tier"
 	"github.com/failshut/failshut/risk"
 )
 
@@ -69,6 +70,7 @@ func wantGate(t *testing.T, when, addr string, status int, mode risk.Mode) gatez
 // The door is asked from outside, as an orchestrator would: before the venue's word was heard, when the node trades, after
 // a trip, and after the reset that names it.
 func TestGateIsOpenOnlyBetweenReconciliationAndTrip(t *testing.T) {
+	tier.Long(t)
 	var admin string
 	early := make(chan gatez, 1)
 	h := open(t, shipped(), func(c *daemon.DemoConfig) {

@@ -18,6 +18,7 @@ import (
 	"github.com/failshut/failshut/internal/ops/daemon"
 	"github.com/failshut/failshut/internal/testing/ports"
 	"github.com/failshut/failshut/internal/testing/scenario"
+	"github.com/failshut/failshut/internal/testing/tier"
 	"github.com/failshut/failshut/strategy"
 )
 
@@ -107,6 +108,7 @@ func (d keyedDaemon) request(token, path string, body any) string {
 }
 
 func TestDaemonKeys(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	token := func(i int, name, roles string) string {
 		return fmt.Sprintf(`admin.tokens[%d]={name: %s, roles: [%s], sha256: "%x"}`, i, name, roles, sha256.Sum256([]byte(name)))

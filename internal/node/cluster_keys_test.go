@@ -19,6 +19,7 @@ import (
 	"github.com/failshut/failshut/cluster/link"
 	"github.com/failshut/failshut/internal/node"
 	"github.com/failshut/failshut/internal/ops/daemon"
+	"github.com/failshut/failshut/internal/testing/tier"
 	"github.com/failshut/failshut/internal/wire/certs"
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/supervision"
@@ -43,6 +44,7 @@ func (p *countingPeer) Trip(_ context.Context, _ string, t link.Trip) link.TripA
 }
 
 func TestClusterLinkKeys(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	folder, own, other := t.TempDir(), reservedAddr(t), reservedAddr(t)
 	_, err := link.Certificates(folder, "east", []string{"n1", "far"}, time.Now())

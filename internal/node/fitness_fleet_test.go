@@ -145,6 +145,7 @@ func (w *watchedFleet) drain(id string, r control.DrainRequest) (result string, 
 
 // After two restarts, both accounts are on the only node with the old file.
 func TestRollingChangeNeedsNoOperator(t *testing.T) {
+	tier.Long(t)
 	bidder := []string{
 		"strategies[1]={name: s2, use: modelled, account: A1, feeds: [sim], instruments: [ACME], params: {bid: true}}",
 		"risk.controls.entitlements[0].strategies[1]=s2", "strategies[0].use=pulse",
@@ -196,6 +197,7 @@ func TestDrainMeetsAYield(t *testing.T) {
 }
 
 func TestAccountLeavesANodeWhereItsStrategyCannotStart(t *testing.T) {
+	tier.Long(t)
 	for name, c := range map[string]struct {
 		fault  func(*watchedFleet)
 		owners string
@@ -226,6 +228,7 @@ func TestAccountLeavesANodeWhereItsStrategyCannotStart(t *testing.T) {
 }
 
 func TestStrategyThatStartsNowherePagesOnce(t *testing.T) {
+	tier.Long(t)
 	watching(t, nil, func(t *testing.T, w *watchedFleet) {
 		for _, id := range w.Members {
 			w.lacking.Store(id, true)
@@ -251,6 +254,7 @@ func TestStrategyThatStartsNowherePagesOnce(t *testing.T) {
 const defaultRedial = "venues[0].session.connect={base: 250ms, cap: 30s, spread: 1s}"
 
 func TestRefusedLogonsCauseOneRoundAndOnePage(t *testing.T) {
+	tier.Long(t)
 	t.Run("default", func(t *testing.T) { testRefusedLogons(t, defaultRedial) })
 	t.Run("single logon", func(t *testing.T) {
 		testRefusedLogons(t, defaultRedial, "venues[0].session.single_logon=true")
@@ -311,6 +315,7 @@ func TestShortRefusalEndsOnTheSecondOwner(t *testing.T) {
 
 // The session is outside its hours during minute 1.
 func TestDrainOutsideSessionHours(t *testing.T) {
+	tier.Long(t)
 	withHours := func(f *fleet) {
 		f.Configure = func(_ *nodetest.Process, plan *nodeplan.Plan, _ *node.Env) {
 			for _, v := range plan.Venues {
@@ -376,6 +381,7 @@ func TestDrainOutlastsTemporaryCauses(t *testing.T) {
 }
 
 func TestDrainWaitsAsLongAsRequested(t *testing.T) {
+	tier.Long(t)
 	watching(t, nil, func(t *testing.T, w *watchedFleet) {
 		w.Link.DropCopies("n2/A1", "n3/A1")
 		w.until("no standby is in sync", func() bool { return len(w.node("n1").AccountOf("A1").InSync()) == 0 })

@@ -19,6 +19,7 @@ import (
 	"github.com/failshut/failshut/internal/ops/api"
 	"github.com/failshut/failshut/internal/ops/audit"
 	"github.com/failshut/failshut/internal/testing/soak"
+	"github.com/failshut/failshut/internal/testing/tier"
 )
 
 // anyNode has, for each route, requests that must give the same result on every node. ORDER stands for an
@@ -112,6 +113,7 @@ func TestAccountMovesFromAnyNode(t *testing.T) {
 }
 
 func TestForwardedMoveWaitsForMinutes(t *testing.T) {
+	tier.Long(t)
 	tradingFirm(t, nil, func(t *testing.T, f *firm) {
 		f.Link.DropCopies("n2/A1")
 		f.until("n2 is not in sync", func() bool { return !slices.Contains(f.node("n1").AccountOf("A1").InSync(), "n2") })
@@ -194,6 +196,7 @@ func TestFirmFlattenClosesEveryAccount(t *testing.T) {
 }
 
 func TestFirmFlattenFollowsAFailover(t *testing.T) {
+	tier.Long(t)
 	const ms = time.Millisecond
 	for _, after := range []time.Duration{-1, 20 * ms, 101 * ms, 0, 99 * ms, 150 * ms}[:soak.N(3, 6)] { // the order leaves at 100 ms
 		t.Run(after.String(), func(t *testing.T) {

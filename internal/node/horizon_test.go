@@ -6,11 +6,13 @@ import (
 	"github.com/failshut/failshut/internal/config/nodeplan"
 	"github.com/failshut/failshut/internal/journal"
 	"github.com/failshut/failshut/internal/ops/daemon"
+	"github.com/failshut/failshut/internal/testing/tier"
 	"github.com/failshut/failshut/orders"
 )
 
 // TestHorizonModeTradesAheadOfDiskAndReleasesIDs has a next life of it nothing to look up.
 func TestHorizonModeTradesAheadOfDiskAndReleasesIDs(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	disk := journal.NewFaultFS(journal.NewMemFS(1))
 	disk.AnswerFree(plenty)

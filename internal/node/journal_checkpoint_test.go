@@ -14,6 +14,7 @@ import (
 	"github.com/failshut/failshut/internal/config/nodeplan"
 	"github.com/failshut/failshut/internal/journal"
 	"github.com/failshut/failshut/internal/ops/daemon"
+	"github.com/failshut/failshut/internal/testing/tier"
 )
 
 // kept is where elsewhere has every file, whatever directory is named: that of a demonstration must be a new one.
@@ -58,6 +59,7 @@ func filled(t *testing.T, disk journal.FS, name, group string) {
 // TestNodeStartsFromCheckpointAfterSegmentsRetire runs until the journal's first segment is gone,
 // and then again on what is left.
 func TestNodeStartsFromCheckpointAfterSegmentsRetire(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	disk := journal.NewFaultFS(journal.NewMemFS(1))
 	disk.AnswerFree(plenty)

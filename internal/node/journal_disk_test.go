@@ -13,6 +13,7 @@ import (
 	"github.com/failshut/failshut/internal/journal"
 	"github.com/failshut/failshut/internal/ops/control"
 	"github.com/failshut/failshut/internal/ops/daemon"
+	"github.com/failshut/failshut/internal/testing/tier"
 	"github.com/failshut/failshut/strategy"
 	"github.com/failshut/failshut/supervision"
 )
@@ -129,6 +130,7 @@ func (h *testNode) untilShown(state string, free int64, why string) {
 
 // Nobody writes a record while the gate is shut and nothing is live, so it is the look from time to time that opens it.
 func TestLowDiskSpaceClosesGateUntilFreed(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	h, disk := onDisk(t, plenty)
 	h.trades()

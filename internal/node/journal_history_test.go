@@ -13,6 +13,7 @@ import (
 	"github.com/failshut/failshut/internal/journal/tradelog"
 	"github.com/failshut/failshut/internal/node"
 	"github.com/failshut/failshut/internal/testing/nodetest"
+	"github.com/failshut/failshut/internal/testing/tier"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy"
@@ -136,6 +137,7 @@ func (w *fleet) wantWholeHistory(id string) *tradelog.History {
 }
 
 func TestTradeHistoryEqualsTheBooksAfterManyDaysOfFailovers(t *testing.T) {
+	tier.Long(t)
 	synctest.Test(t, func(t *testing.T) {
 		w, trading := seesawFleet(t, nil)
 		inSync := func() {

@@ -10,6 +10,7 @@ import (
 	"github.com/failshut/failshut/internal/node"
 	"github.com/failshut/failshut/internal/ops/control"
 	"github.com/failshut/failshut/internal/ops/daemon"
+	"github.com/failshut/failshut/internal/testing/tier"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
 )
@@ -60,6 +61,7 @@ func (h *testNode) asks(addr, token, path string, r any, words ...string) {
 // TestLimitChangeAppliesToNextOrder: a strategy that buys and sells all the time is stopped by a
 // limit of 0, and goes on when that is raised again.
 func TestLimitChangeAppliesToNextOrder(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	var refused atomic.Bool
 	h := open(t, shipped(), func(c *daemon.DemoConfig) {
@@ -124,6 +126,7 @@ const secondPerson = "example-bob-not-for-production"
 // TestFirmTripResetRequiresTwoOperators also checks that the first reset reports the missing
 // approval.
 func TestFirmTripResetRequiresTwoOperators(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	h := open(t, shipped(), nil)
 	h.trades()

@@ -3,10 +3,12 @@ package node_test
 import (
 	"testing"
 
+	"github.com/failshut/failshut/internal/testing/tier"
 	"github.com/failshut/failshut/risk"
 )
 
 func TestRestartedNodeReopensAsFarAsKillSwitchAllows(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	folder := t.TempDir()
 	m := daemonMember(t, folder)

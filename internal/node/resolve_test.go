@@ -12,11 +12,13 @@ import (
 	"github.com/failshut/failshut/internal/ops/api"
 	"github.com/failshut/failshut/internal/ops/control"
 	"github.com/failshut/failshut/internal/ops/daemon"
+	"github.com/failshut/failshut/internal/testing/tier"
 )
 
 // TestOperatorResolvesUnknownOrder loses an order on its way and every answer about it. Lists of
 // orders come, so that the account opens again once a person has signed, and not before.
 func TestOperatorResolvesUnknownOrder(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	h := open(t, shipped(), func(c *daemon.DemoConfig) {
 		c.Venue.Exchange.Faults = []config.Fault{

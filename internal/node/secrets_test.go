@@ -14,6 +14,7 @@ import (
 
 	"github.com/failshut/failshut/internal/ops/control"
 	"github.com/failshut/failshut/internal/ops/daemon"
+	"github.com/failshut/failshut/internal/testing/tier"
 )
 
 // heap keeps what is written, from any goroutine.
@@ -39,6 +40,7 @@ func (h *heap) String() string {
 // each way there is, and then looks for them in the log, in every answer, and in every file of the
 // node. Who asks without a right to it is refused, and the log says so.
 func TestSecretsAreNeverLoggedReturnedOrStored(t *testing.T) {
+	tier.Long(t)
 	said, data := &heap{}, ""
 	h := open(t, shipped(), func(c *daemon.DemoConfig) {
 		c.Log, data = slog.New(slog.NewTextHandler(said, &slog.HandlerOptions{Level: slog.LevelDebug})), c.Dir

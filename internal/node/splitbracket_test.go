@@ -8,6 +8,7 @@ import (
 
 	"github.com/failshut/failshut/internal/ops/admin"
 	"github.com/failshut/failshut/internal/ops/control"
+	"github.com/failshut/failshut/internal/testing/tier"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/strategy"
 )
@@ -46,6 +47,7 @@ func (r *venueRig) call(request func() (any, error)) error {
 }
 
 func TestNodeTakesSplitOnlyWithoutBrackets(t *testing.T) {
+	tier.Long(t)
 	var resumed []strategy.Bracket
 	r := stoppedVenueRig(t)
 	def := strategy.Define("script", func() *bracketAfterFill { return &bracketAfterFill{resumed: &resumed} })

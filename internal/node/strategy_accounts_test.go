@@ -8,6 +8,7 @@ import (
 
 	"github.com/failshut/failshut/internal/node/redeploy"
 	"github.com/failshut/failshut/internal/testing/nodetest"
+	"github.com/failshut/failshut/internal/testing/tier"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy"
@@ -61,6 +62,7 @@ func (w *mortalFleet) deploy(key string) string {
 
 // The strategy starts with both accounts, and each case then deploys its lists of accounts in turn.
 func TestWaitingExitsSurviveChangesToTheListOfAccounts(t *testing.T) {
+	tier.Long(t)
 	const (
 		dollar = market.Price(1e9)
 		flat   = "holds 0, stops for 0"

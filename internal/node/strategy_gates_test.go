@@ -11,6 +11,7 @@ import (
 	"github.com/failshut/failshut/internal/config/nodeplan"
 	"github.com/failshut/failshut/internal/ops/control"
 	"github.com/failshut/failshut/internal/ops/daemon"
+	"github.com/failshut/failshut/internal/testing/tier"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy"
@@ -162,6 +163,7 @@ func (*holding) OnOrder(*strategy.Context, strategy.OrderEvent) error { return n
 
 // TestOrdersCancelledOrKeptOnExitAreReported covers each exit policy.
 func TestOrdersCancelledOrKeptOnExitAreReported(t *testing.T) {
+	tier.Long(t)
 	for name, c := range map[string]struct {
 		def  strategy.Def
 		want [2]int
@@ -212,6 +214,7 @@ func (a *absent) OnStart(_ *strategy.Context, s strategy.Start) error {
 // TestCancellationOfKeptOrdersIsReported covers a strategy that does not restart in time, and one
 // that is given up earlier.
 func TestCancellationOfKeptOrdersIsReported(t *testing.T) {
+	tier.Long(t)
 	for name, fails := range map[string]bool{"not back in time": false, "given up": true} {
 		t.Run(name, func(t *testing.T) {
 			told, until := make(chan [2]int, 16), make(chan struct{})

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/internal/testing/nodetest"
+	"github.com/failshut/failshut/internal/testing/tier"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy"
@@ -33,6 +34,7 @@ func (*bracketOnce) OnTimer(c *strategy.Context, _ strategy.Timer) error {
 }
 
 func TestExitsContinueInAnAccountThatTheStrategyHasLeft(t *testing.T) {
+	tier.Long(t)
 	const (
 		dollar = market.Price(1e9)
 		inA1   = "strategies=[{name: s1, use: once, account: A1, feeds: [sim], instruments: [ACME]}]"

@@ -16,6 +16,7 @@ import (
 	"github.com/failshut/failshut/internal/config/nodeplan"
 	"github.com/failshut/failshut/internal/journal"
 	"github.com/failshut/failshut/internal/ops/daemon"
+	"github.com/failshut/failshut/internal/testing/tier"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/strategy"
 )
@@ -145,6 +146,7 @@ func (d stuck) MkdirAll(dir string) error {
 // A hung disk delays a strategy's start only until the snapshot timeout, and does not delay its
 // stop.
 func TestHungSnapshotDiskDoesNotBlockStrategies(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	back := make(chan struct{})
 	l := &learned{}

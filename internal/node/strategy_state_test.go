@@ -367,6 +367,7 @@ func TestLostRecordsSuspend(t *testing.T) {
 }
 
 func TestStateSurvivesSwitchingContinuity(t *testing.T) {
+	tier.Long(t)
 	holdingThree(t, "averager", func(r *stateRig) {
 		for _, on := range []string{"false", "false", "true", "true"} {
 			r.restartAll("strategies[0].continuity=" + on)

@@ -11,6 +11,7 @@ import (
 	"github.com/failshut/failshut/internal/config/nodeplan"
 	"github.com/failshut/failshut/internal/node"
 	"github.com/failshut/failshut/internal/ops/daemon"
+	"github.com/failshut/failshut/internal/testing/tier"
 	"github.com/failshut/failshut/supervision"
 )
 
@@ -58,6 +59,7 @@ func (h *testNode) shows(want map[string]float64) {
 
 // What the tree does is seen from outside: who was restarted and why, what is left of intensity and budget, how everybody stands.
 func TestMetricsShowSupervisionActivity(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	h := measuredNode(t, nil)
 	h.trades()

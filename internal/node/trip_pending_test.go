@@ -10,6 +10,7 @@ import (
 	"github.com/failshut/failshut/internal/config"
 	"github.com/failshut/failshut/internal/ops/control"
 	"github.com/failshut/failshut/internal/ops/daemon"
+	"github.com/failshut/failshut/internal/testing/tier"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
@@ -18,6 +19,7 @@ import (
 
 // Whoever trips is told CONFIRMED when the venue has said something since, and not because nothing is heard of it.
 func TestTripStaysPendingWhileVenueIsSilent(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	sent, once := make(chan struct{}), sync.Once{}
 	h := open(t, strategy.Define("cross", func() *resting { return &resting{} }), func(c *daemon.DemoConfig) {

@@ -11,6 +11,7 @@ import (
 	"github.com/failshut/failshut/internal/config"
 	"github.com/failshut/failshut/internal/ops/daemon"
 	"github.com/failshut/failshut/internal/testing/soak"
+	"github.com/failshut/failshut/internal/testing/tier"
 	"github.com/failshut/failshut/orders"
 )
 
@@ -74,6 +75,7 @@ func TestVenueRestartsSequenceNumbersEachDay(t *testing.T) {
 // The release wrote the data: it sold 4 BOLT, split the symbol, which left positions unchanged in
 // ledger format 1, and was killed.
 func TestVenueResumesDayOfLedgerFormat1(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	v := newLiveVenue(t)
 	v.must(os.CopyFS(v.dir, os.DirFS("testdata/venue-format1")))

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/failshut/failshut/internal/ops/daemon"
+	"github.com/failshut/failshut/internal/testing/tier"
 	"github.com/failshut/failshut/venues/sim"
 	"github.com/failshut/failshut/venues/sim/ledger"
 )
@@ -21,6 +22,7 @@ func (v *liveVenue) ledgers(pattern string) []string {
 }
 
 func TestVenueRecoversFromTrimmedLedger(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	const small = "sync: false => sync: false, max_size: 4KiB"
 	v := newLiveVenue(t)
@@ -87,6 +89,7 @@ func TestVenueResumesDayOfLedgerFormat2(t *testing.T) {
 }
 
 func TestDemoChecksPositionsOfTrimmedLedger(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	// Each trim syncs twice. With a smaller size, a busy disk makes the exchange fall behind its clock.
 	h := open(t, shipped(), func(c *daemon.DemoConfig) { c.Venue.Exchange.Ledger.MaxSize = 64 << 10 })

@@ -15,6 +15,7 @@ import (
 
 	"github.com/failshut/failshut/internal/ops/simserver"
 	"github.com/failshut/failshut/internal/testing/ports"
+	"github.com/failshut/failshut/internal/testing/tier"
 	"github.com/failshut/failshut/internal/wire/fix44/fix44test"
 	"github.com/failshut/failshut/supervision"
 )
@@ -185,6 +186,7 @@ func (v *liveVenue) fixTranscript() []string {
 }
 
 func TestVenueMessagesFollowFIX44(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	messages := startVenue(t).fixTranscript()
 	for _, m := range messages {
@@ -204,6 +206,7 @@ func TestVenueMessagesFollowFIX44(t *testing.T) {
 }
 
 func TestVenueFIXKeys(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	const credentials = `always => always, username: trader, password: "file:password"`
 	before := strings.Join(startVenue(t, credentials).fixTranscript(), "\n")
@@ -241,6 +244,7 @@ func TestVenueFIXKeys(t *testing.T) {
 }
 
 func TestVenueKeepsPositionsOverRestart(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	v := newLiveVenue(t)
 	for _, want := range []string{"|705=4|", "|705=8|", "|705=12|"} {

@@ -15,6 +15,7 @@ import (
 	"github.com/failshut/failshut/internal/ops/admin"
 	"github.com/failshut/failshut/internal/ops/control"
 	"github.com/failshut/failshut/internal/ops/daemon"
+	"github.com/failshut/failshut/internal/testing/tier"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy"
@@ -68,6 +69,7 @@ func (h *testNode) orders(query string, want int) (a ordersView) {
 }
 
 func TestOrderViewSupportsHistoryPagingAndFilters(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	h := open(t, shipped(), nil)
 	h.trades()

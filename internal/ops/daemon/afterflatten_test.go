@@ -6,10 +6,12 @@ import (
 
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/internal/ops/control"
+	"github.com/failshut/failshut/internal/testing/tier"
 	"github.com/failshut/failshut/strategy"
 )
 
 func TestStartAfterFlattenDoesNotEnterOnAFreshBar(t *testing.T) {
+	tier.Long(t)
 	for name, tc := range map[string]struct {
 		use       string
 		flattenAt int // seconds after the end of bar 1

@@ -10,6 +10,7 @@ import (
 
 	"github.com/failshut/failshut/internal/journal/tradelog"
 	"github.com/failshut/failshut/internal/testing/nodetest"
+	"github.com/failshut/failshut/internal/testing/tier"
 	"github.com/failshut/failshut/internal/util/attribution"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/strategy"
@@ -112,6 +113,7 @@ func (r *overnight) expectHistory(member string, want ...string) {
 }
 
 func TestHistoryExplainsEachFill(t *testing.T) {
+	tier.Long(t)
 	const entry = "signal 10 at 101.01, quote 101/101.01" // the night's gap is no slippage
 	afterReading := func(enter func(*strategy.Context)) func(*strategy.Context) {
 		return func(c *strategy.Context) {
@@ -180,6 +182,7 @@ func TestHistoryExplainsEachFill(t *testing.T) {
 }
 
 func TestHistoryHasEachLapseOnceThroughAFailover(t *testing.T) {
+	tier.Long(t)
 	withNight(t, threeMembers, func(r *overnight) {
 		r.begin()
 		r.dusk(buyTen(strategy.StopLoss(98 * dollar)))

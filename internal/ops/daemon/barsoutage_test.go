@@ -10,6 +10,7 @@ import (
 
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/internal/testing/nodetest"
+	"github.com/failshut/failshut/internal/testing/tier"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/strategy"
 )
@@ -187,6 +188,7 @@ func TestTimerOfAFlatStrategyWaitsForPastBars(t *testing.T) {
 }
 
 func TestFillsAndTimersReduceWithoutPastBars(t *testing.T) {
+	tier.Long(t)
 	withBarsOutage(t, 3, func(r *outageTrader) {
 		var fills, exits atomic.Int32
 		r.fill = func(c *strategy.Context, f strategy.Fill) {
@@ -251,6 +253,7 @@ func TestRestoredExitResumesWithoutPastBars(t *testing.T) {
 }
 
 func TestTimerThatNeedsPastBarsIsRepeated(t *testing.T) {
+	tier.Long(t)
 	for name, decide := range map[string]func(*strategy.Context){
 		"history":   holdCheapest,
 		"rebalance": func(c *strategy.Context) { c.Rebalance(nil) },
@@ -285,6 +288,7 @@ func TestTimerThatNeedsPastBarsIsRepeated(t *testing.T) {
 }
 
 func TestMissedBarsDoNotUndoALaterExit(t *testing.T) {
+	tier.Long(t)
 	withBarsOutage(t, 1, func(r *outageTrader) {
 		r.bars = func(c *strategy.Context) {
 			c.CancelAll()

@@ -9,6 +9,7 @@ import (
 
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/internal/testing/nodetest"
+	"github.com/failshut/failshut/internal/testing/tier"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/strategy"
 	"github.com/failshut/failshut/venues/venuetest"
@@ -179,6 +180,7 @@ func TestStopForAFillDuringDowntimeCoversWhatTheFeeLeaves(t *testing.T) {
 }
 
 func TestPositionQtySellsAndEndsFlat(t *testing.T) {
+	tier.Long(t)
 	withCoinFees(t, func(p *coinPayer) {
 		// Each purchase adds 1.232766, so the dust makes up another lot in some of the trips.
 		for _, sold := range []market.Qty{1232, 1233, 1233, 1233, 1232} {
@@ -359,6 +361,7 @@ func TestFallBelowTheMinimumValueKeepsPositionAndStop(t *testing.T) {
 }
 
 func TestTargetSellsOnceThePriceMakesThePositionTradable(t *testing.T) {
+	tier.Long(t)
 	for _, then := range []string{"waits", "repeats", "restarts"} {
 		t.Run(then, func(t *testing.T) {
 			withCoinFees(t, func(p *coinPayer) {

@@ -137,6 +137,7 @@ func TestExitsWorkThroughMismatchAndChangedTerms(t *testing.T) {
 }
 
 func TestExitsInMismatchLeaveOwnersCoins(t *testing.T) {
+	tier.Long(t)
 	for name, exit := range waysOut {
 		t.Run(name, func(t *testing.T) {
 			withCoins(t, 1, func(r *trader) {

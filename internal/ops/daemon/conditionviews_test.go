@@ -12,6 +12,7 @@ import (
 
 	"github.com/failshut/failshut/internal/cli/command"
 	"github.com/failshut/failshut/internal/testing/nodetest"
+	"github.com/failshut/failshut/internal/testing/tier"
 	"github.com/failshut/failshut/strategy"
 	"github.com/failshut/failshut/venues/alpaca/alpacatest"
 )
@@ -95,6 +96,7 @@ func TestStatusNamesWhyAConnectionFailed(t *testing.T) {
 
 // The standby's feed is refused, so every gate stays open and only the condition shows the trouble.
 func TestStatusNamesTheConnectionLimitOfAnotherMember(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		members := []string{"n1", "n2", "n3"}

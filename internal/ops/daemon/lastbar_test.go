@@ -15,6 +15,7 @@ import (
 	"github.com/failshut/failshut/internal/ops/control"
 	"github.com/failshut/failshut/internal/testing/nodetest"
 	"github.com/failshut/failshut/internal/testing/shortdays"
+	"github.com/failshut/failshut/internal/testing/tier"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy"
@@ -252,6 +253,7 @@ func buyThenStop(c *strategy.Context) {
 }
 
 func TestEntryOfTheLastBarTradesAtTheOpen(t *testing.T) {
+	tier.Long(t)
 	for name, c := range map[string]struct {
 		order  func(*strategy.Context)
 		open   market.Price
@@ -325,6 +327,7 @@ func TestProtectiveStopOfTheLastBarIsPlacedAtOnce(t *testing.T) {
 }
 
 func TestWaitingSaleIsCappedAtThePosition(t *testing.T) {
+	tier.Long(t)
 	const shorts = "first_open: auto\n  controls: {short_sale: {marking: true, locates: [{account: A1, symbol: SAA, qty: 100}]}}"
 	for name, c := range map[string]struct {
 		stop, sale market.Qty
@@ -386,6 +389,7 @@ func TestWaitingEntryDoesNotUndoAStop(t *testing.T) {
 }
 
 func TestLaterOrderReplacesTheWaitingOnes(t *testing.T) {
+	tier.Long(t)
 	buySix := func(c *strategy.Context) { c.Buy(stock(0), 6*share) }
 	for name, arrange := range map[string]func(*overnight){
 		"timer before the open": func(r *overnight) { r.atOpen, r.openOffset = buySix, -time.Minute },
@@ -408,6 +412,7 @@ func TestLaterOrderReplacesTheWaitingOnes(t *testing.T) {
 }
 
 func TestStrategyChangesItsWaitingOrder(t *testing.T) {
+	tier.Long(t)
 	for name, c := range map[string]struct {
 		change        func(*strategy.Context, strategy.Decision)
 		working, want string
@@ -461,6 +466,7 @@ func TestStrategyChangesItsWaitingOrder(t *testing.T) {
 }
 
 func TestWaitingOrdersYieldToOperators(t *testing.T) {
+	tier.Long(t)
 	tripAndReset := func(mode risk.Mode) func(*overnight) {
 		return func(r *overnight) {
 			svc, scope := r.node().Admin, "A1/overnight/*"
@@ -520,6 +526,7 @@ func TestWaitingOrdersYieldToOperators(t *testing.T) {
 }
 
 func TestWaitingOrdersSurviveARestart(t *testing.T) {
+	tier.Long(t)
 	for name, down := range map[string]func(*overnight){
 		"stop": func(r *overnight) {
 			r.dusk(buyThenStop)
@@ -582,6 +589,7 @@ func TestWaitingOrderIsSentOnceThroughACrashAtTheOpen(t *testing.T) {
 }
 
 func TestWaitingOrdersSurviveAFailover(t *testing.T) {
+	tier.Long(t)
 	withNight(t, []string{n1, "n2", "n3"}, func(r *overnight) {
 		r.begin()
 		r.dusk(buyTen(strategy.StopLoss(98 * dollar)))
@@ -652,6 +660,7 @@ func TestSaleOfAMissedLastBarIsCappedAtThePosition(t *testing.T) {
 }
 
 func TestWaitingOrdersOutlastTroubleAtTheOpen(t *testing.T) {
+	tier.Long(t)
 	for name, trouble := range map[string]func(*overnight){
 		"late quotes": func(r *overnight) { r.PauseQuotes("SAA", 40*time.Second) },
 		"late venue":  func(r *overnight) { r.Exchange.StepClock(-20 * time.Second) },
@@ -724,6 +733,7 @@ func TestPassedStopOfTheLastBarOutlastsRejections(t *testing.T) {
 }
 
 func TestLostSaleOfALastBarDoesNotHoldUpTheNext(t *testing.T) {
+	tier.Long(t)
 	withNight(t, alone, func(r *overnight) {
 		r.Alpaca.SetNoShorting(true)
 		r.begin()

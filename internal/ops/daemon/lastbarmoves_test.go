@@ -7,6 +7,7 @@ import (
 
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/internal/testing/nodetest"
+	"github.com/failshut/failshut/internal/testing/tier"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/strategy"
 )
@@ -109,6 +110,7 @@ func TestStopThatMovesAtNightOutlastsAnOpenWithoutANode(t *testing.T) {
 }
 
 func TestStopThatMovesAtNightIsExchangedAtTheOpen(t *testing.T) {
+	tier.Long(t)
 	withExit := func(c *strategy.Context, old strategy.Decision) {
 		c.Sell(stock(0), 5*share)
 		moveStop(5, 99)(c, old)
@@ -143,6 +145,7 @@ func TestStopThatMovesAtNightIsExchangedAtTheOpen(t *testing.T) {
 }
 
 func TestStrategyChangesAStopThatWaitsForTheOpen(t *testing.T) {
+	tier.Long(t)
 	for name, m := range map[string]stopMove{
 		"Cancel":    {func(c *strategy.Context, d strategy.Decision) { c.Cancel(d) }, "holds 10"},
 		"CancelAll": {func(c *strategy.Context, _ strategy.Decision) { c.CancelAll() }, "holds 10"},
@@ -177,6 +180,7 @@ func TestStrategyChangesAStopThatWaitsForTheOpen(t *testing.T) {
 }
 
 func TestStopThatMovesAtNightSurvivesAFailover(t *testing.T) {
+	tier.Long(t)
 	withOldStop(t, []string{n1, "n2", "n3"}, func(r *overnight, old strategy.Decision) {
 		r.dusk(func(c *strategy.Context) { moveStop(10, 99)(c, old) })
 		r.Kill(n1)
@@ -275,6 +279,7 @@ func TestReplaceBesideAnAdditionReachesItsPriceAtAlpaca(t *testing.T) {
 }
 
 func TestReplaceBesideAnAdditionSurvivesACrashAtTheOpen(t *testing.T) {
+	tier.Long(t)
 	for request := range 6 {
 		t.Run(fmt.Sprint("request ", request), func(t *testing.T) {
 			withOldStop(t, alone, func(r *overnight, old strategy.Decision) {

@@ -14,6 +14,7 @@ import (
 	"github.com/failshut/failshut/internal/node"
 	"github.com/failshut/failshut/internal/ops/slo"
 	"github.com/failshut/failshut/internal/testing/nodetest"
+	"github.com/failshut/failshut/internal/testing/tier"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/strategy"
 )
@@ -82,6 +83,7 @@ func (r *overnight) holdForAddition(oldStop bool) *addition {
 }
 
 func TestHeldSharesKeepAStopWhileAnAdditionWaits(t *testing.T) {
+	tier.Long(t)
 	for _, calls := range []string{
 		"cancel buy stop", "cancel stop buy", "buy cancel stop", "buy stop cancel", "stop cancel buy", "stop buy cancel",
 		"buy stop", "stop buy", "cancel reduce-only buy", "reduce-only buy",
@@ -137,6 +139,7 @@ func TestOldStopStandsInForALowerOne(t *testing.T) {
 }
 
 func TestCancelOfTheLastBarAwaitsTheOpenOnlyForAWaitingStop(t *testing.T) {
+	tier.Long(t)
 	for calls, want := range map[string]string{
 		"cancel":          "holds 10",
 		"cancel buy":      "holds 10",
@@ -157,6 +160,7 @@ func TestCancelOfTheLastBarAwaitsTheOpenOnlyForAWaitingStop(t *testing.T) {
 }
 
 func TestOldStopStaysWhileAnAdditionWaits(t *testing.T) {
+	tier.Long(t)
 	const twoStops = "holds 15, gtc sell 10 stop 98, gtc sell 5 stop 99"
 	for calls, c := range map[string]struct {
 		want   string
@@ -189,6 +193,7 @@ func TestOldStopStaysWhileAnAdditionWaits(t *testing.T) {
 }
 
 func TestStopOfAnAdditionSurvivesARestart(t *testing.T) {
+	tier.Long(t)
 	for name, down := range map[string]func(*overnight){
 		"kill": func(r *overnight) { r.Kill(n1) },
 		"stop": func(r *overnight) { r.Stop(n1) },
@@ -208,6 +213,7 @@ func TestStopOfAnAdditionSurvivesARestart(t *testing.T) {
 }
 
 func TestStopOfAnAdditionSurvivesAFailover(t *testing.T) {
+	tier.Long(t)
 	eachAddition(t, []string{n1, "n2", "n3"}, func(r *overnight, a *addition) {
 		r.Kill(n1)
 		r.Pass(time.Minute)
@@ -234,6 +240,7 @@ func TestAdditionOfAMissedLastBarKeepsAStop(t *testing.T) {
 }
 
 func TestHeldSharesHaveAStopIfTheNodeIsDownAtTheOpen(t *testing.T) {
+	tier.Long(t)
 	openWithoutNode := func(r *overnight, price market.Price, want string) {
 		r.Kill(n1)
 		r.Pass(time.Until(r.opens.Add(time.Second)))
@@ -262,6 +269,7 @@ func TestHeldSharesHaveAStopIfTheNodeIsDownAtTheOpen(t *testing.T) {
 }
 
 func TestAdditionGetsItsStopThroughACrashAtTheOpen(t *testing.T) {
+	tier.Long(t)
 	// The requests exchange the stops, lift the new one, buy, restore it, and make it grow.
 	for request := range 6 {
 		t.Run(fmt.Sprint("request ", request), func(t *testing.T) {
@@ -297,6 +305,7 @@ func TestStopThatEndsAtNightFollowsTheAddition(t *testing.T) {
 }
 
 func TestHeldSharesKeepAStopIfTheAdditionFails(t *testing.T) {
+	tier.Long(t)
 	purchases := func(with nodetest.Failure) func(*overnight) {
 		return func(r *overnight) {
 			r.Gateway.Intercept(func(q nodetest.Request) (t nodetest.Treatment) {
@@ -336,6 +345,7 @@ func TestHeldSharesKeepAStopIfTheAdditionFails(t *testing.T) {
 }
 
 func TestStrategyChangesTheStopOfAnAddition(t *testing.T) {
+	tier.Long(t)
 	for name, c := range map[string]struct {
 		change func(*strategy.Context, *addition)
 		want   string
@@ -400,6 +410,7 @@ func TestStopThatReversesProtectsThePositionAtNight(t *testing.T) {
 }
 
 func TestTwoStrategiesKeepTheirStopsWhileAdditionsWait(t *testing.T) {
+	tier.Long(t)
 	const both = "holds 20, gtc sell 10 stop 99, gtc sell 10 stop 99"
 	withNight(t, alone, func(r *overnight) {
 		r.begin()
@@ -414,6 +425,7 @@ func TestTwoStrategiesKeepTheirStopsWhileAdditionsWait(t *testing.T) {
 }
 
 func TestRecordingWithWaitingOrdersReplays(t *testing.T) {
+	tier.Long(t)
 	withNight(t, alone, func(r *overnight) {
 		dir := r.t.TempDir()
 		r.Configure = func(_ *nodetest.Process, _ *nodeplan.Plan, env *node.Env) {

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/failshut/failshut/internal/testing/tier"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/strategy"
 )
@@ -28,6 +29,7 @@ func askThen(calls int, qty market.Qty) func(*strategy.Context) {
 
 // The node is down from before the close until after the open, so the daily bar no longer enters.
 func TestCallOfTheLastMissedBarExitsButDoesNotEnter(t *testing.T) {
+	tier.Long(t)
 	for name, tc := range map[string]struct {
 		members []string
 		calls   int

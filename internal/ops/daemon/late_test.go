@@ -10,6 +10,7 @@ import (
 
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/internal/testing/nodetest"
+	"github.com/failshut/failshut/internal/testing/tier"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/strategy"
 )
@@ -376,6 +377,7 @@ func TestLateRebalanceSellsAndPages(t *testing.T) {
 }
 
 func TestLateBarEntersNearItsClose(t *testing.T) {
+	tier.Long(t)
 	for kind, enter := range map[string]func(*strategy.Context){"order": buyTen(), "target": holdTen()} {
 		for name, tc := range map[string]struct {
 			lag   time.Duration
@@ -459,6 +461,7 @@ func (r *laggard) restartAfterBar(symbol market.Symbol, length, after time.Durat
 }
 
 func TestMissedBarKeepsItsBounds(t *testing.T) {
+	tier.Long(t)
 	for name, tc := range map[string]struct {
 		enter func(*strategy.Context)
 		after time.Duration
@@ -658,6 +661,7 @@ func TestBacklogDoesNotMultiplyAnEntry(t *testing.T) {
 
 // The market opens 3% above the close of a bar that the strategy has missed.
 func TestMissedLastBarEntersNearTheFirstPriceOfTheSession(t *testing.T) {
+	tier.Long(t)
 	for name, tc := range map[string]struct {
 		members []string
 		after   time.Duration // the open

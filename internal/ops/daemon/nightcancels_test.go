@@ -6,6 +6,7 @@ import (
 
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/internal/testing/nodetest"
+	"github.com/failshut/failshut/internal/testing/tier"
 	"github.com/failshut/failshut/strategy"
 )
 
@@ -117,6 +118,7 @@ func TestMissedBarPlacesTheStopThatWasCancelledAtNight(t *testing.T) {
 }
 
 func TestStopThatIsRejectedAndCancelledAtNightEnds(t *testing.T) {
+	tier.Long(t)
 	for name, c := range map[string]struct {
 		early  time.Duration // for which the stop is rejected before the close; 0 if it is placed at night
 		cancel func(c *strategy.Context, accepted, rejected strategy.Decision)

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/failshut/failshut/internal/testing/tier"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy"
@@ -19,6 +20,7 @@ import (
 
 // One receiver never answers and another is gone. Neither may delay the others or the shutdown.
 func TestKillSwitchIsNotified(t *testing.T) {
+	tier.Long(t)
 	r := newRealDaemon(t)
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
 		body, _ := io.ReadAll(q.Body)

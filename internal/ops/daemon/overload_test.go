@@ -13,6 +13,7 @@ import (
 	"github.com/failshut/failshut/internal/cli/command"
 	"github.com/failshut/failshut/internal/ops/api"
 	"github.com/failshut/failshut/internal/ops/control"
+	"github.com/failshut/failshut/internal/testing/tier"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/strategy"
 )
@@ -97,6 +98,7 @@ func overloadPage(name string) string {
 
 // Each overflow empties the mailbox, so its depth never stays high.
 func TestDroppedTradesPage(t *testing.T) {
+	tier.Long(t)
 	withOnCall(t, 2, oneNode, func(c *onCall) {
 		slow := c.addSluggish("slow", 0, 10*time.Millisecond)
 		c.addSluggish("quick", 0, 0)

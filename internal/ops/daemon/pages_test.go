@@ -178,6 +178,7 @@ func (c *onCall) cancelStop(i market.Instrument) {
 }
 
 func TestRejectedExitPagesUntilItIsDone(t *testing.T) {
+	tier.Long(t)
 	withOnCall(t, 1, oneNode, func(c *onCall) {
 		c.start()
 		c.holdTen(stock(0))
@@ -326,6 +327,7 @@ func TestRestartDoesNotResolveAnUnreachedExit(t *testing.T) {
 }
 
 func TestRefusedKeyIsOnePage(t *testing.T) {
+	tier.Long(t)
 	const title = "page: Venue ALPACA refuses the API key of account A1 on n1"
 	withOnCall(t, 1, oneNode, func(c *onCall) {
 		c.start()
@@ -440,6 +442,7 @@ func TestBanIsOnePage(t *testing.T) {
 }
 
 func TestRefusedKeyDoesNotHideABan(t *testing.T) {
+	tier.Long(t)
 	const (
 		key = "page: Venue ALPACA refuses the API key of account A1 on n1"
 		ban = "page: A ban or rate limit at venue ALPACA blocks account A1 on n1"

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/feeds"
+	"github.com/failshut/failshut/internal/testing/tier"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/strategy"
 )
@@ -127,6 +128,7 @@ func (r *trader) expectOrders(want string, count int) {
 }
 
 func TestWarmupShowsThePositionOfEachBar(t *testing.T) {
+	tier.Long(t)
 	for _, c := range []struct {
 		name, use   string
 		length      time.Duration

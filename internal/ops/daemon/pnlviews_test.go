@@ -13,6 +13,7 @@ import (
 	"github.com/failshut/failshut/internal/cli/command"
 	"github.com/failshut/failshut/internal/ops/api"
 	"github.com/failshut/failshut/internal/testing/nodetest"
+	"github.com/failshut/failshut/internal/testing/tier"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/strategy"
 )
@@ -126,6 +127,7 @@ func (v *pnlViews) expectAgreement(when, wantDay string) {
 }
 
 func TestEveryViewOfPnLAndEquityEqualsTheLedger(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		r := &rollout{t: t, Broker: nodetest.NewAlpaca(t, 2, 3), a: stock(0), b: stock(1), manual: nodetest.NewManual()}
@@ -207,6 +209,7 @@ func TestEveryViewOfPnLAndEquityEqualsTheLedger(t *testing.T) {
 }
 
 func TestReportValuesAnOpenPositionAtTheCurrentPrice(t *testing.T) {
+	tier.Long(t)
 	for name, tt := range map[string]struct {
 		alpaca   bool
 		qty      market.Qty

@@ -20,6 +20,7 @@ import (
 	"github.com/failshut/failshut/feeds/judge"
 	wal "github.com/failshut/failshut/internal/journal"
 	"github.com/failshut/failshut/internal/testing/binancefeed"
+	"github.com/failshut/failshut/internal/testing/tier"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/strategy"
 )
@@ -167,6 +168,7 @@ func (r *recordRig) wantUndisturbed() {
 }
 
 func TestRecordingRollsWithinItsSizeAndSurvivesRestart(t *testing.T) {
+	tier.Long(t)
 	r := newRecordRig(t, "{dir: rec, roll_size: 1MiB, max_size: 3MiB}")
 	other := filepath.Join(r.folder, "rec", "main-notes.log")
 	r.must(os.MkdirAll(filepath.Dir(other), 0o700))
@@ -204,6 +206,7 @@ func TestRecordingRollsWithinItsSizeAndSurvivesRestart(t *testing.T) {
 }
 
 func TestNodeTradesAndStopsWhileRecordingDiskHangs(t *testing.T) {
+	tier.Long(t)
 	r := newRecordRig(t, "{dir: rec}")
 	r.start()
 	r.untilLastFileHas(" up 0")
@@ -236,6 +239,7 @@ func TestNodeTradesAndStopsWhileRecordingDiskHangs(t *testing.T) {
 }
 
 func TestRecordingPausesWhileDiskIsFull(t *testing.T) {
+	tier.Long(t)
 	for cause, fault := range map[string]func(*recordDisk) *atomic.Bool{
 		"so that the journal has room": func(d *recordDisk) *atomic.Bool { return &d.full },
 		syscall.ENOSPC.Error():         func(d *recordDisk) *atomic.Bool { return &d.broken },

@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/failshut/failshut/internal/storage/runlog"
+	"github.com/failshut/failshut/internal/testing/tier"
 	"github.com/failshut/failshut/strategy"
 )
 
@@ -79,6 +80,7 @@ func (r *recordRig) untilGapIsMarked() {
 }
 
 func TestStrategyRecordingStopsOnFullOrFailingDisk(t *testing.T) {
+	tier.Long(t)
 	t.Run("full", func(t *testing.T) {
 		r := newRecordingRig(t, "{enabled: true}")
 		r.faults.full.Store(true)
@@ -104,6 +106,7 @@ func TestStrategyRecordingStopsAtMaxSize(t *testing.T) {
 }
 
 func TestNodeTradesAndStopsWhileStrategyRecordingHangs(t *testing.T) {
+	tier.Long(t)
 	r := newRecordingRig(t, "{enabled: true}")
 	r.faults.hang.Lock()
 	release := sync.OnceFunc(r.faults.hang.Unlock)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/internal/testing/nodetest"
+	"github.com/failshut/failshut/internal/testing/tier"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/strategy"
 )
@@ -73,6 +74,7 @@ var stopKinds = map[string]func(r *trader, i market.Instrument){
 }
 
 func TestExitOutlastsRejections(t *testing.T) {
+	tier.Long(t)
 	for name, hold := range stopKinds {
 		for _, lasts := range []time.Duration{3 * time.Second, 7 * time.Minute} {
 			t.Run(fmt.Sprint(name, " ", lasts), func(t *testing.T) {

@@ -18,6 +18,7 @@ import (
 	"github.com/failshut/failshut/internal/ops/control"
 	"github.com/failshut/failshut/internal/ops/slo"
 	"github.com/failshut/failshut/internal/testing/nodetest"
+	"github.com/failshut/failshut/internal/testing/tier"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy"
@@ -235,6 +236,7 @@ func (r *rollout) flatten(scope string) {
 }
 
 func TestUnannouncedRenameKeepsOnePositionAndTakesItsProfit(t *testing.T) {
+	tier.Long(t)
 	withRollout(t, false, threeMembers, func(r *rollout) {
 		r.deploy(unannounced, "n3", "n2", "n1")
 		r.expectPage("no longer has strategy s", "failshut flatten --scope A1/s/", "renamed_from: s")
@@ -372,6 +374,7 @@ func TestRemovedStrategyCompletesItsWaitingExitOnly(t *testing.T) {
 }
 
 func TestRenameContinuesThroughRollingChangeAndFailovers(t *testing.T) {
+	tier.Long(t)
 	withRollout(t, false, threeMembers, func(r *rollout) {
 		steady := func() {
 			t.Helper()
@@ -427,6 +430,7 @@ func TestCommandsUseTheNewNameOfAStrategy(t *testing.T) {
 }
 
 func TestRemovedInstrumentKeepsItsBracket(t *testing.T) {
+	tier.Long(t)
 	for name, members := range map[string][]string{"alone": {n1}, "in a cluster": {"n3", "n2", "n1"}} {
 		t.Run(name, func(t *testing.T) {
 			withRollout(t, false, slices.Sorted(slices.Values(members)), func(r *rollout) {

@@ -4,12 +4,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/failshut/failshut/internal/testing/tier"
 	"github.com/failshut/failshut/strategy"
 )
 
 // The entry also breaks Alpaca's wash trade rule. That reason would ask the operator to cancel the
 // only protection of the removed strategy's position.
 func TestNewNameIsRefusedAsReduceOnlyBesideARemovedStrategysStop(t *testing.T) {
+	tier.Long(t)
 	withRollout(t, true, []string{n1}, func(r *rollout) {
 		r.deploy([]string{"{name: s, use: once}, {use: manual}", "{name: newer, use: manual}"}, n1)
 		r.expect(r.a, withBracket)

@@ -9,6 +9,7 @@ import (
 	"github.com/failshut/failshut/internal/config/nodeplan"
 	"github.com/failshut/failshut/internal/node"
 	"github.com/failshut/failshut/internal/testing/nodetest"
+	"github.com/failshut/failshut/internal/testing/tier"
 	"github.com/failshut/failshut/strategy"
 )
 
@@ -30,6 +31,7 @@ func (r *rollout) startWithoutManifest(id string) {
 }
 
 func TestStandbyWithoutAShellIsUnfitUntilItRestarts(t *testing.T) {
+	tier.Long(t)
 	withRollout(t, false, threeMembers, func(r *rollout) {
 		r.deploy(withoutS, "n3", "n2", "n1")
 		first, second := r.standbys()[0], r.standbys()[1]
@@ -80,6 +82,7 @@ func (r *rollout) expectReloads(want int) {
 }
 
 func TestOwnerWithoutAShellRestartsAndTakesTheProfit(t *testing.T) {
+	tier.Long(t)
 	for name, alpaca := range map[string]bool{"binance": false, "alpaca": true} {
 		t.Run(name, func(t *testing.T) {
 			withRollout(t, alpaca, threeMembers, func(r *rollout) {
@@ -105,6 +108,7 @@ func TestOwnerWithoutAShellRestartsAndTakesTheProfit(t *testing.T) {
 }
 
 func TestTakeProfitThatIsReachedWithoutAShellFillsAfterTheRestart(t *testing.T) {
+	tier.Long(t)
 	withRollout(t, false, threeMembers, func(r *rollout) {
 		r.loseTheOnlyShell()
 		r.move(r.a, 104*dollar)
@@ -113,6 +117,7 @@ func TestTakeProfitThatIsReachedWithoutAShellFillsAfterTheRestart(t *testing.T) 
 }
 
 func TestOwnerWithoutAShellYieldsToANodeThatHasOne(t *testing.T) {
+	tier.Long(t)
 	withRollout(t, false, threeMembers, func(r *rollout) {
 		back := r.Start(r.loseTheOnlyShell())
 		r.Until("the yield", time.Minute, func() bool { return r.owner() == back })
@@ -131,6 +136,7 @@ func TestOwnerWithoutAShellYieldsToANodeThatHasOne(t *testing.T) {
 }
 
 func TestOwnerWithoutAShellCanFlatten(t *testing.T) {
+	tier.Long(t)
 	withRollout(t, false, threeMembers, func(r *rollout) {
 		r.loseTheOnlyShell()
 		r.flatten("A1/s/*")
@@ -140,6 +146,7 @@ func TestOwnerWithoutAShellCanFlatten(t *testing.T) {
 }
 
 func TestOwnerWithoutAShellLeavesTheRestartToOperatorsWhoReopen(t *testing.T) {
+	tier.Long(t)
 	withRollout(t, false, threeMembers, func(r *rollout) {
 		r.deploy(withoutS, "n3", "n2", "n1")
 		for _, id := range r.standbys() {

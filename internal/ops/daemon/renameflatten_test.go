@@ -5,12 +5,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/failshut/failshut/internal/testing/tier"
 	"github.com/failshut/failshut/strategy"
 )
 
 // The owner runs s-v2 as a new strategy, which enters after a standby has started with
 // renamed_from.
 func TestFlattenSeparatesARenamedStrategyFromAnotherWithItsName(t *testing.T) {
+	tier.Long(t)
 	for name, takeover := range map[string]bool{"through the standby": false, "after its takeover": true} {
 		t.Run(name, func(t *testing.T) {
 			withRollout(t, false, threeMembers, func(r *rollout) {

@@ -17,6 +17,7 @@ import (
 	"github.com/failshut/failshut/internal/ops/control"
 	"github.com/failshut/failshut/internal/ops/tradereport"
 	"github.com/failshut/failshut/internal/testing/nodetest"
+	"github.com/failshut/failshut/internal/testing/tier"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/strategy"
 	"github.com/failshut/failshut/venues/venuetest"
@@ -129,6 +130,7 @@ func expectRows(t *testing.T, got []string, want ...string) {
 }
 
 func TestReportEqualsLedgerAndBooksAcrossAFailover(t *testing.T) {
+	tier.Long(t)
 	withRollout(t, false, threeMembers, func(r *rollout) {
 		r.Exchange.SetFees(market.Fees{Maker: market.Percent / 10, Taker: market.Percent / 10}, "")
 		r.manual.Do(r.Cluster, func(c *strategy.Context) { c.Buy(r.b, 5*share, strategy.StopLoss(98*dollar)) })

@@ -13,6 +13,7 @@ import (
 	"github.com/failshut/failshut/internal/cli/backtesting"
 	"github.com/failshut/failshut/internal/cli/report"
 	"github.com/failshut/failshut/internal/testing/nodetest"
+	"github.com/failshut/failshut/internal/testing/tier"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/strategy"
 )
@@ -38,6 +39,7 @@ func (r *rollout) candlesOf(p *nodetest.Process, query string) (rows []string) {
 }
 
 func TestReportDrawsTheBarsOfTheMarket(t *testing.T) {
+	tier.Long(t)
 	withRollout(t, false, threeMembers, func(r *rollout) {
 		r.deploy([]string{"use: once}", "use: once, bars: 1m}"}, "n3", "n2", "n1")
 		r.Pass(time.Until(time.Now().Truncate(time.Minute).Add(time.Minute)))

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/internal/testing/nodetest"
+	"github.com/failshut/failshut/internal/testing/tier"
 	"github.com/failshut/failshut/market"
 )
 
@@ -58,6 +59,7 @@ func TestReportNamesTheOldPriceAtALimit(t *testing.T) {
 }
 
 func TestReportKeepsTheEquityWhileTheFeedIsStale(t *testing.T) {
+	tier.Long(t)
 	withRollout(t, true, threeMembers, func(r *rollout) {
 		cash, _ := market.NotionalOf(25_000, 0)
 		r.Exchange.Deposit("USD", cash)

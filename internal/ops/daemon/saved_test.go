@@ -13,6 +13,7 @@ import (
 
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/internal/ops/control"
+	"github.com/failshut/failshut/internal/testing/tier"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/market/calendar"
 	"github.com/failshut/failshut/strategy"
@@ -357,6 +358,7 @@ type ownSnapshot struct{ reporter }
 func (s *ownSnapshot) Snapshot() ([]byte, error) { return json.Marshal(map[string]int{"Bars": s.bars}) }
 
 func TestWhichRestoredStrategiesGetHandledBars(t *testing.T) {
+	tier.Long(t)
 	const (
 		empty = "strategy s has only 1 of 3 bars for its indicator average"
 		crash = ", because the replay of past bars has crashed it"

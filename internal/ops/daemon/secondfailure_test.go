@@ -10,6 +10,7 @@ import (
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/internal/ops/control"
 	"github.com/failshut/failshut/internal/testing/nodetest"
+	"github.com/failshut/failshut/internal/testing/tier"
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy"
 )
@@ -126,6 +127,7 @@ func (h *busyTrio) expectInSync(owner string, standbys ...string) {
 }
 
 func TestAccountSurvivesTheNewOwnersDeathAfterItsFirstOrder(t *testing.T) {
+	tier.Long(t)
 	// killAhead kills n1 when only one standby has its last record, a commit of the strategy.
 	killAhead := func(h *busyTrio, behind string) {
 		h.Link.DropCopies(behind + "/A1")

@@ -13,6 +13,7 @@ import (
 	"github.com/failshut/failshut/internal/node"
 	"github.com/failshut/failshut/internal/node/overload"
 	"github.com/failshut/failshut/internal/testing/nodetest"
+	"github.com/failshut/failshut/internal/testing/tier"
 	"github.com/failshut/failshut/strategy"
 )
 
@@ -203,6 +204,7 @@ func TestTimersRunBetweenSlowHandlersOfHeldData(t *testing.T) {
 }
 
 func TestLagIncludesDataThatWasHeldForPastBars(t *testing.T) {
+	tier.Long(t)
 	for name, d := range map[string]time.Duration{"fresh data": 4 * time.Second, "stale data": 2 * time.Minute} {
 		t.Run(name, func(t *testing.T) {
 			withSlowWarmup(t, func(w *slowWarmup) {

@@ -12,6 +12,7 @@ import (
 	"github.com/failshut/failshut/internal/node/redeploy"
 	"github.com/failshut/failshut/internal/ops/control"
 	"github.com/failshut/failshut/internal/ops/daemon"
+	"github.com/failshut/failshut/internal/testing/tier"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/strategy"
 	"github.com/failshut/failshut/strategy/indicator"
@@ -128,6 +129,7 @@ func (r *trader) dipIsSuspended() bool {
 }
 
 func TestEditCausesNoTradeAndMatchesItsPlan(t *testing.T) {
+	tier.Long(t)
 	const newType = "the type of its state changes; leave the existing fields as they are, and tag new ones " +
 		"`json:\",omitzero\"`"
 	for name, c := range map[string]struct {
@@ -175,6 +177,7 @@ func TestEditCausesNoTradeAndMatchesItsPlan(t *testing.T) {
 }
 
 func TestKeepStateKeepsTheAgeOfAPosition(t *testing.T) {
+	tier.Long(t)
 	withStocks(t, 1, func(r *trader) {
 		r.enterDip()
 		r.defs = []strategy.Def{dipperDef[widerDip]()}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/failshut/failshut/internal/ops/api"
 	"github.com/failshut/failshut/internal/ops/control"
+	"github.com/failshut/failshut/internal/testing/tier"
 	"github.com/failshut/failshut/strategy"
 )
 
@@ -47,6 +48,7 @@ func (r *rollout) expectLevels(name, status string, want ...string) {
 }
 
 func TestStrategyPageFollowsAFailoverAndARename(t *testing.T) {
+	tier.Long(t)
 	withRollout(t, false, threeMembers, func(r *rollout) {
 		r.expectLevels("s", "running", "stop 98", "take_profit 103")
 		r.failOver()
@@ -78,6 +80,7 @@ func TestStrategyPageMarksEstimatedFees(t *testing.T) {
 }
 
 func TestStrategyPageShowsTheExitsOfARemovedStrategy(t *testing.T) {
+	tier.Long(t)
 	withRollout(t, false, threeMembers, func(r *rollout) {
 		r.deploy(withoutS, "n3", "n2", "n1")
 		r.expectLevels("s", "removed", "stop 98", "take_profit 103")

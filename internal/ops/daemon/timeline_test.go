@@ -13,6 +13,7 @@ import (
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/internal/ops/control"
 	"github.com/failshut/failshut/internal/testing/nodetest"
+	"github.com/failshut/failshut/internal/testing/tier"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/strategy"
 )
@@ -220,6 +221,7 @@ func (r *absentee) onBar(minute int, f func(*strategy.Context)) {
 }
 
 func TestMissedBarDoesNotBuyBackWhatALaterStopSold(t *testing.T) {
+	tier.Long(t)
 	withAbsentee(t, func(r *absentee) {
 		r.bar = func(c *strategy.Context, _ int, b feeds.Bar) {
 			if b.Close > 100*dollar && c.Position(stock(0)).Qty == 0 && len(c.Working(stock(0))) == 0 {
@@ -237,6 +239,7 @@ func TestMissedBarDoesNotBuyBackWhatALaterStopSold(t *testing.T) {
 }
 
 func TestStopOfAMissedFillClosesThePositionIfTheMarketHasPassedIt(t *testing.T) {
+	tier.Long(t)
 	for price, want := range map[market.Price]string{96: "holds 10, gtc sell 10 stop 95", 93: "holds 0"} {
 		t.Run(want, func(t *testing.T) {
 			withAbsentee(t, func(r *absentee) {
@@ -255,6 +258,7 @@ func TestStopOfAMissedFillClosesThePositionIfTheMarketHasPassedIt(t *testing.T) 
 }
 
 func TestMissedBarsTakeNoProfitOnALaterPurchase(t *testing.T) {
+	tier.Long(t)
 	withAbsentee(t, func(r *absentee) {
 		r.bar = func(c *strategy.Context, _ int, b feeds.Bar) {
 			if p := c.Position(stock(0)); p.Qty > 0 && b.Close > p.Avg+2*dollar {
@@ -273,6 +277,7 @@ func TestMissedBarsTakeNoProfitOnALaterPurchase(t *testing.T) {
 }
 
 func TestLaterFillVoidsTheEntryOfAMissedBar(t *testing.T) {
+	tier.Long(t)
 	for kind, enter := range map[string]func(*strategy.Context){"refused": buying(5), "lapsed": targeting(15)} {
 		t.Run(kind, func(t *testing.T) {
 			withAbsentee(t, func(r *absentee) {
@@ -290,6 +295,7 @@ func TestLaterFillVoidsTheEntryOfAMissedBar(t *testing.T) {
 
 // Bar 1 sells 10. It can still trade in minute 2, and is only a missed bar in minute 4.
 func TestMissedExitReducesWhatWasHeldThenAndStillIs(t *testing.T) {
+	tier.Long(t)
 	for name, c := range map[string]struct {
 		resting, exit func(*strategy.Context)
 		want          string
@@ -320,6 +326,7 @@ func TestMissedExitReducesWhatWasHeldThenAndStillIs(t *testing.T) {
 
 // Each bar above 102 asks for the same sale.
 func TestMissedBarsSellOnceUnderOneKey(t *testing.T) {
+	tier.Long(t)
 	for name, first := range map[string]int{"spent before": 0, "spent by a missed bar": 1} {
 		t.Run(name, func(t *testing.T) {
 			withAbsentee(t, func(r *absentee) {
@@ -345,6 +352,7 @@ func TestMissedBarsSellOnceUnderOneKey(t *testing.T) {
 
 // The strategy stores only the keys of exits, and a released node stores none.
 func TestMissedBarsKnowTheKeysOfTheOrderManager(t *testing.T) {
+	tier.Long(t)
 	withAbsentee(t, func(r *absentee) {
 		r.onBar(1, selling(3, strategy.Once("spent")))
 		r.begin(buying(10, strategy.Once("spent")))
@@ -357,6 +365,7 @@ func TestMissedBarsKnowTheKeysOfTheOrderManager(t *testing.T) {
 }
 
 func TestMissedTimerTakesItsPlaceBetweenBarsAndFills(t *testing.T) {
+	tier.Long(t)
 	withAbsentee(t, func(r *absentee) {
 		r.onBar(0, func(c *strategy.Context) { c.After("exit", 90*time.Second) })
 		r.timer = func(c *strategy.Context) { c.Sell(stock(0), c.Position(stock(0)).Qty) }
@@ -443,6 +452,7 @@ func TestHandledBarsLeaveAPendingTimerAlone(t *testing.T) {
 }
 
 func TestMissedBarMovesTheStopOfAMissedFill(t *testing.T) {
+	tier.Long(t)
 	withAbsentee(t, func(r *absentee) {
 		var stop strategy.Decision
 		r.fill = func(c *strategy.Context, f strategy.Fill) {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/internal/ops/control"
+	"github.com/failshut/failshut/internal/testing/tier"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/strategy"
 )
@@ -31,6 +32,7 @@ func (r *laggard) expectUnbalanced(want bool) {
 }
 
 func TestLateRebalancePagesUntilItIsMadeUp(t *testing.T) {
+	tier.Long(t)
 	withOnCall(t, 2, oneNode, func(c *onCall) {
 		c.text = strings.NewReplacer(laggardKeys("1m")...).Replace(c.text)
 		r := newLaggard(c.trader)
@@ -46,6 +48,7 @@ func TestLateRebalancePagesUntilItIsMadeUp(t *testing.T) {
 }
 
 func TestUnbalancedTargetOutlastsRestartsUntilItsCauseEnds(t *testing.T) {
+	tier.Long(t)
 	by := func(f func(*strategy.Context)) func(*laggard) { return func(r *laggard) { r.command(f) } }
 	for name, tc := range map[string]struct {
 		end   func(*laggard)

@@ -14,6 +14,7 @@ import (
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/internal/ops/control"
 	"github.com/failshut/failshut/internal/testing/nodetest"
+	"github.com/failshut/failshut/internal/testing/tier"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy"
@@ -290,6 +291,7 @@ func (r *trader) unhealthy() (rows []string) {
 }
 
 func TestHungStrategyKeepsItsStopAndReturnsWithItsHandler(t *testing.T) {
+	tier.Long(t)
 	withHanger(t, func(r *trader, h *hanger) {
 		r.expectToStay(stock(0), 3*time.Minute, protected(10*share))
 		if got := h.blocked.Load(); got != 3 {

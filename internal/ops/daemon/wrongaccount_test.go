@@ -11,6 +11,7 @@ import (
 	"github.com/failshut/failshut/internal/ops/control"
 	"github.com/failshut/failshut/internal/testing/nodetest"
 	"github.com/failshut/failshut/internal/testing/scenario"
+	"github.com/failshut/failshut/internal/testing/tier"
 	"github.com/failshut/failshut/internal/util/condition"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/strategy"
@@ -43,6 +44,7 @@ func (c *onCall) ownersAccount(b *nodetest.Broker, i market.Instrument) (holding
 }
 
 func TestAnotherAccountIsLeftAlone(t *testing.T) {
+	tier.Long(t)
 	alpaca := func(t *testing.T) *nodetest.Broker { return nodetest.NewAlpaca(t, 1, 1) }
 	otherAlpaca := func(t *testing.T) *nodetest.Broker {
 		b := alpaca(t)
@@ -204,6 +206,7 @@ func TestRestoredJournalKeepsItsAccount(t *testing.T) {
 }
 
 func TestStandbyWithAnotherAccountsKeySendsNothing(t *testing.T) {
+	tier.Long(t)
 	members := []string{n1, "n2", "n3"}
 	withOnCall(t, 1, members, func(c *onCall) {
 		c.Alpaca.SetAccountID("own")
