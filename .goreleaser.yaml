@@ -12,7 +12,7 @@ builds:
     env: [CGO_ENABLED=0]
     goos: [linux, darwin]
     goarch: [amd64, arm64]
-    flags: [-trimpath]
+    flags: [-trimpath, -pgo=cmd/failshut/release.pgo]
     ldflags:
       - -s
       - -X github.com/failshut/failshut/internal/cli.linkedCommit={{ .FullCommit }}{{ if .IsGitDirty }}+dirty{{ end }}

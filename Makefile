@@ -456,4 +456,13 @@ GORELEASER ?= $(or $(shell command -v goreleaser),$(GO) run github.com/gorelease
 
 .PHONY: packages
 packages: ## Build archives for Linux and macOS, and .deb packages, in bin/dist
-	$(GORELEASER) release --snapshot --clean
+	GOGC=400 $(GORELEASER) release --snapshot --clean --timeout 2h
+
+# The file is not named default.pgo, which every build would use. A build with a profile shares no compiled package with
+# the tests.
+.PHONY: profile
+profile: ## Record cmd/failshut/release.pgo, the CPU profile that 'make packages' optimizes for
+	mkdir -p bin/_profile
+	$(GO) test -vet=off -run '^$$' -bench ReleaseProfile -benchtime 1x -o bin/_profile/ -outputdir $(abspath bin/_profile) -cpuprofile cpu ./bench
+	$(GO) run -C tools ./trimprofile <bin/_profile/cpu >bin/_profile/trimmed
+	mv bin/_profile/trimmed cmd/failshut/release.pgo

@@ -49,11 +49,7 @@ func BenchmarkAgainstVectorbt(b *testing.B) {
 	}
 	dir := b.TempDir()
 	minutes := []string{writeWalk(b, filepath.Join(dir, "minutes.csv"), 0, 1_000_000, time.Minute)}
-	daily := make([]string, 2000)
-	for i := range daily {
-		name := string([]rune{'A' + rune(i/676), 'A' + rune(i/26%26), 'A' + rune(i%26)})
-		daily[i] = writeWalk(b, filepath.Join(dir, name+".csv"), uint64(i+1), 2500, 24*time.Hour)
-	}
+	daily := writeDailyWalks(b, dir, 2000)
 	single := func(files []string) workload { return workload{files, []int{10}, []int{30}} }
 	sweep := workload{minutes, []int{5, 10, 15, 20}, []int{30, 50, 100, 200}}
 	vectorbt := startVectorbt(b)
@@ -100,6 +96,17 @@ func compare(b *testing.B, pair func() (measured, baseline cost)) {
 	b.ReportMetric(slices.Max(ratios), "ratio-max")
 	b.ReportMetric(float64(peak)/1e6, "peak-MB")
 	b.ReportMetric(0, "ns/op")
+}
+
+// writeDailyWalks writes ten years of daily bars for n symbols, and returns the files.
+func writeDailyWalks(b *testing.B, dir string, n int) []string {
+	b.Helper()
+	files := make([]string, n)
+	for i := range files {
+		name := string([]rune{'A' + rune(i/676), 'A' + rune(i/26%26), 'A' + rune(i%26)})
+		files[i] = writeWalk(b, filepath.Join(dir, name+".csv"), uint64(i+1), 2500, 24*time.Hour)
+	}
+	return files
 }
 
 // writeWalk writes n bars of a random walk around 100, on weekdays if they are daily, and returns
