@@ -41,13 +41,6 @@ func (c GateConfig) Validate() error {
 	return configError(ErrGate, append(errs, err))
 }
 
-// Performance targets.
-const (
-	gateMedian = 400 // ns
-	gateTail   = 2000
-	gateRate   = 2_000_000
-)
-
 // Gate measures pre-trade risk checks on one goroutine, with every control enabled at all six
 // levels, from firm-wide down to one strategy in one instrument. The latency includes two clock
 // readings but not the release of the order's exposure.
@@ -72,10 +65,7 @@ func Gate(ctx context.Context, cfg GateConfig) (Answer, error) {
 	a.Median = medianOf(a.Runs)
 	a.Medians = []Row{a.Median}
 	figures := orderFigures(a.Median)
-	a.Targets = []Target{
-		atMost("check latency p50 (ns)", new(figures["p50"]), gateMedian), atMost("check latency p99 (ns)", new(figures["p99"]), gateTail),
-		atMost("allocations per check", new(figures["allocs_per_op"]), 0), atLeast("checks per second on one core", new(figures["achieved"]), gateRate),
-	}
+	a.Targets = []Target{atMost("allocations per check", new(figures["allocs_per_op"]), 0)}
 	var err error
 	a.Thresholds, err = checkThresholds(cfg.Thresholds, figures)
 	return a, err

@@ -137,10 +137,10 @@ func TestUnmeasuredTargetIsVoid(t *testing.T) {
 		r.VsChannel = &v
 		return r
 	}
-	for v, met := range map[float64]bool{0.8: true, 0.9: false} {
+	for v, met := range map[float64]bool{0.95: true, 0.96: false} {
 		got := bench.Targets("pingpong", []bench.Row{row("channel", "pair", 100), with(v), voidRow("failshut pinned", "pair")})[0]
 		if got.Met == nil || *got.Met != met {
-			t.Errorf("%.1f times the channel: %+v, want met %v", v, got, met)
+			t.Errorf("%.2f times the channel: %+v, want met %v", v, got, met)
 		}
 	}
 }

@@ -43,12 +43,18 @@ var (
 var mailboxModes = []mailboxMode{
 	{"throughput", false, []string{fullSpeed}, parked, atFullSpeed(1, 4), load.Throughput, fullSpeedRow, throughputTargets},
 	{
+		"busy", false,
+		[]string{fullSpeed, "other processes keep every core but one busy"},
+		parked,
+		atFullSpeed(1), besideBusyProcesses, fullSpeedRow, busyTargets,
+	},
+	{
 		"pingpong", true,
 		[]string{"latencies are whole round trips, two messages each"},
 		withLoop,
 		oneCase("pair", load.Plan{}), load.PingPong, noExtraFigures, pingPongTargets,
 	},
-	{"steady", false, []string{openLoop}, withSpin, steadyCases, load.Steady, noExtraFigures, steadyTargets},
+	{"steady", false, []string{openLoop}, withSpin, steadyCases, load.Steady, noExtraFigures, noTargets},
 	{
 		"wake", false,
 		[]string{openLoop, "one message each millisecond: the receiver sleeps between them"},

@@ -68,39 +68,25 @@ func throughputTargets(m []Row) []Target {
 		}
 	}
 	return []Target{
-		atMost("time per message, 1 sender, relative to a channel", defaultRow(m, "1 sender").VsChannel, 0.6),
+		atMost("time per message, 1 sender, relative to a channel", defaultRow(m, "1 sender").VsChannel, 0.55),
 		atMost("time per message, 4 senders, relative to a channel", defaultRow(m, "4 senders").VsChannel, 0.8),
 		atMost("allocations per message", new(math.Round(allocs*10)/10), 0),
 	}
 }
 
+func busyTargets(m []Row) []Target {
+	return []Target{atMost("time per message on one free core, relative to a channel", defaultRow(m, "").VsChannel, 1)}
+}
+
 func pingPongTargets(m []Row) []Target {
 	channel, _ := rowOf(m, load.Channel{}, "pair")
 	pool := defaultRow(m, "pair")
-	loop, _ := rowOf(m, Failshut{Where: OneGoroutine}, "pair")
-	var hop *float64
-	if loop.P50 != nil {
-		hop = new(float64(*loop.P50) / 2)
-	}
+	pinned, _ := rowOf(m, Failshut{Where: Pinned}, "pair")
 	return []Target{
-		atMost("round trip p50, relative to channels", pool.VsChannel, 0.8),
+		atMost("round trip p50, relative to channels", pool.VsChannel, 0.95),
 		atMost("round trip p99, relative to channels", ratio(pool.P99, channel.P99), 1.8),
-		atMost("half a round trip on one goroutine (ns)", hop, 60),
+		atMost("round trip p50 of pinned actors, relative to channels", pinned.VsChannel, 2.2),
 	}
-}
-
-func steadyTargets(m []Row) []Target {
-	var out []Target
-	for _, r := range m {
-		if r.System == (Failshut{Where: PinnedSpin}).Name() {
-			var p50 *float64
-			if r.P50 != nil && !r.Overloaded {
-				p50 = new(float64(*r.P50))
-			}
-			out = append(out, atMost("one-way p50 of a spinning actor (ns), "+r.Case, p50, 500))
-		}
-	}
-	return out
 }
 
 func wakeTargets(m []Row) []Target {

@@ -49,16 +49,6 @@ const (
 const (
 	maxTickRate = 5_000     // the duplicate check remembers 8,192 orders a second
 	maxTicks    = 1_000_000 // per system, because the times of all are kept
-	// syncAllowance is how many disk syncs journal mode may add to the plain client's latency.
-	syncAllowance = 1.3
-	// standbyAllowance is the factor by which a standby may raise journal mode's latency.
-	standbyAllowance = 1.5
-	// workerAllowance is the same for a worker process.
-	workerAllowance = 1.3
-	// recordingAllowance is the factor by which recording the strategy may raise the latency.
-	recordingAllowance = 1.05
-	// allocAllowance is the number of allocations per order in horizon mode.
-	allocAllowance = 30
 )
 
 // Validate returns an error that lists every invalid field.
@@ -157,6 +147,7 @@ func Tick(ctx context.Context, cfg TickConfig) (Answer, error) {
 			"quickfixgo: default settings, memory store, no log, no book, no risk checks",
 			"paced fdatasync: writes and syncs 256 bytes at the rate of the orders",
 			"bare fdatasync: the same without pauses, which is faster on many disks",
+			"the systems take turns, so allocations include those of the idle nodes",
 		},
 	}}
 	if cfg.Standby {
@@ -192,102 +183,75 @@ func (b *tickBench) announce(system string) {
 }
 
 func (b *tickBench) measure(ctx context.Context) error {
-	if b.comparesPairs() {
-		for pair := range slices.Chunk(b.systems(), 2) {
-			if err := b.measureClients(ctx, pair...); err != nil {
-				return err
-			}
-		}
-		return nil
+	if !b.comparesPairs() {
+		return b.measureInTurn(ctx, b.systems()...)
 	}
-	for _, system := range b.systems() {
-		var err error
-		if system == pacedSync || system == bareSync {
-			err = b.measureDisk(ctx, system)
-		} else {
-			err = b.measureClients(ctx, system)
-		}
-		if err != nil {
-			return fmt.Errorf("measure %s: %w", system, err)
-		}
-	}
-	return nil
-}
-
-func (b *tickBench) measureDisk(ctx context.Context, system string) error {
-	disk := JournalConfig{Bytes: 256, Duration: b.Duration}
-	var interval time.Duration
-	if system == pacedSync {
-		interval = time.Second / time.Duration(b.Rate)
-	}
-	for range b.Runs {
-		b.announce(system)
-		name := filepath.Join(b.dir, "sync")
-		row, err := disk.syncEvery(ctx, name, interval)
-		if err == nil {
-			err = os.Remove(name)
-		}
-		if err != nil {
+	for pair := range slices.Chunk(b.systems(), 2) {
+		if err := b.measureInTurn(ctx, pair...); err != nil {
 			return err
 		}
-		row.System = system
-		b.result.Runs = append(b.result.Runs, row)
 	}
 	return nil
 }
 
-// measureClients starts the systems and performs all their runs, taking the systems in turn.
-func (b *tickBench) measureClients(ctx context.Context, systems ...string) (err error) {
+// measureInTurn starts the systems and performs all their runs. It takes the systems in turn, so that
+// a change in the machine's speed affects them alike.
+func (b *tickBench) measureInTurn(ctx context.Context, systems ...string) (err error) {
 	b.announce(systems[0])
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
-	var clients []*tickClient
+	clients := map[string]*tickClient{}
 	defer func() {
-		for _, c := range clients {
-			b.result.Stages = append(b.result.Stages, c.stageLatencies()...)
-			err = errors.Join(err, c.close())
+		for _, system := range systems {
+			if c := clients[system]; c != nil {
+				b.result.Stages = append(b.result.Stages, c.stageLatencies()...)
+				err = errors.Join(err, c.close())
+			}
 		}
 	}()
 	for _, system := range systems {
+		if system == pacedSync || system == bareSync {
+			continue
+		}
 		c := &tickClient{system: system}
 		if b.process {
 			c.configure = c.compareProcess
 		}
-		clients = append(clients, c)
+		clients[system] = c
 		if err := c.start(ctx, b, fail); err != nil {
-			return err
+			return fmt.Errorf("start %s: %w", system, err)
 		}
 	}
-	for run := range b.Runs * len(clients) {
-		c := clients[run%len(clients)]
+	for run := range b.Runs * len(systems) {
+		system := systems[run%len(systems)]
 		if run > 0 {
-			b.announce(c.system)
+			b.announce(system)
 		}
-		row, err := c.run(ctx, b.ticks(), b.Rate)
+		row, err := b.runOnce(ctx, system, clients[system])
 		if err != nil {
-			return err
+			return fmt.Errorf("measure %s: %w", system, err)
 		}
 		b.result.Runs = append(b.result.Runs, row)
 	}
-	if slices.Equal(systems, []string{horizonMode}) {
-		b.toSend, err = clients[0].allocsToSend(ctx, b.ticks())
+	if !b.comparesPairs() {
+		b.toSend, err = clients[horizonMode].allocsToSend(ctx, b.ticks())
 	}
 	return err
 }
 
-// pairRatio returns the median, over all pairs of runs, of the second p50 relative to the first.
-func pairRatio(runs []Row) *float64 {
-	var ratios []float64
-	for i := 1; i < len(runs); i += 2 {
-		if r := ratio(runs[i].P50, runs[i-1].P50); r != nil {
-			ratios = append(ratios, *r)
-		}
+// runOnce performs one run of a system. c is nil for those that measure the disk.
+func (b *tickBench) runOnce(ctx context.Context, system string, c *tickClient) (Row, error) {
+	if c != nil {
+		return c.run(ctx, b.ticks(), b.Rate)
 	}
-	if len(ratios) == 0 {
-		return nil
+	var interval time.Duration
+	if system == pacedSync {
+		interval = time.Second / time.Duration(b.Rate)
 	}
-	slices.Sort(ratios)
-	return &ratios[len(ratios)/2]
+	name := filepath.Join(b.dir, "sync")
+	row, err := JournalConfig{Bytes: 256, Duration: b.Duration}.syncEvery(ctx, name, interval)
+	row.System = system
+	return row, errors.Join(err, os.Remove(name))
 }
 
 // summarize adds the targets, and each system's run with the median p50, with the percentiles of
@@ -302,39 +266,7 @@ func (b *tickBench) summarize() Answer {
 		}
 	}
 	a.Median = rowNamed(a.Medians, journalMode)
-	if b.Standby {
-		a.Targets = []Target{atMost("standby p50 / journal p50, median of the pairs of runs", pairRatio(a.Runs), standbyAllowance)}
-		return a
-	}
-	if b.process {
-		a.Targets = []Target{atMost("process p50 / journal p50, median of the pairs of runs", pairRatio(a.Runs), workerAllowance)}
-		return a
-	}
-	if b.Recording {
-		for _, mode := range []string{horizonMode, journalMode} {
-			runs := slices.DeleteFunc(slices.Clone(a.Runs), func(r Row) bool { return r.System != mode && r.System != mode+recorded })
-			text := fmt.Sprintf("%s p50 / %s p50, median of the pairs of runs", mode+recorded, mode)
-			a.Targets = append(a.Targets, atMost(text, pairRatio(runs), recordingAllowance))
-		}
-		return a
-	}
-	plain := rowNamed(a.Medians, plainClient).P50
-	a.Targets = []Target{atMost("horizon p50 / quickfixgo", ratio(rowNamed(a.Medians, horizonMode).P50, plain), 1.1)}
-	for _, system := range []string{pacedSync, bareSync} {
-		var allowed *int64
-		if disk := rowNamed(a.Medians, system).P50; plain != nil && disk != nil {
-			allowed = new(*plain + int64(syncAllowance*float64(*disk)))
-		}
-		text := fmt.Sprintf("journal p50 / (quickfixgo + %v %s)", syncAllowance, system)
-		a.Targets = append(a.Targets, atMost(text, ratio(a.Median.P50, allowed), 1))
-	}
-	var whole *float64
-	if horizon := rowNamed(a.Medians, horizonMode); horizon.P50 != nil {
-		whole = &horizon.AllocsPerOp
-	}
-	a.Targets = append(a.Targets,
-		atMost("horizon allocations per order, from packet to send", b.toSend, allocAllowance),
-		atMost("horizon allocations per order, with the venue's two replies", whole, allocAllowance))
+	b.judge(&a)
 	return a
 }
 

@@ -53,7 +53,7 @@ func liftTimeouts(p *nodeplan.Plan) {
 
 func TestTickMeasuresEverySystemAndStage(t *testing.T) {
 	cfg := shortTick(t)
-	cfg.Thresholds = []string{"horizon:p50>=1", "p50<=0"}
+	cfg.Runs, cfg.Thresholds = 2, []string{"horizon:p50>=1", "p50<=0"}
 	a, err := Tick(t.Context(), cfg)
 	if err != nil {
 		t.Fatal(err)
@@ -70,6 +70,11 @@ func TestTickMeasuresEverySystemAndStage(t *testing.T) {
 	}
 	if want := []string{"quickfixgo", "horizon", "journal", "paced fdatasync", "bare fdatasync"}; !slices.Equal(systems, want) {
 		t.Errorf("systems = %v, want %v", systems, want)
+	}
+	for i, r := range a.Runs {
+		if want := systems[i%len(systems)]; r.System != want || len(a.Runs) != 2*len(systems) {
+			t.Errorf("run %d of %d is of %s, want two rounds, and %s", i, len(a.Runs), r.System, want)
+		}
 	}
 	if want := []string{"receive", "feed", "strategy", "risk", "journal", "send"}; !slices.Equal(stages, want) {
 		t.Errorf("stages = %v, want %v", stages, want)
@@ -99,7 +104,8 @@ func TestTickAlternatesRunsWithAndWithoutStandby(t *testing.T) {
 	if want := []string{"journal", "standby", "journal", "standby"}; !slices.Equal(systems, want) {
 		t.Errorf("runs = %v, want %v", systems, want)
 	}
-	if len(a.Targets) != 1 || a.Targets[0].Got == nil || !a.Thresholds[0].Pass || a.TickView().Stages[4].Standby == "" {
+	hasRatio := strings.HasPrefix(a.Notes[len(a.Notes)-1], "standby p50 / journal p50")
+	if !hasRatio || !a.Thresholds[0].Pass || a.TickView().Stages[4].Standby == "" {
 		t.Errorf("got %+v, want a measured ratio, a met threshold and the standby's stages", a)
 	}
 }

@@ -53,7 +53,7 @@ func TestBenchPathOfOrders(t *testing.T) {
 		targets int
 	}{
 		"journal": {nil, "journal", []string{"bare fdatasync", "journal"}, 1},
-		"horizon": {[]string{"--mode", "horizon"}, "horizon", []string{"bare fdatasync", "horizon"}, 2},
+		"horizon": {[]string{"--mode", "horizon"}, "horizon", []string{"bare fdatasync", "horizon"}, 1},
 		"cancel":  {[]string{"--cancel"}, "cancel", []string{"nothing broken", "quorum lost", "mailboxes full", "journal dead", "all of it"}, 10},
 		"restart": {[]string{"--restart"}, "restart", []string{"restart"}, 1},
 	} {

@@ -71,8 +71,7 @@ func TestTargetsAreRatiosAndVoidWithoutFigures(t *testing.T) {
 		"ping-pong p99 (failshut pinned), relative to channel":    "yes",
 		"ping-pong p50 (failshut pinned), relative to protoactor": "void",
 		"time per message, 1 sender, relative to channel":         "void",
-		"overload, goodput":                       "void",
-		"half a round trip on one goroutine (ns)": "void",
+		"overload, goodput": "void",
 	} {
 		if met[text] != want {
 			t.Errorf("%s: %q, want %q", text, met[text], want)

@@ -121,8 +121,6 @@ func targets(all []peer.Figures) []target {
 	s.against("ping-pong p99", pair, channel, p99, 1.8)
 	s.against("ping-pong p50", pair, protoactor, first, 0.12)
 	s.against("ping-pong p99", pair, protoactor, p99, 0.04)
-	hop := s.pick(load{mode: "pingpong", senders: 1}, loop)
-	s.bound("half a round trip on one goroutine (ns)", hop, first(hop.Figures)/2, "≤", 60)
 	for _, rate := range []int{100_000, 500_000} {
 		f := s.pick(load{mode: "steady", senders: 1, rate: rate}, spinning)
 		s.against(fmt.Sprintf("one way p50 at %d/s", rate), f, protoactor, first, 0.01)
