@@ -79,9 +79,14 @@ func (a Answer) View() View {
 	for _, n := range a.Notes {
 		v.Notes = append(v.Notes, ViewNote{n})
 	}
-	v.Notes = append(v.Notes,
-		ViewNote{"Ratios compare times, so below 1 is faster. A pinned actor has its own goroutine; by default actors share workers."},
-		ViewNote{"Targets are the project's goals on two idle cores, and do not affect the exit status."})
+	if a.Bench == "mailbox" {
+		v.Notes = append(v.Notes,
+			ViewNote{"Ratios compare times, so below 1 is faster. A pinned actor has its own goroutine; by default actors share workers."})
+	}
+	if len(a.Targets) > 0 {
+		v.Notes = append(v.Notes,
+			ViewNote{"Targets are the project's goals on a two-core machine without other work, and do not affect the exit status."})
+	}
 	return v
 }
 
