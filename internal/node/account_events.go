@@ -25,10 +25,7 @@ func (a *Account) onOrderEvent(e *orders.Event) {
 	n := a.n
 	n.Monitor.OrderEvent(a.plan.Account, e)
 	a.countRefusal(e)
-	if e.Kind == orders.EventFill && !n.env.Backtest { // before the strategy can place a stop for it
-		now := n.Now()
-		n.Board.NoteFill(e.Instrument, e.LastPx, cmp.Or(e.Time, market.Timestamp(now.Wall)), now.Mono)
-	}
+	a.informBoard(e) // before the strategy can react
 	if f := n.hooks.Order; f != nil {
 		f(OrderEvent{a.plan.Account, e})
 	}
@@ -42,6 +39,19 @@ func (a *Account) onOrderEvent(e *orders.Event) {
 		n.strategies.OrderEvent(a.plan.Account, e)
 	}
 	n.notifyChange()
+}
+
+// informBoard tells the quote board what e shows about the market; see feeds.Quote.LaterTrade.
+func (a *Account) informBoard(e *orders.Event) {
+	n := a.n
+	switch {
+	case e.Replay || e.Takeover:
+	case e.Kind == orders.EventFill && !e.IsFee() && !n.env.Backtest:
+		now := n.Now()
+		n.Board.NoteFill(e.Instrument, e.LastPx, cmp.Or(e.Time, market.Timestamp(now.Wall)), now.Mono)
+	case e.StopPrice != 0 && (e.Status == orders.StatusRejected || e.Kind == orders.EventReplaceRejected):
+		n.Board.DropLaterTrade(e.Instrument) // the stop may have been passed after all, so the quote decides
+	}
 }
 
 func (a *Account) events() orders.Events {

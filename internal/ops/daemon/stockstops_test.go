@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/failshut/failshut/internal/testing/nodetest"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/strategy"
 )
@@ -71,6 +72,17 @@ func TestTrailStartsFromFillDespiteWideAsk(t *testing.T) {
 	})
 }
 
+// showOutdatedBid makes the node see a quote for the first stock, while the market stays where it is.
+func (r *trader) showOutdatedBid(bid market.Price) {
+	r.ShowQuote(stock(0).Symbol(), bid, bid+20*cent)
+	r.Pass(1200 * time.Millisecond)
+	r.do(func(s *strategy.Context) {
+		if q, _ := s.Quote(stock(0)); q.Bid.Price != bid {
+			r.t.Errorf("the node's bid is %s, want %s", q.Bid.Price, bid)
+		}
+	})
+}
+
 func TestTrailIgnoresAQuoteFromBeforeItsFill(t *testing.T) {
 	for name, c := range map[string]struct {
 		shown market.Price // the bid, while the market is at 100
@@ -85,8 +97,7 @@ func TestTrailIgnoresAQuoteFromBeforeItsFill(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			withStocks(t, 1, func(r *trader) {
 				r.start()
-				r.ShowQuote(stock(0).Symbol(), c.shown, c.shown+20*cent)
-				r.Pass(200 * time.Millisecond)
+				r.showOutdatedBid(c.shown)
 				r.do(func(s *strategy.Context) {
 					if c.short {
 						s.Sell(stock(0), 2*share, strategy.Trail(dollar))
@@ -115,14 +126,33 @@ func TestQuoteFromBeforeAFillPassesNoStop(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			withStocks(t, 1, func(r *trader) {
 				r.start()
-				r.ShowQuote(stock(0).Symbol(), c.shown, c.shown+20*cent)
-				r.Pass(200 * time.Millisecond)
+				r.showOutdatedBid(c.shown)
 				r.do(func(s *strategy.Context) { c.enter(s, stock(0), 2*share) })
 				r.Pass(100 * time.Millisecond)
 				r.do(func(s *strategy.Context) { c.exit(s, stock(0), 2*share, strategy.StopAt(c.stop)) })
 				r.Pass(100 * time.Millisecond)
 				r.ShowQuote(stock(0).Symbol(), 9990*cent, 10010*cent)
 				r.settles(stock(0), c.want)
+			}, shortSales...)
+		})
+	}
+}
+
+func TestQuoteDecidesOnceTheVenueHasRejectedTheStop(t *testing.T) {
+	for name, c := range map[string]struct {
+		shown market.Price // the bid, while the market is at 100
+		enter func(*strategy.Context, market.Instrument, market.Qty, ...strategy.PlaceOption) strategy.Decision
+	}{"long": {9850 * cent, (*strategy.Context).Buy}, "short": {10150 * cent, (*strategy.Context).Sell}} {
+		t.Run(name, func(t *testing.T) {
+			withStocks(t, 1, func(r *trader) {
+				r.start()
+				r.rejectOrders(func(q nodetest.Request, _ time.Duration) bool { return q.Stop })
+				r.showOutdatedBid(c.shown)
+				r.PauseQuotes(stock(0).Symbol(), time.Minute)
+				r.do(func(s *strategy.Context) { c.enter(s, stock(0), 2*share, strategy.Trail(dollar)) })
+				r.Pass(1500 * time.Millisecond)
+				r.expect(stock(0), 100*time.Millisecond, "holds 0")
+				r.expectOrdersReceived(2) // the entry and the exit
 			}, shortSales...)
 		})
 	}
