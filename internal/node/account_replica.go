@@ -300,8 +300,8 @@ func (n *Node) storeFiles() {
 		if err := r.standby.StoreFiles(); err != nil {
 			n.log.Error("failed to store a file of the account's owner", "event", "standby", "account", r.a.plan.Account, "err", err)
 		}
-		if _, granted := n.Risk.Granted(r.a.plan.Account); granted && !r.a.Running() {
-			n.refreshRosters() // it may have waited for these files, or for a fetch
+		if r.standby.TakeRefusedClaim() {
+			n.refreshRosters() // the account or a strategy has waited for these files, or for a fetch
 		}
 	}
 }

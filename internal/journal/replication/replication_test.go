@@ -250,6 +250,10 @@ func TestClaimWaitsForReceivedFiles(t *testing.T) {
 	if err := p.standby.StoreFiles(); err != nil || !p.standby.Claim(View{Taken: 7}) || string(p.stored["day"]) != "day" {
 		t.Fatalf("error %v, or the account may not start with file %q", err, p.stored["day"])
 	}
+	// The second claim may be that of a strategy, while the account itself still waits.
+	if !p.standby.TakeRefusedClaim() || p.standby.TakeRefusedClaim() {
+		t.Error("want the refused claim to be reported once, although a later one has succeeded")
+	}
 }
 
 func TestOwnerReleasesNothingOnceStoppedOrDeposed(t *testing.T) {

@@ -49,6 +49,8 @@ type Standby struct {
 	files   map[string][]byte // not stored yet
 	storing bool
 	failed  bool // a file could not be stored, and waits in files
+
+	claimRefused bool // since the last call of TakeRefusedClaim
 }
 
 // received is a message that has not been acknowledged.
@@ -234,5 +236,17 @@ func (s *Standby) Claim(v View) bool {
 	if s.failed && !s.storing {
 		clear(s.files) // they must not overwrite the new owner's
 	}
-	return len(s.files) == 0 && !s.storing && len(s.fetch.pending) == 0
+	ready := len(s.files) == 0 && !s.storing && len(s.fetch.pending) == 0
+	s.claimRefused = s.claimRefused || !ready
+	return ready
+}
+
+// TakeRefusedClaim reports whether a call of Claim has had to wait since the last call of this method.
+// Its caller must then try again, even if another caller has succeeded meanwhile.
+func (s *Standby) TakeRefusedClaim() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	refused := s.claimRefused
+	s.claimRefused = false
+	return refused
 }
