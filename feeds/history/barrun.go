@@ -1,5 +1,7 @@
 package history
 
+import "sync"
+
 // barRun is a sequence of one file's bars that are admitted ahead of their turn. Reading it changes only the
 // state of that file and of its series.
 type barRun struct {
@@ -44,21 +46,18 @@ func (x *barRun) read() {
 type backgroundRun struct {
 	running bool
 	run     barRun
-	done    chan struct{}
+	reader  sync.WaitGroup
 }
 
 func (b *backgroundRun) start(x barRun) {
 	b.running = true
 	b.run = x
-	go func() {
-		b.run.read()
-		b.done <- struct{}{}
-	}()
+	b.reader.Go(b.run.read)
 }
 
 // wait returns the run, once it has been read.
 func (b *backgroundRun) wait() barRun {
-	<-b.done
+	b.reader.Wait()
 	b.running = false
 	return b.run
 }

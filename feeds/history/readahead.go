@@ -182,7 +182,7 @@ func (r *Reader) takeRun(l *fileHead, x barRun) bool {
 	}
 	if r.cores > 1 && c.sorted == nil && x.end >= len(x.bars) && bars*(r.turns.size()+1) >= backgroundFrom && x.mayGoOn() {
 		if c.background == nil {
-			c.background = &backgroundRun{done: make(chan struct{}, 1)}
+			c.background = &backgroundRun{}
 		}
 		c.background.start(r.newRun(c, (x.first+len(r.ahead)/2)%len(r.ahead)))
 	}
