@@ -15,7 +15,7 @@ import (
 func TestModelCoversEveryField(t *testing.T) {
 	for typ, fields := range map[reflect.Type]int{
 		reflect.TypeFor[Owner](): 12, reflect.TypeFor[peer](): 11, reflect.TypeFor[stream](): 14, reflect.TypeFor[sent](): 5,
-		reflect.TypeFor[Standby](): 13, reflect.TypeFor[received](): 3, reflect.TypeFor[history](): 7,
+		reflect.TypeFor[Standby](): 14, reflect.TypeFor[received](): 3, reflect.TypeFor[history](): 7,
 		reflect.TypeFor[fetch](): 3,
 	} {
 		if typ.NumField() != fields {
@@ -65,7 +65,7 @@ func (o *Owner) clone() *Owner {
 func (s *Standby) clone() *Standby {
 	return &Standby{
 		cfg: s.cfg, latest: s.latest, from: s.from, log: s.log, seq: s.seq, unacked: slices.Clone(s.unacked), partial: slices.Clip(s.partial),
-		files: maps.Clone(s.files), storing: s.storing, failed: s.failed,
+		files: maps.Clone(s.files), storing: s.storing, failed: s.failed, claimRefused: s.claimRefused,
 		purpose: s.purpose, fetch: fetch{s.fetch.log, slices.Clone(s.fetch.pending), s.fetch.until},
 	}
 }
@@ -208,7 +208,7 @@ func (x *hasher) standby(s *Standby, now int64) {
 	x.int(int(s.purpose), len(s.fetch.pending)*int(max(0, s.fetch.until-now)))
 	x.streamID(s.latest)
 	x.string(s.from)
-	x.bool(s.log != nil, s.storing, s.failed)
+	x.bool(s.log != nil, s.storing, s.failed) // claimRefused affects only TakeRefusedClaim, which the model never calls
 	x.int(int(s.seq), len(s.unacked), len(s.partial), len(s.files))
 	for _, r := range s.unacked {
 		x.uint(r.seq, uint64(r.lsn))
