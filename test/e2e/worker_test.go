@@ -173,6 +173,13 @@ func TestWorkerThatKeepsDyingPagesAndKeepsItsExits(t *testing.T) {
 	r := newWorkerRun(t, "intensity: 100", "intensity: 0", "base: 10ms, cap: 10ms", "base: 1h, cap: 1h")
 	r.put("how", "log.Fatal")
 	r.await("the status has the cause", func() bool { return strings.Contains(r.command("status").stdout, "the model has diverged") })
+	r.await("a page has the cause", func() bool {
+		if len(r.pages) == 0 {
+			return false
+		}
+		page := fmt.Sprint(<-r.pages)
+		return strings.Contains(page, "Strategy long") && strings.Contains(page, "the model has diverged")
+	})
 	r.expectProfitsTaken()
 }
 

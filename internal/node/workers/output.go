@@ -21,7 +21,8 @@ const (
 	floodBytes = 64 << 10
 	// recent is how long before its exit a worker must have printed a line for that to explain it.
 	recent = time.Second
-	// traceLasts is how long a dying worker may take to print its trace.
+	// traceLasts is how long a trace is held back for the exit that it announces. The runtime can take
+	// longer to print a deep stack.
 	traceLasts = 10 * time.Second
 )
 
@@ -38,6 +39,7 @@ type output struct {
 
 	trace   strings.Builder // held back, to be logged with the exit
 	traceAt time.Time
+	reason  string // the line of the latest trace that names the failure
 
 	second       time.Time // when the current second of the rate limit began
 	logged       int       // lines in that second
@@ -73,7 +75,7 @@ func (o *output) readFrom(r io.Reader) {
 
 func (o *output) add(line string) {
 	now := o.now()
-	if o.trace.Len() > 0 && now.Sub(o.traceAt) > traceLasts { // the process has survived it
+	if o.trace.Len() > 0 && now.Sub(o.traceAt) > traceLasts {
 		o.print(o.trace.String(), now)
 		o.trace.Reset()
 	}
@@ -85,11 +87,15 @@ func (o *output) add(line string) {
 		o.print(line, now)
 	case o.trace.Len() == 0:
 		o.traceAt = now
+		o.reason = ""
 		o.trace.WriteString(line)
 	case o.trace.Len() < maxTrace:
 		o.trace.WriteString("\n" + line)
 	default:
 		o.droppedBytes += len(line)
+	}
+	if o.reason == "" && o.trace.Len() > 0 && !strings.HasPrefix(line, "runtime: ") { // those precede the fatal error
+		o.reason = strings.TrimSpace(line)
 	}
 }
 
@@ -117,13 +123,14 @@ func (o *output) reportDropped() {
 
 // lastWords returns the line that explains the exit of the worker, or "".
 func (o *output) lastWords() string {
-	for line := range strings.Lines(o.trace.String()) {
-		if o.now().Sub(o.traceAt) <= traceLasts && !strings.HasPrefix(line, "runtime: ") { // those precede the fatal error
-			return strings.TrimSpace(line)
-		}
-	}
-	if o.now().Sub(o.lastAt) > recent+outputWait {
+	now := o.now()
+	switch {
+	case o.reason != "" && now.Sub(o.traceAt) <= traceLasts:
+		return o.reason
+	case now.Sub(o.lastAt) > recent+outputWait:
 		return ""
+	case o.reason != "" && strings.HasPrefix(o.last, "\t"): // a file and line, which end a slow trace
+		return o.reason
 	}
 	return o.last
 }

@@ -101,3 +101,16 @@ func TestOldOutputExplainsNothing(t *testing.T) {
 		}
 	})
 }
+
+// On a busy machine, the runtime takes many seconds to walk a stack that has overflowed.
+func TestSlowTraceExplainsAnExit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o := newOutput(slog.New(slog.DiscardHandler))
+		o.readFrom(strings.NewReader("runtime: goroutine stack exceeds 1000-byte limit\nfatal error: stack overflow\n"))
+		<-time.After(time.Minute)
+		o.readFrom(strings.NewReader("...9000 frames elided...\nmain.main()\n\t/src/main.go:92 +0xc5\n"))
+		if got := o.lastWords(); got != "fatal error: stack overflow" {
+			t.Errorf("got %q, want the fatal error", got)
+		}
+	})
+}
