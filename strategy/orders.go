@@ -62,7 +62,8 @@ func (c *Context) place(in risk.Intent, o *request.Options) Decision {
 
 // Cancel requests cancellation of the order identified by d. The request is sent immediately, even
 // if the order manager's mailbox is full or trading is closed. Only the cancel of a stop order waits
-// for the handler's orders, so the stop stays if the handler fails. An order placed earlier in the same
+// for the handler's orders, so the stop stays if the handler fails. OnStart's cancel of any order that
+// reduces a position waits until warm-up has succeeded. An order placed earlier in the same
 // handler has not been sent yet; it is withdrawn and reported as refused, with reason "cancelled". So is
 // a waiting exit from trading hours. Any other waiting order is reported as lapsed, with that reason.
 // Cancelling the exit order of a [Bracket] ends the bracket. In OnStart, in OnStop and during

@@ -75,7 +75,10 @@ func isolatedMain() {
 	case "no strategy":
 		def = failshut.Strategy("renamed", quoter.New)
 	}
-	failshut.Main(def, failshut.Strategy("quitter", func() *quitter { return &quitter{} }), failshut.Strategy("quoter", quoter.New))
+	failshut.Main(def,
+		failshut.Strategy("quitter", func() *quitter { return &quitter{} }),
+		failshut.Strategy("resetter", func() *resetter { return &resetter{} }),
+		failshut.Strategy("quoter", quoter.New))
 }
 
 // hazard enters one bracket and rests one order. It fails once in the way that File names, and takes

@@ -115,10 +115,13 @@ func (b *Blotter) WorkingIn(i market.Instrument) []Working {
 	return out
 }
 
-// Protects reports whether w is a stop order that is no larger than the position that it closes.
-func (b *Blotter) Protects(w *Working) bool {
-	return w.StopPrice != 0 && w.Leaves <= b.Position(w.Instrument)*market.Qty(-w.Side.Sign())
+// Reduces reports whether w is no larger than the position that it closes.
+func (b *Blotter) Reduces(w *Working) bool {
+	return w.Leaves <= b.Position(w.Instrument)*market.Qty(-w.Side.Sign())
 }
+
+// Protects reports whether w is a stop order that only reduces a position.
+func (b *Blotter) Protects(w *Working) bool { return w.StopPrice != 0 && b.Reduces(w) }
 
 // Order returns the open order with the given key, or nil. The pointer is valid until that order is
 // removed.

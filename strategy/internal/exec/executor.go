@@ -60,6 +60,7 @@ type Executor struct {
 	failedExits    failedExits    // page if their position is still held
 	cancelledStops cancelledStops // kept in case the exit that was to replace them fails
 	earlierCancels earlierCancels // requested before this run
+	startCancels   startCancels   // requested by OnStart, and not sent yet
 	rejectedStops  rejectedStops  // the order manager may still retry them
 	stopMoves      stopMoves      // cancelled stops that a timer may be meant to replace
 	brackets       bracket.Set

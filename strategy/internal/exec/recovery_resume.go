@@ -97,6 +97,7 @@ func (x *Executor) MissedPosition(i market.Instrument) blotter.Position {
 // protective stop. The shell calls it when the catch-up begins, and delivers those refusals through
 // OnMissed.
 func (x *Executor) Restore(missed []blotter.Unprocessed) (refusals []blotter.Unprocessed) {
+	x.sendStartCancels()
 	byInstrument, known := map[market.Instrument][]*orders.Event{}, map[risk.Cause]bool{}
 	r, _ := coding.DecodeEntry(x.run.Config.Commits,
 		commit.Entry{Key: requestsKey, Value: x.run.Stored.Get(requestsKey)}, codeStoredRequests)

@@ -28,10 +28,25 @@ func (x *Executor) holdStopCancel() {
 
 // sendCancel submits the cancel of w.
 func (x *Executor) sendCancel(w *blotter.Working) error {
+	if x.waitsForCatchUp(w) {
+		x.startCancels.exits = append(x.startCancels.exits, w.Key)
+		return nil
+	}
 	if w.StopPrice != 0 {
 		x.holdStopCancel()
 	}
 	return x.run.Route(w.Instrument).Desk.Cancel(x.run.Config.Name, w.Key)
+}
+
+// sendCancelAll submits the message that cancels all orders and ends all stops that wait.
+func (x *Executor) sendCancelAll() {
+	x.rejectedStops = nil
+	if err := x.run.Config.Route.Desk.CancelAll(x.run.Config.Name); err != nil {
+		x.run.Log.Error("failed to submit cancel-all request", "err", err)
+	}
+	for _, i := range x.run.Instruments {
+		x.endLevel(i)
+	}
 }
 
 // mayHaveStops reports whether the order manager may have a stop of the strategy, open or waiting.
@@ -136,19 +151,17 @@ func (x *Executor) CancelAll() {
 	x.endTargets()
 	x.withdraw(func(request.Order) bool { return true })
 	singly := slices.ContainsFunc(slices.Collect(x.run.Blotter.All()), x.opening.isOvernightStop)
-	if singly {
+	switch {
+	case singly:
 		x.cancelRejected(x.mayEndRejected)
-	} else {
+	case defersStartCancels(x.run) && len(x.run.OpenPositions()) > 0:
+		singly = true
+		x.startCancels.all = !x.brackets.Active() // a bracket may send an exit before the catch-up
+	default:
 		if x.mayHaveStops() {
 			x.holdStopCancel()
 		}
-		x.rejectedStops = nil // the message ends them
-		if err := x.run.Config.Route.Desk.CancelAll(x.run.Config.Name); err != nil {
-			x.run.Log.Error("failed to submit cancel-all request", "err", err)
-		}
-		for _, i := range x.run.Instruments {
-			x.endLevel(i)
-		}
+		x.sendCancelAll()
 	}
 	for w := range x.run.Blotter.All() {
 		d := w.Key

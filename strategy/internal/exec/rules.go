@@ -47,3 +47,9 @@ func targetsAwaitEntries(s *run.State) bool { return s.KeepsExits() && s.WaitsOu
 // followsExits reports whether a plain exit that is not sent waits or pages; see exits.go. On
 // history files it gets one attempt, and the result lists its refusal.
 func followsExits(s *run.State) bool { return s.KeepsExits() && !s.OnHistory() }
+
+// defersStartCancels reports whether the current handler is an OnStart whose cancels of exits
+// wait for the catch-up; see startCancels.
+func defersStartCancels(s *run.State) bool {
+	return s.Startup.InOnStart() && s.KeepsExits() && s.CommitsState()
+}
