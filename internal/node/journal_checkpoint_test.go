@@ -1,13 +1,16 @@
 package node_test
 
 import (
+	"bytes"
 	"errors"
 	"io"
 	"iter"
+	"log/slog"
 	"path"
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -35,7 +38,7 @@ func (e elsewhere) SyncDir(string) error                       { return e.FS.Syn
 func (e elsewhere) Lock(name, text string) (io.Closer, error)  { return e.FS.Lock(in(name), text) }
 
 // filled leaves a journal with some whole segments of records that are nobody's, the last one nearly full.
-func filled(t *testing.T, disk journal.FS, name, group string) {
+func filled(t *testing.T, disk journal.FS, name, group string, records int) {
 	t.Helper()
 	l, _, err := journal.Open(disk, kept, journal.Options{
 		Node: name, Group: group, Segment: journal.SegmentMin, Floor: 1, Wall: func() int64 { return 1 },
@@ -43,7 +46,7 @@ func filled(t *testing.T, disk journal.FS, name, group string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for range 47 { // 15 and a short one are a segment
+	for range records { // 15 and a short one are a segment
 		if _, err := l.Append(journal.KindFirst+100, 1, make([]byte, 4000)); err != nil {
 			t.Fatal(err)
 		}
@@ -68,7 +71,7 @@ func TestNodeStartsFromCheckpointAfterSegmentsRetire(t *testing.T) {
 	}
 	change := func(c *daemon.DemoConfig) {
 		if len(segments(t, disk)) == 0 {
-			filled(t, disk, c.Node.Node.Node.ID, c.Node.Node.Journal.Group)
+			filled(t, disk, c.Node.Node.Node.ID, c.Node.Node.Journal.Group, 47)
 		}
 		c.Disk = elsewhere{disk}
 		c.Change = func(p *nodeplan.Plan) {
@@ -92,6 +95,37 @@ func TestNodeStartsFromCheckpointAfterSegmentsRetire(t *testing.T) {
 	if records := journal.Read(disk, kept, 1); !refuses(records) {
 		t.Error("LSN 1 is still there")
 	}
+}
+
+// checkpointWatch is a log that notes a checkpoint which needed no replay of the journal.
+type checkpointWatch struct{ fromHistory atomic.Bool }
+
+func (w *checkpointWatch) Write(line []byte) (int, error) {
+	if bytes.Contains(line, []byte("event=checkpoint")) && bytes.Contains(line, []byte("replayed=false")) {
+		w.fromHistory.Store(true)
+	}
+	return len(line), nil
+}
+
+func TestNodeWritesACheckpointFromTheTradeHistory(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+	disk := journal.NewMemFS(1)
+	if err := disk.MkdirAll(kept); err != nil {
+		t.Fatal(err)
+	}
+	var log checkpointWatch
+	h := open(t, shipped(), func(c *daemon.DemoConfig) {
+		filled(t, disk, c.Node.Node.Node.ID, c.Node.Node.Journal.Group, 15)
+		c.Disk = elsewhere{disk}
+		c.Log = slog.New(slog.NewTextHandler(&log, nil))
+		c.Change = func(p *nodeplan.Plan) {
+			quick(p)
+			p.Journal.Segment, p.Journal.Floor = journal.SegmentMin, 2*journal.SegmentMin
+		}
+	})
+	h.until("a checkpoint from the history", log.fromHistory.Load)
+	h.trades()
 }
 
 // refuses reports whether a log cannot be read from its first record on.
