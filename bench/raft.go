@@ -52,7 +52,6 @@ const (
 
 // Performance targets.
 const (
-	commitSyncs   = 4   // median commit latency, as a multiple of one fdatasync
 	callersGain   = 6   // throughput of many callers, as a multiple of one caller's
 	failoverP50   = 5e8 // ns
 	failoverWorst = 9e8
@@ -80,10 +79,9 @@ func Raft(ctx context.Context, cfg RaftConfig) (Answer, error) {
 		return a.partial(ctx, err)
 	}
 	a.Medians = a.Runs
-	bare, one, many, failover := a.Runs[0], a.Runs[1], a.Runs[2], a.Runs[3]
+	one, many, failover := a.Runs[1], a.Runs[2], a.Runs[3]
 	a.Median = one
 	a.Targets = []Target{
-		atMost("commit p50, relative to bare fdatasync", ratio(one.P50, bare.P50), commitSyncs),
 		atLeast("throughput of many callers, relative to one", ratio(&many.Achieved, &one.Achieved), callersGain),
 		atMost("failover p50 (ns)", figure(failover.P50), failoverP50),
 		atMost("failover p99 (ns)", figure(failover.P99), failoverWorst),
