@@ -63,14 +63,18 @@ func TestStrategyReplayOfANodeFromInit(t *testing.T) {
 	}
 	p := start(t, "busy", "run", "--config", file, "--output", "json")
 	p.wait(t, busy.Crash, p.seen.has)
-	for deadline := time.Now().Add(waitLimit); ; nextPoll() {
-		live, r := replayReport("busy", "--data", data)
-		if r.code == 0 && len(live.Runs) > 1 && live.Runs[len(live.Runs)-1].Decisions > 4 {
-			break
-		} else if r.code == 8 || time.Now().After(deadline) {
-			t.Fatalf("while the node runs: %v\n%s", r, p.seen.String())
+	awaitRun := func(when string, runs, decisions int) {
+		t.Helper()
+		for deadline := time.Now().Add(waitLimit); ; nextPoll() {
+			live, r := replayReport("busy", "--data", data)
+			if r.code == 0 && len(live.Runs) >= runs && live.Runs[len(live.Runs)-1].Decisions >= decisions {
+				return
+			} else if r.code == 8 || time.Now().After(deadline) {
+				t.Fatalf("%s: %d runs, want %d: %v\n%s", when, len(live.Runs), runs, r, p.seen.String())
+			}
 		}
 	}
+	awaitRun("after the crash", 2, 5)
 	admin := func(args ...string) {
 		t.Helper()
 		for deadline := time.Now().Add(waitLimit); ; nextPoll() {
@@ -86,14 +90,10 @@ func TestStrategyReplayOfANodeFromInit(t *testing.T) {
 	for deadline := time.Now().Add(waitLimit); !strings.Contains(p.seen.String(), gaveUp) && time.Now().Before(deadline); nextPoll() {
 		run("strategy", "send", "busy", "do", "fail", "--addr", "unix:"+filepath.Join(data, "n1", "admin.sock"))
 	}
+	// A change of parameters during the backoff would share its run with the restart.
+	awaitRun("after the failure of the child", 3, 1)
 	admin("strategy", "set", "busy", "--params", "{every: 50ms}", "--reason", "test")
-	for deadline := time.Now().Add(waitLimit); ; nextPoll() {
-		if live, r := replayReport("busy", "--data", data); r.code == 0 && len(live.Runs) > 3 && live.Runs[len(live.Runs)-1].Decisions > 20 {
-			break
-		} else if r.code == 8 || time.Now().After(deadline) {
-			t.Fatalf("after strategy set: %v\n%s", r, p.seen.String())
-		}
-	}
+	awaitRun("after strategy set", 4, 21)
 	p.stopped(t, 0)
 
 	whole, r := replayReport("busy", "--data", data, "--data", filepath.Join(data, "n1", "recordings"))
