@@ -203,7 +203,8 @@ type Engine struct {
 	masses        atomic.Uint64
 	dropped       atomic.Uint64
 
-	leaving atomic.Pointer[chan struct{}] // closed when a requested logout has ended
+	leaving  atomic.Pointer[chan struct{}] // closed when a requested logout has ended
+	unwanted atomic.Bool                   // a logout was requested since the last request to log on
 
 	deliverMu sync.Mutex // serializes delivery to the order manager
 }

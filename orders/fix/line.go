@@ -64,6 +64,7 @@ func (l *line) Connect() error {
 	if life == nil {
 		return fmt.Errorf("%w: %s has not been started", ErrLinkDown, l.e.Session())
 	}
+	l.e.unwanted.Store(false)
 	life.bridge.connect()
 	return nil
 }

@@ -8,6 +8,7 @@ import (
 
 // Logout queues a Logout message.
 func (l *line) Logout() error {
+	l.e.unwanted.Store(true)
 	l.e.leaving.Store(new(make(chan struct{})))
 	err := l.e.put(l.e.urgent, item{message: message(fix44.MsgLogout)}, "logout")
 	if err != nil {

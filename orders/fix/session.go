@@ -115,6 +115,9 @@ func (e *Engine) logonFailed(why string) {
 	if e.halted.Load() != nil {
 		return // reported already
 	}
+	if e.unwanted.Load() {
+		return // the node ended the attempt, such as at shutdown
+	}
 	if fixsession.AboutSequence(why) {
 		why += "; if this persists, " + resetRemedy
 	}

@@ -295,3 +295,29 @@ func TestPositionsOfAnotherAccountAreUnavailable(t *testing.T) {
 		}
 	}
 }
+
+func TestUnansweredLogonIsAProblemUnlessTheNodeLeaves(t *testing.T) {
+	t.Parallel()
+	v := openVenue(t)
+	o := openOwner(t, v.addr(), nil)
+	o.sendLogon(v)
+	if err := o.line.Logout(); !errors.Is(err, fix.ErrLinkDown) {
+		t.Fatalf("Logout() = %v, want %v", err, fix.ErrLinkDown)
+	}
+	if err := o.line.Disconnect("session ended"); err != nil {
+		t.Fatal(err)
+	}
+	o.link(orders.LinkLogout)
+	if got := o.engine.Problem(); got != "" {
+		t.Errorf("problem after the node left = %q, want none", got)
+	}
+
+	o.sendLogon(v)
+	if err := o.line.Disconnect("logon timed out"); err != nil {
+		t.Fatal(err)
+	}
+	o.link(orders.LinkLogout)
+	if got, want := o.engine.Problem(), "logon failed: no answer from the venue"; got != want {
+		t.Errorf("problem after a timeout = %q, want %q", got, want)
+	}
+}
