@@ -302,6 +302,9 @@ func (s *stateCoder) sinceVersion7(m *Machine) {
 		}
 		s.page(*p, m)
 	})
+	if s.Reading {
+		m.archive.index.sort()
+	}
 	byNumber := func(a, b *page) int { return cmp.Compare(a.number, b.number) }
 	if !slices.IsSortedFunc(m.orders, bySerial) || !slices.IsSortedFunc(m.archive.pages, byNumber) {
 		s.fail()
@@ -373,7 +376,7 @@ func (s *stateCoder) page(p *page, m *Machine) {
 	}
 	p.firstExec = firstExecOf(orders)
 	if !s.verifyOnly {
-		m.archive.index.addPage(p.number, orders)
+		m.archive.index.loadPage(p.number, orders)
 	}
 }
 

@@ -188,6 +188,22 @@ func BenchmarkClosedOrders(b *testing.B) {
 	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N)/n, "read-ns/order")
 }
 
+// BenchmarkLoadCheckpoint reports the time to load filled orders, which must not grow with their number.
+func BenchmarkLoadCheckpoint(b *testing.B) {
+	for _, n := range []int{100_000, 1_000_000} {
+		b.Run(strconv.Itoa(n), func(b *testing.B) {
+			m := filledOrders(n)
+			state := m.Encoded()
+			for b.Loop() {
+				if _, err := m.Loaded(state); err != nil {
+					b.Fatal(err)
+				}
+			}
+			b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N)/float64(n), "load-ns/order")
+		})
+	}
+}
+
 // A restored machine must not depend on the checkpoint's buffer, which its owner reuses.
 func TestRestoredPagesOutliveTheirCheckpoint(t *testing.T) {
 	m := filledOrders(6_000)

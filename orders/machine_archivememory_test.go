@@ -2,6 +2,7 @@ package orders
 
 import (
 	"bytes"
+	"fmt"
 	"runtime"
 	"slices"
 	"testing"
@@ -57,7 +58,6 @@ func TestPagesLeaveTheHeapWithoutHoles(t *testing.T) {
 func TestIndexKeepsKeysAsItGrows(t *testing.T) {
 	const keys = 100_000 // several steps for each shard
 	var x keyIndex
-	x.addPage(0, nil)
 	for n := range uint64(keys) {
 		x.add(keyOf(keyExec, n), n/pageOrders)
 	}
@@ -67,4 +67,30 @@ func TestIndexKeepsKeysAsItGrows(t *testing.T) {
 			t.Fatalf("key %d is in the pages %v, want %d", n, pages, n/pageOrders)
 		}
 	}
+}
+
+func TestLoadedIndexEqualsOneBuiltPageByPage(t *testing.T) {
+	var added, loaded keyIndex
+	for number := range uint64(300) {
+		var orders []*order
+		for n := range uint64(pageOrders) {
+			// Each OrderID occurs twice in its page, and again in later pages.
+			orders = append(orders, &order{oid: fmt.Sprint(number%100, "-", n/2), ownsOID: true})
+		}
+		added.addPage(number, orders)
+		loaded.loadPage(number, orders)
+	}
+	loaded.sort()
+	for i := range added.shards {
+		for j, want := range added.shards[i].buckets {
+			if got := loaded.shards[i].buckets[j]; !slices.Equal(got, want) {
+				t.Fatalf("bucket %d of shard %d is %v, want %v", j, i, got, want)
+			}
+		}
+	}
+	pages := slices.Collect(loaded.pagesOf(keyOf(keyOrderID, "7-3")))
+	if want := []uint16{7, 107, 207}; !slices.Equal(pages, want) {
+		t.Errorf("OrderID 7-3 is in the pages %v, want %v", pages, want)
+	}
+	runtime.KeepAlive(&added)
 }
