@@ -18,7 +18,8 @@ import (
 
 // newPage packs orders, which must be sorted and belong to one page.
 func newPage(orders []*order) *page {
-	p := &page{number: orders[0].pageNumber(), firstExec: firstExecOf(orders)}
+	p := &page{number: orders[0].pageNumber()}
+	p.summarize(orders)
 	c := pageCoder{page: p}
 	c.Buf = make([]byte, 0, 64*len(orders))
 	c.dated = slices.ContainsFunc(orders, (*order).needsDatedPage)

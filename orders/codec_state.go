@@ -374,7 +374,7 @@ func (s *stateCoder) page(p *page, m *Machine) {
 	if m.opt.progress != nil {
 		m.opt.progress()
 	}
-	p.firstExec = firstExecOf(orders)
+	p.summarize(orders)
 	if !s.verifyOnly {
 		m.archive.index.loadPage(p.number, orders)
 	}

@@ -188,6 +188,17 @@ func (m *Machine) Loaded(state []byte) (*Machine, error) {
 	return p.m, p.load(state)
 }
 
+// CausesOf returns what a Recall lists in Recalled.Causes, and how many pages that reads.
+func (m *Machine) CausesOf(strategy string) (causes []risk.Cause, pages int) {
+	m.opt.progress = func() { pages++ }
+	causes = m.causesOf(strategy)
+	m.opt.progress = nil
+	return causes, pages
+}
+
+// ShareAStrategyBit reports whether a search for one strategy also reads the pages of the other.
+func ShareAStrategyBit(a, b string) bool { return strategyBit(a) == strategyBit(b) }
+
 // PackedOffHeap returns the number of packed orders that are outside the Go heap.
 func (m *Machine) PackedOffHeap() (n int) {
 	for _, p := range m.archive.pages {

@@ -2,6 +2,7 @@ package orders
 
 import (
 	"cmp"
+	"hash/maphash"
 	"iter"
 	"math"
 	"runtime"
@@ -33,11 +34,26 @@ type archive struct {
 
 // page holds closed orders whose serial number divided by pageOrders is number. It is immutable.
 type page struct {
-	number    uint64
-	data      []byte     // valid only while the page is reachable; do not keep parts of it
-	block     *pageBlock // owns data; nil if data is on the heap
-	overs     []int64    // the values of order.over, kept apart because each new day changes them
-	firstExec uint64     // lowest arrival number of an execution that is not carried forward
+	number     uint64
+	data       []byte      // valid only while the page is reachable; do not keep parts of it
+	block      *pageBlock  // owns data; nil if data is on the heap
+	overs      []int64     // the values of order.over, kept apart because each new day changes them
+	firstExec  uint64      // lowest arrival number of an execution that is not carried forward
+	strategies strategySet // of its orders
+}
+
+// strategySet has one bit for each strategy in it. Two strategies can share a bit, which only makes a
+// search read a page needlessly.
+type strategySet uint64
+
+func strategyBit(name string) strategySet { return 1 << (maphash.String(keySeed, name) % 64) }
+
+// summarize sets the fields by which pages are selected. They are derived from the orders, and not stored.
+func (p *page) summarize(orders []*order) {
+	p.firstExec, p.strategies = firstExecOf(orders), 0
+	for _, o := range orders {
+		p.strategies |= strategyBit(o.Strategy)
+	}
 }
 
 const noExecution = math.MaxUint64
@@ -169,6 +185,11 @@ func (m *Machine) unpackKey(k archiveKey) {
 func everyPage(*page) bool       { return true }
 func noPage(*page) bool          { return false }
 func hasExecutions(p *page) bool { return p.firstExec != noExecution }
+
+func ofStrategy(name string) func(*page) bool {
+	bit := strategyBit(name)
+	return func(p *page) bool { return p.strategies&bit != 0 }
+}
 
 // each yields the ordinary orders and those of the selected pages, in creation order. A packed
 // order is valid only during its iteration, and changes to it are lost; see update.

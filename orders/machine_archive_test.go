@@ -152,13 +152,18 @@ func TestPackingChangesNoOutcomeOverWeeks(t *testing.T) {
 
 // filledOrders replays n filled orders with IDs, prices and times like those of a live account.
 func filledOrders(n int) *orders.Machine {
+	return filledOrdersOf(n, func(int) string { return strategy })
+}
+
+// filledOrdersOf is like filledOrders. strategyOf gives the strategy of each order.
+func filledOrdersOf(n int, strategyOf func(i int) string) *orders.Machine {
 	m, r := orders.NewMachine(orders.Options{Account: account, SessionOpen: true}), rand.New(rand.NewPCG(1, 2))
 	now, px := int64(0), market.Price(100e9)
 	for i := range n {
 		now, px = now+r.Int64N(1e9), px+market.Price(r.IntN(7)-3)*1e7
 		id, _ := orders.MakeID("10", 1, uint64(i+1))
 		o := ours{New: orders.New{
-			ID: id, Account: account, Strategy: strategy, Instrument: acme, Side: market.Side(1 + i%2), Type: market.Limit,
+			ID: id, Account: account, Strategy: strategyOf(i), Instrument: acme, Side: market.Side(1 + i%2), Type: market.Limit,
 			TIF: market.IOC, Qty: market.Unit, Price: px, Decided: now,
 		}}
 		m.Fold(now, orders.Create{New: o.New, Cause: risk.Cause{1, 16: byte(i >> 16), byte(i >> 8), byte(i)}})
@@ -175,6 +180,31 @@ func filledOrders(n int) *orders.Machine {
 func TestReplayPacksOlderOrders(t *testing.T) {
 	if m := filledOrders(2_000); m.Packed() < 700 || m.Packed() > 2_000-1_024 {
 		t.Errorf("%d of 2,000 closed orders are packed, want all but the newest 1,024 to 1,300", m.Packed())
+	}
+}
+
+func TestKeysOfAStrategyAreReadOnlyFromItsPages(t *testing.T) {
+	rare := "rare"
+	for orders.ShareAStrategyBit(rare, strategy) {
+		rare += "r"
+	}
+	m := filledOrdersOf(4_000, func(i int) string {
+		if i%1_300 == 5 { // three are packed, and the fourth is not
+			return rare
+		}
+		return strategy
+	})
+	loaded, err := m.Checkpointed()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, m := range map[string]*orders.Machine{"packed": m, "loaded": loaded} {
+		if causes, pages := m.CausesOf(rare); len(causes) != 4 || pages != 3 {
+			t.Errorf("%s: %d keys from %d pages, want 4 from 3", name, len(causes), pages)
+		}
+		if causes, _ := m.CausesOf(strategy); len(causes) != 3_996 {
+			t.Errorf("%s: %d keys of the other strategy, want 3,996", name, len(causes))
+		}
 	}
 }
 

@@ -178,7 +178,7 @@ func (o *order) lateKey(original risk.Cause) risk.Cause {
 
 // causesOf returns the idempotency keys that a strategy's retained orders have spent.
 func (m *Machine) causesOf(strategy string) (out []risk.Cause) {
-	for o := range m.each(everyPage) {
+	for o := range m.each(ofStrategy(strategy)) {
 		if o.Strategy == strategy && o.cause != noCause && (o.packed || m.causes.Get(idempotencyKey{strategy, o.cause}) == o) && !m.freesKey(o) {
 			out = append(out, o.cause)
 		}

@@ -107,7 +107,7 @@ type State struct {
 	Untold     []Untold // events included here that no handler has processed yet, in order
 	Seq        uint64   // number of the last order event included
 	// Placed gives the account of each retained order. A strategy needs it if it has several
-	// accounts, or a position that missed bars could reduce.
+	// accounts, or a position that missed bars or an unanswered exit could reduce.
 	Placed map[Decision]market.Account
 	// Stored is what earlier runs have written to Config.Commits.
 	Stored commit.Entries

@@ -73,7 +73,7 @@ func (r *recall) collect(from market.Account, reply orders.Recalled) (outdated [
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	// Ask again, this time for the idempotency keys too.
-	if !r.causes && mayExitOnMissedBars(&reply) {
+	if !r.causes && mayRepeatAnExit(&reply) {
 		r.causes = true
 		return r.accounts
 	}
@@ -102,12 +102,15 @@ func (r *recall) collect(from market.Account, reply orders.Recalled) (outdated [
 	return outdated
 }
 
-// mayExitOnMissedBars reports whether the strategy has a position and stored bars. It then needs
-// the idempotency keys that it has used, because the order manager never sees the key of such an
-// exit. They are not requested otherwise, since that reads every retained order.
-func mayExitOnMissedBars(reply *orders.Recalled) bool {
+// mayRepeatAnExit reports whether the strategy has a position, and stored bars or an exit that was on its
+// way. It then needs the idempotency keys that it has used, because the order manager may never see the
+// key of a repeated exit. They are not requested otherwise, since the order manager does nothing else
+// while it reads the strategy's retained orders.
+func mayRepeatAnExit(reply *orders.Recalled) bool {
+	stored := reply.Committed.Entries
 	holds := slices.ContainsFunc(reply.Positions, func(p orders.Position) bool { return p.Qty != 0 })
-	return holds && len(reply.Committed.Entries.Under(commit.Bars)) > 0
+	hasBars := slices.ContainsFunc(stored.Under(commit.Bars), func(e commit.Entry) bool { return e.Key != commit.BarCursor })
+	return holds && (hasBars || stored.Get(commit.SentExits) != nil)
 }
 
 // state merges the replies. The caller must hold mu.

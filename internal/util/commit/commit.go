@@ -24,9 +24,11 @@ const (
 	ExitKeys = "once/"
 	// LostTimers is followed by the key of a timer that an earlier release has dropped in a restart.
 	LostTimers = "lost/"
+	// SentExits exists while a plain exit is on its way to the venue.
+	SentExits = Targets + "sent exits"
 	// BarLogs is followed by a bar length and a slash.
 	BarLogs = Bars + "log/"
-	// BarCursor tells which of the stored bars State reflects.
+	// BarCursor tells which of the stored bars State reflects. A strategy without bars has it too.
 	BarCursor = Bars + "cursor"
 	// Recovered is never stored. The node adds it if a suspended strategy has its lost state back.
 	Recovered = Node + "recovered"

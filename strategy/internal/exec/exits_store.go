@@ -16,7 +16,7 @@ import (
 
 // sentExitsKey holds the time of each such request, which storedRequests has no field for. Like an
 // entry under run.OpeningKeys, an earlier release logs and deletes it.
-const sentExitsKey = commit.Targets + "sent exits"
+const sentExitsKey = commit.SentExits
 
 // save appends the entry, unless it stays empty.
 func (s *sentExits) save(changes []commit.Entry) []commit.Entry {
