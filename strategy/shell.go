@@ -349,7 +349,7 @@ func (s *shell) begin(state State, snapshot []byte) error {
 		s.exec.LoadWaiting()
 		s.exec.AdoptSentOrders(untold)
 		s.exec.LoadLateness()
-		s.exec.LoadExitKeys(untold)
+		s.exec.LoadSpentKeys(untold)
 		s.exec.LoadStopMoves()
 	}
 	restored, err := s.restore(snapshot)

@@ -128,7 +128,6 @@ func (s *hazard[S]) OnStart(c *strategy.Context, _ strategy.Start) error {
 		return actors.Func[int](func(*actors.Context[int], int) error { panic("in the helper") })
 	})
 	strategy.Accept(c, "target", func(c *strategy.Context, qty market.Qty) error {
-		s.Passive = true // the next request for its entry would end the target
 		c.Target(c.Instruments()[0], qty)
 		return nil
 	})

@@ -216,7 +216,7 @@ func isTarget(e commit.Entry) bool {
 // restart, and a recovered state needs the bars that it has missed.
 func belongsToState(e commit.Entry) bool {
 	return e.Key == commit.BarCursor || !isTarget(e) && !strings.HasPrefix(e.Key, commit.Bars) &&
-		!strings.HasPrefix(e.Key, commit.ExitKeys)
+		!commit.IsSpentKey(e.Key)
 }
 
 // hasPosition reports whether the strategy holds anything that it could trade.

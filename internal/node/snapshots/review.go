@@ -231,7 +231,7 @@ func (v *verdict) recovers(suspensions []risk.Latch) bool {
 func (v *verdict) changesTo(stored commit.Entries) map[string][]byte {
 	changes := map[string][]byte{}
 	for _, e := range stored {
-		kept := strings.HasPrefix(e.Key, commit.Node) || strings.HasPrefix(e.Key, commit.ExitKeys) ||
+		kept := strings.HasPrefix(e.Key, commit.Node) || commit.IsSpentKey(e.Key) ||
 			v.fromBackup && strings.HasPrefix(e.Key, commit.Timers)
 		if v.dropsAll && !kept {
 			changes[e.Key] = nil

@@ -22,6 +22,8 @@ const (
 
 	// ExitKeys is followed by the idempotency key of an exit. An earlier release keeps these entries unread.
 	ExitKeys = "once/"
+	// OtherKeys is the same for any other order.
+	OtherKeys = "spent/"
 	// LostTimers is followed by the key of a timer that an earlier release has dropped in a restart.
 	LostTimers = "lost/"
 	// SentExits exists while a plain exit is on its way to the venue.
@@ -39,6 +41,11 @@ const (
 // IsTimer reports whether key is that of a pending or lost timer.
 func IsTimer(key string) bool {
 	return strings.HasPrefix(key, Timers) || strings.HasPrefix(key, LostTimers)
+}
+
+// IsSpentKey reports whether key is that of a spent idempotency key.
+func IsSpentKey(key string) bool {
+	return strings.HasPrefix(key, ExitKeys) || strings.HasPrefix(key, OtherKeys)
 }
 
 // BadBars begins the reason for a suspension if indicators lack bars or mix prices from both sides of a

@@ -114,7 +114,7 @@
 //	opening*.go             plain orders that wait, usually for the open; see package opening
 //	exits*.go               makes sure that a plain exit is sent, waits or pages
 //	stops_*.go              keeps a position from losing its protective stop
-//	keys_*.go               repeated keys that the order manager cannot detect
+//	keys_*.go               repeated keys that the strategy has to detect itself
 //	late*.go                limits what a late event may do
 //	recovery_*.go           resumes an earlier run, and catches up on missed events
 //	brackets.go, pairs.go   connect packages bracket and pair

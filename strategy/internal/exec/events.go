@@ -44,7 +44,7 @@ func (x *Executor) applyEvent(e *orders.Event) (fill, ended, replaced bool) {
 		return false, false, false
 	}
 	fill, ended = x.run.Blotter.Apply(e)
-	x.exitKeys.onOrder(e)
+	x.freeSpentKey(e)
 	x.late.shortfalls.onPosition(x.run, e.Instrument)
 	ended = x.trackKey(e) || ended
 	ended = x.run.Blotter.TrackAbandoned(e) || ended

@@ -34,7 +34,9 @@ type Executor struct {
 	spare    []request.Order // the previous buffer, for reuse
 	events   request.Events  // generated here, and waiting for OnOrder
 	usedKeys usedKeys        // the account at which each key was used
-	exitKeys exitKeys        // the Once keys that exits have spent
+
+	exitKeys  spentKeys // the Once keys that exits have spent
+	otherKeys spentKeys // kept apart, so that entries cannot displace those
 
 	exitRequests exitRequests // of the timer handler that is watched for a lost exit
 	// A reversal may have to be sent as two orders: an exit, and then an entry. reversalEntries

@@ -151,7 +151,7 @@ func (x *Executor) exitPart(e *request.Order) market.Qty {
 	return max(0, min(in.Qty, room))
 }
 
-// isSpent reports whether the order manager will answer e as a repeat. It then replaces nothing.
+// isSpent reports whether the order manager will answer e as the repeat of an exit.
 func (x *Executor) isSpent(e *request.Order) bool {
 	return e.Key[0] == orderkey.OfOnce && x.run.KeepsExits() && x.keyState(e.Key) != keyFree
 }

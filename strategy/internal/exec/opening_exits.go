@@ -126,6 +126,9 @@ func (op *waitingOrders) insertReplacing(o *opening.Order) {
 // yieldTo withdraws what the order e of the given handler call replaces on its side: the entries of
 // other calls, and the exits that it repeats.
 func (op *waitingOrders) yieldTo(e *request.Order, call uint64) {
+	if e.Repeat {
+		return
+	}
 	for _, o := range op.in(e.Intent.Instrument) {
 		switch {
 		case o.Call == call, o.Intent.Side != e.Intent.Side, o.IsProtectiveStop():

@@ -170,7 +170,7 @@ func (x *Executor) Restore(missed []blotter.Unprocessed) (refusals []blotter.Unp
 			Kind: orders.EventRefused, Reason: orders.ReasonUnsent, Cause: e.Key, Of: w.Amends.Of,
 			StopPrice: w.StopPrice, Instrument: w.Instrument, Side: w.Side, Qty: w.Qty, Price: w.Price,
 		}})
-		x.exitKeys.onOrder(&refusals[len(refusals)-1].Event)
+		x.freeSpentKey(&refusals[len(refusals)-1].Event)
 	}
 	return refusals
 }
@@ -339,8 +339,9 @@ func (x *Executor) LoadWaiting() {
 	x.pairs.Load()
 }
 
-// LoadExitKeys reads the stored Once keys of exits, and applies the order events that no handler
+// LoadSpentKeys reads the stored keys of Once, and applies the order events that no handler
 // has seen. The shell calls it before OnStart, in a run with commits.
-func (x *Executor) LoadExitKeys(unprocessed []blotter.Unprocessed) {
-	x.exitKeys.load(x.run, unprocessed)
+func (x *Executor) LoadSpentKeys(unprocessed []blotter.Unprocessed) {
+	x.exitKeys.load(x.run, commit.ExitKeys, unprocessed)
+	x.otherKeys.load(x.run, commit.OtherKeys, unprocessed)
 }

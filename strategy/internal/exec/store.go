@@ -113,6 +113,7 @@ func (x *Executor) Save(changes []commit.Entry) []commit.Entry {
 	changes = x.pairs.Save(changes)
 	changes = x.late.shortfalls.save(changes)
 	changes = x.exitKeys.save(changes)
+	changes = x.otherKeys.save(changes)
 	changes = x.stopMoves.save(changes)
 	// Forget the requests that the order manager has answered.
 	x.changes.unanswered = slices.DeleteFunc(x.changes.unanswered, func(e request.Order) bool {
