@@ -171,3 +171,46 @@ func TestWeightsAreSizedFromTheCloseAfterADisconnect(t *testing.T) {
 		r.must(run.Play(r))
 	})
 }
+
+// wideAtClose is a cutAtClose whose quotes widen before each closing bell, and whose node is then
+// killed. The next process gets those quotes, but no last trade.
+type wideAtClose struct {
+	cutAtClose
+	killAfter time.Duration // the bell
+	last      map[market.Symbol]market.Price
+}
+
+// Apply takes only the prices from the run's schedule, whose faults could hit a node that is down.
+func (r *wideAtClose) Apply(e parity.Event) {
+	if e.Kind == parity.Trade || e.Kind == parity.PreOpen {
+		r.last[e.Symbol] = e.Price
+		r.parityRig.Apply(e)
+	}
+}
+
+func (r *wideAtClose) RunUntil(at time.Time) {
+	if closes := r.closes; at.After(closes.Add(-time.Second)) {
+		r.parityRig.RunUntil(closes.Add(-time.Second))
+		for symbol, price := range r.last {
+			r.parityRig.Apply(parity.Event{Kind: parity.WideQuote, Symbol: symbol, Price: price})
+		}
+		r.cutAtClose.RunUntil(closes.Add(r.killAfter))
+		r.parityRig.Apply(parity.Event{Kind: parity.Kill, Lasts: 3 * time.Second})
+	}
+	r.parityRig.RunUntil(at)
+}
+
+func TestWeightsAreSizedFromTheCloseBesideAWideQuote(t *testing.T) {
+	t.Parallel()
+	for _, killAfter := range []time.Duration{-time.Second / 2, time.Second / 2} {
+		t.Run(killAfter.String(), func(t *testing.T) {
+			run := parity.New(t, parity.DailyRotation)
+			synctest.Test(t, func(t *testing.T) {
+				r := &wideAtClose{killAfter: killAfter, last: map[market.Symbol]market.Price{}}
+				r.parityRig = newParityRig(t, run, nodetest.WorkersAsConfigured)
+				_, r.closes, r.period = run.Hours()
+				r.must(run.Play(r))
+			})
+		})
+	}
+}

@@ -414,5 +414,10 @@ func (bs *Set) resumeSlot(x *barBuilder, place uint16) {
 		slot.tradedAt = last.end
 		bs.run.UseClosingPrices(bs.primary)
 	}
+	// A bar that was left open has the time of its last trade, which may be close enough to the close.
+	if left := last.slot; left != nil && !left.ofBars && !p.open.feedHasBars && bs.run.CloseIsLastTrade() {
+		slot.tradedAt = max(slot.tradedAt, left.tradedAt)
+		bs.run.UseClosingPrices(bs.primary)
+	}
 	x.floor, bs.warmedTo[place] = max(x.floor, done), max(bs.warmedTo[place], done)
 }

@@ -90,5 +90,9 @@ func (s *State) JudgesPairs() bool {
 	return s.Version.AtLeast(4) && s.BoundsLateEntries() && !s.Config.StandIn
 }
 
+// CloseIsLastTrade reports whether the closing price replaces a wide quote as the feed's last trade
+// does, and survives a restart around the close.
+func (s *State) CloseIsLastTrade() bool { return s.Version.AtLeast(4) }
+
 // countsFeedDelay reports whether the age that bounds an entry includes the delay of the feed.
 func (s *State) countsFeedDelay() bool { return s.Version.AtLeast(4) && s.BoundsLateEntries() }

@@ -33,15 +33,15 @@ func (s *State) MarkOf(i market.Instrument) (market.Price, error) {
 		return 0, fmt.Errorf("no feed has quoted %s", i)
 	}
 	bid, ask, price := q.Bid.Price, q.Ask.Price, q.Last
+	if price == 0 { // a feed that reconnects at night has no last trade
+		price = s.closingPrice(i)
+	}
 	// A stub quote is a placeholder far from any price that trades. There are two tests for it: a
 	// spread above 0.5% if a live market has a last trade to use instead, and else stubSpread.
-	wide := s.marksByTrades() && !s.OnHistory() && price != 0 && mark.Wide(bid, ask, price, true)
+	hasTrade := q.Last != 0 || price != 0 && s.CloseIsLastTrade()
+	wide := s.marksByTrades() && !s.OnHistory() && hasTrade && mark.Wide(bid, ask, price, true)
 	if mid, ok := MidOf(&q); ok && !wide && ask-bid <= max(mid.Price, -mid.Price)/stubSpread {
 		return mid.Price, nil
-	}
-	if n, mine := s.Indexes[i]; mine && price == 0 && s.LastTrades != nil && s.marksByTrades() {
-		// A feed that reconnects at night has no prices.
-		price = s.LastTrades.ClosingPrice(n+1, market.StampOf(s.Now))
 	}
 	if price == 0 { // a quote that is not live has no prices
 		return 0, fmt.Errorf("%s has no usable price (its market data is %s)", i, q.State)
@@ -53,6 +53,15 @@ func (s *State) MarkOf(i market.Instrument) (market.Price, error) {
 		price = min(price, ask)
 	}
 	return price, nil
+}
+
+// closingPrice returns the last trade of the latest session in i while its market is closed, or 0.
+func (s *State) closingPrice(i market.Instrument) market.Price {
+	n, mine := s.Indexes[i]
+	if !mine || s.LastTrades == nil || !s.marksByTrades() {
+		return 0
+	}
+	return s.LastTrades.ClosingPrice(n+1, market.StampOf(s.Now))
 }
 
 // Valued returns the contract of i, with a multiplier that gives amounts in the equity's currency.
