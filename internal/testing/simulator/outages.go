@@ -3,10 +3,12 @@ package simulator
 import (
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/failshut/failshut/internal/testing/nodetest"
 	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/risk"
 )
 
 const (
@@ -121,8 +123,12 @@ func (o *outages) victimOf(kind Traits) string {
 func (o *outages) recover(i int, t trouble, now time.Duration) error {
 	forGood := t.Kind == Failovers && t.Severe
 	if t.Kind == Failovers && o.fences && !o.fenced && now >= t.FirstHit+fenceAfter {
-		o.fenced = true
-		return o.cluster.Fence(account, o.down)
+		err := o.cluster.Fence(account, o.down)
+		// Without a Raft leader the command is refused, and the next step repeats it.
+		if err != nil && !strings.Contains(err.Error(), risk.ErrNotAppended.Error()) {
+			return err
+		}
+		o.fenced = err == nil
 	}
 	switch {
 	case forGood && (o.fenced || !o.fences):
