@@ -337,3 +337,51 @@ func TestStopRejectedOvernightIsPlacedDespiteAWideFirstQuote(t *testing.T) {
 		r.expect(i, 0, "holds 10, gtc sell 10 stop 101")
 	})
 }
+
+// Alpaca lists the stock as easy to borrow, so the node learns the rule from its first GTC order.
+func TestPlainOrderThatRevealsADayOnlyRule(t *testing.T) {
+	tier.Long(t)
+	const shorts = "first_open: auto\n  controls: {short_sale: {marking: true, locates: [{account: A1, symbol: SAA, qty: 10}]}}"
+	hidden := alpacatest.AssetRules{HardToBorrow: true, ListedAsEasy: true}
+	for _, tc := range []struct {
+		name string
+		held market.Qty
+		exit func(*strategy.Context, market.Instrument)
+		want string
+	}{
+		{"exit of a long", 10 * share, func(c *strategy.Context, i market.Instrument) {
+			c.Sell(i, 10*share, strategy.Limit(105*dollar), strategy.TimeInForce(market.GTC))
+		}, "holds 10, day sell 10 limit 105"},
+		{"exit of a short", -10 * share, func(c *strategy.Context, i market.Instrument) {
+			c.Buy(i, 10*share, strategy.Limit(95*dollar), strategy.TimeInForce(market.GTC))
+		}, "holds -10, day buy 10 limit 95"},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			withStocks(t, 1, func(r *trader) {
+				i := stock(0)
+				r.start()
+				r.do(func(c *strategy.Context) { c.Target(i, tc.held) })
+				r.Pass(5 * time.Second)
+				r.Alpaca.SetAssetRules(i.Symbol(), hidden)
+				r.do(func(c *strategy.Context) { tc.exit(c, i) })
+				r.expectLogged("only day orders")
+				r.expect(i, soon, tc.want)
+			}, "first_open: auto", shorts)
+		})
+	}
+	t.Run("entry", func(t *testing.T) {
+		withStocks(t, 1, func(r *trader) {
+			i := stock(0)
+			buy := func(c *strategy.Context) {
+				c.Buy(i, 10*share, strategy.Limit(95*dollar), strategy.TimeInForce(market.GTC))
+			}
+			r.Alpaca.SetAssetRules(i.Symbol(), hidden)
+			r.start()
+			r.do(buy)
+			r.expectLogged("only day orders")
+			r.settles(i, "holds 0") // a plain entry gets one attempt
+			r.do(buy)
+			r.expect(i, soon, "holds 0, day buy 10 limit 95")
+		})
+	})
+}
