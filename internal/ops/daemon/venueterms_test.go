@@ -378,7 +378,7 @@ func TestPlainOrderThatRevealsADayOnlyRule(t *testing.T) {
 			r.Alpaca.SetAssetRules(i.Symbol(), hidden)
 			r.start()
 			r.do(buy)
-			r.expectLogged("only day orders")
+			r.expectLogged("day_only")
 			r.settles(i, "holds 0") // a plain entry gets one attempt
 			r.do(buy)
 			r.expect(i, soon, "holds 0, day buy 10 limit 95")

@@ -159,6 +159,10 @@ var orderReasons = []Reason{
 		"price_band", Waits, "no price within the venue's price band would have executed",
 		"send it again once the band has followed the market", refusedOrder,
 	},
+	{
+		"day_only", Waits, "the venue rejected a GTC order, because it accepts only day orders in the instrument",
+		"send it again; it then goes as a day order", refusedOrder,
+	},
 	{"permit", Waits, "the order's risk approval had expired", "send it again", refusedOrder},
 	{
 		"FENCED", Waits, "the strategy had exited before its order was sent",
