@@ -53,6 +53,19 @@ func TestRepeatedKeyDoesNotEndATarget(t *testing.T) {
 	}
 }
 
+// With a short orders.retain_ids, the order manager forgets a key before the strategy does.
+func TestTargetClosesAnEntryWhoseKeyHasExpired(t *testing.T) {
+	eachSign(t, func(r *exitRig) {
+		r.trade(5, strategy.Once("key"))
+		r.filled(0)
+		r.waitForFlat()
+		r.trade(5, strategy.Once("key"))
+		r.filled(r.last())
+		same(r.t, r.unblock(), []string{"limit 20"})
+		same(r.t, r.pages, nil)
+	})
+}
+
 func TestEntryWithAFreeKeyEndsATarget(t *testing.T) {
 	for name, before := range map[string]func(*exitRig){
 		"new": func(*exitRig) {},

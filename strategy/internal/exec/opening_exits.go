@@ -126,7 +126,7 @@ func (op *waitingOrders) insertReplacing(o *opening.Order) {
 // yieldTo withdraws what the order e of the given handler call replaces on its side: the entries of
 // other calls, and the exits that it repeats.
 func (op *waitingOrders) yieldTo(e *request.Order, call uint64) {
-	if e.Repeat {
+	if e.KeySpent {
 		return
 	}
 	for _, o := range op.in(e.Intent.Instrument) {

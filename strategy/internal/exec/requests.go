@@ -57,7 +57,7 @@ func (x *Executor) request(e *request.Order) {
 	if x.run.Startup.CatchingUp() && !x.carryOrder(e) {
 		return
 	}
-	e.Repeat = x.repeatsKey(e)
+	e.KeySpent = x.repeatsKey(e)
 	e.Exit = x.exitPart(e)
 	// A repeat of a spent key does not wait. floods is true if the handler call has too many
 	// orders, or the instrument too many that wait.
@@ -138,7 +138,7 @@ func (x *Executor) supersede(e *request.Order) {
 // endTargetByOrder ends the target in the instrument of e, if e is a new plain order other than a
 // stop or a repeat. It reports whether e is such an order.
 func (x *Executor) endTargetByOrder(e *request.Order) bool {
-	plain := e.Goal == nil && !e.Amends() && e.Intent.Type != market.Stop && !e.Repeat
+	plain := e.Goal == nil && !e.Amends() && e.Intent.Type != market.Stop && !e.KeySpent
 	if plain {
 		x.clearReached(e.Intent.Instrument)
 		x.endTarget(e.Intent.Instrument, request.EndedByOrder)

@@ -21,7 +21,7 @@ type Order struct {
 	Bounded     bool       // the same for Intent.Bounds, the bounds of an entry
 	Waited      bool       // it has waited for the open
 	OneAttempt  bool       // the strategy has chosen IOC or FOK
-	Repeat      bool       // its key of Once is spent, so it ends no target and replaces no order
+	KeySpent    bool       // an earlier order has used its Once key, so it replaces nothing
 	Exit        market.Qty // the part of a plain order that reduces the position
 
 	// Goal is the target or resting order that has requested it, or nil for a plain order. Its type
