@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/actors"
+	"github.com/failshut/failshut/bench/internal/library"
 	"github.com/failshut/failshut/bench/internal/payload"
 	"github.com/failshut/failshut/bench/load"
 	"github.com/failshut/failshut/mailbox"
@@ -337,7 +338,6 @@ func (f paddedDriver[P]) pair(ctx context.Context, turn func(load.Message) bool)
 	if err != nil {
 		return nil, errors.Join(err, stopSystem(sys))
 	}
-	const room = 16
 	var second actors.Ref[padded[P]]
 	play := func(to *actors.Ref[padded[P]]) func(load.Message) {
 		return func(m load.Message) {
@@ -348,7 +348,7 @@ func (f paddedDriver[P]) pair(ctx context.Context, turn func(load.Message) bool)
 		}
 	}
 	spec := func(n actors.Name, handle func(load.Message)) actors.Spec[padded[P]] {
-		return f.spec(n, place, load.Setup{Capacity: room, Handle: handle})
+		return f.spec(n, place, load.Setup{Capacity: library.PairCapacity, Handle: handle})
 	}
 	if second, err = spawn(sys, spec("second", play(&p.first))); err == nil {
 		p.first, err = spawn(sys, spec("first", play(&second)))

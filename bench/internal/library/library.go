@@ -9,8 +9,9 @@ import (
 	"github.com/failshut/failshut/bench/load"
 )
 
-// pairCapacity is the capacity of the mailboxes of a pair, which hold one message at most.
-const pairCapacity = 8192
+// PairCapacity is the capacity of the mailboxes of a pair, which hold one message at most. It is
+// small, because a library that cycles through a large ring would pay for cache misses.
+const PairCapacity = 16
 
 // Engine is a running actor library.
 type Engine interface {
@@ -89,7 +90,7 @@ type pair struct {
 
 // Pair starts two actors that pass a message back and forth.
 func (l Library) Pair(ctx context.Context, turn func(load.Message) bool) (load.Pair, error) {
-	e, err := l.Start(ctx, pairCapacity)
+	e, err := l.Start(ctx, PairCapacity)
 	if err != nil {
 		return nil, err
 	}
