@@ -85,13 +85,16 @@ func Mailbox(ctx context.Context, cfg MailboxConfig) (Answer, error) {
 		Schema: Schema, Bench: "mailbox", Mode: cfg.Mode, Seed: cfg.Seed, Machine: machine(), Runs: []Row{},
 		Notes: slices.Clone(mode.notes), Thresholds: []Threshold{}, Workload: cfg.Workload,
 	}
-	floor := load.Floor(min(floorTime, cfg.Duration), mode.sends == replies)
-	a.Floor = floorOf(floor)
 	cases, err := mode.cases(ctx, cfg)
 	if err != nil {
 		return Answer{}, err
 	}
-	s := series{mode: mode, systems: mode.systems(cfg.Workload.Size), cfg: cfg, floor: floor, cases: cases}
+	s := series{mode: mode, systems: mode.systems(cfg.Workload.Size), cfg: cfg, cases: cases}
+	if _, err := checkRows(cfg.Thresholds, s.emptyRows()); err != nil {
+		return Answer{}, err
+	}
+	s.floor = load.Floor(min(floorTime, cfg.Duration), mode.sends == replies)
+	a.Floor = floorOf(s.floor)
 	err = s.run(ctx)
 	a.Runs, a.Medians, a.distributions = s.rows, s.medians(), s.distributions
 	if err != nil {
@@ -138,6 +141,17 @@ type distribution struct {
 	system, caseName string
 	latencies        *load.Latencies
 	idle             *load.Latencies // see load.Outcome.Idle
+}
+
+// emptyRows returns a row without figures for each system and case.
+func (s *series) emptyRows() []Row {
+	var rows []Row
+	for _, c := range s.cases {
+		for _, d := range s.systems {
+			rows = append(rows, Row{System: d.Name(), Case: c.name, Mailboxed: &Mailboxed{}})
+		}
+	}
+	return rows
 }
 
 func (s *series) run(ctx context.Context) error {
@@ -192,7 +206,7 @@ func (s *series) fill(row *Row, o load.Outcome) {
 	row.CPUms, row.GC = o.CPU.Milliseconds(), o.GC
 	row.Refused, row.Dropped, row.Handled = o.Refused, o.Dropped, o.Handled
 	if o.Handled == 0 {
-		row.Note = "no messages were handled during the run"
+		row.Note = "no messages were handled; use a longer duration"
 	}
 	s.mode.fill(row, o)
 	if o.Latencies != nil {

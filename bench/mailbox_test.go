@@ -77,6 +77,7 @@ func TestThresholdsOnRows(t *testing.T) {
 		"one case":                             {"slow:p50<=200ns", true, 100, ""},
 		"a sleeping sender only by name":       {"slow sleeping:p50<=200ns", false, 700, ""},
 		"a system":                             {"channel:p50<=1us", true, 900, ""},
+		"microseconds as a table shows them":   {"channel:p50<=1µs", true, 900, ""},
 		"seconds":                              {"channel:p50>=1s", false, 900, ""},
 		"a system and a case":                  {"failshut:fast:p99<=0.6us", true, 600, ""},
 		"at least takes the least":             {"p50>=200ns", false, 100, ""},
@@ -103,6 +104,24 @@ func TestThresholdsOnRows(t *testing.T) {
 				t.Fatalf("threshold = %+v, want pass %v at %v", got[0], tt.pass, tt.value)
 			}
 		})
+	}
+}
+
+func TestThresholdOfNoRowFailsBeforeAnyRun(t *testing.T) {
+	_, err := bench.Mailbox(t.Context(), bench.MailboxConfig{
+		Mode: "steady", Rate: 50_000, Duration: time.Millisecond, Runs: 1, Thresholds: []string{"1000/s sleeping:p50<=20us"},
+		Progress: func(_, _ int, what string) { t.Errorf("ran %s", what) },
+	})
+	const want = `"failshut spinning", "protoactor bounded", and the cases are "50000/s", "50000/s sleeping"`
+	if !errors.Is(err, bench.ErrThreshold) || !strings.Contains(err.Error(), want) {
+		t.Errorf("error = %v, want ErrThreshold and %s", err, want)
+	}
+}
+
+func TestThresholdShowsAnExactCount(t *testing.T) {
+	v := bench.Answer{Thresholds: []bench.Threshold{{Value: 6104}, {Value: 1.2345}}}.View()
+	if v.Bounds[0].Got != "6104" || v.Bounds[1].Got != "1.23" {
+		t.Errorf("thresholds = %+v, want 6104 and 1.23", v.Bounds)
 	}
 }
 

@@ -11,8 +11,8 @@ var comparedFigures = []struct{ name, label string }{
 	{"ns_per_op", "time per message"}, {"p50", "p50"}, {"p99", "p99"}, {"p999", "p99.9"}, {"max", "max"},
 }
 
-const comparisonMethod = "comparisons: \"runs\" is the 95% confidence interval of the ratio between single runs " +
-	"(Welch's t-test on logarithms); a difference is within the noise if it includes 1"
+const comparisonMethod = "comparisons: \"runs\" is the 95% confidence interval of the ratio of the runs' " +
+	"geometric means (Welch's t-test on logarithms); a difference is within the noise if it includes 1"
 
 // compare returns notes that compare each row with the baseline.
 func compare(base, now Answer) []string {

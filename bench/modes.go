@@ -39,7 +39,7 @@ const (
 const (
 	fullSpeed = "senders wait while the queue is full; ns/op is elapsed time divided by messages handled"
 	tellRetry = "\"failshut tell\" is an actor in the worker pool whose senders yield and repeat Tell instead of blocking"
-	openLoop  = "open loop at a constant rate: latency is measured from each message's scheduled send time"
+	openLoop  = "open loop at a constant rate: a spinning sender's latency counts from each message's scheduled send time"
 	twoPacers = "a \"sleeping\" sender sleeps between messages, as a feed's reader does, and latency counts from its wake-up; " +
 		"the other sender spins, and its latency includes Linux's timer slack unless the receiver also spins"
 )

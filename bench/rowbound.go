@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -134,11 +135,23 @@ func checkRows(texts []string, medians []Row) ([]Threshold, error) {
 		}
 		t, found := b.check(medians)
 		if !found {
-			return nil, fmt.Errorf("%w: %q selects system %q and case %q, which the benchmark did not measure", ErrThreshold, text, b.system, b.caseName)
+			return nil, fmt.Errorf("%w: %q selects no row; the systems are %s, and the cases are %s", ErrThreshold, text,
+				distinct(medians, func(r Row) string { return r.System }), distinct(medians, func(r Row) string { return r.Case }))
 		}
 		out = append(out, t)
 	}
 	return out, nil
+}
+
+// distinct lists the different names of rows, in quotes.
+func distinct(rows []Row, name func(Row) string) string {
+	var names []string
+	for _, r := range rows {
+		if quoted := strconv.Quote(name(r)); !slices.Contains(names, quoted) {
+			names = append(names, quoted)
+		}
+	}
+	return strings.Join(names, ", ")
 }
 
 func (b rowBound) check(medians []Row) (t Threshold, found bool) {

@@ -28,7 +28,7 @@ type bound struct {
 	value      float64
 }
 
-// parseBound parses NAME<=NUMBER or NAME>=NUMBER. NUMBER may have the suffix ns, us, ms or s.
+// parseBound parses NAME<=NUMBER or NAME>=NUMBER. NUMBER may have the suffix ns, us, µs, ms or s.
 func parseBound(s string) (bound, error) {
 	for _, rel := range []string{"<=", ">="} {
 		name, number, ok := strings.Cut(s, rel)
@@ -36,8 +36,8 @@ func parseBound(s string) (bound, error) {
 			continue
 		}
 		factor := 1.0
-		unit := number[len(strings.TrimRight(number, "nums")):]
-		if f, ok := map[string]float64{"ns": 1, "us": 1e3, "ms": 1e6, "s": 1e9}[unit]; ok {
+		unit := number[len(strings.TrimRight(number, "nuµms")):]
+		if f, ok := map[string]float64{"ns": 1, "us": 1e3, "µs": 1e3, "ms": 1e6, "s": 1e9}[unit]; ok {
 			number, factor = strings.TrimSuffix(number, unit), f
 		}
 		v, err := strconv.ParseFloat(number, 64)

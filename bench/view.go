@@ -2,6 +2,7 @@ package bench
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -75,11 +76,7 @@ func (a Answer) View() View {
 		v.Targets = append(v.Targets, t.view())
 	}
 	for _, t := range a.Thresholds {
-		got := number(&t.Value)
-		if t.unmeasured {
-			got = "not measured"
-		}
-		v.Bounds = append(v.Bounds, ViewTarget{t.Text, got, "", verdict(&t.Pass)})
+		v.Bounds = append(v.Bounds, ViewTarget{t.Text, t.got(), "", verdict(&t.Pass)})
 	}
 	for _, n := range a.Notes {
 		v.Notes = append(v.Notes, ViewNote{n})
@@ -186,6 +183,17 @@ func (t Target) view() ViewTarget {
 		return ViewTarget{before + after, nanos(new(int64(*t.Got))), nanos(new(int64(t.Wanted))), verdict(t.Met)}
 	}
 	return ViewTarget{t.Text, number(t.Got), number(&t.Wanted), verdict(t.Met)}
+}
+
+// got formats the measured value. A count or a time is exact, so that it agrees with the verdict.
+func (t Threshold) got() string {
+	switch {
+	case t.unmeasured:
+		return "not measured"
+	case t.Value == math.Trunc(t.Value):
+		return strconv.FormatFloat(t.Value, 'f', 0, 64)
+	}
+	return number(&t.Value)
 }
 
 func verdict(met *bool) string {

@@ -48,7 +48,8 @@ func TestBenchMailbox(t *testing.T) {
 	if r.code != int(failshut.ExitVerification) {
 		t.Errorf("exit %d, want %d for a threshold that is not met", r.code, failshut.ExitVerification)
 	}
-	if r := run(short("--html", filepath.Join(dir, "no", "such", "folder"))...); r.code != 1 {
-		t.Errorf("a report that cannot be written: %v", r)
+	r = run(short("--html", filepath.Join(dir, "no", "such", "report.html"))...)
+	if r.code != 1 || !strings.Contains(r.stderr, "report.html") || strings.Contains(r.stderr, "1 of 5") {
+		t.Errorf("the report's folder is missing; want exit status 1 and its name, before any run: %v", r)
 	}
 }

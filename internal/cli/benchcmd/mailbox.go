@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -26,7 +27,7 @@ func benchMailboxCommand(env *command.Env) *cobra.Command {
 		Use:   "mailbox [--mode M]",
 		Short: "Compare actor mailbox throughput and latency with Go channels",
 		Example: "  failshut bench mailbox --mode pingpong --duration 5s --runs 3 --threshold 'vs_channel<=1.5'\n" +
-			"  failshut bench mailbox --mode steady --rate 50000 --size 256 --burst 20 --threshold 'refused<=0'",
+			"  failshut bench mailbox --mode steady --rate 50000 --size 256 --burst 20 --threshold '50000/s sleeping:refused<=0'",
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			for _, name := range []string{"size", "burst", "senders", "capacity"} {
@@ -62,6 +63,11 @@ func benchMailboxCommand(env *command.Env) *cobra.Command {
 func benchMailbox(ctx context.Context, env *command.Env, f mailboxFlags) error {
 	if err := f.Validate(); err != nil {
 		return command.WithExit(command.ExitUsage, err)
+	}
+	for _, path := range []string{f.hgrm, f.html} { // a typing error must not cost a long run
+		if _, err := os.Stat(filepath.Dir(path)); err != nil {
+			return fmt.Errorf("write %s: %w", path, err)
+		}
 	}
 	if f.compare != "" {
 		base, err := readBaseline(f.compare)
@@ -101,13 +107,13 @@ func readBaseline(path string) (bench.Answer, error) {
 	var a bench.Answer
 	b, err := command.ReadLimited(path, maxBaselineBytes)
 	if err != nil {
-		return a, err
+		return a, fmt.Errorf("--compare: %w", err)
 	}
 	if len(b) > maxBaselineBytes {
 		return a, command.WithExit(command.ExitUsage, fmt.Errorf("--compare %s is larger than %d bytes, want the JSON output of bench mailbox", path, maxBaselineBytes))
 	}
 	if err := json.Unmarshal(b, &a); err != nil {
-		return a, command.WithExit(command.ExitUsage, fmt.Errorf("--compare %s: %w", path, err))
+		return a, command.WithExit(command.ExitUsage, fmt.Errorf("--compare %s: %w; want the output of bench mailbox --output json", path, err))
 	}
 	if a.Schema != bench.Schema || a.Bench != "mailbox" {
 		return a, command.WithExit(command.ExitUsage, fmt.Errorf("--compare %s has schema %q and benchmark %q, want %s and mailbox", path, a.Schema, a.Bench, bench.Schema))
