@@ -30,7 +30,7 @@ func (x *Executor) SetTarget(i market.Instrument, qty market.Qty, o *target.Opti
 		qty = x.onLotOfSide(i, qty)
 	}
 	x.opening.yieldToTarget(i)
-	if len(x.buffered) > 0 && o.Weight == 0 {
+	if (len(x.buffered) > 0 || x.opening.active()) && o.Weight == 0 {
 		x.withdrawEntries(i, qty)
 	}
 	if o.Stop != 0 {
