@@ -142,6 +142,24 @@ func TestOnlyAnAbsentStandbyLacksACommit(t *testing.T) {
 	}
 }
 
+func TestOnlyAStalledDiskLetsAShutdownUndoAHandler(t *testing.T) {
+	const returned, stopped, started = 10 * time.Second, 20 * time.Second, 40 * time.Second
+	for name, tt := range map[string]struct {
+		from, to time.Duration
+		want     bool
+	}{
+		"from the call until after the shutdown": {returned, started, true},
+		"ends while the shutdown waits":          {returned, stopped + time.Second, false},
+		"begins after the commit":                {returned + 2*commitLag, started, false},
+	} {
+		stall := trouble{Incident: DiskStall, Phase: over, Begin: tt.from, End: tt.to}
+		j := &judge{Record: &Record{Troubles: []trouble{stall}, Steps: []plannedStep{{At: stopped, Started: started}}}}
+		if got := j.mayBeUndone(returned); got != tt.want {
+			t.Errorf("%s: the shutdown may undo the handler: %v, want %v", name, got, tt.want)
+		}
+	}
+}
+
 func TestRepeatingTimerMayOnlyMakeUpForADelay(t *testing.T) {
 	const period = 10 * time.Second
 	for name, tt := range map[string]struct {

@@ -102,9 +102,13 @@ func (j *judge) checkFinalPosition(symbol int, after string) {
 }
 
 // endedByTakeover reports whether d has no effect at a time: the failed owner's targets, brackets and
-// orders are lost, and the new owner refuses entries and does not act on missed events.
+// orders are lost, and the new owner refuses entries and does not act on missed events. The operator's
+// adjustment of a position ends the target in its symbol.
 func (j *judge) endedByTakeover(d decision, at time.Duration) bool {
 	t, ok := j.takeover()
+	if d.Rule.Do.stands() && t.Assigned[d.Symbol] > 0 && d.At < t.End && at >= t.End {
+		return true
+	}
 	return ok && at >= t.Begin && (d.At <= t.Begin || min(d.At, d.Event) <= t.End && (d.Missed || d.Rule.Do.enters()))
 }
 

@@ -18,6 +18,14 @@ func TestTakeoverExcusesOnlyWhatTheManualCallsLost(t *testing.T) {
 		"entry before the reset": {func(r *Record) { takeover(r, entered-time.Second, brief) }, "entry before the reset"},
 		"exit before the kill":   {func(r *Record) { loseExit(r); takeover(r, exited+time.Second, brief) }, ""},
 		"exit after the kill":    {func(r *Record) { loseExit(r); takeover(r, exited-time.Second, brief) }, "exit lost"},
+		"target before the operator assigns the position": {func(r *Record) {
+			loseExit(r)
+			withIncident(r, Takeover, exited-time.Second, 2*time.Second).Assigned[0] = entryQty
+		}, ""},
+		"target after the operator assigns the position": {func(r *Record) {
+			loseExit(r)
+			withIncident(r, Takeover, exited-3*time.Second, 2*time.Second).Assigned[0] = entryQty
+		}, "exit lost"},
 		"stop that ends": {func(r *Record) {
 			loseStop(r)
 			takeover(r, holding, brief)
