@@ -167,6 +167,9 @@ func (j *judge) checkTakeProfits(symbol int) {
 // owesProfit reports whether the price at a time is beyond the take-profit of every bracket that may be open.
 func (j *judge) owesProfit(symbol int, at time.Duration) bool {
 	b := &j.Books[symbol]
+	if lost := j.bracketsLostInTakeover(symbol, at); lost > 0 && b.position(at)-lost < b.Dust {
+		return false
+	}
 	var furthest market.Price
 	for _, d := range j.requests[symbol][:latest(j.requests[symbol], at)+1] {
 		if d.Blocked && j.orphaned(symbol, at) || j.isCancelled(d, at) {

@@ -23,7 +23,8 @@ func (j *judge) checkTrails(symbol int) {
 		}
 		// CancelAll ends a bracket. If the exit after it fails, the stop returns as a plain one.
 		trails := func(d decision) bool { return d.Rule.Trail > 0 && d.At <= at && !j.isCancelled(d, at) }
-		return distance > 0 && j.healthy(at) && !j.exitAwaitsOperator(symbol, at) && slices.ContainsFunc(b.Orders, lags) &&
+		return distance > 0 && j.healthy(at) && !j.exitAwaitsOperator(symbol, at) &&
+			b.open(at, lags) > j.bracketsLostInTakeover(symbol, at) &&
 			!j.hindersStops(symbol, at, at) && !j.nearsBand(symbol, j.mark(symbol, at)-distance, at, at) &&
 			slices.ContainsFunc(j.requests[symbol], trails)
 	})

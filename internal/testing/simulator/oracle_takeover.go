@@ -112,6 +112,23 @@ func (j *judge) endedByTakeover(d decision, at time.Duration) bool {
 	return ok && at >= t.Begin && (d.At <= t.Begin || min(d.At, d.Event) <= t.End && (d.Missed || d.Rule.Do.enters()))
 }
 
+// bracketsLostInTakeover returns the units that are held at a time, and have been since a takeover. Their
+// bracket is lost, so they have only a plain stop, also beside a later bracket.
+func (j *judge) bracketsLostInTakeover(symbol int, at time.Duration) market.Qty {
+	t, ok := j.takeover()
+	if !ok || at < t.End {
+		return 0
+	}
+	b := &j.Books[symbol]
+	left := b.position(t.End)
+	for _, f := range b.Fills {
+		if o, _ := b.order(f.Order); f.Side == b.exit() && o.Sent <= t.End && f.At > t.End && f.At <= at {
+			left -= f.Qty
+		}
+	}
+	return max(0, min(left, slices.Min(b.positions(t.End, at))))
+}
+
 // stopsLostInTakeover returns the units at a time whose stop no member can know: they were entered too
 // shortly before the kill, or after it. They must page until the reset.
 func (j *judge) stopsLostInTakeover(symbol int, at time.Duration) market.Qty {

@@ -55,3 +55,27 @@ func TestTakeoverExcusesOnlyWhatTheManualCallsLost(t *testing.T) {
 		}, "order outlasts a takeover"},
 	})
 }
+
+func TestOnlyUnitsHeldSinceATakeoverLackTheirBracket(t *testing.T) {
+	const reset, added, sold = time.Minute, 2 * time.Minute, 3 * time.Minute
+	for name, tt := range map[string]struct {
+		exitSent time.Duration
+		want     market.Qty
+	}{
+		"the later bracket exits": {added, entryQty},
+		"the old stop fills":      {time.Second, 0},
+	} {
+		r := &Record{Troubles: []trouble{{Incident: Takeover, Phase: over, Hits: 1, Begin: reset / 2, End: reset}}}
+		r.Books[0] = book{
+			Orders: []order{{ID: "exit", Sent: tt.exitSent, Side: market.Sell}},
+			Fills: []fill{
+				{At: time.Second, Side: market.Buy, Qty: entryQty, Position: entryQty},
+				{At: added, Side: market.Buy, Qty: entryQty, Position: 2 * entryQty},
+				{At: sold, Order: "exit", Side: market.Sell, Qty: entryQty, Position: entryQty},
+			},
+		}
+		if got := (&judge{Record: r}).bracketsLostInTakeover(0, sold); got != tt.want {
+			t.Errorf("%s: %s units have lost their bracket, want %s", name, got, tt.want)
+		}
+	}
+}
