@@ -117,9 +117,10 @@ func (m *Manager) feeLot(f *Fill, owner string) *Lot {
 }
 
 // awaitsFills reports whether the status r must be ignored because it includes fills that the
-// session has yet to deliver. Booking it would mean guessing their prices and fees.
+// session has yet to deliver. Booking it would mean guessing their prices and fees. A takeover
+// without a copy does not wait, because the session delivers no fill from before it.
 func (m *Manager) awaitsFills(r *Report) bool {
-	if m.deps.FillsWait <= 0 {
+	if m.deps.FillsWait <= 0 || m.machine.takingOver {
 		return false
 	}
 	o := m.machine.byID(r.ID)
