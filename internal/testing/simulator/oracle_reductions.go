@@ -70,6 +70,11 @@ func (j *judge) checkExitsAddUp(symbol int) {
 			continue
 		}
 		owed := min(d.Qty, b.position(refusal.At))
+		// An earlier exit that turns out to be absent waits again, and takes the place of its repeat.
+		returns := func(o unknownOrder) bool { return b.has(o.Symbol, o.ID) && o.Side == b.exit() && owed-o.Qty < b.Dust }
+		if slices.ContainsFunc(j.view(refusal.At-time.Second).Unknown, returns) {
+			continue
+		}
 		if !slices.ContainsFunc(all[n+1:latest(all, refusal.At)+1], func(x decision) bool {
 			return x.Rule.Do.stands() || x.Missed || x.Cancels || x.Rule.Do.exits() && owed-x.Qty < b.Dust
 		}) {
