@@ -21,6 +21,8 @@ const (
 	promptly = 10 * time.Second
 	// commitLag is how much earlier than a crash its pause can begin; see docs/guides/strategies.md.
 	commitLag = time.Second
+	// journalStopTimeout is how long a shutdown waits for the journal.
+	journalStopTimeout = 5 * time.Second
 )
 
 // Violation is a broken promise.
@@ -164,7 +166,7 @@ func (j *judge) collectDecisions() {
 // An order that has left proves that it was.
 func (j *judge) isUncertain(r request, at time.Duration) bool {
 	side := j.Books[r.Symbol].sideOf(r.Rule.Do)
-	return slices.ContainsFunc(j.Troubles, func(t trouble) bool {
+	return slices.ContainsFunc(j.withFailedShutdowns(), func(t trouble) bool {
 		standby := t.Kind == Kills && j.clustered()
 		if standby || !j.undoes(t, at) {
 			return false
@@ -173,6 +175,22 @@ func (j *judge) isUncertain(r request, at time.Duration) bool {
 			return j.Books[r.Symbol].has(a.Symbol, a.ClientID) && a.Side == side && a.At >= at && a.At <= t.FirstHit
 		})
 	})
+}
+
+// withFailedShutdowns returns the troubles, and a kill for each shutdown of the only node that abandons its
+// journal on a stalled disk; see docs/guarantees.md.
+func (j *judge) withFailedShutdowns() []trouble {
+	all := slices.Clip(j.Troubles)
+	for _, s := range j.Steps {
+		abandoned := s.At + journalStopTimeout
+		stalls := func(t trouble) bool {
+			return t.Incident == DiskStall && t.Phase != waiting && t.Begin <= s.At+commitLag && abandoned <= t.End
+		}
+		if !j.clustered() && slices.ContainsFunc(j.Troubles, stalls) {
+			all = append(all, trouble{Kind: Kills, Hits: 1, FirstHit: abandoned})
+		}
+	}
+	return all
 }
 
 // undoes reports whether t is a crash that may precede the commit of a handler that returned at a time.

@@ -22,22 +22,10 @@ func (j *judge) checkOwed(p Program, symbol int) {
 	}
 }
 
-// mayBeUndone reports whether a strategy's run ended before the commit of a handler, so that the next
+// mayBeUndone reports whether a strategy crashed so soon after a handler's return that the next
 // run may continue from before that call.
 func (j *judge) mayBeUndone(returned time.Duration) bool {
-	return slices.ContainsFunc(j.Troubles, func(t trouble) bool { return j.undoes(t, returned) || j.outlastsShutdown(t, returned) })
-}
-
-// journalStopTimeout is how long a shutdown waits for the journal.
-const journalStopTimeout = 5 * time.Second
-
-// outlastsShutdown reports whether t is a stall of the only node's disk that begins before the commit of a
-// handler, and lasts until a shutdown has abandoned the journal. That shutdown is then a crash.
-func (j *judge) outlastsShutdown(t trouble, returned time.Duration) bool {
-	if t.Incident != DiskStall || t.Phase == waiting || t.Begin > returned+commitLag || j.clustered() {
-		return false
-	}
-	return slices.ContainsFunc(j.Steps, func(s plannedStep) bool { return returned < s.Started && s.At+journalStopTimeout <= t.End })
+	return slices.ContainsFunc(j.withFailedShutdowns(), func(t trouble) bool { return j.undoes(t, returned) })
 }
 
 // removedAt returns when the redeploy takes a symbol from its strategy, or forever.
