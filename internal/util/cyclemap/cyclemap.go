@@ -1,6 +1,6 @@
 // Package cyclemap provides a map for keys that are used in runs or in a repeating order, such as
-// the instruments of a feed of bars. It remembers which key followed each one last time, so most
-// lookups need no hashing.
+// the instruments of a feed of bars. It remembers which key followed each one the first and the last
+// time, so most lookups need no hashing, even if a few are out of turn.
 package cyclemap
 
 import (
@@ -24,6 +24,7 @@ const maxBlock = 256
 type entry[K comparable, V any] struct {
 	key   K
 	next  *entry[K, V] // found after this one last time; never nil
+	first *entry[K, V] // the first to be added after a lookup of this one; may be nil
 	value V
 }
 
@@ -58,6 +59,11 @@ func (m *Map[K, V]) find(key K, add bool) *V {
 		m.last = last.next
 		return &last.next.value
 	}
+	if last != nil && last.first != nil && last.first.key == key { // a lookup out of turn has changed next
+		last.next = last.first
+		m.last = last.first
+		return &last.first.value
+	}
 	e := m.entries[key]
 	if e == nil {
 		if !add {
@@ -71,6 +77,9 @@ func (m *Map[K, V]) find(key K, add bool) *V {
 		}
 		e, *m.free = &(*m.free)[0], (*m.free)[1:]
 		e.key, e.next, m.entries[key] = key, e, e
+		if last != nil && last.first == nil {
+			last.first = e
+		}
 	}
 	if last != nil {
 		last.next = e
@@ -104,7 +113,8 @@ func (m *Map[K, V]) Checkpoint() (restore func()) {
 		*m = Map[K, V]{entries: was.entries, free: was.free}
 		clear(m.entries)
 		for key, e := range entries {
-			e.next = e // its successor may have been removed
+			e.next = e // its successors may have been removed
+			e.first = nil
 			m.entries[key] = e
 		}
 	}

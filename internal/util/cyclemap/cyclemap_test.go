@@ -48,3 +48,31 @@ func TestRepeatingOrderNeedsNoHashing(t *testing.T) {
 		}
 	}
 }
+
+func TestLookupsOutOfTurnKeepTheOrder(t *testing.T) {
+	var m Map[int, int]
+	order := []int{3, 1, 4, 0, 2}
+	for _, key := range slices.Concat(order, []int{1, 0, 4, 3}) {
+		m.Of(key)
+	}
+	m.entries = nil
+	for _, key := range order {
+		if m.Get(key) == nil {
+			t.Errorf("Get(%d) used the hash table", key)
+		}
+	}
+}
+
+func TestRestoreRemovesASuccessor(t *testing.T) {
+	var m Map[int, int]
+	kept := m.Of(1)
+	restore := m.Checkpoint()
+	m.Of(2)
+	restore()
+	if got := m.Get(1); got != kept {
+		t.Errorf("Get(1) = %p, want %p", got, kept)
+	}
+	if m.Get(2) != nil {
+		t.Error("Get(2) found a key that was added after the checkpoint")
+	}
+}
