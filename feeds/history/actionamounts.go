@@ -61,7 +61,7 @@ func logLikelihood(z float64) float64 { return -2.5 * math.Log1p(z*z/4) }
 
 // gapFit returns the logLikelihood of the gap before the row, given a dividend.
 func (o *opening) gapFit(amount float64) float64 {
-	return logLikelihood((float64(o.before-o.fresh) - amount) / float64(o.before) / o.noise)
+	return logLikelihood((float64(o.before-o.fresh) - amount) / float64(o.before) / o.noise())
 }
 
 // implied returns the dividend that the adjusted close shows and its rounding error, or zeros.

@@ -219,7 +219,7 @@ func (y *symbolActions) judgeUnclear(c splitCase) {
 	if c.before != 0 && !c.cancelled() {
 		with, without := distance(c.fall(), c.ifRaw), distance(c.fall(), c.without(c.fall()))
 		near, far := min(with, without), max(with, without)
-		certain := !c.inside && far > 2*near && far*far-near*near > 9*c.noise*c.noise
+		certain := !c.inside && far > 2*near && far*far-near*near > 9*c.noise()*c.noise()
 		if certain {
 			shown = with < without
 		}
@@ -317,7 +317,7 @@ func (o *opening) likelySplit() float64 {
 	if size > 120 {
 		ratio = min(math.Round(size), maxRatio)
 	}
-	calm := float64(o.high) < 1.12*float64(o.low) && distance(size, 1) > 10*o.noise
+	calm := float64(o.high) < 1.12*float64(o.low) && distance(size, 1) > 10*o.noise()
 	switch {
 	case certain:
 	case o.daysSince > 10:

@@ -22,7 +22,7 @@ type opening struct {
 	fresh        market.Price // the open or, if that only repeats before, the next price of a shorter bar
 	settled      market.Price // the last price of the day
 	adjusted     market.Price // the adjusted close of the previous row; 0 if unknown
-	noise        float64      // the usual size of a gap between two days, as a ratio
+	variance     float64      // of recent gaps between two days
 	adjustedStep float64      // the factor by which adjusted close / close changed; 0 if unknown
 	daysSince    int32        // since the previous row
 	long         bool         // the bar spans several days
@@ -33,6 +33,9 @@ type opening struct {
 func (o *opening) fall() float64 { return o.fallTo(o.fresh) }
 
 func (o *opening) fallTo(p market.Price) float64 { return float64(o.before) / float64(p) }
+
+// noise returns the usual size of a gap between two days, as a ratio.
+func (o *opening) noise() float64 { return max(minNoise, math.Sqrt(o.variance)) }
 
 // row names the row in its file.
 func (o *opening) row() string { return filepath.Base(o.file.name) + ", " + o.file.place(o.line) }
@@ -166,7 +169,7 @@ func (t *actionTally) continues(c *cursor, date int64) bool {
 func (t *actionTally) describe(o *opening, c *cursor, open, last market.Price) {
 	o.file, o.line, o.start, o.time = c.file, c.line, rowStart(c), c.Time
 	o.before, o.open, o.fresh, o.close, o.high, o.low = t.close, open, open, last, max(c.High, open), cmp.Or(c.Low, open)
-	o.daysSince, o.noise = int32(int64(o.start-t.end)/day), max(minNoise, math.Sqrt(t.variance))
+	o.daysSince, o.variance = int32(int64(o.start-t.end)/day), t.variance
 	o.adjusted, o.adjustedStep = t.adjusted, 0
 	if c.actions.adjusted > 0 && t.adjusted > 0 {
 		o.adjustedStep = float64(c.actions.adjusted) / float64(last) / (float64(t.adjusted) / float64(t.close))

@@ -296,14 +296,17 @@ func (t *tally) addGap(from, to int64, offset int32) {
 		list = &t.weekends
 	}
 	list.count++
-	if n := len(list.longest); n < longestGaps || time.Duration(to-from) > list.longest[n-1].To.Sub(list.longest[n-1].From) {
+	if len(list.longest) < longestGaps || time.Duration(to-from) > list.shortest {
 		list.longest = keepLongest(append(list.longest, Gap{t.Symbol, timeAt(from, offset), timeAt(to, offset)}))
+		last := list.longest[len(list.longest)-1]
+		list.shortest = last.To.Sub(last.From)
 	}
 }
 
 type gapList struct {
-	count   int64
-	longest []Gap
+	count    int64
+	longest  []Gap
+	shortest time.Duration // of longest
 }
 
 func (t *tally) finish() (Series, []Gap) {

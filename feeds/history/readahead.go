@@ -19,7 +19,7 @@ import (
 // two runs of each file.
 const (
 	minBarsAhead = 8
-	aheadBudget  = 128 << 10
+	aheadBudget  = 256 << 10
 )
 
 // maxBarsAhead makes runs long enough to outweigh the wake-up of another core. Tests lower it.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"math/bits"
+	"slices"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -85,6 +86,9 @@ func styleOf(b []byte) (style numberStyle, ok bool) {
 
 // isTime reports whether b can be the first time of a file.
 func isTime(b []byte) bool {
+	if !slices.ContainsFunc(b, isDigit) { // as in most headers
+		return false
+	}
 	style, ok := styleOf(b)
 	for _, order := range []string{"mdy", "dmy", "ymd"} {
 		if _, err := (&timeFormat{order: order, style: style, mark: '.', zoneName: true}).parse(b); ok && err == nil {
