@@ -202,8 +202,8 @@ func (j *judge) hasLastingCause(a slo.Alert) bool {
 }
 
 // failedAfterCommand reports whether the last request in a symbol is a plain exit that was under way at an
-// operator's command, and whose rejection has reached the strategy only at its next start. The command
-// could not end a page that had yet to begin.
+// operator's command, and whose rejection or cancel has reached the strategy only at its next start. The
+// command could not end a page that had yet to begin.
 func (j *judge) failedAfterCommand(symbol int) bool {
 	all, b := j.orders(symbol), &j.Books[symbol]
 	if len(all) == 0 || !b.holds(j.End) {
@@ -212,7 +212,8 @@ func (j *judge) failedAfterCommand(symbol int) bool {
 	d := all[len(all)-1]
 	return d.Rule.Do.exits() && !d.Rule.Do.stands() && j.endedByOperator(d, j.End) && !b.reduced(d.At, j.End) &&
 		slices.ContainsFunc(j.Notices, func(n notice) bool {
-			return n.Symbol == symbol && n.Decision == d.Decision && n.Kind == "rejected" && j.startsBetween(d.At, n.At)
+			ended := n.Kind == "rejected" || n.Kind == "cancelled" && j.startsBetween(n.At-promptly, n.At)
+			return n.Symbol == symbol && n.Decision == d.Decision && ended && j.startsBetween(d.At, n.At)
 		})
 }
 

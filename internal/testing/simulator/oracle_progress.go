@@ -42,8 +42,8 @@ func (j *judge) checkEntriesComplete(symbol int) {
 }
 
 // checkPlainOrders requires that a healthy node sends a plain order at once. One from the last bar of
-// a session waits for the open, as in a backtest. An exit that may exceed the order limit, or that a
-// stop overtakes, is left to checkReductions.
+// a session waits for the open, as in a backtest. An exit that may exceed the order limit, that a stop
+// overtakes, or that the venue's band rejects, is left to checkReductions.
 func (j *judge) checkPlainOrders(symbol int) {
 	all, b := j.orders(symbol), &j.Books[symbol]
 	for n, d := range all {
@@ -62,6 +62,8 @@ func (j *judge) checkPlainOrders(symbol int) {
 		case d.Rule.Do.exits() && (j.OrderLimit > 0 || !b.holds(d.At-promptly) || j.overtaken(symbol, d.Event, due)):
 			continue
 		case d.Rule.Do.exits() && (j.exitPrevented(symbol, d.At) || j.exitPrevented(symbol, due)):
+			continue
+		case d.Rule.Do.exits() && j.bandRejectsExit(symbol, d.At, due):
 			continue
 		}
 		side := b.sideOf(d.Rule.Do)

@@ -165,6 +165,15 @@ func (j *judge) nearsBand(symbol int, stop market.Price, from, to time.Duration)
 	return binds && 1-stop.Float()/highest.Float() > 0.8*(1-float64(lowestSale)/float64(market.One))
 }
 
+// bandRejectsExit reports whether the venue got an exit in a period, and rejected it for its band. The
+// mock's band follows each quote, and the node's reference price can be ten seconds old.
+func (j *judge) bandRejectsExit(symbol int, from, to time.Duration) bool {
+	return slices.ContainsFunc(j.rejectionsIn(symbol), func(r rejection) bool {
+		exit := !r.Stop && r.First.Side == j.Books[symbol].exit()
+		return exit && r.At >= from && r.At <= to && strings.Contains(r.Text, restrictionKinds[BandBindsStops].rejection)
+	})
+}
+
 // stopPrevented reports whether a restriction keeps the position of a time from getting its stop.
 func (j *judge) stopPrevented(symbol int, at time.Duration) bool {
 	return slices.ContainsFunc(j.restrictionsOf(symbol), func(x Restriction) bool {
