@@ -71,7 +71,6 @@ type twinRig struct {
 	bids    map[string]market.Price // empty at night
 	arrived map[*fix44test.Order]arrival
 	delay   time.Duration // of each order's first match
-	offline bool
 	closed  bool
 
 	quotes        int
@@ -91,9 +90,6 @@ func (r *twinRig) RunUntil(at time.Time) {
 			for symbol := range r.bids {
 				r.quote(symbol)
 			}
-		}
-		if r.offline {
-			r.orders.Do(r.orders.Disconnect)
 		}
 		<-time.After(min(20*time.Millisecond, time.Until(at)))
 	}
@@ -172,8 +168,12 @@ func (r *twinRig) Begin(t twin.Trouble) (end func()) {
 		r.delay = r.run.Duration(cmp.Or(t.Delay, 1))
 		return func() { r.delay = 0 }
 	case twin.Disconnect:
-		r.offline = true
-		return func() { r.offline = false }
+		// A logon that succeeded meanwhile could lose an order, and finding that out takes most of a bar.
+		r.orders.Do(func() {
+			r.orders.Offline = true
+			r.orders.Disconnect()
+		})
+		return func() { r.orders.Do(func() { r.orders.Offline = false }) }
 	case twin.QuietQuote:
 		symbol := string(r.run.Symbol(t.Symbol))
 		r.quiet[symbol] = true

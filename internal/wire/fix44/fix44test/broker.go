@@ -47,6 +47,7 @@ type Broker struct {
 	EmptyReject string                   // Text of a BusinessMessageReject that replaces an empty mass status
 	NoResend    bool                     // a ResendRequest gets only gap fills
 	NoReset     bool                     // a Logon is refused if it asks for a reset or its number is below Expected
+	Offline     bool                     // a Logon gets no answer, and its connection is closed
 	Snapshot    string                   // body of the answer to a market data subscription, from NoMDEntries on; "" sends none
 	Rewrite     func(text string) string // edits a message, from 35= on, with | for SOH; "" drops it
 
@@ -131,6 +132,9 @@ func (b *Broker) serve(conn net.Conn) {
 		s.Do(func() {
 			if m[35] == "A" {
 				s.conn, s.logon = conn, m
+			}
+			if s.Offline {
+				s.Disconnect()
 			}
 			if s.conn == conn {
 				s.Received[m[35]] = append(s.Received[m[35]], m)
