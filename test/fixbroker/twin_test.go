@@ -27,6 +27,7 @@ func TestTwin(t *testing.T) {
 	for seed := *twinSeed; seed < *twinSeed+*twinSeeds; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			r := newTwinRig(t, twin.GenerateFIX(seed))
+			r.edit("{account: A1,", fmt.Sprintf("{account: A1, cash: %d,", twin.Cash)) // the broker reports none
 			r.open()
 			if err := r.run.Play(r); err != nil {
 				t.Errorf("%s%v", r.run.Scenario, err)
