@@ -241,7 +241,7 @@ func TestStrategyThatStartsNowherePagesOnce(t *testing.T) {
 		wantContains(t, w.summary("n4"), down, "no such file", "FailshutStrategyDown")
 
 		w.lacking.Clear()
-		w.Pass(time.Minute)
+		w.Pass(90 * time.Second) // the next start may be a minute away, and its notification follows
 		w.wantOrdersFlow()
 		w.wantOwners("n1 n2 n3")
 		w.wantPages("firing", "resolved")
