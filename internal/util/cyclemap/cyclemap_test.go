@@ -36,29 +36,17 @@ func agreesWithBuiltinMap(t *testing.T, m Map[int, int]) {
 }
 
 func TestRepeatingOrderNeedsNoHashing(t *testing.T) {
-	var m Map[int, int]
 	order := []int{3, 1, 1, 4, 0, 2}
-	for _, key := range slices.Repeat(order, 2) {
-		m.Of(key)
-	}
-	m.entries = nil
-	for _, key := range order {
-		if m.Get(key) == nil {
-			t.Errorf("Get(%d) used the hash table", key)
+	for name, later := range map[string][]int{"a second round": order, "lookups out of turn": {1, 0, 4, 3}} {
+		var m Map[int, int]
+		for _, key := range slices.Concat(order, later) {
+			m.Of(key)
 		}
-	}
-}
-
-func TestLookupsOutOfTurnKeepTheOrder(t *testing.T) {
-	var m Map[int, int]
-	order := []int{3, 1, 4, 0, 2}
-	for _, key := range slices.Concat(order, []int{1, 0, 4, 3}) {
-		m.Of(key)
-	}
-	m.entries = nil
-	for _, key := range order {
-		if m.Get(key) == nil {
-			t.Errorf("Get(%d) used the hash table", key)
+		m.entries = nil
+		for _, key := range order {
+			if m.Get(key) == nil {
+				t.Errorf("after %s, Get(%d) used the hash table", name, key)
+			}
 		}
 	}
 }
