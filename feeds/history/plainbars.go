@@ -14,12 +14,15 @@ type plainBars struct {
 	columns []plainColumn
 	cells   [][]byte        // only those that are read as text
 	values  [numRoles]int64 // in units of 1e-9; 0 for a role without a column
+	rounded int             // how many of the row's numberCells were rounded
+	mark    byte            // the decimal mark
 }
 
 type plainColumn struct {
 	role role
 	form cellForm
 	end  byte // the separator, or the end of the line
+	more bool // this column and the next both hold numbers
 }
 
 type cellForm uint8
@@ -30,6 +33,8 @@ const (
 	actionCell          // a number that is rounded silently
 	timeCell            // the row's only time, which needs no zone rules
 )
+
+func (f cellForm) isNumber() bool { return f == numberCell || f == actionCell }
 
 // usePlainBars sets t.plain if the layout allows it.
 func (t *tableSource) usePlainBars() {
@@ -42,7 +47,7 @@ func (t *tableSource) usePlainBars() {
 		t.exponent != 0 || g.turnover != 0 || o.Adjusted && g.has(colAdjusted):
 		return
 	}
-	p := &plainBars{text: text.scanner, cells: make([][]byte, t.width)}
+	p := &plainBars{text: text.scanner, mark: t.mark, cells: make([][]byte, t.width)}
 	p.columns = slices.Repeat([]plainColumn{{role: numRoles, end: text.sep}}, t.width)
 	p.columns[t.width-1].end = '\n'
 	for r := range numRoles {
@@ -62,6 +67,9 @@ func (t *tableSource) usePlainBars() {
 			c.form = timeCell
 		}
 	}
+	for i, next := range p.columns[1:] {
+		p.columns[i].more = p.columns[i].form.isNumber() && next.form.isNumber()
+	}
 	t.plain = p
 }
 
@@ -73,14 +81,14 @@ func (t *tableSource) nextPlain(r *record) bool {
 	if len(line) == 0 || !isDigit(line[0]) && (g.columns[colSymbol] != 0 || !isLetter(line[0])) {
 		return false
 	}
-	at, rounded, timed := 0, 0, false
-	for i, c := range p.columns {
+	at, timed := 0, false
+	p.rounded = 0
+	for i := 0; i < len(p.columns); i++ {
+		c := &p.columns[i]
 		switch c.form {
 		case numberCell, actionCell:
-			v, end, inexact := numberAt(line, at, t.mark)
-			if p.values[c.role], at = v, end; inexact && c.form == numberCell {
-				rounded++
-			}
+			at, i = p.readNumbers(line, at, i)
+			c = &p.columns[i]
 		case timeCell:
 			wall, width, zoned := t.plainStamp(line[at:])
 			if timed = width > 0 && zoned == t.zoned && at+width < len(line) && line[at+width] == c.end; timed {
@@ -122,39 +130,67 @@ func (t *tableSource) nextPlain(r *record) bool {
 	r.line = p.text.skipLine(at)
 	r.Open, r.High, r.Low, r.Close = market.Price(v[colOpen]), market.Price(v[colHigh]), market.Price(v[colLow]), market.Price(v[colClose])
 	r.volume, r.actions = widen(v[colVolume]), rowActions{dividend: market.Price(v[colDividend]), adjusted: market.Price(v[colAdjusted])}
-	for range rounded {
+	for range p.rounded {
 		t.note(noteRounded)
 	}
 	return true
 }
 
-// numberAt parses the number at b[from:], up to nine digits and an optional fraction, in units of
-// 1e-9. It returns the index after it, or len(b) if there is no such number.
-func numberAt(b []byte, from int, mark byte) (v int64, end int, rounded bool) {
+// readNumbers parses the number at b[from:] as that of the given column, and then those of the number
+// columns that follow it. Each has up to nine digits and an optional fraction. It returns the index
+// after the last number that it has read, and that number's column. The index is len(b) if a cell has
+// another form.
+//
+// One loop without calls reads them all, because a call for each would cost as much as its digits.
+func (p *plainBars) readNumbers(b []byte, from, column int) (end, last int) {
 	at := uint(from) // unsigned, so that indexing needs no second check
-	for ; at < uint(len(b)) && isDigit(b[at]); at++ {
-		v = v*10 + int64(b[at]-'0')
+	for {
+		var v int64
+		first := at
+		for ; at < uint(len(b)) && isDigit(b[at]); at++ {
+			v = v*10 + int64(b[at]-'0')
+		}
+		if digits := at - first; digits == 0 || digits > 9 || at >= uint(len(b)) {
+			return len(b), column
+		}
+		c := &p.columns[column]
+		if b[at] == p.mark {
+			at++
+			first = at
+			for limit := min(at+9, uint(len(b))); at < limit && isDigit(b[at]); at++ {
+				v = v*10 + int64(b[at]-'0')
+			}
+			places := at - first
+			if places >= 9 {
+				p.values[c.role] = v
+				return p.roundRest(b, int(at), c), column
+			}
+			v *= powersOfTen[9-places]
+		} else {
+			v *= 1e9
+		}
+		p.values[c.role] = v
+		if !c.more || at >= uint(len(b)) || b[at] != c.end {
+			return int(at), column
+		}
+		at++
+		column++
 	}
-	if digits := at - uint(from); digits == 0 || digits > 9 || at >= uint(len(b)) {
-		return 0, len(b), false
-	}
-	if b[at] != mark {
-		return v * 1e9, int(at), false
-	}
-	at++
-	first := at
-	for limit := min(at+9, uint(len(b))); at < limit && isDigit(b[at]); at++ {
-		v = v*10 + int64(b[at]-'0')
-	}
-	if places := at - first; places < 9 {
-		return v * powersOfTen[9-places], int(at), false
-	}
-	if at < uint(len(b)) && b[at] >= '5' && b[at] <= '9' {
-		v++
+}
+
+// roundRest rounds the value of c by the digits after its ninth decimal place, which are at b[from:].
+// It returns the index after them.
+func (p *plainBars) roundRest(b []byte, from int, c *plainColumn) (end int) {
+	if from < len(b) && b[from] >= '5' && b[from] <= '9' {
+		p.values[c.role]++
 	}
 	const maxPlaces = 30
-	for ; at < min(first+maxPlaces, uint(len(b))) && isDigit(b[at]); at++ {
-		rounded = rounded || b[at] != '0'
+	inexact := false
+	for end = from; end < min(from+maxPlaces-9, len(b)) && isDigit(b[end]); end++ {
+		inexact = inexact || b[end] != '0'
 	}
-	return v, int(at), rounded
+	if inexact && c.form == numberCell {
+		p.rounded++
+	}
+	return end
 }

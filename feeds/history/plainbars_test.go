@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestNumberAtAgreesWithDecimal(t *testing.T) {
+func TestReadNumbersAgreesWithDecimal(t *testing.T) {
 	const alphabet = "01234567890123456789000999..,\n/:\xff\x8a"
 	r, read := rand.New(rand.NewPCG(1, 2)), 0
 	for range 50_000 {
@@ -13,7 +13,9 @@ func TestNumberAtAgreesWithDecimal(t *testing.T) {
 		for i := range b {
 			b[i] = alphabet[r.IntN(len(alphabet))]
 		}
-		v, end, rounded := numberAt(b, 0, '.')
+		p := plainBars{mark: '.', columns: []plainColumn{{role: colClose, form: numberCell, end: '\n'}}}
+		end, _ := p.readNumbers(b, 0, 0)
+		v, rounded := p.values[colClose], p.rounded > 0
 		if end == len(b) {
 			continue
 		}
@@ -21,10 +23,10 @@ func TestNumberAtAgreesWithDecimal(t *testing.T) {
 		var d decimal
 		ok := d.parse(b[:end], '.')
 		if want, wantRounded, err := d.fixed(); !ok || err != nil || widen(v) != want || rounded != wantRounded {
-			t.Fatalf("numberAt(%q) = %d, %d, %v, want %v and %v", b, v, end, rounded, want, wantRounded)
+			t.Fatalf("readNumbers(%q) = %d, %d, %v, want %v and %v", b, v, end, rounded, want, wantRounded)
 		}
 	}
 	if read < 10_000 {
-		t.Errorf("numberAt read %d numbers, want at least 10,000", read)
+		t.Errorf("readNumbers read %d numbers, want at least 10,000", read)
 	}
 }
