@@ -233,7 +233,11 @@ func (t *actionTally) closeDay() {
 	case t.kept == nil: // the gap of an ex-date is not a usual one
 		const memory = 30 // days
 		t.days++
-		t.variance += ((fall-1)*(fall-1) - t.variance) / float64(min(t.days, memory))
+		weight := 1.0 / memory
+		if t.days < memory {
+			weight = 1 / float64(t.days)
+		}
+		t.variance += ((fall-1)*(fall-1) - t.variance) * weight
 	}
 	if t.kept != nil {
 		*t.kept = *o
