@@ -38,27 +38,25 @@ func New[K comparable, V any](n int) Map[K, V] {
 }
 
 // Get returns the value of key, or nil if it has none.
-func (m *Map[K, V]) Get(key K) *V {
-	if e := m.last; e != nil && e.key == key {
-		return &e.value
-	}
-	return m.find(key, false)
-}
+func (m *Map[K, V]) Get(key K) *V { return m.find(key, false) }
 
 // Of returns the value of key, and adds a zero value if it has none.
-func (m *Map[K, V]) Of(key K) *V {
-	if e := m.last; e != nil && e.key == key {
-		return &e.value
-	}
-	return m.find(key, true)
-}
+func (m *Map[K, V]) Of(key K) *V { return m.find(key, true) }
 
 func (m *Map[K, V]) find(key K, add bool) *V {
 	last := m.last
+	if last != nil && last.key == key {
+		return &last.value
+	}
 	if last != nil && last.next.key == key {
 		m.last = last.next
 		return &last.next.value
 	}
+	return m.findOutOfTurn(key, add)
+}
+
+func (m *Map[K, V]) findOutOfTurn(key K, add bool) *V {
+	last := m.last
 	if last != nil && last.first != nil && last.first.key == key { // a lookup out of turn has changed next
 		last.next = last.first
 		m.last = last.first
