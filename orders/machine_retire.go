@@ -28,7 +28,7 @@ type carried struct {
 	bought, sold turnover         // totals of the retired orders
 }
 
-// take adds an execution. lot is the instrument's lot size.
+// take adds an execution, or changes nothing if it would overflow. lot is the instrument's lot size.
 func (s *carried) take(x *executed, lot market.Qty) error {
 	before := s.inventory.Qty()
 	if err := s.inventory.Take(x.px, x.qty); err != nil {
@@ -315,7 +315,7 @@ type carry struct {
 type carriedPosition struct {
 	last   uint64   // arrival number of the last execution to carry forward
 	to     *carried // nil until one has been
-	before carried
+	before *carried // a copy of to, if there are several to carry forward
 	lot    market.Qty
 	broken bool // it would overflow, so it is unchanged and its orders are not retired
 }
@@ -344,16 +344,22 @@ func (m *Machine) carryForward(c *carry, orders iter.Seq[*order]) {
 			}
 			if p.to == nil {
 				p.to = m.carriedOf(o.positionKey())
-				p.before = *p.to
 				p.lot = lotSizes(m.opt.Lot).of(o.Instrument)
+			} else if p.before == nil {
+				p.before = new(*p.to)
 			}
 			all = append(all, selected{p, o.executed(e, o.positionKey())})
 		}
 	}
 	slices.SortFunc(all, func(a, b selected) int { return cmp.Compare(a.nth, b.nth) })
 	for i := range all {
-		if p := all[i].in; !p.broken && p.to.take(&all[i].executed, p.lot) != nil {
-			*p.to, p.broken = p.before, true
+		p := all[i].in
+		if p.broken || p.to.take(&all[i].executed, p.lot) == nil {
+			continue
+		}
+		p.broken = true
+		if p.before != nil {
+			*p.to = *p.before
 		}
 	}
 }

@@ -328,3 +328,43 @@ func TestOrdersOfOpenIDBlockAreNotRetired(t *testing.T) {
 		t.Error("an order is still there whose block is used up")
 	}
 }
+
+func TestOrdersStayIfTheirPositionWouldOverflow(t *testing.T) {
+	const huge = market.Qty(6e18) // two overflow
+	for _, tt := range []struct {
+		name       string
+		daysApart  int64
+		carried    market.Qty
+		executions int
+	}{
+		{"retired together", 0, 0, 2},
+		{"retired in turn", 1, huge, 1},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			w := newTwins(rand.New(rand.NewPCG(1, 1)))
+			buy := func(cause byte) {
+				n := orders.New{
+					ID: w.name(), Account: account, Strategy: "s", Instrument: acme, Side: market.Buy,
+					Type: market.Limit, TIF: market.GTC, Qty: huge, Price: 1,
+				}
+				w.both(orders.Create{New: n, Cause: risk.Cause{cause}})
+				w.both(orders.HandOver{ID: n.ID})
+				r := (&ours{New: n, cum: huge}).says(orders.ExecTrade, orders.StatusFilled, "T-"+string(n.ID))
+				r.LastQty, r.LastPx = huge, n.Price
+				w.hear(r)
+			}
+			w.newDay(dawn)
+			buy(1)
+			for n := range int64(12) {
+				if n == tt.daysApart {
+					buy(2)
+				}
+				w.newDay(dawn + (1+n)*day)
+			}
+			stocks, executions := w.short.StocksOf("s"), w.short.ExecutionsOf("s")
+			if len(stocks) != 1 || stocks[0].Inventory.Qty() != tt.carried || len(executions) != tt.executions {
+				t.Errorf("carried %v and kept %d executions, want a quantity of %v and %d", stocks, len(executions), tt.carried, tt.executions)
+			}
+		})
+	}
+}
