@@ -84,15 +84,16 @@ func (g *Gate) flagged(pick func(*leafFlags) uint64, visit func(*leaf)) {
 
 // instrumentState is an account's state in one instrument, across all strategies.
 type instrumentState struct {
-	sum     exposure
-	unknown int // orders of unknown state
-	touch   touch
-	live    *slot // the first of its live orders, which slot.next links
-	window  collarWindow
-	located market.Qty // quantity located for short sales
-	rate    *venueRate
-	leaves  []*leaf    // one per strategy or manual trader
-	closing closingQty // of the strategies; zero without Gate.sharing
+	sum       exposure
+	unknown   int // orders of unknown state
+	touch     touch
+	live      *slot // the first of its live orders, which slot.next links
+	window    collarWindow
+	located   market.Qty // quantity located for short sales
+	rate      *venueRate
+	leaves    []*leaf    // one per strategy or manual trader
+	firstLeaf [1]*leaf   // backs leaves while there is only one, which saves a cache miss
+	closing   closingQty // of the strategies; zero without Gate.sharing
 
 	// These fields never change, so any goroutine may read them.
 	contract market.Contract
@@ -303,6 +304,7 @@ func (g *Gate) initLeaf(l *leaf, at int, strategy string, i market.Instrument) {
 			touch: noTouch, located: g.engine.located[locateKey{g.account, i}], rate: g.engine.venueRates.of(i),
 			scopes: [2]Scope(scopes[firstBookScope:leafScope]),
 		}
+		l.line.leaves = l.line.firstLeaf[:0]
 		l.line.contract, l.line.listed = g.engine.catalogue.Contract(i)
 		g.lines[i] = l.line
 	}

@@ -161,7 +161,7 @@ func (t *Tracker) Mark(at market.Timestamp, instrument int, price market.Price) 
 	if changed {
 		t.revalue(h)
 	}
-	if h.chart != nil {
+	if t.charts != nil {
 		h.chart.mark(t.now, h)
 	}
 }
