@@ -13,6 +13,8 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
+
+	"github.com/failshut/failshut/internal/storage/atomicfile"
 )
 
 const notifyBuffer = 16 // leadership changes buffered for Run before Raft blocks
@@ -135,16 +137,21 @@ func openDisk(cfg Config, log hclog.Logger) (*store, raft.SnapshotStore, error) 
 		return nil, nil, err
 	}
 	files, err := raft.NewFileSnapshotStoreWithLogger(dir, cfg.Tuning.SnapshotsKept, log)
+	snaps := snapshots{FileSnapshotStore: files, log: d, dir: filepath.Join(dir, "snapshots"), syncDir: atomicfile.SyncDir}
 	if err == nil {
-		err = verifySnapshots(filepath.Join(dir, "snapshots"), d, log)
+		err = verifySnapshots(snaps.dir, d, log)
 	}
 	if err == nil {
-		err = dropCovered(snapshots{files, d}, d)
+		err = dropCovered(snaps, d)
+	}
+	if err == nil {
+		// The libraries sync their own directories, but not the two above them.
+		err = errors.Join(atomicfile.SyncDir(dir), atomicfile.SyncDir(cfg.Dir))
 	}
 	if err != nil {
 		return nil, nil, errors.Join(err, d.Close())
 	}
-	return newStore(d), snapshots{files, d}, nil
+	return newStore(d), snaps, nil
 }
 
 func raftConfig(cfg Config, log hclog.Logger, notify chan<- bool) *raft.Config {

@@ -15,6 +15,8 @@ import (
 //   - It rejects an append whose previous entry is only in a snapshot, so the leader sends its snapshot.
 //   - It installs every snapshot and deletes the whole log, including later entries that it has
 //     acknowledged or applied. Section 7 of the Raft paper requires those to be kept.
+//
+// It also applies capCommit to every append.
 type retransmitFilter struct {
 	engine *raft.Raft
 	log    raft.LogStore
@@ -60,7 +62,7 @@ func (f *retransmitFilter) filter(rpc raft.RPC) {
 		f.install(rpc, req)
 		return
 	case *raft.AppendEntriesRequest:
-		rpc.Command = f.afterSnapshot(req)
+		rpc.Command = f.afterSnapshot(capCommit(req))
 	}
 	f.pass(rpc)
 }
@@ -70,6 +72,15 @@ func (f *retransmitFilter) pass(rpc raft.RPC) {
 	case f.out <- rpc:
 	case <-f.stopped:
 	}
+}
+
+// capCommit returns req with a commit index that does not exceed the last entry that req covers, as
+// figure 2 of the Raft paper requires. The library commits up to this node's last entry instead, which
+// may be an uncommitted one of an earlier leader.
+func capCommit(req *raft.AppendEntriesRequest) *raft.AppendEntriesRequest {
+	capped := *req
+	capped.LeaderCommitIndex = min(req.LeaderCommitIndex, req.PrevLogEntry+uint64(len(req.Entries)))
+	return &capped
 }
 
 // afterSnapshot returns the part of a repeated append that follows this node's snapshot, if the terms
@@ -92,7 +103,6 @@ func (f *retransmitFilter) afterSnapshot(req *raft.AppendEntriesRequest) *raft.A
 	rest := *req
 	rest.PrevLogEntry, rest.PrevLogTerm = 0, 0 // which the library does not look up
 	rest.Entries = req.Entries[index-prev:]
-	rest.LeaderCommitIndex = min(req.LeaderCommitIndex, last) // later entries of ours may differ
 	return &rest
 }
 

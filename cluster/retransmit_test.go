@@ -17,10 +17,14 @@ type scriptedLeader struct {
 }
 
 func newScriptedLeader(t *testing.T) *scriptedLeader {
-	net, cfg := NewNetwork(1), Config{
+	return scriptedLeaderOf(t, Config{
 		Dir: "memory", Cluster: "test", Node: "n1", Machine: nothing{}, Tuning: DefaultTuning(),
 		Peers: []Peer{{ID: "n1", Role: Voter}, {ID: "n2", Role: Voter}},
-	}
+	})
+}
+
+func scriptedLeaderOf(t *testing.T, cfg Config) *scriptedLeader {
+	net := NewNetwork(1)
 	l := &scriptedLeader{t: t, cfg: OnNetwork(OnDisk(cfg, NewMemoryDisk()), net), port: OnNetwork(Config{Node: "n2"}, net).link()}
 	if err := Found(l.cfg); err != nil {
 		t.Fatal(err)

@@ -25,6 +25,7 @@ type Network struct {
 type Link struct {
 	Cut         bool          // nothing arrives
 	Loss, Twice float64       // shares that never arrive, and that arrive again up to a second later
+	Reset       float64       // share of calls that fail at once; half of those still arrive, unless Cut is set
 	Delay       time.Duration // up to this
 }
 
@@ -73,6 +74,17 @@ func (n *Network) way(from, to raft.ServerAddress) (p *port, delay time.Duration
 	return n.ports[to], delay, arrives, l.Twice > 0 && n.random.Float64() < l.Twice
 }
 
+// reset draws whether a call fails at once, and whether its request was already sent by then.
+func (n *Network) reset(from, to raft.ServerAddress) (fails, sent bool) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	share := n.links[[2]raft.ServerAddress{from, to}].Reset
+	if share == 0 {
+		return false, false
+	}
+	return n.random.Float64() < share, n.random.IntN(2) == 0
+}
+
 // port is one node's end, as the engine's transport.
 type port struct {
 	net    *Network
@@ -99,6 +111,15 @@ func (p *port) call(to raft.ServerAddress, command any, body io.Reader) (any, er
 	end := time.NewTimer(p.net.Timeout)
 	defer end.Stop()
 	there, delay, arrives, twice := p.net.way(p.addr, to)
+	if fails, sent := p.net.reset(p.addr, to); fails {
+		if sent && arrives && there != nil {
+			go func() {
+				Pass(delay)
+				there.take(command, nil, nil)
+			}()
+		}
+		return nil, io.EOF
+	}
 	if !arrives || there == nil {
 		<-end.C
 		return nil, errNoAnswer
@@ -181,6 +202,9 @@ func (p *port) RequestPreVote(_ raft.ServerID, to raft.ServerAddress, args *raft
 
 // A snapshot and a hand-over go over connections of their own, on which nothing comes twice: there they arrive or do not.
 func (p *port) straight(to raft.ServerAddress, command any, body io.Reader) (any, error) {
+	if fails, _ := p.net.reset(p.addr, to); fails {
+		return nil, io.EOF
+	}
 	there, delay, arrives, _ := p.net.way(p.addr, to)
 	if !arrives || there == nil {
 		Pass(p.net.Timeout)

@@ -20,8 +20,13 @@ import (
 // corrupt.
 type snapshots struct {
 	*raft.FileSnapshotStore
-	log *markedLog
+	log     *markedLog
+	dir     string             // has a subdirectory for each snapshot
+	syncDir func(string) error // replaced in tests
 }
+
+// unfinished is the suffix of a snapshot's directory until the library has written all of it.
+const unfinished = ".tmp"
 
 // sink updates the log's high-water mark when a snapshot is complete.
 type sink struct {
@@ -66,6 +71,11 @@ func (s snapshots) Create(
 	if err != nil {
 		return nil, err
 	}
+	// The library has created the snapshot's files. It syncs their content, but not the directory that
+	// names them, so after a power failure the directory could be empty.
+	if err := s.syncDir(filepath.Join(s.dir, to.ID()+unfinished)); err != nil {
+		return nil, errors.Join(err, to.Cancel())
+	}
 	if _, err := to.Write(metaHead(index, term, members, membersIndex)); err != nil {
 		return nil, errors.Join(err, to.Cancel())
 	}
@@ -107,7 +117,7 @@ func verifySnapshots(dir string, st *markedLog, log hclog.Logger) error {
 	}
 	n := 0
 	for _, e := range entries {
-		if e.IsDir() && !strings.HasSuffix(e.Name(), ".tmp") {
+		if e.IsDir() && !strings.HasSuffix(e.Name(), unfinished) {
 			n++
 		}
 	}

@@ -131,8 +131,20 @@ func (s *store) DeleteRange(from, to uint64) error {
 // IsMonotonic implements raft.MonotonicLogStore: the log must not have gaps.
 func (*store) IsMonotonic() bool { return true }
 
-// Set implements raft.StableStore. It appends a checksum to the value.
+// Set implements raft.StableStore.
 func (s *store) Set(key, val []byte) error {
+	switch string(key) {
+	case voteTermKey:
+		return s.failed() // storeVote writes it
+	case voteCandidateKey:
+		return s.storeVote(val)
+	default:
+		return s.set(key, val)
+	}
+}
+
+// set writes a value with its checksum.
+func (s *store) set(key, val []byte) error {
 	return s.do("set", func() error {
 		b := append([]byte(nil), val...)
 		return s.disk.Set(key, binary.LittleEndian.AppendUint32(b, stableSum(key, val)))

@@ -26,23 +26,23 @@ func TestStableValuesAreChecked(t *testing.T) {
 	if got, err := s.GetUint64([]byte("never set")); got != 0 || err != nil {
 		t.Fatalf("GetUint64() = %d, %v, want 0", got, err)
 	}
-	if err := s.SetUint64([]byte("LastVoteTerm"), 7); err != nil {
+	if err := s.SetUint64([]byte("some key"), 7); err != nil {
 		t.Fatal(err)
 	}
-	if got, err := s.GetUint64([]byte("LastVoteTerm")); got != 7 || err != nil {
+	if got, err := s.GetUint64([]byte("some key")); got != 7 || err != nil {
 		t.Fatalf("GetUint64() = %d, %v, want 7", got, err)
 	}
-	raw, err := s.disk.Get([]byte("LastVoteTerm"))
+	raw, err := s.disk.Get([]byte("some key"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	for i := range len(raw) * 8 {
 		bad := append([]byte(nil), raw...)
 		bad[i/8] ^= 1 << (i % 8)
-		if err := s.disk.Set([]byte("LastVoteTerm"), bad); err != nil {
+		if err := s.disk.Set([]byte("some key"), bad); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := s.GetUint64([]byte("LastVoteTerm")); !errors.Is(err, ErrCorrupt) {
+		if _, err := s.GetUint64([]byte("some key")); !errors.Is(err, ErrCorrupt) {
 			t.Fatalf("bit %d flipped: GetUint64() error = %v, want ErrCorrupt", i, err)
 		}
 	}

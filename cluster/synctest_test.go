@@ -202,6 +202,7 @@ type member struct {
 	stop   context.CancelFunc
 	ended  chan error
 	stall  time.Duration // of the next write
+	slow   time.Duration // the most that is added to every write
 	full   error         // of every write
 	chance *rand.Rand
 
@@ -256,7 +257,7 @@ func (w *world) member(id string, peers []cluster.Peer, change func(*cluster.Con
 // write stands ahead of each write to the disk, which takes its time.
 func (m *member) write(string) error {
 	m.mu.Lock()
-	takes := m.stall + time.Duration(m.chance.Int64N(int64(5*time.Millisecond)))
+	takes := m.stall + time.Duration(m.chance.Int64N(int64(5*time.Millisecond+m.slow)))
 	m.stall = 0
 	full := m.full
 	m.mu.Unlock()
@@ -452,7 +453,7 @@ func (w *world) rest(most time.Duration) { cluster.Pass(time.Duration(w.random.I
 // fault does one harm, and repairs it.
 func (w *world) fault() {
 	m := w.leader()
-	switch w.random.IntN(10) {
+	switch w.random.IntN(12) {
 	case 0, 1, 2, 3:
 		w.cut(m)
 		w.rest(3 * time.Second)
@@ -473,6 +474,8 @@ func (w *world) fault() {
 		m.stall = time.Duration(w.random.Int64N(int64(1500 * time.Millisecond)))
 		m.mu.Unlock()
 		w.rest(2 * time.Second)
+	case 8, 9:
+		w.resetLeader()
 	default:
 		if w.random.IntN(2) == 0 {
 			m = w.pick()
@@ -552,14 +555,21 @@ func (w *world) judge() {
 
 // live lets a cluster live for d under faults, and judges it.
 func (w *world) live(d time.Duration) run {
+	return w.liveWith(d, func() {
+		w.rest(4 * time.Second)
+		w.fault()
+	})
+}
+
+// liveWith repeats fault for d while the clients propose, and judges the cluster.
+func (w *world) liveWith(d time.Duration, fault func()) run {
 	ctx, stop := context.WithCancel(context.Background())
 	var busy sync.WaitGroup
 	for id := range byte(clients) {
 		busy.Go(func() { w.client(ctx, id) })
 	}
 	for time.Since(w.begin) < d {
-		w.rest(4 * time.Second)
-		w.fault()
+		fault()
 	}
 	w.net.Heal()
 	stop()

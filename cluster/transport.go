@@ -18,9 +18,9 @@ type transport interface {
 
 var errSilent = errors.New("cluster: replication suspended because the disk is slow or the node is stopping")
 
-// guardedTransport tracks follower health and works around three problems in hashicorp/raft:
-// heartbeats continue while the leader's disk hangs, heartbeat handling races with elections, and
-// votes are recorded by address instead of ID.
+// guardedTransport tracks follower health and works around four problems in hashicorp/raft:
+// heartbeats continue while the leader's disk hangs, heartbeat handling races with elections, a
+// deposed leader still sends appends, and votes are recorded by address instead of ID.
 type guardedTransport struct {
 	transport
 	id     string
@@ -54,6 +54,12 @@ func (l *guardedTransport) AppendEntries(id raft.ServerID, target raft.ServerAdd
 	if l.silent.Load() {
 		return errSilent
 	}
+	// The library reads args from the log in several steps, between which the next leader may rewrite
+	// it. That raises this node's term first, so an unchanged term shows that args is consistent.
+	engine := l.engine.Load()
+	if engine != nil && engine.CurrentTerm() != args.Term {
+		return raft.ErrLeadershipLost
+	}
 	transfers, heartbeat := l.transfers.Load(), args.PrevLogEntry == 0 && len(args.Entries) == 0
 	err := retryUnreachable(func() error { return l.transport.AppendEntries(id, target, args, resp) }, func() bool {
 		return !heartbeat && !l.transferMayWait(id) && l.replicatesTo(id, target, args.Term)
@@ -61,7 +67,7 @@ func (l *guardedTransport) AppendEntries(id raft.ServerID, target raft.ServerAdd
 	if err == nil && !heartbeat && l.transferMayWait(id) {
 		l.reached.Store(id, transfers)
 	}
-	if engine := l.engine.Load(); err == nil && engine != nil {
+	if err == nil && engine != nil {
 		l.health.answered(string(id), args, resp, engine.LastIndex())
 	}
 	return err
