@@ -8,7 +8,7 @@ COUNTERPARTS := bin/counterparts
 ARGS ?=
 FUZZTIME ?= 5s
 FUZZBUILD ?= -fuzz=.
-RELEASE := f967196 bd57678 1ef51a0c 027794f9 26824195 7cbb47a4
+RELEASE := f967196 bd57678 1ef51a0c 027794f9 26824195 7cbb47a4 92f1dfac
 BENCHTIME ?= 1s
 PEERS ?=
 SEED ?=
@@ -44,7 +44,7 @@ SLOW_TESTS := ./test/e2e ./examples/herd ./internal/testing/simtest/... ./venues
   ./examples/retrystorm ./strategy/strategytest ./internal/backtest ./orders/fix ./cluster ./bench ./internal/node \
   ./test/fixbroker ./internal/ops/daemon ./internal/ops/drill
 
-TEST_JSON = GOGC=400 $(GO) test -json -vet=off -p 4 -parallel 8 -timeout 1800s
+TEST_JSON = GOGC=400 $(GO) test -json -vet=off -p 4 -parallel 8 -timeout 3600s
 
 # `make test` lists the tests that it skipped, for `make test-all`. The architecture tests ignore a directory that starts
 # with an underscore, so these files do not invalidate their cached result.

@@ -16,7 +16,9 @@ type NodeOptions struct {
 	Venue  string // --venue: the config file of a simulated exchange; empty means the built-in one
 
 	// Log receives the node's log and progress messages, in place of the config file's node.log.
-	// If it is nil, they go to standard error as node.log specifies.
+	// If it is nil, they go to standard error as node.log specifies. The node queues its
+	// records and handles them on one goroutine, so a handler that blocks loses records and delays
+	// nothing. Values other than errors and slog's own kinds arrive in their printed form.
 	Log *slog.Logger
 }
 

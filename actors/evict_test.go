@@ -71,7 +71,7 @@ func TestNewSupervisedNameStartsAtFirstEpoch(t *testing.T) {
 
 // Every message of every actor is looked at while a fingerprint is shut, so those of forgotten names must not stay so.
 func TestEvictingNameClearsQuarantineFingerprints(t *testing.T) {
-	s, err := actors.New(actors.Config{Clock: actors.Virtual(start), Dispatch: actors.Deterministic()})
+	s, err := actors.New(actors.Config{Clock: actors.Virtual(start), Dispatch: actors.Deterministic(), PoisonAfter: 2})
 	if err != nil {
 		t.Fatal(err)
 	}

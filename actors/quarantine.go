@@ -5,17 +5,17 @@ import (
 	"fmt"
 	"hash/fnv"
 	"io"
-	"log/slog"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/failshut/failshut/internal/util/logqueue"
 	"github.com/failshut/failshut/mailbox"
 )
 
 const (
-	poisonAfter   = 2                // default for Config.PoisonAfter
+	poisonAfter   = 2                // the threshold of an actor that has only a Fingerprint
 	poisonWindow  = 10 * time.Minute // period over which failures are counted
 	suspectsMax   = 16               // fingerprints tracked per actor name
 	quarantineMax = 256              // quarantined messages per System
@@ -60,12 +60,11 @@ type suspect struct {
 	fingerprint uint64
 	failures    []int64 // monotonic times of recent failures
 	blocked     bool
-	term        term // valid while blocked
 }
 
-// failed records a failure and blocks the fingerprint when the threshold is reached: for the time
-// wait, or permanently if that is 0. It reports whether this failure did so.
-func (q *quarantine) failed(e *entry, fingerprint uint64, after int, wait time.Duration, now int64) (blocked bool) {
+// failed records a failure and blocks the fingerprint when the threshold is reached. It reports
+// whether this failure did so.
+func (q *quarantine) failed(e *entry, fingerprint uint64, after int, now int64) (blocked bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	i := slices.IndexFunc(e.suspects, func(s suspect) bool { return s.fingerprint == fingerprint })
@@ -87,7 +86,6 @@ func (q *quarantine) failed(e *entry, fingerprint uint64, after int, wait time.D
 		return false
 	}
 	s.blocked = true
-	s.term = term{wait: wait, since: now}
 	q.active.Add(1)
 	return true
 }
@@ -99,20 +97,13 @@ func (q *quarantine) hasBlocked(e *entry) bool {
 	return slices.ContainsFunc(e.suspects, func(s suspect) bool { return s.blocked })
 }
 
-// blockedIndex returns the index of a blocked fingerprint in e.suspects, or -1. The caller must hold
-// the quarantine's lock.
-func (e *entry) blockedIndex(fingerprint uint64) int {
-	return slices.IndexFunc(e.suspects, func(s suspect) bool { return s.blocked && s.fingerprint == fingerprint })
-}
-
 // keep quarantines p if its fingerprint is blocked. When full, it evicts the oldest message that is
 // not a report, because reports must never be lost. If all are reports, p is not kept and goes to
 // its actor.
 func (q *quarantine) keep(p *parked) (kept bool, evicted *parked) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	i := p.entry.blockedIndex(p.Fingerprint)
-	if i < 0 {
+	if !slices.ContainsFunc(p.entry.suspects, func(s suspect) bool { return s.blocked && s.fingerprint == p.Fingerprint }) {
 		return false, nil
 	}
 	if len(q.kept) == quarantineMax {
@@ -123,7 +114,6 @@ func (q *quarantine) keep(p *parked) (kept bool, evicted *parked) {
 		evicted = q.kept[old]
 		q.kept = slices.Delete(q.kept, old, old+1)
 	}
-	p.entry.suspects[i].term.withheld++
 	q.last++
 	p.ID = q.last
 	q.kept = append(q.kept, p)
@@ -152,9 +142,6 @@ func (q *quarantine) putBack(p *parked, lifted ...suspect) {
 			p.entry.suspects[i].failures = append(s.failures, p.entry.suspects[i].failures...)
 			s.blocked = s.blocked && !p.entry.suspects[i].blocked
 			p.entry.suspects[i].blocked = p.entry.suspects[i].blocked || s.blocked
-			if s.blocked {
-				p.entry.suspects[i].term = s.term
-			}
 		} else {
 			p.entry.suspects = append(p.entry.suspects, s)
 		}
@@ -254,66 +241,39 @@ func (s *System) dropQuarantine() {
 	}
 }
 
-// blameCurrent is blame for a panic or Goexit, which always counts.
-func (in *incarnation[M]) blameCurrent() uint64 { return in.blame(true) }
+// poisonThreshold returns the number of failures after which a message of sp is quarantined. It is
+// not positive if the actor has no quarantine.
+func poisonThreshold[M any](s *System, sp *Spec[M]) int {
+	after := cmp.Or(sp.PoisonAfter, s.poisonAfter)
+	if after == 0 && sp.Fingerprint != nil {
+		return poisonAfter
+	}
+	return after
+}
 
-// blame returns the fingerprint of the current message, or 0 if there is no message or it cannot be
-// quarantined, as with Control messages and ticks. If counts is true, it records a failure against
-// the fingerprint.
-//
-// By default a returned error does not count: it usually means that a dependency is down, and a
-// printed value such as "flush" would match every later message of its kind.
-func (in *incarnation[M]) blame(counts bool) (mark uint64) {
+// blameCurrent records a failure against the current message and returns its fingerprint. It returns
+// 0 if there is no message or it cannot be quarantined, as with Control messages and ticks.
+func (in *incarnation[M]) blameCurrent() (mark uint64) {
 	item := &in.item[0]
-	if !in.inHand || item.Lane == mailbox.Control || in.poison < 0 {
+	if !in.inHand || item.Lane == mailbox.Control || in.poison <= 0 {
 		return 0
 	}
 	in.inHand = false
 	defer func() { _ = recover() }() // Spec.Fingerprint may itself be the cause of the panic
 	mark = in.fingerprint(item.Message.message)
-	if !counts || mark == 0 {
-		return mark
-	}
-	fingerprint, after, wait := mark, cmp.Or(in.poison, poisonAfter), firstWait
-	switch t := in.trial; {
-	case in.explicitQuarantine():
-		wait = 0
-	case t != nil && t.delivery == in.progress():
-		fingerprint, after, wait = t.fingerprint, 1, t.nextWait
-	}
-	if in.sys.quarantine.failed(in.life.entry, fingerprint, after, wait, in.sys.Mono()) {
-		in.life.logQuarantine(typeOf(item.Message), fingerprint, after, wait)
+	if mark != 0 && in.sys.quarantine.failed(in.life.entry, mark, in.poison, in.sys.Mono()) {
+		in.life.logQuarantine(typeOf(item.Message), mark, in.poison)
 	}
 	return mark
 }
 
-// explicitQuarantine reports whether PoisonAfter or Fingerprint is set. Returned errors then count
-// as failures, and a quarantine does not expire.
-func (in *incarnation[M]) explicitQuarantine() bool {
-	return in.poison != 0 || in.recorder.fingerprint != nil
-}
-
 // logQuarantine logs a fingerprint that has become blocked. The messages that are withheld later
 // are not logged, because they may arrive at any rate.
-func (l *Life) logQuarantine(messageType string, fingerprint uint64, failures int, wait time.Duration) {
-	log := l.quarantineLog("quarantine", messageType, fingerprint)
-	if wait == 0 {
-		log.Error("a message made its actor fail repeatedly; equal messages are quarantined until one is released",
-			"failures", failures)
-		return
-	}
-	log.Error("a message made its actor fail repeatedly; equal messages are quarantined for a limited time",
-		"failures", failures, "expires_in", wait)
-}
-
-// quarantineLog returns the logger for an event of one fingerprint.
-func (l *Life) quarantineLog(event, messageType string, fingerprint uint64) *slog.Logger {
-	log := l.sys.log
-	if _, unset := log.Handler().(unsetLog); unset {
-		log = slog.Default()
-	}
-	return log.With("event", event, "actor", string(l.name), "epoch", uint64(l.epoch), "message_type", messageType,
-		"fingerprint", fmt.Sprintf("%016x", fingerprint))
+func (l *Life) logQuarantine(messageType string, fingerprint uint64, failures int) {
+	log := logqueue.ForFailures(l.sys.log)
+	log.Error("a message made its actor fail repeatedly; equal messages are quarantined until one is released",
+		"event", "quarantine", "actor", string(l.name), "epoch", uint64(l.epoch), "message_type", messageType,
+		"fingerprint", fmt.Sprintf("%016x", fingerprint), "failures", failures)
 }
 
 // park quarantines item if its fingerprint is blocked and reports whether it did.
@@ -335,10 +295,6 @@ func (in *incarnation[M]) park(item *mailbox.Item[envelope[M]]) bool {
 			letter.Reason = r
 			in.deadLetter(letter)
 		},
-	}
-	if t := in.beginTrial(&p.Parked); t != nil {
-		in.trial = t
-		return false
 	}
 	kept, evicted := q.keep(p)
 	if !kept {

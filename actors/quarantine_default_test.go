@@ -12,7 +12,7 @@ import (
 	"github.com/failshut/failshut/mailbox"
 )
 
-func TestQuarantineCountsErrorsOnlyOnRequestAndIsAlwaysLogged(t *testing.T) {
+func TestMessagesAreQuarantinedOnlyOnRequestAndThatIsLogged(t *testing.T) {
 	var logs bytes.Buffer
 	defer slog.SetDefault(slog.Default())
 	slog.SetDefault(slog.New(slog.NewTextHandler(&logs, nil)))
@@ -24,11 +24,12 @@ func TestQuarantineCountsErrorsOnlyOnRequestAndIsAlwaysLogged(t *testing.T) {
 		withheld     int // of five messages
 	}{
 		{name: "error"},
-		{name: "panic", panics: true, withheld: 3},
+		{name: "panic", panics: true},
+		{name: "panic with the system's limit", system: 2, panics: true, withheld: 3},
 		{name: "error with a fingerprint", fingerprint: func(string) uint64 { return 7 }, withheld: 3},
 		{name: "error with the system's limit", system: 2, withheld: 3},
 		{name: "error with the actor's limit", system: -1, spec: 3, withheld: 2},
-		{name: "disabled", system: -1, panics: true},
+		{name: "disabled", system: -1, fingerprint: func(string) uint64 { return 7 }, panics: true},
 	} {
 		logs.Reset()
 		s, err := actors.New(actors.Config{
@@ -55,10 +56,11 @@ func TestQuarantineCountsErrorsOnlyOnRequestAndIsAlwaysLogged(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
+		got := len(s.Quarantine())
+		stop(t, s) // which flushes the log
 		lines := strings.Count(logs.String(), "event=quarantine actor=db")
-		if got := len(s.Quarantine()); got != c.withheld || lines != min(c.withheld, 1) {
+		if got != c.withheld || lines != min(c.withheld, 1) {
 			t.Errorf("%s: %d messages withheld and log %q, want %d and one line if any", c.name, got, &logs, c.withheld)
 		}
-		stop(t, s)
 	}
 }

@@ -81,7 +81,7 @@ func (p *patient) tell(text string, lane mailbox.Lane) {
 }
 
 func TestMessageIsQuarantinedAfterTwoCrashes(t *testing.T) {
-	p := newPatient(t, actors.Config{})
+	p := newPatient(t, actors.Config{PoisonAfter: 2})
 	p.tell("good", mailbox.Data)
 	for i := range 2 {
 		p.tell("bad", mailbox.Data)
@@ -124,7 +124,7 @@ func TestMessageIsQuarantinedAfterTwoCrashes(t *testing.T) {
 }
 
 func TestQuarantineSkipsCancelsAndExpiresOldFailures(t *testing.T) {
-	p := newPatient(t, actors.Config{})
+	p := newPatient(t, actors.Config{PoisonAfter: 2})
 	for range 4 {
 		p.tell("bad", mailbox.Control)
 		<-p.ended
@@ -150,7 +150,7 @@ func TestQuarantineCanBeDisabled(t *testing.T) {
 }
 
 func TestQuarantinedReportCannotBeDiscarded(t *testing.T) {
-	p := newPatient(t, actors.Config{})
+	p := newPatient(t, actors.Config{PoisonAfter: 2})
 	for _, lane := range []mailbox.Lane{mailbox.Reports, mailbox.Data} {
 		text := "bad " + lane.String()
 		for range 3 {
@@ -186,7 +186,7 @@ func TestQuarantinedReportCannotBeDiscarded(t *testing.T) {
 }
 
 func TestQuarantinedAskFailsImmediately(t *testing.T) {
-	p := newPatient(t, actors.Config{AskMax: time.Hour})
+	p := newPatient(t, actors.Config{AskMax: time.Hour, PoisonAfter: 2})
 	p.tell("bad", mailbox.Commands)
 	p.tell("bad", mailbox.Commands)
 	p.tell("good", mailbox.Commands)
@@ -236,5 +236,32 @@ func TestQuarantineCanBeEnabledPerActor(t *testing.T) {
 	}
 	if len(others.parked) != 0 {
 		t.Errorf("%d in quarantine of an actor that wants none", len(others.parked))
+	}
+}
+
+func TestQuarantineDoesNotExpire(t *testing.T) {
+	seven := func(parcel) uint64 { return 7 }
+	for name, c := range map[string]struct {
+		system int
+		with   actors.Option
+	}{
+		"the system's PoisonAfter": {system: 2},
+		"the actor's PoisonAfter":  {with: actors.WithQuarantine[parcel](2, nil)},
+		"Fingerprint":              {with: actors.WithQuarantine(0, seven)},
+		"a strategy in a node":     {system: -1, with: actors.WithQuarantine(2, seven)},
+	} {
+		t.Run(name, func(t *testing.T) {
+			p := newPatient(t, actors.Config{PoisonAfter: c.system})
+			p.with = []actors.Option{c.with}
+			p.tell("bad", mailbox.Data)
+			p.tell("bad", mailbox.Data)
+			if err := p.s.Advance(t.Context(), 24*time.Hour); err != nil {
+				t.Fatal(err)
+			}
+			p.tell("bad", mailbox.Data)
+			if len(p.ended) != 2 || len(p.parked) != 1 {
+				t.Errorf("%d crashes and %d messages withheld after a day, want 2 and 1", len(p.ended), len(p.parked))
+			}
+		})
 	}
 }

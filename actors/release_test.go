@@ -13,7 +13,7 @@ import (
 func TestReleasedMessageIsNotQuarantinedAgain(t *testing.T) {
 	what, entered, hold := make(chan string, 100), make(chan int, 1), make(chan int)
 	var releasing bool
-	s, err := actors.New(actors.Config{Clock: actors.Real(), Dispatch: actors.Shared(2), Events: actors.Events{
+	s, err := actors.New(actors.Config{Clock: actors.Real(), Dispatch: actors.Shared(2), PoisonAfter: 2, Events: actors.Events{
 		Quarantined: func(actors.Parked) { what <- "aside" },
 		DeadLetter: func(l actors.DeadLetter) {
 			if releasing && l.Reason == mailbox.Overflow { // the Tell has put its message in the place of the filler
@@ -75,7 +75,7 @@ func TestReleasedMessageIsNotQuarantinedAgain(t *testing.T) {
 
 // A release that its actor refuses changes nothing: others like it are still kept from it.
 func TestFailedReleaseKeepsQuarantine(t *testing.T) {
-	p := newPatient(t, actors.Config{})
+	p := newPatient(t, actors.Config{PoisonAfter: 2})
 	for range 3 {
 		p.tell("bad", mailbox.Data)
 	}

@@ -15,6 +15,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/failshut/failshut/internal/util/logqueue"
 	"github.com/failshut/failshut/mailbox"
 )
 
@@ -32,18 +33,16 @@ type Config struct {
 	Seed uint64
 	// AskMax is the timeout for requests without a deadline. The default is 5 seconds.
 	AskMax time.Duration
-	// PoisonAfter is how many times a message may make an actor fail within 10 minutes before
-	// further messages with its fingerprint are quarantined. A negative value disables
-	// quarantine.
-	//
-	// By default, two panics start a quarantine, which expires after a minute. If the next equal
-	// message panics too, the time doubles, up to ten minutes. If PoisonAfter or Spec.Fingerprint is
-	// set, returned errors count as well, and a quarantine lasts until [System.Release].
+	// PoisonAfter is how many times a message may make an actor panic or return an error within 10
+	// minutes before further messages with its fingerprint are quarantined, until [System.Release].
+	// With 0, only an actor that has a Spec.Fingerprint has a quarantine, which begins after two
+	// failures. A negative value disables that too.
 	PoisonAfter int
 	// Explore, if set, enables additional schedule randomization for tests.
 	Explore *Exploration
 	// Log receives state changes. If it is nil, they are discarded, except that quarantines
-	// and the failures of supervised children go to [slog.Default].
+	// and the failures of supervised children go to [slog.Default], through a bounded queue that Stop
+	// flushes. Actors call a Log that is set directly, so it must not block.
 	Log *slog.Logger
 	// Events holds the system's hooks. Boxes holds the default hooks for mailboxes that set none.
 	Events Events
@@ -146,7 +145,7 @@ func New(cfg Config) (*System, error) {
 	s.poisonAfter = cfg.PoisonAfter
 	s.askTimeouts.pos, s.askTimeouts.owns = -1, &s.askTimeouts
 	if s.log == nil {
-		s.log = slog.New(unsetLog{slog.DiscardHandler})
+		s.log = slog.New(logqueue.NewUnset())
 	}
 	if v, ok := cfg.Clock.(*virtualClock); ok {
 		s.virtual = v
@@ -162,12 +161,6 @@ func New(cfg Config) (*System, error) {
 	s.timers.moved = s.timerMoved
 	return s, nil
 }
-
-// unsetLog is the log handler of a System without Config.Log.
-type unsetLog struct{ slog.Handler }
-
-// Unset tells package supervision that the user did not choose to discard logs.
-func (unsetLog) Unset() {}
 
 // timerMoved wakes the timer goroutine, starting it if necessary. It takes no lock.
 func (s *System) timerMoved() {
@@ -306,6 +299,7 @@ func (s *System) Expect(n Name, again bool) { s.entry(n).expect(again) }
 // remain and lists them in an error wrapping ErrUnstopped. Stop drives a deterministic system
 // itself. It is idempotent and must not be called from a handler.
 func (s *System) Stop(ctx context.Context) error {
+	defer logqueue.FlushFailures(s.log)
 	s.mu.Lock()
 	s.stopping = true
 	all := slices.Collect(maps.Keys(s.lives))

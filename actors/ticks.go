@@ -154,7 +154,7 @@ func (ts *ticks[M]) unlink(in *incarnation[M], t *tick[M]) {
 
 // choose returns the highest-priority due tick that does not wait for its turn, and whether it would go
 // ahead of other work. The caller holds timers.mu.
-func (ts *ticks[M]) choose(in *incarnation[M], queued bool) (best *tick[M], overtakes bool) {
+func (ts *ticks[M]) choose(in *incarnation[M], queued bool, now int64) (best *tick[M], overtakes bool) {
 	var lowest mailbox.Lane
 	if in.sys.ordered != nil { // timers fire only when no actor has work, so they starve nothing
 		queued = false
@@ -167,7 +167,7 @@ func (ts *ticks[M]) choose(in *incarnation[M], queued bool) (best *tick[M], over
 		if best != nil && t.lane >= best.lane {
 			continue
 		}
-		if others := queued || t.lane < lowest; !others || t.turn.waitsFor <= in.fair.progress(t.lane) {
+		if others := queued || t.lane < lowest; !others || in.fair.mayOvertake(&t.turn, t.lane, now) {
 			best, overtakes = t, others
 		}
 	}
@@ -179,14 +179,14 @@ func (ts *ticks[M]) choose(in *incarnation[M], queued bool) (best *tick[M], over
 func (ts *ticks[M]) take(in *incarnation[M], item *mailbox.Item[envelope[M]], ahead mailbox.Lane) bool {
 	timers := &in.sys.timers
 	now := int64(0)
-	if in.idle.length > 0 {
+	if in.idle.length > 0 || ahead != 0 {
 		now = in.sys.Mono()
 	}
 	timers.mu.Lock()
 	if t := ts.idle; t != nil && t.isDue {
 		ts.recheckIdle(in, now)
 	}
-	best, overtakes := ts.choose(in, ahead != 0)
+	best, overtakes := ts.choose(in, ahead != 0, now)
 	if best == nil || ahead != 0 && ahead < best.lane {
 		timers.mu.Unlock()
 		return false
@@ -194,6 +194,11 @@ func (ts *ticks[M]) take(in *incarnation[M], item *mailbox.Item[envelope[M]], ah
 	if overtakes && best.turn.waitsFor == 0 && (best == ts.idle || best.turn.overtook >= in.fair.progress(best.lane)) {
 		timers.mu.Unlock()
 		best.turn.waitsFor = in.fair.progress(best.lane) + in.backlog(best.lane)
+		return ts.take(in, item, ahead)
+	}
+	if overtakes && ahead != 0 && in.fair.isRoundOver(best.lane, now) {
+		timers.mu.Unlock()
+		in.fair.round.pause(in.queuedFrom(best.lane), now)
 		return ts.take(in, item, ahead)
 	}
 	in.fair.deliver(&best.turn, best.lane, overtakes)

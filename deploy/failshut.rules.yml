@@ -760,6 +760,21 @@ groups:
     annotations:
       summary: "The market had passed a stop{{ with $labels.instrument }} in {{ . }}{{ end }}{{ with $labels.strategy }} of strategy {{ . }}{{ end }} for account {{ $labels.account }} on {{ $labels.instance }}{{ with printf `failshut_problem_age_seconds{kind='stop_passed',job=%q,instance=%q,account=%q,strategy=%q,instrument=%q}` $labels.job $labels.instance $labels.account $labels.strategy $labels.instrument | query }}{{ with first . | label `detail` }}: {{ reReplaceAll `[<>]` `_` . }}{{ else }}; next: nothing after a gap or a fast move; if the price is far from the market, correct the strategy{{ end }}{{ else }}; next: nothing after a gap or a fast move; if the price is far from the market, correct the strategy{{ end }}"
       runbook_url: "https://github.com/failshut/failshut/blob/main/docs/operations/{{ with printf `failshut_problem_age_seconds{kind='stop_passed',job=%q,instance=%q,account=%q,strategy=%q,instrument=%q}` $labels.job $labels.instance $labels.account $labels.strategy $labels.instrument | query }}{{ or (first . | label `runbook`) `passed-stop.md` }}{{ else }}passed-stop.md{{ end }}"
+  - alert: FailshutEditUndone
+    expr: |
+      max without (kind, detail, runbook) (failshut_problem_age_seconds{job="failshut",kind="edit_undone"})
+      or (max without (alertname, alertstate, severity) (ALERTS{job="failshut",alertname="FailshutEditUndone",alertstate="firing"})
+        and on (instance) (up{job="failshut"} == 0 and max_over_time(up{job="failshut"}[15m]) == 1
+        or time() - failshut_observed_timestamp_seconds{job="failshut",account=""} < 30)
+        or max without (alertname, alertstate, severity) (ALERTS{job="failshut",alertname="FailshutEditUndone",alertstate="firing"})
+        and on (job, account) failshut_observed_timestamp_seconds{job="failshut",account!="",strategy=""}
+        or max without (alertname, alertstate, severity) (ALERTS{job="failshut",alertname="FailshutEditUndone",account!="",alertstate="firing"})
+        and on (instance) up{job="failshut"} == 0)
+        unless on (job, account) time() - (failshut_observed_timestamp_seconds{job="failshut",account!="",strategy=""} > 0) >= 30
+    labels: {severity: ticket}
+    annotations:
+      summary: "An order{{ with $labels.instrument }} in {{ . }}{{ end }} for account {{ $labels.account }} on {{ $labels.instance }} was changed at the venue{{ with printf `failshut_problem_age_seconds{kind='edit_undone',job=%q,instance=%q,account=%q,strategy=%q,instrument=%q}` $labels.job $labels.instance $labels.account $labels.strategy $labels.instrument | query }}{{ with first . | label `detail` }}: {{ reReplaceAll `[<>]` `_` . }}{{ else }}; next: nothing after a dividend; to loosen a stop, change the strategy's level{{ end }}{{ else }}; next: nothing after a dividend; to loosen a stop, change the strategy's level{{ end }}"
+      runbook_url: "https://github.com/failshut/failshut/blob/main/docs/operations/{{ with printf `failshut_problem_age_seconds{kind='edit_undone',job=%q,instance=%q,account=%q,strategy=%q,instrument=%q}` $labels.job $labels.instance $labels.account $labels.strategy $labels.instrument | query }}{{ or (first . | label `runbook`) `edited-order.md` }}{{ else }}edited-order.md{{ end }}"
   - alert: FailshutRemovedPosition
     expr: |
       max without (kind, detail, runbook) (failshut_problem_age_seconds{job="failshut",kind="removed"})
@@ -774,7 +789,7 @@ groups:
     for: 10s
     labels: {severity: page}
     annotations:
-      summary: "No strategy code manages {{ $labels.instrument }} of strategy {{ $labels.strategy }} for account {{ $labels.account }} on {{ $labels.instance }}{{ with printf `failshut_problem_age_seconds{kind='removed',job=%q,instance=%q,account=%q,strategy=%q,instrument=%q}` $labels.job $labels.instance $labels.account $labels.strategy $labels.instrument | query }}{{ with first . | label `detail` }}: {{ reReplaceAll `[<>]` `_` . }}{{ else }}; next: close it with `failshut flatten --scope '{{ reReplaceAll `'` `'\\''` $labels.account }}/{{ reReplaceAll `'` `'\\''` $labels.strategy }}/{{ reReplaceAll `'` `'\\''` $labels.instrument }}' --reason TEXT`, which stops the strategy, or put the instrument back{{ end }}{{ else }}; next: close it with `failshut flatten --scope '{{ reReplaceAll `'` `'\\''` $labels.account }}/{{ reReplaceAll `'` `'\\''` $labels.strategy }}/{{ reReplaceAll `'` `'\\''` $labels.instrument }}' --reason TEXT`, which stops the strategy, or put the instrument back{{ end }}"
+      summary: "The config file lets strategy {{ $labels.strategy }} only exit{{ with $labels.instrument }} in {{ . }}{{ end }} for account {{ $labels.account }} on {{ $labels.instance }}{{ with printf `failshut_problem_age_seconds{kind='removed',job=%q,instance=%q,account=%q,strategy=%q,instrument=%q}` $labels.job $labels.instance $labels.account $labels.strategy $labels.instrument | query }}{{ with first . | label `detail` }}: {{ reReplaceAll `[<>]` `_` . }}{{ else }}; next: run `failshut status`, which names what the config file lacks{{ end }}{{ else }}; next: run `failshut status`, which names what the config file lacks{{ end }}"
       runbook_url: "https://github.com/failshut/failshut/blob/main/docs/operations/{{ with printf `failshut_problem_age_seconds{kind='removed',job=%q,instance=%q,account=%q,strategy=%q,instrument=%q}` $labels.job $labels.instance $labels.account $labels.strategy $labels.instrument | query }}{{ or (first . | label `runbook`) `removed-position.md` }}{{ else }}removed-position.md{{ end }}"
   - alert: FailshutExitRejected
     expr: |
@@ -960,7 +975,7 @@ groups:
         unless on (job, account) time() - (failshut_observed_timestamp_seconds{job="failshut",account!="",strategy=""} > 0) >= 30
     labels: {severity: page}
     annotations:
-      summary: "The order journal of {{ $labels.instance }} cannot be written; next: repair the disk, and restart the node (unless orders.keep_stops is set, end it with SIGKILL, because a clean shutdown cancels the stops)"
+      summary: "The order journal of {{ $labels.instance }} cannot be written; next: repair the disk, and restart the node"
       runbook_url: "https://github.com/failshut/failshut/blob/main/docs/operations/disk.md"
   - alert: FailshutAuditUnwritable
     expr: |
@@ -1083,6 +1098,17 @@ groups:
     annotations:
       summary: "A message{{ with $labels.strategy }} of strategy {{ . }}{{ end }} for account {{ $labels.account }} on {{ $labels.instance }} is quarantined{{ with printf `failshut_problem_age_seconds{kind='quarantined',job=%q,instance=%q,account=%q,strategy=%q,instrument=%q}` $labels.job $labels.instance $labels.account $labels.strategy $labels.instrument | query }}{{ with first . | label `detail` }}: {{ reReplaceAll `[<>]` `_` . }}{{ else }}; next: fix the crash, then release or discard the message, as in step 3 of the runbook{{ end }}{{ else }}; next: fix the crash, then release or discard the message, as in step 3 of the runbook{{ end }}"
       runbook_url: "https://github.com/failshut/failshut/blob/main/docs/operations/{{ with printf `failshut_problem_age_seconds{kind='quarantined',job=%q,instance=%q,account=%q,strategy=%q,instrument=%q}` $labels.job $labels.instance $labels.account $labels.strategy $labels.instrument | query }}{{ or (first . | label `runbook`) `component-failure.md` }}{{ else }}component-failure.md{{ end }}"
+  - alert: FailshutLimitsDiffer
+    expr: |
+      max without (kind, detail, runbook) (failshut_problem_age_seconds{job="failshut",kind="limits_differ"})
+      or (max without (alertname, alertstate, severity) (ALERTS{job="failshut",alertname="FailshutLimitsDiffer",alertstate="firing"})
+        and on (instance) (up{job="failshut"} == 0 and max_over_time(up{job="failshut"}[15m]) == 1
+        or time() - failshut_observed_timestamp_seconds{job="failshut",account=""} < 30))
+        unless on (job, account) time() - (failshut_observed_timestamp_seconds{job="failshut",account!="",strategy=""} > 0) >= 30
+    labels: {severity: ticket}
+    annotations:
+      summary: "An edited limit on {{ $labels.instance }} needs an operator{{ with printf `failshut_problem_age_seconds{kind='limits_differ',job=%q,instance=%q,account=%q,strategy=%q,instrument=%q}` $labels.job $labels.instance $labels.account $labels.strategy $labels.instrument | query }}{{ with first . | label `detail` }}: {{ reReplaceAll `[<>]` `_` . }}{{ else }}; next: apply each limit with the command that `failshut status` shows, or correct the file{{ end }}{{ else }}; next: apply each limit with the command that `failshut status` shows, or correct the file{{ end }}"
+      runbook_url: "https://github.com/failshut/failshut/blob/main/docs/operations/{{ with printf `failshut_problem_age_seconds{kind='limits_differ',job=%q,instance=%q,account=%q,strategy=%q,instrument=%q}` $labels.job $labels.instance $labels.account $labels.strategy $labels.instrument | query }}{{ or (first . | label `runbook`) `config-change.md` }}{{ else }}config-change.md{{ end }}"
   - alert: FailshutQueueOverloaded
     expr: |
       max without (kind, detail, runbook) (failshut_problem_age_seconds{job="failshut",kind="queue_overflow"})
@@ -1128,7 +1154,7 @@ groups:
       or sum by (job, instance) (failshut_risk_leak_total{job="failshut"} unless last_over_time(failshut_risk_leak_total{job="failshut"}[1h] offset 15m)) > 0
     labels: {severity: page}
     annotations:
-      summary: "The venue reported exposure that the risk gate on {{ $labels.instance }} had not reserved; next: block entries with `failshut trip --mode REDUCE_ONLY --keep-stops --reason TEXT`, which keeps stops and exits; then compare the orders and positions with the venue's"
+      summary: "The venue reported exposure that the risk gate on {{ $labels.instance }} had not reserved; next: block entries with `failshut trip --mode REDUCE_ONLY --reason TEXT`, which keeps stops and exits; then compare the orders and positions with the venue's"
       runbook_url: "https://github.com/failshut/failshut/blob/main/docs/operations/broken-guarantee.md"
   - alert: FailshutSilentGap
     expr: |
@@ -1136,5 +1162,5 @@ groups:
       or sum by (job, instance) (failshut_feed_silent_gap_total{job="failshut"} unless last_over_time(failshut_feed_silent_gap_total{job="failshut"}[1h] offset 15m)) > 0
     labels: {severity: page}
     annotations:
-      summary: "An order book on {{ $labels.instance }} was wrong without a sequence gap; next: block entries with `failshut trip --mode REDUCE_ONLY --keep-stops --reason TEXT`, which keeps stops and exits; then ask the venue about its feed"
+      summary: "An order book on {{ $labels.instance }} was wrong without a sequence gap; next: block entries with `failshut trip --mode REDUCE_ONLY --reason TEXT`, which keeps stops and exits; then ask the venue about its feed"
       runbook_url: "https://github.com/failshut/failshut/blob/main/docs/operations/broken-guarantee.md"

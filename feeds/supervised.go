@@ -56,6 +56,7 @@ func (s *Service) Spec(w Watch) supervision.Spec {
 func (w Watch) child(name string, start supervision.StartFunc) supervision.Child {
 	c := supervision.DefaultChild(name, start)
 	c.Backoff, c.Shutdown, c.Watchdog = w.Backoff, w.Shutdown, w.Watchdog
+	c.Drain = false // Queued market data is stale, and the next run begins with a snapshot.
 	return c
 }
 

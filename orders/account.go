@@ -116,6 +116,9 @@ func (a *Account) Child() supervision.Child {
 		dropCopy.Backoff = again
 		children = append(children, dropCopy)
 	}
+	for i := range children {
+		children[i].Drain = false // A stopping account must not send the orders in its queue.
+	}
 	return supervision.SubTree(string(a.cfg.Parts.Options.Account), supervision.Spec{
 		Strategy: supervision.RestForOne, Intensity: 3, Period: time.Minute, Children: children,
 	})

@@ -17,7 +17,7 @@ type AccountStatus struct {
 	Unknown    int          // orders that are UNKNOWN
 	Reserved   int          // how many of Unknown are IDs reserved before a crash (see Deps.Block)
 	Differing  []Difference // unresolved reconciliation breaks
-	Live       int          // orders that are not closed
+	Live       int          // orders that are not closed, other than those placed outside Failshut
 	Books      []Book       // Live, broken down by strategy and instrument
 	ByStatus   [StatusSent + 1]int
 	Waiting    int // orders waiting for their journal record to become durable
@@ -74,8 +74,11 @@ func (m *Manager) Status() AccountStatus {
 			s.Reserved++
 			continue
 		}
-		s.Live++
 		s.ByStatus[o.status()]++
+		if o.isManual() { // nothing waits for its end
+			continue
+		}
+		s.Live++
 		b := Book{Strategy: o.Strategy, Instrument: o.Instrument}
 		n, ok := at[b]
 		if !ok {

@@ -24,9 +24,11 @@ const (
 
 // Record versions. Version 2 adds the tags from tagMissed on, version 3 those from tagChangeStop on
 // and the flags in the order type, version 4 those from tagStop on, version 5 those from
-// tagDated on, and version 6 tagProtection. Older tags have the same layout in all versions.
+// tagDated on, version 6 tagProtection, and version 7 tagSuccessor. Older tags have the same layout
+// in all versions.
 const (
-	recordVersion       = 6
+	recordVersion       = 7
+	levelRecordVersion  = 6
 	datedRecordVersion  = 5
 	plainRecordVersion  = 4 // written for every other tag, so that older standbys can read it
 	oldestRecordVersion = 1
@@ -85,6 +87,7 @@ const (
 	tagDated // a time and whether the fee is an estimate, followed by the tag and fields of a Report
 	tagCreateAttributed
 	tagProtection
+	tagSuccessor
 )
 
 // coder reads or writes one record body. Sharing the code keeps both directions consistent.
@@ -127,7 +130,10 @@ func versionOf(in Input) uint8 {
 	if valueIn[Create](in).attribution.Cause != attribution.Unknown || timeOf(in) != 0 {
 		return datedRecordVersion
 	}
-	if _, is := in.(protectionSet); is {
+	switch in.(type) {
+	case protectionSet:
+		return levelRecordVersion
+	case successorSet:
 		return recordVersion
 	}
 	return plainRecordVersion
@@ -205,6 +211,8 @@ func kindOf(in Input) (journal.Kind, tag) {
 		return KindVerdict, tagStopCancel
 	case protectionSet:
 		return KindVerdict, tagProtection
+	case successorSet:
+		return KindVerdict, tagSuccessor
 	case copyPart:
 		return KindVerdict, tagCopy
 	case commitPart:
@@ -401,6 +409,8 @@ func (c *coder) other(t tag, in Input) Input {
 		return with(c, in, func(v *stopCancelSet) { c.key(&v.key); c.stopCancel(&v.stopCancel) })
 	case tagProtection:
 		return with(c, in, func(v *protectionSet) { c.exitKey(&v.key); c.protection(&v.protection) })
+	case tagSuccessor:
+		return with(c, in, func(v *successorSet) { c.exitKey(&v.key); c.successor(&v.successor) })
 	case tagCopy:
 		return with(c, in, func(v *copyPart) { number64(c, &v.offset); code(c, &v.data); c.bool(&v.last) })
 	case tagMismatches:

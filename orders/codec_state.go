@@ -15,9 +15,10 @@ import (
 )
 
 // stateVersion is the version of an account's state in a checkpoint.
-// Versions 5 to 11 each append fields to the version before, which is still read.
+// Versions 5 to 12 each append fields to the version before, which is still read.
 const (
-	stateVersion        = 11
+	stateVersion        = 12
+	levelStateVersion   = 11 // written for a state without the successor of a stop
 	datedStateVersion   = 10 // written for an account that has never journalled a protection
 	undatedStateVersion = 9  // written for a state without times of executions or attributions either
 	plainStateVersion   = 8  // written for a state without commits either
@@ -69,6 +70,21 @@ const sumSize = sha256.Size
 // orderSizeGuess is enough for most encoded orders, with their keys.
 const orderSizeGuess = 512
 
+// lowestVersion returns the lowest version that can represent the state, so that older standbys can read it.
+func (m *Machine) lowestVersion() byte {
+	switch {
+	case len(m.successors) > 0:
+		return stateVersion
+	case m.hasProtections:
+		return levelStateVersion
+	case m.dated:
+		return datedStateVersion
+	case !m.commits.empty():
+		return undatedStateVersion
+	}
+	return plainStateVersion
+}
+
 // encode appends the whole state to buf, which is empty.
 func (p *accountState) encode(buf []byte) []byte {
 	size := 0
@@ -76,7 +92,8 @@ func (p *accountState) encode(buf []byte) []byte {
 		size += len(page.data) + 32
 	}
 	buf = slices.Grow(buf, size+orderSizeGuess*len(p.m.orders)) // growing in steps would copy all pages several times
-	s := stateCoder{coder: coder{Codec: binenc.Codec{Buf: append(buf, plainStateVersion)}}, at: map[*order]int64{nil: -1}}
+	version := p.m.lowestVersion()
+	s := stateCoder{Buf: append(buf, version), at: map[*order]int64{nil: -1}}
 	for i, o := range p.m.orders {
 		s.at[o] = int64(i)
 	}
@@ -85,17 +102,17 @@ func (p *accountState) encode(buf []byte) []byte {
 	s.sinceVersion6(p.m)
 	s.sinceVersion7(p.m)
 	s.sinceVersion8(p.m)
-	if !p.m.commits.empty() || p.m.dated || p.m.hasProtections {
-		s.Buf[0] = undatedStateVersion
+	if version >= undatedStateVersion {
 		s.commitStore(&p.m.commits)
 	}
-	if p.m.dated || p.m.hasProtections {
-		s.Buf[0] = datedStateVersion
+	if version >= datedStateVersion {
 		s.sinceVersion10(p.m)
 	}
-	if p.m.hasProtections {
-		s.Buf[0] = stateVersion
+	if version >= levelStateVersion {
 		s.sinceVersion11(p.m)
+	}
+	if version >= stateVersion {
+		s.sinceVersion12(p.m)
 	}
 	digest := p.m.Digest()
 	b := append(s.Buf, digest[:]...)
@@ -155,6 +172,9 @@ func (p *accountState) read(version byte, b []byte) error {
 	if version >= 11 {
 		p.m.hasProtections = true
 		s.sinceVersion11(p.m)
+	}
+	if version >= 12 {
+		s.sinceVersion12(p.m)
 	}
 	if s.Err == nil && len(s.Buf) != 0 {
 		s.Err = errState
@@ -349,6 +369,11 @@ func (s *stateCoder) sinceVersion10(m *Machine) {
 func (s *stateCoder) sinceVersion11(m *Machine) {
 	s.bool(&m.dated)
 	table(s, m.protections, exitKey.compare, s.exitKey, s.protection)
+}
+
+func (s *stateCoder) sinceVersion12(m *Machine) {
+	s.bool(&m.hasProtections)
+	table(s, m.successors, exitKey.compare, s.exitKey, s.successor)
 }
 
 // page reads or writes a page. Reading also validates it and adds its keys to m's index, and

@@ -151,7 +151,11 @@ func (l *lostOrders) onRecall(strategy string, r *Recalled) {
 	r.Orders = slices.DeleteFunc(r.Orders, func(v OrderState) bool {
 		s, guarded := l.machine.stops[idempotencyKey{strategy, v.Cause}]
 		o := l.machine.ids.Get(v.ID)
-		return guarded && o != nil && o.closing && o.unconfirmed() && (s.ID != o.ID || o.abandoned())
+		if !guarded || o == nil {
+			return false
+		}
+		succeeded := s.ID != o.ID && !s.cancelled && o.uncertain() // its successor has appeared first
+		return succeeded || o.closing && o.unconfirmed() && (s.ID != o.ID || o.abandoned())
 	})
 }
 

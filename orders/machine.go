@@ -129,6 +129,7 @@ type Machine struct {
 	stops       map[idempotencyKey]guardedStop
 	stopCancels map[idempotencyKey]stopCancel
 	protections map[exitKey]protection
+	successors  map[exitKey]successor
 	mismatches  mismatchesFound // not yet cleared by a position report
 	reset       bool            // Missed came during this logon's replay: the numbers restarted by configuration
 
@@ -165,6 +166,7 @@ func NewMachine(opt Options) *Machine {
 		commits:       newCommitStore(),
 		stopCancels:   map[idempotencyKey]stopCancel{},
 		protections:   map[exitKey]protection{},
+		successors:    map[exitKey]successor{},
 		takeoverFills: map[market.Instrument]market.Qty{}, hadStop: map[positionKey]bool{},
 	}
 	if opt.SessionOpen {
@@ -245,6 +247,8 @@ func (m *Machine) local(in Input) {
 			m.openLate()
 		case lookUpID:
 			m.copied = true
+		default:
+			m.renew(v.ID)
 		}
 		m.timeout(v.ID)
 	case Quiet:
@@ -292,6 +296,8 @@ func (m *Machine) local(in Input) {
 	case protectionSet:
 		m.hasProtections = true
 		m.setProtection(v.key, v.protection)
+	case successorSet:
+		m.setSuccessor(v)
 	case cancelSent:
 		m.foldCancel(v)
 	}

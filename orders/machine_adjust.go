@@ -101,6 +101,7 @@ func (m *Machine) split(a Adjustment) {
 	}
 	m.pos[a.Instrument] = total
 	m.splitProtections(a)
+	m.splitBounds(a.Instrument)
 	for key, s := range m.stops {
 		if s.Instrument == a.Instrument { // its terms are in old units
 			s.cancelled = true

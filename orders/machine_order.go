@@ -205,6 +205,17 @@ type correction struct {
 func (o *order) ended() bool { return o.w.ended() }
 func (o *order) gtc() bool   { return o.TIF == market.GTC }
 
+// isManual reports whether o was placed outside Failshut, so that only an operator may cancel it.
+// An order with the ID of another node or an earlier journal is ours. So is one whose cancel has
+// been requested.
+func (o *order) isManual() bool {
+	if !o.foreign || o.closing {
+		return false
+	}
+	_, _, _, ours := ParseID(o.ID)
+	return !ours
+}
+
 // first returns the request that created the order, nil for a foreign order.
 func (o *order) first() *request {
 	if len(o.reqs) > 0 && o.reqs[0].kind == kindNew {

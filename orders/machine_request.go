@@ -41,6 +41,13 @@ func (m *Machine) create(c *Create) {
 			return
 		}
 	}
+	if len(m.successors) > 0 && m.successors[c.exitKey()].order.ID == c.ID {
+		delete(m.successors, c.exitKey())
+	}
+	m.addOrder(c)
+}
+
+func (m *Machine) addOrder(c *Create) *order {
 	o := newOrder()
 	o.New, o.cause, o.ttl, o.qty, o.px, o.w, o.round = c.New, c.Cause, c.TTL, c.Qty, c.Price, wSent, m.round
 	o.reqs = append(o.reqs, request{id: c.ID, kind: kindNew, ev: journalled, qty: c.Qty, px: c.Price, held: c.Held})
@@ -52,6 +59,7 @@ func (m *Machine) create(c *Create) {
 		m.takeKey(o)
 	}
 	m.touch(o)
+	return o
 }
 
 func (m *Machine) arm(id market.ClOrdID) {

@@ -187,14 +187,16 @@ type Difference struct {
 }
 
 // Differing returns the open reconciliation breaks between the journal and the venue, oldest first.
-func (m *Machine) Differing() []Difference {
+func (m *Machine) Differing() []Difference { return m.differing((*order).different) }
+
+func (m *Machine) differing(counts func(*order) bool) []Difference {
 	var out []Difference
 	if o := m.unexplainedIDs(); o != nil {
 		const text = "%d order IDs reserved before a crash may have been filled; compare positions with the venue"
 		out = append(out, Difference{o.difference, fmt.Sprintf(text, m.sought)})
 	}
 	for _, o := range m.sweep() {
-		if o.different() {
+		if counts(o) {
 			out = append(out, Difference{o.difference, "foreign order " + string(heldID(o.ID, o.oid)) + " in " + o.Instrument.String()})
 		}
 	}
@@ -217,6 +219,7 @@ func (Missed) input()   {}
 // replies are unreadable causes no request loop.
 func (m *Machine) missed() {
 	m.unlist()
+	m.missSuccessors()
 	if m.sought > 0 {
 		m.lastDifference++
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/failshut/failshut/internal/journal"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
+	"github.com/failshut/failshut/risk"
 )
 
 // doubtful is a bench with an order that the venue is silent about, and its id.
@@ -243,7 +244,10 @@ func TestReconciliationBreakIsAcceptedByNumber(t *testing.T) {
 	stranger := newReport(orders.New{ID: "PHONE", Instrument: acme, Side: market.Buy, Qty: 5 * market.Unit})
 	b.hear(orders.Found(stranger))
 	b.hear(orders.MassEnd{Count: 1})
-	wantSaid(t, "a list with a stranger", said(), [2]int{0, 1})
+	wantSaid(t, "a list with a stranger", said(), [2]int{0, 0})
+	if b.told.broke != risk.ReduceOnly {
+		t.Fatalf("a manual order leaves the account %s, want REDUCE_ONLY", b.told.broke)
+	}
 	d := b.manager.Status().Differing
 	if len(d) != 1 || d[0].Number != 1 {
 		t.Fatalf("differences %+v, want one, number 1", d)
@@ -264,6 +268,9 @@ func TestReconciliationBreakIsAcceptedByNumber(t *testing.T) {
 	b.hear(orders.Found(stranger))
 	b.hear(orders.MassEnd{Count: 1})
 	wantSaid(t, "the next list", said(), [2]int{0, 0})
+	if b.told.broke != risk.Open {
+		t.Fatalf("an accepted order leaves the account %s, want OPEN", b.told.broke)
+	}
 	b.hear(orders.Found(newReport(orders.New{ID: "PHONE2", Instrument: acme, Side: market.Buy, Qty: market.Unit})))
 	if d := b.manager.Status().Differing; len(d) != 1 || d[0].Number != 2 {
 		t.Errorf("differences %+v, want another one, number 2", d)

@@ -70,7 +70,7 @@ func (m *Machine) retire(last, now int64, keep time.Duration) {
 	leap := max(0, now-last-int64(longestDay))
 	age := func(over int64) int64 {
 		switch {
-		case over == 0 || over > now: // it ended since the last day began, or the clock was set back
+		case over == 0 || over > now: // it ended or was renewed since the last day began, or the clock was set back
 			return now
 		case last > 0:
 			return over + leap

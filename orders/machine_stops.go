@@ -30,7 +30,7 @@ func (stopSet) input() {}
 func (m *Machine) setStop(v stopSet) {
 	m.storeStop(v.key, v.stop)
 	if v.stop == (guardedStop{}) {
-		delete(m.stopCancels, v.key)
+		m.forgetCancels(v.key)
 	}
 }
 
@@ -73,6 +73,16 @@ func (m *Machine) current(s guardedStop) (guardedStop, *order) {
 	return s, o
 }
 
+// withNextOrder returns s as it is once the order id has been placed for it.
+func (m *Machine) withNextOrder(s guardedStop, id market.ClOrdID) guardedStop {
+	s, last := m.current(s)
+	s.again = s.again || last != nil && last.w != wRejected
+	s.ID = id
+	s.confirm = true
+	s.moves = false
+	return s
+}
+
 // trimmed returns the quantity that was kept out of o, the latest order of the stored s: by a position
 // mismatch, by an entry that had not filled, or by the size limits of a closing order.
 func (s *guardedStop) trimmed(o *order) market.Qty {
@@ -83,7 +93,7 @@ func (s *guardedStop) trimmed(o *order) market.Qty {
 }
 
 // stopCancel says how an operator cancelled the last order of a guarded stop or of a bracket's stop.
-// See operatorCancelKey for another use.
+// See operatorCancelKey and boundKey for other uses.
 type stopCancel struct {
 	liftedAt market.Timestamp // of the flatten's cancel; 0 if there was none
 	final    bool             // only the bracket's strategy places the stop again, through an open gate
@@ -162,7 +172,7 @@ func (exitsSet) input()        {}
 func (m *Machine) setExits(v exitsSet) {
 	if v.Exits == (Exits{}) {
 		delete(m.brackets, v.entry)
-		delete(m.stopCancels, v.entry)
+		m.forgetCancels(v.entry)
 		return
 	}
 	m.brackets[v.entry] = v.Exits

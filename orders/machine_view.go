@@ -187,10 +187,11 @@ func (m *Machine) ExecutionsOf(strategy string) []Execution {
 	return out
 }
 
-// Differences returns the text of each open reconciliation break.
+// Differences returns the text of each open reconciliation break that puts the journal in doubt. An
+// order that was placed outside Failshut does not.
 func (m *Machine) Differences() []string {
 	var out []string
-	for _, d := range m.Differing() {
+	for _, d := range m.differing(func(o *order) bool { return o.different() && !o.isManual() }) {
 		out = append(out, d.Text)
 	}
 	return out

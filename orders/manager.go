@@ -3,6 +3,7 @@ package orders
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/failshut/failshut/internal/journal"
@@ -86,6 +87,7 @@ type pending struct {
 	id     market.ClOrdID
 	permit risk.Permit
 	since  int64
+	known  bool // to the standbys, as the successor of a stop
 }
 
 type timer struct {
@@ -155,6 +157,7 @@ func newManager(p Deps, now risk.Reading) (*Manager, error) {
 func (m *Manager) begin() {
 	m.restore()
 	m.unwatched = true
+	m.inheritSuccessors()
 	m.endOldBlocks()
 	_, _ = m.append(Crash{}) // marks the restart; a failed journal rejects later records too
 	m.machine.epoch = m.deps.Log.Epoch()
@@ -175,7 +178,7 @@ func (m *Manager) begin() {
 // restore loads the machine's positions and open orders into the gate and the components.
 func (m *Manager) restore() {
 	positions, held := m.machine.restoredFromTotals()
-	m.deps.Gate.Restore(positions, held)
+	m.deps.Gate.Restore(positions, slices.DeleteFunc(held, m.isOwnersSale))
 	m.positions, m.lastFilled = make(map[positionKey]market.Qty, len(positions)), positionKey{}
 	for _, v := range positions {
 		m.positions[positionKey{v.Strategy, v.Instrument}] = v.Qty
@@ -223,6 +226,7 @@ func (m *Manager) Handle(now risk.Reading, msg Message) {
 	case CancelAll:
 		m.cancelAll(v)
 	case RestoreStop:
+		m.swaps.dropHeldLift(v.ID)
 		m.stops.restoreLifted(v.ID)
 	case DropStop:
 		m.stops.dropStop(m.machine.find(Ref{ID: v.ID}))
@@ -239,6 +243,9 @@ func (m *Manager) Handle(now risk.Reading, msg Message) {
 	case Durable:
 		m.durable(v.LSN)
 		m.commits.onDurable()
+		if len(m.swaps.barriers) > 0 {
+			m.wakeSwaps()
+		}
 		m.pack() // at a high rate, a tick would find many pages and hold up the orders behind it
 	case Tick:
 		m.tick()
@@ -266,6 +273,9 @@ func (m *Manager) Handle(now risk.Reading, msg Message) {
 	case ApplyAction:
 		m.applyAction(v)
 	}
+	if m.swaps.inherits {
+		m.reviewInherited()
+	}
 	m.settlement.review()
 	if m.lost.review() {
 		m.stops.onAbandoned()
@@ -274,6 +284,7 @@ func (m *Manager) Handle(now risk.Reading, msg Message) {
 		m.commits.reportLosses()
 	}
 	m.reconcile.bookManualExits()
+	m.reconcile.onForeignOrders(m.machine.foreigns > 0)
 	if m.revealed {
 		m.revealed = false
 		m.enforceCancels()
@@ -321,6 +332,9 @@ func (m *Manager) stepOnce(in Input) {
 	if len(m.rows.recent) > 0 {
 		m.rows.addInventories(m.machine, out)
 	}
+	if m.hasOwnersSales() {
+		out = m.withoutOwnersSales(out)
+	}
 	m.carryOut(out)
 	m.rows.markWritten()
 }
@@ -349,6 +363,9 @@ func (m *Manager) tick() {
 	m.commits.onTick()
 	m.takeover.finish()
 	m.takeover.reviewUnassignedStops()
+	if m.guards() {
+		m.reviewSwaps()
+	}
 	m.stops.onTick()
 	m.resends.onTick()
 	m.durable(m.deps.Log.Watermark()) // in case a Durable message was dropped
@@ -383,6 +400,9 @@ func (m *Manager) recall(v Recall) {
 	if m.deps.Ledger != nil && m.awaitsTakeover() && !v.Ahead {
 		return // a strategy must not start from the state of an earlier ownership
 	}
+	if m.swaps.inherits && m.awaitsSuccessor(v.Strategy) && !v.Ahead {
+		return // its brackets would never learn of that order
+	}
 	if !m.commits.onRecall(v) {
 		m.answerRecall(v)
 	}
@@ -406,6 +426,7 @@ func (m *Manager) answerRecall(v Recall) {
 	if v.Committed {
 		m.recallCommitted(v.Strategy, &r)
 		r.Splits = m.machine.splits()
+		r.Swapping = m.hasSwap(v.Strategy)
 	}
 	if v.Reply != nil {
 		v.Reply(r)

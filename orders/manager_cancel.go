@@ -12,9 +12,10 @@ import (
 // earlyCancels is how many cancels that overtook their orders are remembered.
 const earlyCancels = 1024
 
-// cancelOrder cancels one order, regardless of the state of the journal or the gate.
+// cancelOrder cancels one order. Unless that begins a swap, the state of the journal and the gate
+// does not matter.
 func (m *Manager) cancelOrder(v CancelOrder) {
-	if m.keepsUnverifiedStop(v) {
+	if m.keepsUnverifiedStop(v) || m.holdsCancel(v) {
 		return
 	}
 	m.resends.onCancel(v)
@@ -74,6 +75,10 @@ func (m *Manager) cancelAll(v CancelAll) {
 	}, ReasonCancelled)
 	live := m.machine.Live(v.Scope)
 	all := len(live)
+	live = slices.DeleteFunc(live, func(of Ref) bool {
+		o := m.machine.find(of)
+		return o != nil && o.isManual()
+	})
 	live = m.stops.onCancelAll(v, live)
 	if v.KeepStops && v.Why != "move" { // a new owner without a copy could not tell whose fill an exit gets
 		exits := m.keptExits()
@@ -93,10 +98,11 @@ func (m *Manager) cancelAll(v CancelAll) {
 	}
 	m.cancelReason = v.Why
 	v.Scope.Account = m.deps.Options.Account
-	// A mass cancel cannot be limited to a strategy. For wider scopes, send it even with no live
-	// orders, because the venue may have orders that we do not know. It cannot leave out stops, which
-	// a damaged or outdated journal may not list.
-	if v.Scope.Strategy == "" && len(live) == all && (!v.KeepStops || m.partial == nil && !m.machine.takingOver) {
+	// A mass cancel cannot be limited to a strategy, and cannot leave out any order. Only the
+	// venue's list shows that there is no manual one. A damaged or outdated journal may not list
+	// the stops.
+	listed := m.machine.listWhole && !m.deps.Options.NoMassStatus
+	if v.Scope.Strategy == "" && len(live) == all && listed && (!v.KeepStops || m.partial == nil && !m.machine.takingOver) {
 		m.step(WithdrawAll{Scope: v.Scope})
 	}
 	for _, of := range live {
@@ -156,6 +162,9 @@ func (m *Manager) enforceCancels() {
 	}
 	account := m.deps.Options.Account
 	for _, o := range m.machine.needCancel(func(o *order) bool {
+		if o.isManual() {
+			return false
+		}
 		unattended := within(&o.New, account, exceptStops) ||
 			within(&o.New, account, withdrawn) && !m.commits.outlivesRun(&o.New) && !m.keepsImmediateExit(o)
 		failed := unattended && !exits[o] ||
@@ -183,8 +192,11 @@ func (m *Manager) retryCancel(o *order) {
 	m.cancelFor(o, "closed")
 }
 
-// cancelFor cancels o without ending the guard of a stop.
+// cancelFor cancels o without ending the guard of a stop. It leaves a manual order open.
 func (m *Manager) cancelFor(o *order, why string) {
+	if o.isManual() {
+		return
+	}
 	m.cancelReason = why
 	m.step(Withdraw{ID: m.nextID(), Of: Ref{ID: o.ID, OrderID: o.oid}})
 }

@@ -87,11 +87,14 @@ func TestOrderAwaitingDiskIsNotSentInClosedScope(t *testing.T) {
 	}
 }
 
+// otherNodesID is a client order ID of another journal.
+const otherNodesID = "ZZ00001000000001"
+
 // TestOrderDiscoveredInClosedScopeIsCancelled reveals a live order in every
 // way there is, after the scope was closed and before any tick.
 func TestOrderDiscoveredInClosedScopeIsCancelled(t *testing.T) {
 	foreign := orders.Report{
-		ID: "PHONE", OrderID: "V9", ExecID: "E9", Type: orders.ExecNew, Status: orders.StatusNew,
+		ID: otherNodesID, OrderID: "V9", ExecID: "E9", Type: orders.ExecNew, Status: orders.StatusNew,
 		Instrument: acme, Side: market.Buy, Qty: 5 * market.Unit, Leaves: 5 * market.Unit,
 	}
 	ours := func(b *bench, s orders.Status) orders.Report {

@@ -144,6 +144,12 @@ func (m *Manager) admit(w *deferredOrder, in *risk.Intent) bool {
 	case m.takesOrderReserve(in):
 		m.decide(in, m.timingOf(w), Reason(risk.CodeOpenOrders))
 		return false
+	case m.hasOwnersSales() && m.crossesOwnersSale(in):
+		m.decide(in, m.timingOf(w), Reason(risk.CodeSelfTrade))
+		return false
+	case len(m.swaps.underWay) > 0 && m.takesSwapRoom(in):
+		m.decide(in, m.timingOf(w), Reason(risk.CodeRate))
+		return false
 	}
 	m.limitIOCsFor(in)
 	if !m.admitLift(w, in) || !m.admitByRules(w, in) {
@@ -208,6 +214,8 @@ func (m *Manager) admitByRules(w *deferredOrder, in *risk.Intent) bool {
 			m.deferred.add(w)
 		}
 		return false
+	case wait && m.swaps.holdsIn(n.exitKey().positionKey):
+		why = ReasonClosing
 	case !w.restores && m.isBarredEntry(in):
 		why = Reason(risk.CodeReduceOnly) // cancelling the orders in its way would not help
 	case why == ReasonReversal:
@@ -252,6 +260,14 @@ func (m *Manager) makeWay(in *risk.Intent) (why Reason, wait bool) {
 		return lasting, false
 	}
 	for _, o := range append(due, limits...) {
+		stays := m.refusesLift(in, o)
+		if stays == ReasonJournal {
+			why = stays
+			continue
+		}
+		if stays != "" {
+			return stays, false
+		}
 		m.stops.onDisplaced(o)
 		m.cancelToMakeWay(o, "closed")
 		m.stops.logCause(idempotencyKey{o.Strategy, o.cause}, "displaced")
@@ -275,7 +291,7 @@ func (m *Manager) openOrders(in *risk.Intent) (open []openOrder) {
 		}
 		v := openOrderOf(&o.New)
 		v.qty = qty
-		v.ending = (v.ending || o.closing) && !o.isLost()
+		v.ending = (v.ending || m.isEnding(o)) && !o.isLost()
 		v.live = o
 		open = append(open, v)
 	}

@@ -241,7 +241,7 @@ func (m *Manager) makeRoomFor(in *risk.Intent) (wait bool) {
 	if m.excess(in, open) <= 0 {
 		return false
 	}
-	staying := slices.DeleteFunc(open, func(o openOrder) bool { return o.ending && o.live != nil && o.live.closing })
+	staying := slices.DeleteFunc(open, func(o openOrder) bool { return o.ending && o.live != nil && m.isEnding(o.live) })
 	staying, due := m.displaceLimits(in, staying)
 	if m.excess(in, staying) > 0 {
 		return false

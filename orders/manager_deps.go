@@ -57,7 +57,8 @@ type Deps struct {
 	// modify. It is runtime plumbing.
 	SharedListener func(*Event)
 	// Closed, if not nil, returns the risk scopes that are currently CLOSED. The Manager cancels
-	// all live orders in them, including orders that it discovers later. It must not block.
+	// all live orders in them that have a Failshut ID, including those that it discovers later. It must
+	// not block.
 	Closed func(now risk.Reading) []risk.Scope
 	// ClosedExceptStops is like Closed, for scopes in which protective stops stay at the venue. A
 	// protective stop is a stop order that can only reduce its strategy's position.
@@ -65,6 +66,9 @@ type Deps struct {
 	// Withdrawn is like ClosedExceptStops, for the scopes of strategies that are down. The immediate
 	// orders of a strategy in Commits stay too.
 	Withdrawn func(now risk.Reading) []risk.Scope
+	// CancelsEntries, if not nil, reports whether the open orders that can add risk must be
+	// cancelled; see [risk.Engine.CancelsEntries]. It must not block.
+	CancelsEntries func() bool
 	// KeepsExits, if not nil, reports whether a position's resting limit orders now stay wherever its
 	// protective stops do, as far as they and the stops together fit it. It must not block.
 	KeepsExits func(strategy string, i market.Instrument) bool
@@ -104,6 +108,9 @@ type Deps struct {
 	// OlderOwners is like OlderMembers for the records of an order's Intent.Protect, and of a position that
 	// is owed a stop. Such an order is then refused, and such a position is kept in memory only.
 	OlderOwners func() bool
+	// OlderStandbys is like OlderMembers for the record of the order that follows a stop. That order then
+	// waits for the standbys after the stop has ended.
+	OlderStandbys func() bool
 	// MayCancel, if not nil, reports whether a cancel of the order may be sent now. The empty ID stands for a
 	// mass cancel. The Manager retries a cancel that it forbids. It must not block.
 	MayCancel func(market.ClOrdID) bool
@@ -186,6 +193,8 @@ type Deps struct {
 	// renewed permit with [Resent]. A lost order that is still wanted is then sent again under its own ID.
 	// It needs ModeOf.
 	UniqueIDs bool
+	// StaysLost states that the venue's denial of an order does not soon become final. It is runtime plumbing.
+	StaysLost bool
 
 	// ListQuietFrom is the number of working orders from which one mass status request checks the
 	// silent ones, instead of a request for each. 0 means never.

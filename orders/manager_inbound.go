@@ -20,6 +20,9 @@ func (m *Manager) received(in Inbound) {
 		return
 	}
 	m.crash(CrashHeard)
+	if m.swaps.inherits {
+		m.adoptNamed(in)
+	}
 	m.heard = m.heard || fromVenue(in)
 	// The journal's codec and the hook need a value.
 	if r, ok := in.(*Report); ok && m.discarding && m.deps.Events.Report == nil && !r.amends() && r.wellFormed() {
@@ -69,6 +72,9 @@ func (m *Manager) received(in Inbound) {
 // Report or an Answer, or nil.
 func (m *Manager) applyInbound(in Inbound, r *Report) {
 	m.tripOnIntrusion(r)
+	if r != nil && r.Type == ExecRestated {
+		m.stops.beforeRestatement(r)
+	}
 	l, link := in.(Link)
 	if link && l.Event != LinkReplayed {
 		m.abandonPaced()

@@ -79,7 +79,7 @@ func (m *Manager) awaited() journal.LSN {
 	if m.ahead != 0 && m.ahead <= m.secured() {
 		m.ahead = 0
 	}
-	lsn := max(m.ahead, m.commits.awaited())
+	lsn := max(m.ahead, m.commits.awaited(), m.swaps.awaited())
 	durable := m.deps.Log.Watermark() // an order that waits for the local disk gains nothing if a copy is dropped
 	if n := sort.Search(len(m.pending), func(i int) bool { return m.pending[i].lsn > durable }); n > 0 {
 		lsn = max(lsn, m.pending[n-1].lsn)
@@ -88,6 +88,15 @@ func (m *Manager) awaited() journal.LSN {
 		lsn = max(lsn, m.replies[i].LSN)
 	}
 	return lsn
+}
+
+// awaitsStandbys reports whether an order of k is on disk, and waits only for the standbys.
+func (m *Manager) awaitsStandbys(k exitKey) bool {
+	durable := m.deps.Log.Watermark()
+	return slices.ContainsFunc(m.pending, func(p pending) bool {
+		o := m.machine.byID(p.id)
+		return o != nil && o.exitKey() == k && p.lsn <= durable && p.lsn > m.replicated(durable)
+	})
 }
 
 // The next inbound sequence number comes from the newest journalled message. Messages must
@@ -255,6 +264,9 @@ func (m *Manager) endOldBlocks() {
 func (m *Manager) Close() {
 	m.commits.close()
 	m.dropDeferred(func(*risk.Intent) bool { return true }, Reason(risk.CodeNoCapacity))
+	clear(m.swaps.barriers)
+	clear(m.swaps.underWay)
+	m.dropSuccessors()
 	for i := range m.blocks {
 		m.closeBlock(m.blocks[i].Reserve)
 	}

@@ -107,6 +107,37 @@ func TestCancelAllReachesVenueWithoutKnownOrders(t *testing.T) {
 	}
 }
 
+func TestCancelAllSendsNoMassCancelThatCouldEndAManualOrder(t *testing.T) {
+	for name, prepare := range map[string]func(*bench){
+		"listed": func(b *bench) {
+			b.hear(orders.Link{Event: orders.LinkLogout})
+			b.logOn(stopReport(orders.New{ID: "web", Instrument: acme, Side: market.Buy, Qty: market.Unit}, orders.ExecStatus, orders.StatusNew))
+		},
+		"before the list": func(b *bench) {
+			b.hear(orders.Link{Event: orders.LinkLogout})
+			b.hear(orders.Link{Event: orders.LinkLogon})
+		},
+		"without a list": func(b *bench) {
+			b.wrap = func(d orders.Deps) orders.Deps {
+				d.Options.NoMassStatus = true
+				return d
+			}
+			b.restart()
+			b.logOn()
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := newBench(t)
+			prepare(b)
+			b.handle(orders.CancelAll{Why: "kill"})
+			b.commit()
+			if b.wire.mass != 0 || len(b.wire.cancelled) != 0 {
+				t.Errorf("%d mass cancels and the cancels %+v, want none", b.wire.mass, b.wire.cancelled)
+			}
+		})
+	}
+}
+
 func TestUnsupportedFeatureIsNamedInRejection(t *testing.T) {
 	b := newBench(t)
 	in := intent(1)
@@ -341,8 +372,12 @@ func TestLiveOrdersAreCountedByScope(t *testing.T) {
 	b.handle(orders.Place{Intent: in})
 	b.commit()
 	b.hear(orders.Report{
-		ID: "PHONE", OrderID: "V9", Status: orders.StatusNew, Type: orders.ExecNew, ExecID: "E9", Instrument: acme, Side: market.Buy, Qty: market.Unit, Leaves: market.Unit,
+		ID: otherNodesID, OrderID: "V9", Status: orders.StatusNew, Type: orders.ExecNew, ExecID: "E9",
+		Instrument: acme, Side: market.Buy, Qty: market.Unit, Leaves: market.Unit,
 	})
+	manual := stranger(orders.StatusNew, "E10")
+	manual.OrderID = "V10"
+	b.hear(manual)
 	s := b.manager.Status()
 	for scope, want := range map[string]int{
 		"*/*/*": 4, "A/*/*": 4, "B/*/*": 0, "A/*/ACME@SIM": 4, "A/*/ACME": 4, "A/*/BOLT@SIM": 0,

@@ -91,8 +91,9 @@ func TestStatusReplyClosesOrderThatOldRecordsLeftOpen(t *testing.T) {
 func TestTakeoverCancelsOnlyOrdersThatCanResume(t *testing.T) {
 	b := newBench(t)
 	b.elsewhere(7)
+	ids := map[string]market.ClOrdID{"filled": "ZZ00001000000001", "day": "ZZ00001000000002", "gtc": "ZZ00001000000003"}
 	listed := func(id string, s orders.Status, cum, leaves market.Qty) {
-		r := dayEnd(orders.New{ID: market.ClOrdID(id), Instrument: acme, Side: market.Buy, Qty: 10 * market.Unit, Price: 50e9}, orders.ExecStatus, s, cum)
+		r := dayEnd(orders.New{ID: ids[id], Instrument: acme, Side: market.Buy, Qty: 10 * market.Unit, Price: 50e9}, orders.ExecStatus, s, cum)
 		r.OrderID, r.Leaves, r.Price = id, leaves*market.Unit, 50e9
 		b.hear(orders.Found(r))
 	}

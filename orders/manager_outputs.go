@@ -140,12 +140,12 @@ func (m *Manager) emit(e *Event) {
 		m.stops.followRejectedExit(e)
 	}
 	switch {
-	case e.Retained: // the attempts are paced, and a trip would end them
+	case e.Retained: // the attempts are paced, and need no operator
 	case e.Kind == EventRejected && (m.paced.has(e.Order) || m.machine.isBracketExit(e)): // likewise
 	case e.Replay || m.inheriting || m.machine.session != sessionOpen: // past activity does not count towards rate limits
 	case e.Kind == EventFill && !e.IsFee():
 		m.deps.Gate.Count(risk.Traded, e.Strategy, m.now)
-		if e.Cum == e.LastQty {
+		if m.beginsToAddRisk(e) {
 			m.deps.Gate.Count(risk.Executed, e.Strategy, m.now)
 		}
 	case e.Kind == EventRejected && (e.Reason == ReasonVenue || e.Reason == ReasonBusiness):
@@ -165,6 +165,13 @@ func (m *Manager) emit(e *Event) {
 		*shared = *e
 		listener(shared)
 	}
+}
+
+// beginsToAddRisk reports whether a fill, which the position includes, is its order's first that
+// opens or enlarges that position. In a reversal, that is the fill which crosses zero.
+func (m *Manager) beginsToAddRisk(e *Event) bool {
+	held := m.positions[positionKey{e.Strategy, e.Instrument}] * market.Qty(e.Side.Sign())
+	return held > 0 && (e.Cum == e.LastQty || held <= e.LastQty)
 }
 
 func (m *Manager) emitCopy(e Event) { m.emit(&e) }

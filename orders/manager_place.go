@@ -26,6 +26,9 @@ func (m *Manager) place(v *Place) {
 	}
 	key := idempotencyKey{v.Intent.Strategy, v.Intent.Cause}
 	replaced := m.deferred.take(key) // a repeat replaces the order that is waiting
+	if replaced != nil && replaced.Intent.Qty != v.Intent.Qty {
+		m.withdrawSuccessor(&replaced.Intent)
+	}
 	if v.Intent.Repeat && replaced == nil {
 		m.repeats(key) // if not, the end of the first request answers both
 		return
@@ -102,6 +105,8 @@ func (m *Manager) tryPlace(v *deferredOrder) {
 	unreserved := in.ID
 	if ahead {
 		in.ID = id
+	} else if len(m.machine.successors) > 0 {
+		in.ID = cmp.Or(m.machine.dueSuccessor(exitKeyOf(&in)), in.ID)
 	}
 	t.CheckStart = m.mono()
 	var w pending
@@ -144,11 +149,12 @@ func (m *Manager) retryAtLimit(w deferredOrder, in risk.Intent, limit market.Pri
 	m.tryPlace(&w)
 }
 
-// repeats reports whether key is spent, and then emits EventRepeated.
+// repeats reports whether key is spent, and then renews it and emits EventRepeated.
 func (m *Manager) repeats(key idempotencyKey) bool {
 	if s, waits := m.stops.awaitsOrder(key); waits {
 		m.emitCopy(eventOf(EventRepeated, waitingState(key, s)))
 	} else if o := m.machine.spentBy(key); o != nil {
+		m.renewKey(o)
 		m.emitCopy(eventOf(EventRepeated, m.machine.copyOf(o)))
 	} else {
 		return false
@@ -200,6 +206,10 @@ func (m *Manager) appendIntent(w *pending, held, ahead bool) {
 	c := &m.creating
 	c.New, c.Cause, c.TTL, c.Held = newOf(&in), in.Cause, in.TTL, held
 	c.attribution = m.attribute(&in)
+	if len(m.swaps.underWay) > 0 {
+		w.known = m.standbysKnow(&in)
+		delete(m.swaps.underWay, c.exitKey().positionKey)
+	}
 	lsn, err := m.append(c)
 	if err != nil {
 		if ahead {
@@ -254,6 +264,7 @@ func refusalOf(err error) Reason {
 
 func (m *Manager) refuse(in risk.Intent, why Reason) {
 	m.refusal = why
+	m.withdrawSuccessor(&in)
 	m.stops.guardRefused(&in, why)
 	m.emit(&Event{
 		Kind: EventRefused, Request: in.ID, Cause: in.Cause, Strategy: in.Strategy, Instrument: in.Instrument,
@@ -307,15 +318,23 @@ func (m *Manager) release(id market.ClOrdID) {
 	m.pending = append(m.pending, w)
 }
 
-// durable sends, in order, the requests whose records are now on disk and on the standbys. It first
-// rechecks the permit, the session and the age of each.
+// durable sends, in order, the requests whose records are now on disk, and which the standbys know.
+// It first rechecks the permit, the session and the age of each.
 func (m *Manager) durable(lsn journal.LSN) {
-	n, lsn := 0, m.replicated(lsn)
+	n, waiting, secured := 0, 0, m.replicated(lsn)
 	for n < len(m.pending) && m.pending[n].lsn <= lsn {
 		n++
 	}
 	for i := range n {
 		w := &m.pending[i]
+		if w.lsn > secured && !w.known {
+			m.pending[waiting] = *w
+			waiting++
+			continue
+		}
+		if w.lsn > secured {
+			m.ahead = max(m.ahead, w.lsn)
+		}
 		if m.deps.Events.Durable != nil {
 			m.deps.Events.Durable(w.id, time.Duration(m.now.Mono-w.since))
 		}
@@ -328,7 +347,7 @@ func (m *Manager) durable(lsn journal.LSN) {
 			m.handOver(w)
 		}
 	}
-	m.pending = append(m.pending[:0], m.pending[n:]...)
+	m.pending = append(m.pending[:waiting], m.pending[n:]...)
 	m.copies.releaseHeld()
 }
 

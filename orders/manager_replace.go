@@ -33,6 +33,7 @@ func (m *Manager) replace(v ReplaceOrder) {
 	}
 	if o != nil {
 		if _, seen := m.machine.ByCause(o.Strategy, v.Cause); seen {
+			m.renewKey(o)
 			e := m.machine.describe(EventRepeated, o, "")
 			e.Of = o.cause
 			m.emit(&e)
@@ -47,6 +48,8 @@ func (m *Manager) replace(v ReplaceOrder) {
 		m.refuseReplace(&v, o, &c, reasonMixed)
 		return
 	}
+	v.StopPrice = m.stops.boundReplace(key, o, v.StopPrice)
+	c.StopPrice = v.StopPrice
 	if o != nil && c.Qty > o.cum {
 		c.Qty = o.cum + m.trimForFees(o.exitKey(), c.Qty-o.cum, o)
 	}

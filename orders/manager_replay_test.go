@@ -237,7 +237,8 @@ func TestAccountThatCannotOpenStillCancelsOrders(t *testing.T) {
 			}
 			b.hear(orders.Link{Event: orders.LinkReplayed})
 			b.hear(orders.Found(orders.Report{
-				ID: "PHONE", OrderID: "V9", Status: orders.StatusNew, Instrument: acme, Side: market.Buy, Qty: market.Unit, Leaves: market.Unit,
+				ID: otherNodesID, OrderID: "V9", Status: orders.StatusNew,
+				Instrument: acme, Side: market.Buy, Qty: market.Unit, Leaves: market.Unit,
 			}))
 			b.hear(orders.MassEnd{Count: 1})
 			if n := len(b.wire.cancelled); n != known+1 || b.wire.cancelled[n-1].OrderID != "V9" {

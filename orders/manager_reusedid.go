@@ -62,6 +62,7 @@ func (m *Manager) cancelSecondOrder() {
 	o := m.machine.byOrderID(m.second)
 	m.second = ""
 	if o != nil && o.leaves() > 0 {
-		m.cancelFor(o, "reused_id")
+		m.cancelReason = "reused_id"
+		m.step(Withdraw{ID: m.nextID(), Of: Ref{OrderID: o.oid}}) // without its ID, cancelFor would take it for a manual order
 	}
 }

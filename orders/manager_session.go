@@ -244,6 +244,7 @@ func (m *Manager) watchLoss() {
 	}
 	ask := watchStops(m.deps.Gate, m.now, m.stops.openStops(), m.heard)
 	m.heard = false
+	m.cancelEntries()
 	if m.settlement.active() {
 		m.heard = m.settlement.stopIsUnfilled(ask != "")
 	} else if o := m.machine.ids.Get(ask); o != nil {

@@ -79,9 +79,11 @@ func TestAccountStatusChangesReachRisk(t *testing.T) {
 	b.hear(newReport(b.wire.placed[0]))
 	wantSaid(t, "with the order known again", said(), [2]int{0, 0})
 
-	b.hear(stranger(orders.StatusNew, "E1"))
-	wantSaid(t, "with an order that is not ours", said(), [2]int{0, 1})
-	b.hear(stranger(orders.StatusCanceled, "E2"))
+	opened, ended := stranger(orders.StatusNew, "E1"), stranger(orders.StatusCanceled, "E2")
+	opened.ID, ended.ID = otherNodesID, otherNodesID
+	b.hear(opened)
+	wantSaid(t, "with another node's order", said(), [2]int{0, 1})
+	b.hear(ended)
 	wantSaid(t, "with that order gone", said(), [2]int{0, 0})
 
 	b.handle(orders.Reconcile{})

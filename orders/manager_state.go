@@ -16,6 +16,8 @@ type managerState struct {
 	coinFees  map[positionKey]market.Qty // taken from each position since it was last flat
 	now       risk.Reading               // of the current message
 
+	swaps swaps
+
 	partial        error  // cause of cancel-only mode, or nil
 	discarding     bool   // see discarder
 	listShort      bool   // the last mass status reply was incomplete

@@ -52,10 +52,14 @@ type CancelOrder struct {
 	// stop is then placed again after a [RestoreStop] or a restart, unless a [DropStop] comes first.
 	// A lost exit is still sent again; see Deps.UniqueIDs.
 	Lift bool
+	// Closes says that the order is the stop of a bracket, and that the next order of its strategy
+	// closes the position. It is runtime plumbing.
+	Closes bool
 }
 
-// CancelAll is a [Message] that cancels each order matching its [Scope]. It also sends a mass
-// cancel if the venue supports that and the scope is not limited to a strategy.
+// CancelAll is a [Message] that cancels each order matching its [Scope], other than those placed
+// outside Failshut. It also sends a mass cancel if the venue supports that, the scope is not
+// limited to a strategy, and the venue's list of orders shows none that has to stay.
 type CancelAll struct {
 	Scope Scope
 	Why   string
@@ -162,6 +166,9 @@ type Recalled struct {
 	// Splits lists every split that the account has applied, if Recall.Committed is set.
 	Splits    []market.CorporateAction
 	Committed commit.Stored[Event]
+	// Swapping is true if a stop is making way for an order that is yet to be placed. It too needs
+	// Recall.Committed.
+	Swapping bool
 }
 
 // AskPositions requests the account's positions from the venue. During a takeover, the request is

@@ -26,8 +26,9 @@ type reconcile struct {
 	dust     map[market.Instrument]market.Qty  // like suspects, for the differences that are tolerated
 	gaps     map[market.Instrument]positionGap // of the mismatches
 
-	manualDue bool // a position without a strategy may have changed
-	unclearID bool // see onReport
+	manualDue     bool // a position without a strategy may have changed
+	unclearID     bool // see onReport
+	foreignOrders bool // see onForeignOrders
 
 	probes map[market.ClOrdID]probe // of this logon; see probeIDs
 
@@ -129,9 +130,18 @@ func (rc *reconcile) describe(s *AccountStatus) {
 	s.PositionCheck, s.closable = rc.result, rc.closable()
 }
 
-// breakMode is the stricter mode of the drop copy and the position check.
+// onForeignOrders takes whether the venue has open orders that the journal lacks and no operator
+// has accepted.
+func (rc *reconcile) onForeignOrders(exist bool) {
+	if exist != rc.foreignOrders {
+		rc.foreignOrders = exist
+		rc.host.applyBreak(rc.breakMode())
+	}
+}
+
+// breakMode is the strictest mode of the drop copy, the position check and the foreign orders.
 func (rc *reconcile) breakMode() risk.Mode {
-	if rc.copyMode == risk.Open && rc.result.State == PositionsMismatch {
+	if rc.copyMode == risk.Open && (rc.result.State == PositionsMismatch || rc.foreignOrders) {
 		return risk.ReduceOnly
 	}
 	return rc.copyMode

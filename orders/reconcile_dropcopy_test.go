@@ -79,11 +79,11 @@ func TestPersistentFillMismatchClosesAccount(t *testing.T) {
 		},
 		"an order that nobody knows": {
 			func(b *bench, n orders.New) {
-				n.ID = "STRANGE"
+				n.ID, n.Qty = "STRANGE", market.Unit
 				b.copies(fill(n, "t1", market.Unit, market.Unit))
 			},
 			func(b *bench, n orders.New) {
-				n.ID = "STRANGE"
+				n.ID, n.Qty = "STRANGE", market.Unit
 				b.hear(fill(n, "t1", market.Unit, market.Unit))
 			},
 		},

@@ -46,6 +46,8 @@ type stopsHost interface {
 	emitUnrecorded(events ...Event)
 	cancelDue(o *order) bool
 	retryCancel(o *order)
+	beginMove(o *order) Reason
+	awaitsStandbys(k exitKey) bool
 	hasExit(k exitKey) bool
 	waitingExits(k exitKey) market.Qty
 	makeWayForStop(in risk.Intent) (wait bool)
@@ -153,6 +155,9 @@ func (st *stops) beforeOrder(in *risk.Intent) {
 	if st.runner.requested || st.listed > 0 {
 		st.placeWaiting(in.Instrument)
 	}
+	if len(st.machine.stopCancels) > 0 {
+		st.boundOrder(in)
+	}
 	st.liftForExit(in)
 	st.markExit(in)
 }
@@ -167,6 +172,9 @@ func (st *stops) onEvent(e *Event) {
 	}
 	if e.StopPrice != 0 {
 		st.noteStopEvent(e)
+		if len(st.machine.stopCancels) > 0 {
+			st.reportBound(e)
+		}
 	}
 	if len(st.machine.stops) > 0 {
 		st.retain(e)

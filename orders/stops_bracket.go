@@ -18,6 +18,13 @@ import (
 // small number.
 const bracketStopPrefix = "\xF1STP"
 
+// bracketStopKey derives such a key from an unused order ID.
+func bracketStopKey(id market.ClOrdID) (key risk.Cause) {
+	sum := sha256.Sum256([]byte(id))
+	copy(key[copy(key[:], bracketStopPrefix):], sum[:])
+	return key
+}
+
 func isBracketStopKey(c risk.Cause) bool {
 	return string(c[:len(bracketStopPrefix)]) == bracketStopPrefix
 }
@@ -136,9 +143,7 @@ func (st *stops) viewBracketStop(v *viewedStop, key idempotencyKey) bool {
 
 // placeBracketStop places s, the stop of the bracket whose entry has the given key, under a new key.
 func (st *stops) placeBracketStop(key idempotencyKey, s *guardedStop, a *stopAttempts, action protect.Action) {
-	var cause risk.Cause
-	sum := sha256.Sum256([]byte(st.nextID()))
-	copy(cause[copy(cause[:], bracketStopPrefix):], sum[:])
+	cause := bracketStopKey(st.nextID())
 	st.restoreStop(s.intent(cause, st.machine.byCause(key).cum), a, a.last, action)
 	if a.refused == "" {
 		a.last = st.machine.byCause(idempotencyKey{key.strategy, cause})
@@ -242,6 +247,7 @@ func (st *stops) setExits(v SetExits) {
 		return
 	}
 	entry := idempotencyKey{v.Strategy, v.Entry}
+	st.boundExits(entry, &v.Exits)
 	var marker Exits
 	if v.Exits.FromFill {
 		marker.Trail, v.Exits.FromFill = v.Exits.Trail, false

@@ -55,7 +55,7 @@ func (st *stops) stopRefusal(in *risk.Intent, why Reason) Reason {
 	for _, o := range st.machine.liveIn(k.instrument) {
 		switch qty, _ := o.held(); {
 		case qty == 0 || o.exitKey() != k || o.abandoned():
-		case o.closing:
+		case st.isEnding(o):
 			ending = true
 		case displaces && st.machine.isGuarded(o) && st.isInherited(idempotencyKey{o.Strategy, o.cause}):
 			ending, inherited = true, append(inherited, o)
@@ -84,7 +84,7 @@ func (st *stops) awaitsCancel(k exitKey, a *stopAttempts) bool {
 func (st *stops) hasPendingCancel(k exitKey) bool {
 	return slices.ContainsFunc(st.machine.liveIn(k.instrument), func(o *order) bool {
 		qty, _ := o.held()
-		return qty > 0 && o.closing && o.exitKey() == k && !o.abandoned()
+		return qty > 0 && st.isEnding(o) && o.exitKey() == k && !o.abandoned()
 	})
 }
 

@@ -180,7 +180,7 @@ func (st *stops) followLevel(k exitKey, c *protect.Cover) {
 	}
 	var f protect.Facts
 	st.readFacts(&f, k, st.runner.closed)
-	l, o := protect.Level{Price: p.level, Progress: b.following[k]}, v.orderView()
+	l, o := protect.Level{Price: st.machine.withinBound(key, k.side, p.level), Progress: b.following[k]}, v.orderView()
 	want, met := l.Want(s, o, c, &f)
 	if met {
 		return

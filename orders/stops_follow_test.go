@@ -59,3 +59,38 @@ func TestExitDoesNotSellBesideTheOrderThatClosesAPassedLevel(t *testing.T) {
 		t.Errorf("the further orders are %+v and the last event is %+v, want none and REDUCE_ONLY", b.wire.placed[sent:], e)
 	}
 }
+
+// restateLevel sets a level of 46, whose stop the venue then restates at 48.
+func restateLevel(t *testing.T, reason orders.RestateReason, shares market.Qty) *bench {
+	b := withoutStop(t)
+	stop := b.setLevel(46 * dollar)
+	b.hear(stopReport(stop, orders.ExecNew, orders.StatusNew))
+	restated := stopReport(stop, orders.ExecRestated, orders.StatusNew)
+	restated.ExecID = "R1"
+	restated.Restate = reason
+	restated.StopPrice = 48 * dollar
+	restated.Qty = shares * market.Unit
+	restated.Leaves = restated.Qty
+	b.hear(restated)
+	b.wire.cancelled = nil
+	return b
+}
+
+func TestOnlyAnEditOfTheOwnerBoundsTheLevel(t *testing.T) {
+	for reason, moves := range map[orders.RestateReason]bool{orders.RestateRepricing: false, orders.RestateCorporate: true} {
+		b := restateLevel(t, reason, 10)
+		b.handle(orders.Place{Intent: risk.Intent{
+			Strategy: strategy, Instrument: acme, Side: market.Sell, Type: market.Stop, Protect: 47 * dollar,
+		}})
+		b.tickFor(2 * time.Second)
+		if got := len(b.wire.cancelled)+len(b.wire.replaced) > 0; got != moves {
+			t.Errorf("after a restatement for reason %d, a looser level moves the stop: %t, want %t", reason, got, moves)
+		}
+	}
+}
+
+func TestRestOfAStopThatTheVenueHasReducedIsUnprotected(t *testing.T) {
+	b := restateLevel(t, orders.RestateRepricing, 6)
+	b.tickFor(5 * time.Second)
+	b.wantUnprotected(4)
+}

@@ -38,9 +38,7 @@ func (st *stops) guard(in *risk.Intent) {
 	}
 	key, n := idempotencyKey{in.Strategy, in.Cause}, newOf(in)
 	if s, ok := st.machine.stops[key]; ok {
-		s, last := st.machine.current(s)
-		s.again, s.ID, s.confirm = s.again || last != nil && last.w != wRejected, in.ID, true
-		s.moves = false
+		s = st.machine.withNextOrder(s, in.ID)
 		if !st.reconcile.mismatched(in.Instrument) { // otherwise the rest is placed when the mismatch ends
 			s.Qty = max(in.Qty, st.attemptsOf(key).wanted)
 		}

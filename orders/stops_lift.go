@@ -34,7 +34,7 @@ func (st *stops) exitRoomOf(k exitKey) exitRoom {
 		case qty == 0 || o.exitKey() != k || o.abandoned():
 		case o.uncertain():
 			r.free -= qty
-		case o.closing:
+		case st.isEnding(o):
 		case st.executesStop(o):
 			r.protected = true
 		case o.foreign || !guardable(&o.New, o.cause):

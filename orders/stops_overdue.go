@@ -129,6 +129,16 @@ func (st *stops) lateness(o *order) protect.Lateness {
 	return protect.OnTime
 }
 
+// isReached reports whether the gate would find that the market has reached the stop in.
+func (st *stops) isReached(in risk.Intent) bool {
+	gate, knows := st.deps.Gate.(stopReferencer)
+	if !knows {
+		return false
+	}
+	at, trading := gate.StopReference(&in, st.now)
+	return trading && reachesStop(in.Side, at, in.StopPrice)
+}
+
 // isBlockedAndOverdue reports whether the stop of a bracket is overdue, and the trading mode keeps
 // its strategy from cancelling it. The strategy still closes the position once that order has
 // ended.

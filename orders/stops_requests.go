@@ -48,7 +48,7 @@ func (st *stops) moveLevel(r moveLevelRequest) {
 		p.entry = st.openEntry(r.of)
 	}
 	if r.price > 0 && st.restoresStops() && st.needsLevel(r.of, p) {
-		st.setLevel(r.of, p, r.price)
+		st.setLevel(r.of, p, st.requestPrice(idempotencyKey{r.of.strategy, p.stop}, r.of.side, r.price))
 	}
 }
 

@@ -134,6 +134,10 @@ func (st *stops) carryOut(v *viewedStop, a protect.Action) {
 		st.wait(v, a.Reason)
 		return
 	}
+	if a.Do == protect.Cancel && a.Reason != protect.TooLarge && st.host.beginMove(v.latest) != "" {
+		st.touch(v.current.Instrument)
+		return
+	}
 	outer := st.log.cause
 	st.log.cause = a.Reason.String()
 	switch {

@@ -287,7 +287,7 @@ func TestCancelOnlyModeKeepsStops(t *testing.T) {
 	for _, c := range b.wire.cancelled {
 		cancelled = append(cancelled, c.Orig)
 	}
-	if want := []market.ClOrdID{bid.ID, foreign.ID}; !slices.Equal(slices.Compact(cancelled), want) || b.wire.mass != 0 {
+	if want := []market.ClOrdID{bid.ID}; !slices.Equal(slices.Compact(cancelled), want) || b.wire.mass != 0 {
 		t.Errorf("cancelled %v and sent %d mass cancels, want %v and none", cancelled, b.wire.mass, want)
 	}
 }

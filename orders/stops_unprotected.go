@@ -156,6 +156,8 @@ func (st *stops) unprotectedIn(b *stopBook, before []UnprotectedPosition, doubte
 func (st *stops) whyUnprotected(k exitKey, c *protect.Cover, lostExit *order, doubted bool) string {
 	p, withheld := st.machine.protections[k], st.whyWithheld(k)
 	switch {
+	case c.Stalled > 0 && st.host.awaitsStandbys(k):
+		return "its stop order is waiting for the standbys, or for a quorum that lets it go without them"
 	case c.Stalled > 0:
 		return "its stop order is waiting for a journal write"
 	case lostExit != nil:

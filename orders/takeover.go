@@ -12,7 +12,7 @@ import (
 	"github.com/failshut/failshut/risk"
 )
 
-// A node that takes over an account without a current copy of its journal cancels every order but the
+// A node that takes over an account without a current copy of its journal cancels its orders but the
 // stops, and requests the positions from the venue. It then books, as fills, what its own journal lacks
 // of the positions in the Ledger. The rest of the venue's positions goes to no strategy. Only then does
 // it report the account as reconciled, and let the strategies start.
@@ -123,11 +123,15 @@ func (t *takeover) onUnavailable(v PositionsUnavailable) {
 	}
 }
 
-// onlyStopsLeft reports whether every live order is a stop. Without mass status, the venue may have
-// others, which only an operator can rule out.
+// onlyStopsLeft reports whether every live order is a stop or a manual order. Without mass status,
+// the venue may have others, which only an operator can rule out.
 func (t *takeover) onlyStopsLeft() bool {
 	listed := t.machine.listWhole && !t.listShort && (!t.deps.Options.NoMassStatus || t.deps.Ledger != nil)
-	return listed && t.machine.session == sessionOpen && t.machine.unknowns == 0 && len(t.stops.protective()) == len(t.machine.sweep())
+	if !listed || t.machine.session != sessionOpen || t.machine.unknowns > 0 {
+		return false
+	}
+	stops := t.stops.protective()
+	return !slices.ContainsFunc(t.machine.sweep(), func(o *order) bool { return !stops[o] && !o.isManual() })
 }
 
 // moves counts the executions, busts and corrections so far.

@@ -104,40 +104,47 @@ func (t *takeover) staysWithOwner(o *order, room *stopRoom) bool {
 	return qty <= room.free(o.exitKey())
 }
 
-// assignStops gives an owner to each stop that needs one, and cancels those that protect nothing. It
-// reports whether every stop has its owner. A takeover assigns none until the others are gone.
+// assignStops gives an owner to each stop that needs one, and cancels those of ours that protect
+// nothing. It reports whether every other stop has its owner. A takeover assigns none until the
+// others are gone.
 func (t *takeover) assignStops(positions map[positionKey]market.Qty) bool {
 	room := &stopRoom{positions, map[exitKey]market.Qty{}}
 	stops, owners := t.stopsToAssign(room), map[*order]string{}
+	settled := true
 	for _, o := range stops {
 		if strategy, ok := t.ownerOf(o, room); ok {
 			qty, _ := o.held()
 			room.used[exitKey{positionKey{strategy, o.Instrument}, o.Side}] += qty
 			owners[o] = strategy
-		} else if t.host.cancelDue(o) {
-			t.host.retryCancel(o)
+		} else if !o.isManual() {
+			settled = false
+			if t.host.cancelDue(o) {
+				t.host.retryCancel(o)
+			}
 		}
 	}
-	if t.machine.takingOver && len(owners) < len(stops) {
+	if t.machine.takingOver && !settled {
 		return false
 	}
 	for _, o := range stops {
-		if !t.machine.takingOver && owners[o] == "" || t.staysInBracket(o, owners[o], positions) {
+		owner, kept := owners[o]
+		if !kept || !t.machine.takingOver && owner == "" || t.staysInBracket(o, owner, positions) {
 			continue
 		}
-		if _, ok := t.host.giveStop(o, owners[o]); !ok {
+		if _, ok := t.host.giveStop(o, owner); !ok {
 			return false
 		}
 	}
-	return len(owners) == len(stops)
+	return settled
 }
 
 // stopsToAssign returns the stops that need an owner, the clearest cases first: a larger stop fits fewer
 // positions. It enters the others in room.
 func (t *takeover) stopsToAssign(room *stopRoom) (stops []*order) {
+	protective := t.stops.protective()
 	for _, o := range t.machine.sweep() {
 		switch qty, _ := o.held(); {
-		case o.closing:
+		case o.closing, o.isManual() && !protective[o]:
 		case t.machine.takingOver || o.isUnassignedStop():
 			stops = append(stops, o)
 		case o.Type == market.Stop:

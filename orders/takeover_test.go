@@ -39,6 +39,7 @@ func TestTakeoverOpensAfterCancelsAndPositionReport(t *testing.T) {
 
 	b.elsewhere(7)
 	theirs := stranger(orders.StatusPartFilled, "0") // an order of the node before, of which 2 have executed
+	theirs.ID = otherNodesID
 	theirs.Type, theirs.Cum, theirs.Leaves, theirs.Price, theirs.Avg, theirs.HasAvg = orders.ExecStatus, 2*market.Unit, 3*market.Unit, 50*1e9, 50*1e9, true
 	b.hear(orders.Found(theirs))
 	b.hear(orders.MassEnd{Count: 1})

@@ -159,7 +159,7 @@ type Config struct {
 	Controls    Controls
 	Duties      []Duty  // failover order of the accounts that other nodes can also trade
 	OtherDuties []Duty  // the remaining accounts, without their order, so that this node can accept a FenceRequest
-	Limits      []Limit // initial limits, used only when the cluster first starts
+	Limits      []Limit // the limits of a new cluster; see also Deps.LimitsRecord
 	MaxOrders   int     // live and finished orders tracked per gate; 64 to 1<<20
 }
 

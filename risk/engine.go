@@ -27,6 +27,7 @@ type Desk struct {
 	prices         Prices
 	clock          func() Reading
 	files          tripFiles
+	fileLimits     fileLimits
 	onTrip         func(Latch)
 	onLogged       func(Latch)
 	events         Events
@@ -77,6 +78,9 @@ type Deps struct {
 	Catalogue *market.Catalogue
 	Prices    Prices
 	Trips     TripStore
+	// LimitsRecord, if set, is the path of a file in which the engine keeps Config.Limits. A later
+	// start then lowers each limit in force that has been lowered in Config.Limits since.
+	LimitsRecord string
 	// OnTrip is called once after each kill switch is activated, locally or by replication. It is
 	// not called for kill switches that NewEngine loads from disk. OnTrip should cancel all orders
 	// in the kill switch's scope and must not block.
@@ -151,6 +155,7 @@ func NewEngine(cfg Config, p Deps) (*Engine, error) {
 	}
 	e.machine = &Machine{ledger: newLedger(), engine: e, nodeID: cfg.Node}
 	e.restoreTrips()
+	e.fileLimits = fileLimits{path: p.LimitsRecord, last: readLimitsRecord(p.LimitsRecord)}
 	for _, ent := range cfg.Controls.Entitlements {
 		if e.gates[ent.Account] == nil {
 			e.gates[ent.Account] = e.newGate(ent.Account)

@@ -97,14 +97,19 @@ func (f *tripFiles) end(id string, there bool) {
 }
 
 func (f *tripFiles) submit(id string, was bool, work func()) {
+	if f.run(work) != nil {
+		f.end(id, was)
+	}
+}
+
+// run gives work to the executor of FileBy. After an error, work does not run.
+func (f *tripFiles) run(work func()) error {
 	by := f.executor.Load()
 	if by == nil {
 		work()
-		return
+		return nil
 	}
-	if (*by)(work) != nil {
-		f.end(id, was)
-	}
+	return (*by)(work)
 }
 
 var errDayBusy = errors.New("this node is still saving its own daily PnL")

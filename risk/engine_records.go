@@ -67,7 +67,11 @@ func (e *Engine) ReadFillTimes(nodes []string) bool { return e.othersRead(nodes,
 
 // ReadProtections is like ReadFillTimes for order records with the protection of a position. It is runtime
 // plumbing.
-func (e *Engine) ReadProtections(nodes []string) bool { return e.othersRead(nodes, announcedVersion) }
+func (e *Engine) ReadProtections(nodes []string) bool { return e.othersRead(nodes, protectionsVersion) }
+
+// ReadSuccessors is like ReadFillTimes for the record of the order that follows a stop. It is runtime
+// plumbing.
+func (e *Engine) ReadSuccessors(nodes []string) bool { return e.othersRead(nodes, announcedVersion) }
 
 func (e *Engine) othersRead(nodes []string, version uint64) bool {
 	e.machine.mu.RLock()

@@ -27,6 +27,7 @@ type Status struct {
 	ShutAt      market.Timestamp // when the node last stopped being open
 	Logged      map[string]bool  // IDs of the latches that have been replicated
 	Waiting     []WaitingScope   // in the whole cluster, sorted
+	Unapplied   []Limit          // the edits of this node's configured limits that only an operator can apply
 	since       map[Reason]int64
 	approvals   []PendingApproval
 }

@@ -68,38 +68,6 @@ func (e *Engine) tripAs(id string, r TripRequest, now Reading) (Latch, error) {
 	return l, err
 }
 
-// tripBy latches a scope on behalf of a control, unless that control already has a latch at least
-// as strict. Other latches do not count, because they can be reset independently. The holder writes
-// the file later, so tripBy never waits for the disk.
-func (e *Engine) tripBy(control Code, k Scope, m Mode, reason string, now Reading) {
-	if !e.trippedBy(control, k, m) {
-		e.tripAutomatically(k, m, string(control)+": "+reason, now)
-	}
-}
-
-// trippedBy reports whether a control has a latch on a scope that is at least as strict as m.
-func (e *Engine) trippedBy(control Code, k Scope, m Mode) bool {
-	return slices.ContainsFunc(e.Latches(), func(l Latch) bool {
-		return l.Scope == k && l.By == byControl && l.Mode.Severity() >= m.Severity() && strings.HasPrefix(l.Reason, string(control)+":")
-	})
-}
-
-func (e *Engine) tripAutomatically(k Scope, m Mode, reason string, now Reading) {
-	a := market.Account(k.Account)
-	if e.hasLost(a) {
-		return
-	}
-	l := Latch{ID: e.automaticTripID(a, now), Scope: k, Mode: m, By: byControl, Reason: clip(reason), Origin: e.cfg.Node, At: market.Timestamp(now.Wall)}
-	e.latch(l)
-	_ = e.post(Tripped{ID: l.ID}) // if this fails, the holder finds the latch at its next renewal
-}
-
-// Values of Latch.By for automatic trips, and for the restore of a backup.
-const (
-	byControl = "risk"
-	byRestore = "restore"
-)
-
 // tripID returns a unique ID built from the node name, the process nonce and a counter. It uses no
 // timestamp, because a repeated clock reading would make a new trip look like a duplicate.
 func (e *Engine) tripID() string {
@@ -221,7 +189,7 @@ func (e *Engine) restoreTrips() {
 			e.add(unreadable(e.cfg.Node, name, errors.Join(err, errors.New("the kill switch file is corrupt, or the ID in it differs from its name"))))
 			continue
 		}
-		e.add(l)
+		e.add(l.inForce())
 	}
 }
 
@@ -239,25 +207,6 @@ func clip(s string) string {
 	return strings.ToValidUTF8(s[:500], "")
 }
 
-// TripAccount activates an account's kill switch because its venue reported an order for which no
-// capacity is reserved. Unlike [Engine.Trip] it does not wait for the disk, and it does nothing if an
-// earlier call is still in force.
-func (e *Engine) TripAccount(a market.Account, m Mode, reason string, now Reading) {
-	e.tripBy("UNEXPECTED_ORDER", AccountScope(a), m, reason, now)
-}
-
-const manualOrder = "MANUAL_ORDER"
-
-// TripOnManualOrder is like [Engine.TripAccount] with CANCEL_ONLY, for an order that no node has sent.
-// The venue reports its fills, so the positions are known and protective stops are still placed again.
-func (e *Engine) TripOnManualOrder(a market.Account, reason string, now Reading) {
-	e.tripBy(manualOrder, AccountScope(a), CancelOnly, reason, now)
-}
-
-func (l Latch) isManual() bool {
-	return l.By == byControl && strings.HasPrefix(l.Reason, manualOrder+":")
-}
-
 // replayState tells entries that a starting node replays from new ones.
 type replayState struct {
 	began int64       // wall time at which the engine was created; 0 without Deps.Now
@@ -268,6 +217,7 @@ type replayState struct {
 // over: a later entry may reset it, and it would cancel the stops placed since. The gates are closed
 // meanwhile, and the latches that the node knew to be active have been restored from their files.
 func (e *Engine) latchCommitted(l Latch) {
+	l = l.inForce()
 	if e.onLogged != nil {
 		e.onLogged(l)
 	}
@@ -288,6 +238,7 @@ func (e *Engine) Hear(l Latch) (fresh bool, err error) {
 		return false, fmt.Errorf("%w: kill switch activation has ID %q and mode %s, want a valid ID and a mode other than OPEN", ErrInvalid, clip(l.ID), l.Mode)
 	}
 	l.By, l.Reason, l.Origin = clip(l.By), clip(l.Reason), clip(l.Origin)
+	l = l.inForce()
 	if _, reset := e.machine.trip(l.ID); reset {
 		return false, nil
 	}

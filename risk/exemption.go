@@ -2,7 +2,6 @@ package risk
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/failshut/failshut/market"
 )
@@ -27,8 +26,8 @@ func issuingGate(x *Exemption, a market.Account) *Gate {
 }
 
 // Exempt returns an [Exemption] from the kill switches that are active now. It leaves out those set
-// by a restore, and those that the engine set for any cause but a loss or repetition limit. It is
-// safe for concurrent use.
+// by a restore, and those that the engine set because its state is in doubt. It is safe for
+// concurrent use.
 func (e *Engine) Exempt() *Exemption { return e.ExemptFrom(e.Latches()...) }
 
 // ExemptFrom is like [Engine.Exempt], for only the given kill switches. It is runtime plumbing.
@@ -40,16 +39,6 @@ func (e *Engine) ExemptFrom(latches ...Latch) *Exemption {
 // [Engine.Exempt].
 func (x *Exemption) With(latches ...Latch) *Exemption {
 	return &Exemption{x.engine, slices.DeleteFunc(slices.Concat(x.latches, latches), doubtsState)}
-}
-
-// doubtsState reports whether l may mean that records are missing or that another process is
-// trading the account. An operator must rule that out before any order is safe.
-func doubtsState(l Latch) bool {
-	if l.By != byControl {
-		return l.By == byRestore
-	}
-	cause, _, _ := strings.Cut(l.Reason, ":")
-	return !slices.Contains([]Code{CodeDailyLoss, CodeDrawdown, CodeRepeatExecution, CodeRepeatReject}, Code(cause))
 }
 
 // OrderSizeLimit is like [Engine.OrderSizeLimit], but also covers positions without an entitlement.

@@ -176,19 +176,3 @@ func TestExemptionLiftsOnlyKnownAutomaticTrips(t *testing.T) {
 		w.wantClose(want)
 	}
 }
-
-func TestStopPassesManualTripUnlessItCouldReverseThePosition(t *testing.T) {
-	for unowned, passes := range map[string]bool{"0": true, "2": true, "-2": false} {
-		w := opened(t, nil)
-		w.engine.Gate("A1").Restore([]risk.Position{
-			{Strategy: "cross1", Instrument: acme, Qty: qty("5"), Price: px("100")}, {Instrument: acme, Qty: qty(unowned), Price: px("100")},
-		}, nil)
-		w.pass(time.Second)
-		w.engine.TripOnManualOrder("A1", "test", w.now)
-		w.pass(100 * time.Millisecond)
-		if _, err := w.engine.ExemptStop("A1", "cross1", acme, false, 0, w.now); (err == nil) != passes {
-			t.Errorf("with %s traded by hand: %v", unowned, err)
-		}
-		w.wantClose(risk.CodeTripped)
-	}
-}

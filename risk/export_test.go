@@ -186,3 +186,12 @@ func Eviction(e *Engine, node string) []byte {
 	n := e.machine.ledger.nodes[node]
 	return mustEncode("n2", &orphan{node: node, inc: n.inc, seq: n.seq})
 }
+
+// TripCommand is what another node proposes for a kill switch.
+func TripCommand(l Latch) []byte {
+	b, err := encodeCommand(header{actor: l.Origin}, &trip{l})
+	if err != nil {
+		panic(err)
+	}
+	return b
+}

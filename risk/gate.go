@@ -229,8 +229,8 @@ func (g *Gate) localMode() (Mode, Code) {
 		return Closed, CodeEvidenceWaits
 	}
 	mode, why := unpackLocal(g.local.Load())
-	if x := g.pnl.suspected.strictest.Load(); x != nil && x.mode.Severity() > mode.Severity() {
-		mode, why = x.mode, x.control
+	if x := g.pnl.suspected.strictest.Load(); x != nil && mode == Open {
+		mode, why = ReduceOnly, x.control
 	}
 	if broke := g.breakMode(); broke.Severity() > mode.Severity() {
 		return broke, CodeBreak

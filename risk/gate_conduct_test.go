@@ -190,18 +190,18 @@ func conductTable() []control {
 		{name: "collar: the next window", before: all(orders(1, 0, nil), quote(func(p *risk.Price) { p.Bid, p.Ask = px("101.49"), px("101.51") }), wait(time.Minute)), intent: price("102.01"), want: ""},
 
 		{name: "repeated executions: at the limit", before: deeds(100, risk.Executed, "cross1"), want: ""},
-		{name: "repeated executions: above", before: deeds(101, risk.Executed, "cross1"), want: risk.CodeShut},
+		{name: "repeated executions: above", before: deeds(101, risk.Executed, "cross1"), want: risk.CodeReduceOnly},
 		{name: "repeated executions: of another strategy", before: deeds(101, risk.Executed, "ann"), want: ""},
 		{name: "repeated executions: over more than the window", before: all(deeds(60, risk.Executed, "cross1"), wait(11*time.Second), deeds(60, risk.Executed, "cross1")), want: ""},
 		{name: "repeated executions: unset", config: limits(map[string]string{"+/*/* max_repeat_executions": ""}), want: risk.CodeNoLimit},
 		{name: "repeated rejects: at the limit", before: deeds(20, risk.Rejected, "cross1"), want: ""},
-		{name: "repeated rejects: above", before: deeds(21, risk.Rejected, "cross1"), want: risk.CodeShut},
+		{name: "repeated rejects: above", before: deeds(21, risk.Rejected, "cross1"), want: risk.CodeReduceOnly},
 		{name: "repeated rejects: unset", config: limits(map[string]string{"+/*/* max_repeat_rejects": ""}), want: risk.CodeNoLimit},
 
 		{name: "daily loss: at the first step", before: all(marked("100"), fill(market.Buy, acme, "50", "100"), marked("90")), intent: price("90"), want: ""},
 		{name: "daily loss: above the first step", before: all(marked("100"), fill(market.Buy, acme, "50", "100"), marked("89.99")), intent: price("89.99"), want: risk.CodeReduceOnly},
 		{name: "daily loss: what reduces goes on", before: all(marked("100"), fill(market.Buy, acme, "50", "100"), marked("89.99")), intent: with(sell, price("89.99")), want: ""},
-		{name: "daily loss: above the second step", before: all(marked("100"), fill(market.Buy, acme, "50", "100"), marked("79.99")), intent: with(sell, price("79.99")), want: risk.CodeShut},
+		{name: "daily loss: above the second step", before: all(marked("100"), fill(market.Buy, acme, "50", "100"), marked("79.99")), intent: with(sell, price("79.99")), want: ""},
 		{name: "daily loss: realised", before: all(marked("100"), fill(market.Buy, acme, "50", "100"), fill(market.Sell, acme, "50", "89"), marked("100")), want: risk.CodeReduceOnly},
 		{name: "daily loss: a book in doubt for a moment says nothing", before: all(marked("100"), fill(market.Buy, acme, "50", "100"), marked("95"), marked("109"), dark, watch, quote(func(p *risk.Price) { p.State = risk.PriceLive }), watch), intent: price("109"), want: ""},
 		{name: "daily loss: a dark book counts at its last price", before: all(marked("100"), fill(market.Buy, acme, "50", "100"), marked("89.99"), dark, wait(time.Minute), watch, live), want: risk.CodeReduceOnly},
@@ -231,7 +231,7 @@ func conductTable() []control {
 				w.t.Fatalf("reset: %+v", r)
 			}
 			w.pass(time.Second)
-		}), want: risk.CodeShut},
+		}), want: risk.CodeReduceOnly},
 		{name: "rate: a faster one holds at once", config: limits(map[string]string{"+/*/* submit_rate": "0.01", "+/*/* submit_burst": "40"}), before: all(orders(40, 0, func(in *risk.Intent) { different++; in.Price = px("99") + different*10_000_000 }), func(w *world) {
 			l, err := risk.ParseLimit("+/*/*", "submit_rate", "1000")
 			if err != nil {

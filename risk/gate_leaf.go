@@ -1,7 +1,6 @@
 package risk
 
 import (
-	"cmp"
 	"math"
 	"math/bits"
 	"slices"
@@ -362,16 +361,6 @@ func distance(n int64, tick market.Price) market.Price {
 		return math.MaxInt64
 	}
 	return market.Price(n) * tick
-}
-
-// offsetByHand reports whether the position without a strategy is opposite to the strategy's, whose
-// stop could then reverse the account's position. It is safe for concurrent use, and g may be nil.
-func (g *Gate) offsetByHand(strategy string, i market.Instrument) bool {
-	if g == nil {
-		return false
-	}
-	own, unowned := g.lookUp(strategy, i), g.lookUp("", i)
-	return own != nil && unowned != nil && cmp.Compare(own.out.pos.Load(), 0)*cmp.Compare(unowned.out.pos.Load(), 0) < 0
 }
 
 // traderOf returns the state of a strategy, or nil. It is usually that of the latest check.

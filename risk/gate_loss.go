@@ -121,9 +121,9 @@ func (g *Gate) holds(l *leaf) {
 }
 
 // Watch checks the account's mark-to-market PnL against its daily loss and drawdown limits. If one
-// is exceeded, Watch activates the account's kill switch in mode REDUCE_ONLY or CLOSED. The order
-// manager calls it periodically, so a kill switch that is reset while the loss is still above the
-// limit is activated again.
+// is exceeded, Watch activates the account's kill switch in mode REDUCE_ONLY; see also
+// [Engine.CancelsEntries]. The order manager calls it periodically, so a kill switch that is reset
+// while the loss is still above the limit is activated again.
 func (g *Gate) Watch(now Reading) { g.watch(now, nil) }
 
 func (g *Gate) watch(now Reading, stops []OpenStop) {
@@ -148,7 +148,7 @@ func (g *Gate) watch(now Reading, stops []OpenStop) {
 	}
 	if r.lost {
 		r.lost = false
-		g.engine.tripBy(CodeDailyLoss, AccountScope(g.account), ReduceOnly, "today's loss cannot be determined", now)
+		g.engine.tripOnce(allowOnlyExits(CodeDailyLoss, g.scope, "today's loss cannot be determined"), now)
 	}
 	r.unchecked = !known
 	if r.unchecked {
@@ -209,26 +209,50 @@ func (g *Gate) rollDay(worth market.Notional, now Reading) {
 	r.positions.From, r.positions.Peak = maps.Clone(r.positions.Last), maps.Clone(r.positions.Last)
 }
 
-// lossLimits holds the losses above which an account becomes REDUCE_ONLY and CLOSED.
+// lossLimits holds the losses above which an account becomes REDUCE_ONLY, and above which its resting
+// entries are cancelled too.
 type lossLimits struct{ reduce, shut market.Notional }
 
+// lossLevel says which of the lossLimits a loss exceeds.
+type lossLevel uint8
+
+const (
+	withinLimits lossLevel = iota
+	aboveLower
+	aboveUpper
+)
+
+// excess is a loss above a limit.
+type excess struct {
+	control Code
+	level   lossLevel
+	reason  string
+}
+
+// trip returns the kill switch that x requires for an account.
+func (x excess) trip(account Scope) ownTrip {
+	t := allowOnlyExits(x.control, account, x.reason)
+	t.cancelsEntries = x.level == aboveUpper
+	return t
+}
+
 func (g *Gate) checkLoss(why Code, from, worth market.Notional, most lossLimits, now Reading) {
-	if x := excessOf(why, from, worth, most); x.mode != Open {
-		g.engine.tripBy(why, AccountScope(g.account), x.mode, x.reason, now)
+	if x := excessOf(why, from, worth, most); x.level != withinLimits {
+		g.engine.tripOnce(x.trip(g.scope), now)
 	}
 }
 
-// excessOf compares a loss with its limits. The result has mode Open if the loss is within them.
+// excessOf compares a loss with its limits.
 func excessOf(why Code, from, worth market.Notional, most lossLimits) excess {
 	lost, err := from.Sub(worth)
-	mode, limit := Closed, most.shut
+	level, limit := aboveUpper, most.shut
 	if err == nil && (lost.Sign() <= 0 || lost.Cmp(most.shut) <= 0) {
-		mode, limit = ReduceOnly, most.reduce
+		level, limit = aboveLower, most.reduce
 		if lost.Sign() <= 0 || lost.Cmp(most.reduce) <= 0 {
-			return excess{mode: Open}
+			return excess{level: withinLimits}
 		}
 	}
-	return excess{why, mode, lost.String() + ", limit " + limit.String()}
+	return excess{why, level, lost.String() + ", limit " + limit.String()}
 }
 
 // loadDay loads the daily baseline saved by the previous process or owner. If the account has traded but has
@@ -310,11 +334,7 @@ func (g *Gate) writeDay(day dayMark, positions dayPositions, samples []outageSam
 			g.engine.wake() // see awaitsBaseline
 		}
 	}
-	if by := files.executor.Load(); by == nil {
-		work()
-	} else {
-		_ = (*by)(work) // a rejected write is retried later
-	}
+	_ = files.run(work) // a rejected write is retried later
 }
 
 // continueFrom forgets what this process knew of the account's day, which another node has traded since.
@@ -389,13 +409,6 @@ func (s *passedStop) filled() bool {
 	return s.Side == market.Sell && s.leaf.pos <= s.left || s.Side == market.Buy && s.leaf.pos >= s.left
 }
 
-// excess is a loss above a limit.
-type excess struct {
-	control Code
-	mode    Mode
-	reason  string
-}
-
 // suspicion holds what follows if the passed stops have not filled.
 type suspicion struct {
 	stops  []passedStop
@@ -432,7 +445,7 @@ func (g *Gate) settleSuspicion(now Reading) {
 			g.raisePeak(s.peak)
 		}
 		for _, x := range s.losses {
-			g.engine.tripBy(x.control, g.scope, x.mode, x.reason, now)
+			g.engine.tripOnce(x.trip(g.scope), now)
 		}
 	}
 	s.stops, s.losses = nil, nil
@@ -502,8 +515,8 @@ func (g *Gate) suspect(v *view, worth market.Notional) {
 	}
 	s.peak = s.peak.Max(day.Peak).Max(worth)
 	for _, x := range [2]excess{excessOf(CodeDrawdown, s.peak, worth, v.drawdown), excessOf(CodeDailyLoss, day.From, worth, v.dailyLoss)} {
-		stricter := x.mode != Open && (len(s.losses) == 0 || x.mode.Severity() > s.losses[len(s.losses)-1].mode.Severity())
-		if stricter && !g.engine.trippedBy(x.control, g.scope, x.mode) {
+		stricter := x.level != withinLimits && (len(s.losses) == 0 || x.level > s.losses[len(s.losses)-1].level)
+		if stricter && !g.engine.hasTripped(x.trip(g.scope)) {
 			s.losses = append(s.losses, x)
 		}
 	}

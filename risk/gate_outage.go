@@ -65,15 +65,15 @@ func (g *Gate) sample(v *view, worth market.Notional, suspected bool, now Readin
 	if begun := g.engine.cfg.Controls.begun(now.Wall); begun > day.Begun {
 		s.Begun, s.From, s.Peak = begun, day.Last, day.Last
 	}
-	peak, worst := s.Peak, 0
+	peak, worst := s.Peak, withinLimits
 	for i := range o.samples {
 		if earlier := &o.samples[i]; earlier.Begun == s.Begun {
 			peak = peak.Max(earlier.Worth)
-			worst = max(worst, earlier.severity(v, peak))
+			worst = max(worst, earlier.level(v, peak))
 		}
 	}
-	severity := s.severity(v, peak)
-	if severity == 0 && worth.Cmp(s.Peak) <= 0 {
+	level := s.level(v, peak)
+	if level == withinLimits && worth.Cmp(s.Peak) <= 0 {
 		return
 	}
 	s.Marks = g.sampleMarks()
@@ -81,13 +81,13 @@ func (g *Gate) sample(v *view, worth market.Notional, suspected bool, now Readin
 		return
 	}
 	o.samples = thinned(append(o.samples, s), maxSavedMarks)
-	g.samplesChanged(now, severity > worst)
+	g.samplesChanged(now, level > worst)
 }
 
-// severity returns that of the mode which the limits require for s, if no fill was missed.
-func (s *outageSample) severity(v *view, peak market.Notional) int {
+// level returns which limits s exceeds, if no fill was missed.
+func (s *outageSample) level(v *view, peak market.Notional) lossLevel {
 	daily, drawdown := excessOf(CodeDailyLoss, s.From, s.Worth, v.dailyLoss), excessOf(CodeDrawdown, peak, s.Worth, v.drawdown)
-	return max(daily.mode.Severity(), drawdown.mode.Severity())
+	return max(daily.level, drawdown.level)
 }
 
 func (s *outageSample) repeats(t *outageSample) bool {

@@ -119,7 +119,7 @@ type Deed uint8
 // Kinds of order activity.
 const (
 	Traded    Deed = iota + 1 // any full or partial fill
-	Executed                  // an order's first fill
+	Executed                  // an order's first fill that opens or enlarges a position
 	Rejected                  // the venue rejected a new order
 	Cancelled                 // a cancel was sent
 )
@@ -168,7 +168,7 @@ func (g *Gate) sent(v *view, r *rule, l *leaf, replace bool, now int64) {
 
 // Count records a fill, rejection or other order activity, for the order-to-trade ratio and runaway
 // strategy checks. If a strategy has too many executed or rejected orders within
-// Controls.RepeatWindow, its kill switch restricts it to CANCEL_ONLY until an operator resets it.
+// Controls.RepeatWindow, its kill switch restricts it to REDUCE_ONLY until an operator resets it.
 func (g *Gate) Count(d Deed, strategy string, now Reading) {
 	switch d {
 	case Traded:
@@ -196,7 +196,8 @@ func (g *Gate) Count(d Deed, strategy string, now Reading) {
 	shown.store(counted)
 	if n := counted.count(now.Mono); n > most && v.hasRepeatLimits {
 		k := Scope{string(g.account), strategyPart(strategy), All}
-		g.engine.tripBy(why, k, CancelOnly, text(n)+" within "+g.engine.cfg.Controls.RepeatWindow.String()+", limit "+text(most), now)
+		detail := text(n) + " within " + g.engine.cfg.Controls.RepeatWindow.String() + ", limit " + text(most)
+		g.engine.tripOnce(allowOnlyExits(why, k, detail), now)
 	}
 }
 

@@ -2,7 +2,6 @@ package risk
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/failshut/failshut/market"
 )
@@ -10,13 +9,11 @@ import (
 // A node that takes an account over without a current copy of its journal starts from the positions in
 // the ledger. Those may lack the last fills, so the account stays REDUCE_ONLY until an operator resets it.
 
-// takeoverCause begins the reason of the kill switch that such a takeover activates.
-const takeoverCause = "TAKEOVER: "
+// takeoverCause is that of the kill switch that such a takeover activates.
+const takeoverCause Code = "TAKEOVER"
 
 // FromTakeover reports whether a takeover without a current copy of the account activated l.
-func (l Latch) FromTakeover() bool {
-	return l.By == byControl && strings.HasPrefix(l.Reason, takeoverCause)
-}
+func (l Latch) FromTakeover() bool { return l.cause() == takeoverCause }
 
 // Posted returns the account's positions as the ledger last recorded them, without prices. ok is false
 // until this process has registered, because its replica may be behind. Posted is safe for concurrent use.
@@ -84,14 +81,14 @@ func (g *Gate) Shared(i market.Instrument) bool {
 // of a restore serves the same purpose. RequireReset does not wait for the disk.
 func (g *Gate) RequireReset(reason string, now Reading) bool {
 	e, scope := g.engine, AccountScope(g.account)
-	reason = clip(takeoverCause + reason)
+	t := ownTrip{cause: takeoverCause, scope: scope, mode: ReduceOnly, detail: reason}
 	active := e.Latches()
 	if slices.ContainsFunc(active, func(l Latch) bool { return l.By == byRestore && l.Scope.Covers(scope) }) {
 		return true
 	}
-	at := slices.IndexFunc(active, func(l Latch) bool { return l.By == byControl && l.Scope == scope && l.Reason == reason })
+	at := slices.IndexFunc(active, func(l Latch) bool { return l.By == byControl && l.Scope == scope && l.Reason == t.reason() })
 	if at < 0 {
-		e.tripAutomatically(scope, ReduceOnly, reason, now)
+		e.tripOwn(t, now)
 		return false
 	}
 	e.machine.mu.RLock()

@@ -79,6 +79,7 @@ func NewHolder(e *Engine, log Log, build string) *Holder {
 		plans: map[market.Account]*plan{}, progress: map[Scope]stuck{},
 		waiting: map[string]func(answer, error){}, vacant: map[market.Account]int64{}, lossReportedAt: map[market.Account]int64{},
 		attested: map[market.Account]attestation{}, evictions: map[market.Account]eviction{},
+		seen: seenState{views: map[market.Account]seenView{}, openIn: map[Scope]uint64{}, relaxed: map[Scope]uint64{}},
 	}
 	e.machine.mu.Lock() // wait for the previous holder's current step
 	h.seq = e.holderSeq.Add(1)
@@ -127,6 +128,7 @@ func (h *Holder) Step(now Reading, m Message) []Proposal {
 				h.adoptVacant(l)
 				h.adoptFenced(l)
 			}
+			h.applyLimitEdits(l)
 			h.accounts(l)
 			h.reportLoss(l)
 			h.shareDays(l)

@@ -197,6 +197,7 @@ func StartHolder(e *Engine, o HolderOptions) supervision.StartFunc {
 func Spec(e *Engine, o HolderOptions) supervision.Spec {
 	holder := supervision.DefaultChild(HolderName, StartHolder(e, o))
 	holder.Class = supervision.RiskClass
+	holder.Drain = false // A queued permission must not open a gate of a stopping node.
 	s := supervision.DefaultSpec("risk", holder)
 	s.Strategy = supervision.RestForOne
 	return s

@@ -95,7 +95,7 @@ func (h *Holder) scopeModes(l *ledger, k Scope) scopeModes {
 		h.seen.openIn[k] = l.opened
 		return scopeModes{CaseMode{Mode: Open}, CaseMode{Mode: Open}}
 	}
-	m, latched := CaseMode{p.mode, h.blocker(l, k), k}, l.latched(k)
+	m, latched := CaseMode{p.mode, h.blocker(l, k), k}, modeInForce(l.latches, k)
 	switch {
 	case m.Mode == Closed && latched != Closed && h.seen.relaxed[k] == p.epoch:
 		m.Mode = CancelOnly // CLOSED would cancel the exits that were allowed since

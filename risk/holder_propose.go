@@ -77,7 +77,8 @@ func (h *Holder) proposed(m proposed) {
 	done := h.waiting[m.key]
 	delete(h.waiting, m.key)
 	a, known := h.engine.machine.answers[m.key]
-	conflict := a.res == resStaleRevision && (strings.HasPrefix(m.key, "day/") || strings.HasPrefix(m.key, "record/")) // its writer retries
+	retried := strings.HasPrefix(m.key, "day/") || strings.HasPrefix(m.key, "record/") || m.key == fileLimitKey
+	conflict := a.res == resStaleRevision && retried
 	if known && a.res != resOK && a.res != resPending && !conflict && h.engine.events.Refused != nil {
 		h.engine.events.Refused(m.key, a.res.String())
 	}

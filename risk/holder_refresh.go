@@ -45,9 +45,6 @@ func LimitsHash(limits []Limit) string {
 
 // refresh updates each gate's mode, limits and capacity, and publishes the node's status.
 func (h *Holder) refresh(l *ledger) {
-	if h.seen.views == nil {
-		h.seen.views, h.seen.openIn, h.seen.relaxed = map[market.Account]seenView{}, map[Scope]uint64{}, map[Scope]uint64{}
-	}
 	for _, name := range h.engine.accounts {
 		g := h.engine.gates[name]
 		if w := packLocal(h.localMode(l, name)); g.local.Load() != w {
@@ -123,7 +120,7 @@ func (h *Holder) localMode(l *ledger, name market.Account) (Mode, int) {
 		return CancelOnly, localReconciling
 	case h.lostAt != 0:
 		return CancelOnly, localPermission
-	case h.config.differsFor(h.engine.cfg.Node, name):
+	case h.config.differsFor(h.engine.cfg.Node, name), h.engine.fileLimits.command != nil:
 		return ReduceOnly, localConfigDiffers
 	}
 	return Open, localNone
@@ -232,7 +229,7 @@ func (h *Holder) publish(l *ledger) {
 	s := &Status{
 		Node: h.engine.cfg.Node, Incarnation: h.inc, Term: l.opened, Epoch: l.epoch, Revision: l.revision, Index: l.index,
 		SeedHash: l.seedHash, SeedDiffers: l.seeded && l.seedHash != h.seedHash(), Logged: map[string]bool{},
-		Waiting: h.waitingScopes(l), approvals: l.pendingApprovals(),
+		Waiting: h.waitingScopes(l), approvals: l.pendingApprovals(), Unapplied: h.engine.fileLimits.unapplied,
 	}
 	for _, t := range l.latches {
 		s.Logged[t.ID] = true

@@ -64,7 +64,7 @@ type Intent struct {
 	Repeat bool
 	// Paced marks an exit that the node times, so that it cannot repeat quickly: a target's
 	// reduction, or an exit that has waited for the open. Its rejections do not count towards
-	// max_repeat_rejects, whose kill switch would block exits and stops. On a protective stop or its
+	// max_repeat_rejects, whose kill switch would need an operator. On a protective stop or its
 	// replace, it makes the order manager close the quantity if the market has passed the stop price.
 	// The strategy runtime sets it, and the gate ignores it.
 	Paced bool

@@ -26,9 +26,13 @@ const commitsVersion = 7
 // execution, and replication messages with positions.
 const fillTimesVersion = 8
 
+// protectionsVersion adds no command. A node of this version reads order records with the protection
+// of a position.
+const protectionsVersion = 9
+
 // announcedVersion is what this build registers with. It adds no command. A node of this version reads
-// order records with the protection of a position.
-const announcedVersion = 9
+// the record of the order that follows a stop.
+const announcedVersion = 10
 
 // baseCommandVersion is the command version that all compatible builds can read.
 const baseCommandVersion = 3

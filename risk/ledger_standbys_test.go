@@ -136,7 +136,7 @@ func TestTakeoverKeepsCompleteCopies(t *testing.T) {
 			b.wantCopies("n3", rebuilt, "n2")
 		},
 		"an operator confirms": func(b *bench, rebuilt uint64) {
-			b.want(resOK, &trip{Latch{ID: "t-1", Scope: AccountScope("A"), Mode: ReduceOnly, By: byControl, Reason: takeoverCause + "test"}})
+			b.want(resOK, &trip{Latch{ID: "t-1", Scope: AccountScope("A"), Mode: ReduceOnly, By: byControl, Reason: "TAKEOVER: test"}})
 			b.want(resOK, &reset{scope: AccountScope("A"), ids: []string{"t-1"}, reason: "checked"})
 			b.wantCopies("n2", rebuilt)
 		},

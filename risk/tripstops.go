@@ -35,8 +35,8 @@ func (p StopPolicy) idSuffix() string {
 }
 
 // KeepsStops reports whether protective stops stay at the venue while l is active. They do if a
-// failure activated l. For an operator's kill switch or a loss limit, the result is configured
-// unless the [TripRequest] chose a policy.
+// failure or a limit activated l. For an operator's kill switch, the result is configured unless the
+// [TripRequest] chose a policy.
 func (l Latch) KeepsStops(configured bool) bool {
 	switch {
 	case l.Mode != Closed, strings.HasSuffix(l.ID, StopsKept.idSuffix()), doubtsState(l):
@@ -61,16 +61,16 @@ func (l Latch) passesStops(configured bool) bool {
 
 // ExemptStop returns the [Exemption] with which a position's protective stop is placed again under
 // kill switches. It covers those that were requested to keep stops, with the same exceptions as
-// [Engine.Exempt], and that of [Engine.TripOnManualOrder]; configured is as for [Latch.KeepsStops]. If a
-// flatten has cancelled the stop, liftedAt is the time of that, and the kill switches that were active
-// then are covered too. Otherwise it is 0.
+// [Engine.Exempt]; configured is as for [Latch.KeepsStops]. If a flatten has cancelled the stop,
+// liftedAt is the time of that, and the kill switches that were active then are covered too.
+// Otherwise it is 0.
 //
 // The error is a [Refusal] that says what keeps the gate closed. It is safe for concurrent use.
 func (e *Engine) ExemptStop(a market.Account, strategy string, i market.Instrument, configured bool, liftedAt market.Timestamp, now Reading) (*Exemption, error) {
 	x, k, lifted := &Exemption{engine: e}, Scope{string(a), strategy, i.String()}, liftedAt != 0
 	for _, l := range e.Latches() {
 		requested := l.passesStops(configured) || lifted && l.At <= liftedAt
-		if l.Scope.Covers(k) && (l.isManual() && !e.gates[a].offsetByHand(strategy, i) || requested && !doubtsState(l)) {
+		if l.Scope.Covers(k) && requested && !doubtsState(l) {
 			x.latches = append(x.latches, l)
 		}
 	}

@@ -156,10 +156,10 @@ func TestQueueLeavesAQuarterOfEachLimit(t *testing.T) {
 			p.wantSent(21)
 			limit(&p.limits).Used = 5
 			p.pass(time.Second)
-			p.wantSent(26)
+			p.wantSent(25) // the single order counts too
 			p.pass(6 * time.Minute)
-			if n := p.count(strategy.KindLapsed, string(code)); n != 74 {
-				t.Errorf("%d targets lapsed for the limit, want the other 74", n)
+			if n := p.count(strategy.KindLapsed, string(code)); n != 75 {
+				t.Errorf("%d targets lapsed for the limit, want the other 75", n)
 			}
 		})
 	}

@@ -282,15 +282,12 @@ func TestEntryStaysWithinItsPriceBound(t *testing.T) {
 	}
 }
 
-func TestReductionFollowsTheMarketWithinTheExecutionLimit(t *testing.T) {
+func TestReductionFollowsTheMarketDespiteTheExecutionLimit(t *testing.T) {
 	p := newPortfolio(t, 1, 30)
 	p.target(0)
 	p.quoteAt(0, 4800)
 	p.limits.Executions = risk.Throttle{Limit: 40, Used: 30}
 	p.end(0, 4, orders.StatusCanceled)
-	p.pass(10 * time.Minute)
-	p.wantSent(1)
-	p.limits.Executions.Used = 0
 	p.pass(time.Second)
 	if p.wantOrders("sell 30 S000", "sell 26 S000"); p.desk.placed[1].Price != 4797*cent {
 		t.Errorf("the limit is %v, want 47.97", p.desk.placed[1].Price)
@@ -531,7 +528,7 @@ func TestRestingReversalEntersAfterASlowClose(t *testing.T) {
 
 func TestReversalDoesNotExpireInTheQueue(t *testing.T) {
 	p := newPortfolio(t, 9, slices.Repeat([]market.Qty{10}, 9)...)
-	p.limits.Executions = risk.Throttle{Limit: 4, Used: 2} // one order at a time
+	p.limits.Rates[0] = risk.Throttle{Limit: 4, Used: 2} // one order at a time
 	p.targetAll(-5)
 	for n := range 18 {
 		p.pass(time.Minute)

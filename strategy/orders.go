@@ -216,10 +216,11 @@ func TakeProfit(price market.Price) PlaceOption {
 	return func(p *placeOptions) { p.of.Positive("TakeProfit", &p.of.Exits.TakeProfit, price) }
 }
 
-// Once sets an idempotency key. At most one order is placed per key, even across crashes, for as
-// long as the journal retains the key. A key covers all instruments of the strategy, so include the
-// symbol to place one order in each. The order is refused with NO_MEMORY if the account runs in
-// horizon mode. That mode sends orders before they are journalled, so a crash can lose keys.
+// Once sets an idempotency key. At most one order is placed per key, even across crashes. A key
+// expires only after no call has used it for orders.retain_ids. A key covers all instruments of the
+// strategy, so include the symbol to place one order in each. The order is refused with NO_MEMORY
+// if the account runs in horizon mode. That mode sends orders before they are journalled, so a
+// crash can lose keys.
 //
 // An order that is refused, unsent or closed as absent never reached the venue, so its key can be
 // used again. The exception is an exit of a missed bar, which the node carries out after the catch-up.

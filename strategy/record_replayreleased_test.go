@@ -7,13 +7,14 @@ import (
 	"github.com/failshut/failshut/testdata/1ef51a0c/drifter"
 )
 
-// The runs hold targets, weights and brackets under faults; see testdata/1ef51a0c/record_test.go.
+// The runs hold targets, weights and brackets under faults; see testdata/1ef51a0c/record_test.go. If a
+// rule changes on purpose, expect its difference in changedRuns.
 func TestReleasedTargetsAndBracketsReplay(t *testing.T) {
 	t.Run("1ef51a0c", func(t *testing.T) { replayReleased(t, "../testdata/1ef51a0c/runs.gz", 24) })
 	t.Run("027794f9", func(t *testing.T) { replayReleased(t, "../testdata/027794f9/runs.gz", 8) })
 	t.Run("26824195", func(t *testing.T) { replayReleased(t, "../testdata/26824195/runs.gz", 8) })
-	// The rules of this build apply from here on. If one changes on purpose, expect its difference in these runs.
 	t.Run("7cbb47a4", func(t *testing.T) { replayReleased(t, "../testdata/7cbb47a4/runs.gz", 8) })
+	t.Run("92f1dfac", func(t *testing.T) { replayReleased(t, "../testdata/92f1dfac/runs.gz", 8) })
 }
 
 // changedRuns holds the runs that differ by a rule which has changed on purpose, by the name of their test.
@@ -23,10 +24,17 @@ var changedRuns = map[string]struct {
 }{
 	// An exit misses the close, so the stop that was cancelled for it returns.
 	"TestReleasedTargetsAndBracketsReplay/7cbb47a4/seed_5": {1, "", "protect AWAY@FAR with a sell stop at 48"},
+	// An exit does not wait for the limit on executions.
+	"TestReleasedTargetsAndBracketsReplay/26824195/seed_2": {18, "", "sell 1 BOLT@SIM limit 48.2 ioc reduce-only marketable"},
+	"TestReleasedTargetsAndBracketsReplay/26824195/seed_3": {4, "", "cancel sell 1 AWAY@FAR stop stop 49.06 gtc reduce-only confirmed"},
+	"TestReleasedTargetsAndBracketsReplay/26824195/seed_6": {265, "", "sell 5 S5@SIM limit 49.97 ioc reduce-only marketable"},
+	"TestReleasedTargetsAndBracketsReplay/7cbb47a4/seed_0": {74, "", "sell 5 S2@SIM limit 49.98 ioc reduce-only marketable"},
+	"TestReleasedTargetsAndBracketsReplay/7cbb47a4/seed_2": {118, "", "buy 2 S0@SIM limit 50.01 ioc reduce-only marketable"},
+	"TestReleasedTargetsAndBracketsReplay/7cbb47a4/seed_6": {265, "", "sell 5 S5@SIM limit 49.97 ioc reduce-only marketable"},
+	"TestReleasedTargetsAndBracketsReplay/92f1dfac/seed_0": {56, "", "sell 5 S2@SIM limit 49.98 ioc reduce-only marketable"},
+	"TestReleasedTargetsAndBracketsReplay/92f1dfac/seed_2": {118, "", "buy 2 S0@SIM limit 50.01 ioc reduce-only marketable"},
+	"TestReleasedTargetsAndBracketsReplay/92f1dfac/seed_6": {265, "", "sell 5 S5@SIM limit 49.97 ioc reduce-only marketable"},
 	// A bracket makes way for a market exit, which was refused as MIXED.
-	"TestReleasedTargetsAndBracketsReplay/7cbb47a4/seed_0": {
-		42, `signal seen: "[refused MIXED BOLT@SIM 1 0 1]"`, "buy 1 BOLT@SIM market ioc reduce-only",
-	},
 	"TestReleasedTargetsAndBracketsReplay/7cbb47a4/seed_1": {
 		10, `signal seen: "[bracket ACME@SIM 6 50.14 50.76 0.33]"`, "sell 1 ACME@SIM market ioc reduce-only",
 	},

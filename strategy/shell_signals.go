@@ -11,6 +11,9 @@ import (
 	"github.com/failshut/failshut/strategy/internal/run"
 )
 
+// signalsTurn is how long live signals may keep market data waiting, besides the last one's handler.
+const signalsTurn = int64(time.Millisecond)
+
 // signals owns a strategy's subscriptions to signals, and the signals that it has yet to publish.
 type signals struct {
 	run     *run.State
@@ -22,6 +25,7 @@ type signals struct {
 	topics  []string        // subscribed in OnStart
 	pending []pendingSignal // published by the current handler
 	due     int             // announced signals that have not been handled yet
+	turnEnd int64           // monotonic time from which the next signal waits behind the market data
 
 	// Retained and warm-up signals.
 	wanted   bool          // see ReceivePastSignals
@@ -110,13 +114,14 @@ func (s *signals) flush() {
 	s.pending = s.pending[:0]
 }
 
-// onQueued handles the signals that are queued now. Later ones wait behind the market data, so
-// that neither can starve the other.
+// onQueued handles the signals that are queued now, for up to signalsTurn. The others wait behind
+// the market data, so that neither can starve the other.
 func (s *signals) onQueued() error {
 	if s.cfg.Signals == nil {
 		return nil
 	}
 	s.due = s.cfg.Signals.Queued()
+	s.turnEnd = s.run.Instant + signalsTurn
 	return s.onNext()
 }
 
@@ -127,13 +132,22 @@ func (s *signals) onNext() error {
 		return nil
 	}
 	s.due--
-	if s.due > 0 {
-		_ = s.self.tellSelf(Message{kind: gotNextSignal}) // fails only if the strategy is stopping
-	}
-	return s.cfg.Signals.Next(func(x Signal) error {
+	// A replay follows the recorded order of messages, and so has no turns.
+	yields := s.run.Instant >= s.turnEnd && !s.run.Replaying
+	err := s.cfg.Signals.Next(func(x Signal) error {
+		yields = yields && !x.Retained && !x.Warmup // those restore a state that the next price needs
 		defer s.leave(s.enter(&x))
 		return s.deliver(s.rootOf(&x), x)
 	})
+	if err != nil || s.due == 0 {
+		return err
+	}
+	next := gotNextSignal
+	if yields {
+		next = gotSignals
+	}
+	_ = s.self.tellSelf(Message{kind: next}) // fails only if the strategy is stopping
+	return nil
 }
 
 // maxHeldSignals bounds the topics whose last signal waits for the end of a warm-up file.

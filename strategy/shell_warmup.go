@@ -29,6 +29,7 @@ type warmup struct {
 	places map[market.Instrument]uint16 // nil once the feed has supplied a price
 	loaded bool                         // the run has events to replay, or has had them
 	untold []blotter.Unprocessed        // order events to redeliver after the first OnGate
+	began  int64                        // monotonic time of the replay's first batch
 
 	cut     market.Timestamp // the start, with Config.Commits
 	held    heldInput
@@ -87,6 +88,7 @@ func (s *shell) continueWarmup() error {
 		s.scheduleWarmup()
 		return nil
 	}
+	s.warmup.began = cmp.Or(s.warmup.began, s.run.Instant)
 	for {
 		more, err := s.replayBatch(now)
 		if err != nil {
@@ -195,6 +197,9 @@ func (s *shell) replay(until market.Timestamp, limit int) (more bool, err error)
 		batched := limit != unbatched && !s.run.Startup.CatchingUp() // nothing may interrupt a catch-up
 		if batched && (n >= limit || s.stopEndsBatch(n)) {
 			return true, nil
+		}
+		if batched && s.run.Instant-w.began >= maxBatchTime {
+			s.exec.RestoreStops()
 		}
 		if err := s.timers.ReplaySessions(min(bar, event)); err != nil {
 			return false, err

@@ -36,8 +36,8 @@ import (
 // reduction that exceeds the order size limits is split into orders that are sent one at a time. An
 // order that adds risk is never split: the size limits refuse it.
 //
-// If one handler call sets more than eight targets, they are queued, as are targets that have waited.
-// Their orders leave as fast as the account's rate and count limits allow, sales first.
+// Targets go through a queue, whether one handler call sets them or many. Their orders leave as fast
+// as the account's rate and count limits allow, and the sales among those that wait go first.
 //
 // Without [At], a reduction first cancels the strategy's stop orders that would exceed the new
 // position, whether or not they belong to a [Bracket]. They are placed again for what remains. [Protect]

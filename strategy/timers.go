@@ -12,6 +12,9 @@ import (
 // Timers survive a restart; see Timer.Late. With saved state, a pending one keeps its time even if
 // OnStart sets it again. Without, it can only reduce positions until another handler sets it again.
 // A repeating timer that OnStart set must be set by every OnStart.
+//
+// A strategy may have 10,000 pending timers of all kinds, or ten for each instrument if that is more.
+// A handler that sets another fails, so none of its orders is sent.
 func (c *Context) After(key string, d time.Duration) {
 	if c.setsTimers() {
 		c.shell().timers.After(key, d)

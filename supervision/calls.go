@@ -124,7 +124,7 @@ func (s *State) terminateChild(c Call, e *entry) {
 		s.answer(c, Answer{Word: "not_found"})
 		return
 	}
-	if s.spec.Strategy.group() && (e.status == Restarting || e == s.op.cur) {
+	if s.ledger.cancelsGroups && s.spec.Strategy.group() && (e.status == Restarting || e == s.op.cur) {
 		s.endOperation()
 	}
 	s.cancelWait(e)
@@ -143,7 +143,8 @@ func (s *State) terminateChild(c Call, e *entry) {
 	}
 }
 
-// terminated completes the TerminateChild calls that were waiting for e to exit.
+// terminated completes the TerminateChild calls that were waiting for e to exit. A group restart
+// continues without e.
 func (s *State) terminated(e *entry) {
 	enders := e.stopCalls
 	e.stopCalls, e.todo, e.late, e.member = nil, false, false, false
@@ -155,8 +156,14 @@ func (s *State) terminated(e *entry) {
 	for _, c := range enders {
 		s.answer(c, Answer{OK: true})
 	}
-	if s.op.step == stopping {
+	switch {
+	case s.op.step == stopping:
 		s.stopNext()
+	case s.op.step == pausing && e == s.op.cause: // The siblings were waiting for the backoff of e.
+		s.op.step = starting
+		s.advance()
+	default:
+		s.advancePast(e)
 	}
 }
 

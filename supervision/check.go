@@ -30,7 +30,7 @@ var validValues = map[string]string{
 	"significant": "a non-permanent child of a supervisor that has auto_shutdown enabled", "shutdown": "0 or more, or Brutal (workers only)",
 	"start_timeout": "more than 0", "class": "plain, feed, strategy, orders or risk (for a supervisor plain, or strategy if it is temporary)", "ready": "manual readiness unless the class is plain",
 	"backoff": "0 < base <= cap and reset > 0, or none", "watchdog": "0 or more", "recorder": "a power of two up to 65536, 0 or none",
-	"start": "exactly one of Start and Sub", "drain": "a worker whose shutdown is not Brutal",
+	"start": "exactly one of Start and Sub",
 }
 
 // Error returns the name of the child or supervisor, the invalid field and its accepted values.
@@ -138,7 +138,6 @@ func (c *check) child(ch *Child, sup *Spec) {
 		{"watchdog", ch.Watchdog < 0},
 		{"recorder", !validRecorder(ch.Recorder)},
 		{"start", c.names == Siblings && (ch.Start == nil) != sub},
-		{"drain", ch.cannotDrain()},
 	} {
 		if f.bad || ch.unread[f.field] {
 			c.report(ch.Name, f.field)
@@ -149,27 +148,11 @@ func (c *check) child(ch *Child, sup *Spec) {
 	}
 }
 
-// cannotDrain reports whether Drain is set where it would have no effect.
-func (c *Child) cannotDrain() bool { return c.Drain && (c.Sub != nil || c.Shutdown == Brutal) }
-
-// checkUnjournaled returns the first error of a dynamically added child that the state machine must
-// not see, because a replay could not repeat it: a cyclic spec cannot be journaled, and Drain is not.
+// checkUnjournaled returns the error of a dynamically added child that the state machine must not
+// see, because a cyclic spec cannot be journaled.
 func checkUnjournaled(ch *Child) *BadSpec {
 	if ch.Sub != nil && !depthOK(ch.Sub, 1) {
 		return &BadSpec{ch.Name, "children"}
-	}
-	return checkDrain(ch)
-}
-
-// checkDrain returns the first invalid Drain field of ch and its descendants.
-func checkDrain(ch *Child) *BadSpec {
-	if ch.cannotDrain() {
-		return &BadSpec{ch.Name, "drain"}
-	}
-	for i := 0; ch.Sub != nil && i < len(ch.Sub.Children); i++ {
-		if bad := checkDrain(&ch.Sub.Children[i]); bad != nil {
-			return bad
-		}
 	}
 	return nil
 }

@@ -3,7 +3,6 @@ package supervision_test
 import (
 	"context"
 	"errors"
-	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -31,7 +30,6 @@ func newJobQueue(runs ...func(context.Context, actors.Outside) error) *jobQueue 
 		_, err := sv.Spawn[job](sc, store(noSetup), actors.WithBox(mailbox.One(128, mailbox.Block)))
 		return err
 	})
-	q.Drain = true
 	return q
 }
 
@@ -58,7 +56,7 @@ func (q *jobQueue) fill(l *library, n int, d time.Duration) {
 }
 
 func TestShutdownLogsHowManyMessagesItDiscards(t *testing.T) {
-	sharedLibrary(t, "default", func(l *library) {
+	sharedLibrary(t, "no drain", func(l *library) {
 		q := newJobQueue()
 		q.Drain = false
 		tree := l.boot(sv.DefaultSpec("app", q.Child))
@@ -229,7 +227,6 @@ func TestStartingChildIsStoppedWithoutADrain(t *testing.T) {
 			<-c.Context().Done()
 			return nil
 		})
-		c.Drain = true
 		tree.StartChild("", c, nil, nil)
 		synctest.Wait()
 		tree.Shutdown()
@@ -246,12 +243,6 @@ func TestJournalOfADrainReplays(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	invalid := worker("invalid")
-	invalid.Drain = true
-	invalid.Shutdown = sv.Brutal
-	if err := l.startChild(tree, invalid); !errors.Is(err, sv.ErrBadSpec) {
-		t.Errorf("StartChild() = %v, want ErrBadSpec", err)
-	}
 	q.fill(l, 100, 0)
 	tree.Shutdown()
 	l.result(tree)
@@ -261,18 +252,17 @@ func TestJournalOfADrainReplays(t *testing.T) {
 	}
 }
 
-func TestDrainIsRejectedWhereItHasNoEffect(t *testing.T) {
-	brutal := newJobQueue().Child
-	brutal.Shutdown = sv.Brutal
-	supervisor := sv.SubTree("jobs", sv.DefaultSpec(""))
-	supervisor.Drain = true
-	l := virtualLibrary(t, 0)
-	tree := l.boot(sv.DefaultSpec("app"))
-	for _, c := range []sv.Child{brutal, supervisor, sv.SubTree("above", sv.DefaultSpec("", brutal))} {
-		for _, err := range []error{sv.DefaultSpec("app", c).Validate(), l.startChild(tree, c)} {
-			if !errors.Is(err, sv.ErrBadSpec) || !strings.Contains(err.Error(), "drain") {
-				t.Errorf("%s: error %v, want ErrBadSpec that names drain", c.Name, err)
-			}
+func TestDefaultChildCanBeBrutal(t *testing.T) {
+	sharedLibrary(t, "brutal", func(l *library) {
+		q := newJobQueue()
+		q.Shutdown = sv.Brutal
+		tree := l.boot(sv.DefaultSpec("app", q.Child))
+		q.fill(l, 100, time.Millisecond)
+		tree.Shutdown()
+		l.result(tree)
+		l.pass(time.Second)
+		if n := q.handled.Load(); n != 1 {
+			l.t.Errorf("handled %d messages, want only the current one", n)
 		}
-	}
+	})
 }

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 
 	"github.com/failshut/failshut/actors"
+	"github.com/failshut/failshut/internal/util/logqueue"
 )
 
 // failure describes why a child failed. It is immutable.
@@ -97,13 +98,7 @@ func (t *Tree) failureLog() *slog.Logger {
 }
 
 // log returns the actor system's logger, or slog.Default if the system has none.
-func (t *Tree) log() *slog.Logger {
-	log := t.sys.Log()
-	if _, unset := log.Handler().(interface{ Unset() }); unset {
-		return slog.Default()
-	}
-	return log
-}
+func (t *Tree) log() *slog.Logger { return logqueue.ForFailures(t.sys.Log()) }
 
 // isFailure reports whether x is an abnormal exit that the tree did not cause itself.
 func (in *incarnation) isFailure(x actors.Exit) bool {

@@ -82,6 +82,7 @@ func (k *treeActor) stop(in *incarnation) {
 	in.stopping = true
 	in.close()
 	if in.draining {
+		in.b.draining.Store(true)
 		in.b.life.StopAfterQueue()
 	} else {
 		in.b.life.Stop()

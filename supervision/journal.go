@@ -36,9 +36,11 @@ const (
 
 	// Version 2 has the same layout as version 3, but its restart budget was first come, first
 	// served. Version 4 forgets finished children, and lists the latest ones in the state record.
+	// Version 5 has the same layout, and continues a group restart after TerminateChild.
 	fifoVersion     = 2
 	keepsAllVersion = 3
-	recordVersion   = 4
+	cancelsVersion  = 4
+	recordVersion   = 5
 	kindDecision    = journal.KindFirst
 	kindState       = journal.KindFirst + 1
 	// A long body is split across records. Flags in each record's first byte mark the first and
@@ -141,6 +143,7 @@ func (j *replayer) take(g *reassembler, r journal.Record) error {
 	}
 	if j.t != nil {
 		j.t.budget.fifo = r.Version == fifoVersion
+		j.t.ledger.cancelsGroups = r.Version <= cancelsVersion
 	}
 	return j.decision(body)
 }

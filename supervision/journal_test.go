@@ -148,7 +148,7 @@ func TestJournalEncodesEveryField(t *testing.T) {
 		{shutdownProgress{}, 6, ""},
 		{Phase{}, 3, "Run cannot be written"},
 		{routed{}, 3, ""},
-		{Ledger{}, 7, "keepsAll follows from the version of a record; onFinish affects no decision"},
+		{Ledger{}, 8, "keepsAll and cancelsGroups follow from the version of a record; onFinish affects no decision"},
 		{Spec{}, 8, ""},
 		{Child{}, 15, "Start cannot be written: that there was one is; Drain affects no decision; Blameless only sets a reason"},
 		{Call{}, 5, ""},

@@ -14,6 +14,8 @@ type Ledger struct {
 	floors   map[string]uint64 // by path in epochs, the highest epoch of any forgotten path below it
 	keepsAll bool              // nothing is forgotten, as in journals before version 4
 	onFinish func(path string) // if set, called while the child is still in the tree
+
+	cancelsGroups bool // TerminateChild can cancel a group restart, as in journals before version 5
 }
 
 // finishedMax is the number of finished children whose epochs a Ledger retains.

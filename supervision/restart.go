@@ -119,7 +119,7 @@ func (s *State) restartGroup(e *entry) {
 	s.interrupt()
 	in := s.spec.Strategy == OneForAll
 	for _, m := range s.children {
-		in = in || m == e || m.todo || m == s.op.cur
+		in = in || m == e || m.todo || (m == s.op.cur && len(m.stopCalls) == 0)
 		switch {
 		case m.alive && m.member: // Keep what the earlier operation decided for this child.
 			m.late = false

@@ -58,7 +58,11 @@ func NewRoster(o RosterOptions) *Roster {
 
 // RosterChild returns a permanent child named "roster" that runs r. Add it to the supervisor whose
 // dynamic children r should manage.
-func RosterChild(r *Roster) Child { return DefaultChild(rosterName, r.Start) }
+func RosterChild(r *Roster) Child {
+	c := DefaultChild(rosterName, r.Start)
+	c.Drain = false // A stopping roster must start no more children.
+	return c
+}
 
 const rosterName = "roster"
 

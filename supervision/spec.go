@@ -204,8 +204,8 @@ type Child struct {
 	Recorder int
 	Sub      *Spec // nested supervisor; its Name is ignored
 	// Drain lets the child's actor handle its queued messages whenever its supervisor stops it, within
-	// the Shutdown timeout; see [actors.Life.StopAfterQueue]. By default they are discarded. A child
-	// that has failed or is not yet ready does not drain. Drain is not allowed with Brutal or Sub.
+	// the Shutdown timeout; see [actors.Life.StopAfterQueue]. Otherwise they are discarded.
+	// DefaultChild sets it. A child does not drain if it has failed, is not yet ready, or is Brutal.
 	Drain bool
 	// Blameless, if set, is called when the actor of a worker has returned an error. True means that
 	// something else has caused the exit, such as the restart of a dependency. The exit then has the
@@ -218,9 +218,12 @@ type Child struct {
 }
 
 // DefaultChild returns a worker that is always restarted, is ready as soon as it has started, and
-// has ten seconds to start and five to stop.
+// handles its queued messages before it stops. It has ten seconds to start and five to stop.
 func DefaultChild(name string, start StartFunc) Child {
-	return Child{Name: name, Start: start, Restart: Permanent, Shutdown: 5 * time.Second, StartTimeout: 10 * time.Second, Class: Plain}
+	return Child{
+		Name: name, Start: start, Restart: Permanent, Class: Plain,
+		StartTimeout: 10 * time.Second, Shutdown: 5 * time.Second, Drain: true,
+	}
 }
 
 // SubTree returns a Permanent child supervisor with no start or stop timeout of its own.

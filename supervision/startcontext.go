@@ -47,6 +47,7 @@ type Birth struct {
 	starting    atomic.Uint32 // a startingState
 	runFault    atomic.Uint32 // Fault to inject when a Run function returns
 	panicOnStop atomic.Bool   // set when PanicStop has been injected
+	draining    atomic.Bool   // it is being stopped with Drain
 
 	mu     sync.Mutex
 	runs   []func(ctx context.Context, out actors.Outside) error
@@ -87,6 +88,10 @@ func (b *StartContext) Tree() *Tree { return b.tree }
 
 // Above returns the path of the child's supervisor, or "" if that is the root.
 func (b *StartContext) Above() string { return b.parent }
+
+// Draining reports whether the supervisor is stopping the child with [Child.Drain]. A child without
+// an actor has its context cancelled at once, and can then handle a queue of its own.
+func (b *StartContext) Draining() bool { return b.draining.Load() }
 
 // Ready reports to the supervisor that the child is ready, having completed the recovery step ev.
 // It may be called from the Start function, a Run function or the actor. If the child's Class does

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/actors"
+	"github.com/failshut/failshut/internal/util/logqueue"
 	"github.com/failshut/failshut/mailbox"
 )
 
@@ -134,7 +135,7 @@ func newTree(sys *actors.System, spec Spec, o Options, names Names) *Tree {
 // open starts the tree actor. Once OnExit is set, exits of unrelated actors may arrive
 // concurrently.
 func (t *Tree) open() (err error) {
-	if t.life, err = t.sys.Begin(actors.StartOptions{Name: actors.Name("/" + t.spec.Name)}); err != nil {
+	if t.life, err = t.sys.Begin(actors.StartOptions{Name: actors.Name("/" + t.spec.Name), Class: "supervisor"}); err != nil {
 		return err
 	}
 	if err = t.newWriter(); err != nil {
@@ -143,7 +144,7 @@ func (t *Tree) open() (err error) {
 	}
 	t.sys.OnExit(t.onExit)
 	ref, err := actors.Spawn(t.sys, actors.Spec[wakeup]{
-		Life: t.life, Name: t.life.Name(), Class: "supervisor", Box: mailbox.One(1, mailbox.Reject), Actor: treeReceiver{t.actor},
+		Life: t.life, Name: t.life.Name(), Box: mailbox.One(1, mailbox.Reject), Actor: treeReceiver{t.actor},
 	})
 	if err != nil {
 		if t.writer != nil {
@@ -410,6 +411,7 @@ func (t *Tree) actorExited(x actors.Exit) {
 
 func (t *Tree) finish(r Result) {
 	t.once.Do(func() {
+		logqueue.FlushFailures(t.sys.Log()) // the program may exit as soon as it has the result
 		t.done <- r
 		close(t.gone)
 	})

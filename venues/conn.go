@@ -84,6 +84,10 @@ type Order struct {
 	Avg        market.Price  // average fill price; 0 if unknown
 	Text       string        // the venue's reason for a rejection or expiry
 
+	// UnknownStatus is the venue's name for a status that the adapter does not know. Status is then
+	// StatusNew, which the Session accepts only while Conn.Working lists the order.
+	UnknownStatus string
+
 	// Created is the venue time at which the order was placed, or 0 if unknown. Conn.Order should
 	// set it, so that an old order with the same client order ID is not taken for a new one.
 	Created market.Timestamp

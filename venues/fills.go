@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/failshut/failshut/internal/util/feenote"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 )
@@ -175,6 +174,7 @@ func (l *line) deliverFill(t *tracked, f Fill) {
 		Qty: t.qty - t.removed, Cum: f.Cum, LastQty: f.Qty, LastPx: f.Price, Maker: f.Maker, Time: f.Time,
 	}}
 	l.addFee(&v, f)
+	l.estimateFee(&v.Report)
 	if !l.hand(v) {
 		return
 	}
@@ -193,41 +193,3 @@ func (l *line) deliverFill(t *tracked, f Fill) {
 
 // listed reports whether the instruments have been read. A fill's fee cannot be booked before that.
 func (l *line) listed() bool { return l.terms.listings != nil }
-
-// addFee values the fee of f in the contract's currency. If it was paid in the base asset of a
-// configured instrument, it also reduces that position.
-func (l *line) addFee(v *orders.Fill, f Fill) {
-	if f.FeeAsset == "" {
-		return
-	}
-	r, currency := &v.Report, l.terms.listings[f.Instrument].Currency
-	r.Fee, _ = market.NotionalOf(int64(f.Fee), 9) // every Qty fits
-	r.HasFee, r.FeeCurrency = true, f.FeeAsset
-	if f.Fee == 0 {
-		r.FeeCurrency = ""
-	}
-	held, ok := l.terms.byBase[f.FeeAsset]
-	if !ok || f.FeeAsset == currency || f.Fee == 0 {
-		return // the order manager estimates a fee that is not in the contract's currency
-	}
-	px := f.Price
-	if held != f.Instrument {
-		px = l.s.price(held)
-	}
-	v.FeeInstrument, v.FeeQty, v.FeePrice = held, f.Fee, max(px, 1) // without a price, the asset counts as lost
-	listing := l.terms.listings[held]
-	if value, err := listing.Worth(px, f.Fee, true); err == nil && px > 0 && listing.Currency == currency {
-		r.Text = feenote.Add(r.Text, r.Fee, r.FeeCurrency)
-		r.Fee, r.FeeCurrency = value, ""
-	}
-}
-
-// price returns the market price of i, or 0 if there is none.
-func (s *Session) price(i market.Instrument) market.Price {
-	if s.cfg.Price != nil {
-		if px, ok := s.cfg.Price(i); ok {
-			return max(0, px)
-		}
-	}
-	return 0
-}

@@ -56,6 +56,8 @@ type line struct {
 
 	successors map[*tracked]bool // orders whose successor is to be cancelled
 
+	undoneAt map[market.Instrument]time.Duration // monotonic time of the last such cancel
+
 	baselineMissed bool // the missing baseline has been logged
 
 	// Venue times: fills before start are not ours, and those before cursor have been delivered.
@@ -66,6 +68,7 @@ var _ orders.Line = (*line)(nil)
 
 func newLine(s *Session, callbacks orders.SessionCallbacks) *line {
 	l := &line{s: s, callbacks: callbacks, dialled: s.clock.mono(), tracker: newTracker(), successors: map[*tracked]bool{}}
+	l.undoneAt = map[market.Instrument]time.Duration{}
 	l.changed.L = &l.mu
 	l.start = market.Timestamp(max(1, callbacks.NextIn(cursorStart)) - 1)
 	l.cursor = max(l.start, market.Timestamp(max(1, callbacks.NextIn(cursorFills))-1))

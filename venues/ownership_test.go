@@ -50,15 +50,30 @@ func TestManualOrderIsCancelledOnlyUnderLease(t *testing.T) {
 		leaseLost.Store(true)
 		r.venue.accept(orders.New{ID: "web-1", Instrument: btc, Side: market.Buy, Qty: one, Price: price})
 		r.settle()
-		r.handle(orders.CancelAll{})
+		r.handle(orders.CancelOrder{ID: "web-1"})
 		r.run(10 * time.Second)
 		r.wantCalls(venues.OpCancel, 0)
-		r.wantCalls(venues.OpCancelAll, 0)
 		leaseLost.Store(false)
+		r.run(10 * time.Second)
+		r.wantStatus("web-1", orders.StatusCanceled)
 		r.handle(orders.CancelAll{})
 		r.run(time.Second)
-		r.wantStatus("web-1", orders.StatusCanceled)
 		r.wantCalls(venues.OpCancelAll, 0) // it could arrive after a successor's first order
+	})
+}
+
+func TestMassCancelIsNotSentBesideAnOrderThatTheManagerHasYetToSee(t *testing.T) {
+	withRig(t, func(*rig) {}, func(r *rig) {
+		r.handle(orders.CancelAll{})
+		r.run(time.Second)
+		r.wantCalls(venues.OpCancelAll, 1)
+		id := r.buy(one)
+		r.venue.accept(orders.New{ID: "web-1", Instrument: btc, Side: market.Buy, Qty: one, Price: price})
+		r.handle(orders.CancelAll{})
+		r.run(10 * time.Second)
+		r.wantCalls(venues.OpCancelAll, 1)
+		r.wantStatus(id, orders.StatusCanceled)
+		r.wantStatus("web-1", orders.StatusNew)
 	})
 }
 

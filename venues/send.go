@@ -329,6 +329,9 @@ func (c *connection) cancelAll(instrument market.Instrument) {
 		if err := c.fenced(); err != nil {
 			return err
 		}
+		if c.mayHaveManualOrder(instrument) { // one may have appeared while the request waited
+			return errors.ErrUnsupported
+		}
 		return c.account().CancelAll(ctx, instrument)
 	})
 	if errors.Is(err, errors.ErrUnsupported) {
@@ -336,4 +339,12 @@ func (c *connection) cancelAll(instrument market.Instrument) {
 	}
 	c.warn("mass cancel failed", err)
 	c.locked(func() { c.hand(orders.MassCancelAck{Accepted: err == nil}) })
+}
+
+// mayHaveManualOrder reports whether an order that was placed outside Failshut may be open in i, or
+// in any instrument if i is the zero value. Without an event stream, that is not known.
+func (c *connection) mayHaveManualOrder(i market.Instrument) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.streamErr != nil || c.tracker.hasManualOrder(i)
 }

@@ -84,8 +84,9 @@ type Session struct {
 	shorting shorting
 	learnt   learntTerms
 
-	orderTTL time.Duration         // how long an order may be queued
-	latest   atomic.Pointer[terms] // nil before the first logon
+	hasRates func(market.Instrument) bool // the order manager can estimate its fees; nil before Configure
+	orderTTL time.Duration                // how long an order may be queued
+	latest   atomic.Pointer[terms]        // nil before the first logon
 
 	ctx  context.Context
 	stop context.CancelFunc
@@ -152,8 +153,10 @@ func (s *Session) Configure(d *orders.Deps) error {
 		d.OpeningBalance = s.openingBalance
 	}
 	d.UniqueIDs = s.traits.UniqueIDs
+	d.StaysLost = !o.RequestsExpire
 	d.Admit = s.admit
 	d.MayAsk = s.mayAsk
+	s.hasRates = hasRates(d.Fees, d.FeesOf)
 	if s.traits.EmulateIOC || s.traits.FractionalDayOnly {
 		d.CancelIOCAfter = cancelIOCAfter
 	}

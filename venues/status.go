@@ -71,6 +71,9 @@ func (l *line) pastDeadline(t *tracked) bool {
 // answer delivers the status of one order, after the fills that it includes.
 func (c *connection) answer(t *tracked, q orders.Question, meaning absence) {
 	o, err := c.lookUp(OpOrder, q)
+	if err == nil && o.UnknownStatus != "" {
+		err = c.confirmOpen(o)
+	}
 	absent := meaning == absenceFinal && errors.Is(err, ErrNotFound)
 	missing := false
 	if err == nil {
@@ -106,6 +109,19 @@ func (c *connection) answer(t *tracked, q orders.Question, meaning absence) {
 		}
 		return true
 	})
+}
+
+// confirmOpen returns an error unless the venue lists o, whose status the adapter does not know, as
+// open. Otherwise that status may have ended o, and a stop in it must not count as protection.
+func (c *connection) confirmOpen(o Order) error {
+	if o.Qty > 0 && o.Cum >= o.Qty-o.Removed {
+		return nil // it has filled
+	}
+	list, err := c.working()
+	if err == nil && !slices.ContainsFunc(list, func(open Order) bool { return open.OrderID == o.OrderID }) {
+		return fmt.Errorf("order %q has the unknown status %q, and is not listed as open", o.OrderID, o.UnknownStatus)
+	}
+	return err
 }
 
 // askAfterPause repeats a status request that failed with err as soon as a rate limit allows it. The

@@ -70,7 +70,7 @@ func (c *connection) update(o Order) {
 	default:
 		c.acknowledge(t, o)
 		c.restate(t, o)
-		if o.Status == orders.StatusDoneForDay || o.Status == orders.StatusSuspended {
+		if o.Status == orders.StatusDoneForDay || o.Status == orders.StatusSuspended || o.UnknownStatus != "" {
 			c.query(t)
 		}
 	}

@@ -6,6 +6,8 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/failshut/failshut/internal/util/stoprule"
+	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 )
 
@@ -14,6 +16,9 @@ import (
 // fills are booked to the right strategy. It also cancels the successor, whose terms passed no risk
 // check, and the owner can then place the order again. After a split it does neither that nor report
 // the larger quantity: until an operator enters the split, the owner would use the old price.
+//
+// A stop that a person has tightened for the same quantity is not cancelled either. The Session reports
+// its price as a restatement.
 
 // longestChain bounds the lookups for an order that was replaced again and again.
 const longestChain = 16
@@ -41,6 +46,7 @@ func (c *connection) follow(op Op, o Order) (Order, error) {
 	if t.cumBefore = 0; chain[len(chain)-1].Qty > chain[0].Qty {
 		t.beforeSplit = chain[0].Qty
 	}
+	t.tightenedTo = tightenedPrice(chain)
 	for i, next := range chain[1:] {
 		if prev := chain[i]; next.Qty != prev.Qty || next.Cum < prev.Cum { // otherwise next includes its fills
 			t.cumBefore += prev.Cum
@@ -49,6 +55,19 @@ func (c *connection) follow(op Op, o Order) (Order, error) {
 	}
 	o, _ = c.asOriginal(chain[len(chain)-1])
 	return o, nil
+}
+
+// tightenedPrice returns the stop price of the last version in chain if that is tighter than the
+// first, no looser than any other, and for the same quantity. Otherwise it returns 0.
+func tightenedPrice(chain []Order) market.Price {
+	first, last := chain[0], chain[len(chain)-1]
+	differs := func(o Order) bool {
+		return o.Qty != last.Qty || o.StopPrice == 0 || stoprule.IsTighter(last.Side, o.StopPrice, last.StopPrice)
+	}
+	if first.StopPrice == last.StopPrice || slices.ContainsFunc(chain, differs) {
+		return 0
+	}
+	return last.StopPrice
 }
 
 // versions returns the orders that o replaces, o, and those that replace it, oldest first.
@@ -60,7 +79,7 @@ func (c *connection) versions(op Op, o Order) ([]Order, error) {
 			q.OrderID, at = chain[len(chain)-1].ReplacedBy, len(chain)
 		}
 		if q.OrderID == "" {
-			return chain, nil
+			return withoutAttempts(chain), nil
 		}
 		v, err := c.fetch(op, q)
 		switch {
@@ -77,6 +96,17 @@ func (c *connection) versions(op Op, o Order) ([]Order, error) {
 	return nil, fmt.Errorf("there are more than %d", longestChain)
 }
 
+// withoutAttempts cuts chain at the first replacement that its predecessor does not confirm. That one is
+// pending or was rejected, and the predecessor may still fill.
+func withoutAttempts(chain []Order) []Order {
+	for i, next := range chain[1:] {
+		if chain[i].ReplacedBy != next.OrderID {
+			return chain[:i+1]
+		}
+	}
+	return chain
+}
+
 // asOriginal returns o under the IDs of the original if it is the newest known successor, and
 // otherwise o and false. The caller holds mu.
 func (l *line) asOriginal(o Order) (Order, bool) {
@@ -88,7 +118,8 @@ func (l *line) asOriginal(o Order) (Order, bool) {
 	if t.beforeSplit > 0 && o.Cum == 0 {
 		o.Qty = t.beforeSplit - t.cumBefore
 	}
-	if ours && t.beforeSplit == 0 && !o.hasEnded() && o.Status != orders.StatusFilled && o.Status != orders.StatusPendingCancel {
+	works := ours && !o.hasEnded() && o.Status != orders.StatusFilled && o.Status != orders.StatusPendingCancel
+	if works && t.beforeSplit == 0 && t.tightenedTo == 0 {
 		t.instrument, t.side, l.successors[t] = o.Instrument, o.Side, true
 	}
 	o.ID, o.OrderID, o.Replaces = t.id, t.orderID, ""
@@ -96,7 +127,25 @@ func (l *line) asOriginal(o Order) (Order, bool) {
 	if t.cumBefore > 0 {
 		o.Avg = 0
 	}
+	if works && t.tightenedTo != 0 {
+		delete(l.successors, t)
+		l.reportTightened(t, o)
+	}
 	return o, true
+}
+
+// reportTightened reports the stop price of the successor o of t, once. The caller holds mu.
+func (l *line) reportTightened(t *tracked, o Order) {
+	if t.reportedStop == t.tightenedTo || o.Cum > 0 { // a stop with fills has triggered
+		return
+	}
+	o.Status = orders.StatusNew
+	r := t.report(orders.ExecRestated, o)
+	r.Restate = orders.RestateRepricing
+	r.StopPrice = t.tightenedTo
+	if l.hand(r) {
+		t.reportedStop = t.tightenedTo
+	}
 }
 
 // succeeded returns the event o as one of the original order. If that needs lookups, it queues a
@@ -131,7 +180,8 @@ func (c *connection) cancelSuccessors() {
 		}
 		out := c.cancel(v, share{})
 		if out.Result == Taken {
-			c.s.log.Info("cancelling an order that the venue has replaced", "order", t.id, "successor", v.OrderID)
+			c.s.log.Warn("cancelling an order that the venue has replaced", "order", t.id, "successor", v.OrderID)
+			c.locked(func() { c.undoneAt[v.Instrument] = c.s.clock.mono() })
 		}
 		c.warn("cannot cancel an order that the venue has replaced", out.Err)
 		c.locked(func() {

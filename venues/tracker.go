@@ -38,6 +38,9 @@ type tracked struct {
 	fills       map[string]struct{} // ExecIDs delivered
 	final       *Order              // its cancelled, expired or rejected state
 
+	tightenedTo  market.Price // the successor's stop price, if that order stays because of it
+	reportedStop market.Price // the last such price that was delivered
+
 	own      bool // the order manager knows the order
 	named    bool // the venue was asked for its client order ID
 	queued   bool // waiting to be sent
@@ -83,6 +86,17 @@ func (k tracker) prune(now, absentAfter time.Duration) {
 	}
 	maps.DeleteFunc(k.byID, func(_ market.ClOrdID, t *tracked) bool { return old(t) })
 	maps.DeleteFunc(k.byOrderID, func(_ string, t *tracked) bool { return old(t) })
+}
+
+// hasManualOrder reports whether an order without a Failshut ID is open in i, or in any instrument
+// if i is the zero value.
+func (k tracker) hasManualOrder(i market.Instrument) bool {
+	for _, t := range k.byOrderID {
+		if _, _, _, ours := orders.ParseID(t.id); !ours && t.named && !t.ended() && (!i.Valid() || t.instrument == i) {
+			return true
+		}
+	}
+	return false
 }
 
 func (t *tracked) ended() bool { return t.final != nil || t.qty > 0 && t.filled >= t.qty-t.removed }

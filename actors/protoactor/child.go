@@ -18,7 +18,8 @@ import (
 // Child returns a supervised child that runs a protoactor actor. It has the settings of
 // [supervision.DefaultChild], and is ready once the actor has handled Started. The actor's PID is
 // system.NewLocalPID(path), where path is the child's path in the tree. That PID reaches each new
-// run, whereas Context.Self identifies one run.
+// run, whereas Context.Self identifies one run. With Drain, the supervisor stops the actor like
+// protoactor's Poison, and otherwise like its Stop.
 //
 // A panic, or a failure that the actor escalates from its own children, stops the actor. The
 // Failshut supervisor then decides whether to start a new one. Watchers get Terminated, and queued
@@ -65,8 +66,8 @@ type host struct {
 	exited *actors.Pipe[struct{}]  // receives a value when run returns
 
 	// Only the worker uses these fields, because the actor runs on its goroutine.
-	stopping, stopped bool
-	failure           error
+	draining, stopping, stopped bool
+	failure                     error
 }
 
 func (h *host) run(ctx context.Context, out actors.Outside) error {
@@ -112,11 +113,14 @@ func (h *host) monitor(ctx context.Context, out actors.Outside) error {
 		_, _ = h.exited.Next(ctx, out) // waits for ctx
 		return nil
 	}
-	h.closeBox()
+	defer h.closeBox()
+	if !h.sc.Draining() {
+		h.closeBox()
+	}
 	if !h.begun.Swap(true) {
 		return nil
 	}
-	if !errors.Is(h.sc.Fence().Check(), actors.ErrFenced) {
+	if !h.isFenced() {
 		_, _ = h.exited.Next(context.WithoutCancel(ctx), out) // until run returns or is abandoned
 	}
 	if public := h.public.Load(); public != nil {
@@ -131,7 +135,7 @@ func (h *host) loop(ctx context.Context, out actors.Outside) {
 	for ready := false; !h.stopped; out.Beat() {
 		wait := ctx
 		if ctx.Err() != nil {
-			h.stop()
+			h.shutDown()
 			wait = uncancelled // the child's Shutdown timeout limits the wait
 		}
 		if h.step() {
@@ -143,6 +147,20 @@ func (h *host) loop(ctx context.Context, out actors.Outside) {
 		if _, err := h.wakeups.Next(wait, out); errors.Is(err, actors.ErrFenced) && h.stopping {
 			return
 		}
+	}
+}
+
+func (h *host) isFenced() bool { return errors.Is(h.sc.Fence().Check(), actors.ErrFenced) }
+
+// shutDown stops the actor at its supervisor's request. A drain ends at the Shutdown timeout, which
+// fences the run.
+func (h *host) shutDown() {
+	switch {
+	case !h.sc.Draining() || h.isFenced():
+		h.stop()
+	case !h.draining:
+		h.draining = true
+		h.poisoned.Store(true)
 	}
 }
 

@@ -1,6 +1,7 @@
 package protoactor_test
 
 import (
+	"context"
 	"fmt"
 	"runtime"
 	"slices"
@@ -233,4 +234,47 @@ func TestChildAbandonedWhileStoppingLosesItsPID(t *testing.T) {
 	next(t, tree.Done())
 	next(t, watcher)
 	r.expectUnregistered("a")
+}
+
+func TestChildHandlesItsQueueBeforeItStopsUnlessDrainIsCleared(t *testing.T) {
+	for _, drain := range []bool{true, false} {
+		r := newRig(t, false)
+		begun, release := make(chan struct{}), make(chan struct{})
+		var handled []string
+		child := r.child(func(c actor.Context) {
+			switch m := c.Message().(type) {
+			case int:
+				close(begun)
+				<-release
+			case string:
+				handled = append(handled, m)
+			}
+		})
+		child.Drain = child.Drain && drain
+		start := child.Start
+		child.Start = func(ctx context.Context, sc *supervision.StartContext) error {
+			sc.Run(func(ctx context.Context, _ actors.Outside) error {
+				<-ctx.Done()
+				close(release)
+				return nil
+			})
+			return start(ctx, sc)
+		}
+		shutDown, err := r.supervise(child)
+		must(t, err)
+		pid := r.proto.NewLocalPID("a")
+		r.proto.Root.Send(pid, 1)
+		next(t, begun)
+		r.proto.Root.Send(pid, "first")
+		r.proto.Root.Send(pid, "second")
+		shutDown()
+		want := []string{"first", "second"}
+		if !drain {
+			want = nil
+			r.expectDead("first", "second")
+		}
+		if !slices.Equal(handled, want) {
+			t.Errorf("with Drain %t, it handled %q, want %q", drain, handled, want)
+		}
+	}
 }

@@ -36,5 +36,6 @@ feeds:
 # The rest is a placeholder.
 instruments: [{symbol: ACME, currency: USD, tick: "0.01", lot: "1", multiplier: "1"}]
 strategies: [{use: cross}]
+notify: [] # name a receiver, unless Prometheus pages you
 risk:
   preset: {name: standard, max_order_value: 5000, max_position_value: 10000, max_daily_loss: 500}

@@ -32,5 +32,6 @@ orders: {position_check: 0s} # the broker has no position requests
 feeds: [{format: fix, options: {addr: "127.0.0.1:9002", sender: SENDER, target: PRICES, heartbeat: 2s}}]
 instruments: [{symbol: ACME, currency: USD, tick: "0.01", lot: "1", multiplier: "1"}]
 strategies: [{use: cross}]
+notify: [] # name a receiver, unless Prometheus pages you
 risk:
   preset: {name: standard, max_order_value: 5000, max_position_value: 10000, max_daily_loss: 500}

@@ -132,7 +132,6 @@ func Example_drain() {
 		_, err := supervision.Spawn(sc, work, actors.WithBox(mailbox.One(4, mailbox.Block)))
 		return err
 	})
-	child.Drain = true
 	tree, err := supervision.Start(ctx, sys, supervision.DefaultSpec("app", child), supervision.Options{})
 	check(err)
 

@@ -29,9 +29,6 @@ type source struct {
 // run is the feeds.Stream. An outage of the venue is not a failure, so it retries until ctx is done.
 func (s *source) run(ctx context.Context, out actors.Outside, port *feeds.Port) error {
 	log := out.Log().With("event", "feed", "session", s.settings.Sender)
-	if s.settings.Exposed() {
-		log.Warn("FIX credentials are sent without TLS; set options.tls")
-	}
 	var previous error
 	for bound := s.options.Reconnect; ; {
 		began := out.Now()

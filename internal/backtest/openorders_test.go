@@ -129,10 +129,11 @@ func BenchmarkProtectAgainstBrackets(b *testing.B) {
 	b.ReportMetric(protect/brackets, "ratio")
 }
 
-// A live node starts a day at each midnight. The fill of an order from the bar of day 0 arrives on
-// day 2. The order is retired seven days after day 3 starts, which is when the bar of day 9 ends.
-func TestOnceKeyExpiresAsOnLiveNodeWhateverElseTrades(t *testing.T) {
-	const days = 21
+// A live node starts a day at each midnight. The bar of day 12 repeats the key for the last time,
+// on day 13. The order is retired seven days after day 14 starts, which is when the bar of day 20
+// ends.
+func TestOnceKeyExpiresOnlyUnusedAsOnLiveNodeWhateverElseTrades(t *testing.T) {
+	const days = 32
 	for _, size := range []struct{ symbols, traded int }{{1, 0}, {2, 1}, {100, 10}, {100, 70}} {
 		var placed []int // the days on which the order was accepted
 		run(t, wideBars(t, size.symbols, slices.Repeat([]int{100}, days)...), barSettings(t, func(c *strategy.Context, n int, b feeds.Bar) error {
@@ -143,11 +144,13 @@ func TestOnceKeyExpiresAsOnLiveNodeWhateverElseTrades(t *testing.T) {
 				if int(c.Position(b.Instrument).Qty/market.Unit) > len(placed) {
 					placed = append(placed, day-1)
 				}
-				c.Buy(b.Instrument, market.Unit, strategy.Once("key"))
+				if day <= 12 || day >= 20 {
+					c.Buy(b.Instrument, market.Unit, strategy.Once("key"))
+				}
 			}
 			return nil
 		}))
-		if want := []int{0, 9, 18}; !slices.Equal(placed, want) {
+		if want := []int{0, 20}; !slices.Equal(placed, want) {
 			t.Errorf("%+v: the order was placed on days %v, want %v", size, placed, want)
 		}
 	}

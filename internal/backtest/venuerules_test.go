@@ -61,7 +61,7 @@ func TestAlpacasRulesOnDailyBars(t *testing.T) {
 			steps: map[int]step{0: func(c *strategy.Context, i market.Instrument) { c.Buy(i, share) }, 1: target(2)},
 		},
 	} {
-		t.Run(name, func(t *testing.T) {
+		check := func(t *testing.T, moreOptions string) (refused map[string]uint64) {
 			s := barSettings(t, func(ctx *strategy.Context, n int, b feeds.Bar) error {
 				if do := c.steps[n]; do != nil {
 					do(ctx, b.Instrument)
@@ -73,7 +73,8 @@ func TestAlpacasRulesOnDailyBars(t *testing.T) {
 				t.Fatal(err)
 			}
 			set := []string{
-				`venues[0]={name: SIM, kind: alpaca, accounts: [{account: A1, home: n1}], options: {key_id: "env:K", secret_key: "env:S"}}`,
+				`venues[0]={name: SIM, kind: alpaca, accounts: [{account: A1, home: n1}], options: {key_id: "env:K", secret_key: "env:S"` +
+					moreOptions + "}}",
 				"venues[0].rate={orders: 50, cancels: 50, questions: 10, reserve_bps: 2000}", "risk.controls.phases.continuous=[limit, market, stop]",
 				"strategies[0].params={}", "strategies[0].instruments=[ACME]",
 			}
@@ -90,10 +91,15 @@ func TestAlpacasRulesOnDailyBars(t *testing.T) {
 				fills = append(fills, fmt.Sprint(f.Side, f.Qty, f.Price))
 			}
 			scenario.Want(t, fills, c.fills...)
-			wantCounts(t, "refused", result.Refused, c.refused)
 			if result.Rejected != c.rejected {
 				t.Errorf("rejected %v, want %d", result.RejectedBy, c.rejected)
 			}
+			return result.Refused
+		}
+		t.Run(name, func(t *testing.T) { // a mock's address implies no calendar
+			wantCounts(t, "refused", check(t, `, rest_url: "http://127.0.0.1:1"`), c.refused)
 		})
+		// The orders wait for the open, where a target can need a second attempt.
+		t.Run(name+" with the default calendar", func(t *testing.T) { check(t, "") })
 	}
 }

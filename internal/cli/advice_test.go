@@ -20,7 +20,7 @@ var adviceArgs = advice.Args{
 	"account": awkward, "strategy": awkward, "instrument": awkward + "@SIM", "scope": awkward + "/*/*", "order": awkward,
 	"node": "n1", "owner": "n1", "from": "n1", "standby": "n2", "addr": "[::1]:7101", "trip": "t-1", "price": "95.5",
 	"token": "ann", "receiver": "ops", "slo": "failover", "runbook": "docs/operations/takeover.md", "accounts": "A1, A2",
-	"asset": "SOL", "qty": "1", "balances": "[]", "restart": "restart", "action": "wait",
+	"asset": "SOL", "qty": "1", "balances": "[]", "action": "wait", "measure": "credit", "value": "500",
 }
 
 // chosen has values for the words that an operator replaces.

@@ -102,6 +102,7 @@ func run(env *command.Env, x Extensions, args []string) int {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	defer context.AfterFunc(ctx, stop)() // a second signal kills a command that ignores the first
+	defer env.CloseOutput()
 	err := root.ExecuteContext(ctx)
 	if err == nil {
 		return command.ExitOK

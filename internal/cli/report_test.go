@@ -38,6 +38,19 @@ func serveHistory(h *tradelog.History) http.HandlerFunc {
 	}
 }
 
+func TestReportFilesArePrivate(t *testing.T) {
+	status, text := runReport(t, "--trades t.csv --report r.html --equity e.csv",
+		serveHistory(&tradelog.History{From: 1772463600e9, To: 1772467200e9}))
+	if status != 0 {
+		t.Fatalf("exit status %d: %s", status, text)
+	}
+	for _, name := range []string{"t.csv", "r.html", "e.csv"} {
+		if info, err := os.Stat(name); err != nil || info.Mode().Perm() != 0o600 {
+			t.Errorf("%s: got %v and %v, want mode 0600", name, info, err)
+		}
+	}
+}
+
 func TestReportMarksGapsAndEstimatesAndKeepsTextAsText(t *testing.T) {
 	const (
 		start  = market.Timestamp(1772463600e9) // 10:00 in New York

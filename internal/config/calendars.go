@@ -3,10 +3,14 @@ package config
 import (
 	"crypto/sha256"
 	"fmt"
+	"net"
+	"net/url"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
+	"github.com/failshut/failshut/internal/wire/fixsession"
 	"github.com/failshut/failshut/market/calendar"
 )
 
@@ -44,6 +48,42 @@ func (d *decoder) loadCalendars(n *Node, dir string) {
 	if len(loaded) > 0 && !d.given(lossKey) {
 		n.Risk.Controls.Loss = Loss{DayStarts: AtClose}
 	}
+	n.implyCalendars()
+}
+
+// implyCalendars gives the Sessions of XNYS to each stock at Alpaca that names no calendar.
+func (n *Node) implyCalendars() {
+	for _, v := range n.Venues {
+		if v.Kind != "alpaca" || isMock(v) {
+			continue
+		}
+		xnys, _ := calendar.Lookup("XNYS") // built in
+		for i, l := range n.Instruments {
+			if l.Venue == v.Name && l.Calendar == "" {
+				n.Instruments[i].Sessions = xnys
+			}
+		}
+	}
+}
+
+// isMock reports whether an Alpaca venue is on this machine, where it is open at any hour.
+func isMock(v Venue) bool {
+	text, _ := v.Options.entry("rest_url")
+	u, err := url.Parse(strings.Trim(text, `"`))
+	return err == nil && fixsession.IsLoopback(net.JoinHostPort(u.Hostname(), "0"))
+}
+
+// WithStatedCalendars returns n without the calendars that its venues imply. Those set neither the
+// fingerprint nor a trading day, on which the members must agree with earlier releases.
+func (n *Node) WithStatedCalendars() *Node {
+	out := *n
+	out.Instruments = slices.Clone(n.Instruments)
+	for i, l := range out.Instruments {
+		if l.Calendar == "" {
+			out.Instruments[i].Sessions = nil
+		}
+	}
+	return &out
 }
 
 func (d *decoder) loadCalendar(key, dir, name string) *calendar.Calendar {
@@ -130,20 +170,14 @@ func (f *File) WarnOfCalendars(now time.Time) {
 }
 
 func (n *Node) checkOvernight(s *Strategy, now time.Time) error {
-	if s.Bars < 24*time.Hour {
+	if s.Bars < 24*time.Hour || s.Continuity {
 		return nil
 	}
 	for _, l := range n.Instruments {
-		var cause string
 		_, continuous := l.Sessions.Trading(l.Sessions.Next(now).Close)
-		switch {
-		case l.Sessions == nil && slices.ContainsFunc(n.Venues, func(v Venue) bool { return v.Name == l.Venue && v.Kind == "alpaca" }):
-			cause = "it has no calendar; set `calendar: XNYS`"
-		case !s.Continuity && !continuous:
-			cause = "continuity is false"
-		}
-		if cause != "" && slices.ContainsFunc(s.Instruments, func(x Selector) bool { return x.Selects(l.Venue, l.Symbol) }) {
-			return fmt.Errorf("the bars of strategy %s end while the market is closed, and an entry in %s would expire before the open: %s", s.Name, l.Symbol, cause)
+		if !continuous && slices.ContainsFunc(s.Instruments, func(x Selector) bool { return x.Selects(l.Venue, l.Symbol) }) {
+			return fmt.Errorf("the bars of strategy %s end while the market is closed, and an entry in %s would expire "+
+				"before the open: continuity is false", s.Name, l.Symbol)
 		}
 	}
 	return nil

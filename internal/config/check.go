@@ -104,23 +104,11 @@ func (d *decoder) checkNode(f *File, strategies Strategies) {
 	d.checkFeedRoutes(n)
 	d.checkWatchdog(n.Watchdog)
 	d.checkTraces(n.Telemetry.Traces)
-	d.checkKeepStops(n)
 	d.checkBackoffs(n)
 	d.sizeBudget(n)
 	if n.Risk.FirstOpen == "auto" && !n.simulated() {
 		const key = "risk.first_open"
 		d.warn(d.at(key), key, key+" is auto: a new cluster starts trading without operator approval", "")
-	}
-}
-
-// checkKeepStops warns if a venue cancels the stops that a shutdown is meant to leave.
-func (d *decoder) checkKeepStops(n *Node) {
-	const key = "orders.keep_stops"
-	for _, v := range n.Venues {
-		if n.Orders.KeepStops && !v.simulated() && v.Session.CancelOnDisconnect {
-			d.warn(d.at(key), key, key+" is set, but venue "+string(v.Name)+" cancels orders on disconnect, so positions have no stop while the node is down",
-				"have the broker turn off cancel on disconnect, and set session.cancel_on_disconnect to false")
-		}
 	}
 }
 

@@ -19,6 +19,7 @@ func DefaultNode() Node {
 	return Node{
 		Node:        Self{Dispatch: "shared"},
 		Cluster:     Cluster{Raft: defaultRaft()},
+		Admin:       Admin{CountAsCreator: true},
 		Journal:     defaultJournal(),
 		Orders:      defaultOrders(),
 		Risk:        defaultRisk(),
@@ -162,6 +163,7 @@ var fallbacks = map[string][]fallback{
 	"strategies[].name":        {{derived: "`use`"}},
 	"strategies[].account":     {{when: oneAccount, derived: "the account at each venue of its instruments"}},
 	"strategies[].continuity":  {{yaml: "true"}},
+	"strategies[].keep_state":  {{yaml: "true"}},
 	"strategies[].feeds":       {{derived: "those that carry its instruments"}},
 	"strategies[].instruments": {{derived: "all instruments"}},
 
@@ -290,7 +292,8 @@ func (d *decoder) deriveOmitted(n *Node) {
 	for i := range n.Strategies {
 		s := &n.Strategies[i]
 		s.Name = cmp.Or(s.Name, s.Use)
-		if s.Instruments == nil && d.countItems(fmt.Sprintf("strategies[%d]", i), len(symbols)) {
+		s.unlisted = s.Instruments == nil
+		if s.unlisted && d.countItems(fmt.Sprintf("strategies[%d]", i), len(symbols)) {
 			s.Instruments = Selectors(symbols)
 		}
 	}

@@ -30,7 +30,7 @@ var sharedOrderKeys = []string{"answer_after", "absent_needed", "absent_spacing"
 func (f *File) Fingerprint(known Strategies) (map[string]string, error) {
 	n, out := f.Node, map[string]string{}
 	addFingerprints(out, "risk", reflect.ValueOf(n.Risk))
-	addFingerprints(out, "instruments", reflect.ValueOf(n.comparedInstruments()))
+	addFingerprints(out, "instruments", reflect.ValueOf(n.WithStatedCalendars().comparedInstruments()))
 	for _, k := range fieldsOf(reflect.TypeFor[Orders]()) {
 		if slices.Contains(sharedOrderKeys, k.key) {
 			addFingerprints(out, join("orders", k.key), reflect.ValueOf(n.Orders).FieldByIndex(k.index))
@@ -41,6 +41,9 @@ func (f *File) Fingerprint(known Strategies) (map[string]string, error) {
 		addFeeFingerprints(out, v)
 		if v.Calendar != (Calendar{}) { // earlier releases lack the key
 			addFingerprints(out, fmt.Sprintf("venues[%s].calendar", v.Name), reflect.ValueOf(v.Calendar))
+		}
+		if v.TrialBars != 0 {
+			addFingerprints(out, fmt.Sprintf("venues[%s].trial_bars", v.Name), reflect.ValueOf(v.TrialBars))
 		}
 		for _, a := range v.Accounts {
 			if a.OpeningBalances != nil {

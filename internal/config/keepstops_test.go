@@ -7,16 +7,12 @@ import (
 	"github.com/failshut/failshut/internal/config"
 )
 
-func TestKeepStopsWarnsOfCancelOnDisconnect(t *testing.T) {
-	for _, cancels := range []string{"true", "false"} {
-		text := strings.NewReplacer("\norders:", "\norders:\n  keep_stops: true", "cancel_on_disconnect: true", "cancel_on_disconnect: "+cancels).
-			Replace(example(t, "node.example.yaml"))
-		warned := false
-		for _, w := range config.Read("node.yaml", []byte(text), nil).Warnings {
-			warned = warned || strings.Contains(w.Message, "positions have no stop while the node is down")
-		}
-		if warned != (cancels == "true") {
-			t.Errorf("cancel_on_disconnect: %s: warned is %t", cancels, warned)
+func TestStopsAreKeptUnlessTheFileSaysOtherwise(t *testing.T) {
+	for line, want := range map[string]bool{"": true, "\n  keep_stops: false": false} {
+		text := strings.Replace(example(t, "node.example.yaml"), "\norders:", "\norders:"+line, 1)
+		f := config.Read("node.yaml", []byte(text), nil)
+		if err := f.Err(); err != nil || f.Node.Orders.KeepStops != want {
+			t.Errorf("with %q, keep_stops is %t, want %t: %v", line, f.Node.Orders.KeepStops, want, err)
 		}
 	}
 }

@@ -49,6 +49,29 @@ func ParseLimitChange(scope, name, value string, accounts int) (LimitChange, err
 	return LimitChange{Name: name, Scope: l.Scope, Value: l.Value, Main: l, Limits: []risk.Limit{l}}, err
 }
 
+// ChangesFor returns the arguments of `limits set` that apply some limits of a file. An amount of
+// the preset stands for the limits that it derives, if the file has them all.
+func ChangesFor(limits, file []risk.Limit, accounts int) (changes []LimitChange) {
+	left := slices.Clone(limits)
+	for _, a := range presetAmounts {
+		for _, l := range limits {
+			if l.Measure != a.main || !slices.Contains(left, l) {
+				continue
+			}
+			c, err := a.change("", l.Value.String(), accounts)
+			if err != nil || slices.ContainsFunc(c.Limits, func(derived risk.Limit) bool { return !slices.Contains(file, derived) }) {
+				continue
+			}
+			changes = append(changes, c)
+			left = slices.DeleteFunc(left, func(x risk.Limit) bool { return slices.Contains(c.Limits, x) })
+		}
+	}
+	for _, l := range left {
+		changes = append(changes, LimitChange{Name: l.Measure.String(), Scope: l.Scope, Value: l.Value, Main: l, Limits: []risk.Limit{l}})
+	}
+	return changes
+}
+
 func limitNames() (names []string) {
 	for _, a := range presetAmounts {
 		names = append(names, a.name)

@@ -67,7 +67,7 @@ func (f *File) Lists(known Strategies, fingerprint map[string]string) (Lists, er
 	}
 	b := &listBuilder{lists: Lists{instruments: {}, entitlements: {}, locates: {}}}
 	listed := map[market.Symbol][]Listing{}
-	for _, l := range n.comparedInstruments() {
+	for _, l := range n.WithStatedCalendars().comparedInstruments() {
 		listed[l.Symbol] = append(listed[l.Symbol], l)
 		b.add(instruments, risk.All, risk.All, l.name(), hashOf(l))
 	}

@@ -26,7 +26,7 @@ type Node struct {
 	// Strategy instances. Each runs on the node that owns its account.
 	Strategies []Strategy `yaml:"strategies" change:"compared"`
 	// Receivers of notifications about alerts, kill switches and failovers. Give every node the same
-	// list.
+	// list. A venue with `live: true` needs this key; write `[]` if Prometheus pages you.
 	Notify []Receiver `yaml:"notify" opt:"" change:"process"`
 
 	Signals     Signals     `yaml:"signals" opt:"" change:"unjudged"`
@@ -186,9 +186,9 @@ type Listing struct {
 	// Replaces `fees.min` of the venue.
 	MinFee market.Notional `yaml:"min_fee" above:"0" opt:"" change:"orders"`
 	// Trading [calendar](../guides/calendars.md): `XNYS`, `XLON`, `CMES`, `24/7`, `24/7:ZONE` or the
-	// path of a file. If omitted, the market is always open.
+	// path of a file. If omitted, the market is always open, but a stock at Alpaca follows `XNYS`.
 	Calendar string `yaml:"calendar" opt:"" change:"unjudged"`
-	// Sessions is the loaded Calendar, or nil.
+	// Sessions is the loaded Calendar, the one that the venue implies, or nil.
 	Sessions *calendar.Calendar `yaml:"-"`
 }
 
@@ -210,15 +210,16 @@ type Strategy struct {
 	Accounts []market.Account `yaml:"accounts" opt:"" change:"compared"`
 	// Feed names. Unless the list is empty, the strategy reads the feeds that carry its instruments.
 	Feeds []string `yaml:"feeds" change:"unjudged"`
-	// Instruments that the strategy subscribes to: `SYMBOL@VENUE`, or `SYMBOL` at every venue.
+	// Instruments that the strategy subscribes to: `SYMBOL@VENUE`, or `SYMBOL` at every venue. If one
+	// strategy of an account has this key, all need it.
 	Instruments []Selector `yaml:"instruments" change:"compared"`
 	// Values that override the strategy's default parameters.
 	Params Raw `yaml:"params" opt:"" change:"compared"`
 	// Share of its accounts' capital that the strategy's [equity](../guides/equity.md) starts from,
 	// such as `0.5`. If omitted, it is 1, or unknown if another strategy trades one of the accounts.
 	Allocation market.Factor `yaml:"allocation" opt:"" above:"0" max:"1" change:"orders"`
-	// Length of the bars for `OnBar`. The default is that of the warm-up bars, or else 1m (200ms
-	// with a venue of kind `sim`). A backtest on a file of bars uses those by default.
+	// Length of the bars for `OnBar`. The default is that of the warm-up bars, or 200ms with a venue of
+	// kind `sim`; any other node needs the key. A backtest on a file of bars uses those by default.
 	Bars time.Duration `yaml:"bars" opt:"" min:"1ms" max:"366d" change:"compared"`
 	// Prices that bars are built from: trades (the default) or the mid prices of quotes.
 	BarPrices string `yaml:"bar_prices" opt:"" one:"trades|mid" change:"unjudged"`
@@ -234,9 +235,9 @@ type Strategy struct {
 	// Stores state, timers and bars across restarts, and lets a target stand until it is reached. The
 	// value `false` is [deprecated](continuity.md), and still works.
 	Continuity bool `yaml:"continuity" change:"unjudged"`
-	// Keeps the [saved state](../operations/deploying.md#change-a-parameter) when `params` change, as
-	// `strategy set --keep-state` does. If false, such a change discards it.
-	KeepState bool `yaml:"keep_state" opt:"" change:"compared"`
+	// Keeps the [saved state](../operations/deploying.md#change-a-parameter) when `params` change in
+	// this file. If false, such a change discards it.
+	KeepState bool `yaml:"keep_state" change:"compared"`
 	// Runs the strategy in [a process of its own](../guides/isolation.md), so that it cannot end the
 	// node and can be reloaded. Needs Linux.
 	Process bool `yaml:"process" opt:"" change:"process"`
@@ -246,6 +247,8 @@ type Strategy struct {
 
 	Supervision StrategySupervision `yaml:"supervision" opt:"" change:"process"`
 	Mailbox     Mailbox             `yaml:"mailbox" opt:"" change:"unjudged"`
+
+	unlisted bool // the file omits Instruments
 }
 
 // MemoryLimit returns the max_memory of a strategy that has its own process.

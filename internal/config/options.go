@@ -133,6 +133,7 @@ func (d *decoder) secretOption(n ast.Node, into *secret.Secret, path string) {
 	case kind == "file" && name != "":
 		*into = secret.Secret{File: d.optionPath(path, name)}
 	default:
+		d.hideLines(n)
 		d.add(positionOf(n), path, path+" is not a secret reference, want file:PATH or env:NAME", "")
 	}
 }

@@ -33,9 +33,9 @@ type Orders struct {
 	// Interval at which positions are compared with the venue's. They are also compared at each
 	// logon. `0s` disables both checks.
 	PositionCheck time.Duration `yaml:"position_check" opt:"" min:"0s" change:"process"`
-	// Leave protective stops at the venue after an operator's kill switch, a closing loss limit or a
-	// clean shutdown, and place them again if the venue ends them under such a kill switch. A failure
-	// always leaves them. A shutdown then also leaves the resting exits that fit beside them.
+	// Leave protective stops at the venue after an operator's kill switch or a clean shutdown, and
+	// place them again if the venue ends them under such a kill switch. A shutdown then also leaves
+	// the resting exits that fit beside them. A failure always leaves them.
 	KeepStops bool `yaml:"keep_stops" opt:"" change:"unjudged"`
 }
 
@@ -52,6 +52,6 @@ func defaultOrders() Orders {
 		Block: 1024, TTL: time.Second, AnswerAfter: 2 * time.Second, QuietAfter: 30 * time.Second,
 		AbsentNeeded: 2, AbsentSpacing: 2 * time.Second, AskAgain: BaseCap{time.Second, 30 * time.Second},
 		BlockUnknown: "instrument", WriteStuck: 250 * time.Millisecond, RetainIDs: 168 * time.Hour,
-		PositionCheck: 30 * time.Second,
+		PositionCheck: 30 * time.Second, KeepStops: true,
 	}
 }

@@ -108,6 +108,17 @@ func ParamEntries(r Raw) (entries []ParamEntry, ok bool) {
 	return entries, true
 }
 
+// entry returns the value of a top-level key of r, in any spelling that the decoder accepts.
+func (r Raw) entry(key string) (value string, found bool) {
+	entries, _ := ParamEntries(r)
+	for _, e := range entries {
+		if strings.EqualFold(wordSeparators.Replace(e.Key), wordSeparators.Replace(key)) && e.Value != "null" {
+			return e.Value, true
+		}
+	}
+	return "", false
+}
+
 // ParamKey returns the key of the parameter of the strategy into that name spells, if there is one.
 func ParamKey(into any, name string) (key string, found bool) {
 	f, found := fieldsOf(reflect.TypeOf(into).Elem()).findParam(name)

@@ -13,7 +13,7 @@ import (
 
 // Risk configures pre-trade controls, limits and failover.
 type Risk struct {
-	Preset Preset `yaml:"preset" opt:"" change:"initial"`
+	Preset Preset `yaml:"preset" opt:"" change:"unjudged"`
 
 	Permission Permission `yaml:"permission" opt:"" change:"unjudged"`
 	Opening    Opening    `yaml:"opening" opt:"" change:"process"`
@@ -27,9 +27,9 @@ type Risk struct {
 	NearLimit NearLimit `yaml:"near_limit" opt:"" change:"orders"`
 	Trip      TripKeys  `yaml:"trip" opt:"" change:"process"`
 	Controls  Controls  `yaml:"controls"`
-	// Initial limits, copied into the replicated log on the cluster's first start. Use `failshut
-	// limits set` afterwards. `config check` reports required limits that no row sets.
-	Limits []LimitRow `yaml:"limits" change:"initial"`
+	// The limits of a new cluster. A later start applies those that were lowered; raise one with
+	// `failshut limits set`. `config check` reports required limits that no row sets.
+	Limits []LimitRow `yaml:"limits" change:"unjudged"`
 }
 
 // Permission configures the trading lease, which a node must hold to send new orders.
@@ -247,16 +247,19 @@ type LimitRow struct {
 	ModifyBurst *Count `yaml:"modify_burst" opt:""`
 	// Maximum order messages, including cancels, per trade in `order_to_trade_window`.
 	MaxOrderToTrade *Count `yaml:"max_order_to_trade" opt:""`
-	// More executions than this in `repeat_window` restrict a strategy to cancels until reset.
+	// More orders than this that open or enlarge a position in `repeat_window` restrict a strategy to
+	// reducing its positions, until reset.
 	MaxRepeatExecutions *Count `yaml:"max_repeat_executions" opt:""`
-	// More rejects than this in `repeat_window` restrict a strategy to cancels until reset.
+	// More rejects than this in `repeat_window` restrict a strategy to reducing its positions, until
+	// reset.
 	MaxRepeatRejects *Count `yaml:"max_repeat_rejects" opt:""`
 	// New orders are rejected while an instrument has more UNKNOWN orders than this. It is 0 if no
 	// row sets it.
 	MaxUnknownOrders *Count `yaml:"max_unknown_orders" opt:""`
 	// Daily loss above which an account may only reduce positions, until reset.
 	DailyLossReduce *market.Notional `yaml:"daily_loss_reduce" opt:"" min:"0"`
-	// Daily loss above which an account's gate closes, until reset.
+	// Daily loss above which an account's resting entries are cancelled too, until reset. Stops and
+	// exits stay.
 	DailyLossClose *market.Notional `yaml:"daily_loss_close" opt:"" min:"0"`
 	// Like `daily_loss_reduce`, measured from the day's peak PnL.
 	DrawdownReduce *market.Notional `yaml:"drawdown_reduce" opt:"" min:"0"`

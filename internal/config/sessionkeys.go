@@ -13,7 +13,7 @@ import (
 )
 
 // SessionTLS encrypts the FIX session. Set `cert` and `key` only in mode `mutual`. Without `ca`,
-// the system's certificate authorities are trusted.
+// the system's certificate authorities are trusted. Only a loopback address may omit the section.
 type SessionTLS struct {
 	TLS
 	// Name expected in the venue's certificate. If omitted, it is the host of the account's `addr`.
@@ -30,9 +30,10 @@ func (t SessionTLS) Keys() fixsession.TLS {
 
 // BrokerKeys holds the session keys that follow from a broker's rules.
 type BrokerKeys struct {
-	// What proves that an account's previous node can no longer trade. With `session`, the default,
-	// a logon does, because the broker allows only one session. With `operator`, a standby waits
-	// for `failshut account fence`.
+	// What proves that an account's previous node can no longer trade. With `session`, a logon
+	// does, because the broker allows only one session. With `operator`, a standby waits for
+	// `failshut account fence`. Standbys need the key, except at a loopback address, where it defaults
+	// to `session`.
 	Fence string `yaml:"fence" opt:"" one:"session|operator"`
 
 	fixsession.Keys

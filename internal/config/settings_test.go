@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -51,7 +52,7 @@ func TestChangesNameEachKeyOnce(t *testing.T) {
 		{"symbol: BOLT", "symbol: BOLT, min_qty: 200", "instruments[BOLT@SIM].min_qty unjudged"},
 		{"{account: A1}", "{account: A1, cash: 5}", "venues[SIM].accounts[A1].cash orders"},
 		{"data: data", "data: data, log: {level: info}", "node.log.level process"},
-		{"loss: 100", "loss: 90", "risk.preset.max_daily_loss initial; risk.limits initial"},
+		{"loss: 100", "loss: 90", "risk.preset.max_daily_loss unjudged; risk.limits unjudged"},
 		{"name: s,", "name: u,", "risk.controls.entitlements compared; strategies[s] compared; strategies[u] compared"},
 	} {
 		var got []string
@@ -77,7 +78,11 @@ func TestStoredSettingsMatchTheSameFile(t *testing.T) {
 		t.Fatalf("decoded %v: %v", old, err)
 	}
 	delete(old, "orders.ttl") // as if it were a key of a later release
-	if changes := settingsOf(t, settingsFile, nil).ChangesFrom(old); len(changes) > 0 {
-		t.Errorf("got %+v, want no change", changes)
+	var changed []string
+	for _, c := range settingsOf(t, settingsFile, nil).ChangesFrom(old) {
+		changed = append(changed, c.Key)
+	}
+	if newDefaults := []string{"admin.count_as_creator", "orders.keep_stops", "strategies[s].keep_state"}; !slices.Equal(changed, newDefaults) {
+		t.Errorf("the keys %q have changed, want only %q", changed, newDefaults)
 	}
 }

@@ -23,7 +23,7 @@ type Venue struct {
 	// simulates fills whatever the kind.
 	Kind string `yaml:"kind" lower:"" change:"unjudged"`
 	// Declares that the venue is real. An adapter refuses a production endpoint without it. Kind
-	// `fix` does not, because it cannot tell.
+	// `fix` cannot tell, so it needs either value unless its addresses are loopback ones.
 	Live bool `yaml:"live" change:"unjudged"`
 	// Settings of the adapter. Kinds `fix`, `sim` and `paper` have none.
 	Options Raw `yaml:"options" opt:"" change:"unjudged"`
@@ -43,6 +43,10 @@ type Venue struct {
 	Fees VenueFees `yaml:"fees" opt:"" change:"orders"`
 
 	Calendar Calendar `yaml:"calendar" opt:"" change:"unjudged"`
+
+	// Speeds up a trial on a simulated exchange: bars last this long, whatever a strategy states, unless
+	// it has warm-up files. Only kinds `sim` and `fix` accept it, without `live: true`. Backtests ignore it.
+	TrialBars time.Duration `yaml:"trial_bars" opt:"" min:"1ms" max:"1m" change:"unjudged"`
 }
 
 // Calendar sets when the venue's trading day starts and its day orders expire. If omitted, the day
@@ -217,6 +221,9 @@ func (d *decoder) checkVenues(n *Node, known declared) {
 		d.checkSession(path+".session", v, n)
 		d.checkTraits(path, v, n)
 		d.checkCalendar(path+".calendar", v.Calendar)
+		if v.TrialBars != 0 && (v.Live || v.Kind != "sim" && v.Kind != "fix") {
+			d.errorf(path+".trial_bars", "%s.trial_bars is only for a simulated exchange; remove it, and check each strategy's bars", path)
+		}
 		if v.Fees.InCoins && v.Kind == "sim" {
 			key := path + ".fees.in_coins"
 			d.warn(d.at(key), key, key+" applies only to backtests, because kind sim charges its fees in cash", "set kind to paper")

@@ -44,6 +44,7 @@ type Account struct {
 	manifest   *redeploy.Keeper    // nil in a backtest
 	activity   *activitylog.Keeper // nil in a backtest
 	leftovers  leftovers
+	stopsLeft  atomic.Pointer[string] // see Node.StopsLeft
 	leftBehind leftBehind
 	refusals   refusalCounts
 	identity   *identityGuard
@@ -75,11 +76,12 @@ func newAccount(n *Node, p nodeplan.AccountPlan) (*Account, error) {
 			Options: n.optionsOf(p.Account), Gate: gate, SharedListener: a.onOrderEvent, Risk: n.tellRisk, Events: events,
 			Closed: a.closed, ClosedExceptStops: a.closedExceptStops, ModeOf: a.modeOf, ExemptStop: a.exemptStop,
 			Tradable: a.tradable, Running: running, LacksRecords: a.LacksRecords, MayCancel: a.MayCancel, MixedBuilds: a.mixedBuilds,
-			Withdrawn: a.withdrawn, KeepsExits: a.keepsExits, Tripped: a.tripped, InSession: a.inSession,
+			Withdrawn: a.withdrawn, KeepsExits: a.keepsExits, Tripped: a.tripped, InSession: a.inSession, CancelsEntries: a.cancelsEntries,
 			Commits: a.keepManifest(), StopLevels: a.stopLevels(), DecisionQuote: a.quote, LaterTrade: a.laterTrade,
-			OlderMembers: func() bool { return !n.Risk.ReadFillTimes(n.Risk.FailoverOrder(p.Account)) },
-			OlderOwners:  func() bool { return !n.Risk.ReadProtections(n.Risk.FailoverOrder(p.Account)) },
-			TTL:          o.TTL, AnswerAfter: o.AnswerAfter, QuietAfter: o.QuietAfter,
+			OlderMembers:  func() bool { return !n.Risk.ReadFillTimes(n.Risk.FailoverOrder(p.Account)) },
+			OlderOwners:   func() bool { return !n.Risk.ReadProtections(n.Risk.FailoverOrder(p.Account)) },
+			OlderStandbys: func() bool { return !n.Risk.ReadSuccessors(n.Risk.FailoverOrder(p.Account)) },
+			TTL:           o.TTL, AnswerAfter: o.AnswerAfter, QuietAfter: o.QuietAfter,
 			RetainIDs: o.RetainIDs, Calendar: v.Calendar, FeesOf: v.FeesOf, Contract: n.Catalogue().Contract,
 			CancelOnDisconnect: v.CancelOnDisconnect, Block: reservedIDs(o), ShortQueue: n.plan.NearLimit.Queue, ShortWait: n.plan.NearLimit.Wait,
 			SelfTrade: n.plan.SelfTrade, BreakAfter: n.plan.BreakAfter, Heir: a.inheritingStrategy, Restoring: a.restoring, Ledger: accountLedger{gate, a},

@@ -128,7 +128,7 @@ func (a *Account) knows(id market.ClOrdID) bool {
 // tripOnForeignOrder activates the account's kill switch because of an order that this node did not
 // send.
 func (a *Account) tripOnForeignOrder(mode risk.Mode, why string) {
-	if mode == risk.CancelOnly { // any node's order closes the account
+	if mode != risk.Closed { // only another node's order puts the positions in doubt
 		a.n.Risk.TripOnManualOrder(a.plan.Account, why, a.n.Now())
 		return
 	}

@@ -13,8 +13,8 @@ import (
 	"github.com/failshut/failshut/venues"
 )
 
-// A failure cancels every order but the protective stops. Only a decision can cancel those too: an
-// operator's kill switch, a loss limit or a requested shutdown. See keepsExits for the resting exits.
+// A failure cancels every order but the protective stops. Only an operator can cancel those too: by
+// a kill switch or a shutdown without keep_stops. See keepsExits for the resting exits.
 
 // closed returns the scopes in which all orders must be cancelled.
 func (a *Account) closed(risk.Reading) []risk.Scope {
@@ -47,6 +47,10 @@ func (a *Account) withdrawn(now risk.Reading) []risk.Scope {
 		return nil
 	}
 	return a.n.strategies.ScopesToCancel(a.plan.Account, now)
+}
+
+func (a *Account) cancelsEntries() bool {
+	return a.granted() && a.n.Risk.CancelsEntries(a.plan.Account)
 }
 
 // latchedClosed returns the scopes of the CLOSED latches that keep stops, or of those that do not.

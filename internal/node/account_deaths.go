@@ -177,10 +177,14 @@ func (w *deathWatch) advance(a *Account) {
 	}
 	runs := a.granted() && !n.Stopper.stopping() && len(n.strategies.Suspects(a.ID())) > 0
 	switch move := a.lastMove(); {
-	case !runs:
+	case !runs && t.phase != tenureIdle:
 		t.phase = tenureIdle
+		t.afterDeath = false
+	case !runs:
 	case t.phase == tenureIdle || t.move != move:
-		*t = watchedTenure{phase: tenureJudging, move: move, holdUntil: now + int64(holdForRecord)}
+		// The owner can record a death just before its account is granted.
+		afterDeath := t.phase == tenureIdle && t.afterDeath
+		*t = watchedTenure{phase: tenureJudging, move: move, holdUntil: now + int64(holdForRecord), afterDeath: afterDeath}
 	}
 	if !n.Risk.Records().Current() {
 		return

@@ -201,10 +201,6 @@ func (s *fixSession) config(log *slog.Logger) ordersfix.Config {
 	c.Username, c.Password, c.TLS, c.Secrets, c.Sign = f.Username, f.Password, f.TLS, f.Secrets, f.Sign
 	c.TargetSubID, c.Tags, c.Symbols, c.InHours, c.Fees = f.TargetSub, f.Tags, f.Symbols, f.InHours, v.Fees
 	c.Dialect = f.Dialect
-	f.Addr = p.Addr
-	if f.Exposed() {
-		log.Warn("FIX credentials are sent without TLS; set session.tls", "event", "logon", "session", s.sender)
-	}
 	c.ResetOnLogon, c.ResetSchedule = v.Link.Reset.OnLogon, v.FIX.Schedule
 	c.EmptyMassStatus = v.Dialect.EmptyMassStatus
 	c.NextOut, c.Out = n.numbers.first(), n.numbers.used

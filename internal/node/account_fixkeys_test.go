@@ -37,6 +37,7 @@ func TestFIXIdentityKeys(t *testing.T) {
 	}
 	n := newBrokerNode(t, b, append(withSession(`username: ann, password: "file:password"`),
 		"SIM", "XNAS", "A1", "B7", "target: BROKER", "target: OTHER", "heartbeat: 60s", "heartbeat: 45s", "live: false", "live: true",
+		"strategies: [{name: cross1", "notify: []\nstrategies: [{name: cross1",
 		"FIX.4.4, mass_status: true, mass_cancel: true", "FIX.4.2, mass_status: false, mass_cancel: false")...)
 	if _, err := daemon.Open(t.Context(), n.cfg); !errors.Is(err, fs.ErrNotExist) {
 		t.Fatalf("start without the password file: %v", err)

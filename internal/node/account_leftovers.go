@@ -52,6 +52,9 @@ func (l *leftovers) all() []leftover {
 func (l *leftovers) apply(p redeploy.Plan) {
 	n, account := l.a.n, string(l.a.ID())
 	exitsOnly := l.retainedScopes()
+	for name := range l.a.unstated() {
+		exitsOnly[risk.Scope{Account: account, Strategy: name, Instrument: risk.All}] = true
+	}
 	var all []leftover
 	for _, o := range p.Strategies {
 		for _, i := range o.Blocked {

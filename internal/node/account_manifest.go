@@ -20,6 +20,7 @@ func (a *Account) keepManifest() []*commit.Queue {
 	}
 	a.leftovers.a = a
 	a.n.AddWarnings(a.leftovers.warnings)
+	a.n.AddWarnings(a.unstatedWarnings)
 	d := redeploy.Describe(a.n.plan)
 	a.leftBehind = leftBehind{a: a, deployment: d, assumed: d.MayLeaveBehind(a.ID(), a.n.plan.Retained.Earlier[a.ID()])}
 	a.n.AddWarnings(a.leftBehind.warnings)

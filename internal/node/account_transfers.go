@@ -22,18 +22,12 @@ func (a *Account) MismatchAdvice(c orders.PositionCheck, p orders.PositionMismat
 	if !ok || c.At == 0 || !a.isSpot() {
 		return ""
 	}
-	restart := "restart its nodes"
-	if !a.n.plan.Orders.KeepStops {
-		restart += " by killing them with SIGKILL, because a clean shutdown without orders.keep_stops cancels the stops"
-	}
-	return transferAdvice(a.ID(), connector.session.OpeningBalances(), c.Mismatches, p.Instrument, restart)
+	return transferAdvice(a.ID(), connector.session.OpeningBalances(), c.Mismatches, p.Instrument)
 }
 
 // transferAdvice is MismatchAdvice for the mismatch in i, which is one of all. It modifies opening.
-// restart is the text of the last step.
 func transferAdvice(
 	account market.Account, opening map[market.Instrument]venues.Holding, all []orders.PositionMismatch, i market.Instrument,
-	restart string,
 ) string {
 	if _, known := opening[i]; !known {
 		return ""
@@ -60,5 +54,5 @@ func transferAdvice(
 	if len(list) > maxListedBalances {
 		value = fmt.Sprintf("a list of all your own coins, with {asset: %s, qty: %s},", own.Asset, own.Qty)
 	}
-	return advice.For(advice.Transfer, "", advice.Args{"asset": own.Asset, "account": string(account), "balances": value, "restart": restart})
+	return advice.For(advice.Transfer, "", advice.Args{"asset": own.Asset, "account": string(account), "balances": value})
 }

@@ -79,6 +79,6 @@ func TestErrorsNameTheOwnerOrAnUnknownAccount(t *testing.T) {
 		wantContains(t, fmt.Sprint(err), `invalid parameters: unknown key "qtyy"`, `; did you mean "qty"?`)
 		result, err := w.setParams("n2", "{qty: 2}")
 		mustSucceed(t, err)
-		wantContains(t, result, `"warnings":["state that was saved with other parameters is not restored`, `lost-state.md"]`)
+		wantContains(t, result, `"saved_state":"kept"`)
 	})
 }

@@ -162,15 +162,15 @@ var gateKeyCases = []gateKeyCase{
 	}},
 	{
 		name: "two fills", steps: "1 buy ACME 1 market ioc; 2 buy ACME 1 market ioc", set: accountLimit + "max_repeat_executions=1",
-		want: "CANCEL_ONLY", changes: map[string]string{accountLimit + "max_repeat_executions=2": "", controlKey + "repeat_window=500ms": ""},
+		want: "REDUCE_ONLY", changes: map[string]string{accountLimit + "max_repeat_executions=2": "", controlKey + "repeat_window=500ms": ""},
 	},
 	{
 		name: "gain of 100, then loss of 100", market: "2 book ACME 110.01 1 110.1 1; 3 book ACME 90.01 1 90.1 1", steps: "1 target ACME 10",
 		changes: map[string]string{
 			accountLimit + "daily_loss_reduce=99": "REDUCE_ONLY",
-			accountLimit + "daily_loss_close=99":  "CLOSED",
+			accountLimit + "daily_loss_close=99":  "REDUCE_ONLY",
 			accountLimit + "drawdown_reduce=199":  "REDUCE_ONLY",
-			accountLimit + "drawdown_close=199":   "CLOSED",
+			accountLimit + "drawdown_close=199":   "REDUCE_ONLY",
 		},
 	},
 	{
@@ -234,7 +234,7 @@ func TestRiskKeysReachTheGate(t *testing.T) {
 		"": "",
 		controlKey + "entitlements[0].traders=[]": risk.CodeNotEntitled,
 		controlKey + "entitlements[0].venues=[]":  risk.CodeNotEntitled,
-		accountLimit + "max_repeat_rejects=0":     risk.CodeShut,
+		accountLimit + "max_repeat_rejects=0":     risk.CodeReduceOnly,
 		accountLimit + "max_unknown_orders=0":     risk.CodeUnknownOrders,
 		accountLimit + "modify_burst=1":           risk.CodeRate,
 

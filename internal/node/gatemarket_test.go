@@ -47,7 +47,7 @@ func TestGateRejectsOrdersOfAHaltedSymbol(t *testing.T) {
 	}
 }
 
-// The account is REDUCE_ONLY after a loss of 500 and CLOSED after 1,000.
+// The account is REDUCE_ONLY after a loss of 500.
 func TestLossLimitsUseTheWorstKnownPrice(t *testing.T) {
 	const (
 		long, short = "1 target ACME 10", "1 target ACME -10"
@@ -58,7 +58,7 @@ func TestLossLimitsUseTheWorstKnownPrice(t *testing.T) {
 		{name: "long without bids", market: "2 book ACME 0 0 20 100", steps: long, want: "REDUCE_ONLY"},
 		{name: "short without offers", market: "2 book ACME 180 100 0 0", steps: short, want: "REDUCE_ONLY"},
 		{name: "empty book and a trade", market: "2 book ACME 0 0 0 0; 3 trade ACME 20 5", steps: long, want: "REDUCE_ONLY"},
-		{name: "negative bid", market: "2 book ACME -5.01 100 -4.99 100", steps: long, want: "CLOSED"},
+		{name: "negative bid", market: "2 book ACME -5.01 100 -4.99 100", steps: long, want: "REDUCE_ONLY"},
 		{name: "short gains at a negative ask", market: "2 book ACME -5.01 100 -4.99 100", steps: short, want: "OPEN"},
 		{name: "lone offer is no peak", market: "2 book ACME 0 0 900 1; 3 book ACME 99 1 101 1", steps: long, want: "OPEN"},
 		{name: "drawdown", market: "2 book ACME 170 1 171 1; 3 book ACME 0 0 110 1", steps: long, want: "REDUCE_ONLY"},

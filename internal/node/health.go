@@ -25,6 +25,7 @@ func (n *Node) Warnings() []string {
 	out = append(out, n.journalWarnings()...)
 	out = append(out, crashWarnings(n.Risk.Latches())...)
 	out = append(out, n.configWarnings()...)
+	out = append(out, n.limitEditWarnings()...)
 	out = append(out, n.quorumWarnings()...)
 	out = append(out, n.Peers().AddressWarnings()...)
 	out = append(out, n.calendarWarnings()...)

@@ -31,6 +31,7 @@ import (
 	"github.com/failshut/failshut/internal/telemetry"
 	"github.com/failshut/failshut/internal/telemetry/tracing"
 	"github.com/failshut/failshut/internal/util/calls"
+	"github.com/failshut/failshut/internal/util/logqueue"
 	"github.com/failshut/failshut/internal/wire/certs"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
@@ -56,6 +57,8 @@ type Env struct {
 	Log       *slog.Logger
 	// History is the directory on Disk for the trade history. If it is empty, the node keeps none.
 	History string
+	// LimitsRecord is the path for risk.Deps.LimitsRecord. It may be empty.
+	LimitsRecord string
 	// FirstEpoch is the result of journal.SeedEpoch for Dir, or 0.
 	FirstEpoch uint32
 	// Overrides holds the strategy parameters that operators set. Nil keeps them in memory.
@@ -172,6 +175,8 @@ type Hooks struct {
 	Metrics *telemetry.Metrics
 	// Tracer records traces and observes order latency.
 	Tracer *tracing.Tracer
+	// LogQueue is the queue in front of Env.Log, whose losses the node reports.
+	LogQueue *logqueue.Queue
 }
 
 // Node is a trading node. It holds the state that survives restarts of its actors.
@@ -274,6 +279,7 @@ func New(p *nodeplan.Plan, w Env, h Hooks) (*Node, error) {
 	n.Risk, err = risk.NewEngine(p.Risk, risk.Deps{
 		Nonce: w.Nonce, Catalogue: catalogue, Prices: prices{n}, Trips: w.Trips, OnTrip: n.onTrip, OnLogged: n.tripLogged,
 		Events: n.traceFailovers(n.Monitor.RiskEvents(n.riskEvents())), Now: n.Now, Suspended: connectors.gateCode,
+		LimitsRecord: w.LimitsRecord,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("create the risk engine: %w", err)

@@ -40,15 +40,15 @@ func (n *Node) problems() []telemetry.Problem {
 		for _, c := range a.Conditions() {
 			add(telemetry.Topic{Account: a.ID(), Venue: a.plan.Venue}, c, telemetry.SessionLost)
 		}
-		out = append(out, a.pauseProblems()...)
+		out = slices.Concat(out, a.pauseProblems(), a.editProblems())
 	}
 	for _, f := range n.plan.Feeds {
 		add(telemetry.Topic{Feed: f.Name, Venue: f.Venue}, n.FeedCondition(&f), telemetry.FeedLost)
 	}
-	return slices.Concat(out, n.strategies.Problems(), n.leftoverProblems(), n.delayProblems())
+	return slices.Concat(out, n.strategies.Problems(), n.leftoverProblems(), n.delayProblems(), n.limitsProblem())
 }
 
-// leftoverProblems returns a problem for each leftover of the accounts on this node.
+// leftoverProblems returns a problem for each position or strategy that the config file lets only exit.
 func (n *Node) leftoverProblems() (out []telemetry.Problem) {
 	for _, a := range n.all {
 		for _, x := range a.leftovers.all() {
@@ -56,6 +56,7 @@ func (n *Node) leftoverProblems() (out []telemetry.Problem) {
 			cause, step := x.describe(a)
 			out = append(out, telemetry.Problem{Topic: topic, Cause: cause, Step: step})
 		}
+		out = append(out, a.unstatedProblems()...)
 	}
 	return out
 }

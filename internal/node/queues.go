@@ -17,5 +17,23 @@ func (n *Node) watchLogs() supervision.Events {
 	n.Queues.WatchQueue("/"+rootName, overload.SupervisionLog, decisions.Load)
 	n.Queues.WatchQueue("/"+rootName, overload.Traces, n.hooks.Tracer.Overflowed)
 	n.Queues.WatchQueue(ActorPath(ControlPath, riskLogName), overload.RiskLog, n.riskLog.Dropped)
+	n.watchProcessLog()
 	return supervision.Events{JournalDropped: func(count int) { decisions.Add(uint64(count)) }}
+}
+
+func (n *Node) watchProcessLog() {
+	queue := n.hooks.LogQueue
+	if queue == nil {
+		return
+	}
+	n.Queues.Watch(overload.Component{Path: "/" + rootName, Sample: func() overload.Sample {
+		dropped, ongoing := queue.Losses()
+		return overload.Sample{Dropped: overload.Counts{{Queue: overload.Log, N: dropped}}, Stuck: ongoing}
+	}})
+	if m := n.Metrics(); m != nil {
+		m.WatchLog(func() uint64 {
+			dropped, _ := queue.Losses()
+			return dropped
+		})
+	}
 }

@@ -243,7 +243,7 @@ func TestStrategySetAppliesToTheCluster(t *testing.T) {
 			}
 		}
 		wantContains(t, strings.Join(w.node("n1").status().Warnings, "\n"), "other nodes do not inherit")
-		set("n1", "{qty: 2}", `"changed":true`, `"warnings":["state that was saved`, `lost-state.md"]`)
+		set("n1", "{qty: 2}", `"changed":true`, `"saved_state":"kept"`)
 		wantParams("n1", 2, "old")
 		for _, bad := range []string{"{qty: 0}", "{qyt: 1}", "{note: " + strings.Repeat("x", 40<<10) + "}"} {
 			if _, err := w.setParams("n4", bad); err == nil || !strings.Contains(err.Error(), "nothing was changed") {
@@ -268,7 +268,7 @@ func TestStrategySetAppliesToTheCluster(t *testing.T) {
 		n1 := w.Start("n1")
 		w.until("the cleared overrides", func() bool {
 			file, _ := os.ReadFile(filepath.Join(w.Dir("n1"), "params.json"))
-			return n1.Overrides().Of("s1") == "" && !strings.Contains(string(file), "s1")
+			return n1.Overrides().Of("s1") == "" && !strings.Contains(string(file), "qty")
 		})
 	})
 }

@@ -90,10 +90,7 @@ func (n *Node) confirm(ctx context.Context) error {
 	_ = n.until(ctx, func() bool { return n.deaths.released() || n.Now().Mono-since >= int64(releaseWait) })
 	n.deaths.saveCleanStop()
 	for _, a := range n.working() {
-		if lost := a.Status().Unprotected; len(lost) > 0 && n.shutdownKeepsStops() {
-			n.log.Error("the node is stopping while positions have no stop order", "event", "stop", "account", a.ID(),
-				"positions", len(lost), "instrument", lost[0].Instrument.String(), "why", lost[0].Why)
-		}
+		a.reportStops()
 	}
 	if left := n.open(since); len(left) > 0 {
 		return fmt.Errorf("accounts still have open orders: %s", strings.Join(left, ", "))

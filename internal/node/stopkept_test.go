@@ -127,7 +127,7 @@ func TestKeptStopIsPlacedAgainUnderKillSwitch(t *testing.T) {
 		"CANCEL_ONLY --keep-stops": {"false", func(r *stopRig) { r.trip(risk.CancelOnly, new(true)); r.crash(r.s2) }},
 		"trip":                     {"true", func(r *stopRig) { r.trip(risk.Closed, nil) }},
 		"strategy stop":            {"true", (*stopRig).stopStrategies},
-		"loss limit":               {"true", func(r *stopRig) { r.mid = 95 * rigDollar; r.run(2) }},
+		"loss limit":               {"false", func(r *stopRig) { r.mid = 95 * rigDollar; r.run(2) }},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -58,19 +58,15 @@ func TestKeepStopsDecidesAboutRequestedClosings(t *testing.T) {
 	closings := map[string]func(*stopRig){
 		"trip":     func(r *stopRig) { r.trip(risk.Closed, nil) },
 		"shutdown": func(r *stopRig) { r.node.Shutdown(); r.run(0.5) },
-		"loss limit": func(r *stopRig) {
-			r.mid = 95 * rigDollar
-			r.run(2)
-		},
 	}
 	for name, closing := range closings {
-		for _, keep := range []string{"", "true"} {
+		for _, keep := range []string{"", "false"} {
 			t.Run(name+"/keep_stops="+keep, func(t *testing.T) {
-				r := newStopRig(t, "orders.keep_stops="+keep, `risk.limits[1].daily_loss_reduce="10"`, `risk.limits[1].daily_loss_close="20"`)
+				r := newStopRig(t, "orders.keep_stops="+keep)
 				if closing(r); r.mode() != risk.Closed {
 					t.Fatalf("mode is %s, want CLOSED", r.mode())
 				}
-				if keep != "" {
+				if keep == "" {
 					r.wantUntouched()
 				} else {
 					r.wantWorking()
@@ -316,7 +312,7 @@ func TestNewStopThatVenueRejects(t *testing.T) {
 
 func TestStopUnderKillSwitchThatCancelsStopsIsRefused(t *testing.T) {
 	r := newStopRig(t)
-	r.trip(risk.Closed, nil)
+	r.trip(risk.Closed, new(false))
 	r.s1.events = nil
 	r.do(r.s1, func(c *strategy.Context, i market.Instrument) { sellStop(c, i, 5, 93) })
 	if !slices.Equal(r.s1.events, []string{"refused"}) {

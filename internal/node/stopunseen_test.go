@@ -84,7 +84,7 @@ func TestLossBeyondStopTripsOnceItIsCertain(t *testing.T) {
 		r.ignores = []sim.RequestKind{sim.CancelOrder, sim.MassCancel, sim.MassStatus, sim.StatusRequest, sim.Positions}
 		r.mid = 70 * rigDollar
 		r.run(0.5)
-		r.wantLimit(risk.Closed, risk.CodeDailyLoss)
+		r.wantLimit(risk.ReduceOnly, risk.CodeDailyLoss)
 		if l := r.node.Risk.Latches()[0]; l.Mode != risk.ReduceOnly || r.received[sim.CancelOrder] == 0 {
 			t.Errorf("kill switch %v and %d cancels, want REDUCE_ONLY and the cancel of the bid", l, r.received[sim.CancelOrder])
 		}

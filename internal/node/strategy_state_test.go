@@ -161,7 +161,7 @@ func (r *stateRig) restart() {
 func (r *stateRig) setProfit(profit int, keep bool, want string) {
 	r.t.Helper()
 	result, _, err := r.node("n4").SetParams(r.t.Context(),
-		control.ParamsRequest{Operation: control.Operation{Target: "s1"}, Params: fmt.Sprint("profit: ", profit), KeepState: keep})
+		control.ParamsRequest{Target: "s1", Params: fmt.Sprint("profit: ", profit), KeepState: &keep})
 	mustSucceed(r.t, err)
 	wantContains(r.t, jsonOf(r.t, result), `"saved_state":"`+want+`"`, fmt.Sprintf(`"overrides":"{profit: %d}"`, profit))
 }
@@ -288,17 +288,49 @@ func TestFailedRecoveryIsReported(t *testing.T) {
 func TestParameterMovesToTheFileWithItsState(t *testing.T) {
 	holdingThree(t, "averager", func(r *stateRig) {
 		s1 := control.Operation{Target: "s1"}
-		result, _, err := r.owner().SetParams(r.t.Context(), control.ParamsRequest{Operation: s1, Params: "profit: 3", DryRun: true})
+		result, _, err := r.owner().SetParams(r.t.Context(), control.ParamsRequest{
+			Operation: s1, Params: "profit: 3", KeepState: new(false), DryRun: true,
+		})
 		mustSucceed(r.t, err)
 		wantContains(r.t, jsonOf(r.t, result), `"saved_state":"discarded"`, `"changed":false`)
 		r.want("holds 3")
 		r.setProfit(3, true, "kept")
 		r.restartAll("strategies[0].params={profit: 3}")
 		r.want("holds 3")
-		_, _, err = r.owner().SetParams(r.t.Context(), control.ParamsRequest{Operation: s1, Clear: true, KeepState: true})
+		_, _, err = r.owner().SetParams(r.t.Context(), control.ParamsRequest{Operation: s1, Clear: true})
 		mustSucceed(r.t, err)
 		r.restart()
 		r.want("holds 3")
+	})
+}
+
+func TestOtherParametersInTheFileKeepTheState(t *testing.T) {
+	holdingThree(t, "averager", func(r *stateRig) {
+		r.protect()
+		r.restartAll("strategies[0].params={profit: 3}")
+		r.want("holds 3, stop 3")
+		r.slices.Store(4)
+		r.want("holds 4, stop 3")
+	})
+}
+
+func TestStateThatRestoreRejectsWithOtherParametersSuspends(t *testing.T) {
+	holdingThree(t, "averager", func(r *stateRig) {
+		r.protect()
+		r.refuses.Store(true)
+		r.setProfit(3, true, "kept")
+		r.slices.Store(4)
+		r.want("holds 3, stop 3, suspended")
+	})
+}
+
+func TestKeptChangeRecoversADiscardedState(t *testing.T) {
+	holdingThree(t, "averager", func(r *stateRig) {
+		r.setProfit(3, false, "discarded")
+		r.want("holds 3, suspended")
+		r.setProfit(4, true, "unknown")
+		r.want("holds 3, suspended")
+		r.wantListed("has its saved state back")
 	})
 }
 
@@ -413,6 +445,7 @@ func TestWaitingTargetResumesUnlessIntervened(t *testing.T) {
 		"other kill switch": {0, whileDown(risk.AccountScope("A2")), "holds 0"},
 		"exit, parameters":  {0, func(r *stateRig) { r.setProfit(3, false, "none") }, "holds 0"},
 		"entry, parameters": {5, func(r *stateRig) { r.setProfit(3, false, "none") }, "holds 3, entry ended strategy_changed"},
+		"entry, kept state": {5, func(r *stateRig) { r.setProfit(3, true, "none") }, "holds 3, entry ended strategy_changed"},
 		"drain": {5, func(r *stateRig) {
 			_, _, err := r.owner().Drain(r.t.Context(), control.DrainRequest{})
 			if l := r.node("n1").Targets.List("A1"); err != nil || len(l.Waiting)+len(l.Unreached) > 0 {

@@ -72,23 +72,26 @@ func (n *Node) spec() (supervision.Spec, error) {
 		n.group(FeedsPath, s.Groups.Feeds, s.Groups.Channel.Backoff, func() []supervision.Child { return channels }, nil),
 		n.group(StrategiesPath, s.Groups.Strategies, s.Groups.Strategy.Backoff, n.strategies.Children, n.strategies.Wanted),
 	)
-	n.setRecorders(root.Children)
+	n.configureWorkers(root.Children)
 	return root, nil
 }
 
-// setRecorders sizes the flight recorders of children and their descendants by
-// supervision.recorder, rounded up to a power of two.
-func (n *Node) setRecorders(children []supervision.Child) {
+// configureWorkers applies the settings that all workers of a node share to children and their
+// descendants. Flight recorders are sized by supervision.recorder, rounded up to a power of two. No
+// worker drains, because it would act on stale quotes, signals and orders while the node stops.
+func (n *Node) configureWorkers(children []supervision.Child) {
 	size := actors.NoRecorder
 	if want := n.plan.Supervision.Recorder; want > 0 {
 		size = 1 << bits.Len(uint(want-1))
 	}
 	for i := range children {
-		if c := &children[i]; c.Sub != nil {
-			n.setRecorders(c.Sub.Children)
-		} else if c.Recorder == 0 {
-			c.Recorder = size
+		c := &children[i]
+		if c.Sub != nil {
+			n.configureWorkers(c.Sub.Children)
+			continue
 		}
+		c.Recorder = cmp.Or(c.Recorder, size)
+		c.Drain = false
 	}
 }
 
@@ -106,7 +109,7 @@ func (n *Node) group(name string, in config.Intensity, b config.Backoff, childre
 	n.grouped[name] = children()
 	options := supervision.RosterOptions{Backoff: childspec.Backoff(b), Children: func() []supervision.Child {
 		all := children()
-		n.setRecorders(all)
+		n.configureWorkers(all)
 		return slices.DeleteFunc(all, func(c supervision.Child) bool { return wanted != nil && !wanted(c.Name) })
 	}}
 	if name == StrategiesPath {

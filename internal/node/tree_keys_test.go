@@ -183,7 +183,8 @@ func TestStopPhaseKeys(t *testing.T) {
 		m.hang("venues/A1/orders")
 		<-time.After(time.Second)
 		m.Shutdown()
-		wantSeconds(t, "timed out", m.untilLogged("phase=confirm ok=false"), 4, 4.1) // the first phase waits 1 s for the last commit
+		// The first phase waits 1 s for the last commit, and 0.8 s for the stops that have made way.
+		wantSeconds(t, "timed out", m.untilLogged("phase=confirm ok=false"), 4.8, 4.9)
 	})
 }
 

@@ -62,7 +62,12 @@ func (h *testNode) trip(scope string, mode risk.Mode) (out api.Trip) {
 // Working orders stay under CANCEL_ONLY and REDUCE_ONLY, and go under CLOSED: of the scope that is held, whoever asks.
 func TestTripCancelsOrdersOnlyInClosedMode(t *testing.T) {
 	t.Parallel()
-	h := open(t, strategy.Define("cross", func() *resting { return &resting{} }), nil)
+	h := open(t, strategy.Define("cross", func() *resting { return &resting{} }), func(c *daemon.DemoConfig) {
+		c.Change = func(p *nodeplan.Plan) {
+			quick(p)
+			p.Orders.KeepStops = false // ClosedScopes omits the scopes that keep stops
+		}
+	})
 	h.until("an order that rests", h.rests)
 	if got := h.Node().ClosedScopes("A1"); len(got) != 0 {
 		t.Errorf("with the node up %v is held CLOSED, want nothing", got)

@@ -22,6 +22,7 @@ type ProblemKind string
 const (
 	Unprotected    ProblemKind = "unprotected"
 	StopPassed     ProblemKind = "stop_passed"
+	EditUndone     ProblemKind = "edit_undone"
 	UnknownOrder   ProblemKind = "unknown_order"
 	Mismatch       ProblemKind = "mismatch"
 	ExitRejected   ProblemKind = "exit_rejected"
@@ -65,6 +66,9 @@ const (
 
 // QueueOverflow is the problem of a node whose queues drop messages, other than a strategy's events.
 const QueueOverflow ProblemKind = "queue_overflow"
+
+// LimitsDiffer is the problem of a node whose config file has an edited limit that is not in force.
+const LimitsDiffer ProblemKind = "limits_differ"
 
 // Topic identifies a problem. Fields that do not apply to its kind are zero. All values must come
 // from the node's configuration, which bounds the number of series.

@@ -62,6 +62,7 @@ page in ~docs/operations~. After a problem's first minute, they change at most o
 |---|---|---|
 | ~unprotected~ | position | time without a stop-loss |
 | ~stop_passed~ | position | time since the node closed it for a stop that the market had passed, up to five minutes |
+| ~edit_undone~ | instrument | time since the node cancelled an order that was changed at the venue, up to five minutes |
 | ~unknown_order~ | position | age of its oldest UNKNOWN order |
 | ~mismatch~ | instrument, or account for orders | 0 |
 | ~removed~ | position | 0 |
@@ -73,6 +74,7 @@ page in ~docs/operations~. After a problem's first minute, they change at most o
 | ~orders_paused~, ~entries_paused~ | account | 0 |
 | ~session_lost~, ~feed_lost~ | account, feed | time without a connection |
 | ~queue_overflow~ | node | time since a [queue](queues.md#queues-that-drop) began to drop messages |
+| ~limits_differ~ | node | 0 |
 | ~feed_delayed~ | feed | its [delay](late-events.md#the-delay-of-a-feed), while that blocks entries |
 | ~strategy_down~ | strategy | time for which it should have run and has not |
 | ~gave_up~ | strategy | time since its last crash |
@@ -135,6 +137,7 @@ func TestMetricsReferenceIsCurrent(t *testing.T) {
 	m.WatchOwnership(func() []Ownership { return nil })
 	m.WatchTargets(func() []*TargetCounts { return nil })
 	m.WatchNotifications(func() []Deliveries { return nil })
+	m.WatchLog(func() uint64 { return 0 })
 	m.WatchRecording("main", func() uint64 { return 0 })
 	m.WatchStrategyRecording("sma", func() uint64 { return 0 })
 	// Package tracing registers these three.

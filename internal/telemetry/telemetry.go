@@ -109,6 +109,14 @@ func (m *Metrics) WatchAudit(writable func() bool) {
 	}))
 }
 
+// WatchLog exports the losses of the process log. Call it at most once.
+func (m *Metrics) WatchLog(dropped func() uint64) {
+	opts := prometheus.CounterOpts{
+		Name: "failshut_log_dropped_total", Help: "Lines missing from the log, because its reader was blocked, slow or gone.",
+	}
+	m.registry.MustRegister(prometheus.NewCounterFunc(opts, func() float64 { return float64(dropped()) }))
+}
+
 // WatchRecording exports the losses of a feed's recording. Call it at most once for each feed.
 func (m *Metrics) WatchRecording(feed string, lost func() uint64) {
 	opts := prometheus.CounterOpts{

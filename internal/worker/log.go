@@ -2,12 +2,11 @@ package worker
 
 import (
 	"context"
-	"encoding"
-	"encoding/json"
-	"fmt"
 	"log/slog"
 	"slices"
 	"time"
+
+	"github.com/failshut/failshut/internal/util/logvalue"
 )
 
 // Record is a log record of a worker as plain data.
@@ -116,44 +115,11 @@ func plain(a slog.Attr) Attr {
 	case slog.KindGroup:
 		out.Group = plainAll(v.Group())
 	default:
-		out.Text, out.JSON = formsOf(v.Any())
+		printed := logvalue.Print(v.Any())
+		out.Text = printed.Text
+		out.JSON = printed.JSON
 	}
 	return out
-}
-
-// formsOf returns v as slog's text and JSON handlers would write it. Both are empty for nil.
-func formsOf(v any) (text string, encoded []byte) {
-	if v == nil {
-		return "", nil
-	}
-	defer func() {
-		if p := recover(); p != nil { // in a method of v
-			text = fmt.Sprintf("!PANIC: %v", p)
-			encoded, _ = json.Marshal(text)
-		}
-	}()
-	text = textOf(v)
-	encoded, _ = json.Marshal(text) // a string cannot fail
-	if _, isError := v.(error); !isError {
-		if own, err := json.Marshal(v); err == nil {
-			encoded = own
-		}
-	}
-	return text, encoded
-}
-
-func textOf(v any) string {
-	switch v := v.(type) {
-	case encoding.TextMarshaler:
-		text, err := v.MarshalText()
-		if err != nil {
-			return "!ERROR:" + err.Error()
-		}
-		return string(text)
-	case []byte:
-		return string(v)
-	}
-	return fmt.Sprintf("%+v", v)
 }
 
 func restoreAll(attrs []Attr) []slog.Attr {
@@ -186,15 +152,6 @@ func (a *Attr) value() slog.Value {
 		if a.JSON == nil {
 			return slog.AnyValue(nil)
 		}
-		return slog.AnyValue(printedValue{a.Text, a.JSON})
+		return slog.AnyValue(logvalue.Printed{Text: a.Text, JSON: a.JSON})
 	}
 }
-
-// printedValue stands for a value of any type in the node's log.
-type printedValue struct {
-	text    string
-	encoded []byte
-}
-
-func (v printedValue) String() string               { return v.text }
-func (v printedValue) MarshalJSON() ([]byte, error) { return v.encoded, nil }

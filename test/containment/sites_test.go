@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -25,6 +26,7 @@ import (
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/supervision"
 	"github.com/failshut/failshut/venues/sim"
+	"github.com/failshut/failshut/venues/sim/ledger"
 )
 
 // site is a kind of account with a format of feed.
@@ -216,17 +218,18 @@ func atSimulatedExchange(t *testing.T, p *pager, f *floor) {
 	if err != nil || len(ledgers) != 1 {
 		t.Fatalf("found the ledgers %q, want one: %v", ledgers, err)
 	}
+	latest := map[market.ClOrdID]sim.OrderLine{} // it outlasts the trimming of the ledger in a long run
 	f.holding = func(symbol market.Symbol) holding {
+		previous, _ := os.ReadFile(ledgers[0] + ledger.PreviousSuffix) // it exists only after a trimming
 		text, err := os.ReadFile(ledgers[0])
 		must(t, err)
-		var lines []sim.OrderLine
-		for line := range bytes.Lines(text) {
+		for line := range bytes.Lines(slices.Concat(previous, text)) {
 			if bytes.Contains(line, []byte(`"account":"A1","cl0"`)) && bytes.HasSuffix(line, []byte("\n")) {
 				var o sim.OrderLine
 				must(t, json.Unmarshal(line, &o))
-				lines = append(lines, o)
+				latest[o.Cl0] = o
 			}
 		}
-		return holdingIn(lines, symbol)
+		return holdingIn(slices.Collect(maps.Values(latest)), symbol)
 	}
 }

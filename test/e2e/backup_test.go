@@ -162,7 +162,7 @@ func (r restoreRun) tcp() string {
 func (r restoreRun) judge() *ledger.Ledger {
 	t := r.t
 	t.Helper()
-	r.ask("failshut.trip/1", "trip", "--reason", "the end of the test", "--wait", "1m", "--timeout", "2m")
+	r.ask("failshut.trip/1", "trip", "--keep-stops=false", "--reason", "the end of the test", "--wait", "1m", "--timeout", "2m")
 	positions := r.positions()
 	if code := r.stop(r.node); code != 0 {
 		t.Errorf("the node exited with status %d\n%s", code, r.node.seen.String())
@@ -288,7 +288,7 @@ func TestRestoreThroughAdapter(t *testing.T) {
 			r.confirm()
 			a.awaitFill()
 			stopMarket()
-			r.ask("failshut.trip/1", "trip", "--reason", "the end of the test", "--wait", "1m")
+			r.ask("failshut.trip/1", "trip", "--keep-stops=false", "--reason", "the end of the test", "--wait", "1m")
 			gross := r.positions() // the ledger has no fees
 			for _, f := range a.x.State().Fills {
 				if f.FeeAsset == string(f.Order.Symbol) {

@@ -87,7 +87,7 @@ func TestBinancePageNodeTrades(t *testing.T) {
 		check(feed.Send(t.Context(), frame))
 		nextPoll()
 	}
-	d.ask("failshut.trip/1", "trip", "--reason", "the end of the test", "--wait", "1m")
+	d.ask("failshut.trip/1", "trip", "--keep-stops=false", "--reason", "the end of the test", "--wait", "1m")
 	positions := d.positionsSince(time.Now())
 	if code := d.stop(node); code != 0 {
 		t.Errorf("the node exited with status %d", code)

@@ -301,7 +301,7 @@ func TestClusterSurvivesLeaderKill(t *testing.T) {
 	for asked = range c.nodes {
 		break
 	}
-	answer := c.ask(asked, "failshut.trip/1", "trip", "--reason", "the end of the test", "--wait", "10s")
+	answer := c.ask(asked, "failshut.trip/1", "trip", "--keep-stops=false", "--reason", "the end of the test", "--wait", "10s")
 	states := map[string]string{}
 	for _, n := range answer["nodes"].([]any) {
 		row := n.(map[string]any)
@@ -332,7 +332,7 @@ func TestNodeWithoutAccountsRuns(t *testing.T) {
 	var added ran
 	c.await("the cluster accepts n4", func() (bool, any) { // a busy member can have an outdated view, or reach no leader
 		added = c.command("n2", add...)
-		return !strings.Contains(added.stdout, `"code":"refused"`) && !strings.Contains(added.stdout, `"code":"unreachable"`), added
+		return added.code == 0, added
 	})
 	if step := object(t, added.stdout, "failshut.cluster.change/1")["step"]; step != "done" {
 		t.Fatalf("step %v, want done: it has no vote to wait for", step)

@@ -397,7 +397,6 @@ func TestInitNodeResetsItsKillSwitchWithItsToken(t *testing.T) {
 	text := strings.NewReplacer(
 		"  tokens: [", "  listen: "+addr+"\n  tls: {mode: mutual, cert: certs/n1/admin.pem, key: certs/n1/admin.key, ca: certs/n1/ca.pem}\n"+
 			"  tokens: ["+strings.Trim(offline.stdout, "- \n")+", ",
-		"orders:\n  keep_stops: true", "",
 	).Replace(readText(t, at("node.yaml")))
 	if err := os.WriteFile(at("node.yaml"), []byte(withLongTimeouts(text)), 0o600); err != nil {
 		t.Fatal(err)

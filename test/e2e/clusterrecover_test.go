@@ -125,7 +125,7 @@ func TestSoleSurvivorResumesAfterRecovery(t *testing.T) {
 	for _, a := range accounts {
 		c.trades(string(a))
 	}
-	c.ask("n3", "failshut.trip/1", "trip", "--reason", "the end of the test", "--wait", "10s")
+	c.ask("n3", "failshut.trip/1", "trip", "--keep-stops=false", "--reason", "the end of the test", "--wait", "10s")
 	positions := map[market.Account]map[market.Symbol]market.Qty{}
 	tripped := time.Now()
 	for seen := false; !seen; {

@@ -82,7 +82,7 @@ func TestWholeClusterIsRestored(t *testing.T) {
 		c.edit(id, `, bars: .*`, ", instruments: [ACME]}")
 		// A strategy of another instrument must not keep A2's later fill from its ladder.
 		c.edit(id, "\nstrategies:\n", "\n  - {symbol: NOVA, currency: USD, tick: 0.01, lot: 1, multiplier: 1}\n"+
-			"strategies:\n  - {name: idle, use: sma, account: A2, instruments: [NOVA]}\n")
+			"strategies:\n  - {name: idle, use: sma, bars: 1m, account: A2, instruments: [NOVA]}\n")
 		c.edit(id, "\nrisk:\n", "\nrisk:\n  first_open: auto\n  permission: {ttl: 4s, renew: 200ms, cancel_after: 10s}\n  opening: {collect: 30s, orphan_after: 30s, adopt_after: 30s, stuck_after: 2m}\n")
 		c.edit(id, "\ncluster:\n", "\ncluster:\n  raft: {heartbeat: 2s, election: 2s, lease: 2s}\n") // a busy machine causes no takeover
 		c.run(id).until(t, "admin: ")

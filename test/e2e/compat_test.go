@@ -18,15 +18,19 @@ import (
 
 // These directories hold files written by the released versions; see their generate scripts.
 const (
-	firstRelease  = "testdata/f967196/"
-	secondRelease = "testdata/bd57678/"
-	thirdRelease  = "testdata/1ef51a0c/"
-	fourthRelease = "testdata/027794f9/"
-	fifthRelease  = "testdata/26824195/"
-	sixthRelease  = "testdata/7cbb47a4/"
+	firstRelease   = "testdata/f967196/"
+	secondRelease  = "testdata/bd57678/"
+	thirdRelease   = "testdata/1ef51a0c/"
+	fourthRelease  = "testdata/027794f9/"
+	fifthRelease   = "testdata/26824195/"
+	sixthRelease   = "testdata/7cbb47a4/"
+	seventhRelease = "testdata/92f1dfac/"
 )
 
-var releases = []string{firstRelease, secondRelease, thirdRelease, fourthRelease, fifthRelease, sixthRelease}
+var releases = []string{firstRelease, secondRelease, thirdRelease, fourthRelease, fifthRelease, sixthRelease, seventhRelease}
+
+// since returns a release and the later ones.
+func since(release string) []string { return releases[slices.Index(releases, release):] }
 
 // loudKeeper reports the snapshot that it starts from.
 type loudKeeper struct{ keeper.Keeper }
@@ -175,7 +179,7 @@ func TestNodeStartsOnReleasedData(t *testing.T) {
 			r.judge()
 		})
 	}
-	for _, release := range releases[1:] {
+	for _, release := range since(secondRelease) {
 		t.Run(filepath.Base(release)+" after account moves", func(t *testing.T) {
 			r := unpackRelease(t, release, "moved.tar.gz")
 			r.resume()
@@ -202,11 +206,9 @@ func TestNodeStartsOnReleasedData(t *testing.T) {
 func TestReleasedBackupRestores(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
-	testReleasedBackup(t, secondRelease)
-	testReleasedBackup(t, thirdRelease)
-	testReleasedBackup(t, fourthRelease)
-	testReleasedBackup(t, fifthRelease)
-	testReleasedBackup(t, sixthRelease)
+	for _, release := range since(secondRelease) {
+		testReleasedBackup(t, release)
+	}
 }
 
 func testReleasedBackup(t *testing.T, release string) {
@@ -235,7 +237,7 @@ func testReleasedBackup(t *testing.T, release string) {
 			})
 			r.expect(r.admin("audit", "--action", "restore"), 0, "disk lost")
 			r.await("the journal is read", func() bool { return strings.Contains(r.admin("positions").stdout, `"keeper1"`) })
-			if release == fifthRelease || release == sixthRelease {
+			if slices.Contains(since(fifthRelease), release) {
 				r.expectBackupHistory()
 			}
 			if soak.Enabled() { // catching up with the exchange's 1,500 later orders is slow

@@ -35,14 +35,16 @@ func TestReleasedManifestGivesThePlan(t *testing.T) {
 			"n1 A1 keeper2 continued flat none kept unrestricted",
 			"n1 A1 saver2 continued 5 CORE none kept not judged")
 	})
-	t.Run("with recorded settings", func(t *testing.T) {
-		r := unpackRelease(t, sixthRelease, "state.tar.gz")
-		r.expectPlan("n1 orders.retain_ids unjudged") // which unpackRelease has changed
-		r.save("node.yaml", readText(t, sixthRelease+"node.yaml"))
-		r.expectPlan(
-			"n1 A1 keeper1 continued 3 BOLT kept for 3 BOLT kept unrestricted",
-			"n1 A1 saver2 continued 5 CORE none kept unrestricted")
-	})
+	for _, release := range since(sixthRelease) {
+		t.Run("with the recorded settings of "+filepath.Base(release), func(t *testing.T) {
+			r := unpackRelease(t, release, "state.tar.gz")
+			r.expectPlan("n1 orders.retain_ids unjudged") // which unpackRelease has changed
+			r.save("node.yaml", readText(t, release+"node.yaml"))
+			r.expectPlan(
+				"n1 A1 keeper1 continued 3 BOLT kept for 3 BOLT kept unrestricted",
+				"n1 A1 saver2 continued 5 CORE none kept unrestricted")
+		})
+	}
 	t.Run("a strategy and a symbol removed", func(t *testing.T) {
 		unpackRelease(t, fifthRelease, "state.tar.gz", "keeper1", "keeper3", "instruments: [CORE]", "instruments: [ACME]").expectPlan(
 			"n1 A1 keeper1 removed 3 BOLT not judged for 3 BOLT not compared exits only",
@@ -97,7 +99,7 @@ func (r restoreRun) expectBackupHistory() {
 func TestReleasedHistoryAndRenamedStrategyContinue(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
-	for _, release := range []string{fifthRelease, sixthRelease} {
+	for _, release := range since(fifthRelease) {
 		t.Run(filepath.Base(release), func(t *testing.T) { testReleasedHistory(t, release) })
 	}
 }

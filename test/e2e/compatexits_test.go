@@ -3,6 +3,7 @@ package e2e_test
 import (
 	"bytes"
 	"encoding/json"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -36,8 +37,15 @@ func (r restoreRun) expectProtectFormats() {
 // The strategies request nothing when they start, so each order must follow from the journal.
 func TestReleasedLevelsExitTimerAndWorkerContinue(t *testing.T) {
 	tier.Long(t)
+	t.Parallel()
 	skipWithoutWorkers(t)
-	r := unpackRelease(t, sixthRelease, "exits.tar.gz")
+	for _, release := range since(sixthRelease) {
+		t.Run(filepath.Base(release), func(t *testing.T) { testReleasedExits(t, release) })
+	}
+}
+
+func testReleasedExits(t *testing.T, release string) {
+	r := unpackRelease(t, release, "exits.tar.gz")
 	r.expectProtectFormats()
 	var released struct{ Orders []api.Order }
 	if err := json.Unmarshal([]byte(readText(t, r.path("orders.json"))), &released); err != nil {
@@ -72,11 +80,29 @@ func TestReleasedLevelsExitTimerAndWorkerContinue(t *testing.T) {
 // The rules of this build apply to these recordings. If a rule changes on purpose and one of them then
 // differs, expect that difference here: the recording must still open.
 func TestReleasedRunsOfLevelsExitsAndWorkersReplay(t *testing.T) {
-	data := unpackRelease(t, sixthRelease, "recorded.tar.gz").path("data/n1")
-	for _, name := range []string{"cross1", "drifter1", "saver1", "seller1", "sleeper1"} {
-		expectReleasedRunsToReplay(t, start(t, "keeper", "strategy", "replay", name, "--data", data, "--replays", "1", "--output", "json"))
+	t.Parallel()
+	for _, release := range since(sixthRelease) {
+		t.Run(filepath.Base(release), func(t *testing.T) {
+			data := unpackRelease(t, release, "recorded.tar.gz").path("data/n1")
+			replay := func(name string) *process {
+				return start(t, "keeper", "strategy", "replay", name, "--data", data, "--replays", "1", "--output", "json")
+			}
+			for _, name := range []string{"cross1", "drifter1", "saver1", "seller1", "sleeper1"} {
+				expectReleasedRunsToReplay(t, replay(name))
+			}
+			expectGuardToReplay(t, release, replay("guard1"))
+		})
 	}
-	expectOnlyTheAdditionToDiffer(t, start(t, "keeper", "strategy", "replay", "guard1", "--data", data, "--replays", "1", "--output", "json"))
+}
+
+// expectGuardToReplay judges a replay of the runs of guard1 that a release has recorded.
+func expectGuardToReplay(t *testing.T, release string, p *process) {
+	t.Helper()
+	if filepath.Base(release) == filepath.Base(sixthRelease) {
+		expectOnlyTheAdditionToDiffer(t, p)
+	} else {
+		expectReleasedRunsToReplay(t, p)
+	}
 }
 
 // expectOnlyTheAdditionToDiffer judges a replay of guard1. Its addition without Protect now carries the

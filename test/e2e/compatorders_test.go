@@ -47,7 +47,7 @@ func sessionsFile(sessions ...[2]time.Time) string {
 func TestReleasedOrderWaitsForTheOpen(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
-	for _, release := range []string{fifthRelease, sixthRelease} {
+	for _, release := range since(fifthRelease) {
 		t.Run(filepath.Base(release), func(t *testing.T) { testReleasedOpening(t, release) })
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"net"
 	"net/http/httptest"
+	"path/filepath"
 	"slices"
 	"testing"
 	"time"
@@ -93,13 +94,19 @@ func TestReleasedResendContinuesUnderItsID(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
 	skipWithoutWorkers(t)
+	for _, release := range since(sixthRelease) {
+		testReleasedResend(t, release)
+	}
+}
+
+func testReleasedResend(t *testing.T, release string) {
 	for name, arrived := range map[string]bool{"every request was lost": false, "the last request arrived": true} {
-		t.Run(name, func(t *testing.T) {
+		t.Run(filepath.Base(release)+" "+name, func(t *testing.T) {
 			x := newAlpacaExchange(t)
 			server := httptest.NewUnstartedServer(alpacatest.New(x))
 			server.Config.BaseContext = func(net.Listener) context.Context { return t.Context() }
 			t.Cleanup(server.Close)
-			r := unpackRelease(t, sixthRelease, "resent.tar.gz", "127.0.0.1:7301", server.Listener.Addr().String())
+			r := unpackRelease(t, release, "resent.tar.gz", "127.0.0.1:7301", server.Listener.Addr().String())
 			server.Start() // only once the test runs in parallel, because a sequential one looks for leaked goroutines
 			stop := r.restoreResent(x, arrived)
 			r.runKeeper("gate: OPEN")

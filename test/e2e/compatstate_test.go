@@ -88,6 +88,27 @@ func TestReleasedStateBarsAndTargetContinue(t *testing.T) {
 	r.judge()
 }
 
+// With `continuity: false`, the release kept the state only in a snapshot file.
+func TestReleasedSnapshotFileContinues(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+	for name, change := range map[string][]string{"with the key": nil, "without the key": {" continuity: false,", ""}} {
+		t.Run(name, func(t *testing.T) {
+			r := unpackRelease(t, seventhRelease, "discontinuous.tar.gz", change...)
+			r.openVenue()
+			r.runKeeper("gate: OPEN")
+			if got := r.awaitSaver("runs", func(saver.Report) bool { return true }); !slices.Equal(got.Targets, []int{5}) || got.Shares != 5 {
+				t.Errorf("saver1 reports %+v, want the target of 5 and its shares", got)
+			}
+			r.awaitSaver("reaches a new target", func(now saver.Report) bool {
+				r.admin("strategy", "send", "saver1", "hold", "7")
+				return now.Shares == 7
+			})
+			r.judge()
+		})
+	}
+}
+
 // The price is back where the position was opened, so only the stored samples show the loss.
 func TestReleasedLossDuringOutageTrips(t *testing.T) {
 	tier.Long(t)

@@ -123,3 +123,20 @@ func TestNodeKeys(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+// 0.0.0.0 is not a loopback address, but a connection to it would stay on this host.
+func TestCommandsRefuseAFIXAddressThatLeavesTLSOpen(t *testing.T) {
+	file := writeConfigText(t, `node: {data: data}
+venues:
+  - {name: BROKER, kind: fix, live: false, accounts: [{account: A1, addr: "0.0.0.0:1", sender: US, target: THEM}]}
+feeds: [{format: fix, options: {addr: "127.0.0.1:1", sender: US, target: THEM}}]
+instruments: [{symbol: ACME, currency: USD, tick: 0.01, lot: 1, multiplier: 1}]
+strategies: [{use: cross}]
+risk: {preset: {name: standard, max_order_value: 2000, max_position_value: 5000, max_daily_loss: 100}}
+`)
+	for _, args := range [][]string{{"config", "check", file}, {"venue", "check", "--config", file}, {"run", "--config", file}} {
+		if r := run(args...); r.code != failshut.ExitConfig || !strings.Contains(r.stderr, "add `tls: {mode: server}`") {
+			t.Errorf("%v: want exit 3 and the line to add, got %v", args[:2], r)
+		}
+	}
+}

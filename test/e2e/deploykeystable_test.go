@@ -60,6 +60,7 @@ var refusedKeys = []keyRow{
 	{section: "feeds[0].snapshot_login", set: "user=ann; password=file:secret"},
 
 	{section: "venues[0]", set: "kind=sim", warns: "lead to a simulated account"},
+	{section: "venues[0]", set: "trial_bars=1s"},
 	{section: "venues[0].accounts[0]", set: "addr=127.0.0.1:1; drop_copy=COPY"},
 	{section: "venues[0].accounts[0]", set: "sender=OTHER"},
 	{section: "venues[0].accounts[0]", set: "target=OTHER", warns: "lead to a test fix:OTHER account"},

@@ -1,6 +1,7 @@
 package e2e_test
 
 import (
+	"io"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -328,6 +329,22 @@ func TestUnrecognisedResponseNeverExitsWith0(t *testing.T) {
 				t.Errorf("as JSON: want exit %d, got %v", tt.want, r)
 			}
 		})
+	}
+}
+
+func TestStrategySetAlwaysSaysWhetherToKeepTheState(t *testing.T) {
+	for flags, want := range map[string]string{"": `"keep_state":true`, "--keep-state=false": `"keep_state":false`} {
+		bodies := make(chan []byte, 1)
+		node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			body, _ := io.ReadAll(r.Body) // a partial one fails the comparison
+			bodies <- body
+			w.WriteHeader(http.StatusConflict)
+		}))
+		r := run(append([]string{"strategy", "set", "s", "--clear", "--reason", "test", "--addr", node.URL}, strings.Fields(flags)...)...)
+		node.Close()
+		if len(bodies) == 0 || !strings.Contains(string(<-bodies), want) {
+			t.Errorf("with the flags %q, the request lacks %s: %v", flags, want, r)
+		}
 	}
 }
 

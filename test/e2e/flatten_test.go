@@ -285,7 +285,7 @@ func TestStoppedStrategyStaysStoppedAfterFailover(t *testing.T) {
 	}
 	c.ask("n1", "failshut.strategy/1", "strategy", "start", "quoter2", "--reason", "test")
 	c.trades("A2")
-	c.ask("n1", "failshut.trip/1", "trip", "--reason", "the end of the test", "--wait", "10s")
+	c.ask("n1", "failshut.trip/1", "trip", "--keep-stops=false", "--reason", "the end of the test", "--wait", "10s")
 	c.end()
 }
 

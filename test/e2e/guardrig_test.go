@@ -209,7 +209,7 @@ func (g guardRig) finishExits() {
 }
 
 // expectReleasedRunsToReplay checks the result of `strategy replay --output json`. At least one run must
-// be of 0.6.0, and have decisions.
+// be of an earlier release, and have decisions.
 func expectReleasedRunsToReplay(t *testing.T, p *process) {
 	t.Helper()
 	code := p.end(t)
@@ -223,7 +223,7 @@ func expectReleasedRunsToReplay(t *testing.T, p *process) {
 	err := json.Unmarshal([]byte(p.out.String()), &report)
 	released := 0
 	for _, run := range report.Runs {
-		if strings.Contains(strings.Join(run.Notes, "\n"), `release "0.6.0-dev" wrote the recording`) {
+		if strings.Contains(strings.Join(run.Notes, "\n"), `-dev" wrote the recording`) {
 			released += run.Decisions
 		}
 	}

@@ -1,6 +1,7 @@
 package e2e_test
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -29,6 +30,9 @@ func TestInitCreatesANodeThatTrades(t *testing.T) {
 	if lines := strings.Count(text, "\n"); lines > 30 || v["strategy"] != "sma" {
 		t.Errorf("got %d lines for %v, want at most 30 for sma", lines, v["strategy"])
 	}
+	if !strings.Contains(text, " bars: 1d") {
+		t.Errorf("the file states no bar length:\n%s", text)
+	}
 	succeed(t, "config", "check", file)
 	backtest := succeed(t, "backtest", "examples/backtest/ACME.csv", "--config", file, "--output", "json")
 	free := succeed(t, "backtest", "examples/backtest/ACME.csv", "--strategy", "sma", "--output", "json")
@@ -54,12 +58,15 @@ func TestInitCreatesANodeThatTrades(t *testing.T) {
 				t.Fatalf("no order was filled:\n%s%s", r.out.String(), p.seen.String())
 			}
 		}
+		limits := start(t, "trader", "limits", "get", "--addr", "unix:"+filepath.Join(data, "admin.sock"), "--output", "json")
+		limits.end(t)
+		want := fmt.Sprintf("daily_loss_reduce %d \n", []int{1000, 500}[i])
+		if got := selectFields(t, []byte(limits.out.String()), "limits", []string{"measure", "value"}); !strings.Contains(got, want) {
+			t.Errorf("run %d: want %q among the limits:\n%s", i, want, got)
+		}
 		p.stopped(t, 0)
 		if port := readText(t, filepath.Join(data, "admin.port")); !strings.Contains(p.seen.String(), ":"+port+"/console/") {
 			t.Errorf("run %d: saved port %q, want the console's:\n%s", i, port, p.seen.String())
-		}
-		if warned := strings.Contains(p.seen.String(), "changed after the first start"); warned != (i == 1) {
-			t.Errorf("run %d: want a warning only after the limits were edited:\n%s", i, p.seen.String())
 		}
 	}
 

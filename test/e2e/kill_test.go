@@ -144,7 +144,7 @@ func (d *duel) judge() {
 		}
 	}
 	d.awaitDropCopy()
-	d.ask("failshut.trip/1", "trip", "--reason", "the end of the test", "--wait", "10s")
+	d.ask("failshut.trip/1", "trip", "--keep-stops=false", "--reason", "the end of the test", "--wait", "10s")
 	positions := map[market.Symbol]market.Qty{}
 	for _, p := range d.positionsSince(time.Now()) {
 		row := p.(map[string]any)

@@ -280,7 +280,7 @@ func (r *adapterRun) judge() {
 		}
 		return gate.code == 0
 	})
-	r.ask("failshut.trip/1", "trip", "--reason", "the end of the test", "--wait", "1m")
+	r.ask("failshut.trip/1", "trip", "--keep-stops=false", "--reason", "the end of the test", "--wait", "1m")
 	gross := map[market.Symbol]market.Qty{} // the ledger has no fees
 	for _, p := range r.positionsSince(time.Now()) {
 		row := p.(map[string]any)

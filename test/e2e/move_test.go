@@ -89,7 +89,7 @@ func (c *trio) owns(id, account string) bool {
 func (c *trio) finish(id string, idle ...string) *ledger.Ledger {
 	c.t.Helper()
 	c.await("trading has stopped", func() (bool, any) {
-		got := c.command(id, "trip", "--reason", "compare positions", "--wait", "10s")
+		got := c.command(id, "trip", "--keep-stops=false", "--reason", "compare positions", "--wait", "10s")
 		return got.stdout != "" && object(c.t, got.stdout, "failshut.trip/1")["state"] != "PENDING", got // a dead node is ASSUMED
 	})
 	c.kill(idle...)

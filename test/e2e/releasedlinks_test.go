@@ -116,6 +116,15 @@ var releasedLinks = map[string][]string{
 		"docs/reference/orders.md",
 		"docs/reference/restarts.md",
 	},
+	"92f1dfac": {
+		"docs/guides/clustering.md#upgrades",
+		"docs/guides/supervision.md",
+		"docs/operations/fill-crash.md",
+		"docs/operations/overloaded-queue.md",
+		"docs/reference/plain-orders.md",
+		"docs/reference/queues.md",
+		"docs/venues/past-bars.md",
+	},
 }
 
 func TestLinksOfReleasesResolve(t *testing.T) {

@@ -69,6 +69,6 @@ func TestOwnerRestartsInItsProcessToRunTheExitsOfAnUnknownStrategy(t *testing.T)
 	for _, account := range []string{"A1", "A2", "A3"} {
 		c.trades(account)
 	}
-	c.ask("n2", "failshut.trip/1", "trip", "--reason", "the end of the test", "--wait", "10s")
+	c.ask("n2", "failshut.trip/1", "trip", "--keep-stops=false", "--reason", "the end of the test", "--wait", "10s")
 	c.end()
 }

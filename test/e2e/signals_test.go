@@ -140,6 +140,6 @@ func TestSignalsOutliveTheirPublishersNode(t *testing.T) {
 	c.awaitMetric("n3", `failshut_signal_link_up{peer="n1"} 0`)
 	c.trades("A3")
 	n3.until(t, "publisher_node=n2 first=true")
-	c.ask("n3", "failshut.trip/1", "trip", "--reason", "the end of the test", "--wait", "10s")
+	c.ask("n3", "failshut.trip/1", "trip", "--keep-stops=false", "--reason", "the end of the test", "--wait", "10s")
 	c.end()
 }

@@ -47,9 +47,10 @@ func TestClusterTutorial(t *testing.T) {
 		}
 	}
 	g.before = map[string]func(){
-		"kill -9 $n1":      g.awaitA1OnN1,
-		"./hold flatten":   sameOrders,
-		"kill $n1 $n2 $n3": g.checkFlat,
+		"kill -9 $n1":         g.awaitA1OnN1,
+		"./hold config check": g.awaitPlan,
+		"./hold flatten":      sameOrders,
+		"kill $n1 $n2 $n3":    g.checkFlat,
 	}
 	g.after = map[string]func(){
 		"./hold cluster new": func() {
@@ -57,7 +58,6 @@ func TestClusterTutorial(t *testing.T) {
 				return strings.Replace(text, "\nrisk:\n", patientFailover, 1) + "  stop_after_deaths: false\n"
 			})
 		},
-		"./hold config check": g.awaitPlan,
 	}
 	g.followTutorial("docs/tutorials/cluster.md", map[string]func(){
 		"Allow trading": func() {
@@ -90,14 +90,11 @@ func (g *guideCluster) awaitA1OnN1() {
 	})
 }
 
-// awaitPlan repeats a config check that ran while the node was loading its copy of an account.
+// awaitPlan waits until the node has loaded its copy of each account.
 func (g *guideCluster) awaitPlan() {
 	g.await("the plan has both stops", func() (bool, any) {
-		if strings.Count(g.output, "kept for") == 2 {
-			return true, nil
-		}
-		g.output = g.run("./hold config check desk/cluster.yaml --node n1")
-		return false, g.output
+		plan := g.run("./hold config check desk/cluster.yaml --node n1")
+		return strings.Count(plan, "kept for") == 2, plan
 	})
 }
 

@@ -85,7 +85,6 @@ func (g strategyTutorial) adaptConfig() {
 		"bars: 1m", "bars: 1s",
 		"venues:", g.ports.Replace("admin: {listen: 127.0.0.1:7201}\nvenues:"),
 		"source: iex", "source: iex, timing: {timeout: 1m}",
-		"orders: {keep_stops: true}\n", "orders:\n  keep_stops: true\n",
 	)
 	g.edit("node.yaml", func(text string) string { return withLongTimeouts(change.Replace(text)) })
 }

@@ -161,10 +161,10 @@ func TestRollingUpgradeKeepsTradingAndPositions(t *testing.T) {
 		c.awaitHistory(history, 1)
 	}
 	c.expectFailoverToLoseNothing(withPortfolio)
-	c.ask("n1", "failshut.trip/1", "trip", "--reason", "compare positions", "--wait", "10s")
+	c.ask("n1", "failshut.trip/1", "trip", "--keep-stops=false", "--reason", "compare positions", "--wait", "10s")
 	c.end()
 	if withGuard {
-		c.expectGuardsToReplay()
+		c.expectGuardsToReplay(release)
 	}
 }
 

@@ -69,12 +69,12 @@ func (g guardRig) growFrom(shares int) {
 }
 
 // expectGuardsToReplay replays what the release and this build have recorded on n1, the first owner of A1.
-func (c *trio) expectGuardsToReplay() {
+func (c *trio) expectGuardsToReplay(release string) {
 	c.t.Helper()
 	replay := func(name string) *process {
 		return c.start("strategy", "replay", name, "--data", c.path("data/n1"), "--replays", "1", "--output", "json")
 	}
-	expectOnlyTheAdditionToDiffer(c.t, replay("guard1"))
+	expectGuardToReplay(c.t, release, replay("guard1"))
 	expectReleasedRunsToReplay(c.t, replay("seller1"))
 	expectReleasedRunsToReplay(c.t, replay("sleeper1"))
 }

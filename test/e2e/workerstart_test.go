@@ -69,7 +69,7 @@ func TestStopThatOnStartCancelsStaysUntilTheWarmUpSucceeds(t *testing.T) {
 	t.Parallel()
 	for params, held := range map[string]market.Qty{"short: false": market.Unit, "short: true": -market.Unit} {
 		t.Run(params, func(t *testing.T) {
-			r := newWorkerRun(t, "long, use: hazard", "long, use: resetter", "params: {file:", "params: {"+params+", file:")
+			r := newWorkerRun(t, "long, use: hazard", "long, use: resetter, bars: 1m", "params: {file:", "params: {"+params+", file:")
 			for _, how := range []string{"cancels", "sweeps"} {
 				r.reload(how+" and fails", 1, "the warm-up has failed")
 				r.report("long")

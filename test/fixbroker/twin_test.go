@@ -58,7 +58,7 @@ func newTwinRig(t *testing.T, s twin.Scenario) *twinRig {
 	}
 	r.run = twin.New(t, s, twin.ClockAfter(time.Now().Add(15*time.Second), s.Beat()))
 	r.text, _, _ = strings.Cut(r.text, "instruments:")
-	r.text += r.run.Keys()
+	r.text += "notify: []\n" + r.run.Keys()
 	r.defs = r.run.Defs(func() bool { return false })
 	r.prices.Do(func() { r.prices.Snapshot = "268=0|" })
 	r.orders.Do(func() { r.orders.Rests = func(*fix44test.Order) bool { return true } })

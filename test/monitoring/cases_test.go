@@ -37,10 +37,10 @@ var healthy = values{
 	`instrument_in_session{instrument="BOLT@ALT"}`: 0, `account_in_session{account="A2"}`: 0,
 	`targets_unreached_recent{kind="exit"}`: 0, `targets_unreached_recent{kind="hedge"}`: 0, `targets_unreached_recent{kind="entry"}`: 0,
 	`targets_waiting_oldest_seconds{kind="exit"}`: 300, `targets_waiting_oldest_seconds{kind="entry"}`: 900,
-	unopened: 0, `account_taken_over`: 0, queueOverflow: absent,
+	unopened: 0, `account_taken_over`: 0, queueOverflow: absent, limitsDiffer: absent,
 	keyRefused: absent, banned: absent, connectionLimit: absent, warmup: 0, overloaded: absent, exitRejected: 10, entryRejected: 10,
 	strategyDown: absent, wrongAccount: absent, removed: absent, ordersPaused: absent, entriesPaused: absent,
-	stopPassed:  absent,
+	stopPassed: absent, editUndone: absent,
 	feedDelayed: absent, crashLoop: absent, gaveUp: absent, restarting: absent, eventsLost: absent, quarantined: absent,
 	zombie: absent, componentRestarts: absent, componentLimits: absent,
 
@@ -80,6 +80,7 @@ const (
 	banned          = `problem_age_seconds{kind="banned",account="A1",venue="SIM"}`
 	connectionLimit = `problem_age_seconds{kind="connection_limit",feed="main",venue="SIM"}`
 	ordersPaused    = `problem_age_seconds{kind="orders_paused",account="A1",venue="SIM"}`
+	limitsDiffer    = `problem_age_seconds{kind="limits_differ"}`
 	queueOverflow   = `problem_age_seconds{kind="queue_overflow"}`
 	feedDelayed     = `problem_age_seconds{kind="feed_delayed",feed="sim",venue="SIM"}`
 	entriesPaused   = `problem_age_seconds{kind="entries_paused",account="A1",venue="SIM"}`
@@ -94,6 +95,7 @@ const (
 	warmup          = `problem_age_seconds{kind="warmup",account="A1",strategy="s"}`
 	removed         = `problem_age_seconds{kind="removed",account="A1",strategy="s",instrument="ACME@SIM"}`
 	stopPassed      = `problem_age_seconds{kind="stop_passed",account="A1",strategy="s",instrument="ACME@SIM"}`
+	editUndone      = `problem_age_seconds{kind="edit_undone",account="A1",instrument="ACME@SIM"}`
 	exitRejected    = `problem_age_seconds{kind="exit_rejected",account="A1",strategy="s",instrument="ACME@SIM"}`
 	entryRejected   = `problem_age_seconds{kind="entry_rejected",account="A1",strategy="s",instrument="ACME@SIM"}`
 
@@ -153,12 +155,14 @@ var alertCases = map[string]struct {
 	"FailshutExitRejected":               {exitRejected, 11, scrapeEvery, false, ""},
 	"FailshutEntryRejected":              {entryRejected, 11, scrapeEvery, false, ""},
 	"FailshutStopPassed":                 {stopPassed, 1, scrapeEvery, true, ""},
+	"FailshutEditUndone":                 {editUndone, 1, scrapeEvery, true, ""},
 	"FailshutRemovedPosition":            {removed, 1, scrapeEvery, true, ""},
 	"FailshutWrongAccount":               {wrongAccount, 1, scrapeEvery, true, ""},
 	"FailshutKeyRefused":                 {keyRefused, 1, scrapeEvery, true, ""},
 	"FailshutBanned":                     {banned, 1, scrapeEvery, true, ""},
 	"FailshutConnectionLimit":            {connectionLimit, 1, scrapeEvery, true, ""},
 	"FailshutOrdersPaused":               {ordersPaused, 1, scrapeEvery, true, ""},
+	"FailshutLimitsDiffer":               {limitsDiffer, 1, scrapeEvery, true, ""},
 	"FailshutQueueOverloaded":            {queueOverflow, 1, scrapeEvery, true, ""},
 	"FailshutFeedDelayed":                {feedDelayed, 8, scrapeEvery, true, ""},
 	"FailshutEntriesPaused":              {entriesPaused, 1, scrapeEvery, true, ""},

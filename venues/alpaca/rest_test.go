@@ -52,7 +52,8 @@ func TestPlaceSendsOnceAndRefusesOnlyByList(t *testing.T) {
 		{200, acceptedOrder[:30], venues.Unknown},
 		{200, `{}`, venues.Unknown},
 		{200, strings.Replace(acceptedOrder, "c1", "c2", 1), venues.Unknown},
-		{200, strings.Replace(acceptedOrder, "accepted", "frozen", 1), venues.Unknown},
+		{200, strings.Replace(acceptedOrder, "accepted", "frozen", 1), venues.Taken},
+		{200, strings.Replace(acceptedOrder, "accepted", "", 1), venues.Unknown},
 		{hangUp, ``, venues.Unknown},
 	} {
 		var posts atomic.Int32
@@ -103,6 +104,24 @@ func TestOnlyAlpacasOwn404MeansNotFound(t *testing.T) {
 	c := answering(t, http.NotFound)
 	if _, err := c.Order(t.Context(), orders.Question{ID: "c1"}); err == nil || errors.Is(err, venues.ErrNotFound) {
 		t.Errorf("error = %v", err)
+	}
+}
+
+func TestOrderWithAnUnknownStatusIsOpen(t *testing.T) {
+	frozen := strings.Replace(acceptedOrder, "accepted", "frozen", 1)
+	c := answering(t, func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/v2/orders" {
+			_, _ = io.WriteString(w, "["+frozen+"]")
+		} else {
+			_, _ = io.WriteString(w, frozen)
+		}
+	})
+	c.env.Contracts = []market.Contract{{Instrument: acme}}
+	if list, err := c.Working(t.Context()); err != nil || len(list) != 1 || list[0].Status != orders.StatusNew {
+		t.Errorf("the list has %+v and error %v, want one open order", list, err)
+	}
+	if o, err := c.Order(t.Context(), orders.Question{OrderID: "o1"}); err != nil || o.UnknownStatus != "frozen" {
+		t.Errorf("the query gives %+v and error %v, want an order with that status", o, err)
 	}
 }
 

@@ -86,7 +86,8 @@ func (d *tradeUpdate) deliver(env venues.Env, stream venues.Stream) error {
 		return nil
 	case "order_cancel_rejected", "order_replace_rejected", "restated":
 	default:
-		if statuses[d.Event] == 0 { // the other events are named after the status they bring
+		// The other events are named after the status they bring. Any further one may be a bust.
+		if statuses[d.Event] == 0 && d.Event != o.Status {
 			return fmt.Errorf("unknown event %q for order %q", d.Event, o.ID)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/venues"
+	"github.com/failshut/failshut/venues/internal/orderstatus"
 )
 
 // estimate is an average or a valuation, which may have more decimals than a market.Price. It is
@@ -45,7 +46,8 @@ type order struct {
 	Created market.Timestamp `json:"created_at"`
 }
 
-var statuses = map[string]orders.Status{
+var statuses = orderstatus.Names{
+	"pending_review":       orders.StatusPendingNew,
 	"pending_new":          orders.StatusPendingNew,
 	"accepted":             orders.StatusNew, // not routed yet, which can last until the next open
 	"accepted_for_bidding": orders.StatusNew,
@@ -65,7 +67,7 @@ var statuses = map[string]orders.Status{
 	"rejected":             orders.StatusRejected,
 }
 
-// translate returns the order's state, or an error if any part of it is missing or unknown.
+// translate returns the order's state, or an error if any part of it is missing or invalid.
 func (o *order) translate(env venues.Env) (venues.Order, error) {
 	v, err := o.state(env)
 	if err != nil {
@@ -78,13 +80,14 @@ func (o *order) state(env venues.Env) (v venues.Order, err error) {
 	if o.ID == "" || o.Filled == nil || *o.Filled < 0 {
 		return v, errors.New("id or filled_qty is missing or invalid")
 	}
-	v = venues.Order{ID: market.ClOrdID(o.ClientID), OrderID: o.ID, Status: statuses[o.Status], Cum: *o.Filled, Avg: market.Price(o.Avg)}
+	v = venues.Order{ID: market.ClOrdID(o.ClientID), OrderID: o.ID, Cum: *o.Filled, Avg: market.Price(o.Avg)}
 	if v.Instrument, v.Side, err = identify(env, o.Symbol, o.Side); err != nil {
 		return v, err
 	}
+	if err := statuses.Set(env, &v, o.Status); err != nil {
+		return v, err
+	}
 	switch {
-	case v.Status == 0:
-		return v, fmt.Errorf("unknown status %q", o.Status)
 	case o.Qty != nil && *o.Qty <= 0:
 		return v, fmt.Errorf("qty is %s, want above 0", *o.Qty)
 	case o.Qty != nil:

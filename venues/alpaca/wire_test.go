@@ -56,6 +56,9 @@ func TestTradeUpdateStatuses(t *testing.T) {
 		want          orders.Status
 	}{
 		{"accepted", `"status":"accepted"`, orders.StatusNew},
+		{"pending_review", `"status":"pending_review"`, orders.StatusPendingNew},
+		{"frozen", `"status":"frozen"`, orders.StatusNew},
+		{"new", `"status":"frozen"`, orders.StatusNew},
 		{"pending_cancel", `"status":"pending_cancel"`, orders.StatusPendingCancel},
 		{"canceled", `"status":"canceled"`, orders.StatusCanceled},
 		{"replaced", `"status":"replaced","replaced_by":"o2"`, orders.StatusCanceled},
@@ -78,7 +81,7 @@ func TestTradeUpdateStatuses(t *testing.T) {
 func TestUnreadableTradeUpdateIsAnError(t *testing.T) {
 	for _, c := range []struct{ frame, want string }{
 		{update("trade_bust", `"status":"new"`), `unknown event "trade_bust"`},
-		{update("new", `"status":"frozen"`), `unknown status "frozen"`},
+		{update("new", `"status":""`), `invalid status ""`},
 		{update("new", `"status":"new","filled_qty":null`), "filled_qty is missing"},
 		{update("new", `"status":"new","qty":10`), "want a decimal in a JSON string"},
 		{update("new", `"status":"new","qty":null,"notional":"500"`), "no share quantity"},

@@ -29,12 +29,16 @@ func (decoder) account(data []byte) (info venues.AccountInfo, _ error) {
 }
 
 // readPermissions returns the account's permissions, or those last read if the request fails. It
-// returns none before a logon.
+// returns none before a logon. It also stores the commission rates, which come in the same response.
 func (c *conn) readPermissions(ctx context.Context) []string {
 	if !c.loggedOn.Load() {
 		return nil
 	}
-	held, err := query(ctx, c, "account.status", c.stamped(params{"omitZeroBalances": true}, c.env.Now()), decoder.permissions)
+	decode := func(d decoder, data []byte) ([]string, error) {
+		c.commission.Store(new(d.commission(data)))
+		return d.permissions(data)
+	}
+	held, err := query(ctx, c, "account.status", c.stamped(params{"omitZeroBalances": true}, c.env.Now()), decode)
 	if err == nil {
 		c.permissions.Store(&held)
 	} else if last := c.permissions.Load(); last != nil {

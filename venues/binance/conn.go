@@ -45,9 +45,10 @@ type conn struct {
 
 	probes atomic.Int64 // calls of ProbeTrading
 
-	loggedOn       atomic.Bool              // signed requests can be sent
-	permissions    atomic.Pointer[[]string] // of the account, as last read
-	selfTradeModes sync.Map                 // symbolTerms.selfTradeMode by market.Instrument
+	loggedOn       atomic.Bool                 // signed requests can be sent
+	permissions    atomic.Pointer[[]string]    // of the account, as last read
+	commission     atomic.Pointer[market.Fees] // likewise
+	selfTradeModes sync.Map                    // symbolTerms.selfTradeMode by market.Instrument
 	assetLimits    assetLimits
 	bandBindsStops atomic.Pointer[bool] // nil until Binance has answered
 }

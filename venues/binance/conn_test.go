@@ -92,7 +92,13 @@ func TestOnlyDocumentedRejectionsAreDefinite(t *testing.T) {
 		want venues.Result
 	}{
 		{apiError{status: 400, code: -1013}, venues.Refused},
+		{apiError{status: 400, code: -1014}, venues.Refused},
+		{apiError{status: 400, code: -1018}, venues.Refused},
+		{apiError{status: 400, code: -1020}, venues.Refused},
 		{apiError{status: 400, code: -1102}, venues.Refused},
+		{apiError{status: 400, code: -1220}, venues.Refused},
+		{apiError{status: 400, code: -1008}, venues.Unknown},
+		{apiError{status: 400, code: -1016}, venues.Unknown},
 		{apiError{status: 401, code: -2015}, venues.Refused},
 		{apiError{status: 418, code: -1003}, venues.Refused},
 		{apiError{status: 400, code: -2010, msg: "Market is closed."}, venues.Refused},

@@ -10,6 +10,7 @@ import (
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/venues"
+	"github.com/failshut/failshut/venues/internal/orderstatus"
 	"github.com/failshut/failshut/venues/internal/selection"
 )
 
@@ -18,7 +19,7 @@ type decoder struct{ env venues.Env }
 
 var (
 	sides    = map[string]market.Side{"BUY": market.Buy, "SELL": market.Sell}
-	statuses = map[string]orders.Status{
+	statuses = orderstatus.Names{
 		"NEW": orders.StatusNew, "PENDING_NEW": orders.StatusPendingNew, "PARTIALLY_FILLED": orders.StatusPartFilled,
 		"FILLED": orders.StatusFilled, "PENDING_CANCEL": orders.StatusPendingCancel, "CANCELED": orders.StatusCanceled,
 		"REJECTED": orders.StatusRejected, "EXPIRED": orders.StatusExpired, "EXPIRED_IN_MATCH": orders.StatusExpired,
@@ -48,11 +49,12 @@ func (d decoder) instrument(f *fields, key string) market.Instrument {
 func (d decoder) orderFields(f *fields, k orderKeys) venues.Order {
 	o := venues.Order{
 		ID:         originalID(cmp.Or(optional[string](f, k.origClientID), required[string](f, k.clientID))),
-		Instrument: d.instrument(f, k.symbol), Side: enum(f, k.side, sides), Status: enum(f, k.status, statuses),
+		Instrument: d.instrument(f, k.symbol), Side: enum(f, k.side, sides),
 		Qty: atLeast[market.Qty](f, k.qty, 0), Cum: atLeast[market.Qty](f, k.cum, 0),
 		Removed: optional[market.Qty](f, k.prevented), Price: atLeast[market.Price](f, k.price, 0),
 		Text: optional[string](f, k.expiryReason),
 	}
+	f.fail(k.status, statuses.Set(d.env, &o, required[string](f, k.status)))
 	o.OrderID = orderID(o.Instrument.Symbol(), atLeast[int64](f, k.number, 0))
 	if !o.ID.Valid() {
 		f.fail(k.clientID, errors.New("not a client order ID"))

@@ -145,6 +145,18 @@ func TestRejectionWithoutAnOrderIsIgnored(t *testing.T) {
 	wantEqual(t, got.updates)
 }
 
+func TestOrderWithAnUnknownStatusIsOpen(t *testing.T) {
+	list := must(testDecoder.orders([]byte("[" + strings.Replace(sampleOrder, `"NEW"`, `"FROZEN"`, 1) + "]")))
+	want := must(testDecoder.order([]byte(sampleOrder)))
+	want.UnknownStatus = "FROZEN"
+	wantEqual(t, list, want)
+	var got recorder
+	must(0, testDecoder.event([]byte(strings.Replace(sampleFill, `"PARTIALLY_FILLED"`, `"FROZEN"`, 1)), &got))
+	if len(got.fills) != 1 {
+		t.Errorf("got the fills %+v, want one", got.fills)
+	}
+}
+
 func TestMalformedEventsDeliverNothing(t *testing.T) {
 	for _, c := range []struct{ old, new, want string }{
 		{`"l":"1",`, ``, `field "l": missing`},
@@ -154,6 +166,7 @@ func TestMalformedEventsDeliverNothing(t *testing.T) {
 		{`"i":7`, `"i":-1`, `field "i"`},
 		{`"t":9`, `"t":-1`, `field "t"`},
 		{`"T":1`, `"T":9999999999999999`, `want a time in milliseconds`},
+		{`"PARTIALLY_FILLED"`, `""`, `invalid status`},
 		{`"SELL"`, `"SHORT"`, `unknown value "SHORT"`},
 		{`"TRADE"`, `"BUST"`, `unknown value "BUST"`},
 	} {

@@ -16,7 +16,10 @@ import (
 const (
 	codeUnauthorized   = -1002
 	codeFilter         = -1013
+	codeComposition    = -1014
 	codeTooManyOrders  = -1015
+	codeOverflow       = -1018
+	codeUnsupported    = -1020
 	codeTimestamp      = -1021
 	codeSignature      = -1022
 	codeBadSymbol      = -1121
@@ -109,10 +112,11 @@ func (e *apiError) hadNoEffect() bool {
 	case codeOrderRejected: // a duplicate means that an order with this ID is open
 		return !strings.Contains(strings.ToLower(e.msg), "duplicate")
 	case codeUnauthorized, codeFilter, codeTooManyOrders, codeTimestamp, codeSignature, codeCancelRejected,
-		codeNoOrder, codeKeyFormat, codeKeyRejected, codeArchived, codeOtherClientID:
+		codeNoOrder, codeKeyFormat, codeKeyRejected, codeArchived, codeOtherClientID,
+		codeComposition, codeOverflow, codeUnsupported:
 		return true
 	}
-	return e.code <= -1100 && e.code > -1200 // invalid parameters
+	return e.code <= -1100 && e.code > -1300 // invalid parameters
 }
 
 func hasStatus(err error, status int) bool {

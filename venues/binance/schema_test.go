@@ -49,11 +49,15 @@ var (
 		"balances.free":   usedFor("Holding.Qty"),
 		"balances.locked": usedFor("Holding.Qty"),
 
+		"commissionRates.maker": usedFor("the value of a fee in BNB"),
+		"commissionRates.taker": usedFor("the value of a fee in BNB"),
+
 		"makerCommission":            feeRate,
 		"takerCommission":            feeRate,
 		"buyerCommission":            feeRate,
 		"sellerCommission":           feeRate,
-		"commissionRates":            feeRate,
+		"commissionRates.buyer":      feeRate,
+		"commissionRates.seller":     feeRate,
 		"canWithdraw":                irrelevant("the adapter moves no funds"),
 		"canDeposit":                 irrelevant("the adapter moves no funds"),
 		"brokered":                   irrelevant("no documented rule for orders depends on it"),
@@ -226,7 +230,8 @@ func TestEveryFieldIsAccountedFor(t *testing.T) {
 		ask := func(method string, p params) []byte { return must(c.call(f.ctx(), method, p)) }
 		signed := c.stamped(nil, f.env.Now())
 		checkFields(t, accountFields, func(b []byte) []any {
-			return slices.Concat(results(testDecoder.account(b)), results(testDecoder.balances(b)), results(testDecoder.permissions(b)))
+			return slices.Concat(results(testDecoder.account(b)), results(testDecoder.balances(b)), results(testDecoder.permissions(b)),
+				results(testDecoder.commission(b), nil))
 		}, ask("account.status", signed))
 		checkFields(t, orderCountFields, func(b []byte) []any {
 			return results(testDecoder.orderCounts(b))

@@ -73,10 +73,12 @@ func ExchangeBox() mailbox.Config { return exchangeBox }
 // a crash, but must not stop and restart a healthy exchange: stopping ends the trading day, and the
 // next start fails with ErrShut.
 func (x *Exchange) Child(name string) supervision.Child {
-	return supervision.DefaultChild(name, func(_ context.Context, b *supervision.StartContext) error {
+	c := supervision.DefaultChild(name, func(_ context.Context, b *supervision.StartContext) error {
 		_, err := supervision.Spawn[ExchangeMessage](b, x, actors.WithBox(exchangeBox))
 		return err
 	})
+	c.Drain = false // The sessions have stopped, so a queued order would trade without a report.
+	return c
 }
 
 // Resume restores the state of an exchange whose process was killed, by replaying its input log.

@@ -16,6 +16,7 @@ func (f *Feed) Spec() supervision.Spec {
 	backoff := supervision.Backoff{Base: 100 * time.Millisecond, Cap: 10 * time.Second, Reset: time.Minute}
 	sender := supervision.DefaultChild("sender", f.startSender)
 	sender.Manual, sender.Backoff = true, backoff
+	sender.Drain = false // Its messages are only wake-ups.
 	spec.Children = append(spec.Children, sender)
 	if f.cfg.Request.IsValid() {
 		server := supervision.DefaultChild("requests", f.startServer)

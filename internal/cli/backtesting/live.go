@@ -86,7 +86,7 @@ type live struct {
 // Live fetches a period's history and writes the backtest's outputs for it. complete is false if the
 // history has gaps. The output files are replaced only if it succeeds.
 func Live(o LiveOptions) (out Outcome, complete bool, err error) {
-	j := &job{}
+	j := &job{files: pendingFiles{private: true}} // like the data directory that they describe
 	defer j.files.discard()
 	if j.page, err = j.files.create("--report", o.Report); err != nil {
 		return out, false, err

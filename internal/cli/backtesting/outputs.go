@@ -15,6 +15,8 @@ import (
 type pendingFiles struct {
 	inputs []string // must not be overwritten
 	files  []pendingFile
+
+	private bool // only their owner may read them
 }
 
 type pendingFile struct {
@@ -43,7 +45,7 @@ func (p *pendingFiles) create(flag, name string) (io.Writer, error) {
 	if err := CheckNotInput(flag, name, p.inputs); err != nil {
 		return nil, err
 	}
-	f, err := openPending(name)
+	f, err := p.open(name)
 	if err != nil {
 		if cause, ok := errors.AsType[*fs.PathError](err); ok {
 			err = cause.Err // its path may be the temporary one
@@ -60,7 +62,7 @@ func (p *pendingFiles) create(flag, name string) (io.Writer, error) {
 	return f.File, nil
 }
 
-func openPending(name string) (f pendingFile, err error) {
+func (p *pendingFiles) open(name string) (f pendingFile, err error) {
 	mode := fs.FileMode(0o666)
 	if info, err := os.Stat(name); err == nil {
 		// Opening also rejects a directory or a read-only file, which a rename would not.
@@ -74,6 +76,9 @@ func openPending(name string) (f pendingFile, err error) {
 	}
 	if f.target, err = resolvePath(name); err != nil {
 		return f, err
+	}
+	if p.private {
+		mode &= 0o600
 	}
 	temporary := filepath.Join(filepath.Dir(f.target), ".failshut-"+rand.Text()+".tmp")
 	f.File, err = os.OpenFile(temporary, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)

@@ -185,12 +185,8 @@ func describeTrip(t backtest.Trip) string {
 		return fmt.Sprintf("A kill switch set %s to %s at %s (%s) and stayed active to the end.", t.Scope, t.Mode, formatTime(t.Time), t.Reason)
 	}
 	code, amounts, _ := strings.Cut(t.Reason, ": ")
-	effect := "could not trade"
-	if t.Mode == risk.ReduceOnly {
-		effect = "could only reduce positions"
-	}
-	return fmt.Sprintf("The %s limit tripped at %s (loss %s). Account %s %s for the rest of the run.",
-		lossLimits[risk.Code(code)], formatTime(t.Time), amounts, t.Scope.Account, effect)
+	return fmt.Sprintf("The %s limit tripped at %s (loss %s). Account %s could only reduce positions for the rest of the run.",
+		lossLimits[risk.Code(code)], formatTime(t.Time), amounts, t.Scope.Account)
 }
 
 func runWarnings(run backtest.Result) (out []string) {

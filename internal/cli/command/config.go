@@ -61,6 +61,7 @@ func (env *Env) LoadConfig(flag, name string, kind config.Kind) (*config.File, e
 	}
 	if env.Server && flag == "config" {
 		env.adoptLogFormat(f)
+		env.QueueOutput()
 	}
 	if err := env.checkMember(name, f); err != nil {
 		return nil, err

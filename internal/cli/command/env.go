@@ -16,6 +16,7 @@ import (
 	"github.com/failshut/failshut/internal/config/registry"
 	"github.com/failshut/failshut/internal/telemetry/logging"
 	"github.com/failshut/failshut/internal/telemetry/tracing"
+	"github.com/failshut/failshut/internal/util/logqueue"
 	"github.com/failshut/failshut/strategy"
 )
 
@@ -46,6 +47,9 @@ type Env struct {
 	Server   bool          // the command runs a server, whose config file sets the format of stderr
 	JSONLog  *logging.JSON // replaces stderr if that format is JSON
 	traceIDs logging.TraceIDs
+
+	LogQueue    *logqueue.Queue // nil until QueueLog
+	stdoutQueue *logqueue.Queue
 }
 
 // Progressf prints a progress line on stderr unless --quiet is set.

@@ -25,6 +25,8 @@ type Preformatted string
 // Print prints v on stdout, in the format that --output selects. A closed pipe is no error, so that
 // the exit status still tells the command's result.
 func (env *Env) Print(v any) error {
+	env.flushOutput()
+	defer env.flushOutput()
 	if err := printResult(env.Stdout, env.Output, v); !errors.Is(err, syscall.EPIPE) {
 		return err
 	}

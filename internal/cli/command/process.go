@@ -8,6 +8,7 @@ import (
 	"os/signal"
 	"strings"
 	"syscall"
+	"time"
 
 	"github.com/failshut/failshut/supervision"
 )
@@ -60,15 +61,8 @@ type Process interface {
 // SIGUSR1 trips the kill switch. The first SIGINT or SIGTERM cancels ctx, the second skips the
 // remaining shutdown phases, and the third makes AwaitShutdown return at once.
 func AwaitShutdown(ctx context.Context, d Process, signals Signals) (supervision.Result, error) {
-	for waiting := true; waiting; {
-		select {
-		case result := <-d.Ended():
-			return result, nil
-		case <-signals.trip:
-			d.Trip()
-		case <-ctx.Done():
-			waiting = false
-		}
+	if result, ended := serve(ctx, d, signals); ended {
+		return result, nil
 	}
 	d.Shutdown()
 	asked := 0
@@ -87,6 +81,53 @@ func AwaitShutdown(ctx context.Context, d Process, signals Signals) (supervision
 		case 3:
 			return supervision.Result{}, WithExit(ExitInterrupted, errors.New("interrupted"))
 		}
+	}
+}
+
+// tripWait is how long a stop waits for a kill switch that is being written to disk.
+const tripWait = time.Second
+
+// serve handles SIGUSR1 until d exits or ctx is done. A kill switch is written on a goroutine of its
+// own, so that a hung disk cannot disable the other signals.
+func serve(ctx context.Context, d Process, signals Signals) (_ supervision.Result, ended bool) {
+	trip := signals.trip
+	var written <-chan struct{} // nil unless a write is in progress
+	for {
+		select {
+		case result := <-d.Ended():
+			awaitTrip(written)
+			return result, true
+		case <-ctx.Done():
+			awaitTrip(written)
+			return supervision.Result{}, false
+		case <-trip:
+			trip = nil
+			written = startTrip(d)
+		case <-written:
+			trip = signals.trip
+			written = nil
+		}
+	}
+}
+
+func startTrip(d Process) (written <-chan struct{}) {
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		d.Trip()
+	}()
+	return done
+}
+
+func awaitTrip(written <-chan struct{}) {
+	if written == nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), tripWait)
+	defer cancel()
+	select {
+	case <-written:
+	case <-ctx.Done():
 	}
 }
 

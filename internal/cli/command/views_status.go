@@ -170,10 +170,6 @@ func nodeSummary(s sent, v *api.Status, explained adviser) []member {
 		lines = []member{{"accounts", "none"}}
 	}
 	lines = append(lines, member{"warnings", warningsSummary(v, v.Warnings)}, member{"journal", disk})
-	if v.SeedDiffers {
-		const text = "the initial limits differ from the config file; see failshut limits get"
-		lines = append(lines, member{"limits", text})
-	}
 	out := []member{{"this node", fmt.Sprintf("%s, %s, version %s", v.Node, ready, v.Version)}}
 	for _, line := range lines {
 		out = append(out, member{"  " + label(line.key), line.value})

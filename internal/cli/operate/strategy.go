@@ -80,7 +80,7 @@ func strategyStartCommand(env *command.Env) *cobra.Command {
 
 func strategySetCommand(env *command.Env) *cobra.Command {
 	var f operationFlags
-	var r control.ParamsRequest
+	r := control.ParamsRequest{KeepState: new(true)} // always sent, because earlier releases default to false
 	cmd := &cobra.Command{
 		Use:     "set NAME --params YAML --reason TEXT",
 		Short:   "Change a strategy's parameters on all nodes and restart it",
@@ -97,7 +97,7 @@ func strategySetCommand(env *command.Env) *cobra.Command {
 	f.register(cmd)
 	cmd.Flags().StringVar(&r.Params, "params", "", "parameters to change, as a YAML mapping; the others keep their values")
 	cmd.Flags().BoolVar(&r.Clear, "clear", false, "return to the parameters in the config file")
-	cmd.Flags().BoolVar(&r.KeepState, "keep-state", false, "continue from the saved state with the new parameters")
+	cmd.Flags().BoolVar(r.KeepState, "keep-state", true, "continue from the saved state; --keep-state=false discards it")
 	cmd.Flags().BoolVar(&r.DryRun, "dry-run", false, "show the effect without applying the change")
 	return cmd
 }

@@ -211,6 +211,7 @@ func openFeed(env *command.Env, f *liveFeedFlags) (*feedrun.Source, error) {
 // consoleLog returns a logger that prints on the console, unless a flag asks for another level.
 func consoleLog(env *command.Env, console *feedrun.Console) *slog.Logger {
 	if env.Quiet || env.Verbose {
+		env.QueueLog()
 		return env.Log()
 	}
 	return console.Logger()

@@ -89,6 +89,9 @@ func (c Cluster) Listed() []string {
 	return append(slices.Clone(c.Symbols), spare)
 }
 
+// SellsShort reports whether the file has to allow short sales.
+func (c Cluster) SellsShort() bool { return sellsShort(c.Strategy) }
+
 // Text returns the contents of ClusterFile.
 func (c Cluster) Text() ([]byte, error) { return render(ClusterFile+".tmpl", c) }
 

@@ -16,9 +16,16 @@ type Node struct {
 	Data     string // data directory, relative to the file
 	Strategy string
 	Params   string // a YAML mapping on one line; may be empty
+	Bars     bool   // the strategy reads bars
 	Symbols  []string
 	Token    Token // for the web console
 }
+
+// SellsShort reports whether the file has to allow short sales.
+func (n Node) SellsShort() bool { return sellsShort(n.Strategy) }
+
+// sellsShort reports whether name is an example strategy that sells what it does not hold.
+func sellsShort(name string) bool { return name == "quoter" }
 
 // Text returns the contents of the file.
 func (n Node) Text() ([]byte, error) { return render("node.yaml.tmpl", n) }

@@ -52,6 +52,7 @@ func runCertify(ctx context.Context, env *command.Env, f certifyFlags) error {
 	}
 	log := slog.New(slog.DiscardHandler)
 	if env.Verbose {
+		env.QueueLog()
 		log = env.Log()
 	}
 	report, err := certify.Run(ctx, file, certify.Options{

@@ -27,7 +27,6 @@ import (
 	"github.com/failshut/failshut/internal/ops/simserver"
 	"github.com/failshut/failshut/internal/util/safetext"
 	"github.com/failshut/failshut/risk"
-	"github.com/failshut/failshut/strategy"
 )
 
 func clusterInitCommand(env *command.Env) *cobra.Command {
@@ -252,7 +251,7 @@ func planCluster(ctx context.Context, env *command.Env, f clusterNewFlags) (plan
 	}
 	plan = scaffold.Cluster{
 		Name: f.name, Strategy: f.trading.Strategy, Params: f.trading.Params, Symbols: f.trading.Symbols,
-		Bars: strategy.NeedsOf(env.Defs.Params(f.trading.Strategy)).Bars, FirstPort: f.exchangePort,
+		Bars: f.trading.Bars, FirstPort: f.exchangePort,
 	}
 	err = pki.CheckName("--name", f.name)
 	for _, name := range f.operators {

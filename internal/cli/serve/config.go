@@ -120,6 +120,7 @@ func checkConfig(ctx context.Context, env *command.Env, f *config.File) {
 			_, err := daemon.BuiltinExchange(f)
 			f.Warn("venues[0].kind", err)
 			daemon.WarnOfUnusedAddresses(f.Node, f.Warn)
+			daemon.CheckStated(f, env.Defs)
 		}
 	case f.Kind == config.KindVenue:
 		f.Reject("", simserver.CheckVenue(f.Exchange, filepath.Dir(f.Name)))

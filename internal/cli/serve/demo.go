@@ -118,20 +118,16 @@ func runDemo(ctx context.Context, env *command.Env, f demoFlags) error {
 	defer cleanup()
 	signals := command.NotifySignals()
 	defer signals.Stop()
+	env.QueueOutput()
 	log, faults := env.Log(), f.tours()
 	if faults && !env.Verbose {
 		log = env.LogAs(config.Log{Level: slog.LevelError.String()}) // the faults cause pages of warnings
 	}
-	var printing sync.Mutex // the node's hooks and the fault script report concurrently
-	progress := func(format string, args ...any) {
-		printing.Lock()
-		defer printing.Unlock()
-		env.Progressf(format, args...)
-	}
 	metrics, hooks := node.NewMetrics()
+	hooks.LogQueue = env.LogQueue
 	d, err := daemon.OpenDemo(ctx, daemon.DemoConfig{
 		Node: nodeFile, Venue: venueFile, Defs: env.Defs, Seed: f.seed, Listen: f.listen, Dir: dir, Log: log,
-		Metrics: metrics, Hooks: hooks, Progress: progress,
+		Metrics: metrics, Hooks: hooks, Progress: env.Progressf,
 	})
 	if err != nil && command.StoppedBy(ctx, err) {
 		env.Progressf("interrupted during startup: %v", err)
@@ -151,14 +147,14 @@ func runDemo(ctx context.Context, env *command.Env, f demoFlags) error {
 	scriptCtx, endScript := context.WithCancel(ctx)
 	switch {
 	case faults:
-		progress("\nTrading on a simulated exchange for %v, with injected faults. --verbose adds the node's log.", f.length)
+		env.Progressf("\nTrading on a simulated exchange for %v, with injected faults. --verbose adds the node's log.", f.length)
 		script.Go(func() {
 			if missing = d.InjectFaults(scriptCtx); f.length >= longDemo {
 				d.CrashSessionLater(scriptCtx)
 			}
 		})
 	case f.length == 0 && !f.noFaults:
-		progress("\nOpen the console to watch a strategy slow down after 20s, and a venue session crash after 40s.")
+		env.Progressf("\nOpen the console to watch a strategy slow down after 20s, and a venue session crash after 40s.")
 		script.Go(func() {
 			d.SlowLater(scriptCtx)
 			d.CrashSessionLater(scriptCtx)

@@ -52,7 +52,7 @@ func drillCommand(env *command.Env) *cobra.Command {
 	}, &cobra.Command{
 		Use: "node", Short: "Run one node of a fault injection scenario", Hidden: true, Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return drill.ServeNode(cmd.Context(), os.Stdin, env.LogAs(config.Log{Level: "info"}), env.Defs)
+			return drill.ServeNode(cmd.Context(), os.Stdin, env.Stderr, env.Defs)
 		},
 	})
 }

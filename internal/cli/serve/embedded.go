@@ -39,6 +39,9 @@ type Embedded struct {
 // logger or the service manager. The node stops when ctx ends.
 func Embed(ctx context.Context, env *command.Env, o EmbedOptions) (*Embedded, error) {
 	e, err := embed(ctx, env, o)
+	if err != nil {
+		env.CloseOutput()
+	}
 	if cause := context.Cause(ctx); err != nil && cause != nil && !errors.Is(err, cause) {
 		err = errors.Join(cause, err)
 	}
@@ -67,7 +70,7 @@ func embed(ctx context.Context, env *command.Env, o EmbedOptions) (*Embedded, er
 	life, shutdown := context.WithCancel(ctx)
 	e := &Embedded{shutdown: shutdown, done: make(chan struct{})}
 	opened := make(chan struct{})
-	go e.run(life, cfg, sync.OnceFunc(func() { close(opened) }))
+	go e.run(life, env, cfg, sync.OnceFunc(func() { close(opened) }))
 	select {
 	case <-opened:
 		if ctx.Err() == nil {
@@ -78,10 +81,11 @@ func embed(ctx context.Context, env *command.Env, o EmbedOptions) (*Embedded, er
 	return nil, cmp.Or(e.Wait(), context.Cause(ctx), errStopped)
 }
 
-func (e *Embedded) run(ctx context.Context, cfg daemon.Config, opened func()) {
+func (e *Embedded) run(ctx context.Context, env *command.Env, cfg daemon.Config, opened func()) {
 	defer close(e.done)
+	defer env.CloseOutput()
 	defer e.shutdown()
-	summary, err := runDaemon(ctx, cfg, func(d *daemon.Daemon) (supervision.Result, error) {
+	summary, err := runDaemon(ctx, env, cfg, func(d *daemon.Daemon) (supervision.Result, error) {
 		e.setRunning(d)
 		defer e.setRunning(nil)
 		opened()

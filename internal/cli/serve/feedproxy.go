@@ -76,6 +76,7 @@ func feedProxy(ctx context.Context, env *command.Env, f proxyFlags) error {
 			return command.WithExit(command.ExitConfig, err)
 		}
 	}
+	env.QueueOutput()
 	signals := command.NotifySignals()
 	defer signals.Stop()
 	p, err := simserver.OpenFeedProxy(ctx, simserver.FeedProxyConfig{
@@ -107,8 +108,7 @@ func feedProxy(ctx context.Context, env *command.Env, f proxyFlags) error {
 	return nil
 }
 
-// printFault prints one line for an injected fault. It ignores write errors so that forwarding
-// continues after stdout is closed.
+// printFault prints one line for an injected fault.
 func printFault(env *command.Env, f simserver.FaultEvent) {
 	if env.Output == "json" {
 		b, _ := json.Marshal(f) // cannot fail for this type

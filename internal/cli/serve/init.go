@@ -19,6 +19,7 @@ import (
 	"github.com/failshut/failshut/internal/ops/datadir"
 	"github.com/failshut/failshut/internal/telemetry/logging"
 	"github.com/failshut/failshut/internal/util/safetext"
+	"github.com/failshut/failshut/strategy"
 )
 
 func initCommand(env *command.Env) *cobra.Command {
@@ -110,7 +111,9 @@ func setInitStrategy(env *command.Env, n *scaffold.Node) error {
 	if err := env.CheckStrategy(n.Strategy); err != nil {
 		return err
 	}
-	n.Params = config.ParamsLine(env.Defs.Params(n.Strategy))
+	user := env.Defs.Params(n.Strategy)
+	n.Params = config.ParamsLine(user)
+	n.Bars = strategy.NeedsOf(user).Bars
 	return nil
 }
 

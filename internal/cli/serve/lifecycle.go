@@ -46,12 +46,13 @@ func daemonConfig(ctx context.Context, env *command.Env, file *config.File, f ru
 // share it, so it must not change the state of the process. If await fails, the process is about to
 // exit, and the node is left open.
 func runDaemon(
-	ctx context.Context, cfg daemon.Config, await func(*daemon.Daemon) (supervision.Result, error),
+	ctx context.Context, env *command.Env, cfg daemon.Config, await func(*daemon.Daemon) (supervision.Result, error),
 ) (daemon.Summary, error) {
 	for {
 		var again atomic.Bool
 		cfg.Reload = func() { again.Store(true) }
 		cfg.Metrics, cfg.Hooks = node.NewMetrics()
+		cfg.Hooks.LogQueue = env.LogQueue
 		d, err := daemon.Open(ctx, cfg)
 		if err != nil {
 			return daemon.Summary{}, openError(ctx, cfg.File, err)

@@ -46,9 +46,7 @@ func runNode(ctx context.Context, env *command.Env, f runFlags) error {
 	if err != nil {
 		return err
 	}
-	if env.JSONLog != nil {
-		defer env.JSONLog.CaptureDefault()()
-	}
+	defer env.CaptureDefaultLog()()
 	cfg, err := daemonConfig(ctx, env, file, f)
 	if err != nil {
 		return err
@@ -57,7 +55,7 @@ func runNode(ctx context.Context, env *command.Env, f runFlags) error {
 	signals := command.NotifySignals()
 	defer signals.Stop()
 	defer ignoreReloadSignals(env)()
-	summary, err := runDaemon(ctx, cfg, func(d *daemon.Daemon) (supervision.Result, error) {
+	summary, err := runDaemon(ctx, env, cfg, func(d *daemon.Daemon) (supervision.Result, error) {
 		return awaitService(ctx, env, d, signals)
 	})
 	switch {

@@ -116,6 +116,9 @@ func venueCheckCommand(env *command.Env) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			if open := f.UnstatedFIX(); len(open) > 0 { // the check would send a password, and perhaps an order
+				return command.WithExit(command.ExitConfig, errors.New(config.MistakesOf(open).Text(f.Name)))
+			}
 			report, err := venuecheck.Run(cmd.Context(), f, venuecheck.Options{
 				Account: market.Account(account), Order: order, Data: command.DataDir(data, file, f), Log: env.Log(),
 				Feeds: true,

@@ -39,7 +39,7 @@ func sessionDays(calendars ...*calendar.Calendar) orders.Calendar {
 // lossDays returns the days of the loss limits. They are the same on every node of a cluster.
 func lossDays(n *config.Node) (orders.Calendar, error) {
 	if n.Risk.Controls.Loss.DayStarts == config.AtClose {
-		return sessionDays(n.Calendars(func(config.Listing) bool { return true })...), nil
+		return sessionDays(n.WithStatedCalendars().Calendars(func(config.Listing) bool { return true })...), nil
 	}
 	return calendarOf(n.Risk.Controls.Loss)
 }

@@ -58,6 +58,9 @@ type Plan struct {
 	// Settings describes the config file, for the plan of the next deploy. It is nil without a data directory.
 	Settings config.Settings
 
+	// Unstated is set only for a live node. The strategies concerned may only exit.
+	Unstated []config.Unstated
+
 	Placement map[market.Account][]string // the home and standbys of every account of the cluster
 }
 

@@ -78,7 +78,7 @@ func (p *Plan) addVenues(n *config.Node, days orders.Calendar) error {
 			if plan.Calendar, err = calendarOf(config.Loss(v.Calendar)); err != nil {
 				return err
 			}
-		} else if markets := Markets(n, v.Name, nil); markets != nil {
+		} else if markets := Markets(n.WithStatedCalendars(), v.Name, nil); markets != nil {
 			plan.Calendar = sessionDays(markets)
 		}
 		p.Venues = append(p.Venues, plan)

@@ -36,11 +36,12 @@ type entry struct {
 	shared bool   // a copy of what the replicated log holds
 }
 
-// keepComment precedes the fingerprints of parameters that share their state. As a YAML comment, they are
+// keepComment precedes the list that decides about the saved state. As a YAML comment, it is
 // stored and replicated atomically with the overrides.
 const keepComment = " # keep-state "
 
-// Join returns the stored form of overrides that were set with --keep-state. kept may be empty.
+// Join returns the stored form of overrides. kept is the result of snapshots.NextKept, and may be
+// empty.
 func Join(text string, kept []string) string {
 	if len(kept) == 0 {
 		return text

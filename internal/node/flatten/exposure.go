@@ -68,12 +68,14 @@ func exposuresOf(account *Account, k risk.Scope) []*exposure {
 			continue
 		}
 		h.closing = h.closing || Owns(r.Cause)
+		_, _, _, ours := orders.ParseID(r.ID)
+		manual := r.Foreign && !ours
 		if leaves := max(r.Leaves, r.Held); r.Side == market.Buy {
 			h.buying += leaves
-		} else {
+		} else if !manual || !account.Balances { // otherwise it may be for coins that are no position
 			h.selling += leaves
 		}
-		if inScope {
+		if inScope && !manual {
 			h.open = append(h.open, r)
 		}
 	}

@@ -48,6 +48,7 @@ type Account struct {
 
 	TIFs          []market.TIF // those that its venue offers; empty means all
 	EmulatesIOC   bool         // its order manager cancels an IOC order that is no longer marketable
+	Balances      bool         // its venue has balances, and locks the coins of each open sale
 	MinOrderValue func(market.Instrument) market.Notional
 	ChangedTerms  func(market.Instrument) (market.Contract, bool)
 	ExitObstacle  func(market.Instrument) error

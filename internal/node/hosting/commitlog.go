@@ -28,6 +28,7 @@ type runLog struct {
 	next        []commit.Batch // by account
 	mayPlace    func() error
 	holdsCancel bool                           // see HoldCancel
+	closes      bool                           // its argument
 	recalled    atomic.Pointer[entries.Router] // for the latest State
 	router      *entries.Router                // its value at the first write
 }
@@ -64,7 +65,10 @@ func (r *runLog) hold(a market.Account, request orders.Message) error {
 }
 
 // HoldCancel implements commit.Log.
-func (r *runLog) HoldCancel() { r.holdsCancel = true }
+func (r *runLog) HoldCancel(closes bool) {
+	r.holdsCancel = true
+	r.closes = closes
+}
 
 // takeCancelHold reports whether the current cancel must be held. A nil runLog holds nothing.
 func (r *runLog) takeCancelHold() bool {

@@ -40,6 +40,7 @@ type instability struct {
 	crashes    int // of runs that had started
 	lostEvents int
 	since      int64 // monotonic time of the first of these
+	downFor    int64 // nanoseconds of the outages that have ended
 }
 
 func (i instability) looping() bool { return i.crashes >= loopAfterCrashes }

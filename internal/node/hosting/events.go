@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"github.com/failshut/failshut/actors"
+	"github.com/failshut/failshut/internal/node/targets"
 	"github.com/failshut/failshut/internal/util/commit"
 	"github.com/failshut/failshut/internal/util/cyclemap"
 	"github.com/failshut/failshut/market"
@@ -18,6 +19,10 @@ func (m *Manager) OrderEvent(from market.Account, e *orders.Event) {
 		// The snapshot guard uses this count to detect order activity since it reviewed the state.
 		if e.Order != "" && e.Kind != orders.EventUnknown && e.Kind != orders.EventResolved {
 			s.orderEvents.Add(1)
+		}
+		if e.Kind == orders.EventFill && s.Targets.AwaitsFills() {
+			qty := e.LastQty * market.Qty(e.Side.Sign())
+			s.Targets.Filled(targets.Fill{Strategy: s.name, Account: from, Instrument: e.Instrument, Qty: qty}, s.lotOf)
 		}
 		if s.sendToStandIn(from, e) {
 			return

@@ -91,7 +91,7 @@ func (p *Pause) ask(a Account, q *commit.Queue, trades bool) {
 	q.Push(&commit.Batch{Local: true, Done: func(error) { p.replies.Add(-1) }}) // waiting for a slow standby could drop it from the in-sync set
 	err := a.Tell(orders.Recall{Strategy: q.Strategy, Committed: true, Reply: func(r orders.Recalled) {
 		unprotected := func(b orders.Bracket) bool { return lacksStopLoss(&b, r.Orders) }
-		if trades && (slices.ContainsFunc(r.Orders, inFlight) || slices.ContainsFunc(r.Brackets, unprotected)) {
+		if trades && (r.Swapping || slices.ContainsFunc(r.Orders, inFlight) || slices.ContainsFunc(r.Brackets, unprotected)) {
 			p.unsettled.Store(true)
 		}
 		p.replies.Add(-1)

@@ -46,6 +46,9 @@ type runStatus struct {
 
 func (r runStatus) down() bool { return r.phase == runCrashed || r.phase == runFailing }
 
+// downFor returns how long a strategy that is down has been without a run since its last stable one.
+func (r runStatus) downFor(now int64) int64 { return r.unstable.downFor + now - r.since }
+
 // at returns r without its instability, if the present run has become stable by now.
 func (r runStatus) at(now int64) runStatus {
 	if r.stableAt != 0 && now >= r.stableAt {
@@ -117,10 +120,14 @@ func (t *runTracker) expect(wanted bool) {
 }
 
 // started records that OnStart has returned.
-func (t *runTracker) started() {
+func (t *runTracker) started(now int64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if r := &t.status; r.phase != runUnwanted {
+	r := &t.status
+	if r.down() {
+		r.unstable.downFor = r.downFor(now)
+	}
+	if r.phase != runUnwanted {
 		r.phase = runUp
 		r.starts = 0
 	}

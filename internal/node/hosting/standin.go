@@ -80,9 +80,15 @@ func (s *hostedStrategy) mayHaveStandIn() bool {
 // strategy starts again.
 func (s *hostedStrategy) needsStandIn() bool {
 	byNode, _ := s.stoppedBy()
-	r := s.runs.get()
-	due := byNode || s.standIn.run.Load() != nil || r.down() && s.System.Mono()-r.since >= int64(standInAfter)
+	due := byNode || s.standIn.run.Load() != nil || s.outlastsRestart()
 	return due && s.pauses.Load() == 0 && !s.exit.alive() && s.mayHaveStandIn()
+}
+
+// outlastsRestart reports whether the strategy is down, and no ordinary restart is expected to run
+// its exits.
+func (s *hostedStrategy) outlastsRestart() bool {
+	r := s.runs.get()
+	return r.down() && (r.unstable.looping() || r.downFor(s.System.Mono()) >= int64(standInAfter) || s.retry().GaveUp)
 }
 
 // standInWanted is Manager.Wanted for the stand-in.

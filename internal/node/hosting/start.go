@@ -152,7 +152,7 @@ func (s *hostedStrategy) start(ctx context.Context, b *supervision.StartContext,
 		}
 		s.exit.up()
 		s.keptExits.ready(s.Now().Mono)
-		s.runs.started()
+		s.runs.started(s.System.Mono())
 		ready.Store(true)
 		return b.Ready(supervision.Evidence(evidence))
 	})

@@ -61,6 +61,16 @@ func (s *hostedStrategy) granted() bool {
 	return !slices.ContainsFunc(s.accounts, func(a Account) bool { return !a.Granted() })
 }
 
+// lotOf returns the lot of one of the strategy's instruments, and 0 for any other.
+func (s *hostedStrategy) lotOf(i market.Instrument) market.Qty {
+	for _, c := range s.spec.Contracts {
+		if c.Instrument == i {
+			return c.Lot
+		}
+	}
+	return 0
+}
+
 // movedAway reports whether the strategy's accounts are leaving this node, or have left.
 func (s *hostedStrategy) movedAway() bool {
 	return s.leaving.Load() || !s.granted()

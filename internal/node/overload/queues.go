@@ -20,6 +20,7 @@ const (
 	ProgramReplies    Queue = "program_replies"
 	FeedRecording     Queue = "feed_recording"
 	StrategyRecording Queue = "strategy_recording"
+	Log               Queue = "log"
 	RiskLog           Queue = "risk_log"
 	SupervisionLog    Queue = "supervision_log"
 	AuditLog          Queue = "audit_log"
@@ -37,6 +38,7 @@ var contents = map[Queue]string{
 	ProgramReplies:    "response(s) for protoactor programs",
 	FeedRecording:     "input(s) of its recording",
 	StrategyRecording: "recording(s) of strategy",
+	Log:               "line(s) of the log",
 	RiskLog:           "record(s) of the risk decision log",
 	SupervisionLog:    "record(s) of the supervision log",
 	AuditLog:          "record(s) of the audit log",

@@ -59,7 +59,7 @@ func (o *Outcome) cancelledExits() (texts []string) {
 
 func (o *Outcome) exitsRemedy() string {
 	if o.CancelsStops {
-		return "set `orders.keep_stops: true` for later restarts"
+		return "the running node has `orders.keep_stops` off"
 	}
 	return "an exit stays only if it fits the position beside the stops, and the venue does not cancel on disconnect"
 }

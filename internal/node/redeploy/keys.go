@@ -31,11 +31,17 @@ func (p *Plan) CompareKeys(old, next config.Settings) {
 		o := &p.Strategies[n]
 		for _, c := range p.changes {
 			o.LosesAllocation = o.LosesAllocation || o.removesAllocation(c)
-			if c.Class == config.ClassUnjudged && o.isConcernedBy(c) || startFailures[c.Key] != "" {
+			if isUnjudged(c, next) && o.isConcernedBy(c) || startFailures[c.Key] != "" {
 				o.Unjudged = append(o.Unjudged, c.Key)
 			}
 		}
 	}
+}
+
+// isUnjudged reports whether a change to the value in next could harm a position. Keeping stops cannot.
+func isUnjudged(c config.Change, next config.Settings) bool {
+	keepsStops := c.Key == "orders.keep_stops" && len(next[c.Key]) > 0 // false is left out
+	return c.Class == config.ClassUnjudged && !keepsStops
 }
 
 func (o *Outcome) isConcernedBy(c config.Change) bool {

@@ -69,8 +69,8 @@ func (e Earlier) storedAs(s config.Strategy) string {
 }
 
 // Retain is nodeplan.FromFile for a node that has run before: the plan uses the strategies' stored
-// names, and has Retained set. Retain also returns the file that the plan is made from. f must have
-// complete instruments.
+// names, and has Retained and Unstated set. Retain also returns the file that the plan is made from. f
+// must have complete instruments.
 func Retain(f *config.File, defs strategy.Defs, e Earlier) (*config.File, *nodeplan.Plan, error) {
 	named, aliases := f.WithStoredNames(e.storedAs)
 	if err := named.Err(); err != nil {
@@ -110,6 +110,7 @@ func Retain(f *config.File, defs strategy.Defs, e Earlier) (*config.File, *nodep
 		}
 	}
 	p.Retained.Accounts = e.removedAccounts(p)
+	p.Unstated = p.UnstatedIn(named)
 	return full, p, nil
 }
 

@@ -76,8 +76,7 @@ func (o *Outcome) risks() (out []string) {
 			"afterwards", o.positionText(), o.Account, o.memoryText())
 	}
 	if _, _, ended := o.stops(); len(ended) > 0 {
-		add("has no stop for %s after the shutdown, unless it places one again; set `orders.keep_stops: true` for "+
-			"later restarts", shorten(ended))
+		add("has no stop for %s after the shutdown, unless it places one again", shorten(ended))
 	}
 	if exits := o.cancelledExits(); len(exits) > 0 {
 		add("would lose its resting exits in the shutdown (%s), unless it places them again; %s", shorten(exits), o.exitsRemedy())

@@ -43,13 +43,13 @@ type Identity struct {
 
 	// release stands for build in a file of version 1. It is empty if no such file matches.
 	release string
-	kept    string // the fingerprints of other parameters whose state an operator has kept
+	kept    string // what an operator has decided about the state of other parameters; see Keeping
 
 	// reloaded is the hash of a worker's build, unless that is the node's. A state that one build has
 	// refused is offered to the next.
 	reloaded string
 
-	keepsState bool              // it accepts any parameters
+	keepsState bool              // it accepts any parameters that kept does not discard
 	shape      *stateshape.Shape // nil unless build is the version of a strategy.Saved
 
 	// Only a stamp stores these. They are zero if unknown.
@@ -85,19 +85,6 @@ func versionBuild(version int) string { return fmt.Sprint(versionPrefix, version
 func Fingerprint(params []strategy.Param) string { return identityOf("", params, "").fingerprint() }
 
 func (id Identity) fingerprint() string { return hex.EncodeToString(id.params[:8]) }
-
-// Keeping returns an identity that also accepts the parameters with these fingerprints, provided that
-// its own is the last of them.
-func (id Identity) Keeping(fingerprints []string) Identity {
-	if all := strings.Join(fingerprints, " "); strings.HasSuffix(all, id.fingerprint()) {
-		id.kept = all
-	}
-	return id
-}
-
-func (id Identity) acceptsParams(old Identity) bool {
-	return old.params == id.params || id.keepsState || strings.Contains(id.kept, old.fingerprint())
-}
 
 func (id Identity) versioned() bool { return strings.HasPrefix(id.build, versionPrefix) }
 

@@ -77,7 +77,10 @@ func Predict(id Identity, stored commit.Entries, loss commit.Loss) Forecast {
 		f.Remedy = "put that account last in `accounts`, and take it out in a later deploy"
 	case !errors.Is(v.lost, errIdentityMismatch):
 	case id.acceptsBuild(id.asStored(old.Identity, stored.Get(commit.State))):
-		f.Lost, f.Remedy = "its parameters change", "set `keep_state: true` for it"
+		f.Lost, f.Remedy = "its parameters change", "remove `keep_state: false` from its entry"
+		if id.keepsState {
+			f.Remedy = "undo `strategy set --keep-state=false`"
+		}
 	case id.shape != nil:
 		f.Lost = "the type of its state changes"
 		f.Remedy = "leave the existing fields as they are, and tag new ones `json:\",omitzero\"`"

@@ -89,7 +89,9 @@ func (g *Guard) Review(state *strategy.State, f Facts) bool {
 	}
 	v := judge(g.id, state.Stored, f, *g.local)
 	lost := v.lost != nil && g.files != nil
-	if lost || v.otherParams || errors.Is(v.lost, errElsewhere) { // copies have no record of the parameters
+	// A suspension has already ended the entries, and a later date would hide that the state is back.
+	endsEntries := v.otherParams && !v.recovers(g.losses())
+	if lost || endsEntries || errors.Is(v.lost, errElsewhere) { // copies have no record of the parameters
 		v.changed = market.StampOf(g.began)
 	}
 	if f.Loss&commit.LostOrder != 0 {

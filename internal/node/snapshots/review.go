@@ -131,7 +131,7 @@ const backupState = "its state is that of the cluster's backup, and lacks what i
 func judge(id Identity, stored commit.Entries, f Facts, local localState) verdict {
 	old, damage := decodeStamp(stored.Get(StampKey))
 	v := verdict{stamp: stamp{id, max(old.repaired, f.Repaired), old.changed, old.ended}, state: stored.Get(commit.State)}
-	v.otherParams = damage == nil && !id.acceptsParams(old.Identity)
+	v.otherParams = damage == nil && old.params != id.params
 	fromBackup := f.FromBackup && f.Loss == commit.LostTakeover && v.state != nil
 	v.dropsAll = f.Loss&commit.Outdated != 0 || fromBackup
 	switch imports := f.imports(stored); {

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/failshut/failshut/internal/telemetry"
@@ -74,6 +75,8 @@ type Tracker struct {
 	log  *slog.Logger
 	next func(string, strategy.TargetStatus)
 
+	awaitsFills atomic.Bool // a target has ended that fills can make up for
+
 	mu        sync.Mutex
 	runs      map[string]*run // by ID
 	leaving   leavingRuns
@@ -128,10 +131,13 @@ type record struct {
 	at      time.Time     // of the status
 	blocked time.Duration // until then
 	epoch   uint64        // of the run that reported it
+
+	traded market.Qty // on the side of the remainder, since it ended unreached
+	madeUp bool       // that covers the remainder
 }
 
 // alerts reports whether an unreached target raises an alert at the given time after its end.
-func (x record) alerts(age time.Duration) bool { return x.Unbalanced || age < alertsFor }
+func (x record) alerts(age time.Duration) bool { return x.Unbalanced || age < alertsFor && !x.madeUp }
 
 type groupKey struct {
 	strategy string
@@ -288,7 +294,7 @@ func (t *Tracker) update(r *run, s strategy.TargetStatus) {
 	switch {
 	case s.Unhedged != "": // it replaces the entry's ticket, and a target may wait beside it
 		delete(t.unreached[groupKey{r.name, r.accountOf(s.Instrument), Entry}], of)
-		t.unreached[r.keyOf(s)][of] = x
+		t.addUnreached(r, x)
 		return
 	case s.Unbalanced && s.State == strategy.TargetEnded:
 		delete(r.unbalanced, of)
@@ -300,7 +306,7 @@ func (t *Tracker) update(r *run, s strategy.TargetStatus) {
 			return
 		}
 	case s.State == strategy.TargetUnreached:
-		t.unreached[r.keyOf(s)][of] = x
+		t.addUnreached(r, x)
 	case s.State == strategy.TargetWaiting && s.Exit && old.State == 0 && s.Since.Before(r.began):
 		// It has waited through the start. That alone must not page, because the market may be closed.
 		x.blocked = min(x.at.Sub(r.waitingFrom(s.Since)), overdueAfter-clearAfter)

@@ -40,7 +40,7 @@ func (svc *Service) approvals() []api.PendingApproval {
 
 // currentValue returns the value that a pending limit change would replace, or "".
 func (svc *Service) currentValue(p risk.PendingApproval) string {
-	if c, err := config.ParseLimitChange(p.Scope.String(), p.Args[0], p.Args[1], svc.accountCount()); err == nil {
+	if c, err := config.ParseLimitChange(p.Scope.String(), p.Args[0], p.Args[1], svc.n.AccountCount()); err == nil {
 		if old, had, _ := svc.n.Risk.Limits().Loosens(c.Main); had {
 			return old.String()
 		}

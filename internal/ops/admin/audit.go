@@ -14,7 +14,7 @@ import (
 
 // Tightens reports whether r lowers an existing limit of the local replica, or an amount of the preset.
 func (svc *Service) Tightens(r control.LimitRequest) bool {
-	c, err := config.ParseLimitChange(r.Scope, r.Measure, r.Value, svc.accountCount())
+	c, err := config.ParseLimitChange(r.Scope, r.Measure, r.Value, svc.n.AccountCount())
 	if err != nil {
 		return false
 	}

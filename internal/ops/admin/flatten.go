@@ -184,6 +184,7 @@ func (f *flattening) round(ctx context.Context, act bool) []flatten.Left {
 			Blotter: b, Status: a.Status(), Doubt: f.doubtAbout(a, b, current), Abort: f.restarted(),
 			TIFs: f.svc.n.Plan().VenueOf(a.ID()).Traits.TIFs, MinOrderValue: a.MinOrderValue, Tell: a.Tell, ID: a.ID(),
 			ChangedTerms: a.ChangedTerms, ExitObstacle: a.ExitObstacle, EmulatesIOC: f.svc.n.Plan().VenueOf(a.ID()).Traits.EmulateIOC,
+			Balances: f.svc.n.Plan().VenueOf(a.ID()).Traits.Balances,
 		}, act && current)...)
 	}
 	f.svc.await(ctx, managerWait, f.closer.AllTaken)

@@ -16,7 +16,7 @@ import (
 // SetLimit proposes a limit change to the risk ledger and waits for the result.
 func (svc *Service) SetLimit(ctx context.Context, r control.LimitRequest) (api.LimitSet, error) {
 	table := svc.n.Risk.Limits()
-	c, err := config.ParseLimitChange(r.Scope, r.Measure, r.Value, svc.accountCount())
+	c, err := config.ParseLimitChange(r.Scope, r.Measure, r.Value, svc.n.AccountCount())
 	if err == nil {
 		err = svc.checkLimitScope(table, c.Main)
 	}
@@ -56,18 +56,6 @@ func (svc *Service) SetLimit(ctx context.Context, r control.LimitRequest) (api.L
 		svc.publishReason(ctx, x.Pending, r.Reason)
 	}
 	return a, nil
-}
-
-// accountCount returns the number of accounts in the firm.
-func (svc *Service) accountCount() int {
-	p := svc.n.Plan()
-	n := len(p.Elsewhere)
-	for _, a := range p.Accounts {
-		if !slices.Contains(p.Elsewhere, a.Account) {
-			n++
-		}
-	}
-	return n
 }
 
 // checkLimitScope rejects a new limit whose scope has an unknown name. A misspelt limit would

@@ -36,14 +36,17 @@ func (svc *Service) SetParams(ctx context.Context, r control.ParamsRequest) (api
 	members := svc.n.MemberIDs()
 	var a api.StrategyChange
 	var err error
-	switch shared := svc.n.Risk.Params(s.Name, members); {
+	shared := svc.n.Risk.Params(s.Name, members)
+	onAllNodes := shared.Revision != 0 || len(members) > 1 && shared.Supported
+	switch {
 	case len(members) > 1 && !shared.Registered:
 		err = control.Precondition("precondition", "nothing was changed: node %s has not registered with the cluster yet; check that it has a leader", svc.n.Plan().Node)
-	case r.KeepState && !svc.n.Risk.Upgraded(members):
-		err = control.Precondition("precondition", "nothing was changed: not every member of the cluster has run a release that has --keep-state")
+	case onAllNodes && r.KeepsState() && !svc.n.Risk.Upgraded(members):
+		err = control.Precondition("precondition", "nothing was changed: not every member of the cluster has run a release "+
+			"that keeps the state; upgrade them, or pass --keep-state=false")
 	case r.DryRun:
 		a, err = svc.previewParams(s, r, shared)
-	case shared.Revision != 0 || len(members) > 1 && shared.Supported:
+	case onAllNodes:
 		a, err = svc.setOnAllNodes(ctx, s, r, shared)
 	case !here:
 		err = control.Precondition("precondition", "nothing was changed: %s; send the request to each node that can run strategy %s", needsRelease, s.Name)
@@ -62,9 +65,6 @@ func (svc *Service) SetParams(ctx context.Context, r control.ParamsRequest) (api
 	return a, true, nil
 }
 
-// maxKept bounds the changes with --keep-state through which a stopped strategy keeps its state.
-const maxKept = 16
-
 // nextOverrides returns the stored form of a strategy's overrides after r.
 func nextOverrides(s nodeplan.StrategyPlan, stored string, r control.ParamsRequest) (after string, err error) {
 	before, kept := overrides.Split(stored)
@@ -73,14 +73,8 @@ func nextOverrides(s nodeplan.StrategyPlan, stored string, r control.ParamsReque
 			return "", err
 		}
 	}
-	switch was, is := hosting.ParamsFingerprint(s, before), hosting.ParamsFingerprint(s, after); {
-	case was == is:
-	case !r.KeepState:
-		kept = nil
-	case len(kept) > 0 && kept[len(kept)-1] == was:
-		kept = append(kept[max(0, len(kept)-maxKept):], is)
-	default:
-		kept = []string{was, is}
+	if was, is := hosting.ParamsFingerprint(s, before), hosting.ParamsFingerprint(s, after); was != is {
+		kept = snapshots.NextKept(kept, was, is, r.KeepsState())
 	}
 	return overrides.Join(after, kept), nil
 }
@@ -159,19 +153,19 @@ func (svc *Service) paramsResponse(s nodeplan.StrategyPlan, before, after string
 		a.SavedState = "unknown"
 		a.Warnings = append(a.Warnings, "the strategy is suspended; before a reset, check that `failshut strategy list` says "+
 			"that it has its saved state back, see "+snapshots.Runbook)
-	case a.Stopped && !s.KeepState:
+	case a.Stopped && (!s.KeepState || snapshots.Discards(kept)):
 		a.SavedState = "unknown"
 		a.Warnings = append(a.Warnings, "the strategy is stopped; it will restore its state only with the parameters that it last ran with, "+
-			"or if every change since then had --keep-state")
-	case !a.Changed || len(kept) > 0 || s.KeepState:
+			"or if no change since then has discarded it")
+	case !a.Changed || !snapshots.Discards(kept):
 		a.SavedState = "kept"
 	case s.NoContinuity:
 		a.SavedState = "discarded"
-		a.Warnings = append(a.Warnings, "the strategy trades on without the state that it saved with other parameters; --keep-state prevents that")
+		a.Warnings = append(a.Warnings, "the strategy trades on without the state that it saved with other parameters")
 	default:
 		a.SavedState = "discarded"
 		a.Warnings = append(a.Warnings, "state that was saved with other parameters is not restored, so a strategy with a position or an open order "+
-			"is suspended; the loss can be permanent at once, and only a change with --keep-state avoids it, see "+snapshots.Runbook)
+			"is suspended; the loss can be permanent at once, see "+snapshots.Runbook)
 	}
 	return a
 }

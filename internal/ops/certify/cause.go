@@ -70,6 +70,10 @@ func (r *run) changedSetup(ctx context.Context) error {
 		return unready{fmt.Errorf("the venue has accepted the cancel of %s, but not carried it out; run this again later", describeOrder(o))}
 	}
 	found := r.inspect(ctx)
+	if len(found.Errors) > 0 { // an outage may just have ended the connection, and only a new one shows that
+		r.conn.close()
+		found = r.inspect(ctx)
+	}
 	for _, err := range found.Obstacles {
 		if !errors.Is(err, venueaccount.ErrFunds) { // the run's position may have taken the cash
 			return r.evidentCause(obstacle{err})

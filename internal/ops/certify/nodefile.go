@@ -19,7 +19,6 @@ const nodeGroup = "CF"
 // meant to bind: the run chooses the smallest size itself, in whatever currency.
 const nodeText = `node: {data: data}
 journal: {group: ` + nodeGroup + `, segment: 1MiB, floor: 16MiB}
-orders: {keep_stops: true}
 venues: [{name: %q, kind: %q, accounts: [{account: %q}]}]
 feeds: [{lines: [{name: a, group: "127.0.0.1:1"}], request: "127.0.0.1:1"}]
 instruments: [{symbol: %q%s}]

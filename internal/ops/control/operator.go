@@ -41,9 +41,12 @@ type ParamsRequest struct {
 	Params string `json:"params"` // a YAML mapping
 	Clear  bool   `json:"clear"`  // return to the config file's parameters
 
-	KeepState bool `json:"keep_state,omitempty"` // omitted, because older nodes reject the field
-	DryRun    bool `json:"dry_run,omitempty"`
+	KeepState *bool `json:"keep_state,omitempty"` // see KeepsState
+	DryRun    bool  `json:"dry_run,omitempty"`
 }
+
+// KeepsState reports whether the strategy continues from its saved state, which is the default.
+func (r ParamsRequest) KeepsState() bool { return r.KeepState == nil || *r.KeepState }
 
 // ReloadSchema identifies the response to a ReloadRequest.
 const ReloadSchema = "failshut.strategy.reload/1"

@@ -1,12 +1,16 @@
 package crashlog
 
 import (
+	"context"
 	"errors"
 	"io"
 	"os"
+	"sync/atomic"
 	"syscall"
 	"time"
 	"unsafe"
+
+	"github.com/failshut/failshut/internal/util/meter"
 )
 
 // After a stack overflow, Go walks every frame of every goroutine, whatever the traceback level. That
@@ -17,6 +21,14 @@ const (
 	traceTime    = 2 * time.Second  // enough for a whole trace without deep stacks
 	maxTraceTime = 30 * time.Second // even if the failed goroutine is incomplete
 )
+
+// The runtime writes a fatal error to stderr before the crash file. If nobody reads stderr, it
+// blocks there with all goroutines stopped. The watcher also aborts the process once that has
+// lasted this long.
+const frozenTime = 5 * time.Second
+
+// frozenTrace stands for the trace in that case, so that the next start reports a crash.
+const frozenTrace = "fatal error: the Go runtime was blocked on standard error\n"
 
 // A crashing runtime stops each goroutine that is not in a system call, so the watcher stays in one.
 // Go keeps these two functions linkable; see go.dev/issue/67401.
@@ -38,14 +50,30 @@ func limitTrace(f *os.File) (io.Closer, error) {
 	if err != nil {
 		return nil, errors.Join(err, f.Close(), text.Close())
 	}
+	w := &watcher{output: f.Fd(), text: text.Fd(), interval: syscall.NsecToTimespec(int64(pollInterval))}
+	w.stop.fd = int32(stopped.Fd())
+	w.stderr = pollFD{fd: int32(syscall.Stderr), events: pollOut}
+	ctx, cancel := context.WithCancel(context.Background())
 	go func() {
-		w := &watcher{output: f.Fd(), text: text.Fd(), interval: syscall.NsecToTimespec(int64(pollInterval))}
-		w.stop.fd = int32(stopped.Fd())
+		for meter.Pause(ctx, pollInterval) == nil {
+			w.beats.Add(1)
+		}
+	}()
+	go func() {
+		defer cancel()
 		w.run()
 		_ = errors.Join(f.Close(), text.Close(), stopped.Close()) // nothing was written
 	}()
 	return stop, nil
 }
+
+// pollFD is a struct pollfd.
+type pollFD struct {
+	fd              int32
+	events, revents int16
+}
+
+const pollOut = 4 // POLLOUT
 
 // watcher runs without the Go scheduler. Its methods must not allocate, grow the stack or write a
 // pointer.
@@ -53,10 +81,12 @@ type watcher struct {
 	output   uintptr // shares its offset with the runtime's descriptor, so only a crash moves it
 	text     uintptr // the same file, for reading
 	interval syscall.Timespec
-	stop     struct { // a struct pollfd; hangups are always reported
-		fd int32
-		_  [2]int16
-	}
+	stop     pollFD // hangups are always reported
+	stderr   pollFD
+
+	beats  atomic.Uint32 // advances while goroutines run
+	seen   uint32        // beats at the last poll
+	frozen time.Duration // since beats advanced or stderr had room
 
 	buf        [4096]byte
 	recent     uint32 // the last four bytes read
@@ -70,6 +100,7 @@ func (w *watcher) run() {
 	for w.pause() {
 		offset, _, errno := syscall.RawSyscall6(syscall.SYS_LSEEK, w.output, 0, io.SeekCurrent, 0, 0, 0)
 		if errno != 0 || offset == 0 {
+			w.checkFrozen()
 			continue
 		}
 		w.read()
@@ -92,6 +123,27 @@ func (w *watcher) pause() bool {
 		if errno != syscall.EINTR {
 			return errno == 0 && n == 0
 		}
+	}
+}
+
+// checkFrozen aborts the process if no goroutine has run for frozenTime while stderr had no room.
+//
+//go:nosplit
+//go:norace
+func (w *watcher) checkFrozen() {
+	var now syscall.Timespec
+	ready, _, errno := syscall.RawSyscall6(syscall.SYS_PPOLL, uintptr(unsafe.Pointer(&w.stderr)), 1, uintptr(unsafe.Pointer(&now)), 0, 0, 0)
+	beats := *(*uint32)(unsafe.Pointer(&w.beats)) // under the race detector, Load would call the runtime
+	if errno != 0 || ready > 0 || beats != w.seen {
+		w.seen = beats
+		w.frozen = 0
+		return
+	}
+	w.frozen += pollInterval
+	if w.frozen >= frozenTime {
+		trace := unsafe.StringData(frozenTrace)
+		_, _, _ = syscall.RawSyscall6(syscall.SYS_WRITE, w.output, uintptr(unsafe.Pointer(trace)), uintptr(len(frozenTrace)), 0, 0, 0)
+		abort()
 	}
 }
 

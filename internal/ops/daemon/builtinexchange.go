@@ -9,7 +9,6 @@ import (
 	"github.com/failshut/failshut/internal/config"
 	"github.com/failshut/failshut/internal/config/nodeplan"
 	"github.com/failshut/failshut/market"
-	"github.com/failshut/failshut/strategy"
 	"github.com/failshut/failshut/venues/sim"
 )
 
@@ -96,26 +95,6 @@ func exchangeFor(n *config.Node, venue int) (*config.Exchange, error) {
 		})
 	}
 	return x, nil
-}
-
-// simulatedBars is the default bar length on an in-process exchange. Its prices are random, so
-// longer bars would only delay a strategy's first order.
-const simulatedBars = 200 * time.Millisecond
-
-// shortenBars applies simulatedBars to the strategies that have no bar length and trade only on the
-// given exchanges, and reports it.
-func shortenBars(plan *nodeplan.Plan, simulated func(market.Venue) bool, progress func(format string, args ...any)) {
-	for i := range plan.Strategies {
-		s := &plan.Strategies[i]
-		if len(s.Contracts) == 0 ||
-			slices.ContainsFunc(s.Contracts, func(c market.Contract) bool { return !simulated(c.Instrument.Venue()) }) {
-			continue
-		}
-		if user, err := s.Fresh(); err == nil && s.Bars.Interval == 0 && strategy.NeedsOf(user).Bars {
-			s.Bars.Interval = simulatedBars
-			progress("strategy %s: bars last %v on the simulated exchange", s.Name, simulatedBars)
-		}
-	}
 }
 
 // isBuiltin reports whether x has no feed addresses, like an exchange generated from a node file.

@@ -261,7 +261,7 @@ func TestOnlyATradablePositionSuspendsAfterAParameterChange(t *testing.T) {
 			withCoinFees(t, func(p *coinPayer) {
 				p.buy(1234 * milli)
 				p.hold(func(c *strategy.Context) { c.Sell(coin(0), tc.sold) })
-				p.text = strings.Replace(p.text, "variant: 1", "variant: 2", 1)
+				p.text = strings.Replace(p.text, "variant: 1}", "variant: 2}, keep_state: false", 1)
 				p.restart()
 				if got := p.Log.Count("code=STATE_LOST"); min(got, 1) != tc.suspensions {
 					t.Errorf("%d suspensions, want %d", got, tc.suspensions)

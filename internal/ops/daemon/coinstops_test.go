@@ -305,7 +305,7 @@ func TestRestOfManualSaleKeepsAStopUnderItsKillSwitch(t *testing.T) {
 					sell(r)
 					r.settles(coin(0), want)
 					if when == "running" {
-						r.do(func(c *strategy.Context) { c.Buy(coin(0), share); c.Target(coin(0), 0) })
+						r.do(func(c *strategy.Context) { c.Buy(coin(0), share) })
 						r.settles(coin(0), want)
 					}
 					r.must(r.Move(coin(0).Symbol(), 96*dollar))

@@ -69,6 +69,7 @@ type Summary struct {
 	Restarts    uint64        `json:"restarts"` // actor restarts
 	Unstopped   []string      `json:"unstopped"`
 	Phases      []PhaseResult `json:"phases"`
+	StopsLeft   []string      `json:"stops_left,omitempty"` // at the venues, by account
 	Exit        int           `json:"exit"`
 
 	Result supervision.Result `json:"-"`
@@ -87,8 +88,6 @@ type Daemon struct {
 	journal  uint32 // journal epoch
 	restarts atomic.Uint64
 	fatal    atomic.Pointer[error]
-
-	warnedOfLimits atomic.Bool
 }
 
 // Open starts a node and returns once its supervision tree is up. The gate opens later, as
@@ -140,6 +139,9 @@ func (d *Daemon) open(ctx context.Context, seed uint64) error {
 	earlier.Names = names.AtStart()
 	file, plan, err := redeploy.Retain(d.cfg.File, d.cfg.Defs, earlier)
 	if err != nil {
+		return err
+	}
+	if err := refuseUnstated(plan, file.Name, disk, filepath.Join(d.cfg.Dir, journalDir)); err != nil {
 		return err
 	}
 	d.cfg.File = file
@@ -208,7 +210,6 @@ func (d *Daemon) hooks() node.Hooks {
 	h.Mode = func(k risk.Scope, from, to risk.Mode, why risk.Code) {
 		if k == risk.Firm && from != to {
 			d.printGate(to, why)
-			d.warnIfLimitsDiffer()
 		}
 		if mode != nil {
 			mode(k, from, to, why)
@@ -243,20 +244,13 @@ func (d *Daemon) printGate(mode risk.Mode, why risk.Code) {
 	}
 }
 
-// warnIfLimitsDiffer logs once that edits of the file's limits have no effect.
-func (d *Daemon) warnIfLimitsDiffer() {
-	if s := d.node.Risk.Status(); s != nil && s.SeedDiffers && !d.warnedOfLimits.Swap(true) {
-		d.cfg.Log.Warn("the limits in the config file changed after the first start and are ignored; use `failshut limits set`", "event", "config")
-	}
-}
-
 // Close releases all resources and returns the run's summary. result is the value received from
 // Ended.
 func (d *Daemon) Close(ctx context.Context, result supervision.Result) (Summary, error) {
 	a := Summary{
 		Schema: "failshut.run/1", Node: d.node.Plan().Node, Incarnation: d.journal,
 		UptimeMS: d.sys.Now().Sub(d.started).Milliseconds(), Restarts: d.restarts.Load(), Unstopped: []string{}, Phases: []PhaseResult{},
-		Exit: result.Code, Result: result,
+		StopsLeft: d.node.StopsLeft(), Exit: result.Code, Result: result,
 	}
 	for _, i := range result.Unstopped {
 		a.Unstopped = append(a.Unstopped, fmt.Sprintf("%s#%d", i.Path, i.Epoch))

@@ -66,11 +66,7 @@ func PlanStart(f *config.File, defs strategy.Defs, h redeploy.Holdings) (redeplo
 	if err != nil {
 		return redeploy.Plan{}, err
 	}
-	simulated := map[market.Venue]bool{}
-	for _, v := range f.Node.Venues {
-		simulated[v.Name] = v.Kind == kindSim
-	}
-	shortenBars(plan, func(v market.Venue) bool { return simulated[v] }, func(string, ...any) {})
+	shortenBars(plan, f.Node.Venues, func(string, ...any) {})
 	d := redeploy.Describe(plan)
 	d.Identities, err = redeploy.Identify(plan, h.Overrides)
 	if err != nil {

@@ -146,7 +146,8 @@ func TestRollbackFromNoContinuityStartsAFlatStrategyAfresh(t *testing.T) {
 	withThreeVoters(t, func(r *rollout) {
 		r.move(r.a, 97*dollar)
 		r.expectNoSecondEntry()
-		edits := []string{"use: once", "use: once, params: {size: 2}, continuity: false"}
+		r.step(n1, sized(0, false))
+		edits := []string{"use: once", "use: once, params: {size: 2}, keep_state: false, continuity: false"}
 		r.step("n2", edits)
 		r.step("n3", edits)
 		r.expect(r.a, withBracket)

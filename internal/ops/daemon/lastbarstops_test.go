@@ -284,7 +284,7 @@ func TestAdditionGetsItsStopThroughACrashAtTheOpen(t *testing.T) {
 	}
 }
 
-// Without orders.keep_stops, a clean shutdown cancels every stop.
+// With orders.keep_stops off, a clean shutdown cancels every stop.
 func TestStopThatEndsAtNightFollowsTheAddition(t *testing.T) {
 	withNight(t, alone, func(r *overnight) {
 		r.begin()
@@ -301,7 +301,7 @@ func TestStopThatEndsAtNightFollowsTheAddition(t *testing.T) {
 		r.do(func(c *strategy.Context) { c.Cancel(stop) })
 		r.expect(stock(0), soon, "holds 15")
 		r.expectEvents()
-	})
+	}, cancellingStops...)
 }
 
 func TestHeldSharesKeepAStopIfTheAdditionFails(t *testing.T) {

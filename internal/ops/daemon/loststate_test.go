@@ -86,7 +86,7 @@ func newScriptTrader(r *trader, in market.Instrument) *scriptTrader {
 	return p
 }
 
-const scriptKeys = "{use: script, bars: 1s, params: {edition: 1}}"
+const scriptKeys = "{use: script, bars: 1s, params: {edition: 1}, keep_state: false}"
 
 func withScript(t *testing.T, test func(*scriptTrader), edits ...string) {
 	edits = append(edits, "{use: manual}", scriptKeys)
@@ -210,7 +210,7 @@ func TestLostStateDoesNotExitOnMissedEvents(t *testing.T) {
 				r.restartWith("edition: 1", "edition: "+edition)
 				r.Pass(20 * time.Second)
 				r.expect(r.in, time.Second, want)
-			}, "{use: manual}", "{use: script, bars: 1m, params: {edition: 1}}")
+			}, "{use: manual}", "{use: script, bars: 1m, params: {edition: 1}, keep_state: false}")
 		})
 	}
 	t.Run("missed fill", func(t *testing.T) {

@@ -40,6 +40,7 @@ type phone struct {
 
 	mu    sync.Mutex
 	texts map[string][]string // of the messages about trades, by receiver; of the webhook, the whole body
+	busy  bool                // the receivers answer with status 503
 	seen  int                 // of the webhook's
 }
 
@@ -90,6 +91,8 @@ func (p *phone) receive(w http.ResponseWriter, r *http.Request) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	switch {
+	case p.busy:
+		w.WriteHeader(http.StatusServiceUnavailable)
 	case m.Severity == "info":
 		p.texts[receiver] = append(p.texts[receiver], string(body))
 	case strings.HasPrefix(m.Text, "[FILL]"), strings.HasPrefix(m.Text, "[SUMMARY]"):
@@ -204,6 +207,41 @@ func TestRestartSendsEachFillOnce(t *testing.T) {
 		p.Stop(n1)
 		p.start()
 		p.expectLines(30 * time.Second)
+	})
+}
+
+func (p *phone) setBusy(busy bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.busy = busy
+}
+
+func TestFillThatWaitsForARetryIsCountedWithoutALaterFill(t *testing.T) {
+	test := func(p *phone, members []string, interrupt func()) {
+		for _, id := range members {
+			p.Start(id)
+		}
+		p.awaitOwner()
+		p.Raft.Elect(n1)
+		p.Pass(5 * time.Second)
+		p.setBusy(true)
+		p.buy(1, "holds 1")
+		p.expectLines(10 * time.Second)
+		p.setBusy(false)
+		interrupt()
+		p.expectLines(90*time.Second, "Earlier fills that may not have reached you: 1; see `failshut report`")
+	}
+	t.Run("restart", func(t *testing.T) {
+		withPhone(t, oneNode, func(p *phone) {
+			test(p, oneNode, func() {
+				p.Stop(n1)
+				p.start()
+			})
+		})
+	})
+	t.Run("transfer", func(t *testing.T) {
+		tier.Long(t)
+		withPhone(t, threeMembers, func(p *phone) { test(p, threeMembers, func() { p.Raft.Elect("n2") }) })
 	})
 }
 

@@ -170,11 +170,11 @@ func lostStop(symbol string) string {
 }
 
 // cancelStop cancels the open order in i at the venue.
-func (c *onCall) cancelStop(i market.Instrument) {
-	open, err := c.Exchange.OpenOrders(i.Symbol())
-	c.must(err)
-	_, err = c.Exchange.Cancel(venuetest.Ref{Serial: open[0].Serial}, "")
-	c.must(err)
+func (r *trader) cancelStop(i market.Instrument) {
+	open, err := r.Exchange.OpenOrders(i.Symbol())
+	r.must(err)
+	_, err = r.Exchange.Cancel(venuetest.Ref{Serial: open[0].Serial}, "")
+	r.must(err)
 }
 
 func TestRejectedExitPagesUntilItIsDone(t *testing.T) {

@@ -115,7 +115,7 @@ func (s *process) openNode(ctx context.Context, plan *nodeplan.Plan, c nodeOptio
 		Trips: datadir.WithBallast(risk.NewDirTrips(trips), journal.OS(), filepath.Join(c.Dir, "ballast"), int64(plan.Disk.Ballast), c.Log),
 		Nonce: uint64(s.started.UnixNano()), Seed: c.Seed, Snapshots: filepath.Join(c.Dir, "snapshots"), Boot: bootClock, Log: c.Log,
 		Cluster: node.RaftCluster(c.Raft), Strategy: s.wrapStrategy, Decisions: c.Decisions, Reload: c.Reload, Names: c.Names,
-		History: filepath.Join(c.Dir, tradelog.Dir), Program: s.program,
+		History: filepath.Join(c.Dir, tradelog.Dir), Program: s.program, LimitsRecord: filepath.Join(c.Dir, "limits.json"),
 		RiskLog: risklog.Options{Dir: filepath.Join(c.Dir, "decisions"), Size: c.Decisions.Size, Files: c.Decisions.Files},
 	}
 	// The strategies' random numbers depend on the epoch, so node.seed must fix it.
@@ -142,7 +142,7 @@ func (s *process) openNode(ctx context.Context, plan *nodeplan.Plan, c nodeOptio
 	if err := s.connectVenues(ctx, plan, &env, c.Folder); err != nil {
 		return err
 	}
-	shortenBars(plan, func(v market.Venue) bool { return s.exchanges[v] != nil }, c.Progress)
+	shortenBars(plan, c.File.Node.Venues, c.Progress)
 	access, err := accessOf(c.File.Node.Admin, s.sys.Now)
 	if err != nil {
 		return err
@@ -270,7 +270,7 @@ func announceOperatorChanges(n *node.Node, progress func(format string, args ...
 				s.Name, stops[0].By, strings.TrimPrefix(stops[0].Reason, node.StopPrefix))
 		}
 		if text := n.Overrides().Of(s.Name); text != "" {
-			progress("strategy %s: parameters overridden with %s; undo that with `failshut strategy set %[1]s --clear --keep-state --reason TEXT`", s.Name, text)
+			progress("strategy %s: parameters overridden with %s; undo that with `failshut strategy set %[1]s --clear --reason TEXT`", s.Name, text)
 		}
 	}
 }

@@ -248,7 +248,7 @@ func TestLevelOutlastsAShutdownThatCancelsItsStop(t *testing.T) {
 		r.start()
 		r.settles(stock(0), withStop(10, 97))
 		r.expectAllProtected()
-	})
+	}, cancellingStops...)
 }
 
 func TestProtectedTargetWaitsForTheOpenThroughARestart(t *testing.T) {

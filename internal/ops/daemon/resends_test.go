@@ -678,8 +678,8 @@ func TestSecondOrderUnderOneIDIsBookedAndTripsTheAccount(t *testing.T) {
 
 		for range 2 { // the second time from the journal
 			latches := r.node().Risk.Latches()
-			if len(latches) != 1 || !strings.Contains(latches[0].Reason, "twice") || r.mode() != risk.CancelOnly {
-				t.Fatalf("mode %s, kill switches %+v; want CANCEL_ONLY for the second order", r.mode(), latches)
+			if len(latches) != 1 || !strings.Contains(latches[0].Reason, "twice") || r.mode() != risk.ReduceOnly {
+				t.Fatalf("mode %s, kill switches %+v; want REDUCE_ONLY for the second order", r.mode(), latches)
 			}
 			var booked market.Qty
 			for _, p := range r.node().OwnedAccounts()[0].Blotter().Positions {

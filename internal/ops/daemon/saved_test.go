@@ -147,7 +147,7 @@ func TestSavedIndicatorExitsAfterChangeOfLength(t *testing.T) {
 				r.closeBar(97)
 				r.expect(stock(0), 0, "holds 10")
 				_, _, err := r.node().Admin.SetParams(r.t.Context(), control.ParamsRequest{
-					Operation: control.Operation{Target: "pullback", Reason: "tuning", Who: "ann"}, Params: params, KeepState: true,
+					Target: "pullback", Reason: "tuning", Who: "ann", Params: params,
 				})
 				r.must(err)
 				r.Pass(5 * time.Second)

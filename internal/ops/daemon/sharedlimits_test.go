@@ -363,7 +363,7 @@ func TestPagesNameLargestUserOfSharedLimit(t *testing.T) {
 			}
 			paged = append(paged, m.Alerts[0].Name)
 			if !strings.Contains(text, "largest user is strategy noisy") ||
-				!strings.Contains(text, "failshut trip --scope 'A1/noisy/*' --keep-stops") {
+				!strings.Contains(text, "failshut trip --scope 'A1/noisy/*' --reason") {
 				a.t.Errorf("the message does not name the largest user: %+v", m)
 			}
 		}

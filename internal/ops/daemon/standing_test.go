@@ -236,7 +236,6 @@ func TestWaitingEntryDoesNotBuyBackWhatAStopSold(t *testing.T) {
 func TestDailyBarsThatCannotTradeLiveGetAWarning(t *testing.T) {
 	withStocks(t, 1, func(r *trader) {
 		for _, c := range []struct{ strategy, instrument, want string }{
-			{"bars: 1d", "", "set `calendar: XNYS`"},
 			{"bars: 1d, continuity: false", ", calendar: XNYS", "continuity is false"},
 			{"bars: 1d", ", calendar: XNYS", ""},
 			{"bars: 1d, continuity: false", ", calendar: 24/7", ""},

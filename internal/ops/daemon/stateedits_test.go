@@ -142,12 +142,12 @@ func TestEditCausesNoTradeAndMatchesItsPlan(t *testing.T) {
 		"other field":    {dipperDef[stricterDip](), "bars: 1m", dipLost + newType},
 		"renamed field":  {dipperDef[renamedDip](), "bars: 1m", dipLost + newType},
 		"parameter": {
-			dipperDef[firstDip](), "bars: 1m, params: {qty: 12}",
-			dipLost + "its parameters change; set `keep_state: true` for it",
+			dipperDef[firstDip](), "bars: 1m, params: {qty: 12}, keep_state: false",
+			dipLost + "its parameters change; remove `keep_state: false` from its entry",
 		},
-		"kept parameter and field": {dipperDef[widerDip](), "bars: 1m, params: {qty: 12}, keep_state: true", dipKept},
+		"kept parameter and field": {dipperDef[widerDip](), "bars: 1m, params: {qty: 12}", dipKept},
 		"bar length": {
-			dipperDef[firstDip](), "bars: 2m, keep_state: true",
+			dipperDef[firstDip](), "bars: 2m",
 			dipLost + "its bar length changes; keep `bars` until it is flat",
 		},
 	} {
@@ -181,7 +181,7 @@ func TestKeepStateKeepsTheAgeOfAPosition(t *testing.T) {
 	withStocks(t, 1, func(r *trader) {
 		r.enterDip()
 		r.defs = []strategy.Def{dipperDef[widerDip]()}
-		r.restartWith("bars: 1m", "bars: 1m, params: {qty: 12}, keep_state: true")
+		r.restartWith("bars: 1m", "bars: 1m, params: {qty: 12}")
 		_, _, err := r.node().Admin.SetParams(r.t.Context(), control.ParamsRequest{
 			Operation: control.Operation{Target: "dipper", Reason: "tuning", Who: "ann"}, Params: "{qty: 14}",
 		})
@@ -218,14 +218,14 @@ func TestPreviousBarLengthRecoversTheState(t *testing.T) {
 
 func TestPlanShowsTheStopsThatAShutdownCancels(t *testing.T) {
 	withStocks(t, 2, func(r *trader) {
+		r.text += "orders: {keep_stops: false}\n"
 		r.start()
 		r.buyBracket(stock(0), 10*share)
 		r.buyWithPlainStop(stock(1), 5*share)
 		r.Pass(2 * time.Second)
 		const held = "manual continued; 10 SAA, 5 SAB; stops placed again for 10 SAA"
 		r.expectPlan(held + "; cancelled for 5 SAB; state none; unrestricted\n" +
-			"strategy manual has no stop for 5 SAB after the shutdown, unless it places one again; " +
-			"set `orders.keep_stops: true` for later restarts")
+			"strategy manual has no stop for 5 SAB after the shutdown, unless it places one again")
 		bracket := r.Holding(stock(0))
 		r.Stop(n1)
 		r.expectPlan(held + "; state none; unrestricted")
@@ -261,7 +261,7 @@ func TestFlatStrategyStartsAfreshAfterAnEdit(t *testing.T) {
 		r.expectPlan("")
 		r.start()
 		r.closeBar(100)
-		r.text = strings.Replace(r.text, "bars: 1m", "bars: 1m, params: {qty: 12}", 1)
+		r.text = strings.Replace(r.text, "bars: 1m", "bars: 1m, params: {qty: 12}, keep_state: false", 1)
 		r.expectPlan("dipper continued; flat; stops none; state discarded; unrestricted\n" +
 			"strategy dipper would discard its state (Dip) and could repeat trades, because its parameters change")
 		r.Stop(n1)

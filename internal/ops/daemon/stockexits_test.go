@@ -236,7 +236,7 @@ func TestAlpacaSuccessorStaysWhileItCannotBePlacedAgain(t *testing.T) {
 		}
 		r.node().TripFirm("ann", "test")
 		r.expect(stock(0), time.Second, "holds 2")
-	})
+	}, cancellingStops...)
 }
 
 func TestStatus500AtAlpacaBlocksOnlyItsInstrument(t *testing.T) {

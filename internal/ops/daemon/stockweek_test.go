@@ -134,7 +134,7 @@ func TestCancelAtAlpacaStaysPendingUntilOpen(t *testing.T) {
 		if r.expectHealthy(); len(r.Exchange.Received()) != 3 {
 			r.t.Errorf("the venue received %+v, want the entry and two stops", r.Exchange.Received())
 		}
-	})
+	}, cancellingStops...)
 }
 
 // The feed cannot read the clock here, so the gate lets every order through at night.

@@ -226,7 +226,7 @@ func TestPreMarketQuoteDoesNotFireABracket(t *testing.T) {
 			r.t.Errorf("the venue received %d orders, want the entry and two stops", got)
 		}
 		r.expectHealthy()
-	})
+	}, cancellingStops...)
 }
 
 func TestBracketStopAtAlpacaThroughFailures(t *testing.T) {

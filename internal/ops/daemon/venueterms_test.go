@@ -180,6 +180,22 @@ func TestRebalanceThatNeedsAForbiddenShortOnlyReduces(t *testing.T) {
 	}
 }
 
+func TestRebalanceThatIsSizedBeforeTheTermsAreKnownOpensNoLongSideAlone(t *testing.T) {
+	tier.Long(t)
+	withStocks(t, 2, func(r *trader) {
+		r.deposit("USD", 5000)
+		r.start()
+		r.Pass(time.Minute)
+		r.Disconnect(nodetest.OrderEntry, 10*time.Second)
+		r.Pass(time.Second)
+		r.Alpaca.SetNoShorting(true)
+		r.do(longShort)
+		r.Pass(time.Minute)
+		r.expectLogged("NO_SHORT")
+		r.expectOrdersReceived(0)
+	}, shortSales...)
+}
+
 func TestRebalanceWithoutContinuityOpensNoLongSideAlone(t *testing.T) {
 	tier.Long(t)
 	withStocks(t, 3, func(r *trader) {

@@ -137,6 +137,15 @@ func (r *rollout) expectNoSecondEntry() {
 	r.expect(r.a, "holds 0")
 }
 
+func TestEditedParameterRepeatsNoFinishedTrade(t *testing.T) {
+	tier.Long(t)
+	withRollout(t, false, oneNode, func(r *rollout) {
+		r.takeProfit()
+		r.deploy([]string{"use: once", "use: once, params: {size: 2}"}, n1)
+		r.expectNoSecondEntry()
+	})
+}
+
 func TestCorrectionHalfWayThroughARolloutStopsNoAccount(t *testing.T) {
 	withThreeVoters(t, func(r *rollout) {
 		r.strictStep("n1", sized(2, true))

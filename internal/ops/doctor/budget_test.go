@@ -9,10 +9,10 @@ import (
 func TestDiskBudget(t *testing.T) {
 	n := config.DefaultNode()
 	n.Recording = config.Recording{Enabled: true, MaxSize: 1 << 60}
-	if c := diskBudget(&n, t.TempDir()); !c.OK || len(advice(&n)) != 2 {
+	if c := diskBudget(&n, t.TempDir()); !c.OK || len(advice(&n)) != 1 {
 		t.Errorf("got %+v and %q, want only advice for a file without the settings", c, advice(&n))
 	}
-	n.Journal.MaxSize, n.Admin.CountAsCreator = 4096*config.MiB, true
+	n.Journal.MaxSize = 4096 * config.MiB
 	if c := diskBudget(&n, t.TempDir()); c.OK || len(advice(&n)) != 0 {
 		t.Errorf("got %+v and %q, want a failure", c, advice(&n))
 	}

@@ -209,9 +209,6 @@ func firstOpen(n *config.Node) Check {
 // advice accepts nil, and does not return nil.
 func advice(n *config.Node) []string {
 	out := []string{}
-	if n != nil && !n.Admin.CountAsCreator {
-		out = append(out, "set admin.count_as_creator to true; otherwise the creator of a token can give both approvals of a change")
-	}
 	if n != nil && n.Journal.MaxSize == 0 {
 		out = append(out, "set journal.max_size; otherwise the journal's size depends on the order rate; see "+sizingGuide)
 	}

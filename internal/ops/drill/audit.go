@@ -28,7 +28,9 @@ const blotterWait = 3 * time.Second
 func (r *runner) audit(ctx context.Context) (c checks, err error) {
 	end := time.Now()
 	var trip api.Trip
-	request := control.TripRequest{Scope: "*/*/*", Mode: "CLOSED", Reason: "end of drill", WaitMS: tripWait.Milliseconds()}
+	request := control.TripRequest{
+		Scope: "*/*/*", Mode: "CLOSED", KeepStops: new(false), Reason: "end of drill", WaitMS: tripWait.Milliseconds(),
+	}
 	if err := r.bed.nodes[0].Post(ctx, "/api/v1/trips", request, &trip); err != nil {
 		return nil, err
 	}

@@ -1,6 +1,7 @@
 package drill
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -17,6 +18,7 @@ import (
 	"github.com/failshut/failshut/internal/node"
 	"github.com/failshut/failshut/internal/ops/daemon"
 	"github.com/failshut/failshut/internal/ops/harness/portfolio"
+	"github.com/failshut/failshut/internal/util/logqueue"
 	"github.com/failshut/failshut/secret"
 	"github.com/failshut/failshut/strategy"
 )
@@ -41,7 +43,7 @@ type childSpec struct {
 
 // ServeNode runs one node of a drill as directed by in, until in is closed. The process must exit
 // when it returns. The operating system closes in if the drill dies, so no node outlives it.
-func ServeNode(ctx context.Context, in io.Reader, log *slog.Logger, defs strategy.Defs) error {
+func ServeNode(ctx context.Context, in io.Reader, stderr io.Writer, defs strategy.Defs) error {
 	if os.Getenv(childEnv) == "" {
 		return ErrNotChild
 	}
@@ -50,11 +52,15 @@ func ServeNode(ctx context.Context, in io.Reader, log *slog.Logger, defs strateg
 	if err := commands.Decode(&spec); err != nil {
 		return fmt.Errorf("read node settings: %w", err)
 	}
-	faults := &strategyFaults{log: log}
+	faults := &strategyFaults{log: slog.New(slog.NewTextHandler(stderr, nil))}
+	blocking := blockingLog{stderr, faults}
+	queue := logqueue.New(slog.NewTextHandler(blocking, nil))
+	defer queue.Close()
+	log := slog.New(slog.NewTextHandler(queue.Writer(blocking), nil))
 	faults.exitDue.Store(spec.ExitDue)
 	done := make(chan error, 2)
-	go func() { done <- faults.follow(commands) }()
-	go func() { done <- spec.run(ctx, log, defs, faults) }()
+	go func() { done <- faults.follow(commands, log) }()
+	go func() { done <- spec.run(ctx, log, queue, defs, faults) }()
 	select {
 	case err := <-done:
 		return err
@@ -64,7 +70,7 @@ func ServeNode(ctx context.Context, in io.Reader, log *slog.Logger, defs strateg
 }
 
 // run starts the node and returns why it stopped.
-func (s childSpec) run(ctx context.Context, log *slog.Logger, defs strategy.Defs, faults *strategyFaults) error {
+func (s childSpec) run(ctx context.Context, log *slog.Logger, queue *logqueue.Queue, defs strategy.Defs, faults *strategyFaults) error {
 	if s.Source.Demo {
 		defs = demoDefs()
 	}
@@ -96,7 +102,13 @@ func (s childSpec) run(ctx context.Context, log *slog.Logger, defs strategy.Defs
 			defs[def.Name()] = def
 		}
 	}
+	for i, own := range file.Node.Strategies {
+		if strategy.NeedsOf(defs.Params(own.Use)).Bars {
+			file.Node.Strategies[i].Bars = cmp.Or(own.Bars, strategy.DefaultBarInterval)
+		}
+	}
 	metrics, hooks := node.NewMetrics()
+	hooks.LogQueue = queue
 	running, err := daemon.Open(ctx, daemon.Config{
 		File: file, Defs: defs, Dir: s.Dir, Folder: s.Dir, Log: log, Metrics: metrics, Hooks: hooks,
 		Progress: func(string, ...any) {}, WrapStrategy: faults.wrap, Disk: stallingDisk{journal.OS(), faults},

@@ -88,6 +88,7 @@ var kinds = map[string]kind{
 		targets: []string{"leader", "follower"}, keys: []string{"for"}, detect: []reaction{sessionDown, orderUnknown},
 		routes: []route{routeFIX},
 	},
+	injectBlockLog:  {targets: []string{"log"}, keys: []string{"for"}, detect: []reaction{logDropped}},
 	injectStallDisk: {targets: []string{"leader", "follower"}, keys: []string{"for"}, detect: []reaction{gateClosed, accountMoved}},
 	injectKill: {
 		targets: []string{"leader", "follower", "majority"}, keys: []string{"for"},

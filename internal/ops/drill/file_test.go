@@ -32,8 +32,8 @@ func testMembers(n int) (all []member) {
 
 func TestBuiltinDrillsAreValid(t *testing.T) {
 	all, err := List()
-	if err != nil || len(all) != 17 {
-		t.Fatalf("got %d drills and error %v, want 17", len(all), err)
+	if err != nil || len(all) != 18 {
+		t.Fatalf("got %d drills and error %v, want 18", len(all), err)
 	}
 	for _, s := range all {
 		text, _ := Builtin(s.Name)
@@ -94,7 +94,7 @@ func TestLoadReportsLineAndCause(t *testing.T) {
 		{"faults: []\nexpect: {reactions: [other]}", "gate-closed"},
 		{"faults: []\nexpect: {recovered_within: 1s}", "faults is empty"},
 		{"faults: [{at: 0s, for: 1s, inject: stall}]\nexpect: {orders_stop_within: 1s}", "want less than"},
-		{"faults:\n- {at: 0s, inject: other}", "want one of disconnect"},
+		{"faults:\n- {at: 0s, inject: other}", "want one of block-log, disconnect"},
 		{"faults:\n- {at: 0s, inject: stall}", `"for" is missing`},
 		{"faults:\n- {at: 0s, for: 1s, inject: panic}", "does not apply"},
 		{"faults:\n- {at: 0s, for: 1s, inject: stall, target: venue}", "want one of feed"},

@@ -131,6 +131,8 @@ func (r *runner) inject(f *injection) (err error) {
 			n.kill()
 		}
 		return nil
+	case injectBlockLog:
+		return r.blockLogs(f.id)
 	case injectRejectExit:
 		return r.requestExits()
 	case injectLeak:
@@ -155,6 +157,8 @@ func (r *runner) remove(f *injection) (err error) {
 			err = errors.Join(err, n.start())
 		}
 		return err
+	case injectBlockLog:
+		return r.blockLogs("")
 	case injectSlow, injectOverload, injectStallDisk:
 		return r.broadcast(&strategyFault{})
 	default:

@@ -87,6 +87,7 @@ func (s *sample) compare(before, after series.Snapshot) {
 	s.react(strategyRestarted, strategyRestarts(after) > strategyRestarts(before))
 	s.react(childRestarted, increase("failshut_restarts_total", "child", "strategies/*/*") > 0)
 	s.react(entryLate, increase("failshut_strategy_refused_total", "reason", "late") > 0)
+	s.react(logDropped, increase("failshut_log_dropped_total") > 0)
 	for _, wait := range after.Select("failshut_targets_waiting_oldest_seconds", "kind", "exit") {
 		s.react(exitBlocked, wait.Value > 0 && strings.HasPrefix(wait.Labels["strategy"], probeName))
 	}

@@ -32,11 +32,12 @@ const (
 	accountMoved      reaction = "account-moved"
 	exitBlocked       reaction = "exit-blocked"
 	entryLate         reaction = "entry-late"
+	logDropped        reaction = "log-dropped"
 )
 
 var allReactions = []reaction{
 	gateClosed, sessionDown, feedStale, feedGap, orderUnknown, breakerOpen, strategyLagging, strategyRestarted,
-	childRestarted, leaderLost, leaderChanged, accountMoved, exitBlocked, entryLate,
+	childRestarted, leaderLost, leaderChanged, accountMoved, exitBlocked, entryLate, logDropped,
 }
 
 // sample is the state of all nodes, read between began and at.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"maps"
 	"os"
 	"path/filepath"
@@ -29,7 +28,7 @@ func TestMain(m *testing.M) {
 	if workers.Requested() {
 		os.Exit(workers.Main(slices.AppendSeq(WorkerDefs(), maps.Values(defs))))
 	}
-	switch err := ServeNode(context.Background(), os.Stdin, slog.Default(), defs); {
+	switch err := ServeNode(context.Background(), os.Stdin, os.Stderr, defs); {
 	case errors.Is(err, ErrNotChild):
 		m.Run()
 	case err != nil:

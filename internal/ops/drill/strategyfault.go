@@ -36,6 +36,8 @@ type strategyFault struct {
 
 	Exit bool // makes the exit probe close its position, and leaves the previous command in force
 
+	Log *string // the ID of a fault that blocks the log, or "" to end it; also leaves that command in force
+
 	received time.Time // by the node
 	affected sync.Map  // names of the strategies that the fault has reached
 }
@@ -45,13 +47,14 @@ func firedMessage(id string) string { return "drill fault " + id + " fired" }
 
 // strategyFaults injects faults into the user's strategies in a node process.
 type strategyFaults struct {
-	log     *slog.Logger
-	current atomic.Pointer[strategyFault]
-	exitDue atomic.Bool
+	log        *slog.Logger // for firedMessage; bypasses the queue, which could drop it
+	current    atomic.Pointer[strategyFault]
+	exitDue    atomic.Bool
+	logBlocked atomic.Bool
 }
 
 // follow applies commands until the input ends.
-func (s *strategyFaults) follow(commands *json.Decoder) error {
+func (s *strategyFaults) follow(commands *json.Decoder, nodeLog *slog.Logger) error {
 	for {
 		f := new(strategyFault)
 		switch err := commands.Decode(f); {
@@ -61,6 +64,8 @@ func (s *strategyFaults) follow(commands *json.Decoder) error {
 			return err
 		case f.Exit:
 			s.exitDue.Store(true)
+		case f.Log != nil:
+			s.blockLog(*f.Log, nodeLog)
 		default:
 			f.received = time.Now()
 			s.current.Store(f)

@@ -146,11 +146,12 @@ func (r *fillsRecord) dropOldest(groups int) {
 	}
 }
 
-// take completes m with the oldest groups that are due and fit, and removes them. It returns nil if
-// there are none.
+// take completes m with the oldest groups that are due and fit, and removes them. If there are none,
+// it returns the notice of missed fills, or nil.
 func (r *fillsRecord) take(m message) *message {
 	m.ID += "-fills"
 	m.Incident = "Fills"
+	empty := m
 	m.addMissed(r.Tally.missed(), "fills")
 	var rest []waitingFills
 	var count uint64
@@ -169,7 +170,7 @@ func (r *fillsRecord) take(m message) *message {
 		count += w.Fills
 	}
 	if count == 0 {
-		return nil
+		return r.Tally.claimNotice(empty, "fills")
 	}
 	m.Since = m.Fills[0].First.Time().UTC()
 	m.Title = fmt.Sprintf("%d fills", count)

@@ -48,13 +48,16 @@ func (o *summaryOutbox) collect(ctx context.Context, now time.Time) error {
 }
 
 func (o *summaryOutbox) claim(ctx context.Context, blank message) (m *message, err error) {
+	blank.ID += "-summary"
+	blank.Incident = "DailySummary"
 	end := o.source.dayStart(market.StampOf(blank.At.Add(-summaryAfter)))
 	isDue := func(r *summaryRecord) bool { return r.Through != 0 && r.Through < end }
 	var current summaryRecord
 	o.store.read(o.key(), &current)
 	if !isDue(&current) {
 		o.tries = 0
-		return nil, nil
+		err = edit(ctx, o.store, o.key(), func(r *summaryRecord) { m = r.Tally.claimNotice(blank, "summaries") })
+		return m, err
 	}
 	day := o.query(ctx, end, blank.At)
 	if day == nil {

@@ -73,8 +73,6 @@ func (s *daySummary) fill(h *tradelog.History, aliases map[string]string) {
 
 // message completes m. It counts the lines that do not fit.
 func (s *daySummary) message(m message, missed uint64) *message {
-	m.ID += "-summary"
-	m.Incident = "DailySummary"
 	m.Since = s.From.Time().UTC()
 	m.Summary = s
 	m.Title = fmt.Sprintf("PnL of %s: %s", s.Date, s.total())

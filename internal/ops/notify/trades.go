@@ -45,8 +45,8 @@ type tradeSender struct {
 // heldMessage is a message that has been claimed and not yet confirmed.
 type heldMessage struct {
 	*message
-	from      outbox
-	delivered bool
+	from     outbox
+	finished bool // it only needs to be confirmed
 }
 
 // addTrades creates the senders of the receivers that have opted in. now is the start of the node.
@@ -165,19 +165,23 @@ func (t *tradeSender) attempt(ctx context.Context, clock clock, log *slog.Logger
 	switch {
 	case o.err == nil:
 		log.Debug("delivered a notification about trades")
-		t.held.delivered = true
+		t.held.finished = true
 	case o.rejected:
 		log.Error("the receiver rejected a notification about trades, which is dropped", "err", o.err)
-		t.held = nil
+		if t.held.isNotice() {
+			t.held.finished = true // another notice would be rejected too, without end
+		} else {
+			t.held = nil
+		}
 	default:
 		log.Warn("cannot deliver a notification about trades; retrying", "err", o.err)
 		t.notBefore = resilience.Instant(clock.Instant()).Add(max(tradesRetry, o.hint.After))
 	}
 }
 
-// confirm releases the held message if it was delivered.
+// confirm releases the held message if it is finished.
 func (t *tradeSender) confirm(ctx context.Context) error {
-	if t.held == nil || !t.held.delivered {
+	if t.held == nil || !t.held.finished {
 		return nil
 	}
 	if err := t.held.from.confirm(ctx, t.held.ID); err != nil {

@@ -33,6 +33,18 @@ func (t *tally) claim(id string, n uint64) {
 	*t = tally{ClaimID: id, Claimed: t.missed() + n}
 }
 
+// claimNotice completes m with only the number of missed items, which must not wait for the next item.
+// It returns nil if there are none.
+func (t *tally) claimNotice(m message, items string) *message {
+	if t.missed() == 0 {
+		return nil
+	}
+	m.Title = missedText(t.missed(), items)
+	m.addMissed(t.missed(), items)
+	t.claim(m.ID, 0)
+	return &m
+}
+
 func (t *tally) confirm(id string) {
 	if t.ClaimID == id {
 		*t = tally{Dropped: t.Dropped}

@@ -310,9 +310,33 @@ func TestCrashAroundADeliveryRepeatsNothing(t *testing.T) {
 		r.fill("s", acme, 101+price)
 		r.run(time.Minute)
 	}
-	r.expectTitles("s in A1 bought 1 ACME@SIM at 101, missed 1", "s in A1 bought 1 ACME@SIM at 102, missed 0")
-	if len(r.attempts) != 3 {
-		t.Errorf("%d requests, want one for each fill", len(r.attempts))
+	r.expectTitles(missedText(1, "fills")+", missed 1",
+		"s in A1 bought 1 ACME@SIM at 101, missed 0", "s in A1 bought 1 ACME@SIM at 102, missed 0")
+	if len(r.attempts) != 4 {
+		t.Errorf("%d requests, want one for each fill and the notice", len(r.attempts))
+	}
+}
+
+func TestSummaryThatWaitsForARetryIsCountedAfterARestart(t *testing.T) {
+	r := newTradesRig(t, formatJSON, "")
+	r.failWith(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusServiceUnavailable) })
+	r.clock.elapsed.Add(int64(oneDay))
+	for range 2 { // the second restart loses the notice
+		r.run(5 * time.Minute)
+		r.restart()
+	}
+	r.failWith(nil)
+	r.run(5 * time.Minute)
+	r.expectTitles("Earlier summaries that may not have reached you: 1; see `failshut report`, missed 1")
+}
+
+func TestRejectedNoticeIsNotRepeated(t *testing.T) {
+	r := newTradesRig(t, formatJSON, "")
+	r.failWith(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusBadRequest) })
+	r.fill("s", acme, 100)
+	r.run(10 * time.Minute)
+	if len(r.attempts) != 2 {
+		t.Errorf("%d requests, want the fill and one notice", len(r.attempts))
 	}
 }
 

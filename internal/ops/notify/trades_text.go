@@ -45,10 +45,16 @@ func (m *message) addLine(l line) bool {
 func (m *message) addMissed(n uint64, items string) {
 	m.Missed = n
 	if n > 0 {
-		text := fmt.Sprintf("Earlier %s that may not have reached you: %d; see `failshut report`", items, n)
-		m.addLine(line{Name: "Missed", Summary: text})
+		m.addLine(line{Name: "Missed", Summary: missedText(n, items)})
 	}
 }
+
+func missedText(n uint64, items string) string {
+	return fmt.Sprintf("Earlier %s that may not have reached you: %d; see `failshut report`", items, n)
+}
+
+// isNotice reports whether a message about trades has only the number of missed items.
+func (m *message) isNotice() bool { return m.Fills == nil && m.Summary == nil }
 
 func shortName[S ~string](name S) string { return shorten(string(name), maxName, unitsOf) }
 

@@ -226,10 +226,16 @@ var defaultAlerts = []rule{
 		runbook: "passed-stop.md",
 	},
 	{
+		name: "FailshutEditUndone", severity: ticket, scope: OfAccount,
+		when:    problem{kind: telemetry.EditUndone},
+		summary: "An order {in ?instrument} for account {account} on {node} was changed at the venue",
+		runbook: "edited-order.md",
+	},
+	{
 		// The delay lets the orders of a flat strategy be cancelled.
 		name: "FailshutRemovedPosition", severity: page, hold: outageHold, scope: OfStrategy,
 		when:    problem{kind: telemetry.Removed},
-		summary: "No strategy code manages {instrument} of strategy {strategy} for account {account} on {node}",
+		summary: "The config file lets strategy {strategy} only exit {in ?instrument} for account {account} on {node}",
 		runbook: "removed-position.md",
 	},
 	{
@@ -360,6 +366,11 @@ var defaultAlerts = []rule{
 		name: "FailshutQuarantine", severity: ticket,
 		when:    attributed{strategies: telemetry.Quarantined, total: gauge{of: metric("set_aside"), presence: onOwner}},
 		summary: "A message {of strategy ?strategy} for account {account} on {node} is quarantined", runbook: "component-failure.md",
+	},
+	{
+		name: "FailshutLimitsDiffer", severity: ticket,
+		when:    problem{kind: telemetry.LimitsDiffer},
+		summary: "An edited limit on {node} needs an operator", runbook: "config-change.md",
 	},
 	{
 		// The queues of a strategy's events page through FailshutStrategyOverloaded.

@@ -129,12 +129,9 @@ func (c *fixCheck) logon(ctx context.Context, seq uint64) bool {
 	if err != nil && !errors.Is(err, fixsession.ErrLogon) {
 		return c.passed("connection", err)
 	}
-	switch s := c.conn.Settings; {
-	case s.TLS != nil:
+	if s := c.conn.Settings; s.TLS != nil {
 		c.add("connection", OK, "%s, %s with TLS", s.Addr, s.Version)
-	case s.Exposed():
-		c.add("connection", Warning, "%s, %s; credentials are sent without TLS", s.Addr, s.Version)
-	default:
+	} else {
 		c.add("connection", OK, "%s, %s without TLS", s.Addr, s.Version)
 	}
 	if errors.Is(err, fixsession.ErrSequence) {

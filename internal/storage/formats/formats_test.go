@@ -90,6 +90,7 @@ func TestStoredVersionsMatchSource(t *testing.T) {
 		"supervision/journal.go":               {"supervision_record", `recordVersion += `},
 		"internal/util/stoplevels/format.go":   {"stop_levels", `version += `},
 		"internal/node/warmup/notes.go":        {"warmup_note", `noteVersion += `},
+		"risk/limits_record.go":                {"limits_record", `limitsRecordVersion += `},
 		"risk/tripstore.go":                    {"trip_file", `Version != `},
 		"strategy/shell_commits.go":            {"strategy_entries", `entriesVersion += `},
 		"strategy/record_format.go":            {"strategy_frames", `recordingVersion += `},

@@ -1,4 +1,4 @@
-// Package logging formats a server's process log.
+// Package logging formats a server's process log, and keeps its reader from blocking the server.
 package logging
 
 import (

@@ -24,6 +24,8 @@ var goroutineExceptions = map[string]string{
 
 	"internal/backtest/stuck.go":           "a run whose handler hangs must be abandoned, so that Ctrl-C works",
 	"internal/cli/backtesting/sweep.go":    "each worker runs its own node, and the sweep waits for all of them",
+	"internal/cli/command/process.go":      "the write of a kill switch can hang, and must not disable SIGTERM",
+	"internal/util/logqueue/queue.go":      "a write of the log can hang, and nothing may wait for it",
 	"internal/cli/serve/embedded.go":       "an embedded node runs beside its program, and Wait returns when it has stopped",
 	"internal/ops/drill/child.go":          "a drill's node must exit when its input closes, even if it is stuck",
 	"internal/telemetry/tracing/export.go": "trace export outlives the supervision tree and must never restart it",
@@ -53,6 +55,7 @@ var clockExceptions = map[string]string{
 	"examples/supervision/careful.go":     "its handler is slow on purpose, so that its mailbox overflows",
 
 	"internal/telemetry/tracing/export.go": "export timeouts use the system clock, like the SDK's own",
+	"internal/util/logqueue/queue.go":      "log lines have the system time, as in package slog",
 	"cluster/link/timeouts.go":             "socket deadlines use the system clock, even if the node uses a virtual one",
 	"venues/binance/clock.go":              "socket timeouts and Binance's bans run in real time",
 	"internal/backtest/stuck.go":           "a cancelled run gets a few seconds of real time to stop",

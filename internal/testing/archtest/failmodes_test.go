@@ -73,7 +73,7 @@ func TestEveryRaftPitfallHasTest(t *testing.T) {
 			rows[trap] = line
 		}
 	}
-	for n := range 14 {
+	for n := range 19 {
 		trap := fmt.Sprintf("RT%d", n+1)
 		if !strings.Contains(rows[trap], ": Test") {
 			t.Errorf("%s names no test", trap)

@@ -39,6 +39,7 @@ func nodeFile(id string) []string {
 		"tls: {mode: none}                       # none: every",
 		"tls: {mode: mutual, cert: certs/" + id + ".pem, key: certs/" + id + ".key, ca: certs/ca.pem} #",
 		"127.0.0.1:7001", exchangeAt + ":7001", "127.0.0.1:7012", exchangeAt + ":7012", "127.0.0.1:7013", exchangeAt + ":7013",
+		"      logon_timeout: 5s\n", "      logon_timeout: 5s\n      tls: {mode: none}\n      fence: session\n",
 		"interface: lo", "interface: eth0", "# stop_after_deaths: true", "stop_after_deaths: false",
 		`{name: cross1, use: cross, account: A1, feeds: [sim], instruments: [ACME], params: {fast: 5, slow: 20, qty: "1"}}`, quoter("1"),
 		`{name: quoter2, use: quoter, account: A2, feeds: [sim], instruments: [ACME, BOLT], ` +

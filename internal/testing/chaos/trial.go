@@ -144,7 +144,7 @@ func (c *cluster) trip(ctx context.Context, t *trial, wait time.Duration, whole 
 		t.tripped = time.Now()
 	}
 	var answer api.Trip
-	req := control.TripRequest{Scope: "*/*/*", Mode: "CLOSED", Reason: "chaos", WaitMS: wait.Milliseconds()}
+	req := control.TripRequest{Scope: "*/*/*", Mode: "CLOSED", KeepStops: new(false), Reason: "chaos", WaitMS: wait.Milliseconds()}
 	if err := c.nodes[i].Post(ctx, "/api/v1/trips", req, &answer); err != nil {
 		return err
 	}

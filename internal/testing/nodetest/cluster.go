@@ -49,6 +49,8 @@ type Setup struct {
 	Alerts bool
 	// DiskWatchdog keeps the thresholds for slow writes, whose polling costs CPU time.
 	DiskWatchdog bool
+	// Complete applies Plan.Unstated. Otherwise a test's file may leave open what a user's must state.
+	Complete bool
 	// Workers selects the strategies that run through the protocol of a worker.
 	Workers Workers
 	// Configure, if not nil, may change the plan and the environment before the node is built.

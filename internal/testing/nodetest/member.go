@@ -109,6 +109,11 @@ func (c *Cluster) Isolate(id string, isolated bool) {
 	for _, v := range c.Venues {
 		v.setReachable(id, !isolated)
 	}
+	c.IsolateFromPeers(id, isolated)
+}
+
+// IsolateFromPeers is like Isolate, but leaves the member's connections to a Broker.
+func (c *Cluster) IsolateFromPeers(id string, isolated bool) {
 	if p := c.Process(id); p != nil {
 		p.isolated.Store(isolated)
 	}

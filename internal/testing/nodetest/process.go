@@ -72,6 +72,9 @@ func (c *Cluster) Start(id string) *Process {
 	file, defs := c.ReadFile(text, c.Defs(p))
 	plan, err := daemon.LoadPlan(p.alive, file, defs, &env, c.Folder, m.dir)
 	c.must(err)
+	if !c.Complete {
+		plan.Unstated = nil
+	}
 	plan.Journal.Segment = config.MiB // the disk is in memory
 	plan.Disk = config.DiskWatch{Slow: plan.Disk.Slow, Dead: plan.Disk.Dead}
 	if !c.DiskWatchdog {
@@ -131,7 +134,7 @@ func (c *Cluster) envOf(p *Process, m *member) node.Env {
 	c.must(err)
 	env := node.Env{
 		System: sys, Disk: processDisk{m.disk, p}, Dir: journalDir, Snapshots: "snapshots", Trips: tripStore{m.trips, p},
-		Nonce: c.runs, Log: log,
+		Nonce: c.runs, Log: log, LimitsRecord: filepath.Join(m.dir, "limits.json"),
 		Cluster: c.Raft.child(p), Reload: func() { c.reloads <- p }, History: "history", Names: daemon.OpenNames(m.dir),
 	}
 	env.VenueState, err = m.venueState()

@@ -111,8 +111,6 @@ func (s Scenario) mayRestart() bool {
 	return !slices.ContainsFunc(s.Faults, func(f Fault) bool { return f.Incident == Takeover || f.Kind == Failovers && f.Severe })
 }
 
-func (s Scenario) transfersCoins() bool { return s.hasIncident(Withdrawal) || s.hasIncident(Deposit) }
-
 // coinsMovedBy returns the change of the owner's balance by a withdrawal or a deposit.
 func (s Scenario) coinsMovedBy(f Fault) int64 {
 	units := min(fewCoins, s.Account.Coins)

@@ -55,7 +55,7 @@ func (r *run) command(owner *nodetest.Process, t *trouble) error {
 	case StopStrategy:
 		return stopStrategy(ctx, owner, first)
 	case SetParams:
-		return completed(admin.SetParams(ctx, control.ParamsRequest{Operation: first, Params: "unused: 3", KeepState: true}))
+		return completed(admin.SetParams(ctx, control.ParamsRequest{Operation: first, Params: "unused: 3"}))
 	case MoveAccount:
 		standby := r.outages.victimOf(Kills)
 		if standby == "" || standby == owner.ID {
@@ -86,17 +86,34 @@ func trip(owner *nodetest.Process, mode risk.Mode) error {
 	return err
 }
 
-// setLossLimit gets a second operator's approval if the change needs one.
+// setLossLimit sets the lower level of the daily loss limit, and the upper one just above it. The lower
+// level may never exceed the upper one.
 func setLossLimit(ctx context.Context, owner *nodetest.Process, loss float64) error {
+	lower := func() error { return setLimit(ctx, owner, "daily_loss_reduce", loss) }
+	upper := func() error { return setLimit(ctx, owner, "daily_loss_close", loss+lossMargin) }
+	steps := []func() error{lower, upper}
+	if loss > tightLoss {
+		slices.Reverse(steps)
+	}
+	for _, step := range steps {
+		if err := step(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// setLimit gets a second operator's approval if the change needs one.
+func setLimit(ctx context.Context, owner *nodetest.Process, measure string, value float64) error {
 	for _, who := range []string{"ann", "bob"} {
 		result, err := owner.Admin.SetLimit(ctx, control.LimitRequest{
-			Scope: accountScope, Measure: "daily_loss_reduce", Value: fmt.Sprint(loss), Reason: commandReason, Who: who, Person: who,
+			Scope: accountScope, Measure: measure, Value: fmt.Sprint(value), Reason: commandReason, Who: who, Person: who,
 		})
 		if err != nil || result.Approval == nil {
 			return err
 		}
 	}
-	return fmt.Errorf("two operators could not set the loss limit to %v", loss)
+	return fmt.Errorf("two operators could not set %s to %v", measure, value)
 }
 
 // cancelOrder cancels the venue's oldest open order, and notes it in t.

@@ -54,7 +54,7 @@ func (r *Record) stopFollows(q request) bool {
 func (r *Record) tookEffect(x trouble) bool {
 	if x.Incident != NoIncident { // it must have met a position, and a loss limit must have been exceeded
 		held := slices.ContainsFunc(r.Books[:], func(b book) bool { return slices.Max(b.positions(x.Begin-1, x.End)) > 0 })
-		return x.Hits > 0 && x.Err == nil && held && (x.Incident != LossLimit || r.view(x.End-1).Paused != "")
+		return x.Hits > 0 && x.Err == nil && held && (x.Incident != LossLimit || r.lossMetPosition())
 	}
 	if x.Kind.Has(redeploys) { // it must have met a position
 		return r.view(r.End).Deployed && slices.ContainsFunc(r.Programs[0].Symbols, func(symbol int) bool {

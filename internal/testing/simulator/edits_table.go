@@ -71,8 +71,8 @@ var edits = []edit{
 	{set: "instruments[0].lot=100", harmful: true},
 	{set: "instruments[0].calendar=XLON", harmful: true},
 
-	{set: "risk.preset.max_order_value=1; risk.preset.max_position_value=1; risk.preset.max_daily_loss=1"},
-	{set: `risk.limits=[{scope: "+/+/+", max_order_qty: 0}]`},
+	{set: "risk.preset.max_order_value=1; risk.preset.max_position_value=1; risk.preset.max_daily_loss=1", harmful: true},
+	{set: `risk.limits=[{scope: "+/+/+", max_order_qty: 0}]`, harmful: true},
 	{set: "risk.first_open=operator"},
 	{set: "risk.preset.short_sales=false", keys: "risk.controls.short_sale", needs: mayStopShortSales, rare: true},
 	{set: "risk.permission={ttl: 600ms, renew: 150ms, cancel_after: 6s}"},
@@ -115,7 +115,7 @@ var edits = []edit{
 	{set: "venues[0].fees={maker: 1bps, taker: 2bps, per_unit: 0.0001, min: 0.001, in_coins: true}"},
 	{set: `venues[0].calendar={day_starts: "17:00", zone: America/New_York}`, needs: alwaysOpen},
 	{keys: "venues[].dialect venues[].session venues[].accounts[].addr venues[].accounts[].drop_copy", excuse: onlyFIX},
-	{keys: "venues[].accounts[].sender venues[].accounts[].target", excuse: onlyFIX},
+	{keys: "venues[].accounts[].sender venues[].accounts[].target venues[].trial_bars", excuse: onlyFIX},
 
 	{keys: "strategies", by: RemovedStrategy | UnannouncedRename},
 	{keys: "strategies[].name strategies[].renamed_from", by: Rename},
@@ -123,12 +123,12 @@ var edits = []edit{
 	{keys: "strategies[].params", by: NewParameter},
 	{set: "strategies[0].allocation=<allocation>"},
 	{set: "strategies[0].accounts=[A1]"},
-	{set: "strategies[0].params={unused: 3}", needs: losesState, harmful: true},
+	{set: "strategies[0].params={unused: 3}; strategies[0].keep_state=false", needs: losesState, harmful: true},
 	{set: "strategies[0].continuity=false", harmful: true},
 	{set: "strategies[0].process=true; strategies[0].max_memory=256MiB"},
 	{set: "strategies[0].supervision={intensity: 6, period: 50s, backoff: {base: 200ms, cap: 5s, reset: 2m}, watchdog: 3s}"},
 	{set: "strategies[0].mailbox.capacity=256"},
-	{set: "strategies[<idle>].keep_state=true"},
+	{set: "strategies[<idle>].keep_state=false"},
 	{set: "strategies[<idle>].params={unused: 1}", needs: movesOnPurpose},
 	{set: "strategies[<idle>].use=idle" + renameSuffix, needs: movesOnPurpose},
 	{set: "strategies[<idle>].bars=2m", needs: movesOnPurpose},
@@ -166,7 +166,7 @@ func keepsLists(s Scenario) bool { return !s.has(removals) }
 func keepsNames(s Scenario) bool { return !s.has(removals | Rename) }
 
 // nothingCancelsStops reports whether no process of the new release shuts down, and no command stops the
-// trading. Without orders.keep_stops, either cancels the stops by design.
+// trading. With orders.keep_stops off, either cancels the stops by design.
 func nothingCancelsStops(s Scenario) bool {
 	suspends := func(f Fault) bool { return incidentKinds[f.Incident].suspends }
 	return s.Deploy.Course == Straight && !slices.ContainsFunc(s.Faults, suspends)
@@ -177,7 +177,7 @@ func mayStopShortSales(s Scenario) bool { return s.ShortSales && !s.Traits().Has
 // ignoresEquity reports whether no program needs it. It is unknown in an account with two currencies.
 func ignoresEquity(s Scenario) bool { return !s.Traits().Has(Weights) }
 
-// losesState reports whether the first program has a state, and lacks keep_state.
+// losesState reports whether the first program has a state, and no redeploy changes its parameters.
 func losesState(s Scenario) bool { return s.Programs[0].Saved && !s.has(NewParameter) }
 
 // movesOnPurpose reports whether the account reaches another release only by a drain or a restart.

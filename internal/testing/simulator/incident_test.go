@@ -43,6 +43,9 @@ func TestIncidentsWithAnOrderUnderWay(t *testing.T) {
 				f.At *= 2
 			}
 			s := busyScenario(venue, f)
+			if x == LossLimit && venue == Binance {
+				s.Seed = 3 // both programs are long, so the prices must fall to reach the upper level
+			}
 			if !x.fits(s) {
 				continue
 			}

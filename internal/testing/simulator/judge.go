@@ -104,6 +104,7 @@ func (r *Record) Judge() []Violation {
 	j.checkUnknownPages()
 	j.checkOverloadAlerts()
 	j.checkCommands()
+	j.checkOwnKillSwitches()
 	j.checkRedeploy()
 	j.checkTakeover()
 	j.checkAccount()

@@ -41,6 +41,9 @@ type view struct {
 	DailyPnL float64
 	Alerts   []slo.Alert
 	Unknown  []unknownOrder
+
+	KillSwitches   []risk.Latch // of the owner
+	CancelsEntries bool         // the loss has exceeded the upper level of its limit
 }
 
 type unknownOrder struct {
@@ -64,6 +67,8 @@ func look(c *nodetest.Cluster, stages map[string]stage, now time.Duration) view 
 	}
 	v.Owned = true
 	v.Owner = owner.ID
+	v.KillSwitches = owner.Risk.Latches()
+	v.CancelsEntries = owner.Risk.CancelsEntries(account)
 	v.Deployed = stages[owner.ID] != original
 	if mode, why := owner.Risk.Mode(account, owner.Now()); mode != risk.Open {
 		v.Paused = fmt.Sprint(mode, " ", why)

@@ -152,9 +152,7 @@ func (r release) keysOf(p Program) string {
 	switch kind := r.change.Kind; {
 	case p.Name != r.Programs[0].Name:
 	case kind.Has(NewParameter):
-		return ", params: {unused: 1}, keep_state: true"
-	case r.has(NewParameter) && r.Deploy.Course == RolledBack:
-		return ", keep_state: true"
+		return ", params: {unused: 1}"
 	case kind.Has(Rename):
 		return fmt.Sprintf(", name: %s%s, renamed_from: %[1]s", p.Name, renameSuffix)
 	case kind.Has(UnannouncedRename):
@@ -163,14 +161,10 @@ func (r release) keysOf(p Program) string {
 	return ""
 }
 
-// settings returns the key orders. A node that is stopped on purpose needs keep_stops, which
-// `failshut init` writes.
+// settings returns the key orders, which only a redeploy sets.
 func (r release) settings() string {
-	switch {
-	case r.change.Kind.Has(NewSetting):
-		return "orders: {keep_stops: true, position_check: 20s}\n"
-	case r.has(redeploys), r.hasCommand(), r.transfersCoins():
-		return "orders: {keep_stops: true}\n"
+	if r.change.Kind.Has(NewSetting) {
+		return "orders: {position_check: 20s}\n"
 	}
 	return ""
 }

@@ -61,7 +61,7 @@ const (
 	// What a redeploy changes, and how.
 
 	NewSetting
-	NewParameter // with keep_state
+	NewParameter // which keeps the state
 	NewStateField
 	Rename // with renamed_from
 	UnannouncedRename

@@ -13,6 +13,7 @@ const (
 	OrdersRefused Kind = "orders_refused"
 	StrategyDown  Kind = "strategy_down"
 	GaveUp        Kind = "gave_up"
+	LimitsDiffer  Kind = "limits_differ"
 )
 
 // The other alerts that also cause warnings.
@@ -41,6 +42,7 @@ const (
 const (
 	LargestUser Kind = "largest_user"
 	StopInWay   Kind = "stop_in_way"
+	StopsLeft   Kind = "stops_left"
 	Transfer    Kind = "transfer"
 	Overdrawn   Kind = "overdrawn"
 )

@@ -3,7 +3,6 @@ package advice
 import "slices"
 
 // A step must not cost a protective stop or repeat a trade. In particular:
-//   - `strategy stop`, `trip` and a clean shutdown cancel stops unless orders.keep_stops is set.
 //   - A stop that is left at the venue can sell a position that was closed by hand.
 //   - The reset of a suspension, and the resolution of an order that has filled, can repeat a trade.
 //   - A strategy receives an adjustment as a fill, and may trade to undo it.
@@ -12,7 +11,7 @@ var table = slices.Concat(positionRows, accountRows, gateRows, killSwitchRows, s
 
 // Parts that several steps share.
 const (
-	restart = "restart the node (unless orders.keep_stops is set, end it with SIGKILL, because a clean shutdown cancels the stops)"
+	restart = "restart the node"
 	flatten = "`failshut flatten --scope {account}/{strategy}/{instrument} --reason TEXT`, which stops the strategy"
 	adjust  = "`failshut positions adjust --account {account} --strategy {strategy} --symbol {symbol} "
 	addStop = adjust + "--stop PRICE --id ID --reason TEXT`"
@@ -53,6 +52,10 @@ var positionRows = []Row{
 	},
 	{Unprotected, "the market has passed its stop order", "if the position cannot wait, close it with " + flatten},
 	{Unprotected, "its stop order is waiting for a journal write", "check the disk; the node places the stop by itself after the write"},
+	{
+		Unprotected, "its stop order is waiting for the standbys",
+		"restore the quorum by starting or reconnecting the other members; the node then places the stop by itself",
+	},
 	{Unprotected, "the venue is disconnected", "restore the connection, and the node places the stop again by itself"},
 	{
 		Unprotected, "",
@@ -61,6 +64,7 @@ var positionRows = []Row{
 	{Unprotected, "", findPosition},
 
 	{"stop_passed", "", "nothing after a gap or a fast move; if the price is far from the market, correct the strategy"},
+	{"edit_undone", "", "nothing after a dividend; to loosen a stop, change the strategy's level"},
 
 	{UnknownOrder, Denied, "do not resolve it: the node asks for its status by itself once the venue answers again"},
 	{UnknownOrder, Abandoned, resolve},
@@ -85,7 +89,7 @@ var positionRows = []Row{
 	{Mismatch, "", "compare `failshut positions --account {account}` with the venue's statement, as the runbook says"},
 	{
 		Transfer, "",
-		"if you moved {asset} in or out, set opening_balances of account {account} to {balances} and {restart}; " +
+		"if you moved {asset} in or out, set opening_balances of account {account} to {balances} and restart its nodes; " +
 			"do not adjust the position for a transfer, because its strategy would trade the difference",
 	},
 	{
@@ -107,6 +111,11 @@ var positionRows = []Row{
 	},
 	{ExitWaiting, "", "remove that cause, and " + sendsExit + "; `failshut gate --scope {account}/{strategy}/*` shows any restriction"},
 	{ExitWaiting, "", findPosition},
+	{
+		StopsLeft, "",
+		"if you close such a position at the broker, cancel its stop there first, or the stop can open the opposite position; " +
+			"to close them all, start the node and run `failshut flatten --scope {account}/*/* --reason TEXT`",
+	},
 	{StopInWay, "", "remove that cause, and " + sendsExit + "; if you close the position at the broker, cancel its stop there first"},
 
 	{
@@ -131,6 +140,7 @@ var positionRows = []Row{
 	{Removed, NoEntry, "close it with " + flatten + ", or if it was renamed, add renamed_from: {strategy} to its entry"},
 	{Removed, NoAccount, "close it with " + flatten + ", or put the account back in its entry"},
 	{Removed, "", "close it with " + flatten + ", or put the instrument back"},
+	{Removed, "", "run `failshut status`, which names what the config file lacks"},
 	{Unmanaged, "", "close it with `failshut flatten --scope {account}/{strategy}/{instrument} --reason TEXT`"},
 	{Unowned, "", "before the reset, give them to their strategy with two positions adjust commands, as in {runbook}"},
 	{
@@ -188,14 +198,14 @@ var accountRows = []Row{
 	},
 	{
 		LargestUser, "",
-		"raise the limit, or run `failshut trip --scope {account}/{strategy}/* --keep-stops --reason TEXT`, " +
+		"raise the limit, or run `failshut trip --scope {account}/{strategy}/* --reason TEXT`, " +
 			"after which only its stops protect that strategy's positions",
 	},
 	{LargestUser, "", "cancel orders of that user, or raise the limit"},
 	{IdleAccount, "", "see why with `failshut strategy list`"},
 }
 
-const stopEntries = "block entries with `failshut trip --mode REDUCE_ONLY --keep-stops --reason TEXT`, which keeps stops and exits"
+const stopEntries = "block entries with `failshut trip --mode REDUCE_ONLY --reason TEXT`, which keeps stops and exits"
 
 // gateRows replace the actions of package reasons that lack arguments or a warning.
 var gateRows = []Row{
@@ -228,7 +238,8 @@ const (
 	recoverState = "its timed exits do not run; recover its state as the runbook says, because the reset discards any state " +
 		"that is still lost, and the strategy may then repeat trades; then run "
 	acceptState = "if the strategy must not repeat trades, flatten it; otherwise run "
-	awaitDay    = "it trips again unless you wait for the next day, or raise the limit that `failshut limits get --scope {scope}` shows " +
+	awaitDay    = "exits and stops still work; it trips again unless you wait for the next day, " +
+		"or raise the limit that `failshut limits get --scope {scope}` shows " +
 		"with `failshut limits set --scope {scope} --measure MEASURE --value VALUE --reason TEXT`; then run "
 	previousOwner = "if a previous owner still has its disk, start it first; "
 	checkStops    = "compare the positions and stops with the venue's, as the runbook says, then "
@@ -312,7 +323,7 @@ var nodeRows = []Row{
 	{Takeover, "", "the account has moved by itself; start node {from} on its original disk if it is down, so that it is a standby again"},
 	{Yielded, "", "the account has moved by itself; repair node {from}, which then becomes a usable standby"},
 	{StaysUnfit, "", "repair this node as in docs/operations/standby.md, and it resumes by itself"},
-	{HeldCancels, "", "to cancel all but the stops anyway, run `failshut trip --keep-stops --reason TEXT` on this node"},
+	{HeldCancels, "", "to cancel all but the stops anyway, run `failshut trip --reason TEXT` on this node"},
 	{Unconfirmed, "", "run `failshut account list` on another member"},
 	{NoStandby, "", "start or repair a standby, which `failshut account list` names; do not restart the owner meanwhile"},
 	{UnfitStandby, "", "continue if this is a rollout; otherwise repair the standby, as in docs/operations/standby.md"},
@@ -326,6 +337,9 @@ var nodeRows = []Row{
 	},
 	{MovedMember, "", "correct the file or, if the node has moved, run `failshut cluster add {node} {addr} --reason moved` on another member"},
 	{ConfigDiffers, "", finishRollout},
+	{LimitsDiffer, "", "apply it with `failshut limits set --scope {scope} --measure {measure} --value {value} --reason TEXT`, " +
+		"or correct the file"},
+	{LimitsDiffer, "", "apply each limit with the command that `failshut status` shows, or correct the file"},
 	{OlderMembers, "", "finish the upgrade, as in docs/guides/clustering.md#upgrades"},
 	{AlertsUnknown, "", "run `failshut slo status` on node {node} to see its alerts"},
 	{TokensDiffer, "", "give every member the same list, or run `failshut token revoke {token} --reason TEXT`"},

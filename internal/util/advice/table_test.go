@@ -94,10 +94,8 @@ func TestStepsKeepStopsAndLinkToPagesThatExist(t *testing.T) {
 		steps[For(GateClosed, r.Code, Args{"account": "A1"})] = true
 	}
 	for step := range steps {
-		restarts := strings.Contains(strings.ReplaceAll(step, "do not restart", ""), "restart the node")
-		if strings.Contains(step, "strategy stop") || strings.Contains(step, "failshut trip") && !strings.Contains(step, "--keep-stops") ||
-			restarts && !strings.Contains(step, "keep_stops") {
-			t.Errorf("this step can cancel protective stops: %s", step)
+		if strings.Contains(step, "strategy stop") || strings.Contains(step, "--keep-stops=false") {
+			t.Errorf("this step can end protective stops or exits: %s", step)
 		}
 		if strings.Contains(step, separator) || strings.Count(step, "`")%2 != 0 {
 			t.Errorf("this step is malformed: %s", step)

@@ -16,6 +16,8 @@ import (
 
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
+
+	"github.com/failshut/failshut/internal/util/jsonmethods"
 )
 
 // Decode returns the payload of m as a value of type t. If that has a method Validate() error, it
@@ -124,7 +126,7 @@ func mismatchIn(t reflect.Type, data []byte) (path string, err error) {
 		}
 	case k == reflect.Pointer:
 		return mismatchIn(t.Elem(), data)
-	case reflect.PointerTo(t).Implements(reflect.TypeFor[json.Unmarshaler]()), parsesText(t):
+	case jsonmethods.Decodes(t):
 	case k == reflect.Struct:
 		members := membersOf(data)
 		for _, f := range fieldsOf(t) {
@@ -240,7 +242,7 @@ func describe(t reflect.Type) string {
 		t = t.Elem()
 	}
 	switch zero := reflect.Zero(t); {
-	case parsesText(t), t.Kind() == reflect.String:
+	case jsonmethods.DecodesText(t), t.Kind() == reflect.String:
 		return "a string"
 	case t.Kind() == reflect.Bool:
 		return "true or false"
@@ -265,10 +267,6 @@ func describe(t reflect.Type) string {
 	return "an object with the fields " + strings.Join(names, ", ")
 }
 
-func parsesText(t reflect.Type) bool {
-	return reflect.PointerTo(t).Implements(reflect.TypeFor[encoding.TextUnmarshaler]())
-}
-
 // field is a field of a struct that a message can set.
 type field struct {
 	name     string
@@ -279,7 +277,7 @@ type field struct {
 func fieldsOf(t reflect.Type) (out []field) {
 	for _, f := range reflect.VisibleFields(t) {
 		name, options, _ := strings.Cut(f.Tag.Get("json"), ",")
-		if !f.IsExported() || name == "-" || f.Anonymous && name == "" && f.Type.Kind() == reflect.Struct && !parsesText(f.Type) {
+		if !f.IsExported() || name == "-" || f.Anonymous && name == "" && f.Type.Kind() == reflect.Struct && !jsonmethods.DecodesText(f.Type) {
 			continue
 		}
 		if top := t.Field(f.Index[0]); len(f.Index) > 1 && (top.Tag.Get("json") != "" || top.Type.Kind() == reflect.Pointer) {
@@ -297,7 +295,7 @@ func CheckType(t reflect.Type) error {
 	}
 	_, isProto := protoName(reflect.PointerTo(t))
 	switch k := t.Kind(); {
-	case isProto, parsesText(t), reflect.PointerTo(t).Implements(reflect.TypeFor[json.Unmarshaler]()):
+	case isProto, jsonmethods.Decodes(t):
 	case k == reflect.Func, k == reflect.Chan, k == reflect.Interface && t.NumMethod() > 0:
 		return fmt.Errorf("%s cannot be decoded from JSON", t)
 	case k == reflect.Struct && t.NumField() > 0 && len(fieldsOf(t)) == 0:

@@ -11,6 +11,8 @@ import (
 	"strconv"
 	"strings"
 	"unicode"
+
+	"github.com/failshut/failshut/internal/util/jsonmethods"
 )
 
 // Cell is one cell of a row of a table.
@@ -36,7 +38,7 @@ func decodeRow(v reflect.Value, payload []byte) error {
 		return err
 	}
 	t := v.Type()
-	if t.Kind() == reflect.Struct && !parsesText(t) {
+	if t.Kind() == reflect.Struct && !jsonmethods.DecodesText(t) {
 		return setFields(v, cells)
 	}
 	values := slices.DeleteFunc(cells, func(c Cell) bool { return c.Time })
@@ -57,7 +59,7 @@ func (p *Port) Reads(topic, column string) bool {
 		return false
 	}
 	t := allocate(reflect.New(topics[topic]).Elem()).Type()
-	if t.Kind() != reflect.Struct || parsesText(t) {
+	if t.Kind() != reflect.Struct || jsonmethods.DecodesText(t) {
 		return true
 	}
 	for _, f := range fieldsOf(t) {

@@ -29,8 +29,8 @@ var gateReasons = []Reason{
 		"its timed exits do not run; recover the state as the runbook says before failshut reset, which discards it", lostState,
 	},
 	{
-		"REMOVED", Waits, "the config file no longer has the instrument, or no longer gives it to a strategy that holds it",
-		"failshut status names the position; close it, or put the name back", runbooks + "removed-position.md",
+		"REMOVED", Waits, "the config file has dropped the instrument or the strategy, or leaves one of its settings open",
+		"failshut status names the cause; close the position, or correct the file", runbooks + "removed-position.md",
 	},
 	{
 		"EVIDENCE_WAITS", Waits, "a fill crashed a strategy twice on a node of release 0.6.0 or earlier",
@@ -86,8 +86,9 @@ var gateReasons = []Reason{
 		"list the differences with failshut orders, and accept each that you can explain", accountStuck,
 	},
 	{
-		"BREAK", Waits, "positions or fills differ from the venue's records",
-		"find the cause with failshut status; correct opening_balances after a transfer of coins, or else adjust the position", positionMismatch,
+		"BREAK", Waits, "positions, fills or open orders differ from the venue's records",
+		"find the cause with failshut status; accept a manual order, correct opening_balances after a transfer of coins, " +
+			"or else adjust the position", positionMismatch,
 	},
 	{
 		"STALE_PRICE", Waits, "a position has no price, so the loss is unknown",

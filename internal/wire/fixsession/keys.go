@@ -310,11 +310,6 @@ func (t Tag) load(s *Settings, dir string) (err error) {
 	return nil
 }
 
-// Exposed reports whether the session sends a secret to another host without TLS.
-func (s Settings) Exposed() bool {
-	return s.TLS == nil && !IsLoopback(s.Addr) && slices.ContainsFunc(s.Secrets, func(v string) bool { return v != "" })
-}
-
 // IsLoopback reports whether the host of addr, a HOST:PORT, is this machine. It resolves nothing.
 func IsLoopback(addr string) bool {
 	host, _, _ := net.SplitHostPort(addr)

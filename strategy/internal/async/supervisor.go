@@ -81,6 +81,7 @@ func (g *childGroup) subtree() supervision.Child {
 		// Manual means that a child is not ready until it reports so; see childRun.watch.
 		m.Class, m.Manual = supervision.StrategyClass, true
 		m.Watchdog, m.StartTimeout, m.Shutdown = ch.Watchdog, 2*ch.Watchdog, stop
+		m.Drain = false // The strategy has already stopped, or has been told that its requests failed.
 		members[i] = m
 	}
 	sub := supervision.SubTree(children.Supervisor, g.restarts.spec(members...))

@@ -81,6 +81,7 @@ type Bracket struct {
 	immediate  bool           // order is immediate-or-cancel
 	cancelling bool           // the bracket itself requested the cancel
 	carried    market.Price   // Intent.TakeProfit of order
+	bound      market.Price   // to which the account's owner has tightened the stop-loss, or 0
 	marked     market.Price   // the last result of markPrice
 	lastTrade  market.Price   // Quote.Last at that time
 	lost       bool           // its resting order is gone, and the venue has accepted no other since

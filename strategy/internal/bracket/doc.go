@@ -58,7 +58,7 @@
 //     limit. It counts as lost from the cancelled event on, since a handler can react to that
 //     before the order is closed.
 //   - The runtime paces these exits, and those of targets, so their rejections do not count towards
-//     max_repeat_rejects. That kill switch would also block the order that closes the position.
+//     max_repeat_rejects.
 //   - Every refusal is retried, and classifyRefusal only selects the backoff. The lists of
 //     temporary refusals in the order manager and in request.IsTransient decide whether a stop or a
 //     target is kept at all, so they can differ from it.

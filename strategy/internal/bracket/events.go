@@ -43,6 +43,9 @@ func (bs *Set) Track(e *orders.Event, ended bool) {
 			continue
 		}
 		b.children[n].Cum = e.Cum
+		if e.Kind == orders.EventRestated && e.Reason == stoprule.Tightened {
+			b.adoptBound(e.StopPrice)
+		}
 		bs.noteFee(b, e)
 		b.noteFailedCancel(e, bs.run.Instant)
 		// Any fill of a stop order means that the stop-loss was reached, so the rest must close

@@ -3,6 +3,7 @@ package bracket
 import (
 	"cmp"
 
+	"github.com/failshut/failshut/internal/util/stoprule"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
@@ -64,6 +65,7 @@ func (bs *Set) SetLevels(entry risk.Cause, stopLoss, takeProfit market.Price) (_
 		levels.Trail = b.Levels.Trail
 	}
 	if bad == "" {
+		levels.StopLoss = b.withinBound(levels.StopLoss)
 		bad = bs.refusesLooserStop(b, levels.StopLoss)
 	}
 	switch {
@@ -79,6 +81,27 @@ func (bs *Set) SetLevels(entry risk.Cause, stopLoss, takeProfit market.Price) (_
 		bs.Review(b.Instrument)
 	}
 	return risk.Intent{}, ""
+}
+
+// adoptBound takes the price to which the account's owner has tightened the stop order of b. The order
+// manager has journalled it.
+func (b *Bracket) adoptBound(price market.Price) {
+	if b.Levels.StopLoss != 0 && !stoprule.IsTighter(b.Side, b.Levels.StopLoss, price) {
+		b.bound = price
+		b.Levels.StopLoss = price
+	}
+}
+
+// withinBound returns the stop-loss that b gets in place of a new one. The bound lasts only while
+// it is the level.
+func (b *Bracket) withinBound(stopLoss market.Price) market.Price {
+	if b.bound != b.Levels.StopLoss {
+		b.bound = 0
+	}
+	if b.bound != 0 && stopLoss != 0 && stoprule.IsTighter(b.Side, b.bound, stopLoss) {
+		return b.bound
+	}
+	return stopLoss
 }
 
 // saveExits journals the levels of entry. Zero levels delete them.

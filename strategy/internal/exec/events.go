@@ -70,6 +70,7 @@ func (x *Executor) applyEvent(e *orders.Event) (fill, ended, replaced bool) {
 		x.countRepeat()
 	case orders.EventFill:
 		x.noteFill(e)
+		x.rearmAlert(e.Instrument)
 		x.cancelledStops.onFill(x.run.Blotter, e.Instrument)
 		x.blockedExits.onFill(x.run.Blotter, e.Instrument)
 		x.yieldToExit(e)

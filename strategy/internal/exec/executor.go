@@ -137,6 +137,7 @@ func (x *Executor) TakeEvents() []request.Event { return x.events.Take() }
 func (x *Executor) GateChanged() {
 	// A delay of 0 asks for a review as soon as possible.
 	x.reviewLostState() // an open gate ends the restrictions of x.lost
+	x.pairWaitingLegs() // a quote may advance a leg before the review
 	x.reviewAll(0)
 	x.brackets.WakeLost() // the brackets that may have lost their resting orders
 	x.opening.wake(0)

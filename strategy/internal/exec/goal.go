@@ -35,6 +35,8 @@ type goalState struct {
 	restLevel  market.Price     // from Context.Protect, for the orders of a Rest until that ends; may be 0
 	cached     *blotter.Working // cached blotter entry for order
 	pace       pace             // a target's place in the queue
+	immediate  immediateOrder   // how the queue counts an order that has left without a turn
+	churns     bool             // the target was set within the repeat window of an earlier order
 	batch      uint64           // number of the latest batch of the queue that set it
 	setBy      uint64           // number of the handler call that set the target last
 	listed     bool             // in waitingTargets

@@ -128,6 +128,7 @@ func (x *Executor) goalOrderEnded(d risk.Cause, e *orders.Event) error {
 			return nil
 		}
 		x.concludeOrder(a, e)
+		x.queue.admitOrder(a, w.Qty) // such as the entry of a reversal
 		return x.step(a, w.Next)
 	}
 	if e.Kind == orders.EventRefused && x.requeue(a, string(e.Reason)) {

@@ -92,6 +92,7 @@ func (x *Executor) reviewTargets() error {
 		return nil
 	}
 	x.sizeWeights()
+	x.pairWaitingLegs()
 	x.pairs.Judge()
 	for _, a := range t.all { // a target that is added meanwhile has taken its first step
 		w := a.target()

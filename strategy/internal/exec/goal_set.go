@@ -81,8 +81,9 @@ func (x *Executor) SetTarget(i market.Instrument, qty market.Qty, o *target.Opti
 	if !repeated || w.Weight != o.Weight {
 		x.retargetLegs(i, qty, o)
 	}
-	w.Exited = 0 // a new call may trade back what a stop has closed
-	x.queue.admit(a, repeated, len(x.buffered) >= request.MaxPerCall)
+	w.Exited = 0       // a new call may trade back what a stop has closed
+	w.Stop = call.Stop // the queue keeps room for that stop
+	x.queue.admit(a, qty, repeated, len(x.buffered) >= request.MaxPerCall)
 	if x.retriesEntry(a, qty) {
 		x.queue.enlist(a)
 	}

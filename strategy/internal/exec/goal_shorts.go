@@ -2,6 +2,7 @@ package exec
 
 import (
 	"errors"
+	"slices"
 
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/strategy/internal/signed"
@@ -44,6 +45,28 @@ func (x *Executor) pairLegs(call *target.Call, targetOf func(market.Instrument) 
 		}
 	}
 	call.Hedge = long && short && !call.NoShort
+}
+
+// pairWaitingLegs repeats pairLegs for the legs that wait, because the venue's terms may have been
+// unknown at the call. Once a leg has sent an order they all stay hedges, so that a missing one pages.
+func (x *Executor) pairWaitingLegs() {
+	isLeg := func(a *goalState) bool { return a != nil && a.pace.weighted && a.target().Hedge }
+	isForbidden := func(a *goalState) bool {
+		w, i := a.target(), a.key.Instrument
+		return isLeg(a) && w.Active && w.Qty < min(x.run.Blotter.Position(i), 0) && x.run.ExitTerms(i).NoShort
+	}
+	hasBegun := func(i market.Instrument) bool {
+		a := x.goalsOf(i)[targetSlot]
+		return isLeg(a) && a.target().Progress == target.SentEntry
+	}
+	if !slices.ContainsFunc(x.waiting.all, isForbidden) || slices.ContainsFunc(x.run.Instruments, hasBegun) {
+		return
+	}
+	for _, a := range x.waiting.all {
+		if isLeg(a) {
+			a.target().ForbidShorts()
+		}
+	}
 }
 
 // keepToReductions cuts targets to the parts that reduce positions. It is for targets that get one

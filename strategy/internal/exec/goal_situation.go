@@ -131,7 +131,7 @@ func (x *Executor) readConditions(a *goalState, s *target.Situation, q *feeds.Qu
 	i, w := a.key.Instrument, a.target()
 	s.Conditions = target.Conditions{
 		Wall: market.StampOf(x.run.Now), Calendar: x.run.Config.Calendars[i], History: x.run.OnHistory(),
-		Allowed: risk.Open,
+		Allowed: risk.Open, EntryBan: g.EntryBan(),
 		Selling: x.queue.selling(a), SalesEnded: x.queue.endedSales(), SaleClosedAt: x.waiting.saleClosedAt,
 		ExitsOnly: x.run.BarsOverdueIn(i) || x.run.LacksBars(i) && !w.Hedge, Pair: x.pairs.PhaseOf(i, risk.Cause{}),
 	}

@@ -101,6 +101,8 @@ func (x *Executor) waitingReason(a *goalState) string {
 		return request.HeldRejected
 	case w.Failures > 0 && w.Failure != "" && !x.hasPlacedOrder(a):
 		return w.Failure
+	case w.Held == request.HeldQueued:
+		return x.queue.waitingReason()
 	}
 	return cmp.Or(w.Held, request.HeldWorking)
 }
@@ -227,6 +229,14 @@ func (x *Executor) alert(a *goalState, t request.Status) {
 		x.run.FirstWarning(request.HeldClosed) {
 		x.run.Log.Warn("an entry waits overnight only if its instrument has a calendar; set instruments[].calendar",
 			"instrument", t.Instrument.String())
+	}
+}
+
+// rearmAlert follows a fill in i, which may have ended the page of its target. The next end is then no
+// repeat.
+func (x *Executor) rearmAlert(i market.Instrument) {
+	if a := x.goalsOf(i)[targetSlot]; a != nil && a.reports != nil && (a.reports.ended.Exit || a.reports.ended.Hedge) {
+		a.reports.ended = request.Status{}
 	}
 }
 

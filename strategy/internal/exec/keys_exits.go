@@ -49,9 +49,14 @@ func (x *Executor) freeSpentKey(e *orders.Event) {
 	}
 }
 
-// repeatsKey reports whether an earlier order has spent the key of e.
+// repeatsKey reports whether an earlier order has spent the key of e, and then renews the key.
 func (x *Executor) repeatsKey(e *request.Order) bool {
-	return e.Key[0] == orderkey.OfOnce && (x.isSpent(e) || x.otherKeys.state(e.Key, x.run.Now) != keyFree)
+	if e.Key[0] != orderkey.OfOnce {
+		return false
+	}
+	x.exitKeys.renew(e.Key, x.run.Now)
+	x.otherKeys.renew(e.Key, x.run.Now)
+	return x.isSpent(e) || x.otherKeys.state(e.Key, x.run.Now) != keyFree
 }
 
 // keyState is exitKeys.state, but also knows the keys that the order manager had at the start. An

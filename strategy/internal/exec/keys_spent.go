@@ -22,6 +22,7 @@ import (
 const (
 	maxSpentKeys  = 1024
 	spentKeysLast = 7 * 24 * time.Hour // the default of orders.retain_ids
+	renewKeyEvery = time.Hour          // each renewal is committed
 )
 
 // spentKeys remembers the latest Once keys of one kind of order.
@@ -33,7 +34,7 @@ type spentKeys struct {
 	changed []risk.Cause // since the last commit
 }
 
-// spentKey is the first use of a key.
+// spentKey is the first use of a key, or its latest renewal.
 type spentKey struct {
 	key   risk.Cause
 	at    market.Timestamp
@@ -68,6 +69,14 @@ func (k *spentKeys) spend(rs *run.State, d risk.Cause, as keyState) {
 	k.noteChange(d)
 	for len(k.byAge) > maxSpentKeys {
 		k.remove(k.byAge[0])
+	}
+}
+
+// renew takes a repeat of the key d, so that only an unused key expires.
+func (k *spentKeys) renew(d risk.Cause, now time.Time) {
+	if key := k.of[d]; k.state(d, now) != keyFree && now.Sub(key.at.Time()) >= renewKeyEvery {
+		k.remove(d)
+		k.add(spentKey{d, market.StampOf(now), key.state})
 	}
 }
 

@@ -225,6 +225,9 @@ func (op *waitingOrders) view(o *opening.Order, state string, q *feeds.Quote) op
 	} else if gate.Why == risk.CodeTripped {
 		v.Allowed, v.Ban = gate.Mode, string(gate.Why)
 	}
+	if ban := gate.EntryBan(); ban != "" && v.Allowed == risk.Open && state == "" { // the gate would refuse it now
+		v.Allowed, v.Ban = risk.ReduceOnly, ban
+	}
 	// An exit needs only a price on its side, but an entry needs a tradable quote.
 	if state == "" {
 		v.Price = op.run.TradablePrice(i, in.Side)

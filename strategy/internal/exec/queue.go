@@ -2,7 +2,6 @@ package exec
 
 import (
 	"container/list"
-	"slices"
 	"time"
 
 	"github.com/failshut/failshut/market"
@@ -21,16 +20,17 @@ import (
 // how far that order has come. A sale is a reduction or a short sale. The queue's state for the
 // target a is a.pace.
 
-// directTargets is the number of targets that one handler call can set without the queue. Their
-// orders meet the limits like any other, so the kill switches still stop a runaway strategy.
-const directTargets = 8
+// smallQueue is the number of targets that may use the share of a limit which a larger number has
+// to leave.
+const smallQueue = 8
 
 // targetQueue paces the orders of targets, so that a portfolio trips no limit and buys with the
 // cash that its sales have raised. It holds targets, not orders: an order is priced at its turn.
 //
-// A target joins the queue if it is sized by weight, if its handler call sets more than
-// directTargets (a batch), or once it has had to wait or retry. It then sends an order only when it
-// has a turn:
+// Every target passes admit, and the queue counts its order. It sends that order at once, unless a
+// limit is near (queue_admission.go). It joins the queue then, and also if it is sized by weight, if
+// its handler call sets more than smallQueue (a batch), or once it has had to wait or retry. It then
+// sends an order only when it has a turn:
 //
 //  1. The Executor calls track after every change of a target. That derives the target's phase and
 //     lane, and keeps those that lack only a turn in one list for each lane.
@@ -51,13 +51,14 @@ type targetQueue struct {
 	exec   queueHost
 	budget *cashBudget
 
-	direct  [directTargets]*goalState // the first targets of the current handler call
-	directs int                       // how many of direct are in use
-	batch   bool                      // the current handler call queues its targets
-	batches uint64                    // number of such calls
+	called  []*goalState // the targets that the current handler call has set before its batch
+	batch   bool         // the current handler call queues its targets
+	batches uint64       // number of such calls
+
+	immediate immediateOrders
 
 	waiting    [lanes]list.List // of *goalState
-	inPhase    [phases]int      // number of paced targets; always 0 for unpaced
+	inPhase    [phases]int      // number of targets; always 0 for unpaced
 	inLane     [lanes]int       // number of paced targets
 	moved      [lanes]int64     // when a target of the lane last changed its phase
 	underway   [lanes]int       // targets that are starting or filling
@@ -81,7 +82,9 @@ type queueHost interface {
 
 // episode is the state that lasts from the first paced target until the queue is empty.
 type episode struct {
-	large    bool     // the queue has held more than directTargets at once
+	large    bool     // the queue has held more than smallQueue at once, or defers is set
+	defers   bool     // a target has joined because a limit was near
+	limit    string   // the code of the limit that has held up the queue last, or ""
 	changed  bool     // targets were set or released, so fits is out of date
 	fits     bool     // on history, all queued targets are within the limits without pacing
 	progress int64    // when a target was last set, begun, accepted or finished
@@ -107,29 +110,8 @@ func (q *targetQueue) size() int { return q.inLane[reducing] + q.inLane[shorting
 // hasQueued reports whether a target lacks only a turn.
 func (q *targetQueue) hasQueued() bool { return q.inPhase[queued] > 0 }
 
-// inFlight returns the number of paced orders that are expected to end soon.
+// inFlight returns the number of orders that are expected to end soon.
 func (q *targetQueue) inFlight() int { return q.inPhase[starting] + q.inPhase[filling] }
-
-// admit decides whether the target a, which the handler is about to set, goes through the queue.
-// repeated is true if the call does not change the target, and full if the handler call has no room
-// for another order.
-func (q *targetQueue) admit(a *goalState, repeated, full bool) {
-	switch {
-	// Nothing changes for a target that is already under way, or one that the call has already
-	// admitted.
-	case repeated && a.hasOrder() && !q.batch, repeated && a.pace.paced(), !q.run.Trading():
-	case q.batch:
-		q.join(a)
-	case slices.Contains(q.direct[:q.directs], a):
-	case q.directs < directTargets && !full:
-		a.pace.access = unqueued
-		q.direct[q.directs] = a
-		q.directs++
-	default:
-		q.beginBatch()
-		q.join(a)
-	}
-}
 
 // beginBatch makes the current handler call queue its targets, including those that it has set.
 func (q *targetQueue) beginBatch() {
@@ -144,7 +126,7 @@ func (q *targetQueue) beginBatch() {
 	if !q.hasQueued() {
 		q.progress = q.run.Instant
 	}
-	for _, a := range q.direct[:q.directs] {
+	for _, a := range q.called {
 		q.join(a)
 		q.exec.recall(a)
 	}
@@ -152,7 +134,7 @@ func (q *targetQueue) beginBatch() {
 
 // endCall ends the batch of the current handler call.
 func (q *targetQueue) endCall() {
-	q.directs = 0
+	q.called = q.called[:0]
 	q.batch = false
 }
 

@@ -37,7 +37,7 @@ func (x *Executor) track(a *goalState) {
 
 // trackQueueEvent updates the queue after an order event.
 func (x *Executor) trackQueueEvent(e *orders.Event) {
-	if x.queue.size() > 0 {
+	if x.queue.size()+x.queue.inFlight() > 0 {
 		a := x.goalsOf(e.Instrument)[targetSlot]
 		x.queue.onOrder(a, e)
 		x.track(a)

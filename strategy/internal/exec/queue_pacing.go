@@ -1,6 +1,7 @@
 package exec
 
 import (
+	"cmp"
 	"math"
 	"slices"
 	"time"
@@ -45,6 +46,9 @@ const (
 	heldCash    = "cash" // the cash is unknown
 )
 
+// unlimited stands for a limit that does not apply.
+var unlimited = risk.Throttle{Limit: math.MaxInt32}
+
 // obstacle returns why the queued target a cannot have its turn now, or "". If passes is false,
 // only an order event can change that.
 func (q *targetQueue) obstacle(a *goalState) (why string, passes bool) {
@@ -69,6 +73,11 @@ func (q *targetQueue) obstacle(a *goalState) (why string, passes bool) {
 		}
 	}
 	if t, ok := q.throttles(a); ok {
+		// Only entries count as executions. On history, one order can reverse a position.
+		if a.pace.lane == reducing && (!q.run.OnHistory() || !enters(positionOf(q.run, a), a.target().Qty)) {
+			t.Executions = unlimited
+		}
+		q.reserveStops(&t, a, a.target().Qty)
 		return q.throttled(&t, a.pace.lane == reducing && a.target().Price == 0, q.run.OnHistory())
 	}
 	return "", false
@@ -95,7 +104,7 @@ func (q *targetQueue) fundingObstacle(a *goalState) string {
 
 // budgetAtOpen implements Executor.BudgetAtOpen.
 func (q *targetQueue) budgetAtOpen() (free market.Notional, ok bool) {
-	if !q.run.FillsAtNextOpen() || q.inFlight() == 0 {
+	if !q.run.FillsAtNextOpen() || q.inFlight() == q.immediate.all {
 		return free, false
 	}
 	q.budget.plan(q.batches)
@@ -135,14 +144,30 @@ func (q *targetQueue) throttles(a *goalState) (risk.Throttles, bool) {
 		return risk.Throttles{}, false
 	}
 	t, ok := q.limits.Throttles(a.key.Instrument, q.run.Instant)
-	none := risk.Throttle{Limit: math.MaxInt32}
 	if a.pace.lane == reducing && a.stands() && q.run.RetriesRejections() { // see risk.Intent.Paced
-		t.Rejects = none
+		t.Rejects = unlimited
 	}
 	if !q.large {
-		t.Rates, t.OpenOrders = [...]risk.Throttle{none, none, none}, none
+		t.Rates = [...]risk.Throttle{unlimited, unlimited, unlimited}
+		t.OpenOrders = unlimited
 	}
 	return t, ok
+}
+
+// needsStop reports whether a stop has to follow the next order of a towards qty, on a live node.
+func (q *targetQueue) needsStop(a *goalState, qty market.Qty) bool {
+	return a.target().Stop > 0 && !q.run.OnHistory() && enters(positionOf(q.run, a), qty)
+}
+
+// reserveStops adds to the rates in t a stop for each order in flight, if a needs one. Otherwise a
+// burst of entries would leave no room for their own stops.
+func (q *targetQueue) reserveStops(t *risk.Throttles, a *goalState, qty market.Qty) {
+	if !q.needsStop(a, qty) {
+		return
+	}
+	for n := range t.Rates {
+		t.Rates[n].Used += int64(q.inFlight())
+	}
 }
 
 // fitsUnpaced reports whether the limits allow an order for every queued target at once. A backtest
@@ -150,7 +175,8 @@ func (q *targetQueue) throttles(a *goalState) (risk.Throttles, bool) {
 func (q *targetQueue) fitsUnpaced(a *goalState) bool {
 	t, ok := q.throttles(a)
 	n := int64(q.inPhase[queued] + q.inPhase[starting])
-	return ok && t.OpenOrders.Used+n <= t.OpenOrders.Limit &&
+	open := max(t.OpenOrders.Used, int64(q.inFlight())) // the gate may have counted the unanswered ones
+	return ok && open+int64(q.inPhase[queued]) <= t.OpenOrders.Limit &&
 		t.Executions.Used+n+int64(q.inPhase[filling]) <= t.Executions.Limit
 }
 
@@ -212,7 +238,7 @@ func (q *targetQueue) waitFor(why string, passes bool) error {
 	case why == request.HeldSales: // awaitsLane has set the timer
 		return nil
 	// The venue rejects everything.
-	case why == string(risk.CodeRepeatReject) && underway == 0 && q.rejects > directTargets && from == reducing:
+	case why == string(risk.CodeRepeatReject) && underway == 0 && q.rejects > smallQueue && from == reducing:
 	case !passes && awaitsRow:
 		return nil
 	case left > 0 && passes:
@@ -236,11 +262,21 @@ func (q *targetQueue) waitFor(why string, passes bool) error {
 	return q.exec.settle()
 }
 
-// reportWait counts each limit that holds up the queue once.
+// waitingReason returns the code of the limit that the queued targets wait for, or else
+// request.HeldQueued.
+func (q *targetQueue) waitingReason() string { return cmp.Or(q.limit, request.HeldQueued) }
+
+// reportWait notes the limit that holds up the queue for the statuses, and counts each limit once.
 func (q *targetQueue) reportWait(why string) {
-	if why == request.HeldSales || why == heldAnswers || why == heldCash || slices.Contains(q.reported, why) {
-		return
+	switch why {
+	case heldAnswers: // that passes in a moment
+	case request.HeldSales, heldCash:
+		q.limit = ""
+	default:
+		q.limit = why
+		if !slices.Contains(q.reported, why) {
+			q.reported = append(q.reported, why)
+			q.report.Held(why)
+		}
 	}
-	q.reported = append(q.reported, why)
-	q.report.Held(why)
 }

@@ -65,6 +65,9 @@ func (p *pace) paced() bool { return p.access != unqueued }
 
 // track moves the goal a to the phase and lane that follow from its state.
 func (q *targetQueue) track(a *goalState) {
+	if q.isPortfolio() {
+		q.countImmediate(a)
+	}
 	p := &a.pace
 	if !p.paced() && p.phase == unpaced {
 		return
@@ -165,7 +168,7 @@ func (q *targetQueue) enter(p *pace, to phase) {
 	}
 	p.phase = to
 	q.count(p, 1)
-	q.large = q.large || q.size() > directTargets
+	q.large = q.large || q.size() > smallQueue
 }
 
 // enqueue is enter for the phase queued.

@@ -56,6 +56,20 @@ func (x *Executor) ExitsGoFirst(l *LoadedBars) bool {
 	})
 }
 
+// RestoreStops submits the stop orders that brackets lack. The shell calls it during a slow replay,
+// because their timer waits for its end.
+func (x *Executor) RestoreStops() {
+	if !x.brackets.HasLost() || !x.run.KeepsExits() {
+		return
+	}
+	x.run.BeginRuntimeEvent("stops")
+	x.brackets.RestoreLost()
+	x.submitAll()
+	if x.run.CommitsState() {
+		x.run.Config.Commits.Send()
+	}
+}
+
 // DelaysReplay reports whether the replay of past data has to wait for a stop order. The shell
 // calls it before each replay, and polls until it is false.
 func (x *Executor) DelaysReplay() bool { return x.brackets.DelaysReplay() }

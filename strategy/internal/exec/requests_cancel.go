@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/failshut/failshut/internal/util/stoprule"
+	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy/internal/blotter"
@@ -20,9 +21,9 @@ import (
 
 // holdStopCancel must directly precede a cancel that may end a stop. A strategy that is stopping
 // places no successor, and may make no further commit.
-func (x *Executor) holdStopCancel() {
+func (x *Executor) holdStopCancel(closes bool) {
 	if x.run.CommitsState() && !x.run.Stopping {
-		x.run.Config.Commits.HoldCancel()
+		x.run.Config.Commits.HoldCancel(closes)
 	}
 }
 
@@ -33,9 +34,15 @@ func (x *Executor) sendCancel(w *blotter.Working) error {
 		return nil
 	}
 	if w.StopPrice != 0 {
-		x.holdStopCancel()
+		x.holdStopCancel(x.endsForTarget(w))
 	}
 	return x.run.Route(w.Instrument).Desk.Cancel(x.run.Config.Name, w.Key)
+}
+
+// endsForTarget reports whether w is the stop of a bracket, and a target is about to close its position.
+func (x *Executor) endsForTarget(w *blotter.Working) bool {
+	t := x.TargetIn(w.Instrument)
+	return t.Trades && t.To*market.Qty(w.Side.Sign()) >= 0 && x.brackets.Manages(w)
 }
 
 // sendCancelAll submits the message that cancels all orders and ends all stops that wait.
@@ -160,7 +167,7 @@ func (x *Executor) CancelAll() {
 		x.startCancels.all = !x.brackets.Active() // a bracket may send an exit before the catch-up
 	default:
 		if x.mayHaveStops() {
-			x.holdStopCancel()
+			x.holdStopCancel(false)
 		}
 		x.sendCancelAll()
 	}

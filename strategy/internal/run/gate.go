@@ -16,6 +16,15 @@ type Gate struct {
 	Since      time.Time
 }
 
+// EntryBan returns the code of a restriction that lasts until a position is reduced, or "". An entry
+// must not wait for that, because it would buy what a stop has just sold.
+func (g *Gate) EntryBan() string {
+	if g.Why == risk.CodeRemoved || g.Why == risk.CodeBreach {
+		return string(g.Why)
+	}
+	return ""
+}
+
 // GateAllowsExit reports whether the trading mode and the quote allow an exit on side.
 func (s *State) GateAllowsExit(i market.Instrument, side market.Side) bool {
 	if s.OnHistory() {

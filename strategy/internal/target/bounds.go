@@ -57,6 +57,13 @@ func (w *standing) restartBounds(s *Situation) {
 	}
 }
 
+// ForbidShorts sets Call.NoShort after the call.
+func (w *Target) ForbidShorts() {
+	w.NoShort = true
+	w.Hedge = false
+	w.NoEntry = ReasonNoShort
+}
+
 // Bound sets the worst price of the entry m, and reports whether the market is within it.
 func (w *Target) Bound(m *Move, s *Situation) bool {
 	now := s.Touch.against(m.Side)

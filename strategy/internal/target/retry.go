@@ -111,6 +111,8 @@ func (w *Target) planRetry(e *OrderEnd, s *Situation) (final string) {
 		// The proceeds of a sale may pay for the rest. If one has already ended, there is no need
 		// to wait. The deadline does not run meanwhile.
 		w.AwaitsSales, w.SalesEnded, w.started = !e.Resold, s.SalesEnded, 0
+	case refused && e.Entry && s.EntryBan != "":
+		return s.EntryBan
 	case unfunded:
 		return request.ReasonCash
 	case refused && !e.Transient:

@@ -58,6 +58,8 @@ type Conditions struct {
 	Allowed risk.Mode // what the kill switches and operators have allowed since the latest call
 	Ban     string    // why Allowed is not risk.Open, or ""
 
+	EntryBan string // why a refused entry is not retried, or ""; see run.Gate.EntryBan
+
 	Selling      bool   // the queue has sales that have not ended
 	SalesEnded   uint64 // changes when one of them ends
 	SaleClosedAt int64  // when a sale was last seen to wait for a closed market

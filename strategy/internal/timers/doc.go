@@ -6,7 +6,8 @@
 //
 // # Two kinds of timer
 //
-// Each timer has a key, and setting a key replaces any timer that has it.
+// Each timer has a key, and setting a key replaces any timer that has it. The number of pending
+// timers is bounded (bound.go).
 //
 // A plain timer (After, At, Every) runs on the monotonic clock. Each has its own timer in the
 // actor, whose message is a [Tick]. That message overtakes queued market data.

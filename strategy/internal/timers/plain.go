@@ -35,7 +35,7 @@ func CodeTick(c *coding.Coder, t *Tick) {
 
 // beginSet begins a handler's After, At or Every, and reports whether that call may take effect.
 func (ts *Set) beginSet(key string) bool {
-	if !ts.beginChange(key) {
+	if !ts.hasRoom(key) || !ts.beginChange(key) {
 		return false
 	}
 	ts.orphans.onSet(key)
@@ -115,6 +115,9 @@ func (ts *Set) keepsStored(key string) bool {
 // set schedules t in place of any timer with its key.
 func (ts *Set) set(t Tick) {
 	ts.sessions.remove(t.Key)
+	if !ts.run.Source.Replayed() { // past data is finite, and most of its timers are already due
+		ts.pending.add(t.Key)
+	}
 	if s := &ts.store; s.current != nil {
 		old := s.current[t.Key]
 		// A repeating timer of OnStart keeps that mark from tick to tick.
@@ -133,6 +136,7 @@ func (ts *Set) advance(t Tick) Call {
 		ts.set(Tick{t.Key, t.due + int64(call.Missed+1)*int64(t.period), t.period})
 	} else {
 		ts.markChanged(t.Key, storedTimer{at: ts.store.current[t.Key].at})
+		delete(ts.pending, t.Key)
 	}
 	return call
 }

@@ -90,6 +90,10 @@ func (ts *sessionTimers) remove(key string) {
 	}
 }
 
+func (ts sessionTimers) has(key string) bool {
+	return slices.ContainsFunc(ts, func(t SessionTimer) bool { return t.Key == key })
+}
+
 // earliest returns the first timer that is due before the given time and is not skipped, or nil.
 func (ts sessionTimers) earliest(before market.Timestamp, skip func(*SessionTimer) bool) (first *SessionTimer) {
 	for n := range ts {
@@ -122,7 +126,7 @@ func (ts *Set) SetSession(r SessionRule, of []market.Instrument) {
 		}
 	}
 	isSet := func(t SessionTimer) bool { return t.SessionRule == r }
-	if ts.run.Fault != nil || !ts.beginChange(r.Key) || slices.ContainsFunc(ts.sessions, isSet) {
+	if ts.run.Fault != nil || !ts.hasRoom(r.Key) || !ts.beginChange(r.Key) || slices.ContainsFunc(ts.sessions, isSet) {
 		return
 	}
 	if r.calendar == nil && ts.run.Startup.InOnStart() {

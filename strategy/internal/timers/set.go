@@ -14,6 +14,7 @@ type Set struct {
 	cfg       Config
 	deliver   func(orderkey.Root, Call) error // calls OnTimer
 	bars      *bars.Set
+	pending   pendingTimers        // the plain timers, for their bound
 	sessions  sessionTimers        // the next occurrence of each session timer
 	store     timerStore           // all timers in their stored form
 	early     earlyTimers          // calls to repeat after overdue bars
@@ -81,6 +82,7 @@ func (ts *Set) Stop(key string) {
 // remove cancels a timer of either kind.
 func (ts *Set) remove(key string) {
 	ts.run.Scheduler.Cancel(ActorKey(key))
+	delete(ts.pending, key)
 	ts.sessions.remove(key)
 	if !ts.run.Repeating() { // a replayed Stop does not prevent the repeat of an early call
 		delete(ts.orphans.keys, key)

@@ -2,13 +2,15 @@ package userstate
 
 import (
 	"bytes"
-	"encoding"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
 	"reflect"
 	"slices"
+	"strings"
+
+	"github.com/failshut/failshut/internal/util/jsonmethods"
 )
 
 // DecodeWhole decodes one JSON value into v. It fails if data has a field that v lacks, or lacks one
@@ -61,9 +63,14 @@ func missingValue(given, written any) (path string, missing bool) {
 
 // unsavedField returns the name of a field within t that encoding/json would skip, or "".
 func unsavedField(t reflect.Type, seen map[reflect.Type]bool) string {
-	if seen[t] || encodesItself(t) {
+	if seen[t] || jsonmethods.Encodes(t) {
 		return ""
 	}
+	return unsavedWithin(t, seen)
+}
+
+// unsavedWithin is unsavedField for a t whose own methods are not called.
+func unsavedWithin(t reflect.Type, seen map[reflect.Type]bool) string {
 	seen[t] = true
 	switch t.Kind() {
 	case reflect.Pointer, reflect.Slice, reflect.Array, reflect.Map:
@@ -85,11 +92,6 @@ func unsavedField(t reflect.Type, seen map[reflect.Type]bool) string {
 	return ""
 }
 
-func encodesItself(t reflect.Type) bool {
-	methods := reflect.PointerTo(t)
-	return methods.Implements(reflect.TypeFor[json.Marshaler]()) || methods.Implements(reflect.TypeFor[encoding.TextMarshaler]())
-}
-
 // isObjectKey reports whether JSON restores every map key of type t. encoding/json accepts an empty
 // map with any key type, and fails only on a key that it cannot write.
 func isObjectKey(t reflect.Type) bool {
@@ -97,11 +99,17 @@ func isObjectKey(t reflect.Type) bool {
 	if t.Kind() == reflect.String || zero.CanInt() || zero.CanUint() {
 		return true
 	}
-	return reflect.PointerTo(t).Implements(reflect.TypeFor[encoding.TextUnmarshaler]())
+	return jsonmethods.EncodesText(t) && jsonmethods.DecodesText(t)
 }
 
 // omitted reports whether the author has excluded f from JSON.
 func omitted(f reflect.StructField) bool { return f.Tag.Get("json") == "-" || f.Name == "_" }
+
+// embedded reports whether f is embedded in Go, or by the option "embed" of its JSON tag.
+func embedded(f reflect.StructField) bool {
+	tag := strings.Split(f.Tag.Get("json"), ",")
+	return f.Anonymous || tag[0] == "" && slices.Contains(tag[1:], "embed")
+}
 
 // hidden reports whether encoding/json cannot access f.
 func hidden(f reflect.StructField) bool {

@@ -2,7 +2,6 @@ package userstate
 
 import (
 	"cmp"
-	"encoding"
 	"encoding/json"
 	"fmt"
 	"hash/crc32"
@@ -10,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/failshut/failshut/internal/util/jsonmethods"
 	"github.com/failshut/failshut/internal/util/stateshape"
 )
 
@@ -20,6 +20,8 @@ import (
 
 // fieldFilter reports whether a description includes the field with a path.
 type fieldFilter func(path string, f reflect.StructField) bool
+
+func everyField(string, reflect.StructField) bool { return true }
 
 // IsSaved reports whether t is an instance of Saved, and not a struct that embeds one.
 func (in *inspector) IsSaved(t reflect.Type) bool {
@@ -34,18 +36,31 @@ func (in *inspector) describeType(t reflect.Type, at string, outer []reflect.Typ
 		return fmt.Sprint("^", n), nil
 	}
 	outer = append(outer, t)
+	if !jsonmethods.Encodes(t) {
+		return in.describeStructure(t, at, outer, include)
+	}
+	if err := checkEncoder(t, at); err != nil {
+		return "", err
+	}
+	if per := in.asPer(reflect.New(t).Interface()); per != nil {
+		text, err := in.describeType(per.Element(), at, outer, include)
+		return "per " + text, err
+	}
+	if !hasMarshalMethod(t) {
+		// The name is used only if the structure has no description. The trial has its own filter,
+		// because include may collect fields.
+		if _, err := in.describeStructure(t, at, outer, everyField); err == nil {
+			return in.describeStructure(t, at, outer, include)
+		}
+	}
+	return storedName(t), nil
+}
+
+// describeStructure describes t by its kind and its parts. outer ends with t.
+func (in *inspector) describeStructure(t reflect.Type, at string, outer []reflect.Type, include fieldFilter) (string, error) {
 	wrap := func(prefix string, element reflect.Type) (string, error) {
 		text, err := in.describeType(element, at, outer, include)
 		return prefix + text, err
-	}
-	if encodesItself(t) {
-		if err := checkEncoder(t, at); err != nil {
-			return "", err
-		}
-		if per := in.asPer(reflect.New(t).Interface()); per != nil {
-			return wrap("per ", per.Element())
-		}
-		return storedName(t), nil
 	}
 	switch t.Kind() {
 	case reflect.Pointer:
@@ -58,6 +73,9 @@ func (in *inspector) describeType(t reflect.Type, at string, outer []reflect.Typ
 		key, err := in.describeType(t.Key(), at, outer, include)
 		if err != nil || !isObjectKey(t.Key()) {
 			return "", fmt.Errorf("%s has keys of type %s, which JSON cannot store; use strings or integers", at, t.Key())
+		}
+		if err := checkMapValue(t.Elem(), at); err != nil {
+			return "", err
 		}
 		return wrap("map["+key+"]", t.Elem())
 	case reflect.Struct:
@@ -86,7 +104,10 @@ func (in *inspector) describeFields(t reflect.Type, at string, outer []reflect.T
 			continue
 		case hidden(f):
 			return "", fmt.Errorf("%s.%s is unexported and would be lost; export it, or tag it `json:\"-\"`", at, f.Name)
-		case f.Anonymous && encodesItself(f.Type):
+		case embedded(f) && hasMarshalMethod(f.Type):
+			return "", embeddedEncoder(at, f)
+		case embedded(f) && jsonmethods.Encodes(f.Type) && unsavedWithin(f.Type, map[reflect.Type]bool{}) != "":
+			// JSON inlines its fields if t does not inherit its methods.
 			return "", embeddedEncoder(at, f)
 		}
 		text, err := in.describeType(f.Type, at+"."+f.Name, outer, include)
@@ -105,25 +126,6 @@ func (in *inspector) describeFields(t reflect.Type, at string, outer []reflect.T
 // contains the type.
 func (in *inspector) addedByRelease(t reflect.Type, f reflect.StructField) bool {
 	return t.PkgPath() == in.apiPath && f.Tag.Get("shape") == "-"
-}
-
-// checkEncoder rejects a type whose own encoding cannot be read back, or covers only an embedded field.
-func checkEncoder(t reflect.Type, at string) error {
-	if p := reflect.PointerTo(t); !p.Implements(reflect.TypeFor[json.Unmarshaler]()) && !p.Implements(reflect.TypeFor[encoding.TextUnmarshaler]()) {
-		return fmt.Errorf("%s has type %s, which has no UnmarshalJSON or UnmarshalText method", at, t)
-	}
-	if t.Kind() == reflect.Struct && t.NumField() > 1 {
-		for f := range t.Fields() {
-			if f.Anonymous && f.IsExported() && encodesItself(f.Type) {
-				return embeddedEncoder(at, f)
-			}
-		}
-	}
-	return nil
-}
-
-func embeddedEncoder(at string, f reflect.StructField) error {
-	return fmt.Errorf("%s embeds %s, so JSON would leave out fields; give that field a name", at, f.Type)
 }
 
 // Shape is what reflection finds in a type of state.
@@ -148,11 +150,11 @@ func (in *inspector) ShapeOf(t reflect.Type) *Shape {
 		s.Fields = append(s.Fields, path)
 		tag := strings.Split(f.Tag.Get("json"), ",")
 		keys[path] = keys[strings.TrimSuffix(path, "."+f.Name)]
-		if !f.Anonymous || tag[0] != "" {
+		if !embedded(f) || tag[0] != "" {
 			keys[path] += "." + cmp.Or(tag[0], f.Name)
 			uses[keys[path]]++
 		}
-		if !f.Anonymous && slices.Contains(tag[1:], "omitzero") && omitsZero(f.Type) {
+		if !embedded(f) && slices.Contains(tag[1:], "omitzero") && omitsZero(f.Type) {
 			s.Optional = append(s.Optional, path)
 			names[path] = cmp.Or(tag[0], f.Name)
 		}

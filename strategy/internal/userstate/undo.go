@@ -7,6 +7,7 @@ import (
 	"runtime"
 	"strings"
 
+	"github.com/failshut/failshut/internal/util/jsonmethods"
 	"github.com/failshut/failshut/internal/util/lookback"
 	"github.com/failshut/failshut/market"
 )
@@ -30,7 +31,7 @@ func (in *inspector) Checkpoint(v reflect.Value) Undo {
 		restoreKeys := per.CheckpointKeys()
 		parts = append(parts, func(bool) { restoreKeys() })
 		per.Each(func(_ market.Instrument, element reflect.Value) { parts = append(parts, in.Checkpoint(element)) })
-	case encodesItself(t) && !in.embedsPer(t):
+	case jsonmethods.Encodes(t) && !in.embedsPer(t):
 		return checkpointEncoded(v)
 	case t.Kind() == reflect.Struct:
 		for f, field := range v.Fields() {

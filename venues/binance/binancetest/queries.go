@@ -1,6 +1,7 @@
 package binancetest
 
 import (
+	"cmp"
 	"math"
 	"slices"
 	"time"
@@ -74,9 +75,11 @@ func (s *server) account(r *request) (any, error) {
 	balances := objects(list, func(b venuetest.Balance) object {
 		return object{"asset": b.Asset, "free": decimal(b.Free()), "locked": decimal(b.Locked)}
 	})
+	commission := cmp.Or(rules.Commission, "0.00100000")
 	return object{
 		"accountType": "SPOT", "canTrade": !rules.CannotTrade, "canWithdraw": true, "canDeposit": true, "permissions": rules.Permissions,
-		"updateTime": s.x.Now().UnixMilli(), "uid": max(1, s.cfg.UID),
+		"commissionRates": object{"maker": commission, "taker": commission, "buyer": "0.00000000", "seller": "0.00000000"},
+		"updateTime":      s.x.Now().UnixMilli(), "uid": max(1, s.cfg.UID),
 		"balances": s.cfg.Rules.owner.withBalances(balances),
 	}, err
 }

@@ -100,7 +100,7 @@ func (r *request) decimal(name string) int64 {
 	case len(strings.TrimRight(fraction, "0")) > 8:
 		r.fail(badRequest(-1111, "Parameter '%s' has too much precision.", name))
 	case err != nil:
-		r.fail(badRequest(-1108, "Parameter '%s' overflowed.", name))
+		r.fail(badRequest(-1018, "Parameter '%s' overflowed.", name))
 	}
 	return int64(q)
 }

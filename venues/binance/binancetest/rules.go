@@ -40,6 +40,10 @@ type AccountRules struct {
 	MaxStops    int      // EXCHANGE_MAX_NUM_ALGO_ORDERS
 	DailyOrders int      // unfilled orders per UTC day; default 160,000
 
+	// Commission is the maker and taker rate that the account reports; default "0.00100000". The fees of
+	// fills are set at the Exchange.
+	Commission string
+
 	// ReadOnlyKey takes the permission to trade from the key, as is Binance's default. Orders, test orders
 	// and cancels get the error -2015, which revokes a session that has logged on. canTrade stays true.
 	ReadOnlyKey bool

@@ -215,8 +215,8 @@ export function StrategyDialog({ name, stop }: { name: string; stop: boolean }) 
     <Dialog title={`${verb} ${name}`} verb={`${verb} strategy`} danger={stop} submit={submit}>
       {stop && (
         <p>
-          This cancels its orders, including stop-losses unless the node sets orders.keep_stops. Its positions stay
-          open.
+          This cancels its orders. Its positions stay open, and so do their stop-losses unless orders.keep_stops is
+          false.
         </p>
       )}
       <Reason />

@@ -252,11 +252,21 @@ func TestOneOrderForEachKey(t *testing.T) {
 			s.book().Origins[s.order("A1/a", market.Stop, -5).Cl0] = s.book().Origins[first.Cl0]
 		}
 	}
+	enlarge := func(to market.Qty) func(*story) {
+		return func(s *story) {
+			first := s.protect("a")
+			s.fill(s.order("A1/a", market.Limit, 3))
+			s.end(first, "cancel")
+			s.book().Origins[s.order("A1/a", market.Stop, -to).Cl0] = s.book().Origins[first.Cl0]
+		}
+	}
 	check(t, RuleKeys, map[string]func(*story){
-		"broken":                             repeat("A1/a"),
-		"another strategy":                   repeat("A1/b"),
-		"another account":                    repeat("A2/a"),
-		"a stop that the exchange cancelled": stopAgain(func(s *story, o sim.OrderLine) { s.end(o, "cod") }),
+		"a stop that grows with its position":  enlarge(8),
+		"broken by a stop beyond its position": enlarge(9),
+		"broken":                               repeat("A1/a"),
+		"another strategy":                     repeat("A1/b"),
+		"another account":                      repeat("A2/a"),
+		"a stop that the exchange cancelled":   stopAgain(func(s *story, o sim.OrderLine) { s.end(o, "cod") }),
 		"broken after an entry that expired": func(s *story) {
 			first := s.order("A1/a", market.Limit, 1)
 			s.end(first, "ioc")

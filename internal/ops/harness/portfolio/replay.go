@@ -171,7 +171,7 @@ func (c *checker) accept(l *sim.OrderLine) *order {
 	switch previous := a.keys[origin]; {
 	case previous == nil || origin.Key == "" || !a.attributed(timeOf(l)):
 		o.guards = l.Type == market.Stop
-	case previous.restoredBy(l):
+	case previous.restoredBy(l), previous.enlargedBy(l):
 		o.guards = true
 	default:
 		c.find(RuleKeys, l.N, "%s/%s: orders %s and %s have the same key", a.name, origin.Strategy, previous.Cl0, l.Cl0)

@@ -42,6 +42,14 @@ func (o *order) restoredBy(l *sim.OrderLine) bool {
 	return o.guards && o.Leaves == 0 && !cancelledByNode(o.OrderLine) && l.Side == o.Side && l.Leaves <= o.Qty-o.Cum
 }
 
+// enlargedBy reports whether o is a stop that the node has cancelled for a larger one, because its entry
+// has filled in parts. That stop has the same key.
+func (o *order) enlargedBy(l *sim.OrderLine) bool {
+	held := -o.position.qty * market.Qty(l.Side.Sign())
+	larger := l.Type == market.Stop && l.Side == o.Side && l.Leaves > o.Qty-o.Cum && l.Leaves <= held
+	return o.guards && cancelledByNode(o.OrderLine) && larger
+}
+
 // checkCancel finds a node's cancel of a stop that its strategy wanted to keep. A stop of the wrong
 // size may be cancelled to make way for another.
 func (c *checker) checkCancel(o *order, l *sim.OrderLine) {

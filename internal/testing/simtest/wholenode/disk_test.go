@@ -140,7 +140,7 @@ func TestOwnerWithoutAStandbyTripsOnlyItsAccount(t *testing.T) {
 	}
 }
 
-// The stop is cancelled for the take-profit, whose order then waits for the disk until it is too old to send.
+// The order of the take-profit could not be sent during the stall, so the stop stays until then.
 func TestExitFollowsSoonAfterAStallOfTheJournal(t *testing.T) {
 	const stall = 6 * time.Second
 	d := newDesk(t, setup{seed: 1, standbys: 1})
@@ -149,8 +149,8 @@ func TestExitFollowsSoonAfterAStallOfTheJournal(t *testing.T) {
 	d.inject(journalStall.lasting(stall), d.members[0])
 	d.run(200 * time.Millisecond)
 	d.Trade("ACME", dollars(104))
-	if d.run(stall - time.Second); d.holding("ACME") != (holding{held: 100, traded: 100}) {
-		t.Fatalf("%v; want the position without its stop during the stall", d)
+	if d.run(stall - time.Second); d.holding("ACME") != (holding{held: 100, traded: 100, stops: 100}) {
+		t.Fatalf("%v; want the position with its stop during the stall", d)
 	}
 	if d.run(4 * time.Second); !d.exited() {
 		t.Errorf("%v; want no position three seconds after the stall", d)

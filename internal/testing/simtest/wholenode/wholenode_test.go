@@ -68,6 +68,13 @@ func TestRandomFaults(t *testing.T) {
 	runSeeds(t, randomSetup)
 }
 
+// With this seed, a restarted lease holder changes an account's capacity before its first refresh.
+func TestRestartedHolderChangesCapacityInItsFirstStep(t *testing.T) {
+	tier.Long(t)
+	s := randomSetup(478069195, 6)
+	report(t, s, simulate(t, s).Check())
+}
+
 func runSeeds(t *testing.T, setupOf func(seed uint64, faults int) setup) {
 	var takeovers, rebuilt int
 	defer func() { t.Logf("%d takeovers; %d accounts had one without a copy", takeovers, rebuilt) }()

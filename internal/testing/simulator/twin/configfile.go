@@ -120,8 +120,7 @@ func (r *Run) generatedStrategies() string {
 				name, accounts, r.Symbol(legs*n), r.Symbol(legs*n+1), r.barsKey())
 		}
 	}
-	fmt.Fprintf(&text, `orders: {keep_stops: true}
-supervision: {stop_after_deaths: false}
+	fmt.Fprintf(&text, `supervision: {stop_after_deaths: false}
 risk:
   first_open: auto
   preset: {name: standard, max_order_value: 20000, max_position_value: 50000, max_daily_loss: 10000, short_sales: %t}
