@@ -165,7 +165,8 @@ func (in *injector) treat(r nodetest.Request) (treatment nodetest.Treatment) {
 		if t.Phase != active || t.Kind == Ban || !in.affects(t.Kind, r) || treatment.Failure != nodetest.NoFailure {
 			continue
 		}
-		if t.Kind != RefusedKey || treatment.Delay < lateBy { // the node never reads the reply to a late request
+		// The node never reads the reply to a late request, or to one whose connection a maintenance ends.
+		if t.Kind != RefusedKey || treatment.Delay < lateBy && !in.inMaintenance() {
 			t.hit(now)
 		}
 		treatment.Failure = failures[t.Kind]
@@ -187,8 +188,21 @@ func (in *injector) treat(r nodetest.Request) (treatment nodetest.Treatment) {
 	return treatment
 }
 
-// hitBans takes a request whose answer comes from the mock. Only such an answer shows a ban.
+// inMaintenance reports whether a maintenance lasts, or begins before a request is answered. The venue
+// then neither refuses the key nor answers with a rate limit, which docs/venues/README.md makes the
+// conditions of KEY_REFUSED and BANNED.
+func (in *injector) inMaintenance() bool {
+	return slices.ContainsFunc(in.troubles, func(t trouble) bool {
+		return t.Incident == Maintenance && (t.Phase == due || t.Phase == active)
+	})
+}
+
+// hitBans takes a request whose answer comes from the mock. Only such an answer shows a ban, and none
+// does during maintenance.
 func (in *injector) hitBans(r nodetest.Request, now time.Duration) {
+	if in.inMaintenance() {
+		return
+	}
 	for i := range in.troubles {
 		if t := &in.troubles[i]; t.Kind == Ban && t.Phase == active && in.affects(Ban, r) {
 			t.hit(now)
