@@ -109,18 +109,12 @@ func (w *nodes) keysOf(broker int, member string) string {
 }
 
 // needHigherRate reports whether programs can lose an entry to Alpaca's default rate, which the
-// backtest cannot know. They exceed it if each sends many orders at one bar. A target then waits
-// for its turn, but a plain entry or a Rest is rightly refused.
+// backtest cannot know. Together they can exceed it if one sends many orders at one bar. A target then
+// waits for its turn, but a plain entry or a Rest is refused with RATE, as docs/venues/README.md says.
 func needHigherRate(programs []Program) bool {
-	refusable := false
-	for _, p := range programs {
-		f := families[p.Family]
-		if !f.rests && !f.reverses {
-			return false
-		}
-		refusable = refusable || !f.patient
-	}
-	return refusable
+	isBusy := func(p Program) bool { return families[p.Family].rests || families[p.Family].reverses }
+	isRefusable := func(p Program) bool { return !families[p.Family].patient }
+	return slices.ContainsFunc(programs, isBusy) && slices.ContainsFunc(programs, isRefusable)
 }
 
 func (w *nodes) configOf(member string) string {
