@@ -24,7 +24,7 @@ const (
 
 // Record versions. Version 2 adds the tags from tagMissed on, version 3 those from tagChangeStop on
 // and the flags in the order type, version 4 those from tagStop on, version 5 those from
-// tagDated on, version 6 tagProtection, and version 7 tagSuccessor. Older tags have the same layout
+// tagDated on, version 6 tagProtection, and version 7 tagFallback. Older tags have the same layout
 // in all versions.
 const (
 	recordVersion       = 7
@@ -87,7 +87,7 @@ const (
 	tagDated // a time and whether the fee is an estimate, followed by the tag and fields of a Report
 	tagCreateAttributed
 	tagProtection
-	tagSuccessor
+	tagFallback
 )
 
 // coder reads or writes one record body. Sharing the code keeps both directions consistent.
@@ -133,7 +133,7 @@ func versionOf(in Input) uint8 {
 	switch in.(type) {
 	case protectionSet:
 		return levelRecordVersion
-	case successorSet:
+	case fallbackSet:
 		return recordVersion
 	}
 	return plainRecordVersion
@@ -211,8 +211,8 @@ func kindOf(in Input) (journal.Kind, tag) {
 		return KindVerdict, tagStopCancel
 	case protectionSet:
 		return KindVerdict, tagProtection
-	case successorSet:
-		return KindVerdict, tagSuccessor
+	case fallbackSet:
+		return KindVerdict, tagFallback
 	case copyPart:
 		return KindVerdict, tagCopy
 	case commitPart:
@@ -409,8 +409,8 @@ func (c *coder) other(t tag, in Input) Input {
 		return with(c, in, func(v *stopCancelSet) { c.key(&v.key); c.stopCancel(&v.stopCancel) })
 	case tagProtection:
 		return with(c, in, func(v *protectionSet) { c.exitKey(&v.key); c.protection(&v.protection) })
-	case tagSuccessor:
-		return with(c, in, func(v *successorSet) { c.exitKey(&v.key); c.successor(&v.successor) })
+	case tagFallback:
+		return with(c, in, func(v *fallbackSet) { c.key(&v.key); c.fallback(&v.fallback) })
 	case tagCopy:
 		return with(c, in, func(v *copyPart) { number64(c, &v.offset); code(c, &v.data); c.bool(&v.last) })
 	case tagMismatches:

@@ -18,7 +18,7 @@ import (
 // Versions 5 to 12 each append fields to the version before, which is still read.
 const (
 	stateVersion        = 12
-	levelStateVersion   = 11 // written for a state without the successor of a stop
+	levelStateVersion   = 11 // written for a state without the fallback of a stop
 	datedStateVersion   = 10 // written for an account that has never journalled a protection
 	undatedStateVersion = 9  // written for a state without times of executions or attributions either
 	plainStateVersion   = 8  // written for a state without commits either
@@ -73,7 +73,7 @@ const orderSizeGuess = 512
 // lowestVersion returns the lowest version that can represent the state, so that older standbys can read it.
 func (m *Machine) lowestVersion() byte {
 	switch {
-	case len(m.successors) > 0:
+	case len(m.fallbacks) > 0:
 		return stateVersion
 	case m.hasProtections:
 		return levelStateVersion
@@ -373,7 +373,7 @@ func (s *stateCoder) sinceVersion11(m *Machine) {
 
 func (s *stateCoder) sinceVersion12(m *Machine) {
 	s.bool(&m.hasProtections)
-	table(s, m.successors, exitKey.compare, s.exitKey, s.successor)
+	table(s, m.fallbacks, compareKeys, s.key, s.fallback)
 }
 
 // page reads or writes a page. Reading also validates it and adds its keys to m's index, and

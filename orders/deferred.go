@@ -17,6 +17,8 @@ type deferredOrder struct {
 	crossing bool  // it waits as described in manager_crossing.go
 	exit     bool  // it reduced a position when it began to wait, so it must not open one
 
+	id market.ClOrdID // that it has to take, because it is a fallback; otherwise empty
+
 	arrival uint64 // its place among the waiting orders, which a retry keeps; 0 until it has waited
 	bounded bool   // it counts in deferredOrders.bounded
 }

@@ -30,7 +30,7 @@ const (
 	EventResolved
 	EventAbsent
 	EventClosed
-	EventReopened
+	EventReopened // with Of, a stop that the Manager has placed for the bracket of that entry
 	EventRefused
 	EventQueued
 	EventAlreadyClosing
@@ -117,7 +117,7 @@ type Event struct {
 	Leaves     market.Qty
 	Price      market.Price
 	StopPrice  market.Price // also in the fill of a market order that takes the place of a plain stop
-	Of         risk.Cause   // for a replace that was refused, unsent or repeated: the Cause of its order
+	Of         risk.Cause   // for a replace that was refused, unsent or repeated: the Cause of its order; see also EventReopened
 	Reason     Reason
 	Text       string     // the venue's own words about a rejection; may hold any characters
 	Exec       string     // ExecID of the fill or correction; for a bust, of the busted execution

@@ -129,7 +129,7 @@ type Machine struct {
 	stops       map[idempotencyKey]guardedStop
 	stopCancels map[idempotencyKey]stopCancel
 	protections map[exitKey]protection
-	successors  map[exitKey]successor
+	fallbacks   map[idempotencyKey]fallback
 	mismatches  mismatchesFound // not yet cleared by a position report
 	reset       bool            // Missed came during this logon's replay: the numbers restarted by configuration
 
@@ -166,7 +166,7 @@ func NewMachine(opt Options) *Machine {
 		commits:       newCommitStore(),
 		stopCancels:   map[idempotencyKey]stopCancel{},
 		protections:   map[exitKey]protection{},
-		successors:    map[exitKey]successor{},
+		fallbacks:     map[idempotencyKey]fallback{},
 		takeoverFills: map[market.Instrument]market.Qty{}, hadStop: map[positionKey]bool{},
 	}
 	if opt.SessionOpen {
@@ -296,8 +296,8 @@ func (m *Machine) local(in Input) {
 	case protectionSet:
 		m.hasProtections = true
 		m.setProtection(v.key, v.protection)
-	case successorSet:
-		m.setSuccessor(v)
+	case fallbackSet:
+		m.setFallback(v)
 	case cancelSent:
 		m.foldCancel(v)
 	}

@@ -41,8 +41,8 @@ func (m *Machine) create(c *Create) {
 			return
 		}
 	}
-	if len(m.successors) > 0 && m.successors[c.exitKey()].order.ID == c.ID {
-		delete(m.successors, c.exitKey())
+	if key := (idempotencyKey{c.Strategy, c.Cause}); len(m.fallbacks) > 0 && m.isFallback(key, c.ID) {
+		delete(m.fallbacks, key)
 	}
 	m.addOrder(c)
 }

@@ -219,7 +219,7 @@ func (Missed) input()   {}
 // replies are unreadable causes no request loop.
 func (m *Machine) missed() {
 	m.unlist()
-	m.missSuccessors()
+	m.missFallbacks()
 	if m.sought > 0 {
 		m.lastDifference++
 	}

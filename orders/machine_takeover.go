@@ -56,7 +56,7 @@ func (m *Machine) takeOverOnce() {
 		clear(m.stops)
 		clear(m.stopCancels)
 		clear(m.protections)
-		clear(m.successors)
+		clear(m.fallbacks)
 		clear(m.hadStop)
 		clear(m.takeoverFills)
 		m.books.reindex()

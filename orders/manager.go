@@ -87,7 +87,7 @@ type pending struct {
 	id     market.ClOrdID
 	permit risk.Permit
 	since  int64
-	known  bool // to the standbys, as the successor of a stop
+	known  bool // to the standbys, as the fallback of a stop
 }
 
 type timer struct {
@@ -157,7 +157,7 @@ func newManager(p Deps, now risk.Reading) (*Manager, error) {
 func (m *Manager) begin() {
 	m.restore()
 	m.unwatched = true
-	m.inheritSuccessors()
+	m.inheritFallbacks()
 	m.endOldBlocks()
 	_, _ = m.append(Crash{}) // marks the restart; a failed journal rejects later records too
 	m.machine.epoch = m.deps.Log.Epoch()
@@ -273,8 +273,9 @@ func (m *Manager) Handle(now risk.Reading, msg Message) {
 	case ApplyAction:
 		m.applyAction(v)
 	}
-	if m.swaps.inherits {
+	if len(m.machine.fallbacks) > 0 {
 		m.reviewInherited()
+		m.reviewFallbacks()
 	}
 	m.settlement.review()
 	if m.lost.review() {
@@ -400,7 +401,7 @@ func (m *Manager) recall(v Recall) {
 	if m.deps.Ledger != nil && m.awaitsTakeover() && !v.Ahead {
 		return // a strategy must not start from the state of an earlier ownership
 	}
-	if m.swaps.inherits && m.awaitsSuccessor(v.Strategy) && !v.Ahead {
+	if m.awaitsFallback(v.Strategy) && !v.Ahead {
 		return // its brackets would never learn of that order
 	}
 	if !m.commits.onRecall(v) {

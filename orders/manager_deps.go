@@ -108,9 +108,11 @@ type Deps struct {
 	// OlderOwners is like OlderMembers for the records of an order's Intent.Protect, and of a position that
 	// is owed a stop. Such an order is then refused, and such a position is kept in memory only.
 	OlderOwners func() bool
-	// OlderStandbys is like OlderMembers for the record of the order that follows a stop. That order then
-	// waits for the standbys after the stop has ended.
+	// OlderStandbys is like OlderMembers for the record of a stop's fallback. Stops then make way without one.
 	OlderStandbys func() bool
+	// LeaseEnding, if not nil, is [risk.Engine.LeaseEnding]. While it is true, no stop makes way, and those that
+	// have are placed again. It is runtime plumbing, and must not block.
+	LeaseEnding func(now risk.Reading) bool
 	// MayCancel, if not nil, reports whether a cancel of the order may be sent now. The empty ID stands for a
 	// mass cancel. The Manager retries a cancel that it forbids. It must not block.
 	MayCancel func(market.ClOrdID) bool

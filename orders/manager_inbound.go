@@ -20,7 +20,7 @@ func (m *Manager) received(in Inbound) {
 		return
 	}
 	m.crash(CrashHeard)
-	if m.swaps.inherits {
+	if len(m.machine.fallbacks) > 0 {
 		m.adoptNamed(in)
 	}
 	m.heard = m.heard || fromVenue(in)

@@ -266,7 +266,7 @@ func (m *Manager) Close() {
 	m.dropDeferred(func(*risk.Intent) bool { return true }, Reason(risk.CodeNoCapacity))
 	clear(m.swaps.barriers)
 	clear(m.swaps.underWay)
-	m.dropSuccessors()
+	m.dropFallbacks()
 	for i := range m.blocks {
 		m.closeBlock(m.blocks[i].Reserve)
 	}

@@ -26,9 +26,6 @@ func (m *Manager) place(v *Place) {
 	}
 	key := idempotencyKey{v.Intent.Strategy, v.Intent.Cause}
 	replaced := m.deferred.take(key) // a repeat replaces the order that is waiting
-	if replaced != nil && replaced.Intent.Qty != v.Intent.Qty {
-		m.withdrawSuccessor(&replaced.Intent)
-	}
 	if v.Intent.Repeat && replaced == nil {
 		m.repeats(key) // if not, the end of the first request answers both
 		return
@@ -105,8 +102,8 @@ func (m *Manager) tryPlace(v *deferredOrder) {
 	unreserved := in.ID
 	if ahead {
 		in.ID = id
-	} else if len(m.machine.successors) > 0 {
-		in.ID = cmp.Or(m.machine.dueSuccessor(exitKeyOf(&in)), in.ID)
+	} else if v.id != "" {
+		in.ID = v.id
 	}
 	t.CheckStart = m.mono()
 	var w pending
@@ -206,8 +203,8 @@ func (m *Manager) appendIntent(w *pending, held, ahead bool) {
 	c := &m.creating
 	c.New, c.Cause, c.TTL, c.Held = newOf(&in), in.Cause, in.TTL, held
 	c.attribution = m.attribute(&in)
+	w.known = len(m.machine.fallbacks) > 0 && m.standbysKnow(&in)
 	if len(m.swaps.underWay) > 0 {
-		w.known = m.standbysKnow(&in)
 		delete(m.swaps.underWay, c.exitKey().positionKey)
 	}
 	lsn, err := m.append(c)
@@ -264,7 +261,6 @@ func refusalOf(err error) Reason {
 
 func (m *Manager) refuse(in risk.Intent, why Reason) {
 	m.refusal = why
-	m.withdrawSuccessor(&in)
 	m.stops.guardRefused(&in, why)
 	m.emit(&Event{
 		Kind: EventRefused, Request: in.ID, Cause: in.Cause, Strategy: in.Strategy, Instrument: in.Instrument,

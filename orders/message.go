@@ -52,9 +52,6 @@ type CancelOrder struct {
 	// stop is then placed again after a [RestoreStop] or a restart, unless a [DropStop] comes first.
 	// A lost exit is still sent again; see Deps.UniqueIDs.
 	Lift bool
-	// Closes says that the order is the stop of a bracket, and that the next order of its strategy
-	// closes the position. It is runtime plumbing.
-	Closes bool
 }
 
 // CancelAll is a [Message] that cancels each order matching its [Scope], other than those placed

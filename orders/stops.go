@@ -46,7 +46,7 @@ type stopsHost interface {
 	emitUnrecorded(events ...Event)
 	cancelDue(o *order) bool
 	retryCancel(o *order)
-	beginMove(o *order) Reason
+	beginSwap(o *order) Reason
 	awaitsStandbys(k exitKey) bool
 	hasExit(k exitKey) bool
 	waitingExits(k exitKey) market.Qty

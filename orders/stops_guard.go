@@ -37,7 +37,9 @@ func (st *stops) guard(in *risk.Intent) {
 		return
 	}
 	key, n := idempotencyKey{in.Strategy, in.Cause}, newOf(in)
-	if s, ok := st.machine.stops[key]; ok {
+	if s, ok := st.machine.stops[key]; ok && st.machine.isFallback(key, in.ID) {
+		_ = st.setStop(key, st.machine.withFallback(key, s, &n)) // the order's own record fails too
+	} else if ok {
 		s = st.machine.withNextOrder(s, in.ID)
 		if !st.reconcile.mismatched(in.Instrument) { // otherwise the rest is placed when the mismatch ends
 			s.Qty = max(in.Qty, st.attemptsOf(key).wanted)

@@ -134,7 +134,7 @@ func (st *stops) carryOut(v *viewedStop, a protect.Action) {
 		st.wait(v, a.Reason)
 		return
 	}
-	if a.Do == protect.Cancel && a.Reason != protect.TooLarge && st.host.beginMove(v.latest) != "" {
+	if a.Do == protect.Cancel && a.Reason != protect.TooLarge && st.host.beginSwap(v.latest) != "" {
 		st.touch(v.current.Instrument)
 		return
 	}

@@ -17,22 +17,20 @@ import (
 //   - The rate limits have room for it beside the orders of the swaps under way. Other orders must leave
 //     that room.
 //   - The standbys have acknowledged a record since the swap was requested, and so have all before it.
-//     That record is the order itself, if it is known; see stops_successors.go.
+//     That includes the stop's fallback; see stops_fallback.go.
+//   - The lease is not about to end.
 //
 // A backtest has no swaps.
 
 // swaps holds the swaps that wait or are under way. It is not journalled, and its zero value is empty.
 type swaps struct {
 	barriers map[*order]swapBarrier // by stop order
-	underWay map[positionKey]openSwap
-	held     []heldCancel // oldest first
-	inherits bool         // some successor is the previous owner's
-}
+	underWay map[positionKey]int64  // the monotonic time at which the room for the next order is given up
+	held     []heldCancel           // oldest first
 
-// openSwap is a swap whose cancel has been sent.
-type openSwap struct {
-	until     int64          // monotonic time at which the room for the next order is given up
-	confirmed market.ClOrdID // of the successor that the standbys have acknowledged, or empty
+	// confirmed has the planned fallbacks that the standbys have, and the monotonic time from which each
+	// may be tried.
+	confirmed map[idempotencyKey]int64
 }
 
 // swapBarrier is the record that the standbys must have before a stop is cancelled.
@@ -64,10 +62,9 @@ func (g *fencedGate) RateRoom(strategy string, i market.Instrument, now risk.Rea
 	return math.MaxInt64, math.MaxInt64
 }
 
-// beginSwap returns why the stop order o cannot be cancelled for the order next yet, which is zero if
-// it is not known. If it returns "", the caller must cancel o. With ReasonJournal, the caller must ask
-// again after each tick.
-func (m *Manager) beginSwap(o *order, next risk.Intent) Reason {
+// beginSwap returns why the stop order o cannot be cancelled for another order yet. If it returns "", the
+// caller must cancel o. With ReasonJournal, the caller must ask again after each tick.
+func (m *Manager) beginSwap(o *order) Reason {
 	if !m.guards() {
 		return ""
 	}
@@ -75,27 +72,14 @@ func (m *Manager) beginSwap(o *order, next risk.Intent) Reason {
 		delete(m.swaps.barriers, o)
 		return Reason(risk.CodeRate)
 	}
-	if !m.passesBarrier(o, next) {
+	if m.leaseIsEnding() || !m.passesBarrier(o) {
 		return ReasonJournal
 	}
 	if m.swaps.underWay == nil {
-		m.swaps.underWay = map[positionKey]openSwap{}
+		m.swaps.underWay = map[positionKey]int64{}
 	}
-	swap := m.swaps.underWay[o.positionKey()]
-	swap.until = m.now.Mono + int64(m.deps.AnswerAfter)
-	if s := m.machine.successors[o.exitKey()]; s.stop == o.ID && s.state == successorPlanned {
-		swap.confirmed = s.order.ID
-	}
-	m.swaps.underWay[o.positionKey()] = swap
+	m.swaps.underWay[o.positionKey()] = m.now.Mono + int64(m.deps.AnswerAfter)
 	return ""
-}
-
-// beginMove is beginSwap for a stop whose successor the Manager has to work out.
-func (m *Manager) beginMove(o *order) Reason {
-	if !m.guards() {
-		return ""
-	}
-	return m.beginSwap(o, m.successorOf(o))
 }
 
 // hasRateRoom reports whether the rate limits would admit an order of k beside those of other swaps.
@@ -105,13 +89,17 @@ func (m *Manager) hasRateRoom(k positionKey) bool {
 		return true
 	}
 	shared, own := reporter.RateRoom(k.strategy, k.instrument, m.now)
+	each := int64(1)
+	if m.deps.Replicated != nil { // the next order and the fallback
+		each = 2
+	}
 	for other := range m.swaps.underWay {
 		if other == k || m.positions[other] == 0 { // its stop has filled
 			continue
 		}
-		shared--
+		shared -= each
 		if other.strategy == k.strategy {
-			own--
+			own -= each
 		}
 	}
 	return shared > 0 && own > 0
@@ -127,13 +115,13 @@ func (m *Manager) takesSwapRoom(in *risk.Intent) bool {
 	return !swapping && !follows && in.Type != market.Stop && !m.hasRateRoom(k)
 }
 
-// passesBarrier reports whether the standbys have acknowledged the successor of o, and a record since
+// passesBarrier reports whether the standbys have acknowledged the fallback of o, and a record since
 // the first call for o.
-func (m *Manager) passesBarrier(o *order, next risk.Intent) bool {
+func (m *Manager) passesBarrier(o *order) bool {
 	if m.deps.Replicated == nil {
 		return true
 	}
-	if m.journalSuccessor(o, next) {
+	if m.journalFallback(o) {
 		delete(m.swaps.barriers, o)
 	}
 	b, waits := m.swaps.barriers[o]
@@ -147,6 +135,7 @@ func (m *Manager) passesBarrier(o *order, next risk.Intent) bool {
 	}
 	if waits && b.lsn <= m.secured() {
 		delete(m.swaps.barriers, o)
+		m.confirmFallback(o)
 		return true
 	}
 	if m.swaps.barriers == nil {
@@ -188,15 +177,19 @@ func (m *Manager) wakeSwaps() {
 // reviewSwaps forgets the swaps that were given up, and retries the cancels that wait.
 func (m *Manager) reviewSwaps() {
 	maps.DeleteFunc(m.swaps.barriers, func(_ *order, b swapBarrier) bool { return m.now.Mono-b.askedAt > int64(barrierLasts) })
-	maps.DeleteFunc(m.swaps.underWay, func(_ positionKey, s openSwap) bool { return m.now.Mono >= s.until })
+	maps.DeleteFunc(m.swaps.underWay, func(_ positionKey, until int64) bool { return m.now.Mono >= until })
 	m.releaseCancels()
-	m.dropSuccessors()
 }
 
 // hasSwap reports whether a stop of the strategy is about to make way, or has and lacks its next order.
 func (m *Manager) hasSwap(strategy string) bool {
 	for o := range m.swaps.barriers {
 		if o.Strategy == strategy {
+			return true
+		}
+	}
+	for key := range m.swaps.confirmed {
+		if key.strategy == strategy {
 			return true
 		}
 	}
@@ -222,7 +215,7 @@ func (m *Manager) holdsCancel(v CancelOrder) bool {
 	if o == nil || !m.isSwap(v, o) {
 		return false
 	}
-	if (v.Lift || m.stops.mayLiftBracketStop(o)) && m.beginSwap(o, m.successorOfCancel(v, o)) == "" {
+	if (v.Lift || m.stops.mayLiftBracketStop(o)) && m.beginSwap(o) == "" {
 		return false
 	}
 	if !m.isEnding(o) {
@@ -241,7 +234,7 @@ func (st *stops) mayLiftBracketStop(o *order) bool {
 
 // isSwap reports whether v cancels a protective stop o that another order is to follow.
 func (m *Manager) isSwap(v CancelOrder, o *order) bool {
-	if o.Type != market.Stop || o.closed() || o.w == wSent || o.uncertain() {
+	if o.Type != market.Stop || o.closed() || o.uncertain() {
 		return false
 	}
 	ofBracket := m.machine.brackets[idempotencyKey{o.Strategy, o.Parent}].StopLoss != 0
@@ -292,5 +285,5 @@ func (m *Manager) refusesLift(in *risk.Intent, o *order) Reason {
 	case !m.stops.isTradable(k.positionKey):
 		return ReasonGateway
 	}
-	return m.beginSwap(o, *in)
+	return m.beginSwap(o)
 }

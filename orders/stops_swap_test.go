@@ -71,6 +71,19 @@ func TestStopMakesWayOnlyOnceTheStandbysHaveAnswered(t *testing.T) {
 	}
 }
 
+func TestStopThatIsOnItsWayToTheVenueAlsoWaitsForTheStandbys(t *testing.T) {
+	var s standbys
+	b, stop := stopBench(t, s.attach)
+	b.hear(stopReport(stop, orders.ExecCanceled, orders.StatusCanceled))
+	b.commit()
+	s.have = b.log.Watermark()
+	b.handle(orders.CancelOrder{ID: b.wire.placed[2].ID, Lift: true})
+	b.tickFor(500 * time.Millisecond)
+	if len(b.wire.cancelled) != 0 {
+		t.Errorf("cancelled %v, want the stop to stay", b.wire.cancelled)
+	}
+}
+
 func TestFlattenThatHasEndedCancelsNoStopLater(t *testing.T) {
 	var s standbys
 	b, stop := stopBench(t, s.attach)

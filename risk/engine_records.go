@@ -69,9 +69,8 @@ func (e *Engine) ReadFillTimes(nodes []string) bool { return e.othersRead(nodes,
 // plumbing.
 func (e *Engine) ReadProtections(nodes []string) bool { return e.othersRead(nodes, protectionsVersion) }
 
-// ReadSuccessors is like ReadFillTimes for the record of the order that follows a stop. It is runtime
-// plumbing.
-func (e *Engine) ReadSuccessors(nodes []string) bool { return e.othersRead(nodes, announcedVersion) }
+// ReadFallbacks is like ReadFillTimes for the record of a stop's fallback. It is runtime plumbing.
+func (e *Engine) ReadFallbacks(nodes []string) bool { return e.othersRead(nodes, announcedVersion) }
 
 func (e *Engine) othersRead(nodes []string, version uint64) bool {
 	e.machine.mu.RLock()

@@ -112,6 +112,13 @@ func (e *Engine) accountMode(g *Gate, a market.Account, now Reading) (Mode, []Re
 	return all.mode(), all.why
 }
 
+// LeaseEnding reports whether the node's lease is still valid, but its renewal is overdue by half the
+// time that it may be. It is runtime plumbing, and is safe for concurrent use.
+func (e *Engine) LeaseEnding(now Reading) bool {
+	p, margin := e.permission.Load(), (e.cfg.Permission.TTL-e.cfg.Permission.Renew)/2
+	return p.valid(now) && p.Until.Mono-now.Mono < int64(margin)
+}
+
 // ModeOf returns the trading mode of one strategy in one instrument, and the reasons for it. Unlike
 // [Engine.Mode], it includes kill switches and exceeded limits that affect only part of the
 // account. With the zero Instrument it returns the mode that applies to the strategy as a whole. It

@@ -31,7 +31,7 @@ const fillTimesVersion = 8
 const protectionsVersion = 9
 
 // announcedVersion is what this build registers with. It adds no command. A node of this version reads
-// the record of the order that follows a stop.
+// the record of the fallback of a stop.
 const announcedVersion = 10
 
 // baseCommandVersion is the command version that all compatible builds can read.

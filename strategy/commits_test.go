@@ -60,7 +60,7 @@ func (l *entryLog) Send() {
 	l.placed, l.held = append(l.placed, l.held...), nil
 }
 
-func (*entryLog) HoldCancel(bool) {}
+func (*entryLog) HoldCancel() {}
 
 func (l *entryLog) Suspend(why string, _ bool) { l.suspended = append(l.suspended, why) }
 

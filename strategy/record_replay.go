@@ -122,7 +122,7 @@ func (noMemory) Close()                 {}
 
 func (noMemory) Commit([]commit.Entry, func(error)) {}
 func (noMemory) Send()                              {}
-func (noMemory) HoldCancel(bool)                    {}
+func (noMemory) HoldCancel()                        {}
 func (noMemory) Put([]commit.Entry)                 {}
 func (noMemory) Suspend(string, bool)               {}
 

@@ -79,8 +79,8 @@ type nodeCalls struct {
 	Commit func(changes []commit.Entry, done uint64)
 	Send   func()
 	// SendNothing is Send while the node holds no request, as after most messages.
-	SendNothing func()            `ipc:"buffered"`
-	HoldCancel  func(closes bool) `ipc:"buffered"`
+	SendNothing func() `ipc:"buffered"`
+	HoldCancel  func() `ipc:"buffered"`
 	Put         func(changes []commit.Entry)
 	Suspend     func(why string, discard bool)
 	Telling     func(n uint64)

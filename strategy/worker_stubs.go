@@ -218,12 +218,12 @@ func (r *remoteRequests) Send() {
 }
 
 // HoldCancel takes room in every account, as a cancel of all orders does.
-func (r *remoteRequests) HoldCancel(closes bool) {
+func (r *remoteRequests) HoldCancel() {
 	r.holding = true
 	for route := range r.room {
 		r.reserve(route)
 	}
-	r.node.HoldCancel(closes)
+	r.node.HoldCancel()
 }
 
 func (r *remoteRequests) Put(changes []commit.Entry)       { r.node.Put(changes) }

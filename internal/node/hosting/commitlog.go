@@ -28,7 +28,6 @@ type runLog struct {
 	next        []commit.Batch // by account
 	mayPlace    func() error
 	holdsCancel bool                           // see HoldCancel
-	closes      bool                           // its argument
 	recalled    atomic.Pointer[entries.Router] // for the latest State
 	router      *entries.Router                // its value at the first write
 }
@@ -65,10 +64,7 @@ func (r *runLog) hold(a market.Account, request orders.Message) error {
 }
 
 // HoldCancel implements commit.Log.
-func (r *runLog) HoldCancel(closes bool) {
-	r.holdsCancel = true
-	r.closes = closes
-}
+func (r *runLog) HoldCancel() { r.holdsCancel = true }
 
 // takeCancelHold reports whether the current cancel must be held. A nil runLog holds nothing.
 func (r *runLog) takeCancelHold() bool {

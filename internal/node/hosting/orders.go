@@ -82,7 +82,6 @@ func (d *orderRouter) Cancel(name string, cause risk.Cause) error {
 	}
 	cancel := orders.CancelOrder{Strategy: name, Cause: cause}
 	if held {
-		cancel.Closes = d.run.closes
 		return d.run.hold(d.a.ID(), cancel)
 	}
 	return d.a.Tell(cancel)

@@ -172,7 +172,7 @@ func (r *standInRun) Commit([]commit.Entry, func(error)) {
 func (*standInRun) Send() {}
 
 // HoldCancel implements commit.Log, and does nothing, like Send.
-func (*standInRun) HoldCancel(bool) {}
+func (*standInRun) HoldCancel() {}
 
 // Put implements commit.Log, and does nothing.
 func (*standInRun) Put([]commit.Entry) {}

@@ -97,9 +97,8 @@ type Log interface {
 	// Send submits the held orders without a commit.
 	Send()
 	// HoldCancel holds the run's next cancel like an order. If that is a cancel of all orders, only the
-	// part that would end protective stops and exits is held. closes is true if it cancels the stop of a
-	// bracket for a target that closes the position.
-	HoldCancel(closes bool)
+	// part that would end protective stops and exits is held.
+	HoldCancel()
 	// Put applies changes atomically. It acknowledges and submits nothing.
 	Put(changes []Entry)
 	// Suspend reports that the strategy's state does not reflect what has happened. If the strategy has a

@@ -25,15 +25,19 @@ func AboutRequest(e *orders.Event) bool {
 // that was to be replaced. unsent is true if the replace never left. Such an event has the key of
 // the replace, and names the order in its field Of.
 func ReplaceOutcome(e *orders.Event) (order risk.Cause, unsent, ok bool) {
-	if !orderkey.IsZero(e.Of) {
+	if isUnsentReplace(e) {
 		return e.Of, true, true
 	}
 	return e.Cause, false, EndsReplace(e)
 }
 
+func isUnsentReplace(e *orders.Event) bool {
+	return !orderkey.IsZero(e.Of) && e.Kind != orders.EventReopened
+}
+
 // EndsReplace reports whether e is the outcome of a replace, successful or not.
 func EndsReplace(e *orders.Event) bool {
-	return !orderkey.IsZero(e.Of) || e.Kind == orders.EventReplaced ||
+	return isUnsentReplace(e) || e.Kind == orders.EventReplaced ||
 		e.Kind == orders.EventReplaceRejected || e.Kind == orders.EventReplaceLost
 }
 

@@ -22,6 +22,10 @@ import (
 // Track applies an event about an entry or an exit order. ended is true if the order has left the
 // blotter.
 func (bs *Set) Track(e *orders.Event, ended bool) {
+	if e.Kind == orders.EventReopened && !orderkey.IsZero(e.Of) {
+		bs.adoptFallback(e)
+		return
+	}
 	if !bs.Review(e.Instrument) {
 		return
 	}
@@ -71,6 +75,26 @@ func (bs *Set) Track(e *orders.Event, ended bool) {
 			b.resting, b.lost = backoff{}, false
 			bs.setbacks.StopReturned(b.setbackKey(), bs.run.Instant) // it may be a resting take-profit
 		}
+	}
+}
+
+// adoptFallback takes a stop order that the order manager has placed for a bracket, because the
+// standbys are silent. The gate refuses an order that the bracket has requested meanwhile.
+func (bs *Set) adoptFallback(e *orders.Event) {
+	b, d := bs.byEntry[e.Of], e.Cause
+	if b == nil {
+		if _, mine := bs.run.Indexes[e.Instrument]; mine { // the bracket has just ended
+			bs.exec.Cancel(d)
+		}
+		return
+	}
+	bs.Review(e.Instrument)
+	if b.child(d) < 0 {
+		b.children = append(b.children, orders.Child{Cause: d})
+	}
+	if w := bs.run.Blotter.Order(b.order); w == nil || w.Order == "" { // after a restart, b may have a later one
+		b.order = d
+		b.immediate = false
 	}
 }
 

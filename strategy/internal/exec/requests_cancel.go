@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/failshut/failshut/internal/util/stoprule"
-	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy/internal/blotter"
@@ -21,9 +20,9 @@ import (
 
 // holdStopCancel must directly precede a cancel that may end a stop. A strategy that is stopping
 // places no successor, and may make no further commit.
-func (x *Executor) holdStopCancel(closes bool) {
+func (x *Executor) holdStopCancel() {
 	if x.run.CommitsState() && !x.run.Stopping {
-		x.run.Config.Commits.HoldCancel(closes)
+		x.run.Config.Commits.HoldCancel()
 	}
 }
 
@@ -34,15 +33,9 @@ func (x *Executor) sendCancel(w *blotter.Working) error {
 		return nil
 	}
 	if w.StopPrice != 0 {
-		x.holdStopCancel(x.endsForTarget(w))
+		x.holdStopCancel()
 	}
 	return x.run.Route(w.Instrument).Desk.Cancel(x.run.Config.Name, w.Key)
-}
-
-// endsForTarget reports whether w is the stop of a bracket, and a target is about to close its position.
-func (x *Executor) endsForTarget(w *blotter.Working) bool {
-	t := x.TargetIn(w.Instrument)
-	return t.Trades && t.To*market.Qty(w.Side.Sign()) >= 0 && x.brackets.Manages(w)
 }
 
 // sendCancelAll submits the message that cancels all orders and ends all stops that wait.
@@ -167,7 +160,7 @@ func (x *Executor) CancelAll() {
 		x.startCancels.all = !x.brackets.Active() // a bracket may send an exit before the catch-up
 	default:
 		if x.mayHaveStops() {
-			x.holdStopCancel(false)
+			x.holdStopCancel()
 		}
 		x.sendCancelAll()
 	}

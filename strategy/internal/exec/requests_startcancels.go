@@ -23,7 +23,7 @@ func (x *Executor) sendStartCancels() {
 	waited := x.startCancels
 	x.startCancels = startCancels{}
 	if waited.all {
-		x.holdStopCancel(false)
+		x.holdStopCancel()
 		x.sendCancelAll()
 	}
 	for _, d := range waited.exits {

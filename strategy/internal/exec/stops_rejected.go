@@ -57,7 +57,7 @@ func (x *Executor) trackRejectedStop(e *orders.Event) {
 func (x *Executor) cancelRejected(match func(rejectedStop) bool) bool {
 	taken := x.rejectedStops.take(match)
 	for _, s := range taken {
-		x.holdStopCancel(false)
+		x.holdStopCancel()
 		if err := x.run.Route(s.instrument).Desk.Cancel(x.run.Config.Name, s.key); err != nil {
 			x.rejectedStops.add(s)
 			x.run.Log.Error("failed to submit cancel request", "err", err, "decision", orderkey.Text(s.key))
