@@ -93,25 +93,6 @@ func TestDifferingStandbyIsPassedOver(t *testing.T) {
 	}
 }
 
-func TestDifferingLeaderDoesNotOpenOtherNodes(t *testing.T) {
-	tier.Long(t)
-	t.Parallel()
-	var nodes []*member
-	for i, set := range threeVoters(reservedAddr(t), reservedAddr(t), reservedAddr(t)) {
-		if i < 2 { // these never stand for election, so n3 leads
-			set = append(set, "risk.first_open=operator", "cluster.raft={heartbeat: 1h, election: 1h}")
-		} else { // the others would not elect it again, so its lease must outlast a stall of the machine
-			set = append(set, "cluster.raft={heartbeat: 6s, election: 6s, lease: 6s}")
-		}
-		nodes = append(nodes, daemonMember(t, t.TempDir(), append(set,
-			"risk.opening={collect: 1m, orphan_after: 1m, adopt_after: 1m, stuck_after: 300ms}")...))
-	}
-	nodes[2].untilLogged("scope=A1/*/* code=NEEDS_OPERATOR")
-	if log := nodes[0].log.String(); strings.Contains(log, "to=OPEN") {
-		t.Errorf("n1 opened without an operator:\n%s", log)
-	}
-}
-
 func TestFingerprintNamesTheKeyThatDiffers(t *testing.T) {
 	fingerprint := func(set ...string) map[string]string {
 		base := append(threeVoters(virtualAddrs...)[0], "venues[0].accounts[0].standby=[n2]")

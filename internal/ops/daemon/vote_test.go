@@ -186,6 +186,27 @@ func TestDifferingStandbyRunsTheExitsUntilTheLastMajorityReturns(t *testing.T) {
 	})
 }
 
+func TestDifferingLeaderDoesNotOpenOtherNodes(t *testing.T) {
+	tier.Long(t)
+	withOnCall(t, 1, threeMembers, func(c *onCall) {
+		c.Raft.Prefer("n3")
+		c.Start("n3")
+		c.text = strings.Replace(c.text, "first_open: auto", "first_open: operator", 1)
+		c.Start(n1)
+		c.Start("n2")
+		c.Pass(time.Minute)
+		if leader := c.Raft.Leader(); leader != "n3" {
+			c.t.Fatalf("the leader is %q, want n3", leader)
+		}
+		if _, why := c.node().Risk.Mode("A1", c.node().Now()); len(why) == 0 || why[0].Code != risk.CodeNeedsOperator {
+			c.t.Errorf("the account waits for %v, want an operator", why)
+		}
+		if c.Log.Count("to=OPEN") > 0 {
+			c.t.Error("a node has opened without an operator")
+		}
+	})
+}
+
 func TestConfigCheckNamesThePauseOfAVote(t *testing.T) {
 	withThreeVoters(t, func(r *rollout) {
 		terms := func(most int) []string {
