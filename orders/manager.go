@@ -277,6 +277,9 @@ func (m *Manager) Handle(now risk.Reading, msg Message) {
 		m.reviewInherited()
 		m.reviewFallbacks()
 	}
+	if len(m.swaps.givenUp) > 0 {
+		m.endGivenUp()
+	}
 	m.settlement.review()
 	if m.lost.review() {
 		m.stops.onAbandoned()

@@ -26,19 +26,12 @@ func fallbackKeyOf(o *order) idempotencyKey {
 // journalFallback journals the fallback of the stop order o, unless that is up to date. It reports whether
 // it has.
 func (m *Manager) journalFallback(o *order) bool {
-	s := guardedStop{New: o.New, confirm: true}
-	s.Qty = o.leaves()
-	s.StopPrice = o.stopPrice(false)
-	if o.Price != 0 { // otherwise the venue may have added a limit
-		s.Price = o.px
-	}
 	key := fallbackKeyOf(o)
-	old := m.machine.fallbacks[key]
-	current := old.stop == o.ID && old.order.Qty == s.Qty && old.order.StopPrice == s.StopPrice && old.order.Price == s.Price
+	old, in := m.machine.fallbacks[key], m.fallbackOf(o)
+	current := old.stop == o.ID && old.order.Qty == in.Qty && old.order.StopPrice == in.StopPrice && old.order.Price == in.Price
 	if current || old.state != fallbackPlanned || o.cum > 0 || o.cause == noCause || !m.fallbacksCanPass() {
 		return false
 	}
-	in := s.intent(key.cause, 0)
 	in.ID = m.nextID()
 	in.Account = m.deps.Options.Account
 	in.Short = o.Short
@@ -47,11 +40,31 @@ func (m *Manager) journalFallback(o *order) bool {
 	return m.setFallback(key, fallback{order: next, stop: o.ID})
 }
 
+// fallbackOf returns an order with the terms of the stop order o. If o is to move away from the market, it
+// has the new price. The market could otherwise pass the fallback, which would then keep that stop away.
+func (m *Manager) fallbackOf(o *order) risk.Intent {
+	s := guardedStop{New: o.New, confirm: true}
+	s.Qty = o.leaves()
+	s.StopPrice = o.stopPrice(false)
+	if o.Price != 0 { // otherwise the venue may have added a limit
+		s.Price = o.px
+	}
+	in := s.intent(fallbackKeyOf(o).cause, 0)
+	moved := in
+	moved.StopPrice = m.stops.successorPrice(o)
+	if moved.StopPrice != 0 && o.Price == 0 && crosses(o.Side, moved.StopPrice, in.StopPrice) && m.fit(&moved) == "" {
+		in.StopPrice = moved.StopPrice
+	}
+	return in
+}
+
 // fallbacksCanPass reports whether a new owner could read a fallback, and settle one that was never
 // sent. That would otherwise keep the stop away until an operator acts.
 func (m *Manager) fallbacksCanPass() bool {
 	older := m.deps.OlderStandbys != nil && m.deps.OlderStandbys()
-	return !older && (!m.deps.StaysLost || m.resends.enabled())
+	staysLost := m.deps.StaysLost && !m.resends.enabled()
+	mayHaveFilled := m.deps.Options.NoResend && !m.reconcile.venueReportsPositions()
+	return !older && !staysLost && !mayHaveFilled
 }
 
 // setFallback journals and applies a change, and reports whether the journal took it. It does not
@@ -166,7 +179,7 @@ const fallbackRetry = tickEvery / 2
 // immediate order that is at the venue. If the market has passed the stop, only an exit can help.
 func (m *Manager) fallBack(f *fallback) {
 	k, in := f.order.exitKey().positionKey, m.stops.fallbackIntent(f, m.fallbackQty(f))
-	if m.stops.isReached(in) {
+	if m.stops.isReached(in) || m.hasSentImmediate(k) {
 		return
 	}
 	m.dropDeferred(func(in *risk.Intent) bool { return in.LiftStops && exitKeyOf(in).positionKey == k }, ReasonJournal)
@@ -174,9 +187,6 @@ func (m *Manager) fallBack(f *fallback) {
 		if o.positionKey() == k && o.waits() && (o.Type != market.Stop || f.isOfStop(o)) {
 			m.endUnsent(o.ID, ReasonJournal)
 		}
-	}
-	if m.hasImmediateOrder(k) {
-		return
 	}
 	m.tryPlace(&deferredOrder{Intent: in, since: m.now.Mono, restores: true, id: f.order.ID})
 	o := m.machine.byID(f.order.ID)
@@ -188,10 +198,10 @@ func (m *Manager) fallBack(f *fallback) {
 	m.stops.onFallback(o)
 }
 
-// hasImmediateOrder reports whether an immediate order of the position k may be open.
-func (m *Manager) hasImmediateOrder(k positionKey) bool {
+// hasSentImmediate reports whether an immediate order of the position k may be open at the venue.
+func (m *Manager) hasSentImmediate(k positionKey) bool {
 	return slices.ContainsFunc(m.machine.liveIn(k.instrument), func(o *order) bool {
-		return o.positionKey() == k && immediate(o.TIF) && !o.closed() && !o.abandoned()
+		return o.positionKey() == k && immediate(o.TIF) && !o.waits() && !o.closed() && !o.abandoned()
 	})
 }
 
@@ -216,10 +226,14 @@ func (st *stops) fallbackIntent(f *fallback, qty market.Qty) risk.Intent {
 // runtime of a bracket has to adopt it.
 func (st *stops) onFallback(o *order) {
 	st.restoreLifted(o.ID)
-	if o.Parent != noCause && st.deps.Running != nil && st.deps.Running(o.Strategy) {
+	switch {
+	case o.Parent == noCause:
+	case st.deps.Running == nil || st.deps.Running(o.Strategy):
 		e := eventOf(EventReopened, st.machine.copyOf(o))
 		e.Of = o.Parent
 		st.host.emitUnrecorded(e)
+	case st.deps.Events.BracketStop != nil:
+		st.deps.Events.BracketStop(o.Strategy)
 	}
 }
 

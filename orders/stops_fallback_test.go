@@ -204,6 +204,42 @@ func TestFallbackIsNotWithdrawnWhileItWaitsForTheDisk(t *testing.T) {
 	}
 }
 
+func TestStopThatWasToMoveAwayFromTheMarketReturnsAtItsNewPrice(t *testing.T) {
+	b := newSwapBench(t)
+	b.beginSwap(orders.ReplaceOrder{ID: b.stop.ID, StopPrice: 44 * dollar})
+	b.confirmCancel(0)
+	if next := b.endLease(); len(next) != 1 || next[0].StopPrice != 44*dollar {
+		t.Errorf("the stop is followed by %+v, want one at 44", next)
+	}
+}
+
+func TestNewOwnerEndsTheLostOrderThatAFallbackHasFollowed(t *testing.T) {
+	for _, name := range []string{"move", "exit"} {
+		t.Run(name, func(t *testing.T) {
+			b := newSwapBench(t)
+			b.beginSwap(swapRequests[name](b.stop))
+			b.confirmCancel(0)
+			copied := b.log.Watermark() // but the owner has not heard that
+			next := b.endLease()[0]
+			b.have = copied
+			b.takeOverFromCopy()
+			b.have = 0 // or a move would go on
+			b.logOn(stopReport(next, orders.ExecStatus, orders.StatusNew))
+			givenUp := b.manager.Machine().InDoubt()
+			if len(givenUp) != 1 {
+				t.Fatalf("%v are UNKNOWN, want the order that followed the cancel", givenUp)
+			}
+			for range 2 {
+				b.hear(orders.NotFound(givenUp[0].ID))
+				b.tickFor(2500 * time.Millisecond)
+			}
+			if live := b.manager.Machine().Live(orders.Scope{}); len(live) != 1 || live[0].ID != next.ID {
+				t.Errorf("%v are live, want only the fallback", live)
+			}
+		})
+	}
+}
+
 func TestNewOwnerLooksForNoFallbackBesideAnOpenExit(t *testing.T) {
 	b := newSwapBench(t)
 	b.beginSwap(exitOfTen())
@@ -245,8 +281,9 @@ func TestMoveGoesOnAfterTheStopHasReturned(t *testing.T) {
 
 func TestNoFallbackIsJournalledThatANewOwnerCouldNotSettle(t *testing.T) {
 	for name, edit := range map[string]func(*orders.Deps){
-		"older standbys": func(p *orders.Deps) { p.OlderStandbys = func() bool { return true } },
-		"no resends":     func(p *orders.Deps) { p.StaysLost = true },
+		"older standbys":                func(p *orders.Deps) { p.OlderStandbys = func() bool { return true } },
+		"neither reports nor positions": func(p *orders.Deps) { p.Options.NoResend = true },
+		"no resends":                    func(p *orders.Deps) { p.StaysLost = true },
 	} {
 		t.Run(name, func(t *testing.T) {
 			withSwap(t, func(t *testing.T, b *swapBench) {
@@ -265,10 +302,10 @@ func TestNoFallbackIsJournalledThatANewOwnerCouldNotSettle(t *testing.T) {
 }
 
 func TestDenialDoesNotEndAFallbackWhoseFillMayHaveBeenMissed(t *testing.T) {
-	noResend := func(p *orders.Deps) { p.Options.NoResend = true }
 	withSwap(t, func(t *testing.T, b *swapBench) {
 		next := b.fallBack()
 		b.takeOverFromCopy()
+		b.hear(orders.Missed{})
 		b.logOn(stopReport(b.stop, orders.ExecStatus, orders.StatusCanceled))
 		for range 3 {
 			b.hear(orders.Absent(next.ID))
@@ -277,7 +314,7 @@ func TestDenialDoesNotEndAFallbackWhoseFillMayHaveBeenMissed(t *testing.T) {
 		if o := b.order(next.ID); o.Status != orders.StatusUnknown || len(b.wire.placed) != 3 {
 			t.Errorf("the fallback is %v and %+v were placed, want it UNKNOWN and no other order", o.Status, b.wire.placed)
 		}
-	}, noResend)
+	})
 }
 
 func TestNewOwnerAdoptsAFallbackThatItsCopyOnlyNames(t *testing.T) {

@@ -31,6 +31,7 @@ type swaps struct {
 	// confirmed has the planned fallbacks that the standbys have, and the monotonic time from which each
 	// may be tried.
 	confirmed map[idempotencyKey]int64
+	givenUp   []*order // see endGivenUp
 }
 
 // swapBarrier is the record that the standbys must have before a stop is cancelled.
@@ -68,7 +69,7 @@ func (m *Manager) beginSwap(o *order) Reason {
 	if !m.guards() {
 		return ""
 	}
-	if !m.hasRateRoom(o.positionKey()) {
+	if !m.hasRateRoom(o.positionKey(), m.slotsPerSwap()) {
 		delete(m.swaps.barriers, o)
 		return Reason(risk.CodeRate)
 	}
@@ -82,27 +83,33 @@ func (m *Manager) beginSwap(o *order) Reason {
 	return ""
 }
 
-// hasRateRoom reports whether the rate limits would admit an order of k beside those of other swaps.
-func (m *Manager) hasRateRoom(k positionKey) bool {
+// slotsPerSwap returns how many orders a swap needs room for: the next one and, with standbys, the fallback.
+func (m *Manager) slotsPerSwap() int64 {
+	if m.deps.Replicated == nil {
+		return 1
+	}
+	return 2
+}
+
+// hasRateRoom reports whether the rate limits would admit the given number of orders of k, beside those of
+// other swaps. Without other swaps one is enough, because a limit may allow no more.
+func (m *Manager) hasRateRoom(k positionKey, slots int64) bool {
 	reporter, reports := m.deps.Gate.(rateReporter)
 	if !reports {
 		return true
 	}
 	shared, own := reporter.RateRoom(k.strategy, k.instrument, m.now)
-	each := int64(1)
-	if m.deps.Replicated != nil { // the next order and the fallback
-		each = 2
-	}
+	needShared, needOwn := int64(1), int64(1)
 	for other := range m.swaps.underWay {
 		if other == k || m.positions[other] == 0 { // its stop has filled
 			continue
 		}
-		shared -= each
+		needShared = max(needShared, slots) + m.slotsPerSwap()
 		if other.strategy == k.strategy {
-			own -= each
+			needOwn = max(needOwn, slots) + m.slotsPerSwap()
 		}
 	}
-	return shared > 0 && own > 0
+	return shared >= needShared && own >= needOwn
 }
 
 // takesSwapRoom reports whether in would leave the rate limits no room for the order of a swap. A
@@ -112,7 +119,7 @@ func (m *Manager) takesSwapRoom(in *risk.Intent) bool {
 	k := positionKey{in.Strategy, in.Instrument}
 	_, swapping := m.swaps.underWay[k]
 	follows := in.LiftStops && m.swaps.holdsIn(k)
-	return !swapping && !follows && in.Type != market.Stop && !m.hasRateRoom(k)
+	return !swapping && !follows && in.Type != market.Stop && !m.hasRateRoom(k, 1)
 }
 
 // passesBarrier reports whether the standbys have acknowledged the fallback of o, and a record since
@@ -232,7 +239,8 @@ func (st *stops) mayLiftBracketStop(o *order) bool {
 	return st.isTradable(k) && (st.mayReduce(k) || st.passesGate(entry, &guardedStop{New: o.New}, &stopAttempts{}))
 }
 
-// isSwap reports whether v cancels a protective stop o that another order is to follow.
+// isSwap reports whether v cancels a protective stop o that another order is to follow. That includes a
+// stop that has yet to be sent, because a bracket often asks at once to cancel its fallback.
 func (m *Manager) isSwap(v CancelOrder, o *order) bool {
 	if o.Type != market.Stop || o.closed() || o.uncertain() {
 		return false

@@ -38,8 +38,8 @@ func (m *Manager) reviewInherited() {
 		}
 		doubtful := m.doubtfulBefore(&f)
 		switch qty := m.fallbackQty(&f); {
-		case slices.ContainsFunc(doubtful, func(o *order) bool { return !o.isLost() }):
-		case len(doubtful) == 0 && qty > 0 && !m.hasImmediateOrder(f.order.exitKey().positionKey):
+		case slices.ContainsFunc(doubtful, func(o *order) bool { return !o.isLost() && !m.machine.vanished(o) }):
+		case len(doubtful) == 0 && qty > 0 && !m.hasSentImmediate(f.order.exitKey().positionKey):
 			m.noteSent(f, qty)
 		default:
 			m.recordAnyway(fallbackSet{key: f.key()})
@@ -72,8 +72,24 @@ func (m *Manager) adoptNamed(in Inbound) {
 	}
 	for _, f := range m.machine.fallbacks {
 		if f.state == fallbackInherited && f.order.ID == r.ID {
+			m.swaps.givenUp = append(m.swaps.givenUp, m.doubtfulBefore(&f)...)
 			m.noteSent(f, r.Qty)
 			return
+		}
+	}
+}
+
+// endGivenUp ends the lost orders that precede a fallback at the venue. The previous owner has sent that
+// only after their end, so one that the venue does not know was never sent.
+func (m *Manager) endGivenUp() {
+	orders := m.swaps.givenUp
+	m.swaps.givenUp = nil
+	for _, o := range orders {
+		switch {
+		case o.isLost():
+			m.endUnsent(o.ID, ReasonJournal)
+		case o.unconfirmed():
+			m.swaps.givenUp = append(m.swaps.givenUp, o)
 		}
 	}
 }
