@@ -186,7 +186,7 @@ func TestStopsReturnIfTheQuorumIsLostDuringAFlatten(t *testing.T) {
 				c.duringCancel(func() {
 					flatten.Go(func() { // it cannot close the position
 						_, _, _ = c.node().Admin.Flatten(c.t.Context(), control.FlattenRequest{
-							Operation: control.Operation{Reason: "test", Who: "ann"}, Scope: "*/*/*", WaitMS: 5000,
+							Reason: "test", Who: "ann", Scope: "*/*/*", WaitMS: 5000,
 						})
 					})
 				}, c.loseQuorum)
