@@ -16,7 +16,7 @@ import (
 
 var refusedInARow = desc("strategy_refused_in_a_row",
 	"Orders of a strategy that the node or the venue has refused since it last accepted one, except stop-losses and during a trading "+
-		"stop or a feed outage, and late entries. 0 from 15 minutes after the last refusal.", "strategy", "account")
+		"stop or a feed outage, late entries, and beside an UNKNOWN order. 0 from 15 minutes after the last refusal.", "strategy", "account")
 
 // refusalsShownFor is how long a run of refusals is reported after its latest one. The count is kept,
 // so that a strategy that seldom trades also reaches an alert's threshold.
@@ -95,6 +95,10 @@ func (m *Monitor) refused(of strategyAccount, i market.Instrument, reason, text 
 		return
 	case "late": // the overload has an alert, which must not be followed by a page for its refusals
 		return
+	case string(orders.ReasonUnknown): // an UNKNOWN order pages, and an exit is tried for as long as that lasts
+		if m.node.Status(of.account).Unknown > 0 {
+			return
+		}
 	case "AMBIGUOUS_SIDE": // the old stop stays, and a side without a level has a page of its own
 		return
 	}
