@@ -8,6 +8,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"github.com/failshut/failshut/internal/textfile"
 )
 
 const (
@@ -74,14 +76,14 @@ func (s Secret) Validate() error {
 	return nil
 }
 
-// Read returns the credential without surrounding white space or a file's UTF-8 byte order mark.
+// Read returns the credential without surrounding white space or a byte order mark.
 // An empty credential is an error.
 func (s Secret) Read() (Value, error) {
 	if err := s.Validate(); err != nil {
 		return Value{}, fmt.Errorf("read secret: %w", err)
 	}
 	if s.Env != "" {
-		text := strings.TrimSpace(os.Getenv(s.Env))
+		text := strings.TrimSpace(textfile.String(os.Getenv(s.Env)))
 		if text == "" {
 			return Value{}, fmt.Errorf("read secret: environment variable %s is not set or is empty", s.Env)
 		}
@@ -93,7 +95,7 @@ func (s Secret) Read() (Value, error) {
 	}
 	defer func() { _ = f.Close() }()
 	b, err := io.ReadAll(io.LimitReader(f, maxSize+1))
-	text := strings.TrimSpace(strings.TrimPrefix(string(b), "\ufeff"))
+	text := strings.TrimSpace(textfile.String(string(b)))
 	switch {
 	case err != nil:
 		return Value{}, fmt.Errorf("read secret: %w", err)

@@ -19,6 +19,7 @@ func TestRead(t *testing.T) {
 	dir := t.TempDir()
 	for name, content := range map[string]string{
 		"key": text + "\r\n", "bom": "\ufeff" + text + "\r\n", "empty": "\n", "large": strings.Repeat("x", 64<<10+1),
+		"utf16": "\xff\xfe" + strings.Join(strings.Split(text+"\r\n", ""), "\x00") + "\x00",
 	} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(content), 0o600); err != nil {
 			t.Fatal(err)
@@ -26,7 +27,7 @@ func TestRead(t *testing.T) {
 	}
 	t.Setenv("SECRET_TEST_KEY", text)
 	for ref, want := range map[string]string{
-		"file:key": text, "file:bom": text, "env:SECRET_TEST_KEY": text,
+		"file:key": text, "file:bom": text, "file:utf16": text, "env:SECRET_TEST_KEY": text,
 		"file:empty": "", "file:large": "", "file:missing": "", "file:.": "", "env:SECRET_TEST_UNSET": "",
 	} {
 		var s secret.Secret

@@ -36,7 +36,7 @@ const (
 // an ex-date, and a dividend, a split or both; or a type and a value; or it is one of Lean's factor
 // files. Without a symbol column, it belongs to the symbol in its name, or else to the only symbol of
 // the prices. The files can have two million lines in all, and 256 MiB each. Of o, only DateOrder,
-// Decimal and Symbol apply. Errors about a file are of type [*Error].
+// Decimal, Encoding and Symbol apply. Errors about a file are of type [*Error].
 func ReadActions(ctx context.Context, files []string, o Options) (*ActionList, error) {
 	list := &ActionList{bySymbol: map[market.Symbol][]listedAction{}}
 	for _, path := range files {
@@ -58,15 +58,19 @@ func ReadActions(ctx context.Context, files []string, o Options) (*ActionList, e
 
 // read adds the actions of a file. On error it also returns the line at fault, or 0.
 func (l *ActionList) read(ctx context.Context, in input, o Options) (line int64, err error) {
-	head, err := l.measure(ctx, in)
+	head, err := l.measure(ctx, in, o)
 	if err != nil {
 		return 0, err
 	}
 	t, err := findActionTable(head)
 	if err != nil {
-		return 1, err
+		return blameEncoding(head, 1, err)
+	}
+	if err := checkDecoded(t.header...); err != nil {
+		return t.text.skip, err
 	}
 	t.input = in
+	t.options = o
 	f := &actionFile{name: in.name}
 	if t.factors {
 		line, err = l.readFactors(ctx, f, t, o)
@@ -80,13 +84,13 @@ func (l *ActionList) read(ctx context.Context, in input, o Options) (line int64,
 }
 
 // measure checks the limits before anything is parsed, and returns the start of the file.
-func (l *ActionList) measure(ctx context.Context, in input) (head []byte, err error) {
+func (l *ActionList) measure(ctx context.Context, in input, o Options) (head []byte, err error) {
 	s, err := in.open(ctx)
 	if err != nil {
 		return nil, err
 	}
 	defer func() { _ = s.Close() }() // read-only
-	text, buf, eol := toUTF8(s), make([]byte, headSize), []byte{0}
+	text, buf, eol := o.textOf(s), make([]byte, headSize), []byte{0}
 	for size := 0; ; {
 		n, err := io.ReadFull(text, buf)
 		if size == 0 {
@@ -170,6 +174,7 @@ type actionTable struct {
 	timeFormat
 	text    textFormat
 	input   input
+	options Options
 	header  []string
 	factors bool // it has factorRows, and no actionColumns
 }
@@ -215,7 +220,7 @@ func (t *actionTable) each(ctx context.Context, visit func(cells [][]byte, line 
 	if err != nil {
 		return 0, err
 	}
-	rows, err := t.text.open(s, headSize)
+	rows, err := t.text.open(s, t.options, headSize)
 	if err != nil {
 		return 0, err
 	}
@@ -230,7 +235,9 @@ func (t *actionTable) each(ctx context.Context, visit func(cells [][]byte, line 
 			len(cells) <= max(t.date, t.symbol, t.dividend, t.ratio, t.from, t.to, t.kind, t.value):
 			err = fmt.Errorf("the row has %d cells, want %d", len(cells), len(t.header))
 		default:
-			err = visit(cells, rows.position())
+			if err = visit(cells, rows.position()); err != nil {
+				err = cmp.Or(checkDecoded(cells...), err)
+			}
 		}
 	}
 	if errors.Is(err, io.EOF) {

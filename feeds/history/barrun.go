@@ -30,7 +30,7 @@ func (x *barRun) read() {
 			}
 			x.tally.add(c)
 		}
-		s.setLastBar(c, false)
+		s.setLastBar(c)
 		b := &x.bars[x.end] // filled in place, which saves a copy
 		b.start, b.end, b.series = c.Start, c.Time, s.number
 		b.open, b.high, b.low, b.close, b.volume = c.Open, c.High, c.Low, c.Close, c.Qty

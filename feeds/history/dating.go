@@ -8,15 +8,21 @@ import (
 // datingSample is the number of times from which inferDating decides.
 const datingSample = 32
 
-// inferDating recognises weeks and months that are dated by their last day. Read as starting on
-// that day, they would fill orders at prices from before they were sent.
+// inferDating recognises bars that are stamped with their last second, and weeks and months that are
+// dated by their last day. Read as starting then, they would have the time of the next bar.
 func (f *file) inferDating() {
-	if f.kind != Bars || f.statesEnd || f.interval < day || f.options.BarTime == "start" {
+	if f.kind != Bars || f.statesEnd || f.options.BarTime == "start" {
 		return
 	}
 	most := func(holds func(time.Time) bool) bool {
 		others := slices.DeleteFunc(slices.Clone(f.walls), func(wall int64) bool { return holds(time.Unix(0, wall).UTC()) })
 		return 2*len(others) < len(f.walls)
+	}
+	if most(func(t time.Time) bool { return roundEnd(t.UnixNano(), f.interval) != t.UnixNano() }) {
+		f.endStamped = true
+	}
+	if f.interval < day {
+		return
 	}
 	midnight := most(func(t time.Time) bool { return t.UnixNano()%day == 0 })
 	weekly, monthly := f.interval == week, f.interval%month == 0

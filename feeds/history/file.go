@@ -1,7 +1,6 @@
 package history
 
 import (
-	"bufio"
 	"bytes"
 	"cmp"
 	"context"
@@ -27,24 +26,25 @@ type file struct {
 	kind        Kind
 	unit        string // what positions count: "line", "row" or "record"
 	columns     map[string]string
+	header      []string      // of a table
 	symbol      market.Symbol // of rows that name none
 	venue       market.Venue  // see ScanVenues
 	multiSymbol bool          // rows name their symbol
 	newSource   func(*stream, *pass) (source, error)
 
-	// head is the start of the file, if that is uncompressed and not UTF-16. It is set only during
-	// detection, which reads the start several times.
+	// head is the start of the file, if that is uncompressed. It is set only during detection, which
+	// reads the start several times.
 	head []byte
 
 	symbols    []market.Symbol // all of them, unless the file is multiSymbol and not surveyed
-	empty      bool
-	first      int64 // the lowest record.key
-	firstLine  int64 // the first row
-	descending bool  // each symbol's rows are newest first
-	unsorted   bool  // rows are not in order of time, and go through a spool
-	surveyed   bool  // unsorted is certain, because all rows were read
-	naive      bool  // times have no zone, and the user gave none
-	zoneGiven  bool  // options.Timezone is from the user, not from the format
+	empty      error           // why the file has no rows, or nil
+	first      int64           // the lowest record.key
+	firstLine  int64           // the first row
+	descending bool            // each symbol's rows are newest first
+	unsorted   bool            // rows are not in order of time, and go through a spool
+	surveyed   bool            // unsorted is certain, because all rows were read
+	naive      bool            // times have no zone, and the user gave none
+	zoneGiven  bool            // options.Timezone is from the user, not from the format
 	dateOnly   bool
 	endStamped bool  // a bar's time marks its end
 	interval   int64 // length of a bar
@@ -90,7 +90,7 @@ func detectFiles(ctx context.Context, paths []string, venues []market.Venue, o O
 	}
 	files, unlisted := listFiles(paths, venues, o)
 	cores := o.cores()
-	heads := make([]bytes.Buffer, cores)
+	heads := make([]headBuffers, cores)
 	failed := eachFile(files, cores, func(worker int, f *file) error { return f.identify(ctx, &heads[worker]) })
 	if err := cmp.Or(failed, unlisted); err != nil {
 		return nil, err
@@ -121,14 +121,14 @@ func listFiles(paths []string, venues []market.Venue, o Options) (files []*file,
 }
 
 // identify detects the format of f and surveys its start. It uses head as a buffer.
-func (f *file) identify(ctx context.Context, head *bytes.Buffer) error {
+func (f *file) identify(ctx context.Context, head *headBuffers) error {
 	err := f.detect(ctx, head)
 	if err == nil {
 		err = f.survey(ctx, false)
 	}
 	f.head = nil
-	f.empty = errors.Is(err, errNoRows)
-	if f.empty {
+	if errors.Is(err, errNoRows) {
+		f.empty = err
 		return nil
 	}
 	return f.errorAt(0, err)
@@ -144,20 +144,22 @@ func (f *file) open(ctx context.Context) (*stream, error) {
 	return s, nil
 }
 
+// headBuffers hold the start of a file as it is stored, and as UTF-8.
+type headBuffers struct{ raw, text bytes.Buffer }
+
 // readHead returns the start of the file as UTF-8, if it is text. The result lies in buf.
-func (f *file) readHead(ctx context.Context, buf *bytes.Buffer) ([]byte, error) {
+func (f *file) readHead(ctx context.Context, buf *headBuffers) ([]byte, error) {
 	s, err := f.open(ctx)
 	if err != nil {
 		return nil, err
 	}
 	f.compression = s.compression
-	buf.Reset()
-	buf.Grow(headSize + bytes.MinRead)
-	text := toUTF8(s)
-	_, err = buf.ReadFrom(io.LimitReader(text, headSize))
-	head := buf.Bytes()
-	if _, unchanged := text.(*bufio.Reader); unchanged && err == nil && s.compression == uncompressed && !f.options.general {
-		f.head = head
+	buf.raw.Reset()
+	buf.text.Reset()
+	_, err = buf.text.ReadFrom(io.LimitReader(f.options.textOf(io.TeeReader(s, &buf.raw)), headSize))
+	head := buf.text.Bytes()
+	if err == nil && s.compression == uncompressed && !f.options.general {
+		f.head = buf.raw.Bytes()
 	}
 	if err != nil && len(head) > 0 {
 		err = f.errorAt(int64(bytes.Count(head, []byte("\n"))+1), err)
@@ -165,7 +167,7 @@ func (f *file) readHead(ctx context.Context, buf *bytes.Buffer) ([]byte, error) 
 	return head, errors.Join(err, s.Close())
 }
 
-func (f *file) detect(ctx context.Context, buf *bytes.Buffer) error {
+func (f *file) detect(ctx context.Context, buf *headBuffers) error {
 	head, err := f.readHead(ctx, buf)
 	format := f.options.formatOf(head)
 	if format.Name != "text" { // Parquet needs the file itself
@@ -191,6 +193,7 @@ func (f *file) columnSpec() columnSpec {
 func (f *file) useTable(ctx context.Context, l *layout, sep byte, open func(*stream, int) (table, error)) error {
 	g := &l.groups[0]
 	f.format, f.kind, f.columns = l.format, l.kind, l.columnMap()
+	f.header = l.header
 	f.origin = cmp.Or(f.origin, l.format)
 	f.multiSymbol = g.has(colSymbol) || len(l.groups) > 1
 	f.useVendor(l)
@@ -249,7 +252,7 @@ func (f *file) survey(ctx context.Context, whole bool) error {
 	if flawed := p.notes.flawed; f.firstLine == 0 && len(flawed) > 0 {
 		return f.errorAt(flawed[0].line, flawed[0].err) // no option helps if every row is flawed
 	} else if s.times == 0 {
-		return errNoRows
+		return f.whyNoRows(p.notes.kinds[noteNull].count)
 	}
 	f.walls, f.localTimes = s.walls, !p.zoned || s.offset != 0
 	f.first, f.descending, f.unsorted = s.lowest, s.descending(), s.backward
@@ -265,10 +268,20 @@ func (f *file) survey(ctx context.Context, whole bool) error {
 	return nil
 }
 
+// whyNoRows returns an error that matches errNoRows. skipped counts the rows without prices.
+func (f *file) whyNoRows(skipped int64) error {
+	if skipped == 0 {
+		return errNoRows
+	}
+	column := cmp.Or(f.columns["close"], f.columns["price"], f.columns["bid"])
+	return fmt.Errorf("%w with prices: %w", errNoRows, ambiguousf("the column %s is empty in all %d; if another of %s "+
+		"has them, give --columns a role for each in order, and - for the empty ones", quote(column), skipped, listColumns(f.header)))
+}
+
 // surveyAll reads the files whose symbols can come one after the other, and reports whether it
 // found any that need sorting.
 func surveyAll(ctx context.Context, files []*file) (found bool, err error) {
-	left := slices.DeleteFunc(slices.Clone(files), func(f *file) bool { return !f.multiSymbol || f.surveyed || f.empty })
+	left := slices.DeleteFunc(slices.Clone(files), func(f *file) bool { return !f.multiSymbol || f.surveyed || f.empty != nil })
 	if len(left) == 0 {
 		return false, nil
 	}

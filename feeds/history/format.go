@@ -20,7 +20,7 @@ type Format struct {
 	// Name selects the format with --format. It has 1 to 32 lower-case letters, digits and hyphens.
 	Name string
 	// Detect reports whether a file has this format. With Open, head holds up to the first 64 KiB
-	// of the decompressed content, with UTF-16 converted to UTF-8. With Recording, it is one of the
+	// of the decompressed content, with text converted to UTF-8. With Recording, it is one of the
 	// first packets. It is valid only during the call. If Detect is nil, the format must be
 	// selected by name.
 	Detect func(head []byte) bool
@@ -70,7 +70,7 @@ var builtin = []Format{
 			if err != nil {
 				return f.errorAt(line, err)
 			}
-			return f.useTable(ctx, l, text.sep, text.open)
+			return f.useTable(ctx, l, text.sep, func(s *stream, size int) (table, error) { return text.open(s, f.options, size) })
 		},
 	},
 }

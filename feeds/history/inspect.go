@@ -114,7 +114,7 @@ func summarize(ctx context.Context, files []*file, visit func(*Row)) (Summary, e
 	s := Summary{Notices: r.Notices(), files: files, flawed: r.notes.flawed, skipped: r.notes.kinds[noteSkipped].count}
 	for i, f := range files {
 		s.Files = append(s.Files, File{Name: f.name, Format: f.format, Compression: f.compression, Kind: f.kind, Rows: r.rows[i], Columns: f.columns})
-		if !f.empty {
+		if f.empty == nil {
 			s.Format, s.Kind = combine(s.Format, f.format), combine(s.Kind, f.kind)
 		}
 	}

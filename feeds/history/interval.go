@@ -63,7 +63,7 @@ func calendarLength(length int64) int64 {
 
 // checkBarOptions returns an error if an option about bars would have no effect.
 func checkBarOptions(files []*file, o Options) error {
-	if slices.ContainsFunc(files, func(f *file) bool { return f.empty || f.kind == Bars && !f.statesEnd }) {
+	if slices.ContainsFunc(files, func(f *file) bool { return f.empty != nil || f.kind == Bars && !f.statesEnd }) {
 		return nil
 	}
 	switch f := files[0]; {
@@ -79,7 +79,7 @@ func checkBarOptions(files []*file, o Options) error {
 // another file of the symbol, or a day if the time is a date.
 func completeIntervals(files []*file) error {
 	for _, f := range files {
-		if f.kind != Bars || f.empty || f.interval != 0 {
+		if f.kind != Bars || f.empty != nil || f.interval != 0 {
 			continue
 		}
 		f.interval = intervalFromName(f.format, cmp.Or(f.entry, f.path))
@@ -104,7 +104,7 @@ func (f *file) span(r *record) (start, end int64) {
 	if f.lastDay {
 		return f.spanToLastDay(r)
 	}
-	if end = r.key; f.dateOnly {
+	if end = roundEnd(r.key, f.interval); f.dateOnly {
 		end = f.shift(end, r.offset, day)
 	}
 	return f.shift(end, r.offset, -f.interval), end

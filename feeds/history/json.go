@@ -1,9 +1,9 @@
 package history
 
 import (
-	"bufio"
 	"bytes"
 	"context"
+	"encoding/json/jsontext"
 	"errors"
 	"io"
 	"regexp"
@@ -11,7 +11,7 @@ import (
 )
 
 // jsonArrays matches the start of a JSON array of arrays, or an empty array.
-var jsonArrays = regexp.MustCompile(`^\x{feff}?\s*\[\s*[\[\]]`)
+var jsonArrays = regexp.MustCompile(`^\s*\[\s*[\[\]]`)
 
 var (
 	errJSONTruncated = errors.New("the JSON data is truncated")
@@ -24,7 +24,7 @@ func (f *file) detectJSON(ctx context.Context, head []byte) error {
 	if strings.Contains(stem(f.base()), "-funding_rate") {
 		return errors.New("the file holds freqtrade's funding rates, not prices")
 	}
-	t := newJSONTable(bytes.NewReader(head), nil, minBuffer)
+	t := newJSONTable(bytes.NewReader(head), nil)
 	var rows []headRow
 	for len(rows) < headRows {
 		cells, err := t.next()
@@ -44,72 +44,88 @@ func (f *file) detectJSON(ctx context.Context, head []byte) error {
 	if l.format == "csv" {
 		l.format = "json"
 	}
-	return f.useTable(ctx, l, ',', func(s *stream, size int) (table, error) { return newJSONTable(toUTF8(s), s, size), nil })
+	return f.useTable(ctx, l, ',', func(s *stream, _ int) (table, error) { return newJSONTable(f.options.textOf(s), s), nil })
 }
 
-// jsonTable reads a JSON array of flat arrays, one at a time. Strings cannot hold commas, brackets
-// or escapes, which no time, number, ID or side has.
+// jsonTable reads a JSON array of flat arrays, one at a time.
 type jsonTable struct {
 	io.Closer
-	in    *bufio.Reader
+	in    *io.LimitedReader // bounds what one row can make the decoder read
+	dec   *jsontext.Decoder
 	row   int64
-	ended bool
+	text  []byte // of the cells
 	cells [][]byte
 }
 
-func newJSONTable(r io.Reader, c io.Closer, bufferSize int) *jsonTable {
-	return &jsonTable{Closer: c, in: bufio.NewReaderSize(r, bufferSize)}
+func newJSONTable(r io.Reader, c io.Closer) *jsonTable {
+	in := &io.LimitedReader{R: r}
+	return &jsonTable{Closer: c, in: in, dec: jsontext.NewDecoder(in)}
 }
 
 func (t *jsonTable) position() int64 { return t.row }
 
 func (t *jsonTable) next() ([][]byte, error) {
-	if t.ended {
-		return nil, io.EOF
-	}
+	t.in.N = headSize
 	t.row++
-	text, err := t.in.ReadSlice(']')
-	switch {
-	case errors.Is(err, io.EOF):
+	switch err := t.readRow(); {
+	case err == nil:
+		return t.cells, nil
+	case t.in.N == 0:
+		return nil, errors.New("the row is longer than 64 KiB")
+	case errors.Is(err, io.ErrUnexpectedEOF):
 		return nil, errJSONTruncated
-	case errors.Is(err, bufio.ErrBufferFull) || len(text) > minBuffer: // the same limit for every buffer
-		return nil, errors.New("the row is longer than 4 KiB")
-	case err != nil:
+	default:
 		return nil, err
 	}
-	before := byte(',')
+}
+
+// readRow sets t.cells, or returns io.EOF after the last row.
+func (t *jsonTable) readRow() error {
 	if t.row == 1 {
-		before, text = '[', bytes.TrimPrefix(text, []byte("\ufeff"))
-	}
-	text = trim(text[:len(text)-1])
-	if len(text) == 0 && t.row > 1 || string(text) == "[" && t.row == 1 {
-		return nil, t.finish()
-	}
-	if len(text) == 0 || text[0] != before {
-		return nil, errJSONShape
-	}
-	if text = trim(text[1:]); len(text) == 0 || text[0] != '[' || bytes.ContainsAny(text[1:], `[{\`) {
-		return nil, errJSONShape
-	}
-	t.cells = t.cells[:0]
-	for cell := range bytes.SplitSeq(text[1:], []byte(",")) {
-		if cell = trim(cell); len(cell) >= 2 && cell[0] == '"' && cell[len(cell)-1] == '"' {
-			cell = cell[1 : len(cell)-1]
+		if _, err := t.dec.ReadToken(); err != nil { // jsonArrays has matched its bracket
+			return err
 		}
-		t.cells = append(t.cells, cell)
 	}
-	return t.cells, nil
+	switch start, err := t.dec.ReadToken(); {
+	case err != nil:
+		return err
+	case start.Kind() == ']':
+		return t.finish()
+	case start.Kind() != '[':
+		return errJSONShape
+	}
+	t.text, t.cells = t.text[:0], t.cells[:0]
+	for t.dec.PeekKind() != ']' {
+		if err := t.readCell(); err != nil {
+			return err
+		}
+	}
+	_, err := t.dec.ReadToken()
+	return err
+}
+
+func (t *jsonTable) readCell() error {
+	from := len(t.text)
+	value, err := t.dec.ReadValue()
+	switch {
+	case err != nil:
+		return err
+	case value.Kind() == '[' || value.Kind() == '{':
+		return errJSONShape
+	case value.Kind() == '"':
+		t.text, err = jsontext.AppendUnquote(t.text, value)
+	default:
+		t.text = append(t.text, value...)
+	}
+	t.cells = append(t.cells, t.text[from:])
+	return err
 }
 
 // finish reads what follows the outer array, which also verifies the checksum of compressed data.
 func (t *jsonTable) finish() error {
-	for {
-		c, err := t.in.ReadByte()
-		if t.ended = errors.Is(err, io.EOF); err != nil {
-			return err
-		}
-		if c > ' ' {
-			return errors.New("more data follows the JSON array")
-		}
+	_, err := t.dec.ReadToken()
+	if _, malformed := errors.AsType[*jsontext.SyntacticError](err); err == nil || malformed {
+		return errors.New("more data follows the JSON array")
 	}
+	return err
 }

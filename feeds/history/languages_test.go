@@ -6,6 +6,7 @@ import (
 
 	"golang.org/x/text/encoding"
 	"golang.org/x/text/encoding/charmap"
+	"golang.org/x/text/encoding/htmlindex"
 	"golang.org/x/text/encoding/japanese"
 	"golang.org/x/text/encoding/korean"
 	"golang.org/x/text/encoding/simplifiedchinese"
@@ -72,7 +73,11 @@ func foreignForms(t testing.TB) (out []example) {
 		text := export(e.header, e.row, e.row == european)
 		out = append(out, example{name: e.name, files: one("\ufeff" + text), want: bars})
 		if e.page != nil {
-			out = append(out, example{name: e.name + " in a code page", files: one(encode(t, text, e.page)), want: bars})
+			saved := one(encode(t, text, e.page))
+			name, _ := htmlindex.Name(e.page) // otherwise the example fails
+			out = append(out,
+				example{name: e.name + " in a code page", files: saved, options: history.Options{Encoding: name}, want: bars},
+				example{name: e.name + " in an unnamed code page", files: saved, err: "set --encoding"})
 		}
 	}
 	return out
@@ -86,7 +91,7 @@ func encode(t testing.TB, text string, page encoding.Encoding) string {
 	return encoded
 }
 
-func TestExportsInOtherLanguagesNeedNoOptions(t *testing.T) { check(t, foreignForms(t)) }
+func TestExportsInOtherLanguagesNeedOnlyTheirCodePage(t *testing.T) { check(t, foreignForms(t)) }
 
 func TestDetailsOfExportsInOtherLanguages(t *testing.T) {
 	const (
@@ -94,18 +99,19 @@ func TestDetailsOfExportsInOtherLanguages(t *testing.T) {
 		bar    = "X 2024-01-12 2024-01-13 10 13 9 12 0\n"
 		twse   = `","0","9","10","13","9","12","+1.00","7",` + "\n"
 	)
+	sjis := history.Options{Encoding: "shift_jis"}
 	check(t, []example{
-		{name: "Nikkei", files: one(encode(t, nikkei+`"本資料は著作物です。"`, japanese.ShiftJIS)), want: bar, notice: "lines of text"},
-		{name: "joined files in a code page", files: one(encode(t, nikkei+nikkei, japanese.ShiftJIS)), want: bar, notice: "duplicate rows"},
+		{name: "Nikkei", files: one(encode(t, nikkei+`"本資料は著作物です。"`, japanese.ShiftJIS)), options: sjis, want: bar, notice: "lines of text"},
+		{name: "joined files in a code page", files: one(encode(t, nikkei+nikkei, japanese.ShiftJIS)), options: sjis, want: bar, notice: "duplicate rows"},
 		{
-			name: "a name in --columns matches a code page", options: history.Options{Columns: "close=始値,open=終値"},
+			name: "a name in --columns matches a code page", options: history.Options{Columns: "close=始値,open=終値", Encoding: "shift_jis"},
 			files: one(encode(t, nikkei, japanese.ShiftJIS)), want: "X 2024-01-12 2024-01-13 12 13 9 10 0\n", notice: "volume",
 		},
 		{name: "Spanish high and low", files: one("Fecha;Apertura;Máximo;Mínimo;Cierre\n2024-01-12;10;13;9;12\n"), want: bar, notice: "volume"},
 		{name: "French high and low", files: one("Date;Ouverture;Plus haut;Plus bas;Clôture\n2024-01-12;10;13;9;12\n"), want: bar, notice: "volume"},
 		{name: "UTF-8 with a stray byte", files: one(nikkei + "\xa9 Example\n"), want: bar, notice: "lines of text"},
 		{
-			name: "French months in Windows-1252", notice: "volume",
+			name: "French months in Windows-1252", notice: "volume", options: history.Options{Encoding: "windows-1252"},
 			files: one(encode(t, "Date;Dernier;Ouv.;Plus Haut;Plus Bas\nSept 2021;12;10;13;9\nAoût 2021;12;10;13;9\n", charmap.Windows1252)),
 			want:  "X 2021-08-01 2021-09-01 10 13 9 12 0\nX 2021-09-01 2021-10-01 10 13 9 12 0\n",
 		},
@@ -138,7 +144,7 @@ func TestTurnoverNamedVolumeIsNotTheVolume(t *testing.T) {
 	)
 	check(t, []example{
 		{name: "Ariva", files: one(ariva), want: bar + "1000\n"},
-		{name: "umlaut in a code page", files: one(strings.Replace(ariva, "ue", "\xfc", 1)), want: bar + "1000\n"},
+		{name: "umlaut in a code page", files: one(strings.Replace(ariva, "ue", "\xfc", 1)), options: history.Options{Encoding: "latin1"}, want: bar + "1000\n"},
 		{name: "--columns wins", files: one(ariva), options: history.Options{Columns: "volume=Volumen"}, want: bar + "11500\n"},
 		{
 			name: "Profit, where only the turnover shows the decimal mark",

@@ -125,9 +125,13 @@ func vendorForms(t testing.TB) []example {
 		{name: "truncated JSON", files: one(candles[:len(candles)-1]), err: "row 3: the JSON data is truncated"},
 		{name: "JSON after the array", files: one(candles + candles), err: "more data follows"},
 		{name: "nested JSON", files: one("[[[1,2]]]"), err: "row 1: want a JSON array of rows"},
-		{name: "endless JSON row", files: one("[[" + strings.Repeat("1,", 5000)), err: "longer than 4 KiB"},
+		{name: "endless JSON row", files: one("[[" + strings.Repeat("1,", 50000)), err: "longer than 64 KiB"},
 		{name: "long JSON of objects", files: one("[" + strings.Repeat(`{"a":1},`, 9000)), err: "this is JSON"},
-		{name: "JSON in another order", files: one("[[1705017600,9,12,10,11,700]]"), err: "either time,low,high,open,close,volume or time,low,high,close,open,volume"},
+		{name: "JSON in another order", files: one("[[1705017600,9,12,10,11,700]]"), err: `the 6 cells "1705017600,9,12,10,11,700"`},
+		{
+			name: "JSON strings with commas and escapes", options: history.Options{Columns: "time,-,close,volume"}, notice: "no open",
+			files: one(`[["2024-01-1\u0032", "a, [b]", "1,200.50", 7]]`), want: "X 2024-01-12 2024-01-13 1200.5 1200.5 1200.5 1200.5 7\n",
+		},
 	}
 }
 

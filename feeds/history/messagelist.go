@@ -8,7 +8,6 @@ import (
 	"errors"
 	"io"
 	"slices"
-	"unicode/utf8"
 
 	"github.com/failshut/failshut/market"
 )
@@ -55,6 +54,7 @@ type timedFile struct {
 // ListMessages is like [ReadMessages], in little memory. Dates and times are read by the calendar
 // and zone of prices, which may be zero.
 func ListMessages(ctx context.Context, path string, o Options, prices Summary) (*MessageList, error) {
+	o.Encoding = "" // JSON has no code pages
 	return listTimed(ctx, path, o, newMessageDays(o, &prices), false)
 }
 
@@ -106,7 +106,7 @@ type foundRow func(from, to, line int64, when []byte) error
 // add reads the messages of f from r. On error it also returns the line at fault.
 func (l *MessageList) add(ctx context.Context, f *timedFile, r io.Reader, series bool) (line int64, err error) {
 	base, first := l.text.size, len(l.rows)
-	if err := l.copyText(f, r, series); err != nil {
+	if err := l.copyText(f.options.textOf(r)); err != nil {
 		return 0, err
 	}
 	text := io.NewSectionReader(l.text, base, l.text.size-base)
@@ -139,28 +139,14 @@ func (l *MessageList) add(ctx context.Context, f *timedFile, r io.Reader, series
 	return f.setTimes(ctx, l.rows[first:], &textWindow{store: l.text})
 }
 
-// copyText appends r to l.text as UTF-8, and enforces the limits before anything is parsed.
-func (l *MessageList) copyText(f *timedFile, r io.Reader, series bool) error {
-	in := bufio.NewReaderSize(toUTF8(r), maxBuffer)
+// copyText appends r to l.text, and enforces the limits before anything is parsed.
+func (l *MessageList) copyText(r io.Reader) error {
 	before, feeds, returns := l.lines, 0, 0
-	for first := true; ; first = false {
+	in := bufio.NewReaderSize(r, maxBuffer)
+	for {
 		text, err := in.Peek(maxBuffer)
 		if err != nil && !errors.Is(err, io.EOF) {
 			return err
-		}
-		for n := len(text) - 1; err == nil && n >= maxBuffer-utf8.UTFMax; n-- {
-			if utf8.RuneStart(text[n]) { // the last character may be incomplete
-				text = text[:n]
-				break
-			}
-		}
-		size := len(text)
-		if first {
-			text = bytes.TrimPrefix(text, []byte("\ufeff"))
-		}
-		if series && !utf8.Valid(text) {
-			text = fromWindows1252(text)
-			f.notices = []string{"the text is not UTF-8 and is read as Windows-1252; if it has another encoding, save it as UTF-8"}
 		}
 		feeds, returns = feeds+bytes.Count(text, []byte("\n")), returns+bytes.Count(text, []byte("\r"))
 		l.lines = before + max(feeds, returns)
@@ -173,7 +159,7 @@ func (l *MessageList) copyText(f *timedFile, r io.Reader, series bool) error {
 		if writeErr := l.text.write(text); writeErr != nil || err != nil {
 			return writeErr
 		}
-		_, _ = in.Discard(size) // buffered
+		_, _ = in.Discard(len(text)) // buffered
 	}
 }
 
@@ -202,7 +188,7 @@ func (l *MessageList) Decoder(wanted func(column string) bool) func(n int) (Mess
 		case f.table == nil:
 			m, _, err = parseLine(text)
 		default:
-			m.Cells = f.cellsOf(f.table.split(&splitter, text), columns[row.file])
+			m.Cells, err = f.cellsOf(f.table.split(&splitter, text), columns[row.file])
 		}
 		m.Time, m.File, m.Line = row.time, f.name, int64(row.line)
 		return m, f.errorAt(m.Line, err)

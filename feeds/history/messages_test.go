@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/failshut/failshut/internal/textfile"
 )
 
 // timedText reads text as JSON lines or as a series, and describes the result.
@@ -61,7 +63,8 @@ var timedFiles = []struct{ text, want string }{
 	{"month,v\nMar 2021,1\n", "2021-04-01T04:00 2 v=1"},
 	{"Date,v\nMar-21,1\n", "read f: none of the first rows has both a time and a value; want columns such as date,value, with times such as 2021-"},
 	{"Date,v\n2021-02,1\nMar-21,1\n", `read f: line 3: time "Mar-21" is not a date or time; want a form such as 2021-`},
-	{"date,caf\xe9 \x80\x9f\n2024-01-02,1\n", "2024-01-03T05:00 2 café €Ÿ=1; the text is not UTF-8 and is read as Windows-1252"},
+	{"date,caf\xe9 \x80\x9f\n2024-01-02,1\n", `read f: line 1: "date,caf\xe9 \x80\x9f" has bytes that are not valid text; set --encoding`},
+	{"date,name\n2024-01-02,caf\xe9\n", `read f: line 2: "caf\xe9" has bytes that are not valid text; set --encoding`},
 	{"{\"time\": \"2024-01-02\", \"topic\": \"a\", \"data\": \"caf\xe9\"}", "read f: line 1: the line is not UTF-8"},
 	{"a,b\n1,2\n", "read f: none of the first rows has both a time and a value"},
 	{
@@ -95,7 +98,7 @@ func fuzzTimed(f *testing.F, series bool) {
 			return
 		}
 		all, _, err := decodeAll(list, nil)
-		if err != nil {
+		if err != nil && checkDecoded(textfile.String(string(text))) == nil { // a cell is checked when it is used
 			t.Fatal(err)
 		}
 		for _, m := range all {

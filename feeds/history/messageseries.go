@@ -2,6 +2,7 @@ package history
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,7 +10,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-	"unicode/utf8"
 )
 
 // Cell is one cell of a row of [ReadSeries].
@@ -23,7 +23,7 @@ type Cell struct {
 
 // ReadSeries reads a delimited text file with a time column and any other columns. It returns the
 // rows in order of time, and notices of what it assumed. Rows without any value are skipped. Of o,
-// only Timezone, Calendars, DateOrder and Decimal apply. Errors are of type [*Error].
+// only Timezone, Calendars, DateOrder, Decimal and Encoding apply. Errors are of type [*Error].
 func ReadSeries(ctx context.Context, path string, o Options) (rows []Message, notices []string, err error) {
 	return decodeAll(ListSeries(ctx, path, o, Summary{}))
 }
@@ -136,21 +136,6 @@ var seriesTimeNames = slices.DeleteFunc(slices.Concat(
 	roleNames[colTime][1:], roleNames[colDate], roleNames[colTime][:1],
 ), func(name string) bool { return name == "data" })
 
-// fromWindows1252 decodes the bytes of text that are not UTF-8 as Windows-1252, which Excel writes.
-func fromWindows1252(text []byte) (out []byte) {
-	from0x80 := []rune("€\u0081‚ƒ„…†‡ˆ‰Š‹Œ\u008dŽ\u008f\u0090‘’“”•–—˜™š›œ\u009džŸ") // the rest is as in Unicode
-	for len(text) > 0 {
-		r, size := utf8.DecodeRune(text)
-		if r == utf8.RuneError && size == 1 {
-			if r = rune(text[0]); r < 0xa0 {
-				r = from0x80[r-0x80]
-			}
-		}
-		out, text = utf8.AppendRune(out, r), text[size:]
-	}
-	return out
-}
-
 // findSeriesRows is the rowFinder of a series. It sets f.table.
 func (f *timedFile) findSeriesRows(text *io.SectionReader, head []byte, found foundRow) (line int64, err error) {
 	if bytes.HasPrefix(trim(head), []byte("{")) {
@@ -158,7 +143,10 @@ func (f *timedFile) findSeriesRows(text *io.SectionReader, head []byte, found fo
 	}
 	t, err := findSeriesTable(head)
 	if err != nil {
-		return 0, err
+		return blameEncoding(head, 0, err)
+	}
+	if err := checkDecoded(t.header...); err != nil {
+		return blameEncoding(head, 0, err)
 	}
 	f.table = &t
 	s := newScanner(text, t.sep, t.eol, maxBuffer)
@@ -194,7 +182,8 @@ func (f *timedFile) findSeriesRows(text *io.SectionReader, head []byte, found fo
 			}
 			return numbers.mark != 0
 		})
-		if err := found(from, offset(), s.row, t.timeOf(cells)); err != nil {
+		when := t.timeOf(cells)
+		if err := cmp.Or(checkDecoded(when), found(from, offset(), s.row, when)); err != nil {
 			return s.row, err
 		}
 	}
@@ -276,11 +265,14 @@ func (t *seriesTable) selectColumns(wanted func(string) bool) (columns []int) {
 	return columns
 }
 
-func (f *timedFile) cellsOf(cells [][]byte, columns []int) []Cell {
+func (f *timedFile) cellsOf(cells [][]byte, columns []int) ([]Cell, error) {
 	t, out := f.table, make([]Cell, 0, len(columns))
 	for _, n := range columns {
 		cell := cellAt(cells, n)
 		c := Cell{Column: t.header[n], Text: string(cell), Null: isNull(cell), Time: n == t.time || n == t.clock}
+		if err := checkDecoded(c.Text); err != nil {
+			return nil, err
+		}
 		var d decimal
 		switch {
 		case c.Column == "" && c.Null:
@@ -294,7 +286,7 @@ func (f *timedFile) cellsOf(cells [][]byte, columns []int) []Cell {
 		}
 		out = append(out, c)
 	}
-	return out
+	return out, nil
 }
 
 // plain returns d without an exponent, and without zeros that change nothing.

@@ -64,20 +64,8 @@ func leadingMonth(b []byte) (month int, rest []byte) {
 	return monthsByName[word], rest
 }
 
-// leadingLetters is leadingWord for any script. It takes bytes that are not UTF-8 for Latin-1, because
-// a header without accents does not reveal the file's code page.
+// leadingLetters is leadingWord for any script.
 func leadingLetters(b []byte) (word string, rest []byte) {
-	var letters []rune
-	for len(b) > 0 {
-		r, size := utf8.DecodeRune(b)
-		if r == utf8.RuneError && size == 1 {
-			r = rune(b[0])
-		}
-		if !unicode.IsLetter(r) && !unicode.IsMark(r) {
-			break
-		}
-		letters = append(letters, r)
-		b = b[size:]
-	}
-	return string(letters), b
+	rest = bytes.TrimLeftFunc(b, func(r rune) bool { return unicode.IsLetter(r) || unicode.IsMark(r) })
+	return string(b[:len(b)-len(rest)]), rest
 }

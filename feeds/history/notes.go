@@ -20,7 +20,6 @@ const (
 	noteSerial
 	noteDuplicate
 	noteRepeated
-	noteOverlap
 	noteBadEnd
 	noteOtherRecord
 	noteUnmapped
@@ -64,7 +63,6 @@ var noteTexts = [numNotes]string{
 	noteSerial:          "times were read as spreadsheet serial numbers, counted from 1899-12-30",
 	noteDuplicate:       "duplicate rows were skipped",
 	noteRepeated:        "trades without an ID that equal the previous trade were kept",
-	noteOverlap:         "bars that start before the previous bar ends were shortened",
 	noteBadEnd:          "end times that are not after the start were ignored",
 	noteOtherRecord:     "DBN records other than bars and trades were skipped",
 	noteUnmapped:        "instruments without a symbol mapping are named by their ID",

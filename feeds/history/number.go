@@ -51,11 +51,11 @@ type decimal struct {
 	negative bool
 }
 
-// affixes can stand before or after a number. The single bytes are Windows-1252.
-var affixes = []string{" ", "$", "€", "£", "¥", "₹", "₩", "\u00a0", "\u202f", "\x80", "\xa3", "\xa0"}
+// affixes can stand before or after a number.
+var affixes = []string{" ", "$", "€", "£", "¥", "₹", "₩", "\u00a0", "\u202f"}
 
 // groupMarks separate thousands, as does whichever of '.' and ',' is not the decimal mark.
-var groupMarks = []string{" ", "'", "_", "’", "\u00a0", "\u202f", "\xa0"}
+var groupMarks = []string{" ", "'", "_", "’", "\u00a0", "\u202f"}
 
 func cutAny(b []byte, prefixes []string) ([]byte, bool) {
 	for _, p := range prefixes {

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"golang.org/x/text/encoding/htmlindex"
+
 	"github.com/failshut/failshut/market"
 )
 
@@ -29,6 +31,9 @@ type Options struct {
 	DateOrder string
 	// Decimal is the decimal mark, "point" or "comma" (--decimal).
 	Decimal string
+	// Encoding is that of text files without a byte order mark (--encoding): a name of the WHATWG
+	// Encoding Standard, such as "windows-1252" or "shift_jis". The default is UTF-8.
+	Encoding string
 	// Interval is the length of a bar (--interval). It is ignored if the file gives each bar's end
 	// time.
 	Interval time.Duration
@@ -86,6 +91,9 @@ func (o Options) Validate() error {
 		return fmt.Errorf("--adjusted makes the prices adjusted, and --price-basis is %s; remove one of them", o.PriceBasis)
 	case o.Interval < 0 || o.Interval > 12*Month:
 		return fmt.Errorf("--interval is %v, want a positive length of at most 1y", o.Interval)
+	}
+	if _, err := htmlindex.Get(o.Encoding); o.Encoding != "" && err != nil {
+		return fmt.Errorf("--encoding is %q, want a name such as windows-1252, shift_jis, euc-kr, gbk or big5", o.Encoding)
 	}
 	_, err := parseColumns(o.Columns)
 	return err

@@ -53,6 +53,7 @@ type pass struct {
 	clock      bool // the first time has a time of day
 	symbols    []symbolState
 	byText     map[string]int32
+	byFolded   map[string]int32 // by the text in capitals and without spaces
 	current    int32
 	finder     repeatFinder
 
@@ -74,6 +75,7 @@ func (f *file) begin(ctx context.Context, n *notes, bufferSize int) (*pass, erro
 		return nil, f.errorAt(0, err)
 	}
 	p := &pass{file: f, notes: n, bufferSize: bufferSize, kind: f.kind, descending: f.descending, byText: map[string]int32{}}
+	p.byFolded = map[string]int32{}
 	p.finder.ctx = ctx //nolint:fatcontext // It is stored once, not wrapped.
 	p.strict = f.options.BadRows == ""
 	if p.source, err = f.newSource(s, p); err != nil {
@@ -109,31 +111,48 @@ func (p *pass) setFileSymbol(r *record) {
 
 const maxSymbols = 1 << 18
 
-// setSymbol gives r the symbol that its row names. Spaces become '_', because a Symbol has none.
-func (p *pass) setSymbol(r *record, text []byte) error {
+// setSymbol gives r the symbol that its row names.
+func (p *pass) setSymbol(r *record, text []byte) (err error) {
 	if len(p.symbols) > 0 && p.symbols[p.current].text == string(text) {
 		r.symbol = p.current
 		return nil
 	}
 	n, ok := p.byText[string(text)]
 	if !ok {
-		name := market.Symbol(strings.Join(strings.Fields(string(text)), "_"))
-		switch override := p.file.options.Symbol; {
-		case override != "" && len(p.symbols) > 0:
-			return ambiguousf("--symbol is %s, and the file has both %s and %s", override, quote(p.symbols[0].text), quote(text))
-		case override != "":
-			name = override
-		case !name.Valid():
-			return ambiguousf("symbol %s is not 1 to 32 visible ASCII characters other than * and @; set --symbol", quote(text))
-		case len(p.symbols) == maxSymbols:
-			return fmt.Errorf("the file has more than %d symbols", maxSymbols)
+		if n, err = p.addSpelling(string(text)); err != nil {
+			return err
 		}
-		n = int32(len(p.symbols))
-		p.symbols = append(p.symbols, symbolState{name: name, text: string(text)})
-		p.byText[p.symbols[n].text] = n
 	}
 	r.symbol, p.current = n, n
 	return nil
+}
+
+// addSpelling returns the index of the symbol that a new text names. Spaces within it become '_', because
+// a Symbol has none. Texts that differ only in case or in such spaces may or may not be one symbol.
+func (p *pass) addSpelling(text string) (int32, error) {
+	words, override := strings.Fields(text), p.file.options.Symbol
+	name, folded := cmp.Or(override, market.Symbol(strings.Join(words, "_"))), strings.ToUpper(strings.Join(words, ""))
+	n, similar := p.byFolded[folded]
+	switch {
+	case len(p.byText) == maxSymbols:
+		return 0, fmt.Errorf("the file has more than %d symbols", maxSymbols)
+	case override == "" && checkDecoded(text) != nil:
+		return 0, checkDecoded(text)
+	case similar && p.symbols[n].name != name:
+		return 0, fmt.Errorf("the symbols %s and %s differ only in case or spaces; spell them alike, or rename one if they are two",
+			quote(p.symbols[n].text), quote(text))
+	case similar:
+	case override != "" && len(p.symbols) > 0:
+		return 0, ambiguousf("--symbol is %s, and the file has both %s and %s", override, quote(p.symbols[0].text), quote(text))
+	case !name.Valid():
+		return 0, ambiguousf("symbol %s is not 1 to 32 visible ASCII characters other than * and @; set --symbol", quote(text))
+	default:
+		n = int32(len(p.symbols))
+		p.symbols = append(p.symbols, symbolState{name: name, text: text})
+		p.byFolded[folded] = n
+	}
+	p.byText[text] = n
+	return n, nil
 }
 
 // decode reads the next record that is not skipped, and checks its prices.

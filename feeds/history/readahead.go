@@ -100,7 +100,7 @@ func (s *suppliers) soleUntil(t market.Timestamp) bool {
 
 // listSuppliers sets r.suppliers, unless the symbols of a file are unknown.
 func (r *Reader) listSuppliers() {
-	if slices.ContainsFunc(r.files, func(f *file) bool { return f.multiSymbol && !f.surveyed && !f.empty }) {
+	if slices.ContainsFunc(r.files, func(f *file) bool { return f.multiSymbol && !f.surveyed && f.empty == nil }) {
 		return
 	}
 	r.suppliers = map[listing]*suppliers{}

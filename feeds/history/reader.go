@@ -85,14 +85,14 @@ func newReader(ctx context.Context, files []*file) (*Reader, error) {
 		series:     map[seriesKey]*series{}, numbers: map[listing]int{},
 	}
 	for i, f := range files {
-		if f.empty {
+		if f.empty != nil {
 			r.notes.add(noteEmptyFile, f, 0)
 		} else {
 			r.waiting = append(r.waiting, i)
 		}
 	}
 	if len(r.waiting) == 0 {
-		return nil, files[0].errorAt(0, errNoRows)
+		return nil, files[0].errorAt(0, files[0].empty)
 	}
 	slices.SortStableFunc(r.waiting, func(a, b int) int { return cmp.Compare(files[a].first, files[b].first) })
 	r.nextStart = files[r.waiting[0]].earliest()

@@ -102,7 +102,7 @@ func TestBarIsDeliveredAtItsClose(t *testing.T) {
 		},
 		{
 			name: "interval too long", files: one(stamped("2024-01-12 08:00", "2024-01-12 08:01", "2024-01-12 08:02")), options: history.Options{Interval: time.Hour},
-			err: "line 4: the bar at 2024-01-12T08:02:00Z starts before the one on line 3 ends",
+			err: "line 3: the bar at 2024-01-12T08:01:00Z starts before the one on line 2 ends",
 		},
 	})
 }

@@ -11,12 +11,11 @@ import (
 // series keeps the rows of one symbol and kind consistent across files, so that nothing is counted
 // twice.
 type series struct {
-	number     int // Row.Series
-	symbol     market.Symbol
-	suppliers  *suppliers // nil if unknown
-	last       record     // the last row admitted, with the start that it had in its file
-	file       *file      // of last; nil before the first row
-	overlapped bool       // last started before its predecessor ended
+	number    int // Row.Series
+	symbol    market.Symbol
+	suppliers *suppliers // nil if unknown
+	last      record     // the last row admitted, with the start that it had in its file
+	file      *file      // of last; nil before the first row
 
 	finished []*file    // files that another has taken over from
 	burst    []identity // the rows delivered at last.Time
@@ -48,7 +47,6 @@ func (s *series) where(f *file) string {
 // that is later.
 func (s *series) admitBar(c *cursor) (bool, error) {
 	last, start := &s.last, c.Start
-	overlaps := false
 	switch {
 	case s.file == nil || start >= last.Time:
 	case start == last.Start && c.Time == last.Time:
@@ -61,44 +59,47 @@ func (s *series) admitBar(c *cursor) (bool, error) {
 			err = c.file.clockHint(err, 0)
 		}
 		if c.file == s.file && !errors.Is(err, ErrAmbiguous) {
-			if err = (flaw{err}); c.pass.skip(&c.record, err) {
-				return false, nil
-			}
-			err = withAdvice(err)
+			err = c.skipFlawed(flaw{err})
 		}
 		return false, err
-	case c.file == s.file && !s.overlapped && c.isLatestQuote(last):
+	case c.file == s.file && c.isLatestQuote(last):
 		c.pass.note(noteLatestQuote, c.line)
 		if c.actions.dividend != 0 || c.actions.split != 0 {
 			c.pass.note(noteSkippedAction, c.line)
 		}
-		s.overlapped = true
 		return false, nil
 	case int64(last.Time-start) <= slack(c.file.interval) && start > last.Start && c.Time > last.Time:
 	case c.file != s.file:
 		return false, fmt.Errorf("the bar of %s at %s overlaps the one on %s; use files that have the same bar length and do not overlap in time",
 			s.symbol, timeText(c.stamp, c.offset), s.where(c.file))
-	case s.overlapped || c.Time <= last.Time:
-		return false, ambiguousf("the bar at %s starts before the one on %s ends, at %s; set --interval to the length of a bar",
-			timeText(c.stamp, c.offset), s.where(c.file), timeText(int64(last.Time), c.offset))
 	default:
-		overlaps = true
-		c.pass.note(noteOverlap, c.line)
+		return false, c.skipFlawed(flaw{ambiguousf("the bar at %s starts before the one on %s ends, at %s (if bars are shorter, set --interval)",
+			timeText(c.stamp, c.offset), s.where(c.file), timeText(int64(last.Time), c.offset))})
 	}
 	earliest, begun := last.Time, s.file != nil
 	s.file = c.file
-	s.setLastBar(c, overlaps)
+	s.setLastBar(c)
 	if begun {
 		c.Start = max(start, earliest)
 	}
 	return true, nil
 }
 
+// skipFlawed leaves out the bar of c, or returns its flaw with advice.
+func (c *cursor) skipFlawed(f flaw) error {
+	switch {
+	case c.actions.split != 0 || c.actions.dividend != 0:
+		return fmt.Errorf("%w; the row states a split or dividend, so it cannot be skipped", f)
+	case c.pass.skip(&c.record, f):
+		return nil
+	}
+	return withAdvice(f)
+}
+
 // setLastBar copies what admitBar compares the next bar with.
-func (s *series) setLastBar(c *cursor, overlaps bool) {
+func (s *series) setLastBar(c *cursor) {
 	l := &s.last
 	l.Start, l.Time, l.Open, l.High, l.Low, l.Close, l.volume, l.line = c.Start, c.Time, c.Open, c.High, c.Low, c.Close, c.volume, c.line
-	s.overlapped = overlaps
 }
 
 const (

@@ -109,12 +109,8 @@ func (f *timeFormat) parse(b []byte) (stamp, error) {
 	return s, err
 }
 
-// withPlainSpaces replaces the no-break spaces that some locales write in dates and times. It takes text
-// that is not UTF-8 for Latin-1.
+// withPlainSpaces replaces the no-break spaces that some locales write in dates and times.
 func withPlainSpaces(b []byte) []byte {
-	if !utf8.Valid(b) {
-		return bytes.ReplaceAll(b, []byte("\xa0"), []byte(" "))
-	}
 	b = bytes.ReplaceAll(b, []byte("\u00a0"), []byte(" "))
 	return bytes.ReplaceAll(b, []byte("\u202f"), []byte(" "))
 }

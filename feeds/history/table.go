@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"hash/maphash"
 
+	"github.com/failshut/failshut/internal/textfile"
 	"github.com/failshut/failshut/market"
 )
 
@@ -150,6 +151,9 @@ func (t *tableSource) decode(g *group, r *record) {
 // fail records the first error of a record.
 func (t *tableSource) fail(g *group, r role, err error) {
 	if t.err == nil {
+		if textfile.Undecodable(string(t.cells[g.columns[r]])) {
+			err = errUndecodable
+		}
 		t.err = fmt.Errorf("%s %s %w", g.nameOf(r), quote(t.cells[g.columns[r]]), err)
 		if !errors.Is(err, ErrAmbiguous) {
 			t.err = flaw{t.err}

@@ -5,8 +5,6 @@ import (
 	"errors"
 	"io"
 	"slices"
-
-	"golang.org/x/text/encoding"
 )
 
 const (
@@ -23,8 +21,7 @@ var (
 // textFormat is the dialect of a delimited text file.
 type textFormat struct {
 	sep, eol byte
-	skip     int64             // lines before the data
-	codePage encoding.Encoding // nil if the text needs no decoding, or is UTF-16
+	skip     int64 // lines before the data
 }
 
 // textTable is an open text file.
@@ -33,12 +30,8 @@ type textTable struct {
 	io.Closer
 }
 
-func (t textFormat) open(s *stream, bufferSize int) (table, error) {
-	text := toUTF8(s)
-	if t.codePage != nil {
-		text = t.codePage.NewDecoder().Reader(text)
-	}
-	sc := newScanner(text, t.sep, t.eol, bufferSize)
+func (t textFormat) open(s *stream, o Options, bufferSize int) (table, error) {
+	sc := newScanner(o.textOf(s), t.sep, t.eol, bufferSize)
 	for sc.lines < t.skip {
 		if _, err := sc.next(); err != nil {
 			return nil, errors.Join(err, s.Close())
@@ -150,13 +143,14 @@ func detectDialect(head []byte) (t textFormat, rows []headRow) {
 // detectText finds the dialect and layout of text that starts with head. On error it also returns
 // the line at fault, or 0.
 func detectText(head []byte, spec columnSpec, in input, shortcut bool) (t textFormat, l *layout, line int64, err error) {
-	switch text := bytes.TrimLeft(head, "\ufeff \t\r\n"); {
+	switch text := bytes.TrimLeft(head, " \t\r\n"); {
 	case len(text) == 0:
 		return t, nil, 0, errNoRows
 	case bytes.HasPrefix(head, []byte("ARROW1\x00")) || bytes.HasPrefix(head, []byte("FEA1\x00")):
 		return t, nil, 0, errFeather
 	case bytes.Count(text, []byte{0}) > len(text)/500+1:
-		return t, nil, 0, errors.New("unknown format; want delimited text, Parquet or DBN, plain or in gzip, zstd, bzip2 or zip")
+		return t, nil, 0, errors.New("unknown format; want delimited text, Parquet or DBN, plain or in gzip, zstd, bzip2 or zip; " +
+			"UTF-16 needs a byte order mark")
 	case text[0] == '{' || text[0] == '[' && bytes.HasPrefix(trim(text[1:]), []byte("{")):
 		return t, nil, 0, errJSON
 	}
@@ -165,10 +159,12 @@ func detectText(head []byte, spec columnSpec, in input, shortcut bool) (t textFo
 			return t, nil, 1, errors.New("the line is longer than 64 KiB")
 		}
 	}
-	page, head := detectCodePage(head)
 	t, l, line, err = detectLayout(head, spec, in, shortcut)
-	t.codePage = page
-	return t, l, line, err
+	if err != nil {
+		line, err = blameEncoding(head, line, err)
+		return t, nil, line, err
+	}
+	return t, l, t.skip, checkDecoded(l.header...)
 }
 
 // detectLayout is detectText for whole lines of delimited text.
@@ -245,6 +241,8 @@ func findTickerHeader(rows []headRow, pairs map[role]string) (*layout, int64) {
 	return tickerLayout(rows[0].names(), rows[1].names(), rows[n+data].cells, pairs), rows[n-1].last
 }
 
+const columnsAdvice = "give --columns a role for each in order, such as time or close, or - to skip one"
+
 // withoutHeader returns the layout from the user's columns or from the shape of the data, and the
 // first line of data.
 func withoutHeader(rows []headRow, spec columnSpec, from origin) (*layout, int64, error) {
@@ -265,14 +263,14 @@ func withoutHeader(rows []headRow, spec columnSpec, from origin) (*layout, int64
 	case header != nil || spec.pairs != nil:
 		header = slices.Concat(header, make([]string, len(first.cells)-len(header)))
 	case named:
-		return nil, rows[start-1].line, ambiguousf("no price among the columns %s; say what they hold with --columns%s",
-			listColumns(rows[start-1].names()), suggestColumns(rows[start:], rows[start-1].names()))
+		return nil, rows[start-1].line, ambiguousf("no price among the columns %s; %s, or roles by name, "+
+			"as in 'time=NAME,close=NAME'", listColumns(rows[start-1].names()), columnsAdvice)
 	default:
 		rows = slices.DeleteFunc(rows[start:], func(r headRow) bool { return !r.isData() })
 		l, err := knownLayout(rows, from)
 		if l == nil && err == nil {
-			err = ambiguousf("the file has no header and no known layout; say what its %d columns hold with --columns%s",
-				len(first.cells), suggestColumns(rows, nil))
+			err = ambiguousf("the file has no header and no known layout, and its first row has the %d cells %s; %s",
+				len(first.cells), listColumns(first.names()), columnsAdvice)
 		}
 		return l, first.line, err
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/goccy/go-yaml/parser"
 	"github.com/goccy/go-yaml/token"
 
+	"github.com/failshut/failshut/internal/textfile"
 	"github.com/failshut/failshut/secret"
 )
 
@@ -74,16 +75,22 @@ func (d *decoder) document(src []byte) *ast.MappingNode {
 			d.add(position{i + 1, maxLineBytes + 1, 1}, "", fmt.Sprintf("found a line of %d bytes, want at most %d", len(line), maxLineBytes), "")
 			return nil
 		}
-		if !utf8.ValidString(line) || strings.ContainsRune(line, 0) {
+		if strings.ContainsRune(line, 0) {
 			d.add(position{i + 1, 1, 1}, "", "the file is not UTF-8", "save it as UTF-8")
 			return nil
 		}
-		d.lines[i] = plainSpaces(line)
+		d.lines[i] = plainSpaces(strings.ToValidUTF8(line, string(utf8.RuneError)))
 	}
 	tokens, at, why := tokenize(strings.Join(d.lines, "\n"))
 	if why != "" {
 		d.add(at, "", why, "")
 		return nil
+	}
+	for _, t := range tokens {
+		if t.Type != token.CommentType && textfile.Undecodable(t.Value) {
+			d.add(position{t.Position.Line, 1, 1}, "", "the file is not UTF-8", "save it as UTF-8")
+			return nil
+		}
 	}
 	file, err := parser.Parse(tokens, 0, parser.AllowDuplicateMapKey())
 	if err != nil {

@@ -1,17 +1,15 @@
 package config
 
 import (
-	"bytes"
 	"cmp"
-	"encoding/binary"
 	"fmt"
 	"path/filepath"
 	"reflect"
 	"regexp"
 	"strings"
-	"unicode/utf16"
 
 	"github.com/failshut/failshut/internal/config/registry"
+	"github.com/failshut/failshut/internal/textfile"
 	"github.com/failshut/failshut/risk"
 )
 
@@ -204,19 +202,9 @@ func Decode(name string, src []byte, into any) *File {
 	return &File{Name: name, Mistakes: d.errs, source: d}
 }
 
-// Text returns the contents of a text file without a byte order mark and with LF line endings.
-// UTF-16 with a byte order mark, which Windows PowerShell writes, is converted to UTF-8. Invalid
-// bytes are left for the caller to reject.
+// Text returns the text of a file with LF line endings. Invalid bytes are left for the caller to reject.
 func Text(src []byte) string {
-	text := string(src)
-	if order := utf16Order(src); order != nil && len(src)%2 == 0 {
-		units := make([]uint16, len(src)/2)
-		for i := range units {
-			units[i] = order.Uint16(src[2*i:])
-		}
-		text = string(utf16.Decode(units))
-	}
-	return strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(strings.TrimLeft(text, "\ufeff"))
+	return strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(textfile.String(string(src)))
 }
 
 var indentAndKey = regexp.MustCompile(`^[- \x{a0}]*(\w+:[ \x{a0}]*)?`)
@@ -229,14 +217,4 @@ func plainSpaces(line string) string {
 		line = strings.ReplaceAll(start, "\u00a0", " ") + line[len(start):]
 	}
 	return strings.TrimRight(line, " \t")
-}
-
-func utf16Order(src []byte) binary.ByteOrder {
-	switch {
-	case bytes.HasPrefix(src, []byte{0xff, 0xfe}):
-		return binary.LittleEndian
-	case bytes.HasPrefix(src, []byte{0xfe, 0xff}):
-		return binary.BigEndian
-	}
-	return nil
 }

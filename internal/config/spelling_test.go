@@ -89,6 +89,7 @@ func TestWindowsFilesGiveTheSameErrors(t *testing.T) {
 	}
 	for name, text := range map[string]string{
 		"BOM": "\ufeff" + src, "CRLF": crlf, "UTF-16LE": wide(binary.LittleEndian), "UTF-16BE": wide(binary.BigEndian),
+		"a comment in Windows-1252": src + "\n# Soci\xe9t\xe9\n",
 	} {
 		if got := config.Read("x.yaml", []byte(text), nil).Mistakes; len(got) == 0 || !reflect.DeepEqual(got, want) {
 			t.Errorf("%s:\n%v\nwant\n%v", name, got, want)

@@ -20,7 +20,7 @@ const actionsUsage = "file of splits and dividends, with columns such as ex_date
 
 // historyFlags are the flags of every command that reads history files.
 type historyFlags struct {
-	symbol, columns, timezone, dateOrder, decimal, interval, barTime, badRows string
+	symbol, columns, timezone, dateOrder, decimal, encoding, interval, barTime, badRows string
 
 	calendar     string
 	regularHours bool
@@ -35,6 +35,7 @@ func (f *historyFlags) register(cmd *cobra.Command) {
 	flags.StringVar(&f.timezone, "timezone", "", "time zone for timestamps that do not state one, such as America/New_York or +02:00 (default UTC)")
 	flags.StringVar(&f.dateOrder, "date-order", "", "how to read dates such as 03/04/2024: dmy, mdy or ymd")
 	flags.StringVar(&f.decimal, "decimal", "", "decimal mark of numbers such as 1,234: point or comma")
+	flags.StringVar(&f.encoding, "encoding", "", "code page of text files without a byte order mark, such as windows-1252 or shift_jis (default UTF-8)")
 	flags.StringVar(&f.interval, "interval", "", "length of the bars in the files, such as 5m, 1d or 1mo (default: inferred)")
 	flags.StringVar(&f.barTime, "bar-time", "", "whether a bar's timestamp is the bar's start or end (default: start, unless the file shows otherwise)")
 	flags.StringVar(&f.badRows, "bad-rows", "", "skip or repair rows with invalid prices or times (default: such a row is an error)")
@@ -48,7 +49,7 @@ func (f *historyFlags) register(cmd *cobra.Command) {
 func (f *historyFlags) options() (o history.Options, err error) {
 	o = history.Options{
 		Symbol: market.Symbol(f.symbol), Columns: f.columns, DateOrder: f.dateOrder, Decimal: f.decimal, BarTime: f.barTime,
-		BadRows: f.badRows, RegularHours: f.regularHours,
+		Encoding: f.encoding, BadRows: f.badRows, RegularHours: f.regularHours,
 		PriceBasis: history.Basis(f.priceBasis), DividendBasis: history.Basis(f.dividendBasis),
 	}
 	if o.Timezone, err = command.ParseZone(f.timezone); err != nil {

@@ -11,6 +11,7 @@ import (
 // layers, and in its own tree as far as mayImportInTree allows. A directory that is not listed
 // belongs to its nearest listed ancestor.
 var layers = [][]string{
+	{"internal/textfile"},
 	{"market", "secret", "orders/fix/fixhook", "internal/papers", "internal/storage"},
 	{"mailbox", "resilience", "internal/journal", "internal/util"},
 	{"actors", "internal/storage/runlog", "internal/journal/tradelog", "internal/retry", "internal/backtest/performance"},

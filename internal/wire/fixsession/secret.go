@@ -32,7 +32,7 @@ func (s Secret) read(dir string) (string, error) {
 		source = secret.Secret{File: inDir(dir, name)}
 	}
 	value, err := source.Read()
-	return strings.TrimPrefix(value.Reveal(), "\ufeff"), err
+	return value.Reveal(), err
 }
 
 // ReadLine returns a secret that can be the value of a field, or "" if s is empty. A file is
