@@ -63,7 +63,7 @@ func (m *Manager) fallbackOf(o *order) risk.Intent {
 func (m *Manager) fallbacksCanPass() bool {
 	older := m.deps.OlderStandbys != nil && m.deps.OlderStandbys()
 	staysLost := m.deps.StaysLost && !m.resends.enabled()
-	mayHaveFilled := m.deps.Options.NoResend && !m.reconcile.venueReportsPositions()
+	mayHaveFilled := m.deps.Options.NoResend && !m.venueReportsPositions()
 	return !older && !staysLost && !mayHaveFilled
 }
 
