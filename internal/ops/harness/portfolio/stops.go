@@ -43,7 +43,7 @@ func (o *order) restoredBy(l *sim.OrderLine) bool {
 }
 
 // enlargedBy reports whether o is a stop that the node has cancelled for a larger one, because its entry
-// has filled in parts. That stop has the same key.
+// has filled in parts. That stop has the same key; see docs/reference/stops.md.
 func (o *order) enlargedBy(l *sim.OrderLine) bool {
 	held := -o.position.qty * market.Qty(l.Side.Sign())
 	larger := l.Type == market.Stop && l.Side == o.Side && l.Leaves > o.Qty-o.Cum && l.Leaves <= held
