@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/failshut/failshut/internal/ops/control"
 	"github.com/failshut/failshut/internal/testing/tier"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/strategy"
@@ -162,6 +163,41 @@ func TestDividendDoesNotLoosenATightenedStop(t *testing.T) {
 		e.must(e.Alpaca.PayDividend(stock(0).Symbol(), 50*cent))
 		e.expectStop(10, 2)
 	})
+}
+
+// The owner's price of 98 would be far beyond the market of 50, and close the position.
+func TestSplitEndsATightenedPrice(t *testing.T) {
+	tier.Long(t)
+	for _, how := range []string{"bracket", "protect"} {
+		t.Run(how, func(t *testing.T) {
+			withStocks(t, 1, func(r *trader) {
+				r.start()
+				e, symbol := &editedStop{r, how, 1}, stock(0).Symbol()
+				e.enter()
+				e.edit(2)
+				e.expectStop(10, 2)
+				r.SetHours(time.Now().Add(time.Minute), time.Now().Add(time.Hour), oneDay)
+				_, err := r.node().Admin.Trip(control.TripRequest{
+					Scope: "A1/*/*", Mode: "CLOSED", KeepStops: new(false), Reason: "split", Who: "ann",
+				})
+				r.must(err)
+				r.expect(stock(0), soon, "holds 10")
+				r.must(r.Split(symbol, 2, 1))
+				r.ShowQuote(symbol, 50*dollar, 5001*cent)
+				r.Pass(2 * time.Second)
+				_, err = r.node().Admin.AdjustPosition(r.t.Context(), control.AdjustRequest{
+					ID: "split", Account: "A1", Symbol: string(symbol), Split: "2:1", Price: "100", EndBrackets: true, Reason: "test", Who: "ann",
+				})
+				r.must(err)
+				r.Pass(2 * time.Minute)
+				_, err = r.node().Admin.Reset(r.t.Context(), control.ResetRequest{Scope: "A1/*/*", Reason: "split", Person: "ann"})
+				r.must(err)
+				r.Until("an open account", time.Minute, r.isOpen)
+				r.do(func(c *strategy.Context) { c.Protect(stock(0), 47*dollar) })
+				r.settles(stock(0), "holds 20, gtc sell 20 stop 47")
+			})
+		})
+	}
 }
 
 func TestTightenedPriceOutlastsAFailover(t *testing.T) {
