@@ -12,6 +12,8 @@ import (
 	"strings"
 	"time"
 	"unicode/utf8"
+
+	"github.com/failshut/failshut/internal/textfile"
 )
 
 const maxFileSize = 16 << 20
@@ -49,10 +51,10 @@ func read(r io.Reader) (*Calendar, error) {
 	if err != nil {
 		return nil, err
 	}
-	if bytes.HasPrefix(data, []byte{0xff, 0xfe}) || bytes.IndexByte(data, 0) >= 0 {
-		return nil, errors.New("the file is binary or UTF-16; save it as UTF-8 text")
+	text := strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(textfile.String(string(data)))
+	if strings.Contains(text, "\x00") {
+		return nil, errors.New("the file is not text; UTF-16 needs a byte order mark")
 	}
-	text := strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(strings.TrimPrefix(string(data), "\uFEFF"))
 	c, err := parse(text)
 	if err != nil {
 		return nil, err

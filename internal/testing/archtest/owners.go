@@ -50,6 +50,12 @@ var bridges = map[string]string{
 // standardOnly lists the packages that may import only the standard library.
 var standardOnly = []string{"market", "mailbox", "resilience"}
 
+// readsText reports whether an import is that of the text decoder by the only such package that reads
+// users' files.
+func readsText(pkg, imported string) bool {
+	return pkg == "market/calendar" && strings.HasSuffix(imported, "/internal/textfile")
+}
+
 // Owners reports imports that owners or standardOnly forbids.
 func Owners(m *Module) []Violation {
 	var out []Violation
@@ -60,7 +66,7 @@ func Owners(m *Module) []Violation {
 					out = append(out, Violation{f.Name, fmt.Sprintf("imports %s, want it only in %v: %s", imported, o.pkgs, o.why)})
 				}
 			}
-			if !f.Test && anyInside(pkg, standardOnly) && !isStandard(imported) {
+			if !f.Test && anyInside(pkg, standardOnly) && !isStandard(imported) && !readsText(pkg, imported) {
 				out = append(out, Violation{f.Name, fmt.Sprintf("imports %s, want the standard library only", imported)})
 			}
 		}
